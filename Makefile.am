@@ -1,6 +1,10 @@
 # One Makefile for the whole tree; each folder adds its part in a fragment.
 ACLOCAL_AMFLAGS = -I m4
-AM_CPPFLAGS = -I$(top_srcdir)/agent -I$(top_srcdir) -D_GNU_SOURCE \
+# An #include names folder and file, not the wing: "base/err.h".
+WING_CPPFLAGS = -I$(top_srcdir)/agent/lib -I$(top_srcdir)/agent/logic -I$(top_srcdir)/agent/helpers \
+	-I$(top_srcdir)/agent/storage -I$(top_srcdir)/agent/membership -I$(top_srcdir)/agent/hosting \
+	-I$(top_srcdir)/agent/service -I$(top_srcdir)/agent
+AM_CPPFLAGS = $(WING_CPPFLAGS) -I$(top_srcdir) -D_GNU_SOURCE \
 	-DSYSCONFDIR='"$(sysconfdir)"' -DLOCALSTATEDIR='"$(localstatedir)"' -DRUNDIR='"/run"' \
 	-DPKGDATADIR='"$(pkgdatadir)"' \
 	$(CURL_CFLAGS) $(CJSON_CFLAGS) $(SSL_CFLAGS) $(CRYPTO_CFLAGS) $(CRYPT_CFLAGS) $(CONFIG_CFLAGS) \

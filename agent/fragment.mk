@@ -2,44 +2,48 @@
 # folders apart.
 noinst_LIBRARIES += agent/libagent.a
 agent_libagent_a_SOURCES =
-include agent/base/fragment.mk
-include agent/wire/fragment.mk
-include agent/core/fragment.mk
-include agent/noderange/fragment.mk
-include agent/expression/fragment.mk
-include agent/model/fragment.mk
-include agent/plan/fragment.mk
-include agent/trust/fragment.mk
-include agent/io/fragment.mk
-include agent/etcd/fragment.mk
-include agent/store/fragment.mk
-include agent/enroll/fragment.mk
-include agent/channel/fragment.mk
-include agent/conf/fragment.mk
-include agent/api/fragment.mk
-include agent/log/fragment.mk
-include agent/record/fragment.mk
-include agent/identity/fragment.mk
-include agent/copy/fragment.mk
-include agent/write/fragment.mk
-include agent/member/fragment.mk
-include agent/failover/fragment.mk
-include agent/rekey/fragment.mk
-include agent/guard/fragment.mk
-include agent/supervisor/fragment.mk
-include agent/peers/fragment.mk
-include agent/cluster/fragment.mk
-include agent/rescue/fragment.mk
-include agent/migration/fragment.mk
-include agent/events/fragment.mk
-include agent/hardware/fragment.mk
-include agent/remote/fragment.mk
+include agent/lib/base/fragment.mk
+include agent/lib/wire/fragment.mk
+include agent/lib/io/fragment.mk
+include agent/lib/log/fragment.mk
+include agent/lib/conf/fragment.mk
+include agent/lib/trust/fragment.mk
+include agent/logic/core/fragment.mk
+include agent/logic/noderange/fragment.mk
+include agent/logic/expression/fragment.mk
+include agent/logic/model/fragment.mk
+include agent/logic/plan/fragment.mk
+include agent/helpers/supervisor/fragment.mk
+include agent/helpers/guard/fragment.mk
+include agent/helpers/hookrun/fragment.mk
+include agent/storage/etcd/fragment.mk
+include agent/storage/store/fragment.mk
+include agent/storage/copy/fragment.mk
+include agent/storage/record/fragment.mk
+include agent/storage/identity/fragment.mk
+include agent/storage/write/fragment.mk
+include agent/membership/enroll/fragment.mk
+include agent/membership/channel/fragment.mk
+include agent/membership/member/fragment.mk
+include agent/membership/health/fragment.mk
+include agent/membership/join/fragment.mk
+include agent/membership/failover/fragment.mk
+include agent/membership/rekey/fragment.mk
+include agent/membership/events/fragment.mk
+include agent/hosting/peers/fragment.mk
+include agent/hosting/cluster/fragment.mk
+include agent/hosting/rescue/fragment.mk
+include agent/hosting/migration/fragment.mk
+include agent/service/api/fragment.mk
+include agent/service/hardware/fragment.mk
+include agent/service/remote/fragment.mk
+include agent/service/database/fragment.mk
+include agent/service/command/fragment.mk
 include agent/app/fragment.mk
-include agent/command/fragment.mk
 
 AGENT_LIBS = agent/libagent.a $(CURL_LIBS) $(CJSON_LIBS) $(SSL_LIBS) $(CRYPTO_LIBS) $(CRYPT_LIBS) \
 	$(CONFIG_LIBS) $(EVENT_LIBS) $(LMDB_LIBS) $(PCRE2_LIBS) -lpthread
 
 sbin_PROGRAMS += collectived
-collectived_SOURCES = agent/main.c
+collectived_SOURCES = agent/app/main.c
 collectived_LDADD = $(AGENT_LIBS)

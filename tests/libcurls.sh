@@ -10,7 +10,7 @@ build=$(cd "$2" && pwd)
 # shellcheck source=tests/lib/packages.sh
 . "$top/tests/lib/packages.sh"
 
-TESTS="io/test_http io/test_https etcd/test_client etcd/test_watch"
+TESTS="lib/io/test_http lib/io/test_https storage/etcd/test_client storage/etcd/test_watch"
 SOURCES="http http_error http_hosts http_pool http_setup"
 triplet=$(gcc -print-multiarch)
 
@@ -48,8 +48,8 @@ try() {
 	result=passed
 	for source in $SOURCES; do
 		gcc -fsyntax-only -std=gnu11 -Wall -Wextra -Werror -D_GNU_SOURCE -I"$build" \
-			-I"$top/agent" -I"$top" -I"$folder/root/usr/include/$triplet" \
-			"$top/agent/io/$source.c" >&2 || result=failed
+			-I"$top/agent/lib" -I"$top" -I"$folder/root/usr/include/$triplet" \
+			"$top/agent/lib/io/$source.c" >&2 || result=failed
 	done
 	echo "$result: libcurl $version: compiled with its headers"
 	log=$folder/test.log

@@ -6,14 +6,14 @@
  *
  * A server that is no member of a collective is standalone: it has no bundle (identity/identity.h), and the agent
  * consists of little more than its configuration and its socket. A member also follows etcd (member/member.h),
- * accepts joiners (app/join_listener.h) and renews its certificate (app/renewal.h).
+ * accepts joiners (join/join_listener.h) and renews its certificate (member/renewal.h).
  */
 #ifndef APP_AGENT_H
 #define APP_AGENT_H
 
 #include <stdbool.h>
 
-#include "app/member_channel.h"
+#include "member/member_channel.h"
 #include "base/err.h"
 #include "base/usec.h"
 #include "events/hooks.h"

@@ -1,5 +1,5 @@
 /*
- * struct agent_etcd: connects the agent and the collective's own etcd (agent/cluster/). It exists from the start of the
+ * struct agent_etcd: connects the agent and the collective's own etcd (agent/hosting/cluster/). It exists from the start of the
  * agent, because a standalone server may found a collective; where an etcd is configured it does nothing.
  */
 #ifndef APP_AGENT_ETCD_H

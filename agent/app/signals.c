@@ -6,9 +6,9 @@
 
 #include "api/server.h"
 #include "app/agent.h"
-#include "app/database.h"
+#include "database/database.h"
 #include "app/read_group.h"
-#include "app/renewal.h"
+#include "member/renewal.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "conf/conf.h"

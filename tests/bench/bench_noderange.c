@@ -12,7 +12,7 @@
 #include "base/mem.h"
 #include "noderange/natsort.h"
 #include "noderange/noderange.h"
-#include "tests/unit/noderange/noderange_world.h"
+#include "tests/unit/logic/noderange/noderange_world.h"
 
 #define ROUNDS 5
 

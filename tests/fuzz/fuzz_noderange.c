@@ -10,7 +10,7 @@
 #include "base/mem.h"
 #include "noderange/natsort.h"
 #include "noderange/noderange.h"
-#include "tests/unit/noderange/noderange_world.h"
+#include "tests/unit/logic/noderange/noderange_world.h"
 #include "tests/fuzz/fuzz.h"
 
 #define TEXT_MAX  1024

@@ -55,7 +55,10 @@ END
 	count_in "$text: no such heading" <"$scratch/links"
 	grep -oE '`[a-z_]+/[a-z_/]+\.(c|h|def|in|conf|py|sh)\b' "$text" | tr -d '`' | sort -u |
 		while IFS= read -r file; do
-			[ -e "$file" ] || [ -e "agent/$file" ] || [ -e "tests/e2e/$file" ] || echo "$file"
+			for place in . agent agent/* tests/e2e; do
+				[ ! -e "$place/$file" ] || continue 2
+			done
+			echo "$file"
 		done >"$scratch/files"
 	count_in "$text: no such file" <"$scratch/files"
 done

@@ -6,7 +6,7 @@ cd "${top_srcdir:-.}" || exit 99
 # shellcheck source=tests/lint/lib.sh
 . tests/lint/lib.sh
 
-# Of `agent/base/` and the like: the last column of its row; not even a row: fails.
+# Of `agent/lib/base/` and the like: the last column of its row; not even a row: fails.
 allowed() {
 	awk -F ' *[|] *' -v folder="\`$1\`" '
 		$2 == folder { print $4; found = 1 }

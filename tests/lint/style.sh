@@ -21,7 +21,7 @@ END
 count_in 'module of the log that command/command_log.c does not list' <<END
 $(grep -rhoE '(log_(error|warning|info|debug)\(|report_new\([^"]*)"[a-z]+"' agent |
 	sed 's/.*"\([a-z]*\)"/\1/' | sort -u | while IFS= read -r module; do
-		sed -n '/log_modules\[\]/,/;/p' agent/command/command_log.c | grep -q "\"$module\"" || echo "$module"
+		sed -n '/log_modules\[\]/,/;/p' agent/service/command/command_log.c | grep -q "\"$module\"" || echo "$module"
 	done)
 END
 # shellcheck disable=SC2046

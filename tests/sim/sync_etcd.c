@@ -125,7 +125,7 @@ void sync_drop(struct sync_world *w)
 	w->expected_by = USEC_NEVER;
 }
 
-/* agent/etcd/watch.c does the same. */
+/* agent/storage/etcd/watch.c does the same. */
 static void expect(struct sync_world *w, int64_t revision, usec_t within)
 {
 	if (w->expected_by != USEC_NEVER && revision <= w->expected)
@@ -370,7 +370,7 @@ void sync_progress(struct sync_world *w, bool faulty)
 	}
 	if (w->watch.due && sync_chance(w, 40))
 		answer_watch(w, lost);
-	/* agent/etcd/sync.c holds the watch so */
+	/* agent/storage/etcd/sync.c holds the watch so */
 	if (w->open && !w->silent && (w->mutation == SYNC_HASTY_EVENTS || !w->sync.probe) &&
 		sync_chance(w, 40))
 		send_events(w);

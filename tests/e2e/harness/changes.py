@@ -4,7 +4,7 @@ way: in each state that etcd's list of members and the key etcd/members take, an
 One server at a time is broken, and none for good. So after each fault, without help from anybody,
 
 * etcd takes writes and the agents have quorum again, and the change is completed;
-* etcd has the voters and learners that agent/core/voters.h wants for that number of servers, and no others;
+* etcd has the voters and learners that agent/logic/core/voters.h wants for that number of servers, and no others;
 * a voter is still one, under the same id, unless the change was about its server, or that one was broken;
 * data that were set aside are those of an etcd member that was removed.
 

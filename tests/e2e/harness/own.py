@@ -365,7 +365,7 @@ class OwnLab(OwnSite):
 
 
 def table(servers, wanted=3):
-    """(voters, learners) that so many servers have, as in agent/core/voters.h."""
+    """(voters, learners) that so many servers have, as in agent/logic/core/voters.h."""
     if servers < 3:
         return 1, servers - 1
     return (wanted if servers >= wanted else 3), 0

@@ -1,0 +1,121 @@
+#include "config.h"
+#include "health/health.h"
+
+#include "health/etcd_members.h"
+#include "base/buf.h"
+#include "base/mem.h"
+#include "base/text.h"
+#include "etcd/care.h"
+#include "etcd/health.h"
+#include "log/report.h"
+#include "member/member.h"
+
+#define TEXT_MAX 2000
+
+struct health {
+	struct etcd_health *etcd;
+	struct etcd_members *members;
+	struct report *report;
+	bool own;
+	char *text; /* NULL: all answer */
+};
+
+static int health_add_one(struct buf *b, const struct etcd_dead *dead, bool own)
+{
+	const char *separator = b->len ? "; " : "";
+	const char *who = *dead->name || !own ? dead->name : dead->url;
+
+	if (*who)
+		return buf_printf(b, "%s%s (%s)", separator, who, dead->why);
+	return buf_printf(b, "%s%s", separator, dead->why);
+}
+
+/* The text for the log and for `show`, new; NULL: all answer. Nobody who has never set up an etcd need know that it has
+ * members. */
+static char *health_text_of(const struct health *h, const struct etcd_dead *dead, size_t n)
+{
+	struct buf names = BUF_INIT(TEXT_MAX);
+	char *text;
+	int rc = 0;
+
+	if (n == 0)
+		return NULL;
+	for (size_t i = 0; i < n && rc == 0; i++)
+		rc = health_add_one(&names, &dead[i], h->own);
+	if (h->own)
+		text = xasprintf("the database is not being copied to %s%s", buf_cstr(&names),
+			rc < 0 ? "; …" : "");
+	else if (n == 1)
+		text = xasprintf("an etcd member does not answer: %s", buf_cstr(&names));
+	else
+		text = xasprintf("%zu etcd members do not answer: %s%s", n, buf_cstr(&names),
+			rc < 0 ? "; …" : "");
+	buf_done(&names);
+	return text;
+}
+
+/* Alarms are known of the collective's own etcd only. Takes the text, which may be NULL. */
+static char *health_add_alarm(const struct health *h, char *text)
+{
+	struct etcd_member_view views[ETCD_RECORD_MEMBERS_MAX];
+	size_t n = etcd_members_view(h->members, views);
+	const char *remedy = NULL;
+	char *whole;
+
+	for (size_t i = 0; i < n && !remedy; i++)
+		remedy = etcd_care_remedy(views[i].errors);
+	if (!remedy)
+		return text;
+	whole = xasprintf("%s%s%s", remedy, text ? "; " : "", text ? text : "");
+	free(text);
+	return whole;
+}
+
+static void health_on_judged(void *arg)
+{
+	struct health *h = arg;
+	const struct etcd_dead *dead;
+	size_t n = etcd_health_dead(h->etcd, &dead);
+	char *text = health_add_alarm(h, health_text_of(h, dead, n));
+
+	if (!text_eq(text, h->text))
+		report_change(h->report, text,
+			text	 ? text
+			: h->own ? "the database is being copied to all of its servers again"
+				 : "all etcd members answer again");
+	free(h->text);
+	h->text = text;
+}
+
+struct health *health_new(struct loop *loop, struct member *member, bool own)
+{
+	struct health *h = xcalloc(1, sizeof(*h));
+	const struct etcd_health_config config = {.own = own, .judged = health_on_judged, .arg = h};
+
+	h->own = own;
+	h->report = report_new(loop, "etcd", 0);
+	h->etcd = etcd_health_new(member_etcd(member), &config);
+	h->members = etcd_members_new(loop, member);
+	return h;
+}
+
+void health_free(struct health *h)
+{
+	if (!h)
+		return;
+	etcd_health_free(h->etcd);
+	etcd_members_free(h->members);
+	report_free(h->report);
+	free(h->text);
+	free(h);
+}
+
+struct etcd_members *health_etcd_members(const struct health *h)
+{
+	return h->members;
+}
+
+const char *health_etcd(const struct health *h)
+{
+	return h->text;
+}

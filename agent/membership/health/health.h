@@ -1,0 +1,24 @@
+/*
+ * struct health: watches which members of etcd do not answer (etcd/health.h), logs each change, and keeps the result
+ * for `collective show`.
+ */
+#ifndef HEALTH_HEALTH_H
+#define HEALTH_HEALTH_H
+
+#include <stdbool.h>
+
+struct etcd_members;
+struct health;
+struct loop;
+struct member;
+
+/* The member must outlive it. own: the collective runs etcd itself. */
+struct health *health_new(struct loop *loop, struct member *member, bool own);
+void health_free(struct health *health); /* NULL is fine */
+/* "an etcd member does not answer: e3 (…)", or "2 etcd members do not answer: …"; NULL: all answer. An alarm of the
+ * collective's own etcd comes first, with what to do about it. Valid until control returns to the loop. */
+const char *health_etcd(const struct health *health);
+/* The members of the collective's own etcd. */
+struct etcd_members *health_etcd_members(const struct health *health);
+
+#endif

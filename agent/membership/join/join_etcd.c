@@ -1,0 +1,183 @@
+#include "config.h"
+#include "join/join_etcd.h"
+
+#include <string.h>
+
+#include "base/buf.h"
+#include "base/list.h"
+#include "base/mem.h"
+#include "base/text.h"
+#include "conf/conf.h"
+#include "enroll/server.h"
+#include "identity/address.h"
+#include "identity/identity.h"
+#include "member/firewall.h"
+#include "member/own_etcd.h"
+#include "member/reach.h"
+
+enum join_etcd_state { WAITING, OPENING, REACHING };
+
+struct join_etcd {
+	struct join_etcd_config config;
+	const struct enroll_redeem *redeem;
+	struct list link; /* on config.all until etcd is open */
+	enum join_etcd_state state;
+	struct reach *reach;
+	char *address; /* of the joiner */
+	join_etcd_done_fn *done;
+	void *arg;
+};
+
+static void join_etcd_open(struct join_etcd *j);
+
+/* Lets the next one use etcd. */
+static void join_etcd_leave(struct join_etcd *j)
+{
+	struct join_etcd *next;
+
+	list_del(&j->link);
+	next = list_first(j->config.all, struct join_etcd, link);
+	if (next && next->state == WAITING)
+		join_etcd_open(next);
+}
+
+void join_etcd_free(struct join_etcd *j)
+{
+	const struct own_etcd *etcd;
+
+	if (!j)
+		return;
+	etcd = j->config.etcd;
+	if (j->state == OPENING)
+		etcd->forget(j, etcd->arg);
+	if (j->state != REACHING)
+		join_etcd_leave(j);
+	reach_free(j->reach);
+	free(j->address);
+	free(j);
+}
+
+/* ---- what the joiner has to try ---- */
+
+static bool is_own_host(const struct join_etcd *j, const struct address_list *own, const char *host)
+{
+	for (size_t i = 0; i < own->n; i++) {
+		if (text_eq(own->at[i], host))
+			return true;
+	}
+	return text_eq(j->redeem->reached, host);
+}
+
+/* The addresses of this server's etcd, after the name of its firewall. If it has none that is an endpoint: those for clients
+ * of all others. */
+static char *etcd_addresses(const struct join_etcd *j)
+{
+	const struct bundle *bundle = j->config.identity->bundle;
+	struct buf b = BUF_INIT(ENROLL_TEXT_LEN_MAX);
+	CLEANUP(buf_done) struct buf others = BUF_INIT(ENROLL_TEXT_LEN_MAX);
+	struct address_list own;
+	bool has_own = false;
+	int rc = buf_str(&b, firewall_name());
+
+	address_list_init(&own, j->config.conf->member.address, NULL, 0);
+	for (size_t i = 0; i < bundle->endpoint_count && rc == 0; i++) {
+		const char *rest = text_after(bundle->endpoints[i], "https://");
+		CLEANUP(freep) char *host = NULL;
+		int port = 0;
+
+		if (!rest || text_host_port(rest, &host, &port) < 0)
+			continue;
+		CLEANUP(freep) char *client = reach_address(host, port);
+		CLEANUP(freep) char *peer = reach_address(host, j->config.conf->etcd.peer_port);
+		if (is_own_host(j, &own, host)) {
+			has_own = true;
+			rc = buf_printf(&b, " %s %s", client, peer);
+		} else {
+			rc = buf_printf(&others, " %s", client);
+		}
+	}
+	if (!has_own)
+		(void)!buf_str(&b, buf_cstr(&others));
+	address_list_done(&own);
+	return buf_take(&b);
+}
+
+/* ---- steps ---- */
+
+static void join_etcd_on_reached(int rc, const char *why, int port, void *arg)
+{
+	struct join_etcd *j = arg;
+	CLEANUP(freep) char *text = NULL;
+
+	if (rc == 0)
+		text = etcd_addresses(j);
+	else
+		text = xasprintf("port %d of %s can't be reached from %s at %s (%s)", port,
+			j->redeem->name, j->config.identity->name, j->address, why);
+	j->done(rc == 0 ? ENROLL_REACH : ENROLL_PORTS, text, j->arg);
+}
+
+static void join_etcd_on_open(int rc, const char *why, void *arg)
+{
+	struct join_etcd *j = arg;
+	const struct enroll_request *request = j->redeem->request;
+	/* a server without etcd needs only the first */
+	const int ports[] = {request->port, request->etcd->client_port, request->etcd->peer_port};
+	size_t n = *request->etcd->version ? ARRAY_SIZE(ports) : 1;
+	char *addresses[ARRAY_SIZE(ports)];
+
+	j->state = REACHING;
+	join_etcd_leave(j);
+	if (rc < 0) {
+		j->done(ENROLL_UNAVAILABLE, why, j->arg);
+		return;
+	}
+	for (size_t i = 0; i < n; i++)
+		addresses[i] = reach_address(j->address, ports[i]);
+	j->reach = reach_new(
+		j->config.loop, (const char *const *)addresses, n, n, join_etcd_on_reached, j);
+	for (size_t i = 0; i < n; i++)
+		free(addresses[i]);
+}
+
+static void join_etcd_open(struct join_etcd *j)
+{
+	const struct own_etcd *etcd = j->config.etcd;
+
+	j->state = OPENING;
+	etcd->open(j->redeem->reached, join_etcd_on_open, j, etcd->arg);
+}
+
+struct join_etcd *join_etcd_new(const struct join_etcd_config *config,
+	const struct enroll_redeem *redeem, const char *address, join_etcd_done_fn *done, void *arg)
+{
+	struct join_etcd *j = xcalloc(1, sizeof(*j));
+	bool first = list_empty(config->all);
+
+	j->config = *config;
+	j->redeem = redeem;
+	j->address = xstrdup(address);
+	j->done = done;
+	j->arg = arg;
+	list_add_tail(config->all, &j->link);
+	if (first)
+		join_etcd_open(j);
+	return j;
+}
+
+void join_etcd_explain(const struct enroll_request *request, struct err *ret)
+{
+	if (text_starts(request->version, "0.1."))
+		err_set(ret, 0,
+			"this collective runs its own etcd, which collective %s on %s can't take "
+			"part in: "
+			"upgrade it there to " PACKAGE_VERSION,
+			request->version, request->name);
+	else
+		err_set(ret, 0,
+			"this collective runs its own etcd, but %s has another one in its "
+			"collective.conf: "
+			"remove etcd.endpoints (or etcd.allow_loopback) there, and restart "
+			"collectived",
+			request->name);
+}

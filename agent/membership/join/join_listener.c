@@ -1,0 +1,397 @@
+#include "config.h"
+#include "join/join_listener.h"
+
+#include <errno.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "join/join_etcd.h"
+#include "base/file.h"
+#include "base/log.h"
+#include "base/mem.h"
+#include "channel/channel.h"
+#include "conf/conf.h"
+#include "enroll/invitations.h"
+#include "identity/identity.h"
+#include "identity/install.h"
+#include "io/clock.h"
+#include "io/loop.h"
+#include "member/member.h"
+#include "member/registry.h"
+#include "trust/ca.h"
+#include "trust/csr.h"
+
+#define SWEEP_PERIOD (600 * USEC_PER_SEC)
+#define RETRY	     (10 * USEC_PER_SEC) /* while another program has the port */
+
+struct join_listener {
+	struct join_listener_config config;
+	struct invitations *invitations;
+	struct enroll_server *server; /* NULL: not listening */
+	struct loop_timer *sweep;     /* deletes expired invitations */
+	struct loop_timer *retry;
+	struct invitations_wait swept;
+	struct log_limit refusals;
+	struct list joining; /* struct join_etcd */
+};
+
+/* A joiner that is being registered. */
+struct admission {
+	struct join_listener *listener;
+	struct enroll_redeem *redeem;
+	struct join_etcd *etcd; /* NULL: the collective does not run its own, or it is ready */
+	struct registry_job *job;
+	char *certificate; /* for the answer; made first, so that nothing is registered if that fails */
+	char *bundle;
+	char *public_key; /* the joiner's */
+};
+
+static void admission_free(struct admission *a)
+{
+	join_etcd_free(a->etcd);
+	registry_cancel(a->job);
+	free(a->certificate);
+	secret_free(a->bundle);
+	free(a->public_key);
+	free(a);
+}
+
+/* The addresses for the joiner's certificate: those that it reports, and the one that it connects from, unless that
+ * is link-local and so means something else on each host. */
+static size_t certificate_addresses(const struct enroll_redeem *r, const char *ret[], size_t max)
+{
+	size_t n = 0;
+
+	for (size_t i = 0; i < r->request->address_count && n + 1 < max; i++)
+		ret[n++] = r->request->addresses[i];
+	if (!strchr(r->peer, '%'))
+		ret[n++] = r->peer;
+	return n;
+}
+
+static int join_listener_issue(struct join_listener *listener, const struct enroll_redeem *r,
+	char **ret_certificate, char **ret_bundle, struct err *err)
+{
+	const struct bundle *bundle = listener->config.identity->bundle;
+	const char *addresses[CA_ADDRESSES_MAX];
+	size_t n = certificate_addresses(r, addresses, ARRAY_SIZE(addresses));
+	CLEANUP(ca_freep) struct ca *ca = NULL;
+	int rc;
+
+	rc = ca_open(&ca, bundle->ca_key, bundle->ca_certificate, err);
+	if (rc == 0)
+		rc = ca_issue(ca, r->request->csr, r->name, addresses, n, clock_wall(),
+			ret_certificate, err);
+	if (rc == 0)
+		rc = bundle_encode(bundle, ret_bundle, err);
+	return rc;
+}
+
+static enum enroll_code enroll_code_of(int rc)
+{
+	switch (rc) {
+	case -EHOSTDOWN:
+		return ENROLL_NO_QUORUM;
+	case -EBUSY:
+	case -ENOENT:
+	case -EKEYREVOKED:
+		return ENROLL_REFUSED;
+	default:
+		return ENROLL_UNAVAILABLE;
+	}
+}
+
+/* Call it once the member is registered: the collective keys may have changed since admission->bundle was made. */
+static void admission_refresh_bundle(struct admission *a)
+{
+	char *bundle;
+
+	if (bundle_encode(a->listener->config.identity->bundle, &bundle, NULL) < 0)
+		return;
+	secret_free(a->bundle);
+	a->bundle = bundle;
+}
+
+static void admission_on_registered(int rc, const char *why, int64_t revision, void *arg)
+{
+	struct admission *a = arg;
+	struct enroll_redeem *redeem = a->redeem;
+
+	a->job = NULL;
+	(void)revision;
+	if (rc == 0)
+		admission_refresh_bundle(a);
+	if (rc == 0) {
+		enroll_redeem_done(redeem, a->certificate, a->bundle);
+	} else {
+		log_warning("enroll", "%s from %s could not be registered: %s", redeem->name,
+			redeem->peer, why);
+		enroll_redeem_fail(redeem, enroll_code_of(rc), rc != -EINPROGRESS, why);
+	}
+	admission_free(a);
+}
+
+static void admission_on_etcd(enum enroll_code code, const char *text, void *arg)
+{
+	struct admission *a = arg;
+	struct enroll_redeem *redeem = a->redeem;
+
+	if (code != ENROLL_REACH)
+		log_warning("enroll", "%s from %s was not registered: %s", redeem->name,
+			redeem->peer, text);
+	enroll_redeem_fail(redeem, code, true, text);
+	admission_free(a);
+}
+
+/* The collective runs its own etcd. True: the joiner may be registered now. False: it will be answered. */
+static bool admission_prepare_etcd(struct admission *a, const char *address)
+{
+	struct join_listener *listener = a->listener;
+	const struct join_etcd_config config = {
+		.loop = listener->config.loop,
+		.conf = listener->config.conf,
+		.identity = listener->config.identity,
+		.etcd = listener->config.etcd,
+		.all = &listener->joining,
+	};
+	const struct enroll_request *request = a->redeem->request;
+	struct err err = {""};
+
+	if (request->etcd && request->etcd->reached)
+		return true;
+	if (request->etcd) {
+		a->etcd = join_etcd_new(&config, a->redeem, address, admission_on_etcd, a);
+	} else {
+		join_etcd_explain(request, &err);
+		admission_on_etcd(ENROLL_REFUSED, err.text, a);
+	}
+	return false;
+}
+
+static void join_listener_on_redeem(struct enroll_redeem *redeem, void *arg)
+{
+	struct join_listener *listener = arg;
+	const struct join_listener_config *config = &listener->config;
+	const struct enroll_request *request = redeem->request;
+	struct member_record record = {.port = request->port, .nonvoting = !redeem->voting};
+	struct admission *a = xcalloc(1, sizeof(*a));
+	struct err err = {""};
+
+	a->listener = listener;
+	a->redeem = redeem;
+	if (csr_public(request->csr, &a->public_key, &err) < 0 ||
+		join_listener_issue(listener, redeem, &a->certificate, &a->bundle, &err) < 0) {
+		log_warning("enroll", "%s from %s was refused: %s", redeem->name, redeem->peer,
+			err.text);
+		enroll_redeem_fail(redeem, ENROLL_REFUSED, true, err.text);
+		admission_free(a);
+		return;
+	}
+	snprintf(record.name, sizeof(record.name), "%s", redeem->name);
+	snprintf(record.address, sizeof(record.address), "%s",
+		request->address_count ? request->addresses[0] : redeem->peer);
+	snprintf(record.key, sizeof(record.key), "%s", redeem->key);
+	snprintf(record.version, sizeof(record.version), "%s", request->version);
+	snprintf(record.public_key, sizeof(record.public_key), "%s", a->public_key);
+	record.joined = clock_wall();
+	redeem->owner = a;
+	if (config->identity->bundle->own_etcd && !admission_prepare_etcd(a, record.address))
+		return;
+	a->job = registry_admit(config->loop, config->member, config->identity, &record,
+		redeem->used_before, admission_on_registered, a);
+}
+
+static void join_listener_on_cancel(struct enroll_redeem *redeem, void *arg)
+{
+	(void)arg;
+	if (redeem->owner)
+		admission_free(redeem->owner);
+}
+
+static void join_listener_on_answered(
+	const struct enroll_redeem *redeem, int rc, const char *why, void *arg)
+{
+	(void)arg;
+	if (rc < 0)
+		log_error("enroll", "%s from %s is registered, but could not be answered: %s",
+			redeem->name, redeem->peer, why);
+	else
+		log_info("enroll", "%s joined from %s", redeem->name, redeem->peer);
+}
+
+static void join_listener_on_refused(const char *peer, const char *name, const char *why, void *arg)
+{
+	struct join_listener *listener = arg;
+	char others[64] = "";
+	unsigned left_out;
+
+	if (!log_limit_pass(&listener->refusals, loop_now(listener->config.loop), &left_out))
+		return;
+	if (left_out)
+		snprintf(others, sizeof(others), " (%u others since the last such line)", left_out);
+	log_warning("enroll", "%s (%s) was refused: %s%s", peer, name ? name : "unknown token", why,
+		others);
+}
+
+static void join_listener_on_member(struct stream *stream, void *arg)
+{
+	struct join_listener *listener = arg;
+
+	channel_accept(listener->config.channel, stream);
+}
+
+static const struct enroll_server_ops ops = {.redeem = join_listener_on_redeem,
+	.cancel = join_listener_on_cancel,
+	.answered = join_listener_on_answered,
+	.refused = join_listener_on_refused,
+	.member = join_listener_on_member};
+
+static void join_listener_on_swept(struct invitations_wait *wait, int rc, const char *why)
+{
+	(void)wait;
+	if (rc < 0)
+		log_warning("enroll", "%s", why);
+}
+
+static void join_listener_on_sweep(void *arg)
+{
+	struct join_listener *listener = arg;
+
+	invitations_sweep(listener->invitations, clock_wall());
+	invitations_leave(&listener->swept);
+	if (invitations_settle(listener->invitations, &listener->swept))
+		listener->swept.done = join_listener_on_swept;
+	loop_timer_after(listener->sweep, SWEEP_PERIOD);
+}
+
+static void join_listener_on_retry(void *arg)
+{
+	struct join_listener *listener = arg;
+
+	/* the first failure was reported */
+	if (join_listener_open(listener, NULL) == 0)
+		log_info("enroll", "port %d is free now: other servers can reach this one",
+			listener->config.conf->member.port);
+}
+
+int join_listener_new(
+	struct join_listener **ret, const struct join_listener_config *config, struct err *err)
+{
+	CLEANUP(freep) char *path = file_join(config->conf->paths.config_dir, INSTALL_INVITATIONS);
+	struct join_listener *listener = xcalloc(1, sizeof(*listener));
+	int rc;
+
+	listener->config = *config;
+	list_init(&listener->joining);
+	rc = invitations_load(&listener->invitations, config->worker, path, clock_wall(), err);
+	if (rc < 0) {
+		join_listener_free(listener);
+		return rc;
+	}
+	listener->sweep =
+		loop_timer_new(config->loop, "invitations", join_listener_on_sweep, listener);
+	loop_timer_after(listener->sweep, 0);
+	listener->retry = loop_timer_new(config->loop, "port", join_listener_on_retry, listener);
+	*ret = listener;
+	return 0;
+}
+
+void join_listener_free(struct join_listener *listener)
+{
+	if (!listener)
+		return;
+	enroll_server_free(listener->server);
+	loop_timer_free(listener->sweep);
+	loop_timer_free(listener->retry);
+	invitations_leave(&listener->swept);
+	invitations_free(listener->invitations);
+	free(listener);
+}
+
+/* Several agents on one host have loopback addresses of their own and the same ports. NULL: all addresses. */
+static const char *join_listener_address(const struct join_listener *listener)
+{
+	const char *own = listener->config.conf->member.address;
+	CLEANUP(freep) char *url = NULL;
+
+	if (!own || !listener->config.identity->bundle->own_etcd)
+		return NULL;
+	url = xasprintf(strchr(own, ':') ? "http://[%s]:1" : "http://%s:1", own);
+	return conf_url_is_loopback(url) ? own : NULL;
+}
+
+int join_listener_open(struct join_listener *listener, struct err *err)
+{
+	const struct conf *conf = listener->config.conf;
+	const struct identity *id = listener->config.identity;
+	CLEANUP(secret_freep) char *key = NULL;
+	struct enroll_server_options options = {
+		.address = join_listener_address(listener),
+		.port = conf->member.port,
+		.certificate = id->certificate,
+		.version = PACKAGE_VERSION,
+		.protocol = CHANNEL_PROTOCOL,
+	};
+	int rc;
+
+	if (listener->server)
+		return 0;
+	if (!id->certificate)
+		return err_set(err, -ENOENT,
+			"there is no certificate for port %d: run collective gencert",
+			conf->member.port);
+	rc = privkey_pem(id->key, &key, err);
+	if (rc < 0)
+		return rc;
+	options.key = key;
+	rc = enroll_server_new(&listener->server, listener->config.loop, listener->invitations,
+		&options, &ops, listener, err);
+	if (rc == 0) {
+		loop_timer_at(listener->retry, USEC_NEVER);
+		return 0;
+	}
+	loop_timer_after(listener->retry, RETRY);
+	return err_wrap(err, rc, "nobody can join here, and no other member can reach this one");
+}
+
+struct invitations *join_listener_invitations(struct join_listener *listener)
+{
+	return listener->invitations;
+}
+
+void join_listener_hold(struct join_listener *listener, bool hold)
+{
+	if (listener)
+		invitations_hold(listener->invitations, hold);
+}
+
+void join_listener_certificate_changed(struct join_listener *listener)
+{
+	const struct identity *id = listener->config.identity;
+	CLEANUP(secret_freep) char *key = NULL;
+	struct err err = {""};
+	int rc;
+
+	if (!listener->server && id->bundle->alone)
+		return;
+	if (!listener->server) {
+		/* perhaps the missing certificate was the reason */
+		if (join_listener_open(listener, &err) < 0)
+			log_warning("enroll", "%s", err.text);
+		return;
+	}
+	rc = privkey_pem(id->key, &key, &err);
+	if (rc == 0)
+		rc = enroll_server_set_certificate(listener->server, id->certificate, key, &err);
+	if (rc < 0)
+		log_error("enroll", "the new certificate can't be used for joiners: %s", err.text);
+}
+
+bool join_listener_stats(const struct join_listener *listener, struct enroll_server_stats *ret)
+{
+	memset(ret, 0, sizeof(*ret));
+	if (!listener->server)
+		return false;
+	enroll_server_stats(listener->server, ret);
+	return true;
+}

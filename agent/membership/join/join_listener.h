@@ -1,0 +1,50 @@
+/*
+ * struct join_listener: accepts servers that join the collective. It owns the invitation store and the enrolment
+ * server (enroll/server.h). When an invitation is redeemed, it registers the new member in etcd (member/registry.h)
+ * and answers with the member's certificate and the bundle. Connections of other members come to the same port, and are
+ * handed over to the channel (channel/channel.h).
+ */
+#ifndef JOIN_JOIN_LISTENER_H
+#define JOIN_JOIN_LISTENER_H
+
+#include "base/err.h"
+#include "enroll/server.h"
+
+struct channel;
+struct conf;
+struct identity;
+struct invitations;
+struct join_listener;
+struct loop;
+struct member;
+struct own_etcd;
+struct worker;
+
+/* Everything must outlive the listener. */
+struct join_listener_config {
+	struct loop *loop;
+	struct worker *worker; /* writes the invitation store */
+	const struct conf *conf;
+	struct identity *identity;
+	struct member *member;
+	const struct own_etcd *etcd; /* used if the collective runs its own */
+	struct channel *channel;     /* takes connections of other members */
+};
+
+/* Loads the invitation store; fails if it can't be read. Does not listen yet: call join_listener_open(). Copies
+ * config. */
+int join_listener_new(struct join_listener **ret, const struct join_listener_config *config,
+	struct err *err) MUST_CHECK;
+void join_listener_free(struct join_listener *listener);
+/* Listens on member.port, if it does not yet. Before the first invitation (bundle.alone) only the inviter calls it. After an error it is tried again now and then. */
+int join_listener_open(struct join_listener *listener, struct err *err) MUST_CHECK;
+struct invitations *join_listener_invitations(struct join_listener *listener);
+/* hold true: call it before the file of the invitation store is moved away; nothing is written to it then. false: the
+ * file stays after all. NULL is fine. */
+void join_listener_hold(struct join_listener *listener, bool hold);
+/* Call it after this server's certificate was replaced. */
+void join_listener_certificate_changed(struct join_listener *listener);
+/* False, with all counters 0: it does not listen. */
+bool join_listener_stats(const struct join_listener *listener, struct enroll_server_stats *ret);
+
+#endif

@@ -1,0 +1,22 @@
+agent_libagent_a_SOURCES += \
+	%D%/cluster_identity.c %D%/cluster_identity.h \
+	%D%/core_io.c %D%/core_io.h \
+	%D%/etcd_version.c %D%/etcd_version.h \
+	%D%/etcdconf.c %D%/etcdconf.h \
+	%D%/firewall.c %D%/firewall.h \
+	%D%/founder.c %D%/founder.h \
+	%D%/founding.c %D%/founding.h \
+	%D%/joiner.c %D%/joiner.h \
+	%D%/member.c %D%/member.h \
+	%D%/member_channel.c %D%/member_channel.h \
+	%D%/member_log.c %D%/member_log.h \
+	%D%/member_private.h \
+	%D%/member_status.c \
+	%D%/moving.c %D%/moving.h \
+	%D%/own_etcd.h \
+	%D%/reach.c %D%/reach.h \
+	%D%/registry.c %D%/registry.h \
+	%D%/renewal.c %D%/renewal.h \
+	%D%/state.c %D%/state.h \
+	%D%/watch_dispatch.c %D%/watch_dispatch.h \
+	%D%/watch_session.c %D%/watch_session.h

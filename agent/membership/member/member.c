@@ -1,0 +1,365 @@
+/*
+ * The watch session keeps the snapshot of etcd current and gives the core the registry as one view.
+ * The core then requests a lease and an active key, and takes part in the election. Each answer and
+ * each event goes to the core, and the core's next requests are carried out at once. One timer
+ * covers all the instants that the core waits for.
+ *
+ * The core handles every failure of etcd but one, a rollback of etcd's data: then the member is on
+ * hold, see member.h.
+ */
+#include "config.h"
+#include "member/member.h"
+
+#include <errno.h>
+#include <inttypes.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "base/log.h"
+#include "base/mem.h"
+#include "base/text.h"
+#include "conf/conf.h"
+#include "copy/replica.h"
+#include "identity/identity.h"
+#include "io/clock.h"
+#include "io/loop.h"
+#include "member/member_log.h"
+#include "member/cluster_identity.h"
+#include "member/core_io.h"
+#include "member/etcdconf.h"
+#include "member/member_private.h"
+#include "member/state.h"
+#include "member/watch_session.h"
+#include "record/records.h"
+
+#define STOP_DEADLINE (1500 * USEC_PER_MSEC)
+
+static void member_pump(struct member *m);
+
+static void member_input(const struct coord_event *event, void *arg)
+{
+	struct member *m = arg;
+
+	if (member_held(m))
+		return;
+	coord_input(m->coord, loop_now(m->loop), event);
+}
+
+/* ---- the snapshot of etcd ---- */
+
+static void member_on_moved(void *arg)
+{
+	struct member *m = arg;
+
+	member_pump(m);
+	member_log_update(m->member_log, coord_roster(m->coord));
+}
+
+static void member_on_lost(void *arg)
+{
+	struct member *m = arg;
+
+	loop_defer_schedule(m->notify);
+}
+
+/* ---- the core ---- */
+
+static void member_log_transition(const struct action *a)
+{
+	if (a->from && a->to)
+		log_info(a->machine, "%s -> %s (%s)", a->from, a->to, a->reason);
+	else
+		log_info(a->machine, "%s", a->reason);
+}
+
+/* Carries out all that the core requests now. To be called after each event that the core gets. */
+static void member_pump(struct member *m)
+{
+	struct action action;
+
+	if (member_held(m))
+		return;
+	while (coord_next(m->coord, loop_now(m->loop), &action)) {
+		if (action.kind == ACTION_NOTIFY)
+			member_log_transition(&action);
+		else
+			core_io_execute(m->core_io, &action);
+	}
+	loop_timer_at(m->wake, coord_wakeup(m->coord));
+	loop_defer_schedule(m->notify);
+	if (m->stopped && coord_done(m->coord))
+		loop_timer_after(m->stopping, 0);
+}
+
+static void member_on_wake(void *arg)
+{
+	struct member *m = arg;
+	struct coord_event event = {.kind = COORD_TICK};
+
+	member_input(&event, m);
+	member_pump(m);
+}
+
+static void member_on_reply(const struct reply *reply, void *arg)
+{
+	struct member *m = arg;
+	struct coord_event event = {.kind = COORD_REPLY, .reply = reply};
+	bool failed = reply->outcome == OUTCOME_UNKNOWN || reply->outcome == OUTCOME_ERROR;
+
+	free(m->failure);
+	/* a failure without a text did not come from etcd, and is logged already */
+	m->failure = failed && reply->text && *reply->text ? xstrdup(reply->text) : NULL;
+	member_input(&event, m);
+	member_pump(m);
+}
+
+static void member_on_notify(void *arg)
+{
+	struct member *m = arg;
+
+	m->changed(m->arg);
+}
+
+/* ---- an etcd that was rolled back ---- */
+
+static void member_on_held(void *arg)
+{
+	struct member *m = arg;
+
+	core_io_free(TAKE(m->core_io));
+	loop_timer_at(m->wake, USEC_NEVER);
+	loop_defer_schedule(m->notify);
+	if (m->stopped)
+		loop_timer_after(m->stopping, 0);
+}
+
+static void member_on_notice(const struct etcd_notice *notice, void *arg)
+{
+	struct member *m = arg;
+
+	cluster_identity_notice(m->cluster, notice);
+	loop_defer_schedule(m->notify);
+}
+
+/* ---- life ---- */
+
+static struct coord *make_coord(
+	struct member *m, const struct member_config *config, const char *instance)
+{
+	const struct state_lease lease =
+		state_lease(m->state, m->identity->bundle->id, m->identity->name);
+	struct coord_config cc = {
+		.name = m->identity->name,
+		.instance = instance,
+		.ttl = config->conf->member.ttl / USEC_PER_SEC,
+		.seed = random_u64(),
+	};
+
+	*(lease.ttl == cc.ttl ? &cc.saved_lease : &cc.old_lease) = lease.id;
+	return coord_new(&cc, loop_now(m->loop));
+}
+
+static struct core_io *make_core_io(
+	struct member *m, const struct member_config *config, const char *instance)
+{
+	struct active_record active = {.since = clock_wall(), .port = config->conf->member.port};
+	CLEANUP(freep) char *value = NULL;
+	struct core_io_config cc = {
+		.loop = m->loop,
+		.etcd = m->etcd,
+		.state = m->state,
+		.identity = m->identity,
+		.keyring = config->keyring,
+		.history = config->history,
+		.roster = coord_roster(m->coord),
+		.member = m,
+		.ttl = config->conf->member.ttl,
+	};
+
+	snprintf(active.address, sizeof(active.address), "%s", config->address);
+	snprintf(active.version, sizeof(active.version), "%s", PACKAGE_VERSION);
+	snprintf(active.boot, sizeof(active.boot), "%s", instance);
+	identity_public(m->identity, active.public_key);
+	value = active_record_encode(&active);
+	cc.active_value = value;
+	return core_io_new(&cc, member_on_reply, m);
+}
+
+static int make_etcd(struct member *m, const struct member_config *config, struct err *err)
+{
+	CLEANUP(freep) char *identity_key = xasprintf("%scollective", m->ec->prefix);
+	struct etcd_config ec = etcdconf_client(m->ec);
+	int rc;
+
+	ec.cluster_id = cluster_identity_known(m->cluster)->cluster_id;
+	ec.raft_term = cluster_identity_known(m->cluster)->raft_term;
+	ec.identity_key = identity_key;
+	ec.connect_timeout = config->conf->member.ttl / 6;
+	ec.notice = member_on_notice;
+	ec.arg = m;
+	rc = etcd_new(&m->etcd, m->loop, config->http, &ec, err);
+	if (rc == 0)
+		cluster_identity_attach(m->cluster, m->etcd, identity_key);
+	return rc;
+}
+
+static void member_on_stopping(void *arg)
+{
+	struct member *m = arg;
+	void (*stopped)(void *arg) = TAKE(m->stopped);
+
+	if (stopped)
+		stopped(m->stopped_arg);
+}
+
+static struct watch_session *make_session(struct member *m, const struct member_config *config)
+{
+	const struct watch_session_config fc = {
+		.loop = m->loop,
+		.etcd = m->etcd,
+		.cluster = m->cluster,
+		.coord = m->coord,
+		.disk = config->disk,
+		.dispatch = {.identity = m->identity,
+			.keyring = config->keyring,
+			.orders = config->orders,
+			.history = config->history,
+			.prefix = m->ec->prefix},
+		.state_dir = config->conf->paths.state_dir,
+		.adopt = config->adopt,
+		.input = member_input,
+		.moved = member_on_moved,
+		.lost = member_on_lost,
+		.arg = m,
+	};
+
+	return watch_session_new(&fc);
+}
+
+static int connect_etcd(struct member *m, const struct member_config *config, struct err *err)
+{
+	const struct cluster_identity_config cluster = {
+		.loop = config->loop,
+		.state = config->state,
+		.collective_id = config->identity->bundle->id,
+		.epoch = config->identity->bundle->epoch,
+		.adopt = config->adopt,
+		.held = member_on_held,
+		.arg = m,
+	};
+	const char *trouble = etcdconf_trouble(config->conf, m->identity->bundle);
+	int rc = cluster_identity_new(&m->cluster, &cluster, err);
+
+	if (trouble)
+		log_warning("member", "%s", trouble);
+	if (rc == 0)
+		rc = etcdconf_make(&m->ec, config->conf, m->identity->bundle, m->identity, err);
+	return rc == 0 ? make_etcd(m, config, err) : rc;
+}
+
+int member_new(struct member **ret, const struct member_config *config, struct err *err)
+{
+	struct member *m = xcalloc(1, sizeof(*m));
+	char instance[64];
+	int rc;
+
+	m->loop = config->loop;
+	m->identity = config->identity;
+	m->state = config->state;
+	m->changed = config->changed;
+	m->arg = config->arg;
+	m->wake = loop_timer_new(m->loop, "member", member_on_wake, m);
+	m->stopping = loop_timer_new(m->loop, "stopping", member_on_stopping, m);
+	m->notify = loop_defer_new(m->loop, member_on_notify, m);
+	m->member_log = member_log_new(m->loop, m->identity->name);
+	rc = connect_etcd(m, config, err);
+	if (rc < 0) {
+		member_free(m);
+		return rc;
+	}
+	snprintf(instance, sizeof(instance), "%.36s-%08" PRIx64, state_boot_id(m->state),
+		random_u64() >> 32);
+	m->coord = make_coord(m, config, instance);
+	m->core_io = make_core_io(m, config, instance);
+	m->session = make_session(m, config);
+	loop_timer_at(m->wake, coord_wakeup(m->coord));
+	if (member_held(m))
+		member_on_held(m);
+	*ret = m;
+	return 0;
+}
+
+int member_reconfigure(struct member *m, const struct conf *conf, struct err *err)
+{
+	CLEANUP(etcdconf_freep) struct etcdconf *ec = NULL;
+	struct etcd_config config;
+	int rc = etcdconf_make(&ec, conf, m->identity->bundle, m->identity, err);
+
+	if (rc < 0)
+		return rc;
+	config = etcdconf_client(ec);
+	rc = etcd_reconfigure(m->etcd, &config, err);
+	if (rc < 0)
+		return rc;
+	/* others keep pointers to the prefix, which is the same */
+	free(ec->prefix);
+	ec->prefix = TAKE(m->ec->prefix);
+	etcdconf_free(m->ec);
+	m->ec = TAKE(ec);
+	return 0;
+}
+
+void member_free(struct member *m)
+{
+	if (!m)
+		return;
+	core_io_free(m->core_io);
+	watch_session_free(m->session);
+	etcd_free(m->etcd);
+	cluster_identity_free(m->cluster);
+	coord_free(m->coord);
+	loop_timer_free(m->wake);
+	loop_timer_free(m->stopping);
+	member_log_free(m->member_log);
+	loop_defer_free(m->notify);
+	etcdconf_free(m->ec);
+	free(m->failure);
+	free(m->trouble);
+	free(m);
+}
+
+void member_stop(struct member *m, void (*done)(void *arg), void *arg)
+{
+	struct coord_event event = {.kind = COORD_STOP};
+
+	m->stopped = done;
+	m->stopped_arg = arg;
+	loop_timer_after(m->stopping, member_held(m) ? 0 : STOP_DEADLINE);
+	cluster_identity_save(m->cluster);
+	member_input(&event, m);
+	member_pump(m);
+}
+
+int member_resign(struct member *m, struct err *err)
+{
+	struct coord_event event = {.kind = COORD_RESIGN};
+
+	if (!member_leads(m))
+		return err_set(err, -EPERM, "%s is not the leader", m->identity->name);
+	member_input(&event, m);
+	member_pump(m);
+	return 0;
+}
+
+void member_leave(struct member *m)
+{
+	/* an empty registry, which may be out of date */
+	const struct coord_event events[] = {{.kind = COORD_VIEW_BEGIN},
+		{.kind = COORD_VIEW_END, .revision = replica_revision(member_replica(m))},
+		{.kind = COORD_VIEW_LOST}};
+
+	m->left = true;
+	for (size_t i = 0; i < ARRAY_SIZE(events); i++)
+		member_input(&events[i], m);
+	member_pump(m);
+}

@@ -1,0 +1,165 @@
+#include "config.h"
+#include "member/member_channel.h"
+
+#include <errno.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "base/mem.h"
+#include "base/text.h"
+#include "copy/replica.h"
+#include "core/roster.h"
+#include "identity/identity.h"
+#include "member/member.h"
+#include "record/records.h"
+#include "trust/cert.h"
+
+/* The registry has the address with which the member has joined, the active key that of the running agent. */
+static void describe(const struct roster_member *m, struct channel_member *ret)
+{
+	bool active = m->is_active && *m->active.value;
+
+	snprintf(ret->name, sizeof(ret->name), "%s", m->name);
+	snprintf(ret->address, sizeof(ret->address), "%s", active ? m->active.value : m->address);
+	snprintf(ret->key, sizeof(ret->key), "%s", m->key);
+	ret->port = active && m->active.port ? m->active.port : m->port;
+}
+
+static const struct roster_member *find_key(const struct roster *roster, const char *key)
+{
+	const struct roster_member *all[ROSTER_MAX];
+	unsigned n = roster_list(roster, 0, NULL, all, ROSTER_MAX);
+
+	for (unsigned i = 0; i < MIN(n, ROSTER_MAX); i++) {
+		if (text_eq(all[i]->key, key))
+			return all[i];
+	}
+	return NULL;
+}
+
+/* Looks for a member in the copy of the registry, by name or by key. */
+struct copy_search {
+	const struct bundle *bundle;
+	const char *name, *key;
+	struct channel_member *ret;
+	bool found;
+};
+
+static void copy_search_on_key(const struct store_kv *kv, void *arg)
+{
+	static const char folder[] = "members/";
+	const size_t skip = sizeof(folder) - 1;
+	struct copy_search *search = arg;
+	struct member_record record;
+	char name[NAME_MAX_LEN + 1];
+
+	if (search->found || kv->key_len <= skip || kv->key_len - skip >= sizeof(name) ||
+		memcmp(kv->key, folder, skip) != 0)
+		return;
+	snprintf(name, sizeof(name), "%.*s", (int)(kv->key_len - skip), kv->key + skip);
+	if ((search->name && !text_eq(name, search->name)) ||
+		member_record_decode(
+			&record, name, kv->value, kv->value_len, search->bundle, NULL) < 0 ||
+		(search->key && !text_eq(record.key, search->key)))
+		return;
+	snprintf(search->ret->name, sizeof(search->ret->name), "%s", record.name);
+	snprintf(search->ret->address, sizeof(search->ret->address), "%s", record.address);
+	snprintf(search->ret->key, sizeof(search->ret->key), "%s", record.key);
+	search->ret->port = record.port;
+	search->found = true;
+}
+
+static bool on_find(const char *name, const char *key, struct channel_member *ret, void *arg)
+{
+	const struct member_channel_config *config = arg;
+	const struct roster *roster = member_roster(config->member);
+	struct copy_search search = {
+		.bundle = config->identity->bundle, .name = name, .key = key, .ret = ret};
+	const struct roster_member *found;
+
+	/* etcd has not answered since the start: the last known registry is on disk */
+	if (!roster_complete(roster)) {
+		replica_each_other(member_replica(config->member), copy_search_on_key, &search);
+		return search.found;
+	}
+	found = key ? find_key(roster, key) : roster_find(roster, name);
+	if (!found || !found->valid)
+		return false;
+	describe(found, ret);
+	return true;
+}
+
+static void on_member_key(const struct store_kv *kv UNUSED, void *arg)
+{
+	*(bool *)arg = true;
+}
+
+static bool on_has_present_registry(void *arg)
+{
+	const struct member_channel_config *config = arg;
+
+	return member_quorum(config->member) && member_view_age(config->member) == 0;
+}
+
+static bool on_has_registry(void *arg)
+{
+	const struct member_channel_config *config = arg;
+	bool found = roster_complete(member_roster(config->member));
+
+	if (!found)
+		replica_each_below(
+			member_replica(config->member), "members/", on_member_key, &found);
+	return found;
+}
+
+static int on_trust(const char *certificate, struct err *err, void *arg)
+{
+	const struct member_channel_config *config = arg;
+	CLEANUP(cert_freep) struct cert *cert = NULL;
+	int rc = cert_parse(&cert, certificate, err);
+
+	if (rc < 0)
+		return rc;
+	if (text_eq(cert->hash, config->identity->key_hash))
+		return err_set(err, -ELOOP, "this is the address of this server itself");
+	return cert_check_issuer(certificate, config->identity->bundle->ca_certificate, err);
+}
+
+static int on_open(struct link_stream *stream, const char *member, const json *subject,
+	struct err *err, void *arg)
+{
+	const struct member_channel_config *config = arg;
+
+	return config->open(stream, member, subject, err, config->arg);
+}
+
+static int on_identify(const char **ret_certificate, char **ret_key, struct err *err, void *arg)
+{
+	const struct member_channel_config *config = arg;
+
+	*ret_certificate = config->identity->certificate;
+	if (!*ret_certificate)
+		return err_set(err, -ENOENT,
+			"this server has no certificate to show: run collective gencert");
+	return privkey_pem(config->identity->key, ret_key, err);
+}
+
+struct channel *member_channel_new(const struct member_channel_config *config)
+{
+	const struct channel_config channel_config = {
+		.loop = config->loop,
+		.name = config->identity->name,
+		.version = PACKAGE_VERSION,
+		.collective = config->identity->bundle->id,
+		.epoch = config->identity->bundle->epoch,
+		.ops = {.find = on_find,
+			.has_registry = on_has_registry,
+			.has_present_registry = on_has_present_registry,
+			.trust = on_trust,
+			.identify = on_identify,
+			.open = on_open},
+		.arg = (void *)config,
+	};
+
+	return channel_new(&channel_config);
+}

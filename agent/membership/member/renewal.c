@@ -1,0 +1,182 @@
+#include "config.h"
+#include "member/renewal.h"
+
+#include "base/log.h"
+#include "base/mem.h"
+#include "base/num.h"
+#include "base/text.h"
+#include "conf/conf.h"
+#include "identity/address.h"
+#include "identity/certmaker.h"
+#include "identity/identity.h"
+#include "io/clock.h"
+#include "io/loop.h"
+#include "member/member.h"
+
+#define CHECK_PERIOD (3600 * USEC_PER_SEC)
+#define SOON	     (60 * USEC_PER_SEC)
+#define DAY	     (86400 * USEC_PER_SEC)
+
+struct renewal {
+	struct renewal_config config;
+	struct loop_timer *timer;
+	struct certmaker *maker; /* NULL: no certificate is being made */
+	const char *why;	 /* the certificate is due for renewal */
+	bool failed;		 /* the last attempt: the next one waits */
+	int warned_days;	 /* the last warning was for so many days; 0: there was none */
+};
+
+static void warn_of_expiry(struct renewal *r, usec_t left)
+{
+	static const int days[] = {1, 7, 30};
+	char text[NUM_DURATION_MAX];
+
+	for (size_t i = 0; i < ARRAY_SIZE(days); i++) {
+		if (left > days[i] * DAY)
+			continue;
+		if (r->warned_days == days[i])
+			return;
+		r->warned_days = days[i];
+		if (left <= 0)
+			log_error("certificate", "it has expired: run collective gencert");
+		else
+			log_warning("certificate", "it expires in %s: run collective gencert",
+				num_format_duration(left, text));
+		return;
+	}
+	r->warned_days = 0;
+}
+
+static bool member_is_active(const struct member *member)
+{
+	return member && text_eq(member_state(member), "active");
+}
+
+static bool renewal_is_due(const struct renewal *r, usec_t now, const char **ret_why)
+{
+	const struct identity *id = *r->config.identity;
+
+	if (!id->bundle)
+		return false;
+	/* no certificate fits the key: only an active member has proved that the registry knows this key */
+	if (!id->certificate && !member_is_active(*r->config.member))
+		return false;
+	if (!id->certificate)
+		*ret_why = "there was none that fits the key";
+	else if (cert_check_issuer(id->certificate, id->bundle->ca_certificate, NULL) < 0)
+		*ret_why = "it was not the collective's";
+	else if (cert_renewal_due(id->facts, now))
+		*ret_why = now < id->facts->not_before
+				   ? "it was not valid yet: the clock was ahead when it was made"
+				   : "two thirds of its life were over";
+	else
+		return false;
+	return true;
+}
+
+static void renewal_finish(struct renewal *r, int rc, const char *error)
+{
+	r->failed = rc < 0;
+	if (rc < 0) {
+		log_error("certificate", "it is due for renewal (%s), but: %s", r->why, error);
+		return;
+	}
+	log_info("certificate", "renewed (%s), serial %s", r->why,
+		(*r->config.identity)->facts->serial);
+	r->config.renewed(r->config.arg);
+}
+
+static void renewal_on_made(int rc, const char *error, void *arg)
+{
+	struct renewal *r = arg;
+
+	r->maker = NULL;
+	renewal_finish(r, rc, error);
+}
+
+/* at_once: within the call, because the loop does not run yet. */
+static void renewal_begin(struct renewal *r, usec_t now, bool at_once)
+{
+	struct certmaker_config config = {
+		.worker = r->config.worker,
+		.identity = *r->config.identity,
+		.config_dir = r->config.conf->paths.config_dir,
+		.now = now,
+	};
+	struct address_list addresses;
+	struct err err = {""};
+
+	address_list_init(&addresses, *r->config.address, NULL, 0);
+	config.addresses = (const char *const *)addresses.at;
+	config.address_count = addresses.n;
+	if (at_once)
+		renewal_finish(r, certmaker_run(&config, &err), err.text);
+	else
+		r->maker = certmaker_new(&config, renewal_on_made, r);
+	address_list_done(&addresses);
+}
+
+static void renewal_do_check(struct renewal *r, bool at_once)
+{
+	const struct identity *id = *r->config.identity;
+	usec_t now = clock_wall();
+
+	loop_timer_after(r->timer, CHECK_PERIOD);
+	if (r->maker)
+		return;
+	if (!renewal_is_due(r, now, &r->why)) {
+		if (id->facts)
+			warn_of_expiry(r, id->facts->not_after - now);
+		return;
+	}
+	if (r->config.busy(r->config.arg))
+		loop_timer_after(r->timer, SOON);
+	else
+		renewal_begin(r, now, at_once);
+}
+
+void renewal_check(struct renewal *r)
+{
+	renewal_do_check(r, false);
+}
+
+void renewal_consider(struct renewal *r)
+{
+	const char *why;
+
+	if (renewal_is_due(r, clock_wall(), &why) &&
+		loop_timer_due(r->timer) > loop_now(r->config.loop) + SOON)
+		loop_timer_after(r->timer, r->failed ? SOON : 0);
+}
+
+static void renewal_on_timer(void *arg)
+{
+	renewal_check(arg);
+}
+
+struct renewal *renewal_new(const struct renewal_config *config)
+{
+	struct renewal *r = xcalloc(1, sizeof(*r));
+
+	r->config = *config;
+	r->timer = loop_timer_new(config->loop, "certificate", renewal_on_timer, r);
+	renewal_do_check(r, true);
+	return r;
+}
+
+void renewal_stop(struct renewal *r)
+{
+	if (!r || !r->maker)
+		return;
+	certmaker_free(TAKE(r->maker));
+	loop_timer_after(r->timer, SOON);
+}
+
+void renewal_free(struct renewal *r)
+{
+	if (!r)
+		return;
+	certmaker_free(r->maker);
+	loop_timer_free(r->timer);
+	free(r);
+}

@@ -1,0 +1,168 @@
+/*
+ * struct command: an operation of the socket that is being carried out. commands.c has the table of operations; the
+ * files command_*.c implement them.
+ *
+ * An operation gets a command, works in callbacks if it takes time, and ends the command exactly once, with
+ * command_reply(), command_status() or command_fail(). These free it and answer its request. If the client goes away,
+ * the command continues, because what it changes must not be left half done; only its answer is dropped. Commands
+ * with `ends_with_client` end then.
+ */
+#ifndef COMMAND_COMMAND_H
+#define COMMAND_COMMAND_H
+
+#include <stdbool.h>
+
+#include "api/database.h"
+#include "api/server.h"
+#include "member/founder.h"
+#include "base/list.h"
+#include "base/name.h"
+#include "base/usec.h"
+#include "enroll/invitations.h"
+#include "wire/json.h"
+
+struct agent;
+struct api_request;
+struct certmaker;
+struct commands;
+struct installed;
+struct joiner;
+struct loop_defer;
+struct loop_timer;
+struct order_change;
+struct registry_job;
+struct restore;
+struct rekey_begin;
+struct row_stream_ops;
+struct watcher;
+
+/* The error of all operations that only a member can carry out. */
+#define COMMANDS_NOT_ENABLED "Collective mode not enabled on this system"
+/* The error of operations that work for a member which is none any more, or was started again. */
+#define COMMANDS_MEMBERSHIP_CHANGED "the membership has changed meanwhile"
+/* The error while commands_busy() is true. */
+#define COMMANDS_BUSY FOUNDER_BUSY
+/* The longest time that a command may work in one turn of the loop. */
+#define COMMAND_SLICE (4 * USEC_PER_MSEC)
+
+struct command;
+typedef void command_step_fn(struct command *cmd);
+/* Begins an operation. The message is valid until the command ends. */
+typedef void command_fn(struct command *cmd, const json *message);
+/* See api_written_fn. */
+typedef void command_written_fn(struct command *cmd, int rc, const char *why, struct plan *plan);
+
+struct command {
+	struct list link;
+	struct commands *commands;
+	struct agent *agent;
+	struct api_request *req;
+	struct loop_timer *deadline;
+	void (*ready)(
+		struct command *cmd, bool late); /* see command_wait(); NULL: it does not wait */
+	command_fn *begin;			 /* restore: when the server has a database */
+	command_step_fn *go;			 /* the next step after command_when_…() */
+	struct loop_defer *later;		 /* command_later() */
+	command_step_fn *step;			 /* that it calls; NULL: none */
+	const struct row_stream_ops *rows;	 /* command_rows() */
+	/* What the operation works with; NULL: it does not need that, or not any more. */
+	struct founder_wait founding; /* linked while it waits */
+	struct joiner *joiner;
+	struct installed *etcd; /* join: the etcd that is installed on this server */
+	const json *message;	/* join, restore: until they have begun; NULL: they have */
+	struct registry_job *job;
+	struct certmaker *maker;
+	struct restore *restore;
+	struct rekey_begin *rekey;
+	struct order_change *order;
+	struct watcher *watch;
+	struct api_write *write; /* command_write(); NULL: no plan is being written */
+	command_written_fn *written;
+	struct invitations_wait disk; /* command_when_written() */
+	char *token;		      /* of an invitation; secret */
+	char *why;		      /* revoke: the error to end with; NULL: none */
+	char name[NAME_MAX_LEN +
+		  1];	  /* of the member that the command is about; rekey: of the key */
+	char *reason;	  /* of an order */
+	int64_t revision; /* command_order(): the local copy must have it before the next step */
+	bool nonvoting;
+	usec_t ttl;
+	bool made_certificate;
+	bool rescuing; /* it waits for agent_etcd_rescue() */
+	bool migrates; /* it waits for agent_migration_begin() */
+	/* The data of one operation, freed with the command. A command with data ends when this server ceases to be a
+	 * member. */
+	void *work;
+	void (*work_done)(void *work);
+	bool writes;	       /* command_when_writable() */
+	bool endless;	       /* it waits for others, so it is ended when the agent stops */
+	bool ends_with_client; /* it ends when the client goes away */
+};
+
+struct command *command_new(struct commands *c, struct api_request *req);
+/* Sets work to size zeroed bytes, and returns it. work_done frees what it has at the end; NULL: nothing. */
+void *command_work(struct command *cmd, size_t size, void (*work_done)(void *work));
+/* Calls step once from the loop, after the work of others. */
+void command_later(struct command *cmd, command_step_fn *step);
+/* True: the client reads slowly, so nothing more is to be sent now; step is called when it has read all replies. */
+bool command_congested(struct command *cmd, command_step_fn *step);
+/* Has a plan written to etcd, and calls written with the result; takes plan. One at a time. */
+void command_write(struct command *cmd, struct plan *plan, command_written_fn *written);
+/* Calls ready now, after each change of the member's state, and once after limit (late: true), until ready ends the
+ * command or calls command_waited(). */
+void command_wait(struct command *cmd, void (*ready)(struct command *cmd, bool late), usec_t limit);
+/* Ends a command_wait() whose command continues. */
+void command_waited(struct command *cmd);
+/* Calls go when this member may write to etcd, or when waiting for that is pointless, for example without quorum.
+ * So go must check. It waits for a member that has just started, or that can't register before the lease of its
+ * former run has ended. */
+void command_when_registered(struct command *cmd, command_step_fn *go);
+/* Calls go, perhaps within the call, when this member's copy of the database is current (command_current_db()), or when
+ * waiting for that is pointless. So go must check. */
+void command_when_current(struct command *cmd, command_step_fn *go);
+/* Calls go, perhaps within the call, when the invitation store as it is now has been written to disk. If it can't be
+ * written, the command fails. */
+void command_when_written(struct command *cmd, command_step_fn *go);
+
+/* These end the command and free it. reply is taken. */
+void command_reply(struct command *cmd, json *reply);
+void command_status(struct command *cmd, const char *status);
+void command_fail(struct command *cmd, const char *why);
+/* Evaluates the result rc and why of a change. True: it was applied, and the command continues. False: the command
+ * has failed with why. If the outcome is not known (-EINPROGRESS), the error says so and names a command that shows
+ * it: for example, what is "mgt2 was deleted" and shown_by "collective show". */
+bool command_applied(
+	struct command *cmd, int rc, const char *why, const char *what, const char *shown_by);
+
+/* The operations. */
+command_fn command_invite, command_join, command_invitations, command_revoke, command_log;
+command_fn command_secret, command_rekey;
+command_fn command_dump, command_restore;
+command_fn command_gencert, command_adopt, command_delete, command_resign;
+command_fn command_pause, command_resume, command_history;
+command_fn command_watch;
+command_fn command_hardware;
+command_fn command_claim, command_nodes, command_candidates;
+command_fn command_rescue;
+command_fn command_migrate;
+command_fn command_plan, command_drain, command_undrain, command_rebalance;
+
+/* For commands.c, which frees what a command still has. NULL is fine. */
+void restore_free(struct restore *restore);
+void watcher_free(struct watcher *watcher);
+/* Ends a `watch` with an event "end" that has this reason. */
+void watcher_end(struct command *cmd, const char *reason);
+/* The number of open `watch` commands whose clients have this access. */
+unsigned commands_watchers(const struct commands *c, enum api_access access);
+
+/* A text in the message; NULL: there is none, and the command has failed. */
+const char *command_argument(struct command *cmd, const json *message, const char *name);
+/* Sets cmd->name to the message's "member", which need not exist. False: it is no name, and the command has failed. */
+bool command_member_argument(struct command *cmd, const json *message);
+
+/* {"status":status}, new. */
+json *command_status_json(const char *status);
+/* The end of "node" or "nodes". */
+#define PLURAL(n) ((n) == 1 ? "" : "s")
+
+#endif

@@ -1,0 +1,166 @@
+/*
+ * invite: a standalone server first founds a collective (member/founder.h), becomes its first member, and waits until
+ * it may write. Then the invitation is stored, and the answer has its token.
+ */
+#include "config.h"
+#include "command/command.h"
+
+#include <errno.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "app/agent.h"
+#include "join/join_listener.h"
+#include "base/log.h"
+#include "base/mem.h"
+#include "base/num.h"
+#include "base/text.h"
+#include "command/commands.h"
+#include "command/leave_alone.h"
+#include "enroll/invitations.h"
+#include "identity/identity.h"
+#include "io/clock.h"
+#include "member/member.h"
+#include "member/registry.h"
+#include "trust/token.h"
+
+#define TTL_DEFAULT 86400	 /* seconds */
+#define TTL_MAX	    (30 * 86400) /* seconds */
+
+/* ---- invite ---- */
+
+static int invite_check(struct agent *agent, const char *name, struct err *err)
+{
+	const struct roster_member *existing = roster_find(member_roster(agent->member), name);
+	int rc = registry_may_write(agent->member, err);
+
+	if (rc < 0)
+		return rc;
+	if (existing && existing->is_active)
+		return err_set(err, -EBUSY,
+			"%s is an active member of the collective: stop its agent first to "
+			"replace it",
+			name);
+	return registry_room(member_roster(agent->member), name, err);
+}
+
+static int invite_add(struct command *cmd, struct err *err)
+{
+	struct agent *agent = cmd->agent;
+	struct token_psk psk;
+	int rc;
+
+	rc = invite_check(agent, cmd->name, err);
+	if (rc == 0)
+		rc = join_listener_open(agent->join_listener, err);
+	if (rc == 0)
+		rc = token_make(cmd->name, &cmd->token, &psk, err);
+	if (rc < 0)
+		return rc;
+	rc = invitations_add(join_listener_invitations(agent->join_listener), cmd->name,
+		!cmd->nonvoting, psk.identity, psk.key, clock_wall(), cmd->ttl, err);
+	token_psk_wipe(&psk);
+	return rc;
+}
+
+static void invite_written(struct command *cmd)
+{
+	char ttl[NUM_DURATION_MAX];
+	json *reply = json_new_object();
+
+	log_info("enroll", "%s was invited%s, for %s", cmd->name,
+		cmd->nonvoting ? " (nonvoting)" : "", num_format_duration(cmd->ttl, ttl));
+	json_set_str(reply, "invitation", cmd->token);
+	if (cmd->made_certificate)
+		json_set_str(reply, "certificate", "generated");
+	command_reply(cmd, reply);
+}
+
+static void invite_finish(struct command *cmd)
+{
+	struct err err = {""};
+
+	if (invite_add(cmd, &err) < 0)
+		command_fail(cmd, err.text);
+	else
+		command_when_written(cmd, invite_written);
+}
+
+static void invite_begin(struct command *cmd)
+{
+	command_leave_alone(cmd, invite_finish);
+}
+
+static void invite_on_founded(
+	struct founder_wait *wait, int rc, const char *why, bool made_certificate)
+{
+	struct command *cmd = CONTAINER_OF(wait, struct command, founding);
+
+	cmd->made_certificate = made_certificate;
+	if (rc < 0)
+		command_fail(cmd, why);
+	else
+		command_when_registered(cmd, invite_begin);
+}
+
+static int invite_parse_name(const json *message, char ret[NAME_MAX_LEN + 1], struct err *err)
+{
+	CLEANUP(freep) char *name = NULL;
+	const char *given;
+	size_t len;
+	int rc = json_str(message, "name", &given, err);
+
+	if (rc < 0)
+		return rc;
+	len = strlen(given);
+	given = text_trim(given, &len);
+	name = xstrndup(given, len);
+	rc = name_check(name, err);
+	if (rc < 0)
+		return rc;
+	if (founder_is_localhost(name))
+		return err_set(err, -EINVAL,
+			"every server is named localhost: invite it under a name of its own");
+	memcpy(ret, name, len + 1);
+	return 0;
+}
+
+static int invite_parse(
+	const struct agent *agent, const json *message, struct command *ret, struct err *err)
+{
+	const char *role;
+	int64_t ttl;
+	int rc;
+
+	rc = invite_parse_name(message, ret->name, err);
+	if (rc == 0 && text_eq(ret->name, agent->identity->name))
+		rc = err_set(err, -EINVAL, "%s is this server's own name", ret->name);
+	if (rc == 0)
+		rc = json_str_or(message, "role", NULL, &role, err);
+	if (rc == 0 && role && !text_eq(role, "nonvoting") && !text_eq(role, "voting"))
+		rc = err_set(err, -EINVAL, "the role must be voting or nonvoting");
+	if (rc == 0)
+		rc = json_i64_or(message, "ttl", TTL_DEFAULT, &ttl, err);
+	if (rc == 0 && (ttl < 1 || ttl > TTL_MAX))
+		rc = err_set(err, -ERANGE,
+			"an invitation can be good for 1 second to 30 days, not %lld seconds",
+			(long long)ttl);
+	if (rc < 0)
+		return rc;
+	ret->nonvoting = text_eq(role, "nonvoting");
+	ret->ttl = ttl * USEC_PER_SEC;
+	return 0;
+}
+
+void command_invite(struct command *cmd, const json *message)
+{
+	struct err err = {""};
+
+	cmd->founding.done = invite_on_founded;
+	if (invite_parse(cmd->agent, message, cmd, &err) < 0)
+		command_fail(cmd, err.text);
+	else if (cmd->agent->member)
+		command_when_registered(cmd, invite_begin);
+	else
+		founder_ask(cmd->agent->founder, false, &cmd->founding);
+}

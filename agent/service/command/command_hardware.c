@@ -1,0 +1,41 @@
+/*
+ * hardware: what `collective hardware` has to know of the agent.
+ *
+ *     {"operation":"hardware"}        {"socket":PATH,"member":NAME|null,"nodes":N,"writable":false}
+ *
+ * socket: where the program is expected that drives the hardware. member: also the name of a server that becomes a
+ * member with its first node. nodes: how many nodes this member manages. writable: nodes can be imported now.
+ */
+#include "config.h"
+#include "command/command.h"
+
+#include "app/agent.h"
+#include "member/founder.h"
+#include "base/macros.h"
+#include "command/row_stream.h"
+#include "conf/conf.h"
+#include "identity/identity.h"
+#include "member/registry.h"
+#include "model/db.h"
+
+void command_hardware(struct command *cmd, const json *message UNUSED)
+{
+	const struct agent *agent = cmd->agent;
+	bool founds = !agent->member && founder_serves_changes(agent->founder);
+	const char *name = agent->member || founds ? agent->identity->name : NULL;
+	const struct db *db = agent->member ? command_db(cmd, NULL) : NULL;
+	const struct bitset *nodes = NULL;
+	struct err err = {""};
+	usec_t age;
+	json *reply = json_new_object();
+
+	if (db)
+		nodes = agent->identity->bundle->alone ? db_nodes(db) : db_managed_by(db, name);
+	json_set_str(reply, "socket", agent->conf->hardware.socket);
+	json_set_str(reply, "member", name);
+	json_set_number(reply, "nodes", nodes ? (int64_t)bitset_count(nodes) : 0);
+	json_set_bool(reply, "writable",
+		founds || (agent->member && registry_may_write(agent->member, &err) == 0 &&
+				  command_current_db(agent, &age, &err)));
+	command_reply(cmd, reply);
+}

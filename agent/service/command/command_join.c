@@ -1,0 +1,283 @@
+/*
+ * join: member/joiner.h redeems the invitation and installs the bundle. Then the agent becomes a member and waits some
+ * seconds until it is active, so that a `collective show` right after the join lists it.
+ */
+#include "config.h"
+#include "command/command.h"
+
+#include <errno.h>
+#include <stdio.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "app/agent.h"
+#include "join/join_listener.h"
+#include "base/log.h"
+#include "base/mem.h"
+#include "base/text.h"
+#include "command/commands.h"
+#include "command/leaving.h"
+#include "command/row_stream.h"
+#include "conf/conf.h"
+#include "core/roster.h"
+#include "etcd/client.h"
+#include "identity/identity.h"
+#include "io/clock.h"
+#include "io/loop.h"
+#include "member/etcd_version.h"
+#include "member/joiner.h"
+#include "member/member.h"
+#include "supervisor/installed.h"
+
+#define JOINED_LIMIT (8 * USEC_PER_SEC)
+
+static void join_failed(struct command *cmd, const char *why)
+{
+	json *reply = json_new_object();
+
+	json_set_str(reply, "error", why);
+	if (cmd->made_certificate)
+		json_set_str(reply, "certificate", "generated");
+	command_reply(cmd, reply);
+}
+
+/* The member's name comes from the invitation. Warns if it is not this server's host name: the token may have been
+ * made for another server. */
+static void join_warn_of_name(const struct command *cmd, json *warnings)
+{
+	const char *name = cmd->agent->identity->name;
+	CLEANUP(freep) char *text = NULL;
+	char host[256] = "";
+
+	gethostname(host, sizeof(host) - 1);
+	host[strcspn(host, ".")] = '\0';
+	if (text_eq(host, name) || (text_starts(name, host) && name[strlen(host)] == '.'))
+		return;
+	text = xasprintf(
+		"this server (host name %s) joined as %s, for whom the invitation was made", host,
+		name);
+	json_add_str(warnings, text);
+}
+
+/* The version of the etcd that the collective runs; "": not known yet. */
+static const char *join_etcd_version(struct member *member)
+{
+	struct etcd_status status;
+
+	etcd_status(member_etcd(member), &status);
+	for (size_t i = 0; i < status.n; i++) {
+		if (*status.endpoints[i].version)
+			return status.endpoints[i].version;
+	}
+	return "";
+}
+
+/* Warns if this server can't keep a copy of etcd's data. It is a member all the same. */
+static void join_warn_of_etcd(const struct command *cmd, json *warnings)
+{
+	struct member *member = cmd->agent->member;
+	const struct roster_member *own =
+		member ? roster_find(member_roster(member), member_name(member)) : NULL;
+	CLEANUP(freep) char *text = NULL;
+	struct err why = {""};
+
+	if (!member || !cmd->agent->identity->bundle->own_etcd || (own && !own->voting))
+		return;
+	if (etcd_version_check(installed_version(cmd->etcd), installed_trouble(cmd->etcd),
+		    join_etcd_version(member), &why) == 0)
+		return;
+	text = xasprintf(
+		"%s can't keep the database of the collective: %s", member_name(member), why.text);
+	json_add_str(warnings, text);
+}
+
+static void join_ready(struct command *cmd, bool late)
+{
+	json *reply, *warnings;
+
+	if (cmd->agent->member && !member_settled(cmd->agent->member) && !late)
+		return;
+	reply = command_status_json("Success");
+	warnings = json_new_array();
+	join_warn_of_name(cmd, warnings);
+	join_warn_of_etcd(cmd, warnings);
+	if (json_count(warnings))
+		json_set(reply, "warnings", warnings);
+	else
+		json_free(warnings);
+	if (cmd->made_certificate)
+		json_set_str(reply, "certificate", "generated");
+	command_reply(cmd, reply);
+}
+
+static void join_on_joined(const struct joiner_result *result, void *arg)
+{
+	struct command *cmd = arg;
+	struct agent *agent = cmd->agent;
+	struct err err = {""};
+	int rc;
+
+	cmd->joiner = NULL;
+	cmd->made_certificate |= result->made_certificate;
+	if (result->rc < 0) {
+		join_listener_hold(agent->join_listener, false);
+		log_warning("join", "failed: %s", result->why);
+		join_failed(cmd, result->why);
+		return;
+	}
+	if (result->backup)
+		log_info("join", "the former configuration is kept in %s", result->backup);
+	agent_stop_member(agent);
+	rc = agent_reload_identity(agent, &err);
+	if (rc == 0)
+		rc = agent_start_member(agent, false, &err);
+	if (rc < 0) {
+		log_error("join", "%s", err.text);
+		join_failed(cmd, err.text);
+		return;
+	}
+	log_info("join", "joined the collective %s as %s", agent->identity->bundle->id,
+		agent->identity->name);
+	command_wait(cmd, join_ready, JOINED_LIMIT);
+}
+
+static void join_on_installing(void *arg)
+{
+	struct command *cmd = arg;
+
+	join_listener_hold(cmd->agent->join_listener, true);
+}
+
+static void join_begin(struct command *cmd)
+{
+	struct agent *agent = cmd->agent;
+	struct joiner_config config = {
+		.loop = agent->loop,
+		.http = agent->http,
+		.worker = agent->worker,
+		.conf = agent->conf,
+		.identity = agent->identity,
+		.etcd_version = cmd->etcd ? installed_version(cmd->etcd) : "",
+		.installing = join_on_installing,
+	};
+	const json *message = TAKE(cmd->message);
+	struct err err = {""};
+	int rc = 0;
+
+	if (commands_busy(cmd->commands))
+		rc = err_set(&err, -EBUSY, COMMANDS_BUSY);
+	if (rc == 0)
+		rc = json_str(message, "server", &config.server, &err);
+	if (rc == 0)
+		rc = json_str(message, "invitation", &config.token, &err);
+	if (rc == 0)
+		rc = joiner_new(&cmd->joiner, &config, join_on_joined, cmd, &err);
+	if (rc < 0)
+		join_failed(cmd, err.text);
+}
+
+static void join_on_version(void *arg)
+{
+	struct command *cmd = arg;
+
+	/* it is also called later, when another etcd is installed */
+	if (cmd->message)
+		join_begin(cmd);
+}
+
+/* ---- a server with nodes of its own ---- */
+
+/* "3 nodes and 1 group", new. */
+static char *join_own_text(const struct leaving_own *own)
+{
+	CLEANUP(freep) char *nodes = xasprintf("%zu node%s", own->nodes, PLURAL(own->nodes));
+	CLEANUP(freep) char *groups = xasprintf("%zu group%s", own->groups, PLURAL(own->groups));
+
+	if (!own->groups)
+		return TAKE(nodes);
+	return own->nodes ? xasprintf("%s and %s", nodes, groups) : TAKE(groups);
+}
+
+/* A server with nodes or groups of its own joins only with "discard", and when the client has written the backup that the
+ * first answer asks for. True: the command has ended. */
+static bool join_keeps_nodes(struct command *cmd, const json *message)
+{
+	struct leaving_own own = {0};
+	struct err err = {""};
+	const char *backup = NULL;
+	bool discard = false;
+	json *reply;
+	int rc = leaving_count_own(cmd, &own, &err);
+
+	if (rc == 0)
+		rc = json_bool_or(message, "discard", false, &discard, &err);
+	if (rc == 0)
+		rc = json_str_or(message, "backup", NULL, &backup, &err);
+	if (rc == 0 && ((!own.nodes && !own.groups) || (discard && backup)))
+		return false;
+	if (rc == 0 && !discard) {
+		CLEANUP(freep) char *text = join_own_text(&own);
+
+		rc = err_set(&err, -EEXIST,
+			"this server has %s of its own, which a join would remove: with --discard "
+			"they are written to a backup first, which 'collective restore' can add to "
+			"the collective",
+			text);
+	}
+	if (rc < 0) {
+		join_failed(cmd, err.text);
+		return true;
+	}
+	CLEANUP(freep)
+	char *folder = xasprintf("%s/nodes-before-join-%lld", cmd->agent->conf->paths.config_dir,
+		(long long)(clock_wall() / USEC_PER_SEC));
+	reply = json_new_object();
+	json_set_number(reply, "nodes", own.nodes);
+	json_set_number(reply, "groups", own.groups);
+	json_set_str(reply, "backup", folder);
+	command_reply(cmd, reply);
+	return true;
+}
+
+/* ---- a server whose etcd others need ---- */
+
+static void join_find_etcd(struct command *cmd)
+{
+	const struct installed_config config = {
+		.loop = cmd->agent->loop,
+		.program = cmd->agent->conf->etcd.program,
+		.changed = join_on_version,
+		.arg = cmd,
+	};
+
+	if (conf_own_etcd(cmd->agent->conf))
+		cmd->etcd = installed_new(&config);
+	if (!cmd->etcd || installed_look(cmd->etcd))
+		join_begin(cmd);
+}
+
+static usec_t join_waited(const struct command *cmd)
+{
+	return loop_now(cmd->agent->loop) - (loop_timer_due(cmd->deadline) - LEAVING_LIMIT);
+}
+
+static void join_free(struct command *cmd, bool late)
+{
+	struct err err = {""};
+
+	if (!late && leaving_takes_time(cmd->agent, join_waited(cmd)))
+		return;
+	command_waited(cmd);
+	cmd->ends_with_client = cmd->endless = false;
+	if (leaving_check(cmd->agent, &err) < 0)
+		join_failed(cmd, err.text);
+	else if (!join_keeps_nodes(cmd, cmd->message))
+		join_find_etcd(cmd);
+}
+
+void command_join(struct command *cmd, const json *message)
+{
+	cmd->message = message;
+	cmd->ends_with_client = cmd->endless = true;
+	command_wait(cmd, join_free, LEAVING_LIMIT);
+}

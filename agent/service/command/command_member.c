@@ -1,0 +1,331 @@
+/*
+ * gencert: makes a new key and certificate for this server. adopt: accepts another etcd than before. delete:
+ * removes a member from the collective. resign: gives up the leadership.
+ */
+#include "config.h"
+#include "command/command.h"
+
+#include <errno.h>
+#include <stdio.h>
+
+#include "app/agent.h"
+#include "join/join_listener.h"
+#include "base/log.h"
+#include "base/mem.h"
+#include "base/text.h"
+#include "command/commands.h"
+#include "command/leaving.h"
+#include "command/row_stream.h"
+#include "conf/conf.h"
+#include "identity/address.h"
+#include "identity/certmaker.h"
+#include "identity/identity.h"
+#include "io/clock.h"
+#include "io/loop.h"
+#include "member/member.h"
+#include "member/registry.h"
+#include "model/candidates.h"
+#include "model/db.h"
+
+#define RESIGN_LIMIT (5 * USEC_PER_SEC)
+/* for a leader to look at etcd, and to tell the others */
+#define COPY_LIMIT (10 * USEC_PER_SEC)
+
+static void gencert_on_made(int rc, const char *why, void *arg)
+{
+	struct command *cmd = arg;
+	struct agent *agent = cmd->agent;
+
+	cmd->maker = NULL;
+	if (rc < 0) {
+		command_fail(cmd, why);
+		return;
+	}
+	log_info("certificate", "made by command, serial %s", agent->identity->facts->serial);
+	if (agent->join_listener)
+		join_listener_certificate_changed(agent->join_listener);
+	command_status(cmd, "Certificate generated successfully");
+}
+
+void command_gencert(struct command *cmd, const json *message UNUSED)
+{
+	const struct agent *agent = cmd->agent;
+	struct certmaker_config config = {
+		.worker = agent->worker,
+		.identity = agent->identity,
+		.config_dir = agent->conf->paths.config_dir,
+		.new_key = true,
+		.now = clock_wall(),
+	};
+	struct address_list addresses;
+
+	if (commands_busy(cmd->commands)) {
+		command_fail(cmd, COMMANDS_BUSY);
+		return;
+	}
+	address_list_init(&addresses, agent->address, NULL, 0);
+	config.addresses = (const char *const *)addresses.at;
+	config.address_count = addresses.n;
+	cmd->maker = certmaker_new(&config, gencert_on_made, cmd);
+	address_list_done(&addresses);
+}
+
+/* Restarts the member, which loads the invitation store again; so the store must be on disk before. */
+static void adopt_go(struct command *cmd)
+{
+	struct agent *agent = cmd->agent;
+	struct err err = {""};
+
+	if (agent->stopping) {
+		/* the member is handing its leadership on, and must not be replaced now */
+		command_fail(
+			cmd, "collectived is stopping; run collective adopt again when it is back");
+		return;
+	}
+	if (invitations_settle(join_listener_invitations(agent->join_listener), &cmd->disk))
+		return;
+	log_warning("member", "etcd as it is now was accepted by command");
+	agent_stop_member(agent);
+	if (agent_start_member(agent, true, &err) < 0)
+		command_fail(cmd, err.text);
+	else
+		command_status(cmd, "Accepted etcd as it is now");
+}
+
+void command_adopt(struct command *cmd, const json *message UNUSED)
+{
+	const struct member *member = cmd->agent->member;
+
+	if (!text_eq(member_state(member), "held") &&
+		(!member_foreign(member) || member_quorum(member)))
+		command_fail(cmd, "there is nothing to adopt: etcd is the one it was");
+	else if (commands_busy(cmd->commands))
+		command_fail(cmd, COMMANDS_BUSY);
+	else
+		command_when_written(cmd, adopt_go);
+}
+
+/* ---- delete ---- */
+
+#define NODES_AT_ONCE 64 /* between two looks at the clock */
+
+/* Before the member is deleted, all nodes are checked, in slices. The answer warns about those of which the member is
+ * the manager or the only candidate. */
+struct deletion {
+	struct command *cmd;
+	struct row_names members;
+	struct candidates *candidates; /* of db at revision */
+	const struct db *db;
+	int64_t revision;
+	uint32_t next;
+	struct bitset alone; /* nodes that have no other candidate */
+	json *warnings;
+};
+
+static void deletion_done(void *work)
+{
+	struct deletion *d = work;
+
+	candidates_free(d->candidates);
+	row_names_done(&d->members);
+	bitset_done(&d->alone);
+	json_free(d->warnings);
+}
+
+static void deletion_update(struct deletion *d, const struct db *db)
+{
+	if (d->db == db && d->revision == db_revision(db))
+		return;
+	if (d->db != db) {
+		bitset_done(&d->alone);
+		d->alone = (struct bitset)BITSET_INIT;
+		d->next = 0;
+	}
+	candidates_free(d->candidates);
+	d->candidates = candidates_new(db, d->members.at, d->members.n);
+	d->db = db;
+	d->revision = db_revision(db);
+}
+
+static bool deletion_is_only_candidate(struct deletion *d, uint32_t node)
+{
+	const struct bitset *set = candidates_of(d->candidates, node, NULL, NULL);
+	uint32_t place;
+
+	return set && bitset_count(set) == 1 && bitset_next(set, 0, &place) &&
+	       text_eq(d->members.at[place], d->cmd->name);
+}
+
+static void deletion_warn(
+	struct deletion *d, const struct bitset *nodes, const char *what, const char *remedy)
+{
+	CLEANUP(freep) uint32_t *sorted = NULL;
+	CLEANUP(freep) char *some = NULL;
+	CLEANUP(freep) char *text = NULL;
+	struct row_names names = {NULL};
+	size_t n = nodes ? db_sorted(d->db, nodes, &sorted) : 0;
+
+	if (n == 0)
+		return;
+	row_names_of_nodes(&names, d->db, sorted, n);
+	some = row_names_text(names.at, n);
+	text = xasprintf("%s was the %s of %zu node%s (%s): %s", d->cmd->name, what, n, PLURAL(n),
+		some, remedy);
+	json_add_str(d->warnings, text);
+	row_names_done(&names);
+}
+
+/* Checks some nodes; true: all were checked. */
+static bool deletion_check_nodes(struct deletion *d)
+{
+	const struct db *db = command_db(d->cmd, NULL);
+	uint32_t node;
+
+	if (!db)
+		return true;
+	if (!db_managed_catch_up(db, NODES_AT_ONCE))
+		return false;
+	deletion_update(d, db);
+	for (int i = 0; i < NODES_AT_ONCE; i++) {
+		if (!bitset_next(db_nodes(db), d->next, &node)) {
+			deletion_warn(d, db_managed_by(db, d->cmd->name), "manager",
+				"the leader gives them to other candidates, where they have any");
+			deletion_warn(d, &d->alone, "only candidate",
+				"nobody takes them over until collective.managercandidates "
+				"names others");
+			return true;
+		}
+		d->next = node + 1;
+		if (deletion_is_only_candidate(d, node))
+			bitset_add(&d->alone, node);
+	}
+	return false;
+}
+
+static void delete_on_deleted(int rc, const char *why, int64_t revision, void *arg)
+{
+	struct command *cmd = arg;
+	CLEANUP(freep) char *what = xasprintf("%s was deleted", cmd->name);
+	CLEANUP(freep) char *status = NULL;
+	CLEANUP(freep) char *keeps = NULL;
+	struct deletion *d = cmd->work;
+	json *reply;
+
+	cmd->job = NULL;
+	if (!command_applied(cmd, rc, why, what, "collective show"))
+		return;
+	log_info("registry", "%s was deleted by command (revision %lld)", cmd->name,
+		(long long)revision);
+	status = xasprintf("Successfully deleted %s", cmd->name);
+	keeps = xasprintf("%s keeps what it knows: unless it stays yours or its disks are wiped, "
+			  "%srun collective rekey",
+		cmd->name,
+		cmd->agent->identity->bundle->own_etcd
+			? ""
+			: "change the password or certificate of the etcd user, then ");
+	json_add_str(d->warnings, keeps);
+	reply = command_status_json(status);
+	json_set(reply, "warnings", TAKE(d->warnings));
+	command_reply(cmd, reply);
+}
+
+static void deletion_step(struct command *cmd)
+{
+	struct deletion *d = cmd->work;
+	struct agent *agent = cmd->agent;
+	usec_t until = loop_now(agent->loop) + COMMAND_SLICE;
+
+	while (!deletion_check_nodes(d)) {
+		if (loop_now(agent->loop) < until)
+			continue;
+		command_later(cmd, deletion_step);
+		return;
+	}
+	cmd->job = registry_delete(
+		agent->loop, agent->member, agent->identity, cmd->name, delete_on_deleted, cmd);
+}
+
+static void delete_ready(struct command *cmd, bool late)
+{
+	CLEANUP(freep) char *needed = leaving_still_needed(cmd->agent, cmd->name);
+	struct deletion *d = cmd->work;
+	const char *names[ROSTER_MAX];
+	struct err err = {""};
+	int rc = leaving_check_deletion(cmd->agent, cmd->name, &err);
+
+	if (rc < 0 && !late)
+		return;
+	command_waited(cmd);
+	if (rc < 0) {
+		command_fail(cmd, err.text);
+		return;
+	}
+	if (needed)
+		json_add_str(d->warnings, needed);
+	row_names_init(&d->members, names, command_members(cmd, names));
+	command_later(cmd, deletion_step);
+}
+
+/* A leader that is new has yet to tell that another server has the database, too. */
+static void delete_go(struct command *cmd)
+{
+	command_wait(cmd, delete_ready, COPY_LIMIT);
+}
+
+void command_delete(struct command *cmd, const json *message)
+{
+	struct deletion *d;
+
+	if (!command_member_argument(cmd, message))
+		return;
+	d = command_work(cmd, sizeof(*d), deletion_done);
+	d->cmd = cmd;
+	d->warnings = json_new_array();
+	command_when_registered(cmd, delete_go);
+}
+
+/* ---- resign ---- */
+
+static void resign_ready(struct command *cmd, bool late)
+{
+	const struct roster_member *leader;
+	CLEANUP(freep) char *status = NULL;
+
+	if (!cmd->agent->member) {
+		command_fail(cmd, COMMANDS_NOT_ENABLED);
+		return;
+	}
+	leader = roster_leader_member(member_roster(cmd->agent->member));
+	if (leader && !text_eq(leader->name, cmd->agent->identity->name)) {
+		status = xasprintf("Leadership went to %s", leader->name);
+		command_status(cmd, status);
+	} else if (late && member_leads(cmd->agent->member)) {
+		command_fail(cmd, "no other voting member is active, so this one leads again");
+	} else if (late) {
+		command_fail(cmd, "resigned, but nobody leads yet: look at collective show");
+	}
+}
+
+static bool resign_others_may_lead(const struct agent *agent)
+{
+	const struct roster *roster = member_roster(agent->member);
+
+	return roster_list(
+		       roster, ROSTER_ACTIVE | ROSTER_VOTING | ROSTER_NO_LEADER, NULL, NULL, 0) > 0;
+}
+
+void command_resign(struct command *cmd, const json *message UNUSED)
+{
+	const struct agent *agent = cmd->agent;
+	struct err err = {""};
+
+	if (!member_quorum(agent->member))
+		registry_no_quorum(&err);
+	else if (member_leads(agent->member) && !resign_others_may_lead(agent))
+		err_set(&err, -EPERM, "no other voting member is active");
+	else if (member_resign(agent->member, &err) == 0) {
+		command_wait(cmd, resign_ready, RESIGN_LIMIT);
+		return;
+	}
+	command_fail(cmd, err.text);
+}

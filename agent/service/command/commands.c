@@ -1,0 +1,530 @@
+#include "config.h"
+#include "command/commands.h"
+
+#include <errno.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "api/resources.h"
+#include "app/agent.h"
+#include "app/agent_etcd.h"
+#include "app/agent_migration.h"
+#include "database/database.h"
+#include "join/join_listener.h"
+#include "base/mem.h"
+#include "base/text.h"
+#include "command/command.h"
+#include "command/order_change.h"
+#include "command/show.h"
+#include "enroll/invitations.h"
+#include "identity/certmaker.h"
+#include "identity/identity.h"
+#include "io/loop.h"
+#include "member/joiner.h"
+#include "member/member.h"
+#include "member/registry.h"
+#include "record/orders.h"
+#include "rekey/rekey_begin.h"
+#include "supervisor/installed.h"
+
+#define STOPPING "collectived is stopping"
+
+struct commands {
+	struct agent *agent;
+	struct list list;
+};
+
+/* ---- struct command ---- */
+
+static void command_free(struct command *cmd)
+{
+	list_del(&cmd->link);
+	if (cmd->write) {
+		const struct api_database *d = database_api(cmd->agent->database);
+
+		d->forget(cmd->write, d->arg);
+	}
+	loop_defer_free(cmd->later);
+	founder_leave(&cmd->founding);
+	joiner_free(cmd->joiner);
+	installed_free(cmd->etcd);
+	registry_cancel(cmd->job);
+	certmaker_free(cmd->maker);
+	restore_free(cmd->restore);
+	rekey_begin_free(cmd->rekey);
+	order_change_free(cmd->order);
+	watcher_free(cmd->watch);
+	if (cmd->work_done)
+		cmd->work_done(cmd->work);
+	free(cmd->work);
+	invitations_leave(&cmd->disk);
+	if (cmd->rescuing)
+		agent_etcd_forget_rescue(cmd->agent->etcd, cmd);
+	if (cmd->migrates)
+		agent_migration_give_up(cmd->agent->migration, cmd);
+	loop_timer_free(cmd->deadline);
+	secret_free(cmd->token);
+	free(cmd->reason);
+	free(cmd->why);
+	free(cmd);
+}
+
+static void commands_on_cancelled(void *arg)
+{
+	struct command *cmd = arg;
+
+	/* a join can be interrupted until it begins to install files */
+	if (cmd->ends_with_client || (cmd->joiner && !joiner_installs(cmd->joiner)))
+		command_fail(cmd, "interrupted");
+}
+
+static void commands_on_later(void *arg)
+{
+	struct command *cmd = arg;
+	command_step_fn *step = TAKE(cmd->step);
+
+	if (step)
+		step(cmd);
+}
+
+static void commands_on_drained(void *arg)
+{
+	struct command *cmd = arg;
+
+	if (cmd->step)
+		loop_defer_schedule(cmd->later);
+}
+
+struct command *command_new(struct commands *c, struct api_request *req)
+{
+	static const struct api_request_hooks hooks = {
+		.cancelled = commands_on_cancelled, .drained = commands_on_drained};
+	struct command *cmd = xcalloc(1, sizeof(*cmd));
+
+	cmd->commands = c;
+	cmd->agent = c->agent;
+	cmd->req = req;
+	cmd->later = loop_low_priority_new(c->agent->loop, commands_on_later, cmd);
+	list_add_tail(&c->list, &cmd->link);
+	api_request_watch(req, &hooks, cmd);
+	return cmd;
+}
+
+void *command_work(struct command *cmd, size_t size, void (*work_done)(void *work))
+{
+	cmd->work = xcalloc(1, size);
+	cmd->work_done = work_done;
+	return cmd->work;
+}
+
+void command_later(struct command *cmd, command_step_fn *step)
+{
+	cmd->step = step;
+	loop_defer_schedule(cmd->later);
+}
+
+bool command_congested(struct command *cmd, command_step_fn *step)
+{
+	if (!api_request_congested(cmd->req))
+		return false;
+	cmd->step = step;
+	return true;
+}
+
+static void commands_on_plan_written(int rc, const char *why, struct plan *plan, void *arg)
+{
+	struct command *cmd = arg;
+
+	cmd->write = NULL;
+	cmd->written(cmd, rc, why, plan);
+}
+
+void command_write(struct command *cmd, struct plan *plan, command_written_fn *written)
+{
+	const struct api_database *d = database_api(cmd->agent->database);
+
+	cmd->written = written;
+	cmd->write = d->write(plan, commands_on_plan_written, cmd, d->arg);
+}
+
+static void commands_on_deadline(void *arg)
+{
+	struct command *cmd = arg;
+
+	cmd->ready(cmd, true);
+}
+
+void command_wait(struct command *cmd, void (*ready)(struct command *cmd, bool late), usec_t limit)
+{
+	cmd->ready = ready;
+	cmd->deadline = loop_timer_new(cmd->agent->loop, "command", commands_on_deadline, cmd);
+	loop_timer_after(cmd->deadline, limit);
+	ready(cmd, false);
+}
+
+void command_waited(struct command *cmd)
+{
+	cmd->ready = NULL;
+	loop_timer_free(TAKE(cmd->deadline));
+}
+
+static void commands_on_written(struct invitations_wait *wait, int rc, const char *why)
+{
+	struct command *cmd = CONTAINER_OF(wait, struct command, disk);
+
+	if (rc < 0)
+		command_fail(cmd, why);
+	else
+		cmd->go(cmd);
+}
+
+void command_when_written(struct command *cmd, command_step_fn *go)
+{
+	cmd->go = go;
+	cmd->disk.done = commands_on_written;
+	if (!invitations_settle(join_listener_invitations(cmd->agent->join_listener), &cmd->disk))
+		go(cmd);
+}
+
+json *command_status_json(const char *status)
+{
+	json *reply = json_new_object();
+
+	json_set_str(reply, "status", status);
+	return reply;
+}
+
+void command_reply(struct command *cmd, json *reply)
+{
+	struct api_request *req = cmd->req;
+
+	command_free(cmd);
+	api_request_reply(req, reply);
+	api_request_done(req);
+}
+
+void command_status(struct command *cmd, const char *status)
+{
+	command_reply(cmd, command_status_json(status));
+}
+
+void command_fail(struct command *cmd, const char *why)
+{
+	struct api_request *req = cmd->req;
+	struct err text;
+
+	err_set(&text, 0, "%s", why);
+	command_free(cmd);
+	api_request_error(req, 500, text.text);
+}
+
+bool command_applied(
+	struct command *cmd, int rc, const char *why, const char *what, const char *shown_by)
+{
+	CLEANUP(freep) char *text = NULL;
+
+	if (rc == -EINPROGRESS)
+		text = xasprintf(
+			"it is not known whether %s (%s): look at %s", what, why, shown_by);
+	if (rc < 0)
+		command_fail(cmd, text ? text : why);
+	return rc >= 0;
+}
+
+static void commands_changed(struct commands *c)
+{
+	struct command *cmd, *tmp;
+
+	list_foreach_safe (cmd, tmp, &c->list, link) {
+		if (cmd->ready)
+			cmd->ready(cmd, false);
+	}
+}
+
+static void commands_drop(struct commands *c, const char *why)
+{
+	struct command *cmd, *tmp;
+
+	list_foreach_safe (cmd, tmp, &c->list, link) {
+		if (cmd->job || cmd->rekey || cmd->order || cmd->ready || cmd->work ||
+			list_linked(&cmd->disk.link))
+			command_fail(cmd, why);
+	}
+	restore_free(c->agent->restore);
+}
+
+static const char *stop_reason(const struct command *cmd)
+{
+	if (cmd->joiner && joiner_installs(cmd->joiner))
+		return "collectived is stopping; the join is completed all the same: start it "
+		       "again and look at collective show";
+	return STOPPING;
+}
+
+static void commands_stop(struct commands *c)
+{
+	struct command *cmd, *tmp;
+
+	list_foreach_safe (cmd, tmp, &c->list, link) {
+		if (cmd->joiner || cmd->endless)
+			command_fail(cmd, stop_reason(cmd));
+		else if (cmd->watch)
+			watcher_end(cmd, STOPPING);
+	}
+}
+
+unsigned commands_watchers(const struct commands *c, enum api_access access)
+{
+	struct command *cmd;
+	unsigned n = 0;
+
+	list_foreach (cmd, &c->list, link)
+		n += cmd->watch && api_request_peer(cmd->req)->access == access;
+	return n;
+}
+
+bool commands_busy(const struct commands *c)
+{
+	struct command *cmd;
+
+	list_foreach (cmd, &c->list, link) {
+		if (cmd->joiner || cmd->maker)
+			return true;
+	}
+	return founder_is_busy(c->agent->founder) || agent_etcd_is_rescuing(c->agent->etcd);
+}
+
+/* ---- arguments ---- */
+
+bool command_member_argument(struct command *cmd, const json *message)
+{
+	const char *given = command_argument(cmd, message, "member");
+	CLEANUP(freep) char *name = NULL;
+	struct err err = {""};
+	size_t len;
+
+	if (!given)
+		return false;
+	len = strlen(given);
+	given = text_trim(given, &len);
+	name = xstrndup(given, len);
+	if (name_valid(name)) {
+		snprintf(cmd->name, sizeof(cmd->name), "%s", name);
+		return true;
+	}
+	/* registry_unknown() names the member, which an empty name would not */
+	if (*name || name_check(name, &err) == 0)
+		registry_unknown(&err, name);
+	command_fail(cmd, err.text);
+	return false;
+}
+
+static void command_show(struct command *cmd, const json *message)
+{
+	struct err err = {""};
+	bool verbose;
+
+	if (json_bool_or(message, "verbose", false, &verbose, &err) < 0)
+		command_fail(cmd, err.text);
+	else
+		command_reply(cmd, show_collective(cmd->agent, verbose));
+}
+
+const char *command_argument(struct command *cmd, const json *message, const char *name)
+{
+	struct err err = {""};
+	const char *text;
+
+	if (json_str(message, name, &text, &err) == 0)
+		return text;
+	command_fail(cmd, err.text);
+	return NULL;
+}
+
+/* ---- the table ---- */
+
+enum {
+	READER = 1,   /* members of the read group may use it */
+	ANYWHERE = 2, /* it also works on a server that is no member */
+	REPLACES = 4, /* it replaces files of this server's identity */
+	FOUNDS = 16, /* on a standalone server it is a first change, for which a database is made */
+	ALONE = 8 /* it is about nodes, or a repair: works before anybody was invited, too (bundle.alone) */
+};
+
+static const struct operation {
+	const char *name;
+	unsigned flags;
+	command_fn *fn;
+} operations[] = {
+	{"show", READER, command_show},
+	{"watch", READER, command_watch},
+	{"invite", ANYWHERE | REPLACES, command_invite},
+	{"invitations", 0, command_invitations},
+	{"revoke", 0, command_revoke},
+	{"join", ANYWHERE | REPLACES, command_join},
+	{"delete", 0, command_delete},
+	{"gencert", ANYWHERE | REPLACES, command_gencert},
+	{"resign", 0, command_resign},
+	{"adopt", ALONE, command_adopt},
+	{"rekey", 0, command_rekey},
+	{"rescue", ALONE, command_rescue},
+	{"migrate", ALONE, command_migrate},
+	{"pause", 0, command_pause},
+	{"resume", 0, command_resume},
+	{"history", READER, command_history},
+	{"hardware", READER | ANYWHERE, command_hardware},
+	{"log", ANYWHERE, command_log},
+	{"secret", ALONE, command_secret},
+	{"dump", ALONE, command_dump},
+	{"restore", ALONE | FOUNDS, command_restore},
+	{"claim", 0, command_claim},
+	{"nodes", READER, command_nodes},
+	{"candidates", READER, command_candidates},
+	{"plan", READER, command_plan},
+	{"drain", 0, command_drain},
+	{"undrain", 0, command_undrain},
+	/* it refuses readers itself, unless it is a dry run */
+	{"rebalance", READER, command_rebalance},
+};
+
+static const struct operation *operation_find(const char *name)
+{
+	for (size_t i = 0; i < ARRAY_SIZE(operations); i++) {
+		if (text_eq(name, operations[i].name))
+			return &operations[i];
+	}
+	return NULL;
+}
+
+/* True: this server is no member of a collective, or looks as if it were none. */
+static bool operation_is_not_enabled(const struct operation *o, const struct agent *agent)
+{
+	if (o->flags & ANYWHERE)
+		return false;
+	return !agent->member || (agent->identity->bundle->alone && !(o->flags & ALONE));
+}
+
+static bool is_readable(const char *operation)
+{
+	const struct operation *o = operation_find(operation);
+
+	return o && o->flags & READER;
+}
+
+static void commands_begin(struct command *cmd)
+{
+	cmd->begin(cmd, TAKE(cmd->message));
+}
+
+static void commands_on_registered(struct command *cmd)
+{
+	command_when_current(cmd, commands_begin);
+}
+
+static void commands_on_founded(
+	struct founder_wait *wait, int rc, const char *why, bool made_certificate UNUSED)
+{
+	struct command *cmd = CONTAINER_OF(wait, struct command, founding);
+
+	if (rc < 0)
+		command_fail(cmd, why);
+	else
+		command_when_registered(cmd, commands_on_registered);
+}
+
+/* True: the operation begins when there is a database for it. */
+static bool operation_founds(const struct operation *o, struct command *cmd, const json *message)
+{
+	struct founder *founder = cmd->agent->founder;
+	bool dry_run = false;
+
+	if (!(o->flags & FOUNDS) || cmd->agent->member || !founder_serves_changes(founder) ||
+		json_bool_or(message, "dry_run", false, &dry_run, NULL) < 0 || dry_run)
+		return false;
+	cmd->begin = o->fn;
+	cmd->message = message;
+	cmd->founding.done = commands_on_founded;
+	founder_ask(founder, true, &cmd->founding);
+	return true;
+}
+
+static void on_collective(
+	struct api_request *req, const char *operation, const json *message, void *arg)
+{
+	struct commands *c = arg;
+	const struct operation *o = operation_find(operation);
+	struct command *cmd = command_new(c, req);
+	char shown[TEXT_PRINTABLE_MAX];
+	struct err err = {""};
+
+	if (!o) {
+		err_set(&err, 0, "'%s' is not an operation of the collective",
+			text_printable(operation, strlen(operation), shown));
+		command_fail(cmd, err.text);
+	} else if (!(o->flags & READER) && c->agent->stopping) {
+		command_fail(cmd, STOPPING);
+	} else if (operation_is_not_enabled(o, c->agent)) {
+		if (!operation_founds(o, cmd, message))
+			command_fail(cmd, COMMANDS_NOT_ENABLED);
+	} else if (o->flags & REPLACES && identity_may_replace(c->agent->identity, &err) < 0) {
+		command_fail(cmd, err.text);
+	} else {
+		o->fn(cmd, message);
+	}
+}
+
+/* Every answer says that automatic moves are paused, so that nobody overlooks it. */
+static void commands_annotate(json *value, void *arg)
+{
+	const struct commands *c = arg;
+	const struct order *pause = c->agent->orders ? orders_pause(c->agent->orders) : NULL;
+
+	if (pause)
+		json_set(value, "paused", order_to_json(pause));
+}
+
+static void on_resource(struct api_request *req, const char *operation, const char *path,
+	const json *parameters, void *arg)
+{
+	struct commands *c = arg;
+
+	api_resources_serve(c->agent->resources, req, operation, path, parameters);
+}
+
+static const struct api_handlers handlers = {
+	.collective = on_collective,
+	.readable = is_readable,
+	.annotate = commands_annotate,
+	.resource = on_resource,
+};
+
+static struct commands *commands_new(struct agent *agent)
+{
+	struct commands *c = xcalloc(1, sizeof(*c));
+
+	c->agent = agent;
+	list_init(&c->list);
+	return c;
+}
+
+static void commands_free(struct commands *c)
+{
+	struct command *cmd, *tmp;
+
+	if (!c)
+		return;
+	list_foreach_safe (cmd, tmp, &c->list, link)
+		command_fail(cmd, stop_reason(cmd));
+	restore_free(c->agent->restore);
+	free(c);
+}
+
+const struct commands_ops commands_ops = {
+	.handlers = &handlers,
+	.create = commands_new,
+	.free = commands_free,
+	.changed = commands_changed,
+	.drop = commands_drop,
+	.busy = commands_busy,
+	.stop = commands_stop,
+};

@@ -1,0 +1,283 @@
+#include "config.h"
+#include "command/row_stream.h"
+
+#include <errno.h>
+#include <stdbool.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "api/server.h"
+#include "app/agent.h"
+#include "database/database.h"
+#include "base/mem.h"
+#include "command/command.h"
+#include "copy/replica.h"
+#include "io/loop.h"
+#include "member/member.h"
+#include "member/registry.h"
+#include "model/db.h"
+#include "noderange/noderange.h"
+
+#define FRAME_ROWS_MAX 500
+#define READABLE_LIMIT (10 * USEC_PER_SEC)
+#define REGISTER_LIMIT (10 * USEC_PER_SEC)
+/* Names that can be abbreviated within some milliseconds. */
+#define STEP_NAMES ((size_t)20000)
+/* The length of row_names_text(), without "...". */
+#define TEXT_BYTES ((size_t)300)
+
+/* ---- rows ---- */
+
+static void row_stream_step(struct command *cmd)
+{
+	const struct row_stream_ops *ops = cmd->rows;
+	struct loop *loop = cmd->agent->loop;
+	usec_t until = loop_now(loop) + COMMAND_SLICE;
+	struct err err = {""};
+	json *frame, *rows = NULL, *row;
+	size_t n = 0;
+	int rc;
+
+	if (command_congested(cmd, row_stream_step))
+		return;
+	loop_doing(loop, ops->doing);
+	do {
+		rc = ops->row(&row, &err, cmd->work);
+		if (rc == 1) {
+			rows = rows ? rows : json_new_array();
+			json_add(rows, row);
+			n++;
+		}
+	} while ((rc == 1 || rc == -EAGAIN) && n < FRAME_ROWS_MAX && loop_now(loop) < until);
+	if (rows) {
+		frame = json_new_object();
+		json_set(frame, ops->key, rows);
+		api_request_reply(cmd->req, frame);
+	}
+	if (rc == 1 || rc == -EAGAIN) {
+		command_later(cmd, row_stream_step);
+		return;
+	}
+	if (rc == 0)
+		ops->end(cmd->work);
+	else
+		command_fail(cmd, err.text);
+}
+
+void command_rows(struct command *cmd, const struct row_stream_ops *ops)
+{
+	cmd->ends_with_client = true;
+	cmd->rows = ops;
+	command_later(cmd, row_stream_step);
+}
+
+/* ---- the database ---- */
+
+static void registered_ready(struct command *cmd, bool late)
+{
+	const struct member *m = cmd->agent->member;
+	struct coord_fence fence;
+
+	if (!m) {
+		command_fail(cmd, COMMANDS_NOT_ENABLED);
+		return;
+	}
+	member_fence(m, &fence);
+	/* a member that has just started may be registered before it knows that it has quorum */
+	if (!late && (member_starting(m) ||
+			     (!fence.may_write && !member_settled(m) && member_quorum(m))))
+		return;
+	command_waited(cmd);
+	cmd->go(cmd);
+}
+
+void command_when_registered(struct command *cmd, command_step_fn *go)
+{
+	cmd->go = go;
+	command_wait(cmd, registered_ready, REGISTER_LIMIT);
+}
+
+static void readable_ready(struct command *cmd, bool late)
+{
+	const struct api_database *d = database_api(cmd->agent->database);
+	struct err err = {""};
+
+	if (!late && d->starting(d->arg))
+		return;
+	command_waited(cmd);
+	if (!command_db(cmd, &err))
+		command_fail(cmd, err.text);
+	else if (cmd->writes)
+		command_when_registered(cmd, cmd->go);
+	else
+		cmd->go(cmd);
+}
+
+void command_when_readable(struct command *cmd, command_step_fn *go)
+{
+	cmd->go = go;
+	command_wait(cmd, readable_ready, READABLE_LIMIT);
+}
+
+void command_when_writable(struct command *cmd, command_step_fn *go)
+{
+	cmd->writes = true;
+	command_when_readable(cmd, go);
+}
+
+size_t command_members(const struct command *cmd, const char *ret[ROSTER_MAX])
+{
+	const struct roster_member *members[ROSTER_MAX];
+	size_t n = roster_list(member_roster(cmd->agent->member), 0, NULL, members, ROSTER_MAX);
+
+	n = MIN(n, ROSTER_MAX);
+	for (size_t i = 0; i < n; i++)
+		ret[i] = members[i]->name;
+	return n;
+}
+
+const struct db *command_db(const struct command *cmd, struct err *err)
+{
+	const struct api_database *d = database_api(cmd->agent->database);
+	struct api_age age;
+
+	return d->read(&age, err, d->arg);
+}
+
+const struct db *command_current_db(const struct agent *agent, usec_t *ret_age, struct err *err)
+{
+	const struct replica *replica = agent->member ? member_replica(agent->member) : NULL;
+	const struct db *db = replica ? replica_db(replica) : NULL;
+	usec_t age = db ? replica_age(replica) : 0;
+
+	*ret_age = 0;
+	if (!agent->member) {
+		err_set(err, -ENOENT, COMMANDS_MEMBERSHIP_CHANGED);
+	} else if (!member_quorum(agent->member)) {
+		registry_no_quorum(err);
+	} else if (!db) {
+		err_set(err, -EAGAIN, "The database is not loaded yet, try again in a moment");
+	} else if (age > 0) {
+		*ret_age = age;
+		err_set(err, -EAGAIN,
+			"this member's copy of the database is not current: try again, or on "
+			"another member");
+	} else {
+		return db;
+	}
+	return NULL;
+}
+
+static void current_ready(struct command *cmd, bool late)
+{
+	usec_t age;
+
+	if (!late && !command_current_db(cmd->agent, &age, NULL) && age)
+		return;
+	command_waited(cmd);
+	cmd->go(cmd);
+}
+
+void command_when_current(struct command *cmd, command_step_fn *go)
+{
+	cmd->go = go;
+	command_wait(cmd, current_ready, READABLE_LIMIT);
+}
+
+void command_stale(const struct command *cmd, json *object)
+{
+	const struct api_database *d = database_api(cmd->agent->database);
+	struct api_age age;
+	json *stale;
+
+	if (!d->read(&age, NULL, d->arg) || age.current)
+		return;
+	stale = json_set(object, "stale", json_new_object());
+	json_set_seconds(stale, "age", age.age);
+	json_set_i64(stale, "revision", age.revision);
+}
+
+json *command_end(const struct command *cmd, json **ret_end)
+{
+	const struct db *db = command_db(cmd, NULL);
+	json *frame = json_new_object();
+	json *end = json_set(frame, "end", json_new_object());
+
+	if (db)
+		json_set_i64(end, "revision", db_revision(db));
+	command_stale(cmd, end);
+	*ret_end = end;
+	return frame;
+}
+
+/* ---- names ---- */
+
+void row_names_init(struct row_names *names, const char *const *from, size_t n)
+{
+	size_t bytes = 0;
+	char *to;
+
+	for (size_t i = 0; i < n; i++)
+		bytes += strlen(from[i]) + 1;
+	names->at = xcalloc(n + 1, sizeof(*names->at));
+	names->n = n;
+	names->pool = to = xmalloc(bytes + 1);
+	for (size_t i = 0; i < n; i++) {
+		names->at[i] = to;
+		to = stpcpy(to, from[i]) + 1;
+	}
+}
+
+void row_names_of_nodes(
+	struct row_names *names, const struct db *db, const uint32_t *nodes, size_t n)
+{
+	CLEANUP(freep) const char **from = xcalloc(n + 1, sizeof(*from));
+
+	for (size_t i = 0; i < n; i++)
+		from[i] = db_node_name(db, nodes[i]);
+	row_names_init(names, from, n);
+}
+
+void row_names_done(struct row_names *names)
+{
+	free(names->at);
+	free(names->pool);
+	*names = (struct row_names){NULL};
+}
+
+bool row_names_abbreviate(struct row_abbreviation *a, const char *const *names, size_t n)
+{
+	size_t step = MIN(n - a->at, STEP_NAMES), len;
+	char *piece = noderange_fold(names + a->at, step);
+
+	a->at += step;
+	if (!a->text) {
+		a->text = piece;
+		a->len = strlen(piece);
+		return a->at == n;
+	}
+	len = strlen(piece);
+	a->text = xrealloc(a->text, a->len + len + 2, 1);
+	a->text[a->len++] = ',';
+	memcpy(a->text + a->len, piece, len + 1);
+	a->len += len;
+	free(piece);
+	return a->at == n;
+}
+
+char *row_names_text(const char *const *names, size_t n)
+{
+	size_t some = MIN(n, STEP_NAMES), len;
+	char *text = noderange_fold(names, some);
+
+	while ((len = strlen(text)) > TEXT_BYTES && some > 1) {
+		free(text);
+		some /= 2;
+		text = noderange_fold(names, some);
+	}
+	if (some < n) {
+		text = xrealloc(text, len + sizeof(",..."), 1);
+		memcpy(text + len, ",...", sizeof(",..."));
+	}
+	return text;
+}

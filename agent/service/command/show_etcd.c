@@ -1,0 +1,159 @@
+#include "config.h"
+#include "command/show_etcd.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#include "app/agent.h"
+#include "health/etcd_members.h"
+#include "health/health.h"
+#include "base/mem.h"
+#include "base/text.h"
+#include "cluster/cluster.h"
+#include "cluster/reach.h"
+#include "cluster/snapshots.h"
+#include "copy/replica.h"
+#include "core/roster.h"
+#include "identity/identity.h"
+#include "io/loop.h"
+#include "member/etcd_version.h"
+#include "member/member.h"
+#include "record/etcd_records.h"
+
+static void show_etcd_add(json *list, const struct etcd_member_view *view, usec_t now)
+{
+	json *one = json_add(list, json_new_object());
+
+	json_set_str(one, "name", view->record.host);
+	json_set_str(one, "url", *view->record.client ? view->record.client : view->record.peer);
+	json_set_str(one, "role", view->record.learner ? "learner" : "voter");
+	json_set_bool(one, "answers", view->answers);
+	if (!view->seen)
+		return;
+	json_set_str(one, "version", view->version);
+	json_set_number(one, "size", (int64_t)view->size);
+	json_set_str(one, "errors", view->errors);
+	json_set_number(one, "seen", (now - view->seen) / USEC_PER_SEC);
+}
+
+static void show_etcd_snapshot(const struct agent *agent, json *answer)
+{
+	const struct snapshots *snapshots =
+		agent->cluster ? cluster_snapshots(agent->cluster) : NULL;
+	const struct etcd_snapshot_record *last;
+	json *one;
+
+	if (!snapshots)
+		return;
+	last = snapshots_last(snapshots);
+	one = json_set(answer, "etcd_snapshot", json_new_object());
+	if (*last->name) {
+		json_set_number(one, "at", last->at);
+		json_set_str(one, "file", last->name);
+		json_set_str(one, "by", last->by);
+		json_set_str(one, "copy", last->copy);
+		json_set_i64(one, "revision", last->revision);
+		json_set_u64(one, "size", last->size);
+	}
+	json_set_str(one, "error", snapshots_trouble(snapshots));
+}
+
+void show_etcd(struct agent *agent, json *answer)
+{
+	struct etcd_member_view views[ETCD_RECORD_MEMBERS_MAX];
+	size_t n;
+	json *list;
+
+	if (!agent->identity->bundle->own_etcd)
+		return;
+	n = etcd_members_view(health_etcd_members(agent->health), views);
+	list = json_set(answer, "etcd_members", json_new_array());
+	for (size_t i = 0; i < n; i++)
+		show_etcd_add(list, &views[i], loop_now(agent->loop));
+	show_etcd_snapshot(agent, answer);
+}
+
+/* ---- what the servers tell ---- */
+
+struct hosts {
+	const struct roster *roster;
+	show_etcd_host_fn *fn;
+	void *arg;
+};
+
+static void hosts_on_host(const struct store_kv *kv, void *arg)
+{
+	const struct hosts *hosts = arg;
+	size_t folder = strlen(ETCD_RECORD_HOSTS);
+	CLEANUP(freep) char *name = xstrndup(kv->key + folder, kv->key_len - folder);
+	const struct roster_member *member = roster_find(hosts->roster, name);
+	struct etcd_host_record host;
+
+	if (member && member->is_active &&
+		etcd_host_decode(&host, kv->value, kv->value_len, NULL) == 0)
+		hosts->fn(name, &host, hosts->arg);
+}
+
+void show_etcd_each_host(struct agent *agent, show_etcd_host_fn *fn, void *arg)
+{
+	struct hosts hosts = {.roster = member_roster(agent->member), .fn = fn, .arg = arg};
+
+	replica_each_below(member_replica(agent->member), ETCD_RECORD_HOSTS, hosts_on_host, &hosts);
+}
+
+/* ---- servers that can't keep the database ---- */
+
+struct unable {
+	const struct roster *roster;
+	char version[32];
+	bool wanted;		 /* there are too few servers that keep it */
+	show_etcd_unable_fn *fn; /* NULL: `version` becomes the newest */
+	void *arg;
+};
+
+static void unable_judge(
+	const struct unable *unable, const char *name, const struct etcd_host_record *host)
+{
+	struct err why = {""};
+
+	if (etcd_version_is_older(host->installed, unable->version))
+		err_set(&why, 0,
+			"its etcd %s is too old for the others', which is %s; install that version "
+			"there",
+			host->installed, unable->version);
+	else if (unable->wanted && !text_eq(host->unable, CLUSTER_REACH_TESTING))
+		err_set(&why, 0, "%s", host->unable);
+	if (*why.text)
+		unable->fn(name, why.text, unable->arg);
+}
+
+static void unable_on_host(const struct store_kv *kv, void *arg)
+{
+	struct unable *unable = arg;
+	size_t folder = strlen(ETCD_RECORD_HOSTS);
+	CLEANUP(freep) char *name = xstrndup(kv->key + folder, kv->key_len - folder);
+	const struct roster_member *member = roster_find(unable->roster, name);
+	struct etcd_host_record host;
+
+	if (!member || !member->voting ||
+		etcd_host_decode(&host, kv->value, kv->value_len, NULL) < 0)
+		return;
+	if (unable->fn && !*host.running && member->is_active)
+		unable_judge(unable, name, &host);
+	if (!unable->fn && *host.running &&
+		(!*unable->version || etcd_version_is_older(unable->version, host.running)))
+		snprintf(unable->version, sizeof(unable->version), "%s", host.running);
+}
+
+void show_etcd_each_unable(struct agent *agent, show_etcd_unable_fn *fn, void *arg)
+{
+	const struct replica *replica = member_replica(agent->member);
+	struct unable unable = {.roster = member_roster(agent->member), .arg = arg};
+
+	if (!agent->cluster)
+		return;
+	unable.wanted = cluster_members(agent->cluster)->n < 3;
+	replica_each_below(replica, ETCD_RECORD_HOSTS, unable_on_host, &unable);
+	unable.fn = fn;
+	replica_each_below(replica, ETCD_RECORD_HOSTS, unable_on_host, &unable);
+}

@@ -1,0 +1,380 @@
+#include "config.h"
+#include "database/database.h"
+
+#include <errno.h>
+#include <inttypes.h>
+#include <stdio.h>
+
+#include "member/founder.h"
+#include "base/list.h"
+#include "base/mem.h"
+#include "base/text.h"
+#include "copy/replica.h"
+#include "core/roster.h"
+#include "identity/identity.h"
+#include "io/clock.h"
+#include "io/loop.h"
+#include "member/member.h"
+#include "plan/plan.h"
+#include "write/writer.h"
+
+/* The time after a start during which requests wait until etcd has brought the copy from disk up to date. They do not
+ * wait if etcd is known not to answer. */
+#define GRACE (3 * USEC_PER_SEC)
+
+#define NOT_ENABLED "Collective mode not enabled on this system"
+
+/* A plan that the writer has, or that is about to be refused because there is none. */
+struct api_write {
+	struct list link;
+	struct writer_job *job; /* NULL: it is about to be refused */
+	struct plan *plan;	/* NULL: the writer has it */
+	api_written_fn *done;
+	void *arg;
+};
+
+/* A change that waits until a collective is founded for it. */
+struct api_founding {
+	struct founder_wait wait;
+	api_founded_fn *done;
+	void *arg;
+};
+
+struct database {
+	struct database_config config;
+	struct api_database api;
+	struct member *member;		 /* NULL: this server is no member */
+	struct writer *writer;		 /* NULL: likewise */
+	const struct identity *identity; /* likewise */
+	struct replica_listener listener;
+	struct list writes;
+	struct loop_defer *refuse;
+	struct loop_timer *grace; /* runs for GRACE after the member has started */
+	bool current;		  /* the copy was current at least once since then */
+};
+
+/* ---- reading ---- */
+
+static const struct db *database_read(struct api_age *age, struct err *why, void *arg)
+{
+	struct database *d = arg;
+	struct member *member = d->member;
+	struct replica *replica = member ? member_replica(member) : NULL;
+	const struct db *db = replica ? replica_db(replica) : NULL;
+	usec_t old;
+
+	*age = (struct api_age){.current = true};
+	if (!member) {
+		err_set(why, -ENOENT, NOT_ENABLED);
+		return NULL;
+	}
+	if (!db) {
+		const char *trouble = member_trouble(member);
+
+		err_set(why, -EAGAIN, "The database is not loaded yet%s%s",
+			trouble ? ": " : ", try again in a moment", trouble ? trouble : "");
+		return NULL;
+	}
+	old = replica_age(replica);
+	if (old > 0)
+		*age = (struct api_age){.age = old, .revision = replica_revision(replica)};
+	return db;
+}
+
+static void database_note_current(struct database *d)
+{
+	struct member *member = d->member;
+
+	if (d->writer && member && replica_age(member_replica(member)) == 0)
+		d->current = true;
+}
+
+/* api_database.starting(): a command right after a restart must not be refused, and must see what the command before
+ * it has written. */
+static bool database_starting(void *arg)
+{
+	struct database *d = arg;
+	struct member *member = d->member;
+	struct replica *replica = d->writer && member ? member_replica(member) : NULL;
+
+	if (!replica || *d->config.stopping)
+		return false;
+	database_note_current(d);
+	if (d->current)
+		return false;
+	if (replica_loading(replica))
+		return true;
+	if (member_trouble(member))
+		return false;
+	return !replica_db(replica) || loop_timer_due(d->grace) != USEC_NEVER;
+}
+
+static void database_notify(struct database *d)
+{
+	database_note_current(d);
+	d->config.changed(d->config.arg);
+}
+
+static void database_on_grace(void *arg)
+{
+	database_notify(arg);
+}
+
+/* ---- the first change on a standalone server ---- */
+
+static void database_on_founded(
+	struct founder_wait *wait, int rc, const char *why, bool made_certificate)
+{
+	struct api_founding *founding = CONTAINER_OF(wait, struct api_founding, wait);
+
+	(void)made_certificate;
+	founding->done(rc, why, founding->arg);
+	free(founding);
+}
+
+static struct api_founding *database_found(api_founded_fn *done, void *done_arg, void *arg)
+{
+	struct database *d = arg;
+	struct api_founding *founding;
+
+	if (d->member || !founder_serves_changes(d->config.founder))
+		return NULL;
+	founding = xcalloc(1, sizeof(*founding));
+	*founding = (struct api_founding){
+		.wait = {.done = database_on_founded}, .done = done, .arg = done_arg};
+	founder_ask(d->config.founder, true, &founding->wait);
+	return founding;
+}
+
+static void database_forget_founding(struct api_founding *founding, void *arg)
+{
+	(void)arg;
+	founder_leave(&founding->wait);
+	free(founding);
+}
+
+static const char *database_alone(void *arg)
+{
+	const struct database *d = arg;
+
+	return d->identity && d->identity->bundle->alone ? d->identity->name : NULL;
+}
+
+/* ---- callbacks of the writer ---- */
+
+static int may_write(int64_t *record_rev, struct err *why, void *arg)
+{
+	struct database *d = arg;
+	const struct member *member = d->member;
+	struct coord_fence fence;
+
+	if (*d->config.stopping)
+		return err_set(why, -ESHUTDOWN, "collectived is stopping");
+	member_fence(member, &fence);
+	*record_rev = fence.record_rev;
+	/* a plan that is made from an old copy would leave out values that others have changed since */
+	if (fence.may_write && replica_age(member_replica(d->member)) > 0)
+		return err_set(why, -EAGAIN,
+			"this member's copy of the database is not current: try again in a moment, "
+			"or on another member");
+	if (fence.may_write)
+		return 0;
+	/* nobody who is alone knows a quorum */
+	if (database_alone(d) && text_eq(fence.why_not, "Collective does not have quorum"))
+		err_set(why, 0, "this server's etcd does not work: %s",
+			d->config.trouble(d->config.arg));
+	else
+		err_set(why, 0, "%s", fence.why_not ? fence.why_not : "this member may not write");
+	/* it has just started, or waits for the lease of its former run to end before it registers */
+	if (!member_settled(member) && (member_quorum(member) || member_starting(member)))
+		return -EAGAIN;
+	return -EHOSTDOWN;
+}
+
+static const struct db *database_db(void *arg)
+{
+	struct database *d = arg;
+
+	return replica_db(member_replica(d->member));
+}
+
+static void database_on_applied(int64_t revision, void *arg)
+{
+	struct database *d = arg;
+
+	member_expect(d->member, revision);
+}
+
+static void database_on_revision(int64_t revision, void *arg)
+{
+	struct database *d = arg;
+
+	(void)revision;
+	writer_moved(d->writer);
+	database_notify(d);
+}
+
+/* ---- writing ---- */
+
+static void database_write_free(struct api_write *write)
+{
+	list_del(&write->link);
+	plan_free(write->plan);
+	free(write);
+}
+
+static void database_on_written(int rc, const char *why, struct plan *plan, void *arg)
+{
+	struct api_write *write = arg;
+
+	write->done(rc, why, plan, write->arg);
+	database_write_free(write);
+}
+
+static void database_on_refuse(void *arg)
+{
+	struct database *d = arg;
+	struct api_write *write, *tmp;
+
+	list_foreach_safe (write, tmp, &d->writes, link) {
+		if (write->job)
+			continue;
+		plan_stop(write->plan, NOT_ENABLED);
+		database_on_written(-ENOENT, NOT_ENABLED, write->plan, write);
+	}
+}
+
+/* Notes in the plan which new managers are no members: more often a mistake than a member that is to join later. */
+static void database_check_members(const struct database *d, struct plan *plan)
+{
+	struct member *member = d->member;
+	const struct roster_member *members[ROSTER_MAX];
+	const char *names[ROSTER_MAX];
+	const struct db *db = member ? replica_db(member_replica(member)) : NULL;
+	unsigned n;
+
+	if (!db)
+		return;
+	n = MIN(roster_list(member_roster(member), 0, NULL, members, ROSTER_MAX), ROSTER_MAX);
+	for (unsigned i = 0; i < n; i++)
+		names[i] = members[i]->name;
+	if (n > 0)
+		plan_check_members(plan, db, names, n);
+}
+
+static struct api_write *database_write(
+	struct plan *plan, api_written_fn *done, void *done_arg, void *arg)
+{
+	struct database *d = arg;
+	struct api_write *write = xcalloc(1, sizeof(*write));
+
+	write->done = done;
+	write->arg = done_arg;
+	list_add_tail(&d->writes, &write->link);
+	if (d->writer) {
+		database_check_members(d, plan);
+		write->job = writer_submit(d->writer, plan, database_on_written, write);
+	} else {
+		write->plan = plan;
+		loop_defer_schedule(d->refuse);
+	}
+	return write;
+}
+
+static void database_forget_write(struct api_write *write, void *arg)
+{
+	(void)arg;
+	if (write->job)
+		writer_forget(write->job);
+	database_write_free(write);
+}
+
+/* ---- life ---- */
+
+struct database *database_new(const struct database_config *config)
+{
+	struct database *d = xcalloc(1, sizeof(*d));
+
+	d->config = *config;
+	d->api = (struct api_database){.read = database_read,
+		.starting = database_starting,
+		.found = database_found,
+		.forget_founding = database_forget_founding,
+		.alone = database_alone,
+		.write = database_write,
+		.forget = database_forget_write,
+		.arg = d};
+	d->listener = (struct replica_listener){.fn = database_on_revision, .arg = d};
+	list_init(&d->listener.link);
+	list_init(&d->writes);
+	d->refuse = loop_defer_new(config->loop, database_on_refuse, d);
+	d->grace = loop_timer_new(config->loop, "database", database_on_grace, d);
+	return d;
+}
+
+void database_free(struct database *d)
+{
+	if (!d)
+		return;
+	database_detach(d);
+	database_on_refuse(d);
+	loop_defer_free(d->refuse);
+	loop_timer_free(d->grace);
+	free(d);
+}
+
+void database_attach(struct database *d, struct member *member, const struct identity *identity)
+{
+	char run[32];
+	struct writer_config config = {
+		.loop = d->config.loop,
+		.etcd = member_etcd(member),
+		.worker = d->config.worker,
+		.identity = identity,
+		.prefix = member_prefix(member),
+		.run = run,
+		.may_write = may_write,
+		.db = database_db,
+		.applied = database_on_applied,
+		.arg = d,
+	};
+
+	snprintf(run, sizeof(run), "%016" PRIx64, random_u64());
+	d->member = member;
+	d->identity = identity;
+	d->writer = writer_new(&config);
+	d->current = false;
+	loop_timer_after(d->grace, GRACE);
+	replica_listen(member_replica(member), &d->listener);
+}
+
+void database_detach(struct database *d)
+{
+	list_del(&d->listener.link);
+	/* the writes that end here may still read */
+	writer_free(TAKE(d->writer));
+	d->member = NULL;
+	d->identity = NULL;
+	loop_timer_at(d->grace, USEC_NEVER);
+	database_notify(d);
+}
+
+void database_changed(struct database *d)
+{
+	if (!d || !d->writer)
+		return;
+	writer_moved(d->writer);
+	database_notify(d);
+}
+
+const struct api_database *database_api(const struct database *d)
+{
+	return &d->api;
+}
+
+void database_writes(const struct database *d, struct writer_status *ret)
+{
+	*ret = (struct writer_status){0};
+	if (d->writer)
+		writer_status(d->writer, ret);
+}

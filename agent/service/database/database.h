@@ -1,0 +1,48 @@
+/*
+ * struct database: implements api/database.h. It reads from the member's copy (copy/replica.h) and has plans written
+ * by the writer (write/writer.h). While this server is no member, reading and writing fail with a text that says so.
+ */
+#ifndef DATABASE_DATABASE_H
+#define DATABASE_DATABASE_H
+
+#include "api/database.h"
+#include "base/err.h"
+
+struct database;
+struct founder;
+struct identity;
+struct loop;
+struct member;
+struct worker;
+struct writer_status;
+
+struct database_config {
+	struct loop *loop;
+	struct worker *worker; /* seals values */
+	struct founder
+		*founder; /* founds a collective for the first change; must outlive the database */
+	const bool *stopping; /* the agent is about to end: nothing new is written */
+	/* What is wrong with the etcd of a server that is alone (bundle.alone); `collective show` does not tell it there. */
+	const char *(*trouble)(void *arg);
+	/* Called when api_database.starting() may have become false. */
+	void (*changed)(void *arg);
+	void *arg;
+};
+
+/* Copies config. */
+struct database *database_new(const struct database_config *config);
+/* Ends open writes. NULL is fine. */
+void database_free(struct database *database);
+/* Call it when this server has become a member. */
+void database_attach(
+	struct database *database, struct member *member, const struct identity *identity);
+/* Call it before the member is freed: open writes end within the call. */
+void database_detach(struct database *database);
+/* Call it after any change of the member's state. NULL is fine. */
+void database_changed(struct database *database);
+
+const struct api_database *database_api(const struct database *database);
+/* Counters of the writer; all are 0 without a member. */
+void database_writes(const struct database *database, struct writer_status *ret);
+
+#endif

@@ -1,0 +1,145 @@
+#include "config.h"
+#include "tests/unit/helpers/supervisor/rig.h"
+
+#include <errno.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/socket.h>
+#include <unistd.h>
+
+#include "base/mem.h"
+#include "io/net.h"
+
+/* ---- snapshots ---- */
+
+static pid_t former;
+static int restored;
+static char restored_why[1000];
+
+static void on_restored(int rc, const char *why, void *arg UNUSED)
+{
+	restored = rc;
+	snprintf(restored_why, sizeof(restored_why), "%s", why);
+}
+
+static bool is_restored(void)
+{
+	return restored != 1;
+}
+
+static void restore_file(const char *file, bool checked)
+{
+	restored = 1;
+	supervisor_restore(rig.client, file, checked, on_restored, NULL);
+	rig_wait_until(is_restored);
+}
+
+static void restore(bool checked)
+{
+	restore_file("snapshots/one", checked);
+}
+
+START_TEST(a_snapshot_lies_in_the_folder_of_etcd)
+{
+	static const char *const files[] = {
+		"", "/etc/passwd", "../collective.conf", "snapshots/../.."};
+
+	for (size_t i = 0; i < ARRAY_SIZE(files); i++) {
+		restore_file(files[i], true);
+		ck_assert_int_eq(restored, -EINVAL);
+	}
+}
+END_TEST
+
+START_TEST(a_snapshot_becomes_the_data_folder)
+{
+	CLEANUP(freep)
+	char *tool = xasprintf("#!/bin/sh\ncd %s\necho \"$ETCDCTL_API $*\" >asked\n"
+			       "mkdir -p etcd/data.restoring/member/wal\n. ./restores\n",
+		rig.folder);
+	CLEANUP(freep) char *asked = NULL, *expected = NULL;
+
+	rig_put("etcdctl", tool, 0700);
+	rig_put("restores", "echo 'hash mismatch' >&2; exit 1\n", 0600);
+	restore(true);
+	ck_assert_int_eq(restored, -ENOENT);
+	ck_assert_ptr_nonnull(strstr(restored_why, "etcd.json"));
+
+	rig_put("etcd/etcd.json",
+		"{\"name\":\"mgt1\",\"initial-cluster-token\":\"t7\",\"initial-advertise-peer-"
+		"urls\":"
+		"\"https://a:1,https://b:2\"}",
+		0600);
+	restore(true);
+	ck_assert_int_lt(restored, 0);
+	ck_assert_msg(strstr(restored_why, "hash mismatch"), "%s", restored_why);
+	ck_assert(!rig_exists("etcd/data"));
+
+	rig_put("restores", "exit 0\n", 0600);
+	restore(false);
+	ck_assert_msg(restored == 0, "%s", restored_why);
+	ck_assert(rig_exists("etcd/data/member/wal"));
+	asked = rig_get("asked");
+	expected =
+		xasprintf("3 snapshot restore %s/etcd/snapshots/one --name mgt1 --initial-cluster "
+			  "mgt1=https://a:1,mgt1=https://b:2 --initial-advertise-peer-urls "
+			  "https://a:1,https://b:2 --initial-cluster-token t7 --data-dir "
+			  "%s/etcd/data.restoring --skip-hash-check\n",
+			rig.folder, rig.folder);
+	ck_assert_str_eq(asked, expected);
+
+	restore(true);
+	ck_assert_int_eq(restored, -EEXIST);
+	supervisor_start(rig.client, false);
+	rig_wait_until(rig_is_running);
+	restore(true);
+	ck_assert_int_eq(restored, -EBUSY);
+}
+END_TEST
+
+/* ---- other clients ---- */
+
+START_TEST(what_is_no_order_does_no_harm)
+{
+	static const char *const texts[] = {"GET / HTTP/1.1\r\n\r\n", "\x01\x7f\xff\xff",
+		"\x01\x01\x01\x02[]", "\x01\x01\x01\x11{\"order\":\"dance\"}"};
+	CLEANUP(freep) char *path = rig_at("sock");
+	int fds[20];
+
+	supervisor_start(rig.client, true);
+	rig_wait_until(rig_is_running);
+	former = rig_status()->pid;
+	for (size_t i = 0; i < ARRAY_SIZE(fds); i++) {
+		const char *text = texts[i % ARRAY_SIZE(texts)];
+
+		fds[i] = net_connect_unix(path, NULL);
+		ck_assert_int_ge(fds[i], 0);
+		(void)!send(fds[i], text, strlen(text), MSG_NOSIGNAL);
+	}
+	for (size_t i = 0; i < ARRAY_SIZE(fds); i++)
+		close(fds[i]);
+	supervisor_client_free(rig.client);
+	rig_connect_client();
+	supervisor_look(rig.client);
+	rig_wait_until(rig_is_running);
+	ck_assert_int_eq(rig_status()->pid, former);
+}
+END_TEST
+
+static Suite *make_suite(void)
+{
+	Suite *suite = suite_create("supervisor: snapshots, and what is no order");
+	TCase *tcase = tcase_create("orders");
+
+	tcase_add_checked_fixture(tcase, rig_setup, rig_teardown);
+	tcase_add_test(tcase, a_snapshot_lies_in_the_folder_of_etcd);
+	tcase_add_test(tcase, a_snapshot_becomes_the_data_folder);
+	tcase_add_test(tcase, what_is_no_order_does_no_harm);
+	suite_add_tcase(suite, tcase);
+	return suite;
+}
+
+int main(int argc, char **argv)
+{
+	return rig_main(argc, argv, make_suite);
+}

@@ -1,0 +1,119 @@
+#include "config.h"
+#include "cluster/revoked.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#include "base/mem.h"
+#include "base/text.h"
+#include "tests/unit/hosting/cluster/cluster_world.h"
+#include "trust/privkey.h"
+#include "trust/seal.h"
+
+static struct revoked *revoked;
+
+static void set_up(void)
+{
+	struct revoked_config config = {.member = &world.agents[0], .identity = &world.identity};
+
+	world_begin(2, 1);
+	config.loop = world.loop;
+	revoked = revoked_new(&config);
+}
+
+static void tear_down(void)
+{
+	revoked_free(revoked);
+	world_end();
+}
+
+/* The path of the entry; new. */
+static char *revoke(int number, const char *key)
+{
+	struct etcd_revoked_record record = {.name = "mgt9"};
+	CLEANUP(freep) char *value = NULL;
+	char *path = xasprintf(PREFIX ETCD_RECORD_REVOKED "sha256:%064d", number);
+
+	snprintf(record.keys[0], sizeof(record.keys[0]), "%s", key);
+	value = etcd_revoked_encode(&record);
+	kv_put(&world.kv, path, value);
+	return path;
+}
+
+static size_t count(void)
+{
+	struct revoked_list list = {.n = 0};
+	size_t n;
+
+	revoked_read(&list, (const struct replica *)&world);
+	n = list.n;
+	revoked_done(&list);
+	return n;
+}
+
+static void sweep(void)
+{
+	for (int i = 0; i < 70; i += 10) {
+		revoked_sweep(revoked);
+		world_run(10 * USEC_PER_SEC);
+	}
+}
+
+/* After a change of the collective key nobody trusts the certificates that a deleted member has. */
+START_TEST(entries_go_when_nobody_trusts_their_keys)
+{
+	struct etcd_host_record host = {
+		.address = "10.0.0.2", .client_port = 1, .peer_port = 1, .trust = {"0000000b"}};
+	CLEANUP(freep) char *old = revoke(1, "0000000a");
+	CLEANUP(freep)
+	char *late = revoke(2, "0000000b"); /* the etcd of mgt2 was not restarted yet */
+	CLEANUP(freep) char *unknown = revoke(3, "");
+	CLEANUP(freep) char *current = NULL;
+	CLEANUP(freep) char *value = etcd_host_encode(&host);
+	etcd_record_key key;
+
+	ck_assert_int_eq(seal_key_id(world.identity.bundle->key, key, NULL), 0);
+	current = revoke(4, key);
+	kv_put(&world.kv, PREFIX "etcd/hosts/mgt2", value);
+	kv_put(&world.kv, PREFIX ETCD_RECORD_REVOKED "no-hash", "");
+	ck_assert_uint_eq(count(), 4);
+	sweep();
+	ck_assert_uint_eq(count(), 4); /* this member does not lead */
+	world_lead(&world.agents[0]);
+	sweep();
+	ck_assert_int_eq(kv_get(&world.kv, old)->mod, 0);
+	ck_assert_uint_eq(count(), 3);
+	world_host(1, "", 0);
+	sweep();
+	ck_assert_int_eq(kv_get(&world.kv, late)->mod, 0);
+	ck_assert_int_ne(kv_get(&world.kv, unknown)->mod, 0);
+	ck_assert_int_ne(kv_get(&world.kv, current)->mod, 0);
+}
+END_TEST
+
+START_TEST(many_go_in_pieces)
+{
+	for (int i = 0; i < 120; i++)
+		free(revoke(i, "0000000a"));
+	world_lead(&world.agents[0]);
+	sweep();
+	sweep();
+	sweep();
+	ck_assert_uint_eq(count(), 0);
+	ck_assert_uint_le(world.kv.most_ops, 100);
+}
+END_TEST
+
+static Suite *suite(void)
+{
+	Suite *s = suite_create("cluster/revoked");
+	TCase *t = tcase_create("revoked");
+
+	tcase_add_checked_fixture(t, set_up, tear_down);
+	tcase_add_test(t, entries_go_when_nobody_trusts_their_keys);
+	tcase_add_test(t, many_go_in_pieces);
+	suite_add_tcase(s, t);
+	return s;
+}
+
+SUITE_MAIN(suite)

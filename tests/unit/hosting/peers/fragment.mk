@@ -1,0 +1,5 @@
+UNIT_TESTS += %D%/test_bundle_order %D%/test_peers %D%/test_places %D%/test_snapshots
+%C%_test_peers_SOURCES = %D%/test_peers.c %D%/peers_world.c %D%/peers_world.h \
+	tests/unit/membership/channel/channel_world.c tests/unit/membership/channel/channel_world.h
+%C%_test_snapshots_SOURCES = %D%/test_snapshots.c %D%/peers_world.c %D%/peers_world.h \
+	tests/unit/membership/channel/channel_world.c tests/unit/membership/channel/channel_world.h

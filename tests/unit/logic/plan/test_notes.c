@@ -1,0 +1,225 @@
+/*
+ * The notes of a plan about noderanges and candidates that mention changed objects.
+ */
+#include "config.h"
+
+#include <string.h>
+
+#include "base/mem.h"
+#include "tests/lib/suite.h"
+#include "tests/unit/logic/plan/plan_rig.h"
+
+static const char *const members[] = {"mgt1", "mgt2", "mgt10"};
+
+/* Compares the notes of the plan, one per line, and frees the plan. */
+static void notes(struct plan *plan, const struct member *m, const char *expected)
+{
+	struct buf found = BUF_INIT(1 << 16);
+	const char *const *texts;
+	size_t n;
+
+	plan_check_members(plan, m->db, members, ARRAY_SIZE(members));
+	n = plan_notes(plan, &texts);
+	for (size_t i = 0; i < n; i++)
+		ck_assert_int_eq(buf_printf(&found, "%s\n", texts[i]), 0);
+	ck_assert_str_eq(buf_cstr(&found), expected);
+	buf_done(&found);
+	plan_free(plan);
+}
+
+/* The candidates of rack1 and n5 mention the group service, and so does the noderange of the group
+ * last, with brackets. */
+static void furnish(struct world *w, struct member *m)
+{
+	furnish_nodes(w, m);
+	make_group(w, m, "service");
+	make_group(w, m, "last");
+	set_group(w, m, "last", "noderange", PLAN_TYPED, "n[1-3],serv[i,o]ce");
+	set_group(w, m, "rack1", "collective.managercandidates", PLAN_TYPED, "service,mgt1");
+	set_node(w, m, "n5", "collective.managercandidates", PLAN_TYPED, "service");
+	set_node(w, m, "n4", "collective.managercandidates", PLAN_TYPED, "services2,mgt1");
+}
+
+START_TEST(deleting_a_group_notes_where_it_is_named)
+{
+	WORLD(w, m);
+	struct plan *plan;
+
+	furnish(&w, &m);
+	ck_assert_int_eq(plan_new_group_delete(&plan, m.db, NULL, "service", NULL), 0);
+	notes(plan, &m,
+		"The noderange of group last names service, which is gone: set it anew, until then "
+		"it is an error\n"
+		"collective.managercandidates of group rack1 and node n5 names service, which is "
+		"gone: set it anew, until then no member is a candidate by it\n");
+	ck_assert_int_eq(plan_new_group_rename(&plan, m.db, NULL, "service", "servers", NULL), 0);
+	notes(plan, &m,
+		"The noderange of group last names service, which is servers now: set it anew, "
+		"until then it is an error\n"
+		"collective.managercandidates of group rack1 and node n5 names service, which is "
+		"servers now: set it anew, until then no member is a candidate by it\n");
+	ck_assert_int_eq(plan_new_group_delete(&plan, m.db, NULL, "rack1", NULL), 0);
+	notes(plan, &m, "");
+}
+END_TEST
+
+START_TEST(deleting_a_node_notes_the_groups_that_name_it)
+{
+	WORLD(w, m);
+	struct plan *plan;
+
+	furnish(&w, &m);
+	ck_assert_int_eq(plan_new_node_delete(&plan, m.db, NULL, "n2", NULL), 0);
+	notes(plan, &m,
+		"The noderange of groups dyn,last names this node, which is gone: set it anew, "
+		"until "
+		"then it is an error\n");
+	ck_assert_int_eq(plan_new_node_delete(&plan, m.db, NULL, "n4-n5", NULL), 0);
+	notes(plan, &m, "");
+}
+END_TEST
+
+START_TEST(a_name_of_a_node_and_a_group_is_noted)
+{
+	static const char told[] = "service is a node and a group now: in noderanges, candidates "
+				   "among them, the name means the node only\n";
+	WORLD(w, m);
+	struct plan *plan;
+
+	furnish(&w, &m);
+	ck_assert_int_eq(
+		plan_new_node_create(&plan, m.db, NULL, "service", false, NULL, 0, NULL), 0);
+	notes(plan, &m, told);
+	ck_assert_int_eq(plan_new_node_rename(&plan, m.db, NULL, "n5", "service", NULL), 0);
+	notes(plan, &m, told);
+	ck_assert_int_eq(plan_new_group_create(&plan, m.db, NULL, "n5", NULL, 0, NULL), 0);
+	notes(plan, &m,
+		"n5 is a node and a group now: in noderanges, candidates among them, the name "
+		"means the node only\n");
+	ck_assert_int_eq(plan_new_node_create(&plan, m.db, NULL, "n6-n7", false, NULL, 0, NULL), 0);
+	notes(plan, &m, "");
+}
+END_TEST
+
+START_TEST(creating_existing_objects_is_noted)
+{
+	WORLD(w, m);
+	struct plan *plan;
+
+	furnish(&w, &m);
+	ck_assert_int_eq(plan_new_node_create(&plan, m.db, NULL, "n3-n9", false, NULL, 0, NULL), 0);
+	notes(plan, &m, "n[3:5] existed already\n");
+	ck_assert_int_eq(plan_new_group_create(&plan, m.db, NULL, "rack1", NULL, 0, NULL), 0);
+	notes(plan, &m, "rack1 existed already\n");
+	ck_assert_int_eq(plan_new_group_create(&plan, m.db, NULL, "rack2", NULL, 0, NULL), 0);
+	notes(plan, &m, "");
+	ck_assert_int_eq(plan_new_group_delete(&plan, m.db, NULL, "rack2", NULL), 0);
+	notes(plan, &m, "There was no group rack2\n");
+}
+END_TEST
+
+START_TEST(a_pattern_without_a_match_is_noted)
+{
+	static const struct plan_change room = {"location.*", PLAN_TYPED, "7"};
+	static const struct plan_change secret = {"secret.hardware*", PLAN_TYPED, "x"};
+	WORLD(w, m);
+	struct plan *plan;
+
+	furnish(&w, &m);
+	ck_assert_int_eq(plan_new_node_set(&plan, m.db, NULL, "n1-n5", &room, 1, NULL), 0);
+	notes(plan, &m, "");
+	ck_assert_int_eq(plan_new_node_set(&plan, m.db, NULL, "n1-n5", &secret, 1, NULL), 0);
+	notes(plan, &m,
+		"secret.hardware*: nothing was set by it, for it stands for attributes that these "
+		"nodes have, and they have none of that name\n");
+}
+END_TEST
+
+static const struct {
+	const char *name, *value, *told;
+} set[] = {
+	{"collective.manager", "mgt7",
+		"collective.manager: mgt7 is no member of the collective (did you mean mgt1?)\n"},
+	{"collective.manager", "elsewhere",
+		"collective.manager: elsewhere is no member of the collective\n"},
+	{"collective.manager", "mgt10", ""},
+	{"collective.manager", "", ""},
+	{"collective.manager", "{n1}", ""},
+	{"collective.managercandidates", "mgt1,mgt2", ""},
+	{"collective.managercandidates", "mgt1,mgt11",
+		"collective.managercandidates: mgt11 is neither a member of the collective nor a "
+		"node or group (did you mean mgt1?)\n"},
+	{"collective.managercandidates", "n5",
+		"collective.managercandidates: no member of the collective is among them\n"},
+	{"collective.managercandidates", "mgt1,", ""},
+	{"collective.managercandidates", "mgt1,-",
+		"collective.managercandidates was set as it is, and an operand is missing in it "
+		"(is "
+		"a variable empty?): mgt1,-\n"},
+	{"collective.manager", " mgt10\n", ""},
+	{"location.rack", "mgt7", ""},
+};
+
+START_TEST(a_manager_that_is_no_member_is_noted)
+{
+	const struct plan_change change = {set[_i].name, PLAN_TYPED, set[_i].value};
+	WORLD(w, m);
+	struct plan *plan;
+
+	furnish(&w, &m);
+	ck_assert_int_eq(plan_new_node_set(&plan, m.db, NULL, "n1-n3", &change, 1, NULL), 0);
+	notes(plan, &m, set[_i].told);
+	ck_assert_int_eq(plan_new_group_set(&plan, m.db, NULL, "rack1", &change, 1, NULL), 0);
+	notes(plan, &m, set[_i].told);
+}
+END_TEST
+
+/* mgt1 and mgt2 are candidates of rack1 as nodes of the group service. */
+START_TEST(a_member_that_leaves_a_group_of_candidates_is_noted)
+{
+	static const struct plan_change out = {"groups", PLAN_REMOVE, "service"};
+	static const struct plan_change other = {"groups", PLAN_TYPED, "rack1"};
+	static const struct plan_change same = {"groups", PLAN_TYPED, "service,rack1"};
+	static const struct plan_change nodes = {"nodes", PLAN_TYPED, "mgt1"};
+	static const char told[] = "collective.managercandidates of rack1 names a group that mgt2 "
+				   "goes out of: no candidate by it any more\n";
+	WORLD(w, m);
+	struct plan *plan;
+
+	furnish(&w, &m);
+	make_nodes(&w, &m, "mgt1-mgt2", "service");
+	make_nodes(&w, &m, "mgt10", "rack1");
+	ck_assert_int_eq(plan_new_node_delete(&plan, m.db, NULL, "mgt2", NULL), 0);
+	notes(plan, &m, told);
+	ck_assert_int_eq(plan_new_node_rename(&plan, m.db, NULL, "mgt2", "admin", NULL), 0);
+	notes(plan, &m, told);
+	ck_assert_int_eq(plan_new_node_set(&plan, m.db, NULL, "mgt2", &out, 1, NULL), 0);
+	notes(plan, &m, told);
+	ck_assert_int_eq(plan_new_node_set(&plan, m.db, NULL, "mgt2,n1", &other, 1, NULL), 0);
+	notes(plan, &m, told);
+	ck_assert_int_eq(plan_new_group_set(&plan, m.db, NULL, "service", &nodes, 1, NULL), 0);
+	notes(plan, &m, told);
+	ck_assert_int_eq(plan_new_node_set(&plan, m.db, NULL, "mgt2,n1", &same, 1, NULL), 0);
+	notes(plan, &m, "");
+	ck_assert_int_eq(plan_new_node_delete(&plan, m.db, NULL, "n4,mgt10", NULL), 0);
+	notes(plan, &m, "");
+}
+END_TEST
+
+static Suite *suite(void)
+{
+	Suite *s = suite_create("model notes");
+	TCase *t = tcase_create("notes");
+
+	tcase_add_test(t, deleting_a_group_notes_where_it_is_named);
+	tcase_add_test(t, deleting_a_node_notes_the_groups_that_name_it);
+	tcase_add_test(t, a_name_of_a_node_and_a_group_is_noted);
+	tcase_add_test(t, creating_existing_objects_is_noted);
+	tcase_add_test(t, a_pattern_without_a_match_is_noted);
+	tcase_add_loop_test(t, a_manager_that_is_no_member_is_noted, 0, ARRAY_SIZE(set));
+	tcase_add_test(t, a_member_that_leaves_a_group_of_candidates_is_noted);
+	suite_add_tcase(s, t);
+	return s;
+}
+
+SUITE_MAIN(suite)

@@ -1,0 +1,325 @@
+#include "config.h"
+#include "channel/channel.h"
+
+#include <errno.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "base/mem.h"
+#include "io/loop.h"
+#include "io/net.h"
+#include "tests/lib/suite.h"
+#include "tests/unit/membership/channel/channel_world.h"
+
+START_TEST(requests_share_a_connection)
+{
+	ask(&first, MGT1, "mgt2");
+	ask(&second, MGT1, "mgt2");
+	run_until(both_are_over);
+	ck_assert_int_eq(first.closed + second.closed, 0);
+	ck_assert_uint_eq(members[MGT2].opened, 2);
+	ck_assert_str_eq(members[MGT2].opened_by, "mgt1");
+	ck_assert_uint_eq(status_of(MGT1).made, 1);
+	ck_assert_uint_eq(status_of(MGT1).streams, 2);
+	ck_assert_uint_eq(status_of(MGT2).accepted, 1);
+	ck_assert_str_eq(status_of(MGT1).error, "");
+}
+END_TEST
+
+START_TEST(two_members_can_ask_each_other_at_once)
+{
+	ask(&first, MGT1, "mgt2");
+	ask(&second, MGT2, "mgt1");
+	run_until(both_are_over);
+	ck_assert_int_eq(first.closed + second.closed, 0);
+	ck_assert_uint_eq(status_of(MGT1).made, 1);
+	ck_assert_uint_eq(status_of(MGT1).accepted, 1);
+}
+END_TEST
+
+START_TEST(an_idle_connection_is_closed_and_made_again)
+{
+	ask(&first, MGT1, "mgt2");
+	first_is_answered();
+	leap(3 * CHANNEL_IDLE);
+	ck_assert_uint_eq(status_of(MGT1).made, 1);
+	link_stream_finish(TAKE(first.stream), NULL);
+	leap(CHANNEL_IDLE / 2);
+	ck_assert_uint_eq(status_of(MGT1).made, 1);
+	leap(2 * CHANNEL_IDLE);
+	ck_assert_uint_eq(status_of(MGT1).made, 0);
+	ck_assert_uint_eq(status_of(MGT2).accepted, 0);
+	ck_assert_str_eq(status_of(MGT1).error, "");
+	ck_assert_str_eq(status_of(MGT2).error, "");
+	ask(&first, MGT1, "mgt2");
+	first_is_answered();
+}
+END_TEST
+
+/* ---- who answers ---- */
+
+START_TEST(another_key_than_in_the_registry)
+{
+	new_key(&members[MGT2]); /* its listener has the old one */
+	ask(&first, MGT1, "mgt2");
+	first_fails_with(
+		"has another key than mgt2: if it was installed anew, delete mgt2 and invite it");
+	ck_assert_int_eq(first.rc, -EKEYREJECTED);
+	ck_assert_uint_eq(members[MGT2].opened, 0);
+	ck_assert_ptr_nonnull(strstr(status_of(MGT1).error, "to mgt2: the server at 127.0.0.1:"));
+}
+END_TEST
+
+START_TEST(an_agent_that_is_too_old)
+{
+	serve_tls(&members[MGT2], false);
+	ask(&first, MGT1, "mgt2");
+	first_fails_with(
+		"collectived on mgt2 is too old for requests of other members: upgrade it");
+}
+END_TEST
+
+START_TEST(nobody_listens)
+{
+	net_listener_free(TAKE(members[MGT2].listener));
+	ask(&first, MGT1, "mgt2");
+	first_fails_with("cannot connect to 127.0.0.1 port ");
+}
+END_TEST
+
+static int swallowed = -1;
+
+static void swallow(int fd, const char *peer UNUSED, void *arg UNUSED)
+{
+	swallowed = fd;
+}
+
+START_TEST(one_that_never_answers)
+{
+	usec_t start = loop_now(loop);
+	struct err err;
+
+	net_listener_free(members[MGT2].listener);
+	ck_assert_int_eq(net_listen_tcp(&members[MGT2].listener, loop, "127.0.0.1",
+				 members[MGT2].record.port, swallow, NULL, &err),
+		0);
+	ask(&first, MGT1, "mgt2");
+	first_fails_with("it did not answer in time");
+	ck_assert_int_ge(loop_now(loop) - start, CHANNEL_TIMEOUT);
+	ck_assert_int_lt(loop_now(loop) - start, CHANNEL_TIMEOUT + USEC_PER_SEC);
+	close(swallowed);
+}
+END_TEST
+
+START_TEST(this_server_has_no_certificate)
+{
+	test_cert_done(&members[MGT1].cert);
+	ask(&first, MGT1, "mgt2");
+	first_fails_with("there is no certificate");
+}
+END_TEST
+
+START_TEST(another_name_or_collective)
+{
+	channel_free(members[MGT2].channel);
+	members[MGT2].channel =
+		channel_of(&members[MGT2], _i ? "mgt2" : "mgt9", _i ? "other" : "c");
+	ask(&first, MGT1, "mgt2");
+	first_fails_with(
+		_i ? "belong to different collectives" : "the key is that of mgt2, not of mgt9");
+}
+END_TEST
+
+/* ---- a server without a registry ---- */
+
+START_TEST(an_address_is_dialled_if_its_certificate_is_trusted)
+{
+	char name[sizeof(members[MGT2].record.name)];
+
+	trusts_all = _i;
+	/* mgt1's registry is not asked, also not when it changes */
+	memcpy(name, members[MGT2].record.name, sizeof(name));
+	*members[MGT2].record.name = '\0';
+	dial(&first, MGT1, members[MGT2].record.port);
+	if (!_i) {
+		first_fails_with("its certificate is of another CA");
+		return;
+	}
+	first_is_answered();
+	channel_members_changed(members[MGT1].channel);
+	first.got.len = 0;
+	ck_assert_int_eq(link_stream_send(first.stream, "hello", 5), 0);
+	first_is_answered();
+	/* a request by name has a connection of its own, whose key was compared */
+	memcpy(members[MGT2].record.name, name, sizeof(name));
+	ask(&second, MGT1, "mgt2");
+	run_until(both_are_over);
+	ck_assert_uint_eq(status_of(MGT1).made, 2);
+}
+END_TEST
+
+START_TEST(a_stranger_hears_whether_he_may_have_been_deleted)
+{
+	trusts_all = true;
+	no_registry = _i;
+	*members[MGT1].record.name = '\0';
+	dial(&first, MGT1, members[MGT2].record.port);
+	first_fails_with(_i ? "mgt2 does not know the members of the collective yet"
+			    : "mgt2 knows no member with the key of this server: it was deleted");
+	ck_assert_int_eq(first.rc, -ECONNABORTED);
+}
+END_TEST
+
+/* ---- the registry changes ---- */
+
+static void members_changed(void)
+{
+	for (unsigned i = 0; i < MEMBERS; i++)
+		channel_members_changed(members[i].channel);
+}
+
+static bool served_is_closed(void)
+{
+	return members[MGT2].served_closed > 0;
+}
+
+START_TEST(a_deleted_member_is_cut_off_at_once)
+{
+	usec_t start;
+	struct err err;
+
+	ask(&first, MGT1, "mgt2");
+	ask(&second, MGT3, "mgt1");
+	run_until(both_are_over);
+	*members[MGT1].record.name = '\0';
+	start = loop_now(loop);
+	/* mgt1 itself may learn of it later */
+	channel_members_changed(members[MGT2].channel);
+	channel_members_changed(members[MGT3].channel);
+	run_until(served_is_closed);
+	ck_assert_int_lt(loop_now(loop) - start, 100 * USEC_PER_MSEC);
+	ck_assert_int_eq(second.closed, 1);
+	ck_assert_str_eq(second.why.text, "mgt1 is no member of the collective any more");
+	leap(USEC_PER_SEC);
+	ck_assert_str_eq(first.why.text, "mgt1 is no member of the collective any more");
+	ck_assert_int_eq(ask_with(&second, members[MGT3].channel, "mgt1", &err), -ENOENT);
+	ck_assert_str_eq(err.text, "mgt1 is not a member of this collective");
+	ask(&first, MGT1, "mgt2");
+	first_fails_with(
+		"mgt2 knows no member with the key of this server: it was deleted, or has joined");
+	ck_assert_ptr_nonnull(strstr(status_of(MGT2).error, ": its key is not that of a member"));
+}
+END_TEST
+
+START_TEST(a_replaced_key_ends_the_connection_and_the_new_one_is_taken)
+{
+	ask(&first, MGT1, "mgt2");
+	first_is_answered();
+	new_key(&members[_i ? MGT1 : MGT2]);
+	serve_tls(&members[MGT2], true);
+	members_changed();
+	first.got.len = 0;
+	first_fails_with("has got another key");
+	ask(&first, MGT1, "mgt2");
+	first_is_answered();
+}
+END_TEST
+
+START_TEST(other_changes_disturb_nobody)
+{
+	ask(&first, MGT1, "mgt2");
+	first_is_answered();
+	*members[MGT3].record.name = '\0';
+	members_changed();
+	leap(10 * USEC_PER_SEC);
+	ck_assert_int_eq(first.closed, 0);
+	ck_assert_uint_eq(status_of(MGT1).made, 1);
+}
+END_TEST
+
+/* ---- the end ---- */
+
+START_TEST(an_agent_ends_with_open_streams)
+{
+	ask(&first, MGT1, "mgt2");
+	first_is_answered();
+	channel_free(TAKE(members[_i ? MGT1 : MGT2].channel));
+	if (_i) {
+		run_until(served_is_closed);
+		return;
+	}
+	first.got.len = 0;
+	first_fails_with("it has ended the connection");
+	ck_assert_str_eq(status_of(MGT1).error, "");
+}
+END_TEST
+
+START_TEST(an_agent_ends_while_it_connects)
+{
+	ask(&first, MGT1, "mgt2");
+	run_for(_i * 400);
+	channel_free(TAKE(members[MGT1].channel));
+	leap(10 * USEC_PER_SEC);
+	ck_assert_uint_eq(status_of(MGT2).accepted, 0);
+}
+END_TEST
+
+static unsigned served_until;
+
+static bool so_many_are_served(void)
+{
+	return members[MGT2].opened == served_until;
+}
+
+/* Each time as if mgt1 had lost its old connection without mgt2 noticing. */
+START_TEST(a_member_can_not_have_many_connections)
+{
+	static struct request requests[6];
+	struct channel *channels[6];
+
+	for (unsigned i = 0; i < ARRAY_SIZE(channels); i++) {
+		struct err err;
+
+		channels[i] = channel_of(&members[MGT1], "mgt1", "c");
+		ck_assert_int_eq(ask_with(&requests[i], channels[i], "mgt2", &err), 0);
+		served_until = i + 1;
+		run_until(so_many_are_served);
+	}
+	leap(USEC_PER_SEC);
+	ck_assert_uint_eq(status_of(MGT2).accepted, 4);
+	for (unsigned i = 0; i < ARRAY_SIZE(channels); i++) {
+		ck_assert_int_eq(requests[i].closed, i < 2);
+		channel_free(channels[i]);
+		buf_done(&requests[i].got);
+	}
+}
+END_TEST
+
+static Suite *make_suite(void)
+{
+	Suite *s = suite_create("channel/channel");
+	TCase *t = tcase_create("channel");
+
+	tcase_add_checked_fixture(t, setup, teardown);
+	tcase_add_test(t, requests_share_a_connection);
+	tcase_add_test(t, two_members_can_ask_each_other_at_once);
+	tcase_add_test(t, an_idle_connection_is_closed_and_made_again);
+	tcase_add_test(t, another_key_than_in_the_registry);
+	tcase_add_test(t, an_agent_that_is_too_old);
+	tcase_add_test(t, nobody_listens);
+	tcase_add_test(t, one_that_never_answers);
+	tcase_add_test(t, this_server_has_no_certificate);
+	tcase_add_loop_test(t, another_name_or_collective, 0, 2);
+	tcase_add_loop_test(t, an_address_is_dialled_if_its_certificate_is_trusted, 0, 2);
+	tcase_add_loop_test(t, a_stranger_hears_whether_he_may_have_been_deleted, 0, 2);
+	tcase_add_test(t, a_deleted_member_is_cut_off_at_once);
+	tcase_add_loop_test(t, a_replaced_key_ends_the_connection_and_the_new_one_is_taken, 0, 2);
+	tcase_add_test(t, other_changes_disturb_nobody);
+	tcase_add_loop_test(t, an_agent_ends_with_open_streams, 0, 2);
+	tcase_add_loop_test(t, an_agent_ends_while_it_connects, 0, 10);
+	tcase_add_test(t, a_member_can_not_have_many_connections);
+	suite_add_tcase(s, t);
+	return s;
+}
+
+SUITE_MAIN(make_suite)

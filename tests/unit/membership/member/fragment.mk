@@ -1,0 +1,1 @@
+UNIT_TESTS += %D%/test_member %D%/test_member_log %D%/test_moving %D%/test_reach

@@ -1,0 +1,220 @@
+/*
+ * Finding members of etcd that do not answer, against scripted gateways.
+ */
+#include "config.h"
+
+#include "etcd/health.h"
+
+#include <netdb.h>
+
+#include "tests/lib/names.h"
+#include "tests/lib/suite.h"
+#include "tests/unit/storage/etcd/etcd_setup.h"
+
+#define SOON (20 * USEC_PER_MSEC)
+
+static struct setup s;
+static struct etcd_health *health;
+static bool judged;
+static bool own;
+static char list[2048]; /* "members": […] */
+
+static void on_judged(void *arg UNUSED)
+{
+	judged = true;
+}
+
+static bool answer_list(struct fake *fake, struct fake_request *request, const char *path,
+	const char *body UNUSED, void *arg UNUSED)
+{
+	if (!text_eq(path, "/v3/cluster/member/list"))
+		return false;
+	fake_answer(request, 200, "{%s,\"members\":[%s]}", fake_header(fake), list);
+	return true;
+}
+
+/* Starts n gateways; the first `endpoints` are the client's endpoints. */
+static void begin(size_t n, size_t endpoints)
+{
+	const struct etcd_health_config config = {
+		.period = SOON, .again = SOON, .own = own, .judged = on_judged};
+
+	setup_begin(&s, n);
+	for (size_t i = 0; i < n; i++)
+		s.fakes[i].script = answer_list;
+	s.n = endpoints;
+	setup_client(&s, NULL, NULL);
+	s.n = n;
+	/* the member list is read from an endpoint that is in use */
+	setup_get(&s, NULL);
+	setup_wait(&s);
+	health = etcd_health_new(s.etcd, &config);
+}
+
+static void end(void)
+{
+	etcd_health_free(health);
+	setup_end(&s);
+}
+
+static void add_member(unsigned id, const char *name, const char *url)
+{
+	size_t len = strlen(list);
+
+	snprintf(list + len, sizeof(list) - len,
+		"%s{\"ID\":\"%u\",\"name\":\"%s\",\"clientURLs\":[%s%s%s]}", len ? "," : "", id,
+		name, *url ? "\"" : "", url, *url ? "\"" : "");
+}
+
+static const struct etcd_dead *dead(size_t i)
+{
+	const struct etcd_dead *all;
+
+	ck_assert_uint_lt(i, etcd_health_dead(health, &all));
+	return &all[i];
+}
+
+static size_t n_dead(void)
+{
+	const struct etcd_dead *all;
+
+	return etcd_health_dead(health, &all);
+}
+
+/* Waits for n rounds. */
+static void rounds(int n)
+{
+	while (n-- > 0) {
+		judged = false;
+		fake_run_until(s.loop, &judged, "all were asked");
+	}
+}
+
+START_TEST(no_member_is_dead_while_all_answer)
+{
+	*list = '\0';
+	begin(3, 2);
+	for (unsigned i = 0; i < 3; i++)
+		add_member(i + 1, "e", s.fakes[i].url);
+	rounds(4);
+	ck_assert_uint_eq(n_dead(), 0);
+	end();
+}
+END_TEST
+
+START_TEST(a_member_that_fails_twice_is_dead_until_it_answers)
+{
+	*list = '\0';
+	begin(3, 2);
+	for (unsigned i = 0; i < 3; i++)
+		add_member(i + 1, i == 2 ? "e3" : "e", s.fakes[i].url);
+	rounds(1);
+	fake_kill(&s.fakes[2]); /* a member that is only in the list */
+	rounds(1);
+	ck_assert_uint_eq(n_dead(), 0);
+	rounds(2);
+	ck_assert_uint_eq(n_dead(), 1);
+	ck_assert_str_eq(dead(0)->name, "e3");
+	ck_assert_str_eq(dead(0)->url, s.fakes[2].url);
+	ck_assert_ptr_nonnull(strstr(dead(0)->why, "refused"));
+	fake_kill(&s.fakes[1]); /* an endpoint */
+	rounds(3);
+	ck_assert_uint_eq(n_dead(), 2);
+	fake_revive(&s.fakes[1]);
+	fake_revive(&s.fakes[2]);
+	rounds(2);
+	ck_assert_uint_eq(n_dead(), 0);
+	end();
+}
+END_TEST
+
+START_TEST(an_endpoint_outside_the_list_is_reported_by_its_address)
+{
+	*list = '\0';
+	begin(2, 2);
+	fake_kill(&s.fakes[1]);
+	rounds(3);
+	ck_assert_uint_eq(n_dead(), 1);
+	ck_assert_str_eq(dead(0)->name, "");
+	ck_assert_str_eq(dead(0)->url, s.fakes[1].url);
+	end();
+}
+END_TEST
+
+START_TEST(an_address_that_cannot_be_judged_is_not_dead)
+{
+	*list = '\0';
+	names_set("no-such-host.invalid", NULL, EAI_NONAME);
+	begin(1, 1);
+	add_member(1, "e1", s.fakes[0].url);
+	add_member(2, "e2", "unix://somewhere");
+	add_member(3, "e3", "http://no-such-host.invalid:2379");
+	rounds(3);
+	ck_assert_uint_eq(n_dead(), 0);
+	add_member(4, "", "");
+	rounds(2);
+	ck_assert_uint_eq(n_dead(), 1);
+	ck_assert_ptr_nonnull(strstr(dead(0)->why, "has not started yet"));
+	end();
+}
+END_TEST
+
+START_TEST(members_of_an_own_etcd_come_and_go)
+{
+	const char *urls[] = {s.fakes[1].url, s.fakes[2].url};
+	const struct etcd_config config = {.endpoints = urls, .n_endpoints = 2};
+
+	*list = '\0';
+	own = true;
+	begin(3, 2);
+	add_member(1, "e1", s.fakes[0].url);
+	add_member(2, "e2", s.fakes[1].url);
+	add_member(3, "", "");
+	rounds(3);
+	ck_assert_uint_eq(n_dead(), 0);
+	snprintf(strstr(list, "\"ID\":\"3\""), 100,
+		"\"ID\":\"3\",\"isLearner\":true,\"clientURLs\":[\"http://127.0.0.1:1\"]}");
+	rounds(4);
+	ck_assert_uint_eq(n_dead(), 0);
+	/* a voter that fails is dead, also after the endpoints have changed */
+	ck_assert_int_eq(etcd_reconfigure(s.etcd, &config, NULL), 0);
+	fake_kill(&s.fakes[0]);
+	setup_get(&s, NULL);
+	setup_wait(&s);
+	rounds(4);
+	ck_assert_uint_eq(n_dead(), 1);
+	ck_assert_str_eq(dead(0)->name, "e1");
+	own = false;
+	end();
+}
+END_TEST
+
+START_TEST(only_addresses_that_may_be_etcds_are_asked)
+{
+	ck_assert(etcd_health_may_ask("https://10.0.0.11:2379", false));
+	ck_assert(etcd_health_may_ask("http://etcd1:2379", false));
+	ck_assert(!etcd_health_may_ask("http://127.0.0.1:2379", false));
+	ck_assert(!etcd_health_may_ask("http://localhost:2379", false));
+	ck_assert(etcd_health_may_ask("http://127.0.0.1:2379", true));
+	ck_assert(!etcd_health_may_ask("http://169.254.0.1:2379", true));
+	ck_assert(!etcd_health_may_ask("http://user@10.0.0.11:2379", false));
+	ck_assert(!etcd_health_may_ask("file:///etc/passwd", false));
+}
+END_TEST
+
+static Suite *suite(void)
+{
+	Suite *all = suite_create("etcd health");
+	TCase *t = tcase_create("health");
+
+	tcase_add_test(t, no_member_is_dead_while_all_answer);
+	tcase_add_test(t, a_member_that_fails_twice_is_dead_until_it_answers);
+	tcase_add_test(t, an_endpoint_outside_the_list_is_reported_by_its_address);
+	tcase_add_test(t, an_address_that_cannot_be_judged_is_not_dead);
+	tcase_add_test(t, members_of_an_own_etcd_come_and_go);
+	tcase_add_test(t, only_addresses_that_may_be_etcds_are_asked);
+	suite_add_tcase(all, t);
+	return all;
+}
+
+SUITE_MAIN(suite)

@@ -1,0 +1,134 @@
+/* Transactions that several plans share (write/writer_batch.c). */
+#include "config.h"
+
+#include <errno.h>
+#include <stdio.h>
+
+#include "base/macros.h"
+#include "tests/unit/storage/write/test_write.h"
+
+#define SINGLES 20
+
+/* Submits that many plans for one node each; the nodes are n00, n10, n20, … */
+static void submit_singles(struct command *commands, const char *beside)
+{
+	char prefix[16];
+	const struct toy_options options = {.prefix = prefix,
+		.n = 1,
+		.value = "v",
+		.compares = beside ? 2 : 1,
+		.beside = beside};
+
+	for (size_t i = 0; i < SINGLES; i++) {
+		snprintf(prefix, sizeof(prefix), "n%zu", i);
+		rig_submit(&commands[i], &options);
+	}
+}
+
+START_TEST(plans_for_a_node_each_share_a_transaction)
+{
+	struct command commands[SINGLES];
+
+	rig_begin();
+	submit_singles(commands, NULL);
+	for (size_t i = 0; i < SINGLES; i++) {
+		if (!commands[i].done)
+			rig_wait(&commands[i]);
+		rig_rc(&commands[i], 0);
+	}
+	ck_assert_uint_eq(rig.kv.txns, 1);
+	ck_assert_uint_eq(rig.kv.puts, SINGLES);
+	rig_end();
+}
+END_TEST
+
+START_TEST(plans_that_compare_more_than_their_node_share_none)
+{
+	struct command commands[SINGLES];
+
+	rig_begin();
+	submit_singles(commands, "groups/g/noderange");
+	for (size_t i = 0; i < SINGLES; i++) {
+		if (!commands[i].done)
+			rig_wait(&commands[i]);
+		rig_rc(&commands[i], 0);
+	}
+	ck_assert_uint_eq(rig.kv.txns, SINGLES);
+	ck_assert_uint_eq(rig.kv.most_ops, 2);
+	rig_end();
+}
+END_TEST
+
+START_TEST(plans_for_one_node_share_none)
+{
+	const struct toy_options options[] = {{.prefix = "n", .n = 1, .value = "v"},
+		{.prefix = "n", .n = 1, .value = "w", .attribute = "b"}};
+	struct command one, other;
+
+	rig_begin();
+	rig_submit(&one, &options[0]);
+	rig_submit(&other, &options[1]);
+	rig_wait(&one);
+	if (!other.done)
+		rig_wait(&other);
+	ck_assert_uint_eq(rig.kv.txns, 2);
+	ck_assert_uint_eq(rig.kv.most_ops, 2);
+	rig_end();
+}
+END_TEST
+
+static void change_n50(struct kv *k, void *arg)
+{
+	(void)arg;
+	kv_put(k, "/c/nodes/n50/a", "other");
+	k->before = change_n50;
+}
+
+/* The other plans are delayed by one transaction at most. */
+START_TEST(a_conflict_of_one_plan_does_not_block_the_others)
+{
+	struct command commands[SINGLES];
+
+	rig_begin();
+	rig.kv.before = change_n50;
+	submit_singles(commands, NULL);
+	for (size_t i = 0; i < SINGLES; i++) {
+		if (!commands[i].done)
+			rig_wait(&commands[i]);
+		rig_rc(&commands[i], i == 5 ? -EIO : 0);
+		if (i != 5)
+			ck_assert_uint_le(commands[i].facts.again, 1);
+	}
+	ck_assert_str_eq(kv_get(&rig.kv, "/c/nodes/n50/a")->value, "other");
+	rig_end();
+}
+END_TEST
+
+START_TEST(a_refused_shared_transaction_is_repeated_for_each_plan)
+{
+	struct command commands[SINGLES];
+
+	rig_begin();
+	kv_fault(&rig.kv, KV_FULL);
+	submit_singles(commands, NULL);
+	for (size_t i = 0; i < SINGLES; i++) {
+		if (!commands[i].done)
+			rig_wait(&commands[i]);
+		rig_rc(&commands[i], 0);
+		ck_assert_uint_eq(commands[i].facts.again, 1);
+	}
+	rig_end();
+}
+END_TEST
+
+TCase *writer_shared_case(void)
+{
+	TCase *tc = tcase_create("shared");
+
+	tcase_add_test(tc, plans_for_a_node_each_share_a_transaction);
+	tcase_add_test(tc, plans_that_compare_more_than_their_node_share_none);
+	tcase_add_test(tc, plans_for_one_node_share_none);
+	tcase_add_test(tc, a_conflict_of_one_plan_does_not_block_the_others);
+	tcase_add_test(tc, a_refused_shared_transaction_is_repeated_for_each_plan);
+	return tc;
+}
