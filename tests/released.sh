@@ -1,46 +1,45 @@
 #!/bin/sh
-# released.sh FOLDER: builds the programs of release 0.1.0 from this repository's history, so that the
-# end-to-end tests can run them beside today's. Prints the folder that has them; exits 1, and says why on
-# standard error, when they can't be had: the tests that need them are then skipped.
+# released.sh FOLDER [RELEASE...]: builds the programs of these releases (default: all) from this repository's
+# history into FOLDER/RELEASE/, so that the end-to-end tests can run them beside today's. Prints FOLDER's
+# absolute path, which is the value for RELEASED. Fails, and says why, if a release can't be built.
 set -eu
-release=0.1.0
-commit=31bbb0f
-here=$(cd "$(dirname "$0")/.." && pwd)
-mkdir -p "$1"
-folder=$(cd "$1" && pwd)
-built=$folder/$commit
+releases='0.1.0 31bbb0f
+0.2.0 d44c2b48'
 
-give_up() {
-	echo "no programs of release $release: $*" >&2
+fail() {
+	echo "released.sh: $*" >&2
 	exit 1
 }
 
+[ $# -gt 0 ] || fail "usage: released.sh FOLDER [RELEASE...]"
+top=$(cd "$(dirname "$0")/.." && pwd)
+mkdir -p "$1"
+folder=$(cd "$1" && pwd)
+shift
+# shellcheck disable=SC2046
+[ $# -gt 0 ] || set -- $(echo "$releases" | cut -d ' ' -f 1)
+
+# build COMMIT TARGET. Chained with &&, because the caller's || turns set -e off.
 build() (
-	set -e
-	rm -rf "$folder/source" "$built.new"
-	mkdir "$folder/source"
-	cd "$folder/source"
-	tar xf "$folder/source.tar"
-	autoreconf --install --force
-	./configure --disable-dependency-tracking CFLAGS='-O0 -w'
-	make -s -j "$(nproc 2>/dev/null || echo 2)" programs
-	# whole, or not there
-	mkdir "$built.new"
-	cp collectived collective "$built.new"
-	mv "$built.new" "$built"
-	rm -rf "$folder/source" "$folder/source.tar"
+	rm -rf "$2" "$2.build" && mkdir -p "$2.build/result" && cd "$2.build" &&
+		git -C "$top" archive --output="$2.build/source.tar" "$1" && tar xf source.tar &&
+		autoreconf --install &&
+		./configure --disable-dependency-tracking CFLAGS='-O0 -w -pipe' &&
+		make -s -j "$(nproc 2>/dev/null || echo 2)" programs &&
+		cp collectived collective result && mv result "$2" && rm -rf "$2.build"
 )
 
-if [ ! -x "$built/collectived" ] || [ ! -x "$built/collective" ]; then
-	# not the history of a repository that this tree happens to lie in
-	[ -e "$here/.git" ] || give_up "this tree has no history"
-	git -C "$here" archive --output="$folder/source.tar" "$commit" 2>"$folder/build.log" ||
-		give_up "the history here does not hold $commit (a shallow clone?): $folder/build.log"
-	# not behind a `||`, where no failure would end it
-	set +e
-	build >"$folder/build.log" 2>&1
-	status=$?
-	set -e
-	[ "$status" -eq 0 ] || give_up "the build failed: $folder/build.log"
-fi
-echo "$built"
+for release; do
+	commit=$(echo "$releases" | awk -v release="$release" '$1 == release { print $2 }')
+	[ -n "$commit" ] || fail "there is no release $release"
+	target=$folder/$release
+	if [ -x "$target/collectived" ] && [ -x "$target/collective" ]; then
+		continue
+	fi
+	# Git would otherwise use the history of a repository that this tree happens to lie in.
+	[ -e "$top/.git" ] || fail "can't build $release: this tree has no history"
+	git -C "$top" cat-file -e "$commit^{commit}" 2>/dev/null ||
+		fail "can't build $release: the history does not have $commit (a shallow clone?)"
+	build "$commit" "$target" >"$target.log" 2>&1 || fail "the build of $release failed: $target.log"
+done
+echo "$folder"

@@ -1,4 +1,4 @@
-"""Release 0.1.0: its programs, which RELEASED names the folder of (tests/released.sh), and what a
+"""Release 0.1.0: its programs, which are in $RELEASED/0.1.0 (tests/released.sh), and what a
 collective of three left behind when all of it was switched off (../released/).
 
 The recorded files are texts. etcd's are its revisions, in order: a new etcd that is given them has the same
@@ -23,9 +23,9 @@ FOLDER = os.path.join(os.path.dirname(__file__), "..", "released")
 MEMBERS = ("mgt1", "mgt2", "mgt3")
 
 
-def programs():
+def programs(release="0.1.0"):
     """The paths of collectived and collective of the release, or None."""
-    found = [os.path.join(RELEASED or "", name) for name in ("collectived", "collective")]
+    found = [os.path.join(RELEASED or "", release, name) for name in ("collectived", "collective")]
     return found if RELEASED and all(os.access(path, os.X_OK) for path in found) else None
 
 
