@@ -6,9 +6,12 @@ cd "${top_srcdir:-.}" || exit 99
 . tests/lint/lib.sh
 command -v shellcheck >/dev/null 2>&1 || skip "no shellcheck: the scripts are not checked"
 
-for file in bootstrap .ci/run tests/*.sh tests/*/*.sh tests/unit/*/*.sh etc/hooks/* etc/packaging/debian/p*st* \
-	etc/packaging/debian/preinst; do
-	[ -e "$file" ] || continue
-	shellcheck -x "$file" >&2 || found "$file"
-done
+files=$(project_files) || exit 99
+# By name or by first line, so that no script is missed wherever it lies.
+# shellcheck disable=SC2086
+scripts=$(awk 'FILENAME ~ /\.sh$/ || /^#!.*[\/ ](ba|da)?sh( |$)/ { print FILENAME } { nextfile }' $files) || exit 99
+# shellcheck disable=SC2046
+shellcheck -x $(echo "$scripts" | grep -v '^etc/profile/') >&2 || found "shellcheck has findings"
+# A login shell reads these, so they have no first line that names one.
+shellcheck -s sh etc/profile/*.sh >&2 || found "shellcheck has findings in etc/profile"
 finish
