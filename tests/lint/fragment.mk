@@ -4,7 +4,7 @@ lint_tests = \
 	tests/lint/manual.sh tests/lint/shell.sh tests/lint/format.sh tests/lint/python.sh \
 	tests/lint/docs.sh tests/lint/faults.sh
 TESTS += $(lint_tests)
-EXTRA_DIST += $(lint_tests) tests/lint/lib.sh tests/lint/strip.awk
+EXTRA_DIST += $(lint_tests) tests/lint/lib.sh tests/lint/strip.awk tests/lint/includes.awk
 
 # A release lists its files, so that a lint can tell them from what a build leaves beside them.
 dist-hook:
