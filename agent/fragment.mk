@@ -34,6 +34,7 @@ include agent/hosting/peers/fragment.mk
 include agent/hosting/cluster/fragment.mk
 include agent/hosting/rescue/fragment.mk
 include agent/hosting/migration/fragment.mk
+include agent/hosting/local/fragment.mk
 include agent/service/api/fragment.mk
 include agent/service/hardware/fragment.mk
 include agent/service/remote/fragment.mk

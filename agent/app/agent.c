@@ -17,9 +17,13 @@
 
 #include "api/resources.h"
 #include "api/server.h"
-#include "app/address_watch.h"
-#include "app/agent_etcd.h"
-#include "app/agent_migration.h"
+#include "app/agent_member.h"
+#include "app/agent_private.h"
+#include "command/commands.h"
+#include "local/peering.h"
+#include "local/address_watch.h"
+#include "local/builtin_etcd.h"
+#include "local/migrator.h"
 #include "database/database.h"
 #include "member/founder.h"
 #include "join/join_listener.h"
@@ -45,48 +49,12 @@
 #include "member/etcdconf.h"
 #include "member/state.h"
 
-/* ---- the identity ---- */
-
-int agent_reload_identity(struct agent *agent, struct err *err)
-{
-	const char *dir = agent->conf->paths.config_dir;
-	CLEANUP(freep) char *warning = NULL;
-	struct err why = {""};
-	struct identity *fresh;
-	int rc = identity_load(&fresh, dir, agent->conf->member.name, &warning, err);
-
-	if (rc < 0)
-		return rc;
-	if (warning)
-		log_warning("certificate", "%s", warning);
-	if (identity_may_replace(fresh, &why) < 0)
-		log_info("agent", "%s", why.text);
-	renewal_stop(agent->renewal);
-	identity_free(agent->identity);
-	agent->identity = fresh;
-	free(agent->address);
-	agent->address = address_watch_find(agent->conf, fresh, &agent->address_guessed);
-	return 0;
-}
-
-/* ---- configuration ---- */
-
-const char *agent_config_path(const struct agent *agent)
-{
-	return agent->options->config_path ? agent->options->config_path : conf_default_path;
-}
-
-void agent_apply_log_level(const struct agent *agent)
-{
-	log_set_level(NULL, agent->options->debug ? "debug" : agent->conf->log.level);
-}
-
 /* ---- the parts ---- */
 
 static int start_identity(struct agent *agent, struct err *err)
 {
 	CLEANUP(freep) char *backup = NULL;
-	int rc = install_recover(agent->conf->paths.config_dir, &backup, err);
+	int rc = install_recover(agent->rt.conf->paths.config_dir, &backup, err);
 
 	if (rc < 0)
 		return rc;
@@ -104,14 +72,14 @@ static void agent_on_database_changed(void *arg)
 
 	if (agent->resources)
 		api_resources_changed(agent->resources);
-	if (agent->hardware)
-		hardware_changed(agent->hardware);
+	if (agent->parts.hardware)
+		hardware_changed(agent->parts.hardware);
 }
 
 static const char *agent_tell_trouble(void *arg)
 {
 	const struct agent *agent = arg;
-	const char *trouble = agent->cluster ? cluster_trouble(agent->cluster) : "";
+	const char *trouble = agent->parts.cluster ? cluster_trouble(agent->parts.cluster) : "";
 
 	return *trouble ? trouble : "it does not answer (see journalctl -u collectived-etcd)";
 }
@@ -124,14 +92,14 @@ static int agent_on_founded(struct err *err, void *arg)
 static void start_founder(struct agent *agent)
 {
 	const struct founder_config config = {
-		.loop = agent->loop,
-		.http = agent->http,
-		.worker = agent->worker,
-		.conf = agent->conf,
-		.config_path = agent_config_path(agent),
-		.identity = (struct identity *const *)&agent->identity,
-		.etcd = (const struct own_etcd *const *)&agent->own_etcd,
-		.stopping = &agent->stopping,
+		.loop = agent->rt.loop,
+		.http = agent->rt.http,
+		.worker = agent->rt.worker,
+		.conf = agent->rt.conf,
+		.config_path = agent->rt.config_path,
+		.identity = (struct identity *const *)&agent->rt.identity,
+		.etcd = &agent->own_etcd,
+		.stopping = &agent->rt.stopping,
 		.busy = agent_is_busy,
 		.founded = agent_on_founded,
 		.arg = agent,
@@ -143,10 +111,10 @@ static void start_founder(struct agent *agent)
 static void start_database(struct agent *agent)
 {
 	const struct database_config config = {
-		.loop = agent->loop,
-		.worker = agent->worker,
+		.loop = agent->rt.loop,
+		.worker = agent->rt.worker,
 		.founder = agent->founder,
-		.stopping = &agent->stopping,
+		.stopping = &agent->rt.stopping,
 		.trouble = agent_tell_trouble,
 		.changed = agent_on_database_changed,
 		.arg = agent,
@@ -158,12 +126,12 @@ static void start_database(struct agent *agent)
 static void start_hooks(struct agent *agent)
 {
 	agent->hooks_env = (struct hooks_env){
-		.loop = agent->loop,
-		.worker = agent->worker,
-		.conf = agent->conf,
+		.loop = agent->rt.loop,
+		.worker = agent->rt.worker,
+		.conf = agent->rt.conf,
 		.events = agent->events,
-		.identity = (struct identity *const *)&agent->identity,
-		.stopping = &agent->stopping,
+		.identity = (struct identity *const *)&agent->rt.identity,
+		.stopping = &agent->rt.stopping,
 	};
 	agent->hooks = hooks_new(&agent->hooks_env);
 }
@@ -180,19 +148,19 @@ static void agent_on_certificate(void *arg)
 {
 	struct agent *agent = arg;
 
-	if (agent->join_listener)
-		join_listener_certificate_changed(agent->join_listener);
+	if (agent->parts.join_listener)
+		join_listener_certificate_changed(agent->parts.join_listener);
 }
 
 static void start_renewal(struct agent *agent)
 {
 	const struct renewal_config config = {
-		.loop = agent->loop,
-		.worker = agent->worker,
-		.conf = agent->conf,
-		.identity = (struct identity *const *)&agent->identity,
-		.member = (struct member *const *)&agent->member,
-		.address = (char *const *)&agent->address,
+		.loop = agent->rt.loop,
+		.worker = agent->rt.worker,
+		.conf = agent->rt.conf,
+		.identity = (struct identity *const *)&agent->rt.identity,
+		.member = (struct member *const *)&agent->parts.member,
+		.address = (char *const *)&agent->rt.address,
 		.busy = agent_is_busy,
 		.renewed = agent_on_certificate,
 		.arg = agent,
@@ -204,64 +172,107 @@ static void start_renewal(struct agent *agent)
 /* Files, loop, threads and connections: what the other parts use. */
 static int start_foundation(struct agent *agent, struct err *err)
 {
-	int rc = state_open(&agent->state, agent->conf->paths.state_dir, err);
+	int rc = state_open(&agent->state, agent->rt.conf->paths.state_dir, err);
 
 	if (rc < 0)
 		return rc;
-	etcdconf_sweep(agent->conf);
+	etcdconf_sweep(agent->rt.conf);
 	rc = start_identity(agent, err);
 	if (rc == 0)
-		rc = loop_new(&agent->loop, err);
+		rc = loop_new(&agent->rt.loop, err);
 	if (rc == 0)
-		rc = worker_new(&agent->worker, agent->loop, err);
+		rc = worker_new(&agent->rt.worker, agent->rt.loop, err);
 	if (rc == 0)
-		rc = worker_new(&agent->disk, agent->loop, err);
+		rc = worker_new(&agent->rt.disk, agent->rt.loop, err);
 	if (rc == 0)
-		rc = worker_new(&agent->state_worker, agent->loop, err);
+		rc = worker_new(&agent->state_worker, agent->rt.loop, err);
 	if (rc < 0)
 		return rc;
-	state_write_beside(agent->state, agent->loop, agent->state_worker);
-	return http_new(&agent->http, agent->loop, err);
+	state_write_beside(agent->state, agent->rt.loop, agent->state_worker);
+	return http_new(&agent->rt.http, agent->rt.loop, err);
+}
+
+static bool agent_is_restoring(void *arg)
+{
+	const struct agent *agent = arg;
+
+	return commands_restoring(agent->commands);
+}
+
+static void start_local(struct agent *agent)
+{
+	agent->local_env = (struct local_env){
+		.rt = &agent->rt,
+		.parts = &agent->parts,
+		.restart = agent_restart_member,
+		.busy = agent_is_busy,
+		.restoring = agent_is_restoring,
+		.arg = agent,
+	};
+	agent->etcd = builtin_etcd_new(&agent->local_env, &agent->parts.cluster);
+	agent->own_etcd = builtin_etcd_operations(agent->etcd);
+	agent->peering = peering_new(&agent->local_env, agent->etcd, &agent->parts.peers);
+	agent->migration = migrator_new(&agent->local_env, agent->etcd, agent->peering);
+}
+
+static void fill_command_env(struct agent *agent)
+{
+	agent->command_env = (struct command_env){
+		.rt = &agent->rt,
+		.parts = &agent->parts,
+		.failover_env = &agent->failover_env,
+		.rekey_env = &agent->rekey_env,
+		.api = agent->api,
+		.resources = agent->resources,
+		.founder = agent->founder,
+		.database = agent->database,
+		.events = agent->events,
+		.hooks = agent->hooks,
+		.etcd = agent->etcd,
+		.migration = agent->migration,
+		.peering = agent->peering,
+		.restart = agent_restart_member,
+		.arg = agent,
+	};
 }
 
 /* Call stop_parts() also if this fails. */
 static int start_parts(struct agent *agent, struct err *err)
 {
-	struct api_options options = {.path = agent->conf->paths.socket};
+	struct api_options options = {.path = agent->rt.conf->paths.socket};
 	int rc = start_foundation(agent, err);
 
 	if (rc < 0)
 		return rc;
-	agent->commands = agent->options->commands->create(agent);
-	agent->etcd = agent_etcd_new(agent);
-	agent->own_etcd = agent_etcd_operations(agent->etcd);
-	agent->migration = agent_migration_new(agent);
+	agent->commands = commands_new(&agent->command_env);
+	start_local(agent);
 	start_founder(agent);
 	start_database(agent);
-	agent->events = events_new(agent->loop);
+	agent->events = events_new(agent->rt.loop);
 	start_hooks(agent);
-	agent->resources = api_resources_new(agent->loop, database_api(agent->database));
-	rc = read_group_new(
-		&agent->read_group, agent->loop, agent->conf, agent_on_read_group, agent, err);
+	agent->resources = api_resources_new(agent->rt.loop, database_api(agent->database));
+	rc = read_group_new(&agent->read_group, agent->rt.loop, agent->rt.conf, agent_on_read_group,
+		agent, err);
 	if (rc < 0)
 		return rc;
 	options.read_group = read_group_number(agent->read_group);
-	rc = api_server_new(&agent->api, agent->loop, &options, agent->options->commands->handlers,
-		agent->commands, err);
+	rc = api_server_new(
+		&agent->api, agent->rt.loop, &options, &commands_handlers, agent->commands, err);
 	if (rc < 0)
 		return rc;
+	fill_command_env(agent);
 	agent->socket_watch =
-		socket_watch_new(agent->loop, agent->api, options.path, &agent->stopping);
+		socket_watch_new(agent->rt.loop, agent->api, options.path, &agent->rt.stopping);
 	start_renewal(agent);
-	agent->address_watch = address_watch_new(agent);
+	agent->address_watch = address_watch_new(&agent->local_env, agent->etcd, agent->peering);
 	agent->signals = signals_new(agent);
-	return agent->identity->bundle ? agent_start_member(agent, false, err) : 0;
+	return agent->rt.identity->bundle ? agent_start_member(agent, false, err) : 0;
 }
 
 /* The commands are freed before the member that they use, and before the socket, whose requests they end. */
 static void stop_parts(struct agent *agent)
 {
-	agent->options->commands->free(TAKE(agent->commands));
+	commands_free(TAKE(agent->commands));
 	agent_stop_member(agent);
 	signals_free(TAKE(agent->signals));
 	address_watch_free(TAKE(agent->address_watch));
@@ -274,18 +285,19 @@ static void stop_parts(struct agent *agent)
 	events_free(TAKE(agent->events));
 	database_free(TAKE(agent->database));
 	founder_free(TAKE(agent->founder));
-	agent_migration_free(TAKE(agent->migration));
-	agent_etcd_free(TAKE(agent->etcd));
-	http_free(TAKE(agent->http));
+	migrator_free(TAKE(agent->migration));
+	peering_free(TAKE(agent->peering));
+	builtin_etcd_free(TAKE(agent->etcd));
+	http_free(TAKE(agent->rt.http));
 	/* these finish what they have begun, so that no file is left half written */
 	worker_free(TAKE(agent->state_worker));
-	worker_free(TAKE(agent->disk));
-	worker_free(TAKE(agent->worker));
+	worker_free(TAKE(agent->rt.disk));
+	worker_free(TAKE(agent->rt.worker));
 	if (agent->state)
 		state_write_directly(agent->state);
-	loop_free(TAKE(agent->loop));
-	identity_free(TAKE(agent->identity));
-	free(TAKE(agent->address));
+	loop_free(TAKE(agent->rt.loop));
+	identity_free(TAKE(agent->rt.identity));
+	free(TAKE(agent->rt.address));
 	state_close(TAKE(agent->state));
 }
 
@@ -305,7 +317,7 @@ static int load_conf(struct agent *agent)
 {
 	struct conf_problems problems;
 
-	if (conf_load(&agent->conf, agent_config_path(agent), agent->options->config_path != NULL,
+	if (conf_load(&agent->rt.conf, agent->rt.config_path, agent->options->config_path != NULL,
 		    &problems) == 0)
 		return 0;
 	conf_problems_print(&problems, stderr);
@@ -314,21 +326,21 @@ static int load_conf(struct agent *agent)
 
 static int agent_run_loop(struct agent *agent, struct err *err)
 {
-	int rc = logsink_open(agent->conf->log.target, err);
+	int rc = logsink_open(agent->rt.conf->log.target, err);
 
-	agent_apply_log_level(agent);
+	log_set_level(NULL, agent->options->debug ? "debug" : agent->rt.conf->log.level);
 	if (rc < 0)
 		return rc;
 	logsink_use(rc);
 	rc = start_parts(agent, err);
 	if (rc < 0)
 		return rc;
-	log_info("agent", "collectived %s is %s, %s", PACKAGE_VERSION, agent->identity->name,
-		agent->member ? "member of a collective" : "standalone");
+	log_info("agent", "collectived %s is %s, %s", PACKAGE_VERSION, agent->rt.identity->name,
+		agent->parts.member ? "member of a collective" : "standalone");
 	notify_send("READY=1");
 	if (api_server_listens(agent->api))
-		notify_send("STATUS=%s", agent->member ? "looking for etcd" : "standalone");
-	return loop_run(agent->loop, err);
+		notify_send("STATUS=%s", agent->parts.member ? "looking for etcd" : "standalone");
+	return loop_run(agent->rt.loop, err);
 }
 
 int agent_run(const struct agent_options *options)
@@ -337,6 +349,7 @@ int agent_run(const struct agent_options *options)
 	struct err err = {""};
 	int rc;
 
+	agent.rt.config_path = options->config_path ? options->config_path : conf_default_path;
 	protect_memory();
 	signals_hold();
 	if (load_conf(&agent) < 0)
@@ -345,7 +358,7 @@ int agent_run(const struct agent_options *options)
 	if (rc < 0)
 		log_error("agent", "%s", err.text);
 	stop_parts(&agent);
-	conf_free(agent.conf);
+	conf_free(agent.rt.conf);
 	logsink_close();
 	return rc < 0 ? 1 : 0;
 }

@@ -1,14 +1,16 @@
-/*
- * The parts of struct agent that exist only while this server is a member of a collective. Commands start and stop
- * them while the agent runs: a first invite, a join, adopt.
- */
 #include "config.h"
-#include "app/agent.h"
+#include "app/agent_member.h"
+
+#include <stdlib.h>
 
 #include "api/resources.h"
-#include "app/agent_etcd.h"
-#include "app/agent_migration.h"
-#include "app/agent_peers.h"
+#include "app/agent_private.h"
+#include "base/mem.h"
+#include "command/commands.h"
+#include "local/own_address.h"
+#include "local/builtin_etcd.h"
+#include "local/migrator.h"
+#include "local/peering.h"
 #include "app/agent_remote.h"
 #include "database/database.h"
 #include "health/health.h"
@@ -29,20 +31,42 @@
 #include "record/orders.h"
 #include "rekey/rekeyer.h"
 
+int agent_reload_identity(struct agent *agent, struct err *err)
+{
+	const char *dir = agent->rt.conf->paths.config_dir;
+	CLEANUP(freep) char *warning = NULL;
+	struct err why = {""};
+	struct identity *fresh;
+	int rc = identity_load(&fresh, dir, agent->rt.conf->member.name, &warning, err);
+
+	if (rc < 0)
+		return rc;
+	if (warning)
+		log_warning("certificate", "%s", warning);
+	if (identity_may_replace(fresh, &why) < 0)
+		log_info("agent", "%s", why.text);
+	renewal_stop(agent->renewal);
+	identity_free(agent->rt.identity);
+	agent->rt.identity = fresh;
+	free(agent->rt.address);
+	agent->rt.address = own_address_find(agent->rt.conf, fresh, &agent->rt.address_guessed);
+	return 0;
+}
+
 /* Another member may open the consoles of this one's nodes as soon as its lease has ended. */
 static void agent_update_consoles(struct agent *agent)
 {
-	const struct member *member = agent->member;
+	const struct member *member = agent->parts.member;
 	struct coord_fence fence;
 
 	if (member_removed(member))
-		hardware_drop_nodes(agent->hardware);
+		hardware_drop_nodes(agent->parts.hardware);
 	member_fence(member, &fence);
 	if (fence.may_write || fence.moving)
-		hardware_set_consoles(agent->hardware, !guard_lost(agent->guard));
+		hardware_set_consoles(agent->parts.hardware, !guard_lost(agent->parts.guard));
 	else if (fence.why_not && !member_starting(member) &&
 		 (!member_quorum(member) || member_settled(member)))
-		hardware_set_consoles(agent->hardware, false);
+		hardware_set_consoles(agent->parts.hardware, false);
 }
 
 /* Called after any change of the member's state. */
@@ -50,58 +74,58 @@ static void agent_on_member_changed(void *arg)
 {
 	struct agent *agent = arg;
 
-	if (agent->member)
-		notify_send("STATUS=%s, quorum: %s%s", member_state(agent->member),
-			member_quorum(agent->member) ? "yes" : "no",
-			member_leads(agent->member) ? ", leader" : "");
-	if (agent->guard)
-		guard_extend(agent->guard, member_lease_end(agent->member));
-	if (agent->rekeyer)
-		rekeyer_changed(agent->rekeyer);
-	if (agent->executor)
-		failover_executor_changed(agent->executor);
-	if (agent->channel)
-		channel_members_changed(agent->channel);
-	if (agent->cluster)
-		cluster_changed(agent->cluster);
-	agent_update_peers(agent);
-	agent_migration_changed(agent->migration);
-	if (agent->hardware)
+	if (agent->parts.member)
+		notify_send("STATUS=%s, quorum: %s%s", member_state(agent->parts.member),
+			member_quorum(agent->parts.member) ? "yes" : "no",
+			member_leads(agent->parts.member) ? ", leader" : "");
+	if (agent->parts.guard)
+		guard_extend(agent->parts.guard, member_lease_end(agent->parts.member));
+	if (agent->parts.rekeyer)
+		rekeyer_changed(agent->parts.rekeyer);
+	if (agent->parts.executor)
+		failover_executor_changed(agent->parts.executor);
+	if (agent->parts.channel)
+		channel_members_changed(agent->parts.channel);
+	if (agent->parts.cluster)
+		cluster_changed(agent->parts.cluster);
+	peering_update(agent->peering);
+	migrator_changed(agent->migration);
+	if (agent->parts.hardware)
 		agent_update_consoles(agent);
-	if (agent->member && agent->renewal && !agent->identity->certificate)
+	if (agent->parts.member && agent->renewal && !agent->rt.identity->certificate)
 		renewal_consider(agent->renewal);
 	database_changed(agent->database);
 	events_changed(agent->events);
-	agent->options->commands->changed(agent->commands);
+	commands_changed(agent->commands);
 }
 
 bool agent_is_busy(void *arg)
 {
 	const struct agent *agent = arg;
 
-	return agent->options->commands->busy(agent->commands);
+	return commands_busy(agent->commands);
 }
 
 /* Call it after the member was created or freed. */
 static void fill_member_envs(struct agent *agent)
 {
 	agent->failover_env = (struct failover_env){
-		.loop = agent->loop,
-		.conf = agent->conf,
-		.stopping = &agent->stopping,
-		.member = agent->member,
-		.identity = agent->identity,
-		.keyring = agent->keyring,
-		.orders = agent->orders,
-		.history = agent->history,
+		.loop = agent->rt.loop,
+		.conf = agent->rt.conf,
+		.stopping = &agent->rt.stopping,
+		.member = agent->parts.member,
+		.identity = agent->rt.identity,
+		.keyring = agent->parts.keyring,
+		.orders = agent->parts.orders,
+		.history = agent->parts.history,
 	};
 	agent->rekey_env = (struct rekey_env){
-		.loop = agent->loop,
-		.worker = agent->worker,
-		.conf = agent->conf,
-		.identity = agent->identity,
-		.keyring = agent->keyring,
-		.member = agent->member,
+		.loop = agent->rt.loop,
+		.worker = agent->rt.worker,
+		.conf = agent->rt.conf,
+		.identity = agent->rt.identity,
+		.keyring = agent->parts.keyring,
+		.member = agent->parts.member,
 		.busy = agent_is_busy,
 		.arg = agent,
 	};
@@ -110,39 +134,39 @@ static void fill_member_envs(struct agent *agent)
 static void start_guard(struct agent *agent)
 {
 	const struct guard_client_config config = {
-		.loop = agent->loop,
-		.socket = agent->conf->hardware.guard,
-		.unit = agent->conf->hardware.unit,
+		.loop = agent->rt.loop,
+		.socket = agent->rt.conf->hardware.guard,
+		.unit = agent->rt.conf->hardware.unit,
 		.changed = agent_on_member_changed,
 		.arg = agent,
 	};
 
-	agent->guard = guard_client_new(&config);
+	agent->parts.guard = guard_client_new(&config);
 }
 
 static bool agent_on_arm_guard(void *arg)
 {
 	struct agent *agent = arg;
 
-	return guard_arm(agent->guard, member_lease_end(agent->member));
+	return guard_arm(agent->parts.guard, member_lease_end(agent->parts.member));
 }
 
 static void agent_on_disarm_guard(void *arg)
 {
 	struct agent *agent = arg;
 
-	guard_disarm(agent->guard);
+	guard_disarm(agent->parts.guard);
 }
 
 /* Requests for the hardware of nodes are served from now on. */
 static void start_hardware(struct agent *agent)
 {
 	struct hardware_config config = {
-		.loop = agent->loop,
-		.conf = agent->conf,
-		.name = agent->identity->name,
+		.loop = agent->rt.loop,
+		.conf = agent->rt.conf,
+		.name = agent->rt.identity->name,
 		.database = database_api(agent->database),
-		.identity = agent->identity,
+		.identity = agent->rt.identity,
 		.guard = &agent->feed_guard,
 	};
 
@@ -150,34 +174,34 @@ static void start_hardware(struct agent *agent)
 		.arm = agent_on_arm_guard, .disarm = agent_on_disarm_guard, .arg = agent};
 
 	agent->channel_config = (struct member_channel_config){
-		.loop = agent->loop,
-		.identity = agent->identity,
-		.member = agent->member,
+		.loop = agent->rt.loop,
+		.identity = agent->rt.identity,
+		.member = agent->parts.member,
 		.open = agent_on_channel_stream,
 		.arg = agent,
 	};
-	agent->channel = config.channel = member_channel_new(&agent->channel_config);
-	agent->hardware = hardware_new(&config);
-	api_resources_set_hardware(agent->resources, hardware_api(agent->hardware));
+	agent->parts.channel = config.channel = member_channel_new(&agent->channel_config);
+	agent->parts.hardware = hardware_new(&config);
+	api_resources_set_hardware(agent->resources, hardware_api(agent->parts.hardware));
 }
 
 static int start_join_listener(struct agent *agent, struct err *err)
 {
 	const struct join_listener_config config = {
-		.loop = agent->loop,
-		.worker = agent->worker,
-		.conf = agent->conf,
-		.identity = agent->identity,
-		.member = agent->member,
+		.loop = agent->rt.loop,
+		.worker = agent->rt.worker,
+		.conf = agent->rt.conf,
+		.identity = agent->rt.identity,
+		.member = agent->parts.member,
 		.etcd = agent->own_etcd,
-		.channel = agent->channel,
+		.channel = agent->parts.channel,
 	};
 	struct err why = {""};
-	int rc = join_listener_new(&agent->join_listener, &config, err);
+	int rc = join_listener_new(&agent->parts.join_listener, &config, err);
 
 	/* without a listener the member works, but no server can join through it */
-	if (rc == 0 && !agent->identity->bundle->alone &&
-		join_listener_open(agent->join_listener, &why) < 0)
+	if (rc == 0 && !agent->rt.identity->bundle->alone &&
+		join_listener_open(agent->parts.join_listener, &why) < 0)
 		log_warning("enroll", "%s", why.text);
 	return rc;
 }
@@ -185,39 +209,39 @@ static int start_join_listener(struct agent *agent, struct err *err)
 int agent_start_member(struct agent *agent, bool adopt, struct err *err)
 {
 	struct member_config config = {
-		.loop = agent->loop,
-		.http = agent->http,
-		.conf = agent->conf,
-		.identity = agent->identity,
+		.loop = agent->rt.loop,
+		.http = agent->rt.http,
+		.conf = agent->rt.conf,
+		.identity = agent->rt.identity,
 		.state = agent->state,
-		.disk = agent->disk,
-		.address = agent->address,
+		.disk = agent->rt.disk,
+		.address = agent->rt.address,
 		.adopt = adopt,
 		.changed = agent_on_member_changed,
 		.arg = agent,
 	};
 	int rc;
 
-	agent->keyring = config.keyring = keyring_new(agent->identity);
-	agent->orders = config.orders = orders_new();
-	agent->history = config.history = history_new();
-	rc = member_new(&agent->member, &config, err);
+	agent->parts.keyring = config.keyring = keyring_new(agent->rt.identity);
+	agent->parts.orders = config.orders = orders_new();
+	agent->parts.history = config.history = history_new();
+	rc = member_new(&agent->parts.member, &config, err);
 	if (rc == 0) {
 		fill_member_envs(agent);
-		agent->rekeyer = rekeyer_new(&agent->rekey_env);
-		agent->executor = failover_executor_new(&agent->failover_env);
-		agent->health =
-			health_new(agent->loop, agent->member, agent->identity->bundle->own_etcd);
-		database_attach(agent->database, agent->member, agent->identity);
-		events_attach(agent->events, agent->member);
+		agent->parts.rekeyer = rekeyer_new(&agent->rekey_env);
+		agent->parts.executor = failover_executor_new(&agent->failover_env);
+		agent->parts.health = health_new(
+			agent->rt.loop, agent->parts.member, agent->rt.identity->bundle->own_etcd);
+		database_attach(agent->database, agent->parts.member, agent->rt.identity);
+		events_attach(agent->events, agent->parts.member);
 		start_guard(agent);
 		start_hardware(agent);
 		agent_start_remote(agent);
-		rc = agent_etcd_attach(agent->etcd, err);
+		rc = builtin_etcd_attach(agent->etcd, err);
 	}
 	if (rc == 0) {
-		agent->cluster = agent_etcd_cluster(agent->etcd);
-		agent_migration_attach(agent->migration);
+		agent->parts.cluster = builtin_etcd_cluster(agent->etcd);
+		migrator_attach(agent->migration);
 		rc = start_join_listener(agent, err);
 	}
 	if (rc < 0)
@@ -228,29 +252,45 @@ int agent_start_member(struct agent *agent, bool adopt, struct err *err)
 void agent_stop_member(struct agent *agent)
 {
 	if (agent->commands)
-		agent->options->commands->drop(
-			agent->commands, "the membership has changed meanwhile");
-	join_listener_free(TAKE(agent->join_listener));
+		commands_drop(agent->commands, "the membership has changed meanwhile");
+	join_listener_free(TAKE(agent->parts.join_listener));
 	if (agent->migration)
-		agent_migration_detach(agent->migration);
-	agent->cluster = NULL;
+		migrator_detach(agent->migration);
+	agent->parts.cluster = NULL;
 	if (agent->etcd)
-		agent_etcd_detach(agent->etcd);
+		builtin_etcd_detach(agent->etcd);
 	if (agent->resources)
 		api_resources_set_hardware(agent->resources, NULL);
 	agent_stop_remote(agent);
-	hardware_free(TAKE(agent->hardware));
-	guard_client_free(TAKE(agent->guard));
-	channel_free(TAKE(agent->channel));
+	hardware_free(TAKE(agent->parts.hardware));
+	guard_client_free(TAKE(agent->parts.guard));
+	channel_free(TAKE(agent->parts.channel));
 	events_detach(agent->events);
 	if (agent->database)
 		database_detach(agent->database);
-	health_free(TAKE(agent->health));
-	failover_executor_free(TAKE(agent->executor));
-	rekeyer_free(TAKE(agent->rekeyer));
-	member_free(TAKE(agent->member));
-	history_free(TAKE(agent->history));
-	orders_free(TAKE(agent->orders));
-	keyring_free(TAKE(agent->keyring));
+	health_free(TAKE(agent->parts.health));
+	failover_executor_free(TAKE(agent->parts.executor));
+	rekeyer_free(TAKE(agent->parts.rekeyer));
+	member_free(TAKE(agent->parts.member));
+	history_free(TAKE(agent->parts.history));
+	orders_free(TAKE(agent->parts.orders));
+	keyring_free(TAKE(agent->parts.keyring));
 	fill_member_envs(agent);
+}
+
+int agent_restart_member(enum member_restart how, struct err *err, void *arg)
+{
+	struct agent *agent = arg;
+	unsigned epoch = how == RESTART_FOLLOW ? agent->rt.identity->bundle->epoch : 0;
+	bool adopt = how == RESTART_ADOPT;
+	int rc;
+
+	agent_stop_member(agent);
+	rc = adopt ? 0 : agent_reload_identity(agent, err);
+	if (rc < 0)
+		return rc;
+	/* a higher epoch is another etcd, to which the member would otherwise object */
+	if (how == RESTART_FOLLOW)
+		adopt = agent->rt.identity->bundle->epoch != epoch;
+	return agent_start_member(agent, adopt, err);
 }

@@ -5,8 +5,8 @@
 #include <string.h>
 
 #include "api/server.h"
-#include "app/agent.h"
-#include "app/agent_peers.h"
+#include "app/agent_private.h"
+#include "local/peering.h"
 #include "base/text.h"
 #include "channel/subject.h"
 #include "peers/peers.h"
@@ -23,7 +23,7 @@
 static int agent_serve_hardware(struct agent *agent, struct link_stream *stream, const char *member,
 	const json *subject, struct err *err)
 {
-	return hardware_open(agent->hardware, stream, member, subject, err);
+	return hardware_open(agent->parts.hardware, stream, member, subject, err);
 }
 
 static int agent_serve_client(struct agent *agent, struct link_stream *stream, const char *member,
@@ -35,8 +35,8 @@ static int agent_serve_client(struct agent *agent, struct link_stream *stream, c
 static int agent_serve_peer(struct agent *agent, struct link_stream *stream, const char *member,
 	const json *subject, struct err *err)
 {
-	agent_need_peers(agent);
-	return peers_accept(agent->peers, stream, member, subject, err);
+	peering_need(agent->peering);
+	return peers_accept(agent->parts.peers, stream, member, subject, err);
 }
 
 static const struct {
@@ -71,8 +71,9 @@ static unsigned agent_list_members(const char **ret, unsigned max, void *arg)
 {
 	const struct agent *agent = arg;
 	const struct roster_member *members[ROSTER_MAX];
-	unsigned n = MIN(roster_list(member_roster(agent->member), 0, NULL, members, ROSTER_MAX),
-		MIN(ROSTER_MAX, max));
+	unsigned n =
+		MIN(roster_list(member_roster(agent->parts.member), 0, NULL, members, ROSTER_MAX),
+			MIN(ROSTER_MAX, max));
 
 	for (unsigned i = 0; i < n; i++)
 		ret[i] = members[i]->name;
@@ -89,14 +90,14 @@ static void agent_on_member_socket(int fd, const char *member, void *arg)
 void agent_start_remote(struct agent *agent)
 {
 	const struct proxies_config proxies = {
-		.loop = agent->loop,
-		.name = agent->identity->name,
-		.channel = agent->channel,
+		.loop = agent->rt.loop,
+		.name = agent->rt.identity->name,
+		.channel = agent->parts.channel,
 		.api = agent->api,
 	};
 	const struct member_sockets_config sockets = {
-		.loop = agent->loop,
-		.socket = agent->conf->paths.socket,
+		.loop = agent->rt.loop,
+		.socket = agent->rt.conf->paths.socket,
 		.members = agent_list_members,
 		.connected = agent_on_member_socket,
 		.arg = agent,
@@ -104,12 +105,13 @@ void agent_start_remote(struct agent *agent)
 
 	agent->proxies = proxies_new(&proxies);
 	agent->member_sockets = member_sockets_new(&sockets);
-	agent_start_peers(agent);
+	peering_start(agent->peering);
 }
 
 void agent_stop_remote(struct agent *agent)
 {
-	agent_stop_peers(agent);
+	if (agent->peering)
+		peering_stop(agent->peering);
 	member_sockets_free(TAKE(agent->member_sockets));
 	proxies_free(TAKE(agent->proxies));
 }

@@ -14,7 +14,6 @@
 #include "app/states.h"
 #include "base/log.h"
 #include "base/macros.h"
-#include "command/commands.h"
 #include "conf/conf.h"
 #include "hookrun/hooks_runner.h"
 #include "guard/guard.h"
@@ -138,7 +137,7 @@ static int print_and_exit(int value, const char *argument)
 int main(int argc, char **argv)
 {
 	struct option longs[ARRAY_SIZE(options) + 1] = {{0}};
-	struct agent_options agent = {.commands = &commands_ops};
+	struct agent_options agent = {.config_path = NULL};
 	int (*beside)(const struct conf *) = NULL;
 	bool test = false;
 	int value;

@@ -5,7 +5,8 @@
 #include <string.h>
 
 #include "api/server.h"
-#include "app/agent.h"
+#include "app/agent_private.h"
+#include "command/commands.h"
 #include "database/database.h"
 #include "app/read_group.h"
 #include "member/renewal.h"
@@ -42,8 +43,8 @@ static void signals_on_end(void *arg)
 	struct signals *signals = arg;
 	struct agent *agent = signals->agent;
 
-	if (api_server_idle(agent->api) || loop_now(agent->loop) >= signals->end_by)
-		loop_stop(agent->loop);
+	if (api_server_idle(agent->api) || loop_now(agent->rt.loop) >= signals->end_by)
+		loop_stop(agent->rt.loop);
 	else
 		loop_timer_after(signals->end, LOOK_AGAIN);
 }
@@ -58,8 +59,8 @@ static void signals_on_stopped(void *arg)
 /* Until when open requests may be answered. */
 static usec_t signals_latest_end(const struct agent *agent)
 {
-	usec_t now = loop_now(agent->loop), end = usec_add(now, ANSWERS_MAX);
-	usec_t lease = agent->member ? member_lease_end(agent->member) : 0;
+	usec_t now = loop_now(agent->rt.loop), end = usec_add(now, ANSWERS_MAX);
+	usec_t lease = agent->parts.member ? member_lease_end(agent->parts.member) : 0;
 
 	return lease ? usec_max(now, usec_min(end, lease - NEXT_AGENT)) : end;
 }
@@ -69,24 +70,24 @@ static void signals_on_terminate(int signo, void *arg)
 	struct signals *signals = arg;
 	struct agent *agent = signals->agent;
 
-	if (agent->stopping) {
-		loop_stop(agent->loop);
+	if (agent->rt.stopping) {
+		loop_stop(agent->rt.loop);
 		return;
 	}
-	agent->stopping = true;
+	agent->rt.stopping = true;
 	log_info("agent", "stopping (%s)", strsignal(signo));
 	notify_send("STOPPING=1");
 	/* a join that was completed now would replace the member that is being stopped */
-	agent->options->commands->stop(agent->commands);
+	commands_stop(agent->commands);
 	api_server_drain(agent->api);
 	database_changed(agent->database);
 	signals->end_by = signals_latest_end(agent);
 	/* also when signals_on_stopped() is never called, because the member was replaced meanwhile */
 	loop_timer_at(signals->end, signals->end_by);
-	if (agent->member)
-		member_stop(agent->member, signals_on_stopped, agent);
+	if (agent->parts.member)
+		member_stop(agent->parts.member, signals_on_stopped, agent);
 	else
-		loop_stop(agent->loop);
+		loop_stop(agent->rt.loop);
 }
 
 static void log_difference(
@@ -133,20 +134,20 @@ static void reload_free(void *data)
 
 static void apply_configuration(struct agent *agent, struct reload *reload)
 {
-	if (!conf_diff(agent->conf, reload->fresh, log_difference, agent))
+	if (!conf_diff(agent->rt.conf, reload->fresh, log_difference, agent))
 		log_info("conf", "read again, nothing has changed");
-	conf_take_at_once(agent->conf, reload->fresh);
+	conf_take_at_once(agent->rt.conf, reload->fresh);
 	if (reload->log_fd < 0)
 		log_error("conf", "%s", reload->log_err.text);
 	else
 		logsink_use(reload->log_fd);
 	reload->log_fd = -1;
-	agent_apply_log_level(agent);
+	log_set_level(NULL, agent->options->debug ? "debug" : agent->rt.conf->log.level);
 	read_group_reload(agent->read_group);
-	http_forget_connections(agent->http);
+	http_forget_connections(agent->rt.http);
 	renewal_check(agent->renewal);
-	if (agent->executor)
-		failover_executor_changed(agent->executor);
+	if (agent->parts.executor)
+		failover_executor_changed(agent->parts.executor);
 }
 
 static void reload_begin(struct signals *signals);
@@ -179,12 +180,12 @@ static void reload_begin(struct signals *signals)
 		return;
 	reload = xcalloc(1, sizeof(*reload));
 	reload->signals = signals;
-	reload->path = xstrdup(agent_config_path(agent));
+	reload->path = xstrdup(agent->rt.config_path);
 	reload->must_exist = agent->options->config_path != NULL;
-	reload->log_target = xstrdup(agent->conf->log.target);
+	reload->log_target = xstrdup(agent->rt.conf->log.target);
 	reload->log_fd = -1;
 	signals->reload = worker_submit(
-		agent->worker, reload_run, reload, reload_free, signals_on_reloaded, reload);
+		agent->rt.worker, reload_run, reload, reload_free, signals_on_reloaded, reload);
 }
 
 static void signals_on_hangup(int signo UNUSED, void *arg)
@@ -221,11 +222,11 @@ struct signals *signals_new(struct agent *agent)
 	struct signals *s = xcalloc(1, sizeof(*s));
 
 	s->agent = agent;
-	s->term = loop_signal_new(agent->loop, SIGTERM, signals_on_terminate, s);
-	s->interrupt = loop_signal_new(agent->loop, SIGINT, signals_on_terminate, s);
-	s->hangup = loop_signal_new(agent->loop, SIGHUP, signals_on_hangup, s);
-	s->end = loop_timer_new(agent->loop, "end", signals_on_end, s);
-	s->watchdog = loop_timer_new(agent->loop, "watchdog", signals_on_watchdog, s);
+	s->term = loop_signal_new(agent->rt.loop, SIGTERM, signals_on_terminate, s);
+	s->interrupt = loop_signal_new(agent->rt.loop, SIGINT, signals_on_terminate, s);
+	s->hangup = loop_signal_new(agent->rt.loop, SIGHUP, signals_on_hangup, s);
+	s->end = loop_timer_new(agent->rt.loop, "end", signals_on_end, s);
+	s->watchdog = loop_timer_new(agent->rt.loop, "watchdog", signals_on_watchdog, s);
 	if (notify_watchdog_period() != USEC_NEVER)
 		loop_timer_after(s->watchdog, 0);
 	hold_signals(SIG_UNBLOCK);

@@ -6,7 +6,7 @@
  * 3. From now on no member may change anything (migration/migration_fence.h). Leases, leadership and reading go on, and no node is
  *    moved. What has changed meanwhile is copied, until both are equal.
  * 4. etcd/moved is written, if nothing else was written since. That decides. It has the bundle for the new etcd, sealed for
- *    the members: each that reads it starts its membership again with that one (app/agent_migration.h).
+ *    the members: each that reads it starts its membership again with that one (local/migrator.h).
  *
  * Whatever fails before the last step, this server included, everybody goes on with the present etcd. After it nobody does.
  */

@@ -4,7 +4,7 @@
 #include <errno.h>
 
 #include "api/server.h"
-#include "app/agent.h"
+#include "command/env.h"
 #include "base/mem.h"
 #include "command/command.h"
 #include "core/roster.h"
@@ -23,8 +23,8 @@ void await_begin(struct await *a, struct command *cmd, loop_fn *check, void *arg
 	a->cmd = cmd;
 	a->all = a->left = all;
 	a->sent = -1;
-	a->moved_at = loop_now(cmd->agent->loop);
-	a->timer = loop_timer_new(cmd->agent->loop, "await", check, arg);
+	a->moved_at = loop_now(cmd->env->rt->loop);
+	a->timer = loop_timer_new(cmd->env->rt->loop, "await", check, arg);
 	loop_timer_after(a->timer, 0);
 	cmd->endless = true;
 }
@@ -44,9 +44,9 @@ static void await_send_progress(struct await *a, usec_t now)
 	api_request_reply(a->cmd->req, frame);
 }
 
-static int await_stalled(const struct agent *agent, struct err *err)
+static int await_stalled(const struct command_env *env, struct err *err)
 {
-	if (!roster_leader_member(member_roster(agent->member)))
+	if (!roster_leader_member(member_roster(env->parts->member)))
 		return err_set(err, -ETIMEDOUT, "no member leads the collective");
 	return err_set(err, -ETIMEDOUT, "nothing has moved for %d seconds",
 		(int)(AWAIT_LIMIT / USEC_PER_SEC));
@@ -62,18 +62,18 @@ static int await_paused(const struct order *pause, struct err *err)
 
 int await_continue(struct await *a, int64_t left, struct err *err)
 {
-	const struct agent *agent = a->cmd->agent;
-	usec_t now = loop_now(agent->loop);
+	const struct command_env *env = a->cmd->env;
+	usec_t now = loop_now(env->rt->loop);
 
 	if (left != a->left)
 		a->moved_at = now;
 	a->left = left;
-	if (!member_quorum(agent->member))
+	if (!member_quorum(env->parts->member))
 		return registry_no_quorum(err);
-	if (orders_pause(agent->orders))
-		return await_paused(orders_pause(agent->orders), err);
+	if (orders_pause(env->parts->orders))
+		return await_paused(orders_pause(env->parts->orders), err);
 	if (now - a->moved_at >= AWAIT_LIMIT)
-		return await_stalled(agent, err);
+		return await_stalled(env, err);
 	await_send_progress(a, now);
 	loop_timer_after(a->timer, CHECK_PERIOD);
 	return 0;
@@ -81,7 +81,7 @@ int await_continue(struct await *a, int64_t left, struct err *err)
 
 usec_t await_idle(const struct await *a)
 {
-	return loop_now(a->cmd->agent->loop) - a->moved_at;
+	return loop_now(a->cmd->env->rt->loop) - a->moved_at;
 }
 
 void await_done(struct await *a)

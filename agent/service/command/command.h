@@ -21,7 +21,7 @@
 #include "enroll/invitations.h"
 #include "wire/json.h"
 
-struct agent;
+struct command_env;
 struct api_request;
 struct certmaker;
 struct commands;
@@ -55,7 +55,7 @@ typedef void command_written_fn(struct command *cmd, int rc, const char *why, st
 struct command {
 	struct list link;
 	struct commands *commands;
-	struct agent *agent;
+	const struct command_env *env;
 	struct api_request *req;
 	struct loop_timer *deadline;
 	void (*ready)(
@@ -88,8 +88,8 @@ struct command {
 	bool nonvoting;
 	usec_t ttl;
 	bool made_certificate;
-	bool rescuing; /* it waits for agent_etcd_rescue() */
-	bool migrates; /* it waits for agent_migration_begin() */
+	bool rescuing; /* it waits for builtin_etcd_rescue() */
+	bool migrates; /* it waits for migrator_begin() */
 	/* The data of one operation, freed with the command. A command with data ends when this server ceases to be a
 	 * member. */
 	void *work;
@@ -152,6 +152,8 @@ void restore_free(struct restore *restore);
 void watcher_free(struct watcher *watcher);
 /* Ends a `watch` with an event "end" that has this reason. */
 void watcher_end(struct command *cmd, const char *reason);
+/* Where the backup that is being uploaded is kept between commands; it holds NULL if there is none. */
+struct restore **commands_upload(struct commands *c);
 /* The number of open `watch` commands whose clients have this access. */
 unsigned commands_watchers(const struct commands *c, enum api_access access);
 

@@ -19,7 +19,7 @@
 #include <errno.h>
 #include <string.h>
 
-#include "app/agent.h"
+#include "command/env.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/text.h"
@@ -85,11 +85,11 @@ static int claim_next_row(json **ret, struct err *err UNUSED, void *arg)
 	json_set_str(*ret, "node", row->node);
 	json_set_str(*ret, "result", results[row->claim].word);
 	if (row->claim == PLAN_CLAIMED || row->claim == PLAN_CLAIM_OWN)
-		json_set_str(*ret, detail, member_name(claim->cmd->agent->member));
+		json_set_str(*ret, detail, member_name(claim->cmd->env->parts->member));
 	else if (detail && row->detail)
 		json_set_str(*ret, detail, row->detail);
 	if (row->claim == PLAN_CLAIM_NO_CANDIDATE)
-		json_set_str(*ret, "member", member_name(claim->cmd->agent->member));
+		json_set_str(*ret, "member", member_name(claim->cmd->env->parts->member));
 	claim->at++;
 	return 1;
 }
@@ -103,7 +103,7 @@ static void claim_end(void *arg)
 	json_set_number(end, "nodes", (int64_t)claim->n);
 	json_set_number(end, "claimed", (int64_t)claim->counts[PLAN_CLAIMED]);
 	json_set_number(end, "own", (int64_t)claim->counts[PLAN_CLAIM_OWN]);
-	json_set_str(end, "member", member_name(cmd->agent->member));
+	json_set_str(end, "member", member_name(cmd->env->parts->member));
 	command_reply(cmd, frame);
 }
 
@@ -145,7 +145,7 @@ static int claim_make_plan(const struct claim *claim, struct plan **ret, struct 
 {
 	const char *names[ROSTER_MAX];
 	const struct db *db = command_db(claim->cmd, err);
-	const struct member *m = claim->cmd->agent->member;
+	const struct member *m = claim->cmd->env->parts->member;
 
 	if (!db || registry_may_write(m, err) < 0)
 		return -EACCES;

@@ -20,7 +20,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "app/agent.h"
+#include "command/env.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/text.h"
@@ -62,7 +62,7 @@ static void drain_done(void *work)
 
 static const struct order *drain_order_of(const struct drain *d)
 {
-	return orders_drain(d->cmd->agent->orders, d->cmd->name);
+	return orders_drain(d->cmd->env->parts->orders, d->cmd->name);
 }
 
 /* ---- ending the command ---- */
@@ -193,12 +193,12 @@ static void drain_on_stuck_scanned(
 static void drain_scan_stuck(struct drain *d)
 {
 	const struct node_scan_options options = {.n_without = 0};
-	usec_t now = loop_now(d->cmd->agent->loop);
+	usec_t now = loop_now(d->cmd->env->rt->loop);
 
 	if (d->scan || await_idle(&d->await) < STILL || now - d->scanned_at < STILL)
 		return;
 	d->scanned_at = now;
-	d->scan = node_scan_new(&d->cmd->agent->failover_env, &options, drain_on_stuck_scanned, d);
+	d->scan = node_scan_new(d->cmd->env->failover_env, &options, drain_on_stuck_scanned, d);
 }
 
 static void drain_check(void *arg)
@@ -206,7 +206,7 @@ static void drain_check(void *arg)
 	struct drain *d = arg;
 	struct err err = {""};
 	const struct db *db = command_db(d->cmd, &err);
-	const struct loop *loop = d->cmd->agent->loop;
+	const struct loop *loop = d->cmd->env->rt->loop;
 	int64_t left;
 
 	if (!db) {
@@ -236,7 +236,7 @@ static void drain_count_all(struct drain *d)
 {
 	struct err err = {""};
 	const struct db *db = command_db(d->cmd, &err);
-	const struct loop *loop = d->cmd->agent->loop;
+	const struct loop *loop = d->cmd->env->rt->loop;
 
 	if (!db || d->counted)
 		return;
@@ -319,12 +319,12 @@ static void drain_on_scanned(int rc, const char *why, struct node_scan *scan, vo
 
 static int drain_check_allowed(const struct command *cmd, struct err *err)
 {
-	const struct agent *agent = cmd->agent;
-	const struct roster_member *m = roster_find(member_roster(agent->member), cmd->name);
-	const struct order *pause = orders_pause(agent->orders);
+	const struct command_env *env = cmd->env;
+	const struct roster_member *m = roster_find(member_roster(env->parts->member), cmd->name);
+	const struct order *pause = orders_pause(env->parts->orders);
 	CLEANUP(freep) char *by = NULL;
 
-	if (!member_quorum(agent->member))
+	if (!member_quorum(env->parts->member))
 		return registry_no_quorum(err);
 	if (!m || !m->present || !m->valid)
 		return registry_unknown(err, cmd->name);
@@ -350,7 +350,7 @@ static void drain_go(struct command *cmd)
 		d->before = order_text(drain_order_of(d));
 		drain_ordered(cmd);
 	} else {
-		d->scan = node_scan_new(&cmd->agent->failover_env, &options, drain_on_scanned, d);
+		d->scan = node_scan_new(cmd->env->failover_env, &options, drain_on_scanned, d);
 	}
 }
 
@@ -393,7 +393,8 @@ static void undrain_ordered(struct command *cmd)
 static void undrain_go(struct command *cmd)
 {
 	CLEANUP(freep) char *path = xasprintf(ORDERS_DRAINS "%s", cmd->name);
-	const struct roster_member *m = roster_find(member_roster(cmd->agent->member), cmd->name);
+	const struct roster_member *m =
+		roster_find(member_roster(cmd->env->parts->member), cmd->name);
 	CLEANUP(freep)
 	char *missing = xasprintf("%s is not %s", cmd->name,
 		m && m->valid ? "being drained" : "a recognized collective member");

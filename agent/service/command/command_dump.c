@@ -27,7 +27,7 @@
 #include <string.h>
 
 #include "api/server.h"
-#include "app/agent.h"
+#include "command/env.h"
 #include "base/bitset.h"
 #include "base/hash.h"
 #include "base/log.h"
@@ -120,7 +120,7 @@ static const struct db *dump_db(const struct dump *dump, struct err *err)
 
 	if (dump->old)
 		return command_db(dump->cmd, err);
-	db = command_current_db(dump->cmd->agent, &age, err);
+	db = command_current_db(dump->cmd->env, &age, err);
 	if (age > 0)
 		err_set(err, -EAGAIN,
 			"this member's copy of the database is not current%s%s: a backup would not "
@@ -259,7 +259,7 @@ static bool dump_check_key(const struct dump *dump, struct err *err)
 {
 	char id[SEAL_KEY_ID_LEN + 1];
 
-	if (seal_key_id(dump->cmd->agent->identity->bundle->key, id, err) < 0)
+	if (seal_key_id(dump->cmd->env->rt->identity->bundle->key, id, err) < 0)
 		return false;
 	if (text_eq(id, dump->key_id))
 		return true;
@@ -303,7 +303,7 @@ static void dump_step(struct command *cmd);
 /* 0: everything was sent. -EAGAIN: it continues later. */
 static int dump_slice(struct dump *dump, const struct db *db, struct err *err)
 {
-	struct loop *loop = dump->cmd->agent->loop;
+	struct loop *loop = dump->cmd->env->rt->loop;
 	usec_t until = loop_now(loop) + COMMAND_SLICE;
 
 	dump_find_groups(dump, db);
@@ -337,7 +337,7 @@ static void dump_step(struct command *cmd)
 
 	if (db && dump_check_key(dump, &err)) {
 		rc = dump_slice(dump, db, &err);
-		if (rc == -EAGAIN && loop_now(cmd->agent->loop) > dump->deadline)
+		if (rc == -EAGAIN && loop_now(cmd->env->rt->loop) > dump->deadline)
 			rc = err_set(&err, -ETIMEDOUT,
 				"the database changes faster than it can be read: try again when "
 				"less is going on");
@@ -353,7 +353,7 @@ static void dump_step(struct command *cmd)
 /* cryptkey NULL: the backup has no keys. */
 static void dump_begin(struct dump *dump, const char *cryptkey)
 {
-	const struct agent *agent = dump->cmd->agent;
+	const struct command_env *env = dump->cmd->env;
 	struct err err = {""};
 	const struct db *db = dump_db(dump, &err);
 	json *frame, *head, *keys;
@@ -366,17 +366,17 @@ static void dump_begin(struct dump *dump, const char *cryptkey)
 	head = json_set(frame, "begin", json_new_object());
 	json_set_i64(head, "revision", db_revision(db));
 	json_set(head, "members",
-		dump_entry_members(member_replica(agent->member), agent->identity->bundle));
+		dump_entry_members(member_replica(env->parts->member), env->rt->identity->bundle));
 	if (cryptkey) {
 		keys = json_set(head, "keys", json_new_object());
-		json_set_str(keys, "collective", agent->identity->bundle->id);
+		json_set_str(keys, "collective", env->rt->identity->bundle->id);
 		json_set_str(keys, "cryptkey", cryptkey);
 	} else {
 		json_set_null(head, "keys");
 	}
 	api_request_reply(dump->cmd->req, frame);
 	dump->pass_revision = db_revision(db);
-	dump->deadline = loop_now(agent->loop) + TIME_LIMIT;
+	dump->deadline = loop_now(env->rt->loop) + TIME_LIMIT;
 	command_later(dump->cmd, dump_step);
 }
 
@@ -410,9 +410,9 @@ static void dump_on_locked(int rc, const char *why, void *arg)
 
 static int dump_lock_keys(struct dump *dump, const char *password, struct err *err)
 {
-	const struct agent *agent = dump->cmd->agent;
+	const struct command_env *env = dump->cmd->env;
 	struct locking *locking = xcalloc(1, sizeof(*locking));
-	int rc = keyset_of_bundle(agent->identity->bundle, &locking->keys, err);
+	int rc = keyset_of_bundle(env->rt->identity->bundle, &locking->keys, err);
 
 	if (rc < 0) {
 		dump_lock_drop(locking);
@@ -421,7 +421,7 @@ static int dump_lock_keys(struct dump *dump, const char *password, struct err *e
 	locking->password = xstrdup_null(password);
 	dump->locking = locking;
 	dump->job = worker_submit(
-		agent->worker, dump_lock_run, locking, dump_lock_drop, dump_on_locked, dump);
+		env->rt->worker, dump_lock_run, locking, dump_lock_drop, dump_on_locked, dump);
 	return 0;
 }
 
@@ -452,21 +452,22 @@ static int dump_parse(const json *message, struct dump_options *ret, struct err 
 
 static void dump_go(struct command *cmd)
 {
-	const struct agent *agent = cmd->agent;
+	const struct command_env *env = cmd->env;
 	struct dump *dump = cmd->work;
 	const struct dump_options *options = &dump->options;
 	struct err err = {""};
 	int rc;
 
-	dump->old = options->without_quorum && agent->member && !member_quorum(agent->member);
+	dump->old =
+		options->without_quorum && env->parts->member && !member_quorum(env->parts->member);
 	if (!dump_db(dump, &err)) {
 		command_fail(cmd, err.text);
 		return;
 	}
-	if (!options->redact && member_removed(agent->member)) {
+	if (!options->redact && member_removed(env->parts->member)) {
 		err_set(&err, -EKEYREVOKED,
 			"no secrets are given out here (--redact leaves them out): %s",
-			member_removed(agent->member));
+			member_removed(env->parts->member));
 		command_fail(cmd, err.text);
 		return;
 	}
@@ -475,7 +476,7 @@ static void dump_go(struct command *cmd)
 		: text_eq(options->keys, "none")     ? "without the keys of its secrets"
 		: text_eq(options->keys, "password") ? "with the keys of its secrets, locked"
 						     : "with the keys of its secrets in clear");
-	rc = seal_key_id(agent->identity->bundle->key, dump->key_id, &err);
+	rc = seal_key_id(env->rt->identity->bundle->key, dump->key_id, &err);
 	if (rc == 0 && !text_eq(options->keys, "none"))
 		rc = dump_lock_keys(dump, options->password, &err);
 	if (rc < 0)
@@ -485,15 +486,15 @@ static void dump_go(struct command *cmd)
 }
 
 /* True: the copy is not current, but will be soon. */
-static bool copy_catches_up(const struct agent *agent)
+static bool copy_catches_up(const struct command_env *env)
 {
-	return !agent->stopping && agent->member && member_quorum(agent->member) &&
-	       replica_age(member_replica(agent->member)) > 0;
+	return !env->rt->stopping && env->parts->member && member_quorum(env->parts->member) &&
+	       replica_age(member_replica(env->parts->member)) > 0;
 }
 
 static void dump_ready(struct command *cmd, bool late)
 {
-	if (!late && copy_catches_up(cmd->agent))
+	if (!late && copy_catches_up(cmd->env))
 		return;
 	command_waited(cmd);
 	dump_go(cmd);

@@ -9,7 +9,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "app/agent.h"
+#include "command/env.h"
 #include "join/join_listener.h"
 #include "base/log.h"
 #include "base/mem.h"
@@ -29,10 +29,10 @@
 
 /* ---- invite ---- */
 
-static int invite_check(struct agent *agent, const char *name, struct err *err)
+static int invite_check(const struct command_env *env, const char *name, struct err *err)
 {
-	const struct roster_member *existing = roster_find(member_roster(agent->member), name);
-	int rc = registry_may_write(agent->member, err);
+	const struct roster_member *existing = roster_find(member_roster(env->parts->member), name);
+	int rc = registry_may_write(env->parts->member, err);
 
 	if (rc < 0)
 		return rc;
@@ -41,23 +41,23 @@ static int invite_check(struct agent *agent, const char *name, struct err *err)
 			"%s is an active member of the collective: stop its agent first to "
 			"replace it",
 			name);
-	return registry_room(member_roster(agent->member), name, err);
+	return registry_room(member_roster(env->parts->member), name, err);
 }
 
 static int invite_add(struct command *cmd, struct err *err)
 {
-	struct agent *agent = cmd->agent;
+	const struct command_env *env = cmd->env;
 	struct token_psk psk;
 	int rc;
 
-	rc = invite_check(agent, cmd->name, err);
+	rc = invite_check(env, cmd->name, err);
 	if (rc == 0)
-		rc = join_listener_open(agent->join_listener, err);
+		rc = join_listener_open(env->parts->join_listener, err);
 	if (rc == 0)
 		rc = token_make(cmd->name, &cmd->token, &psk, err);
 	if (rc < 0)
 		return rc;
-	rc = invitations_add(join_listener_invitations(agent->join_listener), cmd->name,
+	rc = invitations_add(join_listener_invitations(env->parts->join_listener), cmd->name,
 		!cmd->nonvoting, psk.identity, psk.key, clock_wall(), cmd->ttl, err);
 	token_psk_wipe(&psk);
 	return rc;
@@ -126,14 +126,14 @@ static int invite_parse_name(const json *message, char ret[NAME_MAX_LEN + 1], st
 }
 
 static int invite_parse(
-	const struct agent *agent, const json *message, struct command *ret, struct err *err)
+	const struct command_env *env, const json *message, struct command *ret, struct err *err)
 {
 	const char *role;
 	int64_t ttl;
 	int rc;
 
 	rc = invite_parse_name(message, ret->name, err);
-	if (rc == 0 && text_eq(ret->name, agent->identity->name))
+	if (rc == 0 && text_eq(ret->name, env->rt->identity->name))
 		rc = err_set(err, -EINVAL, "%s is this server's own name", ret->name);
 	if (rc == 0)
 		rc = json_str_or(message, "role", NULL, &role, err);
@@ -157,10 +157,10 @@ void command_invite(struct command *cmd, const json *message)
 	struct err err = {""};
 
 	cmd->founding.done = invite_on_founded;
-	if (invite_parse(cmd->agent, message, cmd, &err) < 0)
+	if (invite_parse(cmd->env, message, cmd, &err) < 0)
 		command_fail(cmd, err.text);
-	else if (cmd->agent->member)
+	else if (cmd->env->parts->member)
 		command_when_registered(cmd, invite_begin);
 	else
-		founder_ask(cmd->agent->founder, false, &cmd->founding);
+		founder_ask(cmd->env->founder, false, &cmd->founding);
 }

@@ -9,7 +9,7 @@
 #include "config.h"
 #include "command/command.h"
 
-#include "app/agent.h"
+#include "command/env.h"
 #include "member/founder.h"
 #include "base/macros.h"
 #include "command/row_stream.h"
@@ -20,22 +20,23 @@
 
 void command_hardware(struct command *cmd, const json *message UNUSED)
 {
-	const struct agent *agent = cmd->agent;
-	bool founds = !agent->member && founder_serves_changes(agent->founder);
-	const char *name = agent->member || founds ? agent->identity->name : NULL;
-	const struct db *db = agent->member ? command_db(cmd, NULL) : NULL;
+	const struct command_env *env = cmd->env;
+	bool founds = !env->parts->member && founder_serves_changes(env->founder);
+	const char *name = env->parts->member || founds ? env->rt->identity->name : NULL;
+	const struct db *db = env->parts->member ? command_db(cmd, NULL) : NULL;
 	const struct bitset *nodes = NULL;
 	struct err err = {""};
 	usec_t age;
 	json *reply = json_new_object();
 
 	if (db)
-		nodes = agent->identity->bundle->alone ? db_nodes(db) : db_managed_by(db, name);
-	json_set_str(reply, "socket", agent->conf->hardware.socket);
+		nodes = env->rt->identity->bundle->alone ? db_nodes(db) : db_managed_by(db, name);
+	json_set_str(reply, "socket", env->rt->conf->hardware.socket);
 	json_set_str(reply, "member", name);
 	json_set_number(reply, "nodes", nodes ? (int64_t)bitset_count(nodes) : 0);
 	json_set_bool(reply, "writable",
-		founds || (agent->member && registry_may_write(agent->member, &err) == 0 &&
-				  command_current_db(agent, &age, &err)));
+		founds ||
+			(env->parts->member && registry_may_write(env->parts->member, &err) == 0 &&
+				command_current_db(env, &age, &err)));
 	command_reply(cmd, reply);
 }

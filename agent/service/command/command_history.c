@@ -14,7 +14,7 @@
 #include <errno.h>
 
 #include "api/server.h"
-#include "app/agent.h"
+#include "command/env.h"
 #include "base/mem.h"
 #include "etcd/sync.h"
 #include "io/loop.h"
@@ -44,7 +44,7 @@ static void history_done(void *arg)
 static void history_step(struct command *cmd)
 {
 	struct history_work *w = cmd->work;
-	struct loop *loop = cmd->agent->loop;
+	struct loop *loop = cmd->env->rt->loop;
 	usec_t until = loop_now(loop) + SLICE;
 	json *frame, *list, *entry;
 	unsigned n = 0;
@@ -76,14 +76,14 @@ static void history_step(struct command *cmd)
 	command_later(cmd, history_step);
 }
 
-static json *history_stale(const struct agent *agent)
+static json *history_stale(const struct command_env *env)
 {
-	usec_t age = member_view_age(agent->member);
+	usec_t age = member_view_age(env->parts->member);
 	struct etcd_sync_status sync;
 	json *object;
 
-	member_sync_status(agent->member, &sync);
-	if (age == 0 || (member_quorum(agent->member) && age <= USEC_PER_SEC))
+	member_sync_status(env->parts->member, &sync);
+	if (age == 0 || (member_quorum(env->parts->member) && age <= USEC_PER_SEC))
 		return NULL;
 	object = json_new_object();
 	if (sync.current_at)
@@ -106,8 +106,8 @@ void command_history(struct command *cmd, const json *message)
 		return;
 	}
 	w = command_work(cmd, sizeof(*w), history_done);
-	w->reader = history_reader_new(cmd->agent->history, (size_t)max);
-	w->stale = history_stale(cmd->agent);
+	w->reader = history_reader_new(cmd->env->parts->history, (size_t)max);
+	w->stale = history_stale(cmd->env);
 	cmd->ends_with_client = true;
 	command_later(cmd, history_step);
 }

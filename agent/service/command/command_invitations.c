@@ -7,7 +7,7 @@
 #include <errno.h>
 #include <stdio.h>
 
-#include "app/agent.h"
+#include "command/env.h"
 #include "join/join_listener.h"
 #include "base/log.h"
 #include "base/mem.h"
@@ -16,7 +16,7 @@
 
 void command_invitations(struct command *cmd, const json *message UNUSED)
 {
-	struct invitations *invitations = join_listener_invitations(cmd->agent->join_listener);
+	struct invitations *invitations = join_listener_invitations(cmd->env->parts->join_listener);
 	json *reply, *list;
 	/* if the sweep can't be written to disk, the next change writes it */
 	invitations_sweep(invitations, clock_wall());
@@ -59,8 +59,8 @@ void command_revoke(struct command *cmd, const json *message)
 
 	if (!name)
 		return;
-	rc = invitations_revoke(
-		join_listener_invitations(cmd->agent->join_listener), name, clock_wall(), &err);
+	rc = invitations_revoke(join_listener_invitations(cmd->env->parts->join_listener), name,
+		clock_wall(), &err);
 	if (rc < 0 && rc != -EALREADY) {
 		command_fail(cmd, err.text);
 		return;

@@ -10,7 +10,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "app/agent.h"
+#include "command/env.h"
 #include "join/join_listener.h"
 #include "base/log.h"
 #include "base/mem.h"
@@ -45,7 +45,7 @@ static void join_failed(struct command *cmd, const char *why)
  * made for another server. */
 static void join_warn_of_name(const struct command *cmd, json *warnings)
 {
-	const char *name = cmd->agent->identity->name;
+	const char *name = cmd->env->rt->identity->name;
 	CLEANUP(freep) char *text = NULL;
 	char host[256] = "";
 
@@ -75,13 +75,13 @@ static const char *join_etcd_version(struct member *member)
 /* Warns if this server can't keep a copy of etcd's data. It is a member all the same. */
 static void join_warn_of_etcd(const struct command *cmd, json *warnings)
 {
-	struct member *member = cmd->agent->member;
+	struct member *member = cmd->env->parts->member;
 	const struct roster_member *own =
 		member ? roster_find(member_roster(member), member_name(member)) : NULL;
 	CLEANUP(freep) char *text = NULL;
 	struct err why = {""};
 
-	if (!member || !cmd->agent->identity->bundle->own_etcd || (own && !own->voting))
+	if (!member || !cmd->env->rt->identity->bundle->own_etcd || (own && !own->voting))
 		return;
 	if (etcd_version_check(installed_version(cmd->etcd), installed_trouble(cmd->etcd),
 		    join_etcd_version(member), &why) == 0)
@@ -95,7 +95,7 @@ static void join_ready(struct command *cmd, bool late)
 {
 	json *reply, *warnings;
 
-	if (cmd->agent->member && !member_settled(cmd->agent->member) && !late)
+	if (cmd->env->parts->member && !member_settled(cmd->env->parts->member) && !late)
 		return;
 	reply = command_status_json("Success");
 	warnings = json_new_array();
@@ -113,31 +113,28 @@ static void join_ready(struct command *cmd, bool late)
 static void join_on_joined(const struct joiner_result *result, void *arg)
 {
 	struct command *cmd = arg;
-	struct agent *agent = cmd->agent;
+	const struct command_env *env = cmd->env;
 	struct err err = {""};
 	int rc;
 
 	cmd->joiner = NULL;
 	cmd->made_certificate |= result->made_certificate;
 	if (result->rc < 0) {
-		join_listener_hold(agent->join_listener, false);
+		join_listener_hold(env->parts->join_listener, false);
 		log_warning("join", "failed: %s", result->why);
 		join_failed(cmd, result->why);
 		return;
 	}
 	if (result->backup)
 		log_info("join", "the former configuration is kept in %s", result->backup);
-	agent_stop_member(agent);
-	rc = agent_reload_identity(agent, &err);
-	if (rc == 0)
-		rc = agent_start_member(agent, false, &err);
+	rc = env->restart(RESTART_RELOAD, &err, env->arg);
 	if (rc < 0) {
 		log_error("join", "%s", err.text);
 		join_failed(cmd, err.text);
 		return;
 	}
-	log_info("join", "joined the collective %s as %s", agent->identity->bundle->id,
-		agent->identity->name);
+	log_info("join", "joined the collective %s as %s", env->rt->identity->bundle->id,
+		env->rt->identity->name);
 	command_wait(cmd, join_ready, JOINED_LIMIT);
 }
 
@@ -145,18 +142,18 @@ static void join_on_installing(void *arg)
 {
 	struct command *cmd = arg;
 
-	join_listener_hold(cmd->agent->join_listener, true);
+	join_listener_hold(cmd->env->parts->join_listener, true);
 }
 
 static void join_begin(struct command *cmd)
 {
-	struct agent *agent = cmd->agent;
+	const struct command_env *env = cmd->env;
 	struct joiner_config config = {
-		.loop = agent->loop,
-		.http = agent->http,
-		.worker = agent->worker,
-		.conf = agent->conf,
-		.identity = agent->identity,
+		.loop = env->rt->loop,
+		.http = env->rt->http,
+		.worker = env->rt->worker,
+		.conf = env->rt->conf,
+		.identity = env->rt->identity,
 		.etcd_version = cmd->etcd ? installed_version(cmd->etcd) : "",
 		.installing = join_on_installing,
 	};
@@ -229,7 +226,7 @@ static bool join_keeps_nodes(struct command *cmd, const json *message)
 		return true;
 	}
 	CLEANUP(freep)
-	char *folder = xasprintf("%s/nodes-before-join-%lld", cmd->agent->conf->paths.config_dir,
+	char *folder = xasprintf("%s/nodes-before-join-%lld", cmd->env->rt->conf->paths.config_dir,
 		(long long)(clock_wall() / USEC_PER_SEC));
 	reply = json_new_object();
 	json_set_number(reply, "nodes", own.nodes);
@@ -244,13 +241,13 @@ static bool join_keeps_nodes(struct command *cmd, const json *message)
 static void join_find_etcd(struct command *cmd)
 {
 	const struct installed_config config = {
-		.loop = cmd->agent->loop,
-		.program = cmd->agent->conf->etcd.program,
+		.loop = cmd->env->rt->loop,
+		.program = cmd->env->rt->conf->etcd.program,
 		.changed = join_on_version,
 		.arg = cmd,
 	};
 
-	if (conf_own_etcd(cmd->agent->conf))
+	if (conf_own_etcd(cmd->env->rt->conf))
 		cmd->etcd = installed_new(&config);
 	if (!cmd->etcd || installed_look(cmd->etcd))
 		join_begin(cmd);
@@ -258,18 +255,18 @@ static void join_find_etcd(struct command *cmd)
 
 static usec_t join_waited(const struct command *cmd)
 {
-	return loop_now(cmd->agent->loop) - (loop_timer_due(cmd->deadline) - LEAVING_LIMIT);
+	return loop_now(cmd->env->rt->loop) - (loop_timer_due(cmd->deadline) - LEAVING_LIMIT);
 }
 
 static void join_free(struct command *cmd, bool late)
 {
 	struct err err = {""};
 
-	if (!late && leaving_takes_time(cmd->agent, join_waited(cmd)))
+	if (!late && leaving_takes_time(cmd->env, join_waited(cmd)))
 		return;
 	command_waited(cmd);
 	cmd->ends_with_client = cmd->endless = false;
-	if (leaving_check(cmd->agent, &err) < 0)
+	if (leaving_check(cmd->env, &err) < 0)
 		join_failed(cmd, err.text);
 	else if (!join_keeps_nodes(cmd, cmd->message))
 		join_find_etcd(cmd);

@@ -8,7 +8,7 @@
 #include <errno.h>
 #include <stdio.h>
 
-#include "app/agent.h"
+#include "command/env.h"
 #include "join/join_listener.h"
 #include "base/log.h"
 #include "base/mem.h"
@@ -34,26 +34,26 @@
 static void gencert_on_made(int rc, const char *why, void *arg)
 {
 	struct command *cmd = arg;
-	struct agent *agent = cmd->agent;
+	const struct command_env *env = cmd->env;
 
 	cmd->maker = NULL;
 	if (rc < 0) {
 		command_fail(cmd, why);
 		return;
 	}
-	log_info("certificate", "made by command, serial %s", agent->identity->facts->serial);
-	if (agent->join_listener)
-		join_listener_certificate_changed(agent->join_listener);
+	log_info("certificate", "made by command, serial %s", env->rt->identity->facts->serial);
+	if (env->parts->join_listener)
+		join_listener_certificate_changed(env->parts->join_listener);
 	command_status(cmd, "Certificate generated successfully");
 }
 
 void command_gencert(struct command *cmd, const json *message UNUSED)
 {
-	const struct agent *agent = cmd->agent;
+	const struct command_env *env = cmd->env;
 	struct certmaker_config config = {
-		.worker = agent->worker,
-		.identity = agent->identity,
-		.config_dir = agent->conf->paths.config_dir,
+		.worker = env->rt->worker,
+		.identity = env->rt->identity,
+		.config_dir = env->rt->conf->paths.config_dir,
 		.new_key = true,
 		.now = clock_wall(),
 	};
@@ -63,7 +63,7 @@ void command_gencert(struct command *cmd, const json *message UNUSED)
 		command_fail(cmd, COMMANDS_BUSY);
 		return;
 	}
-	address_list_init(&addresses, agent->address, NULL, 0);
+	address_list_init(&addresses, env->rt->address, NULL, 0);
 	config.addresses = (const char *const *)addresses.at;
 	config.address_count = addresses.n;
 	cmd->maker = certmaker_new(&config, gencert_on_made, cmd);
@@ -73,20 +73,19 @@ void command_gencert(struct command *cmd, const json *message UNUSED)
 /* Restarts the member, which loads the invitation store again; so the store must be on disk before. */
 static void adopt_go(struct command *cmd)
 {
-	struct agent *agent = cmd->agent;
+	const struct command_env *env = cmd->env;
 	struct err err = {""};
 
-	if (agent->stopping) {
+	if (env->rt->stopping) {
 		/* the member is handing its leadership on, and must not be replaced now */
 		command_fail(
 			cmd, "collectived is stopping; run collective adopt again when it is back");
 		return;
 	}
-	if (invitations_settle(join_listener_invitations(agent->join_listener), &cmd->disk))
+	if (invitations_settle(join_listener_invitations(env->parts->join_listener), &cmd->disk))
 		return;
 	log_warning("member", "etcd as it is now was accepted by command");
-	agent_stop_member(agent);
-	if (agent_start_member(agent, true, &err) < 0)
+	if (env->restart(RESTART_ADOPT, &err, env->arg) < 0)
 		command_fail(cmd, err.text);
 	else
 		command_status(cmd, "Accepted etcd as it is now");
@@ -94,7 +93,7 @@ static void adopt_go(struct command *cmd)
 
 void command_adopt(struct command *cmd, const json *message UNUSED)
 {
-	const struct member *member = cmd->agent->member;
+	const struct member *member = cmd->env->parts->member;
 
 	if (!text_eq(member_state(member), "held") &&
 		(!member_foreign(member) || member_quorum(member)))
@@ -220,7 +219,7 @@ static void delete_on_deleted(int rc, const char *why, int64_t revision, void *a
 	keeps = xasprintf("%s keeps what it knows: unless it stays yours or its disks are wiped, "
 			  "%srun collective rekey",
 		cmd->name,
-		cmd->agent->identity->bundle->own_etcd
+		cmd->env->rt->identity->bundle->own_etcd
 			? ""
 			: "change the password or certificate of the etcd user, then ");
 	json_add_str(d->warnings, keeps);
@@ -232,26 +231,26 @@ static void delete_on_deleted(int rc, const char *why, int64_t revision, void *a
 static void deletion_step(struct command *cmd)
 {
 	struct deletion *d = cmd->work;
-	struct agent *agent = cmd->agent;
-	usec_t until = loop_now(agent->loop) + COMMAND_SLICE;
+	const struct command_env *env = cmd->env;
+	usec_t until = loop_now(env->rt->loop) + COMMAND_SLICE;
 
 	while (!deletion_check_nodes(d)) {
-		if (loop_now(agent->loop) < until)
+		if (loop_now(env->rt->loop) < until)
 			continue;
 		command_later(cmd, deletion_step);
 		return;
 	}
-	cmd->job = registry_delete(
-		agent->loop, agent->member, agent->identity, cmd->name, delete_on_deleted, cmd);
+	cmd->job = registry_delete(env->rt->loop, env->parts->member, env->rt->identity, cmd->name,
+		delete_on_deleted, cmd);
 }
 
 static void delete_ready(struct command *cmd, bool late)
 {
-	CLEANUP(freep) char *needed = leaving_still_needed(cmd->agent, cmd->name);
+	CLEANUP(freep) char *needed = leaving_still_needed(cmd->env, cmd->name);
 	struct deletion *d = cmd->work;
 	const char *names[ROSTER_MAX];
 	struct err err = {""};
-	int rc = leaving_check_deletion(cmd->agent, cmd->name, &err);
+	int rc = leaving_check_deletion(cmd->env, cmd->name, &err);
 
 	if (rc < 0 && !late)
 		return;
@@ -291,24 +290,24 @@ static void resign_ready(struct command *cmd, bool late)
 	const struct roster_member *leader;
 	CLEANUP(freep) char *status = NULL;
 
-	if (!cmd->agent->member) {
+	if (!cmd->env->parts->member) {
 		command_fail(cmd, COMMANDS_NOT_ENABLED);
 		return;
 	}
-	leader = roster_leader_member(member_roster(cmd->agent->member));
-	if (leader && !text_eq(leader->name, cmd->agent->identity->name)) {
+	leader = roster_leader_member(member_roster(cmd->env->parts->member));
+	if (leader && !text_eq(leader->name, cmd->env->rt->identity->name)) {
 		status = xasprintf("Leadership went to %s", leader->name);
 		command_status(cmd, status);
-	} else if (late && member_leads(cmd->agent->member)) {
+	} else if (late && member_leads(cmd->env->parts->member)) {
 		command_fail(cmd, "no other voting member is active, so this one leads again");
 	} else if (late) {
 		command_fail(cmd, "resigned, but nobody leads yet: look at collective show");
 	}
 }
 
-static bool resign_others_may_lead(const struct agent *agent)
+static bool resign_others_may_lead(const struct command_env *env)
 {
-	const struct roster *roster = member_roster(agent->member);
+	const struct roster *roster = member_roster(env->parts->member);
 
 	return roster_list(
 		       roster, ROSTER_ACTIVE | ROSTER_VOTING | ROSTER_NO_LEADER, NULL, NULL, 0) > 0;
@@ -316,14 +315,14 @@ static bool resign_others_may_lead(const struct agent *agent)
 
 void command_resign(struct command *cmd, const json *message UNUSED)
 {
-	const struct agent *agent = cmd->agent;
+	const struct command_env *env = cmd->env;
 	struct err err = {""};
 
-	if (!member_quorum(agent->member))
+	if (!member_quorum(env->parts->member))
 		registry_no_quorum(&err);
-	else if (member_leads(agent->member) && !resign_others_may_lead(agent))
+	else if (member_leads(env->parts->member) && !resign_others_may_lead(env))
 		err_set(&err, -EPERM, "no other voting member is active");
-	else if (member_resign(agent->member, &err) == 0) {
+	else if (member_resign(env->parts->member, &err) == 0) {
 		command_wait(cmd, resign_ready, RESIGN_LIMIT);
 		return;
 	}

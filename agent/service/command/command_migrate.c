@@ -1,5 +1,5 @@
 /*
- * migrate: moves the collective to another etcd (app/agent_migration.h), or ends that. If the client goes away, the migration
+ * migrate: moves the collective to another etcd (local/migrator.h), or ends that. If the client goes away, the migration
  * is given up.
  *
  *     {"operation":"migrate","to":"own"}        {"offline":[NAME,…]} {"progress":{"doing":"copying","keys":3000}} … {"status":…}
@@ -15,8 +15,8 @@
 #include <string.h>
 
 #include "api/server.h"
-#include "app/agent.h"
-#include "app/agent_migration.h"
+#include "command/env.h"
+#include "local/migrator.h"
 #include "base/mem.h"
 #include "base/text.h"
 #include "core/coord.h"
@@ -47,7 +47,7 @@ static void migrate_send_offline(struct command *cmd)
 {
 	const struct roster_member *members[ROSTER_MAX];
 	unsigned n = roster_list(
-		member_roster(cmd->agent->member), ROSTER_OFFLINE, NULL, members, ROSTER_MAX);
+		member_roster(cmd->env->parts->member), ROSTER_OFFLINE, NULL, members, ROSTER_MAX);
 	json *frame = json_new_object();
 	json *names = json_set(frame, "offline", json_new_array());
 
@@ -59,7 +59,7 @@ static void migrate_send_offline(struct command *cmd)
 static void migrate_on_done(int rc, const char *why, void *arg)
 {
 	struct command *cmd = arg;
-	const struct identity *identity = cmd->agent->identity;
+	const struct identity *identity = cmd->env->rt->identity;
 	CLEANUP(freep) char *text = NULL;
 
 	cmd->migrates = false;
@@ -79,11 +79,11 @@ static void migrate_on_done(int rc, const char *why, void *arg)
 
 static void migrate_begin(struct command *cmd, bool own)
 {
-	static const struct agent_migration_ops ops = {
+	static const struct migrator_ops ops = {
 		.progress = migrate_on_progress, .done = migrate_on_done};
 	struct err err = {""};
 
-	if (agent_migration_begin(cmd->agent->migration, own, &ops, cmd, &err) < 0) {
+	if (migrator_begin(cmd->env->migration, own, &ops, cmd, &err) < 0) {
 		command_fail(cmd, err.text);
 		return;
 	}
@@ -118,7 +118,7 @@ static void stopping_done(void *work)
 static struct etcd_txn *stopping_build(void *arg)
 {
 	const struct stopping *stopping = arg;
-	const struct member *member = stopping->cmd->agent->member;
+	const struct member *member = stopping->cmd->env->parts->member;
 	const char *prefix = member_prefix(member);
 	CLEANUP(freep) char *key = xasprintf("%s" MIGRATION_KEY, prefix);
 	CLEANUP(freep) char *moved = xasprintf("%s" MIGRATION_MOVED, prefix);
@@ -163,15 +163,15 @@ static void migrate_stop(struct command *cmd)
 	struct stopping *stopping;
 	struct err err = {""};
 
-	if (!member_quorum(cmd->agent->member)) {
+	if (!member_quorum(cmd->env->parts->member)) {
 		registry_no_quorum(&err);
 		command_fail(cmd, err.text);
 		return;
 	}
 	stopping = command_work(cmd, sizeof(*stopping), stopping_done);
 	stopping->cmd = cmd;
-	stopping->change = change_new(
-		cmd->agent->loop, member_etcd(cmd->agent->member), STOP_TIMEOUT, &ops, stopping);
+	stopping->change = change_new(cmd->env->rt->loop, member_etcd(cmd->env->parts->member),
+		STOP_TIMEOUT, &ops, stopping);
 }
 
 /* ---- the operation ---- */

@@ -21,7 +21,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "app/agent.h"
+#include "command/env.h"
 #include "base/mem.h"
 #include "base/text.h"
 #include "command/row_stream.h"
@@ -37,9 +37,9 @@
 
 #define CATCH_UP 16 /* nodes between two looks at the clock: one may take half a millisecond */
 
-static const struct roster_member *valid_member(const struct agent *agent, const char *name)
+static const struct roster_member *valid_member(const struct command_env *env, const char *name)
 {
-	const struct roster_member *m = roster_find(member_roster(agent->member), name);
+	const struct roster_member *m = roster_find(member_roster(env->parts->member), name);
 
 	return m && m->present && m->valid ? m : NULL;
 }
@@ -99,7 +99,7 @@ static bool add_other_manager(const char *name, const struct bitset *nodes, void
 {
 	struct other_managers *others = arg;
 
-	if (!bitset_empty(nodes) && !valid_member(others->w->cmd->agent, name))
+	if (!bitset_empty(nodes) && !valid_member(others->w->cmd->env, name))
 		add_manager(others->w, others->db, name, nodes);
 	return true;
 }
@@ -136,7 +136,7 @@ static int copy_managers(struct nodes *w, const struct db *db, struct err *err)
 		return 0;
 	}
 	nodes = db_managed_by(db, w->wanted);
-	if (*w->wanted && bitset_empty(nodes) && !valid_member(w->cmd->agent, w->wanted))
+	if (*w->wanted && bitset_empty(nodes) && !valid_member(w->cmd->env, w->wanted))
 		return err_set(err, -ENOENT,
 			"%s is no member of the collective, and no node's manager",
 			text_printable(w->wanted, strlen(w->wanted), shown));
@@ -172,7 +172,7 @@ static int manager_row(json **ret, struct err *err, void *arg)
 	manager = &w->managers[w->at];
 	if (!row_names_abbreviate(&w->abbreviation, manager->nodes.at, manager->nodes.n))
 		return -EAGAIN;
-	m = valid_member(w->cmd->agent, manager->name);
+	m = valid_member(w->cmd->env, manager->name);
 	*ret = json_new_object();
 	json_set_str(*ret, "name", manager->name);
 	json_set_number(*ret, "nodes", (int64_t)manager->nodes.n);
@@ -182,8 +182,8 @@ static int manager_row(json **ret, struct err *err, void *arg)
 		: !m		? "unknown"
 		: m->is_active	? "online"
 				: "offline");
-	json_set_bool(
-		*ret, "draining", m && orders_drain(w->cmd->agent->orders, manager->name) != NULL);
+	json_set_bool(*ret, "draining",
+		m && orders_drain(w->cmd->env->parts->orders, manager->name) != NULL);
 	free(w->abbreviation.text);
 	w->abbreviation = (struct row_abbreviation){NULL};
 	row_names_done(&manager->nodes);
@@ -309,7 +309,7 @@ static void add_unknown(struct node_candidates *w, json *row, const char *text)
 
 static void add_candidates(struct node_candidates *w, json *row, const struct bitset *set)
 {
-	const struct agent *agent = w->cmd->agent;
+	const struct command_env *env = w->cmd->env;
 	json *all = json_set(row, "candidates", json_new_array());
 	json *available = json_set(row, "available", json_new_array());
 	uint32_t i;
@@ -317,10 +317,10 @@ static void add_candidates(struct node_candidates *w, json *row, const struct bi
 	bitset_foreach(i, set)
 	{
 		const char *name = w->members.at[i];
-		const struct roster_member *m = valid_member(agent, name);
+		const struct roster_member *m = valid_member(env, name);
 
 		json_add_str(all, name);
-		if (m && m->is_active && !orders_drain(agent->orders, name))
+		if (m && m->is_active && !orders_drain(env->parts->orders, name))
 			json_add_str(available, name);
 	}
 }

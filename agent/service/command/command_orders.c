@@ -15,7 +15,7 @@
 #include <string.h>
 
 #include "api/server.h"
-#include "app/agent.h"
+#include "command/env.h"
 #include "base/mem.h"
 #include "base/text.h"
 #include "command/order_change.h"
@@ -72,7 +72,7 @@ int command_order_begin(
 	if (rc < 0)
 		return rc;
 	*ret = (struct order){.at = clock_wall()};
-	snprintf(ret->by, sizeof(ret->by), "%s", cmd->agent->identity->name);
+	snprintf(ret->by, sizeof(ret->by), "%s", cmd->env->rt->identity->name);
 	command_actor(cmd, ret->actor);
 	snprintf(ret->reason, sizeof(ret->reason), "%s", reason ? reason : "");
 	return 0;
@@ -82,11 +82,11 @@ static void orders_copied_ready(struct command *cmd, bool late)
 {
 	struct etcd_sync_status sync;
 
-	if (!cmd->agent->member) {
+	if (!cmd->env->parts->member) {
 		command_fail(cmd, COMMANDS_MEMBERSHIP_CHANGED);
 		return;
 	}
-	member_sync_status(cmd->agent->member, &sync);
+	member_sync_status(cmd->env->parts->member, &sync);
 	if (sync.revision < cmd->revision && !late)
 		return;
 	command_waited(cmd);
@@ -109,10 +109,9 @@ void command_order(struct command *cmd, const struct order_change_spec *spec,
 {
 	struct err err = {""};
 
-	if (!cmd->agent->member)
+	if (!cmd->env->parts->member)
 		err_set(&err, -ENOENT, COMMANDS_MEMBERSHIP_CHANGED);
-	else if (order_change_new(&cmd->order, cmd->agent, spec, orders_on_changed, cmd, &err) ==
-		 0) {
+	else if (order_change_new(&cmd->order, cmd->env, spec, orders_on_changed, cmd, &err) == 0) {
 		cmd->go = then;
 		return;
 	}

@@ -15,7 +15,7 @@
 #include <errno.h>
 #include <string.h>
 
-#include "app/agent.h"
+#include "command/env.h"
 #include "base/mem.h"
 #include "base/name.h"
 #include "base/text.h"
@@ -203,7 +203,7 @@ static void plan_go(struct command *cmd)
 	};
 
 	cmd->ends_with_client = true;
-	w->scan = node_scan_new(&cmd->agent->failover_env, &options, plan_on_scanned, w);
+	w->scan = node_scan_new(cmd->env->failover_env, &options, plan_on_scanned, w);
 }
 
 static int plan_parse(const json *message, struct plan_command *w, struct err *err)

@@ -21,7 +21,7 @@
 #include <string.h>
 
 #include "api/server.h"
-#include "app/agent.h"
+#include "command/env.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/text.h"
@@ -72,7 +72,7 @@ static void rebalance_finish(struct rebalance *r, char *status, int64_t moves)
 /* This command's order; NULL: the leader has completed it. */
 static const struct order *rebalance_order_of(const struct rebalance *r)
 {
-	const struct order *order = orders_rebalance(r->cmd->agent->orders);
+	const struct order *order = orders_rebalance(r->cmd->env->parts->orders);
 
 	return order && text_eq(order->id, r->id) ? order : NULL;
 }
@@ -85,7 +85,7 @@ static int64_t rebalance_moved(const struct rebalance *r)
 	const struct history_entry *entry;
 	int64_t n = 0;
 
-	list_foreach (entry, history_list(r->cmd->agent->history), link) {
+	list_foreach (entry, history_list(r->cmd->env->parts->history), link) {
 		if (entry->kind != HISTORY_REBALANCE || entry->revision <= r->cmd->revision)
 			continue;
 		for (size_t i = 0; i < entry->n_counts; i++)
@@ -209,13 +209,13 @@ static void rebalance_on_scanned(int rc, const char *why, struct node_scan *scan
 
 /* ---- the command ---- */
 
-static int rebalance_check_allowed(const struct agent *agent, struct err *err)
+static int rebalance_check_allowed(const struct command_env *env, struct err *err)
 {
-	const struct order *pause = orders_pause(agent->orders);
-	const struct order *other = orders_rebalance(agent->orders);
+	const struct order *pause = orders_pause(env->parts->orders);
+	const struct order *other = orders_rebalance(env->parts->orders);
 	CLEANUP(freep) char *by = NULL;
 
-	if (!member_quorum(agent->member))
+	if (!member_quorum(env->parts->member))
 		return registry_no_quorum(err);
 	if (!pause && !other)
 		return 0;
@@ -238,12 +238,12 @@ static void rebalance_go(struct command *cmd)
 	};
 	struct err err = {""};
 
-	if (!r->dry_run && rebalance_check_allowed(cmd->agent, &err) < 0) {
+	if (!r->dry_run && rebalance_check_allowed(cmd->env, &err) < 0) {
 		command_fail(cmd, err.text);
 		return;
 	}
 	cmd->ends_with_client = true;
-	r->scan = node_scan_new(&cmd->agent->failover_env, &options, rebalance_on_scanned, r);
+	r->scan = node_scan_new(cmd->env->failover_env, &options, rebalance_on_scanned, r);
 }
 
 static int rebalance_parse(const json *message, struct rebalance *r, struct err *err)

@@ -11,7 +11,7 @@
 #include <errno.h>
 #include <stdio.h>
 
-#include "app/agent.h"
+#include "command/env.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/text.h"
@@ -35,18 +35,18 @@ static void rekey_finish(struct command *cmd, char *status)
 
 static void rekey_ready(struct command *cmd, bool late)
 {
-	const struct agent *agent = cmd->agent;
+	const struct command_env *env = cmd->env;
 	const struct rekey_change *change;
 
-	if (!agent->member) {
+	if (!env->parts->member) {
 		command_fail(cmd, COMMANDS_MEMBERSHIP_CHANGED);
 		return;
 	}
-	change = keyring_change(agent->keyring, NULL);
+	change = keyring_change(env->parts->keyring, NULL);
 	if (change && text_eq(change->key, cmd->name) && change->stage == REKEY_DONE) {
 		rekey_finish(cmd, xasprintf("The collective key is %s now", cmd->name));
 	} else if (late) {
-		CLEANUP(freep) char *how = rekeyer_text(agent->rekeyer);
+		CLEANUP(freep) char *how = rekeyer_text(env->parts->rekeyer);
 
 		rekey_finish(
 			cmd, xasprintf("The collective key is being changed to %s (%s); look at "
@@ -72,10 +72,10 @@ static void rekey_go(struct command *cmd)
 {
 	struct err err = {""};
 
-	if (registry_may_write(cmd->agent->member, &err) < 0)
+	if (registry_may_write(cmd->env->parts->member, &err) < 0)
 		command_fail(cmd, err.text);
 	else
-		cmd->rekey = rekey_begin_new(&cmd->agent->rekey_env, rekey_on_begun, cmd);
+		cmd->rekey = rekey_begin_new(cmd->env->rekey_env, rekey_on_begun, cmd);
 }
 
 void command_rekey(struct command *cmd, const json *message)
@@ -88,7 +88,7 @@ void command_rekey(struct command *cmd, const json *message)
 		command_fail(cmd, err.text);
 	} else if (query) {
 		answer = json_new_object();
-		rekeyer_to_json(cmd->agent->rekeyer, answer);
+		rekeyer_to_json(cmd->env->parts->rekeyer, answer);
 		command_reply(cmd, answer);
 	} else if (commands_busy(cmd->commands)) {
 		command_fail(cmd, COMMANDS_BUSY);

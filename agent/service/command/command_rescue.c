@@ -14,9 +14,9 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "app/agent.h"
-#include "app/agent_etcd.h"
-#include "app/agent_peers.h"
+#include "command/env.h"
+#include "local/builtin_etcd.h"
+#include "local/peering.h"
 #include "base/mem.h"
 #include "base/text.h"
 #include "cluster/cluster.h"
@@ -184,14 +184,14 @@ static bool survey_names_lost(const struct survey *s)
 
 static void rescue_ready(struct command *cmd, bool late)
 {
-	const struct agent *agent = cmd->agent;
+	const struct command_env *env = cmd->env;
 	CLEANUP(freep) char *status = NULL;
 
-	if (!agent->member) {
+	if (!env->parts->member) {
 		command_fail(cmd, COMMANDS_MEMBERSHIP_CHANGED);
-	} else if (member_quorum(agent->member)) {
+	} else if (member_quorum(env->parts->member)) {
 		status = xasprintf("A new etcd runs on %s; the other members follow by themselves",
-			agent->identity->name);
+			env->rt->identity->name);
 		command_status(cmd, status);
 	} else if (late) {
 		command_fail(cmd,
@@ -223,7 +223,7 @@ static void rescue_begin(struct command *cmd, const char *file)
 {
 	struct err err = {""};
 
-	if (agent_etcd_rescue(cmd->agent->etcd, file, rescue_on_done, cmd, &err) < 0)
+	if (builtin_etcd_rescue(cmd->env->etcd, file, rescue_on_done, cmd, &err) < 0)
 		command_fail(cmd, err.text);
 	else
 		cmd->rescuing = true;
@@ -315,9 +315,9 @@ static void rescue_on_state(
 		rescue_judge(s);
 }
 
-static const char *rescue_role(const struct agent *agent, const char *name)
+static const char *rescue_role(const struct command_env *env, const char *name)
 {
-	const struct etcd_members_record *members = cluster_members(agent->cluster);
+	const struct etcd_members_record *members = cluster_members(env->parts->cluster);
 
 	for (size_t i = 0; i < members->n; i++) {
 		if (text_eq(members->at[i].host, name))
@@ -328,7 +328,7 @@ static const char *rescue_role(const struct agent *agent, const char *name)
 
 static unsigned rescue_count_deleted(const struct survey *s)
 {
-	const struct etcd_members_record *members = cluster_members(s->cmd->agent->cluster);
+	const struct etcd_members_record *members = cluster_members(s->cmd->env->parts->cluster);
 	unsigned deleted = 0;
 
 	for (size_t i = 0; i < members->n; i++) {
@@ -343,34 +343,34 @@ static unsigned rescue_count_deleted(const struct survey *s)
 
 static void rescue_ask(struct survey *s)
 {
-	struct agent *agent = s->cmd->agent;
+	const struct command_env *env = s->cmd->env;
 	places_name *names = xcalloc(PEERS_MEMBERS_MAX, sizeof(*names));
 	struct survivor *own;
 
-	if (!agent->cluster) {
+	if (!env->parts->cluster) {
 		free(names);
 		command_fail(s->cmd, COMMANDS_MEMBERSHIP_CHANGED);
 		return;
 	}
-	s->n = 1 + places_members(agent->member, false, names, PEERS_MEMBERS_MAX);
+	s->n = 1 + places_members(env->parts->member, false, names, PEERS_MEMBERS_MAX);
 	s->at = xcalloc(s->n, sizeof(*s->at));
 	own = &s->at[0];
-	snprintf(own->name, sizeof(own->name), "%s", agent->identity->name);
+	snprintf(own->name, sizeof(own->name), "%s", env->rt->identity->name);
 	own->answers = true;
-	own->state.epoch = agent->identity->bundle->epoch;
-	agent_tell_state(&own->state, agent);
+	own->state.epoch = env->rt->identity->bundle->epoch;
+	peering_state(&own->state, env->peering);
 	for (size_t i = 1; i < s->n; i++)
 		snprintf(s->at[i].name, sizeof(s->at[i].name), "%s", names[i - 1]);
 	free(names);
 	for (size_t i = 0; i < s->n; i++) {
 		s->at[i].survey = s;
-		s->at[i].role = rescue_role(agent, s->at[i].name);
+		s->at[i].role = rescue_role(env, s->at[i].name);
 	}
 	s->deleted = rescue_count_deleted(s);
 	s->left = s->n - 1;
 	for (size_t i = 1; i < s->n; i++)
-		s->at[i].call =
-			peers_ask_state(agent->peers, s->at[i].name, rescue_on_state, &s->at[i]);
+		s->at[i].call = peers_ask_state(
+			env->parts->peers, s->at[i].name, rescue_on_state, &s->at[i]);
 	if (!s->left)
 		rescue_judge(s);
 }
@@ -427,27 +427,28 @@ static void rescue_on_sources(int rc UNUSED, const char *why UNUSED, void *arg)
 
 static void rescue_read_sources(struct survey *s)
 {
-	const struct agent *agent = s->cmd->agent;
+	const struct command_env *env = s->cmd->env;
 	struct sources_job *job = xcalloc(1, sizeof(*job));
 
 	job->survey = s;
-	job->folder = xstrdup(agent->conf->paths.etcd_dir);
-	s->job = worker_submit(agent->disk, sources_run, job, sources_free, rescue_on_sources, job);
+	job->folder = xstrdup(env->rt->conf->paths.etcd_dir);
+	s->job = worker_submit(
+		env->rt->disk, sources_run, job, sources_free, rescue_on_sources, job);
 }
 
 /* An agent that has just started reads its copy of the database, which says who keeps the database. A server without a copy
  * never knows. */
 static void rescue_known(struct command *cmd, bool late)
 {
-	const struct agent *agent = cmd->agent;
+	const struct command_env *env = cmd->env;
 	const struct replica *replica;
 
-	if (!agent->member || !agent->cluster) {
+	if (!env->parts->member || !env->parts->cluster) {
 		command_fail(cmd, COMMANDS_MEMBERSHIP_CHANGED);
 		return;
 	}
-	replica = member_replica(agent->member);
-	if (!late && !cluster_members(agent->cluster)->n &&
+	replica = member_replica(env->parts->member);
+	if (!late && !cluster_members(env->parts->cluster)->n &&
 		(replica_loading(replica) || replica_db(replica)))
 		return;
 	command_waited(cmd);
@@ -457,9 +458,9 @@ static void rescue_known(struct command *cmd, bool late)
 /* ---- arguments ---- */
 
 /* A name as the list shows it, that of a snapshot, or a path into the folder. Returns it relative to the folder, new. */
-static char *rescue_file(const struct agent *agent, const char *given, struct err *err)
+static char *rescue_file(const struct command_env *env, const char *given, struct err *err)
 {
-	const char *folder = agent->conf->paths.etcd_dir;
+	const char *folder = env->rt->conf->paths.etcd_dir;
 	const char *rest = text_after(given, folder);
 	char shown[TEXT_PRINTABLE_MAX];
 	char *file;
@@ -490,22 +491,22 @@ static int rescue_parse(struct survey *s, const json *message, struct err *err)
 	if (rc == 0 && !s->query && !s->list)
 		rc = json_array(message, "lost", &s->lost, err);
 	if (rc == 0 && file) {
-		s->file = rescue_file(s->cmd->agent, file, err);
+		s->file = rescue_file(s->cmd->env, file, err);
 		rc = s->file ? 0 : -EINVAL;
 	}
 	return rc;
 }
 
-static int rescue_may(const struct agent *agent, struct err *err)
+static int rescue_may(const struct command_env *env, struct err *err)
 {
-	if (!agent->identity->bundle->own_etcd)
+	if (!env->rt->identity->bundle->own_etcd)
 		return err_set(err, -EPERM,
 			"this collective has an etcd that was configured (etcd.endpoints): restore "
 			"it with "
 			"its own tools, then run collective adopt");
-	if (member_removed(agent->member))
-		return err_set(err, -EPERM, "%s", member_removed(agent->member));
-	if (member_quorum(agent->member))
+	if (member_removed(env->parts->member))
+		return err_set(err, -EPERM, "%s", member_removed(env->parts->member));
+	if (member_quorum(env->parts->member))
 		return err_set(err, -EPERM,
 			"the collective has quorum, so there is nothing to rescue. A server that "
 			"was lost "
@@ -516,19 +517,19 @@ static int rescue_may(const struct agent *agent, struct err *err)
 void command_rescue(struct command *cmd, const json *message)
 {
 	struct survey *s = command_work(cmd, sizeof(*s), survey_done);
-	struct agent *agent = cmd->agent;
+	const struct command_env *env = cmd->env;
 	struct err err = {""};
 
 	s->cmd = cmd;
-	if (rescue_parse(s, message, &err) < 0 || (!s->list && rescue_may(agent, &err) < 0)) {
+	if (rescue_parse(s, message, &err) < 0 || (!s->list && rescue_may(env, &err) < 0)) {
 		command_fail(cmd, err.text);
-	} else if (agent_etcd_is_rescuing(agent->etcd) && s->query) {
+	} else if (builtin_etcd_is_rescuing(env->etcd) && s->query) {
 		json *answer = json_new_object();
 
 		json_set_bool(answer, "rescuing", true);
-		json_set_str(answer, "waits", agent_etcd_rescue_waits(agent->etcd));
+		json_set_str(answer, "waits", builtin_etcd_rescue_waits(env->etcd));
 		command_reply(cmd, answer);
-	} else if (agent_etcd_is_rescuing(agent->etcd) && !s->list) {
+	} else if (builtin_etcd_is_rescuing(env->etcd) && !s->list) {
 		/* one that was interrupted, or that waits */
 		CLEANUP(freep) char *file = TAKE(s->file);
 

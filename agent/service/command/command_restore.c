@@ -28,7 +28,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "app/agent.h"
+#include "command/env.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/text.h"
@@ -54,8 +54,9 @@ struct unlocking {
 };
 
 struct restore {
-	struct agent *agent;
-	struct command *cmd; /* the `begin` or `commit` that is being carried out; NULL: none */
+	const struct command_env *env;
+	struct restore **slot; /* commands_upload() */
+	struct command *cmd;   /* the `begin` or `commit` that is being carried out; NULL: none */
 	char session[40];
 	enum backup_mode mode;
 	bool dry_run;
@@ -78,8 +79,8 @@ void restore_free(struct restore *r)
 {
 	if (!r)
 		return;
-	if (r->agent->restore == r)
-		r->agent->restore = NULL;
+	if (*r->slot == r)
+		*r->slot = NULL;
 	worker_forget(r->job);
 	loop_timer_free(r->idle);
 	plan_free(r->delete_nodes);
@@ -102,18 +103,17 @@ static void restore_on_idle(void *arg)
 /* The upload may begin: makes it the agent's, and ends the `begin`. */
 static void restore_begun(struct restore *r)
 {
-	struct agent *agent = r->agent;
 	struct command *cmd = TAKE(r->cmd);
 	json *reply;
 
-	if (!agent->member) {
+	if (!r->env->parts->member) {
 		command_fail(cmd, COMMANDS_MEMBERSHIP_CHANGED);
 		return;
 	}
 	reply = json_new_object();
 	cmd->restore = NULL;
-	restore_free(agent->restore);
-	agent->restore = r;
+	restore_free(*r->slot);
+	*r->slot = r;
 	r->reader.keys = r->keys;
 	loop_timer_after(r->idle, IDLE_LIMIT);
 	json_set_str(reply, "session", r->session);
@@ -169,7 +169,7 @@ static int restore_unlock(struct restore *r, const json *message, bool *ret_begu
 		return rc;
 	r->unlocking = xcalloc(1, sizeof(*r->unlocking));
 	r->unlocking->keys = keys;
-	r->job = worker_submit(r->agent->worker, restore_unlock_run, r->unlocking,
+	r->job = worker_submit(r->env->rt->worker, restore_unlock_run, r->unlocking,
 		restore_unlock_drop, restore_on_unlocked, r);
 	*ret_begun = true;
 	return 0;
@@ -197,11 +197,11 @@ static int restore_read_mode(const json *message, enum backup_mode *ret, struct 
 
 static void restore_begin(struct command *cmd, const json *message)
 {
-	struct agent *agent = cmd->agent;
+	const struct command_env *env = cmd->env;
 	struct restore *r;
 	struct err err = {""};
 	usec_t age;
-	const struct db *db = command_current_db(agent, &age, &err);
+	const struct db *db = command_current_db(env, &age, &err);
 	enum backup_mode mode = BACKUP_INTO_EMPTY;
 	bool without, dry_run, begun;
 	int rc = db ? restore_read_mode(message, &mode, &err) : -EAGAIN;
@@ -217,7 +217,8 @@ static void restore_begin(struct command *cmd, const json *message)
 		return;
 	}
 	r = cmd->restore = xcalloc(1, sizeof(*r));
-	r->agent = agent;
+	r->env = env;
+	r->slot = commands_upload(cmd->commands);
 	r->cmd = cmd;
 	r->mode = mode;
 	r->dry_run = dry_run;
@@ -225,7 +226,7 @@ static void restore_begin(struct command *cmd, const json *message)
 		random_u64());
 	r->backup = backup_new(mode);
 	r->reader = (struct restore_reader){.backup = r->backup, .without_secrets = without};
-	r->idle = loop_timer_new(agent->loop, "restore", restore_on_idle, r);
+	r->idle = loop_timer_new(env->rt->loop, "restore", restore_on_idle, r);
 	rc = restore_unlock(r, message, &begun, &err);
 	if (rc < 0)
 		command_fail(cmd, err.text);
@@ -238,13 +239,13 @@ static void restore_begin(struct command *cmd, const json *message)
 /* The upload that the message names; NULL: there is none, and the command has failed. */
 static struct restore *restore_find_session(struct command *cmd, const json *message)
 {
-	const struct agent *agent = cmd->agent;
+	struct restore *upload = *commands_upload(cmd->commands);
 	const char *session = command_argument(cmd, message, "session");
 
 	if (!session)
 		return NULL;
-	if (agent->restore && text_eq(agent->restore->session, session))
-		return agent->restore;
+	if (upload && text_eq(upload->session, session))
+		return upload;
 	command_fail(cmd,
 		"this restore is not under way any more: it was idle for too long, another one was "
 		"begun, or the agent was restarted; nothing was written");
@@ -262,7 +263,7 @@ static void restore_add(struct command *cmd, const json *message)
 
 	if (!kind)
 		return;
-	r->reader.db = r->mode == BACKUP_ADD ? command_current_db(r->agent, &age, &err) : NULL;
+	r->reader.db = r->mode == BACKUP_ADD ? command_current_db(r->env, &age, &err) : NULL;
 	if (r->mode == BACKUP_ADD && !r->reader.db) {
 		command_fail(cmd, err.text);
 		return;
@@ -272,7 +273,7 @@ static void restore_add(struct command *cmd, const json *message)
 		command_fail(cmd, "'objects' must be a list, of \"node\" or \"group\"");
 		return;
 	}
-	r->reader.bundle = cmd->agent->identity->bundle;
+	r->reader.bundle = cmd->env->rt->identity->bundle;
 	json_foreach(it, objects)
 	{
 		if (json_str(it, "name", &name, &err) < 0) {
@@ -396,7 +397,7 @@ static void restore_write_next(struct restore *r)
 		restore_succeed(r);
 		return;
 	}
-	db = command_current_db(r->agent, &age, &err);
+	db = command_current_db(r->env, &age, &err);
 	if (!db || plan_new_group_delete(&plan, db, NULL, r->delete_groups[r->at++], &err) < 0) {
 		err_wrap(&err, 0, "not all that is not in the backup was deleted");
 		command_fail(r->cmd, err.text);
@@ -453,8 +454,8 @@ static void restore_check(struct command *cmd)
 	struct restore *r = cmd->restore;
 	struct err err = {""};
 	usec_t age;
-	const struct db *db = command_current_db(r->agent, &age, &err);
-	usec_t until = loop_now(r->agent->loop) + COMMAND_SLICE;
+	const struct db *db = command_current_db(r->env, &age, &err);
+	usec_t until = loop_now(r->env->rt->loop) + COMMAND_SLICE;
 
 	if (!db && age && !r->waited) {
 		/* the copy is a moment behind, because the machine is busy */
@@ -467,7 +468,7 @@ static void restore_check(struct command *cmd)
 		return;
 	}
 	while (backup_check(r->backup, db)) {
-		if (loop_now(r->agent->loop) >= until) {
+		if (loop_now(r->env->rt->loop) >= until) {
 			command_later(cmd, restore_check);
 			return;
 		}
@@ -481,7 +482,7 @@ static void restore_commit(struct command *cmd, const json *message)
 
 	if (!r)
 		return;
-	cmd->agent->restore = NULL;
+	*commands_upload(cmd->commands) = NULL;
 	loop_timer_at(r->idle, USEC_NEVER);
 	r->cmd = cmd;
 	cmd->restore = r;

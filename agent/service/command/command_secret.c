@@ -17,7 +17,7 @@
 #include <string.h>
 
 #include "api/server.h"
-#include "app/agent.h"
+#include "command/env.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/text.h"
@@ -59,7 +59,7 @@ static int secret_find(const struct db *db, const char *node, const char *name,
 static int secret_open(
 	const struct command *cmd, const char *node, const char *name, char **ret, struct err *err)
 {
-	const struct agent *agent = cmd->agent;
+	const struct command_env *env = cmd->env;
 	const struct db *db = command_db(cmd, err);
 	CLEANUP(freep) char *key = NULL;
 	struct db_value value;
@@ -68,13 +68,13 @@ static int secret_open(
 
 	if (!db)
 		return -EAGAIN;
-	if (member_removed(agent->member))
+	if (member_removed(env->parts->member))
 		return err_set(err, -EKEYREVOKED, "no secrets are given out here: %s",
-			member_removed(agent->member));
+			member_removed(env->parts->member));
 	rc = secret_find(db, node, attribute_unalias(name), &value, &key, err);
 	if (rc < 0)
 		return rc;
-	rc = seal_open(agent->identity->bundle, key, value.text, value.len, ret, &len, err);
+	rc = seal_open(env->rt->identity->bundle, key, value.text, value.len, ret, &len, err);
 	return rc < 0 ? err_wrap(err, rc, "the secret at %s", key) : 0;
 }
 
@@ -153,7 +153,7 @@ static void seal_on_written(struct command *cmd, int rc, const char *why, struct
 static void seal_on_read(const struct etcd_result *result, void *arg)
 {
 	struct seal *seal = arg;
-	size_t prefix = strlen(member_prefix(seal->cmd->agent->member));
+	size_t prefix = strlen(member_prefix(seal->cmd->env->parts->member));
 	struct plan *plan;
 
 	seal->call = NULL;
@@ -174,7 +174,7 @@ static void seal_on_read(const struct etcd_result *result, void *arg)
 
 static void seal_next(struct seal *seal)
 {
-	struct member *member = seal->cmd->agent->member;
+	struct member *member = seal->cmd->env->parts->member;
 	CLEANUP(etcd_txn_freep) struct etcd_txn *txn = NULL;
 
 	if (seal->at == seal->n) {
@@ -198,7 +198,7 @@ static void seal_go(struct command *cmd)
 	const struct db *db = command_db(cmd, &err);
 
 	/* without quorum the copy may be old and not know all of them */
-	if (!db || registry_may_write(cmd->agent->member, &err) < 0) {
+	if (!db || registry_may_write(cmd->env->parts->member, &err) < 0) {
 		command_fail(cmd, err.text);
 		return;
 	}

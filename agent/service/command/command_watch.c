@@ -21,7 +21,7 @@
 #include <errno.h>
 
 #include "api/server.h"
-#include "app/agent.h"
+#include "command/env.h"
 #include "base/mem.h"
 #include "base/text.h"
 #include "events/events.h"
@@ -82,7 +82,7 @@ void watcher_end(struct command *cmd, const char *reason)
 /* why: events were missed, for this reason; NULL: the client has asked for the state. */
 static void watch_begin_snapshot(struct watcher *w, const char *why)
 {
-	struct events *events = w->cmd->agent->events;
+	struct events *events = w->cmd->env->events;
 
 	if (why)
 		watch_send(w, watch_frame_new("resync", why));
@@ -101,7 +101,7 @@ static int64_t watch_complete_revision(const struct watcher *w)
 
 static void watch_begin(struct watcher *w)
 {
-	struct events *events = w->cmd->agent->events;
+	struct events *events = w->cmd->env->events;
 
 	w->begun = true;
 	if (!w->has_since) {
@@ -119,7 +119,7 @@ static void watch_begin(struct watcher *w)
 
 static void watch_send_ready(struct watcher *w)
 {
-	const struct events *events = w->cmd->agent->events;
+	const struct events *events = w->cmd->env->events;
 	json *frame = watch_frame_new("ready", NULL);
 
 	json_set_i64(frame, "revision", events_revision(events));
@@ -134,7 +134,7 @@ static void watch_send_ready(struct watcher *w)
 /* Sends one frame; false: there is nothing to send now. */
 static bool watch_send_next(struct watcher *w)
 {
-	struct events *events = w->cmd->agent->events;
+	struct events *events = w->cmd->env->events;
 	const struct event *event;
 
 	if (w->snapshot) {
@@ -164,11 +164,11 @@ static bool watch_send_next(struct watcher *w)
 static void watch_step(struct command *cmd)
 {
 	struct watcher *w = cmd->watch;
-	struct loop *loop = cmd->agent->loop;
+	struct loop *loop = cmd->env->rt->loop;
 	usec_t until = loop_now(loop) + COMMAND_SLICE;
 
 	loop_doing(loop, "watch");
-	if (!events_run(cmd->agent->events))
+	if (!events_run(cmd->env->events))
 		return;
 	if (!w->begun)
 		watch_begin(w);
@@ -223,7 +223,7 @@ static int watch_parse(struct watcher *w, const json *message, struct err *err)
 
 static void watch_send_waiting(struct watcher *w)
 {
-	const char *trouble = member_trouble(w->cmd->agent->member);
+	const char *trouble = member_trouble(w->cmd->env->parts->member);
 
 	watch_send(w, watch_frame_new("waiting",
 			      trouble ? trouble : "what is in etcd is still being read"));
@@ -240,11 +240,11 @@ static bool watch_too_many(const struct command *cmd)
 
 void command_watch(struct command *cmd, const json *message)
 {
-	struct events *events = cmd->agent->events;
+	struct events *events = cmd->env->events;
 	struct watcher *w;
 	struct err err = {""};
 
-	if (cmd->agent->stopping) {
+	if (cmd->env->rt->stopping) {
 		watcher_end(cmd, "collectived is stopping");
 		return;
 	}

@@ -6,9 +6,9 @@
 #include <string.h>
 
 #include "api/resources.h"
-#include "app/agent.h"
-#include "app/agent_etcd.h"
-#include "app/agent_migration.h"
+#include "command/env.h"
+#include "local/builtin_etcd.h"
+#include "local/migrator.h"
 #include "database/database.h"
 #include "join/join_listener.h"
 #include "base/mem.h"
@@ -30,8 +30,9 @@
 #define STOPPING "collectived is stopping"
 
 struct commands {
-	struct agent *agent;
+	const struct command_env *env;
 	struct list list;
+	struct restore *restore;
 };
 
 /* ---- struct command ---- */
@@ -40,7 +41,7 @@ static void command_free(struct command *cmd)
 {
 	list_del(&cmd->link);
 	if (cmd->write) {
-		const struct api_database *d = database_api(cmd->agent->database);
+		const struct api_database *d = database_api(cmd->env->database);
 
 		d->forget(cmd->write, d->arg);
 	}
@@ -59,9 +60,9 @@ static void command_free(struct command *cmd)
 	free(cmd->work);
 	invitations_leave(&cmd->disk);
 	if (cmd->rescuing)
-		agent_etcd_forget_rescue(cmd->agent->etcd, cmd);
+		builtin_etcd_forget_rescue(cmd->env->etcd, cmd);
 	if (cmd->migrates)
-		agent_migration_give_up(cmd->agent->migration, cmd);
+		migrator_give_up(cmd->env->migration, cmd);
 	loop_timer_free(cmd->deadline);
 	secret_free(cmd->token);
 	free(cmd->reason);
@@ -102,9 +103,9 @@ struct command *command_new(struct commands *c, struct api_request *req)
 	struct command *cmd = xcalloc(1, sizeof(*cmd));
 
 	cmd->commands = c;
-	cmd->agent = c->agent;
+	cmd->env = c->env;
 	cmd->req = req;
-	cmd->later = loop_low_priority_new(c->agent->loop, commands_on_later, cmd);
+	cmd->later = loop_low_priority_new(c->env->rt->loop, commands_on_later, cmd);
 	list_add_tail(&c->list, &cmd->link);
 	api_request_watch(req, &hooks, cmd);
 	return cmd;
@@ -141,7 +142,7 @@ static void commands_on_plan_written(int rc, const char *why, struct plan *plan,
 
 void command_write(struct command *cmd, struct plan *plan, command_written_fn *written)
 {
-	const struct api_database *d = database_api(cmd->agent->database);
+	const struct api_database *d = database_api(cmd->env->database);
 
 	cmd->written = written;
 	cmd->write = d->write(plan, commands_on_plan_written, cmd, d->arg);
@@ -157,7 +158,7 @@ static void commands_on_deadline(void *arg)
 void command_wait(struct command *cmd, void (*ready)(struct command *cmd, bool late), usec_t limit)
 {
 	cmd->ready = ready;
-	cmd->deadline = loop_timer_new(cmd->agent->loop, "command", commands_on_deadline, cmd);
+	cmd->deadline = loop_timer_new(cmd->env->rt->loop, "command", commands_on_deadline, cmd);
 	loop_timer_after(cmd->deadline, limit);
 	ready(cmd, false);
 }
@@ -182,7 +183,8 @@ void command_when_written(struct command *cmd, command_step_fn *go)
 {
 	cmd->go = go;
 	cmd->disk.done = commands_on_written;
-	if (!invitations_settle(join_listener_invitations(cmd->agent->join_listener), &cmd->disk))
+	if (!invitations_settle(
+		    join_listener_invitations(cmd->env->parts->join_listener), &cmd->disk))
 		go(cmd);
 }
 
@@ -231,7 +233,7 @@ bool command_applied(
 	return rc >= 0;
 }
 
-static void commands_changed(struct commands *c)
+void commands_changed(struct commands *c)
 {
 	struct command *cmd, *tmp;
 
@@ -241,7 +243,7 @@ static void commands_changed(struct commands *c)
 	}
 }
 
-static void commands_drop(struct commands *c, const char *why)
+void commands_drop(struct commands *c, const char *why)
 {
 	struct command *cmd, *tmp;
 
@@ -250,7 +252,7 @@ static void commands_drop(struct commands *c, const char *why)
 			list_linked(&cmd->disk.link))
 			command_fail(cmd, why);
 	}
-	restore_free(c->agent->restore);
+	restore_free(c->restore);
 }
 
 static const char *stop_reason(const struct command *cmd)
@@ -261,7 +263,7 @@ static const char *stop_reason(const struct command *cmd)
 	return STOPPING;
 }
 
-static void commands_stop(struct commands *c)
+void commands_stop(struct commands *c)
 {
 	struct command *cmd, *tmp;
 
@@ -283,6 +285,16 @@ unsigned commands_watchers(const struct commands *c, enum api_access access)
 	return n;
 }
 
+struct restore **commands_upload(struct commands *c)
+{
+	return &c->restore;
+}
+
+bool commands_restoring(const struct commands *c)
+{
+	return c->restore;
+}
+
 bool commands_busy(const struct commands *c)
 {
 	struct command *cmd;
@@ -291,7 +303,7 @@ bool commands_busy(const struct commands *c)
 		if (cmd->joiner || cmd->maker)
 			return true;
 	}
-	return founder_is_busy(c->agent->founder) || agent_etcd_is_rescuing(c->agent->etcd);
+	return founder_is_busy(c->env->founder) || builtin_etcd_is_rescuing(c->env->etcd);
 }
 
 /* ---- arguments ---- */
@@ -327,7 +339,7 @@ static void command_show(struct command *cmd, const json *message)
 	if (json_bool_or(message, "verbose", false, &verbose, &err) < 0)
 		command_fail(cmd, err.text);
 	else
-		command_reply(cmd, show_collective(cmd->agent, verbose));
+		command_reply(cmd, show_collective(cmd->env, verbose));
 }
 
 const char *command_argument(struct command *cmd, const json *message, const char *name)
@@ -397,11 +409,11 @@ static const struct operation *operation_find(const char *name)
 }
 
 /* True: this server is no member of a collective, or looks as if it were none. */
-static bool operation_is_not_enabled(const struct operation *o, const struct agent *agent)
+static bool operation_is_not_enabled(const struct operation *o, const struct command_env *env)
 {
 	if (o->flags & ANYWHERE)
 		return false;
-	return !agent->member || (agent->identity->bundle->alone && !(o->flags & ALONE));
+	return !env->parts->member || (env->rt->identity->bundle->alone && !(o->flags & ALONE));
 }
 
 static bool is_readable(const char *operation)
@@ -435,10 +447,10 @@ static void commands_on_founded(
 /* True: the operation begins when there is a database for it. */
 static bool operation_founds(const struct operation *o, struct command *cmd, const json *message)
 {
-	struct founder *founder = cmd->agent->founder;
+	struct founder *founder = cmd->env->founder;
 	bool dry_run = false;
 
-	if (!(o->flags & FOUNDS) || cmd->agent->member || !founder_serves_changes(founder) ||
+	if (!(o->flags & FOUNDS) || cmd->env->parts->member || !founder_serves_changes(founder) ||
 		json_bool_or(message, "dry_run", false, &dry_run, NULL) < 0 || dry_run)
 		return false;
 	cmd->begin = o->fn;
@@ -461,12 +473,12 @@ static void on_collective(
 		err_set(&err, 0, "'%s' is not an operation of the collective",
 			text_printable(operation, strlen(operation), shown));
 		command_fail(cmd, err.text);
-	} else if (!(o->flags & READER) && c->agent->stopping) {
+	} else if (!(o->flags & READER) && c->env->rt->stopping) {
 		command_fail(cmd, STOPPING);
-	} else if (operation_is_not_enabled(o, c->agent)) {
+	} else if (operation_is_not_enabled(o, c->env)) {
 		if (!operation_founds(o, cmd, message))
 			command_fail(cmd, COMMANDS_NOT_ENABLED);
-	} else if (o->flags & REPLACES && identity_may_replace(c->agent->identity, &err) < 0) {
+	} else if (o->flags & REPLACES && identity_may_replace(c->env->rt->identity, &err) < 0) {
 		command_fail(cmd, err.text);
 	} else {
 		o->fn(cmd, message);
@@ -477,7 +489,8 @@ static void on_collective(
 static void commands_annotate(json *value, void *arg)
 {
 	const struct commands *c = arg;
-	const struct order *pause = c->agent->orders ? orders_pause(c->agent->orders) : NULL;
+	const struct order *pause =
+		c->env->parts->orders ? orders_pause(c->env->parts->orders) : NULL;
 
 	if (pause)
 		json_set(value, "paused", order_to_json(pause));
@@ -488,26 +501,26 @@ static void on_resource(struct api_request *req, const char *operation, const ch
 {
 	struct commands *c = arg;
 
-	api_resources_serve(c->agent->resources, req, operation, path, parameters);
+	api_resources_serve(c->env->resources, req, operation, path, parameters);
 }
 
-static const struct api_handlers handlers = {
+const struct api_handlers commands_handlers = {
 	.collective = on_collective,
 	.readable = is_readable,
 	.annotate = commands_annotate,
 	.resource = on_resource,
 };
 
-static struct commands *commands_new(struct agent *agent)
+struct commands *commands_new(const struct command_env *env)
 {
 	struct commands *c = xcalloc(1, sizeof(*c));
 
-	c->agent = agent;
+	c->env = env;
 	list_init(&c->list);
 	return c;
 }
 
-static void commands_free(struct commands *c)
+void commands_free(struct commands *c)
 {
 	struct command *cmd, *tmp;
 
@@ -515,16 +528,6 @@ static void commands_free(struct commands *c)
 		return;
 	list_foreach_safe (cmd, tmp, &c->list, link)
 		command_fail(cmd, stop_reason(cmd));
-	restore_free(c->agent->restore);
+	restore_free(c->restore);
 	free(c);
 }
-
-const struct commands_ops commands_ops = {
-	.handlers = &handlers,
-	.create = commands_new,
-	.free = commands_free,
-	.changed = commands_changed,
-	.drop = commands_drop,
-	.busy = commands_busy,
-	.stop = commands_stop,
-};

@@ -7,11 +7,25 @@
 
 #include <stdbool.h>
 
-struct commands_ops;
+#include "api/server.h"
+
+struct command_env;
 struct commands;
 
-/* The argument of agent_run(). */
-extern const struct commands_ops commands_ops;
+/* Their argument is the struct commands. */
+extern const struct api_handlers commands_handlers;
+
+struct commands *commands_new(const struct command_env *env);
+/* Ends all open commands with an error. NULL is fine. */
+void commands_free(struct commands *c);
+/* Call it after any change of the member's state: commands that wait for one check again. */
+void commands_changed(struct commands *c);
+/* Call it before the member is freed: ends the commands that use it, with the error `why`. */
+void commands_drop(struct commands *c, const char *why);
+/* Call it once the runtime is stopping: ends joins and commands that wait for others. */
+void commands_stop(struct commands *c);
+/* True: a backup is being uploaded. */
+bool commands_restoring(const struct commands *c);
 /* True: a command is about to replace this server's identity (a first invite, a join or a gencert). */
 bool commands_busy(const struct commands *c);
 

@@ -23,6 +23,7 @@ agent_libagent_a_SOURCES += \
 	%D%/command_watch.c \
 	%D%/commands.c %D%/commands.h \
 	%D%/dump_entry.c %D%/dump_entry.h \
+	%D%/env.h \
 	%D%/leave_alone.c %D%/leave_alone.h \
 	%D%/leaving.c %D%/leaving.h \
 	%D%/order_change.c %D%/order_change.h \

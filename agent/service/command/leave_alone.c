@@ -3,7 +3,7 @@
 
 #include <errno.h>
 
-#include "app/agent.h"
+#include "command/env.h"
 #include "database/database.h"
 #include "base/log.h"
 #include "base/mem.h"
@@ -35,35 +35,35 @@ static void leaving_on_saved(int rc, const char *why, void *arg)
 {
 	struct command *cmd = arg;
 	struct leaving *leaving = cmd->work;
-	struct agent *agent = cmd->agent;
+	const struct command_env *env = cmd->env;
 
 	leaving->job = NULL;
 	if (rc < 0) {
-		agent->identity->bundle->alone = true;
+		env->rt->identity->bundle->alone = true;
 		command_fail(cmd, why);
 		return;
 	}
-	log_info(
-		"collective", "%s shows itself as a collective from now on", agent->identity->name);
-	database_changed(agent->database);
+	log_info("collective", "%s shows itself as a collective from now on",
+		env->rt->identity->name);
+	database_changed(env->database);
 	leaving->go(cmd);
 }
 
 static void leaving_save(struct command *cmd)
 {
 	struct leaving *leaving = cmd->work;
-	struct agent *agent = cmd->agent;
-	struct identity *id = agent->identity;
+	const struct command_env *env = cmd->env;
+	struct identity *id = env->rt->identity;
 	struct writes *writes;
 	struct err err = {""};
 
 	id->bundle->alone = false;
-	if (identity_bundle_save(id, agent->conf->paths.config_dir, &writes, &err) < 0) {
+	if (identity_bundle_save(id, env->rt->conf->paths.config_dir, &writes, &err) < 0) {
 		id->bundle->alone = true;
 		command_fail(cmd, err.text);
 		return;
 	}
-	leaving->job = worker_write(agent->worker, writes, leaving_on_saved, cmd);
+	leaving->job = worker_write(env->rt->worker, writes, leaving_on_saved, cmd);
 }
 
 static void leaving_on_claimed(struct command *cmd, int rc, const char *why, struct plan *plan)
@@ -73,7 +73,8 @@ static void leaving_on_claimed(struct command *cmd, int rc, const char *why, str
 	plan_outcome(plan, &outcome);
 	/* A node that has another manager, or candidates without this server, stays as it is. But if nothing can be written,
 	 * others would stay without a manager for good. */
-	if (rc < 0 && (outcome.unknown > 0 || registry_may_write(cmd->agent->member, NULL) < 0)) {
+	if (rc < 0 &&
+		(outcome.unknown > 0 || registry_may_write(cmd->env->parts->member, NULL) < 0)) {
 		command_fail(cmd, why);
 		return;
 	}
@@ -92,7 +93,7 @@ static void leaving_claim(struct command *cmd)
 	struct plan *plan;
 	int rc;
 
-	if (!db || registry_may_write(cmd->agent->member, &err) < 0) {
+	if (!db || registry_may_write(cmd->env->parts->member, &err) < 0) {
 		command_fail(cmd, err.text);
 		return;
 	}
@@ -101,7 +102,7 @@ static void leaving_claim(struct command *cmd)
 		return;
 	}
 	rc = plan_new_claim(&plan, db, leaving->pieces, DB_EVERYTHING,
-		member_name(cmd->agent->member), names, command_members(cmd, names), &err);
+		member_name(cmd->env->parts->member), names, command_members(cmd, names), &err);
 	if (rc == -EAGAIN)
 		command_later(cmd, leaving_claim);
 	else if (rc < 0)
@@ -114,7 +115,7 @@ void command_leave_alone(struct command *cmd, command_step_fn *go)
 {
 	struct leaving *leaving;
 
-	if (!cmd->agent->identity->bundle->alone) {
+	if (!cmd->env->rt->identity->bundle->alone) {
 		go(cmd);
 		return;
 	}

@@ -4,7 +4,8 @@
 #include <errno.h>
 #include <stdlib.h>
 
-#include "app/agent.h"
+#include "command/env.h"
+#include "local/peering.h"
 #include "base/file.h"
 #include "base/mem.h"
 #include "base/text.h"
@@ -28,41 +29,42 @@
 /* ---- its collective ---- */
 
 /* Another active member; NULL: there is none. */
-static const struct roster_member *leaving_other(const struct agent *agent)
+static const struct roster_member *leaving_other(const struct command_env *env)
 {
 	const struct roster_member *active[ROSTER_MAX];
-	unsigned n =
-		roster_list(member_roster(agent->member), ROSTER_ACTIVE, NULL, active, ROSTER_MAX);
+	unsigned n = roster_list(
+		member_roster(env->parts->member), ROSTER_ACTIVE, NULL, active, ROSTER_MAX);
 
 	for (unsigned i = 0; i < MIN(n, ROSTER_MAX); i++) {
-		if (!text_eq(active[i]->name, member_name(agent->member)))
+		if (!text_eq(active[i]->name, member_name(env->parts->member)))
 			return active[i];
 	}
 	return NULL;
 }
 
-static bool leaving_other_has_just_gone(const struct agent *agent)
+static bool leaving_other_has_just_gone(const struct command_env *env)
 {
 	const struct roster_member *offline[ROSTER_MAX];
 	unsigned n = roster_list(
-		member_roster(agent->member), ROSTER_OFFLINE, NULL, offline, ROSTER_MAX);
+		member_roster(env->parts->member), ROSTER_OFFLINE, NULL, offline, ROSTER_MAX);
 
 	for (unsigned i = 0; i < MIN(n, ROSTER_MAX); i++) {
-		if (!text_eq(offline[i]->name, member_name(agent->member)) &&
-			loop_now(agent->loop) - offline[i]->since < LOST_AFTER)
+		if (!text_eq(offline[i]->name, member_name(env->parts->member)) &&
+			loop_now(env->rt->loop) - offline[i]->since < LOST_AFTER)
 			return true;
 	}
 	return false;
 }
 
 /* The collective looks lost, but may only be interrupted. When etcd returns, the leases of all members may have ended. */
-static bool leaving_is_in_doubt(const struct agent *agent)
+static bool leaving_is_in_doubt(const struct command_env *env)
 {
-	if (agent->identity->bundle->alone || member_removed(agent->member))
+	if (env->rt->identity->bundle->alone || member_removed(env->parts->member))
 		return false;
-	if (member_quorum(agent->member))
-		return !leaving_other(agent) && leaving_other_has_just_gone(agent);
-	return !agent->silent_since || loop_now(agent->loop) - agent->silent_since < LOST_AFTER;
+	if (member_quorum(env->parts->member))
+		return !leaving_other(env) && leaving_other_has_just_gone(env);
+	return !peering_silent_since(env->peering) ||
+	       loop_now(env->rt->loop) - peering_silent_since(env->peering) < LOST_AFTER;
 }
 
 /* ---- its etcd ---- */
@@ -75,15 +77,15 @@ struct rest {
 	unsigned there;	 /* voters on other members that are active */
 };
 
-static struct rest leaving_rest(const struct agent *agent, const char *server)
+static struct rest leaving_rest(const struct command_env *env, const char *server)
 {
-	const struct etcd_members_record *members = cluster_members(agent->cluster);
+	const struct etcd_members_record *members = cluster_members(env->parts->cluster);
 	struct rest rest = {.copies = 0};
 
 	for (size_t i = 0; i < members->n; i++) {
 		const struct etcd_record_member *m = &members->at[i];
 		const struct roster_member *host =
-			roster_find(member_roster(agent->member), m->host);
+			roster_find(member_roster(env->parts->member), m->host);
 		bool own = text_eq(m->host, server);
 
 		/* one that has never started has none, and a learner may be gone without anybody missing it */
@@ -98,9 +100,9 @@ static struct rest leaving_rest(const struct agent *agent, const char *server)
 }
 
 /* With an empty list no server would seem to be needed. */
-static int leaving_check_list(const struct agent *agent, struct err *err)
+static int leaving_check_list(const struct command_env *env, struct err *err)
 {
-	if (cluster_members(agent->cluster)->n)
+	if (cluster_members(env->parts->cluster)->n)
 		return 0;
 	return err_set(err, -EBUSY,
 		"the leader has not told yet which servers keep the database: run the same command "
@@ -108,37 +110,37 @@ static int leaving_check_list(const struct agent *agent, struct err *err)
 }
 
 /* The others seem to have a majority without this voter. One of them that has just left still has its lease. */
-static bool leaving_counts_on_others(const struct agent *agent)
+static bool leaving_counts_on_others(const struct command_env *env)
 {
-	const struct rest rest = leaving_rest(agent, member_name(agent->member));
+	const struct rest rest = leaving_rest(env, member_name(env->parts->member));
 
 	return rest.votes && 2 * rest.there > rest.voters;
 }
 
-bool leaving_takes_time(const struct agent *agent, usec_t waited)
+bool leaving_takes_time(const struct command_env *env, usec_t waited)
 {
-	const struct member *member = agent->member;
+	const struct member *member = env->parts->member;
 
-	if (!member || !agent->cluster)
+	if (!member || !env->parts->cluster)
 		return false;
 	if (member_removed(member))
-		return cluster_etcd_runs(agent->cluster);
-	if (member_starting(member) || leaving_is_in_doubt(agent))
+		return cluster_etcd_runs(env->parts->cluster);
+	if (member_starting(member) || leaving_is_in_doubt(env))
 		return true;
 	return member_quorum(member) &&
-	       (!member_settled(member) || leaving_check_list(agent, NULL) < 0 ||
-		       (waited < LOST_AFTER && leaving_counts_on_others(agent)));
+	       (!member_settled(member) || leaving_check_list(env, NULL) < 0 ||
+		       (waited < LOST_AFTER && leaving_counts_on_others(env)));
 }
 
-int leaving_check_deletion(const struct agent *agent, const char *server, struct err *err)
+int leaving_check_deletion(const struct command_env *env, const char *server, struct err *err)
 {
 	struct rest rest;
 
-	if (!agent->cluster)
+	if (!env->parts->cluster)
 		return 0;
-	if (leaving_check_list(agent, err) < 0)
+	if (leaving_check_list(env, err) < 0)
 		return -EBUSY;
-	rest = leaving_rest(agent, server);
+	rest = leaving_rest(env, server);
 	if (!rest.votes || rest.copies)
 		return 0;
 	return err_set(err, -EBUSY,
@@ -147,13 +149,13 @@ int leaving_check_deletion(const struct agent *agent, const char *server, struct
 		server);
 }
 
-char *leaving_still_needed(const struct agent *agent, const char *server)
+char *leaving_still_needed(const struct command_env *env, const char *server)
 {
 	struct rest rest;
 
-	if (!agent->cluster)
+	if (!env->parts->cluster)
 		return NULL;
-	rest = leaving_rest(agent, server);
+	rest = leaving_rest(env, server);
 	if (!rest.votes || 2 * rest.there > rest.voters)
 		return NULL;
 	return xasprintf(
@@ -162,44 +164,44 @@ char *leaving_still_needed(const struct agent *agent, const char *server)
 		server);
 }
 
-static int leaving_check_removed(const struct agent *agent, struct err *err)
+static int leaving_check_removed(const struct command_env *env, struct err *err)
 {
-	usec_t quorum_at = member_quorum_at(agent->member);
-	bool alive = member_quorum(agent->member) ||
-		     (quorum_at && loop_now(agent->loop) - quorum_at < LOST_AFTER);
+	usec_t quorum_at = member_quorum_at(env->parts->member);
+	bool alive = member_quorum(env->parts->member) ||
+		     (quorum_at && loop_now(env->rt->loop) - quorum_at < LOST_AFTER);
 
-	if (!alive || !cluster_etcd_runs(agent->cluster))
+	if (!alive || !cluster_etcd_runs(env->parts->cluster))
 		return 0;
 	return err_set(err, -EBUSY,
 		"the former collective of this server still needs its etcd: try again when "
 		"collective show there lists other servers with the database");
 }
 
-int leaving_check(const struct agent *agent, struct err *err)
+int leaving_check(const struct command_env *env, struct err *err)
 {
 	const struct roster_member *other;
 	const char *name;
 	struct rest rest;
 
-	if (!agent->member || !agent->cluster)
+	if (!env->parts->member || !env->parts->cluster)
 		return 0;
-	if (leaving_is_in_doubt(agent))
+	if (leaving_is_in_doubt(env))
 		return err_set(err, -EBUSY,
 			"the present collective of this server comes and goes, and may still need "
 			"it: collective show tells which servers are missing; mend that, or switch "
 			"them off, and join again");
-	if (member_removed(agent->member))
-		return leaving_check_removed(agent, err);
-	if (!member_quorum(agent->member))
+	if (member_removed(env->parts->member))
+		return leaving_check_removed(env, err);
+	if (!member_quorum(env->parts->member))
 		return 0;
-	if (leaving_check_list(agent, err) < 0)
+	if (leaving_check_list(env, err) < 0)
 		return -EBUSY;
-	name = member_name(agent->member);
-	rest = leaving_rest(agent, name);
-	other = leaving_other(agent);
+	name = member_name(env->parts->member);
+	rest = leaving_rest(env, name);
+	other = leaving_other(env);
 	if (!rest.votes || !other || 2 * rest.there > rest.voters)
 		return 0;
-	if (leaving_check_deletion(agent, name, err) < 0)
+	if (leaving_check_deletion(env, name, err) < 0)
 		return -EBUSY;
 	if (rest.voters > 1)
 		return err_set(err, -EBUSY,
@@ -228,30 +230,30 @@ static bool leaving_has_others(const struct member *member)
 }
 
 /* Neither etcd nor the copy has anything that could be loaded. */
-static bool leaving_has_lost_all(const struct agent *agent)
+static bool leaving_has_lost_all(const struct command_env *env)
 {
 	CLEANUP(freep)
-	char *log = file_join(agent->conf->paths.etcd_dir, CLUSTER_DATA "/member/wal");
+	char *log = file_join(env->rt->conf->paths.etcd_dir, CLUSTER_DATA "/member/wal");
 
-	return !replica_loading(member_replica(agent->member)) && !file_exists(log);
+	return !replica_loading(member_replica(env->parts->member)) && !file_exists(log);
 }
 
 int leaving_count_own(const struct command *cmd, struct leaving_own *ret, struct err *err)
 {
-	const struct agent *agent = cmd->agent;
+	const struct command_env *env = cmd->env;
 	CLEANUP(freep) uint32_t *groups = NULL;
 	const struct db *db;
 
-	if (!agent->member || !agent->identity->bundle->own_etcd ||
-		leaving_has_others(agent->member))
+	if (!env->parts->member || !env->rt->identity->bundle->own_etcd ||
+		leaving_has_others(env->parts->member))
 		return 0;
 	db = command_db(cmd, err);
-	if (!db && leaving_has_lost_all(agent))
+	if (!db && leaving_has_lost_all(env))
 		return err_set(err, -ENODATA,
 			"this server has no data of its collective, neither in etcd nor as a copy: "
 			"to join all the same, remove %s/" INSTALL_BUNDLE
 			", restart collectived, and join again",
-			agent->conf->paths.config_dir);
+			env->rt->conf->paths.config_dir);
 	if (!db)
 		return -EAGAIN;
 	ret->nodes = bitset_count(db_nodes(db));

@@ -11,7 +11,7 @@
 #include "base/err.h"
 #include "base/usec.h"
 
-struct agent;
+struct command_env;
 struct command;
 
 /* Until then the etcd of a server that was deleted has usually been replaced by that of another one. */
@@ -19,14 +19,14 @@ struct command;
 
 /* True: this server is still finding out whether it is a member, and whether the others are lost or stay; or it was deleted
  * and its etcd is still needed. waited: since the command has begun. */
-bool leaving_takes_time(const struct agent *agent, usec_t waited);
+bool leaving_takes_time(const struct command_env *env, usec_t waited);
 /* -EBUSY: the others of its collective need this server's etcd, or that is not known. */
-int leaving_check(const struct agent *agent, struct err *err) MUST_CHECK;
+int leaving_check(const struct command_env *env, struct err *err) MUST_CHECK;
 /* -EBUSY: no other server could keep the database if this member was deleted, or that is not known. */
 int leaving_check_deletion(
-	const struct agent *agent, const char *server, struct err *err) MUST_CHECK;
+	const struct command_env *env, const char *server, struct err *err) MUST_CHECK;
 /* For the administrator who deletes that member: its etcd has to run on for a while; NULL: it has not. New. */
-char *leaving_still_needed(const struct agent *agent, const char *server);
+char *leaving_still_needed(const struct command_env *env, const char *server);
 
 /* The nodes and groups that no other server has. */
 struct leaving_own {

@@ -5,7 +5,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "app/agent.h"
+#include "command/env.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "identity/identity.h"
@@ -18,7 +18,7 @@
 #define CHANGE_TIMEOUT (8 * USEC_PER_SEC)
 
 struct order_change {
-	struct agent *agent;
+	const struct command_env *env;
 	struct change *change;
 	char *path, *value; /* value NULL: delete */
 	char *exists, *missing;
@@ -52,7 +52,7 @@ static struct etcd_txn *order_change_build(void *arg)
 	struct etcd_txn *txn = etcd_txn_new();
 	struct coord_fence fence;
 
-	member_fence(oc->agent->member, &fence);
+	member_fence(oc->env->parts->member, &fence);
 	etcd_txn_if_mod(txn, oc->own_key, ETCD_EQUAL, fence.record_rev);
 	etcd_txn_if_mod(txn, oc->order_key, ETCD_EQUAL, oc->rev);
 	etcd_txn_if_create(txn, oc->entry_key, ETCD_EQUAL, 0);
@@ -60,7 +60,7 @@ static struct etcd_txn *order_change_build(void *arg)
 		etcd_txn_put(txn, ETCD_THEN, oc->order_key, oc->value, strlen(oc->value), 0);
 	else
 		etcd_txn_delete(txn, ETCD_THEN, oc->order_key);
-	history_put(txn, member_prefix(oc->agent->member), &oc->entry);
+	history_put(txn, member_prefix(oc->env->parts->member), &oc->entry);
 	etcd_txn_get(txn, ETCD_ELSE, oc->own_key);
 	etcd_txn_get(txn, ETCD_ELSE, oc->order_key);
 	etcd_txn_get(txn, ETCD_ELSE, oc->entry_key);
@@ -85,7 +85,7 @@ static int order_change_exists(
 static int order_change_verdict(const struct etcd_reply *reply, struct err *err, void *arg)
 {
 	struct order_change *oc = arg;
-	const struct identity *id = oc->agent->identity;
+	const struct identity *id = oc->env->rt->identity;
 	const struct etcd_kv *kv[3];
 	struct view_member own;
 
@@ -126,7 +126,7 @@ static void order_change_on_change(int rc, const char *why, int64_t revision, vo
 		err_set(&text, rc, "%s", why);
 	if (rc == 0) {
 		log_change(&oc->entry);
-		member_expect(oc->agent->member, revision);
+		member_expect(oc->env->parts->member, revision);
 	}
 	order_change_free(oc);
 	done(rc, text.text, revision, done_arg);
@@ -139,7 +139,7 @@ static const struct change_ops ops = {.build = order_change_build,
 static void fill_entry(struct order_change *oc, const struct order_change_spec *spec)
 {
 	struct history_entry *e = &oc->entry;
-	const char *name = oc->agent->identity->name;
+	const char *name = oc->env->rt->identity->name;
 
 	e->kind = spec->kind;
 	e->at = clock_wall();
@@ -150,29 +150,30 @@ static void fill_entry(struct order_change *oc, const struct order_change_spec *
 	history_make_key(e->key, e->at, name);
 }
 
-int order_change_new(struct order_change **ret, struct agent *agent,
+int order_change_new(struct order_change **ret, const struct command_env *env,
 	const struct order_change_spec *spec, order_change_fn *done, void *arg, struct err *err)
 {
-	const char *prefix = member_prefix(agent->member);
+	const char *prefix = member_prefix(env->parts->member);
 	struct order_change *oc;
-	int rc = registry_may_write(agent->member, err);
+	int rc = registry_may_write(env->parts->member, err);
 
 	if (rc < 0)
 		return rc;
 	oc = xcalloc(1, sizeof(*oc));
-	oc->agent = agent;
+	oc->env = env;
 	oc->path = xstrdup(spec->path);
 	oc->value = spec->order ? order_encode(spec->order) : NULL;
 	oc->exists = xstrdup_null(spec->exists);
 	oc->missing = xstrdup(spec->missing ? spec->missing : "there is none");
 	fill_entry(oc, spec);
-	oc->own_key = xasprintf("%smembers/%s", prefix, agent->identity->name);
+	oc->own_key = xasprintf("%smembers/%s", prefix, env->rt->identity->name);
 	oc->order_key = xasprintf("%s%s", prefix, spec->path);
 	oc->entry_key = xasprintf("%s%s", prefix, oc->entry.key);
 	oc->rev = -1;
 	oc->done = done;
 	oc->arg = arg;
-	oc->change = change_new(agent->loop, member_etcd(agent->member), CHANGE_TIMEOUT, &ops, oc);
+	oc->change = change_new(
+		env->rt->loop, member_etcd(env->parts->member), CHANGE_TIMEOUT, &ops, oc);
 	*ret = oc;
 	return 0;
 }

@@ -20,7 +20,7 @@
 #include "record/orders.h"
 #include "wire/json.h"
 
-struct agent;
+struct command_env;
 struct command;
 struct order_change;
 
@@ -45,7 +45,7 @@ struct order_change_spec {
 typedef void order_change_fn(int rc, const char *why, int64_t revision, void *arg);
 
 /* Copies spec. The agent must have a member. Fails if this member may not write now; done is not called then. */
-int order_change_new(struct order_change **ret, struct agent *agent,
+int order_change_new(struct order_change **ret, const struct command_env *env,
 	const struct order_change_spec *spec, order_change_fn *done, void *arg,
 	struct err *err) MUST_CHECK;
 /* done is not called any more; a transaction that was sent may still be applied. NULL is fine. */

@@ -7,7 +7,7 @@
 #include <string.h>
 
 #include "api/server.h"
-#include "app/agent.h"
+#include "command/env.h"
 #include "database/database.h"
 #include "base/mem.h"
 #include "command/command.h"
@@ -31,7 +31,7 @@
 static void row_stream_step(struct command *cmd)
 {
 	const struct row_stream_ops *ops = cmd->rows;
-	struct loop *loop = cmd->agent->loop;
+	struct loop *loop = cmd->env->rt->loop;
 	usec_t until = loop_now(loop) + COMMAND_SLICE;
 	struct err err = {""};
 	json *frame, *rows = NULL, *row;
@@ -75,7 +75,7 @@ void command_rows(struct command *cmd, const struct row_stream_ops *ops)
 
 static void registered_ready(struct command *cmd, bool late)
 {
-	const struct member *m = cmd->agent->member;
+	const struct member *m = cmd->env->parts->member;
 	struct coord_fence fence;
 
 	if (!m) {
@@ -99,7 +99,7 @@ void command_when_registered(struct command *cmd, command_step_fn *go)
 
 static void readable_ready(struct command *cmd, bool late)
 {
-	const struct api_database *d = database_api(cmd->agent->database);
+	const struct api_database *d = database_api(cmd->env->database);
 	struct err err = {""};
 
 	if (!late && d->starting(d->arg))
@@ -128,7 +128,8 @@ void command_when_writable(struct command *cmd, command_step_fn *go)
 size_t command_members(const struct command *cmd, const char *ret[ROSTER_MAX])
 {
 	const struct roster_member *members[ROSTER_MAX];
-	size_t n = roster_list(member_roster(cmd->agent->member), 0, NULL, members, ROSTER_MAX);
+	size_t n =
+		roster_list(member_roster(cmd->env->parts->member), 0, NULL, members, ROSTER_MAX);
 
 	n = MIN(n, ROSTER_MAX);
 	for (size_t i = 0; i < n; i++)
@@ -138,22 +139,23 @@ size_t command_members(const struct command *cmd, const char *ret[ROSTER_MAX])
 
 const struct db *command_db(const struct command *cmd, struct err *err)
 {
-	const struct api_database *d = database_api(cmd->agent->database);
+	const struct api_database *d = database_api(cmd->env->database);
 	struct api_age age;
 
 	return d->read(&age, err, d->arg);
 }
 
-const struct db *command_current_db(const struct agent *agent, usec_t *ret_age, struct err *err)
+const struct db *command_current_db(const struct command_env *env, usec_t *ret_age, struct err *err)
 {
-	const struct replica *replica = agent->member ? member_replica(agent->member) : NULL;
+	const struct replica *replica =
+		env->parts->member ? member_replica(env->parts->member) : NULL;
 	const struct db *db = replica ? replica_db(replica) : NULL;
 	usec_t age = db ? replica_age(replica) : 0;
 
 	*ret_age = 0;
-	if (!agent->member) {
+	if (!env->parts->member) {
 		err_set(err, -ENOENT, COMMANDS_MEMBERSHIP_CHANGED);
-	} else if (!member_quorum(agent->member)) {
+	} else if (!member_quorum(env->parts->member)) {
 		registry_no_quorum(err);
 	} else if (!db) {
 		err_set(err, -EAGAIN, "The database is not loaded yet, try again in a moment");
@@ -172,7 +174,7 @@ static void current_ready(struct command *cmd, bool late)
 {
 	usec_t age;
 
-	if (!late && !command_current_db(cmd->agent, &age, NULL) && age)
+	if (!late && !command_current_db(cmd->env, &age, NULL) && age)
 		return;
 	command_waited(cmd);
 	cmd->go(cmd);
@@ -186,7 +188,7 @@ void command_when_current(struct command *cmd, command_step_fn *go)
 
 void command_stale(const struct command *cmd, json *object)
 {
-	const struct api_database *d = database_api(cmd->agent->database);
+	const struct api_database *d = database_api(cmd->env->database);
 	struct api_age age;
 	json *stale;
 

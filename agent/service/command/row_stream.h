@@ -19,7 +19,7 @@
 #include "core/roster.h"
 #include "wire/json.h"
 
-struct agent;
+struct command_env;
 struct command;
 struct db;
 
@@ -48,7 +48,8 @@ void command_when_writable(struct command *cmd, void (*go)(struct command *cmd))
 /* The database, for this turn of the loop; NULL: there is none, err says why. */
 const struct db *command_db(const struct command *cmd, struct err *err);
 /* The database, if it is current; else NULL and err. *ret_age: how old it is if that is the reason, else 0. */
-const struct db *command_current_db(const struct agent *agent, usec_t *ret_age, struct err *err);
+const struct db *command_current_db(
+	const struct command_env *env, usec_t *ret_age, struct err *err);
 /* The names of all members, in the order of their registry; returns their number. */
 size_t command_members(const struct command *cmd, const char *ret[ROSTER_MAX]);
 /* Adds "stale":{"age","revision"} to the object if the copy may be old. */

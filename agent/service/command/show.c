@@ -4,7 +4,8 @@
 #include <stdio.h>
 
 #include "api/server.h"
-#include "app/agent.h"
+#include "channel/channel.h"
+#include "command/env.h"
 #include "database/database.h"
 #include "join/join_listener.h"
 #include "base/mem.h"
@@ -42,21 +43,21 @@ static void show_add_names(
 		json_add_str(array, list[i]->name);
 }
 
-static usec_t to_wall(const struct agent *agent, usec_t boot)
+static usec_t to_wall(const struct command_env *env, usec_t boot)
 {
-	return clock_wall() - (loop_now(agent->loop) - boot);
+	return clock_wall() - (loop_now(env->rt->loop) - boot);
 }
 
-static void add_stale(json *answer, struct agent *agent, bool quorum)
+static void add_stale(json *answer, const struct command_env *env, bool quorum)
 {
-	usec_t age = member_view_age(agent->member);
-	const char *trouble = member_trouble(agent->member);
+	usec_t age = member_view_age(env->parts->member);
+	const char *trouble = member_trouble(env->parts->member);
 	struct etcd_sync_status sync;
 	json *stale;
 
-	if (!trouble && quorum && roster_over_limit(member_roster(agent->member)))
+	if (!trouble && quorum && roster_over_limit(member_roster(env->parts->member)))
 		trouble = FAILOVER_OVER_LIMIT;
-	member_sync_status(agent->member, &sync);
+	member_sync_status(env->parts->member, &sync);
 	if (sync.revision && age && (!quorum || age > USEC_PER_SEC)) {
 		stale = json_set(answer, "stale", json_new_object());
 		json_set_seconds(stale, "age", age);
@@ -70,11 +71,11 @@ static void add_stale(json *answer, struct agent *agent, bool quorum)
 		trouble = quorum ? "what is in etcd is still being read"
 				 : "etcd has not answered yet";
 	/* which servers to start says more than how they fail to answer */
-	if (!quorum && agent->cluster && *cluster_waits_for(agent->cluster)) {
-		const char *own = cluster_trouble(agent->cluster);
+	if (!quorum && env->parts->cluster && *cluster_waits_for(env->parts->cluster)) {
+		const char *own = cluster_trouble(env->parts->cluster);
 		CLEANUP(freep)
-		char *text = xasprintf(
-			"%s%s%s", cluster_waits_for(agent->cluster), *own ? ". Here: " : "", own);
+		char *text = xasprintf("%s%s%s", cluster_waits_for(env->parts->cluster),
+			*own ? ". Here: " : "", own);
 
 		json_set_str(answer, "note", text);
 		return;
@@ -84,13 +85,13 @@ static void add_stale(json *answer, struct agent *agent, bool quorum)
 	json_set_str(answer, "note", note);
 }
 
-static void add_machine(struct agent *agent, json *machines, const struct sm_info *info)
+static void add_machine(const struct command_env *env, json *machines, const struct sm_info *info)
 {
 	json *one = json_add(machines, json_new_object());
 
 	json_set_str(one, "machine", info->machine);
 	json_set_str(one, "state", info->state);
-	json_set_seconds(one, "since", to_wall(agent, info->since));
+	json_set_seconds(one, "since", to_wall(env, info->since));
 	CLEANUP(freep)
 	char *reason = xasprintf("%s%s%s", *info->reason ? info->reason : "as it began",
 		*info->trouble ? "; now: " : "", info->trouble);
@@ -99,22 +100,22 @@ static void add_machine(struct agent *agent, json *machines, const struct sm_inf
 		json_set_null(one, "next");
 	else
 		json_set_seconds(
-			one, "next", usec_max(0, info->next_wakeup - loop_now(agent->loop)));
+			one, "next", usec_max(0, info->next_wakeup - loop_now(env->rt->loop)));
 }
 
-static void add_machines(json *answer, struct agent *agent)
+static void add_machines(json *answer, const struct command_env *env)
 {
 	json *machines = json_set(answer, "machines", json_new_array());
 	struct etcd_sync_status sync;
 	struct sm_info info;
 
-	for (unsigned i = 0; member_info(agent->member, i, &info); i++)
-		add_machine(agent, machines, &info);
-	rekeyer_info(agent->rekeyer, &info);
-	add_machine(agent, machines, &info);
-	failover_executor_info(agent->executor, &info);
-	add_machine(agent, machines, &info);
-	member_sync_status(agent->member, &sync);
+	for (unsigned i = 0; member_info(env->parts->member, i, &info); i++)
+		add_machine(env, machines, &info);
+	rekeyer_info(env->parts->rekeyer, &info);
+	add_machine(env, machines, &info);
+	failover_executor_info(env->parts->executor, &info);
+	add_machine(env, machines, &info);
+	member_sync_status(env->parts->member, &sync);
 	info = (struct sm_info){
 		.machine = "sync",
 		.state = sync.state,
@@ -123,21 +124,21 @@ static void add_machines(json *answer, struct agent *agent)
 		.next_wakeup = sync.next,
 		.trouble = "",
 	};
-	add_machine(agent, machines, &info);
-	hardware_info(agent->hardware, &info);
-	add_machine(agent, machines, &info);
-	if (agent->cluster) {
-		cluster_info(agent->cluster, &info);
-		add_machine(agent, machines, &info);
+	add_machine(env, machines, &info);
+	hardware_info(env->parts->hardware, &info);
+	add_machine(env, machines, &info);
+	if (env->parts->cluster) {
+		cluster_info(env->parts->cluster, &info);
+		add_machine(env, machines, &info);
 	}
 }
 
-static void add_etcd(json *answer, struct agent *agent)
+static void add_etcd(json *answer, const struct command_env *env)
 {
 	json *list = json_set(answer, "etcd", json_new_array());
 	struct etcd_status status;
 
-	etcd_status(member_etcd(agent->member), &status);
+	etcd_status(member_etcd(env->parts->member), &status);
 	for (size_t i = 0; i < status.n; i++) {
 		const struct etcd_endpoint_status *e = &status.endpoints[i];
 		json *one = json_add(list, json_new_object());
@@ -149,7 +150,7 @@ static void add_etcd(json *answer, struct agent *agent)
 		json_set_str(one, "error", e->error);
 		if (*e->error)
 			json_set_number(
-				one, "age", (loop_now(agent->loop) - e->error_at) / USEC_PER_SEC);
+				one, "age", (loop_now(env->rt->loop) - e->error_at) / USEC_PER_SEC);
 		json_set_i64(one, "revision", e->revision);
 		json_set_u64(one, "raft_term", e->raft_term);
 		json_set_u64(one, "requests", e->requests);
@@ -172,9 +173,9 @@ static void add_certificate(json *answer, const struct identity *id)
 	json_set_str(one, "serial", id->facts->serial);
 }
 
-static void add_database(json *answer, struct agent *agent)
+static void add_database(json *answer, const struct command_env *env)
 {
-	const struct replica *replica = member_replica(agent->member);
+	const struct replica *replica = member_replica(env->parts->member);
 	usec_t age = replica_age(replica);
 	struct replica_status status;
 	json *one = json_set(answer, "database", json_new_object());
@@ -199,39 +200,39 @@ static void add_database(json *answer, struct agent *agent)
 	json_set_number(one, "waiting", (int64_t)status.waiting);
 }
 
-static void add_channel(json *answer, struct agent *agent)
+static void add_channel(json *answer, const struct command_env *env)
 {
 	json *one = json_set(answer, "channel", json_new_object());
 	struct channel_status status;
 
-	channel_status(agent->channel, &status);
+	channel_status(env->parts->channel, &status);
 	json_set_number(one, "made", status.made);
 	json_set_number(one, "accepted", status.accepted);
 	json_set_number(one, "streams", status.streams);
 	json_set_str(one, "error", status.error);
 	if (*status.error)
 		json_set_number(
-			one, "age", (loop_now(agent->loop) - status.error_at) / USEC_PER_SEC);
+			one, "age", (loop_now(env->rt->loop) - status.error_at) / USEC_PER_SEC);
 }
 
-static void add_counters(json *answer, struct agent *agent)
+static void add_counters(json *answer, const struct command_env *env)
 {
 	json *c = json_set(answer, "counters", json_new_object());
-	struct api_counters api = api_server_counters(agent->api);
-	const struct roster *roster = member_roster(agent->member);
-	struct loop_stall stall = loop_stall(agent->loop);
+	struct api_counters api = api_server_counters(env->api);
+	const struct roster *roster = member_roster(env->parts->member);
+	struct loop_stall stall = loop_stall(env->rt->loop);
 	struct enroll_server_stats join_listener;
 	struct etcd_sync_status sync;
 	struct writer_status writes;
 	json *loop;
 
-	join_listener_stats(agent->join_listener, &join_listener);
-	member_sync_status(agent->member, &sync);
+	join_listener_stats(env->parts->join_listener, &join_listener);
+	member_sync_status(env->parts->member, &sync);
 	json_set_number(c, "connections", api.connections);
 	json_set_number(c, "requests", (int64_t)api.requests);
 	json_set_number(c, "listings", sync.listings);
 	json_set_number(c, "resumptions", sync.resumptions);
-	json_set_number(c, "odd_keys", (int64_t)member_invalid_keys(agent->member));
+	json_set_number(c, "odd_keys", (int64_t)member_invalid_keys(env->parts->member));
 	json_set_number(c, "invalid_records", roster_count_invalid(roster));
 	json_set_number(c, "foreign_active_keys", roster_count_foreign(roster));
 	json_set_number(c, "joiners_accepted", (int64_t)join_listener.accepted);
@@ -239,7 +240,7 @@ static void add_counters(json *answer, struct agent *agent)
 		c, "joiners_refused", (int64_t)(join_listener.refused + join_listener.garbage));
 	json_set_number(c, "joiners_timed_out", (int64_t)join_listener.timeouts);
 	json_set_number(c, "joiners_redeemed", (int64_t)join_listener.redeemed);
-	database_writes(agent->database, &writes);
+	database_writes(env->database, &writes);
 	json_set_number(c, "writes", (int64_t)writes.done);
 	json_set_number(c, "writes_under_way", (int64_t)writes.plans);
 	json_set_number(c, "writes_waiting", (int64_t)writes.waiting);
@@ -252,12 +253,12 @@ static void add_counters(json *answer, struct agent *agent)
 	json_set_str(loop, "what", stall.what ? stall.what : "");
 }
 
-json *show_collective(struct agent *agent, bool verbose)
+json *show_collective(const struct command_env *env, bool verbose)
 {
-	const struct roster *roster = member_roster(agent->member);
+	const struct roster *roster = member_roster(env->parts->member);
 	const struct roster_member *leader = roster_leader_member(roster);
-	bool quorum = member_quorum(agent->member);
-	const char *removed = member_removed(agent->member);
+	bool quorum = member_quorum(env->parts->member);
+	const char *removed = member_removed(env->parts->member);
 	json *answer = json_new_object();
 
 	/* a member without quorum can't know the present leader */
@@ -267,22 +268,22 @@ json *show_collective(struct agent *agent, bool verbose)
 	show_add_names(answer, "offline", roster, ROSTER_OFFLINE);
 	show_add_names(answer, "nonvoting", roster, ROSTER_NONVOTING);
 	json_set_bool(answer, "quorum", quorum);
-	json_set_str(answer, "name", agent->identity->name);
-	json_set_str(answer, "state", member_state(agent->member));
-	add_stale(answer, agent, quorum);
+	json_set_str(answer, "name", env->rt->identity->name);
+	json_set_str(answer, "state", member_state(env->parts->member));
+	add_stale(answer, env, quorum);
 	if (removed)
 		json_set_str(answer, "error", removed);
-	show_managers(agent, answer, verbose);
-	show_attention(agent, answer);
+	show_managers(env, answer, verbose);
+	show_attention(env, answer);
 	if (!verbose)
 		return answer;
-	add_machines(answer, agent);
-	add_etcd(answer, agent);
-	show_etcd(agent, answer);
-	add_certificate(answer, agent->identity);
-	add_database(answer, agent);
-	add_channel(answer, agent);
-	hooks_to_json(agent->hooks, answer);
-	add_counters(answer, agent);
+	add_machines(answer, env);
+	add_etcd(answer, env);
+	show_etcd(env, answer);
+	add_certificate(answer, env->rt->identity);
+	add_database(answer, env);
+	add_channel(answer, env);
+	hooks_to_json(env->hooks, answer);
+	add_counters(answer, env);
 	return answer;
 }

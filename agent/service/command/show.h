@@ -8,10 +8,10 @@
 
 #include "wire/json.h"
 
-struct agent;
+struct command_env;
 
 /* The answer, a new object. The agent must have a member. verbose: adds the state machines, etcd's endpoints, the
  * certificate, the database, hooks, counters and the loop. */
-json *show_collective(struct agent *agent, bool verbose);
+json *show_collective(const struct command_env *env, bool verbose);
 
 #endif

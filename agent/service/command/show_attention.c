@@ -4,7 +4,7 @@
 #include <stdarg.h>
 #include <stdio.h>
 
-#include "app/agent.h"
+#include "command/env.h"
 #include "health/health.h"
 #include "base/mem.h"
 #include "base/text.h"
@@ -32,7 +32,7 @@ enum level { OK, NOTICE, WARNING, CRITICAL, LEVELS };
 static const char *const levels[LEVELS] = {"ok", "notice", "warning", "critical"};
 
 struct attention {
-	struct agent *agent;
+	const struct command_env *env;
 	json *rows[LEVELS];
 };
 
@@ -67,14 +67,14 @@ static int show_attention_by_name(const struct roster_member *a, const struct ro
 /* Which servers have to be started so that the collective's own etcd goes on; "": it does, or that is not known. */
 static const char *show_attention_waits_for(const struct attention *a)
 {
-	const struct cluster *cluster = a->agent->cluster;
+	const struct cluster *cluster = a->env->parts->cluster;
 
-	return cluster && !member_quorum(a->agent->member) ? cluster_waits_for(cluster) : "";
+	return cluster && !member_quorum(a->env->parts->member) ? cluster_waits_for(cluster) : "";
 }
 
 static void check_this_member(struct attention *a)
 {
-	struct member *member = a->agent->member;
+	struct member *member = a->env->parts->member;
 	const char *removed = member_removed(member), *trouble = member_trouble(member);
 	const char *waits = show_attention_waits_for(a);
 
@@ -94,7 +94,7 @@ static void check_this_member(struct attention *a)
 
 static void check_members(struct attention *a)
 {
-	const struct roster *roster = member_roster(a->agent->member);
+	const struct roster *roster = member_roster(a->env->parts->member);
 	CLEANUP(freep) const struct roster_member **list = xcalloc(ROSTER_MAX, sizeof(*list));
 	unsigned n = roster_list(roster, ROSTER_OFFLINE, show_attention_by_name, list, ROSTER_MAX);
 	const struct order *order;
@@ -106,13 +106,13 @@ static void check_members(struct attention *a)
 		show_attention_add(a, WARNING, "offline", "collective show",
 			"%u members are offline: %s, %s%s", n, list[0]->name, list[1]->name,
 			n > 2 ? ", …" : "");
-	list_foreach (order, orders_drains(a->agent->orders), link) {
+	list_foreach (order, orders_drains(a->env->parts->orders), link) {
 		CLEANUP(freep) char *command = xasprintf("collective undrain %s", order->member);
 
 		show_attention_add(
 			a, WARNING, "draining", command, "%s is being drained", order->member);
 	}
-	if (orders_pause(a->agent->orders))
+	if (orders_pause(a->env->parts->orders))
 		show_attention_add(
 			a, WARNING, "paused", "collective resume", "automatic moves are paused");
 }
@@ -128,12 +128,12 @@ static const char *show_attention_plural(size_t n, const char *one, const char *
 static void check_waiting_nodes(struct attention *a, const struct failover_executor_counts *counts)
 {
 	size_t n = counts->waiting + counts->moving;
-	usec_t now = loop_now(a->agent->loop);
+	usec_t now = loop_now(a->env->rt->loop);
 	json *row;
 
 	if (n == 0)
 		return;
-	if (orders_pause(a->agent->orders)) {
+	if (orders_pause(a->env->parts->orders)) {
 		show_attention_add(a, CRITICAL, "waiting", "collective resume",
 			"%zu %s a manager that is gone, and automatic moves are paused", n,
 			show_attention_plural(n, "node has", "nodes have"));
@@ -153,7 +153,7 @@ static void check_nodes(struct attention *a)
 	struct failover_executor_counts counts;
 	size_t kept;
 
-	failover_executor_counts(a->agent->executor, &counts);
+	failover_executor_counts(a->env->parts->executor, &counts);
 	if (!counts.known)
 		return;
 	/* their other candidates are gone, or they have none */
@@ -180,10 +180,10 @@ static void check_nodes(struct attention *a)
  * there is no warning. */
 static void check_outlook(struct attention *a)
 {
-	const struct roster *roster = member_roster(a->agent->member);
+	const struct roster *roster = member_roster(a->env->parts->member);
 	CLEANUP(freep) char *command = NULL;
 	const struct failover_executor_outlook *outlook =
-		failover_executor_outlook(a->agent->executor);
+		failover_executor_outlook(a->env->parts->executor);
 	size_t without;
 
 	if (!outlook->known || roster_list(roster, 0, NULL, NULL, 0) < 2)
@@ -213,8 +213,8 @@ static void check_outlook(struct attention *a)
 
 static void check_etcd(struct attention *a)
 {
-	const char *dead = health_etcd(a->agent->health);
-	bool own = a->agent->identity->bundle->own_etcd;
+	const char *dead = health_etcd(a->env->parts->health);
+	bool own = a->env->rt->identity->bundle->own_etcd;
 
 	if (dead && !*show_attention_waits_for(a))
 		show_attention_add(a, WARNING, "etcd",
@@ -230,7 +230,7 @@ static void show_attention_on_unable(const char *name, const char *why, void *ar
 
 static void check_etcd_servers(struct attention *a)
 {
-	show_etcd_each_unable(a->agent, show_attention_on_unable, a);
+	show_etcd_each_unable(a->env, show_attention_on_unable, a);
 }
 
 static void show_attention_on_host(const char *name, const struct etcd_host_record *host, void *arg)
@@ -247,12 +247,12 @@ static void show_attention_on_host(const char *name, const struct etcd_host_reco
 
 static void check_etcd_hosts(struct attention *a)
 {
-	show_etcd_each_host(a->agent, show_attention_on_host, a);
+	show_etcd_each_host(a->env, show_attention_on_host, a);
 }
 
 static void check_etcd_options(struct attention *a)
 {
-	const char *trouble = etcdconf_trouble(a->agent->conf, a->agent->identity->bundle);
+	const char *trouble = etcdconf_trouble(a->env->rt->conf, a->env->rt->identity->bundle);
 
 	if (trouble)
 		show_attention_add(
@@ -262,7 +262,7 @@ static void check_etcd_options(struct attention *a)
 static void check_snapshots(struct attention *a)
 {
 	const struct snapshots *snapshots =
-		a->agent->cluster ? cluster_snapshots(a->agent->cluster) : NULL;
+		a->env->parts->cluster ? cluster_snapshots(a->env->parts->cluster) : NULL;
 	const char *why;
 
 	if (!snapshots || !snapshots_overdue(snapshots))
@@ -274,7 +274,7 @@ static void check_snapshots(struct attention *a)
 
 static void check_revoked(struct attention *a)
 {
-	size_t n = revoked_count(member_replica(a->agent->member));
+	size_t n = revoked_count(member_replica(a->env->parts->member));
 
 	if (n >= REVOKED_MANY)
 		show_attention_add(a, WARNING, "revoked", "collective rekey",
@@ -287,7 +287,7 @@ static void check_disk(struct attention *a)
 {
 	struct replica_status status;
 
-	replica_status(member_replica(a->agent->member), &status);
+	replica_status(member_replica(a->env->parts->member), &status);
 	if (*status.trouble)
 		show_attention_add(a, WARNING, "disk", "collective show -v",
 			"the copy of the database can't be written to disk: %s", status.trouble);
@@ -295,7 +295,7 @@ static void check_disk(struct attention *a)
 
 static void check_guard(struct attention *a)
 {
-	const char *trouble = guard_trouble(a->agent->guard);
+	const char *trouble = guard_trouble(a->env->parts->guard);
 
 	if (trouble)
 		show_attention_add(
@@ -304,7 +304,7 @@ static void check_guard(struct attention *a)
 
 static void check_clear_secrets(struct attention *a)
 {
-	const struct db *db = replica_db(member_replica(a->agent->member));
+	const struct db *db = replica_db(member_replica(a->env->parts->member));
 	size_t n = db ? db_clear_secrets(db) : 0;
 
 	if (n)
@@ -313,13 +313,13 @@ static void check_clear_secrets(struct attention *a)
 			show_attention_plural(n, "secret is", "secrets are"));
 }
 
-void show_attention(struct agent *agent, json *answer)
+void show_attention(const struct command_env *env, json *answer)
 {
 	static void (*const checks[])(struct attention * a) = {check_this_member, check_nodes,
 		check_members, check_etcd, check_etcd_servers, check_etcd_hosts, check_etcd_options,
 		check_revoked, check_snapshots, check_disk, check_guard, check_clear_secrets,
 		check_outlook};
-	struct attention a = {.agent = agent};
+	struct attention a = {.env = env};
 	json *all = json_set(answer, "attention", json_new_array());
 	enum level worst = OK;
 	const json *row;

@@ -7,10 +7,10 @@
 
 #include "wire/json.h"
 
-struct agent;
+struct command_env;
 
 /* Adds to answer: "attention": [{"about","level","text","command"},…], the worst first; "health": the worst level, or
  * "ok". */
-void show_attention(struct agent *agent, json *answer);
+void show_attention(const struct command_env *env, json *answer);
 
 #endif

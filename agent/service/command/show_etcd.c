@@ -4,7 +4,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "app/agent.h"
+#include "command/env.h"
 #include "health/etcd_members.h"
 #include "health/health.h"
 #include "base/mem.h"
@@ -36,10 +36,10 @@ static void show_etcd_add(json *list, const struct etcd_member_view *view, usec_
 	json_set_number(one, "seen", (now - view->seen) / USEC_PER_SEC);
 }
 
-static void show_etcd_snapshot(const struct agent *agent, json *answer)
+static void show_etcd_snapshot(const struct command_env *env, json *answer)
 {
 	const struct snapshots *snapshots =
-		agent->cluster ? cluster_snapshots(agent->cluster) : NULL;
+		env->parts->cluster ? cluster_snapshots(env->parts->cluster) : NULL;
 	const struct etcd_snapshot_record *last;
 	json *one;
 
@@ -58,19 +58,19 @@ static void show_etcd_snapshot(const struct agent *agent, json *answer)
 	json_set_str(one, "error", snapshots_trouble(snapshots));
 }
 
-void show_etcd(struct agent *agent, json *answer)
+void show_etcd(const struct command_env *env, json *answer)
 {
 	struct etcd_member_view views[ETCD_RECORD_MEMBERS_MAX];
 	size_t n;
 	json *list;
 
-	if (!agent->identity->bundle->own_etcd)
+	if (!env->rt->identity->bundle->own_etcd)
 		return;
-	n = etcd_members_view(health_etcd_members(agent->health), views);
+	n = etcd_members_view(health_etcd_members(env->parts->health), views);
 	list = json_set(answer, "etcd_members", json_new_array());
 	for (size_t i = 0; i < n; i++)
-		show_etcd_add(list, &views[i], loop_now(agent->loop));
-	show_etcd_snapshot(agent, answer);
+		show_etcd_add(list, &views[i], loop_now(env->rt->loop));
+	show_etcd_snapshot(env, answer);
 }
 
 /* ---- what the servers tell ---- */
@@ -94,11 +94,12 @@ static void hosts_on_host(const struct store_kv *kv, void *arg)
 		hosts->fn(name, &host, hosts->arg);
 }
 
-void show_etcd_each_host(struct agent *agent, show_etcd_host_fn *fn, void *arg)
+void show_etcd_each_host(const struct command_env *env, show_etcd_host_fn *fn, void *arg)
 {
-	struct hosts hosts = {.roster = member_roster(agent->member), .fn = fn, .arg = arg};
+	struct hosts hosts = {.roster = member_roster(env->parts->member), .fn = fn, .arg = arg};
 
-	replica_each_below(member_replica(agent->member), ETCD_RECORD_HOSTS, hosts_on_host, &hosts);
+	replica_each_below(
+		member_replica(env->parts->member), ETCD_RECORD_HOSTS, hosts_on_host, &hosts);
 }
 
 /* ---- servers that can't keep the database ---- */
@@ -145,14 +146,14 @@ static void unable_on_host(const struct store_kv *kv, void *arg)
 		snprintf(unable->version, sizeof(unable->version), "%s", host.running);
 }
 
-void show_etcd_each_unable(struct agent *agent, show_etcd_unable_fn *fn, void *arg)
+void show_etcd_each_unable(const struct command_env *env, show_etcd_unable_fn *fn, void *arg)
 {
-	const struct replica *replica = member_replica(agent->member);
-	struct unable unable = {.roster = member_roster(agent->member), .arg = arg};
+	const struct replica *replica = member_replica(env->parts->member);
+	struct unable unable = {.roster = member_roster(env->parts->member), .arg = arg};
 
-	if (!agent->cluster)
+	if (!env->parts->cluster)
 		return;
-	unable.wanted = cluster_members(agent->cluster)->n < 3;
+	unable.wanted = cluster_members(env->parts->cluster)->n < 3;
 	replica_each_below(replica, ETCD_RECORD_HOSTS, unable_on_host, &unable);
 	unable.fn = fn;
 	replica_each_below(replica, ETCD_RECORD_HOSTS, unable_on_host, &unable);

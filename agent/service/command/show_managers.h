@@ -8,10 +8,10 @@
 
 #include "wire/json.h"
 
-struct agent;
+struct command_env;
 
 /* Adds to answer: "draining" and "drains", and "orphaned" and "left_alone" once the nodes were counted. verbose: also
  * failover_executor_to_json(). */
-void show_managers(const struct agent *agent, json *answer, bool verbose);
+void show_managers(const struct command_env *env, json *answer, bool verbose);
 
 #endif

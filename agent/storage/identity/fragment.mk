@@ -3,4 +3,5 @@ agent_libagent_a_SOURCES += \
 	%D%/certmaker.c %D%/certmaker.h \
 	%D%/identity.c %D%/identity.h \
 	%D%/install.c %D%/install.h \
-	%D%/keyring.c %D%/keyring.h
+	%D%/keyring.c %D%/keyring.h \
+	%D%/runtime.h

@@ -8,14 +8,16 @@
 #include <errno.h>
 #include <stdio.h>
 
-#include "app/agent.h"
+#include "command/env.h"
 #include "command/commands.h"
 #include "io/loop.h"
 #include "member/member.h"
 #include "tests/lib/suite.h"
 
 static struct {
-	struct agent agent;
+	struct runtime rt;
+	struct member_parts parts;
+	struct command_env env;
 	struct commands *commands;
 	unsigned errors;
 	char text[200];
@@ -43,17 +45,18 @@ void __wrap_api_request_error(struct api_request *req, int code, const char *tex
 
 static void setup(void)
 {
-	ck_assert_int_eq(loop_new(&r.agent.loop, NULL), 0);
-	r.commands = commands_ops.create(&r.agent);
+	ck_assert_int_eq(loop_new(&r.rt.loop, NULL), 0);
+	r.env = (struct command_env){.rt = &r.rt, .parts = &r.parts};
+	r.commands = commands_new(&r.env);
 	r.errors = 0;
 	r.text[0] = '\0';
 }
 
 static void teardown(void)
 {
-	commands_ops.free(r.commands);
-	r.agent.member = NULL;
-	loop_free(TAKE(r.agent.loop));
+	commands_free(r.commands);
+	r.parts.member = NULL;
+	loop_free(TAKE(r.rt.loop));
 }
 
 static bool applied(int rc, const char *why)
@@ -128,7 +131,7 @@ static void setup_member(void)
 	setup();
 	m.starting = m.registered = m.settled = m.quorum = false;
 	m.calls = 0;
-	r.agent.member = (struct member *)(void *)&m;
+	r.parts.member = (struct member *)(void *)&m;
 }
 
 /* etcd may take the registration before it has said that it has a majority. */
@@ -137,11 +140,11 @@ START_TEST(a_member_that_has_just_started_is_waited_for_until_it_knows_its_quoru
 	m.starting = true;
 	command_when_registered(command_new(r.commands, NULL), count);
 	m.registered = m.settled = true;
-	commands_ops.changed(r.commands);
+	commands_changed(r.commands);
 	ck_assert_uint_eq(m.calls, 0);
 	m.starting = false;
 	m.quorum = true;
-	commands_ops.changed(r.commands);
+	commands_changed(r.commands);
 	ck_assert_uint_eq(m.calls, 1);
 }
 END_TEST
@@ -152,7 +155,7 @@ START_TEST(a_member_that_registers_again_is_waited_for_while_it_has_quorum)
 	command_when_registered(command_new(r.commands, NULL), count);
 	ck_assert_uint_eq(m.calls, 0);
 	m.quorum = false;
-	commands_ops.changed(r.commands);
+	commands_changed(r.commands);
 	ck_assert_uint_eq(m.calls, 1);
 }
 END_TEST

@@ -9,7 +9,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "app/agent.h"
+#include "command/env.h"
 #include "base/mem.h"
 #include "base/text.h"
 #include "etcd/client.h"
@@ -38,7 +38,9 @@ static struct {
 	struct etcd *etcd;
 	struct kv kv;
 	struct identity identity;
-	struct agent agent;
+	struct runtime rt;
+	struct member_parts parts;
+	struct command_env env;
 	bool quorum;
 	struct coord_fence fence;
 	int64_t expected;
@@ -109,8 +111,9 @@ static void begin(void)
 	snprintf(r.identity.name, sizeof(r.identity.name), "mgt1");
 	snprintf(r.identity.key_hash, sizeof(r.identity.key_hash), "sha256:%064d", 7);
 	ck_assert_int_eq(bundle_found(&r.identity.bundle, 1790000000 * USEC_PER_SEC, NULL), 0);
-	r.agent.loop = r.loop;
-	r.agent.identity = &r.identity;
+	r.env = (struct command_env){.rt = &r.rt, .parts = &r.parts};
+	r.rt.loop = r.loop;
+	r.rt.identity = &r.identity;
 	r.quorum = r.fence.may_write = true;
 	put_own();
 }
@@ -139,7 +142,7 @@ static int begin_change(const struct order_change_spec *spec, struct err *err)
 	struct order_change *change;
 
 	r.done = false;
-	return order_change_new(&change, &r.agent, spec, on_done, &r, err);
+	return order_change_new(&change, &r.env, spec, on_done, &r, err);
 }
 
 static void change(const struct order_change_spec *spec)
@@ -382,7 +385,7 @@ START_TEST(a_freed_change_reports_nothing)
 
 	begin();
 	r.kv.always = KV_HANG;
-	ck_assert_int_eq(order_change_new(&dropped, &r.agent, &spec, on_done, &r, NULL), 0);
+	ck_assert_int_eq(order_change_new(&dropped, &r.env, &spec, on_done, &r, NULL), 0);
 	fake_run_for(r.loop, 20 * USEC_PER_MSEC);
 	order_change_free(dropped);
 	fake_run_for(r.loop, 20 * USEC_PER_MSEC);

@@ -1,11 +1,11 @@
 #include "config.h"
-#include "app/migration_reach.h"
+#include "local/migration_reach.h"
 
 #include <errno.h>
 #include <string.h>
 
-#include "app/agent.h"
-#include "app/agent_peers.h"
+#include "local/env.h"
+#include "local/peering.h"
 #include "base/mem.h"
 #include "base/text.h"
 #include "peers/peers.h"
@@ -23,7 +23,7 @@ struct question {
 };
 
 struct migration_reach {
-	struct agent *agent;
+	const struct local_env *env;
 	struct question *questions;
 	size_t n, left;
 	struct err why; /* the first failure */
@@ -42,9 +42,9 @@ static void migration_reach_on_end(void *arg)
 static void migration_reach_fail(const struct question *question, int rc, const char *why)
 {
 	struct migration_reach *r = question->reach;
-	int port = r->agent->conf->etcd.client_port;
+	int port = r->env->rt->conf->etcd.client_port;
 	CLEANUP(freep) char *command = firewall_command(firewall_name(), &port, 1);
-	const char *own = r->agent->identity->name;
+	const char *own = r->env->rt->identity->name;
 
 	if (rc == -EREMOTEIO)
 		err_set(&r->why, rc, "%s does not reach port %d/tcp of %s (%s); on %s: %s",
@@ -68,25 +68,25 @@ static void migration_reach_on_answer(int rc, const char *why, void *arg)
 		loop_defer_schedule(r->end);
 }
 
-struct migration_reach *migration_reach_new(
-	struct agent *agent, void (*done)(int rc, const char *why, void *arg), void *arg)
+struct migration_reach *migration_reach_new(const struct local_env *env, struct peering *peering,
+	void (*done)(int rc, const char *why, void *arg), void *arg)
 {
 	struct migration_reach *r = xcalloc(1, sizeof(*r));
 	const struct roster_member *members[ROSTER_MAX];
-	unsigned n = MIN(
-		roster_list(member_roster(agent->member), ROSTER_ACTIVE, NULL, members, ROSTER_MAX),
+	unsigned n = MIN(roster_list(member_roster(env->parts->member), ROSTER_ACTIVE, NULL,
+				 members, ROSTER_MAX),
 		ROSTER_MAX);
 
-	r->agent = agent;
+	r->env = env;
 	r->done = done;
 	r->arg = arg;
-	r->end = loop_defer_new(agent->loop, migration_reach_on_end, r);
+	r->end = loop_defer_new(env->rt->loop, migration_reach_on_end, r);
 	r->questions = xcalloc(n + 1, sizeof(*r->questions));
-	agent_need_peers(agent);
+	peering_need(peering);
 	for (unsigned i = 0; i < n; i++) {
 		struct question *question = &r->questions[r->n];
 
-		if (text_eq(members[i]->name, agent->identity->name))
+		if (text_eq(members[i]->name, env->rt->identity->name))
 			continue;
 		r->n++;
 		question->reach = r;
@@ -94,9 +94,9 @@ struct migration_reach *migration_reach_new(
 	}
 	r->left = r->n;
 	for (size_t i = 0; i < r->n; i++)
-		r->questions[i].call = peers_ask_reach(agent->peers, r->questions[i].name,
-			agent->address, agent->conf->etcd.client_port, migration_reach_on_answer,
-			&r->questions[i]);
+		r->questions[i].call = peers_ask_reach(env->parts->peers, r->questions[i].name,
+			env->rt->address, env->rt->conf->etcd.client_port,
+			migration_reach_on_answer, &r->questions[i]);
 	if (!r->n)
 		loop_defer_schedule(r->end);
 	return r;

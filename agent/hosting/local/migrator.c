@@ -1,15 +1,15 @@
 #include "config.h"
-#include "app/agent_migration.h"
+#include "local/migrator.h"
 
 #include <errno.h>
 #include <stdio.h>
 #include <string.h>
 
-#include "app/agent.h"
-#include "app/agent_etcd.h"
-#include "app/agent_peers.h"
-#include "app/migration_check.h"
-#include "app/migration_reach.h"
+#include "local/env.h"
+#include "local/builtin_etcd.h"
+#include "local/peering.h"
+#include "local/migration_check.h"
+#include "local/migration_reach.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/text.h"
@@ -30,12 +30,14 @@
 #define LOOK_PERIOD  USEC_PER_SEC
 #define FOLLOW_LIMIT (60 * USEC_PER_SEC) /* for a member to work with the next etcd */
 
-struct agent_migration {
-	struct agent *agent;
+struct migrator {
+	const struct local_env *env;
+	struct builtin_etcd *etcd;
+	struct peering *peering;
 	struct loop_timer *timer; /* for what waits for a time */
 	usec_t attached_at;
 	/* The migration that this server carries out; all are NULL or 0 if there is none. */
-	const struct agent_migration_ops *ops; /* NULL: nobody waits for it */
+	const struct migrator_ops *ops; /* NULL: nobody waits for it */
 	void *arg;
 	struct worker_job *job; /* reads the configuration */
 	struct conf *conf;	/* read anew */
@@ -54,14 +56,14 @@ struct agent_migration {
 	bool discards;
 };
 
-static bool agent_migration_runs(const struct agent_migration *m)
+static bool migrator_runs(const struct migrator *m)
 {
 	return m->job || m->next;
 }
 
-static void agent_migration_end(struct agent_migration *m, int rc, const char *why)
+static void migrator_end(struct migrator *m, int rc, const char *why)
 {
-	const struct agent_migration_ops *ops = TAKE(m->ops);
+	const struct migrator_ops *ops = TAKE(m->ops);
 	struct err text = {""};
 
 	err_set(&text, rc, "%s", why);
@@ -72,71 +74,71 @@ static void agent_migration_end(struct agent_migration *m, int rc, const char *w
 	m->epoch = 0;
 	if (rc < 0 && rc != -ECANCELED)
 		log_warning("etcd", "the migration to another etcd has failed: %s", text.text);
-	if (m->agent->member && m->leftover)
+	if (m->env->parts->member && m->leftover)
 		loop_timer_after(m->timer, 0);
 	if (ops)
 		ops->done(rc, text.text, m->arg);
 }
 
-static int agent_migration_check(struct err *err, void *arg)
+static int migrator_check(struct err *err, void *arg)
 {
-	const struct agent_migration *m = arg;
+	const struct migrator *m = arg;
 
-	return migration_check(m->agent, err);
+	return migration_check(m->env, err);
 }
 
 /* ---- carrying it out ---- */
 
-static void agent_migration_on_progress(const char *doing, size_t keys, void *arg)
+static void migrator_on_progress(const char *doing, size_t keys, void *arg)
 {
-	const struct agent_migration *m = arg;
+	const struct migrator *m = arg;
 
 	if (m->ops)
 		m->ops->progress(doing, keys, m->arg);
 }
 
-static void agent_migration_on_moved(struct agent_migration *m)
+static void migrator_on_moved(struct migrator *m)
 {
-	struct agent *agent = m->agent;
+	const struct local_env *env = m->env;
 	CLEANUP(secret_freep) char *text = NULL;
 	struct err err = {""};
 
 	log_info("etcd", "the collective has moved to another etcd");
 	migration_free(TAKE(m->migration));
 	m->epoch = m->next->epoch;
-	m->moved_at = loop_now(agent->loop);
+	m->moved_at = loop_now(env->rt->loop);
 	loop_timer_after(m->timer, LOOK_PERIOD);
 	/* those that this agent was started with may be of an earlier etcd */
 	if (m->conf)
-		conf_take_bundle(agent->conf, m->conf);
+		conf_take_bundle(env->rt->conf, m->conf);
 	/* the watch will bring it, too */
 	if (bundle_encode(m->next, &text, &err) == 0)
-		agent_take_bundle(agent, text, "the migration");
+		peering_take_bundle(m->peering, text, "the migration");
 }
 
-static void agent_migration_on_done(int rc, const char *why, void *arg)
+static void migrator_on_done(int rc, const char *why, void *arg)
 {
-	struct agent_migration *m = arg;
+	struct migrator *m = arg;
 
 	if (rc == 0)
-		agent_migration_on_moved(m);
+		migrator_on_moved(m);
 	else
-		agent_migration_end(m, rc, why);
+		migrator_end(m, rc, why);
 }
 
-static void agent_migration_run(struct agent_migration *m)
+static void migrator_run(struct migrator *m)
 {
-	struct agent *agent = m->agent;
+	const struct local_env *env = m->env;
 	const struct migration_config config = {
-		.loop = agent->loop,
-		.http = agent->http,
-		.conf = m->conf ? m->conf : agent->conf,
-		.identity = agent->identity,
-		.member = agent->member,
+		.loop = env->rt->loop,
+		.http = env->rt->http,
+		.conf = m->conf ? m->conf : env->rt->conf,
+		.identity = env->rt->identity,
+		.member = env->parts->member,
 		.bundle = m->next,
-		.check = agent_migration_check,
-		.progress = agent_migration_on_progress,
-		.done = agent_migration_on_done,
+		.check = migrator_check,
+		.progress = migrator_on_progress,
+		.done = migrator_on_done,
 		.arg = m,
 	};
 	struct err err = {""};
@@ -144,53 +146,53 @@ static void agent_migration_run(struct agent_migration *m)
 
 	m->announced = false;
 	if (rc < 0)
-		agent_migration_end(m, rc, err.text);
+		migrator_end(m, rc, err.text);
 }
 
-static void agent_migration_on_reached(int rc, const char *why, void *arg)
+static void migrator_on_reached(int rc, const char *why, void *arg)
 {
-	struct agent_migration *m = arg;
+	struct migrator *m = arg;
 
 	if (rc < 0) {
-		agent_migration_end(m, rc, why);
+		migrator_end(m, rc, why);
 		return;
 	}
 	migration_reach_free(TAKE(m->reach));
-	agent_migration_run(m);
+	migrator_run(m);
 }
 
-static void agent_migration_on_started(int rc, const char *why, void *arg)
+static void migrator_on_started(int rc, const char *why, void *arg)
 {
-	struct agent_migration *m = arg;
+	struct migrator *m = arg;
 
 	m->starts = false;
 	m->leftover = true;
 	if (rc < 0)
-		agent_migration_end(m, rc, why);
+		migrator_end(m, rc, why);
 	else
-		m->reach = migration_reach_new(m->agent, agent_migration_on_reached, m);
+		m->reach = migration_reach_new(m->env, m->peering, migrator_on_reached, m);
 }
 
-static int agent_migration_begin_own(struct agent_migration *m, struct err *err)
+static int migrator_begin_own(struct migrator *m, struct err *err)
 {
-	struct agent *agent = m->agent;
-	const struct own_etcd *etcd = agent->own_etcd;
+	const struct local_env *env = m->env;
+	const struct own_etcd *etcd = builtin_etcd_operations(m->etcd);
 	CLEANUP(freep)
-	char *url = local_etcd_url(agent->address, agent->conf->etcd.client_port);
+	char *url = local_etcd_url(env->rt->address, env->rt->conf->etcd.client_port);
 	int rc = next_bundle_own(
-		&m->next, agent->identity->bundle, url, member_prefix(agent->member), err);
+		&m->next, env->rt->identity->bundle, url, member_prefix(env->parts->member), err);
 
 	if (rc < 0)
 		return rc;
 	m->starts = true;
-	etcd->start(m->next, agent_migration_on_started, m, etcd->arg);
+	etcd->start(m->next, migrator_on_started, m, etcd->arg);
 	return 0;
 }
 
 /* ---- collective.conf ---- */
 
 struct reading {
-	struct agent_migration *m; /* not for the worker thread */
+	struct migrator *m; /* not for the worker thread */
 	char *path;
 	struct conf *conf;
 	struct conf_problems problems;
@@ -213,10 +215,10 @@ static void reading_free(void *data)
 	free(reading);
 }
 
-static void agent_migration_on_read(int rc, const char *why, void *arg)
+static void migrator_on_read(int rc, const char *why, void *arg)
 {
 	struct reading *reading = arg;
-	struct agent_migration *m = reading->m;
+	struct migrator *m = reading->m;
 	struct err err = {""};
 
 	m->job = NULL;
@@ -224,57 +226,57 @@ static void agent_migration_on_read(int rc, const char *why, void *arg)
 		err_set(&err, rc, "%s", why);
 	} else {
 		m->conf = TAKE(reading->conf);
-		rc = next_bundle_external(&m->next, m->agent->identity->bundle, m->conf, &err);
+		rc = next_bundle_external(&m->next, m->env->rt->identity->bundle, m->conf, &err);
 		if (rc == 0)
-			rc = migration_check_conf(m->agent, m->conf, &err);
+			rc = migration_check_conf(m->env, m->conf, &err);
 	}
 	if (rc < 0)
-		agent_migration_end(m, rc, err.text);
+		migrator_end(m, rc, err.text);
 	else
-		agent_migration_run(m);
+		migrator_run(m);
 }
 
-static void agent_migration_read(struct agent_migration *m)
+static void migrator_read(struct migrator *m)
 {
 	struct reading *reading = xcalloc(1, sizeof(*reading));
 
 	reading->m = m;
-	reading->path = xstrdup(agent_config_path(m->agent));
-	m->job = worker_submit(m->agent->worker, reading_run, reading, reading_free,
-		agent_migration_on_read, reading);
+	reading->path = xstrdup(m->env->rt->config_path);
+	m->job = worker_submit(
+		m->env->rt->worker, reading_run, reading, reading_free, migrator_on_read, reading);
 }
 
-int agent_migration_begin(struct agent_migration *m, bool own,
-	const struct agent_migration_ops *ops, void *arg, struct err *err)
+int migrator_begin(
+	struct migrator *m, bool own, const struct migrator_ops *ops, void *arg, struct err *err)
 {
-	const struct agent *agent = m->agent;
-	int rc = registry_may_write(agent->member, err);
+	const struct local_env *env = m->env;
+	int rc = registry_may_write(env->parts->member, err);
 
 	if (rc == 0)
-		rc = agent_migration_check(err, m);
+		rc = migrator_check(err, m);
 	if (rc < 0)
 		return rc;
-	if (agent->identity->bundle->own_etcd == own)
+	if (env->rt->identity->bundle->own_etcd == own)
 		return err_set(err, -EALREADY, "%s",
 			own ? "the collective runs its own etcd already"
 			    : "the collective has an etcd that was configured already: "
 			      "docs/etcd.md "
 			      "tells how to change its addresses");
-	if (agent_migration_runs(m))
+	if (migrator_runs(m))
 		return err_set(err, -EBUSY,
 			"this server is moving the collective to another etcd already");
 	m->ops = ops;
 	m->arg = arg;
 	if (!own)
-		agent_migration_read(m);
-	else if ((rc = agent_migration_begin_own(m, err)) < 0)
+		migrator_read(m);
+	else if ((rc = migrator_begin_own(m, err)) < 0)
 		m->ops = NULL;
 	return rc;
 }
 
-void agent_migration_give_up(struct agent_migration *m, const void *arg)
+void migrator_give_up(struct migrator *m, const void *arg)
 {
-	const struct own_etcd *etcd = m->agent->own_etcd;
+	const struct own_etcd *etcd = builtin_etcd_operations(m->etcd);
 
 	if (!m->ops || m->arg != arg)
 		return;
@@ -287,44 +289,44 @@ void agent_migration_give_up(struct agent_migration *m, const void *arg)
 			etcd->forget(m, etcd->arg);
 		m->leftover |= m->starts;
 		m->starts = false;
-		agent_migration_end(m, -ECANCELED, "it was interrupted");
+		migrator_end(m, -ECANCELED, "it was interrupted");
 	}
 }
 
 /* ---- following to the next etcd ---- */
 
-static int agent_migration_open(const struct agent *agent, const char *sealed, char **ret_text,
+static int migrator_open(const struct local_env *env, const char *sealed, char **ret_text,
 	unsigned *ret_epoch, struct err *err)
 {
 	CLEANUP(bundle_freep) struct bundle *bundle = NULL;
 	size_t len;
-	int rc = seal_open(agent->identity->bundle, MIGRATION_MOVED, sealed, strlen(sealed),
+	int rc = seal_open(env->rt->identity->bundle, MIGRATION_MOVED, sealed, strlen(sealed),
 		ret_text, &len, err);
 
 	if (rc == 0)
 		rc = bundle_parse(&bundle, *ret_text, len, err);
-	if (rc == 0 && !text_eq(bundle->id, agent->identity->bundle->id))
+	if (rc == 0 && !text_eq(bundle->id, env->rt->identity->bundle->id))
 		rc = err_set(err, -EINVAL, "it is for another collective");
 	if (rc == 0)
 		*ret_epoch = bundle->epoch;
 	return rc;
 }
 
-static void agent_migration_follow(struct agent_migration *m, const char *sealed)
+static void migrator_follow(struct migrator *m, const char *sealed)
 {
-	struct agent *agent = m->agent;
+	const struct local_env *env = m->env;
 	CLEANUP(secret_freep) char *text = NULL;
 	unsigned epoch = 0;
 	struct err err = {""};
 	int rc;
 
-	if (m->followed_at && loop_now(agent->loop) - m->followed_at < LOOK_PERIOD)
+	if (m->followed_at && loop_now(env->rt->loop) - m->followed_at < LOOK_PERIOD)
 		return;
-	m->followed_at = loop_now(agent->loop);
+	m->followed_at = loop_now(env->rt->loop);
 	loop_timer_after(m->timer, LOOK_PERIOD);
-	rc = agent_migration_open(agent, sealed, &text, &epoch, &err);
-	if (rc == 0 && epoch > agent->identity->bundle->epoch) {
-		agent_take_bundle(agent, text, "the etcd that the collective has left");
+	rc = migrator_open(env, sealed, &text, &epoch, &err);
+	if (rc == 0 && epoch > env->rt->identity->bundle->epoch) {
+		peering_take_bundle(m->peering, text, "the etcd that the collective has left");
 		return;
 	}
 	if (!m->refused && rc < 0)
@@ -341,31 +343,31 @@ static void agent_migration_follow(struct agent_migration *m, const char *sealed
 
 /* ---- what a former migration has left ---- */
 
-static void agent_migration_on_removed(const struct etcd_result *result UNUSED, void *arg)
+static void migrator_on_removed(const struct etcd_result *result UNUSED, void *arg)
 {
-	struct agent_migration *m = arg;
+	struct migrator *m = arg;
 
 	m->call = NULL;
 }
 
 /* The agent was killed, and has its lease again. */
-static void agent_migration_remove_key(struct agent_migration *m, int64_t create)
+static void migrator_remove_key(struct migrator *m, int64_t create)
 {
-	struct member *member = m->agent->member;
+	struct member *member = m->env->parts->member;
 	CLEANUP(freep) char *key = xasprintf("%s" MIGRATION_KEY, member_prefix(member));
 	CLEANUP(etcd_txn_freep) struct etcd_txn *txn = etcd_txn_new();
 
 	etcd_txn_if_create(txn, key, ETCD_EQUAL, create);
 	etcd_txn_delete(txn, ETCD_THEN, key);
-	m->call = etcd_commit(member_etcd(member), txn, NULL, agent_migration_on_removed, m);
+	m->call = etcd_commit(member_etcd(member), txn, NULL, migrator_on_removed, m);
 }
 
-static void agent_migration_on_discarded(int rc, const char *why, void *arg)
+static void migrator_on_discarded(int rc, const char *why, void *arg)
 {
-	struct agent_migration *m = arg;
+	struct migrator *m = arg;
 
 	m->discards = false;
-	m->leftover = agent_etcd_has_data(m->agent->etcd);
+	m->leftover = builtin_etcd_has_data(m->etcd);
 	if (rc < 0)
 		log_debug("etcd", "the etcd on this server can't be ended yet: %s", why);
 	if (m->leftover)
@@ -373,35 +375,36 @@ static void agent_migration_on_discarded(int rc, const char *why, void *arg)
 }
 
 /* Some members may not have read yet that the collective has left it. */
-static void agent_migration_discard(struct agent_migration *m)
+static void migrator_discard(struct migrator *m)
 {
-	const struct agent *agent = m->agent;
-	const struct roster *roster = member_roster(agent->member);
+	const struct local_env *env = m->env;
+	const struct roster *roster = member_roster(env->parts->member);
 	bool all = roster_complete(roster) && !roster_list(roster, ROSTER_OFFLINE, NULL, NULL, 0);
 
 	/* an old view may not show that the collective has moved to the etcd on this server */
-	if (m->discards || !member_quorum(agent->member) || member_view_age(agent->member) > 0)
+	if (m->discards || !member_quorum(env->parts->member) ||
+		member_view_age(env->parts->member) > 0)
 		return;
-	if (!all && loop_now(agent->loop) - m->attached_at < FOLLOW_LIMIT) {
+	if (!all && loop_now(env->rt->loop) - m->attached_at < FOLLOW_LIMIT) {
 		loop_timer_after(m->timer, LOOK_PERIOD);
 		return;
 	}
 	log_info("etcd", "the collective has another etcd: the one on this server is ended");
 	m->discards = true;
-	agent_etcd_discard(agent->etcd, agent_migration_on_discarded, m);
+	builtin_etcd_discard(m->etcd, migrator_on_discarded, m);
 }
 
 /* ---- after any change ---- */
 
-static void agent_migration_check_moved(struct agent_migration *m)
+static void migrator_check_moved(struct migrator *m)
 {
-	const struct agent *agent = m->agent;
+	const struct local_env *env = m->env;
 
-	if (agent->identity->bundle->epoch >= m->epoch && member_quorum(agent->member) &&
-		member_settled(agent->member))
-		agent_migration_end(m, 0, "");
-	else if (loop_now(agent->loop) - m->moved_at >= FOLLOW_LIMIT)
-		agent_migration_end(m, -ETIMEDOUT,
+	if (env->rt->identity->bundle->epoch >= m->epoch && member_quorum(env->parts->member) &&
+		member_settled(env->parts->member))
+		migrator_end(m, 0, "");
+	else if (loop_now(env->rt->loop) - m->moved_at >= FOLLOW_LIMIT)
+		migrator_end(m, -ETIMEDOUT,
 			"the collective has moved to the other etcd, but this member does not "
 			"reach it yet: "
 			"look at collective show -v");
@@ -409,8 +412,7 @@ static void agent_migration_check_moved(struct agent_migration *m)
 		loop_timer_after(m->timer, LOOK_PERIOD);
 }
 
-static void agent_migration_check_key(
-	struct agent_migration *m, const struct migration_record *record)
+static void migrator_check_key(struct migrator *m, const struct migration_record *record)
 {
 	if (!record && m->announced)
 		migration_stop(
@@ -418,55 +420,55 @@ static void agent_migration_check_key(
 	m->announced = record != NULL;
 }
 
-void agent_migration_changed(struct agent_migration *m)
+void migrator_changed(struct migrator *m)
 {
-	const struct agent *agent = m->agent;
+	const struct local_env *env = m->env;
 	const struct migration_record *record;
 	const char *moved;
 	int64_t create;
 
-	if (!agent->member || agent->stopping)
+	if (!env->parts->member || env->rt->stopping)
 		return;
 	if (m->epoch)
-		agent_migration_check_moved(m);
-	moved = moving_moved(member_moving(agent->member));
-	record = moving_record(member_moving(agent->member), &create);
+		migrator_check_moved(m);
+	moved = moving_moved(member_moving(env->parts->member));
+	record = moving_record(member_moving(env->parts->member), &create);
 	/* the watch may show it before the migration has got its answer */
 	if (m->migration) {
 		if (!moved)
-			agent_migration_check_key(m, record);
+			migrator_check_key(m, record);
 	} else if (moved)
-		agent_migration_follow(m, moved);
+		migrator_follow(m, moved);
 	else if (record) {
-		if (text_eq(record->by, agent->identity->name) && !m->call)
-			agent_migration_remove_key(m, create);
-	} else if (m->leftover && !agent_migration_runs(m))
+		if (text_eq(record->by, env->rt->identity->name) && !m->call)
+			migrator_remove_key(m, create);
+	} else if (m->leftover && !migrator_runs(m))
 		/* without the key no late request can move the collective there any more */
-		agent_migration_discard(m);
+		migrator_discard(m);
 }
 
-static void agent_migration_on_timer(void *arg)
+static void migrator_on_timer(void *arg)
 {
-	agent_migration_changed(arg);
+	migrator_changed(arg);
 }
 
 /* ---- life ---- */
 
-void agent_migration_attach(struct agent_migration *m)
+void migrator_attach(struct migrator *m)
 {
-	const struct agent *agent = m->agent;
+	const struct local_env *env = m->env;
 
-	m->attached_at = loop_now(agent->loop);
+	m->attached_at = loop_now(env->rt->loop);
 	m->followed_at = 0;
 	m->refused = false;
-	m->leftover = !agent->identity->bundle->own_etcd && agent_etcd_has_data(agent->etcd);
+	m->leftover = !env->rt->identity->bundle->own_etcd && builtin_etcd_has_data(m->etcd);
 }
 
-void agent_migration_detach(struct agent_migration *m)
+void migrator_detach(struct migrator *m)
 {
-	const struct own_etcd *etcd = m->agent->own_etcd;
+	const struct own_etcd *etcd = builtin_etcd_operations(m->etcd);
 	/* after the move this is what has to come */
-	bool lost = agent_migration_runs(m) && !m->epoch;
+	bool lost = migrator_runs(m) && !m->epoch;
 
 	etcd_cancel(TAKE(m->call));
 	if (m->discards || m->starts)
@@ -474,19 +476,22 @@ void agent_migration_detach(struct agent_migration *m)
 	m->discards = m->starts = false;
 	worker_forget(TAKE(m->job));
 	if (lost)
-		agent_migration_end(m, -ESHUTDOWN, "the membership has changed meanwhile");
+		migrator_end(m, -ESHUTDOWN, "the membership has changed meanwhile");
 }
 
-struct agent_migration *agent_migration_new(struct agent *agent)
+struct migrator *migrator_new(
+	const struct local_env *env, struct builtin_etcd *etcd, struct peering *peering)
 {
-	struct agent_migration *m = xcalloc(1, sizeof(*m));
+	struct migrator *m = xcalloc(1, sizeof(*m));
 
-	m->agent = agent;
-	m->timer = loop_timer_new(agent->loop, "migration", agent_migration_on_timer, m);
+	m->env = env;
+	m->etcd = etcd;
+	m->peering = peering;
+	m->timer = loop_timer_new(env->rt->loop, "migration", migrator_on_timer, m);
 	return m;
 }
 
-void agent_migration_free(struct agent_migration *m)
+void migrator_free(struct migrator *m)
 {
 	if (!m)
 		return;

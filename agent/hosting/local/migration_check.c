@@ -1,11 +1,11 @@
 #include "config.h"
-#include "app/migration_check.h"
+#include "local/migration_check.h"
 
 #include <errno.h>
 #include <stdio.h>
 #include <string.h>
 
-#include "app/agent.h"
+#include "local/env.h"
 #include "base/mem.h"
 #include "base/text.h"
 #include "cluster/next_bundle.h"
@@ -18,9 +18,9 @@
 #include "record/orders.h"
 
 /* "mgt2, mgt3"; "": none. */
-static void migration_list_old(const struct agent *agent, char *ret, size_t size)
+static void migration_list_old(const struct local_env *env, char *ret, size_t size)
 {
-	const struct roster *roster = member_roster(agent->member);
+	const struct roster *roster = member_roster(env->parts->member);
 	const struct roster_member *members[ROSTER_MAX];
 	unsigned n = MIN(roster_list(roster, 0, NULL, members, ROSTER_MAX), ROSTER_MAX);
 	size_t len = 0;
@@ -33,32 +33,32 @@ static void migration_list_old(const struct agent *agent, char *ret, size_t size
 	}
 }
 
-int migration_check(const struct agent *agent, struct err *err)
+int migration_check(const struct local_env *env, struct err *err)
 {
-	const struct rekey_change *change = keyring_change(agent->keyring, NULL);
+	const struct rekey_change *change = keyring_change(env->parts->keyring, NULL);
 	char old[512];
 
-	migration_list_old(agent, old, sizeof(old));
+	migration_list_old(env, old, sizeof(old));
 	if (*old)
 		return err_set(err, -EPERM,
 			"release 0.1 can't follow to another etcd, and is on %s: upgrade it there "
 			"and "
 			"start collectived, or delete the member",
 			old);
-	if (keyring_behind(agent->keyring) || (change && change->stage != REKEY_DONE))
+	if (keyring_behind(env->parts->keyring) || (change && change->stage != REKEY_DONE))
 		return err_set(err, -EBUSY,
 			"the collective key is being changed (collective rekey --status): try "
 			"again "
 			"afterwards");
-	if (orders_rebalance(agent->orders))
+	if (orders_rebalance(env->parts->orders))
 		return err_set(err, -EBUSY, "nodes are being rebalanced: try again afterwards");
-	if (agent->restore)
+	if (env->restoring(env->arg))
 		return err_set(err, -EBUSY, "a backup is being restored: try again afterwards");
 	return 0;
 }
 
 struct stray_search {
-	const struct agent *agent;
+	const struct local_env *env;
 	char configured[NEXT_BUNDLE_CONFIGURED_MAX]; /* in this server's collective.conf */
 	char names[512];
 };
@@ -66,27 +66,27 @@ struct stray_search {
 static void migration_on_host(const struct store_kv *kv, void *arg)
 {
 	struct stray_search *search = arg;
-	const struct agent *agent = search->agent;
+	const struct local_env *env = search->env;
 	const size_t skip = strlen(ETCD_RECORD_HOSTS);
 	CLEANUP(freep) char *name = xstrndup(kv->key + skip, kv->key_len - skip);
-	const struct roster_member *member = roster_find(member_roster(agent->member), name);
+	const struct roster_member *member = roster_find(member_roster(env->parts->member), name);
 	struct etcd_host_record host;
 	size_t len = strlen(search->names);
 
-	if (!member || !member->valid || text_eq(name, agent->identity->name) ||
+	if (!member || !member->valid || text_eq(name, env->rt->identity->name) ||
 		etcd_host_decode(&host, kv->value, kv->value_len, NULL) < 0 || !*host.configured ||
 		text_eq(host.configured, search->configured))
 		return;
 	snprintf(search->names + len, sizeof(search->names) - len, "%s%s", len ? ", " : "", name);
 }
 
-int migration_check_conf(const struct agent *agent, const struct conf *conf, struct err *err)
+int migration_check_conf(const struct local_env *env, const struct conf *conf, struct err *err)
 {
-	struct stray_search search = {.agent = agent};
+	struct stray_search search = {.env = env};
 
 	next_bundle_configured(conf, search.configured);
 	replica_each_below(
-		member_replica(agent->member), ETCD_RECORD_HOSTS, migration_on_host, &search);
+		member_replica(env->parts->member), ETCD_RECORD_HOSTS, migration_on_host, &search);
 	if (!*search.names)
 		return 0;
 	return err_set(err, -EPERM,

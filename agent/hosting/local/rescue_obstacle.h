@@ -1,12 +1,12 @@
 /*
  * Whether there still is something to rescue (rescue/rescue.h).
  */
-#ifndef APP_RESCUE_OBSTACLE_H
-#define APP_RESCUE_OBSTACLE_H
+#ifndef LOCAL_RESCUE_OBSTACLE_H
+#define LOCAL_RESCUE_OBSTACLE_H
 
-struct agent;
+struct local_env;
 
 /* Why a rescue must not go on; NULL: it may. own: the URL at which the new etcd runs; NULL: it does not yet. */
-const char *rescue_obstacle(const struct agent *agent, const char *own);
+const char *rescue_obstacle(const struct local_env *env, const char *own);
 
 #endif

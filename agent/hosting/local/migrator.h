@@ -1,5 +1,5 @@
 /*
- * struct agent_migration: the agent's part in a migration to another etcd (migration/migration.h).
+ * struct migrator: the agent's part in a migration to another etcd (migration/migration.h).
  *
  * On the server that carries it out: starts etcd there, or reads collective.conf anew, then migrates.
  *
@@ -7,37 +7,40 @@
  * that is there. What an interrupted migration of this server has left is removed: its key, and an etcd that is not that of the collective. The
  * members' own etcd is ended only when all of them have left it, or after a while.
  */
-#ifndef APP_AGENT_MIGRATION_H
-#define APP_AGENT_MIGRATION_H
+#ifndef LOCAL_MIGRATOR_H
+#define LOCAL_MIGRATOR_H
 
 #include <stdbool.h>
 #include <stddef.h>
 
 #include "base/err.h"
 
-struct agent;
-struct agent_migration;
+struct local_env;
+struct builtin_etcd;
+struct migrator;
+struct peering;
 
-struct agent_migration_ops {
+struct migrator_ops {
 	void (*progress)(const char *doing, size_t keys, void *arg);
 	/* Called once, from the loop. 0: this member works with the new etcd. */
 	void (*done)(int rc, const char *why, void *arg);
 };
 
-struct agent_migration *agent_migration_new(struct agent *agent);
+struct migrator *migrator_new(
+	const struct local_env *env, struct builtin_etcd *etcd, struct peering *peering);
 /* NULL is fine. */
-void agent_migration_free(struct agent_migration *m);
+void migrator_free(struct migrator *m);
 
 /* Call these when the membership has begun, after any change of its state, and before it ends. */
-void agent_migration_attach(struct agent_migration *m);
-void agent_migration_changed(struct agent_migration *m);
-void agent_migration_detach(struct agent_migration *m);
+void migrator_attach(struct migrator *m);
+void migrator_changed(struct migrator *m);
+void migrator_detach(struct migrator *m);
 
 /* own: to an etcd of the collective's own, which begins on this server; otherwise to the one in etcd.* of collective.conf.
  * The member must have quorum. ops must outlive the migration. An error: nothing has begun. */
-int agent_migration_begin(struct agent_migration *m, bool own,
-	const struct agent_migration_ops *ops, void *arg, struct err *err) MUST_CHECK;
+int migrator_begin(struct migrator *m, bool own, const struct migrator_ops *ops, void *arg,
+	struct err *err) MUST_CHECK;
 /* Nothing is called for arg any more. The migration is given up, unless it is too late. */
-void agent_migration_give_up(struct agent_migration *m, const void *arg);
+void migrator_give_up(struct migrator *m, const void *arg);
 
 #endif

@@ -1,17 +1,17 @@
 #include "config.h"
-#include "app/rescue_obstacle.h"
+#include "local/rescue_obstacle.h"
 
-#include "app/agent.h"
+#include "local/env.h"
 #include "base/text.h"
 #include "etcd/client.h"
 #include "member/member.h"
 
 /* The new etcd has quorum alone, and a reinstalled member takes it for that of its collective. */
-static bool obstacle_is_own(const struct agent *agent, const char *own)
+static bool obstacle_is_own(const struct local_env *env, const char *own)
 {
 	struct etcd_status status;
 
-	etcd_status(member_etcd(agent->member), &status);
+	etcd_status(member_etcd(env->parts->member), &status);
 	for (size_t i = 0; i < status.n; i++) {
 		if (text_eq(status.endpoints[i].url, own) &&
 			text_eq(status.endpoints[i].state, "works"))
@@ -20,12 +20,12 @@ static bool obstacle_is_own(const struct agent *agent, const char *own)
 	return false;
 }
 
-const char *rescue_obstacle(const struct agent *agent, const char *own)
+const char *rescue_obstacle(const struct local_env *env, const char *own)
 {
-	if (member_has_left(agent->member))
+	if (member_has_left(env->parts->member))
 		return "this server was deleted from the collective";
 	/* the majority is back, and may have acknowledged changes since */
-	if (member_quorum(agent->member) && !(own && obstacle_is_own(agent, own)))
+	if (member_quorum(env->parts->member) && !(own && obstacle_is_own(env, own)))
 		return "the collective has quorum again, so there is nothing to rescue";
 	return NULL;
 }

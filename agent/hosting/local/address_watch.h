@@ -4,21 +4,16 @@
  *
  * With an etcd that somebody has configured the address is the one at the agent's start.
  */
-#ifndef APP_ADDRESS_WATCH_H
-#define APP_ADDRESS_WATCH_H
-
-#include <stdbool.h>
+#ifndef LOCAL_ADDRESS_WATCH_H
+#define LOCAL_ADDRESS_WATCH_H
 
 struct address_watch;
-struct agent;
-struct conf;
-struct identity;
+struct local_env;
+struct builtin_etcd;
+struct peering;
 
-/* The address that others are told, new. *ret_guessed: as in struct address_list. */
-char *address_watch_find(
-	const struct conf *conf, const struct identity *identity, bool *ret_guessed);
-
-struct address_watch *address_watch_new(struct agent *agent);
+struct address_watch *address_watch_new(const struct local_env *env,
+	const struct builtin_etcd *etcd, const struct peering *peering);
 /* NULL is fine. */
 void address_watch_free(struct address_watch *watch);
 

@@ -1,0 +1,51 @@
+/*
+ * struct agent: all parts of collectived. Only app/ knows it; each part gets what it needs as arguments.
+ */
+#ifndef APP_AGENT_PRIVATE_H
+#define APP_AGENT_PRIVATE_H
+
+#include "app/agent.h"
+#include "command/env.h"
+#include "member/member_channel.h"
+#include "events/hooks.h"
+#include "failover/env.h"
+#include "hardware/feed.h"
+#include "rekey/env.h"
+
+struct agent {
+	const struct agent_options *options;
+	struct runtime rt;
+	struct state *state;
+	/* Writes what the member needs after a restart, such as its lease: that must not wait for the others. */
+	struct worker *state_worker;
+	struct api_server *api;
+	struct read_group *read_group;
+	struct socket_watch *socket_watch;
+	struct commands *commands;
+	struct api_resources *resources;
+	struct builtin_etcd *etcd;	 /* the collective's own */
+	const struct own_etcd *own_etcd; /* its operations for founding and joining */
+	struct migrator *migration;
+	struct peering *peering;
+	struct founder *founder;
+	struct database *database;
+	struct renewal *renewal;
+	struct address_watch *address_watch;
+	struct signals *signals;
+	struct events *events;
+	struct hooks *hooks;
+	/* The parts of a member. All are NULL while the server is standalone. */
+	struct member_parts parts;
+	struct proxies *proxies;
+	struct member_sockets *member_sockets;
+	/* The arguments of modules that keep pointers to them. */
+	struct local_env local_env;
+	struct command_env command_env;
+	struct failover_env failover_env;
+	struct rekey_env rekey_env;
+	struct hooks_env hooks_env;
+	struct member_channel_config channel_config;
+	struct feed_guard feed_guard;
+};
+
+#endif

@@ -1,0 +1,10 @@
+agent_libagent_a_SOURCES += \
+	%D%/address_watch.c %D%/address_watch.h \
+	%D%/builtin_etcd.c %D%/builtin_etcd.h \
+	%D%/env.h \
+	%D%/migration_check.c %D%/migration_check.h \
+	%D%/migration_reach.c %D%/migration_reach.h \
+	%D%/migrator.c %D%/migrator.h \
+	%D%/own_address.c %D%/own_address.h \
+	%D%/peering.c %D%/peering.h \
+	%D%/rescue_obstacle.c %D%/rescue_obstacle.h

@@ -1,0 +1,23 @@
+/*
+ * struct runtime: what every module of the agent runs on. app/ owns it, and it outlives the modules.
+ */
+#ifndef IDENTITY_RUNTIME_H
+#define IDENTITY_RUNTIME_H
+
+#include <stdbool.h>
+
+struct runtime {
+	struct loop *loop;
+	struct http *http;
+	struct worker *worker; /* writes small files */
+	struct worker *disk;   /* reads and writes the replica, which takes longer */
+	struct conf *conf;     /* a reload changes it in place */
+	const char *config_path;
+	/* These are replaced while the member is stopped: a module that outlives the member must not keep them. */
+	struct identity *identity;
+	char *address; /* of this server, as advertised to other members */
+	bool address_guessed;
+	bool stopping; /* set once, by the first SIGTERM or SIGINT */
+};
+
+#endif

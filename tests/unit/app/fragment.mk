@@ -1,1 +1,0 @@
-UNIT_TESTS += %D%/test_agent_etcd
