@@ -3,6 +3,7 @@ agent_libagent_a_SOURCES += \
 	%D%/balance.c \
 	%D%/coord.c %D%/coord.h \
 	%D%/copy.h \
+	%D%/departure.c %D%/departure.h \
 	%D%/failover.c %D%/failover.h \
 	%D%/failover_states.c \
 	%D%/leader.c %D%/leader.h \

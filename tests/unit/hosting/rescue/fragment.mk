@@ -1,1 +1,1 @@
-UNIT_TESTS += %D%/test_rescue_plan
+UNIT_TESTS += %D%/test_rescue_plan %D%/test_survey

@@ -1,0 +1,132 @@
+#include "config.h"
+#include "rescue/survey.h"
+
+#include <errno.h>
+#include <stdio.h>
+
+#include "base/text.h"
+
+#define NAMES_MAX 1024
+
+bool survivor_is_lost(const struct survivor *one)
+{
+	return *one->role && !one->answers;
+}
+
+static bool is_lost(const struct survey *s, size_t i)
+{
+	return survivor_is_lost(&s->at[i]);
+}
+
+/* "mgt1, mgt2" */
+static void survey_names(
+	const struct survey *s, bool (*of)(const struct survey *s, size_t i), char ret[NAMES_MAX])
+{
+	size_t len = 0;
+
+	ret[0] = '\0';
+	for (size_t i = 0; i < s->n && len + NAME_MAX_LEN + 3 < NAMES_MAX; i++) {
+		if (of(s, i))
+			len += (size_t)snprintf(
+				ret + len, NAMES_MAX - len, "%s%s", len ? ", " : "", s->at[i].name);
+	}
+}
+
+static bool can_vote(const struct survey *s, size_t i)
+{
+	const struct survivor *one = &s->at[i];
+
+	return one->answers && one->state.data && text_eq(one->role, "voter") &&
+	       one->state.epoch == s->at[0].state.epoch;
+}
+
+const struct survivor *survey_better(const struct survey *s)
+{
+	const struct survivor *best = &s->at[0];
+
+	for (size_t i = 1; i < s->n; i++) {
+		const struct survivor *one = &s->at[i];
+
+		if (one->answers && one->state.data && one->state.epoch == s->at[0].state.epoch &&
+			(!best->state.data || one->state.revision > best->state.revision))
+			best = one;
+	}
+	return best == &s->at[0] ? NULL : best;
+}
+
+struct tally {
+	unsigned voters, there, moved; /* moved: of those that are there */
+};
+
+static struct tally survey_count(const struct survey *s)
+{
+	struct tally tally = {.voters = s->deleted};
+
+	for (size_t i = 0; i < s->n; i++) {
+		const struct survivor *one = &s->at[i];
+
+		tally.voters += text_eq(one->role, "voter");
+		tally.there += can_vote(s, i);
+		tally.moved += can_vote(s, i) && one->state.moved;
+	}
+	return tally;
+}
+
+/* A majority is there, but no etcd finds another one. If a single server had kept its address, the others would find it, and
+ * tell it theirs. */
+static bool survey_has_moved(const struct survey *s)
+{
+	const struct tally tally = survey_count(s);
+
+	return 2 * tally.there > tally.voters && tally.moved == tally.there;
+}
+
+int survey_check(const struct survey *s, struct err *err)
+{
+	const struct tally tally = survey_count(s);
+	char names[NAMES_MAX];
+
+	for (size_t i = 0; i < s->n; i++) {
+		const struct survivor *one = &s->at[i];
+
+		if (one->answers && one->state.epoch > s->at[0].state.epoch)
+			return err_set(err, -EPERM,
+				"%s belongs to a later etcd already: this server follows by itself",
+				one->name);
+	}
+	if (2 * tally.there <= tally.voters || survey_has_moved(s))
+		return 0;
+	survey_names(s, can_vote, names);
+	return err_set(err, -EPERM,
+		"%u of the %u voters of etcd are there with their data (%s), and that is enough: "
+		"see that "
+		"etcd runs on them (collective show -v, journalctl -u collectived-etcd)",
+		tally.there, tally.voters, names);
+}
+
+int survey_check_lost(const struct survey *s, const json *named, struct err *err)
+{
+	char names[NAMES_MAX];
+	size_t lost = 0, found = 0;
+	const json *it;
+
+	for (size_t i = 0; i < s->n; i++) {
+		if (!survivor_is_lost(&s->at[i]))
+			continue;
+		lost++;
+		json_foreach(it, named)
+		{
+			if (text_eq(json_text(it), s->at[i].name)) {
+				found++;
+				break;
+			}
+		}
+	}
+	if (lost == found && (size_t)json_count(named) == lost)
+		return 0;
+	survey_names(s, is_lost, names);
+	return err_set(err, -EINVAL,
+		*names ? "the members of etcd that do not answer are: %s; name exactly them"
+		       : "all members of etcd answer%s: none is to be given up",
+		names);
+}

@@ -1,0 +1,100 @@
+#include "config.h"
+#include "core/departure.h"
+
+#include <errno.h>
+
+static bool is_recent(usec_t at, usec_t now)
+{
+	return now - at < DEPARTURE_LOST_AFTER;
+}
+
+/* The collective looks lost, but may only be interrupted. When etcd returns, the leases of all members may have ended. */
+static bool is_in_doubt(const struct departure *d, usec_t now)
+{
+	if (d->alone || d->removed)
+		return false;
+	if (d->quorum)
+		return !d->other && d->any_offline && is_recent(d->offline_at, now);
+	return !d->silent_since || is_recent(d->silent_since, now);
+}
+
+/* With an empty list no server would seem to be needed. */
+static int check_known(const struct departure_etcd *etcd, struct err *err)
+{
+	if (etcd->known)
+		return 0;
+	return err_set(err, -EBUSY,
+		"the leader has not told yet which servers keep the database: run the same command "
+		"again when collective show -v lists etcd members");
+}
+
+bool departure_breaks_quorum(const struct departure_etcd *etcd)
+{
+	return etcd->votes && 2 * etcd->active <= etcd->voters;
+}
+
+bool departure_is_pending(const struct departure *d, usec_t waited, usec_t now)
+{
+	if (d->removed)
+		return d->etcd_runs;
+	if (d->starting || is_in_doubt(d, now))
+		return true;
+	if (!d->quorum)
+		return false;
+	if (!d->settled || !d->etcd.known)
+		return true;
+	/* the majority of the others may include one that has just left and still has its lease */
+	return waited < DEPARTURE_LOST_AFTER && d->etcd.votes && !departure_breaks_quorum(&d->etcd);
+}
+
+int departure_check_deletion(const struct departure_etcd *etcd, struct err *err)
+{
+	if (check_known(etcd, err) < 0)
+		return -EBUSY;
+	if (!etcd->votes || etcd->replicas)
+		return 0;
+	return err_set(err, -EBUSY,
+		"%s alone keeps the database of this collective: collective show says why no other "
+		"server has a copy; mend that first",
+		etcd->server);
+}
+
+static int check_removed(const struct departure *d, usec_t now, struct err *err)
+{
+	bool alive = d->quorum || (d->quorum_at && is_recent(d->quorum_at, now));
+
+	if (!alive || !d->etcd_runs)
+		return 0;
+	return err_set(err, -EBUSY,
+		"the former collective of this server still needs its etcd: try again when "
+		"collective show there lists other servers with the database");
+}
+
+int departure_check_join(const struct departure *d, usec_t now, struct err *err)
+{
+	if (is_in_doubt(d, now))
+		return err_set(err, -EBUSY,
+			"the present collective of this server comes and goes, and may still need "
+			"it: collective show tells which servers are missing; mend that, or switch "
+			"them off, and join again");
+	if (d->removed)
+		return check_removed(d, now, err);
+	if (!d->quorum)
+		return 0;
+	if (check_known(&d->etcd, err) < 0)
+		return -EBUSY;
+	if (!d->other || !departure_breaks_quorum(&d->etcd))
+		return 0;
+	if (departure_check_deletion(&d->etcd, err) < 0)
+		return -EBUSY;
+	if (d->etcd.voters > 1)
+		return err_set(err, -EBUSY,
+			"%s needs the database that this server keeps for their collective, "
+			"because another one that keeps it is off: collective show names it",
+			d->other);
+	return err_set(err, -EBUSY,
+		"%s needs the database that this server keeps for their collective: to leave it, "
+		"stop collectived here, run 'collective delete %s' on %s, start collectived, and "
+		"join again",
+		d->other, d->etcd.server, d->other);
+}

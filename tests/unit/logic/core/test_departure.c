@@ -1,0 +1,118 @@
+/* Whether a server may join another collective, or be deleted. */
+#include "config.h"
+
+#include <errno.h>
+#include <string.h>
+
+#include "base/macros.h"
+#include "core/departure.h"
+#include "tests/lib/suite.h"
+
+#define NOW    (1000 * USEC_PER_SEC)
+#define LOST   (NOW - DEPARTURE_LOST_AFTER)
+#define RECENT (LOST + 1)
+#define MEMBER .quorum = true, .settled = true, .other = "mgt2"
+#define VOTER(all, others, copies)                                                                 \
+	{                                                                                          \
+		.server = "mgt1", .known = true, .votes = true, .voters = (all),                   \
+		.active = (others), .replicas = (copies)                                           \
+	}
+
+static const struct {
+	struct departure facts;
+	bool pending; /* after a wait of DEPARTURE_LOST_AFTER */
+	const char *refusal;
+} joins[] = {
+	{{MEMBER}, true, "has not told yet"},
+	{{MEMBER, .etcd = {.known = true, .voters = 1}}, false, NULL},
+	{{MEMBER, .etcd = VOTER(3, 2, 2)}, false, NULL},
+	{{MEMBER, .etcd = VOTER(3, 1, 2)}, false, "another one that keeps it is off"},
+	{{MEMBER, .etcd = VOTER(4, 2, 3)}, false, "another one that keeps it is off"},
+	{{MEMBER, .etcd = VOTER(1, 0, 1)}, false, "'collective delete mgt1' on mgt2"},
+	{{MEMBER, .etcd = VOTER(1, 0, 0)}, false, "mgt1 alone keeps"},
+	{{.quorum = true, .etcd = VOTER(1, 0, 0)}, true, NULL},
+	{{.alone = true, .starting = true}, true, NULL},
+	{{.alone = true}, false, NULL},
+	{{.silent_since = 0}, true, "comes and goes"},
+	{{.silent_since = RECENT}, true, "comes and goes"},
+	{{.silent_since = LOST}, false, NULL},
+	{{.quorum = true,
+		 .settled = true,
+		 .etcd = VOTER(1, 0, 0),
+		 .any_offline = true,
+		 .offline_at = RECENT},
+		true, "comes and goes"},
+	{{.quorum = true,
+		 .settled = true,
+		 .etcd = VOTER(1, 0, 0),
+		 .any_offline = true,
+		 .offline_at = LOST},
+		false, NULL},
+	{{.removed = true, .etcd_runs = true, .quorum = true}, true, "still needs its etcd"},
+	{{.removed = true, .etcd_runs = true, .quorum_at = RECENT}, true, "still needs its etcd"},
+	{{.removed = true, .etcd_runs = true, .quorum_at = LOST}, true, NULL},
+	{{.removed = true, .quorum = true}, false, NULL},
+};
+
+static const struct {
+	struct departure_etcd etcd;
+	bool breaks_quorum;
+	const char *refusal;
+} deletions[] = {
+	{{.known = false}, false, "has not told yet"},
+	{{.known = true, .voters = 1}, false, NULL},
+	{VOTER(1, 0, 0), true, "mgt1 alone keeps"},
+	{VOTER(1, 0, 1), true, NULL},
+	{VOTER(3, 2, 2), false, NULL},
+};
+
+static void assert_verdict(int rc, const struct err *err, const char *refusal)
+{
+	ck_assert_int_eq(rc, refusal ? -EBUSY : 0);
+	ck_assert_msg(!refusal || strstr(err->text, refusal), "%s", err->text);
+}
+
+START_TEST(a_join_is_refused_while_the_others_may_need_the_server)
+{
+	const struct departure *d = &joins[_i].facts;
+	struct err err = {""};
+
+	ck_assert_int_eq(departure_is_pending(d, DEPARTURE_LOST_AFTER, NOW), joins[_i].pending);
+	assert_verdict(departure_check_join(d, NOW, &err), &err, joins[_i].refusal);
+}
+END_TEST
+
+START_TEST(the_last_replica_is_not_deleted)
+{
+	const struct departure_etcd *etcd = &deletions[_i].etcd;
+	struct err err = {""};
+
+	ck_assert_int_eq(departure_breaks_quorum(etcd), deletions[_i].breaks_quorum);
+	assert_verdict(departure_check_deletion(etcd, &err), &err, deletions[_i].refusal);
+}
+END_TEST
+
+START_TEST(a_voter_waits_to_see_that_the_others_stay)
+{
+	struct departure d = {MEMBER, .etcd = VOTER(3, 2, 2)};
+
+	ck_assert(departure_is_pending(&d, DEPARTURE_LOST_AFTER - 1, NOW));
+	d.etcd.active = 1;
+	ck_assert(!departure_is_pending(&d, 0, NOW));
+}
+END_TEST
+
+static Suite *departure_suite(void)
+{
+	Suite *suite = suite_create("departure");
+	TCase *t = tcase_create("verdicts");
+
+	tcase_add_loop_test(
+		t, a_join_is_refused_while_the_others_may_need_the_server, 0, ARRAY_SIZE(joins));
+	tcase_add_loop_test(t, the_last_replica_is_not_deleted, 0, ARRAY_SIZE(deletions));
+	tcase_add_test(t, a_voter_waits_to_see_that_the_others_stay);
+	suite_add_tcase(suite, t);
+	return suite;
+}
+
+SUITE_MAIN(departure_suite)
