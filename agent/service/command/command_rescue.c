@@ -22,6 +22,7 @@
 #include "cluster/cluster.h"
 #include "peers/peers.h"
 #include "rescue/rescue_plan.h"
+#include "rescue/survey.h"
 #include "cluster/snapshots.h"
 #include "command/commands.h"
 #include "conf/conf.h"
@@ -32,152 +33,37 @@
 
 #define KNOWN_LIMIT  (5 * USEC_PER_SEC)
 #define QUORUM_LIMIT (20 * USEC_PER_SEC)
-#define NAMES_MAX    1024
 
-/* A member that was asked; the first one is this server. */
-struct survivor {
-	struct survey *survey;
-	char name[NAME_MAX_LEN + 1];
-	const char *role; /* "voter", "learner"; "": it is no member of etcd */
+/* The request to one member. */
+struct question {
+	struct inquiry *inquiry;
+	struct survivor *of;
 	struct peers_call *call;
-	bool answers;
-	struct peers_state state;
 };
 
-struct survey {
+struct inquiry {
 	struct command *cmd;
 	bool query, list;
 	char *file;
 	const json *lost; /* as the administrator has named them */
 	struct worker_job *job;
-	struct survivor *at;
-	size_t n, left;
-	unsigned deleted; /* voters on servers that are no members any more */
+	struct survey survey;
+	struct question *questions; /* parallel to survey.at */
+	size_t left;
 	json *snapshots;
 };
 
-static void survey_done(void *work)
+static void inquiry_done(void *work)
 {
-	struct survey *s = work;
+	struct inquiry *s = work;
 
 	worker_forget(s->job);
-	for (size_t i = 0; i < s->n; i++)
-		peers_cancel(s->at[i].call);
+	for (size_t i = 0; i < s->survey.n; i++)
+		peers_cancel(s->questions[i].call);
 	json_free(s->snapshots);
-	free(s->at);
+	free(s->questions);
+	free(s->survey.at);
 	free(s->file);
-}
-
-/* ---- judging ---- */
-
-static bool survivor_is_lost(const struct survivor *one)
-{
-	return *one->role && !one->answers;
-}
-
-/* "mgt1, mgt2" */
-static void survey_names(
-	const struct survey *s, bool (*of)(const struct survivor *one), char ret[NAMES_MAX])
-{
-	size_t len = 0;
-
-	ret[0] = '\0';
-	for (size_t i = 0; i < s->n && len + NAME_MAX_LEN + 3 < NAMES_MAX; i++) {
-		if (of(&s->at[i]))
-			len += (size_t)snprintf(
-				ret + len, NAMES_MAX - len, "%s%s", len ? ", " : "", s->at[i].name);
-	}
-}
-
-static bool survivor_can_vote(const struct survivor *one)
-{
-	return one->answers && one->state.data && text_eq(one->role, "voter") &&
-	       one->state.epoch == one->survey->at[0].state.epoch;
-}
-
-/* Another one that has more than this server; NULL: none. The data of an etcd that was given up don't count. */
-static const struct survivor *survey_better(const struct survey *s)
-{
-	const struct survivor *best = &s->at[0];
-
-	for (size_t i = 1; i < s->n; i++) {
-		const struct survivor *one = &s->at[i];
-
-		if (one->answers && one->state.data && one->state.epoch == s->at[0].state.epoch &&
-			(!best->state.data || one->state.revision > best->state.revision))
-			best = one;
-	}
-	return best == &s->at[0] ? NULL : best;
-}
-
-struct tally {
-	unsigned voters, there, moved; /* moved: of those that are there */
-};
-
-static struct tally survey_count(const struct survey *s)
-{
-	struct tally tally = {.voters = s->deleted};
-
-	for (size_t i = 0; i < s->n; i++) {
-		const struct survivor *one = &s->at[i];
-
-		tally.voters += text_eq(one->role, "voter");
-		tally.there += survivor_can_vote(one);
-		tally.moved += survivor_can_vote(one) && one->state.moved;
-	}
-	return tally;
-}
-
-/* A majority is there, but no etcd finds another one. If a single server had kept its address, the others would find it, and
- * tell it theirs. */
-static bool survey_has_moved(const struct survey *s)
-{
-	const struct tally tally = survey_count(s);
-
-	return 2 * tally.there > tally.voters && tally.moved == tally.there;
-}
-
-static int survey_refuse(const struct survey *s, struct err *err)
-{
-	const struct tally tally = survey_count(s);
-	char names[NAMES_MAX];
-
-	for (size_t i = 0; i < s->n; i++) {
-		const struct survivor *one = &s->at[i];
-
-		if (one->answers && one->state.epoch > s->at[0].state.epoch)
-			return err_set(err, -EPERM,
-				"%s belongs to a later etcd already: this server follows by itself",
-				one->name);
-	}
-	if (2 * tally.there <= tally.voters || survey_has_moved(s))
-		return 0;
-	survey_names(s, survivor_can_vote, names);
-	return err_set(err, -EPERM,
-		"%u of the %u voters of etcd are there with their data (%s), and that is enough: "
-		"see that "
-		"etcd runs on them (collective show -v, journalctl -u collectived-etcd)",
-		tally.there, tally.voters, names);
-}
-
-static bool survey_names_lost(const struct survey *s)
-{
-	size_t lost = 0, named = 0;
-	const json *it;
-
-	for (size_t i = 0; i < s->n; i++) {
-		if (!survivor_is_lost(&s->at[i]))
-			continue;
-		lost++;
-		json_foreach(it, s->lost)
-		{
-			if (text_eq(json_text(it), s->at[i].name)) {
-				named++;
-				break;
-			}
-		}
-	}
-	return lost == named && (size_t)json_count(s->lost) == lost;
 }
 
 /* ---- carrying it out ---- */
@@ -252,47 +138,41 @@ static void rescue_add_member(json *list, const struct survivor *one)
 /* "members": what each of them has, this one first; "lost": the names that have to be confirmed; "moved": this server has another
  * address than the others' etcd knows; "better": the member that has more than this one, if there is one; "snapshots" as with
  * "list". */
-static json *rescue_answer(struct survey *s)
+static json *rescue_answer(struct inquiry *s)
 {
-	const struct survivor *better = survey_better(s);
+	const struct survivor *better = survey_better(&s->survey);
 	json *answer = json_new_object();
 	json *members = json_set(answer, "members", json_new_array());
 	json *lost = json_set(answer, "lost", json_new_array());
 
-	for (size_t i = 0; i < s->n; i++) {
-		rescue_add_member(members, &s->at[i]);
-		if (survivor_is_lost(&s->at[i]))
-			json_add_str(lost, s->at[i].name);
+	for (size_t i = 0; i < s->survey.n; i++) {
+		rescue_add_member(members, &s->survey.at[i]);
+		if (survivor_is_lost(&s->survey.at[i]))
+			json_add_str(lost, s->survey.at[i].name);
 	}
-	json_set_bool(answer, "moved", s->at[0].state.moved);
+	json_set_bool(answer, "moved", s->survey.at[0].state.moved);
 	if (better)
 		json_set_str(answer, "better", better->name);
 	json_set(answer, "snapshots", TAKE(s->snapshots));
 	return answer;
 }
 
-static void rescue_judge(struct survey *s)
+static void rescue_judge(struct inquiry *s)
 {
 	struct command *cmd = s->cmd;
 	CLEANUP(freep) char *file = NULL;
-	char names[NAMES_MAX];
 	struct err err = {""};
 
-	if (survey_refuse(s, &err) < 0) {
+	if (survey_check(&s->survey, &err) < 0) {
 		command_fail(cmd, err.text);
 	} else if (s->query) {
 		command_reply(cmd, rescue_answer(s));
-	} else if (!survey_names_lost(s)) {
-		survey_names(s, survivor_is_lost, names);
-		err_set(&err, 0,
-			*names ? "the members of etcd that do not answer are: %s; name exactly them"
-			       : "all members of etcd answer%s: none is to be given up",
-			names);
+	} else if (survey_check_lost(&s->survey, s->lost, &err) < 0) {
 		command_fail(cmd, err.text);
 	} else {
 		file = TAKE(s->file);
 		/* the membership is started again, and the command does not end with it */
-		survey_done(s);
+		inquiry_done(s);
 		cmd->work_done = NULL;
 		free(TAKE(cmd->work));
 		rescue_begin(cmd, file);
@@ -304,10 +184,11 @@ static void rescue_judge(struct survey *s)
 static void rescue_on_state(
 	int rc, const char *why UNUSED, const struct peers_state *state, void *arg)
 {
-	struct survivor *one = arg;
-	struct survey *s = one->survey;
+	struct question *q = arg;
+	struct survivor *one = q->of;
+	struct inquiry *s = q->inquiry;
 
-	one->call = NULL;
+	q->call = NULL;
 	one->answers = rc == 0;
 	if (rc == 0)
 		one->state = *state;
@@ -326,7 +207,7 @@ static const char *rescue_role(const struct command_env *env, const char *name)
 	return "";
 }
 
-static unsigned rescue_count_deleted(const struct survey *s)
+static unsigned rescue_count_deleted(const struct inquiry *s)
 {
 	const struct etcd_members_record *members = cluster_members(s->cmd->env->parts->cluster);
 	unsigned deleted = 0;
@@ -334,14 +215,14 @@ static unsigned rescue_count_deleted(const struct survey *s)
 	for (size_t i = 0; i < members->n; i++) {
 		bool found = members->at[i].learner;
 
-		for (size_t k = 0; k < s->n && !found; k++)
-			found = text_eq(members->at[i].host, s->at[k].name);
+		for (size_t k = 0; k < s->survey.n && !found; k++)
+			found = text_eq(members->at[i].host, s->survey.at[k].name);
 		deleted += !found;
 	}
 	return deleted;
 }
 
-static void rescue_ask(struct survey *s)
+static void rescue_ask(struct inquiry *s)
 {
 	const struct command_env *env = s->cmd->env;
 	places_name *names = xcalloc(PEERS_MEMBERS_MAX, sizeof(*names));
@@ -352,25 +233,26 @@ static void rescue_ask(struct survey *s)
 		command_fail(s->cmd, COMMANDS_MEMBERSHIP_CHANGED);
 		return;
 	}
-	s->n = 1 + places_members(env->parts->member, false, names, PEERS_MEMBERS_MAX);
-	s->at = xcalloc(s->n, sizeof(*s->at));
-	own = &s->at[0];
+	s->survey.n = 1 + places_members(env->parts->member, false, names, PEERS_MEMBERS_MAX);
+	s->survey.at = xcalloc(s->survey.n, sizeof(*s->survey.at));
+	s->questions = xcalloc(s->survey.n, sizeof(*s->questions));
+	own = &s->survey.at[0];
 	snprintf(own->name, sizeof(own->name), "%s", env->rt->identity->name);
 	own->answers = true;
 	own->state.epoch = env->rt->identity->bundle->epoch;
 	peering_state(&own->state, env->peering);
-	for (size_t i = 1; i < s->n; i++)
-		snprintf(s->at[i].name, sizeof(s->at[i].name), "%s", names[i - 1]);
+	for (size_t i = 1; i < s->survey.n; i++)
+		snprintf(s->survey.at[i].name, sizeof(s->survey.at[i].name), "%s", names[i - 1]);
 	free(names);
-	for (size_t i = 0; i < s->n; i++) {
-		s->at[i].survey = s;
-		s->at[i].role = rescue_role(env, s->at[i].name);
+	for (size_t i = 0; i < s->survey.n; i++) {
+		s->questions[i] = (struct question){.inquiry = s, .of = &s->survey.at[i]};
+		s->survey.at[i].role = rescue_role(env, s->survey.at[i].name);
 	}
-	s->deleted = rescue_count_deleted(s);
-	s->left = s->n - 1;
-	for (size_t i = 1; i < s->n; i++)
-		s->at[i].call = peers_ask_state(
-			env->parts->peers, s->at[i].name, rescue_on_state, &s->at[i]);
+	s->survey.deleted = rescue_count_deleted(s);
+	s->left = s->survey.n - 1;
+	for (size_t i = 1; i < s->survey.n; i++)
+		s->questions[i].call = peers_ask_state(
+			env->parts->peers, s->survey.at[i].name, rescue_on_state, &s->questions[i]);
 	if (!s->left)
 		rescue_judge(s);
 }
@@ -378,7 +260,7 @@ static void rescue_ask(struct survey *s)
 /* ---- the snapshots ---- */
 
 struct sources_job {
-	struct survey *survey;
+	struct inquiry *inquiry;
 	char *folder;
 	struct rescue_source *at;
 	size_t n;
@@ -404,7 +286,7 @@ static void sources_free(void *data)
 static void rescue_on_sources(int rc UNUSED, const char *why UNUSED, void *arg)
 {
 	const struct sources_job *job = arg;
-	struct survey *s = job->survey;
+	struct inquiry *s = job->inquiry;
 	json *answer;
 
 	s->job = NULL;
@@ -425,12 +307,12 @@ static void rescue_on_sources(int rc UNUSED, const char *why UNUSED, void *arg)
 	command_reply(s->cmd, answer);
 }
 
-static void rescue_read_sources(struct survey *s)
+static void rescue_read_sources(struct inquiry *s)
 {
 	const struct command_env *env = s->cmd->env;
 	struct sources_job *job = xcalloc(1, sizeof(*job));
 
-	job->survey = s;
+	job->inquiry = s;
 	job->folder = xstrdup(env->rt->conf->paths.etcd_dir);
 	s->job = worker_submit(
 		env->rt->disk, sources_run, job, sources_free, rescue_on_sources, job);
@@ -479,7 +361,7 @@ static char *rescue_file(const struct command_env *env, const char *given, struc
 	return NULL;
 }
 
-static int rescue_parse(struct survey *s, const json *message, struct err *err)
+static int rescue_parse(struct inquiry *s, const json *message, struct err *err)
 {
 	const char *file = NULL;
 	int rc = json_bool_or(message, "query", false, &s->query, err);
@@ -516,7 +398,7 @@ static int rescue_may(const struct command_env *env, struct err *err)
 
 void command_rescue(struct command *cmd, const json *message)
 {
-	struct survey *s = command_work(cmd, sizeof(*s), survey_done);
+	struct inquiry *s = command_work(cmd, sizeof(*s), inquiry_done);
 	const struct command_env *env = cmd->env;
 	struct err err = {""};
 
