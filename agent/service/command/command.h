@@ -79,17 +79,14 @@ struct command {
 	struct api_write *write; /* command_write(); NULL: no plan is being written */
 	command_written_fn *written;
 	struct invitations_wait disk; /* command_when_written() */
-	char *token;		      /* of an invitation; secret */
-	char *why;		      /* revoke: the error to end with; NULL: none */
 	char name[NAME_MAX_LEN +
 		  1];	  /* of the member that the command is about; rekey: of the key */
-	char *reason;	  /* of an order */
 	int64_t revision; /* command_order(): the local copy must have it before the next step */
-	bool nonvoting;
-	usec_t ttl;
 	bool made_certificate;
-	bool rescuing; /* it waits for builtin_etcd_rescue() */
-	bool migrates; /* it waits for migrator_begin() */
+	/* Private to the operation, and freed with the command. Unlike work, it outlasts a change of the membership. */
+	void *state;
+	command_step_fn *
+		cleanup; /* releases what the operation holds when the command ends; NULL: nothing */
 	/* The data of one operation, freed with the command. A command with data ends when this server ceases to be a
 	 * member. */
 	void *work;

@@ -27,7 +27,18 @@
 #define TTL_DEFAULT 86400	 /* seconds */
 #define TTL_MAX	    (30 * 86400) /* seconds */
 
-/* ---- invite ---- */
+struct invite {
+	char *token; /* secret */
+	usec_t ttl;
+	bool nonvoting, made_certificate;
+};
+
+static void invite_cleanup(struct command *cmd)
+{
+	struct invite *invite = cmd->state;
+
+	secret_free(invite->token);
+}
 
 static int invite_check(const struct command_env *env, const char *name, struct err *err)
 {
@@ -47,6 +58,7 @@ static int invite_check(const struct command_env *env, const char *name, struct 
 static int invite_add(struct command *cmd, struct err *err)
 {
 	const struct command_env *env = cmd->env;
+	struct invite *invite = cmd->state;
 	struct token_psk psk;
 	int rc;
 
@@ -54,24 +66,25 @@ static int invite_add(struct command *cmd, struct err *err)
 	if (rc == 0)
 		rc = join_listener_open(env->parts->join_listener, err);
 	if (rc == 0)
-		rc = token_make(cmd->name, &cmd->token, &psk, err);
+		rc = token_make(cmd->name, &invite->token, &psk, err);
 	if (rc < 0)
 		return rc;
 	rc = invitations_add(join_listener_invitations(env->parts->join_listener), cmd->name,
-		!cmd->nonvoting, psk.identity, psk.key, clock_wall(), cmd->ttl, err);
+		!invite->nonvoting, psk.identity, psk.key, clock_wall(), invite->ttl, err);
 	token_psk_wipe(&psk);
 	return rc;
 }
 
 static void invite_written(struct command *cmd)
 {
+	const struct invite *invite = cmd->state;
 	char ttl[NUM_DURATION_MAX];
 	json *reply = json_new_object();
 
 	log_info("enroll", "%s was invited%s, for %s", cmd->name,
-		cmd->nonvoting ? " (nonvoting)" : "", num_format_duration(cmd->ttl, ttl));
-	json_set_str(reply, "invitation", cmd->token);
-	if (cmd->made_certificate)
+		invite->nonvoting ? " (nonvoting)" : "", num_format_duration(invite->ttl, ttl));
+	json_set_str(reply, "invitation", invite->token);
+	if (invite->made_certificate)
 		json_set_str(reply, "certificate", "generated");
 	command_reply(cmd, reply);
 }
@@ -95,8 +108,9 @@ static void invite_on_founded(
 	struct founder_wait *wait, int rc, const char *why, bool made_certificate)
 {
 	struct command *cmd = CONTAINER_OF(wait, struct command, founding);
+	struct invite *invite = cmd->state;
 
-	cmd->made_certificate = made_certificate;
+	invite->made_certificate = made_certificate;
 	if (rc < 0)
 		command_fail(cmd, why);
 	else
@@ -128,6 +142,7 @@ static int invite_parse_name(const json *message, char ret[NAME_MAX_LEN + 1], st
 static int invite_parse(
 	const struct command_env *env, const json *message, struct command *ret, struct err *err)
 {
+	struct invite *invite = ret->state;
 	const char *role;
 	int64_t ttl;
 	int rc;
@@ -147,8 +162,8 @@ static int invite_parse(
 			(long long)ttl);
 	if (rc < 0)
 		return rc;
-	ret->nonvoting = text_eq(role, "nonvoting");
-	ret->ttl = ttl * USEC_PER_SEC;
+	invite->nonvoting = text_eq(role, "nonvoting");
+	invite->ttl = ttl * USEC_PER_SEC;
 	return 0;
 }
 
@@ -156,6 +171,8 @@ void command_invite(struct command *cmd, const json *message)
 {
 	struct err err = {""};
 
+	cmd->state = xcalloc(1, sizeof(struct invite));
+	cmd->cleanup = invite_cleanup;
 	cmd->founding.done = invite_on_founded;
 	if (invite_parse(cmd->env, message, cmd, &err) < 0)
 		command_fail(cmd, err.text);

@@ -40,10 +40,11 @@ void command_invitations(struct command *cmd, const json *message UNUSED)
 
 static void revoke_written(struct command *cmd)
 {
+	const char *error = cmd->state;
 	CLEANUP(freep) char *status = NULL;
 
-	if (cmd->why) {
-		command_fail(cmd, cmd->why);
+	if (error) {
+		command_fail(cmd, error);
 		return;
 	}
 	log_info("enroll", "the invitation of %s was revoked", cmd->name);
@@ -68,6 +69,6 @@ void command_revoke(struct command *cmd, const json *message)
 	/* for an invitation that was used already this is an error, but its key was deleted, which must be on disk,
 	 * too */
 	snprintf(cmd->name, sizeof(cmd->name), "%s", name);
-	cmd->why = rc < 0 ? xstrdup(err.text) : NULL;
+	cmd->state = rc < 0 ? xstrdup(err.text) : NULL;
 	command_when_written(cmd, revoke_written);
 }

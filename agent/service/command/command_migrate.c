@@ -62,7 +62,7 @@ static void migrate_on_done(int rc, const char *why, void *arg)
 	const struct identity *identity = cmd->env->rt->identity;
 	CLEANUP(freep) char *text = NULL;
 
-	cmd->migrates = false;
+	cmd->cleanup = NULL;
 	if (rc == -EINPROGRESS || rc == -ETIMEDOUT) {
 		command_fail(cmd, why);
 	} else if (rc < 0) {
@@ -77,6 +77,11 @@ static void migrate_on_done(int rc, const char *why, void *arg)
 	}
 }
 
+static void migrate_cleanup(struct command *cmd)
+{
+	migrator_give_up(cmd->env->migration, cmd);
+}
+
 static void migrate_begin(struct command *cmd, bool own)
 {
 	static const struct migrator_ops ops = {
@@ -87,7 +92,8 @@ static void migrate_begin(struct command *cmd, bool own)
 		command_fail(cmd, err.text);
 		return;
 	}
-	cmd->migrates = cmd->ends_with_client = cmd->endless = true;
+	cmd->cleanup = migrate_cleanup;
+	cmd->ends_with_client = cmd->endless = true;
 	migrate_send_offline(cmd);
 }
 

@@ -127,6 +127,7 @@ static void orders_paused(struct command *cmd)
 
 static void pause_go(struct command *cmd)
 {
+	const char *reason = cmd->state;
 	struct order order;
 	struct order_change_spec spec = {
 		.path = ORDERS_PAUSE,
@@ -134,11 +135,11 @@ static void pause_go(struct command *cmd)
 		.exists = "automatic moves are paused already",
 		.kind = HISTORY_PAUSED,
 		.actor = order.actor,
-		.reason = cmd->reason,
+		.reason = reason,
 	};
 	struct err err = {""};
 
-	if (command_order_begin(cmd, cmd->reason, &order, &err) < 0)
+	if (command_order_begin(cmd, reason, &order, &err) < 0)
 		command_fail(cmd, err.text);
 	else
 		command_order(cmd, &spec, orders_paused);
@@ -147,8 +148,11 @@ static void pause_go(struct command *cmd)
 void command_pause(struct command *cmd, const json *message)
 {
 	struct err err = {""};
+	char *reason = NULL;
+	int rc = command_reason(message, &reason, &err);
 
-	if (command_reason(message, &cmd->reason, &err) < 0)
+	cmd->state = reason;
+	if (rc < 0)
 		command_fail(cmd, err.text);
 	else
 		command_when_registered(cmd, pause_go);

@@ -91,7 +91,7 @@ static void rescue_on_done(int rc, const char *why, void *arg)
 	struct command *cmd = arg;
 	CLEANUP(freep) char *text = NULL;
 
-	cmd->rescuing = false;
+	cmd->cleanup = NULL;
 	if (rc == 0) {
 		command_wait(cmd, rescue_ready, QUORUM_LIMIT);
 		return;
@@ -105,6 +105,11 @@ static void rescue_on_done(int rc, const char *why, void *arg)
 	command_fail(cmd, text);
 }
 
+static void rescue_cleanup(struct command *cmd)
+{
+	builtin_etcd_forget_rescue(cmd->env->etcd, cmd);
+}
+
 static void rescue_begin(struct command *cmd, const char *file)
 {
 	struct err err = {""};
@@ -112,7 +117,7 @@ static void rescue_begin(struct command *cmd, const char *file)
 	if (builtin_etcd_rescue(cmd->env->etcd, file, rescue_on_done, cmd, &err) < 0)
 		command_fail(cmd, err.text);
 	else
-		cmd->rescuing = true;
+		cmd->cleanup = rescue_cleanup;
 }
 
 /* ---- the answer ---- */

@@ -59,14 +59,10 @@ static void command_free(struct command *cmd)
 		cmd->work_done(cmd->work);
 	free(cmd->work);
 	invitations_leave(&cmd->disk);
-	if (cmd->rescuing)
-		builtin_etcd_forget_rescue(cmd->env->etcd, cmd);
-	if (cmd->migrates)
-		migrator_give_up(cmd->env->migration, cmd);
+	if (cmd->cleanup)
+		cmd->cleanup(cmd);
+	free(cmd->state);
 	loop_timer_free(cmd->deadline);
-	secret_free(cmd->token);
-	free(cmd->reason);
-	free(cmd->why);
 	free(cmd);
 }
 
