@@ -92,14 +92,8 @@ static int agent_on_founded(struct err *err, void *arg)
 static void start_founder(struct agent *agent)
 {
 	const struct founder_config config = {
-		.loop = agent->rt.loop,
-		.http = agent->rt.http,
-		.worker = agent->rt.worker,
-		.conf = agent->rt.conf,
-		.config_path = agent->rt.config_path,
-		.identity = (struct identity *const *)&agent->rt.identity,
+		.rt = &agent->rt,
 		.etcd = &agent->own_etcd,
-		.stopping = &agent->rt.stopping,
 		.busy = agent_is_busy,
 		.founded = agent_on_founded,
 		.arg = agent,
@@ -111,29 +105,14 @@ static void start_founder(struct agent *agent)
 static void start_database(struct agent *agent)
 {
 	const struct database_config config = {
-		.loop = agent->rt.loop,
-		.worker = agent->rt.worker,
+		.rt = &agent->rt,
 		.founder = agent->founder,
-		.stopping = &agent->rt.stopping,
 		.trouble = agent_tell_trouble,
 		.changed = agent_on_database_changed,
 		.arg = agent,
 	};
 
 	agent->database = database_new(&config);
-}
-
-static void start_hooks(struct agent *agent)
-{
-	agent->hooks_env = (struct hooks_env){
-		.loop = agent->rt.loop,
-		.worker = agent->rt.worker,
-		.conf = agent->rt.conf,
-		.events = agent->events,
-		.identity = (struct identity *const *)&agent->rt.identity,
-		.stopping = &agent->rt.stopping,
-	};
-	agent->hooks = hooks_new(&agent->hooks_env);
 }
 
 static void agent_on_read_group(const gid_t *number, void *arg)
@@ -155,12 +134,8 @@ static void agent_on_certificate(void *arg)
 static void start_renewal(struct agent *agent)
 {
 	const struct renewal_config config = {
-		.loop = agent->rt.loop,
-		.worker = agent->rt.worker,
-		.conf = agent->rt.conf,
-		.identity = (struct identity *const *)&agent->rt.identity,
+		.rt = &agent->rt,
 		.member = (struct member *const *)&agent->parts.member,
-		.address = (char *const *)&agent->rt.address,
 		.busy = agent_is_busy,
 		.renewed = agent_on_certificate,
 		.arg = agent,
@@ -249,7 +224,7 @@ static int start_parts(struct agent *agent, struct err *err)
 	start_founder(agent);
 	start_database(agent);
 	agent->events = events_new(agent->rt.loop);
-	start_hooks(agent);
+	agent->hooks = hooks_new(&agent->rt, agent->events);
 	agent->resources = api_resources_new(agent->rt.loop, database_api(agent->database));
 	rc = read_group_new(&agent->read_group, agent->rt.loop, agent->rt.conf, agent_on_read_group,
 		agent, err);

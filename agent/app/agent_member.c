@@ -120,10 +120,7 @@ static void fill_member_envs(struct agent *agent)
 		.history = agent->parts.history,
 	};
 	agent->rekey_env = (struct rekey_env){
-		.loop = agent->rt.loop,
-		.worker = agent->rt.worker,
-		.conf = agent->rt.conf,
-		.identity = agent->rt.identity,
+		.rt = &agent->rt,
 		.keyring = agent->parts.keyring,
 		.member = agent->parts.member,
 		.busy = agent_is_busy,
@@ -188,10 +185,7 @@ static void start_hardware(struct agent *agent)
 static int start_join_listener(struct agent *agent, struct err *err)
 {
 	const struct join_listener_config config = {
-		.loop = agent->rt.loop,
-		.worker = agent->rt.worker,
-		.conf = agent->rt.conf,
-		.identity = agent->rt.identity,
+		.rt = &agent->rt,
 		.member = agent->parts.member,
 		.etcd = agent->own_etcd,
 		.channel = agent->parts.channel,

@@ -7,7 +7,6 @@
 #include "app/agent.h"
 #include "command/env.h"
 #include "member/member_channel.h"
-#include "events/hooks.h"
 #include "failover/env.h"
 #include "hardware/feed.h"
 #include "rekey/env.h"
@@ -43,7 +42,6 @@ struct agent {
 	struct command_env command_env;
 	struct failover_env failover_env;
 	struct rekey_env rekey_env;
-	struct hooks_env hooks_env;
 	struct member_channel_config channel_config;
 	struct feed_guard feed_guard;
 };

@@ -17,9 +17,11 @@
 #include "events/hooks_queue.h"
 #include "identity/identity.h"
 #include "io/clock.h"
+#include "identity/runtime.h"
 
 struct hooks {
-	const struct hooks_env *env;
+	const struct runtime *rt;
+	struct events *events;
 	struct events_listener listener;
 	bool started; /* the `started` event was queued */
 	struct hooks_queue *quorum, *others;
@@ -32,11 +34,11 @@ struct hooks {
 static void hooks_on_event(const struct event *event, void *arg)
 {
 	struct hooks *h = arg;
-	const char *self = (*h->env->identity)->name;
+	const char *self = h->rt->identity->name;
 	bool was = text_eq(event->from, self);
 	bool is = text_eq(event->to, self);
 
-	if (*h->env->stopping)
+	if (h->rt->stopping)
 		return;
 	switch (event->kind) {
 	case EVENT_LEADER:
@@ -69,32 +71,33 @@ static void hooks_on_begun(void *arg)
 	struct hooks *h = arg;
 	struct event event = {
 		.kind = EVENT_QUORUM,
-		.revision = events_revision(h->env->events),
+		.revision = events_revision(h->events),
 		.wall = clock_wall(),
 		.name = "",
 		.from = "",
 		.to = "",
 	};
 
-	if (!h->started && !*h->env->stopping)
+	if (!h->started && !h->rt->stopping)
 		hooks_queue_add(h->others, "started", &event);
 	h->started = true;
 }
 
 /* ---- new and free ---- */
 
-struct hooks *hooks_new(const struct hooks_env *env)
+struct hooks *hooks_new(const struct runtime *rt, struct events *events)
 {
 	struct hooks *h = xcalloc(1, sizeof(*h));
 
-	h->env = env;
+	h->rt = rt;
+	h->events = events;
 	h->listener =
 		(struct events_listener){.fn = hooks_on_event, .begun = hooks_on_begun, .arg = h};
 	hooks_refused_init(&h->refused);
 	hooks_results_init(&h->results);
-	h->quorum = hooks_queue_new(env, &h->refused, &h->results);
-	h->others = hooks_queue_new(env, &h->refused, &h->results);
-	events_listen(env->events, &h->listener);
+	h->quorum = hooks_queue_new(rt, events, &h->refused, &h->results);
+	h->others = hooks_queue_new(rt, events, &h->refused, &h->results);
+	events_listen(events, &h->listener);
 	return h;
 }
 

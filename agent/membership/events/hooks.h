@@ -28,25 +28,11 @@
 
 #include "wire/json.h"
 
-struct conf;
 struct events;
 struct hooks;
-struct identity;
-struct loop;
-struct worker;
+struct runtime;
 
-/* The objects that hooks work with. */
-struct hooks_env {
-	struct loop *loop;
-	struct worker *worker; /* for searching the folders of programs */
-	const struct conf *conf;
-	struct events *events;
-	struct identity *const *identity; /* the owner may replace it */
-	const bool *stopping;		  /* the agent is ending: start no more programs */
-};
-
-/* env must have its events. */
-struct hooks *hooks_new(const struct hooks_env *env);
+struct hooks *hooks_new(const struct runtime *rt, struct events *events);
 /* Call it before the events are freed. Kills the program that runs. NULL is fine. */
 void hooks_free(struct hooks *hooks);
 /* Adds what `show -v` tells: "hooks":

@@ -25,6 +25,7 @@
 #include "io/clock.h"
 #include "io/loop.h"
 #include "io/worker.h"
+#include "identity/runtime.h"
 
 #define QUEUE_MAX   1000
 #define OUTPUT_MAX  ((size_t)4 << 10)
@@ -33,7 +34,8 @@
 #define CHECK_AGAIN (50 * USEC_PER_MSEC)
 
 struct hooks_queue {
-	const struct hooks_env *env;
+	const struct runtime *rt;
+	struct events *events;
 	struct hooks_refused *refused;
 	struct hooks_results *results;
 	struct loop_defer *next;
@@ -82,7 +84,7 @@ static void hooks_queue_drop_oldest(struct hooks_queue *queue)
 	if (first_is_started(queue))
 		oldest = list_entry(oldest->link.next, struct hooks_job, link);
 	queue->dropped++;
-	if (log_limit_pass(&queue->over_limit, loop_now(queue->env->loop), &left_out))
+	if (log_limit_pass(&queue->over_limit, loop_now(queue->rt->loop), &left_out))
 		log_warning("hooks",
 			"%s is told to no program: more events come than the programs have time "
 			"for (%" PRIu64 " were left out so far)",
@@ -114,7 +116,7 @@ static struct hooks_job *job_to_join(
 
 void hooks_queue_add(struct hooks_queue *queue, const char *hook, const struct event *event)
 {
-	usec_t now = loop_now(queue->env->loop);
+	usec_t now = loop_now(queue->rt->loop);
 	struct hooks_job *job;
 	size_t before;
 
@@ -129,7 +131,7 @@ void hooks_queue_add(struct hooks_queue *queue, const char *hook, const struct e
 		queue->waiting++;
 	}
 	before = job->nodes.len;
-	hooks_job_add(job, event, queue->env->events, now);
+	hooks_job_add(job, event, queue->events, now);
 	queue->names += job->nodes.len - before;
 	loop_defer_schedule(queue->next);
 }
@@ -142,7 +144,7 @@ static void hooks_queue_add_result(struct hooks_queue *queue, const struct child
 		.event = hooks_queue_first(queue)->hook,
 		.program = queue->programs.paths[queue->at],
 		.began = queue->began_wall,
-		.took = loop_now(queue->env->loop) - queue->began,
+		.took = loop_now(queue->rt->loop) - queue->began,
 	};
 
 	hooks_results_add(queue->results, &run, result);
@@ -164,7 +166,7 @@ static void hooks_queue_run(struct hooks_queue *queue, const struct hooks_job *j
 	const char *argv[] = {"/proc/self/exe", "--relay-hook", program, NULL};
 	const char *path = getenv(HOOKS_SOCKET);
 	CLEANUP(freep) char *socket = path ? xasprintf("%s=%s", HOOKS_SOCKET, path) : NULL;
-	char **environment = hooks_job_environment(job, (*queue->env->identity)->name, socket);
+	char **environment = hooks_job_environment(job, queue->rt->identity->name, socket);
 	struct child_options options = {
 		.argv = argv,
 		.program = program,
@@ -172,16 +174,16 @@ static void hooks_queue_run(struct hooks_queue *queue, const struct hooks_job *j
 		.input = buf_cstr(&job->nodes),
 		.input_len = job->nodes.len,
 		.max_output = OUTPUT_MAX,
-		.timeout = queue->env->conf->hooks.timeout,
+		.timeout = queue->rt->conf->hooks.timeout,
 		.done = hooks_queue_on_done,
 		.arg = queue,
 	};
 	struct err err = {""};
 	int rc;
 
-	queue->began = loop_now(queue->env->loop);
+	queue->began = loop_now(queue->rt->loop);
 	queue->began_wall = clock_wall();
-	rc = child_new(&queue->child, queue->env->loop, &options, &err);
+	rc = child_new(&queue->child, queue->rt->loop, &options, &err);
 	if (rc < 0)
 		hooks_queue_add_result(
 			queue, &(struct child_result){
@@ -204,12 +206,12 @@ static void hooks_queue_on_found(struct hooks_programs *programs, void *arg)
 /* True: more nodes may still be added to the job. Sets the timer for the next check. */
 static bool must_wait_for_more(struct hooks_queue *queue, const struct hooks_job *job)
 {
-	usec_t now = loop_now(queue->env->loop);
+	usec_t now = loop_now(queue->rt->loop);
 	usec_t until = usec_min(job->changed + SETTLE, job->created + SETTLE_MOST);
 
 	if (!job->collects)
 		return false;
-	if (now >= until && events_unfinished(queue->env->events))
+	if (now >= until && events_unfinished(queue->events))
 		until = now + CHECK_AGAIN;
 	if (now < until)
 		loop_timer_at(queue->settled, until);
@@ -222,15 +224,15 @@ static void hooks_queue_on_next(void *arg)
 	struct hooks_job *job = hooks_queue_first(queue);
 	CLEANUP(freep) char *folder = NULL;
 
-	loop_doing(queue->env->loop, "hooks");
-	if (!job || queue->child || queue->search || *queue->env->stopping)
+	loop_doing(queue->rt->loop, "hooks");
+	if (!job || queue->child || queue->search || queue->rt->stopping)
 		return;
 	if (!queue->found) {
 		if (must_wait_for_more(queue, job))
 			return;
-		folder = file_join(queue->env->conf->paths.config_dir, "hooks.d");
+		folder = file_join(queue->rt->conf->paths.config_dir, "hooks.d");
 		queue->search = hooks_search(
-			queue->env->worker, folder, job->hook, hooks_queue_on_found, queue);
+			queue->rt->worker, folder, job->hook, hooks_queue_on_found, queue);
 		return;
 	}
 	if (queue->at < queue->programs.n) {
@@ -246,17 +248,18 @@ static void hooks_queue_on_next(void *arg)
 
 /* ---- new and free ---- */
 
-struct hooks_queue *hooks_queue_new(
-	const struct hooks_env *env, struct hooks_refused *refused, struct hooks_results *results)
+struct hooks_queue *hooks_queue_new(const struct runtime *rt, struct events *events,
+	struct hooks_refused *refused, struct hooks_results *results)
 {
 	struct hooks_queue *queue = xcalloc(1, sizeof(*queue));
 
-	queue->env = env;
+	queue->rt = rt;
+	queue->events = events;
 	queue->refused = refused;
 	queue->results = results;
 	list_init(&queue->queue);
-	queue->next = loop_low_priority_new(env->loop, hooks_queue_on_next, queue);
-	queue->settled = loop_timer_new(env->loop, "hooks", hooks_queue_on_next, queue);
+	queue->next = loop_low_priority_new(rt->loop, hooks_queue_on_next, queue);
+	queue->settled = loop_timer_new(rt->loop, "hooks", hooks_queue_on_next, queue);
 	return queue;
 }
 

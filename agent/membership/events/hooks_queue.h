@@ -16,13 +16,14 @@
 #include "events/hooks_refused.h"
 #include "events/hooks_results.h"
 
-struct hooks_env;
 struct event;
+struct events;
 struct hooks_queue;
+struct runtime;
 
 /* refused and results record what became of the programs; they must outlive the queue. */
-struct hooks_queue *hooks_queue_new(
-	const struct hooks_env *env, struct hooks_refused *refused, struct hooks_results *results);
+struct hooks_queue *hooks_queue_new(const struct runtime *rt, struct events *events,
+	struct hooks_refused *refused, struct hooks_results *results);
 /* Ends the program that runs. NULL is fine. */
 void hooks_queue_free(struct hooks_queue *queue);
 /* hook must be a constant text. */

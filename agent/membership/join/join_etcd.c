@@ -14,6 +14,7 @@
 #include "member/firewall.h"
 #include "member/own_etcd.h"
 #include "member/reach.h"
+#include "identity/runtime.h"
 
 enum join_etcd_state { WAITING, OPENING, REACHING };
 
@@ -72,14 +73,14 @@ static bool is_own_host(const struct join_etcd *j, const struct address_list *ow
  * of all others. */
 static char *etcd_addresses(const struct join_etcd *j)
 {
-	const struct bundle *bundle = j->config.identity->bundle;
+	const struct bundle *bundle = j->config.rt->identity->bundle;
 	struct buf b = BUF_INIT(ENROLL_TEXT_LEN_MAX);
 	CLEANUP(buf_done) struct buf others = BUF_INIT(ENROLL_TEXT_LEN_MAX);
 	struct address_list own;
 	bool has_own = false;
 	int rc = buf_str(&b, firewall_name());
 
-	address_list_init(&own, j->config.conf->member.address, NULL, 0);
+	address_list_init(&own, j->config.rt->conf->member.address, NULL, 0);
 	for (size_t i = 0; i < bundle->endpoint_count && rc == 0; i++) {
 		const char *rest = text_after(bundle->endpoints[i], "https://");
 		CLEANUP(freep) char *host = NULL;
@@ -88,7 +89,7 @@ static char *etcd_addresses(const struct join_etcd *j)
 		if (!rest || text_host_port(rest, &host, &port) < 0)
 			continue;
 		CLEANUP(freep) char *client = reach_address(host, port);
-		CLEANUP(freep) char *peer = reach_address(host, j->config.conf->etcd.peer_port);
+		CLEANUP(freep) char *peer = reach_address(host, j->config.rt->conf->etcd.peer_port);
 		if (is_own_host(j, &own, host)) {
 			has_own = true;
 			rc = buf_printf(&b, " %s %s", client, peer);
@@ -113,7 +114,7 @@ static void join_etcd_on_reached(int rc, const char *why, int port, void *arg)
 		text = etcd_addresses(j);
 	else
 		text = xasprintf("port %d of %s can't be reached from %s at %s (%s)", port,
-			j->redeem->name, j->config.identity->name, j->address, why);
+			j->redeem->name, j->config.rt->identity->name, j->address, why);
 	j->done(rc == 0 ? ENROLL_REACH : ENROLL_PORTS, text, j->arg);
 }
 
@@ -135,7 +136,7 @@ static void join_etcd_on_open(int rc, const char *why, void *arg)
 	for (size_t i = 0; i < n; i++)
 		addresses[i] = reach_address(j->address, ports[i]);
 	j->reach = reach_new(
-		j->config.loop, (const char *const *)addresses, n, n, join_etcd_on_reached, j);
+		j->config.rt->loop, (const char *const *)addresses, n, n, join_etcd_on_reached, j);
 	for (size_t i = 0; i < n; i++)
 		free(addresses[i]);
 }

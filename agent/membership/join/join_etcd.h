@@ -13,18 +13,14 @@
 
 #include "enroll/message.h"
 
-struct conf;
 struct enroll_redeem;
-struct identity;
 struct join_etcd;
 struct list;
-struct loop;
 struct own_etcd;
+struct runtime;
 
 struct join_etcd_config {
-	struct loop *loop;
-	const struct conf *conf;
-	const struct identity *identity;
+	const struct runtime *rt;
 	const struct own_etcd *etcd;
 	struct list *all; /* of this server; the first one uses etcd, the others wait for it */
 };

@@ -20,6 +20,7 @@
 #include "member/registry.h"
 #include "trust/ca.h"
 #include "trust/csr.h"
+#include "identity/runtime.h"
 
 #define SWEEP_PERIOD (600 * USEC_PER_SEC)
 #define RETRY	     (10 * USEC_PER_SEC) /* while another program has the port */
@@ -72,7 +73,7 @@ static size_t certificate_addresses(const struct enroll_redeem *r, const char *r
 static int join_listener_issue(struct join_listener *listener, const struct enroll_redeem *r,
 	char **ret_certificate, char **ret_bundle, struct err *err)
 {
-	const struct bundle *bundle = listener->config.identity->bundle;
+	const struct bundle *bundle = listener->config.rt->identity->bundle;
 	const char *addresses[CA_ADDRESSES_MAX];
 	size_t n = certificate_addresses(r, addresses, ARRAY_SIZE(addresses));
 	CLEANUP(ca_freep) struct ca *ca = NULL;
@@ -106,7 +107,7 @@ static void admission_refresh_bundle(struct admission *a)
 {
 	char *bundle;
 
-	if (bundle_encode(a->listener->config.identity->bundle, &bundle, NULL) < 0)
+	if (bundle_encode(a->listener->config.rt->identity->bundle, &bundle, NULL) < 0)
 		return;
 	secret_free(a->bundle);
 	a->bundle = bundle;
@@ -148,9 +149,7 @@ static bool admission_prepare_etcd(struct admission *a, const char *address)
 {
 	struct join_listener *listener = a->listener;
 	const struct join_etcd_config config = {
-		.loop = listener->config.loop,
-		.conf = listener->config.conf,
-		.identity = listener->config.identity,
+		.rt = listener->config.rt,
 		.etcd = listener->config.etcd,
 		.all = &listener->joining,
 	};
@@ -195,9 +194,9 @@ static void join_listener_on_redeem(struct enroll_redeem *redeem, void *arg)
 	snprintf(record.public_key, sizeof(record.public_key), "%s", a->public_key);
 	record.joined = clock_wall();
 	redeem->owner = a;
-	if (config->identity->bundle->own_etcd && !admission_prepare_etcd(a, record.address))
+	if (config->rt->identity->bundle->own_etcd && !admission_prepare_etcd(a, record.address))
 		return;
-	a->job = registry_admit(config->loop, config->member, config->identity, &record,
+	a->job = registry_admit(config->rt->loop, config->member, config->rt->identity, &record,
 		redeem->used_before, admission_on_registered, a);
 }
 
@@ -225,7 +224,7 @@ static void join_listener_on_refused(const char *peer, const char *name, const c
 	char others[64] = "";
 	unsigned left_out;
 
-	if (!log_limit_pass(&listener->refusals, loop_now(listener->config.loop), &left_out))
+	if (!log_limit_pass(&listener->refusals, loop_now(listener->config.rt->loop), &left_out))
 		return;
 	if (left_out)
 		snprintf(others, sizeof(others), " (%u others since the last such line)", left_out);
@@ -271,27 +270,29 @@ static void join_listener_on_retry(void *arg)
 	/* the first failure was reported */
 	if (join_listener_open(listener, NULL) == 0)
 		log_info("enroll", "port %d is free now: other servers can reach this one",
-			listener->config.conf->member.port);
+			listener->config.rt->conf->member.port);
 }
 
 int join_listener_new(
 	struct join_listener **ret, const struct join_listener_config *config, struct err *err)
 {
-	CLEANUP(freep) char *path = file_join(config->conf->paths.config_dir, INSTALL_INVITATIONS);
+	CLEANUP(freep)
+	char *path = file_join(config->rt->conf->paths.config_dir, INSTALL_INVITATIONS);
 	struct join_listener *listener = xcalloc(1, sizeof(*listener));
 	int rc;
 
 	listener->config = *config;
 	list_init(&listener->joining);
-	rc = invitations_load(&listener->invitations, config->worker, path, clock_wall(), err);
+	rc = invitations_load(&listener->invitations, config->rt->worker, path, clock_wall(), err);
 	if (rc < 0) {
 		join_listener_free(listener);
 		return rc;
 	}
 	listener->sweep =
-		loop_timer_new(config->loop, "invitations", join_listener_on_sweep, listener);
+		loop_timer_new(config->rt->loop, "invitations", join_listener_on_sweep, listener);
 	loop_timer_after(listener->sweep, 0);
-	listener->retry = loop_timer_new(config->loop, "port", join_listener_on_retry, listener);
+	listener->retry =
+		loop_timer_new(config->rt->loop, "port", join_listener_on_retry, listener);
 	*ret = listener;
 	return 0;
 }
@@ -311,10 +312,10 @@ void join_listener_free(struct join_listener *listener)
 /* Several agents on one host have loopback addresses of their own and the same ports. NULL: all addresses. */
 static const char *join_listener_address(const struct join_listener *listener)
 {
-	const char *own = listener->config.conf->member.address;
+	const char *own = listener->config.rt->conf->member.address;
 	CLEANUP(freep) char *url = NULL;
 
-	if (!own || !listener->config.identity->bundle->own_etcd)
+	if (!own || !listener->config.rt->identity->bundle->own_etcd)
 		return NULL;
 	url = xasprintf(strchr(own, ':') ? "http://[%s]:1" : "http://%s:1", own);
 	return conf_url_is_loopback(url) ? own : NULL;
@@ -322,8 +323,8 @@ static const char *join_listener_address(const struct join_listener *listener)
 
 int join_listener_open(struct join_listener *listener, struct err *err)
 {
-	const struct conf *conf = listener->config.conf;
-	const struct identity *id = listener->config.identity;
+	const struct conf *conf = listener->config.rt->conf;
+	const struct identity *id = listener->config.rt->identity;
 	CLEANUP(secret_freep) char *key = NULL;
 	struct enroll_server_options options = {
 		.address = join_listener_address(listener),
@@ -344,7 +345,7 @@ int join_listener_open(struct join_listener *listener, struct err *err)
 	if (rc < 0)
 		return rc;
 	options.key = key;
-	rc = enroll_server_new(&listener->server, listener->config.loop, listener->invitations,
+	rc = enroll_server_new(&listener->server, listener->config.rt->loop, listener->invitations,
 		&options, &ops, listener, err);
 	if (rc == 0) {
 		loop_timer_at(listener->retry, USEC_NEVER);
@@ -367,7 +368,7 @@ void join_listener_hold(struct join_listener *listener, bool hold)
 
 void join_listener_certificate_changed(struct join_listener *listener)
 {
-	const struct identity *id = listener->config.identity;
+	const struct identity *id = listener->config.rt->identity;
 	CLEANUP(secret_freep) char *key = NULL;
 	struct err err = {""};
 	int rc;

@@ -11,21 +11,15 @@
 #include "enroll/server.h"
 
 struct channel;
-struct conf;
-struct identity;
 struct invitations;
 struct join_listener;
-struct loop;
 struct member;
 struct own_etcd;
-struct worker;
+struct runtime;
 
 /* Everything must outlive the listener. */
 struct join_listener_config {
-	struct loop *loop;
-	struct worker *worker; /* writes the invitation store */
-	const struct conf *conf;
-	struct identity *identity;
+	const struct runtime *rt;
 	struct member *member;
 	const struct own_etcd *etcd; /* used if the collective runs its own */
 	struct channel *channel;     /* takes connections of other members */

@@ -12,6 +12,7 @@
 #include "identity/identity.h"
 #include "io/loop.h"
 #include "member/founding.h"
+#include "identity/runtime.h"
 
 struct founder {
 	struct founder_config config;
@@ -66,11 +67,11 @@ bool founder_is_localhost(const char *name)
  * that reading a file could delay. */
 static int founder_check_conf(const struct founder *f, struct err *err)
 {
-	const char *path = f->config.config_path;
+	const char *path = f->config.rt->config_path;
 	CLEANUP(conf_freep) struct conf *present = NULL;
 	struct conf_problems problems;
 
-	if (!conf_own_etcd(f->config.conf))
+	if (!conf_own_etcd(f->config.rt->conf))
 		return 0;
 	if (conf_load(&present, path, false, &problems) < 0)
 		return err_set(err, -EINVAL, "%s", problems.at[0].text);
@@ -84,9 +85,9 @@ static int founder_check_conf(const struct founder *f, struct err *err)
 
 static int founder_check(const struct founder *f, struct err *err)
 {
-	const struct identity *id = *f->config.identity;
+	const struct identity *id = f->config.rt->identity;
 
-	if (*f->config.stopping)
+	if (f->config.rt->stopping)
 		return err_set(err, -ESHUTDOWN, "collectived is stopping");
 	if (founder_is_localhost(id->name))
 		return err_set(err, -EINVAL,
@@ -112,11 +113,11 @@ static void founder_on_begin(void *arg)
 {
 	struct founder *f = arg;
 	struct founding_config config = {
-		.loop = f->config.loop,
-		.http = f->config.http,
-		.worker = f->config.worker,
-		.conf = f->config.conf,
-		.identity = *f->config.identity,
+		.loop = f->config.rt->loop,
+		.http = f->config.rt->http,
+		.worker = f->config.rt->worker,
+		.conf = f->config.rt->conf,
+		.identity = f->config.rt->identity,
 		.etcd = *f->config.etcd,
 		.alone = f->by_change,
 	};
@@ -131,9 +132,10 @@ static void founder_on_begin(void *arg)
 
 bool founder_serves_changes(const struct founder *f)
 {
-	const struct identity *id = *f->config.identity;
+	const struct identity *id = f->config.rt->identity;
 
-	return conf_own_etcd(f->config.conf) && !id->bundle && identity_may_replace(id, NULL) == 0;
+	return conf_own_etcd(f->config.rt->conf) && !id->bundle &&
+	       identity_may_replace(id, NULL) == 0;
 }
 
 void founder_ask(struct founder *f, bool by_change, struct founder_wait *wait)
@@ -161,7 +163,7 @@ struct founder *founder_new(const struct founder_config *config)
 
 	f->config = *config;
 	list_init(&f->waits);
-	f->begin = loop_defer_new(config->loop, founder_on_begin, f);
+	f->begin = loop_defer_new(config->rt->loop, founder_on_begin, f);
 	return f;
 }
 

@@ -14,23 +14,13 @@
 /* The error while config.busy() is true. */
 #define FOUNDER_BUSY "another invite, join or gencert is under way"
 
-struct conf;
 struct founder;
-struct http;
-struct identity;
-struct loop;
 struct own_etcd;
-struct worker;
+struct runtime;
 
 struct founder_config {
-	struct loop *loop;
-	struct http *http;
-	struct worker *worker;
-	const struct conf *conf;
-	const char *config_path;	  /* that it was read from */
-	struct identity *const *identity; /* it may be replaced */
+	const struct runtime *rt;
 	const struct own_etcd *const *etcd;
-	const bool *stopping;
 	/* True: a command is about to replace the identity. */
 	bool (*busy)(void *arg);
 	/* The identity has the bundle of the new collective: this server is to become its member. */

@@ -12,6 +12,7 @@
 #include "io/clock.h"
 #include "io/loop.h"
 #include "member/member.h"
+#include "identity/runtime.h"
 
 #define CHECK_PERIOD (3600 * USEC_PER_SEC)
 #define SOON	     (60 * USEC_PER_SEC)
@@ -54,7 +55,7 @@ static bool member_is_active(const struct member *member)
 
 static bool renewal_is_due(const struct renewal *r, usec_t now, const char **ret_why)
 {
-	const struct identity *id = *r->config.identity;
+	const struct identity *id = r->config.rt->identity;
 
 	if (!id->bundle)
 		return false;
@@ -82,7 +83,7 @@ static void renewal_finish(struct renewal *r, int rc, const char *error)
 		return;
 	}
 	log_info("certificate", "renewed (%s), serial %s", r->why,
-		(*r->config.identity)->facts->serial);
+		r->config.rt->identity->facts->serial);
 	r->config.renewed(r->config.arg);
 }
 
@@ -98,15 +99,15 @@ static void renewal_on_made(int rc, const char *error, void *arg)
 static void renewal_begin(struct renewal *r, usec_t now, bool at_once)
 {
 	struct certmaker_config config = {
-		.worker = r->config.worker,
-		.identity = *r->config.identity,
-		.config_dir = r->config.conf->paths.config_dir,
+		.worker = r->config.rt->worker,
+		.identity = r->config.rt->identity,
+		.config_dir = r->config.rt->conf->paths.config_dir,
 		.now = now,
 	};
 	struct address_list addresses;
 	struct err err = {""};
 
-	address_list_init(&addresses, *r->config.address, NULL, 0);
+	address_list_init(&addresses, r->config.rt->address, NULL, 0);
 	config.addresses = (const char *const *)addresses.at;
 	config.address_count = addresses.n;
 	if (at_once)
@@ -118,7 +119,7 @@ static void renewal_begin(struct renewal *r, usec_t now, bool at_once)
 
 static void renewal_do_check(struct renewal *r, bool at_once)
 {
-	const struct identity *id = *r->config.identity;
+	const struct identity *id = r->config.rt->identity;
 	usec_t now = clock_wall();
 
 	loop_timer_after(r->timer, CHECK_PERIOD);
@@ -145,7 +146,7 @@ void renewal_consider(struct renewal *r)
 	const char *why;
 
 	if (renewal_is_due(r, clock_wall(), &why) &&
-		loop_timer_due(r->timer) > loop_now(r->config.loop) + SOON)
+		loop_timer_due(r->timer) > loop_now(r->config.rt->loop) + SOON)
 		loop_timer_after(r->timer, r->failed ? SOON : 0);
 }
 
@@ -159,7 +160,7 @@ struct renewal *renewal_new(const struct renewal_config *config)
 	struct renewal *r = xcalloc(1, sizeof(*r));
 
 	r->config = *config;
-	r->timer = loop_timer_new(config->loop, "certificate", renewal_on_timer, r);
+	r->timer = loop_timer_new(config->rt->loop, "certificate", renewal_on_timer, r);
 	renewal_do_check(r, true);
 	return r;
 }

@@ -8,21 +8,14 @@
 
 #include <stdbool.h>
 
-struct conf;
-struct identity;
-struct loop;
 struct member;
 struct renewal;
-struct worker;
+struct runtime;
 
-/* Pointers to pointers, because the agent replaces these objects when this server joins a collective. */
+/* member is a pointer to a pointer, because the agent replaces it when this server joins a collective. */
 struct renewal_config {
-	struct loop *loop;
-	struct worker *worker; /* makes the certificate */
-	const struct conf *conf;
-	struct identity *const *identity;
+	const struct runtime *rt;
 	struct member *const *member; /* NULL: standalone */
-	char *const *address;	      /* of this server, for the certificate */
 	/* True: a command is about to replace the identity, so nothing is renewed now. */
 	bool (*busy)(void *arg);
 	/* Called after the certificate was replaced. */

@@ -7,18 +7,12 @@
 
 #include <stdbool.h>
 
-struct conf;
-struct identity;
 struct keyring;
-struct loop;
 struct member;
-struct worker;
+struct runtime;
 
 struct rekey_env {
-	struct loop *loop;
-	struct worker *worker; /* writes the keys to disk */
-	const struct conf *conf;
-	struct identity *identity;
+	const struct runtime *rt;
 	struct keyring *keyring;
 	struct member *member;
 	/* True while a join replaces the files of the identity, so that nothing else may write

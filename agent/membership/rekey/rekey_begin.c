@@ -14,6 +14,7 @@
 #include "rekey/rekey_steps.h"
 #include "trust/seal.h"
 #include "write/change.h"
+#include "identity/runtime.h"
 
 #define BEGIN_TIMEOUT (8 * USEC_PER_SEC)
 
@@ -58,7 +59,7 @@ static struct etcd_txn *rekey_begin_build(void *arg)
 static int rekey_begin_verdict(const struct etcd_reply *reply, struct err *err, void *arg)
 {
 	struct rekey_begin *b = arg;
-	const struct bundle *bundle = b->env->identity->bundle;
+	const struct bundle *bundle = b->env->rt->identity->bundle;
 	struct rekey_change there;
 	const struct etcd_kv *kv;
 
@@ -116,6 +117,6 @@ struct rekey_begin *rekey_begin_new(const struct rekey_env *env, rekey_begin_fn 
 		if (seal_key_id(b->key, b->id, NULL) < 0)
 			break; /* the error occurs again, and is reported, when the key is used */
 	} while (is_taken(env->keyring, b->id));
-	b->change = change_new(env->loop, member_etcd(env->member), BEGIN_TIMEOUT, &ops, b);
+	b->change = change_new(env->rt->loop, member_etcd(env->member), BEGIN_TIMEOUT, &ops, b);
 	return b;
 }

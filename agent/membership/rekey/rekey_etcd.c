@@ -10,6 +10,7 @@
 #include "member/member.h"
 #include "record/etcd_records.h"
 #include "rekey/env.h"
+#include "identity/runtime.h"
 
 struct look {
 	const char *key;
@@ -103,7 +104,7 @@ void rekey_etcd_look(
 	const struct replica *replica = member_replica(env->member);
 	struct look look = {.key = key, .members = members, .n = n};
 
-	if (!env->identity->bundle->own_etcd)
+	if (!env->rt->identity->bundle->own_etcd)
 		return;
 	replica_each_below(replica, ETCD_RECORD_MEMBERS, rekey_etcd_on_members, &look);
 	rekey_etcd_count(&look);
@@ -139,7 +140,7 @@ char *rekey_etcd_behind(const struct rekey_env *env, const char *key)
 {
 	struct behind behind = {.key = key, .names = xstrdup("")};
 
-	if (env->identity->bundle->own_etcd)
+	if (env->rt->identity->bundle->own_etcd)
 		replica_each_below(member_replica(env->member), ETCD_RECORD_HOSTS,
 			rekey_etcd_on_behind, &behind);
 	return behind.names;

@@ -16,6 +16,7 @@
 #include "member/member.h"
 #include "record/signing.h"
 #include "trust/wrap.h"
+#include "identity/runtime.h"
 
 /* Records that one transaction writes or deletes; each needs up to two conditions. */
 #define BATCH 50
@@ -43,7 +44,7 @@ static void rekey_steps_put(
 
 static void compare_own(const struct rekey_env *env, struct etcd_txn *txn, int64_t record_rev)
 {
-	CLEANUP(freep) char *path = xasprintf("members/%s", env->identity->name);
+	CLEANUP(freep) char *path = xasprintf("members/%s", env->rt->identity->name);
 
 	rekey_if_mod(env, txn, path, record_rev);
 }
@@ -54,14 +55,14 @@ static bool own_fence(const struct rekey_env *env, struct etcd_txn *txn)
 
 	member_fence(env->member, &fence);
 	compare_own(env, txn, fence.record_rev);
-	keyring_guard(env->identity, member_prefix(env->member), txn);
+	keyring_guard(env->rt->identity, member_prefix(env->member), txn);
 	return fence.may_write;
 }
 
 static bool compare_leader(const struct rekey_env *env, struct etcd_txn *txn)
 {
 	CLEANUP(freep) char *leader = xasprintf("%sleader", member_prefix(env->member));
-	CLEANUP(freep) char *active = xasprintf("active/%s", env->identity->name);
+	CLEANUP(freep) char *active = xasprintf("active/%s", env->rt->identity->name);
 	struct coord_fence fence;
 
 	member_fence(env->member, &fence);
@@ -74,7 +75,7 @@ static bool compare_leader(const struct rekey_env *env, struct etcd_txn *txn)
 
 bool rekey_lead_fence(const struct rekey_env *env, struct etcd_txn *txn)
 {
-	keyring_guard(env->identity, member_prefix(env->member), txn);
+	keyring_guard(env->rt->identity, member_prefix(env->member), txn);
 	return compare_leader(env, txn);
 }
 
@@ -85,7 +86,7 @@ static int wrap_for(const struct rekey_env *env, struct etcd_txn *txn,
 	const struct keyring_member *m, const char *id, const char *under,
 	const unsigned char key[KDF_KEY_LEN], struct err *err)
 {
-	const struct bundle *bundle = env->identity->bundle;
+	const struct bundle *bundle = env->rt->identity->bundle;
 	CLEANUP(freep) char *context = rekey_context(bundle, id, m->record.name);
 	CLEANUP(freep) char *path = xasprintf("%s%s/%s", REKEY_WRAPPED, id, m->record.name);
 	CLEANUP(freep) char *text = NULL;
@@ -117,7 +118,7 @@ static int rekey_step_wrap(const struct rekey_env *env, const struct rekey_chang
 	size_t n = 0;
 	int rc = 0;
 
-	if (!signing_find(env->identity->bundle, change->key, &which))
+	if (!signing_find(env->rt->identity->bundle, change->key, &which))
 		return err_set(err, -ENOENT, "the new key is not here");
 	list_foreach (m, keyring_members(kr), link) {
 		CLEANUP(freep) char *path = NULL;
@@ -127,10 +128,10 @@ static int rekey_step_wrap(const struct rekey_env *env, const struct rekey_chang
 			keyring_is_held(kr, m, change->key))
 			continue;
 		path = xasprintf("members/%s", m->record.name);
-		if (!text_eq(m->record.name, env->identity->name))
+		if (!text_eq(m->record.name, env->rt->identity->name))
 			rekey_if_mod(env, txn, path, m->rev);
 		rc = wrap_for(env, txn, m, change->key, change->from,
-			bundle_key_at(env->identity->bundle, which), err);
+			bundle_key_at(env->rt->identity->bundle, which), err);
 		n++;
 	}
 	return rc < 0 || n ? rc : err_set(err, -ENOENT, "nobody lacks the key");
@@ -141,15 +142,15 @@ static int rekey_step_wrap(const struct rekey_env *env, const struct rekey_chang
 static int rekey_step_tell(const struct rekey_env *env, const struct rekey_change *change,
 	struct etcd_txn *txn, struct err *err)
 {
-	CLEANUP(freep) char *path = xasprintf("%s%s", REKEY_HELD, env->identity->name);
+	CLEANUP(freep) char *path = xasprintf("%s%s", REKEY_HELD, env->rt->identity->name);
 	CLEANUP(freep) char *value = NULL;
 	const struct keyitem *there = keyitems_at(keyring_held_items(env->keyring), path);
 	struct rekey_item record = {""};
 	int rc;
 
 	snprintf(record.key, sizeof(record.key), "%s", change->key);
-	snprintf(record.receiver, sizeof(record.receiver), "%s", env->identity->key_hash);
-	rc = rekey_item_encode(&record, path, env->identity->bundle, &value, err);
+	snprintf(record.receiver, sizeof(record.receiver), "%s", env->rt->identity->key_hash);
+	rc = rekey_item_encode(&record, path, env->rt->identity->bundle, &value, err);
 	if (rc < 0)
 		return rc;
 	rekey_if_mod(env, txn, path, there ? there->rev : 0);
@@ -161,7 +162,7 @@ static int rekey_put_change(const struct rekey_env *env, const struct rekey_chan
 	struct etcd_txn *txn, struct err *err)
 {
 	CLEANUP(freep) char *value = NULL;
-	int rc = rekey_change_encode(change, env->identity->bundle, &value, err);
+	int rc = rekey_change_encode(change, env->rt->identity->bundle, &value, err);
 
 	if (rc == 0)
 		rekey_steps_put(env, txn, REKEY_STATE, value);
@@ -206,10 +207,10 @@ static int rekey_step_sign(const struct rekey_env *env, const struct rekey_chang
 		if (keyring_public(m))
 			snprintf(record.public_key, sizeof(record.public_key), "%s",
 				keyring_public(m));
-		rc = member_record_encode(&record, env->identity->bundle, &value, err);
+		rc = member_record_encode(&record, env->rt->identity->bundle, &value, err);
 		if (rc < 0)
 			continue;
-		if (!text_eq(m->record.name, env->identity->name))
+		if (!text_eq(m->record.name, env->rt->identity->name))
 			rekey_if_mod(env, txn, path, m->rev);
 		rekey_steps_put(env, txn, path, value);
 		n++;
@@ -339,7 +340,7 @@ static bool rekey_steps_first(const struct rekey_env *env, const struct keyring_
 {
 	const struct roster_member *leader = roster_leader_member(member_roster(env->member));
 
-	return text_eq(m->record.name, env->identity->name) ||
+	return text_eq(m->record.name, env->rt->identity->name) ||
 	       (leader && text_eq(m->record.name, leader->name));
 }
 
@@ -420,10 +421,10 @@ int rekey_begin_txn(const struct rekey_env *env, const unsigned char key[KDF_KEY
 	if (rc == 0)
 		rc = seal_key_id(key, change.key, err);
 	if (rc == 0)
-		rc = seal_key_id(env->identity->bundle->key, change.from, err);
+		rc = seal_key_id(env->rt->identity->bundle->key, change.from, err);
 	if (rc < 0)
 		return rc;
-	snprintf(change.by, sizeof(change.by), "%s", env->identity->name);
+	snprintf(change.by, sizeof(change.by), "%s", env->rt->identity->name);
 	if_no_newer_member(env, txn);
 	rc = wrap_first(env, &change, key, txn, err);
 	if (rc == 0)

@@ -24,6 +24,7 @@
 #include "rekey/rekey_steps.h"
 #include "rekey/reseal.h"
 #include "trust/seal.h"
+#include "identity/runtime.h"
 
 /* The interval for checking whether the copy of the database is on disk, which no event reports. */
 #define CHECK_INTERVAL USEC_PER_SEC
@@ -96,7 +97,7 @@ static void rekeyer_add_leader(const struct rekeyer *r, struct rekey_view *view,
 	const struct keyring_member *m =
 		leader ? keyring_find(r->env->keyring, leader->name) : NULL;
 
-	view->leader_lacks = m && !text_eq(leader->name, r->env->identity->name) &&
+	view->leader_lacks = m && !text_eq(leader->name, r->env->rt->identity->name) &&
 			     !keyring_is_held(r->env->keyring, m, key);
 }
 
@@ -104,7 +105,7 @@ static void rekeyer_fill(const struct rekeyer *r, struct view_buffer *p)
 {
 	const struct rekey_env *env = r->env;
 	const struct keyring *kr = env->keyring;
-	const struct keyring_member *self = keyring_find(kr, env->identity->name);
+	const struct keyring_member *self = keyring_find(kr, env->rt->identity->name);
 	int64_t rev;
 	const struct rekey_change *change = keyring_change(kr, &rev);
 	struct coord_fence fence;
@@ -119,7 +120,7 @@ static void rekeyer_fill(const struct rekeyer *r, struct view_buffer *p)
 		.may_write = fence.may_write,
 		.acting = fence.acting,
 		.saved = !keyring_unsaved(kr),
-		.has_old = bundle_key_count(env->identity->bundle) > 1,
+		.has_old = bundle_key_count(env->rt->identity->bundle) > 1,
 		.members = p->members,
 		.scanned = change && r->counted_since == rev,
 		.old_values = r->old_values,
@@ -170,15 +171,15 @@ static void rekeyer_save(struct rekeyer *r)
 
 	/* tells other members which of two bundles is the later one (peers/bundle_order.h) */
 	if (member_view_age(env->member) != USEC_NEVER)
-		env->identity->bundle->revision = replica_revision(member_replica(env->member));
+		env->rt->identity->bundle->revision = replica_revision(member_replica(env->member));
 	/* a join under way is about to replace this bundle */
 	if (env->busy(env->arg))
 		writes = writes_failed(-EBUSY, "a join is under way");
 	else if ((rc = identity_bundle_save(
-			  env->identity, env->conf->paths.config_dir, &writes, &err)) < 0)
+			  env->rt->identity, env->rt->conf->paths.config_dir, &writes, &err)) < 0)
 		writes = writes_failed(rc, err.text);
 	r->saving_keys = keyring_keys_serial(env->keyring);
-	r->saving = worker_write(env->worker, writes, rekeyer_on_saved, r);
+	r->saving = worker_write(env->rt->worker, writes, rekeyer_on_saved, r);
 }
 
 static void rekeyer_on_answer(const struct etcd_result *result, void *arg)
@@ -305,7 +306,7 @@ static void rekeyer_execute(struct rekeyer *r, enum rekey_step step)
 void rekeyer_changed(struct rekeyer *r)
 {
 	struct view_buffer *p = xcalloc(1, sizeof(*p));
-	usec_t now = loop_now(r->env->loop);
+	usec_t now = loop_now(r->env->rt->loop);
 	enum rekey_step step;
 	usec_t wake;
 
@@ -341,10 +342,10 @@ struct rekeyer *rekeyer_new(const struct rekey_env *env)
 	struct rekeyer *r = xcalloc(1, sizeof(*r));
 
 	r->env = env;
-	r->timer = loop_timer_new(env->loop, "rekey", rekeyer_on_timer, r);
-	r->disk = report_new(env->loop, "rekey", 0);
-	r->needed = report_new(env->loop, "rekey", 0);
-	rekey_init(&r->core, random_u64(), loop_now(env->loop), rekeyer_on_moved, r);
+	r->timer = loop_timer_new(env->rt->loop, "rekey", rekeyer_on_timer, r);
+	r->disk = report_new(env->rt->loop, "rekey", 0);
+	r->needed = report_new(env->rt->loop, "rekey", 0);
+	rekey_init(&r->core, random_u64(), loop_now(env->rt->loop), rekeyer_on_moved, r);
 	return r;
 }
 
@@ -402,7 +403,7 @@ void rekeyer_to_json(const struct rekeyer *r, json *answer)
 	bool off = false;
 
 	rekeyer_fill(r, p);
-	if (seal_key_id(r->env->identity->bundle->key, id, NULL) == 0)
+	if (seal_key_id(r->env->rt->identity->bundle->key, id, NULL) == 0)
 		json_set_str(answer, "key", id);
 	json_set_str(answer, "stage", sm_name(&r->core.sm));
 	if (change) {
@@ -424,7 +425,7 @@ void rekeyer_to_json(const struct rekeyer *r, json *answer)
 		if (rekey_waits_for(&p->view, &p->members[i]))
 			json_add_str(waiting, p->members[i].name);
 	}
-	if (off && json_count(waiting) && r->env->identity->bundle->own_etcd)
+	if (off && json_count(waiting) && r->env->rt->identity->bundle->own_etcd)
 		json_set_str(answer, "note",
 			"etcd takes the new key on one server after the other, which waits while "
 			"another one "

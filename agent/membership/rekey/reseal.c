@@ -16,6 +16,7 @@
 #include "member/member.h"
 #include "model/db.h"
 #include "trust/seal.h"
+#include "identity/runtime.h"
 
 #define SLICE	    (3 * USEC_PER_MSEC)
 #define BATCH	    48			/* values, at most */
@@ -89,7 +90,7 @@ static void reseal_finish(struct reseal *r, int rc)
 static int reseal_value(const struct reseal *r, const char *key, const struct db_value *value,
 	char **ret, struct err *err)
 {
-	const struct bundle *bundle = r->env->identity->bundle;
+	const struct bundle *bundle = r->env->rt->identity->bundle;
 	char *clear;
 	size_t len;
 	int rc = seal_open(bundle, key, value->text, value->len, &clear, &len, err);
@@ -108,7 +109,7 @@ static bool is_current(const struct reseal *r, const struct db_value *value)
 	char id[SEAL_KEY_ID_LEN + 1];
 
 	return !seal_key_of(value->text, value->len, id) ||
-	       seal_key_id(r->env->identity->bundle->key, current, NULL) < 0 ||
+	       seal_key_id(r->env->rt->identity->bundle->key, current, NULL) < 0 ||
 	       text_eq(id, current);
 }
 
@@ -268,7 +269,7 @@ static bool reseal_copy_is_valid(struct reseal *r)
 static void reseal_on_slice(void *arg)
 {
 	struct reseal *r = arg;
-	usec_t until = usec_add(loop_now(r->env->loop), SLICE);
+	usec_t until = usec_add(loop_now(r->env->rt->loop), SLICE);
 	bool more = true;
 
 	if (!reseal_copy_is_valid(r)) {
@@ -277,7 +278,7 @@ static void reseal_on_slice(void *arg)
 	}
 	while (more && r->n < r->limit && r->bytes < BATCH_BYTES) {
 		more = reseal_scan_next(r);
-		if (loop_now(r->env->loop) >= until)
+		if (loop_now(r->env->rt->loop) >= until)
 			break;
 	}
 	if (r->n == r->limit || r->bytes >= BATCH_BYTES || (!more && r->n))
@@ -299,7 +300,7 @@ struct reseal *reseal_new(const struct rekey_env *env, int64_t since, reseal_fen
 	r->done = done;
 	r->arg = arg;
 	r->limit = BATCH;
-	r->slice = loop_timer_new(env->loop, "reseal", reseal_on_slice, r);
+	r->slice = loop_timer_new(env->rt->loop, "reseal", reseal_on_slice, r);
 	loop_timer_after(r->slice, 0);
 	return r;
 }

@@ -17,6 +17,7 @@
 #include "member/member.h"
 #include "plan/plan.h"
 #include "write/writer.h"
+#include "identity/runtime.h"
 
 /* The time after a start during which requests wait until etcd has brought the copy from disk up to date. They do not
  * wait if etcd is known not to answer. */
@@ -97,7 +98,7 @@ static bool database_starting(void *arg)
 	struct member *member = d->member;
 	struct replica *replica = d->writer && member ? member_replica(member) : NULL;
 
-	if (!replica || *d->config.stopping)
+	if (!replica || d->config.rt->stopping)
 		return false;
 	database_note_current(d);
 	if (d->current)
@@ -168,7 +169,7 @@ static int may_write(int64_t *record_rev, struct err *why, void *arg)
 	const struct member *member = d->member;
 	struct coord_fence fence;
 
-	if (*d->config.stopping)
+	if (d->config.rt->stopping)
 		return err_set(why, -ESHUTDOWN, "collectived is stopping");
 	member_fence(member, &fence);
 	*record_rev = fence.record_rev;
@@ -307,8 +308,8 @@ struct database *database_new(const struct database_config *config)
 	d->listener = (struct replica_listener){.fn = database_on_revision, .arg = d};
 	list_init(&d->listener.link);
 	list_init(&d->writes);
-	d->refuse = loop_defer_new(config->loop, database_on_refuse, d);
-	d->grace = loop_timer_new(config->loop, "database", database_on_grace, d);
+	d->refuse = loop_defer_new(config->rt->loop, database_on_refuse, d);
+	d->grace = loop_timer_new(config->rt->loop, "database", database_on_grace, d);
 	return d;
 }
 
@@ -327,9 +328,9 @@ void database_attach(struct database *d, struct member *member, const struct ide
 {
 	char run[32];
 	struct writer_config config = {
-		.loop = d->config.loop,
+		.loop = d->config.rt->loop,
 		.etcd = member_etcd(member),
-		.worker = d->config.worker,
+		.worker = d->config.rt->worker,
 		.identity = identity,
 		.prefix = member_prefix(member),
 		.run = run,

@@ -11,17 +11,14 @@
 struct database;
 struct founder;
 struct identity;
-struct loop;
 struct member;
-struct worker;
+struct runtime;
 struct writer_status;
 
 struct database_config {
-	struct loop *loop;
-	struct worker *worker; /* seals values */
+	const struct runtime *rt;
 	struct founder
 		*founder; /* founds a collective for the first change; must outlive the database */
-	const bool *stopping; /* the agent is about to end: nothing new is written */
 	/* What is wrong with the etcd of a server that is alone (bundle.alone); `collective show` does not tell it there. */
 	const char *(*trouble)(void *arg);
 	/* Called when api_database.starting() may have become false. */
