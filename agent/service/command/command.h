@@ -23,23 +23,17 @@
 
 struct command_env;
 struct api_request;
-struct certmaker;
 struct commands;
-struct installed;
-struct joiner;
 struct loop_defer;
 struct loop_timer;
-struct order_change;
-struct registry_job;
 struct restore;
-struct rekey_begin;
 struct row_stream_ops;
-struct watcher;
 
 /* The error of all operations that only a member can carry out. */
 #define COMMANDS_NOT_ENABLED "Collective mode not enabled on this system"
 /* The error of operations that work for a member which is none any more, or was started again. */
 #define COMMANDS_MEMBERSHIP_CHANGED "the membership has changed meanwhile"
+#define COMMANDS_STOPPING	    "collectived is stopping"
 /* The error while commands_busy() is true. */
 #define COMMANDS_BUSY FOUNDER_BUSY
 /* The longest time that a command may work in one turn of the loop. */
@@ -51,6 +45,18 @@ typedef void command_step_fn(struct command *cmd);
 typedef void command_fn(struct command *cmd, const json *message);
 /* See api_written_fn. */
 typedef void command_written_fn(struct command *cmd, int rc, const char *why, struct plan *plan);
+
+/* How a command behaves while it holds an object, such as a pending request to a module. */
+struct command_hold {
+	void (*release)(void *held); /* the command ends first */
+	bool exclusive;		     /* commands_busy() is true */
+	bool ends_with_member;	     /* the command fails when the membership changes */
+	bool watches; /* it counts in commands_watchers(), and watcher_end() ends it when the agent stops */
+	/* True: the command ends if the client goes away now. May be NULL. */
+	bool (*interruptible)(void *held);
+	/* If set, the command fails with this error when the agent stops. */
+	const char *(*stop_error)(void *held);
+};
 
 struct command {
 	struct list link;
@@ -65,28 +71,19 @@ struct command {
 	struct loop_defer *later;		 /* command_later() */
 	command_step_fn *step;			 /* that it calls; NULL: none */
 	const struct row_stream_ops *rows;	 /* command_rows() */
-	/* What the operation works with; NULL: it does not need that, or not any more. */
+	void *held;				 /* see command_hold(); NULL: nothing */
+	const struct command_hold *hold;
 	struct founder_wait founding; /* linked while it waits */
-	struct joiner *joiner;
-	struct installed *etcd; /* join: the etcd that is installed on this server */
-	const json *message;	/* join, restore: until they have begun; NULL: they have */
-	struct registry_job *job;
-	struct certmaker *maker;
-	struct restore *restore;
-	struct rekey_begin *rekey;
-	struct order_change *order;
-	struct watcher *watch;
-	struct api_write *write; /* command_write(); NULL: no plan is being written */
+	const json *message;	      /* join, restore: until they have begun; NULL: they have */
+	struct api_write *write;      /* command_write(); NULL: no plan is being written */
 	command_written_fn *written;
 	struct invitations_wait disk; /* command_when_written() */
 	char name[NAME_MAX_LEN +
 		  1];	  /* of the member that the command is about; rekey: of the key */
 	int64_t revision; /* command_order(): the local copy must have it before the next step */
-	bool made_certificate;
 	/* Private to the operation, and freed with the command. Unlike work, it outlasts a change of the membership. */
 	void *state;
-	command_step_fn *
-		cleanup; /* releases what the operation holds when the command ends; NULL: nothing */
+	command_step_fn *cleanup; /* called before state is freed; NULL: none */
 	/* The data of one operation, freed with the command. A command with data ends when this server ceases to be a
 	 * member. */
 	void *work;
@@ -99,6 +96,8 @@ struct command {
 struct command *command_new(struct commands *c, struct api_request *req);
 /* Sets work to size zeroed bytes, and returns it. work_done frees what it has at the end; NULL: nothing. */
 void *command_work(struct command *cmd, size_t size, void (*work_done)(void *work));
+/* The command owns the object until the operation sets cmd->held to NULL. One at a time. */
+void command_hold(struct command *cmd, const struct command_hold *hold, void *object);
 /* Calls step once from the loop, after the work of others. */
 void command_later(struct command *cmd, command_step_fn *step);
 /* True: the client reads slowly, so nothing more is to be sent now; step is called when it has read all replies. */
@@ -144,9 +143,8 @@ command_fn command_rescue;
 command_fn command_migrate;
 command_fn command_plan, command_drain, command_undrain, command_rebalance;
 
-/* For commands.c, which frees what a command still has. NULL is fine. */
+/* For commands.c, which frees an upload that no command holds. NULL is fine. */
 void restore_free(struct restore *restore);
-void watcher_free(struct watcher *watcher);
 /* Ends a `watch` with an event "end" that has this reason. */
 void watcher_end(struct command *cmd, const char *reason);
 /* Where the backup that is being uploaded is kept between commands; it holds NULL if there is none. */

@@ -31,12 +31,27 @@
 
 #define JOINED_LIMIT (8 * USEC_PER_SEC)
 
+struct join {
+	struct installed *etcd; /* the etcd that is installed on this server; NULL: not needed */
+	bool made_certificate;
+};
+
+static struct join *join_of(const struct command *cmd)
+{
+	return cmd->state;
+}
+
+static void join_cleanup(struct command *cmd)
+{
+	installed_free(join_of(cmd)->etcd);
+}
+
 static void join_failed(struct command *cmd, const char *why)
 {
 	json *reply = json_new_object();
 
 	json_set_str(reply, "error", why);
-	if (cmd->made_certificate)
+	if (join_of(cmd)->made_certificate)
 		json_set_str(reply, "certificate", "generated");
 	command_reply(cmd, reply);
 }
@@ -83,8 +98,8 @@ static void join_warn_of_etcd(const struct command *cmd, json *warnings)
 
 	if (!member || !cmd->env->rt->identity->bundle->own_etcd || (own && !own->voting))
 		return;
-	if (etcd_version_check(installed_version(cmd->etcd), installed_trouble(cmd->etcd),
-		    join_etcd_version(member), &why) == 0)
+	if (etcd_version_check(installed_version(join_of(cmd)->etcd),
+		    installed_trouble(join_of(cmd)->etcd), join_etcd_version(member), &why) == 0)
 		return;
 	text = xasprintf(
 		"%s can't keep the database of the collective: %s", member_name(member), why.text);
@@ -105,7 +120,7 @@ static void join_ready(struct command *cmd, bool late)
 		json_set(reply, "warnings", warnings);
 	else
 		json_free(warnings);
-	if (cmd->made_certificate)
+	if (join_of(cmd)->made_certificate)
 		json_set_str(reply, "certificate", "generated");
 	command_reply(cmd, reply);
 }
@@ -117,8 +132,8 @@ static void join_on_joined(const struct joiner_result *result, void *arg)
 	struct err err = {""};
 	int rc;
 
-	cmd->joiner = NULL;
-	cmd->made_certificate |= result->made_certificate;
+	cmd->held = NULL;
+	join_of(cmd)->made_certificate |= result->made_certificate;
 	if (result->rc < 0) {
 		join_listener_hold(env->parts->join_listener, false);
 		log_warning("join", "failed: %s", result->why);
@@ -145,6 +160,31 @@ static void join_on_installing(void *arg)
 	join_listener_hold(cmd->env->parts->join_listener, true);
 }
 
+static void join_release(void *held)
+{
+	joiner_free(held);
+}
+
+static bool join_interruptible(void *held)
+{
+	return !joiner_installs(held);
+}
+
+static const char *join_stop_error(void *held)
+{
+	if (!joiner_installs(held))
+		return COMMANDS_STOPPING;
+	return COMMANDS_STOPPING
+		"; the join is completed all the same: start it again and look at collective show";
+}
+
+static const struct command_hold join_hold = {
+	.release = join_release,
+	.exclusive = true,
+	.interruptible = join_interruptible,
+	.stop_error = join_stop_error,
+};
+
 static void join_begin(struct command *cmd)
 {
 	const struct command_env *env = cmd->env;
@@ -154,9 +194,10 @@ static void join_begin(struct command *cmd)
 		.worker = env->rt->worker,
 		.conf = env->rt->conf,
 		.identity = env->rt->identity,
-		.etcd_version = cmd->etcd ? installed_version(cmd->etcd) : "",
+		.etcd_version = join_of(cmd)->etcd ? installed_version(join_of(cmd)->etcd) : "",
 		.installing = join_on_installing,
 	};
+	struct joiner *joiner = NULL;
 	const json *message = TAKE(cmd->message);
 	struct err err = {""};
 	int rc = 0;
@@ -168,9 +209,11 @@ static void join_begin(struct command *cmd)
 	if (rc == 0)
 		rc = json_str(message, "invitation", &config.token, &err);
 	if (rc == 0)
-		rc = joiner_new(&cmd->joiner, &config, join_on_joined, cmd, &err);
+		rc = joiner_new(&joiner, &config, join_on_joined, cmd, &err);
 	if (rc < 0)
 		join_failed(cmd, err.text);
+	else
+		command_hold(cmd, &join_hold, joiner);
 }
 
 static void join_on_version(void *arg)
@@ -248,8 +291,8 @@ static void join_find_etcd(struct command *cmd)
 	};
 
 	if (conf_own_etcd(cmd->env->rt->conf))
-		cmd->etcd = installed_new(&config);
-	if (!cmd->etcd || installed_look(cmd->etcd))
+		join_of(cmd)->etcd = installed_new(&config);
+	if (!join_of(cmd)->etcd || installed_look(join_of(cmd)->etcd))
 		join_begin(cmd);
 }
 
@@ -274,6 +317,8 @@ static void join_free(struct command *cmd, bool late)
 
 void command_join(struct command *cmd, const json *message)
 {
+	cmd->state = xcalloc(1, sizeof(struct join));
+	cmd->cleanup = join_cleanup;
 	cmd->message = message;
 	cmd->ends_with_client = cmd->endless = true;
 	command_wait(cmd, join_free, LEAVING_LIMIT);

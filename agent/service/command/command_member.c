@@ -36,7 +36,7 @@ static void gencert_on_made(int rc, const char *why, void *arg)
 	struct command *cmd = arg;
 	const struct command_env *env = cmd->env;
 
-	cmd->maker = NULL;
+	cmd->held = NULL;
 	if (rc < 0) {
 		command_fail(cmd, why);
 		return;
@@ -46,6 +46,13 @@ static void gencert_on_made(int rc, const char *why, void *arg)
 		join_listener_certificate_changed(env->parts->join_listener);
 	command_status(cmd, "Certificate generated successfully");
 }
+
+static void gencert_release(void *held)
+{
+	certmaker_free(held);
+}
+
+static const struct command_hold gencert_hold = {.release = gencert_release, .exclusive = true};
 
 void command_gencert(struct command *cmd, const json *message UNUSED)
 {
@@ -66,7 +73,7 @@ void command_gencert(struct command *cmd, const json *message UNUSED)
 	address_list_init(&addresses, env->rt->address, NULL, 0);
 	config.addresses = (const char *const *)addresses.at;
 	config.address_count = addresses.n;
-	cmd->maker = certmaker_new(&config, gencert_on_made, cmd);
+	command_hold(cmd, &gencert_hold, certmaker_new(&config, gencert_on_made, cmd));
 	address_list_done(&addresses);
 }
 
@@ -210,7 +217,7 @@ static void delete_on_deleted(int rc, const char *why, int64_t revision, void *a
 	struct deletion *d = cmd->work;
 	json *reply;
 
-	cmd->job = NULL;
+	cmd->held = NULL;
 	if (!command_applied(cmd, rc, why, what, "collective show"))
 		return;
 	log_info("registry", "%s was deleted by command (revision %lld)", cmd->name,
@@ -228,6 +235,14 @@ static void delete_on_deleted(int rc, const char *why, int64_t revision, void *a
 	command_reply(cmd, reply);
 }
 
+static void delete_release(void *held)
+{
+	registry_cancel(held);
+}
+
+static const struct command_hold delete_hold = {
+	.release = delete_release, .ends_with_member = true};
+
 static void deletion_step(struct command *cmd)
 {
 	struct deletion *d = cmd->work;
@@ -240,8 +255,9 @@ static void deletion_step(struct command *cmd)
 		command_later(cmd, deletion_step);
 		return;
 	}
-	cmd->job = registry_delete(env->rt->loop, env->parts->member, env->rt->identity, cmd->name,
-		delete_on_deleted, cmd);
+	command_hold(cmd, &delete_hold,
+		registry_delete(env->rt->loop, env->parts->member, env->rt->identity, cmd->name,
+			delete_on_deleted, cmd));
 }
 
 static void delete_ready(struct command *cmd, bool late)

@@ -97,21 +97,30 @@ static void orders_on_changed(int rc, const char *why, int64_t revision, void *a
 {
 	struct command *cmd = arg;
 
-	cmd->order = NULL;
+	cmd->held = NULL;
 	if (!command_applied(cmd, rc, why, "that was done", "collective history"))
 		return;
 	cmd->revision = revision;
 	command_wait(cmd, orders_copied_ready, COPY_LIMIT);
 }
 
+static void order_release(void *held)
+{
+	order_change_free(held);
+}
+
+static const struct command_hold order_hold = {.release = order_release, .ends_with_member = true};
+
 void command_order(struct command *cmd, const struct order_change_spec *spec,
 	void (*then)(struct command *cmd))
 {
+	struct order_change *change;
 	struct err err = {""};
 
 	if (!cmd->env->parts->member)
 		err_set(&err, -ENOENT, COMMANDS_MEMBERSHIP_CHANGED);
-	else if (order_change_new(&cmd->order, cmd->env, spec, orders_on_changed, cmd, &err) == 0) {
+	else if (order_change_new(&change, cmd->env, spec, orders_on_changed, cmd, &err) == 0) {
+		command_hold(cmd, &order_hold, change);
 		cmd->go = then;
 		return;
 	}

@@ -59,7 +59,7 @@ static void rekey_on_begun(int rc, const char *why, const char *key, void *arg)
 {
 	struct command *cmd = arg;
 
-	cmd->rekey = NULL;
+	cmd->held = NULL;
 	if (!command_applied(cmd, rc, why, "the change of the collective key has begun",
 		    "collective rekey --status"))
 		return;
@@ -68,6 +68,13 @@ static void rekey_on_begun(int rc, const char *why, const char *key, void *arg)
 	command_wait(cmd, rekey_ready, DONE_LIMIT);
 }
 
+static void rekey_release(void *held)
+{
+	rekey_begin_free(held);
+}
+
+static const struct command_hold rekey_hold = {.release = rekey_release, .ends_with_member = true};
+
 static void rekey_go(struct command *cmd)
 {
 	struct err err = {""};
@@ -75,7 +82,8 @@ static void rekey_go(struct command *cmd)
 	if (registry_may_write(cmd->env->parts->member, &err) < 0)
 		command_fail(cmd, err.text);
 	else
-		cmd->rekey = rekey_begin_new(cmd->env->rekey_env, rekey_on_begun, cmd);
+		command_hold(cmd, &rekey_hold,
+			rekey_begin_new(cmd->env->rekey_env, rekey_on_begun, cmd));
 }
 
 void command_rekey(struct command *cmd, const json *message)

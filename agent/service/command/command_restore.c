@@ -93,6 +93,13 @@ void restore_free(struct restore *r)
 	free(r);
 }
 
+static void restore_release(void *held)
+{
+	restore_free(held);
+}
+
+static const struct command_hold restore_hold = {.release = restore_release};
+
 /* ---- begin ---- */
 
 static void restore_on_idle(void *arg)
@@ -111,7 +118,7 @@ static void restore_begun(struct restore *r)
 		return;
 	}
 	reply = json_new_object();
-	cmd->restore = NULL;
+	cmd->held = NULL;
 	restore_free(*r->slot);
 	*r->slot = r;
 	r->reader.keys = r->keys;
@@ -216,7 +223,8 @@ static void restore_begin(struct command *cmd, const json *message)
 		command_fail(cmd, err.text);
 		return;
 	}
-	r = cmd->restore = xcalloc(1, sizeof(*r));
+	r = xcalloc(1, sizeof(*r));
+	command_hold(cmd, &restore_hold, r);
 	r->env = env;
 	r->slot = commands_upload(cmd->commands);
 	r->cmd = cmd;
@@ -354,7 +362,7 @@ static void restore_write_next(struct restore *r);
 
 static void restore_on_written(struct command *cmd, int rc, const char *why, struct plan *plan)
 {
-	struct restore *r = cmd->restore;
+	struct restore *r = cmd->held;
 	struct plan_outcome outcome;
 	CLEANUP(freep) char *report = NULL;
 	CLEANUP(freep) char *text = NULL;
@@ -377,7 +385,9 @@ static void restore_on_written(struct command *cmd, int rc, const char *why, str
 static void restore_on_backup_written(
 	struct command *cmd, int rc, const char *why, struct plan *plan)
 {
-	plan_restored(plan, &cmd->restore->n_nodes, &cmd->restore->n_groups);
+	struct restore *r = cmd->held;
+
+	plan_restored(plan, &r->n_nodes, &r->n_groups);
 	restore_on_written(cmd, rc, why, plan);
 }
 
@@ -451,7 +461,7 @@ static void restore_on_checked(struct restore *r, const struct db *db)
 
 static void restore_check(struct command *cmd)
 {
-	struct restore *r = cmd->restore;
+	struct restore *r = cmd->held;
 	struct err err = {""};
 	usec_t age;
 	const struct db *db = command_current_db(r->env, &age, &err);
@@ -485,7 +495,7 @@ static void restore_commit(struct command *cmd, const json *message)
 	*commands_upload(cmd->commands) = NULL;
 	loop_timer_at(r->idle, USEC_NEVER);
 	r->cmd = cmd;
-	cmd->restore = r;
+	command_hold(cmd, &restore_hold, r);
 	command_later(cmd, restore_check);
 }
 

@@ -47,10 +47,10 @@ struct watcher {
 	uint64_t since_seq;
 };
 
-void watcher_free(struct watcher *w)
+static void watcher_free(void *held)
 {
-	if (!w)
-		return;
+	struct watcher *w = held;
+
 	events_unlisten(&w->listener);
 	events_snapshot_put(w->snapshot);
 	free(w->run);
@@ -163,7 +163,7 @@ static bool watch_send_next(struct watcher *w)
 
 static void watch_step(struct command *cmd)
 {
-	struct watcher *w = cmd->watch;
+	struct watcher *w = cmd->held;
 	struct loop *loop = cmd->env->rt->loop;
 	usec_t until = loop_now(loop) + COMMAND_SLICE;
 
@@ -240,12 +240,13 @@ static bool watch_too_many(const struct command *cmd)
 
 void command_watch(struct command *cmd, const json *message)
 {
+	static const struct command_hold hold = {.release = watcher_free, .watches = true};
 	struct events *events = cmd->env->events;
 	struct watcher *w;
 	struct err err = {""};
 
 	if (cmd->env->rt->stopping) {
-		watcher_end(cmd, "collectived is stopping");
+		watcher_end(cmd, COMMANDS_STOPPING);
 		return;
 	}
 	if (watch_too_many(cmd)) {
@@ -253,7 +254,8 @@ void command_watch(struct command *cmd, const json *message)
 			cmd, "too many others are watching (64; 32 who may only read): end one");
 		return;
 	}
-	w = cmd->watch = xcalloc(1, sizeof(*w));
+	w = xcalloc(1, sizeof(*w));
+	command_hold(cmd, &hold, w);
 	w->cmd = cmd;
 	w->listener = (struct events_listener){
 		.fn = watch_on_event, .begun = watch_on_begun, .ended = watch_on_ended, .arg = cmd};

@@ -14,20 +14,13 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "command/command.h"
-#include "command/order_change.h"
 #include "command/show.h"
 #include "enroll/invitations.h"
-#include "identity/certmaker.h"
 #include "identity/identity.h"
 #include "io/loop.h"
-#include "member/joiner.h"
 #include "member/member.h"
 #include "member/registry.h"
 #include "record/orders.h"
-#include "rekey/rekey_begin.h"
-#include "supervisor/installed.h"
-
-#define STOPPING "collectived is stopping"
 
 struct commands {
 	const struct command_env *env;
@@ -36,6 +29,19 @@ struct commands {
 };
 
 /* ---- struct command ---- */
+
+void command_hold(struct command *cmd, const struct command_hold *hold, void *object)
+{
+	cmd->hold = hold;
+	cmd->held = object;
+}
+
+static const struct command_hold *hold_of(const struct command *cmd)
+{
+	static const struct command_hold nothing;
+
+	return cmd->held ? cmd->hold : &nothing;
+}
 
 static void command_free(struct command *cmd)
 {
@@ -47,14 +53,8 @@ static void command_free(struct command *cmd)
 	}
 	loop_defer_free(cmd->later);
 	founder_leave(&cmd->founding);
-	joiner_free(cmd->joiner);
-	installed_free(cmd->etcd);
-	registry_cancel(cmd->job);
-	certmaker_free(cmd->maker);
-	restore_free(cmd->restore);
-	rekey_begin_free(cmd->rekey);
-	order_change_free(cmd->order);
-	watcher_free(cmd->watch);
+	if (cmd->held)
+		cmd->hold->release(cmd->held);
 	if (cmd->work_done)
 		cmd->work_done(cmd->work);
 	free(cmd->work);
@@ -69,9 +69,9 @@ static void command_free(struct command *cmd)
 static void commands_on_cancelled(void *arg)
 {
 	struct command *cmd = arg;
+	const struct command_hold *hold = hold_of(cmd);
 
-	/* a join can be interrupted until it begins to install files */
-	if (cmd->ends_with_client || (cmd->joiner && !joiner_installs(cmd->joiner)))
+	if (cmd->ends_with_client || (hold->interruptible && hold->interruptible(cmd->held)))
 		command_fail(cmd, "interrupted");
 }
 
@@ -244,7 +244,7 @@ void commands_drop(struct commands *c, const char *why)
 	struct command *cmd, *tmp;
 
 	list_foreach_safe (cmd, tmp, &c->list, link) {
-		if (cmd->job || cmd->rekey || cmd->order || cmd->ready || cmd->work ||
+		if (hold_of(cmd)->ends_with_member || cmd->ready || cmd->work ||
 			list_linked(&cmd->disk.link))
 			command_fail(cmd, why);
 	}
@@ -253,10 +253,9 @@ void commands_drop(struct commands *c, const char *why)
 
 static const char *stop_reason(const struct command *cmd)
 {
-	if (cmd->joiner && joiner_installs(cmd->joiner))
-		return "collectived is stopping; the join is completed all the same: start it "
-		       "again and look at collective show";
-	return STOPPING;
+	const struct command_hold *hold = hold_of(cmd);
+
+	return hold->stop_error ? hold->stop_error(cmd->held) : COMMANDS_STOPPING;
 }
 
 void commands_stop(struct commands *c)
@@ -264,10 +263,10 @@ void commands_stop(struct commands *c)
 	struct command *cmd, *tmp;
 
 	list_foreach_safe (cmd, tmp, &c->list, link) {
-		if (cmd->joiner || cmd->endless)
+		if (hold_of(cmd)->stop_error || cmd->endless)
 			command_fail(cmd, stop_reason(cmd));
-		else if (cmd->watch)
-			watcher_end(cmd, STOPPING);
+		else if (hold_of(cmd)->watches)
+			watcher_end(cmd, COMMANDS_STOPPING);
 	}
 }
 
@@ -277,7 +276,7 @@ unsigned commands_watchers(const struct commands *c, enum api_access access)
 	unsigned n = 0;
 
 	list_foreach (cmd, &c->list, link)
-		n += cmd->watch && api_request_peer(cmd->req)->access == access;
+		n += hold_of(cmd)->watches && api_request_peer(cmd->req)->access == access;
 	return n;
 }
 
@@ -296,7 +295,7 @@ bool commands_busy(const struct commands *c)
 	struct command *cmd;
 
 	list_foreach (cmd, &c->list, link) {
-		if (cmd->joiner || cmd->maker)
+		if (hold_of(cmd)->exclusive)
 			return true;
 	}
 	return founder_is_busy(c->env->founder) || builtin_etcd_is_rescuing(c->env->etcd);
@@ -470,7 +469,7 @@ static void on_collective(
 			text_printable(operation, strlen(operation), shown));
 		command_fail(cmd, err.text);
 	} else if (!(o->flags & READER) && c->env->rt->stopping) {
-		command_fail(cmd, STOPPING);
+		command_fail(cmd, COMMANDS_STOPPING);
 	} else if (operation_is_not_enabled(o, c->env)) {
 		if (!operation_founds(o, cmd, message))
 			command_fail(cmd, COMMANDS_NOT_ENABLED);
