@@ -11,6 +11,7 @@
 #include "core/coord.h"
 #include "etcd/txn.h"
 #include "member/member.h"
+#include "member/txn_fence.h"
 #include "write/change.h"
 
 #define PUBLISH_TIMEOUT (5 * USEC_PER_SEC)
@@ -40,28 +41,13 @@ static void publish_on_key(const struct store_kv *kv, void *arg)
 	search->same = kv->value_len == len && memcmp(kv->value, search->value, len) == 0;
 }
 
-void publish_add_fence(struct etcd_txn *txn, struct member *member, bool leader)
-{
-	const char *prefix = member_prefix(member);
-	CLEANUP(freep) char *record = xasprintf("%smembers/%s", prefix, member_name(member));
-	CLEANUP(freep) char *key = xasprintf("%sleader", prefix);
-	struct coord_fence fence;
-
-	member_fence(member, &fence);
-	etcd_txn_if_mod(txn, record, ETCD_EQUAL, fence.record_rev);
-	if (!leader)
-		return;
-	etcd_txn_if_create(txn, key, ETCD_EQUAL, fence.leader_rev);
-	etcd_txn_if_lease(txn, key, ETCD_EQUAL, fence.lease);
-}
-
 static struct etcd_txn *publish_build(void *arg)
 {
 	const struct publish *p = arg;
 	CLEANUP(freep) char *key = xasprintf("%s%s", member_prefix(p->config.member), p->path);
 	struct etcd_txn *txn = etcd_txn_new();
 
-	publish_add_fence(txn, p->config.member, p->config.leader);
+	txn_fence(txn, p->config.member, p->config.leader ? FENCE_LEADER : FENCE_MEMBER);
 	etcd_txn_if_mod(txn, key, ETCD_EQUAL, p->known);
 	etcd_txn_put(txn, ETCD_THEN, key, p->value, strlen(p->value), 0);
 	etcd_txn_get(txn, ETCD_ELSE, key);

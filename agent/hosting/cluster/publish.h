@@ -11,7 +11,6 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-struct etcd_txn;
 struct loop;
 struct member;
 struct publish;
@@ -24,9 +23,6 @@ struct publish_config {
 	void (*written)(void *arg); /* may be NULL */
 	void *arg;
 };
-
-/* The condition of each such write: this server is still a member, and, with leader, still leads. */
-void publish_add_fence(struct etcd_txn *txn, struct member *member, bool leader);
 
 /* Copies config. */
 struct publish *publish_new(const struct publish_config *config);

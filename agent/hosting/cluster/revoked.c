@@ -8,13 +8,13 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/text.h"
-#include "cluster/publish.h"
 #include "copy/replica.h"
 #include "core/coord.h"
 #include "etcd/txn.h"
 #include "identity/identity.h"
 #include "io/loop.h"
 #include "member/member.h"
+#include "member/txn_fence.h"
 #include "record/etcd_records.h"
 #include "trust/bundle.h"
 #include "trust/privkey.h"
@@ -154,7 +154,7 @@ static struct etcd_txn *revoked_build(void *arg)
 	struct revoked *r = arg;
 	struct etcd_txn *txn = etcd_txn_new();
 
-	publish_add_fence(txn, r->config.member, true);
+	txn_fence(txn, r->config.member, FENCE_LEADER);
 	for (size_t i = 0; i < r->n; i++) {
 		CLEANUP(freep)
 		char *key = xasprintf("%s%s", member_prefix(r->config.member), r->at[i].path);

@@ -11,6 +11,7 @@
 #include "core/roster.h"
 #include "etcd/client.h"
 #include "member/member.h"
+#include "member/txn_fence.h"
 #include "record/migration_record.h"
 #include "write/change.h"
 
@@ -26,7 +27,7 @@ static const char *const folders[] = {"collective", "drains/", "groups/", "histo
 struct migration_fence {
 	struct migration_fence_config config;
 	struct migration_record record;
-	char *key, *moved, *own, *active, *members;
+	char *key, *moved, *active, *members;
 	char *value;	  /* of record */
 	int64_t create;	  /* create_revision of the key; 0: not taken */
 	int64_t revision; /* close: of the key; leave: of the copy */
@@ -103,12 +104,10 @@ static struct etcd_txn *fence_build_take(void *arg)
 {
 	const struct migration_fence *f = arg;
 	struct etcd_txn *txn = etcd_txn_new();
-	struct coord_fence fence;
 
-	member_fence(f->config.member, &fence);
 	etcd_txn_if_create(txn, f->key, ETCD_EQUAL, 0);
 	etcd_txn_if_create(txn, f->moved, ETCD_EQUAL, 0);
-	etcd_txn_if_mod(txn, f->own, ETCD_EQUAL, fence.record_rev);
+	txn_fence(txn, f->config.member, FENCE_MEMBER);
 	fence_put(f, txn);
 	etcd_txn_get(txn, ETCD_ELSE, f->key);
 	etcd_txn_get(txn, ETCD_ELSE, f->moved);
@@ -365,7 +364,6 @@ struct migration_fence *migration_fence_new(const struct migration_fence_config 
 	f->key = xasprintf("%s" MIGRATION_KEY, prefix);
 	f->moved = xasprintf("%s" MIGRATION_MOVED, prefix);
 	f->members = xasprintf("%smembers/", prefix);
-	f->own = xasprintf("%s%s", f->members, name);
 	f->active = xasprintf("%sactive/%s", prefix, name);
 	f->record.own = config->own;
 	snprintf(f->record.by, sizeof(f->record.by), "%s", name);
@@ -382,7 +380,6 @@ void migration_fence_free(struct migration_fence *f)
 	change_free(f->change);
 	free(f->key);
 	free(f->moved);
-	free(f->own);
 	free(f->active);
 	free(f->members);
 	free(f->value);

@@ -34,6 +34,7 @@
 #include "io/loop.h"
 #include "log/report.h"
 #include "member/member.h"
+#include "member/txn_fence.h"
 #include "model/db.h"
 #include "record/orders.h"
 
@@ -191,7 +192,7 @@ static void executor_prune(struct failover_executor *ex, const struct failover_v
 		loop_now(ex->env->loop) < ex->prune_at)
 		return;
 	txn = etcd_txn_new();
-	if (failover_executor_fence(ex->env, txn, NULL) &&
+	if (txn_fence(txn, ex->env->member, FENCE_LEADER).acting &&
 		history_prune(ex->env->history, txn, prefix, PRUNE_MAX) > 0)
 		ex->prune_call = etcd_commit(
 			member_etcd(ex->env->member), txn, &options, executor_on_pruned, ex);

@@ -20,6 +20,7 @@
 #include "failover/node_scan.h"
 #include "io/loop.h"
 #include "member/member.h"
+#include "member/txn_fence.h"
 #include "record/orders.h"
 
 /* The delay while an order to rebalance could not be removed. */
@@ -110,7 +111,7 @@ static void executor_remove_order(struct failover_executor *ex, const struct ord
 	CLEANUP(freep)
 	char *key = xasprintf("%s" ORDERS_REBALANCE, member_prefix(ex->env->member));
 
-	if (ex->order_call || !failover_executor_fence(ex->env, txn, NULL))
+	if (ex->order_call || !txn_fence(txn, ex->env->member, FENCE_LEADER).acting)
 		return;
 	etcd_txn_if_mod(txn, key, ETCD_EQUAL, order->mod_revision);
 	etcd_txn_delete(txn, ETCD_THEN, key);

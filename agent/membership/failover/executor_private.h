@@ -112,10 +112,6 @@ struct failover_executor {
 	struct report *orphans_report, *invalid_report, *over_limit_report;
 };
 
-/* Makes txn fail unless this member leads. False: it does not lead now. *ret_rev (may be NULL)
- * becomes the create_revision of the leader's key. */
-bool failover_executor_fence(
-	const struct failover_env *env, struct etcd_txn *txn, int64_t *ret_rev);
 /* The revision of the order to rebalance, and how many moves it has left. False: there is no order,
  * or no move left. */
 bool failover_executor_order(

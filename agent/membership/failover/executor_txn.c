@@ -29,6 +29,7 @@
 #include "io/clock.h"
 #include "io/loop.h"
 #include "member/member.h"
+#include "member/txn_fence.h"
 #include "model/db.h"
 #include "plan/move.h"
 #include "plan/plan.h"
@@ -139,25 +140,6 @@ static void compares_commit_new(struct compares *g)
 			etcd_txn_if_mod(g->txn, key, ETCD_EQUAL, revision);
 	}
 	g->bytes = 0;
-}
-
-bool failover_executor_fence(const struct failover_env *env, struct etcd_txn *txn, int64_t *ret_rev)
-{
-	const char *prefix = member_prefix(env->member);
-	const char *name = env->identity->name;
-	CLEANUP(freep) char *leader = xasprintf("%sleader", prefix);
-	CLEANUP(freep) char *record = xasprintf("%smembers/%s", prefix, name);
-	CLEANUP(freep) char *active = xasprintf("%sactive/%s", prefix, name);
-	struct coord_fence fence;
-
-	member_fence(env->member, &fence);
-	etcd_txn_if_create(txn, leader, ETCD_EQUAL, fence.leader_rev);
-	etcd_txn_if_lease(txn, leader, ETCD_EQUAL, fence.lease);
-	etcd_txn_if_mod(txn, record, ETCD_EQUAL, fence.record_rev);
-	etcd_txn_if_mod(txn, active, ETCD_EQUAL, fence.active_rev);
-	if (ret_rev)
-		*ret_rev = fence.leader_rev;
-	return fence.acting;
 }
 
 /* ---- whether a move is still called for ---- */
@@ -393,8 +375,8 @@ struct etcd_txn *failover_executor_txn(struct failover_executor *ex, struct exec
 	const struct db *db = replica_db(member_replica(ex->env->member));
 	struct compares *g = xcalloc(1, sizeof(*g));
 	struct etcd_txn *txn = etcd_txn_new();
-	int64_t fence, mod = 0, left = 0;
-	bool acting = failover_executor_fence(ex->env, txn, &fence);
+	const struct coord_fence fence = txn_fence(txn, ex->env->member, FENCE_LEADER);
+	int64_t mod = 0, left = 0;
 	bool order = failover_executor_order(ex, &mod, &left);
 	usec_t since = loop_now(ex->env->loop);
 	CLEANUP(freep) char *pause = NULL;
@@ -406,7 +388,7 @@ struct etcd_txn *failover_executor_txn(struct failover_executor *ex, struct exec
 	etcd_txn_if_mod(txn, pause, ETCD_EQUAL, 0);
 	*ret_n = 0;
 	/* moves that do not fit into the time go into the next transaction */
-	while (acting && db && *ret_n < n &&
+	while (fence.acting && db && *ret_n < n &&
 		(*ret_n == 0 || loop_now(ex->env->loop) - since < SLICE)) {
 		const struct planner_move *move = &moves[*ret_n];
 		enum add_result result = SKIPPED;
@@ -431,7 +413,8 @@ struct etcd_txn *failover_executor_txn(struct failover_executor *ex, struct exec
 	}
 	for (size_t i = 0; i < EXECUTOR_CAUSES; i++) {
 		if (executor_moves_in_txn(slot, (enum planner_cause)i))
-			executor_txn_put_entry(ex, slot, txn, (enum planner_cause)i, fence);
+			executor_txn_put_entry(
+				ex, slot, txn, (enum planner_cause)i, fence.leader_rev);
 	}
 	if (executor_moves_in_txn(slot, PLANNER_BALANCED))
 		executor_put_order(ex, slot, txn);

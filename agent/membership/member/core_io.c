@@ -19,6 +19,7 @@
 #include "io/loop.h"
 #include "member/member.h"
 #include "member/state.h"
+#include "member/txn_fence.h"
 #include "record/history.h"
 #include "record/view.h"
 
@@ -335,6 +336,10 @@ static void put_resign_entry(struct core_io *c, struct etcd_txn *txn, const stru
 /* Makes the transaction that core/request.h describes for the action. */
 static struct etcd_txn *core_io_build(struct core_io *c, const struct action *a)
 {
+	const struct coord_fence fence = {.record_rev = a->record_rev,
+		.leader_rev = a->leader_rev,
+		.lease = a->lease,
+		.active_rev = a->active_rev};
 	struct etcd_txn *txn = etcd_txn_new();
 
 	switch (a->kind) {
@@ -370,10 +375,8 @@ static struct etcd_txn *core_io_build(struct core_io *c, const struct action *a)
 		etcd_txn_delete(txn, ETCD_THEN, c->leader_key);
 		break;
 	case ACTION_PULSE:
-		etcd_txn_if_create(txn, c->leader_key, ETCD_EQUAL, a->leader_rev);
-		etcd_txn_if_lease(txn, c->leader_key, ETCD_EQUAL, a->lease);
-		etcd_txn_if_mod(txn, c->member_key, ETCD_EQUAL, a->record_rev);
-		etcd_txn_if_mod(txn, c->active_key, ETCD_EQUAL, a->active_rev);
+		txn_fence_at(txn, member_prefix(c->config.member), c->config.identity->name, &fence,
+			FENCE_LEADER);
 		core_io_put(txn, c->pulse_key, c->config.identity->name, 0);
 		break;
 	case ACTION_CONFIRM:

@@ -18,5 +18,6 @@ agent_libagent_a_SOURCES += \
 	%D%/registry.c %D%/registry.h \
 	%D%/renewal.c %D%/renewal.h \
 	%D%/state.c %D%/state.h \
+	%D%/txn_fence.c %D%/txn_fence.h \
 	%D%/watch_dispatch.c %D%/watch_dispatch.h \
 	%D%/watch_session.c %D%/watch_session.h

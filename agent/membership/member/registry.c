@@ -10,6 +10,7 @@
 #include "identity/keyring.h"
 #include "io/loop.h"
 #include "member/member.h"
+#include "member/txn_fence.h"
 #include "record/etcd_records.h"
 #include "record/view.h"
 #include "trust/bundle.h"
@@ -173,10 +174,8 @@ static struct etcd_txn *registry_build(void *arg)
 {
 	struct registry_job *job = arg;
 	struct etcd_txn *txn = etcd_txn_new();
-	struct coord_fence fence;
 
-	member_fence(job->member, &fence);
-	etcd_txn_if_mod(txn, job->own_key, ETCD_EQUAL, fence.record_rev);
+	txn_fence(txn, job->member, FENCE_MEMBER);
 	if (!text_eq(job->own_key, job->record_key))
 		etcd_txn_if_mod(txn, job->record_key, ETCD_EQUAL, job->record_rev);
 	etcd_txn_if_mod(txn, job->active_key, ETCD_EQUAL, job->active_rev);

@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "member/txn_fence.h"
 #include "rekey/env.h"
 #include "base/mem.h"
 #include "base/text.h"
@@ -42,41 +43,16 @@ static void rekey_steps_put(
 
 /* ---- fences ---- */
 
-static void compare_own(const struct rekey_env *env, struct etcd_txn *txn, int64_t record_rev)
-{
-	CLEANUP(freep) char *path = xasprintf("members/%s", env->rt->identity->name);
-
-	rekey_if_mod(env, txn, path, record_rev);
-}
-
 static bool own_fence(const struct rekey_env *env, struct etcd_txn *txn)
 {
-	struct coord_fence fence;
-
-	member_fence(env->member, &fence);
-	compare_own(env, txn, fence.record_rev);
 	keyring_guard(env->rt->identity, member_prefix(env->member), txn);
-	return fence.may_write;
-}
-
-static bool compare_leader(const struct rekey_env *env, struct etcd_txn *txn)
-{
-	CLEANUP(freep) char *leader = xasprintf("%sleader", member_prefix(env->member));
-	CLEANUP(freep) char *active = xasprintf("active/%s", env->rt->identity->name);
-	struct coord_fence fence;
-
-	member_fence(env->member, &fence);
-	compare_own(env, txn, fence.record_rev);
-	etcd_txn_if_create(txn, leader, ETCD_EQUAL, fence.leader_rev);
-	etcd_txn_if_lease(txn, leader, ETCD_EQUAL, fence.lease);
-	rekey_if_mod(env, txn, active, fence.active_rev);
-	return fence.acting;
+	return txn_fence(txn, env->member, FENCE_MEMBER).may_write;
 }
 
 bool rekey_lead_fence(const struct rekey_env *env, struct etcd_txn *txn)
 {
 	keyring_guard(env->rt->identity, member_prefix(env->member), txn);
-	return compare_leader(env, txn);
+	return txn_fence(txn, env->member, FENCE_LEADER).acting;
 }
 
 /* ---- wrapping ---- */
@@ -285,7 +261,7 @@ static int rekey_repair_txn(const struct rekey_env *env, struct etcd_txn **ret, 
 	int rc;
 
 	(void)keyring_change(env->keyring, &rev);
-	if (!change || !compare_leader(env, txn))
+	if (!change || !txn_fence(txn, env->member, FENCE_LEADER).acting)
 		return err_set(err, -EACCES, "this member may not write that at present");
 	rekey_if_mod(env, txn, REKEY_STATE, rev);
 	rc = rekey_put_change(env, change, txn, err);

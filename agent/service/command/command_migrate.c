@@ -26,6 +26,7 @@
 #include "member/member.h"
 #include "member/moving.h"
 #include "member/registry.h"
+#include "member/txn_fence.h"
 #include "write/change.h"
 
 #define STOP_TIMEOUT (8 * USEC_PER_SEC)
@@ -128,14 +129,11 @@ static struct etcd_txn *stopping_build(void *arg)
 	const char *prefix = member_prefix(member);
 	CLEANUP(freep) char *key = xasprintf("%s" MIGRATION_KEY, prefix);
 	CLEANUP(freep) char *moved = xasprintf("%s" MIGRATION_MOVED, prefix);
-	CLEANUP(freep) char *own = xasprintf("%smembers/%s", prefix, member_name(member));
 	struct etcd_txn *txn = etcd_txn_new();
-	struct coord_fence fence;
 
-	member_fence(member, &fence);
 	etcd_txn_if_create(txn, key, ETCD_GREATER, 0);
 	etcd_txn_if_create(txn, moved, ETCD_EQUAL, 0);
-	etcd_txn_if_mod(txn, own, ETCD_EQUAL, fence.record_rev);
+	txn_fence(txn, member, FENCE_MEMBER);
 	etcd_txn_delete(txn, ETCD_THEN, key);
 	etcd_txn_get(txn, ETCD_ELSE, key);
 	etcd_txn_get(txn, ETCD_ELSE, moved);

@@ -12,6 +12,7 @@
 #include "io/clock.h"
 #include "member/member.h"
 #include "member/registry.h"
+#include "member/txn_fence.h"
 #include "record/view.h"
 #include "write/change.h"
 
@@ -50,10 +51,8 @@ static struct etcd_txn *order_change_build(void *arg)
 {
 	struct order_change *oc = arg;
 	struct etcd_txn *txn = etcd_txn_new();
-	struct coord_fence fence;
 
-	member_fence(oc->env->parts->member, &fence);
-	etcd_txn_if_mod(txn, oc->own_key, ETCD_EQUAL, fence.record_rev);
+	txn_fence(txn, oc->env->parts->member, FENCE_MEMBER);
 	etcd_txn_if_mod(txn, oc->order_key, ETCD_EQUAL, oc->rev);
 	etcd_txn_if_create(txn, oc->entry_key, ETCD_EQUAL, 0);
 	if (oc->value)

@@ -303,7 +303,9 @@ void world_lead(struct member *agent)
 		.conf = world.conf,
 		.identity = &world.identity,
 		.member = agent};
+	CLEANUP(freep) char *active = xasprintf(PREFIX "active/%s", agent->name);
 
+	agent->active_rev = kv_put(&world.kv, active, "{}");
 	kv_delete(&world.kv, PREFIX "leader");
 	agent->leader_rev = kv_put(&world.kv, PREFIX "leader", agent->name);
 	for (size_t i = 0; i < world.kv.n; i++)

@@ -24,7 +24,7 @@
 struct member {
 	const char *name;
 	bool acting;
-	int64_t leader_rev;
+	int64_t leader_rev, active_rev;
 	struct cluster_controller *controller;
 };
 

@@ -52,7 +52,8 @@ void member_fence(const struct member *m, struct coord_fence *ret)
 		.acting = m->acting,
 		.record_rev = kv_get(&world.kv, record)->mod,
 		.leader_rev = m->leader_rev,
-		.lease = WORLD_LEASE};
+		.lease = WORLD_LEASE,
+		.active_rev = m->active_rev};
 }
 
 void member_expect(struct member *m UNUSED, int64_t revision UNUSED)

@@ -147,6 +147,24 @@ START_TEST(a_leader_that_was_suspended_replaces_nobody_at_once)
 }
 END_TEST
 
+/* A second agent of the same name has registered, and the leader key is still the same. */
+START_TEST(a_leader_whose_active_key_was_rewritten_changes_nothing)
+{
+	int64_t active_rev;
+
+	world_begin(3, 1);
+	world_lead(FIRST);
+	active_rev = kv_put(&world.kv, PREFIX "active/mgt1", "{}");
+	world_run(20 * USEC_PER_SEC);
+	ck_assert_uint_gt(world.kv.txns, 0);
+	ck_assert_uint_eq(world.kv.applied, 0);
+	ck_assert_uint_eq(world.requests, 0);
+	FIRST->active_rev = active_rev;
+	world_wait_for("mgt1 mgt2 mgt3");
+	world_end();
+}
+END_TEST
+
 /* ---- one leader after the other, while a request of the first one is under way ---- */
 
 static const struct situation {
@@ -237,6 +255,7 @@ static Suite *suite(void)
 	tcase_add_test(t, a_member_that_the_copy_does_not_have_yet_is_not_taken_for_a_deleted_one);
 	tcase_add_test(t, what_etcd_refuses_for_long_is_told);
 	tcase_add_test(t, a_leader_that_was_suspended_replaces_nobody_at_once);
+	tcase_add_test(t, a_leader_whose_active_key_was_rewritten_changes_nothing);
 	tcase_add_loop_test(t, two_leaders_do_no_harm_to_etcd, 0, ARRAY_SIZE(situations));
 	suite_add_tcase(s, t);
 	return s;

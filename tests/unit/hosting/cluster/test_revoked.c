@@ -104,6 +104,21 @@ START_TEST(many_go_in_pieces)
 }
 END_TEST
 
+START_TEST(a_leader_whose_active_key_was_rewritten_deletes_nothing)
+{
+	int64_t active_rev;
+
+	free(revoke(1, "0000000a"));
+	world_lead(&world.agents[0]);
+	active_rev = kv_put(&world.kv, PREFIX "active/mgt1", "{}");
+	sweep();
+	ck_assert_uint_eq(count(), 1);
+	world.agents[0].active_rev = active_rev;
+	sweep();
+	ck_assert_uint_eq(count(), 0);
+}
+END_TEST
+
 static Suite *suite(void)
 {
 	Suite *s = suite_create("cluster/revoked");
@@ -112,6 +127,7 @@ static Suite *suite(void)
 	tcase_add_checked_fixture(t, set_up, tear_down);
 	tcase_add_test(t, entries_go_when_nobody_trusts_their_keys);
 	tcase_add_test(t, many_go_in_pieces);
+	tcase_add_test(t, a_leader_whose_active_key_was_rewritten_deletes_nothing);
 	suite_add_tcase(s, t);
 	return s;
 }

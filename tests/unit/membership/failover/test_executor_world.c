@@ -32,6 +32,11 @@ const struct roster *member_roster(const struct member *m)
 	return world.roster;
 }
 
+const char *member_name(const struct member *m UNUSED)
+{
+	return "mgt1";
+}
+
 const char *member_prefix(const struct member *m)
 {
 	(void)m;

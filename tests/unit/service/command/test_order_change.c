@@ -29,6 +29,7 @@
 const char *__wrap_member_prefix(const struct member *m);
 struct etcd *__wrap_member_etcd(struct member *m);
 bool __wrap_member_quorum(const struct member *m);
+const char *__wrap_member_name(const struct member *m);
 void __wrap_member_fence(const struct member *m, struct coord_fence *ret);
 void __wrap_member_expect(struct member *m, int64_t revision);
 
@@ -67,6 +68,11 @@ bool __wrap_member_quorum(const struct member *m)
 {
 	(void)m;
 	return r.quorum;
+}
+
+const char *__wrap_member_name(const struct member *m UNUSED)
+{
+	return "mgt1";
 }
 
 void __wrap_member_fence(const struct member *m, struct coord_fence *ret)
