@@ -22,7 +22,8 @@ dist_man_MANS =
 dist_doc_DATA =
 TESTS =
 EXTRA_DIST = bootstrap README.md .clang-format .ci/run tests/demo.sh tests/fetch-etcd.sh tests/fresh.sh \
-	tests/libcurls.sh tests/packages.sh tests/released.sh tests/lib/lsan.supp tests/lib/packages.sh
+	tests/libcurls.sh tests/packages.sh tests/released.sh tests/tarball.sh \
+	tests/lib/lsan.supp tests/lib/packages.sh
 CLEANFILES =
 BUILT_SOURCES =
 
@@ -51,11 +52,11 @@ include tests/lint/fragment.mk
 include tests/e2e/fragment.mk
 include tests/bench/fragment.mk
 
-# For a build with sanitizers: without what says the same of every build.
+# For a build with sanitizers, in which the mutations of the simulation take minutes.
 .PHONY: check-sanitized
 check-sanitized:
 	$(MAKE) $(AM_MAKEFLAGS) check \
-		TESTS='$(filter-out tests/lint/% tests/sim/mutations.sh,$(TESTS))'
+		TESTS='$(filter-out tests/sim/mutations.sh,$(TESTS))'
 
 # For an answer in two minutes: the unit tests and the lints, not what is simulated or replayed.
 .PHONY: check-quick

@@ -1,7 +1,7 @@
 #!/bin/sh
 # fetch-etcd.sh FOLDER: gets the etcd of the next Debian release beside the installed one, so that
 # the end-to-end tests can run on two versions. Prints the program's path; exits 1, and says why on
-# standard error, when it can't be had: the tests then go on with the installed one alone.
+# standard error, when it can't be had.
 set -eu
 here=$(cd "$(dirname "$0")" && pwd)
 mkdir -p "$1"
