@@ -15,9 +15,11 @@ from harness.agent import AGENT, COMMAND  # noqa: E402
 from harness.etcd import etcd_binary, etcd_version  # noqa: E402
 from harness.fleet import Fleet  # noqa: E402
 from harness.own import OwnLab, OwnSite  # noqa: E402
+from harness.required import missing  # noqa: E402
 from harness.wirelab import Lab  # noqa: E402
 from harness.world import World  # noqa: E402
 
+SLOW_SECONDS = 25
 
 # A shell's job in the background ignores it, and so would all that is started here.
 signal.signal(signal.SIGINT, signal.default_int_handler)
@@ -56,6 +58,14 @@ def pytest_runtest_protocol(item):
     # the workers have their folders for temporary files in one of the whole run
     with admission.admitted(os.path.dirname(item.config.option.basetemp)):
         yield
+
+
+def pytest_itemcollected(item):
+    """Marks what the quick check leaves out, besides the tests that say so themselves."""
+    takes = item.get_closest_marker("takes")
+    long = takes and takes.args[0] >= SLOW_SECONDS and not item.get_closest_marker("essential")
+    if long or item.get_closest_marker("timing"):
+        item.add_marker(pytest.mark.slow)
 
 
 @pytest.hookimpl(tryfirst=True)
@@ -162,33 +172,34 @@ def world3(site):
 
 
 @pytest.fixture
-def long_leases(world):
-    """An agent that is started again is back in time, also on a busy machine."""
-    world.options["member"] = {"ttl": 30}
+def short_leases(monkeypatch):
+    """For a test that waits for a lease to end, or for a timeout that follows from member.ttl."""
+    monkeypatch.setattr(World, "ttl", 5)
+    monkeypatch.setattr(OwnSite, "ttl", 8, raising=False)  # each server has an etcd to run, too
 
 
 @pytest.fixture(scope="module")
 def trio(shared_site):
     """[mgt1, mgt2, mgt3] on three etcd, of which mgt1 founded and leads."""
-    return shared_site(etcds=3).collective(3, ttl=30)
+    return shared_site(etcds=3).collective(3)
 
 
 @pytest.fixture(scope="module")
 def pair(shared_site):
     """[mgt1, mgt2] on one etcd."""
-    return shared_site().collective(2, ttl=30)
+    return shared_site().collective(2)
 
 
 def pytest_generate_tests(metafunc):
-    """A test with the argument `etcd_kind` runs on each etcd that is at hand."""
+    """A test with the argument `etcd_kind` runs on both versions of etcd."""
     if "etcd_kind" in metafunc.fixturenames:
-        metafunc.parametrize("etcd_kind", ["default", "3.5"])
+        metafunc.parametrize("etcd_kind", ["default", pytest.param("3.5", marks=pytest.mark.slow)])
 
 
 @pytest.fixture
 def etcd_of_kind(etcd_kind):
-    """The binary of the kind asked for; the test is skipped where there is none."""
+    """The binary of the kind asked for."""
     binary = etcd_binary(etcd_kind)
     if not binary:
-        pytest.skip("no etcd 3.5 at hand: ETCD_35 is not set")
+        missing("no etcd 3.5 at hand: ETCD_35 is not set")
     return binary

@@ -97,6 +97,7 @@ def test_nodes_that_wait_are_told_with_the_time(world):
 
 
 @pytest.mark.parametrize("named", [True, False], ids=["endpoint", "member_list"])
+@pytest.mark.usefixtures("short_leases")
 def test_a_dead_etcd_is_told(world3, named):
     """One that the agent's endpoints name, and one that only etcd's own member list names."""
     mgt1, _ = world3.found(proxied=named)

@@ -1,5 +1,7 @@
 """Keys that were written or deleted by hand while no node moves (test_faults_hands.py has the others)."""
 
+import pytest
+
 from harness.wait import holds_for, wait_until
 
 
@@ -25,6 +27,7 @@ def test_a_followers_active_key_deleted_by_hand_comes_back(world):
     world.settled(members)
 
 
+@pytest.mark.usefixtures("short_leases")
 def test_nonsense_under_the_prefix_wedges_nobody(world):
     members = world.collective(2)
     nonsense = {
@@ -54,6 +57,7 @@ def test_a_record_that_no_member_wrote_is_no_member(world):
     assert "mgt7" in members[0].text, "it is reported"
 
 
+@pytest.mark.usefixtures("short_leases")
 def test_an_active_key_without_a_lease_makes_nobody_active(world):
     members = world.collective(2)
     members[1].kill()

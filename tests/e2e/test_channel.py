@@ -8,9 +8,6 @@ from harness.hardware import with_programs
 from harness.wait import wait_until
 from harness.wire import Closed
 
-needs_released = pytest.mark.skipif(
-    not released.programs(), reason="RELEASED names no programs of release 0.1.0: tests/released.sh makes them")
-
 
 @pytest.fixture(name="members")
 def make_members(world):
@@ -51,6 +48,7 @@ def test_connections_are_shared_and_shown(members):
     assert "Connections between members:\n    Made here: 2\n    Made by others: 1\n" in text
 
 
+@pytest.mark.usefixtures("short_leases")
 def test_requests_need_no_etcd(members, world):
     def answers(member, node):
         # the programs are started anew when their member loses its quorum
@@ -86,6 +84,7 @@ def test_a_stopped_member_is_an_error_until_it_goes_on(members):
     assert power(members[1], "n1") == "on"
 
 
+@pytest.mark.usefixtures("short_leases")
 def test_a_deleted_member_is_cut_off(members, world):
     """By another one, while the deleted member does not hear of it."""
     assert power(members[2], "n1") == "on"
@@ -104,7 +103,7 @@ def test_a_deleted_member_is_cut_off(members, world):
     world.settled(members[:2])
 
 
-@needs_released
+@pytest.mark.slow
 @pytest.mark.takes(10)
 def test_a_member_of_release_0_1_0(members, world):
     """It can't be asked, and says what it always said; nothing else changes. Both versions invite each other."""

@@ -117,6 +117,7 @@ def test_an_interrupted_prompt_leaves_the_terminal_as_it_was(fake):
 
 
 @pytest.mark.timing
+@pytest.mark.usefixtures("short_leases")
 def test_a_command_starts_and_answers_sooner_than_python_starts(fake):
     agent = fake(lambda request: frames([value("n1", "a", value="x")]))
 

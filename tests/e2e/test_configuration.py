@@ -124,6 +124,7 @@ def test_a_collective_forms_over_every_kind_of_etcd(site, way, etcd_kind, etcd_o
 
 
 @pytest.mark.takes(17)
+@pytest.mark.usefixtures("short_leases")
 def test_tokens_that_expire_are_renewed_without_anybody_noticing(site):
     world = site(etcds=3, auth=True, flags=["--auth-token-ttl", "2"])
     members = world.collective(2)
@@ -175,6 +176,7 @@ def test_version_and_help_are_there():
         assert done.returncode == 0 and done.stdout, option
 
 
+@pytest.mark.usefixtures("short_leases")
 def test_the_log_tells_each_change_of_state_once_with_its_reason(world):
     mgt1, mgt2 = world.collective(2)
     mgt1.kill()

@@ -138,6 +138,7 @@ def test_a_restarted_agent_is_current_only_after_it_caught_up(site, etcd_of_kind
     assert mgt2.raw_show(True)["counters"]["listings"] == 0, "the copy was gone on from"
 
 
+@pytest.mark.usefixtures("short_leases")
 def test_a_write_after_a_network_failure_waits_for_the_missed_changes(world):
     _, mgt2 = world.collective(2)
     world.etcd.put_all([(world.key(f"nodes/n{n}/groups"), "") for n in range(MANY)])
@@ -157,6 +158,7 @@ def test_a_write_after_a_network_failure_waits_for_the_missed_changes(world):
     assert mgt2.raw_show(True)["counters"]["listings"] <= 1
 
 
+@pytest.mark.usefixtures("short_leases")
 def test_the_end_of_an_agent_commits_the_last_changes(world):
     (mgt1,) = world.collective(1)
     revision = world.etcd.put(world.key("nodes/n1/groups"), "")
@@ -169,6 +171,7 @@ def test_the_end_of_an_agent_commits_the_last_changes(world):
     mgt1.network("pass")
 
 
+@pytest.mark.usefixtures("short_leases")
 def test_without_etcd_the_copy_is_readable_and_says_how_old_it_is(world):
     (mgt1,) = world.collective(1)
     revision = fill(world, 20)

@@ -21,6 +21,7 @@ def run(*argv, **env):
 
 
 @pytest.mark.takes(25)
+@pytest.mark.essential
 def test_the_demo_shows_a_server_that_loses_power():
     build = os.path.dirname(os.path.abspath(shutil.which(AGENT)))
     path = ":".join([os.path.dirname(etcd_binary()), os.environ["PATH"]])

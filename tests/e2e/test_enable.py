@@ -7,9 +7,11 @@ import os
 import pytest
 
 import harness
-from harness.machine import Machine, why_not
+from harness.machine import Machine, require_machines
 from harness.netns import Wire
 from harness.wait import holds_for, wait_until
+
+pytestmark = pytest.mark.slow
 
 # As confluent's own unit has it; the stand-in does not notify systemd.
 UNIT = """
@@ -95,9 +97,7 @@ class Server(Machine):
 
 @pytest.fixture(name="machine")
 def make_machine():
-    reason = why_not()
-    if reason:
-        pytest.skip(reason)
+    require_machines()
     wire = Wire()
     machine = Server("mgt1", wire.host("mgt1"))
     try:

@@ -40,16 +40,25 @@ def test_who_watched_at_a_stopped_etcd_still_sees_a_member_go(world3):
 
 
 def test_compaction_under_a_paused_agent_makes_it_list_again(world):
-    members = world.collective(2)
-    members[1].stop()
-    for n in range(50):
-        world.etcd.put(world.key("foreign"), str(n))
-    world.etcd.delete(world.key("foreign"))
+    """Its connections are cut meanwhile, or the kernel would keep the events for it."""
+    mgt1, mgt2 = members = world.collective(2)
+    mgt1.run("nodedefine gone")
+    mgt2.knows(world.etcd.revision())
+    listings = mgt2.raw_show(True)["counters"]["listings"]
+    mgt2.stop()
+    mgt2.cut()
+    mgt1.run("noderemove gone")
+    mgt1.run("nodedefine new")
+    world.etcd.put(world.key("foreign"), "so that the compaction covers both")
     world.etcd.compact(world.etcd.revision())
-    members[1].cont()
+    mgt2.cont()
+    mgt2.knows(world.etcd.revision())
+    assert mgt2.raw_show(True)["counters"]["listings"] == listings + 1
+    assert mgt2.run("nodelist") == "new\n"
     world.settled(members)
 
 
+@pytest.mark.usefixtures("short_leases")
 def test_an_etcd_restored_from_an_older_state_is_noticed_and_reported(world):
     members = world.collective(2)
     etcd = world.cluster.members[0]
@@ -84,6 +93,7 @@ def test_an_etcd_restored_from_an_older_state_is_noticed_and_reported(world):
     assert members[0].collective("adopt").rc == 1, "there is nothing to adopt any more"
 
 
+@pytest.mark.usefixtures("short_leases")
 def test_an_etcd_that_was_replaced_is_never_silently_followed(world):
     members = world.collective(2)
     world.cluster.members[0].replace()

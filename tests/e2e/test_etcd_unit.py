@@ -5,9 +5,11 @@ import json
 
 import pytest
 
-from harness.machine import Machine, why_not
+from harness.machine import Machine, require_machines
 from harness.netns import Wire
 from harness.wait import wait_until
+
+pytestmark = pytest.mark.slow
 
 FOLDER = "/var/lib/collectived-etcd"
 # Debian's own etcd has the usual ports of the loopback address.
@@ -34,9 +36,7 @@ with socket.socket(socket.AF_UNIX) as s:
 
 @pytest.fixture(name="machine")
 def make_machine():
-    reason = why_not()
-    if reason:
-        pytest.skip(reason)
+    require_machines()
     wire = Wire()
     made = Machine("mgt1", wire.host("mgt1"))
     yield made.wait()

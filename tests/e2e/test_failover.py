@@ -85,6 +85,7 @@ def site3(one_site):
     one_site.alive().wipe()
 
 
+@pytest.mark.usefixtures("short_leases")
 def test_the_nodes_of_a_dead_member_are_spread_over_the_others(site3):
     site3.run("nodedefine mgt1-mgt3")
     site3.run("nodegroupdefine compute")
@@ -132,6 +133,7 @@ def test_each_node_goes_to_a_candidate_of_its_own_the_one_with_the_fewest_nodes(
                          "b6": "mgt3"})
 
 
+@pytest.mark.usefixtures("short_leases")
 def test_a_node_without_candidates_is_never_moved(site3):
     site3.run("nodedefine n1-n2 collective.manager=mgt2")
     site3.run("nodedefine n3 collective.managercandidates=mgt1 collective.manager=mgt2")
@@ -144,6 +146,7 @@ def test_a_node_without_candidates_is_never_moved(site3):
     assert site3.managers()["n1"] == "mgt2"
 
 
+@pytest.mark.usefixtures("short_leases")
 def test_orphans_are_told_everywhere_and_taken_when_a_candidate_returns(site3):
     site3.run("nodedefine n1-n4 collective.managercandidates=mgt2,mgt3 collective.manager=mgt3")
     site3.kill("mgt2")

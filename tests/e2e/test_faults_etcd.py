@@ -12,6 +12,7 @@ from harness.fleet import ROOM
 from harness.wait import holds_for, wait_until
 
 
+@pytest.mark.usefixtures("short_leases")
 def test_f10_with_one_etcd_of_three_gone_nodes_stay_and_still_can_move(world3, fleet):
     """F10: an etcd that does not lead dies; nobody notices, and a failover works without it."""
     members = world3.collective(3)
@@ -67,6 +68,7 @@ def test_f12_an_etcd_leader_that_was_stopped_prolongs_nothing_when_it_goes_on(wo
 
 
 @pytest.mark.timing
+@pytest.mark.usefixtures("short_leases")
 def test_f12_leases_that_end_though_their_owners_live_move_nothing(world, fleet):
     """F12: what such an etcd does, one lease at a time and then all at once."""
     members = world.collective(3)
@@ -85,6 +87,7 @@ def test_f12_leases_that_end_though_their_owners_live_move_nothing(world, fleet)
 
 
 @pytest.mark.takes(14)
+@pytest.mark.usefixtures("short_leases")
 def test_f13_without_etcds_quorum_nodes_are_read_and_nothing_moves_until_it_is_back(world3, fleet):
     """F13: two of three etcd die, and then a member. What is known stays readable and is marked as
     stale; within five seconds after etcd is back there is a leader, and then the dead one's nodes
@@ -146,6 +149,7 @@ def test_f14_an_etcd_whose_disk_is_slow_demotes_nobody(world3, fleet):
 
 
 @pytest.mark.takes(18)
+@pytest.mark.usefixtures("short_leases")
 def test_f26_without_space_in_etcd_moves_wait_and_say_so(site, fleet):
     """F26: etcd's alarm NOSPACE. The leader leads on; a member dies, and its nodes can't be moved; who
     wants to change something or to join is told the reason and the remedy; when there is space again
@@ -196,6 +200,7 @@ def test_f27_a_leader_that_dies_without_space_is_followed_when_there_is_some(sit
     assert nodes.spread_evenly(*others)
 
 
+@pytest.mark.usefixtures("short_leases")
 def test_f42_an_agent_that_starts_without_etcd_shows_old_managers_and_moves_none(world, fleet):
     """F42: a member starts with its copy on disk while etcd is away. It tells who manages what, as of
     then, and does nothing about it; with etcd back nothing moves either."""

@@ -19,6 +19,7 @@ def in_the_middle(world, fleet):
     return members, leader, nodes
 
 
+@pytest.mark.usefixtures("short_leases")
 def test_f30_a_leaders_lease_revoked_in_the_middle_of_a_failover(world, fleet):
     """F30: an administrator revokes the leader's lease. It stops at once, whoever leads next goes on;
     it may be the same one, with a new lease."""
@@ -32,6 +33,7 @@ def test_f30_a_leaders_lease_revoked_in_the_middle_of_a_failover(world, fleet):
     assert {m.by for m in report.moves} <= {leader.title, report.reigns[1].name}
 
 
+@pytest.mark.usefixtures("short_leases")
 def test_f31_the_leader_key_deleted_in_the_middle_of_a_failover(world, fleet):
     """F31: transactions that are on their way fail, a leader is elected, and goes on."""
     members, _, nodes = in_the_middle(world, fleet)
@@ -42,6 +44,7 @@ def test_f31_the_leader_key_deleted_in_the_middle_of_a_failover(world, fleet):
     assert len(report.reigns) == 2, report.reigns
 
 
+@pytest.mark.usefixtures("short_leases")
 def test_f31_the_leader_key_overwritten_in_the_middle_of_a_failover(world, fleet):
     """F31: while the key names nobody and hangs on no lease no node is moved; the leader puts it right
     and goes on."""

@@ -10,6 +10,7 @@ from harness.wait import holds_for, wait_until
 
 
 @pytest.mark.takes(13)
+@pytest.mark.usefixtures("short_leases")
 def test_f15_a_member_cut_off_from_one_etcd_in_silence_goes_to_another(lab, fleet):
     """F15: packets to one etcd vanish, each in turn. Everybody has quorum all the time; no node
     moves."""
@@ -26,6 +27,7 @@ def test_f15_a_member_cut_off_from_one_etcd_in_silence_goes_to_another(lab, flee
     assert len(nodes.unmoved().reigns) == 1, "leadership stayed"
 
 
+@pytest.mark.usefixtures("short_leases")
 def test_f16_a_leader_cut_off_from_all_of_etcd_lets_go_in_time(lab, fleet):
     """F16: it says that it leads no more before etcd ends its lease, and so before another one can
     lead; its nodes go to the others. (The gap is measured in test_faults_times.py.)"""
@@ -44,6 +46,7 @@ def test_f16_a_leader_cut_off_from_all_of_etcd_lets_go_in_time(lab, fleet):
 
 
 @pytest.mark.takes(15)
+@pytest.mark.usefixtures("short_leases")
 def test_f17_a_leader_that_hears_no_answers_does_nothing_twice(lab, fleet):
     """F17: in the middle of a failover what etcd answers is lost, what the leader asks arrives. So its
     transactions may be applied or not, and it can't know; the next leader completes the work."""
@@ -93,6 +96,7 @@ def test_f19_a_flapping_link_moves_nodes_once_at_most(lab, fleet):
 
 
 @pytest.mark.takes(37)
+@pytest.mark.usefixtures("short_leases")
 def test_f20_a_watch_that_is_silent_is_not_trusted(site, fleet):
     """F20: the watches of the leader stand, and nothing comes of them; all else works. When a member
     dies its nodes move all the same, within two periods of the pulse, which is put every 15 s."""

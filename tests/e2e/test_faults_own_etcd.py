@@ -22,6 +22,7 @@ INSTALLED = [["default"], ["3.5"], ["default", "3.5", "default"]]
 
 
 @pytest.mark.takes(30)
+@pytest.mark.usefixtures("short_leases")
 def test_f73_a_server_is_broken_in_each_state_of_etcds_membership(own_lab):
     site = own_lab(seed=SEED)
     journey = Journey(site, SEED, **({"seconds": SECONDS} if CHANGES else SHORT))
@@ -31,6 +32,7 @@ def test_f73_a_server_is_broken_in_each_state_of_etcds_membership(own_lab):
 @pytest.mark.skipif(not os.environ.get("FAULT_SWEEP"), reason="FAULT_SWEEP=1 runs it")
 @pytest.mark.parametrize("fault", FAULTS)
 @pytest.mark.parametrize("server", [1, 2, 3])
+@pytest.mark.usefixtures("short_leases")
 def test_f73_each_server_has_each_fault_in_every_state(own_lab, server, fault):
     """Each server, and each fault, meets each mix of versions."""
     site = own_lab(seed=SEED, installed=INSTALLED[(server + FAULTS.index(fault)) % len(INSTALLED)])

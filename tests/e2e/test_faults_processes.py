@@ -16,6 +16,7 @@ from harness.wirelab import Freezer
 POINTS = int(os.environ.get("FAULT_POINTS", "2"))
 
 
+@pytest.mark.usefixtures("short_leases")
 def test_f1_the_nodes_of_a_killed_leader_are_spread_over_the_others(world3, fleet):
     """F1: kill -9 of the leader. Another one leads, and its nodes are with the others."""
     members = world3.collective(3)
@@ -50,6 +51,7 @@ def test_f2_a_leader_that_ends_and_returns_within_its_ttl_moves_nothing(world, f
     nodes.unmoved()
 
 
+@pytest.mark.usefixtures("short_leases")
 def test_f2_the_nodes_of_a_leader_that_ends_for_good_move_when_its_lease_does(world, fleet):
     """F2: SIGTERM, and it does not come back."""
     members = world.collective(3)
@@ -61,6 +63,7 @@ def test_f2_the_nodes_of_a_leader_that_ends_for_good_move_when_its_lease_does(wo
     assert {m.source for m in report.moves} == {leader.title}
 
 
+@pytest.mark.usefixtures("short_leases")
 def test_f3_a_host_that_loses_power_stalls_nobody(lab, fleet):
     """F3: no connection is ended, nothing is answered any more. The others do not wait for TCP."""
     site = lab(etcds=3)
@@ -77,6 +80,7 @@ def test_f3_a_host_that_loses_power_stalls_nobody(lab, fleet):
 
 
 @pytest.mark.takes(22)
+@pytest.mark.usefixtures("short_leases")
 def test_f4_a_leader_stopped_while_it_moves_nodes_changes_nothing_when_it_goes_on(world3, fleet):
     """F4: SIGSTOP of the leader at random moments of a failover, SIGCONT when another one has led and
     completed it. What it had in its hands when it was stopped is not applied any more."""
@@ -106,6 +110,7 @@ def test_f4_a_leader_stopped_while_it_moves_nodes_changes_nothing_when_it_goes_o
     nodes.judged()
 
 
+@pytest.mark.usefixtures("short_leases")
 def test_f5_a_short_stop_moves_nothing(world, fleet):
     """F5: SIGSTOP of each member for a second, the leader included."""
     members = world.collective(3)
@@ -118,6 +123,7 @@ def test_f5_a_short_stop_moves_nothing(world, fleet):
     assert len(nodes.unmoved().reigns) == 1
 
 
+@pytest.mark.usefixtures("short_leases")
 def test_f6_a_virtual_machine_that_stands_still_finds_its_nodes_gone_and_says_why(lab, fleet):
     """F6: agent and etcd of one host are frozen beyond the TTL, and thawed. The agent takes note of
     the pause; nothing that it believed before is carried out."""
@@ -140,6 +146,7 @@ def test_f6_a_virtual_machine_that_stands_still_finds_its_nodes_gone_and_says_wh
 
 
 @pytest.mark.takes(14)
+@pytest.mark.usefixtures("short_leases")
 def test_f7_a_host_that_takes_etcds_leader_with_it_leaves_no_node_behind(lab, fleet):
     """F7: the host that both the leader and etcd's leader run on loses power."""
     site = lab(etcds=3, together=True)
@@ -157,6 +164,7 @@ def test_f7_a_host_that_takes_etcds_leader_with_it_leaves_no_node_behind(lab, fl
     nodes.judged()
 
 
+@pytest.mark.usefixtures("short_leases")
 def test_f51_nodes_whose_candidates_are_all_gone_are_orphans_until_one_returns(world, fleet):
     """F51: the manager is left as it was and the nodes are shown as orphaned; the first candidate that
     returns has them within a second."""

@@ -47,6 +47,7 @@ def test_hosts_reach_each_other_and_have_no_other_network(wire):
         assert sorted(name for _, name in host.run(socket.if_nameindex)) == ["lo", "wire"]
 
 
+@pytest.mark.usefixtures("short_leases")
 def test_a_link_that_is_down_takes_everything_and_comes_back(wire):
     a, b = wire.host("a"), wire.host("b")
     address = serve(b)

@@ -84,6 +84,7 @@ def test_a_node_follows_its_manager_and_requests_wait_for_it(servers, world):
     has(world, "mgt2", ["n2", "n3", "n4"])
 
 
+@pytest.mark.usefixtures("short_leases")
 def test_a_failover_feeds_only_the_difference(servers, world):
     servers[0].run("nodeattrib n1-n4 collective.managercandidates=mgt1,mgt2")
     has(world, "mgt1", ["n1", "n2"])
@@ -95,7 +96,6 @@ def test_a_failover_feeds_only_the_difference(servers, world):
     assert {name for path in changed for name in path.split()[-1].split(",")} == {"n3", "n4"}
 
 
-@pytest.mark.usefixtures("long_leases")
 def test_a_restart_of_either_program_ends_with_the_same_nodes(servers, world):
     program = world.hardware["mgt1"]
     has(world, "mgt1", ["n1", "n2"])
@@ -109,6 +109,7 @@ def test_a_restart_of_either_program_ends_with_the_same_nodes(servers, world):
     wait_until(lambda: with_consoles(program.nodes()) == ["n1", "n2"], SOON, "consoles")
 
 
+@pytest.mark.usefixtures("short_leases")
 def test_without_quorum_power_stays_and_consoles_end(servers, world):
     has(world, "mgt1", ["n1", "n2"])
     wait_until(lambda: with_consoles(world.hardware["mgt1"].nodes()) == ["n1", "n2"], SOON, "consoles")

@@ -183,6 +183,7 @@ def attention(member):
 
 
 @pytest.mark.takes(60)
+@pytest.mark.usefixtures("short_leases")
 def test_f90_of_three_servers_one_has_a_full_disk(etcd_disk, own_site):
     site = own_site()
     mgt1, token = site.found()
@@ -222,6 +223,7 @@ def test_f90_of_three_servers_one_has_a_full_disk(etcd_disk, own_site):
 
 
 @pytest.mark.takes(40)
+@pytest.mark.usefixtures("short_leases")
 def test_f91_a_single_server_with_a_full_disk_says_why_nothing_can_be_changed(etcd_disk, own_site):
     mgt1 = own_site().agent("mgt1", name="mgt1", start=False)
     disk = etcd_disk(mgt1)

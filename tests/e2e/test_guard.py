@@ -162,6 +162,7 @@ def make_guarded(world, request):
 
 
 @pytest.mark.parametrize("fault", ["kill", "stop", "cut", "cut and deaf"])
+@pytest.mark.usefixtures("short_leases")
 def test_consoles_end_before_the_lease_does(world, guarded, fault):
     """The agent is killed, hangs, or is cut off from etcd; or it is cut off, and the program takes no requests."""
     wait_until(lambda: guarded.console() and guarded.is_armed(), 15, "the program to have a console")
@@ -185,7 +186,6 @@ def test_consoles_end_before_the_lease_does(world, guarded, fault):
     assert guarded.gone < ended
 
 
-@pytest.mark.usefixtures("long_leases")
 def test_an_agent_that_is_started_again_keeps_the_consoles(guarded):
     """As with an upgrade."""
     wait_until(lambda: guarded.console() and guarded.is_armed(), 15, "the program to have a console")

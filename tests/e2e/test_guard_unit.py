@@ -6,9 +6,11 @@ import re
 import pytest
 
 from harness.guard import FORMAT, boottime
-from harness.machine import Machine, why_not
+from harness.machine import Machine, require_machines
 from harness.netns import Wire
 from harness.wait import wait_until
+
+pytestmark = pytest.mark.slow
 
 # In place of confluent: as its own user, with a helper, and started again when it ends.
 PROGRAM = """[Service]
@@ -27,9 +29,7 @@ send($guard, pack("a20lq", "{FORMAT.decode()}", 0, $ARGV[0]), 0) or die $!;
 
 @pytest.fixture(name="machine")
 def make_machine():
-    reason = why_not()
-    if reason:
-        pytest.skip(reason)
+    require_machines()
     wire = Wire()
     made = Machine("mgt1", wire.host("mgt1"))
     yield made.wait()

@@ -97,6 +97,7 @@ def test_a_console_comes_back_after_its_manager_was_lost(world):
 
 
 @pytest.mark.timing
+@pytest.mark.usefixtures("short_leases")
 def test_a_member_without_a_program_says_what_is_missing(world):
     world.options["hardware"] = {"socket": "/nonexistent/api.sock"}
     members = world.collective(2)
@@ -110,6 +111,7 @@ def test_a_member_without_a_program_says_what_is_missing(world):
 
 
 @pytest.mark.parametrize("limit", [10, pytest.param(2.5, marks=pytest.mark.timing)], ids=["ends", "at_once"])
+@pytest.mark.usefixtures("short_leases")
 def test_an_agent_stops_with_a_console_and_a_watch_open(world, limit):
     """Open requests have 3 seconds to be answered. These two are ended."""
     members = with_programs(world, "--any")

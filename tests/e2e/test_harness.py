@@ -5,9 +5,11 @@ import time
 
 import pytest
 
+from harness.agent import Died
 from harness.echo import echo
 from harness.etcd import EtcdCluster
 from harness.fleet import Recorder
+from harness.load import Writer
 from harness.proxy import Network
 from harness.wait import Timeout, wait_until
 
@@ -152,3 +154,26 @@ def test_the_recorder_goes_on_behind_what_was_compacted(world):
         recorder.wait(lambda: recorder.counts["mgt3"] == 1, 10, "the next event")
     finally:
         recorder.close()
+
+
+def test_a_mistake_in_a_condition_ends_the_wait():
+    with pytest.raises(KeyError):
+        wait_until(lambda: {}["quorum"], 5, "a key that does not exist")
+
+
+def test_an_agent_that_has_died_ends_the_wait(world):
+    agent = world.agent("mgt1")
+    agent.process.popen.kill()
+    agent.process.wait(10)
+    with pytest.raises(Died):
+        wait_until(agent.is_active, 5, "a dead agent to be active")
+    agent.process.expected_exit = True
+
+
+def test_the_time_after_the_last_write_is_a_gap():
+    writer = Writer(lambda number: None)
+    writer.close()
+    writer.kept = {1: writer.ended - 12, 2: writer.ended - 11}
+    writer.assert_gap(11.5)
+    with pytest.raises(AssertionError, match="for 11.0 s"):
+        writer.assert_gap(10)

@@ -14,6 +14,7 @@ from harness.wire import Session
 
 
 @pytest.mark.parametrize("pause", [0.2, 0.6, 0.9, 1.2, 1.4])
+@pytest.mark.usefixtures("short_leases")
 def test_a_member_that_joins_elsewhere_ends_when_told_to_in_the_middle(world, pause):
     mgt1, _ = world.found()
     other = world.agent("other", start=False, name="mgt9", proxied=False)
@@ -51,6 +52,7 @@ while time.monotonic() < end:
 
 
 @pytest.mark.timing
+@pytest.mark.usefixtures("short_leases")
 def test_strangers_that_send_much_do_not_hold_the_agent_up(world):
     if os.getuid() != 0:
         pytest.skip("becoming somebody else needs root")
@@ -103,6 +105,7 @@ def join_held_up(joiner, member, token):
     return command
 
 
+@pytest.mark.usefixtures("short_leases")
 def test_a_joiner_killed_while_it_looks_at_etcd_keeps_nothing_of_the_bundle(site):
     world = site(etcds=1, tls="server")
     mgt1, token = world.found()
@@ -123,6 +126,7 @@ def test_a_joiner_killed_while_it_looks_at_etcd_keeps_nothing_of_the_bundle(site
     assert not kept()
 
 
+@pytest.mark.usefixtures("short_leases")
 def test_a_membership_that_cannot_be_taken_up_is_not_replaced_by_a_new_collective(site):
     world = site(etcds=1, auth=True)
     mgt1, token = world.found()
@@ -172,6 +176,7 @@ def test_foreign_keys_take_no_members_place(world):
 
 @pytest.mark.parametrize("field, value", [
     ("role", "nonvoting"), ("key", "sha256:" + 64 * "0"), ("address", "192.0.2.1"), ("port", 1)])
+@pytest.mark.usefixtures("short_leases")
 def test_a_record_that_was_edited_or_copied_is_nobodys(world, field, value):
     members = world.collective(2)
     good = world.etcd.get(world.key("members/mgt2")).value

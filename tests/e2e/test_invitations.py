@@ -127,6 +127,7 @@ def test_an_invitation_survives_its_inviters_restart(world):
     assert joiner.join(mgt1, token).rc == 0
 
 
+@pytest.mark.usefixtures("short_leases")
 def test_without_quorum_nobody_is_invited(world):
     (mgt1,) = world.collective(1)
     token = mgt1.invite("waits")

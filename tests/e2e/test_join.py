@@ -155,6 +155,7 @@ def bad_handshake(port, kind):
                 pass
 
 
+@pytest.mark.usefixtures("short_leases")
 def test_a_good_join_succeeds_amid_ten_thousand_bad_handshakes(world):
     mgt1, token = world.found()
     joiner = world.agent("mgt2")
@@ -218,6 +219,7 @@ def test_a_server_that_never_answers_is_given_up_on(world):
         assert time.monotonic() - began < 45
 
 
+@pytest.mark.usefixtures("short_leases")
 def test_a_joiner_that_cannot_reach_etcd_is_told_and_stays_as_it_was(world):
     mgt1, token = world.found()
     joiner = world.agent("mgt2")
@@ -260,6 +262,7 @@ def test_the_former_configuration_is_kept_in_a_dated_folder_that_the_log_names(w
         assert os.path.join(joiner.config_dir, os.path.dirname(kept[0])) in joiner.text
 
 
+@pytest.mark.usefixtures("short_leases")
 def test_inviting_a_name_again_replaces_its_stale_entry(world):
     mgt1, mgt2 = world.collective(2)
     old = world.etcd.get(world.key("members/mgt2"))

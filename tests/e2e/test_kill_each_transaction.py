@@ -266,6 +266,7 @@ def test_f50_a_leader_killed_at_every_transaction_of_a_rebalancing(world, fleet)
 
 @pytest.mark.timing
 @pytest.mark.takes(60)
+@pytest.mark.usefixtures("short_leases")
 def test_f50_a_leader_killed_at_every_transaction_of_ten_thousand_nodes(
         world, fleet, record_property):
     """F50: the same with 10,000 nodes, each with candidates of its own."""

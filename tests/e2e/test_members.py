@@ -23,6 +23,7 @@ def test_an_active_member_is_not_deleted_nor_an_unknown_one(trio):
     assert page.err == "nosuch is not a recognized collective member\n"
 
 
+@pytest.mark.usefixtures("short_leases")
 def test_an_offline_member_is_deleted_and_out_for_good(world):
     mgt1, mgt2 = world.collective(2)
     mgt2.kill()
@@ -47,6 +48,7 @@ def test_an_offline_member_is_deleted_and_out_for_good(world):
     assert touched == [], "a deleted member writes nothing"
 
 
+@pytest.mark.usefixtures("short_leases")
 def test_a_member_deleted_while_it_runs_resigns(world):
     """Its record is taken away by hand: the command refuses to delete an active member."""
     mgt1, mgt2 = world.collective(2)
@@ -56,6 +58,7 @@ def test_a_member_deleted_while_it_runs_resigns(world):
     assert mgt1.collective("invite", "x").rc == 1
 
 
+@pytest.mark.usefixtures("short_leases")
 def test_delete_is_refused_without_quorum(world):
     mgt1, mgt2 = world.collective(2)
     mgt2.kill()
@@ -80,6 +83,7 @@ def reinstalled(world, old, title):
     return new
 
 
+@pytest.mark.usefixtures("short_leases")
 def test_a_reinstalled_member_comes_back_with_its_four_files(world):
     mgt1, mgt2 = world.collective(2)
     for name in KEEP:
@@ -93,6 +97,7 @@ def test_a_reinstalled_member_comes_back_with_its_four_files(world):
     assert token, "it invites as any member"
 
 
+@pytest.mark.usefixtures("short_leases")
 def test_the_founder_comes_back_with_its_four_files_too(world):
     mgt1, mgt2 = world.collective(2)
     mgt1.kill()
@@ -101,6 +106,7 @@ def test_the_founder_comes_back_with_its_four_files_too(world):
     world.settled([mgt2, new])
 
 
+@pytest.mark.usefixtures("short_leases")
 def test_another_key_in_its_place_is_told_to_redo_the_invitation(world):
     mgt1, mgt2 = world.collective(2)
     mgt2.kill()
@@ -222,6 +228,7 @@ def test_the_registry_holds_no_secret(world):
             assert record["key"].startswith("sha256:")
 
 
+@pytest.mark.usefixtures("short_leases")
 def test_the_log_names_who_comes_and_goes_once(world):
     mgt1, mgt2, mgt3 = world.collective(3)
     mgt2.process.wait_for_line("registry: mgt3 is active, at 127.0.0.1", 5)
@@ -297,6 +304,7 @@ def secret(agent, node):
     return agent.collective("secret", "get", node, SECRET)
 
 
+@pytest.mark.usefixtures("short_leases")
 def test_a_deleted_member_follows_nothing_new_and_gives_no_secret_out(world):
     mgt1, mgt2 = world.collective(2)
     change(mgt1, "create", "/noderange/", name="n1", **{SECRET: "old password"})
@@ -331,6 +339,7 @@ def test_a_deleted_member_follows_nothing_new_and_gives_no_secret_out(world):
     assert secret(mgt2, "n2").out == "new password\n"
 
 
+@pytest.mark.usefixtures("short_leases")
 def test_an_agent_that_went_on_after_its_deletion_stops_when_it_is_newer(world):
     """Of version 0.1.0, whose copy is past the deletion: nothing tells of that any more."""
     mgt1, mgt2 = world.collective(2)
@@ -383,6 +392,7 @@ def test_a_ca_that_the_administrator_keeps_in_the_state_folder_stays(site):
     wait_until(mgt1.is_active, 15, "it to be active")
 
 
+@pytest.mark.usefixtures("short_leases")
 def test_delete_says_what_becomes_of_the_nodes_and_the_keys(world):
     mgt1, mgt2 = world.collective(2)
     change(mgt1, "create", "/noderange/", name="n1-n4", **{

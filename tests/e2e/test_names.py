@@ -27,6 +27,7 @@ def member(site):
 
 
 @pytest.mark.takes(12)
+@pytest.mark.usefixtures("short_leases")
 def test_a_silent_name_server_costs_neither_the_lease_nor_leadership(member):
     mgt1, names = member
     since = mgt1.world.etcd.revision()

@@ -3,6 +3,8 @@
 import json
 import re
 
+import pytest
+
 from harness.agent import run_command
 from harness.etcd import SMALL
 from harness.wait import wait_until
@@ -134,6 +136,7 @@ def test_entries_of_one_batch_are_one_line(world):
     assert summed["nodes"] == 63 and summed["fence"] == "12"
 
 
+@pytest.mark.usefixtures("short_leases")
 def test_history_is_told_in_pieces_and_known_after_a_restart(world):
     mgt1 = founded(world)
     for number in range(450):

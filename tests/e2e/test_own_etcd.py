@@ -32,7 +32,7 @@ Active collective members:
 """
 
 
-@pytest.fixture(name="installed", params=INSTALLED)
+@pytest.fixture(name="installed", params=["3.4", *(pytest.param(kind, marks=pytest.mark.slow) for kind in ("3.5", "mixed"))])
 def choose_installed(request):
     return INSTALLED[request.param]
 
@@ -74,6 +74,8 @@ def delete(site, leaving, others):
 
 
 @pytest.mark.takes(25)
+@pytest.mark.usefixtures("short_leases")
+@pytest.mark.essential
 def test_f60_three_servers_go_on_without_their_founder(own_lab, fleet, installed):
     site = own_lab(installed=installed)
     mgt1, mgt2, mgt3 = (site.agent(f"mgt{n}", name=f"mgt{n}") for n in (1, 2, 3))
@@ -112,7 +114,7 @@ def test_without_an_etcd_on_the_server_one_sentence_names_the_package(own_site):
     wait_until(lambda: mgt1.collective("invite", "mgt2").rc == 0, 20, "the installed etcd to be found")
 
 
-@pytest.mark.parametrize("installed", ["3.4", "3.5"], indirect=True)
+@pytest.mark.parametrize("installed", ["3.4", pytest.param("3.5", marks=pytest.mark.slow)], indirect=True)
 def test_a_watch_on_which_nothing_happens_is_told_so(own_site, installed):
     """etcd says nothing for ten minutes unless its configuration wants it, in the words of its version."""
     mgt1, _ = own_site(installed=installed).found()
@@ -123,6 +125,7 @@ def test_a_watch_on_which_nothing_happens_is_told_so(own_site, installed):
 
 
 @pytest.mark.takes(20)
+@pytest.mark.usefixtures("short_leases")
 def test_f61_of_two_servers_only_the_first_one_is_needed(own_site):
     site = own_site()
     mgt1, mgt2 = site.grown(2)
@@ -143,6 +146,7 @@ def test_f61_of_two_servers_only_the_first_one_is_needed(own_site):
 
 
 @pytest.mark.takes(100)
+@pytest.mark.usefixtures("short_leases")
 def test_f62_etcd_grows_to_five_and_back_while_nodes_are_defined(own_lab):
     site = own_lab(installed=["default"] * 2 + ["3.5"] * 3, etcd={"voters": 5})
     members, load = started_with(site, 5, wanted=5)
@@ -242,7 +246,8 @@ def admitted(files, url):
 
 
 @pytest.mark.takes(20)
-@pytest.mark.parametrize("installed", ["3.4", "3.5"], indirect=True)
+@pytest.mark.parametrize("installed", ["3.4", pytest.param("3.5", marks=pytest.mark.slow)], indirect=True)
+@pytest.mark.usefixtures("short_leases")
 def test_f65_a_deleted_member_is_refused_by_etcd_with_its_own_files(own_site, installed):
     site = own_site(installed=installed)
     mgt1, mgt2, mgt3 = site.grown(3)
@@ -265,6 +270,7 @@ def test_f65_a_deleted_member_is_refused_by_etcd_with_its_own_files(own_site, in
 
 
 @pytest.mark.takes(25)
+@pytest.mark.usefixtures("short_leases")
 def test_a_server_that_is_deleted_may_be_the_only_one_with_the_database(own_site):
     """Its agent was stopped, as `collective delete` wants it; its etcd goes on until another one has taken over."""
     site = own_site()
@@ -287,6 +293,7 @@ BROKEN = "#!/bin/sh\n[ \"$1\" = --version ] && exec /usr/bin/etcd --version\nexi
 
 
 @pytest.mark.parametrize("program", [None, BROKEN], ids=["none", "broken"])
+@pytest.mark.usefixtures("short_leases")
 def test_the_only_server_that_can_keep_the_database_is_not_deleted(own_site, program):
     site = own_site()
     mgt1, token = site.found()
@@ -308,6 +315,7 @@ def test_the_only_server_that_can_keep_the_database_is_not_deleted(own_site, pro
 
 
 @pytest.mark.takes(25)
+@pytest.mark.usefixtures("short_leases")
 def test_f66_a_reinstalled_member_gets_a_new_etcd_with_its_four_files(own_site):
     """The files are from when there were two servers, and one of them kept the database."""
     site = own_site()
@@ -331,6 +339,7 @@ def test_f66_a_reinstalled_member_gets_a_new_etcd_with_its_four_files(own_site):
 
 
 @pytest.mark.takes(25)
+@pytest.mark.usefixtures("short_leases")
 def test_f67_a_founder_that_has_lost_its_disk_founds_nothing(own_site):
     """It is the first one back after a power cut, and its configuration is from a backup."""
     site = own_site()
@@ -355,6 +364,7 @@ def test_f67_a_founder_that_has_lost_its_disk_founds_nothing(own_site):
 
 
 @pytest.mark.takes(40)
+@pytest.mark.usefixtures("short_leases")
 def test_f68_a_power_cut_of_all_servers_is_survived_in_any_order_of_return(own_site, installed):
     site = own_site(installed=installed)
     members, load = started_with(site)
@@ -381,6 +391,7 @@ def test_f68_a_power_cut_of_all_servers_is_survived_in_any_order_of_return(own_s
 
 
 @pytest.mark.takes(35)
+@pytest.mark.usefixtures("short_leases")
 def test_f69_servers_that_come_back_with_other_addresses_are_found(own_site):
     site = own_site()
     members, load = started_with(site)
@@ -396,6 +407,7 @@ def test_f69_servers_that_come_back_with_other_addresses_are_found(own_site):
 
 
 @pytest.mark.takes(75)
+@pytest.mark.usefixtures("short_leases")
 def test_a_network_of_containers_leads_to_no_other_server(own_lab):
     """The switch is slower than a server after a power cut, so the network of its containers is all that it has."""
     site = own_lab()
@@ -469,6 +481,7 @@ def test_f71_agent_and_etcd_live_apart(own_site):
 
 
 @pytest.mark.takes(25)
+@pytest.mark.usefixtures("short_leases")
 def test_f72_a_founder_that_is_cut_off_takes_no_writes(own_lab):
     site = own_lab()
     members = site.grown(3)

@@ -11,7 +11,7 @@ import pytest
 
 from harness import detached
 from harness.own import COMMAND_TIMEOUT
-from harness.released import programs, use_released
+from harness.released import use_released
 from harness.standin import StandIn
 from harness.wait import wait_until
 
@@ -191,6 +191,7 @@ def test_a_server_without_etcd_joins_and_is_told_what_to_install(own_site):
     mgt2.run("nodedefine n1")
 
 
+@pytest.mark.slow
 def test_a_server_whose_etcd_is_too_old_is_named(own_site):
     site = own_site(installed=["3.5", "default"])
     mgt1, token = site.found()
@@ -201,9 +202,9 @@ def test_a_server_whose_etcd_is_too_old_is_named(own_site):
     wait_until(lambda: "mgt2 can't keep the database" in mgt1.collective("show").err, 20, "show to name mgt2")
 
 
+@pytest.mark.slow
+@pytest.mark.usefixtures("short_leases")
 def test_a_member_of_release_0_1_is_told_to_upgrade(own_site):
-    if not programs():
-        pytest.skip("release 0.1.0 is not at hand: RELEASED is not set")
     site = own_site()
     mgt1, token = site.found()
     mgt2 = use_released(site.agent("mgt2", start=False))
@@ -215,6 +216,7 @@ def test_a_member_of_release_0_1_is_told_to_upgrade(own_site):
     assert mgt1.raw_show()["offline"] == []
 
 
+@pytest.mark.usefixtures("short_leases")
 def test_the_command_for_the_firewall_opens_what_a_join_needs(own_lab):
     """Until then nothing has changed."""
     site = own_lab()
@@ -239,6 +241,7 @@ def test_the_command_for_the_firewall_opens_what_a_join_needs(own_lab):
     site.settled([mgt1, mgt2])
 
 
+@pytest.mark.usefixtures("short_leases")
 def test_a_database_out_of_reach_is_named_before_anything_has_changed(own_lab):
     """The member that is asked does not keep it."""
     site = own_lab()
@@ -287,6 +290,7 @@ def test_a_server_with_nodes_keeps_them_until_it_may_discard_them(own_site):
 
 
 @pytest.mark.takes(45)
+@pytest.mark.usefixtures("short_leases")
 def test_the_survivor_of_a_lost_collective_keeps_its_nodes_too(own_site):
     """It still remembers the others as members that are there."""
     site = own_site()
@@ -303,6 +307,7 @@ def test_the_survivor_of_a_lost_collective_keeps_its_nodes_too(own_site):
     assert answer.rc == 0 and "dumped 4 nodes" in answer.out, answer
 
 
+@pytest.mark.usefixtures("short_leases")
 def test_a_server_that_has_lost_its_nodes_is_told_how_to_join(own_site):
     """It was reinstalled with the files of a collective that had no other server."""
     site = own_site()
@@ -345,6 +350,7 @@ def test_a_server_whose_etcd_others_need_has_to_be_deleted_before_it_joins_anoth
 
 @pytest.mark.takes(25)
 @pytest.mark.parametrize("away", ["etcd", "mgt2"])
+@pytest.mark.usefixtures("short_leases")
 def test_a_collective_that_is_away_for_a_moment_keeps_the_server_with_its_database(own_site, away):
     """It has no nodes, so nothing else would stop the join."""
     site = own_site()

@@ -7,9 +7,11 @@ from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
-from harness.machine import Machine, why_not
+from harness.machine import Machine, require_machines
 from harness.netns import Wire
 from harness.wait import wait_until
+
+pytestmark = pytest.mark.slow
 
 NOT_ENABLED = "Collective mode not enabled on this system\n"
 
@@ -46,9 +48,7 @@ class Servers:
 
 @pytest.fixture(name="servers")
 def make_servers():
-    reason = why_not()
-    if reason:
-        pytest.skip(reason)
+    require_machines()
     made = Servers()
     yield made
     made.close()
@@ -76,6 +76,7 @@ def works(machine):
 
 
 @pytest.mark.takes(60)
+@pytest.mark.usefixtures("short_leases")
 def test_three_servers_need_no_etcd_to_be_set_up(servers):
     mgt1, mgt2, mgt3 = servers.switch_on("mgt1", "mgt2", "mgt3")
     # Debian's own etcd has the usual ports of 127.0.0.1, as after its installation
@@ -120,6 +121,7 @@ Active collective members:
 
 
 @pytest.mark.takes(60)
+@pytest.mark.usefixtures("short_leases")
 def test_f93_all_servers_move_into_another_network(servers):
     """No etcd finds another one there. The agents do, by the names of the servers."""
     names = ("mgt1", "mgt2", "mgt3")

@@ -13,10 +13,11 @@ from harness import detached
 from harness.etcd import EtcdCluster
 from harness.load import Writer
 from harness.own import OwnSite
-from harness.released import programs, use_released
+from harness.released import use_released
 from harness.wait import wait_until
 
 MIGRATION, MOVED = "etcd/migration", "etcd/moved"
+MOVE_GAP = 30  # seconds: writes are refused from the start of a migration until all members have switched
 PAGE = os.path.join(os.path.dirname(__file__), "..", "..", "docs", "operation.md")
 OWN = "The collective runs its own etcd now, which begins on {}\n"
 EXTERNAL = "The collective has moved to the etcd in collective.conf\n"
@@ -141,6 +142,7 @@ def prepared(members):
 
 
 @pytest.mark.takes(60)
+@pytest.mark.essential
 def test_there_and_back_under_load(moving):
     site = moving()
     members = site.collective(3)
@@ -174,6 +176,7 @@ def test_there_and_back_under_load(moving):
     wait_until(lambda: len(writer.kept) > kept + 5, 20, "further writes")
     judge(members, writer)
     site.seen(f"nothing could be defined for {writer.longest_gap():.1f} s at most")
+    writer.assert_gap(MOVE_GAP)
     wait_until(lambda: not any(m.etcd.running for m in members), 30, "the members' own etcd to be ended")
     for member in members:
         assert [n for n in os.listdir(member.etcd_path()) if n.startswith("data")] != ["data"]
@@ -393,7 +396,7 @@ def test_an_etcd_that_was_left_is_not_used_again(moving):
 
 
 @pytest.mark.takes(20)
-@pytest.mark.skipif(not programs(), reason="release 0.1.0 is not at hand")
+@pytest.mark.slow
 def test_a_member_of_release_0_1_is_named(moving):
     site = moving()
     mgt1, token = site.found()

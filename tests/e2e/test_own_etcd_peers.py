@@ -46,6 +46,7 @@ def knows_the_others(member, others):
 
 
 @pytest.mark.takes(25)
+@pytest.mark.usefixtures("short_leases")
 def test_a_reinstalled_server_with_old_files_asks_the_others(own_site):
     site = own_site()
     members = site.grown(3)
@@ -62,6 +63,7 @@ def test_a_reinstalled_server_with_old_files_asks_the_others(own_site):
 
 
 @pytest.mark.takes(25)
+@pytest.mark.usefixtures("short_leases")
 def test_a_server_that_was_off_for_long_asks_the_others(own_site):
     """It has its copy of the database and an old registry, but etcd is elsewhere."""
     site = own_site()
@@ -77,6 +79,7 @@ def test_a_server_that_was_off_for_long_asks_the_others(own_site):
 
 
 @pytest.mark.takes(25)
+@pytest.mark.usefixtures("short_leases")
 def test_a_deleted_server_with_old_files_hears_that_it_was_deleted(own_site):
     site = own_site()
     members = site.grown(3)
@@ -134,6 +137,7 @@ def rescue(member, others):
 
 @pytest.mark.takes(60)
 @pytest.mark.parametrize("at_once", [True, False], ids=["rescued-server-is-there", "rescued-server-is-away"])
+@pytest.mark.usefixtures("short_leases")
 def test_two_servers_that_return_after_a_rescue_give_up_the_old_etcd(own_site, at_once):
     """Together they are its majority, so it answers them."""
     site = own_site()

@@ -19,7 +19,7 @@ from harness.wait import wait_until
 INSTALLED = {"3.4": ["default"], "3.5": ["3.5"]}
 
 
-@pytest.fixture(name="installed", params=INSTALLED)
+@pytest.fixture(name="installed", params=["3.4", pytest.param("3.5", marks=pytest.mark.slow)])
 def choose_installed(request):
     return INSTALLED[request.param]
 
@@ -71,6 +71,8 @@ def judge_rescued(site, before, load, killed_at):
 
 
 @pytest.mark.takes(45)
+@pytest.mark.usefixtures("short_leases")
+@pytest.mark.essential
 def test_f80_one_of_three_servers_goes_on_alone(own_site, installed):
     site = own_site(installed=installed)
     members = site.grown(3)
@@ -104,6 +106,7 @@ def test_f80_one_of_three_servers_goes_on_alone(own_site, installed):
 
 
 @pytest.mark.takes(40)
+@pytest.mark.usefixtures("short_leases")
 def test_f81_the_second_of_two_servers_goes_on_alone(own_site, installed):
     """It has a learner, which never decides anything. That of 3.4 makes no snapshot."""
     site = own_site(installed=installed)
@@ -128,6 +131,7 @@ def test_f81_the_second_of_two_servers_goes_on_alone(own_site, installed):
 
 
 @pytest.mark.takes(60)
+@pytest.mark.usefixtures("short_leases")
 def test_f82_servers_that_were_given_up_do_not_form_the_former_etcd_again(own_site):
     """They return together, and would be the majority there. One has lost its copy of the registry, too."""
     site = own_site()
@@ -155,6 +159,7 @@ def test_f82_servers_that_were_given_up_do_not_form_the_former_etcd_again(own_si
 
 
 @pytest.mark.takes(60)
+@pytest.mark.usefixtures("short_leases")
 def test_f83_a_rescue_that_is_interrupted_goes_on(own_site):
     """The server loses power again and again, each time a little later."""
     site = own_site()
@@ -184,6 +189,7 @@ def test_f83_a_rescue_that_is_interrupted_goes_on(own_site):
 
 
 @pytest.mark.takes(60)
+@pytest.mark.usefixtures("short_leases")
 def test_f84_a_snapshot_is_enough(own_site, installed):
     """All servers are lost. One is installed anew with its four files, and has a snapshot that was kept elsewhere."""
     site = own_site(installed=installed)
@@ -220,6 +226,7 @@ def test_f84_a_snapshot_is_enough(own_site, installed):
 
 
 @pytest.mark.takes(60)
+@pytest.mark.usefixtures("short_leases")
 def test_f85_a_survivor_that_was_only_cut_off(own_lab):
     """The others still worked. Two etcds with different contents must not stay."""
     site = own_lab()
@@ -243,6 +250,7 @@ def test_f85_a_survivor_that_was_only_cut_off(own_lab):
 
 
 @pytest.mark.takes(40)
+@pytest.mark.usefixtures("short_leases")
 def test_f86_a_snapshot_that_is_damaged_changes_nothing(own_site):
     site = own_site()
     mgt1, mgt2 = site.grown(2)
@@ -295,6 +303,7 @@ def test_f87_a_snapshot_that_cant_be_written_is_told_and_tried_again(own_site, t
 
 
 @pytest.mark.takes(50)
+@pytest.mark.usefixtures("short_leases")
 def test_f88_all_servers_lose_power_and_one_returns(own_site, installed):
     """Its etcd has no quorum from its start on, so it answers nothing at all."""
     site = own_site(installed=installed)
@@ -316,6 +325,7 @@ def test_f88_all_servers_lose_power_and_one_returns(own_site, installed):
 
 
 @pytest.mark.takes(60)
+@pytest.mark.usefixtures("short_leases")
 def test_f95_all_servers_have_lost_the_data_of_etcd(own_site, tmp_path):
     """Without a snapshot either: the agents' copies of the nodes are left, as docs/trouble.md says."""
     site = own_site()
@@ -346,6 +356,7 @@ def test_f95_all_servers_have_lost_the_data_of_etcd(own_site, tmp_path):
 
 
 @pytest.mark.takes(40)
+@pytest.mark.usefixtures("short_leases")
 def test_data_that_are_later_than_the_bundle_are_rescued(own_site):
     """cfg/collective was put back from a backup that is older than the last rescue."""
     def epoch():
@@ -391,10 +402,9 @@ def make_waiting(own_site, tmp_path):
         with open(os.open(tmp_path / name, os.O_WRONLY | os.O_CREAT, 0o755), "w", encoding="ascii") as f:
             f.write(text)
     mgt3.use_programs(str(tmp_path))
-    # not patiently: etcd is never ready
-    answer = Agent.collective(mgt3, "rescue", "-y", "--lost", "mgt1,mgt2")
+    answer = mgt3.collective("rescue", "-y", "--lost", "mgt1,mgt2")
     assert answer.rc == 1 and "the data are restored, but etcd can't be started" in answer.err, answer
-    answer = Agent.collective(mgt3, "rescue")
+    answer = mgt3.collective("rescue")
     assert answer.rc == 1 and "etcd is started as soon as that is possible" in answer.err, answer
     return site, mgt1, mgt2, mgt3
 
@@ -415,6 +425,7 @@ def test_f96_a_rescue_that_waits_gives_way_to_a_later_one(waiting):
 
 @pytest.mark.takes(60)
 @pytest.mark.parametrize("off", [False, True], ids=["on", "off"])
+@pytest.mark.usefixtures("short_leases")
 def test_f97_a_rescue_that_waits_ends_when_the_majority_is_back(waiting, off):
     """It was repaired, and works; the survivor was on all the time, or comes later."""
     site, mgt1, mgt2, mgt3 = waiting
@@ -434,6 +445,7 @@ def test_f97_a_rescue_that_waits_ends_when_the_majority_is_back(waiting, off):
 
 
 @pytest.mark.takes(40)
+@pytest.mark.usefixtures("short_leases")
 def test_f98_a_misspelt_snapshot_does_not_end_a_rescue_that_waits(waiting):
     _, _, _, mgt3 = waiting
     answer = mgt3.collective("rescue", "-y", "--snapshot", "nonsense")
@@ -445,6 +457,7 @@ def test_f98_a_misspelt_snapshot_does_not_end_a_rescue_that_waits(waiting):
 
 
 @pytest.mark.takes(60)
+@pytest.mark.usefixtures("short_leases")
 def test_f99_a_deleted_server_carries_out_no_rescue(waiting):
     """It was switched off while it waited, and the others were repaired."""
     site, mgt1, mgt2, mgt3 = waiting
@@ -461,6 +474,7 @@ def test_f99_a_deleted_server_carries_out_no_rescue(waiting):
 
 
 @pytest.mark.takes(80)
+@pytest.mark.usefixtures("short_leases")
 def test_f89_the_survivor_that_has_more_is_named(own_site):
     site = own_site(etcd={"voters": 5})
     members = site.grown(5)

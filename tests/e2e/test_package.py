@@ -8,9 +8,11 @@ import re
 import pytest
 
 from harness import released
-from harness.machine import Machine, why_not
+from harness.machine import Machine, require_machines
 from harness.netns import Wire
 from harness.wait import wait_until
+
+pytestmark = pytest.mark.slow
 
 CONFIGURATION = "etcd: { allow_loopback = true; };\n"
 PAGES = ["collective.1", "collective.conf.5", "collectived.8", "noderange.5", "nodeattributes.5",
@@ -32,9 +34,7 @@ KEYS = ["privkey.pem", "srvcert.pem", "cfg/collective", "cfg/myname"]
 @pytest.fixture(name="boot")
 def make_boot():
     """Boots machines."""
-    reason = why_not()
-    if reason:
-        pytest.skip(reason)
+    require_machines()
     wire, machines = Wire(), []
 
     def boot(name):
@@ -104,7 +104,6 @@ def test_the_deb_is_installed_upgraded_and_removed(boot):
         assert machine.has("/etc/confluent/" + key) and "/etc/confluent/" + key in said, said
 
 
-@pytest.mark.skipif(not released.programs(), reason="RELEASED names no programs of release 0.1.0")
 def test_the_first_package_takes_over_from_release_0_1_0(boot):
     """It had no package. Nobody can answer dpkg's question about the configuration here."""
     machine = boot("mgt1")

@@ -130,6 +130,7 @@ def test_a_certificate_made_on_the_way_is_told_on_standard_error(world):
     assert page.err == ""
 
 
+@pytest.mark.usefixtures("short_leases")
 def test_members_that_are_gone_follow_as_offline_and_the_nonvoting_are_marked(world):
     mgt1, mgt2 = world.collective(2)
     quiet = world.add(mgt1, "mgt10", "-n")
@@ -226,6 +227,7 @@ class Trio:
         return run_page(self.mgt1, name, events=self.events)
 
 
+@pytest.mark.usefixtures("short_leases")
 def test_managers_follow_their_members_as_their_page_shows(world):
     trio = Trio(world)
     assert trio.run("docs/managers.md") >= 25

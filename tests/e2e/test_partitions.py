@@ -40,6 +40,7 @@ def test_an_outage_shorter_than_the_ttl_is_survived_as_leader(world):
 
 
 @pytest.mark.timing
+@pytest.mark.usefixtures("short_leases")
 def test_all_cut_off_and_back_leads_to_one_leader_again(world3):
     members = world3.collective(3)
     for member in members:
@@ -54,6 +55,7 @@ def test_all_cut_off_and_back_leads_to_one_leader_again(world3):
     assert time.monotonic() - began < members[0].ttl + 6
 
 
+@pytest.mark.usefixtures("short_leases")
 def test_a_minority_member_of_etcd_is_left_at_once(world3):
     """The agent's first etcd is cut off from its peers by stopping them, not the agent: a watch on
     it would be silent forever without the leader check."""
@@ -72,6 +74,7 @@ def test_a_minority_member_of_etcd_is_left_at_once(world3):
 
 
 @pytest.mark.takes(17)
+@pytest.mark.usefixtures("short_leases")
 def test_a_flapping_link_never_makes_two_leaders_and_settles(world3):
     members = world3.collective(3)
     since = world3.etcd.revision()

@@ -55,6 +55,7 @@ def test_reading_goes_on(cut_off, line, known):
     assert rc == 0 and out.endswith(known) and OLD.fullmatch(err), (rc, out, err)
 
 
+@pytest.mark.usefixtures("short_leases")
 def test_every_change_is_refused_at_once(cut_off, folder):
     for args in (("invite", "mgt9"), ("claim", "n1"), ("pause",), ("restore", folder),
                  ("dump", folder + "2", "--redact")):

@@ -7,6 +7,8 @@ import json
 import threading
 import time
 
+import pytest
+
 from harness.wait import wait_until
 
 PASSWORD = "secret.hardwaremanagementpassword"
@@ -118,6 +120,7 @@ def test_a_restarted_member_and_a_new_one_have_the_new_key(world):
     over([first, second, third], rekey(third))
 
 
+@pytest.mark.usefixtures("short_leases")
 def test_who_was_away_for_two_changes_comes_back(world):
     first, second, third = world.collective(3)
     define(first, "n1", **{PASSWORD: "one"})
@@ -266,6 +269,7 @@ def test_a_key_that_was_lost_on_the_way_is_replaced(world):
     assert secret(first, "n1") == {"value": "two"}
 
 
+@pytest.mark.usefixtures("short_leases")
 def test_a_deleted_member_is_not_waited_for_and_gets_nothing(world):
     first, second, third = world.collective(3)
     third.kill()

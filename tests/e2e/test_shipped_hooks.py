@@ -144,6 +144,7 @@ class Conserver:
 
 
 @pytest.mark.takes(20)
+@pytest.mark.usefixtures("short_leases")
 def test_consoles_are_where_their_nodes_are_managed(world, run):
     """A member that is cut off lets go, the next one opens them, and what is still its own comes back."""
     needs(conserver="conserver-server", console="conserver-client", ipmi_sim="openipmi", ipmitool="ipmitool",

@@ -50,6 +50,7 @@ def test_watch_shows_changes_as_they_happen(trio):
 
 @pytest.mark.timing
 @pytest.mark.alone
+@pytest.mark.usefixtures("short_leases")
 def test_show_answers_in_under_ten_milliseconds_also_when_etcd_is_away(world):
     members = world.collective(2)
 
@@ -70,6 +71,7 @@ def test_show_answers_in_under_ten_milliseconds_also_when_etcd_is_away(world):
         assert sorted(took)[int(len(took) * .9)] < 0.010, took
 
 
+@pytest.mark.usefixtures("short_leases")
 def test_the_age_counts_from_the_last_answer_of_etcd(world):
     """Not from the last change, which may be long ago."""
     (mgt1,) = world.collective(1)
@@ -83,6 +85,7 @@ def test_the_age_counts_from_the_last_answer_of_etcd(world):
     assert age < since + mgt1.ttl / 3 + 1, (age, since)
 
 
+@pytest.mark.usefixtures("short_leases")
 def test_a_member_that_starts_without_etcd_still_answers(world):
     (mgt1,) = world.collective(1)
     mgt1.term()
@@ -126,6 +129,7 @@ def test_an_unknown_verb_is_answered_with_the_nearest(trio):
     assert "show" in page.err
 
 
+@pytest.mark.usefixtures("short_leases")
 def test_a_member_that_has_just_started_says_that_it_does_not_know_the_others_yet(world):
     members = world.collective(3)
     for _ in range(3):

@@ -5,10 +5,12 @@ import json
 
 import pytest
 
-from harness.machine import Machine, of_the_hooks_page, why_not
+from harness.machine import Machine, of_the_hooks_page, require_machines
 from harness.netns import Wire
 from harness.serial import CONTROLLER, CONTROLLER_COMMANDS, Serial
 from harness.wait import wait_until
+
+pytestmark = pytest.mark.slow
 
 PASSWORD = "pa$s'\"1"
 
@@ -30,9 +32,7 @@ etcd: { endpoints = ["http://10.77.0.1:2379", "http://10.77.0.2:2379", "http://1
 @pytest.fixture(name="site")
 def make_site():
     """mgt1 to mgt3, with an etcd on each, in one collective."""
-    reason = why_not()
-    if reason:
-        pytest.skip(reason)
+    require_machines()
     wire = Wire()
     machines = [Machine(f"mgt{i}", wire.host(f"mgt{i}")) for i in (1, 2, 3)]
     for machine in machines:

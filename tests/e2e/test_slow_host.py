@@ -55,6 +55,7 @@ def reload(member, said):
     member.process.wait_for_line(said, 10, since)
 
 
+@pytest.mark.usefixtures("short_leases")
 def test_a_reload_does_not_wait_for_the_name_service(world, host):
     (mgt1,) = world.collective(1)
     start_on(host, mgt1)
@@ -88,6 +89,7 @@ def test_a_group_that_is_not_there_is_told_and_keeps_nobody_from_starting(world)
     wait_until(mgt1.is_active, 15, "it to be active")
 
 
+@pytest.mark.usefixtures("short_leases")
 def test_a_disk_that_hangs_does_not_stop_the_loop(world, host):
     (mgt1,) = world.collective(1)
     start_on(host, mgt1)
@@ -101,6 +103,7 @@ def test_a_disk_that_hangs_does_not_stop_the_loop(world, host):
     world.tokens.append(invite.communicate()[0].strip())
 
 
+@pytest.mark.usefixtures("short_leases")
 def test_an_agent_that_is_told_to_end_while_it_adopts_ends(world, host):
     (mgt1,) = world.collective(1)
     start_on(host, mgt1)

@@ -14,6 +14,7 @@ def new_leader(world, old):
 
 
 @pytest.mark.timing
+@pytest.mark.usefixtures("short_leases")
 def test_a_leader_that_is_told_to_end_hands_over_within_a_second(world3, record_property):
     members = world3.collective(3)
     leader = world3.settled(members)
@@ -52,6 +53,7 @@ def test_a_restart_within_the_ttl_moves_nothing(world):
     assert mgt1.raw_show()["offline"] == [], "mgt2 stays active"
 
 
+@pytest.mark.usefixtures("short_leases")
 def test_a_leader_killed_and_started_at_once_leads_on_or_hands_over_cleanly(world):
     members = world.collective(2)
     since = world.etcd.revision()
@@ -63,6 +65,7 @@ def test_a_leader_killed_and_started_at_once_leads_on_or_hands_over_cleanly(worl
     assert len(values) <= 1, f"leadership moved more than once: {values}"
 
 
+@pytest.mark.usefixtures("short_leases")
 def test_a_leader_paused_beyond_its_ttl_writes_nothing_before_it_knows_where_it_stands(world3):
     members = world3.collective(3)
     old = world3.settled(members)
@@ -90,6 +93,7 @@ def test_a_leader_paused_beyond_its_ttl_writes_nothing_before_it_knows_where_it_
 
 
 @pytest.mark.takes(18)
+@pytest.mark.usefixtures("short_leases")
 def test_two_agents_with_one_name_do_not_fight(world):
     mgt1, mgt2 = world.collective(2)
     active = world.etcd.get(world.key("active/mgt2"))

@@ -73,6 +73,7 @@ def monotonic(frames):
     assert seqs == sorted(seqs), seqs
 
 
+@pytest.mark.usefixtures("short_leases")
 def test_a_watch_begins_with_how_things_are_and_goes_on_with_what_happens(world):
     mgt1, mgt2 = world.collective(2)
     mgt1.run("nodedefine", "n1-n40")
@@ -143,6 +144,7 @@ def test_the_text_says_the_same_in_words(world):
         assert watch.end(signal.SIGINT) in (130, -signal.SIGINT)
 
 
+@pytest.mark.usefixtures("short_leases")
 def test_quorum_that_is_lost_and_comes_back_is_told(world):
     (mgt1,) = world.collective(1)
     with Watch(mgt1) as watch:

@@ -266,6 +266,7 @@ def test_a_restarted_member_writes_as_soon_as_it_may(world):
         assert value(one, "n1", "info.note") == "at once"
 
 
+@pytest.mark.usefixtures("short_leases")
 def test_without_etcd_a_restarted_member_answers_at_once(world):
     (one,) = world.collective(1)
     tidy(create(one, "n1", **{"info.note": "old"}))
@@ -279,7 +280,6 @@ def test_without_etcd_a_restarted_member_answers_at_once(world):
     one.network("pass")
 
 
-@pytest.mark.usefixtures("long_leases")
 def test_a_stop_answers_what_is_under_way(world):
     (one,) = world.collective(1)
     tidy(create(one, "n1-n6"))

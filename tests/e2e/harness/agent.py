@@ -22,6 +22,10 @@ NO_QUORUM = ("Collective does not have quorum (no majority of the servers that k
              "collective show tells which are missing)\n")
 
 
+class Died(Exception):
+    """An agent has ended although the test did not end it. No wait takes that for "not yet"."""
+
+
 class Answer:
     """What a command did: rc, out, err, seconds."""
 
@@ -68,7 +72,7 @@ class Agent:
     """Started with start(). Settings are changed in `config` (sections of options) before that, or
     before write_config() and a SIGHUP."""
 
-    def __init__(self, world, title, endpoints, ttl=5, name=None):
+    def __init__(self, world, title, endpoints, ttl=None, name=None):
         self.world = world
         self.title = title
         self.home = os.path.join(world.folder, title)
@@ -87,7 +91,7 @@ class Agent:
             os.makedirs(folder, mode=0o700, exist_ok=True)
         self.config = {
             "etcd": {"endpoints": list(endpoints), "allow_loopback": True},
-            "member": {"address": "127.0.0.1", "port": self.port, "ttl": ttl},
+            "member": {"address": "127.0.0.1", "port": self.port, "ttl": ttl or world.ttl},
             "paths": {"config_dir": self.config_dir, "state_dir": self.state_dir,
                       "socket": self.socket},
             "log": {"level": "debug" if os.environ.get("E2E_DEBUG") else "info"},
@@ -146,9 +150,13 @@ class Agent:
         return self
 
     def answers(self):
-        assert self.process.running, f"{self.title} ended: {self.process.text[-2000:]}"
-        with Session(self.socket, 5) as session:
+        with self.session(timeout=5) as session:
             return session.passed == 1
+
+    def check_alive(self):
+        process = self.process
+        if process and not process.running and not process.expected_exit:
+            raise Died(f"{self.title} ended with status {process.popen.returncode}: {process.text[-2000:]}")
 
     @property
     def running(self):
@@ -187,6 +195,7 @@ class Agent:
     # its commands
 
     def collective(self, *args, stdin=None, timeout=60, env=None):
+        self.check_alive()
         argv = [self.command, "-s", self.socket, *args]
         started = time.monotonic()
         done = subprocess.run(argv, input=stdin if stdin is not None else "", text=True,
@@ -199,6 +208,7 @@ class Agent:
 
     def on_nodes(self, program, *arguments):
         """A command for nodes or groups."""
+        self.check_alive()
         started = time.monotonic()
         done = run_command(program, *arguments, socket=self.socket, command=self.command)
         return Answer([self.command, program, *arguments], *done, time.monotonic() - started)
@@ -232,12 +242,12 @@ class Agent:
 
     def ask(self, operation, timeout=30, **members):
         """One operation of the collective over the socket, without the cost of a command."""
-        with Session(self.socket, timeout) as session:
+        with self.session(timeout=timeout) as session:
             return session.collective(operation=operation, **members)
 
     def request(self, operation, path, parameters=None, timeout=30):
         """A request for nodes or groups over the socket; the frames of its answer."""
-        with Session(self.socket, timeout) as session:
+        with self.session(timeout=timeout) as session:
             return session.ask(operation, path, parameters)
 
     def read(self, path):
@@ -288,4 +298,5 @@ class Agent:
         wait_until(lambda: not self.has_quorum(), deadline, f"{self.title} to lose its quorum")
 
     def session(self, **kwargs):
+        self.check_alive()
         return Session(self.socket, **kwargs)

@@ -266,7 +266,7 @@ class Journey:
                 CHANGES[change](self)
         finally:
             self.load.stop()
-        self.load.judge()
+        self.load.judge(gap=max(self.seconds) + RECOVERY)
         self.site.seen(f"{len(self.faults)} faults")
 
     def anyone(self, but=None):

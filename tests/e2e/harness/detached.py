@@ -118,11 +118,11 @@ def end(folder, deadline=20):
 
 
 class Warden:
-    """Kills them when the process of the test is killed itself."""
+    """Kills them when the process of the test is killed itself. Another script gets its `subject` as $0, too."""
 
-    def __init__(self, folder):
+    def __init__(self, subject, script=WARDEN):
         # pylint: disable=consider-using-with
-        self.popen = subprocess.Popen(["sh", "-c", WARDEN, folder], stdin=subprocess.PIPE, start_new_session=True)
+        self.popen = subprocess.Popen(["sh", "-c", script, subject], stdin=subprocess.PIPE, start_new_session=True)
 
     def close(self):
         self.popen.communicate(b"\n", timeout=10)

@@ -6,17 +6,21 @@ one that nobody uses: if there are ever two clusters that take writes, it finds 
 What has to hold, whatever happens:
 
 * each write that was acknowledged is there at the end;
+* writing is never interrupted for longer than the scenario explains;
 * all acknowledgements came from one cluster, and every etcd that runs, or could be started on its data, belongs to it."""
 
 import itertools
 import threading
 import time
 
+from .agent import Died
 from .etcdclient import b64
 from .wait import wait_until
 
 DIRECT = "/load/"
 PAUSE = 0.2
+# Seconds without an acknowledged write while a majority of etcd runs: an election, and one write that times out in it.
+GAP = 10
 
 
 class Writer(threading.Thread):
@@ -27,7 +31,7 @@ class Writer(threading.Thread):
         self.write = write
         self.kept = {}  # number: when
         self.last_error = None
-        self.ended = False
+        self.ended = None  # or when
         self.start()
 
     def run(self):
@@ -37,16 +41,22 @@ class Writer(threading.Thread):
             try:
                 self.write(number)
                 self.kept[number] = time.monotonic()
-            except (OSError, ValueError, KeyError) as error:
+            except (OSError, ValueError, KeyError, Died) as error:
                 self.last_error = error
             time.sleep(PAUSE)
 
     def longest_gap(self):
-        times = sorted(self.kept.values())
+        """The time after the last acknowledgement counts, too."""
+        times = sorted([*self.kept.values(), self.ended or time.monotonic()])
         return max((b - a for a, b in zip(times, times[1:])), default=0.0)
 
+    def assert_gap(self, gap):
+        assert self.kept, f"nothing was ever written: {self.last_error}"
+        longest = self.longest_gap()
+        assert longest <= gap, f"no write was acknowledged for {longest:.1f} s, {gap} s are allowed: {self.last_error}"
+
     def close(self):
-        self.ended = True
+        self.ended = self.ended or time.monotonic()
         self.join(30)
 
 
@@ -94,13 +104,14 @@ class Load:
         for writer in (self.nodes, self.direct):
             writer.close()
 
-    def judge(self):
+    def judge(self, gap=GAP):
+        """gap: the seconds for which the scenario may interrupt writing."""
         self.stop()
-        for writer in (self.nodes, self.direct):
-            assert writer.kept, f"nothing was ever written: {writer.last_error}"
         site = self.site
         site.seen("without an acknowledged write: at the agents for "
                   f"{self.nodes.longest_gap():.1f} s, at etcd for {self.direct.longest_gap():.1f} s at most")
+        for writer in (self.nodes, self.direct):
+            writer.assert_gap(gap)
         self.check()
 
     def check(self):

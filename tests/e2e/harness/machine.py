@@ -14,8 +14,10 @@ import subprocess
 import textwrap
 import uuid
 
+from .detached import Warden
 from .netns import why_not as why_no_hosts
 from .process import Process
+from .required import missing
 from .wait import wait_until
 
 PACKAGES = os.environ.get("PACKAGES", "")
@@ -32,6 +34,18 @@ done
 exec "$@"
 """
 
+# The first process of a container outlives systemd-nspawn. So when the test's process ends without kill(), this ends all
+# that is in the machine's control groups, and removes them.
+WARDEN = """
+read -r _ && exit
+for group in /sys/fs/cgroup/$0 /sys/fs/cgroup/*/$0; do
+	while [ -d "$group" ]; do
+		find "$group" -name cgroup.procs -exec cat {} + | xargs -r kill -9
+		find "$group" -depth -type d -exec rmdir {} + || sleep 0.1
+	done 2>/dev/null
+done
+"""
+
 # The disk lies on top of the small Debian, for this machine alone.
 MOUNT = """
 disk=$1
@@ -42,13 +56,14 @@ exec "$@"
 """
 
 
-def why_not():
-    """None where machines can be started, else why not."""
+def require_machines():
+    """Ends the test where no machine can be started."""
     if not PACKAGES or not os.path.isdir(os.path.join(PACKAGES, "root")):
-        return "no packages at hand: PACKAGES is not set"
+        missing("no packages at hand: PACKAGES is not set")
     if not shutil.which("systemd-nspawn"):
-        return "no systemd-nspawn here"
-    return why_no_hosts()
+        missing("no systemd-nspawn here")
+    if reason := why_no_hosts():
+        missing(reason)
 
 
 def of_the_hooks_page(line):
@@ -71,6 +86,7 @@ class Machine:
     def __init__(self, name, host, disk=None):
         self.name, self.host, self.disk = name, host, disk
         self.group = f"collective-{uuid.uuid4().hex[:8]}-{name}"
+        self.warden = Warden(self.group, WARDEN)
         binds = [f"--bind-ro={package(kind)}:/root/collective.{kind}" for kind in ("deb", "rpm")]
         mount = ["unshare", "--mount", "sh", "-euc", MOUNT, name, disk] if disk else []
         root = [f"--directory={disk}/root"] if disk else ["--volatile=overlay", f"--directory={PACKAGES}/root"]
@@ -139,6 +155,8 @@ class Machine:
         for top in glob.glob(f"/sys/fs/cgroup/{self.group}") + glob.glob(f"/sys/fs/cgroup/*/{self.group}"):
             for folder, _, _ in os.walk(top, topdown=False):
                 wait_until(lambda at=folder: self._remove(at), 20, f"{folder} to be empty")
+        if self.warden.popen.returncode is None:
+            self.warden.close()
 
     @staticmethod
     def _remove(group):

@@ -7,6 +7,7 @@ by install(); a later call is an upgrade of its package.
 The supervisor and etcd outlive the agent (detached.py). The test reaches each etcd with the certificate that its server
 has, and on a wire by a way that no fault touches."""
 
+import contextlib
 import datetime
 import json
 import os
@@ -23,28 +24,18 @@ from .etcd import etcd_binary
 from .etcdclient import EtcdClient
 from .netns import Wire, why_not
 from .ports import free_network, release
+from .required import missing
 from .wait import wait_until
 from .wal import cluster_of
 from .wirelab import AGENT_PORT
 from .world import World
 
 
-# What a server says whose etcd has taken longer than the agent waits for it. The same command goes on where that one ended.
+# What a server says while etcd starts or changes its members. The error asks for the same command again.
 NOT_READY = re.compile("does not answer yet|was started, but does not answer|run the same command again|"
-                       "cannot take a member now")
-# On a busy machine etcd may be too slow for a moment; the writes of harness/load.py tell whether it goes on.
-NO_QUORUM = re.compile(NOT_READY.pattern + "|does not have quorum|is not current: try again")
+                       "cannot take a member now|does not have quorum")
 # Seconds. A server that joins may first wait for its present collective.
 COMMAND_TIMEOUT = 120
-
-
-def patiently(command, reasons=NOT_READY):
-    """The answer of command(), which is repeated while etcd is not ready for it, as its error asks for."""
-    def answered():
-        answer = command()
-        assert answer.rc == 0 or not reasons.search(answer.err), answer
-        return answer
-    return wait_until(answered, 60, "etcd to be ready for a command")
 
 
 def _stamp(line):
@@ -136,7 +127,7 @@ class Server(Agent):
         """That version's programs, as a package brings them: what runs goes on."""
         binary = etcd_binary(which)
         if not binary:
-            pytest.skip("no etcd 3.5 at hand: ETCD_35 is not set")
+            missing("no etcd 3.5 at hand: ETCD_35 is not set")
         self.use_programs(os.path.dirname(os.path.abspath(binary)))
 
     def use_programs(self, folder):
@@ -170,18 +161,17 @@ class Server(Agent):
 
     # its commands
 
-    def collective(self, *args, reasons=NOT_READY, **kwargs):
+    def collective(self, *args, **kwargs):
+        """Repeated only while the site is set up (OwnSite.set_up); a test sees each failure that a user would."""
         kwargs.setdefault("timeout", COMMAND_TIMEOUT)
-        return patiently(lambda: super(Server, self).collective(*args, **kwargs), reasons)
+        if not self.world.setting_up:
+            return super().collective(*args, **kwargs)
 
-    def invite(self, name, *args, **kwargs):
-        return super().invite(name, *args, reasons=NO_QUORUM, **kwargs)
-
-    def join(self, other, token, **kwargs):
-        return super().join(other, token, reasons=NO_QUORUM, **kwargs)
-
-    def on_nodes(self, program, *arguments):
-        return patiently(lambda: super(Server, self).on_nodes(program, *arguments), NO_QUORUM)
+        def answered():
+            answer = Agent.collective(self, *args, **kwargs)
+            assert answer.rc == 0 or not NOT_READY.search(answer.err), answer
+            return answer
+        return wait_until(answered, 60, "etcd to be ready for a command")
 
     # faults
 
@@ -189,6 +179,7 @@ class Server(Agent):
         """Agent, supervisor and etcd are gone at one moment. On a wire nobody hears the end of a connection."""
         if self.host:
             self.world.wire.isolate(self.host)
+        self.process.expected_exit = True
         detached.kill(self.home)
         self.kill()
         self.off_at = time.monotonic()
@@ -251,6 +242,7 @@ class OwnSite(World):
     """installed: which etcd the servers have, by turns: "default" or "3.5". options: sections of options for all."""
 
     def __init__(self, installed=("default",), env=(), **options):
+        self.setting_up = False
         self.installed = installed
         self.env = dict(env)  # of all agents
         self.network = free_network()
@@ -262,7 +254,6 @@ class OwnSite(World):
         return OwnCluster(self)
 
     def agent(self, title, start=True, **kwargs):  # pylint: disable=arguments-differ
-        kwargs.setdefault("ttl", 8)  # each server has an etcd to run, too
         kwargs.setdefault("which", self.installed[len(self.agents) % len(self.installed)])
         made = self.place(title, **kwargs)
         made.env.update(self.env)
@@ -278,6 +269,19 @@ class OwnSite(World):
 
     def address(self, number):
         return f"{self.network}.{number}"
+
+    @contextlib.contextmanager
+    def set_up(self):
+        """For commands that only build the site on which the test begins."""
+        self.setting_up = True
+        try:
+            yield
+        finally:
+            self.setting_up = False
+
+    def collective(self, size=3, **kwargs):
+        with self.set_up():
+            return super().collective(size, **kwargs)
 
     def settled(self, members, deadline=120):
         return super().settled(members, deadline)

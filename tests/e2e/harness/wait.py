@@ -3,8 +3,9 @@
 import subprocess
 import time
 
-# What a condition may raise: it is not true yet. A command that hangs is one that may answer next time.
-NOT_YET = (AssertionError, OSError, KeyError, ValueError, subprocess.TimeoutExpired)
+# What a condition may raise: it is not true yet. A command that hangs is one that may answer next time. Any other
+# exception is a fault of the test, or of the product (agent.Died), and ends the wait.
+NOT_YET = (AssertionError, OSError, subprocess.TimeoutExpired)
 
 
 class Timeout(AssertionError):

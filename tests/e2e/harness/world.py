@@ -15,6 +15,10 @@ from .wait import wait_until
 class World:
     """Everything a test has, in one short-named temporary folder (a socket's path has a limit)."""
 
+    # member.ttl in seconds. A short lease ends on a busy machine although nothing has failed, so only tests that wait for
+    # its end get one: see the fixture `short_leases`.
+    ttl = 30
+
     def __init__(self, etcds=1, **cluster):
         self.folder = tempfile.mkdtemp(prefix="co-")
         self.agents = []
