@@ -45,6 +45,11 @@ product_files() {
 	find agent cli -name '*.[ch]' | sort
 }
 
+# The file names on standard input that cppcheck and flake8 have to check.
+not_exempt() {
+	awk 'NR == FNR { exempt[$0]; next } !($0 in exempt)' tests/lint/exempt.txt -
+}
+
 # Files that belong to the project: what git tracks, or what a release tarball lists. Not what lies in
 # the folder besides: who builds in it has his own paths in config.log and wherever else.
 project_files() {
