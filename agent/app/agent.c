@@ -292,8 +292,7 @@ static int load_conf(struct agent *agent)
 {
 	struct conf_problems problems;
 
-	if (conf_load(&agent->rt.conf, agent->rt.config_path, agent->options->config_path != NULL,
-		    &problems) == 0)
+	if (conf_load(&agent->rt.conf, agent->rt.config_path, agent->config_named, &problems) == 0)
 		return 0;
 	conf_problems_print(&problems, stderr);
 	return -EINVAL;
@@ -303,7 +302,7 @@ static int agent_run_loop(struct agent *agent, struct err *err)
 {
 	int rc = logsink_open(agent->rt.conf->log.target, err);
 
-	log_set_level(NULL, agent->options->debug ? "debug" : agent->rt.conf->log.level);
+	log_set_level(NULL, agent->debug ? "debug" : agent->rt.conf->log.level);
 	if (rc < 0)
 		return rc;
 	logsink_use(rc);
@@ -320,7 +319,8 @@ static int agent_run_loop(struct agent *agent, struct err *err)
 
 int agent_run(const struct agent_options *options)
 {
-	struct agent agent = {.options = options};
+	struct agent agent = {
+		.debug = options->debug, .config_named = options->config_path != NULL};
 	struct err err = {""};
 	int rc;
 

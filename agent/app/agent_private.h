@@ -4,7 +4,6 @@
 #ifndef APP_AGENT_PRIVATE_H
 #define APP_AGENT_PRIVATE_H
 
-#include "app/agent.h"
 #include "command/env.h"
 #include "member/member_channel.h"
 #include "failover/env.h"
@@ -12,7 +11,8 @@
 #include "rekey/env.h"
 
 struct agent {
-	const struct agent_options *options;
+	bool debug;
+	bool config_named; /* on the command line, so the file has to exist */
 	struct runtime rt;
 	struct state *state;
 	/* Writes what the member needs after a restart, such as its lease: that must not wait for the others. */

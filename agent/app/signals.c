@@ -142,7 +142,7 @@ static void apply_configuration(struct agent *agent, struct reload *reload)
 	else
 		logsink_use(reload->log_fd);
 	reload->log_fd = -1;
-	log_set_level(NULL, agent->options->debug ? "debug" : agent->rt.conf->log.level);
+	log_set_level(NULL, agent->debug ? "debug" : agent->rt.conf->log.level);
 	read_group_reload(agent->read_group);
 	http_forget_connections(agent->rt.http);
 	renewal_check(agent->renewal);
@@ -181,7 +181,7 @@ static void reload_begin(struct signals *signals)
 	reload = xcalloc(1, sizeof(*reload));
 	reload->signals = signals;
 	reload->path = xstrdup(agent->rt.config_path);
-	reload->must_exist = agent->options->config_path != NULL;
+	reload->must_exist = agent->config_named;
 	reload->log_target = xstrdup(agent->rt.conf->log.target);
 	reload->log_fd = -1;
 	signals->reload = worker_submit(
