@@ -7,32 +7,12 @@ import subprocess
 import pytest
 
 from harness import released
-from harness.agent import AGENT, run_command
+from harness.agent import AGENT
+from harness.answers import ask, bundle_format, check_answers, check_secrets, told
 from harness.wait import wait_until
 
-needs_released = pytest.mark.skipif(
-    not released.programs(), reason="RELEASED names no programs of release 0.1.0: tests/released.sh makes them")
-
-# Values with a line end were printed over several lines, of which one could look like another node's.
-LINES = ("first\nsecond", "first\\nsecond")
 # What was in etcd in clear, because only the exact spelling custom.nodesecret was a secret.
 CLEAR = ("r1u02", "custom.nodesecret.Door", "open {sesame}\n")
-
-
-def ask(agent, *question):
-    """[exit status, standard output, standard error]"""
-    program, *args = question
-    if program == "collective":
-        got = agent.collective(*args)
-        return [got.rc, got.out, got.err]
-    return list(run_command(program, *args, socket=agent.socket, command=agent.command))
-
-
-def told(agent, *question):
-    """The answer of a command that succeeds."""
-    rc, out, err = ask(agent, *question)
-    assert rc == 0, (question, rc, out, err)
-    return out.replace(*LINES)
 
 
 @pytest.fixture(name="recorded")
@@ -46,30 +26,6 @@ def make_members(worlds):
     """The three members as the release has left them, not started."""
     worlds.append(released.recorded_world())
     return released.members(worlds[-1])
-
-
-def check_answers(agent, recorded, leave_out=()):
-    for question, (rc, out, _) in recorded["answers"]:
-        assert rc == 0
-        if question[1:2] and question[1] in leave_out:
-            continue
-        if "history" in question:
-            # the newest is told last, and more has happened since
-            entries = json.loads(told(agent, *question))["history"]
-            assert all(entry in entries for entry in json.loads(out)["history"]), question
-        else:
-            assert told(agent, *question) == out.replace(*LINES), question
-
-
-def check_secrets(agent, recorded):
-    for node, secrets in recorded["secrets"].items():
-        for name, value in secrets.items():
-            assert told(agent, "collective", "secret", "get", node, name) == value, (node, name)
-
-
-def bundle_format(agent):
-    with open(agent.path("cfg", "collective"), encoding="ascii") as f:
-        return int(f.readline().split()[1])
 
 
 def expire(agent, folder):
@@ -209,7 +165,8 @@ def invite(inviter, title, released_one):
     return joiner
 
 
-@needs_released
+@pytest.mark.slow
+@pytest.mark.usefixtures("short_leases")
 @pytest.mark.takes(20)
 @pytest.mark.parametrize("leader_goes", ["first", "last"])
 def test_a_collective_is_upgraded_member_by_member(members, leader_goes):

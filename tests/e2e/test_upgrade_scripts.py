@@ -15,8 +15,7 @@ from harness import released
 from harness.agent import run_command
 from harness.wait import wait_until
 
-pytestmark = pytest.mark.skipif(
-    not released.programs(), reason="RELEASED names no programs of release 0.1.0: tests/released.sh makes them")
+pytestmark = pytest.mark.slow
 
 COMMANDS = r"""
 nodelist
@@ -225,6 +224,7 @@ class Version:
 @pytest.fixture(name="versions")
 def make_versions(worlds):
     """The release and today's."""
+    released.require("0.1.0")
     made = []
     for old in (True, False):
         made.append(Version(old))

@@ -1,5 +1,5 @@
-"""Release 0.1.0: its programs, which are in $RELEASED/0.1.0 (tests/released.sh), and what a
-collective of three left behind when all of it was switched off (../released/).
+"""The programs of releases, which are in $RELEASED/RELEASE (tests/released.sh), and what a collective of three
+of release 0.1.0 left behind when all of it was switched off (../released/). For 0.2.0 see released_site.py.
 
 The recorded files are texts. etcd's are its revisions, in order: a new etcd that is given them has the same
 keys at the same revisions, whatever version it is. It has the same cluster id, too, which members remember:
@@ -16,6 +16,7 @@ from .agent import AGENT, COMMAND
 from .etcd import Etcd
 from .etcdclient import b64
 from .ports import free_port
+from .required import missing
 from .world import World
 
 RELEASED = os.environ.get("RELEASED")
@@ -27,6 +28,11 @@ def programs(release="0.1.0"):
     """The paths of collectived and collective of the release, or None."""
     found = [os.path.join(RELEASED or "", release, name) for name in ("collectived", "collective")]
     return found if RELEASED and all(os.access(path, os.X_OK) for path in found) else None
+
+
+def require(release):
+    """programs(), for a test that can't do without them."""
+    return programs(release) or missing(f"RELEASED names no programs of release {release}: see tests/released.sh")
 
 
 class RecordedEtcd(Etcd):
@@ -81,7 +87,8 @@ def replay(client, recorded):
 
 def pack(**folders):
     """All files of these folders: the mode and the text of each, or the length of what is no text. All of that is
-    compressed together, because the members' copies of the database are nearly the same."""
+    compressed together, because the members' copies of the database are nearly the same. A file that ends in zeros,
+    as etcd's preallocated log does, is stored without them, and with its size."""
     files, binary = {}, b""
     for title, folder in folders.items():
         for parent, _, names in os.walk(folder):
@@ -89,21 +96,23 @@ def pack(**folders):
             for name in sorted(names) if "before-join-" not in parent else []:
                 path = os.path.join(parent, name)
                 with open(path, "rb") as f:
-                    data = f.read()
+                    whole = f.read()
+                data = whole.rstrip(b"\0")
+                size = [len(whole)] if len(data) < len(whole) else []
                 try:
                     content = data.decode("ascii")
                 except UnicodeDecodeError:
                     content = len(data)
                     binary += data
                 files[os.path.join(title, os.path.relpath(path, folder))] = [
-                    os.stat(path).st_mode & 0o777, content]
+                    os.stat(path).st_mode & 0o777, content, *size]
     return {"files": files, "binary": base64.b64encode(lzma.compress(binary, preset=9)).decode("ascii")}
 
 
 def unpack(packed, **folders):
     """Those of these folders, in the same order as they were packed."""
     binary = lzma.decompress(base64.b64decode(packed["binary"]))
-    for name, (mode, content) in packed["files"].items():
+    for name, (mode, content, *size) in packed["files"].items():
         if isinstance(content, int):
             data, binary = binary[:content], binary[content:]
         else:
@@ -114,6 +123,7 @@ def unpack(packed, **folders):
             os.makedirs(os.path.dirname(path), mode=0o700, exist_ok=True)
             with open(os.open(path, os.O_WRONLY | os.O_CREAT | os.O_TRUNC, mode), "wb") as f:
                 f.write(data)
+                f.truncate(*size)
 
 
 def folders_of(agent):
@@ -158,10 +168,10 @@ def recorded_world(**kwargs):
     return World(make=RecordedEtcd, **kwargs)
 
 
-def use_released(agent, released=True):
+def use_released(agent, released=True, release="0.1.0"):
     """Which programs the agent, from its next start on, and its commands are."""
     if released:
-        agent.program, agent.command = programs()
+        agent.program, agent.command = require(release)
     else:
         agent.program, agent.command = AGENT, COMMAND
     return agent

@@ -1,0 +1,139 @@
+"""A running collective with built-in etcd is upgraded from the last release, and both versions work side by side."""
+
+import os
+
+import pytest
+
+from harness import detached, released
+from harness.agent import COMMAND
+from harness.load import Load
+from harness.standin import StandIn
+from harness.wait import wait_until
+
+LAST = "0.2.0"
+
+
+def server(site, title, old):
+    """A standalone server of the last release, or of this tree."""
+    made = site.agent(title, start=False, name=title)
+    made.config["hardware"] = {"socket": os.path.join(made.home, "hardware", "api.sock")}
+    return released.use_released(made, old, LAST).start()
+
+
+def found(site, old):
+    """mgt1, and an invitation for mgt2."""
+    founder = server(site, "mgt1", old)
+    token = founder.invite("mgt2")
+    wait_until(founder.is_active, 60, "mgt1 to be active")
+    return founder, token
+
+
+def join(inviter, title, old, token=None):
+    joiner = server(inviter.world, title, old)
+    answer = joiner.join(inviter, token or inviter.invite(title))
+    assert answer.rc == 0, answer
+    return joiner
+
+
+def catch_up(members):
+    revision = max(int(member.raw_show(True)["database"]["revision"]) for member in members)
+    for member in members:
+        member.knows(revision)
+
+
+def define_nodes(members):
+    """mgt1 manages n1, and so on. Each node could fail over to any member."""
+    for number, member in enumerate(members, 1):
+        member.run(f"nodedefine n{number} collective.manager={member.title} collective.managercandidates=mgt[1:3]")
+    catch_up(members)
+
+
+def exchange_secrets(members, value):
+    """Each member writes a secret, and reads those of all."""
+    for writer in members:
+        writer.run(f"nodeattrib n1 custom.nodesecret.{writer.title}={value}")
+    catch_up(members)
+    for reader in members:
+        for writer in members:
+            answer = reader.collective("secret", "get", "n1", f"custom.nodesecret.{writer.title}")
+            assert (answer.rc, answer.out) == (0, value + "\n"), answer
+
+
+def check_commands(member):
+    """The commands of both versions work with this agent, and print the same."""
+    printed = []
+    for version, command in (("old", released.require(LAST)[1]), ("new", COMMAND)):
+        member.command = command
+        member.run(f"nodeattrib n2 custom.command={version}")
+        assert member.run("nodeattrib n2 custom.command") == f"n2: custom.command: {version}\n"
+        assert member.show()["quorum"]
+        nodes = member.collective("nodes", member.title)
+        assert nodes.rc == 0, nodes
+        printed.append((nodes.out, member.run("nodeattrib n1,n3")))
+    assert printed[0] == printed[1]
+
+
+def etcd_processes(site):
+    return {one.pid for one in detached.find(site.folder) if one.kind != detached.AGENT}
+
+
+def manager_writes(site):
+    """{key: revision}: unlike the values, these also show a node that moved and came back."""
+    return {key.key: key.mod_revision for key in site.etcd.list(site.key("nodes/"))
+            if key.key.endswith("/collective.manager")}
+
+
+@pytest.mark.takes(20)
+def test_three_members_are_upgraded_while_writes_go_on(own_site):
+    site = own_site()
+    with site.set_up():
+        mgt1, token = found(site, old=True)
+        members = [mgt1, join(mgt1, "mgt2", True, token), join(mgt1, "mgt3", True)]
+    site.wait_voters(3)
+    leader = site.settled(members)
+    define_nodes(members)
+    managers, processes = manager_writes(site), etcd_processes(site)
+    assert len(managers) == 3 and len(processes) == 6
+    load = Load(site, members)
+    try:
+        load.goes_on()
+        # the leader goes second, so that each version leads a member of the other
+        first, last = (member for member in members if member is not leader)
+        for member in (first, leader, last):
+            check_commands(member)
+            released.use_released(member, False).restart()
+            site.settled(members)
+            check_commands(member)
+            exchange_secrets(members, f"after-{member.title}")
+            load.goes_on()
+        load.judge()
+    finally:
+        load.stop()
+    assert manager_writes(site) == managers, "a node was moved"
+    assert etcd_processes(site) == processes, "an upgrade restarts neither etcd nor its supervisor"
+
+
+@pytest.mark.slow
+@pytest.mark.takes(15)
+@pytest.mark.parametrize("founder_is_old", [True, False], ids=["old-founder", "new-founder"])
+def test_each_version_joins_the_other_and_reaches_its_nodes(own_site, request, founder_is_old):
+    released.require(LAST)
+    site = own_site()
+    with site.set_up():
+        mgt1, token = found(site, founder_is_old)
+    mgt2 = join(mgt1, "mgt2", not founder_is_old, token)
+    site.wait_voters(1, 1)
+    members = [mgt1, mgt2, join(mgt2, "mgt3", founder_is_old)]
+    site.wait_voters(3)
+    site.settled(members)
+    for member in members:
+        request.addfinalizer(StandIn(member.config["hardware"]["socket"], "--any", "--restarts").process.kill)
+    define_nodes(members)
+    exchange_secrets(members, "joined")
+
+    # the stand-in describes a node by its own socket
+    for asked in members:
+        for number, manager in enumerate(members, 1):
+            wanted = [{"description": {"value": manager.config["hardware"]["socket"]}}]
+            wait_until(lambda m=asked, n=number, w=wanted: m.request("retrieve", f"/nodes/n{n}/description") == w,
+                       30, f"{asked.title} to reach n{number} through {manager.title}")
