@@ -71,6 +71,7 @@ static void supervisor_client_update(struct supervisor_client *client)
 	if (supervisor_client_is_waiting(client)) {
 		status->state = SUPERVISOR_UNKNOWN;
 		status->why = client->trouble ? client->trouble : "";
+		status->port_in_use = false;
 	}
 	loop_defer_schedule(client->changed);
 }

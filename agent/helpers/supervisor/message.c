@@ -153,6 +153,8 @@ static int supervisor_status_read(
 	if (rc < 0)
 		return rc;
 	status->pid = pid > 0 && pid <= INT32_MAX ? (pid_t)pid : 0;
+	/* etcd reports this only in its output, which supervisors of all versions pass on */
+	status->port_in_use = strstr(status->why, "address already in use") != NULL;
 	status->state = SUPERVISOR_STATES;
 	while (--status->state > SUPERVISOR_UNKNOWN && !text_eq(state, states[status->state]))
 		;

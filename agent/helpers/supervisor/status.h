@@ -30,7 +30,8 @@ struct supervisor_status {
 	const char
 		*setup; /* "collective-setup" of etcd.json when the process was started; "": none */
 	bool damaged; /* it has failed because of its data: a new member with an empty folder is the remedy */
-	bool data; /* etcd has data here */
+	bool port_in_use; /* etcd could not bind a port; the client derives it from why */
+	bool data;	  /* etcd has data here */
 };
 
 #endif

@@ -1,6 +1,8 @@
 #include "config.h"
 #include "cluster/first.h"
 
+#include <errno.h>
+
 #include "base/err.h"
 #include "base/mem.h"
 #include "base/text.h"
@@ -18,6 +20,8 @@ static void first_etcd_on_running(int rc, const char *why, void *arg)
 {
 	struct first_etcd *f = arg;
 
+	if (rc < 0 && supervisor_status(local_etcd_supervisor(f->config.local))->port_in_use)
+		rc = -EADDRINUSE;
 	f->config.done(rc, why, f->config.arg);
 }
 

@@ -16,7 +16,8 @@ struct first_etcd_config {
 	const struct identity *identity;
 	struct local_etcd *local;
 	const struct bundle *bundle; /* of the new collective; must outlive the object */
-	/* Called once, from the loop, when etcd takes writes or can't be started. Free the object then. */
+	/* Called once, from the loop, when etcd takes writes or can't be started. Free the object then.
+	 * -EADDRINUSE: one of its ports is in use. */
 	void (*done)(int rc, const char *why, void *arg);
 	void *arg;
 };

@@ -14,7 +14,7 @@ static bool obstacle_is_own(const struct local_env *env, const char *own)
 	etcd_status(member_etcd(env->parts->member), &status);
 	for (size_t i = 0; i < status.n; i++) {
 		if (text_eq(status.endpoints[i].url, own) &&
-			text_eq(status.endpoints[i].state, "works"))
+			status.endpoints[i].state == ENDPOINT_GOOD)
 			return true;
 	}
 	return false;

@@ -10,7 +10,7 @@
 
 bool survivor_is_lost(const struct survivor *one)
 {
-	return *one->role && !one->answers;
+	return one->role != ROLE_NONE && !one->answers;
 }
 
 static bool is_lost(const struct survey *s, size_t i)
@@ -36,7 +36,7 @@ static bool can_vote(const struct survey *s, size_t i)
 {
 	const struct survivor *one = &s->at[i];
 
-	return one->answers && one->state.data && text_eq(one->role, "voter") &&
+	return one->answers && one->state.data && one->role == ROLE_VOTER &&
 	       one->state.epoch == s->at[0].state.epoch;
 }
 
@@ -65,7 +65,7 @@ static struct tally survey_count(const struct survey *s)
 	for (size_t i = 0; i < s->n; i++) {
 		const struct survivor *one = &s->at[i];
 
-		tally.voters += text_eq(one->role, "voter");
+		tally.voters += one->role == ROLE_VOTER;
 		tally.there += can_vote(s, i);
 		tally.moved += can_vote(s, i) && one->state.moved;
 	}

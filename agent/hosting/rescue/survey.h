@@ -7,9 +7,12 @@
 #include "peers/peers.h"
 #include "wire/json.h"
 
+/* In etcd; ROLE_NONE: it is no member of etcd. */
+enum survivor_role { ROLE_NONE, ROLE_LEARNER, ROLE_VOTER };
+
 struct survivor {
 	char name[NAME_MAX_LEN + 1];
-	const char *role; /* "voter", "learner"; "": it is no member of etcd */
+	enum survivor_role role;
 	bool answers;
 	struct peers_state state;
 };

@@ -56,6 +56,11 @@ bool json_is_array(const json *value)
 	return cJSON_IsArray(value);
 }
 
+bool json_is_null(const json *value)
+{
+	return !value || cJSON_IsNull(value);
+}
+
 const char *json_text(const json *value)
 {
 	return cJSON_IsString(value) ? value->valuestring : NULL;

@@ -49,6 +49,7 @@ json *json_clone(const json *value);
 
 bool json_is_object(const json *value);
 bool json_is_array(const json *value);
+bool json_is_null(const json *value); /* true for NULL, too */
 /* The value's text; NULL: the value is no text. */
 const char *json_text(const json *value);
 /* The member's name inside an object; NULL in an array. */

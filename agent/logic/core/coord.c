@@ -358,30 +358,28 @@ bool coord_view_live(const struct coord *c)
 	return c->view_live;
 }
 
-/* Why this member may not write, for people; NULL: it may. */
-static const char *coord_why_not_write(const struct coord *c, usec_t now)
+static void coord_why_not_write(const struct coord *c, usec_t now, struct coord_fence *ret)
 {
-	switch ((enum membership_state)c->membership.sm.state) {
-	case MEMBERSHIP_REFUSED:
-	case MEMBERSHIP_REMOVED:
-		return c->membership.sm.reason;
-	case MEMBERSHIP_STOPPED:
-		return "The agent is stopping";
-	case MEMBERSHIP_WAITING:
-	case MEMBERSHIP_REGISTERING:
-		return coord_quorum(c, now) ? "This member is not registered at present"
-					    : "Collective does not have quorum";
-	case MEMBERSHIP_ACTIVE:
-		break;
+	int state = c->membership.sm.state;
+
+	if (state == MEMBERSHIP_REFUSED || state == MEMBERSHIP_REMOVED) {
+		ret->why_not = c->membership.sm.reason;
+	} else if (state == MEMBERSHIP_STOPPED) {
+		ret->why_not = "The agent is stopping";
+	} else if (!coord_quorum(c, now)) {
+		ret->why_not = "Collective does not have quorum";
+		ret->no_quorum = true;
+	} else if (state != MEMBERSHIP_ACTIVE) {
+		ret->why_not = "This member is not registered at present";
 	}
-	return coord_quorum(c, now) ? NULL : "Collective does not have quorum";
 }
 
 void coord_fence(const struct coord *c, usec_t now, struct coord_fence *ret)
 {
 	const struct roster_member *self = roster_find(c->roster, c->name);
 
-	*ret = (struct coord_fence){.why_not = coord_why_not_write(c, now)};
+	*ret = (struct coord_fence){0};
+	coord_why_not_write(c, now, ret);
 	ret->may_write = !ret->why_not && self;
 	if (!ret->may_write)
 		return;
@@ -397,6 +395,11 @@ void coord_fence(const struct coord *c, usec_t now, struct coord_fence *ret)
 const struct roster *coord_roster(const struct coord *c)
 {
 	return c->roster;
+}
+
+const struct sm *coord_membership(const struct coord *c)
+{
+	return &c->membership.sm;
 }
 
 bool coord_refused(const struct coord *c)

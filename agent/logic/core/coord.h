@@ -123,12 +123,15 @@ struct coord_fence {
 	int64_t active_rev;
 	const char
 		*why_not; /* if not may_write: the reason, for people; valid until the next input */
+	bool no_quorum;	  /* that is the reason */
 	/* Not set by the core: may_write is false only because the collective moves to another etcd. */
 	bool moving;
 };
 void coord_fence(const struct coord *c, usec_t now, struct coord_fence *ret);
 
 const struct roster *coord_roster(const struct coord *c);
+/* Its state is an enum membership_state. */
+const struct sm *coord_membership(const struct coord *c);
 /* Another agent runs under this name; this member has been removed. See core/membership.h. */
 bool coord_refused(const struct coord *c);
 bool coord_removed(const struct coord *c);

@@ -365,13 +365,11 @@ static void founding_on_etcd(int rc, const char *why, void *arg)
 {
 	struct founding *f = arg;
 	struct err err = {""};
-	bool started = f->starts_etcd;
 
 	f->starts_etcd = false;
 	if (rc == 0)
 		rc = founding_ask_etcd(f, &err);
-	else if (!started || !strstr(why, "address already in use") ||
-		 founding_check_ports(f, &err) == 0)
+	else if (rc != -EADDRINUSE || founding_check_ports(f, &err) == 0)
 		err_set(&err, rc, "%s", why);
 	if (rc < 0)
 		founding_finish(f, rc, err.text);

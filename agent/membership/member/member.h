@@ -79,7 +79,11 @@ usec_t member_quorum_at(const struct member *m);
 bool member_starting(const struct member *m);
 /* True when the outcome of this member's registration is known: active, refused or removed. */
 bool member_settled(const struct member *m);
-/* State of the membership machine ("active", "removed", "refused", …), or "held". */
+/* This member is registered, and not held. */
+bool member_active(const struct member *m);
+/* etcd is not the one that this member knew: it stays passive until `collective adopt`. */
+bool member_held(const struct member *m);
+/* For display: state of the membership machine ("active", "removed", "refused", …), or "held". */
 const char *member_state(const struct member *m);
 /* The reason when this server was deleted from the collective; NULL while it is a member. */
 const char *member_removed(const struct member *m);

@@ -39,9 +39,4 @@ struct member {
 	char *trouble; /* last text that member_trouble() returned */
 };
 
-static inline bool member_held(const struct member *m)
-{
-	return cluster_identity_why_held(m->cluster) != NULL;
-}
-
 #endif

@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "base/mem.h"
-#include "base/text.h"
+#include "core/membership.h"
 #include "identity/identity.h"
 #include "io/loop.h"
 #include "member/core_io.h"
@@ -56,7 +56,7 @@ void member_fence(const struct member *m, struct coord_fence *ret)
 {
 	coord_fence(m->coord, loop_now(m->loop), ret);
 	if (member_held(m)) {
-		ret->may_write = ret->acting = false;
+		ret->may_write = ret->acting = ret->no_quorum = false;
 		ret->why_not = cluster_identity_why_held(m->cluster);
 	} else if (ret->may_write) {
 		const char *why = moving_why(member_moving(m));
@@ -81,22 +81,19 @@ bool member_info(const struct member *m, unsigned machine, struct sm_info *ret)
 	return coord_info(m->coord, machine, ret);
 }
 
-static bool membership(const struct member *m, struct sm_info *ret)
+bool member_held(const struct member *m)
 {
-	for (unsigned i = 0; coord_info(m->coord, i, ret); i++) {
-		if (text_eq(ret->machine, "membership"))
-			return true;
-	}
-	return false;
+	return cluster_identity_why_held(m->cluster) != NULL;
 }
 
 const char *member_state(const struct member *m)
 {
-	struct sm_info info;
+	return member_held(m) ? "held" : sm_name(coord_membership(m->coord));
+}
 
-	if (member_held(m))
-		return "held";
-	return membership(m, &info) ? info.state : "unknown";
+bool member_active(const struct member *m)
+{
+	return !member_held(m) && coord_membership(m->coord)->state == MEMBERSHIP_ACTIVE;
 }
 
 bool member_starting(const struct member *m)
@@ -106,18 +103,13 @@ bool member_starting(const struct member *m)
 
 bool member_settled(const struct member *m)
 {
-	const char *state = member_state(m);
-
-	return text_eq(state, "active") || text_eq(state, "refused") || text_eq(state, "removed");
+	return member_active(m) ||
+	       (!member_held(m) && (coord_refused(m->coord) || coord_removed(m->coord)));
 }
 
 const char *member_removed(const struct member *m)
 {
-	struct sm_info info;
-
-	if (!coord_removed(m->coord) || !membership(m, &info))
-		return NULL;
-	return info.reason;
+	return coord_removed(m->coord) ? coord_membership(m->coord)->reason : NULL;
 }
 
 bool member_has_left(const struct member *m)
@@ -131,7 +123,7 @@ bool member_foreign(const struct member *m)
 
 	etcd_status(m->etcd, &etcd);
 	for (size_t i = 0; i < etcd.n; i++) {
-		if (text_eq(etcd.endpoints[i].state, "another cluster"))
+		if (etcd.endpoints[i].state == ENDPOINT_FOREIGN)
 			return true;
 	}
 	return false;
@@ -139,14 +131,13 @@ bool member_foreign(const struct member *m)
 
 const char *member_trouble(struct member *m)
 {
-	struct sm_info info;
 	char *text = NULL;
 
 	if (member_held(m))
 		text = xasprintf("%s; when that is meant to be, run: collective adopt",
 			cluster_identity_why_held(m->cluster));
-	else if ((coord_removed(m->coord) || coord_refused(m->coord)) && membership(m, &info))
-		text = xstrdup(info.reason);
+	else if (coord_removed(m->coord) || coord_refused(m->coord))
+		text = xstrdup(coord_membership(m->coord)->reason);
 	else if (moving_moved(member_moving(m)))
 		text = xstrdup("the collective has left the etcd that this member uses; if that "
 			       "lasts, collective.conf names the former one: remove etcd.endpoints "

@@ -14,7 +14,7 @@ typedef void own_etcd_done_fn(int rc, const char *why, void *done_arg);
 struct own_etcd {
 	/* Starts etcd for a collective that this server is about to found: at the bundle's endpoint, with certificates of
 	 * the bundle's key. Done when it takes writes. Goes on with the data of an interrupted founding of the same
-	 * collective (bundle->id), and sets other data aside. */
+	 * collective (bundle->id), and sets other data aside. -EADDRINUSE: one of its ports is in use. */
 	void (*start)(
 		const struct bundle *bundle, own_etcd_done_fn *done, void *done_arg, void *arg);
 	/* Another server is about to join, and has reached this one at `address`, which is numeric. Makes this server's etcd

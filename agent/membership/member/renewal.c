@@ -4,7 +4,6 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/num.h"
-#include "base/text.h"
 #include "conf/conf.h"
 #include "identity/address.h"
 #include "identity/certmaker.h"
@@ -48,11 +47,6 @@ static void warn_of_expiry(struct renewal *r, usec_t left)
 	r->warned_days = 0;
 }
 
-static bool member_is_active(const struct member *member)
-{
-	return member && text_eq(member_state(member), "active");
-}
-
 static bool renewal_is_due(const struct renewal *r, usec_t now, const char **ret_why)
 {
 	const struct identity *id = r->config.rt->identity;
@@ -60,7 +54,7 @@ static bool renewal_is_due(const struct renewal *r, usec_t now, const char **ret
 	if (!id->bundle)
 		return false;
 	/* no certificate fits the key: only an active member has proved that the registry knows this key */
-	if (!id->certificate && !member_is_active(*r->config.member))
+	if (!id->certificate && !(*r->config.member && member_active(*r->config.member)))
 		return false;
 	if (!id->certificate)
 		*ret_why = "there was none that fits the key";

@@ -107,7 +107,7 @@ static int change_parse(const json *member, struct resource_changes *ret,
 		return change_parse_object(member, change, err);
 	if (json_is_array(member))
 		return change_parse_list(member, ret, change, err);
-	if (text_eq(json_type_name(member), "null")) {
+	if (json_is_null(member)) {
 		change->how = PLAN_CLEAR;
 		change->value = "";
 		return 0;

@@ -227,7 +227,7 @@ static bool write_clears(const struct resource_request *request)
 
 	json_foreach(it, request->parameters)
 	{
-		if (text_eq(json_type_name(it), "null"))
+		if (json_is_null(it))
 			return true;
 	}
 	return false;

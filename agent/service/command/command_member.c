@@ -102,8 +102,7 @@ void command_adopt(struct command *cmd, const json *message UNUSED)
 {
 	const struct member *member = cmd->env->parts->member;
 
-	if (!text_eq(member_state(member), "held") &&
-		(!member_foreign(member) || member_quorum(member)))
+	if (!member_held(member) && (!member_foreign(member) || member_quorum(member)))
 		command_fail(cmd, "there is nothing to adopt: etcd is the one it was");
 	else if (commands_busy(cmd->commands))
 		command_fail(cmd, COMMANDS_BUSY);

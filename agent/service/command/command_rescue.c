@@ -124,10 +124,12 @@ static void rescue_begin(struct command *cmd, const char *file)
 
 static void rescue_add_member(json *list, const struct survivor *one)
 {
+	static const char *const roles[] = {
+		[ROLE_NONE] = "", [ROLE_LEARNER] = "learner", [ROLE_VOTER] = "voter"};
 	json *row = json_add(list, json_new_object());
 
 	json_set_str(row, "name", one->name);
-	json_set_str(row, "role", one->role);
+	json_set_str(row, "role", roles[one->role]);
 	json_set_bool(row, "answers", one->answers);
 	if (!one->answers)
 		return;
@@ -201,15 +203,15 @@ static void rescue_on_state(
 		rescue_judge(s);
 }
 
-static const char *rescue_role(const struct command_env *env, const char *name)
+static enum survivor_role rescue_role(const struct command_env *env, const char *name)
 {
 	const struct etcd_members_record *members = cluster_members(env->parts->cluster);
 
 	for (size_t i = 0; i < members->n; i++) {
 		if (text_eq(members->at[i].host, name))
-			return members->at[i].learner ? "learner" : "voter";
+			return members->at[i].learner ? ROLE_LEARNER : ROLE_VOTER;
 	}
-	return "";
+	return ROLE_NONE;
 }
 
 static unsigned rescue_count_deleted(const struct inquiry *s)

@@ -150,7 +150,7 @@ static void read_plain(const struct entry_reader *r, const char *attribute, cons
 	} else if (json_bool(item, "value", &truth, NULL) == 0) {
 		text = truth ? "true" : "false";
 		backup_value(backup, attribute, BACKUP_VALUE, text, strlen(text));
-	} else if (!text_eq(json_type_name(value), "null")) {
+	} else if (!json_is_null(value)) {
 		backup_problem(backup, "%s: its value is %s, and not a text", attribute,
 			json_type_name(value));
 	}

@@ -10,7 +10,6 @@
 #include "join/join_listener.h"
 #include "base/mem.h"
 #include "base/num.h"
-#include "base/text.h"
 #include "cluster/cluster.h"
 #include "command/show_attention.h"
 #include "command/show_etcd.h"
@@ -144,7 +143,7 @@ static void add_etcd(json *answer, const struct command_env *env)
 		json *one = json_add(list, json_new_object());
 
 		json_set_str(one, "endpoint", e->url);
-		json_set_str(one, "state", e->state);
+		json_set_str(one, "state", e->state_name);
 		json_set_bool(one, "current", e->current);
 		json_set_str(one, "version", e->version);
 		json_set_str(one, "error", e->error);

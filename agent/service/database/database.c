@@ -8,7 +8,6 @@
 #include "member/founder.h"
 #include "base/list.h"
 #include "base/mem.h"
-#include "base/text.h"
 #include "copy/replica.h"
 #include "core/roster.h"
 #include "identity/identity.h"
@@ -181,7 +180,7 @@ static int may_write(int64_t *record_rev, struct err *why, void *arg)
 	if (fence.may_write)
 		return 0;
 	/* nobody who is alone knows a quorum */
-	if (database_alone(d) && text_eq(fence.why_not, "Collective does not have quorum"))
+	if (database_alone(d) && fence.no_quorum)
 		err_set(why, 0, "this server's etcd does not work: %s",
 			d->config.trouble(d->config.arg));
 	else

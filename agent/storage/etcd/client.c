@@ -471,7 +471,8 @@ void etcd_status(const struct etcd *etcd, struct etcd_status *ret)
 
 		ret->endpoints[i] = (struct etcd_endpoint_status){
 			.url = endpoint->url,
-			.state = states[endpoint->state],
+			.state = endpoint->state,
+			.state_name = states[endpoint->state],
 			.current = i == etcd->current,
 			.version = endpoint->version,
 			.error = endpoint->error.text,

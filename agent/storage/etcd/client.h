@@ -160,14 +160,17 @@ struct etcd_call *etcd_revoke(struct etcd *etcd, int64_t lease,
 /* done is not called any more; a request that was sent may still be applied. NULL is fine. */
 void etcd_cancel(struct etcd_call *call);
 
-/* ---- status, for people ---- */
+/* ---- status ---- */
+
+enum endpoint_state { ENDPOINT_NEW, ENDPOINT_GOOD, ENDPOINT_BAD, ENDPOINT_FOREIGN };
 
 struct etcd_endpoint_status {
 	const char *url;
-	const char *state;   /* "not used yet", "works", "fails", "another cluster" */
-	bool current;	     /* the next call goes to it */
-	const char *version; /* "": not known */
-	const char *error;   /* the last one; "": none */
+	enum endpoint_state state;
+	const char *state_name; /* "not used yet", "works", "fails", "another cluster" */
+	bool current;		/* the next call goes to it */
+	const char *version;	/* "": not known */
+	const char *error;	/* the last one; "": none */
 	usec_t error_at;
 	uint64_t raft_term;
 	int64_t revision;

@@ -19,7 +19,6 @@ struct loop_timer;
 #define ETCD_SMALL_ANSWER ((size_t)65536)
 #define ETCD_SESSION_POOL "session" /* connections for short requests about endpoints */
 
-enum endpoint_state { ENDPOINT_NEW, ENDPOINT_GOOD, ENDPOINT_BAD, ENDPOINT_FOREIGN };
 #define ENDPOINT_FORMER ((size_t)-1)
 enum endpoint_step { STEP_VERSION, STEP_LOGIN, STEP_IDENTITY, STEP_READY };
 

@@ -174,6 +174,7 @@ START_TEST(a_port_that_is_in_use_is_tried_again)
 	supervisor_start(rig.client, true);
 	rig_wait_until(is_tried_again);
 	ck_assert_ptr_nonnull(strstr(rig_status()->why, "10.0.0.1:13002"));
+	ck_assert(rig_status()->port_in_use);
 	rig_put("lives", RIG_FOR_EVER, 0600);
 	rig_wait_until(rig_is_running);
 }
@@ -187,6 +188,7 @@ START_TEST(without_data_it_starts_only_if_that_is_intended)
 	supervisor_start(rig.client, false);
 	rig_wait_until(rig_is_failed);
 	ck_assert_ptr_nonnull(strstr(rig_status()->why, "etcd/data/member/wal is missing"));
+	ck_assert(!rig_status()->port_in_use);
 	ck_assert_int_eq(rig_starts(), 0);
 	supervisor_start(rig.client, true);
 	rig_wait_until(rig_has_data);

@@ -10,11 +10,11 @@
 
 #define VOTER(host, ...)                                                                           \
 	{                                                                                          \
-		.name = host, .role = "voter", .answers = true, .state = { __VA_ARGS__ }           \
+		.name = host, .role = ROLE_VOTER, .answers = true, .state = { __VA_ARGS__ }        \
 	}
 #define LOST(host)                                                                                 \
 	{                                                                                          \
-		.name = host, .role = "voter"                                                      \
+		.name = host, .role = ROLE_VOTER                                                   \
 	}
 #define DATA .data = true
 

@@ -316,16 +316,19 @@ START_TEST(writes_are_refused_without_quorum_and_say_so)
 	coord_fence(r.core, r.now, &fence);
 	ck_assert(!fence.may_write);
 	ck_assert_str_eq(fence.why_not, "Collective does not have quorum");
+	ck_assert(fence.no_quorum);
 	rig_register(&r, 1);
 	coord_fence(r.core, r.now, &fence);
 	ck_assert(fence.may_write && !fence.acting);
 	ck_assert_int_eq(fence.record_rev, RECORD_REV);
 	ck_assert_int_eq(fence.leader_rev, 0);
 	ck_assert_ptr_null(fence.why_not);
+	ck_assert(!fence.no_quorum);
 	/* Even between the end of quorum and the next tick. */
 	coord_fence(r.core, r.now + VALIDITY, &fence);
 	ck_assert(!fence.may_write);
 	ck_assert_str_eq(fence.why_not, "Collective does not have quorum");
+	ck_assert(fence.no_quorum);
 	rig_stop(&r);
 }
 END_TEST

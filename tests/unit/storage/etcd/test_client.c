@@ -475,13 +475,13 @@ START_TEST(the_status_tells_what_is_known)
 	fake_kill(&s.fakes[0]);
 	etcd_status(s.etcd, &status);
 	ck_assert_uint_eq(status.n, 2);
-	ck_assert_str_eq(status.endpoints[0].state, "not used yet");
+	ck_assert_str_eq(status.endpoints[0].state_name, "not used yet");
 	setup_get(&s, NULL);
 	setup_wait(&s);
 	etcd_status(s.etcd, &status);
-	ck_assert_str_eq(status.endpoints[0].state, "fails");
+	ck_assert_str_eq(status.endpoints[0].state_name, "fails");
 	ck_assert_ptr_nonnull(strstr(status.endpoints[0].error, "cannot connect"));
-	ck_assert_str_eq(status.endpoints[1].state, "works");
+	ck_assert_str_eq(status.endpoints[1].state_name, "works");
 	ck_assert_str_eq(status.endpoints[1].version, "3.4.23");
 	ck_assert(status.endpoints[1].current && !status.endpoints[0].current);
 	ck_assert(status.cluster_id == 100 && status.raft_term == 2 && status.revision == 10);
