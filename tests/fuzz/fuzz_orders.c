@@ -90,7 +90,7 @@ static void feed(struct orders *orders, struct history *history, const char *pat
 
 	if (orders_key(orders, path, kv, deleted, &rc, &err)) {
 		require((rc < 0) == (*err.text != '\0'));
-		if (text_eq(path, ORDERS_PAUSE))
+		if (text_eq(path, "pause"))
 			require(deleted == !orders_pause(orders));
 	} else if (history_key(history, path, kv, deleted, NOW, WALL, &rc, &err)) {
 		require((rc < 0) == (*err.text != '\0'));

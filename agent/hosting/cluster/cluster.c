@@ -15,6 +15,7 @@
 #include "cluster/local.h"
 #include "cluster/opening.h"
 #include "cluster/own_status.h"
+#include "model/keys.h"
 #include "peers/peers.h"
 #include "cluster/revoked.h"
 #include "cluster/silent.h"
@@ -59,11 +60,11 @@ static void cluster_on_members(const struct store_kv *kv, void *arg)
 	struct cluster *c = arg;
 	struct err err = {""};
 
-	if (kv->key_len != strlen(ETCD_RECORD_MEMBERS) || kv->mod_revision == c->members_rev)
+	if (kv->key_len != strlen(KEY_ETCD_MEMBERS) || kv->mod_revision == c->members_rev)
 		return;
 	c->members_rev = kv->mod_revision;
 	if (etcd_members_decode(&c->listed, kv->value, kv->value_len, &err) < 0)
-		log_warning("etcd", "%s can't be used: %s", ETCD_RECORD_MEMBERS, err.text);
+		log_warning("etcd", "%s can't be used: %s", KEY_ETCD_MEMBERS, err.text);
 }
 
 /* After a rescue the restored key still lists the members of the former etcd. */
@@ -72,7 +73,7 @@ static void cluster_read_members(struct cluster *c)
 	struct etcd_status etcd;
 
 	replica_each_below(
-		member_replica(c->config.member), ETCD_RECORD_MEMBERS, cluster_on_members, c);
+		member_replica(c->config.member), KEY_ETCD_MEMBERS, cluster_on_members, c);
 	etcd_status(member_etcd(c->config.member), &etcd);
 	if (c->listed.n && c->listed.cluster_id == etcd.cluster_id)
 		c->members = c->listed;

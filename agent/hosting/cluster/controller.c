@@ -27,6 +27,7 @@
 #include "io/loop.h"
 #include "log/report.h"
 #include "member/member.h"
+#include "model/keys.h"
 #include "record/etcd_records.h"
 
 #define BUSY	   USEC_PER_SEC /* between two looks that were caused by changes */
@@ -366,7 +367,7 @@ static uint64_t controller_inputs(const struct cluster_controller *c)
 		controller_mix(&hash, all[i]->is_active);
 	}
 	replica_each_below(
-		member_replica(c->config.member), ETCD_RECORD_HOSTS, controller_on_host_key, &hash);
+		member_replica(c->config.member), KEY_ETCD_HOSTS, controller_on_host_key, &hash);
 	return hash;
 }
 
@@ -502,7 +503,7 @@ struct cluster_controller *cluster_controller_new(const struct cluster_controlle
 	struct cluster_controller *c = xcalloc(1, sizeof(*c));
 	const struct publish_config record = {.loop = config->loop,
 		.member = config->member,
-		.path = ETCD_RECORD_MEMBERS,
+		.path = KEY_ETCD_MEMBERS,
 		.leader = true,
 		.written = controller_on_written,
 		.arg = c};

@@ -18,6 +18,7 @@
 #include "io/loop.h"
 #include "member/etcd_version.h"
 #include "member/member.h"
+#include "model/keys.h"
 #include "trust/seal.h"
 
 struct host_record {
@@ -159,7 +160,7 @@ void host_record_update(struct host_record *r, const struct host_record_view *vi
 struct host_record *host_record_new(const struct host_record_config *config)
 {
 	struct host_record *r = xcalloc(1, sizeof(*r));
-	CLEANUP(freep) char *path = xasprintf("%s%s", ETCD_RECORD_HOSTS, config->identity->name);
+	CLEANUP(freep) char *path = xasprintf("%s%s", KEY_ETCD_HOSTS, config->identity->name);
 	const struct publish_config publish = {
 		.loop = config->loop, .member = config->member, .path = path};
 	const struct cluster_reach_config reach = {

@@ -11,6 +11,7 @@
 #include "copy/replica.h"
 #include "member/etcd_version.h"
 #include "member/member.h"
+#include "model/keys.h"
 #include "noderange/natsort.h"
 #include "record/etcd_records.h"
 
@@ -81,7 +82,7 @@ static void hosts_on_record(const struct store_kv *kv, void *arg)
 {
 	const struct hosts_reader *reader = arg;
 	struct cluster_hosts *hosts = reader->hosts;
-	const size_t skip = strlen(ETCD_RECORD_HOSTS);
+	const size_t skip = strlen(KEY_ETCD_HOSTS);
 	const size_t len = kv->key_len - skip;
 	struct etcd_host_record record;
 
@@ -168,7 +169,7 @@ void cluster_hosts_read(struct cluster_hosts *hosts, struct member *member,
 		hosts_add(&reader, all[i]);
 	hosts_add_unverified(&reader, roster);
 	hosts_forget_deleted(hosts);
-	replica_each_below(member_replica(member), ETCD_RECORD_HOSTS, hosts_on_record, &reader);
+	replica_each_below(member_replica(member), KEY_ETCD_HOSTS, hosts_on_record, &reader);
 	/* nothing is known of a server that has written no record and is no member of etcd */
 	for (size_t i = 0; i < hosts->n; i++)
 		hosts->at[i].able = hosts->at[i].able && *hosts->at[i].url;

@@ -15,6 +15,7 @@
 #include "io/loop.h"
 #include "member/member.h"
 #include "member/txn_fence.h"
+#include "model/keys.h"
 #include "record/etcd_records.h"
 #include "trust/bundle.h"
 #include "trust/privkey.h"
@@ -29,7 +30,7 @@
 
 static void revoked_on_entry(const struct store_kv *kv, void *arg)
 {
-	const size_t skip = strlen(ETCD_RECORD_REVOKED);
+	const size_t skip = strlen(KEY_ETCD_REVOKED);
 	struct revoked_list *list = arg;
 	CLEANUP(freep) char *hash = xstrndup(kv->key + skip, kv->key_len - skip);
 
@@ -42,7 +43,7 @@ static void revoked_on_entry(const struct store_kv *kv, void *arg)
 void revoked_read(struct revoked_list *list, const struct replica *replica)
 {
 	revoked_done(list);
-	replica_each_below(replica, ETCD_RECORD_REVOKED, revoked_on_entry, list);
+	replica_each_below(replica, KEY_ETCD_REVOKED, revoked_on_entry, list);
 }
 
 void revoked_done(struct revoked_list *list)
@@ -63,7 +64,7 @@ size_t revoked_count(const struct replica *replica)
 {
 	size_t n = 0;
 
-	replica_each_below(replica, ETCD_RECORD_REVOKED, revoked_on_counted, &n);
+	replica_each_below(replica, KEY_ETCD_REVOKED, revoked_on_counted, &n);
 	return n;
 }
 
@@ -114,7 +115,7 @@ static void revoked_find_trusted(struct revoked *r)
 		if (seal_key_id(bundle_key_at(bundle, i), key, NULL) == 0)
 			revoked_trust(r, key);
 	}
-	replica_each_below(member_replica(r->config.member), ETCD_RECORD_HOSTS, revoked_on_host, r);
+	replica_each_below(member_replica(r->config.member), KEY_ETCD_HOSTS, revoked_on_host, r);
 }
 
 /* An entry without keys, or with a value that is not understood, stays. */
@@ -178,7 +179,7 @@ static void revoked_on_deleted(int rc, const char *why, int64_t revision, void *
 
 	r->change = NULL;
 	if (rc < 0) {
-		log_debug("etcd", "old entries of " ETCD_RECORD_REVOKED " stay: %s", why);
+		log_debug("etcd", "old entries of " KEY_ETCD_REVOKED " stay: %s", why);
 	} else {
 		log_info("etcd",
 			"%zu deleted member%s had certificates that nobody trusts any more: etcd "
@@ -201,7 +202,7 @@ void revoked_sweep(struct revoked *r)
 		return;
 	r->due = now + SWEEP_PERIOD;
 	revoked_find_trusted(r);
-	replica_each_below(member_replica(member), ETCD_RECORD_REVOKED, revoked_on_candidate, r);
+	replica_each_below(member_replica(member), KEY_ETCD_REVOKED, revoked_on_candidate, r);
 	if (r->n)
 		r->change = change_new(r->config.loop, member_etcd(member), SWEEP_TIMEOUT, &ops, r);
 }

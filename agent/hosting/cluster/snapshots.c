@@ -11,6 +11,7 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "cluster/download.h"
+#include "model/keys.h"
 #include "peers/peers.h"
 #include "cluster/publish.h"
 #include "conf/conf.h"
@@ -58,7 +59,7 @@ static void snapshots_on_key(const struct store_kv *kv, void *arg)
 	struct snapshots *s = arg;
 	struct err err = {""};
 
-	if (kv->key_len != strlen(ETCD_RECORD_SNAPSHOT))
+	if (kv->key_len != strlen(KEY_ETCD_SNAPSHOT))
 		return;
 	s->there = true;
 	if (kv->mod_revision == s->last_rev)
@@ -66,7 +67,7 @@ static void snapshots_on_key(const struct store_kv *kv, void *arg)
 	s->last_rev = kv->mod_revision;
 	if (etcd_snapshot_decode(&s->last, kv->value, kv->value_len, &err) == 0)
 		return;
-	log_warning("etcd", "%s can't be used: %s", ETCD_RECORD_SNAPSHOT, err.text);
+	log_warning("etcd", "%s can't be used: %s", KEY_ETCD_SNAPSHOT, err.text);
 	s->last = (struct etcd_snapshot_record){.at = 0};
 }
 
@@ -74,7 +75,7 @@ static void snapshots_on_rekey(const struct store_kv *kv, void *arg)
 {
 	struct snapshots *s = arg;
 
-	if (kv->key_len != strlen(REKEY_STATE) || kv->mod_revision == s->key_rev)
+	if (kv->key_len != strlen(KEY_REKEY_STATE) || kv->mod_revision == s->key_rev)
 		return;
 	s->key_rev = kv->mod_revision;
 	s->key_seen = loop_now(s->config.loop);
@@ -82,10 +83,11 @@ static void snapshots_on_rekey(const struct store_kv *kv, void *arg)
 
 static void snapshots_read_key(struct snapshots *s)
 {
-	replica_each_below(member_replica(s->config.member), REKEY_STATE, snapshots_on_rekey, s);
+	replica_each_below(
+		member_replica(s->config.member), KEY_REKEY_STATE, snapshots_on_rekey, s);
 	s->there = false;
 	replica_each_below(
-		member_replica(s->config.member), ETCD_RECORD_SNAPSHOT, snapshots_on_key, s);
+		member_replica(s->config.member), KEY_ETCD_SNAPSHOT, snapshots_on_key, s);
 	if (!s->there) {
 		s->last = (struct etcd_snapshot_record){.at = 0};
 		s->last_rev = 0;
@@ -330,7 +332,7 @@ struct snapshots *snapshots_new(const struct snapshots_config *config)
 	struct snapshots *s = xcalloc(1, sizeof(*s));
 	const struct publish_config record = {.loop = config->loop,
 		.member = config->member,
-		.path = ETCD_RECORD_SNAPSHOT,
+		.path = KEY_ETCD_SNAPSHOT,
 		.written = snapshots_on_published,
 		.arg = s};
 

@@ -14,6 +14,7 @@
 #include "identity/identity.h"
 #include "identity/keyring.h"
 #include "member/member.h"
+#include "model/keys.h"
 #include "record/etcd_records.h"
 #include "record/orders.h"
 
@@ -67,7 +68,7 @@ static void migration_on_host(const struct store_kv *kv, void *arg)
 {
 	struct stray_search *search = arg;
 	const struct local_env *env = search->env;
-	const size_t skip = strlen(ETCD_RECORD_HOSTS);
+	const size_t skip = strlen(KEY_ETCD_HOSTS);
 	CLEANUP(freep) char *name = xstrndup(kv->key + skip, kv->key_len - skip);
 	const struct roster_member *member = roster_find(member_roster(env->parts->member), name);
 	struct etcd_host_record host;
@@ -86,7 +87,7 @@ int migration_check_conf(const struct local_env *env, const struct conf *conf, s
 
 	next_bundle_configured(conf, search.configured);
 	replica_each_below(
-		member_replica(env->parts->member), ETCD_RECORD_HOSTS, migration_on_host, &search);
+		member_replica(env->parts->member), KEY_ETCD_HOSTS, migration_on_host, &search);
 	if (!*search.names)
 		return 0;
 	return err_set(err, -EPERM,

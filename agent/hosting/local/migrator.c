@@ -25,6 +25,7 @@
 #include "member/member.h"
 #include "member/moving.h"
 #include "member/registry.h"
+#include "model/keys.h"
 #include "trust/seal.h"
 
 #define LOOK_PERIOD  USEC_PER_SEC
@@ -300,7 +301,7 @@ static int migrator_open(const struct local_env *env, const char *sealed, char *
 {
 	CLEANUP(bundle_freep) struct bundle *bundle = NULL;
 	size_t len;
-	int rc = seal_open(env->rt->identity->bundle, MIGRATION_MOVED, sealed, strlen(sealed),
+	int rc = seal_open(env->rt->identity->bundle, KEY_ETCD_MOVED, sealed, strlen(sealed),
 		ret_text, &len, err);
 
 	if (rc == 0)
@@ -331,7 +332,7 @@ static void migrator_follow(struct migrator *m, const char *sealed)
 	}
 	if (!m->refused && rc < 0)
 		log_error("etcd",
-			"the collective has moved to another etcd, but " MIGRATION_MOVED
+			"the collective has moved to another etcd, but " KEY_ETCD_MOVED
 			" can't be used: %s",
 			err.text);
 	else if (!m->refused)
@@ -354,7 +355,7 @@ static void migrator_on_removed(const struct etcd_result *result UNUSED, void *a
 static void migrator_remove_key(struct migrator *m, int64_t create)
 {
 	struct member *member = m->env->parts->member;
-	CLEANUP(freep) char *key = xasprintf("%s" MIGRATION_KEY, member_prefix(member));
+	CLEANUP(freep) char *key = xasprintf("%s" KEY_ETCD_MIGRATION, member_prefix(member));
 	CLEANUP(etcd_txn_freep) struct etcd_txn *txn = etcd_txn_new();
 
 	etcd_txn_if_create(txn, key, ETCD_EQUAL, create);

@@ -16,6 +16,7 @@
 #include "io/clock.h"
 #include "io/loop.h"
 #include "member/member.h"
+#include "model/keys.h"
 #include "record/migration_record.h"
 #include "trust/seal.h"
 
@@ -75,7 +76,7 @@ static int migration_seal(struct migration *m, struct err *err)
 
 	free(TAKE(m->sealed));
 	return rc < 0 ? rc
-		      : seal_value(m->config.identity->bundle, MIGRATION_MOVED, text, strlen(text),
+		      : seal_value(m->config.identity->bundle, KEY_ETCD_MOVED, text, strlen(text),
 				&m->sealed, err);
 }
 

@@ -12,6 +12,7 @@
 #include "etcd/client.h"
 #include "member/member.h"
 #include "member/txn_fence.h"
+#include "model/keys.h"
 #include "record/migration_record.h"
 #include "write/change.h"
 
@@ -21,8 +22,8 @@
 #define ROUNDS_MAX	100		    /* of writing the records again */
 
 /* All that members write; what is left out are the keys that a transfer leaves out. */
-static const char *const folders[] = {"collective", "drains/", "groups/", "history/", "members/",
-	"nodeindex", "nodes/", "pause", "rebalance", "rekey/", "writes/"};
+static const char *const folders[] = {KEY_COLLECTIVE, KEY_DRAINS, KEY_GROUPS, KEY_HISTORY,
+	KEY_MEMBERS, KEY_NODEINDEX, KEY_NODES, KEY_PAUSE, KEY_REBALANCE, KEY_REKEY, KEY_WRITES};
 
 struct migration_fence {
 	struct migration_fence_config config;
@@ -245,7 +246,7 @@ static struct etcd_txn *fence_build_leave(void *arg)
 {
 	const struct migration_fence *f = arg;
 	const char *prefix = member_prefix(f->config.member), *name = member_name(f->config.member);
-	CLEANUP(freep) char *pulse = xasprintf("%spulse", prefix);
+	CLEANUP(freep) char *pulse = xasprintf("%s" KEY_PULSE, prefix);
 	struct etcd_txn *txn = etcd_txn_new();
 
 	etcd_txn_if_create(txn, f->key, ETCD_EQUAL, f->create);
@@ -361,10 +362,10 @@ struct migration_fence *migration_fence_new(const struct migration_fence_config 
 	const char *prefix = member_prefix(config->member), *name = member_name(config->member);
 
 	f->config = *config;
-	f->key = xasprintf("%s" MIGRATION_KEY, prefix);
-	f->moved = xasprintf("%s" MIGRATION_MOVED, prefix);
-	f->members = xasprintf("%smembers/", prefix);
-	f->active = xasprintf("%sactive/%s", prefix, name);
+	f->key = xasprintf("%s" KEY_ETCD_MIGRATION, prefix);
+	f->moved = xasprintf("%s" KEY_ETCD_MOVED, prefix);
+	f->members = xasprintf("%s" KEY_MEMBERS, prefix);
+	f->active = xasprintf("%s" KEY_ACTIVE "%s", prefix, name);
 	f->record.own = config->own;
 	snprintf(f->record.by, sizeof(f->record.by), "%s", name);
 	snprintf(f->record.id, sizeof(f->record.id), "%s", config->id);

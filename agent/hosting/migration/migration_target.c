@@ -12,6 +12,7 @@
 #include "identity/identity.h"
 #include "member/etcd_version.h"
 #include "member/etcdconf.h"
+#include "model/keys.h"
 #include "record/migration_record.h"
 #include "write/change.h"
 
@@ -188,8 +189,8 @@ static int target_connect(struct migration_target *t, struct err *err)
 	snprintf(origin.id, sizeof(origin.id), "%s", c->id);
 	snprintf(origin.collective, sizeof(origin.collective), "%s", c->bundle->id);
 	t->value = migration_origin_encode(&origin);
-	t->origin = xasprintf("%s" MIGRATION_ORIGIN, t->ec->prefix);
-	readable = xasprintf("%scollective", t->ec->prefix);
+	t->origin = xasprintf("%s" KEY_ETCD_ORIGIN, t->ec->prefix);
+	readable = xasprintf("%s" KEY_COLLECTIVE, t->ec->prefix);
 	config = etcdconf_client(t->ec);
 	config.identity_key = readable;
 	return etcd_new(&t->etcd, c->loop, c->http, &config, err);

@@ -8,6 +8,7 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "etcd/client.h"
+#include "model/keys.h"
 
 #define PAGE	    1000 /* keys; fewer if the answers are too large */
 #define PAGE_LEAST  10
@@ -68,8 +69,8 @@ static bool transfer_leaves_out(const struct etcd_kv *kv, size_t prefix_len)
 {
 	const char *path = kv->key + prefix_len;
 
-	return kv->lease || text_starts(path, "active/") || text_starts(path, "etcd/") ||
-	       text_eq(path, "leader") || text_eq(path, "pulse");
+	return kv->lease || text_starts(path, KEY_ACTIVE) || text_starts(path, KEY_ETCD) ||
+	       text_eq(path, KEY_LEADER) || text_eq(path, KEY_PULSE);
 }
 
 /* The answer lives only during its callback. */

@@ -9,11 +9,10 @@
 #include "copy/replica.h"
 #include "core/roster.h"
 #include "member/member.h"
+#include "model/keys.h"
 #include "record/etcd_records.h"
 #include "record/records.h"
 #include "trust/bundle.h"
-
-#define MEMBERS "members/"
 
 /* ---- the list in the bundle ---- */
 
@@ -90,7 +89,7 @@ static void names_add(struct names *names, const char *name, size_t len)
 
 static void names_on_key(const struct store_kv *kv, void *arg)
 {
-	const size_t skip = sizeof(MEMBERS) - 1;
+	const size_t skip = sizeof(KEY_MEMBERS) - 1;
 
 	names_add(arg, kv->key + skip, kv->key_len - skip);
 }
@@ -105,7 +104,7 @@ unsigned places_members(struct member *member, bool offline, places_name *ret, u
 	if (offline && !member_quorum(member))
 		return 0;
 	if (!roster_complete(roster)) {
-		replica_each_below(member_replica(member), MEMBERS, names_on_key, &names);
+		replica_each_below(member_replica(member), KEY_MEMBERS, names_on_key, &names);
 		return names.n;
 	}
 	count = roster_list(roster, offline ? ROSTER_OFFLINE : 0, NULL, members, ROSTER_MAX);
@@ -147,7 +146,7 @@ bool places_known(struct member *member, const char *address, int port)
 				(m->active.port ? m->active.port : m->port) == port))
 			return true;
 	}
-	replica_each_below(member_replica(member), ETCD_RECORD_HOSTS, place_on_host, &place);
+	replica_each_below(member_replica(member), KEY_ETCD_HOSTS, place_on_host, &place);
 	return place.found;
 }
 

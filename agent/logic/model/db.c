@@ -14,6 +14,7 @@
 #include "base/text.h"
 #include "expression/expression.h"
 #include "model/db_private.h"
+#include "model/keys.h"
 
 /* Stands for a noderange that can't be used: the group stays dynamic, and using it fails. */
 #define UNUSABLE_NODERANGE "#"
@@ -65,8 +66,8 @@ void db_free(struct db *db)
 
 bool db_is_ours(const char *key, size_t key_len)
 {
-	return (key_len >= strlen(DB_NODES) && memcmp(key, DB_NODES, strlen(DB_NODES)) == 0) ||
-	       (key_len >= strlen(DB_GROUPS) && memcmp(key, DB_GROUPS, strlen(DB_GROUPS)) == 0);
+	return (key_len >= strlen(KEY_NODES) && memcmp(key, KEY_NODES, strlen(KEY_NODES)) == 0) ||
+	       (key_len >= strlen(KEY_GROUPS) && memcmp(key, KEY_GROUPS, strlen(KEY_GROUPS)) == 0);
 }
 
 void db_set_revision(struct db *db, int64_t revision)
@@ -107,7 +108,7 @@ static int db_key_parse(struct key_parts *parts, const char *key, size_t len, st
 		return err_set(why, -EINVAL, "it is no key of a node or group");
 	parts->of_group = *key == 'g';
 	kind = parts->of_group ? "group" : "node";
-	object = key + strlen(parts->of_group ? DB_GROUPS : DB_NODES);
+	object = key + strlen(parts->of_group ? KEY_GROUPS : KEY_NODES);
 	len -= (size_t)(object - key);
 	slash = memchr(object, '/', len);
 	parts->object_len = slash ? (size_t)(slash - object) : 0;

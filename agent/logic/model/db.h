@@ -30,10 +30,6 @@
 #include "base/err.h"
 #include "expression/attribute.h"
 
-/* The folders of the keys. */
-#define DB_NODES  "nodes/"
-#define DB_GROUPS "groups/"
-
 #define DB_EVERYTHING "everything"
 
 /* The attributes that decide who manages a node. */

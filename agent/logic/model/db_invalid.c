@@ -10,6 +10,7 @@
 
 #include "base/mem.h"
 #include "base/text.h"
+#include "model/keys.h"
 
 struct db_invalid *db_invalid_find(const struct db *db, const char *key, size_t len)
 {
@@ -105,7 +106,7 @@ static void each_orphan(const struct db *db, bool of_group,
 	void (*fn)(const char *key, const char *why, void *arg), void *arg)
 {
 	const struct table *table = of_group ? &db->groups_by_name : &db->nodes_by_name;
-	const char *folder = of_group ? DB_GROUPS : DB_NODES;
+	const char *folder = of_group ? KEY_GROUPS : KEY_NODES;
 	struct table_link *link = NULL;
 
 	while (db->n_orphans > 0 && (link = table_each(table, link))) {

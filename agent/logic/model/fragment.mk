@@ -9,4 +9,5 @@ agent_libagent_a_SOURCES += \
 	%D%/db_private.h \
 	%D%/db_read.c \
 	%D%/db_table.c %D%/db_table.h \
-	%D%/db_value.c
+	%D%/db_value.c \
+	%D%/keys.h

@@ -15,6 +15,7 @@
 #include "base/num.h"
 #include "base/text.h"
 #include "model/db.h"
+#include "model/keys.h"
 #include "plan/backup_private.h"
 
 #define LOOKS_MAX 256
@@ -81,7 +82,8 @@ static void backup_count_stale(
 static void backup_check_size(
 	struct backup *backup, const struct db *db, const struct backup_object *object, bool node)
 {
-	CLEANUP(freep) char *prefix = xasprintf("%s%s/", node ? DB_NODES : DB_GROUPS, object->name);
+	CLEANUP(freep)
+	char *prefix = xasprintf("%s%s/", node ? KEY_NODES : KEY_GROUPS, object->name);
 	struct stale stale = {.object = object, .prefix_len = strlen(prefix)};
 	size_t bytes = 0;
 

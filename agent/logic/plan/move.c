@@ -12,6 +12,7 @@
 #include <stdio.h>
 
 #include "model/db_private.h"
+#include "model/keys.h"
 #include "plan/plan.h"
 
 struct origin {
@@ -30,7 +31,7 @@ struct compares {
 static void move_add_compare(
 	struct compares *compares, const char *folder, const char *object, const char *attribute)
 {
-	char key[sizeof(DB_GROUPS) + 2 * ATTRIBUTE_NAME_MAX + 2];
+	char key[sizeof(KEY_GROUPS) + 2 * ATTRIBUTE_NAME_MAX + 2];
 	struct plan_compare compare = {.kind = PLAN_MOD, .key = key};
 
 	if (++compares->n > MOVE_COMPARES_MAX || !compares->fn)
@@ -46,7 +47,7 @@ static bool move_check_group(
 {
 	if (!origin->open)
 		return false;
-	move_add_compare(compares, DB_GROUPS, group->object.name, origin->name);
+	move_add_compare(compares, KEY_GROUPS, group->object.name, origin->name);
 	if (!origin->used || !db_item_find(&group->object, origin->used))
 		return false;
 	origin->open = !group->object.exists || group->dynamic;
@@ -61,11 +62,11 @@ static void move_add_compares(struct compares *compares, const struct db_node *n
 	struct origin *manager = &origins[0], *candidates = &origins[1];
 
 	for (size_t i = 0; i < ARRAY_SIZE(origins); i++) {
-		move_add_compare(compares, DB_NODES, node->object.name, origins[i].name);
+		move_add_compare(compares, KEY_NODES, node->object.name, origins[i].name);
 		origins[i].open = !origins[i].used || !db_item_find(&node->object, origins[i].used);
 	}
 	if (manager->open || candidates->open)
-		move_add_compare(compares, DB_NODES, node->object.name, "groups");
+		move_add_compare(compares, KEY_NODES, node->object.name, "groups");
 	for (uint32_t i = 0; i < node->n_groups; i++) {
 		const struct db_group *group = node->groups[i];
 		bool matters;
@@ -75,7 +76,7 @@ static void move_add_compares(struct compares *compares, const struct db_node *n
 		matters = move_check_group(compares, group, manager);
 		matters |= move_check_group(compares, group, candidates);
 		if (matters && !group->everything)
-			move_add_compare(compares, DB_GROUPS, group->object.name, "noderange");
+			move_add_compare(compares, KEY_GROUPS, group->object.name, "noderange");
 	}
 }
 

@@ -13,6 +13,7 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "model/candidates.h"
+#include "model/keys.h"
 #include "plan/move.h"
 #include "plan/plan_private.h"
 
@@ -156,7 +157,7 @@ static int plan_claim_work(
 		rc = move_compares(db, node, plan_claim_add_compare, unit, err);
 	if (rc < 0)
 		return rc;
-	unit_put_text(unit, unit_key(unit, DB_NODES, job->object, DB_MANAGER), claiming->member);
+	unit_put_text(unit, unit_key(unit, KEY_NODES, job->object, DB_MANAGER), claiming->member);
 	return WORK_UNIT;
 }
 

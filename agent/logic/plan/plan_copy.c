@@ -13,6 +13,7 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "expression/expression.h"
+#include "model/keys.h"
 #include "plan/plan_private.h"
 
 struct copying {
@@ -53,7 +54,7 @@ static void plan_copy_put_value(
 static void plan_copy_on_key(const char *key, size_t len, int64_t revision, bool usable, void *arg)
 {
 	struct copying *c = arg;
-	bool of_node = text_eq(c->folder, DB_NODES);
+	bool of_node = text_eq(c->folder, KEY_NODES);
 	const char *copy, *name;
 	char shown[TEXT_PRINTABLE_MAX];
 	struct db_value value;

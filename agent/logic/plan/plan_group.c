@@ -17,6 +17,7 @@
 #include "base/mem.h"
 #include "base/name.h"
 #include "base/text.h"
+#include "model/keys.h"
 #include "noderange/noderange.h"
 #include "plan/plan_private.h"
 
@@ -55,7 +56,7 @@ static int plan_group_give_noderange(struct plan *plan, const struct db *db, str
 	uint32_t group, struct unit *unit, struct err *err)
 {
 	const struct plan_request *request = plan_group_noderange_of(plan);
-	const char *key = unit_key(unit, DB_GROUPS, plan->group, "noderange");
+	const char *key = unit_key(unit, KEY_GROUPS, plan->group, "noderange");
 	const char *leaving = db_group_leaving(db, group);
 	const char *text = request->value;
 	bool becoming = text_eq(leaving, PLAN_GIVEN_NODERANGE);
@@ -98,7 +99,7 @@ static int plan_group_set_one(struct plan *plan, const struct db *db, uint32_t g
 	rc = plan_request_value(request, request->name, &value, err);
 	if (rc < 0)
 		return rc;
-	key = unit_key(unit, DB_GROUPS, plan->group, request->name);
+	key = unit_key(unit, KEY_GROUPS, plan->group, request->name);
 	there = db_raw(db, key, &revision);
 	if (value->clear ? !there
 			 : there && db_group_own(db, group, request->name, &own) &&
@@ -135,7 +136,7 @@ static int plan_group_set(struct plan *plan, const struct db *db, struct job *jo
 			return rc;
 	}
 	if (dynamic && noderange)
-		unit_put_text(unit, unit_key(unit, DB_GROUPS, plan->group, "noderange"), "");
+		unit_put_text(unit, unit_key(unit, KEY_GROUPS, plan->group, "noderange"), "");
 	if (unit->view.n_ops == 0)
 		return WORK_NOTHING;
 	plan_compare_group(db, plan->group, unit);
@@ -147,10 +148,10 @@ static int plan_group_create(
 {
 	const struct plan_request *noderange = plan_group_noderange_of(plan);
 
-	plan_compare_none(db, unit_key(unit, DB_GROUPS, plan->group, ""), unit);
-	unit_put_text(unit, unit_key(unit, DB_GROUPS, plan->group, "noderange"),
+	plan_compare_none(db, unit_key(unit, KEY_GROUPS, plan->group, ""), unit);
+	unit_put_text(unit, unit_key(unit, KEY_GROUPS, plan->group, "noderange"),
 		noderange ? noderange->value : "");
-	return plan_put_values(plan, DB_GROUPS, plan->group, unit, err);
+	return plan_put_values(plan, KEY_GROUPS, plan->group, unit, err);
 }
 
 static int plan_group_work(

@@ -21,6 +21,7 @@
 #include "base/mem.h"
 #include "base/name.h"
 #include "base/text.h"
+#include "model/keys.h"
 #include "plan/plan_private.h"
 
 #define ROUNDS_MAX 32
@@ -97,20 +98,20 @@ static int plan_group_delete_begin(const struct plan *plan, const struct db *db,
 	if (rc == 0)
 		rc = plan_group_delete_check_new_name(plan, db, err);
 	if (rc == 0 && plan->to)
-		rc = plan_copy_object(db, DB_GROUPS, plan->group, plan->to, group, unit, err);
+		rc = plan_copy_object(db, KEY_GROUPS, plan->group, plan->to, group, unit, err);
 	if (rc < 0)
 		return rc;
 	if (plan->to)
-		unit_put_text(unit, unit_key(unit, DB_GROUPS, plan->to, "noderange"), noderange);
+		unit_put_text(unit, unit_key(unit, KEY_GROUPS, plan->to, "noderange"), noderange);
 	else
 		plan_compare_group(db, plan->group, unit);
 	/* no node can have joined a group with a noderange */
 	if (*noderange && bitset_empty(db_group_members(db, group))) {
-		unit_delete_prefix(unit, unit_key(unit, DB_GROUPS, plan->group, ""));
+		unit_delete_prefix(unit, unit_key(unit, KEY_GROUPS, plan->group, ""));
 		return WORK_UNIT;
 	}
 	job->more = true;
-	unit_put_text(unit, unit_key(unit, DB_GROUPS, plan->group, "noderange"),
+	unit_put_text(unit, unit_key(unit, KEY_GROUPS, plan->group, "noderange"),
 		group_delete_marker(plan, unit));
 	return WORK_UNIT;
 }
@@ -134,7 +135,7 @@ static int plan_group_delete_work(
 		return err_set(
 			err, -EBUSY, "somebody else has changed group %s meanwhile", plan->group);
 	plan_compare_group(db, plan->group, unit);
-	unit_delete_prefix(unit, unit_key(unit, DB_GROUPS, plan->group, ""));
+	unit_delete_prefix(unit, unit_key(unit, KEY_GROUPS, plan->group, ""));
 	return WORK_UNIT;
 }
 

@@ -15,6 +15,7 @@
 #include "base/mem.h"
 #include "base/name.h"
 #include "base/text.h"
+#include "model/keys.h"
 #include "noderange/natsort.h"
 #include "noderange/noderange.h"
 #include "plan/plan_private.h"
@@ -93,7 +94,7 @@ static int plan_node_check_lock(const struct node_change *s, const char *name)
 		text_eq(lock.text, "locked"))
 		return err_set(s->err, -EINVAL,
 			"Request to set deployment for a node that has locked deployment");
-	key = unit_key(s->unit, DB_NODES, s->job->object, LOCK);
+	key = unit_key(s->unit, KEY_NODES, s->job->object, LOCK);
 	(void)db_raw(s->db, key, &revision);
 	unit_compare(s->unit, PLAN_MOD, key, revision);
 	return 0;
@@ -111,7 +112,7 @@ static int plan_node_set_one(struct node_change *s, const char *name)
 	rc = plan_request_value(s->request, name, &value, s->err);
 	if (rc < 0)
 		return rc;
-	key = unit_key(s->unit, DB_NODES, s->job->object, name);
+	key = unit_key(s->unit, KEY_NODES, s->job->object, name);
 	there = db_raw(s->db, key, &revision);
 	if (value->clear) {
 		if (!there || db_node_own(s->db, s->node, name, &own))
@@ -184,7 +185,7 @@ static int plan_node_set(struct node_change *s)
 		return WORK_NOTHING;
 	if (s->adds && !groups)
 		unit_compare(s->unit, PLAN_EXISTS,
-			unit_key(s->unit, DB_NODES, s->job->object, "groups"), 0);
+			unit_key(s->unit, KEY_NODES, s->job->object, "groups"), 0);
 	return WORK_UNIT;
 }
 
@@ -195,13 +196,13 @@ static int plan_node_create(struct node_change *s)
 	char number[32];
 	int rc;
 
-	plan_compare_none(s->db, unit_key(s->unit, DB_NODES, name, ""), s->unit);
+	plan_compare_none(s->db, unit_key(s->unit, KEY_NODES, name, ""), s->unit);
 	rc = plan_node_groups(s->db, name, plan_find_request(plan, "groups"), s->unit, s->err);
 	if (rc < 0)
 		return rc;
 	snprintf(number, sizeof(number), "%" PRId64, plan->first_number + s->job->number);
-	unit_put_text(s->unit, unit_key(s->unit, DB_NODES, name, "id.index"), number);
-	return plan_put_values(plan, DB_NODES, name, s->unit, s->err);
+	unit_put_text(s->unit, unit_key(s->unit, KEY_NODES, name, "id.index"), number);
+	return plan_put_values(plan, KEY_NODES, name, s->unit, s->err);
 }
 
 static int plan_node_work(

@@ -11,6 +11,7 @@
 #include "base/mem.h"
 #include "base/name.h"
 #include "base/text.h"
+#include "model/keys.h"
 #include "plan/plan_private.h"
 
 static int plan_node_delete_work(
@@ -22,8 +23,8 @@ static int plan_node_delete_work(
 	(void)err;
 	if (!db_node_find(db, job->object, &node))
 		return WORK_NOTHING;
-	unit_compare(unit, PLAN_EXISTS, unit_key(unit, DB_NODES, job->object, "groups"), 0);
-	unit_delete_prefix(unit, unit_key(unit, DB_NODES, job->object, ""));
+	unit_compare(unit, PLAN_EXISTS, unit_key(unit, KEY_NODES, job->object, "groups"), 0);
+	unit_delete_prefix(unit, unit_key(unit, KEY_NODES, job->object, ""));
 	return WORK_UNIT;
 }
 
@@ -73,12 +74,12 @@ static int plan_node_rename_work(
 		return err_set(err, -EINVAL,
 			"The following requested new names conflict with existing nodes: %s",
 			job->to);
-	rc = plan_copy_object(db, DB_NODES, job->object, job->to, node, unit, err);
+	rc = plan_copy_object(db, KEY_NODES, job->object, job->to, node, unit, err);
 	if (rc == 0)
 		rc = plan_copy_groups(db, job->object, job->to, unit, err);
 	if (rc < 0)
 		return rc;
-	unit_delete_prefix(unit, unit_key(unit, DB_NODES, job->object, ""));
+	unit_delete_prefix(unit, unit_key(unit, KEY_NODES, job->object, ""));
 	return WORK_UNIT;
 }
 

@@ -13,6 +13,7 @@
 
 #include "base/mem.h"
 #include "base/text.h"
+#include "model/keys.h"
 #include "plan/plan_private.h"
 
 int plan_group_check(const struct db *db, uint32_t group, struct err *err)
@@ -52,7 +53,7 @@ int plan_group_check_join(const struct db *db, const char *name, uint32_t *ret, 
 
 void plan_compare_group(const struct db *db, const char *name, struct unit *unit)
 {
-	const char *key = unit_key(unit, DB_GROUPS, name, "noderange");
+	const char *key = unit_key(unit, KEY_GROUPS, name, "noderange");
 	int64_t revision = 0;
 
 	/* this group always exists and can't be deleted, and may lack the key */
@@ -175,7 +176,7 @@ static int node_groups_remove(
 static int node_groups_put(struct node_groups *g, struct unit *unit, struct err *err)
 {
 	CLEANUP(buf_done) struct buf text = BUF_INIT(ATTRIBUTE_VALUE_MAX);
-	const char *key = unit_key(unit, DB_NODES, g->node, "groups");
+	const char *key = unit_key(unit, KEY_NODES, g->node, "groups");
 	int64_t revision = 0;
 	int rc = 0;
 

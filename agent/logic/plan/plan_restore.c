@@ -18,6 +18,7 @@
 
 #include "base/mem.h"
 #include "base/text.h"
+#include "model/keys.h"
 #include "plan/backup_private.h"
 #include "plan/plan_private.h"
 
@@ -155,7 +156,7 @@ static int restore_node(struct restoring *r, struct err *err)
 	restore_existing(r);
 	if (r->exists)
 		unit_compare(r->unit, PLAN_EXISTS,
-			unit_key(r->unit, DB_NODES, r->object->name, "groups"), 0);
+			unit_key(r->unit, KEY_NODES, r->object->name, "groups"), 0);
 	rc = restore_put_groups(r, err);
 	if (rc < 0)
 		return rc;
@@ -208,7 +209,7 @@ static int plan_restore_work(
 	struct restoring r = {.plan = plan,
 		.db = db,
 		.object = &objects->at[job->number],
-		.folder = job->group ? DB_GROUPS : DB_NODES,
+		.folder = job->group ? KEY_GROUPS : KEY_NODES,
 		.unit = unit,
 		.node = !job->group};
 	int rc;

@@ -12,6 +12,7 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "expression/expression.h"
+#include "model/keys.h"
 #include "plan/plan_private.h"
 
 static bool plan_seal_object_exists(const struct db *db, const struct job *job)
@@ -51,7 +52,7 @@ static int plan_seal_work(
 	struct plan *plan, const struct db *db, struct job *job, struct unit *unit, struct err *err)
 {
 	struct plan_request *request = &plan->requests[job->number];
-	const char *folder = job->group ? DB_GROUPS : DB_NODES;
+	const char *folder = job->group ? KEY_GROUPS : KEY_NODES;
 	const char *key = unit_key(unit, folder, job->object, request->name);
 	const char *from = job->to;
 	const struct plan_value *value;
@@ -132,6 +133,6 @@ void plan_add_seal(
 	plan_seal_take_typed(request, name);
 	request->attribute = attribute_find(request->name);
 	job->number = (int64_t)plan->n_requests++;
-	job->group = text_starts(key, DB_GROUPS);
+	job->group = text_starts(key, KEY_GROUPS);
 	job->to = xstrdup(key);
 }

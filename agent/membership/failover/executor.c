@@ -36,6 +36,7 @@
 #include "member/member.h"
 #include "member/txn_fence.h"
 #include "model/db.h"
+#include "model/keys.h"
 #include "record/orders.h"
 
 /* How often a member that makes no plans scans the nodes: at most once in this period, and for no
@@ -304,8 +305,8 @@ static void executor_start_slots(struct failover_executor *ex)
 
 	for (unsigned i = 0; i < FAILOVER_SLOTS; i++) {
 		CLEANUP(freep)
-		char *key = xasprintf(
-			"%swrites/%s/m%u", member_prefix(member), ex->env->identity->name, i);
+		char *key = xasprintf("%s" KEY_WRITES "%s/m%u", member_prefix(member),
+			ex->env->identity->name, i);
 
 		ex->slots[i].executor = ex;
 		ex->slots[i].index = i;

@@ -21,6 +21,7 @@
 #include "io/loop.h"
 #include "member/member.h"
 #include "member/txn_fence.h"
+#include "model/keys.h"
 #include "record/orders.h"
 
 /* The delay while an order to rebalance could not be removed. */
@@ -109,7 +110,7 @@ static void executor_remove_order(struct failover_executor *ex, const struct ord
 	static const struct etcd_call_options options = {.pool = "mover"};
 	CLEANUP(etcd_txn_freep) struct etcd_txn *txn = etcd_txn_new();
 	CLEANUP(freep)
-	char *key = xasprintf("%s" ORDERS_REBALANCE, member_prefix(ex->env->member));
+	char *key = xasprintf("%s" KEY_REBALANCE, member_prefix(ex->env->member));
 
 	if (ex->order_call || !txn_fence(txn, ex->env->member, FENCE_LEADER).acting)
 		return;

@@ -31,6 +31,7 @@
 #include "member/member.h"
 #include "member/txn_fence.h"
 #include "model/db.h"
+#include "model/keys.h"
 #include "plan/move.h"
 #include "plan/plan.h"
 #include "record/orders.h"
@@ -87,7 +88,7 @@ static void compares_add_drain(
 	struct compares *g, const struct failover_env *env, const char *member)
 {
 	const struct order *order = orders_drain(env->orders, member);
-	CLEANUP(freep) char *key = xasprintf(ORDERS_DRAINS "%s", member);
+	CLEANUP(freep) char *key = xasprintf(KEY_DRAINS "%s", member);
 	const struct plan_compare compare = {
 		.kind = PLAN_MOD, .key = key, .revision = order ? order->mod_revision : 0};
 
@@ -107,9 +108,9 @@ static void compares_drop_new(struct compares *g)
  * beginning (the agent writes none), so after a failure each key is compared by itself. */
 static void compares_merge_own(struct compares *g, const char *node)
 {
-	CLEANUP(freep) char *manager = xasprintf("nodes/%s/" DB_MANAGER, node);
+	CLEANUP(freep) char *manager = xasprintf(KEY_NODES "%s/" DB_MANAGER, node);
 	CLEANUP(freep)
-	char *candidates = xasprintf("nodes/%s/" DB_CANDIDATES, node);
+	char *candidates = xasprintf(KEY_NODES "%s/" DB_CANDIDATES, node);
 	size_t first = g->n, second = g->n;
 
 	for (size_t i = g->n_old; i < g->n; i++) {
@@ -214,7 +215,7 @@ static enum add_result executor_txn_add_move(struct failover_executor *ex,
 		compares_add_drain(g, ex->env, from);
 	if (!ex->plan.exact)
 		compares_merge_own(g, name);
-	key = xasprintf("%snodes/%s/" DB_MANAGER, g->prefix, name);
+	key = xasprintf("%s" KEY_NODES "%s/" DB_MANAGER, g->prefix, name);
 	bytes = g->bytes + strlen(key) + strlen(to) + MORE_BYTES;
 	if (!etcd_txn_fits(g->txn, g->n - g->n_old + MORE_COMPARES, 1 + MORE_OPS, bytes) ||
 		!executor_tally_add(
@@ -329,7 +330,7 @@ static void executor_put_order(
 	const struct failover_executor *ex, struct executor_slot *slot, struct etcd_txn *txn)
 {
 	CLEANUP(freep)
-	char *key = xasprintf("%s" ORDERS_REBALANCE, member_prefix(ex->env->member));
+	char *key = xasprintf("%s" KEY_REBALANCE, member_prefix(ex->env->member));
 	CLEANUP(freep) char *value = NULL;
 	struct order order = *orders_rebalance(ex->env->orders);
 	int64_t mod = 0, left = 0;
@@ -384,7 +385,7 @@ struct etcd_txn *failover_executor_txn(struct failover_executor *ex, struct exec
 	executor_begin_entries(slot);
 	g->prefix = member_prefix(ex->env->member);
 	g->txn = txn;
-	pause = xasprintf("%s" ORDERS_PAUSE, g->prefix);
+	pause = xasprintf("%s" KEY_PAUSE, g->prefix);
 	etcd_txn_if_mod(txn, pause, ETCD_EQUAL, 0);
 	*ret_n = 0;
 	/* moves that do not fit into the time go into the next transaction */

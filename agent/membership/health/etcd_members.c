@@ -10,6 +10,7 @@
 #include "etcd/cluster.h"
 #include "io/loop.h"
 #include "member/member.h"
+#include "model/keys.h"
 
 #define PERIOD	(15 * USEC_PER_SEC)
 #define TIMEOUT (3 * USEC_PER_SEC)
@@ -61,7 +62,7 @@ static void etcd_members_on_key(const struct store_kv *kv, void *arg)
 	struct etcd_members_record *record = arg;
 
 	/* a value that can't be understood is reported by cluster/ */
-	if (kv->key_len == strlen(ETCD_RECORD_MEMBERS) &&
+	if (kv->key_len == strlen(KEY_ETCD_MEMBERS) &&
 		etcd_members_decode(record, kv->value, kv->value_len, NULL) < 0)
 		record->n = 0;
 }
@@ -75,7 +76,7 @@ static bool etcd_members_read(struct etcd_members *members)
 	bool one_is_new = false;
 
 	replica_each_below(
-		member_replica(members->member), ETCD_RECORD_MEMBERS, etcd_members_on_key, record);
+		member_replica(members->member), KEY_ETCD_MEMBERS, etcd_members_on_key, record);
 	for (size_t i = 0; i < n_before; i++)
 		before[i] = members->at[i].view;
 	for (size_t i = 0; i < record->n; i++) {

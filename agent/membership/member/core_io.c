@@ -20,6 +20,7 @@
 #include "member/member.h"
 #include "member/state.h"
 #include "member/txn_fence.h"
+#include "model/keys.h"
 #include "record/history.h"
 #include "record/view.h"
 
@@ -54,10 +55,10 @@ struct core_io *core_io_new(const struct core_io_config *config, core_io_reply_f
 
 	c->config = *config;
 	c->active_value = xstrdup(config->active_value);
-	c->leader_key = xasprintf("%sleader", prefix);
-	c->active_key = xasprintf("%sactive/%s", prefix, config->identity->name);
-	c->member_key = xasprintf("%smembers/%s", prefix, config->identity->name);
-	c->pulse_key = xasprintf("%spulse", prefix);
+	c->leader_key = xasprintf("%s" KEY_LEADER, prefix);
+	c->active_key = xasprintf("%s" KEY_ACTIVE "%s", prefix, config->identity->name);
+	c->member_key = xasprintf("%s" KEY_MEMBERS "%s", prefix, config->identity->name);
+	c->pulse_key = xasprintf("%s" KEY_PULSE, prefix);
 	c->fn = fn;
 	c->arg = arg;
 	list_init(&c->requests);

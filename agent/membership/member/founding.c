@@ -34,6 +34,7 @@
 #include "io/worker.h"
 #include "member/etcdconf.h"
 #include "member/own_etcd.h"
+#include "model/keys.h"
 #include "record/records.h"
 #include "write/change.h"
 
@@ -226,8 +227,8 @@ static int founding_make_values(struct founding *f, struct err *err)
 	struct member_record record = {.port = f->config.conf->member.port};
 	struct collective_record collective = {.founded = clock_wall()};
 
-	f->collective_key = xasprintf("%scollective", f->ec->prefix);
-	f->members_prefix = xasprintf("%smembers/", f->ec->prefix);
+	f->collective_key = xasprintf("%s" KEY_COLLECTIVE, f->ec->prefix);
+	f->members_prefix = xasprintf("%s" KEY_MEMBERS, f->ec->prefix);
 	f->record_key = xasprintf("%s%s", f->members_prefix, id->name);
 	snprintf(record.name, sizeof(record.name), "%s", id->name);
 	snprintf(record.address, sizeof(record.address), "%s", f->addresses.at[0]);

@@ -26,6 +26,7 @@
 #include "member/etcdconf.h"
 #include "member/firewall.h"
 #include "member/reach.h"
+#include "model/keys.h"
 #include "record/view.h"
 #include "trust/token.h"
 
@@ -225,8 +226,8 @@ static void joiner_on_look(void *arg)
 {
 	struct joiner *j = arg;
 	CLEANUP(etcd_txn_freep) struct etcd_txn *txn = etcd_txn_new();
-	CLEANUP(freep) char *collective = xasprintf("%scollective", j->ec->prefix);
-	CLEANUP(freep) char *record = xasprintf("%smembers/%s", j->ec->prefix, j->name);
+	CLEANUP(freep) char *collective = xasprintf("%s" KEY_COLLECTIVE, j->ec->prefix);
+	CLEANUP(freep) char *record = xasprintf("%s" KEY_MEMBERS "%s", j->ec->prefix, j->name);
 
 	etcd_txn_get(txn, ETCD_THEN, collective);
 	etcd_txn_get(txn, ETCD_THEN, record);

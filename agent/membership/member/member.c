@@ -30,6 +30,7 @@
 #include "member/member_private.h"
 #include "member/state.h"
 #include "member/watch_session.h"
+#include "model/keys.h"
 #include "record/records.h"
 
 #define STOP_DEADLINE (1500 * USEC_PER_MSEC)
@@ -187,7 +188,7 @@ static struct core_io *make_core_io(
 
 static int make_etcd(struct member *m, const struct member_config *config, struct err *err)
 {
-	CLEANUP(freep) char *identity_key = xasprintf("%scollective", m->ec->prefix);
+	CLEANUP(freep) char *identity_key = xasprintf("%s" KEY_COLLECTIVE, m->ec->prefix);
 	struct etcd_config ec = etcdconf_client(m->ec);
 	int rc;
 

@@ -11,6 +11,7 @@
 #include "core/roster.h"
 #include "identity/identity.h"
 #include "member/member.h"
+#include "model/keys.h"
 #include "record/records.h"
 #include "trust/cert.h"
 
@@ -47,7 +48,7 @@ struct copy_search {
 
 static void copy_search_on_key(const struct store_kv *kv, void *arg)
 {
-	static const char folder[] = "members/";
+	static const char folder[] = KEY_MEMBERS;
 	const size_t skip = sizeof(folder) - 1;
 	struct copy_search *search = arg;
 	struct member_record record;
@@ -108,7 +109,7 @@ static bool on_has_registry(void *arg)
 
 	if (!found)
 		replica_each_below(
-			member_replica(config->member), "members/", on_member_key, &found);
+			member_replica(config->member), KEY_MEMBERS, on_member_key, &found);
 	return found;
 }
 

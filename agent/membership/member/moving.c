@@ -5,6 +5,7 @@
 
 #include "base/mem.h"
 #include "base/text.h"
+#include "model/keys.h"
 
 struct moving {
 	int64_t own_revision;
@@ -47,10 +48,10 @@ static void moving_take_moved(struct moving *m, const struct etcd_kv *kv)
 
 bool moving_key(struct moving *m, const char *path, const struct etcd_kv *kv, bool deleted)
 {
-	if (text_eq(path, MIGRATION_KEY)) {
+	if (text_eq(path, KEY_ETCD_MIGRATION)) {
 		m->listed_record = true;
 		moving_take_record(m, deleted ? NULL : kv);
-	} else if (text_eq(path, MIGRATION_MOVED)) {
+	} else if (text_eq(path, KEY_ETCD_MOVED)) {
 		m->listed_moved = true;
 		moving_take_moved(m, deleted ? NULL : kv);
 	} else {

@@ -11,6 +11,7 @@
 #include "io/loop.h"
 #include "member/member.h"
 #include "member/txn_fence.h"
+#include "model/keys.h"
 #include "record/etcd_records.h"
 #include "record/view.h"
 #include "trust/bundle.h"
@@ -140,8 +141,8 @@ static void registry_revoke(const struct registry_job *job, struct etcd_txn *txn
 {
 	const struct bundle *bundle = job->identity->bundle;
 	const char *prefix = member_prefix(job->member), *name = job->record.name;
-	CLEANUP(freep) char *path = xasprintf("%s" ETCD_RECORD_REVOKED "%s", prefix, job->revoked);
-	CLEANUP(freep) char *host = xasprintf("%s" ETCD_RECORD_HOSTS "%s", prefix, name);
+	CLEANUP(freep) char *path = xasprintf("%s" KEY_ETCD_REVOKED "%s", prefix, job->revoked);
+	CLEANUP(freep) char *host = xasprintf("%s" KEY_ETCD_HOSTS "%s", prefix, name);
 	CLEANUP(freep) char *value = NULL;
 	struct etcd_revoked_record record = {.name = ""};
 
@@ -163,8 +164,8 @@ static void registry_revoke(const struct registry_job *job, struct etcd_txn *txn
 static void registry_accept(const struct registry_job *job, struct etcd_txn *txn)
 {
 	CLEANUP(freep)
-	char *path = xasprintf(
-		"%s" ETCD_RECORD_REVOKED "%s", member_prefix(job->member), job->record.key);
+	char *path =
+		xasprintf("%s" KEY_ETCD_REVOKED "%s", member_prefix(job->member), job->record.key);
 
 	if (job->identity->bundle->own_etcd && *job->record.key)
 		etcd_txn_delete(txn, ETCD_THEN, path);
@@ -277,9 +278,9 @@ static struct registry_job *registry_job_new(struct loop *loop, struct member *m
 	job->identity = identity;
 	job->done = done;
 	job->arg = arg;
-	job->own_key = xasprintf("%smembers/%s", prefix, identity->name);
-	job->record_key = xasprintf("%smembers/%s", prefix, name);
-	job->active_key = xasprintf("%sactive/%s", prefix, name);
+	job->own_key = xasprintf("%s" KEY_MEMBERS "%s", prefix, identity->name);
+	job->record_key = xasprintf("%s" KEY_MEMBERS "%s", prefix, name);
+	job->active_key = xasprintf("%s" KEY_ACTIVE "%s", prefix, name);
 	memcpy(job->record.name, name, strlen(name) + 1);
 	/* No key has revision -1, so the first attempt writes nothing and only reads the keys. The
 	 * write is thus based on etcd's data, not on the local snapshot. */

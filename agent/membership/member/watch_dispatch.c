@@ -15,6 +15,7 @@
 #include "io/clock.h"
 #include "copy/invalid_keys.h"
 #include "member/moving.h"
+#include "model/keys.h"
 #include "record/history.h"
 #include "record/orders.h"
 #include "record/view.h"
@@ -176,10 +177,10 @@ static void watch_dispatch_flush(struct watch_dispatch *d, int64_t revision)
 	keyring_settle(d->config.keyring, true);
 	list_foreach (entry, &d->records.list, link)
 		watch_dispatch_take_member(
-			d, watch_dispatch_below(d, &entry->kv, "members/"), &entry->kv, false);
+			d, watch_dispatch_below(d, &entry->kv, KEY_MEMBERS), &entry->kv, false);
 	list_foreach (entry, &d->actives.list, link)
 		watch_dispatch_take_active(
-			d, watch_dispatch_below(d, &entry->kv, "active/"), &entry->kv, false);
+			d, watch_dispatch_below(d, &entry->kv, KEY_ACTIVE), &entry->kv, false);
 	keyring_end(d->config.keyring, revision);
 	watch_dispatch_drop_all(&d->records);
 	watch_dispatch_drop_all(&d->actives);
@@ -261,15 +262,15 @@ void watch_dispatch_key(struct watch_dispatch *d, const struct etcd_kv *kv, bool
 
 	if (!d->listing)
 		keyring_seen(d->config.keyring, kv->mod_revision);
-	if ((name = watch_dispatch_below(d, kv, "members/")))
+	if ((name = watch_dispatch_below(d, kv, KEY_MEMBERS)))
 		watch_dispatch_take_member(d, name, kv, deleted);
-	else if ((name = watch_dispatch_below(d, kv, "active/")))
+	else if ((name = watch_dispatch_below(d, kv, KEY_ACTIVE)))
 		watch_dispatch_take_active(d, name, kv, deleted);
-	else if ((name = watch_dispatch_below(d, kv, "leader")) && !*name)
+	else if ((name = watch_dispatch_below(d, kv, KEY_LEADER)) && !*name)
 		watch_dispatch_take_leader(d, kv, deleted);
-	else if (watch_dispatch_below(d, kv, "rekey/"))
+	else if (watch_dispatch_below(d, kv, KEY_REKEY))
 		watch_dispatch_take_rekey(d, watch_dispatch_below(d, kv, ""), kv, deleted);
-	else if ((name = watch_dispatch_below(d, kv, "collective")) && !*name && !deleted)
+	else if ((name = watch_dispatch_below(d, kv, KEY_COLLECTIVE)) && !*name && !deleted)
 		watch_dispatch_take_collective(d, kv);
 	else if ((name = watch_dispatch_below(d, kv, "")))
 		watch_dispatch_take_other(d, name, kv, deleted);

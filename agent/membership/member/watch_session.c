@@ -15,6 +15,7 @@
 #include "log/report.h"
 #include "member/cluster_identity.h"
 #include "member/state.h"
+#include "model/keys.h"
 
 #define COPY_FOLDER "copy"
 
@@ -301,7 +302,7 @@ static void find_own_record(const struct store_kv *kv, void *arg)
 static void watch_session_on_loaded(const char *failure, void *arg)
 {
 	struct watch_session *s = arg;
-	CLEANUP(freep) char *pulse = xasprintf("%spulse", s->config.dispatch.prefix);
+	CLEANUP(freep) char *pulse = xasprintf("%s" KEY_PULSE, s->config.dispatch.prefix);
 	CLEANUP(freep) char *key = NULL;
 	struct newest newest = {NULL, 0};
 	struct etcd_sync_config sync = {
@@ -429,7 +430,7 @@ struct watch_session *watch_session_new(const struct watch_session_config *confi
 	};
 
 	s->config = *config;
-	s->own_key = xasprintf("%smembers/%s", config->dispatch.prefix, id->name);
+	s->own_key = xasprintf("%s" KEY_MEMBERS "%s", config->dispatch.prefix, id->name);
 	s->began = loop_now(config->loop);
 	s->deleted_at = USEC_NEVER;
 	s->report = report_new(config->loop, "sync", 0);

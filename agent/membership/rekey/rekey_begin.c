@@ -4,6 +4,7 @@
 #include <errno.h>
 #include <string.h>
 
+#include "model/keys.h"
 #include "rekey/env.h"
 #include "base/mem.h"
 #include "base/text.h"
@@ -109,7 +110,7 @@ struct rekey_begin *rekey_begin_new(const struct rekey_env *env, rekey_begin_fn 
 	struct rekey_begin *b = xcalloc(1, sizeof(*b));
 
 	b->env = env;
-	b->state_key = xasprintf("%s%s", member_prefix(env->member), REKEY_STATE);
+	b->state_key = xasprintf("%s%s", member_prefix(env->member), KEY_REKEY_STATE);
 	b->done = done;
 	b->arg = arg;
 	do {

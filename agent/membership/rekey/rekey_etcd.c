@@ -8,6 +8,7 @@
 #include "copy/replica.h"
 #include "identity/identity.h"
 #include "member/member.h"
+#include "model/keys.h"
 #include "record/etcd_records.h"
 #include "rekey/env.h"
 #include "identity/runtime.h"
@@ -22,7 +23,7 @@ struct look {
 
 static bool rekey_etcd_name_is(const struct store_kv *kv, const char *name)
 {
-	const size_t skip = strlen(ETCD_RECORD_HOSTS);
+	const size_t skip = strlen(KEY_ETCD_HOSTS);
 
 	return kv->key_len == skip + strlen(name) &&
 	       memcmp(kv->key + skip, name, strlen(name)) == 0;
@@ -106,9 +107,9 @@ void rekey_etcd_look(
 
 	if (!env->rt->identity->bundle->own_etcd)
 		return;
-	replica_each_below(replica, ETCD_RECORD_MEMBERS, rekey_etcd_on_members, &look);
+	replica_each_below(replica, KEY_ETCD_MEMBERS, rekey_etcd_on_members, &look);
 	rekey_etcd_count(&look);
-	replica_each_below(replica, ETCD_RECORD_HOSTS, rekey_etcd_on_host, &look);
+	replica_each_below(replica, KEY_ETCD_HOSTS, rekey_etcd_on_host, &look);
 }
 
 /* ---- after the change ---- */
@@ -120,7 +121,7 @@ struct behind {
 
 static void rekey_etcd_on_behind(const struct store_kv *kv, void *arg)
 {
-	const size_t skip = strlen(ETCD_RECORD_HOSTS);
+	const size_t skip = strlen(KEY_ETCD_HOSTS);
 	struct behind *behind = arg;
 	CLEANUP(freep) char *before = NULL;
 	struct etcd_host_record record;
@@ -141,7 +142,7 @@ char *rekey_etcd_behind(const struct rekey_env *env, const char *key)
 	struct behind behind = {.key = key, .names = xstrdup("")};
 
 	if (env->rt->identity->bundle->own_etcd)
-		replica_each_below(member_replica(env->member), ETCD_RECORD_HOSTS,
-			rekey_etcd_on_behind, &behind);
+		replica_each_below(
+			member_replica(env->member), KEY_ETCD_HOSTS, rekey_etcd_on_behind, &behind);
 	return behind.names;
 }

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "member/txn_fence.h"
+#include "model/keys.h"
 #include "rekey/env.h"
 #include "base/mem.h"
 #include "base/text.h"
@@ -64,7 +65,7 @@ static int wrap_for(const struct rekey_env *env, struct etcd_txn *txn,
 {
 	const struct bundle *bundle = env->rt->identity->bundle;
 	CLEANUP(freep) char *context = rekey_context(bundle, id, m->record.name);
-	CLEANUP(freep) char *path = xasprintf("%s%s/%s", REKEY_WRAPPED, id, m->record.name);
+	CLEANUP(freep) char *path = xasprintf("%s%s/%s", KEY_REKEY_WRAPPED, id, m->record.name);
 	CLEANUP(freep) char *text = NULL;
 	CLEANUP(freep) char *value = NULL;
 	const struct keyitem *there = keyitems_at(keyring_wrapped_items(env->keyring), path);
@@ -103,7 +104,7 @@ static int rekey_step_wrap(const struct rekey_env *env, const struct rekey_chang
 			keyring_is_wrapped(kr, m, change->key) ||
 			keyring_is_held(kr, m, change->key))
 			continue;
-		path = xasprintf("members/%s", m->record.name);
+		path = xasprintf(KEY_MEMBERS "%s", m->record.name);
 		if (!text_eq(m->record.name, env->rt->identity->name))
 			rekey_if_mod(env, txn, path, m->rev);
 		rc = wrap_for(env, txn, m, change->key, change->from,
@@ -118,7 +119,7 @@ static int rekey_step_wrap(const struct rekey_env *env, const struct rekey_chang
 static int rekey_step_tell(const struct rekey_env *env, const struct rekey_change *change,
 	struct etcd_txn *txn, struct err *err)
 {
-	CLEANUP(freep) char *path = xasprintf("%s%s", REKEY_HELD, env->rt->identity->name);
+	CLEANUP(freep) char *path = xasprintf("%s%s", KEY_REKEY_HELD, env->rt->identity->name);
 	CLEANUP(freep) char *value = NULL;
 	const struct keyitem *there = keyitems_at(keyring_held_items(env->keyring), path);
 	struct rekey_item record = {""};
@@ -141,7 +142,7 @@ static int rekey_put_change(const struct rekey_env *env, const struct rekey_chan
 	int rc = rekey_change_encode(change, env->rt->identity->bundle, &value, err);
 
 	if (rc == 0)
-		rekey_steps_put(env, txn, REKEY_STATE, value);
+		rekey_steps_put(env, txn, KEY_REKEY_STATE, value);
 	return rc;
 }
 
@@ -149,7 +150,7 @@ static int rekey_put_change(const struct rekey_env *env, const struct rekey_chan
  * wrapped copy. */
 static void if_no_newer_member(const struct rekey_env *env, struct etcd_txn *txn)
 {
-	CLEANUP(freep) char *members = xasprintf("%smembers/", member_prefix(env->member));
+	CLEANUP(freep) char *members = xasprintf("%s" KEY_MEMBERS, member_prefix(env->member));
 
 	etcd_txn_if_unchanged(txn, members, keyring_revision(env->keyring));
 }
@@ -178,7 +179,7 @@ static int rekey_step_sign(const struct rekey_env *env, const struct rekey_chang
 
 		if (rc < 0 || n == BATCH || text_eq(m->record.under, change->key))
 			continue;
-		path = xasprintf("members/%s", m->record.name);
+		path = xasprintf(KEY_MEMBERS "%s", m->record.name);
 		record = m->record;
 		if (keyring_public(m))
 			snprintf(record.public_key, sizeof(record.public_key), "%s",
@@ -208,7 +209,7 @@ static bool is_leftover(const struct rekey_env *env, const struct keyitem *item,
 	/* the path names the wrapped key; the record itself may be under a key that this member has
 	 * dropped */
 	return keyitems_name(KEYITEM_WRAPPED, item->path) &&
-	       strncmp(text_after(item->path, REKEY_WRAPPED), newest, SEAL_KEY_ID_LEN) != 0 &&
+	       strncmp(text_after(item->path, KEY_REKEY_WRAPPED), newest, SEAL_KEY_ID_LEN) != 0 &&
 	       keyring_is_held(env->keyring, m, newest);
 }
 
@@ -263,7 +264,7 @@ static int rekey_repair_txn(const struct rekey_env *env, struct etcd_txn **ret, 
 	(void)keyring_change(env->keyring, &rev);
 	if (!change || !txn_fence(txn, env->member, FENCE_LEADER).acting)
 		return err_set(err, -EACCES, "this member may not write that at present");
-	rekey_if_mod(env, txn, REKEY_STATE, rev);
+	rekey_if_mod(env, txn, KEY_REKEY_STATE, rev);
 	rc = rekey_put_change(env, change, txn, err);
 	if (rc == 0)
 		*ret = TAKE(txn);

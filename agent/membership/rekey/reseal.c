@@ -4,6 +4,7 @@
 #include <errno.h>
 #include <string.h>
 
+#include "model/keys.h"
 #include "rekey/env.h"
 #include "base/log.h"
 #include "base/mem.h"
@@ -170,7 +171,7 @@ static void reseal_on_key(const char *key, size_t len, int64_t mod_revision, boo
 static void reseal_scan_object(struct reseal *r, bool is_group, uint32_t number)
 {
 	const char *name = is_group ? db_group_name(r->db, number) : db_node_name(r->db, number);
-	CLEANUP(freep) char *prefix = xasprintf("%s/%s/", is_group ? "groups" : "nodes", name);
+	CLEANUP(freep) char *prefix = xasprintf("%s%s/", is_group ? KEY_GROUPS : KEY_NODES, name);
 	struct object object = {
 		.reseal = r, .number = number, .is_group = is_group, .head = strlen(prefix)};
 

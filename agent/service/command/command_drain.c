@@ -33,6 +33,7 @@
 #include "member/member.h"
 #include "member/registry.h"
 #include "model/db.h"
+#include "model/keys.h"
 #include "record/orders.h"
 
 /* After this time without a move, a scan checks whether the remaining nodes can be moved at all. */
@@ -265,7 +266,7 @@ static void drain_ordered(struct command *cmd)
 
 static void drain_give_order(struct drain *d)
 {
-	CLEANUP(freep) char *path = xasprintf(ORDERS_DRAINS "%s", d->cmd->name);
+	CLEANUP(freep) char *path = xasprintf(KEY_DRAINS "%s", d->cmd->name);
 	struct order order;
 	struct order_change_spec spec = {
 		.path = path,
@@ -392,7 +393,7 @@ static void undrain_ordered(struct command *cmd)
 
 static void undrain_go(struct command *cmd)
 {
-	CLEANUP(freep) char *path = xasprintf(ORDERS_DRAINS "%s", cmd->name);
+	CLEANUP(freep) char *path = xasprintf(KEY_DRAINS "%s", cmd->name);
 	const struct roster_member *m =
 		roster_find(member_roster(cmd->env->parts->member), cmd->name);
 	CLEANUP(freep)

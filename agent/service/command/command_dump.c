@@ -43,6 +43,7 @@
 #include "member/member.h"
 #include "member/registry.h"
 #include "model/db.h"
+#include "model/keys.h"
 #include "trust/keyset.h"
 
 #define TIME_LIMIT    (120 * USEC_PER_SEC) /* for all passes */
@@ -146,7 +147,7 @@ static void fingerprint_add(const char *key, size_t len, int64_t revision, bool 
  * creating or deleting a group changes the entries of its nodes. */
 static uint64_t fingerprint_of(const struct db *db, bool node, const char *name, uint32_t number)
 {
-	CLEANUP(freep) char *prefix = xasprintf("%s/%s/", node ? "nodes" : "groups", name);
+	CLEANUP(freep) char *prefix = xasprintf("%s%s/", node ? KEY_NODES : KEY_GROUPS, name);
 	const uint32_t *groups;
 	size_t n = node ? db_node_groups(db, number, &groups) : 0;
 	uint64_t fingerprint = 1;

@@ -27,6 +27,7 @@
 #include "member/moving.h"
 #include "member/registry.h"
 #include "member/txn_fence.h"
+#include "model/keys.h"
 #include "write/change.h"
 
 #define STOP_TIMEOUT (8 * USEC_PER_SEC)
@@ -127,8 +128,8 @@ static struct etcd_txn *stopping_build(void *arg)
 	const struct stopping *stopping = arg;
 	const struct member *member = stopping->cmd->env->parts->member;
 	const char *prefix = member_prefix(member);
-	CLEANUP(freep) char *key = xasprintf("%s" MIGRATION_KEY, prefix);
-	CLEANUP(freep) char *moved = xasprintf("%s" MIGRATION_MOVED, prefix);
+	CLEANUP(freep) char *key = xasprintf("%s" KEY_ETCD_MIGRATION, prefix);
+	CLEANUP(freep) char *moved = xasprintf("%s" KEY_ETCD_MOVED, prefix);
 	struct etcd_txn *txn = etcd_txn_new();
 
 	etcd_txn_if_create(txn, key, ETCD_GREATER, 0);

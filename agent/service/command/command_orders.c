@@ -23,6 +23,7 @@
 #include "identity/identity.h"
 #include "io/clock.h"
 #include "member/member.h"
+#include "model/keys.h"
 
 /* The longest wait for an order to reach the local copy. It is in etcd by then, so a late copy is no error. */
 #define COPY_LIMIT (5 * USEC_PER_SEC)
@@ -139,7 +140,7 @@ static void pause_go(struct command *cmd)
 	const char *reason = cmd->state;
 	struct order order;
 	struct order_change_spec spec = {
-		.path = ORDERS_PAUSE,
+		.path = KEY_PAUSE,
 		.order = &order,
 		.exists = "automatic moves are paused already",
 		.kind = HISTORY_PAUSED,
@@ -176,7 +177,7 @@ static void resume_go(struct command *cmd)
 {
 	char actor[ORDERS_ACTOR_MAX];
 	struct order_change_spec spec = {
-		.path = ORDERS_PAUSE,
+		.path = KEY_PAUSE,
 		.missing = "automatic moves are not paused",
 		.kind = HISTORY_RESUMED,
 		.actor = actor,

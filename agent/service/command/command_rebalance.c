@@ -33,6 +33,7 @@
 #include "io/clock.h"
 #include "member/member.h"
 #include "member/registry.h"
+#include "model/keys.h"
 #include "record/history.h"
 #include "record/orders.h"
 
@@ -125,7 +126,7 @@ static void rebalance_give_order(struct rebalance *r)
 {
 	struct order order;
 	const struct order_change_spec spec = {
-		.path = ORDERS_REBALANCE,
+		.path = KEY_REBALANCE,
 		.order = &order,
 		.exists = "a rebalancing is under way already",
 		.kind = HISTORY_REBALANCE_ORDERED,

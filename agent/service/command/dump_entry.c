@@ -11,6 +11,7 @@
 #include "copy/replica.h"
 #include "expression/attribute.h"
 #include "model/db.h"
+#include "model/keys.h"
 #include "record/records.h"
 
 /* The largest integer that JSON readers with numbers as doubles can represent. */
@@ -104,7 +105,7 @@ struct members {
 
 static void dump_entry_add_member(const struct store_kv *kv, void *arg)
 {
-	static const char folder[] = "members/";
+	static const char folder[] = KEY_MEMBERS;
 	struct members *m = arg;
 	struct member_record record;
 	char name[NAME_MAX_LEN + 1];

@@ -13,6 +13,7 @@
 #include "member/member.h"
 #include "member/registry.h"
 #include "member/txn_fence.h"
+#include "model/keys.h"
 #include "record/view.h"
 #include "write/change.h"
 
@@ -165,7 +166,7 @@ int order_change_new(struct order_change **ret, const struct command_env *env,
 	oc->exists = xstrdup_null(spec->exists);
 	oc->missing = xstrdup(spec->missing ? spec->missing : "there is none");
 	fill_entry(oc, spec);
-	oc->own_key = xasprintf("%smembers/%s", prefix, env->rt->identity->name);
+	oc->own_key = xasprintf("%s" KEY_MEMBERS "%s", prefix, env->rt->identity->name);
 	oc->order_key = xasprintf("%s%s", prefix, spec->path);
 	oc->entry_key = xasprintf("%s%s", prefix, oc->entry.key);
 	oc->rev = -1;

@@ -25,7 +25,7 @@ struct command;
 struct order_change;
 
 struct order_change_spec {
-	const char *path;	   /* ORDERS_PAUSE, "drains/mgt2", ORDERS_REBALANCE */
+	const char *path;	   /* KEY_PAUSE, "drains/mgt2", KEY_REBALANCE */
 	const struct order *order; /* to write; NULL: delete the order */
 	/* The error if the order exists, for example "automatic moves are paused already"; the user who gave it is
 	 * added. NULL: an existing order is replaced. */

@@ -12,6 +12,7 @@
 #include "command/restore_keys.h"
 #include "expression/attribute.h"
 #include "model/db.h"
+#include "model/keys.h"
 #include "plan/backup.h"
 #include "trust/hashed.h"
 #include "trust/seal.h"
@@ -100,7 +101,7 @@ static void read_secret(const struct entry_reader *r, const char *attribute, con
 {
 	CLEANUP(freep)
 	char *key = xasprintf(
-		"%s/%s/%s", r->node ? "nodes" : "groups", r->name, attribute_unalias(attribute));
+		"%s%s/%s", r->node ? KEY_NODES : KEY_GROUPS, r->name, attribute_unalias(attribute));
 	char *clear = NULL;
 	struct err err = {""};
 	size_t len;

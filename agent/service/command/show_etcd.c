@@ -18,6 +18,7 @@
 #include "io/loop.h"
 #include "member/etcd_version.h"
 #include "member/member.h"
+#include "model/keys.h"
 #include "record/etcd_records.h"
 
 static void show_etcd_add(json *list, const struct etcd_member_view *view, usec_t now)
@@ -84,7 +85,7 @@ struct hosts {
 static void hosts_on_host(const struct store_kv *kv, void *arg)
 {
 	const struct hosts *hosts = arg;
-	size_t folder = strlen(ETCD_RECORD_HOSTS);
+	size_t folder = strlen(KEY_ETCD_HOSTS);
 	CLEANUP(freep) char *name = xstrndup(kv->key + folder, kv->key_len - folder);
 	const struct roster_member *member = roster_find(hosts->roster, name);
 	struct etcd_host_record host;
@@ -99,7 +100,7 @@ void show_etcd_each_host(const struct command_env *env, show_etcd_host_fn *fn, v
 	struct hosts hosts = {.roster = member_roster(env->parts->member), .fn = fn, .arg = arg};
 
 	replica_each_below(
-		member_replica(env->parts->member), ETCD_RECORD_HOSTS, hosts_on_host, &hosts);
+		member_replica(env->parts->member), KEY_ETCD_HOSTS, hosts_on_host, &hosts);
 }
 
 /* ---- servers that can't keep the database ---- */
@@ -131,7 +132,7 @@ static void unable_judge(
 static void unable_on_host(const struct store_kv *kv, void *arg)
 {
 	struct unable *unable = arg;
-	size_t folder = strlen(ETCD_RECORD_HOSTS);
+	size_t folder = strlen(KEY_ETCD_HOSTS);
 	CLEANUP(freep) char *name = xstrndup(kv->key + folder, kv->key_len - folder);
 	const struct roster_member *member = roster_find(unable->roster, name);
 	struct etcd_host_record host;
@@ -154,7 +155,7 @@ void show_etcd_each_unable(const struct command_env *env, show_etcd_unable_fn *f
 	if (!env->parts->cluster)
 		return;
 	unable.wanted = cluster_members(env->parts->cluster)->n < 3;
-	replica_each_below(replica, ETCD_RECORD_HOSTS, unable_on_host, &unable);
+	replica_each_below(replica, KEY_ETCD_HOSTS, unable_on_host, &unable);
 	unable.fn = fn;
-	replica_each_below(replica, ETCD_RECORD_HOSTS, unable_on_host, &unable);
+	replica_each_below(replica, KEY_ETCD_HOSTS, unable_on_host, &unable);
 }

@@ -12,6 +12,7 @@
 #include "base/text.h"
 #include "expression/attribute.h"
 #include "model/db.h"
+#include "model/keys.h"
 
 struct feed_name {
 	struct table_link link;
@@ -210,8 +211,8 @@ static void feed_reading_add_secret(
 	const struct db *db = r->source->db;
 	CLEANUP(freep)
 	char *key = value->inherited
-			    ? xasprintf(DB_GROUPS "%s/%s", db_group_name(db, value->group), name)
-			    : xasprintf(DB_NODES "%s/%s", db_node_name(db, r->node), name);
+			    ? xasprintf(KEY_GROUPS "%s/%s", db_group_name(db, value->group), name)
+			    : xasprintf(KEY_NODES "%s/%s", db_node_name(db, r->node), name);
 	CLEANUP(secret_freep) char *clear = NULL;
 	struct err why = {""};
 	int rc = r->source->open(key, value->text, value->len, &clear, &why, r->source->arg);

@@ -5,6 +5,7 @@
 
 #include "base/macros.h"
 #include "base/mem.h"
+#include "model/keys.h"
 
 struct other {
 	struct store_kv kv; /* points into bytes */
@@ -46,8 +47,8 @@ void other_keys_free(struct other_keys *others)
 static bool other_keys_in_registry(const char *key, size_t len)
 {
 	/* those with a slash at the end are folders */
-	static const char *const names[] = {
-		"members/", "active/", "rekey/", "etcd/", "leader", "collective", "pulse"};
+	static const char *const names[] = {KEY_MEMBERS, KEY_ACTIVE, KEY_REKEY, KEY_ETCD,
+		KEY_LEADER, KEY_COLLECTIVE, KEY_PULSE};
 
 	for (size_t i = 0; i < ARRAY_SIZE(names); i++) {
 		size_t n = strlen(names[i]);

@@ -16,6 +16,7 @@
 #include "core/roster.h"
 #include "etcd/txn.h"
 #include "identity/identity.h"
+#include "model/keys.h"
 #include "record/signing.h"
 #include "record/view.h"
 #include "trust/wrap.h"
@@ -76,7 +77,7 @@ void keyring_free(struct keyring *kr)
 
 void keyring_guard(const struct identity *identity, const char *prefix, struct etcd_txn *txn)
 {
-	CLEANUP(freep) char *key = xasprintf("%s%s", prefix, REKEY_STATE);
+	CLEANUP(freep) char *key = xasprintf("%s%s", prefix, KEY_REKEY_STATE);
 
 	etcd_txn_if_mod(txn, key, ETCD_EQUAL, identity->key_revision);
 }
@@ -236,7 +237,7 @@ int keyring_key(struct keyring *kr, const char *path, const struct etcd_kv *kv, 
 	struct keyitems *items = NULL;
 	int rc;
 
-	if (text_eq(path, REKEY_STATE))
+	if (text_eq(path, KEY_REKEY_STATE))
 		return keyring_put_state(kr, kv, deleted, err);
 	if (keyitems_name(KEYITEM_WRAPPED, path))
 		items = &kr->wrapped;

@@ -20,11 +20,6 @@
 #include "trust/bundle.h"
 #include "trust/seal.h"
 
-#define ETCD_RECORD_MEMBERS  "etcd/members"
-#define ETCD_RECORD_HOSTS    "etcd/hosts/"
-#define ETCD_RECORD_REVOKED  "etcd/revoked/"
-#define ETCD_RECORD_SNAPSHOT "etcd/snapshot"
-
 #define ETCD_RECORD_MEMBERS_MAX 16
 #define ETCD_RECORD_URL_MAX	256
 #define ETCD_RECORD_RUN_MAX	64

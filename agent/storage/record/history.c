@@ -19,6 +19,7 @@
 #include "etcd/codec.h"
 #include "etcd/txn.h"
 #include "io/clock.h"
+#include "model/keys.h"
 
 struct moved {
 	char name[NAME_MAX_LEN + 1];
@@ -280,7 +281,7 @@ bool history_key(struct history *h, const char *path, const struct etcd_kv *kv, 
 {
 	size_t i;
 
-	if (!text_starts(path, HISTORY_FOLDER))
+	if (!text_starts(path, KEY_HISTORY))
 		return false;
 	*ret_rc = 0;
 	if (!deleted) {
@@ -342,7 +343,7 @@ void history_make_key(char ret[HISTORY_KEY_MAX], usec_t wall, const char *by)
 
 	if (!gmtime_r(&seconds, &tm) || !strftime(stamp, sizeof(stamp), "%Y%m%dT%H%M%S", &tm))
 		snprintf(stamp, sizeof(stamp), "00000000T000000");
-	snprintf(ret, HISTORY_KEY_MAX, HISTORY_FOLDER "%s.%06dZ-%.*s-%08x", stamp,
+	snprintf(ret, HISTORY_KEY_MAX, KEY_HISTORY "%s.%06dZ-%.*s-%08x", stamp,
 		(int)(wall % USEC_PER_SEC), NAME_MAX_LEN, by, (unsigned)(random_u64() >> 32));
 }
 

@@ -24,7 +24,6 @@
 #define HISTORY_FROM_TO_MAX 64 /* pairs in one entry */
 #define HISTORY_KEY_MAX	    128
 #define HISTORY_REASON_MAX  500
-#define HISTORY_FOLDER	    "history/"
 /* Entries in memory. If etcd has more, the oldest are not kept here. */
 #define HISTORY_KEPT_MAX (2 * HISTORY_MAX)
 

@@ -7,6 +7,7 @@
 #include "base/mem.h"
 #include "base/name.h"
 #include "base/text.h"
+#include "model/keys.h"
 #include "record/rekey_records.h"
 
 void keyitems_init(struct keyitems *items, enum keyitem_kind kind, size_t max)
@@ -34,7 +35,8 @@ void keyitems_done(struct keyitems *items)
 
 const char *keyitems_name(enum keyitem_kind kind, const char *path)
 {
-	const char *rest = text_after(path, kind == KEYITEM_HELD ? REKEY_HELD : REKEY_WRAPPED);
+	const char *rest =
+		text_after(path, kind == KEYITEM_HELD ? KEY_REKEY_HELD : KEY_REKEY_WRAPPED);
 
 	if (rest && kind == KEYITEM_WRAPPED) {
 		if (strcspn(rest, "/") != SEAL_KEY_ID_LEN || rest[SEAL_KEY_ID_LEN] != '/')
@@ -58,7 +60,7 @@ struct keyitem *keyitems_at(const struct keyitems *items, const char *path)
 static int keyitem_parse(const struct keyitems *items, struct keyitem *item,
 	const struct bundle *bundle, struct err *err)
 {
-	const char *id = text_after(item->path, REKEY_WRAPPED);
+	const char *id = text_after(item->path, KEY_REKEY_WRAPPED);
 	struct rekey_item record;
 	int rc = rekey_item_decode(&record, item->path, item->value, item->len, bundle, err);
 

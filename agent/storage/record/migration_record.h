@@ -15,10 +15,6 @@
 #include "base/name.h"
 #include "trust/bundle.h"
 
-#define MIGRATION_KEY	 "etcd/migration"
-#define MIGRATION_MOVED	 "etcd/moved"
-#define MIGRATION_ORIGIN "etcd/origin"
-
 #define MIGRATION_ID_LEN 16
 
 /* {"id":"9f3c…","by":"mgt1","own":true,"fence":true} */

@@ -14,6 +14,7 @@
 #include "base/text.h"
 #include "core/roster.h"
 #include "etcd/codec.h"
+#include "model/keys.h"
 #include "noderange/natsort.h"
 #include "record/field.h"
 
@@ -82,7 +83,7 @@ static int orders_decode_fields(struct order *ret, const json *object, struct er
 
 int order_decode(struct order *ret, const char *path, const struct etcd_kv *kv, struct err *err)
 {
-	const char *member = text_after(path, ORDERS_DRAINS);
+	const char *member = text_after(path, KEY_DRAINS);
 	CLEANUP(json_freep) json *object = NULL;
 	struct order order = {.mod_revision = kv->mod_revision};
 	int rc;
@@ -261,14 +262,14 @@ static int orders_put(struct orders *o, struct list *list, const char *member, c
 bool orders_key(struct orders *o, const char *path, const struct etcd_kv *kv, bool deleted,
 	int *ret_rc, struct err *err)
 {
-	const char *drain = text_after(path, ORDERS_DRAINS);
+	const char *drain = text_after(path, KEY_DRAINS);
 	const char *member = drain ? drain : "";
 	struct list *list;
 	struct order *known;
 
-	if (text_eq(path, ORDERS_PAUSE))
+	if (text_eq(path, KEY_PAUSE))
 		list = &o->pause;
-	else if (text_eq(path, ORDERS_REBALANCE))
+	else if (text_eq(path, KEY_REBALANCE))
 		list = &o->rebalance;
 	else if (drain)
 		list = &o->drains;

@@ -30,9 +30,6 @@ struct orders;
 #define ORDERS_REASON_MAX 500
 #define ORDERS_ACTOR_MAX  32
 #define ORDERS_ID_MAX	  40
-#define ORDERS_PAUSE	  "pause"
-#define ORDERS_DRAINS	  "drains/"
-#define ORDERS_REBALANCE  "rebalance"
 
 struct order {
 	struct list link;

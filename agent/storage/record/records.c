@@ -8,6 +8,7 @@
 
 #include "base/mem.h"
 #include "base/text.h"
+#include "model/keys.h"
 #include "record/field.h"
 #include "record/signing.h"
 #include "wire/json.h"
@@ -62,7 +63,7 @@ static char *records_print(json *object)
 int member_record_encode(const struct member_record *record, const struct bundle *bundle,
 	char **ret_json, struct err *err)
 {
-	CLEANUP(freep) char *path = xasprintf("members/%s", record->name);
+	CLEANUP(freep) char *path = xasprintf(KEY_MEMBERS "%s", record->name);
 	char under[SEAL_KEY_ID_LEN + 1];
 	char mac[RECORD_MAC_LEN + 1];
 	struct member_fields f;
@@ -174,7 +175,7 @@ int member_record_decode(struct member_record *ret, const char *name, const char
 		rc = err_set(err, -EBADMSG, "the record is another member's");
 	if (rc < 0)
 		return rc;
-	path = xasprintf("members/%s", name);
+	path = xasprintf(KEY_MEMBERS "%s", name);
 	n = member_record_fields(&f, &r);
 	rc = signing_check(bundle, path, f.field, n, under, mac, r.under, err);
 	if (rc < 0)

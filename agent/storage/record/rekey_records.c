@@ -13,6 +13,7 @@
 #include "base/mem.h"
 #include "base/num.h"
 #include "base/text.h"
+#include "model/keys.h"
 #include "record/field.h"
 #include "record/records.h"
 #include "record/signing.h"
@@ -134,7 +135,7 @@ int rekey_change_encode(const struct rekey_change *record, const struct bundle *
 	snprintf(stage, sizeof(stage), "%s", stages[record->stage]);
 	snprintf(at, sizeof(at), "%" PRId64, record->at / USEC_PER_SEC);
 	return rekey_records_encode(rows, ARRAY_SIZE(rows), rekey_records_signer(record),
-		REKEY_STATE, bundle, ret_json, err);
+		KEY_REKEY_STATE, bundle, ret_json, err);
 }
 
 static int rekey_records_stage(const char *name, enum rekey_stage *ret, struct err *err)
@@ -158,7 +159,7 @@ int rekey_change_decode(struct rekey_change *ret, const char *value, size_t len,
 		ROW("by", r.by), ROW("at", at)};
 	int64_t seconds;
 	int rc = rekey_records_decode(
-		rows, ARRAY_SIZE(rows), REKEY_STATE, value, len, bundle, r.under, err);
+		rows, ARRAY_SIZE(rows), KEY_REKEY_STATE, value, len, bundle, r.under, err);
 
 	if (rc == 0)
 		rc = rekey_records_stage(stage, &r.stage, err);
@@ -180,7 +181,7 @@ int rekey_change_decode(struct rekey_change *ret, const char *value, size_t len,
 /* The number of rows: a "held" record has no "wrapped". */
 static size_t rekey_item_rows(const char *path)
 {
-	return text_starts(path, REKEY_HELD) ? 2 : 3;
+	return text_starts(path, KEY_REKEY_HELD) ? 2 : 3;
 }
 
 int rekey_item_encode(const struct rekey_item *record, const char *path,
@@ -189,7 +190,7 @@ int rekey_item_encode(const struct rekey_item *record, const char *path,
 	struct rekey_item r = *record;
 	const struct row rows[] = {
 		ROW("key", r.key), ROW("for", r.receiver), ROW("wrapped", r.wrapped)};
-	const char *signer = text_starts(path, REKEY_HELD) ? r.key : r.under;
+	const char *signer = text_starts(path, KEY_REKEY_HELD) ? r.key : r.under;
 
 	return rekey_records_encode(
 		rows, rekey_item_rows(path), signer, path, bundle, ret_json, err);
@@ -206,7 +207,7 @@ int rekey_item_decode(struct rekey_item *ret, const char *path, const char *valu
 
 	if (rc == 0)
 		rc = rekey_records_check_id("key", r.key, err);
-	if (rc == 0 && text_starts(path, REKEY_HELD))
+	if (rc == 0 && text_starts(path, KEY_REKEY_HELD))
 		rc = rekey_records_check_under(r.under, r.key, err);
 	if (rc == 0)
 		*ret = r;

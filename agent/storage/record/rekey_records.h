@@ -25,10 +25,6 @@
 #include "trust/seal.h"
 #include "trust/wrap.h"
 
-#define REKEY_STATE   "rekey/state"
-#define REKEY_WRAPPED "rekey/wrapped/"
-#define REKEY_HELD    "rekey/held/"
-
 struct rekey_change {
 	char key[SEAL_KEY_ID_LEN + 1];
 	char from[SEAL_KEY_ID_LEN + 1];

@@ -12,6 +12,7 @@
 #include "etcd/client.h"
 #include "etcd/txn.h"
 #include "model/db.h"
+#include "model/keys.h"
 #include "write/change.h"
 
 #define TIMEOUT (8 * USEC_PER_SEC)
@@ -115,7 +116,7 @@ struct numbers *numbers_reserve(
 {
 	struct numbers *n = xcalloc(1, sizeof(*n));
 
-	n->key = xasprintf("%snodeindex", request->prefix);
+	n->key = xasprintf("%s" KEY_NODEINDEX, request->prefix);
 	n->record_key = xstrdup(request->record_key);
 	n->record_rev = request->record_rev;
 	n->start = numbers_after_highest(request->db);

@@ -7,6 +7,7 @@
 #include "base/mem.h"
 #include "identity/identity.h"
 #include "io/loop.h"
+#include "model/keys.h"
 #include "write/writer_private.h"
 
 #define TURN_MAX (5 * USEC_PER_MSEC)
@@ -123,12 +124,12 @@ struct writer *writer_new(const struct writer_config *config)
 	w->config.catch_up = config->catch_up ? config->catch_up : CATCH_UP;
 	w->prefix = xstrdup(config->prefix);
 	w->run = xstrdup(config->run);
-	w->record_key = xasprintf("%smembers/%s", w->prefix, name);
+	w->record_key = xasprintf("%s" KEY_MEMBERS "%s", w->prefix, name);
 	list_init(&w->jobs);
 	list_init(&w->waiting);
 	w->turn = loop_timer_new(config->loop, "writer", writer_on_turn, w);
 	for (size_t i = 0; i < WRITER_SLOTS; i++) {
-		CLEANUP(freep) char *key = xasprintf("%swrites/%s/%zu", w->prefix, name, i);
+		CLEANUP(freep) char *key = xasprintf("%s" KEY_WRITES "%s/%zu", w->prefix, name, i);
 
 		w->batches[i].writer = w;
 		w->batches[i].slot = writer_slot_new(config->loop, config->etcd, key, w->run);

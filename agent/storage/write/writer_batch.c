@@ -16,13 +16,12 @@
 
 #include "base/mem.h"
 #include "base/text.h"
+#include "model/keys.h"
 #include "plan/plan.h"
-
-#define NODES "nodes/"
 
 static bool writer_batch_is_below(const char *key, const char *object, size_t len)
 {
-	const char *name = text_after(key, NODES);
+	const char *name = text_after(key, KEY_NODES);
 
 	return name && strncmp(name, object, len) == 0 && name[len] == '/';
 }

@@ -318,7 +318,7 @@ void world_lead(struct member *agent)
 
 struct etcd_members_record world_record(void)
 {
-	const struct kv_key *k = kv_get(&world.kv, PREFIX ETCD_RECORD_MEMBERS);
+	const struct kv_key *k = kv_get(&world.kv, PREFIX "etcd/members");
 	struct etcd_members_record record = {.n = 0};
 
 	if (k->mod)

@@ -32,7 +32,7 @@ static char *revoke(int number, const char *key)
 {
 	struct etcd_revoked_record record = {.name = "mgt9"};
 	CLEANUP(freep) char *value = NULL;
-	char *path = xasprintf(PREFIX ETCD_RECORD_REVOKED "sha256:%064d", number);
+	char *path = xasprintf(PREFIX "etcd/revoked/sha256:%064d", number);
 
 	snprintf(record.keys[0], sizeof(record.keys[0]), "%s", key);
 	value = etcd_revoked_encode(&record);
@@ -75,7 +75,7 @@ START_TEST(entries_go_when_nobody_trusts_their_keys)
 	ck_assert_int_eq(seal_key_id(world.identity.bundle->key, key, NULL), 0);
 	current = revoke(4, key);
 	kv_put(&world.kv, PREFIX "etcd/hosts/mgt2", value);
-	kv_put(&world.kv, PREFIX ETCD_RECORD_REVOKED "no-hash", "");
+	kv_put(&world.kv, PREFIX "etcd/revoked/no-hash", "");
 	ck_assert_uint_eq(count(), 4);
 	sweep();
 	ck_assert_uint_eq(count(), 4); /* this member does not lead */

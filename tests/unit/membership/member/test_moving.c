@@ -47,13 +47,13 @@ START_TEST(nothing_may_be_changed_behind_the_fence)
 	int64_t create;
 
 	ck_assert_ptr_null(moving_why(moving));
-	ck_assert(key(MIGRATION_KEY, open, 1));
+	ck_assert(key("etcd/migration", open, 1));
 	ck_assert_ptr_null(moving_why(moving));
 	ck_assert_str_eq(moving_record(moving, &create)->by, "mgt1");
 	ck_assert_int_eq(create, 7);
-	ck_assert(key(MIGRATION_KEY, closed, 1));
+	ck_assert(key("etcd/migration", closed, 1));
 	ck_assert_ptr_nonnull(strstr(moving_why(moving), "while mgt1 moves the collective"));
-	ck_assert(key(MIGRATION_KEY, NULL, 0));
+	ck_assert(key("etcd/migration", NULL, 0));
 	ck_assert_ptr_null(moving_why(moving));
 	ck_assert_ptr_null(moving_record(moving, NULL));
 }
@@ -63,9 +63,9 @@ START_TEST(a_key_that_nobody_would_remove_is_ignored)
 {
 	CLEANUP(freep) char *closed = record(true);
 
-	ck_assert(key(MIGRATION_KEY, closed, 0));
+	ck_assert(key("etcd/migration", closed, 0));
 	ck_assert_ptr_null(moving_why(moving));
-	ck_assert(key(MIGRATION_KEY, "{\"id\":1}", 1));
+	ck_assert(key("etcd/migration", "{\"id\":1}", 1));
 	ck_assert_ptr_null(moving_why(moving));
 	ck_assert(!key("etcd/members", closed, 1));
 }
@@ -75,10 +75,10 @@ START_TEST(keys_that_a_listing_lacks_are_gone)
 {
 	CLEANUP(freep) char *closed = record(true);
 
-	key(MIGRATION_KEY, closed, 1);
-	key(MIGRATION_MOVED, "sealed", 0);
+	key("etcd/migration", closed, 1);
+	key("etcd/moved", "sealed", 0);
 	moving_begin(moving);
-	key(MIGRATION_MOVED, "sealed:2", 0);
+	key("etcd/moved", "sealed:2", 0);
 	moving_end(moving);
 	ck_assert_ptr_null(moving_record(moving, NULL));
 	ck_assert_str_eq(moving_moved(moving), "sealed:2");

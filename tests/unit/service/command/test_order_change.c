@@ -160,7 +160,7 @@ static void change(const struct order_change_spec *spec)
 static void pause_moves(void)
 {
 	const struct order order = {.by = "mgt1", .actor = "root", .at = 1795333836000000};
-	const struct order_change_spec spec = {.path = ORDERS_PAUSE,
+	const struct order_change_spec spec = {.path = "pause",
 		.order = &order,
 		.exists = "paused already",
 		.kind = HISTORY_PAUSED,
@@ -172,10 +172,8 @@ static void pause_moves(void)
 
 static void resume_moves(void)
 {
-	const struct order_change_spec spec = {.path = ORDERS_PAUSE,
-		.missing = "not paused",
-		.kind = HISTORY_RESUMED,
-		.actor = "root"};
+	const struct order_change_spec spec = {
+		.path = "pause", .missing = "not paused", .kind = HISTORY_RESUMED, .actor = "root"};
 
 	change(&spec);
 }
@@ -185,7 +183,7 @@ static unsigned entries(void)
 	unsigned n = 0;
 
 	for (size_t i = 0; i < r.kv.n; i++)
-		n += r.kv.keys[i].mod && text_starts(r.kv.keys[i].key, PREFIX HISTORY_FOLDER);
+		n += r.kv.keys[i].mod && text_starts(r.kv.keys[i].key, PREFIX "history/");
 	return n;
 }
 
@@ -231,7 +229,7 @@ END_TEST
 START_TEST(an_order_can_replace_another)
 {
 	const struct order order = {.by = "mgt1", .id = "r2", .max = 5, .left = 5};
-	const struct order_change_spec spec = {.path = ORDERS_REBALANCE,
+	const struct order_change_spec spec = {.path = "rebalance",
 		.order = &order,
 		.kind = HISTORY_REBALANCE_ORDERED,
 		.actor = "root"};
@@ -351,7 +349,7 @@ END_TEST
 START_TEST(a_member_that_may_not_write_fails_at_once)
 {
 	const struct order_change_spec spec = {
-		.path = ORDERS_PAUSE, .kind = HISTORY_RESUMED, .actor = "root"};
+		.path = "pause", .kind = HISTORY_RESUMED, .actor = "root"};
 	struct err err = {""};
 
 	begin();
@@ -386,7 +384,7 @@ END_TEST
 START_TEST(a_freed_change_reports_nothing)
 {
 	const struct order_change_spec spec = {
-		.path = ORDERS_PAUSE, .kind = HISTORY_RESUMED, .actor = "root"};
+		.path = "pause", .kind = HISTORY_RESUMED, .actor = "root"};
 	struct order_change *dropped;
 
 	begin();

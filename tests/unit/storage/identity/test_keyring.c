@@ -117,7 +117,7 @@ static int state(struct rig *r, int from, int to, enum rekey_stage stage)
 	memcpy(change.key, r->id[to], sizeof(change.key));
 	memcpy(change.from, r->id[from], sizeof(change.from));
 	ck_assert_int_eq(rekey_change_encode(&change, r->all, &value, NULL), 0);
-	rc = put(r, REKEY_STATE, value);
+	rc = put(r, "rekey/state", value);
 	keyring_settle(r->kr, false);
 	return rc;
 }
@@ -259,7 +259,7 @@ START_TEST(what_is_in_the_copy_on_disk_is_taken_before_etcd_answers)
 	rig_start(&r);
 	path = wrap_path(&r, 1, "mgt2");
 	value = wrap_value(&r, 1, "mgt2", path);
-	keyring_preload(r.kr, REKEY_STATE, "x", 1);
+	keyring_preload(r.kr, "rekey/state", "x", 1);
 	keyring_preload(r.kr, "rekey/wrapped/0123abcd/mgt3", "x", 1);
 	keyring_preload(r.kr, "nodes/n1/groups", "", 0);
 	keyring_preload(r.kr, path, value, strlen(value));
@@ -282,7 +282,7 @@ START_TEST(a_state_that_no_member_wrote_moves_nothing)
 	ck_assert_int_eq(give(&r, 1), 0);
 	ck_assert_int_eq(state(&r, 0, 1, REKEY_RESEAL), 0);
 	for (size_t i = 0; i < ARRAY_SIZE(bad); i++) {
-		ck_assert_int_lt(put(&r, REKEY_STATE, bad[i]), 0);
+		ck_assert_int_lt(put(&r, "rekey/state", bad[i]), 0);
 		keyring_settle(r.kr, false);
 		ck_assert_str_eq(keys(&r), "10");
 		ck_assert(!keyring_behind(r.kr));
@@ -293,7 +293,7 @@ START_TEST(a_state_that_no_member_wrote_moves_nothing)
 	/* an earlier stage of the same change */
 	ck_assert_int_eq(state(&r, 0, 1, REKEY_DISTRIBUTE), 0);
 	ck_assert_str_eq(keys(&r), "10");
-	text = REKEY_STATE;
+	text = "rekey/state";
 	drop(&r, text);
 	ck_assert_int_eq(r.identity.key_revision, 0);
 	ck_assert_str_eq(keys(&r), "10");
@@ -317,7 +317,7 @@ START_TEST(a_stage_counts_only_under_its_own_key)
 	ck_assert_int_eq(rekey_change_encode(&change, r.all, &value, NULL), 0);
 	at = strstr(value, "\"distribute\"");
 	forged = xasprintf("%.*s\"reseal\"%s", (int)(at - value), value, at + 12);
-	ck_assert_int_eq(put(&r, REKEY_STATE, forged), -EBADMSG);
+	ck_assert_int_eq(put(&r, "rekey/state", forged), -EBADMSG);
 	keyring_settle(r.kr, false);
 	ck_assert_str_eq(keys(&r), "01");
 	rig_stop(&r);

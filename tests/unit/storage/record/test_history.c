@@ -239,7 +239,7 @@ START_TEST(too_many_moves_or_too_long_a_key_are_invalid)
 	ck_assert_int_eq(buf_str(&b, "]}"), 0);
 	ck_assert_int_eq(give("history/1", buf_cstr(&b), 5, false), -EINVAL);
 	memset(path, 'x', sizeof(path));
-	memcpy(path, HISTORY_FOLDER, strlen(HISTORY_FOLDER));
+	memcpy(path, "history/", strlen("history/"));
 	path[HISTORY_KEY_MAX] = '\0';
 	ck_assert_int_eq(give(path, "{\"kind\":\"leader\"}", 5, false), -EINVAL);
 	path[HISTORY_KEY_MAX - 1] = '\0';

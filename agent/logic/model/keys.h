@@ -1,0 +1,39 @@
+/*
+ * The names of the keys in etcd, relative to the prefix; docs/keyspace.md describes their values.
+ * A name that ends with a slash is a folder. A new name may also belong in the lists of
+ * migration/migration_fence.c, migration/transfer.c and copy/other_keys.c.
+ */
+#ifndef MODEL_KEYS_H
+#define MODEL_KEYS_H
+
+#define KEY_COLLECTIVE "collective"
+#define KEY_MEMBERS    "members/"
+#define KEY_ACTIVE     "active/"
+#define KEY_LEADER     "leader"
+#define KEY_PULSE      "pulse"
+
+#define KEY_NODES     "nodes/"
+#define KEY_GROUPS    "groups/"
+#define KEY_NODEINDEX "nodeindex"
+#define KEY_WRITES    "writes/"
+
+#define KEY_PAUSE     "pause"
+#define KEY_DRAINS    "drains/"
+#define KEY_REBALANCE "rebalance"
+#define KEY_HISTORY   "history/"
+
+#define KEY_REKEY	  "rekey/"
+#define KEY_REKEY_STATE	  KEY_REKEY "state"
+#define KEY_REKEY_WRAPPED KEY_REKEY "wrapped/"
+#define KEY_REKEY_HELD	  KEY_REKEY "held/"
+
+#define KEY_ETCD	   "etcd/"
+#define KEY_ETCD_MEMBERS   KEY_ETCD "members"
+#define KEY_ETCD_HOSTS	   KEY_ETCD "hosts/"
+#define KEY_ETCD_REVOKED   KEY_ETCD "revoked/"
+#define KEY_ETCD_SNAPSHOT  KEY_ETCD "snapshot"
+#define KEY_ETCD_MIGRATION KEY_ETCD "migration"
+#define KEY_ETCD_MOVED	   KEY_ETCD "moved"
+#define KEY_ETCD_ORIGIN	   KEY_ETCD "origin"
+
+#endif
