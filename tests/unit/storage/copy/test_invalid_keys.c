@@ -2,6 +2,7 @@
 
 #include <stdio.h>
 
+#include "base/mem.h"
 #include "copy/invalid_keys.h"
 #include "tests/lib/suite.h"
 
