@@ -27,7 +27,6 @@ def test_a_followers_active_key_deleted_by_hand_comes_back(world):
     world.settled(members)
 
 
-@pytest.mark.usefixtures("short_leases")
 def test_nonsense_under_the_prefix_wedges_nobody(world):
     members = world.collective(2)
     nonsense = {

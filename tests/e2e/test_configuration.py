@@ -83,6 +83,7 @@ def test_sighup_reloads_what_can_be_reloaded_and_says_what_can_not(world):
     assert mgt1.is_active(), "it went on working"
 
 
+@pytest.mark.usefixtures("short_leases")
 def test_the_log_level_of_one_module_changes_while_it_runs(world):
     (mgt1,) = world.collective(1)
     answer = mgt1.collective("log", "nosuch", "debug")

@@ -370,6 +370,7 @@ def test_a_raised_revision_is_noticed_by_an_agent_that_runs(world):
         assert database(member)["keys"] == 40, "what was known stays readable"
 
 
+@pytest.mark.usefixtures("short_leases")
 def test_a_removed_members_copy_stays_readable(world):
     mgt1, mgt2 = world.collective(2)
     revision = fill(world, 20)

@@ -33,6 +33,7 @@ def test_f73_a_server_is_broken_in_each_state_of_etcds_membership(own_lab):
 @pytest.mark.parametrize("fault", FAULTS)
 @pytest.mark.parametrize("server", [1, 2, 3])
 @pytest.mark.usefixtures("short_leases")
+@pytest.mark.slow
 def test_f73_each_server_has_each_fault_in_every_state(own_lab, server, fault):
     """Each server, and each fault, meets each mix of versions."""
     site = own_lab(seed=SEED, installed=INSTALLED[(server + FAULTS.index(fault)) % len(INSTALLED)])

@@ -62,7 +62,7 @@ def with_consoles(known):
 
 def test_a_program_has_the_nodes_of_its_member_with_flat_attributes(servers, world):
     servers[0].run("nodegroupattrib rack secret.hardwaremanagementpassword=geheim")
-    wait_until(lambda: "secret.hardwaremanagementpassword" in world.hardware["mgt1"].nodes()["n1"], SOON,
+    wait_until(lambda: "secret.hardwaremanagementpassword" in world.hardware["mgt1"].nodes().get("n1", {}), SOON,
                "the password to arrive")
     known = has(world, "mgt1", ["n1", "n2"])
     assert {key: known["n2"][key] for key in (
@@ -134,4 +134,4 @@ def test_a_pinned_key_goes_to_the_next_manager(servers, world):
     world.hardware["mgt1"].tell("n1", {pin: "sha512$abc"})
     wait_until(lambda: "sha512$abc" in servers[1].run(f"nodeattrib n1 {pin}"), SOON, "the database to have the key")
     servers[1].run("nodeattrib n1 collective.manager=mgt2")
-    wait_until(lambda: world.hardware["mgt2"].nodes()["n1"][pin] == "sha512$abc", SOON, "mgt2 to have it")
+    wait_until(lambda: world.hardware["mgt2"].nodes().get("n1", {}).get(pin) == "sha512$abc", SOON, "mgt2 to have it")

@@ -112,7 +112,6 @@ def test_hooks_are_told_what_happens_in_order(world):
     assert "manager-lost" in mgt1.collective("show", "-v").out
 
 
-@pytest.mark.usefixtures("short_leases")
 def test_after_a_restart_a_hook_is_told_what_the_member_manages_and_leads(world):
     mgt1, hooks = member_with_hooks(world)
     mgt1.run("nodedefine", "n1-n5", "collective.manager=mgt1")
@@ -143,7 +142,6 @@ def test_an_agent_that_starts_without_nodes_tells_that_it_has_started(world):
     assert len(hooks.of("manager-gained")) == 1
 
 
-@pytest.mark.usefixtures("short_leases")
 def test_a_hook_is_told_of_all_nodes_in_few_runs(world):
     """After the start, too: one run, unless another event, such as an election, comes in between."""
     mgt1, hooks = member_with_hooks(world, lambda hooks: hooks.add("manager-gained"))
@@ -160,7 +158,6 @@ def test_a_hook_is_told_of_all_nodes_in_few_runs(world):
     assert len(runs) <= 3 and all(said == n for said, n in runs), runs
 
 
-@pytest.mark.usefixtures("short_leases")
 def test_programs_of_a_folder_run_in_order_and_those_left_behind_do_not(world):
     def fill(hooks):
         for name in ("leader", "leader.d/20-b", "leader.d/10-a"):
@@ -176,7 +173,6 @@ def test_programs_of_a_folder_run_in_order_and_those_left_behind_do_not(world):
 
 
 @pytest.mark.parametrize("what", ["file", "folder", "link", "nothing", "owner", "plain"])
-@pytest.mark.usefixtures("short_leases")
 def test_a_program_that_others_may_write_is_not_run(world, what):
     def fill(hooks):
         path = hooks.add("leader", f": >{hooks.out}/ran\n")
@@ -215,7 +211,6 @@ def test_a_program_that_others_may_write_is_not_run(world, what):
     assert remedies[what] in refused["error"]
 
 
-@pytest.mark.usefixtures("short_leases")
 def test_a_program_that_may_be_run_again_is_told_no_more(world):
     def fill(hooks):
         os.chmod(hooks.add("manager-gained"), 0o777)
@@ -228,7 +223,6 @@ def test_a_program_that_may_be_run_again_is_told_no_more(world):
     assert mgt1.raw_show(True)["hooks"]["refused"] == []
 
 
-@pytest.mark.usefixtures("short_leases")
 def test_a_hook_inherits_no_descriptor_and_a_plain_environment(world):
     def fill(hooks):
         hooks.add("leader", f"ls /proc/self/fd >{hooks.out}/fds; env >{hooks.out}/.env; "
@@ -242,7 +236,6 @@ def test_a_hook_inherits_no_descriptor_and_a_plain_environment(world):
     assert all(n.startswith("COLLECTIVE_") or n in ("PATH", "HOME", "PWD", "SHLVL", "_") for n in names)
 
 
-@pytest.mark.usefixtures("short_leases")
 def test_what_a_hook_writes_that_is_no_text_leaves_show_readable(world):
     """An answer on the socket has to be UTF-8, whatever a program of somebody has written."""
     def fill(hooks):
@@ -258,7 +251,6 @@ def test_what_a_hook_writes_that_is_no_text_leaves_show_readable(world):
 
 
 @pytest.mark.parametrize("bad", ["hangs", "forks", "floods", "fails"])
-@pytest.mark.usefixtures("short_leases")
 def test_f46_a_hook_that_misbehaves_does_no_harm(world, bad):
     """F46: order is kept, it ends at its deadline, the lease and the leadership are kept."""
     bodies = {

@@ -80,6 +80,7 @@ def test_the_sockets_folder_lets_everybody_in_whatever_the_umask(world):
     assert stat.S_IMODE(os.stat(os.path.dirname(mgt1.socket)).st_mode) == 0o755
 
 
+@pytest.mark.usefixtures("short_leases")
 def test_an_old_token_does_not_undo_what_a_later_invitation_said(world):
     mgt1, first = world.found()
     mgt3 = world.add(mgt1, "mgt3")
@@ -176,7 +177,6 @@ def test_foreign_keys_take_no_members_place(world):
 
 @pytest.mark.parametrize("field, value", [
     ("role", "nonvoting"), ("key", "sha256:" + 64 * "0"), ("address", "192.0.2.1"), ("port", 1)])
-@pytest.mark.usefixtures("short_leases")
 def test_a_record_that_was_edited_or_copied_is_nobodys(world, field, value):
     members = world.collective(2)
     good = world.etcd.get(world.key("members/mgt2")).value

@@ -76,6 +76,7 @@ def test_a_used_token_names_its_use(trio, stranger):
     refused(stranger, trio[2], token, "Invalid token", "used")
     wait_until(joiner.is_active, 10, "the first to be active")
     joiner.term()
+    trio[0].world.end_lease(joiner)
     wait_until(lambda: "used-up" in trio[0].raw_show()["offline"], 15, "it to be offline")
     wait_until(lambda: trio[0].collective("delete", "used-up").rc == 0, 5, "it to be deleted")
 

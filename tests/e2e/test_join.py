@@ -155,7 +155,6 @@ def bad_handshake(port, kind):
                 pass
 
 
-@pytest.mark.usefixtures("short_leases")
 def test_a_good_join_succeeds_amid_ten_thousand_bad_handshakes(world):
     mgt1, token = world.found()
     joiner = world.agent("mgt2")

@@ -48,7 +48,6 @@ def test_an_offline_member_is_deleted_and_out_for_good(world):
     assert touched == [], "a deleted member writes nothing"
 
 
-@pytest.mark.usefixtures("short_leases")
 def test_a_member_deleted_while_it_runs_resigns(world):
     """Its record is taken away by hand: the command refuses to delete an active member."""
     mgt1, mgt2 = world.collective(2)
@@ -243,6 +242,7 @@ def test_the_log_names_who_comes_and_goes_once(world):
             assert agent.text.count(line) == 1, agent.text
 
 
+@pytest.mark.usefixtures("short_leases")
 def test_a_lease_that_can_not_be_kept_is_logged_and_no_blank_line_of_show(world):
     (mgt1,) = world.collective(1)
     mgt1.kill()

@@ -103,6 +103,7 @@ def test_a_reader_stays_a_reader(servers, other):
     assert [frames[0]["error"] for frames in refused] == ["Forbidden", "Forbidden"]
 
 
+@pytest.mark.usefixtures("short_leases")
 def test_a_member_that_is_gone(world):
     mgt1, mgt2, mgt3 = make(world)
     with Session(way(mgt1, "mgt3")) as session:

@@ -91,6 +91,7 @@ def test_a_pause_by_hand_counts_whatever_it_says(world):
     assert mgt1.raw_show(True)["counters"]["odd_keys"] == 0
 
 
+@pytest.mark.usefixtures("short_leases")
 def test_every_change_of_leader_is_in_history(world):
     mgt1, mgt2 = world.collective(2)
     wait_until(lambda: leads(world, mgt1), 5, "mgt1 to lead")
@@ -136,7 +137,6 @@ def test_entries_of_one_batch_are_one_line(world):
     assert summed["nodes"] == 63 and summed["fence"] == "12"
 
 
-@pytest.mark.usefixtures("short_leases")
 def test_history_is_told_in_pieces_and_known_after_a_restart(world):
     mgt1 = founded(world)
     for number in range(450):

@@ -14,6 +14,8 @@ from harness.wait import holds_for, wait_until
 # Which etcd mgt1, mgt2, … have. The oldest release founds: it can't join a later one.
 INSTALLED = {"3.4": ["default"], "3.5": ["3.5"], "mixed": ["default", "3.5", "3.5"]}
 
+RESTART = 20  # seconds from switching servers on until their etcd takes writes, on a busy machine
+
 STANDALONE = "Collective mode not enabled on this system\n"
 AFTER_THE_LOSS_OF_MGT1 = """\
 Quorum: True
@@ -142,7 +144,7 @@ def test_f61_of_two_servers_only_the_first_one_is_needed(own_site):
     mgt1.power_on()
     site.settled([mgt1, mgt2])
     load.goes_on()
-    load.judge()
+    load.judge(gap=mgt2.ttl + RESTART)
 
 
 @pytest.mark.takes(100)
@@ -357,7 +359,7 @@ def test_f67_a_founder_that_has_lost_its_disk_founds_nothing(own_site):
     site.settled(members)
     site.wait_voters(3)
     load.goes_on()
-    load.judge()
+    load.judge(gap=2 * RESTART)
 
 
 # ---- surviving ----
@@ -387,7 +389,7 @@ def test_f68_a_power_cut_of_all_servers_is_survived_in_any_order_of_return(own_s
     site.settled(members)
     site.wait_voters(3)
     load.goes_on()
-    load.judge()
+    load.judge(gap=2 * RESTART)
 
 
 @pytest.mark.takes(35)

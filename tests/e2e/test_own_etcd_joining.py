@@ -203,7 +203,6 @@ def test_a_server_whose_etcd_is_too_old_is_named(own_site):
 
 
 @pytest.mark.slow
-@pytest.mark.usefixtures("short_leases")
 def test_a_member_of_release_0_1_is_told_to_upgrade(own_site):
     site = own_site()
     mgt1, token = site.found()
@@ -216,7 +215,6 @@ def test_a_member_of_release_0_1_is_told_to_upgrade(own_site):
     assert mgt1.raw_show()["offline"] == []
 
 
-@pytest.mark.usefixtures("short_leases")
 def test_the_command_for_the_firewall_opens_what_a_join_needs(own_lab):
     """Until then nothing has changed."""
     site = own_lab()
@@ -241,7 +239,6 @@ def test_the_command_for_the_firewall_opens_what_a_join_needs(own_lab):
     site.settled([mgt1, mgt2])
 
 
-@pytest.mark.usefixtures("short_leases")
 def test_a_database_out_of_reach_is_named_before_anything_has_changed(own_lab):
     """The member that is asked does not keep it."""
     site = own_lab()

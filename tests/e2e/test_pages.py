@@ -150,6 +150,7 @@ def test_members_that_are_gone_follow_as_offline_and_the_nonvoting_are_marked(wo
                                            "    mgt10 (nonvoting)\n")
 
 
+@pytest.mark.usefixtures("short_leases")
 def test_a_nonvoting_member_never_leads(world):
     mgt1, _ = world.found()
     quiet = world.add(mgt1, "quiet", "-n")

@@ -20,7 +20,7 @@ def folder(tmp_path_factory):
 @pytest.fixture(scope="module")
 def cut_off(shared_site, folder):
     """mgt1 and the node n1, which it knows to be its own."""
-    mgt1, mgt2 = shared_site().collective(2)
+    mgt1, mgt2 = shared_site().collective(2, ttl=5)
     mgt1.run("nodedefine n1 location.u=3 collective.manager=mgt1 collective.managercandidates=mgt1,mgt2")
     assert mgt1.collective("dump", folder, "--unprotected").rc == 0
     mgt1.network("blackhole")
@@ -55,7 +55,6 @@ def test_reading_goes_on(cut_off, line, known):
     assert rc == 0 and out.endswith(known) and OLD.fullmatch(err), (rc, out, err)
 
 
-@pytest.mark.usefixtures("short_leases")
 def test_every_change_is_refused_at_once(cut_off, folder):
     for args in (("invite", "mgt9"), ("claim", "n1"), ("pause",), ("restore", folder),
                  ("dump", folder + "2", "--redact")):

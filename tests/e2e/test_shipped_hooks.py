@@ -210,6 +210,7 @@ def targets(port):
 
 
 @pytest.mark.takes(15)
+@pytest.mark.usefixtures("short_leases")
 def test_targets_are_where_their_nodes_are_managed(world, run):
     needs(prometheus="prometheus", jq="jq")
     mgt1, mgt2 = world.collective(2)

@@ -129,7 +129,6 @@ def test_an_unknown_verb_is_answered_with_the_nearest(trio):
     assert "show" in page.err
 
 
-@pytest.mark.usefixtures("short_leases")
 def test_a_member_that_has_just_started_says_that_it_does_not_know_the_others_yet(world):
     members = world.collective(3)
     for _ in range(3):

@@ -114,6 +114,7 @@ def test_a_watch_begins_with_how_things_are_and_goes_on_with_what_happens(world)
         monotonic(watch.frames)
 
 
+@pytest.mark.usefixtures("short_leases")
 def test_a_failover_is_seen_as_it_happens(world):
     mgt1, mgt2 = world.collective(2)
     mgt1.run("nodedefine", "n1-n50", "collective.manager=mgt2",

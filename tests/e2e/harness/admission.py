@@ -10,7 +10,7 @@ import os
 import time
 
 PROCESSORS = {f"cpu{number}" for number in os.sched_getaffinity(0)}
-ALWAYS = len(PROCESSORS) + 1
+ALWAYS = 2 * len(PROCESSORS) + 1
 PERIOD = 1.0  # seconds
 IDLE = 0.15  # of the processors' time in one period
 LOOK = 0.05  # seconds between two looks for a free place
