@@ -5,7 +5,7 @@
 
 Needed only when the recording is to hold more. The agents' clocks are almost a year behind, so the certificates of
 the servers expire SPARE seconds after they were issued, and the tests never depend on one that is still valid. The
-authorities are valid for another 19 years."""
+collective's certificate authority is valid for another 19 years."""
 
 import glob
 import os
@@ -18,11 +18,11 @@ import uuid
 HERE = os.path.dirname(os.path.abspath(__file__))
 sys.path.insert(0, os.path.dirname(HERE))
 
-import record  # noqa: E402
-from harness import detached, released  # noqa: E402
-from harness.released_site import RecordedSite, folders_of  # noqa: E402
-from harness.services import CONFLUENT, DROP_IN, Services  # noqa: E402
-from harness.wait import wait_until  # noqa: E402
+import record  # noqa: E402 (needs the path)
+from harness import detached, released  # noqa: E402 (needs the path)
+from harness.released_site import RecordedSite, folders_of  # noqa: E402 (needs the path)
+from harness.services import CONFLUENT, DROP_IN, Services  # noqa: E402 (needs the path)
+from harness.wait import wait_until  # noqa: E402 (needs the path)
 
 RELEASE, COMMIT = "0.2.0", "d44c2b48"
 SPARE = 60
