@@ -107,7 +107,7 @@ def test_the_deb_is_installed_upgraded_and_removed(boot):
 def test_the_first_package_takes_over_from_release_0_1_0(boot):
     """It had no package. Nobody can answer dpkg's question about the configuration here."""
     machine = boot("mgt1")
-    for path in released.programs():
+    for path in released.require("0.1.0"):
         with open(path, "rb") as f:
             machine.run("sh", "-c", f"base64 -d >/usr/sbin/{os.path.basename(path)}", stdin=base64.b64encode(f.read()).decode())
     machine.run("chmod", "0755", "/usr/sbin/collectived")
