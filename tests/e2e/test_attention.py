@@ -109,7 +109,7 @@ def test_a_dead_etcd_is_told(world3, named):
     wait_until(mgt1.is_active, 15, "mgt1 to be active")
     victim.kill()
     wait_until(lambda: "etcd" in about(mgt1), 45, "the dead etcd to be told")
-    wait_until(lambda: f"an etcd member does not answer: {victim.name} (" in about(mgt1)["etcd"]["text"],
+    wait_until(lambda: f"an etcd member does not answer: {victim.name} (" in about(mgt1).get("etcd", {}).get("text", ""),
                45, "it to be named")
     assert about(mgt1)["etcd"]["level"] == "warning"
     assert mgt1.raw_show()["quorum"] is True

@@ -389,7 +389,7 @@ def test_f68_a_power_cut_of_all_servers_is_survived_in_any_order_of_return(own_s
     site.settled(members)
     site.wait_voters(3)
     load.goes_on()
-    load.judge(gap=2 * RESTART)
+    load.judge(gap=RESTART)
 
 
 @pytest.mark.takes(35)
@@ -418,7 +418,7 @@ def test_a_network_of_containers_leads_to_no_other_server(own_lab):
     mgt3.host.add_bridge("172.17.0.1")
     mgt3.host.drop_address()
     mgt3.power_on()
-    wait_until(lambda: "172.17.0.1" in mgt3.etcd.config["listen-peer-urls"], 60, "etcd to try what there is")
+    wait_until(lambda: "172.17.0.1" in mgt3.etcd.config.get("listen-peer-urls", ""), 60, "etcd to try what there is")
     site.wire.readdress(mgt3.host)
     wait_until(lambda: mgt3.host.ip in str(site.etcd.list(site.key("active/"))), 60, "the others to be told where it is")
     wait_until(lambda: mgt3.host.ip in str(site.etcd.call("/v3/cluster/member/list", {})["members"]), 60, "etcd, too")

@@ -98,7 +98,7 @@ def test_a_single_server_that_is_called_otherwise_is_told_its_name_and_keeps_its
 
     def told():
         (frame, *_) = mgt1.request("create", "/nodes/", {"name": "n2"})
-        assert "joined as mgt1: set member.name" in frame["error"], frame
+        assert "joined as mgt1: set member.name" in frame.get("error", ""), frame
         return True
     wait_until(told, 60, "it to be told", every=0.2)
     mgt1.config["member"]["name"] = "mgt1"

@@ -91,7 +91,7 @@ def test_a_deleted_server_with_old_files_hears_that_it_was_deleted(own_site):
     assert mgt1.collective("delete", "mgt3").rc == 0
     mgt3.restore(old)
     mgt3.power_on(wait=False)
-    wait_until(lambda: "it was deleted" in mgt3.raw_show(True)["channel"]["error"], 20, "mgt3 to be refused")
+    wait_until(lambda: "it was deleted" in mgt3.raw_show(True)["channel"].get("error", ""), 20, "mgt3 to be refused")
     holds_for(lambda: field(mgt3, "revision") == ["1"], 2, "it gets no bundle")
     site.settled([mgt1, mgt2])
 

@@ -292,8 +292,8 @@ def test_f87_a_snapshot_that_cant_be_written_is_told_and_tried_again(own_site, t
 
     def told():
         facts = leader.raw_show(True)
-        (problem,) = [row for row in facts["attention"] if row["about"] == "snapshot"]
-        return folder in problem["text"] and folder in facts["etcd_snapshot"]["error"]
+        problems = [row["text"] for row in facts["attention"] if row["about"] == "snapshot"]
+        return len(problems) == 1 and folder in problems[0] and folder in facts["etcd_snapshot"].get("error", "")
     wait_until(told, 30, "the problem to be told")
     os.remove(folder)
     clock.jump(40)

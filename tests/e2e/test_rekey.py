@@ -196,7 +196,7 @@ def test_secrets_are_read_and_written_while_one_joins_and_one_is_killed(world):
         begun = threading.Thread(target=second.ask, args=("rekey",))
         third.stop()  # it is active, and can't say that it has the key
         begun.start()
-        wait_until(lambda: how(first)["waiting"] == ["mgt3"], 10, "mgt3 to be waited for")
+        wait_until(lambda: how(first).get("waiting") == ["mgt3"], 10, "mgt3 to be waited for")
         assert "under way" in first.ask("rekey")["error"], "a second one at the same time"
         assert fourth.join(first, token).rc == 0
         third.process.expected_exit = True
@@ -224,7 +224,7 @@ def test_the_next_leader_goes_on(world):
     others[0].stop()
     begun = threading.Thread(target=others[1].ask, args=("rekey",))
     begun.start()
-    wait_until(lambda: how(others[1])["waiting"] == [others[0].title], 10, "it to wait")
+    wait_until(lambda: how(others[1]).get("waiting") == [others[0].title], 10, "it to wait")
     leader.kill()
     world.end_lease(leader)
     others[0].cont()
@@ -263,7 +263,7 @@ def test_a_key_that_was_lost_on_the_way_is_replaced(world):
     state = {"key": "0123abcd", "from": how(first)["key"], "stage": "distribute", "by": "mgt9",
              "at": "1790000000"}
     world.etcd.put(world.key("rekey/state"), as_a_member(first, "rekey/state", state))
-    wait_until(lambda: how(second)["waiting"] == ["mgt1", "mgt2"], 10, "the change to be seen")
+    wait_until(lambda: how(second).get("waiting") == ["mgt1", "mgt2"], 10, "the change to be seen")
     assert update(second, "n1", **{PASSWORD: "two"}) is None
     over([first, second], rekey(second))
     assert secret(first, "n1") == {"value": "two"}

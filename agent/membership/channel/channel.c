@@ -409,7 +409,7 @@ void channel_accept(struct channel *channel, struct stream *stream)
 }
 
 /* A server that is in another collective now has kept its key, and so has one that goes on with an etcd that was given up.
- * Neither knows the present members. */
+ * Neither knows the present members. Channel 1 carries a refusal only as text, so it is parsed here, once. */
 bool channel_says_deleted(const struct channel *channel, int rc, const char *why)
 {
 	CLEANUP(freep) char *words = xasprintf(DELETED, channel->collective);

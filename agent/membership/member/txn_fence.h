@@ -1,6 +1,9 @@
 /*
  * The compares that make etcd refuse the write of a server that was deleted, or that no longer
  * leads. core/coord.h defines their values.
+ *
+ * Two writers build their own: core_io.c, whose actions create the keys that a fence compares, and
+ * write/, which is below this wing and compares the member's record only.
  */
 #ifndef MEMBER_TXN_FENCE_H
 #define MEMBER_TXN_FENCE_H

@@ -8,7 +8,6 @@
 #include "api/resources.h"
 #include "command/env.h"
 #include "local/builtin_etcd.h"
-#include "local/migrator.h"
 #include "database/database.h"
 #include "join/join_listener.h"
 #include "base/mem.h"

@@ -79,6 +79,7 @@ class ServerEtcd:
     @property
     def url(self):
         """Where the test finds it."""
+        assert self.config, f"the etcd of {self.name} has never run"
         return self.server.way_to(self.config["listen-client-urls"].split(",")[0])
 
     @property
@@ -304,7 +305,7 @@ class OwnSite(World):
             seen = self.voters()
             running = {m.name for m in self.cluster.members if m.running}
             assert [len(s) for s in seen] == [voters, learners] and seen[0] | seen[1] == running, (seen, running)
-            assert all(m.status()["leader"] != "0" for m in self.cluster.members if m.running)
+            assert all(m.status().get("leader", "0") != "0" for m in self.cluster.members if m.running)
             return seen[0]
         return wait_until(there, deadline, f"etcd to have {voters} voters and {learners} learners", every=0.1)
 
