@@ -78,7 +78,7 @@ START_TEST(a_dump_parses_to_the_same_values)
 	static const char *const names[] = {
 		"01-empty", "02-everything", "18-libconfig", "19-unset"};
 	CLEANUP(freep)
-	char *path = xasprintf("%s/tests/unit/conf/%s.conf", TOP_SRCDIR, names[_i]);
+	char *path = xasprintf("%s/tests/unit/lib/conf/%s.conf", TOP_SRCDIR, names[_i]);
 	size_t len;
 	CLEANUP(freep) char *text = golden_read(path, &len);
 	CLEANUP(conf_freep) struct conf *first = parsed(text);
