@@ -6,12 +6,16 @@ cd "${top_srcdir:-.}" || exit 99
 . tests/lint/lib.sh
 
 limit=550
-for file in $(c_files); do
-	lines=$(wc -l <"$file")
-	[ "$lines" -le "$limit" ] || found "$file: $lines lines, at most $limit: split it"
-	grep -nE '[[:blank:]]+$' "$file" >/dev/null && found "$file: blanks at the end of a line"
-	[ -z "$(tail -c 1 "$file")" ] || found "$file: no newline at its end"
-done
+# A process for each file would take ten times as long.
+count_in "more than $limit lines, split it" <<END
+$(c_files | xargs wc -l | awk -v limit="$limit" '$1 > limit && $2 != "total" { print $2 }')
+END
+count_in 'blanks at the end of a line' <<END
+$(c_files | xargs grep -lE '[[:blank:]]$')
+END
+count_in 'no newline at its end' <<END
+$(c_files | xargs grep -Lzs -P '\n\z')
+END
 
 # shellcheck disable=SC2046
 count_in 'forbidden function' <<END
