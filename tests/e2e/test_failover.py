@@ -139,7 +139,7 @@ def test_a_node_without_candidates_is_never_moved(site3):
     site3.run("nodedefine n3 collective.managercandidates=mgt1 collective.manager=mgt2")
     site3.kill("mgt2")
     site3.wait_managers({"n1": "mgt2", "n2": "mgt2", "n3": "mgt1"})
-    facts = wait_until(lambda: [m for m in site3.alive().raw_show(True)["managers"]
+    facts = wait_until(lambda: [m for m in site3.alive().raw_show(True).get("managers", [])
                                 if m["name"] == "mgt2" and m.get("without_candidates") == 2],
                        SOON, "it to be told")
     assert facts[0]["nodes"] == 2 and facts[0]["state"] == "offline"
@@ -211,7 +211,7 @@ def test_a_member_that_flaps_loses_its_nodes_once(new_site):
     # by hand, as soon as it is back
     site3.run("nodeattrib n1-n2 collective.manager=mgt3")
     site3.kill("mgt3")
-    wait_until(lambda: [m for m in site3.alive().raw_show(True)["managers"]
+    wait_until(lambda: [m for m in site3.alive().raw_show(True).get("managers", [])
                         if m["name"] == "mgt3" and m.get("waiting") == 2], SOON, "both to wait")
     assert site3.counts() == {"mgt3": 2}
     site3.configure(hold_down=0)
@@ -230,7 +230,7 @@ def test_the_first_server_that_is_up_again_does_not_get_all_nodes(new_site):
     wait_until(lambda: not site.world.etcd.list(site.world.key("active/")), SOON, "all to be gone")
     site.named("mgt1").start()
     wait_until(lambda: site.named("mgt1").leader() == "mgt1", SOON, "mgt1 to lead")
-    facts = wait_until(lambda: [m["name"] for m in site.named("mgt1").raw_show(True)["managers"]
+    facts = wait_until(lambda: [m["name"] for m in site.named("mgt1").raw_show(True).get("managers", [])
                                 if m.get("waiting") == 1], SOON, "two nodes to wait")
     assert facts == ["mgt2", "mgt3"]
     site.named("mgt2").start()

@@ -391,7 +391,7 @@ def test_show_has_a_table_of_the_members_of_etcd(own_site):
     def complete():
         rows = members[2].raw_show(True)["etcd_members"]
         assert {r["name"]: r["role"] for r in rows} == {"mgt1": "voter", "mgt2": "voter", "mgt3": "voter"}, rows
-        return all(r["answers"] and r["size"] > 0 and r["version"].startswith("3.") for r in rows)
+        return all(r["answers"] and r.get("size", 0) > 0 and r["version"].startswith("3.") for r in rows)
     wait_until(complete, 20, "all members of etcd to have answered")
     text = members[2].collective("show", "-v").out
     assert re.search(r"\n    mgt1: https://\S+, voter, version 3\.\S+, database \d+ kB, last seen .* ago\n", text), text
