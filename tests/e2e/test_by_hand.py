@@ -5,6 +5,7 @@ import pytest
 from harness.wait import holds_for, wait_until
 
 
+@pytest.mark.usefixtures("short_leases")
 def test_a_leader_key_put_by_hand_under_anothers_lease_is_removed(world):
     """mgt2 keeps that lease alive, so the key would stay for ever, and nobody would lead."""
     members = world.collective(2)

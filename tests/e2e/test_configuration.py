@@ -149,6 +149,7 @@ def test_a_wrong_password_is_told(site):
     assert "wrong" not in page.err.replace("wrong user", ""), "never the password itself"
 
 
+@pytest.mark.usefixtures("short_leases")
 def test_a_ca_that_did_not_sign_etcds_certificate_is_told(site):
     world = site(etcds=1, tls="server")
     agent = world.agent("mgt1", start=False, name="mgt1")

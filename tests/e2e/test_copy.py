@@ -278,6 +278,7 @@ def test_a_copy_that_ends_the_agent_does_so_only_once(world):
     assert wait_until(lambda: database(mgt1)["loaded"], 5, "the new copy") >= 100
 
 
+@pytest.mark.usefixtures("short_leases")
 def test_a_copy_of_another_etcd_stays_readable_and_is_not_mixed_with_it(world):
     (mgt1,) = world.collective(1)
     revision = fill(world, 20)
@@ -293,6 +294,7 @@ def test_a_copy_of_another_etcd_stays_readable_and_is_not_mixed_with_it(world):
     assert int(facts["revision"]) >= revision and facts["age"] > 0
 
 
+@pytest.mark.usefixtures("short_leases")
 def test_a_store_that_went_back_while_the_agent_was_down_is_not_followed(world):
     (mgt1,) = world.collective(1)
     etcd = world.cluster.members[0]
@@ -315,6 +317,7 @@ def test_a_store_that_went_back_while_the_agent_was_down_is_not_followed(world):
 
 
 @pytest.mark.parametrize("compacted", [False, True])
+@pytest.mark.usefixtures("short_leases")
 def test_a_store_that_went_back_and_on_again_is_not_followed(world, compacted):
     """A restored backup whose revision was raised, as with `snapshot restore --bump-revision`; with
     --mark-compacted older revisions can't be read."""
@@ -349,6 +352,7 @@ def test_a_store_that_went_back_and_on_again_is_not_followed(world, compacted):
     wait_until(mgt1.is_active, 20, "it to go on after a restart, too")
 
 
+@pytest.mark.usefixtures("short_leases")
 def test_a_raised_revision_is_noticed_by_an_agent_that_runs(world):
     members = world.collective(2)
     wait_until(lambda: world.etcd.get(world.key("pulse")), 20, "a pulse")

@@ -108,6 +108,7 @@ def test_an_etcd_that_was_replaced_is_never_silently_followed(world):
 
 
 @pytest.mark.takes(19)
+@pytest.mark.usefixtures("short_leases")
 def test_an_etcd_made_anew_from_a_backup_puts_every_member_on_hold(world):
     """Its raft term goes back: the answer that proves it is one of the member's own calls."""
     members = world.collective(2)
@@ -134,6 +135,7 @@ def test_an_etcd_made_anew_from_a_backup_puts_every_member_on_hold(world):
 
 
 @pytest.mark.takes(20)
+@pytest.mark.usefixtures("short_leases")
 def test_an_etcd_restored_while_a_member_was_away_is_noticed_by_its_raft_term(world):
     """It has come further than it was since, so that the revision tells nothing."""
     mgt1, mgt2 = world.collective(2)

@@ -118,7 +118,7 @@ def test_f13_without_etcds_quorum_nodes_are_read_and_nothing_moves_until_it_is_b
     assert len(report.reigns) <= 2
 
 
-@pytest.mark.takes(16)
+@pytest.mark.takes(25)
 def test_f14_an_etcd_whose_disk_is_slow_demotes_nobody(world3, fleet):
     """F14: each fdatasync of etcd's leader takes 0.3 s longer. It is slow, and no node moves; a
     failover takes place all the same."""

@@ -45,7 +45,7 @@ def test_f16_a_leader_cut_off_from_all_of_etcd_lets_go_in_time(lab, fleet):
     assert {m.by for m in report.moves} <= {m.title for m in members if m is not leader}
 
 
-@pytest.mark.takes(15)
+@pytest.mark.takes(25)
 @pytest.mark.usefixtures("short_leases")
 def test_f17_a_leader_that_hears_no_answers_does_nothing_twice(lab, fleet):
     """F17: in the middle of a failover what etcd answers is lost, what the leader asks arrives. So its

@@ -79,7 +79,7 @@ def test_f3_a_host_that_loses_power_stalls_nobody(lab, fleet):
     nodes.judged()
 
 
-@pytest.mark.takes(22)
+@pytest.mark.takes(25)
 @pytest.mark.usefixtures("short_leases")
 def test_f4_a_leader_stopped_while_it_moves_nodes_changes_nothing_when_it_goes_on(world3, fleet):
     """F4: SIGSTOP of the leader at random moments of a failover, SIGCONT when another one has led and

@@ -120,6 +120,7 @@ def test_a_first_start_on_a_full_disk(world, small_disk):
     wait_until(mgt1.is_active, 10, "it to be active")
 
 
+@pytest.mark.usefixtures("short_leases")
 def test_an_adoption_on_a_full_disk_survives_a_restart(world, small_disk):
     mgt1 = world.agent("mgt1", start=False, name="mgt1")
     disk = small_disk(mgt1)

@@ -294,6 +294,7 @@ def test_a_server_that_is_deleted_may_be_the_only_one_with_the_database(own_site
 BROKEN = "#!/bin/sh\n[ \"$1\" = --version ] && exec /usr/bin/etcd --version\nexit 1\n"
 
 
+@pytest.mark.takes(25)
 @pytest.mark.parametrize("program", [None, BROKEN], ids=["none", "broken"])
 @pytest.mark.usefixtures("short_leases")
 def test_the_only_server_that_can_keep_the_database_is_not_deleted(own_site, program):

@@ -371,7 +371,7 @@ def test_members_that_would_not_reach_the_etcd_are_named(lab):
     detached.kill(site.folder)
 
 
-@pytest.mark.takes(20)
+@pytest.mark.takes(25)
 def test_an_etcd_that_was_left_is_not_used_again(moving):
     """Somebody writes the former one into collective.conf, and even insists."""
     site = moving()

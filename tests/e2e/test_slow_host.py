@@ -103,6 +103,7 @@ def test_a_disk_that_hangs_does_not_stop_the_loop(world, host):
     world.tokens.append(invite.communicate()[0].strip())
 
 
+@pytest.mark.usefixtures("short_leases")
 def test_an_agent_that_is_told_to_end_while_it_adopts_ends(world, host):
     (mgt1,) = world.collective(1)
     start_on(host, mgt1)

@@ -25,7 +25,7 @@ def load_recorded():
 @pytest.fixture(name="recorded_site")
 def make_site(worlds, recorded):
     # nodes keep their recorded managers while members are away
-    worlds.append(RecordedSite(failover={"start_delay": 600}))
+    worlds.append(RecordedSite(failover={"start_delay": 600, "delay": 600}))
     return worlds[-1]
 
 

@@ -104,14 +104,20 @@ def kill(folder):
 
 
 def end(folder, deadline=20):
-    """In order: each supervisor ends its etcd. Those that have not ended in time are killed, and returned."""
+    """In order: each supervisor ends its etcd. Those that have not ended in time are killed, and returned.
+
+    One after the other, because etcd's leader waits seconds for a successor that is ending itself."""
+    def outlast(running):
+        last = time.monotonic() + deadline
+        while running() and time.monotonic() < last:
+            time.sleep(0.02)
+
     for one in find(folder):
         one.cont()
-        if one.kind == SUPERVISOR:
-            one.signal(signal.SIGTERM)
-    last = time.monotonic() + deadline
-    while find(folder) and time.monotonic() < last:
-        time.sleep(0.02)
+    for one in find(folder, SUPERVISOR):
+        one.signal(signal.SIGTERM)
+        outlast(lambda supervisor=one: supervisor.running)
+    outlast(lambda: find(folder))
     left = find(folder)
     kill(folder)
     return left
