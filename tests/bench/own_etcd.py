@@ -48,7 +48,7 @@ class Growth:
             time.sleep(0.005)
 
     def one(self, site):
-        first, second, third = (site.agent(f"mgt{number}") for number in (1, 2, 3))
+        first, second, third = (site.agent(f"mgt{number}", ttl=8) for number in (1, 2, 3))
         self.timed("found", lambda: first.run("nodedefine n1-n4"))
         token = first.invite("mgt2")
         answer = self.timed("second", lambda: second.join(first, token))
