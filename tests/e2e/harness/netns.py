@@ -345,7 +345,7 @@ class Wire:
             elif rule.delay or rule.jitter:
                 late = rule.delay + self._random.uniform(-rule.jitter, rule.jitter)
                 self._count += 1
-                heapq.heappush(self._late, (now + late, self._count, target, packet))
+                heapq.heappush(self._late, (time.monotonic() + late, self._count, target, packet))
             else:
                 self._deliver(target, packet)
 
