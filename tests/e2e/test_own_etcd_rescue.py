@@ -9,7 +9,6 @@ import time
 import pytest
 
 from harness import detached
-from harness.agent import Agent
 from harness.clock import Clock
 from harness.etcd import etcd_binary
 from harness.etcdclient import b64, unb64
