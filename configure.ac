@@ -36,6 +36,8 @@ PKG_CHECK_MODULES([CONFIG], [libconfig >= 1.5])
 PKG_CHECK_MODULES([EVENT], [libevent_core >= 2.1.8])
 PKG_CHECK_MODULES([LMDB], [lmdb >= 0.9.21])
 PKG_CHECK_MODULES([PCRE2], [libpcre2-8 >= 10.30])
+dnl Version 6 has renamed the package.
+PKG_CHECK_MODULES([MSGPACK], [msgpack-c], [], [PKG_CHECK_MODULES([MSGPACK], [msgpack >= 3.1])])
 PKG_CHECK_MODULES([CHECK], [check >= 0.15], [have_check=yes], [have_check=no])
 AM_CONDITIONAL([HAVE_CHECK], [test "x$have_check" = xyes])
 

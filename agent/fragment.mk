@@ -16,6 +16,7 @@ include agent/logic/plan/fragment.mk
 include agent/helpers/supervisor/fragment.mk
 include agent/helpers/guard/fragment.mk
 include agent/helpers/hookrun/fragment.mk
+include agent/helpers/bridge/fragment.mk
 include agent/storage/etcd/fragment.mk
 include agent/storage/store/fragment.mk
 include agent/storage/copy/fragment.mk
@@ -39,11 +40,15 @@ include agent/service/api/fragment.mk
 include agent/service/hardware/fragment.mk
 include agent/service/remote/fragment.mk
 include agent/service/database/fragment.mk
+include agent/service/accounts/fragment.mk
+include agent/service/barrier/fragment.mk
+include agent/service/apikey/fragment.mk
+include agent/service/follow/fragment.mk
 include agent/service/command/fragment.mk
 include agent/app/fragment.mk
 
 AGENT_LIBS = agent/libagent.a $(CURL_LIBS) $(CJSON_LIBS) $(SSL_LIBS) $(CRYPTO_LIBS) $(CRYPT_LIBS) \
-	$(CONFIG_LIBS) $(EVENT_LIBS) $(LMDB_LIBS) $(PCRE2_LIBS) -lpthread
+	$(CONFIG_LIBS) $(EVENT_LIBS) $(LMDB_LIBS) $(PCRE2_LIBS) $(MSGPACK_LIBS) -lpthread
 
 sbin_PROGRAMS += collectived
 collectived_SOURCES = agent/app/main.c

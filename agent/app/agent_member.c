@@ -182,24 +182,6 @@ static void start_hardware(struct agent *agent)
 	api_resources_set_hardware(agent->resources, hardware_api(agent->parts.hardware));
 }
 
-static int start_join_listener(struct agent *agent, struct err *err)
-{
-	const struct join_listener_config config = {
-		.rt = &agent->rt,
-		.member = agent->parts.member,
-		.etcd = agent->own_etcd,
-		.channel = agent->parts.channel,
-	};
-	struct err why = {""};
-	int rc = join_listener_new(&agent->parts.join_listener, &config, err);
-
-	/* without a listener the member works, but no server can join through it */
-	if (rc == 0 && !agent->rt.identity->bundle->alone &&
-		join_listener_open(agent->parts.join_listener, &why) < 0)
-		log_warning("enroll", "%s", why.text);
-	return rc;
-}
-
 int agent_start_member(struct agent *agent, bool adopt, struct err *err)
 {
 	struct member_config config = {
@@ -236,7 +218,7 @@ int agent_start_member(struct agent *agent, bool adopt, struct err *err)
 	if (rc == 0) {
 		agent->parts.cluster = builtin_etcd_cluster(agent->etcd);
 		migrator_attach(agent->migration);
-		rc = start_join_listener(agent, err);
+		rc = agent_open_port(agent, err);
 	}
 	if (rc < 0)
 		agent_stop_member(agent);

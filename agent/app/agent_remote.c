@@ -7,6 +7,7 @@
 #include "api/server.h"
 #include "app/agent_private.h"
 #include "local/peering.h"
+#include "base/log.h"
 #include "base/text.h"
 #include "channel/subject.h"
 #include "peers/peers.h"
@@ -14,6 +15,7 @@
 #include "core/roster.h"
 #include "hardware/hardware.h"
 #include "identity/identity.h"
+#include "join/join_listener.h"
 #include "member/member.h"
 #include "remote/sockets.h"
 #include "remote/proxy.h"
@@ -106,6 +108,24 @@ void agent_start_remote(struct agent *agent)
 	agent->proxies = proxies_new(&proxies);
 	agent->member_sockets = member_sockets_new(&sockets);
 	peering_start(agent->peering);
+}
+
+int agent_open_port(struct agent *agent, struct err *err)
+{
+	const struct join_listener_config config = {
+		.rt = &agent->rt,
+		.member = agent->parts.member,
+		.etcd = agent->own_etcd,
+		.channel = agent->parts.channel,
+	};
+	struct err why = {""};
+	int rc = join_listener_new(&agent->parts.join_listener, &config, err);
+
+	/* without a listener the member works, but no server can join through it */
+	if (rc == 0 && !agent->rt.identity->bundle->alone &&
+		join_listener_open(agent->parts.join_listener, &why) < 0)
+		log_warning("enroll", "%s", why.text);
+	return rc;
 }
 
 void agent_stop_remote(struct agent *agent)

@@ -17,6 +17,8 @@ int agent_on_channel_stream(struct link_stream *stream, const char *member, cons
 /* Creates the sockets. Call it when the channel is there. */
 void agent_start_remote(struct agent *agent);
 /* Call it before the channel is freed. */
+/* Creates the listener for member.port. */
+int agent_open_port(struct agent *agent, struct err *err) MUST_CHECK;
 void agent_stop_remote(struct agent *agent);
 
 #endif

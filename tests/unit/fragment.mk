@@ -37,5 +37,10 @@ include tests/unit/service/remote/fragment.mk
 include tests/unit/storage/store/fragment.mk
 include tests/unit/lib/trust/fragment.mk
 include tests/unit/lib/wire/fragment.mk
+include tests/unit/helpers/bridge/fragment.mk
+include tests/unit/service/accounts/fragment.mk
+include tests/unit/service/barrier/fragment.mk
+include tests/unit/service/apikey/fragment.mk
+include tests/unit/service/follow/fragment.mk
 check_PROGRAMS += $(UNIT_TESTS)
 TESTS += $(UNIT_TESTS)

@@ -88,8 +88,12 @@ struct conf {
 	} api;
 	struct {
 		char *socket;
-		char *unit;  /* a systemd unit, or the absolute path of a control group */
-		char *guard; /* a socket */
+		char *unit;   /* a systemd unit, or the absolute path of a control group */
+		char *guard;  /* a socket */
+		char *bridge; /* a socket */
+		char *folder; /* confluent's */
+		int port;     /* confluent's own, on loopback */
+		usec_t delay;
 	} hardware;
 	struct {
 		char *level;  /* as log_set_level() takes it */

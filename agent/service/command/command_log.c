@@ -13,11 +13,11 @@
 #include "base/text.h"
 
 /* The modules that lines of the log begin with; tests/lint/style.sh finds those that are missing here. */
-static const char *const log_modules[] = {"agent", "api", "certificate", "channel", "claim",
-	"collective", "conf", "database", "drain", "dump", "enroll", "etcd", "failover", "guard",
-	"hardware", "history", "hooks", "http", "join", "leader", "lease", "loop", "member",
-	"membership", "orders", "quorum", "registry", "rekey", "restore", "secret", "state",
-	"store", "supervisor", "sync", "writer"};
+static const char *const log_modules[] = {"accounts", "agent", "api", "apikey", "bridge",
+	"certificate", "channel", "claim", "collective", "conf", "database", "drain", "dump",
+	"enroll", "etcd", "failover", "guard", "hardware", "history", "hooks", "http", "join",
+	"leader", "lease", "loop", "member", "membership", "orders", "quorum", "registry", "rekey",
+	"restore", "secret", "state", "store", "supervisor", "sync", "writer"};
 
 static int check_module(const char *module, struct err *err)
 {

@@ -1,0 +1,2 @@
+agent_libagent_a_SOURCES += \
+	%D%/enabled.c %D%/enabled.h
