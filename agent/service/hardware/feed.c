@@ -19,20 +19,23 @@
 #include "log/report.h"
 #include "noderange/noderange.h"
 
-#define WINDOW	       50 /* requests ahead of their answers */
-#define SLICE	       (4 * USEC_PER_MSEC)
-#define LOOK	       32 /* nodes between two looks at the clock */
-#define RETRY_MIN      (250 * USEC_PER_MSEC)
-#define RETRY_MAX      (8 * USEC_PER_SEC)
-#define ARM_AGAIN      USEC_PER_SEC
-#define ARM_PATIENCE   (3 * USEC_PER_SEC)
-#define START_PATIENCE (3 * USEC_PER_SEC)
-#define SHUTDOWN_TIME  (5 * USEC_PER_SEC)
+#define WINDOW		50 /* requests ahead of their answers */
+#define SLICE		(4 * USEC_PER_MSEC)
+#define LOOK		32 /* nodes between two looks at the clock */
+#define RETRY_MIN	(250 * USEC_PER_MSEC)
+#define RETRY_MAX	(8 * USEC_PER_SEC)
+#define ARM_AGAIN	USEC_PER_SEC
+#define ARM_PATIENCE	(3 * USEC_PER_SEC)
+#define START_PATIENCE	(3 * USEC_PER_SEC)
+#define SHUTDOWN_TIME	(5 * USEC_PER_SEC)
+#define FEED_WAIT_KNOWN (10 * USEC_PER_SEC)
+/* For a node that this member does not manage: who has sent the request may know more than this member's copy. */
+#define FEED_WAIT_UNKNOWN (3 * USEC_PER_SEC)
 
 enum feed_consoles { FEED_UNDECIDED, FEED_OFF, FEED_ON };
 
 struct feed {
-	struct feed_config config;
+	struct supply_config config;
 	struct feed_exchange x;
 	struct feed_keep keep;
 	struct list requests; /* under way, in the order of their answers */
@@ -69,6 +72,8 @@ static void feed_on_frame(const struct frame *frame, void *arg)
 
 	feed->missing = false;
 	feed->delay = RETRY_MIN;
+	if (*feed->trouble.text)
+		feed->config.troubled(feed->config.arg);
 	err_clear(&feed->trouble);
 	if (!request || frame->type != FRAME_JSON ||
 		json_parse(frame->body, frame->len, &message, NULL) < 0)
@@ -99,6 +104,7 @@ static void feed_connect_later(struct feed *feed)
 	loop_timer_after(feed->retry, feed->delay);
 	feed->delay = usec_min(2 * feed->delay, RETRY_MAX);
 	loop_defer_schedule(feed->work);
+	feed->config.troubled(feed->config.arg);
 }
 
 static void feed_on_closed(int rc, const char *why, void *arg)
@@ -209,8 +215,9 @@ static bool feed_begin_consoles(struct feed *feed, const struct api_age *age)
 	return feed->armed || loop_now(feed->config.loop) >= usec_add(feed->decided, ARM_PATIENCE);
 }
 
-void feed_set_consoles(struct feed *feed, bool consoles)
+static void feed_set_consoles(void *self, bool consoles)
 {
+	struct feed *feed = self;
 	enum feed_consoles wanted = consoles ? FEED_ON : FEED_OFF;
 
 	if (feed->wanted != wanted) {
@@ -318,7 +325,7 @@ static bool feed_is_alone(const struct feed *feed)
 static void feed_on_work(void *arg)
 {
 	struct feed *feed = arg;
-	const struct feed_config *config = &feed->config;
+	const struct supply_config *config = &feed->config;
 	struct feed_source source = {.open = config->open, .arg = config->arg};
 	usec_t until = loop_now(config->loop) + SLICE, next;
 	struct api_age age;
@@ -349,20 +356,17 @@ static void feed_on_work(void *arg)
 	loop_timer_at(feed->timer, next);
 }
 
-static void feed_on_timer(void *arg)
+static void feed_changed(void *self)
 {
-	struct feed *feed = arg;
+	struct feed *feed = self;
 
 	loop_defer_schedule(feed->work);
 }
 
-void feed_changed(struct feed *feed)
+static void feed_drop_nodes(void *self)
 {
-	loop_defer_schedule(feed->work);
-}
+	struct feed *feed = self;
 
-void feed_drop_nodes(struct feed *feed)
-{
 	if (feed->dropped)
 		return;
 	feed->dropped = true;
@@ -382,8 +386,9 @@ static usec_t feed_node_wait(struct feed *feed, const char *name)
 	return node && feed_node_wanted(node) ? FEED_WAIT_KNOWN : FEED_WAIT_UNKNOWN;
 }
 
-usec_t feed_wait(struct feed *feed, const char *path)
+static usec_t feed_wait(void *self, const char *path)
 {
+	struct feed *feed = self;
 	const char *range = text_after(path, "/noderange/"), *one = text_after(path, "/nodes/");
 	const char *text = range ? range : one;
 	CLEANUP(freep) char *part = text ? xstrndup(text, strcspn(text, "/")) : NULL;
@@ -405,8 +410,16 @@ usec_t feed_wait(struct feed *feed, const char *path)
 
 /* ---- for people ---- */
 
-void feed_info(struct feed *feed, struct sm_info *ret)
+static const char *feed_trouble(void *self)
 {
+	const struct feed *feed = self;
+
+	return *feed->trouble.text ? feed->trouble.text : NULL;
+}
+
+static void feed_info(void *self, struct sm_info *ret)
+{
+	struct feed *feed = self;
 	struct feed_count count;
 	const char *state = "fed";
 
@@ -444,11 +457,27 @@ static void feed_on_note(bool bad, const char *text, void *arg)
 	report_change(feed->notes, bad, text);
 }
 
-struct feed *feed_new(const struct feed_config *config)
+static void feed_free(void *self)
+{
+	struct feed *feed = self;
+
+	feed_disconnect(feed);
+	feed_keep_done(&feed->keep);
+	feed_exchange_done(&feed->x);
+	loop_defer_free(feed->work);
+	loop_timer_free(feed->timer);
+	loop_timer_free(feed->retry);
+	report_free(feed->report);
+	report_free(feed->notes);
+	free(feed);
+}
+
+struct supply feed_new(const struct supply_config *config, void *arg)
 {
 	struct feed *feed = xcalloc(1, sizeof(*feed));
 	struct hash_key key;
 
+	(void)arg;
 	random_bytes(&key, sizeof(key));
 	feed->config = *config;
 	feed->delay = RETRY_MIN;
@@ -460,24 +489,18 @@ struct feed *feed_new(const struct feed_config *config)
 	feed_keep_init(&feed->keep, config->database, feed->notes);
 	list_init(&feed->requests);
 	feed->work = loop_low_priority_new(config->loop, feed_on_work, feed);
-	feed->timer = loop_timer_new(config->loop, "feeding", feed_on_timer, feed);
+	feed->timer = loop_timer_new(config->loop, "feeding", feed_changed, feed);
 	feed->retry = loop_timer_new(config->loop, "feeding, connection", feed_on_retry, feed);
 	feed->since = loop_now(config->loop);
 	loop_timer_after(feed->retry, 0);
-	return feed;
-}
-
-void feed_free(struct feed *feed)
-{
-	if (!feed)
-		return;
-	feed_disconnect(feed);
-	feed_keep_done(&feed->keep);
-	feed_exchange_done(&feed->x);
-	loop_defer_free(feed->work);
-	loop_timer_free(feed->timer);
-	loop_timer_free(feed->retry);
-	report_free(feed->report);
-	report_free(feed->notes);
-	free(feed);
+	return (struct supply){
+		.changed = feed_changed,
+		.set_consoles = feed_set_consoles,
+		.drop_nodes = feed_drop_nodes,
+		.wait = feed_wait,
+		.info = feed_info,
+		.trouble = feed_trouble,
+		.free = feed_free,
+		.self = feed,
+	};
 }

@@ -21,7 +21,7 @@ struct hardware {
 	struct program *program;
 	struct serve serve;
 	struct relay *relay;
-	struct feed *feed;
+	struct supply supply;
 };
 
 static bool hardware_on_manager(const char *node, char ret[NAME_MAX_LEN + 1], void *arg)
@@ -43,7 +43,7 @@ static bool hardware_on_manager(const char *node, char ret[NAME_MAX_LEN + 1], vo
 	return true;
 }
 
-/* ---- feeding ---- */
+/* ---- the supply of nodes ---- */
 
 static int hardware_open_secret(
 	const char *key, const char *text, size_t len, char **ret, struct err *err, void *arg)
@@ -58,7 +58,7 @@ static usec_t hardware_on_wait(const char *path, void *arg)
 {
 	const struct hardware *hardware = arg;
 
-	return feed_wait(hardware->feed, path);
+	return hardware->supply.wait(hardware->supply.self, path);
 }
 
 static void hardware_on_fed(void *arg)
@@ -68,9 +68,18 @@ static void hardware_on_fed(void *arg)
 	program_release(hardware->program);
 }
 
-static void hardware_start_feeding(struct hardware *hardware)
+static void hardware_on_troubled(void *arg)
 {
-	const struct feed_config config = {
+	const struct hardware *hardware = arg;
+
+	if (hardware->config.changed)
+		hardware->config.changed(hardware->config.arg);
+}
+
+static void hardware_start_supply(struct hardware *hardware)
+{
+	supply_new_fn *make = hardware->config.supply_new ? hardware->config.supply_new : feed_new;
+	const struct supply_config config = {
 		.loop = hardware->config.loop,
 		.program = hardware->program,
 		.member = hardware->config.name,
@@ -78,31 +87,32 @@ static void hardware_start_feeding(struct hardware *hardware)
 		.guard = hardware->config.guard,
 		.open = hardware_open_secret,
 		.fed = hardware_on_fed,
+		.troubled = hardware_on_troubled,
 		.arg = hardware,
 	};
 
-	hardware->feed = feed_new(&config);
+	hardware->supply = make(&config, hardware->config.supply_arg);
 	program_hold(hardware->program, hardware_on_wait, hardware);
 }
 
 void hardware_changed(struct hardware *hardware)
 {
-	feed_changed(hardware->feed);
+	hardware->supply.changed(hardware->supply.self);
 }
 
 void hardware_set_consoles(struct hardware *hardware, bool consoles)
 {
-	feed_set_consoles(hardware->feed, consoles);
+	hardware->supply.set_consoles(hardware->supply.self, consoles);
 }
 
 void hardware_drop_nodes(struct hardware *hardware)
 {
-	feed_drop_nodes(hardware->feed);
+	hardware->supply.drop_nodes(hardware->supply.self);
 }
 
 void hardware_info(struct hardware *hardware, struct sm_info *ret)
 {
-	feed_info(hardware->feed, ret);
+	hardware->supply.info(hardware->supply.self, ret);
 }
 
 /* ---- life ---- */
@@ -123,7 +133,7 @@ struct hardware *hardware_new(const struct hardware_config *config)
 		&hardware->serve, config->loop, hardware->program, config->conf->paths.state_dir);
 	relay.backend.program = hardware->program;
 	hardware->relay = relay_new(&relay);
-	hardware_start_feeding(hardware);
+	hardware_start_supply(hardware);
 	return hardware;
 }
 
@@ -133,7 +143,7 @@ void hardware_free(struct hardware *hardware)
 		return;
 	relay_free(hardware->relay);
 	serve_done(&hardware->serve);
-	feed_free(hardware->feed);
+	hardware->supply.free(hardware->supply.self);
 	program_free(hardware->program);
 	free(hardware);
 }

@@ -1,7 +1,7 @@
 /*
  * struct hardware: this member's part in the work for nodes. It passes requests to the members that manage the nodes
  * (hardware/relay.h), and serves the requests of other members with the program on this server (hardware/serve.h), which it
- * gives the nodes that this member manages (hardware/feed.h).
+ * gives its nodes (hardware/supply.h).
  */
 #ifndef HARDWARE_HARDWARE_H
 #define HARDWARE_HARDWARE_H
@@ -9,13 +9,13 @@
 #include <stdbool.h>
 
 #include "base/err.h"
+#include "hardware/supply.h"
 #include "wire/json.h"
 
 struct api_database;
 struct api_hardware;
 struct channel;
 struct conf;
-struct feed_guard;
 struct hardware;
 struct identity;
 struct link_stream;
@@ -30,6 +30,11 @@ struct hardware_config {
 	const struct api_database *database;
 	const struct identity *identity; /* opens secrets */
 	const struct feed_guard *guard;	 /* NULL: consoles need none */
+	supply_new_fn
+		*supply_new; /* for a confluent that follows this agent; NULL: the program is fed */
+	void *supply_arg;
+	void (*changed)(void *arg); /* the state of the program may have; may be NULL */
+	void *arg;
 };
 
 /* Everything must outlive it. */
@@ -39,7 +44,7 @@ void hardware_free(struct hardware *hardware);
 const struct api_hardware *hardware_api(const struct hardware *hardware);
 /* Call it after each change of the database, or of its age. */
 void hardware_changed(struct hardware *hardware);
-/* Says whether this member's lease allows the program to have consoles; see feed_set_consoles(). */
+/* Says whether this member's lease allows the program to have consoles; see struct supply. */
 void hardware_set_consoles(struct hardware *hardware, bool consoles);
 /* This server is no member any more: the program loses its nodes. */
 void hardware_drop_nodes(struct hardware *hardware);

@@ -6,9 +6,6 @@
  * Frames that are sent before OPEN wait in `early`. The socket of a program that is starting is missing or refuses;
  * these are tried again, until PROGRAM_START after the program was first missed. So a program that is not running delays
  * the first requests only. A busy program answers EAGAIN, because its queue of connections is short.
- *
- * The program is probed through a connection like any other, so that a program that accepts connections but answers
- * nothing is noticed, too.
  */
 #include "config.h"
 #include "hardware/program.h"
@@ -21,38 +18,21 @@
 #include "base/buf.h"
 #include "base/file.h"
 #include "base/list.h"
-#include "base/log.h"
 #include "base/mem.h"
 #include "base/text.h"
 #include "hardware/asked.h"
+#include "hardware/program_private.h"
 #include "io/descriptors.h"
 #include "io/loop.h"
 #include "io/net.h"
 #include "io/stream.h"
 #include "wire/envelope.h"
 
-#define RETRY	     (50 * USEC_PER_MSEC)
-#define PROBE_PERIOD (5 * USEC_PER_SEC)
+#define RETRY (50 * USEC_PER_MSEC)
 /* The longest frame, and room for others beside it. */
 #define QUEUE_MAX (2 * (FRAME_HEADER + (size_t)FRAME_BODY_MAX))
 
 #define ENDED "the program for hardware has ended the connection"
-
-enum program_state { CONNECTING, GREETING, OPEN };
-
-struct program {
-	struct loop *loop;
-	char *socket;
-	struct list conns; /* without the probe */
-	struct loop_timer *timer;
-	struct program_conn *probe; /* NULL: none is under way */
-	unsigned silent; /* periods since its last frame: the time alone would also count while
-				     * this process is stopped itself */
-	bool seen;	 /* it has answered since this agent runs */
-	usec_t missed;	 /* since when it is missing; USEC_NEVER: it is not */
-	program_wait_fn *wait;
-	void *wait_arg;
-};
 
 /* A frame that waits for the connection to be open. */
 struct program_early {
@@ -63,30 +43,7 @@ struct program_early {
 	char body[];
 };
 
-struct program_conn {
-	struct list link;
-	struct program *program;
-	struct program_client client;
-	struct program_ops ops;
-	void *arg;
-	enum program_state state;
-	struct stream *stream; /* NULL: CONNECTING */
-	struct list early;
-	size_t early_bytes;
-	char *held;		  /* the path of the request that is held back; NULL: none is */
-	struct loop_timer *hold;  /* until when */
-	struct loop_timer *timer; /* tries to connect again, or reports the failure */
-	usec_t since;
-	unsigned greetings;
-	bool paused;
-	bool failed;
-	int rc;
-	struct err why;
-	bool busy;  /* its callback is being called */
-	bool freed; /* in that callback */
-};
-
-static void program_conn_fail(struct program_conn *c, int rc, const char *why)
+void program_conn_fail(struct program_conn *c, int rc, const char *why)
 {
 	if (c->failed)
 		return;
@@ -318,7 +275,8 @@ static bool program_conn_refused(struct program_conn *c, int *ret_rc, struct err
 	usec_t now = loop_now(program->loop);
 	bool has_folder = program_has_folder(program);
 
-	if (rc == -EAGAIN && now < usec_add(c->since, PROGRAM_SILENCE))
+	if (rc == -EAGAIN &&
+		now < usec_add(c->since, program->loading ? PROGRAM_LOAD : PROGRAM_SILENCE))
 		return false;
 	if (rc == -EAGAIN)
 		err_set(err, rc, "the program for hardware takes no connections");
@@ -374,7 +332,7 @@ static void program_conn_on_timer(void *arg)
 		program_conn_connect(c);
 }
 
-static struct program_conn *program_conn_make(
+struct program_conn *program_conn_make(
 	struct program *program, const struct program_ops *ops, void *arg)
 {
 	struct program_conn *c = xcalloc(1, sizeof(*c));
@@ -473,78 +431,4 @@ void program_conn_pause(struct program_conn *c, bool paused)
 	c->paused = paused;
 	if (c->state == OPEN)
 		stream_pause(c->stream, paused);
-}
-
-/* ---- a program that hangs ---- */
-
-static void program_on_probe_frame(const struct frame *frame, void *arg)
-{
-	struct program *program = arg;
-
-	(void)frame;
-	program_conn_free(TAKE(program->probe));
-}
-
-static void program_on_probe_closed(int rc, const char *why, void *arg)
-{
-	struct program *program = arg;
-
-	/* the other connections notice that themselves */
-	(void)rc;
-	(void)why;
-	program_conn_free(TAKE(program->probe));
-}
-
-static void program_probe(struct program *program)
-{
-	static const char request[] = "{\"operation\":\"retrieve\",\"path\":\"/version\"}";
-	static const struct program_ops ops = {
-		.frame = program_on_probe_frame, .closed = program_on_probe_closed};
-
-	program->probe = program_conn_make(program, &ops, program);
-	if (program_conn_send(program->probe, FRAME_JSON, request, strlen(request), NULL) < 0)
-		program_conn_free(TAKE(program->probe));
-}
-
-static void program_on_timer(void *arg)
-{
-	struct program *program = arg;
-	struct program_conn *c;
-
-	if (list_empty(&program->conns))
-		return;
-	if (++program->silent > PROGRAM_SILENCE / PROBE_PERIOD) {
-		program->silent = 0;
-		program_conn_free(TAKE(program->probe));
-		log_warning("hardware", "%s has not answered for %llu s", program->socket,
-			(unsigned long long)(PROGRAM_SILENCE / USEC_PER_SEC));
-		list_foreach (c, &program->conns, link)
-			program_conn_fail(
-				c, -ETIMEDOUT, "the program for hardware does not answer any more");
-	}
-	if (!program->probe)
-		program_probe(program);
-	loop_timer_after(program->timer, PROBE_PERIOD);
-}
-
-struct program *program_new(struct loop *loop, const char *socket)
-{
-	struct program *program = xcalloc(1, sizeof(*program));
-
-	program->loop = loop;
-	program->socket = xstrdup(socket);
-	program->missed = USEC_NEVER;
-	list_init(&program->conns);
-	program->timer = loop_timer_new(loop, "hardware program", program_on_timer, program);
-	return program;
-}
-
-void program_free(struct program *program)
-{
-	if (!program)
-		return;
-	program_conn_free(program->probe);
-	loop_timer_free(program->timer);
-	free(program->socket);
-	free(program);
 }

@@ -22,6 +22,8 @@
 #include "wire/frame.h"
 
 #define PROGRAM_SILENCE (15 * USEC_PER_SEC)
+/* The same while it loads all nodes, which has taken 73 s for 10,000 on a busy server. */
+#define PROGRAM_LOAD (180 * USEC_PER_SEC)
 /* How long a program that has just ended may take to start. */
 #define PROGRAM_START (8 * USEC_PER_SEC)
 
@@ -48,6 +50,8 @@ struct program_ops {
 struct program *program_new(struct loop *loop, const char *socket);
 /* Free the connections first. NULL is fine. */
 void program_free(struct program *program);
+/* A confluent answers nobody while it loads its database: requests then wait for up to PROGRAM_LOAD. */
+void program_set_loading(struct program *program, bool loading);
 /* How long a request with this path should wait for nodes that the program does not have yet; 0: it need not. */
 typedef usec_t program_wait_fn(const char *path, void *arg);
 /* Requests are held back accordingly, with all that follows on their connection. */

@@ -1,0 +1,56 @@
+/* Shared by program.c, which has the connections, and program_probe.c, which notices a program that hangs. */
+#ifndef HARDWARE_PROGRAM_PRIVATE_H
+#define HARDWARE_PROGRAM_PRIVATE_H
+
+#include "base/list.h"
+#include "hardware/program.h"
+
+#define PROBE_PERIOD (5 * USEC_PER_SEC)
+
+enum program_state { CONNECTING, GREETING, OPEN };
+
+struct program {
+	struct loop *loop;
+	char *socket;
+	struct list conns; /* without the probe */
+	struct loop_timer *timer;
+	struct program_conn *probe; /* NULL: none is under way */
+	unsigned silent; /* periods since its last frame: the time alone would also count while
+				     * this process is stopped itself */
+	bool seen;	 /* it has answered since this agent runs */
+	usec_t missed;	 /* since when it is missing; USEC_NEVER: it is not */
+	bool loading;	 /* see program_set_loading() */
+	program_wait_fn *wait;
+	void *wait_arg;
+};
+
+struct program_conn {
+	struct list link;
+	struct program *program;
+	struct program_client client;
+	struct program_ops ops;
+	void *arg;
+	enum program_state state;
+	struct stream *stream; /* NULL: CONNECTING */
+	struct list early;
+	size_t early_bytes;
+	char *held;		  /* the path of the request that is held back; NULL: none is */
+	struct loop_timer *hold;  /* until when */
+	struct loop_timer *timer; /* tries to connect again, or reports the failure */
+	usec_t since;
+	unsigned greetings;
+	bool paused;
+	bool failed;
+	int rc;
+	struct err why;
+	bool busy;  /* its callback is being called */
+	bool freed; /* in that callback */
+};
+
+/* A connection that is not among program.conns. */
+struct program_conn *program_conn_make(
+	struct program *program, const struct program_ops *ops, void *arg);
+/* `closed` is called from the loop. */
+void program_conn_fail(struct program_conn *c, int rc, const char *why);
+
+#endif

@@ -1,0 +1,69 @@
+/*
+ * struct supply: gives the program on this server its nodes, and sees to it that it has consoles only while this member may
+ * have them. Either the program is fed through its socket (hardware/feed.h), or it is a confluent that follows this agent.
+ */
+#ifndef HARDWARE_SUPPLY_H
+#define HARDWARE_SUPPLY_H
+
+#include <stdbool.h>
+#include <stddef.h>
+
+#include "base/err.h"
+#include "base/usec.h"
+
+struct api_database;
+struct loop;
+struct program;
+struct sm_info;
+
+/* Ends the program, from outside this agent, when the lease has ended. */
+struct feed_guard {
+	/* Consoles are about to be opened. False: they must not be. It is called again within a second. */
+	bool (*arm)(void *arg);
+	/* The program has no console that could be in the way of another member. */
+	void (*disarm)(void *arg);
+	void *arg;
+};
+
+/* Call its functions from the loop, not from those of struct supply. */
+struct supply_config {
+	struct loop *loop;
+	struct program *program;
+	const char *member; /* the name of this one */
+	const struct api_database *database;
+	const struct feed_guard *guard; /* NULL: none is needed */
+	/* Opens the sealed value of an etcd key. The caller wipes and frees *ret. */
+	int (*open)(const char *key, const char *text, size_t len, char **ret, struct err *err,
+		void *arg);
+	/* The program has more nodes than before: `wait` is asked again for the requests that are held back. */
+	void (*fed)(void *arg);
+	/* The result of `trouble` may have changed. This one can be called from anywhere. */
+	void (*troubled)(void *arg);
+	void *arg;
+};
+
+/* Each function gets `self`. */
+struct supply {
+	/* The database has changed, or its age. */
+	void (*changed)(void *self);
+	/* Whether the program may have consoles; called often with the same value. Before the first call the program keeps
+	 * what it has, since the lease of an agent that was restarted may still be valid. */
+	void (*set_consoles)(void *self, bool consoles);
+	/* This server is no member any more: the program loses its nodes. */
+	void (*drop_nodes)(void *self);
+	/* How long a request with this path should wait because the program does not have all nodes in it yet. 0: it has
+	 * them, or there is no use in waiting. */
+	usec_t (*wait)(void *self, const char *path);
+	/* For `show -v`. The texts are valid until the next call. */
+	void (*info)(void *self, struct sm_info *ret);
+	/* NULL while the program works; else why not, valid until the next call. Lack of quorum, or of consoles, is no reason. */
+	const char *(*trouble)(void *self);
+	/* The program keeps what it has. */
+	void (*free)(void *self);
+	void *self;
+};
+
+/* Copies config. */
+typedef struct supply supply_new_fn(const struct supply_config *config, void *arg);
+
+#endif
