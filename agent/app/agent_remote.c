@@ -9,6 +9,7 @@
 #include "local/peering.h"
 #include "base/log.h"
 #include "base/text.h"
+#include "bridge/enabled.h"
 #include "channel/subject.h"
 #include "peers/peers.h"
 #include "conf/conf.h"
@@ -117,12 +118,14 @@ int agent_open_port(struct agent *agent, struct err *err)
 		.member = agent->parts.member,
 		.etcd = agent->own_etcd,
 		.channel = agent->parts.channel,
+		.shared = bridge_enabled(agent->rt.conf),
+		.arg = agent,
 	};
 	struct err why = {""};
 	int rc = join_listener_new(&agent->parts.join_listener, &config, err);
 
 	/* without a listener the member works, but no server can join through it */
-	if (rc == 0 && !agent->rt.identity->bundle->alone &&
+	if (rc == 0 && (config.shared || !agent->rt.identity->bundle->alone) &&
 		join_listener_open(agent->parts.join_listener, &why) < 0)
 		log_warning("enroll", "%s", why.text);
 	return rc;

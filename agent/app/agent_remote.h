@@ -16,9 +16,9 @@ int agent_on_channel_stream(struct link_stream *stream, const char *member, cons
 	struct err *err, void *arg);
 /* Creates the sockets. Call it when the channel is there. */
 void agent_start_remote(struct agent *agent);
-/* Call it before the channel is freed. */
 /* Creates the listener for member.port. */
 int agent_open_port(struct agent *agent, struct err *err) MUST_CHECK;
+/* Call it before the channel is freed. */
 void agent_stop_remote(struct agent *agent);
 
 #endif

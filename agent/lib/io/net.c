@@ -85,27 +85,42 @@ static char *address_host(const struct sockaddr_storage *address, int *ret_port)
 	return xstrdup(host);
 }
 
-static char *net_address_of(
-	int fd, int (*get)(int fd, struct sockaddr *restrict ret, socklen_t *restrict len))
+static char *net_address_of(int fd, int *ret_port,
+	int (*get)(int fd, struct sockaddr *restrict ret, socklen_t *restrict len))
 {
 	struct sockaddr_storage address = {0};
 	socklen_t len = sizeof(address);
 	char *host = NULL;
-	int port;
 
 	if (get(fd, (struct sockaddr *)&address, &len) == 0)
-		host = address_host(&address, &port);
+		host = address_host(&address, ret_port);
 	return host ? host : xstrdup("");
 }
 
 char *net_peer_address(int fd)
 {
-	return net_address_of(fd, getpeername);
+	return net_address_of(fd, &(int){0}, getpeername);
 }
 
 char *net_own_address(int fd)
 {
-	return net_address_of(fd, getsockname);
+	return net_address_of(fd, &(int){0}, getsockname);
+}
+
+int net_peer_port(int fd)
+{
+	int port = 0;
+
+	free(net_address_of(fd, &port, getpeername));
+	return port;
+}
+
+int net_own_port(int fd)
+{
+	int port = 0;
+
+	free(net_address_of(fd, &port, getsockname));
+	return port;
 }
 
 int net_peer_credentials(int fd, struct net_peer *ret, struct err *err)
@@ -238,6 +253,11 @@ int net_listener_port(const struct net_listener *l)
 	return l->port;
 }
 
+int net_listener_set_backlog(struct net_listener *l, int backlog, struct err *err)
+{
+	return listen(l->fd, backlog) < 0 ? err_errno(err, -errno, "cannot listen") : 0;
+}
+
 /* Removes the socket's file, unless another process has replaced it. */
 static void listener_remove_path(struct net_listener *l)
 {
@@ -327,10 +347,7 @@ static int tcp_bind(
 		return -errno;
 	if (bind(l->fd, (struct sockaddr *)&where, len) < 0 || listen(l->fd, BACKLOG) < 0)
 		return -errno;
-	len = sizeof(where);
-	if (getsockname(l->fd, (struct sockaddr *)&where, &len) < 0)
-		return -errno;
-	free(address_host(&where, &l->port));
+	l->port = net_own_port(l->fd);
 	return 0;
 }
 

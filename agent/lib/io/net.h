@@ -10,6 +10,9 @@
 #include "base/err.h"
 #include "base/usec.h"
 
+/* A connection to member.port from a lower port is a node's, so net_connect_new() never uses one. */
+#define NET_SOURCE_PORT_MIN 1000
+
 struct loop;
 struct net_listener;
 struct net_connect;
@@ -40,6 +43,8 @@ int net_listen_passed(struct net_listener **ret, struct loop *loop, int fd, net_
 	void *arg, struct err *err) MUST_CHECK;
 void net_listener_free(struct net_listener *l);
 int net_listener_port(const struct net_listener *l);
+/* How many connections may wait to be accepted; at first 128. */
+int net_listener_set_backlog(struct net_listener *l, int backlog, struct err *err) MUST_CHECK;
 
 /* Returns a descriptor that is connected to a unix socket. -EAGAIN: its queue is full; -ECONNREFUSED: nobody listens;
  * -ENOENT: there is no such file. */
@@ -69,5 +74,8 @@ char *net_peer_text(int fd);
 char *net_peer_address(int fd);
 /* The address of this host that the peer has reached, in the same form. */
 char *net_own_address(int fd);
+/* The ports of both ends; 0: unknown. */
+int net_peer_port(int fd);
+int net_own_port(int fd);
 
 #endif

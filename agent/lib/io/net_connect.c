@@ -20,6 +20,8 @@
 #include "io/lookup.h"
 #include "io/loop.h"
 
+#define SOURCE_PORT_TRIES 32
+
 struct net_connect {
 	struct loop *loop;
 	char *host;
@@ -77,9 +79,11 @@ static void net_connect_fail_timeout(struct net_connect *c)
 
 static void net_connect_on_connected(int events, void *arg);
 
-/* Starts to connect. 0: under way; else the negative errno of this address. */
-static int net_connect_attempt(struct net_connect *c, const struct addrinfo *address)
+/* bound: lets bind() choose the source port, which is random; connect() would take the one after its last.
+ * -EAGAIN: the source port is too low. */
+static int net_connect_open(struct net_connect *c, const struct addrinfo *address, bool bound)
 {
+	const struct sockaddr_storage any = {.ss_family = (sa_family_t)address->ai_family};
 	const int on = 1;
 
 	c->fd = socket(address->ai_family, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
@@ -87,8 +91,27 @@ static int net_connect_attempt(struct net_connect *c, const struct addrinfo *add
 		return -errno;
 	if (setsockopt(c->fd, IPPROTO_TCP, TCP_NODELAY, &on, sizeof(on)) < 0)
 		return -errno;
+	if (bound && bind(c->fd, (const struct sockaddr *)&any, address->ai_addrlen) < 0)
+		return -errno;
+	if (bound && net_own_port(c->fd) < NET_SOURCE_PORT_MIN)
+		return -EAGAIN;
 	if (connect(c->fd, address->ai_addr, address->ai_addrlen) < 0 && errno != EINPROGRESS)
 		return -errno;
+	return net_own_port(c->fd) < NET_SOURCE_PORT_MIN ? -EAGAIN : 0;
+}
+
+/* Starts to connect. 0: under way; else the negative errno of this address. */
+static int net_connect_attempt(struct net_connect *c, const struct addrinfo *address)
+{
+	int rc = net_connect_open(c, address, false);
+
+	/* only where net.ipv4.ip_local_port_range begins that low */
+	for (int i = 0; i < SOURCE_PORT_TRIES && rc == -EAGAIN; i++) {
+		net_connect_drop_attempt(c);
+		rc = net_connect_open(c, address, true);
+	}
+	if (rc < 0)
+		return rc == -EAGAIN ? -EADDRNOTAVAIL : rc;
 	c->io = loop_io_new(c->loop, c->fd, LOOP_WRITE, net_connect_on_connected, c);
 	return 0;
 }

@@ -5,6 +5,8 @@
  *     handshake -> leaving                               it did not, and gets the reason after an
  *                                                        ordinary handshake with a certificate
  *
+ * On a shared port `sorting` comes first, and counts as a part of the handshake.
+ *
  * Each state has a deadline (that of `leaving` is in stream_finish()). An error ends its own
  * connection only.
  *
@@ -41,9 +43,16 @@
 #define LEAVING_GRACE	   (2 * USEC_PER_SEC)
 #define ANSWER_GRACE	   (10 * USEC_PER_SEC)
 #define REFUSAL_MAX	   4096 /* bytes of an answer without secrets */
+#define SHARED_BACKLOG	   2048 /* nodes boot in large numbers, and wait for the server to speak */
 #define SWEEP_INTERVAL	   (60 * USEC_PER_SEC)
 
-enum enroll_conn_state { CONN_HANDSHAKE, CONN_REQUEST, CONN_REGISTERING, CONN_LEAVING };
+enum enroll_conn_state {
+	CONN_SORTING,
+	CONN_HANDSHAKE,
+	CONN_REQUEST,
+	CONN_REGISTERING,
+	CONN_LEAVING
+};
 
 /* A certificate with the number of its users. A connection keeps the certificate it began with,
  * even if the server gets a renewed one. */
@@ -56,6 +65,9 @@ struct enroll_conn {
 	struct enroll_server *server;
 	struct list link;
 	enum enroll_conn_state state;
+	int fd; /* while sorting; else -1 */
+	struct loop_io *hello;
+	size_t seen; /* bytes of the ClientHello */
 	struct stream *stream;
 	struct certificate *certificate;
 	struct loop_timer *deadline;
@@ -88,8 +100,19 @@ static void certificate_drop(struct certificate *c)
 	free(c);
 }
 
+static int enroll_conn_take_fd(struct enroll_conn *c)
+{
+	int fd = c->fd;
+
+	loop_io_free(TAKE(c->hello));
+	c->fd = -1;
+	return fd;
+}
+
 static void enroll_conn_free(struct enroll_conn *c)
 {
+	if (c->fd >= 0)
+		close(enroll_conn_take_fd(c));
 	redeem_leave(&c->waiter);
 	list_del(&c->link);
 	c->server->stats.connections--;
@@ -333,37 +356,63 @@ static bool enroll_server_make_room(struct enroll_server *s, const char *peer)
 	return true;
 }
 
-static void enroll_server_on_accept(int fd, const char *peer, void *arg)
+static void enroll_conn_begin_handshake(struct enroll_conn *c)
 {
 	static const struct stream_limits limits = {
 		.receive = ENROLL_REQUEST_MAX + FRAME_HEADER,
 		.send = ENROLL_ANSWER_MAX + FRAME_HEADER,
 	};
-	struct enroll_server *s = arg;
-	CLEANUP(freep) char *address = net_peer_address(fd);
-	CLEANUP(freep) char *reached = net_own_address(fd);
-	struct enroll_conn *c;
 	struct tls *tls;
+	int rc = tls_new_server(&tls, c->certificate->tls, NULL);
 
+	if (rc == 0) {
+		c->state = CONN_HANDSHAKE;
+		rc = stream_new(&c->stream, c->server->loop, enroll_conn_take_fd(c), tls, &limits,
+			&enroll_conn_ops, c, NULL);
+	}
+	if (rc < 0)
+		enroll_conn_push_out(c);
+}
+
+static void enroll_conn_on_hello(int events UNUSED, void *arg)
+{
+	struct enroll_conn *c = arg;
+	const struct redeems *redeems = &c->server->redeems;
+	enum sort_client client = sort_by_hello(c->fd, &c->seen);
+
+	if (client == SORT_AGENT) {
+		enroll_conn_begin_handshake(c);
+	} else if (client != SORT_UNDECIDED) {
+		c->server->stats.accepted--; /* it is no joiner */
+		redeems->ops.other(enroll_conn_take_fd(c), client, redeems->arg);
+		enroll_conn_free(c);
+	}
+}
+
+static void enroll_server_on_accept(int fd, const char *peer UNUSED, void *arg)
+{
+	struct enroll_server *s = arg;
+	const struct enroll_server_ops *ops = &s->redeems.ops;
+	enum sort_client client = ops->other ? sort_by_address(fd) : SORT_UNDECIDED;
+	CLEANUP(freep) char *address = net_peer_address(fd);
+	struct enroll_conn *c;
+
+	if (ops->other && client != SORT_UNDECIDED) {
+		ops->other(fd, client, s->redeems.arg);
+		return;
+	}
 	s->stats.accepted++;
-	if (!address)
-		address = xstrdup(peer);
-	if (!enroll_server_make_room(s, address) ||
-		tls_new_server(&tls, s->certificate->tls, NULL) < 0) {
+	if (!enroll_server_make_room(s, address)) {
 		s->stats.dropped++;
 		close(fd);
 		return;
 	}
 	c = xcalloc(1, sizeof(*c));
-	if (stream_new(&c->stream, s->loop, fd, tls, &limits, &enroll_conn_ops, c, NULL) < 0) {
-		s->stats.dropped++;
-		free(c);
-		return;
-	}
 	c->server = s;
+	c->fd = fd;
 	c->since = loop_now(s->loop);
 	c->peer = TAKE(address);
-	c->reached = TAKE(reached);
+	c->reached = net_own_address(fd);
 	c->certificate = s->certificate;
 	c->certificate->users++;
 	c->waiter.answer = enroll_conn_on_answer;
@@ -371,6 +420,10 @@ static void enroll_server_on_accept(int fd, const char *peer, void *arg)
 	loop_timer_at(c->deadline, usec_add(c->since, HANDSHAKE_DEADLINE));
 	list_add_tail(&s->conns, &c->link);
 	s->stats.connections++;
+	if (ops->other)
+		c->hello = loop_io_new(s->loop, fd, LOOP_READ, enroll_conn_on_hello, c);
+	else
+		enroll_conn_begin_handshake(c);
 }
 
 static size_t enroll_server_on_find_psk(const unsigned char *identity, size_t identity_len,
@@ -425,6 +478,8 @@ int enroll_server_new(struct enroll_server **ret, struct loop *loop,
 	if (rc == 0)
 		rc = net_listen_tcp(&s->listener, loop, options->address, options->port,
 			enroll_server_on_accept, s, err);
+	if (rc == 0 && ops->other)
+		rc = net_listener_set_backlog(s->listener, SHARED_BACKLOG, err);
 	if (rc < 0) {
 		enroll_server_free(s);
 		return err_wrap(err, rc, "cannot take joiners");

@@ -26,6 +26,7 @@
 #include "base/macros.h"
 #include "base/usec.h"
 #include "enroll/message.h"
+#include "enroll/sort.h"
 
 #define ENROLL_PORT 13001
 
@@ -65,6 +66,9 @@ struct enroll_server_ops {
 	/* Another member has connected with enroll_server_options.protocol: takes over the connection, whose handshake
 	 * is complete. */
 	void (*member)(struct stream *stream, void *arg);
+	/* Takes over the connection of a node, of confluent or of one of its tools; nothing was read from it. NULL: the
+	 * port is not shared, and all connections are taken for those of agents. */
+	void (*other)(int fd, enum sort_client client, void *arg);
 };
 
 struct enroll_server_options {

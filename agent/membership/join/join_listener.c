@@ -4,6 +4,7 @@
 #include <errno.h>
 #include <stdio.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "join/join_etcd.h"
 #include "base/file.h"
@@ -239,11 +240,18 @@ static void join_listener_on_member(struct stream *stream, void *arg)
 	channel_accept(listener->config.channel, stream);
 }
 
-static const struct enroll_server_ops ops = {.redeem = join_listener_on_redeem,
-	.cancel = join_listener_on_cancel,
-	.answered = join_listener_on_answered,
-	.refused = join_listener_on_refused,
-	.member = join_listener_on_member};
+static void join_listener_on_other(int fd, enum sort_client client, void *arg)
+{
+	const struct join_listener *listener = arg;
+	const struct join_listener_config *config = &listener->config;
+
+	if (client == SORT_NODE && config->node)
+		config->node(fd, config->arg);
+	else if (client != SORT_NODE && config->confluent)
+		config->confluent(fd, client == SORT_REMOTE, config->arg);
+	else
+		close(fd);
+}
 
 static void join_listener_on_swept(struct invitations_wait *wait, int rc, const char *why)
 {
@@ -315,7 +323,7 @@ static const char *join_listener_address(const struct join_listener *listener)
 	const char *own = listener->config.rt->conf->member.address;
 	CLEANUP(freep) char *url = NULL;
 
-	if (!own || !listener->config.rt->identity->bundle->own_etcd)
+	if (!own || listener->config.shared || !listener->config.rt->identity->bundle->own_etcd)
 		return NULL;
 	url = xasprintf(strchr(own, ':') ? "http://[%s]:1" : "http://%s:1", own);
 	return conf_url_is_loopback(url) ? own : NULL;
@@ -326,6 +334,14 @@ int join_listener_open(struct join_listener *listener, struct err *err)
 	const struct conf *conf = listener->config.rt->conf;
 	const struct identity *id = listener->config.rt->identity;
 	CLEANUP(secret_freep) char *key = NULL;
+	const struct enroll_server_ops ops = {
+		.redeem = join_listener_on_redeem,
+		.cancel = join_listener_on_cancel,
+		.answered = join_listener_on_answered,
+		.refused = join_listener_on_refused,
+		.member = join_listener_on_member,
+		.other = listener->config.shared ? join_listener_on_other : NULL,
+	};
 	struct enroll_server_options options = {
 		.address = join_listener_address(listener),
 		.port = conf->member.port,
@@ -373,7 +389,7 @@ void join_listener_certificate_changed(struct join_listener *listener)
 	struct err err = {""};
 	int rc;
 
-	if (!listener->server && id->bundle->alone)
+	if (!listener->server && id->bundle->alone && !listener->config.shared)
 		return;
 	if (!listener->server) {
 		/* perhaps the missing certificate was the reason */

@@ -23,6 +23,14 @@ struct join_listener_config {
 	struct member *member;
 	const struct own_etcd *etcd; /* used if the collective runs its own */
 	struct channel *channel;     /* takes connections of other members */
+	/* Confluent follows the agent: the port is always open, on all addresses, and its connections are sorted
+	 * (enroll/sort.h). The callbacks take over a descriptor from which nothing was read, and with it the limits on
+	 * time and number; if one is NULL, the connection is closed. */
+	bool shared;
+	/* remote: one of confluent's tools; else whoever has connected to 127.13.0.0/16. */
+	void (*confluent)(int fd, bool remote, void *arg);
+	void (*node)(int fd, void *arg);
+	void *arg;
 };
 
 /* Loads the invitation store; fails if it can't be read. Does not listen yet: call join_listener_open(). Copies
@@ -30,7 +38,8 @@ struct join_listener_config {
 int join_listener_new(struct join_listener **ret, const struct join_listener_config *config,
 	struct err *err) MUST_CHECK;
 void join_listener_free(struct join_listener *listener);
-/* Listens on member.port, if it does not yet. Before the first invitation (bundle.alone) only the inviter calls it. After an error it is tried again now and then. */
+/* Listens on member.port, if it does not yet. Before the first invitation (bundle.alone) only the inviter calls it,
+ * unless the port is shared. After an error it is tried again now and then. */
 int join_listener_open(struct join_listener *listener, struct err *err) MUST_CHECK;
 struct invitations *join_listener_invitations(struct join_listener *listener);
 /* hold true: call it before the file of the invitation store is moved away; nothing is written to it then. false: the

@@ -101,15 +101,15 @@ static void on_refused(
 	err_set(&world.last_refusal, 0, "%s", why);
 }
 
-static const struct enroll_server_ops server_ops = {
-	.redeem = on_redeem,
-	.cancel = on_cancel,
-	.answered = on_answered,
-	.refused = on_refused,
-};
-
 void world_start_server(void)
 {
+	const struct enroll_server_ops server_ops = {
+		.redeem = on_redeem,
+		.cancel = on_cancel,
+		.answered = on_answered,
+		.refused = on_refused,
+		.other = world.other,
+	};
 	const struct enroll_server_options options = {
 		.address = world.address,
 		.certificate = world.certificate,

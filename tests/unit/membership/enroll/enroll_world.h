@@ -26,8 +26,9 @@ struct world {
 	struct worker *worker;
 	struct invitations *invitations;
 	struct enroll_server *server;
-	const char *address;  /* to listen on */
-	char server_text[80]; /* "127.0.0.1:PORT" */
+	const char *address;					   /* to listen on */
+	void (*other)(int fd, enum sort_client client, void *arg); /* for the next server */
+	char server_text[80];					   /* "127.0.0.1:PORT" */
 	struct bundle *bundle;
 	char *bundle_text;
 	struct ca *ca;

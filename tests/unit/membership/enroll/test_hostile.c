@@ -495,12 +495,20 @@ START_TEST(those_who_proved_a_token_are_not_pushed_out)
 }
 END_TEST
 
-static Suite *make_suite(void)
+static void on_other(int fd, enum sort_client client UNUSED, void *arg UNUSED)
 {
-	Suite *s = suite_create("enroll/hostile");
-	TCase *t = tcase_create("hostile");
+	close(fd);
+}
 
-	tcase_add_checked_fixture(t, setup, teardown);
+static void share_port(void)
+{
+	world_kill_server();
+	world.other = on_other;
+	world_start_server();
+}
+
+static void add_tests(Suite *s, TCase *t)
+{
 	tcase_add_test(t, garbage_instead_of_a_handshake_ends_the_connection);
 	tcase_add_test(t, a_bad_request_is_answered_with_a_reason);
 	tcase_add_test(t, a_request_for_a_foreign_name_does_not_bind_the_token);
@@ -512,6 +520,19 @@ static Suite *make_suite(void)
 	tcase_add_test(t, one_remote_address_has_no_more_than_its_share);
 	tcase_add_test(t, those_who_proved_a_token_are_not_pushed_out);
 	suite_add_tcase(s, t);
+}
+
+static Suite *make_suite(void)
+{
+	Suite *s = suite_create("enroll/hostile");
+	TCase *t = tcase_create("hostile");
+
+	tcase_add_checked_fixture(t, setup, teardown);
+	add_tests(s, t);
+	t = tcase_create("shared port");
+	tcase_add_checked_fixture(t, setup, teardown);
+	tcase_add_checked_fixture(t, share_port, NULL);
+	add_tests(s, t);
 	return s;
 }
 
