@@ -36,6 +36,7 @@ struct agent {
 	/* The parts of a member. All are NULL while the server is standalone. */
 	struct member_parts parts;
 	struct proxies *proxies;
+	struct barrier *barrier;
 	struct member_sockets *member_sockets;
 	/* The arguments of modules that keep pointers to them. */
 	struct local_env local_env;

@@ -7,6 +7,7 @@
 #include "api/server.h"
 #include "app/agent_private.h"
 #include "local/peering.h"
+#include "barrier/barrier.h"
 #include "base/log.h"
 #include "base/text.h"
 #include "bridge/enabled.h"
@@ -42,6 +43,12 @@ static int agent_serve_peer(struct agent *agent, struct link_stream *stream, con
 	return peers_accept(agent->parts.peers, stream, member, subject, err);
 }
 
+static int agent_serve_barrier(struct agent *agent, struct link_stream *stream,
+	const char *member UNUSED, const json *subject, struct err *err)
+{
+	return barrier_accept(agent->barrier, stream, subject, err);
+}
+
 static const struct {
 	const char *name;
 	int (*open)(struct agent *agent, struct link_stream *stream, const char *member,
@@ -50,6 +57,7 @@ static const struct {
 	{SERVICE_HARDWARE, agent_serve_hardware},
 	{SERVICE_AGENT, agent_serve_client},
 	{SERVICE_CLUSTER, agent_serve_peer},
+	{SERVICE_BARRIER, agent_serve_barrier},
 };
 
 int agent_on_channel_stream(struct link_stream *stream, const char *member, const json *subject,
@@ -83,6 +91,21 @@ static unsigned agent_list_members(const char **ret, unsigned max, void *arg)
 	return n;
 }
 
+static unsigned agent_list_other_active(const char **ret, unsigned max, void *arg)
+{
+	const struct agent *agent = arg;
+	const struct roster_member *members[ROSTER_MAX];
+	unsigned all = roster_list(
+		member_roster(agent->parts.member), ROSTER_ACTIVE, NULL, members, ROSTER_MAX);
+	unsigned n = 0;
+
+	for (unsigned i = 0; i < MIN(all, ROSTER_MAX) && n < max; i++) {
+		if (!text_eq(members[i]->name, member_name(agent->parts.member)))
+			ret[n++] = members[i]->name;
+	}
+	return n;
+}
+
 static void agent_on_member_socket(int fd, const char *member, void *arg)
 {
 	const struct agent *agent = arg;
@@ -105,7 +128,15 @@ void agent_start_remote(struct agent *agent)
 		.connected = agent_on_member_socket,
 		.arg = agent,
 	};
+	const struct barrier_config barrier = {
+		.loop = agent->rt.loop,
+		.channel = agent->parts.channel,
+		.timeout = agent->rt.conf->member.ttl,
+		.members = agent_list_other_active,
+		.arg = agent,
+	};
 
+	agent->barrier = barrier_new(&barrier);
 	agent->proxies = proxies_new(&proxies);
 	agent->member_sockets = member_sockets_new(&sockets);
 	peering_start(agent->peering);
@@ -137,4 +168,5 @@ void agent_stop_remote(struct agent *agent)
 		peering_stop(agent->peering);
 	member_sockets_free(TAKE(agent->member_sockets));
 	proxies_free(TAKE(agent->proxies));
+	barrier_free(TAKE(agent->barrier));
 }

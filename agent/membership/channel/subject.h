@@ -15,6 +15,7 @@
 #define SERVICE_HARDWARE "hardware" /* the program that drives the hardware (hardware/serve.h) */
 #define SERVICE_AGENT	 "agent"    /* the agent's own socket (remote/proxy.h) */
 #define SERVICE_CLUSTER	 "cluster"  /* the collective's own etcd (peers/peers.h) */
+#define SERVICE_BARRIER	 "barrier"  /* the revision that confluent has (barrier/barrier.h) */
 
 #define SUBJECT_CLIENT_MAX 160
 

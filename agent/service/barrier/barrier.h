@@ -1,0 +1,62 @@
+/*
+ * struct barrier: waits until the confluents of all active members have a revision of etcd. The next step of a node may
+ * go to any member, so a write that this step depends on is answered only then. Nothing is written to etcd.
+ *
+ * A question is a stream of the channel without any bytes, which the other member finishes when its confluent has the
+ * revision:
+ *
+ *     {"service":"barrier","revision":"812"}
+ *
+ * A member that can't be reached is asked again while it is active. One whose release lacks the service has no
+ * confluent that follows it, and counts as done.
+ */
+#ifndef BARRIER_BARRIER_H
+#define BARRIER_BARRIER_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "base/err.h"
+#include "base/usec.h"
+#include "wire/json.h"
+
+struct barrier;
+struct barrier_wait;
+struct channel;
+struct link_stream;
+struct loop;
+
+struct barrier_config {
+	struct loop *loop;
+	struct channel *channel; /* must outlive the barrier */
+	usec_t timeout;		 /* member.ttl */
+	/* Stores the names of the other active members, at most max, and returns their number. */
+	unsigned (*members)(const char **ret, unsigned max, void *arg);
+	/* The revision that this server's confluent has. NULL, or INT64_MAX: there is nothing to wait for. */
+	int64_t (*applied)(void *arg);
+	/* Somebody, here or on another member, begins to wait for this revision. May be NULL. */
+	void (*asked)(int64_t revision, void *arg);
+	void *arg;
+};
+
+/* complete false: the time is up, which the barrier has logged, or the barrier is being freed. */
+typedef void barrier_done_fn(bool complete, void *arg);
+
+/* Copies config. */
+struct barrier *barrier_new(const struct barrier_config *config);
+/* Open waits end within the call. NULL is fine. */
+void barrier_free(struct barrier *barrier);
+
+/* done is called once, from the loop; the wait is gone then. done may begin and forget waits, but must not free the
+ * barrier. */
+struct barrier_wait *barrier_wait(
+	struct barrier *barrier, int64_t revision, barrier_done_fn *done, void *arg);
+/* done is not called any more. NULL is fine. */
+void barrier_forget(struct barrier_wait *wait);
+/* Call it when the result of `applied` or `members` may have changed. NULL is fine. */
+void barrier_changed(struct barrier *barrier);
+/* Takes the question of another member; as channel_ops.open. */
+int barrier_accept(struct barrier *barrier, struct link_stream *stream, const json *subject,
+	struct err *err) MUST_CHECK;
+
+#endif

@@ -1,0 +1,128 @@
+#include "config.h"
+#include "barrier/rounds.h"
+
+#include <stdio.h>
+
+#include "base/mem.h"
+#include "base/text.h"
+
+void rounds_init(struct rounds *r)
+{
+	list_init(&r->waits);
+	list_init(&r->members);
+}
+
+void rounds_done(struct rounds *r)
+{
+	struct rounds_member *m, *next;
+
+	list_foreach_safe (m, next, &r->members, link)
+		free(m);
+	list_init(&r->members);
+}
+
+void rounds_add(struct rounds *r, struct rounds_wait *wait)
+{
+	list_add_tail(&r->waits, &wait->link);
+}
+
+static struct rounds_member *rounds_member(struct rounds *r, const char *name)
+{
+	struct rounds_member *m;
+
+	list_foreach (m, &r->members, link) {
+		if (text_eq(m->name, name))
+			return m;
+	}
+	m = xcalloc(1, sizeof(*m));
+	snprintf(m->name, sizeof(m->name), "%s", name);
+	list_add_tail(&r->members, &m->link);
+	return m;
+}
+
+void rounds_set_members(struct rounds *r, const char *const *names, unsigned n)
+{
+	struct rounds_member *m, *next;
+
+	list_foreach (m, &r->members, link)
+		m->active = false;
+	for (unsigned i = 0; i < n; i++)
+		rounds_member(r, names[i])->active = true;
+	list_foreach_safe (m, next, &r->members, link) {
+		if (m->active || m->asked)
+			continue;
+		list_del(&m->link);
+		free(m);
+	}
+}
+
+void rounds_answered(struct rounds_member *member, bool confirmed, usec_t now)
+{
+	if (confirmed) {
+		member->confirmed = MAX(member->confirmed, member->asked);
+		member->backoff = 0;
+	} else {
+		member->backoff = usec_min(
+			usec_max(2 * member->backoff, ROUNDS_BACKOFF_MIN), ROUNDS_BACKOFF_MAX);
+	}
+	member->retry_at = now + member->backoff;
+	member->asked = 0;
+}
+
+/* The active member that has confirmed the least; NULL: there is none. */
+static struct rounds_member *rounds_slowest(struct rounds *r)
+{
+	struct rounds_member *m, *slowest = NULL;
+
+	list_foreach (m, &r->members, link) {
+		if (m->active && (!slowest || m->confirmed < slowest->confirmed))
+			slowest = m;
+	}
+	return slowest;
+}
+
+static enum rounds_step rounds_next_question(
+	struct rounds *r, int64_t highest, usec_t now, struct rounds_action *ret)
+{
+	struct rounds_member *m;
+
+	list_foreach (m, &r->members, link) {
+		bool needed = m->active && m->confirmed < highest;
+
+		if (needed == (m->asked != 0))
+			continue;
+		if (needed && now < m->retry_at) {
+			ret->wake = usec_min(ret->wake, m->retry_at);
+			continue;
+		}
+		ret->member = m;
+		m->asked = needed ? highest : 0;
+		return needed ? ROUNDS_ASK : ROUNDS_CANCEL;
+	}
+	return ROUNDS_IDLE;
+}
+
+enum rounds_step rounds_next(
+	struct rounds *r, int64_t applied, usec_t now, struct rounds_action *ret)
+{
+	struct rounds_member *slowest = rounds_slowest(r);
+	struct rounds_wait *wait;
+	int64_t highest = 0;
+
+	*ret = (struct rounds_action){.wake = USEC_NEVER};
+	list_foreach (wait, &r->waits, link) {
+		bool others = !wait->local && slowest && slowest->confirmed < wait->revision;
+		bool complete = !others && applied >= wait->revision;
+
+		if (complete || now >= wait->deadline) {
+			list_del(&wait->link);
+			ret->wait = wait;
+			ret->member = others ? slowest : NULL;
+			return complete ? ROUNDS_COMPLETE : ROUNDS_TIMEOUT;
+		}
+		if (others)
+			highest = MAX(highest, wait->revision);
+		ret->wake = usec_min(ret->wake, wait->deadline);
+	}
+	return rounds_next_question(r, highest, now, ret);
+}

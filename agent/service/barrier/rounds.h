@@ -1,0 +1,67 @@
+/*
+ * struct rounds: the decisions of the barrier (barrier/barrier.h). Pure: report events, then call rounds_next() until it
+ * returns ROUNDS_IDLE.
+ *
+ * Each member has one open question at most, for the highest revision that was awaited when it was asked. Waits that
+ * begin meanwhile share the next one. A question that fails is repeated with exponential backoff.
+ */
+#ifndef BARRIER_ROUNDS_H
+#define BARRIER_ROUNDS_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "base/list.h"
+#include "base/name.h"
+#include "base/usec.h"
+
+#define ROUNDS_BACKOFF_MIN (50 * USEC_PER_MSEC)
+#define ROUNDS_BACKOFF_MAX (500 * USEC_PER_MSEC)
+
+/* Belongs to the caller, who ends it early with list_del(). */
+struct rounds_wait {
+	struct list link;
+	int64_t revision;
+	usec_t deadline;
+	bool local; /* for this server's confluent only */
+};
+
+struct rounds_member {
+	struct list link;
+	char name[NAME_MAX_LEN + 1];
+	bool active;
+	int64_t confirmed;
+	int64_t asked; /* revision of the open question; 0: none */
+	usec_t retry_at, backoff;
+	void *question; /* for the caller */
+};
+
+struct rounds {
+	struct list waits, members;
+};
+
+enum rounds_step {
+	ROUNDS_IDLE,	 /* until the next event, or `wake` */
+	ROUNDS_ASK,	 /* `member` for member->asked; report the result with rounds_answered() */
+	ROUNDS_CANCEL,	 /* the open question of `member` */
+	ROUNDS_COMPLETE, /* `wait` has ended */
+	ROUNDS_TIMEOUT,	 /* likewise; `member` is late, or if that is NULL, this server */
+};
+
+struct rounds_action {
+	struct rounds_member *member; /* valid until its question has ended */
+	struct rounds_wait *wait;
+	usec_t wake;
+};
+
+void rounds_init(struct rounds *r);
+void rounds_done(struct rounds *r);
+void rounds_add(struct rounds *r, struct rounds_wait *wait);
+/* The active members, without this one. */
+void rounds_set_members(struct rounds *r, const char *const *names, unsigned n);
+void rounds_answered(struct rounds_member *member, bool confirmed, usec_t now);
+/* applied: the revision that this server's confluent has. */
+enum rounds_step rounds_next(
+	struct rounds *r, int64_t applied, usec_t now, struct rounds_action *ret);
+
+#endif

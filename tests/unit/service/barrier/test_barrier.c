@@ -1,0 +1,202 @@
+/*
+ * Two barriers that speak over real channels.
+ */
+#include "config.h"
+
+#include <errno.h>
+#include <string.h>
+
+#include "barrier/barrier.h"
+#include "tests/lib/suite.h"
+#include "tests/unit/membership/channel/channel_world.h"
+
+#define TTL (3 * USEC_PER_SEC)
+
+static struct side {
+	struct barrier *barrier;
+	int64_t applied, asked;
+	const char *other; /* NULL: no other member is active */
+} one, two;
+static unsigned ended;
+static bool completed;
+
+static unsigned on_members(const char **ret, unsigned max UNUSED, void *arg)
+{
+	*ret = ((struct side *)arg)->other;
+	return *ret != NULL;
+}
+
+static int64_t on_applied(void *arg)
+{
+	return ((struct side *)arg)->applied;
+}
+
+static void on_asked(int64_t revision, void *arg)
+{
+	((struct side *)arg)->asked = revision;
+}
+
+static int on_open(struct link_stream *stream, const char *member UNUSED, const json *subject,
+	struct err *err, void *arg UNUSED)
+{
+	if (!two.barrier)
+		return err_set(err, -EOPNOTSUPP, "collectived 0.2.0 has no service 'barrier'");
+	return barrier_accept(two.barrier, stream, subject, err);
+}
+
+static void on_done(bool complete, void *arg UNUSED)
+{
+	ended++;
+	completed = complete;
+}
+
+static bool has_ended(void)
+{
+	return ended > 0;
+}
+
+static bool two_is_asked(void)
+{
+	return two.asked == 10;
+}
+
+static bool two_has_no_stream(void)
+{
+	return status_of(MGT2).streams == 0;
+}
+
+static void start(struct side *side, unsigned member, const char *other, bool follows)
+{
+	const struct barrier_config config = {
+		.loop = loop,
+		.channel = members[member].channel,
+		.timeout = TTL,
+		.members = on_members,
+		.applied = follows ? on_applied : NULL,
+		.asked = on_asked,
+		.arg = side,
+	};
+
+	*side = (struct side){.barrier = barrier_new(&config), .other = other};
+}
+
+static void begin(void)
+{
+	setup();
+	start(&one, MGT1, "mgt2", false);
+	start(&two, MGT2, "mgt1", true);
+	members[MGT2].open = on_open;
+	ended = 0;
+}
+
+static void end(void)
+{
+	barrier_free(one.barrier);
+	barrier_free(two.barrier);
+	teardown();
+}
+
+static struct barrier_wait *wait_for_two(void)
+{
+	struct barrier_wait *wait = barrier_wait(one.barrier, 10, on_done, NULL);
+
+	ck_assert_int_eq(one.asked, 10);
+	run_until(two_is_asked);
+	ck_assert_uint_eq(ended, 0);
+	return wait;
+}
+
+static void assert_ends(bool complete)
+{
+	run_until(has_ended);
+	ck_assert_uint_eq(ended, 1);
+	ck_assert_int_eq(completed, complete);
+}
+
+START_TEST(it_waits_for_the_other_confluent_through_a_restart_of_its_agent)
+{
+	wait_for_two();
+	barrier_free(two.barrier);
+	channel_free(members[MGT2].channel);
+	members[MGT2].channel = channel_of(&members[MGT2], "mgt2", "c");
+	start(&two, MGT2, "mgt1", true);
+	run_until(two_is_asked);
+	ck_assert_uint_eq(ended, 0);
+	two.applied = 10;
+	barrier_changed(two.barrier);
+	assert_ends(true);
+}
+END_TEST
+
+START_TEST(members_without_a_following_confluent_are_done)
+{
+	barrier_free(TAKE(two.barrier));
+	if (_i == 1)
+		serve_tls(&members[MGT2], false); /* release 0.1.0 */
+	if (_i == 2)
+		start(&two, MGT2, "mgt1", false);
+	barrier_wait(one.barrier, 10, on_done, NULL);
+	assert_ends(true);
+}
+END_TEST
+
+START_TEST(it_ends_when_the_member_is_no_longer_active)
+{
+	wait_for_two();
+	one.other = NULL;
+	barrier_changed(one.barrier);
+	assert_ends(true);
+	run_until(two_has_no_stream);
+}
+END_TEST
+
+START_TEST(it_ends_when_the_time_is_up)
+{
+	wait_for_two();
+	leap(TTL);
+	assert_ends(false);
+}
+END_TEST
+
+START_TEST(it_ends_with_the_barrier)
+{
+	wait_for_two();
+	barrier_free(TAKE(one.barrier));
+	assert_ends(false);
+	run_until(two_has_no_stream);
+}
+END_TEST
+
+START_TEST(a_forgotten_wait_leaves_nothing)
+{
+	barrier_forget(wait_for_two());
+	run_until(two_has_no_stream);
+	ck_assert_uint_eq(ended, 0);
+}
+END_TEST
+
+START_TEST(a_question_without_a_revision_is_refused)
+{
+	ask(&first, MGT1, "mgt2");
+	first_fails_with("revision");
+}
+END_TEST
+
+static Suite *make_suite(void)
+{
+	Suite *s = suite_create("barrier/barrier");
+	TCase *t = tcase_create("barrier");
+
+	tcase_add_checked_fixture(t, begin, end);
+	tcase_add_test(t, it_waits_for_the_other_confluent_through_a_restart_of_its_agent);
+	tcase_add_loop_test(t, members_without_a_following_confluent_are_done, 0, 3);
+	tcase_add_test(t, it_ends_when_the_member_is_no_longer_active);
+	tcase_add_test(t, it_ends_when_the_time_is_up);
+	tcase_add_test(t, it_ends_with_the_barrier);
+	tcase_add_test(t, a_forgotten_wait_leaves_nothing);
+	tcase_add_test(t, a_question_without_a_revision_is_refused);
+	suite_add_tcase(s, t);
+	return s;
+}
+
+SUITE_MAIN(make_suite)
