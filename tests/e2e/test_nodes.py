@@ -99,7 +99,7 @@ def test_what_is_refused_changes_nothing(clean, mgt1, pair):
          err="Error: Bad Request - nosuch attribute on node n1 is invalid\n")
     mgt1("nodeattrib n1-n2 location.u=5 console.method=telnet", rc=144,
          err="Error: Bad Request - Attribute console.method does not accept value telnet (valid "
-             "values would be ssh,ipmi,openbmc,tsmsol,vcenter,proxmox)\n")
+             "values would be ssh,ipmi,openbmc,megasol,tsmsol,vcenter,proxmox)\n")
     mgt1("nodeattrib n1 groups=nogrp", rc=144, err="Error: Bad Request - group nogrp does not "
                                                    "exist\n")
     mgt1("nodedefine n3 nosuch=1", rc=1,

@@ -198,6 +198,26 @@ bool attribute_truth(const char *value)
 	return false;
 }
 
+bool attribute_boolean(const char *name, const char *value, bool *ret)
+{
+	const struct attribute *row = attribute_find(name);
+
+	*ret = attribute_truth(value);
+	return row && row->kind == ATTRIBUTE_BOOLEAN;
+}
+
+bool attribute_restricted(const struct attribute *attribute)
+{
+	return attribute->values != ATTRIBUTE_ANY && attribute->values != ATTRIBUTE_USUALLY;
+}
+
+/* It checks neither groups nor named forms, and 3.15 has no list for the last two. */
+bool attribute_unchecked_upstream(const struct attribute *attribute, const char *name, bool of_node)
+{
+	return !of_node || !text_eq(name, attribute->name) || text_eq(name, "pubkeys.addpolicy") ||
+	       text_eq(name, "snmp.privacyprotocol");
+}
+
 int attribute_check_text(const char *value, size_t len, struct err *err)
 {
 	if (len > ATTRIBUTE_VALUE_MAX)
@@ -318,7 +338,7 @@ static int check_member(const struct attribute *attribute, const char *name, con
 	const char *equals;
 
 	if (attribute->values == ATTRIBUTE_SOME_OF)
-		return is_accepted(attribute, member, len)
+		return len == 0 || is_accepted(attribute, member, len)
 			       ? 0
 			       : attribute_refuse(attribute, name, "list member", member, len, err);
 	equals = memchr(member, '=', len);
@@ -339,7 +359,7 @@ int attribute_check_value(
 
 	if (rc < 0)
 		return err_wrap(err, rc, "Attribute %s", name);
-	if (attribute->values == ATTRIBUTE_ANY || len == 0)
+	if (!attribute_restricted(attribute) || len == 0)
 		return 0;
 	if (attribute->values == ATTRIBUTE_ONE_OF)
 		return is_accepted(attribute, value, len)
@@ -354,6 +374,24 @@ int attribute_check_value(
 			break;
 	}
 	return rc;
+}
+
+char *attribute_note(const struct attribute *attribute, const char *name, const char *value)
+{
+	CLEANUP(freep) char *words = NULL;
+	char shown[TEXT_PRINTABLE_MAX];
+	size_t len = strlen(value);
+	bool open = attribute->values == ATTRIBUTE_USUALLY;
+
+	if (open ? len == 0 || is_accepted(attribute, value, len)
+		 : !attribute_restricted(attribute) ||
+				attribute_check_value(attribute, name, value, NULL) == 0)
+		return NULL;
+	words = accepted_words(attribute);
+	return xasprintf("%s: %s is stored, but %s (%s)", name, text_printable(value, len, shown),
+		open ? "needs a plugin of that name in confluent, which comes with others"
+		     : "is not among the known values",
+		words);
 }
 
 bool attribute_matches(const char *pattern, const char *name)

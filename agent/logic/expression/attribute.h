@@ -34,6 +34,7 @@ enum attribute_values {
 	ATTRIBUTE_ONE_OF,  /* a word that matches one of `accepted`, or nothing */
 	ATTRIBUTE_SOME_OF, /* such words with commas between them */
 	ATTRIBUTE_KEYS_OF, /* key=value with commas between them; the keys match */
+	ATTRIBUTE_USUALLY, /* any text; one that is not in `accepted` gets a note */
 };
 
 struct attribute {
@@ -66,6 +67,15 @@ char *attribute_hidden_meant(const char *name);
 bool attribute_hidden(const struct attribute *attribute);
 /* The value of a boolean attribute that is set to this word. The words are upstream's, in any case of letters. */
 bool attribute_truth(const char *value);
+/* True: confluent takes this attribute only as a boolean, {"value":true}; *ret is then the one for this text. */
+bool attribute_boolean(const char *name, const char *value, bool *ret);
+/* True: the row refuses values that it does not list, and therefore expressions. */
+bool attribute_restricted(const struct attribute *attribute);
+/* True: some version of confluent stores any value under this name, so its database may have one that the row refuses. */
+bool attribute_unchecked_upstream(
+	const struct attribute *attribute, const char *name, bool of_node);
+/* A note about a value that is taken although the row does not list it. New text; NULL: the value needs none. */
+char *attribute_note(const struct attribute *attribute, const char *name, const char *value);
 /* -EINVAL: the text is too long, not UTF-8, or has a control character other than tab and newline. err does not quote the
  * text, which may be a secret. */
 int attribute_check_text(const char *value, size_t len, struct err *err) MUST_CHECK;

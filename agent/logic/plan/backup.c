@@ -19,7 +19,6 @@
 
 #define INDEX	  "id.index"
 #define INDEX_MAX INT64_C(1000000000000)
-#define LOCK	  "deployment.lock"
 
 struct backup *backup_new(enum backup_mode mode)
 {
@@ -62,6 +61,7 @@ void backup_free(struct backup *backup)
 	plan_names_done(&backup->gone_nodes);
 	plan_names_done(&backup->gone_groups);
 	plan_names_done(&backup->differences);
+	plan_names_done(&backup->notes);
 	free(backup->numbers);
 	free(backup->about);
 	free(backup);
@@ -271,24 +271,45 @@ static void backup_take_index(struct backup *backup, const char *text)
 			backup, "%s is no number from 1 to %lld", INDEX, (long long)INDEX_MAX);
 }
 
-/* Checks the value as if a command had set it, with the same errors. */
+static void backup_note_unlisted(struct backup *backup, const struct attribute *attribute,
+	const char *name, const char *text)
+{
+	CLEANUP(freep) char *note = attribute_note(attribute, name, text);
+
+	if (!note || backup->notes.n == BACKUP_PROBLEMS_MAX)
+		return;
+	for (size_t i = 0; i < backup->notes.n; i++) {
+		if (text_eq(backup->notes.at[i], note))
+			return;
+	}
+	plan_names_add(&backup->notes, note);
+}
+
+/* Checks the value as if a command had set it, with the same errors. A word that confluent may have stored unchecked
+ * gets a note instead. */
 static int backup_check_set(struct backup *backup, const struct attribute *attribute,
 	const char *name, enum plan_how how, const char *text, struct err *err)
 {
 	const struct plan_change change = {.name = name, .how = how, .value = text};
 	struct plan_request request = {.how = how};
+	struct attribute unrestricted = *attribute;
 	const struct plan_value *value;
-	int rc;
+	int rc = 0;
 
-	if (text_eq(name, LOCK)) {
+	if (attribute_restricted(attribute) &&
+		attribute_unchecked_upstream(attribute, name, backup->of_node)) {
 		plan_request_init_value(&request, name, text);
-		rc = 0;
+		unrestricted.values = ATTRIBUTE_ANY;
+		request.attribute = &unrestricted;
+		request.how = how;
 	} else {
 		rc = plan_request_init(
 			&request, &change, false, backup->of_node ? "" : NULL, false, err);
 	}
 	if (rc == 0)
 		rc = plan_request_value(&request, name, &value, err);
+	if (rc == 0 && value->plain)
+		backup_note_unlisted(backup, attribute, name, value->plain);
 	if (rc == 0)
 		backup_keep(backup, attribute, name, value->raw, value->len, value->protection);
 	plan_request_done(&request);
@@ -300,7 +321,7 @@ static int backup_check_expression(struct backup *backup, const struct attribute
 {
 	int rc;
 
-	if (!attribute->expression || attribute->values != ATTRIBUTE_ANY ||
+	if (!attribute->expression || attribute_restricted(attribute) ||
 		expression_classify(text, len, NULL) != EXPRESSION_INVALID)
 		return backup_check_set(backup, attribute, name, PLAN_EXPRESSION, text, err);
 	rc = attribute_check_text(text, len, err);
@@ -414,6 +435,12 @@ const struct backup_value *backup_find_value(const struct backup_object *object,
 	return object->n ? bsearch(&key, object->values, object->n, sizeof(key),
 				   backup_compare_values)
 			 : NULL;
+}
+
+size_t backup_notes(const struct backup *backup, const char *const **ret)
+{
+	*ret = (const char *const *)backup->notes.at;
+	return backup->notes.n;
 }
 
 size_t backup_node_count(const struct backup *backup)

@@ -77,6 +77,8 @@ bool backup_check(struct backup *backup, const struct db *db);
 size_t backup_problem_count(const struct backup *backup);
 void backup_each_problem(
 	const struct backup *backup, void (*fn)(const char *text, void *arg), void *arg);
+/* Notes about unusual values that are restored all the same; BACKUP_PROBLEMS_MAX at most. */
+size_t backup_notes(const struct backup *backup, const char *const **ret);
 /* With BACKUP_ADD: the number of nodes or groups that the database has already. */
 size_t backup_existing_count(const struct backup *backup, bool node);
 /* Calls fn for each of them that differs from the backup, up to BACKUP_PROBLEMS_MAX times. Returns the

@@ -61,6 +61,7 @@ struct backup {
 	size_t bytes;
 	char *problems[BACKUP_PROBLEMS_MAX];
 	size_t n_problems;
+	struct plan_names notes;
 	/* checking */
 	enum backup_phase phase;
 	size_t at;

@@ -103,7 +103,7 @@ static int plan_value_set_typed(
 		return -EINVAL;
 	/* the result of an expression can't be checked against the list of accepted values */
 	if ((kind == EXPRESSION_FIELDS || must) &&
-		(!value->attribute->expression || value->attribute->values != ATTRIBUTE_ANY))
+		(!value->attribute->expression || attribute_restricted(value->attribute)))
 		return refuse_expression(value, err);
 	if (kind == EXPRESSION_PLAIN) {
 		rc = expression_unescape(text, len, &plain);
@@ -123,17 +123,27 @@ static bool has_only(const char *text, const char *accepted)
 	return text[strspn(text, accepted)] == '\0';
 }
 
-/* "$6$salt$86 characters", as crypt(5) has it, or GRUB's form of PBKDF2. */
+/* A form of crypt(5) that is still secure, such as "$6$salt$86 characters", or GRUB's form of PBKDF2. */
 static bool looks_like_hash(const char *text)
 {
 	static const char alphabet[] =
 		"./0123456789ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz$=";
+	static const struct {
+		const char *prefix;
+		size_t digest;
+	} forms[] = {{"$6$", 86}, {"$5$", 43}, {"$7$", 43}, {"$y$", 43}, {"$gy$", 43}, {"$2a$", 53},
+		{"$2b$", 53}, {"$2y$", 53}};
 	const char *rest = text_after(text, "grub.pbkdf2.sha512.");
 
 	if (rest)
 		return strlen(rest) > 32 && has_only(rest, "0123456789ABCDEFabcdef.");
-	return text_starts(text, "$6$") && strlen(text) > 3 + 86 && strlen(text) <= 256 &&
-	       has_only(text, alphabet);
+	for (size_t i = 0; i < ARRAY_SIZE(forms); i++) {
+		rest = text_after(text, forms[i].prefix);
+		if (rest)
+			return strlen(rest) > forms[i].digest && strlen(text) <= 256 &&
+			       has_only(text, alphabet);
+	}
+	return false;
 }
 
 static int plan_value_set_hash(
@@ -143,9 +153,10 @@ static int plan_value_set_hash(
 
 	if (rc < 0)
 		return rc;
-	if (how == PLAN_HASHED && !looks_like_hash(text))
+	if (how == PLAN_HASHED && *text && !looks_like_hash(text))
 		return err_set(err, -EINVAL,
-			"Attribute %s: the value is no hash ($6$... of SHA-512 crypt or "
+			"Attribute %s: the value is no hash ($6$..., $5$... or $y$... of crypt(5), "
+			"or "
 			"grub.pbkdf2.sha512....)",
 			value->name);
 	plan_value_set_raw(value, text, strlen(text));
@@ -357,7 +368,8 @@ int plan_request_init(struct plan_request *ret, const struct plan_change *change
 	}
 	if (!ret->attribute || !(first ? ret->attribute->on_node : ret->attribute->on_group))
 		return refuse_unknown_name(name, clear, first, err);
-	if (text_eq(name, "deployment.lock"))
+	/* nobody types a literal value: confluent locks a node in the change that completes its deployment */
+	if (text_eq(name, "deployment.lock") && change->how != PLAN_VALUE)
 		return err_set(err, -EINVAL,
 			"Deployment lock must be manipulated by {node}/deployment/lock api");
 	if (ret->attribute->kind == ATTRIBUTE_INTEGER)

@@ -92,6 +92,17 @@ struct plan_request *plan_find_request(struct plan *plan, const char *name)
 	return NULL;
 }
 
+static void plan_note_unlisted(struct plan *plan, const struct plan_request *request)
+{
+	CLEANUP(freep) char *note = NULL;
+
+	if (!request->attribute || request->n == 0 || !request->values[0]->plain)
+		return;
+	note = attribute_note(request->attribute, request->name, request->values[0]->plain);
+	if (note)
+		plan_names_add(&plan->notes, note);
+}
+
 int plan_add_requests(struct plan *plan, const struct plan_change *changes, size_t n,
 	const char *first, struct err *err)
 {
@@ -111,6 +122,7 @@ int plan_add_requests(struct plan *plan, const struct plan_change *changes, size
 			first, patterns, err);
 		if (rc < 0)
 			return rc;
+		plan_note_unlisted(plan, &plan->requests[i]);
 	}
 	return 0;
 }

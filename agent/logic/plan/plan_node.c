@@ -81,14 +81,15 @@ static void plan_node_warn_of_clear(const struct node_change *s, const char *nam
 			name, group);
 }
 
-/* An error if the node's deployment is locked: then its profile can't be changed. */
+/* An error if the node's deployment is locked: then its profile can't be changed. A deployment that was under way
+ * when the node was locked still ends: confluent empties the profile with a literal value. */
 static int plan_node_check_lock(const struct node_change *s, const char *name)
 {
 	const char *key;
 	int64_t revision = 0;
 	struct db_value lock;
 
-	if (!text_eq(name, PENDING))
+	if (!text_eq(name, PENDING) || (s->request->how == PLAN_VALUE && !*s->request->value))
 		return 0;
 	if (db_node_value(s->db, s->node, LOCK, &lock) && lock.kind == DB_PLAIN &&
 		text_eq(lock.text, "locked"))

@@ -6,18 +6,23 @@
  *     ["a","b"]            replace a list        {"prepend":"a,b"}, {"remove":"a,b"}
  *                                                {"hashvalue":"$6$…"}    a hash made elsewhere
  *
+ * Confluent's own writes have more forms: true and false, also as a value; a whole number as a value; a hash with a
+ * "grubhashvalue" beside it; and {} for an emptied hash.
+ *
  * Anything else is refused with the name of the parameter, also a value that another confluent has encrypted.
  */
 #include "config.h"
 #include "api/resource_request.h"
 
 #include <errno.h>
+#include <inttypes.h>
 #include <string.h>
 
 #include "base/buf.h"
 #include "base/mem.h"
 #include "base/text.h"
 #include "expression/attribute.h"
+#include "trust/hashed.h"
 
 #define CHANGES_MAX 1024
 
@@ -57,7 +62,46 @@ static int change_parse_list(
 	return 0;
 }
 
-static int change_parse_object(const json *object, struct plan_change *change, struct err *err)
+static bool change_is_of_kind(const struct plan_change *change, enum attribute_kind kind)
+{
+	const struct attribute *row = attribute_find(change->name);
+
+	return row && row->kind == kind;
+}
+
+/* The hash that the database keeps of those that confluent sends; NULL: the object is something else. */
+static const char *change_hash(const json *object, const struct plan_change *change)
+{
+	const char *hash = json_text(json_get(object, "hashvalue"));
+	const char *grub = json_text(json_get(object, "grubhashvalue"));
+
+	if (!change_is_of_kind(change, ATTRIBUTE_HASH) ||
+		json_count(object) != (size_t)(hash != NULL) + (grub != NULL))
+		return NULL;
+	if (!hash && !grub)
+		return "";
+	return grub && hashed_for_grub(change->name) ? grub : hash;
+}
+
+/* False: the member is neither a whole number nor a boolean. */
+static bool change_parse_scalar(const json *object, const char *name, struct resource_changes *ret,
+	struct plan_change *change)
+{
+	int64_t number;
+	bool truth;
+
+	if (json_bool(object, name, &truth, NULL) == 0)
+		change->value = truth ? "true" : "false";
+	else if (!json_text(json_get(object, name)) && json_i64(object, name, &number, NULL) == 0)
+		change->value = ret->pool[ret->n_pool++] = xasprintf("%" PRId64, number);
+	else
+		return false;
+	change->how = PLAN_VALUE;
+	return true;
+}
+
+static int change_parse_object(const json *object, struct resource_changes *ret,
+	struct plan_change *change, struct err *err)
 {
 	static const struct {
 		const char *name;
@@ -70,12 +114,20 @@ static int change_parse_object(const json *object, struct plan_change *change, s
 		{"hashvalue", PLAN_HASHED},
 	};
 	const json *member = json_first(object);
+	const char *hash = change_hash(object, change);
 
+	if (hash) {
+		change->how = PLAN_HASHED;
+		change->value = hash;
+		return 0;
+	}
 	if (json_count(object) != 1)
 		return err_set(err, -EINVAL,
 			"Bad Request - %s: expected an object with one member, such as "
 			"{\"value\":\"text\"}",
 			change->name);
+	if (change_parse_scalar(object, "value", ret, change))
+		return 0;
 	for (size_t i = 0; i < ARRAY_SIZE(forms); i++) {
 		if (!text_eq(json_name(member), forms[i].name))
 			continue;
@@ -95,7 +147,7 @@ static int change_parse_object(const json *object, struct plan_change *change, s
 		change->name);
 }
 
-static int change_parse(const json *member, struct resource_changes *ret,
+static int change_parse(const json *parameters, const json *member, struct resource_changes *ret,
 	struct plan_change *change, struct err *err)
 {
 	if (json_text(member)) {
@@ -104,7 +156,7 @@ static int change_parse(const json *member, struct resource_changes *ret,
 		return 0;
 	}
 	if (json_is_object(member))
-		return change_parse_object(member, change, err);
+		return change_parse_object(member, ret, change, err);
 	if (json_is_array(member))
 		return change_parse_list(member, ret, change, err);
 	if (json_is_null(member)) {
@@ -112,6 +164,9 @@ static int change_parse(const json *member, struct resource_changes *ret,
 		change->value = "";
 		return 0;
 	}
+	if (change_is_of_kind(change, ATTRIBUTE_BOOLEAN) &&
+		change_parse_scalar(parameters, change->name, ret, change))
+		return 0;
 	return err_set(err, -EINVAL, "Bad Request - %s: expected a text, found %s", change->name,
 		json_type_name(member));
 }
@@ -136,7 +191,7 @@ int resource_changes_parse(const json *parameters, struct resource_changes *ret,
 		if (text_eq(json_name(it), "name"))
 			continue;
 		change->name = json_name(it);
-		rc = change_parse(it, ret, change, err);
+		rc = change_parse(parameters, it, ret, change, err);
 		if (rc < 0) {
 			resource_changes_done(ret);
 			return rc;

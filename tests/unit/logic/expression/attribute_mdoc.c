@@ -75,7 +75,8 @@ static void facts(struct page *page, const struct attribute *row)
 {
 	static const char *const lead[] = {[ATTRIBUTE_ONE_OF] = "One of these:",
 		[ATTRIBUTE_SOME_OF] = "Any of these, with commas between:",
-		[ATTRIBUTE_KEYS_OF] = "With any of these keys:"};
+		[ATTRIBUTE_KEYS_OF] = "With any of these keys:",
+		[ATTRIBUTE_USUALLY] = "Usually one of these:"};
 
 	if (row->accepted) {
 		prose(page, lead[row->values]);

@@ -115,13 +115,13 @@ static const struct {
 	{"console.method", "", NULL},
 	{"console.method", "telnet",
 		"Attribute console.method does not accept value telnet (valid values would be "
-		"ssh,ipmi,openbmc,tsmsol,vcenter,proxmox)"},
+		"ssh,ipmi,openbmc,megasol,tsmsol,vcenter,proxmox)"},
 	{"console.method", "ssh,ipmi",
 		"Attribute console.method does not accept value ssh,ipmi (valid values would be "
-		"ssh,ipmi,openbmc,tsmsol,vcenter,proxmox)"},
+		"ssh,ipmi,openbmc,megasol,tsmsol,vcenter,proxmox)"},
 	{"console.method", "SSH",
 		"Attribute console.method does not accept value SSH (valid values would be "
-		"ssh,ipmi,openbmc,tsmsol,vcenter,proxmox)"},
+		"ssh,ipmi,openbmc,megasol,tsmsol,vcenter,proxmox)"},
 	{"deployment.encryptboot", "tpm2:7,8", NULL},
 	{"deployment.encryptboot", "tpm2", NULL},
 	{"deployment.encryptboot", "tpm",
@@ -134,9 +134,11 @@ static const struct {
 	{"discovery.policy", "permissive,foo",
 		"Attribute discovery.policy does not accept list member foo (valid values would be "
 		"manual,permissive,pxe,open,verified)"},
-	{"discovery.policy", "pxe,",
-		"Attribute discovery.policy does not accept list member  (valid values would be "
-		"manual,permissive,pxe,open,verified)"},
+	{"discovery.policy", "pxe,", NULL},
+	{"console.method", "megasol", NULL},
+	{"pubkeys.addpolicy", "automatic", NULL},
+	{"hardwaremanagement.method", "ourpdu", NULL},
+	{"deployment.apiarmed", "2027-01-31T12:00:00Z", NULL},
 	{"discovery.passwordrules", "expiration=no,reuse=yes", NULL},
 	{"discovery.passwordrules", "expiration", "Passed key expiration requires a parameter"},
 	{"discovery.passwordrules", "foo=1",

@@ -344,7 +344,7 @@ START_TEST(all_problems_are_reported)
 		"node n1: \"not/a/name\" is not a valid group name" NAME_RULE "\n"
 		"node n1: there is no attribute no.such\n"
 		"node n1: Attribute console.method does not accept value telnet (valid values "
-		"would be ssh,ipmi,openbmc,tsmsol,vcenter,proxmox)\n"
+		"would be ssh,ipmi,openbmc,megasol,tsmsol,vcenter,proxmox)\n"
 		"node n1: a node has no attribute noderange\n"
 		"node n1: groups is a list, not a value\n"
 		"node n1: id.index is no number from 1 to 1000000000000\n"

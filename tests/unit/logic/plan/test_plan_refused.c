@@ -43,7 +43,7 @@ static const struct {
 		"xxxxxxxxxxxxxxxxx...\" (it is too long)"},
 	{SET, "n1", "console.method", PLAN_TYPED, "telnet", -EINVAL,
 		"Bad Request - Attribute console.method does not accept value telnet (valid "
-		"values would be ssh,ipmi,openbmc,tsmsol,vcenter,proxmox)"},
+		"values would be ssh,ipmi,openbmc,megasol,tsmsol,vcenter,proxmox)"},
 	{SET, "n1", "net.eth0.ipv4_method", PLAN_TYPED, "telnet", -EINVAL,
 		"Bad Request - Attribute net.eth0.ipv4_method does not accept value telnet"},
 	{SET, "n1", "discovery.policy", PLAN_TYPED, "open,foo", -EINVAL,

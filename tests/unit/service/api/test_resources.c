@@ -148,6 +148,52 @@ START_TEST(a_change_can_be_answered_with_what_was_changed)
 }
 END_TEST
 
+#define SET_N1(parameters) ASK("update", "/nodes/n1/attributes/changed", parameters)
+#define SHA256_CRYPT	   "$5$saltsaltsaltsalt$0123456789012345678901234567890123456789012"
+#define GRUB_HASH	   "grub.pbkdf2.sha512.10000.0123456789ABCDEF.0123456789ABCDEF"
+#define BOTH_HASHES	   "{\"hashvalue\":\"" SHA256_CRYPT "\",\"grubhashvalue\":\"" GRUB_HASH "\"}"
+
+START_TEST(confluents_own_writes_are_taken_as_they_are)
+{
+	static const struct conversation talk[] = {
+		{SET_N1("{\"crypted.selfapikey\":" BOTH_HASHES
+			",\"crypted.grubpassword\":" BOTH_HASHES "}"),
+			{"{\"crypted.grubpassword\":{\"isset\":true",
+				"{\"crypted.selfapikey\":{\"isset\":true"}},
+		{SET_N1("{\"crypted.rootpassword\":{}}"),
+			{"{\"crypted.rootpassword\":{\"isset\":false"}},
+		{SET_N1("{\"info.note\":{}}"),
+			{REFUSED("400", "Bad Request - info.note: expected an object with one "
+					"member, such as {\\\"value\\\":\\\"text\\\"}")}},
+		{SET_N1("{\"net.a.bootable\":{\"value\":true},\"net.bootable\":false}"),
+			{"{\"net.a.bootable\":{\"value\":true}}",
+				"{\"net.bootable\":{\"value\":false}}"}},
+		{SET_N1("{\"location.u\":{\"value\":7}}"), {"{\"location.u\":{\"value\":\"7\"}}"}},
+		{SET_N1("{\"hardwaremanagement.method\":\"ourpdu\"}"),
+			{"{\"_warnings\":[\"hardwaremanagement.method: ourpdu is stored, but needs "
+			 "a plugin",
+				"{\"hardwaremanagement.method\":{\"value\":\"ourpdu\"}}"}},
+		{SET_N1("{\"deployment.lock\":{\"value\":\"locked\"},\"deployment.pendingprofile\":"
+			"{\"value\":\"a\"}}"),
+			{"{\"deployment.lock\":{\"value\":\"locked\"}}",
+				"{\"deployment.pendingprofile\":{\"value\":\"a\"}}"}},
+		/* a locked node gets no deployment, but one that is under way ends */
+		{SET_N1("{\"deployment.pendingprofile\":{\"value\":\"b\"}}"),
+			{REFUSED("400", "Bad Request - Request to set deployment for a node that "
+					"has locked deployment")}},
+		{SET_N1("{\"deployment.pendingprofile\":{\"value\":\"\"}}"),
+			{"{\"deployment.pendingprofile\":{\"value\":\"\"}}"}},
+	};
+	struct client c;
+
+	fake_start(&c);
+	fake_talk(&c, talk, ARRAY_SIZE(talk));
+	assert_key(&fake.world, "nodes/n1/crypted.selfapikey", SHA256_CRYPT);
+	assert_key(&fake.world, "nodes/n1/crypted.grubpassword", GRUB_HASH);
+	fake_stop(&c);
+}
+END_TEST
+
 START_TEST(nodes_and_groups_are_created_renamed_and_deleted)
 {
 	TALK({ASK("create", "/noderange/", "{\"name\":\"m1-m2\",\"location.u\":\"{n1}\"}"),
@@ -189,7 +235,7 @@ START_TEST(wrong_changes_are_refused)
 		{ASK("update", "/noderange/n1/attributes/all", "{\"location.u\":7}"),
 			{REFUSED("400",
 				"Bad Request - location.u: expected a text, found a number")}},
-		{ASK("update", "/noderange/n1/attributes/all", "{\"location.u\":{\"value\":7}}"),
+		{ASK("update", "/noderange/n1/attributes/all", "{\"location.u\":{\"value\":[7]}}"),
 			{"{\"errorcode\":400"}},
 		{ASK("update", "/noderange/n1/attributes/all",
 			 "{\"secret.ipmikg\":{\"cryptvalue\":\"x\"}}"),
@@ -419,6 +465,7 @@ static Suite *resources_suite(void)
 	tcase_add_test(tc, attributes_are_listed_with_their_origin);
 	tcase_add_test(tc, all_names_every_known_attribute_once_in_order);
 	tcase_add_test(tc, a_change_can_be_answered_with_what_was_changed);
+	tcase_add_test(tc, confluents_own_writes_are_taken_as_they_are);
 	tcase_add_test(tc, nodes_and_groups_are_created_renamed_and_deleted);
 	tcase_add_test(tc, wrong_changes_are_refused);
 	tcase_add_test(tc, expressions_are_evaluated_and_lists_abbreviated);
