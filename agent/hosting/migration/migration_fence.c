@@ -23,7 +23,8 @@
 
 /* All that members write; what is left out are the keys that a transfer leaves out. */
 static const char *const folders[] = {KEY_COLLECTIVE, KEY_DRAINS, KEY_GROUPS, KEY_HISTORY,
-	KEY_MEMBERS, KEY_NODEINDEX, KEY_NODES, KEY_PAUSE, KEY_REBALANCE, KEY_REKEY, KEY_WRITES};
+	KEY_MEMBERS, KEY_NODEINDEX, KEY_NODES, KEY_PAUSE, KEY_REBALANCE, KEY_REKEY, KEY_USERGROUPS,
+	KEY_USERS, KEY_UUID, KEY_WRITES};
 
 struct migration_fence {
 	struct migration_fence_config config;

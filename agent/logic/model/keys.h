@@ -17,6 +17,10 @@
 #define KEY_NODEINDEX "nodeindex"
 #define KEY_WRITES    "writes/"
 
+#define KEY_USERS      "users/"
+#define KEY_USERGROUPS "usergroups/"
+#define KEY_UUID       "uuid"
+
 #define KEY_PAUSE     "pause"
 #define KEY_DRAINS    "drains/"
 #define KEY_REBALANCE "rebalance"

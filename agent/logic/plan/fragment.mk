@@ -19,6 +19,7 @@ agent_libagent_a_SOURCES += \
 	%D%/plan_note_members.c \
 	%D%/plan_notes.c \
 	%D%/plan_private.h \
+	%D%/plan_record.c %D%/plan_record.h \
 	%D%/plan_report.c \
 	%D%/plan_restore.c \
 	%D%/plan_seal.c \

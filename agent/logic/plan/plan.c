@@ -16,6 +16,7 @@
 #include "base/text.h"
 #include "plan/backup.h"
 #include "plan/plan_private.h"
+#include "plan/plan_record.h"
 
 /* Jobs without a change that one call of plan_next() may skip; this takes a millisecond or two. */
 #define LOOKS_MAX 4096
@@ -40,6 +41,8 @@ void plan_free(struct plan *plan)
 	}
 	for (size_t i = 0; i < plan->n_requests; i++)
 		plan_request_done(&plan->requests[i]);
+	if (plan->records)
+		plan->records->release(plan->records_arg);
 	backup_free(plan->backup);
 	plan_claiming_free(plan->claiming);
 	plan_names_done(&plan->notes);

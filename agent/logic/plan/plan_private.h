@@ -162,6 +162,7 @@ struct plan_pieces {
 
 struct backup;
 struct claiming;
+struct plan_record_ops;
 
 struct plan {
 	const struct plan_kind *kind;
@@ -189,14 +190,16 @@ struct plan {
 	char *group; /* that the request changes, or whose members change */
 	char *to;    /* new name of the group, or expression for the new names of nodes */
 	bool create;
-	bool removes_nodes;	   /* the nodes are deleted or renamed */
-	bool new_group;		   /* the group did not exist when the plan was made */
-	bool about_group;	   /* the request is for a group, not for nodes */
-	size_t numbers;		   /* of new nodes that need one */
-	int64_t numbers_above;	   /* see plan_numbers_above() */
-	int64_t first_number;	   /* 0: not assigned yet */
-	struct backup *backup;	   /* of a restore */
-	struct claiming *claiming; /* of a claim */
+	bool removes_nodes;		       /* the nodes are deleted or renamed */
+	bool new_group;			       /* the group did not exist when the plan was made */
+	bool about_group;		       /* the request is for a group, not for nodes */
+	size_t numbers;			       /* of new nodes that need one */
+	int64_t numbers_above;		       /* see plan_numbers_above() */
+	int64_t first_number;		       /* 0: not assigned yet */
+	struct backup *backup;		       /* of a restore */
+	struct claiming *claiming;	       /* of a claim */
+	const struct plan_record_ops *records; /* of plan_new_records() */
+	void *records_arg;
 	struct plan_names notes;
 };
 

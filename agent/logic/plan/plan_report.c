@@ -75,7 +75,7 @@ static char *plan_report_names(
 /* Adds the outcome for the groups or for the nodes of the plan. */
 static int plan_report_add(const struct plan *plan, bool group, struct buf *b)
 {
-	const char *noun = group ? "group" : "node";
+	const char *noun = plan->records ? "key" : group ? "group" : "node";
 	const char *done =
 		group == plan->about_group || plan->backup ? plan->kind->done : "changed";
 	size_t applied, failed, unknown;

@@ -13,8 +13,10 @@
 #include "etcd/client.h"
 #include "expression/attribute.h"
 #include "identity/identity.h"
+#include "identity/keyring.h"
 #include "io/loop.h"
 #include "member/member.h"
+#include "member/txn_fence.h"
 #include "model/db.h"
 #include "trust/seal.h"
 #include "identity/runtime.h"
@@ -44,6 +46,8 @@ struct reseal {
 	bool nodes_done;
 	uint32_t *groups;
 	size_t n_groups, group;
+	bool in_accounts;
+	char *account; /* the key of the last one that was looked at; NULL: none */
 	/* values to be written */
 	struct value batch[BATCH];
 	size_t n, bytes, limit;
@@ -68,6 +72,7 @@ void reseal_free(struct reseal *r)
 	loop_timer_free(r->slice);
 	reseal_drop_batch(r);
 	free(r->groups);
+	free(r->account);
 	free(r);
 }
 
@@ -126,7 +131,7 @@ static void reseal_look_at(struct reseal *r, const char *key, const struct db_va
 	r->found += rc == 0;
 	/* with a full batch: this node or group has too many values; the next pass seals the
 	 * others */
-	if (!r->fence || r->n == r->limit)
+	if ((!r->fence && !r->in_accounts) || r->n == r->limit)
 		return;
 	if (rc < 0) {
 		if (r->unreadable++ == 0)
@@ -178,7 +183,33 @@ static void reseal_scan_object(struct reseal *r, bool is_group, uint32_t number)
 	db_each_key(r->db, prefix, reseal_on_key, &object);
 }
 
-/* Goes through the next node or group. False: there are no more. */
+static void reseal_on_account(const struct store_kv *kv, void *arg)
+{
+	struct reseal *r = arg;
+	const struct db_value value = {.kind = DB_HIDDEN,
+		.text = kv->value,
+		.len = kv->value_len,
+		.mod_revision = kv->mod_revision};
+
+	if (r->n == r->limit || (r->account && strcmp(kv->key, r->account) <= 0))
+		return;
+	free(r->account);
+	r->account = xstrdup(kv->key);
+	reseal_look_at(r, kv->key, &value);
+}
+
+/* Goes through user groups and users, which is the order of their keys. True: until the batch was full. */
+static bool reseal_scan_accounts(struct reseal *r)
+{
+	const struct replica *replica = member_replica(r->env->member);
+
+	r->in_accounts = true;
+	replica_each_below(replica, KEY_USERGROUPS, reseal_on_account, r);
+	replica_each_below(replica, KEY_USERS, reseal_on_account, r);
+	return r->n == r->limit;
+}
+
+/* Goes through the next node or group, or some accounts. False: there are no more. */
 static bool reseal_scan_next(struct reseal *r)
 {
 	uint32_t node;
@@ -193,7 +224,7 @@ static bool reseal_scan_next(struct reseal *r)
 		r->n_groups = db_groups_sorted(r->db, &r->groups);
 	}
 	if (r->group == r->n_groups)
-		return false;
+		return reseal_scan_accounts(r);
 	reseal_scan_object(r, true, r->groups[r->group++]);
 	return true;
 }
@@ -224,13 +255,20 @@ static void reseal_on_committed(const struct etcd_result *result, void *arg)
 	loop_timer_after(r->slice, 0);
 }
 
+/* The values of a batch are sealed in the round of the loop in which it is committed. */
+static bool reseal_member_fence(const struct reseal *r, struct etcd_txn *txn)
+{
+	keyring_guard(r->env->rt->identity, member_prefix(r->env->member), txn);
+	return txn_fence(txn, r->env->member, FENCE_MEMBER).may_write;
+}
+
 static void reseal_commit(struct reseal *r)
 {
 	static const struct etcd_call_options options = {.pool = "rekey"};
 	CLEANUP(etcd_txn_freep) struct etcd_txn *txn = etcd_txn_new();
 	const char *prefix = member_prefix(r->env->member);
 
-	if (!r->fence(txn, r->arg)) {
+	if (!(r->fence ? r->fence(txn, r->arg) : reseal_member_fence(r, txn))) {
 		reseal_finish(r, -EACCES);
 		return;
 	}

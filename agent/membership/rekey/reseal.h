@@ -3,7 +3,7 @@
  * again with the current one. The conditions of its transactions are the mod_revision of each
  * value, the leadership and the change (core/rekey.h).
  *
- * A pass goes through all nodes and then all groups, for some milliseconds per round of the loop,
+ * A pass goes through all nodes, all groups and then users and user groups, for some milliseconds per round of the loop,
  * and commits a batch when it is full. `found` is the number of values that were not under the
  * current key. Since no member writes values under the former key any more, a pass that finds none
  * proves that none is left, if the copy of the database has the change's revision or a later one.
@@ -31,8 +31,8 @@ typedef bool reseal_fence_fn(struct etcd_txn *txn, void *arg);
  * nothing was written. */
 typedef void reseal_done_fn(int rc, size_t found, int64_t revision, void *arg);
 
-/* since: the revision that the copy must have reached. fence NULL: only counts, and writes
- * nothing. */
+/* since: the revision that the copy must have reached. fence NULL: only counts, but for users and user
+ * groups, which a leader of release 0.2.0 does not know: any member seals them anew. */
 struct reseal *reseal_new(const struct rekey_env *env, int64_t since, reseal_fence_fn *fence,
 	reseal_done_fn *done, void *arg);
 /* done is not called any more. NULL is fine. */

@@ -11,8 +11,10 @@
 #include "base/err.h"
 #include "base/usec.h"
 
+struct accounts;
 struct db;
 struct plan;
+struct worker;
 struct api_founding;
 struct api_write;
 
@@ -53,6 +55,8 @@ struct api_database {
 		struct plan *plan, api_written_fn *done, void *done_arg, void *arg);
 	/* done is not called any more. What is already being written is still completed. */
 	void (*forget)(struct api_write *write, void *arg);
+	const struct accounts *accounts; /* users and the UUID; valid while read() returns a copy */
+	struct worker *worker;		 /* hashes passwords */
 	void *arg;
 	usec_t wait_max; /* 0: 10 s */
 };

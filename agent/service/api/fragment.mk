@@ -13,4 +13,5 @@ agent_libagent_a_SOURCES += \
 	%D%/root.c \
 	%D%/server.c %D%/server.h \
 	%D%/stream.c \
+	%D%/users.c \
 	%D%/write.c

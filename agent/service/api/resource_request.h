@@ -25,6 +25,7 @@ struct db;
 struct loop_defer;
 struct loop_timer;
 struct resource_request;
+struct worker_job;
 
 /* Sends the frames about one name, which is request->names[request->at]; none if that node or group was deleted
  * meanwhile. */
@@ -87,7 +88,8 @@ struct resource_request {
 	struct plan_pieces *pieces;
 	enum resource_change change;
 	struct api_write *write;
-	char **changed; /* full names of the changed attributes */
+	struct worker_job *hashing; /* of a user's password */
+	char **changed;		    /* full names of the changed attributes */
 	size_t n_changed;
 	char **new_names; /* of renamed nodes or groups, parallel to names; NULL: nothing is renamed */
 	json **warnings; /* parallel to names; NULL: none are answered */
@@ -166,6 +168,8 @@ typedef void resource_fn(struct resource_request *request);
 resource_fn resource_list_nodes, resource_list_groups, resource_list_range, resource_list_items;
 resource_fn resource_read_attributes, resource_read_lock;
 resource_fn resource_change, resource_check_group;
+resource_fn resource_read_account, resource_change_account, resource_read_uuid,
+	resource_change_uuid;
 resource_fn resource_evaluate, resource_abbreviate, resource_hardware, resource_own;
 
 DEFINE_CLEANUP(struct resource_changes *, resource_changes_done)

@@ -15,6 +15,7 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "io/loop.h"
+#include "io/worker.h"
 #include "model/db.h"
 #include "noderange/noderange.h"
 #include "noderange/noderange_progress.h"
@@ -40,12 +41,13 @@ struct row {
 	resource_fn *serve;
 	enum resource_listing listing;
 	enum resource_change change; /* for resource_change() */
-	const char *items[5];	     /* of a collection; ends with NULL */
+	const char *items[8];	     /* of a collection; ends with NULL */
 };
 
 static const struct row rows[] = {
 	{"", "retrieve", NOTHING, resource_list_items,
-		.items = {"noderange/", "nodes/", "nodegroups/", "version"}},
+		.items = {"noderange/", "nodes/", "nodegroups/", "usergroups/", "users/", "uuid",
+			"version"}},
 	{"nodes", "retrieve", NOTHING, resource_list_nodes},
 	{"nodes", "create", NOTHING, resource_change, 0, RESOURCE_CREATE_NODE},
 	{"nodes/*", "retrieve", NODE, resource_list_items, .items = {"attributes/", "deployment/"}},
@@ -109,8 +111,18 @@ static const struct row rows[] = {
 	{"nodegroups/*/attributes/check", "update", GROUP, resource_check_group},
 	{"nodegroups/*/attributes/rename", "update", NOTHING, resource_change, 0,
 		RESOURCE_RENAME_GROUP},
-	{"users", "retrieve", NOTHING, resource_list_items},
-	{"usergroups", "retrieve", NOTHING, resource_list_items},
+	{"users", "retrieve", NOTHING, resource_read_account},
+	{"users", "create", NOTHING, resource_change_account},
+	{"users/*", "retrieve", NOTHING, resource_read_account},
+	{"users/*", "update", NOTHING, resource_change_account},
+	{"users/*", "delete", NOTHING, resource_change_account},
+	{"usergroups", "retrieve", NOTHING, resource_read_account},
+	{"usergroups", "create", NOTHING, resource_change_account},
+	{"usergroups/*", "retrieve", NOTHING, resource_read_account},
+	{"usergroups/*", "update", NOTHING, resource_change_account},
+	{"usergroups/*", "delete", NOTHING, resource_change_account},
+	{"uuid", "retrieve", NOTHING, resource_read_uuid},
+	{"uuid", "update", NOTHING, resource_change_uuid},
 };
 
 /* All other paths below a node or a noderange, whatever the operation (hardware.c). */
@@ -139,6 +151,7 @@ static void resource_request_free(struct resource_request *request)
 		request->database->forget(request->write, request->database->arg);
 	if (request->founding)
 		request->database->forget_founding(request->founding, request->database->arg);
+	worker_forget(request->hashing);
 	resource_write_free(request);
 	resource_stream_free(request);
 	free(request->failure);
@@ -377,8 +390,10 @@ static void resources_on_founded(int rc, const char *why, void *arg);
 static bool resources_wait_for_founding(struct resource_request *request, const struct row *row)
 {
 	const struct api_database *database = request->database;
+	bool changes = row->serve == resource_change || row->serve == resource_change_account ||
+		       row->serve == resource_change_uuid;
 
-	if (row->serve == resource_change && database->found)
+	if (changes && database->found)
 		request->founding = database->found(resources_on_founded, request, database->arg);
 	return request->founding != NULL;
 }

@@ -1,5 +1,5 @@
 /*
- * struct api_resources: serves the paths /nodes, /nodegroups and /noderange, which confluent's own tools use.
+ * struct api_resources: serves the paths /nodes, /nodegroups, /noderange, /users, /usergroups and /uuid.
  * Reads are answered from the local copy of the database; changes become a plan that is written (api/database.h).
  *
  * A request that arrives while the agent is starting waits for the database, 10 s at most. Apart from that, reading

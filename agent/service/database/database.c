@@ -5,8 +5,10 @@
 #include <inttypes.h>
 #include <stdio.h>
 
+#include "accounts/accounts_change.h"
 #include "member/founder.h"
 #include "base/list.h"
+#include "base/log.h"
 #include "base/mem.h"
 #include "copy/replica.h"
 #include "core/roster.h"
@@ -47,6 +49,8 @@ struct database {
 	struct writer *writer;		 /* NULL: likewise */
 	const struct identity *identity; /* likewise */
 	struct replica_listener listener;
+	struct accounts *accounts;
+	bool storing_uuid;
 	struct list writes;
 	struct loop_defer *refuse;
 	struct loop_timer *grace; /* runs for GRACE after the member has started */
@@ -289,6 +293,33 @@ static void database_forget_write(struct api_write *write, void *arg)
 	database_write_free(write);
 }
 
+/* ---- the UUID of the site ---- */
+
+static void database_on_uuid_written(int rc, const char *why, struct plan *plan, void *arg)
+{
+	struct database *d = arg;
+
+	(void)plan;
+	d->storing_uuid = false;
+	if (rc < 0)
+		log_debug("database", "the UUID of the site is not stored yet: %s", why);
+}
+
+void database_ensure_uuid(struct database *d, const char *preferred)
+{
+	CLEANUP(accounts_change_freep) struct accounts_change *change = NULL;
+
+	if (!d->writer || d->storing_uuid)
+		return;
+	change = accounts_change_new(d->accounts);
+	if (accounts_change_uuid(change,
+		    preferred && account_uuid_valid(preferred) ? preferred : NULL, false,
+		    NULL) <= 0)
+		return;
+	d->storing_uuid = true;
+	(void)database_write(accounts_change_plan(TAKE(change)), database_on_uuid_written, d, d);
+}
+
 /* ---- life ---- */
 
 struct database *database_new(const struct database_config *config)
@@ -296,6 +327,7 @@ struct database *database_new(const struct database_config *config)
 	struct database *d = xcalloc(1, sizeof(*d));
 
 	d->config = *config;
+	d->accounts = accounts_new();
 	d->api = (struct api_database){.read = database_read,
 		.starting = database_starting,
 		.found = database_found,
@@ -303,6 +335,8 @@ struct database *database_new(const struct database_config *config)
 		.alone = database_alone,
 		.write = database_write,
 		.forget = database_forget_write,
+		.accounts = d->accounts,
+		.worker = config->rt->worker,
 		.arg = d};
 	d->listener = (struct replica_listener){.fn = database_on_revision, .arg = d};
 	list_init(&d->listener.link);
@@ -320,6 +354,7 @@ void database_free(struct database *d)
 	database_on_refuse(d);
 	loop_defer_free(d->refuse);
 	loop_timer_free(d->grace);
+	accounts_free(d->accounts);
 	free(d);
 }
 
@@ -342,6 +377,7 @@ void database_attach(struct database *d, struct member *member, const struct ide
 	snprintf(run, sizeof(run), "%016" PRIx64, random_u64());
 	d->member = member;
 	d->identity = identity;
+	accounts_attach(d->accounts, member_replica(member), identity);
 	d->writer = writer_new(&config);
 	d->current = false;
 	loop_timer_after(d->grace, GRACE);
@@ -353,6 +389,7 @@ void database_detach(struct database *d)
 	list_del(&d->listener.link);
 	/* the writes that end here may still read */
 	writer_free(TAKE(d->writer));
+	accounts_attach(d->accounts, NULL, NULL);
 	d->member = NULL;
 	d->identity = NULL;
 	loop_timer_at(d->grace, USEC_NEVER);
@@ -370,6 +407,11 @@ void database_changed(struct database *d)
 const struct api_database *database_api(const struct database *d)
 {
 	return &d->api;
+}
+
+struct accounts *database_accounts(const struct database *d)
+{
+	return d->accounts;
 }
 
 void database_writes(const struct database *d, struct writer_status *ret)

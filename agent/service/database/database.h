@@ -8,6 +8,7 @@
 #include "api/database.h"
 #include "base/err.h"
 
+struct accounts;
 struct database;
 struct founder;
 struct identity;
@@ -21,7 +22,7 @@ struct database_config {
 		*founder; /* founds a collective for the first change; must outlive the database */
 	/* What is wrong with the etcd of a server that is alone (bundle.alone); `collective show` does not tell it there. */
 	const char *(*trouble)(void *arg);
-	/* Called when api_database.starting() may have become false. */
+	/* Called when api_database.starting() may have become false, and after each change of the copy. */
 	void (*changed)(void *arg);
 	void *arg;
 };
@@ -39,6 +40,11 @@ void database_detach(struct database *database);
 void database_changed(struct database *database);
 
 const struct api_database *database_api(const struct database *database);
+/* Users, user groups and the UUID of the site (accounts/accounts.h); it lives as long as the database. */
+struct accounts *database_accounts(const struct database *database);
+/* Starts storing the UUID of the site unless there is one, or that is under way. preferred NULL or invalid: a random
+ * one. `changed` is called when it is there. After a failure, such as no quorum, nothing is: call it again later. */
+void database_ensure_uuid(struct database *database, const char *preferred);
 /* Counters of the writer; all are 0 without a member. */
 void database_writes(const struct database *database, struct writer_status *ret);
 

@@ -4,6 +4,10 @@
 #include <errno.h>
 #include <string.h>
 
+#include "accounts/accounts.h"
+
+static struct accounts *accounts; /* there are none */
+
 struct api_write {
 	struct plan *plan;
 	struct loop_defer *defer;
@@ -98,7 +102,7 @@ void fake_founded(const char *why)
 	free(founding);
 }
 
-static const struct api_database database = {.read = fake_read,
+static struct api_database database = {.read = fake_read,
 	.found = fake_found,
 	.forget_founding = fake_forget_founding,
 	.starting = fake_starting,
@@ -123,6 +127,7 @@ void fake_start(struct client *c)
 	member_init(&fake.member);
 	furnish_nodes(&fake.world, &fake.member);
 	api_start(&options, &handlers);
+	database.accounts = accounts = accounts_new();
 	fake.resources = api_resources_new(api.loop, &database);
 	client_connect(c, api.loop, api.path);
 	client_expect_greeting(c, true);
@@ -134,6 +139,7 @@ void fake_stop(struct client *c)
 	loop_turns(api.loop, 10);
 	api_server_free(TAKE(api.server));
 	api_resources_free(fake.resources);
+	accounts_free(accounts);
 	api_stop();
 	member_done(&fake.member);
 	world_done(&fake.world);

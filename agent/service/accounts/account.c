@@ -1,0 +1,202 @@
+#include "config.h"
+#include "accounts/account.h"
+
+#include <errno.h>
+#include <string.h>
+#include <strings.h>
+
+#include <openssl/evp.h>
+
+#include "base/b64.h"
+#include "base/mem.h"
+#include "base/text.h"
+#include "expression/attribute.h"
+#include "io/clock.h"
+#include "trust/ossl.h"
+
+/* Confluent verifies passwords with these, and stores none of them. */
+#define HASH_ROUNDS 10000
+#define SALT_BYTES  8
+#define HASH_BYTES  32
+
+/* What confluent's parser of noderanges takes, through which it passes all names of its database. */
+#define NAME_PUNCTUATION "._-@$+=:~^!* "
+
+const char *account_noun(enum account_kind kind)
+{
+	return kind == ACCOUNT_USER ? "user" : "usergroup";
+}
+
+const char *account_area(enum account_kind kind)
+{
+	return kind == ACCOUNT_USER ? "users" : "usergroups";
+}
+
+int account_check_name(enum account_kind kind, const char *name, struct err *err)
+{
+	char shown[TEXT_PRINTABLE_MAX];
+	size_t len = strlen(name);
+	bool valid = len > 0 && len <= ACCOUNT_NAME_MAX && name[0] != ' ' && name[len - 1] != ' ';
+
+	for (size_t i = 0; valid && i < len; i++)
+		valid = text_is_alnum(name[i]) || strchr(NAME_PUNCTUATION, name[i]);
+	if (valid)
+		return 0;
+	return err_set(err, -EINVAL,
+		"\"%s\" is not a valid %s name: use up to %d letters, digits, inner spaces and "
+		"characters of ._-@$+=:~^!*",
+		text_printable(name, len, shown), account_noun(kind), ACCOUNT_NAME_MAX);
+}
+
+static int account_set_role(json *record, const char *typed, struct err *err)
+{
+	static const char *const roles[] = {"Administrator", "Operator", "Monitor", "Stub"};
+	char shown[TEXT_PRINTABLE_MAX];
+
+	for (size_t i = 0; *typed && i < ARRAY_SIZE(roles); i++) {
+		if (strncasecmp(roles[i], typed, strlen(typed)) == 0) {
+			json_set_str(record, "role", roles[i]);
+			return 0;
+		}
+	}
+	return err_set(err, -EINVAL,
+		"Unrecognized role \"%s\" (valid roles: Administrator,Operator,Monitor,Stub)",
+		text_printable(typed, strlen(typed), shown));
+}
+
+static bool account_is_hash(const char *text)
+{
+	CLEANUP(buf_wipe) struct buf bytes = BUF_INIT(ACCOUNT_BYTES_MAX);
+	const char *mark = text ? strchr(text, '!') : NULL;
+
+	return mark && mark > text && mark[1] &&
+	       b64_decode(text, (size_t)(mark - text), &bytes) == 0 &&
+	       b64_decode(mark + 1, strlen(mark + 1), &bytes) == 0;
+}
+
+/* Confluent looks for its own markers in each value, and fails on one that is no container or text. */
+static bool account_is_loadable(const json *value)
+{
+	CLEANUP(buf_wipe) struct buf text = BUF_INIT(2 * ACCOUNT_BYTES_MAX);
+
+	if (!json_text(value) && !json_is_object(value) && !json_is_array(value))
+		return false;
+	/* too large a value is refused with the record */
+	return json_print(value, &text) < 0 ||
+	       (!strstr(buf_cstr(&text), "cryptvalue") &&
+		       !strstr(buf_cstr(&text), "inheritedfrom") &&
+		       !text_eq(json_text(value), ACCOUNT_REDACTED));
+}
+
+static int account_set(json *record, const json *value, struct err *err)
+{
+	const char *name = json_name(value), *text = json_text(value);
+	char shown[TEXT_PRINTABLE_MAX];
+
+	if (text_eq(name, "name") || text_eq(name, "id") || json_get(record, name))
+		return 0;
+	if (text_eq(name, "role"))
+		return account_set_role(record, text ? text : "", err);
+	if (json_is_null(value))
+		return 0;
+	if (!attribute_name_valid(name) || text_eq(name, "password"))
+		return err_set(err, -EINVAL, "%s attribute is invalid",
+			text_printable(name, strlen(name), shown));
+	if (text_eq(name, ACCOUNT_HASH) && !account_is_hash(text))
+		return err_set(
+			err, -EINVAL, "%s must be salt and hash in base64, with ! between", name);
+	if (!text_eq(name, ACCOUNT_HASH) && !account_is_loadable(value))
+		return err_set(err, -EINVAL,
+			"%s must be a text, list or object without the words cryptvalue, "
+			"inheritedfrom and " ACCOUNT_REDACTED,
+			name);
+	json_set(record, name, json_clone(value));
+	return 0;
+}
+
+int account_merge(
+	json **ret, const json *base, const json *changes, const char *id, struct err *err)
+{
+	CLEANUP(buf_wipe) struct buf text = BUF_INIT(ACCOUNT_BYTES_MAX);
+	CLEANUP(json_wipep) json *record = json_new_object();
+	const json *it;
+	int rc = 0;
+
+	/* before the loops, whose time grows with the square of the attributes */
+	if (changes && json_print(changes, &text) < 0)
+		rc = -EMSGSIZE;
+	buf_cut(&text, 0);
+	if (id)
+		json_set_str(record, "id", id);
+	json_foreach(it, base)
+	{
+		if (rc == 0 && !json_get(changes, json_name(it)))
+			rc = account_set(record, it, err);
+	}
+	json_foreach(it, changes)
+	{
+		if (rc == 0)
+			rc = account_set(record, it, err);
+	}
+	if (rc == 0 && !json_get(record, "role"))
+		rc = account_set_role(record, "Administrator", err);
+	if (rc == -EMSGSIZE || (rc == 0 && json_print(record, &text) < 0))
+		return err_set(err, -EINVAL, "the attributes take more than %d bytes: remove some",
+			ACCOUNT_BYTES_MAX);
+	if (rc == 0)
+		*ret = TAKE(record);
+	return rc;
+}
+
+static bool account_is_part_of(const json *part, const json *whole)
+{
+	const json *it;
+
+	json_foreach(it, part)
+	{
+		CLEANUP(buf_wipe) struct buf one = BUF_INIT(ACCOUNT_BYTES_MAX);
+		CLEANUP(buf_wipe) struct buf two = BUF_INIT(ACCOUNT_BYTES_MAX);
+		const json *other = json_get(whole, json_name(it));
+
+		if (!text_eq(json_name(it), "id") &&
+			(!other || json_print(it, &one) < 0 || json_print(other, &two) < 0 ||
+				!text_eq(buf_cstr(&one), buf_cstr(&two))))
+			return false;
+	}
+	return true;
+}
+
+bool account_same(const json *a, const json *b)
+{
+	return account_is_part_of(a, b) && account_is_part_of(b, a);
+}
+
+int account_hash(const char *password, char **ret, struct err *err)
+{
+	CLEANUP(freep) char *salt_text = NULL;
+	CLEANUP(secret_freep) char *hash_text = NULL;
+	unsigned char salt[SALT_BYTES], hash[HASH_BYTES];
+
+	random_bytes(salt, sizeof(salt));
+	if (!PKCS5_PBKDF2_HMAC(password, (int)strlen(password), salt, sizeof(salt), HASH_ROUNDS,
+		    EVP_sha256(), sizeof(hash), hash))
+		return ossl_error(err, -EIO, "cannot compute PBKDF2 with SHA-256");
+	salt_text = b64_encode(salt, sizeof(salt));
+	hash_text = b64_encode(hash, sizeof(hash));
+	mem_wipe(hash, sizeof(hash));
+	*ret = xasprintf("%s!%s", salt_text, hash_text);
+	return 0;
+}
+
+bool account_uuid_valid(const char *text)
+{
+	static const char form[] = "xxxxxxxx-xxxx-xxxx-xxxx-xxxxxxxxxxxx";
+
+	if (strlen(text) != strlen(form))
+		return false;
+	for (size_t i = 0; form[i]; i++) {
+		if (form[i] == '-' ? text[i] != '-' : !strchr("0123456789abcdefABCDEF", text[i]))
+			return false;
+	}
+	return true;
+}

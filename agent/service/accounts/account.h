@@ -1,0 +1,38 @@
+/*
+ * The record of a user or user group of confluent: a JSON object as in confluent's database, such as
+ * {"id":"100000","role":"Operator","cryptpass":"SALT!HASH"}. Other members are kept as they come, because confluent
+ * stores what it likes there, for example security keys.
+ *
+ * One name or value that confluent can't load makes it refuse its whole database, so these checks refuse it first.
+ */
+#ifndef ACCOUNTS_ACCOUNT_H
+#define ACCOUNTS_ACCOUNT_H
+
+#include <stdbool.h>
+
+#include "base/err.h"
+#include "wire/json.h"
+
+#define ACCOUNT_NAME_MAX     128
+#define ACCOUNT_BYTES_MAX    4096 /* of a record as JSON */
+#define ACCOUNT_PASSWORD_MAX 1024
+#define ACCOUNT_HASH	     "cryptpass"
+#define ACCOUNT_REDACTED     "*REDACTED*"
+
+enum account_kind { ACCOUNT_USER, ACCOUNT_GROUP };
+
+/* "user" or "usergroup", and their plurals, which name the parts of confluent's database. */
+const char *account_noun(enum account_kind kind);
+const char *account_area(enum account_kind kind);
+int account_check_name(enum account_kind kind, const char *name, struct err *err) MUST_CHECK;
+/* Makes a new record of `base` (may be NULL) and `changes`, in which null removes an attribute. Completes an
+ * abbreviated role. Ignores "name" and "id" of the changes; id is that of the new record, NULL for none. */
+int account_merge(json **ret, const json *base, const json *changes, const char *id,
+	struct err *err) MUST_CHECK;
+/* True: both have the same attributes, whatever their order and their ids. */
+bool account_same(const json *a, const json *b);
+/* The "cryptpass" for a password; new text. It takes milliseconds: call it on a worker thread. */
+int account_hash(const char *password, char **ret, struct err *err) MUST_CHECK;
+bool account_uuid_valid(const char *text);
+
+#endif

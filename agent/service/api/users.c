@@ -1,0 +1,257 @@
+/*
+ * The paths /users, /usergroups and /uuid, with upstream's parameters and answers. As there, an answer shows the role
+ * and whether there is a password, never a hash or another attribute.
+ */
+#include "config.h"
+#include "api/resource_request.h"
+
+#include <errno.h>
+#include <string.h>
+
+#include "accounts/accounts_change.h"
+#include "base/mem.h"
+#include "base/text.h"
+#include "io/worker.h"
+#include "wire/envelope.h"
+
+#define SITE_UUID "/var/lib/confluent/public/site/confluent_uuid"
+
+/* The work of the worker thread. */
+struct hashing {
+	struct resource_request *request; /* for the loop only */
+	char *password, *hash;
+};
+
+static enum account_kind users_kind(const struct resource_request *request)
+{
+	return text_eq(request->parts[0], "users") ? ACCOUNT_USER : ACCOUNT_GROUP;
+}
+
+static void users_fail(struct resource_request *request, int rc, const struct err *err)
+{
+	CLEANUP(freep)
+	char *text = xasprintf("%s%s",
+		rc == -ENOENT	? "Target not found - "
+		: rc == -EINVAL ? "Bad Request - "
+				: "",
+		err->text);
+
+	resource_fail(request, rc, text);
+}
+
+static void users_reply_value(struct resource_request *request, const char *name, const char *text)
+{
+	json *value = json_new_object();
+
+	json_set_str(value, "value", text);
+	resource_reply_about(request, "", name, value);
+}
+
+/* ---- reading ---- */
+
+static void users_emit_item(struct resource_request *request, const struct db *db, const char *name)
+{
+	(void)db;
+	resource_reply(request, envelope_new_item(name));
+}
+
+static void users_list(struct resource_request *request)
+{
+	CLEANUP(json_freep)
+	json *list = accounts_names(request->database->accounts, users_kind(request));
+	CLEANUP(freep) const char **names = xcalloc(json_count(list) + 1, sizeof(*names));
+	const json *it;
+	size_t n = 0;
+
+	json_foreach(it, list) names[n++] = json_text(it);
+	resource_stream(request, names, n, users_emit_item);
+}
+
+void resource_read_account(struct resource_request *request)
+{
+	CLEANUP(json_wipep) json *record = NULL;
+	struct err err = {""};
+	int64_t revision;
+	int rc;
+
+	if (!resource_db(request))
+		return;
+	if (request->n_parts == 1) {
+		users_list(request);
+		return;
+	}
+	rc = accounts_get(request->database->accounts, users_kind(request), request->scope, &record,
+		&revision, &err);
+	if (rc < 0) {
+		users_fail(request, rc, &err);
+		return;
+	}
+	if (users_kind(request) == ACCOUNT_USER) {
+		json *password = json_new_object();
+
+		json_set_bool(password, "isset", json_get(record, ACCOUNT_HASH) != NULL);
+		resource_reply_about(request, "", "password", password);
+	}
+	users_reply_value(request, "role", json_text(json_get(record, "role")));
+	resource_done(request);
+}
+
+void resource_read_uuid(struct resource_request *request)
+{
+	const char *uuid;
+
+	if (!resource_db(request))
+		return;
+	uuid = accounts_uuid(request->database->accounts, NULL);
+	if (!uuid) {
+		resource_fail(request, -ENOENT,
+			"Target not found - the site has no UUID yet (collective hardware enable "
+			"gives it one)");
+		return;
+	}
+	users_reply_value(request, "uuid", uuid);
+	resource_done(request);
+}
+
+/* ---- changing ---- */
+
+static void users_on_written(int rc, const char *why, struct plan *plan, void *arg)
+{
+	struct resource_request *request = arg;
+
+	(void)plan;
+	request->write = NULL;
+	if (rc < 0) {
+		resource_fail(request, -EIO, why);
+	} else if (request->serve == resource_change_uuid) {
+		resource_read_uuid(request);
+	} else if (text_eq(request->operation, "delete")) {
+		resource_reply_about(request, "", "deleted", json_new_str(request->scope));
+		resource_done(request);
+	} else {
+		resource_read_account(request);
+	}
+}
+
+/* rc and err: of adding to the change, which is taken. */
+static void users_write(struct resource_request *request, struct accounts_change *change, int rc,
+	const struct err *err)
+{
+	if (rc < 0) {
+		accounts_change_free(change);
+		users_fail(request, rc, err);
+		return;
+	}
+	request->write = request->database->write(
+		accounts_change_plan(change), users_on_written, request, request->database->arg);
+}
+
+/* hash: for the parameter "password"; NULL: that is missing, or null. */
+static void users_change(struct resource_request *request, const char *hash)
+{
+	CLEANUP(json_wipep) json *attributes = json_new_object();
+	struct accounts_change *change = accounts_change_new(request->database->accounts);
+	bool create = text_eq(request->operation, "create");
+	const char *name =
+		create ? json_text(json_get(request->parameters, "name")) : request->scope;
+	struct err err = {""};
+	const json *it;
+	int rc;
+
+	json_foreach(it, request->parameters)
+	{
+		if (text_eq(json_name(it), "password") && users_kind(request) == ACCOUNT_USER)
+			json_set_str(attributes, ACCOUNT_HASH, hash);
+		else
+			json_set(attributes, json_name(it), json_clone(it));
+	}
+	rc = accounts_change_add(change, users_kind(request), name,
+		create					? ACCOUNT_CREATE
+		: text_eq(request->operation, "update") ? ACCOUNT_UPDATE
+							: ACCOUNT_DELETE,
+		attributes, &err);
+	users_write(request, change, rc, &err);
+}
+
+static int users_hash_run(void *data, struct err *err)
+{
+	struct hashing *hashing = data;
+
+	return account_hash(hashing->password, &hashing->hash, err);
+}
+
+static void users_hash_drop(void *data)
+{
+	struct hashing *hashing = data;
+
+	secret_free(hashing->password);
+	secret_free(hashing->hash);
+	free(hashing);
+}
+
+static void users_on_hashed(int rc, const char *why, void *arg)
+{
+	struct hashing *hashing = arg;
+
+	hashing->request->hashing = NULL;
+	if (rc < 0)
+		resource_fail(hashing->request, -EIO, why);
+	else
+		users_change(hashing->request, hashing->hash);
+}
+
+static int users_check_parameters(const struct resource_request *request, struct err *err)
+{
+	const json *parameters = request->parameters;
+	const json *password = json_at(parameters, "password");
+
+	if (!text_eq(request->operation, "delete") && json_count(parameters) == 0)
+		return err_set(err, -EINVAL, "no request data provided");
+	if (text_eq(request->operation, "create") &&
+		(!json_text(json_get(parameters, "name")) || !json_at(parameters, "role")))
+		return err_set(err, -EINVAL, "Missing user name or role");
+	if (password &&
+		(!json_text(password) || strlen(json_text(password)) > ACCOUNT_PASSWORD_MAX))
+		return err_set(err, -EINVAL, "password must be a text of at most %d bytes",
+			ACCOUNT_PASSWORD_MAX);
+	return 0;
+}
+
+void resource_change_account(struct resource_request *request)
+{
+	const char *password = json_text(json_get(request->parameters, "password"));
+	struct hashing *hashing;
+	struct err err = {""};
+
+	if (!resource_db(request))
+		return;
+	if (users_check_parameters(request, &err) < 0) {
+		users_fail(request, -EINVAL, &err);
+		return;
+	}
+	if (!password) {
+		users_change(request, NULL);
+		return;
+	}
+	hashing = xcalloc(1, sizeof(*hashing));
+	*hashing = (struct hashing){.request = request, .password = xstrdup(password)};
+	request->hashing = worker_submit(request->database->worker, users_hash_run, hashing,
+		users_hash_drop, users_on_hashed, hashing);
+}
+
+/* Upstream reads the file itself. The agent does not: that folder is often on NFS, where a read may never end. */
+void resource_change_uuid(struct resource_request *request)
+{
+	const char *uuid = json_text(json_get(request->parameters, "uuid"));
+	struct accounts_change *change;
+	struct err err = {""};
+	int rc;
+
+	if (!resource_db(request))
+		return;
+	change = accounts_change_new(request->database->accounts);
+	rc = uuid ? accounts_change_uuid(change, uuid, true, &err)
+		  : err_set(&err, -EINVAL,
+			    "name the UUID: confetty set /uuid uuid=$(cat " SITE_UUID ")");
+	users_write(request, change, rc, &err);
+}
