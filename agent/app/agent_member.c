@@ -62,6 +62,7 @@ static void agent_update_consoles(struct agent *agent)
 	if (member_removed(member))
 		hardware_drop_nodes(agent->parts.hardware);
 	member_fence(member, &fence);
+	hardware_set_quorum(agent->parts.hardware, member_quorum(member));
 	if (fence.may_write || fence.moving)
 		hardware_set_consoles(agent->parts.hardware, !guard_lost(agent->parts.guard));
 	else if (fence.why_not && !member_starting(member) &&

@@ -55,6 +55,7 @@ struct api_conn {
 	unsigned messages; /* handled so far */
 	unsigned tries;	   /* messages that a peer without access may still send */
 	bool broken;	   /* the pump will free the connection */
+	bool deploys;	   /* the client has set deployment.pendingprofile */
 	bool closing;	   /* the last answer is being sent */
 };
 

@@ -1,7 +1,8 @@
 /*
  * Every path below a node or a noderange that resources.c has no row for goes to the nodes' managers, and so does
  * everything below some paths that are about no node (`own`). The tables here say what is listed, what members of
- * api.read_group may read, and what does not work yet.
+ * api.read_group may read, and what needs a confluent that follows. That one has all nodes, so it gets what does not
+ * depend on a manager: the polls of a deployment then reach the confluent that has begun it.
  *
  * A refusal is an error for each node, in the form in which confluent reports a node that fails:
  *
@@ -18,6 +19,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "api/conn.h"
 #include "api/resource_request.h"
 #include "base/buf.h"
 #include "base/macros.h"
@@ -29,39 +31,47 @@
 
 #define NOT_IMPLEMENTED 501
 
+#define NOT_FOLLOWING                                                                              \
+	"needs a confluent that follows collectived, and the one on this server does not: repeat " \
+	"'collective hardware enable' here"
+
 /* What can be below a node or a noderange. Other names go to the managers, too. */
 static const struct hardware_path {
-	const char *name;    /* as in listings: '/' at the end means that there is more below it */
-	const char *next;    /* only with this part after it; NULL: any */
-	bool readable;	     /* may members of api.read_group retrieve it? */
-	const char *missing; /* does not work yet; NULL: it does */
+	const char *name; /* as in listings: '/' at the end means that there is more below it */
+	bool readable;	  /* may members of api.read_group retrieve it? */
+	bool deploys;	  /* only a confluent that follows serves it, for any node */
 } hardware[] = {
-	{"boot/", NULL, true},
-	{"configuration/", NULL, false},
-	{"console/", "ikvm", false, "video consoles"},
-	{"console/", NULL, false},
-	{"deployment/", NULL, false, "OS deployment"},
-	{"description", NULL, true},
-	{"events/", NULL, true},
-	{"health/", NULL, true},
-	{"identify", NULL, true},
-	{"inventory/", NULL, true},
-	{"layout", NULL, false},
-	{"media/", NULL, false},
-	{"power/", NULL, true},
-	{"sensors/", NULL, true},
-	{"shell/", NULL, false},
-	{"support/", NULL, false},
+	{"boot/", true},
+	{"configuration/", false},
+	{"console/", false},
+	{"deployment/", false, true},
+	{"description", true},
+	{"events/", true},
+	{"health/", true},
+	{"identify", true},
+	{"inventory/", true},
+	{"layout", false},
+	{"media/", false},
+	{"power/", true},
+	{"sensors/", true},
+	{"shell/", false},
+	{"support/", false},
+};
+
+/* Below deployment/ of a node, beside what the agent serves itself. */
+static const struct hardware_path deployment[] = {
+	{"ident_image", false, true},
+	{"remote_config/", false, true},
 };
 
 /* Paths that are about the member that is asked, not about nodes. */
 static const struct hardware_path own[] = {
-	{"deployment/", NULL, false, "OS deployment"},
-	{"discovery/", NULL, false},
-	{"events/", NULL, false},
-	{"networking/", NULL, false},
-	{"staging/", NULL, false},
-	{"storage/", NULL, false},
+	{"deployment/", false, true},
+	{"discovery/", false},
+	{"events/", false},
+	{"networking/", false},
+	{"staging/", false},
+	{"storage/", false},
 };
 
 /* The paths below a node that only the agent serves: a program has a copy of the attributes at most. */
@@ -74,10 +84,7 @@ static const struct hardware_path *hardware_find(const struct resource_request *
 	for (size_t i = 0; i < n && part < request->n_parts; i++) {
 		const char *rest = text_after(table[i].name, request->parts[part]);
 
-		if (!rest || (*rest && !text_eq(rest, "/")))
-			continue;
-		if (!table[i].next || (part + 1 < request->n_parts &&
-					      text_eq(request->parts[part + 1], table[i].next)))
+		if (rest && (!*rest || text_eq(rest, "/")))
 			return &table[i];
 	}
 	return NULL;
@@ -101,10 +108,10 @@ bool resource_is_hardware(const struct resource_request *request)
 }
 
 static void hardware_list(
-	struct resource_request *request, const struct hardware_path *table, size_t n)
+	struct resource_request *request, const struct hardware_path *table, size_t n, bool deploys)
 {
 	for (size_t i = 0; i < n; i++) {
-		if (!table[i].missing)
+		if (deploys || !table[i].deploys)
 			resource_reply(request, envelope_new_item(table[i].name));
 	}
 }
@@ -114,9 +121,13 @@ void resource_reply_hardware_items(struct resource_request *request)
 	if (!request->hardware || request->about_group)
 		return;
 	if (!request->n_parts)
-		hardware_list(request, own, ARRAY_SIZE(own));
+		hardware_list(request, own, ARRAY_SIZE(own), request->hardware->follows);
+	/* resources.c lists deployment/ of a node */
 	if (request->n_parts == 2)
-		hardware_list(request, hardware, ARRAY_SIZE(hardware));
+		hardware_list(request, hardware, ARRAY_SIZE(hardware), false);
+	if (request->n_parts == 3 && text_eq(request->parts[2], "deployment"))
+		hardware_list(
+			request, deployment, ARRAY_SIZE(deployment), request->hardware->follows);
 }
 
 /* ---- refusals ---- */
@@ -132,14 +143,44 @@ static bool hardware_is_forbidden(
 	       json_count(request->parameters);
 }
 
+/* The path is this one below a node or a noderange. */
+static bool hardware_path_is(
+	const struct resource_request *request, const char *first, const char *second)
+{
+	return request->n_parts == 4 && text_eq(request->parts[2], first) &&
+	       text_eq(request->parts[3], second);
+}
+
+void api_hardware_note_change(struct api_request *req, const json *parameters)
+{
+	const char *profile = json_text(json_get(parameters, "deployment.pendingprofile"));
+
+	if (profile && *profile && req->conn)
+		req->conn->deploys = true;
+}
+
+/* nodedeploy ignores errors while it arms a node. The choice of the boot device is the first step whose error it shows,
+ * and it does not reset the node then. */
+static bool hardware_boots_to_deploy(const struct resource_request *request)
+{
+	return request->req->conn && request->req->conn->deploys &&
+	       hardware_path_is(request, "boot", "nextdevice") &&
+	       text_eq(request->operation, "update");
+}
+
 /* Why nobody can serve the request; false: somebody can. */
-static bool hardware_is_missing(
-	const struct resource_request *request, const struct hardware_path *path, struct err *ret)
+static bool hardware_is_missing(const struct resource_request *request, struct err *ret)
 {
 	if (!request->hardware)
 		err_set(ret, 0, "this server has no access to the hardware of nodes");
-	else if (path && path->missing)
-		err_set(ret, 0, "%s: collectived does not pass that on yet", path->missing);
+	else if (!request->hardware->follows && hardware_boots_to_deploy(request))
+		err_set(ret, 0,
+			"OS deployment " NOT_FOLLOWING ", or disarm the node with nodedeploy -c");
+	else if (hardware_path_is(request, "console", "ikvm") &&
+		 text_eq(json_text(json_get(request->parameters, "method")), "unix"))
+		err_set(ret, 0,
+			"a video console can't be opened through a local socket, which only "
+			"confluent itself would see: use the web interface");
 	else
 		return false;
 	return true;
@@ -227,19 +268,22 @@ void api_hardware_parts_free(struct api_hardware_part *parts, size_t n)
 	free(parts);
 }
 
-static void hardware_hand_over(
-	struct resource_request *request, const struct db *db, const struct bitset *nodes)
+/* here: to this member's program, whoever manages the nodes. Its answer does not name them. */
+static void hardware_hand_over(struct resource_request *request, const struct db *db,
+	const struct bitset *nodes, bool here)
 {
 	const struct api_hardware *server = request->hardware;
 	const struct api_database *database = request->database;
 	const struct noderange_source source = db_noderange_source(db);
 	struct api_hardware_request ret = {
-		.operation = request->operation, .by_node = request->by_node};
+		.operation = request->operation, .by_node = request->by_node && !here};
 	const char *alone = database->alone ? database->alone(database->arg) : NULL;
 	CLEANUP(freep) struct managed *all = xcalloc(bitset_count(nodes) + 1, sizeof(*all));
 	size_t n = 0;
 	uint32_t node;
 
+	if (here)
+		alone = server->name;
 	/* brings the index up to date for these nodes, before any of its texts is used */
 	bitset_foreach(node, nodes)(void) db_managed_is(db, node, "");
 	bitset_foreach(node, nodes) all[n++] =
@@ -254,9 +298,8 @@ static void hardware_hand_over(
 	if (ret.n > 1 && text_eq(request->parts[2], "layout")) {
 		api_hardware_parts_free(ret.parts, ret.n);
 		err_set(&request->refusal, 0,
-			"collectived can't join the layouts of several managers yet: ask for the "
-			"nodes of "
-			"one manager");
+			"a layout of the nodes of several managers " NOT_FOLLOWING
+			", or ask for the nodes of one manager");
 		hardware_refuse(request, db, nodes);
 		return;
 	}
@@ -274,14 +317,11 @@ void resource_own(struct resource_request *request)
 
 	if (hardware_is_forbidden(request, path)) {
 		resource_fail(request, -EACCES, "Forbidden");
-	} else if (hardware_is_missing(request, path, &request->refusal)) {
-		hardware_refuse(request, NULL, NULL);
-	} else if (json_get(request->parameters, "node")) {
+	} else if (!server->follows && path->deploys) {
+		resource_fail(request, -ENOSYS, "OS deployment " NOT_FOLLOWING);
+	} else if (!server->follows && json_get(request->parameters, "node")) {
 		/* the program would keep the node for itself */
-		resource_fail(request, -ENOSYS,
-			"assigning what was discovered: collectived does not pass that on yet; "
-			"create "
-			"the node with nodedefine");
+		resource_fail(request, -ENOSYS, "assigning what was discovered " NOT_FOLLOWING);
 	} else {
 		ret.parts = xcalloc(1, sizeof(*ret.parts));
 		ret.req = resource_hand_over(request);
@@ -294,6 +334,8 @@ void resource_hardware(struct resource_request *request)
 	CLEANUP(bitset_done) struct bitset nodes = BITSET_INIT;
 	const struct hardware_path *path =
 		hardware_find(request, 2, hardware, ARRAY_SIZE(hardware));
+	const bool follows = request->hardware && request->hardware->follows;
+	const bool deploys = path && path->deploys;
 	const struct db *db;
 
 	if (hardware_is_forbidden(request, path)) {
@@ -303,10 +345,14 @@ void resource_hardware(struct resource_request *request)
 	db = resource_db(request);
 	if (!db || !resource_nodes(request, db, &nodes))
 		return;
-	if (hardware_is_missing(request, path, &request->refusal))
+	if (hardware_is_missing(request, &request->refusal))
 		hardware_refuse(request, db, &nodes);
+	else if (deploys && !follows)
+		/* for the whole request, since nodeapply shows no errors of single nodes */
+		resource_fail(request, -ENOSYS, "OS deployment " NOT_FOLLOWING);
 	else if (bitset_count(&nodes) == 0)
 		resource_done(request);
 	else
-		hardware_hand_over(request, db, &nodes);
+		hardware_hand_over(request, db, &nodes,
+			follows && (deploys || text_eq(request->parts[2], "layout")));
 }

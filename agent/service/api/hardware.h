@@ -31,8 +31,12 @@ struct api_hardware {
 	/* Serves the request and ends it, now or later. Frees the parts with api_hardware_parts_free(). */
 	void (*serve)(struct api_hardware_request *request, void *arg);
 	void *arg;
+	const char *name; /* of this member */
+	bool follows;	  /* its program is a confluent that follows the agent, and has all nodes */
 };
 
 void api_hardware_parts_free(struct api_hardware_part *parts, size_t n);
+/* For a change of attributes: remembers whether the client orders a deployment with it. */
+void api_hardware_note_change(struct api_request *req, const json *parameters);
 
 #endif

@@ -318,6 +318,7 @@ void resource_change(struct resource_request *request)
 			return;
 		}
 	}
+	api_hardware_note_change(request->req, request->parameters);
 	if (!request->pieces)
 		request->pieces = plan_pieces_new();
 	rc = write_make_plan(request, db, argument, &changes, &plan, &err);

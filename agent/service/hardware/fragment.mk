@@ -11,7 +11,7 @@ agent_libagent_a_SOURCES += \
 	%D%/hardware.c %D%/hardware.h \
 	%D%/lines.c %D%/lines.h \
 	%D%/program.c %D%/program.h \
-	%D%/program_private.h %D%/program_probe.c \
+	%D%/program_console.c %D%/program_private.h %D%/program_probe.c \
 	%D%/relay.c %D%/relay.h \
 	%D%/serve.c %D%/serve.h \
 	%D%/session.c %D%/session.h \

@@ -5,6 +5,7 @@
 
 #include "api/database.h"
 #include "base/mem.h"
+#include "base/text.h"
 #include "conf/conf.h"
 #include "hardware/feed.h"
 #include "hardware/relay.h"
@@ -22,6 +23,8 @@ struct hardware {
 	struct serve serve;
 	struct relay *relay;
 	struct supply supply;
+	bool quorum;
+	bool closed; /* the program may have no consoles */
 };
 
 static bool hardware_on_manager(const char *node, char ret[NAME_MAX_LEN + 1], void *arg)
@@ -41,6 +44,26 @@ static bool hardware_on_manager(const char *node, char ret[NAME_MAX_LEN + 1], vo
 		return false;
 	snprintf(ret, NAME_MAX_LEN + 1, "%s", db_managed_text(db, number));
 	return true;
+}
+
+static bool hardware_on_quorum(void *arg)
+{
+	const struct hardware *hardware = arg;
+
+	return hardware->quorum;
+}
+
+/* A program that is fed loses a node that gets another manager. One that follows keeps it, and would pass its console on. */
+static enum program_console hardware_on_console(const char *node, void *arg)
+{
+	const struct hardware *hardware = arg;
+	char manager[NAME_MAX_LEN + 1];
+
+	if (hardware->config.supply_new && (!hardware_on_manager(node, manager, arg) ||
+						   !text_eq(manager, hardware->config.name)))
+		return PROGRAM_CONSOLE_ELSEWHERE;
+	return hardware->closed && !hardware->quorum ? PROGRAM_CONSOLE_NO_QUORUM
+						     : PROGRAM_CONSOLE_HERE;
 }
 
 /* ---- the supply of nodes ---- */
@@ -98,11 +121,19 @@ static void hardware_start_supply(struct hardware *hardware)
 void hardware_changed(struct hardware *hardware)
 {
 	hardware->supply.changed(hardware->supply.self);
+	program_consoles_changed(hardware->program);
 }
 
 void hardware_set_consoles(struct hardware *hardware, bool consoles)
 {
 	hardware->supply.set_consoles(hardware->supply.self, consoles);
+	hardware->closed = !consoles;
+	program_consoles_changed(hardware->program);
+}
+
+void hardware_set_quorum(struct hardware *hardware, bool quorum)
+{
+	hardware->quorum = quorum;
 }
 
 void hardware_drop_nodes(struct hardware *hardware)
@@ -123,12 +154,15 @@ struct hardware *hardware_new(const struct hardware_config *config)
 	struct relay_config relay = {
 		.backend = {.loop = config->loop, .name = config->name, .channel = config->channel},
 		.patience = usec_add(config->conf->member.ttl, TAKEOVER_MAX),
+		.follows = config->supply_new != NULL,
 		.manager = hardware_on_manager,
+		.quorum = hardware_on_quorum,
 		.arg = hardware,
 	};
 
 	hardware->config = *config;
 	hardware->program = program_new(config->loop, config->conf->hardware.socket);
+	program_judge_consoles(hardware->program, hardware_on_console, hardware);
 	serve_init(
 		&hardware->serve, config->loop, hardware->program, config->conf->paths.state_dir);
 	relay.backend.program = hardware->program;

@@ -44,6 +44,8 @@ void hardware_free(struct hardware *hardware);
 const struct api_hardware *hardware_api(const struct hardware *hardware);
 /* Call it after each change of the database, or of its age. */
 void hardware_changed(struct hardware *hardware);
+/* For messages to the users of consoles. */
+void hardware_set_quorum(struct hardware *hardware, bool quorum);
 /* Says whether this member's lease allows the program to have consoles; see struct supply. */
 void hardware_set_consoles(struct hardware *hardware, bool consoles);
 /* This server is no member any more: the program loses its nodes. */

@@ -202,6 +202,17 @@ static int program_conn_greeted(struct program_conn *c, const struct frame *fram
 	return rc < 0 ? err_set(err, rc, "the program for hardware takes no requests") : 0;
 }
 
+bool program_conn_pass(struct program_conn *c, const struct frame *frame)
+{
+	c->busy = true;
+	c->ops.frame(frame, c->arg);
+	c->busy = false;
+	if (!c->freed)
+		return !c->failed;
+	free(c);
+	return false;
+}
+
 /* False: the connection was freed, or has failed. */
 static bool program_conn_deliver(struct program_conn *c, const struct frame *frame)
 {
@@ -215,13 +226,8 @@ static bool program_conn_deliver(struct program_conn *c, const struct frame *fra
 			program_conn_fail(c, rc, err.text);
 		return rc == 0;
 	}
-	c->busy = true;
-	c->ops.frame(frame, c->arg);
-	c->busy = false;
-	if (!c->freed)
-		return !c->failed;
-	free(c);
-	return false;
+	program_session_answered(c, frame);
+	return program_conn_pass(c, frame);
 }
 
 static void program_conn_on_readable(struct buf *received, void *arg)
@@ -372,6 +378,7 @@ void program_conn_free(struct program_conn *c)
 	loop_timer_free(c->timer);
 	loop_timer_free(c->hold);
 	free(c->held);
+	program_session_free(c->session);
 	stream_free(c->stream);
 	while ((early = list_first(&c->early, struct program_early, link)))
 		program_early_free(c, early);
@@ -390,6 +397,7 @@ static int program_conn_check(
 {
 	CLEANUP(json_wipep) json *message = NULL;
 	struct envelope e;
+	int rc = 0;
 
 	if (c->client.feeds)
 		return 0;
@@ -399,10 +407,15 @@ static int program_conn_check(
 	/* a parameter could name a file or an address that the program opens with its own rights */
 	if (!c->client.may_change && (!text_eq(e.operation, "retrieve") || json_count(e.body)))
 		return err_set(err, -EACCES, "Forbidden");
-	if (!text_eq(e.operation, "retrieve"))
+	if (text_eq(e.operation, "stop"))
+		program_session_free(TAKE(c->session));
+	if (text_eq(e.operation, "start"))
+		rc = program_session_start(c, &e, err);
+	else if (!text_eq(e.operation, "retrieve"))
 		asked_log(&e, c->client.name);
-	program_conn_hold(c, e.path);
-	return 0;
+	if (rc == 0)
+		program_conn_hold(c, e.path);
+	return rc;
 }
 
 int program_conn_send(

@@ -59,12 +59,23 @@ void program_hold(struct program *program, program_wait_fn *wait, void *arg);
 /* Asks again for the requests that are held back. */
 void program_release(struct program *program);
 
+enum program_console {
+	PROGRAM_CONSOLE_HERE,
+	PROGRAM_CONSOLE_NO_QUORUM,
+	PROGRAM_CONSOLE_ELSEWHERE, /* the program has the node, but another member manages it */
+};
+typedef enum program_console program_console_fn(const char *node, void *arg);
+/* Consoles are refused, ended or explained to their users accordingly. */
+void program_judge_consoles(struct program *program, program_console_fn *console, void *arg);
+/* Asks again for the consoles that are open. */
+void program_consoles_changed(struct program *program);
+
 /* Never fails at once: `closed` tells why there is no connection. Copies client. */
 struct program_conn *program_conn_new(struct program *program, const struct program_client *client,
 	const struct program_ops *ops, void *arg);
 void program_conn_free(struct program_conn *conn); /* NULL is fine */
 /* -EACCES: the client may not ask for this; nothing was sent. -ENOBUFS: too much is queued. -EPIPE: the connection has
- * ended. */
+ * ended. -EREMOTE, -EAGAIN: the console can't be started here now. */
 int program_conn_send(struct program_conn *conn, enum frame_type type, const void *body, size_t len,
 	struct err *err) MUST_CHECK;
 /* Passes an open file. announcement: {"filename":…,"mode":…}; later requests on this connection name the file so. fd

@@ -1,4 +1,4 @@
-/* Shared by program.c, which has the connections, and program_probe.c, which notices a program that hangs. */
+/* Shared by program.c, which has the connections, program_console.c and program_probe.c. */
 #ifndef HARDWARE_PROGRAM_PRIVATE_H
 #define HARDWARE_PROGRAM_PRIVATE_H
 
@@ -6,6 +6,9 @@
 #include "hardware/program.h"
 
 #define PROBE_PERIOD (5 * USEC_PER_SEC)
+
+struct envelope;
+struct program_session;
 
 enum program_state { CONNECTING, GREETING, OPEN };
 
@@ -22,6 +25,8 @@ struct program {
 	bool loading;	 /* see program_set_loading() */
 	program_wait_fn *wait;
 	void *wait_arg;
+	program_console_fn *console;
+	void *console_arg;
 };
 
 struct program_conn {
@@ -37,6 +42,7 @@ struct program_conn {
 	char *held;		  /* the path of the request that is held back; NULL: none is */
 	struct loop_timer *hold;  /* until when */
 	struct loop_timer *timer; /* tries to connect again, or reports the failure */
+	struct program_session *session; /* NULL: none was started */
 	usec_t since;
 	unsigned greetings;
 	bool paused;
@@ -52,5 +58,16 @@ struct program_conn *program_conn_make(
 	struct program *program, const struct program_ops *ops, void *arg);
 /* `closed` is called from the loop. */
 void program_conn_fail(struct program_conn *c, int rc, const char *why);
+/* Gives the frame to the connection's user. False: the connection was freed, or has failed. */
+bool program_conn_pass(struct program_conn *c, const struct frame *frame);
+
+/* ---- program_console.c ---- */
+
+/* Before a `start` is sent. */
+int program_session_start(
+	struct program_conn *c, const struct envelope *e, struct err *err) MUST_CHECK;
+/* With each frame of the program. */
+void program_session_answered(struct program_conn *c, const struct frame *frame);
+void program_session_free(struct program_session *session); /* NULL is fine */
 
 #endif

@@ -400,7 +400,10 @@ struct relay *relay_new(const struct relay_config *config)
 	list_init(&relay->requests);
 	list_init(&relay->sessions);
 	list_init(&relay->lines);
-	relay->api = (struct api_hardware){.serve = relay_serve, .arg = relay};
+	relay->api = (struct api_hardware){.serve = relay_serve,
+		.arg = relay,
+		.name = config->backend.name,
+		.follows = config->follows};
 	return relay;
 }
 

@@ -22,10 +22,13 @@ struct relay;
 
 struct relay_config {
 	struct backend_env backend;
+	bool follows; /* see struct api_hardware */
 	/* How long a console is waited for while its node may be getting another manager. */
 	usec_t patience;
 	/* The present manager of a node. False: it has none, or there is no such node. */
 	bool (*manager)(const char *node, char ret[NAME_MAX_LEN + 1], void *arg);
+	/* Whether this member has quorum; NULL: always. */
+	bool (*quorum)(void *arg);
 	void *arg;
 };
 

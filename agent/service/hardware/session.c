@@ -82,10 +82,15 @@ static void session_try_again(struct session *s, const char *why)
 	if (s->line)
 		line_free(TAKE(s->line));
 	s->state = WAITING;
-	if (loop_now(s->config->backend.loop) < s->until)
+	if (loop_now(s->config->backend.loop) < s->until) {
 		loop_timer_after(s->retry, RETRY);
-	else
-		session_fail(s, text.text);
+		return;
+	}
+	/* the node may have another manager by now */
+	if (s->config->quorum && !s->config->quorum(s->config->arg) &&
+		!strstr(text.text, "no quorum"))
+		err_wrap(&text, 0, "%s has no quorum", s->config->backend.name);
+	session_fail(s, text.text);
 }
 
 /* ---- frames ---- */

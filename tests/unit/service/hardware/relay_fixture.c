@@ -25,9 +25,10 @@ static bool on_manager(const char *node, char ret[NAME_MAX_LEN + 1], void *arg U
 	return *ret != '\0';
 }
 
-void relay_set_up(void)
+static void set_up(bool follows)
 {
-	struct relay_config config = {.manager = on_manager, .patience = 2 * USEC_PER_SEC};
+	struct relay_config config = {
+		.follows = follows, .manager = on_manager, .patience = 2 * USEC_PER_SEC};
 	struct channel_config channel = {
 		.name = "mgt1", .version = "0", .collective = "c", .ops = {.find = on_find}};
 
@@ -45,6 +46,16 @@ void relay_set_up(void)
 		.loop = api.loop, .name = "mgt1", .program = rig.program, .channel = rig.channel};
 	rig.relay = relay_new(&config);
 	api_resources_set_hardware(fake.resources, relay_api(rig.relay));
+}
+
+void relay_set_up(void)
+{
+	set_up(false);
+}
+
+void relay_set_up_following(void)
+{
+	set_up(true);
 }
 
 void relay_stop(void)

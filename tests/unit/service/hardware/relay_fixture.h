@@ -19,6 +19,8 @@ struct relay_fixture {
 extern struct relay_fixture rig;
 
 void relay_set_up(void);
+/* The program is a confluent that follows. */
+void relay_set_up_following(void);
 void relay_tear_down(void);
 /* Frees the relay, as when this server leaves its collective. */
 void relay_stop(void);

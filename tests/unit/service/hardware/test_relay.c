@@ -246,22 +246,23 @@ START_TEST(listings_have_what_the_programs_offer)
 }
 END_TEST
 
-START_TEST(what_does_not_work_yet_says_so)
+#define NOT_FOLLOWING                                                                              \
+	" needs a confluent that follows collectived, and the one on this server does not: "       \
+	"repeat 'collective hardware enable' here"
+
+START_TEST(a_member_that_feeds_says_what_it_can_not_do)
 {
 	static const struct conversation conversations[] = {
-		{GET("/noderange/n1-n2/deployment/ident_image"),
-			{NODE("n1", "\"errorcode\":501,\"error\":\"OS deployment: collectived does "
-				    "not "
-				    "pass that on yet\""),
-				NODE("n2", "\"errorcode\":501,\"error\":\"OS deployment: "
-					   "collectived does "
-					   "not pass that on yet\"")}},
-		{GET("/nodes/n1/console/ikvm"),
-			{REFUSED("501", "video consoles: collectived does not pass that on yet")}},
-		{GET("/deployment/profiles/"),
-			{REFUSED("501", "OS deployment: collectived does not pass that on yet")}},
+		{ASK("update", "/noderange/n1-n2/deployment/remote_config/run",
+			 "{\"category\":\"post.d\"}"),
+			{REFUSED("501", "OS deployment" NOT_FOLLOWING)}},
+		{ASK("update", "/nodes/n1/console/ikvm", "{\"method\":\"unix\"}"),
+			{"{\"errorcode\":501,\"error\":\"a video console can't be opened through a "
+			 "local"}},
+		{GET("/deployment/profiles/"), {REFUSED("501", "OS deployment" NOT_FOLLOWING)}},
 		{ASK("update", "/discovery/by-mac/52-54-00-00-00-01", "{\"node\":\"n9\"}"),
-			{"{\"errorcode\":501,\"error\":\"assigning what was discovered"}},
+			{REFUSED("501", "assigning what was discovered" NOT_FOLLOWING)}},
+		{GET("/nodes/n1/deployment/"), {ITEM("lock")}},
 		{GET("/noderange/n1,n3/layout"),
 			{"{\"databynode\":{\"n1\":{\"errorcode\":501,",
 				"{\"databynode\":{\"n3\":{\"errorcode\":501,"}},
@@ -272,6 +273,87 @@ START_TEST(what_does_not_work_yet_says_so)
 
 	fake_talk(&rig.client, conversations, ARRAY_SIZE(conversations));
 	ck_assert_int_eq(program_side.n, 0);
+}
+END_TEST
+
+#define BOOT ASK("update", "/nodes/n1/boot/nextdevice", "{\"nextdevice\":\"network\"}")
+
+/* As nodedeploy does before it boots the node. */
+static void order_deployment(void)
+{
+	bool done = false;
+
+	client_send(&rig.client, ASK("update", "/nodes/n1/attributes/current",
+					 "{\"deployment.pendingprofile\":\"alma9\"}"));
+	while (!done) {
+		CLEANUP(freep) char *frame = client_receive(&rig.client);
+
+		ck_assert_msg(!strstr(frame, "errorcode"), "%s", frame);
+		done = text_eq(frame, DONE);
+	}
+}
+
+START_TEST(a_member_that_feeds_boots_no_node_for_nodedeploy)
+{
+	struct client other;
+
+	order_deployment();
+	client_send(&rig.client, BOOT);
+	expect_start(&rig.client, "{\"errorcode\":501,\"error\":\"OS deployment" NOT_FOLLOWING);
+	client_expect(&rig.client, DONE);
+	client_connect(&other, api.loop, api.path);
+	client_expect_greeting(&other, true);
+	client_send(&other, BOOT);
+	client_expect(fake_program_accept(), BOOT);
+	client_close(&other);
+}
+END_TEST
+
+/* n3 has another manager, n5 has none. */
+START_TEST(deployment_and_discovery_go_to_the_confluent_of_this_member)
+{
+	static const char *const requests[] = {
+		GET("/deployment/profiles/"),
+		ASK("update", "/deployment/profiles/alma9", "{\"updateboot\":1}"),
+		BARE("delete", "/deployment/importing/alma9"),
+		ASK("update", "/discovery/by-mac/52-54-00-00-00-01", "{\"node\":\"n5\"}"),
+		ASK("update", "/noderange/n[1,3,5]/deployment/remote_config/run",
+			"{\"category\":\"post.d\"}"),
+		GET("/nodes/n3/deployment/remote_config/active/n3"),
+		ASK("update", "/nodes/n5/deployment/ident_image", "{\"ident_image\":\"create\"}"),
+		GET("/noderange/n[1,3,5]/layout"),
+		ASK("update", "/nodes/n1/console/ikvm", "{\"method\":\"wss\"}"),
+		BOOT,
+	};
+	static const struct conversation listing = {GET("/nodes/n5/deployment/"),
+		{ITEM("lock"), ITEM("ident_image"), ITEM("remote_config/")}};
+	struct client *there = NULL;
+
+	fake_talk(&rig.client, &listing, 1);
+	order_deployment();
+	for (size_t i = 0; i < ARRAY_SIZE(requests); i++) {
+		client_send(&rig.client, requests[i]);
+		if (!there)
+			there = fake_program_accept();
+		client_expect(there, requests[i]);
+		client_send(there, DONE);
+		client_expect(&rig.client, DONE);
+	}
+}
+END_TEST
+
+START_TEST(an_image_to_import_is_passed_as_a_descriptor)
+{
+	static const char announcement[] = "{\"filename\":\"/root/alma9.iso\",\"mode\":\"rb\"}";
+	static const char create[] =
+		ASK("create", "/deployment/importing/", "{\"filename\":\"/root/alma9.iso\"}");
+	struct client *there;
+
+	pass_file(&rig.client, announcement);
+	client_send(&rig.client, create);
+	there = fake_program_accept();
+	client_expect(there, announcement);
+	client_expect(there, create);
 }
 END_TEST
 
@@ -292,7 +374,13 @@ static Suite *relay_suite(void)
 	tcase_add_test(tc, members_of_the_read_group_may_read_states_only);
 	tcase_add_test(tc, what_is_about_no_node_goes_to_this_members_program);
 	tcase_add_test(tc, listings_have_what_the_programs_offer);
-	tcase_add_test(tc, what_does_not_work_yet_says_so);
+	tcase_add_test(tc, a_member_that_feeds_says_what_it_can_not_do);
+	tcase_add_test(tc, a_member_that_feeds_boots_no_node_for_nodedeploy);
+	suite_add_tcase(suite, tc);
+	tc = tcase_create("following");
+	tcase_add_checked_fixture(tc, relay_set_up_following, relay_tear_down);
+	tcase_add_test(tc, deployment_and_discovery_go_to_the_confluent_of_this_member);
+	tcase_add_test(tc, an_image_to_import_is_passed_as_a_descriptor);
 	suite_add_tcase(suite, tc);
 	return suite;
 }

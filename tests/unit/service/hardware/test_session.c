@@ -3,6 +3,7 @@
 #include <string.h>
 #include <sys/socket.h>
 
+#include "hardware/program.h"
 #include "tests/unit/service/hardware/relay_fixture.h"
 #include "wire/frame.h"
 
@@ -120,6 +121,75 @@ START_TEST(a_client_that_goes_away_ends_its_console)
 }
 END_TEST
 
+static enum program_console verdict;
+
+static enum program_console on_console(const char *node, void *arg UNUSED)
+{
+	ck_assert_str_eq(node, "n1");
+	return verdict;
+}
+
+static void judge(enum program_console console)
+{
+	verdict = console;
+	program_judge_consoles(rig.program, on_console, NULL);
+	program_consoles_changed(rig.program);
+}
+
+START_TEST(a_console_ends_when_a_program_that_keeps_the_node_is_not_its_manager)
+{
+	struct client *there = open_console();
+
+	judge(PROGRAM_CONSOLE_HERE);
+	type(there, "login: ");
+	client_expect(&rig.client, "login: ");
+	judge(PROGRAM_CONSOLE_ELSEWHERE);
+	client_expect_closed(&rig.client);
+	client_expect_closed(there);
+}
+END_TEST
+
+START_TEST(a_console_is_not_started_until_this_member_knows_that_it_is_the_manager)
+{
+	judge(PROGRAM_CONSOLE_ELSEWHERE);
+	client_send(&rig.client, START);
+	loop_turns(api.loop, 20);
+	ck_assert_int_eq(program_side.n, 0);
+	judge(PROGRAM_CONSOLE_HERE);
+	client_expect(fake_program_accept(), START);
+}
+END_TEST
+
+#define NO_QUORUM "no quorum: consoles are closed until it is back (collective show)"
+
+START_TEST(a_new_console_is_refused_without_quorum)
+{
+	static const struct conversation refused = {START, {REFUSED("503", "mgt1: " NO_QUORUM)}};
+
+	judge(PROGRAM_CONSOLE_NO_QUORUM);
+	fake_talk(&rig.client, &refused, 1);
+}
+END_TEST
+
+START_TEST(a_console_that_is_opened_again_stays_without_quorum_and_says_so)
+{
+	static const char again[] =
+		ASK("start", "/nodes/n1/console/session", "{\"skipreplay\":\"True\"}");
+	struct client *there;
+
+	judge(PROGRAM_CONSOLE_NO_QUORUM);
+	client_send(&rig.client, again);
+	there = fake_program_accept();
+	client_expect(there, again);
+	client_send(there, "{\"started\":1}");
+	client_expect(&rig.client, "{\"started\":1}");
+	client_expect(&rig.client, "\r\n[" NO_QUORUM "]\r\n");
+	judge(PROGRAM_CONSOLE_HERE);
+	type(there, "login: ");
+	client_expect(&rig.client, "login: ");
+}
+END_TEST
+
 static Suite *session_suite(void)
 {
 	Suite *suite = suite_create("consoles");
@@ -132,6 +202,10 @@ static Suite *session_suite(void)
 	tcase_add_test(tc, a_refused_start_leaves_the_connection_usable);
 	tcase_add_test(tc, an_unreachable_manager_is_an_error_after_some_time);
 	tcase_add_test(tc, a_client_that_goes_away_ends_its_console);
+	tcase_add_test(tc, a_console_ends_when_a_program_that_keeps_the_node_is_not_its_manager);
+	tcase_add_test(tc, a_console_is_not_started_until_this_member_knows_that_it_is_the_manager);
+	tcase_add_test(tc, a_new_console_is_refused_without_quorum);
+	tcase_add_test(tc, a_console_that_is_opened_again_stays_without_quorum_and_says_so);
 	suite_add_tcase(suite, tc);
 	return suite;
 }
