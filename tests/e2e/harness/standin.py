@@ -1,11 +1,11 @@
 """A small program in confluent's place: it speaks the protocol of confluent's socket for nodes that exist in its memory
 only. Run as a program: standin.py SOCKET [--any] [--restarts] [--slow SECONDS] [--pace SECONDS] [--large BYTES] [--recorded]
-[--database FILE].
+[--database FILE] [--protocol WORD].
 
 --any: every node exists, without having been created. --slow: each answer takes that long. --pace: so does each of its
 frames. --large: length of a node's event log. --recorded: answers are those of conversations.py, where it has one.
 --database: the nodes are read from the file and written to it, as with a confluent of
-its own.
+its own. --protocol: the version in its greeting.
 A node's power state and what it was told are kept; a console repeats what is typed. What was asked is printed, a request
 a line. --restarts: after `shutdown` it begins anew, empty, as confluent does under systemd."""
 
@@ -156,7 +156,7 @@ class Connection(socketserver.BaseRequestHandler):
 
     def handle(self):
         try:
-            self.send(b"Confluent -- v4 --", TEXT)
+            self.send(f"Confluent -- {self.server.protocol} --".encode(), TEXT)
             self.send({"authpassed": 1})
             while True:
                 (head,) = struct.unpack("!I", self.exactly(4))
@@ -299,12 +299,13 @@ def main():
     parser.add_argument("--large", type=int, default=0)
     parser.add_argument("--recorded", action="store_true")
     parser.add_argument("--database")
+    parser.add_argument("--protocol", default="v4")
     options = parser.parse_args()
     if os.path.exists(options.socket):
         os.remove(options.socket)
     with Server(options.socket, Connection) as server:
         server.nodes = Nodes(options.any, options.database)
-        server.restarts = options.restarts
+        server.restarts, server.protocol = options.restarts, options.protocol
         server.slow, server.pace, server.large = options.slow, options.pace, options.large
         server.recorded = recorded() if options.recorded else {}
         server.serve_forever()
