@@ -37,6 +37,7 @@ struct agent {
 	struct member_parts parts;
 	struct proxies *proxies;
 	struct barrier *barrier;
+	struct apikey_server *apikey;
 	struct member_sockets *member_sockets;
 	/* The arguments of modules that keep pointers to them. */
 	struct local_env local_env;

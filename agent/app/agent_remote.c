@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "api/server.h"
+#include "apikey/apikey.h"
 #include "app/agent_private.h"
 #include "local/peering.h"
 #include "barrier/barrier.h"
@@ -15,6 +16,7 @@
 #include "peers/peers.h"
 #include "conf/conf.h"
 #include "core/roster.h"
+#include "database/database.h"
 #include "hardware/hardware.h"
 #include "identity/identity.h"
 #include "join/join_listener.h"
@@ -142,6 +144,35 @@ void agent_start_remote(struct agent *agent)
 	peering_start(agent->peering);
 }
 
+static const char *agent_write_obstacle(void *arg)
+{
+	const struct agent *agent = arg;
+	struct coord_fence fence;
+
+	member_fence(agent->parts.member, &fence);
+	if (fence.may_write)
+		return NULL;
+	return fence.why_not ? fence.why_not : "this member may not write";
+}
+
+static void agent_on_node(int fd, void *arg)
+{
+	struct agent *agent = arg;
+	const struct apikey_config config = {
+		.loop = agent->rt.loop,
+		.database = database_api(agent->database),
+		.identity = agent->rt.identity,
+		.barrier = agent->barrier,
+		.ttl = agent->rt.conf->member.ttl,
+		.obstacle = agent_write_obstacle,
+		.arg = agent,
+	};
+
+	if (!agent->apikey)
+		agent->apikey = apikey_server_new(&config);
+	apikey_server_accept(agent->apikey, fd);
+}
+
 int agent_open_port(struct agent *agent, struct err *err)
 {
 	const struct join_listener_config config = {
@@ -150,6 +181,7 @@ int agent_open_port(struct agent *agent, struct err *err)
 		.etcd = agent->own_etcd,
 		.channel = agent->parts.channel,
 		.shared = bridge_enabled(agent->rt.conf),
+		.node = agent_on_node,
 		.arg = agent,
 	};
 	struct err why = {""};
@@ -168,5 +200,6 @@ void agent_stop_remote(struct agent *agent)
 		peering_stop(agent->peering);
 	member_sockets_free(TAKE(agent->member_sockets));
 	proxies_free(TAKE(agent->proxies));
+	apikey_server_free(TAKE(agent->apikey));
 	barrier_free(TAKE(agent->barrier));
 }

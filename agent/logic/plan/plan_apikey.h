@@ -1,0 +1,34 @@
+/*
+ * Plans for a node that registers its API key. One unit stores the hash and disarms the node. It compares every key that
+ * the decision was based on, so that of two members that are asked at the same time only one succeeds.
+ */
+#ifndef PLAN_PLAN_APIKEY_H
+#define PLAN_PLAN_APIKEY_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#define APIKEY_HASH   "crypted.selfapikey"
+#define APIKEY_ARMED  "deployment.apiarmed"
+#define APIKEY_SEALED "deployment.sealedapikey"
+#define APIKEY_TOKEN  "secret.selfapiarmtoken"
+
+struct db;
+struct plan;
+
+struct plan_apikey {
+	const char *
+		hash; /* of the new key, checked by the caller; NULL: none, and the sealed key stays */
+	bool disarm;	/* empties APIKEY_ARMED and APIKEY_SEALED */
+	bool use_token; /* APIKEY_TOKEN is used up */
+};
+
+/* Call it with the database that the decision was based on. The plan fails if one of the four attributes of the node
+ * has changed since: decide again then. */
+struct plan *plan_new_apikey(const struct db *db, uint32_t node, const struct plan_apikey *change);
+/* Takes back what plan_new_apikey() with the same arguments has written, but for what others have changed since. It does
+ * nothing unless the node has change->hash. */
+struct plan *plan_new_apikey_rollback(
+	const struct db *db, uint32_t node, const struct plan_apikey *change);
+
+#endif

@@ -1,0 +1,441 @@
+/*
+ * States of a connection:
+ *
+ *     talking -> writing -> barrier -> answered
+ *        | ^
+ *      recheck      a node that is to be refused may have been armed on another member a moment ago
+ *
+ * From `writing` on the connection has a rollback plan, which is submitted if it ends without a delivered answer.
+ */
+#include "config.h"
+#include "apikey/apikey.h"
+
+#include <errno.h>
+#include <linux/sockios.h>
+#include <string.h>
+#include <sys/ioctl.h>
+#include <sys/socket.h>
+#include <unistd.h>
+
+#include "api/database.h"
+#include "apikey/rules.h"
+#include "barrier/barrier.h"
+#include "base/list.h"
+#include "base/log.h"
+#include "base/mem.h"
+#include "base/text.h"
+#include "identity/identity.h"
+#include "io/clock.h"
+#include "io/loop.h"
+#include "io/net.h"
+#include "plan/plan.h"
+
+#define CONNECTIONS_MAX 1024
+#define PER_ADDRESS_MAX 64
+#define WRITES_MAX	3 /* attempts, if the node is changed at the same time */
+#define TALK_TIMEOUT	(10 * USEC_PER_SEC)
+#define CLOSE_TIMEOUT	(5 * USEC_PER_SEC)
+#define RECHECK_DELAY	(300 * USEC_PER_MSEC)
+#define HURRIED_ANSWER	(600 * USEC_PER_MSEC) /* after the request; the installer waits 1 s */
+#define SLOW_MEMORY	(60 * USEC_PER_SEC)
+#define NETWORKS_CACHE	USEC_PER_SEC
+
+enum conn_state { CONN_TALKING, CONN_RECHECK, CONN_WRITING, CONN_BARRIER, CONN_ANSWERED };
+
+struct apikey_server {
+	struct apikey_config config;
+	struct list conns; /* oldest first */
+	struct subnet *local;
+	size_t n_local;
+	usec_t local_expires;
+	usec_t slow_since,
+		slow_until; /* the barrier was too slow for a node, and has not been complete since */
+	struct log_limit refusals, rollbacks;
+};
+
+struct conn {
+	struct list link;
+	struct apikey_server *server;
+	enum conn_state state;
+	int fd;
+	struct loop_io *io; /* NULL: the node has left during the write */
+	struct loop_timer *timer;
+	usec_t accepted, requested;
+	char *peer;
+	struct handshake handshake;
+	unsigned writes;
+	struct api_write *write;
+	struct barrier_wait *wait;
+	struct plan *rollback;
+};
+
+static void conn_free(struct conn *c)
+{
+	const struct api_database *database = c->server->config.database;
+
+	list_del(&c->link);
+	if (c->write)
+		database->forget(c->write, database->arg);
+	barrier_forget(c->wait);
+	plan_free(c->rollback);
+	loop_timer_free(c->timer);
+	loop_io_free(c->io);
+	close(c->fd);
+	free(c->peer);
+	free(c);
+}
+
+static void conn_log(struct conn *c, struct log_limit *limit, const char *what, const char *why)
+{
+	const char *name = *c->handshake.name ? c->handshake.name : "a node";
+	char shown[TEXT_PRINTABLE_MAX];
+	unsigned left_out = 0;
+	bool pass = log_limit_pass(limit, loop_now(c->server->config.loop), &left_out);
+	CLEANUP(freep)
+	char *others = pass && left_out
+			       ? xasprintf(" (%u others since the last such line)", left_out)
+			       : xstrdup("");
+
+	log_line(pass ? LOG_LEVEL_WARNING : LOG_LEVEL_DEBUG, "apikey", "%s at %s %s: %s%s",
+		text_printable(name, strlen(name), shown), c->peer, what, why, others);
+}
+
+static void conn_refuse(struct conn *c, const char *why)
+{
+	conn_log(c, &c->server->refusals, "gets no API key", why);
+	conn_free(c);
+}
+
+/* The socket's buffer is empty whenever it is the server's turn. */
+static bool conn_send(struct conn *c, const void *data, size_t len)
+{
+	return send(c->fd, data, len, MSG_DONTWAIT | MSG_NOSIGNAL) == (ssize_t)len;
+}
+
+/* ---- after the commit ---- */
+
+static void log_disarmed(const char *node, const char *why)
+{
+	log_error("apikey",
+		"%s has no API key, and may be disarmed (%s): run nodeattrib %s " APIKEY_ARMED
+		"=once",
+		node, why, node);
+}
+
+static void on_rolled_back(int rc, const char *why, struct plan *plan UNUSED, void *arg)
+{
+	CLEANUP(freep) char *node = arg;
+
+	if (rc < 0)
+		log_disarmed(node, why);
+}
+
+static void conn_roll_back(struct conn *c, const char *why)
+{
+	const struct api_database *database = c->server->config.database;
+
+	conn_log(c, &c->server->rollbacks, "did not get its API key, which is taken back", why);
+	database->write(
+		TAKE(c->rollback), on_rolled_back, xstrdup(c->handshake.name), database->arg);
+	conn_free(c);
+}
+
+static bool server_is_hurried(const struct apikey_server *s, usec_t now)
+{
+	return now < s->slow_until && now - s->slow_since >= s->config.ttl;
+}
+
+static void server_note_slow(struct apikey_server *s, usec_t since)
+{
+	usec_t now = loop_now(s->config.loop);
+
+	if (now >= s->slow_until)
+		s->slow_since = since;
+	s->slow_until = now + SLOW_MEMORY;
+}
+
+static void conn_answer(struct conn *c)
+{
+	barrier_forget(TAKE(c->wait));
+	if (!conn_send(c, HANDSHAKE_ACCEPTED, sizeof(HANDSHAKE_ACCEPTED) - 1)) {
+		conn_roll_back(c, "it has closed the connection");
+		return;
+	}
+	(void)shutdown(c->fd, SHUT_WR);
+	c->state = CONN_ANSWERED;
+	loop_timer_after(c->timer, CLOSE_TIMEOUT);
+}
+
+/* A node that has given up just before the answer never acknowledges it. reset: some clients end so after reading it,
+ * and a reset acknowledges nothing. */
+static void conn_finish(struct conn *c, bool reset)
+{
+	int unacknowledged = 0; /* the FIN counts as a byte */
+
+	if (!reset && ioctl(c->fd, SIOCOUTQ, &unacknowledged) == 0 && unacknowledged > 1) {
+		conn_roll_back(c, "the answer was lost");
+		return;
+	}
+	log_info("apikey", "%s at %s has registered its API key", c->handshake.name, c->peer);
+	conn_free(c);
+}
+
+static void conn_on_barrier(bool complete, void *arg)
+{
+	struct conn *c = arg;
+
+	c->wait = NULL;
+	if (complete)
+		c->server->slow_until = 0;
+	else
+		server_note_slow(c->server, c->requested);
+	conn_answer(c);
+}
+
+/* ---- deciding and writing ---- */
+
+static void conn_decide(struct conn *c);
+
+static void conn_on_written(int rc, const char *why, struct plan *plan, void *arg)
+{
+	struct conn *c = arg;
+	struct apikey_server *s = c->server;
+	struct plan_outcome outcome;
+
+	c->write = NULL;
+	plan_outcome(plan, &outcome);
+	if (!outcome.applied && !outcome.unknown) {
+		if (rc == -EIO && c->io && c->writes < WRITES_MAX)
+			conn_decide(c);
+		else
+			conn_refuse(c, why);
+	} else if (rc < 0) {
+		/* the rollback does nothing if the key reaches the copy later */
+		log_disarmed(c->handshake.name, why);
+		conn_roll_back(c, why);
+	} else if (!c->io) {
+		conn_roll_back(c, "it did not wait until etcd had stored the key");
+	} else {
+		c->state = CONN_BARRIER;
+		c->wait = barrier_wait(s->config.barrier, outcome.revision, conn_on_barrier, c);
+		if (server_is_hurried(s, loop_now(s->config.loop)))
+			loop_timer_at(c->timer, c->requested + HURRIED_ANSWER);
+	}
+}
+
+static void conn_write(struct conn *c, const struct db *db, const struct rules_result *result)
+{
+	const struct api_database *database = c->server->config.database;
+
+	if (c->writes++ == 0)
+		c->requested = loop_now(c->server->config.loop);
+	c->state = CONN_WRITING;
+	loop_timer_at(c->timer, USEC_NEVER); /* the writer has deadlines */
+	plan_free(c->rollback);
+	c->rollback = plan_new_apikey_rollback(db, result->node, &result->change);
+	c->write = database->write(plan_new_apikey(db, result->node, &result->change),
+		conn_on_written, c, database->arg);
+}
+
+static void conn_challenge(struct conn *c)
+{
+	unsigned char nonce[HANDSHAKE_NONCE_LEN], challenge[HANDSHAKE_CHALLENGE_LEN];
+
+	random_bytes(nonce, sizeof(nonce));
+	handshake_challenge(&c->handshake, nonce, challenge);
+	c->state = CONN_TALKING;
+	loop_timer_at(c->timer, c->accepted + TALK_TIMEOUT);
+	if (!conn_send(c, challenge, sizeof(challenge)))
+		conn_refuse(c, "it has closed the connection");
+}
+
+static int conn_facts(const struct conn *c, struct rules_facts *ret, struct err *err)
+{
+	struct apikey_server *s = c->server;
+	const struct apikey_config *config = &s->config;
+	const char *obstacle = config->obstacle(config->arg);
+	struct api_age age;
+
+	if (obstacle)
+		return err_set(err, -EHOSTDOWN, "%s", obstacle);
+	*ret = (struct rules_facts){.bundle = config->identity->bundle, .wall = clock_wall()};
+	ret->db = config->database->read(&age, err, config->database->arg);
+	if (!ret->db)
+		return -EAGAIN;
+	if (!age.current)
+		return err_set(err, -EAGAIN, "this member's copy of the database is not current");
+	if (!subnet_parse_address(c->peer, &ret->peer))
+		return err_set(err, -ENOTCONN, "it has closed the connection");
+	if (loop_now(config->loop) >= s->local_expires) {
+		free(s->local);
+		s->n_local = subnet_list_local(&s->local);
+		s->local_expires = loop_now(config->loop) + NETWORKS_CACHE;
+	}
+	ret->local = s->local;
+	ret->n_local = s->n_local;
+	return 0;
+}
+
+/* If it fails, the node's next attempt repeats it. */
+static void on_expired(
+	int rc UNUSED, const char *why UNUSED, struct plan *plan UNUSED, void *arg UNUSED)
+{
+}
+
+static void conn_decide(struct conn *c)
+{
+	const struct api_database *database = c->server->config.database;
+	bool complete = c->handshake.state == HANDSHAKE_COMPLETE;
+	enum rules_verdict verdict = RULES_REFUSE;
+	struct rules_result result = {0};
+	struct rules_facts facts = {0};
+
+	if (conn_facts(c, &facts, &result.why) == 0)
+		verdict = rules_decide(&c->handshake, &facts, &result);
+	if (verdict == RULES_GRANT && complete) {
+		conn_write(c, facts.db, &result);
+	} else if (verdict == RULES_GRANT) {
+		conn_challenge(c);
+	} else if (!complete && c->state == CONN_TALKING) {
+		c->state = CONN_RECHECK;
+		loop_timer_after(c->timer, RECHECK_DELAY);
+	} else if (verdict == RULES_SEALED && !complete &&
+		   conn_send(c, result.sealed.data, result.sealed.len)) {
+		conn_free(c);
+	} else {
+		if (verdict == RULES_EXPIRED)
+			database->write(plan_new_apikey(facts.db, result.node, &result.change),
+				on_expired, NULL, database->arg);
+		conn_refuse(c, result.why.text);
+	}
+	buf_done(&result.sealed);
+}
+
+/* ---- events ---- */
+
+/* The node has ended the conversation, or broken its rules. */
+static void conn_lose(struct conn *c, const char *why, bool reset)
+{
+	switch (c->state) {
+	case CONN_TALKING:
+	case CONN_RECHECK:
+		/* without a name it was a test of the port */
+		if (*c->handshake.name)
+			conn_refuse(c, why);
+		else
+			conn_free(c);
+		break;
+	case CONN_WRITING:
+		loop_io_free(TAKE(c->io));
+		break;
+	case CONN_BARRIER:
+		server_note_slow(c->server, c->requested);
+		conn_roll_back(c, "it did not wait until all members' confluents had the key");
+		break;
+	case CONN_ANSWERED:
+		conn_finish(c, reset);
+		break;
+	}
+}
+
+static void conn_on_readable(int events UNUSED, void *arg)
+{
+	struct conn *c = arg;
+	unsigned char data[1024];
+	ssize_t n = recv(c->fd, data, sizeof(data), MSG_DONTWAIT);
+	struct err err = {""};
+
+	if (n < 0 && (errno == EAGAIN || errno == EINTR))
+		return;
+	if (n <= 0)
+		conn_lose(c, "it has closed the connection", n < 0);
+	else if (handshake_feed(&c->handshake, data, (size_t)n, &err) < 0)
+		conn_lose(c, err.text, true);
+	else if (c->handshake.state == HANDSHAKE_DECISION ||
+		 c->handshake.state == HANDSHAKE_COMPLETE)
+		conn_decide(c);
+}
+
+static void conn_on_timer(void *arg)
+{
+	struct conn *c = arg;
+
+	if (c->state == CONN_RECHECK) {
+		conn_decide(c);
+	} else if (c->state == CONN_BARRIER) {
+		server_note_slow(c->server, c->requested);
+		conn_log(c, &c->server->rollbacks, "is answered before all confluents have its key",
+			"a member is too slow or can't be reached: check collective show");
+		conn_answer(c);
+	} else {
+		conn_lose(c, "it did not complete the handshake in time", false);
+	}
+}
+
+/* Keeps the connections from this address, or if it is NULL all, below max. False: all of them have sent their key. */
+static bool server_make_room(struct apikey_server *s, const char *peer, unsigned max)
+{
+	struct conn *c, *oldest = NULL;
+	unsigned count = 0;
+
+	list_foreach (c, &s->conns, link) {
+		if (peer && !text_eq(c->peer, peer))
+			continue;
+		count++;
+		if (!oldest && c->handshake.state != HANDSHAKE_COMPLETE)
+			oldest = c;
+	}
+	if (count >= max && oldest)
+		conn_refuse(oldest, "there are too many connections");
+	return count < max || oldest;
+}
+
+void apikey_server_accept(struct apikey_server *server, int fd)
+{
+	struct loop *loop = server->config.loop;
+	struct conn *c = xcalloc(1, sizeof(*c));
+
+	c->server = server;
+	c->fd = fd;
+	c->peer = net_peer_address(fd);
+	c->accepted = loop_now(loop);
+	if (!server_make_room(server, c->peer, PER_ADDRESS_MAX) ||
+		!server_make_room(server, NULL, CONNECTIONS_MAX)) {
+		conn_refuse(c, "there are too many connections");
+		return;
+	}
+	list_add_tail(&server->conns, &c->link);
+	c->io = loop_io_new(loop, fd, LOOP_READ, conn_on_readable, c);
+	c->timer = loop_timer_new(loop, "API key", conn_on_timer, c);
+	loop_timer_at(c->timer, c->accepted + TALK_TIMEOUT);
+	if (!conn_send(c, HANDSHAKE_GREETING, sizeof(HANDSHAKE_GREETING) - 1))
+		conn_free(c);
+}
+
+/* ---- life ---- */
+
+struct apikey_server *apikey_server_new(const struct apikey_config *config)
+{
+	struct apikey_server *s = xcalloc(1, sizeof(*s));
+
+	s->config = *config;
+	list_init(&s->conns);
+	return s;
+}
+
+void apikey_server_free(struct apikey_server *server)
+{
+	struct conn *c;
+
+	if (!server)
+		return;
+	while ((c = list_first(&server->conns, struct conn, link))) {
+		if (c->state == CONN_BARRIER)
+			(void)conn_send(c, HANDSHAKE_ACCEPTED, sizeof(HANDSHAKE_ACCEPTED) - 1);
+		if (c->state == CONN_WRITING)
+			log_disarmed(c->handshake.name, "the member stops");
+		conn_free(c);
+	}
+	free(server->local);
+	free(server);
+}

@@ -1,0 +1,226 @@
+"""Port 13001 while confluent follows the agent: nodes register their API keys there, beside members and joiners."""
+
+import base64
+import contextlib
+import os
+import socket
+import ssl
+import subprocess
+
+import pytest
+
+from harness.node_key import GREETING, Handshake, Refused, register
+from harness.wait import wait_until
+from harness.wirelab import AGENT_PORT, Lab
+
+FAR, FAR6 = "192.0.2.7", "2001:db8::7"  # reach mgt1, but belong to none of its networks
+
+
+def follow(agent):
+    with open(os.open(agent.path("confluent-master.key"), os.O_CREAT | os.O_WRONLY, 0o600), "wb") as f:
+        f.write(base64.b64encode(os.urandom(32)) + b"\n")
+    agent.config["log"]["level"] = "debug"
+    return agent.start()
+
+
+class FollowingLab(Lab):
+    def agent(self, title, start=True, **kwargs):
+        return follow(super().agent(title, start=False, **kwargs))
+
+
+def on_host(host, line):
+    subprocess.run([*host.enter, *line.split()], check=True)
+
+
+def sysctl(host, name, value):
+    def write():
+        with open("/proc/sys/net/" + name, "w", encoding="ascii") as f:
+            f.write(value)
+    host.run(write)
+
+
+@pytest.fixture(scope="module")
+def members(shared_worlds):
+    shared_worlds.append(FollowingLab(etcds=1))
+    one, two = shared_worlds[-1].collective(2)
+    on_host(one.host, f"ip route add local {FAR} dev lo")
+    on_host(one.host, f"ip route add local {FAR6} dev lo")
+    on_host(one.host, "ip address add fe80::1/64 dev lo")
+    sysctl(one.host, "ipv6/ip_nonlocal_bind", "1")
+    return one, two
+
+
+def ask(member, name, address=None, **kwargs):
+    return register((address or member.host.ip, AGENT_PORT), name, host=member.host, **kwargs)
+
+
+def connect(member, **kwargs):
+    return Handshake((member.host.ip, AGENT_PORT), host=member.host, **kwargs)
+
+
+def stored(member, node, attribute):
+    found = member.world.etcd.get(member.world.key(f"nodes/{node}/{attribute}"))
+    return found.value if found else None
+
+
+def assert_refused(member, name, why, **kwargs):
+    with pytest.raises(Refused) as refusal:
+        ask(member, name, **kwargs)
+    assert refusal.value.sealed is None
+    wait_until(lambda: any(f"apikey: {name} at " in line and why in line for line in member.text.splitlines()), 30,
+               f"{member.title} to log '{why}'")
+
+
+def test_a_node_gets_one_key_from_any_member(members):
+    one, two = members
+    one.run("nodedefine a1 deployment.apiarmed=once deployment.sealedapikey=old")
+    key = register((two.host.ip, AGENT_PORT), "a1", host=one.host)
+    written = [one.world.etcd.get(one.world.key("nodes/a1/" + name))
+               for name in ("crypted.selfapikey", "deployment.apiarmed", "deployment.sealedapikey")]
+    assert [k.value for k in written] == [key, "", ""] and len({k.mod_revision for k in written}) == 1
+    one.knows(written[0].mod_revision)
+    assert_refused(one, "a1", "not armed")
+    assert_refused(two, "unknown", "no such node")
+    one.run("nodeattrib a1 deployment.sealedapikey=tpm")
+    with pytest.raises(Refused) as refusal:
+        ask(one, "a1")
+    assert refusal.value.sealed == "tpm" and stored(one, "a1", "crypted.selfapikey") == key
+    assert one.text.count("warning: apikey:") == 1
+
+
+def test_who_may_ask(members):
+    one, _ = members
+    one.run("nodedefine b1 deployment.apiarmed=continuous")
+    for address in ("127.0.0.1", "::1", "fe80::1%lo"):
+        assert ask(one, "b1", address) == stored(one, "b1", "crypted.selfapikey")
+    far = [{"source": FAR}, {"source": FAR6, "address": "::1"}]
+    for way in far:
+        assert_refused(one, "b1", "not trusted", **way)
+    one.run("nodeattrib b1", "trusted.subnets=192.0.2.0/29, 2001:db8::/32")
+    for way in far:
+        assert ask(one, "b1", **way) == stored(one, "b1", "crypted.selfapikey")
+    one.run("nodedefine b2 secret.selfapiarmtoken=right")
+    assert_refused(one, "b2", "HMAC", source=FAR, token="wrong")
+    assert ask(one, "b2", source=FAR, token="right") == stored(one, "b2", "crypted.selfapikey")
+    assert_refused(one, "b2", "not trusted", source=FAR, token="right")
+
+
+def test_of_members_that_are_asked_at_once_one_hands_out_a_key(members):
+    one, two = members
+    one.run("nodegroupdefine armed deployment.apiarmed=once")
+    one.run("nodedefine c1-c10 deployment.apiarmed=once")
+    one.run("nodedefine c11-c20 groups=armed")
+    two.knows(one.world.etcd.get(one.world.key("nodes/c20/groups")).mod_revision)
+    for node in (f"c{i}" for i in range(1, 21)):
+        keys = []
+        with connect(one) as first, connect(two) as second, connect(one) as third:
+            nonces = {}
+            for handshake in (first, second, third):
+                handshake.send_name(node)
+                nonces[handshake] = handshake.read_nonce()
+            for handshake, nonce in nonces.items():
+                handshake.send_key(nonce)
+            for handshake in nonces:
+                with contextlib.suppress(Refused):
+                    keys.append(handshake.read_answer())
+        assert keys == [stored(one, node, "crypted.selfapikey")]
+
+
+def test_500_nodes_at_once_beside_silent_connections(members):
+    one, _ = members
+    one.run("nodedefine d1-d500 deployment.apiarmed=once")
+    with contextlib.ExitStack() as stack:
+        silent = [stack.enter_context(connect(one, source="127.2.0.1")) for _ in range(65)]
+        assert silent[0].read(len(GREETING)) == GREETING
+        with pytest.raises(Refused):
+            silent[0].read(1)
+        wait_until(lambda: "too many connections" in one.text, 30, "the oldest of an address to be closed")
+        one.stop()  # they all arrive before any is accepted
+        try:
+            nodes = {f"d{i}": stack.enter_context(connect(one, source=f"127.1.{i // 200}.{i % 200 + 1}"))
+                     for i in range(1, 501)}
+        finally:
+            one.cont()
+        for name, handshake in nodes.items():
+            handshake.send_name(name)
+        for handshake in nodes.values():
+            handshake.send_key(handshake.read_nonce())
+        keys = {name: handshake.read_answer() for name, handshake in nodes.items()}
+    assert keys == {k.key.split("/")[-2]: k.value for k in one.world.etcd.list(one.world.key("nodes/d"))
+                    if k.key.endswith("/crypted.selfapikey")}
+
+
+def test_a_node_that_does_not_wait_for_the_barrier_can_ask_again(members):
+    one, two = members
+    one.run("nodedefine e1 deployment.apiarmed=once secret.selfapiarmtoken=token")
+    two.stop()
+    try:
+        with connect(one) as handshake:
+            handshake.send_name("e1", "token")
+            handshake.send_key(handshake.read_nonce())
+            wait_until(lambda: stored(one, "e1", "crypted.selfapikey"), 30, "the key to be stored")
+            handshake.socket.settimeout(0.5)
+            with pytest.raises(socket.timeout):
+                handshake.read_answer()
+        wait_until(lambda: stored(one, "e1", "deployment.apiarmed") == "once", 30, "the rollback")
+        assert stored(one, "e1", "crypted.selfapikey") is None
+    finally:
+        two.cont()
+    assert ask(one, "e1", source=FAR, token="token") == stored(one, "e1", "crypted.selfapikey")
+
+
+def test_an_answer_that_is_lost_is_taken_back(members):
+    one, two = members
+    one.run("nodedefine f1 deployment.apiarmed=once")
+    node = one.world.wire.host("f1")
+    with Handshake((one.host.ip, AGENT_PORT), host=node) as handshake:
+        handshake.send_name("f1")
+        nonce = handshake.read_nonce()
+        one.world.wire.one_way([one.host], [node], down=True)
+        handshake.send_key(nonce)
+        wait_until(lambda: stored(one, "f1", "crypted.selfapikey"), 30, "the key to be stored")
+    wait_until(lambda: stored(one, "f1", "deployment.apiarmed") == "once", 30, "the rollback")
+    assert ask(two, "f1") == stored(one, "f1", "crypted.selfapikey")
+
+
+def test_other_tls_does_not_reach_the_agent(members):
+    one, _ = members
+    context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
+    context.check_hostname, context.verify_mode = False, ssl.CERT_NONE
+    with pytest.raises(OSError), one.host.connect((one.host.ip, AGENT_PORT), 30) as plain:
+        context.wrap_socket(plain)
+
+
+def test_a_member_never_connects_from_the_port_of_a_node(members):
+    one, two = members
+    sysctl(two.host, "ipv4/ip_unprivileged_port_start", "0")
+    sysctl(two.host, "ipv4/ip_local_port_range", "1 1499")
+    for _ in range(3):
+        one.restart()
+        wait_until(one.is_active, 60, "mgt1 to be active")
+        answer = two.collective("on", "mgt1", two.command, "show")
+        assert answer.rc == 0, answer
+
+
+def test_the_port_of_a_server_that_is_alone_is_open_only_while_confluent_follows(own_lab):
+    alone = own_lab().agent("mgt1")
+    alone.run("nodedefine g1 deployment.apiarmed=once")
+    with pytest.raises(ConnectionRefusedError):
+        ask(alone, "g1")
+    alone.term()
+    follow(alone)
+    wait_until(lambda: ask(alone, "g1", "::1"), 60, "a key")
+
+
+@pytest.mark.takes(12)
+def test_a_member_that_is_out_of_reach_or_without_quorum(worlds, short_leases):
+    worlds.append(FollowingLab(etcds=1))
+    one, two = worlds[-1].collective(2)
+    one.run("nodedefine h1-h2 deployment.apiarmed=once")
+    one.world.wire.between([one.host], [two.host], down=True)
+    key = wait_until(lambda: ask(one, "h1", timeout=1), 60, "a key for a node that waits as long as the installer")
+    assert key == stored(one, "h1", "crypted.selfapikey") and "did not wait" in one.text
+    one.world.cut_off(two)
+    two.loses_quorum()
+    assert_refused(two, "h2", "quorum")
+    assert stored(one, "h2", "deployment.apiarmed") == "once"
