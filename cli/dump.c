@@ -41,6 +41,10 @@ static int dump_on_frame(const json *frame, void *arg)
 		dump_files_node(d->files, name, json_at(frame, "entry"));
 	else if (json_str(frame, "group", &name, NULL) == 0)
 		dump_files_group(d->files, name, json_at(frame, "entry"));
+	else if (json_str(frame, "user", &name, NULL) == 0)
+		dump_files_account(d->files, true, name, json_at(frame, "entry"));
+	else if (json_str(frame, "usergroup", &name, NULL) == 0)
+		dump_files_account(d->files, false, name, json_at(frame, "entry"));
 	else if (json_at(frame, "begin") && !d->begin)
 		d->begin = json_clone(json_at(frame, "begin"));
 	return 0;
@@ -163,6 +167,7 @@ int dump_to(struct call *call, const char *folder, json *request)
 		return CLI_FAILED;
 	if (!d.begin || !json_is_object(json_at(d.begin, "members")))
 		return command_failed(call, "unexpected answer of collectived");
+	dump_files_uuid(d.files, json_text(json_at(d.end, "uuid")));
 	if (dump_files_write(d.files, folder, json_at(d.begin, "members"), json_at(d.begin, "keys"),
 		    &err) < 0)
 		return command_failed(call, err.text);

@@ -92,6 +92,8 @@ struct entries {
 
 struct dump_files {
 	struct entries nodes, groups;
+	json *users, *usergroups;
+	json *globals; /* NULL: none */
 };
 
 static void entry_done(struct entry *e)
@@ -113,7 +115,11 @@ static void entries_done(struct entries *entries)
 
 struct dump_files *dump_files_new(void)
 {
-	return xcalloc(1, sizeof(struct dump_files));
+	struct dump_files *f = xcalloc(1, sizeof(*f));
+
+	f->users = json_new_object();
+	f->usergroups = json_new_object();
+	return f;
 }
 
 void dump_files_free(struct dump_files *f)
@@ -122,6 +128,9 @@ void dump_files_free(struct dump_files *f)
 		return;
 	entries_done(&f->nodes);
 	entries_done(&f->groups);
+	json_wipe(f->users);
+	json_free(f->usergroups);
+	json_free(f->globals);
 	free(f);
 }
 
@@ -163,6 +172,21 @@ void dump_files_node(struct dump_files *f, const char *name, const json *entry)
 	if (dump_files_print(&text, entry, 2) == 0)
 		e->text = buf_take(&text);
 	buf_done(&text);
+}
+
+void dump_files_account(struct dump_files *f, bool user, const char *name, const json *entry)
+{
+	if (json_is_object(entry))
+		json_set(user ? f->users : f->usergroups, name, json_clone(entry));
+}
+
+void dump_files_uuid(struct dump_files *f, const char *uuid)
+{
+	json_free(TAKE(f->globals));
+	if (!uuid)
+		return;
+	f->globals = json_new_object();
+	json_set_str(f->globals, DUMP_UUID, uuid);
 }
 
 static int by_name_and_order(const void *a, const void *b)
@@ -262,15 +286,27 @@ static int print_main(struct buf *b, const struct dump_files *f)
 		rc = print_objects(b, "nodegroups", &f->groups);
 	if (rc == 0)
 		rc = print_objects(b, "nodes", &f->nodes);
-	return rc == 0 ? buf_str(b, "\n    \"usergroups\": {},\n    \"users\": {}\n}\n") : rc;
+	if (rc == 0)
+		rc = buf_str(b, "\n    \"usergroups\": ");
+	if (rc == 0)
+		rc = dump_files_print(b, f->usergroups, 1);
+	if (rc == 0)
+		rc = buf_str(b, ",\n    \"users\": ");
+	if (rc == 0)
+		rc = dump_files_print(b, f->users, 1);
+	return rc == 0 ? buf_str(b, "\n}\n") : rc;
 }
 
+/* value NULL: removes the file of an earlier backup. */
 static int write_small(const char *folder, const char *name, const json *value, struct err *err)
 {
 	CLEANUP(freep) char *path = file_join(folder, name);
 	struct buf b = BUF_INIT(SMALL_MAX);
-	int rc = dump_files_print(&b, value, 0);
+	int rc;
 
+	if (!value)
+		return file_remove(path, err);
+	rc = dump_files_print(&b, value, 0);
 	if (rc == 0)
 		rc = buf_str(&b, "\n");
 	if (rc < 0)
@@ -293,16 +329,17 @@ static int dump_files_sync_folder(const char *folder)
 
 /* main.json is the largest file and the most likely to fail, so it is written first; it is renamed last. */
 static int dump_files_write_all(const struct buf *main_text, const char *folder,
-	const json *members, const json *keys, struct err *err)
+	const json *members, const json *keys, const json *globals, struct err *err)
 {
 	CLEANUP(freep) char *path = file_join(folder, DUMP_MAIN);
 	CLEANUP(freep) char *aside = xasprintf("%s.part", path);
-	CLEANUP(freep) char *keys_path = file_join(folder, DUMP_KEYS);
 	int rc = file_replace(aside, main_text->data, main_text->len, 0600, err);
 
 	if (rc < 0)
 		return rc;
-	rc = keys ? write_small(folder, DUMP_KEYS, keys, err) : file_remove(keys_path, err);
+	rc = write_small(folder, DUMP_KEYS, keys, err);
+	if (rc == 0)
+		rc = write_small(folder, DUMP_GLOBALS, globals, err);
 	if (rc == 0)
 		rc = write_small(folder, DUMP_COLLECTIVE, members, err);
 	if (rc == 0 && rename(aside, path) < 0)
@@ -328,5 +365,6 @@ int dump_files_write(struct dump_files *f, const char *folder, const json *membe
 	if (rc < 0)
 		return err_errno(err, rc, "cannot write %s/" DUMP_MAIN, folder);
 	rc = file_make_folder(folder, 0700, err);
-	return rc == 0 ? dump_files_write_all(&main_text, folder, members, keys, err) : rc;
+	return rc == 0 ? dump_files_write_all(&main_text, folder, members, keys, f->globals, err)
+		       : rc;
 }

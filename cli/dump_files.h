@@ -1,6 +1,7 @@
 /*
- * struct dump_files: writes the files of a backup. main.json has the nodes and groups; keys.json the keys of the
- * secrets, as the agent has sent them; collective.json the members, for information. Members of JSON objects are
+ * struct dump_files: writes the files of a backup. main.json has the nodes, groups and users; keys.json the keys of the
+ * secrets, as the agent has sent them; collective.json the members, for information; globals.json the UUID of the site,
+ * if it has one. Members of JSON objects are
  * sorted and indented by four blanks, as in backups of confluentdbutil.
  *
  * Each file is written under a temporary name, synced, and renamed. main.json is renamed last: if it exists, the
@@ -19,6 +20,8 @@
 #define DUMP_MAIN	"main.json"
 #define DUMP_KEYS	"keys.json"
 #define DUMP_COLLECTIVE "collective.json"
+#define DUMP_GLOBALS	"globals.json"
+#define DUMP_UUID	"confluent_uuid" /* in it */
 /* The largest main.json that is written or read. */
 #define DUMP_MAIN_MAX ((size_t)2 << 30)
 
@@ -30,6 +33,10 @@ void dump_files_free(struct dump_files *f);
 /* Add a node or group; entry is copied. A later entry replaces an earlier one of the same name; NULL deletes it. */
 void dump_files_node(struct dump_files *f, const char *name, const json *entry);
 void dump_files_group(struct dump_files *f, const char *name, const json *entry);
+/* Adds a user, or a user group; entry is copied. */
+void dump_files_account(struct dump_files *f, bool user, const char *name, const json *entry);
+/* NULL: the site has none. */
+void dump_files_uuid(struct dump_files *f, const char *uuid);
 
 /* Call it when everything was added. */
 void dump_files_count(struct dump_files *f, size_t *ret_nodes, size_t *ret_groups);

@@ -17,6 +17,12 @@ static int restore_print(struct call *call, const json *answer)
 
 	if (answer_needs(call, answer, "status", &status) != CLI_OK)
 		return CLI_FAILED;
+	restore_print_notes(call, answer);
+	if (json_text(json_at(answer, "other_uuid")))
+		output_line(call->err,
+			"the site keeps its UUID %s, not that of the backup (to change it: "
+			"confetty set /uuid uuid=UUID)",
+			json_text(json_at(answer, "other_uuid")));
 	if (json_i64(answer, "left_out", &left_out, NULL) == 0 && left_out > 0)
 		fprintf(call->err, "%lld secret%s and hashes were left out\n", (long long)left_out,
 			left_out == 1 ? "" : "s");

@@ -14,9 +14,9 @@
 #include "cli/dump_files.h"
 
 #define KEYS_MAX   ((size_t)64 << 10)
+#define SMALL_MAX  ((size_t)1 << 20)
 #define EVERYTHING "everything"
-/* Files that only confluentdbutil writes; the second one replaces main.json if the backup is in YAML. */
-#define GLOBALS	  "globals.json"
+/* confluentdbutil writes it in place of main.json if the backup is in YAML. */
 #define MAIN_YAML "main.yaml"
 
 static int restore_files_by_name(const void *a, const void *b)
@@ -82,6 +82,18 @@ static bool has_file(const char *folder, const char *name)
 	return file_exists(path);
 }
 
+/* Without keys the members tell: only `collective dump` writes their ports. */
+static bool is_of_confluent(const struct restore_files *f, const char *folder)
+{
+	CLEANUP(json_freep) json *members = NULL;
+
+	if (f->keys)
+		return !json_at(f->keys, "collective");
+	return f->globals &&
+	       (restore_files_read_json(folder, DUMP_COLLECTIVE, SMALL_MAX, &members, NULL) < 0 ||
+		       !json_at(json_first(members), "port"));
+}
+
 int restore_files_read(struct restore_files *ret, const char *folder, struct err *err)
 {
 	int rc;
@@ -98,9 +110,14 @@ int restore_files_read(struct restore_files *ret, const char *folder, struct err
 		rc = err_set(err, -EINVAL,
 			"%s/" DUMP_MAIN " is no backup: it has neither nodes nor nodegroups",
 			folder);
+	if (rc == 0 && has_file(folder, DUMP_GLOBALS))
+		rc = restore_files_read_json(folder, DUMP_GLOBALS, SMALL_MAX, &ret->globals, err);
 	if (rc == 0)
-		ret->of_confluent =
-			ret->keys ? !json_at(ret->keys, "collective") : has_file(folder, GLOBALS);
+		ret->of_confluent = is_of_confluent(ret, folder);
+	if (rc == 0)
+		rc = sort_part(ret->main, "users", &ret->users, &ret->n_users, err);
+	if (rc == 0)
+		rc = sort_part(ret->main, "usergroups", &ret->usergroups, &ret->n_usergroups, err);
 	if (rc == 0)
 		rc = sort_part(ret->main, "nodes", &ret->nodes, &ret->n_nodes, err);
 	if (rc == 0)
@@ -112,6 +129,9 @@ void restore_files_done(struct restore_files *f)
 {
 	free(f->nodes);
 	free(f->groups);
+	free(f->users);
+	free(f->usergroups);
+	json_free(f->globals);
 	json_wipe(f->main);
 	json_wipe(f->keys);
 }
@@ -186,6 +206,7 @@ void restore_files_each_ignored(const struct restore_files *f,
 	json_foreach(it, f->main)
 	{
 		if (!text_eq(json_name(it), "nodes") && !text_eq(json_name(it), "nodegroups") &&
+			!text_eq(json_name(it), "users") && !text_eq(json_name(it), "usergroups") &&
 			json_count(it) > 0)
 			fn(json_name(it), json_count(it), arg);
 	}

@@ -16,10 +16,11 @@
 struct restore_files {
 	json *main;
 	json *keys;	   /* NULL: there is no keys.json */
+	json *globals;	   /* NULL: there is no globals.json */
 	bool of_confluent; /* confluentdbutil has written the backup */
 	/* Sorted by name (strcmp()). */
-	const json **nodes, **groups;
-	size_t n_nodes, n_groups;
+	const json **nodes, **groups, **users, **usergroups;
+	size_t n_nodes, n_groups, n_users, n_usergroups;
 };
 
 int restore_files_read(struct restore_files *ret, const char *folder, struct err *err) MUST_CHECK;
@@ -33,7 +34,7 @@ enum restore_keys restore_files_keys(const struct restore_files *f);
 /* Calls fn for each node that a group lists but that does not list the group itself. Returns their number. */
 size_t restore_files_check(
 	const struct restore_files *f, void (*fn)(const char *text, void *arg), void *arg);
-/* Calls fn for each part of the backup that this program does not have, such as confluent's users. */
+/* Calls fn for each part of the backup that this program does not have. */
 void restore_files_each_ignored(const struct restore_files *f,
 	void (*fn)(const char *name, size_t entries, void *arg), void *arg);
 

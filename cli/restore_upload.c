@@ -15,6 +15,7 @@
 #include "cli/backup.h"
 #include "cli/client.h"
 #include "cli/commands.h"
+#include "cli/dump_files.h"
 #include "cli/restore_files.h"
 #include "wire/frame.h"
 
@@ -126,6 +127,8 @@ static int upload_begin(struct restore_upload *u)
 	request = upload_step(u, "begin");
 	json_set_str(request, "mode", u->mode);
 	json_set_bool(request, "without_secrets", u->without_secrets);
+	if (json_at(u->files->globals, DUMP_UUID))
+		json_set(request, "uuid", json_clone(json_at(u->files->globals, DUMP_UUID)));
 	if (u->dry_run)
 		json_set_bool(request, "dry_run", true);
 	if (upload_add_keys(u, request, &err) < 0)
@@ -136,6 +139,7 @@ static int upload_begin(struct restore_upload *u)
 	if (answer_needs(u->call, answer, "session", &session) != CLI_OK)
 		return CLI_FAILED;
 	u->session = xstrdup(session);
+	u->accounts = json_at(answer, "accounts") != NULL;
 	return CLI_OK;
 }
 
@@ -227,7 +231,34 @@ static int upload_add_all(
 	return status == CLI_OK ? upload_flush_piece(u, kind) : status;
 }
 
+static int upload_add_accounts(struct restore_upload *u)
+{
+	const struct restore_files *f = u->files;
+	int status;
+
+	if (!u->accounts) {
+		if (f->n_users || f->n_usergroups || json_at(f->globals, DUMP_UUID))
+			output_line(u->call->err, "users and the UUID are left out, because an "
+						  "older collectived runs: "
+						  "restart it, and restore again with --merge");
+		return CLI_OK;
+	}
+	status = upload_add_all(u, "usergroup", f->usergroups, f->n_usergroups);
+	return status == CLI_OK ? upload_add_all(u, "user", f->users, f->n_users) : status;
+}
+
 /* ---- commit ---- */
+
+void restore_print_notes(struct call *call, const json *answer)
+{
+	const json *it;
+
+	json_foreach(it, json_at(answer, "notes"))
+	{
+		if (json_text(it))
+			output_line(call->err, "%s", json_text(it));
+	}
+}
 
 void restore_print_list(struct call *call, const json *answer, const char *name)
 {
@@ -269,5 +300,7 @@ int restore_upload(struct restore_upload *u, json **ret_answer)
 		status = upload_add_all(u, "group", u->files->groups, u->files->n_groups);
 	if (status == CLI_OK)
 		status = upload_add_all(u, "node", u->files->nodes, u->files->n_nodes);
+	if (status == CLI_OK)
+		status = upload_add_accounts(u);
 	return status == CLI_OK ? upload_commit(u, ret_answer) : status;
 }

@@ -1,5 +1,5 @@
 /*
- * struct restore_upload: sends the nodes and groups of a backup to the agent, which checks all of them before it writes
+ * struct restore_upload: sends the nodes, groups, users and UUID of a backup to the agent, which checks all of them before it writes
  * anything (the operation `restore`).
  */
 #ifndef CLI_RESTORE_UPLOAD_H
@@ -23,6 +23,7 @@ struct restore_upload {
 	/* Set by restore_upload(). */
 	char *password; /* is asked for once */
 	char *session;
+	bool accounts; /* the agent takes users and the UUID */
 	json *objects; /* of the next request */
 	size_t bytes;
 };
@@ -35,5 +36,7 @@ int restore_upload(struct restore_upload *u, json **ret_answer);
 void restore_upload_done(struct restore_upload *u);
 /* Prints a list of texts in the answer, which has at most the first ones, and the number of others in "more". */
 void restore_print_list(struct call *call, const json *answer, const char *name);
+/* Prints the notes of the answer about unusual values that were restored. */
+void restore_print_notes(struct call *call, const json *answer);
 
 #endif

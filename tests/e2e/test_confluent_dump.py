@@ -59,7 +59,6 @@ def save_confluent(folder, secret, keys=None):
 
 
 LEFT_OUT = ("group rack1: it lists node n2, which does not list it in its groups\n"
-            "users: 1 entry is not restored, there is no place for it here\n"
             "a node is put into the groups that it lists itself\n")
 
 
@@ -73,7 +72,7 @@ def test_a_dump_of_confluentdbutil_with_its_secrets(target, folder, keys, passwo
         got = collective(target, "restore", folder, "-p", "-", stdin=password + "\n")
     else:
         got = collective(target, "restore", folder)
-    assert (got.out, got.err) == ("restored 2 nodes and 3 groups\n", LEFT_OUT)
+    assert (got.out, got.err) == ("restored 2 nodes and 3 groups; restored 1 user and 0 user groups\n", LEFT_OUT)
     for name in ("secret.ipmikg", "secret.hardwaremanagementpassword"):
         assert collective(target, "secret", "get", "n1", name).out == "grün{n1}\n"
     assert target.run("nodeattrib n1 info.note location.rack location.u net.bootable id.index") == \
@@ -105,7 +104,7 @@ def test_a_dump_of_confluentdbutil_whose_secrets_do_not_open(target, folder):
         assert why in got.err and "--without-secrets" in got.err, got
         assert target.run("nodelist") == ""
     got = collective(target, "restore", folder, "--without-secrets")
-    assert got.out == "restored 2 nodes and 3 groups\n"
+    assert got.out == "restored 2 nodes and 3 groups; restored 1 user and 0 user groups\n"
     assert got.err == LEFT_OUT + "2 secrets and hashes were left out\n"
 
 

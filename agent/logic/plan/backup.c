@@ -69,7 +69,7 @@ void backup_free(struct backup *backup)
 
 /* ---- problems ---- */
 
-static void backup_add_problem(struct backup *backup, char *text)
+void backup_add_problem(struct backup *backup, char *text)
 {
 	if (backup->n_problems < BACKUP_PROBLEMS_MAX)
 		backup->problems[backup->n_problems] = text;

@@ -65,6 +65,8 @@ void backup_value(struct backup *backup, const char *attribute, enum backup_form
 	const char *text, size_t len);
 /* Notes a problem, of the present object if there is one. */
 void backup_problem(struct backup *backup, const char *fmt, ...) PRINTF_LIKE(2, 3);
+/* Notes a problem that belongs to no node or group; takes the text. */
+void backup_add_problem(struct backup *backup, char *text);
 
 /* ---- checking ---- */
 

@@ -6,7 +6,8 @@
  *     {"begin":{"revision":R,"members":{…},"keys":{…}|null}}
  *     {"group":NAME,"entry":{…}} {"node":NAME,"entry":{…}}    replaces an earlier entry of the same name
  *     {"group":NAME,"entry":null} {"node":NAME,"entry":null}  deletes an earlier entry
- *     {"end":{"revision":R,"odd":N}}
+ *     {"usergroup":NAME,"entry":{…}} {"user":NAME,"entry":{…}}
+ *     {"end":{"revision":R,"odd":N,"uuid":TEXT|null}}
  *
  * The happy path: the keys are encrypted with the password, on the worker thread. Then all objects are sent, in
  * slices of a few milliseconds and as fast as the client reads. The database may change meanwhile. So all objects
@@ -26,6 +27,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "accounts/accounts.h"
 #include "api/server.h"
 #include "command/env.h"
 #include "base/bitset.h"
@@ -37,6 +39,7 @@
 #include "command/dump_entry.h"
 #include "command/row_stream.h"
 #include "copy/replica.h"
+#include "database/database.h"
 #include "identity/identity.h"
 #include "io/loop.h"
 #include "io/worker.h"
@@ -243,14 +246,37 @@ static bool dump_next_number(
 
 /* ---- slices ---- */
 
+/* They are few, and sent at once, when the nodes are known to be of the same revision. */
+static void dump_accounts(const struct dump *dump, const json *view, enum account_kind kind)
+{
+	const json *it;
+
+	json_foreach(it, json_get(view, account_area(kind)))
+	{
+		json *frame = json_new_object(), *entry;
+
+		json_set_str(frame, account_noun(kind), json_name(it));
+		entry = json_set(frame, "entry", json_clone(it));
+		if (dump->options.redact && json_get(entry, ACCOUNT_HASH))
+			json_replace_str(entry, ACCOUNT_HASH, DUMP_REDACTED);
+		api_request_reply(dump->cmd->req, frame);
+	}
+}
+
 static void dump_finish(struct dump *dump, const struct db *db)
 {
 	struct command *cmd = dump->cmd;
 	json *frame = json_new_object();
 	json *end = json_set(frame, "end", json_new_object());
+	size_t unreadable;
+	CLEANUP(json_wipep)
+	json *view = accounts_view(database_accounts(cmd->env->database), &unreadable);
 
+	dump_accounts(dump, view, ACCOUNT_GROUP);
+	dump_accounts(dump, view, ACCOUNT_USER);
 	json_set_i64(end, "revision", db_revision(db));
-	json_set_number(end, "odd", (int64_t)db_invalid(db));
+	json_set_number(end, "odd", (int64_t)(db_invalid(db) + unreadable));
+	json_set_str(end, "uuid", json_text(json_get(view, "uuid")));
 	command_stale(cmd, end);
 	command_reply(cmd, frame);
 }

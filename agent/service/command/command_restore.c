@@ -3,15 +3,17 @@
  * them in several requests, because the size of a request is limited.
  *
  *     {"operation":"restore","step":"begin","mode":"empty"|"merge"|"replace"|"add","without_secrets":false,
- *      "dry_run":false,"keys":{…}|null,"password":TEXT|null}    {"session":TEXT}
- *     {…,"step":"add","session":TEXT,"kind":"group"|"node","objects":[{"name":NAME,"entry":{…}},…]}
+ *      "dry_run":false,"keys":{…}|null,"password":TEXT|null,"uuid":TEXT|null}
+ *                                                               {"session":TEXT,"accounts":true}
+ *     {…,"step":"add","session":TEXT,"kind":"group"|"node"|"user"|"usergroup",
+ *      "objects":[{"name":NAME,"entry":{…}},…]}
  *                                                               {"status":"more"}
  *     {…,"step":"commit","session":TEXT}                        {"status":TEXT,"left_out":N,…}
  *                                    or {"error":TEXT,"problems":[TEXT,…],"more":N}
  *
  * The happy path: `begin` unlocks the keys on the worker thread. Each `add` parses and checks some objects.
  * `commit` checks everything against the database, in slices of a few milliseconds. If there is no problem at all,
- * it writes the backup and then, in mode "replace", deletes the nodes and groups that are not in it.
+ * it writes the backup, its users and its UUID, and then, in mode "replace", deletes the nodes and groups that are not in it.
  *
  * With mode "add" the answer also has "existing":{"nodes":N,"groups":N}, the objects that were there before, and
  * "differences":[TEXT,…], "more":N, those of them that differ from the backup. With dry_run nothing is written, and
@@ -32,10 +34,12 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/text.h"
+#include "command/restore_accounts.h"
 #include "command/restore_entry.h"
 #include "command/restore_keys.h"
 #include "command/row_stream.h"
 #include "copy/replica.h"
+#include "database/database.h"
 #include "identity/identity.h"
 #include "io/clock.h"
 #include "io/loop.h"
@@ -60,7 +64,9 @@ struct restore {
 	char session[40];
 	enum backup_mode mode;
 	bool dry_run;
-	json *existing; /* for the answer: what mode "add" has found; NULL: another mode */
+	json *answer; /* what the checks have found; NULL before them */
+	struct restore_accounts *accounts;
+	struct plan *write_accounts; /* NULL: there are none, or it was written already */
 	struct restore_reader reader;
 	struct restore_keys *keys; /* NULL: the backup has none */
 	struct backup *backup;	   /* NULL: the plan has taken it */
@@ -86,7 +92,9 @@ void restore_free(struct restore *r)
 	plan_free(r->delete_nodes);
 	backup_free(r->backup);
 	restore_keys_free(r->keys);
-	json_free(r->existing);
+	plan_free(r->write_accounts);
+	restore_accounts_free(r->accounts);
+	json_free(r->answer);
 	for (size_t i = 0; i < r->n_delete_groups; i++)
 		free(r->delete_groups[i]);
 	free(r->delete_groups);
@@ -124,6 +132,7 @@ static void restore_begun(struct restore *r)
 	r->reader.keys = r->keys;
 	loop_timer_after(r->idle, IDLE_LIMIT);
 	json_set_str(reply, "session", r->session);
+	json_set_bool(reply, "accounts", true);
 	command_reply(cmd, reply);
 }
 
@@ -211,12 +220,15 @@ static void restore_begin(struct command *cmd, const json *message)
 	const struct db *db = command_current_db(env, &age, &err);
 	enum backup_mode mode = BACKUP_INTO_EMPTY;
 	bool without, dry_run, begun;
+	const char *uuid = NULL;
 	int rc = db ? restore_read_mode(message, &mode, &err) : -EAGAIN;
 
 	if (rc == 0)
 		rc = json_bool_or(message, "without_secrets", false, &without, &err);
 	if (rc == 0)
 		rc = json_bool_or(message, "dry_run", false, &dry_run, &err);
+	if (rc == 0)
+		rc = json_str_or(message, "uuid", NULL, &uuid, &err);
 	if (rc == 0)
 		rc = backup_check_mode(mode, db, &err);
 	if (rc < 0) {
@@ -234,6 +246,9 @@ static void restore_begin(struct command *cmd, const json *message)
 		random_u64());
 	r->backup = backup_new(mode);
 	r->reader = (struct restore_reader){.backup = r->backup, .without_secrets = without};
+	r->accounts = restore_accounts_new(database_accounts(env->database), &r->reader, mode);
+	if (uuid)
+		restore_accounts_uuid(r->accounts, uuid);
 	r->idle = loop_timer_new(env->rt->loop, "restore", restore_on_idle, r);
 	rc = restore_unlock(r, message, &begun, &err);
 	if (rc < 0)
@@ -267,6 +282,7 @@ static void restore_add(struct command *cmd, const json *message)
 	const json *objects, *it;
 	const char *name;
 	struct err err = {""};
+	bool account = text_eq(kind, "user") || text_eq(kind, "usergroup");
 	usec_t age;
 
 	if (!kind)
@@ -277,8 +293,10 @@ static void restore_add(struct command *cmd, const json *message)
 		return;
 	}
 	objects = json_get(message, "objects");
-	if (!json_is_array(objects) || (!text_eq(kind, "node") && !text_eq(kind, "group"))) {
-		command_fail(cmd, "'objects' must be a list, of \"node\" or \"group\"");
+	if (!json_is_array(objects) ||
+		(!account && !text_eq(kind, "node") && !text_eq(kind, "group"))) {
+		command_fail(cmd, "'objects' must be a list, of \"node\" or \"group\", or of "
+				  "\"user\" or \"usergroup\"");
 		return;
 	}
 	r->reader.bundle = cmd->env->rt->identity->bundle;
@@ -288,7 +306,13 @@ static void restore_add(struct command *cmd, const json *message)
 			command_fail(cmd, err.text);
 			return;
 		}
-		restore_entry_read(&r->reader, text_eq(kind, "node"), name, json_get(it, "entry"));
+		if (account)
+			restore_accounts_read(r->accounts,
+				text_eq(kind, "user") ? ACCOUNT_USER : ACCOUNT_GROUP, name,
+				json_get(it, "entry"));
+		else
+			restore_entry_read(
+				&r->reader, text_eq(kind, "node"), name, json_get(it, "entry"));
 	}
 	loop_timer_after(r->idle, IDLE_LIMIT);
 	command_status(cmd, "more");
@@ -317,17 +341,26 @@ static void restore_refuse(struct restore *r)
 }
 
 /* Call it before the plan takes the backup. */
-static void restore_note_existing(struct restore *r)
+static void restore_prepare_answer(struct restore *r)
 {
-	json *list = json_new_array(), *counts;
-	size_t n = backup_each_difference(r->backup, restore_add_problem, list);
+	json *list = NULL, *counts = NULL, *notes;
+	const char *const *texts;
+	size_t n = backup_notes(r->backup, &texts);
 
-	r->existing = json_new_object();
-	counts = json_set(r->existing, "existing", json_new_object());
-	json_set_number(counts, "nodes", (int64_t)backup_existing_count(r->backup, true));
-	json_set_number(counts, "groups", (int64_t)backup_existing_count(r->backup, false));
-	json_set(r->existing, "differences", list);
-	json_set_number(r->existing, "more", (int64_t)(n - MIN(n, (size_t)BACKUP_PROBLEMS_MAX)));
+	r->answer = json_new_object();
+	notes = json_set(r->answer, "notes", json_new_array());
+	for (size_t i = 0; i < n; i++)
+		json_add_str(notes, texts[i]);
+	if (r->mode == BACKUP_ADD) {
+		counts = json_set(r->answer, "existing", json_new_object());
+		json_set_number(counts, "nodes", (int64_t)backup_existing_count(r->backup, true));
+		json_set_number(counts, "groups", (int64_t)backup_existing_count(r->backup, false));
+		list = json_set(r->answer, "differences", json_new_array());
+		n = backup_each_difference(r->backup, restore_add_problem, list);
+		json_set_number(
+			r->answer, "more", (int64_t)(n - MIN(n, (size_t)BACKUP_PROBLEMS_MAX)));
+	}
+	restore_accounts_answer(r->accounts, r->answer, counts, list);
 }
 
 /* "restored 3 nodes and 1 group"; new. */
@@ -346,8 +379,10 @@ static char *restore_describe(const struct restore *r)
 
 static void restore_succeed(struct restore *r)
 {
-	CLEANUP(freep) char *status = restore_describe(r);
-	json *reply = r->existing ? TAKE(r->existing) : json_new_object();
+	CLEANUP(freep) char *nodes = restore_describe(r);
+	CLEANUP(freep) char *accounts = restore_accounts_describe(r->accounts);
+	CLEANUP(freep) char *status = xasprintf("%s%s", nodes, accounts);
+	json *reply = TAKE(r->answer);
 
 	if (!r->dry_run)
 		log_info("restore", "%s", status);
@@ -399,6 +434,10 @@ static void restore_write_next(struct restore *r)
 	struct plan *plan;
 	usec_t age;
 
+	if (r->write_accounts) {
+		command_write(r->cmd, TAKE(r->write_accounts), restore_on_written);
+		return;
+	}
 	if (r->delete_nodes) {
 		command_write(r->cmd, TAKE(r->delete_nodes), restore_on_written);
 		return;
@@ -441,8 +480,8 @@ static void restore_on_checked(struct restore *r, const struct db *db)
 		command_fail(r->cmd, err.text);
 		return;
 	}
-	if (r->mode == BACKUP_ADD)
-		restore_note_existing(r);
+	restore_prepare_answer(r);
+	r->write_accounts = restore_accounts_plan(r->accounts);
 	restore_copy_gone_groups(r);
 	r->n_deleted_nodes = backup_gone_nodes(r->backup, &names);
 	if (r->dry_run) {

@@ -27,6 +27,7 @@ agent_libagent_a_SOURCES += \
 	%D%/leave_alone.c %D%/leave_alone.h \
 	%D%/leaving.c %D%/leaving.h \
 	%D%/order_change.c %D%/order_change.h \
+	%D%/restore_accounts.c %D%/restore_accounts.h \
 	%D%/restore_entry.c %D%/restore_entry.h \
 	%D%/restore_keys.c %D%/restore_keys.h \
 	%D%/row_stream.c %D%/row_stream.h \

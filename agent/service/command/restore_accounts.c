@@ -1,0 +1,180 @@
+#include "config.h"
+#include "command/restore_accounts.h"
+
+#include <errno.h>
+#include <string.h>
+
+#include "accounts/accounts_change.h"
+#include "base/mem.h"
+#include "base/text.h"
+#include "command/command.h"
+
+struct restore_accounts {
+	const struct accounts *accounts;
+	struct restore_reader *reader;
+	enum backup_mode mode;
+	struct accounts_change *change; /* NULL: the plan has it */
+	bool has_uuid;
+	char *other_uuid;		 /* of the collective, if it stays and differs */
+	size_t restored[2], existing[2]; /* by kind */
+	size_t deleted;
+	json *differences;
+};
+
+struct restore_accounts *restore_accounts_new(
+	const struct accounts *accounts, struct restore_reader *reader, enum backup_mode mode)
+{
+	struct restore_accounts *r = xcalloc(1, sizeof(*r));
+
+	*r = (struct restore_accounts){.accounts = accounts,
+		.reader = reader,
+		.mode = mode,
+		.change = accounts_change_new(accounts),
+		.differences = json_new_array()};
+	return r;
+}
+
+void restore_accounts_free(struct restore_accounts *r)
+{
+	if (!r)
+		return;
+	accounts_change_free(r->change);
+	json_free(r->differences);
+	free(r->other_uuid);
+	free(r);
+}
+
+static void note_existing(struct restore_accounts *r, enum account_kind kind, const char *name,
+	const json *attributes)
+{
+	CLEANUP(json_wipep) json *here = NULL;
+	CLEANUP(json_wipep) json *merged = NULL;
+	CLEANUP(freep) char *text = NULL;
+	int64_t revision;
+
+	r->existing[kind]++;
+	if (accounts_get(r->accounts, kind, name, &here, &revision, NULL) == 0 &&
+		account_merge(&merged, here, attributes, NULL, NULL) == 0 &&
+		account_same(here, merged))
+		return;
+	text = xasprintf(
+		"%s %s: its role, password or other attributes differ", account_noun(kind), name);
+	if (json_count(r->differences) < BACKUP_PROBLEMS_MAX)
+		json_add_str(r->differences, text);
+}
+
+static int read_account(struct restore_accounts *r, enum account_kind kind, const char *name,
+	const json *entry, struct err *err)
+{
+	CLEANUP(json_wipep) json *attributes = json_new_object();
+	enum account_action action = ACCOUNT_REPLACE;
+	const json *it;
+	int rc;
+
+	if (!json_is_object(entry))
+		return err_set(err, -EINVAL, "expected an object with its attributes, found %s",
+			json_type_name(entry));
+	json_foreach(it, entry)
+	{
+		if (!text_eq(json_name(it), ACCOUNT_HASH) ||
+			!text_eq(json_text(it), ACCOUNT_REDACTED)) {
+			json_set(attributes, json_name(it), json_clone(it));
+			continue;
+		}
+		if (!r->reader->without_secrets)
+			return err_set(err, -EINVAL,
+				"the password was redacted (--without-secrets leaves such values "
+				"out)");
+		r->reader->left_out++;
+		action = ACCOUNT_REPLACE_BUT_PASSWORD;
+	}
+	rc = accounts_change_add(r->change, kind, name,
+		r->mode == BACKUP_ADD ? ACCOUNT_ADD : action, attributes, err);
+	if (rc == 0 && r->mode == BACKUP_ADD)
+		note_existing(r, kind, name, attributes);
+	else if (rc >= 0)
+		r->restored[kind]++;
+	return rc;
+}
+
+void restore_accounts_read(
+	struct restore_accounts *r, enum account_kind kind, const char *name, const json *entry)
+{
+	char shown[TEXT_PRINTABLE_MAX];
+	struct err err = {""};
+
+	if (read_account(r, kind, name, entry, &err) < 0)
+		backup_add_problem(r->reader->backup,
+			xasprintf("%s %s: %s", account_noun(kind),
+				text_printable(name, strlen(name), shown), err.text));
+}
+
+void restore_accounts_uuid(struct restore_accounts *r, const char *uuid)
+{
+	bool replace = r->mode == BACKUP_INTO_EMPTY || r->mode == BACKUP_REPLACE;
+	const char *here = accounts_uuid(r->accounts, NULL);
+	struct err err = {""};
+
+	if (accounts_change_uuid(r->change, uuid, replace, &err) < 0) {
+		backup_add_problem(r->reader->backup, xasprintf("confluent_uuid: %s", err.text));
+		return;
+	}
+	r->has_uuid = true;
+	if (here && !replace && !text_eq(here, uuid))
+		r->other_uuid = xstrdup(here);
+}
+
+static void delete_others(struct restore_accounts *r, enum account_kind kind)
+{
+	CLEANUP(json_freep) json *names = accounts_names(r->accounts, kind);
+	const json *it;
+
+	json_foreach(it, names)
+	{
+		if (!accounts_change_has(r->change, kind, json_text(it)))
+			r->deleted += accounts_change_add(r->change, kind, json_text(it),
+					      ACCOUNT_DELETE, NULL, NULL) > 0;
+	}
+}
+
+struct plan *restore_accounts_plan(struct restore_accounts *r)
+{
+	bool any = r->restored[ACCOUNT_USER] || r->restored[ACCOUNT_GROUP];
+
+	if (any && r->mode == BACKUP_REPLACE) {
+		delete_others(r, ACCOUNT_USER);
+		delete_others(r, ACCOUNT_GROUP);
+	}
+	return any || r->has_uuid ? accounts_change_plan(TAKE(r->change)) : NULL;
+}
+
+void restore_accounts_answer(
+	const struct restore_accounts *r, json *answer, json *existing, json *differences)
+{
+	const json *it;
+
+	for (enum account_kind kind = ACCOUNT_USER; kind <= ACCOUNT_GROUP; kind++) {
+		json_set_number(answer, account_area(kind), (int64_t)r->restored[kind]);
+		if (existing)
+			json_set_number(existing, account_area(kind), (int64_t)r->existing[kind]);
+	}
+	/* there are some in mode "add" only */
+	json_foreach(it, r->differences) json_add_str(differences, json_text(it));
+	if (r->other_uuid)
+		json_set_str(answer, "other_uuid", r->other_uuid);
+}
+
+char *restore_accounts_describe(const struct restore_accounts *r)
+{
+	size_t users = r->restored[ACCOUNT_USER], groups = r->restored[ACCOUNT_GROUP];
+	CLEANUP(freep)
+	char *deleted = r->deleted
+				? xasprintf(", deleted %zu other%s", r->deleted, PLURAL(r->deleted))
+				: xstrdup("");
+
+	if (!users && !groups)
+		return xstrdup("");
+	return xasprintf("; %s %zu user%s and %zu user group%s%s",
+		r->mode == BACKUP_ADD ? "added" : "restored", users, PLURAL(users), groups,
+		PLURAL(groups), deleted);
+}
