@@ -77,7 +77,7 @@ static const char *choose_keys(struct call *call, struct err *err)
 	static const struct {
 		const char *option, *keys;
 	} ways[] = {{"password-file", "password"}, {"unprotected", "unencrypted"},
-		{"skipkeys", "none"}, {"redact", "none"}};
+		{"skipkeys", "none"}, {"redact", "none"}, {"for-confluent", "confluent"}};
 	const char *keys = NULL;
 	unsigned n = 0;
 
@@ -89,8 +89,8 @@ static const char *choose_keys(struct call *call, struct err *err)
 	}
 	if (n > 1)
 		err_set(err, -EINVAL,
-			"--password-file, --unprotected, --skipkeys and --redact exclude each "
-			"other");
+			"--password-file, --unprotected, --skipkeys, --redact and --for-confluent "
+			"exclude each other");
 	else if (n == 0 && !ask_possible(call))
 		err_set(err, -EINVAL,
 			"say what becomes of the secrets: --password-file FILE protects the keys "
@@ -131,7 +131,7 @@ static void dump_print_notes(struct call *call, const struct dump_state *d)
 			"(collective show -v; secrets that are in clear there: collective secret "
 			"seal, then back up again)\n",
 			(long long)invalid, invalid == 1 ? "" : "s", invalid == 1 ? "it" : "them");
-	if (call_option(call, "unprotected"))
+	if (call_option(call, "unprotected") || call_option(call, "for-confluent"))
 		fprintf(call->err, "%s opens all secrets of this backup: keep it apart\n",
 			DUMP_KEYS);
 }
@@ -168,8 +168,10 @@ int dump_to(struct call *call, const char *folder, json *request)
 	if (!d.begin || !json_is_object(json_at(d.begin, "members")))
 		return command_failed(call, "unexpected answer of collectived");
 	dump_files_uuid(d.files, json_text(json_at(d.end, "uuid")));
-	if (dump_files_write(d.files, folder, json_at(d.begin, "members"), json_at(d.begin, "keys"),
-		    &err) < 0)
+	/* confluentdbutil would take the members for those of its own collective mode */
+	if (dump_files_write(d.files, folder,
+		    call_option(call, "for-confluent") ? NULL : json_at(d.begin, "members"),
+		    json_at(d.begin, "keys"), &err) < 0)
 		return command_failed(call, err.text);
 	return dump_print(call, &d, folder);
 }

@@ -40,7 +40,7 @@ void dump_files_uuid(struct dump_files *f, const char *uuid);
 
 /* Call it when everything was added. */
 void dump_files_count(struct dump_files *f, size_t *ret_nodes, size_t *ret_groups);
-/* members: the content of collective.json. keys: the content of keys.json; NULL: there is none, and the keys.json
+/* members: the content of collective.json. keys: the content of keys.json. NULL: there is none, and that file
  * of an earlier backup is deleted. Creates the folder if it does not exist. */
 int dump_files_write(struct dump_files *f, const char *folder, const json *members,
 	const json *keys, struct err *err) MUST_CHECK;

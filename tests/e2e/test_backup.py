@@ -352,7 +352,7 @@ def test_hostile_requests_are_refused_and_leave_nothing(source, target):
         assert why in source.ask("dump", **message)["error"], message
 
     session = restore_step(target, "begin")["session"]
-    assert "'objects' must be" in restore_step(target, "add", session=session, kind="user",
+    assert "'objects' must be" in restore_step(target, "add", session=session, kind="rack",
                                                objects=[])["error"]
     assert "'name' is missing" in restore_step(target, "add", session=session, kind="node",
                                                objects=[{}, 1])["error"]

@@ -14,6 +14,7 @@
 
 #include <openssl/err.h>
 #include <openssl/evp.h>
+#include <openssl/rand.h>
 
 #include "base/b64.h"
 #include "base/buf.h"
@@ -279,4 +280,32 @@ int confluent_keys_unlock(const char *crypt_key, const char *integrity_key, cons
 	if (rc == 0)
 		*ret = TAKE(keys);
 	return rc;
+}
+
+int confluent_keys_seal(const struct confluent_keys *keys, const char *clear, size_t len,
+	char **ret, struct err *err)
+{
+	static const unsigned char version = GCM_VERSION;
+	const struct buf associated = BUF_INIT(0);
+	CLEANUP(freep) unsigned char *sealed = xmalloc(len + TAG_LEN);
+	unsigned char nonce[NONCE_LEN];
+	char *parts[4];
+	int rc;
+
+	if (keys->crypt.len != KDF_KEY_LEN)
+		return err_set(err, -EINVAL, "confluent's key must have %d bytes", KDF_KEY_LEN);
+	if (RAND_bytes(nonce, sizeof(nonce)) != 1)
+		return ossl_error(err, -EIO, "no random bytes to be had");
+	rc = ossl_encrypt(keys->crypt.data, nonce, &associated, (const unsigned char *)clear, len,
+		sealed, err);
+	if (rc < 0)
+		return rc;
+	parts[0] = b64_encode(nonce, sizeof(nonce));
+	parts[1] = b64_encode(sealed, len);
+	parts[2] = b64_encode(sealed + len, TAG_LEN);
+	parts[3] = b64_encode(&version, 1);
+	*ret = xasprintf("%s!%s!%s!%s", parts[0], parts[1], parts[2], parts[3]);
+	for (size_t i = 0; i < ARRAY_SIZE(parts); i++)
+		free(parts[i]);
+	return 0;
 }

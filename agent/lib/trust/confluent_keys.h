@@ -12,7 +12,7 @@
  * release. Only the latter needs the second key, the integrity key, and a database can hold both
  * forms.
  *
- * This module only reads; nothing is ever sealed in these forms.
+ * Secrets are written in the first form only, and only for a backup that confluentdbutil is to restore.
  */
 #ifndef TRUST_CONFLUENT_KEYS_H
 #define TRUST_CONFLUENT_KEYS_H
@@ -36,6 +36,9 @@ void confluent_keys_free(struct confluent_keys *keys);
  * needed and missing. */
 int confluent_keys_open(const struct confluent_keys *keys, const char *text, char **ret,
 	size_t *ret_len, struct err *err) MUST_CHECK;
+/* Encrypts a secret; *ret is new. -EINVAL: the key has not 32 bytes. */
+int confluent_keys_seal(const struct confluent_keys *keys, const char *clear, size_t len,
+	char **ret, struct err *err) MUST_CHECK;
 
 DEFINE_CLEANUP(struct confluent_keys *, confluent_keys_free)
 

@@ -2,7 +2,8 @@
  * dump: sends all nodes and groups as JSON, and the keys that open their secrets. `collective dump` writes the
  * files of a backup from that.
  *
- *     {"operation":"dump","redact":false,"keys":"password"|"unencrypted"|"none","password":TEXT,"without_quorum":false}
+ *     {"operation":"dump","redact":false,"keys":"password"|"unencrypted"|"confluent"|"none","password":TEXT,
+ *      "without_quorum":false}
  *     {"begin":{"revision":R,"members":{…},"keys":{…}|null}}
  *     {"group":NAME,"entry":{…}} {"node":NAME,"entry":{…}}    replaces an earlier entry of the same name
  *     {"group":NAME,"entry":null} {"node":NAME,"entry":null}  deletes an earlier entry
@@ -36,7 +37,9 @@
 #include "base/mem.h"
 #include "base/num.h"
 #include "base/text.h"
+#include "command/dump_confluent.h"
 #include "command/dump_entry.h"
+#include "command/dump_options.h"
 #include "command/row_stream.h"
 #include "copy/replica.h"
 #include "database/database.h"
@@ -73,18 +76,13 @@ struct locking {
 	char *text;	/* secret where there is no password */
 };
 
-/* The arguments; they point into the message. */
-struct dump_options {
-	bool redact, without_quorum;
-	const char *keys, *password;
-};
-
 struct dump {
 	struct command *cmd;
 	struct dump_options options;
 	bool old; /* the copy is sent although it can't be current */
 	struct worker_job *job;
 	struct locking *locking;
+	struct dump_confluent *confluent; /* NULL: the backup is for a collective */
 	char key_id[SEAL_KEY_ID_LEN + 1];
 	struct sent_list groups, nodes;
 	struct bitset group_set;   /* the numbers of all groups in group_db at group_revision */
@@ -108,6 +106,7 @@ static void dump_done(void *work)
 	struct dump *dump = work;
 
 	worker_forget(dump->job);
+	dump_confluent_free(dump->confluent);
 	dump_list_done(&dump->groups);
 	dump_list_done(&dump->nodes);
 	bitset_done(&dump->group_set);
@@ -217,6 +216,11 @@ static int dump_object(
 			"%s %s holds more than the %zu MiB that a backup has "
 			"room for",
 			node ? "node" : "group", name, ENTRY_MAX >> 20);
+	}
+	if (dump->confluent &&
+		dump_confluent_convert(dump->confluent, node, name, &entry, err) < 0) {
+		json_free(entry);
+		return -EIO;
 	}
 	sent->name = xstrdup(name);
 	sent->fingerprint = fingerprint;
@@ -396,7 +400,8 @@ static void dump_begin(struct dump *dump, const char *cryptkey)
 		dump_entry_members(member_replica(env->parts->member), env->rt->identity->bundle));
 	if (cryptkey) {
 		keys = json_set(head, "keys", json_new_object());
-		json_set_str(keys, "collective", env->rt->identity->bundle->id);
+		if (!dump->confluent)
+			json_set_str(keys, "collective", env->rt->identity->bundle->id);
 		json_set_str(keys, "cryptkey", cryptkey);
 	} else {
 		json_set_null(head, "keys");
@@ -454,29 +459,6 @@ static int dump_lock_keys(struct dump *dump, const char *password, struct err *e
 
 /* ---- the command ---- */
 
-static int dump_parse(const json *message, struct dump_options *ret, struct err *err)
-{
-	int rc = json_bool_or(message, "redact", false, &ret->redact, err);
-
-	if (rc == 0)
-		rc = json_bool_or(message, "without_quorum", false, &ret->without_quorum, err);
-	if (rc == 0)
-		rc = json_str_or(message, "keys", "none", &ret->keys, err);
-	if (rc == 0)
-		rc = json_str_or(message, "password", NULL, &ret->password, err);
-	if (rc < 0)
-		return rc;
-	if (!text_eq(ret->keys, "none") && !text_eq(ret->keys, "unencrypted") &&
-		!text_eq(ret->keys, "password"))
-		return err_set(
-			err, -EINVAL, "'keys' must be \"password\", \"unencrypted\" or \"none\"");
-	if (text_eq(ret->keys, "password") != (ret->password != NULL))
-		return err_set(err, -EINVAL, "'password' goes with \"keys\":\"password\"");
-	if (ret->redact && !text_eq(ret->keys, "none"))
-		return err_set(err, -EINVAL, "a redacted dump has no keys");
-	return 0;
-}
-
 static void dump_go(struct command *cmd)
 {
 	const struct command_env *env = cmd->env;
@@ -504,12 +486,14 @@ static void dump_go(struct command *cmd)
 		: text_eq(options->keys, "password") ? "with the keys of its secrets, locked"
 						     : "with the keys of its secrets in clear");
 	rc = seal_key_id(env->rt->identity->bundle->key, dump->key_id, &err);
-	if (rc == 0 && !text_eq(options->keys, "none"))
+	if (rc == 0 && text_eq(options->keys, "confluent"))
+		rc = dump_confluent_new(&dump->confluent, env->rt, &err);
+	else if (rc == 0 && !text_eq(options->keys, "none"))
 		rc = dump_lock_keys(dump, options->password, &err);
 	if (rc < 0)
 		command_fail(cmd, err.text);
 	else if (!dump->job)
-		dump_begin(dump, NULL);
+		dump_begin(dump, dump->confluent ? dump_confluent_key(dump->confluent) : NULL);
 }
 
 /* True: the copy is not current, but will be soon. */
@@ -540,7 +524,7 @@ void command_dump(struct command *cmd, const json *message)
 
 	dump->cmd = cmd;
 	cmd->ends_with_client = true;
-	if (dump_parse(message, &dump->options, &err) < 0)
+	if (dump_options_parse(message, &dump->options, &err) < 0)
 		command_fail(cmd, err.text);
 	else
 		command_when_readable(cmd, dump_readable);

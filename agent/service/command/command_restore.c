@@ -37,6 +37,7 @@
 #include "command/restore_accounts.h"
 #include "command/restore_entry.h"
 #include "command/restore_keys.h"
+#include "command/restore_report.h"
 #include "command/row_stream.h"
 #include "copy/replica.h"
 #include "database/database.h"
@@ -320,49 +321,6 @@ static void restore_add(struct command *cmd, const json *message)
 
 /* ---- commit ---- */
 
-static void restore_add_problem(const char *text, void *arg)
-{
-	json_add_str(arg, text);
-}
-
-static void restore_refuse(struct restore *r)
-{
-	size_t n = backup_problem_count(r->backup), shown = MIN(n, (size_t)BACKUP_PROBLEMS_MAX);
-	CLEANUP(freep)
-	char *text =
-		xasprintf("the backup has %zu problem%s, and nothing was written", n, PLURAL(n));
-	json *reply = json_new_object();
-
-	json_set_str(reply, "error", text);
-	backup_each_problem(
-		r->backup, restore_add_problem, json_set(reply, "problems", json_new_array()));
-	json_set_number(reply, "more", (int64_t)(n - shown));
-	command_reply(r->cmd, reply);
-}
-
-/* Call it before the plan takes the backup. */
-static void restore_prepare_answer(struct restore *r)
-{
-	json *list = NULL, *counts = NULL, *notes;
-	const char *const *texts;
-	size_t n = backup_notes(r->backup, &texts);
-
-	r->answer = json_new_object();
-	notes = json_set(r->answer, "notes", json_new_array());
-	for (size_t i = 0; i < n; i++)
-		json_add_str(notes, texts[i]);
-	if (r->mode == BACKUP_ADD) {
-		counts = json_set(r->answer, "existing", json_new_object());
-		json_set_number(counts, "nodes", (int64_t)backup_existing_count(r->backup, true));
-		json_set_number(counts, "groups", (int64_t)backup_existing_count(r->backup, false));
-		list = json_set(r->answer, "differences", json_new_array());
-		n = backup_each_difference(r->backup, restore_add_problem, list);
-		json_set_number(
-			r->answer, "more", (int64_t)(n - MIN(n, (size_t)BACKUP_PROBLEMS_MAX)));
-	}
-	restore_accounts_answer(r->accounts, r->answer, counts, list);
-}
-
 /* "restored 3 nodes and 1 group"; new. */
 static char *restore_describe(const struct restore *r)
 {
@@ -380,7 +338,7 @@ static char *restore_describe(const struct restore *r)
 static void restore_succeed(struct restore *r)
 {
 	CLEANUP(freep) char *nodes = restore_describe(r);
-	CLEANUP(freep) char *accounts = restore_accounts_describe(r->accounts);
+	CLEANUP(freep) char *accounts = restore_accounts_describe(r->accounts, r->dry_run);
 	CLEANUP(freep) char *status = xasprintf("%s%s", nodes, accounts);
 	json *reply = TAKE(r->answer);
 
@@ -472,7 +430,7 @@ static void restore_on_checked(struct restore *r, const struct db *db)
 	struct err err = {""};
 
 	if (backup_problem_count(r->backup) > 0) {
-		restore_refuse(r);
+		command_reply(r->cmd, restore_report_problems(r->backup));
 		return;
 	}
 	/* nodes may have been created since `begin` */
@@ -480,7 +438,7 @@ static void restore_on_checked(struct restore *r, const struct db *db)
 		command_fail(r->cmd, err.text);
 		return;
 	}
-	restore_prepare_answer(r);
+	r->answer = restore_report_findings(r->backup, r->mode, r->accounts);
 	r->write_accounts = restore_accounts_plan(r->accounts);
 	restore_copy_gone_groups(r);
 	r->n_deleted_nodes = backup_gone_nodes(r->backup, &names);

@@ -22,7 +22,9 @@ agent_libagent_a_SOURCES += \
 	%D%/command_secret.c \
 	%D%/command_watch.c \
 	%D%/commands.c %D%/commands.h \
+	%D%/dump_confluent.c %D%/dump_confluent.h \
 	%D%/dump_entry.c %D%/dump_entry.h \
+	%D%/dump_options.c %D%/dump_options.h \
 	%D%/env.h \
 	%D%/leave_alone.c %D%/leave_alone.h \
 	%D%/leaving.c %D%/leaving.h \
@@ -30,6 +32,7 @@ agent_libagent_a_SOURCES += \
 	%D%/restore_accounts.c %D%/restore_accounts.h \
 	%D%/restore_entry.c %D%/restore_entry.h \
 	%D%/restore_keys.c %D%/restore_keys.h \
+	%D%/restore_report.c %D%/restore_report.h \
 	%D%/row_stream.c %D%/row_stream.h \
 	%D%/show.c %D%/show.h \
 	%D%/show_attention.c %D%/show_attention.h \

@@ -164,7 +164,7 @@ void restore_accounts_answer(
 		json_set_str(answer, "other_uuid", r->other_uuid);
 }
 
-char *restore_accounts_describe(const struct restore_accounts *r)
+char *restore_accounts_describe(const struct restore_accounts *r, bool dry_run)
 {
 	size_t users = r->restored[ACCOUNT_USER], groups = r->restored[ACCOUNT_GROUP];
 	CLEANUP(freep)
@@ -174,7 +174,7 @@ char *restore_accounts_describe(const struct restore_accounts *r)
 
 	if (!users && !groups)
 		return xstrdup("");
-	return xasprintf("; %s %zu user%s and %zu user group%s%s",
+	return xasprintf("; %s%s %zu user%s and %zu user group%s%s", dry_run ? "would have " : "",
 		r->mode == BACKUP_ADD ? "added" : "restored", users, PLURAL(users), groups,
 		PLURAL(groups), deleted);
 }

@@ -26,7 +26,7 @@ struct plan *restore_accounts_plan(struct restore_accounts *r);
 /* Adds "users", "usergroups" and "other_uuid" to the answer. existing, differences: its parts in mode "add", else NULL. */
 void restore_accounts_answer(
 	const struct restore_accounts *r, json *answer, json *existing, json *differences);
-/* "; 2 users and 1 user group", or ""; new. */
-char *restore_accounts_describe(const struct restore_accounts *r);
+/* "; restored 2 users and 1 user group", or ""; new. */
+char *restore_accounts_describe(const struct restore_accounts *r, bool dry_run);
 
 #endif

@@ -1,0 +1,51 @@
+#include "config.h"
+#include "command/restore_report.h"
+
+#include "base/mem.h"
+#include "command/command.h"
+#include "command/restore_accounts.h"
+
+static void report_add(const char *text, void *arg)
+{
+	json_add_str(arg, text);
+}
+
+static void report_more(json *answer, size_t all)
+{
+	json_set_number(answer, "more", (int64_t)(all - MIN(all, (size_t)BACKUP_PROBLEMS_MAX)));
+}
+
+json *restore_report_problems(const struct backup *backup)
+{
+	size_t n = backup_problem_count(backup);
+	CLEANUP(freep)
+	char *text =
+		xasprintf("the backup has %zu problem%s, and nothing was written", n, PLURAL(n));
+	json *answer = json_new_object();
+
+	json_set_str(answer, "error", text);
+	backup_each_problem(backup, report_add, json_set(answer, "problems", json_new_array()));
+	report_more(answer, n);
+	return answer;
+}
+
+json *restore_report_findings(
+	const struct backup *backup, enum backup_mode mode, const struct restore_accounts *accounts)
+{
+	json *answer = json_new_object(), *differences = NULL, *existing = NULL;
+	json *notes = json_set(answer, "notes", json_new_array());
+	const char *const *texts;
+	size_t n = backup_notes(backup, &texts);
+
+	for (size_t i = 0; i < n; i++)
+		json_add_str(notes, texts[i]);
+	if (mode == BACKUP_ADD) {
+		existing = json_set(answer, "existing", json_new_object());
+		json_set_number(existing, "nodes", (int64_t)backup_existing_count(backup, true));
+		json_set_number(existing, "groups", (int64_t)backup_existing_count(backup, false));
+		differences = json_set(answer, "differences", json_new_array());
+		report_more(answer, backup_each_difference(backup, report_add, differences));
+	}
+	restore_accounts_answer(accounts, answer, existing, differences);
+	return answer;
+}

@@ -1,0 +1,18 @@
+/*
+ * What the answer of a restore says about a backup that was checked. Both functions return a new object.
+ */
+#ifndef COMMAND_RESTORE_REPORT_H
+#define COMMAND_RESTORE_REPORT_H
+
+#include "plan/backup.h"
+#include "wire/json.h"
+
+struct restore_accounts;
+
+/* The whole answer for a backup with problems. */
+json *restore_report_problems(const struct backup *backup);
+/* The notes, the numbers of accounts, and in mode "add" what was there before. */
+json *restore_report_findings(const struct backup *backup, enum backup_mode mode,
+	const struct restore_accounts *accounts);
+
+#endif
