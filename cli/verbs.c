@@ -203,7 +203,7 @@ const struct verb verbs[] = {
 		.args = "DIR",
 		.min = 1,
 		.max = 1,
-		.help = "Write a backup of all nodes and groups to the folder DIR",
+		.help = "Write a backup of all nodes, groups and users to the folder DIR",
 		.options =
 			{
 				{'p', "password-file", OPTION_VALUE, "FILE",
@@ -217,6 +217,7 @@ const struct verb verbs[] = {
 					.help = "Leave the keys of the secrets out, so that only "
 						"this collective can restore them"},
 				{'r', "redact", .help = "Leave secrets and hashes out"},
+				{0, "for-confluent", .help = "Write a backup for confluentdbutil restore, with its key in clear"},
 				{0, "without-quorum",
 					.help = "If there is no quorum, write what this server last "
 						"knew"},
@@ -230,7 +231,7 @@ const struct verb verbs[] = {
 		.args = "DIR",
 		.min = 1,
 		.max = 1,
-		.help = "Restore the nodes and groups of the backup in the folder DIR",
+		.help = "Restore the nodes, groups and users of the backup in the folder DIR",
 		.options =
 			{
 				{'p', "password-file", OPTION_VALUE, "FILE",

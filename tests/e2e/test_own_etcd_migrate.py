@@ -125,6 +125,7 @@ def facts(member):
     history = [(e["kind"], e["at"]) for e in entries if e["kind"] not in ("leader", "resign")]
     return {"members": sorted([shown["leader"], *shown["active"]]), "history": history,
             "nodes": member.run("nodeattrib n1-n6 collective.manager"),
+            "user": member.request("retrieve", "/users/alice"),
             "secret": member.collective("secret", "get", "n1", "secret.hardwaremanagementpassword").out}
 
 
@@ -137,6 +138,7 @@ def prepared(members):
     for number, member in enumerate(members):
         mgt2.run(f"nodeattrib n{2 * number + 1}-n{2 * number + 2} collective.manager={member.title}")
     mgt3.run("nodeattrib n1 secret.hardwaremanagementpassword=geheim")
+    assert mgt1.request("create", "/users/", {"name": "alice", "role": "admin"}) == [{"item": {"href": "alice"}}]
     assert mgt1.collective("pause").rc == 0 and mgt1.collective("resume").rc == 0
     return facts(mgt1)
 

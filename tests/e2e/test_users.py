@@ -242,10 +242,26 @@ def test_users_survive_a_change_of_the_key_and_are_read_without_etcd(world):
     assert refusal(mgt2, "delete", "/users/user1")[0] == 500
 
 
-def test_a_user_is_the_first_change_on_a_server_that_is_alone(own_site):
-    mgt1 = own_site().agent("mgt1", name="mgt1")
+def test_a_server_that_is_alone_has_users_and_does_not_lose_them_by_a_join(own_site):
+    site = own_site()
+    mgt1, token = site.found()
+    mgt2 = site.agent("mgt2", name="mgt2")
+    ask(mgt2, "create", "/users/", name="alice", role="admin", password="one")
+    answer = mgt2.join(mgt1, token)
+    assert answer.rc == 1 and "users or user groups of its own" in answer.err, answer
+    assert has_password(stored(mgt2)["users"]["alice"], "one")
+
+
+@pytest.mark.slow
+@pytest.mark.usefixtures("short_leases")
+def test_users_survive_a_rescue(own_site):
+    mgt1, mgt2 = members = own_site().grown(2)
     ask(mgt1, "create", "/users/", name="alice", role="admin", password="one")
-    assert has_password(stored(mgt1)["users"]["alice"], "one")
+    catch_up(members)
+    mgt1.power_off()
+    mgt2.loses_quorum()
+    collective(mgt2, "rescue", "-y", "--lost", "mgt1")
+    assert has_password(stored(mgt2)["users"]["alice"], "one")
 
 
 def test_beside_a_leader_of_the_release_without_users(world):

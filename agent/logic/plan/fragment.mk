@@ -5,6 +5,7 @@ agent_libagent_a_SOURCES += \
 	%D%/backup_private.h \
 	%D%/move.c %D%/move.h \
 	%D%/plan.c %D%/plan.h \
+	%D%/plan_apikey.c %D%/plan_apikey.h \
 	%D%/plan_change.c \
 	%D%/plan_claim.c \
 	%D%/plan_node_delete.c \

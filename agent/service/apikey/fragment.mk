@@ -1,5 +1,4 @@
 agent_libagent_a_SOURCES += \
-	agent/logic/plan/plan_apikey.c agent/logic/plan/plan_apikey.h \
 	%D%/apikey.c %D%/apikey.h \
 	%D%/handshake.c %D%/handshake.h \
 	%D%/rules.c %D%/rules.h \

@@ -233,6 +233,8 @@ static char *join_own_text(const struct leaving_own *own)
 	CLEANUP(freep) char *nodes = xasprintf("%zu node%s", own->nodes, PLURAL(own->nodes));
 	CLEANUP(freep) char *groups = xasprintf("%zu group%s", own->groups, PLURAL(own->groups));
 
+	if (!own->nodes && !own->groups)
+		return xstrdup("users or user groups");
 	if (!own->groups)
 		return TAKE(nodes);
 	return own->nodes ? xasprintf("%s and %s", nodes, groups) : TAKE(groups);
@@ -253,7 +255,7 @@ static bool join_keeps_nodes(struct command *cmd, const json *message)
 		rc = json_bool_or(message, "discard", false, &discard, &err);
 	if (rc == 0)
 		rc = json_str_or(message, "backup", NULL, &backup, &err);
-	if (rc == 0 && ((!own.nodes && !own.groups) || (discard && backup)))
+	if (rc == 0 && ((!own.nodes && !own.groups && !own.accounts) || (discard && backup)))
 		return false;
 	if (rc == 0 && !discard) {
 		CLEANUP(freep) char *text = join_own_text(&own);

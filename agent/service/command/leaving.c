@@ -6,6 +6,7 @@
 
 #include "command/env.h"
 #include "local/peering.h"
+#include "accounts/accounts.h"
 #include "base/file.h"
 #include "base/mem.h"
 #include "base/text.h"
@@ -17,6 +18,7 @@
 #include "copy/replica.h"
 #include "core/departure.h"
 #include "core/roster.h"
+#include "database/database.h"
 #include "identity/identity.h"
 #include "identity/install.h"
 #include "io/loop.h"
@@ -166,5 +168,11 @@ int leaving_count_own(const struct command *cmd, struct leaving_own *ret, struct
 	ret->nodes = bitset_count(db_nodes(db));
 	/* every server has the group `everything` */
 	ret->groups = db_groups_sorted(db, &groups) - 1;
+	for (enum account_kind kind = ACCOUNT_USER; kind <= ACCOUNT_GROUP; kind++) {
+		CLEANUP(json_freep)
+		json *names = accounts_names(database_accounts(env->database), kind);
+
+		ret->accounts += json_count(names);
+	}
 	return 0;
 }

@@ -28,9 +28,10 @@ int leaving_check_deletion(
 /* For the administrator who deletes that member: its etcd has to run on for a while; NULL: it has not. New. */
 char *leaving_still_needed(const struct command_env *env, const char *server);
 
-/* The nodes and groups that no other server has. */
+/* The nodes, groups and accounts that no other server has. */
 struct leaving_own {
 	size_t nodes, groups;
+	size_t accounts; /* users and user groups */
 };
 int leaving_count_own(
 	const struct command *cmd, struct leaving_own *ret, struct err *err) MUST_CHECK;
