@@ -6,7 +6,7 @@ WING_CPPFLAGS = -I$(top_srcdir)/agent/lib -I$(top_srcdir)/agent/logic -I$(top_sr
 	-I$(top_srcdir)/agent/service -I$(top_srcdir)/agent
 AM_CPPFLAGS = $(WING_CPPFLAGS) -I$(top_srcdir) -D_GNU_SOURCE \
 	-DSYSCONFDIR='"$(sysconfdir)"' -DLOCALSTATEDIR='"$(localstatedir)"' -DRUNDIR='"/run"' \
-	-DPKGDATADIR='"$(pkgdatadir)"' \
+	-DPKGDATADIR='"$(pkgdatadir)"' -DSBINDIR='"$(sbindir)"' \
 	$(CURL_CFLAGS) $(CJSON_CFLAGS) $(SSL_CFLAGS) $(CRYPTO_CFLAGS) $(CRYPT_CFLAGS) $(CONFIG_CFLAGS) \
 	$(EVENT_CFLAGS) $(LMDB_CFLAGS) $(PCRE2_CFLAGS) $(MSGPACK_CFLAGS)
 

@@ -32,6 +32,8 @@ struct client {
 	const char *socket;
 	usec_t timeout, deadline;
 	bool streams; /* the timeout is for each wait, not for the whole answer */
+	int version;  /* of the protocol, in the greeting */
+	bool any_version;
 	struct buf in;
 	size_t at;
 };
@@ -224,7 +226,9 @@ static int client_read_greeting(struct client *c, const char *denied, struct err
 
 	if (rc < 0)
 		return rc;
-	rc = envelope_check_banner(frame.body, frame.len, err);
+	c->version = envelope_banner_version(frame.body, frame.len);
+	if (!c->any_version || c->version < 0)
+		rc = envelope_check_banner(frame.body, frame.len, err);
 	client_drop_frame(c, &frame);
 	if (rc < 0)
 		return err_wrap(err, rc, "what listens at %s is not collectived", c->socket);
@@ -352,12 +356,14 @@ int client_collect(const char *socket, json *request, usec_t timeout, client_fra
 	return MIN(rc, 0);
 }
 
-int client_open(const char *socket, struct client **ret, struct err *err)
+static int client_open_as(
+	const char *socket, bool any_version, struct client **ret, struct err *err)
 {
 	struct client *c = xcalloc(1, sizeof(*c));
 	int rc;
 
 	client_init(c, socket);
+	c->any_version = any_version;
 	rc = client_connect(c, err);
 	client_set_deadline(c, CLIENT_ANSWER_TIMEOUT);
 	if (rc == 0)
@@ -371,6 +377,21 @@ int client_open(const char *socket, struct client **ret, struct err *err)
 	else
 		client_free(c);
 	return rc;
+}
+
+int client_open(const char *socket, struct client **ret, struct err *err)
+{
+	return client_open_as(socket, false, ret, err);
+}
+
+int client_open_confluent(const char *socket, struct client **ret, struct err *err)
+{
+	return client_open_as(socket, true, ret, err);
+}
+
+bool client_has_other_version(const struct client *c)
+{
+	return c->version != ENVELOPE_VERSION;
 }
 
 bool client_is_confluent(const struct client *c)

@@ -41,6 +41,9 @@ int client_collect(const char *socket, json *request, usec_t timeout, client_fra
 struct client;
 
 int client_open(const char *socket, struct client **ret, struct err *err) MUST_CHECK;
+/* The same, but accepts any version of the protocol in the greeting. */
+int client_open_confluent(const char *socket, struct client **ret, struct err *err) MUST_CHECK;
+bool client_has_other_version(const struct client *c);
 /* Sends a request and calls on_frame for each frame of the answer, errors of the agent included, but not for the
  * last frame, which is returned in *ret_done, new. operation: "retrieve", "update", "create" or "delete". Takes
  * parameters, which may be NULL, and wipes them. If on_frame returns anything but 0, that is returned. */

@@ -16,6 +16,7 @@ int dump_to(struct call *call, const char *folder, json *request);
 
 /* For a verb whose name is that of the operation, whose argument, if any, is a member, and whose answer is a status. */
 int run_plain(struct call *call);
+int run_gencert(struct call *call);
 int run_show(struct call *call);
 int run_watch(struct call *call);
 int run_invite(struct call *call);

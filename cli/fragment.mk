@@ -13,11 +13,12 @@ cli_libcli_a_SOURCES = \
 	cli/dump.c \
 	cli/dump_files.c cli/dump_files.h \
 	cli/hardware.c \
-	cli/hardware_files.c cli/hardware_files.h \
+	cli/hardware_folder.c cli/hardware_folder.h \
 	cli/hardware_import.c cli/hardware_import.h \
 	cli/hardware_plan.c cli/hardware_plan.h \
 	cli/hardware_read.c cli/hardware_read.h \
 	cli/hardware_server.c cli/hardware_server.h \
+	cli/hardware_settings.c cli/hardware_settings.h \
 	cli/hardware_state.c cli/hardware_state.h \
 	cli/hardware_steps.c cli/hardware_steps.h \
 	cli/help.c \

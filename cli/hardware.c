@@ -17,12 +17,18 @@
 #include "cli/hardware_server.h"
 #include "cli/hardware_state.h"
 #include "cli/hardware_steps.h"
+#include "cli/restore_files.h"
 
-static const char *const enable_notes[] = {
-	"What confluent does not do here from then on, until 'collective hardware disable':",
+#define FIRST_PHASE                                                                                \
+	(STEP_READ | STEP_DROPIN | STEP_STOP | STEP_STOP_AGENT | STEP_FILES | STEP_UNFOLLOW |      \
+		STEP_GUARD | STEP_START | STEP_START_AGENT)
+
+static const char *const fed_notes[] = {
+	"What a confluent that is fed does not do:",
 	"    deploy operating systems (nodedeploy, osdeploy, network boot)",
 	"    take in nodes that it discovers",
 	"    serve its web interface, video consoles, and clients on other servers",
+	"    read its service.cfg",
 	NULL,
 };
 
@@ -46,7 +52,7 @@ static void hardware_print_plan(struct call *call, const struct hardware_action 
 		if (!(steps & a->step))
 			continue;
 		output_printf(call->out, "    %s", a->text);
-		if (a->step == STEP_READ)
+		if (a->step == STEP_READ && read)
 			fprintf(call->out, " (%zu node%s, %zu group%s)", read->nodes,
 				read->nodes == 1 ? "" : "s", read->groups,
 				read->groups == 1 ? "" : "s");
@@ -102,11 +108,26 @@ static int hardware_print_status(struct call *call, const struct hardware_action
 
 /* ---- enable ---- */
 
-/* Counts the nodes that will be read. An error: they have secrets, which only a dump has. */
-static int enable_count(
-	struct call *call, unsigned steps, struct hardware_read *ret, struct err *err)
+/* Also shows, before anything is changed, that confluentdbutil works. */
+static int enable_count_dump(
+	const struct hardware_state *state, struct hardware_read *ret, struct err *err)
 {
-	int rc = steps & STEP_READ ? hardware_read(call->socket, NULL, ret, err) : 0;
+	CLEANUP(restore_files_done) struct restore_files files = {NULL};
+	int rc = hardware_make_dump(state, err);
+
+	if (rc == 0)
+		rc = restore_files_read(&files, HARDWARE_DUMP, err);
+	hardware_forget_dump();
+	*ret = (struct hardware_read){.nodes = files.n_nodes, .groups = files.n_groups};
+	return rc;
+}
+
+/* Counts the nodes that will be read. An error: they have secrets, which only a dump has. */
+static int enable_count(struct call *call, const struct hardware_state *state,
+	struct hardware_read *ret, struct err *err)
+{
+	int rc = state->tool ? enable_count_dump(state, ret, err)
+			     : hardware_read(call->socket, NULL, ret, err);
 
 	if (rc < 0 || ret->secrets == 0 || call_option(call, "without-secrets"))
 		return rc;
@@ -144,6 +165,49 @@ static void enable_prepare_import(
 	};
 }
 
+static void enable_print_plan(struct call *call, const struct hardware_facts *f, unsigned steps,
+	const struct hardware_read *read)
+{
+	bool fed = steps & STEP_START && hardware_plan_why_fed(f);
+
+	if (!call_option(call, "json"))
+		hardware_print_plan(
+			call, hardware_enable_actions, steps, fed ? fed_notes : no_notes, read);
+}
+
+/* Imports confluent's own database. What a named dump of confluentdbutil has takes its place. */
+static int enable_import_own(struct hardware_import *import, const struct hardware_state *state)
+{
+	CLEANUP(hardware_import_done) struct hardware_import own = *import;
+	CLEANUP(freep) char *globals = file_join(import->folder, "globals.json");
+	struct err err = {""};
+	int status;
+
+	own.answer = NULL;
+	own.folder = HARDWARE_DUMP;
+	own.without_secrets = call_option(import->call, "without-secrets") != NULL;
+	/* an earlier release has imported the nodes, and some may have been deleted since */
+	own.without_nodes = !hardware_plan_imports_nodes(&state->facts);
+	if (state->facts.dump && file_exists(globals))
+		return CLI_OK;
+	if (hardware_make_dump(state, &err) < 0)
+		return command_failed(import->call, err.text);
+	status = hardware_import(&own);
+	if (!import->answer)
+		import->answer = TAKE(own.answer);
+	return status;
+}
+
+static int enable_import(struct hardware_import *import, const struct hardware_state *state)
+{
+	const struct hardware_facts *f = &state->facts;
+	bool own = state->tool && f->database && !f->archived &&
+		   (hardware_plan_imports_nodes(f) || hardware_plan_imports_users(f));
+	int status = f->dump || (f->saved && !own) ? hardware_import(import) : CLI_OK;
+
+	return status == CLI_OK && own ? enable_import_own(import, state) : status;
+}
+
 /* Also finds out what would be imported, if the agent can be asked already. */
 static int enable_dry_run(struct call *call, const struct hardware_state *state, unsigned steps,
 	const struct hardware_read *read)
@@ -153,38 +217,68 @@ static int enable_dry_run(struct call *call, const struct hardware_state *state,
 
 	enable_prepare_import(&import, call, state);
 	import.dry_run = true;
-	if (!call_option(call, "json"))
-		hardware_print_plan(call, hardware_enable_actions, steps,
-			steps & STEP_START ? enable_notes : no_notes, read);
-	if (steps & STEP_IMPORT && !(steps & STEP_READ) && state->member && state->facts.member)
-		status = hardware_import(&import);
+	enable_print_plan(call, &state->facts, steps, read);
+	if (steps & STEP_IMPORT && state->member && state->facts.member)
+		status = enable_import(&import, state);
 	return status == CLI_OK ? hardware_print_status(call, hardware_enable_actions, steps,
 					  "nothing was changed", &import)
 				: status;
+}
+
+static int enable_failed(struct call *call, const struct err *err)
+{
+	if (*err->text)
+		output_line(call->err, "%s%s", err->text, client_remedy(err->text));
+	return command_failed(call,
+		"repeat 'collective hardware enable' to continue, or return to the former "
+		"state with 'collective hardware disable'");
+}
+
+/* Afterwards the agent answers, confluent has greeted, and its folder has only its own files: the state is read anew. */
+static int enable_first_phase(
+	struct call *call, struct hardware_state *state, unsigned steps, struct err *err)
+{
+	int rc = hardware_run_steps(hardware_enable_actions, steps & FIRST_PHASE, call, state, err);
+
+	if (rc < 0 || !(steps & FIRST_PHASE))
+		return rc;
+	hardware_state_done(state);
+	return hardware_state_read(call, call->count > 1 ? call->args[1] : NULL, state, err);
+}
+
+static int enable_note_feeding(const struct hardware_facts *f, struct err *err)
+{
+	int rc;
+
+	if (f->dropin != DROPIN_FED || !hardware_plan_why_fed(f))
+		return 0;
+	rc = server_write_dropin(&server_paths, DROPIN_FED_ONLY, f->ran, err);
+	return rc == 0 ? server_do(SYSTEMCTL("daemon-reload"), err) : rc;
 }
 
 static int enable_carry_out(struct call *call, struct hardware_state *state, unsigned steps)
 {
 	CLEANUP(hardware_import_done) struct hardware_import import = {NULL};
 	const char *status = "confluent drives the hardware of this member's nodes";
+	const char *told = hardware_plan_why_fed(&state->facts);
 	struct err err = {""};
-	int rc = hardware_run_steps(hardware_enable_actions, steps, call, state, &err);
 
-	if (rc < 0) {
-		output_line(call->err, "%s%s", err.text, client_remedy(err.text));
-		return command_failed(call,
-			"repeat 'collective hardware enable' to continue, or return to the former "
-			"state with 'collective hardware disable'");
-	}
-	/* only now the agent can say it */
-	if (steps & STEP_IMPORT)
-		steps = (steps & ~STEP_IMPORT) | hardware_plan_import(&state->facts);
+	if (enable_first_phase(call, state, steps, &err) < 0 ||
+		enable_note_feeding(&state->facts, &err) < 0)
+		return enable_failed(call, &err);
+	if (!told && hardware_plan_why_fed(&state->facts))
+		output_line(call->err, "%s", hardware_plan_why_fed(&state->facts));
+	steps = (steps & FIRST_PHASE) | hardware_plan_rest(&state->facts);
 	if (steps & STEP_IMPORT) {
 		enable_prepare_import(&import, call, state);
-		if (hardware_import(&import) != CLI_OK)
-			return CLI_FAILED;
+		if (enable_import(&import, state) != CLI_OK ||
+			server_set_import_pending(&server_paths, false, &err) < 0)
+			return enable_failed(call, &err);
 		enable_forget_saved();
 	}
+	if (hardware_run_steps(hardware_enable_actions, steps & ~FIRST_PHASE, call, state, &err) <
+		0)
+		return enable_failed(call, &err);
 	if (steps & STEP_LATER)
 		status = "confluent waits for nodes, because this server is no member of a "
 			 "collective yet: found one "
@@ -196,24 +290,37 @@ static int enable_carry_out(struct call *call, struct hardware_state *state, uns
 static int hardware_enable(struct call *call)
 {
 	CLEANUP(hardware_state_done) struct hardware_state state;
-	struct hardware_read read = {0};
+	const struct hardware_facts *f = &state.facts;
+	struct hardware_read count = {0};
+	const struct hardware_read *read = NULL;
 	struct err err = {""};
 	unsigned steps = 0;
+	int status;
 
 	if (hardware_state_read(call, call->count > 1 ? call->args[1] : NULL, &state, &err) < 0 ||
-		hardware_plan_enable(&state.facts, &steps, &err) < 0 ||
-		enable_count(call, steps, &read, &err) < 0)
+		hardware_plan_enable(f, &steps, &err) < 0)
 		return command_failed(call, err.text);
-	if (call_option(call, "dry-run"))
-		return enable_dry_run(call, &state, steps, &read);
-	if (steps & (STEP_START | STEP_IMPORT)) {
-		if (!call_option(call, "json"))
-			hardware_print_plan(call, hardware_enable_actions, steps,
-				steps & STEP_START ? enable_notes : no_notes, &read);
-		if (!hardware_confirmed(call))
-			return CLI_FAILED;
+	hardware_forget_dump();
+	/* confluentdbutil fails on the agent's files */
+	if (steps & STEP_READ && (f->moved || f->at_home)) {
+		if (enable_count(call, &state, &count, &err) < 0)
+			return command_failed(call, err.text);
+		read = &count;
 	}
-	return enable_carry_out(call, &state, steps);
+	if (hardware_plan_why_fed(f))
+		output_line(call->err, "%s", hardware_plan_why_fed(f));
+	if (call_option(call, "dry-run")) {
+		status = enable_dry_run(call, &state, steps, read);
+	} else {
+		bool asks = steps & (STEP_START | STEP_IMPORT | STEP_FOLLOW);
+
+		if (asks)
+			enable_print_plan(call, f, steps, read);
+		status = !asks || hardware_confirmed(call) ? enable_carry_out(call, &state, steps)
+							   : CLI_FAILED;
+	}
+	hardware_forget_dump();
+	return status;
 }
 
 /* ---- disable ---- */
@@ -258,11 +365,33 @@ static const char *hardware_shown_state(const struct hardware_facts *f)
 		return "works for the collective";
 	if (f->at_home)
 		return "works on its own (collective hardware enable)";
-	if (f->dropin == DROPIN_CURRENT || f->dropin == DROPIN_OTHER)
+	if (f->dropin != DROPIN_NONE && f->dropin != DROPIN_LEAVING)
 		return f->unit == UNIT_RUNNING ? "does not answer"
 					       : "does not run (systemctl start confluent)";
 	return f->unit == UNIT_MISSING ? "not installed"
 				       : "not enabled (collective hardware enable)";
+}
+
+static void hardware_show_mode(struct output *w, const struct hardware_facts *f)
+{
+	bool follows = f->agent && f->member ? f->leads : f->key;
+	const char *fed = hardware_plan_why_fed(f);
+
+	if (!f->behind && (f->dropin == DROPIN_NONE || f->dropin == DROPIN_LEAVING))
+		return;
+	if (follows) {
+		output_text_as(w, "mode", "Mode", "following", "follows the agent");
+		output_text_as(w, "bridge", "Bridge", f->bridge ? "running" : "stopped",
+			f->bridge ? "running"
+				  : "does not run (systemctl start collectived-bridge)");
+		return;
+	}
+	if (!f->systemd || f->elsewhere || (!fed && f->dropin == DROPIN_FED_ONLY))
+		fed = "fed";
+	output_text_as(w, "mode", "Mode", "fed",
+		fed ? fed
+		    : "fed: 'collective hardware enable' adds deployment, discovery and the web "
+		      "interface");
 }
 
 static int hardware_show(struct call *call)
@@ -280,6 +409,7 @@ static int hardware_show(struct call *call)
 	w = command_output(call, call->out);
 	output_text(w, "confluent", "Confluent", hardware_shown_state(&state.facts));
 	output_flag(w, "answers", NULL, state.facts.behind);
+	hardware_show_mode(w, &state.facts);
 	output_text(w, "version", "Version", state.version);
 	output_text(w, "socket", "Socket", state.socket);
 	if (state.facts.behind && hardware_read_names(state.socket, &fed.nodes, &err) == 0)
@@ -292,6 +422,23 @@ static int hardware_show(struct call *call)
 	if (state.facts.saved)
 		output_text(w, "saved", "Nodes to be imported", HARDWARE_SAVED);
 	output_free(w);
+	return CLI_OK;
+}
+
+/* `osdeploy initialize` runs `collective gencert` if confluent has no certificate, and may find this program. */
+int run_gencert(struct call *call)
+{
+	CLEANUP(hardware_state_done) struct hardware_state state = {.folder = NULL};
+	struct err err = {""};
+
+	if (geteuid() != 0 || !file_exists(HARDWARE_PROGRAMS) ||
+		!server_is_confluent(call->socket) ||
+		hardware_state_read(call, NULL, &state, NULL) < 0 || !state.confluent.path ||
+		hardware_folder_has_certificate(&state.confluent))
+		return run_plain(call);
+	if (hardware_folder_certificate(&state.confluent, &err) < 0)
+		return command_failed(call, err.text);
+	output_line(call->out, "Made a certificate for confluent, which runs on its own here");
 	return CLI_OK;
 }
 

@@ -54,17 +54,40 @@ static int import_verify(struct hardware_import *import, struct restore_upload *
 {
 	CLEANUP(json_freep) json *left = NULL;
 	struct err err;
+	int64_t accounts;
 	int status;
 
 	upload->dry_run = true;
 	status = restore_upload(upload, &left);
-	if (status != CLI_OK || import_count(left, "nodes") + import_count(left, "groups") == 0)
+	if (status != CLI_OK)
 		return status;
+	accounts = import_count(left, "users") + import_count(left, "usergroups");
+	if (import_count(left, "nodes") + import_count(left, "groups") + accounts == 0)
+		return CLI_OK;
 	err_set(&err, 0,
-		"%lld nodes and %lld groups have not arrived, or were deleted again meanwhile: "
+		"%lld nodes, %lld groups and %lld users or user groups have not arrived, or were "
+		"deleted again meanwhile: "
 		"repeat the command",
-		(long long)import_count(left, "nodes"), (long long)import_count(left, "groups"));
+		(long long)import_count(left, "nodes"), (long long)import_count(left, "groups"),
+		(long long)accounts);
 	return command_failed(import->call, err.text);
+}
+
+static void import_warn(const struct hardware_import *import)
+{
+	const char *uuid = json_text(json_at(import->answer, "other_uuid"));
+
+	if (uuid)
+		output_line(import->call->err,
+			"warning: this confluent had another UUID than the collective, which keeps "
+			"%s. "
+			"That matters only if this server has deployed nodes, because their boot "
+			"images "
+			"have the former one: write the collective's to "
+			"/var/lib/confluent/public/site/confluent_uuid, then run 'osdeploy "
+			"initialize -t' "
+			"and 'osdeploy updateboot PROFILE'",
+			uuid);
 }
 
 int hardware_import(struct hardware_import *import)
@@ -82,11 +105,15 @@ int hardware_import(struct hardware_import *import)
 
 	if (restore_files_read(&files, import->folder, &err) < 0)
 		return command_failed(import->call, err.text);
+	if (import->without_nodes)
+		files.n_nodes = files.n_groups = 0;
 	status = restore_check_files(import->call, &files);
 	if (status == CLI_OK)
 		status = import_wait_until_writable(import->call);
 	if (status == CLI_OK)
 		status = restore_upload(&upload, &import->answer);
+	if (status == CLI_OK)
+		import_warn(import);
 	return status == CLI_OK && !import->dry_run ? import_verify(import, &upload) : status;
 }
 
@@ -98,6 +125,10 @@ void hardware_import_done(struct hardware_import *import)
 static void import_write_counts(const struct hardware_import *import, struct output *w,
 	const char *key, const char *label, bool existing)
 {
+	int64_t users = import_count(import->answer, existing ? "existing/users" : "users");
+	int64_t usergroups =
+		import_count(import->answer, existing ? "existing/usergroups" : "usergroups");
+
 	output_object(w, key, label);
 	output_number(w, "nodes",
 		(double)import_count(import->answer, existing ? "existing/nodes" : "nodes"),
@@ -105,6 +136,10 @@ static void import_write_counts(const struct hardware_import *import, struct out
 	output_number(w, "groups",
 		(double)import_count(import->answer, existing ? "existing/groups" : "groups"),
 		"Groups", NULL);
+	if (users + usergroups > 0) {
+		output_number(w, "users", (double)users, "Users", NULL);
+		output_number(w, "usergroups", (double)usergroups, "User groups", NULL);
+	}
 	output_end(w);
 }
 

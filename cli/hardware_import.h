@@ -17,6 +17,7 @@ struct hardware_import {
 	const char *folder;
 	const char *member;   /* manages the nodes that have no manager in the backup */
 	bool without_secrets; /* leaves out those that can't be read */
+	bool without_nodes;   /* imports only the users and the UUID */
 	bool dry_run;	      /* only finds out what is missing in the collective */
 	json *answer;	      /* what the agent has said; set by hardware_import() */
 };

@@ -3,6 +3,17 @@
 
 #include <errno.h>
 
+/* True: confluent uses its folder as a server of its own, or will at its next start. */
+static bool plan_is_first(const struct hardware_facts *f)
+{
+	return f->dropin == DROPIN_NONE || f->dropin == DROPIN_LEAVING;
+}
+
+static bool plan_has_followed(const struct hardware_facts *f)
+{
+	return f->key || f->archived || f->edited || f->bridge;
+}
+
 static int plan_check_server(const struct hardware_facts *f, struct err *err)
 {
 	if (!f->root)
@@ -13,6 +24,10 @@ static int plan_check_server(const struct hardware_facts *f, struct err *err)
 			"in place of "
 			"/run/confluent and /etc/confluent, and set hardware.socket in "
 			"collective.conf");
+	if (f->shared)
+		return err_set(err, -EINVAL,
+			"paths.config_dir in collective.conf names confluent's folder: remove that "
+			"option, and the agent moves its files to a folder of its own");
 	return 0;
 }
 
@@ -32,7 +47,7 @@ static int plan_check_confluent(const struct hardware_facts *f, struct err *err)
 			"hardware.socket in collective.conf names another program: remove that "
 			"option and restart "
 			"collectived first");
-	if (f->database && !f->at_home && !f->dump && !f->saved)
+	if (f->no_tool && plan_is_first(f) && f->database && !f->at_home && !f->dump && !f->saved)
 		return err_set(err, -ESRCH,
 			"confluent has a database here but does not answer, so its nodes can't be "
 			"read: "
@@ -41,13 +56,62 @@ static int plan_check_confluent(const struct hardware_facts *f, struct err *err)
 	return 0;
 }
 
-enum hardware_step hardware_plan_import(const struct hardware_facts *f)
+const char *hardware_plan_why_fed(const struct hardware_facts *f)
 {
-	return f->waits && !f->member ? STEP_LATER : STEP_IMPORT;
+	if (f->feed)
+		return "confluent is fed, as --feed asks";
+	if (f->other_version)
+		return "confluent is fed, because it speaks another version of its protocol than "
+		       "v4";
+	if (f->other_port)
+		return "confluent is fed, because it can follow only an agent whose member.port is "
+		       "13001";
+	if (f->no_tool && !f->key)
+		return "confluent is fed, because there is no confluentdbutil to read its master "
+		       "key";
+	return NULL;
+}
+
+/* Beside an archive, cfg/ has only what the collective has given to confluent. */
+static bool plan_reads(const struct hardware_facts *f)
+{
+	return plan_is_first(f) && !f->archived && !f->dump &&
+	       (f->at_home || (f->database && !f->no_tool));
+}
+
+bool hardware_plan_imports_nodes(const struct hardware_facts *f)
+{
+	return !f->dump && (plan_reads(f) || f->pending || f->saved);
+}
+
+bool hardware_plan_imports_users(const struct hardware_facts *f)
+{
+	return !hardware_plan_why_fed(f) && !f->key && !f->archived && f->database;
+}
+
+unsigned hardware_plan_rest(const struct hardware_facts *f)
+{
+	unsigned steps = 0;
+
+	if (f->dump || hardware_plan_imports_nodes(f) || hardware_plan_imports_users(f))
+		steps = f->waits && !f->member ? STEP_LATER : STEP_IMPORT;
+	if (steps == STEP_LATER || hardware_plan_why_fed(f))
+		return steps;
+	if (!f->key)
+		steps |= STEP_KEY;
+	if (!f->key || !f->prepared || f->dropin != DROPIN_FOLLOWER || !f->behind)
+		steps |= STEP_FOLLOW | STEP_LOAD;
+	if (!f->bridge)
+		steps |= STEP_BRIDGE;
+	if (f->member && (!f->leads || !f->loaded))
+		steps |= STEP_LOAD;
+	return steps;
 }
 
 int hardware_plan_enable(const struct hardware_facts *f, unsigned *ret_steps, struct err *err)
 {
+	bool fed = hardware_plan_why_fed(f) != NULL;
+	bool imported = !fed && f->key && !f->pending && !plan_is_first(f);
 	unsigned steps = f->guard ? 0 : STEP_GUARD;
 	int rc = plan_check_server(f, err);
 
@@ -55,38 +119,47 @@ int hardware_plan_enable(const struct hardware_facts *f, unsigned *ret_steps, st
 		rc = plan_check_confluent(f, err);
 	if (rc < 0)
 		return rc;
-	if (f->at_home && !f->dump)
+	if (plan_reads(f))
 		steps |= STEP_READ;
-	if (!f->in_place)
+	if (!f->moved || f->withdrawn)
 		steps |= STEP_STOP_AGENT | STEP_FILES;
-	if (!f->in_place || !f->behind || f->dropin != DROPIN_CURRENT)
+	if (fed && plan_has_followed(f))
+		steps |= STEP_STOP_AGENT | STEP_UNFOLLOW;
+	if (steps & STEP_UNFOLLOW ||
+		(!imported &&
+			(!f->behind || (f->dropin != DROPIN_FED && f->dropin != DROPIN_FED_ONLY))))
 		steps |= STEP_DROPIN | STEP_STOP | STEP_START;
-	if (!f->in_place || !f->agent)
+	if (steps & STEP_STOP_AGENT || !f->agent)
 		steps |= STEP_START_AGENT;
-	if (steps & STEP_READ || f->saved || f->dump)
-		steps |= hardware_plan_import(f);
-	*ret_steps = steps;
+	*ret_steps = steps | hardware_plan_rest(f);
 	return 0;
+}
+
+bool hardware_plan_returns(const struct hardware_facts *f)
+{
+	return (f->ran || f->at_home) && f->unit != UNIT_MISSING && f->unit != UNIT_MASKED;
 }
 
 int hardware_plan_disable(const struct hardware_facts *f, unsigned *ret_steps, struct err *err)
 {
-	bool installed = f->unit != UNIT_MISSING && f->unit != UNIT_MASKED;
-	/* with the collective's files in place confluent can't run on its own, and could not before */
-	bool returns = f->ran && installed && (f->aside || !f->in_place);
+	bool returns = hardware_plan_returns(f);
+	unsigned steps = STEP_UNGUARD | STEP_DROPIN;
 	int rc = plan_check_server(f, err);
 
 	*ret_steps = 0;
-	if (rc < 0 || (f->dropin == DROPIN_NONE && !f->aside))
+	if (rc < 0 || (f->dropin == DROPIN_NONE && !plan_has_followed(f)))
 		return rc;
-	*ret_steps = STEP_UNGUARD | STEP_DROPIN;
-	if (f->unit == UNIT_RUNNING && !f->at_home)
-		*ret_steps |= STEP_STOP;
-	if (f->aside)
-		*ret_steps |= STEP_STOP_AGENT | STEP_FILES;
-	if (returns && !f->at_home)
-		*ret_steps |= STEP_START;
-	if (f->aside || !f->agent)
-		*ret_steps |= STEP_START_AGENT;
+	if (plan_has_followed(f))
+		steps |= STEP_STOP_AGENT | STEP_UNFOLLOW;
+	if (f->unit == UNIT_RUNNING && (!f->at_home || steps & STEP_UNFOLLOW))
+		steps |= STEP_STOP;
+	/* confluent on its own needs the member's port, and opens the consoles of its nodes */
+	if (!f->moved || (returns && !f->withdrawn))
+		steps |= STEP_STOP_AGENT | STEP_FILES;
+	if (returns && (!f->at_home || steps & STEP_STOP))
+		steps |= STEP_START;
+	if (steps & STEP_STOP_AGENT || !f->agent)
+		steps |= STEP_START_AGENT;
+	*ret_steps = steps;
 	return 0;
 }

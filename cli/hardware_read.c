@@ -179,7 +179,7 @@ int hardware_read(
 {
 	CLEANUP(json_freep) json *members = json_new_object();
 	struct reading r = {.files = dump_files_new(), .err = err};
-	int rc = client_open(socket, &r.client, err);
+	int rc = client_open_confluent(socket, &r.client, err);
 
 	if (rc == 0)
 		rc = reading_groups(&r);
@@ -197,7 +197,7 @@ int hardware_read(
 int hardware_read_names(const char *socket, size_t *ret_nodes, struct err *err)
 {
 	struct reading r = {.err = err};
-	int rc = client_open(socket, &r.client, err);
+	int rc = client_open_confluent(socket, &r.client, err);
 
 	if (rc == 0)
 		rc = reading_request(&r, "/nodes/", reading_on_name);

@@ -3,10 +3,12 @@
 
 #include <errno.h>
 #include <fcntl.h>
-#include <spawn.h>
+#include <grp.h>
+#include <pwd.h>
 #include <stdint.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -20,46 +22,80 @@
 #define DROPIN_MAX  ((size_t)64 << 10)
 #define DROPIN	    "collective.conf"
 #define DROPIN_LEFT "collective.conf.leaving" /* systemd reads no such name */
+#define PENDING	    "collective.conf.importing"
+#define FED_ONLY    "# mode: fed\n" /* the agent then does not suggest repeating `enable` */
 #define RAN	    "# Before that, confluent was running on its own.\n"
 
 const struct server_paths server_paths = {
 	.folder = "/etc/systemd/system/" SERVER_CONFLUENT ".d",
-	.shipped = PKGDATADIR "/confluent.service.conf",
+	.fed = PKGDATADIR "/confluent.service.conf",
+	.follower = PKGDATADIR "/confluent-follower.service.conf",
 };
 
-/* ---- systemctl ---- */
+/* ---- programs ---- */
 
-extern char **environ;
+char *server_find(const char *name, const char *folder)
+{
+	const char *path = getenv("PATH");
+	CLEANUP(freep) char *list = xasprintf("%s:%s", folder, path ? path : "");
+	char *rest = NULL;
+
+	for (const char *at = strtok_r(list, ":", &rest); at; at = strtok_r(NULL, ":", &rest)) {
+		CLEANUP(freep) char *program = file_join(at, name);
+
+		if (*at == '/' && access(program, X_OK) == 0)
+			return TAKE(program);
+	}
+	return NULL;
+}
+
+/* In the child; returns only after an error. Another user gets a session of its own, without root's terminal. */
+static void server_exec(const struct server_user *user, const char *const words[], int out)
+{
+	int in = open("/dev/null", O_RDONLY | O_CLOEXEC);
+
+	if (in < 0 || dup2(in, STDIN_FILENO) < 0 || dup2(out, STDOUT_FILENO) < 0 ||
+		dup2(out, STDERR_FILENO) < 0)
+		return;
+	if (user && user->uid != geteuid() &&
+		(setsid() < 0 || chdir("/") < 0 || setgroups(0, NULL) < 0 ||
+			setgid(user->gid) < 0 || setuid(user->uid) < 0))
+		return;
+	if (user)
+		umask(077);
+	/* execvp() does not change the texts */
+	execvp(words[0], (char *const *)(uintptr_t)words);
+}
 
 /* Starts the program with its output, errors included, in a pipe. Returns the read end. */
-static int server_spawn(const char *const words[], pid_t *ret, struct err *err)
+static int server_spawn(
+	const struct server_user *user, const char *const words[], pid_t *ret, struct err *err)
 {
-	posix_spawn_file_actions_t actions;
 	int ends[2], rc;
 
 	if (pipe2(ends, O_CLOEXEC) < 0)
 		return err_errno(err, -errno, "cannot run %s", words[0]);
-	posix_spawn_file_actions_init(&actions);
-	posix_spawn_file_actions_addopen(&actions, STDIN_FILENO, "/dev/null", O_RDONLY, 0);
-	posix_spawn_file_actions_adddup2(&actions, ends[1], STDOUT_FILENO);
-	posix_spawn_file_actions_adddup2(&actions, ends[1], STDERR_FILENO);
-	/* posix_spawnp() does not change the texts */
-	rc = posix_spawnp(ret, words[0], &actions, NULL, (char *const *)(uintptr_t)words, environ);
-	posix_spawn_file_actions_destroy(&actions);
+	*ret = fork();
+	if (*ret == 0) {
+		server_exec(user, words, ends[1]);
+		dprintf(ends[1], "cannot run %s: %s", words[0], strerror(errno));
+		_exit(127);
+	}
+	rc = *ret < 0 ? err_errno(err, -errno, "cannot run %s", words[0]) : ends[0];
 	close(ends[1]);
-	if (rc == 0)
-		return ends[0];
-	close(ends[0]);
-	return err_errno(err, -rc, "cannot run %s", words[0]);
+	if (rc < 0)
+		close(ends[0]);
+	return rc;
 }
 
-/* Returns the exit status of the program; said: what it has printed. */
-static int server_run(const char *const words[], struct buf *said, struct err *err)
+/* Returns the exit status of the program; said: what it has printed. user NULL: this process's. */
+static int server_run(const struct server_user *user, const char *const words[], struct buf *said,
+	struct err *err)
 {
 	char piece[4096];
 	ssize_t n;
-	pid_t pid;
-	int status = 0, fd = server_spawn(words, &pid, err);
+	pid_t pid = 0;
+	int status = 0, fd = server_spawn(user, words, &pid, err);
 
 	if (fd < 0)
 		return fd;
@@ -73,26 +109,55 @@ static int server_run(const char *const words[], struct buf *said, struct err *e
 	return WIFEXITED(status) ? WEXITSTATUS(status) : 128 + WTERMSIG(status);
 }
 
-int server_do(const char *const words[], struct err *err)
+/* server_run(), for which a status other than 0 is an error. */
+static int server_check(const struct server_user *user, const char *const words[], struct buf *said,
+	struct err *err)
 {
-	CLEANUP(buf_done) struct buf said = BUF_INIT(SAID_MAX);
 	CLEANUP(buf_done) struct buf command = BUF_INIT(SAID_MAX);
 	CLEANUP(freep) char *line = NULL;
 	size_t len;
-	int rc = server_run(words, &said, err);
+	int rc = server_run(user, words, said, err);
 
 	if (rc <= 0)
 		return rc;
 	for (size_t i = 0; words[i]; i++)
 		(void)!buf_printf(&command, "%s%s", i ? " " : "", words[i]);
-	len = said.len;
-	while (len > 0 && said.data[len - 1] == '\n')
+	len = said->len;
+	while (len > 0 && said->data[len - 1] == '\n')
 		len--;
-	buf_cut(&said, len);
-	line = text_on_one_line(buf_cstr(&said));
+	buf_cut(said, len);
+	/* a traceback of Python ends with the reason */
+	line = text_on_one_line(strstr(buf_cstr(said), "Traceback (most recent call last):\n")
+					? strrchr(buf_cstr(said), '\n') + 1
+					: buf_cstr(said));
 	return err_set(
 		err, -EIO, "%s: %s", buf_cstr(&command), *line ? line : "it failed without a word");
 }
+
+int server_do_as(const struct server_user *user, const char *const words[], struct err *err)
+{
+	CLEANUP(buf_done) struct buf said = BUF_INIT(SAID_MAX);
+
+	return server_check(user, words, &said, err);
+}
+
+int server_do(const char *const words[], struct err *err)
+{
+	return server_do_as(NULL, words, err);
+}
+
+int server_agent(const char *option, json **ret, struct err *err)
+{
+	CLEANUP(buf_done) struct buf said = BUF_INIT(SAID_MAX);
+	CLEANUP(freep) char *found = server_find("collectived", "");
+	int rc = server_check(NULL,
+		(const char *const[]){found ? found : SBINDIR "/collectived", option, NULL}, &said,
+		err);
+
+	return rc == 0 && ret ? json_parse(buf_cstr(&said), said.len, ret, err) : rc;
+}
+
+/* ---- systemctl ---- */
 
 static bool server_has_line(const char *text, const char *line)
 {
@@ -125,8 +190,8 @@ enum hardware_unit server_parse_unit(const char *text)
 int server_unit(const char *unit, enum hardware_unit *ret, struct err *err)
 {
 	CLEANUP(buf_done) struct buf said = BUF_INIT(SAID_MAX);
-	int rc =
-		server_run(SYSTEMCTL("show", "--property=LoadState,ActiveState", unit), &said, err);
+	int rc = server_run(
+		NULL, SYSTEMCTL("show", "--property=LoadState,ActiveState", unit), &said, err);
 
 	if (rc > 0)
 		rc = err_set(err, -EIO, "systemctl does not tell the state of %s: %s", unit,
@@ -136,16 +201,59 @@ int server_unit(const char *unit, enum hardware_unit *ret, struct err *err)
 	return rc;
 }
 
+int server_unit_user(const char *unit, struct server_user *ret, struct err *err)
+{
+	CLEANUP(buf_done) struct buf said = BUF_INIT(SAID_MAX);
+	CLEANUP(freep) char *name = NULL;
+	const struct passwd *user;
+	const char *value;
+	int rc = server_check(NULL, SYSTEMCTL("show", "--property=User", unit), &said, err);
+
+	*ret = (struct server_user){0};
+	value = strstr(buf_cstr(&said), "User=");
+	if (rc < 0 || !value)
+		return rc;
+	value += strlen("User=");
+	name = xstrndup(value, strcspn(value, "\n"));
+	if (!*name)
+		return 0;
+	user = text_is_digit(*name) ? getpwuid((uid_t)strtoul(name, NULL, 10)) : getpwnam(name);
+	if (!user)
+		return err_set(err, -ENOENT, "%s runs as the user %s, who does not exist here",
+			unit, name);
+	*ret = (struct server_user){.uid = user->pw_uid, .gid = user->pw_gid};
+	return 0;
+}
+
 /* ---- the drop-in ---- */
+
+static int server_make_dropin(const struct server_paths *paths, enum hardware_dropin kind, bool ran,
+	struct buf *text, struct err *err)
+{
+	const char *shipped = kind == DROPIN_FOLLOWER ? paths->follower : paths->fed;
+	int rc = file_read(shipped, text, err);
+
+	if (rc == 0 && buf_printf(text, "%s%s", kind == DROPIN_FED_ONLY ? FED_ONLY : "",
+			       ran ? RAN : "") < 0)
+		rc = err_set(err, -EMSGSIZE, "%s is too long", shipped);
+	return rc;
+}
+
+static bool server_dropin_is(
+	const struct server_paths *paths, enum hardware_dropin kind, bool ran, const char *text)
+{
+	CLEANUP(buf_done) struct buf should = BUF_INIT(DROPIN_MAX);
+
+	return server_make_dropin(paths, kind, ran, &should, NULL) == 0 &&
+	       text_eq(buf_cstr(&should), text);
+}
 
 enum hardware_dropin server_dropin(const struct server_paths *paths, bool *ret_ran)
 {
 	CLEANUP(freep) char *path = file_join(paths->folder, DROPIN);
 	CLEANUP(freep) char *left = file_join(paths->folder, DROPIN_LEFT);
 	CLEANUP(buf_done) struct buf is = BUF_INIT(DROPIN_MAX);
-	CLEANUP(buf_done) struct buf should = BUF_INIT(DROPIN_MAX);
 	bool leaving = !file_exists(path) && file_exists(left);
-	size_t len;
 
 	*ret_ran = false;
 	if (file_read(leaving ? left : path, &is, NULL) < 0)
@@ -153,23 +261,21 @@ enum hardware_dropin server_dropin(const struct server_paths *paths, bool *ret_r
 	*ret_ran = strstr(buf_cstr(&is), RAN) != NULL;
 	if (leaving)
 		return DROPIN_LEAVING;
-	if (file_read(paths->shipped, &should, NULL) < 0)
-		return DROPIN_OTHER;
-	len = should.len;
-	if (is.len < len || memcmp(buf_cstr(&is), buf_cstr(&should), len) != 0)
-		return DROPIN_OTHER;
-	return text_eq(buf_cstr(&is) + len, *ret_ran ? RAN : "") ? DROPIN_CURRENT : DROPIN_OTHER;
+	for (int kind = DROPIN_FED; kind <= DROPIN_FOLLOWER; kind++) {
+		if (server_dropin_is(paths, (enum hardware_dropin)kind, *ret_ran, buf_cstr(&is)))
+			return (enum hardware_dropin)kind;
+	}
+	return DROPIN_OTHER;
 }
 
-int server_write_dropin(const struct server_paths *paths, bool ran, struct err *err)
+int server_write_dropin(
+	const struct server_paths *paths, enum hardware_dropin kind, bool ran, struct err *err)
 {
 	CLEANUP(freep) char *path = file_join(paths->folder, DROPIN);
 	CLEANUP(freep) char *left = file_join(paths->folder, DROPIN_LEFT);
 	CLEANUP(buf_done) struct buf text = BUF_INIT(DROPIN_MAX);
-	int rc = file_read(paths->shipped, &text, err);
+	int rc = server_make_dropin(paths, kind, ran, &text, err);
 
-	if (rc == 0 && buf_str(&text, ran ? RAN : "") < 0)
-		rc = err_set(err, -EMSGSIZE, "%s is too long", paths->shipped);
 	if (rc == 0)
 		rc = file_make_folder(paths->folder, 0755, err);
 	if (rc == 0)
@@ -190,13 +296,30 @@ int server_retire_dropin(const struct server_paths *paths, struct err *err)
 int server_remove_dropin(const struct server_paths *paths, struct err *err)
 {
 	CLEANUP(freep) char *left = file_join(paths->folder, DROPIN_LEFT);
-	int rc = file_remove(left, err);
+	int rc = server_set_import_pending(paths, false, err);
 
+	if (rc == 0)
+		rc = file_remove(left, err);
 	/* others may have drop-ins there */
 	if (rc == 0 && rmdir(paths->folder) < 0 && errno != ENOTEMPTY && errno != EEXIST &&
 		errno != ENOENT)
 		rc = err_errno(err, -errno, "cannot remove %s", paths->folder);
 	return rc;
+}
+
+bool server_import_pending(const struct server_paths *paths)
+{
+	CLEANUP(freep) char *path = file_join(paths->folder, PENDING);
+
+	return file_exists(path);
+}
+
+int server_set_import_pending(const struct server_paths *paths, bool pending, struct err *err)
+{
+	CLEANUP(freep) char *path = file_join(paths->folder, PENDING);
+	int rc = pending ? file_make_folder(paths->folder, 0755, err) : file_remove(path, err);
+
+	return rc == 0 && pending ? file_replace(path, "", 0, 0644, err) : rc;
 }
 
 /* ---- sockets ---- */
@@ -211,19 +334,30 @@ static int server_on_version(const json *frame, void *arg)
 	return 0;
 }
 
-enum server_answer server_ask(const char *socket, char **ret_version)
+enum server_answer server_ask(const char *socket, char **ret_version, bool *ret_other)
 {
 	CLEANUP(json_freep) json *done = NULL;
 	CLEANUP(freep) char *version = NULL;
 	enum server_answer answer = SERVER_NOBODY;
 	struct client *client = NULL;
 
-	if (client_open(socket, &client, NULL) == 0 &&
+	if (client_open_confluent(socket, &client, NULL) == 0 &&
 		client_request(client, "retrieve", "/version", NULL, server_on_version, &version,
 			&done, NULL) == 0)
 		answer = client_is_confluent(client) ? SERVER_IS_CONFLUENT : SERVER_IS_OTHER;
+	if (ret_other)
+		*ret_other = client && client_has_other_version(client);
 	client_free(client);
 	if (ret_version)
 		*ret_version = TAKE(version);
 	return answer;
+}
+
+bool server_is_confluent(const char *socket)
+{
+	struct client *client = NULL;
+	bool is = client_open_confluent(socket, &client, NULL) == 0 && client_is_confluent(client);
+
+	client_free(client);
+	return is;
 }

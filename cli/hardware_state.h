@@ -9,15 +9,24 @@
 
 #include "base/err.h"
 #include "base/macros.h"
+#include "cli/hardware_folder.h"
 #include "cli/hardware_plan.h"
 #include "cli/verb.h"
 
-/* The folder of the files that confluent and the agent both use, and the one for nodes that wait for an import. */
-#define HARDWARE_FOLDER SYSCONFDIR "/confluent"
-#define HARDWARE_SAVED	LOCALSTATEDIR "/lib/collectived/from-confluent"
+/* For nodes that were read at confluent's socket and wait for an import, and for the dump of confluentdbutil, which is
+ * in memory because it has the secrets beside their key. */
+#define HARDWARE_SAVED	  LOCALSTATEDIR "/lib/collectived/from-confluent"
+#define HARDWARE_DUMP	  RUNDIR "/collective-dump"
+#define HARDWARE_PROGRAMS "/opt/confluent/bin"
+/* In the agent's folder: bridge/enabled.h and identity/install.h of the agent. */
+#define HARDWARE_MASTER_KEY "confluent-master.key"
+#define HARDWARE_STANDALONE "confluent-standalone"
 
 struct hardware_state {
 	struct hardware_facts facts;
+	struct hardware_folder confluent;
+	char *folder;	  /* the agent's, once its files have moved */
+	char *tool;	  /* confluentdbutil; NULL: there is none */
 	char *socket;	  /* where the agent expects the program that drives the hardware */
 	char *version;	  /* of that program; NULL: it does not answer, or does not tell */
 	char *member;	  /* the name of this member; NULL: the agent does not answer, or is none */
@@ -25,11 +34,11 @@ struct hardware_state {
 	bool has_managed; /* the agent has said it */
 };
 
-/* dump: the folder that the command names, or NULL. */
+/* dump: the folder that the command names, or NULL. Call hardware_state_done() also after an error. */
 int hardware_state_read(struct call *call, const char *dump, struct hardware_state *ret,
 	struct err *err) MUST_CHECK;
 void hardware_state_done(struct hardware_state *state);
-/* Asks only the agent, and sets `member`, `managed` and facts.agent. */
+/* Asks only the agent, and sets `member`, `managed` and the facts that it tells. */
 void hardware_state_ask_agent(struct call *call, struct hardware_state *state);
 
 #endif

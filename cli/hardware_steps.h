@@ -21,6 +21,10 @@ struct hardware_action {
 extern const struct hardware_action hardware_enable_actions[];
 extern const struct hardware_action hardware_disable_actions[];
 
+/* Makes a dump of confluent's database in HARDWARE_DUMP, which the caller removes with hardware_forget_dump(). */
+int hardware_make_dump(const struct hardware_state *state, struct err *err) MUST_CHECK;
+void hardware_forget_dump(void);
+
 /* Carries out those of the steps that have a function. */
 int hardware_run_steps(const struct hardware_action *actions, unsigned steps, struct call *call,
 	struct hardware_state *state, struct err *err) MUST_CHECK;

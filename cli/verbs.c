@@ -90,7 +90,7 @@ const struct verb verbs[] = {
 		.args = "",
 		.help = "Make a new certificate for this server; outside a collective a new key, "
 			"too",
-		.run = run_plain,
+		.run = run_gencert,
 	},
 	{
 		.name = "resign",
@@ -361,6 +361,9 @@ const struct verb verbs[] = {
 			{
 				{'y', "yes", .help = "Do not ask for confirmation"},
 				{0, "dry-run", .help = "Only print what would be done"},
+				{0, "feed",
+					.help = "Give confluent only this member's nodes: no deployment, "
+						"discovery or web interface"},
 				{0, "without-secrets",
 					.help = "Leave out secrets and hashes that can't be read"},
 				{'p', "password-file", OPTION_VALUE, "FILE",

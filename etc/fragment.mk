@@ -1,13 +1,15 @@
 # Files that are installed with the programs: sample configuration, systemd units, completion, shell profiles, hooks.
 ETC_MADE = etc/collective.conf etc/collectived.service etc/collectived-etcd.service etc/collectived-etcd.timer \
-	etc/collectived-guard.service etc/collectived-hook@.service etc/tmpfiles.conf
+	etc/collectived-bridge.service etc/collectived-guard.service etc/collectived-hook@.service etc/tmpfiles.conf \
+	etc/profile/zz-collective.sh etc/profile/zz-collective.csh
 EXTRA_DIST += $(ETC_MADE:=.in) etc/collectived-etcd.socket etc/collectived-hook.socket etc/sysusers.conf
 CLEANFILES += $(ETC_MADE)
 
 $(ETC_MADE): %: %.in Makefile
-	$(AM_V_GEN)$(MKDIR_P) etc && $(SED) \
+	$(AM_V_GEN)$(MKDIR_P) etc/profile && $(SED) \
 		-e 's,@sysconfdir[@],$(sysconfdir),g' \
 		-e 's,@localstatedir[@],$(localstatedir),g' \
+		-e 's,@pkgdatadir[@],$(pkgdatadir),g' \
 		-e 's,@sbindir[@],$(sbindir),g' $< > $@
 
 # Administrators enable them with links in hooks.d.
@@ -16,18 +18,22 @@ dist_hooks_SCRIPTS = etc/hooks/conserver etc/hooks/open-console etc/hooks/promet
 # They take no options.
 AM_INSTALLCHECK_STD_OPTIONS_EXEMPT = $(dist_hooks_SCRIPTS)
 doc_DATA = etc/collective.conf
-# `collective hardware enable` puts it into place.
-dist_pkgdata_DATA = etc/confluent.service.conf
+# `collective hardware enable` puts one of them into place.
+dist_pkgdata_DATA = etc/confluent.service.conf etc/confluent-follower.service.conf
 systemdsystemunit_DATA = etc/collectived.service etc/collectived-etcd.service etc/collectived-etcd.socket \
 	etc/collectived-etcd.timer etc/collectived-guard.service etc/collectived-hook@.service \
-	etc/collectived-hook.socket
+	etc/collectived-hook.socket etc/collectived-bridge.service
 dist_bashcompletion_DATA = etc/completion/collective
 # If the prefix is not /usr, shells read them only if /etc/profile.d has links to them.
 profiledir = $(sysconfdir)/profile.d
 dist_profile_DATA = etc/profile/collective.sh etc/profile/collective.csh
+profile_DATA = etc/profile/zz-collective.sh etc/profile/zz-collective.csh
 
-# bash loads the file that has the name of the command; all commands share one.
+# bash loads the file that has the name of the command; all commands share one. The link in bin is for
+# zz-collective.sh.
 install-data-hook:
+	$(MKDIR_P) '$(DESTDIR)$(pkgdatadir)/bin' && rm -f '$(DESTDIR)$(pkgdatadir)/bin/collective'
+	$(LN_S) '$(bindir)'/`echo collective | sed '$(transform)'`$(EXEEXT) '$(DESTDIR)$(pkgdatadir)/bin/collective'
 	cd '$(DESTDIR)$(bashcompletiondir)' && for name in $(NODE_COMMANDS); do \
 		rm -f $$name && $(LN_S) collective $$name || exit 1; \
 	done
@@ -46,6 +52,7 @@ uninstall-local: etc/collective.conf
 	if test -z '$(DESTDIR)' && test -e /etc/systemd/system/confluent.service.d/collective.conf; then \
 		echo 'first give confluent its own place back: make install, collective hardware disable' >&2; exit 1; \
 	fi
+	rm -f '$(DESTDIR)$(pkgdatadir)/bin/collective'
 	rm -f '$(DESTDIR)$(sysusersdir)/collective.conf' '$(DESTDIR)$(tmpfilesdir)/collective.conf'
 	if cmp -s etc/collective.conf '$(DESTDIR)$(sysconfdir)/confluent/collective.conf'; then \
 		rm -f '$(DESTDIR)$(sysconfdir)/confluent/collective.conf'; \

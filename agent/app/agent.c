@@ -19,6 +19,7 @@
 #include "api/server.h"
 #include "app/agent_member.h"
 #include "app/agent_private.h"
+#include "app/folder.h"
 #include "command/commands.h"
 #include "local/peering.h"
 #include "local/address_watch.h"
@@ -54,8 +55,10 @@
 static int start_identity(struct agent *agent, struct err *err)
 {
 	CLEANUP(freep) char *backup = NULL;
-	int rc = install_recover(agent->rt.conf->paths.config_dir, &backup, err);
+	int rc = folder_settle(agent->rt.conf, err);
 
+	if (rc == 0)
+		rc = install_recover(agent->rt.conf->paths.config_dir, &backup, err);
 	if (rc < 0)
 		return rc;
 	if (rc > 0)

@@ -11,6 +11,7 @@
 #include <unistd.h>
 
 #include "app/agent.h"
+#include "app/folder.h"
 #include "app/states.h"
 #include "base/log.h"
 #include "base/macros.h"
@@ -26,12 +27,15 @@ enum {
 	OPT_DUMP_STATES,
 	OPT_ETCD,
 	OPT_GUARD,
+	OPT_MOVE_FILES,
+	OPT_PRINT_SETUP,
 	OPT_RELAY_HOOK,
 	OPT_RUN_HOOK
 };
 
 /* Both getopt's table and the help are made from these rows. Options without a help text are internal: the agent
- * starts itself with them to run hooks (hookrun/hooks_runner.h). */
+ * starts itself with them to run hooks (hookrun/hooks_runner.h), and `collective hardware` uses them
+ * (app/folder.h). */
 static const struct {
 	const char *name;
 	int value;
@@ -49,6 +53,8 @@ static const struct {
 	{"etcd", OPT_ETCD, NULL,
 		"run the supervisor of the collective's own etcd, instead of the agent"},
 	{"guard", OPT_GUARD, NULL, "run the guard, which ends consoles, instead of the agent"},
+	{"move-files", OPT_MOVE_FILES, NULL, NULL},
+	{"print-setup", OPT_PRINT_SETUP, NULL, NULL},
 	{"relay-hook", OPT_RELAY_HOOK, "PROGRAM", NULL},
 	{"run-hook", OPT_RUN_HOOK, NULL, NULL},
 	{"version", 'V', NULL, "print the version, and exit"},
@@ -159,6 +165,12 @@ int main(int argc, char **argv)
 			break;
 		case OPT_GUARD:
 			beside = guard_run;
+			break;
+		case OPT_MOVE_FILES:
+			beside = folder_move;
+			break;
+		case OPT_PRINT_SETUP:
+			beside = folder_print_setup;
 			break;
 		case 'd':
 			agent.debug = true;

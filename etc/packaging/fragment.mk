@@ -1,7 +1,7 @@
 # Packages, from the release tarball: `make deb` and `make rpm` leave them in the folder where they are built.
 EXTRA_DIST += etc/packaging/collective.spec.in etc/packaging/debian/changelog.in etc/packaging/debian/control \
 	etc/packaging/debian/copyright etc/packaging/debian/postinst etc/packaging/debian/postrm \
-	etc/packaging/debian/preinst etc/packaging/debian/prerm etc/packaging/debian/rules
+	etc/packaging/debian/preinst etc/packaging/debian/prerm etc/packaging/debian/rules etc/packaging/debian/triggers
 PACKAGE_SUBST = $(SED) -e 's,@PACKAGE_VERSION[@],$(PACKAGE_VERSION),g'
 
 .PHONY: deb rpm

@@ -410,7 +410,25 @@ static int conf_read_file(struct conf **ret, const char *path, bool must_exist, 
 
 int conf_load(struct conf **ret, const char *path, bool must_exist, struct conf_problems *problems)
 {
-	return conf_read_file(ret, path, must_exist, false, problems);
+	int rc = conf_read_file(ret, path, must_exist, false, problems);
+
+	if (rc == 0)
+		conf_find_folder(*ret);
+	return rc;
+}
+
+bool conf_folder_may_move(const struct conf *conf)
+{
+	return text_eq(conf->paths.config_dir, CONF_SHARED_FOLDER) ||
+	       text_eq(conf->paths.config_dir, CONF_PRIVATE_FOLDER);
+}
+
+void conf_find_folder(struct conf *conf)
+{
+	if (!conf_folder_may_move(conf) || !file_exists(CONF_PRIVATE_FOLDER "/cfg"))
+		return;
+	free(conf->paths.config_dir);
+	conf->paths.config_dir = xstrdup(CONF_PRIVATE_FOLDER);
 }
 
 int conf_check(const char *path, bool must_exist, struct conf_problems *problems)

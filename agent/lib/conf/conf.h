@@ -29,6 +29,10 @@
 #define CONF_PROBLEMS_MAX  20
 #define CONF_PROBLEM_TEXT  768
 
+/* The default of paths.config_dir, and what takes its place on a server with confluent (identity/relocate.h). */
+#define CONF_SHARED_FOLDER  SYSCONFDIR "/confluent"
+#define CONF_PRIVATE_FOLDER SYSCONFDIR "/collective"
+
 /* CONF_ETCD_ENDPOINTS, CONF_ETCD_PREFIX, … and their number. */
 #define OPTION(id, ...) CONF_##id,
 enum conf_id {
@@ -121,7 +125,12 @@ extern const char conf_default_path[];
 int conf_load(struct conf **ret, const char *path, bool must_exist,
 	struct conf_problems *problems) MUST_CHECK;
 
-/* The same for a text, without the checks of files. name: for the messages. */
+/* False: paths.config_dir names a folder of the administrator's choice. */
+bool conf_folder_may_move(const struct conf *conf);
+/* Sets paths.config_dir to CONF_PRIVATE_FOLDER if the files have moved there. conf_load() calls it. */
+void conf_find_folder(struct conf *conf);
+
+/* conf_load() for a text, without the checks of files. name: for the messages. */
 int conf_parse_string(struct conf **ret, const char *text, size_t len, const char *name,
 	struct conf_problems *problems) MUST_CHECK;
 

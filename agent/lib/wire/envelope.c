@@ -66,6 +66,19 @@ int envelope_check_banner(const char *text, size_t len, struct err *err)
 		text_printable(text, len, shown));
 }
 
+int envelope_banner_version(const char *text, size_t len)
+{
+	static const char start[] = "Confluent -- v";
+	size_t at = strlen(start);
+	int version = 0;
+
+	if (len <= at || memcmp(text, start, at) != 0 || !text_is_digit(text[at]))
+		return -EPROTO;
+	for (; at < len && text_is_digit(text[at]) && version < 1000; at++)
+		version = version * 10 + (text[at] - '0');
+	return at < len && text[at] == ' ' ? version : -EPROTO;
+}
+
 json *envelope_new_authpassed(bool passed)
 {
 	json *value = json_new_object();

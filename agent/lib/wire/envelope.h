@@ -19,7 +19,8 @@
 #include "base/macros.h"
 #include "wire/json.h"
 
-#define ENVELOPE_BANNER "Confluent -- v4 --"
+#define ENVELOPE_VERSION 4
+#define ENVELOPE_BANNER	 "Confluent -- v4 --"
 
 enum envelope_kind {
 	ENVELOPE_REQUEST,    /* operation, path, parameters */
@@ -40,6 +41,8 @@ int envelope_parse(const json *message, struct envelope *ret, struct err *err) M
 
 /* -EPROTO if the text is not a greeting of this protocol; the error quotes it. */
 int envelope_check_banner(const char *text, size_t len, struct err *err) MUST_CHECK;
+/* The number in a greeting of any version of confluent; -EPROTO: it is none. */
+int envelope_banner_version(const char *text, size_t len);
 
 json *envelope_new_authpassed(bool passed);
 /* {"_requestdone":1}: the end of the reply to a request. */

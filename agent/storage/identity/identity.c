@@ -141,7 +141,10 @@ static char *find_confluents(const char *config_dir)
 	static const char *const names[] = {
 		INSTALL_BUNDLE ".db", "cfg/globals", "cfg/globals.db", "cfg/nodes", "cfg/nodes.db"};
 	CLEANUP(freep) char *bundle = file_join(config_dir, INSTALL_BUNDLE);
+	CLEANUP(freep) char *standalone = file_join(config_dir, INSTALL_STANDALONE);
 
+	if (file_exists(standalone))
+		return TAKE(standalone);
 	if (file_exists(bundle))
 		return is_database(bundle) ? TAKE(bundle) : NULL;
 	for (size_t i = 0; i < ARRAY_SIZE(names); i++) {
@@ -157,6 +160,13 @@ int identity_may_replace(const struct identity *id, struct err *err)
 {
 	if (!id->confluents)
 		return 0;
+	if (text_eq(strrchr(id->confluents, '/'), "/" INSTALL_STANDALONE))
+		return err_set(err, -EBUSY,
+			"confluent runs on its own here since 'collective hardware disable': "
+			"'collective hardware enable' makes this server a member again; if "
+			"confluent "
+			"is not needed any more, remove %s and restart collectived",
+			id->confluents);
 	return err_set(err, -EBUSY,
 		"%s belongs to confluent, whose files are left as they are until you decide: "
 		"'collective hardware enable' puts them aside and takes over the nodes; if "

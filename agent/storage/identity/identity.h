@@ -25,7 +25,8 @@ struct identity {
 	char *certificate;		     /* PEM; NULL: none */
 	struct cert *facts;		     /* contents of the certificate */
 	struct bundle *bundle;		     /* NULL: standalone */
-	/* A file of confluent's own database; NULL: there is none. With it this server is standalone, and the
+	/* A file of confluent's own database, or INSTALL_STANDALONE; NULL: there is none.
+	 * With it this server is standalone, and the
 	 * key and the certificate, which are confluent's, were not read. */
 	char *confluents;
 	/* The mod_revision of rekey/state at which the bundle's current key is the right one to

@@ -25,6 +25,8 @@
 #define INSTALL_BUNDLE	    "cfg/collective"
 #define INSTALL_INVITATIONS "cfg/invitations"
 #define INSTALL_RESCUE	    "cfg/rescue" /* see rescue/rescue_plan.h */
+/* While it exists confluent runs on its own here, and needs the member's port: the membership is not used. */
+#define INSTALL_STANDALONE "confluent-standalone"
 
 struct install {
 	const char *certificate; /* PEM */

@@ -1,5 +1,5 @@
 /*
- * collective hardware: what it decides, the exchange of files, the drop-in, and the reading of a running confluent.
+ * collective hardware: what it decides, confluent's folder, the drop-in, and the reading of a running confluent.
  */
 #include "config.h"
 
@@ -11,10 +11,11 @@
 
 #include "base/file.h"
 #include "base/mem.h"
-#include "cli/hardware_files.h"
+#include "cli/hardware_folder.h"
 #include "cli/hardware_plan.h"
 #include "cli/hardware_read.h"
 #include "cli/hardware_server.h"
+#include "cli/hardware_settings.h"
 #include "cli/peer.h"
 #include "cli/restore_files.h"
 #include "cli/verb.h"
@@ -23,8 +24,22 @@
 
 /* ---- decisions ---- */
 
-#define SERVER	 .root = true, .systemd = true
+#define SERVER	 .root = true, .systemd = true, .moved = true
 #define SWITCHES (STEP_DROPIN | STEP_STOP | STEP_START)
+#define FOLLOWS	 (STEP_KEY | STEP_FOLLOW | STEP_BRIDGE | STEP_LOAD)
+#define RESTARTS (STEP_STOP_AGENT | STEP_START_AGENT)
+#define LEAVES	 (STEP_DROPIN | STEP_UNGUARD)
+/* A confluent on its own, one that is fed, and one that follows. */
+#define OWN SERVER, .unit = UNIT_RUNNING, .at_home = true, .database = true
+#define ENABLED                                                                                    \
+	SERVER, .unit = UNIT_RUNNING, .ran = true, .behind = true, .agent = true, .guard = true,   \
+		.database = true
+#define FED ENABLED, .dropin = DROPIN_FED
+#define FOLLOWER                                                                                   \
+	ENABLED, .member = true, .key = true, .archived = true, .edited = true, .bridge = true,    \
+		 .leads = true
+#define FOLLOWING FOLLOWER, .dropin = DROPIN_FOLLOWER, .prepared = true, .loaded = true
+#define RETURNS	  (LEAVES | STEP_STOP | RESTARTS | STEP_FILES | STEP_START)
 
 /* What is found, and what follows: steps, or an error with this text. */
 static const struct {
@@ -40,61 +55,69 @@ static const struct {
 	{"masked", {SERVER, .unit = UNIT_MASKED}, 0, "unmask", 0},
 	{"another program", {SERVER, .unit = UNIT_STOPPED, .elsewhere = true}, 0, "hardware.socket",
 		0},
-	{"a confluent of its own that is stopped", {SERVER, .unit = UNIT_STOPPED, .database = true},
-		0, "systemctl start confluent", 0},
-	{"a confluent of its own",
-		{SERVER, .unit = UNIT_RUNNING, .at_home = true, .database = true},
-		STEP_READ | SWITCHES | STEP_STOP_AGENT | STEP_FILES | STEP_START_AGENT |
-			STEP_GUARD | STEP_IMPORT,
-		NULL, 0},
-	{"the same with a dump",
-		{SERVER, .unit = UNIT_RUNNING, .at_home = true, .database = true, .dump = true},
-		SWITCHES | STEP_STOP_AGENT | STEP_FILES | STEP_START_AGENT | STEP_GUARD |
-			STEP_IMPORT,
-		NULL, 0},
+	{"one folder for both", {SERVER, .unit = UNIT_STOPPED, .shared = true}, 0,
+		"paths.config_dir", 0},
+	{"a confluent of its own", {OWN},
+		STEP_READ | SWITCHES | STEP_START_AGENT | STEP_GUARD | STEP_IMPORT | FOLLOWS, NULL,
+		0},
+	{"the same, stopped", {SERVER, .unit = UNIT_STOPPED, .database = true, .agent = true},
+		STEP_READ | SWITCHES | STEP_GUARD | STEP_IMPORT | FOLLOWS, NULL, 0},
+	{"the same, stopped, without confluentdbutil",
+		{SERVER, .unit = UNIT_STOPPED, .database = true, .no_tool = true}, 0,
+		"systemctl start confluent", 0},
+	{"the same, running, without confluentdbutil", {OWN, .no_tool = true},
+		STEP_READ | SWITCHES | STEP_START_AGENT | STEP_GUARD | STEP_IMPORT, NULL, 0},
+	{"the same with a dump", {OWN, .dump = true},
+		SWITCHES | STEP_START_AGENT | STEP_GUARD | STEP_IMPORT | FOLLOWS, NULL, 0},
 	{"the same, interrupted after confluent was stopped",
-		{SERVER, .unit = UNIT_STOPPED, .database = true, .saved = true,
-			.dropin = DROPIN_CURRENT, .ran = true},
-		SWITCHES | STEP_STOP_AGENT | STEP_FILES | STEP_START_AGENT | STEP_GUARD |
-			STEP_IMPORT,
-		NULL, STEP_DROPIN | STEP_UNGUARD | STEP_START | STEP_START_AGENT},
-	{"the same, interrupted after the exchange",
-		{SERVER, .unit = UNIT_STOPPED, .saved = true, .dropin = DROPIN_CURRENT, .ran = true,
-			.in_place = true, .aside = true},
-		SWITCHES | STEP_START_AGENT | STEP_GUARD | STEP_IMPORT, NULL,
-		STEP_DROPIN | STEP_UNGUARD | STEP_STOP_AGENT | STEP_FILES | STEP_START |
-			STEP_START_AGENT},
-	{"enabled, and a member since",
-		{SERVER, .unit = UNIT_RUNNING, .dropin = DROPIN_CURRENT, .ran = true,
-			.behind = true, .agent = true, .in_place = true, .aside = true,
-			.member = true, .saved = true, .guard = true},
-		STEP_IMPORT, NULL,
-		STEP_DROPIN | STEP_UNGUARD | STEP_STOP | STEP_STOP_AGENT | STEP_FILES | STEP_START |
-			STEP_START_AGENT},
+		{SERVER, .unit = UNIT_STOPPED, .database = true, .pending = true,
+			.dropin = DROPIN_FED, .ran = true},
+		SWITCHES | STEP_START_AGENT | STEP_GUARD | STEP_IMPORT | FOLLOWS, NULL,
+		LEAVES | RESTARTS | STEP_FILES | STEP_START},
+	{"the same, interrupted after the master key", {FED, .member = true, .key = true},
+		STEP_FOLLOW | STEP_BRIDGE | STEP_LOAD, NULL, RETURNS | STEP_UNFOLLOW},
+	{"the same, interrupted before the load",
+		{FOLLOWER, .dropin = DROPIN_FOLLOWER, .prepared = true}, STEP_LOAD, NULL,
+		RETURNS | STEP_UNFOLLOW},
+	{"a follower", {FOLLOWING}, 0, NULL, RETURNS | STEP_UNFOLLOW},
+	{"a follower whose certificate is gone",
+		{FOLLOWER, .dropin = DROPIN_FOLLOWER, .loaded = true}, STEP_FOLLOW | STEP_LOAD,
+		NULL, RETURNS | STEP_UNFOLLOW},
+	{"a follower with a drop-in of another release",
+		{FOLLOWER, .dropin = DROPIN_OTHER, .prepared = true, .loaded = true},
+		STEP_FOLLOW | STEP_LOAD, NULL, RETURNS | STEP_UNFOLLOW},
+	{"a follower that is to be fed", {FOLLOWING, .feed = true},
+		SWITCHES | RESTARTS | STEP_UNFOLLOW, NULL, RETURNS | STEP_UNFOLLOW},
+	{"a follower that has got a new protocol", {FOLLOWING, .other_version = true},
+		SWITCHES | RESTARTS | STEP_UNFOLLOW, NULL, RETURNS | STEP_UNFOLLOW},
+	{"enabled by 0.2.0", {FED, .member = true}, STEP_IMPORT | FOLLOWS, NULL, RETURNS},
+	{"the same, to stay fed", {FED, .member = true, .feed = true}, 0, NULL, RETURNS},
+	{"the same, on another port", {FED, .member = true, .other_port = true}, 0, NULL, RETURNS},
+	{"the same, whose agent still is of 0.2.0",
+		{.root = true,
+			.systemd = true,
+			.unit = UNIT_RUNNING,
+			.dropin = DROPIN_FED,
+			.behind = true,
+			.agent = true,
+			.guard = true},
+		RESTARTS | STEP_FILES | FOLLOWS, NULL, LEAVES | STEP_STOP | RESTARTS | STEP_FILES},
 	{"enabled, while the collective is yet to be founded or joined",
-		{SERVER, .unit = UNIT_RUNNING, .dropin = DROPIN_CURRENT, .ran = true,
-			.behind = true, .agent = true, .in_place = true, .aside = true,
-			.waits = true, .saved = true, .guard = true},
-		STEP_LATER, NULL,
-		STEP_DROPIN | STEP_UNGUARD | STEP_STOP | STEP_STOP_AGENT | STEP_FILES | STEP_START |
-			STEP_START_AGENT},
-	{"enabled, with a drop-in of an earlier release",
-		{SERVER, .unit = UNIT_RUNNING, .dropin = DROPIN_OTHER, .behind = true,
-			.agent = true, .in_place = true, .member = true},
-		SWITCHES | STEP_GUARD, NULL, STEP_DROPIN | STEP_UNGUARD | STEP_STOP},
+		{FED, .waits = true, .pending = true}, STEP_LATER, NULL, RETURNS},
 	{"a member, on which confluent was installed",
-		{SERVER, .unit = UNIT_STOPPED, .agent = true, .in_place = true, .member = true},
-		SWITCHES | STEP_GUARD, NULL, 0},
+		{SERVER, .unit = UNIT_STOPPED, .agent = true, .member = true},
+		SWITCHES | STEP_GUARD | FOLLOWS, NULL, 0},
 	{"a disable, interrupted before confluent was started",
 		{SERVER, .unit = UNIT_STOPPED, .dropin = DROPIN_LEAVING, .ran = true,
-			.database = true, .member = true},
-		0, "systemctl start confluent",
-		STEP_DROPIN | STEP_UNGUARD | STEP_START | STEP_START_AGENT},
-	{"a member that was disabled",
-		{SERVER, .unit = UNIT_RUNNING, .at_home = true, .database = true, .member = true},
-		STEP_READ | SWITCHES | STEP_STOP_AGENT | STEP_FILES | STEP_START_AGENT |
-			STEP_GUARD | STEP_IMPORT,
+			.database = true, .member = true, .withdrawn = true},
+		STEP_READ | SWITCHES | RESTARTS | STEP_FILES | STEP_GUARD | STEP_IMPORT | FOLLOWS,
+		NULL, LEAVES | STEP_START | STEP_START_AGENT},
+	{"a member that was disabled", {OWN, .member = true, .withdrawn = true},
+		STEP_READ | SWITCHES | RESTARTS | STEP_FILES | STEP_GUARD | STEP_IMPORT | FOLLOWS,
 		NULL, 0},
+	{"a follower's folder from a backup: its database is not imported",
+		{OWN, .member = true, .archived = true, .edited = true},
+		SWITCHES | STEP_START_AGENT | STEP_GUARD | FOLLOWS, NULL, RETURNS | STEP_UNFOLLOW},
 };
 
 START_TEST(what_is_found_decides_what_is_done)
@@ -111,7 +134,8 @@ START_TEST(what_is_found_decides_what_is_done)
 		ck_assert_msg(steps == found[_i].enable, "%s: %x, not %x", found[_i].what, steps,
 			found[_i].enable);
 	rc = hardware_plan_disable(&found[_i].facts, &steps, &err);
-	ck_assert_int_eq(rc < 0, !found[_i].facts.root || !found[_i].facts.systemd);
+	ck_assert_int_eq(rc < 0,
+		!found[_i].facts.root || !found[_i].facts.systemd || found[_i].facts.shared);
 	ck_assert_msg(steps == found[_i].disable, "%s: disable: %x, not %x", found[_i].what, steps,
 		found[_i].disable);
 }
@@ -176,137 +200,141 @@ static void expect(const char *name, const char *text)
 	ck_assert_str_eq(buf_cstr(&is), text);
 }
 
-static void exchange(enum hardware_owner owner)
+#define BEGIN "# Set by 'collective hardware enable', until 'collective hardware disable':"
+#define END   "# End of the lines set by 'collective hardware enable'."
+#define HOST  "bindhost = ::ffff:127.0.0.1"
+#define PORT  "bindport = 13004"
+#define LINES BEGIN "\n" HOST "\n" PORT "\n" END "\n"
+#define BLOCK BEGIN "\n[socket]\n" HOST "\n" PORT "\n" END "\n"
+
+/* undone NULL: as before. */
+static const struct {
+	const char *before, *after, *undone;
+} settings[] = {
+	{"", BLOCK, NULL},
+	{"[http]\nbindport = 4005\n", "[http]\nbindport = 4005\n" BLOCK, NULL},
+	{"[http]\nbindport = 4005", "[http]\nbindport = 4005\n" BLOCK, "[http]\nbindport = 4005\n"},
+	{"[socket]", "[socket]\n" LINES, "[socket]\n"},
+	{"; theirs\n[socket]\nBindPort: 1\n#bindhost = a\nbindperms = 0660\n\n[http]\nbindhost = "
+	 "b\n",
+		"; theirs\n[socket]\n" LINES "#collective# BindPort: 1\n#bindhost = a\nbindperms = "
+		"0660\n\n[http]\nbindhost = b\n",
+		NULL},
+	{"[socket]\nbindhost =\n  ::1\nbindhosts = 1\n",
+		"[socket]\n" LINES "#collective# bindhost =\n#collective#   ::1\nbindhosts = 1\n",
+		NULL},
+	{"[socket]\r\n\tbindgroup = a\r\n",
+		"[socket]\r\n" BEGIN "\r\n\t" HOST "\r\n\t" PORT "\r\n" END
+		"\r\n\tbindgroup = a\r\n",
+		NULL},
+	{"[http]\na =\n  [socket]\n", "[http]\na =\n  [socket]\n" BLOCK, NULL},
+	{BLOCK "bindgroup = a\n", "[socket]\n" LINES "bindgroup = a\n",
+		"[socket]\nbindgroup = a\n"},
+	{BLOCK "[http]\n", "[http]\n" BLOCK, "[http]\n"},
+};
+
+START_TEST(service_cfg_is_edited_and_restored)
+{
+	CLEANUP(freep) char *after = hardware_settings_apply(settings[_i].before, 13004);
+	CLEANUP(freep) char *again = hardware_settings_apply(after, 13004);
+	CLEANUP(freep) char *undone = hardware_settings_undo(after);
+
+	ck_assert_str_eq(after, settings[_i].after);
+	ck_assert_str_eq(again, after);
+	ck_assert_str_eq(undone, settings[_i].undone ? settings[_i].undone : settings[_i].before);
+}
+END_TEST
+
+static struct hardware_folder put_confluents(void)
+{
+	folder = test_folder_new();
+	put("cfg/nodes", "their nodes");
+	put("cfg/globals.db", "their master key");
+	put("cfg/collective.db", "their members");
+	put("cfg/myname", "their name");
+	put("privkey.pem", "their key");
+	put("srvcert.pem", "their certificate");
+	put("service.cfg", "[http]\n");
+	return (struct hardware_folder){
+		.path = folder, .user = {geteuid(), getegid()}, .port = 13004};
+}
+
+static void expect_prepared(const struct hardware_folder *f)
 {
 	struct err err = {""};
 
-	ck_assert_msg(hardware_files_exchange(folder, owner, &err) == 0, "%s", err.text);
-}
-
-static void put_confluents(void)
-{
-	put("cfg/nodes", "their nodes");
-	put("cfg/myname", "their name");
-	put("privkey.pem", "their key");
-	put("collective.conf", "stays");
-}
-
-static void put_collectives(void)
-{
-	put("cfg/collective", "collective-bundle 1\n");
-	put("privkey.pem", "our key");
-	put("srvcert.pem", "our certificate");
-}
-
-static void expect_confluents(void)
-{
-	expect("cfg/nodes", "their nodes");
-	expect("cfg/myname", "their name");
-	expect("cfg/collective", NULL);
-	expect("privkey.pem", "their key");
-	expect("srvcert.pem", NULL);
-	expect("collective.conf", "stays");
-	ck_assert(!hardware_files_in_place(folder));
-	ck_assert(hardware_files_database(folder));
-}
-
-static void expect_collectives(void)
-{
+	ck_assert_msg(hardware_folder_prepare(f, "mgt1", &err) == 0, "%s", err.text);
+	ck_assert(hardware_folder_prepared(f) && hardware_folder_edited(f));
 	expect("cfg/nodes", NULL);
-	expect("cfg/collective", "collective-bundle 1\n");
-	expect("privkey.pem", "our key");
-	expect("srvcert.pem", "our certificate");
-	expect("collective.conf", "stays");
-	ck_assert(hardware_files_in_place(folder));
-	ck_assert(hardware_files_member(folder));
-	ck_assert(!hardware_files_database(folder));
+	expect("cfg/collective.db", NULL);
+	expect("cfg/globals.db", "their master key");
+	expect("cfg/myname", "mgt1");
+	expect(HARDWARE_ARCHIVE "/nodes", "their nodes");
+	expect("privkey.pem", "their key");
+	expect("service.cfg", "[http]\n" BLOCK);
 }
 
-START_TEST(files_are_exchanged_and_come_back_as_they_were)
+static void expect_restored(const struct hardware_folder *f)
 {
-	folder = test_folder_new();
-	put_confluents();
-	ck_assert(!hardware_files_member(folder));
-	expect_confluents();
-	exchange(OWNER_CONFLUENT);
-	expect_confluents();
-	exchange(OWNER_COLLECTIVE);
-	ck_assert(hardware_files_aside(folder, OWNER_CONFLUENT));
-	expect("cfg", NULL);
-	exchange(OWNER_COLLECTIVE);
-	put_collectives();
-	expect_collectives();
+	struct err err = {""};
+
+	ck_assert_msg(hardware_folder_restore(f, &err) == 0, "%s", err.text);
+	ck_assert(!hardware_folder_archived(f) && !hardware_folder_edited(f));
+	expect("cfg/nodes", "their nodes");
+	expect("cfg/globals.db", "their master key");
+	expect("cfg/myname", "their name");
+	expect("cfg/collective.db", NULL);
+	expect(HARDWARE_FORMER_MEMBERS "/collective.db", "their members");
+	expect("cfg.part", NULL);
+	expect("service.cfg", "[http]\n");
+}
+
+START_TEST(a_follower_gets_a_new_database_and_its_former_one_back)
+{
+	const struct hardware_folder f = put_confluents();
+
 	for (int i = 0; i < 2; i++) {
-		exchange(OWNER_CONFLUENT);
-		expect_confluents();
-		ck_assert(hardware_files_member(folder));
-		exchange(OWNER_COLLECTIVE);
-		expect_collectives();
+		expect_prepared(&f);
+		expect_prepared(&f);
+		put("cfg/nodes", "the collective's nodes");
+		expect_restored(&f);
+		expect_restored(&f);
 	}
 	test_folder_remove(folder);
 }
 END_TEST
 
-START_TEST(a_members_files_stay_where_no_others_are)
+/* Both commands pass this state: cfg/ has been renamed, and cfg.part is half there. */
+START_TEST(an_interrupted_change_of_the_database_goes_on_in_either_direction)
 {
-	folder = test_folder_new();
-	put("collective.conf", "stays");
-	put_collectives();
-	exchange(OWNER_COLLECTIVE);
-	expect_collectives();
-	ck_assert(!hardware_files_aside(folder, OWNER_CONFLUENT));
+	const struct hardware_folder f = put_confluents();
+	CLEANUP(freep) char *cfg = file_join(folder, "cfg");
+	CLEANUP(freep) char *archive = file_join(folder, HARDWARE_ARCHIVE);
+
+	ck_assert_int_eq(rename(cfg, archive), 0);
+	put("cfg.part/globals.db", "their mas");
+	if (_i)
+		expect_prepared(&f);
+	expect_restored(&f);
 	test_folder_remove(folder);
 }
 END_TEST
 
-/* How an exchange gives confluent its files back. NULL: a folder is made, or removed. */
-static const char *const moves[][2] = {
-	{NULL, "aside-collective.part"},
-	{"privkey.pem", "aside-collective.part/privkey.pem"},
-	{"srvcert.pem", "aside-collective.part/srvcert.pem"},
-	{"cfg", "aside-collective.part/cfg"},
-	{"aside-collective.part", "aside-collective"},
-	{"aside-confluent", "aside-confluent.back"},
-	{"aside-confluent.back/privkey.pem", "privkey.pem"},
-	{"aside-confluent.back/cfg", "cfg"},
-	{"aside-confluent.back", NULL},
-};
-
-static void replay(const char *const move[2])
+START_TEST(a_confluent_that_never_ran_keeps_the_master_key_of_the_load)
 {
-	CLEANUP(freep) char *from = file_join(folder, move[0] ? move[0] : "");
-	CLEANUP(freep) char *to = file_join(folder, move[1] ? move[1] : "");
+	struct hardware_folder f = {.user = {geteuid(), getegid()}, .port = 13004};
 
-	if (!move[0])
-		ck_assert_int_eq(mkdir(to, 0700), 0);
-	else if (!move[1])
-		ck_assert_int_eq(rmdir(from), 0);
-	else
-		ck_assert_int_eq(rename(from, to), 0);
-}
-
-/* Interrupted after _i moves, it is completed, or undone, by the next one. */
-START_TEST(an_interrupted_exchange_goes_on_in_either_direction)
-{
-	for (int back = 0; back < 2; back++) {
-		folder = test_folder_new();
-		put_confluents();
-		exchange(OWNER_COLLECTIVE);
-		put_collectives();
-		for (int i = 0; i < _i; i++)
-			replay(moves[i]);
-		exchange(back ? OWNER_CONFLUENT : OWNER_COLLECTIVE);
-		if (back)
-			expect_confluents();
-		else
-			expect_collectives();
-		exchange(back ? OWNER_COLLECTIVE : OWNER_CONFLUENT);
-		if (back)
-			expect_collectives();
-		else
-			expect_confluents();
-		test_folder_remove(folder);
-	}
+	f.path = folder = test_folder_new();
+	put("privkey.pem", "their key");
+	put("srvcert.pem", "their certificate");
+	ck_assert_int_eq(hardware_folder_prepare(&f, NULL, NULL), 0);
+	put("cfg/globals", "the master key");
+	put("cfg/collective", "the members");
+	ck_assert_int_eq(hardware_folder_restore(&f, NULL), 0);
+	expect("cfg/globals", "the master key");
+	expect("cfg/collective", NULL);
+	expect("service.cfg", NULL);
+	test_folder_remove(folder);
 }
 END_TEST
 
@@ -317,23 +345,28 @@ START_TEST(the_drop_in_comes_and_goes)
 	char *at = test_folder_new();
 	CLEANUP(freep) char *dropins = file_join(at, "confluent.service.d");
 	CLEANUP(freep) char *path = file_join(dropins, "collective.conf");
-	const struct server_paths paths = {
-		.folder = dropins, .shipped = TOP_SRCDIR "/etc/confluent.service.conf"};
+	const struct server_paths paths = {.folder = dropins,
+		.fed = TOP_SRCDIR "/etc/confluent.service.conf",
+		.follower = TOP_SRCDIR "/etc/confluent-follower.service.conf"};
 	struct err err = {""};
 	bool ran = true;
 
 	ck_assert_int_eq(server_dropin(&paths, &ran), DROPIN_NONE);
 	ck_assert(!ran);
-	ck_assert_msg(server_write_dropin(&paths, true, &err) == 0, "%s", err.text);
-	ck_assert_int_eq(server_dropin(&paths, &ran), DROPIN_CURRENT);
+	ck_assert_msg(server_write_dropin(&paths, DROPIN_FED, true, &err) == 0, "%s", err.text);
+	ck_assert_int_eq(server_dropin(&paths, &ran), DROPIN_FED);
 	ck_assert(ran);
+	ck_assert_int_eq(server_write_dropin(&paths, DROPIN_FED_ONLY, true, &err), 0);
+	ck_assert_int_eq(server_dropin(&paths, &ran), DROPIN_FED_ONLY);
+	ck_assert_int_eq(server_set_import_pending(&paths, true, &err), 0);
+	ck_assert(server_import_pending(&paths));
 	ck_assert_int_eq(server_retire_dropin(&paths, &err), 0);
 	ck_assert(!file_exists(path));
 	ck_assert_int_eq(server_dropin(&paths, &ran), DROPIN_LEAVING);
 	ck_assert(ran);
 	ck_assert_int_eq(server_retire_dropin(&paths, &err), 0);
-	ck_assert_int_eq(server_write_dropin(&paths, false, &err), 0);
-	ck_assert_int_eq(server_dropin(&paths, &ran), DROPIN_CURRENT);
+	ck_assert_int_eq(server_write_dropin(&paths, DROPIN_FOLLOWER, false, &err), 0);
+	ck_assert_int_eq(server_dropin(&paths, &ran), DROPIN_FOLLOWER);
 	ck_assert(!ran);
 	ck_assert_int_eq(file_replace(path, "[Service]\n", 10, 0644, &err), 0);
 	ck_assert_int_eq(server_dropin(&paths, &ran), DROPIN_OTHER);
@@ -435,10 +468,11 @@ static Suite *suite(void)
 	tcase_add_loop_test(t, what_is_found_decides_what_is_done, 0, (int)ARRAY_SIZE(found));
 	tcase_add_loop_test(t, the_state_of_a_unit_is_understood, 0, (int)ARRAY_SIZE(units));
 	tcase_add_test(t, confluent_is_recognised_by_its_service);
-	tcase_add_test(t, files_are_exchanged_and_come_back_as_they_were);
-	tcase_add_test(t, a_members_files_stay_where_no_others_are);
-	tcase_add_loop_test(t, an_interrupted_exchange_goes_on_in_either_direction, 0,
-		(int)ARRAY_SIZE(moves) + 1);
+	tcase_add_loop_test(t, service_cfg_is_edited_and_restored, 0, (int)ARRAY_SIZE(settings));
+	tcase_add_test(t, a_follower_gets_a_new_database_and_its_former_one_back);
+	tcase_add_loop_test(
+		t, an_interrupted_change_of_the_database_goes_on_in_either_direction, 0, 2);
+	tcase_add_test(t, a_confluent_that_never_ran_keeps_the_master_key_of_the_load);
 	tcase_add_test(t, the_drop_in_comes_and_goes);
 	tcase_add_test(t, a_command_that_fails_is_quoted);
 	tcase_add_test(t, a_running_confluent_is_read_into_a_backup);

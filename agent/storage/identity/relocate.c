@@ -1,0 +1,415 @@
+#include "config.h"
+#include "identity/relocate.h"
+
+#include <dirent.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <fnmatch.h>
+#include <limits.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "base/file.h"
+#include "base/mem.h"
+#include "base/text.h"
+#include "base/textfile.h"
+#include "identity/exchange.h"
+#include "identity/install.h"
+#include "trust/bundle.h"
+
+#define STAGING	 "moving"
+#define HOOKS	 "hooks.d"
+#define FILE_MAX ((size_t)2 << 30) /* the nodes from before a join may be a large backup */
+
+/* SHARED: confluent has a file of the same name. PRIVATE: only the agent has. */
+enum entry_kind { ENTRY_OTHER, ENTRY_SHARED, ENTRY_PRIVATE, ENTRY_HOOKS };
+
+static const struct {
+	const char *pattern;
+	enum entry_kind kind;
+} entries[] = {
+	{INSTALL_KEY, ENTRY_SHARED},
+	{INSTALL_CERTIFICATE, ENTRY_SHARED},
+	{INSTALL_NAME, ENTRY_SHARED},
+	{INSTALL_BUNDLE, ENTRY_SHARED},
+	{INSTALL_INVITATIONS, ENTRY_PRIVATE},
+	{INSTALL_RESCUE, ENTRY_PRIVATE},
+	{"cfg/etcd", ENTRY_PRIVATE},
+	{"cfg/founding", ENTRY_PRIVATE},
+	{"cfg/*.new", ENTRY_PRIVATE}, /* of an interrupted file_replace() */
+	{"cfg/joining", ENTRY_PRIVATE},
+	{"cfg/joined", ENTRY_PRIVATE},
+	{"cfg/before-join-*", ENTRY_PRIVATE},
+	{"nodes-before-join-*", ENTRY_PRIVATE},
+	{HOOKS, ENTRY_HOOKS},
+};
+
+/* The name of a committed staging folder says where its files are from, and where they go. */
+enum move_kind { MOVE_ARCHIVED, MOVE_IN_PLACE, MOVE_SUPERSEDED, MOVE_KINDS };
+static const char *const committed_names[MOVE_KINDS] = {
+	"moved-archived", "moved", "moved-superseded"};
+
+struct move {
+	enum move_kind kind;
+	const char *source, *to, *stage, *stamp;
+	bool shared, private; /* which entries are taken */
+	size_t count;
+	struct err *err;
+};
+
+/* ---- what is there ---- */
+
+static bool relocate_has(const char *folder, const char *name)
+{
+	CLEANUP(freep) char *path = file_join(folder, name);
+	struct stat st;
+
+	return lstat(path, &st) == 0;
+}
+
+static bool relocate_is_bundle(const char *folder, const char *name)
+{
+	CLEANUP(freep) char *path = file_join(folder, name);
+	struct buf text = BUF_INIT(BUNDLE_TEXT_MAX);
+	struct stat st;
+	bool is = stat(path, &st) == 0 && S_ISREG(st.st_mode) &&
+		  textfile_read(path, &text, NULL) == 0 &&
+		  text_starts(buf_cstr(&text), "collective-bundle ");
+
+	buf_wipe(&text);
+	return is;
+}
+
+/* An interrupted founding or join counts, too: its keys are in no other place. */
+static bool relocate_has_member(const char *folder)
+{
+	return relocate_is_bundle(folder, INSTALL_BUNDLE) ||
+	       relocate_is_bundle(folder, "cfg/founding") ||
+	       relocate_is_bundle(folder, "cfg/joined/collective");
+}
+
+static int relocate_stat(const char *folder, const char *name, struct stat *ret)
+{
+	CLEANUP(freep) char *path = file_join(folder, name);
+
+	return stat(path, ret);
+}
+
+/* Confluent's user can write to its folder, and must not be able to replace a membership. */
+static bool relocate_is_restored(const char *from, const char *to)
+{
+	struct stat old, new;
+
+	if (relocate_stat(from, INSTALL_BUNDLE, &old) < 0 || old.st_uid != geteuid())
+		return false;
+	if (relocate_stat(to, INSTALL_BUNDLE, &new) < 0)
+		return true;
+	return old.st_ctim.tv_sec != new.st_ctim.tv_sec
+		       ? old.st_ctim.tv_sec > new.st_ctim.tv_sec
+		       : old.st_ctim.tv_nsec >= new.st_ctim.tv_nsec;
+}
+
+/* True: one cfg/ is a link to the other, so there is nothing to move. */
+static bool relocate_is_linked(const char *from, const char *to)
+{
+	struct stat old, new;
+
+	return relocate_stat(from, "cfg", &old) == 0 && relocate_stat(to, "cfg", &new) == 0 &&
+	       old.st_dev == new.st_dev &&old.st_ino == new.st_ino;
+}
+
+bool relocate_wanted(const char *from)
+{
+	static const char *const signs[] = {"/opt/confluent/bin/confluent",
+		"/etc/systemd/system/confluent.service", "/lib/systemd/system/confluent.service",
+		"/usr/lib/systemd/system/confluent.service"};
+
+	for (size_t i = 0; i < ARRAY_SIZE(signs); i++) {
+		if (file_exists(signs[i]))
+			return true;
+	}
+	return exchange_found(from);
+}
+
+bool relocate_done(const char *from, const char *to)
+{
+	for (size_t i = 0; i < MOVE_KINDS; i++) {
+		if (relocate_has(to, committed_names[i]))
+			return false;
+	}
+	return relocate_has(to, "cfg") && !exchange_found(from) && !relocate_has_member(from);
+}
+
+static enum entry_kind relocate_kind(const char *name)
+{
+	for (size_t i = 0; i < ARRAY_SIZE(entries); i++) {
+		if (fnmatch(entries[i].pattern, name, FNM_PATHNAME) == 0)
+			return entries[i].kind;
+	}
+	return ENTRY_OTHER;
+}
+
+static int relocate_not_dots(const struct dirent *entry)
+{
+	return !text_eq(entry->d_name, ".") && !text_eq(entry->d_name, "..");
+}
+
+/* Calls fn with the path below `folder` of each entry of folder/below; below is "" or ends with a slash. */
+static int relocate_each(struct move *m, const char *folder, const char *below,
+	int (*fn)(struct move *m, const char *name))
+{
+	CLEANUP(freep) char *path = file_join(folder, below);
+	struct dirent **list = NULL;
+	int rc = 0, n = scandir(path, &list, relocate_not_dots, alphasort);
+
+	if (n < 0)
+		return errno == ENOENT ? 0 : err_errno(m->err, -errno, "cannot read %s", path);
+	for (int i = 0; i < n; i++) {
+		CLEANUP(freep) char *name = xasprintf("%s%s", below, list[i]->d_name);
+
+		if (rc == 0)
+			rc = fn(m, name);
+		free(list[i]);
+	}
+	free(list);
+	return rc;
+}
+
+static int relocate_sync(const char *folder, struct err *err)
+{
+	int fd = open(folder, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+	int rc = fd < 0 || fsync(fd) < 0 ? err_errno(err, -errno, "cannot sync %s", folder) : 0;
+
+	if (fd >= 0)
+		close(fd);
+	return rc;
+}
+
+/* ---- step 1 ---- */
+
+static int relocate_copy_file(const char *from, const char *to, mode_t mode, struct err *err)
+{
+	struct buf content = BUF_INIT(FILE_MAX);
+	int rc = file_read(from, &content, err);
+
+	if (rc == 0)
+		rc = file_replace(to, buf_cstr(&content), content.len, mode, err);
+	buf_wipe(&content);
+	return rc;
+}
+
+static int relocate_copy_link(const char *from, const char *to, struct err *err)
+{
+	char target[PATH_MAX] = "";
+
+	if (readlink(from, target, sizeof(target) - 1) < 0 || symlink(target, to) < 0)
+		return err_errno(err, -errno, "cannot copy the link %s", from);
+	return 0;
+}
+
+/* Hooks keep their owners: one that confluent's user could change must not become root's by the move. */
+static int relocate_copy(struct move *m, const char *name)
+{
+	CLEANUP(freep) char *from = file_join(m->source, name);
+	CLEANUP(freep) char *to = file_join(m->stage, name);
+	CLEANUP(freep) char *below = xasprintf("%s/", name);
+	struct stat st;
+	int rc = 0;
+
+	if ((relocate_kind(name) == ENTRY_SHARED ? stat(from, &st) : lstat(from, &st)) < 0)
+		return err_errno(m->err, -errno, "cannot read %s", from);
+	if (S_ISREG(st.st_mode)) {
+		rc = relocate_copy_file(from, to, st.st_mode & 0777, m->err);
+	} else if (S_ISLNK(st.st_mode)) {
+		rc = relocate_copy_link(from, to, m->err);
+	} else if (S_ISDIR(st.st_mode)) {
+		rc = file_make_folder(to, st.st_mode & 0777, m->err);
+		if (rc == 0)
+			rc = relocate_each(m, m->source, below, relocate_copy);
+		if (rc == 0)
+			rc = relocate_sync(to, m->err);
+	} else {
+		return 0;
+	}
+	if (rc == 0 && text_starts(name, HOOKS) && lchown(to, st.st_uid, st.st_gid) < 0)
+		rc = err_errno(m->err, -errno, "cannot set the owner of %s", to);
+	return rc;
+}
+
+static int relocate_stage_entry(struct move *m, const char *name)
+{
+	enum entry_kind kind = relocate_kind(name);
+
+	if ((kind == ENTRY_SHARED && m->shared) || (kind == ENTRY_PRIVATE && m->private) ||
+		(kind == ENTRY_HOOKS && !relocate_has(m->to, HOOKS))) {
+		m->count++;
+		return relocate_copy(m, name);
+	}
+	return 0;
+}
+
+/* Steps 1 and 2. */
+static int relocate_stage(struct move *m)
+{
+	CLEANUP(freep) char *stage = file_join(m->to, STAGING);
+	CLEANUP(freep) char *staged_cfg = file_join(stage, "cfg");
+	CLEANUP(freep) char *marker = file_join(stage, INSTALL_STANDALONE);
+	CLEANUP(freep) char *committed = file_join(m->to, committed_names[m->kind]);
+	CLEANUP(freep) char *cfg = file_join(m->to, "cfg");
+	int rc = file_make_folder(staged_cfg, 0700, m->err);
+
+	m->stage = stage;
+	if (rc == 0)
+		rc = relocate_each(m, m->source, "", relocate_stage_entry);
+	if (rc == 0)
+		rc = relocate_each(m, m->source, "cfg/", relocate_stage_entry);
+	m->stage = NULL;
+	/* release 0.2.0 archived the agent's files when confluent ran on its own again */
+	if (rc == 0 && m->kind == MOVE_ARCHIVED)
+		rc = file_replace(marker, "", 0, 0600, m->err);
+	if (rc == 0)
+		rc = relocate_sync(staged_cfg, m->err);
+	if (rc == 0)
+		rc = relocate_sync(stage, m->err);
+	if (rc == 0)
+		rc = file_rename(stage, committed, m->err);
+	if (rc == 0)
+		rc = file_make_folder(cfg, 0700, m->err);
+	return rc == 0 ? relocate_sync(m->to, m->err) : rc;
+}
+
+/* ---- step 3 ---- */
+
+static bool relocate_same(const char *a, const char *b)
+{
+	struct buf one = BUF_INIT(BUNDLE_TEXT_MAX), other = BUF_INIT(BUNDLE_TEXT_MAX);
+	bool same = file_read(a, &one, NULL) == 0 && file_read(b, &other, NULL) == 0 &&
+		    one.len == other.len && memcmp(buf_cstr(&one), buf_cstr(&other), one.len) == 0;
+
+	buf_wipe(&one);
+	buf_wipe(&other);
+	return same;
+}
+
+static int relocate_keep(const struct move *m, const char *path, const char *name)
+{
+	CLEANUP(freep) char *folder = xasprintf("%s/cfg/before-restore-%s", m->to, m->stamp);
+	CLEANUP(freep)
+	char *kept = file_join(folder, text_starts(name, "cfg/") ? name + strlen("cfg/") : name);
+	int rc = file_make_folder(folder, 0700, m->err);
+
+	return rc == 0 ? file_rename(path, kept, m->err) : rc;
+}
+
+static int relocate_place(struct move *m, const char *name)
+{
+	CLEANUP(freep) char *original = file_join(m->source, name);
+	CLEANUP(freep) char *parent = file_join(m->source, text_starts(name, "cfg/") ? "cfg" : "");
+	CLEANUP(freep) char *copy = file_join(m->stage, name);
+	CLEANUP(freep) char *target = file_join(m->to, name);
+	enum entry_kind kind = relocate_kind(name);
+	int rc = 0;
+
+	if (text_eq(name, "cfg"))
+		return relocate_each(m, m->stage, "cfg/", relocate_place);
+	m->count++;
+	/* after a crash, confluent may have made a file of its own there */
+	if (kind != ENTRY_OTHER && (kind != ENTRY_SHARED || relocate_same(original, copy)))
+		rc = file_remove_folder(original, m->err);
+	if (rc == 0 && file_exists(parent))
+		rc = relocate_sync(parent, m->err);
+	if (rc == 0 && m->kind == MOVE_SUPERSEDED && kind != ENTRY_HOOKS)
+		return relocate_keep(m, copy, name);
+	if (rc == 0 && kind != ENTRY_OTHER && relocate_has(m->to, name))
+		rc = relocate_keep(m, target, name);
+	return rc == 0 ? file_rename(copy, target, m->err) : rc;
+}
+
+static int relocate_complete(struct move *m)
+{
+	CLEANUP(freep) char *stage = file_join(m->to, committed_names[m->kind]);
+	CLEANUP(freep) char *cfg = file_join(m->source, "cfg");
+	struct stat st;
+	int rc = 0;
+
+	if (!file_exists(stage))
+		return 0;
+	m->stage = stage;
+	if (relocate_has(m->to, "cfg"))
+		rc = relocate_each(m, stage, "", relocate_place);
+	m->stage = NULL;
+	/* confluent does not start with a cfg/ of root's; this fails if it has files */
+	if (rc == 0 && stat(cfg, &st) == 0 && st.st_uid == geteuid())
+		rmdir(cfg);
+	return rc == 0 ? file_remove_folder(stage, m->err) : rc;
+}
+
+/* ---- the whole ---- */
+
+/* Completes or discards what an earlier call has left. */
+static int relocate_recover(struct move *m, const char *from, const char *archive)
+{
+	CLEANUP(freep) char *stage = file_join(m->to, STAGING);
+	int rc = file_remove_folder(stage, m->err);
+
+	for (int kind = 0; kind < MOVE_KINDS && rc == 0; kind++) {
+		m->kind = (enum move_kind)kind;
+		m->source = kind == MOVE_ARCHIVED ? archive : from;
+		rc = relocate_complete(m);
+	}
+	return rc;
+}
+
+static int relocate_take(struct move *m, const char *source, enum move_kind kind, bool shared)
+{
+	int rc;
+
+	m->source = source;
+	m->kind = kind;
+	m->shared = shared;
+	m->private = shared || (!relocate_has_member(m->to) && !relocate_is_linked(source, m->to));
+	if (!m->private && (relocate_has(m->to, HOOKS) || !relocate_has(source, HOOKS)))
+		return 0;
+	rc = relocate_stage(m);
+	return rc == 0 ? relocate_complete(m) : rc;
+}
+
+static int relocate_take_archive(struct move *m, const char *archive)
+{
+	CLEANUP(freep) char *rest = xasprintf("%s.%s", archive, m->stamp);
+	int rc = relocate_take(m, archive, MOVE_ARCHIVED, true);
+
+	/* what is unknown is kept, under a name that means nothing to the next start */
+	return rc == 0 && rmdir(archive) < 0 ? file_rename(archive, rest, m->err) : rc;
+}
+
+int relocate(const char *from, const char *to, const char *stamp, struct err *err)
+{
+	CLEANUP(freep) char *archive = file_join(from, EXCHANGE_AGENT);
+	struct move m = {.to = to, .stamp = stamp, .err = err};
+	bool member, shared;
+	int rc = file_make_folder(to, 0700, err);
+
+	if (rc == 0 && chmod(to, 0700) < 0)
+		rc = err_errno(err, -errno, "cannot change the mode of %s", to);
+	if (rc == 0)
+		rc = relocate_recover(&m, from, archive);
+	if (rc == 0)
+		rc = exchange_complete(from, err);
+	if (rc == 0 && file_exists(archive))
+		rc = relocate_take_archive(&m, archive);
+	if (rc < 0)
+		return rc;
+	member = relocate_has_member(to);
+	shared = !relocate_is_linked(from, to) &&
+		 (relocate_has_member(from) || relocate_has(from, EXCHANGE_CONFLUENT));
+	rc = relocate_take(&m, from,
+		shared && member && !relocate_is_restored(from, to) ? MOVE_SUPERSEDED
+								    : MOVE_IN_PLACE,
+		shared);
+	if (rc == 0)
+		rc = exchange_return(from, stamp, err);
+	return rc < 0 ? rc : m.count > 0;
+}
