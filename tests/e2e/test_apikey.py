@@ -29,7 +29,7 @@ class FollowingLab(Lab):
 
 
 def on_host(host, line):
-    subprocess.run([*host.enter, *line.split()], check=True)
+    return subprocess.run([*host.enter, *line.split()], check=True, stdout=subprocess.PIPE).stdout
 
 
 def sysctl(host, name, value):
@@ -178,8 +178,9 @@ def test_an_answer_that_is_lost_is_taken_back(members):
         nonce = handshake.read_nonce()
         one.world.wire.one_way([one.host], [node], down=True)
         handshake.send_key(nonce)
-        wait_until(lambda: stored(one, "f1", "crypted.selfapikey"), 30, "the key to be stored")
-    wait_until(lambda: stored(one, "f1", "deployment.apiarmed") == "once", 30, "the rollback")
+        wait_until(lambda: on_host(one.host, f"ss -Htn state fin-wait-1 dst {node.ip}"), 30, "the answer to be sent")
+    wait_until(lambda: stored(one, "f1", "deployment.apiarmed") == "once" and "answer was lost" in one.text, 30,
+               "the rollback")
     assert ask(two, "f1") == stored(one, "f1", "crypted.selfapikey")
 
 
@@ -224,3 +225,21 @@ def test_a_member_that_is_out_of_reach_or_without_quorum(worlds, short_leases):
     two.loses_quorum()
     assert_refused(two, "h2", "quorum")
     assert stored(one, "h2", "deployment.apiarmed") == "once"
+
+
+@pytest.mark.slow
+@pytest.mark.takes(20)
+def test_a_rollback_outlasts_a_loss_of_quorum(worlds, short_leases):
+    worlds.append(FollowingLab(etcds=1))
+    one, two = worlds[-1].collective(2)
+    one.run("nodedefine i1 deployment.apiarmed=once")
+    one.world.wire.between([one.host], [two.host], down=True)
+    with connect(one) as handshake:
+        handshake.send_name("i1")
+        handshake.send_key(handshake.read_nonce())
+        wait_until(lambda: stored(one, "i1", "crypted.selfapikey"), 30, "the key to be stored")
+        one.knows(one.world.etcd.get(one.world.key("nodes/i1/crypted.selfapikey")).mod_revision)
+        one.world.cut_off(one)
+    wait_until(lambda: "the outcome of a change is not known" in one.text, 60, "the first attempt to fail")
+    one.world.reconnect(one)
+    wait_until(lambda: stored(one, "i1", "deployment.apiarmed") == "once", 60, "the rollback")

@@ -166,3 +166,20 @@ struct plan *plan_new_apikey_rollback(
 	}
 	return plan;
 }
+
+struct plan *plan_apikey_copy(const struct plan *plan)
+{
+	struct plan *copy = plan_alloc(plan->kind);
+
+	copy->to = xstrdup(plan->to);
+	copy->requests = xcalloc(ARRAY_SIZE(attributes), sizeof(*copy->requests));
+	copy->n_requests = plan->n_requests;
+	for (size_t i = 0; i < plan->n_requests; i++) {
+		const struct plan_request *request = &plan->requests[i];
+
+		set_request(&copy->requests[i], request->name,
+			request->how == PLAN_CLEAR ? NULL : request->value);
+	}
+	(void)plan_add_job(copy, plan->jobs[0].object);
+	return copy;
+}

@@ -30,5 +30,7 @@ struct plan *plan_new_apikey(const struct db *db, uint32_t node, const struct pl
  * nothing unless the node has change->hash. */
 struct plan *plan_new_apikey_rollback(
 	const struct db *db, uint32_t node, const struct plan_apikey *change);
+/* A plan is used up by an attempt to write it: this copies one of the above for each attempt. */
+struct plan *plan_apikey_copy(const struct plan *plan);
 
 #endif

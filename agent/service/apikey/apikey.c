@@ -5,7 +5,7 @@
  *        | ^
  *      recheck      a node that is to be refused may have been armed on another member a moment ago
  *
- * From `writing` on the connection has a rollback plan, which is submitted if it ends without a delivered answer.
+ * From `writing` on, a connection that ends without a delivered answer goes to `rollback`.
  */
 #include "config.h"
 #include "apikey/apikey.h"
@@ -30,17 +30,26 @@
 #include "io/net.h"
 #include "plan/plan.h"
 
-#define CONNECTIONS_MAX 1024
-#define PER_ADDRESS_MAX 64
-#define WRITES_MAX	3 /* attempts, if the node is changed at the same time */
-#define TALK_TIMEOUT	(10 * USEC_PER_SEC)
-#define CLOSE_TIMEOUT	(5 * USEC_PER_SEC)
-#define RECHECK_DELAY	(300 * USEC_PER_MSEC)
-#define HURRIED_ANSWER	(600 * USEC_PER_MSEC) /* after the request; the installer waits 1 s */
-#define SLOW_MEMORY	(60 * USEC_PER_SEC)
-#define NETWORKS_CACHE	USEC_PER_SEC
+#define CONNECTIONS_MAX	 1024
+#define PER_ADDRESS_MAX	 64
+#define WRITES_MAX	 3 /* attempts, if the node is changed at the same time */
+#define TALK_TIMEOUT	 (10 * USEC_PER_SEC)
+#define CLOSE_TIMEOUT	 (5 * USEC_PER_SEC)
+#define RECHECK_DELAY	 (300 * USEC_PER_MSEC)
+#define HURRIED_ANSWER	 (600 * USEC_PER_MSEC) /* after the request; the installer waits 1 s */
+#define SLOW_MEMORY	 (60 * USEC_PER_SEC)
+#define ROLLBACK_RETRY	 USEC_PER_SEC
+#define ROLLBACK_TIMEOUT (120 * USEC_PER_SEC) /* outlasts an election, or a short loss of quorum */
+#define NETWORKS_CACHE	 USEC_PER_SEC
 
-enum conn_state { CONN_TALKING, CONN_RECHECK, CONN_WRITING, CONN_BARRIER, CONN_ANSWERED };
+enum conn_state {
+	CONN_TALKING,
+	CONN_RECHECK,
+	CONN_WRITING,
+	CONN_BARRIER,
+	CONN_ANSWERED,
+	CONN_ROLLBACK
+};
 
 struct apikey_server {
 	struct apikey_config config;
@@ -58,7 +67,7 @@ struct conn {
 	struct apikey_server *server;
 	enum conn_state state;
 	int fd;
-	struct loop_io *io; /* NULL: the node has left during the write */
+	struct loop_io *io; /* NULL: the node has left */
 	struct loop_timer *timer;
 	usec_t accepted, requested;
 	char *peer;
@@ -122,22 +131,37 @@ static void log_disarmed(const char *node, const char *why)
 		node, why, node);
 }
 
-static void on_rolled_back(int rc, const char *why, struct plan *plan UNUSED, void *arg)
+static void conn_on_rolled_back(int rc, const char *why, struct plan *plan UNUSED, void *arg)
 {
-	CLEANUP(freep) char *node = arg;
+	struct conn *c = arg;
 
+	c->write = NULL;
+	if (rc < 0 && loop_now(c->server->config.loop) < c->requested + ROLLBACK_TIMEOUT) {
+		loop_timer_after(c->timer, ROLLBACK_RETRY);
+		return;
+	}
 	if (rc < 0)
-		log_disarmed(node, why);
+		log_disarmed(c->handshake.name, why);
+	conn_free(c);
+}
+
+static void conn_submit_rollback(struct conn *c)
+{
+	const struct api_database *database = c->server->config.database;
+
+	c->write = database->write(
+		plan_apikey_copy(c->rollback), conn_on_rolled_back, c, database->arg);
 }
 
 static void conn_roll_back(struct conn *c, const char *why)
 {
-	const struct api_database *database = c->server->config.database;
-
 	conn_log(c, &c->server->rollbacks, "did not get its API key, which is taken back", why);
-	database->write(
-		TAKE(c->rollback), on_rolled_back, xstrdup(c->handshake.name), database->arg);
-	conn_free(c);
+	c->state = CONN_ROLLBACK;
+	barrier_forget(TAKE(c->wait));
+	loop_io_free(TAKE(c->io));
+	loop_timer_at(c->timer, USEC_NEVER);
+	(void)shutdown(c->fd, SHUT_RDWR);
+	conn_submit_rollback(c);
 }
 
 static bool server_is_hurried(const struct apikey_server *s, usec_t now)
@@ -335,6 +359,8 @@ static void conn_lose(struct conn *c, const char *why, bool reset)
 	case CONN_ANSWERED:
 		conn_finish(c, reset);
 		break;
+	case CONN_ROLLBACK:
+		break;
 	}
 }
 
@@ -362,6 +388,8 @@ static void conn_on_timer(void *arg)
 
 	if (c->state == CONN_RECHECK) {
 		conn_decide(c);
+	} else if (c->state == CONN_ROLLBACK) {
+		conn_submit_rollback(c);
 	} else if (c->state == CONN_BARRIER) {
 		server_note_slow(c->server, c->requested);
 		conn_log(c, &c->server->rollbacks, "is answered before all confluents have its key",
@@ -432,7 +460,7 @@ void apikey_server_free(struct apikey_server *server)
 	while ((c = list_first(&server->conns, struct conn, link))) {
 		if (c->state == CONN_BARRIER)
 			(void)conn_send(c, HANDSHAKE_ACCEPTED, sizeof(HANDSHAKE_ACCEPTED) - 1);
-		if (c->state == CONN_WRITING)
+		if (c->state == CONN_WRITING || c->state == CONN_ROLLBACK)
 			log_disarmed(c->handshake.name, "the member stops");
 		conn_free(c);
 	}
