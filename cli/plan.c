@@ -32,8 +32,8 @@ static void plan_print_move(FILE *out, const json *row)
 	const char *separator = "";
 	const json *it;
 
-	output_printf(out, "%s (%" PRId64 " node%s): ", answer_shown(row, "member"), nodes,
-		nodes == 1 ? "" : "s");
+	output_printf(out, "%s (%" PRId64 " node%s%s): ", answer_shown(row, "member"), nodes,
+		nodes == 1 ? "" : "s", json_get(row, "outage") ? ", can't drive hardware" : "");
 	json_foreach(it, json_at(row, "to"))
 	{
 		output_printf(out, "%s%" PRId64 " to %s", separator, plan_number(it, "nodes"),
@@ -56,6 +56,11 @@ static void plan_print_left(FILE *out, const json *row)
 			{"its manager is being drained, and no other candidate is there",
 				"their manager is being drained, and no other candidate is "
 				"there"}},
+		{"stranded", "not moved",
+			{"neither its manager nor another candidate can drive hardware (collective "
+			 "show)",
+				"neither their manager nor another candidate can drive hardware "
+				"(collective show)"}},
 		{"waits", "moved later",
 			{"failover.delay or failover.hold_down has not passed",
 				"failover.delay or failover.hold_down has not passed"}},

@@ -129,4 +129,8 @@ void show_managers_notes(FILE *err, const json *answer)
 	const json *it;
 
 	json_foreach(it, json_at(answer, "drains")) note_drain(err, it);
+	if (json_get(answer, "repeat_enable"))
+		fputs("confluent on this server was set up by version 0.2.0: repeat 'collective "
+		      "hardware enable' to get deployment, discovery and the web interface\n",
+			err);
 }

@@ -62,7 +62,7 @@ static void agent_update_consoles(struct agent *agent)
 	if (member_removed(member))
 		hardware_drop_nodes(agent->parts.hardware);
 	member_fence(member, &fence);
-	hardware_set_quorum(agent->parts.hardware, member_quorum(member));
+	hardware_member_changed(agent->parts.hardware);
 	if (fence.may_write || fence.moving)
 		hardware_set_consoles(agent->parts.hardware, !guard_lost(agent->parts.guard));
 	else if (fence.why_not && !member_starting(member) &&
@@ -166,6 +166,10 @@ static void start_hardware(struct agent *agent)
 		.database = database_api(agent->database),
 		.identity = agent->rt.identity,
 		.guard = &agent->feed_guard,
+		.member = agent->parts.member,
+		.orders = agent->parts.orders,
+		.guard_client = agent->parts.guard,
+		.disk = agent->rt.disk,
 	};
 
 	agent->feed_guard = (struct feed_guard){

@@ -26,13 +26,15 @@ struct guard_client {
 	struct loop_timer *retry;
 	int fd; /* connected to the guard; -1: not */
 	struct loop_io *io;
-	bool wanted;	  /* between guard_arm() and guard_disarm() */
-	bool consoles;	  /* guard_arm() has returned true since */
-	usec_t until;	  /* as sent last; 0: no deadline */
-	usec_t confirmed; /* as the guard answered last */
+	bool wanted;	    /* between guard_arm() and guard_disarm() */
+	bool consoles;	    /* guard_arm() has returned true since */
+	bool ending, ended; /* see guard_set_ending() */
+	usec_t until;	    /* as sent last; 0: no deadline */
+	usec_t confirmed;   /* as the guard answered last */
 	usec_t since; /* the guard has confirmed nothing that was sent since then; 0: it has confirmed all */
-	int rc;	       /* of its last answer; -ETIMEDOUT: there was none to the last message */
-	char *trouble; /* NULL: none */
+	int rc;		 /* of its last answer; -ETIMEDOUT: there was none to the last message */
+	char *trouble;	 /* NULL: none */
+	bool no_process; /* that is the trouble */
 };
 
 /* ---- the connection ---- */
@@ -58,6 +60,17 @@ static void guard_client_set_trouble(struct guard_client *client, char *trouble)
 	client->config.changed(client->config.arg);
 }
 
+/* The guard answers before it kills, so it is asked again until it finds no process. */
+static void guard_client_check_end(struct guard_client *client)
+{
+	client->since = 0;
+	if (client->rc != -ENOENT)
+		return;
+	client->ended = true;
+	loop_timer_at(client->retry, USEC_NEVER);
+	client->config.changed(client->config.arg);
+}
+
 static void guard_client_on_answer(int events, void *arg)
 {
 	struct guard_client *client = arg;
@@ -73,6 +86,10 @@ static void guard_client_on_answer(int events, void *arg)
 		return;
 	client->rc = answer.rc;
 	client->confirmed = answer.rc < 0 ? 0 : answer.until;
+	if (client->ending && client->wanted) {
+		guard_client_check_end(client);
+		return;
+	}
 	if (answer.rc < 0)
 		return;
 	client->since = 0;
@@ -110,7 +127,7 @@ static void guard_client_send(struct guard_client *client)
 	if (!client->since)
 		client->since = loop_now(client->config.loop);
 	client->rc = -ETIMEDOUT;
-	loop_timer_after(client->retry, client->trouble ? RETRY_LATE : RETRY);
+	loop_timer_after(client->retry, client->trouble && !client->ending ? RETRY_LATE : RETRY);
 	/* a guard that was started again has another socket */
 	for (int i = 0; i < 2 && guard_client_connect(client); i++) {
 		if (send(client->fd, &message, sizeof(message), MSG_NOSIGNAL) >= 0 ||
@@ -145,15 +162,18 @@ static char *guard_client_explain(const struct guard_client *client)
 static void guard_client_on_retry(void *arg)
 {
 	struct guard_client *client = arg;
-	bool late = loop_now(client->config.loop) - client->since >= GUARD_PATIENCE;
+	bool late =
+		client->since && loop_now(client->config.loop) - client->since >= GUARD_PATIENCE;
 
 	if (late && !client->wanted) {
 		/* the deadline will end a program without consoles, which does no harm */
 		client->since = 0;
 		return;
 	}
-	if (late)
+	if (late) {
+		client->no_process = client->rc == -ENOENT;
 		guard_client_set_trouble(client, guard_client_explain(client));
+	}
 	guard_client_send(client);
 }
 
@@ -167,13 +187,18 @@ const char *guard_trouble(const struct guard_client *client)
 	return client->wanted ? client->trouble : NULL;
 }
 
+bool guard_finds_no_process(const struct guard_client *client)
+{
+	return client->trouble && client->no_process;
+}
+
 /* ---- the deadline ---- */
 
 bool guard_arm(struct guard_client *client, usec_t until)
 {
 	usec_t now = loop_now(client->config.loop);
 
-	if (until <= now)
+	if (until <= now || client->ending)
 		return false;
 	client->wanted = true;
 	guard_extend(client, until);
@@ -185,7 +210,7 @@ bool guard_arm(struct guard_client *client, usec_t until)
 
 void guard_extend(struct guard_client *client, usec_t until)
 {
-	if (!client->wanted || until <= client->until)
+	if (!client->wanted || client->ending || until <= client->until)
 		return;
 	client->until = until;
 	guard_client_send(client);
@@ -198,6 +223,29 @@ void guard_disarm(struct guard_client *client)
 	client->wanted = client->consoles = false;
 	client->until = client->confirmed = 0;
 	guard_client_send(client);
+}
+
+void guard_set_ending(struct guard_client *client, bool ending)
+{
+	if (client->ending == ending)
+		return;
+	client->ending = ending;
+	client->ended = false;
+	if (!client->wanted)
+		return;
+	if (!ending) {
+		/* the next guard_extend() sends a deadline again */
+		loop_timer_at(client->retry, USEC_NEVER);
+		client->since = 0;
+		return;
+	}
+	client->until = loop_now(client->config.loop);
+	guard_client_send(client);
+}
+
+bool guard_has_ended(const struct guard_client *client)
+{
+	return !client->wanted || client->ended || (!client->consoles && client->trouble);
 }
 
 /* ---- life ---- */

@@ -25,7 +25,7 @@ struct guard_client_config {
 	struct loop *loop;
 	const char *socket; /* of the guard; must outlive the client, like unit */
 	const char *unit;   /* that it ends, for messages */
-	/* Called from the loop when guard_lost() or guard_trouble() may have changed. */
+	/* Called from the loop when guard_lost(), guard_has_ended() or guard_trouble() may have changed. */
 	void (*changed)(void *arg);
 	void *arg;
 };
@@ -40,10 +40,16 @@ bool guard_arm(struct guard_client *client, usec_t until);
 /* No effect unless the guard is armed. */
 void guard_extend(struct guard_client *client, usec_t until);
 void guard_disarm(struct guard_client *client);
+/* While `ending`, a program that may have consoles is ended at once, although the lease is valid. */
+void guard_set_ending(struct guard_client *client, bool ending);
+/* The program was not allowed consoles, or the guard has found no process of it since guard_set_ending(). */
+bool guard_has_ended(const struct guard_client *client);
 
 /* The program may have consoles, and the guard has not answered since GUARD_PATIENCE. */
 bool guard_lost(const struct guard_client *client);
 /* Why the program gets no consoles, with the remedy; NULL: the guard answers, or is not needed. */
 const char *guard_trouble(const struct guard_client *client);
+/* That is the trouble. */
+bool guard_finds_no_process(const struct guard_client *client);
 
 #endif

@@ -11,6 +11,7 @@ agent_libagent_a_SOURCES += \
 	%D%/leader_view.c %D%/leader_view.h \
 	%D%/lease.c %D%/lease.h \
 	%D%/membership.c %D%/membership.h \
+	%D%/outage.c %D%/outage.h \
 	%D%/planner.c %D%/planner.h \
 	%D%/planner_private.h \
 	%D%/prng.h \

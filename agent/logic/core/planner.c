@@ -20,12 +20,14 @@ static const char *const verdicts[PLANNER_VERDICTS] = {
 	[PLANNER_ORPHANED] = "orphaned",
 	[PLANNER_FIXED] = "fixed",
 	[PLANNER_KEPT] = "kept",
+	[PLANNER_STRANDED] = "stranded",
 	[PLANNER_UNMANAGED] = "unmanaged",
 };
 
 static const char *const causes[] = {
 	[PLANNER_GONE] = "failover",
 	[PLANNER_DRAINED] = "drain",
+	[PLANNER_OUTAGE] = "outage",
 	[PLANNER_BALANCED] = "rebalance",
 };
 
@@ -44,6 +46,11 @@ const char *planner_cause_name(enum planner_cause cause)
 static usec_t planner_held_until(const struct planner *p, const struct planner_member *m)
 {
 	return m->moved_at ? usec_add(m->moved_at, p->config.hold_down) : 0;
+}
+
+bool planner_member_loses_nodes(const struct planner_member *m)
+{
+	return !m->active || m->draining || m->outage == OUTAGE_FAILED;
 }
 
 struct planner *planner_new(const struct planner_config *config)
@@ -93,9 +100,11 @@ static int planner_rank(const struct planner *p, const struct planner_member *m)
 {
 	if (!m->active)
 		return 0;
-	if (m->draining)
+	if (m->outage != OUTAGE_NONE)
 		return 1;
-	return planner_held_until(p, m) > p->config.now ? 2 : 3;
+	if (m->draining)
+		return 2;
+	return planner_held_until(p, m) > p->config.now ? 3 : 4;
 }
 
 /* The candidate of the highest rank; among equals the one with the fewest nodes. PLANNER_NOBODY: no
@@ -126,7 +135,7 @@ void planner_append(struct planner *p, const struct planner_move *move)
 	p->moves[p->n_moves++] = *move;
 }
 
-/* The verdict on a node whose manager is available. */
+/* The verdict on a node whose manager keeps its nodes. */
 static enum planner_verdict planner_judge_staying(
 	const struct planner *p, uint32_t manager, const struct bitset *candidates)
 {
@@ -178,15 +187,19 @@ static enum planner_verdict planner_judge(
 	struct planner *p, uint32_t manager, const struct bitset *candidates, uint32_t *to)
 {
 	const struct planner_member *m = &p->members[manager];
-	bool resort; /* no candidate is available, at most a drained one is active */
+	bool resort; /* no candidate is available, though one may be active */
 	usec_t due = 0;
 
-	if (planner_is_available(p, manager))
+	if (!planner_member_loses_nodes(m))
 		return planner_judge_staying(p, manager, candidates);
 	if (!candidates)
 		return PLANNER_FIXED;
 	*to = planner_choose(p, candidates);
 	resort = *to == PLANNER_NOBODY || !planner_is_available(p, *to);
+	if (m->active && m->outage == OUTAGE_FAILED)
+		return *to != PLANNER_NOBODY && p->members[*to].outage == OUTAGE_NONE
+			       ? PLANNER_MOVES
+			       : PLANNER_STRANDED;
 	if (resort && m->active)
 		return PLANNER_KEPT;
 	if (*to == PLANNER_NOBODY && (m->draining || planner_due_at(p, m, false) <= p->config.now))
@@ -201,12 +214,13 @@ static enum planner_verdict planner_judge(
 	return PLANNER_WAITS;
 }
 
-/* A node moves to a drained member only because its manager is gone, even if the manager is
- * drained, too. */
+/* A node moves to a member that is not available only because its manager is gone or has failed,
+ * even if the manager is drained, too. */
 static enum planner_cause planner_cause_of(const struct planner *p, uint32_t from, uint32_t to)
 {
-	return p->members[from].draining && !p->members[to].draining ? PLANNER_DRAINED
-								     : PLANNER_GONE;
+	if (p->members[from].draining && planner_is_available(p, to))
+		return PLANNER_DRAINED;
+	return p->members[from].active ? PLANNER_OUTAGE : PLANNER_GONE;
 }
 
 enum planner_verdict planner_add(

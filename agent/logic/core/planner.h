@@ -17,6 +17,9 @@
  *    any failover. They leave it as soon as a candidate is available. So each move takes a node
  *    from a manager of a lower class (gone, drained, available) to a manager of a higher class.
  *    Therefore leaders of which only some use the last resort cannot move a node back and forth.
+ *  - A member whose program for hardware is out of service (core/outage.h) ranks between one that is
+ *    gone and one that is drained: it gets only nodes that would be orphaned otherwise. Once the
+ *    program has failed, the member's nodes go at once to any active candidate whose program works.
  *  - A node without candidates is not moved. If all its candidates are gone, and its manager too,
  *    it is orphaned until a candidate is active again.
  *  - Hold-down: after nodes were moved away from a member because it was gone, it is chosen only if
@@ -45,6 +48,7 @@
 #include "base/bitset.h"
 #include "base/macros.h"
 #include "base/usec.h"
+#include "core/outage.h"
 
 struct planner;
 
@@ -55,8 +59,9 @@ struct planner_member {
 	const char *name;
 	bool active;
 	bool draining;
-	usec_t gone_since; /* if not active; 0: always */
-	usec_t moved_at;   /* when nodes were last moved away because it was gone; 0: never */
+	enum outage_level outage; /* if active */
+	usec_t gone_since;	  /* if not active; 0: always */
+	usec_t moved_at; /* when nodes were last moved away because it was gone; 0: never */
 	/* The caller started when this member was gone already. gone_since is then when the caller
 	 * first missed it; it is assumed to have gone before moved_at. */
 	bool never_seen;
@@ -85,16 +90,17 @@ enum planner_verdict {
 	PLANNER_MOVES,
 	PLANNER_WAITS,	  /* for the delay or the manager's hold-down: see planner_wakeup() */
 	PLANNER_ORPHANED, /* the manager is gone, the delay has passed, and no candidate is active */
-	PLANNER_FIXED,	  /* the manager is gone or drained, and the node has no candidates */
-	PLANNER_KEPT, /* the manager is active and drained, and no other candidate is available */
+	PLANNER_FIXED, /* the manager is gone, drained or failed, and the node has no candidates */
+	PLANNER_KEPT,  /* the manager is active and drained, and no other candidate is available */
+	PLANNER_STRANDED, /* the manager's program has failed, and that of no other candidate works */
 	PLANNER_UNMANAGED, /* the node has no manager */
 };
 #define PLANNER_VERDICTS (PLANNER_UNMANAGED + 1)
 /* "stays", "moves", … */
 const char *planner_verdict_name(enum planner_verdict verdict);
 
-enum planner_cause { PLANNER_GONE, PLANNER_DRAINED, PLANNER_BALANCED };
-/* "failover", "drain" or "rebalance", as in history. */
+enum planner_cause { PLANNER_GONE, PLANNER_DRAINED, PLANNER_OUTAGE, PLANNER_BALANCED };
+/* "failover", "drain", "outage" or "rebalance". */
 const char *planner_cause_name(enum planner_cause cause);
 
 struct planner_move {
@@ -104,6 +110,9 @@ struct planner_move {
 	/* How many nodes both members had just before this move. */
 	size_t from_nodes, to_nodes;
 };
+
+/* Its nodes go to other candidates, if there are any that suit them better. */
+bool planner_member_loses_nodes(const struct planner_member *m);
 
 struct planner *planner_new(const struct planner_config *config);
 void planner_free(struct planner *p); /* p may be NULL */

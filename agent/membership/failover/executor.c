@@ -86,6 +86,8 @@ static uint64_t executor_facts(const struct failover_executor *ex)
 		executor_mix(&sum, order->member, strlen(order->member) + 1);
 		executor_mix(&sum, &order->mod_revision, sizeof(order->mod_revision));
 	}
+	list_foreach (order, orders_outages(env->orders), link)
+		executor_mix(&sum, &order->mod_revision, sizeof(order->mod_revision));
 	return sum.k0;
 }
 

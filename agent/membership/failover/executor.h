@@ -39,7 +39,8 @@ struct failover_executor_counts {
 	usec_t due;	/* when the last of these may move, CLOCK_BOOTTIME */
 	size_t moving; /* nodes whose manager is gone, and that are to move now */
 	size_t kept;   /* nodes whose manager is drained, while no other candidate is available */
-	size_t moved;  /* nodes that this member has moved since it started */
+	size_t stranded; /* nodes whose manager's program has failed, and that can't move; not in `fixed` */
+	size_t moved; /* nodes that this member has moved since it started */
 };
 /* The warning while there are more members than an agent can know (roster_over_limit()). */
 #define FAILOVER_OVER_LIMIT                                                                        \

@@ -61,7 +61,11 @@ void failover_executor_counts(
 		size_t fixed = summary_count(ex, i, PLANNER_FIXED);
 
 		ret->orphaned += summary_count(ex, i, PLANNER_ORPHANED);
-		ret->fixed += fixed;
+		ret->stranded += summary_count(ex, i, PLANNER_STRANDED);
+		if (planner_member(planner, i)->outage == OUTAGE_FAILED)
+			ret->stranded += fixed;
+		else
+			ret->fixed += fixed;
 		ret->waiting += summary_count(ex, i, PLANNER_WAITS);
 		ret->kept += summary_count(ex, i, PLANNER_KEPT);
 		if (planner_member(planner, i)->active)

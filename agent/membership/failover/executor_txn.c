@@ -3,8 +3,8 @@
  *
  * It compares: that this member leads; that moves are not paused; for each node, everything that
  * its manager and its candidates depend on (plan/move.h), as the copy has it in this turn of the
- * loop; whether the new manager is drained; and the drain or the order to rebalance that the move
- * is made for. So once an order is given or withdrawn, no move can contradict it. Moves that the
+ * loop; whether the new manager is drained; and the drain, the outage or the order to rebalance that
+ * the move is made for. So once an order is given or withdrawn, no move can contradict it. Moves that the
  * copy no longer calls for are left out.
  *
  * It puts the manager of each node, and the entry of history that counts these nodes.
@@ -38,7 +38,7 @@
 
 /* How long it may take to build a transaction. */
 #define SLICE (5 * USEC_PER_MSEC)
-/* The compares of one node, with the drains of both members. */
+/* The compares of one node, with an order about each of both members. */
 #define NODE_COMPARES_MAX (MOVE_COMPARES_MAX + 2)
 /* What a transaction has besides its moves: the parts of the slot, the order, and an entry of
  * history for each cause. */
@@ -83,12 +83,11 @@ static void compares_add(const struct plan_compare *compare, void *arg)
 	g->bytes += strlen(g->prefix) + strlen(compare->key);
 }
 
-/* Compares that the member is drained, or not, as the copy has it. */
-static void compares_add_drain(
-	struct compares *g, const struct failover_env *env, const char *member)
+/* Compares that the order about the member is as the copy has it; NULL: there is none. */
+static void compares_add_order(
+	struct compares *g, const char *folder, const char *member, const struct order *order)
 {
-	const struct order *order = orders_drain(env->orders, member);
-	CLEANUP(freep) char *key = xasprintf(KEY_DRAINS "%s", member);
+	CLEANUP(freep) char *key = xasprintf("%s%s", folder, member);
 	const struct plan_compare compare = {
 		.kind = PLAN_MOD, .key = key, .revision = order ? order->mod_revision : 0};
 
@@ -157,12 +156,14 @@ static bool executor_still_wanted(const struct failover_executor *ex, const stru
 	const struct orders *orders = ex->env->orders;
 	const struct planner_member *to = planner_member(node_scan_planner(ex->last), move->to);
 	const char *from = executor_member_name(ex, move->from);
+	const struct order *outage = orders_outage(orders, from);
 
 	/* a drained member is the last resort, so only a plan that knew of the drain may have
 	 * chosen it */
 	return db_node_find(db, node_scan_node_name(ex->last, move->node), ret) &&
 	       to->draining == (orders_drain(orders, to->name) != NULL) &&
 	       (move->cause != PLANNER_DRAINED || orders_drain(orders, from)) &&
+	       (move->cause != PLANNER_OUTAGE || (outage && outage->failed)) &&
 	       db_managed_is(db, *ret, from) &&
 	       node_scan_is_candidate(ex->last, db, *ret, move->to);
 }
@@ -198,6 +199,7 @@ static enum add_result executor_txn_add_move(struct failover_executor *ex,
 	const char *from = executor_member_name(ex, move->from);
 	const char *to = executor_member_name(ex, move->to);
 	const char *name = node_scan_node_name(ex->last, move->node);
+	const struct orders *orders = ex->env->orders;
 	CLEANUP(freep) char *key = NULL;
 	struct err err = {""};
 	uint32_t node;
@@ -210,9 +212,11 @@ static enum add_result executor_txn_add_move(struct failover_executor *ex,
 		compares_drop_new(g);
 		return SKIPPED;
 	}
-	compares_add_drain(g, ex->env, to);
+	compares_add_order(g, KEY_DRAINS, to, orders_drain(orders, to));
 	if (move->cause == PLANNER_DRAINED)
-		compares_add_drain(g, ex->env, from);
+		compares_add_order(g, KEY_DRAINS, from, orders_drain(orders, from));
+	if (move->cause == PLANNER_OUTAGE)
+		compares_add_order(g, KEY_OUTAGES, from, orders_outage(orders, from));
 	if (!ex->plan.exact)
 		compares_merge_own(g, name);
 	key = xasprintf("%s" KEY_NODES "%s/" DB_MANAGER, g->prefix, name);
@@ -243,7 +247,13 @@ static char *executor_reason_of(const struct failover_executor *ex,
 		if (!failover_executor_tally_repeats(tally, i))
 			rc = buf_printf(&b, "%s%s", n++ ? ", " : "", tally->at[i].from);
 	}
-	if (rc == 0)
+	if (rc == 0 && cause == PLANNER_OUTAGE) {
+		const struct order *outage = orders_outage(ex->env->orders, tally->at[0].from);
+
+		rc = buf_printf(&b, " can't drive hardware");
+		if (rc == 0 && n == 1 && outage && *outage->reason)
+			rc = buf_printf(&b, ": %s", outage->reason);
+	} else if (rc == 0)
 		rc = buf_printf(&b, " %s %s", n == 1 ? "is" : "are",
 			cause == PLANNER_GONE ? "gone" : "being drained");
 	if (rc == 0 && cause == PLANNER_DRAINED && n == 1) {
@@ -264,7 +274,7 @@ static const char *executor_actor_of(const struct failover_executor *ex,
 	const struct order *order = orders_rebalance(ex->env->orders);
 	const char *actor = NULL;
 
-	for (size_t i = 0; cause != PLANNER_GONE && i < tally->n; i++) {
+	for (size_t i = 0; cause != PLANNER_GONE && cause != PLANNER_OUTAGE && i < tally->n; i++) {
 		const char *one;
 
 		if (cause == PLANNER_DRAINED)
@@ -283,6 +293,7 @@ static void executor_txn_put_entry(const struct failover_executor *ex, struct ex
 	static const enum history_kind kinds[EXECUTOR_CAUSES] = {
 		[PLANNER_GONE] = HISTORY_FAILOVER,
 		[PLANNER_DRAINED] = HISTORY_DRAIN,
+		[PLANNER_OUTAGE] = HISTORY_FAILOVER,
 		[PLANNER_BALANCED] = HISTORY_REBALANCE,
 	};
 	struct executor_entry *sent = &slot->sent[cause];

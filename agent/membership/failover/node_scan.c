@@ -114,6 +114,15 @@ static struct planner_member *node_scan_add_member(struct node_scan *s, const ch
 	return &s->members[s->n++];
 }
 
+static enum outage_level node_scan_outage(const struct node_scan *s, const char *name)
+{
+	const struct order *outage = orders_outage(s->env->orders, name);
+
+	if (!outage)
+		return OUTAGE_NONE;
+	return outage->failed || s->options.at_once ? OUTAGE_FAILED : OUTAGE_DOWN;
+}
+
 static void node_scan_add_members(struct node_scan *s)
 {
 	const struct failover_env *env = s->env;
@@ -131,6 +140,7 @@ static void node_scan_add_members(struct node_scan *s)
 		m->moved_at = history_moved_at(env->history, name, &moved_rev);
 		m->gone_since = without ? 0 : roster_gone_since(list[i], m->moved_at, moved_rev);
 		m->draining = orders_drain(env->orders, name) || text_eq(s->options.drain, name);
+		m->outage = m->active ? node_scan_outage(s, name) : OUTAGE_NONE;
 		m->never_seen = !m->active && !list[i]->was_seen && !without;
 	}
 	s->n_real = s->n;
@@ -190,7 +200,7 @@ static bool node_scan_on_manager(const char *manager, const struct bitset *nodes
 			node_scan_add_member(s, manager)->active = s->over_limit;
 		}
 		s->members[index].nodes = bitset_count(nodes);
-		wanted |= !s->members[index].active || s->members[index].draining;
+		wanted |= planner_member_loses_nodes(&s->members[index]);
 	}
 	if (!wanted)
 		return true;

@@ -109,7 +109,8 @@ static void drain_finish_all(struct drain *d)
 }
 
 /* The verdicts on nodes that can't be moved. Nodes without candidates (PLANNER_FIXED) must be the last. */
-static const enum planner_verdict verdicts[] = {PLANNER_KEPT, PLANNER_ORPHANED, PLANNER_FIXED};
+static const enum planner_verdict verdicts[] = {
+	PLANNER_KEPT, PLANNER_STRANDED, PLANNER_ORPHANED, PLANNER_FIXED};
 
 /* The names of a member's nodes with one of the first n_verdicts verdicts, as a new list. place: the member's
  * number in the scan. */

@@ -320,7 +320,8 @@ static void add_candidates(struct node_candidates *w, json *row, const struct bi
 		const struct roster_member *m = valid_member(env, name);
 
 		json_add_str(all, name);
-		if (m && m->is_active && !orders_drain(env->parts->orders, name))
+		if (m && m->is_active && !orders_drain(env->parts->orders, name) &&
+			!orders_outage(env->parts->orders, name))
 			json_add_str(available, name);
 	}
 }

@@ -26,7 +26,7 @@
 
 /* The verdicts on nodes that are not moved, in the order in which they are sent. */
 static const enum planner_verdict left[] = {
-	PLANNER_ORPHANED, PLANNER_FIXED, PLANNER_KEPT, PLANNER_WAITS};
+	PLANNER_ORPHANED, PLANNER_FIXED, PLANNER_KEPT, PLANNER_STRANDED, PLANNER_WAITS};
 
 struct pair {
 	uint32_t from, to;
@@ -106,6 +106,8 @@ static int plan_move_row(json **ret, struct err *err UNUSED, void *arg)
 	json_set_str(*ret, "member", from->name);
 	json_set_str(*ret, "state", plan_state_of(w->scan, pair->from));
 	json_set_bool(*ret, "draining", from->draining);
+	if (from->outage != OUTAGE_NONE)
+		json_set_bool(*ret, "outage", true);
 	json_set_number(*ret, "nodes", (int64_t)from->nodes);
 	to = json_new_array();
 	for (; w->at < w->n_pairs && w->pairs[w->at].from == w->pairs[begin].from; w->at = moved) {

@@ -148,6 +148,26 @@ static void check_waiting_nodes(struct attention *a, const struct failover_execu
 			row, "until", (clock_wall() + counts->due - now) / USEC_PER_SEC + 1);
 }
 
+static void check_outages(struct attention *a)
+{
+	const struct orders *orders = a->env->parts->orders;
+	const struct order *outage;
+
+	list_foreach (outage, orders_outages(orders), link) {
+		const struct roster_member *m =
+			roster_find(member_roster(a->env->parts->member), outage->member);
+		const char *effect =
+			outage->failed ? "its nodes go to other candidates"
+				       : "its nodes go to other candidates after hardware.delay";
+
+		if (m && m->is_active)
+			show_attention_add(a, WARNING, "outage", "collective plan",
+				"%s can't drive hardware, and %s: %s", outage->member,
+				orders_pause(orders) ? "automatic moves are paused" : effect,
+				outage->reason);
+	}
+}
+
 static void check_nodes(struct attention *a)
 {
 	struct failover_executor_counts counts;
@@ -169,6 +189,11 @@ static void check_nodes(struct attention *a)
 			"over",
 			counts.alone, show_attention_plural(counts.alone, "node has", "nodes have"),
 			show_attention_plural(counts.alone, "it", "them"));
+	if (counts.stranded)
+		show_attention_add(a, CRITICAL, "stranded", "collective plan",
+			"%zu %s with a member that can't drive hardware: no other candidate can",
+			counts.stranded,
+			show_attention_plural(counts.stranded, "node stays", "nodes stay"));
 	check_waiting_nodes(a, &counts);
 	if (kept)
 		show_attention_add(a, WARNING, "kept", "collective show -v",
@@ -297,6 +322,10 @@ static void check_guard(struct attention *a)
 {
 	const char *trouble = guard_trouble(a->env->parts->guard);
 
+	/* the row of the outage has the right remedy */
+	if (guard_finds_no_process(a->env->parts->guard) &&
+		orders_outage(a->env->parts->orders, member_name(a->env->parts->member)))
+		return;
 	if (trouble)
 		show_attention_add(
 			a, WARNING, "guard", "systemctl status collectived-guard", "%s", trouble);
@@ -316,9 +345,9 @@ static void check_clear_secrets(struct attention *a)
 void show_attention(const struct command_env *env, json *answer)
 {
 	static void (*const checks[])(struct attention * a) = {check_this_member, check_nodes,
-		check_members, check_etcd, check_etcd_servers, check_etcd_hosts, check_etcd_options,
-		check_revoked, check_snapshots, check_disk, check_guard, check_clear_secrets,
-		check_outlook};
+		check_members, check_outages, check_etcd, check_etcd_servers, check_etcd_hosts,
+		check_etcd_options, check_revoked, check_snapshots, check_disk, check_guard,
+		check_clear_secrets, check_outlook};
 	struct attention a = {.env = env};
 	json *all = json_set(answer, "attention", json_new_array());
 	enum level worst = OK;

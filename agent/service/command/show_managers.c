@@ -3,6 +3,7 @@
 
 #include "command/env.h"
 #include "failover/executor.h"
+#include "hardware/hardware.h"
 #include "record/orders.h"
 
 void show_managers(const struct command_env *env, json *answer, bool verbose)
@@ -21,6 +22,8 @@ void show_managers(const struct command_env *env, json *answer, bool verbose)
 		json_set_number(answer, "orphaned", (int64_t)counts.orphaned);
 		json_set_number(answer, "left_alone", (int64_t)counts.alone);
 	}
+	if (hardware_is_outdated(env->parts->hardware))
+		json_set_bool(answer, "repeat_enable", true);
 	if (!verbose)
 		return;
 	failover_executor_to_json(env->parts->executor, answer);

@@ -414,7 +414,7 @@ static const char *feed_trouble(void *self)
 {
 	const struct feed *feed = self;
 
-	return *feed->trouble.text ? feed->trouble.text : NULL;
+	return feed->missing && *feed->trouble.text ? feed->trouble.text : NULL;
 }
 
 static void feed_info(void *self, struct sm_info *ret)

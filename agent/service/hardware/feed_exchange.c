@@ -15,6 +15,7 @@
 #include "base/mem.h"
 #include "base/num.h"
 #include "base/text.h"
+#include "expression/attribute.h"
 #include "noderange/noderange.h"
 #include "wire/frame.h"
 
@@ -215,8 +216,11 @@ static void feed_send_value(
 	struct feed_value *there =
 		feed_values_set(&request->nodes[0]->has, &x->nodes.names, name, NULL);
 	int64_t number;
+	bool truth;
 
-	if (value->number && num_i64_range(value->text, 0, (int64_t)1 << 52, &number) == 0)
+	if (attribute_boolean(name, value->text, &truth))
+		json_set_bool(object, "value", truth);
+	else if (value->number && num_i64_range(value->text, 0, (int64_t)1 << 52, &number) == 0)
 		json_set_number(object, "value", number);
 	else
 		json_set_str(object, "value", value->text);

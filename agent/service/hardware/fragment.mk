@@ -10,10 +10,12 @@ agent_libagent_a_SOURCES += \
 	%D%/files.c %D%/files.h \
 	%D%/hardware.c %D%/hardware.h \
 	%D%/lines.c %D%/lines.h \
+	%D%/outage_watch.c %D%/outage_watch.h \
 	%D%/program.c %D%/program.h \
 	%D%/program_console.c %D%/program_private.h %D%/program_probe.c \
 	%D%/relay.c %D%/relay.h \
 	%D%/serve.c %D%/serve.h \
 	%D%/session.c %D%/session.h \
+	%D%/setup.c %D%/setup.h \
 	%D%/supply.h \
 	%D%/tunnel.c %D%/tunnel.h

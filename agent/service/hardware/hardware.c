@@ -8,9 +8,12 @@
 #include "base/text.h"
 #include "conf/conf.h"
 #include "hardware/feed.h"
+#include "hardware/outage_watch.h"
 #include "hardware/relay.h"
 #include "hardware/serve.h"
+#include "hardware/setup.h"
 #include "identity/identity.h"
+#include "member/member.h"
 #include "model/db.h"
 #include "trust/seal.h"
 
@@ -23,8 +26,10 @@ struct hardware {
 	struct serve serve;
 	struct relay *relay;
 	struct supply supply;
-	bool quorum;
-	bool closed; /* the program may have no consoles */
+	struct outage_watch *outage;
+	bool allowed, closed; /* consoles are, by the lease; neither: that is not known yet */
+	bool suspended;	      /* consoles are, by an outage */
+	bool set_up;	      /* this server is meant to have a program */
 };
 
 static bool hardware_on_manager(const char *node, char ret[NAME_MAX_LEN + 1], void *arg)
@@ -50,7 +55,7 @@ static bool hardware_on_quorum(void *arg)
 {
 	const struct hardware *hardware = arg;
 
-	return hardware->quorum;
+	return member_quorum(hardware->config.member);
 }
 
 /* A program that is fed loses a node that gets another manager. One that follows keeps it, and would pass its console on. */
@@ -62,8 +67,9 @@ static enum program_console hardware_on_console(const char *node, void *arg)
 	if (hardware->config.supply_new && (!hardware_on_manager(node, manager, arg) ||
 						   !text_eq(manager, hardware->config.name)))
 		return PROGRAM_CONSOLE_ELSEWHERE;
-	return hardware->closed && !hardware->quorum ? PROGRAM_CONSOLE_NO_QUORUM
-						     : PROGRAM_CONSOLE_HERE;
+	return hardware->closed && !member_quorum(hardware->config.member)
+		       ? PROGRAM_CONSOLE_NO_QUORUM
+		       : PROGRAM_CONSOLE_HERE;
 }
 
 /* ---- the supply of nodes ---- */
@@ -95,8 +101,7 @@ static void hardware_on_troubled(void *arg)
 {
 	const struct hardware *hardware = arg;
 
-	if (hardware->config.changed)
-		hardware->config.changed(hardware->config.arg);
+	outage_watch_changed(hardware->outage);
 }
 
 static void hardware_start_supply(struct hardware *hardware)
@@ -122,18 +127,20 @@ void hardware_changed(struct hardware *hardware)
 {
 	hardware->supply.changed(hardware->supply.self);
 	program_consoles_changed(hardware->program);
+	outage_watch_changed(hardware->outage);
+}
+
+void hardware_member_changed(struct hardware *hardware)
+{
+	outage_watch_changed(hardware->outage);
 }
 
 void hardware_set_consoles(struct hardware *hardware, bool consoles)
 {
-	hardware->supply.set_consoles(hardware->supply.self, consoles);
+	hardware->allowed = consoles;
 	hardware->closed = !consoles;
+	hardware->supply.set_consoles(hardware->supply.self, consoles && !hardware->suspended);
 	program_consoles_changed(hardware->program);
-}
-
-void hardware_set_quorum(struct hardware *hardware, bool quorum)
-{
-	hardware->quorum = quorum;
 }
 
 void hardware_drop_nodes(struct hardware *hardware)
@@ -144,6 +151,72 @@ void hardware_drop_nodes(struct hardware *hardware)
 void hardware_info(struct hardware *hardware, struct sm_info *ret)
 {
 	hardware->supply.info(hardware->supply.self, ret);
+}
+
+bool hardware_is_outdated(const struct hardware *hardware)
+{
+	return !hardware->config.supply_new && setup_is_outdated(hardware->config.conf);
+}
+
+/* ---- outages ---- */
+
+static bool hardware_on_is_set_up(void *arg)
+{
+	struct hardware *hardware = arg;
+
+	hardware->set_up = hardware->config.supply_new || setup_exists(hardware->config.conf);
+	outage_watch_changed(hardware->outage);
+	return hardware->set_up;
+}
+
+static bool hardware_on_inspect(const char **ret_error, void *arg)
+{
+	struct hardware *hardware = arg;
+
+	*ret_error = program_error(hardware->program);
+	if (*ret_error)
+		return hardware->set_up;
+	if (!hardware->set_up)
+		setup_remember(hardware->config.conf, hardware->config.disk);
+	hardware->set_up = true;
+	*ret_error = hardware->supply.trouble(hardware->supply.self);
+	return true;
+}
+
+static void hardware_on_suspend(bool suspended, void *arg)
+{
+	struct hardware *hardware = arg;
+
+	hardware->suspended = suspended;
+	if (suspended || hardware->allowed)
+		hardware->supply.set_consoles(hardware->supply.self, !suspended);
+}
+
+static void hardware_watch_outages(struct hardware *hardware)
+{
+	const struct hardware_config *config = &hardware->config;
+	const struct outage_watch_config watch = {
+		.loop = config->loop,
+		.conf = config->conf,
+		.member = config->member,
+		.orders = config->orders,
+		.guard = config->guard_client,
+		.inspect = hardware_on_inspect,
+		.suspend = hardware_on_suspend,
+		.arg = hardware,
+	};
+	const struct program_observer observer = {
+		.is_set_up = hardware_on_is_set_up,
+		.changed = hardware_on_troubled,
+		.arg = hardware,
+		.unit = config->conf->hardware.unit,
+		/* feeding keeps a connection open */
+		.probes = config->supply_new != NULL,
+	};
+
+	hardware->outage = outage_watch_new(&watch);
+	hardware_on_is_set_up(hardware);
+	program_observe(hardware->program, &observer);
 }
 
 /* ---- life ---- */
@@ -167,6 +240,7 @@ struct hardware *hardware_new(const struct hardware_config *config)
 		&hardware->serve, config->loop, hardware->program, config->conf->paths.state_dir);
 	relay.backend.program = hardware->program;
 	hardware->relay = relay_new(&relay);
+	hardware_watch_outages(hardware);
 	hardware_start_supply(hardware);
 	return hardware;
 }
@@ -179,6 +253,7 @@ void hardware_free(struct hardware *hardware)
 	serve_done(&hardware->serve);
 	hardware->supply.free(hardware->supply.self);
 	program_free(hardware->program);
+	outage_watch_free(hardware->outage);
 	free(hardware);
 }
 

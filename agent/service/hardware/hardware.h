@@ -1,7 +1,7 @@
 /*
  * struct hardware: this member's part in the work for nodes. It passes requests to the members that manage the nodes
  * (hardware/relay.h), and serves the requests of other members with the program on this server (hardware/serve.h), which it
- * gives its nodes (hardware/supply.h).
+ * gives its nodes (hardware/supply.h). When that program is out of service, it gives the nodes up (hardware/outage_watch.h).
  */
 #ifndef HARDWARE_HARDWARE_H
 #define HARDWARE_HARDWARE_H
@@ -16,11 +16,15 @@ struct api_database;
 struct api_hardware;
 struct channel;
 struct conf;
+struct guard_client;
 struct hardware;
 struct identity;
 struct link_stream;
 struct loop;
+struct member;
+struct orders;
 struct sm_info;
+struct worker;
 
 struct hardware_config {
 	struct loop *loop;
@@ -33,8 +37,10 @@ struct hardware_config {
 	supply_new_fn
 		*supply_new; /* for a confluent that follows this agent; NULL: the program is fed */
 	void *supply_arg;
-	void (*changed)(void *arg); /* the state of the program may have; may be NULL */
-	void *arg;
+	struct member *member;
+	const struct orders *orders;
+	struct guard_client *guard_client; /* behind `guard` */
+	struct worker *disk;
 };
 
 /* Everything must outlive it. */
@@ -44,14 +50,16 @@ void hardware_free(struct hardware *hardware);
 const struct api_hardware *hardware_api(const struct hardware *hardware);
 /* Call it after each change of the database, or of its age. */
 void hardware_changed(struct hardware *hardware);
-/* For messages to the users of consoles. */
-void hardware_set_quorum(struct hardware *hardware, bool quorum);
+/* Call it after each change of the member, its orders or the guard. */
+void hardware_member_changed(struct hardware *hardware);
 /* Says whether this member's lease allows the program to have consoles; see struct supply. */
 void hardware_set_consoles(struct hardware *hardware, bool consoles);
 /* This server is no member any more: the program loses its nodes. */
 void hardware_drop_nodes(struct hardware *hardware);
 /* The state of the program and its nodes, for `show -v`. The texts are valid until the next call. */
 void hardware_info(struct hardware *hardware, struct sm_info *ret);
+/* Confluent is fed, although it could follow if `collective hardware enable` were repeated. */
+bool hardware_is_outdated(const struct hardware *hardware);
 /* Takes a stream that another member has opened (channel_ops.open). */
 int hardware_open(struct hardware *hardware, struct link_stream *stream, const char *member,
 	const json *subject, struct err *err) MUST_CHECK;

@@ -53,6 +53,14 @@ void program_conn_fail(struct program_conn *c, int rc, const char *why)
 	loop_timer_after(c->timer, 0);
 }
 
+/* A connection that ends later says nothing about the program as such. */
+static void program_conn_fail_to_open(struct program_conn *c, int rc, const char *why)
+{
+	if (c->state != OPEN)
+		program_set_error(c->program, why);
+	program_conn_fail(c, rc, why);
+}
+
 /* ---- sending ---- */
 
 /* If this fails for a passed file, the connection can't be used any more. */
@@ -223,9 +231,10 @@ static bool program_conn_deliver(struct program_conn *c, const struct frame *fra
 	if (c->state == GREETING) {
 		rc = program_conn_greeted(c, frame, &err);
 		if (rc < 0)
-			program_conn_fail(c, rc, err.text);
+			program_conn_fail_to_open(c, rc, err.text);
 		return rc == 0;
 	}
+	program_set_error(c->program, "");
 	program_session_answered(c, frame);
 	return program_conn_pass(c, frame);
 }
@@ -261,7 +270,7 @@ static void program_conn_on_closed(int rc, const char *why, void *arg)
 	struct err text = {""};
 
 	err_set(&text, rc, ENDED "%s%s%s", rc ? " (" : "", rc ? why : "", rc ? ")" : "");
-	program_conn_fail(arg, rc ? rc : -ECONNRESET, text.text);
+	program_conn_fail_to_open(arg, rc ? rc : -ECONNRESET, text.text);
 }
 
 /* ---- connecting ---- */
@@ -279,7 +288,8 @@ static bool program_conn_refused(struct program_conn *c, int *ret_rc, struct err
 	const int rc = *ret_rc;
 	struct program *program = c->program;
 	usec_t now = loop_now(program->loop);
-	bool has_folder = program_has_folder(program);
+	const struct program_observer *observer = &program->observer;
+	bool has_folder = program_has_folder(program), set_up;
 
 	if (rc == -EAGAIN &&
 		now < usec_add(c->since, program->loading ? PROGRAM_LOAD : PROGRAM_SILENCE))
@@ -289,12 +299,15 @@ static bool program_conn_refused(struct program_conn *c, int *ret_rc, struct err
 	if (rc != -ECONNREFUSED && rc != -ENOENT)
 		return true;
 	program->missed = usec_min(program->missed, now);
+	err_wrap(err, rc, "the program for hardware is not running");
+	program_add_remedy(program, err);
 	/* the folder may be that of a service, which systemd removes between two runs */
-	if ((has_folder || program->seen) && now < usec_add(program->missed, PROGRAM_START))
+	if ((has_folder || program->seen) && now < usec_add(program->missed, PROGRAM_START)) {
+		program_set_error(program, err->text);
 		return false;
-	if (has_folder)
-		err_wrap(err, rc, "the program for hardware is not running");
-	else
+	}
+	set_up = observer->is_set_up && observer->is_set_up(observer->arg);
+	if (!set_up && !has_folder)
 		*ret_rc = err_set(err, -ENOPKG,
 			"no program for hardware is set up there: run 'collective hardware enable' "
 			"on that server");
@@ -323,7 +336,7 @@ static void program_conn_connect(struct program_conn *c)
 		rc = stream_new(&c->stream, program->loop, rc, NULL, &limits, &ops, c, &err);
 	}
 	if (rc < 0)
-		program_conn_fail(c, rc, err.text);
+		program_conn_fail_to_open(c, rc, err.text);
 	else
 		c->state = GREETING;
 }
@@ -360,7 +373,7 @@ struct program_conn *program_conn_new(struct program *program, const struct prog
 	struct program_conn *c = program_conn_make(program, ops, arg);
 
 	c->client = *client;
-	if (list_empty(&program->conns)) {
+	if (list_empty(&program->conns) && !program->observer.probes) {
 		program->silent = 0;
 		loop_timer_after(program->timer, PROBE_PERIOD);
 	}

@@ -50,6 +50,19 @@ struct program_ops {
 struct program *program_new(struct loop *loop, const char *socket);
 /* Free the connections first. NULL is fine. */
 void program_free(struct program *program);
+struct program_observer {
+	/* Whether a program is meant to be at the socket; asked when none is found there. */
+	bool (*is_set_up)(void *arg);
+	/* program_error() may have changed. Must not use the program's connections. */
+	void (*changed)(void *arg);
+	void *arg;
+	const char *unit; /* hardware.unit, for messages */
+	bool probes;	  /* the program is probed also while it has no connections */
+};
+/* Copies observer. */
+void program_observe(struct program *program, const struct program_observer *observer);
+/* NULL: the program has answered, and no connection to it has failed since. Else why not. */
+const char *program_error(const struct program *program);
 /* A confluent answers nobody while it loads its database: requests then wait for up to PROGRAM_LOAD. */
 void program_set_loading(struct program *program, bool loading);
 /* How long a request with this path should wait for nodes that the program does not have yet; 0: it need not. */

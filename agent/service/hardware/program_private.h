@@ -23,6 +23,8 @@ struct program {
 	bool seen;	 /* it has answered since this agent runs */
 	usec_t missed;	 /* since when it is missing; USEC_NEVER: it is not */
 	bool loading;	 /* see program_set_loading() */
+	struct program_observer observer;
+	struct err error; /* see program_error() */
 	program_wait_fn *wait;
 	void *wait_arg;
 	program_console_fn *console;
@@ -60,6 +62,13 @@ struct program_conn *program_conn_make(
 void program_conn_fail(struct program_conn *c, int rc, const char *why);
 /* Gives the frame to the connection's user. False: the connection was freed, or has failed. */
 bool program_conn_pass(struct program_conn *c, const struct frame *frame);
+
+/* ---- program_probe.c ---- */
+
+/* "": the program has answered. */
+void program_set_error(struct program *program, const char *error);
+/* Adds what the administrator can do about it. */
+void program_add_remedy(const struct program *program, struct err *error);
 
 /* ---- program_console.c ---- */
 

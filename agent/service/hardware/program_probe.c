@@ -10,8 +10,43 @@
 
 #include "base/log.h"
 #include "base/mem.h"
+#include "base/text.h"
 #include "hardware/program_private.h"
 #include "io/loop.h"
+
+/* ---- whether the program works ---- */
+
+void program_set_error(struct program *program, const char *error)
+{
+	if (text_eq(program->error.text, error))
+		return;
+	err_set(&program->error, 0, "%s", error);
+	if (program->observer.changed)
+		program->observer.changed(program->observer.arg);
+}
+
+const char *program_error(const struct program *program)
+{
+	return *program->error.text ? program->error.text : NULL;
+}
+
+void program_add_remedy(const struct program *program, struct err *error)
+{
+	const char *unit = program->observer.unit;
+	const struct err what = *error;
+
+	if (unit && *unit != '/')
+		err_set(error, 0, "%s; see 'systemctl status %s' on that server", what.text, unit);
+}
+
+void program_observe(struct program *program, const struct program_observer *observer)
+{
+	program->observer = *observer;
+	if (observer->probes)
+		loop_timer_after(program->timer, 0);
+}
+
+/* ---- probes ---- */
 
 static void program_on_probe_frame(const struct frame *frame, void *arg)
 {
@@ -25,9 +60,10 @@ static void program_on_probe_closed(int rc, const char *why, void *arg)
 {
 	struct program *program = arg;
 
-	/* the other connections notice that themselves */
-	(void)rc;
+	/* the other connections notice that themselves; a program that is not there is not silent */
 	(void)why;
+	if (rc == -ENOPKG || rc == -ENOENT || rc == -ECONNREFUSED)
+		program->silent = 0;
 	program_conn_free(TAKE(program->probe));
 }
 
@@ -46,18 +82,20 @@ static void program_on_timer(void *arg)
 {
 	struct program *program = arg;
 	const usec_t limit = program->loading ? PROGRAM_LOAD : PROGRAM_SILENCE;
+	struct err error = {"the program for hardware does not answer any more"};
 	struct program_conn *c;
 
-	if (list_empty(&program->conns))
+	if (list_empty(&program->conns) && !program->observer.probes)
 		return;
 	if (++program->silent > limit / PROBE_PERIOD) {
 		program->silent = 0;
 		program_conn_free(TAKE(program->probe));
 		log_warning("hardware", "%s has not answered for %llu s", program->socket,
 			(unsigned long long)(limit / USEC_PER_SEC));
+		program_add_remedy(program, &error);
+		program_set_error(program, error.text);
 		list_foreach (c, &program->conns, link)
-			program_conn_fail(
-				c, -ETIMEDOUT, "the program for hardware does not answer any more");
+			program_conn_fail(c, -ETIMEDOUT, error.text);
 	}
 	if (!program->probe)
 		program_probe(program);
@@ -78,6 +116,7 @@ struct program *program_new(struct loop *loop, const char *socket)
 	program->loop = loop;
 	program->socket = xstrdup(socket);
 	program->missed = USEC_NEVER;
+	err_set(&program->error, 0, "the program for hardware has not answered yet");
 	list_init(&program->conns);
 	program->timer = loop_timer_new(loop, "hardware program", program_on_timer, program);
 	return program;

@@ -18,13 +18,11 @@
 #include "noderange/natsort.h"
 #include "record/field.h"
 
-#define VALUE_MAX  8192 /* bytes of a value */
-#define DRAINS_MAX ROSTER_MAX
+#define VALUE_MAX 8192 /* bytes of a value */
 
 struct orders {
 	/* Of struct order, in natural order of the members; the first two have one at most. */
-	struct list pause, rebalance, drains;
-	size_t n_drains;
+	struct list pause, rebalance, drains, outages;
 	uint64_t serial;
 };
 
@@ -35,14 +33,13 @@ struct orders *orders_new(void)
 	list_init(&o->pause);
 	list_init(&o->rebalance);
 	list_init(&o->drains);
+	list_init(&o->outages);
 	o->serial = 1;
 	return o;
 }
 
 static void orders_drop(struct orders *o, struct order *order)
 {
-	if (*order->member)
-		o->n_drains--;
 	o->serial++;
 	list_del(&order->link);
 	free(order);
@@ -73,6 +70,8 @@ static int orders_decode_fields(struct order *ret, const json *object, struct er
 	if (rc == 0)
 		rc = json_bool_or(object, "force", false, &ret->force, err);
 	if (rc == 0)
+		rc = json_bool_or(object, "failed", false, &ret->failed, err);
+	if (rc == 0)
 		rc = field_text(object, "id", ret->id, sizeof(ret->id), err);
 	if (rc == 0)
 		rc = field_count(object, "max", &ret->max, err);
@@ -81,9 +80,17 @@ static int orders_decode_fields(struct order *ret, const json *object, struct er
 	return rc;
 }
 
-int order_decode(struct order *ret, const char *path, const struct etcd_kv *kv, struct err *err)
+/* The member that a key is about; NULL: it is about none. */
+static const char *orders_member_of(const char *path)
 {
 	const char *member = text_after(path, KEY_DRAINS);
+
+	return member ? member : text_after(path, KEY_OUTAGES);
+}
+
+int order_decode(struct order *ret, const char *path, const struct etcd_kv *kv, struct err *err)
+{
+	const char *member = orders_member_of(path);
 	CLEANUP(json_freep) json *object = NULL;
 	struct order order = {.mod_revision = kv->mod_revision};
 	int rc;
@@ -121,6 +128,8 @@ static json *orders_to_json(const struct order *order)
 	orders_set_text(object, "reason", order->reason);
 	if (order->force)
 		json_set_bool(object, "force", true);
+	if (order->failed)
+		json_set_bool(object, "failed", true);
 	orders_set_text(object, "id", order->id);
 	if (order->max)
 		json_set_i64(object, "max", order->max);
@@ -184,6 +193,7 @@ void orders_begin(struct orders *o)
 	orders_unlist(&o->pause);
 	orders_unlist(&o->rebalance);
 	orders_unlist(&o->drains);
+	orders_unlist(&o->outages);
 }
 
 static void orders_drop_unlisted(struct orders *o, struct list *list)
@@ -201,6 +211,7 @@ void orders_end(struct orders *o)
 	orders_drop_unlisted(o, &o->pause);
 	orders_drop_unlisted(o, &o->rebalance);
 	orders_drop_unlisted(o, &o->drains);
+	orders_drop_unlisted(o, &o->outages);
 }
 
 static struct order *orders_find(const struct list *list, const char *member)
@@ -229,9 +240,17 @@ static void orders_add(struct orders *o, struct list *list, const struct order *
 	order = xmemdup(new, sizeof(*new));
 	order->listed = true;
 	list_add_tail(before, &order->link);
-	if (*order->member)
-		o->n_drains++;
 	o->serial++;
+}
+
+static size_t orders_count(const struct list *list)
+{
+	const struct order *order;
+	size_t n = 0;
+
+	list_foreach (order, list, link)
+		n++;
+	return n;
 }
 
 static int orders_put(struct orders *o, struct list *list, const char *member, const char *path,
@@ -241,10 +260,11 @@ static int orders_put(struct orders *o, struct list *list, const char *member, c
 	struct order order;
 	int rc;
 
-	if (list == &o->drains && !name_valid(member))
+	if (orders_member_of(path) && !name_valid(member))
 		return name_check(member, err);
-	if (list == &o->drains && !known && o->n_drains == DRAINS_MAX)
-		return err_set(err, -EINVAL, "there are more than %d drains", DRAINS_MAX);
+	if (!known && orders_count(list) == ROSTER_MAX)
+		return err_set(err, -EINVAL, "there are more than %d %s", ROSTER_MAX,
+			list == &o->drains ? "drains" : "outages");
 	rc = order_decode(&order, path, kv, err);
 	if (rc == 0 && list == &o->rebalance && !*order.id)
 		rc = err_set(err, -EINVAL, "'id' is missing");
@@ -262,8 +282,8 @@ static int orders_put(struct orders *o, struct list *list, const char *member, c
 bool orders_key(struct orders *o, const char *path, const struct etcd_kv *kv, bool deleted,
 	int *ret_rc, struct err *err)
 {
-	const char *drain = text_after(path, KEY_DRAINS);
-	const char *member = drain ? drain : "";
+	const char *named = orders_member_of(path);
+	const char *member = named ? named : "";
 	struct list *list;
 	struct order *known;
 
@@ -271,8 +291,8 @@ bool orders_key(struct orders *o, const char *path, const struct etcd_kv *kv, bo
 		list = &o->pause;
 	else if (text_eq(path, KEY_REBALANCE))
 		list = &o->rebalance;
-	else if (drain)
-		list = &o->drains;
+	else if (named)
+		list = text_starts(path, KEY_DRAINS) ? &o->drains : &o->outages;
 	else
 		return false;
 	*ret_rc = 0;
@@ -309,4 +329,14 @@ const struct order *orders_drain(const struct orders *o, const char *member)
 const struct list *orders_drains(const struct orders *o)
 {
 	return &o->drains;
+}
+
+const struct order *orders_outage(const struct orders *o, const char *member)
+{
+	return orders_find(&o->outages, member);
+}
+
+const struct list *orders_outages(const struct orders *o)
+{
+	return &o->outages;
 }

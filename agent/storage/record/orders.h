@@ -7,6 +7,10 @@
  *     rebalance        distribute all nodes evenly; the leader {"by","actor","at","id","max","left"}
  *                      counts the moves, then removes it
  *
+ * A member whose program for hardware is out of service (core/outage.h) writes an order itself:
+ *
+ *     outages/<member> prefer others; "failed": move its nodes {"at","reason","failed"}
+ *
  * member/watch_dispatch.h passes the keys of etcd to it. A pause or drain with an invalid value is
  * in force all the same, without a reason, because somebody wanted to stop something. A rebalance
  * with an invalid value is ignored.
@@ -34,12 +38,13 @@ struct orders;
 struct order {
 	struct list link;
 	int64_t mod_revision;	       /* 0: there is no such order */
-	char member[NAME_MAX_LEN + 1]; /* that a drain concerns */
+	char member[NAME_MAX_LEN + 1]; /* that a drain or an outage concerns */
 	char by[NAME_MAX_LEN + 1];     /* the member on which it was given */
 	char actor[ORDERS_ACTOR_MAX];  /* "root", "uid 1000" */
 	char reason[ORDERS_REASON_MAX + 1];
 	usec_t at; /* wall clock */
 	bool force;
+	bool failed; /* outage */
 	/* rebalance */
 	char id[ORDERS_ID_MAX];
 	int64_t max, left; /* moves */
@@ -68,6 +73,8 @@ const struct order *orders_pause(const struct orders *orders);	   /* NULL: not p
 const struct order *orders_rebalance(const struct orders *orders); /* NULL: none is under way */
 const struct order *orders_drain(const struct orders *orders, const char *member);
 const struct list *orders_drains(const struct orders *orders); /* struct order, in natural order */
+const struct order *orders_outage(const struct orders *orders, const char *member);
+const struct list *orders_outages(const struct orders *orders); /* likewise */
 /* {"by","actor","at","reason"…} for replies, with `at` in seconds since 1970. */
 json *order_to_json(const struct order *order);
 /* A text such as "by root on mgt1 at 2026-11-22 07:50:36 UTC: reason"; the caller frees it. Unknown

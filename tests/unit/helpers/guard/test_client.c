@@ -229,6 +229,41 @@ START_TEST(a_guard_that_stays_away_is_lost)
 }
 END_TEST
 
+START_TEST(a_program_has_ended_when_the_guard_finds_no_process)
+{
+	guard_starts();
+	ck_assert(guard_has_ended(client));
+	ck_assert(arm_for(USEC_PER_SEC));
+	guard_set_ending(client, true);
+	guard_extend(client, loop_now(loop) + TTL);
+	pass(USEC_PER_SEC);
+	ck_assert_int_lt(guard.until, loop_now(loop));
+	ck_assert(guard.until > 0 && !guard_has_ended(client));
+	guard.rc = -ENOENT;
+	pass(USEC_PER_SEC);
+	ck_assert(guard_has_ended(client));
+	/* the program that systemd starts next is left alone */
+	guard.rc = guard.told = 0;
+	guard_set_ending(client, false);
+	pass(USEC_PER_SEC);
+	ck_assert_int_eq(guard.told, 0);
+	ck_assert(arm_for(USEC_PER_SEC));
+	ck_assert_int_gt(guard.until, loop_now(loop));
+}
+END_TEST
+
+START_TEST(without_a_guard_only_a_program_without_consoles_counts_as_ended)
+{
+	if (_i)
+		guard_starts();
+	ck_assert(arm_for(USEC_PER_SEC) == _i);
+	guard_ends();
+	guard_set_ending(client, true);
+	pass(GUARD_PATIENCE + USEC_PER_SEC);
+	ck_assert(guard_has_ended(client) == !_i);
+}
+END_TEST
+
 static Suite *make_suite(void)
 {
 	Suite *suite = suite_create("guard: the agent's side");
@@ -241,6 +276,9 @@ static Suite *make_suite(void)
 	tcase_add_loop_test(tcase, a_unit_that_the_guard_can_not_end_is_named, 0, 2);
 	tcase_add_test(tcase, a_guard_that_was_started_again_is_told_the_deadline);
 	tcase_add_loop_test(tcase, a_guard_that_stays_away_is_lost, 0, 2);
+	tcase_add_test(tcase, a_program_has_ended_when_the_guard_finds_no_process);
+	tcase_add_loop_test(
+		tcase, without_a_guard_only_a_program_without_consoles_counts_as_ended, 0, 2);
 	suite_add_tcase(suite, tcase);
 	return suite;
 }

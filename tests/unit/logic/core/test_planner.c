@@ -186,6 +186,50 @@ START_TEST(between_drained_members_a_node_moves_for_a_failure_only)
 }
 END_TEST
 
+START_TEST(a_member_whose_program_has_failed_loses_its_nodes_to_one_that_works)
+{
+	config.delay = S(1000);
+	trio[0].outage = OUTAGE_DOWN;
+	begin();
+	ck_assert_str_eq(verdict(1, 0, set_of(0, 2, -1)), "stays");
+	trio[0].outage = OUTAGE_FAILED;
+	trio[0].moved_at = S(199);
+	begin();
+	ck_assert_str_eq(verdict(1, 0, set_of(0, 2, -1)), "moves");
+	ck_assert_str_eq(planner_cause_name(move(0)->cause), "outage");
+	ck_assert_str_eq(verdict(2, 0, set_of(0, 1, -1)), "stranded");
+	ck_assert_str_eq(verdict(3, 0, set_of(1, -1)), "stranded");
+	ck_assert_str_eq(verdict(4, 0, NULL), "fixed");
+	trio[2].draining = trio[0].draining = true;
+	begin();
+	ck_assert_str_eq(verdict(1, 0, set_of(0, 2, -1)), "moves");
+	ck_assert_str_eq(planner_cause_name(move(0)->cause), "outage");
+	trio[2].outage = OUTAGE_DOWN;
+	begin();
+	ck_assert_str_eq(verdict(1, 0, set_of(0, 2, -1)), "stranded");
+}
+END_TEST
+
+START_TEST(a_member_with_an_outage_gets_only_nodes_that_would_be_orphaned)
+{
+	trio[0].outage = _i ? OUTAGE_FAILED : OUTAGE_DOWN;
+	trio[2].nodes = 100;
+	trio[2].draining = true;
+	begin();
+	ck_assert_str_eq(verdict(1, 1, set_of(0, 2, -1)), "moves");
+	ck_assert_uint_eq(move(0)->to, 2);
+	ck_assert_str_eq(verdict(2, 1, set_of(0, 1, -1)), "moves");
+	ck_assert_str_eq(planner_cause_name(move(1)->cause), "failover");
+	ck_assert_str_eq(verdict(3, 2, set_of(0, 2, -1)), "kept");
+	trio[2].draining = false;
+	begin();
+	ck_assert_str_eq(verdict(1, 2, set_of(0, 2, -1)), "stays");
+	while (!planner_balance(p, SIZE_MAX))
+		continue;
+	ck_assert_uint_eq(n_moves(), 0);
+}
+END_TEST
+
 START_TEST(the_delay_is_waited_for)
 {
 	config.delay = S(150);
@@ -467,6 +511,9 @@ static Suite *planner_suite(void)
 	tcase_add_test(tc, a_node_whose_candidates_are_all_gone_is_orphaned);
 	tcase_add_test(tc, a_drained_member_is_the_last_resort);
 	tcase_add_test(tc, between_drained_members_a_node_moves_for_a_failure_only);
+	tcase_add_test(tc, a_member_whose_program_has_failed_loses_its_nodes_to_one_that_works);
+	tcase_add_loop_test(
+		tc, a_member_with_an_outage_gets_only_nodes_that_would_be_orphaned, 0, 2);
 	tcase_add_test(tc, the_delay_is_waited_for);
 	tcase_add_test(tc, an_unknown_manager_is_gone_for_any_delay);
 	tcase_add_test(tc, the_wakeup_is_when_the_first_node_is_due);

@@ -11,10 +11,12 @@
 
 #define S(n) ((n)*USEC_PER_SEC)
 
-/* Gone, drained, available: a move takes a node to a higher class. */
+/* Gone, out of service, drained, available: a move takes a node to a higher class. */
 static int class_of(const struct planner_member *m)
 {
-	return m->active ? 1 + !m->draining : 0;
+	if (!m->active)
+		return 0;
+	return m->outage != OUTAGE_NONE ? 1 : 2 + !m->draining;
 }
 
 /* Each move goes to a candidate of a higher class than the manager's, and of the highest class
@@ -44,6 +46,8 @@ static void check_a_snapshot(uint64_t seed)
 			.gone_since = S(prng_below(&prng, 200)),
 			.moved_at = prng_below(&prng, 2) ? S(prng_below(&prng, 200)) : 0,
 			.nodes = load[i]};
+		if (members[i].active && prng_below(&prng, 3) == 0)
+			members[i].outage = prng_below(&prng, 2) ? OUTAGE_DOWN : OUTAGE_FAILED;
 		sum += load[i];
 	}
 	const struct planner_config config = {.members = members,
@@ -80,9 +84,9 @@ static void check_a_snapshot(uint64_t seed)
 			ck_assert_int_le(class_of(&members[o]), class_of(to));
 			if (class_of(&members[o]) < class_of(to))
 				continue;
-			if (!to->draining)
+			if (class_of(to) == 3)
 				ck_assert(!to_held || o_held);
-			if (to->draining || to_held == o_held)
+			if (class_of(to) < 3 || to_held == o_held)
 				ck_assert(load[o] > load[m->to] ||
 					  (load[o] == load[m->to] && o >= m->to));
 		}

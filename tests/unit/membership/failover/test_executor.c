@@ -216,6 +216,29 @@ START_TEST(a_drained_member_is_the_last_resort)
 }
 END_TEST
 
+START_TEST(a_member_whose_program_has_failed_loses_its_nodes_and_history_says_why)
+{
+	world_begin();
+	world_nodes(1, 4, "", "mgt2", "mgt1,mgt2,mgt3");
+	kv_put(&world.kv, PREFIX "outages/mgt1", "{}");
+	kv_put(&world.kv, PREFIX "outages/mgt2", "{\"reason\":\"it hangs\"}");
+	world_move();
+	wait_state("watching");
+	ck_assert_uint_eq(managed_by("mgt2"), 4);
+	kv_put(&world.kv, PREFIX "pause", "{}");
+	kv_put(&world.kv, PREFIX "outages/mgt2", "{\"reason\":\"it hangs\",\"failed\":true}");
+	wait_state("paused");
+	ck_assert_uint_eq(managed_by("mgt2"), 4);
+	kv_delete(&world.kv, PREFIX "pause");
+	WAIT(managed_by("mgt3") == 4);
+	wait_state("watching");
+	ck_assert_str_eq(history_last(world.history, HISTORY_FAILOVER)->actor, "leader");
+	ck_assert_str_eq(history_last(world.history, HISTORY_FAILOVER)->reason,
+		"mgt2 can't drive hardware: it hangs");
+	world_end();
+}
+END_TEST
+
 static bool order_is_gone(void)
 {
 	return kv_get(&world.kv, PREFIX "rebalance")->mod == 0;
@@ -410,6 +433,7 @@ TCase *failover_executor_case(void)
 	tcase_add_test(t, nothing_moves_during_a_pause);
 	tcase_add_test(t, a_drained_member_loses_its_nodes_and_history_says_why);
 	tcase_add_test(t, a_drained_member_is_the_last_resort);
+	tcase_add_test(t, a_member_whose_program_has_failed_loses_its_nodes_and_history_says_why);
 	tcase_add_test(t, rebalancing_moves_as_many_as_ordered_and_ends);
 	tcase_add_test(t, an_orphan_is_taken_when_a_candidate_comes_back);
 	tcase_add_test(t, the_delay_is_waited_for);

@@ -152,11 +152,14 @@ static void model_apply(struct rig *r, struct feed_request *request, const char 
 		const json *value = json_is_object(it) ? json_get(it, "value") : it;
 		CLEANUP(freep) char *text = xstrdup_null(json_text(value));
 		int64_t number;
+		bool truth;
 
 		if (text_eq(json_name(it), "name"))
 			continue;
 		if (!text && json_is_object(it) && json_i64(it, "value", &number, NULL) == 0)
 			text = xasprintf("%lld", (long long)number);
+		if (!text && json_is_object(it) && json_bool(it, "value", &truth, NULL) == 0)
+			text = xstrdup(truth ? MODEL_TRUE : MODEL_FALSE);
 		model_node_set(node, json_name(it), text);
 		if (!say)
 			continue;
@@ -179,8 +182,13 @@ static void model_show(struct rig *r, struct feed_request *request, const char *
 
 		for (char *at = text; *at && text_eq(attribute, r->capital); at++)
 			*at = (char)toupper((unsigned char)*at);
-		value = text_starts(attribute, "secret.") ? xstrdup("{\"isset\":true}")
-							  : xasprintf("{\"value\":\"%s\"}", text);
+		if (text_starts(attribute, "secret."))
+			value = xstrdup("{\"isset\":true}");
+		else if (text_eq(text, MODEL_TRUE) || text_eq(text, MODEL_FALSE))
+			value = xasprintf(
+				"{\"value\":%s}", text_eq(text, MODEL_TRUE) ? "true" : "false");
+		else
+			value = xasprintf("{\"value\":\"%s\"}", text);
 		if (by_node)
 			model_reply(r, request, "{\"databynode\":{\"%s\":{\"%s\":%s}}}", name,
 				attribute, value);

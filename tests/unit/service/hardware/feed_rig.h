@@ -12,6 +12,10 @@
 #define MODEL_NODES  512
 #define MODEL_VALUES 64
 
+/* The texts of JSON booleans in the model. */
+#define MODEL_TRUE  "(true)"
+#define MODEL_FALSE "(false)"
+
 struct model_node {
 	char *name; /* NULL: unused */
 	struct {

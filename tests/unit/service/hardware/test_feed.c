@@ -60,6 +60,19 @@ START_TEST(attributes_are_flat_and_secrets_in_clear)
 }
 END_TEST
 
+START_TEST(booleans_are_no_texts)
+{
+	RIG(r);
+
+	node(&r, "n1", "mgt1");
+	test_put(r.db, "nodes/n1/net.bootable", "true");
+	test_put(r.db, "nodes/n1/net.ib0.bootable", "false");
+	rig_run(&r);
+	ck_assert_str_eq(model_text(&r, "n1", "net.bootable"), MODEL_TRUE);
+	ck_assert_str_eq(model_text(&r, "n1", "net.ib0.bootable"), MODEL_FALSE);
+}
+END_TEST
+
 START_TEST(a_member_feeds_its_nodes_and_those_that_they_refer_to)
 {
 	RIG(r);
@@ -456,6 +469,7 @@ static Suite *feed_suite(void)
 	TCase *tcase = tcase_create("exchange");
 
 	tcase_add_test(tcase, attributes_are_flat_and_secrets_in_clear);
+	tcase_add_test(tcase, booleans_are_no_texts);
 	tcase_add_test(tcase, a_member_feeds_its_nodes_and_those_that_they_refer_to);
 	tcase_add_test(tcase, only_differences_are_sent);
 	tcase_add_test(tcase, a_restarted_agent_goes_on_where_it_was);

@@ -1,0 +1,49 @@
+#include "config.h"
+#include "core/outage.h"
+
+void outage_resume(struct outage *outage, enum outage_level level, usec_t age, usec_t now)
+{
+	*outage = (struct outage){
+		.level = level,
+		.suspended = level == OUTAGE_FAILED,
+		.begun = true,
+		.since = now - usec_max(age, 0),
+	};
+}
+
+static void outage_escalate(
+	struct outage *outage, const struct outage_facts *facts, usec_t grace, usec_t now)
+{
+	const usec_t down_at = outage->since + grace, due = outage->since + facts->delay;
+
+	if (outage->level == OUTAGE_NONE && now >= down_at)
+		outage->level = OUTAGE_DOWN;
+	/* during a pause no node would move, and somebody may be examining the program */
+	if (now >= due && !facts->paused)
+		outage->suspended = true;
+	if (outage->suspended && facts->consoles_ended)
+		outage->level = OUTAGE_FAILED;
+	outage->kill = outage->suspended && outage->level != OUTAGE_FAILED && !facts->paused;
+	outage->wakeup = now < down_at ? down_at : now < due ? due : USEC_NEVER;
+}
+
+void outage_decide(struct outage *outage, const struct outage_facts *facts, usec_t now)
+{
+	const usec_t grace = usec_min(facts->delay / 2, OUTAGE_GRACE_MAX);
+
+	if (facts->works && !outage->recovering)
+		outage->works_since = now;
+	outage->recovering = facts->works;
+	if (!facts->set_up ||
+		(facts->works && (!outage->begun || now >= outage->works_since + grace))) {
+		*outage = (struct outage){.wakeup = USEC_NEVER};
+	} else if (facts->works) {
+		outage->kill = false;
+		outage->wakeup = outage->works_since + grace;
+	} else {
+		if (!outage->begun)
+			outage->since = now;
+		outage->begun = true;
+		outage_escalate(outage, facts, grace, now);
+	}
+}

@@ -1,0 +1,204 @@
+#include "config.h"
+#include "hardware/outage_watch.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#include "base/log.h"
+#include "base/mem.h"
+#include "base/num.h"
+#include "base/text.h"
+#include "conf/conf.h"
+#include "core/outage.h"
+#include "etcd/txn.h"
+#include "guard/client.h"
+#include "io/clock.h"
+#include "io/loop.h"
+#include "member/member.h"
+#include "member/txn_fence.h"
+#include "model/keys.h"
+#include "record/orders.h"
+
+/* After a write, whatever its outcome: the watch of etcd delivers the key meanwhile. */
+#define WRITE_PAUSE USEC_PER_SEC
+/* History has room for the reason and more. */
+#define REASON_MAX 300
+
+struct outage_watch {
+	struct outage_watch_config config;
+	struct outage outage;
+	char reason[REASON_MAX]; /* the last error of the program */
+	bool resumed;		 /* the key of an earlier run was looked for */
+	struct loop_defer *work;
+	struct loop_timer *timer;
+	struct etcd_call *call;
+	usec_t next_write;
+};
+
+static const struct order *outage_watch_key(const struct outage_watch *watch)
+{
+	return orders_outage(watch->config.orders, member_name(watch->config.member));
+}
+
+static enum outage_level outage_level_of(const struct order *key)
+{
+	return !key ? OUTAGE_NONE : key->failed ? OUTAGE_FAILED : OUTAGE_DOWN;
+}
+
+static void outage_watch_set_reason(struct outage_watch *watch, const char *reason)
+{
+	snprintf(watch->reason, sizeof(watch->reason), "%.*s", REASON_MAX - 1, reason);
+	text_drop_partial_char(watch->reason);
+}
+
+/* ---- the key ---- */
+
+static void outage_watch_on_written(const struct etcd_result *result, void *arg)
+{
+	struct outage_watch *watch = arg;
+
+	watch->call = NULL;
+	watch->next_write = loop_now(watch->config.loop) + WRITE_PAUSE;
+	if (result->outcome != ETCD_OK)
+		log_debug("hardware", "the outage can't be written: %s", result->text);
+	loop_defer_schedule(watch->work);
+}
+
+/* The compare keeps a request that arrives late from undoing a later one. */
+static void outage_watch_write(struct outage_watch *watch, const struct order *known, usec_t now)
+{
+	static const struct etcd_call_options options = {.pool = "mover"};
+	struct member *member = watch->config.member;
+	CLEANUP(etcd_txn_freep) struct etcd_txn *txn = etcd_txn_new();
+	CLEANUP(freep)
+	char *key = xasprintf("%s" KEY_OUTAGES "%s", member_prefix(member), member_name(member));
+	CLEANUP(freep) char *value = NULL;
+	const struct coord_fence fence = txn_fence(txn, member, FENCE_MEMBER);
+	struct order order = {
+		.at = clock_wall() - (now - watch->outage.since),
+		.failed = watch->outage.level == OUTAGE_FAILED,
+	};
+
+	etcd_txn_if_mod(txn, key, ETCD_EQUAL, known ? known->mod_revision : 0);
+	if (watch->outage.level == OUTAGE_NONE) {
+		etcd_txn_delete(txn, ETCD_THEN, key);
+	} else {
+		snprintf(order.reason, sizeof(order.reason), "%s", watch->reason);
+		value = order_encode(&order);
+		etcd_txn_put(txn, ETCD_THEN, key, value, strlen(value), fence.lease);
+	}
+	watch->call =
+		etcd_commit(member_etcd(member), txn, &options, outage_watch_on_written, watch);
+}
+
+/* Returns when to call it again. */
+static usec_t outage_watch_publish(struct outage_watch *watch, usec_t now)
+{
+	const struct order *known = outage_watch_key(watch);
+
+	if (watch->call || outage_level_of(known) == watch->outage.level)
+		return USEC_NEVER;
+	if (now < watch->next_write)
+		return watch->next_write;
+	outage_watch_write(watch, known, now);
+	return USEC_NEVER;
+}
+
+/* ---- deciding ---- */
+
+static void outage_watch_resume(struct outage_watch *watch, usec_t now)
+{
+	const struct order *key = outage_watch_key(watch);
+
+	watch->resumed = true;
+	if (!key)
+		return;
+	outage_resume(
+		&watch->outage, outage_level_of(key), key->at ? clock_wall() - key->at : 0, now);
+	outage_watch_set_reason(watch, key->reason);
+}
+
+static void outage_watch_log(
+	const struct outage_watch *watch, const struct outage *before, usec_t now)
+{
+	const struct outage *outage = &watch->outage;
+	char age[NUM_DURATION_MAX];
+
+	if (outage->kill && !before->kill)
+		log_warning("hardware", "hardware.delay has passed: the guard ends the program for "
+					"hardware, so that its consoles are free");
+	if (outage->level == before->level)
+		return;
+	if (outage->level == OUTAGE_NONE)
+		log_info("hardware", "the outage of the program for hardware is over");
+	else
+		log_warning("hardware", "out of service for %s, so %s: %s",
+			num_format_duration(now - outage->since, age),
+			outage->level == OUTAGE_FAILED
+				? "this member's nodes go to other candidates"
+				: "nodes are not moved to this member",
+			watch->reason);
+}
+
+static void outage_watch_on_work(void *arg)
+{
+	struct outage_watch *watch = arg;
+	const struct outage_watch_config *config = &watch->config;
+	const struct outage before = watch->outage;
+	const usec_t now = loop_now(config->loop);
+	const char *error = NULL;
+	const bool set_up = config->inspect(&error, config->arg);
+	const struct outage_facts facts = {
+		.set_up = set_up,
+		.works = !error,
+		.consoles_ended = guard_has_ended(config->guard),
+		.paused = orders_pause(config->orders) != NULL,
+		.delay = config->conf->hardware.delay,
+	};
+	struct coord_fence fence;
+	bool current;
+
+	member_fence(config->member, &fence);
+	current = fence.may_write && member_view_age(config->member) == 0;
+	if (current && !watch->resumed)
+		outage_watch_resume(watch, now);
+	if (error)
+		outage_watch_set_reason(watch, error);
+	outage_decide(&watch->outage, &facts, now);
+	outage_watch_log(watch, &before, now);
+	if (watch->outage.suspended != before.suspended)
+		config->suspend(watch->outage.suspended, config->arg);
+	guard_set_ending(config->guard, watch->outage.kill);
+	loop_timer_at(
+		watch->timer, usec_min(watch->outage.wakeup,
+				      current ? outage_watch_publish(watch, now) : USEC_NEVER));
+}
+
+/* ---- life ---- */
+
+void outage_watch_changed(struct outage_watch *watch)
+{
+	loop_defer_schedule(watch->work);
+}
+
+struct outage_watch *outage_watch_new(const struct outage_watch_config *config)
+{
+	struct outage_watch *watch = xcalloc(1, sizeof(*watch));
+
+	watch->config = *config;
+	watch->work = loop_defer_new(config->loop, outage_watch_on_work, watch);
+	watch->timer =
+		loop_timer_new(config->loop, "hardware, outage", outage_watch_on_work, watch);
+	loop_defer_schedule(watch->work);
+	return watch;
+}
+
+void outage_watch_free(struct outage_watch *watch)
+{
+	if (!watch)
+		return;
+	etcd_cancel(watch->call);
+	loop_defer_free(watch->work);
+	loop_timer_free(watch->timer);
+	free(watch);
+}

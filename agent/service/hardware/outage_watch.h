@@ -1,0 +1,37 @@
+/*
+ * struct outage_watch: carries out what core/outage.h decides about this member's program. It has the consoles ended, and keeps
+ * the key outages/NAME (record/orders.h) equal to the level. The key is on the member's lease: it outlasts a restart of the agent,
+ * which goes on with it, but not the member.
+ */
+#ifndef HARDWARE_OUTAGE_WATCH_H
+#define HARDWARE_OUTAGE_WATCH_H
+
+#include <stdbool.h>
+
+struct conf;
+struct guard_client;
+struct loop;
+struct member;
+struct orders;
+struct outage_watch;
+
+struct outage_watch_config {
+	struct loop *loop;
+	const struct conf *conf;
+	struct member *member;
+	const struct orders *orders;
+	struct guard_client *guard;
+	/* Whether this server is meant to have a program. *ret_error: why that does not work; NULL: it does. */
+	bool (*inspect)(const char **ret_error, void *arg);
+	/* The program must have no consoles, or may have them again. */
+	void (*suspend)(bool suspended, void *arg);
+	void *arg;
+};
+
+struct outage_watch *outage_watch_new(const struct outage_watch_config *config);
+/* The key stays. NULL is fine. */
+void outage_watch_free(struct outage_watch *watch);
+/* Call it after any change of the program, the guard, the member or the orders. The callbacks come later, from the loop. */
+void outage_watch_changed(struct outage_watch *watch);
+
+#endif
