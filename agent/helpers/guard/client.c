@@ -151,7 +151,7 @@ static char *guard_client_explain(const struct guard_client *client)
 	if (client->rc == -ENOENT)
 		return xasprintf(
 			"nodes have no consoles here, because the guard finds no process of "
-			"%s; set hardware.unit to the unit of the program at "
+			"%s; start it, or set hardware.unit to the unit of the program at "
 			"hardware.socket, and restart collectived and collectived-guard",
 			unit);
 	return xasprintf(

@@ -195,11 +195,19 @@ static int program_check_authpassed(const struct frame *frame, struct err *err)
 		err, -EACCES, "the program for hardware does not take requests of collectived");
 }
 
+/* The version is that of confluent's collective protocol. One that can't follow the agent is fed. */
+static int program_check_banner(const struct frame *frame, struct err *err)
+{
+	if (envelope_banner_version(frame->body, frame->len) >= 0)
+		return 0;
+	return envelope_check_banner(frame->body, frame->len, err);
+}
+
 /* The first two frames are the greeting. */
 static int program_conn_greeted(struct program_conn *c, const struct frame *frame, struct err *err)
 {
 	int rc = c->greetings++ ? program_check_authpassed(frame, err)
-				: envelope_check_banner(frame->body, frame->len, err);
+				: program_check_banner(frame, err);
 
 	if (rc < 0 || c->greetings < 2)
 		return rc;
