@@ -171,18 +171,12 @@ struct api_request *resource_hand_over(struct resource_request *request)
 
 void resource_done(struct resource_request *request)
 {
-	struct api_request *req = request->req;
-
-	resource_request_free(request);
-	api_request_done(req);
+	api_request_done(resource_hand_over(request));
 }
 
 void resource_fail(struct resource_request *request, int rc, const char *text)
 {
-	struct api_request *req = request->req;
-
-	resource_request_free(request);
-	api_request_error(req,
+	api_request_error(resource_hand_over(request),
 		rc == -ENOENT	? 404
 		: rc == -EINVAL ? 400
 		: rc == -EACCES ? 403
