@@ -91,7 +91,6 @@ static bool account_is_loadable(const json *value)
 static int account_set(json *record, const json *value, struct err *err)
 {
 	const char *name = json_name(value), *text = json_text(value);
-	char shown[TEXT_PRINTABLE_MAX];
 
 	if (text_eq(name, "name") || text_eq(name, "id") || json_get(record, name))
 		return 0;
@@ -99,9 +98,12 @@ static int account_set(json *record, const json *value, struct err *err)
 		return account_set_role(record, text ? text : "", err);
 	if (json_is_null(value))
 		return 0;
-	if (!attribute_name_valid(name) || text_eq(name, "password"))
+	if (!attribute_name_valid(name) || text_eq(name, "password")) {
+		char shown[TEXT_PRINTABLE_MAX];
+
 		return err_set(err, -EINVAL, "%s attribute is invalid",
 			text_printable(name, strlen(name), shown));
+	}
 	if (text_eq(name, ACCOUNT_HASH) && !account_is_hash(text))
 		return err_set(
 			err, -EINVAL, "%s must be salt and hash in base64, with ! between", name);

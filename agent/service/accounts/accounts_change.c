@@ -241,12 +241,14 @@ int accounts_change_uuid(
 	struct accounts_change *change, const char *uuid, bool replace, struct err *err)
 {
 	struct item item = {.action = replace ? ACCOUNT_REPLACE : ACCOUNT_ADD};
-	char shown[TEXT_PRINTABLE_MAX];
 
-	if (uuid && !account_uuid_valid(uuid))
+	if (uuid && !account_uuid_valid(uuid)) {
+		char shown[TEXT_PRINTABLE_MAX];
+
 		return err_set(err, -EINVAL,
 			"\"%s\" is no UUID such as 0c011ec7-5b1e-4a6f-9d3c-7e2f8a40b6d1",
 			text_printable(uuid, strlen(uuid), shown));
+	}
 	if (accounts_change_has(change, item.kind, NULL))
 		return err_set(err, -EINVAL, "the UUID is there twice");
 	item.value = uuid ? xstrdup(uuid) : random_uuid();

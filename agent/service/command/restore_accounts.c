@@ -100,13 +100,15 @@ static int read_account(struct restore_accounts *r, enum account_kind kind, cons
 void restore_accounts_read(
 	struct restore_accounts *r, enum account_kind kind, const char *name, const json *entry)
 {
-	char shown[TEXT_PRINTABLE_MAX];
 	struct err err = {""};
 
-	if (read_account(r, kind, name, entry, &err) < 0)
+	if (read_account(r, kind, name, entry, &err) < 0) {
+		char shown[TEXT_PRINTABLE_MAX];
+
 		backup_add_problem(r->reader->backup,
 			xasprintf("%s %s: %s", account_noun(kind),
 				text_printable(name, strlen(name), shown), err.text));
+	}
 }
 
 void restore_accounts_uuid(struct restore_accounts *r, const char *uuid)
