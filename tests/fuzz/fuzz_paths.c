@@ -8,11 +8,15 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "accounts/accounts.h"
 #include "api/conn.h"
 #include "api/resources.h"
 #include "base/mem.h"
+#include "base/text.h"
 #include "io/loop.h"
+#include "io/worker.h"
 #include "model/db.h"
+#include "model/keys.h"
 #include "plan/plan.h"
 #include "wire/envelope.h"
 #include "tests/fuzz/fuzz.h"
@@ -82,6 +86,13 @@ static void apply(const struct plan_unit *unit)
 		const struct plan_op *op = &unit->ops[i];
 
 		/* a plan must only write keys of nodes and groups */
+		if (text_eq(op->key, KEY_UUID))
+			continue;
+		if (text_starts(op->key, KEY_USERS) || text_starts(op->key, KEY_USERGROUPS)) {
+			if (op->kind == PLAN_PUT && op->protection != PLAN_SEAL)
+				abort();
+			continue;
+		}
 		if (!db_is_ours(op->key, strlen(op->key)))
 			abort();
 		if (op->kind == PLAN_PUT && op->protection == PLAN_CLEAR_TEXT)
@@ -145,13 +156,14 @@ static void ask(struct api_resources *resources, const char *line, size_t len)
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
-	static const struct api_database database = {
-		.read = read_db, .write = write_db, .forget = forget};
+	struct accounts *accounts = accounts_new();
+	struct api_database database = {
+		.read = read_db, .write = write_db, .forget = forget, .accounts = accounts};
 	const char *at = (const char *)data, *end = at + size;
 	struct api_resources *resources;
 	struct loop *loop;
 
-	if (loop_new(&loop, NULL) < 0)
+	if (loop_new(&loop, NULL) < 0 || worker_new(&database.worker, loop, NULL) < 0)
 		abort();
 	w = (struct world){.db = db_new(7)};
 	fill();
@@ -164,6 +176,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 		at += len + 1;
 	}
 	api_resources_free(resources);
+	worker_free(database.worker);
+	accounts_free(accounts);
 	loop_free(loop);
 	db_free(w.db);
 	return 0;
