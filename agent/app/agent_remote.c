@@ -163,7 +163,6 @@ static void agent_on_node(int fd, void *arg)
 		.database = database_api(agent->database),
 		.identity = agent->rt.identity,
 		.barrier = agent->barrier,
-		.ttl = agent->rt.conf->member.ttl,
 		.obstacle = agent_write_obstacle,
 		.arg = agent,
 	};

@@ -3,6 +3,8 @@
 import base64
 import contextlib
 import os
+import re
+import select
 import socket
 import ssl
 import subprocess
@@ -61,6 +63,17 @@ def connect(member, **kwargs):
 def stored(member, node, attribute):
     found = member.world.etcd.get(member.world.key(f"nodes/{node}/{attribute}"))
     return found.value if found else None
+
+
+def revision(member, node, attribute):
+    return member.world.etcd.get(member.world.key(f"nodes/{node}/{attribute}")).mod_revision
+
+
+def offer_key(member, handshake, name, token=None):
+    """Goes as far as the barrier."""
+    handshake.send_name(name, token)
+    handshake.send_key(handshake.read_nonce())
+    wait_until(lambda: stored(member, name, "crypted.selfapikey") == handshake.hash, 30, "the hash to be stored")
 
 
 def assert_refused(member, name, why, **kwargs):
@@ -150,23 +163,70 @@ def test_500_nodes_at_once_beside_silent_connections(members):
                     if k.key.endswith("/crypted.selfapikey")}
 
 
-def test_a_node_that_does_not_wait_for_the_barrier_can_ask_again(members):
+@pytest.mark.parametrize("node, arming, token", [("e1", "deployment.apiarmed=once", None),
+                                                 ("e2", "deployment.apiarmed=2999-01-01T00:00:00Z", None),
+                                                 ("e3", "deployment.apiarmed=continuous", None),
+                                                 ("e4", "secret.selfapiarmtoken=token", "token")])
+def test_of_requests_that_wait_for_the_barrier_the_last_one_wins(members, node, arming, token):
     one, two = members
-    one.run("nodedefine e1 deployment.apiarmed=once secret.selfapiarmtoken=token")
-    two.stop()
-    try:
-        with connect(one) as handshake:
-            handshake.send_name("e1", "token")
-            handshake.send_key(handshake.read_nonce())
-            wait_until(lambda: stored(one, "e1", "crypted.selfapikey"), 30, "the key to be stored")
-            handshake.socket.settimeout(0.5)
-            with pytest.raises(socket.timeout):
-                handshake.read_answer()
-        wait_until(lambda: stored(one, "e1", "deployment.apiarmed") == "once", 30, "the rollback")
-        assert stored(one, "e1", "crypted.selfapikey") is None
-    finally:
-        two.cont()
-    assert ask(one, "e1", source=FAR, token="token") == stored(one, "e1", "crypted.selfapikey")
+    one.run(f"nodedefine {node} {arming}")
+    attribute = arming.split("=")[0]
+    armed = stored(one, node, attribute)
+    with connect(one) as second, connect(one) as last:
+        two.stop()
+        try:
+            with connect(one) as impatient:
+                offer_key(one, impatient, node, token)
+            for handshake in (second, last):
+                one.knows(revision(one, node, "crypted.selfapikey"))
+                offer_key(one, handshake, node, token)
+            assert not select.select([second.socket, last.socket], [], [], 0.1)[0]
+            assert stored(one, node, attribute) == armed
+            before = revision(one, node, "crypted.selfapikey")
+            one.knows(before)
+        finally:
+            two.cont()
+        with pytest.raises(Refused):
+            second.read_answer()
+        assert last.read_answer() == stored(one, node, "crypted.selfapikey")
+    if armed == "continuous":
+        assert stored(one, node, attribute) == armed and revision(one, node, "crypted.selfapikey") == before
+    else:
+        assert not stored(one, node, attribute)
+
+
+def test_a_node_that_leaves_while_it_is_being_disarmed_can_ask_again(members):
+    one, two = members
+    one.run("nodedefine j1 secret.selfapiarmtoken=token")
+    with connect(one) as handshake:
+        two.stop()
+        try:
+            offer_key(one, handshake, "j1", "token")
+            one.knows(revision(one, "j1", "crypted.selfapikey"))
+            one.world.cut_off(one)
+        finally:
+            two.cont()
+        handshake.socket.settimeout(1)
+        with pytest.raises(socket.timeout):
+            handshake.read_answer()
+    one.world.reconnect(one)
+    wait_until(lambda: "apikey: j1 at" in one.text, 30, "the end of the request")
+    key = wait_until(lambda: ask(one, "j1", source=FAR, token="token"), 30, "a key for the same token")
+    assert key == stored(one, "j1", "crypted.selfapikey")
+
+
+def test_a_request_that_was_given_up_replaces_no_key(members):
+    one, _ = members
+    one.run("nodedefine l1 deployment.apiarmed=continuous")
+    with connect(one) as handshake:
+        handshake.send_name("l1")
+        nonce = handshake.read_nonce()
+        key = ask(one, "l1")
+        one.stop()
+        handshake.send_key(nonce)
+    one.cont()
+    wait_until(lambda: re.search("apikey: l1 at .* closed the connection", one.text), 30, "the refusal")
+    assert stored(one, "l1", "crypted.selfapikey") == key
 
 
 def test_an_answer_that_is_lost_is_taken_back(members):
@@ -227,18 +287,35 @@ def test_a_member_that_is_out_of_reach_or_without_quorum(worlds, short_leases):
     assert stored(one, "h2", "deployment.apiarmed") == "once"
 
 
+@pytest.mark.takes(8)
+def test_a_member_that_is_killed_during_the_barrier_leaves_the_node_armed(worlds, short_leases):
+    worlds.append(FollowingLab(etcds=1))
+    one, two = worlds[-1].collective(2)
+    one.run("nodedefine k1 deployment.apiarmed=once")
+    one.world.wire.between([one.host], [two.host], down=True)
+    with connect(one) as handshake:
+        offer_key(one, handshake, "k1")
+        one.kill()
+        with pytest.raises(Refused):
+            handshake.read_answer()
+    assert stored(two, "k1", "deployment.apiarmed") == "once"
+    key = wait_until(lambda: ask(two, "k1", timeout=1), 20, "a key from the other member")
+    assert key == stored(two, "k1", "crypted.selfapikey") and stored(two, "k1", "deployment.apiarmed") == ""
+
+
 @pytest.mark.slow
 @pytest.mark.takes(20)
 def test_a_rollback_outlasts_a_loss_of_quorum(worlds, short_leases):
     worlds.append(FollowingLab(etcds=1))
-    one, two = worlds[-1].collective(2)
+    one, _ = worlds[-1].collective(2)
     one.run("nodedefine i1 deployment.apiarmed=once")
-    one.world.wire.between([one.host], [two.host], down=True)
-    with connect(one) as handshake:
+    node = one.world.wire.host("i1")
+    with Handshake((one.host.ip, AGENT_PORT), host=node) as handshake:
         handshake.send_name("i1")
-        handshake.send_key(handshake.read_nonce())
-        wait_until(lambda: stored(one, "i1", "crypted.selfapikey"), 30, "the key to be stored")
-        one.knows(one.world.etcd.get(one.world.key("nodes/i1/crypted.selfapikey")).mod_revision)
+        nonce = handshake.read_nonce()
+        one.world.wire.one_way([one.host], [node], down=True)
+        handshake.send_key(nonce)
+        wait_until(lambda: on_host(one.host, f"ss -Htn state fin-wait-1 dst {node.ip}"), 30, "the answer to be sent")
         one.world.cut_off(one)
     wait_until(lambda: "the outcome of a change is not known" in one.text, 60, "the first attempt to fail")
     one.world.reconnect(one)

@@ -1,6 +1,6 @@
 /*
  * plan->requests has the values to be written, as etcd holds them. plan->to has the origins of the attributes at the
- * time of the decision, or in a rollback the hash that is taken back.
+ * time of the decision, or in a rollback the hash that the node must still have.
  */
 #include "config.h"
 #include "plan/plan_apikey.h"

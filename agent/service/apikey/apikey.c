@@ -1,11 +1,11 @@
 /*
  * States of a connection:
  *
- *     talking -> writing -> barrier -> answered
+ *     talking -> storing -> barrier -> disarming -> answered
  *        | ^
  *      recheck      a node that is to be refused may have been armed on another member a moment ago
  *
- * From `writing` on, a connection that ends without a delivered answer goes to `rollback`.
+ * From `disarming` on, a connection that ends without a delivered answer goes to `rollback`.
  */
 #include "config.h"
 #include "apikey/apikey.h"
@@ -28,16 +28,14 @@
 #include "io/clock.h"
 #include "io/loop.h"
 #include "io/net.h"
+#include "model/db.h"
 #include "plan/plan.h"
 
 #define CONNECTIONS_MAX	 1024
 #define PER_ADDRESS_MAX	 64
-#define WRITES_MAX	 3 /* attempts, if the node is changed at the same time */
 #define TALK_TIMEOUT	 (10 * USEC_PER_SEC)
 #define CLOSE_TIMEOUT	 (5 * USEC_PER_SEC)
 #define RECHECK_DELAY	 (300 * USEC_PER_MSEC)
-#define HURRIED_ANSWER	 (600 * USEC_PER_MSEC) /* after the request; the installer waits 1 s */
-#define SLOW_MEMORY	 (60 * USEC_PER_SEC)
 #define ROLLBACK_RETRY	 USEC_PER_SEC
 #define ROLLBACK_TIMEOUT (120 * USEC_PER_SEC) /* outlasts an election, or a short loss of quorum */
 #define NETWORKS_CACHE	 USEC_PER_SEC
@@ -45,8 +43,9 @@
 enum conn_state {
 	CONN_TALKING,
 	CONN_RECHECK,
-	CONN_WRITING,
+	CONN_STORING,
 	CONN_BARRIER,
+	CONN_DISARMING,
 	CONN_ANSWERED,
 	CONN_ROLLBACK
 };
@@ -57,8 +56,6 @@ struct apikey_server {
 	struct subnet *local;
 	size_t n_local;
 	usec_t local_expires;
-	usec_t slow_since,
-		slow_until; /* the barrier was too slow for a node, and has not been complete since */
 	struct log_limit refusals, rollbacks;
 };
 
@@ -69,13 +66,12 @@ struct conn {
 	int fd;
 	struct loop_io *io; /* NULL: the node has left */
 	struct loop_timer *timer;
-	usec_t accepted, requested;
+	usec_t deadline; /* of the talk, or of the rollback */
 	char *peer;
 	struct handshake handshake;
-	unsigned writes;
 	struct api_write *write;
 	struct barrier_wait *wait;
-	struct plan *rollback;
+	struct plan *rollback; /* NULL: nothing was disarmed */
 };
 
 static void conn_free(struct conn *c)
@@ -121,7 +117,15 @@ static bool conn_send(struct conn *c, const void *data, size_t len)
 	return send(c->fd, data, len, MSG_DONTWAIT | MSG_NOSIGNAL) == (ssize_t)len;
 }
 
-/* ---- after the commit ---- */
+/* The loop may not have reported yet that the node has left. */
+static bool conn_is_waiting(const struct conn *c)
+{
+	char byte;
+
+	return recv(c->fd, &byte, 1, MSG_PEEK | MSG_DONTWAIT) < 0 && errno == EAGAIN;
+}
+
+/* ---- the answer ---- */
 
 static void log_disarmed(const char *node, const char *why)
 {
@@ -136,7 +140,7 @@ static void conn_on_rolled_back(int rc, const char *why, struct plan *plan UNUSE
 	struct conn *c = arg;
 
 	c->write = NULL;
-	if (rc < 0 && loop_now(c->server->config.loop) < c->requested + ROLLBACK_TIMEOUT) {
+	if (rc < 0 && loop_now(c->server->config.loop) < c->deadline) {
 		loop_timer_after(c->timer, ROLLBACK_RETRY);
 		return;
 	}
@@ -155,32 +159,21 @@ static void conn_submit_rollback(struct conn *c)
 
 static void conn_roll_back(struct conn *c, const char *why)
 {
-	conn_log(c, &c->server->rollbacks, "did not get its API key, which is taken back", why);
+	if (!c->rollback) {
+		conn_refuse(c, why);
+		return;
+	}
+	conn_log(c, &c->server->rollbacks, "did not get its API key, and is armed again", why);
 	c->state = CONN_ROLLBACK;
-	barrier_forget(TAKE(c->wait));
+	c->deadline = loop_now(c->server->config.loop) + ROLLBACK_TIMEOUT;
 	loop_io_free(TAKE(c->io));
 	loop_timer_at(c->timer, USEC_NEVER);
 	(void)shutdown(c->fd, SHUT_RDWR);
 	conn_submit_rollback(c);
 }
 
-static bool server_is_hurried(const struct apikey_server *s, usec_t now)
-{
-	return now < s->slow_until && now - s->slow_since >= s->config.ttl;
-}
-
-static void server_note_slow(struct apikey_server *s, usec_t since)
-{
-	usec_t now = loop_now(s->config.loop);
-
-	if (now >= s->slow_until)
-		s->slow_since = since;
-	s->slow_until = now + SLOW_MEMORY;
-}
-
 static void conn_answer(struct conn *c)
 {
-	barrier_forget(TAKE(c->wait));
 	if (!conn_send(c, HANDSHAKE_ACCEPTED, sizeof(HANDSHAKE_ACCEPTED) - 1)) {
 		conn_roll_back(c, "it has closed the connection");
 		return;
@@ -204,61 +197,79 @@ static void conn_finish(struct conn *c, bool reset)
 	conn_free(c);
 }
 
-static void conn_on_barrier(bool complete, void *arg)
-{
-	struct conn *c = arg;
-
-	c->wait = NULL;
-	if (complete)
-		c->server->slow_until = 0;
-	else
-		server_note_slow(c->server, c->requested);
-	conn_answer(c);
-}
-
 /* ---- deciding and writing ---- */
 
 static void conn_decide(struct conn *c);
 
-static void conn_on_written(int rc, const char *why, struct plan *plan, void *arg)
+static void conn_on_disarmed(int rc UNUSED, const char *why, struct plan *plan, void *arg)
 {
 	struct conn *c = arg;
-	struct apikey_server *s = c->server;
 	struct plan_outcome outcome;
 
 	c->write = NULL;
 	plan_outcome(plan, &outcome);
-	if (!outcome.applied && !outcome.unknown) {
-		if (rc == -EIO && c->io && c->writes < WRITES_MAX)
-			conn_decide(c);
-		else
-			conn_refuse(c, why);
-	} else if (rc < 0) {
-		/* the rollback does nothing if the key reaches the copy later */
-		log_disarmed(c->handshake.name, why);
+	if (outcome.unknown)
 		conn_roll_back(c, why);
-	} else if (!c->io) {
-		conn_roll_back(c, "it did not wait until etcd had stored the key");
+	else if (!outcome.applied)
+		conn_refuse(c, why);
+	else if (!c->io || !conn_is_waiting(c))
+		conn_roll_back(c, "it did not wait for etcd");
+	else
+		conn_answer(c);
+}
+
+static void conn_disarm(struct conn *c, const struct db *db, const struct rules_result *result)
+{
+	const struct api_database *database = c->server->config.database;
+	struct db_value hash;
+
+	if (!db_node_own(db, result->node, APIKEY_HASH, &hash) ||
+		!text_eq(hash.text, c->handshake.hash)) {
+		conn_refuse(c, "a later request has replaced its key");
+	} else if (!result->change.disarm) {
+		conn_answer(c);
 	} else {
-		c->state = CONN_BARRIER;
-		c->wait = barrier_wait(s->config.barrier, outcome.revision, conn_on_barrier, c);
-		if (server_is_hurried(s, loop_now(s->config.loop)))
-			loop_timer_at(c->timer, c->requested + HURRIED_ANSWER);
+		c->state = CONN_DISARMING;
+		c->rollback = plan_new_apikey_rollback(db, result->node, &result->change);
+		c->write = database->write(plan_new_apikey(db, result->node, &result->change),
+			conn_on_disarmed, c, database->arg);
 	}
 }
 
-static void conn_write(struct conn *c, const struct db *db, const struct rules_result *result)
+/* A member that is too late for the barrier has stopped serving nodes. */
+static void conn_on_barrier(bool complete UNUSED, void *arg)
+{
+	struct conn *c = arg;
+
+	c->wait = NULL;
+	conn_decide(c);
+}
+
+/* The loser of a race does not try again: it would replace the key of the winner. */
+static void conn_on_stored(int rc, const char *why, struct plan *plan, void *arg)
+{
+	struct conn *c = arg;
+	struct plan_outcome outcome;
+
+	c->write = NULL;
+	if (rc < 0) {
+		conn_refuse(c, why);
+		return;
+	}
+	plan_outcome(plan, &outcome);
+	c->state = CONN_BARRIER;
+	c->wait = barrier_wait(c->server->config.barrier, outcome.revision, conn_on_barrier, c);
+}
+
+static void conn_store(struct conn *c, const struct db *db, uint32_t node)
 {
 	const struct api_database *database = c->server->config.database;
+	const struct plan_apikey change = {.hash = c->handshake.hash};
 
-	if (c->writes++ == 0)
-		c->requested = loop_now(c->server->config.loop);
-	c->state = CONN_WRITING;
-	loop_timer_at(c->timer, USEC_NEVER); /* the writer has deadlines */
-	plan_free(c->rollback);
-	c->rollback = plan_new_apikey_rollback(db, result->node, &result->change);
-	c->write = database->write(plan_new_apikey(db, result->node, &result->change),
-		conn_on_written, c, database->arg);
+	c->state = CONN_STORING;
+	loop_timer_at(c->timer, USEC_NEVER); /* the writer and the barrier have deadlines */
+	c->write = database->write(
+		plan_new_apikey(db, node, &change), conn_on_stored, c, database->arg);
 }
 
 static void conn_challenge(struct conn *c)
@@ -268,7 +279,7 @@ static void conn_challenge(struct conn *c)
 	random_bytes(nonce, sizeof(nonce));
 	handshake_challenge(&c->handshake, nonce, challenge);
 	c->state = CONN_TALKING;
-	loop_timer_at(c->timer, c->accepted + TALK_TIMEOUT);
+	loop_timer_at(c->timer, c->deadline);
 	if (!conn_send(c, challenge, sizeof(challenge)))
 		conn_refuse(c, "it has closed the connection");
 }
@@ -288,7 +299,7 @@ static int conn_facts(const struct conn *c, struct rules_facts *ret, struct err 
 		return -EAGAIN;
 	if (!age.current)
 		return err_set(err, -EAGAIN, "this member's copy of the database is not current");
-	if (!subnet_parse_address(c->peer, &ret->peer))
+	if (!conn_is_waiting(c) || !subnet_parse_address(c->peer, &ret->peer))
 		return err_set(err, -ENOTCONN, "it has closed the connection");
 	if (loop_now(config->loop) >= s->local_expires) {
 		free(s->local);
@@ -316,8 +327,10 @@ static void conn_decide(struct conn *c)
 
 	if (conn_facts(c, &facts, &result.why) == 0)
 		verdict = rules_decide(&c->handshake, &facts, &result);
-	if (verdict == RULES_GRANT && complete) {
-		conn_write(c, facts.db, &result);
+	if (verdict == RULES_GRANT && c->state == CONN_BARRIER) {
+		conn_disarm(c, facts.db, &result);
+	} else if (verdict == RULES_GRANT && complete) {
+		conn_store(c, facts.db, result.node);
 	} else if (verdict == RULES_GRANT) {
 		conn_challenge(c);
 	} else if (!complete && c->state == CONN_TALKING) {
@@ -343,18 +356,18 @@ static void conn_lose(struct conn *c, const char *why, bool reset)
 	switch (c->state) {
 	case CONN_TALKING:
 	case CONN_RECHECK:
+	case CONN_STORING:
 		/* without a name it was a test of the port */
 		if (*c->handshake.name)
 			conn_refuse(c, why);
 		else
 			conn_free(c);
 		break;
-	case CONN_WRITING:
-		loop_io_free(TAKE(c->io));
-		break;
 	case CONN_BARRIER:
-		server_note_slow(c->server, c->requested);
-		conn_roll_back(c, "it did not wait until all members' confluents had the key");
+		conn_refuse(c, "it did not wait until all members' confluents had the key");
+		break;
+	case CONN_DISARMING:
+		loop_io_free(TAKE(c->io));
 		break;
 	case CONN_ANSWERED:
 		conn_finish(c, reset);
@@ -386,18 +399,12 @@ static void conn_on_timer(void *arg)
 {
 	struct conn *c = arg;
 
-	if (c->state == CONN_RECHECK) {
+	if (c->state == CONN_RECHECK)
 		conn_decide(c);
-	} else if (c->state == CONN_ROLLBACK) {
+	else if (c->state == CONN_ROLLBACK)
 		conn_submit_rollback(c);
-	} else if (c->state == CONN_BARRIER) {
-		server_note_slow(c->server, c->requested);
-		conn_log(c, &c->server->rollbacks, "is answered before all confluents have its key",
-			"a member is too slow or can't be reached: check collective show");
-		conn_answer(c);
-	} else {
+	else
 		conn_lose(c, "it did not complete the handshake in time", false);
-	}
 }
 
 /* Keeps the connections from this address, or if it is NULL all, below max. False: all of them have sent their key. */
@@ -426,7 +433,7 @@ void apikey_server_accept(struct apikey_server *server, int fd)
 	c->server = server;
 	c->fd = fd;
 	c->peer = net_peer_address(fd);
-	c->accepted = loop_now(loop);
+	c->deadline = loop_now(loop) + TALK_TIMEOUT;
 	if (!server_make_room(server, c->peer, PER_ADDRESS_MAX) ||
 		!server_make_room(server, NULL, CONNECTIONS_MAX)) {
 		conn_refuse(c, "there are too many connections");
@@ -435,7 +442,7 @@ void apikey_server_accept(struct apikey_server *server, int fd)
 	list_add_tail(&server->conns, &c->link);
 	c->io = loop_io_new(loop, fd, LOOP_READ, conn_on_readable, c);
 	c->timer = loop_timer_new(loop, "API key", conn_on_timer, c);
-	loop_timer_at(c->timer, c->accepted + TALK_TIMEOUT);
+	loop_timer_at(c->timer, c->deadline);
 	if (!conn_send(c, HANDSHAKE_GREETING, sizeof(HANDSHAKE_GREETING) - 1))
 		conn_free(c);
 }
@@ -458,9 +465,7 @@ void apikey_server_free(struct apikey_server *server)
 	if (!server)
 		return;
 	while ((c = list_first(&server->conns, struct conn, link))) {
-		if (c->state == CONN_BARRIER)
-			(void)conn_send(c, HANDSHAKE_ACCEPTED, sizeof(HANDSHAKE_ACCEPTED) - 1);
-		if (c->state == CONN_WRITING || c->state == CONN_ROLLBACK)
+		if (c->state == CONN_DISARMING || c->state == CONN_ROLLBACK)
 			log_disarmed(c->handshake.name, "the member stops");
 		conn_free(c);
 	}

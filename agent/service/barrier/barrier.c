@@ -26,7 +26,6 @@ struct barrier {
 
 struct barrier_wait {
 	struct rounds_wait wait;
-	struct barrier *barrier;
 	barrier_done_fn *done;
 	void *arg;
 };
@@ -136,7 +135,7 @@ static void barrier_on_timer(void *arg)
 
 void barrier_changed(struct barrier *barrier)
 {
-	if (barrier && !list_empty(&barrier->rounds.waits))
+	if (barrier)
 		loop_timer_after(barrier->timer, 0);
 }
 
@@ -146,9 +145,9 @@ struct barrier_wait *barrier_wait(
 	const struct barrier_config *config = &barrier->config;
 	struct barrier_wait *wait = xcalloc(1, sizeof(*wait));
 
-	*wait = (struct barrier_wait){.barrier = barrier, .done = done, .arg = arg};
+	*wait = (struct barrier_wait){.done = done, .arg = arg};
 	wait->wait.revision = revision;
-	wait->wait.deadline = usec_add(loop_now(config->loop), config->timeout);
+	wait->wait.begun = loop_now(config->loop);
 	rounds_add(&barrier->rounds, &wait->wait);
 	barrier_changed(barrier);
 	if (config->asked)
@@ -160,7 +159,6 @@ void barrier_forget(struct barrier_wait *wait)
 {
 	if (!wait)
 		return;
-	barrier_changed(wait->barrier);
 	list_del(&wait->wait.link);
 	free(wait);
 }
@@ -200,7 +198,7 @@ struct barrier *barrier_new(const struct barrier_config *config)
 	struct barrier *b = xcalloc(1, sizeof(*b));
 
 	b->config = *config;
-	rounds_init(&b->rounds);
+	rounds_init(&b->rounds, config->timeout);
 	b->timer = loop_timer_new(config->loop, "barrier", barrier_on_timer, b);
 	return b;
 }

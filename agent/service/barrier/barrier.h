@@ -7,8 +7,8 @@
  *
  *     {"service":"barrier","revision":"812"}
  *
- * A member that can't be reached is asked again while it is active. One whose release lacks the service has no
- * confluent that follows it, and counts as done.
+ * A member that can't be reached is asked again while it is active. One that has confirmed nothing for `timeout` is awaited
+ * only briefly, until it does. One whose release lacks the service has no confluent that follows it, and counts as done.
  */
 #ifndef BARRIER_BARRIER_H
 #define BARRIER_BARRIER_H

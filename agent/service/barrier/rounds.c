@@ -6,8 +6,9 @@
 #include "base/mem.h"
 #include "base/text.h"
 
-void rounds_init(struct rounds *r)
+void rounds_init(struct rounds *r, usec_t timeout)
 {
+	r->timeout = timeout;
 	list_init(&r->waits);
 	list_init(&r->members);
 }
@@ -60,6 +61,7 @@ void rounds_answered(struct rounds_member *member, bool confirmed, usec_t now)
 {
 	if (confirmed) {
 		member->confirmed = MAX(member->confirmed, member->asked);
+		member->owed = 0;
 		member->backoff = 0;
 	} else {
 		member->backoff = usec_min(
@@ -69,16 +71,23 @@ void rounds_answered(struct rounds_member *member, bool confirmed, usec_t now)
 	member->asked = 0;
 }
 
-/* The active member that has confirmed the least; NULL: there is none. */
-static struct rounds_member *rounds_slowest(struct rounds *r)
+/* Until when the wait goes on for other members, and for which one; 0: all have confirmed. */
+static usec_t rounds_awaited(
+	struct rounds *r, const struct rounds_wait *wait, struct rounds_member **ret)
 {
-	struct rounds_member *m, *slowest = NULL;
+	struct rounds_member *m;
+	usec_t latest = 0;
 
 	list_foreach (m, &r->members, link) {
-		if (m->active && (!slowest || m->confirmed < slowest->confirmed))
-			slowest = m;
+		usec_t since = m->owed ? usec_min(m->owed_since, wait->begun) : wait->begun;
+		usec_t until = usec_max(usec_add(since, r->timeout), wait->begun + ROUNDS_GRACE);
+
+		if (m->active && m->confirmed < wait->revision && until > latest) {
+			latest = until;
+			*ret = m;
+		}
 	}
-	return slowest;
+	return latest;
 }
 
 static enum rounds_step rounds_next_question(
@@ -87,7 +96,7 @@ static enum rounds_step rounds_next_question(
 	struct rounds_member *m;
 
 	list_foreach (m, &r->members, link) {
-		bool needed = m->active && m->confirmed < highest;
+		bool needed = m->active && (m->owed || m->confirmed < highest);
 
 		if (needed == (m->asked != 0))
 			continue;
@@ -96,7 +105,9 @@ static enum rounds_step rounds_next_question(
 			continue;
 		}
 		ret->member = m;
-		m->asked = needed ? highest : 0;
+		if (!m->owed)
+			m->owed_since = now;
+		m->asked = m->owed = needed ? MAX(highest, m->owed) : 0;
 		return needed ? ROUNDS_ASK : ROUNDS_CANCEL;
 	}
 	return ROUNDS_IDLE;
@@ -105,24 +116,25 @@ static enum rounds_step rounds_next_question(
 enum rounds_step rounds_next(
 	struct rounds *r, int64_t applied, usec_t now, struct rounds_action *ret)
 {
-	struct rounds_member *slowest = rounds_slowest(r);
 	struct rounds_wait *wait;
 	int64_t highest = 0;
 
 	*ret = (struct rounds_action){.wake = USEC_NEVER};
 	list_foreach (wait, &r->waits, link) {
-		bool others = !wait->local && slowest && slowest->confirmed < wait->revision;
-		bool complete = !others && applied >= wait->revision;
+		struct rounds_member *late = NULL;
+		usec_t until = wait->local ? 0 : rounds_awaited(r, wait, &late);
 
-		if (complete || now >= wait->deadline) {
+		if (applied < wait->revision)
+			until = usec_add(wait->begun, r->timeout);
+		if (now >= until) {
 			list_del(&wait->link);
 			ret->wait = wait;
-			ret->member = others ? slowest : NULL;
-			return complete ? ROUNDS_COMPLETE : ROUNDS_TIMEOUT;
+			ret->member = late;
+			return until ? ROUNDS_TIMEOUT : ROUNDS_COMPLETE;
 		}
-		if (others)
+		if (late)
 			highest = MAX(highest, wait->revision);
-		ret->wake = usec_min(ret->wake, wait->deadline);
+		ret->wake = usec_min(ret->wake, until);
 	}
 	return rounds_next_question(r, highest, now, ret);
 }

@@ -4,6 +4,9 @@
  *
  * Each member has one open question at most, for the highest revision that was awaited when it was asked. Waits that
  * begin meanwhile share the next one. A question that fails is repeated with exponential backoff.
+ *
+ * A member is asked until it confirms, even if nobody waits any more. Once that has taken `timeout`, it is overdue, and
+ * waits give it only ROUNDS_GRACE: an installer that waits a second for each attempt would never succeed otherwise.
  */
 #ifndef BARRIER_ROUNDS_H
 #define BARRIER_ROUNDS_H
@@ -17,12 +20,14 @@
 
 #define ROUNDS_BACKOFF_MIN (50 * USEC_PER_MSEC)
 #define ROUNDS_BACKOFF_MAX (500 * USEC_PER_MSEC)
+/* A member that works, and is merely out of this one's reach, gets a revision from etcd within this time. */
+#define ROUNDS_GRACE (400 * USEC_PER_MSEC)
 
 /* Belongs to the caller, who ends it early with list_del(). */
 struct rounds_wait {
 	struct list link;
 	int64_t revision;
-	usec_t deadline;
+	usec_t begun;
 	bool local; /* for this server's confluent only */
 };
 
@@ -32,12 +37,15 @@ struct rounds_member {
 	bool active;
 	int64_t confirmed;
 	int64_t asked; /* revision of the open question; 0: none */
+	int64_t owed;  /* revision of the last question, until one is confirmed; 0: none */
+	usec_t owed_since;
 	usec_t retry_at, backoff;
 	void *question; /* for the caller */
 };
 
 struct rounds {
 	struct list waits, members;
+	usec_t timeout;
 };
 
 enum rounds_step {
@@ -54,7 +62,7 @@ struct rounds_action {
 	usec_t wake;
 };
 
-void rounds_init(struct rounds *r);
+void rounds_init(struct rounds *r, usec_t timeout);
 void rounds_done(struct rounds *r);
 void rounds_add(struct rounds *r, struct rounds_wait *wait);
 /* The active members, without this one. */

@@ -242,6 +242,24 @@ START_TEST(a_rollback_restores_what_nobody_has_changed)
 }
 END_TEST
 
+/* The outcome of disarming is unknown: its transaction may still arrive. */
+START_TEST(nothing_is_disarmed_after_its_rollback)
+{
+	CLEANUP(plan_freep) struct plan *plan = NULL;
+	struct plan_unit *unit;
+
+	world_put(&w, N1 APIKEY_ARMED, "once");
+	world_put(&w, N1 APIKEY_HASH, HASH);
+	ck_assert_int_eq(decide(NEAR), RULES_GRANT);
+	plan = plan_of_result();
+	ck_assert_int_eq(plan_next(plan, m.db, &unit), PLAN_UNIT);
+	carry_out(&w, &m, plan_new_apikey_rollback(m.db, result.node, &result.change));
+	ck_assert(!world_commit(&w, unit));
+	plan_not_applied(plan, unit, PLAN_UNKNOWN, "no answer");
+	assert_key(&w, N1 APIKEY_ARMED, "once");
+}
+END_TEST
+
 static Suite *make_suite(void)
 {
 	Suite *s = suite_create("apikey/rules");
@@ -254,6 +272,7 @@ static Suite *make_suite(void)
 	tcase_add_loop_test(t, a_token_works_once_from_anywhere, 0, 2);
 	tcase_add_loop_test(t, a_change_at_the_same_time_wins, 0, ARRAY_SIZE(races));
 	tcase_add_loop_test(t, a_rollback_restores_what_nobody_has_changed, 0, 3);
+	tcase_add_test(t, nothing_is_disarmed_after_its_rollback);
 	suite_add_tcase(s, t);
 	return s;
 }

@@ -167,9 +167,11 @@ START_TEST(it_ends_with_the_barrier)
 }
 END_TEST
 
-START_TEST(a_forgotten_wait_leaves_nothing)
+START_TEST(a_forgotten_wait_leaves_nothing_once_the_member_confirms)
 {
 	barrier_forget(wait_for_two());
+	two.applied = 10;
+	barrier_changed(two.barrier);
 	run_until(two_has_no_stream);
 	ck_assert_uint_eq(ended, 0);
 }
@@ -193,7 +195,7 @@ static Suite *make_suite(void)
 	tcase_add_test(t, it_ends_when_the_member_is_no_longer_active);
 	tcase_add_test(t, it_ends_when_the_time_is_up);
 	tcase_add_test(t, it_ends_with_the_barrier);
-	tcase_add_test(t, a_forgotten_wait_leaves_nothing);
+	tcase_add_test(t, a_forgotten_wait_leaves_nothing_once_the_member_confirms);
 	tcase_add_test(t, a_question_without_a_revision_is_refused);
 	suite_add_tcase(s, t);
 	return s;

@@ -17,7 +17,7 @@ static usec_t now;
 
 static void setup(void)
 {
-	rounds_init(&r);
+	rounds_init(&r, TTL);
 	rounds_set_members(&r, others, 2);
 	applied = INT64_MAX;
 	now = USEC_PER_SEC;
@@ -30,7 +30,7 @@ static void teardown(void)
 
 static void add(unsigned i, int64_t revision)
 {
-	waits[i] = (struct rounds_wait){.revision = revision, .deadline = now + TTL};
+	waits[i] = (struct rounds_wait){.revision = revision, .begun = now};
 	rounds_add(&r, &waits[i]);
 }
 
@@ -133,15 +133,63 @@ START_TEST(only_active_members_count)
 }
 END_TEST
 
-START_TEST(a_question_ends_with_the_last_wait)
+/* Attempts of an installer: each has a new revision, and ends after a second. */
+START_TEST(an_overdue_member_is_awaited_briefly_until_it_confirms)
 {
+	struct rounds_member *two, *three;
+
 	add(0, 10);
-	expect_ask("mgt2", 10);
-	expect_ask("mgt3", 10);
+	two = expect_ask("mgt2", 10);
+	three = expect_ask("mgt3", 10);
+	rounds_answered(two, true, now);
 	list_del(&waits[0].link);
-	expect(ROUNDS_CANCEL);
-	expect(ROUNDS_CANCEL);
 	expect(ROUNDS_IDLE);
+	now += TTL;
+	rounds_answered(three, false, now);
+	now += ROUNDS_BACKOFF_MAX;
+	expect_ask("mgt3", 10);
+
+	add(0, 11);
+	rounds_answered(expect_ask("mgt2", 11), true, now);
+	expect(ROUNDS_IDLE);
+	ck_assert_int_eq(action.wake, now + ROUNDS_GRACE);
+	now = action.wake;
+	expect(ROUNDS_TIMEOUT);
+	ck_assert_ptr_eq(action.member, three);
+
+	/* the others, and this server, keep all their time */
+	add(0, 12);
+	expect_ask("mgt2", 12);
+	expect(ROUNDS_IDLE);
+	ck_assert_int_eq(action.wake, now + TTL);
+	rounds_answered(two, true, now);
+	applied = 11;
+	expect(ROUNDS_IDLE);
+	ck_assert_int_eq(action.wake, now + TTL);
+
+	applied = 12;
+	rounds_answered(three, true, now);
+	expect_ask("mgt3", 12);
+	expect(ROUNDS_IDLE);
+	ck_assert_int_eq(action.wake, now + TTL);
+}
+END_TEST
+
+START_TEST(a_member_that_has_confirmed_meanwhile_is_not_overdue)
+{
+	struct rounds_member *two;
+
+	rounds_set_members(&r, others, 1);
+	add(0, 10);
+	two = expect_ask("mgt2", 10);
+	list_del(&waits[0].link);
+	rounds_answered(two, true, now + TTL / 2);
+	now += 2 * TTL;
+	expect(ROUNDS_IDLE);
+	add(0, 11);
+	expect_ask("mgt2", 11);
+	expect(ROUNDS_IDLE);
+	ck_assert_int_eq(action.wake, now + TTL);
 }
 END_TEST
 
@@ -166,7 +214,8 @@ static Suite *make_suite(void)
 	tcase_add_test(t, this_server_counts_too);
 	tcase_add_test(t, a_member_is_asked_again_until_the_time_is_up);
 	tcase_add_test(t, only_active_members_count);
-	tcase_add_test(t, a_question_ends_with_the_last_wait);
+	tcase_add_test(t, an_overdue_member_is_awaited_briefly_until_it_confirms);
+	tcase_add_test(t, a_member_that_has_confirmed_meanwhile_is_not_overdue);
 	tcase_add_test(t, the_question_of_another_member_is_not_passed_on);
 	suite_add_tcase(s, t);
 	return s;
