@@ -9,6 +9,7 @@
 #include "config.h"
 #include "hardware/session.h"
 
+#include <errno.h>
 #include <string.h>
 
 #include "base/mem.h"
@@ -232,7 +233,11 @@ static void session_on_retry(void *arg)
 	if (rc == 0)
 		return;
 	line_explain(s->line, rc, err.text, &text);
-	session_try_again(s, text.text);
+	/* a new console on a member without quorum: its user would wait for nothing */
+	if (rc == -EAGAIN)
+		session_fail(s, text.text);
+	else
+		session_try_again(s, text.text);
 }
 
 void sessions_end(struct list *sessions)
