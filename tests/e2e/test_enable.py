@@ -1,5 +1,5 @@
 """confluent and the agent on one server, under systemd: `collective hardware enable` and `disable`, with the stand-in as
-confluent.service."""
+confluent.service. It has no confluentdbutil, so it is fed; test_enable_following.py has the other mode."""
 
 import json
 import os
@@ -190,9 +190,8 @@ def test_a_former_collective_of_confluent_is_left_alone(server):
     server.install()
     wait_until(lambda: server.ask("collective", "show")[1] == "Collective mode not enabled on this system\n", 20,
                "the agent to answer")
-    for command in (["invite", "mgt2"], ["gencert"]):
-        rc, _, said = server.ask("collective", *command)
-        assert rc == 1 and "/etc/confluent/cfg/collective belongs to confluent" in said
+    server.run("collective", "gencert")
+    assert server.has("/etc/collective/privkey.pem")
     assert server.files() == before
     rc, _, said = server.ask("collective", "hardware", "enable", "--yes")
     assert rc == 1 and "systemctl start confluent" in said
@@ -212,7 +211,7 @@ def interrupted(server, command):
     """Runs the command, ended at its first use of systemctl, at the second and so on, and each time completes it. Yields
     after each completion."""
     server.write("/opt/ends/systemctl", SYSTEMCTL, "0755")
-    for number in range(1, 30):
+    for number in range(1, 60):
         server.write("/run/calls", f"{number}\n")
         rc, _, _ = server.ask("env", "PATH=/opt/ends:/usr/bin:/usr/sbin", "collective", "hardware", command, "--yes")
         if rc == 0:
@@ -226,18 +225,19 @@ def test_confluent_is_installed_on_a_member(machine):
     machine.install()
     machine.found()
     machine.run("nodedefine", "n1", "collective.manager=mgt1")
-    agent = machine.run("systemctl", "show", "-P", "MainPID", "collectived")
     rc, _, said = machine.ask("collective", "hardware", "enable", "--yes")
     assert rc == 1 and "confluent is not installed here" in said
     machine.place()
     answer = json.loads(machine.run("collective", "hardware", "enable", "--yes", "--json"))
-    assert "files" not in answer["steps"] and "imported" not in answer
+    assert "imported" not in answer
+    assert machine.has("/etc/collective/cfg/collective") and not machine.has("/etc/confluent/cfg")
+    agent = machine.run("systemctl", "show", "-P", "MainPID", "collectived")
     assert machine.version(BEHIND) == "stand-in" and machine.run("nodelist") == "n1\n"
     assert json.loads(machine.run("collective", "hardware", "enable", "--yes", "--json"))["steps"] == []
     assert "is stopped: it was not running before" in machine.run("collective", "hardware", "disable", "--yes")
     assert machine.ask("systemctl", "is-active", "confluent")[0] != 0
     assert machine.run("systemctl", "show", "-P", "MainPID", "collectived") == agent
-    assert "Quorum: True" in machine.run("collective", "show")
+    wait_until(lambda: "Quorum: True" in machine.run("collective", "show"), 15, "mgt1 to be a member still")
 
 
 @pytest.mark.takes(60)

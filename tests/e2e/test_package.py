@@ -128,7 +128,8 @@ def test_the_rpm_is_installed_upgraded_and_removed(boot):
     installed_files(machine)
     assert "License     : None yet: the owner has to choose one" in machine.run("rpm", "-qi", "collective")
     assert machine.run("rpm", "-qc", "collective").splitlines() == [
-        "/etc/confluent/collective.conf", "/etc/profile.d/collective.csh", "/etc/profile.d/collective.sh"]
+        "/etc/confluent/collective.conf", "/etc/profile.d/collective.csh", "/etc/profile.d/collective.sh",
+        "/etc/profile.d/zz-collective.csh", "/etc/profile.d/zz-collective.sh"]
     machine.run("systemctl", "enable", "--now", "collectived")
     found(machine)
     agent = machine.run("systemctl", "show", "-P", "MainPID", "collectived")
@@ -140,6 +141,75 @@ def test_the_rpm_is_installed_upgraded_and_removed(boot):
     for key in (*KEYS, "collective.conf.rpmsave"):
         assert machine.has("/etc/confluent/" + key), key
     assert machine.has("/var/lib/collectived/copy")
+
+
+# As much of confluent's packages as the agent meets.
+CONFLUENT_FILES = """
+mkdir -p /root/c/opt/confluent/bin /root/c/etc/profile.d
+for name in confluent collective nodelist; do install -m 0755 /bin/true /root/c/opt/confluent/bin/$name; done
+echo 'export PATH=/opt/confluent/bin:$PATH' >/root/c/etc/profile.d/confluent_env.sh
+echo 'setenv PATH /opt/confluent/bin:$PATH' >/root/c/etc/profile.d/confluent_env.csh
+useradd -r confluent
+"""
+CONFLUENT_DEB = """
+mkdir /root/c/DEBIAN
+printf 'Package: confluent-server\\nVersion: 1\\nArchitecture: all\\nMaintainer: x\\nDescription: x\\n' \\
+    >/root/c/DEBIAN/control
+dpkg-deb -b /root/c /root/c.deb
+dpkg -i /root/c.deb
+"""
+CONFLUENT_SPEC = """
+Name: confluent_server
+Version: 1
+Release: 1
+Summary: x
+License: x
+%description
+x
+%install
+cp -a /root/c/. %{buildroot}
+%post
+chown -R confluent /etc/confluent
+%files
+/opt/confluent
+/etc/profile.d/*
+"""
+CONFLUENT_RPM = """
+rpmbuild -bb --define '__os_install_post %{nil}' --define '_build_id_links none' /root/c.spec
+rpm -i --nodeps /root/rpmbuild/RPMS/*/*.rpm
+"""
+
+
+@pytest.mark.parametrize("kind", ["deb", "rpm"])
+def test_confluent_is_installed_later(boot, kind):
+    machine = boot("mgt1")
+    install(machine, kind)
+    machine.run("systemctl", "enable", "--now", "collectived")
+    machine.write("/etc/confluent/hooks.d/started", "#!/bin/sh\ntouch /run/started\n", "0755")
+    found(machine)
+    assert machine.run("ls", "/etc/collective") == ""
+    wait_until(lambda: machine.has("/run/started"), 15, "the hook to have run")
+    machine.run("rm", "/run/started")
+
+    machine.write("/root/c.spec", CONFLUENT_SPEC)
+    machine.shell(CONFLUENT_FILES + (CONFLUENT_DEB if kind == "deb" else CONFLUENT_RPM))
+    assert machine.run("ls", "/etc/confluent") == "collective.conf\n"
+    assert machine.run("stat", "-c", "%a %U", "/etc/collective") == "700 root\n"
+    assert machine.run("find", "/etc/collective", "!", "-user", "root") == ""
+    wait_until(lambda: machine.has("/run/started"), 15, "the hook to have run from its new place")
+    ours, theirs = "/usr/share/collective/bin/collective\n", "/opt/confluent/bin/nodelist\n"
+    assert machine.run("bash", "-lc", "command -v collective nodelist") == ours + theirs
+    login = "foreach f (/etc/profile.d/*.csh)\nsource $f\nend\nwhich collective nodelist\n"
+    assert machine.run("tcsh", "-f", stdin=login) == ours + theirs
+    wait_until(lambda: "Leader: mgt1" in machine.run("bash", "-lc", "collective show"), 15, "mgt1 to lead")
+
+    # the four files restore the member from either folder
+    machine.run("tar", "-czf", "/root/mgt1.tar.gz", "-C", "/etc/collective", *KEYS)
+    for folder in ("/etc/confluent", "/etc/collective"):
+        machine.shell(f"systemctl stop collectived; rm -r /etc/collective/*; tar -xpzf /root/mgt1.tar.gz -C {folder};"
+                      "systemctl start collectived")
+        wait_until(lambda: "Leader: mgt1" in machine.run("collective", "show"), 30, "mgt1 to lead")
+        assert machine.run("ls", "/etc/confluent") == "collective.conf\n"
 
 
 HOOK = """#!/bin/sh

@@ -109,6 +109,7 @@ def files_below(folder):
 def test_an_enabled_confluent_stays_enabled_and_can_be_disabled(recorded_site, request):
     enabled = load("confluent.json")
     mgt1 = recorded_site.agent("mgt1", start=False)
+    del mgt1.config["paths"]["config_dir"]  # the default, which Services leads to the same folder
     services = Services(mgt1, SHIPPED.read_text(encoding="utf-8"))
     request.addfinalizer(services.close)
     recorded_site.unpack(enabled["disks"], **folders_of(mgt1), units=services.units)
@@ -117,6 +118,9 @@ def test_an_enabled_confluent_stays_enabled_and_can_be_disabled(recorded_site, r
     for unit in (GUARD, CONFLUENT, AGENT):
         services.systemctl("start", unit)
     wait_until(lambda: mgt1.ask("hardware").get("writable"), 60, "mgt1 to have opened its database")
+    # the agent's files have left confluent's folder
+    assert files_below(mgt1.config_dir) == archived
+    subprocess.run([*mgt1.enter, "test", "-s", "/etc/collective/cfg/collective"], check=True)
     wait_until(lambda: enabled["show"].items() <= services.hardware("show").items(), 30, "the recorded state")
     check_answers(mgt1, enabled)
     assert mgt1.request("retrieve", "/nodes/n2/power/state") == [{"state": {"value": "on"}}]

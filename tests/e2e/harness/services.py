@@ -17,6 +17,7 @@ from .required import missing
 from .standin import StandIn
 
 AGENT, CONFLUENT, GUARD = "collectived.service", "confluent.service", "collectived-guard.service"
+BRIDGE = "collectived-bridge.service"
 DROP_IN = "confluent.service.conf"
 
 # Arguments: the server's folder, the command's data folder. The overlays keep new mount points off the host's disk.
@@ -75,6 +76,7 @@ class Services:
             os.makedirs(self._path(folder), exist_ok=True)
         self._write(f"share/{DROP_IN}", drop_in)
         self._write("tools/systemctl", SYSTEMCTL.format(python=sys.executable), 0o755)
+        self._write("tools/collectived", f'#!/bin/sh\nexec "{server.program}" -c "{server.config_file}" "$@"\n', 0o755)
         self._write("cgroup", f"0::/system.slice/{CONFLUENT}\n")
         self.namespace = Process("mount namespace", [
             "unshare", "--mount", "sh", "-euc", MOUNT, "sh", server.home, data_folder(server.command)])
@@ -113,7 +115,8 @@ class Services:
         return ""
 
     def _is_active(self, unit):
-        return {AGENT: self.server.running, CONFLUENT: self.confluent is not None, GUARD: self.guard}[unit]
+        return {AGENT: self.server.running, CONFLUENT: self.confluent is not None, GUARD: self.guard,
+                BRIDGE: False}[unit]
 
     def _start(self, unit):
         if unit == AGENT:

@@ -1,0 +1,172 @@
+"""`collective hardware enable` makes confluent a follower, under systemd and with the shipped units. Confluent is the
+stand-in of follower.py if service.cfg names a port, and else that of standin.py."""
+
+import base64
+import glob
+import json
+import os
+
+import pytest
+
+import harness
+from harness.wait import wait_until
+from test_enable import BEHIND, HOME, interrupted, make_machine  # noqa: F401 (a fixture)
+
+pytestmark = pytest.mark.slow
+
+MASTER_KEY = base64.b64encode(bytes(range(32))).decode()
+UUID = "0c011ec7-0000-4000-8000-000000000001"
+SETTINGS = "[socket]\nbindport = 13001\n[http]\nbindport = 4006\n"
+# The follower keeps its database in one file, which takes the place of confluent's list of members.
+CONFLUENT = """#!/bin/sh
+cd /opt/standin
+echo $$ >/run/confluent/pid
+if grep -qsx 'bindport = 13004' /etc/confluent/service.cfg && [ ! -e /etc/confluent-protocol ]; then
+    mkdir -p /etc/confluent/follower
+    ln -sf ../privkey.pem ../srvcert.pem /etc/confluent/follower/
+    [ -e /etc/confluent/cfg/collective ] || rm -f /etc/confluent/follower/cfg.json
+    until grep -qs localhost /etc/confluent/follower/cfg.json && touch /etc/confluent/cfg/collective; do
+        sleep 0.1
+    done &
+    exec python3 -m harness.follower /run/confluent/api.sock /etc/confluent/follower 13004 13001 3.15.6
+fi
+exec python3 -m harness.standin /run/confluent/api.sock --database /etc/confluent/cfg/nodes \\
+    $(cat /etc/confluent-protocol 2>/dev/null)
+"""
+DBUTIL = """#!/usr/bin/python3
+import json, os, sys
+assert sys.argv[1:3] == ["-u", "dump"] and os.getuid() != 0
+key, uuid = open("/etc/confluent/cfg/globals").read().split()
+nodes = json.load(open("/etc/confluent/cfg/nodes")) if os.path.exists("/etc/confluent/cfg/nodes") else {}
+files = {
+    "keys": {"cryptkey": "*unencrypted:" + key},
+    "globals": {"confluent_uuid": uuid},
+    "main": {"nodegroups": {"everything": {}},
+             "nodes": {name: {k: {"value": v} for k, v in node.items()} for name, node in nodes.items()},
+             "users": {"alice": {"id": "1", "role": "Administrator", "cryptpass": "AAAA!AAAA"}}},
+}
+for name, content in files.items():
+    with open(f"{sys.argv[3]}/{name}.json", "w") as f:
+        json.dump(content, f)
+"""
+
+
+@pytest.fixture(name="server")
+def make_server(machine):
+    """A confluent of its own, which has the nodes n1 and n2 and a user, and the package beside it."""
+    machine.furnish()
+    folder = os.path.dirname(harness.__file__)
+    for path in glob.glob(f"{folder}/follower*.py") + glob.glob(f"{folder}/../recorded/*.json"):
+        with open(path, encoding="utf-8") as f:
+            machine.write(os.path.join("/opt/standin/harness", os.path.relpath(path, folder)), f.read())
+    machine.write("/opt/confluent/bin/confluent", CONFLUENT, "0755")
+    machine.write("/opt/confluent/bin/confluentdbutil", DBUTIL, "0755")
+    machine.write("/etc/confluent/cfg/globals", f"{MASTER_KEY} {UUID}")
+    machine.write("/etc/confluent/service.cfg", SETTINGS)
+    machine.shell("chown -R confluent /etc/confluent; rm /etc/confluent/privkey.pem;"
+                  "sed -i 's|^ExecStart=.*|ExecStart=/opt/confluent/bin/confluent|' /etc/systemd/system/confluent.service;"
+                  "systemctl daemon-reload")
+    machine.install()
+    return machine
+
+
+def hardware(server, *args):
+    return json.loads(server.run("collective", "hardware", *args, "--json"))
+
+
+def database(server):
+    return server.shell("cd /etc/confluent; find cfg service.cfg -type f -printf '%p %u %m ' -exec sha256sum {} + | sort")
+
+
+def pid(server, unit):
+    return server.run("systemctl", "show", "-P", "MainPID", unit)
+
+
+def expect_following(server, nodes=("n1/", "n2/")):
+    shown = hardware(server, "show")
+    assert (shown["mode"], shown["bridge"], shown["guard"]) == ("following", "running", "running")
+    wait_until(lambda: set(server.nodes(BEHIND)) - {"mgt1/"} == set(nodes), 20, "confluent to have the nodes")
+    assert server.run("cat", "/etc/collective/confluent-master.key") == MASTER_KEY + "\n"
+    assert server.protocol(HOME, "retrieve", "/users/")[0]["item"]["href"].startswith("alice")
+    assert not server.has("/run/collective-dump")
+    assert hardware(server, "enable", "--yes")["steps"] == []
+
+
+def expect_standalone(server, before):
+    assert database(server) == before and server.nodes(HOME) == ["n1/", "n2/"]
+    for path in ("/etc/systemd/system/confluent.service.d", "/etc/collective/confluent-master.key"):
+        assert not server.has(path), path
+    assert server.ask("systemctl", "is-active", "collectived-bridge")[0] != 0
+    assert ":13001 " not in server.run("ss", "-ltn"), "the port is free for confluent"
+
+
+@pytest.mark.takes(40)
+def test_confluent_follows_and_returns(server):
+    before = database(server)
+    rc, said, _ = server.ask("collective", "hardware", "enable", stdin="n\n")
+    assert rc == 1 and "(2 nodes, 1 group)" in said and "deploy operating systems" not in said
+    assert database(server) == before and not server.has("/run/collective-dump")
+
+    assert hardware(server, "enable", "--yes")["imported"] == {"nodes": 2, "groups": 0, "users": 1, "usergroups": 0}
+    expect_following(server)
+    assert UUID in str(server.protocol(HOME, "retrieve", "/uuid"))
+    assert server.run("cat", "/etc/confluent/cfg/myname") == "mgt1"
+    assert "[http]\nbindport = 4006\n" in server.run("cat", "/etc/confluent/service.cfg")
+    assert server.run("find", "/etc/confluent", "!", "-user", "confluent") == "/etc/confluent/collective.conf\n"
+    # by this file `confluentdbutil restore` sees that confluent runs
+    assert server.run("cat", "/run/confluent/pid") == pid(server, "confluent")
+
+    units = ("collectived", "collectived-bridge", "confluent")
+    pids = [pid(server, unit) for unit in units]
+    server.install()
+    assert [pid(server, unit) == was for unit, was in zip(units, pids)] == [False, True, True]
+
+    hardware(server, "disable", "--yes")
+    expect_standalone(server, before)
+    server.write("/etc/confluent/cfg/globals", f"{MASTER_KEY} {UUID[:-1]}2")
+    server.run("chown", "confluent", "/etc/confluent/cfg/globals")
+    rc, _, said = server.ask("collective", "hardware", "enable", "--yes")
+    assert rc == 0 and f"the collective, which keeps {UUID}" in said
+    expect_following(server)
+
+
+@pytest.mark.takes(40)
+def test_a_fed_confluent_is_converted_and_fed_again(server):
+    hardware(server, "enable", "--yes", "--feed")
+    assert hardware(server, "show")["mode"] == "fed"
+    server.run("noderemove", "n2")
+    server.protocol(HOME, "delete", "/users/alice")
+    assert hardware(server, "enable", "--yes")["imported"] == {"nodes": 0, "groups": 0, "users": 1, "usergroups": 0}
+    expect_following(server, ["n1/"])
+
+    server.write("/etc/confluent-protocol", "--protocol v5")
+    server.run("systemctl", "restart", "confluent")
+    wait_until(lambda: hardware(server, "show")["version"] == "stand-in", 20, "the new confluent to answer")
+    rc, _, said = server.ask("collective", "hardware", "enable", "--yes")
+    assert rc == 0 and "another version of its protocol" in said
+    assert hardware(server, "show")["mode"] == "fed"
+    assert server.run("cat", "/etc/confluent/service.cfg") == SETTINGS
+    wait_until(lambda: hardware(server, "show")["fed"] == 1, 20, "confluent to be fed")
+
+
+def test_a_refused_import_leaves_the_database_alone(server):
+    server.protocol(HOME, "update", "/nodes/n1/attributes/current", {"no.such": "attribute"})
+    before = database(server)
+    rc, _, said = server.ask("collective", "hardware", "enable", "--yes")
+    assert rc == 1 and "no.such" in said
+    assert not server.has("/etc/collective/confluent-master.key") and not server.has("/run/collective-dump")
+    assert database(server) == before
+    hardware(server, "disable", "--yes")
+    expect_standalone(server, before)
+
+
+@pytest.mark.takes(240)
+def test_interrupted_commands_are_completed_by_repeating_them(server):
+    before = database(server)
+    for _ in interrupted(server, "enable"):
+        expect_following(server)
+        hardware(server, "disable", "--yes")
+        expect_standalone(server, before)
+    for _ in interrupted(server, "disable"):
+        expect_standalone(server, before)
+        hardware(server, "enable", "--yes")
