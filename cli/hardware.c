@@ -346,6 +346,7 @@ static int hardware_disable(struct call *call)
 		return hardware_print_status(call, actions, steps, "nothing was changed", NULL);
 	if (!hardware_confirmed(call))
 		return CLI_FAILED;
+	hardware_forget_dump();
 	if (hardware_run_steps(actions, steps, call, &state, &err) < 0 ||
 		server_remove_dropin(&server_paths, &err) < 0) {
 		output_line(call->err, "%s", err.text);
@@ -402,7 +403,7 @@ static int hardware_show(struct call *call)
 	struct output *w;
 
 	if (hardware_state_read(call, NULL, &state, &err) < 0)
-		return command_failed(call, err.text);
+		output_line(call->err, "%s", err.text);
 	if (!state.facts.root)
 		return command_failed(
 			call, "only root may ask confluent: its socket is for nobody else");

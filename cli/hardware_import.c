@@ -77,6 +77,7 @@ static void import_warn(const struct hardware_import *import)
 {
 	const char *uuid = json_text(json_at(import->answer, "other_uuid"));
 
+	restore_print_notes(import->call, import->answer);
 	if (uuid)
 		output_line(import->call->err,
 			"warning: this confluent had another UUID than the collective, which keeps "

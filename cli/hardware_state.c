@@ -143,9 +143,8 @@ int hardware_state_read(
 		rc = state_read_units(ret, err);
 		if (rc == 0)
 			rc = state_read_setup(ret, err);
-		if (rc < 0)
-			return rc;
-		state_read_files(ret);
+		if (rc == 0)
+			state_read_files(ret);
 	}
 	f->dropin = server_dropin(&server_paths, &f->ran);
 	f->at_home = server_ask(call->socket, NULL, &home_other) == SERVER_IS_CONFLUENT;
@@ -154,5 +153,5 @@ int hardware_state_read(
 	f->elsewhere = !text_eq(ret->socket, DEFAULT_SOCKET);
 	f->behind = server_ask(ret->socket, &ret->version, &behind_other) != SERVER_NOBODY;
 	f->other_version = home_other || behind_other;
-	return 0;
+	return rc;
 }

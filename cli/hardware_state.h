@@ -34,7 +34,8 @@ struct hardware_state {
 	bool has_managed; /* the agent has said it */
 };
 
-/* dump: the folder that the command names, or NULL. Call hardware_state_done() also after an error. */
+/* dump: the folder that the command names, or NULL. After an error the facts of the sockets are
+ * still set. Call hardware_state_done() in any case. */
 int hardware_state_read(struct call *call, const char *dump, struct hardware_state *ret,
 	struct err *err) MUST_CHECK;
 void hardware_state_done(struct hardware_state *state);

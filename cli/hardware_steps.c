@@ -190,6 +190,7 @@ static int step_key(struct call *call, struct hardware_state *state, struct err 
 		return rc;
 	if (!line)
 		line = steps_read_key(HARDWARE_DUMP);
+	hardware_forget_dump();
 	if (!line)
 		return err_set(err, -EPROTO,
 			"the dump of confluentdbutil has no master key of %d bytes: with --feed "

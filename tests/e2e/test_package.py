@@ -199,7 +199,7 @@ def test_confluent_is_installed_later(boot, kind):
     wait_until(lambda: machine.has("/run/started"), 15, "the hook to have run from its new place")
     ours, theirs = "/usr/share/collective/bin/collective\n", "/opt/confluent/bin/nodelist\n"
     assert machine.run("bash", "-lc", "command -v collective nodelist") == ours + theirs
-    login = "foreach f (/etc/profile.d/*.csh)\nsource $f\nend\nwhich collective nodelist\n"
+    login = "foreach f (/etc/profile.d/*.csh)\nsource $f\nend\nunalias *\nwhich collective nodelist\n"
     assert machine.run("tcsh", "-f", stdin=login) == ours + theirs
     wait_until(lambda: "Leader: mgt1" in machine.run("bash", "-lc", "collective show"), 15, "mgt1 to lead")
 
