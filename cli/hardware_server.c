@@ -15,6 +15,7 @@
 #include "base/buf.h"
 #include "base/file.h"
 #include "base/mem.h"
+#include "base/num.h"
 #include "base/text.h"
 #include "cli/client.h"
 
@@ -38,9 +39,10 @@ char *server_find(const char *name, const char *folder)
 {
 	const char *path = getenv("PATH");
 	CLEANUP(freep) char *list = xasprintf("%s:%s", folder, path ? path : "");
-	char *rest = NULL;
+	char *rest = list;
 
-	for (const char *at = strtok_r(list, ":", &rest); at; at = strtok_r(NULL, ":", &rest)) {
+	while (rest) {
+		const char *at = strsep(&rest, ":");
 		CLEANUP(freep) char *program = file_join(at, name);
 
 		if (*at == '/' && access(program, X_OK) == 0)
@@ -207,6 +209,7 @@ int server_unit_user(const char *unit, struct server_user *ret, struct err *err)
 	CLEANUP(freep) char *name = NULL;
 	const struct passwd *user;
 	const char *value;
+	uint64_t uid;
 	int rc = server_check(NULL, SYSTEMCTL("show", "--property=User", unit), &said, err);
 
 	*ret = (struct server_user){0};
@@ -217,7 +220,7 @@ int server_unit_user(const char *unit, struct server_user *ret, struct err *err)
 	name = xstrndup(value, strcspn(value, "\n"));
 	if (!*name)
 		return 0;
-	user = text_is_digit(*name) ? getpwuid((uid_t)strtoul(name, NULL, 10)) : getpwnam(name);
+	user = num_u64(name, &uid) == 0 ? getpwuid((uid_t)uid) : getpwnam(name);
 	if (!user)
 		return err_set(err, -ENOENT, "%s runs as the user %s, who does not exist here",
 			unit, name);

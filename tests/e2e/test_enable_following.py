@@ -64,8 +64,8 @@ def make_server(machine):
     machine.write("/etc/confluent/cfg/globals", f"{MASTER_KEY} {UUID}")
     machine.write("/etc/confluent/service.cfg", SETTINGS)
     machine.shell("chown -R confluent /etc/confluent; rm /etc/confluent/privkey.pem;"
-                  "sed -i 's|^ExecStart=.*|ExecStart=/opt/confluent/bin/confluent|' /etc/systemd/system/confluent.service;"
-                  "systemctl daemon-reload")
+                  "sed -i 's|^ExecStart=.*|ExecStart=/opt/confluent/bin/confluent|' "
+                  "/etc/systemd/system/confluent.service; systemctl daemon-reload")
     machine.install()
     return machine
 
@@ -75,7 +75,8 @@ def hardware(server, *args):
 
 
 def database(server):
-    return server.shell("cd /etc/confluent; find cfg service.cfg -type f -printf '%p %u %m ' -exec sha256sum {} + | sort")
+    return server.shell("cd /etc/confluent;"
+                        "find cfg service.cfg -type f -printf '%p %u %m ' -exec sha256sum {} + | sort")
 
 
 def pid(server, unit):

@@ -28,6 +28,7 @@ cppcheck --quiet --language=c --std=c11 --library=posix,gnu --inline-suppr \
 	$(printf -- '-I%s ' agent/*/) -Iagent -I. -I"$build" -D_GNU_SOURCE \
 	'-DSTART_TEST(name)=static void name(int _i)' -DEND_TEST= \
 	'-DSYSCONFDIR="/etc"' '-DLOCALSTATEDIR="/var"' '-DRUNDIR="/run"' '-DPKGDATADIR="/usr/share"' '-DTOP_SRCDIR="."' \
+	'-DSBINDIR="/usr/sbin"' \
 	--template='{file}:{line}: {id}: {message}' $files >"$scratch/findings" 2>&1 || found "cppcheck failed"
 
 # An exempt header that these files include stays exempt, unless cppcheck can't parse it: it then skips the whole file.

@@ -236,7 +236,7 @@ static bool crash_at(int step)
 
 	if (pid == 0) {
 		fuse = step;
-		_exit(relocate(old, new, "T", NULL) < 0);
+		_exit(relocate(old, new, "T", NULL) < 0 ? EXIT_FAILURE : EXIT_SUCCESS);
 	}
 	ck_assert_int_eq(waitpid(pid, &status, 0), pid);
 	ck_assert(WIFEXITED(status) && (WEXITSTATUS(status) == 0 || WEXITSTATUS(status) == DIED));
