@@ -21,6 +21,8 @@
 #include "conf/conf.h"
 #include "events/events.h"
 #include "failover/executor.h"
+#include "bridge/enabled.h"
+#include "follow/follow.h"
 #include "guard/client.h"
 #include "hardware/hardware.h"
 #include "identity/identity.h"
@@ -159,6 +161,13 @@ static void agent_on_disarm_guard(void *arg)
 /* Requests for the hardware of nodes are served from now on. */
 static void start_hardware(struct agent *agent)
 {
+	struct follow_config follow = {
+		.conf = agent->rt.conf,
+		.member = agent->parts.member,
+		.database = agent->database,
+		.barrier = &agent->barrier,
+		.self = &agent->follow,
+	};
 	struct hardware_config config = {
 		.loop = agent->rt.loop,
 		.conf = agent->rt.conf,
@@ -170,6 +179,8 @@ static void start_hardware(struct agent *agent)
 		.orders = agent->parts.orders,
 		.guard_client = agent->parts.guard,
 		.disk = agent->rt.disk,
+		.supply_new = bridge_enabled(agent->rt.conf) ? follow_supply : NULL,
+		.supply_arg = &follow,
 	};
 
 	agent->feed_guard = (struct feed_guard){

@@ -37,6 +37,9 @@ struct agent {
 	struct member_parts parts;
 	struct proxies *proxies;
 	struct barrier *barrier;
+	struct follow
+		*follow; /* belongs to parts.hardware; NULL, like the next: the program is fed */
+	struct pipes *pipes;
 	struct apikey_server *apikey;
 	struct member_sockets *member_sockets;
 	/* The arguments of modules that keep pointers to them. */

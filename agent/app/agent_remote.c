@@ -11,12 +11,13 @@
 #include "barrier/barrier.h"
 #include "base/log.h"
 #include "base/text.h"
-#include "bridge/enabled.h"
 #include "channel/subject.h"
 #include "peers/peers.h"
 #include "conf/conf.h"
 #include "core/roster.h"
 #include "database/database.h"
+#include "follow/follow.h"
+#include "follow/pipes.h"
 #include "hardware/hardware.h"
 #include "identity/identity.h"
 #include "join/join_listener.h"
@@ -51,6 +52,17 @@ static int agent_serve_barrier(struct agent *agent, struct link_stream *stream,
 	return barrier_accept(agent->barrier, stream, subject, err);
 }
 
+static int agent_serve_confluent(struct agent *agent, struct link_stream *stream,
+	const char *member UNUSED, const json *subject UNUSED, struct err *err)
+{
+	if (!agent->pipes)
+		return err_set(err, -EOPNOTSUPP,
+			"the confluent of %s does not follow its agent; run collective hardware "
+			"enable there",
+			agent->rt.identity->name);
+	return pipes_accept(agent->pipes, stream, err);
+}
+
 static const struct {
 	const char *name;
 	int (*open)(struct agent *agent, struct link_stream *stream, const char *member,
@@ -60,6 +72,7 @@ static const struct {
 	{SERVICE_AGENT, agent_serve_client},
 	{SERVICE_CLUSTER, agent_serve_peer},
 	{SERVICE_BARRIER, agent_serve_barrier},
+	{SERVICE_CONFLUENT, agent_serve_confluent},
 };
 
 int agent_on_channel_stream(struct link_stream *stream, const char *member, const json *subject,
@@ -115,6 +128,21 @@ static void agent_on_member_socket(int fd, const char *member, void *arg)
 	proxies_connect(agent->proxies, fd, member);
 }
 
+static int64_t agent_get_applied(void *arg)
+{
+	const struct agent *agent = arg;
+
+	return agent->follow ? follow_applied(agent->follow) : INT64_MAX;
+}
+
+static void agent_on_asked(int64_t revision, void *arg)
+{
+	struct agent *agent = arg;
+
+	if (agent->follow)
+		follow_asked(agent->follow, revision);
+}
+
 void agent_start_remote(struct agent *agent)
 {
 	const struct proxies_config proxies = {
@@ -135,10 +163,15 @@ void agent_start_remote(struct agent *agent)
 		.channel = agent->parts.channel,
 		.timeout = agent->rt.conf->member.ttl,
 		.members = agent_list_other_active,
+		.applied = agent_get_applied,
+		.asked = agent_on_asked,
 		.arg = agent,
 	};
 
 	agent->barrier = barrier_new(&barrier);
+	if (agent->follow)
+		agent->pipes = pipes_new(
+			agent->rt.loop, agent->rt.conf->hardware.bridge, agent->parts.channel);
 	agent->proxies = proxies_new(&proxies);
 	agent->member_sockets = member_sockets_new(&sockets);
 	peering_start(agent->peering);
@@ -172,6 +205,13 @@ static void agent_on_node(int fd, void *arg)
 	apikey_server_accept(agent->apikey, fd);
 }
 
+static void agent_on_confluent(int fd, bool remote, void *arg)
+{
+	struct agent *agent = arg;
+
+	pipes_hand_over(agent->pipes, fd, remote);
+}
+
 int agent_open_port(struct agent *agent, struct err *err)
 {
 	const struct join_listener_config config = {
@@ -179,7 +219,8 @@ int agent_open_port(struct agent *agent, struct err *err)
 		.member = agent->parts.member,
 		.etcd = agent->own_etcd,
 		.channel = agent->parts.channel,
-		.shared = bridge_enabled(agent->rt.conf),
+		.shared = agent->follow,
+		.confluent = agent_on_confluent,
 		.node = agent_on_node,
 		.arg = agent,
 	};
@@ -200,5 +241,6 @@ void agent_stop_remote(struct agent *agent)
 	member_sockets_free(TAKE(agent->member_sockets));
 	proxies_free(TAKE(agent->proxies));
 	apikey_server_free(TAKE(agent->apikey));
+	pipes_free(TAKE(agent->pipes));
 	barrier_free(TAKE(agent->barrier));
 }

@@ -15,6 +15,7 @@
 #include "app/states.h"
 #include "base/log.h"
 #include "base/macros.h"
+#include "bridge/bridge.h"
 #include "conf/conf.h"
 #include "hookrun/hooks_runner.h"
 #include "guard/guard.h"
@@ -29,6 +30,7 @@ enum {
 	OPT_GUARD,
 	OPT_MOVE_FILES,
 	OPT_PRINT_SETUP,
+	OPT_BRIDGE,
 	OPT_RELAY_HOOK,
 	OPT_RUN_HOOK
 };
@@ -55,6 +57,8 @@ static const struct {
 	{"guard", OPT_GUARD, NULL, "run the guard, which ends consoles, instead of the agent"},
 	{"move-files", OPT_MOVE_FILES, NULL, NULL},
 	{"print-setup", OPT_PRINT_SETUP, NULL, NULL},
+	{"bridge", OPT_BRIDGE, NULL,
+		"run the bridge, which gives confluent the database, instead of the agent"},
 	{"relay-hook", OPT_RELAY_HOOK, "PROGRAM", NULL},
 	{"run-hook", OPT_RUN_HOOK, NULL, NULL},
 	{"version", 'V', NULL, "print the version, and exit"},
@@ -171,6 +175,9 @@ int main(int argc, char **argv)
 			break;
 		case OPT_PRINT_SETUP:
 			beside = folder_print_setup;
+			break;
+		case OPT_BRIDGE:
+			beside = bridge_run;
 			break;
 		case 'd':
 			agent.debug = true;

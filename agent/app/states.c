@@ -5,6 +5,7 @@
 
 #include "base/buf.h"
 #include "base/text.h"
+#include "bridge/bridge.h"
 #include "core/coord.h"
 #include "core/failover.h"
 #include "core/rekey.h"
@@ -36,6 +37,8 @@ int states_print(const char *format, FILE *out)
 			rc = formats[i].print(&rekey_machine, &b);
 		if (rc == 0)
 			rc = formats[i].print(&failover_machine, &b);
+		if (rc == 0)
+			rc = formats[i].print(&bridge_machine, &b);
 	}
 	if (rc == 0)
 		fwrite(b.data, 1, b.len, out);

@@ -1,2 +1,18 @@
 agent_libagent_a_SOURCES += \
-	%D%/enabled.c %D%/enabled.h
+	%D%/bridge.c %D%/bridge.h \
+	%D%/bridge_private.h \
+	%D%/bridge_states.c \
+	%D%/commit.c \
+	%D%/dialog.c %D%/dialog.h \
+	%D%/enabled.c %D%/enabled.h \
+	%D%/follower.c \
+	%D%/greeting.c \
+	%D%/invite.c \
+	%D%/message.c %D%/message.h \
+	%D%/mirror.c %D%/mirror.h \
+	%D%/mirror_calls.c \
+	%D%/mirror_private.h \
+	%D%/mirror_view.c \
+	%D%/pack.c %D%/pack.h \
+	%D%/splice.c \
+	%D%/translate.c %D%/translate.h

@@ -368,6 +368,29 @@ int tls_new_member(struct tls **ret, const char *protocol, const char *certifica
 	return 0;
 }
 
+int tls_new_confluent(struct tls **ret, bool server, const char *pem, struct err *err)
+{
+	SSL_CTX *context = NULL;
+	int rc;
+
+	ERR_clear_error();
+	rc = context_new(&context, TLS_method(), err);
+	if (rc < 0)
+		return rc;
+	SSL_CTX_set_min_proto_version(context, TLS1_2_VERSION);
+	SSL_CTX_set_ciphersuites(context, OSSL_default_ciphersuites());
+	SSL_CTX_set_verify(context, SSL_VERIFY_PEER | SSL_VERIFY_FAIL_IF_NO_PEER_CERT, on_verify);
+	rc = tls_load_certificate(context, pem, err);
+	if (rc == 0)
+		rc = tls_load_key(context, pem, err);
+	if (rc == 0)
+		rc = tls_new(ret, context, err);
+	SSL_CTX_free(context); /* the session holds it */
+	if (rc == 0)
+		(server ? SSL_set_accept_state : SSL_set_connect_state)((*ret)->ssl);
+	return rc;
+}
+
 void tls_free(struct tls *tls)
 {
 	if (!tls)

@@ -44,6 +44,9 @@ int tls_new_client(struct tls **ret, const unsigned char *identity, size_t ident
 	const unsigned char *key, size_t key_len, struct err *err) MUST_CHECK;
 int tls_new_member(struct tls **ret, const char *protocol, const char *certificate_pem,
 	const char *key_pem, struct err *err) MUST_CHECK;
+/* For confluent's collective protocol, which also needs TLS 1.2. Both sides show a certificate, and any is accepted: see
+ * tls_peer_certificate(). pem has the certificate and its key. */
+int tls_new_confluent(struct tls **ret, bool server, const char *pem, struct err *err) MUST_CHECK;
 void tls_free(struct tls *tls);
 
 /* After the handshake: true if the pre-shared key authenticated it. */

@@ -157,6 +157,37 @@ int cert_parse(struct cert **ret, const char *pem, struct err *err)
 	return 0;
 }
 
+int cert_der(const char *pem, struct buf *b, struct err *err)
+{
+	CLEANUP(X509_freep) X509 *x = NULL;
+	unsigned char *der = NULL;
+	int len, rc = ossl_read_certificate(&x, pem, err);
+
+	if (rc < 0)
+		return rc;
+	len = i2d_X509(x, &der);
+	rc = len > 0 ? buf_add(b, der, (size_t)len) : -EIO;
+	OPENSSL_free(der);
+	return rc < 0 ? ossl_error(err, rc, "cannot encode the certificate") : 0;
+}
+
+int cert_fingerprint(const char *pem, char **ret, struct err *err)
+{
+	CLEANUP(X509_freep) X509 *x = NULL;
+	CLEANUP(freep) char *hex = NULL;
+	unsigned char hash[EVP_MAX_MD_SIZE];
+	unsigned len;
+	int rc = ossl_read_certificate(&x, pem, err);
+
+	if (rc < 0)
+		return rc;
+	if (!X509_digest(x, EVP_sha512(), hash, &len))
+		return ossl_error(err, -EIO, "cannot hash the certificate");
+	hex = hex_encode(hash, len);
+	*ret = xasprintf("sha512$%s", hex);
+	return 0;
+}
+
 int cert_check_key(const char *pem, const struct privkey *key, struct err *err)
 {
 	CLEANUP(X509_freep) X509 *x = NULL;

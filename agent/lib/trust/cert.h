@@ -9,6 +9,7 @@
 #include <stdbool.h>
 #include <stddef.h>
 
+#include "base/buf.h"
 #include "base/err.h"
 #include "base/usec.h"
 #include "trust/privkey.h"
@@ -30,6 +31,11 @@ struct cert {
 /* -EINVAL when the text holds no certificate that can be read. */
 int cert_parse(struct cert **ret, const char *pem, struct err *err) MUST_CHECK;
 void cert_free(struct cert *cert);
+
+/* Appends the certificate in DER. */
+int cert_der(const char *pem, struct buf *b, struct err *err) MUST_CHECK;
+/* As confluent writes it: "sha512$" and the hash of the DER form in hexadecimal. free() *ret. */
+int cert_fingerprint(const char *pem, char **ret, struct err *err) MUST_CHECK;
 
 /* 0 when the certificate is for this key, -EKEYREJECTED when it is for another. */
 int cert_check_key(const char *pem, const struct privkey *key, struct err *err) MUST_CHECK;

@@ -66,6 +66,23 @@ const char *json_text(const json *value)
 	return cJSON_IsString(value) ? value->valuestring : NULL;
 }
 
+bool json_as_bool(const json *value, bool *ret)
+{
+	*ret = cJSON_IsTrue(value);
+	return cJSON_IsBool(value);
+}
+
+bool json_as_number(const json *value, double *ret)
+{
+	*ret = cJSON_IsNumber(value) ? value->valuedouble : 0;
+	return cJSON_IsNumber(value);
+}
+
+bool json_equal(const json *a, const json *b)
+{
+	return cJSON_Compare(a, b, true);
+}
+
 const char *json_name(const json *value)
 {
 	return value->string;
@@ -308,6 +325,26 @@ json *json_new_array(void)
 json *json_new_str(const char *text)
 {
 	return json_must_exist(cJSON_CreateString(text));
+}
+
+json *json_new_null(void)
+{
+	return json_must_exist(cJSON_CreateNull());
+}
+
+json *json_new_bool(bool v)
+{
+	return json_must_exist(cJSON_CreateBool(v));
+}
+
+json *json_new_number(double v)
+{
+	return json_must_exist(cJSON_CreateNumber(v));
+}
+
+void json_remove(json *object, const char *name)
+{
+	json_wipe(cJSON_DetachItemFromObjectCaseSensitive(object, name));
 }
 
 json *json_set(json *object, const char *name, json *child)

@@ -52,6 +52,11 @@ bool json_is_array(const json *value);
 bool json_is_null(const json *value); /* true for NULL, too */
 /* The value's text; NULL: the value is no text. */
 const char *json_text(const json *value);
+/* False: the value has another type. */
+bool json_as_bool(const json *value, bool *ret);
+bool json_as_number(const json *value, double *ret);
+/* The order of members does not count. NULL equals nothing. */
+bool json_equal(const json *a, const json *b);
 /* The member's name inside an object; NULL in an array. */
 const char *json_name(const json *value);
 /* "an object", "a text", …: for error texts. */
@@ -92,6 +97,9 @@ int json_u64_or(const json *object, const char *path, uint64_t dflt, uint64_t *r
 json *json_new_object(void);
 json *json_new_array(void);
 json *json_new_str(const char *text);
+json *json_new_null(void);
+json *json_new_bool(bool v);
+json *json_new_number(double v);
 /* An array of texts that can only be printed and freed. For 100,000 texts it takes a tenth of the
  * time and memory. */
 json *json_new_texts(const char *const *texts, size_t n);
@@ -109,6 +117,8 @@ void json_set_u64(json *object, const char *name, uint64_t v);
 void json_set_null(json *object, const char *name);
 /* Replaces the text of a member that exists. */
 void json_replace_str(json *object, const char *name, const char *text);
+/* Wipes the member. A missing one is fine. */
+void json_remove(json *object, const char *name);
 /* Takes the child. Returns it, for building further. */
 json *json_set(json *object, const char *name, json *child);
 

@@ -1,0 +1,410 @@
+#include "config.h"
+#include "bridge/bridge.h"
+
+#include <errno.h>
+#include <signal.h>
+#include <stdlib.h>
+#include <sys/prctl.h>
+#include <unistd.h>
+
+#include "base/mem.h"
+#include "base/name.h"
+#include "base/text.h"
+#include "bridge/bridge_private.h"
+#include "bridge/dialog.h"
+#include "bridge/message.h"
+#include "conf/conf.h"
+#include "io/clock.h"
+#include "io/loop.h"
+#include "io/net.h"
+#include "io/stream.h"
+#include "log/logsink.h"
+#include "log/notify.h"
+#include "trust/cert.h"
+
+/* Confluent closes a console some time after it has acknowledged the call. */
+#define CONSOLES_CLOSE USEC_PER_SEC
+
+struct caller {
+	struct list link;
+	struct bridge *b;
+	struct stream *stream;
+};
+
+static const struct stream_limits agent_limits = {
+	.receive = MESSAGE_MAX, .send = MESSAGE_MAX, .descriptors = true};
+
+void bridge_move(struct bridge *b, enum bridge_state to, const char *reason)
+{
+	loop_defer_schedule(b->work);
+	if (b->sm.state == (int)to)
+		return;
+	log_info("bridge", "confluent: %s -> %s (%s)", sm_name(&b->sm),
+		bridge_machine.states[to].name, reason);
+	sm_move(&b->sm, (int)to, loop_now(b->loop), "%s", reason);
+}
+
+void bridge_log_refusal(struct bridge *b, const char *why)
+{
+	unsigned left_out;
+
+	if (log_limit_pass(&b->refusals, loop_now(b->loop), &left_out))
+		log_warning("bridge", "a connection was refused: %s (%u more since the last line)",
+			why, left_out);
+}
+
+/* ---- status ---- */
+
+/* A confluent that is absent or loading serves no node before it has the latest view. One without a leader still makes
+ * offers from old data. */
+static int64_t bridge_applied(const struct bridge *b)
+{
+	if (b->sm.state == BRIDGE_FOLLOWING)
+		return mirror_applied(b->mirror);
+	return b->sm.state == BRIDGE_WAITING ? 0 : mirror_revision(b->mirror);
+}
+
+static bool bridge_consoles_closed(const struct bridge *b, usec_t now)
+{
+	return !b->allow.consoles &&
+	       (b->sm.state == BRIDGE_ABSENT ||
+		       (b->quiet_since && now >= b->quiet_since + CONSOLES_CLOSE));
+}
+
+static void bridge_send_status(struct bridge *b, usec_t now)
+{
+	CLEANUP(json_freep) json *status = message_new("status");
+	CLEANUP(buf_done) struct buf text = BUF_INIT(MESSAGE_MAX);
+	size_t refused;
+	const char *name = mirror_refused(b->mirror, &refused);
+
+	json_set_str(status, "state", sm_name(&b->sm));
+	json_set_str(status, "reason", b->sm.reason);
+	json_set_str(status, "trouble",
+		b->follower && follower_hangs(b->follower) ? "it acknowledges no message"
+							   : b->sm.trouble);
+	if (name) {
+		CLEANUP(freep)
+		char *warning =
+			xasprintf("confluent refuses %zu of the nodes, groups and users, such "
+				  "as %s; /var/log/confluent/stdout has its reason",
+				refused, name);
+
+		json_set_str(status, "warning", warning);
+	}
+	json_set_i64(status, "revision", mirror_revision(b->mirror));
+	json_set_i64(status, "applied", bridge_applied(b));
+	json_set_bool(status, "busy", !mirror_idle(b->mirror));
+	json_set_i64(status, "closed", bridge_consoles_closed(b, now) ? b->allow.serial : 0);
+	if (json_print(status, &text) < 0 || text_eq(text.data, b->status))
+		return;
+	free(b->status);
+	b->status = buf_take(&text);
+	message_send(b->agent, TAKE(status), -1);
+}
+
+static void bridge_on_work(void *arg)
+{
+	struct bridge *b = arg;
+	usec_t now = loop_now(b->loop), next;
+	bool lease = now < b->allow.until;
+
+	if (!b->mirror)
+		return;
+	mirror_allow(b->mirror, lease && b->allow.consoles, lease && b->allow.serving);
+	if (b->follower)
+		follower_work(b->follower);
+	commits_work(b);
+	if (b->allow.consoles || b->sm.state != BRIDGE_FOLLOWING)
+		b->quiet_since = 0;
+	else if (!b->quiet_since && mirror_idle(b->mirror))
+		b->quiet_since = now;
+	if (b->agent)
+		bridge_send_status(b, now);
+	/* what is due but could not be done waits for an answer of confluent */
+	next = lease ? b->allow.until : USEC_NEVER;
+	if (mirror_wakeup(b->mirror) > now)
+		next = usec_min(next, mirror_wakeup(b->mirror));
+	if (b->quiet_since && b->quiet_since + CONSOLES_CLOSE > now)
+		next = usec_min(next, b->quiet_since + CONSOLES_CLOSE);
+	loop_timer_at(b->timer, next);
+}
+
+/* ---- the control link ---- */
+
+static void bridge_forget_member(struct bridge *b)
+{
+	follower_end(b, "this member's name or keys have changed");
+	greetings_free(b);
+	mirror_free(TAKE(b->mirror));
+	free(TAKE(b->member));
+	free(TAKE(b->fingerprint));
+	secret_free(TAKE(b->master_key));
+	secret_free(TAKE(b->identity));
+}
+
+static int bridge_on_hello(struct bridge *b, const json *hello, struct err *err)
+{
+	const char *name = message_text(hello, "name"), *key = message_text(hello, "key");
+	const char *identity = message_text(hello, "identity");
+	struct hash_key seed;
+	char *fingerprint;
+	int rc;
+
+	if (message_number(hello, "format") != MESSAGE_FORMAT) {
+		loop_stop(b->loop);
+		return err_set(
+			err, -EPROTO, "it needs another version of the bridge, so this one ends");
+	}
+	if (!name || !name_valid(name) || !key || !identity)
+		return err_set(err, -EPROTO, "its hello is incomplete");
+	if (text_eq(name, b->member) && text_eq(key, b->master_key) &&
+		text_eq(identity, b->identity))
+		return 0;
+	rc = cert_fingerprint(identity, &fingerprint, err);
+	if (rc < 0)
+		return rc;
+	bridge_forget_member(b);
+	b->member = xstrdup(name);
+	b->master_key = xstrdup(key);
+	b->identity = xstrdup(identity);
+	b->fingerprint = fingerprint;
+	random_bytes(&seed, sizeof(seed));
+	b->mirror = mirror_new(name, fingerprint, &seed);
+	return 0;
+}
+
+static void bridge_on_complete(struct bridge *b, const json *message)
+{
+	const char *uuid = message_text(message, "uuid");
+
+	if (mirror_revision(b->mirror) == 0)
+		loop_timer_after(b->invite_timer, 0);
+	mirror_complete(b->mirror, message_number(message, "revision"));
+	if (!uuid || text_eq(uuid, b->uuid))
+		return;
+	free(b->uuid);
+	b->uuid = xstrdup(uuid);
+	follower_end(b, "the site has another UUID, which only a load can set");
+}
+
+static int bridge_on_message(struct bridge *b, const json *message)
+{
+	const char *op = message_text(message, "op"), *name = message_text(message, "name");
+	enum mirror_area area = 0;
+
+	while (area < MIRROR_AREAS && !text_eq(message_text(message, "area"), mirror_areas[area]))
+		area++;
+	if (area < MIRROR_AREAS && text_eq(op, "put") && name)
+		return mirror_put(
+			b->mirror, area, name, message_text(message, "entry"), loop_now(b->loop));
+	if (area < MIRROR_AREAS && text_eq(op, "begin"))
+		mirror_begin(b->mirror, area);
+	if (area < MIRROR_AREAS && text_eq(op, "end"))
+		mirror_end(b->mirror, area);
+	if (text_eq(op, "complete"))
+		bridge_on_complete(b, message);
+	if (text_eq(op, "synced"))
+		commits_synced(
+			b, message_number(message, "id"), message_number(message, "revision"));
+	if (text_eq(op, "allow")) {
+		b->allow.serial = message_number(message, "serial");
+		b->allow.until = message_number(message, "until");
+		b->allow.consoles = message_flag(message, "consoles");
+		b->allow.serving = message_flag(message, "serving");
+	}
+	return 0;
+}
+
+static void bridge_on_agent_closed(int rc, const char *why, void *arg)
+{
+	struct bridge *b = arg;
+
+	log_info("bridge", "the agent has disconnected%s%s", rc < 0 ? ": " : "", rc < 0 ? why : "");
+	stream_free(TAKE(b->agent));
+}
+
+static void bridge_on_agent_readable(struct buf *received, void *arg)
+{
+	struct bridge *b = arg;
+	struct err err = {"an entry is invalid"};
+	int rc;
+
+	loop_defer_schedule(b->work);
+	do {
+		CLEANUP(json_wipep) json *message = NULL;
+
+		rc = message_take(received, &message, &err);
+		if (rc > 0 && bridge_on_message(b, message) < 0)
+			rc = -EPROTO;
+	} while (rc > 0);
+	if (rc < 0)
+		bridge_on_agent_closed(rc, err.text, b);
+}
+
+/* Takes the stream. */
+static void bridge_link(struct bridge *b, struct stream *stream, const json *hello)
+{
+	static const struct stream_ops ops = {
+		.readable = bridge_on_agent_readable, .closed = bridge_on_agent_closed};
+	struct err err = {""};
+
+	if (bridge_on_hello(b, hello, &err) < 0) {
+		log_error("bridge", "the agent was refused: %s", err.text);
+		stream_free(stream);
+		return;
+	}
+	log_info("bridge", "the agent has connected");
+	stream_free(b->agent);
+	b->agent = stream;
+	b->allow.serial = 0;
+	free(TAKE(b->status));
+	/* the agent sends nothing more before it has the first status */
+	stream_set_user(stream, &agent_limits, &ops, b);
+	commits_relinked(b);
+	loop_defer_schedule(b->work);
+}
+
+/* ---- connections of the agent ---- */
+
+static struct stream *caller_release(struct caller *c)
+{
+	struct stream *stream = c->stream;
+
+	list_del(&c->link);
+	free(c);
+	return stream;
+}
+
+static void caller_on_closed(int rc UNUSED, const char *why UNUSED, void *arg)
+{
+	stream_free(caller_release(arg));
+}
+
+static void bridge_take_remote(struct bridge *b, int fd, struct stream *agent)
+{
+	static const struct stream_ops ops = {.closed = caller_on_closed};
+	struct stream *stream;
+
+	stream_free(agent);
+	if (stream_new(&stream, b->loop, fd, NULL, &agent_limits, &ops, NULL, NULL) == 0)
+		splice_to_confluent(b, stream, false);
+}
+
+static void caller_on_readable(struct buf *received, void *arg)
+{
+	struct bridge *b = ((struct caller *)arg)->b;
+	CLEANUP(json_wipep) json *message = NULL;
+	struct stream *stream;
+	const char *op;
+	int fd;
+
+	if (message_take(received, &message, NULL) == 0)
+		return;
+	op = message_text(message, "op");
+	stream = caller_release(arg);
+	fd = stream_take_descriptor(stream);
+	if (fd >= 0 && text_eq(op, "confluent") && b->mirror) {
+		greeting_begin(b, fd, stream);
+		return;
+	}
+	if (fd >= 0 && text_eq(op, "remote")) {
+		bridge_take_remote(b, fd, stream);
+		return;
+	}
+	if (fd >= 0)
+		close(fd);
+	if (text_eq(op, "hello"))
+		bridge_link(b, stream, message);
+	else if (text_eq(op, "member") && b->mirror)
+		splice_to_confluent(b, stream, true);
+	else
+		stream_free(stream);
+}
+
+static void bridge_on_accept(int fd, const char *peer UNUSED, void *arg)
+{
+	static const struct stream_ops ops = {
+		.readable = caller_on_readable, .closed = caller_on_closed};
+	struct caller *c = xcalloc(1, sizeof(*c));
+
+	c->b = arg;
+	list_add_tail(&c->b->callers, &c->link);
+	if (stream_new(&c->stream, c->b->loop, fd, NULL, &agent_limits, &ops, c, NULL) < 0)
+		caller_release(c);
+}
+
+/* ---- the process ---- */
+
+static void bridge_on_signal(int signo UNUSED, void *arg)
+{
+	loop_stop(arg);
+}
+
+static void bridge_close(struct bridge *b)
+{
+	struct caller *c;
+
+	while ((c = list_first(&b->callers, struct caller, link)))
+		stream_free(caller_release(c));
+	stream_free(b->agent);
+	follower_end(b, "the bridge ends");
+	bridge_forget_member(b);
+	commits_free(b);
+	splices_free(b);
+	dialog_free(b->invite);
+	loop_timer_free(b->invite_timer);
+	loop_timer_free(b->timer);
+	loop_defer_free(b->work);
+	free(b->status);
+	free(b->uuid);
+}
+
+static int bridge_serve(struct bridge *b, struct err *err)
+{
+	struct loop_signal *term = loop_signal_new(b->loop, SIGTERM, bridge_on_signal, b->loop);
+	struct loop_signal *intr = loop_signal_new(b->loop, SIGINT, bridge_on_signal, b->loop);
+	struct net_listener *listener = NULL;
+	int rc = net_listen_unix(&listener, b->loop, b->conf->hardware.bridge, 0600, (gid_t)-1,
+		bridge_on_accept, b, err);
+
+	list_init(&b->callers);
+	list_init(&b->greetings);
+	list_init(&b->commits);
+	list_init(&b->splices);
+	random_bytes(b->token, sizeof(b->token));
+	sm_init(&b->sm, &bridge_machine, BRIDGE_WAITING, loop_now(b->loop), NULL, NULL);
+	b->work = loop_defer_new(b->loop, bridge_on_work, b);
+	b->timer = loop_timer_new(b->loop, "bridge", bridge_on_work, b);
+	b->invite_timer = loop_timer_new(b->loop, "invitation", invite_on_timer, b);
+	if (rc == 0) {
+		notify_send("READY=1");
+		log_info("bridge", "ready for the agent at %s", b->conf->hardware.bridge);
+		rc = loop_run(b->loop, err);
+	}
+	bridge_close(b);
+	net_listener_free(listener);
+	loop_signal_free(term);
+	loop_signal_free(intr);
+	return rc;
+}
+
+int bridge_run(const struct conf *conf)
+{
+	struct bridge b = {.conf = conf};
+	struct err err = {""};
+	int rc;
+
+	/* it has every secret in memory */
+	prctl(PR_SET_DUMPABLE, 0);
+	logsink_use(STDERR_FILENO);
+	rc = loop_new(&b.loop, &err);
+	if (rc == 0) {
+		rc = bridge_serve(&b, &err);
+		loop_free(b.loop);
+	}
+	if (rc < 0)
+		log_error("bridge", "%s", err.text);
+	logsink_close();
+	return rc < 0 ? EXIT_FAILURE : EXIT_SUCCESS;
+}

@@ -1,0 +1,89 @@
+/*
+ * struct bridge: the parts of the process. bridge.c serves the agent; invite.c orders confluent to join; greeting.c takes its
+ * connections; follower.c is its leader; commit.c carries out its writes; splice.c passes connections on.
+ */
+#ifndef BRIDGE_BRIDGE_PRIVATE_H
+#define BRIDGE_BRIDGE_PRIVATE_H
+
+#include "base/list.h"
+#include "base/log.h"
+#include "bridge/bridge.h"
+#include "bridge/mirror.h"
+#include "core/sm.h"
+
+#define TOKEN_LEN 32
+
+struct stream;
+
+struct bridge {
+	const struct conf *conf;
+	struct loop *loop;
+	struct sm sm;
+	struct list callers;	 /* connections of the agent that have not said what they are for */
+	struct stream *agent;	 /* the control link; NULL: there is none */
+	struct loop_defer *work; /* schedule it after any change */
+	struct loop_timer *timer;
+	char *status; /* as last sent */
+	/* From the agent's hello; all are NULL before the first one. */
+	char *member, *master_key, *identity, *fingerprint;
+	struct mirror *mirror;
+	char *uuid;
+	struct {
+		int64_t serial;
+		usec_t until;
+		bool consoles, serving;
+	} allow;
+	usec_t quiet_since; /* confluent has had no consoles in its view since then; 0: it has */
+
+	unsigned char token[TOKEN_LEN]; /* of the order to join */
+	struct dialog *invite;		/* NULL: no order is under way */
+	struct loop_timer *invite_timer;
+	struct list greetings;
+	struct follower *follower; /* NULL: confluent is not connected */
+	unsigned failed_loads;	   /* in a row */
+	struct list commits;
+	unsigned n_commits, n_writing;
+	int64_t syncs;
+	struct list splices;
+	struct log_limit refusals;
+};
+
+/* Logs a change of the state. */
+void bridge_move(struct bridge *b, enum bridge_state to, const char *reason);
+void bridge_log_refusal(struct bridge *b, const char *why);
+
+/* The timer's callback: orders confluent to join unless it follows, and sets the timer again. */
+void invite_on_timer(void *arg);
+
+/* Takes a connection that confluent has made, and the agent's connection with which it came. */
+void greeting_begin(struct bridge *b, int fd, struct stream *agent);
+void greetings_free(struct bridge *b);
+/* 0: the other side of the stream has the certificate of this server's confluent. */
+int greeting_check_peer(const struct bridge *b, struct stream *stream, struct err *err) MUST_CHECK;
+
+/* Takes a connection on which confluent has asked to follow, and sends the database. */
+void follower_begin(struct bridge *b, struct stream *stream);
+void follower_end(struct bridge *b, const char *why);
+/* Sends what is to be sent. */
+void follower_work(struct follower *f);
+/* exception: NULL, or its type in Python. */
+void follower_answer(struct follower *f, const char *xid, const char *exception, const char *text);
+/* True: confluent has not acknowledged a message for too long. */
+bool follower_hangs(const struct follower *f);
+
+void commit_begin(struct bridge *b, const json *call);
+void commits_work(struct bridge *b);
+void commits_synced(struct bridge *b, int64_t id, int64_t revision);
+/* The control link is a new one. */
+void commits_relinked(struct bridge *b);
+/* Confluent's connection has ended: its writes are completed, but not answered. */
+void commits_orphan(struct bridge *b);
+void commits_free(struct bridge *b);
+
+/* Joins two streams; unread bytes are passed on, too. */
+void splice_streams(struct bridge *b, struct stream *one, struct stream *other);
+/* Joins a stream with a new connection to confluent's own port. member: under TLS as its leader, and without its greeting. */
+void splice_to_confluent(struct bridge *b, struct stream *stream, bool member);
+void splices_free(struct bridge *b);
+
+#endif

@@ -1,0 +1,210 @@
+/*
+ * A write of confluent, from its call to the answer. Confluent does not apply its own write, so the order is: the requests at
+ * the agent's socket, which answers when etcd has them; `sync`, which names a revision that includes them, after the barrier
+ * if one is needed; confluent has that revision; the answer.
+ *
+ * While the lease is valid, a request that the agent did not answer or could not carry out is repeated, so a restart of the
+ * agent loses no write.
+ */
+#include "config.h"
+#include "bridge/bridge_private.h"
+
+#include "base/mem.h"
+#include "base/text.h"
+#include "bridge/dialog.h"
+#include "bridge/message.h"
+#include "bridge/translate.h"
+#include "conf/conf.h"
+#include "io/loop.h"
+
+#define COMMITS_MAX 4096
+#define WRITING_MAX 32 /* connections to the agent */
+#define RETRY	    (100 * USEC_PER_MSEC)
+#define TIMEOUT	    (30 * USEC_PER_SEC) /* of a request, and of its repetitions */
+
+struct commit {
+	struct list link;
+	struct bridge *b;
+	char *xid; /* NULL: nobody waits for the answer */
+	enum { QUEUED, WRITING, WRITTEN, SYNCING, APPLYING } stage;
+	struct translation translation;
+	const json *request; /* the current one */
+	bool repeated;
+	usec_t deadline;
+	struct dialog *dialog;
+	struct loop_timer *retry;
+	int64_t sync, revision;
+};
+
+static void commit_stop_writing(struct commit *c)
+{
+	c->b->n_writing -= c->stage == WRITING;
+	c->stage = WRITTEN;
+	dialog_free(TAKE(c->dialog));
+	loop_timer_free(TAKE(c->retry));
+}
+
+static void commit_end(struct commit *c, const char *exception, const char *text)
+{
+	if (c->xid)
+		follower_answer(c->b->follower, c->xid, exception, text);
+	commit_stop_writing(c);
+	c->b->n_commits--;
+	list_del(&c->link);
+	json_wipe(c->translation.requests);
+	free(c->xid);
+	free(c);
+}
+
+static void commit_on_answer(const struct dialog_answer *answer, void *arg);
+
+static void commit_send(void *arg)
+{
+	struct commit *c = arg;
+
+	dialog_ask(c->dialog, json_clone(c->request), TIMEOUT, commit_on_answer);
+}
+
+static void commit_go_on(struct commit *c, const json *request)
+{
+	c->request = request;
+	c->repeated = false;
+	c->deadline = loop_now(c->b->loop) + TIMEOUT;
+	if (request)
+		commit_send(c);
+	else
+		commit_stop_writing(c);
+}
+
+/* Setting can be repeated; deleting and renaming then find nothing, and a user that is created again exists. */
+static bool commit_was_done_before(const struct commit *c, int code)
+{
+	const char *operation = message_text(c->request, "operation");
+
+	if (!c->repeated)
+		return false;
+	if (text_eq(operation, "create"))
+		return code == 400 && text_starts(message_text(c->request, "path"), "/user");
+	return code == 404 &&
+	       (text_eq(operation, "delete") || json_at(c->request, "parameters/rename"));
+}
+
+static void commit_on_answer(const struct dialog_answer *answer, void *arg)
+{
+	struct commit *c = arg;
+	const json *claim = json_first(json_at(json_first(answer->frames), "collective/claims"));
+	const char *result = message_text(claim, "result");
+	const char *why = text_eq(result, "failed") ? message_text(claim, "why") : NULL;
+	bool failed = answer->rc < 0 || answer->code >= 500 || why;
+
+	loop_defer_schedule(c->b->work);
+	if (text_eq(result, "no-candidate"))
+		log_warning("bridge",
+			"%s was discovered here, but this member is none of its candidates; "
+			"run collective claim on one that is",
+			message_text(c->request, "collective/noderange"));
+	if (failed && loop_now(c->b->loop) < usec_min(c->deadline, c->b->allow.until)) {
+		c->repeated = true;
+		loop_timer_after(c->retry, RETRY);
+	} else if (failed) {
+		commit_end(c, "Exception", why ? why : answer->error);
+	} else if (answer->code && !commit_was_done_before(c, answer->code)) {
+		commit_end(c, "ValueError", answer->error);
+	} else {
+		commit_go_on(c, json_next(c->request));
+	}
+}
+
+static void commit_work(struct commit *c)
+{
+	struct bridge *b = c->b;
+
+	if (c->stage == QUEUED && b->n_writing < WRITING_MAX) {
+		c->stage = WRITING;
+		b->n_writing++;
+		c->dialog = dialog_new(b->loop, b->conf->paths.socket, c);
+		c->retry = loop_timer_new(b->loop, "write", commit_send, c);
+		commit_go_on(c, json_first(c->translation.requests));
+	}
+	if (c->stage == WRITTEN && b->agent && c->xid) {
+		json *sync = message_new("sync");
+
+		c->stage = SYNCING;
+		c->sync = ++b->syncs;
+		json_set_i64(sync, "id", c->sync);
+		json_set_bool(sync, "everywhere", c->translation.everywhere);
+		message_send(b->agent, sync, -1);
+	}
+	if (c->stage >= WRITTEN &&
+		(!c->xid || (c->stage == APPLYING && mirror_applied(b->mirror) >= c->revision)))
+		commit_end(c, NULL, NULL);
+}
+
+void commits_work(struct bridge *b)
+{
+	struct commit *c, *next;
+
+	list_foreach_safe (c, next, &b->commits, link)
+		commit_work(c);
+}
+
+void commit_begin(struct bridge *b, const json *call)
+{
+	const char *xid = message_text(call, "xid");
+	struct translation translation;
+	struct err err = {""};
+	struct commit *c;
+
+	if (!xid)
+		return;
+	if (b->n_commits == COMMITS_MAX) {
+		follower_answer(b->follower, xid, "Exception", "too many writes are under way");
+		return;
+	}
+	if (translate(call, b->member, b->mirror, &translation, &err) < 0) {
+		follower_answer(b->follower, xid, "ValueError", err.text);
+		return;
+	}
+	c = xcalloc(1, sizeof(*c));
+	c->b = b;
+	c->xid = xstrdup(xid);
+	c->translation = translation;
+	list_add_tail(&b->commits, &c->link);
+	b->n_commits++;
+}
+
+void commits_synced(struct bridge *b, int64_t id, int64_t revision)
+{
+	struct commit *c;
+
+	list_foreach (c, &b->commits, link) {
+		if (c->stage == SYNCING && c->sync == id) {
+			c->stage = APPLYING;
+			c->revision = revision;
+		}
+	}
+}
+
+void commits_relinked(struct bridge *b)
+{
+	struct commit *c;
+
+	list_foreach (c, &b->commits, link)
+		c->stage = MIN(c->stage, WRITTEN);
+}
+
+void commits_orphan(struct bridge *b)
+{
+	struct commit *c;
+
+	list_foreach (c, &b->commits, link)
+		free(TAKE(c->xid));
+}
+
+void commits_free(struct bridge *b)
+{
+	struct commit *c;
+
+	while ((c = list_first(&b->commits, struct commit, link)))
+		commit_end(c, NULL, NULL);
+}

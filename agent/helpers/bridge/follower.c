@@ -1,0 +1,343 @@
+/*
+ * The connection on which confluent follows: the load, then calls and answers.
+ *
+ * Only one message is under way at a time, because each has to begin a TLS record: 3.15 waits for its socket although OpenSSL
+ * has more bytes, and both versions read a length with a single call. A keepalive of confluent looks like a receipt, so a
+ * receipt only sets the pace; what proves a call is its probe (bridge/mirror.h).
+ */
+#include "config.h"
+#include "bridge/bridge_private.h"
+
+#include <errno.h>
+
+#include "base/mem.h"
+#include "base/text.h"
+#include "bridge/dialog.h"
+#include "bridge/message.h"
+#include "bridge/pack.h"
+#include "conf/conf.h"
+#include "io/loop.h"
+#include "io/stream.h"
+
+#define KEEPALIVE    (5 * USEC_PER_SEC)
+#define HANGS	     (15 * USEC_PER_SEC)
+#define ASK_TIMEOUT  (60 * USEC_PER_SEC)
+#define ASK_AGAIN    (100 * USEC_PER_MSEC)
+#define PROBES	     3
+#define DATABASE_MAX ((size_t)2 << 30)
+/* Then the next load has no nodes, which follow by calls. */
+#define FAILED_LOADS_MAX 2
+
+struct follower {
+	struct bridge *b;
+	struct stream *stream;
+	usec_t sent_at; /* of the last message */
+	bool unacknowledged;
+	struct loop_timer *keepalive;
+	json *answers; /* that wait to be sent, by xid */
+	bool loaded;
+	enum { CALL_NONE, CALL_SENT, CALL_PROBED } call;
+	unsigned probes;
+	/* Requests at confluent's socket. `again` repeats one that has failed. */
+	struct dialog *dialog;
+	struct loop_timer *again;
+	json *attributes;
+	struct dialog *console; /* opens one; NULL: none does */
+};
+
+/* ---- requests at confluent's socket ---- */
+
+static void follower_ask(void *arg);
+
+static void follower_on_attributes(const struct dialog_answer *answer, void *arg)
+{
+	struct follower *f = arg;
+	const json *frame;
+
+	if (answer->rc < 0 || answer->code) {
+		sm_trouble(&f->b->sm, "it does not list its attributes: %s", answer->error);
+		loop_defer_schedule(f->b->work);
+		loop_timer_after(f->again, ASK_AGAIN);
+		return;
+	}
+	f->attributes = json_new_object();
+	json_foreach(frame, answer->frames)
+	{
+		if (json_is_object(frame) && json_first(frame))
+			json_set_null(f->attributes, json_name(json_first(frame)));
+	}
+	follower_ask(f);
+}
+
+static void follower_on_version(const struct dialog_answer *answer, void *arg)
+{
+	struct follower *f = arg;
+	const char *version = message_text(json_first(answer->frames), "version/value");
+	CLEANUP(freep) char *reason = xasprintf("confluent %.40s", version ? version : "");
+
+	if (answer->rc < 0) {
+		loop_timer_after(f->again, ASK_AGAIN);
+		return;
+	}
+	mirror_adapt(f->b->mirror, TAKE(f->attributes), !version || !text_starts(version, "3."));
+	bridge_move(f->b, BRIDGE_FOLLOWING, reason);
+}
+
+static void follower_on_probe(const struct dialog_answer *answer, void *arg)
+{
+	struct follower *f = arg;
+	struct mirror *mirror = f->b->mirror;
+	bool applied = answer->rc == 0 && (answer->code == 0 || answer->code == 404) &&
+		       mirror_probe_passes(mirror, answer->code == 0, answer->frames);
+
+	/* the receipt may have been a keepalive, and the call still to come */
+	if (!applied && (answer->rc < 0 || ++f->probes < PROBES)) {
+		loop_timer_after(f->again, ASK_AGAIN);
+		return;
+	}
+	if (!applied)
+		log_debug("bridge", "a call has had no effect on %s %s", mirror_probe(mirror),
+			answer->error);
+	mirror_done(mirror, applied);
+	f->call = CALL_NONE;
+	loop_defer_schedule(f->b->work);
+}
+
+static void follower_ask(void *arg)
+{
+	struct follower *f = arg;
+	const char *path = f->call	   ? mirror_probe(f->b->mirror)
+			   : f->attributes ? "/version"
+					   : "/nodegroups/everything/attributes/all";
+
+	dialog_ask(f->dialog, dialog_request("retrieve", NULL, "%s", path), ASK_TIMEOUT,
+		f->call		? follower_on_probe
+		: f->attributes ? follower_on_version
+				: follower_on_attributes);
+}
+
+static void follower_on_console_left(const struct dialog_answer *answer UNUSED, void *arg)
+{
+	struct follower *f = arg;
+
+	dialog_free(TAKE(f->console));
+	loop_defer_schedule(f->b->work);
+}
+
+static void follower_on_console(const struct dialog_answer *answer, void *arg)
+{
+	struct follower *f = arg;
+
+	if (answer->rc < 0 || answer->code)
+		follower_on_console_left(answer, f);
+	else
+		dialog_ask(f->console, dialog_request("stop", NULL, "/"), HANGS,
+			follower_on_console_left);
+}
+
+/* One after the other, so that requests for power have their turn. */
+static void follower_open_console(struct follower *f)
+{
+	CLEANUP(freep) char *node = f->console ? NULL : mirror_take_console(f->b->mirror);
+	json *parameters;
+
+	if (!node)
+		return;
+	parameters = json_new_object();
+	json_set_str(parameters, "skipreplay", "True");
+	f->console = dialog_new(f->b->loop, f->b->conf->hardware.socket, f);
+	dialog_ask(f->console,
+		dialog_request("start", parameters, "/nodes/%s/console/session", node), ASK_TIMEOUT,
+		follower_on_console);
+}
+
+/* ---- messages ---- */
+
+static json *follower_next(struct follower *f, usec_t now)
+{
+	const json *answer = json_first(f->answers);
+	json *message = NULL;
+
+	if (answer) {
+		message = json_clone(answer);
+		json_remove(f->answers, json_name(answer));
+	} else if (f->b->sm.state == BRIDGE_FOLLOWING && !f->call &&
+		   (message = mirror_next(f->b->mirror, now))) {
+		f->call = CALL_SENT;
+		f->probes = 0;
+	} else if (now >= f->sent_at + KEEPALIVE || !f->loaded) {
+		/* Always true: without it root would lose power and sensors on a member that is cut off. */
+		message = json_new_object();
+		json_set_bool(message, "quorum", true);
+	}
+	return message;
+}
+
+void follower_work(struct follower *f)
+{
+	usec_t now = loop_now(f->b->loop);
+	CLEANUP(json_wipep) json *message = NULL;
+	struct buf b = BUF_INIT(DATABASE_MAX);
+	int rc;
+
+	if (f->b->sm.state == BRIDGE_FOLLOWING)
+		follower_open_console(f);
+	if (f->unacknowledged || stream_queued(f->stream) > 0 || !(message = follower_next(f, now)))
+		return;
+	rc = pack_put(&b, message);
+	if (rc == 0)
+		rc = stream_send(f->stream, b.data, b.len);
+	buf_wipe(&b);
+	f->unacknowledged = true;
+	f->sent_at = now;
+	loop_timer_after(f->keepalive, KEEPALIVE);
+	if (rc < 0)
+		follower_end(f->b, "a message can't be sent");
+}
+
+void follower_answer(struct follower *f, const char *xid, const char *exception, const char *text)
+{
+	json *answer = json_set(f->answers, xid, json_new_object());
+	json *failure;
+
+	json_set_str(answer, "xid", xid);
+	json_set_null(answer, "ret");
+	failure = json_set(answer, "exc", exception ? json_new_array() : json_new_null());
+	if (exception) {
+		json_add_str(failure, exception);
+		json_add_str(failure, text);
+	}
+	loop_defer_schedule(f->b->work);
+}
+
+bool follower_hangs(const struct follower *f)
+{
+	return f->loaded && f->unacknowledged && loop_now(f->b->loop) >= f->sent_at + HANGS;
+}
+
+static void follower_on_receipt(struct follower *f)
+{
+	f->unacknowledged = false;
+	if (!f->loaded) {
+		f->loaded = true;
+		f->b->failed_loads = 0;
+		follower_ask(f);
+	} else if (f->call == CALL_SENT && mirror_probe(f->b->mirror)) {
+		f->call = CALL_PROBED;
+		follower_ask(f);
+	} else if (f->call == CALL_SENT) {
+		f->call = CALL_NONE;
+		mirror_done(f->b->mirror, true);
+	}
+}
+
+static void follower_on_readable(struct buf *received, void *arg)
+{
+	struct follower *f = arg;
+	struct err err = {""};
+	int rc;
+
+	loop_defer_schedule(f->b->work);
+	do {
+		CLEANUP(json_wipep) json *message = NULL;
+
+		rc = pack_take(received, &message, &err);
+		if (rc > 0 && message)
+			commit_begin(f->b, message);
+		else if (rc > 0 && f->unacknowledged)
+			follower_on_receipt(f);
+	} while (rc > 0);
+	if (rc < 0)
+		follower_end(f->b, err.text);
+}
+
+static void follower_on_drained(void *arg)
+{
+	const struct follower *f = arg;
+
+	loop_defer_schedule(f->b->work);
+}
+
+static void follower_on_keepalive(void *arg)
+{
+	struct follower *f = arg;
+
+	loop_timer_after(f->keepalive, KEEPALIVE);
+	loop_defer_schedule(f->b->work);
+}
+
+static void follower_on_closed(int rc UNUSED, const char *why UNUSED, void *arg)
+{
+	const struct follower *f = arg;
+
+	f->b->failed_loads += !f->loaded;
+	follower_end(f->b, f->loaded ? "it has closed its connection"
+				     : "it has closed its connection during the load");
+}
+
+/* ---- life ---- */
+
+static int follower_send_database(struct follower *f)
+{
+	const struct bridge *b = f->b;
+	CLEANUP(secret_freep) char *key = xasprintf("*unencrypted:%s", b->master_key);
+	json *keys = json_new_object(), *globals = json_new_object(), *size = json_new_object();
+	struct buf database = BUF_INIT(DATABASE_MAX);
+	int rc = mirror_load(b->mirror, b->failed_loads >= FAILED_LOADS_MAX, &database);
+
+	json_set_str(keys, "cryptkey", key);
+	if (b->uuid)
+		json_set_str(globals, "confluent_uuid", b->uuid);
+	json_set_number(size, "txcount", 0);
+	json_set_number(size, "dbsize", (int64_t)database.len);
+	message_send(f->stream, keys, -1);
+	message_send(f->stream, mirror_members(b->mirror), -1);
+	message_send(f->stream, globals, -1);
+	message_send(f->stream, size, -1);
+	if (rc == 0)
+		rc = stream_send(f->stream, database.data, database.len);
+	buf_wipe(&database);
+	return rc;
+}
+
+void follower_begin(struct bridge *b, struct stream *stream)
+{
+	static const struct stream_limits limits = {
+		.receive = PACK_HEADER + PACK_MAX, .send = DATABASE_MAX};
+	static const struct stream_ops ops = {.readable = follower_on_readable,
+		.drained = follower_on_drained,
+		.closed = follower_on_closed};
+	struct follower *f = b->follower = xcalloc(1, sizeof(*f));
+
+	f->b = b;
+	f->stream = stream;
+	f->answers = json_new_object();
+	f->dialog = dialog_new(b->loop, b->conf->hardware.socket, f);
+	f->again = loop_timer_new(b->loop, "probe", follower_ask, f);
+	f->keepalive = loop_timer_new(b->loop, "keepalive", follower_on_keepalive, f);
+	stream_set_user(stream, &limits, &ops, f);
+	bridge_move(b, BRIDGE_LOADING,
+		b->failed_loads >= FAILED_LOADS_MAX ? "without nodes, since loads have failed"
+						    : "it has connected");
+	if (follower_send_database(f) < 0)
+		follower_end(b, "the database is too large");
+}
+
+void follower_end(struct bridge *b, const char *why)
+{
+	struct follower *f = TAKE(b->follower);
+
+	if (!f)
+		return;
+	bridge_move(b, BRIDGE_WAITING, why);
+	commits_orphan(b);
+	loop_timer_after(b->invite_timer, b->failed_loads ? USEC_PER_SEC : 0);
+	stream_free(f->stream);
+	dialog_free(f->dialog);
+	dialog_free(f->console);
+	loop_timer_free(f->again);
+	loop_timer_free(f->keepalive);
+	json_free(f->answers);
+	json_free(f->attributes);
+	free(f);
+}

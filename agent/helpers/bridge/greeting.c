@@ -1,0 +1,252 @@
+/*
+ * A connection that confluent has made to its leader or to another member, until its first frame has said what it is for.
+ * Any local user can connect to these addresses, so nothing is sent before the certificate was checked.
+ */
+#include "config.h"
+#include "bridge/bridge_private.h"
+
+#include <errno.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "base/b64.h"
+#include "base/file.h"
+#include "base/mem.h"
+#include "base/text.h"
+#include "bridge/message.h"
+#include "conf/conf.h"
+#include "io/loop.h"
+#include "io/net.h"
+#include "io/stream.h"
+#include "io/tls.h"
+#include "trust/cert.h"
+#include "trust/kdf.h"
+#include "wire/envelope.h"
+
+#define GREETINGS_MAX 128
+#define TIMEOUT	      (15 * USEC_PER_SEC)
+#define SMALL	      ((size_t)64 << 10) /* a certificate, or the first frame */
+
+struct greeting {
+	struct list link;
+	struct bridge *b;
+	struct stream *stream, *agent;
+	struct loop_timer *timer;
+	char *address; /* that confluent has connected to */
+};
+
+static void greeting_free(struct greeting *g)
+{
+	list_del(&g->link);
+	stream_free(g->stream);
+	stream_free(g->agent);
+	loop_timer_free(g->timer);
+	free(g->address);
+	free(g);
+}
+
+void greetings_free(struct bridge *b)
+{
+	struct greeting *g;
+
+	while ((g = list_first(&b->greetings, struct greeting, link)))
+		greeting_free(g);
+}
+
+static int greeting_add_peer(struct stream *stream, struct buf *der, struct err *err)
+{
+	CLEANUP(freep) char *pem = NULL;
+	int rc = tls_peer_certificate(stream_tls(stream), &pem, err);
+
+	return rc < 0 ? rc : cert_der(pem, der, err);
+}
+
+/* The file is read each time: `collective gencert` of confluent replaces it. */
+int greeting_check_peer(const struct bridge *b, struct stream *stream, struct err *err)
+{
+	CLEANUP(freep) char *path = file_join(b->conf->hardware.folder, "srvcert.pem");
+	CLEANUP(buf_done) struct buf pem = BUF_INIT(SMALL);
+	CLEANUP(buf_done) struct buf known = BUF_INIT(SMALL);
+	CLEANUP(buf_done) struct buf shown = BUF_INIT(SMALL);
+	int rc = file_read(path, &pem, err);
+
+	if (rc == 0)
+		rc = cert_der(buf_cstr(&pem), &known, err);
+	if (rc == 0)
+		rc = greeting_add_peer(stream, &shown, err);
+	if (rc == 0 && (known.len != shown.len || memcmp(known.data, shown.data, known.len) != 0))
+		rc = err_set(err, -EACCES, "its certificate is not the one in %s", path);
+	return rc;
+}
+
+/* ---- the first frame ---- */
+
+/* Proves the token of the order to join. Confluent's own proof adds nothing to its certificate. */
+static json *greeting_approve(const struct greeting *g)
+{
+	CLEANUP(buf_done) struct buf both = BUF_INIT(2 * SMALL);
+	CLEANUP(freep) char *approval = NULL;
+	unsigned char mac[KDF_HMAC_LEN];
+	json *answer;
+
+	if (greeting_add_peer(g->stream, &both, NULL) < 0 ||
+		cert_der(g->b->identity, &both, NULL) < 0 ||
+		kdf_hmac(g->b->token, sizeof(g->b->token), both.data, both.len, mac, NULL) < 0)
+		return NULL;
+	approval = b64_encode(mac, sizeof(mac));
+	answer = json_new_object();
+	json_set_str(answer, "approval", approval);
+	json_set_str(answer, "fingerprint", g->b->fingerprint);
+	json_set_str(answer, "leader", MIRROR_LEADER_ADDRESS);
+	return envelope_new_collective(answer);
+}
+
+/* For `collective show` of confluent. */
+static json *greeting_describe(const struct bridge *b)
+{
+	json *answer = json_new_object();
+
+	json_set_str(answer, "leader", MIRROR_LEADER);
+	json_add_str(json_set(answer, "active", json_new_array()), b->member);
+	json_set(answer, "offline", json_new_array());
+	json_add_str(json_set(answer, "nonvoting", json_new_array()), b->member);
+	return answer;
+}
+
+static void greeting_answer(struct greeting *g, const char *operation)
+{
+	json *answer = NULL;
+
+	if (text_eq(operation, "getinfo"))
+		answer = greeting_describe(g->b);
+	else if (text_eq(operation, "enroll") && !g->b->follower)
+		answer = greeting_approve(g);
+	if (!answer) {
+		answer = json_new_object();
+		json_set_str(answer, "error", "the agent of the collective does not take that now");
+		json_set_bool(answer, "backoff", true);
+	}
+	message_send(g->stream, answer, -1);
+	stream_finish(g->stream, TIMEOUT);
+}
+
+/* The first frame stays unread, and goes to the other member with all that follows. */
+static void greeting_pass_on(struct greeting *g)
+{
+	const char *member = mirror_member_at(g->b->mirror, g->address);
+
+	if (member && g->agent) {
+		json *message = message_new("member");
+
+		json_set_str(message, "name", member);
+		message_send(g->agent, message, -1);
+		splice_streams(g->b, TAKE(g->stream), TAKE(g->agent));
+	}
+	greeting_free(g);
+}
+
+static void greeting_on_readable(struct buf *received, void *arg)
+{
+	struct greeting *g = arg;
+	CLEANUP(json_freep) json *first = NULL;
+	const char *operation;
+	struct frame frame;
+	int rc = frame_get(received, SMALL - FRAME_HEADER, &frame, NULL);
+
+	if (rc == 0)
+		return;
+	if (rc < 0 || json_parse(frame.body, frame.len, &first, NULL) < 0) {
+		greeting_free(g);
+		return;
+	}
+	if (json_get(first, "dispatch") || json_get(first, "proxyconsole")) {
+		greeting_pass_on(g);
+		return;
+	}
+	frame_drop(received, &frame);
+	operation = message_text(first, "collective/operation");
+	/* a join and confluent's own attempt may cross; the second connection would only make it load again */
+	if (text_eq(operation, "connect") && !g->b->follower && mirror_revision(g->b->mirror) > 0) {
+		follower_begin(g->b, TAKE(g->stream));
+		greeting_free(g);
+		return;
+	}
+	greeting_answer(g, operation);
+}
+
+static void greeting_on_ready(void *arg)
+{
+	struct greeting *g = arg;
+	CLEANUP(buf_done) struct buf banner = BUF_INIT(SMALL);
+	struct err err = {""};
+
+	if (greeting_check_peer(g->b, g->stream, &err) < 0 ||
+		frame_put(&banner, FRAME_TEXT, ENVELOPE_BANNER, strlen(ENVELOPE_BANNER)) < 0 ||
+		stream_send(g->stream, banner.data, banner.len) < 0) {
+		bridge_log_refusal(g->b, err.text);
+		greeting_free(g);
+		return;
+	}
+	message_send(g->stream, envelope_new_authpassed(false), -1);
+}
+
+static void greeting_on_timeout(void *arg)
+{
+	greeting_free(arg);
+}
+
+static void greeting_on_closed(int rc, const char *why, void *arg)
+{
+	struct greeting *g = arg;
+
+	if (rc < 0)
+		log_debug("bridge", "a connection has failed: %s", why);
+	greeting_free(g);
+}
+
+static void greeting_on_agent_readable(struct buf *received, void *arg UNUSED)
+{
+	buf_reset(received);
+}
+
+static void greeting_on_agent_closed(int rc UNUSED, const char *why UNUSED, void *arg)
+{
+	struct greeting *g = arg;
+
+	stream_free(TAKE(g->agent));
+}
+
+void greeting_begin(struct bridge *b, int fd, struct stream *agent)
+{
+	static const struct stream_limits limits = {.receive = SMALL, .send = SMALL};
+	static const struct stream_ops ops = {.ready = greeting_on_ready,
+		.readable = greeting_on_readable,
+		.closed = greeting_on_closed};
+	static const struct stream_ops agent_ops = {
+		.readable = greeting_on_agent_readable, .closed = greeting_on_agent_closed};
+	struct greeting *g;
+	struct err err = {""};
+	struct tls *tls;
+	unsigned n = 0;
+	int rc;
+
+	list_foreach (g, &b->greetings, link)
+		n++;
+	if (n >= GREETINGS_MAX)
+		greeting_free(list_first(&b->greetings, struct greeting, link));
+	g = xcalloc(1, sizeof(*g));
+	g->b = b;
+	g->agent = agent;
+	g->address = net_own_address(fd);
+	g->timer = loop_timer_new(b->loop, "greeting", greeting_on_timeout, g);
+	list_add_tail(&b->greetings, &g->link);
+	loop_timer_after(g->timer, TIMEOUT);
+	stream_set_user(agent, &limits, &agent_ops, g);
+	rc = tls_new_confluent(&tls, true, b->identity, &err);
+	if (rc < 0)
+		close(fd);
+	if (rc < 0 || stream_new(&g->stream, b->loop, fd, tls, &limits, &ops, g, &err) < 0) {
+		bridge_log_refusal(b, err.text);
+		greeting_free(g);
+	}
+}

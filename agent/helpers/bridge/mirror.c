@@ -1,0 +1,326 @@
+#include "config.h"
+#include "bridge/mirror.h"
+
+#include <errno.h>
+#include <string.h>
+
+#include "base/mem.h"
+#include "base/text.h"
+#include "bridge/message.h"
+#include "bridge/mirror_private.h"
+#include "model/db.h"
+
+const char *const mirror_areas[MIRROR_AREAS] = {
+	"members", "nodegroups", "nodes", "usergroups", "users"};
+
+json *entry_parse(const char *text)
+{
+	json *entry;
+
+	return text && json_parse(text, strlen(text), &entry, NULL) == 0 ? entry : NULL;
+}
+
+char *entry_print(const json *entry)
+{
+	struct buf b = BUF_INIT(2 * MESSAGE_MAX);
+	char *text = entry && json_print(entry, &b) == 0 ? xstrdup(b.data) : NULL;
+
+	buf_wipe(&b);
+	return text;
+}
+
+/* ---- entries ---- */
+
+struct entry *mirror_find(const struct mirror *m, enum mirror_area area, const char *name)
+{
+	struct table_link *link =
+		table_first(&m->tables[area], hash_bytes(&m->key, name, strlen(name)));
+
+	while (link && !text_eq(table_entry(link, struct entry, link)->name, name))
+		link = table_next(link);
+	return link ? table_entry(link, struct entry, link) : NULL;
+}
+
+struct entry *mirror_each(const struct mirror *m, enum mirror_area area, const struct entry *last)
+{
+	struct table_link *link = table_each(&m->tables[area], last ? &last->link : NULL);
+
+	return link ? table_entry(link, struct entry, link) : NULL;
+}
+
+static struct entry *mirror_entry(struct mirror *m, enum mirror_area area, const char *name)
+{
+	struct entry *e = mirror_find(m, area, name);
+	size_t len = strlen(name);
+
+	if (e)
+		return e;
+	e = xcalloc(1, sizeof(*e) + len + 1);
+	memcpy(e->name, name, len);
+	e->area = area;
+	e->number = (unsigned)m->tables[area].count;
+	table_add(&m->tables[area], &e->link, hash_bytes(&m->key, name, len));
+	return e;
+}
+
+static void entry_free(struct entry *e)
+{
+	secret_free(e->wanted);
+	secret_free(e->given);
+	free(e);
+}
+
+static enum mirror_queue entry_queue(const struct entry *e)
+{
+	if (e->area == MIRROR_NODES)
+		return QUEUE_NODES;
+	return e->area == MIRROR_MEMBERS ||
+			       (e->area == MIRROR_GROUPS && (!e->given || text_eq(e->wanted, "{}")))
+		       ? QUEUE_BEFORE_NODES
+		       : QUEUE_AFTER_NODES;
+}
+
+void mirror_touch(struct mirror *m, struct entry *e)
+{
+	if (!list_linked(&e->queued))
+		e->since = m->revision;
+	else if (e->area != MIRROR_GROUPS)
+		return;
+	list_del(&e->queued);
+	list_add_tail(&m->queues[entry_queue(e)], &e->queued);
+}
+
+void mirror_settle(struct mirror *m, struct entry *e)
+{
+	list_del(&e->queued);
+	/* a member keeps its number, so that no other one gets its address */
+	if (e->wanted || e->given || e->referred || e->area == MIRROR_MEMBERS)
+		return;
+	m->refused -= e->failures >= FAILURES_MAX;
+	list_del(&e->step);
+	table_remove(&m->tables[e->area], &e->link);
+	entry_free(e);
+}
+
+static void mirror_touch_nodes(struct mirror *m, bool only_own)
+{
+	struct entry *e;
+
+	mirror_foreach(e, m, MIRROR_NODES)
+	{
+		if (e->own || !only_own)
+			mirror_touch(m, e);
+	}
+}
+
+/* ---- what the agent says ---- */
+
+static bool is_reference(const char *attribute)
+{
+	const char *last = strrchr(attribute, '.');
+
+	return text_eq(attribute, "enclosure.manager") ||
+	       (text_starts(attribute, "power.") && text_eq(last, ".pdu")) ||
+	       (text_starts(attribute, "net.") && text_eq(last, ".switch"));
+}
+
+static void mirror_note_node(struct mirror *m, struct entry *e, const json *node, usec_t now)
+{
+	bool own = text_eq(message_text(node, DB_MANAGER "/value"), m->member);
+	const json *attribute;
+
+	if (own != e->own) {
+		list_del(&e->step);
+		e->gained = own && e->given && mirror_has_console(node);
+		e->console_at = e->gained ? now + MIRROR_HANDOVER : 0;
+		if (e->gained)
+			list_add_tail(&m->handovers, &e->step);
+	}
+	e->own = own;
+	json_foreach(attribute, own ? node : NULL)
+	{
+		const char *name = message_text(attribute, "value");
+		struct entry *other;
+
+		if (!name || !*name || !is_reference(json_name(attribute)))
+			continue;
+		other = mirror_entry(m, MIRROR_NODES, name);
+		if (!other->referred)
+			mirror_touch(m, other);
+		other->referred = true;
+	}
+}
+
+int mirror_put(
+	struct mirror *m, enum mirror_area area, const char *name, const char *entry, usec_t now)
+{
+	CLEANUP(json_wipep) json *tree = NULL;
+	struct entry *e = mirror_find(m, area, name);
+
+	m->complete = false;
+	if (!text_eq(e ? e->wanted : NULL, entry)) {
+		tree = entry_parse(entry);
+		if (entry && !json_is_object(tree))
+			return -EINVAL;
+		e = mirror_entry(m, area, name);
+		secret_free(e->wanted);
+		e->wanted = xstrdup_null(entry);
+		m->refused -= e->failures >= FAILURES_MAX;
+		e->failures = 0;
+		mirror_touch(m, e);
+		if (area == MIRROR_NODES)
+			mirror_note_node(m, e, tree, now);
+		if (area == MIRROR_MEMBERS)
+			mirror_touch(m, mirror_entry(m, MIRROR_NODES, name));
+	}
+	if (e)
+		e->listing = m->listings[area];
+	return 0;
+}
+
+void mirror_begin(struct mirror *m, enum mirror_area area)
+{
+	m->complete = false;
+	m->listings[area]++;
+}
+
+void mirror_end(struct mirror *m, enum mirror_area area)
+{
+	struct entry *e;
+
+	mirror_foreach(e, m, area)
+	{
+		if (e->listing != m->listings[area])
+			(void)!mirror_put(m, area, e->name, NULL, 0);
+	}
+}
+
+void mirror_complete(struct mirror *m, int64_t revision)
+{
+	m->complete = true;
+	m->revision = revision;
+}
+
+void mirror_allow(struct mirror *m, bool consoles, bool serving)
+{
+	if (serving != m->allow_serving || consoles != m->allow_consoles)
+		mirror_touch_nodes(m, serving == m->allow_serving);
+	m->allow_consoles = consoles;
+	m->allow_serving = serving;
+}
+
+void mirror_adapt(struct mirror *m, json *attributes, bool members_as_nodes)
+{
+	struct entry *member;
+
+	json_free(m->attributes);
+	m->attributes = attributes;
+	m->members_as_nodes = members_as_nodes;
+	mirror_foreach(member, m, MIRROR_MEMBERS) mirror_entry(m, MIRROR_NODES, member->name);
+	mirror_touch_nodes(m, false);
+}
+
+/* ---- questions ---- */
+
+int64_t mirror_revision(const struct mirror *m)
+{
+	return m->revision;
+}
+
+int64_t mirror_applied(const struct mirror *m)
+{
+	int64_t applied = m->revision;
+
+	for (int q = 0; q < QUEUES; q++) {
+		const struct entry *e;
+
+		list_foreach (e, &m->queues[q], queued) {
+			applied = MIN(applied, e->since);
+			/* only groups change their place in a queue */
+			if (q == QUEUE_NODES)
+				break;
+		}
+	}
+	return applied;
+}
+
+bool mirror_idle(const struct mirror *m)
+{
+	for (int q = 0; q < QUEUES; q++) {
+		if (!list_empty(&m->queues[q]))
+			return false;
+	}
+	return list_empty(&m->handovers);
+}
+
+usec_t mirror_wakeup(const struct mirror *m)
+{
+	const struct entry *e = list_first(&m->handovers, struct entry, step);
+
+	return e ? e->console_at : USEC_NEVER;
+}
+
+char *mirror_take_console(struct mirror *m)
+{
+	struct entry *e = list_first(&m->consoles, struct entry, step);
+
+	if (e)
+		list_del(&e->step);
+	return e ? xstrdup(e->name) : NULL;
+}
+
+const char *mirror_refused(const struct mirror *m, size_t *ret_count)
+{
+	*ret_count = m->refused;
+	for (int area = 0; area < MIRROR_AREAS && m->refused; area++) {
+		const struct entry *e;
+
+		mirror_foreach(e, m, area)
+		{
+			if (e->failures >= FAILURES_MAX)
+				return e->name;
+		}
+	}
+	return NULL;
+}
+
+bool mirror_is_placeholder(const struct mirror *m, const char *node)
+{
+	const struct entry *e = mirror_find(m, MIRROR_NODES, node);
+
+	return e && e->given && !e->wanted && mirror_find(m, MIRROR_MEMBERS, node);
+}
+
+/* ---- life ---- */
+
+struct mirror *mirror_new(const char *member, const char *fingerprint, const struct hash_key *key)
+{
+	struct mirror *m = xcalloc(1, sizeof(*m));
+
+	m->member = xstrdup(member);
+	m->fingerprint = xstrdup(fingerprint);
+	m->key = *key;
+	m->batch_max = MIRROR_CALL_MAX;
+	for (int q = 0; q < QUEUES; q++)
+		list_init(&m->queues[q]);
+	list_init(&m->handovers);
+	list_init(&m->consoles);
+	return m;
+}
+
+void mirror_free(struct mirror *m)
+{
+	struct table_link *link;
+
+	if (!m)
+		return;
+	mirror_forget_call(m);
+	for (int area = 0; area < MIRROR_AREAS; area++) {
+		while ((link = table_take(&m->tables[area])))
+			entry_free(table_entry(link, struct entry, link));
+	}
+	json_free(m->attributes);
+	free(m->member);
+	free(m->fingerprint);
+	free(m);
+}

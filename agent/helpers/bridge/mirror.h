@@ -1,0 +1,97 @@
+/*
+ * struct mirror: the view that confluent is to have, the one that it has been given, and the calls that make the first out of
+ * the second. It does no I/O and reads no clock.
+ *
+ * Confluent acknowledges a call that has failed like any other, and one bad attribute drops the call for all its nodes. So
+ * each call comes with a probe, a request for confluent's socket that shows whether it has taken effect. A call that has
+ * failed is halved until the node at fault is found; that one is deleted in confluent rather than left out of date.
+ */
+#ifndef BRIDGE_MIRROR_H
+#define BRIDGE_MIRROR_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "base/buf.h"
+#include "base/hash.h"
+#include "base/usec.h"
+#include "wire/json.h"
+
+/* The name and address under which confluent knows its leader, the only voter. */
+#define MIRROR_LEADER	      "localhost"
+#define MIRROR_LEADER_ADDRESS "127.13.0.1"
+/* The attribute that one node of each call gets, with the number of the call. */
+#define MIRROR_MARK "custom.collective.mark"
+/* The former manager of a node needs this long to close its console. */
+#define MIRROR_HANDOVER (500 * USEC_PER_MSEC)
+#define MIRROR_CALL_MAX 1000 /* nodes */
+
+enum mirror_area {
+	MIRROR_MEMBERS,
+	MIRROR_GROUPS,
+	MIRROR_NODES,
+	MIRROR_USERGROUPS,
+	MIRROR_USERS,
+	MIRROR_AREAS
+};
+/* The names in confluent's database; those of its paths, too. */
+extern const char *const mirror_areas[MIRROR_AREAS];
+
+struct mirror;
+
+/* member: the name of this one; fingerprint: of the leader's certificate; key: random. */
+struct mirror *mirror_new(const char *member, const char *fingerprint, const struct hash_key *key);
+/* NULL is fine. */
+void mirror_free(struct mirror *m);
+
+/* ---- what the agent says (bridge/message.h) ---- */
+
+void mirror_begin(struct mirror *m, enum mirror_area area);
+/* entry: the text of a JSON object, or NULL. -EINVAL: it is none. */
+int mirror_put(struct mirror *m, enum mirror_area area, const char *name, const char *entry,
+	usec_t now) MUST_CHECK;
+void mirror_end(struct mirror *m, enum mirror_area area);
+void mirror_complete(struct mirror *m, int64_t revision);
+/* Both are false at first. Without `consoles` this member's nodes have no console.method. Without `serving` confluent makes
+ * no offers, answers no searches, and fails requests of nodes with 500: a 401 would make a node discard its key. */
+void mirror_allow(struct mirror *m, bool consoles, bool serving);
+
+/* ---- a connection of confluent ---- */
+
+/* Appends the database for a load, without consoles and not serving; the rest follows by calls. empty: all of it does, which
+ * finds out what has made former loads fail. A call that was under way is forgotten. */
+int mirror_load(struct mirror *m, bool empty, struct buf *b) MUST_CHECK;
+/* The list of members that goes with the load. */
+json *mirror_members(const struct mirror *m);
+/* Takes `attributes`, an object with the names that this confluent knows. members_as_nodes: it evaluates candidates only if
+ * all of them are nodes. */
+void mirror_adapt(struct mirror *m, json *attributes, bool members_as_nodes);
+
+/* The next call, or NULL if there is none now; the caller wipes it. Call mirror_done() before the next one. */
+json *mirror_next(struct mirror *m, usec_t now);
+/* The path to retrieve after that call; NULL: it can't be checked. */
+const char *mirror_probe(const struct mirror *m);
+/* found: the answer to the probe was not 404. */
+bool mirror_probe_passes(const struct mirror *m, bool found, const json *frames);
+void mirror_done(struct mirror *m, bool applied);
+/* When mirror_next() has more without any other change; USEC_NEVER: never. */
+usec_t mirror_wakeup(const struct mirror *m);
+/* A node that has come from another manager: confluent opens its console only after a session. free() it. NULL: none. */
+char *mirror_take_console(struct mirror *m);
+
+/* ---- questions ---- */
+
+/* Of the last mirror_complete(); 0: there was none. */
+int64_t mirror_revision(const struct mirror *m);
+/* Confluent has all changes up to this revision. */
+int64_t mirror_applied(const struct mirror *m);
+/* Confluent has all that it is to have. */
+bool mirror_idle(const struct mirror *m);
+/* The name of something that confluent has refused, and how many there are; NULL: nothing. */
+const char *mirror_refused(const struct mirror *m, size_t *ret_count);
+/* The member that confluent means by this address; NULL: none. */
+const char *mirror_member_at(const struct mirror *m, const char *address);
+/* True: confluent has this node only because it is a member. */
+bool mirror_is_placeholder(const struct mirror *m, const char *node);
+
+#endif

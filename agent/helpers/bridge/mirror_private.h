@@ -1,0 +1,81 @@
+/*
+ * The inside of struct mirror: mirror.c keeps the entries, mirror_view.c says what confluent is to have of each, and
+ * mirror_calls.c makes the calls.
+ */
+#ifndef BRIDGE_MIRROR_PRIVATE_H
+#define BRIDGE_MIRROR_PRIVATE_H
+
+#include "base/list.h"
+#include "bridge/mirror.h"
+#include "model/db_table.h"
+
+/* A node can only join a group that exists, and a group can only go, or become dynamic, when its nodes have left. Users
+ * come last, so that no node waits for them after a load. */
+enum mirror_queue { QUEUE_BEFORE_NODES, QUEUE_NODES, QUEUE_AFTER_NODES, QUEUES };
+
+/* Entries are kept as texts, which take a fifth of the memory of trees. */
+struct entry {
+	struct table_link link;
+	enum mirror_area area;
+	char *wanted; /* from the agent; NULL: it does not exist */
+	char *given;  /* to confluent; NULL: it does not have it */
+	char *sent;   /* what `given` becomes if the call that is under way is applied */
+	unsigned listing;
+	struct list queued; /* wanted and given may differ */
+	int64_t since;	    /* they did not as of this revision */
+	unsigned failures;  /* of calls for this entry alone, since it last changed */
+	unsigned number;    /* of a member; it makes its address */
+	/* nodes */
+	bool own;
+	bool referred;	   /* by a node of this member */
+	bool gained;	   /* its console has to be opened */
+	struct list step;  /* in `handovers` or `consoles` */
+	usec_t console_at; /* end of its handover; 0: there is none */
+	char name[];
+};
+
+struct mirror {
+	char *member, *fingerprint;
+	struct hash_key key;
+	struct table tables[MIRROR_AREAS];
+	unsigned listings[MIRROR_AREAS];
+	struct list queues[QUEUES], handovers, consoles;
+	int64_t revision;
+	bool complete; /* nothing was put since mirror_complete() */
+	bool allow_consoles, allow_serving;
+	json *attributes; /* NULL: not known yet */
+	bool members_as_nodes;
+	size_t refused;
+	/* the call that is under way */
+	struct entry *batch[MIRROR_CALL_MAX];
+	size_t n_batch, batch_max;
+	uint64_t calls;
+	struct {
+		char *path;
+		char *attribute; /* NULL: the probe is about the entry itself */
+		char *value;	 /* NULL: any */
+		bool present;
+	} probe;
+};
+
+/* After so many failures an entry is left alone until it changes. */
+#define FAILURES_MAX 3
+
+struct entry *mirror_find(const struct mirror *m, enum mirror_area area, const char *name);
+#define mirror_foreach(e, m, area)                                                                 \
+	for ((e) = mirror_each(m, area, NULL); (e); (e) = mirror_each(m, area, e))
+struct entry *mirror_each(const struct mirror *m, enum mirror_area area, const struct entry *last);
+/* Queues the entry for a comparison. */
+void mirror_touch(struct mirror *m, struct entry *e);
+/* Takes it from its queue, and frees it if nobody has it any more. */
+void mirror_settle(struct mirror *m, struct entry *e);
+void mirror_forget_call(struct mirror *m);
+
+/* What confluent is to have now; NULL: nothing. The caller wipes it. */
+json *mirror_view(const struct mirror *m, const struct entry *e, bool loading);
+bool mirror_has_console(const json *node);
+/* Between an entry's text and its tree; NULL for NULL. */
+json *entry_parse(const char *text);
+char *entry_print(const json *entry);
+
+#endif

@@ -1,0 +1,187 @@
+#include "config.h"
+#include "bridge/pack.h"
+
+#include <endian.h>
+#include <errno.h>
+#include <msgpack.h>
+#include <stdint.h>
+#include <string.h>
+
+#include "base/b64.h"
+#include "base/mem.h"
+#include "base/text.h"
+
+#define BYTES_MAX 1024 /* of a salt or a hash */
+
+/* ---- to msgpack: each function returns 0 for success ---- */
+
+static int pack_on_write(void *arg, const char *data, size_t len)
+{
+	return buf_add(arg, data, len);
+}
+
+static int pack_text(msgpack_packer *p, const char *text)
+{
+	return msgpack_pack_str(p, strlen(text)) || msgpack_pack_str_body(p, text, strlen(text));
+}
+
+static int pack_bytes(msgpack_packer *p, const char *base64, size_t len)
+{
+	struct buf b = BUF_INIT(BYTES_MAX);
+	int rc = b64_decode(base64, len, &b) < 0 || msgpack_pack_bin(p, b.len) ||
+		 msgpack_pack_bin_body(p, buf_cstr(&b), b.len);
+
+	buf_wipe(&b);
+	return rc;
+}
+
+static int pack_value(msgpack_packer *p, const json *value)
+{
+	const char *text = json_text(value);
+	const char *hash =
+		text && text_eq(json_name(value), "cryptpass") ? strchr(text, '!') : NULL;
+	const json *child;
+	double number;
+	bool flag;
+
+	if (hash)
+		return msgpack_pack_array(p, 2) || pack_bytes(p, text, (size_t)(hash - text)) ||
+		       pack_bytes(p, hash + 1, strlen(hash + 1));
+	if (text)
+		return pack_text(p, text);
+	if (json_as_bool(value, &flag))
+		return flag ? msgpack_pack_true(p) : msgpack_pack_false(p);
+	if (json_as_number(value, &number))
+		return number >= -JSON_EXACT_MAX && number <= JSON_EXACT_MAX &&
+				       !((double)(int64_t)number < number) &&
+				       !((double)(int64_t)number > number)
+			       ? msgpack_pack_int64(p, (int64_t)number)
+			       : msgpack_pack_double(p, number);
+	if (json_is_null(value))
+		return msgpack_pack_nil(p);
+	if (json_is_object(value) ? msgpack_pack_map(p, json_count(value))
+				  : msgpack_pack_array(p, json_count(value)))
+		return 1;
+	json_foreach(child, value)
+	{
+		if ((json_is_object(value) && pack_text(p, json_name(child))) ||
+			pack_value(p, child))
+			return 1;
+	}
+	return 0;
+}
+
+int pack_put(struct buf *b, const json *message)
+{
+	size_t start = b->len;
+	uint64_t len = 0;
+	msgpack_packer p;
+
+	msgpack_packer_init(&p, b, pack_on_write);
+	if (buf_add(b, &len, PACK_HEADER) < 0 || pack_value(&p, message)) {
+		buf_cut(b, start);
+		return -EMSGSIZE;
+	}
+	len = htobe64(b->len - start - PACK_HEADER);
+	memcpy(b->data + start, &len, PACK_HEADER);
+	return 0;
+}
+
+/* ---- to JSON: each function returns NULL for what JSON can't hold ---- */
+
+static char *unpack_text(const msgpack_object *o)
+{
+	const char *at;
+	size_t len;
+
+	if (o->type != MSGPACK_OBJECT_STR && o->type != MSGPACK_OBJECT_BIN)
+		return NULL;
+	at = o->type == MSGPACK_OBJECT_STR ? o->via.str.ptr : o->via.bin.ptr;
+	len = o->type == MSGPACK_OBJECT_STR ? o->via.str.size : o->via.bin.size;
+	for (size_t i = 0, n; i < len; i += n) {
+		n = at[i] ? text_char_len(at + i, len - i) : 0;
+		if (n == 0)
+			return NULL;
+	}
+	return xstrndup(len ? at : "", len);
+}
+
+static json *unpack_value(const msgpack_object *o);
+
+static json *unpack_array(const msgpack_object_array *array)
+{
+	CLEANUP(json_wipep) json *result = json_new_array();
+
+	for (uint32_t i = 0; i < array->size; i++) {
+		json *child = unpack_value(&array->ptr[i]);
+
+		if (!child)
+			return NULL;
+		json_add(result, child);
+	}
+	return TAKE(result);
+}
+
+static json *unpack_map(const msgpack_object_map *map, bool lenient)
+{
+	CLEANUP(json_wipep) json *result = json_new_object();
+
+	for (uint32_t i = 0; i < map->size; i++) {
+		CLEANUP(freep) char *name = unpack_text(&map->ptr[i].key);
+		json *child = name ? unpack_value(&map->ptr[i].val) : NULL;
+
+		if (!name || (!child && !lenient))
+			return NULL;
+		json_set(result, name, child ? child : json_new_null());
+	}
+	return TAKE(result);
+}
+
+/* The library limits the depth to 32. */
+static json *unpack_value(const msgpack_object *o)
+{
+	CLEANUP(secret_freep) char *text = unpack_text(o);
+
+	if (text)
+		return json_new_str(text);
+	if (o->type == MSGPACK_OBJECT_NIL)
+		return json_new_null();
+	if (o->type == MSGPACK_OBJECT_BOOLEAN)
+		return json_new_bool(o->via.boolean);
+	if (o->type == MSGPACK_OBJECT_POSITIVE_INTEGER)
+		return json_new_number((double)o->via.u64);
+	if (o->type == MSGPACK_OBJECT_NEGATIVE_INTEGER)
+		return json_new_number((double)o->via.i64);
+	if (o->type == MSGPACK_OBJECT_FLOAT64)
+		return json_new_number(o->via.f64);
+	if (o->type == MSGPACK_OBJECT_ARRAY)
+		return unpack_array(&o->via.array);
+	return o->type == MSGPACK_OBJECT_MAP ? unpack_map(&o->via.map, false) : NULL;
+}
+
+int pack_take(struct buf *received, json **ret, struct err *err)
+{
+	msgpack_unpacked unpacked;
+	size_t used = 0;
+	uint64_t len;
+
+	if (received->len < PACK_HEADER)
+		return 0;
+	memcpy(&len, received->data, PACK_HEADER);
+	len = be64toh(len);
+	if (len > PACK_MAX)
+		return err_set(err, -EMSGSIZE, "a message has more than %zu bytes", PACK_MAX);
+	if (received->len < PACK_HEADER + len)
+		return 0;
+	*ret = NULL;
+	msgpack_unpacked_init(&unpacked);
+	if (len > 0 &&
+		msgpack_unpack_next(&unpacked, received->data + PACK_HEADER, len, &used) ==
+			MSGPACK_UNPACK_SUCCESS &&
+		used == len && unpacked.data.type == MSGPACK_OBJECT_MAP)
+		*ret = unpack_map(&unpacked.data.via.map, true);
+	msgpack_unpacked_destroy(&unpacked);
+	mem_wipe(received->data, PACK_HEADER + len);
+	buf_consume(received, PACK_HEADER + len);
+	return *ret || len == 0 ? 1 : err_set(err, -EPROTO, "a message is no msgpack map");
+}

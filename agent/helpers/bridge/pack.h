@@ -1,0 +1,24 @@
+/*
+ * The messages between confluent and its leader: eight bytes of length, big endian, then a msgpack map. Length 0 is a
+ * receipt or a keepalive. The rest of the bridge sees them as JSON.
+ */
+#ifndef BRIDGE_PACK_H
+#define BRIDGE_PACK_H
+
+#include <stddef.h>
+
+#include "base/buf.h"
+#include "wire/json.h"
+
+#define PACK_HEADER 8
+/* Of a message from confluent. */
+#define PACK_MAX ((size_t)32 << 20)
+
+/* Appends the message with its header. A member `cryptpass`, "SALT!HASH" in base64, becomes two byte strings. */
+int pack_put(struct buf *b, const json *message) MUST_CHECK;
+/* Consumes a message. 1: *ret is the message, or NULL for length 0; 0: more bytes are needed; else an error, which is final
+ * for the connection. A member of the map that JSON can't hold, such as a text that is not UTF-8, is null: the call can
+ * still be answered. */
+int pack_take(struct buf *received, json **ret, struct err *err) MUST_CHECK;
+
+#endif

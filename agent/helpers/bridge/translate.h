@@ -1,0 +1,24 @@
+/*
+ * Turns a write that confluent asks its leader for into requests for the agent's socket, where it is checked like any other
+ * change. Confluent can change nodes, groups, users and user groups, and nothing else.
+ */
+#ifndef BRIDGE_TRANSLATE_H
+#define BRIDGE_TRANSLATE_H
+
+#include <stdbool.h>
+
+#include "base/err.h"
+#include "wire/json.h"
+
+struct mirror;
+
+struct translation {
+	json *requests;	 /* an array; wipe it */
+	bool everywhere; /* the next request that depends on this write may go to any member */
+};
+
+/* member: the name of this one. -EINVAL with a text for confluent's client. */
+int translate(const json *call, const char *member, const struct mirror *mirror,
+	struct translation *ret, struct err *err) MUST_CHECK;
+
+#endif

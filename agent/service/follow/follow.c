@@ -1,0 +1,563 @@
+#include "config.h"
+#include "follow/follow.h"
+
+#include <errno.h>
+#include <string.h>
+
+#include "accounts/accounts.h"
+#include "api/database.h"
+#include "barrier/barrier.h"
+#include "base/list.h"
+#include "base/mem.h"
+#include "base/text.h"
+#include "bridge/bridge.h"
+#include "bridge/message.h"
+#include "conf/conf.h"
+#include "core/roster.h"
+#include "core/sm.h"
+#include "database/database.h"
+#include "follow/hello.h"
+#include "follow/permit.h"
+#include "follow/view.h"
+#include "hardware/program.h"
+#include "io/loop.h"
+#include "io/net.h"
+#include "io/stream.h"
+#include "log/report.h"
+#include "member/member.h"
+#include "model/db.h"
+#include "noderange/noderange.h"
+
+#define SLICE	  (4 * USEC_PER_MSEC)
+#define CONGESTED ((size_t)1 << 20)
+#define RETRY	  (100 * USEC_PER_MSEC)
+#define TICK	  USEC_PER_SEC
+/* A confluent whose bridge is away keeps its consoles and makes offers from old data. After this long it is shut down; it
+ * then waits for its leader before it does either. */
+#define ORPHAN (3 * USEC_PER_SEC)
+/* How long a request waits for a change that is on its way to confluent, and for one that may be. */
+#define WAIT_KNOWN   (10 * USEC_PER_SEC)
+#define WAIT_UNKNOWN (3 * USEC_PER_SEC)
+
+struct sync {
+	struct list link;
+	struct follow *follow;
+	int64_t id, revision;
+	bool everywhere;
+	struct barrier_wait *wait;
+};
+
+struct follow {
+	struct follow_config config;
+	struct supply_config supply;
+	json *hello;
+	struct stream *link; /* NULL: not connected */
+	json *status;	     /* of the bridge on this link; NULL: none yet */
+	struct view *view;
+	bool sent; /* the view is, or the bridge has a newer one */
+	struct list syncs;
+	struct loop_defer *work;
+	struct loop_timer *timer;
+	usec_t retry_at, unlinked_at, ticked_at, since;
+	struct program_conn *shutdown;
+	bool shut_down; /* since the link was lost */
+
+	bool consoles, armed, dropped;
+	struct permit_facts facts;
+	struct permit permit; /* as sent last */
+	int64_t serial;	      /* of that; it changes with `consoles` */
+	bool allowed;	      /* it was sent on this link */
+	int64_t asked;
+
+	struct err unlinked, trouble, warning;
+	struct report *report, *warnings;
+};
+
+static bool follow_is(const struct follow *f, enum bridge_state state)
+{
+	return text_eq(message_text(f->status, "state"), bridge_machine.states[state].name);
+}
+
+static const struct db *follow_read(const struct follow *f, struct api_age *age)
+{
+	return f->supply.database->read(age, NULL, f->supply.database->arg);
+}
+
+/* ---- the link ---- */
+
+static void follow_send(json *message, void *arg)
+{
+	const struct follow *f = arg;
+
+	/* after a lost message only a new link, which lists everything, makes the view right */
+	if (message_send(f->link, message, -1) == -ENOBUFS)
+		stream_finish(f->link, 0);
+}
+
+static void sync_free(struct sync *s)
+{
+	barrier_forget(s->wait);
+	list_del(&s->link);
+	free(s);
+}
+
+static void sync_on_done(bool complete UNUSED, void *arg)
+{
+	struct sync *s = arg;
+	json *synced = message_new("synced");
+
+	s->wait = NULL;
+	json_set_i64(synced, "id", s->id);
+	json_set_i64(synced, "revision", s->revision);
+	/* a barrier that is being freed has not waited; the bridge asks the next run */
+	if (*s->follow->config.barrier)
+		follow_send(TAKE(synced), s->follow);
+	json_free(synced);
+	sync_free(s);
+}
+
+static void follow_on_sync(struct follow *f, const json *message)
+{
+	struct sync *s = xcalloc(1, sizeof(*s));
+
+	s->follow = f;
+	s->id = message_number(message, "id");
+	list_add_tail(&f->syncs, &s->link);
+	s->everywhere = message_flag(message, "everywhere");
+}
+
+/* A copy that is still being loaded may lack a write that the last run has answered. */
+static void follow_start_syncs(struct follow *f, const struct db *db)
+{
+	struct sync *s, *next;
+
+	list_foreach_safe (s, next, &f->syncs, link) {
+		if (s->wait)
+			continue;
+		s->revision = db_revision(db);
+		if (s->everywhere)
+			s->wait = barrier_wait(*f->config.barrier, s->revision, sync_on_done, s);
+		else
+			sync_on_done(true, s);
+	}
+}
+
+static void follow_unlink(struct follow *f)
+{
+	struct sync *s;
+
+	while ((s = list_first(&f->syncs, struct sync, link)))
+		sync_free(s);
+	stream_free(TAKE(f->link));
+	view_free(TAKE(f->view));
+	if (f->status)
+		f->unlinked_at = f->since = loop_now(f->supply.loop);
+	json_free(TAKE(f->status));
+	f->sent = f->allowed = false;
+}
+
+static void follow_on_closed(int rc UNUSED, const char *why UNUSED, void *arg)
+{
+	struct follow *f = arg;
+
+	follow_unlink(f);
+	loop_defer_schedule(f->work);
+}
+
+static void follow_on_readable(struct buf *received, void *arg)
+{
+	struct follow *f = arg;
+	int rc;
+
+	loop_defer_schedule(f->work);
+	do {
+		CLEANUP(json_freep) json *message = NULL;
+
+		rc = message_take(received, &message, NULL);
+		if (text_eq(message_text(message, "op"), "sync"))
+			follow_on_sync(f, message);
+		if (!text_eq(message_text(message, "op"), "status"))
+			continue;
+		if (!json_equal(json_get(message, "state"), json_get(f->status, "state")))
+			f->since = loop_now(f->supply.loop);
+		json_free(f->status);
+		f->status = TAKE(message);
+		f->shut_down = false;
+	} while (rc > 0);
+	if (rc < 0)
+		follow_unlink(f);
+}
+
+static void follow_on_drained(void *arg)
+{
+	const struct follow *f = arg;
+
+	if (!f->sent)
+		loop_defer_schedule(f->work);
+}
+
+static void follow_link(struct follow *f, usec_t now)
+{
+	static const struct stream_limits limits = {.receive = CONGESTED, .send = (size_t)1 << 30};
+	static const struct stream_ops ops = {.readable = follow_on_readable,
+		.drained = follow_on_drained,
+		.closed = follow_on_closed};
+	const struct conf *conf = f->config.conf;
+	int fd;
+
+	f->retry_at = now + (now < f->unlinked_at + ORPHAN ? RETRY : TICK);
+	if (!f->hello &&
+		hello_read(&f->hello, conf->paths.config_dir, f->supply.member, &f->unlinked) < 0)
+		return;
+	err_set(&f->unlinked, 0,
+		"the bridge does not answer at %s; run: systemctl enable --now collectived-bridge",
+		conf->hardware.bridge);
+	fd = net_connect_unix(conf->hardware.bridge, NULL);
+	if (fd < 0 || stream_new(&f->link, f->supply.loop, fd, NULL, &limits, &ops, f, NULL) < 0)
+		return;
+	f->view = view_new(follow_send, f);
+	follow_send(json_clone(f->hello), f);
+}
+
+static void follow_on_shutdown_frame(const struct frame *frame UNUSED, void *arg UNUSED)
+{
+}
+
+static void follow_on_shutdown_closed(int rc UNUSED, const char *why UNUSED, void *arg)
+{
+	struct follow *f = arg;
+
+	program_conn_free(TAKE(f->shutdown));
+}
+
+static void follow_shut_down(struct follow *f)
+{
+	static const char request[] = "{\"operation\":\"shutdown\",\"path\":\"/\"}";
+	static const struct program_client client = {
+		.name = "this agent", .may_change = true, .feeds = true};
+	static const struct program_ops ops = {
+		.frame = follow_on_shutdown_frame, .closed = follow_on_shutdown_closed};
+
+	f->shut_down = true;
+	program_conn_free(f->shutdown);
+	f->shutdown = program_conn_new(f->supply.program, &client, &ops, f);
+	if (program_conn_send(f->shutdown, FRAME_JSON, request, strlen(request), NULL) < 0)
+		program_conn_free(TAKE(f->shutdown));
+}
+
+/* ---- work ---- */
+
+static void follow_send_view(struct follow *f, const struct db *db, usec_t until)
+{
+	const struct api_database *database = f->supply.database;
+	const struct roster_member *members[ROSTER_MAX];
+	const char *names[ROSTER_MAX];
+	const struct view_source source = {
+		.db = db,
+		.supply = &f->supply,
+		.accounts = database_accounts(f->config.database),
+		.members = names,
+		.n_members = MIN(ROSTER_MAX,
+			roster_list(member_roster(f->config.member), 0, NULL, members, ROSTER_MAX)),
+		.alone = database->alone ? database->alone(database->arg) : NULL,
+		.dropped = f->dropped,
+	};
+
+	for (unsigned i = 0; i < source.n_members; i++)
+		names[i] = members[i]->name;
+	f->sent = false;
+	if (stream_queued(f->link) > CONGESTED)
+		return;
+	view_update(f->view, &source);
+	while (!(f->sent = view_send(f->view, &source)) && loop_now(f->supply.loop) < until)
+		;
+	if (!f->sent)
+		loop_defer_schedule(f->work);
+}
+
+static void follow_supply_view(struct follow *f, usec_t now)
+{
+	struct api_age age;
+	const struct db *db = follow_read(f, &age);
+	bool uuid = accounts_uuid(database_accounts(f->config.database), NULL);
+	bool starting = now < f->facts.started + PERMIT_START;
+
+	f->facts.stale_since = db && age.current ? 0 : usec_max(db ? now - age.age : 0, 1);
+	if (db && db_revision(db) >= f->asked)
+		f->facts.asked_since = 0;
+	if (!db || !f->status)
+		return;
+	if (age.current && !uuid && !f->dropped)
+		database_ensure_uuid(f->config.database, NULL);
+	/* a load without the UUID would have to be repeated */
+	if (starting && (!age.current || !uuid))
+		return;
+	/* the copy on disk is older than what the last run has sent */
+	if (!age.current && !f->dropped &&
+		db_revision(db) < message_number(f->status, "revision")) {
+		f->sent = true;
+		return;
+	}
+	follow_send_view(f, db, now + SLICE);
+	f->facts.was_current |= f->sent && age.current;
+	if (f->sent && f->facts.was_current)
+		follow_start_syncs(f, db);
+}
+
+/* Returns when it has to be called again. */
+static usec_t follow_allow(struct follow *f, usec_t now)
+{
+	const struct feed_guard *guard = f->supply.guard;
+	/* the guard has to find confluent's processes */
+	bool arm = f->consoles && !f->armed &&
+		   (follow_is(f, BRIDGE_LOADING) || follow_is(f, BRIDGE_FOLLOWING));
+	struct permit permit;
+	usec_t again;
+	json *allow;
+
+	if (arm)
+		f->armed = !guard || guard->arm(guard->arg);
+	f->facts.now = now;
+	f->facts.lease_end = f->dropped ? 0 : member_lease_end(f->config.member);
+	f->facts.consoles = f->consoles && f->armed;
+	if (permit_decide(&f->facts, &permit, &again) && f->status &&
+		(!f->allowed || permit.until != f->permit.until ||
+			permit.consoles != f->permit.consoles ||
+			permit.serving != f->permit.serving)) {
+		f->serial += !f->allowed || permit.consoles != f->permit.consoles;
+		f->permit = permit;
+		f->allowed = f->facts.said = true;
+		allow = message_new("allow");
+		json_set_i64(allow, "serial", f->serial);
+		json_set_i64(allow, "until", permit.until);
+		json_set_bool(allow, "consoles", permit.consoles);
+		json_set_bool(allow, "serving", permit.serving);
+		follow_send(allow, f);
+	}
+	if (guard && !f->consoles && f->allowed && message_number(f->status, "closed") == f->serial)
+		guard->disarm(guard->arg);
+	return arm && !f->armed ? usec_min(again, now + RETRY) : again;
+}
+
+static void follow_explain(const struct follow *f, usec_t now, struct err *ret)
+{
+	const char *trouble = message_text(f->status, "trouble");
+	const char *reason = message_text(f->status, "reason");
+
+	if (!f->status && now >= f->unlinked_at + TICK)
+		*ret = f->unlinked;
+	else if (follow_is(f, BRIDGE_ABSENT))
+		err_set(ret, 0, "confluent is not running; see: systemctl status %s",
+			f->config.conf->hardware.unit);
+	else if (follow_is(f, BRIDGE_FOREIGN))
+		err_set(ret, 0,
+			"this confluent can't follow the agent (%s); repeat collective hardware "
+			"enable, which has it fed",
+			reason ? reason : "");
+	else if (trouble && *trouble)
+		err_set(ret, 0, "confluent does not follow the agent: %s", trouble);
+	else if (f->status && !follow_is(f, BRIDGE_FOLLOWING))
+		err_set(ret, 0, "confluent has not loaded the database yet");
+}
+
+static void follow_report(struct follow *f, usec_t now)
+{
+	const char *warning = message_text(f->status, "warning");
+	bool usual = follow_is(f, BRIDGE_LOADING) || follow_is(f, BRIDGE_WAITING);
+	struct err trouble = {""};
+
+	follow_explain(f, now, &trouble);
+	if (!text_eq(trouble.text, f->trouble.text) && (f->status || *trouble.text)) {
+		f->trouble = trouble;
+		report_change(f->report, *trouble.text && !usual,
+			*trouble.text ? trouble.text : "confluent follows the agent");
+		f->supply.troubled(f->supply.arg);
+	}
+	if (!warning && f->view)
+		warning = view_trouble(f->view);
+	if (!text_eq(warning ? warning : "", f->warning.text)) {
+		err_set(&f->warning, 0, "%s", warning ? warning : "");
+		report_change(f->warnings, warning,
+			warning ? warning : "confluent lacks nothing any more");
+	}
+}
+
+static void follow_on_work(void *arg)
+{
+	struct follow *f = arg;
+	usec_t now = loop_now(f->supply.loop), next;
+
+	loop_doing(f->supply.loop, "view for confluent");
+	if (!f->link && now >= f->retry_at)
+		follow_link(f, now);
+	if (!f->status && !f->shut_down && now >= f->unlinked_at + ORPHAN)
+		follow_shut_down(f);
+	if (f->view && now >= f->ticked_at + TICK) {
+		f->ticked_at = now;
+		view_retry(f->view);
+	}
+	follow_supply_view(f, now);
+	next = usec_min(follow_allow(f, now), f->link ? now + TICK : f->retry_at);
+	loop_timer_at(f->timer, next);
+	follow_report(f, now);
+	program_set_loading(f->supply.program, follow_is(f, BRIDGE_LOADING));
+	barrier_changed(*f->config.barrier);
+	f->supply.fed(f->supply.arg);
+}
+
+int64_t follow_applied(const struct follow *f)
+{
+	return f->shut_down ? INT64_MAX : message_number(f->status, "applied");
+}
+
+void follow_asked(struct follow *f, int64_t revision)
+{
+	if (f->facts.asked_since)
+		return;
+	f->asked = revision;
+	f->facts.asked_since = loop_now(f->supply.loop);
+	loop_defer_schedule(f->work);
+}
+
+/* ---- struct supply ---- */
+
+static void follow_changed(void *self)
+{
+	const struct follow *f = self;
+
+	loop_defer_schedule(f->work);
+}
+
+static void follow_set_consoles(void *self, bool consoles)
+{
+	struct follow *f = self;
+
+	f->consoles = consoles;
+	f->armed &= consoles;
+	loop_defer_schedule(f->work);
+}
+
+static void follow_drop_nodes(void *self)
+{
+	struct follow *f = self;
+
+	f->dropped = true;
+	loop_defer_schedule(f->work);
+}
+
+static usec_t follow_node_wait(
+	const struct follow *f, const struct db *db, const char *node, bool any_member)
+{
+	uint32_t number;
+
+	if (view_changed_at(f->view, db, node) > message_number(f->status, "applied"))
+		return WAIT_KNOWN;
+	/* who has sent the request may know of a move that this copy lacks */
+	return any_member || (db_node_find(db, node, &number) &&
+				     db_managed_is(db, number, f->supply.member))
+		       ? 0
+		       : WAIT_UNKNOWN;
+}
+
+static usec_t follow_wait(void *self, const char *path)
+{
+	const struct follow *f = self;
+	const struct api_database *database = f->supply.database;
+	const char *range = text_after(path, "/noderange/"), *one = text_after(path, "/nodes/");
+	const char *text = range ? range : one;
+	CLEANUP(freep) char *part = text ? xstrndup(text, strcspn(text, "/")) : NULL;
+	bool any_member = !text || strstr(text, "/deployment/") || strstr(text, "/layout") ||
+			  (database->alone && database->alone(database->arg));
+	struct noderange_names names;
+	struct api_age age;
+	const struct db *db = follow_read(f, &age);
+	usec_t wait = 0;
+
+	/* without confluent or the bridge, an error comes sooner */
+	if (!db || !f->link || follow_is(f, BRIDGE_ABSENT) || follow_is(f, BRIDGE_FOREIGN))
+		return 0;
+	if (!follow_is(f, BRIDGE_FOLLOWING))
+		return WAIT_KNOWN;
+	if (!f->facts.was_current)
+		return 0;
+	if (text && strstr(text, "/console/") && message_flag(f->status, "busy"))
+		return WAIT_UNKNOWN;
+	if (!range || noderange_expand(part, &names, NULL) < 0)
+		return follow_node_wait(f, db, range ? NULL : part, any_member || range);
+	for (size_t i = 0; i < names.n && wait < WAIT_KNOWN; i++)
+		wait = usec_max(wait, follow_node_wait(f, db, names.at[i], any_member));
+	noderange_names_done(&names);
+	return wait;
+}
+
+static void follow_info(void *self, struct sm_info *ret)
+{
+	const struct follow *f = self;
+	const char *state = message_text(f->status, "state");
+	const char *reason = message_text(f->status, "reason");
+
+	if (follow_is(f, BRIDGE_FOLLOWING) && !f->permit.serving)
+		reason = "it serves no nodes that boot, because this member has no quorum or is "
+			 "behind";
+	else if (follow_is(f, BRIDGE_FOLLOWING) && !f->permit.consoles)
+		reason = "without consoles";
+	*ret = (struct sm_info){
+		.machine = bridge_machine.name,
+		.state = state ? state : "unreachable",
+		.reason = reason ? reason : "there is no connection to the bridge",
+		.trouble = *f->trouble.text ? f->trouble.text : f->warning.text,
+		.since = f->since,
+		.next_wakeup = loop_timer_due(f->timer),
+	};
+}
+
+static const char *follow_trouble(void *self)
+{
+	const struct follow *f = self;
+
+	if (*f->trouble.text)
+		return f->trouble.text;
+	return f->status ? NULL : "the bridge has not answered yet";
+}
+
+static void follow_free(void *self)
+{
+	struct follow *f = self;
+
+	*f->config.self = NULL;
+	follow_unlink(f);
+	program_conn_free(f->shutdown);
+	loop_defer_free(f->work);
+	loop_timer_free(f->timer);
+	report_free(f->report);
+	report_free(f->warnings);
+	json_wipe(f->hello);
+	free(f);
+}
+
+struct supply follow_supply(const struct supply_config *supply, void *arg)
+{
+	struct follow *f = xcalloc(1, sizeof(*f));
+
+	f->config = *(const struct follow_config *)arg;
+	f->supply = *supply;
+	*f->config.self = f;
+	list_init(&f->syncs);
+	f->facts.started = f->unlinked_at = f->since = loop_now(supply->loop);
+	f->facts.ttl = f->config.conf->member.ttl;
+	f->report = report_new(supply->loop, "hardware", 0);
+	f->warnings = report_new(supply->loop, "hardware", 0);
+	f->work = loop_low_priority_new(supply->loop, follow_on_work, f);
+	f->timer = loop_timer_new(supply->loop, "bridge", follow_changed, f);
+	loop_defer_schedule(f->work);
+	return (struct supply){
+		.changed = follow_changed,
+		.set_consoles = follow_set_consoles,
+		.drop_nodes = follow_drop_nodes,
+		.wait = follow_wait,
+		.info = follow_info,
+		.trouble = follow_trouble,
+		.free = follow_free,
+		.self = f,
+	};
+}

@@ -1,0 +1,33 @@
+/*
+ * struct follow: the agent's side of a confluent that follows it. It keeps the control link to the bridge
+ * (bridge/message.h), sends the view (follow/view.h) and what confluent is allowed (follow/permit.h), and is the supply of
+ * struct hardware.
+ */
+#ifndef FOLLOW_FOLLOW_H
+#define FOLLOW_FOLLOW_H
+
+#include <stdint.h>
+
+#include "hardware/supply.h"
+
+struct barrier;
+struct conf;
+struct database;
+struct follow;
+struct member;
+
+struct follow_config {
+	const struct conf *conf;
+	const struct member *member;
+	struct database *database;
+	struct barrier *const *barrier; /* it is created later, and freed earlier */
+	struct follow **self;		/* is set as long as the follow exists */
+};
+
+/* A supply_new_fn; arg is a struct follow_config, which is copied. */
+struct supply follow_supply(const struct supply_config *supply, void *arg);
+/* For barrier_config.applied and .asked. */
+int64_t follow_applied(const struct follow *follow);
+void follow_asked(struct follow *follow, int64_t revision);
+
+#endif

@@ -1,0 +1,34 @@
+/*
+ * What this member allows its confluent: consoles, and serving nodes that boot. A pure function.
+ *
+ * An agent that has just started says nothing until it knows better, for PERMIT_START at most: the bridge goes on with what
+ * the last run has allowed, until the end of that lease. So a restart of the agent closes no console.
+ */
+#ifndef FOLLOW_PERMIT_H
+#define FOLLOW_PERMIT_H
+
+#include <stdbool.h>
+
+#include "base/usec.h"
+
+#define PERMIT_START (3 * USEC_PER_SEC)
+
+struct permit_facts {
+	usec_t now, started, ttl;
+	bool said;	    /* this run has sent a permit before */
+	usec_t lease_end;   /* 0: there is no lease */
+	bool consoles;	    /* they are wanted, and the guard is armed */
+	bool was_current;   /* the bridge has had a current view from this run */
+	usec_t stale_since; /* the copy is not known to be current since then; 0: it is */
+	usec_t asked_since; /* another member waits since then for a revision that the copy lacks; 0: none does */
+};
+
+struct permit {
+	usec_t until;
+	bool consoles, serving;
+};
+
+/* False: say nothing yet. *ret_again: when the result changes without new facts; USEC_NEVER: it does not. */
+bool permit_decide(const struct permit_facts *f, struct permit *ret, usec_t *ret_again);
+
+#endif

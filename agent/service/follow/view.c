@@ -1,0 +1,350 @@
+#include "config.h"
+#include "follow/view.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "accounts/accounts.h"
+#include "base/hash.h"
+#include "base/mem.h"
+#include "base/text.h"
+#include "bridge/message.h"
+#include "bridge/mirror.h"
+#include "hardware/supply.h"
+#include "io/clock.h"
+#include "model/db.h"
+#include "model/keys.h"
+
+#define NODES_AT_ONCE 16
+/* It has to fit into a frame after it was quoted once more. */
+#define ENTRY_MAX (FRAME_BODY_MAX / 4)
+
+/* What was sent last, by the node's number. */
+struct view_node {
+	char *name; /* NULL: nothing */
+	uint64_t sum;
+	int64_t revision;
+};
+
+struct view {
+	void (*send)(json *message, void *arg);
+	void *arg;
+	struct hash_key key;
+	struct view_node *nodes;
+	size_t n_nodes;
+	struct bitset pending, failed;
+	uint32_t next; /* where the search in `pending` goes on */
+	struct err trouble;
+	uint64_t sums[MIRROR_AREAS]; /* of the areas that are sent whole */
+	uint64_t accounts;	     /* their version */
+	bool begun, listing, alone, dropped;
+	int64_t updated, complete, changed; /* revisions */
+};
+
+static void view_put(
+	struct view *v, const char *op, enum mirror_area area, const char *name, const char *entry)
+{
+	json *message = message_new(op);
+
+	json_set_str(message, "area", mirror_areas[area]);
+	if (name) {
+		json_set_str(message, "name", name);
+		json_set_str(message, "entry", entry);
+	}
+	v->send(message, v->arg);
+	v->changed = v->updated;
+	v->complete = 0;
+}
+
+/* ---- nodes ---- */
+
+struct reading {
+	struct view *view;
+	const struct view_source *source;
+	uint32_t node;
+	json *entry;
+	struct buf text;
+};
+
+static json *reading_add(struct reading *r, const char *name)
+{
+	return json_set(r->entry, name, json_new_object());
+}
+
+static void reading_add_secret(struct reading *r, const char *name, const struct db_value *value)
+{
+	const struct db *db = r->source->db;
+	const struct supply_config *supply = r->source->supply;
+	CLEANUP(freep)
+	char *key = value->inherited
+			    ? xasprintf(KEY_GROUPS "%s/%s", db_group_name(db, value->group), name)
+			    : xasprintf(KEY_NODES "%s/%s", db_node_name(db, r->node), name);
+	CLEANUP(secret_freep) char *clear = NULL;
+	int rc = supply->open(key, value->text, value->len, &clear, &r->view->trouble, supply->arg);
+
+	if (rc < 0) {
+		err_wrap(&r->view->trouble, rc, "%s", key);
+		bitset_add(&r->view->failed, r->node);
+	} else if (*clear && attribute_check_text(clear, strlen(clear), NULL) == 0) {
+		json_set_str(reading_add(r, name), "value", clear);
+	}
+}
+
+static void reading_add_hash(struct reading *r, const char *name, const char *hash)
+{
+	json *attribute = reading_add(r, name);
+
+	json_set_str(attribute, "hashvalue", hash);
+	if (text_eq(name, "crypted.grubpassword"))
+		json_set_str(attribute, "grubhashvalue", hash);
+}
+
+static bool reading_on_value(const char *name, const struct db_value *value, void *arg)
+{
+	struct reading *r = arg;
+	const struct attribute *row = attribute_find(name);
+	int64_t number;
+	bool truth;
+
+	if (!row || (value->kind == DB_HIDDEN && value->len == 0) ||
+		(r->source->alone && text_eq(name, DB_MANAGER)))
+		return true;
+	if (value->kind == DB_HIDDEN && row->kind == ATTRIBUTE_HASH)
+		reading_add_hash(r, name, value->text);
+	else if (value->kind == DB_HIDDEN)
+		reading_add_secret(r, name, value);
+	else if (db_node_text(r->source->db, r->node, value, &r->text, NULL) < 0)
+		return true;
+	else if (attribute_boolean(name, buf_cstr(&r->text), &truth))
+		json_set_bool(reading_add(r, name), "value", truth);
+	else if (row->kind == ATTRIBUTE_INTEGER &&
+		 (number = strtoll(buf_cstr(&r->text), NULL, 10)) >= 0 && number <= INT32_MAX)
+		json_set_number(reading_add(r, name), "value", number);
+	else
+		json_set_str(reading_add(r, name), "value", buf_cstr(&r->text));
+	return true;
+}
+
+/* Confluent takes a list of groups with one of these names for an attribute of that kind. */
+static bool group_fits_a_list(const struct db *db, uint32_t group)
+{
+	const char *name = db_group_name(db, group);
+
+	return !*db_group_noderange(db, group) && !text_eq(name, "expression") &&
+	       !text_eq(name, "cryptvalue");
+}
+
+static int view_print_node(
+	struct view *v, const struct view_source *source, uint32_t node, struct buf *b)
+{
+	struct reading r = {v, source, node, json_new_object(), BUF_INIT(ATTRIBUTE_VALUE_MAX)};
+	json *list = json_set(r.entry, "groups", json_new_array());
+	const uint32_t *groups;
+	size_t n = db_node_groups(source->db, node, &groups);
+	int rc;
+
+	for (size_t i = 0; i < n; i++) {
+		if (group_fits_a_list(source->db, groups[i]))
+			json_add_str(list, db_group_name(source->db, groups[i]));
+	}
+	db_node_each(source->db, node, reading_on_value, &r);
+	if (source->alone)
+		json_set_str(reading_add(&r, DB_MANAGER), "value", source->alone);
+	rc = json_print(r.entry, b);
+	json_wipe(r.entry);
+	buf_done(&r.text);
+	return rc;
+}
+
+static void view_send_node(struct view *v, const struct view_source *source, uint32_t number)
+{
+	const struct db *db = source->db;
+	const char *name = bitset_has(db_nodes(db), number) ? db_node_name(db, number) : NULL;
+	struct buf b = BUF_INIT(ENTRY_MAX);
+	struct view_node *node;
+	uint32_t other;
+	uint64_t sum;
+
+	for (; v->n_nodes <= number; v->n_nodes++) {
+		v->nodes = xgrow(v->nodes, v->n_nodes, sizeof(*v->nodes));
+		v->nodes[v->n_nodes] = (struct view_node){0};
+	}
+	node = &v->nodes[number];
+	bitset_remove(&v->failed, number);
+	if (!text_eq(node->name, name)) {
+		if (node->name && !db_node_find(db, node->name, &other))
+			view_put(v, "put", MIRROR_NODES, node->name, NULL);
+		free(node->name);
+		*node = (struct view_node){.name = xstrdup_null(name)};
+	}
+	if (name && view_print_node(v, source, number, &b) < 0) {
+		err_set(&v->trouble, 0, "the attributes of %s are too large for confluent", name);
+		bitset_add(&v->failed, number);
+	}
+	sum = hash_bytes(&v->key, buf_cstr(&b), b.len);
+	if (name && sum != node->sum) {
+		view_put(v, "put", MIRROR_NODES, name, b.len ? b.data : NULL);
+		node->sum = sum;
+		node->revision = v->updated;
+	}
+	buf_wipe(&b);
+}
+
+/* ---- the other areas ---- */
+
+static void view_send_area(struct view *v, enum mirror_area area, const json *entries)
+{
+	struct buf b = BUF_INIT((size_t)1 << 30);
+	uint64_t sum = json_print(entries, &b) == 0 ? hash_bytes(&v->key, b.data, b.len) : 0;
+	const json *at;
+
+	if (sum != v->sums[area]) {
+		v->sums[area] = sum;
+		view_put(v, "begin", area, NULL, NULL);
+		json_foreach(at, entries)
+		{
+			buf_reset(&b);
+			if (json_print(at, &b) == 0)
+				view_put(v, "put", area, json_name(at), b.data);
+		}
+		view_put(v, "end", area, NULL, NULL);
+	}
+	buf_wipe(&b);
+}
+
+static void view_send_groups(struct view *v, const struct db *db)
+{
+	CLEANUP(json_freep) json *entries = json_new_object();
+	CLEANUP(freep) uint32_t *groups = NULL;
+	size_t n = db_groups_sorted(db, &groups);
+
+	for (size_t i = 0; i < n; i++) {
+		json *group = json_set(entries, db_group_name(db, groups[i]), json_new_object());
+		const char *noderange = db_group_noderange(db, groups[i]);
+
+		if (*noderange)
+			json_set_str(json_set(group, "noderange", json_new_object()), "value",
+				noderange);
+	}
+	view_send_area(v, MIRROR_GROUPS, entries);
+}
+
+static void view_send_members(struct view *v, const struct view_source *source)
+{
+	CLEANUP(json_freep) json *entries = json_new_object();
+
+	for (unsigned i = 0; i < source->n_members; i++)
+		json_set(entries, source->members[i], json_new_object());
+	view_send_area(v, MIRROR_MEMBERS, entries);
+}
+
+static void view_send_accounts(struct view *v, const struct view_source *source)
+{
+	CLEANUP(json_wipep) json *accounts = accounts_view(source->accounts, NULL);
+	CLEANUP(json_freep) json *none = json_new_object();
+
+	v->accounts = accounts_version(source->accounts);
+	for (enum mirror_area area = MIRROR_USERGROUPS; area <= MIRROR_USERS; area++)
+		view_send_area(v, area, v->dropped ? none : json_get(accounts, mirror_areas[area]));
+}
+
+/* ---- all of it ---- */
+
+static void view_forget_nodes(struct view *v)
+{
+	while (v->n_nodes > 0)
+		free(v->nodes[--v->n_nodes].name);
+	free(TAKE(v->nodes));
+	bitset_done(&v->pending);
+	bitset_done(&v->failed);
+}
+
+void view_update(struct view *v, const struct view_source *source)
+{
+	CLEANUP(bitset_done) struct bitset touched = BITSET_INIT;
+	bool anew = db_touched(source->db, &touched) || !v->begun ||
+		    v->alone != (source->alone != NULL) || v->dropped != source->dropped;
+	bool newer = v->updated != db_revision(source->db) || !bitset_empty(&touched);
+
+	v->updated = db_revision(source->db);
+	if (anew) {
+		view_forget_nodes(v);
+		v->begun = v->listing = true;
+		v->alone = source->alone;
+		v->dropped = source->dropped;
+		view_put(v, "begin", MIRROR_NODES, NULL, NULL);
+	}
+	if (!v->dropped)
+		bitset_unite(&v->pending, anew ? db_nodes(source->db) : &touched);
+	view_send_members(v, source);
+	if (anew || newer)
+		view_send_groups(v, source->db);
+	if (anew || v->accounts != accounts_version(source->accounts))
+		view_send_accounts(v, source);
+}
+
+bool view_send(struct view *v, const struct view_source *source)
+{
+	json *complete;
+
+	for (unsigned i = 0; i < NODES_AT_ONCE; i++) {
+		if (!bitset_next(&v->pending, v->next, &v->next) &&
+			!bitset_next(&v->pending, 0, &v->next))
+			break;
+		bitset_remove(&v->pending, v->next);
+		view_send_node(v, source, v->next);
+	}
+	if (!bitset_empty(&v->pending))
+		return false;
+	if (v->listing)
+		view_put(v, "end", MIRROR_NODES, NULL, NULL);
+	v->listing = false;
+	if (v->complete == v->updated)
+		return true;
+	v->complete = v->updated;
+	complete = message_new("complete");
+	json_set_i64(complete, "revision", v->complete);
+	json_set_str(complete, "uuid", accounts_uuid(source->accounts, NULL));
+	v->send(complete, v->arg);
+	return true;
+}
+
+void view_retry(struct view *v)
+{
+	bitset_unite(&v->pending, &v->failed);
+}
+
+const char *view_trouble(const struct view *v)
+{
+	return bitset_empty(&v->failed) ? NULL : v->trouble.text;
+}
+
+int64_t view_changed_at(const struct view *v, const struct db *db, const char *node)
+{
+	uint32_t number;
+
+	if (v->complete != db_revision(db))
+		return INT64_MAX;
+	if (!node)
+		return v->changed;
+	return db_node_find(db, node, &number) && number < v->n_nodes ? v->nodes[number].revision
+								      : 0;
+}
+
+struct view *view_new(void (*send)(json *message, void *arg), void *arg)
+{
+	struct view *v = xcalloc(1, sizeof(*v));
+
+	v->send = send;
+	v->arg = arg;
+	random_bytes(&v->key, sizeof(v->key));
+	return v;
+}
+
+void view_free(struct view *v)
+{
+	if (!v)
+		return;
+	view_forget_nodes(v);
+	free(v);
+}

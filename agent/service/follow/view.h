@@ -1,0 +1,44 @@
+/*
+ * struct view: tells the bridge what confluent is to have, as the messages `begin`, `put`, `end` and `complete`
+ * (bridge/message.h). Each node has evaluated values and its list of groups, and groups have no attributes: confluent
+ * computes inheritance and expressions differently. A new view lists everything, and afterwards only what changes.
+ */
+#ifndef FOLLOW_VIEW_H
+#define FOLLOW_VIEW_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "base/err.h"
+#include "wire/json.h"
+
+struct accounts;
+struct db;
+struct supply_config;
+struct view;
+
+struct view_source {
+	const struct db *db;
+	const struct supply_config *supply; /* opens secrets */
+	struct accounts *accounts;
+	const char *const *members;
+	unsigned n_members;
+	const char *alone; /* the manager of all nodes; NULL: their attribute counts */
+	bool dropped; /* this server is no member any more: the view has no nodes and no users */
+};
+
+/* send takes the message. */
+struct view *view_new(void (*send)(json *message, void *arg), void *arg);
+void view_free(struct view *view); /* NULL is fine */
+/* Takes note of what has changed in the source. It is the only user of db_touched() then. */
+void view_update(struct view *view, const struct view_source *source);
+/* Sends some nodes. True: all was sent, and `complete`. Call view_update() first in each turn of the loop. */
+bool view_send(struct view *view, const struct view_source *source);
+/* The next update includes the nodes with a secret that could not be opened. */
+void view_retry(struct view *view);
+/* Why a secret is missing in the view; NULL: none is. */
+const char *view_trouble(const struct view *view);
+/* The revision with which the node last changed, or anything if node is NULL. INT64_MAX: a change is not sent yet. */
+int64_t view_changed_at(const struct view *view, const struct db *db, const char *node);
+
+#endif
