@@ -224,8 +224,9 @@ json *mirror_next(struct mirror *m, usec_t now)
 
 void mirror_forget_call(struct mirror *m)
 {
-	while (m->n_batch > 0)
-		secret_free(TAKE(m->batch[--m->n_batch]->sent));
+	for (size_t i = 0; i < m->n_batch; i++)
+		secret_free(TAKE(m->batch[i]->sent));
+	m->n_batch = 0;
 	free(TAKE(m->probe.path));
 	free(TAKE(m->probe.attribute));
 	free(TAKE(m->probe.value));

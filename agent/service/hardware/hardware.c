@@ -123,6 +123,11 @@ static void hardware_start_supply(struct hardware *hardware)
 	program_hold(hardware->program, hardware_on_wait, hardware);
 }
 
+bool hardware_is_followed(const struct hardware *hardware)
+{
+	return hardware->config.supply_new;
+}
+
 void hardware_changed(struct hardware *hardware)
 {
 	hardware->supply.changed(hardware->supply.self);

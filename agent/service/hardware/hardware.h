@@ -48,6 +48,8 @@ struct hardware *hardware_new(const struct hardware_config *config);
 /* End the requests of the socket first. NULL is fine. */
 void hardware_free(struct hardware *hardware);
 const struct api_hardware *hardware_api(const struct hardware *hardware);
+/* True: the program is a confluent that follows this agent. False: it is fed. */
+bool hardware_is_followed(const struct hardware *hardware);
 /* Call it after each change of the database, or of its age. */
 void hardware_changed(struct hardware *hardware);
 /* Call it after each change of the member, its orders or the guard. */
