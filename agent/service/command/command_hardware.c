@@ -1,10 +1,11 @@
 /*
  * hardware: what `collective hardware` has to know of the agent.
  *
- *     {"operation":"hardware"}        {"socket":PATH,"member":NAME|null,"nodes":N,"writable":false}
+ *     {"operation":"hardware"}        {"socket":PATH,"member":NAME|null,"nodes":N,"writable":false,"mode":"fed"}
  *
  * socket: where the program is expected that drives the hardware. member: also the name of a server that becomes a
  * member with its first node. nodes: how many nodes this member manages. writable: nodes can be imported now.
+ * mode: "following" if the member runs with the bridge.
  */
 #include "config.h"
 #include "command/command.h"
@@ -14,6 +15,7 @@
 #include "base/macros.h"
 #include "command/row_stream.h"
 #include "conf/conf.h"
+#include "hardware/hardware.h"
 #include "identity/identity.h"
 #include "member/registry.h"
 #include "model/db.h"
@@ -33,6 +35,9 @@ void command_hardware(struct command *cmd, const json *message UNUSED)
 		nodes = env->rt->identity->bundle->alone ? db_nodes(db) : db_managed_by(db, name);
 	json_set_str(reply, "socket", env->rt->conf->hardware.socket);
 	json_set_str(reply, "member", name);
+	json_set_str(reply, "mode",
+		env->parts->hardware && hardware_is_followed(env->parts->hardware) ? "following"
+										   : "fed");
 	json_set_number(reply, "nodes", nodes ? (int64_t)bitset_count(nodes) : 0);
 	json_set_bool(reply, "writable",
 		founds ||
