@@ -33,8 +33,9 @@ from harness.wire import Session
 with Session(sys.argv[1], 10) as session:
     print(json.dumps(session.ask(sys.argv[2], sys.argv[3], json.loads(sys.argv[4]))))
 """
-# Ends the command that calls it at the call whose number is in /run/calls.
+# Ends the command that calls it at the call whose number is in /run/calls. Calls that change nothing do not count.
 SYSTEMCTL = """#!/bin/sh
+[ "$1" != show ] || exec /usr/bin/systemctl "$@"
 left=$(($(cat /run/calls) - 1))
 echo $left >/run/calls
 [ $left -ne 0 ] || kill -9 $PPID
@@ -211,7 +212,7 @@ def interrupted(server, command):
     """Runs the command, ended at its first use of systemctl, at the second and so on, and each time completes it. Yields
     after each completion."""
     server.write("/opt/ends/systemctl", SYSTEMCTL, "0755")
-    for number in range(1, 60):
+    for number in range(1, 30):
         server.write("/run/calls", f"{number}\n")
         rc, _, _ = server.ask("env", "PATH=/opt/ends:/usr/bin:/usr/sbin", "collective", "hardware", command, "--yes")
         if rc == 0:
