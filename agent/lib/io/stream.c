@@ -401,8 +401,8 @@ static int prepare_fd(int fd, struct err *err)
 static void stream_set_limits(struct stream *s, const struct stream_limits *limits)
 {
 	s->limits = *limits;
-	buf_init(&s->in, limits->receive);
-	buf_init(&s->out, limits->send * 2); /* bytes already sent stay at the front for a while */
+	s->in.max = limits->receive;
+	s->out.max = limits->send * 2; /* bytes already sent stay at the front for a while */
 }
 
 int stream_new(struct stream **ret, struct loop *loop, int fd, struct tls *tls,

@@ -54,8 +54,8 @@ int stream_new(struct stream **ret, struct loop *loop, int fd, struct tls *tls,
 	const struct stream_limits *limits, const struct stream_ops *ops, void *arg,
 	struct err *err) MUST_CHECK;
 void stream_free(struct stream *s);
-/* Hands the stream over to another user, who gets all later calls except `ready`. Call it in `ready`, before anything
- * was sent or read. */
+/* Hands the stream over to another user, who gets all later calls; `ready` only if it has not come yet. Queued and unread
+ * bytes stay, and have to fit the new limits. */
 void stream_set_user(struct stream *s, const struct stream_limits *limits,
 	const struct stream_ops *ops, void *arg);
 /* Queues a copy. -ENOBUFS: the limit would be exceeded, and nothing was queued; -EPIPE: the stream
