@@ -1,0 +1,94 @@
+#include "config.h"
+#include "bridge/pack.h"
+
+#include <errno.h>
+#include <string.h>
+
+#include "base/mem.h"
+#include "tests/lib/suite.h"
+
+#define BYTES(text) text, sizeof(text) - 1
+
+static json *parse(const char *text)
+{
+	json *value;
+
+	ck_assert_int_eq(json_parse(text, strlen(text), &value, NULL), 0);
+	return value;
+}
+
+START_TEST(a_message_comes_back_only_when_it_is_whole)
+{
+	CLEANUP(json_freep)
+	json *message = parse("{\"args\":[null,{\"n1\":{\"a\":\"\xc3\xa4\",\"b\":\"\"}},true,-7,0.5,4294967296]}");
+	CLEANUP(buf_done) struct buf all = BUF_INIT(1024);
+	CLEANUP(buf_done) struct buf received = BUF_INIT(1024);
+	CLEANUP(json_freep) json *back = NULL;
+
+	ck_assert_int_eq(pack_put(&all, message), 0);
+	for (size_t i = 0; i < all.len; i++) {
+		ck_assert_int_eq(buf_add(&received, all.data + i, 1), 0);
+		ck_assert_int_eq(pack_take(&received, &back, NULL), i + 1 == all.len);
+	}
+	ck_assert(json_equal(message, back));
+	ck_assert_uint_eq(received.len, 0);
+}
+END_TEST
+
+START_TEST(a_password_is_two_byte_strings)
+{
+	static const char packed[] = "\0\0\0\0\0\0\0\x13\x81\xa9"
+				     "cryptpass\x92\xc4\x01\xff\xc4\x02\x00\x01";
+	CLEANUP(json_freep) json *message = parse("{\"cryptpass\":\"/w==!AAE=\"}");
+	CLEANUP(buf_done) struct buf b = BUF_INIT(1024);
+
+	ck_assert_int_eq(pack_put(&b, message), 0);
+	ck_assert_uint_eq(b.len, sizeof(packed) - 1);
+	ck_assert_mem_eq(b.data, packed, b.len);
+}
+END_TEST
+
+static const struct {
+	const char *bytes;
+	size_t len;
+	int rc;
+	const char *message;
+} inputs[] = {
+	{BYTES("\0\0\0\0\0\0\0\0"), 1, NULL},
+	/* not UTF-8, and a NUL */
+	{BYTES("\0\0\0\0\0\0\0\x0a\x82\xa1x\xa1y\xa1q\x91\xa1\xff"), 1, "{\"x\":\"y\",\"q\":null}"},
+	{BYTES("\0\0\0\0\0\0\0\x05\x81\xa1q\xa1\0"), 1, "{\"q\":null}"},
+	{BYTES("\0\0\0\0\0\0\0\x01\x90"), -EPROTO, NULL},
+	{BYTES("\0\0\0\0\0\0\0\x02\x80\x80"), -EPROTO, NULL},
+	{BYTES("\0\0\0\0\0\0\0\x03\x81\x01\x01"), -EPROTO, NULL},
+	{BYTES("\0\0\0\0\0\0\0\x03\x81\xa5x"), -EPROTO, NULL},
+	/* claims four thousand million members */
+	{BYTES("\0\0\0\0\0\0\0\x05\xdf\xff\xff\xff\xff"), -EPROTO, NULL},
+	{BYTES("\x7f\0\0\0\0\0\0\0"), -EMSGSIZE, NULL},
+};
+
+START_TEST(odd_input)
+{
+	CLEANUP(buf_done) struct buf b = BUF_INIT(1024);
+	CLEANUP(json_freep) json *want = inputs[_i].message ? parse(inputs[_i].message) : NULL;
+	CLEANUP(json_freep) json *got = NULL;
+
+	ck_assert_int_eq(buf_add(&b, inputs[_i].bytes, inputs[_i].len), 0);
+	ck_assert_int_eq(pack_take(&b, &got, NULL), inputs[_i].rc);
+	ck_assert(want ? json_equal(want, got) : !got);
+}
+END_TEST
+
+static Suite *make_suite(void)
+{
+	Suite *suite = suite_create("bridge: msgpack");
+	TCase *tcase = tcase_create("pack");
+
+	tcase_add_test(tcase, a_message_comes_back_only_when_it_is_whole);
+	tcase_add_test(tcase, a_password_is_two_byte_strings);
+	tcase_add_loop_test(tcase, odd_input, 0, ARRAY_SIZE(inputs));
+	suite_add_tcase(suite, tcase);
+	return suite;
+}
+
+SUITE_MAIN(make_suite)
