@@ -158,14 +158,17 @@ static int set_one(struct work *w, const json *attributes, bool create)
 {
 	const char *name = json_name(attributes);
 	bool claim = !create && is_claim(w, attributes);
-	CLEANUP(json_wipep) json *parameters = work_parameters(w, attributes, claim);
+	CLEANUP(json_wipep) json *parameters = NULL;
 	int rc = work_check_name(w, name);
 
 	if (rc == 0 && (!json_is_object(attributes) || json_get(attributes, "name")))
 		rc = err_set(w->err, -EINVAL, "the attributes of %s are invalid", name);
-	if (rc == 0 && claim)
+	if (rc < 0)
+		return rc;
+	parameters = work_parameters(w, attributes, claim);
+	if (claim)
 		work_claim(w, name);
-	if (rc == 0 && (create || json_first(parameters)))
+	if (create || json_first(parameters))
 		rc = work_add(w, create ? "create" : "update", name, "/attributes/current",
 			TAKE(parameters));
 	return rc;

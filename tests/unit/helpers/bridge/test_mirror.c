@@ -49,7 +49,8 @@ static void model_set(json *area, const char *name, const json *attributes)
 					   : json_set(area, name, json_new_object());
 	const json *at;
 
-	json_foreach (at, attributes) {
+	json_foreach(at, attributes)
+	{
 		json_remove(entry, json_name(at));
 		json_set(entry, json_name(at), json_clone(at));
 	}
@@ -59,10 +60,12 @@ static bool model_takes(const json *entries)
 {
 	const json *entry, *group;
 
-	json_foreach (entry, entries) {
+	json_foreach(entry, entries)
+	{
 		if (json_get(entry, POISON))
 			return false;
-		json_foreach (group, json_get(entry, "groups")) {
+		json_foreach(group, json_get(entry, "groups"))
+		{
 			if (!json_get(json_get(confluent, "nodegroups"), json_text(group)))
 				return false;
 		}
@@ -86,12 +89,13 @@ static void model_call(const json *call)
 		json_remove(area, json_text(first));
 	else if (json_text(first))
 		model_set(area, json_text(first), json_is_object(second) ? second : NULL);
-	json_foreach (at, strstr(function, "set_") && !model_takes(first) ? NULL : first) {
+	json_foreach(at, strstr(function, "set_") && !model_takes(first) ? NULL : first)
+	{
 		if (strstr(function, "set_"))
 			model_set(area, json_name(at), at);
 		if (strstr(function, "del_"))
 			json_remove(area, json_text(at));
-		json_foreach (name, strstr(function, "clear_") ? second : NULL)
+		json_foreach(name, strstr(function, "clear_") ? second : NULL)
 			json_remove(member_of(area, json_text(at)), json_text(name));
 	}
 }
@@ -100,10 +104,11 @@ static bool model_probe(const char *path)
 {
 	CLEANUP(json_freep) json *frames = json_new_array();
 	const char *tail = strstr(path, "/attributes/");
-	CLEANUP(freep) char *where = xstrndup(path + 1, tail ? (size_t)(tail - path - 1) : strlen(path));
+	CLEANUP(freep)
+	char *where = xstrndup(path + 1, tail ? (size_t)(tail - path - 1) : strlen(path));
 	const json *entry = json_at(confluent, where), *at;
 
-	json_foreach (at, entry)
+	json_foreach(at, entry)
 		json_set(json_add(frames, json_new_object()), json_name(at), json_clone(at));
 	return mirror_probe_passes(m, entry, frames);
 }
@@ -155,7 +160,8 @@ static void load(bool empty)
 
 static const char *value(const char *node, const char *attribute)
 {
-	return message_text(json_get(json_get(json_get(confluent, "nodes"), node), attribute), "value");
+	return message_text(
+		json_get(json_get(json_get(confluent, "nodes"), node), attribute), "value");
 }
 
 static void setup(void)
@@ -294,7 +300,8 @@ END_TEST
 START_TEST(the_view_fits_the_version)
 {
 	put(MIRROR_NODES, "n1",
-		"{\"net.a.mtu\":{\"value\":\"9000\"},\"info.note\":{\"value\":\"x\"},\"custom.a\":{\"value\":\"y\"}}");
+		"{\"net.a.mtu\":{\"value\":\"9000\"},\"info.note\":{\"value\":\"x\"},\"custom.a\":{"
+		"\"value\":\"y\"}}");
 	mirror_adapt(m, parse("{\"net.mtu\":null}"), true);
 	settle();
 	ck_assert_str_eq(value("n1", "net.a.mtu"), "9000");
@@ -347,9 +354,11 @@ START_TEST(random_histories_converge)
 		snprintf(name, sizeof(name), "n%u", node);
 		if (r % 16 < 6) {
 			free(wanted[node]);
-			wanted[node] = r % 16 == 0 ? NULL
-						   : xasprintf("{%s," IPMI ",\"custom.k%u\":{\"value\":\"%u\"}}",
-							     r & 256 ? OWN : OTHER, r % 3, round);
+			wanted[node] = r % 16 == 0
+					       ? NULL
+					       : xasprintf("{%s," IPMI
+							   ",\"custom.k%u\":{\"value\":\"%u\"}}",
+							 r & 256 ? OWN : OTHER, r % 3, round);
 			put(MIRROR_NODES, name, wanted[node]);
 		} else if (r % 16 == 6) {
 			mirror_allow(m, r & 256, r & 512);

@@ -20,7 +20,8 @@ static json *parse(const char *text)
 START_TEST(a_message_comes_back_only_when_it_is_whole)
 {
 	CLEANUP(json_freep)
-	json *message = parse("{\"args\":[null,{\"n1\":{\"a\":\"\xc3\xa4\",\"b\":\"\"}},true,-7,0.5,4294967296]}");
+	json *message = parse("{\"args\":[null,{\"n1\":{\"a\":\"\xc3\xa4\",\"b\":\"\"}},true,-7,0."
+			      "5,4294967296]}");
 	CLEANUP(buf_done) struct buf all = BUF_INIT(1024);
 	CLEANUP(buf_done) struct buf received = BUF_INIT(1024);
 	CLEANUP(json_freep) json *back = NULL;

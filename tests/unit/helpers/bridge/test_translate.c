@@ -9,7 +9,8 @@
 #include "tests/lib/suite.h"
 
 /* In the table ' stands for ". requests NULL: the call is refused. */
-#define UPDATE(path, parameters) "{'operation':'update','path':'" path "','parameters':" parameters "}"
+#define UPDATE(path, parameters)                                                                   \
+	"{'operation':'update','path':'" path "','parameters':" parameters "}"
 #define ATTRIBUTES(node, parameters) UPDATE("/nodes/" node "/attributes/current", parameters)
 
 static const struct {
@@ -23,29 +24,36 @@ static const struct {
 	{"set_node_attributes", "null,{'n1':{'crypted.selfapikey':{'hashvalue':'$5$x'}}},false",
 		ATTRIBUTES("n1", "{'crypted.selfapikey':{'hashvalue':'$5$x'}}"), true},
 	{"set_node_attributes", "null,{'n1':{}},false", "", false},
-	{"set_node_attributes", "null,{'n1':{'groups':'a'},'n2':{'groups':'a'},'r1-r3':{'groups':'a'}},true",
-		"{'operation':'create','path':'/noderange','parameters':{'groups':'a','name':'n1,n2'}},"
+	{"set_node_attributes",
+		"null,{'n1':{'groups':'a'},'n2':{'groups':'a'},'r1-r3':{'groups':'a'}},true",
+		"{'operation':'create','path':'/"
+		"noderange','parameters':{'groups':'a','name':'n1,n2'}},"
 		"{'operation':'create','path':'/nodes','parameters':{'groups':'a','name':'r1-r3'}}",
 		false},
 	/* discovery, and an administrator */
 	{"set_node_attributes", "null,{'n1':{'collective.manager':'mgt1','id.uuid':'1'}},false",
-		"{'collective':{'operation':'claim','noderange':'n1'}}," ATTRIBUTES("n1", "{'id.uuid':{'value':'1'}}"),
+		"{'collective':{'operation':'claim','noderange':'n1'}}," ATTRIBUTES(
+			"n1", "{'id.uuid':{'value':'1'}}"),
 		false},
 	{"set_node_attributes", "null,{'n1':{'collective.manager':'mgt1'}},false",
 		ATTRIBUTES("n1", "{'collective.manager':{'value':'mgt1'}}"), false},
 	{"clear_node_attributes", "null,['n1','n2'],['secret.selfapiarmtoken']",
-		UPDATE("/noderange/n1,n2/attributes/current", "{'secret.selfapiarmtoken':null}"), true},
+		UPDATE("/noderange/n1,n2/attributes/current", "{'secret.selfapiarmtoken':null}"),
+		true},
 	{"clear_group_attributes", "null,'rack',['a.b']",
 		UPDATE("/nodegroups/rack/attributes/current", "{'a.b':null}"), false},
 	{"del_groups", "null,['a','b']",
-		"{'operation':'delete','path':'/nodegroups/a'},{'operation':'delete','path':'/nodegroups/b'}",
+		"{'operation':'delete','path':'/nodegroups/a'},{'operation':'delete','path':'/"
+		"nodegroups/b'}",
 		false},
-	{"rename_nodes", "null,{'n1':'n2'}", UPDATE("/nodes/n1/attributes/rename", "{'rename':'n2'}"), false},
+	{"rename_nodes", "null,{'n1':'n2'}",
+		UPDATE("/nodes/n1/attributes/rename", "{'rename':'n2'}"), false},
 	{"create_user", "null,'a,b',null,null,'A',{'password':'p','name':'root'}",
 		"{'operation':'create','path':'/users','parameters':"
 		"{'password':'p','role':'Administrator','displayname':'A','name':'a,b'}}",
 		true},
-	{"set_usergroup", "null,'ops',{'role':'Monitor'}", UPDATE("/usergroups/ops", "{'role':'Monitor'}"), true},
+	{"set_usergroup", "null,'ops',{'role':'Monitor'}",
+		UPDATE("/usergroups/ops", "{'role':'Monitor'}"), true},
 	{"add_collective_member", "'mgt9','10.0.0.9','sha512$00'", NULL, false},
 	{"del_nodes", "null,['n1/../..']", NULL, false},
 	{"del_nodes", "null,['n1,everything']", NULL, false},
@@ -74,7 +82,8 @@ START_TEST(calls_become_requests)
 {
 	struct mirror *m = mirror_new("mgt1", "", &(struct hash_key){1, 2});
 	CLEANUP(json_freep)
-	json *call = parse(xasprintf("{'function':'_rpc_master_%s','args':[%s]}", cases[_i].function, cases[_i].args));
+	json *call = parse(xasprintf(
+		"{'function':'_rpc_master_%s','args':[%s]}", cases[_i].function, cases[_i].args));
 	CLEANUP(json_freep)
 	json *want = cases[_i].requests ? parse(xasprintf("[%s]", cases[_i].requests)) : NULL;
 	CLEANUP(buf_done) struct buf got = BUF_INIT(4096);

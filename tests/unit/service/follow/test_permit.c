@@ -73,7 +73,8 @@ static Suite *make_suite(void)
 
 	tcase_add_checked_fixture(tcase, setup, NULL);
 	tcase_add_test(tcase, all_is_allowed_until_the_lease_ends);
-	tcase_add_loop_test(tcase, a_member_that_is_behind_stops_serving_before_the_others_go_on, 0, 2);
+	tcase_add_loop_test(
+		tcase, a_member_that_is_behind_stops_serving_before_the_others_go_on, 0, 2);
 	tcase_add_test(tcase, without_the_guard_it_still_serves);
 	tcase_add_test(tcase, a_new_run_takes_nothing_away_before_it_knows);
 	suite_add_tcase(suite, tcase);
