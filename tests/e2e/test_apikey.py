@@ -308,7 +308,8 @@ def test_a_member_that_is_killed_during_the_barrier_leaves_the_node_armed(worlds
 def test_a_rollback_outlasts_a_loss_of_quorum(worlds, short_leases):
     worlds.append(FollowingLab(etcds=1))
     one, _ = worlds[-1].collective(2)
-    one.run("nodedefine i1 deployment.apiarmed=once")
+    one.run("nodedefine i1-i2 deployment.apiarmed=once")
+    ask(one, "i2")  # the barrier is slow while a new member waits for its bridge, and TCP would back off meanwhile
     node = one.world.wire.host("i1")
     with Handshake((one.host.ip, AGENT_PORT), host=node) as handshake:
         handshake.send_name("i1")
