@@ -8,7 +8,7 @@ dist_man_MANS += docs/nodeattributes.5
 dist_doc_DATA += docs/setup.md docs/etcd.md docs/nodes.md docs/managers.md docs/hardware.md docs/hooks.md docs/secrets.md docs/backup.md \
 	docs/operation.md docs/trouble.md docs/compatibility.md docs/confluent.md docs/keyspace.md docs/protocol.md \
 	docs/states.md docs/decisions.md docs/dependencies.md docs/faults.md docs/figures.md docs/source.md \
-	docs/architecture.md docs/switching.md
+	docs/architecture.md docs/switching.md docs/deployment.md
 
 # The agent prints the tables in docs/states.md; tests/lint/docs.sh reports outdated ones.
 .PHONY: regen-docs

@@ -10,14 +10,13 @@
 #include "base/list.h"
 #include "base/mem.h"
 #include "base/text.h"
-#include "bridge/bridge.h"
 #include "bridge/message.h"
 #include "conf/conf.h"
 #include "core/roster.h"
 #include "core/sm.h"
 #include "database/database.h"
+#include "follow/follow_private.h"
 #include "follow/hello.h"
-#include "follow/permit.h"
 #include "follow/view.h"
 #include "hardware/program.h"
 #include "io/loop.h"
@@ -26,19 +25,13 @@
 #include "log/report.h"
 #include "member/member.h"
 #include "model/db.h"
-#include "noderange/noderange.h"
 
 #define SLICE	  (4 * USEC_PER_MSEC)
 #define CONGESTED ((size_t)1 << 20)
 #define RETRY	  (100 * USEC_PER_MSEC)
-#define TICK	  USEC_PER_SEC
 /* A confluent whose bridge is away keeps its consoles and makes offers from old data. After this long it is shut down; it
  * then waits for its leader before it does either. */
 #define ORPHAN (3 * USEC_PER_SEC)
-/* How long a request waits for a change that is on its way to confluent, and for one that may be. */
-#define WAIT_KNOWN   (10 * USEC_PER_SEC)
-#define WAIT_UNKNOWN (3 * USEC_PER_SEC)
-
 struct sync {
 	struct list link;
 	struct follow *follow;
@@ -47,38 +40,12 @@ struct sync {
 	struct barrier_wait *wait;
 };
 
-struct follow {
-	struct follow_config config;
-	struct supply_config supply;
-	json *hello;
-	struct stream *link; /* NULL: not connected */
-	json *status;	     /* of the bridge on this link; NULL: none yet */
-	struct view *view;
-	bool sent; /* the view is, or the bridge has a newer one */
-	struct list syncs;
-	struct loop_defer *work;
-	struct loop_timer *timer;
-	usec_t retry_at, unlinked_at, ticked_at, since;
-	struct program_conn *shutdown;
-	bool shut_down; /* since the link was lost */
-
-	bool consoles, armed, dropped;
-	struct permit_facts facts;
-	struct permit permit; /* as sent last */
-	int64_t serial;	      /* of that; it changes with `consoles` */
-	bool allowed;	      /* it was sent on this link */
-	int64_t asked;
-
-	struct err unlinked, trouble, warning;
-	struct report *report, *warnings;
-};
-
-static bool follow_is(const struct follow *f, enum bridge_state state)
+bool follow_is(const struct follow *f, enum bridge_state state)
 {
 	return text_eq(message_text(f->status, "state"), bridge_machine.states[state].name);
 }
 
-static const struct db *follow_read(const struct follow *f, struct api_age *age)
+const struct db *follow_read(const struct follow *f, struct api_age *age)
 {
 	return f->supply.database->read(age, NULL, f->supply.database->arg);
 }
@@ -339,49 +306,6 @@ static usec_t follow_allow(struct follow *f, usec_t now)
 	return arm && !f->armed ? usec_min(again, now + RETRY) : again;
 }
 
-static void follow_explain(const struct follow *f, usec_t now, struct err *ret)
-{
-	const char *trouble = message_text(f->status, "trouble");
-	const char *reason = message_text(f->status, "reason");
-
-	if (!f->status && now >= f->unlinked_at + TICK)
-		*ret = f->unlinked;
-	else if (follow_is(f, BRIDGE_ABSENT))
-		err_set(ret, 0, "confluent is not running; see: systemctl status %s",
-			f->config.conf->hardware.unit);
-	else if (follow_is(f, BRIDGE_FOREIGN))
-		err_set(ret, 0,
-			"this confluent can't follow the agent (%s); repeat collective hardware "
-			"enable, which has it fed",
-			reason ? reason : "");
-	else if (trouble && *trouble)
-		err_set(ret, 0, "confluent does not follow the agent: %s", trouble);
-	else if (f->status && !follow_is(f, BRIDGE_FOLLOWING))
-		err_set(ret, 0, "confluent has not loaded the database yet");
-}
-
-static void follow_report(struct follow *f, usec_t now)
-{
-	const char *warning = message_text(f->status, "warning");
-	bool usual = follow_is(f, BRIDGE_LOADING) || follow_is(f, BRIDGE_WAITING);
-	struct err trouble = {""};
-
-	follow_explain(f, now, &trouble);
-	if (!text_eq(trouble.text, f->trouble.text) && (f->status || *trouble.text)) {
-		f->trouble = trouble;
-		report_change(f->report, *trouble.text && !usual,
-			*trouble.text ? trouble.text : "confluent follows the agent");
-		f->supply.troubled(f->supply.arg);
-	}
-	if (!warning && f->view)
-		warning = view_trouble(f->view);
-	if (!text_eq(warning ? warning : "", f->warning.text)) {
-		err_set(&f->warning, 0, "%s", warning ? warning : "");
-		report_change(f->warnings, warning,
-			warning ? warning : "confluent lacks nothing any more");
-	}
-}
-
 static void follow_on_work(void *arg)
 {
 	struct follow *f = arg;
@@ -443,81 +367,6 @@ static void follow_drop_nodes(void *self)
 
 	f->dropped = true;
 	loop_defer_schedule(f->work);
-}
-
-static usec_t follow_node_wait(
-	const struct follow *f, const struct db *db, const char *node, bool any_member)
-{
-	uint32_t number;
-
-	if (view_changed_at(f->view, db, node) > message_number(f->status, "applied"))
-		return WAIT_KNOWN;
-	/* who has sent the request may know of a move that this copy lacks */
-	return any_member || (db_node_find(db, node, &number) &&
-				     db_managed_is(db, number, f->supply.member))
-		       ? 0
-		       : WAIT_UNKNOWN;
-}
-
-static usec_t follow_wait(void *self, const char *path)
-{
-	const struct follow *f = self;
-	const struct api_database *database = f->supply.database;
-	const char *range = text_after(path, "/noderange/"), *one = text_after(path, "/nodes/");
-	const char *text = range ? range : one;
-	CLEANUP(freep) char *part = text ? xstrndup(text, strcspn(text, "/")) : NULL;
-	bool any_member = !text || strstr(text, "/deployment/") || strstr(text, "/layout") ||
-			  (database->alone && database->alone(database->arg));
-	struct noderange_names names;
-	struct api_age age;
-	const struct db *db = follow_read(f, &age);
-	usec_t wait = 0;
-
-	/* without confluent or the bridge, an error comes sooner */
-	if (!db || !f->link || follow_is(f, BRIDGE_ABSENT) || follow_is(f, BRIDGE_FOREIGN))
-		return 0;
-	if (!follow_is(f, BRIDGE_FOLLOWING))
-		return WAIT_KNOWN;
-	if (!f->facts.was_current)
-		return 0;
-	if (text && strstr(text, "/console/") && message_flag(f->status, "busy"))
-		return WAIT_UNKNOWN;
-	if (!range || noderange_expand(part, &names, NULL) < 0)
-		return follow_node_wait(f, db, range ? NULL : part, any_member || range);
-	for (size_t i = 0; i < names.n && wait < WAIT_KNOWN; i++)
-		wait = usec_max(wait, follow_node_wait(f, db, names.at[i], any_member));
-	noderange_names_done(&names);
-	return wait;
-}
-
-static void follow_info(void *self, struct sm_info *ret)
-{
-	const struct follow *f = self;
-	const char *state = message_text(f->status, "state");
-	const char *reason = message_text(f->status, "reason");
-
-	if (follow_is(f, BRIDGE_FOLLOWING) && !f->permit.serving)
-		reason = "it serves no nodes that boot, because this member has no quorum or is "
-			 "behind";
-	else if (follow_is(f, BRIDGE_FOLLOWING) && !f->permit.consoles)
-		reason = "without consoles";
-	*ret = (struct sm_info){
-		.machine = bridge_machine.name,
-		.state = state ? state : "unreachable",
-		.reason = reason ? reason : "there is no connection to the bridge",
-		.trouble = *f->trouble.text ? f->trouble.text : f->warning.text,
-		.since = f->since,
-		.next_wakeup = loop_timer_due(f->timer),
-	};
-}
-
-static const char *follow_trouble(void *self)
-{
-	const struct follow *f = self;
-
-	if (*f->trouble.text)
-		return f->trouble.text;
-	return f->status ? NULL : "the bridge has not answered yet";
 }
 
 static void follow_free(void *self)

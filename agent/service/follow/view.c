@@ -1,12 +1,12 @@
 #include "config.h"
 #include "follow/view.h"
 
-#include <stdlib.h>
 #include <string.h>
 
 #include "accounts/accounts.h"
 #include "base/hash.h"
 #include "base/mem.h"
+#include "base/num.h"
 #include "base/text.h"
 #include "bridge/message.h"
 #include "bridge/mirror.h"
@@ -118,7 +118,7 @@ static bool reading_on_value(const char *name, const struct db_value *value, voi
 	else if (attribute_boolean(name, buf_cstr(&r->text), &truth))
 		json_set_bool(reading_add(r, name), "value", truth);
 	else if (row->kind == ATTRIBUTE_INTEGER &&
-		 (number = strtoll(buf_cstr(&r->text), NULL, 10)) >= 0 && number <= INT32_MAX)
+		 num_i64_range(buf_cstr(&r->text), 0, INT32_MAX, &number) == 0)
 		json_set_number(reading_add(r, name), "value", number);
 	else
 		json_set_str(reading_add(r, name), "value", buf_cstr(&r->text));

@@ -1,0 +1,86 @@
+/*
+ * The state of a confluent that follows, for the log, for `show -v` and for the decision whether it is out of service.
+ */
+#include "config.h"
+#include "follow/follow_private.h"
+
+#include "base/text.h"
+#include "bridge/message.h"
+#include "conf/conf.h"
+#include "core/sm.h"
+#include "follow/view.h"
+#include "io/loop.h"
+#include "log/report.h"
+
+static void follow_explain(const struct follow *f, usec_t now, struct err *ret)
+{
+	const char *trouble = message_text(f->status, "trouble");
+	const char *reason = message_text(f->status, "reason");
+
+	if (!f->status && now >= f->unlinked_at + TICK)
+		*ret = f->unlinked;
+	else if (follow_is(f, BRIDGE_ABSENT))
+		err_set(ret, 0, "confluent is not running; see: systemctl status %s",
+			f->config.conf->hardware.unit);
+	else if (follow_is(f, BRIDGE_FOREIGN))
+		err_set(ret, 0,
+			"this confluent can't follow the agent (%s); repeat collective hardware "
+			"enable, which has it fed",
+			reason ? reason : "");
+	else if (trouble && *trouble)
+		err_set(ret, 0, "confluent does not follow the agent: %s", trouble);
+	else if (f->status && !follow_is(f, BRIDGE_FOLLOWING))
+		err_set(ret, 0, "confluent has not loaded the database yet");
+}
+
+void follow_report(struct follow *f, usec_t now)
+{
+	const char *warning = message_text(f->status, "warning");
+	bool usual = follow_is(f, BRIDGE_LOADING) || follow_is(f, BRIDGE_WAITING);
+	struct err trouble = {""};
+
+	follow_explain(f, now, &trouble);
+	if (!text_eq(trouble.text, f->trouble.text) && (f->status || *trouble.text)) {
+		f->trouble = trouble;
+		report_change(f->report, *trouble.text && !usual,
+			*trouble.text ? trouble.text : "confluent follows the agent");
+		f->supply.troubled(f->supply.arg);
+	}
+	if (!warning && f->view)
+		warning = view_trouble(f->view);
+	if (!text_eq(warning ? warning : "", f->warning.text)) {
+		err_set(&f->warning, 0, "%s", warning ? warning : "");
+		report_change(f->warnings, warning,
+			warning ? warning : "confluent lacks nothing any more");
+	}
+}
+
+void follow_info(void *self, struct sm_info *ret)
+{
+	const struct follow *f = self;
+	const char *state = message_text(f->status, "state");
+	const char *reason = message_text(f->status, "reason");
+
+	if (follow_is(f, BRIDGE_FOLLOWING) && !f->permit.serving)
+		reason = "it serves no nodes that boot, because this member has no quorum or is "
+			 "behind";
+	else if (follow_is(f, BRIDGE_FOLLOWING) && !f->permit.consoles)
+		reason = "without consoles";
+	*ret = (struct sm_info){
+		.machine = bridge_machine.name,
+		.state = state ? state : "unreachable",
+		.reason = reason ? reason : "there is no connection to the bridge",
+		.trouble = *f->trouble.text ? f->trouble.text : f->warning.text,
+		.since = f->since,
+		.next_wakeup = loop_timer_due(f->timer),
+	};
+}
+
+const char *follow_trouble(void *self)
+{
+	const struct follow *f = self;
+
+	if (*f->trouble.text)
+		return f->trouble.text;
+	return f->status ? NULL : "the bridge has not answered yet";
+}
