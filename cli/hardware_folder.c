@@ -199,12 +199,27 @@ static int folder_prepare(const struct hardware_folder *f, const char *name, str
 	return rc == 0 ? folder_write_settings(f, f->port, err) : rc;
 }
 
+/* With its former members confluent would wait for a quorum of them. With their count of transactions it could not
+ * join a collective that has a lower one. */
+static int folder_leave_collective(
+	const struct hardware_folder *f, const char *archive, struct err *err)
+{
+	CLEANUP(freep) char *members = file_join(f->path, HARDWARE_FORMER_MEMBERS);
+	int rc = folder_each(archive, MEMBERS, "", NULL, err);
+
+	if (rc <= 0)
+		return rc;
+	rc = file_make_folder(members, 0700, err);
+	if (rc == 0)
+		rc = folder_each(archive, "transactioncount", members, file_rename, err);
+	return rc < 0 ? rc : folder_each(archive, MEMBERS, members, file_rename, err);
+}
+
 static int folder_restore(const struct hardware_folder *f, const char *name UNUSED, struct err *err)
 {
 	CLEANUP(freep) char *cfg = file_join(f->path, "cfg");
 	CLEANUP(freep) char *part = file_join(f->path, "cfg.part");
 	CLEANUP(freep) char *archive = file_join(f->path, HARDWARE_ARCHIVE);
-	CLEANUP(freep) char *members = file_join(f->path, HARDWARE_FORMER_MEMBERS);
 	int rc = file_remove_folder(part, err);
 
 	if (rc < 0 || !file_exists(archive))
@@ -212,11 +227,8 @@ static int folder_restore(const struct hardware_folder *f, const char *name UNUS
 	/* a confluent that never ran on its own has its master key from the load */
 	if (folder_each(archive, GLOBALS, "", NULL, NULL) == 0)
 		rc = folder_each(cfg, GLOBALS, archive, folder_copy, err);
-	/* with its former members it would wait for a quorum of them */
-	if (rc >= 0 && folder_each(archive, MEMBERS, "", NULL, NULL) > 0)
-		rc = file_make_folder(members, 0700, err);
 	if (rc >= 0)
-		rc = folder_each(archive, MEMBERS, members, file_rename, err);
+		rc = folder_leave_collective(f, archive, err);
 	if (rc >= 0)
 		rc = folder_write_settings(f, 0, err);
 	if (rc == 0)

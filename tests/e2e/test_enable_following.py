@@ -161,7 +161,7 @@ def test_a_refused_import_leaves_the_database_alone(server):
     expect_standalone(server, before)
 
 
-@pytest.mark.takes(240)
+@pytest.mark.takes(90)
 def test_interrupted_commands_are_completed_by_repeating_them(server):
     before = database(server)
     for _ in interrupted(server, "enable"):

@@ -251,6 +251,7 @@ static struct hardware_folder put_confluents(void)
 	put("cfg/nodes", "their nodes");
 	put("cfg/globals.db", "their master key");
 	put("cfg/collective.db", "their members");
+	put("cfg/transactioncount", "17");
 	put("cfg/myname", "their name");
 	put("privkey.pem", "their key");
 	put("srvcert.pem", "their certificate");
@@ -285,6 +286,7 @@ static void expect_restored(const struct hardware_folder *f)
 	expect("cfg/myname", "their name");
 	expect("cfg/collective.db", NULL);
 	expect(HARDWARE_FORMER_MEMBERS "/collective.db", "their members");
+	expect("cfg/transactioncount", NULL);
 	expect("cfg.part", NULL);
 	expect("service.cfg", "[http]\n");
 }
