@@ -6,6 +6,7 @@ import time
 import pytest
 
 from harness.agent import AGENT
+from harness.following import Site
 from harness.guard import Group, Guard, boottime
 from harness.standin import StandIn
 from harness.wait import holds_for, wait_until
@@ -133,3 +134,26 @@ def test_nothing_moves_until_the_program_of_a_candidate_works(servers):
     assert "failover" not in one.agent.collective("history").out
     assert one.agent.collective("resume").rc == 0
     wait_until(lambda: one.has_console("n1"), 15, "mgt1 to open the console")
+
+
+@pytest.mark.parametrize("lost", ["confluent", pytest.param("bridge", marks=pytest.mark.slow)])
+@pytest.mark.takes(20)
+def test_a_member_whose_confluent_does_not_follow_any_more_gives_up_its_nodes(worlds, lost):
+    worlds.append(Site())
+    site = worlds[-1].start(2)
+    one, two = site.servers
+    two.agent.config["hardware"]["delay"] = DELAY
+    two.agent.write_config()
+    two.agent.restart()
+    two.has_consoles("n2")
+    two.process("confluent").expected_exit = True
+    two.process(lost).kill()
+    one.has_consoles("n1", "n2")
+    assert not two.process("confluent").running
+    assert "mgt2 can't drive hardware: " in one.agent.collective("history").out
+
+    two.revive()
+    wait_until(lambda: all(row["about"] != "outage" for row in one.agent.raw_show()["attention"]), 40,
+               "the outage to end")
+    site.run("nodeattrib n2 collective.manager=mgt2")
+    two.has_consoles("n2")
