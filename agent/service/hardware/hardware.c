@@ -174,6 +174,13 @@ static bool hardware_on_is_set_up(void *arg)
 	return hardware->set_up;
 }
 
+static const char *hardware_on_no_leader(void *arg)
+{
+	const struct hardware *hardware = arg;
+
+	return hardware->supply.trouble(hardware->supply.self);
+}
+
 static bool hardware_on_inspect(const char **ret_error, void *arg)
 {
 	struct hardware *hardware = arg;
@@ -213,6 +220,7 @@ static void hardware_watch_outages(struct hardware *hardware)
 	const struct program_observer observer = {
 		.is_set_up = hardware_on_is_set_up,
 		.changed = hardware_on_troubled,
+		.no_leader = hardware_on_no_leader,
 		.arg = hardware,
 		.unit = config->conf->hardware.unit,
 		/* feeding keeps a connection open */

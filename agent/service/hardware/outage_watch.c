@@ -162,7 +162,8 @@ static void outage_watch_on_work(void *arg)
 	current = fence.may_write && member_view_age(config->member) == 0;
 	if (current && !watch->resumed)
 		outage_watch_resume(watch, now);
-	if (error)
+	/* what follows from the kill is not the cause */
+	if (error && !before.kill)
 		outage_watch_set_reason(watch, error);
 	outage_decide(&watch->outage, &facts, now);
 	outage_watch_log(watch, &before, now);

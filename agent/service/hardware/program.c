@@ -229,10 +229,23 @@ bool program_conn_pass(struct program_conn *c, const struct frame *frame)
 	return false;
 }
 
+/* The reason to give instead of this frame; NULL: the frame is right. */
+static const char *program_conn_true_error(const struct program_conn *c, const struct frame *frame)
+{
+	static const char text[] = "Collective does not have quorum";
+	const struct program_observer *observer = &c->program->observer;
+
+	if (!observer->no_leader || c->client.feeds || frame->type != FRAME_JSON ||
+		frame->len > ERR_TEXT_MAX || !memmem(frame->body, frame->len, text, strlen(text)))
+		return NULL;
+	return observer->no_leader(observer->arg);
+}
+
 /* False: the connection was freed, or has failed. */
 static bool program_conn_deliver(struct program_conn *c, const struct frame *frame)
 {
 	struct err err = {""};
+	const char *why;
 	int rc;
 
 	c->program->silent = 0;
@@ -243,6 +256,11 @@ static bool program_conn_deliver(struct program_conn *c, const struct frame *fra
 		return rc == 0;
 	}
 	program_set_error(c->program, "");
+	why = program_conn_true_error(c, frame);
+	if (why) {
+		program_conn_fail(c, -EHOSTDOWN, why);
+		return false;
+	}
 	program_session_answered(c, frame);
 	return program_conn_pass(c, frame);
 }

@@ -55,6 +55,8 @@ struct program_observer {
 	bool (*is_set_up)(void *arg);
 	/* program_error() may have changed. Must not use the program's connections. */
 	void (*changed)(void *arg);
+	/* Why a confluent that follows has no leader, which it reports as a lack of quorum; NULL: it has one. */
+	const char *(*no_leader)(void *arg);
 	void *arg;
 	const char *unit; /* hardware.unit, for messages */
 	bool probes;	  /* the program is probed also while it has no connections */

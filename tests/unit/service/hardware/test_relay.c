@@ -5,6 +5,7 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
+#include "hardware/program.h"
 #include "io/descriptors.h"
 #include "tests/unit/service/hardware/relay_fixture.h"
 
@@ -357,6 +358,26 @@ START_TEST(an_image_to_import_is_passed_as_a_descriptor)
 }
 END_TEST
 
+static const char *on_no_leader(void *arg UNUSED)
+{
+	return "the bridge does not answer";
+}
+
+START_TEST(a_confluent_without_a_leader_does_not_blame_the_quorum)
+{
+	struct client *there;
+
+	program_observe(rig.program, &(struct program_observer){.no_leader = on_no_leader});
+	client_send(&rig.client, GET("/noderange/n1/power/state"));
+	there = fake_program_accept();
+	client_expect(there, GET("/noderange/n1/power/state"));
+	client_send(there, "{\"errorcode\":500,\"error\":\"Collective does not have quorum\"}");
+	client_expect(&rig.client,
+		NODE("n1", "\"errorcode\":503,\"error\":\"mgt1: the bridge does not answer\""));
+	client_expect(&rig.client, DONE);
+}
+END_TEST
+
 static Suite *relay_suite(void)
 {
 	Suite *suite = suite_create("relay");
@@ -380,6 +401,7 @@ static Suite *relay_suite(void)
 	tc = tcase_create("following");
 	tcase_add_checked_fixture(tc, relay_set_up_following, relay_tear_down);
 	tcase_add_test(tc, deployment_and_discovery_go_to_the_confluent_of_this_member);
+	tcase_add_test(tc, a_confluent_without_a_leader_does_not_blame_the_quorum);
 	tcase_add_test(tc, an_image_to_import_is_passed_as_a_descriptor);
 	suite_add_tcase(suite, tc);
 	return suite;
