@@ -184,14 +184,17 @@ static const char *hardware_on_no_leader(void *arg)
 static bool hardware_on_inspect(const char **ret_error, void *arg)
 {
 	struct hardware *hardware = arg;
+	const char *trouble = hardware->supply.trouble(hardware->supply.self);
 
-	*ret_error = program_error(hardware->program);
+	/* the bridge knows more than the last probe */
+	*ret_error =
+		trouble && hardware->config.supply_new ? trouble : program_error(hardware->program);
 	if (*ret_error)
 		return hardware->set_up;
 	if (!hardware->set_up)
 		setup_remember(hardware->config.conf, hardware->config.disk);
 	hardware->set_up = true;
-	*ret_error = hardware->supply.trouble(hardware->supply.self);
+	*ret_error = trouble;
 	return true;
 }
 
