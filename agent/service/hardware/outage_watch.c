@@ -129,15 +129,15 @@ static void outage_watch_log(
 					"hardware, so that its consoles are free");
 	if (outage->level == before->level)
 		return;
-	if (outage->level == OUTAGE_NONE)
+	if (outage->level == OUTAGE_NONE) {
 		log_info("hardware", "the outage of the program for hardware is over");
-	else
-		log_warning("hardware", "out of service for %s, so %s: %s",
-			num_format_duration(now - outage->since, age),
-			outage->level == OUTAGE_FAILED
-				? "this member's nodes go to other candidates"
-				: "nodes are not moved to this member",
-			watch->reason);
+		return;
+	}
+	log_warning("hardware", "out of service for %s, so %s: %s",
+		num_format_duration(now - outage->since, age),
+		outage->level == OUTAGE_FAILED ? "this member's nodes go to other candidates"
+					       : "nodes are not moved to this member",
+		watch->reason);
 }
 
 static void outage_watch_on_work(void *arg)
