@@ -122,6 +122,8 @@ def test_a_token_redeemed_by_fifty_in_parallel_has_one_winner(world):
         one.start(wait=False)
     for one in crowd:
         wait_until(one.answers, 30, "the crowd to be there")
+        # The crowd stands for other machines, and must not take the processors from etcd and the inviter.
+        os.setpriority(os.PRIO_PROCESS, one.process.pid, 19)
     with concurrent.futures.ThreadPoolExecutor(50) as pool:
         pages = list(pool.map(lambda one: one.join(mgt1, token, timeout=120), crowd))
     winners = [p for p in pages if p.rc == 0]

@@ -249,6 +249,8 @@ static void follow_supply_view(struct follow *f, usec_t now)
 	bool uuid = accounts_uuid(database_accounts(f->config.database), NULL);
 	bool starting = now < f->facts.started + PERMIT_START;
 
+	/* others may have taken this member's nodes while it had no lease */
+	f->facts.was_current &= now < f->facts.lease_end;
 	f->facts.stale_since = db && age.current ? 0 : usec_max(db ? now - age.age : 0, 1);
 	if (db && db_revision(db) >= f->asked)
 		f->facts.asked_since = 0;
@@ -303,7 +305,8 @@ static usec_t follow_allow(struct follow *f, usec_t now)
 	}
 	if (guard && !f->consoles && f->allowed && message_number(f->status, "closed") == f->serial)
 		guard->disarm(guard->arg);
-	return arm && !f->armed ? usec_min(again, now + RETRY) : again;
+	return arm && !f->armed && now < f->since + PERMIT_START ? usec_min(again, now + RETRY)
+								 : again;
 }
 
 static void follow_on_work(void *arg)
