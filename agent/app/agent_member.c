@@ -163,6 +163,7 @@ static void start_hardware(struct agent *agent)
 {
 	struct follow_config follow = {
 		.conf = agent->rt.conf,
+		.stopping = &agent->rt.stopping,
 		.member = agent->parts.member,
 		.database = agent->database,
 		.barrier = &agent->barrier,

@@ -207,6 +207,8 @@ static int bridge_on_message(struct bridge *b, const json *message)
 	if (text_eq(op, "synced"))
 		commits_synced(
 			b, message_number(message, "id"), message_number(message, "revision"));
+	if (text_eq(op, "ping"))
+		free(TAKE(b->status));
 	if (text_eq(op, "allow")) {
 		b->allow.serial = message_number(message, "serial");
 		b->allow.until = message_number(message, "until");

@@ -14,6 +14,7 @@
  *     put         area, name, entry: JSON text in confluent's format, or null
  *     complete    revision, uuid: all changes up to this revision were sent
  *     allow       serial, until (the end of the lease), consoles, serving: see mirror_allow()
+ *     ping        asks for a status
  *     synced      id, revision: answers `sync`
  *
  * and from the bridge:

@@ -149,7 +149,7 @@ static void follow_on_readable(struct buf *received, void *arg)
 			f->since = loop_now(f->supply.loop);
 		json_free(f->status);
 		f->status = TAKE(message);
-		f->shut_down = false;
+		f->shut_down = f->pinged = false;
 	} while (rc > 0);
 	if (rc < 0)
 		follow_unlink(f);
@@ -309,18 +309,34 @@ static usec_t follow_allow(struct follow *f, usec_t now)
 								 : again;
 }
 
+/* A bridge that hangs is one that is away, and the others must not go on without this member while its confluent serves.
+ * One that prepares a load may be silent. */
+static void follow_check_bridge(struct follow *f, usec_t now)
+{
+	if (!f->pinged || !follow_is(f, BRIDGE_FOLLOWING) || now < f->ticked_at + f->facts.ttl / 2)
+		return;
+	follow_unlink(f);
+	f->unlinked_at = now - ORPHAN;
+}
+
 static void follow_on_work(void *arg)
 {
 	struct follow *f = arg;
 	usec_t now = loop_now(f->supply.loop), next;
 
+	/* the next run goes on under the same lease, and confluent keeps what it has until then */
+	if (*f->config.stopping)
+		return;
 	loop_doing(f->supply.loop, "view for confluent");
+	follow_check_bridge(f, now);
 	if (!f->link && now >= f->retry_at)
 		follow_link(f, now);
 	if (!f->status && !f->shut_down && now >= f->unlinked_at + ORPHAN)
 		follow_shut_down(f);
-	if (f->view && now >= f->ticked_at + TICK) {
+	if (f->status && !f->pinged && now >= f->ticked_at + TICK) {
 		f->ticked_at = now;
+		f->pinged = true;
+		follow_send(message_new("ping"), f);
 		view_retry(f->view);
 	}
 	follow_supply_view(f, now);
