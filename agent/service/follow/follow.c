@@ -147,6 +147,9 @@ static void follow_on_readable(struct buf *received, void *arg)
 			continue;
 		if (!json_equal(json_get(message, "state"), json_get(f->status, "state")))
 			f->since = loop_now(f->supply.loop);
+		/* see follow_trouble() */
+		if (!f->status)
+			f->supply.troubled(f->supply.arg);
 		json_free(f->status);
 		f->status = TAKE(message);
 		f->shut_down = f->pinged = false;
@@ -177,7 +180,7 @@ static void follow_link(struct follow *f, usec_t now)
 		hello_read(&f->hello, conf->paths.config_dir, f->supply.member, &f->unlinked) < 0)
 		return;
 	err_set(&f->unlinked, 0,
-		"the bridge does not answer at %s; run: systemctl enable --now collectived-bridge",
+		"the bridge does not answer at %s; run: systemctl restart collectived-bridge",
 		conf->hardware.bridge);
 	fd = net_connect_unix(conf->hardware.bridge, NULL);
 	if (fd < 0 || stream_new(&f->link, f->supply.loop, fd, NULL, &limits, &ops, f, NULL) < 0)
