@@ -26,8 +26,9 @@ struct guard_client {
 	struct loop_timer *retry;
 	int fd; /* connected to the guard; -1: not */
 	struct loop_io *io;
-	bool wanted;	    /* between guard_arm() and guard_disarm() */
-	bool consoles;	    /* guard_arm() has returned true since */
+	bool wanted;   /* between guard_arm() and guard_disarm() */
+	bool consoles; /* guard_arm() has returned true since */
+	bool disarmed; /* guard_disarm() was called: the consoles of an earlier run have ended */
 	bool ending, ended; /* see guard_set_ending() */
 	usec_t until;	    /* as sent last; 0: no deadline */
 	usec_t confirmed;   /* as the guard answered last */
@@ -218,6 +219,7 @@ void guard_extend(struct guard_client *client, usec_t until)
 
 void guard_disarm(struct guard_client *client)
 {
+	client->disarmed = true;
 	if (!client->wanted)
 		return;
 	client->wanted = client->consoles = false;
@@ -231,6 +233,7 @@ void guard_set_ending(struct guard_client *client, bool ending)
 		return;
 	client->ending = ending;
 	client->ended = false;
+	client->wanted |= ending && !client->disarmed;
 	if (!client->wanted)
 		return;
 	if (!ending) {
@@ -245,7 +248,8 @@ void guard_set_ending(struct guard_client *client, bool ending)
 
 bool guard_has_ended(const struct guard_client *client)
 {
-	return !client->wanted || client->ended || (!client->consoles && client->trouble);
+	return (!client->wanted && client->disarmed) || client->ended ||
+	       (!client->consoles && client->trouble);
 }
 
 /* ---- life ---- */

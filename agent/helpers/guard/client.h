@@ -40,7 +40,8 @@ bool guard_arm(struct guard_client *client, usec_t until);
 /* No effect unless the guard is armed. */
 void guard_extend(struct guard_client *client, usec_t until);
 void guard_disarm(struct guard_client *client);
-/* While `ending`, a program that may have consoles is ended at once, although the lease is valid. */
+/* While `ending`, a program that may have consoles, also from an earlier run of the agent, is ended at once, although the
+ * lease is valid. */
 void guard_set_ending(struct guard_client *client, bool ending);
 /* The program was not allowed consoles, or the guard has found no process of it since guard_set_ending(). */
 bool guard_has_ended(const struct guard_client *client);

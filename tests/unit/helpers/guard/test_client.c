@@ -232,8 +232,9 @@ END_TEST
 START_TEST(a_program_has_ended_when_the_guard_finds_no_process)
 {
 	guard_starts();
-	ck_assert(guard_has_ended(client));
-	ck_assert(arm_for(USEC_PER_SEC));
+	/* _i 0: it has the consoles that an earlier run of the agent has allowed */
+	ck_assert(!_i || arm_for(USEC_PER_SEC));
+	ck_assert(!guard_has_ended(client));
 	guard_set_ending(client, true);
 	guard_extend(client, loop_now(loop) + TTL);
 	pass(USEC_PER_SEC);
@@ -249,6 +250,8 @@ START_TEST(a_program_has_ended_when_the_guard_finds_no_process)
 	ck_assert_int_eq(guard.told, 0);
 	ck_assert(arm_for(USEC_PER_SEC));
 	ck_assert_int_gt(guard.until, loop_now(loop));
+	guard_disarm(client);
+	ck_assert(guard_has_ended(client));
 }
 END_TEST
 
@@ -276,7 +279,7 @@ static Suite *make_suite(void)
 	tcase_add_loop_test(tcase, a_unit_that_the_guard_can_not_end_is_named, 0, 2);
 	tcase_add_test(tcase, a_guard_that_was_started_again_is_told_the_deadline);
 	tcase_add_loop_test(tcase, a_guard_that_stays_away_is_lost, 0, 2);
-	tcase_add_test(tcase, a_program_has_ended_when_the_guard_finds_no_process);
+	tcase_add_loop_test(tcase, a_program_has_ended_when_the_guard_finds_no_process, 0, 2);
 	tcase_add_loop_test(
 		tcase, without_a_guard_only_a_program_without_consoles_counts_as_ended, 0, 2);
 	suite_add_tcase(suite, tcase);
