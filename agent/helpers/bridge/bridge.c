@@ -136,6 +136,8 @@ static void bridge_forget_member(struct bridge *b)
 {
 	follower_end(b, "this member's name or keys have changed");
 	greetings_free(b);
+	dialog_free(TAKE(b->invite));
+	b->surveyed = false;
 	mirror_free(TAKE(b->mirror));
 	free(TAKE(b->member));
 	free(TAKE(b->fingerprint));
@@ -354,7 +356,6 @@ static void bridge_close(struct bridge *b)
 	bridge_forget_member(b);
 	commits_free(b);
 	splices_free(b);
-	dialog_free(b->invite);
 	loop_timer_free(b->invite_timer);
 	loop_timer_free(b->timer);
 	loop_defer_free(b->work);

@@ -38,6 +38,7 @@ struct bridge {
 	unsigned char token[TOKEN_LEN]; /* of the order to join */
 	struct dialog *invite;		/* NULL: no order is under way */
 	struct loop_timer *invite_timer;
+	bool surveyed; /* it is known which nodes confluent has from a former bridge */
 	struct list greetings;
 	struct follower *follower; /* NULL: confluent is not connected */
 	unsigned failed_loads;	   /* in a row */

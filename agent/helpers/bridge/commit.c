@@ -40,6 +40,7 @@ static void commit_stop_writing(struct commit *c)
 {
 	c->b->n_writing -= c->stage == WRITING;
 	c->stage = WRITTEN;
+	c->deadline = loop_now(c->b->loop) + TIMEOUT + c->b->conf->member.ttl;
 	dialog_free(TAKE(c->dialog));
 	loop_timer_free(TAKE(c->retry));
 }
@@ -95,7 +96,7 @@ static void commit_on_answer(const struct dialog_answer *answer, void *arg)
 	const json *claim = json_first(json_at(json_first(answer->frames), "collective/claims"));
 	const char *result = message_text(claim, "result");
 	const char *why = text_eq(result, "failed") ? message_text(claim, "why") : NULL;
-	bool failed = answer->rc < 0 || answer->code >= 500 || why;
+	bool failed = answer->rc < 0 || answer->code >= 500 || why, stored;
 
 	loop_defer_schedule(c->b->work);
 	if (text_eq(result, "no-candidate"))
@@ -108,6 +109,10 @@ static void commit_on_answer(const struct dialog_answer *answer, void *arg)
 		loop_timer_after(c->retry, RETRY);
 	} else if (failed) {
 		commit_end(c, "Exception", why ? why : answer->error);
+	} else if (json_as_bool(
+			   json_at(json_first(answer->frames), "collective/stored"), &stored) &&
+		   !stored) {
+		commit_end(c, "ValueError", "the node's token is used up, or its key is invalid");
 	} else if (answer->code && !commit_was_done_before(c, answer->code)) {
 		commit_end(c, "ValueError", answer->error);
 	} else {
@@ -138,6 +143,9 @@ static void commit_work(struct commit *c)
 	if (c->stage >= WRITTEN &&
 		(!c->xid || (c->stage == APPLYING && mirror_applied(b->mirror) >= c->revision)))
 		commit_end(c, NULL, NULL);
+	else if (c->stage >= WRITTEN && loop_now(b->loop) >= c->deadline)
+		commit_end(c, "Exception",
+			"the change is stored, but has not come back to this member in time");
 }
 
 void commits_work(struct bridge *b)

@@ -12,7 +12,7 @@
 #include "io/stream.h"
 #include "wire/envelope.h"
 
-#define FRAMES_MAX 8192
+#define FRAMES_MAX 65536
 
 struct dialog {
 	struct loop *loop;

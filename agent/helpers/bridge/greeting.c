@@ -166,7 +166,7 @@ static void greeting_on_readable(struct buf *received, void *arg)
 	frame_drop(received, &frame);
 	operation = message_text(first, "collective/operation");
 	/* a join and confluent's own attempt may cross; the second connection would only make it load again */
-	if (text_eq(operation, "connect") && !g->b->follower && mirror_revision(g->b->mirror) > 0) {
+	if (text_eq(operation, "connect") && !g->b->follower && g->b->surveyed) {
 		follower_begin(g->b, TAKE(g->stream));
 		greeting_free(g);
 		return;

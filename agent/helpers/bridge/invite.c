@@ -6,6 +6,7 @@
 #include "bridge/bridge_private.h"
 
 #include <errno.h>
+#include <string.h>
 
 #include "base/b64.h"
 #include "base/mem.h"
@@ -15,6 +16,7 @@
 #include "bridge/message.h"
 #include "conf/conf.h"
 #include "io/loop.h"
+#include "model/db.h"
 #include "wire/envelope.h"
 
 #define POLL	(250 * USEC_PER_MSEC)
@@ -42,6 +44,25 @@ static void invite_on_answer(const struct dialog_answer *answer, void *arg)
 	}
 }
 
+/* Any answer ends the survey: a confluent that gives none has started since, or can't be helped. */
+static void invite_on_survey(const struct dialog_answer *answer, void *arg)
+{
+	struct bridge *b = arg;
+	const json *frame;
+
+	json_foreach(frame, answer->frames)
+	{
+		const char *href = message_text(frame, "item/href");
+		CLEANUP(freep) char *node = href ? xstrndup(href, strcspn(href, "/")) : NULL;
+
+		if (node && name_object_valid(node))
+			mirror_inherit(b->mirror, node);
+	}
+	b->surveyed = true;
+	dialog_free(TAKE(b->invite));
+	loop_timer_after(b->invite_timer, 0);
+}
+
 void invite_on_timer(void *arg)
 {
 	struct bridge *b = arg;
@@ -51,6 +72,14 @@ void invite_on_timer(void *arg)
 
 	if (b->follower || b->invite || !b->mirror || mirror_revision(b->mirror) == 0)
 		return;
+	if (!b->surveyed) {
+		b->invite = dialog_new(b->loop, b->conf->hardware.socket, b);
+		dialog_ask(b->invite,
+			dialog_request(
+				"retrieve", NULL, "/noderange/" DB_MANAGER "=%s/nodes/", b->member),
+			TIMEOUT, invite_on_survey);
+		return;
+	}
 	/* confluent connects through the agent */
 	if (!b->agent || buf_printf(&token, "%s@", b->member) < 0 ||
 		buf_add(&token, b->token, sizeof(b->token)) < 0) {

@@ -80,14 +80,27 @@ static enum mirror_queue entry_queue(const struct entry *e)
 		       : QUEUE_AFTER_NODES;
 }
 
+static void entry_enqueue(struct mirror *m, struct entry *e, enum mirror_queue queue)
+{
+	e->queue = queue;
+	list_del(&e->queued);
+	list_add_tail(&m->queues[queue], &e->queued);
+}
+
 void mirror_touch(struct mirror *m, struct entry *e)
 {
-	if (!list_linked(&e->queued))
+	bool queued = list_linked(&e->queued) && e->queue != QUEUE_OVERLAY;
+
+	if (!queued)
 		e->since = m->revision;
-	else if (e->area != MIRROR_GROUPS)
-		return;
-	list_del(&e->queued);
-	list_add_tail(&m->queues[entry_queue(e)], &e->queued);
+	if (!queued || e->queue != entry_queue(e))
+		entry_enqueue(m, e, entry_queue(e));
+}
+
+void mirror_touch_overlay(struct mirror *m, struct entry *e)
+{
+	if (!list_linked(&e->queued))
+		entry_enqueue(m, e, QUEUE_OVERLAY);
 }
 
 void mirror_settle(struct mirror *m, struct entry *e)
@@ -109,7 +122,7 @@ static void mirror_touch_nodes(struct mirror *m, bool only_own)
 	mirror_foreach(e, m, MIRROR_NODES)
 	{
 		if (e->own || !only_own)
-			mirror_touch(m, e);
+			mirror_touch_overlay(m, e);
 	}
 }
 
@@ -209,6 +222,14 @@ void mirror_allow(struct mirror *m, bool consoles, bool serving)
 	m->allow_serving = serving;
 }
 
+void mirror_inherit(struct mirror *m, const char *node)
+{
+	struct entry *e = mirror_entry(m, MIRROR_NODES, node);
+
+	if (!e->given)
+		e->given = xstrdup("{}");
+}
+
 void mirror_adapt(struct mirror *m, json *attributes, bool members_as_nodes)
 {
 	struct entry *member;
@@ -231,7 +252,7 @@ int64_t mirror_applied(const struct mirror *m)
 {
 	int64_t applied = m->revision;
 
-	for (int q = 0; q < QUEUES; q++) {
+	for (int q = 0; q < QUEUE_OVERLAY; q++) {
 		const struct entry *e;
 
 		list_foreach (e, &m->queues[q], queued) {
@@ -282,6 +303,23 @@ const char *mirror_refused(const struct mirror *m, size_t *ret_count)
 		}
 	}
 	return NULL;
+}
+
+bool mirror_is_borrowed(const struct mirror *m, const char *node)
+{
+	const struct entry *e = mirror_find(m, MIRROR_NODES, node);
+	CLEANUP(json_wipep) json *wanted = entry_parse(e && e->referred ? e->wanted : NULL);
+	const char *manager = message_text(wanted, DB_MANAGER "/value");
+
+	return wanted && (!manager || !*manager);
+}
+
+bool mirror_has_given(const struct mirror *m, const char *node, const char *attribute)
+{
+	const struct entry *e = mirror_find(m, MIRROR_NODES, node);
+	CLEANUP(json_wipep) json *given = entry_parse(e ? e->given : NULL);
+
+	return json_get(given, attribute);
 }
 
 bool mirror_is_placeholder(const struct mirror *m, const char *node)

@@ -61,6 +61,8 @@ void mirror_allow(struct mirror *m, bool consoles, bool serving);
 /* Appends the database for a load, without consoles and not serving; the rest follows by calls. empty: all of it does, which
  * finds out what has made former loads fail. A call that was under way is forgotten. */
 int mirror_load(struct mirror *m, bool empty, struct buf *b) MUST_CHECK;
+/* Before the first load: confluent has this node from a former bridge, and may have its console open. */
+void mirror_inherit(struct mirror *m, const char *node);
 /* The list of members that goes with the load. */
 json *mirror_members(const struct mirror *m);
 /* Takes `attributes`, an object with the names that this confluent knows. members_as_nodes: it evaluates candidates only if
@@ -91,6 +93,10 @@ bool mirror_idle(const struct mirror *m);
 const char *mirror_refused(const struct mirror *m, size_t *ret_count);
 /* The member that confluent means by this address; NULL: none. */
 const char *mirror_member_at(const struct mirror *m, const char *address);
+/* True: confluent is told that this member manages the node, which has no manager. */
+bool mirror_is_borrowed(const struct mirror *m, const char *node);
+/* True: confluent has been given this attribute of the node. */
+bool mirror_has_given(const struct mirror *m, const char *node, const char *attribute);
 /* True: confluent has this node only because it is a member. */
 bool mirror_is_placeholder(const struct mirror *m, const char *node);
 

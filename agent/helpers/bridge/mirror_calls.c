@@ -135,7 +135,7 @@ static void call_add_more(struct mirror *m, const struct change *first, json *su
 	struct entry *e, *next;
 	size_t seen = 0;
 
-	list_foreach_safe (e, next, &m->queues[QUEUE_NODES], queued) {
+	list_foreach_safe (e, next, &m->queues[m->batch[0]->queue], queued) {
 		CLEANUP(change_done) struct change c = {STEP_NONE};
 
 		if (seen++ == m->batch_max)
@@ -210,7 +210,9 @@ json *mirror_next(struct mirror *m, usec_t now)
 		e->console_at = 0;
 		mirror_touch(m, e);
 	}
-	for (int q = 0; q < (m->complete ? QUEUES : QUEUE_AFTER_NODES); q++) {
+	for (int q = 0; q < QUEUES; q++) {
+		if (q == QUEUE_AFTER_NODES && !m->complete)
+			continue;
 		while ((e = list_first(&m->queues[q], struct entry, queued))) {
 			CLEANUP(change_done) struct change c = change_of(m, e);
 

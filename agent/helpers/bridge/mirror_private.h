@@ -10,8 +10,9 @@
 #include "model/db_table.h"
 
 /* A node can only join a group that exists, and a group can only go, or become dynamic, when its nodes have left. Users
- * come last, so that no node waits for them after a load. */
-enum mirror_queue { QUEUE_BEFORE_NODES, QUEUE_NODES, QUEUE_AFTER_NODES, QUEUES };
+ * come after nodes, too. QUEUE_OVERLAY has nodes of which only this member's additions change: they may be all, and a node
+ * that is being deployed must not wait behind them. */
+enum mirror_queue { QUEUE_BEFORE_NODES, QUEUE_NODES, QUEUE_AFTER_NODES, QUEUE_OVERLAY, QUEUES };
 
 /* Entries are kept as texts, which take a fifth of the memory of trees. */
 struct entry {
@@ -22,9 +23,10 @@ struct entry {
 	char *sent;   /* what `given` becomes if the call that is under way is applied */
 	unsigned listing;
 	struct list queued; /* wanted and given may differ */
-	int64_t since;	    /* they did not as of this revision */
-	unsigned failures;  /* of calls for this entry alone, since it last changed */
-	unsigned number;    /* of a member; it makes its address */
+	enum mirror_queue queue;
+	int64_t since;	   /* they did not as of this revision */
+	unsigned failures; /* of calls for this entry alone, since it last changed */
+	unsigned number;   /* of a member; it makes its address */
 	/* nodes */
 	bool own;
 	bool referred;	   /* by a node of this member */
@@ -67,6 +69,8 @@ struct entry *mirror_find(const struct mirror *m, enum mirror_area area, const c
 struct entry *mirror_each(const struct mirror *m, enum mirror_area area, const struct entry *last);
 /* Queues the entry for a comparison. */
 void mirror_touch(struct mirror *m, struct entry *e);
+/* The same for a node whose data have not changed. */
+void mirror_touch_overlay(struct mirror *m, struct entry *e);
 /* Takes it from its queue, and frees it if nobody has it any more. */
 void mirror_settle(struct mirror *m, struct entry *e);
 void mirror_forget_call(struct mirror *m);

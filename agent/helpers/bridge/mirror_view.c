@@ -146,16 +146,20 @@ static void view_load_entry(struct mirror *m, struct entry *e, json *area, bool 
 	bool account = e->area == MIRROR_USERS || e->area == MIRROR_USERGROUPS;
 	CLEANUP(json_wipep)
 	json *view = account || (empty && !needed) ? NULL : mirror_view(m, e, true);
+	bool gone;
 
 	if (view && area)
 		json_set(area, e->name, json_clone(view));
 	/* A load tells open consoles nothing. A call that sets the manager once more makes them look at their node. */
 	if (view && e->area == MIRROR_NODES)
 		view_replace(view, DB_MANAGER);
+	/* Nor does it end the console of a node that is gone: that one counts as given, to be deleted by a call. */
+	gone = e->area == MIRROR_NODES && e->given && !e->wanted && !view;
 	secret_free(e->given);
-	e->given = entry_print(view);
+	e->given = gone ? xstrdup("{}") : entry_print(view);
 	e->failures = 0;
-	mirror_touch(m, e);
+	list_del(&e->queued);
+	(view && e->area == MIRROR_NODES ? mirror_touch_overlay : mirror_touch)(m, e);
 }
 
 int mirror_load(struct mirror *m, bool empty, struct buf *b)

@@ -15,7 +15,7 @@
 #include "io/tls.h"
 #include "wire/frame.h"
 
-/* Of each kind, so that strangers can't keep members out. */
+/* Of each kind, so that strangers can't keep members out. Beyond that, the one that was idle longest ends. */
 #define SPLICES_MAX 512
 #define CHUNK	    ((size_t)64 << 10)
 #define TIMEOUT	    (10 * USEC_PER_SEC)
@@ -65,6 +65,8 @@ static void end_on_readable(struct buf *received, void *arg)
 	struct stream *other = end_other(end);
 	struct frame frame;
 
+	list_del(&end->splice->link);
+	list_add_tail(&end->splice->b->splices, &end->splice->link);
 	for (; end->skip > 0; end->skip--) {
 		if (frame_get(received, CHUNK, &frame, NULL) <= 0)
 			return;
@@ -110,16 +112,15 @@ static void end_on_ready(void *arg)
 
 static struct splice *splice_new(struct bridge *b, struct stream *stream, bool member)
 {
-	struct splice *s;
+	struct splice *s, *idle = NULL;
 	unsigned n = 0;
 
-	list_foreach (s, &b->splices, link)
-		n += s->member == member;
-	if (n >= SPLICES_MAX) {
-		bridge_log_refusal(b, "too many connections are passed on");
-		stream_free(stream);
-		return NULL;
+	list_foreach (s, &b->splices, link) {
+		if (s->member == member && n++ == 0)
+			idle = s;
 	}
+	if (n >= SPLICES_MAX)
+		splice_free(idle);
 	s = xcalloc(1, sizeof(*s));
 	*s = (struct splice){.b = b, .member = member, .ends = {{s, stream}, {s}}};
 	list_add_tail(&b->splices, &s->link);
@@ -141,10 +142,6 @@ void splice_streams(struct bridge *b, struct stream *one, struct stream *other)
 {
 	struct splice *s = splice_new(b, one, true);
 
-	if (!s) {
-		stream_free(other);
-		return;
-	}
 	end_take(&s->ends[0], one);
 	end_take(&s->ends[1], other);
 	stream_pause(one, false);
@@ -176,8 +173,6 @@ void splice_to_confluent(struct bridge *b, struct stream *stream, bool member)
 {
 	struct splice *s = splice_new(b, stream, member);
 
-	if (!s)
-		return;
 	end_take(&s->ends[0], stream);
 	if (net_connect_new(&s->connect, b->loop, "127.0.0.1", b->conf->hardware.port, TIMEOUT,
 		    splice_on_connected, s, NULL) < 0)

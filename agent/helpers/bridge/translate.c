@@ -11,6 +11,7 @@
 #include "bridge/message.h"
 #include "bridge/mirror.h"
 #include "model/db.h"
+#include "plan/plan_apikey.h"
 #include "wire/envelope.h"
 
 #define NAMES_MAX ((size_t)64 << 10) /* bytes of the nodes in one request */
@@ -91,9 +92,8 @@ static int work_add(struct work *w, const char *operation, const char *name, con
 
 static void work_note_attribute(struct work *w, const char *name)
 {
-	w->ret->everywhere |= text_starts(name, "deployment.") ||
-			      text_eq(name, "crypted.selfapikey") ||
-			      text_eq(name, "secret.selfapiarmtoken");
+	w->ret->everywhere |= text_starts(name, "deployment.") || text_eq(name, APIKEY_HASH) ||
+			      text_eq(name, APIKEY_TOKEN);
 }
 
 /* A node's report is whatever its installer has printed, and must not be refused for a control character. */
@@ -108,23 +108,38 @@ static json *report_printable(const json *value)
 	return json_new_str(text);
 }
 
-/* Discovery names its own member as the manager if its copy has none, along with what it has learnt of the BMC. */
+/* Discovery names its own member as the manager if its view has none, along with what it has learnt of the BMC. */
 static bool is_claim(const struct work *w, const json *attributes)
 {
-	return work_on_nodes(w) &&
-	       text_eq(json_text(json_get(attributes, DB_MANAGER)), w->member) &&
-	       (json_get(attributes, "id.uuid") || json_get(attributes, "id.serial") ||
-		       json_get(attributes, "pubkeys.tls_hardwaremanager"));
+	const json *manager = json_get(attributes, DB_MANAGER);
+	bool identified = json_get(attributes, "id.uuid") || json_get(attributes, "id.serial");
+	bool pinned = json_get(attributes, "pubkeys.tls_hardwaremanager");
+
+	if (!work_on_nodes(w))
+		return false;
+	if (manager)
+		return text_eq(json_text(manager), w->member) && (identified || pinned);
+	return identified && pinned && mirror_is_borrowed(w->mirror, json_name(attributes));
 }
 
-static void work_claim(struct work *w, const char *node)
+/* The hash of a key that a node has registered with its token; NULL: the write is another one. */
+static const char *registered_key(const struct work *w, const json *attributes)
 {
-	json *claim = json_new_object();
+	return work_on_nodes(w) && json_count(attributes) == 1 &&
+			       mirror_has_given(w->mirror, json_name(attributes), APIKEY_TOKEN)
+		       ? message_text(attributes, APIKEY_HASH "/hashvalue")
+		       : NULL;
+}
+
+/* Returns the arguments of the operation. */
+static json *work_operation(struct work *w, const char *operation)
+{
+	json *arguments = json_new_object();
 
 	work_flush(w);
-	json_set_str(claim, "operation", "claim");
-	json_set_str(claim, "noderange", node);
-	json_add(w->ret->requests, envelope_new_collective(claim));
+	json_set_str(arguments, "operation", operation);
+	json_add(w->ret->requests, envelope_new_collective(arguments));
+	return arguments;
 }
 
 static json *work_parameters(struct work *w, const json *attributes, bool claim)
@@ -157,6 +172,7 @@ static json *work_parameters(struct work *w, const json *attributes, bool claim)
 static int set_one(struct work *w, const json *attributes, bool create)
 {
 	const char *name = json_name(attributes);
+	const char *hash = registered_key(w, attributes);
 	bool claim = !create && is_claim(w, attributes);
 	CLEANUP(json_wipep) json *parameters = NULL;
 	int rc = work_check_name(w, name);
@@ -167,7 +183,14 @@ static int set_one(struct work *w, const json *attributes, bool create)
 		return rc;
 	parameters = work_parameters(w, attributes, claim);
 	if (claim)
-		work_claim(w, name);
+		json_set_str(work_operation(w, "claim"), "noderange", name);
+	if (hash) {
+		json *arguments = work_operation(w, "apikey");
+
+		json_set_str(arguments, "node", name);
+		json_set_str(arguments, "hash", hash);
+		return 0;
+	}
 	if (create || json_first(parameters))
 		rc = work_add(w, create ? "create" : "update", name, "/attributes/current",
 			TAKE(parameters));

@@ -137,7 +137,7 @@ command_fn command_dump, command_restore;
 command_fn command_gencert, command_adopt, command_delete, command_resign;
 command_fn command_pause, command_resume, command_history;
 command_fn command_watch;
-command_fn command_hardware;
+command_fn command_hardware, command_apikey;
 command_fn command_claim, command_nodes, command_candidates;
 command_fn command_rescue;
 command_fn command_migrate;

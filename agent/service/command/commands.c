@@ -381,6 +381,7 @@ static const struct operation {
 	{"hardware", READER | ANYWHERE, command_hardware},
 	{"log", ANYWHERE, command_log},
 	{"secret", ALONE, command_secret},
+	{"apikey", ALONE, command_apikey},
 	{"dump", ALONE, command_dump},
 	{"restore", ALONE | FOUNDS, command_restore},
 	{"claim", 0, command_claim},

@@ -1,6 +1,7 @@
 agent_libagent_a_SOURCES += \
 	%D%/await.c %D%/await.h \
 	%D%/command.h \
+	%D%/command_apikey.c \
 	%D%/command_claim.c \
 	%D%/command_drain.c \
 	%D%/command_dump.c \

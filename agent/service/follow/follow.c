@@ -152,7 +152,8 @@ static void follow_on_readable(struct buf *received, void *arg)
 			f->supply.troubled(f->supply.arg);
 		json_free(f->status);
 		f->status = TAKE(message);
-		f->shut_down = f->pinged = false;
+		f->shut_down = false;
+		f->silent = 0;
 	} while (rc > 0);
 	if (rc < 0)
 		follow_unlink(f);
@@ -312,14 +313,20 @@ static usec_t follow_allow(struct follow *f, usec_t now)
 								 : again;
 }
 
-/* A bridge that hangs is one that is away, and the others must not go on without this member while its confluent serves.
- * One that prepares a load may be silent. */
-static void follow_check_bridge(struct follow *f, usec_t now)
+/* The others must not go on without this member while its confluent serves, so a bridge that hangs is one that is away; but
+ * one that prepares a load may be silent. Ticks are counted, not time: it may have been this agent that stood still. */
+static void follow_tick(struct follow *f)
 {
-	if (!f->pinged || !follow_is(f, BRIDGE_FOLLOWING) || now < f->ticked_at + f->facts.ttl / 2)
+	usec_t silence = f->silent++ * TICK;
+
+	if (follow_is(f, BRIDGE_FOLLOWING) && silence >= usec_max(ORPHAN, f->facts.ttl / 2))
+		follow_unlink(f);
+	if (!f->status && !f->shut_down && silence >= ORPHAN)
+		follow_shut_down(f);
+	if (!f->status)
 		return;
-	follow_unlink(f);
-	f->unlinked_at = now - ORPHAN;
+	follow_send(message_new("ping"), f);
+	view_retry(f->view);
 }
 
 static void follow_on_work(void *arg)
@@ -331,19 +338,16 @@ static void follow_on_work(void *arg)
 	if (*f->config.stopping)
 		return;
 	loop_doing(f->supply.loop, "view for confluent");
-	follow_check_bridge(f, now);
 	if (!f->link && now >= f->retry_at)
 		follow_link(f, now);
-	if (!f->status && !f->shut_down && now >= f->unlinked_at + ORPHAN)
-		follow_shut_down(f);
-	if (f->status && !f->pinged && now >= f->ticked_at + TICK) {
+	if (now >= f->ticked_at + TICK) {
 		f->ticked_at = now;
-		f->pinged = true;
-		follow_send(message_new("ping"), f);
-		view_retry(f->view);
+		follow_tick(f);
 	}
 	follow_supply_view(f, now);
-	next = usec_min(follow_allow(f, now), f->link ? now + TICK : f->retry_at);
+	next = usec_min(follow_allow(f, now), f->ticked_at + TICK);
+	if (!f->link)
+		next = usec_min(next, f->retry_at);
 	loop_timer_at(f->timer, next);
 	follow_report(f, now);
 	program_set_loading(f->supply.program, follow_is(f, BRIDGE_LOADING));

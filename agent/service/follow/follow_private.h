@@ -27,7 +27,7 @@ struct follow {
 	struct loop_defer *work;
 	struct loop_timer *timer;
 	usec_t retry_at, unlinked_at, ticked_at, since;
-	bool pinged; /* at ticked_at, and there was no status since */
+	unsigned silent; /* ticks since the last status */
 	struct program_conn *shutdown;
 	bool shut_down; /* since the link was lost */
 

@@ -314,6 +314,34 @@ START_TEST(the_view_fits_the_version)
 }
 END_TEST
 
+START_TEST(a_change_does_not_wait_for_the_calls_after_a_load)
+{
+	put_nodes(3 * MIRROR_CALL_MAX, "{" OTHER "}");
+	load(false);
+	ck_assert(step());
+	put(MIRROR_NODES, "n2999", "{" OTHER ",\"deployment.profile\":{\"value\":\"p\"}}");
+	ck_assert_int_lt(mirror_applied(m), revision);
+	for (int i = 0; i < 2; i++)
+		ck_assert(step());
+	ck_assert_str_eq(value("n2999", "deployment.profile"), "p");
+	ck_assert(step());
+	ck_assert_int_eq(mirror_applied(m), revision);
+	ck_assert(!mirror_idle(m));
+}
+END_TEST
+
+START_TEST(a_node_that_went_between_two_loads_is_deleted_by_a_call)
+{
+	CLEANUP(json_freep) json *call = NULL;
+
+	mirror_inherit(m, "n1");
+	load(false);
+	call = mirror_next(m, now);
+	ck_assert_str_eq(message_text(call, "function"), "_rpc_del_nodes");
+	ck_assert_str_eq(mirror_probe(m), "/nodes/n1/attributes/current");
+}
+END_TEST
+
 START_TEST(a_member_keeps_its_address)
 {
 	CLEANUP(json_freep) json *members = mirror_members(m);
@@ -402,6 +430,8 @@ static Suite *make_suite(void)
 	tcase_add_test(tcase, without_consoles_only_own_nodes_lose_theirs);
 	tcase_add_test(tcase, only_a_node_that_an_own_one_refers_to_is_shown_as_own);
 	tcase_add_test(tcase, the_view_fits_the_version);
+	tcase_add_test(tcase, a_change_does_not_wait_for_the_calls_after_a_load);
+	tcase_add_test(tcase, a_node_that_went_between_two_loads_is_deleted_by_a_call);
 	tcase_add_test(tcase, a_member_keeps_its_address);
 	tcase_add_test(tcase, a_user_loses_an_attribute);
 	tcase_add_loop_test(tcase, random_histories_converge, 0, 80 / SUITE_STEP);

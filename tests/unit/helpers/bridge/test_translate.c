@@ -37,6 +37,14 @@ static const struct {
 		false},
 	{"set_node_attributes", "null,{'n1':{'collective.manager':'mgt1'}},false",
 		ATTRIBUTES("n1", "{'collective.manager':{'value':'mgt1'}}"), false},
+	/* t1 has a token, and refers to smm1 */
+	{"set_node_attributes", "null,{'t1':{'crypted.selfapikey':{'hashvalue':'$5$x'}}},false",
+		"{'collective':{'operation':'apikey','node':'t1','hash':'$5$x'}}", true},
+	{"set_node_attributes",
+		"null,{'smm1':{'id.uuid':'1','pubkeys.tls_hardwaremanager':'2'}},false",
+		"{'collective':{'operation':'claim','noderange':'smm1'}}," ATTRIBUTES("smm1",
+			"{'id.uuid':{'value':'1'},'pubkeys.tls_hardwaremanager':{'value':'2'}}"),
+		false},
 	{"clear_node_attributes", "null,['n1','n2'],['secret.selfapiarmtoken']",
 		UPDATE("/noderange/n1,n2/attributes/current", "{'secret.selfapiarmtoken':null}"),
 		true},
@@ -78,9 +86,23 @@ static json *parse(char *text)
 	return value;
 }
 
+static struct mirror *loaded_mirror(void)
+{
+	static const char t1[] = "{\"collective.manager\":{\"value\":\"mgt1\"},"
+				 "\"enclosure.manager\":{\"value\":\"smm1\"},"
+				 "\"secret.selfapiarmtoken\":{\"value\":\"x\"}}";
+	struct mirror *m = mirror_new("mgt1", "", &(struct hash_key){1, 2});
+	CLEANUP(buf_done) struct buf database = BUF_INIT(4096);
+
+	ck_assert_int_eq(mirror_put(m, MIRROR_NODES, "t1", t1, 0), 0);
+	ck_assert_int_eq(mirror_put(m, MIRROR_NODES, "smm1", "{}", 0), 0);
+	ck_assert_int_eq(mirror_load(m, false, &database), 0);
+	return m;
+}
+
 START_TEST(calls_become_requests)
 {
-	struct mirror *m = mirror_new("mgt1", "", &(struct hash_key){1, 2});
+	struct mirror *m = loaded_mirror();
 	CLEANUP(json_freep)
 	json *call = parse(xasprintf(
 		"{'function':'_rpc_master_%s','args':[%s]}", cases[_i].function, cases[_i].args));
