@@ -28,8 +28,8 @@ _crypt = ctypes.PyDLL("libcrypt.so.1").crypt
 _crypt.restype = ctypes.c_char_p
 
 
-def key_fits(key, hashed):
-    return _crypt(key.encode(), hashed.encode()) == hashed.encode()
+def crypt(key, setting):
+    return _crypt(key.encode(), setting.encode()).decode()
 
 
 class Program:
@@ -98,10 +98,12 @@ class Program:
             names = self.database.expand(parts[1]) if parts[0] in ("nodes", "noderange") and parts[1:] else []
             if not names or set(names) - self.database.nodes.keys() or parts[2:] != ["power", "state"]:
                 return self.answers["mark alone"]
-        try:
-            states = {name: {"state": {"value": self.route(name, operation, parameters)}} for name in names}
-        except OSError as error:
-            return [{"errorcode": 500, "error": f"Unexpected error - {error}"}]
+        states = {}
+        for name in names:
+            try:
+                states[name] = {"state": {"value": self.route(name, operation, parameters)}}
+            except OSError:
+                states[name] = {"errorcode": 503, "error": f"{self.database.value(name, MANAGER)} is unreachable"}
         return [about if parts[0] == "nodes" else {"databynode": {name: about}} for name, about in states.items()]
 
     def group(self, name, rest):
@@ -293,7 +295,7 @@ class Control:
             return status["no key"]
         if not isinstance(hashed, str):
             return status["hash is no string"]
-        if not key_fits(key, hashed):
+        if crypt(key, hashed) != hashed:
             return status["wrong key"]
         words = {"n1": node}
         if self.database.value(node, "deployment.apiarmed") == "once" and \

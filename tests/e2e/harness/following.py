@@ -2,6 +2,7 @@
 
 import base64
 import os
+import re
 import subprocess
 import sys
 
@@ -121,10 +122,7 @@ class Site(World):
 
     def join(self, agent):
         """To mgt1, which runs."""
-        first = self.agents[0]
-        token = first.invite(agent.title)
-        wait_until(first.is_active, 60, "mgt1 to be active")
-        answer = agent.join(first, token)
+        answer = agent.join(self.agents[0], self.agents[0].invite(agent.title))
         assert answer.rc == 0, answer
 
     def start(self, size=3):
@@ -134,6 +132,9 @@ class Site(World):
             server.revive()
             if number > 1:
                 self.join(server.agent)
+            else:
+                server.agent.invite("mgt2")
+                wait_until(server.agent.is_active, 60, "mgt1 to found the collective")
         self.run("nodedefine probe")
         for number, server in enumerate(self.servers, 1):
             self.run(f"nodedefine n{number} collective.manager={server} collective.managercandidates=mgt[1:{size}] "
@@ -182,12 +183,11 @@ class Site(World):
         found = []
         for server in self.servers:
             for process in server.log:
-                if process.title == "confluent":
-                    process.kill()
-                    wrong = "failure:" in process.text or "Traceback" in process.text
-                else:
-                    killed = process.expected_exit
-                    wrong = process.term() != 0 and not killed or SANITIZER_REPORT.search(process.text)
-                if wrong:
+                try:
+                    failed = process.title == "bridge" and not process.expected_exit and process.term() != 0
+                except AssertionError:
+                    failed = True
+                process.kill()
+                if failed or SANITIZER_REPORT.search(process.text) or re.search("failure:|Traceback", process.text):
                     found.append(f"{server} {process.title}: {process.text[-4000:]}")
         return found + super().shut_down()

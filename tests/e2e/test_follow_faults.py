@@ -1,0 +1,149 @@
+"""Members whose confluents follow them fail, while nodes install themselves and consoles are open."""
+
+import threading
+
+import pytest
+
+from harness.following import DEADLINE, Site
+from harness.installer import STEPS, Installer, arm, meanwhile, together
+from harness.wait import wait_until
+
+TTL = 5
+BRIEFLY = 0.3  # seconds for which a node waits for a server that may hang
+
+
+@pytest.fixture(scope="module", name="shared")
+def make_shared(shared_worlds):
+    site = Site()
+    site.ttl = TTL
+    site.options["failover"] = {"hold_down": 0}
+    shared_worlds.append(site)
+    return site.start()
+
+
+@pytest.fixture(name="following")
+def make_following(shared):
+    """All runs, and mgt2 has the console of n2."""
+    shared.heal()
+    shared.run("nodeattrib n1-n3 collective.manager=mgt{n1}")
+    for number, server in enumerate(shared.servers, 1):
+        server.has_consoles(f"n{number}")
+    return shared
+
+
+def holders(servers, node):
+    return [server.title for server in servers if node in server.state()["consoles"]]
+
+
+@pytest.mark.takes(20)
+def test_a_member_without_quorum_offers_nothing_and_keeps_power(following):
+    first, second, third = following.servers
+    arm(following, "q1")
+    node = Installer("q1", first.state()["uuid"])
+    second.agent.network("blackhole")
+    wait_until(lambda: holders([first, third], "n2"), DEADLINE, "another member to open the console")
+    # the guard may have ended it
+    wait_until(lambda: second.revive(["confluent"]) or second.state()["following"], DEADLINE, "confluent to follow")
+    assert not holders([second], "n2")
+    assert not node.step("offer", second) and not node.step("search", second) and not node.step("key", second)
+    assert node.step("key", first) and node.ask(second, "request", node.key, "deploycfg") == 500
+    assert second.agent.request("retrieve", "/nodes/n2/power/state") == [{"state": {"value": "on"}}]
+    assert "quorum" in second.control("write", "_rpc_master_del_nodes", None, ["q1"])[1]
+    assert node.step("staged", third)
+    second.agent.network("pass")
+    wait_until(lambda: node.check(second) or node.step("deploycfg", second), DEADLINE, "mgt2 to serve the node")
+    assert not node.step("offer", second) and node.step("complete", second)
+    assert len(holders(following.servers, "n2")) == 1
+    following.run("noderemove q1")
+
+
+@pytest.mark.takes(10)
+def test_consoles_and_requests_go_on_when_a_member_is_lost(following):
+    first, second, third = following.servers
+    for name in PROCESSES["member"]:
+        second.process(name).kill()
+    (frame,) = first.ask("retrieve", "/nodes/n2/power/state")
+    assert "mgt2 is unreachable" in frame["error"], frame
+    (manager,) = wait_until(lambda: holders([first, third], "n2"), DEADLINE, "another member to open the console")
+    for server in (first, third):
+        server.has("n2", "collective.manager", manager)
+        assert server.ask("retrieve", "/nodes/n2/power/state") == [{"state": {"value": "on"}}]
+    following.heal()
+    assert holders(following.servers, "n2") == [manager]
+
+
+@pytest.mark.takes(5)
+@pytest.mark.parametrize("change", ["noderemove away", "nodeattrib away collective.manager=mgt3"])
+def test_a_console_ends_whose_node_has_left_while_there_was_no_bridge(following, change):
+    """A load leaves consoles open."""
+    first, second, _ = following.servers
+    following.run("nodedefine away collective.manager=mgt2 console.method=ipmi")
+    second.has_consoles("away", "n2")
+    second.process("bridge").kill()
+    second.agent.run(change)
+    following.heal()
+    try:
+        second.has_consoles("n2")
+    finally:
+        second.process("confluent").kill()
+        first.agent.on_nodes("noderemove", "away")
+
+
+PROCESSES = {"member": ["agent", "bridge", "guard", "confluent"], "agent": ["agent"], "bridge": ["bridge"],
+             "confluent": ["confluent"]}
+FAULTS = [f"{action} {what}" for what in PROCESSES for action in ("kill", "stop")] + ["cut member"]
+
+
+def install(node, steps, servers):
+    """Each step at the next server that takes it; all are checked after each."""
+    for index, step in enumerate(steps):
+        order = servers[index % len(servers):] + servers[:index % len(servers)]
+        for _ in range(20):
+            if any(node.step(step, server) for server in order):
+                break
+        else:
+            raise AssertionError(f"{node.name} is stuck at {step}")
+        yield
+
+
+@pytest.mark.slow
+@pytest.mark.takes(20)
+@pytest.mark.parametrize("fault", FAULTS)
+def test_no_node_is_stuck_or_installed_twice(following, fault):
+    """The fault meets a node before each step. They finish with the other members, and keep asking the one that has
+    failed, also while it comes back."""
+    first, victim, third = following.servers
+    action, what = fault.split()
+    prefix = action + what
+    arm(following, f"{prefix}[0:{len(STEPS) - 1}]")
+    nodes = [Installer(f"{prefix}{i}", first.state()["uuid"]) for i in range(len(STEPS))]
+    together(lambda i: list(install(nodes[i], STEPS[:i], [victim])), range(len(nodes)))
+
+    if action == "cut":
+        victim.agent.network("blackhole")
+    else:
+        for name in PROCESSES[what]:
+            getattr(victim.process(name), action)()
+    healed = threading.Event()
+
+    def finish(i):
+        for _ in install(nodes[i], STEPS[i:], [first, third]):
+            together(nodes[i].check, [first, third])
+            nodes[i].check(victim, BRIEFLY)
+
+    def keep_asking(node):
+        while not healed.wait(0.02):
+            node.check(victim, BRIEFLY)
+
+    together(finish, range(len(nodes)))
+    with meanwhile(together, keep_asking, nodes):
+        try:
+            following.heal()
+        finally:
+            healed.set()
+    for node in nodes:
+        assert node.step("deploycfg", victim)
+        assert [server.value(node.name, "deployment.profile") for server in following.servers] == ["tiny"] * 3
+    wait_until(lambda: holders(following.servers, "n2") == [first.value("n2", "collective.manager")], DEADLINE,
+               "the manager alone to have the console")
+    following.run(f"noderemove {prefix}[0:{len(STEPS) - 1}]")

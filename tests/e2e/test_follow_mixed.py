@@ -1,0 +1,63 @@
+"""Members whose confluents follow, beside members whose programs are fed."""
+
+import os
+
+import pytest
+
+from harness import released
+from harness.following import DEADLINE, Site
+from harness.installer import STEPS, Installer, arm
+from harness.standin import StandIn
+from harness.wait import wait_until
+
+
+@pytest.fixture(name="following")
+def make_following(worlds):
+    """mgt1 alone; programs that a test adds to `fed` are ended after it."""
+    worlds.append(Site())
+    site = worlds[-1].start(1)
+    site.fed = []
+    yield site
+    for program in site.fed:
+        program.process.kill()
+
+
+def install_beside(site, agent, program):
+    """The agent manages n2 with the program; n2 is installed from mgt1, whose writes wait for no fed member."""
+    server = site.servers[0]
+    site.settled([server.agent, agent])
+    arm(site, "n2", "collective.manager=mgt2", "hardwaremanagement.method=ipmi", servers=[server])
+    wait_until(lambda: list(program.nodes()) == ["n2"], DEADLINE, "the program to be fed")
+    node = Installer("n2", server.state()["uuid"])
+    for step in STEPS:
+        assert node.step(step, server, site.ttl / 2), step
+    wait_until(lambda: "tiny" in agent.run("nodeattrib n2 deployment.profile"), DEADLINE, "mgt2 to know the profile")
+    for one in (server.agent, agent):
+        assert one.request("retrieve", "/nodes/n1/power/state") == [{"state": {"value": "on"}}]
+        assert one.request("retrieve", "/nodes/n2/power/state") == [{"state": {"value": "on"}}]
+    (frame,) = server.ask("retrieve", "/nodes/n2/power/state")
+    assert "mgt2" in frame["error"], frame
+
+
+@pytest.mark.takes(5)
+@pytest.mark.parametrize("old", [False, True], ids=["this release", "0.2.0"])
+def test_a_member_that_feeds_works_beside_one_that_is_followed(following, old):
+    """Also with what only newer members write: a user, the site's UUID, a node's key."""
+    agent = released.use_released(following.agent("mgt2", start=False, name="mgt2"), old, "0.2.0")
+    agent.config["hardware"] = {"socket": os.path.join(agent.home, "hardware.sock")}
+    following.fed.append(StandIn(agent.config["hardware"]["socket"]))
+    assert following.servers[0].control("replay", "create user", {}) is None
+    following.join(agent.start())
+    install_beside(following, agent, following.fed[0])
+    assert "error" not in agent.text
+
+
+@pytest.mark.takes(5)
+def test_a_confluent_with_an_unknown_protocol_is_reported_and_can_be_fed(following):
+    server = following.server("mgt2")
+    following.fed.append(StandIn(server.socket, "--protocol", "v5"))
+    server.revive(["bridge", "agent"])
+    following.join(server.agent)
+    server.agent.process.wait_for_line("repeat collective hardware enable, which has it fed", DEADLINE)
+    os.remove(server.agent.path("confluent-master.key"))
+    install_beside(following, server.agent.restart(), following.fed[0])
