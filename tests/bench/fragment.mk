@@ -65,3 +65,11 @@ bench-own-etcd: collectived collective
 	COLLECTIVED='$(abs_builddir)/collectived' COLLECTIVE='$(abs_builddir)/collective' \
 		ETCD='$(ETCD)' PYTHONDONTWRITEBYTECODE=1 \
 		$(PYTHON) $(srcdir)/tests/bench/own_etcd.py $(BENCH_FLAGS)
+
+# A real confluent as a follower, beside its own collective mode: `make bench-following CONFLUENT=/opt/confluent`, as root.
+EXTRA_DIST += tests/bench/following.py
+.PHONY: bench-following
+bench-following: collectived collective
+	COLLECTIVED='$(abs_builddir)/collectived' COLLECTIVE='$(abs_builddir)/collective' \
+		ETCD='$(ETCD)' PYTHONDONTWRITEBYTECODE=1 \
+		$(PYTHON) $(srcdir)/tests/bench/following.py '$(CONFLUENT)' $(BENCH_FLAGS)

@@ -1,0 +1,379 @@
+"""What the loss of a member and a restart cost a real confluent: as a follower of the agent, and in its own collective
+mode, one after the other in the same run. By itself, as root, with COLLECTIVED, COLLECTIVE and ETCD in the environment:
+following.py FOLDER [--nodes N ...] [--runs N] [--own-runs N], which prints a Markdown table. FOLDER has what
+confluent's packages install in /opt/confluent. It also needs iproute2, openssl and ipmi_sim.
+
+Three servers are network namespaces on a bridge. Everything runs in namespaces of this program, and ends with it.
+
+Each member manages a third of the nodes. Of each third, eight nodes have a simulated BMC: the first, the last, and six
+between them. Thousands of simulators would take more processor time than all that is measured. Power *works* when
+the confluents of both other members list no node of the lost member any more, and after that one request at the socket
+that commands use has returned the power state of its eight nodes."""
+
+import argparse
+import base64
+import contextlib
+import os
+import signal
+import statistics
+import subprocess
+import sys
+import tempfile
+import threading
+import time
+
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "e2e"))
+
+from harness.serial import CONTROLLER, CONTROLLER_COMMANDS  # noqa: E402
+from harness.wait import wait_until  # noqa: E402
+from harness.wire import Session  # noqa: E402
+
+NAMES = ("mgt1", "mgt2", "mgt3")
+NETWORK = "10.77.0"
+BMCS = 8  # for each member
+TTL = 6
+PATIENCE = 900  # seconds, for anything
+
+GROUP = {
+    "hardwaremanagement.method": "ipmi", "secret.hardwaremanagementuser": "admin",
+    "secret.hardwaremanagementpassword": "secret1", "collective.managercandidates": ",".join(NAMES),
+    "hardwaremanagement.manager": "10.2.{n1/250}.{n1%250}", "net.ipv4_address": "10.1.{n1/250}.{n1%250}/16",
+    "net.ipv4_gateway": "10.1.255.254", "net.hostname": "{node}-eth", "dns.domain": "example", "type": "server",
+    "location.rack": "{n1/40}", "location.u": "{n1%40}", "deployment.profile": "alma9",
+}
+
+AGENT = """
+etcd: {{ program = "{etcd}"; supervisor = "{home}/etcd.sock"; }};
+member: {{ name = "{name}"; ttl = {ttl}; }};
+failover: {{ hold_down = 0; start_delay = 0; }};
+paths: {{ config_dir = "{home}/agent"; state_dir = "{home}/state"; etcd_dir = "{home}/etcd";
+          socket = "{home}/api.sock"; }};
+hardware: {{ socket = "{home}/run/api.sock"; unit = "{home}"; guard = "{home}/guard.sock";
+             bridge = "{home}/bridge.sock"; folder = "{home}/etc"; }};
+"""
+
+# Confluent's paths are built in. When it ends, it is started again.
+CONFLUENT = """
+for place in etc run var/log var/cache var/lib; do
+    mkdir -p "$1/$place" && mount --bind "$1/$place" "/$place/confluent"
+done
+while :; do
+    rm -f /run/confluent/api.sock /run/confluent/pid
+    setsid "$2" /opt/confluent/bin/confluent -f -o &
+    echo $! >"$1/cgroup.procs"
+    wait $! || :
+    kill -9 -$! || :
+done
+"""
+
+
+def run(*argv):
+    done = subprocess.run(argv, capture_output=True, text=True, check=False)
+    assert done.returncode == 0, done
+    return done.stdout.strip()
+
+
+def write(path, text, mode=0o600):
+    with open(os.open(path, os.O_WRONLY | os.O_CREAT | os.O_TRUNC, mode), "w", encoding="utf-8") as f:
+        f.write(text)
+
+
+def ask(path, operation, resource, parameters=None):
+    """The frames of an answer without an error."""
+    with Session(path, PATIENCE) as session:
+        frames = session.ask(operation, resource, parameters)
+    assert not any("error" in frame for frame in frames), frames[-1]
+    return frames
+
+
+def power_works(path, nodes):
+    frames = ask(path, "retrieve", f"/noderange/{','.join(nodes)}/power/state")
+    return {node for frame in frames for node, about in frame["databynode"].items() if "state" in about} == set(nodes)
+
+
+def plug(name, *addresses):
+    run("ip", "netns", "add", name)
+    run("ip", "link", "add", name, "master", "switch", "up", "type", "veth", "peer", "name", "eth0", "netns", name)
+    for address in addresses:
+        run("ip", "-n", name, "address", "add", f"{address}/24", "dev", "eth0")
+    for interface in ("lo", "eth0"):
+        run("ip", "-n", name, "link", "set", interface, "up")
+
+
+def prepare(folder, confluent):
+    """The files of this host stay as they are: what is changed below /etc, /var and /opt is kept in the folder."""
+    installed = tempfile.mkdtemp(dir=folder)
+    run("mount", "--bind", confluent, installed)
+    for top in ("etc", "var", "opt"):
+        upper, work = tempfile.mkdtemp(dir=folder), tempfile.mkdtemp(dir=folder)
+        run("mount", "-t", "overlay", "-o", f"lowerdir=/{top},upperdir={upper},workdir={work}", "overlay", f"/{top}")
+    run("mount", "-t", "tmpfs", "tmpfs", "/run")
+    for place in ("etc", "run", "var/log", "var/cache", "var/lib", "opt"):
+        os.makedirs(f"/{place}/confluent", exist_ok=True)
+    run("mount", "--bind", installed, "/opt/confluent")
+    hosts = {name: f"{NETWORK}.{number + 1}" for number, name in enumerate(NAMES)}
+    write("/etc/hosts", "127.0.0.1 localhost\n" + "".join(f"{address} {name}\n" for name, address in hosts.items()))
+    run("ip", "link", "add", "switch", "up", "type", "bridge")
+    for name, address in hosts.items():
+        plug(name, address)
+
+
+def start_bmcs(folder):
+    addresses = [f"{NETWORK}.{100 + number}" for number in range(BMCS * len(NAMES))]
+    plug("bmcs", *addresses)
+    write(f"{folder}/commands", CONTROLLER_COMMANDS)
+    write(f"{folder}/chassis", "#!/bin/sh\necho power:1\n", 0o700)
+    for address in addresses:
+        text = CONTROLLER % {"address": address, "port": 623, "password": "secret1", "serial": f"{address}:9001"}
+        write(f"{folder}/{address}", f'{text}chassis_control "{folder}/chassis"\n')
+        subprocess.Popen(["ip", "netns", "exec", "bmcs", "ipmi_sim", "-n", "-c", f"{folder}/{address}", "-f",
+                          f"{folder}/commands", "-s", tempfile.mkdtemp(dir=folder)],
+                         stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
+    return addresses
+
+
+class Server:
+    """With confluent alone."""
+
+    def __init__(self, name, folder):
+        self.name, self.home, self.processes = name, os.path.join(folder, name), {}
+        self.socket = self.confluent = f"{self.home}/run/api.sock"
+        os.makedirs(f"{self.home}/etc/cfg", 0o700)
+        write(f"{self.home}/etc/cfg/myname", name)
+        run("openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:secp384r1", "-nodes", "-subj",
+            f"/CN={name}", "-keyout", f"{self.home}/etc/privkey.pem", "-out", f"{self.home}/etc/srvcert.pem")
+
+    def start(self, title, *argv):
+        with open(f"{self.home}/{title}.log", "ab") as log:
+            self.processes[title] = subprocess.Popen(["ip", "netns", "exec", self.name, *argv], stdout=log, stderr=log,
+                                                     stdin=subprocess.DEVNULL, start_new_session=True)
+
+    @property
+    def pid(self):
+        """Confluent's."""
+        with open(f"{self.home}/cgroup.procs", encoding="ascii") as f:
+            return int(f.read())
+
+    def power_on(self):
+        run("ip", "link", "set", self.name, "master", "switch")
+        self.start("confluent", "sh", "-euc", CONFLUENT, "sh", self.home, sys.executable)
+
+    def power_off(self):
+        """Nobody hears the end of a connection."""
+        run("ip", "link", "set", self.name, "nomaster")
+        for pid in run("ip", "netns", "pids", self.name).split():
+            with contextlib.suppress(ProcessLookupError):
+                os.kill(int(pid), signal.SIGKILL)
+        for process in self.processes.values():
+            process.wait()
+
+    def restart(self):
+        os.kill(self.pid, signal.SIGTERM)
+
+    def collective(self, *argv):
+        return run("ip", "netns", "exec", self.name, "env", f"CONFLUENT_HOST={self.socket}", sys.executable,
+                   "/opt/confluent/bin/collective", *argv)
+
+    def join(self, first):
+        token = first.collective("invite", self.name).split()[-1]
+        assert "Success" in self.collective("join", first.name, "-i", token)
+        return True
+
+    def count(self, manager):
+        """How many nodes that member manages, as this confluent knows it."""
+        return len(ask(self.confluent, "retrieve", f"/noderange/collective.manager=={manager}/nodes/"))
+
+    def spent(self):
+        """Seconds of confluent's processor time."""
+        return time.clock_gettime(~self.pid << 3 | 2)
+
+
+class Member(Server):
+    """With agent, guard and bridge, as `collective hardware enable` leaves it."""
+
+    def __init__(self, name, folder):
+        super().__init__(name, folder)
+        self.socket = f"{self.home}/api.sock"
+        self.agent = os.environ["COLLECTIVED"], "-c", f"{self.home}/collective.conf"
+        for place in ("agent", "state", "etcd"):
+            os.mkdir(f"{self.home}/{place}", 0o700)
+        write(f"{self.home}/collective.conf", AGENT.format(home=self.home, name=name, ttl=TTL, etcd=os.environ["ETCD"]))
+        write(f"{self.home}/agent/confluent-master.key", base64.b64encode(os.urandom(32)).decode() + "\n")
+        write(f"{self.home}/etc/service.cfg", "[socket]\nbindhost = ::ffff:127.0.0.1\nbindport = 13004\n")
+
+    def power_on(self):
+        super().power_on()
+        self.start("guard", *self.agent, "--guard")
+        self.start("bridge", *self.agent, "--bridge")
+        self.start("agent", *self.agent)
+
+    def restart(self):
+        self.processes["agent"].terminate()
+        self.processes["agent"].wait(PATIENCE)
+        self.start("agent", *self.agent)
+
+    def collective(self, *argv):
+        return run("ip", "netns", "exec", self.name, os.environ["COLLECTIVE"], "-s", self.socket, *argv)
+
+
+class Client(threading.Thread):
+    """Asks a confluent for the power state of a node, 20 times a second. A request that fails is repeated, and waits
+    until one succeeds."""
+
+    def __init__(self, path, node):
+        super().__init__(daemon=True)
+        self.path, self.node, self.longest, self.ended = path, node, 0.0, threading.Event()
+        self.start()
+
+    def run(self):
+        while not self.ended.wait(0.05):
+            began = time.monotonic()
+            wait_until(lambda: power_works(self.path, [self.node]), PATIENCE, f"the power of {self.node}", every=0.05)
+            self.longest = max(self.longest, time.monotonic() - began)
+
+    def end(self):
+        self.ended.set()
+        self.join()
+        return self.longest
+
+
+class Site:
+    def __init__(self, kind, folder, nodes, bmcs):
+        self.servers = [kind(name, folder) for name in NAMES]
+        self.bmcs, self.shares, self.samples = bmcs, {}, {}
+        for number, name in enumerate(NAMES):
+            first, last = nodes * number // len(NAMES) + 1, nodes * (number + 1) // len(NAMES)
+            self.shares[name] = first, last
+            self.samples[name] = [f"n{first + (last - first) * step // (BMCS - 1)}" for step in range(BMCS)]
+
+    def set_up(self):
+        first = self.servers[0]
+        for server in self.servers:
+            server.power_on()
+            wait_until(lambda s=server: Session(s.socket).close() or True, 60, f"{server.name} to answer", every=0.2)
+            if server is not first:
+                wait_until(lambda s=server: s.join(first), 60, f"{server.name} to join", every=2)
+                wait_until(lambda s=server: s.name in first.collective("show").split("Offline")[0], 60,
+                           f"{server.name} to be active", every=1)
+                time.sleep(5)  # for etcd, and for confluent's load
+        # confluent takes only nodes as candidates
+        ask(first.socket, "create", "/noderange/", {"name": ",".join(NAMES)})
+        ask(first.socket, "create", "/nodegroups/", {"name": "compute", **GROUP})
+        for name, (low, high) in self.shares.items():
+            for start in range(low, high + 1, 250):
+                ask(first.socket, "create", "/noderange/",
+                    {"name": f"n{start}-n{min(start + 249, high)}", "groups": "compute", "collective.manager": name})
+        for node, address in zip(sum(self.samples.values(), []), self.bmcs):
+            ask(first.socket, "update", f"/nodes/{node}/attributes/current", {"hardwaremanagement.manager": address})
+        self.settle()
+
+    def settle(self):
+        """Until each confluent knows that each member has its third, power works everywhere, and all are idle."""
+        def settled():
+            for server in self.servers:
+                for name, (low, high) in self.shares.items():
+                    assert server.count(name) == high - low + 1, f"{server.name} does not have the nodes of {name}"
+                assert power_works(server.socket, sum(self.samples.values(), [])), f"no power at {server.name}"
+            before = sum(server.spent() for server in self.servers)
+            time.sleep(3)
+            return sum(server.spent() for server in self.servers) - before < 0.3
+        wait_until(settled, PATIENCE, "the site to settle", every=1)
+
+    def restart(self, restarted, asked):
+        """The longest wait of a request in 15 s without a restart; the same after one, and on until all members are
+        reached; and the processor time of the confluent that is asked, beyond what the client costs."""
+        def watch(action):
+            client, spent, began = Client(asked.confluent, self.samples[asked.name][0]), asked.spent(), time.monotonic()
+            action()
+            time.sleep(15)
+            wait_until(lambda: power_works(asked.confluent, [nodes[0] for nodes in self.samples.values()]), PATIENCE,
+                       f"{asked.name} to reach all members", every=1)
+            return client.end(), asked.spent() - spent, time.monotonic() - began
+        before, usual, lasted = watch(lambda: None)
+        after, spent, took = watch(restarted.restart)
+        self.settle()
+        return before, after, max(spent - usual * took / lasted, 0)
+
+    def lose(self, lost):
+        """Seconds until power works for its nodes."""
+        others = [server for server in self.servers if server is not lost]
+        began = time.monotonic()
+        lost.power_off()
+        for other in others:
+            wait_until(lambda o=other: o.count(lost.name) == 0, PATIENCE, f"{other.name} to see the move", every=0.2)
+        wait_until(lambda: power_works(others[0].socket, self.samples[lost.name]), PATIENCE, "power", every=0.1)
+        return time.monotonic() - began
+
+    def bring_back(self, lost):
+        low, high = self.shares[lost.name]
+        lost.power_on()
+        wait_until(lambda: power_works(lost.confluent, self.samples[lost.name]), PATIENCE, "its return", every=1)
+        ask(lost.socket, "update", f"/noderange/n{low}-n{high}/attributes/current", {"collective.manager": lost.name})
+        self.settle()
+
+
+def spread(values):
+    if len(values) == 1:
+        return f"{values[0]:.2f} s"
+    return f"{statistics.median(values):.2f} s (min {min(values):.2f}, max {max(values):.2f}; n = {len(values)})"
+
+
+def measure(kind, folder, nodes, bmcs, runs):
+    """A column of the table. Confluent's own mode has no agent: there the leader is restarted, and a follower asked."""
+    site = Site(kind, tempfile.mkdtemp(dir=folder), nodes, bmcs)
+    try:
+        site.set_up()
+        restarts, losses, lost = [], [], None
+        for number in range(runs):
+            if kind is Member:
+                restarts.append(site.restart(*[site.servers[number % len(NAMES)]] * 2))
+            else:
+                leader = site.servers[0].collective("show").split("Leader: ")[1].split()[0]
+                restarts.append(site.restart(*sorted(site.servers, key=lambda s, first=leader: s.name != first)[:2]))
+        for number in range(runs):
+            if lost:
+                site.bring_back(lost)
+            lost = site.servers[-1 - number % len(NAMES)]
+            losses.append(site.lose(lost))
+        print(f"{nodes} nodes, {kind.__name__}: losses {losses}, restarts {restarts}", file=sys.stderr)
+        return [spread(losses), *(spread(values) for values in zip(*restarts))]
+    except BaseException:
+        for server in site.servers:
+            print(run("sh", "-c", 'tail -n 20 "$0"/*.log "$0"/var/log/trace || :', server.home), file=sys.stderr)
+        raise
+    finally:
+        for server in site.servers:
+            server.power_off()
+
+
+ROWS = ("from a member's loss of power until power works for its nodes", "longest wait of a request before a restart",
+        "longest wait of a request during a restart", "confluent's processor time for that restart")
+
+
+def main():
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("confluent", metavar="FOLDER")
+    parser.add_argument("--nodes", type=int, nargs="+", default=[1000, 10000])
+    parser.add_argument("--runs", type=int, default=3, help="with the agent; the members take turns")
+    parser.add_argument("--own-runs", type=int, default=1, help="in confluent's own mode")
+    parser.add_argument("--inside", metavar="FOLDER", help=argparse.SUPPRESS)
+    args = parser.parse_args()
+    if not args.inside:
+        with tempfile.TemporaryDirectory() as folder:
+            return subprocess.call(["unshare", "--pid", "--kill-child", "--mount-proc", "--net", sys.executable,
+                                    *sys.argv, "--inside", folder])
+    prepare(args.inside, args.confluent)
+    bmcs = start_bmcs(args.inside)
+    print(f"{time.strftime('%Y-%m-%d')}, {os.cpu_count()} cores, load {os.getloadavg()[0]:.2f} at the start\n")
+    print("| nodes | measured | with the agent | confluent's own mode |\n|---|---|---|---|", flush=True)
+    for nodes in args.nodes:
+        columns = [measure(kind, args.inside, nodes, bmcs, runs) if runs else [""] * len(ROWS)
+                   for kind, runs in ((Member, args.runs), (Server, args.own_runs))]
+        for row in zip(ROWS, *columns):
+            print(f"| {nodes:,} | {' | '.join(row)} |", flush=True)
+    print(f"\nload {os.getloadavg()[0]:.2f} at the end")
+    return 0
+
+
+if __name__ == "__main__":
+    sys.exit(main())
