@@ -13,6 +13,7 @@ that commands use has returned the power state of its eight nodes."""
 import argparse
 import base64
 import contextlib
+import math
 import os
 import signal
 import statistics
@@ -25,14 +26,14 @@ import time
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "e2e"))
 
 from harness.serial import CONTROLLER, CONTROLLER_COMMANDS  # noqa: E402
-from harness.wait import wait_until  # noqa: E402
+from harness.wait import Timeout, wait_until  # noqa: E402
 from harness.wire import Session  # noqa: E402
 
 NAMES = ("mgt1", "mgt2", "mgt3")
 NETWORK = "10.77.0"
 BMCS = 8  # for each member
 TTL = 6
-PATIENCE = 900  # seconds, for anything
+PATIENCE = 300  # seconds, for anything
 
 GROUP = {
     "hardwaremanagement.method": "ipmi", "secret.hardwaremanagementuser": "admin",
@@ -299,9 +300,12 @@ class Site:
         others = [server for server in self.servers if server is not lost]
         began = time.monotonic()
         lost.power_off()
-        for other in others:
-            wait_until(lambda o=other: o.count(lost.name) == 0, PATIENCE, f"{other.name} to see the move", every=0.2)
-        wait_until(lambda: power_works(others[0].socket, self.samples[lost.name]), PATIENCE, "power", every=0.1)
+        try:
+            wait_until(lambda: not any(other.count(lost.name) for other in others), PATIENCE, "the move", every=0.2)
+            wait_until(lambda: power_works(others[0].socket, self.samples[lost.name]), PATIENCE, "power", every=0.1)
+        except Timeout as error:
+            print(error, file=sys.stderr)
+            return math.inf
         return time.monotonic() - began
 
     def bring_back(self, lost):
@@ -313,6 +317,8 @@ class Site:
 
 
 def spread(values):
+    if math.inf in values:
+        return f"not within {PATIENCE} s in {values.count(math.inf)} of {len(values)} runs"
     if len(values) == 1:
         return f"{values[0]:.2f} s"
     return f"{statistics.median(values):.2f} s (min {min(values):.2f}, max {max(values):.2f}; n = {len(values)})"
