@@ -34,25 +34,6 @@ struct caller {
 static const struct stream_limits agent_limits = {
 	.receive = MESSAGE_MAX, .send = MESSAGE_MAX, .descriptors = true};
 
-void bridge_move(struct bridge *b, enum bridge_state to, const char *reason)
-{
-	loop_defer_schedule(b->work);
-	if (b->sm.state == (int)to)
-		return;
-	log_info("bridge", "confluent: %s -> %s (%s)", sm_name(&b->sm),
-		bridge_machine.states[to].name, reason);
-	sm_move(&b->sm, (int)to, loop_now(b->loop), "%s", reason);
-}
-
-void bridge_log_refusal(struct bridge *b, const char *why)
-{
-	unsigned left_out;
-
-	if (log_limit_pass(&b->refusals, loop_now(b->loop), &left_out))
-		log_warning("bridge", "a connection was refused: %s (%u more since the last line)",
-			why, left_out);
-}
-
 /* ---- status ---- */
 
 /* A confluent that is absent or loading serves no node before it has the latest view. One without a leader still makes
@@ -359,6 +340,7 @@ static void bridge_close(struct bridge *b)
 	loop_timer_free(b->invite_timer);
 	loop_timer_free(b->timer);
 	loop_defer_free(b->work);
+	json_free(b->answers);
 	free(b->status);
 	free(b->uuid);
 }
@@ -375,6 +357,7 @@ static int bridge_serve(struct bridge *b, struct err *err)
 	list_init(&b->greetings);
 	list_init(&b->commits);
 	list_init(&b->splices);
+	b->answers = json_new_object();
 	random_bytes(b->token, sizeof(b->token));
 	sm_init(&b->sm, &bridge_machine, BRIDGE_WAITING, loop_now(b->loop), NULL, NULL);
 	b->work = loop_defer_new(b->loop, bridge_on_work, b);

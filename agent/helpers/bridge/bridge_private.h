@@ -43,6 +43,7 @@ struct bridge {
 	struct follower *follower; /* NULL: confluent is not connected */
 	unsigned failed_loads;	   /* in a row */
 	struct list commits;
+	json *answers; /* to confluent's writes, by xid, until they are sent */
 	unsigned n_commits, n_writing;
 	int64_t syncs;
 	struct list splices;
@@ -59,16 +60,12 @@ void invite_on_timer(void *arg);
 /* Takes a connection that confluent has made, and the agent's connection with which it came. */
 void greeting_begin(struct bridge *b, int fd, struct stream *agent);
 void greetings_free(struct bridge *b);
-/* 0: the other side of the stream has the certificate of this server's confluent. */
-int greeting_check_peer(const struct bridge *b, struct stream *stream, struct err *err) MUST_CHECK;
 
 /* Takes a connection on which confluent has asked to follow, and sends the database. */
 void follower_begin(struct bridge *b, struct stream *stream);
 void follower_end(struct bridge *b, const char *why);
 /* Sends what is to be sent. */
 void follower_work(struct follower *f);
-/* exception: NULL, or its type in Python. */
-void follower_answer(struct follower *f, const char *xid, const char *exception, const char *text);
 /* True: confluent has not acknowledged a message for too long. */
 bool follower_hangs(const struct follower *f);
 

@@ -1,8 +1,7 @@
 #include "config.h"
-#include "bridge/bridge.h"
+#include "bridge/bridge_private.h"
 
-#include "base/macros.h"
-#include "core/sm.h"
+#include "io/loop.h"
 
 static const struct sm_state states[] = {
 	[BRIDGE_WAITING] = {"joining",
@@ -32,3 +31,22 @@ const struct sm_machine bridge_machine = {
 	.states = states,
 	.count = ARRAY_SIZE(states),
 };
+
+void bridge_move(struct bridge *b, enum bridge_state to, const char *reason)
+{
+	loop_defer_schedule(b->work);
+	if (b->sm.state == (int)to)
+		return;
+	log_info("bridge", "confluent: %s -> %s (%s)", sm_name(&b->sm),
+		bridge_machine.states[to].name, reason);
+	sm_move(&b->sm, (int)to, loop_now(b->loop), "%s", reason);
+}
+
+void bridge_log_refusal(struct bridge *b, const char *why)
+{
+	unsigned left_out;
+
+	if (log_limit_pass(&b->refusals, loop_now(b->loop), &left_out))
+		log_warning("bridge", "a connection was refused: %s (%u more since the last line)",
+			why, left_out);
+}

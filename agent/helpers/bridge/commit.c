@@ -36,6 +36,23 @@ struct commit {
 	int64_t sync, revision;
 };
 
+/* exception: NULL, or its type in Python. */
+static void commit_answer(
+	struct bridge *b, const char *xid, const char *exception, const char *text)
+{
+	json *answer = json_set(b->answers, xid, json_new_object());
+	json *failure;
+
+	json_set_str(answer, "xid", xid);
+	json_set_null(answer, "ret");
+	failure = json_set(answer, "exc", exception ? json_new_array() : json_new_null());
+	if (exception) {
+		json_add_str(failure, exception);
+		json_add_str(failure, text);
+	}
+	loop_defer_schedule(b->work);
+}
+
 static void commit_stop_writing(struct commit *c)
 {
 	c->b->n_writing -= c->stage == WRITING;
@@ -48,7 +65,7 @@ static void commit_stop_writing(struct commit *c)
 static void commit_end(struct commit *c, const char *exception, const char *text)
 {
 	if (c->xid)
-		follower_answer(c->b->follower, c->xid, exception, text);
+		commit_answer(c->b, c->xid, exception, text);
 	commit_stop_writing(c);
 	c->b->n_commits--;
 	list_del(&c->link);
@@ -166,11 +183,11 @@ void commit_begin(struct bridge *b, const json *call)
 	if (!xid)
 		return;
 	if (b->n_commits == COMMITS_MAX) {
-		follower_answer(b->follower, xid, "Exception", "too many writes are under way");
+		commit_answer(b, xid, "Exception", "too many writes are under way");
 		return;
 	}
 	if (translate(call, b->member, b->mirror, &translation, &err) < 0) {
-		follower_answer(b->follower, xid, "ValueError", err.text);
+		commit_answer(b, xid, "ValueError", err.text);
 		return;
 	}
 	c = xcalloc(1, sizeof(*c));
@@ -207,6 +224,8 @@ void commits_orphan(struct bridge *b)
 
 	list_foreach (c, &b->commits, link)
 		free(TAKE(c->xid));
+	json_free(b->answers);
+	b->answers = json_new_object();
 }
 
 void commits_free(struct bridge *b)

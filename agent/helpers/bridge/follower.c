@@ -34,7 +34,6 @@ struct follower {
 	usec_t sent_at; /* of the last message */
 	bool unacknowledged;
 	struct loop_timer *keepalive;
-	json *answers; /* that wait to be sent, by xid */
 	bool loaded;
 	enum { CALL_NONE, CALL_SENT, CALL_PROBED } call;
 	unsigned probes;
@@ -155,12 +154,12 @@ static void follower_open_console(struct follower *f)
 
 static json *follower_next(struct follower *f, usec_t now)
 {
-	const json *answer = json_first(f->answers);
+	const json *answer = json_first(f->b->answers);
 	json *message = NULL;
 
 	if (answer) {
 		message = json_clone(answer);
-		json_remove(f->answers, json_name(answer));
+		json_remove(f->b->answers, json_name(answer));
 	} else if (f->b->sm.state == BRIDGE_FOLLOWING && !f->call &&
 		   (message = mirror_next(f->b->mirror, now))) {
 		f->call = CALL_SENT;
@@ -193,21 +192,6 @@ void follower_work(struct follower *f)
 	loop_timer_after(f->keepalive, KEEPALIVE);
 	if (rc < 0)
 		follower_end(f->b, "a message can't be sent");
-}
-
-void follower_answer(struct follower *f, const char *xid, const char *exception, const char *text)
-{
-	json *answer = json_set(f->answers, xid, json_new_object());
-	json *failure;
-
-	json_set_str(answer, "xid", xid);
-	json_set_null(answer, "ret");
-	failure = json_set(answer, "exc", exception ? json_new_array() : json_new_null());
-	if (exception) {
-		json_add_str(failure, exception);
-		json_add_str(failure, text);
-	}
-	loop_defer_schedule(f->b->work);
 }
 
 bool follower_hangs(const struct follower *f)
@@ -311,7 +295,6 @@ void follower_begin(struct bridge *b, struct stream *stream)
 
 	f->b = b;
 	f->stream = stream;
-	f->answers = json_new_object();
 	f->dialog = dialog_new(b->loop, b->conf->hardware.socket, f);
 	f->again = loop_timer_new(b->loop, "probe", follower_ask, f);
 	f->keepalive = loop_timer_new(b->loop, "keepalive", follower_on_keepalive, f);
@@ -337,7 +320,6 @@ void follower_end(struct bridge *b, const char *why)
 	dialog_free(f->console);
 	loop_timer_free(f->again);
 	loop_timer_free(f->keepalive);
-	json_free(f->answers);
 	json_free(f->attributes);
 	free(f);
 }

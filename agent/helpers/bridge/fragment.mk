@@ -14,5 +14,6 @@ agent_libagent_a_SOURCES += \
 	%D%/mirror_private.h \
 	%D%/mirror_view.c \
 	%D%/pack.c %D%/pack.h \
+	%D%/peer.c %D%/peer.h \
 	%D%/splice.c \
 	%D%/translate.c %D%/translate.h

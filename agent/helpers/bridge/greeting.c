@@ -1,19 +1,18 @@
 /*
  * A connection that confluent has made to its leader or to another member, until its first frame has said what it is for.
- * Any local user can connect to these addresses, so nothing is sent before the certificate was checked.
+ * Nothing is sent before its certificate was checked.
  */
 #include "config.h"
 #include "bridge/bridge_private.h"
 
-#include <errno.h>
 #include <string.h>
 #include <unistd.h>
 
 #include "base/b64.h"
-#include "base/file.h"
 #include "base/mem.h"
 #include "base/text.h"
 #include "bridge/message.h"
+#include "bridge/peer.h"
 #include "conf/conf.h"
 #include "io/loop.h"
 #include "io/net.h"
@@ -53,32 +52,6 @@ void greetings_free(struct bridge *b)
 		greeting_free(g);
 }
 
-static int greeting_add_peer(struct stream *stream, struct buf *der, struct err *err)
-{
-	CLEANUP(freep) char *pem = NULL;
-	int rc = tls_peer_certificate(stream_tls(stream), &pem, err);
-
-	return rc < 0 ? rc : cert_der(pem, der, err);
-}
-
-/* The file is read each time: `collective gencert` of confluent replaces it. */
-int greeting_check_peer(const struct bridge *b, struct stream *stream, struct err *err)
-{
-	CLEANUP(freep) char *path = file_join(b->conf->hardware.folder, "srvcert.pem");
-	CLEANUP(buf_done) struct buf pem = BUF_INIT(SMALL);
-	CLEANUP(buf_done) struct buf known = BUF_INIT(SMALL);
-	CLEANUP(buf_done) struct buf shown = BUF_INIT(SMALL);
-	int rc = file_read(path, &pem, err);
-
-	if (rc == 0)
-		rc = cert_der(buf_cstr(&pem), &known, err);
-	if (rc == 0)
-		rc = greeting_add_peer(stream, &shown, err);
-	if (rc == 0 && (known.len != shown.len || memcmp(known.data, shown.data, known.len) != 0))
-		rc = err_set(err, -EACCES, "its certificate is not the one in %s", path);
-	return rc;
-}
-
 /* ---- the first frame ---- */
 
 /* Proves the token of the order to join. Confluent's own proof adds nothing to its certificate. */
@@ -89,7 +62,7 @@ static json *greeting_approve(const struct greeting *g)
 	unsigned char mac[KDF_HMAC_LEN];
 	json *answer;
 
-	if (greeting_add_peer(g->stream, &both, NULL) < 0 ||
+	if (peer_add_certificate(g->stream, &both, NULL) < 0 ||
 		cert_der(g->b->identity, &both, NULL) < 0 ||
 		kdf_hmac(g->b->token, sizeof(g->b->token), both.data, both.len, mac, NULL) < 0)
 		return NULL;
@@ -180,7 +153,7 @@ static void greeting_on_ready(void *arg)
 	CLEANUP(buf_done) struct buf banner = BUF_INIT(SMALL);
 	struct err err = {""};
 
-	if (greeting_check_peer(g->b, g->stream, &err) < 0 ||
+	if (peer_check(g->b->conf->hardware.folder, g->stream, &err) < 0 ||
 		frame_put(&banner, FRAME_TEXT, ENVELOPE_BANNER, strlen(ENVELOPE_BANNER)) < 0 ||
 		stream_send(g->stream, banner.data, banner.len) < 0) {
 		bridge_log_refusal(g->b, err.text);

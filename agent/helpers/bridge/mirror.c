@@ -29,6 +29,13 @@ char *entry_print(const json *entry)
 	return text;
 }
 
+bool mirror_has_console(const json *node)
+{
+	const char *method = message_text(node, MIRROR_CONSOLE "/value");
+
+	return method && *method;
+}
+
 /* ---- entries ---- */
 
 struct entry *mirror_find(const struct mirror *m, enum mirror_area area, const char *name)
@@ -346,14 +353,24 @@ struct mirror *mirror_new(const char *member, const char *fingerprint, const str
 	return m;
 }
 
+void mirror_forget_call(struct mirror *m)
+{
+	for (size_t i = 0; i < m->n_batch; i++)
+		secret_free(TAKE(m->batch[i]->sent));
+	m->n_batch = 0;
+	free(TAKE(m->probe.path));
+	free(TAKE(m->probe.attribute));
+	free(TAKE(m->probe.value));
+}
+
 void mirror_free(struct mirror *m)
 {
-	struct table_link *link;
-
 	if (!m)
 		return;
 	mirror_forget_call(m);
 	for (int area = 0; area < MIRROR_AREAS; area++) {
+		struct table_link *link;
+
 		while ((link = table_take(&m->tables[area])))
 			entry_free(table_entry(link, struct entry, link));
 	}

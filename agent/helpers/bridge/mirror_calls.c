@@ -224,16 +224,6 @@ json *mirror_next(struct mirror *m, usec_t now)
 	return NULL;
 }
 
-void mirror_forget_call(struct mirror *m)
-{
-	for (size_t i = 0; i < m->n_batch; i++)
-		secret_free(TAKE(m->batch[i]->sent));
-	m->n_batch = 0;
-	free(TAKE(m->probe.path));
-	free(TAKE(m->probe.attribute));
-	free(TAKE(m->probe.value));
-}
-
 static void call_applied(struct mirror *m, struct entry *e)
 {
 	CLEANUP(json_wipep) json *node = e->gained && !e->console_at ? entry_parse(e->sent) : NULL;

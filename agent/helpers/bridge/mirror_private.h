@@ -60,6 +60,7 @@ struct mirror {
 	} probe;
 };
 
+#define MIRROR_CONSOLE "console.method"
 /* After so many failures an entry is left alone until it changes. */
 #define FAILURES_MAX 3
 

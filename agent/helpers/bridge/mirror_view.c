@@ -12,7 +12,6 @@
 #include "bridge/message.h"
 #include "model/db.h"
 
-#define CONSOLE "console.method"
 #define API_KEY "crypted.selfapikey"
 
 /* Confluent names its attributes only when it has a leader, and refuses a whole load for one that it does not know. These
@@ -45,13 +44,6 @@ static json *view_replace(json *node, const char *attribute)
 	return json_set(node, attribute, json_new_object());
 }
 
-bool mirror_has_console(const json *node)
-{
-	const char *method = message_text(node, CONSOLE "/value");
-
-	return method && *method;
-}
-
 static json *view_node(const struct mirror *m, const struct entry *e, bool loading)
 {
 	const struct entry *member = mirror_find(m, MIRROR_MEMBERS, e->name);
@@ -73,7 +65,7 @@ static json *view_node(const struct mirror *m, const struct entry *e, bool loadi
 	if (unmanaged && (e->referred || loading))
 		json_set_str(view_replace(node, DB_MANAGER), "value", e->referred ? m->member : "");
 	if (mirror_has_console(node) && (!console || (unmanaged && e->referred)))
-		json_set_str(view_replace(node, CONSOLE), "value", "");
+		json_set_str(view_replace(node, MIRROR_CONSOLE), "value", "");
 	if (loading || !m->allow_serving) {
 		/* a noderange that is valid in every version, and does not have this member */
 		json_set_str(view_replace(node, DB_CANDIDATES), "value",

@@ -8,6 +8,7 @@
 #include <unistd.h>
 
 #include "base/mem.h"
+#include "bridge/peer.h"
 #include "conf/conf.h"
 #include "io/loop.h"
 #include "io/net.h"
@@ -102,7 +103,8 @@ static void end_on_ready(void *arg)
 	struct end *end = arg;
 	struct err err = {""};
 
-	if (end->splice->member && greeting_check_peer(end->splice->b, end->stream, &err) < 0) {
+	if (end->splice->member &&
+		peer_check(end->splice->b->conf->hardware.folder, end->stream, &err) < 0) {
 		bridge_log_refusal(end->splice->b, err.text);
 		splice_free(end->splice);
 		return;

@@ -286,7 +286,6 @@ static usec_t follow_allow(struct follow *f, usec_t now)
 		   (follow_is(f, BRIDGE_LOADING) || follow_is(f, BRIDGE_FOLLOWING));
 	struct permit permit;
 	usec_t again;
-	json *allow;
 
 	if (arm)
 		f->armed = !guard || guard->arm(guard->arg);
@@ -297,10 +296,11 @@ static usec_t follow_allow(struct follow *f, usec_t now)
 		(!f->allowed || permit.until != f->permit.until ||
 			permit.consoles != f->permit.consoles ||
 			permit.serving != f->permit.serving)) {
+		json *allow = message_new("allow");
+
 		f->serial += !f->allowed || permit.consoles != f->permit.consoles;
 		f->permit = permit;
 		f->allowed = f->facts.said = true;
-		allow = message_new("allow");
 		json_set_i64(allow, "serial", f->serial);
 		json_set_i64(allow, "until", permit.until);
 		json_set_bool(allow, "consoles", permit.consoles);

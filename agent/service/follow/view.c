@@ -196,9 +196,10 @@ static void view_send_area(struct view *v, enum mirror_area area, const json *en
 {
 	struct buf b = BUF_INIT((size_t)1 << 30);
 	uint64_t sum = json_print(entries, &b) == 0 ? hash_bytes(&v->key, b.data, b.len) : 0;
-	const json *at;
 
 	if (sum != v->sums[area]) {
+		const json *at;
+
 		v->sums[area] = sum;
 		view_put(v, "begin", area, NULL, NULL);
 		json_foreach(at, entries)

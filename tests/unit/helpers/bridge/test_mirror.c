@@ -27,20 +27,15 @@ static unsigned calls, drop;
 
 static json *parse(const char *text)
 {
-	json *value;
+	json *tree;
 
-	ck_assert_msg(json_parse(text, strlen(text), &value, NULL) == 0, "%s", text);
-	return value;
+	ck_assert_msg(json_parse(text, strlen(text), &tree, NULL) == 0, "%s", text);
+	return tree;
 }
 
 static json *member_of(const json *object, const char *name)
 {
-	union {
-		const json *found;
-		json *member;
-	} result = {json_get(object, name)};
-
-	return result.member;
+	return (json *)(uintptr_t)json_get(object, name);
 }
 
 static void model_set(json *area, const char *name, const json *attributes)
@@ -374,10 +369,11 @@ END_TEST
 START_TEST(random_histories_converge)
 {
 	char *wanted[12] = {0}, name[8];
-	unsigned seed = (unsigned)_i;
+	const struct hash_key seed = {(uint64_t)_i, 0};
 
 	for (unsigned round = 0; round < 400; round++) {
-		unsigned r = (unsigned)rand_r(&seed), node = r / 16 % ARRAY_SIZE(wanted);
+		unsigned r = (unsigned)hash_bytes(&seed, &round, sizeof(round)),
+			 node = r / 16 % ARRAY_SIZE(wanted);
 
 		snprintf(name, sizeof(name), "n%u", node);
 		if (r % 16 < 6) {
