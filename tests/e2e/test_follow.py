@@ -1,12 +1,14 @@
 """Confluent as a follower of its agent: what it gets, what it writes, and its requests for other members' nodes."""
 
 import base64
+import functools
 import os
 import ssl
 
 import msgpack
 import pytest
 
+from harness.follower import crypt
 from harness.follower_database import VERSIONS, recorded
 from harness.follower_link import LENGTH, connect_tls, sized, tls_context
 from harness.following import DEADLINE, Site, make_certificate
@@ -365,6 +367,24 @@ def test_the_key_of_an_identity_image_and_a_state_reach_all_members(following, s
     for one in following.servers:
         assert [one.value("i1", f"deployment.{part}") for part in ("state", "sealedapikey")] == ["installing", "sealed"]
     following.run("noderemove i1")
+
+
+def test_the_token_of_an_identity_image_gives_one_key_if_two_members_take_it(following):
+    following.run("nodedefine t1-t5 secret.selfapiarmtoken=token")
+    following.serving()
+
+    def register(node, server):
+        hashed = crypt(server.title, "$5$12345678$")
+        first = recorded(server.version)["writes"]["key of an identity image"][0]
+        words = {"n1": node.name, first["args"][1]["n1"]["crypted.selfapikey"]["hashvalue"]: hashed}
+        return server.control("replay", "key of an identity image", words)
+
+    for node in (installer(following, f"t{i}") for i in range(1, 6)):
+        refusals = together(functools.partial(register, node), following.servers[:2])
+        assert [refusal[0] for refusal in refusals if refusal] == ["ValueError"], refusals
+        node.key = following.servers[refusals.index(None)].title
+        assert all(node.step("deploycfg", server) for server in following.servers)
+    following.run("noderemove t1-t5")
 
 
 # ---- restarts ----

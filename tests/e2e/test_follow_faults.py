@@ -9,7 +9,7 @@ from harness.installer import STEPS, Installer, arm, meanwhile, together
 from harness.wait import wait_until
 
 TTL = 5
-BRIEFLY = 0.3  # seconds for which a node waits for a server that may hang
+BRIEFLY = 1  # seconds for which a node waits for a server that may hang, as the real one does for its key
 
 
 @pytest.fixture(scope="module", name="shared")
@@ -94,30 +94,23 @@ PROCESSES = {"member": ["agent", "bridge", "guard", "confluent"], "agent": ["age
 FAULTS = [f"{action} {what}" for what in PROCESSES for action in ("kill", "stop")] + ["cut member"]
 
 
-def install(node, steps, servers):
-    """Each step at the next server that takes it; all are checked after each."""
-    for index, step in enumerate(steps):
-        order = servers[index % len(servers):] + servers[:index % len(servers)]
-        for _ in range(20):
-            if any(node.step(step, server) for server in order):
-                break
-        else:
-            raise AssertionError(f"{node.name} is stuck at {step}")
-        yield
+def carry_out(node, step, servers):
+    """At the first server that takes it."""
+    wait_until(lambda: any(node.step(step, server) for server in servers), DEADLINE, f"{step} of {node.name}")
 
 
 @pytest.mark.slow
 @pytest.mark.takes(20)
 @pytest.mark.parametrize("fault", FAULTS)
 def test_no_node_is_stuck_or_installed_twice(following, fault):
-    """The fault meets a node before each step. They finish with the other members, and keep asking the one that has
-    failed, also while it comes back."""
+    """The fault meets a node before each step. They try each step at the member that has failed, go on with the
+    others, and keep asking it while it comes back."""
     first, victim, third = following.servers
     action, what = fault.split()
     prefix = action + what
     arm(following, f"{prefix}[0:{len(STEPS) - 1}]")
     nodes = [Installer(f"{prefix}{i}", first.state()["uuid"]) for i in range(len(STEPS))]
-    together(lambda i: list(install(nodes[i], STEPS[:i], [victim])), range(len(nodes)))
+    together(lambda i: [carry_out(nodes[i], step, [victim]) for step in STEPS[:i]], range(len(nodes)))
 
     if action == "cut":
         victim.agent.network("blackhole")
@@ -127,7 +120,9 @@ def test_no_node_is_stuck_or_installed_twice(following, fault):
     healed = threading.Event()
 
     def finish(i):
-        for _ in install(nodes[i], STEPS[i:], [first, third]):
+        for index, step in enumerate(STEPS[i:]):
+            if not nodes[i].step(step, victim, BRIEFLY):
+                carry_out(nodes[i], step, [third, first] if index % 2 else [first, third])
             together(nodes[i].check, [first, third])
             nodes[i].check(victim, BRIEFLY)
 
