@@ -158,6 +158,13 @@ static void agent_on_disarm_guard(void *arg)
 	guard_disarm(agent->parts.guard);
 }
 
+static void agent_on_end_program(void *arg)
+{
+	struct agent *agent = arg;
+
+	guard_expire(agent->parts.guard);
+}
+
 /* Requests for the hardware of nodes are served from now on. */
 static void start_hardware(struct agent *agent)
 {
@@ -184,8 +191,10 @@ static void start_hardware(struct agent *agent)
 		.supply_arg = &follow,
 	};
 
-	agent->feed_guard = (struct feed_guard){
-		.arm = agent_on_arm_guard, .disarm = agent_on_disarm_guard, .arg = agent};
+	agent->feed_guard = (struct feed_guard){.arm = agent_on_arm_guard,
+		.disarm = agent_on_disarm_guard,
+		.end = agent_on_end_program,
+		.arg = agent};
 
 	agent->channel_config = (struct member_channel_config){
 		.loop = agent->rt.loop,

@@ -7,6 +7,7 @@ import pytest
 from harness.following import DEADLINE, Site
 from harness.installer import STEPS, Installer, arm, meanwhile, together
 from harness.wait import wait_until
+from harness.wire import Session
 
 TTL = 5
 BRIEFLY = 1  # seconds for which a node waits for a server that may hang, as the real one does for its key
@@ -142,3 +143,22 @@ def test_no_node_is_stuck_or_installed_twice(following, fault):
     wait_until(lambda: holders(following.servers, "n2") == [first.value("n2", "collective.manager")], DEADLINE,
                "the manager alone to have the console")
     following.run(f"noderemove {prefix}[0:{len(STEPS) - 1}]")
+
+
+@pytest.mark.slow
+@pytest.mark.takes(10)
+def test_a_confluent_that_has_hung_gives_no_401_to_a_request_that_has_waited(following):
+    first, victim, _ = following.servers
+    arm(following, "waiting")
+    node = Installer("waiting", first.state()["uuid"])
+    victim.process("confluent").stop()
+    following.run("nodeattrib waiting", "info.note=a call that is ahead of the key")
+    carry_out(node, "key", [first])
+    try:
+        with Session(victim.socket + ".control", DEADLINE, greet=False) as session:
+            session.send(["request", node.name, node.key, "deploycfg"])
+            victim.process("confluent").cont()
+            assert session.receive() != [401]
+    except ConnectionError:
+        assert not victim.process("confluent").running
+    following.run("noderemove waiting")

@@ -24,6 +24,7 @@
 
 /* Confluent closes a console some time after it has acknowledged the call. */
 #define CONSOLES_CLOSE USEC_PER_SEC
+#define HANGS	       (15 * USEC_PER_SEC)
 
 struct caller {
 	struct list link;
@@ -56,14 +57,14 @@ static void bridge_send_status(struct bridge *b, usec_t now)
 {
 	CLEANUP(json_freep) json *status = message_new("status");
 	CLEANUP(buf_done) struct buf text = BUF_INIT(MESSAGE_MAX);
+	usec_t silent_since = b->follower ? follower_silent_since(b->follower) : USEC_NEVER;
 	size_t refused;
 	const char *name = mirror_refused(b->mirror, &refused);
 
 	json_set_str(status, "state", sm_name(&b->sm));
 	json_set_str(status, "reason", b->sm.reason);
 	json_set_str(status, "trouble",
-		b->follower && follower_hangs(b->follower) ? "it acknowledges no message"
-							   : b->sm.trouble);
+		now - silent_since >= HANGS ? "it acknowledges no message" : b->sm.trouble);
 	if (name) {
 		CLEANUP(freep)
 		char *warning =
@@ -75,6 +76,8 @@ static void bridge_send_status(struct bridge *b, usec_t now)
 	}
 	json_set_i64(status, "revision", mirror_revision(b->mirror));
 	json_set_i64(status, "applied", bridge_applied(b));
+	if (now - silent_since >= USEC_PER_SEC)
+		json_set_i64(status, "silent", silent_since);
 	json_set_bool(status, "busy", !mirror_idle(b->mirror));
 	json_set_i64(status, "closed", bridge_consoles_closed(b, now) ? b->allow.serial : 0);
 	if (json_print(status, &text) < 0 || text_eq(text.data, b->status))

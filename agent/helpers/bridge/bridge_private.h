@@ -66,8 +66,8 @@ void follower_begin(struct bridge *b, struct stream *stream);
 void follower_end(struct bridge *b, const char *why);
 /* Sends what is to be sent. */
 void follower_work(struct follower *f);
-/* True: confluent has not acknowledged a message for too long. */
-bool follower_hangs(const struct follower *f);
+/* Since when confluent, which has loaded, owes a receipt or an answer and has said nothing; USEC_NEVER: it does not. */
+usec_t follower_silent_since(const struct follower *f);
 
 void commit_begin(struct bridge *b, const json *call);
 void commits_work(struct bridge *b);

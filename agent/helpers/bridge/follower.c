@@ -20,7 +20,6 @@
 #include "io/stream.h"
 
 #define KEEPALIVE    (5 * USEC_PER_SEC)
-#define HANGS	     (15 * USEC_PER_SEC)
 #define ASK_TIMEOUT  (60 * USEC_PER_SEC)
 #define ASK_AGAIN    (100 * USEC_PER_MSEC)
 #define PROBES	     3
@@ -31,7 +30,8 @@
 struct follower {
 	struct bridge *b;
 	struct stream *stream;
-	usec_t sent_at; /* of the last message */
+	usec_t sent_at;	 /* of the last message */
+	usec_t heard_at; /* or when it last owed nothing */
 	bool unacknowledged;
 	struct loop_timer *keepalive;
 	bool loaded;
@@ -130,7 +130,7 @@ static void follower_on_console(const struct dialog_answer *answer, void *arg)
 	if (answer->rc < 0 || answer->code)
 		follower_on_console_left(answer, f);
 	else
-		dialog_ask(f->console, dialog_request("stop", NULL, "/"), HANGS,
+		dialog_ask(f->console, dialog_request("stop", NULL, "/"), ASK_TIMEOUT,
 			follower_on_console_left);
 }
 
@@ -181,6 +181,8 @@ void follower_work(struct follower *f)
 
 	if (f->b->sm.state == BRIDGE_FOLLOWING)
 		follower_open_console(f);
+	if (!f->unacknowledged && !f->call)
+		f->heard_at = now;
 	if (f->unacknowledged || stream_queued(f->stream) > 0 || !(message = follower_next(f, now)))
 		return;
 	rc = pack_put(&b, message);
@@ -194,9 +196,9 @@ void follower_work(struct follower *f)
 		follower_end(f->b, "a message can't be sent");
 }
 
-bool follower_hangs(const struct follower *f)
+usec_t follower_silent_since(const struct follower *f)
 {
-	return f->loaded && f->unacknowledged && loop_now(f->b->loop) >= f->sent_at + HANGS;
+	return f->loaded && (f->unacknowledged || f->call) ? f->heard_at : USEC_NEVER;
 }
 
 static void follower_on_receipt(struct follower *f)
@@ -221,6 +223,7 @@ static void follower_on_readable(struct buf *received, void *arg)
 	struct err err = {""};
 	int rc;
 
+	f->heard_at = loop_now(f->b->loop);
 	loop_defer_schedule(f->b->work);
 	do {
 		CLEANUP(json_wipep) json *message = NULL;

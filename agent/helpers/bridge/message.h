@@ -20,6 +20,7 @@
  * and from the bridge:
  *
  *     status      state, reason, trouble, warning; revision of its view; applied, the revision that confluent has; busy;
+ *                 silent, since when confluent has owed an answer, if that is long;
  *                 closed, the serial of an `allow` since which confluent certainly has no consoles, or 0
  *     sync        id, everywhere: asks for the revision of the agent's copy; with `everywhere` after the barrier
  *

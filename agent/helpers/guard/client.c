@@ -217,6 +217,14 @@ void guard_extend(struct guard_client *client, usec_t until)
 	guard_client_send(client);
 }
 
+void guard_expire(struct guard_client *client)
+{
+	if (!client->wanted)
+		return;
+	client->until = loop_now(client->config.loop);
+	guard_client_send(client);
+}
+
 void guard_disarm(struct guard_client *client)
 {
 	client->disarmed = true;

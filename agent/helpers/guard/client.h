@@ -40,6 +40,8 @@ bool guard_arm(struct guard_client *client, usec_t until);
 /* No effect unless the guard is armed. */
 void guard_extend(struct guard_client *client, usec_t until);
 void guard_disarm(struct guard_client *client);
+/* The deadline is now, until the next guard_extend(). No effect unless the guard is armed. */
+void guard_expire(struct guard_client *client);
 /* While `ending`, a program that may have consoles, also from an earlier run of the agent, is ended at once, although the
  * lease is valid. */
 void guard_set_ending(struct guard_client *client, bool ending);

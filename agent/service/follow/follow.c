@@ -8,6 +8,7 @@
 #include "api/database.h"
 #include "barrier/barrier.h"
 #include "base/list.h"
+#include "base/log.h"
 #include "base/mem.h"
 #include "base/text.h"
 #include "bridge/message.h"
@@ -256,8 +257,9 @@ static void follow_supply_view(struct follow *f, usec_t now)
 	/* others may have taken this member's nodes while it had no lease */
 	f->facts.was_current &= now < f->facts.lease_end;
 	f->facts.stale_since = db && age.current ? 0 : usec_max(db ? now - age.age : 0, 1);
-	if (db && db_revision(db) >= f->asked)
-		f->facts.asked_since = 0;
+	if (follow_applied(f) >= f->asked)
+		f->asked_at = 0;
+	f->facts.asked_since = db && db_revision(db) >= f->asked ? 0 : f->asked_at;
 	if (!db || !f->status)
 		return;
 	if (age.current && !uuid && !f->dropped)
@@ -329,6 +331,24 @@ static void follow_tick(struct follow *f)
 	view_retry(f->view);
 }
 
+/* Returns when it has to be called again. */
+static usec_t follow_end_if_hung(struct follow *f, usec_t now)
+{
+	const struct feed_guard *guard = f->supply.guard;
+	usec_t at = permit_hang_deadline(
+		message_number(f->status, "silent"), f->asked_at, f->facts.ttl);
+
+	if (now < at || !guard || !guard->end)
+		return now < at ? at : USEC_NEVER;
+	log_warning("hardware",
+		"confluent has not answered for %lld s while other members wait for it, and is "
+		"ended: it would refuse the new keys of nodes",
+		(long long)(f->facts.ttl / USEC_PER_SEC));
+	guard->end(guard->arg);
+	f->asked_at = now;
+	return USEC_NEVER;
+}
+
 static void follow_on_work(void *arg)
 {
 	struct follow *f = arg;
@@ -346,6 +366,7 @@ static void follow_on_work(void *arg)
 	}
 	follow_supply_view(f, now);
 	next = usec_min(follow_allow(f, now), f->ticked_at + TICK);
+	next = usec_min(next, follow_end_if_hung(f, now));
 	if (!f->link)
 		next = usec_min(next, f->retry_at);
 	loop_timer_at(f->timer, next);
@@ -362,10 +383,10 @@ int64_t follow_applied(const struct follow *f)
 
 void follow_asked(struct follow *f, int64_t revision)
 {
-	if (f->facts.asked_since)
+	if (f->asked_at)
 		return;
 	f->asked = revision;
-	f->facts.asked_since = loop_now(f->supply.loop);
+	f->asked_at = loop_now(f->supply.loop);
 	loop_defer_schedule(f->work);
 }
 

@@ -36,7 +36,8 @@ struct follow {
 	struct permit permit; /* as sent last */
 	int64_t serial;	      /* of that; it changes with `consoles` */
 	bool allowed;	      /* it was sent on this link */
-	int64_t asked;
+	int64_t asked;	      /* the revision that the barrier has waited for longest */
+	usec_t asked_at;      /* 0: confluent has it */
 
 	struct err unlinked, trouble, warning;
 	struct report *report, *warnings;

@@ -18,3 +18,9 @@ bool permit_decide(const struct permit_facts *f, struct permit *ret, usec_t *ret
 	*ret_again = f->started + PERMIT_START;
 	return false;
 }
+
+usec_t permit_hang_deadline(usec_t silent_since, usec_t asked_at, usec_t ttl)
+{
+	return silent_since && asked_at ? usec_max(silent_since, asked_at) + ttl - ttl / 10
+					: USEC_NEVER;
+}

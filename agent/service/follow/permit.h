@@ -31,4 +31,8 @@ struct permit {
 /* False: say nothing yet. *ret_again: when the result changes without new facts; USEC_NEVER: it does not. */
 bool permit_decide(const struct permit_facts *f, struct permit *ret, usec_t *ret_again);
 
+/* A confluent that hangs can't be told to stop serving, and would answer waiting nodes from old data when it goes on. So it
+ * is ended just before the barrier gives up on it. Returns when; USEC_NEVER if it is not silent, or nobody waits (0). */
+usec_t permit_hang_deadline(usec_t silent_since, usec_t asked_at, usec_t ttl);
+
 #endif

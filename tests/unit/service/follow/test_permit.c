@@ -66,6 +66,15 @@ START_TEST(a_new_run_takes_nothing_away_before_it_knows)
 }
 END_TEST
 
+START_TEST(a_confluent_is_ended_only_if_it_hangs_while_others_wait)
+{
+	ck_assert_int_eq(permit_hang_deadline(0, 100 * S, 6 * S), USEC_NEVER);
+	ck_assert_int_eq(permit_hang_deadline(100 * S, 0, 6 * S), USEC_NEVER);
+	ck_assert_int_gt(permit_hang_deadline(10 * S, 100 * S, 6 * S), 105 * S);
+	ck_assert_int_lt(permit_hang_deadline(10 * S, 100 * S, 6 * S), 106 * S);
+}
+END_TEST
+
 static Suite *make_suite(void)
 {
 	Suite *suite = suite_create("follow: what confluent is allowed");
@@ -77,6 +86,7 @@ static Suite *make_suite(void)
 		tcase, a_member_that_is_behind_stops_serving_before_the_others_go_on, 0, 2);
 	tcase_add_test(tcase, without_the_guard_it_still_serves);
 	tcase_add_test(tcase, a_new_run_takes_nothing_away_before_it_knows);
+	tcase_add_test(tcase, a_confluent_is_ended_only_if_it_hangs_while_others_wait);
 	suite_add_tcase(suite, tcase);
 	return suite;
 }
