@@ -16,7 +16,7 @@
 
 #define SETUP_MAX 16384
 
-static int folder_relocate(struct err *err)
+static int folder_relocate(struct err *warning, struct err *err)
 {
 	time_t now = time(NULL);
 	char stamp[32] = "";
@@ -24,19 +24,22 @@ static int folder_relocate(struct err *err)
 	int rc;
 
 	strftime(stamp, sizeof(stamp), "%Y%m%d-%H%M%S", gmtime_r(&now, &tm));
-	rc = relocate(CONF_SHARED_FOLDER, CONF_PRIVATE_FOLDER, stamp, err);
+	rc = relocate(CONF_SHARED_FOLDER, CONF_PRIVATE_FOLDER, stamp, warning, err);
 	return rc < 0 ? err_wrap(err, rc, "cannot move the agent's files to " CONF_PRIVATE_FOLDER)
 		      : rc;
 }
 
 int folder_settle(struct conf *conf, struct err *err)
 {
+	struct err warning = {""};
 	int rc;
 
 	if (!conf_folder_may_move(conf) || (text_eq(conf->paths.config_dir, CONF_SHARED_FOLDER) &&
 						   !relocate_wanted(CONF_SHARED_FOLDER)))
 		return 0;
-	rc = folder_relocate(err);
+	rc = folder_relocate(&warning, err);
+	if (*warning.text)
+		log_warning("agent", "%s", warning.text);
 	conf_find_folder(conf);
 	if (rc < 0 && text_eq(conf->paths.config_dir, CONF_PRIVATE_FOLDER))
 		return rc;
@@ -57,12 +60,14 @@ int folder_settle(struct conf *conf, struct err *err)
 int folder_move(const struct conf *conf)
 {
 	struct state *lock = NULL;
-	struct err err = {""};
+	struct err warning = {""}, err = {""};
 	int rc = state_open(&lock, conf->paths.state_dir, &err);
 
 	if (rc == 0 && conf_folder_may_move(conf))
-		rc = folder_relocate(&err);
+		rc = folder_relocate(&warning, &err);
 	state_close(lock);
+	if (*warning.text)
+		fprintf(stderr, "warning: %s\n", warning.text);
 	if (rc < 0)
 		fprintf(stderr, "%s\n", err.text);
 	return rc < 0 ? EXIT_FAILURE : EXIT_SUCCESS;

@@ -17,6 +17,9 @@
 
 /* True: the folder has archived files, or an interrupted exchange. */
 bool exchange_found(const char *folder);
+/* Renames to NAME.STAMP what has the name of an archive and is no folder, and says so in `warning`. */
+int exchange_refuse_links(
+	const char *folder, const char *stamp, struct err *warning, struct err *err) MUST_CHECK;
 /* Afterwards all files of a program are in one place. */
 int exchange_complete(const char *folder, struct err *err) MUST_CHECK;
 /* Puts confluent's archived files in place, if there are any. A cfg/ that is still there is kept as cfg.STAMP. */

@@ -55,8 +55,9 @@ struct move {
 	enum move_kind kind;
 	const char *source, *to, *stage, *stamp;
 	bool shared, private; /* which entries are taken */
+	bool roots_only;      /* they replace those of a member */
 	size_t count;
-	struct err *err;
+	struct err *warning, *err;
 };
 
 /* ---- what is there ---- */
@@ -97,12 +98,31 @@ static int relocate_stat(const char *folder, const char *name, struct stat *ret)
 	return stat(path, ret);
 }
 
+/* True: it is root's, and no link. */
+static bool relocate_is_roots(const char *folder, const char *name)
+{
+	CLEANUP(freep) char *path = file_join(folder, name);
+	struct stat st;
+
+	return lstat(path, &st) == 0 && !S_ISLNK(st.st_mode) && st.st_uid == geteuid();
+}
+
 /* Confluent's user can write to its folder, and must not be able to replace a membership. */
+static bool relocate_has_roots_bundle(const char *folder)
+{
+	CLEANUP(freep) char *cfg = file_join(folder, "cfg");
+	struct stat st;
+
+	return lstat(cfg, &st) == 0 && S_ISDIR(st.st_mode) &&
+	       relocate_is_roots(folder, INSTALL_BUNDLE) &&
+	       relocate_is_bundle(folder, INSTALL_BUNDLE);
+}
+
 static bool relocate_is_restored(const char *from, const char *to)
 {
 	struct stat old, new;
 
-	if (relocate_stat(from, INSTALL_BUNDLE, &old) < 0 || old.st_uid != geteuid())
+	if (!relocate_has_roots_bundle(from) || relocate_stat(from, INSTALL_BUNDLE, &old) < 0)
 		return false;
 	if (relocate_stat(to, INSTALL_BUNDLE, &new) < 0)
 		return true;
@@ -200,12 +220,49 @@ static int relocate_copy_file(const char *from, const char *to, mode_t mode, str
 	return rc;
 }
 
-static int relocate_copy_link(const char *from, const char *to, struct err *err)
+/* What follows the place where a relative target leaves hooks.d; NULL: it does not. name: of the link. */
+static const char *relocate_beyond_hooks(const char *name, const char *target)
 {
+	size_t depth = 0;
+
+	for (; *name; name++)
+		depth += *name == '/';
+	while (depth > 0 && *target) {
+		size_t len = strcspn(target, "/");
+
+		if (len == 2 && text_starts(target, ".."))
+			depth--;
+		else if (len != 1 || *target != '.')
+			depth++;
+		target += len + strspn(target + len, "/");
+	}
+	return depth == 0 ? target : NULL;
+}
+
+/* The target with which a link of the hooks leads to the same file after the move; new. */
+static char *relocate_hook_target(const struct move *m, const char *name, const char *target)
+{
+	CLEANUP(freep) char *old = xasprintf("%s/", m->source);
+	const char *rest =
+		*target == '/' ? text_after(target, old) : relocate_beyond_hooks(name, target);
+
+	if (!rest)
+		return xstrdup(target);
+	return file_join(text_starts(rest, HOOKS "/") ? m->to : m->source, rest);
+}
+
+static int relocate_copy_link(
+	const struct move *m, const char *name, const char *from, const char *to)
+{
+	CLEANUP(freep) char *moved = NULL;
 	char target[PATH_MAX] = "";
 
-	if (readlink(from, target, sizeof(target) - 1) < 0 || symlink(target, to) < 0)
-		return err_errno(err, -errno, "cannot copy the link %s", from);
+	if (readlink(from, target, sizeof(target) - 1) < 0)
+		return err_errno(m->err, -errno, "cannot read the link %s", from);
+	if (text_starts(name, HOOKS))
+		moved = relocate_hook_target(m, name, target);
+	if (symlink(moved ? moved : target, to) < 0)
+		return err_errno(m->err, -errno, "cannot copy the link %s", from);
 	return 0;
 }
 
@@ -223,7 +280,7 @@ static int relocate_copy(struct move *m, const char *name)
 	if (S_ISREG(st.st_mode)) {
 		rc = relocate_copy_file(from, to, st.st_mode & 0777, m->err);
 	} else if (S_ISLNK(st.st_mode)) {
-		rc = relocate_copy_link(from, to, m->err);
+		rc = relocate_copy_link(m, name, from, to);
 	} else if (S_ISDIR(st.st_mode)) {
 		rc = file_make_folder(to, st.st_mode & 0777, m->err);
 		if (rc == 0)
@@ -242,11 +299,11 @@ static int relocate_stage_entry(struct move *m, const char *name)
 {
 	enum entry_kind kind = relocate_kind(name);
 
+	if (m->roots_only && kind != ENTRY_HOOKS && !relocate_is_roots(m->source, name))
+		return 0;
 	if ((kind == ENTRY_SHARED && m->shared) || (kind == ENTRY_PRIVATE && m->private) ||
-		(kind == ENTRY_HOOKS && !relocate_has(m->to, HOOKS))) {
-		m->count++;
+		(kind == ENTRY_HOOKS && !relocate_has(m->to, HOOKS)))
 		return relocate_copy(m, name);
-	}
 	return 0;
 }
 
@@ -314,14 +371,21 @@ static int relocate_place(struct move *m, const char *name)
 
 	if (text_eq(name, "cfg"))
 		return relocate_each(m, m->stage, "cfg/", relocate_place);
-	m->count++;
 	/* after a crash, confluent may have made a file of its own there */
 	if (kind != ENTRY_OTHER && (kind != ENTRY_SHARED || relocate_same(original, copy)))
 		rc = file_remove_folder(original, m->err);
 	if (rc == 0 && file_exists(parent))
 		rc = relocate_sync(parent, m->err);
-	if (rc == 0 && m->kind == MOVE_SUPERSEDED && kind != ENTRY_HOOKS)
+	if (rc == 0 && m->kind == MOVE_SUPERSEDED && kind != ENTRY_HOOKS) {
+		err_set(m->warning, 0,
+			"a member's files in %s were not used, because root does not own them or "
+			"the bundle in %s is newer; they are now in %s/cfg/before-restore-%s. To "
+			"restore a backup, unpack it with 'tar --no-same-owner -C %s' and restart "
+			"the agent",
+			m->source, m->to, m->to, m->stamp, m->to);
 		return relocate_keep(m, copy, name);
+	}
+	m->count++;
 	if (rc == 0 && kind != ENTRY_OTHER && relocate_has(m->to, name))
 		rc = relocate_keep(m, target, name);
 	return rc == 0 ? file_rename(copy, target, m->err) : rc;
@@ -369,6 +433,7 @@ static int relocate_take(struct move *m, const char *source, enum move_kind kind
 	m->source = source;
 	m->kind = kind;
 	m->shared = shared;
+	m->roots_only = kind != MOVE_SUPERSEDED && relocate_has_member(m->to);
 	m->private = shared || (!relocate_has_member(m->to) && !relocate_is_linked(source, m->to));
 	if (!m->private && (relocate_has(m->to, HOOKS) || !relocate_has(source, HOOKS)))
 		return 0;
@@ -376,30 +441,42 @@ static int relocate_take(struct move *m, const char *source, enum move_kind kind
 	return rc == 0 ? relocate_complete(m) : rc;
 }
 
-static int relocate_take_archive(struct move *m, const char *archive)
+static int relocate_take_archive(struct move *m, const char *from, const char *archive)
 {
 	CLEANUP(freep) char *rest = xasprintf("%s.%s", archive, m->stamp);
-	int rc = relocate_take(m, archive, MOVE_ARCHIVED, true);
+	bool trusted = !relocate_has_member(m->to) || (relocate_is_roots(from, EXCHANGE_AGENT) &&
+							      relocate_has_roots_bundle(archive));
+	int rc = trusted ? relocate_take(m, archive, MOVE_ARCHIVED, true) : 0;
 
+	if (rc < 0 || rmdir(archive) == 0)
+		return rc;
+	if (!trusted)
+		err_set(m->warning, 0,
+			"%s was not used, because %s has a member's files and root does not own "
+			"that folder and a bundle in it; it is now %s",
+			archive, m->to, rest);
 	/* what is unknown is kept, under a name that means nothing to the next start */
-	return rc == 0 && rmdir(archive) < 0 ? file_rename(archive, rest, m->err) : rc;
+	return file_rename(archive, rest, m->err);
 }
 
-int relocate(const char *from, const char *to, const char *stamp, struct err *err)
+int relocate(
+	const char *from, const char *to, const char *stamp, struct err *warning, struct err *err)
 {
 	CLEANUP(freep) char *archive = file_join(from, EXCHANGE_AGENT);
-	struct move m = {.to = to, .stamp = stamp, .err = err};
+	struct move m = {.to = to, .stamp = stamp, .warning = warning, .err = err};
 	bool member, shared;
 	int rc = file_make_folder(to, 0700, err);
 
 	if (rc == 0 && chmod(to, 0700) < 0)
 		rc = err_errno(err, -errno, "cannot change the mode of %s", to);
 	if (rc == 0)
+		rc = exchange_refuse_links(from, stamp, warning, err);
+	if (rc == 0)
 		rc = relocate_recover(&m, from, archive);
 	if (rc == 0)
 		rc = exchange_complete(from, err);
 	if (rc == 0 && file_exists(archive))
-		rc = relocate_take_archive(&m, archive);
+		rc = relocate_take_archive(&m, from, archive);
 	if (rc < 0)
 		return rc;
 	member = relocate_has_member(to);

@@ -12,7 +12,8 @@
  * After a crash before the commit the originals are unchanged; after it, the next call completes step 3.
  *
  * A backup may be unpacked in either folder. If both have a bundle, the one that was put there last is used, and the
- * other files are kept in cfg/before-restore-STAMP.
+ * other files are kept in cfg/before-restore-STAMP. Confluent's user can write to the old folder, so only files of
+ * root's replace those of a member.
  */
 #ifndef IDENTITY_RELOCATE_H
 #define IDENTITY_RELOCATE_H
@@ -25,7 +26,9 @@
 bool relocate_wanted(const char *from);
 /* True: the new folder is in use, and confluent's has nothing of a membership any more. */
 bool relocate_done(const char *from, const char *to);
-/* Returns 1 if files were moved. After an error the old folder is complete unless the new one has cfg/. */
-int relocate(const char *from, const char *to, const char *stamp, struct err *err) MUST_CHECK;
+/* Returns 1 if files were moved. After an error the old folder is complete unless the new one has cfg/.
+ * warning: set if files were found and not used. */
+int relocate(const char *from, const char *to, const char *stamp, struct err *warning,
+	struct err *err) MUST_CHECK;
 
 #endif

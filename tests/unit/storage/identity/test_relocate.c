@@ -38,10 +38,12 @@ static bool burn(void)
 }
 
 int __real_rename(const char *from, const char *to);
+int __real_renameat(int from_at, const char *from, int to_at, const char *to);
 int __real_remove(const char *path);
 int __real_mkdir(const char *path, mode_t mode);
 int __real_rmdir(const char *path);
 int __wrap_rename(const char *from, const char *to);
+int __wrap_renameat(int from_at, const char *from, int to_at, const char *to);
 int __wrap_remove(const char *path);
 int __wrap_fsync(int fd);
 int __wrap_mkdir(const char *path, mode_t mode);
@@ -50,6 +52,11 @@ int __wrap_rmdir(const char *path);
 int __wrap_rename(const char *from, const char *to)
 {
 	return burn() ? -1 : __real_rename(from, to);
+}
+
+int __wrap_renameat(int from_at, const char *from, int to_at, const char *to)
+{
+	return burn() ? -1 : __real_renameat(from_at, from, to_at, to);
 }
 
 int __wrap_remove(const char *path)
@@ -143,6 +150,7 @@ static const struct {
 
 static char *top, *old, *new;
 static size_t files;
+static struct err warning;
 
 static char *path_of(const char *entry)
 {
@@ -210,7 +218,8 @@ static void move(void)
 {
 	struct err err = {""};
 
-	ck_assert_msg(relocate(old, new, "T", &err) >= 0, "%s", err.text);
+	err_clear(&warning);
+	ck_assert_msg(relocate(old, new, "T", &warning, &err) >= 0, "%s", err.text);
 }
 
 static void expect_only(const char *const *entries, const char *what, int step)
@@ -225,7 +234,7 @@ static void expect_only(const char *const *entries, const char *what, int step)
 	ck_assert_msg(files == n, "%s, step %d: %zu files, not %zu", what, step, files, n);
 	ck_assert(relocate_done(old, new));
 	ck_assert(stat(new, &st) == 0 && (st.st_mode & 0777) == 0700);
-	ck_assert_int_eq(relocate(old, new, "T", NULL), 0);
+	ck_assert_int_eq(relocate(old, new, "T", NULL, NULL), 0);
 }
 
 /* True: the move was complete before that step. */
@@ -236,7 +245,7 @@ static bool crash_at(int step)
 
 	if (pid == 0) {
 		fuse = step;
-		_exit(relocate(old, new, "T", NULL) < 0 ? EXIT_FAILURE : EXIT_SUCCESS);
+		_exit(relocate(old, new, "T", NULL, NULL) < 0 ? EXIT_FAILURE : EXIT_SUCCESS);
 	}
 	ck_assert_int_eq(waitpid(pid, &status, 0), pid);
 	ck_assert(WIFEXITED(status) && (WEXITSTATUS(status) == 0 || WEXITSTATUS(status) == DIED));
@@ -251,6 +260,9 @@ START_TEST(a_crash_at_any_step_is_completed_by_the_next_start)
 		set_up(states[_i].before);
 		complete = crash_at(step);
 		move();
+		ck_assert_msg(
+			!*warning.text || text_eq(states[_i].what, "a backup in the new folder"),
+			"%s", warning.text);
 		expect_only(states[_i].after, states[_i].what, step);
 		tear_down();
 	}
@@ -270,7 +282,7 @@ START_TEST(after_an_error_the_files_are_complete_in_one_folder)
 		set_up(states[0].before);
 		cfg = file_join(new, "cfg");
 		fuse = step;
-		rc = relocate(old, new, "T", NULL);
+		rc = relocate(old, new, "T", NULL, NULL);
 		fuse = -1;
 		stays = !file_exists(cfg);
 		for (const char *const *entry = states[0].before; stays && *entry; entry++)
@@ -346,6 +358,124 @@ START_TEST(confluents_user_cannot_replace_a_membership)
 }
 END_TEST
 
+static void put_link(const char *name, const char *target)
+{
+	CLEANUP(freep) char *path = path_of(name);
+
+	ck_assert_int_eq(symlink(target, path), 0);
+}
+
+static int give_file(
+	const char *path, const struct stat *st UNUSED, int type UNUSED, struct FTW *at UNUSED)
+{
+	return lchown(path, 12345, (gid_t)-1);
+}
+
+/* As confluent's rpm does it. False: there is no other user here. */
+static bool give_away(const char *name)
+{
+	CLEANUP(freep) char *path = path_of(name);
+
+	return geteuid() == 0 && nftw(path, give_file, 8, FTW_PHYS) == 0;
+}
+
+static void expect_member_unchanged(const char *warned)
+{
+	static const char *const ours[] = {OURS("new", "our")};
+
+	move();
+	for (size_t i = 0; i < ARRAY_SIZE(ours); i++)
+		ck_assert_msg(has(ours[i]), "no %s", ours[i]);
+	ck_assert(!has(STANDALONE) && relocate_done(old, new));
+	ck_assert_msg(strstr(warning.text, warned) != NULL, "%s", warning.text);
+}
+
+static const char *const archives[] = {"old/aside-confluent", "old/aside-confluent.part",
+	"old/aside-confluent.back", "old/aside-collective", "old/aside-collective.part",
+	"old/aside-collective.back"};
+
+START_TEST(a_link_is_no_archive)
+{
+	set_up((const char *const[]){OURS("new", "our"), THEIR_KEYS("old"), NULL});
+	put_link(archives[_i], new);
+	expect_member_unchanged("is a link");
+	ck_assert(has("old/privkey.pem=their key"));
+	tear_down();
+}
+END_TEST
+
+START_TEST(a_link_to_the_bundle_is_no_backup)
+{
+	set_up((const char *const[]){
+		OURS("new", "our"), THEIR_KEYS("old"), "old/cfg/nodes=x", NULL});
+	put_link("old/cfg/collective", "../../new/cfg/collective");
+	expect_member_unchanged("were not used");
+	tear_down();
+}
+END_TEST
+
+START_TEST(only_files_of_roots_replace_those_of_a_member)
+{
+	set_up((const char *const[]){
+		OURS("new", "our"), OURS("old/aside-collective", "their"), NULL});
+	if (give_away("old")) {
+		expect_member_unchanged("aside-collective.T");
+		put("old/privkey.pem=their key");
+		put("old/cfg/collective=" BUNDLE "their");
+		ck_assert(give_away("old"));
+		expect_member_unchanged("before-restore-T. To restore a backup, unpack it with "
+					"'tar --no-same-owner");
+		put("old/privkey.pem=their key");
+		put("old/cfg/etcd=theirs");
+		ck_assert(give_away("old"));
+		put("old/cfg/collective=" BUNDLE "our");
+		expect_member_unchanged("");
+		ck_assert(!has("new/cfg/etcd=theirs"));
+	}
+	tear_down();
+}
+END_TEST
+
+START_TEST(files_that_confluents_package_has_taken_move_once)
+{
+	bool complete = false;
+
+	for (int step = 0; !complete; step++) {
+		set_up(states[_i].before);
+		complete = !give_away("old") || crash_at(step);
+		move();
+		expect_only(states[_i].after, states[_i].what, step);
+		tear_down();
+	}
+}
+END_TEST
+
+START_TEST(links_of_hooks_lead_to_the_same_files)
+{
+	CLEANUP(freep) char *absolute = NULL;
+
+	set_up((const char *const[]){
+		"old/hooks.d/leader.d/a=h", "old/scripts/s=s", "bin/b=b", NULL});
+	absolute = file_join(old, "hooks.d/leader.d/a");
+	put_link("old/hooks.d/1", "../scripts/s");
+	put_link("old/hooks.d/2", "./leader.d/../..//../bin/b");
+	put_link("old/hooks.d/3", "../hooks.d/leader.d/a");
+	put_link("old/hooks.d/4", absolute);
+	put_link("old/hooks.d/leader.d/5", "../../scripts/s");
+	put_link("old/hooks.d/leader.d/6", "../1");
+	move();
+	ck_assert(has("new/hooks.d/1=s") && has("new/hooks.d/2=b") && has("new/hooks.d/3=h"));
+	ck_assert(has("new/hooks.d/4=h") && has("new/hooks.d/leader.d/5=s") &&
+		  has("new/hooks.d/leader.d/6=s"));
+	tear_down();
+	set_up((const char *const[]){"old/scripts/leader=h", NULL});
+	put_link("old/hooks.d", "scripts");
+	move();
+	ck_assert(has("new/hooks.d/leader=h"));
+	tear_down();
+}
+END_TEST
+
 static Suite *suite(void)
 {
 	Suite *s = suite_create("relocate");
@@ -358,6 +488,12 @@ static Suite *suite(void)
 	tcase_add_test(t, a_key_that_confluent_makes_after_a_crash_stays_its_own);
 	tcase_add_test(t, hooks_keep_their_links_modes_and_owners);
 	tcase_add_test(t, confluents_user_cannot_replace_a_membership);
+	tcase_add_loop_test(t, a_link_is_no_archive, 0, (int)ARRAY_SIZE(archives));
+	tcase_add_test(t, a_link_to_the_bundle_is_no_backup);
+	tcase_add_test(t, only_files_of_roots_replace_those_of_a_member);
+	/* the states that release 0.2.0 has left */
+	tcase_add_loop_test(t, files_that_confluents_package_has_taken_move_once, 6, 13);
+	tcase_add_test(t, links_of_hooks_lead_to_the_same_files);
 	suite_add_tcase(s, t);
 	return s;
 }
