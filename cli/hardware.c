@@ -21,7 +21,7 @@
 
 #define FIRST_PHASE                                                                                \
 	(STEP_READ | STEP_DROPIN | STEP_STOP | STEP_STOP_AGENT | STEP_FILES | STEP_UNFOLLOW |      \
-		STEP_GUARD | STEP_START | STEP_START_AGENT)
+		STEP_GUARD | STEP_START | STEP_START_AGENT | STEP_NO_IMPORT)
 
 static const char *const fed_notes[] = {
 	"What a confluent that is fed does not do:",
@@ -116,7 +116,7 @@ static int enable_count_dump(
 	int rc = hardware_make_dump(state, err);
 
 	if (rc == 0)
-		rc = restore_files_read(&files, HARDWARE_DUMP, err);
+		rc = hardware_folder_read_dump(&state->confluent, HARDWARE_DUMP, &files, err);
 	hardware_forget_dump();
 	*ret = (struct hardware_read){.nodes = files.n_nodes, .groups = files.n_groups};
 	return rc;
@@ -185,6 +185,7 @@ static int enable_import_own(struct hardware_import *import, const struct hardwa
 
 	own.answer = NULL;
 	own.folder = HARDWARE_DUMP;
+	own.dumped_by = &state->confluent;
 	own.without_secrets = call_option(import->call, "without-secrets") != NULL;
 	/* an earlier release has imported the nodes, and some may have been deleted since */
 	own.without_nodes = !hardware_plan_imports_nodes(&state->facts);
@@ -198,11 +199,26 @@ static int enable_import_own(struct hardware_import *import, const struct hardwa
 	return status;
 }
 
+static bool enable_imports_own(const struct hardware_state *state)
+{
+	const struct hardware_facts *f = &state->facts;
+
+	return state->tool && f->database && !f->archived &&
+	       (hardware_plan_imports_nodes(f) || hardware_plan_imports_users(f));
+}
+
+static int enable_note_import(const struct hardware_state *state, struct err *err)
+{
+	CLEANUP(freep) char *note = file_join(state->folder, HARDWARE_IMPORTED);
+	int rc = server_set_import_pending(&server_paths, false, err);
+
+	return rc == 0 && enable_imports_own(state) ? file_replace(note, "", 0, 0600, err) : rc;
+}
+
 static int enable_import(struct hardware_import *import, const struct hardware_state *state)
 {
 	const struct hardware_facts *f = &state->facts;
-	bool own = state->tool && f->database && !f->archived &&
-		   (hardware_plan_imports_nodes(f) || hardware_plan_imports_users(f));
+	bool own = enable_imports_own(state);
 	int status = f->dump || (f->saved && !own) ? hardware_import(import) : CLI_OK;
 
 	return status == CLI_OK && own ? enable_import_own(import, state) : status;
@@ -271,8 +287,7 @@ static int enable_carry_out(struct call *call, struct hardware_state *state, uns
 	steps = (steps & FIRST_PHASE) | hardware_plan_rest(&state->facts);
 	if (steps & STEP_IMPORT) {
 		enable_prepare_import(&import, call, state);
-		if (enable_import(&import, state) != CLI_OK ||
-			server_set_import_pending(&server_paths, false, &err) < 0)
+		if (enable_import(&import, state) != CLI_OK || enable_note_import(state, &err) < 0)
 			return enable_failed(call, &err);
 		enable_forget_saved();
 	}

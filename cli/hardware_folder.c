@@ -3,6 +3,7 @@
 
 #include <dirent.h>
 #include <errno.h>
+#include <fcntl.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -12,7 +13,9 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "cli/hardware_settings.h"
+#include "cli/restore_files.h"
 
+#define USUAL	     SYSCONFDIR "/confluent"
 #define SETTINGS     "service.cfg"
 #define SETTINGS_MAX ((size_t)1 << 20)
 #define GLOBALS	     "globals"	  /* in cfg/: the master key and the UUID */
@@ -108,32 +111,44 @@ bool hardware_folder_prepared(const struct hardware_folder *f)
 
 /* ---- confluent's user ---- */
 
-/* This package may have made the folder, and the agent cfg/. */
+/* This package may have made the folder, and the agent cfg/. No other folder is given away: its name is from
+ * collective.conf, which confluent's user can replace. That user can also rename a file of root's to cfg. */
 static int folder_give(const struct hardware_folder *f, struct err *err)
 {
-	CLEANUP(freep) char *cfg = file_join(f->path, "cfg");
+	int fd, rc = 0;
 
-	if (chown(f->path, f->user.uid, (gid_t)-1) < 0 ||
-		(lchown(cfg, f->user.uid, (gid_t)-1) < 0 && errno != ENOENT))
-		return err_errno(err, -errno, "cannot give %s to confluent's user", f->path);
-	return 0;
+	if (!text_eq(f->path, USUAL))
+		return 0;
+	fd = open(USUAL "/cfg", O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
+	if (chown(USUAL, f->user.uid, (gid_t)-1) < 0 ||
+		(fd >= 0 && fchown(fd, f->user.uid, (gid_t)-1) < 0))
+		rc = err_errno(err, -errno, "cannot give %s to confluent's user", f->path);
+	if (fd >= 0)
+		close(fd);
+	return rc;
+}
+
+struct folder_call {
+	int (*fn)(const struct hardware_folder *f, const char *name, struct err *err);
+	const struct hardware_folder *f;
+	const char *name;
+};
+
+static int folder_call(void *arg, struct err *err)
+{
+	const struct folder_call *call = arg;
+
+	return call->fn(call->f, call->name, err);
 }
 
 static int folder_as_user(const struct hardware_folder *f,
 	int (*fn)(const struct hardware_folder *f, const char *name, struct err *err),
 	const char *name, struct err *err)
 {
-	uid_t uid = geteuid();
-	gid_t gid = getegid();
+	struct folder_call call = {fn, f, name};
 	int rc = folder_give(f, err);
 
-	if (rc == 0 && (setegid(f->user.gid) < 0 || seteuid(f->user.uid) < 0))
-		rc = err_errno(err, -errno, "cannot become confluent's user");
-	if (rc == 0)
-		rc = fn(f, name, err);
-	if (seteuid(uid) < 0 || setegid(gid) < 0)
-		return err_errno(err, -errno, "cannot become root again");
-	return rc;
+	return rc == 0 ? server_act_as(&f->user, folder_call, &call, err) : rc;
 }
 
 /* ---- cfg/ ---- */
@@ -245,13 +260,55 @@ int hardware_folder_restore(const struct hardware_folder *f, struct err *err)
 
 /* ---- programs ---- */
 
+struct folder_dump {
+	const char *path;
+	struct restore_files *files;
+};
+
+static int folder_read_dump(void *arg, struct err *err)
+{
+	const struct folder_dump *dump = arg;
+
+	return restore_files_read(dump->files, dump->path, err);
+}
+
+int hardware_folder_read_dump(const struct hardware_folder *f, const char *path,
+	struct restore_files *ret, struct err *err)
+{
+	struct folder_dump dump = {path, ret};
+
+	return f ? server_act_as(&f->user, folder_read_dump, &dump, err)
+		 : folder_read_dump(&dump, err);
+}
+
+static int folder_empty_dump(void *arg, struct err *err)
+{
+	const struct folder_dump *dump = arg;
+
+	return file_remove_folder(dump->path, err);
+}
+
+int hardware_folder_remove_dump(const char *path, struct err *err)
+{
+	struct folder_dump dump = {path, NULL};
+	struct stat st;
+
+	if (lstat(path, &st) < 0)
+		return 0;
+	/* the owner may not remove the folder itself; rmdir() tells whether it has removed all else */
+	(void)!server_act_as(
+		&(struct server_user){st.st_uid, st.st_gid}, folder_empty_dump, &dump, NULL);
+	return rmdir(path) < 0 && errno != ENOENT ? err_errno(err, -errno, "cannot remove %s", path)
+						  : 0;
+}
+
 int hardware_folder_dump(
 	const struct hardware_folder *f, const char *tool, const char *to, struct err *err)
 {
 	int rc = folder_as_user(f, folder_make_cfg, NULL, err);
 
 	if (rc == 0)
-		rc = file_remove_folder(to, err);
+		rc = hardware_folder_remove_dump(to, err);
 	if (rc == 0 && (mkdir(to, 0700) < 0 || chown(to, f->user.uid, f->user.gid) < 0))
 		rc = err_errno(err, -errno, "cannot make the folder %s", to);
 	if (rc == 0)

@@ -18,6 +18,8 @@
 /* Has the list of members that the archive had, if confluent was in its own collective mode. */
 #define HARDWARE_FORMER_MEMBERS "cfg.former-members"
 
+struct restore_files;
+
 struct hardware_folder {
 	char *path;
 	struct server_user user;
@@ -36,6 +38,10 @@ bool hardware_folder_prepared(const struct hardware_folder *f);
 /* Runs confluentdbutil. `to` is replaced by a folder that only confluent's user can enter. */
 int hardware_folder_dump(const struct hardware_folder *f, const char *tool, const char *to,
 	struct err *err) MUST_CHECK;
+/* Both act as confluent's user, who may have put links there. f NULL: it is a backup of root's choice, and root reads it. */
+int hardware_folder_read_dump(const struct hardware_folder *f, const char *path,
+	struct restore_files *ret, struct err *err) MUST_CHECK;
+int hardware_folder_remove_dump(const char *path, struct err *err) MUST_CHECK;
 /* Makes confluent's key and certificate, unless it has both. */
 int hardware_folder_certificate(const struct hardware_folder *f, struct err *err) MUST_CHECK;
 /* Archives cfg/, of which only the master key and the UUID stay; writes the name, the certificate and service.cfg. */

@@ -6,6 +6,7 @@
 #include "base/mem.h"
 #include "base/usec.h"
 #include "cli/commands.h"
+#include "cli/hardware_folder.h"
 #include "cli/restore_files.h"
 #include "cli/restore_upload.h"
 
@@ -104,7 +105,7 @@ int hardware_import(struct hardware_import *import)
 	struct err err = {""};
 	int status;
 
-	if (restore_files_read(&files, import->folder, &err) < 0)
+	if (hardware_folder_read_dump(import->dumped_by, import->folder, &files, &err) < 0)
 		return command_failed(import->call, err.text);
 	if (import->without_nodes)
 		files.n_nodes = files.n_groups = 0;

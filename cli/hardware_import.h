@@ -12,9 +12,12 @@
 #include "cli/verb.h"
 #include "wire/json.h"
 
+struct hardware_folder;
+
 struct hardware_import {
 	struct call *call;
 	const char *folder;
+	const struct hardware_folder *dumped_by; /* NULL: the folder is not confluent's */
 	const char *member;   /* manages the nodes that have no manager in the backup */
 	bool without_secrets; /* leaves out those that can't be read */
 	bool without_nodes;   /* imports only the users and the UUID */

@@ -47,7 +47,8 @@ static int plan_check_confluent(const struct hardware_facts *f, struct err *err)
 			"hardware.socket in collective.conf names another program: remove that "
 			"option and restart "
 			"collectived first");
-	if (f->no_tool && plan_is_first(f) && f->database && !f->at_home && !f->dump && !f->saved)
+	if (f->no_tool && plan_is_first(f) && f->database && !f->at_home && !f->dump && !f->saved &&
+		!f->imported)
 		return err_set(err, -ESRCH,
 			"confluent has a database here but does not answer, so its nodes can't be "
 			"read: "
@@ -75,7 +76,7 @@ const char *hardware_plan_why_fed(const struct hardware_facts *f)
 /* Beside an archive, cfg/ has only what the collective has given to confluent. */
 static bool plan_reads(const struct hardware_facts *f)
 {
-	return plan_is_first(f) && !f->archived && !f->dump &&
+	return plan_is_first(f) && !f->archived && !f->dump && !f->imported &&
 	       (f->at_home || (f->database && !f->no_tool));
 }
 
@@ -86,7 +87,7 @@ bool hardware_plan_imports_nodes(const struct hardware_facts *f)
 
 bool hardware_plan_imports_users(const struct hardware_facts *f)
 {
-	return !hardware_plan_why_fed(f) && !f->key && !f->archived && f->database;
+	return !hardware_plan_why_fed(f) && !f->key && !f->archived && !f->imported && f->database;
 }
 
 unsigned hardware_plan_rest(const struct hardware_facts *f)
@@ -121,6 +122,9 @@ int hardware_plan_enable(const struct hardware_facts *f, unsigned *ret_steps, st
 		return rc;
 	if (plan_reads(f))
 		steps |= STEP_READ;
+	if (f->imported && f->database && !f->archived && !f->dump &&
+		(plan_is_first(f) || (!fed && !f->key)))
+		steps |= STEP_NO_IMPORT;
 	if (!f->moved || f->withdrawn)
 		steps |= STEP_STOP_AGENT | STEP_FILES;
 	if (fed && plan_has_followed(f))

@@ -56,6 +56,7 @@ struct hardware_facts {
 	bool other_port;    /* member.port is not the one that confluent connects to */
 	bool other_version; /* of the protocol, in confluent's greeting */
 	/* What can be imported. */
+	bool imported; /* confluent's database was, with its users: what was deleted since must not return */
 	bool pending; /* an earlier attempt has left confluent's nodes in its database */
 	bool saved;   /* nodes that an earlier attempt has read at confluent's socket */
 	bool dump;    /* the folder that the command names */
@@ -76,9 +77,10 @@ enum hardware_step {
 	STEP_KEY = 1 << 11,	   /* give the agent confluent's master key */
 	STEP_FOLLOW =
 		1 << 12, /* stop confluent, prepare its folder, write the follower's drop-in */
-	STEP_BRIDGE = 1 << 13,	 /* enable the bridge */
-	STEP_LOAD = 1 << 14,	 /* start confluent, and wait until it has the database */
-	STEP_UNFOLLOW = 1 << 15, /* undo the last four */
+	STEP_BRIDGE = 1 << 13,	  /* enable the bridge */
+	STEP_LOAD = 1 << 14,	  /* start confluent, and wait until it has the database */
+	STEP_UNFOLLOW = 1 << 15,  /* undo the last four */
+	STEP_NO_IMPORT = 1 << 16, /* say that the database is not imported again */
 };
 
 /* The sentence that says why confluent is fed; NULL: it is to follow. */

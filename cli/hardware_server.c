@@ -156,7 +156,28 @@ int server_agent(const char *option, json **ret, struct err *err)
 		(const char *const[]){found ? found : SBINDIR "/collectived", option, NULL}, &said,
 		err);
 
+	if (rc == 0 && !ret)
+		fputs(buf_cstr(&said), stderr);
 	return rc == 0 && ret ? json_parse(buf_cstr(&said), said.len, ret, err) : rc;
+}
+
+int server_act_as(const struct server_user *user, int (*fn)(void *arg, struct err *err), void *arg,
+	struct err *err)
+{
+	uid_t uid = geteuid();
+	gid_t gid = getegid();
+	int rc;
+
+	if (user->uid == uid)
+		return fn(arg, err);
+	/* root needs its supplementary groups for nothing */
+	if (setgroups(0, NULL) < 0 || setegid(user->gid) < 0 || seteuid(user->uid) < 0)
+		rc = err_errno(err, -errno, "cannot become confluent's user");
+	else
+		rc = fn(arg, err);
+	if (seteuid(uid) < 0 || setegid(gid) < 0)
+		return err_errno(err, -errno, "cannot become root again");
+	return rc;
 }
 
 /* ---- systemctl ---- */

@@ -33,12 +33,16 @@ struct server_user {
 
 /* The path of a program in `folder` or else in PATH, new; NULL: there is none. */
 char *server_find(const char *name, const char *folder);
-/* Runs collectived with one option. *ret, unless it is NULL: the JSON that it has printed, new. */
+/* Runs collectived with one option. *ret, unless it is NULL: the JSON that it has printed, new; else
+ * what it has printed is passed on. */
 int server_agent(const char *option, json **ret, struct err *err) MUST_CHECK;
 /* Runs a command and waits for it. The error has what it has printed. */
 int server_do(const char *const words[], struct err *err) MUST_CHECK;
 int server_do_as(
 	const struct server_user *user, const char *const words[], struct err *err) MUST_CHECK;
+/* Calls fn with the rights of that user. */
+int server_act_as(const struct server_user *user, int (*fn)(void *arg, struct err *err), void *arg,
+	struct err *err) MUST_CHECK;
 #define SYSTEMCTL(...) ((const char *const[]){"systemctl", __VA_ARGS__, NULL})
 
 /* Reads the state of a unit; systemctl's answer is parsed by server_parse_unit(). */

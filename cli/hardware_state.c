@@ -98,6 +98,7 @@ static void state_read_files(struct hardware_state *state)
 	f->withdrawn = state_has(state, HARDWARE_STANDALONE);
 	f->member = state_has(state, "cfg/collective");
 	f->key = state_has(state, HARDWARE_MASTER_KEY);
+	f->imported = state_has(state, HARDWARE_IMPORTED) || state_has(state, HARDWARE_FORMER_KEY);
 	/* nodes, or nodegroups, which confluent makes at its first start */
 	f->database = hardware_folder_has(confluent, "node");
 	f->archived = hardware_folder_archived(confluent);

@@ -21,6 +21,9 @@
 /* In the agent's folder: bridge/enabled.h and identity/install.h of the agent. */
 #define HARDWARE_MASTER_KEY "confluent-master.key"
 #define HARDWARE_STANDALONE "confluent-standalone"
+/* There, too. Each says that confluent's database was imported. */
+#define HARDWARE_FORMER_KEY HARDWARE_MASTER_KEY ".disabled"
+#define HARDWARE_IMPORTED   "confluent-imported"
 
 struct hardware_state {
 	struct hardware_facts facts;

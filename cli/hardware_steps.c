@@ -96,7 +96,7 @@ static int step_take_files(struct call *call, struct hardware_state *state, stru
 static int step_unfollow(struct call *call, struct hardware_state *state, struct err *err)
 {
 	CLEANUP(freep) char *key = file_join(state->folder, HARDWARE_MASTER_KEY);
-	CLEANUP(freep) char *former = xasprintf("%s.disabled", key);
+	CLEANUP(freep) char *former = file_join(state->folder, HARDWARE_FORMER_KEY);
 	enum hardware_unit unit;
 	int rc = server_unit(SERVER_BRIDGE, &unit, err);
 
@@ -154,18 +154,18 @@ int hardware_make_dump(const struct hardware_state *state, struct err *err)
 
 void hardware_forget_dump(void)
 {
-	(void)!file_remove_folder(HARDWARE_DUMP, NULL);
+	(void)!hardware_folder_remove_dump(HARDWARE_DUMP, NULL);
 }
 
 /* The line for the agent's file, new and secret; NULL: the dump has no master key in clear. */
-static char *steps_read_key(const char *folder)
+static char *steps_read_key(const struct hardware_folder *by, const char *folder)
 {
 	CLEANUP(restore_files_done) struct restore_files files = {NULL};
 	struct buf key = BUF_INIT(2 * MASTER_KEY_LEN);
 	const char *text = NULL;
 	char *line = NULL;
 
-	if (restore_files_read(&files, folder, NULL) == 0 && files.of_confluent &&
+	if (hardware_folder_read_dump(by, folder, &files, NULL) == 0 && files.of_confluent &&
 		restore_files_keys(&files) == RESTORE_OPEN)
 		text = strchr(json_text(json_at(files.keys, "cryptkey")), ':') + 1;
 	if (text && b64_decode(text, strlen(text), &key) == 0 && key.len == MASTER_KEY_LEN)
@@ -183,13 +183,13 @@ static int step_key(struct call *call, struct hardware_state *state, struct err 
 
 	if (state->facts.dump && !state->facts.archived &&
 		!hardware_folder_has(&state->confluent, "globals"))
-		line = steps_read_key(call->args[1]);
+		line = steps_read_key(NULL, call->args[1]);
 	if (!line && !file_exists(HARDWARE_DUMP))
 		rc = hardware_make_dump(state, err);
 	if (rc < 0)
 		return rc;
 	if (!line)
-		line = steps_read_key(HARDWARE_DUMP);
+		line = steps_read_key(&state->confluent, HARDWARE_DUMP);
 	hardware_forget_dump();
 	if (!line)
 		return err_set(err, -EPROTO,
@@ -272,6 +272,10 @@ const struct hardware_action hardware_enable_actions[] = {
 		step_start_agent},
 	{STEP_IMPORT, "import",
 		"import confluent's database; the collective keeps what it has already", NULL},
+	{STEP_NO_IMPORT, "no-import",
+		"not import confluent's database again, since what was deleted would return (to "
+		"import it, name the folder of a dump: confluentdbutil -u dump DIR)",
+		NULL},
 	{STEP_LATER, "later",
 		"nothing is imported yet, because this server is no member of a collective", NULL},
 	{STEP_KEY, "master-key", "take over confluent's master key, which opens its SSH keys",

@@ -126,7 +126,17 @@ def test_confluent_follows_and_returns(server):
     expect_standalone(server, before)
     server.write("/etc/confluent/cfg/globals", f"{MASTER_KEY} {UUID[:-1]}2")
     server.run("chown", "confluent", "/etc/confluent/cfg/globals")
-    rc, _, said = server.ask("collective", "hardware", "enable", "--yes")
+    hardware(server, "enable", "--yes")
+    server.run("noderemove", "n2")
+    server.protocol(HOME, "delete", "/users/alice")
+    hardware(server, "disable", "--yes")
+    assert "not import confluent's database again" in server.run("collective", "hardware", "enable", "--yes")
+    assert server.run("nodelist") == "n1\n" and server.protocol(HOME, "retrieve", "/users/") == []
+
+    hardware(server, "disable", "--yes")
+    server.shell("install -d -o confluent /srv/dump;"
+                 "runuser -u confluent -- /opt/confluent/bin/confluentdbutil -u dump /srv/dump")
+    rc, _, said = server.ask("collective", "hardware", "enable", "--yes", "/srv/dump")
     assert rc == 0 and f"the collective, which keeps {UUID}" in said
     expect_following(server)
 
@@ -137,6 +147,10 @@ def test_a_fed_confluent_is_converted_and_fed_again(server):
     assert hardware(server, "show")["mode"] == "fed"
     server.run("noderemove", "n2")
     server.protocol(HOME, "delete", "/users/alice")
+    steps = hardware(server, "enable", "--dry-run")["steps"]
+    assert "no-import" in steps and "import" not in steps
+    # as after release 0.2.0, which imported no users
+    server.run("rm", "/etc/collective/confluent-imported")
     assert hardware(server, "enable", "--yes")["imported"] == {"nodes": 0, "groups": 0, "users": 1, "usergroups": 0}
     expect_following(server, ["n1/"])
 

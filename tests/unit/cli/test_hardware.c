@@ -115,6 +115,16 @@ static const struct {
 	{"a member that was disabled", {OWN, .member = true, .withdrawn = true},
 		STEP_READ | SWITCHES | RESTARTS | STEP_FILES | STEP_GUARD | STEP_IMPORT | FOLLOWS,
 		NULL, 0},
+	{"the same, whose database was imported",
+		{OWN, .member = true, .withdrawn = true, .imported = true},
+		STEP_NO_IMPORT | SWITCHES | RESTARTS | STEP_FILES | STEP_GUARD | FOLLOWS, NULL, 0},
+	{"the same with a dump",
+		{OWN, .member = true, .withdrawn = true, .imported = true, .dump = true},
+		STEP_IMPORT | SWITCHES | RESTARTS | STEP_FILES | STEP_GUARD | FOLLOWS, NULL, 0},
+	{"fed after an import", {FED, .member = true, .imported = true}, STEP_NO_IMPORT | FOLLOWS,
+		NULL, RETURNS},
+	{"the same, to stay fed", {FED, .member = true, .imported = true, .feed = true}, 0, NULL,
+		RETURNS},
 	{"a follower's folder from a backup: its database is not imported",
 		{OWN, .member = true, .archived = true, .edited = true},
 		SWITCHES | STEP_START_AGENT | STEP_GUARD | FOLLOWS, NULL, RETURNS | STEP_UNFOLLOW},
@@ -340,6 +350,54 @@ START_TEST(a_confluent_that_never_ran_keeps_the_master_key_of_the_load)
 }
 END_TEST
 
+/* False: there is no other user here. */
+static bool put_for_other(const char *name, struct server_user user)
+{
+	CLEANUP(freep) char *path = file_join(folder, name);
+
+	return geteuid() == 0 && chmod(folder, 0755) == 0 && mkdir(path, 0700) == 0 &&
+	       chown(path, user.uid, user.gid) == 0;
+}
+
+START_TEST(a_folder_that_the_configuration_names_is_not_given_away)
+{
+	struct hardware_folder f = put_confluents();
+	struct stat st;
+
+	f.user = (struct server_user){12345, 12345};
+	if (put_for_other("theirs", f.user)) {
+		ck_assert_int_eq(hardware_folder_prepare(&f, "mgt1", NULL), -EACCES);
+		ck_assert(stat(folder, &st) == 0 && st.st_uid == 0 && geteuid() == 0);
+		expect("cfg/nodes", "their nodes");
+	}
+	test_folder_remove(folder);
+}
+END_TEST
+
+START_TEST(a_dump_is_read_and_emptied_with_the_rights_of_its_owner)
+{
+	const struct hardware_folder f = {.user = {12345, 12345}};
+	CLEANUP(restore_files_done) struct restore_files files = {NULL};
+	CLEANUP(freep) char *dump = NULL, *roots = NULL;
+
+	folder = test_folder_new();
+	dump = file_join(folder, "dump");
+	roots = file_join(dump, "roots");
+	if (put_for_other("dump", f.user)) {
+		put("dump/main.json", "{\"nodes\":{}}");
+		put("dump/roots/file", "root's");
+		ck_assert_int_eq(hardware_folder_read_dump(&f, dump, &files, NULL), -EACCES);
+		ck_assert_int_eq(hardware_folder_read_dump(NULL, dump, &files, NULL), 0);
+		ck_assert_int_lt(hardware_folder_remove_dump(dump, NULL), 0);
+		expect("dump/roots/file", "root's");
+		ck_assert_int_eq(file_remove_folder(roots, NULL), 0);
+		ck_assert_int_eq(hardware_folder_remove_dump(dump, NULL), 0);
+		expect("dump", NULL);
+	}
+	test_folder_remove(folder);
+}
+END_TEST
+
 /* ---- the drop-in ---- */
 
 START_TEST(the_drop_in_comes_and_goes)
@@ -475,6 +533,8 @@ static Suite *suite(void)
 	tcase_add_loop_test(
 		t, an_interrupted_change_of_the_database_goes_on_in_either_direction, 0, 2);
 	tcase_add_test(t, a_confluent_that_never_ran_keeps_the_master_key_of_the_load);
+	tcase_add_test(t, a_folder_that_the_configuration_names_is_not_given_away);
+	tcase_add_test(t, a_dump_is_read_and_emptied_with_the_rights_of_its_owner);
 	tcase_add_test(t, the_drop_in_comes_and_goes);
 	tcase_add_test(t, a_command_that_fails_is_quoted);
 	tcase_add_test(t, a_running_confluent_is_read_into_a_backup);
