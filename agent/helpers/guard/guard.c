@@ -45,6 +45,7 @@ struct guard {
 	int socket, timer;
 	struct deadline deadline;
 	usec_t until; /* 0: no deadline */
+	bool ordered; /* the deadline is an order to end the unit, not the end of a lease */
 	struct log_limit refused, stuck;
 };
 
@@ -78,10 +79,9 @@ static void guard_end_unit(struct guard *guard)
 	}
 	guard_set_deadline(guard, 0);
 	if (count > 0)
-		log_warning("guard",
-			"%s: ended, with %d processes, because this member's lease was not renewed "
-			"in time",
-			guard->unit, count);
+		log_warning("guard", "%s: ended, with %d processes, because %s", guard->unit, count,
+			guard->ordered ? "the agent has found it out of service for hardware.delay"
+				       : "this member's lease was not renewed in time");
 	else if (count < 0 && count != -ENOENT)
 		log_error("guard", "%s can't be ended: %s", guard->unit, strerror(-count));
 }
@@ -109,6 +109,10 @@ static void guard_obey(struct guard *guard, struct guard_message *message)
 {
 	int count = message->until ? group_count(guard->unit) : 0;
 
+	/* a renewal of the lease may arrive late, but never shortens the deadline */
+	if (message->until != guard->until)
+		guard->ordered = message->until <= clock_boot() &&
+				 (!guard->until || message->until < guard->until);
 	guard_set_deadline(guard, message->until);
 	message->rc = count < 0 ? count : 0;
 	if (message->until && count == 0)

@@ -30,6 +30,7 @@ struct hardware {
 	bool allowed, closed; /* consoles are, by the lease; neither: that is not known yet */
 	bool suspended;	      /* consoles are, by an outage */
 	bool set_up;	      /* this server is meant to have a program */
+	bool troubled;	      /* the supply was, at the last inspection */
 };
 
 static bool hardware_on_manager(const char *node, char ret[NAME_MAX_LEN + 1], void *arg)
@@ -186,6 +187,10 @@ static bool hardware_on_inspect(const char **ret_error, void *arg)
 	struct hardware *hardware = arg;
 	const char *trouble = hardware->supply.trouble(hardware->supply.self);
 
+	/* else a confluent that follows again could be ended for the error of a probe from before */
+	if (hardware->troubled && !trouble && hardware->config.supply_new)
+		program_probe_now(hardware->program);
+	hardware->troubled = trouble != NULL;
 	/* the bridge knows more than the last probe */
 	*ret_error =
 		trouble && hardware->config.supply_new ? trouble : program_error(hardware->program);

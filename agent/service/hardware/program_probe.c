@@ -78,6 +78,12 @@ static void program_probe(struct program *program)
 		program_conn_free(TAKE(program->probe));
 }
 
+void program_probe_now(struct program *program)
+{
+	if (!program->probe)
+		program_probe(program);
+}
+
 static void program_on_timer(void *arg)
 {
 	struct program *program = arg;
@@ -97,8 +103,7 @@ static void program_on_timer(void *arg)
 		list_foreach (c, &program->conns, link)
 			program_conn_fail(c, -ETIMEDOUT, error.text);
 	}
-	if (!program->probe)
-		program_probe(program);
+	program_probe_now(program);
 	loop_timer_after(program->timer, PROBE_PERIOD);
 }
 

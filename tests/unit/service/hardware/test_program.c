@@ -113,6 +113,27 @@ START_TEST(a_missing_folder_is_reported_at_once_with_the_remedy)
 }
 END_TEST
 
+static bool works(void *arg UNUSED)
+{
+	return !program_error(program);
+}
+
+START_TEST(an_error_ends_with_a_probe_on_demand)
+{
+	struct client *there;
+
+	fake_program_listen();
+	ck_assert(!works(NULL));
+	program_probe_now(program);
+	program_probe_now(program);
+	there = fake_program_accept();
+	client_expect(there, "{\"operation\":\"retrieve\",\"path\":\"/version\"}");
+	client_send(there, DONE);
+	loop_until(loop, works, NULL, "the error to end");
+	ck_assert_int_eq(program_side.n, 1);
+}
+END_TEST
+
 START_TEST(changes_are_logged_with_who_asked_and_without_secrets)
 {
 	struct program_conn *conn = program_conn_new(program, &root, &ops, NULL);
@@ -214,6 +235,7 @@ static Suite *program_suite(void)
 	tcase_add_checked_fixture(tc, set_up, tear_down);
 	tcase_add_test(tc, requests_wait_for_a_program_that_is_starting);
 	tcase_add_test(tc, a_missing_folder_is_reported_at_once_with_the_remedy);
+	tcase_add_test(tc, an_error_ends_with_a_probe_on_demand);
 	tcase_add_test(tc, changes_are_logged_with_who_asked_and_without_secrets);
 	tcase_add_test(tc, a_reader_may_only_retrieve_without_parameters);
 	tcase_add_test(tc, a_paused_connection_delivers_nothing_until_it_goes_on);
