@@ -137,6 +137,25 @@ def test_nothing_moves_until_the_program_of_a_candidate_works(servers):
     wait_until(lambda: one.has_console("n1"), 15, "mgt1 to open the console")
 
 
+@pytest.mark.slow
+@pytest.mark.takes(20)
+def test_members_without_a_program_get_no_nodes_from_an_outage(world, servers):
+    one, two = servers
+    none = os.path.join(world.folder, "none")
+    world.options["hardware"] = {"socket": os.path.join(none, "api.sock"), "guard": os.path.join(none, "guard.sock")}
+    world.settled([one.agent, two.agent, world.add(one.agent, "mgt3"), world.add(one.agent, "mgt4")])
+    one.agent.run("nodedefine n3,n4 collective.manager=mgt1")
+    one.agent.run("nodeattrib n1 collective.managercandidates=mgt1,mgt2,mgt3,mgt4")
+    one.agent.run("nodeattrib n2 collective.managercandidates=mgt2,mgt3")
+    two.stop_program()
+    wait_until(lambda: one.manager("n1") != "mgt2", 20, "the node to move")
+    assert (one.manager("n1"), one.manager("n2")) == ("mgt1", "mgt2")
+    assert len(one.attention("outage")) == 1
+    two.start_program()
+    wait_until(lambda: not any(world.etcd.get(world.key(f"outages/mgt{i}")) for i in (2, 3, 4)), 30,
+               "all keys to be deleted")
+
+
 @pytest.mark.parametrize("lost", ["confluent", pytest.param("bridge", marks=pytest.mark.slow)])
 @pytest.mark.takes(20)
 def test_a_member_whose_confluent_does_not_follow_any_more_gives_up_its_nodes(worlds, lost):

@@ -109,14 +109,17 @@ static int planner_rank(const struct planner *p, const struct planner_member *m)
 
 /* The candidate of the highest rank; among equals the one with the fewest nodes. PLANNER_NOBODY: no
  * candidate is active. */
-static uint32_t planner_choose(const struct planner *p, const struct bitset *candidates)
+static uint32_t planner_choose(
+	const struct planner *p, const struct bitset *candidates, bool needs_program)
 {
 	uint32_t best = PLANNER_NOBODY, m;
 	int best_rank = 0;
 
 	bitset_foreach(m, candidates)
 	{
-		int rank = m < p->n ? planner_rank(p, &p->members[m]) : 0;
+		int rank = m < p->n && !(needs_program && p->members[m].no_program)
+				   ? planner_rank(p, &p->members[m])
+				   : 0;
 
 		if (rank > best_rank || (rank && rank == best_rank && p->load[m] < p->load[best])) {
 			best = m;
@@ -187,6 +190,7 @@ static enum planner_verdict planner_judge(
 	struct planner *p, uint32_t manager, const struct bitset *candidates, uint32_t *to)
 {
 	const struct planner_member *m = &p->members[manager];
+	const bool failed = m->active && m->outage == OUTAGE_FAILED;
 	bool resort; /* no candidate is available, though one may be active */
 	usec_t due = 0;
 
@@ -194,9 +198,9 @@ static enum planner_verdict planner_judge(
 		return planner_judge_staying(p, manager, candidates);
 	if (!candidates)
 		return PLANNER_FIXED;
-	*to = planner_choose(p, candidates);
+	*to = planner_choose(p, candidates, failed);
 	resort = *to == PLANNER_NOBODY || !planner_is_available(p, *to);
-	if (m->active && m->outage == OUTAGE_FAILED)
+	if (failed)
 		return *to != PLANNER_NOBODY && p->members[*to].outage == OUTAGE_NONE
 			       ? PLANNER_MOVES
 			       : PLANNER_STRANDED;

@@ -20,6 +20,7 @@
  *  - A member whose program for hardware is out of service (core/outage.h) ranks between one that is
  *    gone and one that is drained: it gets only nodes that would be orphaned otherwise. Once the
  *    program has failed, the member's nodes go at once to any active candidate whose program works.
+ *    A member without a program gets none of these.
  *  - A node without candidates is not moved. If all its candidates are gone, and its manager too,
  *    it is orphaned until a candidate is active again.
  *  - Hold-down: after nodes were moved away from a member because it was gone, it is chosen only if
@@ -60,6 +61,7 @@ struct planner_member {
 	bool active;
 	bool draining;
 	enum outage_level outage; /* if active */
+	bool no_program;	  /* it has said that it has none for hardware */
 	usec_t gone_since;	  /* if not active; 0: always */
 	usec_t moved_at; /* when nodes were last moved away because it was gone; 0: never */
 	/* The caller started when this member was gone already. gone_since is then when the caller

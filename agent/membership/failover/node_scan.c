@@ -141,6 +141,7 @@ static void node_scan_add_members(struct node_scan *s)
 		m->gone_since = without ? 0 : roster_gone_since(list[i], m->moved_at, moved_rev);
 		m->draining = orders_drain(env->orders, name) || text_eq(s->options.drain, name);
 		m->outage = m->active ? node_scan_outage(s, name) : OUTAGE_NONE;
+		m->no_program = orders_no_program(env->orders, name) != NULL;
 		m->never_seen = !m->active && !list[i]->was_seen && !without;
 	}
 	s->n_real = s->n;

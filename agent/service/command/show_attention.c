@@ -160,7 +160,7 @@ static void check_outages(struct attention *a)
 			outage->failed ? "its nodes go to other candidates"
 				       : "its nodes go to other candidates after hardware.delay";
 
-		if (m && m->is_active)
+		if (m && m->is_active && !outage->no_program)
 			show_attention_add(a, WARNING, "outage", "collective plan",
 				"%s can't drive hardware, and %s: %s", outage->member,
 				orders_pause(orders) ? "automatic moves are paused" : effect,

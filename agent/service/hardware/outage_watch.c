@@ -28,6 +28,7 @@ struct outage_watch {
 	struct outage_watch_config config;
 	struct outage outage;
 	char reason[REASON_MAX]; /* the last error of the program */
+	bool no_program;	 /* there is none here, and another member has an outage */
 	bool resumed;		 /* the key of an earlier run was looked for */
 	struct loop_defer *work;
 	struct loop_timer *timer;
@@ -38,6 +39,17 @@ struct outage_watch {
 static const struct order *outage_watch_key(const struct outage_watch *watch)
 {
 	return orders_outage(watch->config.orders, member_name(watch->config.member));
+}
+
+static bool outage_watch_sees_other(const struct outage_watch *watch)
+{
+	const struct order *order;
+
+	list_foreach (order, orders_outages(watch->config.orders), link) {
+		if (!order->no_program && order != outage_watch_key(watch))
+			return true;
+	}
+	return false;
 }
 
 static enum outage_level outage_level_of(const struct order *key)
@@ -68,6 +80,7 @@ static void outage_watch_on_written(const struct etcd_result *result, void *arg)
 static void outage_watch_write(struct outage_watch *watch, const struct order *known, usec_t now)
 {
 	static const struct etcd_call_options options = {.pool = "mover"};
+	static const struct order none = {.no_program = true};
 	struct member *member = watch->config.member;
 	CLEANUP(etcd_txn_freep) struct etcd_txn *txn = etcd_txn_new();
 	CLEANUP(freep)
@@ -80,11 +93,11 @@ static void outage_watch_write(struct outage_watch *watch, const struct order *k
 	};
 
 	etcd_txn_if_mod(txn, key, ETCD_EQUAL, known ? known->mod_revision : 0);
-	if (watch->outage.level == OUTAGE_NONE) {
+	if (watch->outage.level == OUTAGE_NONE && !watch->no_program) {
 		etcd_txn_delete(txn, ETCD_THEN, key);
 	} else {
 		snprintf(order.reason, sizeof(order.reason), "%s", watch->reason);
-		value = order_encode(&order);
+		value = order_encode(watch->no_program ? &none : &order);
 		etcd_txn_put(txn, ETCD_THEN, key, value, strlen(value), fence.lease);
 	}
 	watch->call =
@@ -95,12 +108,15 @@ static void outage_watch_write(struct outage_watch *watch, const struct order *k
 static usec_t outage_watch_publish(struct outage_watch *watch, usec_t now)
 {
 	const struct order *known = outage_watch_key(watch);
+	const struct order *none =
+		orders_no_program(watch->config.orders, member_name(watch->config.member));
 
-	if (watch->call || outage_level_of(known) == watch->outage.level)
+	if (watch->call || (outage_level_of(known) == watch->outage.level &&
+				   (none != NULL) == watch->no_program))
 		return USEC_NEVER;
 	if (now < watch->next_write)
 		return watch->next_write;
-	outage_watch_write(watch, known, now);
+	outage_watch_write(watch, known ? known : none, now);
 	return USEC_NEVER;
 }
 
@@ -166,6 +182,7 @@ static void outage_watch_on_work(void *arg)
 	if (error && !before.kill)
 		outage_watch_set_reason(watch, error);
 	outage_decide(&watch->outage, &facts, now);
+	watch->no_program = !set_up && outage_watch_sees_other(watch);
 	outage_watch_log(watch, &before, now);
 	if (watch->outage.suspended != before.suspended)
 		config->suspend(watch->outage.suspended, config->arg);

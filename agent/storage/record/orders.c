@@ -72,6 +72,8 @@ static int orders_decode_fields(struct order *ret, const json *object, struct er
 	if (rc == 0)
 		rc = json_bool_or(object, "failed", false, &ret->failed, err);
 	if (rc == 0)
+		rc = json_bool_or(object, "no_program", false, &ret->no_program, err);
+	if (rc == 0)
 		rc = field_text(object, "id", ret->id, sizeof(ret->id), err);
 	if (rc == 0)
 		rc = field_count(object, "max", &ret->max, err);
@@ -130,6 +132,8 @@ static json *orders_to_json(const struct order *order)
 		json_set_bool(object, "force", true);
 	if (order->failed)
 		json_set_bool(object, "failed", true);
+	if (order->no_program)
+		json_set_bool(object, "no_program", true);
 	orders_set_text(object, "id", order->id);
 	if (order->max)
 		json_set_i64(object, "max", order->max);
@@ -333,7 +337,16 @@ const struct list *orders_drains(const struct orders *o)
 
 const struct order *orders_outage(const struct orders *o, const char *member)
 {
-	return orders_find(&o->outages, member);
+	const struct order *order = orders_find(&o->outages, member);
+
+	return order && !order->no_program ? order : NULL;
+}
+
+const struct order *orders_no_program(const struct orders *o, const char *member)
+{
+	const struct order *order = orders_find(&o->outages, member);
+
+	return order && order->no_program ? order : NULL;
 }
 
 const struct list *orders_outages(const struct orders *o)

@@ -11,6 +11,8 @@
  *
  *     outages/<member> prefer others; "failed": move its nodes {"at","reason","failed"}
  *
+ * While another member has an outage, one that has no program at all says so with that key: {"no_program"}.
+ *
  * member/watch_dispatch.h passes the keys of etcd to it. A pause or drain with an invalid value is
  * in force all the same, without a reason, because somebody wanted to stop something. A rebalance
  * with an invalid value is ignored.
@@ -44,7 +46,7 @@ struct order {
 	char reason[ORDERS_REASON_MAX + 1];
 	usec_t at; /* wall clock */
 	bool force;
-	bool failed; /* outage */
+	bool failed, no_program; /* outage */
 	/* rebalance */
 	char id[ORDERS_ID_MAX];
 	int64_t max, left; /* moves */
@@ -74,7 +76,8 @@ const struct order *orders_rebalance(const struct orders *orders); /* NULL: none
 const struct order *orders_drain(const struct orders *orders, const char *member);
 const struct list *orders_drains(const struct orders *orders); /* struct order, in natural order */
 const struct order *orders_outage(const struct orders *orders, const char *member);
-const struct list *orders_outages(const struct orders *orders); /* likewise */
+const struct order *orders_no_program(const struct orders *orders, const char *member);
+const struct list *orders_outages(const struct orders *orders); /* of both kinds */
 /* {"by","actor","at","reason"…} for replies, with `at` in seconds since 1970. */
 json *order_to_json(const struct order *order);
 /* A text such as "by root on mgt1 at 2026-11-22 07:50:36 UTC: reason"; the caller frees it. Unknown

@@ -207,6 +207,15 @@ START_TEST(a_member_whose_program_has_failed_loses_its_nodes_to_one_that_works)
 	trio[2].outage = OUTAGE_DOWN;
 	begin();
 	ck_assert_str_eq(verdict(1, 0, set_of(0, 2, -1)), "stranded");
+	trio[2].outage = OUTAGE_NONE;
+	trio[1].active = trio[1].no_program = true;
+	begin();
+	ck_assert_str_eq(verdict(1, 0, set_of(0, 1, 2, -1)), "moves");
+	ck_assert_uint_eq(move(0)->to, 2);
+	ck_assert_str_eq(verdict(2, 0, set_of(0, 1, -1)), "stranded");
+	trio[0].active = false;
+	begin();
+	ck_assert_str_eq(verdict(1, 0, set_of(0, 1, -1)), "moves");
 }
 END_TEST
 
