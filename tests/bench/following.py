@@ -281,12 +281,12 @@ class Site:
         wait_until(settled, PATIENCE, "the site to settle", every=1)
 
     def restart(self, restarted, asked):
-        """The longest wait of a request in 15 s without a restart; the same after one, and on until all members are
+        """The longest wait of a request in 8 s without a restart; the same after one, and on until all members are
         reached; and the processor time of the confluent that is asked, beyond what the client costs."""
         def watch(action):
             client, spent, began = Client(asked.confluent, self.samples[asked.name][0]), asked.spent(), time.monotonic()
             action()
-            time.sleep(15)
+            time.sleep(8)
             wait_until(lambda: power_works(asked.confluent, [nodes[0] for nodes in self.samples.values()]), PATIENCE,
                        f"{asked.name} to reach all members", every=1)
             return client.end(), asked.spent() - spent, time.monotonic() - began
