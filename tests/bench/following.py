@@ -25,9 +25,9 @@ import time
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "e2e"))
 
-from harness.serial import CONTROLLER, CONTROLLER_COMMANDS  # noqa: E402
-from harness.wait import Timeout, wait_until  # noqa: E402
-from harness.wire import Session  # noqa: E402
+from harness.serial import CONTROLLER, CONTROLLER_COMMANDS  # noqa: E402 needs the path above
+from harness.wait import Timeout, wait_until  # noqa: E402 needs the path above
+from harness.wire import Session  # noqa: E402 needs the path above
 
 NAMES = ("mgt1", "mgt2", "mgt3")
 NETWORK = "10.77.0"
