@@ -159,6 +159,35 @@ static json *unpack_value(const msgpack_object *o)
 	return o->type == MSGPACK_OBJECT_MAP ? unpack_map(&o->via.map, false) : NULL;
 }
 
+/* The library allocates what an array or a map claims to have before it reads any of it. An element takes a byte at least,
+ * which limits that by the size of the message. */
+static bool unpack_counts_fit(const unsigned char *at, size_t len)
+{
+	/* by type, from 0xc0 on: the bytes of its length or count, and the further ones that it always has */
+	static const char widths[] = "00001241240000000000000001242424";
+	static const unsigned char fixed[32] = {
+		[7] = 1, 1, 1, 4, 8, 1, 2, 4, 8, 1, 2, 4, 8, 2, 3, 5, 9, 17};
+	uint64_t open = 1, i = 0;
+
+	for (; open > 0 && i + open <= len; open--) {
+		unsigned type = at[i++];
+		uint64_t n = type < 0x80 || type >= 0xc0 ? 0 : type & (type < 0xa0 ? 0x0f : 0x1f);
+
+		if (type >= 0xc0 && type < 0xe0) {
+			for (int w = widths[type - 0xc0] - '0'; w > 0 && i < len; w--)
+				n = n << 8 | at[i++];
+			i += fixed[type - 0xc0];
+		}
+		if (type >> 4 == 0x8 || type == 0xde || type == 0xdf)
+			open += 2 * n;
+		else if (type >> 4 == 0x9 || type == 0xdc || type == 0xdd)
+			open += n;
+		else
+			i += n;
+	}
+	return open == 0;
+}
+
 int pack_take(struct buf *received, json **ret, struct err *err)
 {
 	msgpack_unpacked unpacked;
@@ -175,7 +204,7 @@ int pack_take(struct buf *received, json **ret, struct err *err)
 		return 0;
 	*ret = NULL;
 	msgpack_unpacked_init(&unpacked);
-	if (len > 0 &&
+	if (unpack_counts_fit((const unsigned char *)received->data + PACK_HEADER, len) &&
 		msgpack_unpack_next(&unpacked, received->data + PACK_HEADER, len, &used) ==
 			MSGPACK_UNPACK_SUCCESS &&
 		used == len && unpacked.data.type == MSGPACK_OBJECT_MAP)

@@ -57,10 +57,7 @@ class Server:
         if name == "guard":
             process = Guard(AGENT, self.agent.config_file, self.agent.config["hardware"]["guard"]).process
         elif name == "bridge":
-            # as without sanitizers, msgpack's allocation for an array that claims a huge size fails, and no more
-            options = f"{os.environ.get('ASAN_OPTIONS', '')}:allocator_may_return_null=1".lstrip(":")
-            process = Process(name, [AGENT, "-c", self.agent.config_file, "--bridge"],
-                              env=dict(os.environ, ASAN_OPTIONS=options))
+            process = Process(name, [AGENT, "-c", self.agent.config_file, "--bridge"])
         else:
             process = Process(name, [sys.executable, "-m", "harness.follower", self.socket, self.folder, str(self.port),
                                      str(self.agent.port), self.version],

@@ -9,13 +9,6 @@
 
 #define BYTES(text) text, sizeof(text) - 1
 
-/* The library asks for as much memory as a map claims, and takes a refusal. */
-const char *__asan_default_options(void);
-const char *__asan_default_options(void)
-{
-	return "allocator_may_return_null=1";
-}
-
 static json *parse(const char *text)
 {
 	json *value;
