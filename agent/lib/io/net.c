@@ -330,7 +330,7 @@ static int tcp_bind(
 {
 	struct sockaddr_storage where = {0};
 	const int on = 1, off = 0;
-	socklen_t len;
+	socklen_t len = 0;
 	int rc = tcp_address(&where, &len, address, port, family, err);
 
 	if (rc < 0)
