@@ -142,6 +142,9 @@ bool db_group_own(const struct db *db, uint32_t group, const char *name, struct 
 /* The effective value, own or inherited. False, and DB_UNSET: neither the node nor a group has one.
  * An own value that is empty is DB_PLAIN "", and hides those of the groups. */
 bool db_node_value(const struct db *db, uint32_t node, const char *name, struct db_value *ret);
+/* The key in etcd that this value of the node comes from, its own or a group's; a secret is sealed for that key. New text. */
+char *db_value_key(
+	const struct db *db, uint32_t node, const char *name, const struct db_value *value);
 /* Evaluates the value on this node and replaces the contents of out, whose ceiling should be
  * ATTRIBUTE_VALUE_MAX. In an expression a reference to a hidden, unset or broken attribute is "",
  * while one that leads back to itself breaks every expression that refers to it. -EINVAL with

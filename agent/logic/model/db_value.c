@@ -9,6 +9,7 @@
 #include <string.h>
 
 #include "base/mem.h"
+#include "model/keys.h"
 
 static void db_value_fill(struct db_value *ret, const struct db_item *item)
 {
@@ -87,6 +88,14 @@ bool db_node_value(const struct db *db, uint32_t node, const char *name, struct 
 	const struct db_name *used = db_name_find(db, name);
 
 	return used ? db_value_of(db, db_node_at(db, node), used, ret) : db_value_unset(ret);
+}
+
+char *db_value_key(
+	const struct db *db, uint32_t node, const char *name, const struct db_value *value)
+{
+	if (value->inherited)
+		return xasprintf(KEY_GROUPS "%s/%s", db_group_name(db, value->group), name);
+	return xasprintf(KEY_NODES "%s/%s", db_node_name(db, node), name);
 }
 
 /* ---- all of them ---- */

@@ -8,7 +8,6 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "model/db.h"
-#include "model/keys.h"
 #include "trust/seal.h"
 
 #define SUBNETS	   "trusted.subnets"
@@ -40,8 +39,7 @@ static int check_token(
 
 	if (!db_node_value(facts->db, node, APIKEY_TOKEN, &value) || !value.len)
 		return 0;
-	key = xasprintf("%s%s/" APIKEY_TOKEN, value.inherited ? KEY_GROUPS : KEY_NODES,
-		value.inherited ? db_group_name(facts->db, value.group) : h->name);
+	key = db_value_key(facts->db, node, APIKEY_TOKEN, &value);
 	rc = seal_open(facts->bundle, key, value.text, value.len, &token, &len, err);
 	if (rc < 0)
 		return err_wrap(err, rc, APIKEY_TOKEN);

@@ -28,7 +28,6 @@
 #include "member/member.h"
 #include "member/registry.h"
 #include "model/db.h"
-#include "model/keys.h"
 #include "plan/plan.h"
 #include "trust/seal.h"
 
@@ -51,9 +50,7 @@ static int secret_find(const struct db *db, const char *node, const char *name,
 				: "; those that can begin with secret. or custom.nodesecret.");
 	if (!db_node_value(db, number, name, value) || value->len == 0)
 		return err_set(err, -ENOENT, "%s has no %s", node, name);
-	*ret_key = value->inherited
-			   ? xasprintf(KEY_GROUPS "%s/%s", db_group_name(db, value->group), name)
-			   : xasprintf(KEY_NODES "%s/%s", node, name);
+	*ret_key = db_value_key(db, number, name, value);
 	return 0;
 }
 

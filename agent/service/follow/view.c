@@ -13,7 +13,6 @@
 #include "hardware/supply.h"
 #include "io/clock.h"
 #include "model/db.h"
-#include "model/keys.h"
 
 #define NODES_AT_ONCE 16
 /* It has to fit into a frame after it was quoted once more. */
@@ -73,12 +72,8 @@ static json *reading_add(struct reading *r, const char *name)
 
 static void reading_add_secret(struct reading *r, const char *name, const struct db_value *value)
 {
-	const struct db *db = r->source->db;
 	const struct supply_config *supply = r->source->supply;
-	CLEANUP(freep)
-	char *key = value->inherited
-			    ? xasprintf(KEY_GROUPS "%s/%s", db_group_name(db, value->group), name)
-			    : xasprintf(KEY_NODES "%s/%s", db_node_name(db, r->node), name);
+	CLEANUP(freep) char *key = db_value_key(r->source->db, r->node, name, value);
 	CLEANUP(secret_freep) char *clear = NULL;
 	int rc = supply->open(key, value->text, value->len, &clear, &r->view->trouble, supply->arg);
 

@@ -12,7 +12,6 @@
 #include "base/text.h"
 #include "expression/attribute.h"
 #include "model/db.h"
-#include "model/keys.h"
 
 struct feed_name {
 	struct table_link link;
@@ -208,11 +207,7 @@ static void feed_reading_add_sum(struct feed_reading *r, const char *text, size_
 static void feed_reading_add_secret(
 	struct feed_reading *r, const char *name, const struct db_value *value)
 {
-	const struct db *db = r->source->db;
-	CLEANUP(freep)
-	char *key = value->inherited
-			    ? xasprintf(KEY_GROUPS "%s/%s", db_group_name(db, value->group), name)
-			    : xasprintf(KEY_NODES "%s/%s", db_node_name(db, r->node), name);
+	CLEANUP(freep) char *key = db_value_key(r->source->db, r->node, name, value);
 	CLEANUP(secret_freep) char *clear = NULL;
 	struct err why = {""};
 	int rc = r->source->open(key, value->text, value->len, &clear, &why, r->source->arg);
