@@ -191,32 +191,6 @@ static void follow_link(struct follow *f, usec_t now)
 	follow_send(json_clone(f->hello), f);
 }
 
-static void follow_on_shutdown_frame(const struct frame *frame UNUSED, void *arg UNUSED)
-{
-}
-
-static void follow_on_shutdown_closed(int rc UNUSED, const char *why UNUSED, void *arg)
-{
-	struct follow *f = arg;
-
-	program_conn_free(TAKE(f->shutdown));
-}
-
-static void follow_shut_down(struct follow *f)
-{
-	static const char request[] = "{\"operation\":\"shutdown\",\"path\":\"/\"}";
-	static const struct program_client client = {
-		.name = "this agent", .may_change = true, .feeds = true};
-	static const struct program_ops ops = {
-		.frame = follow_on_shutdown_frame, .closed = follow_on_shutdown_closed};
-
-	f->shut_down = true;
-	program_conn_free(f->shutdown);
-	f->shutdown = program_conn_new(f->supply.program, &client, &ops, f);
-	if (program_conn_send(f->shutdown, FRAME_JSON, request, strlen(request), NULL) < 0)
-		program_conn_free(TAKE(f->shutdown));
-}
-
 /* ---- work ---- */
 
 static void follow_send_view(struct follow *f, const struct db *db, usec_t until)
@@ -323,8 +297,10 @@ static void follow_tick(struct follow *f)
 
 	if (follow_is(f, BRIDGE_FOLLOWING) && silence >= usec_max(ORPHAN, f->facts.ttl / 2))
 		follow_unlink(f);
-	if (!f->status && !f->shut_down && silence >= ORPHAN)
-		follow_shut_down(f);
+	if (!f->status && !f->shut_down && silence >= ORPHAN) {
+		f->shut_down = true;
+		program_shut_down(f->supply.program, &f->shutdown);
+	}
 	if (!f->status)
 		return;
 	follow_send(message_new("ping"), f);

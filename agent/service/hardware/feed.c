@@ -120,14 +120,6 @@ static void feed_on_closed(int rc, const char *why, void *arg)
 	feed_connect_later(feed);
 }
 
-static struct program_conn *feed_connect(struct feed *feed, const struct program_ops *ops)
-{
-	static const struct program_client client = {
-		.name = "this agent", .may_change = true, .feeds = true};
-
-	return program_conn_new(feed->config.program, &client, ops, feed);
-}
-
 static void feed_on_retry(void *arg)
 {
 	static const struct program_ops ops = {.frame = feed_on_frame, .closed = feed_on_closed};
@@ -138,39 +130,17 @@ static void feed_on_retry(void *arg)
 		feed_connect_later(feed);
 		return;
 	}
-	feed->conn = feed_connect(feed, &ops);
+	feed->conn = program_conn_new_own(feed->config.program, &ops, feed);
 	loop_defer_schedule(feed->work);
 }
 
 /* ---- consoles ---- */
 
-static void feed_on_closing_frame(const struct frame *frame, void *arg)
-{
-	(void)frame;
-	(void)arg;
-}
-
-static void feed_on_closing_closed(int rc, const char *why, void *arg)
-{
-	struct feed *feed = arg;
-
-	/* the other connection notices the end of the program itself */
-	(void)rc;
-	(void)why;
-	program_conn_free(TAKE(feed->closing));
-}
-
-/* On a connection of its own: requests that were sent before would have to be answered first. */
+/* feed->conn notices the end of the program. */
 static void feed_shut_down(struct feed *feed)
 {
-	static const char request[] = "{\"operation\":\"shutdown\",\"path\":\"/\"}";
-	static const struct program_ops ops = {
-		.frame = feed_on_closing_frame, .closed = feed_on_closing_closed};
-
 	feed->shut = true;
-	feed->closing = feed_connect(feed, &ops);
-	if (program_conn_send(feed->closing, FRAME_JSON, request, strlen(request), NULL) < 0)
-		program_conn_free(TAKE(feed->closing));
+	program_shut_down(feed->config.program, &feed->closing);
 	loop_timer_after(feed->retry, SHUTDOWN_TIME);
 }
 

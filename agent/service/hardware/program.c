@@ -484,3 +484,37 @@ void program_conn_pause(struct program_conn *c, bool paused)
 	if (c->state == OPEN)
 		stream_pause(c->stream, paused);
 }
+
+/* ---- the agent as a client ---- */
+
+struct program_conn *program_conn_new_own(
+	struct program *program, const struct program_ops *ops, void *arg)
+{
+	static const struct program_client client = {
+		.name = "this agent", .may_change = true, .feeds = true};
+
+	return program_conn_new(program, &client, ops, arg);
+}
+
+static void program_on_shutdown_frame(const struct frame *frame UNUSED, void *arg UNUSED)
+{
+}
+
+static void program_on_shutdown_closed(int rc UNUSED, const char *why UNUSED, void *arg)
+{
+	struct program_conn **conn = arg;
+
+	program_conn_free(TAKE(*conn));
+}
+
+void program_shut_down(struct program *program, struct program_conn **conn)
+{
+	static const char request[] = "{\"operation\":\"shutdown\",\"path\":\"/\"}";
+	static const struct program_ops ops = {
+		.frame = program_on_shutdown_frame, .closed = program_on_shutdown_closed};
+
+	program_conn_free(*conn);
+	*conn = program_conn_new_own(program, &ops, conn);
+	if (program_conn_send(*conn, FRAME_JSON, request, strlen(request), NULL) < 0)
+		program_conn_free(TAKE(*conn));
+}

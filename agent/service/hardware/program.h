@@ -90,6 +90,12 @@ void program_consoles_changed(struct program *program);
 /* Never fails at once: `closed` tells why there is no connection. Copies client. */
 struct program_conn *program_conn_new(struct program *program, const struct program_client *client,
 	const struct program_ops *ops, void *arg);
+/* A connection for the agent's own requests, which are neither checked nor held back. */
+struct program_conn *program_conn_new_own(
+	struct program *program, const struct program_ops *ops, void *arg);
+/* Asks the program to end, on a new connection: on another one, earlier requests would have to be answered first. *conn is
+ * that connection until it closes, and NULL afterwards; one that it holds already is freed. */
+void program_shut_down(struct program *program, struct program_conn **conn);
 void program_conn_free(struct program_conn *conn); /* NULL is fine */
 /* -EACCES: the client may not ask for this; nothing was sent. -ENOBUFS: too much is queued. -EPIPE: the connection has
  * ended. -EREMOTE, -EAGAIN: the console can't be started here now. */
