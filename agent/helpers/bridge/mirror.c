@@ -8,6 +8,7 @@
 #include "base/text.h"
 #include "bridge/message.h"
 #include "bridge/mirror_private.h"
+#include "expression/attribute.h"
 #include "model/db.h"
 
 const char *const mirror_areas[MIRROR_AREAS] = {
@@ -135,15 +136,6 @@ static void mirror_touch_nodes(struct mirror *m, bool only_own)
 
 /* ---- what the agent says ---- */
 
-static bool is_reference(const char *attribute)
-{
-	const char *last = strrchr(attribute, '.');
-
-	return text_eq(attribute, "enclosure.manager") ||
-	       (text_starts(attribute, "power.") && text_eq(last, ".pdu")) ||
-	       (text_starts(attribute, "net.") && text_eq(last, ".switch"));
-}
-
 static void mirror_note_node(struct mirror *m, struct entry *e, const json *node, usec_t now)
 {
 	bool own = text_eq(message_text(node, DB_MANAGER "/value"), m->member);
@@ -162,7 +154,7 @@ static void mirror_note_node(struct mirror *m, struct entry *e, const json *node
 		const char *name = message_text(attribute, "value");
 		struct entry *other;
 
-		if (!name || !*name || !is_reference(json_name(attribute)))
+		if (!name || !*name || !attribute_refers_to_node(json_name(attribute)))
 			continue;
 		other = mirror_entry(m, MIRROR_NODES, name);
 		if (!other->referred)

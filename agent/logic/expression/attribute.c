@@ -127,6 +127,19 @@ const struct attribute *attribute_find(const char *name)
 	return row ? row : find_named(name);
 }
 
+bool attribute_refers_to_node(const char *name)
+{
+	const struct attribute *row;
+
+	/* most attributes are none of these, and finding the row takes longer */
+	if (!text_starts(name, "enclosure.") && !text_starts(name, "power.") &&
+		!text_starts(name, "net."))
+		return false;
+	row = attribute_find(name);
+	return row && (text_eq(row->name, "enclosure.manager") || text_eq(row->name, "power.pdu") ||
+			      text_eq(row->name, "net.switch"));
+}
+
 const char *attribute_unalias(const char *name)
 {
 	for (size_t i = 0; i < ARRAY_SIZE(aliases); i++) {

@@ -65,6 +65,8 @@ bool attribute_name_valid(const char *name);
 char *attribute_hidden_meant(const char *name);
 /* Is its value never shown? */
 bool attribute_hidden(const struct attribute *attribute);
+/* True: the value names another node, which confluent needs to work on this one: its enclosure manager, PDU or switch. */
+bool attribute_refers_to_node(const char *name);
 /* The value of a boolean attribute that is set to this word. The words are upstream's, in any case of letters. */
 bool attribute_truth(const char *value);
 /* True: confluent takes this attribute only as a boolean, {"value":true}; *ret is then the one for this text. */

@@ -282,15 +282,8 @@ static bool feed_references_on_value(const char *name, const struct db_value *va
 {
 	struct feed_references *r = arg;
 	struct buf text = BUF_INIT(ATTRIBUTE_VALUE_MAX);
-	const struct attribute *row;
 
-	/* most attributes are none of these, and finding the row takes longer */
-	if (!text_starts(name, "enclosure.") && !text_starts(name, "power.") &&
-		!text_starts(name, "net."))
-		return true;
-	row = attribute_find(name);
-	if (!row || !(text_eq(row->name, "enclosure.manager") || text_eq(row->name, "power.pdu") ||
-			    text_eq(row->name, "net.switch")))
+	if (!attribute_refers_to_node(name))
 		return true;
 	if (db_node_text(r->db, r->node, value, &text, NULL) == 0 &&
 		name_object_valid(buf_cstr(&text)) &&
