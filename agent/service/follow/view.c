@@ -13,6 +13,7 @@
 #include "hardware/supply.h"
 #include "io/clock.h"
 #include "model/db.h"
+#include "trust/hashed.h"
 
 #define NODES_AT_ONCE 16
 /* It has to fit into a frame after it was quoted once more. */
@@ -90,7 +91,7 @@ static void reading_add_hash(struct reading *r, const char *name, const char *ha
 	json *attribute = reading_add(r, name);
 
 	json_set_str(attribute, "hashvalue", hash);
-	if (text_eq(name, "crypted.grubpassword"))
+	if (hashed_for_grub(name))
 		json_set_str(attribute, "grubhashvalue", hash);
 }
 
