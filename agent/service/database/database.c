@@ -305,16 +305,14 @@ static void database_on_uuid_written(int rc, const char *why, struct plan *plan,
 		log_debug("database", "the UUID of the site is not stored yet: %s", why);
 }
 
-void database_ensure_uuid(struct database *d, const char *preferred)
+void database_ensure_uuid(struct database *d)
 {
 	CLEANUP(accounts_change_freep) struct accounts_change *change = NULL;
 
 	if (!d->writer || d->storing_uuid)
 		return;
 	change = accounts_change_new(d->accounts);
-	if (accounts_change_uuid(change,
-		    preferred && account_uuid_valid(preferred) ? preferred : NULL, false,
-		    NULL) <= 0)
+	if (accounts_change_uuid(change, NULL, false, NULL) <= 0)
 		return;
 	d->storing_uuid = true;
 	(void)database_write(accounts_change_plan(TAKE(change)), database_on_uuid_written, d, d);

@@ -42,9 +42,9 @@ void database_changed(struct database *database);
 const struct api_database *database_api(const struct database *database);
 /* Users, user groups and the UUID of the site (accounts/accounts.h); it lives as long as the database. */
 struct accounts *database_accounts(const struct database *database);
-/* Starts storing the UUID of the site unless there is one, or that is under way. preferred NULL or invalid: a random
- * one. `changed` is called when it is there. After a failure, such as no quorum, nothing is: call it again later. */
-void database_ensure_uuid(struct database *database, const char *preferred);
+/* Starts storing a random UUID of the site unless there is one, or that is under way. `changed` is called when it is there.
+ * After a failure, such as no quorum, nothing is: call it again later. */
+void database_ensure_uuid(struct database *database);
 /* Counters of the writer; all are 0 without a member. */
 void database_writes(const struct database *database, struct writer_status *ret);
 

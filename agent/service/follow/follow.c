@@ -237,7 +237,7 @@ static void follow_supply_view(struct follow *f, usec_t now)
 	if (!db || !f->status)
 		return;
 	if (age.current && !uuid && !f->dropped)
-		database_ensure_uuid(f->config.database, NULL);
+		database_ensure_uuid(f->config.database);
 	/* a load without the UUID would have to be repeated */
 	if (starting && (!age.current || !uuid))
 		return;
