@@ -250,8 +250,7 @@ void guard_set_ending(struct guard_client *client, bool ending)
 		client->since = 0;
 		return;
 	}
-	client->until = loop_now(client->config.loop);
-	guard_client_send(client);
+	guard_expire(client);
 }
 
 bool guard_has_ended(const struct guard_client *client)
