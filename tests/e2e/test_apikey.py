@@ -229,16 +229,24 @@ def test_a_request_that_was_given_up_replaces_no_key(members):
     assert stored(one, "l1", "crypted.selfapikey") == key
 
 
+@contextlib.contextmanager
+def lost_answer(member, name):
+    """Enters when the member has sent its answer to the node's key, which never arrives."""
+    node = member.world.wire.host(name)
+    with Handshake((member.host.ip, AGENT_PORT), host=node) as handshake:
+        handshake.send_name(name)
+        nonce = handshake.read_nonce()
+        member.world.wire.one_way([member.host], [node], down=True)
+        handshake.send_key(nonce)
+        wait_until(lambda: on_host(member.host, f"ss -Htn state fin-wait-1 dst {node.ip}"), 30, "the answer to be sent")
+        yield
+
+
 def test_an_answer_that_is_lost_is_taken_back(members):
     one, two = members
     one.run("nodedefine f1 deployment.apiarmed=once")
-    node = one.world.wire.host("f1")
-    with Handshake((one.host.ip, AGENT_PORT), host=node) as handshake:
-        handshake.send_name("f1")
-        nonce = handshake.read_nonce()
-        one.world.wire.one_way([one.host], [node], down=True)
-        handshake.send_key(nonce)
-        wait_until(lambda: on_host(one.host, f"ss -Htn state fin-wait-1 dst {node.ip}"), 30, "the answer to be sent")
+    with lost_answer(one, "f1"):
+        pass
     wait_until(lambda: stored(one, "f1", "deployment.apiarmed") == "once" and "answer was lost" in one.text, 30,
                "the rollback")
     assert ask(two, "f1") == stored(one, "f1", "crypted.selfapikey")
@@ -310,13 +318,7 @@ def test_a_rollback_outlasts_a_loss_of_quorum(worlds, short_leases):
     one, _ = worlds[-1].collective(2)
     one.run("nodedefine i1-i2 deployment.apiarmed=once")
     ask(one, "i2")  # the barrier is slow while a new member waits for its bridge, and TCP would back off meanwhile
-    node = one.world.wire.host("i1")
-    with Handshake((one.host.ip, AGENT_PORT), host=node) as handshake:
-        handshake.send_name("i1")
-        nonce = handshake.read_nonce()
-        one.world.wire.one_way([one.host], [node], down=True)
-        handshake.send_key(nonce)
-        wait_until(lambda: on_host(one.host, f"ss -Htn state fin-wait-1 dst {node.ip}"), 30, "the answer to be sent")
+    with lost_answer(one, "i1"):
         one.world.cut_off(one)
     wait_until(lambda: "the outcome of a change is not known" in one.text, 60, "the first attempt to fail")
     one.world.reconnect(one)
