@@ -33,7 +33,7 @@ NAMES = ("mgt1", "mgt2", "mgt3")
 NETWORK = "10.77.0"
 BMCS = 8  # for each member
 TTL = 6
-PATIENCE = 300  # seconds, for anything
+TIMEOUT = 300  # seconds, for anything
 
 GROUP = {
     "hardwaremanagement.method": "ipmi", "secret.hardwaremanagementuser": "admin",
@@ -81,7 +81,7 @@ def write(path, text, mode=0o600):
 
 def ask(path, operation, resource, parameters=None):
     """The frames of an answer without an error."""
-    with Session(path, PATIENCE) as session:
+    with Session(path, TIMEOUT) as session:
         frames = session.ask(operation, resource, parameters)
     assert not any("error" in frame for frame in frames), frames[-1]
     return frames
@@ -210,7 +210,7 @@ class Member(Server):
 
     def restart(self):
         self.processes["agent"].terminate()
-        self.processes["agent"].wait(PATIENCE)
+        self.processes["agent"].wait(TIMEOUT)
         self.start("agent", *self.agent)
 
     def collective(self, *argv):
@@ -229,7 +229,7 @@ class Client(threading.Thread):
     def run(self):
         while not self.ended.wait(0.05):
             began = time.monotonic()
-            wait_until(lambda: power_works(self.path, [self.node]), PATIENCE, f"the power of {self.node}", every=0.05)
+            wait_until(lambda: power_works(self.path, [self.node]), TIMEOUT, f"the power of {self.node}", every=0.05)
             self.longest = max(self.longest, time.monotonic() - began)
 
     def end(self):
@@ -278,7 +278,7 @@ class Site:
             before = sum(server.spent() for server in self.servers)
             time.sleep(3)
             return sum(server.spent() for server in self.servers) - before < 0.3
-        wait_until(settled, PATIENCE, "the site to settle", every=1)
+        wait_until(settled, TIMEOUT, "the site to settle", every=1)
 
     def restart(self, restarted, asked):
         """The longest wait of a request in 8 s without a restart; the same after one, and on until all members are
@@ -287,7 +287,7 @@ class Site:
             client, spent, began = Client(asked.confluent, self.samples[asked.name][0]), asked.spent(), time.monotonic()
             action()
             time.sleep(8)
-            wait_until(lambda: power_works(asked.confluent, [nodes[0] for nodes in self.samples.values()]), PATIENCE,
+            wait_until(lambda: power_works(asked.confluent, [nodes[0] for nodes in self.samples.values()]), TIMEOUT,
                        f"{asked.name} to reach all members", every=1)
             return client.end(), asked.spent() - spent, time.monotonic() - began
         before, usual, lasted = watch(lambda: None)
@@ -301,8 +301,8 @@ class Site:
         began = time.monotonic()
         lost.power_off()
         try:
-            wait_until(lambda: not any(other.count(lost.name) for other in others), PATIENCE, "the move", every=0.2)
-            wait_until(lambda: power_works(others[0].socket, self.samples[lost.name]), PATIENCE, "power", every=0.1)
+            wait_until(lambda: not any(other.count(lost.name) for other in others), TIMEOUT, "the move", every=0.2)
+            wait_until(lambda: power_works(others[0].socket, self.samples[lost.name]), TIMEOUT, "power", every=0.1)
         except Timeout as error:
             print(error, file=sys.stderr)
             return math.inf
@@ -311,14 +311,14 @@ class Site:
     def bring_back(self, lost):
         low, high = self.shares[lost.name]
         lost.power_on()
-        wait_until(lambda: power_works(lost.confluent, self.samples[lost.name]), PATIENCE, "its return", every=1)
+        wait_until(lambda: power_works(lost.confluent, self.samples[lost.name]), TIMEOUT, "its return", every=1)
         ask(lost.socket, "update", f"/noderange/n{low}-n{high}/attributes/current", {"collective.manager": lost.name})
         self.settle()
 
 
 def spread(values):
     if math.inf in values:
-        return f"not within {PATIENCE} s in {values.count(math.inf)} of {len(values)} runs"
+        return f"not within {TIMEOUT} s in {values.count(math.inf)} of {len(values)} runs"
     if len(values) == 1:
         return f"{values[0]:.2f} s"
     return f"{statistics.median(values):.2f} s (min {min(values):.2f}, max {max(values):.2f}; n = {len(values)})"

@@ -1,5 +1,5 @@
 /*
- * Who gets an API key, by confluent's rules. Pure.
+ * Decides by confluent's rules whether a node gets an API key. It does no I/O.
  *
  * A node that shows an HMAC and has secret.selfapiarmtoken needs nothing but the right HMAC. Any other one has to be
  * armed, and to ask from a link-local address, a network of this server, or its trusted.subnets. Unless
