@@ -3,14 +3,15 @@
 
 #include <stdio.h>
 #include <stdlib.h>
-#include <time.h>
 
 #include "base/file.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "base/num.h"
 #include "base/text.h"
 #include "conf/conf.h"
 #include "identity/relocate.h"
+#include "io/clock.h"
 #include "member/state.h"
 #include "wire/json.h"
 
@@ -18,12 +19,10 @@
 
 static int folder_relocate(struct err *warning, struct err *err)
 {
-	time_t now = time(NULL);
-	char stamp[32] = "";
-	struct tm tm;
+	char stamp[NUM_STAMP_MAX];
 	int rc;
 
-	strftime(stamp, sizeof(stamp), "%Y%m%d-%H%M%S", gmtime_r(&now, &tm));
+	num_format_stamp(clock_wall(), stamp);
 	rc = relocate(CONF_SHARED_FOLDER, CONF_PRIVATE_FOLDER, stamp, warning, err);
 	return rc < 0 ? err_wrap(err, rc, "cannot move the agent's files to " CONF_PRIVATE_FOLDER)
 		      : rc;

@@ -8,10 +8,10 @@
 #include <errno.h>
 #include <inttypes.h>
 #include <stdio.h>
-#include <time.h>
 
 #include "base/buf.h"
 #include "base/mem.h"
+#include "base/num.h"
 #include "peers/snapshot_file.h"
 #include "etcd/cluster.h"
 #include "io/clock.h"
@@ -96,14 +96,12 @@ static void download_on_written(int rc, const char *why, void *arg)
 
 static void download_set_name(struct download *d)
 {
-	time_t now = (time_t)(clock_wall() / USEC_PER_SEC);
-	char stamp[32];
-	struct tm tm;
+	usec_t now = clock_wall();
+	char stamp[NUM_STAMP_MAX];
 
-	gmtime_r(&now, &tm);
-	strftime(stamp, sizeof(stamp), "%Y%m%d-%H%M%S", &tm);
+	num_format_stamp(now, stamp);
 	snprintf(d->made.name, sizeof(d->made.name), "%s-r%" PRId64, stamp, d->made.revision);
-	d->made.at = now;
+	d->made.at = now / USEC_PER_SEC;
 }
 
 static void download_on_status(const struct etcd_cluster_result *result, void *arg)

@@ -10,11 +10,11 @@
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
-#include <time.h>
 
 #include "base/file.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "base/num.h"
 #include "base/text.h"
 #include "base/writes.h"
 #include "cluster/files.h"
@@ -300,12 +300,9 @@ static char *local_etcd_path(const struct local_etcd *l, const char *name)
 
 char *local_etcd_aside_name(void)
 {
-	time_t now = (time_t)(clock_wall() / USEC_PER_SEC);
-	char stamp[32];
-	struct tm tm;
+	char stamp[NUM_STAMP_MAX];
 
-	gmtime_r(&now, &tm);
-	strftime(stamp, sizeof(stamp), "%Y%m%d-%H%M%S", &tm);
+	num_format_stamp(clock_wall(), stamp);
 	return xasprintf(CLUSTER_DATA "-%s", stamp);
 }
 

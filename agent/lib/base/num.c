@@ -156,3 +156,13 @@ const char *num_format_utc(usec_t time, char dst[NUM_UTC_MAX])
 		snprintf(dst, NUM_UTC_MAX, "an unknown time");
 	return dst;
 }
+
+const char *num_format_stamp(usec_t time, char dst[NUM_STAMP_MAX])
+{
+	time_t seconds = (time_t)(time / USEC_PER_SEC);
+	struct tm tm;
+
+	if (!gmtime_r(&seconds, &tm) || !strftime(dst, NUM_STAMP_MAX, "%Y%m%d-%H%M%S", &tm))
+		*dst = '\0';
+	return dst;
+}

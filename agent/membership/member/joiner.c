@@ -5,10 +5,10 @@
 #include <netdb.h>
 #include <stdio.h>
 #include <string.h>
-#include <time.h>
 
 #include "base/log.h"
 #include "base/mem.h"
+#include "base/num.h"
 #include "base/text.h"
 #include "conf/conf.h"
 #include "enroll/client.h"
@@ -38,7 +38,7 @@
 struct installation {
 	char *config_dir, *certificate, *bundle, *backup;
 	char name[NAME_MAX_LEN + 1];
-	char stamp[32];
+	char stamp[NUM_STAMP_MAX];
 };
 
 struct joiner {
@@ -138,11 +138,8 @@ static void joiner_on_installed(int rc, const char *why, void *arg)
 static void joiner_put_in_place(struct joiner *j)
 {
 	struct installation *in = xcalloc(1, sizeof(*in));
-	time_t now = (time_t)(clock_wall() / USEC_PER_SEC);
-	struct tm tm;
 
-	gmtime_r(&now, &tm);
-	strftime(in->stamp, sizeof(in->stamp), "%Y%m%d-%H%M%S", &tm);
+	num_format_stamp(clock_wall(), in->stamp);
 	in->config_dir = xstrdup(j->config.conf->paths.config_dir);
 	in->certificate = TAKE(j->certificate);
 	in->bundle = TAKE(j->bundle_text);
