@@ -9,6 +9,7 @@
 #include <unistd.h>
 
 #include "base/mem.h"
+#include "base/text.h"
 #include "cli/client.h"
 
 struct migrate {
@@ -64,7 +65,8 @@ int run_migrate(struct call *call)
 	struct err err = {""};
 	int rc;
 
-	json_set_str(request, "to", call->args[0]);
+	/* Every release knows "own"; an agent of 0.2 does not know "builtin". */
+	json_set_str(request, "to", text_eq(call->args[0], "builtin") ? "own" : call->args[0]);
 	rc = command_collect(call, request, CLIENT_WRITE_TIMEOUT, migrate_on_frame, &m, &err);
 	migrate_clear_line(&m);
 	rc = rc < 0 ? command_failed(call, err.text) : command_print_status(call, m.end);

@@ -191,11 +191,11 @@ const struct verb verbs[] = {
 	},
 	{
 		.name = "migrate",
-		.args = "own | external | stop",
+		.args = "builtin | external | stop",
 		.min = 1,
 		.max = 1,
-		.help = "Move the collective to an etcd of its own, or to the one in this server's "
-			"collective.conf; stop ends that while it is under way",
+		.help = "Move the collective to the built-in etcd, or to the external etcd in this "
+			"server's collective.conf; stop ends that while it is under way",
 		.run = run_migrate,
 	},
 	{

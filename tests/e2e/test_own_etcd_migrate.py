@@ -19,8 +19,8 @@ from harness.wait import wait_until
 MIGRATION, MOVED = "etcd/migration", "etcd/moved"
 MOVE_GAP = 30  # seconds: writes are refused from the start of a migration until all members have switched
 PAGE = os.path.join(os.path.dirname(__file__), "..", "..", "docs", "operation.md")
-OWN = "The collective runs its own etcd now, which begins on {}\n"
-EXTERNAL = "The collective has moved to the etcd in collective.conf\n"
+OWN = "The collective uses the built-in etcd now, which begins on {}\n"
+EXTERNAL = "The collective has moved to the external etcd in collective.conf\n"
 
 
 class MovingSite(OwnSite):
@@ -289,7 +289,7 @@ def test_a_member_that_was_offline_asks_the_others(moving):
     mgt1, mgt2, mgt3 = members = site.collective(3)
     mgt3.kill()
     wait_until(lambda: mgt1.raw_show()["offline"] == ["mgt3"], 45, "mgt3 to be offline")
-    answer = migrated(mgt1, "own", OWN.format("mgt1"))
+    answer = migrated(mgt1, "builtin", OWN.format("mgt1"))
     assert answer.err == "mgt3 is offline, and follows when it returns\n"
     site.cluster = site.own
     site.externals[0].shut_down()
@@ -315,8 +315,8 @@ def test_who_gives_up_goes_on_with_the_present_etcd(moving):
         assert not site.etcd.get(site.key(MOVED))
         wait_until(lambda: not mgt1.etcd.running, 20, "the etcd that was begun to be ended")
     refused(mgt2, "stop", "is not being moved")
-    refused(mgt1, "external", "has an etcd that was configured already")
-    migrated(mgt1, "own", OWN.format("mgt1"))
+    refused(mgt1, "external", "already: docs/etcd.md")
+    migrated(mgt1, "builtin", OWN.format("mgt1"))
 
 
 def test_without_an_etcd_on_the_server_its_package_is_named(moving):
@@ -334,7 +334,8 @@ def test_an_etcd_that_does_not_fit_is_refused(moving):
     site = moving(external=False)
     mgt1 = site.agent("mgt1", name="mgt1")
     mgt1.run("nodedefine n1")
-    refused(mgt1, "own", "runs its own etcd already")
+    refused(mgt1, "own", " etcd already")
+    refused(mgt1, "builtin", " etcd already")
     refused(mgt1, "external", "names no etcd: add etcd.endpoints")
     external = site.new_external()
     site.configure(mgt1, external)
@@ -379,7 +380,7 @@ def test_an_etcd_that_was_left_is_not_used_again(moving):
     site = moving()
     mgt1, _ = site.found()
     former, another = site.externals[0], site.new_external()
-    migrated(mgt1, "own", OWN.format("mgt1"))
+    migrated(mgt1, "builtin", OWN.format("mgt1"))
     site.configure(mgt1, another)
     wait_until(lambda: mgt1.collective("migrate", "external").out == EXTERNAL, 20, "the collective to move again")
     site.configure(mgt1, former)

@@ -169,9 +169,8 @@ const char *etcdconf_trouble(const struct conf *conf, const struct bundle *bundl
 {
 	if (!bundle->own_etcd || !conf_given(conf, CONF_ETCD_ENDPOINTS))
 		return NULL;
-	return "etcd.endpoints in collective.conf has no effect, because this collective runs an "
-	       "etcd "
-	       "of its own: remove the line";
+	return "etcd.endpoints in collective.conf has no effect, because this "
+	       "collective uses the built-in etcd: remove the line";
 }
 
 struct etcd_config etcdconf_client(const struct etcdconf *ec)

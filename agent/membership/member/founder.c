@@ -78,8 +78,8 @@ static int founder_check_conf(const struct founder *f, struct err *err)
 	if (conf_own_etcd(present))
 		return 0;
 	return err_set(err, -EINVAL,
-		"an etcd was configured in %s since collectived was started: restart collectived "
-		"and run this command again",
+		"an external etcd was added to %s since collectived was started: restart "
+		"collectived and run this command again",
 		path);
 }
 

@@ -2,7 +2,7 @@
  * migrate: moves the collective to another etcd (local/migrator.h), or ends that. If the client goes away, the migration
  * is given up.
  *
- *     {"operation":"migrate","to":"own"}        {"offline":[NAME,…]} {"progress":{"doing":"copying","keys":3000}} … {"status":…}
+ *     {"operation":"migrate","to":"builtin"}    {"offline":[NAME,…]} {"progress":{"doing":"copying","keys":3000}} … {"status":…}
  *     {"operation":"migrate","to":"external"}   likewise
  *     {"operation":"migrate","to":"stop"}       {"status":…}
  *
@@ -71,11 +71,12 @@ static void migrate_on_done(int rc, const char *why, void *arg)
 		text = xasprintf("%s; the collective goes on with its present etcd", why);
 		command_fail(cmd, text);
 	} else if (identity->bundle->own_etcd) {
-		text = xasprintf(
-			"The collective runs its own etcd now, which begins on %s", identity->name);
+		text = xasprintf("The collective uses the built-in etcd now, which begins on %s",
+			identity->name);
 		command_status(cmd, text);
 	} else {
-		command_status(cmd, "The collective has moved to the etcd in collective.conf");
+		command_status(
+			cmd, "The collective has moved to the external etcd in collective.conf");
 	}
 }
 
@@ -99,7 +100,7 @@ static void migrate_begin(struct command *cmd, bool own)
 	migrate_send_offline(cmd);
 }
 
-static void migrate_to_own(struct command *cmd)
+static void migrate_to_builtin(struct command *cmd)
 {
 	migrate_begin(cmd, true);
 }
@@ -185,7 +186,8 @@ static const struct {
 	const char *to;
 	command_step_fn *go;
 } migrations[] = {
-	{"own", migrate_to_own},
+	{"builtin", migrate_to_builtin},
+	{"own", migrate_to_builtin}, /* its name in release 0.2 */
 	{"external", migrate_to_external},
 	{"stop", migrate_stop},
 };
@@ -204,7 +206,7 @@ void command_migrate(struct command *cmd, const json *message)
 			return;
 		}
 	}
-	err_set(&err, 0, "'%s' is neither own nor external nor stop",
+	err_set(&err, 0, "'%s' is neither builtin nor external nor stop",
 		text_printable(to, strlen(to), shown));
 	command_fail(cmd, err.text);
 }

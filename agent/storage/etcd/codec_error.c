@@ -57,7 +57,7 @@ static const struct {
 	{"request is too large", ANY_CODE, ETCD_ERROR_TOO_LARGE, NULL},
 	{"too many operations", ANY_CODE, ETCD_ERROR_TOO_LARGE, NULL},
 	{"bad certificate", 14, ETCD_ERROR_UNAVAILABLE,
-		"etcd's gateway can't reach its own etcd: the server certificate must have the "
+		"etcd's gateway can't reach its server: the server certificate must have the "
 		"extended key usage clientAuth besides serverAuth"},
 	{"connection closed", 14, ETCD_ERROR_UNAVAILABLE,
 		"when it stays so: etcd's server certificate must have the extended key usage "
