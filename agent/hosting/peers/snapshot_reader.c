@@ -8,7 +8,6 @@
 #include <unistd.h>
 
 #include "base/mem.h"
-#include "io/descriptors.h"
 #include "io/worker.h"
 #include "trust/digest.h"
 
@@ -54,10 +53,9 @@ static int reading_run(void *data, struct err *err)
 
 static int reading_close(void *data, struct err *err UNUSED)
 {
-	struct reading *r = data;
+	const struct reading *r = data;
 
 	close(r->fd);
-	r->fd = -1;
 	return 0;
 }
 
@@ -65,8 +63,6 @@ static void reading_free(void *data)
 {
 	struct reading *r = data;
 
-	/* still open if the worker had too much to do */
-	descriptor_close(r->fd);
 	digest_free(r->digest);
 	free(r);
 }
@@ -111,6 +107,6 @@ void snapshot_reader_free(struct snapshot_reader *reader)
 	if (!reader)
 		return;
 	worker_forget(reader->job);
-	worker_submit(reader->worker, reading_close, reader->reading, reading_free, NULL, NULL);
+	worker_submit_last(reader->worker, reading_close, reader->reading, reading_free);
 	free(reader);
 }

@@ -20,7 +20,6 @@
 #include "base/file.h"
 #include "base/mem.h"
 #include "base/text.h"
-#include "io/descriptors.h"
 #include "io/worker.h"
 #include "trust/digest.h"
 
@@ -187,7 +186,6 @@ static int arrival_close(void *data, struct err *err UNUSED)
 	}
 	if (a->dir >= 0)
 		close(a->dir);
-	a->fd = a->dir = -1;
 	return 0;
 }
 
@@ -195,9 +193,6 @@ static void arrival_free(void *data)
 {
 	struct arrival *a = data;
 
-	/* still open if the worker had too much to do */
-	descriptor_close(a->fd);
-	descriptor_close(a->dir);
 	digest_free(a->digest);
 	free(a->folder);
 	free(a->temp);
@@ -315,6 +310,6 @@ void snapshot_writer_free(struct snapshot_writer *writer)
 	if (!writer)
 		return;
 	worker_forget(writer->job);
-	worker_submit(writer->worker, arrival_close, writer->arrival, arrival_free, NULL, NULL);
+	worker_submit_last(writer->worker, arrival_close, writer->arrival, arrival_free);
 	free(writer);
 }

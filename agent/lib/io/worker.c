@@ -234,27 +234,47 @@ void worker_complete_jobs(struct worker *worker, usec_t most)
 	}
 }
 
-struct worker_job *worker_submit(struct worker *worker, worker_run_fn *run, void *data,
-	void (*drop)(void *data), worker_done_fn *done, void *arg)
+static struct worker_job *worker_job_new(
+	struct worker *worker, worker_run_fn *run, void *data, void (*drop)(void *data))
 {
 	struct worker_job *job = xcalloc(1, sizeof(*job));
 
 	job->run = run;
 	job->data = data;
 	job->drop = drop;
-	job->done = done;
-	job->arg = arg;
-	if (worker->under_way++ >= WORKER_JOBS_MAX) {
-		job->rc = err_set(&job->err, -EAGAIN,
-			"%d changes wait for the disk already; try again", WORKER_JOBS_MAX);
-		worker_finished(worker, job);
-		return job;
-	}
+	worker->under_way++;
+	return job;
+}
+
+static void worker_queue(struct worker *worker, struct worker_job *job)
+{
 	pthread_mutex_lock(&worker->lock);
 	list_add_tail(&worker->waiting, &job->link);
 	pthread_cond_signal(&worker->more);
 	pthread_mutex_unlock(&worker->lock);
+}
+
+struct worker_job *worker_submit(struct worker *worker, worker_run_fn *run, void *data,
+	void (*drop)(void *data), worker_done_fn *done, void *arg)
+{
+	struct worker_job *job = worker_job_new(worker, run, data, drop);
+
+	job->done = done;
+	job->arg = arg;
+	if (worker->under_way > WORKER_JOBS_MAX) {
+		job->rc = err_set(&job->err, -EAGAIN,
+			"%d changes wait for the disk already; try again", WORKER_JOBS_MAX);
+		worker_finished(worker, job);
+	} else {
+		worker_queue(worker, job);
+	}
 	return job;
+}
+
+void worker_submit_last(
+	struct worker *worker, worker_run_fn *run, void *data, void (*drop)(void *data))
+{
+	worker_queue(worker, worker_job_new(worker, run, data, drop));
 }
 
 void worker_forget(struct worker_job *job)

@@ -43,9 +43,14 @@ void worker_complete_jobs(struct worker *worker, usec_t most);
 
 /* Runs `run` on the thread. Afterwards the loop calls done and then drop, which frees data; both
  * may be NULL. The returned job is only for worker_forget() and is gone after done. With
- * WORKER_JOBS_MAX jobs already submitted nothing is run, and done gets -EAGAIN. */
+ * WORKER_JOBS_MAX jobs already submitted nothing is run, and done gets -EAGAIN; done and drop may
+ * then be called while earlier jobs still run. */
 struct worker_job *worker_submit(struct worker *worker, worker_run_fn *run, void *data,
 	void (*drop)(void *data), worker_done_fn *done, void *arg);
+/* Submits the last job of an object that earlier jobs may still use. It is never refused, so drop
+ * runs after all of them. */
+void worker_submit_last(
+	struct worker *worker, worker_run_fn *run, void *data, void (*drop)(void *data));
 /* Takes over writes (base/writes.h) and carries them out. */
 struct worker_job *worker_write(
 	struct worker *worker, struct writes *writes, worker_done_fn *done, void *arg);

@@ -294,8 +294,7 @@ void replica_disk_free(struct replica_disk *disk)
 	job = replica_disk_job_new(disk);
 	if (disk->state == CURRENT)
 		replica_disk_fill_job(disk, job);
-	worker_submit(
-		disk->config.disk, replica_disk_write_last, job, replica_disk_drop, NULL, NULL);
+	worker_submit_last(disk->config.disk, replica_disk_write_last, job, replica_disk_drop);
 	replica_disk_release(disk->file);
 	replica_disk_drop_waiting(disk);
 	loop_timer_free(disk->timer);

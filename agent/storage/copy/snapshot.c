@@ -43,7 +43,7 @@ static void snapshot_drop(void *data)
 void snapshot_free_on(struct worker *worker, struct snapshot *snapshot)
 {
 	if (snapshot)
-		worker_submit(worker, snapshot_run_free, snapshot, snapshot_drop, NULL, NULL);
+		worker_submit_last(worker, snapshot_run_free, snapshot, snapshot_drop);
 }
 
 int snapshot_put(struct snapshot *snapshot, const struct store_kv *kv)

@@ -4,6 +4,7 @@
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <semaphore.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/stat.h>
@@ -12,6 +13,7 @@
 #include "base/file.h"
 #include "base/mem.h"
 #include "io/loop.h"
+#include "io/worker.h"
 #include "tests/lib/suite.h"
 #include "tests/unit/hosting/peers/peers_world.h"
 
@@ -153,6 +155,58 @@ START_TEST(a_folder_is_no_snapshot)
 }
 END_TEST
 
+static int wait_at_gate(void *gate, struct err *err UNUSED)
+{
+	return sem_wait(gate) < 0 ? -errno : 0;
+}
+
+static int do_nothing(void *arg UNUSED, struct err *err UNUSED)
+{
+	return 0;
+}
+
+static void stop_loop(int rc UNUSED, const char *why UNUSED, void *arg)
+{
+	loop_stop(arg);
+}
+
+static void on_ready(void *arg)
+{
+	loop_stop(arg);
+}
+
+/* The file is incomplete, and a write still waits for the disk. */
+START_TEST(a_writer_that_is_freed_while_the_disk_is_busy_leaves_nothing)
+{
+	CLEANUP(freep) char *folder = place_of("");
+	struct snapshot_writer_config config = {
+		.folder = folder, .from = "mgt1", .name = "x", .size = 20, .ready = on_ready};
+	struct snapshot_writer *writer;
+	struct loop *own;
+	sem_t gate;
+
+	ck_assert_int_eq(sem_init(&gate, 0, 0), 0);
+	ck_assert_int_eq(loop_new(&own, NULL), 0);
+	ck_assert_int_eq(worker_new(&config.worker, own, NULL), 0);
+	config.arg = own;
+	writer = snapshot_writer_new(&config);
+	ck_assert_int_eq(loop_run(own, NULL), 0);
+	ck_assert_uint_eq(count_files(), 1);
+	worker_submit(config.worker, wait_at_gate, &gate, NULL, NULL, NULL);
+	snapshot_writer_add(writer, data, 10);
+	for (unsigned i = 2; i < WORKER_JOBS_MAX; i++)
+		worker_submit(config.worker, do_nothing, NULL, NULL, NULL, NULL);
+	snapshot_writer_free(writer);
+	worker_submit(config.worker, do_nothing, NULL, NULL, stop_loop, own);
+	ck_assert_int_eq(loop_run(own, NULL), 0);
+	sem_post(&gate);
+	worker_free(config.worker);
+	ck_assert_uint_eq(count_files(), 0);
+	loop_free(own);
+	sem_destroy(&gate);
+}
+END_TEST
+
 static Suite *make_suite(void)
 {
 	Suite *s = suite_create("cluster/snapshots");
@@ -164,6 +218,7 @@ static Suite *make_suite(void)
 	tcase_add_test(t, names_and_sizes_are_checked_first);
 	tcase_add_loop_test(t, an_interrupted_snapshot_leaves_nothing, 0, 2);
 	tcase_add_test(t, a_folder_is_no_snapshot);
+	tcase_add_test(t, a_writer_that_is_freed_while_the_disk_is_busy_leaves_nothing);
 	suite_add_tcase(s, t);
 	return s;
 }

@@ -204,6 +204,26 @@ START_TEST(a_job_above_the_limit_is_refused)
 }
 END_TEST
 
+START_TEST(the_last_job_of_an_object_is_never_refused)
+{
+	struct job *last = &jobs[WORKER_JOBS_MAX], *refused = last + 1;
+
+	worker_submit(worker, run_gated, &jobs[0], drop, on_done, &jobs[0]);
+	for (unsigned i = 1; i < WORKER_JOBS_MAX; i++)
+		submit(&jobs[i]);
+	worker_submit_last(worker, run, last, drop);
+	submit(refused);
+	run_until_done(1);
+	ck_assert_int_eq(refused->done_rc, -EAGAIN);
+	ck_assert_int_eq(last->dropped, 0);
+	sem_post(&gate);
+	worker_free(TAKE(worker));
+	ck_assert_int_eq(last->ran, 1);
+	ck_assert_uint_gt(last->ran_as, jobs[WORKER_JOBS_MAX - 1].ran_as);
+	ck_assert_int_eq(last->dropped, 1);
+}
+END_TEST
+
 static void submit_next(int rc UNUSED, const char *why UNUSED, void *arg)
 {
 	struct job *job = arg;
@@ -321,6 +341,7 @@ static Suite *make_suite(void)
 	tcase_add_test(t, freeing_finishes_all_jobs_without_callbacks);
 	tcase_add_test(t, a_forgotten_job_still_runs);
 	tcase_add_test(t, a_job_above_the_limit_is_refused);
+	tcase_add_test(t, the_last_job_of_an_object_is_never_refused);
 	tcase_add_test(t, a_job_may_follow_from_the_end_of_another);
 	tcase_add_test(t, writes_are_carried_out_in_order_until_one_fails);
 	tcase_add_test(t, leaving_a_worker_does_not_wait);
