@@ -19,6 +19,7 @@ tests_lib_libtest_a_SOURCES = \
 	tests/unit/service/api/fake_database.c tests/unit/service/api/fake_database.h \
 	tests/unit/cli/cli_agent.c tests/unit/cli/cli_agent.h \
 	tests/unit/membership/enroll/enroll_world.c tests/unit/membership/enroll/enroll_world.h \
+	tests/unit/storage/etcd/dbfile_help.c tests/unit/storage/etcd/dbfile_help.h \
 	tests/unit/storage/etcd/etcd_server.c tests/unit/storage/etcd/etcd_server.h \
 	tests/unit/logic/expression/attribute_mdoc.c tests/unit/logic/expression/attribute_mdoc.h \
 	tests/unit/lib/io/io_cert.c tests/unit/lib/io/io_cert.h \

@@ -11,6 +11,7 @@ agent_libagent_a_SOURCES += \
 	%D%/codec_error.c \
 	%D%/codec_json.h \
 	%D%/codec_request.c \
+	%D%/dbfile.c %D%/dbfile.h \
 	%D%/frames.c %D%/frames.h \
 	%D%/guard.c %D%/guard.h \
 	%D%/health.c %D%/health.h \

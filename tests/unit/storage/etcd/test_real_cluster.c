@@ -4,10 +4,13 @@
 #include "config.h"
 
 #include <errno.h>
+#include <fcntl.h>
+#include <unistd.h>
 
 #include "base/mem.h"
 #include "etcd/caretaker.h"
 #include "etcd/cluster.h"
+#include "etcd/dbfile.h"
 #include "etcd/sync.h"
 #include "tests/lib/suite.h"
 #include "tests/unit/storage/etcd/etcd_server.h"
@@ -264,6 +267,31 @@ static void on_end(int rc, const char *why, void *arg UNUSED)
 	s.done = true;
 }
 
+static int count_change(const struct etcd_event *event, void *count, struct err *err UNUSED)
+{
+	ck_assert_str_eq(event->kv.key, "/p/a");
+	ck_assert_uint_eq(event->kv.value_len, 400000);
+	ck_assert_int_eq(event->kv.version, ++*(int *)count);
+	ck_assert_int_eq(event->kv.create_revision, 2);
+	ck_assert_int_eq(event->kv.mod_revision, event->kv.version + 1);
+	return 0;
+}
+
+/* It has what etcd has said in got.status. */
+static void check_file(const char *path)
+{
+	int fd = open(path, O_RDONLY | O_CLOEXEC), count = 0;
+	struct etcd_dbfile_info info;
+	struct err err = {""};
+
+	ck_assert_msg(etcd_dbfile_info(fd, &info, &err) == 0, "%s", err.text);
+	ck_assert_int_eq(info.revision, got.status.revision);
+	ck_assert(info.n_members == 1 && info.members[0] == got.status.id);
+	ck_assert_msg(etcd_dbfile_each(fd, count_change, &count, &err) == 0, "%s", err.text);
+	ck_assert_int_eq(count, 20);
+	close(fd);
+}
+
 START_TEST(a_snapshot_can_be_restored)
 {
 	static const struct etcd_snapshot_ops ops = {on_data, on_end};
@@ -292,6 +320,11 @@ START_TEST(a_snapshot_can_be_restored)
 		setenv("ETCDCTL_API", "3", 1);
 		server_run(argv);
 	}
+	assert_ok(ASK(.kind = ETCD_CLUSTER_STATUS, .at = servers[0].url));
+	check_file(path);
+	free(path);
+	path = xasprintf("%s/member/snap/db", servers[0].data);
+	check_file(path);
 	finish();
 }
 END_TEST
