@@ -4,6 +4,7 @@
 #include <errno.h>
 #include <inttypes.h>
 #include <time.h>
+#include <unistd.h>
 
 #include "base/num.h"
 #include "base/text.h"
@@ -15,6 +16,18 @@ json *command_request(const char *operation)
 
 	json_set_str(request, "operation", operation);
 	return request;
+}
+
+int command_exec(struct call *call, char *const words[])
+{
+	struct err err = {""};
+	int rc;
+
+	fflush(call->out);
+	execvp(words[0], words);
+	rc = err_errno(&err, -errno, "cannot run %s", words[0]);
+	command_failed(call, err.text);
+	return rc == -ENOENT ? CLI_NOT_FOUND : CLI_CANNOT_RUN;
 }
 
 int command_failed(struct call *call, const char *text)

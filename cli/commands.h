@@ -37,6 +37,7 @@ int run_plan(struct call *call);
 int run_drain(struct call *call);
 int run_rebalance(struct call *call);
 int run_on(struct call *call);
+int run_etcdctl(struct call *call);
 int run_hardware(struct call *call);
 
 /* A new request {"operation":operation}. */
@@ -73,6 +74,8 @@ int command_print_status(struct call *call, const json *answer);
 /* Sends a request and prints the "status" of the answer. */
 int command_status(struct call *call, json *request);
 int command_status_within(struct call *call, json *request, usec_t timeout);
+/* Replaces this process by the program words[0]. If that fails, it prints why and returns the exit status. */
+int command_exec(struct call *call, char *const words[]);
 /* Prints an error with its remedy. Returns CLI_FAILED. */
 int command_failed(struct call *call, const char *text);
 

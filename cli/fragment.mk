@@ -12,6 +12,7 @@ cli_libcli_a_SOURCES = \
 	cli/drain.c \
 	cli/dump.c \
 	cli/dump_files.c cli/dump_files.h \
+	cli/etcdctl.c \
 	cli/hardware.c \
 	cli/hardware_folder.c cli/hardware_folder.h \
 	cli/hardware_import.c cli/hardware_import.h \

@@ -4,6 +4,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <grp.h>
+#include <libgen.h>
 #include <pwd.h>
 #include <stdint.h>
 #include <stdio.h>
@@ -19,13 +20,14 @@
 #include "base/text.h"
 #include "cli/client.h"
 
-#define SAID_MAX    ((size_t)64 << 10)
-#define DROPIN_MAX  ((size_t)64 << 10)
-#define DROPIN	    "collective.conf"
-#define DROPIN_LEFT "collective.conf.leaving" /* systemd reads no such name */
-#define PENDING	    "collective.conf.importing"
-#define FED_ONLY    "# mode: fed\n" /* the agent then does not suggest repeating `enable` */
-#define RAN	    "# Before that, confluent was running on its own.\n"
+#define SAID_MAX       ((size_t)64 << 10)
+#define AGENT_SAID_MAX ((size_t)4 << 20) /* it may print certificates */
+#define DROPIN_MAX     ((size_t)64 << 10)
+#define DROPIN	       "collective.conf"
+#define DROPIN_LEFT    "collective.conf.leaving" /* systemd reads no such name */
+#define PENDING	       "collective.conf.importing"
+#define FED_ONLY       "# mode: fed\n" /* the agent then does not suggest repeating `enable` */
+#define RAN	       "# Before that, confluent was running on its own.\n"
 
 const struct server_paths server_paths = {
 	.folder = "/etc/systemd/system/" SERVER_CONFLUENT ".d",
@@ -148,17 +150,27 @@ int server_do(const char *const words[], struct err *err)
 	return server_do_as(NULL, words, err);
 }
 
+int server_agent_with(const char *option, const char *config, json **ret, struct err *err)
+{
+	struct buf said = BUF_INIT(AGENT_SAID_MAX);
+	CLEANUP(freep) char *self = realpath("/proc/self/exe", NULL);
+	/* in a build both programs are in one folder */
+	CLEANUP(freep) char *found = server_find("collectived", self ? dirname(self) : "");
+	const char *const words[] = {
+		found ? found : SBINDIR "/collectived", option, config ? "-c" : NULL, config, NULL};
+	int rc = server_check(NULL, words, &said, err);
+
+	if (rc == 0 && ret)
+		rc = json_parse(buf_cstr(&said), said.len, ret, err);
+	else if (rc == 0)
+		fputs(buf_cstr(&said), stderr);
+	buf_wipe(&said);
+	return rc;
+}
+
 int server_agent(const char *option, json **ret, struct err *err)
 {
-	CLEANUP(buf_done) struct buf said = BUF_INIT(SAID_MAX);
-	CLEANUP(freep) char *found = server_find("collectived", "");
-	int rc = server_check(NULL,
-		(const char *const[]){found ? found : SBINDIR "/collectived", option, NULL}, &said,
-		err);
-
-	if (rc == 0 && !ret)
-		fputs(buf_cstr(&said), stderr);
-	return rc == 0 && ret ? json_parse(buf_cstr(&said), said.len, ret, err) : rc;
+	return server_agent_with(option, NULL, ret, err);
 }
 
 int server_act_as(const struct server_user *user, int (*fn)(void *arg, struct err *err), void *arg,

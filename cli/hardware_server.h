@@ -36,6 +36,9 @@ char *server_find(const char *name, const char *folder);
 /* Runs collectived with one option. *ret, unless it is NULL: the JSON that it has printed, new; else
  * what it has printed is passed on. */
 int server_agent(const char *option, json **ret, struct err *err) MUST_CHECK;
+/* The same with a configuration file; NULL: the default one. */
+int server_agent_with(
+	const char *option, const char *config, json **ret, struct err *err) MUST_CHECK;
 /* Runs a command and waits for it. The error has what it has printed. */
 int server_do(const char *const words[], struct err *err) MUST_CHECK;
 int server_do_as(

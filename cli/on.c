@@ -7,11 +7,9 @@
 #include "cli/commands.h"
 
 #include <dirent.h>
-#include <errno.h>
 #include <libgen.h>
 #include <stdlib.h>
 #include <string.h>
-#include <unistd.h>
 
 #include "base/file.h"
 #include "base/mem.h"
@@ -20,9 +18,6 @@
 
 #define FOLDER "members"
 #define SUFFIX ".sock"
-
-/* As shells do. */
-enum { CANNOT_RUN = 126, NOT_FOUND = 127 };
 
 static char *on_folder(const char *socket)
 {
@@ -71,7 +66,6 @@ int run_on(struct call *call)
 	CLEANUP(freep) char *folder = on_folder(call->socket);
 	CLEANUP(freep) char *socket = xasprintf("%s/%s" SUFFIX, folder, call->args[0]);
 	struct err err = {""};
-	int rc;
 
 	if (name_check(call->args[0], &err) < 0)
 		return command_failed(call, err.text);
@@ -79,10 +73,5 @@ int run_on(struct call *call)
 		return on_unknown(call, folder);
 	setenv("CONFLUENT_HOST", socket, 1);
 	call->args[call->count] = NULL;
-	fflush(call->out);
-	execvp(call->args[1], call->args + 1);
-	rc = errno;
-	err_errno(&err, -rc, "cannot run %s", call->args[1]);
-	command_failed(call, err.text);
-	return rc == ENOENT ? NOT_FOUND : CANNOT_RUN;
+	return command_exec(call, call->args + 1);
 }

@@ -186,6 +186,15 @@ static int check_count(const struct parser *p, int count)
 		(int)strcspn(p->verb->args, "\n"), p->verb->args);
 }
 
+/* True: the word is exactly one of the verb's options, with or without a value. */
+static bool verb_has_option(const struct verb *verb, const char *word)
+{
+	if (text_starts(word, "--"))
+		return strcspn(word + 2, "=") > 1 &&
+		       option_find(verb, word + 2, strcspn(word + 2, "=")) >= 0;
+	return word[0] == '-' && strlen(word) == 2 && option_find(verb, word + 1, 1) >= 0;
+}
+
 int verb_parse(const struct verb *verb, int argc, char **argv, struct call *ret, struct err *err)
 {
 	struct parser p = {.verb = verb, .argc = argc, .argv = argv, .call = ret, .err = err};
@@ -198,6 +207,7 @@ int verb_parse(const struct verb *verb, int argc, char **argv, struct call *ret,
 	while (rc == 0 && p.at < argc) {
 		char *word = argv[p.at++];
 
+		options = options && (!verb->passes || verb_has_option(verb, word));
 		if (options && strcmp(word, "--") == 0) {
 			options = false;
 		} else if (options && text_starts(word, "--")) {

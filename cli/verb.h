@@ -23,6 +23,8 @@
 /* Exit statuses. Some programs return the last byte of the agent's error code instead of CLI_FAILED, as upstream's do
  * (session_error()). */
 enum { CLI_OK = 0, CLI_FAILED = 1, CLI_USAGE = 2 };
+/* Of verbs that run a program, as in shells. */
+enum { CLI_CANNOT_RUN = 126, CLI_NOT_FOUND = 127 };
 
 enum option_value { OPTION_FLAG, OPTION_VALUE, OPTION_MAYBE /* --name or --name=VALUE */ };
 
@@ -45,7 +47,8 @@ struct verb {
 	const char *args; /* for help texts; one line for each form */
 	int min, max;	  /* number of arguments */
 	bool objects;	  /* the first argument names nodes or groups */
-	bool runs; /* the second argument is a program; what follows it belongs to the program */
+	bool runs;   /* the second argument is a program; what follows it belongs to the program */
+	bool passes; /* from the first word that is none of its options, all belong to a program */
 	const char *help; /* one line */
 	struct verb_option
 		options[VERB_OPTIONS_MAX]; /* ends with one that has neither letter nor name */

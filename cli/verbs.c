@@ -351,6 +351,20 @@ const struct verb verbs[] = {
 		.run = run_on,
 	},
 	{
+		.name = "etcdctl",
+		.args = "ARGUMENT ...",
+		.min = 1,
+		.max = VERB_ANY,
+		.passes = true,
+		.help = "Run etcdctl with the endpoints and credentials of the collective's etcd",
+		.options =
+			{
+				{0, "config", OPTION_VALUE, "FILE",
+					.help = "Do not ask the agent, but read this collective.conf"},
+			},
+		.run = run_etcdctl,
+	},
+	{
 		.name = "hardware",
 		.args = "show | enable [DIR] | disable",
 		.min = 1,

@@ -1,5 +1,5 @@
 #!/bin/sh
-# fetch-etcd.sh FOLDER: gets the etcd of the next Debian release beside the installed one, so that
+# fetch-etcd.sh FOLDER: gets etcd and etcdctl of the next Debian release beside the installed one, so that
 # the end-to-end tests can run on two versions. Prints the program's path; exits 1, and says why on
 # standard error, when it can't be had.
 set -eu
@@ -15,9 +15,9 @@ give_up() {
 	exit 1
 }
 
-if [ ! -x "$program" ]; then
+if [ ! -x "$program" ] || [ ! -x "${program}ctl" ]; then
 	command -v apt-get >/dev/null 2>&1 || give_up "no apt-get here"
-	if ! { packages_of trixie && package_alone etcd-server && packages_unpack; }; then
+	if ! { packages_of trixie && package_alone etcd-server && package_alone etcd-client && packages_unpack; }; then
 		give_up "it could not be fetched: $folder/apt.log"
 	fi
 	"$program" --version >/dev/null 2>&1 || give_up "the one of trixie does not run on this system"

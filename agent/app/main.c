@@ -19,6 +19,7 @@
 #include "conf/conf.h"
 #include "hookrun/hooks_runner.h"
 #include "guard/guard.h"
+#include "member/etcd_access.h"
 #include "supervisor/supervisor.h"
 
 enum {
@@ -30,14 +31,15 @@ enum {
 	OPT_GUARD,
 	OPT_MOVE_FILES,
 	OPT_PRINT_SETUP,
+	OPT_PRINT_ETCD_ACCESS,
 	OPT_BRIDGE,
 	OPT_RELAY_HOOK,
 	OPT_RUN_HOOK
 };
 
 /* Both getopt's table and the help are made from these rows. Options without a help text are internal: the agent
- * starts itself with them to run hooks (hookrun/hooks_runner.h), and `collective hardware` uses them
- * (app/folder.h). */
+ * starts itself with them to run hooks (hookrun/hooks_runner.h), and `collective hardware` (app/folder.h) and
+ * `collective etcdctl` (member/etcd_access.h) use them. */
 static const struct {
 	const char *name;
 	int value;
@@ -56,6 +58,7 @@ static const struct {
 	{"guard", OPT_GUARD, NULL, "run the guard, which ends consoles, instead of the agent"},
 	{"move-files", OPT_MOVE_FILES, NULL, NULL},
 	{"print-setup", OPT_PRINT_SETUP, NULL, NULL},
+	{"print-etcd-access", OPT_PRINT_ETCD_ACCESS, NULL, NULL},
 	{"bridge", OPT_BRIDGE, NULL,
 		"run the bridge, which gives confluent the database, instead of the agent"},
 	{"relay-hook", OPT_RELAY_HOOK, "PROGRAM", NULL},
@@ -174,6 +177,9 @@ int main(int argc, char **argv)
 			break;
 		case OPT_PRINT_SETUP:
 			beside = folder_print_setup;
+			break;
+		case OPT_PRINT_ETCD_ACCESS:
+			beside = etcd_access_print;
 			break;
 		case OPT_BRIDGE:
 			beside = bridge_run;

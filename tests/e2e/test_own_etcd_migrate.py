@@ -76,7 +76,7 @@ def make_moving(worlds):
 def procedure():
     """The commands in docs/operation.md: [(title of the member, arguments, what is printed)]."""
     with open(PAGE, encoding="utf-8") as f:
-        section = f.read().split("\n## Move to an etcd of your own, or back\n")[1].split("\n## ")[0]
+        section = f.read().split("\n## Move between built-in and external etcd\n")[1].split("\n## ")[0]
     lines = [line[4:] for line in section.split("\n") if line.startswith("    ")]
     assert len(lines) % 2 == 0, lines
     found = []

@@ -35,7 +35,7 @@ static int plan_seal_evaluate(
 	if (job->group)
 		return err_set(err, -EINVAL,
 			"%s: the value is an expression, which differs from node to node (set %s "
-			"of the nodes, then remove the key with etcdctl del)",
+			"of the nodes, then remove the key with collective etcdctl del)",
 			job->to, request->name);
 	if (!db_node_find(db, job->object, &node))
 		return -ENOENT;
@@ -65,11 +65,12 @@ static int plan_seal_work(
 		return err_set(err, -EAGAIN, "%s was changed meanwhile", from);
 	if (!plan_seal_object_exists(db, job))
 		return err_set(err, -ENOENT,
-			"%s: there is no %s %s (remove the key with etcdctl del)", from,
+			"%s: there is no %s %s (remove the key with collective etcdctl del)", from,
 			job->group ? "group" : "node", job->object);
 	if (!text_eq(from, key) && db_raw(db, key, &revision))
 		return err_set(err, -EEXIST,
-			"%s: %s is set, too, and counts: remove this key (etcdctl del), or where "
+			"%s: %s is set, too, and counts: remove this key (collective etcdctl del), "
+			"or where "
 			"it is the valid one clear the other and seal again",
 			from, request->name);
 	rc = request->how == PLAN_EXPRESSION ? plan_seal_evaluate(db, job, request, err) : 0;

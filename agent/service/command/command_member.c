@@ -1,6 +1,6 @@
 /*
  * gencert: makes a new key and certificate for this server. adopt: accepts another etcd than before. delete:
- * removes a member from the collective. resign: gives up the leadership.
+ * removes a member from the collective. resign: gives up the leadership. etcd_access: what etcdctl needs.
  */
 #include "config.h"
 #include "command/command.h"
@@ -22,6 +22,7 @@
 #include "identity/identity.h"
 #include "io/clock.h"
 #include "io/loop.h"
+#include "member/etcd_access.h"
 #include "member/member.h"
 #include "member/registry.h"
 #include "model/candidates.h"
@@ -108,6 +109,22 @@ void command_adopt(struct command *cmd, const json *message UNUSED)
 		command_fail(cmd, COMMANDS_BUSY);
 	else
 		command_when_written(cmd, adopt_go);
+}
+
+void command_etcd_access(struct command *cmd, const json *message UNUSED)
+{
+	const struct runtime *rt = cmd->env->rt;
+	struct member *member = cmd->env->parts->member;
+	struct err err = {""};
+	json *access;
+
+	if (member && member_removed(member))
+		command_fail(cmd, member_removed(member));
+	else if (etcd_access(&access, rt->conf, rt->identity, member ? member_etcd(member) : NULL,
+			 &err) < 0)
+		command_fail(cmd, err.text);
+	else
+		command_reply(cmd, access);
 }
 
 /* ---- delete ---- */

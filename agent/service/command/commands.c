@@ -375,6 +375,7 @@ static const struct operation {
 	{"rekey", 0, command_rekey},
 	{"rescue", ALONE, command_rescue},
 	{"migrate", ALONE, command_migrate},
+	{"etcd_access", ANYWHERE, command_etcd_access},
 	{"pause", 0, command_pause},
 	{"resume", 0, command_resume},
 	{"history", READER, command_history},

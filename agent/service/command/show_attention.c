@@ -243,8 +243,8 @@ static void check_etcd(struct attention *a)
 
 	if (dead && !*show_attention_waits_for(a))
 		show_attention_add(a, WARNING, "etcd",
-			own ? "collective show -v" : "etcdctl endpoint health --cluster", "%s",
-			dead);
+			own ? "collective show -v" : "collective etcdctl endpoint health --cluster",
+			"%s", dead);
 }
 
 static void show_attention_on_unable(const char *name, const char *why, void *arg)

@@ -165,14 +165,11 @@ const char *etcd_care_remedy(const char *errors)
 		       "CORRUPT): "
 		       "on the server whose data are wrong, stop collectived-etcd and remove the "
 		       "folder "
-		       "data in paths.etcd_dir; then run `etcdctl alarm disarm` with the "
-		       "certificates in "
-		       "paths.etcd_dir of another server";
+		       "data in paths.etcd_dir; then run `collective etcdctl alarm disarm`";
 	if (strstr(errors, "NOSPACE"))
 		return "etcd's database is full, and etcd refuses changes (alarm NOSPACE): unused "
 		       "space is freed within the hour; if that is not enough, remove keys that "
 		       "are "
-		       "not needed with `etcdctl del`, which works all the same, with the "
-		       "certificates in paths.etcd_dir";
+		       "not needed with `collective etcdctl del`, which works all the same";
 	return NULL;
 }

@@ -21,8 +21,9 @@ static const struct {
 	const char *remedy; /* NULL: the message is clear enough */
 } meanings[] = {
 	{"database space exceeded", ANY_CODE, ETCD_ERROR_NOSPACE,
-		"etcd's database has reached its quota: compact it (etcdctl compact REVISION), "
-		"defragment each member (etcdctl defrag --cluster), then etcdctl alarm disarm"},
+		"etcd's database has reached its quota: compact it (collective etcdctl compact "
+		"REVISION), defragment each member (collective etcdctl defrag --cluster), then "
+		"collective etcdctl alarm disarm"},
 	{"required revision has been compacted", ANY_CODE, ETCD_ERROR_COMPACTED, NULL},
 	{"is a future revision", ANY_CODE, ETCD_ERROR_FUTURE_REVISION, NULL},
 	{"requested lease not found", ANY_CODE, ETCD_ERROR_LEASE_NOT_FOUND, NULL},
