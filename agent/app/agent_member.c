@@ -242,7 +242,6 @@ int agent_start_member(struct agent *agent, bool adopt, struct err *err)
 		rc = builtin_etcd_attach(agent->etcd, err);
 	}
 	if (rc == 0) {
-		agent->parts.cluster = builtin_etcd_cluster(agent->etcd);
 		migrator_attach(agent->migration);
 		rc = agent_open_port(agent, err);
 	}
@@ -258,7 +257,6 @@ void agent_stop_member(struct agent *agent)
 	join_listener_free(TAKE(agent->parts.join_listener));
 	if (agent->migration)
 		migrator_detach(agent->migration);
-	agent->parts.cluster = NULL;
 	if (agent->etcd)
 		builtin_etcd_detach(agent->etcd);
 	if (agent->resources)

@@ -9,6 +9,7 @@
 #include "core/coord.h"
 #include "core/failover.h"
 #include "core/rekey.h"
+#include "local/builtin_etcd.h"
 
 #define STATES_MAX ((size_t)1 << 20)
 
@@ -37,6 +38,8 @@ int states_print(const char *format, FILE *out)
 			rc = formats[i].print(&rekey_machine, &b);
 		if (rc == 0)
 			rc = formats[i].print(&failover_machine, &b);
+		if (rc == 0)
+			rc = formats[i].print(&builtin_etcd_machine, &b);
 		if (rc == 0)
 			rc = formats[i].print(&bridge_machine, &b);
 	}

@@ -48,9 +48,6 @@ struct cluster {
 	usec_t since; /* of reason and leads */
 	char reason[VOTERS_REASON_MAX];
 	struct opening *opening;
-	struct loop_defer *opened; /* nothing had to be opened */
-	cluster_done_fn *done;	   /* of cluster_open() */
-	void *done_arg;
 };
 
 /* ---- looking at what there is ---- */
@@ -140,27 +137,6 @@ void cluster_changed(struct cluster *c)
 
 /* ---- for the first joiner ---- */
 
-static void cluster_on_opened(int rc, const char *why, void *arg)
-{
-	struct cluster *c = arg;
-	cluster_done_fn *done = TAKE(c->done);
-	struct err text = {""};
-
-	err_set(&text, rc, "%s", why);
-	opening_free(TAKE(c->opening));
-	cluster_changed(c);
-	if (done)
-		done(rc, text.text, c->done_arg);
-}
-
-static void cluster_on_nothing_to_open(void *arg)
-{
-	struct cluster *c = arg;
-
-	if (c->done)
-		cluster_on_opened(0, "", c);
-}
-
 /* A private etcd is the only one, and listens where only this server reaches it. */
 static bool cluster_is_private(const struct cluster *c)
 {
@@ -182,36 +158,25 @@ int cluster_open(
 		.host = c->host,
 		.endpoints = c->endpoints,
 		.address = configured ? configured : address,
-		.done = cluster_on_opened,
-		.arg = c,
+		.done = done,
+		.arg = arg,
 	};
-	bool opens = cluster_is_private(c) && !local_etcd_is_loopback(config.address);
 
-	if (c->done)
-		return err_set(err, -EBUSY,
-			"etcd on this server is being moved for another server that joins: try "
-			"again in a moment");
-	if (opens && strchr(config.address, '%'))
+	if (!cluster_is_private(c) || local_etcd_is_loopback(config.address))
+		return 0;
+	if (strchr(config.address, '%'))
 		return err_set(err, -EADDRNOTAVAIL,
 			"this server was reached at the link-local address %s, which etcd can't "
 			"use: join at another address of it",
 			config.address);
-	c->done = done;
-	c->done_arg = arg;
-	/* one that was begun for a joiner that has gone serves this one as well */
-	if (c->opening)
-		return 0;
-	if (opens)
-		c->opening = opening_new(&config);
-	else
-		loop_defer_schedule(c->opened);
-	return 0;
+	c->opening = opening_new(&config);
+	return 1;
 }
 
-void cluster_forget(struct cluster *c, const void *arg)
+void cluster_end_opening(struct cluster *c)
 {
-	if (c->done_arg == arg)
-		c->done = NULL;
+	opening_free(TAKE(c->opening));
+	cluster_changed(c);
 }
 
 /* ---- facts ---- */
@@ -345,7 +310,6 @@ struct cluster *cluster_new(const struct cluster_config *config)
 	c->snapshots = snapshots_new(&snapshots);
 	c->revoked = revoked_new(&revoked);
 	c->look = loop_timer_new(config->loop, "own etcd", cluster_on_look, c);
-	c->opened = loop_defer_new(config->loop, cluster_on_nothing_to_open, c);
 	loop_timer_after(c->look, 0);
 	return c;
 }
@@ -363,6 +327,5 @@ void cluster_free(struct cluster *c)
 	cluster_controller_free(c->controller);
 	cluster_host_free(c->host);
 	loop_timer_free(c->look);
-	loop_defer_free(c->opened);
 	free(c);
 }

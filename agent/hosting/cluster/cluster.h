@@ -52,12 +52,12 @@ void cluster_free(struct cluster *cluster);
 /* Call it after any change of the membership, the database, the configuration or this server's etcd. */
 void cluster_changed(struct cluster *cluster);
 
-/* Another server has reached this one at `address`: a private etcd moves there. done is called once, from the loop. */
+/* Another server has reached this one at `address`: a private etcd moves there. 0: there is nothing to do. 1: the
+ * move has begun, and done is called once, from the loop; call cluster_end_opening() then. */
 typedef void cluster_done_fn(int rc, const char *why, void *arg);
 int cluster_open(struct cluster *cluster, const char *address, cluster_done_fn *done, void *arg,
 	struct err *err) MUST_CHECK;
-/* done is not called any more, if arg is the one that it was called for. */
-void cluster_forget(struct cluster *cluster, const void *arg);
+void cluster_end_opening(struct cluster *cluster);
 
 /* etcd's members as this member knows them; n is 0 before anything is known. */
 const struct etcd_members_record *cluster_members(const struct cluster *cluster);

@@ -354,8 +354,10 @@ static void local_etcd_on_stopping(struct local_etcd *l)
 	const struct supervisor_status *process = supervisor_status(l->supervisor);
 
 	/* a supervisor that can't be reached may return at any time, but nobody should wait for that */
-	if (process->state == SUPERVISOR_STOPPED)
+	if (process->state == SUPERVISOR_STOPPED && l->done)
 		local_etcd_rename(l);
+	else if (process->state == SUPERVISOR_STOPPED) /* the data may be wanted again */
+		local_etcd_finish(l, 0, "");
 	else if (process->state == SUPERVISOR_UNKNOWN && *process->why)
 		local_etcd_finish(l, -EHOSTDOWN, process->why);
 	else if (loop_now(l->config.loop) >= l->deadline)

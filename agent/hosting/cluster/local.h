@@ -96,7 +96,8 @@ void local_etcd_mark(
 bool local_etcd_busy(const struct local_etcd *local);
 /* Calls ready once, from the loop, as soon as no operation is under way. One caller at a time. */
 void local_etcd_wait(struct local_etcd *local, void (*ready)(void *arg), void *arg);
-/* Neither done nor ready is called any more. An operation goes on, but does not start etcd if it has not done so yet. */
+/* Neither done nor ready is called any more. An operation goes on, but does not start etcd or rename its data if it has
+ * not begun to. */
 void local_etcd_forget(struct local_etcd *local);
 
 /* What is known of this server's etcd member. */

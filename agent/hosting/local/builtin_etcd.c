@@ -3,14 +3,12 @@
 
 #include <errno.h>
 
-#include "local/own_address.h"
+#include "local/builtin_etcd_private.h"
 #include "local/env.h"
-#include "local/rescue_obstacle.h"
 #include "base/file.h"
 #include "base/list.h"
 #include "base/log.h"
 #include "base/mem.h"
-#include "base/text.h"
 #include "cluster/cluster.h"
 #include "cluster/files.h"
 #include "cluster/first.h"
@@ -19,49 +17,45 @@
 #include "conf/conf.h"
 #include "identity/identity.h"
 #include "io/loop.h"
-#include "member/member.h"
-#include "peers/peers.h"
 #include "trust/bundle.h"
 
-/* For a member that has just started to reach the others; and for its network. */
-#define RESUME_PATIENCE	 (15 * USEC_PER_SEC)
-#define NETWORK_PATIENCE (300 * USEC_PER_SEC)
+#define MEMBERSHIP_CHANGED "the membership has changed meanwhile"
 
-/* A caller that came while another one's operation was under way. */
-struct refusal {
-	struct list link;
-	own_etcd_done_fn *done;
-	void *arg;
-};
+/* ---- states ---- */
 
-struct builtin_etcd {
-	const struct local_env *env;
-	struct own_etcd operations;
-	struct local_etcd *local; /* NULL: not needed yet */
-	struct cluster *cluster;
-	struct cluster **published;
-	struct first_etcd *first;
-	struct rescue *rescue;
-	struct err rescue_waits; /* what is in its way; "": nothing */
-	bool ordered;		 /* with a snapshot, in place of another one that waits */
-	bool resumes;		 /* it was interrupted */
-	usec_t attached_at, online_at;
-	char *rescue_address;
-	builtin_etcd_rescued_fn *rescued;
-	void *rescued_arg;
-	/* The operation under way. */
-	own_etcd_done_fn *done;
-	void *done_arg;
-	struct loop_defer *failed; /* ends it with the error `why` */
-	bool fails;
-	struct err why;
-	struct list refusals;
-	struct loop_defer *refuse; /* answers the first of them */
-};
+static bool builtin_etcd_is(const struct builtin_etcd *e, enum builtin_etcd_state state)
+{
+	return e->sm.state == (int)state;
+}
+
+static void builtin_etcd_on_moved(void *arg UNUSED, const struct sm *sm, int from)
+{
+	log_info("etcd", "%s: %s -> %s (%s)", sm->machine->name, sm->machine->states[from].name,
+		sm_name(sm), sm->reason);
+}
+
+void builtin_etcd_move(struct builtin_etcd *e, enum builtin_etcd_state to)
+{
+	if (builtin_etcd_is(e, to))
+		return;
+	first_etcd_free(TAKE(e->first));
+	rescue_free(TAKE(e->rescue));
+	if (builtin_etcd_is(e, BUILTIN_ETCD_DISCARDING))
+		local_etcd_forget(e->local);
+	if (to != BUILTIN_ETCD_RUNNING && to != BUILTIN_ETCD_OPENING)
+		cluster_free(TAKE(*e->cluster));
+	else if (builtin_etcd_is(e, BUILTIN_ETCD_OPENING))
+		cluster_end_opening(*e->cluster);
+	sm_move(&e->sm, (int)to, loop_now(e->env->rt->loop), "%s", sm_edge_reason(&e->sm, (int)to));
+	loop_defer_schedule(e->next);
+}
 
 static void builtin_etcd_on_changed(void *arg)
 {
-	builtin_etcd_changed(arg);
+	const struct builtin_etcd *e = arg;
+
+	if (*e->cluster)
+		cluster_changed(*e->cluster);
 }
 
 static int builtin_etcd_open_local(struct builtin_etcd *e, struct err *err)
@@ -80,124 +74,93 @@ static int builtin_etcd_open_local(struct builtin_etcd *e, struct err *err)
 	return e->local ? 0 : local_etcd_new(&e->local, &config, err);
 }
 
-/* ---- operations ---- */
+/* ---- the end of a request ---- */
 
-static void builtin_etcd_finish(struct builtin_etcd *e, int rc, const char *why)
+void builtin_request_complete(struct builtin_request *request, int rc, const char *why)
 {
-	own_etcd_done_fn *done = TAKE(e->done);
-
-	e->fails = false;
-	if (done)
-		done(rc, why, e->done_arg);
+	if (!request)
+		return;
+	list_del(&request->link);
+	request->done(rc, why, request->arg);
+	free(request);
 }
 
-static void builtin_etcd_on_failed(void *arg)
+/* Goes to a state, and completes the current request. why may belong to what is freed on the way. */
+static void builtin_etcd_finish(
+	struct builtin_etcd *e, enum builtin_etcd_state to, int rc, const char *why)
 {
-	struct builtin_etcd *e = arg;
-
-	if (e->fails)
-		builtin_etcd_finish(e, -EIO, e->why.text);
-}
-
-static void builtin_etcd_fail(struct builtin_etcd *e)
-{
-	e->fails = true;
-	loop_defer_schedule(e->failed);
-}
-
-static void builtin_etcd_on_started(int rc, const char *why, void *arg)
-{
-	struct builtin_etcd *e = arg;
 	struct err text = {""};
 
 	err_set(&text, rc, "%s", why);
-	first_etcd_free(TAKE(e->first));
-	builtin_etcd_finish(e, rc, text.text);
+	builtin_etcd_move(e, to);
+	builtin_request_complete(TAKE(e->current), rc, text.text);
 }
 
-static void builtin_etcd_drop_refusal(struct refusal *refusal)
+/* The state after a start or a discard that leaves data behind. */
+static enum builtin_etcd_state builtin_etcd_rest(const struct builtin_etcd *e)
 {
-	list_del(&refusal->link);
-	free(refusal);
+	return e->attached ? BUILTIN_ETCD_MIGRATING : BUILTIN_ETCD_IDLE;
 }
 
-static void builtin_etcd_on_refuse(void *arg)
+static void builtin_etcd_end_all(struct builtin_etcd *e, const char *why)
 {
-	struct builtin_etcd *e = arg;
-	struct refusal *first = list_first(&e->refusals, struct refusal, link);
-	struct refusal refusal;
+	struct builtin_request *request;
 
-	if (!first)
+	if (!builtin_etcd_is(e, BUILTIN_ETCD_IDLE))
+		builtin_etcd_finish(e, BUILTIN_ETCD_IDLE, -ESHUTDOWN, why);
+	while ((request = list_first(&e->queue, struct builtin_request, link)))
+		builtin_request_complete(request, -ESHUTDOWN, why);
+}
+
+void builtin_etcd_cancel(struct builtin_etcd *e, const void *arg)
+{
+	struct builtin_request *request;
+
+	/* an opening and a rescue can't be left half done */
+	if (e->current && e->current->arg == arg) {
+		if (e->current->kind == REQUEST_START || e->current->kind == REQUEST_DISCARD)
+			builtin_etcd_move(e, builtin_etcd_rest(e));
+		builtin_request_complete(TAKE(e->current), -ECANCELED, "it was interrupted");
 		return;
-	refusal = *first;
-	builtin_etcd_drop_refusal(first);
-	loop_defer_schedule(e->refuse);
-	refusal.done(-EBUSY, "etcd on this server is being changed already: try again in a moment",
-		refusal.arg);
-}
-
-/* False, and done gets the error from the loop: another operation is under way. */
-static bool builtin_etcd_begin(struct builtin_etcd *e, own_etcd_done_fn *done, void *done_arg)
-{
-	if (e->done) {
-		struct refusal *refusal = xcalloc(1, sizeof(*refusal));
-
-		refusal->done = done;
-		refusal->arg = done_arg;
-		list_add_tail(&e->refusals, &refusal->link);
-		loop_defer_schedule(e->refuse);
-		return false;
 	}
-	e->done = done;
-	e->done_arg = done_arg;
-	return true;
+	list_foreach (request, &e->queue, link) {
+		if (request->arg == arg) {
+			builtin_request_complete(request, -ECANCELED, "it was interrupted");
+			return;
+		}
+	}
 }
 
-static void builtin_etcd_start(
-	const struct bundle *bundle, own_etcd_done_fn *done, void *done_arg, void *arg)
+/* ---- starting, opening, discarding ---- */
+
+static void builtin_etcd_on_started(int rc, const char *why, void *arg)
 {
-	struct builtin_etcd *e = arg;
-	const struct local_env *env = e->env;
-	struct first_etcd_config config = {
-		.conf = env->rt->conf,
-		.identity = env->rt->identity,
+	builtin_etcd_finish(arg, builtin_etcd_rest(arg), rc, why);
+}
+
+static void builtin_etcd_begin_start(struct builtin_etcd *e, const struct bundle *bundle)
+{
+	const struct first_etcd_config config = {
+		.conf = e->env->rt->conf,
+		.identity = e->env->rt->identity,
+		.local = e->local,
 		.bundle = bundle,
 		.done = builtin_etcd_on_started,
 		.arg = e,
 	};
 
-	if (!builtin_etcd_begin(e, done, done_arg))
-		return;
-	if (builtin_etcd_open_local(e, &e->why) < 0) {
-		builtin_etcd_fail(e);
-		return;
-	}
-	config.local = e->local;
+	builtin_etcd_move(e, BUILTIN_ETCD_STARTING);
 	e->first = first_etcd_new(&config);
 }
 
 static void builtin_etcd_on_opened(int rc, const char *why, void *arg)
 {
-	builtin_etcd_finish(arg, rc, why);
-}
-
-static void builtin_etcd_open(
-	const char *address, own_etcd_done_fn *done, void *done_arg, void *arg)
-{
-	struct builtin_etcd *e = arg;
-
-	if (!builtin_etcd_begin(e, done, done_arg))
-		return;
-	if (!e->cluster)
-		err_set(&e->why, 0, "this server is no member of a collective any more");
-	else if (cluster_open(e->cluster, address, builtin_etcd_on_opened, e, &e->why) == 0)
-		return;
-	builtin_etcd_fail(e);
+	builtin_etcd_finish(arg, BUILTIN_ETCD_RUNNING, rc, why);
 }
 
 static void builtin_etcd_on_discarded(int rc, const char *why, void *arg)
 {
-	builtin_etcd_finish(arg, rc, why);
+	builtin_etcd_finish(arg, rc < 0 ? builtin_etcd_rest(arg) : BUILTIN_ETCD_IDLE, rc, why);
 }
 
 static void builtin_etcd_on_discard(void *arg)
@@ -207,17 +170,93 @@ static void builtin_etcd_on_discard(void *arg)
 	int rc = local_etcd_set_aside(e->local, builtin_etcd_on_discarded, e, &err);
 
 	if (rc < 0)
-		builtin_etcd_finish(e, rc, err.text);
+		builtin_etcd_on_discarded(rc, err.text, e);
 }
 
-void builtin_etcd_discard(struct builtin_etcd *e, own_etcd_done_fn *done, void *done_arg)
+/* 1: it has begun. 0: there is nothing to do. */
+static int builtin_etcd_begin(
+	struct builtin_etcd *e, const struct builtin_request *r, struct err *err)
 {
-	if (!builtin_etcd_begin(e, done, done_arg))
-		return;
-	if (builtin_etcd_open_local(e, &e->why) < 0)
-		builtin_etcd_fail(e);
-	else
+	bool unused =
+		builtin_etcd_is(e, BUILTIN_ETCD_IDLE) || builtin_etcd_is(e, BUILTIN_ETCD_MIGRATING);
+	int rc;
+
+	if (r->kind == REQUEST_OPEN ? !builtin_etcd_is(e, BUILTIN_ETCD_RUNNING) : !unused)
+		return err_set(err, -EBUSY, "%s", builtin_etcd_machine.states[e->sm.state].help);
+	if (r->kind == REQUEST_OPEN) {
+		rc = cluster_open(*e->cluster, r->address, builtin_etcd_on_opened, e, err);
+		if (rc > 0)
+			builtin_etcd_move(e, BUILTIN_ETCD_OPENING);
+		return rc;
+	}
+	rc = builtin_etcd_open_local(e, err);
+	if (rc < 0)
+		return rc;
+	if (r->kind == REQUEST_START) {
+		builtin_etcd_begin_start(e, r->bundle);
+	} else {
+		builtin_etcd_move(e, BUILTIN_ETCD_DISCARDING);
 		local_etcd_wait(e->local, builtin_etcd_on_discard, e);
+	}
+	return 1;
+}
+
+static void builtin_etcd_on_next(void *arg)
+{
+	struct builtin_etcd *e = arg;
+	struct builtin_request *request = list_first(&e->queue, struct builtin_request, link);
+	struct err err = {""};
+	int rc;
+
+	if (!request || builtin_etcd_is(e, BUILTIN_ETCD_STARTING) ||
+		builtin_etcd_is(e, BUILTIN_ETCD_OPENING) ||
+		builtin_etcd_is(e, BUILTIN_ETCD_DISCARDING))
+		return;
+	loop_defer_schedule(e->next);
+	rc = builtin_etcd_begin(e, request, &err);
+	if (rc <= 0) {
+		builtin_request_complete(request, rc, err.text);
+		return;
+	}
+	list_del(&request->link);
+	e->current = request;
+}
+
+struct builtin_request *builtin_request_new(
+	enum request_kind kind, own_etcd_done_fn *done, void *arg)
+{
+	struct builtin_request *request = xcalloc(1, sizeof(*request));
+
+	*request = (struct builtin_request){.kind = kind, .done = done, .arg = arg};
+	list_init(&request->link);
+	return request;
+}
+
+static struct builtin_request *builtin_etcd_queue(
+	struct builtin_etcd *e, enum request_kind kind, own_etcd_done_fn *done, void *arg)
+{
+	struct builtin_request *request = builtin_request_new(kind, done, arg);
+
+	list_add_tail(&e->queue, &request->link);
+	loop_defer_schedule(e->next);
+	return request;
+}
+
+void builtin_etcd_start(
+	struct builtin_etcd *e, const struct bundle *bundle, own_etcd_done_fn *done, void *arg)
+{
+	builtin_etcd_queue(e, REQUEST_START, done, arg)->bundle = bundle;
+}
+
+void builtin_etcd_open(
+	struct builtin_etcd *e, const char *address, own_etcd_done_fn *done, void *arg)
+{
+	builtin_etcd_queue(e, REQUEST_OPEN, done, arg)->address = address;
+}
+
+void builtin_etcd_discard(struct builtin_etcd *e, own_etcd_done_fn *done, void *arg)
+{
+	builtin_etcd_queue(e, REQUEST_DISCARD, done, arg);
 }
 
 bool builtin_etcd_has_data(const struct builtin_etcd *e)
@@ -227,32 +266,9 @@ bool builtin_etcd_has_data(const struct builtin_etcd *e)
 	return file_exists(data);
 }
 
-static void builtin_etcd_forget(void *done_arg, void *arg)
-{
-	struct builtin_etcd *e = arg;
-	struct refusal *refusal, *tmp;
-
-	list_foreach_safe (refusal, tmp, &e->refusals, link) {
-		if (refusal->arg == done_arg)
-			builtin_etcd_drop_refusal(refusal);
-	}
-	if (!e->done || e->done_arg != done_arg)
-		return;
-	e->done = NULL;
-	e->fails = false;
-	first_etcd_free(TAKE(e->first));
-	if (e->cluster)
-		cluster_forget(e->cluster, e);
-}
-
-const struct own_etcd *builtin_etcd_operations(const struct builtin_etcd *e)
-{
-	return &e->operations;
-}
-
 /* ---- as a member ---- */
 
-static void builtin_etcd_open_cluster(struct builtin_etcd *e)
+void builtin_etcd_run(struct builtin_etcd *e)
 {
 	const struct local_env *env = e->env;
 	const struct cluster_config config = {
@@ -268,281 +284,91 @@ static void builtin_etcd_open_cluster(struct builtin_etcd *e)
 		.arg = env->arg,
 	};
 
-	e->cluster = cluster_new(&config);
+	builtin_etcd_move(e, BUILTIN_ETCD_RUNNING);
+	*e->cluster = cluster_new(&config);
 }
 
 void builtin_etcd_give_up(struct builtin_etcd *e)
 {
-	if (!e->cluster)
+	if (!*e->cluster && !e->rescue)
 		return;
-	*e->published = NULL;
-	cluster_free(TAKE(e->cluster));
+	builtin_etcd_finish(e, BUILTIN_ETCD_GIVEN_UP, -ESTALE,
+		"another server was rescued meanwhile, and this one follows");
 	supervisor_stop(local_etcd_supervisor(e->local));
 }
 
 void builtin_etcd_go_on(struct builtin_etcd *e)
 {
-	if (e->cluster || e->rescue || !e->env->rt->identity->bundle->own_etcd)
-		return;
-	builtin_etcd_open_cluster(e);
-	*e->published = e->cluster;
+	if (builtin_etcd_is(e, BUILTIN_ETCD_GIVEN_UP))
+		builtin_etcd_run(e);
 }
 
-static void builtin_etcd_tell_rescued(struct builtin_etcd *e, int rc, const char *why)
-{
-	builtin_etcd_rescued_fn *rescued = TAKE(e->rescued);
-
-	if (rescued)
-		rescued(rc, why, e->rescued_arg);
-}
-
-/* The servers that were given up may have been repaired since the rescue was interrupted, and this server's network may come
- * up later than its agent. */
-static bool builtin_etcd_has_waited(struct builtin_etcd *e)
-{
-	const struct local_env *env = e->env;
-	usec_t now = loop_now(env->rt->loop);
-	bool guessed;
-
-	if (env->rt->identity->bundle->alone)
-		return true;
-	free(own_address_find(env->rt->conf, env->rt->identity, &guessed));
-	if (guessed)
-		return now - e->attached_at >= NETWORK_PATIENCE;
-	if (!e->online_at) {
-		e->online_at = now;
-		if (env->parts->peers)
-			peers_begin_again(env->parts->peers);
-	}
-	return now - e->online_at >= RESUME_PATIENCE;
-}
-
-static bool builtin_etcd_may_rescue(void *arg)
-{
-	struct builtin_etcd *e = arg;
-
-	if (e->resumes && !member_quorum(e->env->parts->member) && !builtin_etcd_has_waited(e))
-		return false;
-	return !e->env->parts->peers || peers_have_answered(e->env->parts->peers);
-}
-
-static const char *builtin_etcd_find_obstacle(const char *own, void *arg)
-{
-	const struct builtin_etcd *e = arg;
-
-	return rescue_obstacle(e->env, own);
-}
-
-static void builtin_etcd_on_rescue_waits(const char *why, void *arg)
-{
-	struct builtin_etcd *e = arg;
-
-	err_set(&e->rescue_waits, 0, "%s", why);
-	builtin_etcd_tell_rescued(e, -EINPROGRESS, e->rescue_waits.text);
-}
-
-static void builtin_etcd_begin_rescue(struct builtin_etcd *e, const char *file, bool resumes);
-
-/* Starts the membership again, with the new etcd. */
-static void builtin_etcd_on_rescued(int rc, const char *why, void *arg)
-{
-	struct builtin_etcd *e = arg;
-	const struct local_env *env = e->env;
-	struct err err = {""};
-
-	err_set(&err, rc, "%s", why);
-	rescue_free(TAKE(e->rescue));
-	if (rc < 0 && e->ordered && rescue_is_planned(env->rt->conf, env->rt->identity->bundle)) {
-		log_error("etcd", "%s; the former rescue goes on", err.text);
-		builtin_etcd_begin_rescue(e, NULL, false);
-	} else if (rc < 0) {
-		log_error("etcd", "etcd was not replaced: %s", err.text);
-		builtin_etcd_open_cluster(e);
-		*e->published = e->cluster;
-	} else {
-		log_info("etcd", "the new etcd takes writes; the other members follow");
-		rc = env->restart(RESTART_RELOAD, &err, env->arg);
-		if (rc < 0)
-			log_error("etcd", "%s; restart collectived", err.text);
-	}
-	builtin_etcd_tell_rescued(e, rc, err.text);
-}
-
-/* The address that the bundle has, if that is a private one. */
-static const char *builtin_etcd_address(const struct builtin_etcd *e)
-{
-	const struct local_env *env = e->env;
-	const struct bundle *bundle = env->rt->identity->bundle;
-
-	if (e->cluster)
-		return cluster_address(e->cluster);
-	return bundle->endpoint_count == 1 && text_starts(bundle->endpoints[0], "https://127.")
-		       ? local_etcd_private_address(env->rt->conf)
-		       : env->rt->address;
-}
-
-/* After an interruption the agent has just started, perhaps before its network. */
-static char *builtin_etcd_rescue_address(void *arg)
-{
-	const struct builtin_etcd *e = arg;
-	bool guessed;
-
-	return e->resumes && !text_eq(e->rescue_address,
-				     local_etcd_private_address(e->env->rt->conf))
-		       ? own_address_find(e->env->rt->conf, e->env->rt->identity, &guessed)
-		       : xstrdup(e->rescue_address);
-}
-
-static void builtin_etcd_begin_rescue(struct builtin_etcd *e, const char *file, bool resumes)
-{
-	const struct local_env *env = e->env;
-	const struct rescue_config config = {
-		.loop = env->rt->loop,
-		.worker = env->rt->worker,
-		.disk = env->rt->disk,
-		.conf = env->rt->conf,
-		.identity = env->rt->identity,
-		.member = env->parts->member,
-		.local = e->local,
-		.address = builtin_etcd_rescue_address,
-		.file = file,
-		.may_begin = builtin_etcd_may_rescue,
-		.obstacle = builtin_etcd_find_obstacle,
-		.done = builtin_etcd_on_rescued,
-		.waits = builtin_etcd_on_rescue_waits,
-		.arg = e,
-	};
-
-	err_clear(&e->rescue_waits);
-	e->ordered = false;
-	e->resumes = resumes;
-	e->attached_at = loop_now(env->rt->loop);
-	e->online_at = 0;
-	free(e->rescue_address);
-	e->rescue_address = xstrdup(builtin_etcd_address(e));
-	*e->published = NULL;
-	cluster_free(TAKE(e->cluster));
-	e->rescue = rescue_new(&config);
-}
-
-int builtin_etcd_rescue(struct builtin_etcd *e, const char *file, builtin_etcd_rescued_fn *done,
-	void *arg, struct err *err)
-{
-	bool waits = e->rescue != NULL;
-
-	/* one that is restoring can't be replaced; without both, a later bundle is being taken */
-	if (e->done || e->rescued || (!e->rescue && !e->cluster) ||
-		(e->rescue && file && !*e->rescue_waits.text))
-		return err_set(err, -EBUSY, "etcd on this server is being changed already");
-	if (e->rescue && !file && *e->rescue_waits.text)
-		return err_set(err, -EINPROGRESS,
-			"the data are restored, and etcd is started as soon as that is possible: "
-			"%s",
-			e->rescue_waits.text);
-	e->rescued = done;
-	e->rescued_arg = arg;
-	if (e->rescue && !file)
-		return 0;
-	rescue_free(TAKE(e->rescue));
-	builtin_etcd_begin_rescue(e, file, false);
-	e->ordered = waits;
-	return 0;
-}
-
-void builtin_etcd_end_rescue(struct builtin_etcd *e)
-{
-	if (!e->rescue)
-		return;
-	log_warning(
-		"etcd", "the rescue of this server is given up: another one was rescued meanwhile");
-	rescue_free(TAKE(e->rescue));
-	builtin_etcd_tell_rescued(
-		e, -ECANCELED, "another server was rescued meanwhile, and this one follows");
-}
-
-void builtin_etcd_forget_rescue(struct builtin_etcd *e, const void *arg)
-{
-	if (e->rescued_arg == arg)
-		e->rescued = NULL;
-}
-
-bool builtin_etcd_is_rescuing(const struct builtin_etcd *e)
-{
-	return e->rescue;
-}
-
-const char *builtin_etcd_rescue_waits(const struct builtin_etcd *e)
-{
-	return e->rescue_waits.text;
-}
+/* ---- life ---- */
 
 int builtin_etcd_attach(struct builtin_etcd *e, struct err *err)
 {
-	const struct local_env *env = e->env;
+	const struct runtime *rt = e->env->rt;
 	int rc;
 
-	if (!env->rt->identity->bundle->own_etcd)
+	builtin_etcd_end_all(e, MEMBERSHIP_CHANGED);
+	e->attached = true;
+	if (!rt->identity->bundle->own_etcd) {
+		if (builtin_etcd_has_data(e))
+			builtin_etcd_move(e, BUILTIN_ETCD_MIGRATING);
 		return 0;
+	}
 	rc = builtin_etcd_open_local(e, err);
 	if (rc < 0)
 		return rc;
-	if (rescue_is_planned(env->rt->conf, env->rt->identity->bundle))
+	if (rescue_is_planned(rt->conf, rt->identity->bundle))
 		builtin_etcd_begin_rescue(e, NULL, true);
 	else
-		builtin_etcd_open_cluster(e);
+		builtin_etcd_run(e);
 	return 0;
 }
 
 void builtin_etcd_detach(struct builtin_etcd *e)
 {
-	if (e->cluster && e->done)
-		builtin_etcd_finish(e, -ESHUTDOWN, "the membership has changed meanwhile");
-	rescue_free(TAKE(e->rescue));
-	cluster_free(TAKE(e->cluster));
+	if (!e->attached)
+		return;
+	e->attached = false;
+	builtin_etcd_end_all(e, MEMBERSHIP_CHANGED);
 }
 
-void builtin_etcd_changed(struct builtin_etcd *e)
+const struct sm *builtin_etcd_state(const struct builtin_etcd *e)
 {
-	if (e->cluster)
-		cluster_changed(e->cluster);
+	return &e->sm;
 }
 
-struct cluster *builtin_etcd_cluster(const struct builtin_etcd *e)
+const struct own_etcd *builtin_etcd_operations(const struct builtin_etcd *e)
 {
-	return e->cluster;
+	return &e->operations;
 }
 
-/* ---- life ---- */
-
-struct builtin_etcd *builtin_etcd_new(const struct local_env *env, struct cluster **published)
+struct builtin_etcd *builtin_etcd_new(const struct local_env *env, struct cluster **cluster)
 {
 	struct builtin_etcd *e = xcalloc(1, sizeof(*e));
 
 	e->env = env;
-	e->published = published;
+	e->cluster = cluster;
 	e->operations = (struct own_etcd){.start = builtin_etcd_start,
 		.open = builtin_etcd_open,
-		.forget = builtin_etcd_forget,
-		.arg = e};
-	e->failed = loop_defer_new(env->rt->loop, builtin_etcd_on_failed, e);
-	list_init(&e->refusals);
-	e->refuse = loop_defer_new(env->rt->loop, builtin_etcd_on_refuse, e);
+		.cancel = builtin_etcd_cancel,
+		.owner = e};
+	sm_init(&e->sm, &builtin_etcd_machine, BUILTIN_ETCD_IDLE, loop_now(env->rt->loop),
+		builtin_etcd_on_moved, NULL);
+	list_init(&e->queue);
+	e->next = loop_defer_new(env->rt->loop, builtin_etcd_on_next, e);
 	return e;
 }
 
 void builtin_etcd_free(struct builtin_etcd *e)
 {
-	struct refusal *refusal, *tmp;
-
 	if (!e)
 		return;
-	list_foreach_safe (refusal, tmp, &e->refusals, link)
-		builtin_etcd_drop_refusal(refusal);
-	builtin_etcd_detach(e);
-	first_etcd_free(e->first);
+	builtin_etcd_end_all(e, "collectived is stopping");
 	free(e->rescue_address);
 	local_etcd_free(e->local);
-	loop_defer_free(e->failed);
-	loop_defer_free(e->refuse);
+	loop_defer_free(e->next);
 	free(e);
 }

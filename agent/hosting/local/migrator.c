@@ -43,7 +43,6 @@ struct migrator {
 	struct worker_job *job; /* reads the configuration */
 	struct conf *conf;	/* read anew */
 	struct bundle *next;
-	bool starts; /* etcd on this server */
 	struct migration_reach *reach;
 	struct migration *migration;
 	bool announced; /* its key was here */
@@ -54,7 +53,7 @@ struct migrator {
 	usec_t followed_at;	/* last look at it */
 	struct etcd_call *call; /* removes this member's former key */
 	bool leftover;		/* this server has data of an etcd that is not the collective's */
-	bool discards;
+	bool discards;		/* also names that request: a start may be queued behind it */
 };
 
 static bool migrator_runs(const struct migrator *m)
@@ -166,8 +165,9 @@ static void migrator_on_started(int rc, const char *why, void *arg)
 {
 	struct migrator *m = arg;
 
-	m->starts = false;
 	m->leftover = true;
+	if (rc == -ECANCELED)
+		return;
 	if (rc < 0)
 		migrator_end(m, rc, why);
 	else
@@ -177,7 +177,6 @@ static void migrator_on_started(int rc, const char *why, void *arg)
 static int migrator_begin_own(struct migrator *m, struct err *err)
 {
 	const struct local_env *env = m->env;
-	const struct own_etcd *etcd = builtin_etcd_operations(m->etcd);
 	CLEANUP(freep)
 	char *url = local_etcd_url(env->rt->address, env->rt->conf->etcd.client_port);
 	int rc = next_bundle_own(
@@ -185,8 +184,7 @@ static int migrator_begin_own(struct migrator *m, struct err *err)
 
 	if (rc < 0)
 		return rc;
-	m->starts = true;
-	etcd->start(m->next, migrator_on_started, m, etcd->arg);
+	builtin_etcd_start(m->etcd, m->next, migrator_on_started, m);
 	return 0;
 }
 
@@ -277,8 +275,6 @@ int migrator_begin(
 
 void migrator_give_up(struct migrator *m, const void *arg)
 {
-	const struct own_etcd *etcd = builtin_etcd_operations(m->etcd);
-
 	if (!m->ops || m->arg != arg)
 		return;
 	m->ops = NULL;
@@ -286,10 +282,7 @@ void migrator_give_up(struct migrator *m, const void *arg)
 		migration_stop(m->migration, "it was interrupted");
 	} else if (!m->epoch) {
 		worker_forget(TAKE(m->job));
-		if (m->starts)
-			etcd->forget(m, etcd->arg);
-		m->leftover |= m->starts;
-		m->starts = false;
+		builtin_etcd_cancel(m->etcd, m);
 		migrator_end(m, -ECANCELED, "it was interrupted");
 	}
 }
@@ -365,7 +358,7 @@ static void migrator_remove_key(struct migrator *m, int64_t create)
 
 static void migrator_on_discarded(int rc, const char *why, void *arg)
 {
-	struct migrator *m = arg;
+	struct migrator *m = CONTAINER_OF(arg, struct migrator, discards);
 
 	m->discards = false;
 	m->leftover = builtin_etcd_has_data(m->etcd);
@@ -392,7 +385,7 @@ static void migrator_discard(struct migrator *m)
 	}
 	log_info("etcd", "the collective has another etcd: the one on this server is ended");
 	m->discards = true;
-	builtin_etcd_discard(m->etcd, migrator_on_discarded, m);
+	builtin_etcd_discard(m->etcd, migrator_on_discarded, &m->discards);
 }
 
 /* ---- after any change ---- */
@@ -467,14 +460,12 @@ void migrator_attach(struct migrator *m)
 
 void migrator_detach(struct migrator *m)
 {
-	const struct own_etcd *etcd = builtin_etcd_operations(m->etcd);
 	/* after the move this is what has to come */
 	bool lost = migrator_runs(m) && !m->epoch;
 
 	etcd_cancel(TAKE(m->call));
-	if (m->discards || m->starts)
-		etcd->forget(m, etcd->arg);
-	m->discards = m->starts = false;
+	builtin_etcd_cancel(m->etcd, m);
+	builtin_etcd_cancel(m->etcd, &m->discards);
 	worker_forget(TAKE(m->job));
 	if (lost)
 		migrator_end(m, -ESHUTDOWN, "the membership has changed meanwhile");

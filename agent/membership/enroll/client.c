@@ -177,9 +177,6 @@ static void client_take_refusal(struct enroll_client *c, const struct enroll_ans
 	case ENROLL_UNAVAILABLE:
 		client_fail(c, -EAGAIN, "%s cannot take a member now: %s", c->server, answer->text);
 		return;
-	case ENROLL_REACH:
-		client_fail(c, -EINPROGRESS, "%s", answer->text);
-		return;
 	case ENROLL_PORTS:
 		client_fail(c, -EPERM, "%s%s%s", answer->text,
 			c->remedy ? "; on this server: " : "", c->remedy ? c->remedy : "");
@@ -204,7 +201,11 @@ static void client_take_answer(struct enroll_client *c, const char *text, size_t
 		client_fail_answer(c, -EBADMSG, err.text);
 		return;
 	}
-	if (answer.code != ENROLL_OK) {
+	result.code = answer.code;
+	if (answer.code == ENROLL_REACH) {
+		result.reach = answer.text;
+		client_end(c, &result);
+	} else if (answer.code != ENROLL_OK) {
 		client_take_refusal(c, &answer);
 	} else if (client_verify(c, &answer, &err) < 0) {
 		client_fail_answer(c, -EBADMSG, err.text);

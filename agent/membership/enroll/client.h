@@ -18,9 +18,9 @@
 #include "base/err.h"
 #include "base/macros.h"
 #include "base/usec.h"
+#include "enroll/message.h"
 
 struct enroll_client;
-struct enroll_etcd;
 struct loop;
 struct privkey;
 
@@ -41,12 +41,15 @@ struct enroll_client_options {
 struct enroll_result {
 	/* 0: success. -EACCES: invalid token. -EPROTONOSUPPORT: version mismatch. -EHOSTDOWN: the
 	 * collective has no quorum. -EAGAIN: the server can't take a member now. -EPERM: the server
-	 * refused. -EINPROGRESS: nothing is registered yet; why has addresses, as "firewalld 10.0.0.1:13002
-	 * 10.0.0.1:13003", which this server has to reach before it asks again; the first word says which firewall the
-	 * inviter has (member/firewall.h). -EBADMSG: the answer is invalid. -ETIMEDOUT, -ECONNREFUSED and others: the
-	 * connection failed. */
+	 * refused. -EBADMSG: the answer is invalid. -ETIMEDOUT, -ECONNREFUSED and others: the connection failed. */
 	int rc;
-	const char *why;	 /* if rc != 0: the complete message for the administrator */
+	const char *why; /* if rc != 0: the complete message for the administrator */
+	enum enroll_code
+		code; /* if rc == 0: ENROLL_OK, or ENROLL_REACH while nothing is registered yet */
+	/* ENROLL_REACH: the addresses that this server has to reach before it asks again, as "firewalld 10.0.0.1:13002
+	 * 10.0.0.1:13003". The first word says which firewall the inviter has (member/firewall.h). */
+	const char *reach;
+	/* ENROLL_OK: */
 	const char *certificate; /* PEM */
 	const char *bundle;	 /* contents of the file cfg/collective */
 };

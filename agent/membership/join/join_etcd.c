@@ -1,10 +1,10 @@
 #include "config.h"
 #include "join/join_etcd.h"
 
+#include <errno.h>
 #include <string.h>
 
 #include "base/buf.h"
-#include "base/list.h"
 #include "base/mem.h"
 #include "base/text.h"
 #include "conf/conf.h"
@@ -16,43 +16,20 @@
 #include "member/reach.h"
 #include "identity/runtime.h"
 
-enum join_etcd_state { WAITING, OPENING, REACHING };
-
 struct join_etcd {
 	struct join_etcd_config config;
 	const struct enroll_redeem *redeem;
-	struct list link; /* on config.all until etcd is open */
-	enum join_etcd_state state;
 	struct reach *reach;
 	char *address; /* of the joiner */
 	join_etcd_done_fn *done;
 	void *arg;
 };
 
-static void join_etcd_open(struct join_etcd *j);
-
-/* Lets the next one use etcd. */
-static void join_etcd_leave(struct join_etcd *j)
-{
-	struct join_etcd *next;
-
-	list_del(&j->link);
-	next = list_first(j->config.all, struct join_etcd, link);
-	if (next && next->state == WAITING)
-		join_etcd_open(next);
-}
-
 void join_etcd_free(struct join_etcd *j)
 {
-	const struct own_etcd *etcd;
-
 	if (!j)
 		return;
-	etcd = j->config.etcd;
-	if (j->state == OPENING)
-		etcd->forget(j, etcd->arg);
-	if (j->state != REACHING)
-		join_etcd_leave(j);
+	j->config.etcd->cancel(j->config.etcd->owner, j);
 	reach_free(j->reach);
 	free(j->address);
 	free(j);
@@ -127,8 +104,8 @@ static void join_etcd_on_open(int rc, const char *why, void *arg)
 	size_t n = *request->etcd->version ? ARRAY_SIZE(ports) : 1;
 	char *addresses[ARRAY_SIZE(ports)];
 
-	j->state = REACHING;
-	join_etcd_leave(j);
+	if (rc == -ECANCELED)
+		return;
 	if (rc < 0) {
 		j->done(ENROLL_UNAVAILABLE, why, j->arg);
 		return;
@@ -141,28 +118,17 @@ static void join_etcd_on_open(int rc, const char *why, void *arg)
 		free(addresses[i]);
 }
 
-static void join_etcd_open(struct join_etcd *j)
-{
-	const struct own_etcd *etcd = j->config.etcd;
-
-	j->state = OPENING;
-	etcd->open(j->redeem->reached, join_etcd_on_open, j, etcd->arg);
-}
-
 struct join_etcd *join_etcd_new(const struct join_etcd_config *config,
 	const struct enroll_redeem *redeem, const char *address, join_etcd_done_fn *done, void *arg)
 {
 	struct join_etcd *j = xcalloc(1, sizeof(*j));
-	bool first = list_empty(config->all);
 
 	j->config = *config;
 	j->redeem = redeem;
 	j->address = xstrdup(address);
 	j->done = done;
 	j->arg = arg;
-	list_add_tail(config->all, &j->link);
-	if (first)
-		join_etcd_open(j);
+	config->etcd->open(config->etcd->owner, redeem->reached, join_etcd_on_open, j);
 	return j;
 }
 

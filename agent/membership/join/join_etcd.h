@@ -15,14 +15,12 @@
 
 struct enroll_redeem;
 struct join_etcd;
-struct list;
 struct own_etcd;
 struct runtime;
 
 struct join_etcd_config {
 	const struct runtime *rt;
 	const struct own_etcd *etcd;
-	struct list *all; /* of this server; the first one uses etcd, the others wait for it */
 };
 
 /* ENROLL_REACH: steps 1 and 2 are done, and text is what the joiner has to try. Any other code: text has the reason. The

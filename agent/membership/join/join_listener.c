@@ -34,7 +34,6 @@ struct join_listener {
 	struct loop_timer *retry;
 	struct invitations_wait swept;
 	struct log_limit refusals;
-	struct list joining; /* struct join_etcd */
 };
 
 /* A joiner that is being registered. */
@@ -152,7 +151,6 @@ static bool admission_prepare_etcd(struct admission *a, const char *address)
 	const struct join_etcd_config config = {
 		.rt = listener->config.rt,
 		.etcd = listener->config.etcd,
-		.all = &listener->joining,
 	};
 	const struct enroll_request *request = a->redeem->request;
 	struct err err = {""};
@@ -290,7 +288,6 @@ int join_listener_new(
 	int rc;
 
 	listener->config = *config;
-	list_init(&listener->joining);
 	rc = invitations_load(&listener->invitations, config->rt->worker, path, clock_wall(), err);
 	if (rc < 0) {
 		join_listener_free(listener);

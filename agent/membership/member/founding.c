@@ -63,7 +63,7 @@ void founding_free(struct founding *f)
 	if (!f)
 		return;
 	if (f->starts_etcd)
-		f->config.etcd->forget(f, f->config.etcd->arg);
+		f->config.etcd->cancel(f->config.etcd->owner, f);
 	certmaker_free(f->maker);
 	worker_forget(f->job);
 	change_free(f->change);
@@ -368,6 +368,8 @@ static void founding_on_etcd(int rc, const char *why, void *arg)
 	struct err err = {""};
 
 	f->starts_etcd = false;
+	if (rc == -ECANCELED)
+		return;
 	if (rc == 0)
 		rc = founding_ask_etcd(f, &err);
 	else if (rc != -EADDRINUSE || founding_check_ports(f, &err) == 0)
@@ -384,7 +386,7 @@ static void founding_on_saved(int rc, const char *why, void *arg)
 	f->job = NULL;
 	if (rc == 0 && f->bundle->own_etcd) {
 		f->starts_etcd = true;
-		etcd->start(f->bundle, founding_on_etcd, f, etcd->arg);
+		etcd->start(etcd->owner, f->bundle, founding_on_etcd, f);
 	} else {
 		founding_on_etcd(rc, why, f);
 	}

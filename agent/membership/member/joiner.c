@@ -297,13 +297,19 @@ static void joiner_on_enrolled(const struct enroll_result *result, void *arg)
 	struct err err = {""};
 	int rc = result->rc;
 
-	if (rc == -EINPROGRESS && !j->reached) {
-		joiner_reach(j, result->why);
-		enroll_client_free(TAKE(j->client));
-		return;
-	}
 	if (rc < 0) {
 		joiner_finish(j, rc, result->why, NULL);
+		return;
+	}
+	if (result->code == ENROLL_REACH && j->reached) {
+		joiner_finish(j, -EPROTO,
+			"the inviter asks again for a check of its ports: run this command again",
+			NULL);
+		return;
+	}
+	if (result->code == ENROLL_REACH) {
+		joiner_reach(j, result->reach);
+		enroll_client_free(TAKE(j->client));
 		return;
 	}
 	j->certificate = xstrdup(result->certificate);

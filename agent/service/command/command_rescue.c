@@ -92,6 +92,8 @@ static void rescue_on_done(int rc, const char *why, void *arg)
 	CLEANUP(freep) char *text = NULL;
 
 	cmd->cleanup = NULL;
+	if (rc == -ECANCELED)
+		return;
 	if (rc == 0) {
 		command_wait(cmd, rescue_ready, QUORUM_LIMIT);
 		return;
@@ -107,7 +109,7 @@ static void rescue_on_done(int rc, const char *why, void *arg)
 
 static void rescue_cleanup(struct command *cmd)
 {
-	builtin_etcd_forget_rescue(cmd->env->etcd, cmd);
+	builtin_etcd_cancel(cmd->env->etcd, cmd);
 }
 
 static void rescue_begin(struct command *cmd, const char *file)

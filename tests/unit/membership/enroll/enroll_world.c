@@ -264,7 +264,8 @@ static void on_joined(const struct enroll_result *result, void *arg)
 	ck_assert(!j->done);
 	j->done = true;
 	j->rc = result->rc;
-	j->why = xstrdup_null(result->why);
+	j->code = result->code;
+	j->why = xstrdup_null(result->rc < 0 ? result->why : result->reach);
 	j->certificate = xstrdup_null(result->certificate);
 	j->bundle = xstrdup_null(result->bundle);
 	enroll_client_free(TAKE(j->client));

@@ -76,7 +76,8 @@ struct joiner {
 	struct enroll_client *client;
 	bool done;
 	int rc;
-	char *why;
+	enum enroll_code code;
+	char *why; /* or what it has to reach */
 	char *certificate, *bundle;
 	struct privkey *own; /* NULL: the test owns the key */
 };

@@ -330,7 +330,8 @@ START_TEST(a_joiner_that_has_to_reach_etcd_first_may_ask_again)
 	world.fail_applied_never = true;
 	world.fail_text = "ufw 10.0.0.1:13002";
 	joiner_run(&j, token, NULL);
-	assert_out(&j, -EINPROGRESS, "ufw 10.0.0.1:13002");
+	assert_out(&j, 0, "ufw 10.0.0.1:13002");
+	ck_assert_int_eq(j.code, ENROLL_REACH);
 	ck_assert_str_eq(j.why, "ufw 10.0.0.1:13002");
 	enroll_server_stats(world.server, &stats);
 	ck_assert_uint_eq(stats.refused, 0);
