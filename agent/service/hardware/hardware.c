@@ -13,8 +13,10 @@
 #include "hardware/serve.h"
 #include "hardware/setup.h"
 #include "identity/identity.h"
+#include "io/loop.h"
 #include "member/member.h"
 #include "model/db.h"
+#include "trust/keyset.h"
 #include "trust/seal.h"
 
 /* From the end of a member's lease until the programs of the others have its nodes. */
@@ -27,6 +29,9 @@ struct hardware {
 	struct relay *relay;
 	struct supply supply;
 	struct outage_watch *outage;
+	/* Deriving the keys takes four times as long as opening a secret, so they are kept for a turn of the loop. */
+	struct keyset *keys;
+	struct loop_defer *drop_keys;
 	bool allowed, closed; /* consoles are, by the lease; neither: that is not known yet */
 	bool suspended;	      /* consoles are, by an outage */
 	bool set_up;	      /* this server is meant to have a program */
@@ -75,13 +80,26 @@ static enum program_console hardware_on_console(const char *node, void *arg)
 
 /* ---- the supply of nodes ---- */
 
+static void hardware_on_drop_keys(void *arg)
+{
+	struct hardware *hardware = arg;
+
+	keyset_free(TAKE(hardware->keys));
+}
+
 static int hardware_open_secret(
 	const char *key, const char *text, size_t len, char **ret, struct err *err, void *arg)
 {
-	const struct hardware *hardware = arg;
+	struct hardware *hardware = arg;
+	const struct bundle *bundle = hardware->config.identity->bundle;
 	size_t ret_len;
 
-	return seal_open(hardware->config.identity->bundle, key, text, len, ret, &ret_len, err);
+	if (!hardware->keys && keyset_of_bundle(bundle, &hardware->keys, NULL) == 0)
+		loop_defer_schedule(hardware->drop_keys);
+	if (hardware->keys && keyset_open(hardware->keys, key, text, len, ret, &ret_len, NULL) == 0)
+		return 0;
+	/* the errors of a keyset speak of a backup */
+	return seal_open(bundle, key, text, len, ret, &ret_len, err);
 }
 
 static usec_t hardware_on_wait(const char *path, void *arg)
@@ -255,6 +273,7 @@ struct hardware *hardware_new(const struct hardware_config *config)
 	};
 
 	hardware->config = *config;
+	hardware->drop_keys = loop_defer_new(config->loop, hardware_on_drop_keys, hardware);
 	hardware->program = program_new(config->loop, config->conf->hardware.socket);
 	program_judge_consoles(hardware->program, hardware_on_console, hardware);
 	serve_init(
@@ -275,6 +294,8 @@ void hardware_free(struct hardware *hardware)
 	hardware->supply.free(hardware->supply.self);
 	program_free(hardware->program);
 	outage_watch_free(hardware->outage);
+	loop_defer_free(hardware->drop_keys);
+	keyset_free(hardware->keys);
 	free(hardware);
 }
 
