@@ -99,6 +99,7 @@ void mirror_touch(struct mirror *m, struct entry *e)
 {
 	bool queued = list_linked(&e->queued) && e->queue != QUEUE_OVERLAY;
 
+	e->sent_all = false;
 	if (!queued)
 		e->since = m->revision;
 	if (!queued || e->queue != entry_queue(e))
@@ -107,6 +108,7 @@ void mirror_touch(struct mirror *m, struct entry *e)
 
 void mirror_touch_overlay(struct mirror *m, struct entry *e)
 {
+	e->sent_all = false;
 	if (!list_linked(&e->queued))
 		entry_enqueue(m, e, QUEUE_OVERLAY);
 }

@@ -31,6 +31,7 @@ struct change {
 	enum step step;
 	json *what;  /* the attributes to set, or an array of the names to clear */
 	json *after; /* what confluent has then; NULL: nothing */
+	bool last;   /* no further step follows */
 };
 
 static void change_done(struct change *c)
@@ -69,7 +70,7 @@ static struct change change_of(const struct mirror *m, const struct entry *e)
 	if (!given || json_first(set)) {
 		json_foreach(at, clear)
 			json_set(view, json_text(at), json_clone(json_get(given, json_text(at))));
-		return (struct change){STEP_SET, TAKE(set), TAKE(view)};
+		return (struct change){STEP_SET, TAKE(set), TAKE(view), !json_first(clear)};
 	}
 	if (!json_first(clear))
 		return (struct change){STEP_NONE};
@@ -122,6 +123,7 @@ bool mirror_probe_passes(const struct mirror *m, bool found, const json *frames)
 static void call_add(struct mirror *m, struct entry *e, struct change *c, json *subjects)
 {
 	e->sent = entry_print(c->after);
+	e->sent_all = c->last;
 	m->batch[m->n_batch++] = e;
 	if (json_is_object(subjects))
 		json_set(subjects, e->name, TAKE(c->what));
@@ -233,6 +235,9 @@ static void call_applied(struct mirror *m, struct entry *e)
 	e->given = TAKE(e->sent);
 	if (e->given && e->failures < FAILURES_MAX)
 		e->failures = 0;
+	/* comparing it once more would double the cost of a failover */
+	if (e->sent_all)
+		list_del(&e->queued);
 	if (!mirror_has_console(node))
 		return;
 	e->gained = false;

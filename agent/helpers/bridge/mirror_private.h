@@ -18,9 +18,10 @@ enum mirror_queue { QUEUE_BEFORE_NODES, QUEUE_NODES, QUEUE_AFTER_NODES, QUEUE_OV
 struct entry {
 	struct table_link link;
 	enum mirror_area area;
-	char *wanted; /* from the agent; NULL: it does not exist */
-	char *given;  /* to confluent; NULL: it does not have it */
-	char *sent;   /* what `given` becomes if the call that is under way is applied */
+	char *wanted;  /* from the agent; NULL: it does not exist */
+	char *given;   /* to confluent; NULL: it does not have it */
+	char *sent;    /* what `given` becomes if the call that is under way is applied */
+	bool sent_all; /* that call gives it its whole view, which has not changed since */
 	unsigned listing;
 	struct list queued; /* wanted and given may differ */
 	enum mirror_queue queue;

@@ -223,6 +223,21 @@ START_TEST(a_revision_is_applied_only_when_its_call_has_taken_effect)
 }
 END_TEST
 
+START_TEST(a_node_is_compared_again_only_if_it_changes_during_its_call)
+{
+	put(MIRROR_NODES, "n1", "{" OWN "," IPMI "}");
+	settle();
+	put(MIRROR_NODES, "n1", "{" OWN "," IPMI ",\"type\":{\"value\":\"server\"}}");
+	json_free(mirror_next(m, now));
+	if (_i == 1)
+		put(MIRROR_NODES, "n1", "{" OTHER "}");
+	if (_i == 2)
+		mirror_allow(m, false, true);
+	mirror_done(m, true);
+	ck_assert_int_eq(mirror_idle(m), _i == 0);
+}
+END_TEST
+
 START_TEST(a_node_that_is_refused_is_found_removed_and_named)
 {
 	size_t n;
@@ -421,6 +436,8 @@ static Suite *make_suite(void)
 	tcase_add_test(tcase, a_load_serves_nobody_until_calls_allow_it);
 	tcase_add_test(tcase, a_new_listing_sends_only_the_difference);
 	tcase_add_test(tcase, a_revision_is_applied_only_when_its_call_has_taken_effect);
+	tcase_add_loop_test(
+		tcase, a_node_is_compared_again_only_if_it_changes_during_its_call, 0, 3);
 	tcase_add_test(tcase, a_node_that_is_refused_is_found_removed_and_named);
 	tcase_add_test(tcase, a_gained_node_has_power_at_once_and_its_console_after_the_handover);
 	tcase_add_test(tcase, without_consoles_only_own_nodes_lose_theirs);
