@@ -13,6 +13,7 @@ that commands use has returned the power state of its eight nodes."""
 import argparse
 import base64
 import contextlib
+import json
 import math
 import os
 import signal
@@ -180,9 +181,17 @@ class Server:
         assert "Success" in self.collective("join", first.name, "-i", token)
         return True
 
+    def leads(self):
+        return self.collective("show").split("Leader: ")[1].split()[0] == self.name
+
     def count(self, manager):
         """How many nodes that member manages, as this confluent knows it."""
         return len(ask(self.confluent, "retrieve", f"/noderange/collective.manager=={manager}/nodes/"))
+
+    def manager(self, node):
+        """As this confluent knows it."""
+        frames = ask(self.confluent, "retrieve", f"/nodes/{node}/attributes/current")
+        return next(frame["collective.manager"]["value"] for frame in frames if "collective.manager" in frame)
 
     def spent(self):
         """Seconds of confluent's processor time."""
@@ -215,6 +224,14 @@ class Member(Server):
 
     def collective(self, *argv):
         return run("ip", "netns", "exec", self.name, os.environ["COLLECTIVE"], "-s", self.socket, *argv)
+
+    def leads(self):
+        """In etcd, whose leader is the most expensive one to lose."""
+        pair = f"{self.home}/etcd/server.pem"
+        status = json.loads(run("ip", "netns", "exec", self.name, "etcdctl", "--endpoints", f"{self.name}:13002",
+                                "--cacert", f"{self.home}/etcd/ca.pem", "--cert", pair, "--key", pair, "endpoint",
+                                "status", "-w", "json"))[0]["Status"]
+        return status["leader"] == status["header"]["member_id"]
 
 
 class Client(threading.Thread):
@@ -301,6 +318,9 @@ class Site:
         began = time.monotonic()
         lost.power_off()
         try:
+            # asking for all nodes costs confluent as much as moving them, so it does not come before the last one moves
+            last = self.samples[lost.name][-1]
+            wait_until(lambda: all(other.manager(last) != lost.name for other in others), TIMEOUT, last, every=0.05)
             wait_until(lambda: not any(other.count(lost.name) for other in others), TIMEOUT, "the move", every=0.2)
             wait_until(lambda: power_works(others[0].socket, self.samples[lost.name]), TIMEOUT, "power", every=0.1)
         except Timeout as error:
@@ -317,6 +337,8 @@ class Site:
 
 
 def spread(values):
+    if not values:
+        return ""
     if math.inf in values:
         return f"not within {TIMEOUT} s in {values.count(math.inf)} of {len(values)} runs"
     if len(values) == 1:
@@ -329,20 +351,21 @@ def measure(kind, folder, nodes, bmcs, runs):
     site = Site(kind, tempfile.mkdtemp(dir=folder), nodes, bmcs)
     try:
         site.set_up()
-        restarts, losses, lost = [], [], None
+        restarts, losses, lost = [], {False: [], True: []}, None
         for number in range(runs):
             if kind is Member:
                 restarts.append(site.restart(*[site.servers[number % len(NAMES)]] * 2))
             else:
-                leader = site.servers[0].collective("show").split("Leader: ")[1].split()[0]
-                restarts.append(site.restart(*sorted(site.servers, key=lambda s, first=leader: s.name != first)[:2]))
-        for number in range(runs):
-            if lost:
-                site.bring_back(lost)
-            lost = site.servers[-1 - number % len(NAMES)]
-            losses.append(site.lose(lost))
+                restarts.append(site.restart(*sorted(site.servers, key=lambda s: not s.leads())[:2]))
+        for leads in (False, True) if kind is Member else (False,):
+            for number in range(runs):
+                if lost:
+                    site.bring_back(lost)
+                choice = [server for server in site.servers if server.leads() == leads]
+                lost = choice[-1 - number % len(choice)]
+                losses[leads].append(site.lose(lost))
         print(f"{nodes} nodes, {kind.__name__}: losses {losses}, restarts {restarts}", file=sys.stderr)
-        return [spread(losses), *(spread(values) for values in zip(*restarts))]
+        return [spread(values) for values in (*losses.values(), *zip(*restarts))]
     except BaseException:
         for server in site.servers:
             print(run("sh", "-c", 'tail -n 20 "$0"/*.log "$0"/var/log/trace || :', server.home), file=sys.stderr)
@@ -352,8 +375,9 @@ def measure(kind, folder, nodes, bmcs, runs):
             server.power_off()
 
 
-ROWS = ("from a member's loss of power until power works for its nodes", "longest wait of a request before a restart",
-        "longest wait of a request during a restart", "confluent's processor time for that restart")
+ROWS = ("from a member's loss of power until power works for its nodes", "the same if it had etcd's leader",
+        "longest wait of a request before a restart", "longest wait of a request during a restart",
+        "confluent's processor time for that restart")
 
 
 def main():
