@@ -15,6 +15,7 @@ include tests/unit/storage/etcd/fragment.mk
 include tests/unit/storage/write/fragment.mk
 include tests/unit/storage/copy/fragment.mk
 include tests/unit/membership/failover/fragment.mk
+include tests/unit/membership/rekey/fragment.mk
 include tests/unit/service/api/fragment.mk
 include tests/unit/hosting/local/fragment.mk
 include tests/unit/lib/base/fragment.mk
