@@ -1,4 +1,5 @@
 agent_libagent_a_SOURCES += \
+	%D%/bolt.c %D%/bolt.h \
 	%D%/child.c %D%/child.h \
 	%D%/clock.c %D%/clock.h \
 	%D%/descriptors.c %D%/descriptors.h \
