@@ -44,15 +44,18 @@ static const char *const go[] = {"panic: ", "fatal error: "};
 
 /* etcd warns of these while all is well: when it starts and ends, and when somebody only tries its port. */
 static const struct {
-	const char *message;
-	const char *error; /* NULL: any */
+	const char *message; /* its beginning */
+	const char *error;   /* its end; NULL: any */
 } harmless[] = {
 	{"simple token is not cryptographically signed", NULL},
 	{"established TCP streaming connection with remote peer", NULL},
 	{"closed TCP streaming connection with remote peer", NULL},
 	{"stopped TCP streaming connection with remote peer", NULL},
 	{"failed to find remote peer in cluster", NULL},
+	{"Running http and grpc server on single port", NULL},
+	/* from 3.5 on, "on client endpoint" or "on peer endpoint" follows */
 	{"rejected connection", "EOF"},
+	{"rejected connection", "connection reset by peer"},
 };
 
 /* ---- the log ---- */
@@ -172,14 +175,20 @@ static char *etcdlog_add_details(const json *line, char *text)
 	return text;
 }
 
+static bool etcdlog_ends_with(const char *text, const char *end)
+{
+	return text && strlen(text) >= strlen(end) &&
+	       text_eq(text + strlen(text) - strlen(end), end);
+}
+
 static bool etcdlog_is_harmless(const json *line)
 {
 	const char *message = json_text(json_get(line, "msg"));
 	const char *error = json_text(json_get(line, "error"));
 
 	for (size_t i = 0; i < ARRAY_SIZE(harmless); i++) {
-		if (text_eq(message, harmless[i].message) &&
-			(!harmless[i].error || text_eq(error, harmless[i].error)))
+		if (message && text_starts(message, harmless[i].message) &&
+			(!harmless[i].error || etcdlog_ends_with(error, harmless[i].error)))
 			return true;
 	}
 	return false;
@@ -187,8 +196,9 @@ static bool etcdlog_is_harmless(const json *line)
 
 static void etcdlog_on_text(struct etcdlog *o, const char *text)
 {
-	/* the gateway's connections to etcd itself, which end with it */
-	enum log_level level = text_starts(text, "WARNING: ") ? LOG_LEVEL_DEBUG : LOG_LEVEL_WARNING;
+	/* the gateway's connections to etcd itself, which end with it; and each start of 3.4 on arm64 */
+	bool usual = text_starts(text, "WARNING: ") || strstr(text, "ETCD_UNSUPPORTED_ARCH is set");
+	enum log_level level = usual ? LOG_LEVEL_DEBUG : LOG_LEVEL_WARNING;
 
 	for (size_t i = 0; i < ARRAY_SIZE(go); i++) {
 		const char *rest = text_after(text, go[i]);

@@ -12,28 +12,36 @@
 #include "base/text.h"
 #include "io/child.h"
 #include "io/loop.h"
+#include "supervisor/environment.h"
 
-#define TIMEOUT	    (20 * USEC_PER_SEC)
-#define OUTPUT_MAX  4096
-#define VERSION_MAX 32
-
-#define REMEDY                                                                                     \
-	"install etcd 3.4 or later (Debian's package etcd-server), or set etcd.program to its "    \
-	"path"
+#define TIMEOUT	   (20 * USEC_PER_SEC)
+#define OUTPUT_MAX 4096
 
 static const char *const system_folders[] = {
 	"/usr/bin", "/usr/sbin", "/usr/local/bin", "/usr/local/sbin", NULL};
 
+/* A place where etcd may be. */
+struct candidate {
+	char *path;
+	bool there;
+	struct stat file; /* as the version was determined for */
+	bool again;	  /* that has failed: the timer asks once more */
+	char version[ETCD_VERSION_MAX];
+	struct err error; /* why one that is there has no version */
+};
+
 struct installed {
 	struct installed_config config;
 	struct loop_timer *timer;
-	struct child *child; /* etcd --version; NULL: it does not run */
-	char *path;	     /* NULL: there is no file */
-	struct stat file;    /* as the version was determined for */
-	bool again;	     /* that has failed: the timer asks once more */
-	char version[VERSION_MAX];
-	char *trouble; /* NULL: none */
-	bool usable;
+	struct candidate at[ETCD_PROGRAMS_MAX];
+	size_t n;
+	struct child *child;	 /* etcd --version; NULL: it does not run */
+	struct candidate *asked; /* by the child */
+	struct etcd_versions required;
+	struct etcd_programs programs;
+	const struct candidate *chosen; /* NULL: none has a version */
+	char version[ETCD_VERSION_MAX]; /* its version when it was chosen */
+	struct err error;		/* "": the chosen one fits */
 };
 
 /* ---- files ---- */
@@ -68,10 +76,9 @@ char *installed_find(const struct installed *installed, const char *name)
 {
 	struct stat file;
 
-	if (installed->path) {
-		const char *slash = strrchr(installed->path, '/');
-		char *beside =
-			xasprintf("%.*s/%s", (int)(slash - installed->path), installed->path, name);
+	if (installed->chosen) {
+		const char *etcd = installed->chosen->path;
+		char *beside = xasprintf("%.*s/%s", (int)(strrchr(etcd, '/') - etcd), etcd, name);
 
 		if (installed_is_program(beside, &file))
 			return beside;
@@ -86,138 +93,153 @@ static bool installed_same_file(const struct stat *a, const struct stat *b)
 	       a->st_mtim.tv_sec == b->st_mtim.tv_sec && a->st_mtim.tv_nsec == b->st_mtim.tv_nsec;
 }
 
-/* ---- the version ---- */
+/* ---- choosing ---- */
 
-static void installed_set(struct installed *installed, const char *version, char *trouble)
+static void installed_explain_none(struct installed *installed)
 {
-	snprintf(installed->version, sizeof(installed->version), "%s", version);
-	free(installed->trouble);
-	installed->trouble = trouble;
-	installed->usable = !trouble;
-}
+	const char *configured = installed->config.program;
 
-/* "etcd Version: 3.4.23", in the first line. */
-static void installed_read_version(struct installed *installed, const char *output)
-{
-	const char *text = text_after(output, "etcd Version: ");
-	char version[VERSION_MAX];
-	size_t len = text ? strspn(text, "0123456789.") : 0;
-	bool old;
+	for (size_t i = 0; i < installed->n; i++) {
+		const struct candidate *c = &installed->at[i];
 
-	if (len < strlen("3.4") || len >= sizeof(version) || !text_is_digit(text[0]) ||
-		text[1] != '.') {
-		installed_set(installed, "",
-			xasprintf("%s --version does not tell the version of an etcd: " REMEDY,
-				installed->path));
+		if (c->there)
+			installed->error = c->error;
+		else if (installed_is_locked(c->path))
+			err_set(&installed->error, 0,
+				"%s can't be run by its user, which is not root: chmod a+rx, and "
+				"a+x for the folders above it",
+				c->path);
+		else
+			continue;
 		return;
 	}
-	snprintf(version, sizeof(version), "%.*s", (int)len, text);
-	old = text[0] < '3' || (text[0] == '3' && text[2] < '4' && !text_is_digit(text[3]));
-	installed_set(installed, version,
-		old ? xasprintf(
-			      "%s is etcd %s, which is too old: " REMEDY, installed->path, version)
-		    : NULL);
+	if (configured)
+		err_set(&installed->error, 0,
+			"%s (etcd.program) is not there, or no program: " ETCD_VERSION_REMEDY,
+			configured);
+	else
+		err_set(&installed->error, 0, "etcd is not installed: " ETCD_VERSION_REMEDY);
+}
+
+static void installed_choose(struct installed *installed)
+{
+	struct etcd_programs *programs = &installed->programs;
+	const struct candidate *known[ETCD_PROGRAMS_MAX] = {NULL};
+	size_t chosen = 0;
+
+	programs->n = 0;
+	for (size_t i = 0; i < installed->n; i++) {
+		const struct candidate *c = &installed->at[i];
+
+		if (!c->there || !*c->version)
+			continue;
+		known[programs->n] = c;
+		memcpy(programs->at[programs->n++], c->version, sizeof(c->version));
+	}
+	if (!programs->n)
+		installed_explain_none(installed);
+	else if (etcd_version_pick(programs, &installed->required, &chosen, &installed->error) == 0)
+		err_clear(&installed->error);
+	installed->chosen = known[chosen];
+	snprintf(installed->version, sizeof(installed->version), "%s",
+		programs->n ? programs->at[chosen] : "");
+}
+
+void installed_require(struct installed *installed, const struct etcd_versions *versions)
+{
+	installed->required = *versions;
+	/* otherwise the choice is made when the versions are known */
+	if (!installed->child)
+		installed_choose(installed);
+}
+
+/* ---- versions ---- */
+
+/* "etcd Version: 3.4.23". Warnings may come before it. */
+static void installed_read_version(struct candidate *c, const char *output)
+{
+	static const char label[] = "etcd Version: ";
+	const char *line = strstr(output, label);
+	const char *text = line ? line + strlen(label) : "";
+	size_t len = strspn(text, "0123456789.");
+
+	if (len >= strlen("3.4") && len < sizeof(c->version) && text_is_digit(text[0]) &&
+		text[1] == '.')
+		snprintf(c->version, sizeof(c->version), "%.*s", (int)len, text);
+	else
+		err_set(&c->error, 0,
+			"%s --version does not print the version of an etcd: " ETCD_VERSION_REMEDY,
+			c->path);
 }
 
 static void installed_on_version(const struct child_result *result, void *arg)
 {
 	struct installed *installed = arg;
+	struct candidate *c = installed->asked;
 
-	if (result->rc < 0) {
-		installed->again = true;
-		installed_set(installed, "",
-			xasprintf("etcd's version can't be determined: %s", result->why));
-	} else {
-		installed_read_version(installed, result->output);
-	}
+	c->again = result->rc < 0;
+	if (c->again)
+		err_set(&c->error, 0, "etcd's version can't be determined: %s", result->why);
+	else
+		installed_read_version(c, result->output);
 	child_free(TAKE(installed->child));
-	installed->config.changed(installed->config.arg);
+	if (installed_look(installed))
+		installed->config.changed(installed->config.arg);
 }
 
-static void installed_ask(struct installed *installed)
+static void installed_ask(struct installed *installed, struct candidate *c)
 {
-	const char *const argv[] = {installed->path, "--version", NULL};
+	const char *const argv[] = {c->path, "--version", NULL};
 	const struct child_options options = {.argv = argv,
+		.environment = environment_of_etcd,
 		.max_output = OUTPUT_MAX,
 		.timeout = TIMEOUT,
 		.done = installed_on_version,
 		.arg = installed};
-	struct err err = {""};
 
-	if (child_new(&installed->child, installed->config.loop, &options, &err) == 0)
-		return;
-	memset(&installed->file, 0, sizeof(installed->file)); /* asked again at the next look */
-	installed_set(installed, "", xstrdup(err.text));
-}
-
-/* New. */
-static char *installed_why_none(const struct installed *installed)
-{
-	const char *configured = installed->config.program;
-	CLEANUP(freep) char *locked = NULL;
-
-	if (configured && installed_is_locked(configured))
-		locked = xstrdup(configured);
-	for (const char *const *folder = installed->config.folders;
-		*folder && !configured && !locked; folder++) {
-		CLEANUP(freep) char *path = file_join(*folder, "etcd");
-
-		if (installed_is_locked(path))
-			locked = TAKE(path);
-	}
-	if (locked)
-		return xasprintf("%s can't be run by its user, which is not root: chmod a+rx, and "
-				 "a+x for the folders above it",
-			locked);
-	return configured ? xasprintf("%s (etcd.program) is not there, or no program: " REMEDY,
-				    configured)
-			  : xstrdup("etcd is not installed: " REMEDY);
+	*c->version = '\0';
+	installed->asked = c;
+	c->again = child_new(&installed->child, installed->config.loop, &options, &c->error) < 0;
 }
 
 bool installed_look(struct installed *installed)
 {
-	const char *configured = installed->config.program;
-	struct stat file = {0};
-	char *path;
-
 	loop_timer_after(installed->timer, INSTALLED_PERIOD);
+	for (size_t i = 0; i < installed->n && !installed->child; i++) {
+		struct candidate *c = &installed->at[i];
+		struct stat file = {0};
+
+		c->there = installed_is_program(c->path, &file);
+		if (c->there && !installed_same_file(&file, &c->file))
+			installed_ask(installed, c);
+		c->file = c->there ? file : (struct stat){0};
+	}
 	if (installed->child)
 		return false;
-	if (configured)
-		path = installed_is_program(configured, &file) ? xstrdup(configured) : NULL;
-	else
-		path = installed_search(installed, "etcd", &file);
-	if (path && text_eq(path, installed->path) &&
-		installed_same_file(&file, &installed->file)) {
-		free(path);
-		return true;
-	}
-	free(installed->path);
-	installed->path = path;
-	installed->file = file;
-	if (path) {
-		installed_ask(installed);
-		return !installed->child;
-	}
-	installed_set(installed, "", installed_why_none(installed));
+	installed_choose(installed);
 	return true;
 }
 
 static void installed_on_timer(void *arg)
 {
 	struct installed *installed = arg;
-	bool had = installed->path != NULL;
 
-	if (installed->again)
-		memset(&installed->file, 0, sizeof(installed->file));
-	installed->again = false;
-	if (installed_look(installed) && had != (installed->path != NULL))
+	for (size_t i = 0; i < installed->n; i++) {
+		if (installed->at[i].again)
+			installed->at[i].file = (struct stat){0};
+	}
+	if (installed_look(installed))
 		installed->config.changed(installed->config.arg);
+}
+
+const struct etcd_programs *installed_programs(const struct installed *installed)
+{
+	return &installed->programs;
 }
 
 const char *installed_program(const struct installed *installed)
 {
-	return installed->usable ? installed->path : "";
+	return installed->chosen && !*installed->error.text ? installed->chosen->path : "";
 }
 
 const char *installed_version(const struct installed *installed)
@@ -227,7 +249,7 @@ const char *installed_version(const struct installed *installed)
 
 const char *installed_trouble(const struct installed *installed)
 {
-	return installed->trouble ? installed->trouble : "";
+	return installed->error.text;
 }
 
 /* ---- life ---- */
@@ -235,10 +257,14 @@ const char *installed_trouble(const struct installed *installed)
 struct installed *installed_new(const struct installed_config *config)
 {
 	struct installed *installed = xcalloc(1, sizeof(*installed));
+	const char *const *folder = config->folders ? config->folders : system_folders;
 
 	installed->config = *config;
-	if (!config->folders)
-		installed->config.folders = system_folders;
+	installed->config.folders = folder;
+	if (config->program)
+		installed->at[installed->n++].path = xstrdup(config->program);
+	for (; !config->program && *folder && installed->n < ETCD_PROGRAMS_MAX; folder++)
+		installed->at[installed->n++].path = file_join(*folder, "etcd");
 	installed->timer = loop_timer_new(config->loop, "installed", installed_on_timer, installed);
 	return installed;
 }
@@ -249,7 +275,7 @@ void installed_free(struct installed *installed)
 		return;
 	child_free(installed->child);
 	loop_timer_free(installed->timer);
-	free(installed->path);
-	free(installed->trouble);
+	for (size_t i = 0; i < installed->n; i++)
+		free(installed->at[i].path);
 	free(installed);
 }

@@ -1,6 +1,6 @@
 /*
- * struct installed: the etcd that is installed here, and its version. The file is looked at every INSTALLED_PERIOD, and
- * `etcd --version` is run when it has changed.
+ * struct installed: the etcd programs that are installed here, their versions, and the one that fits
+ * (core/etcd_version.h). The files are checked every INSTALLED_PERIOD, and `etcd --version` is run for one that has changed.
  */
 #ifndef SUPERVISOR_INSTALLED_H
 #define SUPERVISOR_INSTALLED_H
@@ -8,6 +8,7 @@
 #include <stdbool.h>
 
 #include "base/usec.h"
+#include "core/etcd_version.h"
 
 #define INSTALLED_PERIOD (5 * USEC_PER_SEC)
 
@@ -16,9 +17,9 @@ struct loop;
 
 struct installed_config {
 	struct loop *loop;
-	const char *program;	    /* etcd.program; NULL: the first one in the folders */
+	const char *program;	    /* etcd.program; NULL: those in the folders */
 	const char *const *folders; /* NULL-terminated; NULL: the system's */
-	void (*changed)(void *arg); /* from the loop */
+	void (*changed)(void *arg); /* from the loop, after each check */
 	void *arg;
 };
 
@@ -29,6 +30,9 @@ void installed_free(struct installed *installed);
 
 /* Looks at the file now. True: the version is known, or why there is none. False: `changed` follows. */
 bool installed_look(struct installed *installed);
+/* What the program has to fit from now on. At first any supported version does. */
+void installed_require(struct installed *installed, const struct etcd_versions *versions);
+const struct etcd_programs *installed_programs(const struct installed *installed);
 /* The path; "": there is none that can be used, and installed_trouble() says why, with the remedy. */
 const char *installed_program(const struct installed *installed);
 const char *installed_version(const struct installed *installed); /* "3.4.23"; "": there is none */

@@ -72,7 +72,7 @@ pid_t launch_supervisor(
 		argv[0] = access(self, X_OK) == 0 ? self : SELF;
 	}
 	if (options.output >= 0) {
-		const char **environment = environment_new(NULL);
+		const char **environment = environment_new();
 
 		options.environment = environment;
 		number = spawn_program(&pid, &options);

@@ -2,6 +2,7 @@
 #include "supervisor/message.h"
 
 #include <errno.h>
+#include <stdio.h>
 #include <string.h>
 
 #include "base/buf.h"
@@ -90,7 +91,13 @@ json *supervisor_status_new(const struct supervisor_status *status)
 {
 	json *message = json_new_object();
 	json *inner = json_set(message, "status", json_new_object());
+	json *programs = json_set(inner, "programs", json_new_array());
 
+	for (size_t i = 0; i < status->programs.n; i++)
+		json_add_str(programs, status->programs.at[i]);
+	if (status->unfit)
+		json_set_str(inner, "unfit", status->unfit);
+	json_set_bool(inner, "old_log", status->old_log);
 	json_set_str(inner, "state", states[status->state]);
 	json_set_str(inner, "why", status->why);
 	json_set_number(inner, "pid", status->pid);
@@ -125,6 +132,18 @@ static int supervisor_answer_read(
 	return 1;
 }
 
+static void supervisor_programs_read(const json *list, struct etcd_programs *ret)
+{
+	const json *one;
+
+	ret->n = 0;
+	json_foreach(one, list)
+	{
+		if (json_text(one) && ret->n < ETCD_PROGRAMS_MAX)
+			snprintf(ret->at[ret->n++], sizeof(ret->at[0]), "%s", json_text(one));
+	}
+}
+
 static int supervisor_status_read(
 	const json *inner, struct supervisor_status *status, struct err *err)
 {
@@ -150,8 +169,13 @@ static int supervisor_status_read(
 		rc = json_bool_or(inner, "damaged", false, &status->damaged, err);
 	if (rc == 0)
 		rc = json_bool_or(inner, "data", false, &status->data, err);
+	if (rc == 0)
+		rc = json_str_or(inner, "unfit", NULL, &status->unfit, err);
+	if (rc == 0)
+		rc = json_bool_or(inner, "old_log", false, &status->old_log, err);
 	if (rc < 0)
 		return rc;
+	supervisor_programs_read(json_get(inner, "programs"), &status->programs);
 	status->pid = pid > 0 && pid <= INT32_MAX ? (pid_t)pid : 0;
 	/* etcd reports this only in its output, which supervisors of all versions pass on */
 	status->port_in_use = strstr(status->why, "address already in use") != NULL;

@@ -9,6 +9,7 @@
 #include <fcntl.h>
 #include <stdlib.h>
 #include <sys/prctl.h>
+#include <sys/stat.h>
 #include <sys/syscall.h>
 #include <sys/wait.h>
 #include <unistd.h>
@@ -44,8 +45,8 @@ static NORETURN void process_fail(int number)
 }
 
 /* In the new process. The descriptors have numbers above FAILURE. */
-static NORETURN void process_exec(const char *const *argv, const char **environment, pid_t parent,
-	int null, int output, int failure)
+static NORETURN void process_exec(
+	const char *const *argv, pid_t parent, int null, int output, int failure)
 {
 	const struct sigaction dflt = {.sa_handler = SIG_DFL};
 	sigset_t none;
@@ -59,13 +60,15 @@ static NORETURN void process_exec(const char *const *argv, const char **environm
 	sigemptyset(&none);
 	(void)sigprocmask(SIG_SETMASK, &none, NULL);
 	(void)setpgid(0, 0);
+	umask(077);
 	if (chdir("/") < 0 || prctl(PR_SET_PDEATHSIG, SIGKILL) < 0)
 		process_fail(errno);
 	/* it may have ended before the kernel was asked */
 	if (getppid() != parent)
 		_exit(127);
 	/* execve() takes the texts as they are; its prototype is older than const */
-	(void)execve(argv[0], (char *const *)(void *)argv, (char *const *)(void *)environment);
+	(void)execve(
+		argv[0], (char *const *)(void *)argv, (char *const *)(void *)environment_of_etcd);
 	process_fail(errno);
 }
 
@@ -81,15 +84,13 @@ static int process_lift(int fd)
 /* Returns 0 or the errno of the failed start. */
 static int process_fork(struct process *p, int null, int output, int failure[2])
 {
-	const char **environment = environment_new("ETCD_");
 	pid_t parent = getpid();
 	int number = 0;
 
 	p->pid = fork();
 	if (p->pid == 0)
-		process_exec(p->config.argv, environment, parent, null, output, failure[1]);
+		process_exec(p->config.argv, parent, null, output, failure[1]);
 	number = p->pid < 0 ? errno : 0;
-	free(environment);
 	spawn_close(&failure[1]);
 	/* the end of the file, because execve() has closed the other side */
 	if (!number && read(failure[0], &number, sizeof(number)) != sizeof(number))

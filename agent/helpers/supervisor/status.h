@@ -8,6 +8,7 @@
 #include <sys/types.h>
 
 #include "base/usec.h"
+#include "core/etcd_version.h"
 
 enum supervisor_state {
 	SUPERVISOR_UNKNOWN, /* it has not answered the last order yet, or does not answer: why says so */
@@ -21,12 +22,17 @@ enum supervisor_state {
 
 struct supervisor_status {
 	enum supervisor_state state;
-	const char *why;       /* "": no problem */
-	pid_t pid;	       /* 0: no process */
-	usec_t since;	       /* CLOCK_BOOTTIME; of the process */
-	const char *running;   /* version of the process, as 3.4.23; "": none */
-	const char *installed; /* version of the program on disk; "": there is none */
-	const char *output;    /* the last lines of an etcd that has failed; "": none */
+	const char *why;     /* "": no problem */
+	pid_t pid;	     /* 0: no process */
+	usec_t since;	     /* CLOCK_BOOTTIME; of the process */
+	const char *running; /* version of the process, as 3.4.23; "": none */
+	const char *
+		installed; /* version of the program on disk that a start would use; "": there is none */
+	struct etcd_programs programs; /* all on disk; a supervisor of release 0.2.0 names none */
+	/* Why `installed` must not start, with the remedy; NULL: it may. A running etcd is not restarted then. */
+	const char *unfit;
+	bool old_log;	    /* see struct etcd_versions */
+	const char *output; /* the last lines of an etcd that has failed; "": none */
 	const char
 		*setup; /* "collective-setup" of etcd.json when the process was started; "": none */
 	bool damaged; /* it has failed because of its data: a new member with an empty folder is the remedy */

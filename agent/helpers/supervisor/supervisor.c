@@ -19,7 +19,6 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "base/buf.h"
 #include "base/file.h"
 #include "base/log.h"
 #include "base/mem.h"
@@ -31,7 +30,9 @@
 #include "io/worker.h"
 #include "log/logsink.h"
 #include "log/notify.h"
+#include "supervisor/data_version.h"
 #include "supervisor/ending.h"
+#include "supervisor/etcd_folder.h"
 #include "supervisor/folder.h"
 #include "supervisor/installed.h"
 #include "supervisor/launch.h"
@@ -39,14 +40,10 @@
 #include "supervisor/process.h"
 #include "supervisor/restorer.h"
 #include "supervisor/server.h"
-#include "wire/json.h"
 
 #define IDLE_MAX       (10 * USEC_PER_SEC)
 #define AGENT_PATIENCE (10 * USEC_PER_SEC)
 #define LOOK	       USEC_PER_SEC /* for data of an etcd that began without any */
-
-#define ETCD_JSON_MAX ((size_t)64 << 10)
-#define SETUP_MAX     1000
 
 #define WANTED_TEXT                                                                                \
 	"The agent of the collective wants etcd to run here, as long as this file exists.\n"
@@ -69,14 +66,16 @@ struct supervisor {
 	bool first;		     /* it may start without data */
 	bool ending;		     /* this process was told to end */
 	bool waits;		     /* for the first order of the agent */
-	bool missing;		     /* it has failed only because no etcd is installed */
+	bool missing;		     /* it has failed only because no etcd that fits is installed */
+	bool restart;		     /* was ordered, and waits for the versions of the programs */
 	bool damaged;		     /* it has failed because of its data */
 	enum supervisor_state state; /* while no process runs */
 	char *why;
-	usec_t since;  /* start of the process */
-	char *running; /* its version */
-	char *setup;   /* "collective-setup" of its configuration; NULL: none */
-	usec_t pause;  /* as it was before the last start; 0: none */
+	usec_t since;		       /* start of the process */
+	char *running;		       /* its version */
+	char *setup;		       /* "collective-setup" of its configuration; NULL: none */
+	struct etcd_versions versions; /* that a program has to fit */
+	usec_t pause;		       /* as it was before the last start; 0: none */
 };
 
 static void supervisor_step(struct supervisor *s);
@@ -99,6 +98,14 @@ static bool supervisor_is_held(const struct supervisor *s)
 	return s->state == SUPERVISOR_FAILED || s->state == SUPERVISOR_REMOVED;
 }
 
+/* NULL: a program fits, or there is none at all. */
+static const char *supervisor_unfit(const struct supervisor *s)
+{
+	return *installed_version(s->installed) && !*installed_program(s->installed)
+		       ? installed_trouble(s->installed)
+		       : NULL;
+}
+
 static void supervisor_tell(struct supervisor *s)
 {
 	struct supervisor_status status = {.state = s->state,
@@ -107,6 +114,9 @@ static void supervisor_tell(struct supervisor *s)
 		.setup = "",
 		.output = s->state == SUPERVISOR_FAILED ? etcdlog_kept(s->log) : "",
 		.installed = installed_version(s->installed),
+		.programs = *installed_programs(s->installed),
+		.unfit = supervisor_unfit(s),
+		.old_log = s->versions.old_log,
 		.data = file_exists(s->wal)};
 
 	status.damaged = s->damaged && s->state == SUPERVISOR_FAILED && s->wanted && !s->process;
@@ -126,6 +136,19 @@ static void supervisor_tell(struct supervisor *s)
 }
 
 /* ---- etcd ---- */
+
+/* A restore uses the programs that fit its snapshot. */
+static void supervisor_read_versions(struct supervisor *s)
+{
+	if (s->restorer)
+		return;
+	/* data that are not wanted will be archived, and say nothing about the next start */
+	if (s->wanted)
+		etcd_folder_versions(s->folder, s->process != NULL, &s->versions);
+	else
+		s->versions = (struct etcd_versions){.old_log = false};
+	installed_require(s->installed, &s->versions);
+}
 
 static void supervisor_on_end(const siginfo_t *info, void *arg)
 {
@@ -148,21 +171,6 @@ static void supervisor_on_end(const siginfo_t *info, void *arg)
 	supervisor_step(s);
 }
 
-/* With it the agent tells whether the process has its present configuration. etcd itself complains about a file that is
- * missing or malformed. */
-static char *supervisor_read_setup(const struct supervisor *s)
-{
-	CLEANUP(json_freep) json *config = NULL;
-	CLEANUP(buf_done) struct buf text = BUF_INIT(ETCD_JSON_MAX);
-	const char *setup;
-
-	if (file_read(s->etcd_json, &text, NULL) < 0 ||
-		json_parse(buf_cstr(&text), text.len, &config, NULL) < 0 ||
-		json_str(config, "collective-setup", &setup, NULL) < 0 || strlen(setup) > SETUP_MAX)
-		return NULL;
-	return xstrdup(setup);
-}
-
 static void supervisor_start_etcd(struct supervisor *s)
 {
 	CLEANUP(freep) char *config = xasprintf("--config-file=%s", s->etcd_json);
@@ -172,7 +180,7 @@ static void supervisor_start_etcd(struct supervisor *s)
 	struct err err = {""};
 
 	free(s->setup);
-	s->setup = supervisor_read_setup(s);
+	s->setup = etcd_folder_setup(s->etcd_json);
 	if (process_new(&s->process, &process, &err) < 0) {
 		supervisor_set(s, SUPERVISOR_STARTING, xstrdup(err.text));
 		loop_timer_after(s->again, ENDING_RETRY);
@@ -194,6 +202,7 @@ static void supervisor_try(struct supervisor *s)
 
 	if (!installed_look(s->installed))
 		return;
+	supervisor_read_versions(s);
 	s->missing = !*installed_program(s->installed);
 	if (file_exists(s->wal))
 		s->first = false;
@@ -210,10 +219,27 @@ static void supervisor_try(struct supervisor *s)
 	supervisor_set(s, SUPERVISOR_FAILED, why);
 }
 
+/* An etcd that runs is not ended for a program that must not start. */
+static void supervisor_try_restart(struct supervisor *s)
+{
+	if (s->process && !installed_look(s->installed))
+		return;
+	s->restart = false;
+	if (!s->process)
+		return;
+	supervisor_read_versions(s);
+	if (supervisor_unfit(s))
+		log_warning("supervisor", "etcd is not restarted: %s", supervisor_unfit(s));
+	else
+		process_stop(s->process);
+}
+
 static void supervisor_step(struct supervisor *s)
 {
 	bool wanted = s->wanted && !s->ending;
 
+	if (s->restart)
+		supervisor_try_restart(s);
 	if (s->process && !wanted)
 		process_stop(s->process);
 	if (!s->process && wanted && !s->restorer && !supervisor_is_held(s) &&
@@ -292,8 +318,11 @@ static void supervisor_on_installed(void *arg)
 {
 	struct supervisor *s = arg;
 
+	supervisor_read_versions(s);
 	if (s->missing && *installed_program(s->installed))
 		supervisor_release(s);
+	else if (s->missing && s->wanted)
+		supervisor_set(s, SUPERVISOR_FAILED, xstrdup(installed_trouble(s->installed)));
 	supervisor_step(s);
 }
 
@@ -306,6 +335,7 @@ static void supervisor_want(
 		log_info("supervisor", wanted ? "etcd is wanted" : "etcd is not wanted any more");
 	s->wanted = wanted;
 	s->first = first;
+	supervisor_read_versions(s);
 	supervisor_store(s, reply);
 }
 
@@ -318,6 +348,16 @@ static void supervisor_on_restored(int rc, const char *why, void *arg)
 	server_answer(s->server, s->restore_reply, rc, why);
 	restorer_free(TAKE(s->restorer));
 	supervisor_step(s);
+}
+
+static bool supervisor_fits_snapshot(struct supervisor *s, const char *file)
+{
+	CLEANUP(freep) char *path = file_join(s->folder, file);
+	struct etcd_versions versions = {.old_log = false};
+
+	(void)data_version_read(path, versions.data);
+	installed_require(s->installed, &versions);
+	return !supervisor_unfit(s);
 }
 
 static void supervisor_restore_snapshot(
@@ -340,6 +380,11 @@ static void supervisor_restore_snapshot(
 			s->server, reply, -EINVAL, "the snapshot must be below paths.etcd_dir");
 		return;
 	}
+	if (!supervisor_fits_snapshot(s, order->file)) {
+		server_answer(s->server, reply, -EPROTONOSUPPORT, supervisor_unfit(s));
+		supervisor_read_versions(s);
+		return;
+	}
 	s->restore_reply = reply;
 	s->restorer = restorer_new(&config, order->file, order->checked);
 }
@@ -359,8 +404,7 @@ static void supervisor_on_order(
 	case SUPERVISOR_RESTART:
 		if (s->wanted)
 			supervisor_release(s);
-		if (s->wanted && s->process)
-			process_stop(s->process);
+		s->restart = s->wanted;
 		server_answer(s->server, reply, 0, "");
 		break;
 	case SUPERVISOR_RESTORE:

@@ -6,6 +6,9 @@
  * started at boot without the agent, and an upgrade of the agent changes nothing for etcd. Without `data/member/wal`
  * there etcd is started only if the agent has said, to this process, that it is to begin without data.
  *
+ * Before each start it chooses a program whose version fits the data, or the other members if there are no data
+ * (core/etcd_version.h). If none does, etcd stays stopped until one is installed.
+ *
  * When etcd is not wanted and nobody is connected, the supervisor ends.
  */
 #ifndef SUPERVISOR_SUPERVISOR_H

@@ -15,23 +15,27 @@
 #include "cluster/files.h"
 #include "io/worker.h"
 
-/* "-20261223-034512", see local_etcd_aside_name(); other names were given by people. */
-static bool aside_is_stamp(const char *text)
+/* What follows "data-20261223-034512", see local_etcd_aside_name(); NULL: it has another beginning. */
+static const char *aside_after_stamp(const char *name)
 {
-	static const char form[] = "-########-######";
+	static const char form[] = CLUSTER_DATA "-########-######";
 
-	for (size_t i = 0; i < sizeof(form); i++) {
-		if (form[i] == '#' ? !text_is_digit(text[i]) : text[i] != form[i])
-			return false;
+	for (size_t i = 0; form[i]; i++) {
+		if (form[i] == '#' ? !text_is_digit(name[i]) : name[i] != form[i])
+			return NULL;
 	}
-	return true;
+	return name + strlen(form);
 }
 
+static bool aside_is_attempt(const struct dirent *entry)
+{
+	return text_eq(aside_after_stamp(entry->d_name), ASIDE_ATTEMPT);
+}
+
+/* Other names were given by people. */
 static int aside_select(const struct dirent *entry)
 {
-	const char *stamp = text_after(entry->d_name, CLUSTER_DATA);
-
-	return stamp && aside_is_stamp(stamp);
+	return text_eq(aside_after_stamp(entry->d_name), "") || aside_is_attempt(entry);
 }
 
 static int aside_run(void *data, struct err *err)
@@ -42,10 +46,15 @@ static int aside_run(void *data, struct err *err)
 
 	if (n < 0)
 		return err_errno(err, -errno, "cannot read %s", folder);
-	for (int i = 0; i < n; i++) {
+	for (int i = n - 1, later = 0; i >= 0; i--) {
 		CLEANUP(freep) char *path = file_join(folder, found[i]->d_name);
+		bool keep;
 
-		if (i + ASIDE_KEPT < n && rc == 0)
+		if (aside_is_attempt(found[i]))
+			keep = !later && (i == n - 1 || i == 0 || !aside_is_attempt(found[i - 1]));
+		else
+			keep = ++later <= ASIDE_KEPT;
+		if (!keep && rc == 0)
 			rc = file_remove_folder(path, err);
 		free(found[i]);
 	}

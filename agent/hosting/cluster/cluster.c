@@ -13,6 +13,7 @@
 #include "cluster/host.h"
 #include "cluster/host_address.h"
 #include "cluster/local.h"
+#include "cluster/log_flush.h"
 #include "cluster/opening.h"
 #include "cluster/own_status.h"
 #include "model/keys.h"
@@ -40,6 +41,7 @@ struct cluster {
 	struct own_status *status;
 	struct snapshots *snapshots;
 	struct revoked *revoked;
+	struct log_flush *flush;
 	struct etcd_members_record members, listed; /* listed: as the key says */
 	int64_t members_rev;
 	struct loop_timer *look;
@@ -121,6 +123,8 @@ static void cluster_on_look(void *arg)
 	cluster_controller_changed(c->controller);
 	snapshots_update(c->snapshots, &c->members);
 	revoked_sweep(c->revoked);
+	log_flush_update(
+		c->flush, supervisor_status(local_etcd_supervisor(c->config.local)), &c->members);
 	cluster_note_reason(c);
 	cluster_silent_look(c->silent, &c->members, member_quorum(c->config.member),
 		cluster_host_has_moved(c->host));
@@ -309,6 +313,7 @@ struct cluster *cluster_new(const struct cluster_config *config)
 	c->status = own_status_new(config->member);
 	c->snapshots = snapshots_new(&snapshots);
 	c->revoked = revoked_new(&revoked);
+	c->flush = log_flush_new(config->member);
 	c->look = loop_timer_new(config->loop, "own etcd", cluster_on_look, c);
 	loop_timer_after(c->look, 0);
 	return c;
@@ -321,6 +326,7 @@ void cluster_free(struct cluster *c)
 	opening_free(c->opening);
 	cluster_silent_free(c->silent);
 	revoked_free(c->revoked);
+	log_flush_free(c->flush);
 	snapshots_free(c->snapshots);
 	own_status_free(c->status);
 	cluster_endpoints_free(c->endpoints);

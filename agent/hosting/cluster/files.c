@@ -109,16 +109,19 @@ void cluster_files_read(struct cluster_files_facts *ret, const struct conf *conf
 	CLEANUP(json_freep) json *config = NULL;
 	const char *owner = "", *from = "", *setup = "";
 	int64_t made = 0;
+	bool trial = false;
 
 	if (file_read(path, &b, NULL) == 0 && json_parse(buf_cstr(&b), b.len, &config, NULL) == 0) {
 		(void)!json_str_or(config, "initial-cluster-token", "", &owner, NULL);
 		(void)!json_str_or(config, "collective-from", "", &from, NULL);
 		(void)!json_str_or(config, "collective-setup", "", &setup, NULL);
 		(void)!json_i64_or(config, "collective-made", 0, &made, NULL);
+		(void)!json_bool_or(config, "collective-trial", false, &trial, NULL);
 	}
 	*ret = (struct cluster_files_facts){.owner = xstrdup(owner),
 		.from = xstrdup(from),
 		.setup = xstrdup(setup),
+		.trial = trial,
 		.made = usec_min(usec_max(made, 0), USEC_NEVER / USEC_PER_SEC) * USEC_PER_SEC};
 }
 
@@ -146,6 +149,15 @@ static void add_renamed(json *config)
 	json_set_number(config, "watch-progress-notify-interval", SEC_NS);
 }
 
+/* The supervisor chooses the program by them while there are no data. */
+static void add_versions(json *config, const struct etcd_versions *versions)
+{
+	json *list = json_set(config, "collective-versions", json_new_array());
+
+	json_add_str(list, versions->oldest);
+	json_add_str(list, versions->newest);
+}
+
 static char *make_config(
 	const struct conf *conf, const struct local_etcd_setup *setup, bool joins, usec_t now)
 {
@@ -160,6 +172,8 @@ static char *make_config(
 	json_set_str(config, "collective-setup", text);
 	json_set_str(config, "collective-from", setup->from);
 	json_set_number(config, "collective-made", now / USEC_PER_SEC);
+	json_set_bool(config, "collective-trial", setup->trial);
+	add_versions(config, &setup->versions);
 	json_set_str(config, "name", setup->name);
 	json_set_str(config, "data-dir", data);
 	add_addresses(config, conf, setup);
@@ -180,7 +194,7 @@ static char *make_config(
 	json_set_str(config, "auto-compaction-retention", "1h");
 	json_set_number(config, "quota-backend-bytes", (int64_t)CLUSTER_QUOTA);
 	/* without a snapshot of raft the check at the start compares nothing */
-	json_set_number(config, "snapshot-count", 10000);
+	json_set_number(config, "snapshot-count", CLUSTER_SNAPSHOT_COUNT);
 	add_renamed(config);
 	/* the lengths of all texts are limited, so it fits */
 	if (json_print(config, &b) < 0)

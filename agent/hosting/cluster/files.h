@@ -13,13 +13,14 @@
 
 struct writes;
 
-#define CLUSTER_CA	"ca.pem"
-#define CLUSTER_PAIR	"server.pem"
-#define CLUSTER_REVOKED "revoked.crl"
-#define CLUSTER_CONFIG	"etcd.json"
-#define CLUSTER_DATA	"data"
-#define CLUSTER_QUOTA	((uint64_t)2 << 30) /* bytes of the database */
-#define CLUSTER_MARKER	"cfg/etcd"	    /* in the configuration folder */
+#define CLUSTER_CA	       "ca.pem"
+#define CLUSTER_PAIR	       "server.pem"
+#define CLUSTER_REVOKED	       "revoked.crl"
+#define CLUSTER_CONFIG	       "etcd.json"
+#define CLUSTER_DATA	       "data"
+#define CLUSTER_QUOTA	       ((uint64_t)2 << 30) /* bytes of the database */
+#define CLUSTER_SNAPSHOT_COUNT 10000		   /* log entries between two snapshots of raft */
+#define CLUSTER_MARKER	       "cfg/etcd"	   /* in the configuration folder */
 
 /* All files that etcd reads. now: wall time. */
 int cluster_files(struct writes **ret, const struct conf *conf,
@@ -38,6 +39,7 @@ struct cluster_files_facts {
 	char *from;  /* as local_etcd_setup.from */
 	char *setup; /* as local_etcd_setup_text() */
 	usec_t made; /* wall time */
+	bool trial;  /* as local_etcd_setup.trial */
 };
 void cluster_files_read(struct cluster_files_facts *ret, const struct conf *conf);
 void cluster_files_facts_done(struct cluster_files_facts *facts);

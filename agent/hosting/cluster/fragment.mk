@@ -10,12 +10,14 @@ agent_libagent_a_SOURCES += \
 	%D%/first.c %D%/first.h \
 	%D%/host.c %D%/host.h \
 	%D%/host_address.c %D%/host_address.h \
+	%D%/host_attempts.c %D%/host_attempts.h \
 	%D%/host_record.c %D%/host_record.h \
 	%D%/host_setup.c %D%/host_setup.h \
 	%D%/host_trouble.c %D%/host_trouble.h \
 	%D%/hosts.c %D%/hosts.h \
 	%D%/local.c %D%/local.h \
 	%D%/local_setup.c \
+	%D%/log_flush.c %D%/log_flush.h \
 	%D%/look.c %D%/look.h \
 	%D%/next_bundle.c %D%/next_bundle.h \
 	%D%/opening.c %D%/opening.h \
@@ -24,4 +26,5 @@ agent_libagent_a_SOURCES += \
 	%D%/reach.c %D%/reach.h \
 	%D%/revoked.c %D%/revoked.h \
 	%D%/silent.c %D%/silent.h \
-	%D%/snapshots.c %D%/snapshots.h
+	%D%/snapshots.c %D%/snapshots.h \
+	%D%/versions.c %D%/versions.h

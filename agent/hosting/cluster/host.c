@@ -15,9 +15,11 @@
 #include "cluster/aside.h"
 #include "cluster/files.h"
 #include "cluster/host_address.h"
+#include "cluster/host_attempts.h"
 #include "cluster/host_record.h"
 #include "cluster/host_setup.h"
 #include "cluster/local.h"
+#include "cluster/versions.h"
 #include "peers/peers.h"
 #include "conf/conf.h"
 #include "copy/replica.h"
@@ -39,6 +41,9 @@ struct cluster_host {
 	struct host_record *record;
 	struct host_address address;
 	struct host_setup setup;
+	struct host_attempts attempts;
+	struct etcd_versions versions;	    /* of etcd's members */
+	bool trial;			    /* what local_etcd_setup.trial should be */
 	struct etcd_members_record members; /* as they were at the last look */
 	uint64_t id;			    /* of this server on the list; 0: it is not there */
 	enum voters_own doing;		    /* what the last operation was for */
@@ -102,6 +107,8 @@ static void cluster_host_run(struct cluster_host *h, enum local_etcd_start start
 	setup = host_setup_files(&h->setup, &source);
 	setup.cluster_id = h->members.cluster_id;
 	setup.id = h->id;
+	setup.versions = h->versions;
+	setup.trial = h->trial || start == LOCAL_ETCD_JOIN;
 	rc = local_etcd_run(
 		h->config.local, &setup, start, START_TIMEOUT, cluster_host_on_done, h, &err);
 	if (rc < 0)
@@ -110,8 +117,11 @@ static void cluster_host_run(struct cluster_host *h, enum local_etcd_start start
 
 static void cluster_host_set_aside(struct cluster_host *h)
 {
+	CLEANUP(freep) char *stamped = local_etcd_aside_name();
+	bool attempt = h->trial && !member_has_left(h->config.member);
+	CLEANUP(freep) char *name = xasprintf("%s%s", stamped, attempt ? ASIDE_ATTEMPT : "");
 	struct err err = {""};
-	int rc = local_etcd_set_aside(h->config.local, cluster_host_on_set_aside, h, &err);
+	int rc = local_etcd_set_aside_as(h->config.local, name, cluster_host_on_set_aside, h, &err);
 
 	if (rc < 0)
 		cluster_host_on_done(rc, err.text, h);
@@ -149,7 +159,7 @@ static void cluster_host_refresh_files(
 	if (!h->members.cluster_id)
 		return;
 	host_setup_update(&h->setup, &source);
-	if (!text_eq(h->setup.from, files->from) ||
+	if (!text_eq(h->setup.from, files->from) || h->trial != files->trial ||
 		cluster_certificate_is_old(files->made, clock_wall()))
 		cluster_host_run(h, LOCAL_ETCD_FILES);
 }
@@ -290,6 +300,21 @@ static bool cluster_host_may_act(
 	       loop_now(h->config.loop) - h->failed_at >= (late ? RETRY_FAILED : RETRY);
 }
 
+static void cluster_host_count_attempts(
+	struct cluster_host *h, const struct local_etcd_facts *facts, bool lost, usec_t now)
+{
+	bool paused = *h->attempts.paused, started = false;
+
+	if (h->members.n)
+		host_attempts_update(&h->attempts, lost ? 0 : h->id, facts->process, now);
+	if (!paused && *h->attempts.paused)
+		log_warning("etcd", "%s: %s", h->config.identity->name, h->attempts.paused);
+	for (size_t i = 0; i < h->members.n; i++)
+		started |= h->members.at[i].id == h->id && *h->members.at[i].client;
+	h->trial = facts->files->trial &&
+		   !(started && host_attempts_proven(&h->attempts, facts->process, now));
+}
+
 void cluster_host_update(struct cluster_host *h, const struct etcd_members_record *members)
 {
 	const struct cluster_host_config *c = &h->config;
@@ -310,7 +335,11 @@ void cluster_host_update(struct cluster_host *h, const struct etcd_members_recor
 	/* the leader writes the first list only after the founding */
 	current = members->n > 0 && quorum && replica_age(member_replica(c->member)) == 0;
 	what = cluster_host_decide(h, &facts, current);
+	h->versions = cluster_versions(member_replica(c->member), members);
+	cluster_host_count_attempts(h, &facts, cluster_host_has_lost(what, facts.process), now);
 	const struct host_record_view view = {
+		.versions = &h->versions,
+		.paused = h->attempts.paused,
 		.facts = &facts,
 		.members = members,
 		.address = h->address.text,

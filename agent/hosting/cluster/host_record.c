@@ -16,7 +16,6 @@
 #include "core/roster.h"
 #include "identity/identity.h"
 #include "io/loop.h"
-#include "member/etcd_version.h"
 #include "member/member.h"
 #include "model/keys.h"
 #include "trust/seal.h"
@@ -47,6 +46,31 @@ static void host_record_test_disk(struct host_record *r, const struct host_recor
 
 /* ---- the record ---- */
 
+/* This server is to get an etcd member, perhaps in place of one whose data are lost. */
+static bool host_record_is_new(const struct host_record_view *view)
+{
+	return !view->id || view->lost;
+}
+
+/* The version that the next start would use. `unfit` gets the reason why it must not start. */
+static const char *host_record_installed(const struct host_record_view *view, struct err *unfit)
+{
+	const struct supervisor_status *process = view->facts->process;
+	size_t chosen;
+
+	/* the supervisor learns the others' versions only with the order to start */
+	if (host_record_is_new(view) && process->programs.n) {
+		(void)!etcd_version_pick(&process->programs, view->versions, &chosen, unfit);
+		return process->programs.at[chosen];
+	}
+	if (process->unfit)
+		err_set(unfit, 0, "%s", process->unfit);
+	/* one of release 0.2.0, which runs until the next boot, checks nothing */
+	else if (!process->programs.n && *process->installed)
+		(void)!etcd_version_check(process->installed, view->versions, unfit);
+	return process->installed;
+}
+
 /* Another version or other authorities take effect in a new process only. An older version can't read the data. */
 static bool host_record_restart(const struct host_record *r, const struct host_record_view *view)
 {
@@ -72,22 +96,27 @@ static void host_record_add_issuer(
 		*ret = '\0';
 }
 
-/* This server is to get an etcd member, perhaps in place of one whose data are lost. */
-static bool host_record_is_new(const struct host_record_view *view)
-{
-	return !view->id || view->lost;
-}
-
 /* What is missing for an etcd of this server; "": nothing. */
 static const char *host_record_why_unable(
-	const struct host_record *r, const struct host_record_view *view)
+	const struct host_record *r, const struct host_record_view *view, const char *unfit)
 {
 	const struct supervisor_status *process = view->facts->process;
 
 	/* one that runs goes on without its program */
 	if (!*process->installed && !*process->running)
 		return *process->why ? process->why : "etcd is not installed";
-	return host_record_is_new(view) ? cluster_reach_why(r->reach) : "";
+	if (!host_record_is_new(view))
+		return "";
+	return *unfit ? unfit : *view->paused ? view->paused : cluster_reach_why(r->reach);
+}
+
+static const char *host_record_error(
+	const struct host_record *r, const struct host_record_view *view, const char *unfit)
+{
+	if (host_record_is_new(view) && *view->paused)
+		return view->paused;
+	/* it goes on for now, but would not start again */
+	return !host_record_is_new(view) && *view->facts->run && *unfit ? unfit : r->trouble.text;
 }
 
 /* True: the key says so already. */
@@ -96,6 +125,8 @@ static bool host_record_publish(struct host_record *r, const struct host_record_
 	const struct conf *conf = r->config.conf;
 	const struct supervisor_status *process = view->facts->process;
 	CLEANUP(freep) char *value = NULL;
+	struct err unfit = {""};
+	const char *installed = host_record_installed(view, &unfit);
 	struct etcd_host_record record = {
 		.client_port = conf->etcd.client_port,
 		.peer_port = conf->etcd.peer_port,
@@ -103,17 +134,19 @@ static bool host_record_publish(struct host_record *r, const struct host_record_
 		.epoch = r->config.identity->bundle->epoch,
 		/* the leader removes the member then, and counts on this server for the next one */
 		.lost = cluster_reach_is_known(r->reach) ? view->lost : 0,
-		.restart = host_record_restart(r, view),
+		.restart = !*unfit.text && host_record_restart(r, view),
 	};
 
 	next_bundle_configured(conf, record.configured);
 	snprintf(record.address, sizeof(record.address), "%s", view->address);
-	snprintf(record.installed, sizeof(record.installed), "%s", process->installed);
+	snprintf(record.installed, sizeof(record.installed), "%s", installed);
 	snprintf(record.running, sizeof(record.running), "%s", process->running);
 	snprintf(record.run, sizeof(record.run), "%s", view->facts->run);
-	snprintf(record.unable, sizeof(record.unable), "%s", host_record_why_unable(r, view));
+	snprintf(record.unable, sizeof(record.unable), "%.255s",
+		host_record_why_unable(r, view, unfit.text));
 	text_drop_partial_char(record.unable);
-	snprintf(record.trouble, sizeof(record.trouble), "%s", r->trouble.text);
+	snprintf(record.trouble, sizeof(record.trouble), "%.255s",
+		host_record_error(r, view, unfit.text));
 	text_drop_partial_char(record.trouble);
 	local_etcd_setup_keys(process->setup, record.trust);
 	host_record_add_issuer(r, view->facts, record.issued);

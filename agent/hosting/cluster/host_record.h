@@ -36,6 +36,8 @@ void host_record_free(struct host_record *record);
 struct host_record_view {
 	const struct local_etcd_facts *facts;
 	const struct etcd_members_record *members;
+	const struct etcd_versions *versions; /* of those */
+	const char *paused;		      /* see struct host_attempts */
 	const char *address;
 	uint64_t id;   /* of this server on the list; 0: it is not there */
 	uint64_t lost; /* see struct etcd_host_record */

@@ -9,7 +9,7 @@
 #include "cluster/local.h"
 #include "conf/conf.h"
 #include "copy/replica.h"
-#include "member/etcd_version.h"
+#include "core/etcd_version.h"
 #include "member/member.h"
 #include "model/keys.h"
 #include "noderange/natsort.h"
@@ -19,26 +19,12 @@ struct hosts_reader {
 	struct cluster_hosts *hosts;
 	const struct cluster_seen *members;
 	size_t n;
-	const char *version; /* of the oldest running etcd */
+	struct etcd_versions versions; /* of those that have answered */
 };
 
 static int hosts_by_name(const struct roster_member *a, const struct roster_member *b)
 {
 	return natsort_compare(a->name, b->name);
-}
-
-/* The version of the oldest running etcd; "": not known. */
-static const char *hosts_oldest(const struct cluster_seen *members, size_t n)
-{
-	const char *oldest = "";
-
-	for (size_t i = 0; i < n; i++) {
-		const char *version = members[i].status.version;
-
-		if (*version && (!*oldest || etcd_version_is_older(version, oldest)))
-			oldest = version;
-	}
-	return oldest;
 }
 
 static void hosts_judge(const struct hosts_reader *reader, struct voters_host *host,
@@ -48,7 +34,7 @@ static void hosts_judge(const struct hosts_reader *reader, struct voters_host *h
 	/* After a rescue the restored leases let servers appear active that are lost. Those that are there have written their
 	 * records anew. */
 	bool able = !*record->unable && record->epoch == hosts->epoch &&
-		    !etcd_version_is_older(record->installed, reader->version);
+		    etcd_version_check(record->installed, &reader->versions, NULL) == 0;
 
 	/* One that is a member already goes on, whatever its version is, and also while a package is being replaced. If it
 	 * doesn't, it does not answer either. */
@@ -58,7 +44,8 @@ static void hosts_judge(const struct hosts_reader *reader, struct voters_host *h
 		if (!text_eq(member->listed.name, host->name))
 			continue;
 		able = true;
-		host->newer = etcd_version_is_older(reader->version, member->status.version);
+		host->newer =
+			etcd_version_is_older(reader->versions.oldest, member->status.version);
 	}
 	for (size_t i = 0; i < hosts->n_given_up; i++) {
 		if (text_eq(hosts->given_up[i].name, host->name))
@@ -158,12 +145,13 @@ static void hosts_forget_deleted(struct cluster_hosts *hosts)
 void cluster_hosts_read(struct cluster_hosts *hosts, struct member *member,
 	const struct cluster_seen *members, size_t n)
 {
-	struct hosts_reader reader = {
-		.hosts = hosts, .members = members, .n = n, .version = hosts_oldest(members, n)};
+	struct hosts_reader reader = {.hosts = hosts, .members = members, .n = n};
 	const struct roster *roster = member_roster(member);
 	const struct roster_member *all[ROSTER_MAX];
 	unsigned count = MIN(roster_list(roster, 0, hosts_by_name, all, ROSTER_MAX), ROSTER_MAX);
 
+	for (size_t i = 0; i < n; i++)
+		etcd_versions_add(&reader.versions, members[i].status.version);
 	hosts->n = 0;
 	for (unsigned i = 0; i < count; i++)
 		hosts_add(&reader, all[i]);

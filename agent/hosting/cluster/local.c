@@ -205,6 +205,9 @@ static void local_etcd_on_poll(void *arg)
 
 	if (process->state == SUPERVISOR_FAILED || process->state == SUPERVISOR_REMOVED)
 		local_etcd_finish(l, -EIO, process->why);
+	else if (process->state == SUPERVISOR_RUNNING && process->unfit &&
+		 !local_etcd_is_started(l))
+		local_etcd_finish(l, -EPROTONOSUPPORT, process->unfit);
 	else if (loop_now(l->config.loop) >= l->deadline)
 		local_etcd_finish(l, -ETIMEDOUT,
 			*process->why ? process->why : "etcd on this server does not answer yet");
@@ -279,7 +282,8 @@ int local_etcd_run(struct local_etcd *l, const struct local_etcd_setup *setup,
 	l->writing = (struct cluster_files_facts){.owner = cluster_files_owner(setup->bundle),
 		.from = xstrdup(setup->from),
 		.setup = xstrdup(l->setup),
-		.made = now};
+		.made = now,
+		.trial = setup->trial};
 	free(l->url);
 	l->url = local_etcd_url(setup->address, conf->etcd.client_port);
 	l->deadline = usec_add(loop_now(l->config.loop), timeout);

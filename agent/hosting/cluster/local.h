@@ -63,7 +63,9 @@ struct local_etcd_setup {
 	size_t n_others;
 	const char *const *revoked; /* key hashes of members that etcd refuses */
 	size_t n_revoked;
-	uint64_t cluster_id, id; /* with LOCAL_ETCD_JOIN: the new member, as etcd lists it */
+	uint64_t cluster_id, id;       /* with LOCAL_ETCD_JOIN: the new member, as etcd lists it */
+	struct etcd_versions versions; /* of the cluster's members; none for a new cluster */
+	bool trial; /* the member has joined, and its data are not proven yet (cluster/host_attempts.h) */
 };
 
 enum local_etcd_start {

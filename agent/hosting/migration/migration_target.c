@@ -10,7 +10,7 @@
 #include "base/text.h"
 #include "etcd/client.h"
 #include "identity/identity.h"
-#include "member/etcd_version.h"
+#include "core/etcd_version.h"
 #include "member/etcdconf.h"
 #include "model/keys.h"
 #include "record/migration_record.h"

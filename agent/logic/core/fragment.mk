@@ -4,6 +4,7 @@ agent_libagent_a_SOURCES += \
 	%D%/coord.c %D%/coord.h \
 	%D%/copy.h \
 	%D%/departure.c %D%/departure.h \
+	%D%/etcd_version.c %D%/etcd_version.h \
 	%D%/failover.c %D%/failover.h \
 	%D%/failover_states.c \
 	%D%/leader.c %D%/leader.h \

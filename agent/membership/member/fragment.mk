@@ -2,7 +2,6 @@ agent_libagent_a_SOURCES += \
 	%D%/cluster_identity.c %D%/cluster_identity.h \
 	%D%/core_io.c %D%/core_io.h \
 	%D%/etcd_access.c %D%/etcd_access.h \
-	%D%/etcd_version.c %D%/etcd_version.h \
 	%D%/etcdconf.c %D%/etcdconf.h \
 	%D%/firewall.c %D%/firewall.h \
 	%D%/founder.c %D%/founder.h \

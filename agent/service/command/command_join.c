@@ -15,6 +15,8 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/text.h"
+#include "cluster/cluster.h"
+#include "cluster/versions.h"
 #include "command/commands.h"
 #include "command/leaving.h"
 #include "command/row_stream.h"
@@ -24,7 +26,6 @@
 #include "identity/identity.h"
 #include "io/clock.h"
 #include "io/loop.h"
-#include "member/etcd_version.h"
 #include "member/joiner.h"
 #include "member/member.h"
 #include "supervisor/installed.h"
@@ -74,17 +75,20 @@ static void join_warn_of_name(const struct command *cmd, json *warnings)
 	json_add_str(warnings, text);
 }
 
-/* The version of the etcd that the collective runs; "": not known yet. */
-static const char *join_etcd_version(struct member *member)
+/* Of the collective's etcd. An endpoint's version is known before the servers have published theirs. */
+static struct etcd_versions join_etcd_versions(const struct command *cmd)
 {
+	const struct cluster *cluster = cmd->env->parts->cluster;
+	struct member *member = cmd->env->parts->member;
+	struct etcd_versions versions = {.old_log = false};
 	struct etcd_status status;
 
+	if (cluster)
+		versions = cluster_versions(member_replica(member), cluster_members(cluster));
 	etcd_status(member_etcd(member), &status);
-	for (size_t i = 0; i < status.n; i++) {
-		if (*status.endpoints[i].version)
-			return status.endpoints[i].version;
-	}
-	return "";
+	for (size_t i = 0; i < status.n; i++)
+		etcd_versions_add(&versions, status.endpoints[i].version);
+	return versions;
 }
 
 /* Warns if this server can't keep a copy of etcd's data. It is a member all the same. */
@@ -93,16 +97,18 @@ static void join_warn_of_etcd(const struct command *cmd, json *warnings)
 	struct member *member = cmd->env->parts->member;
 	const struct roster_member *own =
 		member ? roster_find(member_roster(member), member_name(member)) : NULL;
+	struct installed *etcd = join_of(cmd)->etcd;
 	CLEANUP(freep) char *text = NULL;
-	struct err why = {""};
+	struct etcd_versions versions;
 
 	if (!member || !cmd->env->rt->identity->bundle->own_etcd || (own && !own->voting))
 		return;
-	if (etcd_version_check(installed_version(join_of(cmd)->etcd),
-		    installed_trouble(join_of(cmd)->etcd), join_etcd_version(member), &why) == 0)
+	versions = join_etcd_versions(cmd);
+	installed_require(etcd, &versions);
+	if (!*installed_trouble(etcd))
 		return;
-	text = xasprintf(
-		"%s can't keep the database of the collective: %s", member_name(member), why.text);
+	text = xasprintf("%s can't keep the database of the collective: %s", member_name(member),
+		installed_trouble(etcd));
 	json_add_str(warnings, text);
 }
 

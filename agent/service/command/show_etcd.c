@@ -12,11 +12,11 @@
 #include "cluster/cluster.h"
 #include "cluster/reach.h"
 #include "cluster/snapshots.h"
+#include "cluster/versions.h"
 #include "copy/replica.h"
 #include "core/roster.h"
 #include "identity/identity.h"
 #include "io/loop.h"
-#include "member/etcd_version.h"
 #include "member/member.h"
 #include "model/keys.h"
 #include "record/etcd_records.h"
@@ -107,55 +107,35 @@ void show_etcd_each_host(const struct command_env *env, show_etcd_host_fn *fn, v
 
 struct unable {
 	const struct roster *roster;
-	char version[32];
-	bool wanted;		 /* there are too few servers that keep it */
-	show_etcd_unable_fn *fn; /* NULL: `version` becomes the newest */
+	struct etcd_versions versions;
+	bool wanted; /* there are too few servers that keep it */
+	show_etcd_unable_fn *fn;
 	void *arg;
 };
 
-static void unable_judge(
-	const struct unable *unable, const char *name, const struct etcd_host_record *host)
+static void unable_on_host(const char *name, const struct etcd_host_record *host, void *arg)
 {
+	const struct unable *unable = arg;
 	struct err why = {""};
 
-	if (etcd_version_is_older(host->installed, unable->version))
-		err_set(&why, 0,
-			"its etcd %s is too old for the others', which is %s; install that version "
-			"there",
-			host->installed, unable->version);
-	else if (unable->wanted && !text_eq(host->unable, CLUSTER_REACH_TESTING))
-		err_set(&why, 0, "%s", host->unable);
-	if (*why.text)
-		unable->fn(name, why.text, unable->arg);
-}
-
-static void unable_on_host(const struct store_kv *kv, void *arg)
-{
-	struct unable *unable = arg;
-	size_t folder = strlen(KEY_ETCD_HOSTS);
-	CLEANUP(freep) char *name = xstrndup(kv->key + folder, kv->key_len - folder);
-	const struct roster_member *member = roster_find(unable->roster, name);
-	struct etcd_host_record host;
-
-	if (!member || !member->voting ||
-		etcd_host_decode(&host, kv->value, kv->value_len, NULL) < 0)
+	/* an error of its etcd is reported by itself */
+	if (!roster_find(unable->roster, name)->voting || *host->running || *host->trouble)
 		return;
-	if (unable->fn && !*host.running && member->is_active)
-		unable_judge(unable, name, &host);
-	if (!unable->fn && *host.running &&
-		(!*unable->version || etcd_version_is_older(unable->version, host.running)))
-		snprintf(unable->version, sizeof(unable->version), "%s", host.running);
+	if (*host->installed && etcd_version_check(host->installed, &unable->versions, &why) < 0)
+		unable->fn(name, why.text, unable->arg);
+	else if (unable->wanted && *host->unable && !text_eq(host->unable, CLUSTER_REACH_TESTING))
+		unable->fn(name, host->unable, unable->arg);
 }
 
 void show_etcd_each_unable(const struct command_env *env, show_etcd_unable_fn *fn, void *arg)
 {
-	const struct replica *replica = member_replica(env->parts->member);
-	struct unable unable = {.roster = member_roster(env->parts->member), .arg = arg};
+	struct unable unable = {.roster = member_roster(env->parts->member), .fn = fn, .arg = arg};
+	const struct etcd_members_record *members;
 
 	if (!env->parts->cluster)
 		return;
-	unable.wanted = cluster_members(env->parts->cluster)->n < 3;
-	replica_each_below(replica, KEY_ETCD_HOSTS, unable_on_host, &unable);
-	unable.fn = fn;
-	replica_each_below(replica, KEY_ETCD_HOSTS, unable_on_host, &unable);
+	members = cluster_members(env->parts->cluster);
+	unable.wanted = members->n < 3;
+	unable.versions = cluster_versions(member_replica(env->parts->member), members);
+	show_etcd_each_host(env, unable_on_host, &unable);
 }

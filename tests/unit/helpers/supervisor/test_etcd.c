@@ -8,6 +8,7 @@
 
 #include "base/mem.h"
 #include "io/net.h"
+#include "supervisor/data_version.h"
 
 static void refuse(int fd, const char *peer UNUSED, void *arg UNUSED)
 {
@@ -76,10 +77,19 @@ static void restore_data(void)
 	rig_wait_until(rig_is_stopped);
 }
 
+static bool has_version(void)
+{
+	CLEANUP(freep) char *db = rig_at("etcd/data/member/snap/db");
+	char version[ETCD_VERSION_MAX];
+
+	return data_version_read(db, version) && strncmp(version, rig_status()->running, 4) == 0;
+}
+
 START_TEST(etcd_starts_when_its_port_is_free_and_notices_damage)
 {
 	struct net_listener *client = listen_at(0), *peer = listen_at(0);
 	CLEANUP(freep) char *script = NULL;
+	CLEANUP(freep) char *wal = NULL;
 	const char *etcd = getenv("ETCD");
 
 	if (!etcd || !*etcd)
@@ -96,6 +106,10 @@ START_TEST(etcd_starts_when_its_port_is_free_and_notices_damage)
 	rig_wait_until(rig_has_data);
 	ck_assert(rig_is_running());
 	ck_assert_int_eq(strncmp(rig_status()->running, "3.", 2), 0);
+	rig_wait_until(has_version);
+	wal = rig_at("etcd/data/member/wal");
+	ck_assert_int_eq(data_version_has_old_log(wal),
+		etcd_version_is_older(rig_status()->running, ETCD_VERSION_NEW_LOG));
 
 	supervisor_stop(rig.client);
 	rig_wait_until(rig_is_stopped);

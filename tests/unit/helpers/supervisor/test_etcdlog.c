@@ -109,6 +109,13 @@ static const struct {
 	{WARN("\"dropped\",\"count\":7,\"to\":\"\""), "dropped"},
 	{WARN("\"simple token is not cryptographically signed\""), NULL},
 	{WARN("\"rejected connection\",\"remote-addr\":\"10.0.0.2:1\",\"error\":\"EOF\""), NULL},
+	{WARN("\"rejected connection on client endpoint\",\"error\":\"EOF\""), NULL},
+	{WARN("\"rejected connection on peer endpoint\",\"error\":\"read: connection reset by "
+	      "peer\""),
+		NULL},
+	{WARN("\"rejected connection on peer endpoint\""), "rejected connection on peer endpoint"},
+	{"running etcd on unsupported architecture \"arm64\" since ETCD_UNSUPPORTED_ARCH is set\n",
+		NULL},
 	{WARN("\"rejected connection\",\"error\":\"tls: bad certificate\""),
 		"rejected connection: tls: bad certificate"},
 	{"WARNING: 2026/12/23 04:10:07 [core] grpc: addrConn.createTransport failed\n", NULL},

@@ -26,6 +26,7 @@ START_TEST(etcd_runs_until_it_is_stopped)
 	CLEANUP(freep) char *environment = NULL, *arguments = NULL, *expected = NULL;
 
 	setenv("ETCD_NAME", "other", 1);
+	setenv("https_proxy", "http://127.0.0.1:1", 1);
 	rig_put("etcd/etcd.json", "{\"name\":\"mgt1\",\"collective-setup\":\"s7\"}", 0600);
 	ck_assert_int_eq(rig_status()->state, SUPERVISOR_UNKNOWN);
 	supervisor_start(rig.client, true);
@@ -42,7 +43,9 @@ START_TEST(etcd_runs_until_it_is_stopped)
 	expected = xasprintf("--config-file=%s/etcd/etcd.json\n", rig.folder);
 	ck_assert_str_eq(arguments, expected);
 	environment = rig_get("environment");
-	ck_assert_ptr_null(strstr(environment, "ETCD_"));
+	ck_assert_ptr_null(strstr(environment, "ETCD_NAME"));
+	ck_assert_ptr_null(strstr(environment, "proxy"));
+	ck_assert_ptr_nonnull(strstr(environment, "ETCD_UNSUPPORTED_ARCH="));
 	ck_assert_ptr_nonnull(strstr(environment, "PATH="));
 
 	supervisor_stop(rig.client);
@@ -241,6 +244,42 @@ START_TEST(an_upgrade_shows_both_versions)
 }
 END_TEST
 
+static void install(const char *output)
+{
+	CLEANUP(freep) char *script = rig_get("etcd.sh");
+
+	rig_put("version", output, 0600);
+	rig_put("etcd.sh", script, 0700);
+}
+
+static bool is_unfit(void)
+{
+	return rig_is_running() && rig_status()->unfit;
+}
+
+START_TEST(a_program_that_does_not_fit_the_others_neither_starts_nor_ends_a_running_one)
+{
+	CLEANUP(freep) char *log = NULL;
+
+	rig_put("etcd/etcd.json", "{\"collective-versions\":[\"3.4.23\",\"3.5.16\"]}", 0600);
+	install("etcd Version: 3.6.4\n");
+	supervisor_start(rig.client, true);
+	rig_wait_until(rig_is_failed);
+	ck_assert_ptr_nonnull(strstr(rig_status()->why, "3.6.4 is too new"));
+	ck_assert(!rig_status()->damaged && rig_starts() == 0);
+	install("etcd Version: 3.5.16\n");
+	rig_wait_until(rig_has_data);
+	former = rig_status()->pid;
+	/* the order comes before the supervisor has noticed the program */
+	install("etcd Version: 3.6.4\n");
+	supervisor_restart(rig.client);
+	rig_wait_until(is_unfit);
+	ck_assert_int_eq(rig_status()->pid, former);
+	log = rig_get("etcd/log");
+	ck_assert_ptr_nonnull(strstr(log, "etcd is not restarted: its etcd 3.6.4"));
+}
+END_TEST
+
 /* A server that needs no etcd gets no process. */
 START_TEST(a_stop_starts_no_supervisor)
 {
@@ -268,6 +307,8 @@ static Suite *make_suite(void)
 	tcase_add_test(tcase, without_data_it_starts_only_if_that_is_intended);
 	tcase_add_test(tcase, what_is_missing_is_named_and_used_when_it_is_there);
 	tcase_add_test(tcase, an_upgrade_shows_both_versions);
+	tcase_add_test(tcase,
+		a_program_that_does_not_fit_the_others_neither_starts_nor_ends_a_running_one);
 	tcase_add_test(tcase, a_stop_starts_no_supervisor);
 	suite_add_tcase(suite, tcase);
 	return suite;

@@ -10,9 +10,11 @@
 #include "cluster/aside.h"
 #include "cluster/files.h"
 #include "cluster/host_address.h"
+#include "cluster/host_attempts.h"
 #include "cluster/host_record.h"
 #include "cluster/host_setup.h"
 #include "cluster/local.h"
+#include "cluster/versions.h"
 #include "conf/conf.h"
 #include "copy/replica.h"
 #include "identity/address.h"
@@ -64,10 +66,15 @@ int local_etcd_run(struct local_etcd *l UNUSED, const struct local_etcd_setup *s
 	return operate(names[start], done, arg);
 }
 
-int local_etcd_set_aside(
-	struct local_etcd *l UNUSED, local_etcd_done_fn *done, void *arg, struct err *err UNUSED)
+char *local_etcd_aside_name(void)
 {
-	return operate("set aside", done, arg);
+	return xstrdup("set aside");
+}
+
+int local_etcd_set_aside_as(struct local_etcd *l UNUSED, const char *name, local_etcd_done_fn *done,
+	void *arg, struct err *err UNUSED)
+{
+	return operate(name, done, arg);
 }
 
 void local_etcd_wait(struct local_etcd *l UNUSED, void (*ready)(void *arg), void *arg)
@@ -122,6 +129,12 @@ bool member_has_left(const struct member *m UNUSED)
 struct replica *member_replica(struct member *m UNUSED)
 {
 	return NULL;
+}
+
+struct etcd_versions cluster_versions(
+	const struct replica *replica UNUSED, const struct etcd_members_record *list UNUSED)
+{
+	return (struct etcd_versions){.oldest = "3.4.23", .newest = "3.5.16"};
 }
 
 usec_t replica_age(const struct replica *replica UNUSED)
@@ -420,6 +433,29 @@ START_TEST(data_of_a_former_collective_are_set_aside)
 }
 END_TEST
 
+START_TEST(the_data_of_a_new_member_are_an_attempt_until_it_has_run_for_a_while)
+{
+	list(OWN, "", "https://10.0.0.1:13003", true, false);
+	ck_assert_str_eq(look(), "join");
+	ck_assert(used.trial);
+	ck_assert_str_eq(used.versions.oldest, "3.4.23");
+	members.n--;
+	list(OWN, "mgt1", "https://10.0.0.1:13003", true, true);
+	files.trial = true;
+	process.since = loop_now(loop);
+	run_etcd();
+	ck_assert(used.trial);
+	if (_i) {
+		pass(ATTEMPTS_PROVEN);
+		ck_assert_str_eq(look(), "files");
+		ck_assert(!used.trial);
+		files.trial = false;
+	}
+	members.n--;
+	ck_assert_str_eq(look(), _i ? "set aside" : "set aside" ASIDE_ATTEMPT);
+}
+END_TEST
+
 static Suite *suite(void)
 {
 	Suite *s = suite_create("cluster/host");
@@ -436,6 +472,8 @@ static Suite *suite(void)
 	tcase_add_test(t, etcd_is_not_started_at_an_address_that_is_missing);
 	tcase_add_test(t, an_etcd_that_waits_for_others_is_no_trouble);
 	tcase_add_test(t, data_of_a_former_collective_are_set_aside);
+	tcase_add_loop_test(
+		t, the_data_of_a_new_member_are_an_attempt_until_it_has_run_for_a_while, 0, 2);
 	suite_add_tcase(s, t);
 	return s;
 }

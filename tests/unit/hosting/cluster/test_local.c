@@ -431,6 +431,26 @@ START_TEST(thousands_of_deleted_members_are_refused)
 }
 END_TEST
 
+START_TEST(failed_attempts_push_out_no_data)
+{
+	static const struct {
+		const char *name;
+		bool kept;
+	} folders[] = {{"data-20260101-000000", true}, {"data-20260102-000000", true},
+		{"data-20260102-000001-attempt", false}, {"data-20260103-000000", true},
+		{"data-20260103-000000-attempt", true}, {"data-20260103-000001-attempt", false},
+		{"data-20260103-000002-attempt", false}, {"data-20260103-000003-attempt", true},
+		{"data-20260104-000000-mine", true}};
+
+	for (size_t i = 0; i < ARRAY_SIZE(folders); i++)
+		make_data(folders[i].name);
+	aside_sweep(worker, conf->paths.etcd_dir);
+	worker_complete_jobs(worker, 60 * USEC_PER_SEC);
+	for (size_t i = 0; i < ARRAY_SIZE(folders); i++)
+		ck_assert_int_eq(exists(conf->paths.etcd_dir, folders[i].name), folders[i].kept);
+}
+END_TEST
+
 START_TEST(only_the_latest_data_are_kept)
 {
 	static const char *const names[] = {"data-20260101-000000", "data-20260102-000000",
@@ -480,6 +500,7 @@ static Suite *suite(void)
 	tcase_add_test(t, a_damaged_marker_is_ignored);
 	tcase_add_test(t, thousands_of_deleted_members_are_refused);
 	tcase_add_test(t, only_the_latest_data_are_kept);
+	tcase_add_test(t, failed_attempts_push_out_no_data);
 	tcase_add_test(t, a_certificate_of_a_wrong_clock_is_replaced);
 	suite_add_tcase(s, t);
 	return s;

@@ -11,7 +11,6 @@
 #include "base/mem.h"
 #include "io/loop.h"
 #include "io/net.h"
-#include "member/etcd_version.h"
 #include "member/firewall.h"
 #include "tests/lib/fixture.h"
 #include "tests/lib/suite.h"
@@ -143,25 +142,6 @@ START_TEST(each_firewall_has_its_command)
 }
 END_TEST
 
-START_TEST(an_older_etcd_cannot_join_a_newer_one)
-{
-	struct err err = {""};
-
-	ck_assert(etcd_version_is_older("3.4.23", "3.5.0"));
-	ck_assert(etcd_version_is_older("3.9.1", "3.10.0"));
-	ck_assert(!etcd_version_is_older("3.5.16", "3.5.17"));
-	ck_assert(!etcd_version_is_older("3.5.16", "3.4.23"));
-	ck_assert(!etcd_version_is_older("", "3.4.23"));
-	ck_assert_int_eq(etcd_version_check("3.4.23", "", "", &err), 0);
-	ck_assert_int_eq(etcd_version_check("3.4.23", "", "3.4.1", &err), 0);
-	ck_assert_int_eq(etcd_version_check("3.4.23", "", "3.5.16", &err), -EPROTONOSUPPORT);
-	ck_assert_ptr_nonnull(strstr(err.text, "3.4.23"));
-	ck_assert_ptr_nonnull(strstr(err.text, "3.5.16"));
-	ck_assert_int_eq(etcd_version_check("", "etcd is not installed: …", "", &err), -ENOENT);
-	ck_assert_str_eq(err.text, "etcd is not installed: …");
-}
-END_TEST
-
 static Suite *suite(void)
 {
 	Suite *s = suite_create("joining servers");
@@ -173,7 +153,6 @@ static Suite *suite(void)
 	tcase_add_test(t, no_address_is_reached_and_a_wrong_one_is_not);
 	tcase_add_test(t, an_address_with_colons_gets_brackets);
 	tcase_add_test(t, each_firewall_has_its_command);
-	tcase_add_test(t, an_older_etcd_cannot_join_a_newer_one);
 	suite_add_tcase(s, t);
 	return s;
 }

@@ -1,0 +1,168 @@
+"""Servers with different versions of etcd, and what etcd inherits. The later versions are relabelled copies of etcd 3.4."""
+
+import os
+import signal
+import socket
+
+import pytest
+
+from harness.etcd import etcd_binary, etcd_version
+from harness.relabelled import relabelled, wrapped
+from harness.wait import wait_until
+
+
+@pytest.fixture(autouse=True)
+def default_is_3_4():
+    if not etcd_version(etcd_binary()).startswith("3.4."):
+        pytest.skip("the default etcd is not 3.4")
+
+
+def install(site, server, minor):
+    folder, version = relabelled(site, minor)
+    server.use_programs(folder)
+    return version
+
+
+def shows(server, *parts, deadline=40):
+    def there():
+        answer = server.collective("show")
+        assert all(part in answer.err for part in parts), answer
+        return answer.err
+    return wait_until(there, deadline, f"show on {server.title} to say {parts}")
+
+
+def runs(server, version, deadline=60):
+    wait_until(lambda: server.etcd.status()["version"] == version, deadline, f"etcd {version} on {server.title}")
+
+
+def archived(server):
+    return sorted(name for name in os.listdir(server.etcd_path()) if name.startswith("data-"))
+
+
+@pytest.mark.takes(15)
+def test_an_etcd_that_is_two_versions_ahead_does_not_join(own_site):
+    site = own_site()
+    mgt1, token = site.found()
+    mgt2 = site.agent("mgt2", start=False)
+    version = install(site, mgt2, "3.6")
+    answer = mgt2.start().join(mgt1, token)
+    reason = f"mgt2 can't keep the database of the collective: its etcd {version} is too new"
+    assert answer.rc == 0 and reason in answer.err and "install etcd 3.4 or 3.5" in answer.err, answer
+    shows(mgt1, reason, "install etcd 3.4 or 3.5")
+    assert "adds etcd on mgt2" not in mgt1.text and not mgt2.etcd.config
+
+    version = install(site, mgt2, "3.5")
+    site.wait_voters(1, 1)
+    runs(mgt2, version)
+
+
+@pytest.mark.takes(20)
+def test_a_replaced_program_does_not_start_on_data_that_are_two_versions_behind(own_site):
+    site = own_site()
+    mgt1, _ = site.found()
+    mgt1.run("nodedefine n1")
+    former = mgt1.etcd.process
+    version = install(site, mgt1, "3.6")
+    reason = f"etcd {version} is too new for the data, which are of etcd 3.4: install etcd 3.5"
+    shows(mgt1, reason)
+    assert former.running
+
+    # the supervisor alone, then a boot
+    mgt1.term()
+    former.signal(signal.SIGKILL)
+    wait_until(lambda: reason in mgt1.etcd.log[0].text, 20, "the supervisor to refuse the program")
+    mgt1.power_off()
+    mgt1.power_on()
+    shows(mgt1, reason)
+    assert f"etcd {version} runs" not in mgt1.etcd.log[0].text
+
+    runs(mgt1, install(site, mgt1, "3.5"))
+    wait_until(mgt1.has_quorum, 30, "quorum")
+    assert mgt1.run("nodelist") == "n1\n" and not archived(mgt1)
+
+
+@pytest.mark.takes(40)
+def test_one_of_three_voters_is_not_restarted_two_versions_ahead(own_site):
+    site = own_site()
+    mgt1, mgt2, mgt3 = site.grown(3)
+    version = install(site, mgt3, "3.6")
+    shows(mgt1, f"mgt3: etcd {version} is too new for the data")
+    mgt3.etcd.process.signal(signal.SIGKILL)
+    wait_until(lambda: "too new for the data" in mgt3.etcd.log[0].text, 20, "the supervisor to refuse the program")
+    shows(mgt2, f"mgt3: etcd {version} is too new for the data")
+    assert f"etcd {version} runs" not in mgt3.etcd.log[0].text
+    mgt1.run("nodedefine n1")
+    runs(mgt3, install(site, mgt3, "3.5"))
+    site.wait_voters(3)
+
+
+@pytest.mark.takes(70)
+def test_upgrades_in_quick_succession_wait_for_the_log_and_do_not_go_back(own_site):
+    site = own_site()
+    mgt1, _ = site.found()
+    mgt1.run("nodedefine n1")
+    for minor in ("3.5", "3.6"):
+        runs(mgt1, install(site, mgt1, minor))
+    version = install(site, mgt1, "3.7")
+    assert not os.listdir(mgt1.etcd_path("data", "member", "snap"))[1:], "etcd has made no snapshot yet"
+    runs(mgt1, version, 300)
+    assert "they are being replaced by a snapshot" in mgt1.text
+    assert [name for name in os.listdir(mgt1.etcd_path("data", "member", "snap")) if name.endswith(".snap")]
+    assert mgt1.run("nodelist") == "n1\n"
+    shows(mgt1, f"etcd {install(site, mgt1, '3.5')} is too old for the data")
+
+
+@pytest.mark.takes(25)
+def test_a_rescue_does_not_restore_for_a_program_that_is_two_versions_ahead(own_site):
+    site = own_site()
+    mgt1, mgt2 = site.grown(2)
+    mgt1.run("nodedefine n1")
+    version = install(site, mgt2, "3.6")
+    shows(mgt2, "too new for the data")
+    mgt1.power_off()
+    mgt2.loses_quorum()
+    answer = mgt2.collective("rescue", "-y", "--lost", "mgt1")
+    assert answer.rc == 1 and f"etcd {version} is too new for the data" in answer.err, answer
+    mgt2.install("default")
+    wait_until(lambda: mgt2.etcd.running, 30, "the former etcd")
+    answer = mgt2.collective("rescue", "-y", "--lost", "mgt1")
+    assert answer.rc == 0, answer
+    wait_until(lambda: mgt2.has_quorum() and mgt2.run("nodelist") == "n1\n", 30, "the rescued data")
+
+
+@pytest.mark.takes(15)
+def test_failed_attempts_are_paused_and_reported_and_push_out_no_data(own_site):
+    site = own_site()
+    mgt1, token = site.found()
+    mgt2 = site.agent("mgt2", start=False)
+    real = [f"data-2020010{day}-000000" for day in (1, 2, 3)]
+    for name in real:
+        os.makedirs(mgt2.etcd_path(name, "member", "wal"))
+    mgt2.use_programs(wrapped(site, "panics", f"""[ "$1" = --version ] || {{
+        mkdir -p {mgt2.etcd_path("data", "member", "wal")}; echo 'panic: unknown entry'; exit 2; }}"""))
+    assert mgt2.start().join(mgt1, token).rc == 0
+    shows(mgt1, "mgt2: its etcd has failed to join 2 times, and pauses for 15 s", "unknown entry")
+    wait_until(lambda: len(archived(mgt2)) == 5, 20, "the data of both attempts")
+    assert archived(mgt2)[:3] == real and mgt1.text.count("adds etcd on mgt2") == 2
+    mgt2.install("default")
+    mgt2.restart()
+    site.wait_voters(1, 1)
+
+
+@pytest.mark.takes(20)
+@pytest.mark.parametrize("installed", ["default", pytest.param("3.5", marks=pytest.mark.slow)])
+def test_etcd_inherits_no_proxy_and_a_join_logs_no_warning(own_site, installed):
+    with socket.create_server(("127.0.0.1", 0)) as proxy:
+        url = f"http://127.0.0.1:{proxy.getsockname()[1]}"
+        names = ("https_proxy", "HTTPS_PROXY", "http_proxy", "all_proxy", "ALL_PROXY")
+        site = own_site(installed=[installed], env={**dict.fromkeys(names, url), "no_proxy": "", "GOMAXPROCS": "1"})
+        mgt1, mgt2 = site.grown(2)
+        mgt2.run("nodedefine n1")
+        proxy.setblocking(False)
+        with pytest.raises(BlockingIOError):
+            proxy.accept()
+    for server in (mgt1, mgt2):
+        # Go takes no proxy for loopback addresses, so a working etcd proves nothing here
+        with open(f"/proc/{server.etcd.process.pid}/environ", encoding="utf-8") as f:
+            assert {one.split("=")[0] for one in f.read().split("\0") if one} == {"PATH", "ETCD_UNSUPPORTED_ARCH"}
+        assert "rejected connection" not in server.etcd.log[0].text

@@ -1,0 +1,89 @@
+#include "config.h"
+#include "supervisor/installed.h"
+
+#include <string.h>
+
+#include "base/file.h"
+#include "base/mem.h"
+#include "io/loop.h"
+#include "tests/lib/fixture.h"
+#include "tests/lib/suite.h"
+
+#define PRINTS(version) "echo 'etcd Version: " version "'"
+/* etcd 3.4 on arm64 */
+#define UNSUPPORTED                                                                                \
+	"[ \"$ETCD_UNSUPPORTED_ARCH\" ] || exit 1\n"                                               \
+	"echo 'running etcd on unsupported architecture \"arm64\"'\n" PRINTS("3.4.23")
+
+static const struct {
+	const char *scripts[2]; /* in the first and in the second folder; NULL: none */
+	const char *data;
+	int chosen; /* -1: none */
+	const char *version, *error;
+} cases[] = {
+	{{PRINTS("3.4.23"), PRINTS("3.5.16")}, "", 0, "3.4.23", ""},
+	{{PRINTS("3.3.25"), PRINTS("3.5.16")}, "", 1, "3.5.16", ""},
+	{{"exit 1", PRINTS("3.6.0-rc.1")}, "", 1, "3.6.0", ""},
+	{{"echo hello", PRINTS("3.5.16")}, "", 1, "3.5.16", ""},
+	{{PRINTS("3.7.1"), PRINTS("3.5.16")}, "3.4.0", 1, "3.5.16", ""},
+	{{UNSUPPORTED, NULL}, "", 0, "3.4.23", ""},
+	{{PRINTS("3.3.25"), NULL}, "", -1, "3.3.25", "3.3.25 is too old"},
+	{{NULL, PRINTS("3.6.4")}, "3.4.0", -1, "3.6.4", "too new for the data"},
+	{{"echo hello", NULL}, "", -1, "", "does not print the version"},
+	{{NULL, NULL}, "", -1, "", "etcd is not installed"},
+};
+
+static void on_changed(void *arg)
+{
+	loop_stop(arg);
+}
+
+START_TEST(a_program_that_fits_is_found_in_any_folder)
+{
+	char *folders[] = {test_folder_new(), test_folder_new(), NULL};
+	char *paths[] = {file_join(folders[0], "etcd"), file_join(folders[1], "etcd")};
+	struct installed_config config = {
+		.folders = (const char *const *)folders, .changed = on_changed};
+	struct etcd_versions versions = {.old_log = false};
+	struct installed *installed;
+
+	for (size_t i = 0; i < 2; i++) {
+		const char *body = cases[_i].scripts[i];
+		CLEANUP(freep) char *script = xasprintf("#!/bin/sh\n%s\n", body ? body : "");
+
+		if (body)
+			ck_assert_int_eq(
+				file_replace_unsynced(paths[i], script, strlen(script), 0700, NULL),
+				0);
+	}
+	ck_assert_int_eq(loop_new(&config.loop, NULL), 0);
+	config.arg = config.loop;
+	installed = installed_new(&config);
+	if (!installed_look(installed))
+		ck_assert_int_eq(loop_run(config.loop, NULL), 0);
+	memcpy(versions.data, cases[_i].data, strlen(cases[_i].data));
+	installed_require(installed, &versions);
+	ck_assert_str_eq(
+		installed_program(installed), cases[_i].chosen < 0 ? "" : paths[cases[_i].chosen]);
+	ck_assert_str_eq(installed_version(installed), cases[_i].version);
+	ck_assert_ptr_nonnull(strstr(installed_trouble(installed), cases[_i].error));
+	installed_free(installed);
+	loop_free(config.loop);
+	for (size_t i = 0; i < 2; i++) {
+		free(paths[i]);
+		test_folder_remove(folders[i]);
+	}
+}
+END_TEST
+
+static Suite *suite(void)
+{
+	Suite *s = suite_create("supervisor: the installed programs");
+	TCase *t = tcase_create("installed");
+
+	tcase_add_loop_test(t, a_program_that_fits_is_found_in_any_folder, 0, ARRAY_SIZE(cases));
+	suite_add_tcase(s, t);
+	return s;
+}
+
+SUITE_MAIN(suite)
