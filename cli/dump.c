@@ -23,6 +23,7 @@ struct dump_state {
 	struct dump_files *files;
 	json *begin; /* the first frame; it may have keys in clear */
 	json *end;
+	json *parts; /* the attributes of the next entry; NULL: it has them itself */
 };
 
 static void dump_state_done(struct dump_state *d)
@@ -30,23 +31,33 @@ static void dump_state_done(struct dump_state *d)
 	dump_files_free(d->files);
 	json_wipe(d->begin);
 	json_free(d->end);
+	json_free(d->parts);
 }
 
 static int dump_on_frame(const json *frame, void *arg)
 {
 	struct dump_state *d = arg;
+	const json *entry = d->parts ? d->parts : json_at(frame, "entry");
+	const json *part = json_first(json_at(frame, "part"));
 	const char *name;
 
+	if (part && json_name(part)) {
+		if (!d->parts)
+			d->parts = json_new_object();
+		json_set(d->parts, json_name(part), json_clone(part));
+		return 0;
+	}
 	if (json_str(frame, "node", &name, NULL) == 0)
-		dump_files_node(d->files, name, json_at(frame, "entry"));
+		dump_files_node(d->files, name, entry);
 	else if (json_str(frame, "group", &name, NULL) == 0)
-		dump_files_group(d->files, name, json_at(frame, "entry"));
+		dump_files_group(d->files, name, entry);
 	else if (json_str(frame, "user", &name, NULL) == 0)
 		dump_files_account(d->files, true, name, json_at(frame, "entry"));
 	else if (json_str(frame, "usergroup", &name, NULL) == 0)
 		dump_files_account(d->files, false, name, json_at(frame, "entry"));
 	else if (json_at(frame, "begin") && !d->begin)
 		d->begin = json_clone(json_at(frame, "begin"));
+	json_free(TAKE(d->parts));
 	return 0;
 }
 
@@ -163,6 +174,7 @@ int dump_to(struct call *call, const char *folder, json *request)
 	struct dump_state d = {.files = dump_files_new()};
 	struct err err = {""};
 
+	json_set_bool(request, "parts", true);
 	if (rows_ask(call, request, PAUSE_MAX, dump_on_frame, &d, &d.end) != CLI_OK)
 		return CLI_FAILED;
 	if (!d.begin || !json_is_object(json_at(d.begin, "members")))

@@ -93,7 +93,8 @@ struct entries {
 struct dump_files {
 	struct entries nodes, groups;
 	json *users, *usergroups;
-	json *globals; /* NULL: none */
+	json *globals;	 /* NULL: none */
+	bool incomplete; /* a node could not be printed */
 };
 
 static void entry_done(struct entry *e)
@@ -159,7 +160,7 @@ void dump_files_node(struct dump_files *f, const char *name, const json *entry)
 {
 	struct entry *e = dump_files_add(&f->nodes, name);
 	const json *list = json_get(entry, "groups"), *it;
-	struct buf text = BUF_INIT(SMALL_MAX * 2);
+	struct buf text = BUF_INIT(DUMP_MAIN_MAX);
 
 	if (!json_is_object(entry))
 		return;
@@ -171,6 +172,8 @@ void dump_files_node(struct dump_files *f, const char *name, const json *entry)
 	}
 	if (dump_files_print(&text, entry, 2) == 0)
 		e->text = buf_take(&text);
+	else
+		f->incomplete = true;
 	buf_done(&text);
 }
 
@@ -361,7 +364,7 @@ int dump_files_write(struct dump_files *f, const char *folder, const json *membe
 	dump_files_merge(&f->nodes);
 	dump_files_merge(&f->groups);
 	dump_files_add_members(f);
-	rc = print_main(&main_text, f);
+	rc = f->incomplete ? -EMSGSIZE : print_main(&main_text, f);
 	if (rc < 0)
 		return err_errno(err, rc, "cannot write %s/" DUMP_MAIN, folder);
 	rc = file_make_folder(folder, 0700, err);

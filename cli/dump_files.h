@@ -12,6 +12,7 @@
 
 #include <stdbool.h>
 #include <stddef.h>
+#include <stdint.h>
 
 #include "base/err.h"
 #include "base/macros.h"
@@ -22,8 +23,8 @@
 #define DUMP_COLLECTIVE "collective.json"
 #define DUMP_GLOBALS	"globals.json"
 #define DUMP_UUID	"confluent_uuid" /* in it */
-/* The largest main.json that is written or read. */
-#define DUMP_MAIN_MAX ((size_t)2 << 30)
+/* The largest main.json that is written or read: twice what etcd can hold. */
+#define DUMP_MAIN_MAX ((size_t)MIN(SIZE_MAX / 4, UINT64_C(16) << 30))
 
 struct dump_files;
 

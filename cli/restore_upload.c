@@ -22,6 +22,7 @@
 /* The size of a request. The agent needs a few milliseconds for so much JSON. */
 #define PIECE	     ((size_t)48 << 10)
 #define ENTRY_MAX    (FRAME_REQUEST_MAX - 4096)
+#define OBJECT_BYTES 48 /* of the JSON around a name and its entry */
 #define COMMIT_LIMIT (3600 * USEC_PER_SEC)
 #define MANAGER	     "collective.manager"
 #define EVERYTHING   "everything"
@@ -195,29 +196,66 @@ static json *upload_make_entry(const struct restore_upload *u, const json *objec
 	return entry;
 }
 
-static int upload_add_object(struct restore_upload *u, const char *kind, const json *object)
+/* Takes the entry. len: of its text. */
+static int upload_add_entry(struct restore_upload *u, const char *kind, const char *name,
+	json *entry, size_t len, bool continued)
 {
-	json *entry = upload_make_entry(u, object, text_eq(kind, "node")), *one;
-	struct buf text = BUF_INIT(ENTRY_MAX);
 	int status = CLI_OK;
+	json *one;
 
-	if (json_print(entry, &text) < 0) {
-		struct err err;
-
-		err_set(&err, 0, "%s %s is larger than the %zu KiB that can be restored at once",
-			kind, json_name(object), ENTRY_MAX >> 10);
-		json_wipe(entry);
-		return command_failed(u->call, err.text);
-	}
-	if (u->bytes + text.len > PIECE)
+	len += strlen(name) + OBJECT_BYTES;
+	if (u->bytes + len > PIECE)
 		status = upload_flush_piece(u, kind);
 	if (!u->objects)
 		u->objects = json_new_array();
 	one = json_add(u->objects, json_new_object());
-	json_set_str(one, "name", json_name(object));
+	json_set_str(one, "name", name);
 	json_set(one, "entry", entry);
-	u->bytes += text.len;
-	buf_wipe(&text);
+	if (continued)
+		json_set_bool(one, "continued", true);
+	u->bytes += len;
+	return status;
+}
+
+/* The length of the value's text; SIZE_MAX: it does not fit into a request. */
+static size_t upload_measure(const json *value)
+{
+	CLEANUP(buf_wipe) struct buf text = BUF_INIT(ENTRY_MAX);
+
+	return json_print(value, &text) < 0 ? SIZE_MAX : text.len;
+}
+
+static int upload_too_large(struct restore_upload *u, const char *kind, const char *name)
+{
+	struct err err;
+
+	err_set(&err, 0, "%s %s has a value of more than %zu KiB, which no attribute can hold",
+		kind, name, ENTRY_MAX >> 10);
+	return command_failed(u->call, err.text);
+}
+
+/* A node or group that does not fit into a request is sent attribute by attribute. */
+static int upload_add_object(struct restore_upload *u, const char *kind, const json *object)
+{
+	bool node = text_eq(kind, "node");
+	CLEANUP(json_wipep) json *entry = upload_make_entry(u, object, node);
+	size_t len = upload_measure(entry);
+	const char *name = json_name(object);
+	int status = CLI_OK;
+
+	if (len != SIZE_MAX)
+		return upload_add_entry(u, kind, name, TAKE(entry), len, false);
+	if (!json_is_object(entry) || !(node || text_eq(kind, "group")))
+		return upload_too_large(u, kind, name);
+	for (const json *it = json_first(entry); it && status == CLI_OK; it = json_next(it)) {
+		CLEANUP(json_wipep) json *part = json_new_object();
+
+		json_set(part, json_name(it), json_clone(it));
+		len = upload_measure(part);
+		status = len == SIZE_MAX ? upload_too_large(u, kind, name)
+					 : upload_add_entry(u, kind, name, TAKE(part), len,
+						   it != json_first(entry));
+	}
 	return status;
 }
 

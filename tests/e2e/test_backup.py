@@ -235,7 +235,7 @@ def test_into_a_collective_that_has_nodes(source, target, folder):
     target.run("nodegroupdefine mine")
     target.run("nodedefine n1,n7 groups=mine location.row=old")
     got = collective(target, "restore", folder, rc=1)
-    assert got.err.startswith("the collective has 2 nodes and 1 group already: restore with --merge")
+    assert got.err.startswith("the collective has 2 nodes and 1 group already: --merge overwrites")
     collective(target, "restore", folder, "--merge")
     assert target.run("nodelist") == "n1\nn2\nn3\nn7\n"
     assert target.run("nodeattrib n1 location.row") == "n1: location.row:\n"

@@ -59,7 +59,7 @@ static void read_part(struct restore_reader *reader, const json *part, bool node
 		qsort(sorted, n, sizeof(*sorted), by_name);
 	}
 	for (i = 0; i < n; i++)
-		restore_entry_read(reader, node, json_name(sorted[i]), sorted[i]);
+		restore_entry_read(reader, node, json_name(sorted[i]), sorted[i], false);
 	free(sorted);
 }
 
@@ -83,6 +83,9 @@ static void carry_out(struct plan *plan, const struct db *db)
 		require(unit->n_ops > 0 && unit->n_ops <= PLAN_UNIT_OPS_MAX);
 		require(unit->n_compares <= PLAN_UNIT_COMPARES_MAX);
 		require(unit->bytes <= PLAN_UNIT_BYTES_MAX);
+		/* the further units of a large object need a database that has the first one */
+		if (unit->n_ops == PLAN_UNIT_OPS_MAX || unit->n_compares > PLAN_LIST_MAX)
+			plan_stop(plan, "it is large");
 		plan_applied(plan, unit, revision);
 	}
 	require(step == PLAN_DONE);

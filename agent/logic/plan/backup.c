@@ -173,8 +173,8 @@ static bool backup_grow(struct backup *backup, size_t bytes)
 		return true;
 	if (first)
 		backup_problem(backup,
-			"here the backup is larger than the %zu MiB that can be restored at once",
-			BACKUP_BYTES_MAX >> 20);
+			"here the backup is larger than the %d GiB that etcd can hold",
+			(int)(BACKUP_BYTES_MAX >> 30));
 	return false;
 }
 
@@ -202,12 +202,9 @@ static bool backup_begin(
 			last);
 		return false;
 	}
-	if (objects->n == PLAN_OBJECTS_MAX || !backup_grow(backup, sizeof(struct backup_object))) {
-		if (objects->n == PLAN_OBJECTS_MAX)
-			backup_problem(backup, "at most %zu %ss can be restored at once",
-				PLAN_OBJECTS_MAX, kind);
+	if (!backup_grow(backup, strlen(name)))
 		return false;
-	}
+	backup->list_len = 0;
 	if (objects->n == objects->cap) {
 		objects->cap = objects->cap ? 2 * objects->cap : 64;
 		objects->at = xrealloc(objects->at, objects->cap, sizeof(*objects->at));
@@ -234,10 +231,14 @@ void backup_join(struct backup *backup, const char *group)
 
 	if (!object)
 		return;
+	/* it is not stored if it is the last one */
+	if (!text_eq(group, DB_EVERYTHING))
+		backup->list_len += strlen(group) + (backup->list_len > 0);
 	if (name_object_check(group, "group", &err) < 0)
 		backup_problem(backup, "%s", err.text);
-	else if (object->groups.n == PLAN_LIST_MAX)
-		backup_problem(backup, "it is in more than %d groups", PLAN_LIST_MAX);
+	else if (backup->list_len > ATTRIBUTE_VALUE_MAX)
+		backup_problem(backup, "with %s, the list of its groups is longer than %zu bytes",
+			group, ATTRIBUTE_VALUE_MAX);
 	else if (backup_grow(backup, strlen(group)))
 		plan_names_add(&object->groups, group);
 }

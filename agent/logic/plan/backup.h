@@ -5,9 +5,9 @@
  * (plan_new_restore()). An error is noted as a problem that names the object, and does not end the
  * filling, so that all problems can be reported at once. A backup with problems can't be restored.
  *
- * The checks cover the names, the attributes and their values, duplicate node numbers (id.index),
- * and the size of each object, which must fit into one transaction. The groups of a node must be in
- * the backup or, with BACKUP_MERGE, in the database.
+ * The checks cover the names, the attributes and their values, and duplicate node numbers (id.index).
+ * The groups of a node must be in the backup or, with BACKUP_MERGE, in the database. There is no limit
+ * that commands do not have: whatever they have written can be restored.
  *
  * With BACKUP_ADD an object that the database has already stays as it is. It is the same if it has all
  * values and groups of the backup; it may have more. Its manager and its number do not count, because
@@ -23,6 +23,7 @@
 
 #include <stdbool.h>
 #include <stddef.h>
+#include <stdint.h>
 
 #include "base/err.h"
 #include "base/macros.h"
@@ -30,8 +31,7 @@
 struct backup;
 struct db;
 
-#define BACKUP_KEYS_MAX	    100			/* of one node or group, deleted ones included */
-#define BACKUP_BYTES_MAX    ((size_t)512 << 20) /* of all names and values */
+#define BACKUP_BYTES_MAX    (UINT64_C(8) << 30) /* of all names and values; etcd holds no more */
 #define BACKUP_PROBLEMS_MAX 100			/* that are kept; more are only counted */
 
 enum backup_mode {

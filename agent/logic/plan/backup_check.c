@@ -15,7 +15,6 @@
 #include "base/num.h"
 #include "base/text.h"
 #include "model/db.h"
-#include "model/keys.h"
 #include "plan/backup_private.h"
 
 #define LOOKS_MAX 256
@@ -46,60 +45,12 @@ int backup_check_mode(enum backup_mode mode, const struct db *db, struct err *er
 	if (nodes == 0 && others == 0 && !attributes)
 		return 0;
 	return err_set(err, -EEXIST,
-		"the collective has %zu node%s and %zu group%s%s already: restore with --merge "
-		"(what has a name of the backup becomes what that says, all else stays) or with "
-		"--replace (what has no name of the backup is deleted)",
+		"the collective has %zu node%s and %zu group%s%s already: --merge overwrites "
+		"what is in the backup; --replace also deletes the rest",
 		nodes, nodes == 1 ? "" : "s", others, others == 1 ? "" : "s",
 		attributes && nodes + others == 0 ? ", and attributes of the group " DB_EVERYTHING
 						    ","
 						  : "");
-}
-
-/* ---- size ---- */
-
-struct stale {
-	const struct backup_object *object;
-	size_t prefix_len;
-	size_t n;
-};
-
-static void backup_count_stale(
-	const char *key, size_t len, int64_t revision, bool usable, void *arg)
-{
-	struct stale *stale = arg;
-	const char *name = key + stale->prefix_len;
-
-	(void)len;
-	(void)revision;
-	(void)usable;
-	if (!text_eq(name, "groups") && !text_eq(name, "noderange") && !text_eq(name, INDEX) &&
-		!backup_find_value(stale->object, name))
-		stale->n++;
-}
-
-/* Checks that the object fits into one transaction, which must also delete its existing keys that
- * are not in the backup. */
-static void backup_check_size(
-	struct backup *backup, const struct db *db, const struct backup_object *object, bool node)
-{
-	CLEANUP(freep)
-	char *prefix = xasprintf("%s%s/", node ? KEY_NODES : KEY_GROUPS, object->name);
-	struct stale stale = {.object = object, .prefix_len = strlen(prefix)};
-	size_t bytes = 0;
-
-	for (size_t i = 0; i < object->n; i++)
-		bytes += object->values[i].len + (object->values[i].protection == PLAN_CLEAR_TEXT
-								 ? 0
-								 : object->values[i].len / 2 + 256);
-	db_each_key(db, prefix, backup_count_stale, &stale);
-	if (object->n + stale.n > BACKUP_KEYS_MAX)
-		backup_blame(backup, node, object->name,
-			"%zu attributes, %zu of them to be deleted here, are more than the %d that "
-			"can be restored at once",
-			object->n + stale.n, stale.n, BACKUP_KEYS_MAX);
-	else if (bytes > PLAN_UNIT_BYTES_MAX - ((size_t)100 << 10))
-		backup_blame(backup, node, object->name,
-			"%zu bytes are more than can be restored at once", bytes);
 }
 
 /* ---- groups ---- */
@@ -136,7 +87,6 @@ static void backup_check_group(struct backup *backup, const struct db *db, size_
 
 	if (backup_look_up(backup, db, object, false))
 		return;
-	backup_check_size(backup, db, object, false);
 	if (!db_group_find(db, object->name, &group))
 		return;
 	if (plan_group_check(db, group, &err) < 0)
@@ -176,7 +126,6 @@ static void backup_check_node(struct backup *backup, const struct db *db, size_t
 
 	if (backup_look_up(backup, db, object, true))
 		return;
-	backup_check_size(backup, db, object, true);
 	for (size_t j = 0; j < object->groups.n; j++) {
 		struct err err = {""};
 

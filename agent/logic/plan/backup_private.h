@@ -31,6 +31,9 @@ struct backup_object {
 	bool renumber;		  /* another node has its number in the database */
 	bool dynamic;		  /* a group with a noderange */
 	bool existing;		  /* BACKUP_ADD: the database has it, and it stays as it is */
+	/* If it needs several units: */
+	bool begun;	   /* one was applied */
+	size_t done, next; /* values that are written, and that will be after the present unit */
 };
 
 struct backup_objects {
@@ -57,8 +60,9 @@ struct backup {
 	struct backup_objects groups, nodes;
 	struct backup_object *present; /* is being filled; NULL: none, or it has a problem */
 	bool of_node;
-	char *about; /* "node n1", for problems */
-	size_t bytes;
+	size_t list_len; /* of the present node's groups, with commas */
+	char *about;	 /* "node n1", for problems */
+	uint64_t bytes;
 	char *problems[BACKUP_PROBLEMS_MAX];
 	size_t n_problems;
 	struct plan_names notes;

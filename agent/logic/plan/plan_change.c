@@ -123,8 +123,7 @@ static bool has_only(const char *text, const char *accepted)
 	return text[strspn(text, accepted)] == '\0';
 }
 
-/* A form of crypt(5) that is still secure, such as "$6$salt$86 characters", or GRUB's form of PBKDF2. */
-static bool looks_like_hash(const char *text)
+bool plan_is_hash(const char *text)
 {
 	static const char alphabet[] =
 		"./0123456789ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz$=";
@@ -153,7 +152,7 @@ static int plan_value_set_hash(
 
 	if (rc < 0)
 		return rc;
-	if (how == PLAN_HASHED && *text && !looks_like_hash(text))
+	if (how == PLAN_HASHED && *text && !plan_is_hash(text))
 		return err_set(err, -EINVAL,
 			"Attribute %s: the value is no hash ($6$..., $5$... or $y$... of crypt(5), "
 			"or "

@@ -102,6 +102,9 @@ void unit_put_text(struct unit *unit, const char *key, const char *text); /* cop
 void unit_put_value(struct unit *unit, const char *key, const struct plan_value *value);
 void unit_delete(struct unit *unit, const char *key);
 void unit_delete_prefix(struct unit *unit, const char *prefix);
+/* True: a further write of this size keeps the unit within its limits. */
+bool unit_has_room(
+	const struct unit *unit, const char *key, size_t len, enum plan_protection protection);
 /* -E2BIG: the unit is too large for a transaction. */
 int unit_check(const struct unit *unit, struct err *err);
 

@@ -8,6 +8,9 @@
  *
  * An existing object has one condition: nothing was written below its name since the unit was made.
  * A new object must not exist; when restoring into an empty collective, all objects are new.
+ *
+ * Commands can give an object more than one transaction holds. It gets several units then, one in each
+ * round of its stage: the first one creates it, and each continues where the one before it has ended.
  */
 #include "config.h"
 
@@ -29,12 +32,13 @@
 struct restoring {
 	struct plan *plan;
 	const struct db *db;
-	const struct backup_object *object;
+	struct backup_object *object;
 	const char *folder, *prefix;
 	struct unit *unit;
 	uint32_t number; /* in the database, if it exists */
 	bool exists, node;
 	bool changes; /* the object differs from the backup */
+	bool more;    /* the unit does not hold everything */
 };
 
 /* ---- existing objects ---- */
@@ -64,49 +68,64 @@ static void plan_restore_clear(
 		(r->node && text_eq(name, INDEX)))
 		return;
 	r->changes = true;
-	unit_delete(r->unit, unit_copy(r->unit, key, len));
+	if (unit_has_room(r->unit, key, 0, PLAN_CLEAR_TEXT))
+		unit_delete(r->unit, unit_copy(r->unit, key, len));
+	else
+		r->more = true;
 }
 
-/* For an existing object: adds its condition, and deletes the attributes that are not in the
- * backup. */
-static void restore_existing(struct restoring *r)
+static void restore_compare(struct restoring *r)
 {
-	if (!r->exists) {
+	if (r->exists)
+		unit_compare(r->unit, PLAN_UNCHANGED, r->prefix, db_revision(r->db));
+	else
 		plan_compare_none(r->db, r->prefix, r->unit);
-		return;
-	}
-	unit_compare(r->unit, PLAN_UNCHANGED, r->prefix, db_revision(r->db));
-	db_each_key(r->db, r->prefix, plan_restore_clear, r);
 }
 
+/* Deletes the attributes that are not in the backup, and then writes the others, as far as there is room. */
 static void restore_put_values(struct restoring *r)
 {
-	for (size_t i = 0; i < r->object->n; i++) {
-		const struct backup_value *value = &r->object->values[i];
+	struct backup_object *object = r->object;
 
-		if (!value->keep)
-			restore_put(r, value->name, value->text, value->len, value->protection);
+	if (r->exists)
+		db_each_key(r->db, r->prefix, plan_restore_clear, r);
+	for (object->next = object->done; object->next < object->n; object->next++) {
+		const struct backup_value *value = &object->values[object->next];
+		const char *key = unit_key(r->unit, r->folder, object->name, value->name);
+
+		if (value->keep)
+			continue;
+		if (!unit_has_room(r->unit, key, value->len, value->protection)) {
+			r->more = true;
+			return;
+		}
+		restore_put(r, value->name, value->text, value->len, value->protection);
 	}
 }
 
 static int restore_check_new(const struct restoring *r, struct err *err)
 {
 	enum backup_mode mode = r->plan->backup->mode;
+	const char *kind = r->node ? "node" : "group";
 
-	if (!r->exists || (mode != BACKUP_INTO_EMPTY && mode != BACKUP_ADD) ||
+	if (r->object->begun && !r->exists)
+		return err_set(err, -ENOENT, "%s %s was deleted by somebody else meanwhile", kind,
+			r->object->name);
+	if (r->object->begun || !r->exists || (mode != BACKUP_INTO_EMPTY && mode != BACKUP_ADD) ||
 		(!r->node && text_eq(r->object->name, DB_EVERYTHING)))
 		return 0;
-	return err_set(err, -EEXIST, "%s %s was made by somebody else meanwhile",
-		r->node ? "node" : "group", r->object->name);
+	return err_set(
+		err, -EEXIST, "%s %s was made by somebody else meanwhile", kind, r->object->name);
 }
 
 /* ---- nodes ---- */
 
+/* Each group that the node joins needs a condition, so it joins PLAN_LIST_MAX at most in one unit. */
 static int restore_put_groups(struct restoring *r, struct err *err)
 {
 	CLEANUP(buf_done) struct buf text = BUF_INIT(ATTRIBUTE_VALUE_MAX);
 	const struct plan_names *groups = &r->object->groups;
-	size_t n = groups->n;
+	size_t n = groups->n, joined = 0;
 	int rc = buf_str(&text, "");
 
 	if (n > 0 && text_eq(groups->at[n - 1], DB_EVERYTHING))
@@ -117,8 +136,14 @@ static int restore_put_groups(struct restoring *r, struct err *err)
 		rc = plan_group_check_join(r->db, groups->at[i], &group, err);
 		if (rc < 0)
 			return rc;
-		plan_compare_group(r->db, groups->at[i], r->unit);
-		rc = buf_printf(&text, "%s%s", i ? "," : "", groups->at[i]);
+		if (!r->exists || !bitset_has(db_group_members(r->db, group), r->number)) {
+			if (joined++ >= PLAN_LIST_MAX) {
+				r->more = true;
+				continue;
+			}
+			plan_compare_group(r->db, groups->at[i], r->unit);
+		}
+		rc = buf_printf(&text, "%s%s", text.len ? "," : "", groups->at[i]);
 		if (rc < 0)
 			return err_set(err, -EINVAL, "it would be in too many groups");
 	}
@@ -153,7 +178,7 @@ static int restore_node(struct restoring *r, struct err *err)
 	rc = restore_check_new(r, err);
 	if (rc < 0)
 		return rc;
-	restore_existing(r);
+	restore_compare(r);
 	if (r->exists)
 		unit_compare(r->unit, PLAN_EXISTS,
 			unit_key(r->unit, KEY_NODES, r->object->name, "groups"), 0);
@@ -190,7 +215,7 @@ static int restore_group(struct restoring *r, struct err *err)
 		rc = plan_restore_check_bare(r, err);
 	if (rc < 0)
 		return rc;
-	restore_existing(r);
+	restore_compare(r);
 	if (r->exists)
 		plan_compare_group(r->db, r->object->name, r->unit);
 	if (!r->object->dynamic && !text_eq(r->object->name, DB_EVERYTHING))
@@ -205,7 +230,7 @@ static int plan_restore_work(
 	struct plan *plan, const struct db *db, struct job *job, struct unit *unit, struct err *err)
 {
 	struct backup *backup = plan->backup;
-	const struct backup_objects *objects = job->group ? &backup->groups : &backup->nodes;
+	struct backup_objects *objects = job->group ? &backup->groups : &backup->nodes;
 	struct restoring r = {.plan = plan,
 		.db = db,
 		.object = &objects->at[job->number],
@@ -218,12 +243,36 @@ static int plan_restore_work(
 	rc = r.node ? restore_node(&r, err) : restore_group(&r, err);
 	if (rc < 0)
 		return rc;
+	job->more = r.more;
 	return r.changes ? WORK_UNIT : WORK_NOTHING;
+}
+
+/* Begins another round for the objects that are not complete. False: there are none. */
+static bool plan_restore_continue(struct plan *plan)
+{
+	bool any = false;
+
+	for (size_t i = 0; i < plan->n_jobs; i++) {
+		const struct job *job = &plan->jobs[i];
+		struct backup_object *object;
+
+		if (job->state != JOB_WAITING)
+			continue;
+		object = &(job->group ? &plan->backup->groups : &plan->backup->nodes)
+				  ->at[job->number];
+		object->begun = true;
+		object->done = object->next;
+		plan_redo(plan, i, plan->revision);
+		any = true;
+	}
+	return any;
 }
 
 static bool plan_restore_advance(struct plan *plan, const struct db *db)
 {
 	(void)db;
+	if (plan_restore_continue(plan))
+		return true;
 	if (plan->stage == STAGES)
 		return false;
 	plan->stage++;

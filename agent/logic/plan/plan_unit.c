@@ -157,6 +157,15 @@ void unit_delete_prefix(struct unit *unit, const char *prefix)
 	plan_unit_add(unit, &op);
 }
 
+bool unit_has_room(
+	const struct unit *unit, const char *key, size_t len, enum plan_protection protection)
+{
+	const struct plan_op op = {.key = key, .len = len, .protection = protection};
+
+	return unit->view.n_ops < PLAN_UNIT_OPS_MAX &&
+	       unit->view.bytes + unit_op_bytes(&op) <= PLAN_UNIT_BYTES_MAX;
+}
+
 int unit_check(const struct unit *unit, struct err *err)
 {
 	const struct plan_unit *view = &unit->view;

@@ -119,7 +119,7 @@ static int account_set(json *record, const json *value, struct err *err)
 int account_merge(
 	json **ret, const json *base, const json *changes, const char *id, struct err *err)
 {
-	CLEANUP(buf_wipe) struct buf text = BUF_INIT(ACCOUNT_BYTES_MAX);
+	CLEANUP(buf_wipe) struct buf text = BUF_INIT(ACCOUNT_TEXT_MAX);
 	CLEANUP(json_wipep) json *record = json_new_object();
 	const json *it;
 	int rc = 0;
@@ -142,7 +142,11 @@ int account_merge(
 	}
 	if (rc == 0 && !json_get(record, "role"))
 		rc = account_set_role(record, "Administrator", err);
-	if (rc == -EMSGSIZE || (rc == 0 && json_print(record, &text) < 0))
+	if (rc == 0 &&
+		(json_print(record, &text) < 0 ||
+			text.len > ACCOUNT_BYTES_MAX + (id ? strlen("'id':'',") + strlen(id) : 0)))
+		rc = -EMSGSIZE;
+	if (rc == -EMSGSIZE)
 		return err_set(err, -EINVAL, "the attributes take more than %d bytes: remove some",
 			ACCOUNT_BYTES_MAX);
 	if (rc == 0)

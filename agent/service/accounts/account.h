@@ -14,7 +14,8 @@
 #include "wire/json.h"
 
 #define ACCOUNT_NAME_MAX     128
-#define ACCOUNT_BYTES_MAX    4096 /* of a record as JSON */
+#define ACCOUNT_BYTES_MAX    4096 /* of a record as JSON, without the id, which a restore may change */
+#define ACCOUNT_TEXT_MAX     (ACCOUNT_BYTES_MAX + 64) /* with it */
 #define ACCOUNT_PASSWORD_MAX 1024
 #define ACCOUNT_HASH	     "cryptpass"
 #define ACCOUNT_REDACTED     "*REDACTED*"

@@ -30,6 +30,7 @@ struct accounts_change {
 	const struct accounts *accounts;
 	struct item *items;
 	size_t n;
+	bool replaces_all;
 	/* What exists and what is to be created; counted at the first creation. */
 	bool counted;
 	size_t n_accounts;
@@ -43,6 +44,11 @@ struct accounts_change *accounts_change_new(const struct accounts *accounts)
 
 	change->accounts = accounts;
 	return change;
+}
+
+void accounts_change_replaces_all(struct accounts_change *change)
+{
+	change->replaces_all = true;
 }
 
 static void item_done(struct item *item)
@@ -70,7 +76,7 @@ static int item_make_value(struct item *item, const json *old, struct err *err)
 {
 	CLEANUP(json_wipep) json *password = json_new_object();
 	CLEANUP(json_wipep) json *record = NULL;
-	struct buf text = BUF_INIT(ACCOUNT_BYTES_MAX);
+	struct buf text = BUF_INIT(ACCOUNT_TEXT_MAX);
 	const char *id = old ? json_text(json_get(old, "id")) : *item->id ? item->id : NULL;
 	int rc;
 
@@ -157,6 +163,8 @@ static int change_admit(struct accounts_change *change, struct item *item, struc
 
 	if (!change->counted)
 		change_count(change);
+	if (change->replaces_all)
+		change->n_accounts = change->n - accounts_change_has(change, ACCOUNT_USER, NULL);
 	if (change->n_accounts >= ACCOUNTS_MAX)
 		return err_set(err, -EINVAL,
 			"there is room for %d users and user groups: delete some", ACCOUNTS_MAX);

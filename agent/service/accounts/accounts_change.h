@@ -33,6 +33,8 @@ struct accounts_change *accounts_change_new(const struct accounts *accounts);
 void accounts_change_free(struct accounts_change *change); /* NULL is fine */
 DEFINE_CLEANUP(struct accounts_change *, accounts_change_free)
 
+/* The caller is going to delete all accounts that it does not add, so they take no room. */
+void accounts_change_replaces_all(struct accounts_change *change);
 /* Copies its arguments; attributes: see account_merge(). 1: it would change something now, 0: nothing. -EINVAL and
  * -ENOENT: the request is wrong, and was not added. */
 int accounts_change_add(struct accounts_change *change, enum account_kind kind, const char *name,

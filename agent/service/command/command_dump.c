@@ -3,10 +3,11 @@
  * files of a backup from that.
  *
  *     {"operation":"dump","redact":false,"keys":"password"|"unencrypted"|"confluent"|"none","password":TEXT,
- *      "without_quorum":false}
+ *      "without_quorum":false,"parts":false}
  *     {"begin":{"revision":R,"members":{…},"keys":{…}|null}}
  *     {"group":NAME,"entry":{…}} {"node":NAME,"entry":{…}}    replaces an earlier entry of the same name
  *     {"group":NAME,"entry":null} {"node":NAME,"entry":null}  deletes an earlier entry
+ *     {"part":{…}}                                            with "parts": attributes of the next entry, if it is large
  *     {"usergroup":NAME,"entry":{…}} {"user":NAME,"entry":{…}}
  *     {"end":{"revision":R,"odd":N,"uuid":TEXT|null}}
  *
@@ -32,7 +33,6 @@
 #include "api/server.h"
 #include "command/env.h"
 #include "base/bitset.h"
-#include "base/hash.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/num.h"
@@ -49,13 +49,14 @@
 #include "member/member.h"
 #include "member/registry.h"
 #include "model/db.h"
-#include "model/keys.h"
 #include "trust/keyset.h"
 
-#define TIME_LIMIT    (120 * USEC_PER_SEC) /* for all passes */
-#define CURRENT_LIMIT (10 * USEC_PER_SEC)  /* for the copy to become current */
-/* The longest entry of a node or group; what can be restored is a tenth of that. */
-#define ENTRY_MAX ((size_t)8 << 20)
+/* The first pass takes as long as the nodes and the client need. The dump fails after this time and so many more. */
+#define TIME_LIMIT    (120 * USEC_PER_SEC)
+#define PASSES_LEAST  10
+#define CURRENT_LIMIT (10 * USEC_PER_SEC) /* for the copy to become current */
+/* The longest entry in one frame: JSON may take twice as many bytes. */
+#define ENTRY_MAX ((size_t)7 << 20)
 
 /* A node or group as it was last sent. */
 struct sent {
@@ -91,7 +92,11 @@ struct dump {
 	bool in_nodes;	       /* this pass has reached the nodes; false: it is at the groups */
 	uint32_t at;	       /* the next number */
 	int64_t pass_revision; /* when this pass began */
-	usec_t deadline;
+	unsigned passes;       /* that have ended */
+	usec_t deadline;       /* set by the first of them */
+	json *large;	       /* an entry that is being sent in parts; NULL: none */
+	const char *large_name;
+	const json *part; /* the next one */
 };
 
 static void dump_list_done(struct sent_list *list)
@@ -106,6 +111,7 @@ static void dump_done(void *work)
 	struct dump *dump = work;
 
 	worker_forget(dump->job);
+	json_free(dump->large);
 	dump_confluent_free(dump->confluent);
 	dump_list_done(&dump->groups);
 	dump_list_done(&dump->nodes);
@@ -135,31 +141,6 @@ static const struct db *dump_db(const struct dump *dump, struct err *err)
 
 /* ---- one object ---- */
 
-static const struct hash_key fingerprint_key = {1, 2};
-
-static void fingerprint_add(const char *key, size_t len, int64_t revision, bool usable, void *arg)
-{
-	uint64_t words[2] = {
-		hash_bytes(&fingerprint_key, key, len), (uint64_t)revision * 2 + usable};
-
-	*(uint64_t *)arg += hash_bytes(&fingerprint_key, words, sizeof(words));
-}
-
-/* A hash that changes when the object changes, except for collisions. A node's includes its groups, because
- * creating or deleting a group changes the entries of its nodes. */
-static uint64_t fingerprint_of(const struct db *db, bool node, const char *name, uint32_t number)
-{
-	CLEANUP(freep) char *prefix = xasprintf("%s%s/", node ? KEY_NODES : KEY_GROUPS, name);
-	const uint32_t *groups;
-	size_t n = node ? db_node_groups(db, number, &groups) : 0;
-	uint64_t fingerprint = 1;
-
-	for (size_t i = 0; i < n; i++)
-		fingerprint = fingerprint * 31 + (uint64_t)db_group_created(db, groups[i]);
-	db_each_key(db, prefix, fingerprint_add, &fingerprint);
-	return fingerprint;
-}
-
 static struct sent *sent_at(struct sent_list *list, uint32_t number)
 {
 	if (number >= list->n) {
@@ -184,6 +165,23 @@ static void dump_send(struct dump *dump, bool node, const char *name, json *entr
 	api_request_reply(dump->cmd->req, frame);
 }
 
+/* Sends the next attribute of the large entry, and after the last one its name. */
+static void dump_send_part(struct dump *dump)
+{
+	json *frame;
+
+	if (!dump->part) {
+		dump_send(dump, dump->in_nodes, dump->large_name, json_new_object());
+		json_free(TAKE(dump->large));
+		return;
+	}
+	frame = json_new_object();
+	json_set(json_set(frame, "part", json_new_object()), json_name(dump->part),
+		json_clone(dump->part));
+	api_request_reply(dump->cmd->req, frame);
+	dump->part = json_next(dump->part);
+}
+
 /* Sends the object of this number, if it has changed since it was sent. If the number belonged to another object that
  * does not exist any more, sends its deletion. */
 static int dump_object(
@@ -194,7 +192,7 @@ static int dump_object(
 	const char *name = !exists ? NULL
 			   : node  ? db_node_name(db, number)
 				   : db_group_name(db, number);
-	uint64_t fingerprint = exists ? fingerprint_of(db, node, name, number) : 0;
+	uint64_t fingerprint = exists ? dump_entry_fingerprint(db, node, name, number) : 0;
 	size_t bytes;
 	uint32_t other;
 	json *entry;
@@ -210,11 +208,10 @@ static int dump_object(
 		return 0;
 	entry = node ? dump_entry_node(db, number, dump->options.redact, &bytes)
 		     : dump_entry_group(db, number, dump->options.redact, &bytes);
-	if (bytes > ENTRY_MAX) {
+	if (bytes > ENTRY_MAX && !dump->options.parts) {
 		json_free(entry);
 		return err_set(err, -EMSGSIZE,
-			"%s %s holds more than the %zu MiB that a backup has "
-			"room for",
+			"%s %s holds more than the %zu MiB that this client can take",
 			node ? "node" : "group", name, ENTRY_MAX >> 20);
 	}
 	if (dump->confluent &&
@@ -224,7 +221,13 @@ static int dump_object(
 	}
 	sent->name = xstrdup(name);
 	sent->fingerprint = fingerprint;
-	dump_send(dump, node, name, entry);
+	if (bytes > ENTRY_MAX) {
+		dump->large = entry;
+		dump->large_name = sent->name;
+		dump->part = json_first(entry);
+	} else {
+		dump_send(dump, node, name, entry);
+	}
 	return 0;
 }
 
@@ -323,6 +326,8 @@ static bool dump_pass_ended(struct dump *dump, const struct db *db)
 	}
 	if (db_revision(db) == dump->pass_revision)
 		return true;
+	if (dump->passes++ == 0)
+		dump->deadline = loop_now(dump->cmd->env->rt->loop) + TIME_LIMIT;
 	dump->pass_revision = db_revision(db);
 	dump->in_nodes = false;
 	dump->at = 0;
@@ -345,6 +350,10 @@ static int dump_slice(struct dump *dump, const struct db *db, struct err *err)
 
 		if (command_congested(dump->cmd, dump_step))
 			return -EAGAIN;
+		if (dump->large) {
+			dump_send_part(dump);
+			continue;
+		}
 		if (!dump_next_number(dump, db, &number, &exists)) {
 			if (dump_pass_ended(dump, db))
 				return 0;
@@ -368,7 +377,8 @@ static void dump_step(struct command *cmd)
 
 	if (db && dump_check_key(dump, &err)) {
 		rc = dump_slice(dump, db, &err);
-		if (rc == -EAGAIN && loop_now(cmd->env->rt->loop) > dump->deadline)
+		if (rc == -EAGAIN && dump->passes > PASSES_LEAST &&
+			loop_now(cmd->env->rt->loop) > dump->deadline)
 			rc = err_set(&err, -ETIMEDOUT,
 				"the database changes faster than it can be read: try again when "
 				"less is going on");
@@ -408,7 +418,6 @@ static void dump_begin(struct dump *dump, const char *cryptkey)
 	}
 	api_request_reply(dump->cmd->req, frame);
 	dump->pass_revision = db_revision(db);
-	dump->deadline = loop_now(env->rt->loop) + TIME_LIMIT;
 	command_later(dump->cmd, dump_step);
 }
 

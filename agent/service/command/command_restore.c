@@ -6,7 +6,7 @@
  *      "dry_run":false,"keys":{…}|null,"password":TEXT|null,"uuid":TEXT|null}
  *                                                               {"session":TEXT,"accounts":true}
  *     {…,"step":"add","session":TEXT,"kind":"group"|"node"|"user"|"usergroup",
- *      "objects":[{"name":NAME,"entry":{…}},…]}
+ *      "objects":[{"name":NAME,"entry":{…}},…]}    with "continued":true, more of the object before it
  *                                                               {"status":"more"}
  *     {…,"step":"commit","session":TEXT}                        {"status":TEXT,"left_out":N,…}
  *                                    or {"error":TEXT,"problems":[TEXT,…],"more":N}
@@ -312,8 +312,8 @@ static void restore_add(struct command *cmd, const json *message)
 				text_eq(kind, "user") ? ACCOUNT_USER : ACCOUNT_GROUP, name,
 				json_get(it, "entry"));
 		else
-			restore_entry_read(
-				&r->reader, text_eq(kind, "node"), name, json_get(it, "entry"));
+			restore_entry_read(&r->reader, text_eq(kind, "node"), name,
+				json_get(it, "entry"), json_at(it, "continued") != NULL);
 	}
 	loop_timer_after(r->idle, IDLE_LIMIT);
 	command_status(cmd, "more");

@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/hash.h"
 #include "base/mem.h"
 #include "base/name.h"
 #include "base/num.h"
@@ -96,6 +97,29 @@ json *dump_entry_group(const struct db *db, uint32_t group, bool redact, size_t 
 		db_group_each(db, group, dump_entry_add, &e);
 	*ret_bytes = e.bytes + strlen(noderange);
 	return e.object;
+}
+
+static const struct hash_key fingerprint_key = {1, 2};
+
+static void fingerprint_add(const char *key, size_t len, int64_t revision, bool usable, void *arg)
+{
+	uint64_t words[2] = {
+		hash_bytes(&fingerprint_key, key, len), (uint64_t)revision * 2 + usable};
+
+	*(uint64_t *)arg += hash_bytes(&fingerprint_key, words, sizeof(words));
+}
+
+uint64_t dump_entry_fingerprint(const struct db *db, bool node, const char *name, uint32_t number)
+{
+	CLEANUP(freep) char *prefix = xasprintf("%s%s/", node ? KEY_NODES : KEY_GROUPS, name);
+	const uint32_t *groups;
+	size_t n = node ? db_node_groups(db, number, &groups) : 0;
+	uint64_t fingerprint = 1;
+
+	for (size_t i = 0; i < n; i++)
+		fingerprint = fingerprint * 31 + (uint64_t)db_group_created(db, groups[i]);
+	db_each_key(db, prefix, fingerprint_add, &fingerprint);
+	return fingerprint;
 }
 
 struct members {

@@ -28,6 +28,10 @@ struct replica;
 json *dump_entry_node(const struct db *db, uint32_t node, bool redact, size_t *ret_bytes);
 json *dump_entry_group(const struct db *db, uint32_t group, bool redact, size_t *ret_bytes);
 
+/* A hash that changes when the object changes, except for collisions. A node's includes its groups, because
+ * creating or deleting a group changes the entries of its nodes. */
+uint64_t dump_entry_fingerprint(const struct db *db, bool node, const char *name, uint32_t number);
+
 /* All members: {"mgt1": {"name", "address", "port", "role", "fingerprint"}}, new. */
 json *dump_entry_members(const struct replica *replica, const struct bundle *bundle);
 

@@ -12,6 +12,8 @@ int dump_options_parse(const json *message, struct dump_options *ret, struct err
 	if (rc == 0)
 		rc = json_bool_or(message, "without_quorum", false, &ret->without_quorum, err);
 	if (rc == 0)
+		rc = json_bool_or(message, "parts", false, &ret->parts, err);
+	if (rc == 0)
 		rc = json_str_or(message, "keys", "none", &ret->keys, err);
 	if (rc == 0)
 		rc = json_str_or(message, "password", NULL, &ret->password, err);

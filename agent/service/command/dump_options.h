@@ -11,7 +11,7 @@
 
 /* The texts point into the message. */
 struct dump_options {
-	bool redact, without_quorum;
+	bool redact, without_quorum, parts;
 	const char *keys, *password;
 };
 

@@ -31,6 +31,8 @@ struct restore_accounts *restore_accounts_new(
 		.mode = mode,
 		.change = accounts_change_new(accounts),
 		.differences = json_new_array()};
+	if (mode == BACKUP_REPLACE)
+		accounts_change_replaces_all(r->change);
 	return r;
 }
 

@@ -14,6 +14,7 @@
 #include "model/db.h"
 #include "model/keys.h"
 #include "plan/backup.h"
+#include "plan/plan.h"
 #include "trust/hashed.h"
 #include "trust/seal.h"
 
@@ -127,7 +128,7 @@ static void read_hash(const struct entry_reader *r, const char *attribute, const
 {
 	if (text_eq(text, DUMP_REDACTED))
 		restore_entry_missing(r, attribute, "the hash was redacted");
-	else if (*text && !hashed_looks_like(text))
+	else if (*text && !hashed_looks_like(text) && !plan_is_hash(text))
 		restore_entry_missing(
 			r, attribute, "the hashvalue is no hash of a form that is known here");
 	else
@@ -245,13 +246,14 @@ static void read_groups(const struct entry_reader *r, const json *list)
 	}
 }
 
-void restore_entry_read(
-	struct restore_reader *reader, bool node, const char *name, const json *entry)
+void restore_entry_read(struct restore_reader *reader, bool node, const char *name,
+	const json *entry, bool continued)
 {
 	struct entry_reader r = {.reader = reader, .node = node, .name = name};
 	const json *it;
 
-	if (!(node ? backup_node(reader->backup, name) : backup_group(reader->backup, name)))
+	if (!continued &&
+		!(node ? backup_node(reader->backup, name) : backup_group(reader->backup, name)))
 		return;
 	if (!json_is_object(entry)) {
 		backup_problem(reader->backup, "expected an object with its attributes, found %s",

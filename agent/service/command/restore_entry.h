@@ -33,8 +33,9 @@ struct restore_reader {
 	size_t left_out;      /* their number */
 };
 
-/* node: true for a node, false for a group. The `nodes` of a group are ignored, because the nodes have `groups`. */
-void restore_entry_read(
-	struct restore_reader *reader, bool node, const char *name, const json *entry);
+/* node: true for a node, false for a group. The `nodes` of a group are ignored, because the nodes have `groups`.
+ * continued: the entry has further attributes of the object before it. */
+void restore_entry_read(struct restore_reader *reader, bool node, const char *name,
+	const json *entry, bool continued);
 
 #endif

@@ -373,50 +373,65 @@ START_TEST(problems_past_a_hundred_are_counted)
 }
 END_TEST
 
-START_TEST(a_node_with_too_many_attributes_is_refused_by_name)
+/* n1 with so many groups, and so many attributes with this beginning. */
+static struct backup *large(enum backup_mode mode, unsigned n, const char *beginning)
 {
-	WORLD(w, m);
-	struct backup *b = backup_new(BACKUP_MERGE);
-
-	make_nodes(&w, &m, "n1", NULL);
-	set_node(&w, &m, "n1", "location.row", PLAN_TYPED, "old");
-	for (unsigned n = 1; n <= 2; n++) {
-		char name[32];
-
-		snprintf(name, sizeof(name), "n%u", n);
-		ck_assert(backup_node(b, name));
-		for (unsigned i = 0; i < BACKUP_KEYS_MAX; i++) {
-			snprintf(name, sizeof(name), "custom.a%03u", i);
-			value(b, name, "x");
-		}
-	}
-	assert_problems(b, m.db,
-		"node n1: 101 attributes, 1 of them to be deleted here, are more than the 100 "
-		"that can be restored at once\n");
-	backup_free(b);
-}
-END_TEST
-
-/* The largest accepted node, with the greatest number of groups, must fit into one transaction. */
-START_TEST(the_largest_node_fits)
-{
-	WORLD(w, m);
-	struct backup *b = backup_new(BACKUP_INTO_EMPTY);
+	struct backup *b = backup_new(mode);
 	char name[32];
 
-	for (unsigned i = 0; i < 100; i++) {
+	for (unsigned i = 0; i < n; i++) {
 		snprintf(name, sizeof(name), "g%03u", i);
 		ck_assert(backup_group(b, name));
 	}
 	ck_assert(backup_node(b, "n1"));
-	for (unsigned i = 0; i < 100; i++) {
+	for (unsigned i = n; i-- > 0;) {
 		snprintf(name, sizeof(name), "g%03u", i);
 		backup_join(b, name);
-		snprintf(name, sizeof(name), "custom.a%03u", i);
+		snprintf(name, sizeof(name), "%s%03u", beginning, i);
 		value(b, name, "x");
 	}
-	restore(&w, &m, b);
-	assert_key(&w, "nodes/n1/custom.a099", "x");
+	return b;
+}
+
+static const unsigned large_sizes[] = {100, 101, 110, 111, 112, 113, 350};
+
+START_TEST(a_node_of_any_size_is_restored_and_replaced)
+{
+	unsigned n = large_sizes[_i];
+	CLEANUP(buf_done) struct buf groups = BUF_INIT(4096);
+	WORLD(w, m);
+
+	for (unsigned i = n; i-- > 0;)
+		ck_assert_int_eq(buf_printf(&groups, "g%03u%s", i, i ? "," : ""), 0);
+	restore(&w, &m, large(BACKUP_INTO_EMPTY, n, "custom.a"));
+	assert_key(&w, "nodes/n1/groups", buf_cstr(&groups));
+	ck_assert_uint_eq(db_keys(m.db), 2 * n + 2);
+	restore(&w, &m, large(BACKUP_MERGE, n, "custom.b"));
+	assert_key(&w, "nodes/n1/custom.a099", NULL);
+	assert_key(&w, "nodes/n1/custom.b099", "x");
+	assert_key(&w, "nodes/n1/id.index", "1");
+	ck_assert_uint_eq(db_keys(m.db), 2 * n + 2);
+}
+END_TEST
+
+START_TEST(a_large_node_that_is_deleted_meanwhile_is_reported)
+{
+	WORLD(w, m);
+	CLEANUP(plan_freep) struct plan *plan = plan_of(large(BACKUP_MERGE, 150, "custom.a"), m.db);
+	struct plan_outcome outcome;
+	struct plan_unit *unit;
+
+	plan_give_numbers(plan, 1);
+	while (!world_value(&w, "nodes/n1/groups")) {
+		ck_assert_int_eq(plan_next(plan, m.db, &unit), PLAN_UNIT);
+		ck_assert(world_commit(&w, unit));
+		plan_applied(plan, unit, w.revision);
+		member_see(&m, &w, w.revision);
+	}
+	world_delete(&w, "nodes/n1/groups");
+	world_run(&w, &m, plan);
+	plan_outcome(plan, &outcome);
+	ck_assert_str_eq(outcome.why, "node n1 was deleted by somebody else meanwhile");
 }
 END_TEST
 
@@ -512,8 +527,9 @@ static Suite *backup_suite(void)
 	tcase_add_test(tc, a_group_can_get_and_lose_a_noderange_by_a_restore);
 	tcase_add_test(tc, all_problems_are_reported);
 	tcase_add_test(tc, problems_past_a_hundred_are_counted);
-	tcase_add_test(tc, a_node_with_too_many_attributes_is_refused_by_name);
-	tcase_add_test(tc, the_largest_node_fits);
+	tcase_add_loop_test(
+		tc, a_node_of_any_size_is_restored_and_replaced, 0, ARRAY_SIZE(large_sizes));
+	tcase_add_test(tc, a_large_node_that_is_deleted_meanwhile_is_reported);
 	tcase_add_test(tc, changes_during_a_restore_are_found);
 	tcase_add_test(tc, objects_made_meanwhile_are_not_overwritten);
 	tcase_add_test(tc, an_abandoned_restore_frees_its_memory);

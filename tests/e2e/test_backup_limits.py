@@ -1,0 +1,109 @@
+"""Whatever commands can write can be dumped and restored: each test writes up to a limit, or beyond a transaction."""
+
+import json
+
+import pytest
+
+from harness.backup import collective, load, save
+
+VALUE_MAX = 256 << 10
+ACCOUNTS_MAX = 4096
+
+
+@pytest.fixture(scope="module", name="only")
+def make_only(shared_site):
+    return shared_site().found()[0]
+
+
+@pytest.fixture(name="member")
+def make_member(only):
+    only.wipe()
+    return only
+
+
+def write(member, operation, path, parameters=None):
+    frames = member.request(operation, path, parameters, 120)
+    assert not any("errorcode" in frame for frame in frames), str(frames)[:500]
+
+
+def content(member, folder):
+    """main.json, without the encrypted texts, which differ each time."""
+    collective(member, "dump", str(folder), "--skipkeys", "--force")
+    with open(folder / "main.json", encoding="utf-8") as f:
+        return json.load(f, object_hook=lambda item: "sealed" if "cryptvalue" in item else item)
+
+
+def round_trip(member, tmp_path):
+    before = content(member, tmp_path / "before")
+    member.wipe()
+    collective(member, "restore", str(tmp_path / "before"))
+    same = content(member, tmp_path / "after") == before  # pytest would print megabytes
+    assert same
+    return before
+
+
+def test_hundreds_of_attributes(member, tmp_path):
+    member.run("nodegroupdefine g")
+    member.run("nodedefine n1 groups=g")
+    for part in "abc":
+        member.run("nodeattrib n1", *(f"custom.{part}{i}={i}" for i in range(100)))
+        member.run("nodegroupattrib g", *(f"custom.nodesecret.{part}{i}={i}" for i in range(100)))
+    before = round_trip(member, tmp_path)
+    assert len(before["nodes"]["n1"]) == 302 and len(before["nodegroups"]["g"]) == 301
+    assert collective(member, "secret", "get", "n1", "custom.nodesecret.c99").out == "99\n"
+    for part in "de":
+        member.run("nodeattrib n1", *(f"custom.{part}{i}={i}" for i in range(100)))
+    collective(member, "restore", str(tmp_path / "before"), "--merge")
+    assert content(member, tmp_path / "merged") == before
+
+
+@pytest.mark.parametrize("values", [4, pytest.param(34, marks=pytest.mark.takes(30))])
+def test_a_node_that_is_larger_than_a_frame(member, tmp_path, values):
+    """Than that of a request, or of an answer. JSON takes two bytes for a quote."""
+    member.run("nodedefine n1,n2")
+    for i in range(values):
+        write(member, "update", "/nodes/n1/attributes/changed", {f"custom.a{i}": '"' * VALUE_MAX})
+    write(member, "update", "/nodes/n2/attributes/all", {"secret.ipmikg": "s" * VALUE_MAX})
+    before = round_trip(member, tmp_path)
+    assert [len(before["nodes"]["n1"][f"custom.a{i}"]["value"]) for i in range(values)] == [VALUE_MAX] * values
+    assert len(collective(member, "secret", "get", "n2", "secret.ipmikg").out) == VALUE_MAX + 1
+
+
+def test_hundreds_of_groups_and_the_longest_names(member, tmp_path):
+    groups = [f"g{i}".ljust(255, "x") for i in range(210)]
+    node = "n" * 255
+    member.run("nodegroupdefine " + ",".join(groups))
+    member.run("nodedefine", node, "custom." + "a" * 248 + "=1")
+    for i in range(0, len(groups), 70):
+        write(member, "update", f"/nodes/{node}/attributes/all", {"groups": {"prepend": ",".join(groups[i:i + 70])}})
+    assert len(round_trip(member, tmp_path)["nodes"][node]["groups"]) == 211
+
+
+def test_unusual_values(member, tmp_path):
+    member.run("nodedefine n1")
+    member.run("nodegroupdefine range noderange=n1")
+    write(member, "update", "/nodes/n1/attributes/all", {
+        "crypted.grubpassword": {"hashvalue": "grub.pbkdf2.sha512.10000." + "ab" * 32 + "." + "cd" * 32},
+        "crypted.rootpassword": {"hashvalue": "$6$" + "s" * 20 + "$" + "h" * 86},
+        "crypted.selfapikey": "", "secret.ipmikg": "", "secret.snmpcommunity": "*REDACTED*",
+        "custom.redacted": "*REDACTED*", "custom.braces": {"value": "{" * 1000}, "custom.lines": "a\n\tb \u2028 ",
+        "custom.expression": {"expression": "plain"}})
+    write(member, "update", "/nodes/n1/deployment/lock", {"lock": "locked"})
+    assert len(round_trip(member, tmp_path)["nodes"]["n1"]) == 12
+
+
+def test_the_largest_user_and_the_most_users(world, tmp_path):
+    member = world.found()[0]
+    largest = {"id": "65537", "role": "Monitor", "note": ""}
+    largest["note"] = "x" * (4096 - len(json.dumps({"role": "Monitor", "note": ""}, separators=(",", ":"))))
+    write(member, "create", "/users/", {"name": "u" * 128, "role": "Monitor"})
+    write(member, "update", "/users/" + "u" * 128, largest)
+    write(member, "create", "/users/", {"name": "other", "role": "Monitor"})
+    users = {"u" * 128: largest, **{f"u{i}": {"role": "Monitor"} for i in range(ACCOUNTS_MAX - 1)}}
+    save(tmp_path / "full", {"nodes": {}, "users": users})
+    assert "there is room for 4096" in collective(member, "restore", str(tmp_path / "full"), "--merge", rc=1).err
+    assert "4096 users and 0 user groups, deleted 1 other" in collective(
+        member, "restore", str(tmp_path / "full"), "--replace").out
+    collective(member, "dump", str(tmp_path / "after"), "--skipkeys")
+    after = load(tmp_path / "after")["users"]
+    assert after.keys() == users.keys() and after["u" * 128]["note"] == largest["note"]
