@@ -123,6 +123,15 @@ def test_a_watch_on_which_nothing_happens_is_told_so(own_site, installed):
     assert mgt1.client().progress(mgt1.etcd.url, timeout=10)
 
 
+def test_the_election_timeout_follows_the_ttl(own_site):
+    mgt1, _ = own_site().found()
+    assert mgt1.etcd.config["election-timeout"] == 1000
+    mgt1.config["member"]["ttl"] = 6
+    mgt1.write_config()
+    mgt1.restart()
+    wait_until(lambda: mgt1.etcd.config["election-timeout"] == 500, 30, "the shorter election timeout")
+
+
 # ---- growing ----
 
 

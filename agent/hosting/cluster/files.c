@@ -21,11 +21,17 @@
 
 #define CONFIG_MAX ((size_t)65536)
 #define SEC_NS	   INT64_C(1000000000) /* etcd's durations are in nanoseconds */
+#define SHORT_TTL  (6 * USEC_PER_SEC)
 
 #define CERTIFICATE_RENEW (30 * 86400 * USEC_PER_SEC) /* they are valid for a year */
 #define CERTIFICATE_AHEAD (60 * USEC_PER_SEC)	      /* and five minutes before they are made */
 
 /* ---- etcd's configuration ---- */
+
+int cluster_files_election_ms(const struct conf *conf)
+{
+	return conf->member.ttl <= SHORT_TTL ? 500 : 1000;
+}
 
 static void add_tls(json *config, const char *name, const char *dir, bool peers)
 {
@@ -186,7 +192,7 @@ static char *make_config(
 	json_set_bool(config, "enable-grpc-gateway", true);
 	json_set_bool(config, "pre-vote", true);
 	json_set_number(config, "heartbeat-interval", 100);
-	json_set_number(config, "election-timeout", 1000);
+	json_set_number(config, "election-timeout", cluster_files_election_ms(conf));
 	json_set_str(config, "logger", "zap");
 	json_add_str(json_set(config, "log-outputs", json_new_array()), "stderr");
 	json_set_str(config, "log-level", "warn");

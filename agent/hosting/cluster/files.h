@@ -26,6 +26,11 @@ struct writes;
 int cluster_files(struct writes **ret, const struct conf *conf,
 	const struct local_etcd_setup *setup, bool joins, usec_t now, struct err *err) MUST_CHECK;
 
+/* etcd's election timeout. The loss of its leader delays a failover by more than twice that: the election, and an
+ * extension of every lease. A site that needs tolerance for slow disks more than a quick failover has a longer
+ * member.ttl. */
+int cluster_files_election_ms(const struct conf *conf);
+
 /* Names the etcd cluster that a bundle belongs to, as "ID-EPOCH"; new. */
 char *cluster_files_owner(const struct bundle *bundle);
 /* The epoch in `owner`; 0: it is another collective's. */

@@ -7,6 +7,7 @@
 
 #include "base/mem.h"
 #include "base/text.h"
+#include "cluster/files.h"
 #include "conf/conf.h"
 #include "identity/address.h"
 #include "identity/identity.h"
@@ -59,10 +60,12 @@ static void host_setup_describe(struct host_setup *setup, const struct host_setu
 	CLEANUP(freep) char *text = local_etcd_setup_text(source->conf, bundle, source->address);
 	struct digest *digest = digest_new();
 	char hash[KDF_SHA256_LEN + 1];
+	int election = cluster_files_election_ms(source->conf);
 	etcd_record_key issuer = "";
 
 	(void)!seal_key_id(bundle->key, issuer, NULL);
 	digest_text(digest, text);
+	digest_add(digest, &election, sizeof(election));
 	digest_addresses(digest);
 	for (size_t i = 0; i < setup->n_others; i++) {
 		digest_text(digest, setup->others[i].name);
