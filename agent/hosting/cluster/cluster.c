@@ -24,6 +24,8 @@
 #include "conf/conf.h"
 #include "copy/replica.h"
 #include "core/voters.h"
+#include "etcd/health.h"
+#include "health/health.h"
 #include "identity/identity.h"
 #include "io/loop.h"
 #include "member/member.h"
@@ -90,6 +92,23 @@ static void cluster_ask_status(struct cluster *c)
 	own_status_ask(c->status, url);
 }
 
+/* The leader reads etcd's own list, which is newer than the key. */
+static void cluster_list_for_health(struct cluster *c)
+{
+	struct etcd_member list[ETCD_RECORD_MEMBERS_MAX];
+
+	if (member_leads(c->config.member))
+		return;
+	for (size_t i = 0; i < c->members.n; i++) {
+		const struct etcd_record_member *m = &c->members.at[i];
+
+		list[i] = (struct etcd_member){.id = m->id, .learner = m->learner};
+		snprintf(list[i].name, sizeof(list[i].name), "%s", *m->client ? m->host : "");
+		memcpy(list[i].client, m->client, sizeof(list[i].client));
+	}
+	etcd_health_take_list(health_table(c->config.health), list, c->members.n);
+}
+
 /* What the leader does or waits for, or who decides, for cluster_info(). */
 static void cluster_note_reason(struct cluster *c)
 {
@@ -114,6 +133,7 @@ static void cluster_on_look(void *arg)
 	struct cluster *c = arg;
 
 	cluster_read_members(c);
+	cluster_list_for_health(c);
 	c->looked_at = loop_now(c->config.loop);
 	loop_timer_after(c->look, peers_have_answered(c->config.peers) ? PERIOD : SOON);
 	if (c->opening)
@@ -280,6 +300,7 @@ struct cluster *cluster_new(const struct cluster_config *config)
 		.conf = config->conf,
 		.identity = config->identity,
 		.member = config->member,
+		.health = health_table(config->health),
 	};
 	const struct cluster_endpoints_config endpoints = {
 		.loop = config->loop,

@@ -24,6 +24,7 @@
 
 struct cluster;
 struct conf;
+struct health;
 struct identity;
 struct local_etcd;
 struct loop;
@@ -40,6 +41,7 @@ struct cluster_config {
 	const struct conf *conf;
 	struct identity *identity;
 	struct member *member;
+	struct health *health;
 	struct peers *peers;
 	struct local_etcd *local;
 	bool (*busy)(void *arg); /* a command is about to replace the identity's files */

@@ -1,5 +1,5 @@
 /*
- * Each round reads everything anew (cluster/look.h, cluster/hosts.h), decides about one step, and carries it out. A change of
+ * Each round reads everything anew (etcd/health.h, cluster/hosts.h), decides about one step, and carries it out. A change of
  * etcd's members can't be fenced as writes are, so a request that has not left yet is dropped when this member ceases to
  * lead. One that has left may be carried out later than the first step of the next leader. That does no harm: etcd itself
  * checks each change against its present members, and the next round finds what has become of them.
@@ -16,13 +16,13 @@
 #include "base/text.h"
 #include "cluster/files.h"
 #include "cluster/hosts.h"
-#include "cluster/look.h"
 #include "cluster/publish.h"
 #include "conf/conf.h"
 #include "copy/replica.h"
 #include "core/coord.h"
 #include "core/voters.h"
 #include "etcd/caretaker.h"
+#include "etcd/health.h"
 #include "identity/identity.h"
 #include "io/loop.h"
 #include "log/report.h"
@@ -41,7 +41,6 @@
 
 struct cluster_controller {
 	struct cluster_controller_config config;
-	struct cluster_look *look;
 	struct cluster_hosts hosts;
 	struct publish *record;
 	struct etcd_caretaker *caretaker;
@@ -67,8 +66,9 @@ struct cluster_controller {
 /* True: the key is as it should be. */
 static bool controller_publish(struct cluster_controller *c, bool always)
 {
-	struct etcd_members_record record = {.cluster_id = cluster_look_id(c->look)};
-	const struct cluster_seen *members = cluster_look_members(c->look, &record.n);
+	struct etcd_members_record record = {
+		.cluster_id = etcd_health_cluster_id(c->config.health)};
+	const struct etcd_seen *members = etcd_health_members(c->config.health, &record.n);
 	CLEANUP(freep) char *value = NULL;
 
 	for (size_t i = 0; i < record.n; i++) {
@@ -116,7 +116,7 @@ static void controller_on_step(const struct etcd_cluster_result *result, void *a
 		/* Until something is written the only voter that is left, if it is killed, forgets that the other one was
 		 * removed, and waits for it for ever. */
 		if (result->n) {
-			cluster_look_take_list(c->look, result);
+			etcd_health_take_list(c->config.health, result->members, result->n);
 			controller_publish(c, true);
 		}
 		loop_timer_after(c->timer, 0);
@@ -129,7 +129,7 @@ static void controller_on_step(const struct etcd_cluster_result *result, void *a
 static const char *controller_leader_url(const struct cluster_controller *c)
 {
 	size_t n;
-	const struct cluster_seen *members = cluster_look_members(c->look, &n);
+	const struct etcd_seen *members = etcd_health_members(c->config.health, &n);
 
 	for (size_t i = 0; i < n; i++) {
 		if (members[i].answers && members[i].status.leader == members[i].listed.id)
@@ -151,7 +151,7 @@ static void controller_take_care(struct cluster_controller *c)
 {
 	struct etcd_care_member care[ETCD_MEMBERS_MAX];
 	size_t n;
-	const struct cluster_seen *members = cluster_look_members(c->look, &n);
+	const struct etcd_seen *members = etcd_health_members(c->config.health, &n);
 
 	for (size_t i = 0; i < n; i++)
 		care[i] = (struct etcd_care_member){.listed = &members[i].listed,
@@ -163,7 +163,7 @@ static void controller_take_care(struct cluster_controller *c)
 static bool controller_is_full(const struct cluster_controller *c)
 {
 	size_t n;
-	const struct cluster_seen *members = cluster_look_members(c->look, &n);
+	const struct etcd_seen *members = etcd_health_members(c->config.health, &n);
 
 	for (size_t i = 0; i < n; i++) {
 		if (members[i].answers && etcd_care_is_full(&members[i].status))
@@ -176,7 +176,7 @@ static void controller_ask(
 	struct cluster_controller *c, enum etcd_cluster_kind kind, const struct voters_step *step)
 {
 	size_t n;
-	const struct cluster_seen *members = cluster_look_members(c->look, &n);
+	const struct etcd_seen *members = etcd_health_members(c->config.health, &n);
 	const struct etcd_cluster_request request = {
 		.kind = kind,
 		.id = step->member < n ? members[step->member].listed.id : 0,
@@ -229,10 +229,10 @@ static void controller_execute(struct cluster_controller *c, const struct voters
 static void controller_fill_members(struct cluster_controller *c, struct voters_member *ret)
 {
 	size_t n;
-	const struct cluster_seen *members = cluster_look_members(c->look, &n);
+	const struct etcd_seen *members = etcd_health_members(c->config.health, &n);
 
 	for (size_t i = 0; i < n; i++) {
-		const struct cluster_seen *seen = &members[i];
+		const struct etcd_seen *seen = &members[i];
 		const struct etcd_member *m = &seen->listed;
 
 		ret[i] = (struct voters_member){.id = m->id,
@@ -295,7 +295,7 @@ static void controller_decide(struct cluster_controller *c)
 		.hosts = c->hosts.at,
 		.members = members,
 	};
-	const struct cluster_seen *seen = cluster_look_members(c->look, &view.n_members);
+	const struct etcd_seen *seen = etcd_health_members(c->config.health, &view.n_members);
 	struct voters_step step;
 
 	/* a member that has joined since would be taken for one that was deleted */
@@ -373,7 +373,7 @@ static uint64_t controller_inputs(const struct cluster_controller *c)
 
 static void controller_stop(struct cluster_controller *c)
 {
-	cluster_look_stop(c->look);
+	etcd_health_cancel(c->config.health);
 	etcd_cluster_cancel(TAKE(c->step));
 	loop_timer_at(c->timer, USEC_NEVER);
 }
@@ -399,7 +399,7 @@ static void controller_on_looked_alone(const char *why, void *arg)
 {
 	struct cluster_controller *c = arg;
 	size_t n;
-	const struct cluster_seen *seen = cluster_look_members(c->look, &n);
+	const struct etcd_seen *seen = etcd_health_members(c->config.health, &n);
 	struct coord_fence fence;
 
 	member_fence(c->config.member, &fence);
@@ -432,7 +432,7 @@ static void controller_begin_term(struct cluster_controller *c, int64_t term)
 	c->looked_at = c->resumed_at = c->refused_since = 0;
 	c->reason[0] = c->restart[0] = c->run[0] = '\0';
 	err_clear(&c->refusal);
-	cluster_look_forget(c->look);
+	etcd_health_reset_times(c->config.health);
 }
 
 static void controller_on_timer(void *arg)
@@ -446,10 +446,10 @@ static void controller_on_timer(void *arg)
 		controller_stop(c);
 		return;
 	}
-	if (c->step || cluster_look_busy(c->look))
+	if (c->step || etcd_health_busy(c->config.health))
 		return;
 	if (!fence.acting) {
-		cluster_look_begin(c->look, controller_on_looked_alone, c);
+		etcd_health_poll(c->config.health, controller_on_looked_alone, c);
 		return;
 	}
 	if (fence.leader_rev != c->term)
@@ -458,14 +458,14 @@ static void controller_on_timer(void *arg)
 		c->resumed_at = now;
 	c->looked_at = now;
 	c->inputs = controller_inputs(c);
-	cluster_look_begin(c->look, controller_on_looked, c);
+	etcd_health_poll(c->config.health, controller_on_looked, c);
 }
 
 void cluster_controller_changed(struct cluster_controller *c)
 {
 	usec_t next = usec_max(c->looked_at + BUSY, loop_now(c->config.loop));
-	bool rests =
-		!c->step && !cluster_look_busy(c->look) && loop_timer_due(c->timer) == USEC_NEVER;
+	bool rests = !c->step && !etcd_health_busy(c->config.health) &&
+		     loop_timer_due(c->timer) == USEC_NEVER;
 	struct coord_fence fence;
 
 	member_fence(c->config.member, &fence);
@@ -509,7 +509,6 @@ struct cluster_controller *cluster_controller_new(const struct cluster_controlle
 		.arg = c};
 
 	c->config = *config;
-	c->look = cluster_look_new(config->loop, config->member);
 	c->record = publish_new(&record);
 	c->caretaker = etcd_caretaker_new(
 		member_etcd(config->member), config->conf->member.ttl, CLUSTER_QUOTA);
@@ -524,7 +523,7 @@ void cluster_controller_free(struct cluster_controller *c)
 	if (!c)
 		return;
 	etcd_cluster_cancel(c->step);
-	cluster_look_free(c->look);
+	etcd_health_cancel(c->config.health);
 	etcd_caretaker_free(c->caretaker);
 	publish_free(c->record);
 	report_free(c->waits);

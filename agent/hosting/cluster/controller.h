@@ -12,6 +12,7 @@
 
 struct cluster_controller;
 struct conf;
+struct etcd_health;
 struct identity;
 struct loop;
 struct member;
@@ -21,6 +22,7 @@ struct cluster_controller_config {
 	const struct conf *conf;
 	const struct identity *identity;
 	struct member *member;
+	struct etcd_health *health;
 };
 
 struct cluster_controller *cluster_controller_new(const struct cluster_controller_config *config);

@@ -18,7 +18,6 @@ agent_libagent_a_SOURCES += \
 	%D%/local.c %D%/local.h \
 	%D%/local_setup.c \
 	%D%/log_flush.c %D%/log_flush.h \
-	%D%/look.c %D%/look.h \
 	%D%/next_bundle.c %D%/next_bundle.h \
 	%D%/opening.c %D%/opening.h \
 	%D%/own_status.c %D%/own_status.h \

@@ -17,7 +17,7 @@
 
 struct hosts_reader {
 	struct cluster_hosts *hosts;
-	const struct cluster_seen *members;
+	const struct etcd_seen *members;
 	size_t n;
 	struct etcd_versions versions; /* of those that have answered */
 };
@@ -39,7 +39,7 @@ static void hosts_judge(const struct hosts_reader *reader, struct voters_host *h
 	/* One that is a member already goes on, whatever its version is, and also while a package is being replaced. If it
 	 * doesn't, it does not answer either. */
 	for (size_t i = 0; i < reader->n; i++) {
-		const struct cluster_seen *member = &reader->members[i];
+		const struct etcd_seen *member = &reader->members[i];
 
 		if (!text_eq(member->listed.name, host->name))
 			continue;
@@ -143,7 +143,7 @@ static void hosts_forget_deleted(struct cluster_hosts *hosts)
 }
 
 void cluster_hosts_read(struct cluster_hosts *hosts, struct member *member,
-	const struct cluster_seen *members, size_t n)
+	const struct etcd_seen *members, size_t n)
 {
 	struct hosts_reader reader = {.hosts = hosts, .members = members, .n = n};
 	const struct roster *roster = member_roster(member);

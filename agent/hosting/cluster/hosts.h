@@ -8,9 +8,9 @@
 #include <stddef.h>
 
 #include "base/usec.h"
-#include "cluster/look.h"
 #include "core/roster.h"
 #include "core/voters.h"
+#include "etcd/health.h"
 #include "record/etcd_records.h"
 
 struct member;
@@ -32,7 +32,7 @@ struct cluster_hosts {
 
 /* Reads everything anew but given_up. */
 void cluster_hosts_read(struct cluster_hosts *hosts, struct member *member,
-	const struct cluster_seen *members, size_t n);
+	const struct etcd_seen *members, size_t n);
 /* The host that runs this member of etcd; VOTERS_NOWHERE: none does. */
 size_t cluster_hosts_of(const struct cluster_hosts *hosts, const struct etcd_member *member);
 /* Its learner was given up now, see voters_host.failed_at; or it works again. */

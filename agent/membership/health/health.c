@@ -1,7 +1,6 @@
 #include "config.h"
 #include "health/health.h"
 
-#include "health/etcd_members.h"
 #include "base/buf.h"
 #include "base/mem.h"
 #include "base/text.h"
@@ -14,7 +13,6 @@
 
 struct health {
 	struct etcd_health *etcd;
-	struct etcd_members *members;
 	struct report *report;
 	bool own;
 	char *text; /* NULL: all answer */
@@ -57,13 +55,13 @@ static char *health_text_of(const struct health *h, const struct etcd_dead *dead
 /* Alarms are known of the collective's own etcd only. Takes the text, which may be NULL. */
 static char *health_add_alarm(const struct health *h, char *text)
 {
-	struct etcd_member_view views[ETCD_RECORD_MEMBERS_MAX];
-	size_t n = etcd_members_view(h->members, views);
+	size_t n;
+	const struct etcd_seen *members = etcd_health_members(h->etcd, &n);
 	const char *remedy = NULL;
 	char *whole;
 
 	for (size_t i = 0; i < n && !remedy; i++)
-		remedy = etcd_care_remedy(views[i].errors);
+		remedy = etcd_care_remedy(members[i].status.errors);
 	if (!remedy)
 		return text;
 	whole = xasprintf("%s%s%s", remedy, text ? "; " : "", text ? text : "");
@@ -95,7 +93,6 @@ struct health *health_new(struct loop *loop, struct member *member, bool own)
 	h->own = own;
 	h->report = report_new(loop, "etcd", 0);
 	h->etcd = etcd_health_new(member_etcd(member), &config);
-	h->members = etcd_members_new(loop, member);
 	return h;
 }
 
@@ -104,15 +101,14 @@ void health_free(struct health *h)
 	if (!h)
 		return;
 	etcd_health_free(h->etcd);
-	etcd_members_free(h->members);
 	report_free(h->report);
 	free(h->text);
 	free(h);
 }
 
-struct etcd_members *health_etcd_members(const struct health *h)
+struct etcd_health *health_table(const struct health *h)
 {
-	return h->members;
+	return h->etcd;
 }
 
 const char *health_etcd(const struct health *h)

@@ -1,5 +1,5 @@
 /*
- * struct health: watches which members of etcd do not answer (etcd/health.h), logs each change, and keeps the result
+ * struct health: owns the table of etcd's members (etcd/health.h), logs which of them do not answer, and keeps the result
  * for `collective show`.
  */
 #ifndef HEALTH_HEALTH_H
@@ -7,7 +7,7 @@
 
 #include <stdbool.h>
 
-struct etcd_members;
+struct etcd_health;
 struct health;
 struct loop;
 struct member;
@@ -18,7 +18,6 @@ void health_free(struct health *health); /* NULL is fine */
 /* "an etcd member does not answer: e3 (…)", or "2 etcd members do not answer: …"; NULL: all answer. An alarm of the
  * collective's own etcd comes first, with what to do about it. Valid until control returns to the loop. */
 const char *health_etcd(const struct health *health);
-/* The members of the collective's own etcd. */
-struct etcd_members *health_etcd_members(const struct health *health);
+struct etcd_health *health_table(const struct health *health);
 
 #endif

@@ -5,7 +5,6 @@
 #include <string.h>
 
 #include "command/env.h"
-#include "health/etcd_members.h"
 #include "health/health.h"
 #include "base/mem.h"
 #include "base/text.h"
@@ -15,26 +14,33 @@
 #include "cluster/versions.h"
 #include "copy/replica.h"
 #include "core/roster.h"
+#include "etcd/health.h"
 #include "identity/identity.h"
 #include "io/loop.h"
 #include "member/member.h"
 #include "model/keys.h"
 #include "record/etcd_records.h"
 
-static void show_etcd_add(json *list, const struct etcd_member_view *view, usec_t now)
+static void show_etcd_add(
+	json *list, const struct etcd_record_member *member, const struct command_env *env)
 {
 	json *one = json_add(list, json_new_object());
+	size_t n, i = 0;
+	const struct etcd_seen *seen = etcd_health_members(health_table(env->parts->health), &n);
 
-	json_set_str(one, "name", view->record.host);
-	json_set_str(one, "url", *view->record.client ? view->record.client : view->record.peer);
-	json_set_str(one, "role", view->record.learner ? "learner" : "voter");
-	json_set_bool(one, "answers", view->answers);
-	if (!view->seen)
+	while (i < n && seen[i].listed.id != member->id)
+		i++;
+	json_set_str(one, "name", member->host);
+	json_set_str(one, "url", *member->client ? member->client : member->peer);
+	json_set_str(one, "role", member->learner ? "learner" : "voter");
+	json_set_bool(one, "answers", i < n && seen[i].answers);
+	if (i == n || !seen[i].answered_at)
 		return;
-	json_set_str(one, "version", view->version);
-	json_set_number(one, "size", (int64_t)view->size);
-	json_set_str(one, "errors", view->errors);
-	json_set_number(one, "seen", (now - view->seen) / USEC_PER_SEC);
+	json_set_str(one, "version", seen[i].status.version);
+	json_set_number(one, "size", (int64_t)seen[i].status.size);
+	json_set_str(one, "errors", seen[i].status.errors);
+	json_set_number(
+		one, "seen", (loop_now(env->rt->loop) - seen[i].answered_at) / USEC_PER_SEC);
 }
 
 static void show_etcd_snapshot(const struct command_env *env, json *answer)
@@ -61,16 +67,15 @@ static void show_etcd_snapshot(const struct command_env *env, json *answer)
 
 void show_etcd(const struct command_env *env, json *answer)
 {
-	struct etcd_member_view views[ETCD_RECORD_MEMBERS_MAX];
-	size_t n;
+	const struct etcd_members_record *members =
+		env->parts->cluster ? cluster_members(env->parts->cluster) : NULL;
 	json *list;
 
 	if (!env->rt->identity->bundle->own_etcd)
 		return;
-	n = etcd_members_view(health_etcd_members(env->parts->health), views);
 	list = json_set(answer, "etcd_members", json_new_array());
-	for (size_t i = 0; i < n; i++)
-		show_etcd_add(list, &views[i], loop_now(env->rt->loop));
+	for (size_t i = 0; members && i < members->n; i++)
+		show_etcd_add(list, &members->at[i], env);
 	show_etcd_snapshot(env, answer);
 }
 

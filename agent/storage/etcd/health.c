@@ -7,211 +7,106 @@
 
 #include "base/mem.h"
 #include "base/text.h"
-#include "etcd/client_private.h"
+#include "etcd/health_private.h"
 #include "io/loop.h"
 #include "wire/json.h"
 
-#define PERIOD	    (15 * USEC_PER_SEC)
-#define AGAIN	    (3 * USEC_PER_SEC)
-#define TIMEOUT	    (3 * USEC_PER_SEC)
-#define MEMBERS_MAX 16
-#define URLS_MAX    4 /* of one member */
-/* The addresses of the last list and of the next one. */
-/* (and the former endpoints) */
-#define ADDRESSES_MAX (2 * ETCD_ENDPOINTS_MAX + 2 * MEMBERS_MAX * URLS_MAX)
-#define DEAD_MAX      (ETCD_ENDPOINTS_MAX + MEMBERS_MAX)
-#define URL_MAX	      256
-#define FAILURES_MIN  2			      /* in a row */
-#define START_MAX     (3 * 60 * USEC_PER_SEC) /* of a new member of an own etcd */
+#define PERIOD	     (15 * USEC_PER_SEC)
+#define AGAIN	     (3 * USEC_PER_SEC)
+#define TIMEOUT	     (3 * USEC_PER_SEC)
+#define POLL_TIMEOUT (2 * USEC_PER_SEC) /* the leader waits for it */
+#define URL_MAX	     256
+#define NEAR	     1000 /* entries of etcd's log that a member in sync may lack */
 
-/* An address that is asked. Endpoints come first, in their order. */
-struct address {
-	struct etcd_health *health;
-	struct endpoint *endpoint; /* NULL: it is none */
-	char *url;
-	struct http_request *request;
-	unsigned failures; /* in a row */
-	char *why;	   /* of the last one */
-};
+/* ---- answers ---- */
 
-/* A member of etcd's list. */
-struct listed {
-	uint64_t id;
-	char *name;
-	struct address *at[URLS_MAX];
-	size_t n;
-	bool unknown; /* it has addresses that cannot be asked from here */
-	bool learner;
-	usec_t since; /* when it was listed first */
-};
-
-struct etcd_health {
-	struct etcd *etcd;
-	struct etcd_health_config config;
-	struct loop_timer *timer;
-	struct http_request *listing;
-	struct address *addresses[ADDRESSES_MAX];
-	size_t n;
-	size_t n_endpoints;
-	unsigned changes; /* etcd->changes when the endpoints were taken */
-	struct listed members[MEMBERS_MAX];
-	size_t n_members;
-	struct etcd_dead dead[DEAD_MAX];
-	size_t n_dead;
-};
-
-/* ---- judging members ---- */
-
-static bool address_answers(const struct address *a)
+static void health_note_sync(struct etcd_health *h)
 {
-	return a->failures < FAILURES_MIN;
-}
+	uint64_t newest = 0;
 
-static bool health_has_address(const struct listed *m, const struct address *a)
-{
-	for (size_t i = 0; i < m->n; i++) {
-		if (m->at[i] == a)
-			return true;
-	}
-	return false;
-}
-
-/* True if the endpoint is that member: its address is listed there, or its answers have that id. */
-static bool endpoint_is_member(const struct etcd_health *h, size_t endpoint, const struct listed *m)
-{
-	return health_has_address(m, h->addresses[endpoint]) ||
-	       (m->id && h->addresses[endpoint]->endpoint->header.member_id == m->id);
-}
-
-/* True if the endpoint may be any member: no list has its address, and no answer has shown its
- * id. */
-static bool endpoint_may_be_any(const struct etcd_health *h, size_t endpoint)
-{
-	if (h->addresses[endpoint]->endpoint->header.member_id)
-		return false;
+	for (size_t i = 0; i < h->n_members; i++)
+		newest = MAX(newest, h->seen[i].answers ? h->seen[i].status.raft_index : 0);
 	for (size_t i = 0; i < h->n_members; i++) {
-		if (health_has_address(&h->members[i], h->addresses[endpoint]))
-			return false;
+		struct etcd_seen *seen = &h->seen[i];
+
+		seen->in_sync = seen->answers && seen->status.raft_applied + NEAR >= newest;
+		if (seen->in_sync)
+			seen->well_at = loop_now(h->etcd->loop);
 	}
-	return true;
 }
 
-static bool member_is_silent(const struct listed *m)
-{
-	for (size_t i = 0; i < m->n; i++) {
-		if (address_answers(m->at[i]))
-			return false;
-	}
-	return !m->unknown;
-}
-
-/* If that depends on which member an endpoint is, the endpoint is asked, and the next round
- * decides. */
-static bool member_is_dead(const struct etcd_health *h, const struct listed *m)
-{
-	bool dead = member_is_silent(m);
-
-	for (size_t i = 0; i < h->n_endpoints && dead; i++) {
-		if (!address_answers(h->addresses[i]))
-			continue;
-		if (endpoint_may_be_any(h, i))
-			etcd_session_wait(h->addresses[i]->endpoint, NULL);
-		dead = !endpoint_may_be_any(h, i) && !endpoint_is_member(h, i, m);
-	}
-	return dead;
-}
-
-/* True: this is how members of an own etcd begin. */
-static bool member_is_new(const struct etcd_health *h, const struct listed *m)
-{
-	bool starts = !m->n && !m->unknown && loop_now(h->etcd->loop) - m->since < START_MAX;
-
-	return h->config.own && (m->learner || starts);
-}
-
-static void health_forget_dead(struct etcd_health *h)
-{
-	for (size_t i = 0; i < h->n_dead; i++) {
-		free(h->dead[i].name);
-		free(h->dead[i].url);
-		free(h->dead[i].why);
-	}
-	h->n_dead = 0;
-}
-
-static void health_add_dead(
-	struct etcd_health *h, const char *name, const char *url, const char *why)
-{
-	h->dead[h->n_dead++] = (struct etcd_dead){xstrdup(name), xstrdup(url), xstrdup(why)};
-}
-
-/* Reports a dead member. True: it is one of the endpoints. */
-static bool health_report_member(struct etcd_health *h, const struct listed *m, bool reported[])
-{
-	bool found = false;
-
-	health_add_dead(h, m->name, m->n ? m->at[0]->url : "",
-		m->n ? m->at[0]->why : "it was added and has not started yet");
-	for (size_t i = 0; i < h->n_endpoints; i++) {
-		found |= endpoint_is_member(h, i, m);
-		reported[i] |= endpoint_is_member(h, i, m);
-	}
-	return found;
-}
-
-static void health_judge(struct etcd_health *h)
-{
-	bool reported[ETCD_ENDPOINTS_MAX] = {false};
-	size_t elsewhere = 0; /* dead members that may be endpoints under other addresses */
-
-	health_forget_dead(h);
-	for (size_t i = 0; i < h->n_members; i++) {
-		if (!member_is_new(h, &h->members[i]) && member_is_dead(h, &h->members[i]))
-			elsewhere += !health_report_member(h, &h->members[i], reported);
-	}
-	for (size_t i = 0; i < h->n_endpoints; i++) {
-		const struct address *a = h->addresses[i];
-
-		if (address_answers(a) || reported[i])
-			continue;
-		if (endpoint_may_be_any(h, i) && elsewhere > 0)
-			elsewhere--;
-		else
-			health_add_dead(h, "", a->url, a->why);
-	}
-	h->config.judged(h->config.arg);
-}
-
-/* ---- asking ---- */
-
-static bool health_is_asking(const struct etcd_health *h)
-{
-	for (size_t i = 0; i < h->n; i++) {
-		if (h->addresses[i]->request)
-			return true;
-	}
-	return h->listing;
-}
-
-/* All addresses have answered or failed. */
+/* Ends the round if all addresses have answered or failed. */
 static void health_end_round(struct etcd_health *h)
 {
-	bool recheck_soon = false;
+	bool soon = false;
 
-	if (health_is_asking(h))
-		return;
-	if (h->changes != h->etcd->changes) {
+	for (size_t i = 0; i < h->n; i++) {
+		if (h->addresses[i]->request || h->addresses[i]->call)
+			return;
+	}
+	h->asking = false;
+	if (!h->config.own && h->changes != h->etcd->changes) {
 		loop_timer_after(h->timer, 0);
 		return;
 	}
 	/* addresses that failed for the first time are soon asked again, and so are endpoints whose
 	 * id was requested */
 	for (size_t i = 0; i < h->n; i++)
-		recheck_soon |=
-			h->addresses[i]->failures > 0 && h->addresses[i]->failures <= FAILURES_MIN;
-	health_judge(h);
-	loop_timer_at(h->timer,
-		loop_now(h->etcd->loop) + (recheck_soon ? h->config.again : h->config.period));
+		soon |= h->addresses[i]->failures > 0 && h->addresses[i]->failures <= FAILURES_MIN;
+	loop_timer_after(h->timer, soon ? h->config.again : h->config.period);
+	health_note_sync(h);
+	etcd_health_judge(h);
+	h->config.judged(h->config.arg);
+	if (h->done && !h->list)
+		TAKE(h->done)("", h->arg);
+}
+
+/* why NULL: it has answered. The leader's rounds may follow each other within milliseconds. */
+static void address_count(struct address *a, const char *why)
+{
+	usec_t now = loop_now(a->health->etcd->loop);
+
+	free(a->why);
+	a->why = why ? xstrdup(why) : NULL;
+	if (!why) {
+		a->failures = 0;
+	} else if (!a->failures || now - a->failed_at >= a->health->config.again) {
+		a->failures++;
+		a->failed_at = now;
+	}
+}
+
+/* status NULL: it has not answered. */
+static void seen_update(struct etcd_seen *seen, const struct etcd_member_status *status, usec_t now)
+{
+	if (status && !seen->answers)
+		seen->answers_since = now;
+	seen->answers = status;
+	if (!status)
+		return;
+	if (status->raft_applied > seen->status.raft_applied)
+		seen->well_at = now;
+	seen->status = *status;
+	seen->answered_at = now;
+}
+
+static void health_on_status(const struct etcd_cluster_result *result, void *arg)
+{
+	struct address *a = arg;
+	struct etcd_health *h = a->health;
+	const struct etcd_member_status *status = result->status;
+	usec_t now = loop_now(h->etcd->loop);
+
+	a->call = NULL;
+	address_count(a, result->outcome == ETCD_OK ? NULL : result->text);
+	for (size_t i = 0; i < h->n_members; i++) {
+		/* another member may have taken over the address of one that is gone */
+		bool same = status && status->id == h->seen[i].listed.id;
+
+		if (etcd_health_has_address(&h->members[i], a))
+			seen_update(&h->seen[i], same ? status : NULL, now);
+	}
+	health_end_round(h);
 }
 
 /* True if a server answers, or if that cannot be judged from here. An endpoint must be usable from
@@ -227,17 +122,13 @@ static void health_on_answer(const struct http_response *response, void *arg)
 	struct address *a = arg;
 
 	a->request = NULL;
-	free(TAKE(a->why));
-	if (health_is_good(a, response)) {
-		a->failures = 0;
-	} else {
-		a->failures++;
-		a->why = xstrdup(response->why);
-	}
+	address_count(a, health_is_good(a, response) ? NULL : response->why);
 	health_end_round(a->health);
 }
 
-static void health_ask(struct address *a)
+/* ---- asking ---- */
+
+static void health_ask_version(struct address *a)
 {
 	const struct etcd *etcd = a->health->etcd;
 	const struct http_tls tls = {
@@ -255,21 +146,29 @@ static void health_ask(struct address *a)
 	};
 	struct err err = {""};
 
-	if (http_send(&a->request, etcd->http, &options, &err) == 0)
-		return;
-	a->failures++;
-	free(a->why);
-	a->why = xstrdup(err.text);
+	if (http_send(&a->request, etcd->http, &options, &err) < 0)
+		address_count(a, err.text);
 }
 
-static void health_ask_all(struct etcd_health *h)
+/* Answers that are still expected would be older than the round. */
+static void health_ask_all(struct etcd_health *h, usec_t timeout)
 {
-	for (size_t i = 0; i < h->n; i++)
-		health_ask(h->addresses[i]);
+	h->asking = true;
+	for (size_t i = 0; i < h->n; i++) {
+		struct address *a = h->addresses[i];
+		const struct etcd_cluster_request request = {
+			.kind = ETCD_CLUSTER_STATUS, .at = a->url, .timeout = timeout};
+
+		etcd_cluster_cancel(TAKE(a->call));
+		if (h->config.own)
+			a->call = etcd_cluster_ask(h->etcd, &request, health_on_status, a);
+		else
+			health_ask_version(a);
+	}
 	health_end_round(h);
 }
 
-/* ---- the member list ---- */
+/* ---- the rows ---- */
 
 static struct address *health_add_address(struct etcd_health *h, const char *url)
 {
@@ -293,6 +192,7 @@ static struct address *health_find_address(struct etcd_health *h, const char *ur
 static void address_free(struct address *a)
 {
 	http_cancel(a->request);
+	etcd_cluster_cancel(a->call);
 	free(a->url);
 	free(a->why);
 	free(a);
@@ -324,40 +224,6 @@ static bool has_local_endpoint(const struct etcd_health *h)
 	return false;
 }
 
-static void health_take_member(struct etcd_health *h, const json *row)
-{
-	struct listed *m = &h->members[h->n_members];
-	const char *name = json_text(json_at(row, "name"));
-	char shown[TEXT_PRINTABLE_MAX];
-	const json *it;
-
-	*m = (struct listed){.since = loop_now(h->etcd->loop)};
-	if (json_u64(row, "ID", &m->id, NULL) < 0 ||
-		json_bool_or(row, "isLearner", false, &m->learner, NULL) < 0)
-		return;
-	h->n_members++;
-	m->name = xstrdup(name ? text_printable(name, strlen(name), shown) : "");
-	json_foreach(it, json_at(row, "clientURLs"))
-	{
-		CLEANUP(freep) char *url = xstrdup(json_text(it) ? json_text(it) : "");
-		size_t len = strlen(url);
-
-		if (len && url[len - 1] == '/')
-			url[len - 1] = '\0';
-		if (m->n < URLS_MAX && etcd_health_may_ask(url, has_local_endpoint(h)))
-			m->at[m->n++] = health_find_address(h, url);
-		else
-			m->unknown = true;
-	}
-}
-
-static void health_forget_members(struct etcd_health *h)
-{
-	for (size_t i = 0; i < h->n_members; i++)
-		free(TAKE(h->members[i].name));
-	h->n_members = 0;
-}
-
 /* Removes the addresses that are neither endpoints nor listed any more. */
 static void health_remove_unused(struct etcd_health *h)
 {
@@ -367,7 +233,7 @@ static void health_remove_unused(struct etcd_health *h)
 		bool named = false;
 
 		for (size_t k = 0; k < h->n_members; k++)
-			named |= health_has_address(&h->members[k], h->addresses[i]);
+			named |= etcd_health_has_address(&h->members[k], h->addresses[i]);
 		if (named)
 			h->addresses[n++] = h->addresses[i];
 		else
@@ -376,39 +242,150 @@ static void health_remove_unused(struct etcd_health *h)
 	h->n = n;
 }
 
-static void health_keep_times(struct etcd_health *h, const struct listed *before, size_t n)
+/* What is known of the members that were listed before stays. The rows have no addresses afterwards. */
+static void health_take_members(struct etcd_health *h, const struct etcd_member *members, size_t n)
+{
+	struct etcd_seen before[ETCD_MEMBERS_MAX];
+	usec_t since[ETCD_MEMBERS_MAX], now = loop_now(h->etcd->loop);
+
+	for (size_t k = 0; k < h->n_members; k++) {
+		before[k] = h->seen[k];
+		since[k] = h->members[k].since;
+	}
+	for (size_t i = 0; i < n; i++) {
+		size_t k = 0;
+
+		while (k < h->n_members && before[k].listed.id != members[i].id)
+			k++;
+		h->members[i] = (struct listed){
+			.seen = &h->seen[i], .since = k < h->n_members ? since[k] : now};
+		h->seen[i] = k < h->n_members ? before[k] : (struct etcd_seen){.well_at = now};
+		h->seen[i].listed = members[i];
+		if (!*members[i].name)
+			h->seen[i].unstarted_at = now;
+	}
+	h->n_members = n;
+}
+
+static void health_add_url(struct etcd_health *h, struct listed *m, const char *listed)
+{
+	size_t len = strlen(listed);
+	CLEANUP(freep) char *url = xstrndup(listed, len - (len && listed[len - 1] == '/'));
+
+	if (m->n < URLS_MAX && etcd_health_may_ask(url, h->config.own || has_local_endpoint(h)))
+		m->at[m->n++] = health_find_address(h, url);
+	else
+		m->unknown = true;
+}
+
+/* ---- the list of the built-in etcd ---- */
+
+void etcd_health_take_list(struct etcd_health *h, const struct etcd_member *members, size_t n)
+{
+	size_t n_before = h->n;
+	bool added;
+
+	if (h->done && !h->list)
+		return;
+	health_take_members(h, members, n);
+	for (size_t i = 0; i < n; i++) {
+		if (*members[i].client)
+			health_add_url(h, &h->members[i], members[i].client);
+	}
+	added = h->n > n_before;
+	health_remove_unused(h);
+	/* the round may have waited only for an address that is gone */
+	if (h->asking)
+		health_end_round(h);
+	if (added)
+		loop_timer_after(h->timer, 0);
+}
+
+static void health_on_listed(const struct etcd_cluster_result *result, void *arg)
+{
+	struct etcd_health *h = arg;
+	etcd_health_fn *done = TAKE(h->done);
+
+	h->list = NULL;
+	if (result->outcome != ETCD_OK) {
+		done(result->text, h->arg);
+		return;
+	}
+	h->cluster_id = result->cluster_id;
+	etcd_health_take_list(h, result->members, result->n);
+	h->done = done;
+	health_ask_all(h, POLL_TIMEOUT);
+}
+
+void etcd_health_poll(struct etcd_health *h, etcd_health_fn *done, void *arg)
+{
+	static const struct etcd_cluster_request request = {.kind = ETCD_CLUSTER_LIST};
+
+	etcd_health_cancel(h);
+	h->done = done;
+	h->arg = arg;
+	h->list = etcd_cluster_ask(h->etcd, &request, health_on_listed, h);
+}
+
+void etcd_health_cancel(struct etcd_health *h)
+{
+	etcd_cluster_cancel(TAKE(h->list));
+	h->done = NULL;
+}
+
+bool etcd_health_busy(const struct etcd_health *h)
+{
+	return h->done;
+}
+
+void etcd_health_reset_times(struct etcd_health *h)
 {
 	for (size_t i = 0; i < h->n_members; i++) {
-		for (size_t k = 0; k < n; k++) {
-			if (before[k].id == h->members[i].id)
-				h->members[i].since = before[k].since;
-		}
+		h->seen[i].answers_since = h->seen[i].well_at = loop_now(h->etcd->loop);
+		h->seen[i].unstarted_at = 0;
 	}
+}
+
+/* ---- the list of an external etcd ---- */
+
+/* More lenient than etcd_decode_members(): a member may have several URLs, of any scheme. */
+static void health_read_list(struct etcd_health *h, const json *list)
+{
+	struct etcd_member members[ETCD_MEMBERS_MAX] = {0};
+	const json *rows[ETCD_MEMBERS_MAX], *it;
+	size_t n = 0;
+
+	json_foreach(it, list)
+	{
+		const char *name = json_text(json_at(it, "name"));
+		char shown[TEXT_PRINTABLE_MAX];
+
+		if (n == ETCD_MEMBERS_MAX || json_u64(it, "ID", &members[n].id, NULL) < 0)
+			continue;
+		snprintf(members[n].name, sizeof(members[n].name), "%.63s",
+			name ? text_printable(name, strlen(name), shown) : "");
+		text_drop_partial_char(members[n].name);
+		rows[n++] = it;
+	}
+	health_take_members(h, members, n);
+	for (size_t i = 0; i < n; i++) {
+		json_foreach(it, json_at(rows[i], "clientURLs"))
+			health_add_url(h, &h->members[i], json_text(it) ? json_text(it) : "");
+	}
+	health_remove_unused(h);
 }
 
 static void health_on_list(const struct http_response *response, void *arg)
 {
 	struct etcd_health *h = arg;
 	CLEANUP(json_freep) json *answer = NULL;
-	struct listed before[MEMBERS_MAX];
-	size_t n_before = h->n_members;
-	const json *it;
 
 	h->listing = NULL;
 	if (response->rc == 0 && response->status == 200 &&
 		json_parse(response->body, response->len, &answer, NULL) == 0 &&
-		json_count(json_at(answer, "members")) > 0) {
-		memcpy(before, h->members, sizeof(before));
-		health_forget_members(h);
-		json_foreach(it, json_at(answer, "members"))
-		{
-			if (h->n_members < MEMBERS_MAX)
-				health_take_member(h, it);
-		}
-		health_keep_times(h, before, n_before);
-		health_remove_unused(h);
-	}
-	health_ask_all(h);
+		json_count(json_at(answer, "members")) > 0)
+		health_read_list(h, json_at(answer, "members"));
+	health_ask_all(h, TIMEOUT);
 }
 
 static bool health_list(struct etcd_health *h)
@@ -453,10 +430,11 @@ static void health_on_timer(void *arg)
 {
 	struct etcd_health *h = arg;
 
-	if (h->changes != h->etcd->changes)
+	if (!h->config.own && h->changes != h->etcd->changes)
 		health_take_endpoints(h);
-	if (!health_list(h))
-		health_ask_all(h);
+	/* the end of the round sets the timer again */
+	if (!h->asking && (h->config.own || !health_list(h)))
+		health_ask_all(h, TIMEOUT);
 }
 
 /* ---- life ---- */
@@ -471,7 +449,8 @@ struct etcd_health *etcd_health_new(struct etcd *etcd, const struct etcd_health_
 		h->config.period = PERIOD;
 	if (!h->config.again)
 		h->config.again = AGAIN;
-	health_take_endpoints(h);
+	if (!config->own)
+		health_take_endpoints(h);
 	h->timer = loop_timer_new(etcd->loop, "etcd health", health_on_timer, h);
 	loop_timer_at(h->timer, loop_now(etcd->loop) + h->config.again);
 	return h;
@@ -482,12 +461,23 @@ void etcd_health_free(struct etcd_health *h)
 	if (!h)
 		return;
 	http_cancel(h->listing);
-	health_forget_dead(h);
-	health_forget_members(h);
+	etcd_health_cancel(h);
+	etcd_health_forget_dead(h);
 	for (size_t i = 0; i < h->n; i++)
 		address_free(h->addresses[i]);
 	loop_timer_free(h->timer);
 	free(h);
+}
+
+const struct etcd_seen *etcd_health_members(const struct etcd_health *h, size_t *ret_n)
+{
+	*ret_n = h->n_members;
+	return h->seen;
+}
+
+uint64_t etcd_health_cluster_id(const struct etcd_health *h)
+{
+	return h->cluster_id;
 }
 
 size_t etcd_health_dead(const struct etcd_health *h, const struct etcd_dead **ret)

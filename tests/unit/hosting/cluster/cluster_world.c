@@ -10,6 +10,7 @@
 #include "conf/conf.h"
 #include "core/roster.h"
 #include "etcd/client.h"
+#include "etcd/health.h"
 #include "io/http.h"
 #include "io/loop.h"
 #include "tests/lib/fixture.h"
@@ -302,7 +303,8 @@ void world_lead(struct member *agent)
 	const struct cluster_controller_config config = {.loop = world.loop,
 		.conf = world.conf,
 		.identity = &world.identity,
-		.member = agent};
+		.member = agent,
+		.health = agent->health};
 	CLEANUP(freep) char *active = xasprintf(PREFIX "active/%s", agent->name);
 
 	agent->active_rev = kv_put(&world.kv, active, "{}");
@@ -390,8 +392,13 @@ void world_wait_for(const char *members)
 
 /* ---- begin and end ---- */
 
+static void on_judged(void *arg UNUSED)
+{
+}
+
 void world_begin(int servers, int voters)
 {
+	const struct etcd_health_config health = {.own = true, .judged = on_judged};
 	const char *url = world.kv.fake.url;
 	struct etcd_config config = {
 		.endpoints = &url, .n_endpoints = 1, .identity_key = "identity"};
@@ -426,13 +433,17 @@ void world_begin(int servers, int voters)
 	}
 	world.agents[0].name = "mgt1";
 	world.agents[1].name = "mgt2";
+	for (size_t i = 0; i < ARRAY_SIZE(world.agents); i++)
+		world.agents[i].health = etcd_health_new(world.etcd, &health);
 	world.time = loop_timer_new(world.loop, "test", on_time_over, world.loop);
 }
 
 void world_end(void)
 {
-	for (size_t i = 0; i < ARRAY_SIZE(world.agents); i++)
+	for (size_t i = 0; i < ARRAY_SIZE(world.agents); i++) {
 		cluster_controller_free(world.agents[i].controller);
+		etcd_health_free(world.agents[i].health);
+	}
 	loop_timer_free(world.time);
 	etcd_free(world.etcd);
 	http_free(world.http);

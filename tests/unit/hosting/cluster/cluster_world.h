@@ -26,6 +26,7 @@ struct member {
 	bool acting;
 	int64_t leader_rev, active_rev;
 	struct cluster_controller *controller;
+	struct etcd_health *health;
 };
 
 struct server {

@@ -16,7 +16,6 @@
 static struct setup s;
 static struct etcd_health *health;
 static bool judged;
-static bool own;
 static char list[2048]; /* "members": […] */
 
 static void on_judged(void *arg UNUSED)
@@ -37,7 +36,7 @@ static bool answer_list(struct fake *fake, struct fake_request *request, const c
 static void begin(size_t n, size_t endpoints)
 {
 	const struct etcd_health_config config = {
-		.period = SOON, .again = SOON, .own = own, .judged = on_judged};
+		.period = SOON, .again = SOON, .judged = on_judged};
 
 	setup_begin(&s, n);
 	for (size_t i = 0; i < n; i++)
@@ -159,36 +158,6 @@ START_TEST(an_address_that_cannot_be_judged_is_not_dead)
 }
 END_TEST
 
-START_TEST(members_of_an_own_etcd_come_and_go)
-{
-	const char *urls[] = {s.fakes[1].url, s.fakes[2].url};
-	const struct etcd_config config = {.endpoints = urls, .n_endpoints = 2};
-
-	*list = '\0';
-	own = true;
-	begin(3, 2);
-	add_member(1, "e1", s.fakes[0].url);
-	add_member(2, "e2", s.fakes[1].url);
-	add_member(3, "", "");
-	rounds(3);
-	ck_assert_uint_eq(n_dead(), 0);
-	snprintf(strstr(list, "\"ID\":\"3\""), 100,
-		"\"ID\":\"3\",\"isLearner\":true,\"clientURLs\":[\"http://127.0.0.1:1\"]}");
-	rounds(4);
-	ck_assert_uint_eq(n_dead(), 0);
-	/* a voter that fails is dead, also after the endpoints have changed */
-	ck_assert_int_eq(etcd_reconfigure(s.etcd, &config, NULL), 0);
-	fake_kill(&s.fakes[0]);
-	setup_get(&s, NULL);
-	setup_wait(&s);
-	rounds(4);
-	ck_assert_uint_eq(n_dead(), 1);
-	ck_assert_str_eq(dead(0)->name, "e1");
-	own = false;
-	end();
-}
-END_TEST
-
 START_TEST(only_addresses_that_may_be_etcds_are_asked)
 {
 	ck_assert(etcd_health_may_ask("https://10.0.0.11:2379", false));
@@ -211,7 +180,6 @@ static Suite *suite(void)
 	tcase_add_test(t, a_member_that_fails_twice_is_dead_until_it_answers);
 	tcase_add_test(t, an_endpoint_outside_the_list_is_reported_by_its_address);
 	tcase_add_test(t, an_address_that_cannot_be_judged_is_not_dead);
-	tcase_add_test(t, members_of_an_own_etcd_come_and_go);
 	tcase_add_test(t, only_addresses_that_may_be_etcds_are_asked);
 	suite_add_tcase(all, t);
 	return all;
