@@ -116,10 +116,11 @@ static bool keyring_take(struct keyring *kr, const struct keyitem *item)
 		rc = bundle_hold_key(id->bundle, key, &err);
 	}
 	mem_wipe(key, sizeof(key));
-	if (rc < 0) {
+	/* -ENOKEY: a leftover of an earlier change, whose keys this member has dropped */
+	if (rc < 0 && rc != -ENOKEY)
 		log_error("rekey", "%s can't be used: %s", item->path, err.text);
+	if (rc < 0)
 		return false;
-	}
 	log_info("rekey", "this member has the collective key %s now", item->key);
 	return true;
 }
