@@ -21,6 +21,7 @@
 #include "identity/identity.h"
 #include "io/clock.h"
 #include "io/loop.h"
+#include "local/builtin_etcd.h"
 #include "member/member.h"
 #include "noderange/natsort.h"
 #include "rekey/rekeyer.h"
@@ -128,6 +129,10 @@ static void add_machines(json *answer, const struct command_env *env)
 	add_machine(env, machines, &info);
 	if (env->parts->cluster) {
 		cluster_info(env->parts->cluster, &info);
+		add_machine(env, machines, &info);
+	}
+	if (builtin_etcd_state(env->etcd)->state != BUILTIN_ETCD_IDLE) {
+		sm_get_info(builtin_etcd_state(env->etcd), USEC_NEVER, &info);
 		add_machine(env, machines, &info);
 	}
 }

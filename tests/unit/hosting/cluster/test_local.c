@@ -380,6 +380,17 @@ START_TEST(data_are_set_aside_and_forgotten)
 }
 END_TEST
 
+START_TEST(nothing_is_renamed_for_somebody_who_has_gone)
+{
+	make_data(CLUSTER_DATA);
+	ck_assert_int_eq(local_etcd_set_aside(local, on_done, NULL, NULL), 0);
+	local_etcd_forget(local);
+	while (local_etcd_busy(local))
+		fake_run_for(loop, USEC_PER_MSEC);
+	ck_assert(!done && exists(conf->paths.etcd_dir, CLUSTER_DATA));
+}
+END_TEST
+
 START_TEST(nobody_waits_for_a_supervisor_that_is_away)
 {
 	obeys = false;
@@ -496,6 +507,7 @@ static Suite *suite(void)
 	tcase_add_test(t, nothing_is_started_for_somebody_who_has_gone);
 	tcase_add_test(t, the_next_one_waits_for_its_turn);
 	tcase_add_test(t, data_are_set_aside_and_forgotten);
+	tcase_add_test(t, nothing_is_renamed_for_somebody_who_has_gone);
 	tcase_add_test(t, nobody_waits_for_a_supervisor_that_is_away);
 	tcase_add_test(t, a_damaged_marker_is_ignored);
 	tcase_add_test(t, thousands_of_deleted_members_are_refused);
