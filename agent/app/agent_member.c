@@ -106,7 +106,8 @@ bool agent_is_busy(void *arg)
 {
 	const struct agent *agent = arg;
 
-	return commands_busy(agent->commands);
+	/* a write of the present bundle would overwrite the later one */
+	return commands_busy(agent->commands) || peering_writes_bundle(agent->peering);
 }
 
 /* Call it after the member was created or freed. */

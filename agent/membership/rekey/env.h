@@ -15,7 +15,7 @@ struct rekey_env {
 	const struct runtime *rt;
 	struct keyring *keyring;
 	struct member *member;
-	/* True while a join replaces the files of the identity, so that nothing else may write
+	/* True while a join or a later bundle replaces the files of the identity, so that nothing else may write
 	 * them. */
 	bool (*busy)(void *arg);
 	void *arg;

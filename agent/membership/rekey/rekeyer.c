@@ -172,9 +172,8 @@ static void rekeyer_save(struct rekeyer *r)
 	/* tells other members which of two bundles is the later one (peers/bundle_order.h) */
 	if (member_view_age(env->member) != USEC_NEVER)
 		env->rt->identity->bundle->revision = replica_revision(member_replica(env->member));
-	/* a join under way is about to replace this bundle */
 	if (env->busy(env->arg))
-		writes = writes_failed(-EBUSY, "a join is under way");
+		writes = writes_failed(-EBUSY, "cfg/collective is being replaced");
 	else if ((rc = identity_bundle_save(
 			  env->rt->identity, env->rt->conf->paths.config_dir, &writes, &err)) < 0)
 		writes = writes_failed(rc, err.text);
