@@ -164,7 +164,7 @@ int command_collect(struct call *call, json *request, usec_t timeout, client_fra
 	return client_collect(call->socket, request, timeout, collect_on_frame, &c, err);
 }
 
-static void print_warnings(struct call *call, const json *answer)
+void command_print_warnings(struct call *call, const json *answer)
 {
 	const json *it;
 
@@ -185,7 +185,7 @@ int command_ask(struct call *call, json *request, usec_t timeout, json **ret_ans
 		return command_failed(call, err.text);
 	if (json_str(answer, "error", &text, NULL) == 0)
 		return command_failed(call, text);
-	print_warnings(call, answer);
+	command_print_warnings(call, answer);
 	*ret_answer = TAKE(answer);
 	return CLI_OK;
 }
@@ -273,7 +273,10 @@ const char *format_duration(double seconds, char *dst)
 	/* the number may come from another server, whose clock may be wrong */
 	if (!(seconds > 0))
 		seconds = 0;
-	if (seconds > 1e12)
-		seconds = 1e12;
+	/* release 0.2 sends the largest number for an age that it does not know */
+	if (seconds > 1e10) {
+		snprintf(dst, NUM_DURATION_MAX, "an unknown time");
+		return dst;
+	}
 	return num_format_duration((usec_t)(seconds * (double)USEC_PER_SEC), dst);
 }

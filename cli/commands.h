@@ -78,6 +78,7 @@ int command_status_within(struct call *call, json *request, usec_t timeout);
 int command_exec(struct call *call, char *const words[]);
 /* Prints an error with its remedy. Returns CLI_FAILED. */
 int command_failed(struct call *call, const char *text);
+void command_print_warnings(struct call *call, const json *answer);
 
 /* Write the answers to "show", "rekey" and "invitations". now: seconds since 1970. Unknown members of an answer are
  * ignored. */

@@ -91,19 +91,43 @@ static char *get_token(struct call *call, struct err *err)
 	return token;
 }
 
+struct join {
+	struct call *call;
+	json *answer; /* the last frame */
+};
+
+static int join_on_frame(const json *frame, void *arg)
+{
+	struct join *join = arg;
+
+	if (json_at(frame, "waiting")) {
+		output_line(join->call->err, "Waiting for %s", answer_shown(frame, "waiting"));
+		return 0;
+	}
+	join->answer = json_clone(frame);
+	return 1;
+}
+
 /* backup: where the nodes of this server were written to; NULL: not yet. */
 static int join_ask_agent(
 	struct call *call, const char *token, const char *backup, json **ret_answer)
 {
 	json *request = command_request("join");
+	struct join join = {.call = call};
+	struct err err = {""};
 
+	json_set_bool(request, "progress", true);
 	json_set_str(request, "server", call->args[0]);
 	json_set_str(request, "invitation", token);
 	if (call_option(call, "discard"))
 		json_set_bool(request, "discard", true);
 	if (backup)
 		json_set_str(request, "backup", backup);
-	return command_ask(call, request, JOIN_TIMEOUT, ret_answer);
+	if (command_collect(call, request, JOIN_TIMEOUT, join_on_frame, &join, &err) < 0)
+		return command_failed(call, err.text);
+	command_print_warnings(call, join.answer);
+	*ret_answer = join.answer;
+	return CLI_OK;
 }
 
 /* The keys of the secrets are in the backup, too: only root can read its folder. A server whose collective is lost has

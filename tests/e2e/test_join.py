@@ -204,7 +204,7 @@ def test_joining_at_a_place_where_nobody_listens_says_so(world):
     assert page.err.startswith(f"Failed to connect to 127.0.0.1:{hole.port}"), page
     page = joiner.collective("join", "no-such-host.invalid", "-i", token)
     assert page.rc == 1
-    assert page.err.startswith("Failed to connect to no-such-host.invalid"), page
+    assert page.err.splitlines()[-1].startswith("Failed to connect to no-such-host.invalid"), page
     joined(world, mgt1, joiner, token)
 
 

@@ -233,7 +233,8 @@ def test_the_command_for_the_firewall_opens_what_a_join_needs(own_lab):
     told = re.search(r"port 1300\d of mgt2 can't be reached from mgt1 at 10\.77\.0\.2 .*; on this server: (nft .*)", answer.err)
     assert told, answer
     assert mgt1.raw_show()["offline"] == [] and mgt1.raw_show()["active"] == []
-    subprocess.run([*mgt2.host.enter, "sh", "-c", told.group(1)], check=True)
+    # the file for the next boot is this machine's own
+    subprocess.run([*mgt2.host.enter, "sh", "-c", told.group(1).split(">>")[0]], check=True)
     answer = mgt2.join(mgt1, token)
     assert answer.rc == 0, answer
     site.settled([mgt1, mgt2])

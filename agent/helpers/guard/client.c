@@ -13,6 +13,7 @@
 
 #include "base/mem.h"
 #include "base/text.h"
+#include "guard/group.h"
 #include "guard/message.h"
 #include "io/loop.h"
 #include "log/report.h"
@@ -157,7 +158,7 @@ static char *guard_client_explain(const struct guard_client *client)
 			unit);
 	return xasprintf(
 		"nodes have no consoles here, because the guard can't end %s (hardware.unit): %s",
-		unit, strerror(-client->rc));
+		unit, group_error(client->rc));
 }
 
 static void guard_client_on_retry(void *arg)

@@ -230,3 +230,14 @@ int group_kill(const char *unit)
 	close(folder);
 	return n;
 }
+
+const char *group_error(int rc)
+{
+	if (rc == -EPERM)
+		return "it contains the guard itself or process 1; set hardware.unit to the unit "
+		       "of the program alone";
+	if (rc == -EINVAL)
+		return "its cgroup.procs is no list of processes; set hardware.unit to a unit or a "
+		       "control group";
+	return strerror(-rc);
+}

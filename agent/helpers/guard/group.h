@@ -17,5 +17,7 @@ int group_count(const char *unit) MUST_CHECK;
 /* Kills the processes of the unit, and returns how many are still there. Call it again until there are none. Errors are
  * those of group_count(). */
 int group_kill(const char *unit) MUST_CHECK;
+/* What such an error means, with the remedy. */
+const char *group_error(int rc);
 
 #endif

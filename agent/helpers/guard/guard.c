@@ -83,7 +83,7 @@ static void guard_end_unit(struct guard *guard)
 			guard->ordered ? "the agent has found it out of service"
 				       : "this member's lease was not renewed in time");
 	else if (count < 0 && count != -ENOENT)
-		log_error("guard", "%s can't be ended: %s", guard->unit, strerror(-count));
+		log_error("guard", "%s can't be ended: %s", guard->unit, group_error(count));
 }
 
 /* ---- messages ---- */

@@ -8,6 +8,7 @@
 #include "base/text.h"
 #include "base/writes.h"
 #include "cluster/files.h"
+#include "cluster/host_address.h"
 #include "cluster/local.h"
 #include "peers/places.h"
 #include "conf/conf.h"
@@ -23,8 +24,9 @@
 
 struct cluster_endpoints {
 	struct cluster_endpoints_config config;
-	char *using; /* endpoints and keys that the client was made from */
-	usec_t made; /* wall time; the client's certificate was made then */
+	char *using;  /* endpoints and keys that the client was made from */
+	char *former; /* where this server's etcd listened before the agent's start; NULL: nowhere */
+	usec_t made;  /* wall time; the client's certificate was made then */
 	struct worker_job *job;
 	bool unsaved;
 	bool failed; /* the bundle could not be written */
@@ -143,7 +145,8 @@ static void endpoints_set(struct cluster_endpoints *e, const char *const *urls, 
 }
 
 /* While etcd does not answer, the list is that of the copy. The bundle may have come from another member since, and
- * then it is later; so only the address of this server's own etcd, which may have changed while it was off, is taken. */
+ * then it is later; so only the address of this server's own etcd, which may have changed while it was off, is taken.
+ * After a power cut the list may be older than that address, or missing. */
 static size_t endpoints_moved(const struct cluster_endpoints *e,
 	const struct etcd_members_record *members, const char *own, const char **ret)
 {
@@ -151,7 +154,7 @@ static size_t endpoints_moved(const struct cluster_endpoints *e,
 	size_t n = MIN(bundle->endpoint_count, ETCD_RECORD_MEMBERS_MAX);
 
 	for (size_t i = 0; i < n; i++) {
-		ret[i] = bundle->endpoints[i];
+		ret[i] = text_eq(bundle->endpoints[i], e->former) ? own : bundle->endpoints[i];
 		for (size_t j = 0; j < members->n; j++) {
 			const struct etcd_record_member *m = &members->at[j];
 
@@ -212,6 +215,9 @@ void cluster_endpoints_update(
 	size_t n = endpoints_are_later(e) ? endpoints_moved(e, members, own, urls)
 					  : endpoints_listed(e, members, own, urls);
 
+	/* another server may get that address later */
+	if (!text_eq(own, e->former))
+		free(TAKE(e->former));
 	endpoints_set(e, urls, n);
 	endpoints_use(e);
 	if (places_update(c->identity->bundle, member_roster(c->member), c->identity->name))
@@ -229,12 +235,24 @@ void cluster_endpoints_move(struct cluster_endpoints *e, const char *address)
 	endpoints_save(e);
 }
 
+static char *endpoints_former(const struct conf *conf)
+{
+	struct cluster_files_facts files;
+	struct host_address last;
+
+	cluster_files_read(&files, conf);
+	host_address_init(&last, files.setup);
+	cluster_files_facts_done(&files);
+	return *last.text ? local_etcd_url(last.text, conf->etcd.client_port) : NULL;
+}
+
 struct cluster_endpoints *cluster_endpoints_new(const struct cluster_endpoints_config *config)
 {
 	struct cluster_endpoints *e = xcalloc(1, sizeof(*e));
 
 	e->config = *config;
 	e->using = endpoints_describe(e);
+	e->former = endpoints_former(config->conf);
 	e->made = clock_wall();
 	e->trouble = report_new(config->loop, "etcd", 0);
 	return e;
@@ -247,5 +265,6 @@ void cluster_endpoints_free(struct cluster_endpoints *e)
 	worker_forget(e->job);
 	report_free(e->trouble);
 	free(e->using);
+	free(e->former);
 	free(e);
 }

@@ -49,9 +49,11 @@ struct cluster_host {
 	enum voters_own doing;		    /* what the last operation was for */
 	usec_t failed_at;		    /* 0: it has succeeded */
 	usec_t quorum_at;		    /* this member last had quorum then, or was created */
+	bool suspended;			    /* see cluster_host_may_be_copy() */
 	bool unreachable;		    /* its address was missing at the last look */
 	usec_t left_at;			    /* it heard of its deletion then; 0: it has not */
 	char trouble[ERR_TEXT_MAX];
+	struct err no_data; /* see cluster_host_lacks_data() */
 	/* cluster_host_move() */
 	bool moving; /* the present operation is the move */
 	void (*moved)(int rc, const char *why, void *arg);
@@ -241,6 +243,18 @@ static bool cluster_host_may_leave(struct cluster_host *h, const struct supervis
 	return process->state != SUPERVISOR_RUNNING || now - h->left_at >= LEAVE_PATIENCE;
 }
 
+/* The id in the marker, unless that is another server's: this one was copied from it, and has joined under a new name. */
+static uint64_t cluster_host_own_id(const struct cluster_host *h, uint64_t marker)
+{
+	for (size_t i = 0; i < h->members.n; i++) {
+		const struct etcd_record_member *m = &h->members.at[i];
+
+		if (m->id == marker && *m->host && !text_eq(m->host, h->config.identity->name))
+			return 0;
+	}
+	return marker;
+}
+
 static enum voters_own cluster_host_decide(
 	struct cluster_host *h, const struct local_etcd_facts *facts, bool current)
 {
@@ -252,7 +266,7 @@ static enum voters_own cluster_host_decide(
 		.n_members = h->members.n,
 		.current = current,
 		.url = url,
-		.id = facts->id,
+		.id = cluster_host_own_id(h, facts->id),
 		.data = facts->data,
 		.running = *facts->run,
 	};
@@ -315,6 +329,35 @@ static void cluster_host_count_attempts(
 		   !(started && host_attempts_proven(&h->attempts, facts->process, now));
 }
 
+/* A server with a new address may be a copy of one that still runs, and two processes with one id could vote twice. So its
+ * etcd waits until this agent has registered and read the list, or has found no quorum. */
+static bool cluster_host_may_be_copy(
+	const struct cluster_host *h, const struct local_etcd_facts *facts, bool current)
+{
+	const struct member *member = h->config.member;
+	const char *last = facts->data ? facts->files->setup : "";
+	const char *rest = text_after(last, h->address.next);
+	bool moved = cluster_host_has_moved(h) || (*last && !text_starts(rest ? rest : "", " "));
+
+	if (!moved || member_removed(member))
+		return false;
+	return member_refused(member) || member_starting(member) ||
+	       (member_quorum(member) && !(member_active(member) && current));
+}
+
+/* Without quorum nobody replaces the data of this server's etcd, so the administrator has to know. */
+static bool cluster_host_lacks_data(
+	const struct cluster_host *h, const struct local_etcd_facts *facts)
+{
+	const struct cluster_host_config *c = &h->config;
+	const struct bundle *bundle = c->identity->bundle;
+	CLEANUP(freep) char *url = local_etcd_url(h->address.text, c->conf->etcd.client_port);
+
+	return !facts->data && !*facts->run && !member_quorum(c->member) &&
+	       !member_removed(c->member) && bundle->endpoint_count == 1 &&
+	       text_eq(bundle->endpoints[0], url);
+}
+
 void cluster_host_update(struct cluster_host *h, const struct etcd_members_record *members)
 {
 	const struct cluster_host_config *c = &h->config;
@@ -327,6 +370,10 @@ void cluster_host_update(struct cluster_host *h, const struct etcd_members_recor
 	h->members = *members;
 	if (quorum)
 		h->quorum_at = now;
+	/* a new etcd stays at the first address that it gets */
+	h->suspended = h->address.resolving && !*h->address.text;
+	if (h->suspended)
+		return;
 	host_address_update(&h->address, c->conf, c->identity, members, now);
 	if (h->address.here && h->unreachable && c->peers)
 		peers_begin_again(c->peers);
@@ -334,6 +381,19 @@ void cluster_host_update(struct cluster_host *h, const struct etcd_members_recor
 	local_etcd_facts(c->local, &facts);
 	/* the leader writes the first list only after the founding */
 	current = members->n > 0 && quorum && replica_age(member_replica(c->member)) == 0;
+	h->no_data.text[0] = '\0';
+	if (cluster_host_lacks_data(h, &facts))
+		err_set(&h->no_data, 0,
+			"etcd has no data: %s/" CLUSTER_DATA " is empty or missing. If its disk is "
+			"not mounted, mount it and restart collectived; if the data are lost: "
+			"collective rescue --snapshot",
+			c->conf->paths.etcd_dir);
+	h->suspended = cluster_host_may_be_copy(h, &facts, current);
+	if (h->suspended) {
+		if (member_refused(c->member) && *facts.run && !local_etcd_busy(c->local))
+			supervisor_stop(local_etcd_supervisor(c->local));
+		return;
+	}
 	what = cluster_host_decide(h, &facts, current);
 	h->versions = cluster_versions(member_replica(c->member), members);
 	cluster_host_count_attempts(h, &facts, cluster_host_has_lost(what, facts.process), now);
@@ -365,6 +425,16 @@ void cluster_host_update(struct cluster_host *h, const struct etcd_members_recor
 		return;
 	}
 	cluster_host_act(h, what, &facts, current);
+}
+
+bool cluster_host_is_suspended(const struct cluster_host *h)
+{
+	return h->suspended;
+}
+
+const char *cluster_host_no_data(const struct cluster_host *h)
+{
+	return h->no_data.text;
 }
 
 /* ---- moving ---- */
@@ -419,6 +489,8 @@ const char *cluster_host_trouble(const struct cluster_host *h)
 	const struct supervisor_status *process =
 		supervisor_status(local_etcd_supervisor(h->config.local));
 
+	if (*h->no_data.text)
+		return h->no_data.text;
 	/* an etcd that is not wanted here has no trouble */
 	return process->state != SUPERVISOR_STOPPED && *process->why ? process->why : h->trouble;
 }
@@ -445,6 +517,7 @@ struct cluster_host *cluster_host_new(const struct cluster_host_config *config)
 	local_etcd_facts(config->local, &facts);
 	host_address_init(&h->address,
 		facts.data && text_eq(facts.files->owner, owner) ? facts.files->setup : "");
+	host_address_resolve(&h->address, config->loop, config->conf, config->changed, config->arg);
 	h->record = host_record_new(&record);
 	h->quorum_at = loop_now(config->loop);
 	/* the leader has to know which etcd is installed here */
@@ -457,6 +530,7 @@ void cluster_host_free(struct cluster_host *h)
 	if (!h)
 		return;
 	local_etcd_forget(h->config.local);
+	host_address_done(&h->address);
 	host_record_free(h->record);
 	host_setup_done(&h->setup);
 	free(h);

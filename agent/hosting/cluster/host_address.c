@@ -2,22 +2,26 @@
 #include "cluster/host_address.h"
 
 #include <arpa/inet.h>
+#include <netdb.h>
 #include <stdbool.h>
 #include <stdio.h>
 #include <string.h>
 
+#include "base/log.h"
 #include "base/mem.h"
 #include "base/text.h"
 #include "cluster/local.h"
 #include "conf/conf.h"
 #include "identity/address.h"
 #include "identity/identity.h"
+#include "io/lookup.h"
 
 struct address_finder {
 	const struct conf *conf;
 	const struct identity *identity;
 	const char *configured; /* NULL: none, or a name */
 	struct address_list own;
+	const char *best; /* of these, for an etcd that needs a new address */
 };
 
 static bool address_is_number(const char *address)
@@ -36,6 +40,33 @@ void host_address_init(struct host_address *a, const char *setup)
 		a->text[0] = '\0';
 }
 
+static void host_address_on_resolved(const struct addrinfo *found, const char *why, void *arg)
+{
+	struct host_address *a = arg;
+
+	if (!found)
+		log_warning("etcd", "the name in member.address can't be resolved: %s", why);
+	a->named = found;
+	a->resolving = false;
+	a->resolved(a->arg);
+}
+
+void host_address_resolve(struct host_address *a, struct loop *loop, const struct conf *conf,
+	void (*resolved)(void *arg), void *arg)
+{
+	a->resolved = resolved;
+	a->arg = arg;
+	a->resolving = conf->member.address && !host_address_configured(conf) &&
+		       lookup_new(&a->lookup, loop, conf->member.address, conf->member.port,
+			       host_address_on_resolved, a, NULL) == 0;
+}
+
+void host_address_done(struct host_address *a)
+{
+	lookup_free(TAKE(a->lookup));
+	a->named = NULL;
+}
+
 const char *host_address_configured(const struct conf *conf)
 {
 	const char *address = conf->member.address;
@@ -51,6 +82,35 @@ static bool address_is_own(const struct address_finder *f, const char *address)
 			return true;
 	}
 	return text_eq(address, local_etcd_private_address(f->conf)) || text_eq(address, "::1");
+}
+
+/* The first one that the name has, or else the first one. */
+static const char *address_best(const struct address_list *own, const struct addrinfo *named)
+{
+	char text[NI_MAXHOST];
+
+	for (size_t i = 0; i < own->n; i++) {
+		for (const struct addrinfo *ai = named; ai; ai = ai->ai_next) {
+			if (getnameinfo(ai->ai_addr, ai->ai_addrlen, text, sizeof(text), NULL, 0,
+				    NI_NUMERICHOST) == 0 &&
+				text_eq(text, own->at[i]))
+				return own->at[i];
+		}
+	}
+	return own->at[0];
+}
+
+char *host_address_to_open(
+	const struct host_address *a, const struct conf *conf, const char *reached)
+{
+	const char *configured = host_address_configured(conf);
+	struct address_list own;
+	char *best;
+
+	address_list_init(&own, configured ? configured : reached, NULL, 0);
+	best = xstrdup(address_best(&own, a->named));
+	address_list_done(&own);
+	return best;
 }
 
 /* New; NULL: it is no URL. */
@@ -95,7 +155,7 @@ static const char *address_choose(
 		return f->configured;
 	if (own || !known) {
 		a->missing_since = 0;
-		return own ? known : f->own.at[0];
+		return own ? known : f->best;
 	}
 	if (!a->missing_since)
 		a->missing_since = now;
@@ -103,8 +163,7 @@ static const char *address_choose(
 	if (now - a->missing_since < HOST_ADDRESS_PATIENCE || local_etcd_is_loopback(f->own.at[0]))
 		return known;
 	/* the list still has the former one until the leader has heard of this */
-	return address_is_own(f, a->text) && (!a->guessed || f->own.guessed) ? a->text
-									     : f->own.at[0];
+	return address_is_own(f, a->text) && (!a->guessed || f->own.guessed) ? a->text : f->best;
 }
 
 void host_address_update(struct host_address *a, const struct conf *conf,
@@ -117,6 +176,7 @@ void host_address_update(struct host_address *a, const struct conf *conf,
 
 	address_list_init(&f.own, f.configured, (const char *const *)identity->bundle->endpoints,
 		identity->bundle->endpoint_count);
+	f.best = address_best(&f.own, a->named);
 	known = address_known(&f, members, a->text);
 	snprintf(text, sizeof(text), "%s", address_choose(&f, a, known, now));
 	if (!text_eq(text, a->text))
@@ -124,7 +184,7 @@ void host_address_update(struct host_address *a, const struct conf *conf,
 	memcpy(a->text, text, sizeof(text));
 	a->here = f.configured || address_is_own(&f, text);
 	if (!a->here && !local_etcd_is_loopback(f.own.at[0]))
-		snprintf(a->next, sizeof(a->next), "%s", f.own.at[0]);
+		snprintf(a->next, sizeof(a->next), "%s", f.best);
 	else
 		memcpy(a->next, text, sizeof(text));
 	address_list_done(&f.own);

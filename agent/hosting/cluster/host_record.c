@@ -198,6 +198,7 @@ struct host_record *host_record_new(const struct host_record_config *config)
 		.loop = config->loop, .member = config->member, .path = path};
 	const struct cluster_reach_config reach = {
 		.loop = config->loop,
+		.conf = config->conf,
 		.peers = config->peers,
 		.name = config->identity->name,
 		.changed = config->changed,

@@ -11,11 +11,11 @@
 #include "peers/peers.h"
 #include "io/loop.h"
 #include "io/net.h"
-#include "member/firewall.h"
+#include "member/reach.h"
 
-#define REACH_TIMEOUT (2 * USEC_PER_SEC)
-#define REACH_AGAIN   (2 * USEC_PER_SEC)   /* after a failure */
-#define REACH_LATER   (600 * USEC_PER_SEC) /* after a success */
+#define TEST_TIMEOUT (2 * USEC_PER_SEC)
+#define REACH_AGAIN  (2 * USEC_PER_SEC)	  /* after a failure */
+#define REACH_LATER  (600 * USEC_PER_SEC) /* after a success */
 
 struct cluster_reach {
 	struct cluster_reach_config config;
@@ -43,15 +43,13 @@ static void reach_finish(struct cluster_reach *r, const char *why)
 		r->config.changed(r->config.arg);
 }
 
-/* The firewall of `to` has to let the connection in. */
 static void reach_fail(
 	struct cluster_reach *r, const char *from, const char *to, int port, const char *why)
 {
-	CLEANUP(freep) char *command = firewall_command(firewall_name(), &port, 1);
 	struct err text;
 
-	err_set(&text, 0, "%s does not reach port %d/tcp of %s (%s); on %s: %s", from, port, to,
-		why, to, command);
+	reach_report(r->config.conf, from, to, port, why,
+		sizeof(((struct etcd_host_record *)NULL)->unable), &text);
 	reach_finish(r, text.text);
 }
 
@@ -89,7 +87,7 @@ static void reach_connect(struct cluster_reach *r)
 	int port;
 
 	if (text_host_port(rest, &host, &port) < 0 ||
-		net_connect_new(&r->connect, r->config.loop, host, port, REACH_TIMEOUT,
+		net_connect_new(&r->connect, r->config.loop, host, port, TEST_TIMEOUT,
 			reach_on_connected, r, NULL) < 0)
 		reach_skip(r);
 }

@@ -17,11 +17,13 @@
 #define CLUSTER_REACH_TESTING "its ports are being tested"
 
 struct cluster_reach;
+struct conf;
 struct loop;
 struct peers;
 
 struct cluster_reach_config {
 	struct loop *loop;
+	const struct conf *conf;
 	struct peers *peers;
 	const char *name;	    /* of this member */
 	void (*changed)(void *arg); /* cluster_reach_why() returns another text */

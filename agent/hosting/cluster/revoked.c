@@ -17,6 +17,7 @@
 #include "member/txn_fence.h"
 #include "model/keys.h"
 #include "record/etcd_records.h"
+#include "record/records.h"
 #include "trust/bundle.h"
 #include "trust/privkey.h"
 #include "trust/seal.h"
@@ -40,10 +41,28 @@ static void revoked_on_entry(const struct store_kv *kv, void *arg)
 	list->at[list->n++] = TAKE(hash);
 }
 
+/* Release 0.2 revokes the key of a deleted member even if another member has the same one. */
+static void revoked_on_member(const struct store_kv *kv, void *arg)
+{
+	struct revoked_list *list = arg;
+	CLEANUP(json_freep) json *record = NULL;
+
+	if (!list->n || record_parse(kv->value, kv->value_len, &record, NULL) < 0)
+		return;
+	for (size_t i = 0; i < list->n; i++) {
+		if (!text_eq(list->at[i], json_text(json_at(record, "key"))))
+			continue;
+		free(list->at[i]);
+		list->at[i] = list->at[--list->n];
+		return;
+	}
+}
+
 void revoked_read(struct revoked_list *list, const struct replica *replica)
 {
 	revoked_done(list);
 	replica_each_below(replica, KEY_ETCD_REVOKED, revoked_on_entry, list);
+	replica_each_below(replica, KEY_MEMBERS, revoked_on_member, list);
 }
 
 void revoked_done(struct revoked_list *list)

@@ -25,7 +25,7 @@ struct revoked_list {
 	size_t n;
 };
 
-/* Reads the list anew; it begins as {0}. */
+/* Reads the list anew, without the keys of present members; it begins as {0}. */
 void revoked_read(struct revoked_list *list, const struct replica *replica);
 void revoked_done(struct revoked_list *list);
 

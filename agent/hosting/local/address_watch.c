@@ -10,6 +10,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/text.h"
+#include "cluster/local.h"
 #include "conf/conf.h"
 #include "identity/address.h"
 #include "identity/identity.h"
@@ -27,6 +28,13 @@ struct address_watch {
 	usec_t missing_since; /* 0: this server has the address that others know */
 };
 
+static bool address_watch_is_endpoint(const struct local_env *env, const char *address)
+{
+	CLEANUP(freep) char *url = local_etcd_url(address, env->rt->conf->etcd.client_port);
+
+	return text_eq(env->rt->identity->bundle->endpoints[0], url);
+}
+
 /* True: others have to be told another address. */
 static bool address_watch_look(struct address_watch *watch)
 {
@@ -40,7 +48,8 @@ static bool address_watch_look(struct address_watch *watch)
 	/* at the agent's start there was no network */
 	if (text_starts(env->rt->address, "127."))
 		return true;
-	/* or only one of another kind, such as that of containers */
+	/* or only one of another kind, such as that of containers; a founder knows its network when its etcd is opened */
+	guessed = guessed && !address_watch_is_endpoint(env, found);
 	if (address_is_here(env->rt->address) && (!env->rt->address_guessed || guessed))
 		watch->missing_since = 0;
 	else if (!watch->missing_since)

@@ -29,7 +29,8 @@ struct member_parts {
 enum member_restart {
 	RESTART_RELOAD, /* load the identity again */
 	RESTART_FOLLOW, /* the same, and accept another etcd if the bundle's epoch has changed */
-	RESTART_ADOPT,	/* keep the identity, and accept etcd as it is now */
+	RESTART_JOINED, /* load the identity again, and accept etcd as it is now: the cache may be that of a copied disk */
+	RESTART_ADOPT, /* keep the identity, and accept etcd as it is now */
 };
 
 /* Frees and creates all member_parts; commands that use them fail. After an error the member is stopped. */

@@ -13,8 +13,8 @@
 #include "core/roster.h"
 #include "identity/identity.h"
 #include "io/loop.h"
-#include "member/firewall.h"
 #include "member/member.h"
+#include "member/reach.h"
 
 struct question {
 	struct migration_reach *reach;
@@ -43,12 +43,11 @@ static void migration_reach_fail(const struct question *question, int rc, const 
 {
 	struct migration_reach *r = question->reach;
 	int port = r->env->rt->conf->etcd.client_port;
-	CLEANUP(freep) char *command = firewall_command(firewall_name(), &port, 1);
 	const char *own = r->env->rt->identity->name;
 
 	if (rc == -EREMOTEIO)
-		err_set(&r->why, rc, "%s does not reach port %d/tcp of %s (%s); on %s: %s",
-			question->name, port, own, why, own, command);
+		reach_report(
+			r->env->rt->conf, question->name, own, port, why, ERR_TEXT_MAX, &r->why);
 	else
 		err_set(&r->why, rc,
 			"%s can't be asked whether it reaches port %d/tcp of %s, which it will "

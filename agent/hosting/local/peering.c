@@ -180,6 +180,8 @@ static void peering_make_peers(struct peering *p)
 		.disk = p->env->rt->disk,
 		.identity = p->env->rt->identity,
 		.channel = p->env->parts->channel,
+		.address = p->env->rt->address,
+		.port = p->env->rt->conf->member.port,
 		.snapshots = snapshots,
 		.members = peering_list_peers,
 		.revision = peering_bundle_revision,

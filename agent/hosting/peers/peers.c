@@ -20,6 +20,7 @@
 #include "identity/identity.h"
 #include "io/clock.h"
 #include "io/loop.h"
+#include "member/reach.h"
 
 #define FIRST_QUESTIONS	  8 /* of a start, at once */
 #define FIRST_DELAY	  (100 * USEC_PER_MSEC)
@@ -29,7 +30,6 @@
 #define SEARCH_MOST	  (30 * USEC_PER_SEC)
 #define LOOK_PAUSE	  (10 * USEC_PER_SEC)
 #define LOOK_PAUSE_MEMBER (USEC_PER_SEC) /* more for each member, because all of them look */
-#define DEFAULT_PORT	  13001
 
 static const struct bundle *own_bundle(const struct peers *peers)
 {
@@ -117,6 +117,10 @@ static void peers_question(struct peers *peers, const char *member, const char *
 	subject = peers_subject(PEERS_BUNDLE);
 	json_set_number(subject, "epoch", own_bundle(peers)->epoch);
 	json_set_i64(subject, "revision", peers_revision(peers));
+	if (peers->config.address) {
+		json_set_str(subject, "address", peers->config.address);
+		json_set_number(subject, "port", peers->config.port);
+	}
 	call = peers_call_new(
 		peers, &peers->questions, member, address, port, subject, peers_on_bundle);
 	call->by_name = !address;
@@ -127,19 +131,38 @@ void peers_ask_bundle(struct peers *peers, const char *member)
 	peers_question(peers, member, NULL, 0);
 }
 
+void peers_ask_bundle_at(struct peers *peers, const char *host, int port)
+{
+	CLEANUP(freep) char *shown = reach_address(host, port);
+
+	peers_question(peers, shown, host, port);
+}
+
+/* The port of the member on this host. If the bundle lists none there, it is probably that of this member. */
+static int peers_port_at(const struct peers *peers, const char *host)
+{
+	const struct bundle *b = own_bundle(peers);
+
+	for (size_t i = 0; i < b->member_count; i++) {
+		CLEANUP(freep) char *listed = NULL;
+		int port = 0;
+
+		if (text_host_port(b->members[i], &listed, &port) == 0 && text_eq(listed, host))
+			return port;
+	}
+	return peers->config.port;
+}
+
 /* "https://10.0.0.1:13002" is on a host that probably has a member, too. */
-static bool place_of_endpoint(const char *url, char **ret_host, int *ret_port)
+static void peers_dial_endpoint(struct peers *peers, const char *url)
 {
 	const char *rest = text_after(url, "https://");
-	CLEANUP(freep) char *host_port = NULL;
+	CLEANUP(freep) char *host_port = rest ? xstrndup(rest, strcspn(rest, "/")) : NULL;
+	CLEANUP(freep) char *host = NULL;
+	int port;
 
-	if (!rest)
-		return false;
-	host_port = xstrndup(rest, strcspn(rest, "/"));
-	if (text_host_port(host_port, ret_host, ret_port) < 0)
-		return false;
-	*ret_port = DEFAULT_PORT;
-	return true;
+	if (host_port && text_host_port(host_port, &host, &port) == 0)
+		peers_ask_bundle_at(peers, host, peers_port_at(peers, host));
 }
 
 /* False: the bundle lists no addresses. */
@@ -148,18 +171,15 @@ static bool peers_dial(struct peers *peers, unsigned turn)
 	const struct bundle *b = own_bundle(peers);
 	size_t i, count = b->member_count + b->endpoint_count;
 	CLEANUP(freep) char *host = NULL;
-	CLEANUP(freep) char *shown = NULL;
-	int port = DEFAULT_PORT;
+	int port = peers->config.port;
 
 	if (!count || b->alone)
 		return false;
 	i = turn % count;
-	if (i < b->member_count
-			? text_host_port(b->members[i], &host, &port) < 0
-			: !place_of_endpoint(b->endpoints[i - b->member_count], &host, &port))
-		return true;
-	shown = xasprintf(strchr(host, ':') ? "[%s]:%d" : "%s:%d", host, port);
-	peers_question(peers, shown, host, port);
+	if (i >= b->member_count)
+		peers_dial_endpoint(peers, b->endpoints[i - b->member_count]);
+	else if (text_host_port(b->members[i], &host, &port) == 0)
+		peers_ask_bundle_at(peers, host, port);
 	return true;
 }
 

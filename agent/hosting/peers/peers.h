@@ -53,6 +53,8 @@ struct peers_config {
 	struct worker *disk; /* must outlive it, as must the identity and the channel */
 	const struct identity *identity;
 	struct channel *channel;
+	const char *address; /* at which others reach this member; must outlive it. NULL: unknown */
+	int port;
 	const char *snapshots; /* the folder for those of other members */
 	/* As places_members(). */
 	unsigned (*members)(bool offline, places_name *ret, unsigned max, void *arg);

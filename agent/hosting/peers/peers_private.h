@@ -84,6 +84,8 @@ void peers_call_report(struct peers_call *call, int rc, const char *why);
 int64_t peers_revision(const struct peers *peers);
 /* Asks this member for its bundle, unless that is under way. */
 void peers_ask_bundle(struct peers *peers, const char *member);
+/* The same for whoever answers there. */
+void peers_ask_bundle_at(struct peers *peers, const char *host, int port);
 
 /* ---- what others ask: peers_serve.c ---- */
 

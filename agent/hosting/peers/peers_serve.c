@@ -75,6 +75,17 @@ static int peers_encode_bundle(
 	return rc;
 }
 
+/* The only voter may have a new address, which this member can't read in etcd. */
+static void peers_ask_back(struct peers *peers, const json *subject)
+{
+	const char *address = json_text(json_at(subject, "address"));
+	int64_t port;
+
+	if (peers->searching && address && json_i64(subject, "port", &port, NULL) == 0 &&
+		port >= 1 && port <= UINT16_MAX)
+		peers_ask_bundle_at(peers, address, (int)port);
+}
+
 static int peers_serve_bundle(struct peers *peers, struct link_stream *stream, const char *member,
 	const json *subject, struct err *err)
 {
@@ -91,6 +102,8 @@ static int peers_serve_bundle(struct peers *peers, struct link_stream *stream, c
 		peers_ask_bundle(peers, member);
 	else if (epoch < own->epoch || theirs < mine)
 		rc = peers_encode_bundle(peers, mine, &text, err);
+	if (epoch >= own->epoch && theirs > mine)
+		peers_ask_back(peers, subject);
 	if (rc == 0)
 		peers_answer(stream, text, text ? strlen(text) : 0);
 	return rc;

@@ -72,9 +72,9 @@ static void net_connect_fail_timeout(struct net_connect *c)
 	char duration[NUM_DURATION_MAX], reason[64];
 
 	num_format_duration(c->timeout, duration);
-	snprintf(reason, sizeof(reason), "no %s within %s",
-		c->resolved ? "answer" : "address for the name", duration);
-	net_connect_fail(c, -ETIMEDOUT, reason);
+	snprintf(reason, sizeof(reason), "%s %s",
+		c->resolved ? NET_NO_ANSWER : "no address for the name within", duration);
+	net_connect_fail(c, c->resolved ? -ETIMEDOUT : -ENOENT, reason);
 }
 
 static void net_connect_on_connected(int events, void *arg);

@@ -384,8 +384,11 @@ void json_set_number(json *object, const char *name, int64_t v)
 
 void json_set_seconds(json *object, const char *name, usec_t t)
 {
-	json_set(object, name,
-		json_must_exist(cJSON_CreateNumber((double)(t / USEC_PER_MSEC) / 1000)));
+	if (t == USEC_NEVER)
+		json_set_null(object, name);
+	else
+		json_set(object, name,
+			json_must_exist(cJSON_CreateNumber((double)(t / USEC_PER_MSEC) / 1000)));
 }
 
 void json_set_i64(json *object, const char *name, int64_t v)

@@ -109,7 +109,8 @@ void json_set_str(json *object, const char *name, const char *text); /* NULL: nu
 void json_set_bool(json *object, const char *name, bool v);
 /* A JSON number; v must be within 2^53 (asserted): for seconds and counts. */
 void json_set_number(json *object, const char *name, int64_t v);
-/* A time or interval in seconds, with milliseconds if there are any: 1795314328.25. */
+/* A time or interval in seconds, with milliseconds if there are any: 1795314328.25. USEC_NEVER, which stands for
+ * an unknown age, becomes null. */
 void json_set_seconds(json *object, const char *name, usec_t t);
 /* A decimal text: for revisions, lease ids and everything else of 64 bits. */
 void json_set_i64(json *object, const char *name, int64_t v);

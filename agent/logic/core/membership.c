@@ -233,11 +233,13 @@ static void membership_leave(
 	membership_unblock(m);
 	attempt_unschedule(&m->registration);
 	lease_give_up(l, true, now, "this member was removed");
-	if (mine)
+	/* a member that has run under its name was deleted, even if another one has the same key */
+	if (mine && m->sm.state == MEMBERSHIP_WAITING)
 		sm_move(&m->sm, MEMBERSHIP_REMOVED, now,
 			"this member joined as %s: set member.name in collective.conf to that and "
-			"restart collectived, or delete %s and join as %s",
-			mine->name, mine->name, m->name);
+			"restart collectived; if %s is another server with the same key, redo "
+			"invitation process",
+			mine->name, mine->name);
 	else
 		sm_move(&m->sm, MEMBERSHIP_REMOVED, now, "%s", why);
 }

@@ -358,6 +358,17 @@ const struct roster_member *roster_find_own(const struct roster *r)
 	return NULL;
 }
 
+const struct roster_member *roster_find_twin(const struct roster *r, const struct roster_member *m)
+{
+	for (unsigned i = 0; i < r->count; i++) {
+		const struct roster_member *other = r->members[i];
+
+		if (other != m && other->present && other->valid && text_eq(other->key, m->key))
+			return other;
+	}
+	return NULL;
+}
+
 unsigned roster_count_foreign(const struct roster *r)
 {
 	unsigned i, n = 0;

@@ -103,6 +103,8 @@ const struct roster_member *roster_find(const struct roster *r, const char *name
 /* The member whose valid record has this member's public key, whatever its name is; NULL: there is
  * none. */
 const struct roster_member *roster_find_own(const struct roster *r);
+/* Another member with a valid record and the public key of m; NULL: there is none. */
+const struct roster_member *roster_find_twin(const struct roster *r, const struct roster_member *m);
 const struct roster_key *roster_leader_key(const struct roster *r);
 /* Returns when an inactive member went away. moved_at and moved_rev are when its nodes were last
  * moved away because it was gone (0 and 0: never). If it was active before that move, and not

@@ -81,7 +81,9 @@ static const char *peer_shown(const struct peer *peer)
 static int peer_on_hello(const json *hello, struct err *err, void *arg)
 {
 	struct peer *peer = arg;
+	const struct channel_config *config = &peer->channel->config;
 	const char *name, *collective;
+	struct channel_member named;
 	char shown[TEXT_PRINTABLE_MAX];
 	int rc = json_str(hello, "name", &name, err);
 
@@ -89,6 +91,10 @@ static int peer_on_hello(const json *hello, struct err *err, void *arg)
 		rc = json_str(hello, "collective", &collective, err);
 	if (rc < 0)
 		return rc;
+	/* members that release 0.2 has admitted may have the same key */
+	if (peer->accepted && *peer->member && config->ops.find(name, NULL, &named, config->arg) &&
+		text_eq(named.key, peer->key))
+		memcpy(peer->member, named.name, sizeof(peer->member));
 	if (!peer->dialled && !text_eq(name, peer->member))
 		return err_set(err, -EACCES, "the key is that of %s, not of %s", peer->member,
 			text_printable(name, strlen(name), shown));

@@ -60,6 +60,8 @@ struct enroll_client {
 	usec_t timeout;
 	struct token_psk psk;
 	const struct privkey *key;
+	struct enroll_request fields; /* of the request */
+	const char *(*connected)(int fd, void *arg);
 	struct buf request; /* a complete frame */
 	struct net_connect *connect;
 	struct stream *stream;
@@ -79,6 +81,7 @@ void enroll_client_free(struct enroll_client *client)
 	if (!client)
 		return;
 	client_release(client);
+	enroll_request_done(&client->fields);
 	buf_done(&client->request);
 	free(client->server);
 	free(client->name);
@@ -97,7 +100,7 @@ static void client_end(struct enroll_client *c, const struct enroll_result *resu
 
 static void PRINTF_LIKE(3, 4) client_fail(struct enroll_client *c, int rc, const char *fmt, ...)
 {
-	struct enroll_result result = {.rc = rc};
+	struct enroll_result result = {.rc = rc, .unreached = c->state == CLIENT_CONNECTING};
 	CLEANUP(freep) char *why = NULL;
 	va_list ap;
 
@@ -177,6 +180,9 @@ static void client_take_refusal(struct enroll_client *c, const struct enroll_ans
 	case ENROLL_UNAVAILABLE:
 		client_fail(c, -EAGAIN, "%s cannot take a member now: %s", c->server, answer->text);
 		return;
+	case ENROLL_KEY:
+		client_fail(c, -ENOTUNIQ, "%s", answer->text);
+		return;
 	case ENROLL_PORTS:
 		client_fail(c, -EPERM, "%s%s%s", answer->text,
 			c->remedy ? "; on this server: " : "", c->remedy ? c->remedy : "");
@@ -204,6 +210,7 @@ static void client_take_answer(struct enroll_client *c, const char *text, size_t
 	result.code = answer.code;
 	if (answer.code == ENROLL_REACH) {
 		result.reach = answer.text;
+		result.reached = answer.address;
 		client_end(c, &result);
 	} else if (answer.code != ENROLL_OK) {
 		client_take_refusal(c, &answer);
@@ -291,8 +298,13 @@ static void client_on_closed(int rc, const char *why, void *arg)
 
 	switch (c->state) {
 	case CLIENT_HANDSHAKE:
-		client_fail_connect(c, rc ? rc : -ECONNRESET,
-			rc ? why : "it closed the connection during the handshake");
+		/* an inviter that has too many connections closes the next ones without a reason */
+		client_fail(c, rc ? rc : -ECONNRESET,
+			"Failed to connect to %s: the handshake was not completed, so the server "
+			"is "
+			"busy, or another program has that port: try again, or check member.port "
+			"there%s%s%s",
+			c->server, rc ? " (" : "", rc ? why : "", rc ? ")" : "");
 		return;
 	case CLIENT_EXPLAINED:
 		client_take_explanation(c, "", 0);
@@ -311,6 +323,28 @@ static const struct stream_ops client_ops = {
 	.closed = client_on_closed,
 };
 
+/* first: the address to be put before the others; NULL: none. */
+static int client_make_request(struct enroll_client *c, const char *first, struct err *err)
+{
+	struct buf text = BUF_INIT(ENROLL_REQUEST_MAX);
+	struct enroll_request request = c->fields;
+	int rc;
+
+	request.address_count = 0;
+	if (first)
+		request.addresses[request.address_count++] = (char *)first;
+	for (size_t i = 0; i < c->fields.address_count; i++) {
+		if (request.address_count < ENROLL_ADDRESSES_MAX &&
+			!text_eq(c->fields.addresses[i], first))
+			request.addresses[request.address_count++] = c->fields.addresses[i];
+	}
+	rc = enroll_request_encode(&request, &text);
+	if (rc == 0)
+		rc = frame_put(&c->request, FRAME_JSON, text.data, text.len);
+	buf_done(&text);
+	return rc < 0 ? err_set(err, rc, "the request is too large") : 0;
+}
+
 static void client_on_connected(int fd, const char *why, void *arg)
 {
 	static const struct stream_limits limits = {
@@ -327,8 +361,10 @@ static void client_on_connected(int fd, const char *why, void *arg)
 		return;
 	}
 	c->state = CLIENT_HANDSHAKE;
-	rc = tls_new_client(&tls, c->psk.identity, sizeof(c->psk.identity), c->psk.key,
-		sizeof(c->psk.key), &err);
+	rc = client_make_request(c, c->connected ? c->connected(fd, c->arg) : NULL, &err);
+	if (rc == 0)
+		rc = tls_new_client(&tls, c->psk.identity, sizeof(c->psk.identity), c->psk.key,
+			sizeof(c->psk.key), &err);
 	if (rc < 0)
 		close(fd);
 	else
@@ -337,27 +373,20 @@ static void client_on_connected(int fd, const char *why, void *arg)
 		client_fail_connect(c, rc, err.text);
 }
 
-/* Makes the request before connecting, so that invalid options fail at once. */
-static int client_make_request(
+static int client_copy_fields(
 	struct enroll_client *c, const struct enroll_client_options *options, struct err *err)
 {
-	CLEANUP(freep) char *csr = NULL;
-	struct buf text = BUF_INIT(ENROLL_REQUEST_MAX);
-	struct enroll_request request = {
-		.name = c->name, .version = c->version, .port = options->port};
-	int rc = csr_make(c->key, c->name, &csr, err);
+	struct enroll_request *fields = &c->fields;
 
-	if (rc < 0)
-		return rc;
-	request.csr = csr;
-	request.etcd = (struct enroll_etcd *)options->etcd;
+	*fields = (struct enroll_request){.name = xstrdup(c->name),
+		.version = xstrdup(c->version),
+		.port = options->port,
+		.replaces_key = options->replaces_key,
+		.active = options->active,
+		.etcd = options->etcd ? xmemdup(options->etcd, sizeof(*options->etcd)) : NULL};
 	for (size_t i = 0; i < MIN(options->address_count, ENROLL_ADDRESSES_MAX); i++)
-		request.addresses[request.address_count++] = (char *)options->addresses[i];
-	rc = enroll_request_encode(&request, &text);
-	if (rc == 0)
-		rc = frame_put(&c->request, FRAME_JSON, text.data, text.len);
-	buf_done(&text);
-	return rc < 0 ? err_set(err, rc, "the request is too large") : 0;
+		fields->addresses[fields->address_count++] = xstrdup(options->addresses[i]);
+	return csr_make(c->key, c->name, &fields->csr, err);
 }
 
 static int client_prepare(
@@ -372,7 +401,7 @@ static int client_prepare(
 	rc = token_derive(&token, &c->psk, err);
 	token_wipe(&token);
 	if (rc == 0)
-		rc = client_make_request(c, options, err);
+		rc = client_copy_fields(c, options, err);
 	return rc;
 }
 
@@ -390,6 +419,7 @@ int enroll_client_new(struct enroll_client **ret, struct loop *loop,
 	c->done = done;
 	c->arg = arg;
 	c->key = options->key;
+	c->connected = options->connected;
 	c->timeout = options->timeout ? options->timeout : TIMEOUT;
 	c->version = xstrdup(options->version);
 	c->remedy = xstrdup_null(options->remedy);

@@ -34,6 +34,10 @@ struct enroll_client_options {
 	int port;			/* on which this member will listen for joiners */
 	usec_t timeout;			/* until done is called; 0: 30 s */
 	const struct enroll_etcd *etcd; /* see enroll/message.h; NULL: nothing is said about etcd */
+	bool replaces_key, active;	/* see enroll/message.h */
+	/* Called with the connection before the request is made. Returns an address to be put before the others, or NULL.
+	 * May be NULL. */
+	const char *(*connected)(int fd, void *arg);
 	const char *remedy; /* how to open the ports of this server; added to an error about them */
 };
 
@@ -41,14 +45,16 @@ struct enroll_client_options {
 struct enroll_result {
 	/* 0: success. -EACCES: invalid token. -EPROTONOSUPPORT: version mismatch. -EHOSTDOWN: the
 	 * collective has no quorum. -EAGAIN: the server can't take a member now. -EPERM: the server
-	 * refused. -EBADMSG: the answer is invalid. -ETIMEDOUT, -ECONNREFUSED and others: the connection failed. */
+	 * refused. -ENOTUNIQ: it refused the key. -EBADMSG: the answer is invalid. -ETIMEDOUT, -ECONNREFUSED and others: the connection failed. */
 	int rc;
 	const char *why; /* if rc != 0: the complete message for the administrator */
+	bool unreached;	 /* if rc != 0: no connection was made */
 	enum enroll_code
 		code; /* if rc == 0: ENROLL_OK, or ENROLL_REACH while nothing is registered yet */
 	/* ENROLL_REACH: the addresses that this server has to reach before it asks again, as "firewalld 10.0.0.1:13002
 	 * 10.0.0.1:13003". The first word says which firewall the inviter has (member/firewall.h). */
 	const char *reach;
+	const char *reached; /* ENROLL_REACH: the inviter's address as it sees it; NULL: unknown */
 	/* ENROLL_OK: */
 	const char *certificate; /* PEM */
 	const char *bundle;	 /* contents of the file cfg/collective */

@@ -23,6 +23,7 @@ static const char *const code_names[] = {
 	[ENROLL_UNAVAILABLE] = "unavailable",
 	[ENROLL_REACH] = "reach",
 	[ENROLL_PORTS] = "ports",
+	[ENROLL_KEY] = "key",
 	[ENROLL_REFUSED] = "refused",
 };
 
@@ -119,6 +120,10 @@ int enroll_request_encode(const struct enroll_request *request, struct buf *b)
 		json_add_str(addresses, request->addresses[i]);
 	json_set_number(msg, "port", request->port);
 	json_set_str(msg, "csr", request->csr);
+	if (request->replaces_key)
+		json_set_bool(msg, "replaces_key", true);
+	if (request->active)
+		json_set_bool(msg, "active", true);
 	if (request->etcd) {
 		json *etcd = json_set(msg, "etcd", json_new_object());
 
@@ -126,6 +131,8 @@ int enroll_request_encode(const struct enroll_request *request, struct buf *b)
 		json_set_number(etcd, "client", request->etcd->client_port);
 		json_set_number(etcd, "peer", request->etcd->peer_port);
 		json_set_bool(etcd, "reached", request->etcd->reached);
+		if (request->etcd->foreign_address)
+			json_set_bool(etcd, "foreign_address", true);
 	}
 	return json_print(msg, b);
 }
@@ -177,6 +184,7 @@ static int get_etcd(const json *msg, struct enroll_request *ret, struct err *err
 		return 0;
 	if (json_object(msg, "etcd", &object, err) < 0 ||
 		json_str(object, "version", &version, err) < 0 ||
+		json_bool_or(object, "foreign_address", false, &etcd.foreign_address, err) < 0 ||
 		json_bool_or(object, "reached", false, &etcd.reached, err) < 0)
 		return -EBADMSG;
 	if (strlen(version) >= sizeof(etcd.version) || !text_clean(version, TEXT_LINE))
@@ -204,6 +212,9 @@ static int get_request(const json *msg, struct enroll_request *ret, struct err *
 		rc = get_text(msg, "csr", ENROLL_REQUEST_MAX, TEXT_LINES, &ret->csr, err);
 	if (rc == 0)
 		rc = get_port(msg, "port", &ret->port, err);
+	if (rc == 0 && (json_bool_or(msg, "replaces_key", false, &ret->replaces_key, err) < 0 ||
+			       json_bool_or(msg, "active", false, &ret->active, err) < 0))
+		rc = -EBADMSG;
 	if (rc == 0)
 		rc = get_etcd(msg, ret, err);
 	return rc;
@@ -267,6 +278,8 @@ int enroll_answer_encode(const struct enroll_answer *answer, const char *version
 		json_set_str(error, "code", code_names[answer->code]);
 		text = clean_copy(answer->text);
 		json_set_str(error, "text", text);
+		if (answer->code == ENROLL_REACH && answer->address && *answer->address)
+			json_set_str(error, "address", answer->address);
 	}
 	return json_print(msg, b);
 }
@@ -298,6 +311,9 @@ static int get_answer(const json *msg, struct enroll_answer *ret, struct err *er
 	if (json_object(msg, "error", &error, err) < 0 || json_str(error, "code", &code, err) < 0)
 		return -EBADMSG;
 	ret->code = parse_code(code);
+	if (json_get(error, "address") && get_text(error, "address", ENROLL_ADDRESS_LEN_MAX,
+						  TEXT_LINE, &ret->address, err) < 0)
+		return -EBADMSG;
 	return get_text(error, "text", ENROLL_TEXT_LEN_MAX, TEXT_LINE, &ret->text, err);
 }
 
@@ -320,6 +336,7 @@ int enroll_answer_decode(const char *text, size_t len, const char *version,
 void enroll_answer_done(struct enroll_answer *answer)
 {
 	free(answer->text);
+	free(answer->address);
 	free(answer->certificate);
 	secret_free(answer->bundle);
 	*answer = (struct enroll_answer){.code = ENROLL_OK};

@@ -41,7 +41,8 @@
 struct enroll_etcd {
 	char version[32]; /* of the program; "": it is not installed */
 	int client_port, peer_port;
-	bool reached; /* the joiner has reached the addresses of ENROLL_REACH */
+	bool foreign_address; /* member.address, the first address, is not on an interface of the joiner */
+	bool reached;	      /* the joiner has reached the addresses of ENROLL_REACH */
 };
 
 struct enroll_request {
@@ -51,6 +52,8 @@ struct enroll_request {
 	size_t address_count;
 	int port; /* on which the joiner will listen as a member */
 	char *csr;
+	bool replaces_key; /* after ENROLL_KEY the joiner asks again with a new key */
+	bool active;	   /* it is an active member now, of this collective or of another one */
 	struct enroll_etcd *
 		etcd; /* NULL: the joiner can't take part, as release 0.1, or has an etcd configured */
 };
@@ -64,12 +67,14 @@ enum enroll_code {
 	ENROLL_UNAVAILABLE, /* "unavailable": a temporary problem; the same key may try again */
 	ENROLL_REACH,	    /* "reach": nothing is registered yet; text: see enroll/client.h */
 	ENROLL_PORTS,	    /* "ports": the collective can't reach ports of the joiner */
+	ENROLL_KEY,	    /* "key": the joiner's key is or was that of another member */
 	ENROLL_REFUSED,	    /* "refused": the collective does not accept this member */
 };
 
 struct enroll_answer {
 	enum enroll_code code;
-	char *text;	   /* the reason; NULL with ENROLL_OK */
+	char *text; /* the reason; NULL with ENROLL_OK */
+	char *address; /* with ENROLL_REACH, optional: at which the inviter was reached, as it sees it */
 	char *certificate; /* with ENROLL_OK only */
 	char *bundle;	   /* with ENROLL_OK only; wiped when freed */
 };

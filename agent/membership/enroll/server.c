@@ -127,6 +127,7 @@ static void enroll_conn_free(struct enroll_conn *c)
 static void enroll_conn_answer(struct enroll_conn *c, const struct enroll_answer *answer)
 {
 	const size_t max = answer->code == ENROLL_OK ? ENROLL_ANSWER_MAX : REFUSAL_MAX;
+	struct enroll_answer sent = *answer;
 	struct buf text = BUF_INIT(max);
 	struct buf frame = BUF_INIT(max + FRAME_HEADER);
 	int rc;
@@ -134,7 +135,8 @@ static void enroll_conn_answer(struct enroll_conn *c, const struct enroll_answer
 	/* allocate all at once: a growing buf would leave copies of secrets in freed memory */
 	buf_reserve(&text, text.max);
 	buf_reserve(&frame, frame.max);
-	rc = enroll_answer_encode(answer, c->server->version, &text);
+	sent.address = c->reached;
+	rc = enroll_answer_encode(&sent, c->server->version, &text);
 	if (rc == 0)
 		rc = frame_put(&frame, FRAME_JSON, text.data, text.len);
 	if (rc == 0)

@@ -82,17 +82,47 @@ static char *etcd_addresses(const struct join_etcd *j)
 
 /* ---- steps ---- */
 
-static void join_etcd_on_reached(int rc, const char *why, int port, void *arg)
+/* The connection of the joiner has come from an address that the joiner does not have. */
+static bool is_translated(const struct enroll_redeem *r)
+{
+	for (size_t i = r->request->etcd->foreign_address; i < r->request->address_count; i++) {
+		if (text_eq(r->request->addresses[i], r->peer))
+			return false;
+	}
+	return r->request->address_count < ENROLL_ADDRESSES_MAX && !strchr(r->peer, '%') &&
+	       !reach_is_loopback(r->peer);
+}
+
+static void explain_translation(const struct enroll_redeem *r, struct err *ret)
+{
+	err_set(ret, 0,
+		"the connection of %s arrives from %s, which is not its address: " REACH_NO_NAT
+		"; route between their networks, or use a VPN",
+		r->name, r->peer);
+}
+
+/* To ENROLL_PORTS the joiner adds the command that opens its firewall. */
+static void join_etcd_on_reached(int rc, const char *why, const char *host, int port, void *arg)
 {
 	struct join_etcd *j = arg;
+	const struct enroll_redeem *r = j->redeem;
+	const char *own = j->config.rt->identity->name;
 	CLEANUP(freep) char *text = NULL;
+	struct err cause = {""};
+	bool firewall = false;
 
-	if (rc == 0)
+	if (rc == 0) {
 		text = etcd_addresses(j);
+		j->done(ENROLL_REACH, text, j->arg);
+		return;
+	}
+	if (is_translated(r))
+		explain_translation(r, &cause);
 	else
-		text = xasprintf("port %d of %s can't be reached from %s at %s (%s)", port,
-			j->redeem->name, j->config.rt->identity->name, j->address, why);
-	j->done(rc == 0 ? ENROLL_REACH : ENROLL_PORTS, text, j->arg);
+		firewall = reach_explain(rc, text_eq(host, r->peer), own, &cause);
+	text = xasprintf("port %d of %s can't be reached from %s at %s (%s): %s", port, r->name,
+		own, host, why, cause.text);
+	j->done(firewall ? ENROLL_PORTS : ENROLL_REFUSED, text, j->arg);
 }
 
 static void join_etcd_on_open(int rc, const char *why, void *arg)
@@ -130,6 +160,17 @@ struct join_etcd *join_etcd_new(const struct join_etcd_config *config,
 	j->arg = arg;
 	config->etcd->open(config->etcd->owner, redeem->reached, join_etcd_on_open, j);
 	return j;
+}
+
+int join_etcd_check_address(
+	const struct enroll_redeem *redeem, const char *address, struct err *err)
+{
+	if (!redeem->request->etcd->foreign_address)
+		return 0;
+	if (!is_translated(redeem))
+		return address_foreign_error(address, redeem->name, err);
+	explain_translation(redeem, err);
+	return -EADDRNOTAVAIL;
 }
 
 void join_etcd_explain(const struct enroll_request *request, struct err *ret)

@@ -34,6 +34,9 @@ struct join_etcd *join_etcd_new(const struct join_etcd_config *config,
 /* NULL is fine. */
 void join_etcd_free(struct join_etcd *j);
 
+/* -EADDRNOTAVAIL: the etcd of the joiner could not listen at the address. */
+int join_etcd_check_address(
+	const struct enroll_redeem *redeem, const char *address, struct err *err) MUST_CHECK;
 /* The joiner can't take part in an etcd of the collective's own: says why, and what to do. */
 void join_etcd_explain(const struct enroll_request *request, struct err *ret);
 

@@ -10,14 +10,17 @@
 #include "base/file.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "base/text.h"
 #include "channel/channel.h"
 #include "conf/conf.h"
+#include "core/roster.h"
 #include "enroll/invitations.h"
 #include "identity/identity.h"
 #include "identity/install.h"
 #include "io/clock.h"
 #include "io/loop.h"
 #include "member/member.h"
+#include "member/reach.h"
 #include "member/registry.h"
 #include "trust/ca.h"
 #include "trust/csr.h"
@@ -93,6 +96,8 @@ static enum enroll_code enroll_code_of(int rc)
 	switch (rc) {
 	case -EHOSTDOWN:
 		return ENROLL_NO_QUORUM;
+	case -ENOTUNIQ:
+		return ENROLL_KEY;
 	case -EBUSY:
 	case -ENOENT:
 	case -EKEYREVOKED:
@@ -102,15 +107,26 @@ static enum enroll_code enroll_code_of(int rc)
 	}
 }
 
-/* Call it once the member is registered: the collective keys may have changed since admission->bundle was made. */
+/* Call it once the member is registered: the collective keys may have changed since admission->bundle was made. A bundle
+ * lists the other members, so this server is added: the joiner need not guess its port. */
 static void admission_refresh_bundle(struct admission *a)
 {
-	char *bundle;
+	const struct runtime *rt = a->listener->config.rt;
+	CLEANUP(freep) char *own = reach_address(a->redeem->reached, rt->conf->member.port);
+	struct bundle copy = *rt->identity->bundle;
+	char *members[BUNDLE_MEMBERS_MAX] = {own}, *bundle;
 
-	if (bundle_encode(a->listener->config.rt->identity->bundle, &bundle, NULL) < 0)
-		return;
-	secret_free(a->bundle);
-	a->bundle = bundle;
+	if (copy.own_etcd && !strchr(own, '%')) {
+		copy.member_count = MIN(copy.member_count + 1, ARRAY_SIZE(members));
+		for (size_t i = 1; i < copy.member_count; i++)
+			members[i] = copy.members[i - 1];
+		copy.members = members;
+	}
+	if (bundle_encode(&copy, &bundle, NULL) == 0) {
+		secret_free(a->bundle);
+		a->bundle = bundle;
+	}
+	mem_wipe(&copy, sizeof(copy));
 }
 
 static void admission_on_registered(int rc, const char *why, int64_t revision, void *arg)
@@ -118,8 +134,18 @@ static void admission_on_registered(int rc, const char *why, int64_t revision, v
 	struct admission *a = arg;
 	struct enroll_redeem *redeem = a->redeem;
 
+	struct err text;
+
 	a->job = NULL;
 	(void)revision;
+	if (rc == -ENOTUNIQ && !redeem->request->replaces_key) {
+		err_set(&text, rc,
+			"%s: upgrade collective there to " PACKAGE_VERSION
+			", which makes a new key; on a "
+			"server that is no member, collective gencert does that, too",
+			why);
+		why = text.text;
+	}
 	if (rc == 0)
 		admission_refresh_bundle(a);
 	if (rc == 0) {
@@ -157,13 +183,58 @@ static bool admission_prepare_etcd(struct admission *a, const char *address)
 
 	if (request->etcd && request->etcd->reached)
 		return true;
-	if (request->etcd) {
-		a->etcd = join_etcd_new(&config, a->redeem, address, admission_on_etcd, a);
-	} else {
+	if (!request->etcd)
 		join_etcd_explain(request, &err);
+	if (!request->etcd || join_etcd_check_address(a->redeem, address, &err) < 0)
 		admission_on_etcd(ENROLL_REFUSED, err.text, a);
-	}
+	else
+		a->etcd = join_etcd_new(&config, a->redeem, address, admission_on_etcd, a);
 	return false;
+}
+
+static bool joiner_has_address(const struct enroll_redeem *r, const char *address)
+{
+	for (size_t i = 0; i < r->request->address_count; i++) {
+		if (text_eq(r->request->addresses[i], address))
+			return true;
+	}
+	return text_eq(r->peer, address);
+}
+
+/* A joiner from a copied disk may claim the name or the address of a running member. Returns enum registry_flags. */
+static int admission_check(
+	const struct admission *a, const struct member_record *record, struct err *err)
+{
+	const struct enroll_redeem *r = a->redeem;
+	const struct roster_member *all[ROSTER_MAX];
+	unsigned n = roster_list(
+		member_roster(a->listener->config.member), ROSTER_ACTIVE, NULL, all, ROSTER_MAX);
+	int flags = (r->used_before ? REGISTRY_ONLY_IF_THERE : 0) |
+		    (r->request->replaces_key ? 0 : REGISTRY_FIXED_KEY);
+
+	for (unsigned i = 0; i < MIN(n, ROSTER_MAX); i++) {
+		const struct roster_member *m = all[i];
+		const char *address = m->active.value;
+		bool same_port = record->port == (m->active.port ? m->active.port : m->port);
+		bool same_key = text_eq(m->key, record->key);
+
+		if (same_key && r->request->active)
+			flags |= REGISTRY_RENAMED;
+		else if (text_eq(m->name, record->name) && same_key &&
+			 !(same_port && joiner_has_address(r, address)))
+			return err_set(err, -EBUSY,
+				"%s is active at %s, with the same key as this server: invite this "
+				"server under a name of its own",
+				m->name, address);
+		else if (!text_eq(m->name, record->name) && same_port &&
+			 text_eq(record->address, address) && !text_eq(r->peer, address))
+			return err_set(err, -EADDRINUSE,
+				"member.address is %s on %s, but that is the address of %s: "
+				"correct or "
+				"remove it in collective.conf, and restart collectived",
+				address, record->name, m->name);
+	}
+	return flags;
 }
 
 static void join_listener_on_redeem(struct enroll_redeem *redeem, void *arg)
@@ -174,6 +245,7 @@ static void join_listener_on_redeem(struct enroll_redeem *redeem, void *arg)
 	struct member_record record = {.port = request->port, .nonvoting = !redeem->voting};
 	struct admission *a = xcalloc(1, sizeof(*a));
 	struct err err = {""};
+	int flags;
 
 	a->listener = listener;
 	a->redeem = redeem;
@@ -193,10 +265,15 @@ static void join_listener_on_redeem(struct enroll_redeem *redeem, void *arg)
 	snprintf(record.public_key, sizeof(record.public_key), "%s", a->public_key);
 	record.joined = clock_wall();
 	redeem->owner = a;
+	flags = admission_check(a, &record, &err);
+	if (flags < 0) {
+		admission_on_etcd(ENROLL_REFUSED, err.text, a);
+		return;
+	}
 	if (config->rt->identity->bundle->own_etcd && !admission_prepare_etcd(a, record.address))
 		return;
 	a->job = registry_admit(config->rt->loop, config->member, config->rt->identity, &record,
-		redeem->used_before, admission_on_registered, a);
+		(unsigned)flags, admission_on_registered, a);
 }
 
 static void join_listener_on_cancel(struct enroll_redeem *redeem, void *arg)
@@ -318,12 +395,10 @@ void join_listener_free(struct join_listener *listener)
 static const char *join_listener_address(const struct join_listener *listener)
 {
 	const char *own = listener->config.rt->conf->member.address;
-	CLEANUP(freep) char *url = NULL;
 
 	if (!own || listener->config.shared || !listener->config.rt->identity->bundle->own_etcd)
 		return NULL;
-	url = xasprintf(strchr(own, ':') ? "http://[%s]:1" : "http://%s:1", own);
-	return conf_url_is_loopback(url) ? own : NULL;
+	return reach_is_loopback(own) ? own : NULL;
 }
 
 int join_listener_open(struct join_listener *listener, struct err *err)

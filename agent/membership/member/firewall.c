@@ -1,43 +1,51 @@
 #include "config.h"
 #include "member/firewall.h"
 
+#include <stdbool.h>
 #include <unistd.h>
 
 #include "base/buf.h"
 #include "base/macros.h"
 #include "base/mem.h"
 #include "base/text.h"
+#include "conf/conf.h"
 
 #define COMMAND_MAX 4096
+/* nft prints the rule only if it was accepted, in the form that the file for the next boot needs. */
+#define NFT_INSERT "nft --echo insert rule inet filter input tcp dport { "
 
 /* The first that is installed manages the firewall; nftables is there on every system. */
 static const struct {
-	const char *name, *program;
+	const char *name, *file;
 	const char *begin, *before, *after, *between, *end;
 } firewalls[] = {
 	{"firewalld", "/usr/bin/firewall-cmd", "firewall-cmd --permanent", " --add-port=", "/tcp",
 		"", " && firewall-cmd --reload"},
 	{"ufw", "/usr/sbin/ufw", "ufw allow ", "", "", ",", "/tcp"},
-	{"nftables", NULL, "nft insert rule inet filter input tcp dport { ", "", "", ", ",
-		" } accept"},
+	{"nftables-sysconfig", "/etc/sysconfig/nftables.conf", NFT_INSERT, "", "", ", ",
+		" } accept >> /etc/sysconfig/nftables.conf"},
+	{"nftables", NULL, NFT_INSERT, "", "", ", ", " } accept >> /etc/nftables.conf"},
 };
 
 const char *firewall_name(void)
 {
 	size_t i = 0;
 
-	while (firewalls[i].program && access(firewalls[i].program, X_OK) < 0)
+	while (firewalls[i].file && access(firewalls[i].file, F_OK) < 0)
 		i++;
 	return firewalls[i].name;
 }
 
-char *firewall_command(const char *name, const int *ports, size_t n)
+char *firewall_command(const char *name, const struct conf *conf, int port)
 {
+	const int ports[] = {conf->member.port, conf->etcd.client_port, conf->etcd.peer_port, port};
+	bool other = port && port != ports[0] && port != ports[1] && port != ports[2];
+	size_t n = ARRAY_SIZE(ports) - !other;
 	struct buf b = BUF_INIT(COMMAND_MAX);
 	size_t i = 0;
 	int rc;
 
-	while (firewalls[i].program && !text_eq(firewalls[i].name, name))
+	while (firewalls[i].file && !text_eq(firewalls[i].name, name))
 		i++;
 	rc = buf_str(&b, firewalls[i].begin);
 	for (size_t k = 0; k < n && rc == 0; k++)

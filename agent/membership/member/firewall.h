@@ -5,11 +5,11 @@
 #ifndef MEMBER_FIREWALL_H
 #define MEMBER_FIREWALL_H
 
-#include <stddef.h>
+struct conf;
 
-/* The program that manages the firewall of this server: "firewalld", "ufw" or "nftables". */
+/* The program that manages the firewall of this server: "firewalld", "ufw", "nftables" or "nftables-sysconfig". */
 const char *firewall_name(void);
-/* "firewall-cmd --permanent --add-port=13002/tcp && firewall-cmd --reload"; new. An unknown name counts as nftables. */
-char *firewall_command(const char *name, const int *ports, size_t n);
+/* Opens all ports in conf, and `port` unless it is 0, now and after a boot; new. An unknown name counts as nftables. */
+char *firewall_command(const char *name, const struct conf *conf, int port);
 
 #endif

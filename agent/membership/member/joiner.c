@@ -2,7 +2,6 @@
 #include "member/joiner.h"
 
 #include <errno.h>
-#include <netdb.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -20,8 +19,8 @@
 #include "identity/identity.h"
 #include "identity/install.h"
 #include "io/clock.h"
-#include "io/lookup.h"
 #include "io/loop.h"
+#include "io/net.h"
 #include "io/worker.h"
 #include "member/etcdconf.h"
 #include "member/firewall.h"
@@ -36,7 +35,7 @@
 /* The files that the worker installs. It has its own copies of all texts, because it may outlive
  * the joiner. */
 struct installation {
-	char *config_dir, *certificate, *bundle, *backup;
+	char *config_dir, *certificate, *bundle, *key, *backup;
 	char name[NAME_MAX_LEN + 1];
 	char stamp[NUM_STAMP_MAX];
 };
@@ -45,11 +44,15 @@ struct joiner {
 	struct joiner_config config;
 	char *server, *token;
 	struct certmaker *maker;
-	struct lookup *lookup;		   /* of the server */
+	struct identity fresh; /* the key that replaces the identity's; key NULL: none does */
+	char *refusal;	       /* of the former key; NULL: none in this attempt */
 	struct installation *installation; /* the worker's; NULL until it begins */
 	struct worker_job *job;
 	struct enroll_client *client;
-	struct reach_doors *doors; /* this server's ports; NULL: nobody has to try them */
+	struct reach_doors
+		*doors[ADDRESS_LIST_MAX]; /* this server's ports, for the inviter to try */
+	char *source, *target;		  /* the addresses of the connection to the inviter */
+	char *untranslated; /* the inviter's own address, if NAT makes it differ from target */
 	struct reach *reach;
 	char *inviters_firewall;
 	bool reached; /* the inviter's addresses */
@@ -74,12 +77,17 @@ void joiner_free(struct joiner *j)
 		return;
 	worker_forget(j->job);
 	certmaker_free(j->maker);
-	lookup_free(j->lookup);
+	privkey_free(j->fresh.key);
+	free(j->refusal);
+	free(j->source);
+	free(j->target);
+	free(j->untranslated);
 	free(j->server);
 	secret_free(j->token);
 	enroll_client_free(j->client);
 	reach_free(j->reach);
-	reach_doors_free(j->doors);
+	for (size_t i = 0; i < ARRAY_SIZE(j->doors); i++)
+		reach_doors_free(j->doors[i]);
 	free(j->inviters_firewall);
 	etcd_cancel(j->call);
 	etcd_free(j->etcd);
@@ -97,7 +105,11 @@ static void joiner_finish(struct joiner *j, int rc, const char *why, const char 
 	joiner_done_fn *done = j->done;
 	void *arg = j->arg;
 	struct err text = {""};
+	CLEANUP(freep) char *refusal = TAKE(j->refusal);
 	struct joiner_result result = {.rc = rc,
+		.new_key = !j->fresh.key ? NULL
+			   : refusal	 ? refusal
+					 : "an earlier attempt was refused with the former one",
 		.why = text.text,
 		.made_certificate = j->made_certificate,
 		.backup = backup};
@@ -107,11 +119,25 @@ static void joiner_finish(struct joiner *j, int rc, const char *why, const char 
 	done(&result, arg);
 }
 
+static void joiner_waits(const struct joiner *j, const char *what)
+{
+	if (j->config.waits)
+		j->config.waits(what, j->arg);
+}
+
+/* Has the key with which this server joins. */
+static const struct identity *joiner_identity(const struct joiner *j)
+{
+	return j->fresh.key ? &j->fresh : j->config.identity;
+}
+
 static int run_installation(void *data, struct err *err)
 {
 	struct installation *in = data;
-	const struct install install = {
-		.certificate = in->certificate, .name = in->name, .bundle = in->bundle};
+	const struct install install = {.certificate = in->certificate,
+		.name = in->name,
+		.bundle = in->bundle,
+		.key = in->key};
 
 	return install_commit(in->config_dir, &install, in->stamp, &in->backup, err);
 }
@@ -123,6 +149,7 @@ static void drop_installation(void *data)
 	free(in->config_dir);
 	free(in->certificate);
 	secret_free(in->bundle);
+	secret_free(in->key);
 	free(in->backup);
 	free(in);
 }
@@ -138,7 +165,14 @@ static void joiner_on_installed(int rc, const char *why, void *arg)
 static void joiner_put_in_place(struct joiner *j)
 {
 	struct installation *in = xcalloc(1, sizeof(*in));
+	struct err err = {""};
+	int rc = j->fresh.key ? privkey_pem(j->fresh.key, &in->key, &err) : 0;
 
+	if (rc < 0) {
+		drop_installation(in);
+		joiner_finish(j, rc, err.text, NULL);
+		return;
+	}
 	num_format_stamp(clock_wall(), in->stamp);
 	in->config_dir = xstrdup(j->config.conf->paths.config_dir);
 	in->certificate = TAKE(j->certificate);
@@ -175,7 +209,7 @@ static int joiner_judge(struct joiner *j, const struct etcd_reply *reply, struct
 			"the etcd reached from here holds another collective (%s, not %s)",
 			there.id, j->bundle->id);
 	view_member(&own, j->name, reply->ops[1].n_kvs ? reply->ops[1].kvs : NULL, j->bundle,
-		j->config.identity->key_hash);
+		joiner_identity(j)->key_hash);
 	if (!own.info.valid || !own.info.mine)
 		return err_set(err, -EKEYREVOKED,
 			"the etcd reached from here does not hold the record of %s", j->name);
@@ -185,10 +219,7 @@ static int joiner_judge(struct joiner *j, const struct etcd_reply *reply, struct
 /* The inviter's ports were tried, but not those of other servers that keep the database: some may be off. */
 static void joiner_explain_etcd(const struct joiner *j, const char *why, int rc, struct err *err)
 {
-	const struct conf *conf = j->config.conf;
-	const int ports[] = {conf->etcd.client_port, conf->etcd.peer_port};
-	CLEANUP(freep)
-	char *remedy = firewall_command(j->inviters_firewall, ports, ARRAY_SIZE(ports));
+	CLEANUP(freep) char *remedy = firewall_command(j->inviters_firewall, j->config.conf, 0);
 	bool own = j->bundle->own_etcd;
 
 	err_set(err, rc, "etcd can't be reached from here: %s%s%s", why,
@@ -239,13 +270,14 @@ static int joiner_look_at_etcd(struct joiner *j, struct err *err)
 
 	rc = bundle_parse(&j->bundle, j->bundle_text, strlen(j->bundle_text), err);
 	if (rc == 0)
-		rc = etcdconf_make(&j->ec, j->config.conf, j->bundle, j->config.identity, err);
+		rc = etcdconf_make(&j->ec, j->config.conf, j->bundle, joiner_identity(j), err);
 	if (rc < 0)
 		return rc;
 	config = etcdconf_client(j->ec);
 	rc = etcd_new(&j->etcd, loop, j->config.http, &config, err);
 	if (rc < 0)
 		return rc;
+	joiner_waits(j, "etcd to show the record of this server");
 	j->look = loop_timer_new(loop, "join", joiner_on_look, j);
 	j->deadline = usec_add(loop_now(loop), LOOK_TIMEOUT);
 	loop_timer_after(j->look, 0);
@@ -254,18 +286,24 @@ static int joiner_look_at_etcd(struct joiner *j, struct err *err)
 
 static int joiner_start_client(struct joiner *j, struct err *err);
 
-static void joiner_on_reached(int rc, const char *why, int port, void *arg)
+static void joiner_on_reached(int rc, const char *why, const char *host, int port, void *arg)
 {
 	struct joiner *j = arg;
-	CLEANUP(freep) char *remedy = firewall_command(j->inviters_firewall, &port, 1);
-	struct err err = {""};
+	CLEANUP(freep) char *command = firewall_command(j->inviters_firewall, j->config.conf, port);
+	struct err cause = {""}, err = {""};
+	bool firewall = false;
 
 	reach_free(TAKE(j->reach));
+	if (rc < 0 && j->untranslated)
+		err_set(&cause, rc, "%s is translated to %s, but " REACH_NO_NAT, j->target,
+			j->untranslated);
+	else if (rc < 0)
+		firewall = reach_explain(rc, text_eq(host, j->target), "this server", &cause);
 	if (rc < 0) {
 		err_set(&err, rc,
-			"port %d of the collective's etcd can't be reached from here (%s); there: "
-			"%s",
-			port, why, remedy);
+			"port %d of the collective's etcd can't be reached from here (%s): %s%s%s",
+			port, why, cause.text, firewall ? "; there: " : "",
+			firewall ? command : "");
 	} else {
 		j->reached = true;
 		rc = joiner_start_client(j, &err);
@@ -287,8 +325,32 @@ static void joiner_reach(struct joiner *j, const char *text)
 	j->inviters_firewall = xstrdup(word);
 	while (n < REACH_MAX && (word = strsep(&rest, " ")))
 		addresses[n++] = word;
+	joiner_waits(j, "connections to the ports of etcd");
 	/* both ports of the inviter, or the majority of the servers that keep the database */
 	j->reach = reach_new(j->config.loop, addresses, n, n / 2 + 1, joiner_on_reached, j);
+}
+
+static void joiner_on_key_written(int rc, const char *why, void *arg)
+{
+	struct joiner *j = arg;
+	struct err err;
+
+	j->job = NULL;
+	if (rc < 0)
+		err_set(&err, rc, "%s, and a new key can't be stored: %s", j->refusal, why);
+	else
+		rc = joiner_start_client(j, &err);
+	if (rc < 0)
+		joiner_finish(j, rc, err.text, NULL);
+}
+
+static void joiner_replace_key(struct joiner *j, const char *refusal)
+{
+	j->refusal = xstrdup(refusal);
+	enroll_client_free(TAKE(j->client));
+	j->job = worker_write(j->config.worker,
+		identity_make_key(&j->fresh, j->config.conf->paths.config_dir, INSTALL_NEW_KEY),
+		joiner_on_key_written, j);
 }
 
 static void joiner_on_enrolled(const struct enroll_result *result, void *arg)
@@ -297,6 +359,15 @@ static void joiner_on_enrolled(const struct enroll_result *result, void *arg)
 	struct err err = {""};
 	int rc = result->rc;
 
+	if (rc == -ENOTUNIQ && !j->refusal) {
+		joiner_replace_key(j, result->why);
+		return;
+	}
+	if (rc < 0 && result->unreached) {
+		reach_report_inviter(j->config.conf, j->server, rc, result->why, &err);
+		joiner_finish(j, rc, err.text, NULL);
+		return;
+	}
 	if (rc < 0) {
 		joiner_finish(j, rc, result->why, NULL);
 		return;
@@ -308,6 +379,9 @@ static void joiner_on_enrolled(const struct enroll_result *result, void *arg)
 		return;
 	}
 	if (result->code == ENROLL_REACH) {
+		if (result->reached && !text_eq(result->reached, j->target) &&
+			!strchr(j->target, '%'))
+			j->untranslated = xstrdup(result->reached);
 		joiner_reach(j, result->reach);
 		enroll_client_free(TAKE(j->client));
 		return;
@@ -328,6 +402,7 @@ static int joiner_check_token(struct joiner *j, struct err *err)
 
 	if (rc == 0) {
 		memcpy(j->name, token.name, sizeof(j->name));
+		memcpy(j->fresh.name, token.name, sizeof(j->fresh.name));
 		if (configured && !text_eq(configured, j->name))
 			rc = err_set(err, -EINVAL,
 				"the invitation is for %s, but collective.conf says member.name = "
@@ -338,19 +413,45 @@ static int joiner_check_token(struct joiner *j, struct err *err)
 	return rc;
 }
 
+/* The inviter tries the ports at the first address. Unless one is configured, that is the one of this connection: its
+ * network and its family are known to work. A name may stand for any address. */
+static const char *joiner_on_connected(int fd, void *arg)
+{
+	struct joiner *j = arg;
+	const struct conf *conf = j->config.conf;
+	const int ports[] = {conf->member.port, conf->etcd.client_port, conf->etcd.peer_port};
+	const char *first = NULL;
+
+	free(j->source);
+	free(j->target);
+	j->source = net_own_address(fd);
+	j->target = net_peer_address(fd);
+	if (!conf_own_etcd(conf))
+		return NULL;
+	if (!conf->member.address && !reach_is_loopback(j->source) && !strchr(j->source, '%'))
+		first = j->source;
+	for (size_t i = 0; i < (first ? 1 : j->addresses.n) && !j->doors[i]; i++)
+		j->doors[i] = reach_doors_new(j->config.loop, first ? first : j->addresses.at[i],
+			ports, ARRAY_SIZE(ports));
+	return first;
+}
+
 static int joiner_start_client(struct joiner *j, struct err *err)
 {
 	const struct conf *conf = j->config.conf;
-	const int ports[] = {conf->member.port, conf->etcd.client_port, conf->etcd.peer_port};
-	CLEANUP(freep)
-	char *remedy = firewall_command(firewall_name(), ports, ARRAY_SIZE(ports));
+	CLEANUP(freep) char *remedy = firewall_command(firewall_name(), conf, 0);
+	CLEANUP(freep) char *what = xasprintf("an answer from %s", j->server);
 	struct enroll_etcd etcd = {.client_port = conf->etcd.client_port,
 		.peer_port = conf->etcd.peer_port,
+		.foreign_address = address_is_foreign(conf->member.address),
 		.reached = j->reached};
 	const struct enroll_client_options options = {
 		.server = j->server,
 		.token = j->token,
-		.key = j->config.identity->key,
+		.key = joiner_identity(j)->key,
+		.replaces_key = true,
+		.active = j->config.active,
+		.connected = joiner_on_connected,
 		.version = PACKAGE_VERSION,
 		.addresses = (const char *const *)j->addresses.at,
 		.address_count = j->addresses.n,
@@ -360,53 +461,8 @@ static int joiner_start_client(struct joiner *j, struct err *err)
 	};
 
 	snprintf(etcd.version, sizeof(etcd.version), "%s", j->config.etcd_version);
-	if (options.etcd && !j->doors)
-		j->doors = reach_doors_new(
-			j->config.loop, j->addresses.at[0], ports, ARRAY_SIZE(ports));
+	joiner_waits(j, what);
 	return enroll_client_new(&j->client, j->config.loop, &options, joiner_on_enrolled, j, err);
-}
-
-/* The inviter tries the ports at the first address: it has to be the one towards the other members, not that of another
- * network. */
-static void joiner_prefer_address_towards(struct joiner *j, const char *server)
-{
-	CLEANUP(freep) char *place = reach_address(server, ENROLL_PORT);
-	CLEANUP(freep) char *url = xasprintf("http://%s", place);
-	const char *endpoint = url;
-
-	if (conf_url_is_loopback(url))
-		return;
-	address_list_done(&j->addresses);
-	address_list_init(&j->addresses, NULL, &endpoint, 1);
-}
-
-static void joiner_on_looked_up(const struct addrinfo *found, const char *why UNUSED, void *arg)
-{
-	struct joiner *j = arg;
-	char server[NI_MAXHOST];
-	struct err err = {""};
-	int rc;
-
-	/* connecting to it will tell why it has no address */
-	if (found && getnameinfo(found->ai_addr, found->ai_addrlen, server, sizeof(server), NULL, 0,
-			     NI_NUMERICHOST) == 0)
-		joiner_prefer_address_towards(j, server);
-	lookup_free(TAKE(j->lookup));
-	rc = joiner_start_client(j, &err);
-	if (rc < 0)
-		joiner_finish(j, rc, err.text, NULL);
-}
-
-static int joiner_look_up_server(struct joiner *j, struct err *err)
-{
-	const struct conf *conf = j->config.conf;
-	CLEANUP(freep) char *host = NULL;
-	int port = ENROLL_PORT;
-
-	if (conf->member.address || !conf_own_etcd(conf) ||
-		text_host_port(j->server, &host, &port) < 0)
-		return joiner_start_client(j, err);
-	return lookup_new(&j->lookup, j->config.loop, host, port, joiner_on_looked_up, j, err);
 }
 
 static void joiner_on_certificate(int rc, const char *why, void *arg)
@@ -419,7 +475,7 @@ static void joiner_on_certificate(int rc, const char *why, void *arg)
 	if (rc < 0)
 		err_set(&err, rc, "%s", why);
 	else
-		rc = joiner_look_up_server(j, &err);
+		rc = joiner_start_client(j, &err);
 	if (rc < 0)
 		joiner_finish(j, rc, err.text, NULL);
 }
@@ -453,8 +509,11 @@ int joiner_new(struct joiner **ret, const struct joiner_config *config, joiner_d
 	j->arg = arg;
 	address_list_init(&j->addresses, config->conf->member.address, NULL, 0);
 	rc = joiner_check_token(j, err);
+	if (rc == 0)
+		rc = identity_load_key(
+			&j->fresh, config->conf->paths.config_dir, INSTALL_NEW_KEY, err);
 	if (rc == 0 && id->key && id->certificate)
-		rc = joiner_look_up_server(j, err);
+		rc = joiner_start_client(j, err);
 	else if (rc == 0)
 		joiner_make_certificate(j);
 	if (rc < 0) {

@@ -10,7 +10,8 @@
  *
  * A failure before the installation changes nothing, with one exception: a server without a key and
  * certificate keeps the new ones, because the inviter recognises a second attempt with the same token
- * by the key.
+ * by the key. For the same reason a key that replaces a refused one (that of another member, from
+ * a copied disk) is kept in INSTALL_NEW_KEY until it is installed.
  */
 #ifndef MEMBER_JOINER_H
 #define MEMBER_JOINER_H
@@ -35,6 +36,9 @@ struct joiner_config {
 	const char *server;
 	const char *token;
 	const char *etcd_version; /* of the etcd that is installed here; "": none */
+	bool active;		  /* this server is an active member of a collective */
+	/* A step begins. what: as in "Waiting for …". May be NULL. */
+	void (*waits)(const char *what, void *arg);
 	/* The files are about to be installed: from now on the join can't be interrupted. */
 	void (*installing)(void *arg);
 };
@@ -43,7 +47,8 @@ struct joiner_result {
 	int rc;
 	const char *why;
 	bool made_certificate;
-	const char *backup; /* folder with the replaced files; NULL: none were replaced */
+	const char *new_key; /* why the key was replaced; NULL: it was not */
+	const char *backup;  /* folder with the replaced files; NULL: none were replaced */
 };
 typedef void joiner_done_fn(const struct joiner_result *result, void *arg);
 

@@ -81,6 +81,8 @@ bool member_starting(const struct member *m);
 bool member_settled(const struct member *m);
 /* This member is registered, and not held. */
 bool member_active(const struct member *m);
+/* Another agent is active under this member's name. */
+bool member_refused(const struct member *m);
 /* etcd is not the one that this member knew: it stays passive until `collective adopt`. */
 bool member_held(const struct member *m);
 /* For display: state of the membership machine ("active", "removed", "refused", …), or "held". */

@@ -96,6 +96,11 @@ bool member_active(const struct member *m)
 	return !member_held(m) && coord_membership(m->coord)->state == MEMBERSHIP_ACTIVE;
 }
 
+bool member_refused(const struct member *m)
+{
+	return coord_refused(m->coord);
+}
+
 bool member_starting(const struct member *m)
 {
 	return !member_held(m) && !m->failure && !coord_last_read(m->coord);

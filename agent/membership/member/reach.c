@@ -9,12 +9,16 @@
 #include "base/macros.h"
 #include "base/mem.h"
 #include "base/text.h"
+#include "conf/conf.h"
+#include "enroll/server.h"
 #include "io/loop.h"
 #include "io/net.h"
+#include "member/firewall.h"
 
 struct reach_one {
 	struct reach *reach;
 	struct net_connect *connect;
+	char *host;
 	int port;
 };
 
@@ -23,7 +27,8 @@ struct reach {
 	size_t open;	/* that have no result yet */
 	size_t missing; /* so many more have to be reached */
 	struct loop_defer *end;
-	int rc, port;
+	int rc;
+	const struct reach_one *failed; /* the first one */
 	struct err why;
 	reach_done_fn *done;
 	void *arg;
@@ -38,11 +43,12 @@ static void reach_on_end(void *arg)
 {
 	struct reach *reach = arg;
 	struct err why = reach->why; /* done may free reach */
+	CLEANUP(freep) char *host = reach->failed ? xstrdup_null(reach->failed->host) : NULL;
 
-	if (reach->missing)
-		reach->done(reach->rc, why.text, reach->port, reach->arg);
+	if (reach->missing && reach->failed)
+		reach->done(reach->rc, why.text, host ? host : "", reach->failed->port, reach->arg);
 	else
-		reach->done(0, "", 0, reach->arg);
+		reach->done(0, "", "", 0, reach->arg);
 }
 
 static void reach_note(struct reach_one *one, int rc, const char *why)
@@ -51,7 +57,7 @@ static void reach_note(struct reach_one *one, int rc, const char *why)
 
 	if (rc < 0 && reach->rc == 0) {
 		reach->rc = rc;
-		reach->port = one->port;
+		reach->failed = one;
 		err_set(&reach->why, rc, "%s", why);
 	}
 	if (rc >= 0 && reach->missing)
@@ -70,16 +76,15 @@ static void reach_on_connected(int fd, const char *why, void *arg)
 static void reach_begin(
 	struct reach *reach, struct reach_one *one, struct loop *loop, const char *address)
 {
-	CLEANUP(freep) char *host = NULL;
 	struct err err = {""};
 	int rc;
 
 	one->reach = reach;
-	rc = text_host_port(address, &host, &one->port);
+	rc = text_host_port(address, &one->host, &one->port);
 	if (rc < 0)
 		err_set(&err, rc, "'%s' is no address", address);
 	else
-		rc = net_connect_new(&one->connect, loop, host, one->port, REACH_TIMEOUT,
+		rc = net_connect_new(&one->connect, loop, one->host, one->port, REACH_TIMEOUT,
 			reach_on_connected, one, &err);
 	if (rc < 0)
 		reach_note(one, rc, err.text);
@@ -107,8 +112,10 @@ void reach_free(struct reach *reach)
 {
 	if (!reach)
 		return;
-	for (size_t i = 0; i < ARRAY_SIZE(reach->at); i++)
+	for (size_t i = 0; i < ARRAY_SIZE(reach->at); i++) {
 		net_connect_free(reach->at[i].connect);
+		free(reach->at[i].host);
+	}
 	loop_defer_free(reach->end);
 	free(reach);
 }
@@ -138,6 +145,120 @@ void reach_doors_free(struct reach_doors *doors)
 	for (size_t i = 0; i < doors->n; i++)
 		net_listener_free(doors->at[i]);
 	free(doors);
+}
+
+/* ---- causes and remedies ---- */
+
+#define NO_ROUTE "has no route to that address: correct the address, or add a route"
+#define REJECTS	 "a firewall rejects the connection"
+#define NO_HOST                                                                                    \
+	"no server answers at that address: correct it, switch the server on, or check the "       \
+	"route. A firewall that rejects the connection has the same effect"
+
+static const struct cause {
+	int number;
+	const char *local; /* the cause is on the side that connects, whose name precedes it */
+	const char *there,
+		*unknown; /* else: depending on whether the server is known to be there */
+} causes[] = {
+	{ENOENT, .local = "can't resolve that name: correct it, or enter it in DNS or /etc/hosts"},
+	{ENETUNREACH, .local = NO_ROUTE},
+	{EADDRNOTAVAIL, .local = NO_ROUTE},
+	{EAFNOSUPPORT, .local = "has no IPv6: use an IPv4 address"},
+	{EINVAL,
+		.local = NO_ROUTE "; a link-local address needs its interface, as in fe80::1%eth0"},
+	{EPERM, .local = "blocks the connection itself: allow it in the outgoing rules of its "
+			 "firewall"},
+	{EHOSTUNREACH, .there = REJECTS, .unknown = NO_HOST},
+	{EACCES, .there = REJECTS, .unknown = NO_HOST},
+	{ECONNREFUSED, .there = "nothing listens on that port, or " REJECTS,
+		.unknown = "nothing listens on that port, or " REJECTS},
+	{ETIMEDOUT, .there = "a firewall drops the packets",
+		.unknown = "a firewall drops the packets, or the address is wrong, or the server "
+			   "is off"},
+};
+
+bool reach_explain(int rc, bool there, const char *from, struct err *ret)
+{
+	for (const struct cause *c = causes; c < causes + ARRAY_SIZE(causes); c++) {
+		if (c->number != -rc)
+			continue;
+		if (c->local) {
+			err_set(ret, rc, "%s %s", from, c->local);
+			return false;
+		}
+		err_set(ret, rc, "%s", there ? c->there : c->unknown);
+		/* of the firewalls only firewalld rejects by default, and with the error of a missing server */
+		return there || rc == -ECONNREFUSED || rc == -ETIMEDOUT ||
+		       text_eq(firewall_name(), "firewalld");
+	}
+	err_set(ret, rc, "the network is not known to be the cause");
+	return false;
+}
+
+/* Members pass an error on as text only, so it is parsed here, once. 0: no connection was tried. */
+static int reach_error_of(const char *why)
+{
+	if (strstr(why, NET_NO_ANSWER))
+		return -ETIMEDOUT;
+	for (size_t i = 0; i < ARRAY_SIZE(causes); i++) {
+		if (strstr(why, strerror(causes[i].number)))
+			return -causes[i].number;
+	}
+	return 0;
+}
+
+void reach_report(const struct conf *conf, const char *from, const char *to, int port,
+	const char *why, size_t max, struct err *ret)
+{
+	CLEANUP(freep) char *command = NULL;
+	CLEANUP(freep)
+	char *head = xasprintf("%s does not reach port %d/tcp of %s", from, port, to);
+	struct err cause;
+	int rc = reach_error_of(why);
+
+	if (rc == 0) {
+		err_set(ret, rc, "%s: %s", head, why);
+		return;
+	}
+	if (!reach_explain(rc, true, from, &cause)) {
+		err_set(ret, rc, "%s (%s): %s", head, why, cause.text);
+		return;
+	}
+	command = firewall_command(firewall_name(), conf, port);
+	/* a command that is cut would do something else */
+	err_set(ret, rc, "%s (%s): %s; on %s: %s", head, why, cause.text, to, command);
+	if (strlen(ret->text) >= max)
+		err_set(ret, rc, "%s: %s; on %s: %s", head, cause.text, to, command);
+	if (strlen(ret->text) >= max)
+		err_set(ret, rc, "%s: %s", head, cause.text);
+}
+
+void reach_report_inviter(
+	const struct conf *conf, const char *server, int rc, const char *why, struct err *ret)
+{
+	CLEANUP(freep) char *host = NULL;
+	CLEANUP(freep) char *command = NULL;
+	struct err cause;
+	int port = ENROLL_PORT;
+	bool firewall = reach_explain(rc, false, "this server", &cause);
+
+	(void)!text_host_port(server, &host, &port);
+	command = firewall_command(firewall_name(), conf, port);
+	err_set(ret, rc, "%s: %s%s%s%s", why, cause.text,
+		rc == -ECONNREFUSED
+			? ". Check that collectived runs there and has made the invitation; "
+			  "for another member.port join SERVER:PORT"
+			: "",
+		firewall ? ". To open the firewall, run there: " : "", firewall ? command : "");
+}
+
+bool reach_is_loopback(const char *host)
+{
+	CLEANUP(freep) char *place = reach_address(host, 1);
+	CLEANUP(freep) char *url = xasprintf("http://%s", place);
+
+	return conf_url_is_loopback(url);
 }
 
 char *reach_address(const char *host, int port)

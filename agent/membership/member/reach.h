@@ -7,19 +7,23 @@
 #ifndef MEMBER_REACH_H
 #define MEMBER_REACH_H
 
+#include <stdbool.h>
 #include <stddef.h>
 
 #include "base/usec.h"
 
 #define REACH_MAX     8
+#define REACH_NO_NAT  "members have to reach each other at their own addresses, without NAT"
 #define REACH_TIMEOUT (4 * USEC_PER_SEC)
 
+struct conf;
+struct err;
 struct loop;
 struct reach;
 struct reach_doors;
 
-/* rc 0: enough were reached. Otherwise why and port are about the first one that was not. */
-typedef void reach_done_fn(int rc, const char *why, int port, void *arg);
+/* rc 0: enough were reached. Otherwise the other arguments are about the first one that was not. */
+typedef void reach_done_fn(int rc, const char *why, const char *host, int port, void *arg);
 
 /* addresses: up to REACH_MAX texts like "10.0.0.1:13002"; so many of them are enough. done is called once, from the loop,
  * unless it is freed before. The caller has to free it, and may do so within done. */
@@ -32,6 +36,21 @@ struct reach_doors *reach_doors_new(
 	struct loop *loop, const char *address, const int *ports, size_t n);
 void reach_doors_free(struct reach_doors *doors);
 
+/* Sets ret to the cause of a connection from the server `from` that has failed with rc, and to the remedy. there: the
+ * other server is known to be running at that address. True: its firewall may be the cause, and the caller adds the
+ * command that opens it. */
+bool reach_explain(int rc, bool there, const char *from, struct err *ret);
+/* Sets ret to a complete error for a port of the running member `to`, in fewer than max bytes if that is possible.
+ * why: the error of net_connect_new(), which may have been passed on by another member. */
+void reach_report(const struct conf *conf, const char *from, const char *to, int port,
+	const char *why, size_t max, struct err *ret);
+
+/* The same for the server of `collective join`, to which no connection was made. Nothing is known of it, so its firewall
+ * and its other ports are taken to be those of this server. */
+void reach_report_inviter(
+	const struct conf *conf, const char *server, int rc, const char *why, struct err *ret);
+
+bool reach_is_loopback(const char *host);
 /* "10.0.0.1:13002" or "[fd00::1]:13002", new. */
 char *reach_address(const char *host, int port);
 

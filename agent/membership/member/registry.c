@@ -20,6 +20,9 @@
 
 #define REGISTRY_TIMEOUT (8 * USEC_PER_SEC)
 
+/* What a transaction reads if a compare fails. */
+enum { READ_OWN, READ_RECORD, READ_ACTIVE, READ_REVOKED, READ_RECORDS, READS };
+
 struct registry_job {
 	struct loop *loop;
 	struct member *member;
@@ -30,13 +33,14 @@ struct registry_job {
 	void *arg;
 	struct member_record record; /* to be written; for a deletion only the name is set */
 	char *value;		     /* JSON of record; NULL: delete the record */
-	bool only_if_there;
+	unsigned flags;		     /* enum registry_flags */
 	/* The key that the present record has and the new one hasn't, in a collective with its own etcd; "": none. */
 	char revoked[PRIVKEY_HASH_LEN + 1];
 	bool sent;	    /* an earlier attempt may have been applied */
 	int64_t record_rev; /* of the other member's keys, as the last attempt found them */
 	int64_t active_rev;
-	char *own_key, *record_key, *active_key;
+	int64_t read_rev; /* at which the last attempt read all records */
+	char *own_key, *record_key, *active_key, *records, *revoked_key;
 	int early_rc;
 	struct err early_why;
 };
@@ -94,6 +98,8 @@ void registry_cancel(struct registry_job *job)
 	free(job->own_key);
 	free(job->record_key);
 	free(job->active_key);
+	free(job->records);
+	free(job->revoked_key);
 	free(job);
 }
 
@@ -161,16 +167,6 @@ static void registry_revoke(const struct registry_job *job, struct etcd_txn *txn
 	etcd_txn_delete(txn, ETCD_THEN, host);
 }
 
-static void registry_accept(const struct registry_job *job, struct etcd_txn *txn)
-{
-	CLEANUP(freep)
-	char *path =
-		xasprintf("%s" KEY_ETCD_REVOKED "%s", member_prefix(job->member), job->record.key);
-
-	if (job->identity->bundle->own_etcd && *job->record.key)
-		etcd_txn_delete(txn, ETCD_THEN, path);
-}
-
 static struct etcd_txn *registry_build(void *arg)
 {
 	struct registry_job *job = arg;
@@ -180,7 +176,10 @@ static struct etcd_txn *registry_build(void *arg)
 	if (!text_eq(job->own_key, job->record_key))
 		etcd_txn_if_mod(txn, job->record_key, ETCD_EQUAL, job->record_rev);
 	etcd_txn_if_mod(txn, job->active_key, ETCD_EQUAL, job->active_rev);
+	/* another member may admit a server with the same key at this moment */
+	etcd_txn_if_unchanged(txn, job->records, job->read_rev);
 	if (job->value) {
+		etcd_txn_if_mod(txn, job->revoked_key, ETCD_LESS, job->read_rev + 1);
 		keyring_guard(job->identity, member_prefix(job->member), txn);
 		registry_encode_again(job);
 	}
@@ -189,10 +188,13 @@ static struct etcd_txn *registry_build(void *arg)
 	else
 		etcd_txn_delete(txn, ETCD_THEN, job->record_key);
 	registry_revoke(job, txn);
-	registry_accept(job, txn);
+	if (job->value && job->identity->bundle->own_etcd)
+		etcd_txn_delete(txn, ETCD_THEN, job->revoked_key);
 	etcd_txn_get(txn, ETCD_ELSE, job->own_key);
 	etcd_txn_get(txn, ETCD_ELSE, job->record_key);
 	etcd_txn_get(txn, ETCD_ELSE, job->active_key);
+	etcd_txn_get(txn, ETCD_ELSE, job->revoked_key);
+	etcd_txn_get_prefix(txn, ETCD_ELSE, job->records);
 	return txn;
 }
 
@@ -212,64 +214,113 @@ static bool same_record(const struct member_record *a, const struct member_recor
 	       text_eq(a->address, b->address) && a->port == b->port;
 }
 
-/* Decides by the current keys of the other member. 1: write with these revisions as conditions; 0:
- * nothing is left to do; negative errno: refused. */
-static int registry_judge(struct registry_job *job, const struct view_member *there,
-	const struct view_active *active, struct err *err)
+/* Finds a member with this key and another name than the job's. */
+static bool registry_find_twin(const struct registry_job *job, const struct etcd_reply *reply,
+	const char *key, struct member_record *ret)
 {
+	const struct etcd_op_reply *records = &reply->ops[READ_RECORDS];
+
+	for (size_t i = 0; i < records->n_kvs; i++) {
+		const struct etcd_kv *kv = &records->kvs[i];
+		const char *name = text_after(kv->key, job->records);
+
+		if (name && !text_eq(name, job->record.name) && strstr(kv->value, key) &&
+			member_record_decode(ret, name, kv->value, kv->value_len,
+				job->identity->bundle, NULL) == 0 &&
+			text_eq(ret->key, key))
+			return true;
+	}
+	return false;
+}
+
+/* etcd and the channel identify a member by its key, so no two servers may have the same one. */
+static int registry_check_key(
+	const struct registry_job *job, const struct etcd_reply *reply, struct err *err)
+{
+	const struct etcd_op_reply *entry = &reply->ops[READ_REVOKED];
+	struct etcd_revoked_record revoked = {.name = ""};
+	struct member_record twin;
+
+	if (!(job->flags & REGISTRY_RENAMED) &&
+		registry_find_twin(job, reply, job->record.key, &twin))
+		return err_set(err, -ENOTUNIQ, "%s has the same privkey.pem as the member %s",
+			job->record.name, twin.name);
+	if (!entry->n_kvs)
+		return 0;
+	if (etcd_revoked_decode(&revoked, entry->kvs->value, entry->kvs->value_len, NULL) == 0 &&
+		text_eq(revoked.name, job->record.name) && job->flags & REGISTRY_FIXED_KEY)
+		return 0;
+	return err_set(err, -ENOTUNIQ, "%s has the privkey.pem of the deleted member %s",
+		job->record.name, revoked.name);
+}
+
+/* Decides by the current keys of the other member. Positive: write with these revisions as conditions; 0:
+ * nothing is left to do; negative errno: refused. */
+static int registry_judge(struct registry_job *job, const struct etcd_reply *reply,
+	const struct view_member *there, const struct view_active *active, struct err *err)
+{
+	bool only_if_there = job->flags & REGISTRY_ONLY_IF_THERE;
+	struct member_record twin;
+
+	if (job->value && !only_if_there && registry_check_key(job, reply, err) < 0)
+		return -ENOTUNIQ;
 	if (registry_taken(job, there, active))
 		return registry_still_active(err, job->record.name);
 	if (!job->value && !there->info.present)
 		return job->sent ? 0 : registry_unknown(err, job->record.name);
 	if (job->value && there->info.valid && same_record(&there->record, &job->record))
 		return 0;
-	if (job->only_if_there &&
-		(!there->info.valid || !text_eq(there->record.key, job->record.key)))
+	if (only_if_there && (!there->info.valid || !text_eq(there->record.key, job->record.key)))
 		return err_set(err, -ENOENT,
 			"%s was deleted from the collective after this invitation was used: make a "
 			"new one with: collective invite %s",
 			job->record.name, job->record.name);
 	/* the record may differ in its role, which a later invitation may have changed */
-	if (job->only_if_there)
+	if (only_if_there)
 		return 0;
 	job->revoked[0] = '\0';
+	/* a key that several members have is revoked with the last of them */
 	if (job->identity->bundle->own_etcd && there->info.valid &&
-		!text_eq(there->record.key, job->record.key))
+		!text_eq(there->record.key, job->record.key) &&
+		!registry_find_twin(job, reply, there->record.key, &twin))
 		memcpy(job->revoked, there->record.key, sizeof(job->revoked));
 	job->record_rev = there->info.mod_rev;
 	job->active_rev = active->info.mod_rev;
+	job->read_rev = reply->header.revision;
 	job->sent = true;
-	return 1;
+	return CHANGE_AT_ONCE;
 }
 
 static int registry_verdict(const struct etcd_reply *reply, struct err *err, void *arg)
 {
 	struct registry_job *job = arg;
 	const struct identity *id = job->identity;
-	const struct etcd_kv *kv[3];
+	const struct etcd_kv *kv[READS];
 	struct view_member own, there;
 	struct view_active active;
 
-	if (reply->n_ops != 3)
+	if (reply->n_ops != READS)
 		return err_set(err, -EPROTO, "etcd's answer is not understood");
-	for (size_t i = 0; i < 3; i++)
+	for (size_t i = 0; i < READS; i++)
 		kv[i] = reply->ops[i].n_kvs ? reply->ops[i].kvs : NULL;
-	view_member(&own, id->name, kv[0], id->bundle, id->key_hash);
-	view_member(&there, job->record.name, kv[1], id->bundle, id->key_hash);
-	view_active(&active, kv[2]);
+	view_member(&own, id->name, kv[READ_OWN], id->bundle, id->key_hash);
+	view_member(&there, job->record.name, kv[READ_RECORD], id->bundle, id->key_hash);
+	view_active(&active, kv[READ_ACTIVE]);
 	if (!own.info.valid || !own.info.mine)
 		return err_set(err, -EKEYREVOKED,
 			"%s is no member of the collective any more, redo invitation process",
 			id->name);
-	return registry_judge(job, &there, &active, err);
+	return registry_judge(job, reply, &there, &active, err);
 }
 
 static const struct change_ops ops = {
 	.build = registry_build, .verdict = registry_verdict, .done = registry_on_change};
 
 static struct registry_job *registry_job_new(struct loop *loop, struct member *member,
-	const struct identity *identity, const char *name, registry_done_fn *done, void *arg)
+	const struct identity *identity, const struct member_record *record, registry_done_fn *done,
+	void *arg)
 {
+	const char *name = record->name;
 	struct registry_job *job = xcalloc(1, sizeof(*job));
 	const char *prefix = member_prefix(member);
 
@@ -281,7 +332,9 @@ static struct registry_job *registry_job_new(struct loop *loop, struct member *m
 	job->own_key = xasprintf("%s" KEY_MEMBERS "%s", prefix, identity->name);
 	job->record_key = xasprintf("%s" KEY_MEMBERS "%s", prefix, name);
 	job->active_key = xasprintf("%s" KEY_ACTIVE "%s", prefix, name);
-	memcpy(job->record.name, name, strlen(name) + 1);
+	job->records = xasprintf("%s" KEY_MEMBERS, prefix);
+	job->revoked_key = xasprintf("%s" KEY_ETCD_REVOKED "%s", prefix, record->key);
+	job->record = *record;
 	/* No key has revision -1, so the first attempt writes nothing and only reads the keys. The
 	 * write is thus based on etcd's data, not on the local snapshot. */
 	job->record_rev = -1;
@@ -306,14 +359,12 @@ static struct registry_job *registry_start(struct registry_job *job)
 }
 
 struct registry_job *registry_admit(struct loop *loop, struct member *member,
-	const struct identity *identity, const struct member_record *record, bool only_if_there,
+	const struct identity *identity, const struct member_record *record, unsigned flags,
 	registry_done_fn *done, void *arg)
 {
-	struct registry_job *job =
-		registry_job_new(loop, member, identity, record->name, done, arg);
+	struct registry_job *job = registry_job_new(loop, member, identity, record, done, arg);
 
-	job->record = *record;
-	job->only_if_there = only_if_there;
+	job->flags = flags;
 	memcpy(job->record.invited_by, identity->name, strlen(identity->name) + 1);
 	job->early_rc =
 		member_record_encode(&job->record, identity->bundle, &job->value, &job->early_why);
@@ -323,5 +374,8 @@ struct registry_job *registry_admit(struct loop *loop, struct member *member,
 struct registry_job *registry_delete(struct loop *loop, struct member *member,
 	const struct identity *identity, const char *name, registry_done_fn *done, void *arg)
 {
-	return registry_start(registry_job_new(loop, member, identity, name, done, arg));
+	struct member_record record = {.name = ""};
+
+	memcpy(record.name, name, strlen(name) + 1);
+	return registry_start(registry_job_new(loop, member, identity, &record, done, arg));
 }

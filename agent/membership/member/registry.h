@@ -1,10 +1,10 @@
 /*
  * Changes of the registry of members: admitting a member and deleting one. Each is one transaction.
  * Its conditions are that this member's own record is unchanged, that the other member's record is
- * the one that was checked, and that no server is active under the name.
+ * the one that was checked, that no server is active under the name, and that no other member has the new key.
  *
  * If the collective runs its own etcd, the transaction also revokes the certificates of a key that is deleted or
- * replaced, and accepts those of an admitted key again.
+ * replaced, unless another member has it, too.
  */
 #ifndef MEMBER_REGISTRY_H
 #define MEMBER_REGISTRY_H
@@ -21,15 +21,23 @@ struct registry_job;
 struct roster;
 
 /* Called once, from the loop. 0: applied at that revision. -EBUSY: a server is active under the
- * name; -ENOENT: no such member; -EHOSTDOWN: no quorum; -EINPROGRESS: unknown whether the change
+ * name; -ENOTUNIQ: the key is or was that of another member; -ENOENT: no such member; -EHOSTDOWN: no quorum; -EINPROGRESS: unknown whether the change
  * was applied; other errors: refused. */
 typedef void registry_done_fn(int rc, const char *why, int64_t revision, void *arg);
 
+enum registry_flags {
+	/* Write nothing, and fail with -ENOENT unless a record with this key exists. */
+	REGISTRY_ONLY_IF_THERE = 1,
+	/* The server can't replace its key, so a key that was revoked under the same name is accepted again. */
+	REGISTRY_FIXED_KEY = 2,
+	/* The server is an active member that joins under another name: it may keep its key. */
+	REGISTRY_RENAMED = 4,
+};
+
 /* Writes the record, with this member as the inviter. An existing record with the same key, role,
- * address and port is left as it is. only_if_there: writes nothing, and fails with -ENOENT unless a
- * record with this key exists. */
+ * address and port is left as it is. */
 struct registry_job *registry_admit(struct loop *loop, struct member *member,
-	const struct identity *identity, const struct member_record *record, bool only_if_there,
+	const struct identity *identity, const struct member_record *record, unsigned flags,
 	registry_done_fn *done, void *arg);
 /* name must satisfy name_valid(). */
 struct registry_job *registry_delete(struct loop *loop, struct member *member,

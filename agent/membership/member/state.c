@@ -8,6 +8,7 @@
 #include <stdio.h>
 #include <string.h>
 #include <sys/file.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include "base/file.h"
@@ -75,6 +76,22 @@ static int take_lock(struct state *state, struct err *err)
 	return MIN(state->file_lock, 0);
 }
 
+/* A copy of the folder in another container has the same boot id, and would take the lease away from the original. So the
+ * lock file names the folder that it is in. If it can't be written, a later copy goes unnoticed. */
+static void drop_copied_lease(const struct state *state)
+{
+	char was[64] = "", is[64];
+	struct stat folder;
+
+	if (state->file_lock < 0 || fstat(state->lock, &folder) < 0)
+		return;
+	snprintf(is, sizeof(is), "%020ju %020ju\n", (uintmax_t)folder.st_dev,
+		(uintmax_t)folder.st_ino);
+	if (pread(state->file_lock, was, sizeof(was) - 1, 0) > 0 && !text_eq(was, is))
+		(void)!file_remove_unsynced(state->lease.path, NULL);
+	(void)!pwrite(state->file_lock, is, strlen(is), 0);
+}
+
 static int read_boot_id(struct state *state, struct err *err)
 {
 	struct buf b = BUF_INIT(STATE_MAX);
@@ -109,6 +126,7 @@ int state_open(struct state **ret, const char *folder, struct err *err)
 		state_close(state);
 		return rc;
 	}
+	drop_copied_lease(state);
 	*ret = state;
 	return 0;
 }

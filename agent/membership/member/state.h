@@ -4,7 +4,7 @@
  * the etcd cluster that it follows (so that another cluster or a restored backup is noticed), and
  * the reason of a hold.
  *
- * The lease is valid for this boot of the machine only; without a valid lease file the member gets
+ * The lease is valid for this boot of the machine and in this folder only; without a valid lease file the member gets
  * a new lease. Each file names its collective; the file of another collective is ignored.
  *
  * Nothing here is fsynced. After a power failure the lease is worthless anyway. An outdated etcd

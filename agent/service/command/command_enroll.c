@@ -17,7 +17,9 @@
 #include "base/text.h"
 #include "command/commands.h"
 #include "command/leave_alone.h"
+#include "conf/conf.h"
 #include "enroll/invitations.h"
+#include "identity/address.h"
 #include "identity/identity.h"
 #include "io/clock.h"
 #include "member/member.h"
@@ -167,6 +169,17 @@ static int invite_parse(
 	return 0;
 }
 
+/* The first join would move the built-in etcd to member.address. */
+static int invite_check_address(const struct runtime *rt, struct err *err)
+{
+	const struct bundle *bundle = rt->identity->bundle;
+
+	if (!(bundle ? bundle->own_etcd : conf_own_etcd(rt->conf)) ||
+		!address_is_foreign(rt->conf->member.address))
+		return 0;
+	return address_foreign_error(rt->conf->member.address, rt->identity->name, err);
+}
+
 void command_invite(struct command *cmd, const json *message)
 {
 	struct err err = {""};
@@ -174,7 +187,8 @@ void command_invite(struct command *cmd, const json *message)
 	cmd->state = xcalloc(1, sizeof(struct invite));
 	cmd->cleanup = invite_cleanup;
 	cmd->founding.done = invite_on_founded;
-	if (invite_parse(cmd->env, message, cmd, &err) < 0)
+	if (invite_parse(cmd->env, message, cmd, &err) < 0 ||
+		invite_check_address(cmd->env->rt, &err) < 0)
 		command_fail(cmd, err.text);
 	else if (cmd->env->parts->member)
 		command_when_registered(cmd, invite_begin);

@@ -31,10 +31,14 @@
 #include "supervisor/installed.h"
 
 #define JOINED_LIMIT (8 * USEC_PER_SEC)
+#define SILENT_WAIT  (2 * USEC_PER_SEC) /* a longer one is reported */
 
 struct join {
 	struct installed *etcd; /* the etcd that is installed on this server; NULL: not needed */
 	bool made_certificate;
+	char *new_key;		   /* a warning; NULL: the key was not replaced */
+	struct err waiting;	   /* for what */
+	struct loop_timer *report; /* NULL: the client reads one answer only */
 };
 
 static struct join *join_of(const struct command *cmd)
@@ -45,6 +49,27 @@ static struct join *join_of(const struct command *cmd)
 static void join_cleanup(struct command *cmd)
 {
 	installed_free(join_of(cmd)->etcd);
+	free(join_of(cmd)->new_key);
+	loop_timer_free(join_of(cmd)->report);
+}
+
+static void join_on_report(void *arg)
+{
+	struct command *cmd = arg;
+	json *frame = json_new_object();
+
+	json_set_str(frame, "waiting", join_of(cmd)->waiting.text);
+	api_request_reply(cmd->req, frame);
+}
+
+static void join_waits(const char *what, void *arg)
+{
+	struct join *join = join_of(arg);
+
+	if (!join->report || text_eq(join->waiting.text, what))
+		return;
+	err_set(&join->waiting, 0, "%s", what);
+	loop_timer_after(join->report, SILENT_WAIT);
 }
 
 static void join_failed(struct command *cmd, const char *why)
@@ -120,6 +145,8 @@ static void join_ready(struct command *cmd, bool late)
 		return;
 	reply = command_status_json("Success");
 	warnings = json_new_array();
+	if (join_of(cmd)->new_key)
+		json_add_str(warnings, join_of(cmd)->new_key);
 	join_warn_of_name(cmd, warnings);
 	join_warn_of_etcd(cmd, warnings);
 	if (json_count(warnings))
@@ -148,7 +175,11 @@ static void join_on_joined(const struct joiner_result *result, void *arg)
 	}
 	if (result->backup)
 		log_info("join", "the former configuration is kept in %s", result->backup);
-	rc = env->restart(RESTART_RELOAD, &err, env->arg);
+	if (result->new_key) {
+		join_of(cmd)->new_key = xasprintf("this server has a new key: %s", result->new_key);
+		log_warning("join", "%s", join_of(cmd)->new_key);
+	}
+	rc = env->restart(RESTART_JOINED, &err, env->arg);
 	if (rc < 0) {
 		log_error("join", "%s", err.text);
 		join_failed(cmd, err.text);
@@ -156,6 +187,7 @@ static void join_on_joined(const struct joiner_result *result, void *arg)
 	}
 	log_info("join", "joined the collective %s as %s", env->rt->identity->bundle->id,
 		env->rt->identity->name);
+	join_waits("this server to become active", cmd);
 	command_wait(cmd, join_ready, JOINED_LIMIT);
 }
 
@@ -201,6 +233,8 @@ static void join_begin(struct command *cmd)
 		.conf = env->rt->conf,
 		.identity = env->rt->identity,
 		.etcd_version = join_of(cmd)->etcd ? installed_version(join_of(cmd)->etcd) : "",
+		.active = env->parts->member && member_active(env->parts->member),
+		.waits = join_waits,
 		.installing = join_on_installing,
 	};
 	struct joiner *joiner = NULL;
@@ -309,15 +343,34 @@ static usec_t join_waited(const struct command *cmd)
 	return loop_now(cmd->env->rt->loop) - (loop_timer_due(cmd->deadline) - LEAVING_LIMIT);
 }
 
+static void join_waits_to_leave(struct command *cmd)
+{
+	const struct member *member = cmd->env->parts->member;
+	CLEANUP(freep)
+	char *what = xasprintf("%s (at most %d s)",
+		member_removed(member) ? "the former collective to replace the etcd of this server"
+		: !member_quorum(member)
+			? "the present collective to regain its quorum, or to count as lost"
+			: "the other members of the present collective, to see whether they need "
+			  "the etcd of this server",
+		(int)(LEAVING_LIMIT / USEC_PER_SEC));
+
+	join_waits(what, cmd);
+}
+
 static void join_free(struct command *cmd, bool late)
 {
+	/* the copy of a running member leaves nothing: the original stays */
+	bool leaves = cmd->env->parts->member && !member_refused(cmd->env->parts->member);
 	struct err err = {""};
 
-	if (!late && leaving_takes_time(cmd->env, join_waited(cmd)))
+	if (leaves && !late && leaving_takes_time(cmd->env, join_waited(cmd))) {
+		join_waits_to_leave(cmd);
 		return;
+	}
 	command_waited(cmd);
 	cmd->ends_with_client = cmd->endless = false;
-	if (leaving_check(cmd->env, &err) < 0)
+	if (leaves && leaving_check(cmd->env, &err) < 0)
 		join_failed(cmd, err.text);
 	else if (!join_keeps_nodes(cmd, cmd->message))
 		join_find_etcd(cmd);
@@ -325,7 +378,12 @@ static void join_free(struct command *cmd, bool late)
 
 void command_join(struct command *cmd, const json *message)
 {
+	bool progress = false;
+
 	cmd->state = xcalloc(1, sizeof(struct join));
+	if (json_bool_or(message, "progress", false, &progress, NULL) == 0 && progress)
+		join_of(cmd)->report =
+			loop_timer_new(cmd->env->rt->loop, "join", join_on_report, cmd);
 	cmd->cleanup = join_cleanup;
 	cmd->message = message;
 	cmd->ends_with_client = cmd->endless = true;

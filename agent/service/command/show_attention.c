@@ -117,6 +117,25 @@ static void check_members(struct attention *a)
 			a, WARNING, "paused", "collective resume", "automatic moves are paused");
 }
 
+static void check_keys(struct attention *a)
+{
+	const struct roster *roster = member_roster(a->env->parts->member);
+	CLEANUP(freep) const struct roster_member **list = xcalloc(ROSTER_MAX, sizeof(*list));
+	unsigned n = roster_list(roster, 0, show_attention_by_name, list, ROSTER_MAX);
+
+	for (unsigned i = 0; i < MIN(n, ROSTER_MAX); i++) {
+		const struct roster_member *twin = roster_find_twin(roster, list[i]);
+
+		if (!twin)
+			continue;
+		show_attention_add(a, WARNING, "shared_key", "collective delete",
+			"%s and %s have the same key, so neither can be locked out: delete one of "
+			"them, and invite it again if it is a server of its own",
+			list[i]->name, twin->name);
+		return;
+	}
+}
+
 /* ---- nodes ---- */
 
 static const char *show_attention_plural(size_t n, const char *one, const char *several)
@@ -345,9 +364,9 @@ static void check_clear_secrets(struct attention *a)
 void show_attention(const struct command_env *env, json *answer)
 {
 	static void (*const checks[])(struct attention * a) = {check_this_member, check_nodes,
-		check_members, check_outages, check_etcd, check_etcd_servers, check_etcd_hosts,
-		check_etcd_options, check_revoked, check_snapshots, check_disk, check_guard,
-		check_clear_secrets, check_outlook};
+		check_members, check_keys, check_outages, check_etcd, check_etcd_servers,
+		check_etcd_hosts, check_etcd_options, check_revoked, check_snapshots, check_disk,
+		check_guard, check_clear_secrets, check_outlook};
 	struct attention a = {.env = env};
 	json *all = json_set(answer, "attention", json_new_array());
 	enum level worst = OK;

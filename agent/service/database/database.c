@@ -75,6 +75,9 @@ static const struct db *database_read(struct api_age *age, struct err *why, void
 	if (!db) {
 		const char *trouble = member_trouble(member);
 
+		/* the cause is on this server */
+		if (trouble && d->config.rt->identity->bundle->alone && !member_quorum(member))
+			trouble = d->config.trouble(d->config.arg);
 		err_set(why, -EAGAIN, "The database is not loaded yet%s%s",
 			trouble ? ": " : ", try again in a moment", trouble ? trouble : "");
 		return NULL;

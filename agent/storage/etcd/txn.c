@@ -205,6 +205,11 @@ void etcd_txn_get(struct etcd_txn *txn, enum etcd_branch branch, const char *key
 	txn_add_range(txn, branch, "request_range", key, false, NULL);
 }
 
+void etcd_txn_get_prefix(struct etcd_txn *txn, enum etcd_branch branch, const char *prefix)
+{
+	txn_add_range(txn, branch, "request_range", prefix, true, NULL);
+}
+
 void etcd_txn_count(
 	struct etcd_txn *txn, enum etcd_branch branch, const char *prefix, int64_t revision)
 {

@@ -53,6 +53,7 @@ void etcd_txn_put(struct etcd_txn *txn, enum etcd_branch branch, const char *key
 void etcd_txn_delete(struct etcd_txn *txn, enum etcd_branch branch, const char *key);
 void etcd_txn_delete_prefix(struct etcd_txn *txn, enum etcd_branch branch, const char *prefix);
 void etcd_txn_get(struct etcd_txn *txn, enum etcd_branch branch, const char *key);
+void etcd_txn_get_prefix(struct etcd_txn *txn, enum etcd_branch branch, const char *prefix);
 /* Reads the number of keys below prefix at that revision (0: now), without the keys. */
 void etcd_txn_count(
 	struct etcd_txn *txn, enum etcd_branch branch, const char *prefix, int64_t revision);

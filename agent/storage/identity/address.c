@@ -2,6 +2,7 @@
 #include "identity/address.h"
 
 #include <arpa/inet.h>
+#include <errno.h>
 #include <ifaddrs.h>
 #include <net/if.h>
 #include <netdb.h>
@@ -86,6 +87,22 @@ static bool is_usable(const struct ifaddrs *ifa)
 	return !IN6_IS_ADDR_LINKLOCAL(&six->sin6_addr);
 }
 
+/* The link to a server's own BMC has such an address, and the same one on every server. */
+static bool is_link_local_v4(const struct sockaddr *sa)
+{
+	const struct sockaddr_in *four = (const struct sockaddr_in *)(const void *)sa;
+
+	return sa->sa_family == AF_INET && ntohl(four->sin_addr.s_addr) >> 16 == (169 << 8 | 254);
+}
+
+static void add_interfaces(struct address_list *list, const struct ifaddrs *all, bool link_local)
+{
+	for (const struct ifaddrs *ifa = all; ifa; ifa = ifa->ifa_next) {
+		if (is_usable(ifa) && is_link_local_v4(ifa->ifa_addr) == link_local)
+			add_sockaddr(list, ifa->ifa_addr);
+	}
+}
+
 void address_list_init(struct address_list *list, const char *configured,
 	const char *const *endpoints, size_t n_endpoints)
 {
@@ -100,10 +117,8 @@ void address_list_init(struct address_list *list, const char *configured,
 	for (size_t i = 0; i < n_endpoints && !list->n; i++)
 		add_route_to(list, endpoints[i], false);
 	if (getifaddrs(&all) == 0) {
-		for (const struct ifaddrs *ifa = all; ifa; ifa = ifa->ifa_next) {
-			if (is_usable(ifa))
-				add_sockaddr(list, ifa->ifa_addr);
-		}
+		add_interfaces(list, all, false);
+		add_interfaces(list, all, true);
 		freeifaddrs(all);
 	}
 	if (!list->n)
@@ -133,4 +148,33 @@ bool address_is_here(const char *address)
 	}
 	freeifaddrs(all);
 	return found;
+}
+
+bool address_is_foreign(const char *address)
+{
+	const struct addrinfo hints = {.ai_flags = AI_NUMERICHOST, .ai_socktype = SOCK_DGRAM};
+	struct addrinfo *ai = NULL;
+	int fd, number = 0;
+
+	if (!address || getaddrinfo(address, NULL, &hints, &ai) != 0)
+		return false;
+	fd = socket(ai->ai_family, SOCK_DGRAM | SOCK_CLOEXEC, 0);
+	if (fd < 0 || bind(fd, ai->ai_addr, ai->ai_addrlen) < 0)
+		number = errno;
+	if (fd >= 0)
+		close(fd);
+	freeaddrinfo(ai);
+	/* EINVAL: it is link-local, and so needs an interface */
+	return number == EADDRNOTAVAIL || number == EAFNOSUPPORT || number == EINVAL;
+}
+
+int address_foreign_error(const char *address, const char *server, struct err *err)
+{
+	return err_set(err, -EADDRNOTAVAIL,
+		"member.address is %s on %s, but %s: correct or remove it in collective.conf, and "
+		"restart collectived",
+		address, server,
+		strncasecmp(address, "fe80:", 5) == 0
+			? "etcd can't use a link-local address"
+			: "no interface of that server has this address");
 }

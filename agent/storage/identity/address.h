@@ -7,6 +7,8 @@
 #include <stdbool.h>
 #include <stddef.h>
 
+#include "base/err.h"
+
 #define ADDRESS_LIST_MAX 16
 
 struct address_list {
@@ -33,5 +35,9 @@ void address_list_done(struct address_list *list);
 
 /* True: an interface has this address, also if the list is too short for it. */
 bool address_is_here(const char *address);
+/* True: no program can listen at this address here. False for NULL and for names. */
+bool address_is_foreign(const char *address);
+/* Sets the error for such a member.address on that server, with the remedy. */
+int address_foreign_error(const char *address, const char *server, struct err *err);
 
 #endif

@@ -72,17 +72,18 @@ static int load_name(
 	return rc;
 }
 
-static int identity_load_key(struct identity *id, const char *config_dir, struct err *err)
+int identity_load_key(
+	struct identity *id, const char *config_dir, const char *file, struct err *err)
 {
 	struct buf b = BUF_INIT(PRIVKEY_PEM_MAX);
-	int rc = read_if_there(config_dir, INSTALL_KEY, true, &b, err);
+	int rc = read_if_there(config_dir, file, true, &b, err);
 
 	if (rc > 0) {
 		rc = privkey_parse(&id->key, b.data ? b.data : "", err);
 		if (rc == 0)
 			rc = privkey_hash(id->key, id->key_hash, err);
 		if (rc < 0)
-			err_wrap(err, rc, "%s/%s", config_dir, INSTALL_KEY);
+			err_wrap(err, rc, "%s/%s", config_dir, file);
 	}
 	buf_wipe(&b);
 	return rc;
@@ -201,7 +202,7 @@ int identity_load(struct identity **ret, const char *config_dir, const char *con
 	id->confluents = find_confluents(config_dir);
 	/* the key and the certificate are confluent's, too */
 	if (rc == 0 && !id->confluents)
-		rc = identity_load_key(id, config_dir, err);
+		rc = identity_load_key(id, config_dir, INSTALL_KEY, err);
 	if (rc == 0 && !id->confluents)
 		rc = identity_load_certificate(id, config_dir, ret_warning, err);
 	if (rc == 0 && !id->confluents)
@@ -274,6 +275,29 @@ int identity_founding_save(
 	const char *config_dir, const struct bundle *bundle, struct writes **ret, struct err *err)
 {
 	return save_bundle(config_dir, FOUNDING, bundle, ret, err);
+}
+
+struct writes *identity_make_key(struct identity *id, const char *config_dir, const char *file)
+{
+	CLEANUP(freep) char *cfg = file_join(config_dir, "cfg");
+	CLEANUP(freep) char *path = file_join(config_dir, file);
+	CLEANUP(secret_freep) char *pem = NULL;
+	struct writes *writes;
+	struct err err = {""};
+	int rc;
+
+	privkey_free(TAKE(id->key));
+	rc = privkey_generate(&id->key, &err);
+	if (rc == 0)
+		rc = privkey_hash(id->key, id->key_hash, &err);
+	if (rc == 0)
+		rc = privkey_pem(id->key, &pem, &err);
+	if (rc < 0)
+		return writes_failed(rc, err.text);
+	writes = writes_new();
+	writes_folder(writes, cfg, 0755);
+	writes_replace(writes, path, pem, strlen(pem), 0600);
+	return writes;
 }
 
 int identity_bundle_save(

@@ -43,6 +43,9 @@ struct identity {
  */
 int identity_load(struct identity **ret, const char *config_dir, const char *configured_name,
 	char **ret_warning, struct err *err) MUST_CHECK;
+/* Sets key and key_hash from this file below config_dir; they stay as they are if it does not exist. */
+int identity_load_key(
+	struct identity *id, const char *config_dir, const char *file, struct err *err) MUST_CHECK;
 /* -EBUSY: the files of the identity are confluent's; the text has the remedy. */
 int identity_may_replace(const struct identity *id, struct err *err) MUST_CHECK;
 /* The public key in the form of privkey_public(); "" without a key. */
@@ -66,6 +69,9 @@ int identity_founding_commit(const struct identity *id, const char *config_dir,
 	const struct bundle *bundle, struct writes **ret, struct err *err) MUST_CHECK;
 /* The founding is on disk: takes over the bundle. */
 void identity_founded(struct identity *id, struct bundle *bundle);
+
+/* Gives id a new key at once. The changes write it to this file in cfg/, or fail if none could be made. */
+struct writes *identity_make_key(struct identity *id, const char *config_dir, const char *file);
 
 /* Writes the bundle after a change of its keys. */
 int identity_bundle_save(const struct identity *id, const char *config_dir, struct writes **ret,

@@ -23,14 +23,14 @@ static const struct {
 	const char *staged;
 	const char *target;
 	mode_t mode;
-	bool stays; /* in the backup, but not replaced */
 } files[] = {
-	{"srvcert.pem", INSTALL_CERTIFICATE, 0644, false},
-	{"myname", INSTALL_NAME, 0644, false},
-	{"collective", INSTALL_BUNDLE, 0600, false},
-	{NULL, INSTALL_KEY, 0600, true},
-	{NULL, INSTALL_INVITATIONS, 0600, false},
-	{NULL, INSTALL_RESCUE, 0600, false},
+	{"srvcert.pem", INSTALL_CERTIFICATE, 0644},
+	{"myname", INSTALL_NAME, 0644},
+	{"collective", INSTALL_BUNDLE, 0600},
+	{"privkey.pem", INSTALL_KEY, 0600},
+	{NULL, INSTALL_NEW_KEY, 0600},
+	{NULL, INSTALL_INVITATIONS, 0600},
+	{NULL, INSTALL_RESCUE, 0600},
 };
 
 static int install_sync_folder(const char *path, struct err *err)
@@ -73,14 +73,15 @@ static int stage_file(
 static int stage(
 	const char *folder, const struct install *install, const char *stamp, struct err *err)
 {
-	const char *const text[] = {install->certificate, install->name, install->bundle};
+	const char *const text[] = {
+		install->certificate, install->name, install->bundle, install->key};
 	CLEANUP(freep) char *name_line = xasprintf("%s\n", install->name);
 	int rc;
 
 	rc = remove_folder(folder, err);
 	if (rc == 0)
 		rc = file_make_folder(folder, 0700, err);
-	for (size_t i = 0; rc == 0 && i < ARRAY_SIZE(text); i++)
+	for (size_t i = 0; rc == 0 && i < ARRAY_SIZE(text) && text[i]; i++)
 		rc = stage_file(folder, files[i].staged,
 			text[i] == install->name ? name_line : text[i], files[i].mode, err);
 	if (rc == 0)
@@ -123,7 +124,7 @@ static int install_put_in_place(const char *config_dir, const char *decided, str
 		char *staged = files[i].staged ? file_join(decided, files[i].staged) : NULL;
 		int rc = 0;
 
-		if (files[i].stays || (staged && !file_exists(staged)))
+		if (staged && !file_exists(staged))
 			continue; /* not part of this join, or installed before an interruption */
 		if (!staged)
 			rc = file_remove(target, err);

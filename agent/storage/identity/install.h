@@ -2,7 +2,7 @@
  * Installs the files of a successful join, all of them or none.
  *
  * 1. The new files are written to cfg/joining, and the old files are linked into a backup folder
- *    (cfg/before-join-<stamp>). The key is in the backup, too, but is not replaced.
+ *    (cfg/before-join-<stamp>). The key is in the backup, too, and is replaced only by a new one.
  * 2. cfg/joining is renamed to cfg/joined. This commits the join; everything that needs disk space
  *    comes before.
  * 3. Each new file is renamed into place, and the pending invitations of the old membership are
@@ -24,7 +24,9 @@
 #define INSTALL_NAME	    "cfg/myname"
 #define INSTALL_BUNDLE	    "cfg/collective"
 #define INSTALL_INVITATIONS "cfg/invitations"
-#define INSTALL_RESCUE	    "cfg/rescue" /* see rescue/rescue_plan.h */
+/* The key with which a join is tried, because the collective has refused INSTALL_KEY. */
+#define INSTALL_NEW_KEY "cfg/newkey"
+#define INSTALL_RESCUE	"cfg/rescue" /* see rescue/rescue_plan.h */
 /* While it exists confluent runs on its own here, and needs the member's port: the membership is not used. */
 #define INSTALL_STANDALONE "confluent-standalone"
 
@@ -32,6 +34,7 @@ struct install {
 	const char *certificate; /* PEM */
 	const char *name;
 	const char *bundle; /* as text */
+	const char *key;    /* PEM; NULL: the key stays */
 };
 
 /* stamp: for the name of the backup folder, such as 20261122-031500. *ret_backup: path of that

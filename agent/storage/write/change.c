@@ -52,6 +52,10 @@ static void change_on_result(const struct etcd_result *result, void *arg)
 			change_finish(change, rc, err.text, revision);
 			return;
 		}
+		if (rc == CHANGE_AT_ONCE && loop_now(change->loop) < change->deadline) {
+			loop_timer_after(change->again, 0);
+			return;
+		}
 		break;
 	case ETCD_UNKNOWN:
 		change->uncertain = true;

@@ -18,6 +18,9 @@
 struct change;
 struct loop;
 
+/* A verdict: like 1, but without a pause, in which what was read would become outdated again. */
+#define CHANGE_AT_ONCE 2
+
 struct change_ops {
 	/* Returns a new transaction for the present state of things. Its ETCD_ELSE reads what verdict() needs. */
 	struct etcd_txn *(*build)(void *arg);

@@ -146,6 +146,7 @@ class Host:
     def relay(self, port, address="127.0.0.1"):
         """A port of this machine's loopback that leads to that port of the host itself: the way of the test,
         which no fault of the wire touches. address: one of the host's own."""
+        address = address.strip("[]")
         for relay in self.relays:
             if relay.target == (address, port):
                 return relay.port

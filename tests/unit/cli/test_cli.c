@@ -456,7 +456,7 @@ static const struct {
 		"Offline collective members:\n"
 		"    x\n"
 		"State machines:\n"
-		"    m: for 11574074d 1h, next in 11574074d 1h\n",
+		"    m: for an unknown time, next in an unknown time\n",
 		"Showing what was known 0ms ago\n", NULL},
 	{"{}", "Leader: unknown\n", "", "{\"leader\":\"\"}\n"},
 };

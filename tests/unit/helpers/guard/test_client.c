@@ -180,7 +180,8 @@ START_TEST(a_unit_that_the_guard_can_not_end_is_named)
 		int rc;
 		const char *why;
 	} answers[] = {{-ENOENT, "no process of confluent.service"},
-		{-EPERM, "can't end confluent.service (hardware.unit): Operation not permitted"}};
+		{-EPERM, "can't end confluent.service (hardware.unit): it contains the guard "
+			 "itself"}};
 
 	guard_starts();
 	guard.rc = answers[_i].rc;

@@ -32,7 +32,8 @@ static struct supervisor_status process;
 static struct local_etcd_facts facts;
 static struct cluster_files_facts files;
 static bool quorum, current, has_left;
-static char did[32]; /* the last operation; "": none was begun */
+static const char *state; /* of the member */
+static char did[32];	  /* the last operation; "": none was begun */
 static struct local_etcd_setup used;
 static int result;    /* of operations */
 static uint64_t lost; /* as the leader is told */
@@ -105,6 +106,11 @@ void supervisor_look(struct supervisor_client *client UNUSED)
 {
 }
 
+void supervisor_stop(struct supervisor_client *client UNUSED)
+{
+	snprintf(did, sizeof(did), "stop");
+}
+
 const struct supervisor_status *supervisor_status(const struct supervisor_client *client UNUSED)
 {
 	return &process;
@@ -124,6 +130,26 @@ bool member_quorum(const struct member *m UNUSED)
 bool member_has_left(const struct member *m UNUSED)
 {
 	return has_left;
+}
+
+bool member_starting(const struct member *m UNUSED)
+{
+	return text_eq(state, "starting");
+}
+
+bool member_active(const struct member *m UNUSED)
+{
+	return text_eq(state, "active");
+}
+
+bool member_refused(const struct member *m UNUSED)
+{
+	return text_eq(state, "refused");
+}
+
+const char *member_removed(const struct member *m UNUSED)
+{
+	return has_left ? "it was deleted" : NULL;
 }
 
 struct replica *member_replica(struct member *m UNUSED)
@@ -245,6 +271,7 @@ static void set_up(void)
 	facts = (struct local_etcd_facts){.files = &files, .setup = "", .process = &process};
 	quorum = current = true;
 	has_left = false;
+	state = "active";
 	result = 0;
 	conf = conf_new();
 	identity = (struct identity){.name = "mgt1", .bundle = test_bundle_new()};
@@ -282,6 +309,45 @@ START_TEST(a_server_joins_etcd_when_the_leader_has_listed_it)
 	ck_assert(used.id == OWN && used.cluster_id == 0xc1);
 	ck_assert_uint_eq(used.n_others, 1);
 	facts.data = true; /* of a former membership */
+	ck_assert_str_eq(look(), "set aside");
+}
+END_TEST
+
+/* Two processes with one id could vote twice. */
+START_TEST(a_copy_of_a_running_server_starts_no_etcd)
+{
+	list(OWN, "mgt1", "https://10.0.0.7:13003", false, true);
+	facts.id = OWN;
+	facts.data = true;
+	state = "starting";
+	quorum = current = false;
+	look();
+	pass(2 * HOST_ADDRESS_PATIENCE);
+	ck_assert_str_eq(look(), "");
+	state = "registering";
+	quorum = current = true;
+	ck_assert_str_eq(look(), "");
+	state = "refused";
+	quorum = current = false;
+	ck_assert_str_eq(look(), "");
+	ck_assert(cluster_host_is_suspended(host));
+	snprintf(facts.run, sizeof(facts.run), "12-34");
+	ck_assert_str_eq(look(), "stop");
+	facts.run[0] = '\0';
+	/* the other one is gone: this is the same server at a new address */
+	state = "active";
+	quorum = current = true;
+	ck_assert_str_eq(look(), "start");
+}
+END_TEST
+
+START_TEST(a_copy_that_has_joined_under_a_new_name_archives_the_data_of_the_original)
+{
+	facts.id = members.at[0].id;
+	facts.data = true;
+	current = false;
+	ck_assert_str_eq(look(), "");
+	current = true;
 	ck_assert_str_eq(look(), "set aside");
 }
 END_TEST
@@ -463,6 +529,9 @@ static Suite *suite(void)
 
 	tcase_add_checked_fixture(t, set_up, tear_down);
 	tcase_add_test(t, a_server_joins_etcd_when_the_leader_has_listed_it);
+	tcase_add_test(t, a_copy_of_a_running_server_starts_no_etcd);
+	tcase_add_test(
+		t, a_copy_that_has_joined_under_a_new_name_archives_the_data_of_the_original);
 	tcase_add_test(t, a_server_that_was_removed_gives_up_its_etcd);
 	tcase_add_test(t, a_deletion_that_was_an_error_does_not_shorten_the_wait_after_the_next);
 	tcase_add_test(t, the_leader_is_told_which_data_are_lost);

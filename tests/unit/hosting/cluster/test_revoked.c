@@ -59,6 +59,19 @@ static void sweep(void)
 	}
 }
 
+/* Release 0.2 revokes a key that a deleted member shares with another one. */
+START_TEST(the_key_of_a_present_member_is_not_refused)
+{
+	CLEANUP(freep) char *record = xasprintf("{\"key\":\"sha256:%064d\"}", 1);
+
+	free(revoke(1, "0000000a"));
+	free(revoke(2, "0000000a"));
+	ck_assert_uint_eq(count(), 2);
+	kv_put(&world.kv, PREFIX "members/twin", record);
+	ck_assert_uint_eq(count(), 1);
+}
+END_TEST
+
 /* After a change of the collective key nobody trusts the certificates that a deleted member has. */
 START_TEST(entries_go_when_nobody_trusts_their_keys)
 {
@@ -125,6 +138,7 @@ static Suite *suite(void)
 	TCase *t = tcase_create("revoked");
 
 	tcase_add_checked_fixture(t, set_up, tear_down);
+	tcase_add_test(t, the_key_of_a_present_member_is_not_refused);
 	tcase_add_test(t, entries_go_when_nobody_trusts_their_keys);
 	tcase_add_test(t, many_go_in_pieces);
 	tcase_add_test(t, a_leader_whose_active_key_was_rewritten_deletes_nothing);

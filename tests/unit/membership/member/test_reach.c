@@ -9,11 +9,15 @@
 
 #include "base/err.h"
 #include "base/mem.h"
+#include "conf/conf.h"
 #include "io/loop.h"
 #include "io/net.h"
 #include "member/firewall.h"
 #include "tests/lib/fixture.h"
 #include "tests/lib/suite.h"
+
+#define NFT	"nft --echo insert rule inet filter input tcp dport { 13001, 13002, 13003 } accept >> "
+#define CONNECT "cannot connect to 10.0.0.2 port 13003: "
 
 static struct {
 	struct loop *loop;
@@ -33,7 +37,7 @@ static void teardown(void)
 	loop_free(r.loop);
 }
 
-static void on_reached(int rc, const char *why, int port, void *arg)
+static void on_reached(int rc, const char *why, const char *host UNUSED, int port, void *arg)
 {
 	r.done++;
 	r.rc = rc;
@@ -124,21 +128,51 @@ END_TEST
 START_TEST(each_firewall_has_its_command)
 {
 	static const char *const commands[][2] = {
-		{"firewalld",
-			"firewall-cmd --permanent --add-port=13001/tcp --add-port=13002/tcp && "
-			"firewall-cmd --reload"},
-		{"ufw", "ufw allow 13001,13002/tcp"},
-		{"nftables", "nft insert rule inet filter input tcp dport { 13001, 13002 } accept"},
-		{"another", "nft insert rule inet filter input tcp dport { 13001, 13002 } accept"},
+		{"firewalld", "firewall-cmd --permanent --add-port=13001/tcp --add-port=13002/tcp "
+			      "--add-port=13003/tcp && firewall-cmd --reload"},
+		{"ufw", "ufw allow 13001,13002,13003/tcp"},
+		{"nftables", NFT "/etc/nftables.conf"},
+		{"nftables-sysconfig", NFT "/etc/sysconfig/nftables.conf"},
+		{"another", NFT "/etc/nftables.conf"},
 	};
-	static const int ports[] = {13001, 13002};
+	struct conf *conf = conf_new();
+	CLEANUP(freep) char *other = firewall_command("ufw", conf, 14001);
 
 	for (size_t i = 0; i < ARRAY_SIZE(commands); i++) {
-		CLEANUP(freep) char *command = firewall_command(commands[i][0], ports, 2);
+		CLEANUP(freep) char *command = firewall_command(commands[i][0], conf, 13002);
 
 		ck_assert_str_eq(command, commands[i][1]);
 	}
+	ck_assert_str_eq(other, "ufw allow 13001,13002,13003,14001/tcp");
 	ck_assert_ptr_nonnull(firewall_name());
+	conf_free(conf);
+}
+END_TEST
+
+START_TEST(a_report_proposes_a_firewall_only_if_one_may_be_the_cause)
+{
+	static const struct {
+		const char *why, *part;
+		size_t max;
+		bool command;
+	} cases[] = {
+		{CONNECT "no answer within 2.0s", "drops the packets; on mgt2: ", 256, true},
+		{CONNECT "No route to host", "rejects the connection; on mgt2: ", 256, true},
+		{CONNECT "No route to host", "rejects the connection", 100, false},
+		{CONNECT "Network is unreachable", "mgt1 has no route", 256, false},
+		{"mgt1 knows no member with port 13003", "knows no member", 256, false},
+	};
+	struct conf *conf = conf_new();
+	CLEANUP(freep) char *command = firewall_command(firewall_name(), conf, 0);
+	struct err err;
+
+	for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
+		reach_report(conf, "mgt1", "mgt2", 13003, cases[i].why, cases[i].max, &err);
+		ck_assert_msg(strstr(err.text, cases[i].part) && strlen(err.text) < cases[i].max &&
+				      !strstr(err.text, command) == !cases[i].command,
+			"%s", err.text);
+	}
+	conf_free(conf);
 }
 END_TEST
 
@@ -153,6 +187,7 @@ static Suite *suite(void)
 	tcase_add_test(t, no_address_is_reached_and_a_wrong_one_is_not);
 	tcase_add_test(t, an_address_with_colons_gets_brackets);
 	tcase_add_test(t, each_firewall_has_its_command);
+	tcase_add_test(t, a_report_proposes_a_firewall_only_if_one_may_be_the_cause);
 	suite_add_tcase(s, t);
 	return s;
 }

@@ -1,0 +1,234 @@
+"""Names, address families and NAT, and the remedy for each way in which a connection fails."""
+
+import os
+import re
+import shutil
+import socket
+import subprocess
+
+import pytest
+
+from harness.wait import wait_until
+
+RULE = "accept >> /etc/nftables.conf"
+
+
+def on(server, *argv, text=None):
+    return subprocess.run([*server.enter, *argv], check=True, text=True, input=text, stdout=subprocess.PIPE).stdout
+
+
+def own_file(server, path, text):
+    """Only this server sees the text in that file, from its next start on; where the test finds the file."""
+    ours = os.path.join(server.home, os.path.basename(path))
+    with open(ours, "w", encoding="ascii") as f:
+        f.write(text)
+    server.enter = [*server.enter, "unshare", "--mount", "sh", "-c", f'mount --bind {ours} {path} && exec "$@"', "sh"]
+    return ours
+
+
+def rules(hook, rule, kind="filter"):
+    return f"flush ruleset\ntable inet {kind} {{\nchain {hook} {{\ntype {kind} hook {hook} priority 0\n{rule}\n}}\n}}\n"
+
+
+def firewall(server, *args):
+    on(server, "nft", "-f", "-", text=rules(*args))
+
+
+def add_network(servers, *patterns):
+    """A second network between two servers, with these addresses: {} is the number of the server."""
+    first, second = (server.host for server in servers)
+    on(servers[0], "ip", "link", "add", "second", "type", "veth", "peer", "second", "netns",
+       f"/proc/{os.getpid()}/fd/{second.namespace}")
+    for server, host in zip(servers, (first, second)):
+        for pattern in patterns:
+            on(server, "ip", "address", "add", pattern.format(host.number), "dev", "second", *["nodad"] * (":" in pattern))
+        on(server, "ip", "link", "set", "second", "up")
+
+
+def pair(site):
+    return site.agent("mgt1", name="mgt1", start=False), site.agent("mgt2", start=False)
+
+
+def join(site, mgt1, mgt2, server):
+    answer = mgt2.collective("join", server, "-i", mgt1.invite("mgt2"))
+    assert answer.rc == 0, answer
+    site.settled([mgt1, mgt2])
+    site.wait_voters(1, 1)
+    mgt2.run("nodedefine n1")
+
+
+def listens_at(server):
+    return re.fullmatch(r"https://\[?(.*?)\]?:\d+", server.etcd.config["listen-peer-urls"]).group(1)
+
+
+def error_of(joiner, server, token):
+    answer = joiner.collective("join", server, "-i", token)
+    assert answer.rc == 1, answer
+    return answer.err
+
+
+# ---- addresses ----
+
+
+def test_a_name_in_member_address_chooses_the_network(own_lab):
+    site = own_lab()
+    servers = mgt1, mgt2 = pair(site)
+    add_network(servers, "10.88.0.{}/24")
+    for server in servers:
+        # as on Debian, the server's own name also has a loopback address
+        own_file(server, "/etc/hosts", f"127.0.1.1 {server.title}.test\n10.88.0.1 mgt1.test\n10.88.0.2 mgt2.test\n")
+        server.config["member"]["address"] = f"{server.title}.test"
+        server.start()
+    join(site, mgt1, mgt2, mgt1.host.ip)
+    assert [listens_at(server) for server in servers] == ["10.88.0.1", "10.88.0.2"]
+
+
+@pytest.mark.parametrize("name, used", [pytest.param("fd77::1", "fd77::", marks=pytest.mark.takes(30), id="both"),
+                                        pytest.param("fd77::99", "10.77.0.", id="dead IPv6")])
+def test_a_name_with_two_families_leads_to_the_one_that_works(own_lab, name, used):
+    site = own_lab()
+    servers = mgt1, mgt2 = pair(site)
+    add_network(servers, "fd77::{}/64")
+    own_file(mgt2, "/etc/hosts", f"{name} mgt1\n{mgt1.host.ip} mgt1\n")
+    own_file(mgt2, "/etc/gai.conf", "precedence fd00::/8 50\nlabel fd00::/8 1\n")
+    join(site, mgt1.start(), mgt2.start(), "mgt1")
+    assert [listens_at(server) for server in servers] == [used + "1", used + "2"]
+    for server in servers:
+        wait_until(lambda s=server: listens_at(s) in site.etcd.get(site.key(f"active/{s.title}")).value, 40,
+                   "the agent to be announced in the same network")
+
+
+def test_an_address_that_etcd_cannot_use_is_refused_before_it_is_used(own_lab):
+    site = own_lab()
+    servers = mgt1, mgt2 = pair(site)
+    add_network(servers, "fe80::{}/64")
+    token = mgt1.start().invite("mgt2")
+    assert "link-local" in error_of(mgt2.start(), "[fe80::1%second]", token)
+    assert "needs its interface" in error_of(mgt2, "[fe80::1]", token)
+    for address, cause in (("fe80::2", "link-local"), ("10.77.0.22", "no interface"),
+                           (mgt1.host.ip, "that is the address of mgt1")):
+        mgt2.config["member"]["address"] = address
+        error = error_of(mgt2.restart(), mgt1.server, token)
+        assert f"member.address is {address}" in error and cause in error and "nft" not in error, error
+    answer = mgt2.collective("invite", "mgt3")
+    assert answer.rc == 1 and "no interface" in answer.err, answer
+
+
+@pytest.mark.takes(25)
+@pytest.mark.usefixtures("short_leases")
+def test_a_founder_that_is_reset_with_another_address_right_after_the_first_join(own_lab):
+    site = own_lab()
+    mgt1, token = site.found()
+    site.saved([mgt1])
+    # what the cache has when the power fails before its next write
+    cache, kept = os.path.join(mgt1.state_dir, "copy"), os.path.join(mgt1.home, "cache")
+    shutil.copytree(cache, kept)
+    mgt2 = site.agent("mgt2")
+    assert mgt2.join(mgt1, token).rc == 0
+    mgt1.power_off()
+    shutil.rmtree(cache)
+    os.rename(kept, cache)
+    site.wire.readdress(mgt1.host)
+    mgt1.config["member"]["address"] = mgt1.host.ip
+    mgt1.power_on()
+    site.settled([mgt1, mgt2])
+    site.wait_voters(1, 1)
+
+
+def test_with_another_member_port_nobody_tries_the_default_one(own_lab):
+    site = own_lab(member={"port": 14001})
+    servers = mgt1, mgt2 = pair(site)
+    for server in servers:
+        server.config["member"]["port"] = 14000 + server.host.number
+        firewall(server, "output", "tcp dport 13001 counter")
+        server.start()
+    join(site, mgt1, mgt2, f"{mgt1.host.ip}:14001")
+    for server in servers:
+        server.restart()
+    site.settled(servers)
+    for server in servers:
+        assert "counter packets 0 " in on(server, "nft", "list", "ruleset")
+    assert "SERVER:PORT" in error_of(site.agent("mgt3"), mgt1.host.ip, mgt1.invite("mgt3"))
+
+
+# ---- remedies ----
+
+
+@pytest.mark.takes(12)
+def test_each_failure_of_a_join_has_its_own_remedy(own_lab):
+    site = own_lab()
+    servers = mgt1, mgt2 = pair(site)
+    own_file(mgt2, "/etc/nsswitch.conf", "hosts: files\npasswd: files\ngroup: files\n")
+    add_network(servers, "10.88.0.{}/24")
+    token = mgt1.start().invite("mgt2")
+    mgt2.start()
+
+    def fails(cause, rule=False, server=mgt1.server):
+        error = error_of(mgt2, server, token)
+        assert cause in error and ("nft" in error) == rule, error
+        assert not rule or "{ 13001, 13002, 13003 } " + RULE in error, error
+        for one in servers:
+            on(one, "nft", "flush", "ruleset")
+
+    fails("this server can't resolve that name", server="mgt1.invalid")
+    fails("this server has no route to that address", server="10.99.0.1")
+    fails("no server answers at that address", server="10.88.0.11")
+    firewall(mgt1, "input", "tcp dport 13001 reject with tcp reset")
+    fails("nothing listens on that port, or a firewall rejects", rule=True)
+    firewall(mgt2, "input", "tcp dport 13003 reject with icmpx admin-prohibited")
+    fails("a firewall rejects the connection; on this server: ", rule=True)
+    firewall(mgt1, "input", 'iifname != "lo" tcp dport 13002 drop')
+    fails("a firewall drops the packets; there: ", rule=True)
+    # a joiner behind NAT
+    on(mgt2, "ip", "route", "add", "local", "10.88.0.9", "dev", "lo")
+    on(mgt2, "ip", "neighbour", "add", "proxy", "10.88.0.9", "dev", "second")
+    firewall(mgt2, "postrouting", "tcp dport 13001 snat ip to 10.88.0.9", "nat")
+    firewall(mgt1, "output", "ip daddr 10.88.0.2 tcp dport 13001-13003 reject")
+    fails("arrives from 10.88.0.9, which is not its address", server="10.88.0.1")
+    # an inviter behind NAT
+    firewall(mgt2, "output", "ip daddr 10.88.0.8 dnat ip to 10.88.0.1", "nat")
+    firewall(mgt1, "input", 'iifname != "lo" tcp dport 13002-13003 reject')
+    fails("10.88.0.8 is translated to 10.88.0.1", server="10.88.0.8")
+    # an address in a network that the inviter does not have
+    mgt2.host.add_bridge("172.17.0.1")
+    mgt2.config["member"]["address"] = "172.17.0.1"
+    mgt2.restart()
+    fails("mgt1 has no route to that address")
+
+
+def test_the_command_for_a_closed_inviter_opens_all_ports_also_after_a_boot(own_lab):
+    site = own_lab()
+    mgt1, mgt2 = pair(site)
+    at_boot = own_file(mgt1, "/etc/nftables.conf", rules("input", 'iifname != "lo" tcp flags syn / syn,ack reject'))
+    on(mgt1, "nft", "-f", at_boot)
+    error = error_of(mgt2.start(), mgt1.server, mgt1.start().invite("mgt2"))
+    on(mgt1, "sh", "-c", re.search(f"there: (nft .*{RULE})", error).group(1))
+    on(mgt1, "nft", "-f", at_boot)
+    join(site, mgt1, mgt2, mgt1.server)
+
+
+def test_a_single_server_whose_disk_is_not_mounted_says_so(own_site):
+    mgt1 = own_site().agent("mgt1", name="mgt1")
+    mgt1.run("nodedefine n1")
+    mgt1.power_off()
+    os.rename(mgt1.etcd_folder, mgt1.etcd_folder + ".disk")
+    os.mkdir(mgt1.etcd_folder, 0o700)
+    mgt1.power_on()
+    for command in (lambda: mgt1.on_nodes("nodedefine", "n2"), lambda: mgt1.collective("invite", "mgt2"),
+                    lambda: mgt1.collective("show", "--check")):
+        wait_until(lambda c=command: f"{mgt1.etcd_folder}/data is empty or missing. If its disk is not mounted" in
+                   repr(c()), 40, "the remedy")
+    mgt1.power_off()
+    shutil.rmtree(mgt1.etcd_folder)
+    os.rename(mgt1.etcd_folder + ".disk", mgt1.etcd_folder)
+    mgt1.power_on()
+    wait_until(lambda: mgt1.run("nodedefine n2") and mgt1.run("nodelist") == "n1\nn2\n", 60, "the nodes to be back")
+
+
+def test_a_join_says_what_it_waits_for(world):
+    _, token = world.found()
+    with socket.create_server(("127.0.0.1", 0)) as silent:
+        server = f"127.0.0.1:{silent.getsockname()[1]}"
+        with world.agent("mgt2").spawn("join", server, "-i", token) as command:
+            assert command.stderr.readline() == f"Waiting for an answer from {server}\n"
+            command.kill()
