@@ -1,6 +1,7 @@
 """Servers with different versions of etcd, and what etcd inherits. The later versions are relabelled copies of etcd 3.4."""
 
 import os
+import re
 import signal
 import socket
 
@@ -9,6 +10,7 @@ import pytest
 from harness.etcd import etcd_binary, etcd_version
 from harness.relabelled import relabelled, wrapped
 from harness.wait import wait_until
+from test_own_etcd_migrate import MovingSite
 
 
 @pytest.fixture(autouse=True)
@@ -81,7 +83,7 @@ def test_a_replaced_program_does_not_start_on_data_that_are_two_versions_behind(
     assert mgt1.run("nodelist") == "n1\n" and not archived(mgt1)
 
 
-@pytest.mark.takes(40)
+@pytest.mark.takes(25)
 def test_one_of_three_voters_is_not_restarted_two_versions_ahead(own_site):
     site = own_site()
     mgt1, mgt2, mgt3 = site.grown(3)
@@ -96,7 +98,7 @@ def test_one_of_three_voters_is_not_restarted_two_versions_ahead(own_site):
     site.wait_voters(3)
 
 
-@pytest.mark.takes(70)
+@pytest.mark.takes(90)
 def test_upgrades_in_quick_succession_wait_for_the_log_and_do_not_go_back(own_site):
     site = own_site()
     mgt1, _ = site.found()
@@ -165,4 +167,17 @@ def test_etcd_inherits_no_proxy_and_a_join_logs_no_warning(own_site, installed):
         # Go takes no proxy for loopback addresses, so a working etcd proves nothing here
         with open(f"/proc/{server.etcd.process.pid}/environ", encoding="utf-8") as f:
             assert {one.split("=")[0] for one in f.read().split("\0") if one} == {"PATH", "ETCD_UNSUPPORTED_ARCH"}
-        assert "rejected connection" not in server.etcd.log[0].text
+        assert not re.search("rejected connection|grpc server", server.etcd.log[0].text)
+
+
+@pytest.mark.takes(10)
+def test_a_migration_does_not_add_a_server_that_is_two_versions_ahead(worlds):
+    site = MovingSite(member={"ttl": 20})
+    worlds.append(site)
+    mgt1, mgt2 = site.collective(2)
+    version = install(site, mgt2, "3.6")
+    answer = mgt1.collective("migrate", "own")
+    assert answer.rc == 0, answer
+    site.cluster = site.own
+    shows(mgt1, f"mgt2 can't keep the database of the collective: its etcd {version} is too new")
+    assert "adds etcd on mgt2" not in mgt1.text

@@ -53,8 +53,11 @@ static const struct {
 	{"stopped TCP streaming connection with remote peer", NULL},
 	{"failed to find remote peer in cluster", NULL},
 	{"Running http and grpc server on single port", NULL},
+	{"stopping secure grpc server", "use of closed network connection"},
+	{"stopped secure grpc server", "use of closed network connection"},
 	/* from 3.5 on, "on client endpoint" or "on peer endpoint" follows */
 	{"rejected connection", "EOF"},
+	{"rejected connection", "use of closed network connection"},
 	{"rejected connection", "connection reset by peer"},
 };
 

@@ -31,10 +31,11 @@ static void hosts_judge(const struct hosts_reader *reader, struct voters_host *h
 	const struct etcd_host_record *record)
 {
 	const struct cluster_hosts *hosts = reader->hosts;
+	/* a server of release 0.2.0 does not check that itself */
+	bool fits = etcd_version_check(record->installed, &reader->versions, NULL) == 0;
 	/* After a rescue the restored leases let servers appear active that are lost. Those that are there have written their
 	 * records anew. */
-	bool able = !*record->unable && record->epoch == hosts->epoch &&
-		    etcd_version_check(record->installed, &reader->versions, NULL) == 0;
+	bool able = !*record->unable && record->epoch == hosts->epoch && fits;
 
 	/* One that is a member already goes on, whatever its version is, and also while a package is being replaced. If it
 	 * doesn't, it does not answer either. */
@@ -52,7 +53,7 @@ static void hosts_judge(const struct hosts_reader *reader, struct voters_host *h
 			host->failed_at = hosts->given_up[i].at;
 	}
 	host->able = host->able && able;
-	host->restart = record->restart;
+	host->restart = record->restart && fits;
 	host->lost = record->lost;
 }
 

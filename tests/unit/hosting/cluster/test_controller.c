@@ -1,5 +1,6 @@
 #include "config.h"
 
+#include <stdio.h>
 #include <string.h>
 
 #include "base/mem.h"
@@ -30,6 +31,39 @@ START_TEST(etcd_grows_with_the_collective)
 	world_host(2, "", 0);
 	cluster_controller_changed(FIRST->controller);
 	world_wait_for("mgt1 mgt2 mgt3");
+	world_end();
+}
+END_TEST
+
+/* As release 0.2.0 writes it, whatever the version is. */
+static void publish_installed(int server, const char *installed)
+{
+	struct etcd_host_record record = {.client_port = 13002, .peer_port = 13003, .run = "1-1"};
+	CLEANUP(freep) char *key = xasprintf(PREFIX "etcd/hosts/%s", world.servers[server].name);
+	CLEANUP(freep) char *value = NULL;
+
+	record.restart = world.servers[server].id;
+	snprintf(record.address, sizeof(record.address), "10.0.0.%d", server + 1);
+	snprintf(record.installed, sizeof(record.installed), "%s", installed);
+	value = etcd_host_encode(&record);
+	kv_put(&world.kv, key, value);
+}
+
+START_TEST(a_server_that_is_two_versions_ahead_is_neither_added_nor_restarted)
+{
+	world_begin(2, 1);
+	publish_installed(1, "3.6.4");
+	world_lead(FIRST);
+	world_run(60 * USEC_PER_SEC);
+	ck_assert_str_eq(world_members(), "mgt1");
+	publish_installed(1, "3.5.16");
+	world_wait_for("mgt1 mgt2+");
+	publish_installed(1, "3.6.4");
+	world_run(60 * USEC_PER_SEC);
+	ck_assert_str_eq(world_record().restart, "");
+	publish_installed(1, "3.5.16");
+	world_run(60 * USEC_PER_SEC);
+	ck_assert_str_eq(world_record().restart, "mgt2");
 	world_end();
 }
 END_TEST
@@ -249,6 +283,7 @@ static Suite *suite(void)
 	TCase *t = tcase_create("controller");
 
 	tcase_add_test(t, etcd_grows_with_the_collective);
+	tcase_add_test(t, a_server_that_is_two_versions_ahead_is_neither_added_nor_restarted);
 	tcase_add_test(t, a_voter_is_replaced_when_it_was_away_for_long);
 	tcase_add_test(t, a_server_whose_data_are_lost_gets_a_new_member);
 	tcase_add_loop_test(t, an_etcd_is_not_sent_back_to_a_former_address, 0, 2);
