@@ -315,7 +315,7 @@ def test_who_gives_up_goes_on_with_the_present_etcd(moving):
         assert not site.etcd.get(site.key(MOVED))
         wait_until(lambda: not mgt1.etcd.running, 20, "the etcd that was begun to be ended")
     refused(mgt2, "stop", "is not being moved")
-    refused(mgt1, "external", "already: docs/etcd.md")
+    refused(mgt1, "external", "uses an external etcd already")
     migrated(mgt1, "builtin", OWN.format("mgt1"))
 
 
@@ -334,8 +334,8 @@ def test_an_etcd_that_does_not_fit_is_refused(moving):
     site = moving(external=False)
     mgt1 = site.agent("mgt1", name="mgt1")
     mgt1.run("nodedefine n1")
-    refused(mgt1, "own", " etcd already")
-    refused(mgt1, "builtin", " etcd already")
+    refused(mgt1, "own", "uses the built-in etcd already")
+    refused(mgt1, "builtin", "uses the built-in etcd already")
     refused(mgt1, "external", "names no etcd: add etcd.endpoints")
     external = site.new_external()
     site.configure(mgt1, external)

@@ -46,7 +46,7 @@ static void put_at(struct kv *kv, const char *key, const char *value, int64_t re
 	free(k->value);
 	k->value = xstrdup(value);
 	if (!k->mod)
-		k->create = revision;
+		k->create = k->born = revision;
 	k->mod = revision;
 	kv->puts += strstr(key, "/nodes/") != NULL;
 }
@@ -57,13 +57,20 @@ int64_t kv_put(struct kv *kv, const char *key, const char *value)
 	return kv->fake.revision;
 }
 
+static void delete_at(struct kv_key *k, int64_t revision)
+{
+	if (k->mod)
+		k->gone = revision;
+	k->mod = k->create = 0;
+}
+
 void kv_delete(struct kv *kv, const char *key)
 {
 	struct kv_key *k = find(kv, key);
 
 	kv->fake.revision++;
 	if (k)
-		k->mod = k->create = 0;
+		delete_at(k, kv->fake.revision);
 }
 
 void kv_fault(struct kv *kv, enum kv_fault fault)
@@ -129,17 +136,72 @@ static bool compare_holds(struct kv *kv, const json *compare)
 	return any || number_holds(compare, &nothing);
 }
 
+static int64_t number(const json *object, const char *name)
+{
+	int64_t value;
+
+	ck_assert_int_eq(json_i64_or(object, name, 0, &value, NULL), 0);
+	return value;
+}
+
 static void add_kv(struct buf *b, const struct kv_key *k)
 {
 	CLEANUP(freep) char *key = b64_encode(k->key, strlen(k->key));
 	CLEANUP(freep) char *value = b64_encode(k->value, strlen(k->value));
 
 	ck_assert_int_eq(buf_printf(b,
-				 "\"kvs\":[{\"key\":\"%s\",\"value\":\"%s\",\"create_revision\":"
-				 "\"%" PRId64 "\",\"mod_revision\":\"%" PRId64
-				 "\",\"version\":\"1\"}],\"count\":\"1\"",
-				 key, value, k->create, k->mod),
+				 "{\"key\":\"%s\",\"value\":\"%s\",\"create_revision\":\"%" PRId64
+				 "\",\"mod_revision\":\"%" PRId64 "\",\"lease\":\"%" PRId64
+				 "\",\"version\":\"1\"}",
+				 key, value, k->create, k->mod, k->lease),
 		0);
+}
+
+static int by_key(const void *a, const void *b)
+{
+	return strcmp(((const struct kv_key *)a)->key, ((const struct kv_key *)b)->key);
+}
+
+/* A bound that ends with a NUL is the first key behind its text; no key of a test has a byte 1. */
+static char *bound(const json *request, const char *name)
+{
+	struct buf b = BUF_INIT(1 << 20);
+
+	if (!json_get(request, name))
+		return NULL;
+	ck_assert_int_eq(json_b64(request, name, &b, NULL), 0);
+	if (b.len && !b.data[b.len - 1])
+		b.data[b.len - 1] = 1;
+	return buf_take(&b);
+}
+
+/* Only a count looks back to a revision: there are no former values. */
+static void add_range(struct buf *b, const struct kv *kv, const json *request)
+{
+	CLEANUP(freep) char *key = bound(request, "key");
+	CLEANUP(freep) char *end = bound(request, "range_end");
+	CLEANUP(freep) struct kv_key *found = xcalloc(kv->n + 1, sizeof(*found));
+	bool counts = json_get(request, "count_only");
+	int64_t at = counts ? number(request, "revision") : 0;
+	size_t n = 0, limit = (size_t)number(request, "limit"), shown;
+
+	for (size_t i = 0; i < kv->n; i++) {
+		const struct kv_key *k = &kv->keys[i];
+
+		if (within(k->key, key, end) &&
+			(at ? k->born <= at && (k->mod || k->gone > at) : k->mod))
+			found[n++] = *k;
+	}
+	qsort(found, n, sizeof(*found), by_key);
+	shown = counts ? 0 : limit ? MIN(n, limit) : n;
+	ck_assert_int_eq(buf_printf(b, "\"count\":\"%zu\",\"more\":%s,\"kvs\":[", n,
+				 !counts && shown < n ? "true" : "false"),
+		0);
+	for (size_t i = 0; i < shown; i++) {
+		ck_assert_int_eq(buf_str(b, i ? "," : ""), 0);
+		add_kv(b, &found[i]);
+	}
+	ck_assert_int_eq(buf_str(b, "]"), 0);
 }
 
 static void apply_op(struct kv *kv, const json *op, int64_t revision, struct buf *out)
@@ -151,16 +213,17 @@ static void apply_op(struct kv *kv, const json *op, int64_t revision, struct buf
 
 	if (json_get(op, "request_range")) {
 		ck_assert_int_eq(buf_str(out, "{\"response_range\":{"), 0);
-		if (kv_get(kv, key)->mod)
-			add_kv(out, kv_get(kv, key));
+		add_range(out, kv, what);
 		ck_assert_int_eq(buf_str(out, "}}"), 0);
 	} else if (json_get(op, "request_put")) {
 		put_at(kv, key, value ? value : "", revision);
+		if (json_get(what, "lease"))
+			find(kv, key)->lease = number(what, "lease");
 		ck_assert_int_eq(buf_str(out, "{\"response_put\":{}}"), 0);
 	} else {
 		for (size_t i = 0; i < kv->n; i++) {
 			if (within(kv->keys[i].key, key, end))
-				kv->keys[i].mod = kv->keys[i].create = 0;
+				delete_at(&kv->keys[i], revision);
 		}
 		ck_assert_int_eq(buf_str(out, "{\"response_delete_range\":{}}"), 0);
 	}
@@ -218,15 +281,10 @@ static void answer_range(struct kv *kv, struct fake_request *request, const char
 {
 	CLEANUP(json_freep) json *root = NULL;
 	struct buf out = BUF_INIT(1 << 20);
-	CLEANUP(freep) char *key = NULL;
 
 	ck_assert_int_eq(json_parse(body, strlen(body), &root, NULL), 0);
-	key = bytes(root, "key");
-	ck_assert_int_eq(buf_printf(&out, "{%s", fake_header(&kv->fake)), 0);
-	if (kv_get(kv, key)->mod) {
-		ck_assert_int_eq(buf_str(&out, ","), 0);
-		add_kv(&out, kv_get(kv, key));
-	}
+	ck_assert_int_eq(buf_printf(&out, "{%s,", fake_header(&kv->fake)), 0);
+	add_range(&out, kv, root);
 	fake_answer(request, 200, "%s}", buf_cstr(&out));
 	buf_done(&out);
 }

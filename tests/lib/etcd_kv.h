@@ -1,5 +1,5 @@
 /*
- * A small etcd behind the scripted gateway: keys, revisions, transactions with all compares that
+ * A small etcd behind the scripted gateway: keys, revisions, ranges, transactions with all compares that
  * the agent uses, and the ways in which an answer can be lost.
  */
 #ifndef TESTS_LIB_ETCD_KV_H
@@ -11,7 +11,7 @@
 
 #include "tests/lib/etcd_fake.h"
 
-#define KV_KEYS_MAX   512
+#define KV_KEYS_MAX   2048
 #define KV_FAULTS_MAX 16
 #define KV_KEPT_MAX   16
 
@@ -19,6 +19,7 @@ struct kv_key {
 	char *key, *value;
 	int64_t create, mod; /* mod 0: deleted */
 	int64_t lease;
+	int64_t born, gone; /* when it was last created and deleted: for counts at a revision */
 };
 
 enum kv_fault {

@@ -9,6 +9,7 @@ include tests/unit/logic/noderange/fragment.mk
 include tests/unit/logic/model/fragment.mk
 include tests/unit/logic/plan/fragment.mk
 include tests/unit/hosting/peers/fragment.mk
+include tests/unit/hosting/migration/fragment.mk
 include tests/unit/hosting/rescue/fragment.mk
 include tests/unit/logic/core/fragment.mk
 include tests/unit/storage/etcd/fragment.mk

@@ -45,9 +45,9 @@ struct migrator {
 	struct bundle *next;
 	struct migration_reach *reach;
 	struct migration *migration;
-	bool announced; /* its key was here */
-	unsigned epoch; /* it has moved: the membership starts again with this one */
-	usec_t moved_at;
+	bool announced;	  /* its key was here */
+	unsigned epoch;	  /* it has moved: the membership starts again with this one */
+	usec_t follow_by; /* until then it has to work with the next etcd */
 	/* What all members do. */
 	bool refused;		/* the bundle in etcd/moved can't be used, and that was logged */
 	usec_t followed_at;	/* last look at it */
@@ -74,7 +74,8 @@ static void migrator_end(struct migrator *m, int rc, const char *why)
 	m->epoch = 0;
 	if (rc < 0 && rc != -ECANCELED)
 		log_warning("etcd", "the migration to another etcd has failed: %s", text.text);
-	if (m->env->parts->member && m->leftover)
+	/* its key or its etcd may be left */
+	if (m->env->parts->member)
 		loop_timer_after(m->timer, 0);
 	if (ops)
 		ops->done(rc, text.text, m->arg);
@@ -104,9 +105,9 @@ static void migrator_on_moved(struct migrator *m)
 	struct err err = {""};
 
 	log_info("etcd", "the collective has moved to another etcd");
+	m->follow_by = loop_now(env->rt->loop) + FOLLOW_LIMIT + migration_allowance(m->migration);
 	migration_free(TAKE(m->migration));
 	m->epoch = m->next->epoch;
-	m->moved_at = loop_now(env->rt->loop);
 	loop_timer_after(m->timer, LOOK_PERIOD);
 	/* those that this agent was started with may be of an earlier etcd */
 	if (m->conf)
@@ -257,10 +258,9 @@ int migrator_begin(
 		return rc;
 	if (env->rt->identity->bundle->own_etcd == own)
 		return err_set(err, -EALREADY, "%s",
-			own ? "the collective runs its own etcd already"
-			    : "the collective has an etcd that was configured already: "
-			      "docs/etcd.md "
-			      "tells how to change its addresses");
+			own ? "the collective uses the built-in etcd already"
+			    : "the collective uses an external etcd already: docs/etcd.md "
+			      "describes how to change its addresses");
 	if (migrator_runs(m))
 		return err_set(err, -EBUSY,
 			"this server is moving the collective to another etcd already");
@@ -273,18 +273,26 @@ int migrator_begin(
 	return rc;
 }
 
+bool migrator_stop(struct migrator *m, const char *why)
+{
+	if (!migrator_runs(m) || m->epoch)
+		return false;
+	if (m->migration) {
+		migration_stop(m->migration, why);
+		return !migration_may_have_moved(m->migration);
+	}
+	worker_forget(TAKE(m->job));
+	builtin_etcd_cancel(m->etcd, m);
+	migrator_end(m, -ECANCELED, why);
+	return true;
+}
+
 void migrator_give_up(struct migrator *m, const void *arg)
 {
 	if (!m->ops || m->arg != arg)
 		return;
 	m->ops = NULL;
-	if (m->migration) {
-		migration_stop(m->migration, "it was interrupted");
-	} else if (!m->epoch) {
-		worker_forget(TAKE(m->job));
-		builtin_etcd_cancel(m->etcd, m);
-		migrator_end(m, -ECANCELED, "it was interrupted");
-	}
+	migrator_stop(m, "it was interrupted");
 }
 
 /* ---- following to the next etcd ---- */
@@ -337,14 +345,19 @@ static void migrator_follow(struct migrator *m, const char *sealed)
 
 /* ---- what a former migration has left ---- */
 
-static void migrator_on_removed(const struct etcd_result *result UNUSED, void *arg)
+static void migrator_on_removed(const struct etcd_result *result, void *arg)
 {
 	struct migrator *m = arg;
 
 	m->call = NULL;
+	if (result->outcome == ETCD_OK || result->outcome == ETCD_COMPARE_FAILED)
+		return;
+	/* all changes may be refused while the key is there */
+	log_debug("etcd", KEY_ETCD_MIGRATION " can't be deleted yet: %s", result->text);
+	loop_timer_after(m->timer, LOOK_PERIOD);
 }
 
-/* The agent was killed, and has its lease again. */
+/* The agent was killed and has its lease again, or the migration could not release the key. */
 static void migrator_remove_key(struct migrator *m, int64_t create)
 {
 	struct member *member = m->env->parts->member;
@@ -383,7 +396,7 @@ static void migrator_discard(struct migrator *m)
 		loop_timer_after(m->timer, LOOK_PERIOD);
 		return;
 	}
-	log_info("etcd", "the collective has another etcd: the one on this server is ended");
+	log_info("etcd", "the collective uses another etcd: the built-in one here is stopped");
 	m->discards = true;
 	builtin_etcd_discard(m->etcd, migrator_on_discarded, &m->discards);
 }
@@ -397,11 +410,10 @@ static void migrator_check_moved(struct migrator *m)
 	if (env->rt->identity->bundle->epoch >= m->epoch && member_quorum(env->parts->member) &&
 		member_settled(env->parts->member))
 		migrator_end(m, 0, "");
-	else if (loop_now(env->rt->loop) - m->moved_at >= FOLLOW_LIMIT)
-		migrator_end(m, -ETIMEDOUT,
+	else if (loop_now(env->rt->loop) >= m->follow_by)
+		migrator_end(m, -EINPROGRESS,
 			"the collective has moved to the other etcd, but this member does not "
-			"reach it yet: "
-			"look at collective show -v");
+			"reach it yet: see collective show -v");
 	else
 		loop_timer_after(m->timer, LOOK_PERIOD);
 }
@@ -467,7 +479,9 @@ void migrator_detach(struct migrator *m)
 	builtin_etcd_cancel(m->etcd, m);
 	builtin_etcd_cancel(m->etcd, &m->discards);
 	worker_forget(TAKE(m->job));
-	if (lost)
+	if (lost && m->migration && migration_may_have_moved(m->migration))
+		migrator_end(m, -EINPROGRESS, MIGRATION_UNKNOWN);
+	else if (lost)
 		migrator_end(m, -ESHUTDOWN, "the membership has changed meanwhile");
 }
 

@@ -22,7 +22,8 @@ struct peering;
 
 struct migrator_ops {
 	void (*progress)(const char *doing, size_t keys, void *arg);
-	/* Called once, from the loop. 0: this member works with the new etcd. */
+	/* Called once, from the loop. 0: this member works with the new etcd. -EINPROGRESS: the collective has
+	 * moved, or may have. After other errors it goes on with the present etcd. */
 	void (*done)(int rc, const char *why, void *arg);
 };
 
@@ -40,6 +41,8 @@ void migrator_detach(struct migrator *m);
  * The member must have quorum. ops must outlive the migration. An error: nothing has begun. */
 int migrator_begin(struct migrator *m, bool own, const struct migrator_ops *ops, void *arg,
 	struct err *err) MUST_CHECK;
+/* Stops the migration that this server carries out. True: there was one, and it will not move the collective. */
+bool migrator_stop(struct migrator *m, const char *why);
 /* Nothing is called for arg any more. The migration is given up, unless it is too late. */
 void migrator_give_up(struct migrator *m, const void *arg);
 

@@ -21,6 +21,7 @@
 #include "trust/seal.h"
 
 #define TRANSFERS_MAX 50
+#define TIME_PER_KEY  50 /* microseconds; etcd 3.4 needs a tenth of that to read or delete one */
 
 enum migration_step {
 	MIGRATION_TAKING,
@@ -28,10 +29,11 @@ enum migration_step {
 	MIGRATION_COPYING,   /* for the first time */
 	MIGRATION_CLOSING,
 	MIGRATION_COMPARING, /* and copying what differs */
-	MIGRATION_LEAVING,   /* from here on it can't be ended */
+	MIGRATION_LEAVING,
 	/* Undoing: */
 	MIGRATION_RELEASING,
 	MIGRATION_CLEARING,
+	MIGRATION_ENDED,
 };
 
 struct migration {
@@ -43,18 +45,72 @@ struct migration {
 	struct transfer *transfer;
 	struct loop_defer *begin;
 	unsigned transfers;
-	size_t keys;
+	size_t keys;  /* the most that a transfer has seen */
 	char *sealed; /* the bundle */
 	int rc;	      /* why it is being undone */
 	struct err why;
 };
 
+static void migration_end(struct migration *m, int rc, const char *why)
+{
+	m->step = MIGRATION_ENDED;
+	m->config.done(rc, why, m->config.arg);
+}
+
+usec_t migration_allowance(const struct migration *m)
+{
+	return (usec_t)m->keys * TIME_PER_KEY;
+}
+
+bool migration_may_have_moved(const struct migration *m)
+{
+	return migration_fence_undecided(m->fence);
+}
+
+/* ---- undoing ---- */
+
 static void migration_undo(struct migration *m, int rc, const char *why)
 {
-	m->rc = err_set(&m->why, rc, "%s", why);
+	/* that the outcome of some step is unknown says nothing about the move */
+	m->rc = err_set(&m->why, rc == -EINPROGRESS ? -EIO : rc, "%s", why);
 	transfer_free(TAKE(m->transfer));
 	m->step = MIGRATION_RELEASING;
-	migration_fence_release(m->fence);
+	migration_fence_release(m->fence, migration_allowance(m));
+}
+
+/* Adds to the error what could not be undone. */
+static void migration_remains(struct migration *m, const char *what, const char *why)
+{
+	struct err before = m->why;
+
+	log_warning("etcd", "the migration has ended, but %s: %s", what, why);
+	err_set(&m->why, m->rc, "%s; %s (%s)", before.text, what, why);
+}
+
+static void migration_on_released(struct migration *m, int rc, const char *why)
+{
+	if (rc == -EALREADY) {
+		migration_end(m, 0, "");
+		return;
+	}
+	if (migration_may_have_moved(m)) {
+		err_set(&m->why, 0, MIGRATION_UNKNOWN " (%s)", why);
+		migration_end(m, -EINPROGRESS, m->why.text);
+		return;
+	}
+	if (rc < 0)
+		migration_remains(
+			m, "changes may be refused until this server reaches etcd again", why);
+	m->step = MIGRATION_CLEARING;
+	migration_target_clear(m->target, migration_allowance(m));
+}
+
+static void migration_on_cleared(struct migration *m, int rc, const char *why)
+{
+	if (rc < 0)
+		migration_remains(
+			m, "the copied keys stay in the new etcd until the next attempt", why);
+	migration_end(m, m->rc, m->why.text);
 }
 
 /* ---- copying ---- */
@@ -65,6 +121,7 @@ static void migration_on_progress(size_t keys, void *arg)
 {
 	struct migration *m = arg;
 
+	m->keys = MAX(m->keys, keys);
 	m->config.progress(
 		m->step == MIGRATION_COPYING ? "copying" : "comparing", keys, m->config.arg);
 }
@@ -74,7 +131,6 @@ static int migration_seal(struct migration *m, struct err *err)
 	CLEANUP(secret_freep) char *text = NULL;
 	int rc = bundle_encode(m->config.bundle, &text, err);
 
-	free(TAKE(m->sealed));
 	return rc < 0 ? rc
 		      : seal_value(m->config.identity->bundle, KEY_ETCD_MOVED, text, strlen(text),
 				&m->sealed, err);
@@ -83,14 +139,15 @@ static int migration_seal(struct migration *m, struct err *err)
 static void migration_leave(struct migration *m, int64_t revision)
 {
 	struct err err = {""};
-	int rc = migration_seal(m, &err);
+	/* once, so that etcd/moved is recognized whichever attempt has written it */
+	int rc = m->sealed ? 0 : migration_seal(m, &err);
 
 	if (rc < 0) {
 		migration_undo(m, rc, err.text);
 		return;
 	}
 	m->step = MIGRATION_LEAVING;
-	migration_fence_leave(m->fence, revision, m->sealed);
+	migration_fence_leave(m->fence, revision, m->sealed, migration_allowance(m));
 }
 
 static void migration_on_transferred(
@@ -100,13 +157,14 @@ static void migration_on_transferred(
 	struct err text = {""};
 
 	err_set(&text, rc, "%s", why);
-	m->keys = result->keys;
+	if (rc < 0) {
+		migration_undo(m, rc, text.text);
+		return;
+	}
 	log_info("etcd",
 		"%zu keys are in both etcds at revision %" PRId64 ", %zu of them written now",
 		result->keys, result->revision, result->changed);
-	if (rc < 0) {
-		migration_undo(m, rc, text.text);
-	} else if (m->step == MIGRATION_COPYING) {
+	if (m->step == MIGRATION_COPYING) {
 		transfer_free(TAKE(m->transfer));
 		m->step = MIGRATION_CLOSING;
 		migration_fence_close(m->fence);
@@ -124,6 +182,7 @@ static void migration_transfer(struct migration *m)
 		.to = migration_target_etcd(m->target),
 		.from_prefix = member_prefix(m->config.member),
 		.to_prefix = migration_target_prefix(m->target),
+		.guard = migration_target_guard(m->target),
 		.progress = migration_on_progress,
 		.done = migration_on_transferred,
 		.arg = m,
@@ -133,7 +192,7 @@ static void migration_transfer(struct migration *m)
 	if (m->transfers++ == TRANSFERS_MAX)
 		migration_undo(m, -ETIMEDOUT,
 			"the keys in the present etcd keep changing: see who writes to it "
-			"(etcdctl watch)");
+			"(collective etcdctl watch --prefix /)");
 	else
 		m->transfer = transfer_new(&config);
 }
@@ -158,10 +217,10 @@ static void migration_on_left(struct migration *m, int rc, const char *why)
 	if (rc == -EAGAIN) {
 		m->step = MIGRATION_COMPARING;
 		migration_transfer(m);
-	} else if (rc < 0 && rc != -EINPROGRESS) {
+	} else if (rc < 0) {
 		migration_undo(m, rc, why);
 	} else {
-		m->config.done(rc, why, m->config.arg);
+		migration_end(m, 0, "");
 	}
 }
 
@@ -170,8 +229,7 @@ static void migration_on_fence(int rc, const char *why, void *arg)
 	struct migration *m = arg;
 
 	if (m->step == MIGRATION_RELEASING) {
-		m->step = MIGRATION_CLEARING;
-		migration_target_clear(m->target);
+		migration_on_released(m, rc, why);
 	} else if (m->step == MIGRATION_LEAVING) {
 		migration_on_left(m, rc, why);
 	} else if (rc < 0) {
@@ -189,7 +247,10 @@ static void migration_on_target(int rc, const char *why, void *arg)
 	struct migration *m = arg;
 
 	if (m->step == MIGRATION_CLEARING) {
-		m->config.done(m->rc, m->why.text, m->config.arg);
+		migration_on_cleared(m, rc, why);
+	} else if (m->step != MIGRATION_PREPARING) {
+		/* it was stopped meanwhile */
+		return;
 	} else if (rc < 0) {
 		migration_undo(m, rc, why);
 	} else {
@@ -200,7 +261,7 @@ static void migration_on_target(int rc, const char *why, void *arg)
 
 void migration_stop(struct migration *m, const char *why)
 {
-	if (m->step < MIGRATION_LEAVING)
+	if (m->step < MIGRATION_RELEASING)
 		migration_undo(m, -ECANCELED, why);
 }
 

@@ -1,5 +1,5 @@
 /*
- * struct migration: moves the collective to another etcd cluster: from one that was configured to one of its own, or back.
+ * struct migration: moves the collective to another etcd cluster: from an external one to the built-in one, or back.
  *
  * 1. etcd/migration in the present etcd shows that a migration is under way, and by whom. It is on this member's lease.
  * 2. All keys are copied (migration/transfer.h), while everything goes on.
@@ -9,13 +9,21 @@
  *    the members: each that reads it starts its membership again with that one (local/migrator.h).
  *
  * Whatever fails before the last step, this server included, everybody goes on with the present etcd. After it nobody does.
+ *
+ * A migration that fails or is stopped is undone: etcd/migration is deleted, then the copy. The last step needs that key, so
+ * etcd applies only one of the two. The copy is kept while it is unknown which one.
  */
 #ifndef MIGRATION_MIGRATION_H
 #define MIGRATION_MIGRATION_H
 
+#include <stdbool.h>
 #include <stddef.h>
 
 #include "base/err.h"
+#include "base/usec.h"
+
+#define MIGRATION_UNKNOWN                                                                          \
+	"it is not known whether the collective has moved: collective show -v lists its etcd"
 
 struct bundle;
 struct conf;
@@ -45,8 +53,13 @@ struct migration_config {
 /* What config points to must outlive the migration. */
 int migration_new(
 	struct migration **ret, const struct migration_config *config, struct err *err) MUST_CHECK;
-/* Ends it, unless it is too late. done is called in any case. */
+/* Nothing that could move the collective is sent any more. done is called in any case: with 0 only if the last step had been
+ * sent already, and is applied. Do not call it from one of the callbacks. */
 void migration_stop(struct migration *migration, const char *why);
+/* True: the last step was sent, so the collective may have moved. */
+bool migration_may_have_moved(const struct migration *migration);
+/* The time that etcd gets in addition for a request that touches all keys, or a member for reading them. */
+usec_t migration_allowance(const struct migration *migration);
 /* Leaves everything as it is. NULL is fine. */
 void migration_free(struct migration *migration);
 

@@ -17,6 +17,7 @@
 #include "write/change.h"
 
 #define CHANGE_TIMEOUT	(8 * USEC_PER_SEC)
+#define COUNT_TIMEOUT	(10 * USEC_PER_SEC)
 #define RELEASE_TIMEOUT (3 * USEC_PER_SEC)
 #define LEAVE_TIMEOUT	(30 * USEC_PER_SEC) /* nobody knows how it stands until it has ended */
 #define ROUNDS_MAX	100		    /* of writing the records again */
@@ -34,6 +35,10 @@ struct migration_fence {
 	int64_t create;	  /* create_revision of the key; 0: not taken */
 	int64_t revision; /* close: of the key; leave: of the copy */
 	const char *bundle;
+	usec_t allowance;
+	bool asked;	/* a transaction that takes the key may have been applied */
+	bool repeated;	/* the present one is not the first */
+	bool undecided; /* see migration_fence_undecided() */
 	unsigned rounds;
 	struct change *change;
 	struct etcd_call *call;
@@ -72,16 +77,20 @@ static const struct etcd_kv *fence_read(const struct etcd_reply *reply, size_t i
 	return i < reply->n_ops && reply->ops[i].n_kvs ? reply->ops[i].kvs : NULL;
 }
 
-/* True: the key is that of this migration. */
-static bool fence_has(struct migration_fence *f, const struct etcd_kv *kv)
+/* True: the key has the id of this migration. */
+static bool fence_has(const struct migration_fence *f, const struct etcd_kv *kv)
 {
 	struct migration_record there;
 
-	if (!kv || migration_record_decode(&there, kv->value, kv->value_len, NULL) < 0 ||
-		!text_eq(there.id, f->record.id))
-		return false;
-	f->create = kv->create_revision;
-	return true;
+	return kv && migration_record_decode(&there, kv->value, kv->value_len, NULL) == 0 &&
+	       text_eq(there.id, f->record.id);
+}
+
+/* True: etcd/moved was written by this migration. */
+static bool fence_has_moved(const struct migration_fence *f, const struct etcd_kv *moved)
+{
+	return moved && f->bundle && moved->value_len == strlen(f->bundle) &&
+	       memcmp(moved->value, f->bundle, moved->value_len) == 0;
 }
 
 static int fence_lost(struct err *err)
@@ -104,10 +113,13 @@ static void fence_on_changed(int rc, const char *why, int64_t revision, void *ar
 
 static struct etcd_txn *fence_build_take(void *arg)
 {
-	const struct migration_fence *f = arg;
+	struct migration_fence *f = arg;
 	struct etcd_txn *txn = etcd_txn_new();
 
-	etcd_txn_if_create(txn, f->key, ETCD_EQUAL, 0);
+	/* After an attempt without an answer this only reads: `migrate stop` may have deleted the key since. */
+	etcd_txn_if_create(txn, f->key, ETCD_EQUAL, f->asked ? -1 : 0);
+	f->repeated = f->asked;
+	f->asked = true;
 	etcd_txn_if_create(txn, f->moved, ETCD_EQUAL, 0);
 	txn_fence(txn, f->config.member, FENCE_MEMBER);
 	fence_put(f, txn);
@@ -124,10 +136,17 @@ static int fence_judge_take(const struct etcd_reply *reply, struct err *err, voi
 
 	if (fence_read(reply, 1))
 		return err_set(err, -EALREADY, "the collective has moved to another etcd already");
+	if (!kv && f->repeated)
+		return err_set(err, -EIO,
+			"etcd did not confirm the start of the migration, or it was ended by "
+			"command");
+	f->asked = false;
 	if (!kv)
 		return 1;
-	if (fence_has(f, kv))
+	if (fence_has(f, kv)) {
+		f->create = kv->create_revision;
 		return 0;
+	}
 	if (migration_record_decode(&there, kv->value, kv->value_len, NULL) < 0)
 		there.by[0] = '\0';
 	return err_set(err, -EBUSY,
@@ -245,11 +264,12 @@ void migration_fence_close(struct migration_fence *f)
 
 static struct etcd_txn *fence_build_leave(void *arg)
 {
-	const struct migration_fence *f = arg;
+	struct migration_fence *f = arg;
 	const char *prefix = member_prefix(f->config.member), *name = member_name(f->config.member);
 	CLEANUP(freep) char *pulse = xasprintf("%s" KEY_PULSE, prefix);
 	struct etcd_txn *txn = etcd_txn_new();
 
+	f->undecided = true;
 	etcd_txn_if_create(txn, f->key, ETCD_EQUAL, f->create);
 	etcd_txn_if_create(txn, f->moved, ETCD_EQUAL, 0);
 	for (size_t i = 0; i < ARRAY_SIZE(folders); i++) {
@@ -267,13 +287,12 @@ static struct etcd_txn *fence_build_leave(void *arg)
 
 static int fence_judge_leave(const struct etcd_reply *reply, struct err *err, void *arg)
 {
-	struct migration_fence *f = arg;
-	const struct etcd_kv *moved = fence_read(reply, 1);
+	const struct migration_fence *f = arg;
+	const struct etcd_kv *key = fence_read(reply, 0), *moved = fence_read(reply, 1);
 
-	if (moved && moved->value_len == strlen(f->bundle) &&
-		memcmp(moved->value, f->bundle, moved->value_len) == 0)
+	if (fence_has_moved(f, moved))
 		return 0;
-	if (moved || !fence_has(f, fence_read(reply, 0)))
+	if (moved || !key || key->create_revision != f->create)
 		return fence_lost(err);
 	return err_set(err, -EAGAIN, "something was written meanwhile");
 }
@@ -295,24 +314,28 @@ static void fence_on_counted(const struct etcd_result *result, void *arg)
 	else if (!same)
 		fence_end(f, -EAGAIN, "something was deleted meanwhile");
 	else
-		f->change = change_new(
-			f->config.loop, member_etcd(f->config.member), LEAVE_TIMEOUT, &ops, f);
+		f->change = change_new(f->config.loop, member_etcd(f->config.member),
+			LEAVE_TIMEOUT + f->allowance, &ops, f);
 }
 
-void migration_fence_leave(struct migration_fence *f, int64_t revision, const char *bundle)
+void migration_fence_leave(
+	struct migration_fence *f, int64_t revision, const char *bundle, usec_t allowance)
 {
+	const struct etcd_call_options options = {
+		.timeout = COUNT_TIMEOUT + allowance, .attempt = COUNT_TIMEOUT + allowance};
 	const char *prefix = member_prefix(f->config.member);
 	CLEANUP(etcd_txn_freep) struct etcd_txn *txn = etcd_txn_new();
 
 	f->revision = revision;
 	f->bundle = bundle;
+	f->allowance = allowance;
 	for (size_t i = 0; i < ARRAY_SIZE(folders); i++) {
 		CLEANUP(freep) char *folder = xasprintf("%s%s", prefix, folders[i]);
 
 		etcd_txn_count(txn, ETCD_THEN, folder, revision);
 		etcd_txn_count(txn, ETCD_THEN, folder, 0);
 	}
-	f->call = etcd_commit(member_etcd(f->config.member), txn, NULL, fence_on_counted, f);
+	f->call = etcd_commit(member_etcd(f->config.member), txn, &options, fence_on_counted, f);
 }
 
 /* ---- releasing ---- */
@@ -325,34 +348,51 @@ static struct etcd_txn *fence_build_release(void *arg)
 	etcd_txn_if_create(txn, f->key, ETCD_EQUAL, f->create);
 	etcd_txn_if_create(txn, f->moved, ETCD_EQUAL, 0);
 	etcd_txn_delete(txn, ETCD_THEN, f->key);
+	etcd_txn_get(txn, ETCD_ELSE, f->key);
+	etcd_txn_get(txn, ETCD_ELSE, f->moved);
 	return txn;
 }
 
-static int fence_judge_release(
-	const struct etcd_reply *reply UNUSED, struct err *err UNUSED, void *arg UNUSED)
+static int fence_judge_release(const struct etcd_reply *reply, struct err *err, void *arg)
 {
-	return 0;
+	struct migration_fence *f = arg;
+	const struct etcd_kv *key = fence_read(reply, 0), *moved = fence_read(reply, 1);
+
+	if (fence_has_moved(f, moved))
+		return err_set(
+			err, -EALREADY, "the collective has moved to the other etcd already");
+	if (moved || !fence_has(f, key))
+		return 0;
+	/* the key was taken, and the answer did not arrive */
+	f->create = key->create_revision;
+	return 1;
 }
 
-static void fence_on_released(
-	int rc UNUSED, const char *why UNUSED, int64_t revision UNUSED, void *arg)
+static void fence_on_released(int rc, const char *why, int64_t revision UNUSED, void *arg)
 {
 	struct migration_fence *f = arg;
 
 	f->change = NULL;
-	fence_end(f, 0, "");
+	f->undecided &= rc < 0;
+	fence_end(f, rc, why);
 }
 
-void migration_fence_release(struct migration_fence *f)
+void migration_fence_release(struct migration_fence *f, usec_t allowance)
 {
 	static const struct change_ops ops = {.build = fence_build_release,
 		.verdict = fence_judge_release,
 		.done = fence_on_released};
+	/* etcd answers only when it has evaluated the transaction of leave */
+	usec_t timeout = RELEASE_TIMEOUT + (f->undecided ? allowance : 0);
 
 	etcd_cancel(TAKE(f->call));
 	change_free(TAKE(f->change));
-	f->change =
-		change_new(f->config.loop, member_etcd(f->config.member), RELEASE_TIMEOUT, &ops, f);
+	f->change = change_new(f->config.loop, member_etcd(f->config.member), timeout, &ops, f);
+}
+
+bool migration_fence_undecided(const struct migration_fence *f)
+{
+	return f->undecided;
 }
 
 /* ---- life ---- */

@@ -14,6 +14,8 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "base/usec.h"
+
 struct loop;
 struct member;
 struct migration_fence;
@@ -22,7 +24,7 @@ struct migration_fence_config {
 	struct loop *loop;
 	struct member *member;
 	const char *id; /* random, of this migration */
-	bool own;	/* the next etcd is the collective's own */
+	bool own;	/* the next etcd is the built-in one */
 	/* -EAGAIN, after leave: something was written since. -ECANCELED: somebody has ended the migration, or the lease has.
 	 * -EINPROGRESS: it is not known whether it was done. */
 	void (*done)(int rc, const char *why, void *arg);
@@ -35,9 +37,13 @@ void migration_fence_free(struct migration_fence *fence);
 
 void migration_fence_take(struct migration_fence *fence);
 void migration_fence_close(struct migration_fence *fence);
-/* bundle: the sealed text for the members. */
-void migration_fence_leave(struct migration_fence *fence, int64_t revision, const char *bundle);
-/* Never fails: the key ends with the lease at the latest. An operation under way is given up. */
-void migration_fence_release(struct migration_fence *fence);
+/* bundle: the sealed text for the members, the same each time. allowance: the time that etcd may need for all keys. */
+void migration_fence_leave(
+	struct migration_fence *fence, int64_t revision, const char *bundle, usec_t allowance);
+/* An operation under way is given up. -EALREADY: too late, the collective has moved. After another error the key may still
+ * be there; it ends with the lease at the latest. */
+void migration_fence_release(struct migration_fence *fence, usec_t allowance);
+/* True: leave has sent its transaction, and no release has been confirmed since. */
+bool migration_fence_undecided(const struct migration_fence *fence);
 
 #endif

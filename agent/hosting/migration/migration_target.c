@@ -18,6 +18,7 @@
 
 #define PREPARE_TIMEOUT (10 * USEC_PER_SEC)
 #define CLEAR_TIMEOUT	(10 * USEC_PER_SEC)
+#define CHECK_TIMEOUT	(2 * USEC_PER_SEC) /* for an etcd that has never answered */
 #define OLDEST		"3.4.0"
 
 struct migration_target {
@@ -26,7 +27,8 @@ struct migration_target {
 	struct etcd *etcd;
 	char *origin, *value;
 	int64_t mine;	  /* mod_revision of the origin key; 0: not written */
-	int64_t leftover; /* the same of an interrupted migration, which is removed now; 0: none */
+	int64_t leftover; /* the same of an interrupted migration, whose keys are taken over; 0: none */
+	bool unsure;	  /* the origin key may have been written without an answer */
 	struct change *change;
 };
 
@@ -52,13 +54,11 @@ static struct etcd_txn *target_build_prepare(void *arg)
 	const struct migration_target *t = arg;
 	struct etcd_txn *txn = etcd_txn_new();
 
-	if (t->leftover) {
-		etcd_txn_if_mod(txn, t->origin, ETCD_EQUAL, t->leftover);
-		etcd_txn_delete_prefix(txn, ETCD_THEN, t->ec->prefix);
-	} else {
+	/* first, because etcd reads all keys for the next compare */
+	etcd_txn_if_mod(txn, t->origin, ETCD_EQUAL, t->leftover);
+	if (!t->leftover)
 		etcd_txn_if_empty(txn, t->ec->prefix);
-		etcd_txn_put(txn, ETCD_THEN, t->origin, t->value, strlen(t->value), 0);
-	}
+	etcd_txn_put(txn, ETCD_THEN, t->origin, t->value, strlen(t->value), 0);
 	etcd_txn_get(txn, ETCD_ELSE, t->origin);
 	return txn;
 }
@@ -71,7 +71,7 @@ static int target_judge(const struct etcd_reply *reply, struct err *err, void *a
 	struct migration_origin there = {.id = ""};
 
 	if (!kv && t->leftover) {
-		/* an earlier attempt has removed it */
+		/* a late request of that migration has removed it */
 		t->leftover = 0;
 		return 1;
 	}
@@ -89,7 +89,7 @@ static int target_judge(const struct etcd_reply *reply, struct err *err, void *a
 	}
 	return err_set(err, -EEXIST,
 		"the new etcd has keys below %s already: use one that has none, or remove them "
-		"with: etcdctl del --prefix %s",
+		"there with: etcdctl del --prefix %s",
 		t->ec->prefix, t->ec->prefix);
 }
 
@@ -99,11 +99,7 @@ static void target_on_prepared(int rc, const char *why, int64_t revision, void *
 	struct err err = {""};
 
 	t->change = NULL;
-	if (rc == 0 && t->leftover) {
-		t->leftover = 0;
-		migration_target_prepare(t);
-		return;
-	}
+	t->unsure = rc == -EINPROGRESS;
 	if (rc == 0) {
 		t->mine = t->mine ? t->mine : revision;
 		rc = target_check_version(t, &err);
@@ -120,6 +116,7 @@ void migration_target_prepare(struct migration_target *t)
 	static const struct change_ops ops = {
 		.build = target_build_prepare, .verdict = target_judge, .done = target_on_prepared};
 
+	t->unsure = true;
 	t->change = change_new(t->config.loop, t->etcd, PREPARE_TIMEOUT, &ops, t);
 }
 
@@ -130,36 +127,40 @@ static struct etcd_txn *target_build_clear(void *arg)
 	const struct migration_target *t = arg;
 	struct etcd_txn *txn = etcd_txn_new();
 
-	etcd_txn_if_mod(txn, t->origin, ETCD_EQUAL, t->mine);
+	etcd_txn_if_mod(txn, t->origin, ETCD_EQUAL, t->mine ? t->mine : -1);
 	etcd_txn_delete_prefix(txn, ETCD_THEN, t->ec->prefix);
+	etcd_txn_get(txn, ETCD_ELSE, t->origin);
 	return txn;
 }
 
-static int target_judge_cleared(
-	const struct etcd_reply *reply UNUSED, struct err *err UNUSED, void *arg UNUSED)
+static int target_judge_cleared(const struct etcd_reply *reply, struct err *err UNUSED, void *arg)
 {
-	return 0;
+	struct migration_target *t = arg;
+
+	t->mine = 0;
+	target_judge(reply, NULL, t);
+	return t->mine ? 1 : 0;
 }
 
-static void target_on_cleared(
-	int rc UNUSED, const char *why UNUSED, int64_t revision UNUSED, void *arg)
+static void target_on_cleared(int rc, const char *why, int64_t revision UNUSED, void *arg)
 {
 	struct migration_target *t = arg;
 
 	t->change = NULL;
-	t->config.done(0, "", t->config.arg);
+	/* without the key nothing was copied */
+	t->config.done(t->mine ? rc : 0, why, t->config.arg);
 }
 
-void migration_target_clear(struct migration_target *t)
+void migration_target_clear(struct migration_target *t, usec_t allowance)
 {
 	static const struct change_ops ops = {.build = target_build_clear,
 		.verdict = target_judge_cleared,
 		.done = target_on_cleared};
 
 	change_free(TAKE(t->change));
-	/* without the key nothing there is known to be of this migration */
-	if (t->mine)
-		t->change = change_new(t->config.loop, t->etcd, CLEAR_TIMEOUT, &ops, t);
+	if (t->mine || t->unsure)
+		t->change = change_new(t->config.loop, t->etcd,
+			t->mine ? CLEAR_TIMEOUT + allowance : CHECK_TIMEOUT, &ops, t);
 	else
 		t->config.done(0, "", t->config.arg);
 }
@@ -169,6 +170,11 @@ void migration_target_clear(struct migration_target *t)
 struct etcd *migration_target_etcd(struct migration_target *t)
 {
 	return t->etcd;
+}
+
+struct transfer_guard migration_target_guard(const struct migration_target *t)
+{
+	return (struct transfer_guard){.key = t->origin, .revision = t->mine};
 }
 
 const char *migration_target_prefix(const struct migration_target *t)

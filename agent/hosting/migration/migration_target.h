@@ -2,12 +2,14 @@
  * struct migration_target: the etcd that a collective moves to, until the move is decided.
  *
  * It must have no keys below the prefix. The key etcd/origin says which migration fills it: so what an interrupted one has left
- * there is removed by the next one, and nothing else ever is.
+ * there is taken over by the next one, and nothing else is ever changed.
  */
 #ifndef MIGRATION_MIGRATION_TARGET_H
 #define MIGRATION_MIGRATION_TARGET_H
 
 #include "base/err.h"
+#include "base/usec.h"
+#include "migration/transfer.h"
 
 struct bundle;
 struct conf;
@@ -35,10 +37,13 @@ void migration_target_free(struct migration_target *target);
 
 /* Each ends with `done`, from the loop. */
 void migration_target_prepare(struct migration_target *target);
-/* Removes what this migration has written. Never fails: the next migration does it otherwise. */
-void migration_target_clear(struct migration_target *target);
+/* Removes what this migration has written. An operation under way is given up. allowance: the time that etcd may
+ * need for all keys. */
+void migration_target_clear(struct migration_target *target, usec_t allowance);
 
 struct etcd *migration_target_etcd(struct migration_target *target);
+/* Holds from the preparation until the keys are removed or taken over. */
+struct transfer_guard migration_target_guard(const struct migration_target *target);
 const char *migration_target_prefix(const struct migration_target *target);
 
 #endif

@@ -41,6 +41,8 @@ struct transfer {
 	/* The range of the page, in the other etcd. */
 	char *key, *end;
 	size_t key_len, end_len;
+	bool other_more; /* the other etcd has further keys in that range; `key` is the next */
+	size_t compared; /* items of `from` */
 	/* What differs: value NULL deletes the key. */
 	struct item *changes;
 	size_t n_changes, next, sent;
@@ -50,6 +52,7 @@ struct transfer {
 };
 
 static void transfer_ask(struct transfer *t);
+static void transfer_ask_other(struct transfer *t);
 
 static void transfer_fail(struct transfer *t, const char *why)
 {
@@ -106,6 +109,10 @@ static void page_take(struct page *page, const struct etcd_reply *reply, size_t 
 
 static void transfer_next_page(struct transfer *t)
 {
+	if (t->other_more) {
+		transfer_ask_other(t);
+		return;
+	}
 	t->result.keys += t->from.n;
 	t->config.progress(t->result.keys, t->config.arg);
 	if (t->more)
@@ -116,11 +123,21 @@ static void transfer_next_page(struct transfer *t)
 
 static void transfer_commit(struct transfer *t);
 
+static bool transfer_is_guarded(const struct transfer *t, const struct etcd_reply *reply)
+{
+	return reply->n_ops && reply->ops[0].n_kvs &&
+	       reply->ops[0].kvs->mod_revision == t->config.guard.revision;
+}
+
 static void transfer_on_committed(const struct etcd_result *result, void *arg)
 {
 	struct transfer *t = arg;
 
 	t->call = NULL;
+	if (result->outcome == ETCD_COMPARE_FAILED && !transfer_is_guarded(t, result->reply)) {
+		transfer_fail(t, "another program has removed keys in the new etcd");
+		return;
+	}
 	/* perhaps an earlier attempt was applied: the next transfer shows what is there */
 	if (result->outcome == ETCD_COMPARE_FAILED)
 		t->result.unsure += t->sent;
@@ -145,6 +162,8 @@ static void transfer_commit(struct transfer *t)
 		return;
 	}
 	txn = etcd_txn_new();
+	etcd_txn_if_mod(txn, t->config.guard.key, ETCD_EQUAL, t->config.guard.revision);
+	etcd_txn_get(txn, ETCD_ELSE, t->config.guard.key);
 	for (t->sent = 0; t->sent < TXN_KEYS && t->next + t->sent < t->n_changes; t->sent++) {
 		const struct item *item = &t->changes[t->next + t->sent];
 		CLEANUP(freep) char *key = xasprintf("%s%s", t->to_prefix, item->key);
@@ -170,12 +189,12 @@ static int item_order(const struct item *a, const struct item *b)
 /* Both pages are sorted. */
 static void transfer_compare(struct transfer *t)
 {
-	size_t i = 0, k = 0;
+	size_t i = t->compared, k = 0;
 
 	free(t->changes);
 	t->changes = xcalloc(t->from.n + t->to.n + 1, sizeof(*t->changes));
 	t->n_changes = t->next = 0;
-	while (i < t->from.n || k < t->to.n) {
+	while (k < t->to.n || (i < t->from.n && !t->other_more)) {
 		const struct item *from = i < t->from.n ? &t->from.at[i] : NULL;
 		const struct item *to = k < t->to.n ? &t->to.at[k] : NULL;
 		int order = !from ? 1 : !to ? -1 : item_order(from, to);
@@ -194,6 +213,7 @@ static void transfer_compare(struct transfer *t)
 		}
 		t->n_changes++;
 	}
+	t->compared = i;
 	t->result.changed += t->n_changes;
 }
 
@@ -209,8 +229,29 @@ static void transfer_on_to(const struct etcd_result *result, void *arg)
 		return;
 	}
 	page_take(&t->to, result->reply, strlen(t->to_prefix));
+	t->other_more = result->reply->more && result->reply->n_kvs;
+	if (t->other_more) {
+		const struct etcd_kv *last = &result->reply->kvs[result->reply->n_kvs - 1];
+
+		/* with the NUL: the first key that can follow */
+		t->key_len = last->key_len + 1;
+		t->key = xrealloc(t->key, t->key_len, 1);
+		memcpy(t->key, last->key, t->key_len);
+	}
 	transfer_compare(t);
 	transfer_commit(t);
+}
+
+/* It may have many more keys in the range, if nodes were removed since they were copied. */
+static void transfer_ask_other(struct transfer *t)
+{
+	const struct etcd_range_request range = {.key = t->key,
+		.key_len = t->key_len,
+		.end = t->end,
+		.end_len = t->end_len,
+		.limit = t->limit};
+
+	t->call = etcd_range(t->config.to, &range, NULL, transfer_on_to, t);
 }
 
 /* The same place in the other etcd. It is behind the last key of the prefix if it does not begin with that. */
@@ -256,9 +297,8 @@ static void transfer_on_from(const struct etcd_result *result, void *arg)
 	t->end = reply->more && last ? transfer_map(t, last->key, last->key_len + 1, &t->end_len)
 				     : transfer_map(t, range.end, range.end_len, &t->end_len);
 	t->more = etcd_pages_take(&t->pages, reply, t->limit);
-	range = (struct etcd_range_request){
-		.key = t->key, .key_len = t->key_len, .end = t->end, .end_len = t->end_len};
-	t->call = etcd_range(t->config.to, &range, NULL, transfer_on_to, t);
+	t->compared = 0;
+	transfer_ask_other(t);
 }
 
 static void transfer_ask(struct transfer *t)

@@ -23,16 +23,23 @@ struct transfer_result {
 	size_t unsure;	  /* of the changed ones: nobody knows what the other etcd has */
 };
 
+/* A key in the other etcd, and its mod_revision. Each write compares it, so none is applied after that has changed. */
+struct transfer_guard {
+	const char *key; /* must outlive the transfer */
+	int64_t revision;
+};
+
 struct transfer_config {
 	struct etcd *from, *to;
 	const char *from_prefix, *to_prefix;
+	struct transfer_guard guard;
 	void (*progress)(size_t keys, void *arg); /* now and then */
 	/* Called once, from the loop. Free the transfer then. */
 	void (*done)(int rc, const char *why, const struct transfer_result *result, void *arg);
 	void *arg;
 };
 
-/* Copies the texts. */
+/* Copies the prefixes. */
 struct transfer *transfer_new(const struct transfer_config *config);
 /* What was sent may still be written. Before the clients; NULL is fine. */
 void transfer_free(struct transfer *transfer);

@@ -31,6 +31,7 @@
 #include "write/change.h"
 
 #define STOP_TIMEOUT (8 * USEC_PER_SEC)
+#define STAYS	     "The collective stays with its present etcd"
 
 /* ---- carrying it out ---- */
 
@@ -65,7 +66,7 @@ static void migrate_on_done(int rc, const char *why, void *arg)
 	CLEANUP(freep) char *text = NULL;
 
 	cmd->cleanup = NULL;
-	if (rc == -EINPROGRESS || rc == -ETIMEDOUT) {
+	if (rc == -EINPROGRESS) {
 		command_fail(cmd, why);
 	} else if (rc < 0) {
 		text = xasprintf("%s; the collective goes on with its present etcd", why);
@@ -115,6 +116,8 @@ static void migrate_to_external(struct command *cmd)
 struct stopping {
 	struct command *cmd;
 	struct change *change;
+	bool stopped; /* the migration of this server, which may not have its key yet */
+	unsigned attempts;
 };
 
 static void stopping_done(void *work)
@@ -126,13 +129,14 @@ static void stopping_done(void *work)
 
 static struct etcd_txn *stopping_build(void *arg)
 {
-	const struct stopping *stopping = arg;
+	struct stopping *stopping = arg;
 	const struct member *member = stopping->cmd->env->parts->member;
 	const char *prefix = member_prefix(member);
 	CLEANUP(freep) char *key = xasprintf("%s" KEY_ETCD_MIGRATION, prefix);
 	CLEANUP(freep) char *moved = xasprintf("%s" KEY_ETCD_MOVED, prefix);
 	struct etcd_txn *txn = etcd_txn_new();
 
+	stopping->attempts++;
 	etcd_txn_if_create(txn, key, ETCD_GREATER, 0);
 	etcd_txn_if_create(txn, moved, ETCD_EQUAL, 0);
 	txn_fence(txn, member, FENCE_MEMBER);
@@ -142,13 +146,18 @@ static struct etcd_txn *stopping_build(void *arg)
 	return txn;
 }
 
-static int stopping_verdict(const struct etcd_reply *reply, struct err *err, void *arg UNUSED)
+static int stopping_verdict(const struct etcd_reply *reply, struct err *err, void *arg)
 {
+	const struct stopping *stopping = arg;
+
 	if (reply->n_ops == 2 && reply->ops[1].n_kvs)
 		return err_set(
 			err, -EALREADY, "the collective has moved to the other etcd already");
 	if (reply->n_ops == 2 && reply->ops[0].n_kvs)
 		return 1;
+	/* an earlier attempt may have deleted the key */
+	if (stopping->stopped || stopping->attempts > 1)
+		return 0;
 	return err_set(err, -ENOENT, "the collective is not being moved to another etcd");
 }
 
@@ -159,7 +168,7 @@ static void stopping_on_done(int rc, const char *why, int64_t revision UNUSED, v
 
 	stopping->change = NULL;
 	if (command_applied(cmd, rc, why, "the migration was ended", "collective show -v"))
-		command_status(cmd, "The collective stays with its present etcd");
+		command_status(cmd, STAYS);
 }
 
 static void migrate_stop(struct command *cmd)
@@ -168,7 +177,12 @@ static void migrate_stop(struct command *cmd)
 		.build = stopping_build, .verdict = stopping_verdict, .done = stopping_on_done};
 	struct stopping *stopping;
 	struct err err = {""};
+	bool stopped = migrator_stop(cmd->env->migration, "it was ended by command");
 
+	if (!member_quorum(cmd->env->parts->member) && stopped) {
+		command_status(cmd, STAYS);
+		return;
+	}
 	if (!member_quorum(cmd->env->parts->member)) {
 		registry_no_quorum(&err);
 		command_fail(cmd, err.text);
@@ -176,6 +190,7 @@ static void migrate_stop(struct command *cmd)
 	}
 	stopping = command_work(cmd, sizeof(*stopping), stopping_done);
 	stopping->cmd = cmd;
+	stopping->stopped = stopped;
 	stopping->change = change_new(cmd->env->rt->loop, member_etcd(cmd->env->parts->member),
 		STOP_TIMEOUT, &ops, stopping);
 }
