@@ -241,6 +241,48 @@ def test_the_first_server_that_is_up_again_does_not_get_all_nodes(new_site):
     site.wait_managers({"n1": "mgt1", "n2": "mgt2", "n3": "mgt1"})
 
 
+@pytest.mark.takes(40)
+@pytest.mark.essential
+@pytest.mark.usefixtures("short_leases")
+def test_after_a_power_cut_a_slow_server_keeps_its_nodes(own_site):
+    """The built-in etcd returns with the old leases, so the slow server counts as active at first."""
+    site = own_site()
+    mgt1, mgt2, slow = members = site.grown(3)
+    mgt1.run("nodedefine n1 collective.managercandidates=mgt1,mgt2,mgt3 collective.manager=mgt3")
+    lease = site.etcd.get(site.key("active/mgt3")).lease
+    for member in members:
+        member.power_off()
+    mgt1.power_on(wait=False)
+    mgt2.power_on()
+    wait_until(mgt2.has_quorum, 60, "etcd to return")
+    assert site.etcd.get(site.key("active/mgt3")).lease == lease
+    wait_until(lambda: mgt2.raw_show()["offline"] == ["mgt3"], SOON, "the old lease to end")
+    site.settled([mgt1, mgt2])
+    holds_for(lambda: site.managers() == {"n1": "mgt3"}, 3, "the node to stay")
+    slow.power_on()
+    site.settled(members)
+    assert site.managers() == {"n1": "mgt3"}
+    # it was back, so the next failure is an ordinary one
+    slow.power_off()
+    wait_until(lambda: site.managers() != {"n1": "mgt3"}, SOON, "the node to move")
+
+
+@pytest.mark.takes(30)
+@pytest.mark.usefixtures("short_leases")
+def test_a_member_that_went_during_an_outage_of_an_external_etcd_is_awaited(new_site):
+    site, world = new_site, new_site.world
+    site.run("nodedefine n1 collective.managercandidates=mgt1,mgt2,mgt3 collective.manager=mgt3")
+    world.cluster.members[0].kill()
+    site.named("mgt3").kill()
+    wait_until(lambda: site.named("mgt1").raw_show().get("stale", {}).get("age", 0) > 11, SOON, "a long outage")
+    world.cluster.members[0].start()
+    wait_until(lambda: site.alive().raw_show()["offline"] == ["mgt3"], SOON, "the old lease to end")
+    world.settled(site.members[:2])
+    holds_for(lambda: site.managers() == {"n1": "mgt3"}, 3, "the node to stay")
+    site.configure(start_delay=1)
+    site.wait_managers({"n1": "mgt1"})
+
+
 def test_what_an_administrator_writes_meanwhile_wins(site3):
     nodes = [f"n{i}" for i in range(1, 401)]
     site3.run("nodegroupdefine compute")

@@ -2,6 +2,7 @@
 are, and those that have to move do as soon as it is possible again."""
 
 import shutil
+import signal
 import subprocess
 import time
 
@@ -93,6 +94,10 @@ def test_f13_without_etcds_quorum_nodes_are_read_and_nothing_moves_until_it_is_b
     stale; within five seconds after etcd is back there is a leader, and then the dead one's nodes
     move. (What is refused meanwhile is in test_quorum.py.)"""
     members = world3.collective(3)
+    for member in members:  # on a busy machine the outage is long enough for failover.start_delay
+        member.config["failover"] = {"start_delay": 0}
+        member.write_config()
+        member.process.signal(signal.SIGHUP)
     nodes = fleet(world3, members)
     since = world3.etcd.revision()
     leader = world3.settled(members)

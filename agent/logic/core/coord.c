@@ -27,6 +27,10 @@
 #include "core/quorum.h"
 
 #define PULSE_DEFAULT (15 * USEC_PER_SEC)
+/* A shorter time without an answer may be an election in etcd, which must not delay a failover. */
+#define OUTAGE_MIN (10 * USEC_PER_SEC)
+/* How much longer than its TTL a renewed lease may last: etcd adds its election timeout, and expires it late. */
+#define RENEWAL_SLACK (5 * USEC_PER_SEC)
 /* Notifications that are kept until coord_next() returns them. */
 #define NOTES_MAX 64
 #define STEPS_MAX 64
@@ -44,6 +48,8 @@ struct coord {
 	struct attempt confirm;
 	uint64_t last_id;
 	uint64_t raft_term;
+	uint64_t read_term; /* of the last answered CONFIRM, at first the saved one */
+	struct roster_return back;
 	bool view_live;
 	bool stopping;
 	usec_t stop_deadline;
@@ -109,6 +115,7 @@ struct coord *coord_new(const struct coord_config *config, usec_t now)
 	(void)snprintf(c->name, sizeof(c->name), "%s", config->name);
 	c->now = now;
 	c->prng.state = config->seed;
+	c->read_term = config->saved_term;
 	c->roster = roster_new();
 	lease_init(&c->lease, config->ttl, config->saved_lease, &c->prng, now, coord_on_move, c);
 	if (config->old_lease)
@@ -186,6 +193,28 @@ static void coord_read_own(struct coord *c, const struct own_keys *own, int64_t 
 	(void)roster_update_active(c->roster, c->now, c->name, &own->active, revision);
 }
 
+/* Call it with each answered CONFIRM, before that counts for quorum. */
+static void coord_note_return(struct coord *c, usec_t taken, const struct reply *reply)
+{
+	usec_t ttl = c->lease.ttl * USEC_PER_SEC, last = c->quorum.last;
+	/* a server that has just joined knows no term, and has no former lease */
+	bool elected = c->raft_term != c->read_term && (c->read_term || reply->own.active.present);
+
+	c->read_term = c->raft_term;
+	if (!last || (taken - last >= OUTAGE_MIN && !quorum_has(&c->quorum, c->now))) {
+		/* the watch may be slower than this read to show who went during the outage */
+		usec_t until = usec_max(c->back.until, c->now + (last ? ttl / 2 : 0));
+
+		c->back = (struct roster_return){
+			.at = c->now, .revision = reply->revision, .until = until};
+	} else if (last >= c->back.until) {
+		return;
+	}
+	if (elected)
+		c->back.until = c->now + ttl + RENEWAL_SLACK;
+	roster_set_return(c->roster, &c->back);
+}
+
 static void coord_on_confirm(struct coord *c, const struct reply *reply)
 {
 	struct leader_view v = coord_leader_view(c);
@@ -199,6 +228,7 @@ static void coord_on_confirm(struct coord *c, const struct reply *reply)
 	}
 	attempt_succeeded(&c->confirm);
 	sm_trouble(&c->quorum.sm, "%s", "");
+	coord_note_return(c, taken, reply);
 	quorum_answered(&c->quorum, c->now, taken, coord_validity(c));
 	if (!c->stopping)
 		attempt_schedule(&c->confirm,
@@ -415,6 +445,11 @@ bool coord_removed(const struct coord *c)
 usec_t coord_last_read(const struct coord *c)
 {
 	return c->quorum.last;
+}
+
+bool coord_has_old_leases(const struct coord *c, usec_t now)
+{
+	return !c->back.at || now < c->back.until;
 }
 
 uint64_t coord_raft_term(const struct coord *c)

@@ -53,6 +53,8 @@ struct coord_config {
 	int64_t old_lease; /* likewise, but with another TTL: it is revoked, and not used again */
 	uint64_t seed;	   /* random, for lease ids and jitter */
 	usec_t pulse;	   /* how often the leader writes its pulse; 0: every 15 s */
+	/* See coord_has_old_leases(). The raft term that the run before has saved; 0: none. */
+	uint64_t saved_term;
 };
 
 enum coord_event_kind {
@@ -137,6 +139,10 @@ bool coord_refused(const struct coord *c);
 bool coord_removed(const struct coord *c);
 /* When the last answered linearizable read was sent; 0: there was none yet. */
 usec_t coord_last_read(const struct coord *c);
+/* Leases of members that have died may still exist: etcd renews all leases when it elects a leader, also after a power
+ * failure. This holds for a little more than a TTL after this member's start, and after the end of a long loss of
+ * quorum, if the raft term has changed meanwhile. The roster is told: see roster_awaited_since(). */
+bool coord_has_old_leases(const struct coord *c, usec_t now);
 /* The highest raft_term seen. */
 uint64_t coord_raft_term(const struct coord *c);
 

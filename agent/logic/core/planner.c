@@ -164,23 +164,26 @@ static void planner_keep_staying(
 	p->staying[p->n_staying++] = (struct planner_node){node, manager, candidates};
 }
 
-/* This member has just started and has never seen m, which may be starting, too. If a leader has
- * moved nodes away from m within start_delay, m is known to be gone. */
-static bool planner_may_be_starting(const struct planner *p, const struct planner_member *m)
+/* Since when the leader waits for m to start; 0: it does not. m is known to be gone if a leader has moved
+ * nodes away since it went; for one that was never seen that means within start_delay. */
+static usec_t planner_awaited_since(const struct planner *p, const struct planner_member *m)
 {
-	return m->never_seen &&
-	       (!m->moved_at || m->moved_at <= p->config.now - p->config.start_delay);
+	usec_t went = m->never_seen ? p->config.now - p->config.start_delay + 1 : m->gone_since;
+
+	if (m->moved_at && m->moved_at >= went)
+		return 0;
+	return usec_max(m->awaited_since, m->never_seen ? m->gone_since : 0);
 }
 
 /* When the nodes of a manager that is gone may be moved. */
 static usec_t planner_due_at(
 	const struct planner *p, const struct planner_member *m, bool held_down)
 {
-	usec_t delay = planner_may_be_starting(p, m)
-			       ? usec_max(p->config.delay, p->config.start_delay)
-			       : p->config.delay;
-	usec_t due = m->gone_since ? usec_add(m->gone_since, delay) : 0;
+	usec_t awaited = planner_awaited_since(p, m);
+	usec_t due = m->gone_since ? usec_add(m->gone_since, p->config.delay) : 0;
 
+	if (awaited)
+		due = usec_max(due, usec_add(awaited, p->config.start_delay));
 	if (held_down && !m->never_seen && m->gone_since > m->moved_at)
 		due = usec_max(due, planner_held_until(p, m));
 	return due;

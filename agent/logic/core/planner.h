@@ -34,6 +34,8 @@
  *    counts as gone only after `start_delay`: when all servers were switched off, the first one
  *    that is up again must not get all nodes. This does not hold if nodes were moved away from the
  *    member within that time: then this planner completes what another leader has begun.
+ *  - The same wait holds for a member that has not shown itself since etcd, or the way to it, came
+ *    back from an outage (`awaited_since`), unless nodes were moved away since it went.
  *  - A manager whose name is no member's is gone. A node whose manager is "" has none: it is not
  *    moved, a member claims it.
  *
@@ -67,7 +69,8 @@ struct planner_member {
 	/* The caller started when this member was gone already. gone_since is then when the caller
 	 * first missed it; it is assumed to have gone before moved_at. */
 	bool never_seen;
-	size_t nodes; /* how many it manages */
+	usec_t awaited_since; /* see roster_awaited_since() */
+	size_t nodes;	      /* how many it manages */
 };
 
 /* A leader must not use a shorter `delay`. A lease can end although its owner lives: somebody

@@ -31,6 +31,7 @@ struct roster {
 	int64_t floor;	  /* revision of the last listing */
 	int64_t revision; /* highest one of any news */
 	int64_t start;	  /* of roster_set_start(); 0: not known yet */
+	struct roster_return back;
 };
 
 struct roster *roster_new(void)
@@ -212,6 +213,7 @@ bool roster_update_active(struct roster *r, usec_t now, const char *name,
 		m->listed[1] = info->present;
 	if (!roster_update_key(r, &m->active, info, revision))
 		return false;
+	m->written_rev = MAX(m->written_rev, m->active.mod_rev);
 	if (info->present && info->version)
 		copy_text(m->version, sizeof(m->version), info->version);
 	roster_update_state(r, m, now, r->listing || revision ? 0 : info->mod_rev);
@@ -220,6 +222,11 @@ bool roster_update_active(struct roster *r, usec_t now, const char *name,
 
 bool roster_update_leader(struct roster *r, const struct key_info *info, int64_t revision)
 {
+	struct roster_member *m =
+		info->present && info->value ? roster_lookup(r, info->value) : NULL;
+
+	if (m)
+		m->written_rev = MAX(m->written_rev, info->mod_rev);
 	if (r->listing && info->present && !revision)
 		r->leader_listed = true;
 	return roster_update_key(r, &r->leader, info, revision);
@@ -229,6 +236,20 @@ void roster_set_start(struct roster *r, int64_t revision)
 {
 	if (!r->start)
 		r->start = revision;
+}
+
+void roster_set_return(struct roster *r, const struct roster_return *back)
+{
+	r->back = *back;
+}
+
+usec_t roster_awaited_since(const struct roster *r, const struct roster_member *m)
+{
+	if (m->is_active || m->written_rev > r->back.revision)
+		return 0;
+	if (m->since <= r->back.at)
+		return r->back.at;
+	return m->since < r->back.until ? m->since : 0;
 }
 
 void roster_listing_begin(struct roster *r)

@@ -54,11 +54,12 @@ struct roster_member {
 	int port;
 	char version[ROSTER_VERSION_MAX]; /* of the running agent, or else from the record */
 	struct roster_key active;
-	bool is_active;	    /* see above */
-	bool was_seen;	    /* it ceased to be active after the revision of roster_set_start() */
-	usec_t since;	    /* when is_active last changed, or when the name was first seen */
-	int64_t active_rev; /* the highest revision at which it was certainly active */
-	bool listed[2];	    /* the current listing has its record, and its active key */
+	bool is_active;	     /* see above */
+	bool was_seen;	     /* it ceased to be active after the revision of roster_set_start() */
+	usec_t since;	     /* when is_active last changed, or when the name was first seen */
+	int64_t active_rev;  /* the highest revision at which it was certainly active */
+	int64_t written_rev; /* at which it last wrote its active key or the leader key */
+	bool listed[2];	     /* the current listing has its record, and its active key */
 };
 
 struct roster;
@@ -89,6 +90,17 @@ bool roster_update_leader(struct roster *r, const struct key_info *info, int64_t
  * this revision is from before this agent's start: a copy of the database on disk, and the watch
  * that continues it, bring such news. See roster_member.was_seen. */
 void roster_set_start(struct roster *r, int64_t revision);
+
+/* When this member got quorum after its start or after an outage, and the revision of that read. A
+ * lease that ends before `until` may have lost its owner before. */
+struct roster_return {
+	usec_t at, until;
+	int64_t revision;
+};
+void roster_set_return(struct roster *r, const struct roster_return *back);
+/* If m is not active, and nothing shows that it was alive after that return: since when it is missed,
+ * but not before the return. Otherwise 0. */
+usec_t roster_awaited_since(const struct roster *r, const struct roster_member *m);
 
 /* A complete listing at a revision: call roster_listing_begin(), then roster_update_...() for each
  * key that exists, then roster_listing_end(). Keys that were not mentioned do not exist at that

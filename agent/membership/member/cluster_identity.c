@@ -20,6 +20,7 @@ struct cluster_identity {
 	struct state *state;
 	char *collective_id;
 	void (*held)(void *arg);
+	bool (*old_leases)(void *arg);
 	void *arg;
 	struct etcd *etcd;
 	char *key; /* one that this member may read */
@@ -108,7 +109,8 @@ static void cluster_identity_on_save(void *arg)
 	struct cluster_identity *cluster = arg;
 
 	cluster_identity_save(cluster);
-	loop_timer_after(cluster->save, SAVE_PERIOD);
+	loop_timer_after(
+		cluster->save, cluster->old_leases(cluster->arg) ? SAVE_FIRST : SAVE_PERIOD);
 }
 
 void cluster_identity_save(struct cluster_identity *cluster)
@@ -122,7 +124,7 @@ void cluster_identity_save(struct cluster_identity *cluster)
 	etcd_status(cluster->etcd, &status);
 	now.cluster_id = status.cluster_id;
 	now.revision = status.revision;
-	now.raft_term = status.raft_term;
+	now.raft_term = cluster->old_leases(cluster->arg) ? 0 : status.raft_term;
 	/* Never save a lower revision or term: after a restart the member must be able to notice a
 	 * rollback that is only suspected now. */
 	if (!now.cluster_id || (now.cluster_id == cluster->known.cluster_id &&
@@ -149,6 +151,7 @@ int cluster_identity_new(struct cluster_identity **ret,
 					 ? xasprintf("%s-%u", config->collective_id, config->epoch)
 					 : xstrdup(config->collective_id);
 	cluster->held = config->held;
+	cluster->old_leases = config->old_leases;
 	cluster->arg = config->arg;
 	cluster->save = loop_timer_new(cluster->loop, "save", cluster_identity_on_save, cluster);
 	cluster->read_again =
@@ -245,6 +248,8 @@ void cluster_identity_listed(struct cluster_identity *cluster, int64_t revision)
 
 	if (revision < floor)
 		cluster_identity_went_back(cluster, floor, revision);
+	if (!cluster->listed)
+		loop_timer_after(cluster->save, 0);
 	cluster->listed = true;
 }
 

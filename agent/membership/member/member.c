@@ -142,6 +142,13 @@ static void member_on_notice(const struct etcd_notice *notice, void *arg)
 	loop_defer_schedule(m->notify);
 }
 
+static bool member_has_old_leases(void *arg)
+{
+	const struct member *m = arg;
+
+	return coord_has_old_leases(m->coord, loop_now(m->loop));
+}
+
 /* ---- life ---- */
 
 static struct coord *make_coord(
@@ -154,6 +161,7 @@ static struct coord *make_coord(
 		.instance = instance,
 		.ttl = config->conf->member.ttl / USEC_PER_SEC,
 		.seed = random_u64(),
+		.saved_term = cluster_identity_known(m->cluster)->raft_term,
 	};
 
 	*(lease.ttl == cc.ttl ? &cc.saved_lease : &cc.old_lease) = lease.id;
@@ -246,6 +254,7 @@ static int connect_etcd(struct member *m, const struct member_config *config, st
 		.epoch = config->identity->bundle->epoch,
 		.adopt = config->adopt,
 		.held = member_on_held,
+		.old_leases = member_has_old_leases,
 		.arg = m,
 	};
 	const char *trouble = etcdconf_trouble(config->conf, m->identity->bundle);

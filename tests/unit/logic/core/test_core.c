@@ -18,6 +18,7 @@ static Suite *core_suite(void)
 	suite_add_tcase(suite, core_leader_case());
 	suite_add_tcase(suite, core_tenure_case());
 	suite_add_tcase(suite, core_coord_case());
+	suite_add_tcase(suite, core_start_delay_case());
 	return suite;
 }
 

@@ -31,12 +31,15 @@ struct rig {
 	char notes[8192]; /* "machine: from -> to (reason)\n" ... */
 	int64_t lease;	  /* of the last grant taken */
 	int64_t saved;
+	uint64_t term;		   /* of answers */
 	struct record_info record; /* this member's, as reads show it */
 	struct key_info active;
 	struct key_info leader;
 };
 
 void rig_start(struct rig *r, int64_t saved_lease);
+/* Only saved_lease and saved_term count. */
+void rig_start_with(struct rig *r, struct coord_config config);
 void rig_stop(struct rig *r);
 void rig_input(struct rig *r, const struct coord_event *event);
 void rig_event(struct rig *r, enum coord_event_kind kind);
@@ -77,5 +80,6 @@ TCase *core_membership_case(void);
 TCase *core_leader_case(void);
 TCase *core_tenure_case(void);
 TCase *core_coord_case(void);
+TCase *core_start_delay_case(void);
 
 #endif

@@ -30,14 +30,15 @@ static void drain(struct rig *r)
 
 void rig_start(struct rig *r, int64_t saved_lease)
 {
-	struct coord_config config = {
-		.name = "me",
-		.instance = "run2",
-		.ttl = TTL,
-		.saved_lease = saved_lease,
-		.seed = 42,
-	};
+	rig_start_with(r, (struct coord_config){.saved_lease = saved_lease});
+}
 
+void rig_start_with(struct rig *r, struct coord_config config)
+{
+	config.name = "me";
+	config.instance = "run2";
+	config.ttl = TTL;
+	config.seed = 42;
 	*r = (struct rig){.now = 1000 * USEC_PER_SEC};
 	r->record = (struct record_info){.present = true,
 		.mod_rev = RECORD_REV,
@@ -120,6 +121,7 @@ void rig_answer(struct rig *r, const struct action *action, enum outcome outcome
 		.id = action->id,
 		.outcome = outcome,
 		.revision = revision,
+		.raft_term = r->term,
 		.lease = action->lease,
 		.ttl = action->ttl,
 		.has_own = reads,
