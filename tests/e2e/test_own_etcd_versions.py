@@ -1,4 +1,4 @@
-"""Servers with different versions of etcd, and what etcd inherits. The later versions are relabelled copies of etcd 3.4."""
+"""Servers with different versions of etcd, and what etcd inherits. Later versions are relabelled copies of 3.4."""
 
 import os
 import re

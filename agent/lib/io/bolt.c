@@ -30,6 +30,7 @@ struct page_header {
 
 /* pos counts from the element. */
 struct branch_element {
+	/* cppcheck-suppress unusedStructMember ; the layout of the file */
 	uint32_t pos, key_size;
 	uint64_t page;
 };
@@ -40,6 +41,7 @@ struct leaf_element {
 
 /* With root 0 the only page follows. */
 struct bucket_header {
+	/* cppcheck-suppress unusedStructMember ; the layout of the file */
 	uint64_t root, sequence;
 };
 

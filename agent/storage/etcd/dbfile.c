@@ -136,9 +136,11 @@ static int each_on_key(
 	if (event.kv.mod_revision < each->last || !take_kv(message, &event.kv, &key, &value))
 		return bolt_damaged(walk->file, "an entry is invalid");
 	each->last = event.kv.mod_revision;
-	event.kv.key = key_text = bytes_text(key);
+	key_text = bytes_text(key);
+	value_text = bytes_text(value);
+	event.kv.key = key_text;
 	event.kv.key_len = key.len;
-	event.kv.value = value_text = bytes_text(value);
+	event.kv.value = value_text;
 	event.kv.value_len = value.len;
 	rc = each->fn(&event, each->arg, walk->file->err);
 	return rc < 0 ? rc : 0;

@@ -1,5 +1,6 @@
-"""Later versions of etcd, as far as their numbers go: copies of the default etcd in which the version is replaced. Such a copy
-reports it everywhere, and a cluster of them stores it in its data. It does not have that version's formats."""
+"""Later versions of etcd, as far as their numbers go: copies of the default etcd in which the version is replaced.
+Such a copy reports it everywhere, and a cluster of them stores it in its data.
+It does not have that version's formats."""
 
 import os
 import shutil
