@@ -14,6 +14,7 @@
 #include "cluster/snapshots.h"
 #include "command/show_etcd.h"
 #include "copy/replica.h"
+#include "copy/saved_cache.h"
 #include "core/roster.h"
 #include "failover/executor.h"
 #include "guard/client.h"
@@ -316,6 +317,15 @@ static void check_snapshots(struct attention *a)
 		"no snapshot of the database was made for two days%s%s", *why ? ": " : "", why);
 }
 
+static void check_saved_cache(struct attention *a)
+{
+	CLEANUP(freep) char *path = replica_saved(member_replica(a->env->parts->member));
+	CLEANUP(freep) char *advice = path ? saved_cache_advice(path) : NULL;
+
+	if (advice)
+		show_attention_add(a, NOTICE, "cache", "collective restore", "%s", advice);
+}
+
 static void check_revoked(struct attention *a)
 {
 	size_t n = revoked_count(member_replica(a->env->parts->member));
@@ -365,8 +375,8 @@ void show_attention(const struct command_env *env, json *answer)
 {
 	static void (*const checks[])(struct attention * a) = {check_this_member, check_nodes,
 		check_members, check_keys, check_outages, check_etcd, check_etcd_servers,
-		check_etcd_hosts, check_etcd_options, check_revoked, check_snapshots, check_disk,
-		check_guard, check_clear_secrets, check_outlook};
+		check_etcd_hosts, check_etcd_options, check_revoked, check_saved_cache,
+		check_snapshots, check_disk, check_guard, check_clear_secrets, check_outlook};
 	struct attention a = {.env = env};
 	json *all = json_set(answer, "attention", json_new_array());
 	enum level worst = OK;

@@ -5,4 +5,5 @@ agent_libagent_a_SOURCES += \
 	%D%/replica_disk.c %D%/replica_disk.h \
 	%D%/replica_invalid.c %D%/replica_invalid.h \
 	%D%/replica_load.c %D%/replica_load.h \
+	%D%/saved_cache.c %D%/saved_cache.h \
 	%D%/snapshot.c %D%/snapshot.h

@@ -46,7 +46,12 @@ struct replica {
 	struct replica_invalid *invalid;
 	struct list listeners;
 	bool loaded;
-	struct store_mark mark; /* of the loaded copy */
+	struct store_mark mark;	 /* of the loaded copy */
+	struct last_change last; /* in it */
+	char *saved;		 /* its path; NULL: it was not saved */
+	bool comparing;		 /* with the first listing */
+	bool contained;		 /* in that listing */
+	bool has_listed;
 	size_t loaded_keys;
 	usec_t load_time;
 	usec_t loaded_at; /* the end of replica_load(), or its beginning while it runs */
@@ -95,6 +100,38 @@ static struct store_mark replica_make_mark(const struct replica *r)
 	return mark;
 }
 
+/* ---- a copy of another history ---- */
+
+static void replica_save(struct replica *r)
+{
+	r->saved = saved_cache_path(r->folder, &r->mark);
+	r->comparing = true;
+	r->contained = !r->last.revision;
+	replica_disk_save(r->disk, r->saved);
+}
+
+static void replica_judge_saved(struct replica *r)
+{
+	CLEANUP(freep) char *advice = saved_cache_advice(r->saved);
+
+	r->comparing = false;
+	if (r->contained)
+		replica_disk_unsave(r->disk, r->saved);
+	else
+		log_warning("store", "%s", advice);
+}
+
+char *replica_saved(const struct replica *r)
+{
+	struct replica_status disk;
+
+	replica_disk_status(r->disk, &disk);
+	/* the worker may not have renamed it yet */
+	if (r->saved && !r->comparing && !r->contained && text_eq(disk.state, "writing"))
+		return xstrdup(r->saved);
+	return saved_cache_find(r->folder, r->comparing || r->contained ? r->saved : NULL);
+}
+
 /* ---- loading ---- */
 
 static void replica_on_loaded(int rc, const char *why, struct replica_loaded *loaded, void *arg)
@@ -113,6 +150,7 @@ static void replica_on_loaded(int rc, const char *why, struct replica_loaded *lo
 	}
 	r->loaded = true;
 	r->mark = loaded->mark;
+	r->last = loaded->last;
 	replica_replace(r, TAKE(loaded->snapshot), r->mark.revision);
 	r->loaded_keys = replica_keys(r);
 	r->load_time = now - r->loaded_at;
@@ -120,7 +158,9 @@ static void replica_on_loaded(int rc, const char *why, struct replica_loaded *lo
 	log_info("store", "%zu keys at revision %" PRId64 " were read from %s in %s",
 		r->loaded_keys, r->mark.revision, r->folder,
 		num_format_duration(r->load_time, took));
-	if (!r->config.outdated) {
+	if (r->config.outdated) {
+		replica_save(r);
+	} else {
 		replica_disk_begin(r->disk, &loaded->frames);
 		replica_disk_complete(r->disk, &r->mark);
 	}
@@ -131,8 +171,8 @@ static void replica_on_loaded(int rc, const char *why, struct replica_loaded *lo
 void replica_load(struct replica *r)
 {
 	r->loaded_at = loop_now(r->config.loop);
-	r->load = replica_load_new(r->config.loop, r->config.disk, r->folder, r->collective_id,
-		r->config.outdated, replica_on_loaded, r);
+	r->load = replica_load_new(
+		r->config.loop, r->config.disk, r->folder, r->collective_id, replica_on_loaded, r);
 }
 
 /* ---- a listing ---- */
@@ -168,6 +208,9 @@ void replica_begin(struct replica *r)
 	replica_drop_batch(r);
 	r->contradicted = false;
 	r->next = snapshot_new();
+	if (r->loaded && !r->saved && !r->has_listed &&
+		replica_make_mark(r).cluster_id != r->mark.cluster_id)
+		replica_save(r);
 	replica_disk_begin(r->disk, NULL);
 }
 
@@ -200,6 +243,8 @@ void replica_kv(struct replica *r, const struct etcd_kv *kv)
 	if (!r->next || !replica_strip_prefix(r, kv, &own))
 		return;
 	replica_check_history(r, &own);
+	if (r->comparing && last_change_is_in(&r->last, &own))
+		r->contained = true;
 	/* whether a key is invalid is known at the end: the key of its node may follow */
 	if (snapshot_put(r->next, &own) != -ENOSPC)
 		replica_disk_add(r->disk, &own);
@@ -213,6 +258,9 @@ void replica_end(struct replica *r, int64_t revision)
 		return;
 	replica_replace(r, TAKE(r->next), revision);
 	r->listed = replica_keys(r);
+	r->has_listed = true;
+	if (r->comparing)
+		replica_judge_saved(r);
 	mark = replica_make_mark(r);
 	replica_disk_complete(r->disk, &mark);
 	replica_notify(r);
@@ -328,6 +376,7 @@ void replica_free(struct replica *r)
 	replica_drop_batch(r);
 	snapshot_free_on(r->config.disk, r->live);
 	replica_invalid_free(r->invalid);
+	free(r->saved);
 	free(r->folder);
 	free(r->prefix);
 	free(r->collective_id);

@@ -38,8 +38,9 @@ struct replica_config {
 	const char *prefix;	   /* of the keys in etcd */
 	const char *collective_id; /* a copy of another collective is refused */
 	usec_t disk_retry;	   /* after a failure; 0: a minute */
-	/* The copy on disk is from before etcd was rolled back or replaced. It is removed from disk, and what was
-	 * loaded can be read until the first listing. */
+	/* The copy on disk is from before etcd was rolled back or replaced. What was loaded can be read until the first
+	 * listing. Such a copy, and that of another etcd cluster, is saved unless the listing has all its changes
+	 * (copy/saved_cache.h). */
 	bool outdated;
 	/* Fills in cluster_id and raft_term. Called before each commit. */
 	void (*origin)(struct store_mark *mark, void *arg);
@@ -77,6 +78,9 @@ int64_t replica_revision(const struct replica *replica);
 usec_t replica_age(const struct replica *replica);
 /* The mark of the copy that was loaded; NULL: none was. */
 const struct store_mark *replica_loaded_from(const struct replica *replica);
+
+/* The path of the newest saved copy, new; NULL: there is none. Reads a small folder. */
+char *replica_saved(const struct replica *replica);
 
 /* fn is called after each load, listing and batch with the new revision of the db. It must not feed or free the
  * replica. To stop listening, call list_del(&listener->link), from fn as well. replica_free() unlinks the listeners

@@ -9,6 +9,7 @@
 #include <inttypes.h>
 
 #include "base/buf.h"
+#include "base/file.h"
 #include "base/macros.h"
 #include "base/mem.h"
 #include "copy/replica.h"
@@ -40,6 +41,7 @@ struct copy_file {
 	unsigned refs; /* for the loop only */
 	char *folder;
 	struct store *store; /* for the thread only; NULL after an error */
+	char *save_as;	     /* for the thread only; NULL: the published file may be replaced */
 };
 
 struct job {
@@ -50,6 +52,7 @@ struct job {
 	size_t len;
 	bool marked; /* mark describes the state after these frames */
 	struct store_mark mark;
+	char *saved;   /* a path */
 	uint64_t room; /* bytes that a new file needs */
 };
 
@@ -74,6 +77,34 @@ struct replica_disk {
 
 /* ---- on the thread ---- */
 
+static int replica_disk_try_saving(struct copy_file *file, struct err *err)
+{
+	int rc;
+
+	store_close(TAKE(file->store));
+	rc = file->save_as ? store_save(file->folder, file->save_as, err) : 0;
+	if (rc == 0)
+		free(TAKE(file->save_as));
+	return rc;
+}
+
+static int replica_disk_run_save(void *data, struct err *err)
+{
+	struct job *job = data;
+
+	free(job->file->save_as);
+	job->file->save_as = TAKE(job->saved);
+	return replica_disk_try_saving(job->file, err);
+}
+
+static int replica_disk_run_unsave(void *data, struct err *err)
+{
+	struct job *job = data;
+
+	free(TAKE(job->file->save_as));
+	return file_remove(job->saved, err);
+}
+
 static int replica_disk_write(void *data, struct err *err)
 {
 	struct job *job = data;
@@ -81,8 +112,9 @@ static int replica_disk_write(void *data, struct err *err)
 	int rc = 0;
 
 	if (job->begin) {
-		store_close(TAKE(file->store));
-		rc = store_begin(&file->store, file->folder, err);
+		rc = replica_disk_try_saving(file, err);
+		if (rc == 0)
+			rc = store_begin(&file->store, file->folder, err);
 	} else if (!file->store) {
 		rc = err_set(err, -EIO, "an earlier change was not written");
 	}
@@ -122,6 +154,7 @@ static void replica_disk_release(struct copy_file *file)
 	if (--file->refs)
 		return;
 	store_close(file->store);
+	free(file->save_as);
 	free(file->folder);
 	free(file);
 }
@@ -131,6 +164,7 @@ static void replica_disk_drop(void *data)
 	struct job *job = data;
 
 	replica_disk_release(job->file);
+	free(job->saved);
 	free(job->frames);
 	free(job);
 }
@@ -304,6 +338,26 @@ void replica_disk_free(struct replica_disk *disk)
 }
 
 /* ---- what to write ---- */
+
+static void replica_disk_submit_saved(
+	struct replica_disk *disk, worker_run_fn *run, const char *path)
+{
+	struct job *job = replica_disk_job_new(disk);
+
+	job->saved = xstrdup(path);
+	/* a refusal would let the next file replace this one */
+	worker_submit_last(disk->config.disk, run, job, replica_disk_drop);
+}
+
+void replica_disk_save(struct replica_disk *disk, const char *path)
+{
+	replica_disk_submit_saved(disk, replica_disk_run_save, path);
+}
+
+void replica_disk_unsave(struct replica_disk *disk, const char *path)
+{
+	replica_disk_submit_saved(disk, replica_disk_run_unsave, path);
+}
 
 void replica_disk_begin(struct replica_disk *disk, struct buf *frames)
 {

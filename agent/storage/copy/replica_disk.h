@@ -40,6 +40,11 @@ struct replica_disk *replica_disk_new(const struct replica_disk_config *config);
 /* Waiting changes are still committed, in the background. NULL is fine. */
 void replica_disk_free(struct replica_disk *disk);
 
+/* Moves the published file to this path (copy/saved_cache.h). No new file is begun until that has worked. */
+void replica_disk_save(struct replica_disk *disk, const char *path);
+/* Removes the saved file again. */
+void replica_disk_unsave(struct replica_disk *disk, const char *path);
+
 /* Begins a new file. frames: the first keys as 'P' frames (store/pack.h), taken out of the buffer; or NULL. */
 void replica_disk_begin(struct replica_disk *disk, struct buf *frames);
 void replica_disk_add(struct replica_disk *disk, const struct store_kv *kv);

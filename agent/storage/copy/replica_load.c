@@ -17,7 +17,6 @@
 struct load_job {
 	struct replica_load *load; /* for the loop only */
 	char *folder, *collective_id;
-	bool forget;
 	atomic_bool stop; /* set by the loop */
 	struct replica_loaded loaded;
 };
@@ -38,6 +37,7 @@ static int replica_load_kv(const struct store_kv *kv, void *arg)
 
 	if (atomic_load(&job->stop))
 		return -ECANCELED;
+	last_change_add(&job->loaded.last, kv);
 	if (snapshot_put(job->loaded.snapshot, kv) == -ENOSPC)
 		return 0;
 	return store_pack_put(&job->loaded.frames, kv);
@@ -53,8 +53,6 @@ static int replica_load_run(void *data, struct err *err)
 		job->folder, job->collective_id, replica_load_kv, job, &job->loaded.mark, err);
 	if (rc < 0) /* freed here, because that would keep the loop busy */
 		snapshot_free(TAKE(job->loaded.snapshot));
-	else if (job->forget)
-		store_forget(job->folder);
 	return rc;
 }
 
@@ -88,7 +86,7 @@ static void replica_load_on_timeout(void *arg)
 }
 
 struct replica_load *replica_load_new(struct loop *loop, struct worker *disk, const char *folder,
-	const char *collective_id, bool forget, replica_load_fn *done, void *arg)
+	const char *collective_id, replica_load_fn *done, void *arg)
 {
 	struct replica_load *load = xcalloc(1, sizeof(*load));
 	struct load_job *job = xcalloc(1, sizeof(*job));
@@ -100,7 +98,6 @@ struct replica_load *replica_load_new(struct loop *loop, struct worker *disk, co
 	job->load = load;
 	job->folder = xstrdup(folder);
 	job->collective_id = xstrdup(collective_id);
-	job->forget = forget;
 	buf_init(&job->loaded.frames, SIZE_MAX / 2);
 	load->data = job;
 	load->job = worker_submit(

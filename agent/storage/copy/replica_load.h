@@ -7,9 +7,8 @@
 #ifndef COPY_REPLICA_LOAD_H
 #define COPY_REPLICA_LOAD_H
 
-#include <stdbool.h>
-
 #include "base/buf.h"
+#include "copy/saved_cache.h"
 #include "copy/snapshot.h"
 #include "store/store.h"
 
@@ -21,15 +20,16 @@ struct worker;
 struct replica_loaded {
 	struct store_mark mark;
 	struct snapshot *snapshot;
+	struct last_change last;
 	struct buf frames; /* all keys as 'P' frames (store/pack.h) */
 };
 
 /* rc: 0, -ETIMEDOUT, or an error of store_load(); why is its text. Free the load then. */
 typedef void replica_load_fn(int rc, const char *why, struct replica_loaded *loaded, void *arg);
 
-/* forget: removes the copy from disk after reading it. done is called once, on the loop. */
+/* done is called once, on the loop. */
 struct replica_load *replica_load_new(struct loop *loop, struct worker *disk, const char *folder,
-	const char *collective_id, bool forget, replica_load_fn *done, void *arg);
+	const char *collective_id, replica_load_fn *done, void *arg);
 /* Stops reading; done is not called any more. NULL is fine. */
 void replica_load_free(struct replica_load *load);
 

@@ -53,7 +53,8 @@ static int store_load_mark(struct load *load, const char *collective_id, struct 
 
 	if (rc == 0)
 		rc = store_unpack_mark(mark, sum, value.mv_data, value.mv_size, err);
-	if (rc == 0 && strncmp(mark->collective_id, collective_id, STORE_ID_MAX) != 0)
+	if (rc == 0 && collective_id &&
+		strncmp(mark->collective_id, collective_id, STORE_ID_MAX) != 0)
 		rc = err_set(
 			err, -EBADMSG, "it is of another collective (%s)", mark->collective_id);
 	return rc;
@@ -139,19 +140,16 @@ static int store_load_open(struct load *load, const char *path, size_t size, str
 	return rc;
 }
 
-static int store_load_file(struct load *load, const char *path, const char *collective_id,
-	struct store_mark *ret, struct err *err)
+static int store_load_file(struct load *load, const char *path, const struct stat *st,
+	const char *collective_id, struct store_mark *ret, struct err *err)
 {
 	struct store_sum sum;
-	struct stat st;
 	int rc;
 
-	if (lstat(path, &st) < 0)
-		return err_errno(err, -errno, "%s", path);
-	if (!S_ISREG(st.st_mode))
+	if (!S_ISREG(st->st_mode))
 		return err_set(err, -EBADMSG, "it is no regular file");
-	load->left = (size_t)st.st_size;
-	rc = store_load_open(load, path, (size_t)st.st_size, err);
+	load->left = (size_t)st->st_size;
+	rc = store_load_open(load, path, (size_t)st->st_size, err);
 	if (rc == 0)
 		rc = store_load_mark(load, collective_id, ret, &sum, err);
 	if (rc == 0)
@@ -182,6 +180,7 @@ int store_load(const char *folder, const char *collective_id, store_kv_fn *fn, v
 	CLEANUP(freep) char *path = file_join(folder, STORE_FILE);
 	CLEANUP(freep) char *loading = file_join(folder, STORE_FILE_LOADING);
 	struct load load = {.fn = fn, .arg = arg};
+	struct stat st;
 	int rc;
 
 	if (rename(path, loading) < 0) {
@@ -189,8 +188,30 @@ int store_load(const char *folder, const char *collective_id, store_kv_fn *fn, v
 			return store_load_no_file(loading, err);
 		return err_errno(err, -errno, "cannot rename %s to %s", path, loading);
 	}
-	rc = store_load_file(&load, loading, collective_id, ret, err);
+	rc = lstat(loading, &st) < 0
+		     ? err_errno(err, -errno, "%s", loading)
+		     : store_load_file(&load, loading, &st, collective_id, ret, err);
 	/* if this fails, the next start lists everything, unless a new file is published before */
 	(void)rename(loading, path);
 	return rc;
+}
+
+bool store_is_file(int fd)
+{
+	uint32_t magic;
+
+	/* after the header of LMDB's first page */
+	return pread(fd, &magic, sizeof(magic), sizeof(size_t) + 8) == sizeof(magic) &&
+	       magic == 0xBEEFC0DE;
+}
+
+int store_load_saved(int fd, store_kv_fn *fn, void *arg, struct store_mark *ret, struct err *err)
+{
+	CLEANUP(freep) char *path = xasprintf("/proc/self/fd/%d", fd);
+	struct load load = {.fn = fn, .arg = arg};
+	struct stat st;
+
+	if (fstat(fd, &st) < 0)
+		return err_errno(err, -errno, "it can't be read");
+	return store_load_file(&load, path, &st, NULL, ret, err);
 }

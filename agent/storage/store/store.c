@@ -235,11 +235,11 @@ void store_close(struct store *store)
 
 /* ---- the folder ---- */
 
-void store_forget(const char *folder)
+int store_save(const char *folder, const char *path, struct err *err)
 {
-	CLEANUP(freep) char *path = file_join(folder, STORE_FILE);
+	CLEANUP(freep) char *published = file_join(folder, STORE_FILE);
 
-	(void)unlink(path);
+	return file_rename(published, path, err);
 }
 
 uint64_t store_room(const char *folder)

@@ -21,6 +21,7 @@
 #ifndef STORE_STORE_H
 #define STORE_STORE_H
 
+#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 
@@ -60,6 +61,12 @@ typedef int store_kv_fn(const struct store_kv *kv, void *arg);
 int store_load(const char *folder, const char *collective_id, store_kv_fn *fn, void *arg,
 	struct store_mark *ret, struct err *err) MUST_CHECK;
 
+/* True: the file begins like a copy. */
+bool store_is_file(int fd);
+/* store_load() for a file that store_save() has made, of any collective. */
+int store_load_saved(
+	int fd, store_kv_fn *fn, void *arg, struct store_mark *ret, struct err *err) MUST_CHECK;
+
 /* Creates the folder if it is missing, and a new file in it. */
 int store_begin(struct store **ret, const char *folder, struct err *err) MUST_CHECK;
 /* Applies changes (frames, see store/pack.h) in one transaction. mark NULL: more changes will follow before the
@@ -71,8 +78,8 @@ void store_close(struct store *store);
 
 DEFINE_CLEANUP(struct store *, store_close)
 
-/* Removes the published file. If that fails, the file stays until another one is published. */
-void store_forget(const char *folder);
+/* Moves the published file, if there is one, to another path in its folder. That needs no free space. */
+int store_save(const char *folder, const char *path, struct err *err) MUST_CHECK;
 /* How many bytes can still be written to the folder's file system; 0 also if that is unknown. */
 uint64_t store_room(const char *folder);
 

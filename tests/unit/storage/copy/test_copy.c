@@ -23,6 +23,8 @@ struct replica *replica;
 static struct replica_listener listener;
 static char folder[64];
 char copy[80];
+uint64_t cluster_id;
+bool outdated;
 const char *collective;
 static struct err err;
 
@@ -41,7 +43,7 @@ static void on_line(enum log_level level, const char *module, const char *text, 
 static void on_origin(struct store_mark *mark, void *arg)
 {
 	(void)arg;
-	mark->cluster_id = 99;
+	mark->cluster_id = cluster_id;
 	mark->raft_term = 3;
 }
 
@@ -100,6 +102,7 @@ void start(void)
 		.prefix = PREFIX,
 		.collective_id = collective,
 		.disk_retry = RETRY,
+		.outdated = outdated,
 		.origin = on_origin,
 		.age = on_age,
 		.loaded = on_loaded,
@@ -132,6 +135,8 @@ static void setup(void)
 	ck_assert_ptr_nonnull(mkdtemp(folder));
 	snprintf(copy, sizeof(copy), "%s/copy", folder);
 	collective = "c1";
+	cluster_id = 99;
+	outdated = false;
 	log_set_sink(on_line, NULL);
 	ck_assert_int_eq(loop_new(&loop, &err), 0);
 	ck_assert_int_eq(worker_new(&disk, loop, &err), 0);

@@ -30,6 +30,8 @@ extern struct loop *loop;
 extern struct worker *disk;
 extern struct replica *replica;
 extern char copy[80];
+extern uint64_t cluster_id;    /* of etcd */
+extern bool outdated;	       /* for the next start() */
 extern const char *collective; /* for the next start() */
 
 void start(void);

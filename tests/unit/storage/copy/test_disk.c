@@ -5,14 +5,17 @@
 #include "config.h"
 
 #include <errno.h>
+#include <fcntl.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/resource.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include "base/file.h"
 #include "base/mem.h"
+#include "copy/saved_cache.h"
 #include "io/worker.h"
 #include "tests/unit/storage/copy/test_copy.h"
 
@@ -216,8 +219,110 @@ START_TEST(an_end_during_a_commit_that_fails_leaves_no_gap)
 }
 END_TEST
 
+/* ---- another history ---- */
+
+/* The server that was rescued sees another cluster; the others are told that their copy is outdated. */
+static void restart_with_other_etcd(bool told)
+{
+	list_two_nodes(10);
+	WAIT(stored(10));
+	outdated = told;
+	cluster_id += !told;
+	restart();
+}
+
+static int count_key(const struct store_kv *kv UNUSED, void *count)
+{
+	++*(int *)count;
+	return 0;
+}
+
+static void check_saved(void)
+{
+	CLEANUP(freep) char *path = replica_saved(replica);
+	struct store_mark mark;
+	int count = 0, fd;
+
+	ck_assert_ptr_nonnull(path);
+	fd = open(path, O_RDONLY | O_CLOEXEC);
+	ck_assert(store_is_file(fd));
+	ck_assert_msg(store_load_saved(fd, count_key, &count, &mark, &err) == 0, "%s", err.text);
+	ck_assert(count == 4 && mark.revision == 10);
+	close(fd);
+}
+
+static const struct {
+	const char *key, *value;
+	int64_t revision;
+	bool saved;
+} listings[] = {
+	{PREFIX "nodes/n2/groups", "", 5, false},
+	{PREFIX "nodes/n1/groups", "g", 3, true},
+	/* the same revision in another history */
+	{PREFIX "nodes/n2/groups", "h", 5, true},
+	{PREFIX "etcd/origin", "{\"id\":\"0123456789abcdef\",\"collective\":\"c1\",\"epoch\":1}", 2,
+		false},
+};
+
+START_TEST(a_copy_is_saved_unless_etcd_has_its_last_change)
+{
+	CLEANUP(freep) char *path = NULL;
+
+	restart_with_other_etcd(_i % 2);
+	replica_begin(replica);
+	list_one(listings[_i / 2].key, listings[_i / 2].value, listings[_i / 2].revision);
+	replica_end(replica, 30);
+	WAIT(stored(30));
+	path = saved_cache_find(copy, NULL);
+	ck_assert_uint_eq(said.complaints, listings[_i / 2].saved);
+	if (!listings[_i / 2].saved) {
+		ck_assert_ptr_null(path);
+		return;
+	}
+	ck_assert(strstr(said.complaint, "collective restore --merge") &&
+		  strstr(said.complaint, path));
+	outdated = false;
+	restart();
+	list_two_nodes(40);
+	WAIT(stored(40));
+	check_saved();
+}
+END_TEST
+
+START_TEST(a_saved_copy_outlasts_an_end_before_the_listing)
+{
+	restart_with_other_etcd(true);
+	restart();
+	ck_assert_ptr_null(replica_db(replica));
+	check_saved();
+}
+END_TEST
+
+START_TEST(a_copy_that_cant_be_saved_is_not_replaced)
+{
+	CLEANUP(freep) char *path = NULL;
+
+	restart_with_other_etcd(false);
+	path = saved_cache_path(copy, replica_loaded_from(replica));
+	ck_assert_int_eq(mkdir(path, 0700), 0);
+	replica_begin(replica);
+	replica_end(replica, 30);
+	WAIT(*status().trouble);
+	ck_assert_int_eq(rmdir(path), 0);
+	WAIT(said.list_again);
+	replica_begin(replica);
+	replica_end(replica, 31);
+	WAIT(stored(31));
+	check_saved();
+}
+END_TEST
+
 void add_disk_tests(TCase *t)
 {
+	tcase_add_loop_test(
+		t, a_copy_is_saved_unless_etcd_has_its_last_change, 0, 2 * ARRAY_SIZE(listings));
+	tcase_add_test(t, a_saved_copy_outlasts_an_end_before_the_listing);
+	tcase_add_test(t, a_copy_that_cant_be_saved_is_not_replaced);
 	tcase_add_test(t, another_collectives_copy_is_not_used);
 	tcase_add_test(t, a_damaged_copy_is_not_used);
 	tcase_add_test(t, a_copy_that_ended_the_agent_is_not_read_again);

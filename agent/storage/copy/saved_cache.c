@@ -1,0 +1,116 @@
+#include "config.h"
+#include "copy/saved_cache.h"
+
+#include <dirent.h>
+#include <inttypes.h>
+#include <string.h>
+
+#include "base/file.h"
+#include "base/hash.h"
+#include "base/mem.h"
+#include "base/num.h"
+#include "base/text.h"
+#include "model/keys.h"
+#include "record/migration_record.h"
+
+#define SAVED "saved-"
+
+static bool key_starts(const struct store_kv *kv, const char *prefix)
+{
+	return kv->key_len >= strlen(prefix) && memcmp(kv->key, prefix, strlen(prefix)) == 0;
+}
+
+/* A deletion leaves its trace below writes/. */
+static bool is_change(const struct store_kv *kv)
+{
+	return key_starts(kv, KEY_NODES) || key_starts(kv, KEY_GROUPS) ||
+	       key_starts(kv, KEY_USERS) || key_starts(kv, KEY_USERGROUPS) ||
+	       key_starts(kv, KEY_WRITES);
+}
+
+static uint64_t hash_of(const struct store_kv *kv)
+{
+	struct hash_key key = {1, 2};
+
+	key = (struct hash_key){hash_bytes(&key, kv->key, kv->key_len), 2};
+	return hash_bytes(&key, kv->value, kv->value_len);
+}
+
+/* 0: it is another key. */
+static unsigned migration_epoch(const struct store_kv *kv)
+{
+	struct migration_origin origin;
+
+	if (kv->key_len != strlen(KEY_ETCD_ORIGIN) || !key_starts(kv, KEY_ETCD_ORIGIN) ||
+		migration_origin_decode(&origin, kv->value, kv->value_len, NULL) < 0)
+		return 0;
+	return origin.epoch;
+}
+
+void last_change_add(struct last_change *last, const struct store_kv *kv)
+{
+	unsigned epoch = migration_epoch(kv);
+
+	if (epoch)
+		last->migrated = epoch;
+	if (kv->mod_revision < last->revision || !is_change(kv))
+		return;
+	if (kv->mod_revision > last->revision)
+		last->n = 0;
+	last->revision = kv->mod_revision;
+	if (last->n < LAST_CHANGE_KEYS)
+		last->hashes[last->n++] = hash_of(kv);
+}
+
+bool last_change_is_in(const struct last_change *last, const struct store_kv *kv)
+{
+	uint64_t hash;
+
+	if (migration_epoch(kv) > last->migrated)
+		return true;
+	if (kv->mod_revision != last->revision)
+		return false;
+	hash = hash_of(kv);
+	for (size_t i = 0; i < last->n; i++) {
+		if (last->hashes[i] == hash)
+			return true;
+	}
+	return false;
+}
+
+char *saved_cache_path(const char *folder, const struct store_mark *mark)
+{
+	char stamp[NUM_STAMP_MAX];
+
+	return xasprintf("%s/" SAVED "%s-r%" PRId64, folder, num_format_stamp(mark->wall, stamp),
+		mark->revision);
+}
+
+char *saved_cache_find(const char *folder, const char *except)
+{
+	DIR *dir = opendir(folder);
+	const struct dirent *entry;
+	char *newest = NULL;
+
+	while (dir && (entry = readdir(dir))) {
+		CLEANUP(freep) char *path = file_join(folder, entry->d_name);
+
+		if (!text_starts(entry->d_name, SAVED) || text_eq(path, except) ||
+			(newest && strcmp(path, newest) < 0))
+			continue;
+		free(newest);
+		newest = TAKE(path);
+	}
+	if (dir)
+		closedir(dir);
+	return newest;
+}
+
+char *saved_cache_advice(const char *path)
+{
+	return xasprintf(
+		"this server's cache from before etcd was replaced may have changes that "
+		"the database lacks. To bring them back: collective restore --merge %s "
+		"(--replace repeats deletions, too). Remove that file when it is not needed",
+		path);
+}
