@@ -11,10 +11,71 @@
 #include "base/mem.h"
 #include "base/num.h"
 #include "base/text.h"
+#include "cli/client.h"
 
-#define RESCUE_TIMEOUT (3600 * USEC_PER_SEC) /* a large database on a slow disk */
-#define SNAPSHOTS      "snapshots/"
-#define ANSWER_MAX     4096
+#define SNAPSHOTS  "snapshots/"
+#define ANSWER_MAX 4096
+
+#define DETAIL "                              " /* below a member's row */
+
+/* ---- requests ---- */
+
+struct asking {
+	struct call *call;
+	char *doing; /* as last printed */
+	json *answer;
+};
+
+static int rescue_on_frame(const json *frame, void *arg)
+{
+	struct asking *a = arg;
+	const char *doing = answer_text(json_at(frame, "progress"), "doing");
+	const json *it;
+
+	if (!json_at(frame, "progress")) {
+		json_foreach(it, json_at(frame, "warnings"))
+		{
+			if (json_text(it))
+				output_line(a->call->err, "Warning: %s", json_text(it));
+		}
+		a->answer = json_clone(frame);
+		return 1;
+	}
+	if (!text_eq(doing, a->doing)) {
+		fflush(a->call->out);
+		output_line(a->call->err, "%s ...", doing);
+	}
+	free(a->doing);
+	a->doing = xstrdup(doing);
+	return 0;
+}
+
+/* As command_ask(), but prints what the agent waits for. That is repeated, so the timeout only ends a silent agent. */
+static int rescue_ask(struct call *call, json *request, json **ret_answer)
+{
+	struct asking a = {.call = call};
+	struct err err = {""};
+	int rc;
+
+	json_set_bool(request, "progress", true);
+	rc = command_collect(call, request, CLIENT_WRITE_TIMEOUT, rescue_on_frame, &a, &err);
+	free(a.doing);
+	*ret_answer = a.answer;
+	return rc < 0 ? command_failed(call, err.text) : CLI_OK;
+}
+
+static bool rescue_flag(const json *object, const char *name, bool fallback)
+{
+	return json_bool_or(object, name, fallback, &fallback, NULL) == 0 && fallback;
+}
+
+/* 0: there is none. */
+static int64_t rescue_revision(const json *object, const char *name)
+{
+	int64_t revision = 0;
+
+	return json_i64(object, name, &revision, NULL) == 0 ? revision : 0;
+}
 
 /* ---- the snapshots ---- */
 
@@ -26,12 +87,18 @@ static const char *rescue_short_name(const char *file)
 static void rescue_print_snapshot(FILE *out, const json *row)
 {
 	char shown[NUM_DURATION_MAX];
-	double at = 0, size = 0;
+	CLEANUP(freep) char *age = NULL;
+	double at = 0, size = 0, now = (double)time(NULL);
+	bool usable = rescue_revision(row, "revision") > 0;
 
-	(void)!json_number(row, "at", &at, NULL);
+	if (json_number(row, "at", &at, NULL) == 0 && at <= now)
+		age = xasprintf("%s old", format_duration(MAX(now - at, 1), shown));
 	(void)!json_number(row, "size", &size, NULL);
-	output_line(out, "    %-44s %8s old, %.1f MB", rescue_short_name(answer_text(row, "file")),
-		format_duration((double)time(NULL) - at, shown), size / 1e6);
+	output_line(out, "    %-44s %12s, %.1f MB, %s%s%s",
+		rescue_short_name(answer_text(row, "file")), age ? age : "age unknown", size / 1e6,
+		usable ? "revision " : "empty or damaged",
+		usable ? answer_text(row, "revision") : "",
+		rescue_flag(row, "former", false) ? " of another etcd cluster" : "");
 }
 
 static int rescue_list(struct call *call)
@@ -41,7 +108,7 @@ static int rescue_list(struct call *call)
 	const json *row;
 
 	json_set_bool(request, "list", true);
-	if (command_ask(call, request, CLIENT_ANSWER_TIMEOUT, &answer) != CLI_OK)
+	if (rescue_ask(call, request, &answer) != CLI_OK)
 		return CLI_FAILED;
 	if (call_option(call, "json")) {
 		output_print_json(call->out, answer);
@@ -81,14 +148,15 @@ static void rescue_print_member(FILE *out, const json *row, bool own)
 {
 	char shown[NUM_DURATION_MAX];
 	CLEANUP(freep) char *quorum = NULL;
-	bool answers = false, data = false;
+	const char *refusal = answer_text(row, "refusal");
+	bool data = rescue_flag(row, "data", false);
+	int64_t revision = data ? rescue_revision(row, "revision") : 0;
 	double age;
 
-	(void)!json_bool_or(row, "answers", false, &answers, NULL);
-	(void)!json_bool_or(row, "data", false, &data, NULL);
-	if (!answers) {
-		output_line(out, "    %-16s %-8s does not answer", answer_text(row, "name"),
-			answer_text(row, "role"));
+	if (!rescue_flag(row, "answers", false)) {
+		output_line(out, "    %-16s %-8s %s%s", answer_text(row, "name"),
+			answer_text(row, "role"),
+			*refusal ? "refuses to answer: " : "does not answer", refusal);
 		return;
 	}
 	quorum = json_number(row, "quorum_age", &age, NULL) == 0
@@ -96,16 +164,17 @@ static void rescue_print_member(FILE *out, const json *row, bool own)
 			 : xstrdup("has had no quorum since its start");
 	output_line(out, "    %-16s %-8s %s%s, %s%s", answer_text(row, "name"),
 		answer_text(row, "role"),
-		data ? "has the database up to revision " : "has no database",
+		!data				     ? "has no database"
+		: rescue_flag(row, "verified", true) ? "has the database up to revision "
+						     : "reports the unverified revision ",
 		data ? answer_text(row, "revision") : "", quorum, own ? " (this server)" : "");
-}
-
-static bool rescue_has_moved(const json *answer)
-{
-	bool moved = false;
-
-	(void)!json_bool_or(answer, "moved", false, &moved, NULL);
-	return moved;
+	if (rescue_revision(row, "file_revision") > revision)
+		output_line(out, DETAIL "has %s up to revision %s",
+			rescue_short_name(answer_text(row, "file")),
+			answer_text(row, "file_revision"));
+	if (rescue_revision(row, "cache") > revision)
+		output_line(out, DETAIL "has changes up to revision %s in its cache",
+			answer_text(row, "cache"));
 }
 
 static void rescue_print_members(struct call *call, const json *answer)
@@ -115,16 +184,14 @@ static void rescue_print_members(struct call *call, const json *answer)
 	bool own = true;
 
 	output_line(call->out, "etcd, the database of the collective, %s.",
-		rescue_has_moved(answer) && !json_count(json_at(answer, "lost"))
+		rescue_flag(answer, "moved", false) && !json_count(json_at(answer, "lost"))
 			? "does not find its servers any more: they have other addresses"
 			: "has lost the majority of its servers");
 	fputc('\n', call->out);
 	json_foreach(row, json_at(answer, "members"))
 	{
-		bool data = false;
-
-		(void)!json_bool_or(row, "data", false, &data, NULL);
-		if (own || data || *answer_text(row, "role"))
+		if (own || rescue_flag(row, "data", false) || *answer_text(row, "role") ||
+			json_at(row, "file"))
 			rescue_print_member(call->out, row, own);
 		else
 			others++;
@@ -154,16 +221,73 @@ static char *rescue_lost(const json *answer)
 	return names;
 }
 
+/* The revision of what is going to be restored; 0: unknown, or of another etcd cluster. */
+static int64_t rescue_chosen(const struct call *call, const json *answer)
+{
+	const json *row = call->count ? rescue_find(answer, call->args[0])
+				      : json_first(json_at(answer, "members"));
+
+	return rescue_flag(row, "former", false) ? 0 : rescue_revision(row, "revision");
+}
+
+/* Where there are newer data than the chosen ones, and how to use them; new. NULL: there are none. */
+static char *rescue_advice(const struct call *call, const json *answer)
+{
+	const char *better = answer_text(answer, "better");
+	const char *file = rescue_short_name(answer_text(answer, "newest_file"));
+	const char *unverified = answer_text(answer, "unverified");
+	const char *than = call->count ? "this snapshot" : "this server's database";
+	int64_t newest = rescue_revision(answer, "newest_revision");
+
+	if (newest > rescue_chosen(call, answer) || (*better && !call->count))
+		return xasprintf("%s has newer data than %s: run the command %s%s%s",
+			*better ? better : "this server",
+			*better && !call->count ? "this server" : than, *better ? "there" : "again",
+			*file	      ? ", with --snapshot "
+			: call->count ? ", without --snapshot"
+				      : "",
+			file);
+	if (*unverified)
+		return xasprintf(
+			"%s may have newer data than %s, but runs release 0.2.0, and its "
+			"etcd does not answer: upgrade it, so that its data can be compared",
+			unverified, than);
+	return NULL;
+}
+
+/* Changes that only a cache has are not restored. */
+static void rescue_print_caches(const struct call *call, const json *answer)
+{
+	const json *row;
+
+	json_foreach(row, json_at(answer, "members"))
+	{
+		const char *name = answer_text(row, "name");
+
+		if (rescue_revision(row, "cache") > rescue_chosen(call, answer))
+			output_line(call->out,
+				"The cache of %s has later changes. It is saved there, and "
+				"collective "
+				"show says how to bring them back.",
+				name);
+		else if (json_at(row, "verified") && !json_at(row, "cache"))
+			output_line(call->out,
+				"%s runs release 0.2.0, which does not save its cache. To keep "
+				"that, "
+				"first run there: collective dump --without-quorum FOLDER",
+				name);
+	}
+}
+
 static void rescue_print_plan(struct call *call, const json *answer, const char *lost)
 {
 	const char *name = answer_text(json_first(json_at(answer, "members")), "name");
-	const char *better = answer_text(answer, "better");
 	const char *file = call->count ? call->args[0] : NULL;
 	const json *snapshot = file ? rescue_find(answer, file) : NULL;
+	CLEANUP(freep) char *advice = rescue_advice(call, answer);
 
-	if (*better && !file)
-		output_line(
-			call->out, "%s has more than this server: run this command THERE.", better);
+	if (advice)
+		output_line(call->out, "WARNING: %s.", advice);
 	if (file) {
 		output_line(call->out,
 			"%s will begin anew with this snapshot. ALL LATER CHANGES ARE LOST:", name);
@@ -175,9 +299,10 @@ static void rescue_print_plan(struct call *call, const json *answer, const char 
 		output_line(call->out,
 			"%s will go on alone, with what it has. The other members follow.", name);
 	}
+	rescue_print_caches(call, answer);
 	if (*lost) {
 		output_line(call->out, "Given up: %s", lost);
-		if (rescue_has_moved(answer))
+		if (rescue_flag(answer, "moved", false))
 			fputs("  * If they only have other addresses now, as this server has, "
 			      "enter "
 			      "these in DNS or\n"
@@ -243,15 +368,17 @@ static json *rescue_confirm(struct call *call, const char *lost)
 	return rescue_names(words ? line : named ? named : "");
 }
 
-static int rescue_carry_out(struct call *call, json *lost)
+static int rescue_carry_out(struct call *call, json *lost, int64_t revision)
 {
 	CLEANUP(json_freep) json *answer = NULL;
 	json *request = command_request("rescue");
 
 	json_set(request, "lost", lost);
+	if (revision)
+		json_set_i64(request, "revision", revision);
 	if (call->count)
 		json_set_str(request, "file", call->args[0]);
-	if (command_ask(call, request, RESCUE_TIMEOUT, &answer) != CLI_OK)
+	if (rescue_ask(call, request, &answer) != CLI_OK)
 		return CLI_FAILED;
 	if (!call_option(call, "json"))
 		return command_print_status(call, answer);
@@ -263,31 +390,31 @@ static int rescue_carry_out(struct call *call, json *lost)
 /* ---- the command ---- */
 
 /* What -y needs, because nobody reads what is printed. */
-static const char *rescue_missing(struct call *call, const json *answer, const char *lost)
+static int rescue_check_yes(struct call *call, const json *answer, const char *lost, bool data)
 {
-	if (!call_option(call, "yes"))
-		return NULL;
+	CLEANUP(freep) char *advice = call->count || !data ? NULL : rescue_advice(call, answer);
+	CLEANUP(freep) char *text = NULL;
+
 	if (*lost && !call_option(call, "lost"))
-		return "--yes needs --lost with the names of the servers that are given up";
-	if (*answer_text(answer, "better") && !call->count)
-		return "another member has more than this server: run the command there, or here "
-		       "without --yes";
-	return NULL;
+		return command_failed(
+			call, "--yes needs --lost with the names of the servers that are given up");
+	if (!advice)
+		return CLI_OK;
+	text = xasprintf("%s; without --yes this server can go on with older data", advice);
+	return command_failed(call, text);
 }
 
 /* This server has nothing to go on with. */
 static int rescue_without_data(struct call *call, const json *answer)
 {
-	const char *better = answer_text(answer, "better");
-	CLEANUP(freep) char *text = NULL;
+	CLEANUP(freep) char *advice = rescue_advice(call, answer);
+	CLEANUP(freep)
+	char *text = xasprintf("this server has no database to go on with; %s",
+		advice ? advice
+		       : "'collective rescue --snapshot' lists its snapshots, and 'collective dump "
+			 "--without-quorum FOLDER' saves its cache");
 
-	if (*better)
-		text = xasprintf(
-			"this server has no database, but %s has: run the command there", better);
-	return command_failed(call,
-		text ? text
-		     : "this server has no database to go on with: 'collective rescue --snapshot' "
-		       "lists the snapshots that it has");
+	return command_failed(call, text);
 }
 
 /* It goes on by itself, or begins anew with another snapshot. */
@@ -297,14 +424,14 @@ static int rescue_go_on(struct call *call, const char *waits)
 	if (call->count) {
 		FILE *out = call_option(call, "json") ? call->err : call->out;
 
-		output_line(out, "A rescue of this server is under way%s%s",
-			*waits ? ", but etcd can't start: " : "", waits);
+		output_line(
+			out, "A rescue of this server is under way%s%s", *waits ? ": " : "", waits);
 		output_line(out, "It will begin anew with this snapshot:\n    %s\n", call->args[0]);
 		names = rescue_confirm(call, "");
 		if (!names)
 			return CLI_FAILED;
 	}
-	return rescue_carry_out(call, names ? names : json_new_array());
+	return rescue_carry_out(call, names ? names : json_new_array(), 0);
 }
 
 int run_rescue(struct call *call)
@@ -313,7 +440,6 @@ int run_rescue(struct call *call)
 	CLEANUP(freep) char *lost = NULL;
 	bool snapshot = call_option(call, "snapshot"), data = false;
 	json *request, *names;
-	const char *missing;
 
 	if (call->count && !snapshot) {
 		output_line(call->err, "collective: rescue: a FILE needs --snapshot before it");
@@ -323,7 +449,7 @@ int run_rescue(struct call *call)
 		return rescue_list(call);
 	request = command_request("rescue");
 	json_set_bool(request, "query", true);
-	if (command_ask(call, request, CLIENT_ANSWER_TIMEOUT, &answer) != CLI_OK)
+	if (rescue_ask(call, request, &answer) != CLI_OK)
 		return CLI_FAILED;
 	if (call_option(call, "json") && !call_option(call, "yes")) {
 		output_print_json(call->out, answer);
@@ -333,16 +459,15 @@ int run_rescue(struct call *call)
 	if (json_at(answer, "rescuing"))
 		return rescue_go_on(call, answer_text(answer, "waits"));
 	lost = rescue_lost(answer);
-	missing = rescue_missing(call, answer, lost);
-	if (missing)
-		return command_failed(call, missing);
+	data = rescue_flag(json_first(json_at(answer, "members")), "data", false);
+	if (call_option(call, "yes") && rescue_check_yes(call, answer, lost, data) != CLI_OK)
+		return CLI_FAILED;
 	if (!call_option(call, "json"))
 		rescue_print_members(call, answer);
-	(void)!json_bool_or(json_first(json_at(answer, "members")), "data", false, &data, NULL);
 	if (!data && !snapshot)
 		return rescue_without_data(call, answer);
 	if (!call_option(call, "json"))
 		rescue_print_plan(call, answer, lost);
 	names = rescue_confirm(call, lost);
-	return names ? rescue_carry_out(call, names) : CLI_FAILED;
+	return names ? rescue_carry_out(call, names, rescue_chosen(call, answer)) : CLI_FAILED;
 }

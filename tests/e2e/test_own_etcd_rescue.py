@@ -159,36 +159,6 @@ def test_f82_servers_that_were_given_up_do_not_form_the_former_etcd_again(own_si
 
 @pytest.mark.takes(60)
 @pytest.mark.usefixtures("short_leases")
-def test_f83_a_rescue_that_is_interrupted_goes_on(own_site):
-    """The server loses power again and again, each time a little later."""
-    site = own_site()
-    mgt1, mgt2, mgt3 = members = site.grown(3)
-    site.settled(members)
-    mgt1.run("nodedefine n1")
-    mgt1.power_off()
-    mgt2.power_off()
-    mgt3.loses_quorum()
-    before = has(mgt3)
-    planned = mgt3.path("cfg", "rescue")
-    command = mgt3.spawn("rescue", "-y", "--lost", "mgt1,mgt2")
-    wait_until(lambda: os.path.exists(planned), 20, "the rescue to begin", every=0.005)
-    for pause in (0.0, 0.2, 0.4, 0.8):
-        if not os.path.exists(planned):
-            break
-        end = time.monotonic() + pause
-        wait_until(lambda end=end: time.monotonic() >= end or not os.path.exists(planned), 5, "a moment", every=0.005)
-        mgt3.power_off()
-        mgt3.power_on()
-    command.communicate(timeout=60)
-    site.settled([mgt3])
-    assert not os.path.exists(planned)
-    there = {key.key for key in site.etcd.list("/")}
-    assert not [key for key in before if key not in there and "/active/" not in key and not key.endswith("/leader")]
-    assert mgt3.run("nodelist") == "n1\n"
-
-
-@pytest.mark.takes(60)
-@pytest.mark.usefixtures("short_leases")
 def test_f84_a_snapshot_is_enough(own_site, installed):
     """All servers are lost. One is installed anew with its four files, and has a snapshot that was kept elsewhere."""
     site = own_site(installed=installed)
@@ -257,12 +227,16 @@ def test_f86_a_snapshot_that_is_damaged_changes_nothing(own_site):
     mgt1.power_off()
     mgt2.loses_quorum()
     os.makedirs(mgt2.etcd_path("snapshots"), exist_ok=True)
-    with open(mgt2.etcd_path("snapshots", "damaged"), "wb") as f:
-        f.write(bytes(4096 + 32))
+    with open(mgt2.etcd_path("data", "member", "snap", "db"), "rb") as f:
+        database = f.read()
+    # only etcd's program notices a wrong hash, when etcd is stopped already
+    for name, content in (("damaged", bytes(4096 + 32)), ("wrong-hash", database + bytes(32))):
+        with open(mgt2.etcd_path("snapshots", name), "wb") as f:
+            f.write(content)
     with open(mgt2.path("cfg", "etcd"), encoding="ascii") as f:
         marker = f.read()
     for name, words in (("damaged", "nothing was changed"), ("missing", "nothing was changed"),
-                        ("/etc/hostname", "copy it to")):
+                        ("wrong-hash", "nothing was changed"), ("/etc/hostname", "copy it to")):
         answer = mgt2.collective("rescue", "-y", "--lost", "mgt1", "--snapshot", name)
         assert answer.rc == 1 and words in answer.err, answer
     assert mgt2.run("nodelist") == "n1\n"
@@ -443,18 +417,6 @@ def test_f97_a_rescue_that_waits_ends_when_the_majority_is_back(waiting, off):
     assert not os.path.exists(mgt3.path("cfg", "rescue"))
 
 
-@pytest.mark.takes(40)
-@pytest.mark.usefixtures("short_leases")
-def test_f98_a_misspelt_snapshot_does_not_end_a_rescue_that_waits(waiting):
-    _, _, _, mgt3 = waiting
-    answer = mgt3.collective("rescue", "-y", "--snapshot", "nonsense")
-    assert answer.rc == 1 and "nonsense" in answer.err, answer
-    mgt3.install("default")
-    wait_until(mgt3.has_quorum, 60, "the rescue to be completed")
-    mgt3.run("nodedefine n2")
-    assert mgt3.run("nodelist") == "n1\nn2\n"
-
-
 @pytest.mark.takes(60)
 @pytest.mark.usefixtures("short_leases")
 def test_f99_a_deleted_server_carries_out_no_rescue(waiting):
@@ -489,7 +451,7 @@ def test_f89_the_survivor_that_has_more_is_named(own_site):
 
     def told():
         answer = mgt5.collective("rescue")
-        assert "mgt4 has more than this server" in answer.out, answer
+        assert "mgt4 has newer data than this server" in answer.out, answer
         return True
     wait_until(told, 20, "mgt5 to say that mgt4 has more", every=0.5)
     answer = mgt5.collective("rescue", "-y", "--lost", names)

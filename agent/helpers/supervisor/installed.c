@@ -60,31 +60,43 @@ static bool installed_is_locked(const char *path)
 				     : S_ISREG(file.st_mode) && access(path, X_OK) < 0;
 }
 
-static char *installed_search(const struct installed *installed, const char *name, struct stat *ret)
+static char *installed_search(const char *etcd, const char *name)
 {
-	for (const char *const *folder = installed->config.folders; *folder; folder++) {
-		char *path = file_join(*folder, name);
-
-		if (installed_is_program(path, ret))
-			return path;
-		free(path);
-	}
-	return NULL;
-}
-
-char *installed_find(const struct installed *installed, const char *name)
-{
+	const char *slash = etcd ? strrchr(etcd, '/') : NULL;
+	char *path = slash ? xasprintf("%.*s/%s", (int)(slash - etcd), etcd, name) : NULL;
+	const char *const *folder = system_folders;
 	struct stat file;
 
-	if (installed->chosen) {
-		const char *etcd = installed->chosen->path;
-		char *beside = xasprintf("%.*s/%s", (int)(strrchr(etcd, '/') - etcd), etcd, name);
-
-		if (installed_is_program(beside, &file))
-			return beside;
-		free(beside);
+	while (!path || !installed_is_program(path, &file)) {
+		free(path);
+		if (!*folder)
+			return NULL;
+		path = file_join(*folder++, name);
 	}
-	return installed_search(installed, name, &file);
+	return path;
+}
+
+char *installed_find_restorer(const char *etcd, const char *version, struct err *err)
+{
+	/* etcd 3.4 has no etcdutl, so one that is there belongs to a later version */
+	bool old = etcd_version_is_older(version, "3.5");
+	bool new = etcd_version_is_older("3.5", version);
+	char *path = installed_search(etcd, old ? "etcdctl" : "etcdutl");
+
+	if (!path && !new)
+		path = installed_search(etcd, old ? "etcdutl" : "etcdctl");
+	if (!path && new)
+		err_set(err, 0,
+			"etcd %s can only be restored with etcdutl, which is not installed: copy "
+			"it "
+			"from the release archive of that version into the folder of etcd",
+			version);
+	else if (!path)
+		err_set(err, 0,
+			"neither etcdutl nor etcdctl is installed: install Debian's package "
+			"etcd-client, or copy them from etcd's release archive into the folder of "
+			"etcd");
+	return path;
 }
 
 static bool installed_same_file(const struct stat *a, const struct stat *b)

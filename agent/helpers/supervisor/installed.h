@@ -38,7 +38,8 @@ const char *installed_program(const struct installed *installed);
 const char *installed_version(const struct installed *installed); /* "3.4.23"; "": there is none */
 const char *installed_trouble(const struct installed *installed); /* "": none */
 
-/* The path of another program of etcd's, beside etcd or in the folders; new; NULL: it is not there. */
-char *installed_find(const struct installed *installed, const char *name);
+/* The path of the program that restores snapshots for this etcd, beside it or in the system's folders; new. NULL: err names
+ * the remedy. etcd: its path, or NULL. version: "" if it is not known. */
+char *installed_find_restorer(const char *etcd, const char *version, struct err *err);
 
 #endif

@@ -186,15 +186,14 @@ static int restorer_run(struct restorer *restorer, struct err *err)
 	static const char *const environment[] = {
 		"PATH=/usr/sbin:/usr/bin:/sbin:/bin", "ETCDCTL_API=3", NULL};
 	const struct restorer_job *job = restorer->job;
-	CLEANUP(freep) char *program = installed_find(restorer->config.installed, "etcdutl");
+	const struct installed *installed = restorer->config.installed;
+	CLEANUP(freep)
+	char *program = installed_find_restorer(
+		installed_program(installed), installed_version(installed), err);
 	CLEANUP(freep) char *cluster = restorer_cluster(job);
 
 	if (!program)
-		program = installed_find(restorer->config.installed, "etcdctl");
-	if (!program)
-		return err_set(err, -ENOENT,
-			"neither etcdutl nor etcdctl is installed: install Debian's package "
-			"etcd-client");
+		return -ENOENT;
 
 	const char *const argv[] = {program, "snapshot", "restore", restorer->snapshot, "--name",
 		job->name, "--initial-cluster", cluster, "--initial-advertise-peer-urls", job->urls,

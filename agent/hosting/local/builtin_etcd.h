@@ -16,6 +16,7 @@
 
 struct local_env;
 struct cluster;
+struct peers_state;
 
 enum builtin_etcd_state {
 	BUILTIN_ETCD_IDLE,
@@ -58,15 +59,22 @@ void builtin_etcd_give_up(struct builtin_etcd *etcd);
 /* The later bundle can't be used: as before. */
 void builtin_etcd_go_on(struct builtin_etcd *etcd);
 
+/* Fills in what is known of this server's etcd without reading its files. */
+void builtin_etcd_describe(const struct builtin_etcd *etcd, struct peers_state *ret);
+/* -ENOENT: the program that a rescue needs is not installed. Only for a member. */
+int builtin_etcd_can_restore(const struct builtin_etcd *etcd, struct err *err) MUST_CHECK;
 /* A request to replace etcd by a new one with this server alone (rescue/rescue.h), and to start the membership again
  * with it. It never waits for its turn, because the administrator has decided on the present facts: after an error
  * there is no request. Once it is cancelled, the rescue goes on.
  * file: a snapshot in paths.etcd_dir; NULL: what this server's etcd has, or what an interrupted rescue has begun with.
  * done gets -EINPROGRESS: the rescue goes on by itself, and why says what is in the way. -ERESTART: the new etcd is in
- * place, but the member could not be started. -ESTALE: another server was rescued. */
+ * place, but the member could not be started. -ESTALE: another server was rescued. Except with -ESHUTDOWN, why says
+ * what was changed. */
 int builtin_etcd_rescue(struct builtin_etcd *etcd, const char *file, own_etcd_done_fn *done,
 	void *arg, struct err *err) MUST_CHECK;
 bool builtin_etcd_is_rescuing(const struct builtin_etcd *etcd);
+/* What the rescue does or waits for; NULL: there is none. */
+const char *builtin_etcd_rescue_step(const struct builtin_etcd *etcd);
 /* What is in the way of the restored etcd; "": nothing. */
 const char *builtin_etcd_rescue_waits(const struct builtin_etcd *etcd);
 /* Another member's rescue has been completed: this one is given up. Remove its plan (rescue/rescue_plan.h). */

@@ -9,7 +9,9 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "cluster/cluster.h"
+#include "cluster/files.h"
 #include "cluster/local.h"
+#include "conf/conf.h"
 #include "identity/identity.h"
 #include "io/loop.h"
 #include "local/builtin_etcd_private.h"
@@ -19,11 +21,14 @@
 #include "member/member.h"
 #include "peers/peers.h"
 #include "rescue/rescue.h"
+#include "supervisor/installed.h"
 #include "trust/bundle.h"
 
 /* For a member that has just started to reach the others; and for its network. */
 #define RESUME_TIMEOUT	(15 * USEC_PER_SEC)
 #define NETWORK_TIMEOUT (300 * USEC_PER_SEC)
+
+_Static_assert(PEERS_IDS_MAX > ETCD_RECORD_MEMBERS_MAX, "the members, and this server's marker");
 
 /* The servers that were given up may have been repaired since the rescue was interrupted, and this server's network may come
  * up later than its agent. */
@@ -77,11 +82,16 @@ static void builtin_etcd_on_rescued(int rc, const char *why, void *arg)
 	const struct local_env *env = e->env;
 	struct err err = {""};
 
-	err_set(&err, rc, "%s", why);
 	if (rc < 0 && e->ordered && rescue_is_planned(env->rt->conf, env->rt->identity->bundle)) {
-		log_error("etcd", "%s; the former rescue goes on", err.text);
+		err_set(&err, rc, "%s; nothing was changed, and the former rescue goes on", why);
+		log_error("etcd", "%s", err.text);
 		builtin_etcd_begin_rescue(e, NULL, false);
 	} else if (rc < 0) {
+		err_set(&err, rc, "%s; %s", why,
+			e->ordered
+				? "the former rescue was undone, too, and etcd has its data from "
+				  "before that"
+				: "nothing was changed");
 		log_error("etcd", "etcd was not replaced: %s", err.text);
 		builtin_etcd_run(e);
 	} else {
@@ -89,8 +99,10 @@ static void builtin_etcd_on_rescued(int rc, const char *why, void *arg)
 		/* first, so that the request outlasts the restart */
 		builtin_etcd_move(e, BUILTIN_ETCD_IDLE);
 		if (env->restart(RESTART_RELOAD, &err, env->arg) < 0) {
-			log_error("etcd", "%s; restart collectived", err.text);
-			rc = -ERESTART;
+			rc = err_wrap(&err, -ERESTART,
+				"the new etcd has replaced the former one, but collectived must be "
+				"restarted to use it");
+			log_error("etcd", "%s", err.text);
 		}
 	}
 	/* a rescue that has found an obstacle was not cancelled by its requester */
@@ -153,6 +165,39 @@ void builtin_etcd_begin_rescue(struct builtin_etcd *e, const char *file, bool re
 	e->rescue = rescue_new(&config);
 }
 
+void builtin_etcd_describe(const struct builtin_etcd *e, struct peers_state *ret)
+{
+	const struct bundle *bundle = e->env->rt->identity->bundle;
+	const struct etcd_members_record *members;
+	struct local_etcd_facts facts;
+
+	/* during a rescue the data folder has the data of another cluster */
+	ret->stale = true;
+	if (!*e->cluster)
+		return;
+	cluster_state(*e->cluster, ret);
+	local_etcd_facts(e->local, &facts);
+	ret->stale = *facts.files->owner &&
+		     (!text_starts(facts.files->owner, bundle->id) ||
+			     cluster_files_epoch(facts.files->owner, bundle) < bundle->epoch);
+	members = cluster_members(*e->cluster);
+	for (size_t i = 0; i < members->n; i++)
+		ret->ids[ret->n_ids++] = members->at[i].id;
+	if (facts.id && !ret->stale)
+		ret->ids[ret->n_ids++] = facts.id;
+}
+
+int builtin_etcd_can_restore(const struct builtin_etcd *e, struct err *err)
+{
+	CLEANUP(freep) char *program = NULL;
+	struct local_etcd_facts facts;
+
+	local_etcd_facts(e->local, &facts);
+	program = installed_find_restorer(
+		e->env->rt->conf->etcd.program, facts.process->installed, err);
+	return program ? 0 : -ENOENT;
+}
+
 int builtin_etcd_rescue(struct builtin_etcd *e, const char *file, own_etcd_done_fn *done, void *arg,
 	struct err *err)
 {
@@ -163,9 +208,7 @@ int builtin_etcd_rescue(struct builtin_etcd *e, const char *file, own_etcd_done_
 		(e->rescue && file && !*e->rescue_waits.text))
 		return err_set(err, -EBUSY, "etcd on this server is being changed already");
 	if (e->rescue && !file && *e->rescue_waits.text)
-		return err_set(err, -EINPROGRESS,
-			"the data are restored, and etcd is started as soon as that is possible: "
-			"%s",
+		return err_set(err, -EINPROGRESS, "%s; etcd is started as soon as that is possible",
 			e->rescue_waits.text);
 	e->current = builtin_request_new(REQUEST_RESCUE, done, arg);
 	if (e->rescue && !file)
@@ -187,6 +230,11 @@ void builtin_etcd_end_rescue(struct builtin_etcd *e)
 bool builtin_etcd_is_rescuing(const struct builtin_etcd *e)
 {
 	return e->rescue;
+}
+
+const char *builtin_etcd_rescue_step(const struct builtin_etcd *e)
+{
+	return e->rescue ? rescue_step(e->rescue) : NULL;
 }
 
 const char *builtin_etcd_rescue_waits(const struct builtin_etcd *e)

@@ -19,6 +19,7 @@
 #include "io/loop.h"
 #include "io/worker.h"
 #include "member/member.h"
+#include "model/keys.h"
 #include "rescue/rescue_plan.h"
 
 #define LONG_SILENCE (15 * USEC_PER_SEC)
@@ -64,14 +65,21 @@ static bool peering_knows_place(const char *address, int port, void *arg)
 		       places_is_member(p->env->parts->member, address));
 }
 
+static void peering_note_write(const struct store_kv *kv, void *arg)
+{
+	int64_t *last = arg;
+
+	*last = MAX(*last, kv->mod_revision);
+}
+
 void peering_state(struct peers_state *ret, void *arg)
 {
 	struct peering *p = arg;
 
-	ret->revision = replica_revision(member_replica(p->env->parts->member));
+	replica_each_below(
+		member_replica(p->env->parts->member), KEY_WRITES, peering_note_write, &ret->cache);
 	ret->quorum_age = member_view_age(p->env->parts->member);
-	if (p->env->parts->cluster)
-		cluster_state(p->env->parts->cluster, ret);
+	builtin_etcd_describe(p->etcd, ret);
 }
 
 /* ---- taking a later bundle ---- */

@@ -8,6 +8,7 @@ agent_libagent_a_SOURCES += \
 	%D%/peers_serve.c \
 	%D%/peers_state.c %D%/peers_state.h \
 	%D%/places.c %D%/places.h \
+	%D%/sources.c %D%/sources.h \
 	%D%/snapshot_file.h \
 	%D%/snapshot_reader.c \
 	%D%/snapshot_writer.c

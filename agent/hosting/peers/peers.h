@@ -25,6 +25,8 @@
 #include "wire/json.h"
 
 #define PEERS_MEMBERS_MAX 512
+#define PEERS_FILE_MAX	  256 /* a path in paths.etcd_dir */
+#define PEERS_IDS_MAX	  17  /* etcd's members, and this server's if it is not listed */
 
 struct channel;
 struct identity;
@@ -34,18 +36,30 @@ struct peers;
 struct peers_call;
 struct worker;
 
-/* What a member says of its etcd and of its copy; for `collective rescue`. */
+/* The data that a member has; for `collective rescue`. */
 struct peers_state {
 	char name[NAME_MAX_LEN + 1];
 	char version[32]; /* of its etcd; "": none */
-	bool data;	  /* it has data of etcd */
+	bool data;	  /* its etcd has data, and can run with them */
 	bool learner;
 	bool moved; /* the others' etcd knows it at an address that this server does not have any more */
 	uint64_t cluster_id;
-	uint64_t raft_index; /* 0: unknown */
-	int64_t revision;    /* of its etcd, or of its copy of the database */
+	uint64_t raft_index;
 	unsigned epoch;
 	usec_t quorum_age; /* time since it last had quorum; USEC_NEVER: not since its start */
+	int64_t cache; /* revision of the last change of nodes, groups or users in its cache; 0: none */
+
+	/* From the disk, see peers/sources.h. */
+	bool from_disk; /* false: it runs 0.2.0, whose `revision` may be outdated, or that of its cache */
+	int64_t revision;	   /* of its database; 0: it has none, or an empty one */
+	char file[PEERS_FILE_MAX]; /* its newest snapshot or archived database; "": none */
+	int64_t file_revision;
+	bool file_is_present; /* the file is known to be from the present etcd cluster */
+
+	/* Not sent: what is needed to judge the files. */
+	bool stale; /* the data folder does not belong to the present etcd cluster */
+	uint64_t ids[PEERS_IDS_MAX]; /* members of that cluster */
+	size_t n_ids;
 };
 
 struct peers_config {
@@ -63,7 +77,7 @@ struct peers_config {
 	int64_t (*revision)(void *arg);
 	/* As places_known(). */
 	bool (*known)(const char *address, int port, void *arg);
-	/* Fills in what this server knows of itself; name and epoch are filled in already. */
+	/* Fills in what this server knows without its disk; name and epoch are filled in already. */
 	void (*state)(struct peers_state *ret, void *arg);
 	/* Another member has a later bundle, as text: install it. from: its name or address. The peers may be freed in
 	 * this call. */

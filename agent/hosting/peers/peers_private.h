@@ -95,6 +95,7 @@ struct peers_served {
 	char member[NAME_MAX_LEN + 1];
 	struct link_stream *stream;
 	struct loop_timer *patience;
+	struct worker_job *sources;	/* the disk is read for the state */
 	struct net_connect *connect;	/* the test of a port */
 	struct snapshot_writer *writer; /* a snapshot that is arriving */
 	uint64_t left;			/* bytes of it */

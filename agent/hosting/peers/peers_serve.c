@@ -2,6 +2,7 @@
 #include "peers/peers_private.h"
 
 #include <errno.h>
+#include <libgen.h>
 #include <stdio.h>
 #include <string.h>
 #include <unistd.h>
@@ -11,9 +12,11 @@
 #include "channel/subject.h"
 #include "peers/peers_state.h"
 #include "peers/snapshot_file.h"
+#include "peers/sources.h"
 #include "identity/identity.h"
 #include "io/loop.h"
 #include "io/net.h"
+#include "io/worker.h"
 
 #define SERVED_MAX	 64
 #define CONNECT_PATIENCE (3 * USEC_PER_SEC)
@@ -22,6 +25,7 @@ static void peers_served_free(struct peers_served *served)
 {
 	list_del(&served->link);
 	loop_timer_free(served->patience);
+	worker_forget(served->sources);
 	net_connect_free(served->connect);
 	snapshot_writer_free(served->writer);
 	free(served);
@@ -109,22 +113,6 @@ static int peers_serve_bundle(struct peers *peers, struct link_stream *stream, c
 	return rc;
 }
 
-/* ---- the state ---- */
-
-static int peers_serve_state(struct peers *peers, struct link_stream *stream,
-	const char *member UNUSED, const json *subject UNUSED, struct err *err UNUSED)
-{
-	const struct identity *identity = peers->config.identity;
-	CLEANUP(freep) char *text = NULL;
-	struct peers_state state = {.epoch = identity->bundle->epoch, .quorum_age = USEC_NEVER};
-
-	snprintf(state.name, sizeof(state.name), "%s", identity->name);
-	peers->config.state(&state, peers->config.arg);
-	text = peers_state_encode(&state);
-	peers_answer(stream, text, strlen(text));
-	return 0;
-}
-
 /* ---- requests that take a while ---- */
 
 static struct peers_served *peers_served_new(
@@ -140,6 +128,37 @@ static struct peers_served *peers_served_new(
 	loop_timer_after(served->patience, PEERS_PATIENCE);
 	list_add_tail(&peers->served, &served->link);
 	return served;
+}
+
+static void peers_on_sources(int rc, const char *why, const struct peers_state *state,
+	const struct source *at UNUSED, size_t n UNUSED, void *arg)
+{
+	struct peers_served *served = arg;
+	CLEANUP(freep) char *text = peers_state_encode(state);
+
+	served->sources = NULL;
+	if (rc == 0 && link_stream_send(served->stream, text, strlen(text)) < 0)
+		peers_served_end(served, "the answer can't be sent");
+	else
+		peers_served_end(served, rc < 0 ? why : NULL);
+}
+
+static int peers_serve_state(struct peers *peers, struct link_stream *stream, const char *member,
+	const json *subject UNUSED, struct err *err UNUSED)
+{
+	static const struct link_stream_ops ops = {
+		.readable = peers_on_more_asked, .closed = peers_served_on_closed};
+	const struct identity *identity = peers->config.identity;
+	struct peers_state state = {.epoch = identity->bundle->epoch, .quorum_age = USEC_NEVER};
+	struct peers_served *served = peers_served_new(peers, stream, member);
+	CLEANUP(freep) char *etcd_dir = xstrdup(peers->snapshots);
+
+	snprintf(state.name, sizeof(state.name), "%s", identity->name);
+	peers->config.state(&state, peers->config.arg);
+	link_stream_take(stream, &ops, served);
+	served->sources = sources_read(
+		peers->config.disk, dirname(etcd_dir), &state, peers_on_sources, served);
+	return 0;
 }
 
 static void peers_on_reached(int fd, const char *why, void *arg)

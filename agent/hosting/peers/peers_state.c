@@ -20,10 +20,18 @@ char *peers_state_encode(const struct peers_state *state)
 	json_set_bool(value, "learner", state->learner);
 	json_set_bool(value, "moved", state->moved);
 	json_set_u64(value, "cluster", state->cluster_id);
-	json_set_u64(value, "raftIndex", state->raft_index);
+	json_set_u64(value, "raftIndex", 0);
 	json_set_i64(value, "revision", state->revision);
 	json_set_number(value, "epoch", state->epoch);
 	json_set_i64(value, "quorumAge", state->quorum_age);
+	if (state->from_disk) {
+		json *disk = json_set(value, "disk", json_new_object());
+
+		json_set_i64(disk, "cache", state->cache);
+		json_set_str(disk, "file", state->file);
+		json_set_i64(disk, "fileRevision", state->file_revision);
+		json_set_bool(disk, "fileIsPresent", state->file_is_present);
+	}
 	rc = json_print(value, &text);
 	assert(rc == 0);
 	return buf_take(&text);
@@ -35,8 +43,6 @@ static int read_numbers(struct peers_state *ret, const json *value, struct err *
 	int rc = json_u64(value, "cluster", &ret->cluster_id, err);
 
 	if (rc == 0)
-		rc = json_u64(value, "raftIndex", &ret->raft_index, err);
-	if (rc == 0)
 		rc = json_i64(value, "revision", &ret->revision, err);
 	if (rc == 0)
 		rc = json_i64(value, "epoch", &epoch, err);
@@ -47,6 +53,26 @@ static int read_numbers(struct peers_state *ret, const json *value, struct err *
 	if (epoch < 0 || epoch > INT32_MAX || ret->revision < 0 || ret->quorum_age < 0)
 		return err_set(err, -ERANGE, "a number in it is out of range");
 	ret->epoch = (unsigned)epoch;
+	return 0;
+}
+
+static int read_disk(struct peers_state *ret, const json *disk, struct err *err)
+{
+	const char *file = NULL;
+	int rc = json_i64(disk, "cache", &ret->cache, err);
+
+	if (rc == 0)
+		rc = json_str(disk, "file", &file, err);
+	if (rc == 0)
+		rc = json_i64(disk, "fileRevision", &ret->file_revision, err);
+	if (rc == 0)
+		rc = json_bool(disk, "fileIsPresent", &ret->file_is_present, err);
+	if (rc < 0)
+		return rc;
+	if (ret->cache < 0 || ret->file_revision < 0 || strlen(file) >= sizeof(ret->file))
+		return err_set(err, -ERANGE, "a value in it is out of range");
+	snprintf(ret->file, sizeof(ret->file), "%s", file);
+	ret->from_disk = true;
 	return 0;
 }
 
@@ -71,6 +97,8 @@ int peers_state_decode(struct peers_state *ret, const char *text, size_t len, st
 		rc = json_bool_or(value, "moved", false, &ret->moved, err);
 	if (rc == 0)
 		rc = read_numbers(ret, value, err);
+	if (rc == 0 && json_at(value, "disk"))
+		rc = read_disk(ret, json_at(value, "disk"), err);
 	if (rc == 0)
 		rc = name_check(name, err);
 	if (rc < 0)

@@ -7,6 +7,7 @@
 #include "rescue/rescue.h"
 
 #include <errno.h>
+#include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -15,19 +16,16 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "base/writes.h"
-#include "cluster/download.h"
 #include "cluster/files.h"
 #include "cluster/local.h"
+#include "peers/sources.h"
 #include "rescue/rescue_plan.h"
 #include "rescue/source_check.h"
 #include "cluster/revoked.h"
-#include "cluster/snapshots.h"
 #include "conf/conf.h"
 #include "copy/replica.h"
 #include "identity/address.h"
 #include "identity/identity.h"
-#include "identity/install.h"
-#include "io/clock.h"
 #include "io/loop.h"
 #include "io/worker.h"
 #include "member/member.h"
@@ -36,23 +34,24 @@
 
 #define BUSY_PAUSE    (50 * USEC_PER_MSEC)
 #define START_TIMEOUT (20 * USEC_PER_SEC)
+#define START_RATE    (1 << 20) /* bytes of its database for which etcd gets another second */
 #define START_PAUSE   (5 * USEC_PER_SEC)
-/* Two survivors that can't reach each other may both be rescued: then their epochs differ, and one of them wins. */
-#define EPOCH_STEP 1000
+#define REJECTED      "data.restoring" /* see supervisor/restorer.c */
 
 struct rescue {
 	struct rescue_config config;
 	char *address, *file;
 	struct rescue_plan plan;
 	struct bundle *bundle; /* with the new epoch */
-	struct download *download;
+	int64_t size;	       /* of the restored database; 0: it was not checked yet */
+	struct err step;       /* see rescue_step() */
 	struct loop_timer *first, *timer;
 	struct worker_job *job;
-	bool stopped;	      /* etcd does not run, and the former data are out of the way */
-	bool follows;	      /* another attempt, whose plan was on disk */
-	bool waits;	      /* config.waits was called */
-	const char *obstacle; /* why it is given up */
-	int rc;		      /* why everything is put back */
+	bool stopped; /* etcd does not run, and the former data are out of the way */
+	bool follows; /* another attempt, whose plan was on disk */
+	bool waits;   /* config.waits was called */
+	int rc;	      /* why everything is put back; 0: it is not */
+	bool rejects; /* for that, restored data have to leave the data folder */
 	struct err why;
 	struct revoked_list revoked;
 };
@@ -63,8 +62,20 @@ static void rescue_end(struct rescue *r, int rc, const char *why)
 {
 	struct err text = {""};
 
-	err_set(&text, rc, "%s", why);
-	r->config.done(rc, text.text, r->config.arg);
+	r->config.done(err_set(&text, rc, "%s", why), text.text, r->config.arg);
+}
+
+static void rescue_say(struct rescue *r, const char *step)
+{
+	err_set(&r->step, 0, "%s", step);
+}
+
+/* For a step that must not be left out. */
+static void rescue_retry(struct rescue *r, const char *what, const char *why)
+{
+	err_set(&r->step, 0, "%s: %s; it is tried again", what, why);
+	log_error("etcd", "%s", r->step.text);
+	loop_timer_after(r->timer, START_PAUSE);
 }
 
 static char *rescue_path(const struct rescue *r, const char *name)
@@ -80,6 +91,23 @@ static const char *rescue_find_obstacle(const struct rescue *r, bool restored)
 	return r->config.obstacle(restored ? url : NULL, r->config.arg);
 }
 
+static void rescue_check(
+	struct rescue *r, const char *file, int64_t revision, source_check_fn *done)
+{
+	const struct source_check_config config = {
+		.worker = r->config.disk,
+		.identity = r->config.identity,
+		.prefix = member_prefix(r->config.member),
+		.folder = r->config.conf->paths.etcd_dir,
+		.file = file,
+		.revision = revision,
+		.done = done,
+		.arg = r,
+	};
+
+	r->job = source_check(&config);
+}
+
 /* ---- as it was ---- */
 
 static void rescue_on_undone(int rc, const char *why, void *arg)
@@ -87,14 +115,11 @@ static void rescue_on_undone(int rc, const char *why, void *arg)
 	struct rescue *r = arg;
 
 	r->job = NULL;
-	if (rc == 0) {
-		rescue_end(r, r->rc, r->why.text);
-		return;
-	}
 	/* a plan that is left would be carried out later */
-	log_error("etcd", "the former data of etcd on this server are in %s: %s; it is tried again",
-		r->plan.aside, why);
-	loop_timer_after(r->timer, START_PAUSE);
+	if (rc < 0)
+		rescue_retry(r, "the former data can't be put back", why);
+	else
+		rescue_end(r, r->rc, r->why.text);
 }
 
 static void rescue_put_back(struct rescue *r)
@@ -132,15 +157,18 @@ static int rescue_run(struct rescue *r, const struct bundle *bundle, enum local_
 		.n_revoked = r->revoked.n,
 	};
 
-	return local_etcd_run(c->local, &setup, start, START_TIMEOUT, done, r, err);
+	return local_etcd_run(c->local, &setup, start,
+		START_TIMEOUT + r->size / START_RATE * USEC_PER_SEC, done, r, err);
 }
 
-static void rescue_wait(struct rescue *r, const char *why)
+static void rescue_wait(struct rescue *r, const char *what, const char *why)
 {
-	loop_timer_after(r->timer, START_PAUSE);
+	CLEANUP(freep) char *text = xasprintf("%s: %s", what, why);
+
+	rescue_retry(r, what, why);
 	if (!r->waits) {
 		r->waits = true;
-		r->config.waits(why, r->config.arg);
+		r->config.waits(text, r->config.arg);
 	}
 }
 
@@ -149,13 +177,10 @@ static void rescue_on_former_files(int rc, const char *why, void *arg)
 {
 	struct rescue *r = arg;
 
-	if (rc == 0) {
+	if (rc < 0)
+		rescue_retry(r, "the former configuration of etcd can't be written", why);
+	else
 		rescue_put_back(r);
-		return;
-	}
-	log_error("etcd",
-		"the former configuration of etcd can't be written: %s; it is tried again", why);
-	loop_timer_after(r->timer, START_PAUSE);
 }
 
 static void rescue_write_former_files(struct rescue *r)
@@ -171,7 +196,31 @@ static void rescue_write_former_files(struct rescue *r)
 static void rescue_undo(struct rescue *r, int rc, const char *why)
 {
 	r->rc = err_set(&r->why, rc, "%s", why);
-	rescue_write_former_files(r);
+	rescue_say(r, "putting the former data back");
+	loop_timer_after(r->timer, 0);
+}
+
+static void rescue_on_rejected(int rc, const char *why, void *arg)
+{
+	struct rescue *r = arg;
+
+	r->rejects = rc < 0;
+	if (rc < 0)
+		rescue_retry(r, "the restored data can't be moved away", why);
+	else
+		rescue_write_former_files(r);
+}
+
+/* They are only a copy, which must not displace an archive: the next restore removes this folder. */
+static void rescue_reject(struct rescue *r)
+{
+	CLEANUP(freep) char *rejected = rescue_path(r, REJECTED);
+	struct err err = {""};
+	int rc = local_etcd_set_aside_as(r->config.local, file_exists(rejected) ? NULL : REJECTED,
+		rescue_on_rejected, r, &err);
+
+	if (rc < 0)
+		rescue_on_rejected(rc, err.text, r);
 }
 
 /* ---- the new etcd takes writes ---- */
@@ -181,30 +230,19 @@ static void rescue_on_committed(int rc, const char *why, void *arg)
 	struct rescue *r = arg;
 
 	r->job = NULL;
-	if (rc == 0) {
+	/* after a late failure the bundle is in place, and the next start would use it */
+	if (rc == 0 || rescue_plan_is_committed(&r->plan, r->config.conf->paths.config_dir))
 		rescue_end(r, 0, "");
-		return;
-	}
-	log_error("etcd", "the bundle of the new etcd can't be written: %s", why);
-	rescue_wait(r, why);
+	else
+		rescue_wait(r,
+			"the data are restored, but the settings for the new etcd can't be saved",
+			why);
 }
 
 static void rescue_commit(struct rescue *r)
 {
-	const char *config_dir = r->config.conf->paths.config_dir;
-	CLEANUP(freep) char *path = file_join(config_dir, INSTALL_BUNDLE);
-	CLEANUP(secret_freep) char *text = NULL;
-	struct writes *writes;
-	struct err err = {""};
-	int rc = bundle_encode(r->bundle, &text, &err);
+	struct writes *writes = rescue_plan_commit(r->bundle, r->config.conf->paths.config_dir);
 
-	if (rc < 0) {
-		rescue_on_committed(rc, err.text, r);
-		return;
-	}
-	writes = writes_new();
-	writes_replace(writes, path, text, strlen(text), 0600);
-	rescue_plan_write(writes, NULL, config_dir);
 	r->job = worker_write(r->config.worker, writes, rescue_on_committed, r);
 }
 
@@ -213,9 +251,7 @@ static void rescue_on_started(int rc, const char *why, void *arg)
 	struct rescue *r = arg;
 
 	if (rc < 0) {
-		log_warning(
-			"etcd", "the restored etcd can't be started: %s; it is tried again", why);
-		rescue_wait(r, why);
+		rescue_wait(r, "the data are restored, but etcd can't be started", why);
 	} else if (rescue_find_obstacle(r, true)) {
 		rescue_go_on(r);
 	} else {
@@ -246,6 +282,7 @@ static void rescue_on_files(int rc, const char *why, void *arg)
 		rescue_undo(r, rc, why);
 		return;
 	}
+	rescue_say(r, "restoring the data");
 	log_info("etcd", "restoring %s", r->plan.file);
 	supervisor_restore(local_etcd_supervisor(r->config.local), r->plan.file, r->plan.checked,
 		rescue_on_restored, r);
@@ -261,33 +298,40 @@ static void rescue_on_set_aside(int rc, const char *why, void *arg)
 		rescue_go_on(r);
 	} else if (file_exists(aside)) {
 		/* what is to be set aside was restored, and its etcd may still run */
-		rescue_wait(r, why);
+		rescue_wait(r, "the etcd of the former attempt can't be stopped", why);
 	} else {
 		rescue_undo(r, rc, why);
 	}
 }
 
-static void rescue_on_given_up(int rc, const char *why, void *arg)
+static void rescue_on_verified(int rc, const char *why, const struct source_facts *facts, void *arg)
 {
 	struct rescue *r = arg;
+	CLEANUP(freep) char *text = NULL;
 
+	r->job = NULL;
 	if (rc == 0) {
-		rescue_undo(r, -ECANCELED, r->obstacle);
-		return;
+		r->size = facts->size;
+		rescue_go_on(r);
+	} else if (rc == -EAGAIN) {
+		loop_timer_after(r->timer, START_PAUSE);
+	} else {
+		text = xasprintf("the restored data were not used: %s", why);
+		r->rejects = true;
+		rescue_undo(r, rc, text);
 	}
-	log_error("etcd", "the restored data can't be set aside: %s; it is tried again", why);
-	loop_timer_after(r->timer, START_PAUSE);
 }
 
-static void rescue_give_up(struct rescue *r, bool restored)
+static void rescue_start(struct rescue *r, const struct local_etcd_facts *facts)
 {
+	bool failed = facts->process->state == SUPERVISOR_FAILED;
 	struct err err = {""};
-	int rc = restored ? local_etcd_set_aside_as(
-				    r->config.local, NULL, rescue_on_given_up, r, &err)
-			  : 0;
+	int rc = rescue_run(r, r->bundle, failed ? LOCAL_ETCD_RESTART : LOCAL_ETCD_DATA,
+		rescue_on_started, &err);
 
-	if (!restored || rc < 0)
-		rescue_on_given_up(rc, err.text, r);
+	rescue_say(r, "waiting for the new etcd to start");
+	if (rc < 0)
+		rescue_on_started(rc, err.text, r);
 }
 
 /* True: the data folder has what an earlier attempt restored, so the former data are aside, or there were none. The former
@@ -309,8 +353,9 @@ static void rescue_go_on(struct rescue *r)
 	CLEANUP(freep) char *aside = rescue_path(r, r->plan.aside);
 	struct local_etcd_facts facts;
 	struct err err = {""};
+	const char *obstacle;
 	bool restored;
-	int rc;
+	int rc = 0;
 
 	if (local_etcd_busy(local)) {
 		loop_timer_after(r->timer, BUSY_PAUSE);
@@ -318,27 +363,24 @@ static void rescue_go_on(struct rescue *r)
 	}
 	local_etcd_facts(local, &facts);
 	restored = file_exists(data) && text_eq(facts.files->owner, owner);
-	r->obstacle = rescue_find_obstacle(r, restored);
-	if (r->obstacle) {
-		/* while the former data are aside, these are others */
-		rescue_give_up(r, restored || (file_exists(data) && file_exists(aside)));
-		return;
-	}
-	if (restored) {
-		rc = rescue_run(r, r->bundle,
-			facts.process->state == SUPERVISOR_FAILED ? LOCAL_ETCD_RESTART
-								  : LOCAL_ETCD_DATA,
-			rescue_on_started, &err);
-		if (rc < 0)
-			rescue_on_started(rc, err.text, r);
-		return;
-	}
-	if (!r->stopped)
+	obstacle = rescue_find_obstacle(r, restored);
+	if (obstacle) {
+		/* while the former data are aside, those in the data folder are others */
+		r->rejects = restored || (file_exists(data) && file_exists(aside));
+		rescue_undo(r, -ECANCELED, obstacle);
+	} else if (restored && !r->size) {
+		rescue_say(r, "checking the restored data");
+		rescue_check(r, SOURCE_OWN, r->plan.revision, rescue_on_verified);
+	} else if (restored) {
+		rescue_start(r, &facts);
+	} else if (!r->stopped) {
+		rescue_say(r, "waiting for the former etcd to stop");
 		rc = local_etcd_set_aside_as(local,
 			rescue_has_leftovers(r, facts.files->owner) ? NULL : r->plan.aside,
 			rescue_on_set_aside, r, &err);
-	else
+	} else {
 		rc = rescue_run(r, r->bundle, LOCAL_ETCD_FILES, rescue_on_files, &err);
+	}
 	if (rc < 0)
 		rescue_undo(r, rc, err.text);
 }
@@ -347,10 +389,12 @@ static void rescue_on_timer(void *arg)
 {
 	struct rescue *r = arg;
 
-	if (r->rc < 0)
-		rescue_write_former_files(r);
-	else
+	if (r->rc == 0)
 		rescue_go_on(r);
+	else if (r->rejects)
+		rescue_reject(r);
+	else
+		rescue_write_former_files(r);
 }
 
 /* ---- the plan ---- */
@@ -358,95 +402,43 @@ static void rescue_on_timer(void *arg)
 static void rescue_on_planned(int rc, const char *why, void *arg)
 {
 	struct rescue *r = arg;
-	CLEANUP(freep) char *url = NULL;
+	CLEANUP(freep) char *url = local_etcd_url(r->address, r->config.conf->etcd.client_port);
 	struct err err = {""};
 
 	r->job = NULL;
-	if (rc == 0) {
-		url = local_etcd_url(r->address, r->config.conf->etcd.client_port);
-		rc = rescue_plan_bundle(
-			&r->bundle, &r->plan, r->config.identity->bundle, url, &err);
-		why = err.text;
-	}
-	if (rc < 0)
+	/* a write that failed at its last step has left a plan, which the next start would carry out */
+	if (rc < 0 && !rescue_plan_is_written(&r->plan, r->config.conf->paths.config_dir,
+			      r->config.identity->bundle))
 		rescue_end(r, rc, why);
+	else if (rescue_plan_bundle(&r->bundle, &r->plan, r->config.identity->bundle, url, &err) <
+		 0)
+		rescue_undo(r, -EINVAL, err.text);
 	else
 		rescue_go_on(r);
 }
 
-static void rescue_plan(struct rescue *r, const char *file, bool checked)
-{
-	struct writes *writes = writes_new();
-
-	snprintf(r->plan.file, sizeof(r->plan.file), "%s", file);
-	r->plan.checked = checked;
-	log_warning("etcd", "etcd is replaced by command: a new one begins with %s", file);
-	rescue_plan_write(writes, &r->plan, r->config.conf->paths.config_dir);
-	r->job = worker_write(r->config.worker, writes, rescue_on_planned, r);
-}
-
-/* What etcd has written itself, when it has ended. */
-static void rescue_plan_database(struct rescue *r, const char *why)
-{
-	CLEANUP(freep) char *file = xasprintf("%s/%s", r->plan.aside, RESCUE_DATABASE);
-	struct local_etcd_facts facts;
-
-	local_etcd_facts(r->config.local, &facts);
-	if (facts.data) {
-		log_info("etcd", "etcd on this server makes no snapshot: %s", why);
-		rescue_plan(r, file, false);
-	} else {
-		rescue_end(r, -ENODATA,
-			"this server has no data of etcd: see collective rescue --snapshot");
-	}
-}
-
-/* ---- what is to be restored ---- */
-
-static void rescue_on_downloaded(
-	int rc, const char *why, const struct etcd_snapshot_record *made, void *arg)
+static void rescue_on_checked(int rc, const char *why, const struct source_facts *facts, void *arg)
 {
 	struct rescue *r = arg;
-	struct download *download = TAKE(r->download);
-	CLEANUP(freep) char *file = NULL;
-
-	if (rc < 0) {
-		rescue_plan_database(r, why);
-	} else {
-		file = xasprintf("%s/%s@%s", SNAPSHOTS_FOLDER, made->by, made->name);
-		rescue_plan(r, file, true);
-	}
-	download_free(download);
-}
-
-static void rescue_download(struct rescue *r, const struct local_etcd_facts *facts)
-{
-	/* the address comes first, see local_etcd_setup_text() */
-	CLEANUP(freep) char *address = xstrndup(facts->setup, strcspn(facts->setup, " "));
-	CLEANUP(freep) char *url = local_etcd_url(address, r->config.conf->etcd.client_port);
-	CLEANUP(freep) char *folder = rescue_path(r, SNAPSHOTS_FOLDER);
-	const struct download_config config = {
-		.etcd = member_etcd(r->config.member),
-		.disk = r->config.disk,
-		.folder = folder,
-		.by = r->config.identity->name,
-		.url = url,
-		.done = rescue_on_downloaded,
-		.arg = r,
-	};
-
-	r->download = download_new(&config);
-}
-
-static void rescue_on_checked(int rc, const char *why, bool checked, void *arg)
-{
-	struct rescue *r = arg;
+	struct writes *writes;
 
 	r->job = NULL;
-	if (rc < 0)
+	if (rc < 0) {
 		rescue_end(r, rc, why);
+		return;
+	}
+	if (r->file)
+		snprintf(r->plan.file, sizeof(r->plan.file), "%s", r->file);
 	else
-		rescue_plan(r, r->file, checked);
+		snprintf(r->plan.file, sizeof(r->plan.file), "%s/" SOURCE_DATABASE, r->plan.aside);
+	r->plan.checked = facts->hashed;
+	r->plan.revision = facts->revision;
+	log_warning("etcd",
+		"etcd is replaced by command: a new one begins with %s at revision %" PRId64,
+		r->plan.file, r->plan.revision);
+	writes = writes_new();
+	rescue_plan_write(writes, &r->plan, r->config.conf->paths.config_dir);
+	r->job = worker_write(r->config.worker, writes, rescue_on_planned, r);
 }
 
 /* ---- life ---- */
@@ -478,27 +470,19 @@ static void rescue_on_begin(void *arg)
 		return;
 	}
 	local_etcd_facts(c->local, &facts);
-	/* servers that return have the epoch of the data, which a bundle from a backup lacks */
-	r->plan.epoch =
-		MAX(r->plan.epoch, cluster_files_epoch(facts.files->owner, c->identity->bundle));
-	r->plan.epoch = MAX(r->plan.epoch, c->identity->bundle->epoch) + 1 +
-			(unsigned)(random_u64() % EPOCH_STEP);
-	r->plan.from = c->identity->bundle->epoch;
-	snprintf(r->plan.collective, sizeof(r->plan.collective), "%s", c->identity->bundle->id);
-	snprintf(r->plan.address, sizeof(r->plan.address), "%s", r->address);
+	rescue_plan_begin(&r->plan, c->identity->bundle, facts.files->owner, r->address);
 	former = rescue_path(r, r->plan.aside);
 	if (!*r->plan.aside || !file_exists(former)) {
 		snprintf(r->plan.aside, sizeof(r->plan.aside), "%s", aside);
 		r->plan.cluster_id = facts.cluster_id;
 		r->plan.id = facts.id;
 	}
-	if (r->file)
-		r->job = source_check(
-			r->config.disk, c->conf->paths.etcd_dir, r->file, rescue_on_checked, r);
-	else if (facts.process->state == SUPERVISOR_RUNNING)
-		rescue_download(r, &facts);
+	rescue_say(r, "checking the data that are to be restored");
+	if (r->file || facts.data)
+		rescue_check(r, r->file ? r->file : SOURCE_OWN, 0, rescue_on_checked);
 	else
-		rescue_plan_database(r, "it does not run");
+		rescue_end(r, -ENODATA,
+			"this server has no data of etcd: see collective rescue --snapshot");
 }
 
 static void rescue_on_first(void *arg)
@@ -525,17 +509,22 @@ struct rescue *rescue_new(const struct rescue_config *config)
 
 	r->config = *config;
 	r->file = config->file ? xstrdup(config->file) : NULL;
+	rescue_say(r, "waiting for the other members to report a newer etcd, if there is one");
 	r->timer = loop_timer_new(config->loop, "rescue", rescue_on_timer, r);
 	r->first = loop_timer_new(config->loop, "rescue", rescue_on_first, r);
 	loop_timer_after(r->first, 0);
 	return r;
 }
 
+const char *rescue_step(const struct rescue *r)
+{
+	return r->step.text;
+}
+
 void rescue_free(struct rescue *r)
 {
 	if (!r)
 		return;
-	download_free(r->download);
 	worker_forget(r->job);
 	supervisor_forget_restore(local_etcd_supervisor(r->config.local));
 	local_etcd_forget(r->config.local);

@@ -2,15 +2,15 @@
  * struct rescue: replaces the collective's own etcd, after the majority of its voters was lost for good, by a new one that
  * has only this server. The administrator has decided that; the agent never does.
  *
- * 1. A snapshot of this server's etcd is made, which needs no quorum. A learner of etcd 3.4 makes none, nor does an etcd that
- *    does not answer: then its database is used after it has ended.
+ * 1. The snapshot, or else the database of this server's etcd, is checked (rescue/source_check.h).
  * 2. The plan is written to cfg/rescue. From now on the rescue is carried through, also if the agent is started again.
- * 3. etcd is stopped, and its data folder renamed. The snapshot is restored beside it, as another cluster: the epoch of the
+ * 3. etcd is stopped, and its data folder renamed. The data are restored beside it, as another cluster: the epoch of the
  *    bundle is raised, and is part of the token that etcd makes its cluster id from. The lost members have the former id,
  *    so they are no danger when they return.
- * 4. etcd is started. When it takes writes, the bundle with the new epoch is written, and the plan removed.
+ * 4. The restored database is checked like its source, and must not be older.
+ * 5. etcd is started. When it takes writes, the bundle with the new epoch is written, and the plan removed.
  *
- * If the snapshot can't be restored, or the lost servers are back before the new etcd takes writes, everything becomes as it
+ * If the data can't be restored, fail the check, or the lost servers are back before the new etcd takes writes, everything becomes as it
  * was. If etcd can't be started afterwards, that is tried again
  * and again, until it works, another snapshot is restored, or another member's rescue has been completed.
  */
@@ -35,7 +35,7 @@ struct rescue_config {
 	struct worker *worker, *disk;
 	const struct conf *conf;
 	const struct identity *identity;
-	struct member *member;	  /* its etcd client and its copy of the database are used */
+	struct member *member;	  /* its prefix and its cache are used */
 	struct local_etcd *local; /* nobody else may use it meanwhile */
 	/* At which the new etcd listens, new; that of a plan counts before. */
 	char *(*address)(void *arg);
@@ -49,7 +49,7 @@ struct rescue_config {
 	/* rc 0: the new bundle is on disk, and the membership has to be started again with it. rc < 0: everything is as it
 	 * was. Called once, from the loop; free the rescue then. */
 	void (*done)(int rc, const char *why, void *arg);
-	/* The new etcd can't be started at the moment; it is tried again. Called once at most. */
+	/* A step fails, and is tried again. why says what was done so far. Called once at most. */
 	void (*waits)(const char *why, void *arg);
 	void *arg;
 };
@@ -58,6 +58,8 @@ struct rescue_config {
 struct rescue *rescue_new(const struct rescue_config *config);
 /* The plan stays, and so the next rescue goes on. NULL is fine. */
 void rescue_free(struct rescue *rescue);
+/* What it does or waits for, for the administrator. */
+const char *rescue_step(const struct rescue *rescue);
 /* A rescue of this collective was interrupted: make another one without `file`. */
 bool rescue_is_planned(const struct conf *conf, const struct bundle *bundle);
 

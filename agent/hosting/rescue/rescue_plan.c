@@ -1,15 +1,11 @@
 #include "config.h"
 #include "rescue/rescue_plan.h"
 
-#include <dirent.h>
 #include <errno.h>
-#include <fcntl.h>
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/stat.h>
-#include <unistd.h>
 
 #include "base/file.h"
 #include "base/mem.h"
@@ -17,16 +13,14 @@
 #include "base/text.h"
 #include "base/writes.h"
 #include "cluster/files.h"
-#include "cluster/snapshots.h"
 #include "identity/install.h"
+#include "io/clock.h"
 #include "trust/bundle.h"
 #include "wire/json.h"
 
-#define PLAN_MAX      4096
-#define PAGE_SIZE     512 /* etcd's databases consist of pages, to which a hash is added */
-#define CHECKSUM_SIZE 32
-
-/* ---- the file ---- */
+#define PLAN_MAX 4096
+/* Two survivors that can't reach each other may both be rescued: then their epochs differ, and one of them wins. */
+#define EPOCH_STEP 1000
 
 static int rescue_plan_parse(struct rescue_plan *ret, const struct buf *text, struct err *err)
 {
@@ -54,6 +48,8 @@ static int rescue_plan_parse(struct rescue_plan *ret, const struct buf *text, st
 		rc = json_str_or(object, "cluster", "0", &cluster, err);
 	if (rc == 0)
 		rc = json_str_or(object, "member", "0", &member, err);
+	if (rc == 0 && json_at(object, "revision"))
+		rc = json_i64(object, "revision", &plan.revision, err);
 	if (rc < 0)
 		return rc;
 	if (!*collective || strlen(collective) >= sizeof(plan.collective) || !*address ||
@@ -109,6 +105,7 @@ void rescue_plan_write(
 	json_set_str(object, "address", plan->address);
 	json_set_str(object, "file", plan->file);
 	json_set_bool(object, "checked", plan->checked);
+	json_set_i64(object, "revision", plan->revision);
 	json_set_str(object, "aside", plan->aside);
 	snprintf(id, sizeof(id), "%" PRIx64, plan->cluster_id);
 	json_set_str(object, "cluster", id);
@@ -118,6 +115,53 @@ void rescue_plan_write(
 	if (json_print(object, &b) < 0)
 		abort();
 	writes_replace(writes, path, b.data, b.len, 0600);
+}
+
+void rescue_plan_begin(struct rescue_plan *plan, const struct bundle *bundle, const char *owner,
+	const char *address)
+{
+	/* servers that return have the epoch of the data, which a bundle from a backup lacks */
+	plan->epoch = MAX(plan->epoch, cluster_files_epoch(owner, bundle));
+	plan->epoch = MAX(plan->epoch, bundle->epoch) + 1 + (unsigned)(random_u64() % EPOCH_STEP);
+	plan->from = bundle->epoch;
+	snprintf(plan->collective, sizeof(plan->collective), "%s", bundle->id);
+	snprintf(plan->address, sizeof(plan->address), "%s", address);
+}
+
+struct writes *rescue_plan_commit(const struct bundle *bundle, const char *config_dir)
+{
+	CLEANUP(freep) char *path = file_join(config_dir, INSTALL_BUNDLE);
+	CLEANUP(secret_freep) char *text = NULL;
+	struct writes *writes;
+	struct err err = {""};
+	int rc = bundle_encode(bundle, &text, &err);
+
+	if (rc < 0)
+		return writes_failed(rc, err.text);
+	writes = writes_new();
+	writes_replace(writes, path, text, strlen(text), 0600);
+	rescue_plan_write(writes, NULL, config_dir);
+	return writes;
+}
+
+bool rescue_plan_is_written(
+	const struct rescue_plan *plan, const char *config_dir, const struct bundle *bundle)
+{
+	struct rescue_plan found;
+
+	return rescue_plan_load(&found, config_dir, bundle, NULL) == 0 &&
+	       found.epoch == plan->epoch;
+}
+
+bool rescue_plan_is_committed(const struct rescue_plan *plan, const char *config_dir)
+{
+	CLEANUP(freep) char *path = file_join(config_dir, INSTALL_BUNDLE);
+	CLEANUP(buf_wipe) struct buf text = BUF_INIT(BUNDLE_TEXT_MAX);
+	CLEANUP(bundle_freep) struct bundle *bundle = NULL;
+
+	return file_read(path, &text, NULL) == 0 &&
+	       bundle_parse(&bundle, buf_cstr(&text), text.len, NULL) == 0 &&
+	       bundle->epoch == plan->epoch;
 }
 
 int rescue_plan_bundle(struct bundle **ret, const struct rescue_plan *plan,
@@ -136,104 +180,4 @@ int rescue_plan_bundle(struct bundle **ret, const struct rescue_plan *plan,
 		free((*ret)->endpoints[--(*ret)->endpoint_count]);
 	bundle_add_endpoint(*ret, url);
 	return 0;
-}
-
-/* ---- what can be restored ---- */
-
-struct sources {
-	struct rescue_source *at;
-	size_t n;
-};
-
-static void sources_add(struct sources *all, const char *etcd_dir, const char *file)
-{
-	CLEANUP(freep) char *path = file_join(etcd_dir, file);
-	struct stat st;
-
-	if (strlen(file) >= RESCUE_FILE_MAX || lstat(path, &st) < 0 || !S_ISREG(st.st_mode))
-		return;
-	all->at = xgrow(all->at, all->n, sizeof(*all->at));
-	all->at[all->n] = (struct rescue_source){.size = st.st_size, .at = st.st_mtime};
-	snprintf(all->at[all->n].file, sizeof(all->at[all->n].file), "%s", file);
-	all->n++;
-}
-
-static void sources_read(struct sources *all, const char *etcd_dir, const char *folder)
-{
-	CLEANUP(freep) char *path = file_join(etcd_dir, folder);
-	DIR *dir = opendir(path);
-	const struct dirent *entry;
-
-	while (dir && (entry = readdir(dir))) {
-		CLEANUP(freep) char *file = NULL;
-
-		if (*folder && *entry->d_name != '.')
-			file = file_join(folder, entry->d_name);
-		else if (!*folder && text_starts(entry->d_name, CLUSTER_DATA "-"))
-			file = file_join(entry->d_name, RESCUE_DATABASE);
-		if (file)
-			sources_add(all, etcd_dir, file);
-	}
-	if (dir)
-		closedir(dir);
-}
-
-static int sources_compare(const void *a, const void *b)
-{
-	const struct rescue_source *x = a, *y = b;
-
-	if (x->at != y->at)
-		return x->at < y->at ? 1 : -1;
-	return strcmp(x->file, y->file);
-}
-
-struct rescue_source *rescue_sources(const char *etcd_dir, size_t *ret_n)
-{
-	struct sources all = {NULL};
-
-	sources_read(&all, etcd_dir, SNAPSHOTS_FOLDER);
-	sources_read(&all, etcd_dir, "");
-	if (all.n)
-		qsort(all.at, all.n, sizeof(*all.at), sources_compare);
-	*ret_n = all.n;
-	return all.at;
-}
-
-/* The folder belongs to another user: a link there must not give that user a file of somebody else. */
-static int source_open(const char *etcd_dir, const char *file)
-{
-	int fd = open(etcd_dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-
-	while (fd >= 0 && *file) {
-		size_t len = strcspn(file, "/");
-		CLEANUP(freep) char *name = xstrndup(file, len);
-		int next = openat(fd, name, O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC);
-		int saved = errno;
-
-		close(fd);
-		errno = saved;
-		fd = next;
-		file += len + (file[len] == '/');
-	}
-	return fd;
-}
-
-int rescue_source_check(const char *etcd_dir, const char *file, bool *ret_checked, struct err *err)
-{
-	CLEANUP(freep) char *path = file_join(etcd_dir, file);
-	int fd = source_open(etcd_dir, file), rc = 0;
-	struct stat st, folder;
-
-	if (fd < 0)
-		return err_errno(err, -errno, "cannot read %s", path);
-	if (fstat(fd, &st) < 0 || stat(etcd_dir, &folder) < 0)
-		rc = err_errno(err, -errno, "cannot look at %s", path);
-	else if (!S_ISREG(st.st_mode) || !st.st_size || st.st_nlink > 1)
-		rc = err_set(err, -EINVAL, "%s is no snapshot of etcd", path);
-	else if (geteuid() == 0 && fchown(fd, folder.st_uid, folder.st_gid) < 0)
-		rc = err_errno(err, -errno, "cannot give %s to the user of etcd", path);
-	else
-		*ret_checked = st.st_size % PAGE_SIZE == CHECKSUM_SIZE;
-	close(fd);
-	return rc;
 }

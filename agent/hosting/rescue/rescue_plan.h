@@ -11,13 +11,11 @@
 
 #include "base/err.h"
 #include "base/name.h"
+#include "peers/peers.h"
 #include "record/etcd_records.h"
 
 struct bundle;
 struct writes;
-
-#define RESCUE_FILE_MAX 256
-#define RESCUE_DATABASE "member/snap/db" /* in a data folder of etcd */
 
 struct rescue_plan {
 	char collective[NAME_MAX_LEN +
@@ -25,8 +23,9 @@ struct rescue_plan {
 	unsigned from;	    /* the epoch of its bundle when the rescue began */
 	unsigned epoch;	    /* of the bundle with the new etcd */
 	char address[ETCD_RECORD_URL_MAX]; /* at which the new etcd listens */
-	char file[RESCUE_FILE_MAX]; /* what is restored, in paths.etcd_dir; "": there is no plan */
-	bool checked;		    /* the file ends with a hash */
+	char file[PEERS_FILE_MAX]; /* what is restored, in paths.etcd_dir; "": there is no plan */
+	bool checked;		   /* the file ends with a hash */
+	int64_t revision; /* that the restored data must have; 0 in a plan of release 0.2.0 */
 	char aside[NAME_MAX_LEN + 1]; /* to which the former data folder is renamed */
 	uint64_t cluster_id,
 		id; /* the marker that belongs to these data (cluster/local.h); 0: none */
@@ -40,20 +39,19 @@ int rescue_plan_load(struct rescue_plan *ret, const char *config_dir, const stru
 void rescue_plan_write(
 	struct writes *writes, const struct rescue_plan *plan, const char *config_dir);
 
+/* Sets collective and address, and chooses an epoch above that of the bundle, of the plan so far, and of `owner`
+ * (cluster/files.h). */
+void rescue_plan_begin(struct rescue_plan *plan, const struct bundle *bundle, const char *owner,
+	const char *address);
+/* The writes that install the bundle with the new etcd, and remove the plan; new. */
+struct writes *rescue_plan_commit(const struct bundle *bundle, const char *config_dir);
+/* For a write that has failed, perhaps at its last step: the plan, or the bundle with its epoch, is on disk. */
+bool rescue_plan_is_written(
+	const struct rescue_plan *plan, const char *config_dir, const struct bundle *bundle);
+bool rescue_plan_is_committed(const struct rescue_plan *plan, const char *config_dir);
+
 /* The bundle with the new etcd, which is reached at url. */
 int rescue_plan_bundle(struct bundle **ret, const struct rescue_plan *plan,
 	const struct bundle *present, const char *url, struct err *err) MUST_CHECK;
-
-/* What can be restored here: the snapshots, and the databases of data that were set aside. */
-struct rescue_source {
-	char file[RESCUE_FILE_MAX]; /* in paths.etcd_dir */
-	long long size, at;	    /* bytes; seconds since 1970 */
-};
-/* Returns them, the newest first, new. Reads a small folder. */
-struct rescue_source *rescue_sources(const char *etcd_dir, size_t *ret_n);
-/* Checks a file that rescue_sources() lists, or that somebody has put there, and gives it the owner of the folder: for a
- * worker thread. */
-int rescue_source_check(
-	const char *etcd_dir, const char *file, bool *ret_checked, struct err *err) MUST_CHECK;
 
 #endif

@@ -1,51 +1,224 @@
+/*
+ * The thread reads the whole file, and keeps the last values of the few keys that matter. The loop judges them, because it
+ * owns the identity.
+ */
 #include "config.h"
 #include "rescue/source_check.h"
 
-#include <stdlib.h>
+#include <errno.h>
+#include <inttypes.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
 
+#include "base/file.h"
 #include "base/mem.h"
+#include "base/text.h"
+#include "etcd/dbfile.h"
+#include "identity/identity.h"
 #include "io/worker.h"
-#include "rescue/rescue_plan.h"
+#include "model/keys.h"
+#include "peers/sources.h"
+#include "record/records.h"
+#include "record/signing.h"
 
-struct source_job {
-	char *folder, *file;
-	bool checked; /* the result */
-	source_check_fn *done;
-	void *arg;
+#define PAGE_MIN  512 /* etcd's databases consist of pages, to which a hash is added */
+#define HASH_SIZE 32
+#define ATTEMPTS  5 /* to read a database that etcd is writing */
+
+#define OTHER_WAY                                                                                  \
+	"rescue with newer data, and bring its nodes back with collective restore if you need "    \
+	"them"
+
+struct check {
+	struct source_check_config config;
+	char *folder, *file, *path, *prefix, *name;
+	struct source_facts facts;
+	char *collective, *member; /* the records; NULL: there is none */
+	json *wrapped;		   /* by key: the later collective keys that wait for this server */
 };
 
-static int source_check_run(void *data, struct err *err)
-{
-	struct source_job *job = data;
+/* ---- on the thread ---- */
 
-	return rescue_source_check(job->folder, job->file, &job->checked, err);
+static void check_keep(char **to, const struct etcd_event *event)
+{
+	free(*to);
+	*to = event->deleted ? NULL : xstrndup(event->kv.value, RECORD_VALUE_MAX);
 }
 
-static void source_check_drop(void *data)
+static int check_on_change(const struct etcd_event *event, void *arg, struct err *err UNUSED)
 {
-	struct source_job *job = data;
+	struct check *c = arg;
+	const char *key = text_after(event->kv.key, c->prefix);
 
-	free(job->folder);
-	free(job->file);
-	free(job);
+	if (!key)
+		return 0;
+	if (text_eq(key, KEY_COLLECTIVE))
+		check_keep(&c->collective, event);
+	else if (text_eq(text_after(key, KEY_MEMBERS), c->name))
+		check_keep(&c->member, event);
+	else if (text_starts(key, KEY_REKEY_WRAPPED) && text_eq(strrchr(key, '/') + 1, c->name))
+		(json_get(c->wrapped, key) ? json_replace_str : json_set_str)(
+			c->wrapped, key, event->kv.value);
+	return 0;
 }
 
-static void source_check_on_done(int rc, const char *why, void *arg)
+static int check_read(struct check *c, int fd, struct err *err)
 {
-	const struct source_job *job = arg;
+	struct etcd_dbfile_info info;
+	int rc = etcd_dbfile_info(fd, &info, err);
 
-	job->done(rc, why, job->checked, job->arg);
+	c->facts.revision = info.revision;
+	return rc < 0 ? rc : etcd_dbfile_each(fd, check_on_change, c, err);
 }
 
-struct worker_job *source_check(struct worker *worker, const char *folder, const char *file,
-	source_check_fn *done, void *arg)
+static bool check_has_changed(int fd, struct stat *st)
 {
-	struct source_job *job = xcalloc(1, sizeof(*job));
+	const struct timespec before = st->st_mtim;
 
-	job->folder = xstrdup(folder);
-	job->file = xstrdup(file);
-	job->done = done;
-	job->arg = arg;
-	return worker_submit(
-		worker, source_check_run, job, source_check_drop, source_check_on_done, job);
+	return fstat(fd, st) == 0 &&
+	       (st->st_mtim.tv_sec != before.tv_sec || st->st_mtim.tv_nsec != before.tv_nsec);
+}
+
+static int check_file(struct check *c, int fd, struct err *err)
+{
+	bool own = text_eq(c->file, SOURCE_OWN);
+	struct stat st, folder;
+	int rc, attempts = 0;
+
+	if (fstat(fd, &st) < 0 || stat(c->folder, &folder) < 0)
+		return err_errno(err, -errno, "cannot read %s", c->path);
+	if (!S_ISREG(st.st_mode))
+		return err_set(err, -EINVAL, "%s is no regular file", c->path);
+	if (!own && st.st_nlink > 1)
+		return err_set(err, -EINVAL,
+			"%s is a hard link, and a rescue follows none: copy the file there",
+			c->path);
+	do
+		rc = check_read(c, fd, err);
+	while (rc < 0 && ++attempts < ATTEMPTS && check_has_changed(fd, &st));
+	if (rc < 0)
+		return err_wrap(err, rc, "%s can't be restored", c->path);
+	if (!own && geteuid() == 0 && fchown(fd, folder.st_uid, folder.st_gid) < 0)
+		return err_errno(err, -errno, "cannot give %s to the user of etcd", c->path);
+	c->facts.size = st.st_size;
+	c->facts.hashed = st.st_size % PAGE_MIN == HASH_SIZE;
+	return 0;
+}
+
+static int check_run(void *data, struct err *err)
+{
+	struct check *c = data;
+	int rc, fd = source_open(c->folder, c->file, err);
+
+	if (fd < 0)
+		return fd;
+	rc = check_file(c, fd, err);
+	close(fd);
+	return rc;
+}
+
+/* ---- on the loop ---- */
+
+/* True: the bundle is from before a change of the collective key, and the member will find the new key in etcd. */
+static bool check_can_catch_up(const struct check *c)
+{
+	const json *it;
+
+	json_foreach(it, c->wrapped)
+	{
+		CLEANUP(json_freep) json *record = NULL;
+		const char *under;
+		size_t which;
+
+		if (record_parse(json_text(it), strlen(json_text(it)), &record, NULL) == 0 &&
+			json_str(record, "under", &under, NULL) == 0 &&
+			signing_find(c->config.identity->bundle, under, &which))
+			return true;
+	}
+	return false;
+}
+
+static int check_member(const struct check *c, struct err *err)
+{
+	const struct identity *identity = c->config.identity;
+	struct member_record record;
+	int rc = c->member ? member_record_decode(&record, c->name, c->member, strlen(c->member),
+				     identity->bundle, NULL)
+			   : -ENOENT;
+
+	if (rc == -ENOKEY && check_can_catch_up(c))
+		return 0;
+	if (rc == -ENOKEY)
+		return err_set(err, rc,
+			"%s was written under a collective key that this server does not have, so "
+			"no member could use it: " OTHER_WAY,
+			c->path);
+	if (rc < 0 || !text_eq(record.key, identity->key_hash))
+		return err_set(err, -EPERM,
+			"this server is no member in %s: run the command on a server that was one "
+			"at that time, or " OTHER_WAY,
+			c->path);
+	return 0;
+}
+
+static int check_judge(const struct check *c, struct err *err)
+{
+	const char *own = c->config.identity->bundle->id;
+	char shown[TEXT_PRINTABLE_MAX];
+	struct collective_record record;
+
+	if (!c->facts.revision)
+		return err_set(err, -ENODATA, "%s is an empty database", c->path);
+	if (!c->collective ||
+		collective_record_decode(&record, c->collective, strlen(c->collective), NULL) < 0)
+		return err_set(err, -ENODATA, "%s has no collective below %s", c->path, c->prefix);
+	if (!text_eq(record.id, own))
+		return err_set(err, -EXDEV,
+			"%s is from another collective (%s, not %s): collective restore can bring "
+			"its nodes into a running one",
+			c->path, text_printable(record.id, strlen(record.id), shown), own);
+	if (c->facts.revision < c->config.revision)
+		return err_set(err, -ERANGE,
+			"%s ends at revision %" PRId64 ", but revision %" PRId64 " was expected",
+			c->path, c->facts.revision, c->config.revision);
+	return check_member(c, err);
+}
+
+static void check_on_done(int rc, const char *why, void *arg)
+{
+	const struct check *c = arg;
+	struct err err = {""};
+
+	rc = rc < 0 ? err_set(&err, rc, "%s", why) : check_judge(c, &err);
+	c->config.done(rc, err.text, &c->facts, c->config.arg);
+}
+
+static void check_free(void *data)
+{
+	struct check *c = data;
+
+	free(c->folder);
+	free(c->file);
+	free(c->path);
+	free(c->prefix);
+	free(c->name);
+	free(c->collective);
+	free(c->member);
+	json_free(c->wrapped);
+	free(c);
+}
+
+struct worker_job *source_check(const struct source_check_config *config)
+{
+	struct check *c = xmalloc(sizeof(*c));
+
+	*c = (struct check){.config = *config,
+		.folder = xstrdup(config->folder),
+		.file = xstrdup(config->file),
+		.path = file_join(config->folder, config->file),
+		.prefix = xstrdup(config->prefix),
+		.name = xstrdup(config->identity->name),
+		.wrapped = json_new_object()};
+	return worker_submit(config->worker, check_run, c, check_free, check_on_done, c);
 }

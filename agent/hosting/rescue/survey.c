@@ -40,18 +40,45 @@ static bool can_vote(const struct survey *s, size_t i)
 	       one->state.epoch == s->at[0].state.epoch;
 }
 
-const struct survivor *survey_better(const struct survey *s)
+/* The data of an etcd that was given up are of another history. */
+static bool is_present(const struct survey *s, const struct survivor *one)
 {
-	const struct survivor *best = &s->at[0];
+	return one->answers && one->state.epoch == s->at[0].state.epoch;
+}
 
-	for (size_t i = 1; i < s->n; i++) {
-		const struct survivor *one = &s->at[i];
+static void prefer(struct survey_source *best, struct survey_source source)
+{
+	if (source.revision > best->revision)
+		*best = source;
+}
 
-		if (one->answers && one->state.data && one->state.epoch == s->at[0].state.epoch &&
-			(!best->state.data || one->state.revision > best->state.revision))
-			best = one;
+struct survey_source survey_newest(const struct survey *s)
+{
+	struct survey_source best = {NULL}, guessed = {NULL};
+
+	for (const struct survivor *one = s->at; one < s->at + s->n; one++) {
+		if (is_present(s, one) && one->verified)
+			prefer(&best, (struct survey_source){one, NULL, one->state.revision});
 	}
-	return best == &s->at[0] ? NULL : best;
+	for (const struct survivor *one = s->at; one < s->at + s->n; one++) {
+		const struct peers_state *state = &one->state;
+
+		if (is_present(s, one))
+			prefer(state->file_is_present ? &best : &guessed,
+				(struct survey_source){one, state->file, state->file_revision});
+	}
+	return best.on ? best : guessed;
+}
+
+const struct survivor *survey_unverified(const struct survey *s)
+{
+	struct survey_source best = {.revision = survey_newest(s).revision};
+
+	for (const struct survivor *one = s->at; one < s->at + s->n; one++) {
+		if (is_present(s, one) && !one->verified && one->state.data)
+			prefer(&best, (struct survey_source){one, NULL, one->state.revision});
+	}
+	return best.on;
 }
 
 struct tally {

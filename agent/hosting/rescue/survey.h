@@ -14,7 +14,9 @@ struct survivor {
 	char name[NAME_MAX_LEN + 1];
 	enum survivor_role role;
 	bool answers;
+	char refusal[200]; /* why it has refused to answer; "": it has not */
 	struct peers_state state;
+	bool verified; /* state.revision is that of its database, now */
 };
 
 struct survey {
@@ -23,10 +25,19 @@ struct survey {
 	unsigned deleted; /* voters on servers that are no members any more */
 };
 
+/* A database, a snapshot or archived data on one of the members. */
+struct survey_source {
+	const struct survivor *on; /* NULL: there are no data */
+	const char *file;	   /* NULL: its database */
+	int64_t revision;
+};
+
 /* True: it is a member of etcd and does not answer. */
 bool survivor_is_lost(const struct survivor *one);
-/* The member with the newest data; NULL: this server. The data of an etcd that was given up don't count. */
-const struct survivor *survey_better(const struct survey *s);
+/* The newest data of the present etcd cluster. Of equal ones a database comes before a file, and this server before others. */
+struct survey_source survey_newest(const struct survey *s);
+/* A member of release 0.2.0 that claims newer data than that, which could not be verified; NULL: none. */
+const struct survivor *survey_unverified(const struct survey *s);
 /* -EPERM: the collective can recover without a rescue. */
 int survey_check(const struct survey *s, struct err *err) MUST_CHECK;
 /* -EINVAL: the array `named` does not consist of exactly the names of the lost members. */

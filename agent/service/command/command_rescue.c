@@ -6,344 +6,341 @@
  *     {"operation":"rescue","list":true}             {"snapshots":[…]}
  *     {"operation":"rescue","query":true}            see rescue_answer()
  *     {"operation":"rescue","lost":["mgt1","mgt2"]}  {"status":…}; "file" restores a snapshot
+ *
+ * With "progress":true the answer is preceded by {"progress":{"doing":TEXT}} while the command waits. No step whose time
+ * grows with the database has a fixed timeout.
  */
 #include "config.h"
 #include "command/command.h"
 
 #include <errno.h>
-#include <stdio.h>
+#include <inttypes.h>
 #include <string.h>
 
-#include "command/env.h"
-#include "local/builtin_etcd.h"
-#include "local/peering.h"
 #include "base/mem.h"
 #include "base/text.h"
 #include "cluster/cluster.h"
-#include "peers/peers.h"
-#include "rescue/rescue_plan.h"
-#include "rescue/survey.h"
 #include "cluster/snapshots.h"
 #include "command/commands.h"
+#include "command/env.h"
 #include "conf/conf.h"
 #include "copy/replica.h"
+#include "copy/saved_cache.h"
 #include "identity/identity.h"
-#include "io/worker.h"
+#include "io/loop.h"
+#include "local/builtin_etcd.h"
+#include "local/peering.h"
 #include "member/member.h"
+#include "rescue/inquiry.h"
 
-#define KNOWN_LIMIT  (5 * USEC_PER_SEC)
-#define QUORUM_LIMIT (20 * USEC_PER_SEC)
+#define KNOWN_LIMIT	(5 * USEC_PER_SEC)
+#define QUORUM_LIMIT	(20 * USEC_PER_SEC)
+#define PROGRESS_PERIOD (500 * USEC_PER_MSEC)
+#define PROGRESS_REPEAT (5 * USEC_PER_SEC) /* so that the client knows that the agent lives */
 
-/* The request to one member. */
-struct question {
-	struct inquiry *inquiry;
-	struct survivor *of;
-	struct peers_call *call;
-};
-
-struct inquiry {
-	struct command *cmd;
+/* The command's state, which outlasts the restart of the member. */
+struct order {
 	bool query, list;
 	char *file;
 	const json *lost; /* as the administrator has named them */
-	struct worker_job *job;
-	struct survey survey;
-	struct question *questions; /* parallel to survey.at */
-	size_t left;
-	json *snapshots;
+	int64_t revision; /* that the administrator was shown */
+	struct loop_timer *progress;
+	char *doing; /* as last sent */
+	usec_t sent_at;
+	bool begun;
 };
 
-static void inquiry_done(void *work)
-{
-	struct inquiry *s = work;
+/* The command's work, which ends with the member. */
+struct asking {
+	struct inquiry *inquiry;
+};
 
-	worker_forget(s->job);
-	for (size_t i = 0; i < s->survey.n; i++)
-		peers_cancel(s->questions[i].call);
-	json_free(s->snapshots);
-	free(s->questions);
-	free(s->survey.at);
-	free(s->file);
+static void asking_done(void *work)
+{
+	inquiry_free(((struct asking *)work)->inquiry);
+}
+
+static void rescue_cleanup(struct command *cmd)
+{
+	struct order *order = cmd->state;
+
+	builtin_etcd_cancel(cmd->env->etcd, cmd);
+	loop_timer_free(order->progress);
+	free(order->doing);
+	free(order->file);
+}
+
+/* ---- what it waits for ---- */
+
+static char *rescue_doing(const struct command *cmd)
+{
+	const struct order *order = cmd->state;
+	const struct asking *asking = cmd->work;
+	const char *step = builtin_etcd_rescue_step(cmd->env->etcd);
+
+	if (asking)
+		return inquiry_step(asking->inquiry);
+	if (!order->begun)
+		return xstrdup("reading this server's cache");
+	return xstrdup(step ? step : "reading the database from the new etcd");
+}
+
+static void rescue_on_progress(void *arg)
+{
+	struct command *cmd = arg;
+	struct order *order = cmd->state;
+	CLEANUP(freep) char *doing = rescue_doing(cmd);
+	usec_t now = loop_now(cmd->env->rt->loop);
+	json *frame;
+
+	loop_timer_after(order->progress, PROGRESS_PERIOD);
+	if (text_eq(doing, order->doing) && now - order->sent_at < PROGRESS_REPEAT)
+		return;
+	frame = json_new_object();
+	json_set_str(json_set(frame, "progress", json_new_object()), "doing", doing);
+	api_request_reply(cmd->req, frame);
+	free(order->doing);
+	order->doing = TAKE(doing);
+	order->sent_at = now;
 }
 
 /* ---- carrying it out ---- */
 
+static void rescue_succeed(struct command *cmd)
+{
+	CLEANUP(freep)
+	char *status = xasprintf("A new etcd runs on %s; the other members follow by themselves",
+		cmd->env->rt->identity->name);
+	CLEANUP(freep) char *saved = replica_saved(member_replica(cmd->env->parts->member));
+	CLEANUP(freep) char *advice = saved ? saved_cache_advice(saved) : NULL;
+	json *answer = command_status_json(status);
+
+	if (advice)
+		json_add_str(json_set(answer, "warnings", json_new_array()), advice);
+	command_reply(cmd, answer);
+}
+
 static void rescue_ready(struct command *cmd, bool late)
 {
-	const struct command_env *env = cmd->env;
-	CLEANUP(freep) char *status = NULL;
+	struct member *member = cmd->env->parts->member;
+	struct etcd_sync_status sync;
 
-	if (!env->parts->member) {
-		command_fail(cmd, COMMANDS_MEMBERSHIP_CHANGED);
-	} else if (member_quorum(env->parts->member)) {
-		status = xasprintf("A new etcd runs on %s; the other members follow by themselves",
-			env->rt->identity->name);
-		command_status(cmd, status);
-	} else if (late) {
+	if (!member) {
+		command_fail(
+			cmd, "a new etcd runs on this server, but " COMMANDS_MEMBERSHIP_CHANGED);
+		return;
+	}
+	member_sync_status(member, &sync);
+	if (member_quorum(member) && !member_view_age(member))
+		rescue_succeed(cmd);
+	else if (late &&
+		 (replica_loading(member_replica(member)) || text_eq(sync.state, "listing")))
+		loop_timer_after(cmd->deadline, QUORUM_LIMIT);
+	else if (late)
 		command_fail(cmd,
 			"a new etcd runs on this server, but the member has no quorum yet: "
 			"look at collective show -v");
-	}
 }
 
 static void rescue_on_done(int rc, const char *why, void *arg)
 {
 	struct command *cmd = arg;
-	CLEANUP(freep) char *text = NULL;
+	struct err err = {""};
 
-	cmd->cleanup = NULL;
 	if (rc == -ECANCELED)
 		return;
 	if (rc == 0) {
 		command_wait(cmd, rescue_ready, QUORUM_LIMIT);
 		return;
 	}
-	text = rc == -EINPROGRESS
-		       ? xasprintf("the data are restored, but etcd can't be started: %s. It is "
-				   "tried again and again; this command with another snapshot "
-				   "begins anew",
-				 why)
-		       : xasprintf("%s; nothing was changed", why);
-	command_fail(cmd, text);
+	err_set(&err, rc, "%s%s", why,
+		rc == -EINPROGRESS ? ". It is tried again and again; this command with another "
+				     "snapshot begins anew"
+		: rc == -ESHUTDOWN ? "; a rescue that has begun goes on at the next start"
+				   : "");
+	command_fail(cmd, err.text);
 }
 
-static void rescue_cleanup(struct command *cmd)
+static void rescue_begin(struct command *cmd)
 {
-	builtin_etcd_cancel(cmd->env->etcd, cmd);
-}
-
-static void rescue_begin(struct command *cmd, const char *file)
-{
+	struct order *order = cmd->state;
 	struct err err = {""};
 
-	if (builtin_etcd_rescue(cmd->env->etcd, file, rescue_on_done, cmd, &err) < 0)
+	order->begun = true;
+	if ((order->file && builtin_etcd_can_restore(cmd->env->etcd, &err) < 0) ||
+		builtin_etcd_rescue(cmd->env->etcd, order->file, rescue_on_done, cmd, &err) < 0)
 		command_fail(cmd, err.text);
-	else
-		cmd->cleanup = rescue_cleanup;
 }
 
 /* ---- the answer ---- */
 
-static void rescue_add_member(json *list, const struct survivor *one)
+static void rescue_add_member(json *list, const struct survey *survey, const struct survivor *one)
 {
 	static const char *const roles[] = {
 		[ROLE_NONE] = "", [ROLE_LEARNER] = "learner", [ROLE_VOTER] = "voter"};
+	const struct peers_state *state = &one->state;
+	bool present = state->epoch == survey->at[0].state.epoch;
 	json *row = json_add(list, json_new_object());
 
 	json_set_str(row, "name", one->name);
 	json_set_str(row, "role", roles[one->role]);
 	json_set_bool(row, "answers", one->answers);
+	if (*one->refusal)
+		json_set_str(row, "refusal", one->refusal);
 	if (!one->answers)
 		return;
-	json_set_str(row, "version", one->state.version);
-	json_set_bool(row, "data", one->state.data);
-	json_set_i64(row, "revision", one->state.revision);
-	if (one->state.quorum_age == USEC_NEVER)
+	json_set_str(row, "version", state->version);
+	json_set_bool(row, "data", present && (one->verified ? state->revision > 0 : state->data));
+	json_set_i64(row, "revision", state->revision);
+	json_set_bool(row, "verified", one->verified);
+	if (state->from_disk)
+		json_set_i64(row, "cache", state->cache);
+	if (present && state->file_revision) {
+		json_set_str(row, "file", state->file);
+		json_set_i64(row, "file_revision", state->file_revision);
+	}
+	if (state->quorum_age == USEC_NEVER)
 		json_set_null(row, "quorum_age");
 	else
-		json_set_seconds(row, "quorum_age", one->state.quorum_age);
+		json_set_seconds(row, "quorum_age", state->quorum_age);
 }
 
-/* "members": what each of them has, this one first; "lost": the names that have to be confirmed; "moved": this server has another
- * address than the others' etcd knows; "better": the member that has more than this one, if there is one; "snapshots" as with
- * "list". */
-static json *rescue_answer(struct inquiry *s)
+static void rescue_add_snapshots(json *answer, const struct inquiry *inquiry)
 {
-	const struct survivor *better = survey_better(&s->survey);
-	json *answer = json_new_object();
+	json *list = json_set(answer, "snapshots", json_new_array());
+	size_t n;
+	const struct source *all = inquiry_sources(inquiry, &n);
+
+	for (size_t i = 0; i < n; i++) {
+		json *row = json_add(list, json_new_object());
+
+		json_set_str(row, "file", all[i].file);
+		if (all[i].at)
+			json_set_number(row, "at", all[i].at);
+		else
+			json_set_null(row, "at");
+		json_set_number(row, "size", all[i].size);
+		json_set_i64(row, "revision", all[i].revision);
+		json_set_bool(row, "former", all[i].former);
+	}
+}
+
+/* See docs/protocol.md. */
+static void rescue_add_survey(json *answer, const struct survey *survey)
+{
+	const struct survey_source newest = survey_newest(survey);
+	const struct survivor *unverified = survey_unverified(survey);
 	json *members = json_set(answer, "members", json_new_array());
 	json *lost = json_set(answer, "lost", json_new_array());
 
-	for (size_t i = 0; i < s->survey.n; i++) {
-		rescue_add_member(members, &s->survey.at[i]);
-		if (survivor_is_lost(&s->survey.at[i]))
-			json_add_str(lost, s->survey.at[i].name);
+	for (size_t i = 0; i < survey->n; i++) {
+		rescue_add_member(members, survey, &survey->at[i]);
+		if (survivor_is_lost(&survey->at[i]))
+			json_add_str(lost, survey->at[i].name);
 	}
-	json_set_bool(answer, "moved", s->survey.at[0].state.moved);
-	if (better)
-		json_set_str(answer, "better", better->name);
-	json_set(answer, "snapshots", TAKE(s->snapshots));
-	return answer;
+	json_set_bool(answer, "moved", survey->at[0].state.moved);
+	if (newest.on && newest.on != &survey->at[0])
+		json_set_str(answer, "better", newest.on->name);
+	if (newest.file)
+		json_set_str(answer, "newest_file", newest.file);
+	json_set_i64(answer, "newest_revision", newest.revision);
+	if (unverified)
+		json_set_str(answer, "unverified", unverified->name);
 }
 
-static void rescue_judge(struct inquiry *s)
+/* The data may have been replaced while the administrator was asked. A file that is missing is reported by the rescue. */
+static int rescue_check_promise(
+	const struct order *order, const struct inquiry *inquiry, struct err *err)
 {
-	struct command *cmd = s->cmd;
-	CLEANUP(freep) char *file = NULL;
-	struct err err = {""};
+	int64_t revision =
+		order->file ? order->revision : inquiry_survey(inquiry)->at[0].state.revision;
+	size_t n;
+	const struct source *all = inquiry_sources(inquiry, &n);
 
-	if (survey_check(&s->survey, &err) < 0) {
+	for (size_t i = 0; i < n; i++) {
+		if (text_eq(all[i].file, order->file))
+			revision = all[i].revision;
+	}
+	if (revision >= order->revision)
+		return 0;
+	return err_set(err, -ERANGE,
+		"the data had revision %" PRId64 " when you were asked, but have %" PRId64
+		" now: run the command again; nothing was changed",
+		order->revision, revision);
+}
+
+static void rescue_on_inquiry(int rc, const char *why, void *arg)
+{
+	struct command *cmd = arg;
+	const struct order *order = cmd->state;
+	const struct inquiry *inquiry = ((struct asking *)cmd->work)->inquiry;
+	const struct survey *survey = inquiry_survey(inquiry);
+	struct err err = {""};
+	json *answer;
+
+	if (rc < 0) {
+		command_fail(cmd, why);
+	} else if (!order->list && survey_check(survey, &err) < 0) {
 		command_fail(cmd, err.text);
-	} else if (s->query) {
-		command_reply(cmd, rescue_answer(s));
-	} else if (survey_check_lost(&s->survey, s->lost, &err) < 0) {
+	} else if (order->list || order->query) {
+		answer = json_new_object();
+		if (!order->list)
+			rescue_add_survey(answer, survey);
+		rescue_add_snapshots(answer, inquiry);
+		command_reply(cmd, answer);
+	} else if (survey_check_lost(survey, order->lost, &err) < 0 ||
+		   rescue_check_promise(order, inquiry, &err) < 0) {
 		command_fail(cmd, err.text);
 	} else {
-		file = TAKE(s->file);
 		/* the membership is started again, and the command does not end with it */
-		inquiry_done(s);
-		cmd->work_done = NULL;
+		TAKE(cmd->work_done)(cmd->work);
 		free(TAKE(cmd->work));
-		rescue_begin(cmd, file);
+		rescue_begin(cmd);
 	}
 }
 
 /* ---- asking ---- */
 
-static void rescue_on_state(
-	int rc, const char *why UNUSED, const struct peers_state *state, void *arg)
+static void rescue_ask(struct command *cmd)
 {
-	struct question *q = arg;
-	struct survivor *one = q->of;
-	struct inquiry *s = q->inquiry;
+	const struct command_env *env = cmd->env;
+	const struct order *order = cmd->state;
+	struct asking *asking = command_work(cmd, sizeof(*asking), asking_done);
+	struct peers_state own = {.epoch = env->rt->identity->bundle->epoch};
+	const struct inquiry_config config = {
+		.rt = env->rt,
+		.own = &own,
+		.member = env->parts->member,
+		.peers = order->list ? NULL : env->parts->peers,
+		.members = order->list ? NULL : cluster_members(env->parts->cluster),
+		.done = rescue_on_inquiry,
+		.arg = cmd,
+	};
 
-	q->call = NULL;
-	one->answers = rc == 0;
-	if (rc == 0)
-		one->state = *state;
-	if (--s->left == 0)
-		rescue_judge(s);
+	peering_state(&own, env->peering);
+	asking->inquiry = inquiry_new(&config);
 }
 
-static enum survivor_role rescue_role(const struct command_env *env, const char *name)
-{
-	const struct etcd_members_record *members = cluster_members(env->parts->cluster);
-
-	for (size_t i = 0; i < members->n; i++) {
-		if (text_eq(members->at[i].host, name))
-			return members->at[i].learner ? ROLE_LEARNER : ROLE_VOTER;
-	}
-	return ROLE_NONE;
-}
-
-static unsigned rescue_count_deleted(const struct inquiry *s)
-{
-	const struct etcd_members_record *members = cluster_members(s->cmd->env->parts->cluster);
-	unsigned deleted = 0;
-
-	for (size_t i = 0; i < members->n; i++) {
-		bool found = members->at[i].learner;
-
-		for (size_t k = 0; k < s->survey.n && !found; k++)
-			found = text_eq(members->at[i].host, s->survey.at[k].name);
-		deleted += !found;
-	}
-	return deleted;
-}
-
-static void rescue_ask(struct inquiry *s)
-{
-	const struct command_env *env = s->cmd->env;
-	places_name *names = xcalloc(PEERS_MEMBERS_MAX, sizeof(*names));
-	struct survivor *own;
-
-	if (!env->parts->cluster) {
-		free(names);
-		command_fail(s->cmd, COMMANDS_MEMBERSHIP_CHANGED);
-		return;
-	}
-	s->survey.n = 1 + places_members(env->parts->member, false, names, PEERS_MEMBERS_MAX);
-	s->survey.at = xcalloc(s->survey.n, sizeof(*s->survey.at));
-	s->questions = xcalloc(s->survey.n, sizeof(*s->questions));
-	own = &s->survey.at[0];
-	snprintf(own->name, sizeof(own->name), "%s", env->rt->identity->name);
-	own->answers = true;
-	own->state.epoch = env->rt->identity->bundle->epoch;
-	peering_state(&own->state, env->peering);
-	for (size_t i = 1; i < s->survey.n; i++)
-		snprintf(s->survey.at[i].name, sizeof(s->survey.at[i].name), "%s", names[i - 1]);
-	free(names);
-	for (size_t i = 0; i < s->survey.n; i++) {
-		s->questions[i] = (struct question){.inquiry = s, .of = &s->survey.at[i]};
-		s->survey.at[i].role = rescue_role(env, s->survey.at[i].name);
-	}
-	s->survey.deleted = rescue_count_deleted(s);
-	s->left = s->survey.n - 1;
-	for (size_t i = 1; i < s->survey.n; i++)
-		s->questions[i].call = peers_ask_state(
-			env->parts->peers, s->survey.at[i].name, rescue_on_state, &s->questions[i]);
-	if (!s->left)
-		rescue_judge(s);
-}
-
-/* ---- the snapshots ---- */
-
-struct sources_job {
-	struct inquiry *inquiry;
-	char *folder;
-	struct rescue_source *at;
-	size_t n;
-};
-
-static int sources_run(void *data, struct err *err UNUSED)
-{
-	struct sources_job *job = data;
-
-	job->at = rescue_sources(job->folder, &job->n);
-	return 0;
-}
-
-static void sources_free(void *data)
-{
-	struct sources_job *job = data;
-
-	free(job->folder);
-	free(job->at);
-	free(job);
-}
-
-static void rescue_on_sources(int rc UNUSED, const char *why UNUSED, void *arg)
-{
-	const struct sources_job *job = arg;
-	struct inquiry *s = job->inquiry;
-	json *answer;
-
-	s->job = NULL;
-	s->snapshots = json_new_array();
-	for (size_t i = 0; i < job->n; i++) {
-		json *row = json_add(s->snapshots, json_new_object());
-
-		json_set_str(row, "file", job->at[i].file);
-		json_set_number(row, "at", job->at[i].at);
-		json_set_number(row, "size", job->at[i].size);
-	}
-	if (!s->list) {
-		rescue_ask(s);
-		return;
-	}
-	answer = json_new_object();
-	json_set(answer, "snapshots", TAKE(s->snapshots));
-	command_reply(s->cmd, answer);
-}
-
-static void rescue_read_sources(struct inquiry *s)
-{
-	const struct command_env *env = s->cmd->env;
-	struct sources_job *job = xcalloc(1, sizeof(*job));
-
-	job->inquiry = s;
-	job->folder = xstrdup(env->rt->conf->paths.etcd_dir);
-	s->job = worker_submit(
-		env->rt->disk, sources_run, job, sources_free, rescue_on_sources, job);
-}
-
-/* An agent that has just started reads its copy of the database, which says who keeps the database. A server without a copy
- * never knows. */
+/* An agent that has just started reads its cache, which lists etcd's members. A server without a cache never knows them. */
 static void rescue_known(struct command *cmd, bool late)
 {
 	const struct command_env *env = cmd->env;
 	const struct replica *replica;
+	struct err err = {""};
 
 	if (!env->parts->member || !env->parts->cluster) {
 		command_fail(cmd, COMMANDS_MEMBERSHIP_CHANGED);
 		return;
 	}
 	replica = member_replica(env->parts->member);
-	if (!late && !cluster_members(env->parts->cluster)->n &&
-		(replica_loading(replica) || replica_db(replica)))
-		return;
-	command_waited(cmd);
-	rescue_read_sources(cmd->work);
+	if (builtin_etcd_can_restore(env->etcd, &err) < 0) {
+		command_fail(cmd, err.text);
+	} else if (replica_loading(replica)) {
+		loop_timer_after(cmd->deadline, KNOWN_LIMIT);
+	} else if (late || cluster_members(env->parts->cluster)->n || !replica_db(replica)) {
+		command_waited(cmd);
+		rescue_ask(cmd);
+	}
 }
 
 /* ---- arguments ---- */
@@ -359,7 +356,7 @@ static char *rescue_file(const struct command_env *env, const char *given, struc
 	if (rest && *rest == '/')
 		given = rest + 1;
 	file = strchr(given, '/') ? xstrdup(given) : xasprintf(SNAPSHOTS_FOLDER "/%s", given);
-	if (*file != '/' && !strstr(file, "..") && strlen(file) < RESCUE_FILE_MAX &&
+	if (*file != '/' && !strstr(file, "..") && strlen(file) < PEERS_FILE_MAX &&
 		!strpbrk(file, " \t\r\n"))
 		return file;
 	free(file);
@@ -370,20 +367,31 @@ static char *rescue_file(const struct command_env *env, const char *given, struc
 	return NULL;
 }
 
-static int rescue_parse(struct inquiry *s, const json *message, struct err *err)
+static int rescue_parse(struct command *cmd, const json *message, struct err *err)
 {
+	struct order *order = cmd->state;
 	const char *file = NULL;
-	int rc = json_bool_or(message, "query", false, &s->query, err);
+	bool progress = false;
+	int rc = json_bool_or(message, "query", false, &order->query, err);
 
 	if (rc == 0)
-		rc = json_bool_or(message, "list", false, &s->list, err);
+		rc = json_bool_or(message, "list", false, &order->list, err);
+	if (rc == 0)
+		rc = json_bool_or(message, "progress", false, &progress, err);
 	if (rc == 0)
 		rc = json_str_or(message, "file", NULL, &file, err);
-	if (rc == 0 && !s->query && !s->list)
-		rc = json_array(message, "lost", &s->lost, err);
+	if (rc == 0 && json_at(message, "revision"))
+		rc = json_i64(message, "revision", &order->revision, err);
+	if (rc == 0 && !order->query && !order->list)
+		rc = json_array(message, "lost", &order->lost, err);
 	if (rc == 0 && file) {
-		s->file = rescue_file(s->cmd->env, file, err);
-		rc = s->file ? 0 : -EINVAL;
+		order->file = rescue_file(cmd->env, file, err);
+		rc = order->file ? 0 : -EINVAL;
+	}
+	if (progress) {
+		order->progress =
+			loop_timer_new(cmd->env->rt->loop, "rescue", rescue_on_progress, cmd);
+		loop_timer_after(order->progress, PROGRESS_PERIOD);
 	}
 	return rc;
 }
@@ -407,30 +415,26 @@ static int rescue_may(const struct command_env *env, struct err *err)
 
 void command_rescue(struct command *cmd, const json *message)
 {
-	struct inquiry *s = command_work(cmd, sizeof(*s), inquiry_done);
+	struct order *order = cmd->state = xcalloc(1, sizeof(*order));
 	const struct command_env *env = cmd->env;
 	struct err err = {""};
 
-	s->cmd = cmd;
-	if (rescue_parse(s, message, &err) < 0 || (!s->list && rescue_may(env, &err) < 0)) {
+	cmd->cleanup = rescue_cleanup;
+	if (rescue_parse(cmd, message, &err) < 0 || (!order->list && rescue_may(env, &err) < 0)) {
 		command_fail(cmd, err.text);
-	} else if (builtin_etcd_is_rescuing(env->etcd) && s->query) {
+	} else if (order->list) {
+		rescue_ask(cmd);
+	} else if (builtin_etcd_is_rescuing(env->etcd) && order->query) {
 		json *answer = json_new_object();
 
 		json_set_bool(answer, "rescuing", true);
 		json_set_str(answer, "waits", builtin_etcd_rescue_waits(env->etcd));
 		command_reply(cmd, answer);
-	} else if (builtin_etcd_is_rescuing(env->etcd) && !s->list) {
+	} else if (builtin_etcd_is_rescuing(env->etcd)) {
 		/* one that was interrupted, or that waits */
-		CLEANUP(freep) char *file = TAKE(s->file);
-
-		cmd->work_done = NULL;
-		free(TAKE(cmd->work));
-		rescue_begin(cmd, file);
-	} else if (commands_busy(cmd->commands) && !s->list) {
+		rescue_begin(cmd);
+	} else if (commands_busy(cmd->commands)) {
 		command_fail(cmd, COMMANDS_BUSY);
-	} else if (s->list) {
-		rescue_read_sources(s);
 	} else {
 		command_wait(cmd, rescue_known, KNOWN_LIMIT);
 	}

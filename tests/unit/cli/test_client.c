@@ -130,20 +130,27 @@ static const struct {
 		"{\"stage\":\"idle\",\"at\":5,\"waiting\":[],\"members\":[{\"name\":\"m\","
 		"\"held\":true}]}\n",
 		""},
-	{"rescue --snapshot", "", "{\"collective\":{\"operation\":\"rescue\",\"list\":true}}",
+	{"rescue --snapshot", "",
+		"{\"collective\":{\"operation\":\"rescue\",\"list\":true,\"progress\":true}}",
 		"{\"collective\":{\"snapshots\":[]}}", CLI_OK,
 		"There is no snapshot on this server\n", ""},
-	{"rescue", "", "{\"collective\":{\"operation\":\"rescue\",\"query\":true}}",
+	{"rescue", "",
+		"{\"collective\":{\"operation\":\"rescue\",\"query\":true,\"progress\":true}}",
 		"{\"collective\":{\"error\":\"there is quorum\"}}", CLI_FAILED, "",
 		"there is quorum\n"},
-	{"rescue -y", "", "{\"collective\":{\"operation\":\"rescue\",\"query\":true}}",
+	{"rescue -y", "",
+		"{\"collective\":{\"operation\":\"rescue\",\"query\":true,\"progress\":true}}",
 		"{\"collective\":{\"members\":[],\"lost\":[7,\"mgt1\"]}}", CLI_FAILED, "",
 		"--yes needs --lost with the names of the servers that are given up\n"},
-	{"rescue -y --lost mgt1", "", "{\"collective\":{\"operation\":\"rescue\",\"query\":true}}",
-		"{\"collective\":{\"lost\":[\"mgt1\"],\"better\":\"mgt2\"}}", CLI_FAILED, "",
-		"another member has more than this server: run the command there, or here without "
-		"--yes\n"},
-	{"rescue", "\n", "{\"collective\":{\"operation\":\"rescue\",\"query\":true}}",
+	{"rescue -y --lost mgt1", "",
+		"{\"collective\":{\"operation\":\"rescue\",\"query\":true,\"progress\":true}}",
+		"{\"collective\":{\"lost\":[\"mgt1\"],\"better\":\"mgt2\",\"members\":[{\"data\":"
+		"true}]}}",
+		CLI_FAILED, "",
+		"mgt2 has newer data than this server: run the command there; without --yes this "
+		"server can go on with older data\n"},
+	{"rescue", "\n",
+		"{\"collective\":{\"operation\":\"rescue\",\"query\":true,\"progress\":true}}",
 		"{\"collective\":{\"members\":[{\"name\":\"mgt3\",\"role\":\"voter\",\"answers\":"
 		"true,"
 		"\"data\":true,\"revision\":\"4711\",\"quorum_age\":303},{\"name\":\"mgt1\","

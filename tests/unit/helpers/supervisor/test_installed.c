@@ -76,12 +76,37 @@ START_TEST(a_program_that_fits_is_found_in_any_folder)
 }
 END_TEST
 
+START_TEST(the_restorer_depends_on_the_version)
+{
+	static const char *const tools[][2] = {{"3.4.23", "etcdctl"}, {"3.5.16", "etcdutl"},
+		{"3.6.4", "etcdutl"}, {"", "etcdutl"}};
+	char *folder = test_folder_new();
+	CLEANUP(freep) char *etcd = file_join(folder, "etcd");
+	CLEANUP(freep) char *ctl = file_join(folder, "etcdctl");
+	CLEANUP(freep) char *utl = file_join(folder, "etcdutl");
+	CLEANUP(freep) char *alone = NULL;
+	CLEANUP(freep) char *found = NULL;
+	struct err err = {""};
+
+	ck_assert_int_eq(file_replace_unsynced(ctl, "", 0, 0700, NULL), 0);
+	/* this machine may have an etcdutl of its own */
+	alone = installed_find_restorer(etcd, "3.6.4", &err);
+	ck_assert(alone ? strstr(alone, "etcdutl")
+			: strstr(err.text, "only be restored with etcdutl"));
+	ck_assert_int_eq(file_replace_unsynced(utl, "", 0, 0700, NULL), 0);
+	found = installed_find_restorer(etcd, tools[_i][0], &err);
+	ck_assert_str_eq(found, strcmp(tools[_i][1], "etcdctl") == 0 ? ctl : utl);
+	test_folder_remove(folder);
+}
+END_TEST
+
 static Suite *suite(void)
 {
 	Suite *s = suite_create("supervisor: the installed programs");
 	TCase *t = tcase_create("installed");
 
 	tcase_add_loop_test(t, a_program_that_fits_is_found_in_any_folder, 0, ARRAY_SIZE(cases));
+	tcase_add_loop_test(t, the_restorer_depends_on_the_version, 0, 4);
 	suite_add_tcase(s, t);
 	return s;
 }

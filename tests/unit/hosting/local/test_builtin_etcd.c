@@ -198,6 +198,25 @@ void rescue_free(struct rescue *rescue)
 	free(rescue);
 }
 
+void cluster_state(const struct cluster *cluster UNUSED, struct peers_state *ret UNUSED)
+{
+}
+
+const struct etcd_members_record *cluster_members(const struct cluster *cluster UNUSED)
+{
+	return NULL;
+}
+
+unsigned cluster_files_epoch(const char *owner UNUSED, const struct bundle *bundle UNUSED)
+{
+	return 0;
+}
+
+const char *rescue_step(const struct rescue *rescue UNUSED)
+{
+	return "";
+}
+
 bool rescue_is_planned(const struct conf *conf UNUSED, const struct bundle *bundle UNUSED)
 {
 	return w.planned;

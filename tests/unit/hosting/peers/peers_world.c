@@ -52,7 +52,7 @@ static void on_own_state(struct peers_state *ret, void *arg)
 	snprintf(ret->version, sizeof(ret->version), "3.4.23");
 	ret->data = ret->moved = true;
 	ret->cluster_id = UINT64_MAX;
-	ret->revision = node->revision;
+	ret->cache = node->revision;
 }
 
 /* Installs it, as the agent does. */

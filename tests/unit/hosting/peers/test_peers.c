@@ -250,7 +250,7 @@ START_TEST(a_member_tells_its_state)
 	ck_assert_str_eq(ending.state.version, "3.4.23");
 	ck_assert(ending.state.data && !ending.state.learner && ending.state.moved);
 	ck_assert_uint_eq(ending.state.cluster_id, UINT64_MAX);
-	ck_assert_int_eq(ending.state.revision, 12);
+	ck_assert(ending.state.from_disk && ending.state.cache == 12 && !ending.state.revision);
 	ck_assert_int_eq(ending.state.quorum_age, USEC_NEVER);
 	ends_with(0, "");
 	peers_ask_state(nodes[MGT1].peers, "mgt9", on_state, NULL);

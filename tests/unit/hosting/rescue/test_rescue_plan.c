@@ -31,21 +31,11 @@ static void make_folder(const char *name)
 	ck_assert_int_eq(file_make_folder(path, 0700, NULL), 0);
 }
 
-static void make_file(const char *name, size_t size)
-{
-	CLEANUP(freep) char *path = file_join(folder, name);
-	CLEANUP(freep) char *data = xcalloc(1, size + 1);
-
-	ck_assert_int_eq(file_replace_unsynced(path, data, size, 0600, NULL), 0);
-}
-
 static void set_up(void)
 {
 	strcpy(folder + strlen(folder) - 6, "XXXXXX");
 	ck_assert_ptr_nonnull(mkdtemp(folder));
 	make_folder("cfg");
-	make_folder("snapshots");
-	make_folder("data-20261223-034512/member/snap");
 }
 
 static void tear_down(void)
@@ -71,6 +61,7 @@ START_TEST(a_plan_is_read_as_it_was_written)
 		.address = "10.0.0.1",
 		.file = "snapshots/mgt1@20261223-034512-r4711",
 		.checked = true,
+		.revision = 4711,
 		.aside = "data-20261223-034513",
 		.cluster_id = UINT64_MAX,
 		.id = 0x1f};
@@ -83,7 +74,7 @@ START_TEST(a_plan_is_read_as_it_was_written)
 	ck_assert_uint_eq(got.epoch, plan.epoch);
 	ck_assert_str_eq(got.address, plan.address);
 	ck_assert_str_eq(got.file, plan.file);
-	ck_assert(got.checked);
+	ck_assert(got.checked && got.revision == 4711);
 	ck_assert_str_eq(got.aside, plan.aside);
 	ck_assert(got.cluster_id == plan.cluster_id && got.id == plan.id);
 	/* another server was rescued meanwhile, or this one was joined to another collective */
@@ -117,48 +108,6 @@ START_TEST(a_damaged_plan_is_named)
 }
 END_TEST
 
-START_TEST(snapshots_and_former_data_can_be_restored)
-{
-	struct rescue_source *all;
-	size_t n;
-
-	make_file("snapshots/mgt1@daily", 512 + 32);
-	make_file("snapshots/.mgt2", 10); /* is arriving */
-	make_file("data-20261223-034512/member/snap/db", 512);
-	make_file("etcd.json", 10);
-	all = rescue_sources(folder, &n);
-	ck_assert_uint_eq(n, 2);
-	for (size_t i = 0; i < n; i++) {
-		bool checked, snapshot = strstr(all[i].file, "daily");
-
-		ck_assert_int_eq(all[i].size, snapshot ? 512 + 32 : 512);
-		ck_assert_int_eq(rescue_source_check(folder, all[i].file, &checked, NULL), 0);
-		ck_assert_int_eq(checked, snapshot);
-	}
-	free(all);
-}
-END_TEST
-
-START_TEST(a_link_is_no_snapshot)
-{
-	CLEANUP(freep) char *from = file_join(folder, "snapshots/link");
-	CLEANUP(freep) char *twin = file_join(folder, "snapshots/twin");
-	CLEANUP(freep) char *out = file_join(folder, "elsewhere");
-	CLEANUP(freep) char *target = file_join(folder, "secret");
-	CLEANUP(freep) char *within = file_join(folder, "cfg");
-	static const char *const names[] = {
-		"snapshots/link", "snapshots/twin", "elsewhere/x", "snapshots", "snapshots/none"};
-	bool checked;
-
-	make_file("secret", 544);
-	make_file("cfg/x", 544);
-	ck_assert_int_eq(symlink(target, from), 0);
-	ck_assert_int_eq(link(target, twin), 0);
-	ck_assert_int_eq(symlink(within, out), 0);
-	ck_assert_int_lt(rescue_source_check(folder, names[_i], &checked, NULL), 0);
-}
-END_TEST
-
 START_TEST(the_record_of_a_snapshot_is_read_as_it_was_written)
 {
 	const struct etcd_snapshot_record record = {.name = "20261223-034512-r4711",
@@ -189,8 +138,6 @@ static Suite *make_suite(void)
 	tcase_add_checked_fixture(t, set_up, tear_down);
 	tcase_add_test(t, a_plan_is_read_as_it_was_written);
 	tcase_add_loop_test(t, a_damaged_plan_is_named, 0, 5);
-	tcase_add_test(t, snapshots_and_former_data_can_be_restored);
-	tcase_add_loop_test(t, a_link_is_no_snapshot, 0, 5);
 	tcase_add_test(t, the_record_of_a_snapshot_is_read_as_it_was_written);
 	suite_add_tcase(s, t);
 	return s;

@@ -10,7 +10,9 @@
 
 #define VOTER(host, ...)                                                                           \
 	{                                                                                          \
-		.name = host, .role = ROLE_VOTER, .answers = true, .state = { __VA_ARGS__ }        \
+		.name = host, .role = ROLE_VOTER, .answers = true, .verified = true, .state = {    \
+			__VA_ARGS__                                                                \
+		}                                                                                  \
 	}
 #define LOST(host)                                                                                 \
 	{                                                                                          \
@@ -21,29 +23,66 @@
 static struct {
 	struct survivor at[3];
 	unsigned deleted;
-	const char *refusal, *better;
+	const char *refusal;
 } cases[] = {
-	{{VOTER("a", DATA), LOST("b"), LOST("c")}, 0, NULL, ""},
-	{{VOTER("a", DATA), VOTER("b", DATA), LOST("c")}, 0, "2 of the 3 voters", ""},
-	{{VOTER("a", DATA), VOTER("b", DATA, .revision = 2), LOST("c")}, 1, NULL, "b"},
-	{{VOTER("a", .revision = 9), VOTER("b", DATA), LOST("c")}, 0, NULL, "b"},
-	{{VOTER("a", DATA), VOTER("b", .epoch = 1), LOST("c")}, 0, "b belongs to a later", ""},
-	{{VOTER("a", DATA, .epoch = 1), VOTER("b", DATA, .revision = 9), LOST("c")}, 0, NULL, ""},
-	{{VOTER("a", DATA, .moved = true), VOTER("b", DATA, .moved = true), LOST("c")}, 0, NULL,
-		""},
-	{{VOTER("a", DATA, .moved = true), VOTER("b", DATA), LOST("c")}, 0, "(a, b)", ""},
+	{{VOTER("a", DATA), LOST("b"), LOST("c")}, 0, NULL},
+	{{VOTER("a", DATA), VOTER("b", DATA), LOST("c")}, 0, "2 of the 3 voters"},
+	{{VOTER("a", DATA), VOTER("b", DATA, .revision = 2), LOST("c")}, 1, NULL},
+	{{VOTER("a", .revision = 9), VOTER("b", DATA), LOST("c")}, 0, NULL},
+	{{VOTER("a", DATA), VOTER("b", .epoch = 1), LOST("c")}, 0, "b belongs to a later"},
+	{{VOTER("a", DATA, .epoch = 1), VOTER("b", DATA, .revision = 9), LOST("c")}, 0, NULL},
+	{{VOTER("a", DATA, .moved = true), VOTER("b", DATA, .moved = true), LOST("c")}, 0, NULL},
+	{{VOTER("a", DATA, .moved = true), VOTER("b", DATA), LOST("c")}, 0, "(a, b)"},
 };
 
 START_TEST(a_rescue_is_refused_if_etcd_can_recover)
 {
 	const struct survey s = {.at = cases[_i].at, .n = 3, .deleted = cases[_i].deleted};
-	const struct survivor *better = survey_better(&s);
 	const char *refusal = cases[_i].refusal;
 	struct err err = {""};
 
 	ck_assert_int_eq(survey_check(&s, &err), refusal ? -EPERM : 0);
 	ck_assert_msg(!refusal || strstr(err.text, refusal), "%s", err.text);
-	ck_assert_str_eq(better ? better->name : "", cases[_i].better);
+}
+END_TEST
+
+#define OLD(host, ...)                                                                             \
+	{                                                                                          \
+		.name = host, .role = ROLE_VOTER, .answers = true, .state = { __VA_ARGS__ }        \
+	}
+#define FILE_AT(revision, present)                                                                 \
+	.file = "f", .file_revision = revision, .file_is_present = present
+
+static struct {
+	struct survivor at[2];
+	const char *newest, *file, *unverified;
+} sources[] = {
+	{{VOTER("a", .revision = 9), VOTER("b", .revision = 9, FILE_AT(9, true))}, "a", NULL, NULL},
+	/* an etcd that can't run still has its database */
+	{{VOTER("a", DATA, .revision = 9), VOTER("b", .revision = 10)}, "b", NULL, NULL},
+	/* an empty learner, whose cache is current */
+	{{VOTER("a", DATA, .revision = 9), VOTER("b", DATA, .cache = 99)}, "a", NULL, NULL},
+	{{VOTER("a", DATA, .cache = 99), LOST("b")}, NULL, NULL, NULL},
+	{{VOTER("a", .revision = 9), VOTER("b", .revision = 8, FILE_AT(10, true))}, "b", "f", NULL},
+	{{VOTER("a", .revision = 9, FILE_AT(10, true)), LOST("b")}, "a", "f", NULL},
+	{{VOTER("a", .revision = 9), VOTER("b", FILE_AT(5000, false))}, "a", NULL, NULL},
+	{{VOTER("a", DATA), VOTER("b", FILE_AT(5000, false))}, "b", "f", NULL},
+	{{VOTER("a", .revision = 9, .epoch = 1), VOTER("b", .revision = 99, FILE_AT(98, true))},
+		"a", NULL, NULL},
+	{{VOTER("a", .revision = 9), OLD("b", DATA, .revision = 10)}, "a", NULL, "b"},
+	{{VOTER("a", .revision = 9), OLD("b", DATA, .revision = 9)}, "a", NULL, NULL},
+	{{VOTER("a", .revision = 9), OLD("b", .revision = 10)}, "a", NULL, NULL},
+};
+
+START_TEST(only_what_is_on_disk_counts_as_newer)
+{
+	const struct survey s = {.at = sources[_i].at, .n = 2};
+	const struct survey_source newest = survey_newest(&s);
+	const struct survivor *unverified = survey_unverified(&s);
+
+	ck_assert_pstr_eq(newest.on ? newest.on->name : NULL, sources[_i].newest);
+	ck_assert_pstr_eq(newest.file, sources[_i].file);
+	ck_assert_pstr_eq(unverified ? unverified->name : NULL, sources[_i].unverified);
 }
 END_TEST
 
@@ -71,6 +110,7 @@ static Suite *survey_suite(void)
 	TCase *t = tcase_create("verdicts");
 
 	tcase_add_loop_test(t, a_rescue_is_refused_if_etcd_can_recover, 0, ARRAY_SIZE(cases));
+	tcase_add_loop_test(t, only_what_is_on_disk_counts_as_newer, 0, ARRAY_SIZE(sources));
 	tcase_add_test(t, exactly_the_lost_members_must_be_named);
 	suite_add_tcase(suite, t);
 	return suite;

@@ -1,0 +1,199 @@
+#include "config.h"
+#include "peers/sources.h"
+
+#include <dirent.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <time.h>
+#include <unistd.h>
+
+#include "base/file.h"
+#include "base/mem.h"
+#include "base/num.h"
+#include "base/text.h"
+#include "etcd/dbfile.h"
+#include "io/worker.h"
+
+#define ARCHIVED "data-"
+
+struct sources {
+	char *folder;
+	struct peers_state state;
+	struct source *at;
+	size_t n;
+	sources_fn *done;
+	void *arg;
+};
+
+int source_open(const char *etcd_dir, const char *file, struct err *err)
+{
+	int fd = open(etcd_dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+	int rc = fd < 0 ? -errno : 0;
+
+	for (const char *rest = file; rc == 0 && *rest;) {
+		size_t len = strcspn(rest, "/");
+		CLEANUP(freep) char *name = xstrndup(rest, len);
+		int next = openat(fd, name, O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC);
+
+		rc = next < 0 ? -errno : 0;
+		close(fd);
+		fd = next;
+		rest += len + (rest[len] == '/');
+	}
+	if (rc == -ELOOP)
+		return err_set(err, rc,
+			"%s/%s is reached through a symbolic link, and a rescue follows none: copy "
+			"the file there",
+			etcd_dir, file);
+	return rc < 0 ? err_errno(err, rc, "cannot read %s/%s", etcd_dir, file) : fd;
+}
+
+/* An empty or damaged file has the revision 0. */
+static struct etcd_dbfile_info source_info(const struct sources *all, const char *file)
+{
+	struct etcd_dbfile_info info = {0};
+	int fd = source_open(all->folder, file, NULL);
+
+	if (fd < 0)
+		return info;
+	if (etcd_dbfile_info(fd, &info, NULL) < 0)
+		info = (struct etcd_dbfile_info){0};
+	close(fd);
+	return info;
+}
+
+/* The time in "mgt1@20261223-034512-r4711" or "data-20261223-034512". A file's own time is that of its last copy. */
+static int64_t source_time(const char *name)
+{
+	const char *by = strchr(name, '@');
+	const char *archived = text_after(name, ARCHIVED);
+	const char *text = by ? by + 1 : archived ? archived : name;
+	char stamp[NUM_STAMP_MAX];
+	struct tm tm = {0};
+	int64_t at;
+
+	if (!strptime(text, "%Y%m%d-%H%M%S", &tm))
+		return 0;
+	at = timegm(&tm);
+	return at > 0 && text_starts(text, num_format_stamp(at * USEC_PER_SEC, stamp)) ? at : 0;
+}
+
+static void sources_add(struct sources *all, const char *file, const char *name)
+{
+	CLEANUP(freep) char *path = file_join(all->folder, file);
+	struct stat st;
+
+	if (strlen(file) >= PEERS_FILE_MAX || lstat(path, &st) < 0 || !S_ISREG(st.st_mode))
+		return;
+	all->at = xgrow(all->at, all->n, sizeof(*all->at));
+	all->at[all->n] = (struct source){.size = st.st_size, .at = source_time(name)};
+	snprintf(all->at[all->n].file, sizeof(all->at[all->n].file), "%s", file);
+	all->n++;
+}
+
+static void sources_add_folder(struct sources *all, const char *folder)
+{
+	CLEANUP(freep) char *path = file_join(all->folder, folder);
+	DIR *dir = opendir(path);
+	const struct dirent *entry;
+
+	while (dir && (entry = readdir(dir))) {
+		CLEANUP(freep) char *file = NULL;
+
+		if (*folder && *entry->d_name != '.')
+			file = file_join(folder, entry->d_name);
+		else if (!*folder && text_starts(entry->d_name, ARCHIVED))
+			file = file_join(entry->d_name, SOURCE_DATABASE);
+		if (file)
+			sources_add(all, file, entry->d_name);
+	}
+	if (dir)
+		closedir(dir);
+}
+
+static int sources_compare(const void *a, const void *b)
+{
+	const struct source *x = a, *y = b;
+
+	if (x->at != y->at)
+		return x->at < y->at ? 1 : -1;
+	return strcmp(x->file, y->file);
+}
+
+static bool lists_one_of(const struct etcd_dbfile_info *info, const uint64_t *ids, size_t n)
+{
+	for (size_t i = 0; i < info->n_members; i++) {
+		for (size_t k = 0; k < n; k++) {
+			if (info->members[i] == ids[k])
+				return true;
+		}
+	}
+	return false;
+}
+
+/* A server that was installed anew knows no member of etcd: its latest file stands for the present cluster. */
+static void sources_rank(struct sources *all)
+{
+	struct peers_state *state = &all->state;
+	struct etcd_dbfile_info present = {.n_members = state->n_ids};
+
+	memcpy(present.members, state->ids, state->n_ids * sizeof(*state->ids));
+	state->file_is_present = state->n_ids > 0;
+	for (size_t i = 0; i < all->n; i++) {
+		struct source *one = &all->at[i];
+		const struct etcd_dbfile_info info = source_info(all, one->file);
+
+		if (!present.n_members && info.revision)
+			present = info;
+		one->revision = info.revision;
+		one->former =
+			info.revision && !lists_one_of(&info, present.members, present.n_members);
+		if (!one->former && one->revision > state->file_revision) {
+			state->file_revision = one->revision;
+			memcpy(state->file, one->file, sizeof(state->file));
+		}
+	}
+}
+
+static int sources_run(void *data, struct err *err UNUSED)
+{
+	struct sources *all = data;
+
+	sources_add_folder(all, "snapshots");
+	sources_add_folder(all, "");
+	if (all->n)
+		qsort(all->at, all->n, sizeof(*all->at), sources_compare);
+	sources_rank(all);
+	all->state.revision = all->state.stale ? 0 : source_info(all, SOURCE_OWN).revision;
+	all->state.from_disk = true;
+	return 0;
+}
+
+static void sources_on_done(int rc, const char *why, void *arg)
+{
+	const struct sources *all = arg;
+
+	all->done(rc, why, &all->state, all->at, all->n, all->arg);
+}
+
+static void sources_free(void *data)
+{
+	struct sources *all = data;
+
+	free(all->folder);
+	free(all->at);
+	free(all);
+}
+
+struct worker_job *sources_read(struct worker *worker, const char *etcd_dir,
+	const struct peers_state *state, sources_fn *done, void *arg)
+{
+	struct sources *all = xmalloc(sizeof(*all));
+
+	*all = (struct sources){
+		.folder = xstrdup(etcd_dir), .state = *state, .done = done, .arg = arg};
+	return worker_submit(worker, sources_run, all, sources_free, sources_on_done, all);
+}
