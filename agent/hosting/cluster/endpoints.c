@@ -205,6 +205,13 @@ static bool endpoints_are_later(const struct cluster_endpoints *e)
 		       e->config.identity->bundle->revision > replica_revision(replica));
 }
 
+/* The copy of a running member must keep the endpoint of the original, where it learns that it is a copy. */
+static bool endpoints_may_be_of_copy(const struct member *member)
+{
+	return member_refused(member) || member_starting(member) ||
+	       (member_quorum(member) && !member_settled(member));
+}
+
 void cluster_endpoints_update(
 	struct cluster_endpoints *e, const struct etcd_members_record *members, const char *address)
 {
@@ -215,10 +222,12 @@ void cluster_endpoints_update(
 	size_t n = endpoints_are_later(e) ? endpoints_moved(e, members, own, urls)
 					  : endpoints_listed(e, members, own, urls);
 
-	/* another server may get that address later */
-	if (!text_eq(own, e->former))
-		free(TAKE(e->former));
-	endpoints_set(e, urls, n);
+	if (*address && !endpoints_may_be_of_copy(c->member)) {
+		endpoints_set(e, urls, n);
+		/* another server may get that address later */
+		if (!text_eq(own, e->former))
+			free(TAKE(e->former));
+	}
 	endpoints_use(e);
 	if (places_update(c->identity->bundle, member_roster(c->member), c->identity->name))
 		e->unsaved = true;

@@ -49,7 +49,6 @@ struct cluster_host {
 	enum voters_own doing;		    /* what the last operation was for */
 	usec_t failed_at;		    /* 0: it has succeeded */
 	usec_t quorum_at;		    /* this member last had quorum then, or was created */
-	bool suspended;			    /* see cluster_host_may_be_copy() */
 	bool unreachable;		    /* its address was missing at the last look */
 	usec_t left_at;			    /* it heard of its deletion then; 0: it has not */
 	char trouble[ERR_TEXT_MAX];
@@ -371,8 +370,7 @@ void cluster_host_update(struct cluster_host *h, const struct etcd_members_recor
 	if (quorum)
 		h->quorum_at = now;
 	/* a new etcd stays at the first address that it gets */
-	h->suspended = h->address.resolving && !*h->address.text;
-	if (h->suspended)
+	if (h->address.resolving && !*h->address.text)
 		return;
 	host_address_update(&h->address, c->conf, c->identity, members, now);
 	if (h->address.here && h->unreachable && c->peers)
@@ -388,8 +386,7 @@ void cluster_host_update(struct cluster_host *h, const struct etcd_members_recor
 			"not mounted, mount it and restart collectived; if the data are lost: "
 			"collective rescue --snapshot",
 			c->conf->paths.etcd_dir);
-	h->suspended = cluster_host_may_be_copy(h, &facts, current);
-	if (h->suspended) {
+	if (cluster_host_may_be_copy(h, &facts, current)) {
 		if (member_refused(c->member) && *facts.run && !local_etcd_busy(c->local))
 			supervisor_stop(local_etcd_supervisor(c->local));
 		return;
@@ -427,11 +424,6 @@ void cluster_host_update(struct cluster_host *h, const struct etcd_members_recor
 	cluster_host_act(h, what, &facts, current);
 }
 
-bool cluster_host_is_suspended(const struct cluster_host *h)
-{
-	return h->suspended;
-}
-
 const char *cluster_host_no_data(const struct cluster_host *h)
 {
 	return h->no_data.text;
@@ -447,6 +439,11 @@ const char *cluster_host_address(const struct cluster_host *h)
 const char *cluster_host_next_address(const struct cluster_host *h)
 {
 	return h->address.next;
+}
+
+char *cluster_host_open_address(const struct cluster_host *h, const char *reached)
+{
+	return host_address_to_open(&h->address, h->config.conf, reached);
 }
 
 bool cluster_host_has_moved(const struct cluster_host *h)

@@ -36,14 +36,14 @@ struct cluster_host *cluster_host_new(const struct cluster_host_config *config);
 void cluster_host_free(struct cluster_host *host);
 /* Call it after any change of the membership, the database or this server's etcd, and now and then. */
 void cluster_host_update(struct cluster_host *host, const struct etcd_members_record *members);
-/* This server may be a copy of another one: its etcd is not started, and is no endpoint for this agent. */
-bool cluster_host_is_suspended(const struct cluster_host *host);
 /* The error, with its remedy, if this server is the only voter and its data folder is empty; else "". */
 const char *cluster_host_no_data(const struct cluster_host *host);
 /* At which this server's etcd listens, or would listen. */
 const char *cluster_host_address(const struct cluster_host *host);
 /* The same, or what takes its place if it does not return. */
 const char *cluster_host_next_address(const struct cluster_host *host);
+/* See host_address_to_open(). */
+char *cluster_host_open_address(const struct cluster_host *host, const char *reached);
 /* The others' etcd knows this server's at an address that it does not have any more. */
 bool cluster_host_has_moved(const struct cluster_host *host);
 /* Restarts etcd at another address. done is called once, from the loop; -ETIMEDOUT: it does not answer there yet. */

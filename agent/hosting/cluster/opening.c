@@ -67,7 +67,7 @@ struct opening *opening_new(const struct opening_config *config)
 	struct opening *o = xcalloc(1, sizeof(*o));
 
 	o->config = *config;
-	o->address = xstrdup(config->address);
+	o->address = cluster_host_open_address(config->host, config->address);
 	o->timer = loop_timer_new(config->loop, "opening", opening_on_timer, o);
 	cluster_host_move(config->host, o->address, opening_on_moved, o);
 	return o;

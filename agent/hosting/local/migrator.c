@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "local/env.h"
+#include "local/own_address.h"
 #include "local/builtin_etcd.h"
 #include "local/peering.h"
 #include "local/migration_check.h"
@@ -178,8 +179,9 @@ static void migrator_on_started(int rc, const char *why, void *arg)
 static int migrator_begin_own(struct migrator *m, struct err *err)
 {
 	const struct local_env *env = m->env;
+	CLEANUP(freep) char *address = own_address_for_etcd(env->rt->conf, env->rt->identity);
 	CLEANUP(freep)
-	char *url = local_etcd_url(env->rt->address, env->rt->conf->etcd.client_port);
+	char *url = local_etcd_url(address, env->rt->conf->etcd.client_port);
 	int rc = next_bundle_own(
 		&m->next, env->rt->identity->bundle, url, member_prefix(env->parts->member), err);
 

@@ -15,6 +15,7 @@
 #include "conf/conf.h"
 #include "core/roster.h"
 #include "enroll/invitations.h"
+#include "identity/address.h"
 #include "identity/identity.h"
 #include "identity/install.h"
 #include "io/clock.h"
@@ -183,6 +184,13 @@ static bool admission_prepare_etcd(struct admission *a, const char *address)
 
 	if (request->etcd && request->etcd->reached)
 		return true;
+	/* it was changed after the invitation was made, and etcd would be moved there */
+	if (address_is_foreign(config.rt->conf->member.address)) {
+		address_foreign_error(
+			config.rt->conf->member.address, config.rt->identity->name, &err);
+		admission_on_etcd(ENROLL_UNAVAILABLE, err.text, a);
+		return false;
+	}
 	if (!request->etcd)
 		join_etcd_explain(request, &err);
 	if (!request->etcd || join_etcd_check_address(a->redeem, address, &err) < 0)

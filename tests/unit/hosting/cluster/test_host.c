@@ -330,7 +330,6 @@ START_TEST(a_copy_of_a_running_server_starts_no_etcd)
 	state = "refused";
 	quorum = current = false;
 	ck_assert_str_eq(look(), "");
-	ck_assert(cluster_host_is_suspended(host));
 	snprintf(facts.run, sizeof(facts.run), "12-34");
 	ck_assert_str_eq(look(), "stop");
 	facts.run[0] = '\0';
