@@ -9,6 +9,7 @@
 #include "database/database.h"
 #include "join/join_listener.h"
 #include "base/mem.h"
+#include "base/text.h"
 #include "base/num.h"
 #include "cluster/cluster.h"
 #include "command/show_attention.h"
@@ -73,9 +74,10 @@ static void add_stale(json *answer, const struct command_env *env, bool quorum)
 	/* which servers to start says more than how they fail to answer */
 	if (!quorum && env->parts->cluster && *cluster_waits_for(env->parts->cluster)) {
 		const char *own = cluster_trouble(env->parts->cluster);
+		const char *waits = cluster_waits_for(env->parts->cluster);
 		CLEANUP(freep)
-		char *text = xasprintf("%s%s%s", cluster_waits_for(env->parts->cluster),
-			*own ? ". Here: " : "", own);
+		char *text = !*own || text_eq(own, waits) ? xstrdup(waits)
+							  : xasprintf("%s. Here: %s", waits, own);
 
 		json_set_str(answer, "note", text);
 		return;
