@@ -232,3 +232,16 @@ def test_a_join_says_what_it_waits_for(world):
         with world.agent("mgt2").spawn("join", server, "-i", token) as command:
             assert command.stderr.readline() == f"Waiting for an answer from {server}\n"
             command.kill()
+
+
+@pytest.mark.takes(15)
+@pytest.mark.usefixtures("short_leases")
+def test_a_member_that_joins_elsewhere_says_what_it_waits_for(own_site):
+    site = own_site()
+    mgt1, mgt2 = site.grown(2)
+    mgt1.power_off()
+    mgt2.loses_quorum()
+    with mgt2.spawn("join", mgt1.server, "-i", "never read") as command:
+        line = command.stderr.readline()
+        command.kill()
+    assert line == "Waiting for the present collective to regain its quorum, or to count as lost (at most 65 s)\n"

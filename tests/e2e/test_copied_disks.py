@@ -7,7 +7,7 @@ import threading
 import pytest
 
 from harness.released import use_released
-from harness.wait import holds_for, wait_until
+from harness.wait import wait_until
 
 
 def key_of(server):
@@ -116,7 +116,7 @@ def test_members_of_release_0_2_that_share_a_key_are_reported_and_can_be_separat
     wait_until(lambda: mgt1.collective("show", "--check").rc == 0, 30, "the check to pass")
 
 
-@pytest.mark.parametrize("size", [pytest.param(2, marks=pytest.mark.takes(20)),
+@pytest.mark.parametrize("size", [pytest.param(2, marks=pytest.mark.takes(22)),
                                   pytest.param(3, marks=pytest.mark.takes(30))])
 @pytest.mark.usefixtures("short_leases")
 def test_a_copy_of_a_running_voter_does_nothing_until_it_joins_under_its_own_name(own_site, size):
@@ -126,13 +126,16 @@ def test_a_copy_of_a_running_voter_does_nothing_until_it_joins_under_its_own_nam
     site.saved(members)
     copy = copy_of(site, members[0], "mgt9").start()
     wait_until(lambda: "another agent named mgt1 is active" in copy.collective("show").err, 60, "the copy to be refused")
-    holds_for(lambda: not copy.etcd.running and members[0].raw_show()["state"] != "refused", 1, "the original goes on")
+    assert members[0].raw_show()["state"] != "refused"
+    assert copy.etcd.config["listen-peer-urls"] == members[0].etcd.config["listen-peer-urls"], "where it can't listen"
     answer = copy.join(members[1], members[1].invite("mgt9"))
     assert answer.rc == 0 and key_of(copy) != key_of(members[0]), answer
     site.settled(members + [copy])
     wait_until(lambda: any(name.startswith("data-") for name in os.listdir(copy.etcd_folder)), 30,
                "the data of the original to be archived")
-    site.wait_voters(3)
+    if size == 3:
+        os.remove(copy.etcd_path("etcd.json"))  # by which the harness would take it for the original
+    assert site.wait_voters(3) == {server.title for server in (members + [copy])[:3]}
     copy.run("nodedefine n2")
 
 

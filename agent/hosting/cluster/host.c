@@ -387,7 +387,8 @@ void cluster_host_update(struct cluster_host *h, const struct etcd_members_recor
 			"collective rescue --snapshot",
 			c->conf->paths.etcd_dir);
 	if (cluster_host_may_be_copy(h, &facts, current)) {
-		if (member_refused(c->member) && *facts.run && !local_etcd_busy(c->local))
+		if (member_refused(c->member) && facts.process->state != SUPERVISOR_STOPPED &&
+			!local_etcd_busy(c->local))
 			supervisor_stop(local_etcd_supervisor(c->local));
 		return;
 	}

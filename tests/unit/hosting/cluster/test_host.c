@@ -330,9 +330,9 @@ START_TEST(a_copy_of_a_running_server_starts_no_etcd)
 	state = "refused";
 	quorum = current = false;
 	ck_assert_str_eq(look(), "");
-	snprintf(facts.run, sizeof(facts.run), "12-34");
+	process.state = SUPERVISOR_RUNNING;
 	ck_assert_str_eq(look(), "stop");
-	facts.run[0] = '\0';
+	process.state = SUPERVISOR_STOPPED;
 	/* the other one is gone: this is the same server at a new address */
 	state = "active";
 	quorum = current = true;
