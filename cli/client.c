@@ -22,8 +22,9 @@
 #include "wire/envelope.h"
 #include "wire/frame.h"
 
-#define READ_STEP ((size_t)64 << 10)
-#define POLL_MAX  (3600 * USEC_PER_SEC)
+#define READ_STEP	((size_t)64 << 10)
+#define WORKING_TIMEOUT (CLIENT_ANSWER_TIMEOUT / 2) /* so short that it is not extended itself */
+#define POLL_MAX	(3600 * USEC_PER_SEC)
 
 /* Receives many frames at once. `at` is the position of the next frame in `in`: moving the rest to the beginning
  * after each of a million frames would take most of the time. */
@@ -34,6 +35,7 @@ struct client {
 	bool streams; /* the timeout is for each wait, not for the whole answer */
 	int version;  /* of the protocol, in the greeting */
 	bool any_version;
+	bool greeted;
 	struct buf in;
 	size_t at;
 };
@@ -98,6 +100,31 @@ static int client_closed_early(struct err *err)
 	return err_set(err, -ECONNRESET, "collectived closed the connection without an answer");
 }
 
+/* True: the agent says that it is still working on what a request with this timeout may be waiting for. */
+static bool client_agent_works(const struct client *c)
+{
+	CLEANUP(json_freep) json *answer = NULL;
+	bool loading = false, writing = false;
+	json *request;
+	struct err err;
+
+	if (!c->greeted || c->timeout < CLIENT_ANSWER_TIMEOUT)
+		return false;
+	request = json_new_object();
+	json_set_str(request, "operation", "working");
+	if (client_ask(c->socket, request, WORKING_TIMEOUT, &answer, &err) < 0 ||
+		json_bool(answer, "loading", &loading, NULL) < 0 ||
+		json_bool(answer, "writing", &writing, NULL) < 0)
+		return false;
+	return loading || (writing && c->timeout >= CLIENT_WRITE_TIMEOUT);
+}
+
+static void client_set_deadline(struct client *c, usec_t timeout)
+{
+	c->timeout = timeout;
+	c->deadline = usec_add(client_now(), timeout);
+}
+
 /* Waits until the socket is ready for events, at most up to the deadline. */
 static int client_wait(struct client *c, short events, struct err *err)
 {
@@ -112,6 +139,13 @@ static int client_wait(struct client *c, short events, struct err *err)
 			return 0;
 		if (rc == 0 && left == POLL_MAX)
 			continue;
+		if (rc == 0 && client_agent_works(c)) {
+			client_set_deadline(c, c->timeout);
+			continue;
+		}
+		/* the work may have ended while the agent was asked */
+		if (rc == 0 && poll(&p, 1, 0) > 0)
+			return 0;
 		if (rc == 0)
 			return err_set(err, -ETIMEDOUT,
 				"collectived did not answer within %s (socket %s)",
@@ -138,12 +172,6 @@ static int client_send_all(struct client *c, const struct buf *b, struct err *er
 			done += (size_t)n;
 	}
 	return 0;
-}
-
-static void client_set_deadline(struct client *c, usec_t timeout)
-{
-	c->timeout = timeout;
-	c->deadline = usec_add(client_now(), timeout);
 }
 
 static int client_receive_some(struct client *c, struct err *err)
@@ -240,6 +268,7 @@ static int client_read_greeting(struct client *c, const char *denied, struct err
 		return err_wrap(err, rc, "unexpected greeting of what listens at %s", c->socket);
 	if (!passed && json_str(message, "error", &why, NULL) == 0)
 		return err_set(err, -EAGAIN, "%s", why);
+	c->greeted = passed;
 	return passed ? 0 : err_set(err, -EACCES, "%s", denied);
 }
 
@@ -298,9 +327,37 @@ static void client_done(struct client *c)
 		close(c->fd);
 }
 
-/* Connects and sends the request; takes it. */
-static int client_send_collective(
-	struct client *c, const char *socket, json *request, usec_t timeout, struct err *err)
+/* Passes an open file, which the request names as its "file". The frame is so short that it is sent at once. */
+static int client_send_file(struct client *c, const json *request, int fd, struct err *err)
+{
+	CLEANUP(buf_done) struct buf out = BUF_INIT(FRAME_HEADER + FRAME_REQUEST_MAX);
+	CLEANUP(buf_done) struct buf body = BUF_INIT(FRAME_REQUEST_MAX);
+	CLEANUP(json_freep) json *announcement = json_new_object();
+	_Alignas(struct cmsghdr) char control[CMSG_SPACE(sizeof(fd))] = "";
+	struct iovec data;
+	struct msghdr message = {.msg_iov = &data,
+		.msg_iovlen = 1,
+		.msg_control = control,
+		.msg_controllen = sizeof(control)};
+	const struct cmsghdr header = {.cmsg_len = CMSG_LEN(sizeof(fd)),
+		.cmsg_level = SOL_SOCKET,
+		.cmsg_type = SCM_RIGHTS};
+
+	json_set_str(announcement, "filename", json_text(json_get(request, "file")));
+	if (json_print(announcement, &body) < 0 ||
+		frame_put(&out, FRAME_FD, body.data, body.len) < 0)
+		return err_set(err, -EINVAL, "the name of the file is too long");
+	data = (struct iovec){out.data, out.len};
+	memcpy(control, &header, sizeof(header));
+	memcpy(control + CMSG_LEN(0), &fd, sizeof(fd));
+	return sendmsg(c->fd, &message, MSG_NOSIGNAL) == (ssize_t)out.len
+		       ? 0
+		       : client_closed_early(err);
+}
+
+/* Connects and sends the request; takes it. fd: a file to be passed before it, or -1. */
+static int client_send_collective(struct client *c, const char *socket, json *request, int fd,
+	usec_t timeout, struct err *err)
 {
 	int rc;
 
@@ -317,6 +374,8 @@ static int client_send_collective(
 	if (rc == 0)
 		rc = client_read_greeting(
 			c, "collective management commands may only be used by root", err);
+	if (rc == 0 && fd >= 0)
+		rc = client_send_file(c, request, fd, err);
 	if (rc == 0)
 		rc = client_send_message(c, envelope_new_collective(TAKE(request)), err);
 	json_wipe(request);
@@ -327,7 +386,7 @@ int client_ask(
 	const char *socket, json *request, usec_t timeout, json **ret_answer, struct err *err)
 {
 	struct client c;
-	int rc = client_send_collective(&c, socket, request, timeout, err);
+	int rc = client_send_collective(&c, socket, request, -1, timeout, err);
 
 	if (rc == 0)
 		rc = client_read_collective(&c, ret_answer, err);
@@ -338,9 +397,15 @@ int client_ask(
 int client_collect(const char *socket, json *request, usec_t timeout, client_frame_fn *on_frame,
 	void *arg, struct err *err)
 {
+	return client_collect_with(socket, request, -1, timeout, on_frame, arg, err);
+}
+
+int client_collect_with(const char *socket, json *request, int fd, usec_t timeout,
+	client_frame_fn *on_frame, void *arg, struct err *err)
+{
 	struct client c;
-	int rc = client_send_collective(
-		&c, socket, request, timeout == USEC_NEVER ? CLIENT_ANSWER_TIMEOUT : timeout, err);
+	int rc = client_send_collective(&c, socket, request, fd,
+		timeout == USEC_NEVER ? CLIENT_ANSWER_TIMEOUT : timeout, err);
 
 	c.streams = true;
 	while (rc == 0) {

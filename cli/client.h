@@ -1,5 +1,6 @@
 /*
- * The client side of the agent's socket. All calls block, and every wait has a deadline.
+ * The client side of the agent's socket. All calls block, and every wait has a timeout. One of CLIENT_ANSWER_TIMEOUT or more
+ * begins again while the agent says that it is loading the database, CLIENT_WRITE_TIMEOUT also while it is writing.
  *
  * client_ask() and client_collect() connect, send one {"collective":request} and read the answer. A struct client
  * is a connection for any number of requests about nodes and groups (api/resources.h). Errors are complete
@@ -33,6 +34,10 @@ typedef int client_frame_fn(const json *frame, void *arg);
  * USEC_NEVER: wait for events as long as it takes. */
 int client_collect(const char *socket, json *request, usec_t timeout, client_frame_fn *on_frame,
 	void *arg, struct err *err) MUST_CHECK;
+
+/* The same, and passes the open file fd, which the request names as its "file"; -1: none. */
+int client_collect_with(const char *socket, json *request, int fd, usec_t timeout,
+	client_frame_fn *on_frame, void *arg, struct err *err) MUST_CHECK;
 
 /* The longest pause in an answer. To a large change the agent answers only when all of it is in etcd. */
 #define CLIENT_READ_TIMEOUT  (60 * USEC_PER_SEC)

@@ -268,6 +268,15 @@ const char *format_date(double seconds, bool zone, char *dst)
 	return dst;
 }
 
+const char *format_size(double bytes, char *dst)
+{
+	if (bytes < 1e6)
+		snprintf(dst, SIZE_SHOWN_MAX, "%.0f kB", bytes / 1e3);
+	else
+		snprintf(dst, SIZE_SHOWN_MAX, "%.1f MB", bytes / 1e6);
+	return dst;
+}
+
 const char *format_duration(double seconds, char *dst)
 {
 	/* the number may come from another server, whose clock may be wrong */

@@ -27,6 +27,7 @@ int run_rekey(struct call *call);
 int run_rescue(struct call *call);
 int run_dump(struct call *call);
 int run_restore(struct call *call);
+int run_snapshot(struct call *call);
 int run_migrate(struct call *call);
 int run_pause(struct call *call);
 int run_history(struct call *call);
@@ -39,6 +40,9 @@ int run_rebalance(struct call *call);
 int run_on(struct call *call);
 int run_etcdctl(struct call *call);
 int run_hardware(struct call *call);
+
+/* The socket that leads from the agent at `socket` to that of the member; new. */
+char *on_socket(const char *socket, const char *member);
 
 /* A new request {"operation":operation}. */
 json *command_request(const char *operation);
@@ -96,5 +100,8 @@ void history_write(FILE *out, const json *list);
 const char *format_date(double seconds, bool zone, char *dst);
 /* "2h 3m"; a negative or very large number is limited. dst has NUM_DURATION_MAX bytes. */
 const char *format_duration(double seconds, char *dst);
+/* "20 kB" or "20.5 MB", as etcd's own tools print it. dst has SIZE_SHOWN_MAX bytes. */
+#define SIZE_SHOWN_MAX 32
+const char *format_size(double bytes, char *dst);
 
 #endif

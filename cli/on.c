@@ -30,6 +30,13 @@ static char *on_folder(const char *socket)
 							   : file_join(folder, FOLDER);
 }
 
+char *on_socket(const char *socket, const char *member)
+{
+	CLEANUP(freep) char *folder = on_folder(socket);
+
+	return xasprintf("%s/%s" SUFFIX, folder, member);
+}
+
 static int on_unknown(struct call *call, const char *folder)
 {
 	const char *member = call->args[0];
@@ -64,7 +71,7 @@ static int on_unknown(struct call *call, const char *folder)
 int run_on(struct call *call)
 {
 	CLEANUP(freep) char *folder = on_folder(call->socket);
-	CLEANUP(freep) char *socket = xasprintf("%s/%s" SUFFIX, folder, call->args[0]);
+	CLEANUP(freep) char *socket = on_socket(call->socket, call->args[0]);
 	struct err err = {""};
 
 	if (name_check(call->args[0], &err) < 0)

@@ -13,7 +13,8 @@
 #include "base/textfile.h"
 #include "cli/dump_files.h"
 
-#define KEYS_MAX   ((size_t)64 << 10)
+#define KEYS_MAX   ((size_t)512 << 10)
+#define BUNDLE	   "collective-bundle "
 #define SMALL_MAX  ((size_t)1 << 20)
 #define EVERYTHING "everything"
 /* confluentdbutil writes it in place of main.json if the backup is in YAML. */
@@ -125,6 +126,49 @@ int restore_files_read(struct restore_files *ret, const char *folder, struct err
 	return rc;
 }
 
+/* The agent takes a bundle only as it writes it: without the blanks and empty lines that pasting adds. */
+static json *restore_files_bundle(const char *text)
+{
+	CLEANUP(buf_wipe) struct buf lines = BUF_INIT(KEYS_MAX + 1);
+	json *keys = json_new_object();
+
+	while (*text) {
+		size_t all = strcspn(text, "\n"), len = all;
+		const char *line = text_trim(text, &len);
+
+		if (len)
+			(void)!buf_printf(&lines, "%.*s\n", (int)len, line);
+		text += all + (text[all] == '\n');
+	}
+	json_set_str(keys, "bundle", buf_cstr(&lines));
+	return keys;
+}
+
+int restore_files_read_keys(struct restore_files *f, const char *path, struct err *err)
+{
+	CLEANUP(buf_wipe) struct buf b = BUF_INIT(KEYS_MAX);
+	int rc = textfile_read(path, &b, err);
+	size_t len = b.len;
+	const char *text;
+
+	if (rc == 0)
+		rc = textfile_check(&b, path, err);
+	if (rc < 0)
+		return rc;
+	json_wipe(TAKE(f->keys));
+	text = text_trim(buf_cstr(&b), &len);
+	if (text_starts(text, BUNDLE))
+		f->keys = restore_files_bundle(text);
+	else if (*text == '{' && json_parse(buf_cstr(&b), b.len, &f->keys, err) < 0)
+		return err_wrap(err, -EINVAL, "%s", path);
+	if (!f->keys || restore_files_keys(f) == RESTORE_NOT_KEYS)
+		return err_set(err, -EINVAL,
+			"%s has no keys: --keys takes a member's cfg/collective or "
+			"cfg/snapshot-keys.json, or the " DUMP_KEYS " of a dump",
+			path);
+	return 0;
+}
+
 void restore_files_done(struct restore_files *f)
 {
 	free(f->nodes);
@@ -142,6 +186,8 @@ enum restore_keys restore_files_keys(const struct restore_files *f)
 
 	if (!f->keys)
 		return RESTORE_NO_KEYS;
+	if (json_at(f->keys, "bundle"))
+		return RESTORE_OPEN;
 	if (json_str(f->keys, "cryptkey", &text, NULL) < 0)
 		return RESTORE_NOT_KEYS;
 	return text_starts(text, "*unencrypted:") ? RESTORE_OPEN : RESTORE_LOCKED;

@@ -24,6 +24,8 @@ struct restore_files {
 };
 
 int restore_files_read(struct restore_files *ret, const char *folder, struct err *err) MUST_CHECK;
+/* Replaces the keys by those in a keys.json or a bundle elsewhere. */
+int restore_files_read_keys(struct restore_files *f, const char *path, struct err *err) MUST_CHECK;
 /* Wipes the secrets. */
 void restore_files_done(struct restore_files *f);
 

@@ -23,7 +23,6 @@
 #define PIECE	     ((size_t)48 << 10)
 #define ENTRY_MAX    (FRAME_REQUEST_MAX - 4096)
 #define OBJECT_BYTES 48 /* of the JSON around a name and its entry */
-#define COMMIT_LIMIT (3600 * USEC_PER_SEC)
 #define MANAGER	     "collective.manager"
 #define EVERYTHING   "everything"
 #define PROBLEMS_MAX 100
@@ -116,25 +115,36 @@ static json *upload_step(const struct restore_upload *u, const char *name)
 	return request;
 }
 
-static int upload_begin(struct restore_upload *u)
+/* The first request; NULL: the error was printed. */
+static json *upload_first_step(struct restore_upload *u, const char *name)
 {
-	CLEANUP(json_freep) json *answer = NULL;
 	CLEANUP(json_wipep) json *request = NULL;
 	struct err err = {""};
-	const char *session;
-	int rc;
 
 	free(TAKE(u->session));
-	request = upload_step(u, "begin");
+	request = upload_step(u, name);
 	json_set_str(request, "mode", u->mode);
 	json_set_bool(request, "without_secrets", u->without_secrets);
 	if (json_at(u->files->globals, DUMP_UUID))
 		json_set(request, "uuid", json_clone(json_at(u->files->globals, DUMP_UUID)));
 	if (u->dry_run)
 		json_set_bool(request, "dry_run", true);
-	if (upload_add_keys(u, request, &err) < 0)
-		return command_failed(u->call, err.text);
-	rc = command_ask(u->call, TAKE(request), CLIENT_ANSWER_TIMEOUT, &answer);
+	if (upload_add_keys(u, request, &err) == 0)
+		return TAKE(request);
+	command_failed(u->call, err.text);
+	return NULL;
+}
+
+static int upload_begin(struct restore_upload *u)
+{
+	CLEANUP(json_freep) json *answer = NULL;
+	json *request = upload_first_step(u, "begin");
+	const char *session;
+	int rc;
+
+	if (!request)
+		return CLI_FAILED;
+	rc = command_ask(u->call, request, CLIENT_ANSWER_TIMEOUT, &answer);
 	if (rc != CLI_OK)
 		return rc;
 	if (answer_needs(u->call, answer, "session", &session) != CLI_OK)
@@ -312,22 +322,48 @@ void restore_print_list(struct call *call, const json *answer, const char *name)
 		fprintf(call->err, "and %lld more\n", (long long)more);
 }
 
-static int upload_commit(struct restore_upload *u, json **ret_answer)
+static int upload_on_frame(const json *frame, void *arg)
+{
+	if (json_at(frame, "progress"))
+		return 0;
+	*(json **)arg = json_clone(frame);
+	return 1;
+}
+
+/* Sends the request that writes; takes it. fd: a file that goes with it, or -1. */
+static int upload_commit(struct restore_upload *u, json *request, int fd, json **ret_answer)
 {
 	CLEANUP(json_freep) json *answer = NULL;
 	const char *text;
 	struct err err = {""};
+	int rc = client_collect_with(
+		u->call->socket, request, fd, CLIENT_WRITE_TIMEOUT, upload_on_frame, &answer, &err);
 
-	if (command_answer(u->call, upload_step(u, "commit"), COMMIT_LIMIT, &answer, &err) < 0) {
+	if (rc == -ETIMEDOUT || rc == -ECONNRESET || (rc < 0 && u->session))
 		err_wrap(&err, 0, "it is not known what was restored");
+	if (rc < 0)
 		return command_failed(u->call, err.text);
-	}
+	command_check_paused(u->call, u->call->err, answer);
 	if (json_str(answer, "error", &text, NULL) < 0) {
 		*ret_answer = TAKE(answer);
 		return CLI_OK;
 	}
 	restore_print_list(u->call, answer, "problems");
+	if (text_starts(text, "'step' must be"))
+		text = "an older collectived runs, which can't restore a snapshot: restart it";
 	return command_failed(u->call, text);
+}
+
+int restore_upload_snapshot(struct restore_upload *u, const char *name, int fd, json **ret_answer)
+{
+	json *request = upload_first_step(u, "snapshot");
+	char shown[TEXT_PRINTABLE_MAX];
+
+	if (!request)
+		return CLI_FAILED;
+	json_set_str(request, fd < 0 ? "name" : "file", text_printable(name, strlen(name), shown));
+	json_set_str(request, "prefix", call_option(u->call, "prefix"));
+	return upload_commit(u, request, fd, ret_answer);
 }
 
 int restore_upload(struct restore_upload *u, json **ret_answer)
@@ -340,5 +376,6 @@ int restore_upload(struct restore_upload *u, json **ret_answer)
 		status = upload_add_all(u, "node", u->files->nodes, u->files->n_nodes);
 	if (status == CLI_OK)
 		status = upload_add_accounts(u);
-	return status == CLI_OK ? upload_commit(u, ret_answer) : status;
+	return status == CLI_OK ? upload_commit(u, upload_step(u, "commit"), -1, ret_answer)
+				: status;
 }

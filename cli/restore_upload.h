@@ -33,6 +33,9 @@ int restore_check_files(struct call *call, const struct restore_files *files);
 /* CLI_OK: *ret_answer is what the agent says about the whole backup, new. CLI_FAILED: the error was printed. May be
  * called again, with another mode. */
 int restore_upload(struct restore_upload *u, json **ret_answer);
+/* The same for a snapshot of etcd, which the agent reads itself; the files have only keys. fd: the open file; -1: it is
+ * in the agent's folder of snapshots. */
+int restore_upload_snapshot(struct restore_upload *u, const char *name, int fd, json **ret_answer);
 void restore_upload_done(struct restore_upload *u);
 /* Prints a list of texts in the answer, which has at most the first ones, and the number of others in "more". */
 void restore_print_list(struct call *call, const json *answer, const char *name);

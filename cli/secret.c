@@ -15,14 +15,13 @@
 #include "cli/rows.h"
 
 /* Sealing takes two round trips for every few values, so tens of thousands of secrets take minutes. */
-#define SEAL_TIMEOUT (600 * USEC_PER_SEC)
 
 static int seal_secrets(struct call *call)
 {
 	json *request = command_request("secret");
 
 	json_set_bool(request, "seal", true);
-	return command_status_within(call, request, SEAL_TIMEOUT);
+	return command_status_within(call, request, CLIENT_WRITE_TIMEOUT);
 }
 
 int run_secret(struct call *call)

@@ -159,19 +159,13 @@ static void write_etcd(struct output *w, const json *answer)
 	output_end(w);
 }
 
-/* "20 kB" or "20.5 MB", as etcd's own tools print it. */
 static void write_size(struct output *w, const json *row)
 {
-	char shown[32];
+	char shown[SIZE_SHOWN_MAX];
 	double size;
 
-	if (json_number(row, "size", &size, NULL) < 0)
-		return;
-	if (size < 1e6)
-		snprintf(shown, sizeof(shown), "%.0f kB", size / 1e3);
-	else
-		snprintf(shown, sizeof(shown), "%.1f MB", size / 1e6);
-	output_number(w, "size", size, "database", shown);
+	if (json_number(row, "size", &size, NULL) == 0)
+		output_number(w, "size", size, "database", format_size(size, shown));
 }
 
 static void write_seen(struct output *w, const json *row)

@@ -227,11 +227,23 @@ const struct verb verbs[] = {
 		.run = run_dump,
 	},
 	{
+		.name = "snapshot",
+		.args = "",
+		.help = "Make a snapshot of the built-in etcd now, and list the snapshots on all members",
+		.options =
+			{
+				{'l', "list", .help = "Only list the snapshots"},
+				{0, "without-quorum", .help = "Without quorum, save what a voter last knew"},
+				{0, "json", .help = "Print one line of JSON"},
+			},
+		.run = run_snapshot,
+	},
+	{
 		.name = "restore",
-		.args = "DIR",
+		.args = "DIR | SNAPSHOT",
 		.min = 1,
 		.max = 1,
-		.help = "Restore the nodes, groups and users of the backup in the folder DIR",
+		.help = "Restore the nodes, groups and users of the dump in the folder DIR, or of a snapshot: a file, or a name from the list",
 		.options =
 			{
 				{'p', "password-file", OPTION_VALUE, "FILE",
@@ -247,6 +259,10 @@ const struct verb verbs[] = {
 				{0, "without-secrets",
 					.help = "Leave out secrets and hashes that can't be opened "
 						"or were redacted"},
+				{0, "keys", OPTION_VALUE, "FILE",
+					.help = "Decrypt the secrets with the keys in FILE: a member's cfg/collective or cfg/snapshot-keys.json, or the keys.json of a dump"},
+				{0, "prefix", OPTION_VALUE, "PREFIX",
+					.help = "Of the collectives in the snapshot, restore the one below PREFIX"},
 				{0, "json", .help = "Print one line of JSON"},
 			},
 		.run = run_restore,

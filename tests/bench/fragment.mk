@@ -66,6 +66,14 @@ bench-own-etcd: collectived collective
 		ETCD='$(ETCD)' PYTHONDONTWRITEBYTECODE=1 \
 		$(PYTHON) $(srcdir)/tests/bench/own_etcd.py $(BENCH_FLAGS)
 
+# Every command with 200,000 nodes: `make bench-commands` (BENCH_FLAGS='--nodes N') takes up to half an hour.
+EXTRA_DIST += tests/bench/commands.py
+.PHONY: bench-commands
+bench-commands: collectived collective
+	COLLECTIVED='$(abs_builddir)/collectived' COLLECTIVE='$(abs_builddir)/collective' \
+		ETCD='$(ETCD)' PYTHONDONTWRITEBYTECODE=1 \
+		$(PYTHON) $(srcdir)/tests/bench/commands.py $(BENCH_FLAGS)
+
 # A real confluent as a follower, beside its own collective mode: `make bench-following CONFLUENT=/opt/confluent`, as root.
 EXTRA_DIST += tests/bench/following.py
 .PHONY: bench-following

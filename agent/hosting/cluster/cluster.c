@@ -316,6 +316,7 @@ struct cluster *cluster_new(const struct cluster_config *config)
 		.changed = cluster_on_changed,
 		.arg = c};
 	const struct snapshots_config snapshots = {
+		.identity = config->identity,
 		.loop = config->loop,
 		.disk = config->disk,
 		.conf = config->conf,

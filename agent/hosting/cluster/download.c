@@ -13,6 +13,7 @@
 #include "base/mem.h"
 #include "base/num.h"
 #include "peers/snapshot_file.h"
+#include "peers/snapshot_list.h"
 #include "etcd/cluster.h"
 #include "io/clock.h"
 
@@ -100,7 +101,8 @@ static void download_set_name(struct download *d)
 	char stamp[NUM_STAMP_MAX];
 
 	num_format_stamp(now, stamp);
-	snprintf(d->made.name, sizeof(d->made.name), "%s-r%" PRId64, stamp, d->made.revision);
+	snprintf(d->made.name, sizeof(d->made.name), "%s-r%" PRId64 "%s", stamp, d->made.revision,
+		d->config.manual ? SNAPSHOT_MANUAL : "");
 	d->made.at = now / USEC_PER_SEC;
 }
 
@@ -123,6 +125,10 @@ static void download_on_status(const struct etcd_cluster_result *result, void *a
 		download_end(d, -EIO, result->text);
 		return;
 	}
+	if (result->status->revision < d->config.revision) {
+		download_end(d, -ESTALE, "the voter that was asked lacks the last changes");
+		return;
+	}
 	d->made.revision = result->status->revision;
 	download_set_name(d);
 	writer.size = result->status->size;
@@ -142,6 +148,11 @@ struct download *download_new(const struct download_config *config)
 	buf_init(&d->buffer, BUFFER_MAX);
 	d->call = etcd_cluster_ask(config->etcd, &request, download_on_status, d);
 	return d;
+}
+
+uint64_t download_bytes(const struct download *d)
+{
+	return d->made.size;
 }
 
 void download_free(struct download *d)

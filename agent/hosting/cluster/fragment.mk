@@ -25,5 +25,6 @@ agent_libagent_a_SOURCES += \
 	%D%/reach.c %D%/reach.h \
 	%D%/revoked.c %D%/revoked.h \
 	%D%/silent.c %D%/silent.h \
+	%D%/snapshot_keys.c %D%/snapshot_keys.h \
 	%D%/snapshots.c %D%/snapshots.h \
 	%D%/versions.c %D%/versions.h

@@ -14,9 +14,11 @@
 #include "model/keys.h"
 #include "peers/peers.h"
 #include "cluster/publish.h"
+#include "cluster/snapshot_keys.h"
 #include "conf/conf.h"
 #include "copy/replica.h"
 #include "core/roster.h"
+#include "identity/identity.h"
 #include "io/clock.h"
 #include "io/loop.h"
 #include "member/member.h"
@@ -35,6 +37,7 @@
 struct snapshots {
 	struct snapshots_config config;
 	char *folder;
+	struct snapshot_keys *keys;
 	struct publish *record;
 	struct etcd_snapshot_record last; /* as the key says */
 	int64_t last_rev;		  /* its mod_revision */
@@ -162,33 +165,32 @@ static void snapshots_on_made(
 	download_free(TAKE(s->download));
 }
 
-/* This server's own etcd comes first; after failures the others have their turn. */
-static const char *snapshots_choose_etcd(
-	const struct snapshots *s, const struct etcd_members_record *members)
+size_t snapshots_voters(const struct etcd_members_record *members, const char *first,
+	const char *urls[ETCD_RECORD_MEMBERS_MAX])
 {
-	const char *urls[ETCD_RECORD_MEMBERS_MAX];
 	size_t n = 0;
 
 	for (int own = 1; own >= 0; own--) {
 		for (size_t i = 0; i < members->n; i++) {
 			const struct etcd_record_member *m = &members->at[i];
 
-			if (!m->learner && *m->client &&
-				text_eq(m->host, member_name(s->config.member)) == own)
+			if (!m->learner && *m->client && text_eq(m->host, first) == own)
 				urls[n++] = m->client;
 		}
 	}
-	return n ? urls[s->turn % n] : NULL;
+	return n;
 }
 
 static void snapshots_make(struct snapshots *s, const struct etcd_members_record *members)
 {
+	const char *urls[ETCD_RECORD_MEMBERS_MAX];
+	size_t n = snapshots_voters(members, member_name(s->config.member), urls);
 	const struct download_config config = {
 		.etcd = member_etcd(s->config.member),
 		.disk = s->config.disk,
 		.folder = s->folder,
 		.by = member_name(s->config.member),
-		.url = snapshots_choose_etcd(s, members),
+		.url = n ? urls[s->turn % n] : NULL,
 		.done = snapshots_on_made,
 		.arg = s,
 	};
@@ -294,6 +296,7 @@ void snapshots_update(struct snapshots *s, const struct etcd_members_record *mem
 	struct member *member = s->config.member;
 	usec_t now = loop_now(s->config.loop);
 
+	snapshot_keys_update(s->keys, s->config.conf->paths.config_dir, s->config.identity->bundle);
 	snapshots_read_key(s);
 	if (!member_quorum(member) || replica_age(member_replica(member)) || !members->n ||
 		!snapshots_publish(s) || s->download || s->sending || now < s->next)
@@ -338,6 +341,7 @@ struct snapshots *snapshots_new(const struct snapshots_config *config)
 
 	s->config = *config;
 	s->folder = file_join(config->conf->paths.etcd_dir, SNAPSHOTS_FOLDER);
+	s->keys = snapshot_keys_new(config->loop, config->disk);
 	s->record = publish_new(&record);
 	s->next = loop_now(config->loop) + START_DELAY;
 	s->pause = PAUSE_FIRST;
@@ -350,6 +354,7 @@ void snapshots_free(struct snapshots *s)
 		return;
 	download_free(s->download);
 	peers_cancel(s->sending);
+	snapshot_keys_free(s->keys);
 	publish_free(s->record);
 	free(s->folder);
 	free(s);

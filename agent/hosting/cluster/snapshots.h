@@ -18,6 +18,7 @@
 #define SNAPSHOTS_FOLDER  "snapshots" /* in paths.etcd_dir */
 
 struct conf;
+struct identity;
 struct loop;
 struct member;
 struct peers;
@@ -28,6 +29,7 @@ struct snapshots_config {
 	struct loop *loop;
 	struct worker *disk;
 	const struct conf *conf;
+	const struct identity *identity;
 	struct member *member;
 	struct peers *peers;
 };
@@ -37,6 +39,10 @@ struct snapshots *snapshots_new(const struct snapshots_config *config);
 void snapshots_free(struct snapshots *snapshots);
 /* The members of etcd, and which of them is on this server, which is asked first; call it now and then. */
 void snapshots_update(struct snapshots *snapshots, const struct etcd_members_record *members);
+
+/* The URLs at which a snapshot can be made, that of the server `first` first. Returns their number. */
+size_t snapshots_voters(const struct etcd_members_record *members, const char *first,
+	const char *urls[ETCD_RECORD_MEMBERS_MAX]);
 
 /* The last one, by this member's copy of the database; name "": none. */
 const struct etcd_snapshot_record *snapshots_last(const struct snapshots *snapshots);

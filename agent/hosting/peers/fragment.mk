@@ -10,5 +10,6 @@ agent_libagent_a_SOURCES += \
 	%D%/places.c %D%/places.h \
 	%D%/sources.c %D%/sources.h \
 	%D%/snapshot_file.h \
+	%D%/snapshot_list.c %D%/snapshot_list.h \
 	%D%/snapshot_reader.c \
 	%D%/snapshot_writer.c

@@ -22,6 +22,7 @@
 #include "base/name.h"
 #include "base/usec.h"
 #include "peers/places.h"
+#include "peers/snapshot_list.h"
 #include "wire/json.h"
 
 #define PEERS_MEMBERS_MAX 512
@@ -121,6 +122,9 @@ struct peers_call *peers_ask_reach(struct peers *peers, const char *member, cons
  * server (peers/snapshot_file.h). name has to be valid as the name of a member. fd is closed. */
 struct peers_call *peers_send_snapshot(struct peers *peers, const char *member, const char *name,
 	int fd, peers_done_fn *done, void *arg);
+/* Asks the member for the files in its folder of snapshots. -EOPNOTSUPP: its release can't be asked. */
+struct peers_call *peers_ask_snapshots(
+	struct peers *peers, const char *member, snapshot_list_fn *done, void *arg);
 void peers_cancel(struct peers_call *call);
 
 #endif

@@ -181,6 +181,37 @@ struct peers_call *peers_ask_state(
 	return call;
 }
 
+/* ---- the snapshots of a member ---- */
+
+static void peers_on_snapshots(struct peers_call *call, int rc, const char *why)
+{
+	CLEANUP(json_freep) json *files = NULL;
+
+	if (rc == -EREMOTEIO && strstr(why, PEERS_UNKNOWN)) {
+		rc = -EOPNOTSUPP;
+		why = "it runs collectived 0.2.0, which can't be asked (collective rescue "
+		      "--snapshot "
+		      "lists them there)";
+	} else if (rc == 0 &&
+		   (json_parse(buf_cstr(&call->answer), call->answer.len, &files, NULL) < 0 ||
+			   !json_is_array(files))) {
+		rc = -EREMOTEIO;
+		why = "its answer is no list of snapshots";
+	}
+	call->list_done(rc, why, rc < 0 ? NULL : files, call->arg);
+}
+
+struct peers_call *peers_ask_snapshots(
+	struct peers *peers, const char *member, snapshot_list_fn *done, void *arg)
+{
+	struct peers_call *call = peers_call_new(peers, &peers->calls, member, NULL, 0,
+		peers_subject(PEERS_SNAPSHOTS), peers_on_snapshots);
+
+	call->list_done = done;
+	call->arg = arg;
+	return call;
+}
+
 /* ---- a port of this server ---- */
 
 static void peers_on_test_connection(int fd, const char *peer UNUSED, void *arg UNUSED)

@@ -13,10 +13,13 @@
 #include "trust/bundle.h"
 
 /* The values of "ask" in the subject of a stream. */
-#define PEERS_BUNDLE   "bundle"
-#define PEERS_STATE    "state"
-#define PEERS_REACH    "reach"
-#define PEERS_SNAPSHOT "snapshot"
+#define PEERS_BUNDLE	"bundle"
+#define PEERS_STATE	"state"
+#define PEERS_REACH	"reach"
+#define PEERS_SNAPSHOT	"snapshot"
+#define PEERS_SNAPSHOTS "snapshots"
+/* In the refusal of any other value, in all releases. */
+#define PEERS_UNKNOWN "can't be asked for"
 
 #define PEERS_PATIENCE	    (8 * USEC_PER_SEC)	/* for the answer to a question */
 #define PEERS_DISK_PATIENCE (60 * USEC_PER_SEC) /* without any progress of a snapshot */
@@ -57,6 +60,7 @@ struct peers_call {
 	union {
 		peers_done_fn *done;
 		peers_state_fn *state_done;
+		snapshot_list_fn *list_done;
 	};
 	void *arg;
 	struct net_listener *listener;	/* of a test of this server's port */
@@ -97,6 +101,7 @@ struct peers_served {
 	struct loop_timer *patience;
 	struct worker_job *sources;	/* the disk is read for the state */
 	struct net_connect *connect;	/* the test of a port */
+	struct worker_job *listing;	/* of the folder of snapshots */
 	struct snapshot_writer *writer; /* a snapshot that is arriving */
 	uint64_t left;			/* bytes of it */
 	bool writing;			/* or making the file */

@@ -17,6 +17,7 @@
 #include "io/loop.h"
 #include "io/net.h"
 #include "io/worker.h"
+#include "io/worker.h"
 
 #define SERVED_MAX	 64
 #define CONNECT_PATIENCE (3 * USEC_PER_SEC)
@@ -27,6 +28,7 @@ static void peers_served_free(struct peers_served *served)
 	loop_timer_free(served->patience);
 	worker_forget(served->sources);
 	net_connect_free(served->connect);
+	worker_forget(served->listing);
 	snapshot_writer_free(served->writer);
 	free(served);
 }
@@ -210,6 +212,32 @@ static int peers_serve_snapshot(struct peers *peers, struct link_stream *stream,
 	return rc;
 }
 
+static void peers_on_listed(int rc, const char *why, const json *files, void *arg)
+{
+	CLEANUP(buf_done) struct buf text = BUF_INIT(BUNDLE_TEXT_MAX);
+	struct peers_served *served = arg;
+
+	served->listing = NULL;
+	if (rc == 0 && (json_print(files, &text) < 0 ||
+			       link_stream_send(served->stream, text.data, text.len) < 0))
+		peers_served_end(served, "the answer can't be sent");
+	else
+		peers_served_end(served, rc < 0 ? why : NULL);
+}
+
+static int peers_serve_snapshots(struct peers *peers, struct link_stream *stream,
+	const char *member, const json *subject UNUSED, struct err *err UNUSED)
+{
+	static const struct link_stream_ops ops = {
+		.readable = peers_on_more_asked, .closed = peers_served_on_closed};
+	struct peers_served *served = peers_served_new(peers, stream, member);
+
+	link_stream_take(stream, &ops, served);
+	served->listing =
+		snapshot_list_read(peers->config.disk, peers->snapshots, peers_on_listed, served);
+	return 0;
+}
+
 /* ---- the service ---- */
 
 static const struct {
@@ -221,6 +249,7 @@ static const struct {
 	{PEERS_STATE, peers_serve_state},
 	{PEERS_REACH, peers_serve_reach},
 	{PEERS_SNAPSHOT, peers_serve_snapshot},
+	{PEERS_SNAPSHOTS, peers_serve_snapshots},
 };
 
 static unsigned peers_count_served(const struct peers *peers)
@@ -254,6 +283,6 @@ int peers_accept(struct peers *peers, struct link_stream *stream, const char *me
 		if (text_eq(ask, questions[i].ask))
 			return questions[i].serve(peers, stream, member, subject, err);
 	}
-	return err_set(err, -EOPNOTSUPP, "collectived %s can't be asked for '%s'", PACKAGE_VERSION,
+	return err_set(err, -EOPNOTSUPP, "collectived %s " PEERS_UNKNOWN " '%s'", PACKAGE_VERSION,
 		text_printable(ask, strlen(ask), shown));
 }

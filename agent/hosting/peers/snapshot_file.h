@@ -19,7 +19,7 @@
 
 #define SNAPSHOT_PIECE ((size_t)256 << 10)
 #define SNAPSHOT_MAX   ((uint64_t)16 << 30)
-#define SNAPSHOT_KEPT  3 /* of each sender; older ones are removed when a new one is complete */
+#define SNAPSHOT_KEPT  3 /* of each sender; see snapshot_list_prune() */
 
 struct snapshot_reader;
 struct snapshot_writer;

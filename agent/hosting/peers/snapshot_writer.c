@@ -7,7 +7,6 @@
 #include "config.h"
 #include "peers/snapshot_file.h"
 
-#include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
@@ -20,13 +19,14 @@
 #include "base/file.h"
 #include "base/mem.h"
 #include "base/text.h"
+#include "io/clock.h"
 #include "io/worker.h"
+#include "peers/snapshot_list.h"
 #include "trust/digest.h"
 
 struct arrival {
 	char *folder;
 	char *temp, *name; /* in the folder */
-	char *prefix;	   /* of all snapshots of this sender */
 	uint64_t at, size;
 	bool estimate;
 	int dir, fd; /* -1: not open */
@@ -112,53 +112,6 @@ static int arrival_write(struct arrival *a, const char *data, size_t len, struct
 	return 0;
 }
 
-struct kept {
-	char name[2 * NAME_MAX + 1];
-	struct timespec changed;
-};
-
-static int kept_compare(const void *a, const void *b)
-{
-	const struct kept *x = a, *y = b;
-
-	if (x->changed.tv_sec != y->changed.tv_sec)
-		return x->changed.tv_sec < y->changed.tv_sec ? 1 : -1;
-	if (x->changed.tv_nsec != y->changed.tv_nsec)
-		return x->changed.tv_nsec < y->changed.tv_nsec ? 1 : -1;
-	return strcmp(y->name, x->name);
-}
-
-/* Removes the older snapshots of this sender. One that can't be removed does no harm. */
-static void arrival_prune(const struct arrival *a)
-{
-	int copy = openat(a->dir, ".", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-	DIR *dir = copy < 0 ? NULL : fdopendir(copy);
-	const struct dirent *entry;
-	struct kept *all = NULL;
-	struct stat st;
-	size_t n = 0;
-
-	if (!dir) {
-		if (copy >= 0)
-			close(copy);
-		return;
-	}
-	while ((entry = readdir(dir))) {
-		if (!text_starts(entry->d_name, a->prefix) ||
-			fstatat(a->dir, entry->d_name, &st, AT_SYMLINK_NOFOLLOW) < 0)
-			continue;
-		all = xgrow(all, n, sizeof(*all));
-		snprintf(all[n].name, sizeof(all[n].name), "%s", entry->d_name);
-		all[n++].changed = st.st_mtim;
-	}
-	closedir(dir);
-	if (n)
-		qsort(all, n, sizeof(*all), kept_compare);
-	for (size_t i = SNAPSHOT_KEPT; i < n; i++)
-		unlinkat(a->dir, all[i].name, 0);
-	free(all);
-}
-
 static int arrival_end(struct arrival *a, const char *digest, struct err *err)
 {
 	char found[KDF_SHA256_LEN + 1];
@@ -171,7 +124,7 @@ static int arrival_end(struct arrival *a, const char *digest, struct err *err)
 		return err_set(err, -EBADMSG, "the snapshot was damaged on its way: send it again");
 	if (fsync(a->fd) < 0 || renameat(a->dir, a->temp, a->dir, a->name) < 0 || fsync(a->dir) < 0)
 		return err_errno(err, -errno, "cannot write a snapshot to %s", a->folder);
-	arrival_prune(a);
+	snapshot_list_prune(a->dir, a->name, clock_wall());
 	return 0;
 }
 
@@ -197,7 +150,6 @@ static void arrival_free(void *data)
 	free(a->folder);
 	free(a->temp);
 	free(a->name);
-	free(a->prefix);
 	free(a);
 }
 
@@ -289,9 +241,10 @@ struct snapshot_writer *snapshot_writer_new(const struct snapshot_writer_config 
 	struct arrival *a = xcalloc(1, sizeof(*a));
 
 	a->folder = xstrdup(config->folder);
-	a->prefix = xasprintf("%s@", config->from);
-	a->name = xasprintf("%s%s", a->prefix, config->name);
-	a->temp = xasprintf(".%s", config->from);
+	a->name = xasprintf("%s@%s", config->from, config->name);
+	/* a daily snapshot may be made at the same time as a manual one */
+	a->temp =
+		xasprintf(".%s%s", config->from, strstr(config->name, SNAPSHOT_MANUAL) ? "@" : "");
 	a->size = config->size;
 	a->estimate = config->estimate;
 	a->dir = a->fd = -1;

@@ -7,15 +7,14 @@
 #include <stdio.h>
 #include <string.h>
 #include <sys/stat.h>
-#include <time.h>
 #include <unistd.h>
 
 #include "base/file.h"
 #include "base/mem.h"
-#include "base/num.h"
 #include "base/text.h"
 #include "etcd/dbfile.h"
 #include "io/worker.h"
+#include "peers/snapshot_list.h"
 
 #define ARCHIVED "data-"
 
@@ -71,14 +70,8 @@ static int64_t source_time(const char *name)
 	const char *by = strchr(name, '@');
 	const char *archived = text_after(name, ARCHIVED);
 	const char *text = by ? by + 1 : archived ? archived : name;
-	char stamp[NUM_STAMP_MAX];
-	struct tm tm = {0};
-	int64_t at;
 
-	if (!strptime(text, "%Y%m%d-%H%M%S", &tm))
-		return 0;
-	at = timegm(&tm);
-	return at > 0 && text_starts(text, num_format_stamp(at * USEC_PER_SEC, stamp)) ? at : 0;
+	return usec_max(snapshot_stamp_parse(text), 0) / USEC_PER_SEC;
 }
 
 static void sources_add(struct sources *all, const char *file, const char *name)

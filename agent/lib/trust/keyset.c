@@ -21,17 +21,16 @@
 
 #define OPEN	 "*unencrypted:"
 #define LABEL	 "collective 1 backup keys"
-#define KEYS_MAX (1 + BUNDLE_HELD_MAX)
 #define ID_BYTES (SEAL_KEY_ID_LEN / 2)
 #define ENTRY	 (ID_BYTES + KDF_KEY_LEN)
-#define RAW_MAX	 ((size_t)KEYS_MAX * ENTRY)
+#define RAW_MAX	 ((size_t)KEYSET_KEYS_MAX * ENTRY)
 #define SALT_LEN 16
 #define PARTS	 4
 
 struct keyset {
 	char *collective;
 	size_t n;
-	unsigned char keys[KEYS_MAX][ENTRY]; /* the id's bytes, then the key */
+	unsigned char keys[KEYSET_KEYS_MAX][ENTRY]; /* the id's bytes, then the key */
 };
 
 int keyset_of_bundle(const struct bundle *bundle, struct keyset **ret, struct err *err)
@@ -39,7 +38,7 @@ int keyset_of_bundle(const struct bundle *bundle, struct keyset **ret, struct er
 	CLEANUP(keyset_freep) struct keyset *set = xcalloc(1, sizeof(*set));
 
 	set->collective = xstrdup(bundle->id);
-	for (size_t i = 0; i < bundle_key_count(bundle) && i < KEYS_MAX; i++) {
+	for (size_t i = 0; i < bundle_key_count(bundle) && i < KEYSET_KEYS_MAX; i++) {
 		const unsigned char *key = bundle_key_at(bundle, i);
 		char id[SEAL_KEY_ID_LEN + 1];
 		int rc = seal_key_id(key, id, err);
@@ -55,6 +54,33 @@ int keyset_of_bundle(const struct bundle *bundle, struct keyset **ret, struct er
 	}
 	*ret = TAKE(set);
 	return 0;
+}
+
+/* NULL: the set has no key with this id. */
+static const unsigned char *keyset_find(const struct keyset *set, const unsigned char id[ID_BYTES])
+{
+	for (size_t i = 0; i < set->n; i++) {
+		if (memcmp(set->keys[i], id, ID_BYTES) == 0)
+			return set->keys[i] + ID_BYTES;
+	}
+	return NULL;
+}
+
+void keyset_add(struct keyset *set, const struct keyset *more)
+{
+	if (!text_eq(set->collective, more->collective))
+		return;
+	for (size_t i = 0; i < more->n && set->n < KEYSET_KEYS_MAX; i++) {
+		if (!keyset_find(set, more->keys[i]))
+			memcpy(set->keys[set->n++], more->keys[i], ENTRY);
+	}
+}
+
+bool keyset_has(const struct keyset *set, const char *id)
+{
+	unsigned char wanted[ID_BYTES];
+
+	return hex_decode(id, wanted, ID_BYTES) == 0 && keyset_find(set, wanted);
 }
 
 void keyset_free(struct keyset *set)
@@ -260,14 +286,13 @@ int keyset_open(const struct keyset *set, const char *etcd_key, const char *text
 {
 	char id[SEAL_KEY_ID_LEN + 1];
 	unsigned char wanted[ID_BYTES];
+	const unsigned char *key;
 
 	if (!seal_key_of(text, len, id) || hex_decode(id, wanted, ID_BYTES) < 0)
 		return err_set(err, -EINVAL, "not a sealed value");
-	for (size_t i = 0; i < set->n; i++) {
-		if (memcmp(set->keys[i], wanted, ID_BYTES) == 0)
-			return seal_open_with(set->keys[i] + ID_BYTES, set->collective, etcd_key,
-				text, len, ret, ret_len, err);
-	}
+	key = keyset_find(set, wanted);
+	if (key)
+		return seal_open_with(key, set->collective, etcd_key, text, len, ret, ret_len, err);
 	return err_set(err, -ENOKEY,
 		"it is sealed with the collective key %s, which is not among those of this backup",
 		id);

@@ -23,6 +23,7 @@
 #include "trust/bundle.h"
 #include "trust/seal.h"
 
+#define KEYSET_KEYS_MAX	    16
 #define KEYSET_TEXT_MAX	    1024
 #define KEYSET_PASSWORD_MAX 1024
 /* Rounds of PBKDF2 that are written (0.2 s of computing) and that are accepted (at most some
@@ -35,6 +36,10 @@ struct keyset;
 
 /* The seal keys of all collective keys in the bundle, held ones included. */
 int keyset_of_bundle(const struct bundle *bundle, struct keyset **ret, struct err *err) MUST_CHECK;
+/* Appends the keys of `more` that the set lacks, as far as there is room, if both are of one collective. */
+void keyset_add(struct keyset *set, const struct keyset *more);
+/* id: as seal_key_id() gives it. */
+bool keyset_has(const struct keyset *set, const char *id);
 /* Wipes and frees; NULL is fine. */
 void keyset_free(struct keyset *set);
 

@@ -28,6 +28,16 @@ struct backup *backup_new(enum backup_mode mode)
 	return backup;
 }
 
+void backup_take_verbatim(struct backup *backup)
+{
+	backup->verbatim = true;
+}
+
+bool backup_is_verbatim(const struct backup *backup)
+{
+	return backup->verbatim;
+}
+
 static void backup_value_done(struct backup_value *value)
 {
 	if (value->name != value->attribute->name)
@@ -99,6 +109,23 @@ void backup_blame(struct backup *backup, bool node, const char *name, const char
 	text = xvasprintf(fmt, ap);
 	va_end(ap);
 	backup_add_problem(backup, xasprintf("%s %s: %s", node ? "node" : "group", name, text));
+}
+
+void backup_note(struct backup *backup, const char *fmt, ...)
+{
+	CLEANUP(freep) char *note = NULL;
+	va_list ap;
+
+	if (backup->notes.n == BACKUP_PROBLEMS_MAX)
+		return;
+	va_start(ap, fmt);
+	note = xvasprintf(fmt, ap);
+	va_end(ap);
+	for (size_t i = 0; i < backup->notes.n; i++) {
+		if (text_eq(backup->notes.at[i], note))
+			return;
+	}
+	plan_names_add(&backup->notes, note);
 }
 
 size_t backup_problem_count(const struct backup *backup)
@@ -267,7 +294,7 @@ static void backup_keep(struct backup *backup, const struct attribute *attribute
 
 static void backup_take_index(struct backup *backup, const char *text)
 {
-	if (num_i64_range(text, 1, INDEX_MAX, &backup->present->index) < 0)
+	if (num_i64_range(text, 1, INDEX_MAX, &backup->present->index) < 0 && !backup->verbatim)
 		backup_problem(
 			backup, "%s is no number from 1 to %lld", INDEX, (long long)INDEX_MAX);
 }
@@ -277,13 +304,24 @@ static void backup_note_unlisted(struct backup *backup, const struct attribute *
 {
 	CLEANUP(freep) char *note = attribute_note(attribute, name, text);
 
-	if (!note || backup->notes.n == BACKUP_PROBLEMS_MAX)
-		return;
-	for (size_t i = 0; i < backup->notes.n; i++) {
-		if (text_eq(backup->notes.at[i], note))
-			return;
-	}
-	plan_names_add(&backup->notes, note);
+	if (note)
+		backup_note(backup, "%s", note);
+}
+
+/* False: the value can't be restored as it is. */
+static bool backup_keep_verbatim(struct backup *backup, const struct attribute *attribute,
+	const char *name, enum backup_form form, const char *text, size_t len)
+{
+	const struct db_value value = {
+		.kind = form == BACKUP_VALUE ? DB_PLAIN : DB_EXPRESSION, .text = text, .len = len};
+	CLEANUP(buf_done) struct buf raw = BUF_INIT(2 * ATTRIBUTE_VALUE_MAX);
+
+	if (!backup->verbatim || attribute_hidden(attribute) ||
+		plan_raw_text(name, &value, &raw) < 0)
+		return false;
+	backup_note(backup, "%s: %s is invalid, and is restored as it was", backup->about, name);
+	backup_keep(backup, attribute, name, buf_cstr(&raw), raw.len, PLAN_CLEAR_TEXT);
+	return true;
 }
 
 /* Checks the value as if a command had set it, with the same errors. A word that confluent may have stored unchecked
@@ -405,7 +443,8 @@ void backup_value(struct backup *backup, const char *name, enum backup_form form
 			backup->of_node ? "node" : "group", shown);
 	else if (strlen(text) != len)
 		backup_problem(backup, "%s has a NUL in its value", shown);
-	else if (backup_check_value(backup, attribute, name, form, text, len, &err) < 0)
+	else if (backup_check_value(backup, attribute, name, form, text, len, &err) < 0 &&
+		 !backup_keep_verbatim(backup, attribute, name, form, text, len))
 		backup_problem(backup, "%s", err.text);
 	else if (backup->present->n > n)
 		backup->present->values[n].respelled = meant != NULL;

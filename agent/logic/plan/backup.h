@@ -47,6 +47,11 @@ DEFINE_CLEANUP(struct backup *, backup_free)
 
 /* ---- filling: first all groups, then all nodes, each sorted by the bytes of their names ---- */
 
+/* The values come from etcd, and nobody can edit them: one that a command would refuse, because it was written with
+ * etcdctl, is restored with a note. A node whose number is invalid or another's gets a new one. */
+void backup_take_verbatim(struct backup *backup);
+bool backup_is_verbatim(const struct backup *backup);
+
 /* Begins an object. False: it has a problem; calls for its values are then ignored. */
 bool backup_group(struct backup *backup, const char *name);
 bool backup_node(struct backup *backup, const char *name);
@@ -67,6 +72,9 @@ void backup_value(struct backup *backup, const char *attribute, enum backup_form
 void backup_problem(struct backup *backup, const char *fmt, ...) PRINTF_LIKE(2, 3);
 /* Notes a problem that belongs to no node or group; takes the text. */
 void backup_add_problem(struct backup *backup, char *text);
+
+/* Notes something unusual that does not prevent the restore; the same text only once. */
+void backup_note(struct backup *backup, const char *fmt, ...) PRINTF_LIKE(2, 3);
 
 /* ---- checking ---- */
 

@@ -156,7 +156,11 @@ static void backup_check_numbers(struct backup *backup)
 
 	qsort(backup->numbers, backup->n_numbers, sizeof(*numbers), backup_compare_numbers);
 	for (size_t i = 1; i < backup->n_numbers; i++) {
-		if (numbers[i - 1].number == numbers[i].number)
+		if (numbers[i - 1].number != numbers[i].number)
+			continue;
+		if (backup->verbatim)
+			backup->nodes.at[numbers[i].node].renumber = true;
+		else
 			backup_blame(backup, true, backup->nodes.at[numbers[i].node].name,
 				"its " INDEX " %lld is that of %s, too",
 				(long long)numbers[i].number,

@@ -59,7 +59,7 @@ struct backup {
 	enum backup_mode mode;
 	struct backup_objects groups, nodes;
 	struct backup_object *present; /* is being filled; NULL: none, or it has a problem */
-	bool of_node;
+	bool of_node, verbatim;
 	size_t list_len; /* of the present node's groups, with commas */
 	char *about;	 /* "node n1", for problems */
 	uint64_t bytes;

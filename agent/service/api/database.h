@@ -37,9 +37,10 @@ struct api_database {
 	 * one turn of the loop only: the next call may return another copy with other node numbers. */
 	const struct db *(*read)(struct api_age *age, struct err *why, void *arg);
 	/* True while the agent is starting and its copy will be there, or current, in a moment. Requests wait
-	 * for that, wait_max at most; the implementation calls api_resources_changed() when it is over. NULL:
+	 * for that, until progress() has stood still for wait_max; the implementation calls api_resources_changed() when it is over. NULL:
 	 * never. */
 	bool (*starting)(void *arg);
+	uint64_t (*progress)(void *arg); /* as replica_progress(); needed with starting */
 	/* For a change, before it reads: the first one on a standalone server makes a database of its own, if no etcd is
 	 * configured. done is called once, from the loop. NULL: there is nothing to wait for. The member itself may be NULL,
 	 * like the next one: no database is ever made. */

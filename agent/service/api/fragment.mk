@@ -12,6 +12,7 @@ agent_libagent_a_SOURCES += \
 	%D%/resources.c %D%/resources.h \
 	%D%/root.c \
 	%D%/server.c %D%/server.h \
+	%D%/starting.c \
 	%D%/stream.c \
 	%D%/users.c \
 	%D%/write.c

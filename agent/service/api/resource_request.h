@@ -71,6 +71,7 @@ struct resource_request {
 	size_t n_wanted;
 	/* Set while the request waits for the database of an agent that is starting. */
 	struct loop_timer *wait_timer;
+	uint64_t loaded; /* api_database.progress() when it was last set */
 	struct loop_defer *begin;
 	/* Set while the noderange is being evaluated, which may take several turns of the loop. */
 	struct noderange_progress *progress;
@@ -116,6 +117,14 @@ void resource_reply_about(
 bool resource_nodes(struct resource_request *request, const struct db *db, struct bitset *ret);
 /* Has the row's function called again, from its beginning, in a later turn of the loop. */
 void resource_again(struct resource_request *request);
+
+/* ---- starting.c ---- */
+
+bool resource_database_is_starting(const struct api_database *database);
+/* Sets wait_timer. */
+void resource_set_timeout(struct resource_request *request);
+/* Call it when wait_timer has fired. True: the database is still being loaded, and the timer is set again. */
+bool resource_waits_on(struct resource_request *request);
 
 /* ---- stream.c ---- */
 

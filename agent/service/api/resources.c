@@ -21,9 +21,6 @@
 #include "noderange/noderange_progress.h"
 #include "wire/envelope.h"
 
-/* How long a request waits for an agent that is starting. */
-#define WAIT_MAX (10 * USEC_PER_SEC)
-
 struct api_resources {
 	struct loop *loop;
 	const struct api_database *database;
@@ -437,11 +434,6 @@ static void resources_dispatch(struct resource_request *request)
 
 /* ---- waiting for the database ---- */
 
-static bool database_is_starting(const struct api_database *database)
-{
-	return database->starting && database->starting(database->arg);
-}
-
 static void resources_on_begin(void *arg)
 {
 	struct resource_request *request = arg;
@@ -450,20 +442,25 @@ static void resources_on_begin(void *arg)
 	resources_dispatch(request);
 }
 
+static void resources_on_timeout(void *arg)
+{
+	if (!resource_waits_on(arg))
+		resources_on_begin(arg);
+}
+
 static void resources_wait(struct resource_request *request)
 {
-	usec_t wait_max = request->database->wait_max;
-
 	request->doing = "a request that has waited";
 	request->begin = loop_low_priority_new(request->loop, resources_on_begin, request);
-	request->wait_timer = loop_timer_new(request->loop, "request", resources_on_begin, request);
-	loop_timer_after(request->wait_timer, wait_max ? wait_max : WAIT_MAX);
+	request->wait_timer =
+		loop_timer_new(request->loop, "request", resources_on_timeout, request);
+	resource_set_timeout(request);
 }
 
 /* The list of what there is needs no database. */
 static void resources_begin(struct resource_request *request)
 {
-	if (request->n_parts && database_is_starting(request->database))
+	if (request->n_parts && resource_database_is_starting(request->database))
 		resources_wait(request);
 	else
 		resources_dispatch(request);
@@ -490,7 +487,7 @@ void api_resources_changed(struct api_resources *resources)
 {
 	struct resource_request *request;
 
-	if (database_is_starting(resources->database))
+	if (resource_database_is_starting(resources->database))
 		return;
 	list_foreach (request, &resources->requests, link) {
 		if (request->begin)

@@ -74,13 +74,14 @@ struct command {
 	void *held;				 /* see command_hold(); NULL: nothing */
 	const struct command_hold *hold;
 	struct founder_wait founding; /* linked while it waits */
-	const json *message;	      /* join, restore: until they have begun; NULL: they have */
+	const json *message;	      /* join, restore: until they have begun */
 	struct api_write *write;      /* command_write(); NULL: no plan is being written */
 	command_written_fn *written;
 	struct invitations_wait disk; /* command_when_written() */
 	char name[NAME_MAX_LEN +
 		  1];	  /* of the member that the command is about; rekey: of the key */
 	int64_t revision; /* command_order(): the local copy must have it before the next step */
+	uint64_t loaded;  /* replica_progress() when a wait for the copy last began */
 	/* Private to the operation, and freed with the command. Unlike work, it outlasts a change of the membership. */
 	void *state;
 	command_step_fn *cleanup; /* called before state is freed; NULL: none */
@@ -89,6 +90,7 @@ struct command {
 	void *work;
 	void (*work_done)(void *work);
 	bool writes;	       /* command_when_writable() */
+	bool waited;	       /* see command_awaits_current() */
 	bool endless;	       /* it waits for others, so it is ended when the agent stops */
 	bool ends_with_client; /* it ends when the client goes away */
 };
@@ -133,7 +135,7 @@ bool command_applied(
 /* The operations. */
 command_fn command_invite, command_join, command_invitations, command_revoke, command_log;
 command_fn command_secret, command_rekey;
-command_fn command_dump, command_restore;
+command_fn command_dump, command_restore, command_snapshot, command_working;
 command_fn command_gencert, command_adopt, command_delete, command_resign;
 command_fn command_pause, command_resume, command_history;
 command_fn command_watch;
@@ -149,6 +151,8 @@ void restore_free(struct restore *restore);
 void watcher_end(struct command *cmd, const char *reason);
 /* Where the backup that is being uploaded is kept between commands; it holds NULL if there is none. */
 struct restore **commands_upload(struct commands *c);
+/* True: a command holds an object of this kind. */
+bool commands_holding(const struct commands *c, const struct command_hold *hold);
 /* The number of open `watch` commands whose clients have this access. */
 unsigned commands_watchers(const struct commands *c, enum api_access access);
 

@@ -16,8 +16,8 @@
  * are compared with what was sent, and those that have changed are sent again, until a pass has found the revision
  * unchanged. What the client has then is the database at one revision.
  *
- * Failures: the command fails if the member has no quorum, or if its copy is not current and does not become so
- * within some seconds. "without_quorum" sends the copy as it is in the first case: when etcd is lost for good, nothing
+ * Failures: the command fails if the member has no quorum, or if its copy is not current and stops catching
+ * up. "without_quorum" sends the copy as it is in the first case: when etcd is lost for good, nothing
  * else is left. The command also fails if the collective key is changed meanwhile, because the client already has the
  * old keys.
  */
@@ -52,9 +52,8 @@
 #include "trust/keyset.h"
 
 /* The first pass takes as long as the nodes and the client need. The dump fails after this time and so many more. */
-#define TIME_LIMIT    (120 * USEC_PER_SEC)
-#define PASSES_LEAST  10
-#define CURRENT_LIMIT (10 * USEC_PER_SEC) /* for the copy to become current */
+#define TIME_LIMIT   (120 * USEC_PER_SEC)
+#define PASSES_LEAST 10
 /* The longest entry in one frame: JSON may take twice as many bytes. */
 #define ENTRY_MAX ((size_t)7 << 20)
 
@@ -375,6 +374,8 @@ static void dump_step(struct command *cmd)
 	const struct db *db = dump_db(dump, &err);
 	int rc = -EIO;
 
+	if (!dump->old && command_awaits_current(cmd, dump_step))
+		return;
 	if (db && dump_check_key(dump, &err)) {
 		rc = dump_slice(dump, db, &err);
 		if (rc == -EAGAIN && dump->passes > PASSES_LEAST &&
@@ -505,25 +506,10 @@ static void dump_go(struct command *cmd)
 		dump_begin(dump, dump->confluent ? dump_confluent_key(dump->confluent) : NULL);
 }
 
-/* True: the copy is not current, but will be soon. */
-static bool copy_catches_up(const struct command_env *env)
-{
-	return !env->rt->stopping && env->parts->member && member_quorum(env->parts->member) &&
-	       replica_age(member_replica(env->parts->member)) > 0;
-}
-
-static void dump_ready(struct command *cmd, bool late)
-{
-	if (!late && copy_catches_up(cmd->env))
-		return;
-	command_waited(cmd);
-	dump_go(cmd);
-}
-
 /* Other operations answer from an old copy and say so; a backup waits for a current one. */
 static void dump_readable(struct command *cmd)
 {
-	command_wait(cmd, dump_ready, CURRENT_LIMIT);
+	command_when_current(cmd, dump_go);
 }
 
 void command_dump(struct command *cmd, const json *message)

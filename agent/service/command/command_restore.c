@@ -11,9 +11,12 @@
  *     {…,"step":"commit","session":TEXT}                        {"status":TEXT,"left_out":N,…}
  *                                    or {"error":TEXT,"problems":[TEXT,…],"more":N}
  *
+ *     {…,"step":"snapshot",…as begin…,"name":NAME | "file":PASSED,"prefix":TEXT|null}   as commit
+ *
  * The happy path: `begin` unlocks the keys on the worker thread. Each `add` parses and checks some objects.
  * `commit` checks everything against the database, in slices of a few milliseconds. If there is no problem at all,
  * it writes the backup, its users and its UUID, and then, in mode "replace", deletes the nodes and groups that are not in it.
+ * `snapshot` does all of that in one request, with the contents of a snapshot of etcd (command/restore_snapshot.h).
  *
  * With mode "add" the answer also has "existing":{"nodes":N,"groups":N}, the objects that were there before, and
  * "differences":[TEXT,…], "more":N, those of them that differ from the backup. With dry_run nothing is written, and
@@ -38,6 +41,7 @@
 #include "command/restore_entry.h"
 #include "command/restore_keys.h"
 #include "command/restore_report.h"
+#include "command/restore_snapshot.h"
 #include "command/row_stream.h"
 #include "copy/replica.h"
 #include "database/database.h"
@@ -74,12 +78,13 @@ struct restore {
 	struct worker_job *job;
 	struct unlocking *unlocking;
 	struct loop_timer *idle;
+	const json *snapshot_request; /* NULL: the client uploads the backup */
+	struct restore_snapshot *snapshot;
 	/* commit */
-	bool waited;		   /* for a current copy of the database, once */
 	struct plan *delete_nodes; /* NULL: there are none to delete, or it was written already */
 	char **delete_groups;
-	size_t n_delete_groups, at;
-	size_t n_nodes, n_groups, n_deleted_nodes; /* for the answer */
+	size_t at;
+	struct restore_counts counts;
 };
 
 void restore_free(struct restore *r)
@@ -89,6 +94,7 @@ void restore_free(struct restore *r)
 	if (*r->slot == r)
 		*r->slot = NULL;
 	worker_forget(r->job);
+	restore_snapshot_free(r->snapshot);
 	loop_timer_free(r->idle);
 	plan_free(r->delete_nodes);
 	backup_free(r->backup);
@@ -96,7 +102,7 @@ void restore_free(struct restore *r)
 	plan_free(r->write_accounts);
 	restore_accounts_free(r->accounts);
 	json_free(r->answer);
-	for (size_t i = 0; i < r->n_delete_groups; i++)
+	for (size_t i = 0; i < r->counts.deleted_groups; i++)
 		free(r->delete_groups[i]);
 	free(r->delete_groups);
 	free(r);
@@ -116,21 +122,43 @@ static void restore_on_idle(void *arg)
 	restore_free(arg);
 }
 
+static void restore_check(struct command *cmd);
+
+static void restore_on_snapshot_read(struct command *cmd)
+{
+	cmd->ends_with_client = cmd->endless = false;
+	command_later(cmd, restore_check);
+}
+
+static void restore_read_snapshot(struct restore *r)
+{
+	struct err err = {""};
+
+	r->cmd->ends_with_client = r->cmd->endless = true;
+	if (restore_snapshot_new(&r->snapshot, r->cmd, r->snapshot_request, &r->reader, r->accounts,
+		    restore_on_snapshot_read, &err) < 0)
+		command_fail(r->cmd, err.text);
+}
+
 /* The upload may begin: makes it the agent's, and ends the `begin`. */
 static void restore_begun(struct restore *r)
 {
-	struct command *cmd = TAKE(r->cmd);
+	struct command *cmd = r->cmd;
 	json *reply;
 
 	if (!r->env->parts->member) {
 		command_fail(cmd, COMMANDS_MEMBERSHIP_CHANGED);
 		return;
 	}
+	r->reader.keys = r->keys;
+	if (r->snapshot_request) {
+		restore_read_snapshot(r);
+		return;
+	}
 	reply = json_new_object();
-	cmd->held = NULL;
+	cmd->held = r->cmd = NULL;
 	restore_free(*r->slot);
 	*r->slot = r;
-	r->reader.keys = r->keys;
 	loop_timer_after(r->idle, IDLE_LIMIT);
 	json_set_str(reply, "session", r->session);
 	json_set_bool(reply, "accounts", true);
@@ -212,8 +240,9 @@ static int restore_read_mode(const json *message, enum backup_mode *ret, struct 
 				"'mode' must be \"empty\", \"merge\", \"replace\" or \"add\"");
 }
 
-static void restore_begin(struct command *cmd, const json *message)
+static void restore_begin(struct command *cmd)
 {
+	const json *message = TAKE(cmd->message);
 	const struct command_env *env = cmd->env;
 	struct restore *r;
 	struct err err = {""};
@@ -243,6 +272,8 @@ static void restore_begin(struct command *cmd, const json *message)
 	r->cmd = cmd;
 	r->mode = mode;
 	r->dry_run = dry_run;
+	r->snapshot_request =
+		text_eq(json_text(json_get(message, "step")), "snapshot") ? message : NULL;
 	snprintf(r->session, sizeof(r->session), "%016" PRIx64 "%016" PRIx64, random_u64(),
 		random_u64());
 	r->backup = backup_new(mode);
@@ -321,23 +352,9 @@ static void restore_add(struct command *cmd, const json *message)
 
 /* ---- commit ---- */
 
-/* "restored 3 nodes and 1 group"; new. */
-static char *restore_describe(const struct restore *r)
-{
-	const char *did = r->mode == BACKUP_ADD ? "added" : "restored";
-	CLEANUP(freep)
-	char *first = xasprintf("%s%s %zu node%s and %zu group%s", r->dry_run ? "would have " : "",
-		did, r->n_nodes, PLURAL(r->n_nodes), r->n_groups, PLURAL(r->n_groups));
-
-	if (r->mode != BACKUP_REPLACE)
-		return TAKE(first);
-	return xasprintf("%s, deleted %zu node%s and %zu group%s", first, r->n_deleted_nodes,
-		PLURAL(r->n_deleted_nodes), r->n_delete_groups, PLURAL(r->n_delete_groups));
-}
-
 static void restore_succeed(struct restore *r)
 {
-	CLEANUP(freep) char *nodes = restore_describe(r);
+	CLEANUP(freep) char *nodes = restore_report_status(r->mode, r->dry_run, &r->counts);
 	CLEANUP(freep) char *accounts = restore_accounts_describe(r->accounts, r->dry_run);
 	CLEANUP(freep) char *status = xasprintf("%s%s", nodes, accounts);
 	json *reply = TAKE(r->answer);
@@ -345,13 +362,13 @@ static void restore_succeed(struct restore *r)
 	if (!r->dry_run)
 		log_info("restore", "%s", status);
 	json_set_str(reply, "status", status);
-	json_set_number(reply, "nodes", (int64_t)r->n_nodes);
-	json_set_number(reply, "groups", (int64_t)r->n_groups);
+	json_set_number(reply, "nodes", (int64_t)r->counts.nodes);
+	json_set_number(reply, "groups", (int64_t)r->counts.groups);
 	json_set_number(reply, "left_out", (int64_t)r->reader.left_out);
 	command_reply(r->cmd, reply);
 }
 
-static void restore_write_next(struct restore *r);
+static void restore_write_next(struct command *cmd);
 
 static void restore_on_written(struct command *cmd, int rc, const char *why, struct plan *plan)
 {
@@ -362,7 +379,7 @@ static void restore_on_written(struct command *cmd, int rc, const char *why, str
 
 	plan_outcome(plan, &outcome);
 	if (rc == 0) {
-		restore_write_next(r);
+		restore_write_next(cmd);
 		return;
 	}
 	/* without a reason in the plan, all of it was written, and something after that failed */
@@ -380,13 +397,14 @@ static void restore_on_backup_written(
 {
 	struct restore *r = cmd->held;
 
-	plan_restored(plan, &r->n_nodes, &r->n_groups);
+	plan_restored(plan, &r->counts.nodes, &r->counts.groups);
 	restore_on_written(cmd, rc, why, plan);
 }
 
 /* Call it when the backup is in etcd, and after each deletion: makes the next one, or ends the command. */
-static void restore_write_next(struct restore *r)
+static void restore_write_next(struct command *cmd)
 {
+	struct restore *r = cmd->held;
 	struct err err = {""};
 	const struct db *db;
 	struct plan *plan;
@@ -400,10 +418,12 @@ static void restore_write_next(struct restore *r)
 		command_write(r->cmd, TAKE(r->delete_nodes), restore_on_written);
 		return;
 	}
-	if (r->at == r->n_delete_groups) {
+	if (r->at == r->counts.deleted_groups) {
 		restore_succeed(r);
 		return;
 	}
+	if (command_awaits_current(cmd, restore_write_next))
+		return;
 	db = command_current_db(r->env, &age, &err);
 	if (!db || plan_new_group_delete(&plan, db, NULL, r->delete_groups[r->at++], &err) < 0) {
 		err_wrap(&err, 0, "not all that is not in the backup was deleted");
@@ -418,9 +438,9 @@ static void restore_copy_gone_groups(struct restore *r)
 {
 	const char *const *names;
 
-	r->n_delete_groups = backup_gone_groups(r->backup, &names);
-	r->delete_groups = xcalloc(r->n_delete_groups + 1, sizeof(*r->delete_groups));
-	for (size_t i = 0; i < r->n_delete_groups; i++)
+	r->counts.deleted_groups = backup_gone_groups(r->backup, &names);
+	r->delete_groups = xcalloc(r->counts.deleted_groups + 1, sizeof(*r->delete_groups));
+	for (size_t i = 0; i < r->counts.deleted_groups; i++)
 		r->delete_groups[i] = xstrdup(names[i]);
 }
 
@@ -441,16 +461,17 @@ static void restore_on_checked(struct restore *r, const struct db *db)
 	r->answer = restore_report_findings(r->backup, r->mode, r->accounts);
 	r->write_accounts = restore_accounts_plan(r->accounts);
 	restore_copy_gone_groups(r);
-	r->n_deleted_nodes = backup_gone_nodes(r->backup, &names);
+	r->counts.deleted_nodes = backup_gone_nodes(r->backup, &names);
 	if (r->dry_run) {
-		r->n_nodes = backup_node_count(r->backup) - backup_existing_count(r->backup, true);
-		r->n_groups =
+		r->counts.nodes =
+			backup_node_count(r->backup) - backup_existing_count(r->backup, true);
+		r->counts.groups =
 			backup_group_count(r->backup) - backup_existing_count(r->backup, false);
 		restore_succeed(r);
 		return;
 	}
-	if (r->n_deleted_nodes)
-		r->delete_nodes = plan_new_node_delete_names(names, r->n_deleted_nodes);
+	if (r->counts.deleted_nodes)
+		r->delete_nodes = plan_new_node_delete_names(names, r->counts.deleted_nodes);
 	log_info("restore", "%zu nodes and %zu groups are being restored",
 		backup_node_count(r->backup), backup_group_count(r->backup));
 	command_write(r->cmd, plan_new_restore(TAKE(r->backup)), restore_on_backup_written);
@@ -464,12 +485,8 @@ static void restore_check(struct command *cmd)
 	const struct db *db = command_current_db(r->env, &age, &err);
 	usec_t until = loop_now(r->env->rt->loop) + COMMAND_SLICE;
 
-	if (!db && age && !r->waited) {
-		/* the copy is a moment behind, because the machine is busy */
-		r->waited = true;
-		command_when_current(cmd, restore_check);
+	if (command_awaits_current(cmd, restore_check))
 		return;
-	}
 	if (!db) {
 		command_fail(r->cmd, err.text);
 		return;
@@ -502,12 +519,14 @@ void command_restore(struct command *cmd, const json *message)
 
 	if (!step)
 		return;
-	if (text_eq(step, "begin"))
-		restore_begin(cmd, message);
+	cmd->message = message;
+	if (text_eq(step, "begin") || text_eq(step, "snapshot"))
+		command_when_current(cmd, restore_begin);
 	else if (text_eq(step, "add"))
 		restore_add(cmd, message);
 	else if (text_eq(step, "commit"))
 		restore_commit(cmd, message);
 	else
-		command_fail(cmd, "'step' must be \"begin\", \"add\" or \"commit\"");
+		command_fail(
+			cmd, "'step' must be \"begin\", \"add\" or \"commit\", or \"snapshot\"");
 }

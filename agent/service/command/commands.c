@@ -279,6 +279,17 @@ unsigned commands_watchers(const struct commands *c, enum api_access access)
 	return n;
 }
 
+bool commands_holding(const struct commands *c, const struct command_hold *hold)
+{
+	struct command *cmd;
+
+	list_foreach (cmd, &c->list, link) {
+		if (hold_of(cmd) == hold)
+			return true;
+	}
+	return false;
+}
+
 struct restore **commands_upload(struct commands *c)
 {
 	return &c->restore;
@@ -383,6 +394,8 @@ static const struct operation {
 	{"log", ANYWHERE, command_log},
 	{"secret", ALONE, command_secret},
 	{"apikey", ALONE, command_apikey},
+	{"working", READER | ANYWHERE, command_working},
+	{"snapshot", ANYWHERE, command_snapshot},
 	{"dump", ALONE, command_dump},
 	{"restore", ALONE | FOUNDS, command_restore},
 	{"claim", 0, command_claim},

@@ -21,7 +21,9 @@ agent_libagent_a_SOURCES += \
 	%D%/command_rescue.c \
 	%D%/command_restore.c \
 	%D%/command_secret.c \
+	%D%/command_snapshot.c \
 	%D%/command_watch.c \
+	%D%/command_working.c \
 	%D%/commands.c %D%/commands.h \
 	%D%/dump_confluent.c %D%/dump_confluent.h \
 	%D%/dump_entry.c %D%/dump_entry.h \
@@ -34,8 +36,11 @@ agent_libagent_a_SOURCES += \
 	%D%/restore_entry.c %D%/restore_entry.h \
 	%D%/restore_keys.c %D%/restore_keys.h \
 	%D%/restore_report.c %D%/restore_report.h \
+	%D%/restore_snapshot.c %D%/restore_snapshot.h \
 	%D%/row_stream.c %D%/row_stream.h \
 	%D%/show.c %D%/show.h \
 	%D%/show_attention.c %D%/show_attention.h \
 	%D%/show_etcd.c %D%/show_etcd.h \
-	%D%/show_managers.c %D%/show_managers.h
+	%D%/show_managers.c %D%/show_managers.h \
+	%D%/snapshot_contents.c %D%/snapshot_contents.h \
+	%D%/snapshot_survey.c %D%/snapshot_survey.h

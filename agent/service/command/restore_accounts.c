@@ -8,6 +8,7 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "command/command.h"
+#include "command/restore_keys.h"
 
 struct restore_accounts {
 	const struct accounts *accounts;
@@ -15,6 +16,7 @@ struct restore_accounts {
 	enum backup_mode mode;
 	struct accounts_change *change; /* NULL: the plan has it */
 	bool has_uuid;
+	bool left_out;			 /* an account could not be decrypted */
 	char *other_uuid;		 /* of the collective, if it stays and differs */
 	size_t restored[2], existing[2]; /* by kind */
 	size_t deleted;
@@ -99,17 +101,45 @@ static int read_account(struct restore_accounts *r, enum account_kind kind, cons
 	return rc;
 }
 
+static void account_problem(
+	struct restore_accounts *r, enum account_kind kind, const char *name, const char *why)
+{
+	char shown[TEXT_PRINTABLE_MAX];
+
+	backup_add_problem(
+		r->reader->backup, xasprintf("%s %s: %s", account_noun(kind),
+					   text_printable(name, strlen(name), shown), why));
+}
+
 void restore_accounts_read(
 	struct restore_accounts *r, enum account_kind kind, const char *name, const json *entry)
 {
 	struct err err = {""};
 
-	if (read_account(r, kind, name, entry, &err) < 0) {
-		char shown[TEXT_PRINTABLE_MAX];
+	if (read_account(r, kind, name, entry, &err) < 0)
+		account_problem(r, kind, name, err.text);
+}
 
-		backup_add_problem(r->reader->backup,
-			xasprintf("%s %s: %s", account_noun(kind),
-				text_printable(name, strlen(name), shown), err.text));
+void restore_accounts_read_sealed(
+	struct restore_accounts *r, enum account_kind kind, const char *name, const char *text)
+{
+	CLEANUP(freep) char *key = accounts_key(kind, name);
+	CLEANUP(secret_freep) char *clear = NULL;
+	CLEANUP(json_wipep) json *entry = NULL;
+	size_t len;
+
+	if (restore_keys_open(r->reader->keys, key, text, &clear, &len, NULL) == 0 &&
+		json_parse(clear, len, &entry, NULL) == 0) {
+		restore_accounts_read(r, kind, name, entry);
+	} else if (r->reader->without_secrets) {
+		if (!r->left_out)
+			backup_note(r->reader->backup,
+				"users and user groups that can't be "
+				"decrypted are left out, and none is deleted");
+		r->left_out = true;
+	} else {
+		account_problem(
+			r, kind, name, "it can't be decrypted (--without-secrets leaves it out)");
 	}
 }
 
@@ -145,7 +175,7 @@ struct plan *restore_accounts_plan(struct restore_accounts *r)
 {
 	bool any = r->restored[ACCOUNT_USER] || r->restored[ACCOUNT_GROUP];
 
-	if (any && r->mode == BACKUP_REPLACE) {
+	if (any && !r->left_out && r->mode == BACKUP_REPLACE) {
 		delete_others(r, ACCOUNT_USER);
 		delete_others(r, ACCOUNT_GROUP);
 	}

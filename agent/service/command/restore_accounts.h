@@ -18,6 +18,9 @@ struct restore_accounts *restore_accounts_new(
 void restore_accounts_free(struct restore_accounts *r); /* NULL is fine */
 void restore_accounts_read(
 	struct restore_accounts *r, enum account_kind kind, const char *name, const json *entry);
+/* The same for the text that etcd has, which the reader's keys decrypt. */
+void restore_accounts_read_sealed(
+	struct restore_accounts *r, enum account_kind kind, const char *name, const char *text);
 /* Nodes and boot images know the UUID, so only BACKUP_INTO_EMPTY and BACKUP_REPLACE change an existing one. */
 void restore_accounts_uuid(struct restore_accounts *r, const char *uuid);
 /* Call it once, after all were read. NULL: there is nothing to write. BACKUP_REPLACE deletes the other accounts only

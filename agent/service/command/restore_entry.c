@@ -128,7 +128,8 @@ static void read_hash(const struct entry_reader *r, const char *attribute, const
 {
 	if (text_eq(text, DUMP_REDACTED))
 		restore_entry_missing(r, attribute, "the hash was redacted");
-	else if (*text && !hashed_looks_like(text) && !plan_is_hash(text))
+	else if (*text && !backup_is_verbatim(r->reader->backup) && !hashed_looks_like(text) &&
+		 !plan_is_hash(text))
 		restore_entry_missing(
 			r, attribute, "the hashvalue is no hash of a form that is known here");
 	else

@@ -14,6 +14,7 @@ struct restore_keys {
 	char *cryptkey;	    /* secret */
 	char *integritykey; /* NULL: none; secret */
 	char *password;	    /* NULL: none; secret */
+	char *bundle;	    /* in place of all of them; secret */
 	/* One of these is set once the keys are unlocked. */
 	struct keyset *own;
 	struct confluent_keys *confluent;
@@ -23,8 +24,14 @@ int restore_keys_new(
 	struct restore_keys **ret, const json *keys, const char *password, struct err *err)
 {
 	const char *collective, *cryptkey, *integritykey;
+	const char *bundle = json_text(json_get(keys, "bundle"));
 	int rc = json_str_or(keys, "collective", NULL, &collective, err);
 
+	if (bundle) {
+		*ret = xcalloc(1, sizeof(**ret));
+		(*ret)->bundle = xstrdup(bundle);
+		return 0;
+	}
 	if (rc == 0)
 		rc = json_str(keys, "cryptkey", &cryptkey, err);
 	if (rc == 0)
@@ -39,6 +46,14 @@ int restore_keys_new(
 	return 0;
 }
 
+struct restore_keys *restore_keys_of_keyset(struct keyset *set)
+{
+	struct restore_keys *keys = xcalloc(1, sizeof(*keys));
+
+	keys->own = set;
+	return keys;
+}
+
 void restore_keys_free(struct restore_keys *keys)
 {
 	if (!keys)
@@ -47,6 +62,7 @@ void restore_keys_free(struct restore_keys *keys)
 	secret_free(keys->cryptkey);
 	secret_free(keys->integritykey);
 	secret_free(keys->password);
+	secret_free(keys->bundle);
 	keyset_free(keys->own);
 	confluent_keys_free(keys->confluent);
 	free(keys);
@@ -54,7 +70,22 @@ void restore_keys_free(struct restore_keys *keys)
 
 bool restore_keys_of_confluent(const struct restore_keys *keys)
 {
-	return !keys->collective;
+	return keys->confluent;
+}
+
+bool restore_keys_have(const struct restore_keys *keys, const char *id)
+{
+	return keys->own && keyset_has(keys->own, id);
+}
+
+static int unlock_bundle(struct restore_keys *keys, struct err *err)
+{
+	CLEANUP(bundle_freep) struct bundle *bundle = NULL;
+	int rc = bundle_parse(&bundle, keys->bundle, strlen(keys->bundle), err);
+
+	if (rc < 0)
+		return err_wrap(err, rc, "the file of --keys");
+	return keyset_of_bundle(bundle, &keys->own, err);
 }
 
 /* For backups of release 0.1.0, which took the byte-order mark of a password file as a part of the password. */
@@ -68,6 +99,8 @@ static int unlock_with_mark(struct restore_keys *keys)
 
 int restore_keys_unlock(struct restore_keys *keys, struct err *err)
 {
+	if (keys->bundle)
+		return unlock_bundle(keys, err);
 	if (keys->collective) {
 		int rc = keyset_unlock(
 			keys->collective, keys->cryptkey, keys->password, &keys->own, err);

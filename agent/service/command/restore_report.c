@@ -15,6 +15,19 @@ static void report_more(json *answer, size_t all)
 	json_set_number(answer, "more", (int64_t)(all - MIN(all, (size_t)BACKUP_PROBLEMS_MAX)));
 }
 
+char *restore_report_status(enum backup_mode mode, bool dry_run, const struct restore_counts *n)
+{
+	CLEANUP(freep)
+	char *first = xasprintf("%s%s %zu node%s and %zu group%s", dry_run ? "would have " : "",
+		mode == BACKUP_ADD ? "added" : "restored", n->nodes, PLURAL(n->nodes), n->groups,
+		PLURAL(n->groups));
+
+	if (mode != BACKUP_REPLACE)
+		return TAKE(first);
+	return xasprintf("%s, deleted %zu node%s and %zu group%s", first, n->deleted_nodes,
+		PLURAL(n->deleted_nodes), n->deleted_groups, PLURAL(n->deleted_groups));
+}
+
 json *restore_report_problems(const struct backup *backup)
 {
 	size_t n = backup_problem_count(backup);

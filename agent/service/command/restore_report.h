@@ -1,5 +1,5 @@
 /*
- * What the answer of a restore says about a backup that was checked. Both functions return a new object.
+ * What the answer of a restore says about a backup that was checked. All results are new.
  */
 #ifndef COMMAND_RESTORE_REPORT_H
 #define COMMAND_RESTORE_REPORT_H
@@ -9,6 +9,12 @@
 
 struct restore_accounts;
 
+struct restore_counts {
+	size_t nodes, groups, deleted_nodes, deleted_groups;
+};
+
+/* "restored 3 nodes and 1 group" */
+char *restore_report_status(enum backup_mode mode, bool dry_run, const struct restore_counts *n);
 /* The whole answer for a backup with problems. */
 json *restore_report_problems(const struct backup *backup);
 /* The notes, the numbers of accounts, and in mode "add" what was there before. */

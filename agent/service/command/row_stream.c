@@ -19,7 +19,7 @@
 #include "noderange/noderange.h"
 
 #define FRAME_ROWS_MAX 500
-#define READABLE_LIMIT (10 * USEC_PER_SEC)
+#define READABLE_LIMIT (10 * USEC_PER_SEC) /* without progress of the copy */
 #define REGISTER_LIMIT (10 * USEC_PER_SEC)
 /* Names that can be abbreviated within some milliseconds. */
 #define STEP_NAMES ((size_t)20000)
@@ -97,12 +97,47 @@ void command_when_registered(struct command *cmd, command_step_fn *go)
 	command_wait(cmd, registered_ready, REGISTER_LIMIT);
 }
 
+bool commands_await_copy(const struct command_env *env)
+{
+	const struct api_database *d = database_api(env->database);
+	usec_t age;
+
+	return d->starting(d->arg) || (!command_current_db(env, &age, NULL) && age);
+}
+
+static uint64_t copy_progress(const struct command *cmd)
+{
+	const struct api_database *d = database_api(cmd->env->database);
+
+	return d->progress(d->arg);
+}
+
+static void copy_wait(
+	struct command *cmd, void (*ready)(struct command *cmd, bool late), command_step_fn *go)
+{
+	cmd->go = go;
+	cmd->loaded = copy_progress(cmd);
+	command_wait(cmd, ready, READABLE_LIMIT);
+}
+
+/* True: the copy is still being loaded, so the wait goes on. */
+static bool copy_is_awaited(struct command *cmd, bool late)
+{
+	if (!late)
+		return true;
+	if (cmd->loaded == copy_progress(cmd))
+		return false;
+	cmd->loaded = copy_progress(cmd);
+	loop_timer_after(cmd->deadline, READABLE_LIMIT);
+	return true;
+}
+
 static void readable_ready(struct command *cmd, bool late)
 {
 	const struct api_database *d = database_api(cmd->env->database);
 	struct err err = {""};
 
-	if (!late && d->starting(d->arg))
+	if (d->starting(d->arg) && copy_is_awaited(cmd, late))
 		return;
 	command_waited(cmd);
 	if (!command_db(cmd, &err))
@@ -115,8 +150,7 @@ static void readable_ready(struct command *cmd, bool late)
 
 void command_when_readable(struct command *cmd, command_step_fn *go)
 {
-	cmd->go = go;
-	command_wait(cmd, readable_ready, READABLE_LIMIT);
+	copy_wait(cmd, readable_ready, go);
 }
 
 void command_when_writable(struct command *cmd, command_step_fn *go)
@@ -172,9 +206,7 @@ const struct db *command_current_db(const struct command_env *env, usec_t *ret_a
 
 static void current_ready(struct command *cmd, bool late)
 {
-	usec_t age;
-
-	if (!late && !command_current_db(cmd->env, &age, NULL) && age)
+	if (!cmd->env->rt->stopping && commands_await_copy(cmd->env) && copy_is_awaited(cmd, late))
 		return;
 	command_waited(cmd);
 	cmd->go(cmd);
@@ -182,8 +214,24 @@ static void current_ready(struct command *cmd, bool late)
 
 void command_when_current(struct command *cmd, command_step_fn *go)
 {
-	cmd->go = go;
-	command_wait(cmd, current_ready, READABLE_LIMIT);
+	copy_wait(cmd, current_ready, go);
+}
+
+bool command_awaits_current(struct command *cmd, command_step_fn *step)
+{
+	cmd->waited = !cmd->waited && commands_await_copy(cmd->env);
+	if (!cmd->waited)
+		return false;
+	command_when_current(cmd, step);
+	return true;
+}
+
+void command_progress(struct command *cmd, const char *name, int64_t number)
+{
+	json *frame = json_new_object();
+
+	json_set_number(json_set(frame, "progress", json_new_object()), name, number);
+	api_request_reply(cmd->req, frame);
 }
 
 void command_stale(const struct command *cmd, json *object)

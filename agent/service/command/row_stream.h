@@ -50,6 +50,13 @@ const struct db *command_db(const struct command *cmd, struct err *err);
 /* The database, if it is current; else NULL and err. *ret_age: how old it is if that is the reason, else 0. */
 const struct db *command_current_db(
 	const struct command_env *env, usec_t *ret_age, struct err *err);
+/* True: the copy is being loaded, or is catching up with etcd. */
+bool commands_await_copy(const struct command_env *env);
+/* For a step in the middle of long work. True: the copy is behind, and the step is called again when it has caught up
+ * or has stopped doing so; the result is false then. */
+bool command_awaits_current(struct command *cmd, void (*step)(struct command *cmd));
+/* Sends {"progress":{name:number}}, which restarts the client's timeout. */
+void command_progress(struct command *cmd, const char *name, int64_t number);
 /* The names of all members, in the order of their registry; returns their number. */
 size_t command_members(const struct command *cmd, const char *ret[ROSTER_MAX]);
 /* Adds "stale":{"age","revision"} to the object if the copy may be old. */

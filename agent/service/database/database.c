@@ -116,6 +116,13 @@ static bool database_starting(void *arg)
 	return !replica_db(replica) || loop_timer_due(d->grace) != USEC_NEVER;
 }
 
+static uint64_t database_progress(void *arg)
+{
+	struct database *d = arg;
+
+	return d->member ? replica_progress(member_replica(d->member)) : 0;
+}
+
 static void database_notify(struct database *d)
 {
 	database_note_current(d);
@@ -331,6 +338,7 @@ struct database *database_new(const struct database_config *config)
 	d->accounts = accounts_new();
 	d->api = (struct api_database){.read = database_read,
 		.starting = database_starting,
+		.progress = database_progress,
 		.found = database_found,
 		.forget_founding = database_forget_founding,
 		.alone = database_alone,
@@ -371,6 +379,7 @@ void database_attach(struct database *d, struct member *member, const struct ide
 		.run = run,
 		.may_write = may_write,
 		.db = database_db,
+		.progress = database_progress,
 		.applied = database_on_applied,
 		.arg = d,
 	};

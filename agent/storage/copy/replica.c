@@ -56,6 +56,7 @@ struct replica {
 	usec_t load_time;
 	usec_t loaded_at; /* the end of replica_load(), or its beginning while it runs */
 	size_t listed;
+	uint64_t progress;
 	uint64_t events;
 };
 
@@ -140,6 +141,7 @@ static void replica_on_loaded(int rc, const char *why, struct replica_loaded *lo
 	usec_t now = loop_now(r->config.loop);
 	char took[NUM_DURATION_MAX];
 
+	r->progress += replica_load_keys(r->load);
 	replica_load_free(TAKE(r->load));
 	if (rc < 0) {
 		if (rc != -ENOENT)
@@ -173,6 +175,11 @@ void replica_load(struct replica *r)
 	r->loaded_at = loop_now(r->config.loop);
 	r->load = replica_load_new(
 		r->config.loop, r->config.disk, r->folder, r->collective_id, replica_on_loaded, r);
+}
+
+uint64_t replica_progress(const struct replica *r)
+{
+	return r->progress + (r->load ? replica_load_keys(r->load) : 0);
 }
 
 /* ---- a listing ---- */
@@ -242,6 +249,7 @@ void replica_kv(struct replica *r, const struct etcd_kv *kv)
 
 	if (!r->next || !replica_strip_prefix(r, kv, &own))
 		return;
+	r->progress++;
 	replica_check_history(r, &own);
 	if (r->comparing && last_change_is_in(&r->last, &own))
 		r->contained = true;
@@ -319,6 +327,7 @@ void replica_batch(struct replica *r, int64_t revision)
 	}
 	invalid = replica_apply(r);
 	r->events += r->batch_events;
+	r->progress += r->batch_events && replica_age(r) > 0;
 	r->revision = revision;
 	db_set_revision(r->live->db, revision);
 	if (invalid)

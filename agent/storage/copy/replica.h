@@ -76,6 +76,8 @@ int64_t replica_revision(const struct replica *replica);
 /* How old the db may be: 0 while it is current, USEC_NEVER without a db. Before the first delivery the age counts
  * from when the copy on disk was last known to be current. */
 usec_t replica_age(const struct replica *replica);
+/* A number that changes while the copy is being read from disk or listed, or is catching up with etcd. */
+uint64_t replica_progress(const struct replica *replica);
 /* The mark of the copy that was loaded; NULL: none was. */
 const struct store_mark *replica_loaded_from(const struct replica *replica);
 

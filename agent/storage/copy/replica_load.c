@@ -18,6 +18,7 @@ struct load_job {
 	struct replica_load *load; /* for the loop only */
 	char *folder, *collective_id;
 	atomic_bool stop; /* set by the loop */
+	atomic_size_t keys;
 	struct replica_loaded loaded;
 };
 
@@ -27,6 +28,7 @@ struct replica_load {
 	struct load_job *data;
 	struct worker_job *job;
 	struct loop_timer *timeout;
+	size_t keys; /* when the timeout last began */
 };
 
 /* ---- on the disk worker ---- */
@@ -38,6 +40,7 @@ static int replica_load_kv(const struct store_kv *kv, void *arg)
 	if (atomic_load(&job->stop))
 		return -ECANCELED;
 	last_change_add(&job->loaded.last, kv);
+	atomic_fetch_add(&job->keys, 1);
 	if (snapshot_put(job->loaded.snapshot, kv) == -ENOSPC)
 		return 0;
 	return store_pack_put(&job->loaded.frames, kv);
@@ -78,11 +81,21 @@ static void replica_load_on_done(int rc, const char *why, void *arg)
 	load->done(rc, why, &job->loaded, load->arg);
 }
 
+size_t replica_load_keys(const struct replica_load *load)
+{
+	return atomic_load(&load->data->keys);
+}
+
 static void replica_load_on_timeout(void *arg)
 {
 	struct replica_load *load = arg;
 
-	load->done(-ETIMEDOUT, "reading it takes longer than a minute", NULL, load->arg);
+	if (load->keys == replica_load_keys(load)) {
+		load->done(-ETIMEDOUT, "reading it made no progress for a minute", NULL, load->arg);
+		return;
+	}
+	load->keys = replica_load_keys(load);
+	loop_timer_after(load->timeout, LOAD_TIMEOUT);
 }
 
 struct replica_load *replica_load_new(struct loop *loop, struct worker *disk, const char *folder,

@@ -2,7 +2,7 @@
  * struct replica_load: reads the copy on disk once, at the start, and makes a snapshot of it.
  *
  * All of the work is done on the disk worker. The result is given out only if the whole file was found to be what
- * was written. Reading that takes longer than a minute is stopped: the disk hangs, and etcd is the faster source.
+ * was written. Reading that makes no progress for a minute is stopped: the disk hangs, and etcd is the faster source.
  */
 #ifndef COPY_REPLICA_LOAD_H
 #define COPY_REPLICA_LOAD_H
@@ -30,6 +30,8 @@ typedef void replica_load_fn(int rc, const char *why, struct replica_loaded *loa
 /* done is called once, on the loop. */
 struct replica_load *replica_load_new(struct loop *loop, struct worker *disk, const char *folder,
 	const char *collective_id, replica_load_fn *done, void *arg);
+/* How many keys were read so far. */
+size_t replica_load_keys(const struct replica_load *load);
 /* Stops reading; done is not called any more. NULL is fine. */
 void replica_load_free(struct replica_load *load);
 

@@ -25,8 +25,9 @@
 #define INSTALL_BUNDLE	    "cfg/collective"
 #define INSTALL_INVITATIONS "cfg/invitations"
 /* The key with which a join is tried, because the collective has refused INSTALL_KEY. */
-#define INSTALL_NEW_KEY "cfg/newkey"
-#define INSTALL_RESCUE	"cfg/rescue" /* see rescue/rescue_plan.h */
+#define INSTALL_NEW_KEY	      "cfg/newkey"
+#define INSTALL_SNAPSHOT_KEYS "cfg/snapshot-keys.json" /* see cluster/snapshot_keys.h */
+#define INSTALL_RESCUE	      "cfg/rescue"	       /* see rescue/rescue_plan.h */
 /* While it exists confluent runs on its own here, and needs the member's port: the membership is not used. */
 #define INSTALL_STANDALONE "confluent-standalone"
 

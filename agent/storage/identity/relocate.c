@@ -37,6 +37,7 @@ static const struct {
 	{INSTALL_INVITATIONS, ENTRY_PRIVATE},
 	{INSTALL_NEW_KEY, ENTRY_PRIVATE},
 	{INSTALL_RESCUE, ENTRY_PRIVATE},
+	{INSTALL_SNAPSHOT_KEYS, ENTRY_PRIVATE},
 	{"cfg/etcd", ENTRY_PRIVATE},
 	{"cfg/founding", ENTRY_PRIVATE},
 	{"cfg/*.new", ENTRY_PRIVATE}, /* of an interrupted file_replace() */

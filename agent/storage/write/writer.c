@@ -104,7 +104,7 @@ void writer_moved(struct writer *w)
 	int rc = w->config.may_write(&record_rev, &why, w->config.arg);
 
 	list_foreach_safe (job, tmp, &w->jobs, link) {
-		if (rc < 0 && rc != -EAGAIN && job->phase == WRITER_WRITING)
+		if (rc < 0 && job->phase == WRITER_WRITING && !writer_job_may_wait(job, rc))
 			writer_job_stop(job, why.text);
 		writer_job_moved(job);
 	}

@@ -21,7 +21,8 @@
  * Errors: a plan is stopped if nothing of it was applied for 20 s, if etcd refuses it (no space, no permission), or if
  * this member may not write any more (no quorum, on hold, deleted). Transactions under way then get a few seconds to
  * end. A plan that is submitted while the member may not write is refused at once; one that is submitted while the
- * copy catches up waits.
+ * copy catches up waits. A plan that has been writing for 20 s waits as long for a lost quorum: over minutes of work, a
+ * busy etcd may well miss a keepalive.
  *
  * Plans take turns with one transaction each, and a plan has only a few under way, so a small plan does not wait for the
  * end of a large one. Plans for different nodes may share a transaction (writer_batch.c): many clients that change
@@ -63,6 +64,8 @@ struct writer_config {
 	 * compare would notice the mistake. Other errors: refuse plans with this text. */
 	int (*may_write)(int64_t *record_rev, struct err *why, void *arg);
 	const struct db *(*db)(void *arg); /* returns NULL if there is none yet */
+	/* As replica_progress(): the three timeouts below begin again while it changes. May be NULL. */
+	uint64_t (*progress)(void *arg);
 	/* A transaction was applied at this revision. */
 	void (*applied)(int64_t revision, void *arg);
 	void *arg;

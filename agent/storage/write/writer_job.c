@@ -28,6 +28,38 @@ static void writer_job_unblock(struct writer_job *job)
 	writer_turn_soon(job->writer);
 }
 
+/* ---- the timeout of each phase ---- */
+
+static int64_t writer_job_copy_revision(const struct writer_job *job)
+{
+	const struct writer_config *config = &job->writer->config;
+	const struct db *db = config->db(config->arg);
+
+	return db ? db_revision(db) : 0;
+}
+
+static void writer_job_set_deadline(struct writer_job *job)
+{
+	const struct writer_config *config = &job->writer->config;
+	const usec_t timeouts[] = {[WRITER_WAITING] = config->wait,
+		[WRITER_WRITING] = config->patience,
+		[WRITER_CATCHING_UP] = config->catch_up};
+
+	job->loaded = config->progress ? config->progress(config->arg) : 0;
+	job->seen = writer_job_copy_revision(job);
+	loop_timer_after(job->deadline, timeouts[job->phase]);
+}
+
+/* True: since the deadline was set, the copy has got closer to being current, or to what the job has written. */
+static bool writer_job_copy_advances(const struct writer_job *job)
+{
+	const struct writer_config *config = &job->writer->config;
+	int64_t revision = writer_job_copy_revision(job);
+
+	return (config->progress && config->progress(config->arg) != job->loaded) ||
+	       (job->seen < revision && revision < job->applied);
+}
+
 /* ---- the end of a job ---- */
 
 void writer_job_free(struct writer_job *job)
@@ -102,7 +134,7 @@ static void writer_job_catch_up(struct writer_job *job)
 		return;
 	}
 	job->phase = WRITER_CATCHING_UP;
-	loop_timer_after(job->deadline, job->writer->config.catch_up);
+	writer_job_set_deadline(job);
 }
 
 /* ---- stopping ---- */
@@ -111,6 +143,14 @@ static void writer_job_lose_held(struct writer_job *job, const char *why)
 {
 	if (job->held)
 		plan_not_applied(job->plan, TAKE(job->held), PLAN_REFUSED, why);
+}
+
+bool writer_job_may_wait(const struct writer_job *job, int rc)
+{
+	const struct writer_config *config = &job->writer->config;
+
+	return rc == -EAGAIN ||
+	       (rc == -EHOSTDOWN && loop_now(config->loop) - job->began >= config->patience);
 }
 
 void writer_job_stop(struct writer_job *job, const char *why)
@@ -160,12 +200,16 @@ static void writer_job_on_deadline(void *arg)
 	struct err err = {""}, why = {""};
 	int seconds;
 
+	if (writer_job_copy_advances(job)) {
+		writer_job_set_deadline(job);
+		return;
+	}
 	switch (job->phase) {
 	case WRITER_WAITING:
 		if (config->may_write(&record_rev, &err, config->arg) < 0)
 			writer_job_refuse(job, err.text);
 		else /* it waits for other plans, not for the right to write */
-			loop_timer_after(job->deadline, config->wait);
+			writer_job_set_deadline(job);
 		return;
 	case WRITER_WRITING:
 		seconds = (int)(config->patience / USEC_PER_SEC);
@@ -193,9 +237,10 @@ static void writer_job_part_applied(
 	struct writer_job *job, const struct writer_part *part, int64_t revision)
 {
 	job->failures = 0;
+	job->applied = MAX(job->applied, revision);
 	free(TAKE(job->trouble));
 	job->limit = MIN(job->limit * 2, (size_t)WRITER_BATCH_MAX);
-	loop_timer_after(job->deadline, job->writer->config.patience);
+	writer_job_set_deadline(job);
 	for (size_t i = 0; i < part->n; i++)
 		plan_applied(job->plan, part->units[i], revision);
 }
@@ -325,7 +370,7 @@ void writer_job_step(struct writer_job *job, struct writer_batch *batch)
 	enum plan_step step;
 	int rc = w->config.may_write(&record_rev, &why, w->config.arg);
 
-	if (rc == -EAGAIN && !job->stopped) {
+	if (writer_job_may_wait(job, rc) && !job->stopped) {
 		job->blocked = true;
 		return;
 	}
@@ -337,6 +382,9 @@ void writer_job_step(struct writer_job *job, struct writer_batch *batch)
 		etcd_txn_if_mod(batch->txn, w->record_key, ETCD_EQUAL, record_rev);
 	}
 	step = writer_job_fill(job, batch, &part);
+	/* objects that need no change are progress, too */
+	if (step == PLAN_MORE)
+		writer_job_set_deadline(job);
 	job->blocked = step != PLAN_UNIT && step != PLAN_MORE;
 	if (part.n > 0) {
 		batch->parts[batch->n_parts++] = part;
@@ -370,7 +418,8 @@ void writer_job_begin(struct writer_job *job)
 	w->n_waiting--;
 	w->n_jobs++;
 	job->phase = WRITER_WRITING;
-	loop_timer_after(job->deadline, job->writer->config.patience);
+	job->began = loop_now(w->config.loop);
+	writer_job_set_deadline(job);
 }
 
 static void writer_job_on_encoded(void *arg)
@@ -394,6 +443,6 @@ struct writer_job *writer_job_new(
 	job->deadline =
 		loop_timer_new(config->loop, "writer deadline", writer_job_on_deadline, job);
 	job->resume = loop_timer_new(config->loop, "writer pause", writer_job_on_resume, job);
-	loop_timer_after(job->deadline, config->wait);
+	writer_job_set_deadline(job);
 	return job;
 }

@@ -50,7 +50,10 @@ struct writer_job {
 	void *arg;
 	struct value_encoder *encoder;
 	struct numbers *numbers;
+	usec_t began; /* to write */
 	struct loop_timer *deadline;
+	uint64_t loaded;       /* writer_config.progress() when the deadline was set */
+	int64_t applied, seen; /* revisions: of its last transaction, and of the copy then */
 	struct loop_timer *resume;
 	struct plan_unit *held; /* taken from the plan, in no transaction yet */
 	size_t out;		/* transactions under way */
@@ -88,6 +91,8 @@ void writer_job_over(struct writer_job *job, const struct writer_part *part, enu
 	int64_t revision, const char *why, bool shared);
 /* Call it when the copy of the database has changed. May end and free the job. */
 void writer_job_moved(struct writer_job *job);
+/* True: a job that is writing waits after this error of may_write(), until its deadline. */
+bool writer_job_may_wait(const struct writer_job *job, int rc);
 /* Writes nothing more and waits for the transactions under way. */
 void writer_job_stop(struct writer_job *job, const char *why);
 /* Ends and frees a job that has written nothing. */

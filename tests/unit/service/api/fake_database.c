@@ -31,6 +31,11 @@ static const struct db *fake_read(struct api_age *age, struct err *why, void *ar
 	return NULL;
 }
 
+static uint64_t fake_progress(void *arg UNUSED)
+{
+	return fake.to_load ? fake.to_load-- : 0;
+}
+
 static bool fake_starting(void *arg UNUSED)
 {
 	return fake.starting;
@@ -106,6 +111,7 @@ static struct api_database database = {.read = fake_read,
 	.found = fake_found,
 	.forget_founding = fake_forget_founding,
 	.starting = fake_starting,
+	.progress = fake_progress,
 	.write = fake_write,
 	.forget = fake_forget,
 	.wait_max = 200 * USEC_PER_MSEC};

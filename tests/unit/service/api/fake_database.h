@@ -22,6 +22,7 @@ struct fake_database {
 	struct api_age age;
 	const char *unreadable;	       /* why there is no database to read; NULL: there is one */
 	bool starting;		       /* api_database.starting() */
+	uint64_t to_load;	       /* api_database.progress() changes with so many calls */
 	const char *refusal;	       /* why nothing may be written; NULL: writing works */
 	bool hold;		       /* writes wait for fake_finish_write() */
 	struct api_write *held;	       /* the write that waits */

@@ -312,7 +312,7 @@ START_TEST(a_request_waits_while_the_agent_is_starting)
 }
 END_TEST
 
-START_TEST(a_request_waits_for_a_limited_time)
+START_TEST(a_request_waits_as_long_as_the_database_grows)
 {
 	struct client c;
 	usec_t began;
@@ -320,13 +320,14 @@ START_TEST(a_request_waits_for_a_limited_time)
 	fake_start(&c);
 	began = loop_now(api.loop);
 	fake.starting = true;
+	fake.to_load = _i ? 6 : 0;
 	fake.unreadable = "The database is not loaded yet";
 	client_send(&c, GET("/nodes/"));
 	client_expect(&c,
 		"{\"errorcode\":500,\"error\":\"The database is not loaded yet\",\"detail\":"
 		"\"{\\\"error\\\": \\\"The database is not loaded yet\\\"}\"}");
 	client_expect(&c, DONE);
-	ck_assert_int_ge(loop_now(api.loop) - began, 200 * USEC_PER_MSEC);
+	ck_assert_int_ge(loop_now(api.loop) - began, (_i ? 800 : 200) * USEC_PER_MSEC);
 	fake_stop(&c);
 }
 END_TEST
@@ -471,7 +472,7 @@ static Suite *resources_suite(void)
 	tcase_add_test(tc, expressions_are_evaluated_and_lists_abbreviated);
 	tcase_add_test(tc, an_old_copy_says_so_in_the_last_frame);
 	tcase_add_test(tc, a_request_waits_while_the_agent_is_starting);
-	tcase_add_test(tc, a_request_waits_for_a_limited_time);
+	tcase_add_loop_test(tc, a_request_waits_as_long_as_the_database_grows, 0, 2);
 	tcase_add_test(tc, the_first_change_waits_until_there_is_a_database);
 	tcase_add_test(tc, without_quorum_nothing_is_written);
 	tcase_add_test(tc, a_change_is_completed_when_the_client_goes_away);

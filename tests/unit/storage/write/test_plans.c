@@ -83,6 +83,22 @@ START_TEST(a_copy_that_lags_behind_is_reported)
 }
 END_TEST
 
+/* Before the plan begins, and at its end. */
+START_TEST(a_plan_waits_while_the_copy_is_loaded)
+{
+	struct command c;
+
+	rig_begin();
+	rig.may_not = _i ? 0 : -EAGAIN;
+	rig.lagging = true;
+	rig.loads_until = loop_now(rig.loop) + 1500 * USEC_PER_MSEC;
+	rig_run(&c, "n", 1, "v");
+	ck_assert_int_gt(loop_now(rig.loop), rig.loads_until);
+	rig_rc(&c, _i ? -ETIMEDOUT : -EHOSTDOWN);
+	rig_end();
+}
+END_TEST
+
 static void change_n5(struct kv *k, void *arg)
 {
 	int *times = arg;
@@ -286,6 +302,27 @@ START_TEST(a_plan_that_waited_too_long_says_for_what)
 }
 END_TEST
 
+START_TEST(a_long_plan_outlasts_a_short_loss_of_quorum)
+{
+	const struct toy_options options = {.prefix = "n", .n = 600, .value = "v"};
+	struct command c;
+
+	rig_begin();
+	rig.kv.before = fall_behind;
+	rig.loads_until = loop_now(rig.loop) + USEC_PER_SEC;
+	rig_submit(&c, &options);
+	fake_run_for(rig.loop, 1400 * USEC_PER_MSEC);
+	rig.kv.before = NULL;
+	rig.may_not = -EHOSTDOWN;
+	fake_run_for(rig.loop, 100 * USEC_PER_MSEC);
+	ck_assert(!c.done && c.facts.applied < 600);
+	rig.may_not = _i ? 0 : -EHOSTDOWN;
+	rig_wait(&c);
+	rig_rc(&c, _i ? 0 : -EIO);
+	rig_end();
+}
+END_TEST
+
 static void change_record(struct kv *k, void *arg)
 {
 	(void)arg;
@@ -479,6 +516,7 @@ TCase *writer_plans_case(void)
 	tcase_add_test(tc, a_plan_without_work_ends_at_once);
 	tcase_add_test(tc, the_answer_comes_when_the_copy_has_it);
 	tcase_add_test(tc, a_copy_that_lags_behind_is_reported);
+	tcase_add_loop_test(tc, a_plan_waits_while_the_copy_is_loaded, 0, 2);
 	tcase_add_test(tc, a_conflict_is_planned_again);
 	tcase_add_test(tc, a_node_with_many_conflicts_does_not_block_the_rest);
 	tcase_add_test(tc, lost_answers_and_lost_requests_do_no_harm);
@@ -489,6 +527,7 @@ TCase *writer_plans_case(void)
 	tcase_add_test(tc, a_plan_that_loses_quorum_stops);
 	tcase_add_test(tc, a_plan_waits_while_the_member_registers);
 	tcase_add_test(tc, a_plan_that_waited_too_long_says_for_what);
+	tcase_add_loop_test(tc, a_long_plan_outlasts_a_short_loss_of_quorum, 0, 2);
 	tcase_add_test(tc, a_record_that_was_replaced_is_compared_anew);
 	tcase_add_test(tc, a_small_plan_does_not_wait_for_a_large_one);
 	tcase_add_test(tc, a_large_plan_leaves_room_at_etcd);

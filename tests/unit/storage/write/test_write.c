@@ -40,6 +40,12 @@ static const struct db *get_db(void *arg)
 	return rig.db;
 }
 
+static uint64_t progress(void *arg)
+{
+	(void)arg;
+	return (uint64_t)MIN(loop_now(rig.loop), rig.loads_until);
+}
+
 static void on_applied(int64_t revision, void *arg)
 {
 	(void)arg;
@@ -57,6 +63,7 @@ static void make_writer(void)
 		.run = "run",
 		.may_write = may_write,
 		.db = get_db,
+		.progress = progress,
 		.applied = on_applied,
 		.wait = 700 * USEC_PER_MSEC,
 		.patience = 1200 * USEC_PER_MSEC,
@@ -70,6 +77,7 @@ void rig_begin(void)
 {
 	rig.lagging = false;
 	rig.may_not = 0;
+	rig.loads_until = 0;
 	rig.expected = 0;
 	writer_world_begin(&rig.loop, &rig.http, &rig.etcd, &rig.kv);
 	ck_assert_int_eq(worker_new(&rig.worker, rig.loop, NULL), 0);

@@ -89,8 +89,9 @@ extern struct rig {
 	struct identity identity;
 	struct writer *writer;
 	struct loop_timer *follow;
-	bool lagging; /* the copy does not follow */
-	int may_not;  /* returned by may_write() */
+	bool lagging;	    /* the copy does not follow */
+	int may_not;	    /* returned by may_write() */
+	usec_t loads_until; /* progress() changes until then */
 	int64_t expected;
 } rig;
 

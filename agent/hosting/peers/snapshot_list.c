@@ -1,0 +1,191 @@
+#include "config.h"
+#include "peers/snapshot_list.h"
+
+#include <dirent.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <time.h>
+#include <unistd.h>
+
+#include "base/mem.h"
+#include "base/num.h"
+#include "base/text.h"
+#include "io/worker.h"
+#include "peers/snapshot_file.h"
+
+struct file {
+	char *name;
+	usec_t at; /* from the name, or else the file's */
+	int64_t revision, size;
+	bool manual;
+};
+
+struct files {
+	struct file *at;
+	size_t n;
+};
+
+usec_t snapshot_stamp_parse(const char *text)
+{
+	char stamp[NUM_STAMP_MAX];
+	struct tm tm = {0};
+	usec_t at;
+
+	if (!strptime(text, "%Y%m%d-%H%M%S", &tm))
+		return -1;
+	at = (usec_t)timegm(&tm) * USEC_PER_SEC;
+	/* strptime() accepts missing digits, and days that the month does not have */
+	return at >= 0 && text_starts(text, num_format_stamp(at, stamp)) ? at : -1;
+}
+
+bool snapshot_name_parse(const char *file, struct snapshot_name *ret)
+{
+	const char *name = strchr(file, '@'), *rest;
+	CLEANUP(freep) char *number = NULL;
+
+	name = name ? name + 1 : file;
+	ret->at = snapshot_stamp_parse(name);
+	rest = ret->at < 0 ? NULL : text_after(name + strlen("YYYYMMDD-HHMMSS"), "-r");
+	if (!rest)
+		return false;
+	number = xstrndup(rest, strspn(rest, "0123456789"));
+	ret->manual = text_eq(rest + strlen(number), SNAPSHOT_MANUAL);
+	return num_i64(number, &ret->revision) == 0;
+}
+
+static void files_done(struct files *files)
+{
+	for (size_t i = 0; i < files->n; i++)
+		free(files->at[i].name);
+	free(files->at);
+}
+
+static int file_compare(const void *a, const void *b)
+{
+	const struct file *x = a, *y = b;
+
+	if (x->at != y->at)
+		return x->at < y->at ? 1 : -1;
+	if (x->revision != y->revision)
+		return x->revision < y->revision ? 1 : -1;
+	return strcmp(y->name, x->name);
+}
+
+static void files_add(struct files *files, const char *name, const struct stat *st)
+{
+	struct snapshot_name parsed;
+
+	if (!snapshot_name_parse(name, &parsed))
+		parsed = (struct snapshot_name){
+			.at = st->st_mtim.tv_sec * USEC_PER_SEC + st->st_mtim.tv_nsec / 1000};
+	files->at = xgrow(files->at, files->n, sizeof(*files->at));
+	files->at[files->n++] = (struct file){.name = xstrdup(name),
+		.at = parsed.at,
+		.revision = parsed.revision,
+		.size = st->st_size,
+		.manual = parsed.manual};
+}
+
+/* The newest first. A file that is still arriving begins with a dot. */
+static int files_read(struct files *ret, int at, const char *path)
+{
+	int fd = openat(at, path, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
+	DIR *dir = fd < 0 ? NULL : fdopendir(fd);
+	const struct dirent *entry;
+	struct stat st;
+	int rc = -errno;
+
+	if (!dir) {
+		if (fd >= 0)
+			close(fd);
+		return rc;
+	}
+	while ((entry = readdir(dir))) {
+		if (*entry->d_name != '.' &&
+			fstatat(fd, entry->d_name, &st, AT_SYMLINK_NOFOLLOW) == 0 &&
+			S_ISREG(st.st_mode))
+			files_add(ret, entry->d_name, &st);
+	}
+	closedir(dir);
+	if (ret->n)
+		qsort(ret->at, ret->n, sizeof(*ret->at), file_compare);
+	return 0;
+}
+
+/* A file that can't be removed does no harm. */
+void snapshot_list_prune(int folder, const char *made, usec_t now)
+{
+	CLEANUP(files_done) struct files files = {NULL};
+	size_t by = strcspn(made, "@") + 1;
+	struct snapshot_name name;
+	bool is_manual = snapshot_name_parse(made, &name) && name.manual;
+	unsigned daily = !is_manual, manual = 0;
+
+	if (files_read(&files, folder, ".") < 0)
+		return;
+	for (size_t i = 0; i < files.n; i++) {
+		const struct file *file = &files.at[i];
+
+		if (strncmp(file->name, made, by) != 0 || text_eq(file->name, made) ||
+			(file->manual && now - file->at < SNAPSHOT_MANUAL_AGE))
+			continue;
+		if ((file->manual ? ++manual : ++daily) > SNAPSHOT_KEPT)
+			unlinkat(folder, file->name, 0);
+	}
+}
+
+/* ---- on the worker ---- */
+
+struct listing {
+	char *folder;
+	json *files;
+	snapshot_list_fn *done;
+	void *arg;
+};
+
+static int listing_run(void *data, struct err *err)
+{
+	CLEANUP(files_done) struct files files = {NULL};
+	struct listing *l = data;
+	int rc = files_read(&files, AT_FDCWD, l->folder);
+
+	if (rc < 0 && rc != -ENOENT)
+		return err_errno(err, rc, "cannot read %s", l->folder);
+	l->files = json_new_array();
+	for (size_t i = 0; i < MIN(files.n, (size_t)SNAPSHOT_LIST_MAX); i++) {
+		json *one = json_add(l->files, json_new_object());
+		char shown[TEXT_PRINTABLE_MAX];
+
+		json_set_str(one, "name",
+			text_printable(files.at[i].name, strlen(files.at[i].name), shown));
+		json_set_i64(one, "size", files.at[i].size);
+	}
+	return 0;
+}
+
+static void listing_on_done(int rc, const char *why, void *arg)
+{
+	const struct listing *l = arg;
+
+	l->done(rc, why, l->files, l->arg);
+}
+
+static void listing_drop(void *data)
+{
+	struct listing *l = data;
+
+	free(l->folder);
+	json_free(l->files);
+	free(l);
+}
+
+struct worker_job *snapshot_list_read(
+	struct worker *worker, const char *folder, snapshot_list_fn *done, void *arg)
+{
+	struct listing *l = xmalloc(sizeof(*l));
+
+	*l = (struct listing){.folder = xstrdup(folder), .done = done, .arg = arg};
+	return worker_submit(worker, listing_run, l, listing_drop, listing_on_done, l);
+}

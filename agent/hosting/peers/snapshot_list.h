@@ -1,0 +1,50 @@
+/*
+ * The folder of snapshots: which files it has, and which of them are kept.
+ *
+ * A file is named BY@NAME, after the member that made it. NAME has the time in UTC and the revision, and a suffix if an
+ * administrator asked for the snapshot: "20261223-034512-r4711-manual". Only that time is the snapshot's age, because a
+ * copy of the file has another one.
+ */
+#ifndef PEERS_SNAPSHOT_LIST_H
+#define PEERS_SNAPSHOT_LIST_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "base/err.h"
+#include "base/usec.h"
+#include "wire/json.h"
+
+#define SNAPSHOT_MANUAL "-manual"
+/* No manual snapshot is removed before this age, however many follow it. */
+#define SNAPSHOT_MANUAL_AGE (7 * 86400 * USEC_PER_SEC)
+#define SNAPSHOT_LIST_MAX   500
+/* A complete snapshot consists of pages, whose size is a multiple of this one, and a checksum. */
+#define SNAPSHOT_PAGE	  512
+#define SNAPSHOT_CHECKSUM 32
+
+struct worker;
+struct worker_job;
+
+struct snapshot_name {
+	usec_t at; /* since 1970 */
+	int64_t revision;
+	bool manual;
+};
+
+/* The time since 1970 with which the text begins, as "20261223-034512"; -1: none. */
+usec_t snapshot_stamp_parse(const char *text);
+/* False: the file has another kind of name. */
+bool snapshot_name_parse(const char *file, struct snapshot_name *ret);
+
+/* Removes the old snapshots of the member that has made the file `made`, which stays. The newest SNAPSHOT_KEPT daily ones
+ * are kept, and as many of the manual ones that are older than SNAPSHOT_MANUAL_AGE. Blocks on the disk. */
+void snapshot_list_prune(int folder, const char *made, usec_t now);
+
+/* files: [{"name":FILE,"size":BYTES},…], the newest SNAPSHOT_LIST_MAX; valid during the call, and NULL if rc < 0. */
+typedef void snapshot_list_fn(int rc, const char *why, const json *files, void *arg);
+/* Reads the folder on the worker. A missing one has no files. The result is for worker_forget(). */
+struct worker_job *snapshot_list_read(
+	struct worker *worker, const char *folder, snapshot_list_fn *done, void *arg);
+
+#endif

@@ -1,0 +1,24 @@
+/*
+ * working: tells a client whose request has had no answer for long whether the agent is still at work. The agent itself
+ * ends a request when that work makes no progress.
+ *
+ *     {"operation":"working"}    {"writing":true,"loading":false}
+ */
+#include "config.h"
+#include "command/command.h"
+
+#include "command/env.h"
+#include "command/row_stream.h"
+#include "database/database.h"
+#include "write/writer.h"
+
+void command_working(struct command *cmd, const json *message UNUSED)
+{
+	json *answer = json_new_object();
+	struct writer_status writes;
+
+	database_writes(cmd->env->database, &writes);
+	json_set_bool(answer, "writing", writes.plans + writes.waiting > 0);
+	json_set_bool(answer, "loading", commands_await_copy(cmd->env));
+	command_reply(cmd, answer);
+}
