@@ -21,6 +21,10 @@
 #define SNAPSHOT_MAX   ((uint64_t)16 << 30)
 #define SNAPSHOT_KEPT  3 /* of each sender; see snapshot_list_prune() */
 
+/* Follows the path. The user of etcd owns the folder above, so its links are not trusted. */
+#define SNAPSHOT_NO_FOLDER                                                                         \
+	" must be a folder, not a symbolic link or a file: use a mount for another disk"
+
 struct snapshot_reader;
 struct snapshot_writer;
 struct worker;

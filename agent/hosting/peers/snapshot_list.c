@@ -151,6 +151,8 @@ static int listing_run(void *data, struct err *err)
 	struct listing *l = data;
 	int rc = files_read(&files, AT_FDCWD, l->folder);
 
+	if (rc == -ELOOP || rc == -ENOTDIR)
+		return err_set(err, rc, "%s" SNAPSHOT_NO_FOLDER, l->folder);
 	if (rc < 0 && rc != -ENOENT)
 		return err_errno(err, rc, "cannot read %s", l->folder);
 	l->files = json_new_array();

@@ -55,6 +55,8 @@ static int arrival_open_folder(struct arrival *a, struct err *err)
 	if (rc < 0)
 		return rc;
 	a->dir = open(a->folder, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
+	if (a->dir < 0 && (errno == ELOOP || errno == ENOTDIR))
+		return err_set(err, -ENOTDIR, "%s" SNAPSHOT_NO_FOLDER, a->folder);
 	if (a->dir < 0 ||
 		(missing && geteuid() == 0 &&
 			(stat(above, &st) < 0 || fchown(a->dir, st.st_uid, st.st_gid) < 0)))

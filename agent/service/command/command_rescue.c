@@ -81,7 +81,7 @@ static char *rescue_doing(const struct command *cmd)
 	if (asking)
 		return inquiry_step(asking->inquiry);
 	if (!order->begun)
-		return xstrdup("reading this server's cache");
+		return xstrdup("reading this server's cache and the version of etcd");
 	return xstrdup(step ? step : "reading the database from the new etcd");
 }
 
@@ -321,10 +321,12 @@ static void rescue_ask(struct command *cmd)
 	asking->inquiry = inquiry_new(&config);
 }
 
-/* An agent that has just started reads its cache, which lists etcd's members. A server without a cache never knows them. */
+/* An agent that has just started reads its cache, which lists etcd's members, and asks for the version of etcd. A
+ * server without a cache never knows the members. */
 static void rescue_known(struct command *cmd, bool late)
 {
 	const struct command_env *env = cmd->env;
+	struct peers_state own = {.version = ""};
 	const struct replica *replica;
 	struct err err = {""};
 
@@ -333,11 +335,13 @@ static void rescue_known(struct command *cmd, bool late)
 		return;
 	}
 	replica = member_replica(env->parts->member);
+	builtin_etcd_describe(env->etcd, &own);
 	if (builtin_etcd_can_restore(env->etcd, &err) < 0) {
 		command_fail(cmd, err.text);
 	} else if (replica_loading(replica)) {
 		loop_timer_after(cmd->deadline, KNOWN_LIMIT);
-	} else if (late || cluster_members(env->parts->cluster)->n || !replica_db(replica)) {
+	} else if (late || (*own.version && (cluster_members(env->parts->cluster)->n ||
+						    !replica_db(replica)))) {
 		command_waited(cmd);
 		rescue_ask(cmd);
 	}

@@ -14,7 +14,6 @@
 #include "cluster/snapshots.h"
 #include "command/show_etcd.h"
 #include "copy/replica.h"
-#include "copy/saved_cache.h"
 #include "core/roster.h"
 #include "failover/executor.h"
 #include "guard/client.h"
@@ -320,10 +319,15 @@ static void check_snapshots(struct attention *a)
 static void check_saved_cache(struct attention *a)
 {
 	CLEANUP(freep) char *path = replica_saved(member_replica(a->env->parts->member));
-	CLEANUP(freep) char *advice = path ? saved_cache_advice(path) : NULL;
+	CLEANUP(freep)
+	char *command = path ? xasprintf("collective restore --merge %s", path) : NULL;
 
-	if (advice)
-		show_attention_add(a, NOTICE, "cache", "collective restore", "%s", advice);
+	if (path)
+		show_attention_add(a, NOTICE, "cache", command,
+			"%s has saved its cache from before etcd was replaced, which may have "
+			"changes "
+			"that the database lacks: bring them back, or remove the file",
+			member_name(a->env->parts->member));
 }
 
 static void check_revoked(struct attention *a)

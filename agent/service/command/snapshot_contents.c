@@ -249,6 +249,32 @@ static void contents_index(struct snapshot_contents *c)
 	qsort(c->objects + c->n_groups, c->n - c->n_groups, sizeof(*c->objects), object_compare);
 }
 
+static int cache_on_key(const struct store_kv *kv, void *arg)
+{
+	const struct loading *l = arg;
+	CLEANUP(freep) char *key = xstrndup(kv->key, kv->key_len);
+	struct store_kv copy = *kv;
+	int rc = source_advance(l->source, kv->key_len + kv->value_len, NULL);
+
+	copy.key = key;
+	return rc < 0 || strlen(key) != kv->key_len ? rc : loading_take(l->c, &copy, false, NULL);
+}
+
+/* A cache that a member has saved (copy/saved_cache.h) has one collective, and a checksum of its own. */
+static int contents_read_cache(struct loading *l, struct err *err)
+{
+	struct store_mark mark;
+	int rc = store_load_saved(l->source->fd, cache_on_key, l, &mark, err);
+
+	if (rc < 0)
+		return rc;
+	snprintf(l->c->collective, sizeof(l->c->collective), "%.*s", BUNDLE_ID_MAX,
+		mark.collective_id);
+	l->c->has_checksum = true;
+	contents_index(l->c);
+	return 0;
+}
+
 int snapshot_contents_read(
 	struct snapshot_contents *ret, struct snapshot_source *source, struct err *err)
 {
@@ -258,6 +284,8 @@ int snapshot_contents_read(
 	int rc;
 
 	*ret = (struct snapshot_contents){.db = db_new(random_u64()), .accounts = other_keys_new()};
+	if (store_is_file(source->fd))
+		return contents_read_cache(&loading, err);
 	all->source = source;
 	rc = source_check(source, &ret->has_checksum, err);
 	if (rc == 0)

@@ -155,6 +155,16 @@ START_TEST(a_folder_is_no_snapshot)
 }
 END_TEST
 
+START_TEST(a_link_in_place_of_the_folder_is_refused_with_the_reason)
+{
+	CLEANUP(freep) char *path = file_join(nodes[MGT2].folder, "snapshots");
+
+	ck_assert_int_eq(symlink(nodes[MGT1].folder, path), 0);
+	send_one("daily", 10);
+	ends_with(-EREMOTEIO, "must be a folder, not a symbolic link");
+}
+END_TEST
+
 static int wait_at_gate(void *gate, struct err *err UNUSED)
 {
 	return sem_wait(gate) < 0 ? -errno : 0;
@@ -219,6 +229,7 @@ static Suite *make_suite(void)
 	tcase_add_loop_test(t, an_interrupted_snapshot_leaves_nothing, 0, 2);
 	tcase_add_test(t, a_folder_is_no_snapshot);
 	tcase_add_test(t, a_writer_that_is_freed_while_the_disk_is_busy_leaves_nothing);
+	tcase_add_test(t, a_link_in_place_of_the_folder_is_refused_with_the_reason);
 	suite_add_tcase(s, t);
 	return s;
 }
