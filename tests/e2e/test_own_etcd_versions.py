@@ -9,6 +9,7 @@ import pytest
 
 from harness.etcd import etcd_binary, etcd_version
 from harness.relabelled import relabelled, wrapped
+from harness.released import use_released
 from harness.wait import wait_until
 from test_own_etcd_migrate import MovingSite
 
@@ -84,6 +85,23 @@ def test_a_replaced_program_does_not_start_on_data_that_are_two_versions_behind(
 
 
 @pytest.mark.takes(25)
+def test_the_data_and_the_supervisor_of_release_0_2_are_protected_too(own_site):
+    site = own_site()
+    mgt1 = use_released(site.agent("mgt1", start=False, name="mgt1"), release="0.2.0").start()
+    with site.set_up():
+        mgt1.invite("mgt2")
+    former = mgt1.etcd.process
+    use_released(mgt1, False).restart()
+    version = install(site, mgt1, "3.6")
+    shows(mgt1, f"mgt1: its etcd {version} is too new")
+    assert former.running and "etcd is restarted" not in mgt1.text
+    mgt1.power_off()
+    mgt1.power_on()
+    shows(mgt1, f"etcd {version} is too new for the data, which are of etcd 3.4")
+    assert f"etcd {version} runs" not in mgt1.etcd.log[0].text
+
+
+@pytest.mark.takes(25)
 def test_one_of_three_voters_is_not_restarted_two_versions_ahead(own_site):
     site = own_site()
     mgt1, mgt2, mgt3 = site.grown(3)
@@ -120,6 +138,7 @@ def test_a_rescue_does_not_restore_for_a_program_that_is_two_versions_ahead(own_
     mgt1, mgt2 = site.grown(2)
     mgt1.run("nodedefine n1")
     version = install(site, mgt2, "3.6")
+    os.symlink("/bin/false", os.path.join(relabelled(site, "3.6")[0], "etcdutl"))
     shows(mgt2, "too new for the data")
     mgt1.power_off()
     mgt2.loses_quorum()
