@@ -371,6 +371,46 @@ def test_a_collective_that_is_away_for_a_moment_keeps_the_server_with_its_databa
     mgt2.run("nodedefine n1")
 
 
+def at_once(*commands):
+    """The exit status and standard error of each, those that succeeded first."""
+    errors = [command.communicate(timeout=COMMAND_TIMEOUT)[1] for command in commands]
+    return sorted(zip((command.returncode for command in commands), errors))
+
+
+@pytest.mark.takes(45)
+def test_of_two_voters_that_leave_at_the_same_moment_one_is_refused(own_site):
+    site = own_site()
+    mgt1, mgt2, mgt3 = site.grown(3)
+    other = site.agent("other", name="other")
+    tokens = [other.invite(m.title) for m in (mgt1, mgt2)]
+    left, refused = at_once(*(m.spawn("join", other.server, "-i", token) for m, token in zip((mgt1, mgt2), tokens)))
+    assert left[0] == 0 and refused[0] == 1 and "is leaving the collective at the same time" in refused[1], (left, refused)
+    wait_until(lambda: mgt3.on_nodes("nodedefine", "n1").rc == 0, 30, "the others to go on")
+
+
+@pytest.mark.takes(45)
+@pytest.mark.usefixtures("short_leases")
+def test_the_last_voters_are_not_deleted_at_the_same_moment(own_site):
+    """Their etcds run on, and the servers that are left have none."""
+    site = own_site()
+    voters = site.grown(3)
+    with site.set_up():
+        others = [site.agent(name, name=name, which=None) for name in ("mgt4", "mgt5")]
+        for member in others:
+            assert member.join(voters[0], voters[0].invite(member.title)).rc == 0
+    site.settled(voters + others)
+    for member in voters:
+        member.term()
+    wait_until(lambda: all(len(m.raw_show()["offline"]) == 3 for m in others), 60, "the voters to be offline")
+    answers = at_once(*(others[i % 2].spawn("delete", m.title) for i, m in enumerate(voters)))
+    assert answers[0][0] == 0 and answers[-1][0] == 1 and "the database" in answers[-1][1], answers
+    others[0].knows(site.etcd.revision())
+    answers = [others[0].collective("delete", name) for name in others[0].raw_show()["offline"]]
+    assert "alone keeps the database" in answers[-1].err, answers
+    wait_until(lambda: len(site.voters()[0]) == 1, 60, "the deleted voters to be removed")
+    wait_until(lambda: others[1].on_nodes("nodedefine", "n1").rc == 0, 30, "the collective to go on")
+
+
 @pytest.mark.takes(70)
 def test_of_three_servers_that_leave_one_after_the_other_the_second_is_refused(own_site):
     """The first one still has its lease then."""

@@ -437,7 +437,7 @@ int local_etcd_new(struct local_etcd **ret, const struct local_etcd_config *conf
 	}
 	l->config = *config;
 	cluster_files_read(&l->files, config->conf);
-	l->poll = loop_timer_new(config->loop, "own etcd", local_etcd_on_timer, l);
+	l->poll = loop_timer_new(config->loop, "built-in etcd", local_etcd_on_timer, l);
 	l->idle = loop_defer_new(config->loop, local_etcd_on_idle, l);
 	l->supervisor = supervisor_client_new(&supervisor);
 	*ret = l;

@@ -59,6 +59,25 @@ int departure_check_deletion(const struct departure_etcd *etcd, struct err *err)
 		etcd->server);
 }
 
+bool departure_needs_claim(const struct departure *d)
+{
+	return !d->removed && d->quorum && d->other && d->etcd.votes;
+}
+
+int departure_check_claim(const struct departure_etcd *etcd, const char *leaver, struct err *err)
+{
+	if (!departure_breaks_quorum(etcd))
+		return 0;
+	if (!leaver)
+		return err_set(err, -EBUSY,
+			"the collective needs the database that this server keeps, because another "
+			"server that keeps it has just gone offline: collective show names it");
+	return err_set(err, -EBUSY,
+		"%s is leaving the collective at the same time, and the others need the database "
+		"that this server keeps; if %s stays after all, restart collectived there",
+		leaver, leaver);
+}
+
 static int check_removed(const struct departure *d, usec_t now, struct err *err)
 {
 	bool alive = d->quorum || (d->quorum_at && is_recent(d->quorum_at, now));

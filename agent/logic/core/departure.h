@@ -17,11 +17,13 @@
 /* etcd's members, relative to the server that leaves. */
 struct departure_etcd {
 	const char *server;
-	bool known;	   /* the leader has published the list */
-	bool votes;	   /* the server is a voter */
-	unsigned voters;   /* including the server */
-	unsigned active;   /* voters on other members that are active */
-	unsigned replicas; /* other members of etcd that have the data */
+	bool known;	 /* the leader has published the list */
+	bool votes;	 /* the server is a voter */
+	unsigned voters; /* including the server */
+	unsigned active; /* voters on other members that are active */
+	unsigned
+		replicas; /* members of etcd that have the data, on other servers that are not deleted */
+	const char *keeper; /* the server of one of them, an active one if possible */
 };
 
 /* What the server that leaves knows of itself. */
@@ -40,6 +42,12 @@ struct departure {
 bool departure_is_pending(const struct departure *d, usec_t waited, usec_t now);
 /* -EBUSY: the server may not join another collective. */
 int departure_check_join(const struct departure *d, usec_t now, struct err *err) MUST_CHECK;
+/* True: the server is a voter that counts on others to keep the majority. */
+bool departure_needs_claim(const struct departure *d);
+/* The last check of a voter that leaves; etcd->active counts only those that stay. leaver: a voter that is leaving at the
+ * same time; NULL: none. -EBUSY: the others have no majority without this one. */
+int departure_check_claim(
+	const struct departure_etcd *etcd, const char *leaver, struct err *err) MUST_CHECK;
 /* -EBUSY: no other server could keep the database if this one was deleted, or that is unknown. */
 int departure_check_deletion(const struct departure_etcd *etcd, struct err *err) MUST_CHECK;
 /* True: the server is a voter, and the others have no majority without it. */

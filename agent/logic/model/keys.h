@@ -36,6 +36,7 @@
 #define KEY_ETCD_MEMBERS   KEY_ETCD "members"
 #define KEY_ETCD_HOSTS	   KEY_ETCD "hosts/"
 #define KEY_ETCD_REVOKED   KEY_ETCD "revoked/"
+#define KEY_ETCD_LEAVING   KEY_ETCD "leaving/"
 #define KEY_ETCD_SNAPSHOT  KEY_ETCD "snapshot"
 #define KEY_ETCD_MIGRATION KEY_ETCD "migration"
 #define KEY_ETCD_MOVED	   KEY_ETCD "moved"

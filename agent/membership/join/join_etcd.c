@@ -177,15 +177,13 @@ void join_etcd_explain(const struct enroll_request *request, struct err *ret)
 {
 	if (text_starts(request->version, "0.1."))
 		err_set(ret, 0,
-			"this collective runs its own etcd, which collective %s on %s can't take "
-			"part in: "
-			"upgrade it there to " PACKAGE_VERSION,
+			"this collective uses the built-in etcd, which collective %s on %s can't "
+			"take part in: upgrade it there to " PACKAGE_VERSION,
 			request->version, request->name);
 	else
 		err_set(ret, 0,
-			"this collective runs its own etcd, but %s has another one in its "
-			"collective.conf: "
-			"remove etcd.endpoints (or etcd.allow_loopback) there, and restart "
-			"collectived",
+			"this collective uses the built-in etcd, but %s has an external etcd in "
+			"its collective.conf: remove etcd.endpoints (or etcd.allow_loopback) "
+			"there, and restart collectived",
 			request->name);
 }

@@ -107,7 +107,8 @@ static int founding_verdict(const struct etcd_reply *reply, struct err *err, voi
 	if (!op->n_kvs)
 		return err_set(err, -EEXIST,
 			"etcd holds records of members below %smembers/ but no collective: if they "
-			"are nobody's any more, remove them with: etcdctl del --prefix %s",
+			"are nobody's any more, remove them with: collective etcdctl del --prefix "
+			"%s",
 			prefix, prefix);
 	if (collective_record_decode(&there, op->kvs->value, op->kvs->value_len, &why) < 0)
 		return err_set(err, -EEXIST, "the key %s in etcd can't be understood (%s)",
@@ -117,7 +118,7 @@ static int founding_verdict(const struct etcd_reply *reply, struct err *err, voi
 	return err_set(err, -EEXIST,
 		"etcd already holds a collective below %s (founded by %s %s ago): to become a "
 		"member run collective invite %s there and join here; if that collective is gone "
-		"for good, remove it with: etcdctl del --prefix %s",
+		"for good, remove it with: collective etcdctl del --prefix %s",
 		prefix, there.by, num_format_duration(clock_wall() - there.founded, age),
 		f->config.identity->name, prefix);
 }
@@ -199,7 +200,7 @@ static void founding_on_change(int rc, const char *why, int64_t revision, void *
 	}
 	if (rc == -ETIMEDOUT && f->bundle->own_etcd)
 		err_set(&err, rc,
-			"the collective's own etcd was started, but does not answer: %s (its log "
+			"the built-in etcd was started, but does not answer: %s (its log "
 			"says more: "
 			"journalctl -u collectived-etcd)",
 			why);
@@ -287,7 +288,7 @@ static int founding_check_port(
 		net_listener_free(listener);
 	if (rc == -EADDRINUSE)
 		return err_set(err, rc,
-			"the collective's own etcd can't start, because another program uses port "
+			"the built-in etcd can't start, because another program uses port "
 			"%d at %s: "
 			"choose another port with %s in collective.conf, and restart collectived",
 			port, host, option);

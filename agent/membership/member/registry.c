@@ -41,6 +41,7 @@ struct registry_job {
 	int64_t active_rev;
 	int64_t read_rev; /* at which the last attempt read all records */
 	char *own_key, *record_key, *active_key, *records, *revoked_key;
+	char *keeper_key; /* a record that must still exist; NULL: none */
 	int early_rc;
 	struct err early_why;
 };
@@ -100,6 +101,7 @@ void registry_cancel(struct registry_job *job)
 	free(job->active_key);
 	free(job->records);
 	free(job->revoked_key);
+	free(job->keeper_key);
 	free(job);
 }
 
@@ -178,6 +180,8 @@ static struct etcd_txn *registry_build(void *arg)
 	etcd_txn_if_mod(txn, job->active_key, ETCD_EQUAL, job->active_rev);
 	/* another member may admit a server with the same key at this moment */
 	etcd_txn_if_unchanged(txn, job->records, job->read_rev);
+	if (job->keeper_key)
+		etcd_txn_if_create(txn, job->keeper_key, ETCD_GREATER, 0);
 	if (job->value) {
 		etcd_txn_if_mod(txn, job->revoked_key, ETCD_LESS, job->read_rev + 1);
 		keyring_guard(job->identity, member_prefix(job->member), txn);
@@ -254,6 +258,21 @@ static int registry_check_key(
 		job->record.name, revoked.name);
 }
 
+static int registry_check_keeper(
+	const struct registry_job *job, const struct etcd_reply *reply, struct err *err)
+{
+	const struct etcd_op_reply *records = &reply->ops[READ_RECORDS];
+
+	for (size_t i = 0; i < records->n_kvs; i++) {
+		if (text_eq(records->kvs[i].key, job->keeper_key))
+			return 0;
+	}
+	return err_set(err, -EBUSY,
+		"%s was to keep the database without %s, but has just been deleted: run the same "
+		"command again",
+		text_after(job->keeper_key, job->records), job->record.name);
+}
+
 /* Decides by the current keys of the other member. Positive: write with these revisions as conditions; 0:
  * nothing is left to do; negative errno: refused. */
 static int registry_judge(struct registry_job *job, const struct etcd_reply *reply,
@@ -268,6 +287,8 @@ static int registry_judge(struct registry_job *job, const struct etcd_reply *rep
 		return registry_still_active(err, job->record.name);
 	if (!job->value && !there->info.present)
 		return job->sent ? 0 : registry_unknown(err, job->record.name);
+	if (job->keeper_key && registry_check_keeper(job, reply, err) < 0)
+		return -EBUSY;
 	if (job->value && there->info.valid && same_record(&there->record, &job->record))
 		return 0;
 	if (only_if_there && (!there->info.valid || !text_eq(there->record.key, job->record.key)))
@@ -372,10 +393,15 @@ struct registry_job *registry_admit(struct loop *loop, struct member *member,
 }
 
 struct registry_job *registry_delete(struct loop *loop, struct member *member,
-	const struct identity *identity, const char *name, registry_done_fn *done, void *arg)
+	const struct identity *identity, const char *name, const char *keeper,
+	registry_done_fn *done, void *arg)
 {
 	struct member_record record = {.name = ""};
+	struct registry_job *job;
 
 	memcpy(record.name, name, strlen(name) + 1);
-	return registry_start(registry_job_new(loop, member, identity, &record, done, arg));
+	job = registry_job_new(loop, member, identity, &record, done, arg);
+	if (*keeper)
+		job->keeper_key = xasprintf("%s%s", job->records, keeper);
+	return registry_start(job);
 }

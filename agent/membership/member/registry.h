@@ -39,9 +39,10 @@ enum registry_flags {
 struct registry_job *registry_admit(struct loop *loop, struct member *member,
 	const struct identity *identity, const struct member_record *record, unsigned flags,
 	registry_done_fn *done, void *arg);
-/* name must satisfy name_valid(). */
+/* name must satisfy name_valid(). keeper: a member that must not have been deleted, or it fails with -EBUSY; "": none. */
 struct registry_job *registry_delete(struct loop *loop, struct member *member,
-	const struct identity *identity, const char *name, registry_done_fn *done, void *arg);
+	const struct identity *identity, const char *name, const char *keeper,
+	registry_done_fn *done, void *arg);
 /* Frees the job; done is not called any more, but the change may still be applied. NULL is fine. */
 void registry_cancel(struct registry_job *job);
 

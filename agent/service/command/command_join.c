@@ -36,6 +36,8 @@
 struct join {
 	struct installed *etcd; /* the etcd that is installed on this server; NULL: not needed */
 	bool made_certificate;
+	bool claimed;		   /* the other voters may count this server as leaving */
+	bool installs;		   /* the files of the other collective; then it does leave */
 	char *new_key;		   /* a warning; NULL: the key was not replaced */
 	struct err waiting;	   /* for what */
 	struct loop_timer *report; /* NULL: the client reads one answer only */
@@ -48,6 +50,8 @@ static struct join *join_of(const struct command *cmd)
 
 static void join_cleanup(struct command *cmd)
 {
+	if (join_of(cmd)->claimed && !join_of(cmd)->installs)
+		leaving_withdraw(cmd->env);
 	installed_free(join_of(cmd)->etcd);
 	free(join_of(cmd)->new_key);
 	loop_timer_free(join_of(cmd)->report);
@@ -168,6 +172,7 @@ static void join_on_joined(const struct joiner_result *result, void *arg)
 	cmd->held = NULL;
 	join_of(cmd)->made_certificate |= result->made_certificate;
 	if (result->rc < 0) {
+		join_of(cmd)->installs = false;
 		join_listener_hold(env->parts->join_listener, false);
 		log_warning("join", "failed: %s", result->why);
 		join_failed(cmd, result->why);
@@ -195,6 +200,7 @@ static void join_on_installing(void *arg)
 {
 	struct command *cmd = arg;
 
+	join_of(cmd)->installs = true;
 	join_listener_hold(cmd->env->parts->join_listener, true);
 }
 
@@ -338,6 +344,42 @@ static void join_find_etcd(struct command *cmd)
 		join_begin(cmd);
 }
 
+static void join_on_claimed(int rc, const char *why, void *arg)
+{
+	struct command *cmd = arg;
+	struct leaving_claim *claim = TAKE(cmd->held);
+
+	if (rc < 0)
+		join_failed(cmd, why);
+	else
+		join_find_etcd(cmd);
+	leaving_claim_free(claim);
+}
+
+static void join_release_claim(void *held)
+{
+	leaving_claim_free(held);
+}
+
+static void join_claim(struct command *cmd, bool leaves)
+{
+	static const struct command_hold hold = {
+		.release = join_release_claim, .exclusive = true, .ends_with_member = true};
+	struct leaving_claim *claim;
+
+	/* a second join must not withdraw the claim of the first one */
+	if (commands_busy(cmd->commands)) {
+		join_failed(cmd, COMMANDS_BUSY);
+		return;
+	}
+	claim = leaves ? leaving_claim_new(cmd->env, join_on_claimed, cmd) : NULL;
+	join_of(cmd)->claimed = claim;
+	if (claim)
+		command_hold(cmd, &hold, claim);
+	else
+		join_find_etcd(cmd);
+}
+
 static usec_t join_waited(const struct command *cmd)
 {
 	return loop_now(cmd->env->rt->loop) - (loop_timer_due(cmd->deadline) - LEAVING_LIMIT);
@@ -373,7 +415,7 @@ static void join_free(struct command *cmd, bool late)
 	if (leaves && leaving_check(cmd->env, &err) < 0)
 		join_failed(cmd, err.text);
 	else if (!join_keeps_nodes(cmd, cmd->message))
-		join_find_etcd(cmd);
+		join_claim(cmd, leaves);
 }
 
 void command_join(struct command *cmd, const json *message)

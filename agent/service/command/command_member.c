@@ -142,6 +142,7 @@ struct deletion {
 	uint32_t next;
 	struct bitset alone; /* nodes that have no other candidate */
 	json *warnings;
+	char keeper[NAME_MAX_LEN + 1]; /* see leaving_check_deletion() */
 };
 
 static void deletion_done(void *work)
@@ -273,7 +274,7 @@ static void deletion_step(struct command *cmd)
 	}
 	command_hold(cmd, &delete_hold,
 		registry_delete(env->rt->loop, env->parts->member, env->rt->identity, cmd->name,
-			delete_on_deleted, cmd));
+			d->keeper, delete_on_deleted, cmd));
 }
 
 static void delete_ready(struct command *cmd, bool late)
@@ -282,7 +283,7 @@ static void delete_ready(struct command *cmd, bool late)
 	struct deletion *d = cmd->work;
 	const char *names[ROSTER_MAX];
 	struct err err = {""};
-	int rc = leaving_check_deletion(cmd->env, cmd->name, &err);
+	int rc = leaving_check_deletion(cmd->env, cmd->name, d->keeper, &err);
 
 	if (rc < 0 && !late)
 		return;

@@ -102,6 +102,20 @@ START_TEST(a_voter_waits_to_see_that_the_others_stay)
 }
 END_TEST
 
+START_TEST(voters_that_leave_at_the_same_time_do_not_count_on_each_other)
+{
+	const struct departure three = {MEMBER, .etcd = VOTER(3, 2, 2)};
+	const struct departure learner = {MEMBER, .etcd = {.known = true, .voters = 1}};
+	const struct departure_etcd one_stays = VOTER(3, 1, 2), three_stay = VOTER(5, 3, 4);
+	struct err err = {""};
+
+	ck_assert(departure_needs_claim(&three) && !departure_needs_claim(&learner));
+	assert_verdict(departure_check_claim(&one_stays, "mgt2", &err), &err, "mgt2 is leaving");
+	assert_verdict(departure_check_claim(&one_stays, NULL, &err), &err, "just gone offline");
+	assert_verdict(departure_check_claim(&three_stay, "mgt2", &err), &err, NULL);
+}
+END_TEST
+
 static Suite *departure_suite(void)
 {
 	Suite *suite = suite_create("departure");
@@ -111,6 +125,7 @@ static Suite *departure_suite(void)
 		t, a_join_is_refused_while_the_others_may_need_the_server, 0, ARRAY_SIZE(joins));
 	tcase_add_loop_test(t, the_last_replica_is_not_deleted, 0, ARRAY_SIZE(deletions));
 	tcase_add_test(t, a_voter_waits_to_see_that_the_others_stay);
+	tcase_add_test(t, voters_that_leave_at_the_same_time_do_not_count_on_each_other);
 	suite_add_tcase(suite, t);
 	return suite;
 }
