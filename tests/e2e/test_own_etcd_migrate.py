@@ -208,9 +208,10 @@ def killed_when(site, member, to, reached):
     member.start()
 
 
-@pytest.mark.takes(60)
+@pytest.mark.takes(45)
 @pytest.mark.parametrize("to", ["own", "external"])
 def test_the_server_that_moves_the_collective_is_killed(moving, to):
+    """What the agent does when it starts again. tests/unit/hosting/migration has a kill at each request."""
     site = moving(external=to == "own")
     members = site.collective(2)
     mgt1, mgt2 = members
@@ -225,13 +226,13 @@ def test_the_server_that_moves_the_collective_is_killed(moving, to):
         except OSError:
             return to == "external"  # the members' own etcd was ended
 
-    def reached(fence):
+    def fenced():
         """On a busy host the next moment may have come, too."""
         key = former.get(site.key(MIGRATION))
-        return key and json.loads(key.value)["fence"] >= fence or moved()
+        return key and json.loads(key.value)["fence"] or moved()
 
     defined = 2000
-    for moment in (lambda: reached(False), lambda: reached(True), moved):
+    for moment in (fenced, moved):
         if not moved():
             killed_when(site, mgt1, to, moment)
             defined += 2
@@ -314,6 +315,15 @@ def test_who_gives_up_goes_on_with_the_present_etcd(moving):
         works(site, members, f"pid{command.pid}")
         assert not site.etcd.get(site.key(MOVED))
         wait_until(lambda: not mgt1.etcd.running, 20, "the etcd that was begun to be ended")
+    # before it has a key in etcd: it waits for mgt2 to try its port
+    mgt2.stop()
+    command = mgt1.spawn("migrate", "builtin")
+    wait_until(lambda: mgt1.etcd.running, 20, "its etcd to start")
+    migrated(mgt1, "stop", "The collective stays with its present etcd\n")
+    mgt2.cont()
+    assert "it was ended by command" in command.communicate(timeout=20)[1]
+    works(site, members, "early")
+    wait_until(lambda: not mgt1.etcd.running, 20, "the etcd that was begun to be ended")
     refused(mgt2, "stop", "is not being moved")
     refused(mgt1, "external", "uses an external etcd already")
     migrated(mgt1, "builtin", OWN.format("mgt1"))
