@@ -293,5 +293,5 @@ int agent_restart_member(enum member_restart how, struct err *err, void *arg)
 	/* a higher epoch is another etcd, to which the member would otherwise object */
 	if (how == RESTART_FOLLOW)
 		adopt = agent->rt.identity->bundle->epoch != epoch;
-	return agent_start_member(agent, adopt, err);
+	return agent_start_member(agent, adopt || how == RESTART_JOINED, err);
 }

@@ -8,7 +8,9 @@ import subprocess
 
 import pytest
 
+from harness.ports import free_port
 from harness.wait import wait_until
+from test_own_etcd_migrate import MovingSite
 
 RULE = "accept >> /etc/nftables.conf"
 
@@ -81,6 +83,20 @@ def test_a_name_in_member_address_chooses_the_network(own_lab):
         server.start()
     join(site, mgt1, mgt2, mgt1.host.ip)
     assert [listens_at(server) for server in servers] == ["10.88.0.1", "10.88.0.2"]
+
+
+@pytest.mark.slow
+def test_a_server_with_a_name_in_member_address_migrates_to_the_built_in_etcd(worlds):
+    worlds.append(site := MovingSite())
+    mgt1 = site.agent("mgt1", name="mgt1", start=False)
+    own_file(mgt1, "/etc/hosts", "127.0.0.1 localhost mgt1.test\n")
+    mgt1.config["member"]["address"] = "mgt1.test"
+    mgt1.config["etcd"].update(client_port=free_port(), peer_port=free_port())
+    mgt1.start().invite("mgt2")
+    site.configure(mgt1, None)
+    wait_until(mgt1.restart().is_active, 60, "mgt1 to be active")
+    answer = mgt1.collective("migrate", "builtin")
+    assert answer.rc == 0 and listens_at(mgt1) == "127.0.0.1", answer
 
 
 @pytest.mark.parametrize("name, used", [pytest.param("fd77::1", "fd77::", marks=pytest.mark.takes(30), id="both"),

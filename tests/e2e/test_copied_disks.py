@@ -139,7 +139,8 @@ def test_a_copy_of_a_running_voter_does_nothing_until_it_joins_under_its_own_nam
     copy.run("nodedefine n2")
 
 
-@pytest.mark.takes(12)
+@pytest.mark.takes(15)
+@pytest.mark.usefixtures("short_leases")
 def test_copies_of_a_single_server_that_have_diverged_form_a_collective(own_lab):
     site = own_lab()
     mgt1 = site.agent("mgt1", name="mgt1")
@@ -147,7 +148,7 @@ def test_copies_of_a_single_server_that_have_diverged_form_a_collective(own_lab)
     copy = copy_of(site, mgt1, "mgt2").start()
     for number in range(30):
         wait_until(lambda n=number: copy.run(f"nodedefine other{n}"), 60, "the copy to take a change")
-    site.saved([copy])
+    copy.restart()  # which writes its cache, with a higher revision than mgt1 has
     answer = copy.collective("join", mgt1.server, "--discard", "-i", mgt1.invite("mgt2"))
     assert answer.rc == 0, answer
     site.settled([mgt1, copy])

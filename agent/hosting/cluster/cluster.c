@@ -266,7 +266,9 @@ const char *cluster_address(const struct cluster *c)
 
 const char *cluster_waits_for(const struct cluster *c)
 {
-	return cluster_silent_text(c->silent);
+	/* nobody else has to be started then */
+	return *cluster_host_no_data(c->host) ? cluster_host_no_data(c->host)
+					      : cluster_silent_text(c->silent);
 }
 
 const char *cluster_trouble(const struct cluster *c)

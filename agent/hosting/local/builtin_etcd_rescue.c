@@ -122,15 +122,15 @@ static const char *builtin_etcd_address(const struct builtin_etcd *e)
 		       : env->rt->address;
 }
 
-/* After an interruption the agent has just started, perhaps before its network. */
+/* After an interruption the agent has just started, perhaps before its network. member.address may be a name. */
 static char *builtin_etcd_rescue_address(void *arg)
 {
 	const struct builtin_etcd *e = arg;
-	bool guessed;
+	const struct runtime *rt = e->env->rt;
 
-	return e->resumes && !text_eq(e->rescue_address,
-				     local_etcd_private_address(e->env->rt->conf))
-		       ? own_address_find(e->env->rt->conf, e->env->rt->identity, &guessed)
+	return (e->resumes || text_eq(e->rescue_address, rt->conf->member.address)) &&
+			       !text_eq(e->rescue_address, local_etcd_private_address(rt->conf))
+		       ? own_address_for_etcd(rt->conf, rt->identity)
 		       : xstrdup(e->rescue_address);
 }
 

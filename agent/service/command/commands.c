@@ -7,6 +7,7 @@
 
 #include "api/resources.h"
 #include "command/env.h"
+#include "cluster/cluster.h"
 #include "local/builtin_etcd.h"
 #include "database/database.h"
 #include "join/join_listener.h"
@@ -425,6 +426,16 @@ static bool operation_is_not_enabled(const struct operation *o, const struct com
 	return !env->parts->member || (env->rt->identity->bundle->alone && !(o->flags & ALONE));
 }
 
+/* A single server whose etcd can't run must not look like one that has no database. */
+static const char *commands_why_not_enabled(const struct command_env *env)
+{
+	const struct cluster *cluster = env->parts->cluster;
+
+	return cluster && !member_quorum(env->parts->member) && *cluster_trouble(cluster)
+		       ? cluster_trouble(cluster)
+		       : COMMANDS_NOT_ENABLED;
+}
+
 static bool is_readable(const char *operation)
 {
 	const struct operation *o = operation_find(operation);
@@ -486,7 +497,7 @@ static void on_collective(
 		command_fail(cmd, COMMANDS_STOPPING);
 	} else if (operation_is_not_enabled(o, c->env)) {
 		if (!operation_founds(o, cmd, message))
-			command_fail(cmd, COMMANDS_NOT_ENABLED);
+			command_fail(cmd, commands_why_not_enabled(cmd->env));
 	} else if (o->flags & REPLACES && identity_may_replace(c->env->rt->identity, &err) < 0) {
 		command_fail(cmd, err.text);
 	} else {

@@ -227,6 +227,11 @@ const char *rescue_obstacle(const struct local_env *env UNUSED, const char *own 
 	return NULL;
 }
 
+char *own_address_for_etcd(const struct conf *conf UNUSED, const struct identity *identity UNUSED)
+{
+	return xstrdup("10.0.0.1");
+}
+
 char *own_address_find(
 	const struct conf *conf UNUSED, const struct identity *identity UNUSED, bool *ret_guessed)
 {
