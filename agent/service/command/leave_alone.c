@@ -7,6 +7,7 @@
 #include "database/database.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "cluster/cluster.h"
 #include "command/row_stream.h"
 #include "conf/conf.h"
 #include "identity/identity.h"
@@ -90,9 +91,15 @@ static void leaving_claim(struct command *cmd)
 	const char *names[ROSTER_MAX];
 	struct err err = {""};
 	const struct db *db = command_db(cmd, &err);
+	const struct cluster *cluster = cmd->env->parts->cluster;
 	struct plan *plan;
 	int rc;
 
+	/* a single server knows no quorum */
+	if (cluster && !member_quorum(cmd->env->parts->member) && *cluster_trouble(cluster)) {
+		command_fail(cmd, cluster_trouble(cluster));
+		return;
+	}
 	if (!db || registry_may_write(cmd->env->parts->member, &err) < 0) {
 		command_fail(cmd, err.text);
 		return;
