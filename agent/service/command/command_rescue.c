@@ -404,9 +404,8 @@ static int rescue_may(const struct command_env *env, struct err *err)
 {
 	if (!env->rt->identity->bundle->own_etcd)
 		return err_set(err, -EPERM,
-			"this collective has an etcd that was configured (etcd.endpoints): restore "
-			"it with "
-			"its own tools, then run collective adopt");
+			"this collective uses an external etcd (etcd.endpoints): restore it with "
+			"etcd's tools, then run collective adopt");
 	if (member_removed(env->parts->member))
 		return err_set(err, -EPERM, "%s", member_removed(env->parts->member));
 	if (member_quorum(env->parts->member))
