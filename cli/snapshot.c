@@ -87,16 +87,16 @@ int snapshot_find(struct call *call, const char *name, char **ret_file, char **r
 static void snapshot_print_row(FILE *out, const json *row, int width)
 {
 	static const char *const lists[][2] = {{"servers", ""}, {"truncated", " (truncated)"}};
-	char shown_age[NUM_DURATION_MAX], shown_size[SIZE_SHOWN_MAX];
-	const char *separator = "  ", *since = "unknown";
-	double age, size = 0;
+	char shown_age[NUM_DURATION_MAX] = "unknown", shown_size[SIZE_SHOWN_MAX];
+	const char *separator = "  ";
+	double age = -1, size = 0;
 	const json *it;
 
 	(void)!json_number(row, "size", &size, NULL);
-	if (json_number(row, "age", &age, NULL) == 0)
-		since = age < 1 ? "0s" : format_duration(age, shown_age);
-	output_printf(out, "%-*s  %8s  %9s", width, answer_text(row, "name"), since,
-		format_size(size, shown_size));
+	if (json_number(row, "age", &age, NULL) == 0 && age >= 1)
+		format_duration(age, shown_age);
+	output_printf(out, "%-*s  %8s  %9s", width, answer_text(row, "name"),
+		age == 0 ? "0s" : shown_age, format_size(size, shown_size));
 	for (size_t i = 0; i < ARRAY_SIZE(lists); i++) {
 		json_foreach(it, json_at(row, lists[i][0]))
 		{

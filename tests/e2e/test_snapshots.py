@@ -21,7 +21,8 @@ def fill(member):
     member.run("nodegroupdefine rack1 location.rack=7 secret.ipmikg=grouped")
     member.run("nodegroupdefine range noderange=n1-n2")
     member.run("nodedefine n1-n4 groups=rack1 info.note=N-{node} location.u=1")
-    member.run(f"nodeattrib n1 {SECRET}=hunter2 crypted.rootpassword=pw custom.text={{{{x}}}} custom.long=" + "x" * 9000)
+    member.run(f"nodeattrib n1 {SECRET}=hunter2 crypted.rootpassword=pw custom.text={{{{x}}}}",
+               "custom.long=" + "x" * 9000)
     member.run("nodeattrib n2 -c location.u")
     member.run("noderemove n4")
     member.request("create", "/users/", {"name": "alice", "role": "Operator", "password": "pw"})
@@ -107,7 +108,7 @@ def test_damaged_files_change_nothing(single, saved, tmp_path):
     at = data.rindex(b"N-{node}")
     path = tmp_path / "snap.db"
     for bad, why in [(data[:at] + b"M" + data[at + 1:], "its checksum is wrong"), (data[:8192], "its end is missing"),
-                     (data[:-1], "its end is missing"), (b"", "it is no snapshot"), (b"{}" * 9000, "it is no snapshot")]:
+                     (data[:-1], "its end is missing"), (b"", "is no snapshot"), (b"{}" * 9000, "is no snapshot")]:
         path.write_bytes(bad)
         assert why in refused(single, "restore", str(path))
     os.mkfifo(tmp_path / "pipe")

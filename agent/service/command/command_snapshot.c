@@ -75,8 +75,9 @@ static void order_on_progress(void *arg)
 	loop_timer_after(o->progress, PROGRESS_PERIOD);
 }
 
-static void order_answer(struct snapshot_order *o)
+static void order_answer(struct command *cmd)
 {
+	const struct snapshot_order *o = cmd->work;
 	const struct member *member = o->cmd->env->parts->member;
 	json *frame = json_new_object(), *end = json_set(frame, "end", json_new_object());
 	json *warnings = json_new_array();
@@ -112,14 +113,14 @@ static void order_on_sent(int rc, const char *why, void *arg)
 	}
 	err_clear(&o->error);
 	snapshot_survey_add(o->survey, to, o->file, (int64_t)o->made.size);
-	order_answer(o);
+	order_answer(o->cmd);
 }
 
 static void order_send(struct command *cmd)
 {
 	struct snapshot_order *o = cmd->work;
-	const char *to = o->file ? snapshot_survey_answered(o->survey, o->turn) : NULL;
-	CLEANUP(freep) char *path = o->file ? file_join(o->folder, o->file) : NULL;
+	const char *to = snapshot_survey_answered(o->survey, o->turn);
+	CLEANUP(freep) char *path = file_join(o->folder, o->file);
 	int fd = to ? open(path, O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC) : -1;
 
 	if (fd >= 0) {
@@ -127,10 +128,10 @@ static void order_send(struct command *cmd)
 			cmd->env->parts->peers, to, o->made.name, fd, order_on_sent, o);
 		return;
 	}
-	if (path && !*o->error.text)
+	if (!*o->error.text)
 		err_set(&o->error, 0, "only this server has the snapshot: copy %s to another disk",
 			path);
-	order_answer(o);
+	order_answer(cmd);
 }
 
 /* ---- making it ---- */
@@ -221,7 +222,7 @@ static void order_go(struct command *cmd)
 	if (order_check(o, &err) < 0) {
 		command_fail(cmd, err.text);
 	} else if (o->list) {
-		o->survey = snapshot_survey_new(cmd, order_send);
+		o->survey = snapshot_survey_new(cmd, order_answer);
 	} else if (commands_holding(cmd->commands, &download_hold)) {
 		command_fail(cmd, "another command is making a snapshot on this server: try again "
 				  "when it has ended");

@@ -127,7 +127,7 @@ static void snapshot_on_feed(void *arg)
 	s->reader->bundle = env->rt->identity->bundle;
 	for (; s->at < c->n && loop_now(env->rt->loop) < until; s->at++) {
 		bool node = s->at >= c->n_groups;
-		size_t bytes;
+		size_t bytes = 0;
 		CLEANUP(json_freep)
 		json *entry = (node ? dump_entry_node : dump_entry_group)(
 			c->db, c->objects[s->at].number, false, &bytes);

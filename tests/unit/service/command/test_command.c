@@ -9,10 +9,14 @@
 #include <stdio.h>
 
 #include "command/env.h"
+#include "command/row_stream.h"
+#include "database/database.h"
 #include "command/commands.h"
 #include "io/loop.h"
 #include "member/member.h"
+#include "tests/lib/etcd_fake.h"
 #include "tests/lib/suite.h"
+#include "tests/lib/test_clock.h"
 
 static struct {
 	struct runtime rt;
@@ -160,6 +164,49 @@ START_TEST(a_member_that_registers_again_is_waited_for_while_it_has_quorum)
 }
 END_TEST
 
+/* ---- command_when_readable() ---- */
+
+static usec_t loads_until;
+
+static const struct db *loading_read(struct api_age *age UNUSED, struct err *why, void *arg UNUSED)
+{
+	err_set(why, -EAGAIN, "not loaded yet");
+	return NULL;
+}
+
+static bool loading_starting(void *arg UNUSED)
+{
+	return true;
+}
+
+static uint64_t loading_progress(void *arg UNUSED)
+{
+	return (uint64_t)usec_min(loop_now(r.rt.loop), loads_until);
+}
+
+const struct api_database *__wrap_database_api(struct database *d);
+
+const struct api_database *__wrap_database_api(struct database *d UNUSED)
+{
+	static const struct api_database loading = {
+		.read = loading_read, .starting = loading_starting, .progress = loading_progress};
+
+	return &loading;
+}
+
+START_TEST(a_command_waits_as_long_as_the_cache_grows)
+{
+	test_clock_leaps = true;
+	loads_until = loop_now(r.rt.loop) + 300 * USEC_PER_SEC;
+	command_when_readable(command_new(r.commands, NULL), count);
+	fake_run_for(r.rt.loop, 305 * USEC_PER_SEC);
+	ck_assert_uint_eq(r.errors, 0);
+	fake_run_for(r.rt.loop, 20 * USEC_PER_SEC);
+	ck_assert_str_eq(r.text, "not loaded yet");
+	ck_assert_uint_eq(m.calls, 0);
+}
+END_TEST
+
 static Suite *suite(void)
 {
 	Suite *s = suite_create("command");
@@ -173,6 +220,7 @@ static Suite *suite(void)
 	t = tcase_create("registered");
 	tcase_add_checked_fixture(t, setup_member, teardown);
 	tcase_add_test(t, a_member_that_has_just_started_is_waited_for_until_it_knows_its_quorum);
+	tcase_add_test(t, a_command_waits_as_long_as_the_cache_grows);
 	tcase_add_test(t, a_member_that_registers_again_is_waited_for_while_it_has_quorum);
 	suite_add_tcase(s, t);
 	return s;
