@@ -164,13 +164,14 @@ static int etcdctl_set_environment(const struct call *call, const json *access, 
 /* New; NULL: there is none. sudo's PATH may lack /usr/local/bin. */
 static char *etcdctl_find(const json *access)
 {
-	CLEANUP(freep) char *etcd = xstrdup(answer_text(access, "program"));
-	char *found = server_find("etcdctl", "");
+	char *found = server_find("etcdctl", ""), *etcd;
 	struct stat file;
 
 	if (found)
 		return found;
+	etcd = xstrdup(answer_text(access, "program"));
 	found = server_find("etcdctl", *etcd ? dirname(etcd) : "/usr/local/bin");
+	free(etcd);
 	/* the agent has named the folder, and may have fewer rights than this user */
 	if (found && (stat(found, &file) < 0 || (file.st_uid && file.st_uid != geteuid())))
 		free(TAKE(found));
@@ -181,8 +182,9 @@ int run_etcdctl(struct call *call)
 {
 	CLEANUP(json_wipep) json *access = NULL;
 	CLEANUP(freep) char *program = NULL;
-	CLEANUP(freep) char **words = xcalloc((size_t)call->count + 2, sizeof(*words));
 	struct err err = {""};
+	char **words;
+	int status;
 
 	if (etcdctl_access(call, &access, &err) < 0)
 		return command_failed(call, err.text);
@@ -199,7 +201,10 @@ int run_etcdctl(struct call *call)
 	}
 	if (etcdctl_set_environment(call, access, &err) < 0)
 		return command_failed(call, err.text);
+	words = xcalloc((size_t)call->count + 2, sizeof(*words));
 	words[0] = program;
 	memcpy(words + 1, call->args, (size_t)call->count * sizeof(*words));
-	return command_exec(call, words);
+	status = command_exec(call, words);
+	free(words);
+	return status;
 }

@@ -70,7 +70,8 @@ def test_the_built_in_etcd_from_any_member_and_without_quorum(own_site, etcd_kin
     mgt1.run("nodedefine n1")
     (put,) = documented("nodes.md", "put")
     assert ctl(mgt4, *put) == "OK\n"
-    wait_until(lambda: mgt2.run("nodeattrib n1 collective.manager") == "n1: collective.manager: mgt3\n", 10, "the change")
+    wait_until(lambda: mgt2.run("nodeattrib n1 collective.manager") == "n1: collective.manager: mgt3\n", 10,
+               "the change")
     for get in documented("keyspace.md", "(?:get|lease list)"):
         assert ctl(mgt2, *get)
     assert ctl(mgt1, "put", "/other", stdin="from stdin") == "OK\n"

@@ -384,7 +384,8 @@ def test_of_two_voters_that_leave_at_the_same_moment_one_is_refused(own_site):
     other = site.agent("other", name="other")
     tokens = [other.invite(m.title) for m in (mgt1, mgt2)]
     left, refused = at_once(*(m.spawn("join", other.server, "-i", token) for m, token in zip((mgt1, mgt2), tokens)))
-    assert left[0] == 0 and refused[0] == 1 and "is leaving the collective at the same time" in refused[1], (left, refused)
+    assert left[0] == 0 and refused[0] == 1, (left, refused)
+    assert "is leaving the collective at the same time" in refused[1], refused
     wait_until(lambda: mgt3.on_nodes("nodedefine", "n1").rc == 0, 30, "the others to go on")
 
 

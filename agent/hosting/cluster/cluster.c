@@ -338,7 +338,7 @@ struct cluster *cluster_new(const struct cluster_config *config)
 	c->snapshots = snapshots_new(&snapshots);
 	c->revoked = revoked_new(&revoked);
 	c->flush = log_flush_new(config->member);
-	c->look = loop_timer_new(config->loop, "own etcd", cluster_on_look, c);
+	c->look = loop_timer_new(config->loop, "built-in etcd", cluster_on_look, c);
 	loop_timer_after(c->look, 0);
 	return c;
 }

@@ -406,7 +406,7 @@ static void judge(void)
 
 START_TEST(whatever_happens_at_any_request_it_moves_completely_or_not_at_all)
 {
-	unsigned step = SUITE_STEP > 1 ? 3 : 1, at = (unsigned)_i % step;
+	unsigned step = SUITE_STEP > 1 ? 3 : 1, at = SUITE_STEP > 1 ? (unsigned)_i % 3 : 0;
 	bool reached = true;
 
 	while (reached) {
