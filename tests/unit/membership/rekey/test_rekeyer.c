@@ -92,8 +92,8 @@ END_TEST
 
 /* ---- interruptions ---- */
 
-/* If only some cases run, they still have all kinds of faults. */
-#define NTH(i) ((unsigned)((i)*SUITE_STEP + (i) % SUITE_STEP))
+/* If only some cases run, an odd stride still reaches all kinds of faults. */
+#define NTH(i) ((unsigned)(i)*MIN(SUITE_STEP, 7))
 
 static unsigned fault_at;
 static struct loop_defer *blow;
