@@ -1,6 +1,7 @@
 """The majority of the servers that keep the database is lost for good: an administrator lets one that has survived go on
 alone (`collective rescue`), and everybody follows."""
 
+import glob
 import json
 import os
 import shutil
@@ -216,6 +217,9 @@ def test_f85_a_survivor_that_was_only_cut_off(own_lab):
     assert all(m.run("nodelist") == "n1\nn3\n" for m in members)
     for member in (mgt1, mgt2):
         assert [name for name in os.listdir(member.etcd_path()) if name.startswith("data-")], "what they had is kept"
+    (saved,) = glob.glob(os.path.join(mgt1.state_dir, "copy", "saved-*"))
+    assert mgt1.collective("restore", "--merge", saved).rc == 0
+    assert mgt1.run("nodelist") == "n1\nn2\nn3\n"
 
 
 @pytest.mark.takes(40)

@@ -54,7 +54,7 @@ END_TEST
 
 /* ---- sources that are refused ---- */
 
-static const struct {
+static const struct useless {
 	int64_t revision;
 	struct dbfile_change change;
 	const char *refusal;
@@ -72,11 +72,12 @@ static const struct {
 
 START_TEST(a_useless_source_is_refused_before_etcd_is_stopped)
 {
+	const struct useless *one = &useless[_i / 2];
 	const char *file = _i % 2 ? SNAPSHOT : NULL;
 
-	world_write(file ? file : SOURCE_OWN, useless[_i / 2].revision, &useless[_i / 2].change);
+	world_write(file ? file : SOURCE_OWN, one->revision, &one->change);
 	world_begin(file);
-	ends_with(useless[_i / 2].refusal);
+	ends_with(one->refusal);
 	ck_assert_uint_eq(w.stops + w.steps, 0);
 }
 END_TEST
