@@ -138,10 +138,13 @@ def test_a_rescue_does_not_restore_for_a_program_that_is_two_versions_ahead(own_
     mgt1, mgt2 = site.grown(2)
     mgt1.run("nodedefine n1")
     version = install(site, mgt2, "3.6")
-    os.symlink("/bin/false", os.path.join(relabelled(site, "3.6")[0], "etcdutl"))
     shows(mgt2, "too new for the data")
     mgt1.power_off()
     mgt2.loses_quorum()
+    answer = mgt2.collective("rescue", "-y", "--lost", "mgt1")
+    assert answer.rc == 1 and f"etcd {version} is too new for the data" in answer.err, answer
+    # with a tool, it is the supervisor that refuses
+    os.symlink("/bin/false", os.path.join(relabelled(site, "3.6")[0], "etcdutl"))
     answer = mgt2.collective("rescue", "-y", "--lost", "mgt1")
     assert answer.rc == 1 and f"etcd {version} is too new for the data" in answer.err, answer
     mgt2.install("default")

@@ -195,6 +195,9 @@ int builtin_etcd_can_restore(const struct builtin_etcd *e, struct err *err)
 	local_etcd_facts(e->local, &facts);
 	program = installed_find_restorer(
 		e->env->rt->conf->etcd.program, facts.process->installed, err);
+	/* the tool of a version that does not fit would not help */
+	if (!program && facts.process->unfit)
+		err_set(err, 0, "%s", facts.process->unfit);
 	return program ? 0 : -ENOENT;
 }
 
