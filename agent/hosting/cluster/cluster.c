@@ -15,7 +15,6 @@
 #include "cluster/local.h"
 #include "cluster/log_flush.h"
 #include "cluster/opening.h"
-#include "cluster/own_status.h"
 #include "model/keys.h"
 #include "peers/peers.h"
 #include "cluster/revoked.h"
@@ -40,7 +39,6 @@ struct cluster {
 	struct cluster_controller *controller;
 	struct cluster_endpoints *endpoints;
 	struct cluster_silent *silent;
-	struct own_status *status;
 	struct snapshots *snapshots;
 	struct revoked *revoked;
 	struct log_flush *flush;
@@ -80,16 +78,6 @@ static void cluster_read_members(struct cluster *c)
 		c->members = c->listed;
 	else
 		c->members = (struct etcd_members_record){0};
-}
-
-static void cluster_ask_status(struct cluster *c)
-{
-	CLEANUP(freep) char *url = NULL;
-
-	if (member_quorum(c->config.member))
-		return;
-	url = local_etcd_url(cluster_host_address(c->host), c->config.conf->etcd.client_port);
-	own_status_ask(c->status, url);
 }
 
 /* The leader reads etcd's own list, which is newer than the key. */
@@ -148,7 +136,6 @@ static void cluster_on_look(void *arg)
 	cluster_note_reason(c);
 	cluster_silent_look(c->silent, &c->members, member_quorum(c->config.member),
 		cluster_host_has_moved(c->host));
-	cluster_ask_status(c);
 }
 
 void cluster_changed(struct cluster *c)
@@ -224,7 +211,6 @@ void cluster_info(const struct cluster *c, struct sm_info *ret)
 
 void cluster_state(const struct cluster *c, struct peers_state *ret)
 {
-	const struct etcd_member_status *status = own_status_last(c->status);
 	struct local_etcd_facts facts;
 
 	local_etcd_facts(c->config.local, &facts);
@@ -239,10 +225,6 @@ void cluster_state(const struct cluster *c, struct peers_state *ret)
 		if (c->members.at[i].id == facts.id)
 			ret->learner = c->members.at[i].learner;
 	}
-	if (!status)
-		return;
-	ret->raft_index = status->raft_index;
-	ret->revision = status->revision;
 }
 
 bool cluster_etcd_runs(const struct cluster *c)
@@ -334,7 +316,6 @@ struct cluster *cluster_new(const struct cluster_config *config)
 	c->controller = cluster_controller_new(&controller);
 	c->endpoints = cluster_endpoints_new(&endpoints);
 	c->silent = cluster_silent_new(&silent);
-	c->status = own_status_new(config->member);
 	c->snapshots = snapshots_new(&snapshots);
 	c->revoked = revoked_new(&revoked);
 	c->flush = log_flush_new(config->member);
@@ -352,7 +333,6 @@ void cluster_free(struct cluster *c)
 	revoked_free(c->revoked);
 	log_flush_free(c->flush);
 	snapshots_free(c->snapshots);
-	own_status_free(c->status);
 	cluster_endpoints_free(c->endpoints);
 	cluster_controller_free(c->controller);
 	cluster_host_free(c->host);

@@ -20,7 +20,6 @@ agent_libagent_a_SOURCES += \
 	%D%/log_flush.c %D%/log_flush.h \
 	%D%/next_bundle.c %D%/next_bundle.h \
 	%D%/opening.c %D%/opening.h \
-	%D%/own_status.c %D%/own_status.h \
 	%D%/publish.c %D%/publish.h \
 	%D%/reach.c %D%/reach.h \
 	%D%/revoked.c %D%/revoked.h \
