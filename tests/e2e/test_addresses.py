@@ -43,7 +43,8 @@ def add_network(servers, *patterns):
        f"/proc/{os.getpid()}/fd/{second.namespace}")
     for server, host in zip(servers, (first, second)):
         for pattern in patterns:
-            on(server, "ip", "address", "add", pattern.format(host.number), "dev", "second", *["nodad"] * (":" in pattern))
+            at_once = ["nodad"] if ":" in pattern else []
+            on(server, "ip", "address", "add", pattern.format(host.number), "dev", "second", *at_once)
         on(server, "ip", "link", "set", "second", "up")
 
 

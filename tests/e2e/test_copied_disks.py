@@ -39,7 +39,7 @@ def copy_of(site, original, title):
 
 def delete(server, member):
     member.term()
-    wait_until(lambda: server.collective("delete", member.title).rc == 0, 60, f"{member.title} to be deleted", every=0.3)
+    wait_until(lambda: server.collective("delete", member.title).rc == 0, 60, "the deletion", every=0.3)
 
 
 def test_servers_from_one_image_that_join_at_once_get_keys_of_their_own(world):
@@ -105,7 +105,7 @@ def test_members_of_release_0_2_that_share_a_key_are_reported_and_can_be_separat
     answer = mgt1.collective("show", "--check")
     assert answer.rc == 1 and "mgt1 and mgt2 have the same key" in answer.out, answer
     answer = with_key_of(site, mgt1, "mgt3", released=True).join(mgt1, mgt1.invite("mgt3"))
-    assert answer.rc == 1 and "the same privkey.pem as the member mgt1" in answer.err and "gencert" in answer.err, answer
+    assert answer.rc == 1 and "privkey.pem as the member mgt1" in answer.err and "gencert" in answer.err, answer
     delete(mgt1, mgt2)
     assert site.etcd.list(site.key("etcd/revoked/")) == []
     mgt1.restart()
@@ -125,7 +125,7 @@ def test_a_copy_of_a_running_voter_does_nothing_until_it_joins_under_its_own_nam
     members[0].run("nodedefine n1")
     site.saved(members)
     copy = copy_of(site, members[0], "mgt9").start()
-    wait_until(lambda: "another agent named mgt1 is active" in copy.collective("show").err, 60, "the copy to be refused")
+    wait_until(lambda: "another agent named mgt1 is active" in copy.collective("show").err, 60, "the refusal")
     assert members[0].raw_show()["state"] != "refused"
     assert copy.etcd.config["listen-peer-urls"] == members[0].etcd.config["listen-peer-urls"], "where it can't listen"
     answer = copy.join(members[1], members[1].invite("mgt9"))

@@ -7,13 +7,13 @@
 
 #include "api/resources.h"
 #include "command/env.h"
-#include "cluster/cluster.h"
 #include "local/builtin_etcd.h"
 #include "database/database.h"
 #include "join/join_listener.h"
 #include "base/mem.h"
 #include "base/text.h"
 #include "command/command.h"
+#include "command/leave_alone.h"
 #include "command/show.h"
 #include "enroll/invitations.h"
 #include "identity/identity.h"
@@ -426,16 +426,6 @@ static bool operation_is_not_enabled(const struct operation *o, const struct com
 	return !env->parts->member || (env->rt->identity->bundle->alone && !(o->flags & ALONE));
 }
 
-/* A single server whose etcd can't run must not look like one that has no database. */
-static const char *commands_why_not_enabled(const struct command_env *env)
-{
-	const struct cluster *cluster = env->parts->cluster;
-
-	return cluster && !member_quorum(env->parts->member) && *cluster_trouble(cluster)
-		       ? cluster_trouble(cluster)
-		       : COMMANDS_NOT_ENABLED;
-}
-
 static bool is_readable(const char *operation)
 {
 	const struct operation *o = operation_find(operation);
@@ -497,7 +487,7 @@ static void on_collective(
 		command_fail(cmd, COMMANDS_STOPPING);
 	} else if (operation_is_not_enabled(o, c->env)) {
 		if (!operation_founds(o, cmd, message))
-			command_fail(cmd, commands_why_not_enabled(cmd->env));
+			command_fail(cmd, command_alone_error(cmd, COMMANDS_NOT_ENABLED));
 	} else if (o->flags & REPLACES && identity_may_replace(c->env->rt->identity, &err) < 0) {
 		command_fail(cmd, err.text);
 	} else {

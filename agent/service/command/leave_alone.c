@@ -85,23 +85,26 @@ static void leaving_on_claimed(struct command *cmd, int rc, const char *why, str
 	leaving_save(cmd);
 }
 
+const char *command_alone_error(const struct command *cmd, const char *other)
+{
+	const struct cluster *cluster = cmd->env->parts->cluster;
+
+	return cluster && !member_quorum(cmd->env->parts->member) && *cluster_trouble(cluster)
+		       ? cluster_trouble(cluster)
+		       : other;
+}
+
 static void leaving_claim(struct command *cmd)
 {
 	struct leaving *leaving = cmd->work;
 	const char *names[ROSTER_MAX];
 	struct err err = {""};
 	const struct db *db = command_db(cmd, &err);
-	const struct cluster *cluster = cmd->env->parts->cluster;
 	struct plan *plan;
 	int rc;
 
-	/* a single server knows no quorum */
-	if (cluster && !member_quorum(cmd->env->parts->member) && *cluster_trouble(cluster)) {
-		command_fail(cmd, cluster_trouble(cluster));
-		return;
-	}
 	if (!db || registry_may_write(cmd->env->parts->member, &err) < 0) {
-		command_fail(cmd, err.text);
+		command_fail(cmd, command_alone_error(cmd, err.text));
 		return;
 	}
 	if (bitset_count(db_nodes(db)) == 0) {
