@@ -1,7 +1,4 @@
-/*
- * The owner of this server's etcd, in virtual time. The process, the cluster and the rescue are fakes whose work ends
- * when the test says so.
- */
+/* The owner of this server's etcd, in virtual time. The work of its fakes ends when the test says so. */
 #include "config.h"
 #include "local/builtin_etcd.h"
 
@@ -12,7 +9,6 @@
 #include "base/mem.h"
 #include "cluster/cluster.h"
 #include "cluster/files.h"
-#include "cluster/local.h"
 #include "conf/conf.h"
 #include "identity/identity.h"
 #include "io/loop.h"
@@ -26,16 +22,6 @@
 #include "tests/lib/test_clock.h"
 #include "trust/bundle.h"
 
-struct caller {
-	unsigned answers;
-	int rc;
-};
-
-struct pending {
-	own_etcd_done_fn *done;
-	void *arg;
-};
-
 static struct world {
 	struct conf conf;
 	struct bundle bundle;
@@ -43,13 +29,19 @@ static struct world {
 	struct runtime rt;
 	struct member_parts parts;
 	struct builtin_etcd *etcd;
-	struct caller a, b, c;
+	struct caller {
+		unsigned answers;
+		int rc;
+	} a, b, c;
 	char did[200]; /* what was asked of the fakes */
-	struct pending operation, opening;
-	bool busy; /* with an operation, also a forgotten one */
+	struct pending {
+		own_etcd_done_fn *done;
+		void *arg;
+	} operation, opening;
+	bool is_private, planned, offline, quorum,
+		busy; /* busy: with an operation, also a forgotten one */
 	void (*ready)(void *arg);
 	void *ready_arg;
-	bool is_private, planned, offline, quorum;
 	struct rescue_config rescue; /* done is NULL if there is none */
 	int restart_rc;
 } w;
