@@ -31,6 +31,7 @@ static const struct {
 	{NULL, INSTALL_NEW_KEY, 0600},
 	{NULL, INSTALL_INVITATIONS, 0600},
 	{NULL, INSTALL_RESCUE, 0600},
+	{NULL, INSTALL_SNAPSHOT_KEYS, 0600},
 };
 
 static int install_sync_folder(const char *path, struct err *err)

@@ -128,6 +128,7 @@ static char *old_member(void)
 	put(folder, INSTALL_NAME, "old\n");
 	put(folder, INSTALL_BUNDLE, "old bundle\n");
 	put(folder, INSTALL_INVITATIONS, "old invitations\n");
+	put(folder, INSTALL_SNAPSHOT_KEYS, "old keys\n");
 	return folder;
 }
 
@@ -146,6 +147,8 @@ static void expect_new(const char *folder)
 	expect(folder, INSTALL_NAME, "new\n");
 	expect(folder, INSTALL_BUNDLE, "new bundle\n");
 	expect(folder, INSTALL_INVITATIONS, NULL);
+	expect(folder, INSTALL_SNAPSHOT_KEYS, NULL);
+	expect(folder, "cfg/before-join-stamp/snapshot-keys.json", "old keys\n");
 	expect(folder, "cfg/before-join-stamp/srvcert.pem", "old certificate\n");
 	expect(folder, "cfg/before-join-stamp/myname", "old\n");
 	expect(folder, "cfg/before-join-stamp/collective", "old bundle\n");
@@ -265,8 +268,8 @@ END_TEST
 
 static void keep_by_hand(const char *folder)
 {
-	static const char *const kept[] = {
-		"privkey.pem", "srvcert.pem", "cfg/myname", "cfg/collective", "cfg/invitations"};
+	static const char *const kept[] = {"privkey.pem", "srvcert.pem", "cfg/myname",
+		"cfg/collective", "cfg/invitations", INSTALL_SNAPSHOT_KEYS};
 	CLEANUP(freep) char *backup = file_join(folder, "cfg/before-join-stamp");
 
 	ck_assert_int_eq(mkdir(backup, 0700), 0);

@@ -96,8 +96,9 @@ int __wrap_rmdir(const char *path)
 	at "/cfg/myname=their name", at "/cfg/collective=\x13\x57", at "/cfg/nodes=their nodes"
 #define THEIRS(at) THEIR_KEYS(at), THEIR_CFG(at)
 #define MORE(at)                                                                                   \
-	at "/cfg/invitations=i", at "/cfg/etcd=e", at "/cfg/before-join-1/myname=b",               \
-		at "/nodes-before-join-1/main.json=n", at "/hooks.d/leader.d/a=h"
+	at "/cfg/invitations=i", at "/cfg/etcd=e", at "/cfg/snapshot-keys.json=k",                 \
+		at "/cfg/before-join-1/myname=b", at "/nodes-before-join-1/main.json=n",           \
+		at "/hooks.d/leader.d/a=h"
 #define STAYS	   "old/collective.conf=c", "old/ssh/ca=s"
 #define STANDALONE "new/confluent-standalone="
 
