@@ -24,6 +24,7 @@
 
 #define READ_STEP	((size_t)64 << 10)
 #define WORKING_TIMEOUT (CLIENT_ANSWER_TIMEOUT / 2) /* so short that it is not extended itself */
+#define OLD_EXTENSIONS	5 /* so a write gets an hour from an agent that does not know `working` */
 #define POLL_MAX	(3600 * USEC_PER_SEC)
 
 /* Receives many frames at once. `at` is the position of the next frame in `in`: moving the rest to the beginning
@@ -36,6 +37,7 @@ struct client {
 	int version;  /* of the protocol, in the greeting */
 	bool any_version;
 	bool greeted;
+	unsigned extensions; /* see OLD_EXTENSIONS */
 	struct buf in;
 	size_t at;
 };
@@ -101,7 +103,7 @@ static int client_closed_early(struct err *err)
 }
 
 /* True: the agent says that it is still working on what a request with this timeout may be waiting for. */
-static bool client_agent_works(const struct client *c)
+static bool client_agent_works(struct client *c)
 {
 	CLEANUP(json_freep) json *answer = NULL;
 	bool loading = false, writing = false;
@@ -112,8 +114,12 @@ static bool client_agent_works(const struct client *c)
 		return false;
 	request = json_new_object();
 	json_set_str(request, "operation", "working");
-	if (client_ask(c->socket, request, WORKING_TIMEOUT, &answer, &err) < 0 ||
-		json_bool(answer, "loading", &loading, NULL) < 0 ||
+	if (client_ask(c->socket, request, WORKING_TIMEOUT, &answer, &err) < 0)
+		return false;
+	/* release 0.2.0 can't say so, and its restore or rescue may take that long */
+	if (json_at(answer, "error"))
+		return c->timeout >= CLIENT_WRITE_TIMEOUT && c->extensions++ < OLD_EXTENSIONS;
+	if (json_bool(answer, "loading", &loading, NULL) < 0 ||
 		json_bool(answer, "writing", &writing, NULL) < 0)
 		return false;
 	return loading || (writing && c->timeout >= CLIENT_WRITE_TIMEOUT);

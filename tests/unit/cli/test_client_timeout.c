@@ -22,6 +22,7 @@
 #define WORKING(writing, loading)                                                                  \
 	"{\"collective\":{\"writing\":" #writing ",\"loading\":" #loading "}}"
 #define IDLE WORKING(false, false)
+#define OLD  "{\"collective\":{\"error\":\"no operation\"}}"
 
 static int request_fd = -1; /* -1: the request was not sent yet */
 static unsigned timeouts;
@@ -54,7 +55,7 @@ static void agent_accept(int listener, const char *answer)
 
 static const struct {
 	usec_t timeout;
-	const char *answers[5];
+	const char *answers[8];
 	unsigned timeouts;
 } cases[] = {
 	{CLIENT_WRITE_TIMEOUT,
@@ -62,8 +63,9 @@ static const struct {
 	{CLIENT_READ_TIMEOUT, {WORKING(false, true), WORKING(false, true), IDLE}, 3},
 	/* the writes of others delay no read */
 	{CLIENT_READ_TIMEOUT, {WORKING(true, false), IDLE}, 1},
-	/* release 0.2.0 */
-	{CLIENT_WRITE_TIMEOUT, {"{\"collective\":{\"error\":\"no operation\"}}", IDLE}, 1},
+	/* release 0.2.0 has an hour for a restore */
+	{CLIENT_WRITE_TIMEOUT, {OLD, OLD, OLD, OLD, OLD, OLD, IDLE}, 6},
+	{CLIENT_READ_TIMEOUT, {OLD, IDLE}, 1},
 	{CLIENT_CONNECT_TIMEOUT * 5, {WORKING(true, true), IDLE}, 1},
 };
 
