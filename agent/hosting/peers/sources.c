@@ -116,15 +116,19 @@ static int sources_compare(const void *a, const void *b)
 	return strcmp(x->file, y->file);
 }
 
-static bool lists_one_of(const struct etcd_dbfile_info *info, const uint64_t *ids, size_t n)
+/* present->revision is 0 unless a file stands for the present cluster. A restore by etcd 3.4 keeps the former ids beside
+ * the new one: so a file with only some of those ids, but a higher revision, is from before that restore. */
+static bool source_is_former(
+	const struct etcd_dbfile_info *info, const struct etcd_dbfile_info *present)
 {
+	size_t shared = 0;
+
 	for (size_t i = 0; i < info->n_members; i++) {
-		for (size_t k = 0; k < n; k++) {
-			if (info->members[i] == ids[k])
-				return true;
-		}
+		for (size_t k = 0; k < present->n_members; k++)
+			shared += info->members[i] == present->members[k];
 	}
-	return false;
+	return !shared || (shared == info->n_members && shared < present->n_members &&
+				  present->revision && present->revision < info->revision);
 }
 
 /* A server that was installed anew knows no member of etcd: its latest file stands for the present cluster. */
@@ -142,8 +146,7 @@ static void sources_rank(struct sources *all)
 		if (!present.n_members && info.revision)
 			present = info;
 		one->revision = info.revision;
-		one->former =
-			info.revision && !lists_one_of(&info, present.members, present.n_members);
+		one->former = info.revision && source_is_former(&info, &present);
 		if (!one->former && one->revision > state->file_revision) {
 			state->file_revision = one->revision;
 			memcpy(state->file, one->file, sizeof(state->file));

@@ -87,6 +87,20 @@ START_TEST(the_newest_file_of_the_present_cluster_is_found)
 }
 END_TEST
 
+/* etcd 3.4 does that. The archive has fewer members too, but a lower revision. */
+START_TEST(a_file_from_before_a_restore_is_former_although_its_ids_were_kept)
+{
+	CLEANUP(freep) char *path = file_join(folder, DAILY);
+
+	dbfile_write_two(path, PRESENT, FORMER, &(struct dbfile_change){30, "/k", "v"}, 1);
+	state.n_ids = 0;
+	read_sources();
+	ck_assert_str_eq(state.file, DAILY);
+	ck_assert(!found[0].former && !found[1].former);
+	ck_assert(found[2].former && found[2].revision == 9000);
+}
+END_TEST
+
 START_TEST(an_empty_or_given_up_database_has_no_revision)
 {
 	state.revision = 77;
@@ -124,6 +138,7 @@ static Suite *make_suite(void)
 
 	tcase_add_checked_fixture(t, set_up, tear_down);
 	tcase_add_loop_test(t, the_newest_file_of_the_present_cluster_is_found, 0, 2);
+	tcase_add_test(t, a_file_from_before_a_restore_is_former_although_its_ids_were_kept);
 	tcase_add_loop_test(t, an_empty_or_given_up_database_has_no_revision, 0, 2);
 	tcase_add_test(t, the_state_of_the_former_release_is_not_from_the_disk);
 	suite_add_tcase(s, t);

@@ -84,12 +84,14 @@ static void put_meta(unsigned char *file, size_t id, size_t pages)
 	put64(meta + 56, hash);
 }
 
-void dbfile_write(const char *path, uint64_t member, const struct dbfile_change *changes, size_t n)
+void dbfile_write_two(const char *path, uint64_t member, uint64_t second,
+	const struct dbfile_change *changes, size_t n)
 {
 	const size_t pages = FIRST_LEAF + n;
 	CLEANUP(freep) unsigned char *file = xcalloc(pages, DBFILE_PAGE);
 	CLEANUP(freep) char *folder = xstrndup(path, (size_t)(strrchr(path, '/') - path));
 	unsigned char *root = begin_page(file, 2, 2, 2), *branch = begin_page(file, 4, 1, n);
+	unsigned char *members = begin_page(file, 3, 2, second ? 2 : 1);
 	char id[17];
 
 	put_meta(file, 0, pages);
@@ -97,11 +99,19 @@ void dbfile_write(const char *path, uint64_t member, const struct dbfile_change 
 	put_leaf(root, 0, "key", 3, (uint64_t[]){4, 0}, HEADER);
 	put_leaf(root, 1, "members", 7, (uint64_t[]){3, 0}, HEADER);
 	snprintf(id, sizeof(id), "%" PRIx64, member);
-	put_leaf(begin_page(file, 3, 2, 1), 0, id, strlen(id), "{}", 2);
+	put_leaf(members, 0, id, strlen(id), "{}", 2);
+	snprintf(id, sizeof(id), "%" PRIx64, second);
+	if (second)
+		put_leaf(members, 1, id, strlen(id), "{}", 2);
 	for (size_t i = 0; i < n; i++) {
 		put64(branch + HEADER * (i + 1) + 8, FIRST_LEAF + i);
 		put_change(begin_page(file, FIRST_LEAF + i, 2, 1), &changes[i]);
 	}
 	ck_assert_int_eq(file_make_folder(folder, 0700, NULL), 0);
 	ck_assert_int_eq(file_replace_unsynced(path, file, pages * DBFILE_PAGE, 0600, NULL), 0);
+}
+
+void dbfile_write(const char *path, uint64_t member, const struct dbfile_change *changes, size_t n)
+{
+	dbfile_write_two(path, member, 0, changes, n);
 }

@@ -15,5 +15,8 @@ struct dbfile_change {
 
 /* Creates the folders of path, too. Each change gets a leaf of its own, below one branch. member: the id of the only one. */
 void dbfile_write(const char *path, uint64_t member, const struct dbfile_change *changes, size_t n);
+/* The same with a second member; 0: none. */
+void dbfile_write_two(const char *path, uint64_t member, uint64_t second,
+	const struct dbfile_change *changes, size_t n);
 
 #endif
