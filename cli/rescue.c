@@ -89,15 +89,16 @@ static void rescue_print_snapshot(FILE *out, const json *row)
 	char shown[NUM_DURATION_MAX];
 	CLEANUP(freep) char *age = NULL;
 	double at = 0, size = 0, now = (double)time(NULL);
-	bool usable = rescue_revision(row, "revision") > 0;
+	const char *contents = !json_at(row, "revision") ? "" /* an agent of release 0.2.0 */
+			       : rescue_revision(row, "revision") ? ", revision "
+								  : ", empty or damaged";
 
 	if (json_number(row, "at", &at, NULL) == 0 && at <= now)
 		age = xasprintf("%s old", format_duration(MAX(now - at, 1), shown));
 	(void)!json_number(row, "size", &size, NULL);
-	output_line(out, "    %-44s %12s, %.1f MB, %s%s%s",
+	output_line(out, "    %-44s %12s, %.1f MB%s%s%s",
 		rescue_short_name(answer_text(row, "file")), age ? age : "age unknown", size / 1e6,
-		usable ? "revision " : "empty or damaged",
-		usable ? answer_text(row, "revision") : "",
+		contents, rescue_revision(row, "revision") ? answer_text(row, "revision") : "",
 		rescue_flag(row, "former", false) ? " of another etcd cluster" : "");
 }
 
@@ -159,6 +160,11 @@ static void rescue_print_member(FILE *out, const json *row, bool own)
 			*refusal ? "refuses to answer: " : "does not answer", refusal);
 		return;
 	}
+	if (rescue_flag(row, "disk_busy", false) && !rescue_flag(row, "verified", true)) {
+		output_line(out, "    %-16s %-8s answers, but has not read its disk yet",
+			answer_text(row, "name"), answer_text(row, "role"));
+		return;
+	}
 	quorum = json_number(row, "quorum_age", &age, NULL) == 0
 			 ? xasprintf("had quorum %s ago", format_duration(age, shown))
 			 : xstrdup("has had no quorum since its start");
@@ -191,7 +197,7 @@ static void rescue_print_members(struct call *call, const json *answer)
 	json_foreach(row, json_at(answer, "members"))
 	{
 		if (own || rescue_flag(row, "data", false) || *answer_text(row, "role") ||
-			json_at(row, "file"))
+			json_at(row, "file") || json_at(row, "disk_busy"))
 			rescue_print_member(call->out, row, own);
 		else
 			others++;
@@ -247,6 +253,10 @@ static char *rescue_advice(const struct call *call, const json *answer)
 			: call->count ? ", without --snapshot"
 				      : "",
 			file);
+	if (*unverified && rescue_flag(answer, "disk_busy", false))
+		return xasprintf("%s may have newer data than %s, but its disk is busy: wait, and "
+				 "run the command again",
+			unverified, than);
 	if (*unverified)
 		return xasprintf(
 			"%s may have newer data than %s, but runs release 0.2.0, and its "
@@ -270,7 +280,8 @@ static void rescue_print_caches(const struct call *call, const json *answer)
 				"collective "
 				"show says how to bring them back.",
 				name);
-		else if (json_at(row, "verified") && !json_at(row, "cache"))
+		else if (json_at(row, "verified") && !json_at(row, "cache") &&
+			 !json_at(row, "disk_busy"))
 			output_line(call->out,
 				"%s runs release 0.2.0, which does not save its cache. To keep "
 				"that, "

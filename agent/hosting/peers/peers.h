@@ -51,7 +51,8 @@ struct peers_state {
 	int64_t cache; /* revision of the last change of nodes, groups or users in its cache; 0: none */
 
 	/* From the disk, see peers/sources.h. */
-	bool from_disk; /* false: it runs 0.2.0, whose `revision` may be outdated, or that of its cache */
+	bool from_disk; /* false: `disk_busy`, or it runs 0.2.0; `revision` may be outdated, or that of its cache */
+	bool disk_busy;		   /* the disk was not read in time */
 	int64_t revision;	   /* of its database; 0: it has none, or an empty one */
 	char file[PEERS_FILE_MAX]; /* its newest snapshot or archived database; "": none */
 	int64_t file_revision;

@@ -99,12 +99,13 @@ struct peers_served {
 	char member[NAME_MAX_LEN + 1];
 	struct link_stream *stream;
 	struct loop_timer *patience;
-	struct worker_job *sources;	/* the disk is read for the state */
-	struct net_connect *connect;	/* the test of a port */
-	struct worker_job *listing;	/* of the folder of snapshots */
-	struct snapshot_writer *writer; /* a snapshot that is arriving */
-	uint64_t left;			/* bytes of it */
-	bool writing;			/* or making the file */
+	struct worker_job *sources;	 /* the disk is read for the state */
+	struct loop_timer *disk_timeout; /* for that */
+	struct net_connect *connect;	 /* the test of a port */
+	struct worker_job *listing;	 /* of the folder of snapshots */
+	struct snapshot_writer *writer;	 /* a snapshot that is arriving */
+	uint64_t left;			 /* bytes of it */
+	bool writing;			 /* or making the file */
 };
 
 /* Ends the stream and frees the request. why: the error; NULL: none. */

@@ -17,16 +17,17 @@
 #include "io/loop.h"
 #include "io/net.h"
 #include "io/worker.h"
-#include "io/worker.h"
 
 #define SERVED_MAX	 64
 #define CONNECT_PATIENCE (3 * USEC_PER_SEC)
+#define DISK_TIMEOUT	 (PEERS_PATIENCE / 2) /* the other half is for connecting */
 
 static void peers_served_free(struct peers_served *served)
 {
 	list_del(&served->link);
 	loop_timer_free(served->patience);
 	worker_forget(served->sources);
+	loop_timer_free(served->disk_timeout);
 	net_connect_free(served->connect);
 	worker_forget(served->listing);
 	snapshot_writer_free(served->writer);
@@ -132,17 +133,44 @@ static struct peers_served *peers_served_new(
 	return served;
 }
 
-static void peers_on_sources(int rc, const char *why, const struct peers_state *state,
+static struct peers_state peers_state_in_memory(const struct peers *peers)
+{
+	const struct identity *identity = peers->config.identity;
+	struct peers_state state = {.epoch = identity->bundle->epoch, .quorum_age = USEC_NEVER};
+
+	snprintf(state.name, sizeof(state.name), "%s", identity->name);
+	peers->config.state(&state, peers->config.arg);
+	return state;
+}
+
+static void peers_send_state(struct peers_served *served, const struct peers_state *state)
+{
+	CLEANUP(freep) char *text = peers_state_encode(state);
+	int rc = link_stream_send(served->stream, text, strlen(text));
+
+	peers_served_end(served, rc < 0 ? "the answer can't be sent" : NULL);
+}
+
+/* Without an answer a rescue would take this member for lost. */
+static void peers_on_disk_busy(void *arg)
+{
+	struct peers_served *served = arg;
+	struct peers_state state = peers_state_in_memory(served->peers);
+
+	state.disk_busy = true;
+	peers_send_state(served, &state);
+}
+
+static void peers_on_sources(int rc, const char *why UNUSED, const struct peers_state *state,
 	const struct source *at UNUSED, size_t n UNUSED, void *arg)
 {
 	struct peers_served *served = arg;
-	CLEANUP(freep) char *text = peers_state_encode(state);
 
 	served->sources = NULL;
-	if (rc == 0 && link_stream_send(served->stream, text, strlen(text)) < 0)
-		peers_served_end(served, "the answer can't be sent");
+	if (rc < 0)
+		peers_on_disk_busy(served);
 	else
-		peers_served_end(served, rc < 0 ? why : NULL);
+		peers_send_state(served, state);
 }
 
 static int peers_serve_state(struct peers *peers, struct link_stream *stream, const char *member,
@@ -150,13 +178,13 @@ static int peers_serve_state(struct peers *peers, struct link_stream *stream, co
 {
 	static const struct link_stream_ops ops = {
 		.readable = peers_on_more_asked, .closed = peers_served_on_closed};
-	const struct identity *identity = peers->config.identity;
-	struct peers_state state = {.epoch = identity->bundle->epoch, .quorum_age = USEC_NEVER};
+	const struct peers_state state = peers_state_in_memory(peers);
 	struct peers_served *served = peers_served_new(peers, stream, member);
 	CLEANUP(freep) char *etcd_dir = xstrdup(peers->snapshots);
 
-	snprintf(state.name, sizeof(state.name), "%s", identity->name);
-	peers->config.state(&state, peers->config.arg);
+	served->disk_timeout = loop_timer_new(
+		peers->config.loop, "state from the disk", peers_on_disk_busy, served);
+	loop_timer_after(served->disk_timeout, DISK_TIMEOUT);
 	link_stream_take(stream, &ops, served);
 	served->sources = sources_read(
 		peers->config.disk, dirname(etcd_dir), &state, peers_on_sources, served);

@@ -5,7 +5,8 @@
  *      "revision":"30","epoch":1,"quorumAge":"0",
  *      "disk":{"cache":"28","file":"snapshots/mgt1@20261223-034512-r12","fileRevision":"12","fileIsPresent":true}}
  *
- * quorumAge is in microseconds. Release 0.2.0 sends no "disk", and requires "raftIndex" without using it.
+ * quorumAge is in microseconds. Release 0.2.0 sends no "disk", and requires "raftIndex" without using it. A member
+ * whose disk is too slow sends "diskBusy":true in place of "disk".
  */
 #ifndef PEERS_PEERS_STATE_H
 #define PEERS_PEERS_STATE_H

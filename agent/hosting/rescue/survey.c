@@ -75,6 +75,8 @@ const struct survivor *survey_unverified(const struct survey *s)
 	struct survey_source best = {.revision = survey_newest(s).revision};
 
 	for (const struct survivor *one = s->at; one < s->at + s->n; one++) {
+		if (is_present(s, one) && !one->verified && one->state.disk_busy)
+			return one;
 		if (is_present(s, one) && !one->verified && one->state.data)
 			prefer(&best, (struct survey_source){one, NULL, one->state.revision});
 	}

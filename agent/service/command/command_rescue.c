@@ -193,6 +193,8 @@ static void rescue_add_member(json *list, const struct survey *survey, const str
 	json_set_bool(row, "data", present && (one->verified ? state->revision > 0 : state->data));
 	json_set_i64(row, "revision", state->revision);
 	json_set_bool(row, "verified", one->verified);
+	if (state->disk_busy)
+		json_set_bool(row, "disk_busy", true);
 	if (state->from_disk)
 		json_set_i64(row, "cache", state->cache);
 	if (present && state->file_revision) {
@@ -246,6 +248,8 @@ static void rescue_add_survey(json *answer, const struct survey *survey)
 	json_set_i64(answer, "newest_revision", newest.revision);
 	if (unverified)
 		json_set_str(answer, "unverified", unverified->name);
+	if (unverified && unverified->state.disk_busy)
+		json_set_bool(answer, "disk_busy", true);
 }
 
 /* The data may have been replaced while the administrator was asked. A file that is missing is reported by the rescue. */
@@ -411,8 +415,8 @@ static int rescue_may(const struct command_env *env, struct err *err)
 	if (member_quorum(env->parts->member))
 		return err_set(err, -EPERM,
 			"the collective has quorum, so there is nothing to rescue. A server that "
-			"was lost "
-			"is replaced by itself; collective delete removes it");
+			"was lost is replaced by itself; collective delete removes it. To bring "
+			"back nodes from a snapshot: collective restore SNAPSHOT --merge");
 	return 0;
 }
 

@@ -64,23 +64,27 @@ static const struct {
 		"{\"collective\":{\"status\":\"Revoked the invitation of mgt2\"}}", CLI_OK,
 		"Revoked the invitation of mgt2\n", ""},
 	{"join mgt1 -i bWd0Mk==", "",
-		"{\"collective\":{\"operation\":\"join\",\"server\":\"mgt1\","
+		"{\"collective\":{\"operation\":\"join\",\"progress\":true,"
+		"\"server\":\"mgt1\","
 		"\"invitation\":\"bWd0Mk==\"}}",
 		"{\"collective\":{\"status\":\"Success\",\"certificate\":\"generated\"}}", CLI_OK,
 		"Certificate generated successfully\nSuccess\n", ""},
 	{"join mgt1 -i -", " bWd0\r\nmore\n",
-		"{\"collective\":{\"operation\":\"join\",\"server\":\"mgt1\","
+		"{\"collective\":{\"operation\":\"join\",\"progress\":true,"
+		"\"server\":\"mgt1\","
 		"\"invitation\":\"bWd0\"}}",
 		"{\"collective\":{\"status\":\"Success\"}}", CLI_OK, "Success\n", ""},
 	{"join [::1]:13001", "\n  \nbWd0\n",
-		"{\"collective\":{\"operation\":\"join\",\"server\":\"[::1]:13001\","
+		"{\"collective\":{\"operation\":\"join\",\"progress\":true,"
+		"\"server\":\"[::1]:13001\","
 		"\"invitation\":\"bWd0\"}}",
 		"{\"collective\":{\"status\":\"Success\"}}", CLI_OK,
 		"Paste the invitation here: Paste the invitation here: "
 		"Paste the invitation here: Success\n",
 		""},
 	{"join mgt1 -i x", "",
-		"{\"collective\":{\"operation\":\"join\",\"server\":\"mgt1\",\"invitation\":\"x\"}"
+		"{\"collective\":{\"operation\":\"join\",\"progress\":true,"
+		"\"server\":\"mgt1\",\"invitation\":\"x\"}"
 		"}",
 		"{\"collective\":{\"error\":\"Invalid token format\"}}", CLI_FAILED, "",
 		"Invalid token format\n"},
@@ -134,6 +138,26 @@ static const struct {
 		"{\"collective\":{\"operation\":\"rescue\",\"list\":true,\"progress\":true}}",
 		"{\"collective\":{\"snapshots\":[]}}", CLI_OK,
 		"There is no snapshot on this server\n", ""},
+	/* an agent of release 0.2.0 sends no revision */
+	{"rescue --snapshot", "",
+		"{\"collective\":{\"operation\":\"rescue\",\"list\":true,\"progress\":true}}",
+		"{\"collective\":{\"snapshots\":[{\"file\":\"a\"},"
+		"{\"file\":\"b\",\"revision\":\"0\"},{\"file\":\"c\",\"revision\":\"7\"}]}}",
+		CLI_OK,
+		"Snapshots and former data on this server:\n"
+		"    a                                             age unknown, 0.0 MB\n"
+		"    b                                             age unknown, 0.0 MB, empty or "
+		"damaged\n"
+		"    c                                             age unknown, 0.0 MB, revision "
+		"7\n",
+		""},
+	{"rescue -y", "",
+		"{\"collective\":{\"operation\":\"rescue\",\"query\":true,\"progress\":true}}",
+		"{\"collective\":{\"unverified\":\"mgt2\",\"disk_busy\":true,\"members\":[{"
+		"\"data\":true}]}}",
+		CLI_FAILED, "",
+		"mgt2 may have newer data than this server's database, but its disk is busy: wait, "
+		"and run the command again; without --yes this server can go on with older data\n"},
 	{"rescue", "",
 		"{\"collective\":{\"operation\":\"rescue\",\"query\":true,\"progress\":true}}",
 		"{\"collective\":{\"error\":\"there is quorum\"}}", CLI_FAILED, "",

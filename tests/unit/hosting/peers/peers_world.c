@@ -16,7 +16,7 @@ struct node nodes[MEMBERS];
 struct ending ending;
 int reachable;
 
-static struct worker *disk;
+struct worker *disk;
 
 static unsigned on_members(bool offline, places_name *ret, unsigned max, void *arg)
 {

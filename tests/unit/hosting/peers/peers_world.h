@@ -22,7 +22,8 @@ struct node {
 };
 
 extern struct node nodes[MEMBERS];
-extern int reachable; /* the port that may be tested */
+extern struct worker *disk; /* of all members */
+extern int reachable;	    /* the port that may be tested */
 
 /* A fixture. */
 void peers_set_up(void);

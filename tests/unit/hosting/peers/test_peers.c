@@ -10,6 +10,7 @@
 #include "base/mem.h"
 #include "channel/subject.h"
 #include "io/net.h"
+#include "io/worker.h"
 #include "tests/lib/fixture.h"
 #include "tests/lib/names.h"
 #include "tests/lib/suite.h"
@@ -264,6 +265,29 @@ START_TEST(a_member_tells_its_state)
 }
 END_TEST
 
+static int block_disk(void *fd, struct err *err UNUSED)
+{
+	char byte;
+
+	return (int)read(*(int *)fd, &byte, 1);
+}
+
+START_TEST(a_member_with_a_busy_disk_answers_in_time)
+{
+	static int ends[2];
+
+	peers_begin(MGT1);
+	peers_begin(MGT2);
+	ck_assert_int_eq(pipe(ends), 0);
+	worker_submit(disk, block_disk, &ends[0], NULL, NULL, NULL);
+	peers_ask_state(nodes[MGT1].peers, "mgt2", on_state, NULL);
+	run_until(has_answered);
+	close(ends[1]);
+	ck_assert(ending.state.data && ending.state.disk_busy && !ending.state.from_disk);
+	ends_with(0, "");
+}
+END_TEST
+
 static void on_tested(int fd, const char *peer UNUSED, void *arg UNUSED)
 {
 	close(fd);
@@ -384,6 +408,7 @@ static Suite *make_suite(void)
 	tcase_add_loop_test(t, a_higher_epoch_is_learned_although_etcd_answers, 0, 3);
 	tcase_add_test(t, a_bundle_of_another_collective_is_refused);
 	tcase_add_test(t, a_member_tells_its_state);
+	tcase_add_test(t, a_member_with_a_busy_disk_answers_in_time);
 	tcase_add_loop_test(t, a_member_that_was_moved_is_found_by_its_name, 0, 2);
 	tcase_add_loop_test(t, a_port_is_tested_whether_or_not_somebody_listens, 0, 2);
 	tcase_add_test(t, other_ports_are_not_tested);

@@ -72,6 +72,8 @@ static struct {
 	{{VOTER("a", .revision = 9), OLD("b", DATA, .revision = 10)}, "a", NULL, "b"},
 	{{VOTER("a", .revision = 9), OLD("b", DATA, .revision = 9)}, "a", NULL, NULL},
 	{{VOTER("a", .revision = 9), OLD("b", .revision = 10)}, "a", NULL, NULL},
+	/* it does not know its revision yet */
+	{{VOTER("a", .revision = 9), OLD("b", DATA, .disk_busy = true)}, "a", NULL, "b"},
 };
 
 START_TEST(only_what_is_on_disk_counts_as_newer)
