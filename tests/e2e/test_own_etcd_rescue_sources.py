@@ -101,6 +101,33 @@ def test_the_newest_data_are_named_and_newer_caches_are_saved(own_site, tmp_path
     assert not notices(mgt2)
 
 
+@pytest.mark.takes(30)
+@pytest.mark.usefixtures("short_leases")
+def test_a_cache_that_is_older_than_the_rescued_data_is_not_saved(own_site):
+    site = own_site()
+    mgt1, mgt2 = members = site.grown(2)
+    mgt1.run("nodedefine n1")
+    mgt1.run("nodeattrib n1 info.note=old")
+    site.saved(members)
+    mgt2.power_off()
+    # no key of the last change in mgt2's cache is left
+    mgt1.run("nodeattrib n1 info.note=new")
+    assert mgt1.collective("etcdctl", "del", "--prefix", site.key("writes/")).rc == 0
+    name = "mgt1@20200101-000000-r1"
+    os.makedirs(mgt1.etcd_path("snapshots"), exist_ok=True)
+    assert mgt1.collective("etcdctl", "snapshot", "save", mgt1.etcd_path("snapshots", name)).rc == 0
+    answer = mgt1.collective("rescue", "--snapshot", name)
+    assert answer.rc == 1 and "collective restore SNAPSHOT --merge" in answer.err, answer
+    mgt1.power_off()
+    shutil.rmtree(mgt1.etcd_path("data"))
+    mgt1.power_on()
+    answer = mgt1.collective("rescue", "--snapshot", name, "-y", "--lost", "mgt2")
+    assert answer.rc == 0, answer
+    mgt2.power_on()
+    wait_until(lambda: mgt2.has_quorum() and "new" in mgt2.run("nodeattrib n1 info.note"), 60, "mgt2 to follow")
+    wait_until(lambda: not saved_caches(mgt2) and not notices(mgt2), 20, "mgt2 to drop its cache")
+
+
 @pytest.mark.takes(50)
 @pytest.mark.usefixtures("short_leases")
 def test_a_survivor_of_the_former_release(own_site, tmp_path):

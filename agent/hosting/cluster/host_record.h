@@ -1,6 +1,6 @@
 /*
  * struct host_record: tells the leader, in etcd/hosts/NAME, what it has to know of this server: which etcd it has, and
- * whether its network and its disk are fit for one.
+ * whether its network and its disk are fit for one. After a rescue of this server it also writes etcd/rescued.
  */
 #ifndef CLUSTER_HOST_RECORD_H
 #define CLUSTER_HOST_RECORD_H

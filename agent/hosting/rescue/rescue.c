@@ -44,6 +44,7 @@ struct rescue {
 	struct rescue_plan plan;
 	struct bundle *bundle; /* with the new epoch */
 	int64_t size;	       /* of the restored database; 0: it was not checked yet */
+	uint64_t source_id;    /* the cluster that has written it; 0: unknown */
 	struct err step;       /* see rescue_step() */
 	struct loop_timer *first, *timer;
 	struct worker_job *job;
@@ -242,7 +243,12 @@ static void rescue_on_committed(int rc, const char *why, void *arg)
 static void rescue_commit(struct rescue *r)
 {
 	struct writes *writes = rescue_plan_commit(r->bundle, r->config.conf->paths.config_dir);
+	const struct etcd_rescued_record rescued = {r->source_id, r->plan.revision, r->plan.epoch};
+	CLEANUP(freep) char *path = file_join(r->config.conf->paths.state_dir, ETCD_RESCUED_FILE);
+	CLEANUP(freep) char *text = etcd_rescued_encode(&rescued);
 
+	/* last, because a failure only makes members save more caches */
+	writes_replace(writes, path, text, strlen(text), 0600);
 	r->job = worker_write(r->config.worker, writes, rescue_on_committed, r);
 }
 
@@ -312,6 +318,7 @@ static void rescue_on_verified(int rc, const char *why, const struct source_fact
 	r->job = NULL;
 	if (rc == 0) {
 		r->size = facts->size;
+		r->source_id = facts->cluster_id;
 		rescue_go_on(r);
 	} else if (rc == -EAGAIN) {
 		loop_timer_after(r->timer, START_PAUSE);

@@ -19,6 +19,7 @@
 #include "io/worker.h"
 #include "model/keys.h"
 #include "peers/sources.h"
+#include "record/etcd_records.h"
 #include "record/records.h"
 #include "record/signing.h"
 
@@ -46,6 +47,15 @@ static void check_keep(char **to, const struct etcd_event *event)
 	*to = event->deleted ? NULL : xstrndup(event->kv.value, RECORD_VALUE_MAX);
 }
 
+static uint64_t check_cluster_id(const struct etcd_kv *kv)
+{
+	struct etcd_members_record members;
+
+	return etcd_members_decode(&members, kv->value, kv->value_len, NULL) < 0
+		       ? 0
+		       : members.cluster_id;
+}
+
 static int check_on_change(const struct etcd_event *event, void *arg, struct err *err UNUSED)
 {
 	struct check *c = arg;
@@ -55,6 +65,8 @@ static int check_on_change(const struct etcd_event *event, void *arg, struct err
 		return 0;
 	if (text_eq(key, KEY_COLLECTIVE))
 		check_keep(&c->collective, event);
+	else if (text_eq(key, KEY_ETCD_MEMBERS))
+		c->facts.cluster_id = check_cluster_id(&event->kv);
 	else if (text_eq(text_after(key, KEY_MEMBERS), c->name))
 		check_keep(&c->member, event);
 	else if (text_starts(key, KEY_REKEY_WRAPPED) && text_eq(strrchr(key, '/') + 1, c->name))

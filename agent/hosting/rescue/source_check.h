@@ -14,7 +14,8 @@ struct worker_job;
 
 struct source_facts {
 	int64_t revision, size;
-	bool hashed; /* the file ends with a hash, which etcd's program checks */
+	uint64_t cluster_id; /* of the etcd that has written it; 0: unknown */
+	bool hashed;	     /* the file ends with a hash, which etcd's program checks */
 };
 
 /* facts: only valid if rc is 0. why names the file. Called once, from the loop. */

@@ -325,8 +325,8 @@ static void check_saved_cache(struct attention *a)
 	if (path)
 		show_attention_add(a, NOTICE, "cache", command,
 			"%s has saved its cache from before etcd was replaced, which may have "
-			"changes "
-			"that the database lacks: bring them back, or remove the file",
+			"changes that the database lacks: bring them back, or remove the file. "
+			"--merge overwrites later changes; --dry-run shows what it would do",
 			member_name(a->env->parts->member));
 }
 

@@ -122,6 +122,16 @@ static void replica_judge_saved(struct replica *r)
 		log_warning("store", "%s", advice);
 }
 
+/* The rescued member may write etcd/rescued after this one has listed the keys. */
+static void replica_judge_again(struct replica *r, const struct store_kv *kv)
+{
+	if (!r->saved || r->comparing || r->contained || !last_change_is_in(&r->last, kv))
+		return;
+	r->contained = true;
+	log_info("store", "%s is removed, because the database has all its changes", r->saved);
+	replica_disk_unsave(r->disk, r->saved);
+}
+
 char *replica_saved(const struct replica *r)
 {
 	struct replica_status disk;
@@ -153,6 +163,7 @@ static void replica_on_loaded(int rc, const char *why, struct replica_loaded *lo
 	r->loaded = true;
 	r->mark = loaded->mark;
 	r->last = loaded->last;
+	r->last.cluster_id = r->mark.cluster_id;
 	replica_replace(r, TAKE(loaded->snapshot), r->mark.revision);
 	r->loaded_keys = replica_keys(r);
 	r->load_time = now - r->loaded_at;
@@ -287,10 +298,12 @@ void replica_event(struct replica *r, const struct etcd_event *event)
 		r->batch_newest = event->kv.mod_revision;
 		r->batch_newest_at = r->batch.len;
 	}
-	if (event->deleted)
+	if (event->deleted) {
 		rc = store_pack_delete(&r->batch, own.key, own.key_len);
-	else
+	} else {
 		rc = store_pack_put(&r->batch, &own);
+		replica_judge_again(r, &own);
+	}
 	r->batch_too_large = rc < 0 || ++r->batch_events > BATCH_EVENTS_MAX;
 }
 

@@ -11,6 +11,7 @@
 #include "base/num.h"
 #include "base/text.h"
 #include "model/keys.h"
+#include "record/etcd_records.h"
 #include "record/migration_record.h"
 
 #define SAVED "saved-"
@@ -18,6 +19,11 @@
 static bool key_starts(const struct store_kv *kv, const char *prefix)
 {
 	return kv->key_len >= strlen(prefix) && memcmp(kv->key, prefix, strlen(prefix)) == 0;
+}
+
+static bool key_is(const struct store_kv *kv, const char *name)
+{
+	return kv->key_len == strlen(name) && key_starts(kv, name);
 }
 
 /* A deletion leaves its trace below writes/. */
@@ -41,7 +47,7 @@ static unsigned migration_epoch(const struct store_kv *kv)
 {
 	struct migration_origin origin;
 
-	if (kv->key_len != strlen(KEY_ETCD_ORIGIN) || !key_starts(kv, KEY_ETCD_ORIGIN) ||
+	if (!key_is(kv, KEY_ETCD_ORIGIN) ||
 		migration_origin_decode(&origin, kv->value, kv->value_len, NULL) < 0)
 		return 0;
 	return origin.epoch;
@@ -62,11 +68,20 @@ void last_change_add(struct last_change *last, const struct store_kv *kv)
 		last->hashes[last->n++] = hash_of(kv);
 }
 
+static bool was_rescued(const struct last_change *last, const struct store_kv *kv)
+{
+	struct etcd_rescued_record rescued;
+
+	return key_is(kv, KEY_ETCD_RESCUED) &&
+	       etcd_rescued_decode(&rescued, kv->value, kv->value_len, NULL) == 0 &&
+	       rescued.cluster_id == last->cluster_id && rescued.revision >= last->revision;
+}
+
 bool last_change_is_in(const struct last_change *last, const struct store_kv *kv)
 {
 	uint64_t hash;
 
-	if (migration_epoch(kv) > last->migrated)
+	if (migration_epoch(kv) > last->migrated || was_rescued(last, kv))
 		return true;
 	if (kv->mod_revision != last->revision)
 		return false;
@@ -108,9 +123,9 @@ char *saved_cache_find(const char *folder, const char *except)
 
 char *saved_cache_advice(const char *path)
 {
-	return xasprintf(
-		"this server's cache from before etcd was replaced may have changes that "
-		"the database lacks. To bring them back: collective restore --merge %s "
-		"(--replace repeats deletions, too). Remove that file when it is not needed",
+	return xasprintf("this server's cache from before etcd was replaced may have changes that "
+			 "the database lacks. To bring them back: collective restore --merge %s "
+			 "(--replace repeats deletions, too). That overwrites later changes: "
+			 "--dry-run shows what it would do. Remove the file when it is not needed",
 		path);
 }

@@ -3,8 +3,8 @@
  * backup. `collective restore` reads such a file. Nothing removes it but an administrator.
  *
  * Revisions of two histories can't be compared. So the cache counts as contained in etcd only if etcd has its last change
- * of nodes, groups or users, with the same key, value and revision; or if the collective has migrated since, which loses
- * nothing. A cache whose last change was overwritten later is saved, too.
+ * of nodes, groups or users, with the same key, value and revision; if a rescue has restored the cache's own cluster at that
+ * revision or a later one; or if the collective has migrated since, which loses nothing.
  */
 #ifndef COPY_SAVED_CACHE_H
 #define COPY_SAVED_CACHE_H
@@ -17,7 +17,8 @@
 
 /* Begins as {0}. */
 struct last_change {
-	int64_t revision; /* 0: the cache has no nodes, groups or users, and never had */
+	int64_t revision;    /* 0: the cache has no nodes, groups or users, and never had */
+	uint64_t cluster_id; /* to which that revision belongs; set by the caller */
 	uint64_t hashes[LAST_CHANGE_KEYS];
 	size_t n;
 	unsigned migrated; /* the epoch of the last migration; 0: none */

@@ -313,3 +313,33 @@ int etcd_snapshot_decode(
 		*ret = r;
 	return rc;
 }
+
+/* ---- etcd/rescued ---- */
+
+char *etcd_rescued_encode(const struct etcd_rescued_record *record)
+{
+	json *object = json_new_object();
+
+	etcd_records_set_id(object, "cluster", record->cluster_id);
+	json_set_i64(object, "revision", record->revision);
+	json_set_number(object, "epoch", record->epoch);
+	return etcd_records_print(object);
+}
+
+int etcd_rescued_decode(
+	struct etcd_rescued_record *ret, const char *value, size_t len, struct err *err)
+{
+	CLEANUP(json_freep) json *object = NULL;
+	struct etcd_rescued_record r = {.epoch = 0};
+	int rc = etcd_records_parse(value, len, &object, err);
+
+	if (rc == 0)
+		rc = etcd_records_id(object, "cluster", &r.cluster_id, err);
+	if (rc == 0)
+		rc = json_i64(object, "revision", &r.revision, err);
+	if (rc == 0)
+		rc = field_count(object, "epoch", &r.epoch, err);
+	if (rc == 0)
+		*ret = r;
+	return rc;
+}

@@ -6,6 +6,7 @@
  *     etcd/hosts/NAME       written by each member about its server
  *     etcd/revoked/HASH     a deleted member's public key, whose certificates etcd refuses
  *     etcd/snapshot         the last snapshot, written by the member that has made it
+ *     etcd/rescued          what the last rescue has restored, written by the rescued member
  */
 #ifndef RECORD_ETCD_RECORDS_H
 #define RECORD_ETCD_RECORDS_H
@@ -86,6 +87,15 @@ struct etcd_snapshot_record {
 	uint64_t size;
 };
 
+/* {"cluster":"hex","revision":"4711","epoch":412} */
+struct etcd_rescued_record {
+	uint64_t cluster_id; /* the database has all changes of this former cluster */
+	int64_t revision;    /* up to this one */
+	int64_t epoch;	     /* of the bundle that the rescue has made */
+};
+/* In paths.state_dir: the value waits there until the new etcd takes writes. */
+#define ETCD_RESCUED_FILE "rescued"
+
 /* The caller frees the text. */
 char *etcd_members_encode(const struct etcd_members_record *record);
 int etcd_members_decode(
@@ -99,5 +109,8 @@ int etcd_revoked_decode(
 char *etcd_snapshot_encode(const struct etcd_snapshot_record *record);
 int etcd_snapshot_decode(struct etcd_snapshot_record *ret, const char *value, size_t len,
 	struct err *err) MUST_CHECK;
+char *etcd_rescued_encode(const struct etcd_rescued_record *record);
+int etcd_rescued_decode(
+	struct etcd_rescued_record *ret, const char *value, size_t len, struct err *err) MUST_CHECK;
 
 #endif

@@ -386,6 +386,8 @@ void world_set_up(void)
 	w.conf = conf_new();
 	free(w.conf->paths.config_dir);
 	free(w.conf->paths.etcd_dir);
+	free(w.conf->paths.state_dir);
+	w.conf->paths.state_dir = xstrdup(folder);
 	w.conf->paths.config_dir = xstrdup(folder);
 	w.conf->paths.etcd_dir = file_join(folder, "etcd");
 	cfg = file_join(folder, "cfg");

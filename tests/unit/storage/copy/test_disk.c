@@ -251,6 +251,9 @@ static void check_saved(void)
 	close(fd);
 }
 
+#define RESCUED(cluster, revision)                                                                 \
+	"{\"cluster\":\"" cluster "\",\"revision\":\"" revision "\",\"epoch\":7}"
+
 static const struct {
 	const char *key, *value;
 	int64_t revision;
@@ -258,6 +261,10 @@ static const struct {
 } listings[] = {
 	{PREFIX "nodes/n2/groups", "", 5, false},
 	{PREFIX "nodes/n1/groups", "g", 3, true},
+	/* the cache is of the cluster 0x63, and its last change has the revision 5 */
+	{PREFIX "etcd/rescued", RESCUED("63", "5"), 25, false},
+	{PREFIX "etcd/rescued", RESCUED("63", "4"), 25, true},
+	{PREFIX "etcd/rescued", RESCUED("64", "20"), 25, true},
 	/* the same revision in another history */
 	{PREFIX "nodes/n2/groups", "h", 5, true},
 	{PREFIX "etcd/origin", "{\"id\":\"0123456789abcdef\",\"collective\":\"c1\",\"epoch\":1}", 2,
@@ -280,12 +287,34 @@ START_TEST(a_copy_is_saved_unless_etcd_has_its_last_change)
 		return;
 	}
 	ck_assert(strstr(said.complaint, "collective restore --merge") &&
-		  strstr(said.complaint, path));
+		  strstr(said.complaint, path) && strstr(said.complaint, "overwrites later"));
 	outdated = false;
 	restart();
 	list_two_nodes(40);
 	WAIT(stored(40));
 	check_saved();
+}
+END_TEST
+
+START_TEST(a_saved_copy_is_removed_when_the_rescue_reports_its_revision)
+{
+	static const char key[] = PREFIX "etcd/rescued", value[] = RESCUED("63", "20");
+	const struct etcd_event event = {.kv = {.key = key,
+						 .key_len = sizeof(key) - 1,
+						 .value = value,
+						 .value_len = sizeof(value) - 1,
+						 .create_revision = 31,
+						 .mod_revision = 31}};
+
+	restart_with_other_etcd(true);
+	replica_begin(replica);
+	replica_end(replica, 30);
+	WAIT(stored(30));
+	check_saved();
+	replica_event(replica, &event);
+	replica_batch(replica, 31);
+	WAIT(stored(31));
+	ck_assert_ptr_null(saved_cache_find(copy, NULL));
 }
 END_TEST
 
@@ -321,6 +350,7 @@ void add_disk_tests(TCase *t)
 {
 	tcase_add_loop_test(
 		t, a_copy_is_saved_unless_etcd_has_its_last_change, 0, 2 * ARRAY_SIZE(listings));
+	tcase_add_test(t, a_saved_copy_is_removed_when_the_rescue_reports_its_revision);
 	tcase_add_test(t, a_saved_copy_outlasts_an_end_before_the_listing);
 	tcase_add_test(t, a_copy_that_cant_be_saved_is_not_replaced);
 	tcase_add_test(t, another_collectives_copy_is_not_used);
