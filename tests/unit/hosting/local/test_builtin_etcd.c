@@ -20,7 +20,6 @@
 #include "tests/lib/etcd_fake.h"
 #include "tests/lib/suite.h"
 #include "tests/lib/test_clock.h"
-#include "trust/bundle.h"
 
 static struct world {
 	struct conf conf;
