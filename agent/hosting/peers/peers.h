@@ -45,7 +45,6 @@ struct peers_state {
 	bool learner;
 	bool moved; /* the others' etcd knows it at an address that this server does not have any more */
 	uint64_t cluster_id;
-	uint64_t raft_index;
 	unsigned epoch;
 	usec_t quorum_age; /* time since it last had quorum; USEC_NEVER: not since its start */
 	int64_t cache; /* revision of the last change of nodes, groups or users in its cache; 0: none */

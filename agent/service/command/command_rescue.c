@@ -133,10 +133,16 @@ static void rescue_ready(struct command *cmd, bool late)
 	member_sync_status(member, &sync);
 	if (member_quorum(member) && !member_view_age(member))
 		rescue_succeed(cmd);
-	else if (late &&
-		 (replica_loading(member_replica(member)) || text_eq(sync.state, "listing")))
+	else if (!late)
+		return;
+	else if (replica_loading(member_replica(member)) ||
+		 (member_quorum(member) && text_eq(sync.state, "listing")))
 		loop_timer_after(cmd->deadline, QUORUM_LIMIT);
-	else if (late)
+	else if (member_quorum(member))
+		command_fail(cmd,
+			"a new etcd runs on this server, but the member has not read its data yet: "
+			"see collective show -v");
+	else
 		command_fail(cmd,
 			"a new etcd runs on this server, but the member has no quorum yet: "
 			"look at collective show -v");
