@@ -225,17 +225,19 @@ static int admission_check(
 		const char *address = m->active.value;
 		bool same_port = record->port == (m->active.port ? m->active.port : m->port);
 		bool same_key = text_eq(m->key, record->key);
+		bool same_place = same_port && joiner_has_address(r, address);
+		/* a member with several networks, or a copy of its member.address */
+		bool claimed = same_port && text_eq(record->address, address) &&
+			       !text_eq(r->peer, address);
 
-		if (same_key && r->request->active)
+		if (same_key && same_place && (!claimed || r->request->active))
 			flags |= REGISTRY_RENAMED;
-		else if (text_eq(m->name, record->name) && same_key &&
-			 !(same_port && joiner_has_address(r, address)))
+		else if (text_eq(m->name, record->name) && same_key && !same_place)
 			return err_set(err, -EBUSY,
 				"%s is active at %s, with the same key as this server: invite this "
 				"server under a name of its own",
 				m->name, address);
-		else if (!text_eq(m->name, record->name) && same_port &&
-			 text_eq(record->address, address) && !text_eq(r->peer, address))
+		else if (!text_eq(m->name, record->name) && claimed)
 			return err_set(err, -EADDRINUSE,
 				"member.address is %s on %s, but that is the address of %s: "
 				"correct or "
