@@ -133,6 +133,7 @@ def test_an_address_that_etcd_cannot_use_is_refused_before_it_is_used(own_lab):
 
 @pytest.mark.takes(25)
 @pytest.mark.usefixtures("short_leases")
+@pytest.mark.takes(25)
 def test_a_founder_that_is_reset_with_another_address_right_after_the_first_join(own_lab):
     site = own_lab()
     mgt1, token = site.found()

@@ -1,6 +1,7 @@
 """Servers whose disks are copies: of an image, of a single server, and of a member that still runs."""
 
 import os
+import re
 import shutil
 import threading
 
@@ -8,6 +9,7 @@ import pytest
 
 from harness.released import use_released
 from harness.wait import wait_until
+from test_addresses import firewall, on
 
 
 def key_of(server):
@@ -139,6 +141,30 @@ def test_a_copy_of_a_running_voter_does_nothing_until_it_joins_under_its_own_nam
     copy.run("nodedefine n2")
 
 
+@pytest.mark.takes(20)
+@pytest.mark.usefixtures("short_leases")
+def test_a_copy_of_the_only_voter_is_refused_although_its_first_requests_fail(own_lab):
+    site = own_lab()
+    members = site.grown(2)
+    site.saved(members)
+    copy = copy_of(site, members[0], "mgt9")
+    copy.config["member"]["address"] = copy.host.ip
+    firewall(copy, "output", "tcp dport 13002 counter reject with tcp reset")
+    copy.start()
+    wait_until(lambda: int(re.search(r"packets (\d+)", on(copy, "nft", "list", "ruleset")).group(1)) > 4, 15,
+               "requests to fail")
+    on(copy, "nft", "flush", "ruleset")
+    wait_until(lambda: "another agent named mgt1 is active" in copy.collective("show").err, 30, "the refusal")
+    assert copy.etcd.config["listen-peer-urls"] == members[0].etcd.config["listen-peer-urls"], "where it can't listen"
+
+
+def test_a_member_keeps_its_key_under_another_name(world):
+    mgt1, mgt2 = world.collective(2)
+    key = key_of(mgt2)
+    answer = mgt2.join(mgt1, mgt1.invite("mgt7"))
+    assert answer.rc == 0 and key_of(mgt2) == key, answer
+
+
 @pytest.mark.takes(15)
 @pytest.mark.usefixtures("short_leases")
 def test_copies_of_a_single_server_that_have_diverged_form_a_collective(own_lab):
@@ -150,7 +176,7 @@ def test_copies_of_a_single_server_that_have_diverged_form_a_collective(own_lab)
         wait_until(lambda n=number: copy.run(f"nodedefine other{n}"), 60, "the copy to take a change")
     copy.restart()  # which writes its cache, with a higher revision than mgt1 has
     answer = copy.collective("join", mgt1.server, "--discard", "-i", mgt1.invite("mgt2"))
-    assert answer.rc == 0, answer
+    assert answer.rc == 0 and key_of(copy) != key_of(mgt1), answer
     site.settled([mgt1, copy])
     site.wait_voters(1, 1)
     assert copy.run("nodelist") == mgt1.run("nodelist") == "n1\n"

@@ -127,7 +127,7 @@ static void cluster_on_look(void *arg)
 	if (c->opening)
 		return;
 	cluster_host_update(c->host, &c->members);
-	cluster_endpoints_update(c->endpoints, &c->members, cluster_host_address(c->host));
+	cluster_endpoints_update(c->endpoints, &c->members, cluster_host_endpoint_address(c->host));
 	cluster_controller_changed(c->controller);
 	snapshots_update(c->snapshots, &c->members);
 	revoked_sweep(c->revoked);

@@ -27,7 +27,7 @@ struct cluster_endpoints_config {
 struct cluster_endpoints *cluster_endpoints_new(const struct cluster_endpoints_config *config);
 /* NULL is fine. */
 void cluster_endpoints_free(struct cluster_endpoints *endpoints);
-/* address: of this server's own etcd. */
+/* address: of this server's own etcd; "": the endpoints stay as they are. */
 void cluster_endpoints_update(struct cluster_endpoints *endpoints,
 	const struct etcd_members_record *members, const char *address);
 /* For a moment at which the list in etcd can't be current: this server's etcd is the only one, and moves to address. */

@@ -49,6 +49,7 @@ struct cluster_host {
 	enum voters_own doing;		    /* what the last operation was for */
 	usec_t failed_at;		    /* 0: it has succeeded */
 	usec_t quorum_at;		    /* this member last had quorum then, or was created */
+	bool unsure;			    /* see cluster_host_may_be_copy() */
 	bool unreachable;		    /* its address was missing at the last look */
 	usec_t left_at;			    /* it heard of its deletion then; 0: it has not */
 	char trouble[ERR_TEXT_MAX];
@@ -329,18 +330,21 @@ static void cluster_host_count_attempts(
 }
 
 /* A server with a new address may be a copy of one that still runs, and two processes with one id could vote twice. So its
- * etcd waits until this agent has registered and read the list, or has found no quorum. */
+ * etcd waits until this agent has registered and read the list, or has found no quorum for a while. */
 static bool cluster_host_may_be_copy(
-	const struct cluster_host *h, const struct local_etcd_facts *facts, bool current)
+	struct cluster_host *h, const struct local_etcd_facts *facts, bool current)
 {
 	const struct member *member = h->config.member;
 	const char *last = facts->data ? facts->files->setup : "";
 	const char *rest = text_after(last, h->address.next);
 	bool moved = cluster_host_has_moved(h) || (*last && !text_starts(rest ? rest : "", " "));
 
+	h->unsure = moved && (h->members.n > 1 || h->config.identity->bundle->member_count) &&
+		    !member_quorum(member) &&
+		    loop_now(h->config.loop) - h->quorum_at < HOST_ADDRESS_PATIENCE;
 	if (!moved || member_removed(member))
 		return false;
-	return member_refused(member) || member_starting(member) ||
+	return h->unsure || member_refused(member) || member_starting(member) ||
 	       (member_quorum(member) && !(member_active(member) && current));
 }
 
@@ -435,6 +439,11 @@ const char *cluster_host_no_data(const struct cluster_host *h)
 const char *cluster_host_address(const struct cluster_host *h)
 {
 	return h->address.text;
+}
+
+const char *cluster_host_endpoint_address(const struct cluster_host *h)
+{
+	return h->unsure ? "" : h->address.text;
 }
 
 const char *cluster_host_next_address(const struct cluster_host *h)

@@ -40,7 +40,9 @@ void cluster_host_update(struct cluster_host *host, const struct etcd_members_re
 const char *cluster_host_no_data(const struct cluster_host *host);
 /* At which this server's etcd listens, or would listen. */
 const char *cluster_host_address(const struct cluster_host *host);
-/* The same, or what takes its place if it does not return. */
+/* The same, or "" while the former address has to be tried: this server may be a copy of one that still runs there. */
+const char *cluster_host_endpoint_address(const struct cluster_host *host);
+/* That of cluster_host_address(), or what takes its place if it does not return. */
 const char *cluster_host_next_address(const struct cluster_host *host);
 /* See host_address_to_open(). */
 char *cluster_host_open_address(const struct cluster_host *host, const char *reached);

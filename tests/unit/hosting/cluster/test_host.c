@@ -319,9 +319,11 @@ START_TEST(a_copy_of_a_running_server_starts_no_etcd)
 	list(OWN, "mgt1", "https://10.0.0.7:13003", false, true);
 	facts.id = OWN;
 	facts.data = true;
-	state = "starting";
+	conf->member.address = _i ? xstrdup("10.0.0.1") : NULL;
+	state = "failing";
 	quorum = current = false;
-	look();
+	ck_assert_str_eq(look(), "");
+	state = "starting";
 	pass(2 * HOST_ADDRESS_PATIENCE);
 	ck_assert_str_eq(look(), "");
 	state = "registering";
@@ -340,7 +342,7 @@ START_TEST(a_copy_of_a_running_server_starts_no_etcd)
 }
 END_TEST
 
-START_TEST(a_copy_that_has_joined_under_a_new_name_archives_the_data_of_the_original)
+START_TEST(a_copy_with_a_new_name_archives_the_data_of_the_original)
 {
 	facts.id = members.at[0].id;
 	facts.data = true;
@@ -528,9 +530,8 @@ static Suite *suite(void)
 
 	tcase_add_checked_fixture(t, set_up, tear_down);
 	tcase_add_test(t, a_server_joins_etcd_when_the_leader_has_listed_it);
-	tcase_add_test(t, a_copy_of_a_running_server_starts_no_etcd);
-	tcase_add_test(
-		t, a_copy_that_has_joined_under_a_new_name_archives_the_data_of_the_original);
+	tcase_add_loop_test(t, a_copy_of_a_running_server_starts_no_etcd, 0, 2);
+	tcase_add_test(t, a_copy_with_a_new_name_archives_the_data_of_the_original);
 	tcase_add_test(t, a_server_that_was_removed_gives_up_its_etcd);
 	tcase_add_test(t, a_deletion_that_was_an_error_does_not_shorten_the_wait_after_the_next);
 	tcase_add_test(t, the_leader_is_told_which_data_are_lost);
