@@ -48,7 +48,7 @@ static void reach_fail(
 {
 	struct err text;
 
-	reach_report(r->config.conf, from, to, port, why,
+	reach_report(r->config.conf, from, to, text_eq(to, r->config.name), port, why,
 		sizeof(((struct etcd_host_record *)NULL)->unable), &text);
 	reach_finish(r, text.text);
 }

@@ -46,8 +46,8 @@ static void migration_reach_fail(const struct question *question, int rc, const 
 	const char *own = r->env->rt->identity->name;
 
 	if (rc == -EREMOTEIO)
-		reach_report(
-			r->env->rt->conf, question->name, own, port, why, ERR_TEXT_MAX, &r->why);
+		reach_report(r->env->rt->conf, question->name, own, true, port, why, ERR_TEXT_MAX,
+			&r->why);
 	else
 		err_set(&r->why, rc,
 			"%s can't be asked whether it reaches port %d/tcp of %s, which it will "

@@ -119,7 +119,7 @@ static void join_etcd_on_reached(int rc, const char *why, const char *host, int 
 	if (is_translated(r))
 		explain_translation(r, &cause);
 	else
-		firewall = reach_explain(rc, text_eq(host, r->peer), own, &cause);
+		firewall = reach_explain(rc, text_eq(host, r->peer), firewall_name(), own, &cause);
 	text = xasprintf("port %d of %s can't be reached from %s at %s (%s): %s", port, r->name,
 		own, host, why, cause.text);
 	j->done(firewall ? ENROLL_PORTS : ENROLL_REFUSED, text, j->arg);

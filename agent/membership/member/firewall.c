@@ -36,9 +36,9 @@ const char *firewall_name(void)
 	return firewalls[i].name;
 }
 
-char *firewall_command(const char *name, const struct conf *conf, int port)
+char *firewall_command(const char *name, const struct conf *conf, int member_port, int port)
 {
-	const int ports[] = {conf->member.port, conf->etcd.client_port, conf->etcd.peer_port, port};
+	const int ports[] = {member_port, conf->etcd.client_port, conf->etcd.peer_port, port};
 	bool other = port && port != ports[0] && port != ports[1] && port != ports[2];
 	size_t n = ARRAY_SIZE(ports) - !other;
 	struct buf b = BUF_INIT(COMMAND_MAX);
@@ -48,9 +48,9 @@ char *firewall_command(const char *name, const struct conf *conf, int port)
 	while (firewalls[i].file && !text_eq(firewalls[i].name, name))
 		i++;
 	rc = buf_str(&b, firewalls[i].begin);
-	for (size_t k = 0; k < n && rc == 0; k++)
-		rc = buf_printf(&b, "%s%s%d%s", k ? firewalls[i].between : "", firewalls[i].before,
-			ports[k], firewalls[i].after);
+	for (size_t first = !member_port, k = first; k < n && rc == 0; k++)
+		rc = buf_printf(&b, "%s%s%d%s", k > first ? firewalls[i].between : "",
+			firewalls[i].before, ports[k], firewalls[i].after);
 	if (rc == 0)
 		rc = buf_str(&b, firewalls[i].end);
 	return rc == 0 ? buf_take(&b) : xstrdup("");

@@ -9,7 +9,8 @@ struct conf;
 
 /* The program that manages the firewall of this server: "firewalld", "ufw", "nftables" or "nftables-sysconfig". */
 const char *firewall_name(void);
-/* Opens all ports in conf, and `port` unless it is 0, now and after a boot; new. An unknown name counts as nftables. */
-char *firewall_command(const char *name, const struct conf *conf, int port);
+/* Opens member_port, etcd's ports in conf, and `port`, now and after a boot; new. A port that is 0 is left out. An unknown
+ * name counts as nftables. */
+char *firewall_command(const char *name, const struct conf *conf, int member_port, int port);
 
 #endif

@@ -219,11 +219,14 @@ static int joiner_judge(struct joiner *j, const struct etcd_reply *reply, struct
 /* The inviter's ports were tried, but not those of other servers that keep the database: some may be off. */
 static void joiner_explain_etcd(const struct joiner *j, const char *why, int rc, struct err *err)
 {
-	CLEANUP(freep) char *remedy = firewall_command(j->inviters_firewall, j->config.conf, 0);
+	CLEANUP(freep)
+	char *remedy = firewall_command(
+		j->inviters_firewall, j->config.conf, reach_inviter_port(j->server), 0);
 	bool own = j->bundle->own_etcd;
 
 	err_set(err, rc, "etcd can't be reached from here: %s%s%s", why,
-		own ? "; if a firewall of the servers that keep the database is in the way, there: "
+		own ? "; if a firewall of the servers that keep the database is in the way, "
+		      "for example, run there: "
 		    : "",
 		own ? remedy : "");
 }
@@ -289,21 +292,23 @@ static int joiner_start_client(struct joiner *j, struct err *err);
 static void joiner_on_reached(int rc, const char *why, const char *host, int port, void *arg)
 {
 	struct joiner *j = arg;
-	CLEANUP(freep) char *command = firewall_command(j->inviters_firewall, j->config.conf, port);
+	CLEANUP(freep)
+	char *command = firewall_command(
+		j->inviters_firewall, j->config.conf, reach_inviter_port(j->server), port);
 	struct err cause = {""}, err = {""};
-	bool firewall = false;
+	bool firewall = false, inviter = text_eq(host, j->target);
+	const char *there = inviter ? "; there: " : "; for example, run there: ";
 
 	reach_free(TAKE(j->reach));
 	if (rc < 0 && j->untranslated)
 		err_set(&cause, rc, "%s is translated to %s, but " REACH_NO_NAT, j->target,
 			j->untranslated);
 	else if (rc < 0)
-		firewall = reach_explain(rc, text_eq(host, j->target), "this server", &cause);
+		firewall = reach_explain(rc, inviter, j->inviters_firewall, "this server", &cause);
 	if (rc < 0) {
 		err_set(&err, rc,
 			"port %d of the collective's etcd can't be reached from here (%s): %s%s%s",
-			port, why, cause.text, firewall ? "; there: " : "",
-			firewall ? command : "");
+			port, why, cause.text, firewall ? there : "", firewall ? command : "");
 	} else {
 		j->reached = true;
 		rc = joiner_start_client(j, &err);
@@ -439,7 +444,7 @@ static const char *joiner_on_connected(int fd, void *arg)
 static int joiner_start_client(struct joiner *j, struct err *err)
 {
 	const struct conf *conf = j->config.conf;
-	CLEANUP(freep) char *remedy = firewall_command(firewall_name(), conf, 0);
+	CLEANUP(freep) char *remedy = firewall_command(firewall_name(), conf, conf->member.port, 0);
 	CLEANUP(freep) char *what = xasprintf("an answer from %s", j->server);
 	struct enroll_etcd etcd = {.client_port = conf->etcd.client_port,
 		.peer_port = conf->etcd.peer_port,

@@ -178,7 +178,7 @@ static const struct cause {
 			   "is off"},
 };
 
-bool reach_explain(int rc, bool there, const char *from, struct err *ret)
+bool reach_explain(int rc, bool there, const char *firewall, const char *from, struct err *ret)
 {
 	for (const struct cause *c = causes; c < causes + ARRAY_SIZE(causes); c++) {
 		if (c->number != -rc)
@@ -190,7 +190,7 @@ bool reach_explain(int rc, bool there, const char *from, struct err *ret)
 		err_set(ret, rc, "%s", there ? c->there : c->unknown);
 		/* of the firewalls only firewalld rejects by default, and with the error of a missing server */
 		return there || rc == -ECONNREFUSED || rc == -ETIMEDOUT ||
-		       text_eq(firewall_name(), "firewalld");
+		       text_eq(firewall, "firewalld");
 	}
 	err_set(ret, rc, "the network is not known to be the cause");
 	return false;
@@ -208,10 +208,11 @@ static int reach_error_of(const char *why)
 	return 0;
 }
 
-void reach_report(const struct conf *conf, const char *from, const char *to, int port,
+void reach_report(const struct conf *conf, const char *from, const char *to, bool here, int port,
 	const char *why, size_t max, struct err *ret)
 {
 	CLEANUP(freep) char *command = NULL;
+	const char *example = here ? "" : ", for example";
 	CLEANUP(freep)
 	char *head = xasprintf("%s does not reach port %d/tcp of %s", from, port, to);
 	struct err cause;
@@ -221,36 +222,50 @@ void reach_report(const struct conf *conf, const char *from, const char *to, int
 		err_set(ret, rc, "%s: %s", head, why);
 		return;
 	}
-	if (!reach_explain(rc, true, from, &cause)) {
+	if (!reach_explain(rc, true, NULL, from, &cause)) {
 		err_set(ret, rc, "%s (%s): %s", head, why, cause.text);
 		return;
 	}
-	command = firewall_command(firewall_name(), conf, port);
+	command = firewall_command(firewall_name(), conf, here ? conf->member.port : 0, port);
 	/* a command that is cut would do something else */
-	err_set(ret, rc, "%s (%s): %s; on %s: %s", head, why, cause.text, to, command);
+	err_set(ret, rc, "%s (%s): %s; on %s%s: %s", head, why, cause.text, to, example, command);
 	if (strlen(ret->text) >= max)
-		err_set(ret, rc, "%s: %s; on %s: %s", head, cause.text, to, command);
+		err_set(ret, rc, "%s: %s; on %s%s: %s", head, cause.text, to, example, command);
 	if (strlen(ret->text) >= max)
 		err_set(ret, rc, "%s: %s", head, cause.text);
+}
+
+int reach_inviter_port(const char *server)
+{
+	CLEANUP(freep) char *host = NULL;
+	int port = ENROLL_PORT;
+
+	(void)!text_host_port(server, &host, &port);
+	return port;
 }
 
 void reach_report_inviter(
 	const struct conf *conf, const char *server, int rc, const char *why, struct err *ret)
 {
-	CLEANUP(freep) char *host = NULL;
-	CLEANUP(freep) char *command = NULL;
+	/* the firewall that causes these errors by default */
+	const char *name = rc == -EHOSTUNREACH || rc == -EACCES ? "firewalld" : firewall_name();
+	int port = reach_inviter_port(server);
+	CLEANUP(freep) char *command = firewall_command(name, conf, port, 0);
 	struct err cause;
-	int port = ENROLL_PORT;
-	bool firewall = reach_explain(rc, false, "this server", &cause);
 
-	(void)!text_host_port(server, &host, &port);
-	command = firewall_command(firewall_name(), conf, port);
-	err_set(ret, rc, "%s: %s%s%s%s", why, cause.text,
+	if (!reach_explain(rc, false, name, "this server", &cause)) {
+		err_set(ret, rc, "%s: %s", why, cause.text);
+		return;
+	}
+	err_set(ret, rc,
+		"%s: %s%s. A firewall has to allow TCP ports %d, %d and %d; for example, run "
+		"there: %s",
+		why, cause.text,
 		rc == -ECONNREFUSED
 			? ". Check that collectived runs there and has made the invitation; "
 			  "for another member.port join SERVER:PORT"
 			: "",
-		firewall ? ". To open the firewall, run there: " : "", firewall ? command : "");
+		port, conf->etcd.client_port, conf->etcd.peer_port, command);
 }
 
 bool reach_is_loopback(const char *host)

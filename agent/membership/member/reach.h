@@ -37,18 +37,22 @@ struct reach_doors *reach_doors_new(
 void reach_doors_free(struct reach_doors *doors);
 
 /* Sets ret to the cause of a connection from the server `from` that has failed with rc, and to the remedy. there: the
- * other server is known to be running at that address. True: its firewall may be the cause, and the caller adds the
- * command that opens it. */
-bool reach_explain(int rc, bool there, const char *from, struct err *ret);
+ * other server is known to be running at that address. firewall: its firewall_name(). True: its firewall may be the
+ * cause, and the caller adds the command that opens it. */
+bool reach_explain(int rc, bool there, const char *firewall, const char *from, struct err *ret);
 /* Sets ret to a complete error for a port of the running member `to`, in fewer than max bytes if that is possible.
- * why: the error of net_connect_new(), which may have been passed on by another member. */
-void reach_report(const struct conf *conf, const char *from, const char *to, int port,
+ * why: the error of net_connect_new(), which may have been passed on by another member. here: `to` is this server; of
+ * another one the firewall is unknown, and its member.port is open. */
+void reach_report(const struct conf *conf, const char *from, const char *to, bool here, int port,
 	const char *why, size_t max, struct err *ret);
 
-/* The same for the server of `collective join`, to which no connection was made. Nothing is known of it, so its firewall
- * and its other ports are taken to be those of this server. */
+/* The same for the server of `collective join`, to which no connection was made. Nothing is known of it, so the command
+ * is an example, with the ports of this server's etcd. */
 void reach_report_inviter(
 	const struct conf *conf, const char *server, int rc, const char *why, struct err *ret);
+
+/* The port in the SERVER of `collective join`. */
+int reach_inviter_port(const char *server);
 
 bool reach_is_loopback(const char *host);
 /* "10.0.0.1:13002" or "[fd00::1]:13002", new. */

@@ -136,14 +136,14 @@ START_TEST(each_firewall_has_its_command)
 		{"another", NFT "/etc/nftables.conf"},
 	};
 	struct conf *conf = conf_new();
-	CLEANUP(freep) char *other = firewall_command("ufw", conf, 14001);
+	CLEANUP(freep) char *other = firewall_command("ufw", conf, 15001, 14001);
 
 	for (size_t i = 0; i < ARRAY_SIZE(commands); i++) {
-		CLEANUP(freep) char *command = firewall_command(commands[i][0], conf, 13002);
+		CLEANUP(freep) char *command = firewall_command(commands[i][0], conf, 13001, 13002);
 
 		ck_assert_str_eq(command, commands[i][1]);
 	}
-	ck_assert_str_eq(other, "ufw allow 13001,13002,13003,14001/tcp");
+	ck_assert_str_eq(other, "ufw allow 15001,13002,13003,14001/tcp");
 	ck_assert_ptr_nonnull(firewall_name());
 	conf_free(conf);
 }
@@ -163,15 +163,39 @@ START_TEST(a_report_proposes_a_firewall_only_if_one_may_be_the_cause)
 		{"mgt1 knows no member with port 13003", "knows no member", 256, false},
 	};
 	struct conf *conf = conf_new();
-	CLEANUP(freep) char *command = firewall_command(firewall_name(), conf, 0);
+	CLEANUP(freep) char *command = firewall_command(firewall_name(), conf, 13001, 0);
 	struct err err;
 
 	for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
-		reach_report(conf, "mgt1", "mgt2", 13003, cases[i].why, cases[i].max, &err);
+		reach_report(conf, "mgt1", "mgt2", true, 13003, cases[i].why, cases[i].max, &err);
 		ck_assert_msg(strstr(err.text, cases[i].part) && strlen(err.text) < cases[i].max &&
 				      !strstr(err.text, command) == !cases[i].command,
 			"%s", err.text);
 	}
+	conf_free(conf);
+}
+END_TEST
+
+START_TEST(the_command_for_an_unknown_firewall_is_an_example_with_the_ports_of_that_server)
+{
+	struct conf *conf = conf_new();
+	CLEANUP(freep) char *command = firewall_command(firewall_name(), conf, 14001, 0);
+	const int errors[] = {-ETIMEDOUT, -ECONNREFUSED, -EHOSTUNREACH, -EACCES};
+	struct err err;
+
+	for (size_t i = 0; i < ARRAY_SIZE(errors); i++) {
+		reach_report_inviter(
+			conf, "mgt1:14001", errors[i], CONNECT "Connection refused", &err);
+		ck_assert_msg(
+			strstr(err.text, "14001, 13002 and 13003; for example, run there: ") &&
+				!strstr(err.text, "13001") &&
+				strstr(err.text, i < 2 ? command : "firewall-cmd --reload"),
+			"%s", err.text);
+	}
+	reach_report(conf, "mgt1", "mgt2", false, 13003, CONNECT "No route to host", 256, &err);
+	ck_assert_msg(strstr(err.text, "on mgt2, for example: ") && strstr(err.text, "13002") &&
+			      !strstr(err.text, "13001") && !strstr(err.text, "{ ,"),
+		"%s", err.text);
 	conf_free(conf);
 }
 END_TEST
@@ -188,6 +212,8 @@ static Suite *suite(void)
 	tcase_add_test(t, an_address_with_colons_gets_brackets);
 	tcase_add_test(t, each_firewall_has_its_command);
 	tcase_add_test(t, a_report_proposes_a_firewall_only_if_one_may_be_the_cause);
+	tcase_add_test(
+		t, the_command_for_an_unknown_firewall_is_an_example_with_the_ports_of_that_server);
 	suite_add_tcase(s, t);
 	return s;
 }
