@@ -304,9 +304,11 @@ static char *local_etcd_path(const struct local_etcd *l, const char *name)
 
 char *local_etcd_aside_name(void)
 {
+	static usec_t last;
 	char stamp[NUM_STAMP_MAX];
 
-	num_format_stamp(clock_wall(), stamp);
+	last = usec_max(clock_wall(), last + USEC_PER_SEC);
+	num_format_stamp(last, stamp);
 	return xasprintf(CLUSTER_DATA "-%s", stamp);
 }
 

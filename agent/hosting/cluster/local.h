@@ -87,7 +87,7 @@ int local_etcd_run(struct local_etcd *local, const struct local_etcd_setup *setu
 /* Stops etcd and renames its data folder, so that nothing is lost. The marker is removed. See cluster/aside.h. */
 int local_etcd_set_aside(
 	struct local_etcd *local, local_etcd_done_fn *done, void *arg, struct err *err) MUST_CHECK;
-/* "data-20261223-034512", new. */
+/* "data-20261223-034512", new. Each name sorts after the last one, also within a second or after the clock was set back. */
 char *local_etcd_aside_name(void);
 /* The same, with such a name for the data folder. Afterwards etcd is stopped even if there were no data. */
 int local_etcd_set_aside_as(struct local_etcd *local, const char *name, local_etcd_done_fn *done,

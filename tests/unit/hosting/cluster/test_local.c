@@ -363,6 +363,15 @@ START_TEST(the_next_one_waits_for_its_turn)
 }
 END_TEST
 
+START_TEST(two_archives_of_one_second_have_different_names)
+{
+	CLEANUP(freep) char *first = local_etcd_aside_name();
+	CLEANUP(freep) char *second = local_etcd_aside_name();
+
+	ck_assert_str_lt(first, second);
+}
+END_TEST
+
 START_TEST(data_are_set_aside_and_forgotten)
 {
 	struct local_etcd_facts facts;
@@ -506,6 +515,7 @@ static Suite *suite(void)
 	tcase_add_test(t, other_settings_need_no_pause_after_a_failure);
 	tcase_add_test(t, nothing_is_started_for_somebody_who_has_gone);
 	tcase_add_test(t, the_next_one_waits_for_its_turn);
+	tcase_add_test(t, two_archives_of_one_second_have_different_names);
 	tcase_add_test(t, data_are_set_aside_and_forgotten);
 	tcase_add_test(t, nothing_is_renamed_for_somebody_who_has_gone);
 	tcase_add_test(t, nobody_waits_for_a_supervisor_that_is_away);
