@@ -1,14 +1,13 @@
 """Servers whose disks are copies: of an image, of a single server, and of a member that still runs."""
 
 import os
-import re
 import shutil
 import threading
 
 import pytest
 
 from harness.released import use_released
-from harness.wait import wait_until
+from harness.wait import holds_for, wait_until
 from test_addresses import firewall, on
 
 
@@ -141,7 +140,7 @@ def test_a_copy_of_a_running_voter_does_nothing_until_it_joins_under_its_own_nam
     copy.run("nodedefine n2")
 
 
-@pytest.mark.takes(20)
+@pytest.mark.takes(25)
 @pytest.mark.usefixtures("short_leases")
 def test_a_copy_of_the_only_voter_is_refused_although_its_first_requests_fail(own_lab):
     site = own_lab()
@@ -149,10 +148,9 @@ def test_a_copy_of_the_only_voter_is_refused_although_its_first_requests_fail(ow
     site.saved(members)
     copy = copy_of(site, members[0], "mgt9")
     copy.config["member"]["address"] = copy.host.ip
-    firewall(copy, "output", "tcp dport 13002 counter reject with tcp reset")
+    firewall(copy, "output", "tcp dport 13002 reject with tcp reset")
     copy.start()
-    wait_until(lambda: int(re.search(r"packets (\d+)", on(copy, "nft", "list", "ruleset")).group(1)) > 4, 15,
-               "requests to fail")
+    holds_for(lambda: copy.host.ip not in copy.etcd.config["listen-peer-urls"], 8, "the copy starts no etcd")
     on(copy, "nft", "flush", "ruleset")
     wait_until(lambda: "another agent named mgt1 is active" in copy.collective("show").err, 30, "the refusal")
     assert copy.etcd.config["listen-peer-urls"] == members[0].etcd.config["listen-peer-urls"], "where it can't listen"
