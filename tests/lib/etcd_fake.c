@@ -299,9 +299,12 @@ struct watcher {
 static void on_look(void *arg)
 {
 	struct watcher *watcher = arg;
+	usec_t left = watcher->until - loop_now(watcher->loop);
 
-	if ((watcher->flag && *watcher->flag) || loop_now(watcher->loop) >= watcher->until)
+	if ((watcher->flag && *watcher->flag) || left <= 0)
 		loop_stop(watcher->loop);
+	else if (!watcher->flag && left > 2 * USEC_PER_SEC)
+		loop_timer_after(watcher->timer, USEC_PER_SEC);
 	else
 		loop_timer_after(watcher->timer, USEC_PER_MSEC);
 }

@@ -278,7 +278,7 @@ static int contents_read_cache(struct loading *l, struct err *err)
 int snapshot_contents_read(
 	struct snapshot_contents *ret, struct snapshot_source *source, struct err *err)
 {
-	CLEANUP(freep) struct collectives *all = xcalloc(1, sizeof(*all));
+	CLEANUP(freep) struct collectives *all = NULL;
 	struct loading loading = {.source = source, .c = ret};
 	const struct found *chosen;
 	int rc;
@@ -286,6 +286,7 @@ int snapshot_contents_read(
 	*ret = (struct snapshot_contents){.db = db_new(random_u64()), .accounts = other_keys_new()};
 	if (store_is_file(source->fd))
 		return contents_read_cache(&loading, err);
+	all = xcalloc(1, sizeof(*all));
 	all->source = source;
 	rc = source_check(source, &ret->has_checksum, err);
 	if (rc == 0)

@@ -96,12 +96,13 @@ START_TEST(any_byte_may_be_damaged)
 	unsigned refused = 0;
 
 	for (off_t at = 2 * DBFILE_PAGE; at < PAGES * DBFILE_PAGE; at++) {
-		unsigned char byte;
+		unsigned char byte, changed;
 
 		if (at % DBFILE_PAGE >= 560)
 			continue;
 		ck_assert_int_eq(pread(fd, &byte, 1, at), 1);
-		overwrite(at, &(unsigned char){byte ^ (_i ? 0x0f : 0xff)}, 1);
+		changed = byte ^ (_i ? 0x0f : 0xff);
+		overwrite(at, &changed, 1);
 		refused += etcd_dbfile_info(fd, &info, &err) == -EBADMSG;
 		refused += read_all() == -EBADMSG;
 		overwrite(at, &byte, 1);
