@@ -62,8 +62,8 @@ int net_peer_credentials(int fd, struct net_peer *ret, struct err *err) MUST_CHE
 #define NET_NO_ANSWER "no answer within"
 
 /* Looks the host up (io/lookup.h) and tries each address in turn until the deadline. done gets a
- * connected descriptor, or a negative errno and a text: -ENOENT: unknown name; -ETIMEDOUT; else why
- * the last address failed. done is called once, always from the loop. Call net_connect_free() in
+ * connected descriptor, or a negative errno and a text: -ENOENT: unknown name, or no answer from the name
+ * server; -ETIMEDOUT; else why the last address failed. done is called once, always from the loop. Call net_connect_free() in
  * any case; if called earlier, done is not called any more. */
 typedef void net_connect_fn(int fd, const char *why, void *arg);
 int net_connect_new(struct net_connect **ret, struct loop *loop, const char *host, int port,

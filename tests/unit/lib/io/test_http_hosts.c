@@ -233,7 +233,7 @@ START_TEST(a_connection_to_a_host_without_an_address_fails)
 				 on_connect, &replies[0], NULL),
 		0);
 	ck_assert_int_eq(loop_run(loop, NULL), 0);
-	ck_assert_int_eq(replies[0].rc, _i == 0 ? -ENOENT : -ETIMEDOUT);
+	ck_assert_int_eq(replies[0].rc, -ENOENT);
 	ck_assert_ptr_nonnull(strstr(replies[0].why, "etcd1"));
 	ck_assert_ptr_nonnull(
 		strstr(replies[0].why, _i == 0 ? "unknown host name" : "no address for the name"));
