@@ -133,6 +133,7 @@ def test_upgrades_in_quick_succession_wait_for_the_log_and_do_not_go_back(own_si
 
 
 @pytest.mark.takes(25)
+@pytest.mark.usefixtures("short_leases")
 def test_a_rescue_does_not_restore_for_a_program_that_is_two_versions_ahead(own_site):
     site = own_site()
     mgt1, mgt2 = site.grown(2)
@@ -143,12 +144,13 @@ def test_a_rescue_does_not_restore_for_a_program_that_is_two_versions_ahead(own_
     mgt2.loses_quorum()
     answer = mgt2.collective("rescue", "-y", "--lost", "mgt1")
     assert answer.rc == 1 and f"etcd {version} is too new for the data" in answer.err, answer
+    starts = mgt2.etcd.log[0].text.count(" runs (process")
     # with a tool, it is the supervisor that refuses
     os.symlink("/bin/false", os.path.join(relabelled(site, "3.6")[0], "etcdutl"))
     answer = mgt2.collective("rescue", "-y", "--lost", "mgt1")
     assert answer.rc == 1 and f"etcd {version} is too new for the data" in answer.err, answer
     mgt2.install("default")
-    wait_until(lambda: mgt2.etcd.running, 30, "the former etcd")
+    wait_until(lambda: mgt2.etcd.log[0].text.count(" runs (process") > starts, 30, "the former etcd")
     answer = mgt2.collective("rescue", "-y", "--lost", "mgt1")
     assert answer.rc == 0, answer
     wait_until(lambda: mgt2.has_quorum() and mgt2.run("nodelist") == "n1\n", 30, "the rescued data")
