@@ -124,7 +124,9 @@ void cluster_identity_save(struct cluster_identity *cluster)
 	etcd_status(cluster->etcd, &status);
 	now.cluster_id = status.cluster_id;
 	now.revision = status.revision;
-	now.raft_term = cluster->old_leases(cluster->arg) ? 0 : status.raft_term;
+	now.raft_term = status.raft_term;
+	if (state_save_old_leases(cluster->state, cluster->old_leases(cluster->arg), &err) < 0)
+		log_warning("state", "%s", err.text);
 	/* Never save a lower revision or term: after a restart the member must be able to notice a
 	 * rollback that is only suspected now. */
 	if (!now.cluster_id || (now.cluster_id == cluster->known.cluster_id &&

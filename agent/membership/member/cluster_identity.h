@@ -36,7 +36,7 @@ struct cluster_identity_config {
 	unsigned epoch; /* of the bundle: what was remembered of another etcd does not apply */
 	bool adopt; /* the administrator accepts etcd as it is now: forget what was remembered */
 	void (*held)(void *arg); /* the member was put on hold; from the loop */
-	/* True: the present raft term is not saved yet, so that a restart still finds that it has changed. */
+	/* Saved with the raft term, see state_old_leases(). */
 	bool (*old_leases)(void *arg);
 	void *arg;
 };

@@ -161,7 +161,9 @@ static struct coord *make_coord(
 		.instance = instance,
 		.ttl = config->conf->member.ttl / USEC_PER_SEC,
 		.seed = random_u64(),
-		.saved_term = cluster_identity_known(m->cluster)->raft_term,
+		.saved_term = state_old_leases(m->state)
+				      ? 0
+				      : cluster_identity_known(m->cluster)->raft_term,
 	};
 
 	*(lease.ttl == cc.ttl ? &cc.saved_lease : &cc.old_lease) = lease.id;

@@ -33,7 +33,7 @@ struct state_file {
 
 struct state {
 	char *folder;
-	struct state_file lease, etcd, hold;
+	struct state_file lease, etcd, hold, old_leases;
 	int lock, file_lock; /* descriptors; -1: none */
 	char boot_id[BOOT_ID_LEN + 1];
 	struct worker *worker; /* NULL: the caller's thread writes */
@@ -117,6 +117,8 @@ int state_open(struct state **ret, const char *folder, struct err *err)
 		.what = "which etcd is followed", .path = file_join(folder, "etcd")};
 	state->hold = (struct state_file){
 		.what = "whether the member is on hold", .path = file_join(folder, "hold")};
+	state->old_leases = (struct state_file){
+		.what = "whether etcd has just returned", .path = file_join(folder, "old-leases")};
 	rc = file_make_folder(folder, 0700, err);
 	if (rc == 0)
 		rc = take_lock(state, err);
@@ -149,6 +151,7 @@ void state_close(struct state *state)
 	state_file_done(&state->lease);
 	state_file_done(&state->etcd);
 	state_file_done(&state->hold);
+	state_file_done(&state->old_leases);
 	free(state->folder);
 	free(state);
 }
@@ -187,7 +190,8 @@ static void state_write_free(void *data)
 
 static bool is_troubled(const struct state *state)
 {
-	return state->lease.trouble || state->etcd.trouble || state->hold.trouble;
+	return state->lease.trouble || state->etcd.trouble || state->hold.trouble ||
+	       state->old_leases.trouble;
 }
 
 static void on_state_written(int rc, const char *why, void *arg)
@@ -321,6 +325,20 @@ int state_save_etcd(struct state *state, const char *collective_id, const struct
 		text = xasprintf("%s %" PRIu64 " %" PRId64 " %" PRIu64 "\n", collective_id,
 			etcd->cluster_id, etcd->revision, etcd->raft_term);
 	return state_save(state, &state->etcd, text, err);
+}
+
+bool state_old_leases(const struct state *state)
+{
+	CLEANUP(buf_done) struct buf b = BUF_INIT(STATE_MAX);
+
+	return state_load(&state->old_leases, &b);
+}
+
+int state_save_old_leases(struct state *state, bool old, struct err *err)
+{
+	if (old == state_old_leases(state))
+		return 0;
+	return state_save(state, &state->old_leases, old ? "1\n" : NULL, err);
 }
 
 char *state_hold(const struct state *state, const char *collective_id)

@@ -2,7 +2,7 @@
  * struct state: what a member remembers across restarts, in its state folder. A lock keeps a second
  * agent out. Three files hold the member's lease (so that a restart within the TTL moves no node),
  * the etcd cluster that it follows (so that another cluster or a restored backup is noticed), and
- * the reason of a hold.
+ * the reason of a hold. A fourth exists just after etcd has returned with the old leases.
  *
  * The lease is valid for this boot of the machine and in this folder only; without a valid lease file the member gets
  * a new lease. Each file names its collective; the file of another collective is ignored.
@@ -14,6 +14,7 @@
 #ifndef MEMBER_STATE_H
 #define MEMBER_STATE_H
 
+#include <stdbool.h>
 #include <stdint.h>
 
 #include "base/err.h"
@@ -41,6 +42,10 @@ void state_close(struct state *state);
 void state_write_beside(struct state *state, struct loop *loop, struct worker *worker);
 /* Ends that: from now on the save functions write the files themselves and return their errors. */
 void state_write_directly(struct state *state);
+
+/* coord_has_old_leases() held at the last save, so the next run of the agent has to assume it, too. */
+bool state_old_leases(const struct state *state);
+int state_save_old_leases(struct state *state, bool old, struct err *err) MUST_CHECK;
 
 /* The lease saved for this member, collective and boot; id 0: none. */
 struct state_lease state_lease(
