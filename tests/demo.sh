@@ -163,11 +163,6 @@ typed mgt3 nodeattrib n1-n12 collective.manager=mgt1 | sed '2,$d'
 typed mgt3 collective rebalance
 typed mgt3 collective nodes
 
-if command -v etcdctl >/dev/null; then
-	note "The database is an etcd, and etcdctl shows it."
-	typed mgt2 collective etcdctl get --prefix /confluent/nodes/n12/
-fi
-
 note "mgt1 loses power: the agent, the database, and everything else there."
 until_ok "three servers to keep the database" voters mgt3 3
 "$build/collective" -s "$home/mgt2/api.sock" watch >"$home/watch" 2>&1 &
