@@ -57,7 +57,8 @@ def test_hundreds_of_attributes(member, tmp_path):
     assert content(member, tmp_path / "merged") == before
 
 
-@pytest.mark.parametrize("values", [4, pytest.param(34, marks=pytest.mark.takes(30))])
+@pytest.mark.parametrize("values", [4, 34])
+@pytest.mark.takes(30)
 def test_a_node_that_is_larger_than_a_frame(member, tmp_path, values):
     """Than that of a request, or of an answer. JSON takes two bytes for a quote."""
     member.run("nodedefine n1,n2")

@@ -73,9 +73,8 @@ def test_the_newest_data_are_named_and_newer_caches_are_saved(own_site, tmp_path
         member.power_on()
     answer = mgt1.collective("rescue", "-y")
     assert answer.rc == 1 and "mgt2 has newer data than this server: run the command there\n" in answer.err, answer
-    if not shutil.which("etcdutl", path="/usr/bin:/usr/sbin:/usr/local/bin:/usr/local/sbin"):
-        answer = mgt2.collective("rescue", stdin="yes\n")
-        assert answer.rc == 1 and "3.6.4 can only be restored with etcdutl" in answer.err and not answer.out, answer
+    answer = mgt2.collective("rescue", stdin="yes\n")
+    assert answer.rc == 1 and "3.6.4 is too new for the data" in answer.err and not answer.out, answer
 
     # an empty database does not count, however new the cache beside it is
     shutil.copyfile(empty_database(tmp_path), mgt2.etcd_path(*DATABASE))

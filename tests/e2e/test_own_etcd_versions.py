@@ -2,6 +2,7 @@
 
 import os
 import re
+import shutil
 import signal
 import socket
 
@@ -154,6 +155,24 @@ def test_a_rescue_does_not_restore_for_a_program_that_is_two_versions_ahead(own_
     answer = mgt2.collective("rescue", "-y", "--lost", "mgt1")
     assert answer.rc == 0, answer
     wait_until(lambda: mgt2.has_quorum() and mgt2.run("nodelist") == "n1\n", 30, "the rescued data")
+
+
+@pytest.mark.takes(25)
+@pytest.mark.usefixtures("short_leases")
+@pytest.mark.skipif(shutil.which("etcdutl") is not None, reason="etcdutl is installed")
+def test_a_rescue_with_3_6_asks_for_etcdutl_first(own_site):
+    site = own_site(installed=("3.5", "3.5"))
+    mgt1, mgt2 = site.grown(2)
+    version = install(site, mgt2, "3.6")
+    mgt1.power_off()
+    mgt2.loses_quorum()
+
+    def refused():
+        answer = mgt2.collective("rescue", stdin="no\n")
+        assert answer.rc == 1 and f"{version} can only be restored with etcdutl" in answer.err, answer
+        assert not answer.out, answer
+        return True
+    wait_until(refused, 20, "the supervisor to find the new etcd")
 
 
 @pytest.mark.takes(15)
