@@ -207,7 +207,8 @@ static void coord_note_return(struct coord *c, usec_t taken, const struct reply 
 
 		c->back = (struct roster_return){
 			.at = c->now, .revision = reply->revision, .until = until};
-	} else if (last >= c->back.until) {
+	} else if (last >= c->back.until || c->back.until <= c->back.at) {
+		/* the old leases have ended, or there were none: this is an ordinary election */
 		return;
 	}
 	if (elected)

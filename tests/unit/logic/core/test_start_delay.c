@@ -119,6 +119,22 @@ START_TEST(a_lease_that_ends_soon_after_an_outage)
 }
 END_TEST
 
+START_TEST(an_election_just_after_a_join_or_a_restart_delays_nothing)
+{
+	struct action action;
+
+	rig_start_with(&r, (struct coord_config){.saved_term = _i ? 5 : 0});
+	r.term = 5;
+	r.active = (struct key_info){.present = _i, .mod_rev = RECORD_REV + 1, .lease = 76};
+	action = rig_take(&r, ACTION_CONFIRM);
+	rig_pass(&r, 5 * USEC_PER_MSEC);
+	rig_answer(&r, &action, OUTCOME_OK, VIEW_REV);
+	rig_view(&r, VIEW_REV, 1);
+	outage(S(1), 1);
+	ck_assert_int_eq(ends_after(OLD_LEASE), AT_ONCE);
+}
+END_TEST
+
 START_TEST(another_election_renews_the_old_leases_again)
 {
 	start(4, false);
@@ -177,6 +193,7 @@ TCase *core_start_delay_case(void)
 	tcase_add_checked_fixture(tc, NULL, stop);
 	tcase_add_loop_test(tc, a_lease_that_ends_soon_after_a_start, 0, ARRAY_SIZE(starts));
 	tcase_add_loop_test(tc, a_lease_that_ends_soon_after_an_outage, 0, ARRAY_SIZE(outages));
+	tcase_add_loop_test(tc, an_election_just_after_a_join_or_a_restart_delays_nothing, 0, 2);
 	tcase_add_test(tc, another_election_renews_the_old_leases_again);
 	tcase_add_loop_test(tc, a_member_that_has_written_since_the_return_was_back, 0, 2);
 	tcase_add_test(tc, the_time_without_quorum_does_not_count);
