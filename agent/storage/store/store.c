@@ -34,6 +34,9 @@ struct store {
 /* rc is positive for an errno, and negative for an error of LMDB's own. */
 static int store_failed(const struct store *store, int rc, const char *what, struct err *err)
 {
+	/* LMDB reports a write that has filled the disk half way as an I/O error */
+	if (rc == EIO && file_exists(store->path) && store_room(store->path) == 0)
+		rc = ENOSPC;
 	return err_set(
 		err, rc > 0 ? -rc : -EIO, "cannot %s %s: %s", what, store->path, mdb_strerror(rc));
 }
