@@ -4,22 +4,29 @@
  * LMDB maps a file into memory and follows the offsets that it finds there, so a damaged file can end the
  * process with a signal. Therefore the file has another name while it is read (STORE_FILE_LOADING): a
  * process that finds only that name knows that an earlier one ended while it read the file, removes the
- * file and reports -EBADMSG. A damaged file ends one process at most.
+ * file and reports -EBADMSG. A damaged file ends one process at most. A saved file, which a command passes
+ * to a running agent, is read by a child process first.
  */
 #include "config.h"
 #include "store/store.h"
 
 #include <errno.h>
 #include <lmdb.h>
+#include <signal.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/prctl.h>
+#include <sys/resource.h>
 #include <sys/stat.h>
+#include <sys/wait.h>
 #include <unistd.h>
 
 #include "base/file.h"
 #include "base/mem.h"
 #include "store/pack.h"
 #include "store/private.h"
+
+#define TRIAL_CPU_SECONDS 120 /* ends a loop over damaged pages */
 
 /* An open file. */
 struct load {
@@ -205,13 +212,49 @@ bool store_is_file(int fd)
 	       magic == 0xBEEFC0DE;
 }
 
+static int store_skip_key(const struct store_kv *kv UNUSED, void *arg UNUSED)
+{
+	return 0;
+}
+
+/* 0: reading the file does not end the process. */
+static int store_load_trial(const char *path, const struct stat *st, struct err *err)
+{
+	static const int faults[] = {SIGSEGV, SIGBUS, SIGFPE, SIGABRT};
+	struct load load = {.fn = store_skip_key};
+	struct store_mark mark;
+	int status = 0;
+	pid_t pid = fork();
+
+	if (pid < 0)
+		return err_errno(err, -errno, "it can't be checked");
+	if (pid == 0) {
+		const struct rlimit cpu = {TRIAL_CPU_SECONDS, TRIAL_CPU_SECONDS};
+
+		(void)prctl(PR_SET_PDEATHSIG, SIGKILL);
+		(void)prctl(PR_SET_DUMPABLE, 0);
+		(void)setrlimit(RLIMIT_CPU, &cpu);
+		for (size_t i = 0; i < ARRAY_SIZE(faults); i++)
+			(void)signal(faults[i], SIG_DFL);
+		(void)store_load_file(&load, path, st, NULL, &mark, NULL);
+		_exit(0);
+	}
+	while (waitpid(pid, &status, 0) < 0) {
+		if (errno != EINTR)
+			return err_errno(err, -errno, "it can't be checked");
+	}
+	return status ? store_load_damaged(err, "its pages can't be followed") : 0;
+}
+
 int store_load_saved(int fd, store_kv_fn *fn, void *arg, struct store_mark *ret, struct err *err)
 {
 	CLEANUP(freep) char *path = xasprintf("/proc/self/fd/%d", fd);
 	struct load load = {.fn = fn, .arg = arg};
 	struct stat st;
+	int rc;
 
 	if (fstat(fd, &st) < 0)
 		return err_errno(err, -errno, "it can't be read");
-	return store_load_file(&load, path, &st, NULL, ret, err);
+	rc = store_load_trial(path, &st, err);
+	return rc < 0 ? rc : store_load_file(&load, path, &st, NULL, ret, err);
 }

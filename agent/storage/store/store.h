@@ -63,7 +63,7 @@ int store_load(const char *folder, const char *collective_id, store_kv_fn *fn, v
 
 /* True: the file begins like a copy. */
 bool store_is_file(int fd);
-/* store_load() for a file that store_save() has made, of any collective. */
+/* store_load() for a file that store_save() has made, of any collective. Damage does not end the process. */
 int store_load_saved(
 	int fd, store_kv_fn *fn, void *arg, struct store_mark *ret, struct err *err) MUST_CHECK;
 

@@ -136,6 +136,28 @@ START_TEST(no_byte_of_a_file_can_change_unnoticed)
 }
 END_TEST
 
+static int skip_key(const struct store_kv *kv UNUSED, void *arg UNUSED)
+{
+	return 0;
+}
+
+/* The pages begin with their numbers, bounds and offsets. */
+START_TEST(a_damaged_saved_file_ends_no_process)
+{
+	size_t page = (size_t)sysconf(_SC_PAGESIZE), survived = 0;
+	struct store_mark mark;
+
+	ck_assert_int_eq(store_load_saved(fd, skip_key, NULL, &mark, &store_err), 0);
+	for (size_t i = 0; i < original.len; i += i % page < 63 ? 1 : page - 63) {
+		ck_assert_int_eq(pwrite(fd, "\xff", 1, (off_t)i), 1);
+		if (store_load_saved(fd, skip_key, NULL, &mark, &store_err) < 0)
+			survived += strstr(store_err.text, "its pages can't be followed") != NULL;
+		ck_assert_int_eq(pwrite(fd, &original.data[i], 1, (off_t)i), 1);
+	}
+	ck_assert_uint_gt(survived, 0);
+}
+END_TEST
+
 static void truncate_file(size_t i)
 {
 	ck_assert_int_eq(ftruncate(fd, (off_t)(original.len - 1 - i * SUITE_STEP)), 0);
@@ -233,6 +255,7 @@ static Suite *damage_suite(void)
 
 	tcase_add_checked_fixture(t, setup, teardown);
 	tcase_add_test(t, no_byte_of_a_file_can_change_unnoticed);
+	tcase_add_test(t, a_damaged_saved_file_ends_no_process);
 	tcase_add_test(t, no_length_that_a_file_is_cut_to_goes_unnoticed);
 	tcase_add_test(t, a_file_that_ends_the_process_is_removed_by_the_next_one);
 	tcase_add_test(t, no_bit_of_the_mark_can_change_unnoticed);
