@@ -181,7 +181,7 @@ static int json_text_print_text(const char *text, struct buf *b)
 		if (!c)
 			break;
 		if (rc == 0 && (c == '"' || c == '\\'))
-			rc = buf_printf(b, "\\%c", c);
+			rc = buf_str(b, c == '"' ? "\\\"" : "\\\\");
 		else if (rc == 0 && c == '\n')
 			rc = buf_str(b, "\\n");
 		else if (rc == 0)
