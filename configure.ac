@@ -33,7 +33,7 @@ PKG_CHECK_MODULES([CRYPTO], [libcrypto >= 3.0.0])
 PKG_CHECK_MODULES([CRYPT], [libxcrypt >= 4.1])
 PKG_CHECK_MODULES([SSL], [libssl >= 3.0.0])
 PKG_CHECK_MODULES([CONFIG], [libconfig >= 1.5])
-PKG_CHECK_MODULES([EVENT], [libevent_core >= 2.1.8])
+PKG_CHECK_MODULES([EVENT], [libevent_core >= 2.1.8 libevent_extra >= 2.1.8])
 PKG_CHECK_MODULES([LMDB], [lmdb >= 0.9.21])
 PKG_CHECK_MODULES([PCRE2], [libpcre2-8 >= 10.30])
 dnl Version 6 has renamed the package.
