@@ -19,7 +19,7 @@ from harness.required import missing  # noqa: E402
 from harness.wirelab import Lab  # noqa: E402
 from harness.world import World  # noqa: E402
 
-SLOW_SECONDS = 25
+SLOW_SECONDS = 20
 
 # A shell's job in the background ignores it, and so would all that is started here.
 signal.signal(signal.SIGINT, signal.default_int_handler)

@@ -115,6 +115,7 @@ def make_server(machine):
 
 
 @pytest.mark.takes(20)
+@pytest.mark.essential
 def test_confluent_and_the_agent_share_a_server(server):
     before, main = server.files(), server.run("systemctl", "show", "-P", "MainPID", "confluent")
     server.install()

@@ -43,6 +43,7 @@ def loads(site):
 
 
 @pytest.mark.takes(20)
+@pytest.mark.essential
 def test_each_confluent_has_all_nodes_its_own_key_and_the_uuid_of_the_site(following):
     following.run("nodegroupdefine rack location.u={n1+10} bmcpass=secret1 net.bootable=true crypted.rootpassword=x")
     following.run("nodegroupdefine dynamic noderange=v1-v2")

@@ -75,6 +75,7 @@ def start_console(session, node):
 
 
 @pytest.mark.takes(20)
+@pytest.mark.essential
 def test_the_nodes_of_a_stopped_program_move_and_the_outage_ends_by_itself(servers):
     one, two = servers
     began = time.monotonic()

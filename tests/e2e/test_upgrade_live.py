@@ -84,6 +84,7 @@ def manager_writes(site):
 
 
 @pytest.mark.takes(20)
+@pytest.mark.essential
 def test_three_members_are_upgraded_while_writes_go_on(own_site):
     site = own_site()
     with site.set_up():
