@@ -92,8 +92,8 @@ struct noderange_group {
 	int64_t created; /* of groups of the same size, the newest is used first */
 };
 
-/* A short noderange for a set of names, with products of brackets: r[1:2]u[01:10]. Returns new text, "" for no names. The
- * names need not be nodes. noderange_evaluate() gives the same set again if they are; so does noderange_expand(), unless a
+/* A short noderange for a set of names, with products of brackets and with steps: r[1:2]u[01:41:2]. Returns new text, ""
+ * for no names. The names need not be nodes. noderange_evaluate() gives the same set again if they are; so does noderange_expand(), unless a
  * name looks like a range (n1-n3). */
 char *noderange_fold(const char *const *names, size_t n);
 /* The noderange for a set of names exactly as upstream writes it: groups replace their members, and there are no products

@@ -33,7 +33,7 @@ static void compress_put_row(struct buf *out, struct row *row)
 
 		noderange_put(out, text, len);
 		if (i < row->last.n && i == row->varies)
-			noderange_put_numbers(out, row->numbers, NULL, row->n);
+			noderange_put_numbers(out, row->numbers, NULL, row->n, false);
 		else if (i < row->last.n)
 			noderange_put(out, row->last.name + row->last.at[i],
 				noderange_digits_width(row->last.numbers[i]));

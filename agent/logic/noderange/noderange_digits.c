@@ -1,6 +1,8 @@
 #include "config.h"
 #include "noderange/noderange_digits.h"
 
+#include <inttypes.h>
+#include <stdio.h>
 #include <string.h>
 
 #include "base/mem.h"
@@ -8,6 +10,13 @@
 
 #define VALUE_BITS 57 /* 10^17 - 1 fits */
 #define VALUE_MASK (((uint64_t)1 << VALUE_BITS) - 1)
+
+/* A range with a step replaces at least that many items of a list: shorter lists are easier to read as they are. */
+#define STEP_ITEMS_MIN 8
+/* Nodes that were dealt out in turn, and then again after a failure, repeat a pattern of several numbers. */
+#define STEP_RANGES_MAX 16
+/* Keeps the ends of a range within what the parser counts. */
+#define STEP_MAX 1000000
 
 static uint64_t power_of_ten(unsigned of)
 {
@@ -120,26 +129,107 @@ static void digits_put_number(struct buf *out, uint64_t number)
 	noderange_put(out, digits, width);
 }
 
-void noderange_put_numbers(
-	struct buf *out, const uint64_t *numbers, const uint32_t *which, size_t n)
+/* Rising numbers that are to be written. */
+struct number_list {
+	const uint64_t *numbers;
+	const uint32_t *which;
+	size_t n;
+};
+
+static uint64_t number_at(const struct number_list *list, size_t i)
 {
-	if (n > 1)
-		noderange_put(out, "[", 1);
-	for (size_t i = 0; i < n; i++) {
-		uint64_t first = numbers[which ? which[i] : i], last = first, next;
+	return list->numbers[list->which ? list->which[i] : i];
+}
+
+/* Does a range that begins with `first` write `number` with the digits that it has? */
+static bool digits_fit(uint64_t first, uint64_t number)
+{
+	return noderange_digits_width(number) == noderange_digits_width(first) ||
+	       !noderange_digits_padded(number);
+}
+
+static uint64_t digits_distance(const struct number_list *list, size_t i, size_t k)
+{
+	return (number_at(list, k) & VALUE_MASK) - (number_at(list, i) & VALUE_MASK);
+}
+
+/* How many numbers from `at` on can be written as `ranges` interleaved ranges with one step. 0: too few to be worth
+ * it. */
+static size_t digits_stepped(const struct number_list *list, size_t at, size_t ranges)
+{
+	uint64_t step = digits_distance(list, at, at + ranges);
+	size_t end = at + 1, items = 1;
+
+	if (step <= ranges || step > STEP_MAX)
+		return 0;
+	/* a shortcut for irregular lists */
+	if (digits_distance(list, at + 1, at + 1 + ranges) != step)
+		return 0;
+	for (; end < list->n && digits_fit(number_at(list, at), number_at(list, end)); end++) {
+		if (end >= at + ranges && digits_distance(list, end - ranges, end) != step)
+			break;
+		items += !noderange_digits_follow(number_at(list, end - 1), number_at(list, end));
+	}
+	return items >= STEP_ITEMS_MIN * ranges ? end - at : 0;
+}
+
+/* Writes the numbers from `at` on as ranges with a step, as far as they go. Returns how many it has written. */
+static size_t digits_put_steps(struct buf *out, const struct number_list *list, size_t at)
+{
+	size_t best = 0, count = 0;
+
+	for (size_t ranges = 1;
+		ranges <= STEP_RANGES_MAX && STEP_ITEMS_MIN * ranges <= list->n - at; ranges++) {
+		size_t n = digits_stepped(list, at, ranges);
+
+		if (n > count) {
+			best = ranges;
+			count = n;
+		}
+	}
+	for (size_t i = 0; i < best; i++) {
+		char step[24];
 
 		if (i)
 			noderange_put(out, ",", 1);
-		for (; i + 1 < n; i++, last = next) {
-			next = numbers[which ? which[i + 1] : i + 1];
-			if (!noderange_digits_follow(last, next))
-				break;
-		}
-		digits_put_number(out, first);
-		if (last != first) {
-			noderange_put(out, ":", 1);
-			digits_put_number(out, last);
-		}
+		digits_put_number(out, number_at(list, at + i));
+		noderange_put(out, ":", 1);
+		digits_put_number(out, number_at(list, at + i + (count - 1 - i) / best * best));
+		snprintf(step, sizeof(step), ":%" PRIu64, digits_distance(list, at, at + best));
+		noderange_put(out, step, strlen(step));
+	}
+	return count;
+}
+
+/* Writes the number at `at`, and those that follow it without a gap. Returns how many it has written. */
+static size_t digits_put_range(struct buf *out, const struct number_list *list, size_t at)
+{
+	size_t last = at;
+
+	while (last + 1 < list->n &&
+		noderange_digits_follow(number_at(list, last), number_at(list, last + 1)))
+		last++;
+	digits_put_number(out, number_at(list, at));
+	if (last != at) {
+		noderange_put(out, ":", 1);
+		digits_put_number(out, number_at(list, last));
+	}
+	return last - at + 1;
+}
+
+void noderange_put_numbers(
+	struct buf *out, const uint64_t *numbers, const uint32_t *which, size_t n, bool steps)
+{
+	const struct number_list list = {numbers, which, n};
+
+	if (n > 1)
+		noderange_put(out, "[", 1);
+	for (size_t i = 0, written; i < n; i += written) {
+		if (i)
+			noderange_put(out, ",", 1);
+		written = steps ? digits_put_steps(out, &list, i) : 0;
+		if (!written)
+			written = digits_put_range(out, &list, i);
 	}
 	if (n > 1)
 		noderange_put(out, "]", 1);

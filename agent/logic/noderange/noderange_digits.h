@@ -41,9 +41,10 @@ void noderange_put(struct buf *out, const char *text, size_t len);
  * item that begins with '-', because ",-" is an operator. */
 void noderange_put_begin(struct buf *out, const char *name);
 void noderange_put_end(struct buf *out, const char *name);
-/* Writes one number as "1", several rising ones as "[1:3,5]". which: the indexes of the n numbers; NULL: the first n. */
+/* Writes one number as "1", several rising ones as "[1:3,5]". which: the indexes of the n numbers; NULL: the first n.
+ * steps: long regular lists become "[1:99:2]", or "[1:97:3,2:98:3]". */
 void noderange_put_numbers(
-	struct buf *out, const uint64_t *numbers, const uint32_t *which, size_t n);
+	struct buf *out, const uint64_t *numbers, const uint32_t *which, size_t n, bool steps);
 /* The most bytes that a list of these names can take. */
 size_t noderange_put_max(const char *const *names, size_t n);
 

@@ -340,7 +340,7 @@ void noderange_space_put(struct noderange_space *space, struct buf *out)
 				uint32_t n;
 				const uint32_t *members = members_of(&space->dims[d], &box[d], &n);
 
-				noderange_put_numbers(out, space->dims[d].values, members, n);
+				noderange_put_numbers(out, space->dims[d].values, members, n, true);
 			}
 		}
 		noderange_put_end(out, space->like.name);

@@ -374,6 +374,100 @@ START_TEST(products_are_found)
 }
 END_TEST
 
+/* The names n<from>, n<from + 1>, … n<to> whose place in the pattern, which repeats, has an 'x'. */
+static size_t patterned_names(
+	char **ret, const char *pattern, unsigned from, unsigned to, int width)
+{
+	size_t n = 0;
+
+	for (unsigned i = from; i <= to; i++) {
+		if (pattern[(i - from) % strlen(pattern)] == 'x')
+			ret[n++] = xasprintf("n%0*u", width, i);
+	}
+	return n;
+}
+
+static const struct {
+	const char *pattern;
+	unsigned from, to;
+	int width;
+	const char *folded;
+} steps[] = {
+	{"x-", 1, 1333, 1, "n[1:1333:2]"},
+	{"x-", 0, 14, 1, "n[0:14:2]"},
+	{"x-", 1, 13, 1, "n[1,3,5,7,9,11,13]"},
+	{"x--", 2, 200, 2, "n[02:200:3]"},
+	{"xx-", 1, 100, 1, "n[1:100:3,2:98:3]"},
+	{"xx-x--", 1, 2000, 1, "n[1:1999:6,2:2000:6,4:1996:6]"},
+	{"xxxxxxx-", 1, 32, 1, "n[1:7,9:15,17:23,25:31]"},
+	{"xxxxx-x-x-x-x-x-x-x-x-xxx", 1, 25, 1, "n[1:5,7:23:2,24:25]"},
+};
+
+START_TEST(long_lists_have_steps)
+{
+	char **names = xcalloc(2000, sizeof(*names));
+	size_t n = patterned_names(
+		names, steps[_i].pattern, steps[_i].from, steps[_i].to, steps[_i].width);
+	CLEANUP(freep) char *folded = noderange_fold((const char *const *)names, n);
+
+	ck_assert_str_eq(folded, steps[_i].folded);
+	free_names(names, n);
+}
+END_TEST
+
+/* Expands n[…] by confluent's rule, without our parser: a:b:step are the numbers from a up to b, padded to the width
+ * of a. Returns how many names there are. */
+static size_t expand_like_confluent(const char *text, char **ret)
+{
+	size_t n = 0;
+
+	for (const char *at = text + 2; at[-1] != ']';) {
+		char *end;
+		unsigned long from = strtoul(at, &end, 10), to = from, step = 1;
+		int width = (int)(end - at);
+
+		if (*end == ':') {
+			to = strtoul(end + 1, &end, 10);
+			ck_assert_msg(to > from, "%s", text);
+		}
+		if (*end == ':')
+			step = strtoul(end + 1, &end, 10);
+		for (unsigned long i = from; i <= to; i += step)
+			ret[n++] = xasprintf("n%0*lu", width, i);
+		at = end + 1;
+	}
+	return n;
+}
+
+/* Up to three patterns, with different padding, that may overlap and that cross powers of ten. */
+START_TEST(steps_expand_to_the_same_names)
+{
+	uint32_t state = seeded(_i);
+
+	for (unsigned round = 0; round < 60; round++) {
+		char **names = xcalloc(3000, sizeof(*names)), **back = xcalloc(3000, sizeof(*back));
+		CLEANUP(freep) char *folded = NULL;
+		size_t n = 0, n_back;
+
+		for (unsigned part = 0; part <= round % 3; part++) {
+			char pattern[24] = "x";
+			unsigned from = next(&state, 120), to = from + 30 + next(&state, 950);
+
+			for (unsigned i = 1 + next(&state, 20); i > 0; i--)
+				pattern[i] = next(&state, 3) ? '-' : 'x';
+			n += patterned_names(
+				names + n, pattern, from, to, 1 + (int)next(&state, 4));
+		}
+		folded = noderange_fold((const char *const *)names, n);
+		check_names(folded, names, n);
+		n_back = expand_like_confluent(folded, back);
+		check_names(folded, back, n_back);
+		free_names(back, n_back);
+		free_names(names, n);
+	}
+}
+END_TEST
+
 static Suite *laws_suite(void)
 {
 	Suite *suite = suite_create("noderange laws");
@@ -383,6 +477,8 @@ static Suite *laws_suite(void)
 	tcase_add_loop_test(tc, writing_out_agrees_with_evaluating, 0, 10);
 	tcase_add_loop_test(tc, what_is_folded_expands_to_the_same_names, 0, 10);
 	tcase_add_loop_test(tc, products_are_found, 0, ARRAY_SIZE(folds));
+	tcase_add_loop_test(tc, long_lists_have_steps, 0, ARRAY_SIZE(steps));
+	tcase_add_loop_test(tc, steps_expand_to_the_same_names, 0, 10);
 	suite_add_tcase(suite, tc);
 	return suite;
 }
