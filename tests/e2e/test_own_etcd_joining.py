@@ -31,7 +31,9 @@ def listening(address, port):
 
 def test_a_single_server_has_nodes_and_no_collective(own_site):
     mgt1 = own_site().agent("mgt1", name="mgt1")
-    assert mgt1.request("retrieve", "/nodes/")[0]["error"] == STANDALONE
+    assert mgt1.run("nodelist") == mgt1.run("nodelist everything") == mgt1.run("nodeattrib everything") == ""
+    assert mgt1.run("nodegrouplist") == "everything\n"
+    assert "n1 not a recognized node" in mgt1.request("retrieve", "/noderange/n1/nodes/")[0]["error"]
     assert not mgt1.etcd.config, "reading founds nothing"
     assert mgt1.run("nodedefine n1-n4") == "n1: created\nn2: created\nn3: created\nn4: created\n"
     for _ in range(2):
@@ -113,6 +115,7 @@ def test_beside_confluents_own_database_nothing_is_founded(own_site):
     with open(mgt1.path("cfg", "globals"), "w", encoding="ascii"):
         pass
     mgt1.start()
+    assert mgt1.request("retrieve", "/nodes/")[0]["error"] == STANDALONE, "confluent may have nodes"
     assert mgt1.request("create", "/nodes/", {"name": "n1"})[0]["error"] == STANDALONE
     assert not mgt1.etcd.config
 

@@ -36,6 +36,9 @@ struct api_database {
 	/* The copy. NULL and why: this server is not a member, or nothing is loaded yet. Use the result within
 	 * one turn of the loop only: the next call may return another copy with other node numbers. */
 	const struct db *(*read)(struct api_age *age, struct err *why, void *arg);
+	/* For requests that only read, when read() has nothing: a database without nodes, if this server has never had
+	 * one. NULL: it has one, or confluent has; or the function itself is missing. */
+	const struct db *(*empty)(void *arg);
 	/* True while the agent is starting and its copy will be there, or current, in a moment. Requests wait
 	 * for that, until progress() has stood still for wait_max; the implementation calls api_resources_changed() when it is over. NULL:
 	 * never. */

@@ -201,6 +201,8 @@ const struct db *resource_db(struct resource_request *request)
 	struct err why = {""};
 	const struct db *db = request->database->read(&age, &why, request->database->arg);
 
+	if (!db && request->database->empty && text_eq(request->operation, "retrieve"))
+		db = request->database->empty(request->database->arg);
 	if (!db)
 		resource_fail(request, -EIO, why.text);
 	else if (!age.current)

@@ -16,6 +16,7 @@
 #include "io/clock.h"
 #include "io/loop.h"
 #include "member/member.h"
+#include "model/db.h"
 #include "plan/plan.h"
 #include "write/writer.h"
 #include "identity/runtime.h"
@@ -50,6 +51,7 @@ struct database {
 	const struct identity *identity; /* likewise */
 	struct replica_listener listener;
 	struct accounts *accounts;
+	struct db *empty; /* NULL until it is read */
 	bool storing_uuid;
 	struct list writes;
 	struct loop_defer *refuse;
@@ -86,6 +88,18 @@ static const struct db *database_read(struct api_age *age, struct err *why, void
 	if (old > 0)
 		*age = (struct api_age){.age = old, .revision = replica_revision(replica)};
 	return db;
+}
+
+static const struct db *database_empty(void *arg)
+{
+	struct database *d = arg;
+	const struct identity *identity = d->config.rt->identity;
+
+	if (d->member || identity->bundle || identity_may_replace(identity, NULL) < 0)
+		return NULL;
+	if (!d->empty)
+		d->empty = db_new(random_u64());
+	return d->empty;
 }
 
 static void database_note_current(struct database *d)
@@ -337,6 +351,7 @@ struct database *database_new(const struct database_config *config)
 	d->config = *config;
 	d->accounts = accounts_new();
 	d->api = (struct api_database){.read = database_read,
+		.empty = database_empty,
 		.starting = database_starting,
 		.progress = database_progress,
 		.found = database_found,
@@ -364,6 +379,7 @@ void database_free(struct database *d)
 	loop_defer_free(d->refuse);
 	loop_timer_free(d->grace);
 	accounts_free(d->accounts);
+	db_free(d->empty);
 	free(d);
 }
 
