@@ -46,6 +46,7 @@ struct feed {
 	struct loop_timer *retry; /* connects again, or gives up waiting for a shutdown */
 	usec_t delay;		  /* before the next attempt to connect */
 	bool missing;		  /* the last attempt to connect has failed */
+	bool not_set_up;	  /* because no program is set up here */
 	bool complete;		  /* the database has no change that was not looked at */
 	enum feed_consoles consoles, wanted; /* wanted: by feed_set_consoles(), since `decided` */
 	usec_t decided;
@@ -70,7 +71,7 @@ static void feed_on_frame(const struct frame *frame, void *arg)
 	struct feed_request *request = list_first(&feed->requests, struct feed_request, link);
 	CLEANUP(json_wipep) json *message = NULL;
 
-	feed->missing = false;
+	feed->missing = feed->not_set_up = false;
 	feed->delay = RETRY_MIN;
 	if (*feed->trouble.text)
 		feed->config.troubled(feed->config.arg);
@@ -112,6 +113,7 @@ static void feed_on_closed(int rc, const char *why, void *arg)
 	struct feed *feed = arg;
 
 	feed->missing = true;
+	feed->not_set_up = rc == -ENOPKG;
 	if (!feed->closing && rc == -ENOPKG)
 		err_set(&feed->trouble, rc,
 			"no program for hardware is set up here (collective hardware enable)");
@@ -256,7 +258,8 @@ static void feed_exchange_work(struct feed *feed, const struct feed_source *sour
 	}
 }
 
-/* Logs the present trouble, unless it is about nothing: a server without nodes needs no program. */
+/* Logs the present trouble, unless it is about nothing: a server without nodes needs no program, and a site may do
+ * without one. */
 static void feed_report(struct feed *feed)
 {
 	const char *text = *feed->trouble.text ? feed->trouble.text : feed->x.trouble.text;
@@ -265,7 +268,7 @@ static void feed_report(struct feed *feed)
 	if (text_eq(text, feed->reported))
 		return;
 	feed_nodes_count(&feed->x.nodes, &count);
-	if (*text && count.wanted == 0)
+	if (*text && (count.wanted == 0 || feed->not_set_up))
 		return;
 	snprintf(feed->reported, sizeof(feed->reported), "%s", text);
 	report_change(feed->report, *text, *text ? text : "the program for hardware answers again");
@@ -416,6 +419,10 @@ static void feed_info(void *self, struct sm_info *ret)
 		.since = feed->since,
 		.next_wakeup = loop_timer_due(feed->timer),
 	};
+	if (feed->not_set_up) {
+		ret->reason = "no program for hardware is set up here";
+		ret->trouble = "";
+	}
 }
 
 /* ---- life ---- */
