@@ -519,6 +519,9 @@ const char *client_remedy(const char *text)
 		{"Collective does not have quorum",
 			" (no majority of the servers that keep the database answers: collective "
 			"show tells which are missing)"},
+		{"'assign' is not an operation of the collective",
+			" (the agent is of an older release than this command: restart "
+			"collectived, or use collective claim)"},
 	};
 
 	for (size_t i = 0; i < ARRAY_SIZE(remedies); i++)

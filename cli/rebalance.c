@@ -1,5 +1,6 @@
 /*
- * collective rebalance: prints the planned moves with their reasons, and then the result.
+ * collective rebalance: prints the planned moves with their reasons, and then the result. What stays undone goes to
+ * standard error.
  */
 #include "config.h"
 #include "cli/commands.h"
@@ -21,10 +22,11 @@ struct rebalance_state {
 	struct progress progress;
 };
 
-/* Prints "n17: mgt1 -> mgt3 (mgt1 has 40 nodes, mgt3 has 20)". */
+/* Prints "n17: mgt1 -> mgt3 (mgt1 has 40 nodes, mgt3 has 20)", or "n17: nobody -> mgt3 (mgt3 has 20 nodes)". */
 static void rebalance_print_move(FILE *out, const json *row)
 {
-	output_line(out, "%s: %s -> %s (%s)", answer_shown(row, "node"), answer_shown(row, "from"),
+	output_line(out, "%s: %s -> %s (%s)", answer_shown(row, "node"),
+		*answer_text(row, "from") ? answer_shown(row, "from") : "nobody",
 		answer_shown(row, "to"), answer_shown(row, "why"));
 }
 
@@ -58,7 +60,7 @@ static json *rebalance_make_request(struct call *call)
 			text_printable(max, strlen(max), shown), MOVES_MAX);
 		return NULL;
 	}
-	request = command_request("rebalance");
+	request = command_request(call_option(call, "unmanaged") ? "assign" : "rebalance");
 	json_set_bool(request, "dry_run", call_option(call, "dry-run") != NULL);
 	if (max)
 		json_set_number(request, "max_moves", n);
@@ -81,5 +83,9 @@ int run_rebalance(struct call *call)
 	rows_end(&b.rows, end);
 	if (rc == CLI_OK && !b.rows.on)
 		output_line(call->out, "%s", answer_shown(end, "status"));
+	if (rc == CLI_OK) {
+		fflush(call->out);
+		command_print_warnings(call, end);
+	}
 	return rc;
 }

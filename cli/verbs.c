@@ -348,6 +348,7 @@ const struct verb verbs[] = {
 		.help = "Spread the nodes evenly over the members, within the nodes' candidates",
 		.options =
 			{
+				{0, "unmanaged", .help = "Instead, give a manager to the nodes that have candidates and no manager"},
 				{0, "dry-run", .help = "Only print what would be moved, and why"},
 				{0, "max-moves", OPTION_VALUE, "N",
 					.help = "Move no more than N nodes"},

@@ -304,6 +304,51 @@ def test_no_more_is_moved_than_was_allowed(trio):
     assert answer.rc == 2 and "--max-moves" in answer.err
 
 
+def test_rebalancing_says_why_a_member_stays_empty(trio):
+    def notes(*words):
+        return trio.ok("rebalance", "--dry-run", *words).err.replace("Warning: ", "").splitlines()
+
+    assert notes() == []
+    trio.define("a1", "mgt1", "mgt1,mgt2")
+    assert notes() == [
+        "mgt3 stays without nodes: no node names it as a candidate; add it to collective.managercandidates",
+        "mgt2 stays without nodes: too few nodes name it as a candidate, and their other candidates have none to spare"]
+    trio.define("a2-a4", "mgt1", "mgt1,mgt2")
+    trio.define("b1", None, "mgt3")
+    assert notes() == ["mgt3 stays without nodes: only nodes without a manager name it as a candidate",
+                       "1 node has candidates but no manager; run: collective rebalance --unmanaged"]
+    trio.run("nodeattrib b1 collective.manager=mgt1 collective.managercandidates=mgt1,mgt3")
+    assert notes() == []
+    assert notes("--max-moves", "1") == ["mgt3 stays without nodes: --max-moves was reached"]
+    trio.ok("drain", "mgt3")
+    answer = trio.ok("rebalance")
+    assert answer.out.endswith("2 nodes moved\n"), answer
+    assert answer.err == "Warning: mgt3 stays without nodes: it is being drained; collective undrain ends that\n"
+
+
+def test_nodes_without_a_manager_are_assigned(trio):
+    trio.define("a1-a3", "mgt1")
+    trio.define("b1-b6", None)
+    trio.define("c1", None, None)
+    trio.define("d1-d2", None, "mgt7")
+    before = trio.world.managers()
+    answer = trio.ok("rebalance", "--unmanaged", "--dry-run")
+    assert answer.out.startswith("b1: nobody -> mgt2 (mgt2 has 0 nodes)\nb2: nobody -> mgt3 (mgt3 has 0 nodes)\n")
+    assert answer.out.endswith("\n6 nodes would get a manager\n") and answer.err == (
+        "Warning: 2 nodes stay without a manager (d[1:2]): no candidate is an active member\n"
+        "Warning: 1 node stays without a manager (c1): collective.managercandidates is not set\n"), answer
+    trio.ok("pause")
+    assert "collective resume" in trio.refused("rebalance", "--unmanaged")
+    trio.ok("resume")
+    assert trio.world.managers() == before
+    facts = json.loads(trio.ok("rebalance", "--unmanaged", "--max-moves", "1", "--json").out)
+    assert facts["moved"] == 1 and [(m["node"], m["from"], m["to"]) for m in facts["moves"]] == [("b1", "", "mgt2")]
+    assert "5 nodes stay without a manager: --max-moves was reached" in facts["warnings"]
+    assert trio.ok("rebalance", "--unmanaged").out.endswith("\n5 nodes got a manager\n")
+    assert trio.world.managers() == {**before, **{f"b{i}": f"mgt{3 - i % 2}" for i in range(1, 7)}}
+    assert trio.ok("rebalance", "--unmanaged").out.startswith("nothing to assign")
+
+
 def test_one_rebalancing_at_a_time(trio):
     trio.define("a1-a3", "mgt1")
     trio.world.etcd.put(trio.world.key("pause"), '{"by":"mgt1","actor":"root"}')

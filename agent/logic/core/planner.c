@@ -261,6 +261,26 @@ enum planner_verdict planner_add(
 	return verdict;
 }
 
+enum planner_verdict planner_assign(
+	struct planner *p, uint32_t node, const struct bitset *candidates)
+{
+	uint32_t to = candidates ? planner_choose(p, candidates, false) : PLANNER_NOBODY;
+	enum planner_verdict verdict = candidates ? PLANNER_ORPHANED : PLANNER_UNMANAGED;
+
+	if (to != PLANNER_NOBODY) {
+		verdict = PLANNER_MOVES;
+		planner_append(p, &(struct planner_move){
+					  .node = node,
+					  .from = PLANNER_NOBODY,
+					  .to = to,
+					  .cause = PLANNER_BALANCED,
+					  .to_nodes = p->load[to]++,
+				  });
+	}
+	p->counts[p->n][verdict]++;
+	return verdict;
+}
+
 /* ---- reading ---- */
 
 size_t planner_moves(const struct planner *p, const struct planner_move **ret)

@@ -37,7 +37,7 @@
  *  - The same wait holds for a member that has not shown itself since etcd, or the way to it, came
  *    back from an outage (`awaited_since`), unless nodes were moved away since it went.
  *  - A manager whose name is no member's is gone. A node whose manager is "" has none: it is not
- *    moved, a member claims it.
+ *    moved. A member claims it, or an administrator has it assigned (planner_assign()).
  *
  * Pure: no I/O, no clock.
  */
@@ -129,6 +129,12 @@ DEFINE_CLEANUP(struct planner *, planner_free)
  * waits until one of them joins again. The time it takes grows with the number of candidates. */
 enum planner_verdict planner_add(
 	struct planner *p, uint32_t node, uint32_t manager, const struct bitset *candidates);
+
+/* In place of planner_add(): chooses a manager for a node that has none, as a failover would. The move is from
+ * PLANNER_NOBODY, and has the cause PLANNER_BALANCED. PLANNER_MOVES; PLANNER_ORPHANED: no candidate is active;
+ * PLANNER_UNMANAGED: candidates is NULL. */
+enum planner_verdict planner_assign(
+	struct planner *p, uint32_t node, const struct bitset *candidates);
 
 /* Evens out the nodes that were added and whose manager is available: one node moves from the
  * fullest member to the emptiest available member that its candidates permit, and again, until no

@@ -115,6 +115,9 @@ int plan_new_group_rename(struct plan **ret, const struct db *db, struct plan_pi
 int plan_new_claim(struct plan **ret, const struct db *db, struct plan_pieces *pieces,
 	const char *noderange, const char *member, const char *const *members, size_t n_members,
 	struct err *err) MUST_CHECK;
+/* The same with another member for each node. member is an index into members. */
+struct plan *plan_new_assignment(const char *const *members, size_t n_members);
+void plan_add_assignment(struct plan *plan, const char *node, uint32_t member);
 /* Seals or hashes secrets that are in etcd in clear (db_each_clear_secret()), and corrects the
  * spelling of their names. Add each key with its value at mod_revision; line ends at the end of a
  * value are dropped. A key that is deleted in the meantime counts as applied. */

@@ -22,11 +22,12 @@ struct claim_result {
 	enum plan_claim claim;
 	char *detail;
 	bool noted;
+	uint32_t member; /* of an assignment: the index of the new manager in claiming.members */
 };
 
 struct claiming {
 	struct plan_names members;    /* of the collective */
-	char *member;		      /* that claims the nodes */
+	char *member;		      /* that claims the nodes; NULL: an assignment */
 	uint32_t place;		      /* its index in `members` */
 	struct claim_result *results; /* by job */
 	size_t n_results;
@@ -59,7 +60,24 @@ static void plan_claim_note_result(
 	struct claim_result *end = plan_claim_result_of(plan, job);
 
 	free(end->detail);
-	*end = (struct claim_result){.claim = claim, .detail = xstrdup(detail), .noted = true};
+	end->claim = claim;
+	end->detail = xstrdup(detail);
+	end->noted = true;
+}
+
+/* The member that is to manage the job's node, as an index, and by name. */
+static uint32_t plan_claim_place(const struct plan *plan, const struct job *job)
+{
+	return plan->claiming->member ? plan->claiming->place
+				      : plan_claim_result_of(plan, job)->member;
+}
+
+static const char *plan_claim_member(const struct plan *plan, const struct job *job)
+{
+	const struct claiming *claiming = plan->claiming;
+
+	return claiming->member ? claiming->member
+				: claiming->members.at[plan_claim_place(plan, job)];
 }
 
 void plan_claiming_failed(struct plan *plan, const struct job *job, const char *why)
@@ -87,7 +105,7 @@ static int plan_claim_check_manager(struct plan *plan, const struct db *db, cons
 		return err_wrap(err, rc, "%s: " DB_MANAGER, job->object);
 	if (text.len == 0)
 		return 0;
-	if (text_eq(buf_cstr(&text), plan->claiming->member)) {
+	if (text_eq(buf_cstr(&text), plan_claim_member(plan, job))) {
 		plan_claim_note_result(plan, job, PLAN_CLAIM_OWN, "");
 		return 1;
 	}
@@ -122,11 +140,12 @@ static int plan_claim_check_candidates(struct plan *plan, const struct db *db,
 
 	if (why)
 		return err_set(err, -EINVAL, "%s: %s", job->object, why);
-	if (!set || bitset_has(set, claiming->place))
+	if (!set || bitset_has(set, plan_claim_place(plan, job)))
 		return 0;
 	plan_claim_note_result(plan, job, PLAN_CLAIM_NO_CANDIDATE, text);
-	return err_set(err, -EPERM, "%s is not among the candidates of %s (%s)", claiming->member,
-		job->object, text_printable(text, strlen(text), shown));
+	return err_set(err, -EPERM, "%s is not among the candidates of %s (%s)",
+		plan_claim_member(plan, job), job->object,
+		text_printable(text, strlen(text), shown));
 }
 
 static void plan_claim_add_compare(const struct plan_compare *compare, void *arg)
@@ -140,7 +159,6 @@ static void plan_claim_add_compare(const struct plan_compare *compare, void *arg
 static int plan_claim_work(
 	struct plan *plan, const struct db *db, struct job *job, struct unit *unit, struct err *err)
 {
-	const struct claiming *claiming = plan->claiming;
 	uint32_t node;
 	int rc;
 
@@ -157,7 +175,8 @@ static int plan_claim_work(
 		rc = move_compares(db, node, plan_claim_add_compare, unit, err);
 	if (rc < 0)
 		return rc;
-	unit_put_text(unit, unit_key(unit, KEY_NODES, job->object, DB_MANAGER), claiming->member);
+	unit_put_text(unit, unit_key(unit, KEY_NODES, job->object, DB_MANAGER),
+		plan_claim_member(plan, job));
 	return WORK_UNIT;
 }
 
@@ -198,6 +217,26 @@ int plan_new_claim(struct plan **ret, const struct db *db, struct plan_pieces *p
 	claiming->results = xcalloc(plan->n_jobs + 1, sizeof(*claiming->results));
 	*ret = TAKE(plan);
 	return 0;
+}
+
+struct plan *plan_new_assignment(const char *const *members, size_t n_members)
+{
+	struct plan *plan = plan_alloc(&claim_kind);
+
+	plan->claiming = xcalloc(1, sizeof(*plan->claiming));
+	for (size_t i = 0; i < n_members; i++)
+		plan_names_add(&plan->claiming->members, members[i]);
+	return plan;
+}
+
+void plan_add_assignment(struct plan *plan, const char *node, uint32_t member)
+{
+	struct claiming *claiming = plan->claiming;
+
+	(void)plan_add_job(plan, node);
+	claiming->results =
+		xgrow(claiming->results, claiming->n_results, sizeof(*claiming->results));
+	claiming->results[claiming->n_results++] = (struct claim_result){.member = member};
 }
 
 void plan_each_claim(const struct plan *plan,

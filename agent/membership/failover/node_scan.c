@@ -60,6 +60,7 @@ struct node_scan {
 	size_t n_nodes, next;	 /* next: the first one that the planner does not have yet */
 	size_t n_invalid;
 	char *invalid;
+	struct node_scan_named named;
 };
 
 /* ---- start, and restart ---- */
@@ -78,6 +79,9 @@ static void node_scan_clear(struct node_scan *s)
 	free(TAKE(s->nodes));
 	s->n_nodes = s->next = s->n_invalid = 0;
 	free(TAKE(s->invalid));
+	bitset_done(&s->named.by_managed);
+	bitset_done(&s->named.by_unmanaged);
+	s->named = (struct node_scan_named){BITSET_INIT, BITSET_INIT, 0};
 	s->db = NULL;
 }
 
@@ -205,7 +209,7 @@ static bool node_scan_on_manager(const char *manager, const struct bitset *nodes
 		s->members[index].nodes = bitset_count(nodes);
 		wanted |= planner_member_loses_nodes(&s->members[index]);
 	}
-	if (!wanted)
+	if (s->options.assign ? *manager : !wanted)
 		return true;
 	bitset_unite(&listing->wanted, nodes);
 	bitset_foreach(it, nodes) listing->managers[it] = index;
@@ -295,6 +299,17 @@ static const struct bitset *node_scan_candidates(struct node_scan *s, const stru
 	return candidates && can_be_moved(s, node->number) ? candidates : NULL;
 }
 
+static void node_scan_note_named(struct node_scan *s, const struct scan_node *node)
+{
+	const struct bitset *candidates = node_scan_candidates_now(s, node->number, NULL);
+	bool managed = node->manager != PLANNER_NOBODY;
+
+	if (!candidates || bitset_empty(candidates))
+		return;
+	bitset_unite(managed ? &s->named.by_managed : &s->named.by_unmanaged, candidates);
+	s->named.unmanaged += !managed;
+}
+
 static void node_scan_add_node(struct node_scan *s, uint32_t index)
 {
 	struct scan_node *node = &s->nodes[index];
@@ -305,8 +320,13 @@ static void node_scan_add_node(struct node_scan *s, uint32_t index)
 	if (!bitset_has(db_nodes(s->db), node->number))
 		return;
 	node->name = xstrdup(db_node_name(s->db, node->number));
-	node->verdict = planner_add(
-		s->planner, index, node->manager, fixed ? NULL : node_scan_candidates(s, node));
+	if (s->options.named)
+		node_scan_note_named(s, node);
+	if (s->options.assign)
+		node->verdict = planner_assign(s->planner, index, node_scan_candidates(s, node));
+	else
+		node->verdict = planner_add(s->planner, index, node->manager,
+			fixed ? NULL : node_scan_candidates(s, node));
 }
 
 /* ---- slices ---- */
@@ -462,6 +482,11 @@ size_t node_scan_invalid(const struct node_scan *s, const char **ret)
 {
 	*ret = s->invalid ? s->invalid : "";
 	return s->n_invalid;
+}
+
+const struct node_scan_named *node_scan_named(const struct node_scan *s)
+{
+	return &s->named;
 }
 
 int64_t node_scan_revision(const struct node_scan *s)

@@ -39,6 +39,14 @@ struct node_scan_options {
 	bool every_node;  /* scan all nodes, not only those whose manager is gone or drained */
 	bool balance;	  /* plan an even distribution, too; implies every_node */
 	size_t max_moves; /* the limit for these moves; 0: none */
+	bool assign;	  /* scan only the nodes without a manager, and plan one for each */
+	bool named;	  /* for node_scan_named() */
+};
+
+/* Which members the scanned nodes have as candidates. */
+struct node_scan_named {
+	struct bitset by_managed, by_unmanaged; /* indexes of members */
+	size_t unmanaged; /* nodes without a manager that have a member as a candidate */
 };
 
 /* Called once, from the loop; may free the scan. rc 0: the results below can be read. Else why is
@@ -76,6 +84,7 @@ bool node_scan_is_candidate(
  * or because they are in too many groups to be moved (plan/move.h). *ret is the reason for the
  * first one, or "". */
 size_t node_scan_invalid(const struct node_scan *scan, const char **ret);
+const struct node_scan_named *node_scan_named(const struct node_scan *scan);
 int64_t node_scan_revision(const struct node_scan *scan);
 usec_t node_scan_took(const struct node_scan *scan);
 

@@ -14,6 +14,7 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "command/commands.h"
+#include "command/deletion_notes.h"
 #include "command/leaving.h"
 #include "command/row_stream.h"
 #include "conf/conf.h"
@@ -25,8 +26,7 @@
 #include "member/etcd_access.h"
 #include "member/member.h"
 #include "member/registry.h"
-#include "model/candidates.h"
-#include "model/db.h"
+#include "record/orders.h"
 
 #define RESIGN_LIMIT (5 * USEC_PER_SEC)
 /* for a leader to look at etcd, and to tell the others */
@@ -129,18 +129,8 @@ void command_etcd_access(struct command *cmd, const json *message UNUSED)
 
 /* ---- delete ---- */
 
-#define NODES_AT_ONCE 64 /* between two looks at the clock */
-
-/* Before the member is deleted, all nodes are checked, in slices. The answer warns about those of which the member is
- * the manager or the only candidate. */
 struct deletion {
-	struct command *cmd;
-	struct row_names members;
-	struct candidates *candidates; /* of db at revision */
-	const struct db *db;
-	int64_t revision;
-	uint32_t next;
-	struct bitset alone; /* nodes that have no other candidate */
+	struct deletion_notes *notes;
 	json *warnings;
 	char keeper[NAME_MAX_LEN + 1]; /* see leaving_check_deletion() */
 };
@@ -149,80 +139,8 @@ static void deletion_done(void *work)
 {
 	struct deletion *d = work;
 
-	candidates_free(d->candidates);
-	row_names_done(&d->members);
-	bitset_done(&d->alone);
+	deletion_notes_free(d->notes);
 	json_free(d->warnings);
-}
-
-static void deletion_update(struct deletion *d, const struct db *db)
-{
-	if (d->db == db && d->revision == db_revision(db))
-		return;
-	if (d->db != db) {
-		bitset_done(&d->alone);
-		d->alone = (struct bitset)BITSET_INIT;
-		d->next = 0;
-	}
-	candidates_free(d->candidates);
-	d->candidates = candidates_new(db, d->members.at, d->members.n);
-	d->db = db;
-	d->revision = db_revision(db);
-}
-
-static bool deletion_is_only_candidate(struct deletion *d, uint32_t node)
-{
-	const struct bitset *set = candidates_of(d->candidates, node, NULL, NULL);
-	uint32_t place;
-
-	return set && bitset_count(set) == 1 && bitset_next(set, 0, &place) &&
-	       text_eq(d->members.at[place], d->cmd->name);
-}
-
-static void deletion_warn(
-	struct deletion *d, const struct bitset *nodes, const char *what, const char *remedy)
-{
-	CLEANUP(freep) uint32_t *sorted = NULL;
-	CLEANUP(freep) char *some = NULL;
-	CLEANUP(freep) char *text = NULL;
-	struct row_names names = {NULL};
-	size_t n = nodes ? db_sorted(d->db, nodes, &sorted) : 0;
-
-	if (n == 0)
-		return;
-	row_names_of_nodes(&names, d->db, sorted, n);
-	some = row_names_text(names.at, n);
-	text = xasprintf("%s was the %s of %zu node%s (%s): %s", d->cmd->name, what, n, PLURAL(n),
-		some, remedy);
-	json_add_str(d->warnings, text);
-	row_names_done(&names);
-}
-
-/* Checks some nodes; true: all were checked. */
-static bool deletion_check_nodes(struct deletion *d)
-{
-	const struct db *db = command_db(d->cmd, NULL);
-	uint32_t node;
-
-	if (!db)
-		return true;
-	if (!db_managed_catch_up(db, NODES_AT_ONCE))
-		return false;
-	deletion_update(d, db);
-	for (int i = 0; i < NODES_AT_ONCE; i++) {
-		if (!bitset_next(db_nodes(db), d->next, &node)) {
-			deletion_warn(d, db_managed_by(db, d->cmd->name), "manager",
-				"the leader gives them to other candidates, where they have any");
-			deletion_warn(d, &d->alone, "only candidate",
-				"nobody takes them over until collective.managercandidates "
-				"names others");
-			return true;
-		}
-		d->next = node + 1;
-		if (deletion_is_only_candidate(d, node))
-			bitset_add(&d->alone, node);
-	}
-	return false;
 }
 
 static void delete_on_deleted(int rc, const char *why, int64_t revision, void *arg)
@@ -240,7 +158,15 @@ static void delete_on_deleted(int rc, const char *why, int64_t revision, void *a
 	log_info("registry", "%s was deleted by command (revision %lld)", cmd->name,
 		(long long)revision);
 	status = xasprintf("Successfully deleted %s", cmd->name);
-	keeps = xasprintf("%s keeps what it knows: unless it stays yours or its disks are wiped, "
+	if (orders_drain(cmd->env->parts->orders, cmd->name)) {
+		CLEANUP(freep)
+		char *drain = xasprintf("the drain of %s remains in effect, also if it joins "
+					"again; collective undrain %s ends it",
+			cmd->name, cmd->name);
+
+		json_add_str(d->warnings, drain);
+	}
+	keeps = xasprintf("%s's disks still hold the collective key: wipe them, or "
 			  "%srun collective rekey",
 		cmd->name,
 		cmd->env->rt->identity->bundle->own_etcd
@@ -265,8 +191,9 @@ static void deletion_step(struct command *cmd)
 	struct deletion *d = cmd->work;
 	const struct command_env *env = cmd->env;
 	usec_t until = loop_now(env->rt->loop) + COMMAND_SLICE;
+	const struct db *db = command_db(cmd, NULL);
 
-	while (!deletion_check_nodes(d)) {
+	while (db && !deletion_notes_step(d->notes, db, d->warnings)) {
 		if (loop_now(env->rt->loop) < until)
 			continue;
 		command_later(cmd, deletion_step);
@@ -294,7 +221,7 @@ static void delete_ready(struct command *cmd, bool late)
 	}
 	if (needed)
 		json_add_str(d->warnings, needed);
-	row_names_init(&d->members, names, command_members(cmd, names));
+	d->notes = deletion_notes_new(cmd->name, names, command_members(cmd, names));
 	command_later(cmd, deletion_step);
 }
 
@@ -311,7 +238,6 @@ void command_delete(struct command *cmd, const json *message)
 	if (!command_member_argument(cmd, message))
 		return;
 	d = command_work(cmd, sizeof(*d), deletion_done);
-	d->cmd = cmd;
 	d->warnings = json_new_array();
 	command_when_registered(cmd, delete_go);
 }

@@ -3,7 +3,7 @@
  *
  *     {"operation":"rebalance","dry_run":BOOL,"max_moves":N}
  *     {"moves":[{"node","from","to","from_nodes":N,"to_nodes":N,"why":TEXT},…]} …
- *     {"progress":{"left":N,"all":N}} … {"end":{"status":TEXT,"moved":N,"dry_run":BOOL}}
+ *     {"progress":{"left":N,"all":N}} … {"end":{"status":TEXT,"moved":N,"dry_run":BOOL,"warnings":[TEXT,…]}}
  *
  * The happy path: a scan finds the moves, and they are sent with a reason for each. Then the order is written to
  * etcd. The leader moves the nodes, counts the order down, and deletes it; each batch of moves is an entry in
@@ -11,6 +11,11 @@
  *
  * The moves that are sent are this member's plan. The leader makes its own, a moment later. If the client goes away,
  * the order stays in force.
+ *
+ * assign (rebalance --unmanaged) has the same parameters and answers, with "from":"". It gives a manager to the nodes
+ * that have candidates and no manager, and moves no others. This member writes its plan itself, like claims: a node
+ * that has got a manager meanwhile keeps it. It is an operation of its own, because older agents ignore unknown
+ * parameters, and would rebalance.
  */
 #include "config.h"
 #include "command/command.h"
@@ -27,6 +32,7 @@
 #include "base/text.h"
 #include "command/await.h"
 #include "command/order_change.h"
+#include "command/rebalance_notes.h"
 #include "command/row_stream.h"
 #include "core/planner.h"
 #include "failover/node_scan.h"
@@ -34,10 +40,13 @@
 #include "member/member.h"
 #include "member/registry.h"
 #include "model/keys.h"
+#include "plan/plan.h"
 #include "record/history.h"
 #include "record/orders.h"
 
 #define MOVES_MAX 1000000000
+/* Nodes that are assigned between two reports of the progress. */
+#define ASSIGN_BATCH 2000
 
 struct rebalance {
 	struct command *cmd;
@@ -49,6 +58,11 @@ struct rebalance {
 	bool dry_run;
 	int64_t max;
 	char id[ORDERS_ID_MAX];
+	json *warnings;
+
+	bool assign;
+	int64_t tried, assigned, failed; /* nodes */
+	char *failure;			 /* why the first node was not assigned */
 };
 
 static void rebalance_done(void *work)
@@ -57,6 +71,8 @@ static void rebalance_done(void *work)
 
 	node_scan_free(r->scan);
 	await_done(&r->await);
+	json_free(r->warnings);
+	free(r->failure);
 }
 
 static void rebalance_finish(struct rebalance *r, char *status, int64_t moves)
@@ -66,6 +82,8 @@ static void rebalance_finish(struct rebalance *r, char *status, int64_t moves)
 	json_set_str(end, "status", status);
 	json_set_number(end, "moved", moves);
 	json_set_bool(end, "dry_run", r->dry_run);
+	if (json_count(r->warnings))
+		json_set(end, "warnings", TAKE(r->warnings));
 	free(status);
 	command_reply(r->cmd, frame);
 }
@@ -143,6 +161,90 @@ static void rebalance_give_order(struct rebalance *r)
 	command_order(r->cmd, &spec, rebalance_ordered);
 }
 
+/* ---- assigning ---- */
+
+static void assign_next(struct command *cmd);
+
+static bool assign_on_result(
+	const char *node UNUSED, enum plan_claim what, const char *detail, void *arg)
+{
+	struct rebalance *r = arg;
+
+	r->assigned += what == PLAN_CLAIMED || what == PLAN_CLAIM_OWN;
+	if (what != PLAN_CLAIM_FAILED && what != PLAN_CLAIM_NO_CANDIDATE)
+		return true;
+	if (r->failed++ == 0)
+		r->failure = xstrdup(
+			what == PLAN_CLAIM_FAILED ? detail : "candidates were changed meanwhile");
+	return true;
+}
+
+static void assign_on_written(
+	struct command *cmd, int rc UNUSED, const char *why UNUSED, struct plan *plan)
+{
+	struct rebalance *r = cmd->work;
+	CLEANUP(freep) char *text = NULL;
+
+	plan_each_claim(plan, assign_on_result, r);
+	if (r->tried < r->n && !r->failed) {
+		command_later(cmd, assign_next);
+		return;
+	}
+	log_info("claim", "%" PRId64 " node%s got a manager by command", r->assigned,
+		PLURAL(r->assigned));
+	if (!r->failed) {
+		rebalance_finish(r,
+			xasprintf("%" PRId64 " node%s got a manager", r->assigned,
+				PLURAL(r->assigned)),
+			r->assigned);
+		return;
+	}
+	text = xasprintf("%s: %" PRId64 " of %" PRId64 " nodes are known to have got a manager; "
+			 "repeat collective rebalance --unmanaged",
+		r->failure, r->assigned, r->n);
+	command_fail(cmd, text);
+}
+
+static void assign_next(struct command *cmd)
+{
+	struct rebalance *r = cmd->work;
+	uint32_t n_members = node_scan_real_members(r->scan);
+	const char *members[ROSTER_MAX];
+	json *frame = json_new_object();
+	json *progress = json_set(frame, "progress", json_new_object());
+	struct plan *plan;
+
+	json_set_number(progress, "left", r->n - r->tried);
+	json_set_number(progress, "all", r->n);
+	api_request_reply(cmd->req, frame);
+	for (uint32_t i = 0; i < n_members; i++)
+		members[i] = planner_member(node_scan_planner(r->scan), i)->name;
+	plan = plan_new_assignment(members, n_members);
+	for (int64_t end = MIN(r->n, r->tried + ASSIGN_BATCH); r->tried < end; r->tried++) {
+		const struct planner_move *move = &r->moves[r->tried];
+
+		plan_add_assignment(plan, node_scan_node_name(r->scan, move->node), move->to);
+	}
+	command_write(cmd, plan, assign_on_written);
+}
+
+static void assign_moves_end(struct rebalance *r)
+{
+	if (r->n == 0) {
+		rebalance_finish(r,
+			xstrdup("nothing to assign: no node without a manager has an active "
+				"candidate"),
+			0);
+	} else if (r->dry_run) {
+		rebalance_finish(r,
+			xasprintf("%" PRId64 " node%s would get a manager", r->n, PLURAL(r->n)),
+			r->n);
+	} else {
+		r->cmd->ends_with_client = false;
+		assign_next(r->cmd);
+	}
+}
+
 /* ---- the plan ---- */
 
 static int rebalance_move_row(json **ret, struct err *err UNUSED, void *arg)
@@ -153,15 +255,18 @@ static int rebalance_move_row(json **ret, struct err *err UNUSED, void *arg)
 	CLEANUP(freep) char *why = NULL;
 	const char *from, *to;
 
-	if (r->at == r->n_moves)
+	if (r->at == r->n_moves || r->n == r->max)
 		return 0;
 	r->at++;
 	if (move->cause != PLANNER_BALANCED)
 		return -EAGAIN;
-	from = planner_member(planner, move->from)->name;
+	from = r->assign ? "" : planner_member(planner, move->from)->name;
 	to = planner_member(planner, move->to)->name;
-	why = xasprintf("%s has %zu node%s, %s has %zu", from, move->from_nodes,
-		move->from_nodes == 1 ? "" : "s", to, move->to_nodes);
+	if (r->assign)
+		why = xasprintf("%s has %zu node%s", to, move->to_nodes, PLURAL(move->to_nodes));
+	else
+		why = xasprintf("%s has %zu node%s, %s has %zu", from, move->from_nodes,
+			PLURAL(move->from_nodes), to, move->to_nodes);
 	*ret = json_new_object();
 	json_set_str(*ret, "node", node_scan_node_name(r->scan, move->node));
 	json_set_str(*ret, "from", from);
@@ -177,6 +282,11 @@ static void rebalance_moves_end(void *arg)
 {
 	struct rebalance *r = arg;
 
+	r->warnings = rebalance_notes(r->scan, r->assign, (size_t)r->max);
+	if (r->assign) {
+		assign_moves_end(r);
+		return;
+	}
 	node_scan_free(TAKE(r->scan));
 	if (r->n == 0) {
 		rebalance_finish(r,
@@ -234,7 +344,9 @@ static void rebalance_go(struct command *cmd)
 	const struct node_scan_options options = {
 		.at_once = true,
 		.every_node = true,
-		.balance = true,
+		.balance = !r->assign,
+		.assign = r->assign,
+		.named = true,
 		.max_moves = (size_t)r->max,
 	};
 	struct err err = {""};
@@ -258,12 +370,13 @@ static int rebalance_parse(const json *message, struct rebalance *r, struct err 
 	return rc;
 }
 
-void command_rebalance(struct command *cmd, const json *message)
+static void rebalance_begin(struct command *cmd, const json *message, bool assign)
 {
 	struct rebalance *r = command_work(cmd, sizeof(*r), rebalance_done);
 	struct err err = {""};
 
 	r->cmd = cmd;
+	r->assign = assign;
 	snprintf(r->id, sizeof(r->id), "%016" PRIx64, random_u64());
 	if (rebalance_parse(message, r, &err) < 0)
 		command_fail(cmd, err.text);
@@ -274,4 +387,14 @@ void command_rebalance(struct command *cmd, const json *message)
 	else
 		command_fail(
 			cmd, "only root may rebalance; with --dry-run you see what it would do");
+}
+
+void command_rebalance(struct command *cmd, const json *message)
+{
+	rebalance_begin(cmd, message, false);
+}
+
+void command_assign(struct command *cmd, const json *message)
+{
+	rebalance_begin(cmd, message, true);
 }

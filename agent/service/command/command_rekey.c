@@ -2,7 +2,7 @@
  * rekey: begins a change of the collective key, and waits up to 10 s for its completion. With "query" it only shows
  * the state of the change.
  *
- *     {"operation":"rekey"}               {"status":"…","key":ID}
+ *     {"operation":"rekey"}               {"status":"…","key":ID,"warnings":[TEXT]}
  *     {"operation":"rekey","query":true}  see rekeyer_to_json()
  */
 #include "config.h"
@@ -16,6 +16,7 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "command/commands.h"
+#include "conf/conf.h"
 #include "identity/keyring.h"
 #include "member/member.h"
 #include "member/registry.h"
@@ -24,11 +25,19 @@
 
 #define DONE_LIMIT (10 * USEC_PER_SEC)
 
-static void rekey_finish(struct command *cmd, char *status)
+static void rekey_finish(struct command *cmd, char *status, bool complete)
 {
 	json *reply = command_status_json(status);
+	CLEANUP(freep)
+	char *backups = xasprintf(
+		"earlier backups have the former key. %s the four files of each member again "
+		"(privkey.pem, srvcert.pem, cfg/myname and cfg/collective, here in %s), and make a "
+		"new backup of the database",
+		complete ? "Save" : "When the change is complete, save",
+		cmd->env->rt->conf->paths.config_dir);
 
 	json_set_str(reply, "key", cmd->name);
+	json_add_str(json_set(reply, "warnings", json_new_array()), backups);
 	free(status);
 	command_reply(cmd, reply);
 }
@@ -44,14 +53,15 @@ static void rekey_ready(struct command *cmd, bool late)
 	}
 	change = keyring_change(env->parts->keyring, NULL);
 	if (change && text_eq(change->key, cmd->name) && change->stage == REKEY_DONE) {
-		rekey_finish(cmd, xasprintf("The collective key is %s now", cmd->name));
+		rekey_finish(cmd, xasprintf("The collective key is %s now", cmd->name), true);
 	} else if (late) {
 		CLEANUP(freep) char *how = rekeyer_text(env->parts->rekeyer);
 
-		rekey_finish(
-			cmd, xasprintf("The collective key is being changed to %s (%s); look at "
-				       "collective rekey --status",
-				     cmd->name, how));
+		rekey_finish(cmd,
+			xasprintf("The collective key is being changed to %s (%s); look at "
+				  "collective rekey --status",
+				cmd->name, how),
+			false);
 	}
 }
 

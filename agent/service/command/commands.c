@@ -407,6 +407,7 @@ static const struct operation {
 	{"undrain", 0, command_undrain},
 	/* it refuses readers itself, unless it is a dry run */
 	{"rebalance", READER, command_rebalance},
+	{"assign", READER, command_assign},
 };
 
 static const struct operation *operation_find(const char *name)

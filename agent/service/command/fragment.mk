@@ -25,6 +25,7 @@ agent_libagent_a_SOURCES += \
 	%D%/command_watch.c \
 	%D%/command_working.c \
 	%D%/commands.c %D%/commands.h \
+	%D%/deletion_notes.c %D%/deletion_notes.h \
 	%D%/dump_confluent.c %D%/dump_confluent.h \
 	%D%/dump_entry.c %D%/dump_entry.h \
 	%D%/dump_options.c %D%/dump_options.h \
@@ -32,6 +33,7 @@ agent_libagent_a_SOURCES += \
 	%D%/leave_alone.c %D%/leave_alone.h \
 	%D%/leaving.c %D%/leaving.h \
 	%D%/order_change.c %D%/order_change.h \
+	%D%/rebalance_notes.c %D%/rebalance_notes.h \
 	%D%/restore_accounts.c %D%/restore_accounts.h \
 	%D%/restore_entry.c %D%/restore_entry.h \
 	%D%/restore_keys.c %D%/restore_keys.h \
