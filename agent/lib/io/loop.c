@@ -529,3 +529,8 @@ usec_t loop_now(const struct loop *loop UNUSED)
 {
 	return clock_boot();
 }
+
+struct event_base *loop_base(const struct loop *loop)
+{
+	return loop->base;
+}

@@ -1,6 +1,6 @@
 /*
- * The event loop. No other module knows libevent, of which only the core is used, for readiness and
- * signals.
+ * The event loop. It uses libevent for readiness and signals; no other module but io/httpd.h knows
+ * that library.
  *
  * One loop per process, one thread. Callbacks must return within about 10 ms; loop_stall() reports
  * the longest one. Timers are absolute instants of CLOCK_BOOTTIME, kept by one timerfd, so that a
@@ -20,6 +20,7 @@
 #include "base/err.h"
 #include "base/usec.h"
 
+struct event_base;
 struct loop;
 struct loop_io;
 struct loop_timer;
@@ -35,6 +36,8 @@ int loop_run(struct loop *loop, struct err *err) MUST_CHECK;
 void loop_stop(struct loop *loop);
 /* CLOCK_BOOTTIME, read now. */
 usec_t loop_now(const struct loop *loop);
+/* For io/httpd.c. */
+struct event_base *loop_base(const struct loop *loop);
 
 struct loop_stall {
 	usec_t longest;	  /* duration of the longest callback since the last reset */
