@@ -5,6 +5,7 @@ agent_libagent_a_SOURCES += \
 	%D%/err.c %D%/err.h \
 	%D%/file.c %D%/file.h \
 	%D%/hash.c %D%/hash.h \
+	%D%/histogram.h \
 	%D%/list.h \
 	%D%/log.c %D%/log.h \
 	%D%/macros.h \

@@ -13,6 +13,7 @@
 
 #include <stddef.h>
 
+#include "base/histogram.h"
 #include "base/usec.h"
 #include "core/planner.h"
 #include "core/sm.h"
@@ -27,6 +28,15 @@ void failover_executor_free(
 	struct failover_executor *executor); /* call it before the member is freed; NULL is fine */
 /* Call it after any change of the membership, the orders or the configuration. */
 void failover_executor_changed(struct failover_executor *executor);
+
+/* What this member has done as the leader, since it started. */
+struct failover_executor_totals {
+	/* One for each manager that has lost nodes because it, or its program, had failed. */
+	struct histogram failovers;
+	size_t moved; /* nodes, for any cause */
+};
+const struct failover_executor_totals *failover_executor_totals(
+	const struct failover_executor *executor);
 
 /* ---- for `show`; every member knows these from its own copy of the database ---- */
 void failover_executor_info(const struct failover_executor *executor, struct sm_info *ret);

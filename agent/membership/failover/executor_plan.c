@@ -48,6 +48,20 @@ static char *executor_moves_text(const struct executor_tally *tally, const char 
 	return buf_take(&b);
 }
 
+/* A failover lasts from the end of the manager's lease; if the manager is active, from the plan. */
+static void executor_count_failover(struct failover_executor *ex, const char *from)
+{
+	const struct roster_member *manager = roster_find(member_roster(ex->env->member), from);
+	usec_t began = manager && !manager->is_active ? manager->since : ex->plan.began;
+
+	histogram_add(&ex->totals.failovers, loop_now(ex->env->loop) - began);
+}
+
+const struct failover_executor_totals *failover_executor_totals(const struct failover_executor *ex)
+{
+	return &ex->totals;
+}
+
 /* Logs one line for each manager that has lost nodes. */
 void failover_executor_plan_log(struct failover_executor *ex)
 {
@@ -63,6 +77,8 @@ void failover_executor_plan_log(struct failover_executor *ex)
 
 			if (failover_executor_tally_repeats(tally, i))
 				continue;
+			if (c == PLANNER_GONE || c == PLANNER_OUTAGE)
+				executor_count_failover(ex, tally->at[i].from);
 			text = executor_moves_text(tally, tally->at[i].from);
 			log_info("failover", "%s%s%s, in %.1f s",
 				c == PLANNER_GONE ? "" : planner_cause_name((enum planner_cause)c),

@@ -84,7 +84,7 @@ struct failover_executor {
 	char run[32];
 	uint64_t serial, serial_hash;
 	struct failover_executor_plan plan;
-	size_t moved; /* nodes, since this member started */
+	struct failover_executor_totals totals;
 
 	struct node_scan *scan; /* under way: for a plan, or only for the summary */
 	uint64_t scan_serial;

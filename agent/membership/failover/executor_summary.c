@@ -50,7 +50,7 @@ void failover_executor_counts(
 	const struct db *db = replica_db(member_replica(ex->env->member));
 	const struct planner *planner;
 
-	*ret = (struct failover_executor_counts){.known = ex->last, .moved = ex->moved};
+	*ret = (struct failover_executor_counts){.known = ex->last, .moved = ex->totals.moved};
 	if (!ex->last)
 		return;
 	if (db)
@@ -194,7 +194,7 @@ void failover_executor_to_json(const struct failover_executor *ex, json *answer)
 	moving = json_set(answer, "moving", json_new_object());
 	json_set_number(moving, "done", (int64_t)done);
 	json_set_number(moving, "all", (int64_t)all);
-	json_set_number(moving, "moved", (int64_t)ex->moved);
+	json_set_number(moving, "moved", (int64_t)ex->totals.moved);
 	orphans = json_set(answer, "orphans", json_new_array());
 	if (ex->last)
 		summary_scan_to_json(ex, db, managers, orphans);

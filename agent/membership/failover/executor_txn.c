@@ -454,6 +454,6 @@ void failover_executor_txn_ended(
 		ex->order_mod = revision;
 		ex->order_left = slot->left;
 	}
-	ex->moved += slot->moves;
+	ex->totals.moved += slot->moves;
 	ex->plan.done += slot->moves;
 }

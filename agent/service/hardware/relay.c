@@ -19,6 +19,7 @@
 #include "base/text.h"
 #include "hardware/lines.h"
 #include "hardware/session.h"
+#include "io/loop.h"
 #include "wire/envelope.h"
 
 #define UNAVAILABLE 503
@@ -33,6 +34,7 @@ struct relay {
 	struct list requests; /* struct relay_request.link */
 	struct list sessions;
 	struct list lines; /* of all clients */
+	struct relay_totals totals;
 };
 
 struct relay_part {
@@ -48,6 +50,8 @@ struct relay_part {
 
 struct relay_request {
 	struct list link;
+	struct relay *relay;
+	usec_t began;
 	struct api_request *req;
 	struct api_hardware_request spec;
 	struct lines *lines;
@@ -56,6 +60,7 @@ struct relay_request {
 	uint64_t *seen; /* hashes of what was sent without a node */
 	size_t n_seen;
 	bool paused;
+	bool failed;
 	bool aborted; /* there is no time to wait for the client */
 };
 
@@ -83,6 +88,9 @@ static void relay_part_end(struct relay_part *part)
 	part->line = NULL;
 	if (--r->open)
 		return;
+	histogram_add(
+		&r->relay->totals.durations, loop_now(r->relay->config.backend.loop) - r->began);
+	r->relay->totals.failed += r->failed;
 	relay_request_free(r);
 	api_request_done(req);
 }
@@ -119,10 +127,11 @@ static bool relay_part_refuse(struct relay_part *part)
 /* Takes an error for all nodes of the part, and ends it. */
 static void relay_part_fail(struct relay_part *part, const char *text)
 {
-	const struct relay_request *r = part->request;
+	struct relay_request *r = part->request;
 	CLEANUP(json_freep) json *error = NULL;
 	struct buf refusal = BUF_INIT(8 * ERR_TEXT_MAX);
 
+	r->failed = true;
 	if (!r->spec.by_node) {
 		api_request_reply(r->req, envelope_new_error(UNAVAILABLE, text));
 		relay_part_end(part);
@@ -368,6 +377,8 @@ static void relay_serve(struct api_hardware_request *request, void *arg)
 		return;
 	}
 	r = xcalloc(1, sizeof(*r));
+	r->relay = relay;
+	r->began = loop_now(relay->config.backend.loop);
 	r->req = request->req;
 	r->spec = *request;
 	r->lines = lines;
@@ -390,6 +401,11 @@ static void relay_serve(struct api_hardware_request *request, void *arg)
 const struct api_hardware *relay_api(const struct relay *relay)
 {
 	return &relay->api;
+}
+
+const struct relay_totals *relay_totals(const struct relay *relay)
+{
+	return &relay->totals;
 }
 
 struct relay *relay_new(const struct relay_config *config)

@@ -14,6 +14,7 @@
 #define HARDWARE_RELAY_H
 
 #include "api/hardware.h"
+#include "base/histogram.h"
 #include "base/name.h"
 #include "base/usec.h"
 #include "hardware/backend.h"
@@ -36,5 +37,12 @@ struct relay *relay_new(const struct relay_config *config);
 /* Ends all requests. NULL is fine. */
 void relay_free(struct relay *relay);
 const struct api_hardware *relay_api(const struct relay *relay);
+
+/* Requests that have ended; without consoles, and without those that their client has cancelled. */
+struct relay_totals {
+	struct histogram durations;
+	uint64_t failed; /* a manager has not answered for its nodes */
+};
+const struct relay_totals *relay_totals(const struct relay *relay);
 
 #endif

@@ -35,6 +35,7 @@
 #include <stdint.h>
 
 #include "base/err.h"
+#include "base/histogram.h"
 #include "base/usec.h"
 
 struct db;
@@ -93,10 +94,12 @@ struct writer_status {
 	size_t plans;	/* under way */
 	size_t waiting; /* plans */
 	/* Since the start: */
-	uint64_t done;	  /* plans */
-	uint64_t applied; /* transactions */
-	uint64_t failed;  /* transactions with a failed compare */
-	uint64_t unknown; /* transactions given up while the outcome was uncertain */
+	uint64_t done;		    /* plans */
+	uint64_t errors;	    /* plans that have ended with an error */
+	uint64_t applied;	    /* transactions */
+	uint64_t failed;	    /* transactions with a failed compare */
+	uint64_t unknown;	    /* transactions given up while the outcome was uncertain */
+	struct histogram durations; /* of plans that have succeeded, from their submission */
 };
 void writer_status(const struct writer *writer, struct writer_status *ret);
 

@@ -85,8 +85,13 @@ void writer_job_free(struct writer_job *job)
 static void writer_job_end(struct writer_job *job, int rc, const char *why)
 {
 	writer_done_fn *done = TAKE(job->done);
+	struct writer *w = job->writer;
 
-	job->writer->counts.done++;
+	w->counts.done++;
+	if (rc < 0)
+		w->counts.errors++;
+	else
+		histogram_add(&w->counts.durations, loop_now(w->config.loop) - job->submitted);
 	if (done)
 		done(rc, why, job->plan, job->arg);
 	writer_job_free(job);
@@ -437,6 +442,7 @@ struct writer_job *writer_job_new(
 	job->plan = plan;
 	job->done = done;
 	job->arg = arg;
+	job->submitted = loop_now(config->loop);
 	job->limit = WRITER_BATCH_MAX;
 	job->encoder =
 		value_encoder_new(config->worker, config->identity, writer_job_on_encoded, job);

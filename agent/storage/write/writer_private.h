@@ -50,6 +50,7 @@ struct writer_job {
 	void *arg;
 	struct value_encoder *encoder;
 	struct numbers *numbers;
+	usec_t submitted;
 	usec_t began; /* to write */
 	struct loop_timer *deadline;
 	uint64_t loaded;       /* writer_config.progress() when the deadline was set */
