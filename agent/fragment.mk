@@ -13,6 +13,7 @@ include agent/logic/noderange/fragment.mk
 include agent/logic/expression/fragment.mk
 include agent/logic/model/fragment.mk
 include agent/logic/plan/fragment.mk
+include agent/logic/findings/fragment.mk
 include agent/helpers/supervisor/fragment.mk
 include agent/helpers/guard/fragment.mk
 include agent/helpers/hookrun/fragment.mk
@@ -44,6 +45,7 @@ include agent/service/accounts/fragment.mk
 include agent/service/barrier/fragment.mk
 include agent/service/apikey/fragment.mk
 include agent/service/follow/fragment.mk
+include agent/service/status/fragment.mk
 include agent/service/command/fragment.mk
 include agent/app/fragment.mk
 

@@ -392,17 +392,20 @@ static int show_once(struct call *call, FILE *out, FILE *err)
 	return CLI_OK;
 }
 
-/* --check: prints one line for monitoring. On a server that is no member this is an error. */
+/* --check: prints one line for monitoring. */
 static int show_check(struct call *call)
 {
 	CLEANUP(json_freep) json *answer = NULL;
 	struct err err = {""};
-	const char *error = NULL;
+	const char *error;
+	int rc = client_ask(call->socket, command_request("status"), CHECK_TIMEOUT, &answer, &err);
 
-	if (client_ask(call->socket, show_request(call), CHECK_TIMEOUT, &answer, &err) < 0)
-		error = err.text;
-	else
-		error = show_text_at(answer, "error");
+	/* the package may have been upgraded under an agent of release 0.2.0 */
+	if (rc >= 0 && !show_text_at(answer, "health")) {
+		json_free(TAKE(answer));
+		rc = client_ask(call->socket, show_request(call), CHECK_TIMEOUT, &answer, &err);
+	}
+	error = rc < 0 ? err.text : show_text_at(answer, "error");
 	if (!error && !show_text_at(answer, "health"))
 		error = "the agent is of an older release than this command: restart collectived";
 	return show_attention_check(call->out, answer, error);

@@ -33,6 +33,7 @@
 #include "app/signals.h"
 #include "app/socket_watch.h"
 #include "base/log.h"
+#include "status/status.h"
 #include "base/mem.h"
 #include "base/text.h"
 #include "cluster/cluster.h"
@@ -193,6 +194,19 @@ static void start_local(struct agent *agent)
 	agent->migration = migrator_new(&agent->local_env, agent->etcd, agent->peering);
 }
 
+static void start_status(struct agent *agent)
+{
+	const struct status_env env = {
+		.rt = &agent->rt,
+		.parts = &agent->parts,
+		.database = agent->database,
+		.hooks = agent->hooks,
+		.etcd = agent->etcd,
+	};
+
+	agent->status = status_new(&env);
+}
+
 static void fill_command_env(struct agent *agent)
 {
 	agent->command_env = (struct command_env){
@@ -209,6 +223,7 @@ static void fill_command_env(struct agent *agent)
 		.etcd = agent->etcd,
 		.migration = agent->migration,
 		.peering = agent->peering,
+		.status = agent->status,
 		.restart = agent_restart_member,
 		.arg = agent,
 	};
@@ -228,6 +243,7 @@ static int start_parts(struct agent *agent, struct err *err)
 	start_database(agent);
 	agent->events = events_new(agent->rt.loop);
 	agent->hooks = hooks_new(&agent->rt, agent->events);
+	start_status(agent);
 	agent->resources = api_resources_new(agent->rt.loop, database_api(agent->database));
 	rc = read_group_new(&agent->read_group, agent->rt.loop, agent->rt.conf, agent_on_read_group,
 		agent, err);
@@ -259,6 +275,7 @@ static void stop_parts(struct agent *agent)
 	api_server_free(TAKE(agent->api));
 	read_group_free(TAKE(agent->read_group));
 	api_resources_free(TAKE(agent->resources));
+	status_free(TAKE(agent->status));
 	hooks_free(TAKE(agent->hooks));
 	events_free(TAKE(agent->events));
 	database_free(TAKE(agent->database));

@@ -32,6 +32,7 @@
 #include "record/history.h"
 #include "record/orders.h"
 #include "rekey/rekeyer.h"
+#include "status/status.h"
 
 int agent_reload_identity(struct agent *agent, struct err *err)
 {
@@ -99,6 +100,7 @@ static void agent_on_member_changed(void *arg)
 		renewal_consider(agent->renewal);
 	database_changed(agent->database);
 	events_changed(agent->events);
+	status_changed(agent->status);
 	commands_changed(agent->commands);
 }
 
@@ -255,6 +257,8 @@ void agent_stop_member(struct agent *agent)
 {
 	if (agent->commands)
 		commands_drop(agent->commands, "the membership has changed meanwhile");
+	if (agent->status)
+		status_detach(agent->status);
 	join_listener_free(TAKE(agent->parts.join_listener));
 	if (agent->migration)
 		migrator_detach(agent->migration);

@@ -33,6 +33,7 @@ struct agent {
 	struct signals *signals;
 	struct events *events;
 	struct hooks *hooks;
+	struct status *status;
 	/* The parts of a member. All are NULL while the server is standalone. */
 	struct member_parts parts;
 	struct proxies *proxies;

@@ -17,6 +17,7 @@
 #include "base/macros.h"
 #include "bridge/bridge.h"
 #include "conf/conf.h"
+#include "findings/findings.h"
 #include "hookrun/hooks_runner.h"
 #include "guard/guard.h"
 #include "member/etcd_access.h"
@@ -27,6 +28,7 @@ enum {
 	OPT_SAMPLE_CONFIG,
 	OPT_MDOC_CONFIG,
 	OPT_DUMP_STATES,
+	OPT_DUMP_FINDINGS,
 	OPT_ETCD,
 	OPT_GUARD,
 	OPT_MOVE_FILES,
@@ -39,7 +41,7 @@ enum {
 
 /* Both getopt's table and the help are made from these rows. Options without a help text are internal: the agent
  * starts itself with them to run hooks (hookrun/hooks_runner.h), and `collective hardware` (app/folder.h) and
- * `collective etcdctl` (member/etcd_access.h) use them. */
+ * `collective etcdctl` (member/etcd_access.h) use them, as does `make regen-docs`. */
 static const struct {
 	const char *name;
 	int value;
@@ -54,6 +56,7 @@ static const struct {
 	{"mdoc-config", OPT_MDOC_CONFIG, NULL, "print the options part of collective.conf(5)"},
 	{"dump-states", OPT_DUMP_STATES, "FORMAT",
 		"print the state machines (markdown, mdoc or graphviz), and exit"},
+	{"dump-findings", OPT_DUMP_FINDINGS, NULL, NULL},
 	{"etcd", OPT_ETCD, NULL, "run the supervisor of the built-in etcd, instead of the agent"},
 	{"guard", OPT_GUARD, NULL, "run the guard, which ends consoles, instead of the agent"},
 	{"move-files", OPT_MOVE_FILES, NULL, NULL},
@@ -86,6 +89,16 @@ static void print_help(void)
 			printf("      %-22s %s\n", name, options[i].help);
 	}
 	printf("\nThe default configuration is %s. See collectived(8).\n", conf_default_path);
+}
+
+static int print_findings(void)
+{
+	CLEANUP(buf_done) struct buf table = BUF_INIT((size_t)1 << 20);
+
+	if (findings_print_markdown(&table) < 0)
+		return EXIT_FAILURE;
+	fputs(buf_cstr(&table), stdout);
+	return EXIT_SUCCESS;
 }
 
 static int check_configuration(const char *path)
@@ -133,6 +146,8 @@ static int print_and_exit(int value, const char *argument)
 			"collectived: '%s' is not a format (expected markdown, mdoc or graphviz)\n",
 			argument);
 		return EXIT_FAILURE;
+	case OPT_DUMP_FINDINGS:
+		return print_findings();
 	case OPT_RELAY_HOOK:
 		return hooks_relay(argument);
 	case OPT_RUN_HOOK:
@@ -154,6 +169,7 @@ int main(int argc, char **argv)
 	bool test = false;
 	int value;
 
+	conf_set_silence_check(findings_check_silence);
 	for (size_t i = 0; i < ARRAY_SIZE(options); i++)
 		longs[i] = (struct option){.name = options[i].name,
 			.has_arg = options[i].argument ? required_argument : no_argument,

@@ -1,5 +1,5 @@
 #!/bin/sh
-# The documents match the programs: docs/states.md is what the agent prints, collectived(8) has the agent's
+# The documents match the programs: states.md and findings.md are what the agent prints, collectived(8) has the agent's
 # options, every command shown and every source file named exists, and every link has a target, headings included.
 set -u
 build=$(cd "${top_builddir:-.}" && pwd) || exit 99
@@ -19,6 +19,10 @@ sed -n '/^<!-- BEGIN STATES -->$/,/^<!-- END STATES -->$/{/^<!-- /d;p;}' docs/st
 	>"$scratch/states.md"
 diff -u "$scratch/states.md" "$scratch/states" >&2 ||
 	found "docs/states.md is not what the agent prints: make regen-docs"
+
+"$build/collectived" --dump-findings >"$scratch/findings" || found "collectived --dump-findings failed"
+sed '1,/^<!-- BEGIN FINDINGS -->$/d' docs/findings.md | diff -u - "$scratch/findings" >&2 ||
+	found "docs/findings.md is not what the agent prints: make regen-docs"
 
 "$build/collectived" --help | grep -oE -- '--[a-z-]+' | sort -u >"$scratch/options"
 [ -s "$scratch/options" ] || found "collectived --help names no option"

@@ -44,6 +44,7 @@ struct cluster {
 	struct log_flush *flush;
 	struct etcd_members_record members, listed; /* listed: as the key says */
 	int64_t members_rev;
+	unsigned active_hosts; /* a bit for each of `members` whose agent is active */
 	struct loop_timer *look;
 	usec_t looked_at;
 	bool leads;
@@ -97,6 +98,22 @@ static void cluster_list_for_health(struct cluster *c)
 	etcd_health_take_list(health_table(c->config.health), list, c->members.n);
 }
 
+/* Whether the etcd of a server is down, too, or back again, should not wait for the next poll. */
+static void cluster_follow_hosts(struct cluster *c)
+{
+	unsigned active = 0;
+
+	for (size_t i = 0; i < c->members.n; i++) {
+		const struct roster_member *host =
+			roster_find(member_roster(c->config.member), c->members.at[i].host);
+
+		active |= host && host->is_active ? 1u << i : 0;
+	}
+	if (active != c->active_hosts)
+		etcd_health_refresh(health_table(c->config.health));
+	c->active_hosts = active;
+}
+
 /* What the leader does or waits for, or who decides, for cluster_info(). */
 static void cluster_note_reason(struct cluster *c)
 {
@@ -122,6 +139,7 @@ static void cluster_on_look(void *arg)
 
 	cluster_read_members(c);
 	cluster_list_for_health(c);
+	cluster_follow_hosts(c);
 	c->looked_at = loop_now(c->config.loop);
 	loop_timer_after(c->look, peers_have_answered(c->config.peers) ? PERIOD : SOON);
 	if (c->opening)

@@ -20,6 +20,7 @@
 #include <stdio.h>
 #include <sys/types.h>
 
+#include "base/err.h"
 #include "base/macros.h"
 #include "base/usec.h"
 
@@ -100,6 +101,9 @@ struct conf {
 		usec_t delay;
 	} hardware;
 	struct {
+		char *silence; /* ids of findings; NULL: none */
+	} status;
+	struct {
 		char *level;  /* as log_set_level() takes it */
 		char *target; /* "stderr" or a path */
 	} log;
@@ -124,6 +128,9 @@ extern const char conf_default_path[];
  * error of reading the file. *problems needs no initialization and owns nothing. */
 int conf_load(struct conf **ret, const char *path, bool must_exist,
 	struct conf_problems *problems) MUST_CHECK;
+
+/* The ids that status.silence may name are in a table above this wing. Call it once, before any file is read. */
+void conf_set_silence_check(int (*check)(const char *value, struct err *why));
 
 /* False: paths.config_dir names a folder of the administrator's choice. */
 bool conf_folder_may_move(const struct conf *conf);

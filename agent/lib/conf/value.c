@@ -189,3 +189,15 @@ int check_address(const char *value, struct err *why)
 		return err_set(why, -EINVAL, "is no address that others can connect to");
 	return 0;
 }
+
+static int (*silence_check)(const char *value, struct err *why);
+
+void conf_set_silence_check(int (*check)(const char *value, struct err *why))
+{
+	silence_check = check;
+}
+
+int check_silence(const char *value, struct err *why)
+{
+	return silence_check ? silence_check(value, why) : 0;
+}

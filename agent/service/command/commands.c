@@ -337,17 +337,6 @@ bool command_member_argument(struct command *cmd, const json *message)
 	return false;
 }
 
-static void command_show(struct command *cmd, const json *message)
-{
-	struct err err = {""};
-	bool verbose;
-
-	if (json_bool_or(message, "verbose", false, &verbose, &err) < 0)
-		command_fail(cmd, err.text);
-	else
-		command_reply(cmd, show_collective(cmd->env, verbose));
-}
-
 const char *command_argument(struct command *cmd, const json *message, const char *name)
 {
 	struct err err = {""};
@@ -375,6 +364,7 @@ static const struct operation {
 	command_fn *fn;
 } operations[] = {
 	{"show", READER, command_show},
+	{"status", READER | ANYWHERE, command_status},
 	{"watch", READER, command_watch},
 	{"invite", ANYWHERE | REPLACES, command_invite},
 	{"invitations", 0, command_invitations},

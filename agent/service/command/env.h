@@ -20,6 +20,7 @@ struct command_env {
 	struct builtin_etcd *etcd;
 	struct migrator *migration;
 	struct peering *peering;
+	struct status *status;
 	member_restart_fn *restart;
 	void *arg;
 };

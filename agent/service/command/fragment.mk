@@ -41,7 +41,6 @@ agent_libagent_a_SOURCES += \
 	%D%/restore_snapshot.c %D%/restore_snapshot.h \
 	%D%/row_stream.c %D%/row_stream.h \
 	%D%/show.c %D%/show.h \
-	%D%/show_attention.c %D%/show_attention.h \
 	%D%/show_etcd.c %D%/show_etcd.h \
 	%D%/show_managers.c %D%/show_managers.h \
 	%D%/snapshot_contents.c %D%/snapshot_contents.h \

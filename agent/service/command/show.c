@@ -5,6 +5,7 @@
 
 #include "api/server.h"
 #include "channel/channel.h"
+#include "command/command.h"
 #include "command/env.h"
 #include "database/database.h"
 #include "join/join_listener.h"
@@ -12,7 +13,6 @@
 #include "base/text.h"
 #include "base/num.h"
 #include "cluster/cluster.h"
-#include "command/show_attention.h"
 #include "command/show_etcd.h"
 #include "command/show_managers.h"
 #include "copy/replica.h"
@@ -26,6 +26,7 @@
 #include "member/member.h"
 #include "noderange/natsort.h"
 #include "rekey/rekeyer.h"
+#include "status/status.h"
 #include "write/writer.h"
 
 static int show_by_name(const struct roster_member *a, const struct roster_member *b)
@@ -259,7 +260,7 @@ static void add_counters(json *answer, const struct command_env *env)
 	json_set_str(loop, "what", stall.what ? stall.what : "");
 }
 
-json *show_collective(const struct command_env *env, bool verbose)
+static json *show_collective(const struct command_env *env, bool verbose)
 {
 	const struct roster *roster = member_roster(env->parts->member);
 	const struct roster_member *leader = roster_leader_member(roster);
@@ -280,7 +281,7 @@ json *show_collective(const struct command_env *env, bool verbose)
 	if (removed)
 		json_set_str(answer, "error", removed);
 	show_managers(env, answer, verbose);
-	show_attention(env, answer);
+	status_add_attention(env->status, answer);
 	if (!verbose)
 		return answer;
 	add_machines(answer, env);
@@ -292,4 +293,20 @@ json *show_collective(const struct command_env *env, bool verbose)
 	hooks_to_json(env->hooks, answer);
 	add_counters(answer, env);
 	return answer;
+}
+
+void command_show(struct command *cmd, const json *message)
+{
+	struct err err = {""};
+	bool verbose;
+
+	if (json_bool_or(message, "verbose", false, &verbose, &err) < 0)
+		command_fail(cmd, err.text);
+	else
+		command_reply(cmd, show_collective(cmd->env, verbose));
+}
+
+void command_status(struct command *cmd, const json *message UNUSED)
+{
+	command_reply(cmd, status_json(cmd->env->status));
 }

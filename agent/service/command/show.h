@@ -1,17 +1,17 @@
 /*
- * show: the state of the collective, as this member knows it. It answers at once, also when etcd does not.
+ * The operations show and status: the state of the collective, as this member knows it. They answer at once, also when
+ * etcd does not.
  */
 #ifndef COMMAND_SHOW_H
 #define COMMAND_SHOW_H
 
-#include <stdbool.h>
-
 #include "wire/json.h"
 
-struct command_env;
+struct command;
 
-/* The answer, a new object. The agent must have a member. verbose: adds the state machines, etcd's endpoints, the
- * certificate, the database, hooks, counters and the loop. */
-json *show_collective(const struct command_env *env, bool verbose);
+/* The agent must have a member. "verbose" adds the state machines, etcd's endpoints, the certificate, the database, hooks,
+ * counters and the loop. */
+void command_show(struct command *cmd, const json *message);
+void command_status(struct command *cmd, const json *message);
 
 #endif

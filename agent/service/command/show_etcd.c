@@ -1,24 +1,13 @@
 #include "config.h"
 #include "command/show_etcd.h"
 
-#include <stdio.h>
-#include <string.h>
-
 #include "command/env.h"
 #include "health/health.h"
-#include "base/mem.h"
-#include "base/text.h"
 #include "cluster/cluster.h"
-#include "cluster/reach.h"
 #include "cluster/snapshots.h"
-#include "cluster/versions.h"
-#include "copy/replica.h"
-#include "core/roster.h"
 #include "etcd/health.h"
 #include "identity/identity.h"
 #include "io/loop.h"
-#include "member/member.h"
-#include "model/keys.h"
 #include "record/etcd_records.h"
 
 static void show_etcd_add(
@@ -77,70 +66,4 @@ void show_etcd(const struct command_env *env, json *answer)
 	for (size_t i = 0; members && i < members->n; i++)
 		show_etcd_add(list, &members->at[i], env);
 	show_etcd_snapshot(env, answer);
-}
-
-/* ---- what the servers tell ---- */
-
-struct hosts {
-	const struct roster *roster;
-	show_etcd_host_fn *fn;
-	void *arg;
-};
-
-static void hosts_on_host(const struct store_kv *kv, void *arg)
-{
-	const struct hosts *hosts = arg;
-	size_t folder = strlen(KEY_ETCD_HOSTS);
-	CLEANUP(freep) char *name = xstrndup(kv->key + folder, kv->key_len - folder);
-	const struct roster_member *member = roster_find(hosts->roster, name);
-	struct etcd_host_record host;
-
-	if (member && member->is_active &&
-		etcd_host_decode(&host, kv->value, kv->value_len, NULL) == 0)
-		hosts->fn(name, &host, hosts->arg);
-}
-
-void show_etcd_each_host(const struct command_env *env, show_etcd_host_fn *fn, void *arg)
-{
-	struct hosts hosts = {.roster = member_roster(env->parts->member), .fn = fn, .arg = arg};
-
-	replica_each_below(
-		member_replica(env->parts->member), KEY_ETCD_HOSTS, hosts_on_host, &hosts);
-}
-
-/* ---- servers that can't keep the database ---- */
-
-struct unable {
-	const struct roster *roster;
-	struct etcd_versions versions;
-	bool wanted; /* there are too few servers that keep it */
-	show_etcd_unable_fn *fn;
-	void *arg;
-};
-
-static void unable_on_host(const char *name, const struct etcd_host_record *host, void *arg)
-{
-	const struct unable *unable = arg;
-	struct err why = {""};
-
-	/* an error of its etcd is reported by itself */
-	if (!roster_find(unable->roster, name)->voting || *host->running || *host->trouble)
-		return;
-	if (*host->installed && etcd_version_check(host->installed, &unable->versions, &why) < 0)
-		unable->fn(name, why.text, unable->arg);
-	else if (unable->wanted && *host->unable && !text_eq(host->unable, CLUSTER_REACH_TESTING))
-		unable->fn(name, host->unable, unable->arg);
-}
-
-void show_etcd_each_unable(const struct command_env *env, show_etcd_unable_fn *fn, void *arg)
-{
-	struct unable unable = {.roster = member_roster(env->parts->member), .fn = fn, .arg = arg};
-	const struct etcd_members_record *members;
-
-	if (!env->parts->cluster)
-		return;
-	members = cluster_members(env->parts->cluster);
-	unable.wanted = members->n < 3;
-	unable.versions = cluster_versions(member_replica(env->parts->member), members);
-	show_etcd_each_host(env, unable_on_host, &unable);
 }

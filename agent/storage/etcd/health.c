@@ -301,6 +301,11 @@ void etcd_health_take_list(struct etcd_health *h, const struct etcd_member *memb
 		loop_timer_after(h->timer, 0);
 }
 
+void etcd_health_refresh(struct etcd_health *h)
+{
+	loop_timer_after(h->timer, 0);
+}
+
 static void health_on_listed(const struct etcd_cluster_result *result, void *arg)
 {
 	struct etcd_health *h = arg;

@@ -66,6 +66,9 @@ const struct etcd_seen *etcd_health_members(const struct etcd_health *health, si
 /* Replaces the list; a new address is asked at once. No effect while etcd_health_poll() asks the members of its own list. */
 void etcd_health_take_list(struct etcd_health *health, const struct etcd_member *members, size_t n);
 
+/* A server has gone or returned: asks all members now, unless that is under way. */
+void etcd_health_refresh(struct etcd_health *health);
+
 /* Reads etcd's own list, then asks each member. done is called once, from the loop; why "": all rows are newer than this call,
  * else the list could not be read. One caller at a time. */
 typedef void etcd_health_fn(const char *why, void *arg);

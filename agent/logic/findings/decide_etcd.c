@@ -1,0 +1,68 @@
+/*
+ * The functions of the rows about etcd.
+ */
+#include "config.h"
+#include "findings/decide.h"
+
+#include "base/mem.h"
+
+void decide_etcd(const struct facts *f, enum finding_id id, struct findings *list)
+{
+	struct finding *finding;
+
+	if (!f->etcd.error || f->waits_for)
+		return;
+	finding = findings_add(list, id, NULL, 0, f->etcd.error);
+	if (f->etcd.external) {
+		free(finding->command);
+		finding->command = xstrdup("collective etcdctl endpoint health --cluster");
+	}
+}
+
+void decide_etcd_unable(const struct facts *f, enum finding_id id, struct findings *list)
+{
+	for (size_t i = 0; i < f->n_members; i++) {
+		if (f->members[i].etcd_unable)
+			findings_add(list, id, f->members[i].name, 0, f->members[i].etcd_unable);
+	}
+}
+
+void decide_etcd_server(const struct facts *f, enum finding_id id, struct findings *list)
+{
+	for (size_t i = 0; i < f->n_members; i++) {
+		if (f->members[i].etcd_error)
+			findings_add(list, id, f->members[i].name, 0, f->members[i].etcd_error);
+	}
+}
+
+void decide_etcd_disk(const struct facts *f, enum finding_id id, struct findings *list)
+{
+	for (size_t i = 0; i < f->n_members; i++) {
+		if (f->members[i].etcd_slow_ms)
+			findings_add(
+				list, id, f->members[i].name, f->members[i].etcd_slow_ms, NULL);
+	}
+}
+
+void decide_etcd_options(const struct facts *f, enum finding_id id, struct findings *list)
+{
+	findings_add_own(f, id, list, f->own.etcd_options);
+}
+
+void decide_revoked(const struct facts *f, enum finding_id id, struct findings *list)
+{
+	findings_add_count(list, id, f->etcd.revoked, NULL);
+}
+
+void decide_snapshot(const struct facts *f, enum finding_id id, struct findings *list)
+{
+	const char *why = f->etcd.snapshot_overdue;
+	CLEANUP(freep) char *detail = why && *why ? xasprintf(": %s", why) : NULL;
+
+	findings_add_count(list, id, why != NULL, detail);
+}
+
+void decide_clear_secrets(const struct facts *f, enum finding_id id, struct findings *list)
+{
+	findings_add_count(list, id, f->etcd.clear_secrets, NULL);
+}

@@ -1,0 +1,166 @@
+/*
+ * The functions of the rows about this member and the other ones.
+ */
+#include "config.h"
+#include "findings/decide.h"
+
+#include "base/mem.h"
+#include "findings/verdict.h"
+
+/* ---- this member ---- */
+
+void decide_removed(const struct facts *f, enum finding_id id, struct findings *list)
+{
+	findings_add_own(f, id, list, f->removed);
+}
+
+void decide_quorum(const struct facts *f, enum finding_id id, struct findings *list)
+{
+	CLEANUP(freep) char *detail = NULL;
+
+	if (f->quorum || f->removed || f->standalone)
+		return;
+	/* which servers to start says more than how they fail to answer */
+	if (f->waits_for)
+		detail = xasprintf(". %s", f->waits_for);
+	else if (f->own.error)
+		detail = xasprintf(": %s", f->own.error);
+	findings_add(list, id, f->name, 0, detail);
+}
+
+void decide_trouble(const struct facts *f, enum finding_id id, struct findings *list)
+{
+	if (f->quorum && !f->removed)
+		findings_add_own(f, id, list, f->own.error);
+}
+
+void decide_unknown(const struct facts *f, enum finding_id id, struct findings *list)
+{
+	if (!f->quorum || f->removed)
+		return;
+	if (f->behind)
+		findings_add_own(f, id, list, "the latest changes in etcd");
+	else if (!f->nodes.known)
+		findings_add_own(f, id, list, "yet whether all nodes have a manager");
+	else if (verdict_tolerated(f) == TOLERATED_UNKNOWN)
+		findings_add_own(f, id, list, "yet whether all voters of etcd work");
+}
+
+void decide_standalone(const struct facts *f, enum finding_id id, struct findings *list)
+{
+	findings_add_own(f, id, list, f->standalone ? "" : NULL);
+}
+
+void decide_cache(const struct facts *f, enum finding_id id, struct findings *list)
+{
+	findings_add_own(f, id, list, f->own.saved_cache);
+}
+
+void decide_disk(const struct facts *f, enum finding_id id, struct findings *list)
+{
+	findings_add_own(f, id, list, f->own.disk_error);
+}
+
+void decide_guard(const struct facts *f, enum finding_id id, struct findings *list)
+{
+	findings_add_own(f, id, list, f->own.guard_error);
+}
+
+/* ---- all members ---- */
+
+void decide_no_leader(const struct facts *f, enum finding_id id, struct findings *list)
+{
+	findings_add_count(list, id, f->quorum && !f->removed && !f->behind && !f->leader, NULL);
+}
+
+void decide_offline(const struct facts *f, enum finding_id id, struct findings *list)
+{
+	for (size_t i = 0; i < f->n_members; i++) {
+		const struct member_facts *m = &f->members[i];
+		CLEANUP(freep) char *since = NULL;
+
+		if (m->active)
+			continue;
+		if (m->since_text)
+			since = xasprintf(
+				" since %s%s", m->since_text, m->since ? "" : " or earlier");
+		findings_add(list, id, m->name, 0, since);
+	}
+}
+
+/* True: the finding `offline` names the cause, and has the remedy. */
+static bool tolerance_is_explained(const struct facts *f)
+{
+	bool offline = false;
+
+	for (size_t i = 0; i < f->n_members; i++)
+		offline |= !f->members[i].active && f->members[i].eligible;
+	return offline && !findings_is_silenced(f->silence, finding_rows[FINDING_OFFLINE].id);
+}
+
+void decide_tolerance(const struct facts *f, enum finding_id id, struct findings *list)
+{
+	int tolerated = verdict_tolerated(f), allowed = verdict_allowed(f);
+	const struct etcd_facts *etcd = &f->etcd;
+	CLEANUP(freep) char *detail = NULL;
+
+	if (tolerated == TOLERATED_UNKNOWN || tolerated >= allowed || tolerance_is_explained(f))
+		return;
+	if (etcd->working < etcd->voters)
+		detail = xasprintf("%u of the %u voters of etcd %s down",
+			etcd->voters - etcd->working, etcd->voters,
+			etcd->voters - etcd->working == 1 ? "is" : "are");
+	else if ((int)etcd->voters <= 2 * allowed)
+		detail = xasprintf(
+			"etcd has only %u voter%s", etcd->voters, etcd->voters == 1 ? "" : "s");
+	else
+		detail = xstrdup("too few members that may lead are active");
+	findings_add_count(list, id, (size_t)allowed, detail);
+}
+
+void decide_draining(const struct facts *f, enum finding_id id, struct findings *list)
+{
+	for (size_t i = 0; i < f->n_members; i++) {
+		if (f->members[i].draining)
+			findings_add(list, id, f->members[i].name, 0, NULL);
+	}
+}
+
+void decide_paused(const struct facts *f, enum finding_id id, struct findings *list)
+{
+	findings_add_count(list, id, f->paused, NULL);
+}
+
+void decide_shared_key(const struct facts *f, enum finding_id id, struct findings *list)
+{
+	for (size_t i = 0; i < f->n_members; i++) {
+		if (f->members[i].twin)
+			findings_add(list, id, f->members[i].name, 0, f->members[i].twin);
+	}
+}
+
+void decide_outage(const struct facts *f, enum finding_id id, struct findings *list)
+{
+	for (size_t i = 0; i < f->n_members; i++) {
+		const struct member_facts *m = &f->members[i];
+		CLEANUP(freep) char *detail = NULL;
+
+		if (!m->outage || !m->active)
+			continue;
+		detail = xasprintf("%s: %s",
+			f->paused ? "automatic moves are paused"
+			: m->outage_failed
+				? "its nodes go to other candidates"
+				: "its nodes go to other candidates after hardware.delay",
+			m->outage);
+		findings_add(list, id, m->name, 0, detail);
+	}
+}
+
+void decide_unreported(const struct facts *f, enum finding_id id, struct findings *list)
+{
+	for (size_t i = 0; i < f->n_members; i++) {
+		if (f->members[i].unreported)
+			findings_add(list, id, f->members[i].name, 0, f->members[i].unreported);
+	}
+}

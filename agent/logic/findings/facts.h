@@ -1,0 +1,89 @@
+/*
+ * struct facts: what findings are decided from, as plain values. service/status fills it for one evaluation; it owns
+ * nothing. Strings are NULL, and numbers 0, where there is nothing to report.
+ */
+#ifndef FINDINGS_FACTS_H
+#define FINDINGS_FACTS_H
+
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+enum etcd_role { ETCD_ROLE_NONE, ETCD_ROLE_LEARNER, ETCD_ROLE_VOTER, ETCD_ROLE_EXTERNAL };
+enum etcd_state {
+	ETCD_STATE_NONE,
+	ETCD_STATE_UNKNOWN,
+	ETCD_STATE_DOWN,
+	ETCD_STATE_BEHIND,
+	ETCD_STATE_IN_SYNC
+};
+
+struct member_facts {
+	const char *name, *address, *version, *confluent;
+	bool active;   /* without quorum: as last known */
+	bool eligible; /* to lead, and to be a voter */
+	bool draining;
+	int64_t since;		/* when `active` changed, in seconds since 1970; 0: not known */
+	const char *since_text; /* of one that is offline: "09:14" */
+	size_t nodes;
+	const char *twin;	/* a later member with the same key */
+	const char *unreported; /* why its findings are not known */
+	const char *outage;	/* why it can't drive hardware */
+	bool outage_failed;	/* hardware.delay has passed */
+	enum etcd_role etcd_role;
+	enum etcd_state etcd_state;
+	const char *etcd_unable, *etcd_error;
+	size_t etcd_slow_ms; /* of a write to its disk, if that is too slow */
+};
+
+struct node_facts {
+	bool known;
+	size_t all;
+	/* as in struct failover_executor_counts */
+	size_t orphaned, left_alone, stranded, waiting, kept;
+	int64_t waiting_until; /* seconds since 1970 */
+	/* as in struct failover_executor_outlook */
+	size_t unmanaged, no_other, no_candidates, unusable, unknown;
+	const char *first_unmanaged, *why_unusable, *first_unknown, *most_affected;
+};
+
+struct etcd_facts {
+	bool external;
+	unsigned wanted; /* etcd.voters */
+	/* of the voters, some work, and of some that is not known yet */
+	unsigned voters, working, unknown;
+	const char *error;	      /* members that do not answer, and alarms */
+	size_t revoked;		      /* deleted members, if they are too many */
+	const char *snapshot_overdue; /* why; "": not known */
+	size_t clear_secrets;
+};
+
+/* For the rows of the scope OWN. */
+struct own_facts {
+	const char *error; /* of the member */
+	const char *etcd_options, *saved_cache, *disk_error, *guard_error;
+	const char *confluent; /* its version */
+};
+
+struct facts {
+	const char *name;    /* of this member */
+	const char *silence; /* status.silence */
+	/* For each row with findings_reported, by enum finding_id: the detail. May be NULL. */
+	const char *const *reported;
+	bool standalone; /* it has no database; the rest is empty but for one member */
+	bool quorum;
+	const char *removed;
+	const char *waits_for; /* without quorum: which servers have to be started */
+	struct own_facts own;
+
+	/* The rest is not filled when only the rows of the scope OWN are decided. */
+	bool behind; /* the cache lacks changes, although there is quorum */
+	bool paused;
+	const char *leader;
+	struct member_facts *members; /* in natural order */
+	size_t n_members;
+	struct node_facts nodes;
+	struct etcd_facts etcd;
+};
+
+#endif

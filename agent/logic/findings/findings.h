@@ -1,0 +1,88 @@
+/*
+ * struct findings: a list of what needs an administrator, decided from struct facts by the rows of
+ * findings/findings.def.
+ *
+ * Pure: no I/O, no clock.
+ */
+#ifndef FINDINGS_FINDINGS_H
+#define FINDINGS_FINDINGS_H
+
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include "base/buf.h"
+#include "base/err.h"
+#include "findings/facts.h"
+
+#define FINDING_ID_MAX	 40
+#define FINDING_TEXT_MAX 2048
+
+/* A notice may be intended, and leaves the verdict OK. */
+enum finding_level { LEVEL_NOTICE, LEVEL_WARNING, LEVEL_CRITICAL, FINDING_LEVELS };
+enum finding_scope { SCOPE_OWN, SCOPE_ALL };
+
+#define FINDING(name, ...) FINDING_##name,
+enum finding_id {
+#include "findings/findings.def"
+	FINDING_ROWS
+};
+#undef FINDING
+
+struct finding {
+	char id[FINDING_ID_MAX]; /* that of a later release may have no row */
+	enum finding_level level;
+	char *member; /* that it is about; "": none */
+	char *text, *remedy, *command;
+	int64_t until; /* when it will end, in seconds since 1970; 0: not known */
+	bool silenced;
+	size_t order;
+};
+
+/* All 0 is an empty list. */
+struct findings {
+	struct finding *at;
+	size_t n;
+};
+
+/* Calls findings_add() with this id for each finding, if there is any. */
+typedef void finding_fn(const struct facts *facts, enum finding_id id, struct findings *list);
+
+struct finding_row {
+	const char *id;
+	enum finding_level level;
+	enum finding_scope scope;
+	finding_fn *decide;
+	const char *sentence, *remedy;
+	const char *cause;   /* for the manual, in Markdown */
+	const char *command; /* for `show`: it shows more or solves it; NULL: collective show -v */
+};
+
+extern const struct finding_row finding_rows[FINDING_ROWS];
+
+/* "notice", "warning" or "critical". */
+const char *finding_level_name(enum finding_level level);
+/* FINDING_ROWS: there is no such row. */
+enum finding_id finding_find(const char *id);
+
+/* Adds a finding with the texts of its row; member and detail may be NULL. The result is valid until the next addition. */
+struct finding *findings_add(struct findings *list, enum finding_id id, const char *member,
+	size_t n, const char *detail);
+/* Adds one that another member has decided. Copies the strings, without what a terminal would not print. */
+struct finding *findings_add_copy(struct findings *list, const char *id, enum finding_level level,
+	const char *member, const char *text, const char *remedy, const char *command);
+/* Adds the findings of all rows of this scope. */
+void findings_decide(const struct facts *facts, enum finding_scope scope, struct findings *list);
+/* Marks those that status.silence names, and sorts: the worst first, silenced ones last. */
+void findings_finish(struct findings *list, const char *silence);
+void findings_done(struct findings *list);
+
+/* silence: ids with blanks or commas between them, or NULL. */
+bool findings_is_silenced(const char *silence, const char *id);
+/* -EINVAL: why continues a sentence that begins with the value. */
+int findings_check_silence(const char *silence, struct err *why);
+
+/* Appends the table for docs/findings.md. */
+int findings_print_markdown(struct buf *b) MUST_CHECK;
+
+#endif

@@ -1,0 +1,83 @@
+#include "config.h"
+#include "findings/verdict.h"
+
+#include <stdio.h>
+
+#include "base/macros.h"
+
+static int verdict_eligible(const struct facts *f, bool active)
+{
+	int n = 0;
+
+	for (size_t i = 0; i < f->n_members; i++)
+		n += f->members[i].eligible && (!active || f->members[i].active);
+	return n;
+}
+
+int verdict_allowed(const struct facts *f)
+{
+	int servers = verdict_eligible(f, false);
+	int voters = f->etcd.external ? (int)f->etcd.voters : MIN(servers, (int)f->etcd.wanted);
+
+	return MAX(0, MIN((voters - 1) / 2, servers - 1));
+}
+
+int verdict_tolerated(const struct facts *f)
+{
+	int spare = (int)f->etcd.working - (int)(f->etcd.voters / 2 + 1);
+
+	if (f->standalone)
+		return 0;
+	if (!f->quorum || !f->etcd.voters || f->etcd.unknown)
+		return TOLERATED_UNKNOWN;
+	return MAX(0, MIN(spare, verdict_eligible(f, true) - 1));
+}
+
+static const char *verdict_why_not_redundant(const struct facts *f)
+{
+	if (f->n_members <= 1)
+		return "there is only one server";
+	if (verdict_eligible(f, false) <= 1)
+		return "only one member may lead";
+	if (f->etcd.external)
+		return "the external etcd has fewer than three members";
+	return f->n_members == 2 ? "that takes a third server"
+				 : "that takes a third member that may lead";
+}
+
+static void verdict_summarize(
+	const struct facts *f, const struct findings *list, size_t serious, char *dst, size_t size)
+{
+	int tolerated = verdict_tolerated(f);
+	bool redundant = verdict_allowed(f) > 0, critical;
+
+	critical = serious && list->at[0].level == LEVEL_CRITICAL;
+	if (critical && !f->quorum && !f->removed)
+		snprintf(dst, size, "%s has no quorum", f->name);
+	else if (!critical && redundant && tolerated == 0)
+		snprintf(dst, size, "it can lose no further server");
+	else if (critical || serious == 1)
+		snprintf(dst, size, "%s", list->at[0].text);
+	else if (serious)
+		snprintf(dst, size, "there are %zu warnings", serious);
+	else if (!redundant)
+		snprintf(dst, size, "it is not redundant: %s", verdict_why_not_redundant(f));
+	else if (tolerated == TOLERATED_UNKNOWN)
+		snprintf(dst, size, "it is not known how many servers it can lose");
+	else
+		snprintf(
+			dst, size, "it can lose %d server%s", tolerated, tolerated == 1 ? "" : "s");
+}
+
+void verdict_decide(const struct facts *f, const struct findings *list, struct verdict *ret)
+{
+	static const char *const names[FINDING_LEVELS] = {"ok", "degraded", "critical"};
+	const struct finding *worst = list->n && !list->at[0].silenced ? list->at : NULL;
+	size_t serious = 0;
+
+	for (size_t i = 0; i < list->n; i++)
+		serious += !list->at[i].silenced && list->at[i].level > LEVEL_NOTICE;
+	ret->name = names[worst ? worst->level : LEVEL_NOTICE];
+	ret->health = worst ? finding_level_name(worst->level) : "ok";
+	verdict_summarize(f, list, serious, ret->summary, sizeof(ret->summary));
+}

@@ -1,0 +1,34 @@
+/*
+ * Inside status/: struct gather collects the facts for one evaluation. Each subject has a file, and a function that
+ * status.c lists.
+ */
+#ifndef STATUS_GATHER_H
+#define STATUS_GATHER_H
+
+#include "status/status.h"
+
+struct gather {
+	const struct status_env *env;
+	struct member *member; /* not NULL for the functions below */
+	struct facts facts;
+	char **kept;
+	size_t n_kept;
+};
+
+void gather_done(struct gather *g);
+/* Takes a new string, or NULL, and frees it after the evaluation. */
+const char *gather_keep(struct gather *g, char *text);
+/* NULL for "". */
+const char *gather_nonempty(const char *text);
+/* NULL: there is no such member. */
+struct member_facts *gather_find(const struct gather *g, const char *name);
+
+/* For the rows of the scope OWN. It runs every few seconds: its cost must not grow with members or nodes. */
+void gather_own(struct gather *g);
+
+/* For an answer. */
+void gather_members(struct gather *g);
+void gather_nodes(struct gather *g);
+void gather_etcd(struct gather *g);
+
+#endif

@@ -1,0 +1,173 @@
+/*
+ * The facts about etcd: from this member's own polls, which need no quorum, and from what the servers have written about
+ * their built-in etcd.
+ */
+#include "config.h"
+#include "status/gather.h"
+
+#include <string.h>
+
+#include "base/mem.h"
+#include "base/text.h"
+#include "cluster/cluster.h"
+#include "cluster/disk.h"
+#include "cluster/reach.h"
+#include "cluster/revoked.h"
+#include "cluster/snapshots.h"
+#include "cluster/versions.h"
+#include "conf/conf.h"
+#include "copy/replica.h"
+#include "etcd/health.h"
+#include "health/health.h"
+#include "identity/identity.h"
+#include "member/member.h"
+#include "model/db.h"
+#include "model/keys.h"
+
+/* Where the list of its members can't be read, each endpoint stands for one. */
+static void gather_external(struct gather *g)
+{
+	const struct etcd_health *health = health_table(g->env->parts->health);
+	struct facts *f = &g->facts;
+	const struct etcd_dead *dead;
+	struct etcd_status client;
+	size_t n;
+
+	etcd_status(member_etcd(g->member), &client);
+	etcd_health_members(health, &n);
+	f->etcd.external = true;
+	f->etcd.voters = (unsigned)(n ? n : client.n);
+	n = etcd_health_dead(health, &dead);
+	f->etcd.working = f->etcd.voters - MIN((unsigned)n, f->etcd.voters);
+	for (size_t i = 0; i < f->n_members; i++)
+		f->members[i].etcd_role = ETCD_ROLE_EXTERNAL;
+}
+
+/* ---- the members of the built-in etcd ---- */
+
+static bool gather_is_dead(const struct etcd_health *health, const struct etcd_record_member *m)
+{
+	const struct etcd_dead *dead;
+	size_t n = etcd_health_dead(health, &dead);
+
+	for (size_t i = 0; i < n; i++) {
+		if (text_eq(dead[i].url, m->client))
+			return true;
+	}
+	return false;
+}
+
+static enum etcd_state gather_etcd_state(const struct gather *g, const struct etcd_record_member *m)
+{
+	const struct etcd_health *health = health_table(g->env->parts->health);
+	const struct roster_member *host = roster_find(member_roster(g->member), m->host);
+	size_t n, i = 0;
+	const struct etcd_seen *seen = etcd_health_members(health, &n);
+
+	while (i < n && seen[i].listed.id != m->id)
+		i++;
+	/* etcd goes on without its agent, but only a later answer shows that */
+	if (host && !host->is_active && g->facts.quorum &&
+		(i == n || seen[i].answered_at <= host->since))
+		return ETCD_STATE_DOWN;
+	if (i == n)
+		return ETCD_STATE_UNKNOWN;
+	if (seen[i].answers)
+		return seen[i].in_sync ? ETCD_STATE_IN_SYNC : ETCD_STATE_BEHIND;
+	return seen[i].answered_at || gather_is_dead(health, m) ? ETCD_STATE_DOWN
+								: ETCD_STATE_UNKNOWN;
+}
+
+static void gather_voters(struct gather *g, const struct etcd_members_record *members)
+{
+	struct etcd_facts *etcd = &g->facts.etcd;
+
+	for (size_t i = 0; i < members->n; i++)
+		etcd->voters += !members->at[i].learner;
+	for (size_t i = 0; i < members->n; i++) {
+		const struct etcd_record_member *one = &members->at[i];
+		struct member_facts *m = gather_find(g, one->host);
+		enum etcd_state state = gather_etcd_state(g, one);
+
+		/* there would be no quorum otherwise */
+		if (!one->learner && etcd->voters <= 2 && g->facts.quorum)
+			state = ETCD_STATE_IN_SYNC;
+		if (m) {
+			m->etcd_role = one->learner ? ETCD_ROLE_LEARNER : ETCD_ROLE_VOTER;
+			m->etcd_state = state;
+		}
+		if (one->learner)
+			continue;
+		etcd->working += state >= ETCD_STATE_BEHIND;
+		etcd->unknown += state == ETCD_STATE_UNKNOWN;
+	}
+}
+
+/* ---- what the servers have written ---- */
+
+struct host_reading {
+	struct gather *g;
+	struct etcd_versions versions;
+	bool wanted; /* too few servers keep the database */
+};
+
+static void gather_on_host(const struct store_kv *kv, void *arg)
+{
+	const struct host_reading *r = arg;
+	size_t folder = strlen(KEY_ETCD_HOSTS);
+	CLEANUP(freep) char *name = xstrndup(kv->key + folder, kv->key_len - folder);
+	struct member_facts *m = gather_find(r->g, name);
+	struct etcd_host_record host;
+	struct err why = {""};
+
+	if (!m || !m->active || etcd_host_decode(&host, kv->value, kv->value_len, NULL) < 0)
+		return;
+	if (*host.running && host.disk_ms > DISK_SLOW / USEC_PER_MSEC)
+		m->etcd_slow_ms = (size_t)host.disk_ms;
+	if (*host.trouble)
+		m->etcd_error = gather_keep(r->g, xstrdup(host.trouble));
+	if (!m->eligible || *host.running || *host.trouble)
+		return;
+	if (*host.installed && etcd_version_check(host.installed, &r->versions, &why) < 0)
+		m->etcd_unable = gather_keep(r->g, xstrdup(why.text));
+	else if (r->wanted && *host.unable && !text_eq(host.unable, CLUSTER_REACH_TESTING))
+		m->etcd_unable = gather_keep(r->g, xstrdup(host.unable));
+}
+
+static void gather_hosts(struct gather *g, const struct cluster *cluster)
+{
+	const struct etcd_members_record *members = cluster_members(cluster);
+	struct replica *replica = member_replica(g->member);
+	struct host_reading reading = {.g = g, .wanted = members->n < 3};
+	struct member_facts *self = gather_find(g, g->facts.name);
+
+	/* Without quorum no server can withdraw an error that was fixed. This one knows its own. */
+	if (!g->facts.quorum) {
+		if (self && !text_eq(cluster_trouble(cluster), g->facts.waits_for))
+			self->etcd_error = gather_nonempty(cluster_trouble(cluster));
+		return;
+	}
+	reading.versions = cluster_versions(replica, members);
+	replica_each_below(replica, KEY_ETCD_HOSTS, gather_on_host, &reading);
+}
+
+void gather_etcd(struct gather *g)
+{
+	const struct cluster *cluster = g->env->parts->cluster;
+	struct replica *replica = member_replica(g->member);
+	struct etcd_facts *etcd = &g->facts.etcd;
+	size_t revoked = revoked_count(replica);
+
+	etcd->wanted = (unsigned)g->env->rt->conf->etcd.voters;
+	etcd->error = health_etcd(g->env->parts->health);
+	etcd->revoked = revoked >= REVOKED_MANY ? revoked : 0;
+	etcd->clear_secrets = replica_db(replica) ? db_clear_secrets(replica_db(replica)) : 0;
+	if (!g->env->rt->identity->bundle->own_etcd)
+		gather_external(g);
+	if (!cluster)
+		return;
+	gather_voters(g, cluster_members(cluster));
+	gather_hosts(g, cluster);
+	if (snapshots_overdue(cluster_snapshots(cluster)))
+		etcd->snapshot_overdue = snapshots_trouble(cluster_snapshots(cluster));
+}

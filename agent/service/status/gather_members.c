@@ -1,0 +1,84 @@
+/*
+ * The facts about the members, from the roster and the orders.
+ */
+#include "config.h"
+#include "status/gather.h"
+
+#include <time.h>
+
+#include "base/mem.h"
+#include "base/text.h"
+#include "io/clock.h"
+#include "io/loop.h"
+#include "member/member.h"
+#include "noderange/natsort.h"
+#include "record/orders.h"
+
+/* The cache lags for a moment whenever a watch is resumed. */
+#define BEHIND_MAX (5 * USEC_PER_SEC)
+/* For an earlier time the hour alone would be ambiguous. */
+#define RECENT_SECONDS (12 * 3600)
+
+static int gather_by_name(const struct roster_member *a, const struct roster_member *b)
+{
+	return natsort_compare(a->name, b->name);
+}
+
+static void gather_since(struct gather *g, const struct roster_member *r, struct member_facts *m)
+{
+	usec_t age = loop_now(g->env->rt->loop) - r->since;
+	time_t at = (time_t)((clock_wall() - age) / USEC_PER_SEC);
+	char text[32];
+	struct tm tm;
+
+	/* otherwise it is only when this agent has started */
+	if (r->was_seen)
+		m->since = at;
+	if (m->active || !localtime_r(&at, &tm))
+		return;
+	if (age / USEC_PER_SEC < RECENT_SECONDS ? strftime(text, sizeof(text), "%H:%M", &tm)
+						: strftime(text, sizeof(text), "%F %H:%M", &tm))
+		m->since_text = gather_keep(g, xstrdup(text));
+}
+
+static void gather_member(struct gather *g, const struct roster_member *r, struct member_facts *m)
+{
+	const struct orders *orders = g->env->parts->orders;
+	const struct roster_member *twin = roster_find_twin(member_roster(g->member), r);
+	const struct order *outage = orders_outage(orders, r->name);
+	bool self = text_eq(r->name, g->facts.name);
+
+	*m = (struct member_facts){
+		.name = r->name,
+		.address = r->address,
+		.version = self ? PACKAGE_VERSION : r->version,
+		.confluent = self ? g->facts.own.confluent : NULL,
+		.active = r->is_active || (self && !g->facts.quorum),
+		.eligible = r->voting,
+		.draining = orders_drain(orders, r->name),
+		.twin = twin && gather_by_name(r, twin) < 0 ? twin->name : NULL,
+		.outage = outage ? outage->reason : NULL,
+		.outage_failed = outage && outage->failed,
+	};
+	gather_since(g, r, m);
+	if (m->active && (text_starts(m->version, "0.1.") || text_starts(m->version, "0.2.")))
+		m->unreported = gather_keep(g, xasprintf("it runs release %s", m->version));
+}
+
+void gather_members(struct gather *g)
+{
+	const struct roster *roster = member_roster(g->member);
+	const struct roster_member *leader = roster_leader_member(roster);
+	CLEANUP(freep) const struct roster_member **list = xcalloc(ROSTER_MAX, sizeof(*list));
+	unsigned n = roster_list(roster, 0, gather_by_name, list, ROSTER_MAX);
+	struct facts *f = &g->facts;
+
+	f->behind = !roster_complete(roster) || member_view_age(g->member) > BEHIND_MAX;
+	f->paused = orders_pause(g->env->parts->orders);
+	/* a member without quorum can't know the present leader */
+	f->leader = f->quorum && leader ? leader->name : NULL;
+	f->n_members = MIN(n, (unsigned)ROSTER_MAX);
+	f->members = xcalloc(f->n_members + 1, sizeof(*f->members));
+	for (size_t i = 0; i < f->n_members; i++)
+		gather_member(g, list[i], &f->members[i]);
+}

@@ -1,0 +1,229 @@
+#include "config.h"
+#include "status/share.h"
+
+#include <string.h>
+
+#include "base/log.h"
+#include "base/mem.h"
+#include "base/name.h"
+#include "base/text.h"
+#include "copy/replica.h"
+#include "etcd/txn.h"
+#include "io/loop.h"
+#include "member/member.h"
+#include "member/txn_fence.h"
+#include "model/keys.h"
+
+/* Each write wakes up all members, and a text may contain an age that changes all the time. So a member writes a few
+ * times in a row, and then once in this period. */
+#define WRITE_PERIOD (10 * USEC_PER_SEC)
+#define WRITE_BURST  4
+/* The keys of all members together stay well below the limit of the cache (copy/other_keys.h). */
+#define VALUE_MAX   ((size_t)16 << 10)
+#define VERSION_MAX 40
+
+struct status_share {
+	struct loop *loop;
+	struct member *member;
+	char *path;
+	struct etcd_call *call;
+	int64_t written; /* the revision of the last write */
+	usec_t paid_at;	 /* when the writes so far will have been one a period */
+};
+
+/* ---- this member's key ---- */
+
+/* Leaves `value` empty if there is nothing to share. The least important findings are left out if there are too many. */
+static void share_encode(const struct findings *own, const char *confluent, struct buf *value)
+{
+	for (size_t n = own->n; n || confluent; n--) {
+		CLEANUP(json_freep) json *record = json_new_object();
+		json *list;
+
+		json_set_str(record, "confluent", confluent ? confluent : "");
+		list = json_set(record, "findings", json_new_array());
+		for (size_t i = 0; i < n; i++)
+			json_add(list, finding_to_json(&own->at[i]));
+		if (json_print(record, value) == 0 || n == 0)
+			return;
+	}
+}
+
+struct share_search {
+	const char *path;
+	const struct buf *value;
+	int64_t lease, mod_revision;
+	bool same;
+};
+
+static void share_on_own_key(const struct store_kv *kv, void *arg)
+{
+	struct share_search *search = arg;
+
+	if (kv->key_len != strlen(search->path))
+		return;
+	search->mod_revision = kv->mod_revision;
+	search->same = kv->value_len && kv->value_len == search->value->len &&
+		       kv->lease == search->lease &&
+		       memcmp(kv->value, search->value->data, kv->value_len) == 0;
+}
+
+static void share_on_written(const struct etcd_result *result, void *arg)
+{
+	struct status_share *share = arg;
+
+	share->call = NULL;
+	if (result->outcome != ETCD_OK) {
+		log_debug("agent", "%s can't be written: %s", share->path, result->text);
+		return;
+	}
+	share->written = result->reply->header.revision;
+}
+
+/* The compare keeps a request that arrives late from undoing a later one. */
+static void share_write(struct status_share *share, const struct share_search *search)
+{
+	static const struct etcd_call_options options = {.pool = "mover"};
+	CLEANUP(etcd_txn_freep) struct etcd_txn *txn = etcd_txn_new();
+	CLEANUP(freep) char *key = xasprintf("%s%s", member_prefix(share->member), share->path);
+	const struct buf *value = search->value;
+
+	txn_fence(txn, share->member, FENCE_MEMBER);
+	etcd_txn_if_mod(txn, key, ETCD_EQUAL, search->mod_revision);
+	if (value->len)
+		etcd_txn_put(txn, ETCD_THEN, key, value->data, value->len, search->lease);
+	else
+		etcd_txn_delete(txn, ETCD_THEN, key);
+	share->call =
+		etcd_commit(member_etcd(share->member), txn, &options, share_on_written, share);
+}
+
+void share_update(struct status_share *share, const struct findings *own, const char *confluent)
+{
+	const struct replica *replica = member_replica(share->member);
+	CLEANUP(buf_done) struct buf value = BUF_INIT(VALUE_MAX);
+	struct share_search search = {.path = share->path, .value = &value};
+	usec_t now = loop_now(share->loop);
+	struct coord_fence fence;
+
+	member_fence(share->member, &fence);
+	if (share->call || !fence.may_write || member_view_age(share->member) != 0 ||
+		replica_revision(replica) < share->written ||
+		share->paid_at > now + (WRITE_BURST - 1) * WRITE_PERIOD)
+		return;
+	share_encode(own, confluent, &value);
+	search.lease = fence.lease;
+	replica_each_below(replica, share->path, share_on_own_key, &search);
+	if (search.same || (!value.len && !search.mod_revision))
+		return;
+	share->paid_at = usec_max(share->paid_at, now) + WRITE_PERIOD;
+	share_write(share, &search);
+}
+
+struct status_share *share_new(struct loop *loop, struct member *member)
+{
+	struct status_share *share = xcalloc(1, sizeof(*share));
+
+	share->loop = loop;
+	share->member = member;
+	share->path = xasprintf(KEY_STATUS "%s", member_name(member));
+	return share;
+}
+
+void share_free(struct status_share *share)
+{
+	if (!share)
+		return;
+	etcd_cancel(share->call);
+	free(share->path);
+	free(share);
+}
+
+/* ---- the keys of the others ---- */
+
+json *finding_to_json(const struct finding *finding)
+{
+	json *row = json_new_object();
+
+	json_set_str(row, "id", finding->id);
+	json_set_str(row, "level", finding_level_name(finding->level));
+	json_set_str(row, "member", finding->member);
+	json_set_str(row, "text", finding->text);
+	json_set_str(row, "remedy", finding->remedy);
+	json_set_str(row, "command", finding->command);
+	json_set_bool(row, "silenced", finding->silenced);
+	if (finding->until)
+		json_set_number(row, "until", finding->until);
+	return row;
+}
+
+/* A level of a later release counts as a warning. */
+static enum finding_level share_level(const char *name)
+{
+	if (text_eq(name, finding_level_name(LEVEL_NOTICE)))
+		return LEVEL_NOTICE;
+	return text_eq(name, finding_level_name(LEVEL_CRITICAL)) ? LEVEL_CRITICAL : LEVEL_WARNING;
+}
+
+static bool share_read_finding(
+	const json *row, const char *member, bool current, struct findings *list)
+{
+	const char *id, *level, *text, *remedy, *command;
+	CLEANUP(freep) char *dated = NULL;
+	bool silenced;
+
+	if (json_str(row, "id", &id, NULL) < 0 || !name_valid(id) || strlen(id) >= FINDING_ID_MAX ||
+		json_str(row, "level", &level, NULL) < 0 ||
+		json_str(row, "text", &text, NULL) < 0 ||
+		json_str_or(row, "remedy", "", &remedy, NULL) < 0 ||
+		json_str_or(row, "command", "collective status", &command, NULL) < 0 ||
+		json_bool_or(row, "silenced", false, &silenced, NULL) < 0)
+		return false;
+	dated = xasprintf("%s%s", text, current ? "" : " (as last known)");
+	findings_add_copy(list, id, share_level(level), member, dated, remedy, command)->silenced =
+		silenced;
+	return true;
+}
+
+struct share_reading {
+	struct gather *g;
+	struct findings *list;
+};
+
+static bool share_decode(
+	const struct share_reading *r, const struct store_kv *kv, struct member_facts *m)
+{
+	CLEANUP(json_freep) json *record = NULL;
+	char shown[TEXT_PRINTABLE_MAX];
+	const json *rows, *row;
+	const char *confluent;
+	bool whole = true;
+
+	if (kv->value_len > VALUE_MAX || json_parse(kv->value, kv->value_len, &record, NULL) < 0 ||
+		json_array(record, "findings", &rows, NULL) < 0 ||
+		json_str_or(record, "confluent", "", &confluent, NULL) < 0)
+		return false;
+	text_printable(confluent, MIN(strlen(confluent), (size_t)VERSION_MAX), shown);
+	m->confluent = gather_keep(r->g, xstrdup(shown));
+	json_foreach(row, rows) whole &=
+		share_read_finding(row, m->name, r->g->facts.quorum, r->list);
+	return whole;
+}
+
+static void share_on_key(const struct store_kv *kv, void *arg)
+{
+	const struct share_reading *r = arg;
+	size_t folder = strlen(KEY_STATUS);
+	CLEANUP(freep) char *name = xstrndup(kv->key + folder, kv->key_len - folder);
+	struct member_facts *m = gather_find(r->g, name);
+
+	if (m && m->active && !text_eq(name, r->g->facts.name) && !share_decode(r, kv, m))
+		m->unreported = "what it has shared can't be read";
+}
+
+void share_read(struct gather *g, struct findings *list)
+{
+	struct share_reading reading = {g, list};
+
+	replica_each_below(member_replica(g->member), KEY_STATUS, share_on_key, &reading);
+}

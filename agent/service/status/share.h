@@ -1,0 +1,32 @@
+/*
+ * struct status_share: keeps the key status/NAME, on this member's lease, equal to its own findings and confluent's version.
+ * A member that has neither has no key, so a healthy one writes once at most.
+ *
+ *     {"confluent":"3.15.6","findings":[{"id","level","text","remedy","command","silenced"}]}
+ *
+ * The texts are in the key, so that a member can show the findings of a later release. A write that fails is repeated
+ * by the next share_update().
+ */
+#ifndef STATUS_SHARE_H
+#define STATUS_SHARE_H
+
+#include "status/gather.h"
+
+#define KEY_STATUS "status/"
+
+struct loop;
+struct member;
+struct status_share;
+
+struct status_share *share_new(struct loop *loop, struct member *member);
+/* Before the member; NULL is fine. */
+void share_free(struct status_share *share);
+/* own: after findings_finish(). confluent may be NULL. */
+void share_update(struct status_share *share, const struct findings *own, const char *confluent);
+
+/* As in the key, and in the answer of `status`; new. */
+json *finding_to_json(const struct finding *finding);
+/* Adds the findings of the other active members to the list, and what else they have shared to their facts. */
+void share_read(struct gather *g, struct findings *list);
+
+#endif

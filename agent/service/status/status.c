@@ -1,0 +1,212 @@
+#include "config.h"
+#include "status/status.h"
+
+#include "base/mem.h"
+#include "base/text.h"
+#include "conf/conf.h"
+#include "findings/verdict.h"
+#include "identity/identity.h"
+#include "io/loop.h"
+#include "status/gather.h"
+#include "status/share.h"
+
+/* How often this member decides its own findings: at least, and at most. */
+#define PERIOD	 (5 * USEC_PER_SEC)
+#define INTERVAL (500 * USEC_PER_MSEC)
+
+/* The subjects: for the rows of the scope OWN, and, after those, for the others. */
+static void (*const own_subjects[])(struct gather *g) = {gather_own};
+static void (*const subjects[])(struct gather *g) = {gather_members, gather_nodes, gather_etcd};
+
+struct status {
+	struct status_env env;
+	char *reported[FINDING_ROWS];
+	struct status_share *share; /* NULL: there is no member */
+	struct loop_timer *timer;
+	usec_t decided_at;
+};
+
+/* ---- deciding ---- */
+
+static void status_decide_own(struct status *s, struct gather *g, struct findings *list)
+{
+	*g = (struct gather){.env = &s->env, .member = s->env.parts->member};
+	g->facts.name = s->env.rt->identity->name;
+	g->facts.silence = s->env.rt->conf->status.silence;
+	g->facts.reported = (const char *const *)s->reported;
+	for (size_t i = 0; g->member && i < ARRAY_SIZE(own_subjects); i++)
+		own_subjects[i](g);
+	findings_decide(&g->facts, SCOPE_OWN, list);
+}
+
+static void status_without_member(struct gather *g)
+{
+	const struct runtime *rt = g->env->rt;
+	struct facts *f = &g->facts;
+
+	f->standalone = !rt->identity->bundle;
+	if (!f->standalone)
+		f->own.error = "it has not started as a member; see journalctl -u collectived";
+	f->n_members = 1;
+	f->members = xcalloc(1, sizeof(*f->members));
+	*f->members = (struct member_facts){.name = f->name,
+		.address = rt->address,
+		.version = PACKAGE_VERSION,
+		.active = true,
+		.eligible = true};
+}
+
+static void status_decide(
+	struct status *s, struct gather *g, struct findings *list, struct verdict *verdict)
+{
+	status_decide_own(s, g, list);
+	if (g->member) {
+		for (size_t i = 0; i < ARRAY_SIZE(subjects); i++)
+			subjects[i](g);
+		share_read(g, list);
+	} else {
+		status_without_member(g);
+	}
+	findings_decide(&g->facts, SCOPE_ALL, list);
+	findings_finish(list, g->facts.silence);
+	verdict_decide(&g->facts, list, verdict);
+}
+
+static void status_on_timer(void *arg)
+{
+	struct status *s = arg;
+	CLEANUP(findings_done) struct findings own = {0};
+	CLEANUP(gather_done) struct gather g = {0};
+
+	s->decided_at = loop_now(s->env.rt->loop);
+	if (!s->env.parts->member)
+		return;
+	loop_timer_after(s->timer, PERIOD);
+	if (!s->share)
+		s->share = share_new(s->env.rt->loop, s->env.parts->member);
+	status_decide_own(s, &g, &own);
+	findings_finish(&own, g.facts.silence);
+	share_update(s->share, &own, g.facts.own.confluent);
+}
+
+void status_changed(struct status *s)
+{
+	loop_timer_at(s->timer, usec_min(loop_timer_due(s->timer), s->decided_at + INTERVAL));
+}
+
+void status_report(struct status *s, enum finding_id id, const char *detail)
+{
+	if (text_eq(s->reported[id], detail))
+		return;
+	free(s->reported[id]);
+	s->reported[id] = xstrdup_null(detail);
+	status_changed(s);
+}
+
+/* ---- answers ---- */
+
+static const char *status_member_state(const struct facts *f, const struct member_facts *m)
+{
+	if (!m->active)
+		return "offline";
+	if (text_eq(m->name, f->leader))
+		return "leader";
+	return f->quorum || text_eq(m->name, f->name) ? "active" : "unknown";
+}
+
+static void status_add_member(json *members, const struct facts *f, const struct member_facts *m)
+{
+	static const char *const roles[] = {"none", "learner", "voter", "external"};
+	static const char *const states[] = {"", "unknown", "down", "behind", "in sync"};
+	json *one = json_add(members, json_new_object());
+
+	json_set_str(one, "name", m->name);
+	json_set_str(one, "address", m->address ? m->address : "");
+	json_set_str(one, "state", status_member_state(f, m));
+	if (m->since)
+		json_set_number(one, "since", m->since);
+	else
+		json_set_null(one, "since");
+	json_set_bool(one, "eligible", m->eligible);
+	json_set_bool(one, "draining", m->draining);
+	json_set_str(one, "etcd_role", roles[m->etcd_role]);
+	json_set_str(one, "etcd_state", states[m->etcd_state]);
+	json_set_number(one, "nodes", (int64_t)m->nodes);
+	json_set_str(one, "confluent", m->confluent ? m->confluent : "");
+	json_set_str(one, "version", m->version);
+}
+
+json *status_json(struct status *s)
+{
+	CLEANUP(findings_done) struct findings list = {0};
+	CLEANUP(gather_done) struct gather g = {0};
+	const struct facts *f = &g.facts;
+	json *answer = json_new_object(), *array;
+	struct verdict verdict;
+
+	status_decide(s, &g, &list, &verdict);
+	json_set_str(answer, "name", f->name);
+	json_set_str(answer, "verdict", verdict.name);
+	json_set_str(answer, "summary", verdict.summary);
+	json_set_str(answer, "health", verdict.health);
+	json_set_bool(answer, "standalone", f->standalone);
+	json_set_bool(answer, "quorum", f->quorum);
+	json_set_str(answer, "leader", f->leader ? f->leader : "");
+	if (verdict_tolerated(f) == TOLERATED_UNKNOWN)
+		json_set_null(answer, "tolerated");
+	else
+		json_set_number(answer, "tolerated", verdict_tolerated(f));
+	json_set_bool(answer, "redundant", verdict_allowed(f) > 0);
+	json_set_number(answer, "voters", f->etcd.voters);
+	json_set_number(answer, "voters_working", f->etcd.working);
+	json_set_number(answer, "nodes", (int64_t)f->nodes.all);
+	json_set_number(answer, "unmanaged", (int64_t)f->nodes.unmanaged);
+	array = json_set(answer, "members", json_new_array());
+	for (size_t i = 0; i < f->n_members; i++)
+		status_add_member(array, f, &f->members[i]);
+	array = json_set(answer, "findings", json_new_array());
+	for (size_t i = 0; i < list.n; i++)
+		json_add(array, finding_to_json(&list.at[i]));
+	return answer;
+}
+
+void status_add_attention(struct status *s, json *answer)
+{
+	CLEANUP(findings_done) struct findings list = {0};
+	CLEANUP(gather_done) struct gather g = {0};
+	json *attention = json_set(answer, "attention", json_new_array());
+	struct verdict verdict;
+
+	status_decide(s, &g, &list, &verdict);
+	for (size_t i = 0; i < list.n && !list.at[i].silenced; i++)
+		json_set_str(
+			json_add(attention, finding_to_json(&list.at[i])), "about", list.at[i].id);
+	json_set_str(answer, "health", verdict.health);
+}
+
+/* ---- life ---- */
+
+struct status *status_new(const struct status_env *env)
+{
+	struct status *s = xcalloc(1, sizeof(*s));
+
+	s->env = *env;
+	s->timer = loop_timer_new(env->rt->loop, "findings", status_on_timer, s);
+	return s;
+}
+
+void status_detach(struct status *s)
+{
+	share_free(TAKE(s->share));
+}
+
+void status_free(struct status *s)
+{
+	if (!s)
+		return;
+	status_detach(s);
+	for (size_t i = 0; i < FINDING_ROWS; i++)
+		free(s->reported[i]);
+	loop_timer_free(s->timer);
+	free(s);
+}
