@@ -9,6 +9,8 @@ import pytest
 from harness.agent import COMMAND
 from harness.wait import wait_until
 
+ONE_ETCD = "; it is not redundant: the external etcd has fewer than three members"
+
 
 def check(member):
     """Exit status and line of --check, which prints nothing else."""
@@ -24,8 +26,8 @@ def about(member):
 def test_all_is_well(world):
     mgt1, mgt2 = world.collective(2)
     mgt1.run("nodedefine n1 collective.manager=mgt2 collective.managercandidates=mgt1,mgt2")
-    wait_until(lambda: check(mgt1)[0] == 0, 10, "all to be well")
-    assert check(mgt2) == (0, "COLLECTIVE OK - mgt1 leads, 2 members are active")
+    wait_until(lambda: check(mgt1)[0] == check(mgt2)[0] == 0, 10, "all to be well")
+    assert check(mgt2) == (0, "COLLECTIVE OK - mgt1 leads, 2 members are active" + ONE_ETCD)
     facts = mgt1.show()
     assert facts["health"] == "ok" and facts["attention"] == []
     assert mgt1.collective("show").err == ""
@@ -36,7 +38,7 @@ def test_a_missing_second_candidate_is_told_before_the_manager_dies(world):
     mgt1.run("nodedefine n1-n3 collective.manager=mgt2 collective.managercandidates=mgt2,mgt3")
     mgt1.run("nodedefine n4 collective.manager=mgt1 collective.managercandidates=mgt1,mgt2")
     mgt3.kill()
-    text = "3 nodes have no living candidate but their manager"
+    text = "3 nodes can't fail over: no other candidate than their manager is active"
     wait_until(lambda: f"{text} (collective plan --without mgt2)\n" in mgt1.collective("show").err,
                20, "the missing candidate to be told")
     rc, line = check(mgt1)
@@ -57,14 +59,14 @@ def test_nodes_without_candidates_are_told_and_are_no_alarm(world):
                "1 node has a manager and no candidates: nobody would take it over "
                "(collective plan --without mgt1)\n", 10, "it to be told")
     assert check(mgt1) == (0, "COLLECTIVE OK - 1 node has a manager and no candidates: "
-                              "nobody would take it over")
+                              "nobody would take it over" + ONE_ETCD)
 
 
 def test_candidates_that_can_not_be_used_are_an_alarm(world):
     mgt1, _ = world.collective(2)
     mgt1.run("nodedefine n1-n2 collective.manager=mgt1 collective.managercandidates=mgt[1-3")
-    wait_until(lambda: check(mgt1)[0] == 1, 10, "it to be told")
-    row = about(mgt1)["unusable_candidates"]
+    row = wait_until(lambda: about(mgt1).get("unusable_candidates"), 10, "it to be told")
+    assert check(mgt1)[0] == 1
     assert row["text"].startswith("2 nodes have candidates that can't be used, so that nobody "
                                   "would take them over: collective.managercandidates of n1: ")
     assert "no_candidates" not in about(mgt1)
@@ -132,6 +134,7 @@ def test_who_can_not_be_asked_is_critical(world):
     rc, line = check(gone)
     assert rc == 2 and line.startswith("COLLECTIVE CRITICAL - ") and "collectived" in line
     gone.start()
-    assert check(gone) == (2, "COLLECTIVE CRITICAL - Collective mode not enabled on this system")
+    assert check(gone) == (0, "COLLECTIVE OK - gone is in no collective, and has no database yet; "
+                              "it is not redundant: there is only one server")
     page = gone.collective("show", "--check", "--json")
     assert page.rc == 2 and "--check stands alone" in page.err

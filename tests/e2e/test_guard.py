@@ -206,7 +206,8 @@ def test_without_a_guard_there_are_no_consoles(world, guarded):
     wait_until(lambda: not guarded.console(), 15, "the console to end")
 
     def attention(member=guarded.agent):
-        return [row for row in member.raw_show()["attention"] if row["about"] == "guard"]
+        return [row for row in member.raw_show()["attention"] if row["about"] == "guard" and
+                row["member"] == member.title]
     (row,) = wait_until(attention, 10, "the agent to say why")
     assert "the guard does not answer" in row["text"] and "systemctl enable --now collectived-guard" in row["text"]
     why = "nodes have no consoles here, because the guard does not answer"

@@ -44,7 +44,8 @@ def saved_caches(member):
 
 
 def notices(member):
-    return [row["command"] for row in member.raw_show()["attention"] if row["about"] == "cache"]
+    return [row["command"] for row in member.raw_show()["attention"] if row["about"] == "cache" and
+            row["member"] == member.title]
 
 
 @pytest.mark.takes(40)

@@ -265,7 +265,8 @@ static int candidates_text(const struct db *db, uint32_t node, struct buf *out, 
 struct entry {
 	struct table_link link;
 	struct bitset set;
-	char *why; /* NULL, or why the text can't be used */
+	char *why;     /* NULL, or why the text can't be used */
+	char *unknown; /* its names that are no node, group or member; NULL: none */
 	size_t len;
 	bool broken; /* text is no candidates, but the reason why an expression is broken */
 	char text[];
@@ -277,6 +278,7 @@ struct candidates {
 	struct table entries;
 	size_t bytes;
 	struct buf text;
+	const char *last_unknown;
 };
 
 static const char too_many[] =
@@ -303,6 +305,7 @@ void candidates_free(struct candidates *c)
 
 		bitset_done(&entry->set);
 		free(entry->why);
+		free(entry->unknown);
 		free(entry);
 	}
 	members_done(&c->members);
@@ -333,6 +336,9 @@ static void candidates_entry_fill(struct candidates *c, struct entry *entry)
 	if (candidates_do_evaluate(c->db, &c->members, entry->text, &entry->set, &unknown, &err) <
 		0)
 		entry->why = xstrdup(err.text);
+	else if (unknown.names.len)
+		entry->unknown = xstrdup(buf_cstr(&unknown.names));
+	c->bytes += unknown.names.len;
 	buf_done(&unknown.names);
 }
 
@@ -367,6 +373,7 @@ const struct bitset *candidates_of(
 	struct entry *entry;
 	int rc = candidates_text(c->db, node, &c->text, &err);
 
+	c->last_unknown = NULL;
 	if (rc > 0 && c->text.len > CANDIDATES_TEXT_MAX)
 		rc = candidates_too_long(c->text.len, &err);
 	if (rc < 0) {
@@ -377,10 +384,16 @@ const struct bitset *candidates_of(
 		reason = entry ? entry->why : too_many;
 		text = entry ? entry->text : "";
 		set = reason ? NULL : &entry->set;
+		c->last_unknown = set ? entry->unknown : NULL;
 	}
 	if (ret_text)
 		*ret_text = text;
 	if (why)
 		*why = reason;
 	return set;
+}
+
+const char *candidates_last_unknown(const struct candidates *c)
+{
+	return c->last_unknown;
 }

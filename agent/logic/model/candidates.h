@@ -58,5 +58,7 @@ DEFINE_CLEANUP(struct candidates *, candidates_free)
  * NULL. */
 const struct bitset *candidates_of(
 	struct candidates *c, uint32_t node, const char **ret_text, const char **why);
+/* The unknown names, with commas, in the text of the last candidates_of(); NULL: there are none. */
+const char *candidates_last_unknown(const struct candidates *c);
 
 #endif

@@ -17,6 +17,7 @@
 #include "base/usec.h"
 #include "core/planner.h"
 #include "core/sm.h"
+#include "failover/node_scan.h"
 #include "wire/json.h"
 
 struct failover_env;
@@ -70,6 +71,7 @@ struct failover_executor_outlook {
 	/* The manager with most of the nodes of no_other, or, if there are none, of no_candidates.
 	 * NULL: there is no such node. */
 	char *manager;
+	struct node_scan_gaps gaps;
 };
 /* Valid until control returns to the loop. */
 const struct failover_executor_outlook *failover_executor_outlook(

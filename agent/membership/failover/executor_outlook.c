@@ -32,6 +32,9 @@ static void executor_outlook_take(struct failover_executor *ex, const struct nod
 	outlook->no_candidates = planner_count(planner, all, PLANNER_NO_CANDIDATES);
 	outlook->invalid = MIN(node_scan_invalid(scan, &why), outlook->no_candidates);
 	outlook->why = xstrdup(why);
+	outlook->gaps = *node_scan_gaps(scan);
+	outlook->gaps.first_unmanaged = xstrdup_null(outlook->gaps.first_unmanaged);
+	outlook->gaps.first_unknown = xstrdup_null(outlook->gaps.first_unknown);
 	for (uint32_t i = 0; i < all; i++) {
 		size_t n = planner_count(
 			planner, i, outlook->no_other ? PLANNER_NO_OTHER : PLANNER_NO_CANDIDATES);
@@ -61,7 +64,7 @@ static void executor_outlook_on_scanned(
 
 usec_t failover_executor_outlook_update(struct failover_executor *ex)
 {
-	const struct node_scan_options options = {.every_node = true};
+	const struct node_scan_options options = {.every_node = true, .gaps = true};
 	struct member *member = ex->env->member;
 	bool ready = replica_db(member_replica(member)) && roster_complete(member_roster(member));
 
@@ -78,6 +81,8 @@ void failover_executor_outlook_done(struct failover_executor *ex)
 {
 	free(TAKE(ex->outlook.manager));
 	free(TAKE(ex->outlook.why));
+	free(TAKE(ex->outlook.gaps.first_unmanaged));
+	free(TAKE(ex->outlook.gaps.first_unknown));
 }
 
 const struct failover_executor_outlook *failover_executor_outlook(

@@ -61,6 +61,7 @@ struct node_scan {
 	size_t n_invalid;
 	char *invalid;
 	struct node_scan_named named;
+	struct node_scan_gaps gaps;
 };
 
 /* ---- start, and restart ---- */
@@ -82,6 +83,9 @@ static void node_scan_clear(struct node_scan *s)
 	bitset_done(&s->named.by_managed);
 	bitset_done(&s->named.by_unmanaged);
 	s->named = (struct node_scan_named){BITSET_INIT, BITSET_INIT, 0};
+	free(s->gaps.first_unmanaged);
+	free(s->gaps.first_unknown);
+	s->gaps = (struct node_scan_gaps){0};
 	s->db = NULL;
 }
 
@@ -310,6 +314,22 @@ static void node_scan_note_named(struct node_scan *s, const struct scan_node *no
 	s->named.unmanaged += !managed;
 }
 
+static void node_scan_note_gaps(struct node_scan *s, const struct scan_node *node)
+{
+	const char *why = NULL;
+	bool candidates = node_scan_candidates_now(s, node->number, &why) || why;
+	const char *unknown = candidates_last_unknown(s->candidates);
+	struct db_value bmc;
+
+	if (unknown && s->gaps.unknown++ == 0)
+		s->gaps.first_unknown = xasprintf("%.200s, in %s", unknown, node->name);
+	if (node->manager != PLANNER_NOBODY)
+		return;
+	db_node_value(s->db, node->number, "hardwaremanagement.manager", &bmc);
+	if ((candidates || bmc.len) && s->gaps.unmanaged++ == 0)
+		s->gaps.first_unmanaged = xstrdup(node->name);
+}
+
 static void node_scan_add_node(struct node_scan *s, uint32_t index)
 {
 	struct scan_node *node = &s->nodes[index];
@@ -320,6 +340,8 @@ static void node_scan_add_node(struct node_scan *s, uint32_t index)
 	if (!bitset_has(db_nodes(s->db), node->number))
 		return;
 	node->name = xstrdup(db_node_name(s->db, node->number));
+	if (s->options.gaps)
+		node_scan_note_gaps(s, node);
 	if (s->options.named)
 		node_scan_note_named(s, node);
 	if (s->options.assign)
@@ -487,6 +509,11 @@ size_t node_scan_invalid(const struct node_scan *s, const char **ret)
 const struct node_scan_named *node_scan_named(const struct node_scan *s)
 {
 	return &s->named;
+}
+
+const struct node_scan_gaps *node_scan_gaps(const struct node_scan *s)
+{
+	return &s->gaps;
 }
 
 int64_t node_scan_revision(const struct node_scan *s)

@@ -41,6 +41,15 @@ struct node_scan_options {
 	size_t max_moves; /* the limit for these moves; 0: none */
 	bool assign;	  /* scan only the nodes without a manager, and plan one for each */
 	bool named;	  /* for node_scan_named() */
+	bool gaps;	  /* for node_scan_gaps() */
+};
+
+/* What the attributes of the scanned nodes lack. The strings are NULL while their number is 0. */
+struct node_scan_gaps {
+	size_t unmanaged; /* nodes with candidates or a BMC, but without a manager */
+	size_t unknown;	  /* nodes whose candidates have a name that nothing has */
+	char *first_unmanaged;
+	char *first_unknown; /* "mtg2, in n1" */
 };
 
 /* Which members the scanned nodes have as candidates. */
@@ -85,6 +94,7 @@ bool node_scan_is_candidate(
  * first one, or "". */
 size_t node_scan_invalid(const struct node_scan *scan, const char **ret);
 const struct node_scan_named *node_scan_named(const struct node_scan *scan);
+const struct node_scan_gaps *node_scan_gaps(const struct node_scan *scan);
 int64_t node_scan_revision(const struct node_scan *scan);
 usec_t node_scan_took(const struct node_scan *scan);
 

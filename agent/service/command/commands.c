@@ -364,7 +364,7 @@ static const struct operation {
 	command_fn *fn;
 } operations[] = {
 	{"show", READER, command_show},
-	{"status", READER | ANYWHERE, command_status},
+	{"status", READER | ANYWHERE, command_show_status},
 	{"watch", READER, command_watch},
 	{"invite", ANYWHERE | REPLACES, command_invite},
 	{"invitations", 0, command_invitations},

@@ -306,7 +306,7 @@ void command_show(struct command *cmd, const json *message)
 		command_reply(cmd, show_collective(cmd->env, verbose));
 }
 
-void command_status(struct command *cmd, const json *message UNUSED)
+void command_show_status(struct command *cmd, const json *message UNUSED)
 {
 	command_reply(cmd, status_json(cmd->env->status));
 }

@@ -12,6 +12,6 @@ struct command;
 /* The agent must have a member. "verbose" adds the state machines, etcd's endpoints, the certificate, the database, hooks,
  * counters and the loop. */
 void command_show(struct command *cmd, const json *message);
-void command_status(struct command *cmd, const json *message);
+void command_show_status(struct command *cmd, const json *message);
 
 #endif

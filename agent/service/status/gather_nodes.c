@@ -34,6 +34,10 @@ static void gather_outlook(struct node_facts *n, const struct failover_executor_
 	n->no_candidates = outlook->no_candidates - outlook->invalid;
 	n->unusable = outlook->invalid;
 	n->why_unusable = outlook->why;
+	n->unmanaged = outlook->gaps.unmanaged;
+	n->first_unmanaged = outlook->gaps.first_unmanaged;
+	n->unknown = outlook->gaps.unknown;
+	n->first_unknown = outlook->gaps.first_unknown;
 	n->most_affected = outlook->manager;
 }
 

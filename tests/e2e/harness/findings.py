@@ -1,0 +1,23 @@
+"""Waiting for findings. tests/lint/findings.sh takes wait_finding(MEMBER, "id") as the test of that row."""
+
+from .wait import wait_until
+
+# Each finding comes, and goes, within this time.
+DEADLINE = 30
+
+
+def findings(member, wanted=None, about=None):
+    """What `member` reports, with this id and about that member's name, if they are given."""
+    return [row for row in member.ask("status")["findings"]
+            if wanted in (None, row["id"]) and about in (None, row["member"])]
+
+
+def wait_finding(member, wanted, about=None, deadline=DEADLINE):
+    return wait_until(lambda: findings(member, wanted, about), deadline, f"{member.title} to report {wanted}")[0]
+
+
+def wait_no_finding(member, wanted=None, about=None, deadline=DEADLINE):
+    def gone():
+        assert findings(member, wanted, about) == []
+        return True
+    wait_until(gone, deadline, f"{member.title} to report no {wanted or 'finding'}")
