@@ -130,7 +130,7 @@ def test_secrets_in_clear_are_told(world):
 
 
 def test_who_can_not_be_asked_is_critical(world):
-    gone = world.agent("gone", start=False)
+    gone = world.agent("gone", start=False, name="gone")
     rc, line = check(gone)
     assert rc == 2 and line.startswith("COLLECTIVE CRITICAL - ") and "collectived" in line
     gone.start()
