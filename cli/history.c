@@ -16,6 +16,7 @@
 #include "base/num.h"
 #include "base/text.h"
 #include "cli/client.h"
+#include "record/history.h"
 #include "wire/frame.h"
 
 #define LATEST	   50
@@ -67,52 +68,9 @@ static void print_padded(FILE *out, const char *text, int width, bool right)
 		fprintf(out, "%*s", MAX(pad, 0), "");
 }
 
-static void print_from_to(FILE *out, const json *row)
-{
-	const char *from = answer_text(row, "from"), *to = answer_text(row, "to");
-
-	output_printf(out, "%s%s%s", from, *from && *to ? " -> " : "", to);
-}
-
-/* Prints "mgt2 -> mgt1 32, mgt3 31; mgt4 -> mgt1 5 nodes". */
-static void print_moves(FILE *out, const json *entry)
-{
-	const char *last = NULL;
-	double nodes = 0;
-	const json *it;
-
-	json_foreach(it, json_at(entry, "moves"))
-	{
-		const char *from = answer_text(it, "from");
-
-		if (last && text_eq(from, last)) {
-			output_printf(out, ", %s", answer_text(it, "to"));
-		} else {
-			fputs(last ? "; " : "", out);
-			print_from_to(out, it);
-		}
-		last = from;
-		if (json_number(it, "nodes", &nodes, NULL) == 0)
-			fprintf(out, " %.0f", nodes);
-	}
-	if (last)
-		fputs(json_count(json_at(entry, "moves")) == 1 && nodes == 1 ? " node" : " nodes",
-			out);
-}
-
-/* Prints word and text, unless text is empty. printed: the line has a part before, so a blank is needed. Returns
- * whether it has one now. */
-static bool print_part(FILE *out, bool printed, const char *word, const char *text)
-{
-	if (*text)
-		output_printf(out, "%s%s%s", printed ? " " : "", word, text);
-	return printed || *text;
-}
-
 static void print_entry(FILE *out, const json *entry, int revision, int kind)
 {
-	const char *reason = answer_text(entry, "reason");
-	bool printed = true;
+	CLEANUP(freep) char *sentence = history_sentence(entry);
 	char shown[DATE_MAX];
 	double at;
 
@@ -123,20 +81,7 @@ static void print_entry(FILE *out, const json *entry, int revision, int kind)
 	fputs("  ", out);
 	print_padded(out, answer_text(entry, "kind"), kind, false);
 	fputs("  ", out);
-	if (json_at(entry, "moves"))
-		print_moves(out, entry);
-	else if (*answer_text(entry, "from") || *answer_text(entry, "to"))
-		print_from_to(out, entry);
-	else
-		printed = print_part(out, false, "", answer_text(entry, "member"));
-	if (*answer_text(entry, "actor")) {
-		/* the leader moves the nodes, whoever has ordered it; the reason names that user */
-		printed = print_part(out, printed, "by ",
-			json_at(entry, "moves") ? "leader" : answer_text(entry, "actor"));
-		printed = print_part(out, printed, "on ", answer_text(entry, "by"));
-	}
-	if (*reason)
-		output_printf(out, "%s%s", printed ? ": " : "", reason);
+	output_print(out, sentence);
 	fputc('\n', out);
 }
 

@@ -26,6 +26,8 @@
 #define KEY_OUTAGES   "outages/"
 #define KEY_REBALANCE "rebalance"
 #define KEY_HISTORY   "history/"
+#define KEY_CHANGES   "changes/"
+#define KEY_REMOVALS  "removals/"
 
 #define KEY_REKEY	  "rekey/"
 #define KEY_REKEY_STATE	  KEY_REKEY "state"

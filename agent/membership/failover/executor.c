@@ -188,15 +188,16 @@ static void executor_prune(struct failover_executor *ex, const struct failover_v
 {
 	static const struct etcd_call_options options = {.pool = "mover"};
 	const char *prefix = member_prefix(ex->env->member);
+	const char *writer = view->acting ? NULL : ex->env->identity->name;
 	CLEANUP(etcd_txn_freep) struct etcd_txn *txn = NULL;
 
-	if (history_count(ex->env->history) <= HISTORY_MAX || ex->prune_call || !view->acting ||
-		!view->live || view->revision < ex->pruned ||
-		loop_now(ex->env->loop) < ex->prune_at)
+	if (ex->prune_call || !view->live || view->revision < ex->pruned ||
+		loop_now(ex->env->loop) < ex->prune_at ||
+		!history_overflows(ex->env->history, writer))
 		return;
 	txn = etcd_txn_new();
-	if (txn_fence(txn, ex->env->member, FENCE_LEADER).acting &&
-		history_prune(ex->env->history, txn, prefix, PRUNE_MAX) > 0)
+	if (txn_fence(txn, ex->env->member, writer ? FENCE_MEMBER : FENCE_LEADER).may_write &&
+		history_prune(ex->env->history, writer, txn, prefix, PRUNE_MAX) > 0)
 		ex->prune_call = etcd_commit(
 			member_etcd(ex->env->member), txn, &options, executor_on_pruned, ex);
 }

@@ -2,7 +2,7 @@
  * Each entry is in two orders: by key, to find it, and by revision, to read the history. Entries
  * arrive nearly sorted in both orders, so inserting one is cheap.
  *
- * An invalid entry is reported and not kept. If somebody fills history/ with entries, the oldest
+ * An invalid entry is reported and not kept. If somebody fills a folder with entries, the oldest
  * ones are dropped from memory; the leader goes on deleting those that it knows.
  */
 #include "config.h"
@@ -21,6 +21,9 @@
 #include "io/clock.h"
 #include "model/keys.h"
 
+static const char *const folders[] = {KEY_HISTORY, KEY_CHANGES, KEY_REMOVALS};
+#define FOLDERS ARRAY_SIZE(folders)
+
 struct moved {
 	char name[NAME_MAX_LEN + 1];
 	usec_t at;
@@ -30,7 +33,7 @@ struct moved {
 struct history {
 	struct list by_revision;   /* of entry.link */
 	struct history_entry **at; /* by key */
-	size_t n;
+	size_t n, in_folder[FOLDERS];
 	bool listing;
 	uint64_t serial;
 	struct moved moved[ROSTER_MAX]; /* by name */
@@ -42,7 +45,7 @@ struct history *history_new(void)
 	struct history *h = xcalloc(1, sizeof(*h));
 
 	list_init(&h->by_revision);
-	h->at = xcalloc(HISTORY_KEPT_MAX, sizeof(*h->at));
+	h->at = xcalloc(FOLDERS * HISTORY_KEPT_MAX, sizeof(*h->at));
 	return h;
 }
 
@@ -59,9 +62,34 @@ void history_release(struct history_entry *entry)
 	free(entry);
 }
 
-/* The entry is no longer in the history. */
-static void history_forget(struct history_entry *entry)
+/* FOLDERS: the key is in none of them. */
+static size_t history_folder_of(const char *key)
 {
+	size_t folder = 0;
+
+	while (folder < FOLDERS && !text_starts(key, folders[folder]))
+		folder++;
+	return folder;
+}
+
+/* The folder must have an entry. */
+static const struct history_entry *history_end_of(
+	const struct history *h, size_t folder, bool newest)
+{
+	const struct list *at = &h->by_revision;
+	const struct history_entry *e;
+
+	do {
+		at = newest ? at->prev : at->next;
+		e = list_entry(at, const struct history_entry, link);
+	} while (!text_starts(e->key, folders[folder]));
+	return e;
+}
+
+/* The entry is no longer in the history. */
+static void history_forget(struct history *h, struct history_entry *entry)
+{
+	h->in_folder[history_folder_of(entry->key)]--;
 	list_del(&entry->link);
 	history_release(entry);
 }
@@ -71,7 +99,7 @@ void history_free(struct history *h)
 	if (!h)
 		return;
 	for (size_t i = 0; i < h->n; i++)
-		history_forget(h->at[i]);
+		history_forget(h, h->at[i]);
 	free(h->at);
 	free(h);
 }
@@ -101,7 +129,7 @@ static bool history_has_at(const struct history *h, size_t i, const char *key)
 
 static void history_drop(struct history *h, size_t i)
 {
-	history_forget(h->at[i]);
+	history_forget(h, h->at[i]);
 	h->n--;
 	memmove(h->at + i, h->at + i + 1, (h->n - i) * sizeof(*h->at));
 	h->serial++;
@@ -110,12 +138,11 @@ static void history_drop(struct history *h, size_t i)
 static void history_insert(struct history *h, struct history_entry *entry)
 {
 	struct list *before = &h->by_revision;
-	size_t i;
+	size_t i, folder = history_folder_of(entry->key);
 
-	if (h->n == HISTORY_KEPT_MAX)
-		history_drop(
-			h, history_lower_bound(h,
-				   list_first(&h->by_revision, struct history_entry, link)->key));
+	if (h->in_folder[folder] == HISTORY_KEPT_MAX)
+		history_drop(h, history_lower_bound(h, history_end_of(h, folder, false)->key));
+	h->in_folder[folder]++;
 	i = history_lower_bound(h, entry->key);
 	memmove(h->at + i + 1, h->at + i, (h->n - i) * sizeof(*h->at));
 	h->at[i] = entry;
@@ -237,7 +264,7 @@ void history_end(struct history *h)
 			h->at[n++] = h->at[i];
 			continue;
 		}
-		history_forget(h->at[i]);
+		history_forget(h, h->at[i]);
 		h->serial++;
 	}
 	h->n = n;
@@ -281,7 +308,7 @@ bool history_key(struct history *h, const char *path, const struct etcd_kv *kv, 
 {
 	size_t i;
 
-	if (!text_starts(path, KEY_HISTORY))
+	if (history_folder_of(path) == FOLDERS)
 		return false;
 	*ret_rc = 0;
 	if (!deleted) {
@@ -311,17 +338,23 @@ const struct list *history_list(const struct history *h)
 	return &h->by_revision;
 }
 
-const struct history_entry *history_last(const struct history *h, enum history_kind kind)
+const struct history_entry *history_last_about(
+	const struct history *h, enum history_kind kind, const char *member)
 {
 	const struct list *at;
 
 	for (at = h->by_revision.prev; at != &h->by_revision; at = at->prev) {
 		const struct history_entry *e = list_entry(at, const struct history_entry, link);
 
-		if (e->kind == kind)
+		if (e->kind == kind && (!member || text_eq(e->member, member)))
 			return e;
 	}
 	return NULL;
+}
+
+const struct history_entry *history_last(const struct history *h, enum history_kind kind)
+{
+	return history_last_about(h, kind, NULL);
 }
 
 const char *history_last_leader(const struct history *h, bool *ret_resigned)
@@ -335,7 +368,8 @@ const char *history_last_leader(const struct history *h, bool *ret_resigned)
 
 /* ---- writing ---- */
 
-void history_make_key(char ret[HISTORY_KEY_MAX], usec_t wall, const char *by)
+static void history_make_key_in(
+	char ret[HISTORY_KEY_MAX], const char *folder, usec_t wall, const char *by)
 {
 	time_t seconds = (time_t)(wall / USEC_PER_SEC);
 	char stamp[32] = "";
@@ -343,8 +377,13 @@ void history_make_key(char ret[HISTORY_KEY_MAX], usec_t wall, const char *by)
 
 	if (!gmtime_r(&seconds, &tm) || !strftime(stamp, sizeof(stamp), "%Y%m%dT%H%M%S", &tm))
 		snprintf(stamp, sizeof(stamp), "00000000T000000");
-	snprintf(ret, HISTORY_KEY_MAX, KEY_HISTORY "%s.%06dZ-%.*s-%08x", stamp,
+	snprintf(ret, HISTORY_KEY_MAX, "%s%s.%06dZ-%.*s-%08x", folder, stamp,
 		(int)(wall % USEC_PER_SEC), NAME_MAX_LEN, by, (unsigned)(random_u64() >> 32));
+}
+
+void history_make_key(char ret[HISTORY_KEY_MAX], usec_t wall, const char *by)
+{
+	history_make_key_in(ret, KEY_HISTORY, wall, by);
 }
 
 void history_put(struct etcd_txn *txn, const char *prefix, const struct history_entry *entry)
@@ -355,16 +394,78 @@ void history_put(struct etcd_txn *txn, const char *prefix, const struct history_
 	etcd_txn_put(txn, ETCD_THEN, key, value, strlen(value), 0);
 }
 
-size_t history_prune(const struct history *h, struct etcd_txn *txn, const char *prefix, size_t max)
+struct history_entry *history_entry_new(const struct history_spec *spec)
 {
-	size_t n = h->n > HISTORY_MAX ? MIN(h->n - HISTORY_MAX, max) : 0;
-	const struct list *at = h->by_revision.next;
+	struct history_entry *e = xcalloc(1, sizeof(*e));
 
-	for (size_t i = 0; i < n; i++, at = at->next) {
-		const struct history_entry *e = list_entry(at, const struct history_entry, link);
-		CLEANUP(freep) char *key = xasprintf("%s%s", prefix, e->key);
+	e->kind = spec->kind;
+	e->at = clock_wall();
+	snprintf(e->by, sizeof(e->by), "%s", spec->by);
+	snprintf(e->actor, sizeof(e->actor), "%s", spec->actor ? spec->actor : "");
+	snprintf(e->member, sizeof(e->member), "%s", spec->member ? spec->member : "");
+	e->reason = xstrdup_null(spec->reason);
+	e->users = 1;
+	history_make_key_in(e->key, history_kind_folder(e->kind), e->at, spec->by);
+	return e;
+}
 
+void history_add(struct etcd_txn *txn, const char *prefix, const struct history_spec *spec)
+{
+	struct history_entry *e = history_entry_new(spec);
+
+	history_put(txn, prefix, e);
+	history_release(e);
+}
+
+const char *history_actor(uid_t uid, char ret[HISTORY_ACTOR_MAX])
+{
+	if (uid == 0)
+		snprintf(ret, HISTORY_ACTOR_MAX, "root");
+	else
+		snprintf(ret, HISTORY_ACTOR_MAX, "uid %lu", (unsigned long)uid);
+	return ret;
+}
+
+/* ---- pruning ---- */
+
+/* The number of entries of a folder that this member is to delete. */
+static size_t history_excess(const struct history *h, size_t folder, const char *writer)
+{
+	if (h->in_folder[folder] <= HISTORY_MAX)
+		return 0;
+	if (writer && (text_eq(folders[folder], KEY_HISTORY) ||
+			      !text_eq(history_end_of(h, folder, true)->by, writer)))
+		return 0;
+	return h->in_folder[folder] - HISTORY_MAX;
+}
+
+bool history_overflows(const struct history *h, const char *writer)
+{
+	for (size_t folder = 0; folder < FOLDERS; folder++) {
+		if (history_excess(h, folder, writer))
+			return true;
+	}
+	return false;
+}
+
+size_t history_prune(const struct history *h, const char *writer, struct etcd_txn *txn,
+	const char *prefix, size_t max)
+{
+	const struct history_entry *e;
+	size_t excess[FOLDERS], n = 0;
+
+	for (size_t folder = 0; folder < FOLDERS; folder++)
+		excess[folder] = history_excess(h, folder, writer);
+	list_foreach (e, &h->by_revision, link) {
+		size_t *left = &excess[history_folder_of(e->key)];
+		CLEANUP(freep) char *key = NULL;
+
+		if (!*left || n == max)
+			continue;
+		key = xasprintf("%s%s", prefix, e->key);
 		etcd_txn_delete(txn, ETCD_THEN, key);
+		--*left;
+		n++;
 	}
 	return n;
 }

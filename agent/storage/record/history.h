@@ -1,11 +1,13 @@
 /*
- * struct history: past changes of the leadership and of the nodes' managers, as stored in etcd
- * below history/. An entry is written by the transaction that makes the change, so there is an
- * entry for every change, and no entry without one.
+ * struct history: who changed what in the collective, as stored in etcd. An entry is written by the
+ * transaction that makes the change, so there is an entry for every change, and no entry without one.
  *
- * A key is history/<time>-<seq>: the UTC time as 20261122T075036.123456Z, and a part that no other
- * writer uses. The leader deletes the oldest entries when there are more than HISTORY_MAX. Entries
- * are shown in the order of their revisions, because clocks differ.
+ * A key is FOLDER/<time>-<seq>: the UTC time as 20261122T075036.123456Z, and a part that no other
+ * writer uses. The kind decides the folder: history/ has leaders, moves and orders, removals/ the
+ * removals of nodes, and changes/ the rest. Releases up to 0.2.0 warn of unknown kinds in history/,
+ * and ignore the other two. Each folder keeps its latest HISTORY_MAX entries, so many entries of one
+ * do not displace those of another. Entries are shown in the order of their revisions, because
+ * clocks differ.
  */
 #ifndef RECORD_HISTORY_H
 #define RECORD_HISTORY_H
@@ -13,6 +15,7 @@
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
+#include <sys/types.h>
 
 #include "base/err.h"
 #include "base/list.h"
@@ -24,7 +27,9 @@
 #define HISTORY_FROM_TO_MAX 64 /* pairs in one entry */
 #define HISTORY_KEY_MAX	    128
 #define HISTORY_REASON_MAX  500
-/* Entries in memory. If etcd has more, the oldest are not kept here. */
+#define HISTORY_RANGE_MAX   1000
+#define HISTORY_ACTOR_MAX   32
+/* Entries of one folder in memory. If etcd has more, the oldest are not kept here. */
 #define HISTORY_KEPT_MAX (2 * HISTORY_MAX)
 
 struct etcd_kv;
@@ -42,10 +47,28 @@ enum history_kind {
 	HISTORY_PAUSED,
 	HISTORY_RESUMED,
 	HISTORY_REBALANCE_ORDERED,
+	HISTORY_INVITED,
+	HISTORY_JOINED, /* actor and by: who made the invitation */
+	HISTORY_DELETED,
+	HISTORY_REKEY_ORDERED,
+	HISTORY_REKEYED,
+	HISTORY_LEARNER_ADDED,
+	HISTORY_LEARNER_REMOVED,
+	HISTORY_VOTER_ADDED,
+	HISTORY_VOTER_REMOVED,
+	HISTORY_RESCUED,
+	HISTORY_MIGRATED,
+	HISTORY_RESTORED,
+	HISTORY_REMOVED, /* nodes */
 };
-#define HISTORY_KINDS (HISTORY_REBALANCE_ORDERED + 1)
+#define HISTORY_KINDS (HISTORY_REMOVED + 1)
 /* The name in etcd and in replies: "leader", "failover", "drain-ordered", … */
 const char *history_kind_name(enum history_kind kind);
+/* KEY_HISTORY, KEY_CHANGES or KEY_REMOVALS. */
+const char *history_kind_folder(enum history_kind kind);
+/* What the sentence says of the member or the nodes of an entry, such as "was deleted". NULL: the
+ * name is no kind, or one of history/. */
+const char *history_kind_phrase(const char *name);
 
 struct history_count {
 	char from[NAME_MAX_LEN + 1], to[NAME_MAX_LEN + 1];
@@ -59,15 +82,18 @@ struct history_entry {
 	enum history_kind kind;
 	usec_t at;		       /* wall clock of the member that wrote it */
 	char by[NAME_MAX_LEN + 1];     /* that member */
-	char actor[32];		       /* that requested it: "leader", "root", "uid 1000" */
-	char member[NAME_MAX_LEN + 1]; /* that an order concerns */
+	char actor[HISTORY_ACTOR_MAX]; /* that requested it: "leader", "root", "uid 1000" */
+	char member[NAME_MAX_LEN + 1]; /* that the entry concerns */
 	char from[NAME_MAX_LEN + 1], to[NAME_MAX_LEN + 1];
 	char *reason;	/* NULL: none */
 	char batch[48]; /* shared by the entries of one plan; "": none */
 	int64_t fence;	/* create_revision of the writer's leader key; 0: not written by a leader */
 	struct history_count *counts; /* moves */
 	size_t n_counts;
-	bool listed;	/* since history_begin() */
+	int64_t nodes, requested; /* of a removal: removed so far, and in the whole request */
+	char *noderange; /* of the request; it has the item "..." if names are left out. NULL: none */
+	int64_t began;	 /* of a restore: it has written nothing up to this revision */
+	bool listed;	 /* since history_begin() */
 	unsigned users; /* the history, and each history_hold() */
 };
 
@@ -96,6 +122,9 @@ const struct list *history_list(const struct history *history);
 usec_t history_moved_at(const struct history *history, const char *member, int64_t *ret_revision);
 /* The latest entry of a kind; NULL: none. */
 const struct history_entry *history_last(const struct history *history, enum history_kind kind);
+/* The latest entry of a kind about this member; NULL: none. */
+const struct history_entry *history_last_about(
+	const struct history *history, enum history_kind kind, const char *member);
 /* The name of the last leader, "" if unknown. *ret_resigned: it has resigned since. */
 const char *history_last_leader(const struct history *history, bool *ret_resigned);
 /* A held entry stays valid until it is released, even if it is removed from the history. Its link
@@ -117,6 +146,12 @@ void history_reader_free(struct history_reader *reader); /* NULL is fine */
 /* 1: *ret is the next entry; the caller frees it. 0: there are no more. -EAGAIN: call again; the
  * work is divided so that each call takes a millisecond or two at most. */
 int history_reader_next(struct history_reader *reader, json **ret) MUST_CHECK;
+/* The latest max entries as an array, oldest first, each with its sentence as "text". It works in
+ * one go, so max is meant to be a screenful. */
+json *history_latest(const struct history *history, size_t max);
+/* What `collective history` prints of an entry of a reply after its kind, such as "mgt3 was deleted
+ * by root on mgt1". New. It quotes what users have typed: escape it for the medium. */
+char *history_sentence(const json *entry);
 
 /* ---- the value of a key (history_entry.c) ---- */
 
@@ -136,10 +171,26 @@ json *history_to_json(const struct history_entry *entry);
 void history_make_key(char ret[HISTORY_KEY_MAX], usec_t wall, const char *by);
 /* Adds the entry to the transaction, under the prefix and the entry's key. */
 void history_put(struct etcd_txn *txn, const char *prefix, const struct history_entry *entry);
-/* Adds the deletion of the oldest entries beyond HISTORY_MAX, at most max of them, and returns
- * their number. The transaction needs no conditions for them, because a key is never written
- * again. */
-size_t history_prune(
-	const struct history *history, struct etcd_txn *txn, const char *prefix, size_t max);
+
+struct history_spec {
+	enum history_kind kind;
+	const char *by;			     /* this member */
+	const char *actor, *member, *reason; /* NULL: none */
+};
+/* An entry of the present time with a key of its own, for history_release(). */
+struct history_entry *history_entry_new(const struct history_spec *spec);
+/* Adds such an entry to the transaction, whose compares must let it be applied once only. */
+void history_add(struct etcd_txn *txn, const char *prefix, const struct history_spec *spec);
+/* The actor that a user is. */
+const char *history_actor(uid_t uid, char ret[HISTORY_ACTOR_MAX]);
+
+/* True if a folder has more than HISTORY_MAX entries, and this member is to delete them: the leader
+ * for all folders, another member for those whose newest entry it has written, because a leader of
+ * release 0.2.0 knows only history/. writer: this member; NULL: it leads. */
+bool history_overflows(const struct history *history, const char *writer);
+/* Adds the deletion of the oldest of those entries, at most max of them, and returns their number.
+ * The transaction needs no conditions for them, because an old entry is never written again. */
+size_t history_prune(const struct history *history, const char *writer, struct etcd_txn *txn,
+	const char *prefix, size_t max);
 
 #endif

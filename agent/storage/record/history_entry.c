@@ -13,32 +13,65 @@
 
 #include "base/mem.h"
 #include "base/text.h"
+#include "model/keys.h"
 #include "record/field.h"
 
 /* Bytes of a value; enough if every character of every text is escaped. */
 #define VALUE_MAX ((size_t)128 << 10)
 
-static const char *const kinds[HISTORY_KINDS] = {
-	[HISTORY_LEADER] = "leader",
-	[HISTORY_RESIGN] = "resign",
-	[HISTORY_FAILOVER] = "failover",
-	[HISTORY_DRAIN] = "drain",
-	[HISTORY_REBALANCE] = "rebalance",
-	[HISTORY_DRAIN_ORDERED] = "drain-ordered",
-	[HISTORY_DRAIN_ENDED] = "drain-ended",
-	[HISTORY_PAUSED] = "paused",
-	[HISTORY_RESUMED] = "resumed",
-	[HISTORY_REBALANCE_ORDERED] = "rebalance-ordered",
+static const struct {
+	const char *name, *folder, *phrase;
+} kinds[HISTORY_KINDS] = {
+	[HISTORY_LEADER] = {"leader", KEY_HISTORY, NULL},
+	[HISTORY_RESIGN] = {"resign", KEY_HISTORY, NULL},
+	[HISTORY_FAILOVER] = {"failover", KEY_HISTORY, NULL},
+	[HISTORY_DRAIN] = {"drain", KEY_HISTORY, NULL},
+	[HISTORY_REBALANCE] = {"rebalance", KEY_HISTORY, NULL},
+	[HISTORY_DRAIN_ORDERED] = {"drain-ordered", KEY_HISTORY, NULL},
+	[HISTORY_DRAIN_ENDED] = {"drain-ended", KEY_HISTORY, NULL},
+	[HISTORY_PAUSED] = {"paused", KEY_HISTORY, NULL},
+	[HISTORY_RESUMED] = {"resumed", KEY_HISTORY, NULL},
+	[HISTORY_REBALANCE_ORDERED] = {"rebalance-ordered", KEY_HISTORY, NULL},
+	[HISTORY_INVITED] = {"invited", KEY_CHANGES, "was invited"},
+	[HISTORY_JOINED] = {"joined", KEY_CHANGES, "joined with an invitation made"},
+	[HISTORY_DELETED] = {"deleted", KEY_CHANGES, "was deleted"},
+	[HISTORY_REKEY_ORDERED] = {"rekey-ordered", KEY_CHANGES,
+		"a change of the collective key was ordered"},
+	[HISTORY_REKEYED] = {"rekeyed", KEY_CHANGES,
+		"the change of the collective key was completed"},
+	[HISTORY_LEARNER_ADDED] = {"learner-added", KEY_CHANGES, "was made a learner"},
+	[HISTORY_LEARNER_REMOVED] = {"learner-removed", KEY_CHANGES, "was removed as a learner"},
+	[HISTORY_VOTER_ADDED] = {"voter-added", KEY_CHANGES, "was made a voter"},
+	[HISTORY_VOTER_REMOVED] = {"voter-removed", KEY_CHANGES, "was removed as a voter"},
+	[HISTORY_RESCUED] = {"rescued", KEY_CHANGES, "the collective was rescued"},
+	[HISTORY_MIGRATED] = {"migrated", KEY_CHANGES, "the collective was migrated"},
+	[HISTORY_RESTORED] = {"restored", KEY_CHANGES, "a restore was run"},
+	[HISTORY_REMOVED] = {"removed", KEY_REMOVALS, "removed"},
 };
 
 const char *history_kind_name(enum history_kind kind)
 {
-	return kinds[kind];
+	return kinds[kind].name;
+}
+
+const char *history_kind_folder(enum history_kind kind)
+{
+	return kinds[kind].folder;
+}
+
+const char *history_kind_phrase(const char *name)
+{
+	for (unsigned i = 0; i < HISTORY_KINDS; i++) {
+		if (text_eq(name, kinds[i].name))
+			return kinds[i].phrase;
+	}
+	return NULL;
 }
 
 void history_entry_done(struct history_entry *entry)
 {
 	free(TAKE(entry->reason));
+	free(TAKE(entry->noderange));
 	free(TAKE(entry->counts));
 	entry->n_counts = 0;
 }
@@ -98,7 +131,7 @@ static json *history_entry_to_json(const struct history_entry *e, bool ascii)
 {
 	json *object = json_new_object();
 
-	json_set_str(object, "kind", kinds[e->kind]);
+	json_set_str(object, "kind", kinds[e->kind].name);
 	json_set_seconds(object, "at", e->at);
 	history_entry_set_ascii(object, "by", e->by);
 	history_entry_set_ascii(object, "actor", e->actor);
@@ -108,6 +141,11 @@ static json *history_entry_to_json(const struct history_entry *e, bool ascii)
 	history_entry_set_reason(object, e->reason, ascii);
 	if (e->fence)
 		json_set_i64(object, "fence", e->fence);
+	if (e->kind == HISTORY_REMOVED) {
+		json_set_number(object, "nodes", e->nodes);
+		json_set_number(object, "requested", e->requested);
+		history_entry_set_ascii(object, "noderange", e->noderange ? e->noderange : "");
+	}
 	return object;
 }
 
@@ -117,6 +155,8 @@ static char *history_entry_print(const struct history_entry *e, bool ascii)
 	struct buf b = BUF_INIT(VALUE_MAX);
 
 	history_entry_set_ascii(object, "batch", e->batch);
+	if (e->began)
+		json_set_i64(object, "began", e->began);
 	history_entry_set_moves(object, e);
 	/* the lengths of all texts are limited, so the value fits */
 	if (json_print(object, &b) < 0)
@@ -143,7 +183,7 @@ json *history_to_json(const struct history_entry *e)
 	json_set_i64(object, "revision", e->revision);
 	for (size_t i = 0; i < e->n_counts; i++)
 		nodes += (int64_t)e->counts[i].nodes;
-	if (e->n_counts)
+	if (e->n_counts && e->kind != HISTORY_REMOVED)
 		json_set_number(object, "nodes", nodes);
 	history_entry_set_moves(object, e);
 	return object;
@@ -159,7 +199,7 @@ static int history_entry_decode_kind(const json *object, enum history_kind *ret,
 	if (rc < 0)
 		return rc;
 	for (unsigned i = 0; i < HISTORY_KINDS; i++) {
-		if (text_eq(name, kinds[i])) {
+		if (text_eq(name, kinds[i].name)) {
 			*ret = (enum history_kind)i;
 			return 0;
 		}
@@ -179,6 +219,23 @@ static int history_entry_decode_reason(const json *object, char **ret, struct er
 			err, -EINVAL, "'reason' is longer than %d bytes", HISTORY_REASON_MAX);
 	*ret = xstrdup_null(reason);
 	return 0;
+}
+
+static int history_entry_decode_removal(
+	const json *object, struct history_entry *e, struct err *err)
+{
+	char noderange[HISTORY_RANGE_MAX + 1];
+	int rc = field_count(object, "nodes", &e->nodes, err);
+
+	if (rc == 0)
+		rc = field_count(object, "requested", &e->requested, err);
+	if (rc == 0 && MAX(e->nodes, e->requested) > INT32_MAX)
+		rc = err_set(err, -EINVAL, "'nodes' or 'requested' is too large");
+	if (rc == 0)
+		rc = field_text(object, "noderange", noderange, sizeof(noderange), err);
+	if (rc == 0)
+		e->noderange = xstrdup(noderange);
+	return rc;
 }
 
 static int history_entry_decode_move(const json *object, struct history_count *ret, struct err *err)
@@ -243,6 +300,10 @@ static int history_entry_decode_fields(const json *object, struct history_entry 
 		rc = field_text(object, "batch", e->batch, sizeof(e->batch), err);
 	if (rc == 0)
 		rc = field_count(object, "fence", &e->fence, err);
+	if (rc == 0)
+		rc = field_count(object, "began", &e->began, err);
+	if (rc == 0 && e->kind == HISTORY_REMOVED)
+		rc = history_entry_decode_removal(object, e, err);
 	if (rc == 0)
 		rc = history_entry_decode_reason(object, &e->reason, err);
 	return rc == 0 ? history_entry_decode_moves(object, e, err) : rc;

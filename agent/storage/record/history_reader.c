@@ -8,6 +8,7 @@
 
 #include <errno.h>
 #include <stdlib.h>
+#include <string.h>
 
 #include "base/mem.h"
 #include "base/text.h"
@@ -17,6 +18,8 @@
 #define BATCHES_BACK 32
 /* The largest number of pairs in a merged entry. */
 #define SUM_MAX 1024
+/* The entries that history_latest() reads for each result: a batch has a few for each slot. */
+#define ENTRIES_PER_RESULT 16
 
 /* Several entries that are returned as one. */
 struct sum {
@@ -24,6 +27,7 @@ struct sum {
 	usec_t at;		      /* of the earliest one */
 	struct history_count *counts; /* NULL: those of the newest one */
 	size_t n, room;
+	int64_t nodes; /* of a removal */
 };
 
 struct history_reader {
@@ -33,6 +37,26 @@ struct history_reader {
 	struct sum *sums;
 	size_t n_sums, printed;
 };
+
+/* The newest first, by the time in the key. */
+static int history_reader_compare_keys(const void *a, const void *b)
+{
+	const struct history_entry *const *x = a, *const *y = b;
+
+	return strcmp(strchr((*y)->key, '/'), strchr((*x)->key, '/'));
+}
+
+/* A migration copies one folder after the other, so the revisions before it are in no order. */
+static void history_reader_sort_migrated(struct history_reader *t)
+{
+	for (size_t i = 0; i < t->n_entries; i++) {
+		if (t->entries[i]->kind != HISTORY_MIGRATED)
+			continue;
+		qsort(t->entries + i + 1, t->n_entries - i - 1, sizeof(*t->entries),
+			history_reader_compare_keys);
+		return;
+	}
+}
 
 struct history_reader *history_reader_new(const struct history *history, size_t max)
 {
@@ -47,6 +71,7 @@ struct history_reader *history_reader_new(const struct history *history, size_t 
 		t->entries[t->n_entries] = list_entry(at, struct history_entry, link);
 		history_hold(t->entries[t->n_entries++]);
 	}
+	history_reader_sort_migrated(t);
 	return t;
 }
 
@@ -106,11 +131,12 @@ static void history_reader_add_entry(struct history_reader *t, const struct hist
 	struct sum *sum = history_reader_sum_of(t, e);
 
 	if (!sum && t->n_sums < t->max) {
-		t->sums[t->n_sums++] = (struct sum){.newest = e, .at = e->at};
+		t->sums[t->n_sums++] = (struct sum){.newest = e, .at = e->at, .nodes = e->nodes};
 	} else if (sum) {
 		if (!sum->counts)
 			history_reader_add_counts(sum, sum->newest);
 		history_reader_add_counts(sum, e);
+		sum->nodes += e->nodes;
 		sum->at = MIN(sum->at, e->at);
 	}
 }
@@ -130,6 +156,7 @@ static json *history_reader_print(const struct sum *sum)
 	struct history_entry e = *sum->newest;
 
 	e.at = sum->at;
+	e.nodes = sum->nodes;
 	if (sum->counts) {
 		qsort(sum->counts, sum->n, sizeof(*sum->counts), history_reader_compare_counts);
 		e.counts = sum->counts;
@@ -149,4 +176,22 @@ int history_reader_next(struct history_reader *t, json **ret)
 	t->printed++;
 	*ret = history_reader_print(&t->sums[t->n_sums - t->printed]);
 	return 1;
+}
+
+json *history_latest(const struct history *history, size_t max)
+{
+	struct history_reader *t = history_reader_new(history, max);
+	json *list = json_new_array(), *entry;
+	int rc;
+
+	while (max && t->n_entries > max * ENTRIES_PER_RESULT)
+		history_release(t->entries[--t->n_entries]);
+	while ((rc = history_reader_next(t, &entry)) != 0) {
+		CLEANUP(freep) char *text = rc == 1 ? history_sentence(entry) : NULL;
+
+		if (text)
+			json_set_str(json_add(list, entry), "text", text);
+	}
+	history_reader_free(t);
+	return list;
 }

@@ -142,6 +142,7 @@ static Suite *suite(void)
 	suite_add_tcase(s, etcd_records_case());
 	suite_add_tcase(s, orders_case());
 	suite_add_tcase(s, history_case());
+	suite_add_tcase(s, history_changes_case());
 	return s;
 }
 

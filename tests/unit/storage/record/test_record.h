@@ -6,5 +6,6 @@
 TCase *etcd_records_case(void);
 TCase *orders_case(void);
 TCase *history_case(void);
+TCase *history_changes_case(void);
 
 #endif

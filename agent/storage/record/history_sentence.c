@@ -1,0 +1,98 @@
+/*
+ * The sentence of an entry, for the command and for the agent's page. It is made from the entry of a
+ * reply, which may come from an agent of another release.
+ */
+#include "config.h"
+#include "record/history.h"
+
+#include <stdlib.h>
+
+#include "base/buf.h"
+#include "base/mem.h"
+#include "base/text.h"
+
+/* More than the largest entry of a reply needs. What does not fit is left out. */
+#define SENTENCE_MAX ((size_t)1 << 20)
+
+static const char *sentence_field(const json *entry, const char *name)
+{
+	const char *text = json_text(json_get(entry, name));
+
+	return text ? text : "";
+}
+
+/* Appends word and text, unless text is empty; after the separator, unless they are the first. */
+static void sentence_add(struct buf *b, const char *separator, const char *word, const char *text)
+{
+	if (*text)
+		(void)!buf_printf(b, "%s%s%s", b->len ? separator : "", word, text);
+}
+
+static void sentence_add_from_to(struct buf *b, const char *separator, const json *row)
+{
+	const char *from = sentence_field(row, "from");
+
+	sentence_add(b, separator, "", from);
+	sentence_add(b, *from ? " -> " : separator, "", sentence_field(row, "to"));
+}
+
+/* "mgt2 -> mgt1 32, mgt3 31; mgt4 -> mgt1 5 nodes" */
+static void sentence_add_moves(struct buf *b, const json *moves)
+{
+	const char *last = NULL;
+	double nodes = 0;
+	const json *it;
+
+	json_foreach(it, moves)
+	{
+		const char *from = sentence_field(it, "from");
+
+		if (text_eq(from, last))
+			sentence_add(b, ", ", "", sentence_field(it, "to"));
+		else
+			sentence_add_from_to(b, "; ", it);
+		last = from;
+		if (json_number(it, "nodes", &nodes, NULL) == 0)
+			(void)!buf_printf(b, " %.0f", nodes);
+	}
+	if (last)
+		sentence_add(b, " ", "", json_count(moves) == 1 && nodes == 1 ? "node" : "nodes");
+}
+
+/* "40 nodes (n[1:40]) were", "12 of 40 nodes (n[1:40]) were" */
+static void sentence_add_nodes(struct buf *b, const json *entry, double nodes)
+{
+	double requested = nodes;
+
+	(void)!buf_printf(b, "%.0f", nodes);
+	if (json_as_number(json_get(entry, "requested"), &requested) && requested > nodes)
+		(void)!buf_printf(b, " of %.0f", requested);
+	(void)!buf_printf(b, " %s (%s) %s", MAX(nodes, requested) == 1 ? "node" : "nodes",
+		sentence_field(entry, "noderange"), nodes == 1 ? "was" : "were");
+}
+
+char *history_sentence(const json *entry)
+{
+	const char *phrase = history_kind_phrase(sentence_field(entry, "kind"));
+	const char *actor = sentence_field(entry, "actor");
+	const json *moves = json_at(entry, "moves");
+	CLEANUP(buf_done) struct buf b = BUF_INIT(SENTENCE_MAX);
+	double nodes;
+
+	if (moves)
+		sentence_add_moves(&b, moves);
+	else if (json_at(entry, "nodes") && json_number(entry, "nodes", &nodes, NULL) == 0)
+		sentence_add_nodes(&b, entry, nodes);
+	else
+		sentence_add_from_to(&b, "", entry);
+	if (!b.len)
+		sentence_add(&b, "", "", sentence_field(entry, "member"));
+	if (phrase)
+		sentence_add(&b, " ", "", phrase);
+	/* the leader moves the nodes, whoever has ordered it; the reason names that user */
+	sentence_add(&b, " ", "by ", moves && *actor ? "leader" : actor);
+	if (*actor || phrase)
+		sentence_add(&b, " ", "on ", sentence_field(entry, "by"));
+	sentence_add(&b, ": ", "", sentence_field(entry, "reason"));
+	return xstrdup(buf_cstr(&b));
+}

@@ -1,0 +1,171 @@
+/* History entries outside history/: their sentences, their limits, and their order after a migration. */
+#include "config.h"
+#include "record/history.h"
+
+#include <string.h>
+
+#include "base/mem.h"
+#include "etcd/codec.h"
+#include "etcd/txn.h"
+#include "tests/unit/storage/record/test_record.h"
+
+static struct history *h;
+static int64_t revision;
+
+static void begin(void)
+{
+	h = history_new();
+	revision = 0;
+}
+
+static void finish(void)
+{
+	history_free(h);
+}
+
+static int give(const char *path, const char *value)
+{
+	const struct etcd_kv kv = {.key = path,
+		.key_len = strlen(path),
+		.value = value,
+		.value_len = strlen(value),
+		.mod_revision = ++revision};
+	int rc = 1;
+
+	ck_assert(history_key(h, path, &kv, false, 1, 1, &rc, NULL));
+	return rc;
+}
+
+/* Releases the entry. */
+static void put(struct history_entry *entry)
+{
+	CLEANUP(freep) char *value = history_encode(entry);
+
+	ck_assert_int_eq(give(entry->key, value), 0);
+	history_release(entry);
+}
+
+static void put_removal(const char *by, const char *batch, int64_t nodes, int64_t requested)
+{
+	const struct history_spec spec = {.kind = HISTORY_REMOVED, .by = by, .actor = "root"};
+	struct history_entry *entry = history_entry_new(&spec);
+
+	entry->nodes = nodes;
+	entry->requested = requested;
+	entry->noderange = xasprintf("n[1:%d]", (int)requested);
+	memcpy(entry->batch, batch, strlen(batch) + 1);
+	put(entry);
+}
+
+/* The field of the latest entries, each followed by '|'. */
+static void assert_latest(size_t max, const char *field, const char *expected)
+{
+	CLEANUP(json_freep) json *list = history_latest(h, max);
+	CLEANUP(buf_done) struct buf b = BUF_INIT(4096);
+	const json *it;
+
+	json_foreach(it, list)
+		ck_assert_int_eq(buf_printf(&b, "%s|", json_text(json_get(it, field))), 0);
+	ck_assert_str_eq(buf_cstr(&b), expected);
+}
+
+static const struct {
+	struct history_spec spec;
+	const char *sentence;
+} sentences[] = {
+	{{HISTORY_DELETED, "mgt1", "root", "mgt3", NULL}, "mgt3 was deleted by root on mgt1|"},
+	{{HISTORY_JOINED, "mgt1", NULL, "mgt2", "from 10.0.0.2"},
+		"mgt2 joined with an invitation made on mgt1: from 10.0.0.2|"},
+	{{HISTORY_RESCUED, "mgt2", "uid 7", NULL, "<b>"},
+		"the collective was rescued by uid 7 on mgt2: <b>|"},
+	{{HISTORY_PAUSED, "mgt1", "root", NULL, "row 3"}, "by root on mgt1: row 3|"},
+	{{HISTORY_DRAIN_ORDERED, "mgt1", "root", "mgt2", NULL}, "mgt2 by root on mgt1|"},
+	{{HISTORY_RESIGN, "mgt1", NULL, NULL, NULL}, "|"},
+};
+
+START_TEST(an_entry_has_a_sentence)
+{
+	put(history_entry_new(&sentences[_i].spec));
+	assert_latest(5, "text", sentences[_i].sentence);
+}
+END_TEST
+
+START_TEST(moves_have_a_sentence)
+{
+	ck_assert_int_eq(
+		give("history/1", "{\"kind\":\"drain\",\"by\":\"a\",\"actor\":\"root\",\"moves\":["
+				  "{\"from\":\"b\",\"to\":\"a\",\"nodes\":2},"
+				  "{\"from\":\"b\",\"to\":\"c\",\"nodes\":1},"
+				  "{\"from\":\"d\",\"to\":\"a\",\"nodes\":5}]}"),
+		0);
+	assert_latest(5, "text", "b -> a 2, c 1; d -> a 5 nodes by leader on a|");
+}
+END_TEST
+
+START_TEST(a_removal_counts_what_its_transactions_have_removed)
+{
+	put_removal("mgt1", "a", 64, 200);
+	put_removal("mgt1", "b", 1, 1);
+	assert_latest(5, "text",
+		"64 of 200 nodes (n[1:200]) were removed by root on mgt1|"
+		"1 node (n[1:1]) was removed by root on mgt1|");
+	put_removal("mgt1", "a", 136, 200);
+	assert_latest(1, "text", "200 nodes (n[1:200]) were removed by root on mgt1|");
+	ck_assert_int_lt(give("removals/x", "{\"kind\":\"removed\",\"nodes\":1e12}"), 0);
+}
+END_TEST
+
+START_TEST(many_removals_displace_no_other_entry)
+{
+	CLEANUP(etcd_txn_freep) struct etcd_txn *txn = etcd_txn_new();
+	CLEANUP(buf_done) struct buf b = BUF_INIT(1 << 20);
+
+	ck_assert_int_eq(give("history/1", "{\"kind\":\"failover\"}"), 0);
+	put(history_entry_new(&sentences[0].spec));
+	for (int i = 0; i < HISTORY_KEPT_MAX + 10; i++) {
+		ck_assert(history_overflows(h, NULL) == (i > HISTORY_MAX));
+		put_removal("mgt2", "", 1, 1);
+	}
+	ck_assert_uint_eq(history_count(h), HISTORY_KEPT_MAX + 2);
+	ck_assert_ptr_nonnull(history_last(h, HISTORY_FAILOVER));
+	ck_assert_ptr_nonnull(history_last_about(h, HISTORY_DELETED, "mgt3"));
+	ck_assert_ptr_null(history_last_about(h, HISTORY_DELETED, "mgt1"));
+	/* besides the leader, only the member that has written the newest one deletes them */
+	ck_assert(!history_overflows(h, "mgt1") && history_overflows(h, "mgt2"));
+	ck_assert_uint_eq(history_prune(h, "mgt1", txn, "/c/", 100), 0);
+	ck_assert_uint_eq(history_prune(h, "mgt2", txn, "/c/", 100), 100);
+	ck_assert_int_eq(etcd_txn_encode(txn, &b, NULL), 0);
+	/* /c/remova, /c/histor and /c/change */
+	ck_assert_ptr_nonnull(strstr(buf_cstr(&b), "L2MvcmVtb3Zh"));
+	ck_assert_ptr_null(strstr(buf_cstr(&b), "L2MvaGlzdG9y"));
+	ck_assert_ptr_null(strstr(buf_cstr(&b), "L2MvY2hhbmdl"));
+}
+END_TEST
+
+START_TEST(what_a_migration_has_copied_is_ordered_by_time)
+{
+	static const char *const keys[][2] = {{"changes/2", "joined"}, {"changes/4", "deleted"},
+		{"history/1", "leader"}, {"history/5", "failover"}, {"removals/3", "removed"},
+		{"changes/7", "migrated"}, {"history/6", "paused"}};
+
+	for (size_t i = 0; i < ARRAY_SIZE(keys); i++) {
+		CLEANUP(freep) char *value = xasprintf("{\"kind\":\"%s\"}", keys[i][1]);
+
+		ck_assert_int_eq(give(keys[i][0], value), 0);
+	}
+	assert_latest(9, "kind", "leader|joined|removed|deleted|failover|migrated|paused|");
+}
+END_TEST
+
+TCase *history_changes_case(void)
+{
+	TCase *t = tcase_create("history of changes");
+
+	tcase_add_checked_fixture(t, begin, finish);
+	tcase_add_loop_test(t, an_entry_has_a_sentence, 0, ARRAY_SIZE(sentences));
+	tcase_add_test(t, moves_have_a_sentence);
+	tcase_add_test(t, a_removal_counts_what_its_transactions_have_removed);
+	tcase_add_test(t, many_removals_displace_no_other_entry);
+	tcase_add_test(t, what_a_migration_has_copied_is_ordered_by_time);
+	return t;
+}
