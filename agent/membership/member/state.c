@@ -34,6 +34,7 @@ struct state_file {
 struct state {
 	char *folder;
 	struct state_file lease, etcd, hold, old_leases;
+	bool has_old_leases; /* the file exists, or will when it has been written */
 	int lock, file_lock; /* descriptors; -1: none */
 	char boot_id[BOOT_ID_LEN + 1];
 	struct worker *worker; /* NULL: the caller's thread writes */
@@ -105,9 +106,12 @@ static int read_boot_id(struct state *state, struct err *err)
 	return rc;
 }
 
+static bool state_load(const struct state_file *file, struct buf *b);
+
 int state_open(struct state **ret, const char *folder, struct err *err)
 {
 	struct state *state = xcalloc(1, sizeof(*state));
+	CLEANUP(buf_done) struct buf old_leases = BUF_INIT(STATE_MAX);
 	int rc;
 
 	state->lock = state->file_lock = -1;
@@ -129,6 +133,7 @@ int state_open(struct state **ret, const char *folder, struct err *err)
 		return rc;
 	}
 	drop_copied_lease(state);
+	state->has_old_leases = state_load(&state->old_leases, &old_leases);
 	*ret = state;
 	return 0;
 }
@@ -329,16 +334,18 @@ int state_save_etcd(struct state *state, const char *collective_id, const struct
 
 bool state_old_leases(const struct state *state)
 {
-	CLEANUP(buf_done) struct buf b = BUF_INIT(STATE_MAX);
-
-	return state_load(&state->old_leases, &b);
+	return state->has_old_leases;
 }
 
 int state_save_old_leases(struct state *state, bool old, struct err *err)
 {
-	if (old == state_old_leases(state))
-		return 0;
-	return state_save(state, &state->old_leases, old ? "1\n" : NULL, err);
+	int rc = 0;
+
+	if (old != state->has_old_leases)
+		rc = state_save(state, &state->old_leases, old ? "1\n" : NULL, err);
+	if (rc == 0)
+		state->has_old_leases = old;
+	return rc;
 }
 
 char *state_hold(const struct state *state, const char *collective_id)
