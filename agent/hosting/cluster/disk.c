@@ -44,7 +44,10 @@ static int disk_measure(int fd, usec_t *ret)
 
 		if (write(fd, block, sizeof(block)) != (ssize_t)sizeof(block) || fdatasync(fd) < 0)
 			return -errno;
-		took[i] = clock_boot() - began;
+		*ret = took[i] = usec_max(clock_boot() - began, 1);
+		/* it is measured often, and a slow disk has no fast writes */
+		if (i == 0 && *ret <= DISK_SLOW)
+			return 0;
 	}
 	qsort(took, WRITES, sizeof(*took), disk_compare);
 	*ret = took[WRITES / 2];

@@ -35,17 +35,17 @@ static void disk_speed_tell(struct disk_speed *s, usec_t best)
 	int64_t ms = MAX(1, best / USEC_PER_MSEC);
 	bool slow = best > DISK_SLOW;
 
-	if (slow && !s->slow)
+	if (s->ms && slow == s->slow)
+		return;
+	if (slow)
 		log_warning("etcd",
 			"the disk of %s takes %lld ms for a write: with a slow disk etcd keeps "
 			"losing its leader; paths.etcd_dir can be on another one",
 			s->config.folder, (long long)ms);
-	else if (!slow && s->slow)
+	else if (s->slow)
 		log_info("etcd", "the disk of %s takes only %lld ms for a write now",
 			s->config.folder, (long long)ms);
 	s->slow = slow;
-	if (ms == s->ms)
-		return;
 	s->ms = ms;
 	s->config.changed(s->config.arg);
 }
@@ -56,17 +56,15 @@ static void disk_speed_on_result(usec_t time, void *arg)
 	usec_t best;
 
 	disk_test_free(TAKE(s->test));
-	if (!time) {
-		loop_timer_after(s->again, DISK_SPEED_LATER);
+	loop_timer_after(s->again, DISK_SPEED_LATER);
+	if (!time)
 		return;
-	}
 	s->last[s->n++ % ARRAY_SIZE(s->last)] = time;
 	best = disk_speed_best(s);
-	if (best > DISK_SLOW)
-		loop_timer_after(
-			s->again, s->n < ARRAY_SIZE(s->last) ? DISK_SPEED_SOON : DISK_SPEED_LATER);
 	if (best <= DISK_SLOW || s->n >= ARRAY_SIZE(s->last))
 		disk_speed_tell(s, best);
+	if (time > DISK_SLOW && !s->slow)
+		loop_timer_after(s->again, DISK_SPEED_SOON);
 }
 
 static void disk_speed_measure(void *arg)

@@ -1,8 +1,8 @@
 /*
  * struct disk_speed: how long the disk of this server's etcd takes for a write (cluster/disk.h).
  *
- * A slow result may come from a busy moment. So the best of the last three counts, and as long as that is slow, the
- * disk is measured again.
+ * A slow result may come from a busy moment. So the best of the last three counts. The value is shared through etcd, so it
+ * changes only when the disk becomes slow or fast.
  */
 #ifndef CLUSTER_DISK_SPEED_H
 #define CLUSTER_DISK_SPEED_H
@@ -12,8 +12,8 @@
 #include "base/usec.h"
 
 #define DISK_SPEED_RESULTS 3
-#define DISK_SPEED_SOON	   (10 * USEC_PER_SEC)	/* until there are so many results */
-#define DISK_SPEED_LATER   (600 * USEC_PER_SEC) /* afterwards, and when it could not be measured */
+#define DISK_SPEED_SOON	   (3 * USEC_PER_SEC)  /* after a slow result, until there are so many */
+#define DISK_SPEED_LATER   (15 * USEC_PER_SEC) /* otherwise */
 
 struct disk_speed;
 struct loop;

@@ -26,7 +26,7 @@
 
 #define START_DELAY (10 * USEC_PER_SEC)
 #define SETTLED	    (3 * USEC_PER_SEC)
-#define PAUSE_FIRST (30 * USEC_PER_SEC)
+#define PAUSE_FIRST (10 * USEC_PER_SEC)
 #define PAUSE_MOST  (3600 * USEC_PER_SEC)
 /* A snapshot that only one server has is of no use once that server is gone. */
 #define ALONE_MAX (600 * USEC_PER_SEC)
@@ -249,8 +249,10 @@ static void snapshots_send(struct snapshots *s)
 	CLEANUP(freep) char *path = NULL;
 	int fd;
 
-	if (!snapshots_choose_server(s))
+	if (!snapshots_choose_server(s)) {
+		snapshots_worked(s);
 		return;
+	}
 	path = xasprintf("%s/%s@%s", s->folder, s->last.by, s->last.name);
 	fd = open(path, O_RDONLY | O_NOFOLLOW | O_CLOEXEC);
 	if (fd >= 0) {
@@ -295,18 +297,22 @@ void snapshots_update(struct snapshots *s, const struct etcd_members_record *mem
 {
 	struct member *member = s->config.member;
 	usec_t now = loop_now(s->config.loop);
+	bool due;
 
 	snapshot_keys_update(s->keys, s->config.conf->paths.config_dir, s->config.identity->bundle);
 	snapshots_read_key(s);
 	if (!member_quorum(member) || replica_age(member_replica(member)) || !members->n ||
-		!snapshots_publish(s) || s->download || s->sending || now < s->next)
+		!snapshots_publish(s) || s->download || s->sending)
 		return;
-	if (snapshots_due(s)) {
-		if (member_leads(member))
-			snapshots_make(s, members);
-	} else if (!*s->last.copy && text_eq(s->last.by, member_name(member))) {
+	due = snapshots_due(s);
+	/* an error ends when the work has become another member's */
+	if (due ? !member_leads(member)
+		: *s->last.copy || !text_eq(s->last.by, member_name(member)))
+		snapshots_worked(s);
+	else if (now >= s->next && due)
+		snapshots_make(s, members);
+	else if (now >= s->next)
 		snapshots_send(s);
-	}
 }
 
 /* ---- facts ---- */
@@ -319,6 +325,11 @@ const struct etcd_snapshot_record *snapshots_last(const struct snapshots *s)
 const char *snapshots_trouble(const struct snapshots *s)
 {
 	return s->trouble.text;
+}
+
+bool snapshots_failing(const struct snapshots *s)
+{
+	return s->turn >= 2;
 }
 
 bool snapshots_overdue(const struct snapshots *s)

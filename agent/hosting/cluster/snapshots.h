@@ -48,6 +48,8 @@ size_t snapshots_voters(const struct etcd_members_record *members, const char *f
 const struct etcd_snapshot_record *snapshots_last(const struct snapshots *snapshots);
 /* Why this member could not make or send one; "": it could, or had no reason to. */
 const char *snapshots_trouble(const struct snapshots *snapshots);
+/* That has happened twice in a row. A single failure is usual while servers come and go. */
+bool snapshots_failing(const struct snapshots *snapshots);
 /* There was none for SNAPSHOTS_OVERDUE. */
 bool snapshots_overdue(const struct snapshots *snapshots);
 

@@ -96,10 +96,11 @@ static int seconds(size_t from)
 	return (int)((times[from + 1] - times[from] + USEC_PER_SEC / 2) / USEC_PER_SEC);
 }
 
-START_TEST(a_fast_disk_is_measured_once)
+START_TEST(a_fast_disk_is_reported_once)
 {
-	measure((const int[]){3, -1});
-	ck_assert_uint_eq(n_times, 1);
+	measure((const int[]){3, 2, 7, -1});
+	ck_assert_uint_eq(n_times, 4);
+	ck_assert_int_eq(seconds(0), 15);
 	ck_assert_uint_eq(n_told, 1);
 	ck_assert_int_eq(told[0], 3);
 }
@@ -108,9 +109,9 @@ END_TEST
 START_TEST(a_busy_moment_is_not_told)
 {
 	measure((const int[]){900, 700, 4, -1});
-	ck_assert_uint_eq(n_times, 3);
-	ck_assert_int_eq(seconds(0), 10);
-	ck_assert_int_eq(seconds(1), 10);
+	ck_assert_uint_eq(n_times, 4);
+	ck_assert_int_eq(seconds(0), 3);
+	ck_assert_int_eq(seconds(1), 3);
 	ck_assert_uint_eq(n_told, 1);
 	ck_assert_int_eq(told[0], 4);
 }
@@ -119,14 +120,22 @@ END_TEST
 START_TEST(a_slow_disk_is_told_until_it_is_fast)
 {
 	measure((const int[]){900, 200, 300, 400, 500, 0, 5, -1});
-	ck_assert_uint_eq(n_times, 7);
-	for (size_t i = 2; i < 6; i++)
-		ck_assert_int_eq(seconds(i), 600);
-	/* the best of 900 200 300, of 300 400 500, and at last the fast one */
-	ck_assert_uint_eq(n_told, 3);
+	ck_assert_uint_eq(n_times, 8);
+	for (size_t i = 2; i < 7; i++)
+		ck_assert_int_eq(seconds(i), 15);
+	/* the best of 900 200 300, and at last the fast one */
+	ck_assert_uint_eq(n_told, 2);
 	ck_assert_int_eq(told[0], 200);
-	ck_assert_int_eq(told[1], 300);
-	ck_assert_int_eq(told[2], 5);
+	ck_assert_int_eq(told[1], 5);
+}
+END_TEST
+
+START_TEST(a_disk_that_becomes_slow_is_reported_within_30_seconds)
+{
+	measure((const int[]){3, 400, 200, 300, -1});
+	ck_assert_int_eq(seconds(0) + seconds(1) + seconds(2), 21);
+	ck_assert_uint_eq(n_told, 2);
+	ck_assert_int_eq(told[1], 200);
 }
 END_TEST
 
@@ -135,7 +144,8 @@ static Suite *make_suite(void)
 	Suite *suite = suite_create("cluster: how fast the disk is");
 	TCase *t = tcase_create("disk_speed");
 
-	tcase_add_test(t, a_fast_disk_is_measured_once);
+	tcase_add_test(t, a_fast_disk_is_reported_once);
+	tcase_add_test(t, a_disk_that_becomes_slow_is_reported_within_30_seconds);
 	tcase_add_test(t, a_busy_moment_is_not_told);
 	tcase_add_test(t, a_slow_disk_is_told_until_it_is_fast);
 	suite_add_tcase(suite, t);
