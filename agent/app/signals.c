@@ -93,7 +93,12 @@ static void signals_on_terminate(int signo, void *arg)
 static void log_difference(
 	const char *option, const char *was, const char *is, bool at_once, void *arg)
 {
-	(void)arg;
+	struct agent *agent = arg;
+	const struct err before = agent->rt.needs_restart;
+
+	if (!at_once)
+		err_set(&agent->rt.needs_restart, 0, "%s%s%s", before.text,
+			*before.text ? ", " : "", option);
 	log_info("conf", "%s: %s -> %s%s", option, was, is,
 		at_once ? "" : " (needs a restart of collectived)");
 }
@@ -134,6 +139,7 @@ static void reload_free(void *data)
 
 static void apply_configuration(struct agent *agent, struct reload *reload)
 {
+	err_clear(&agent->rt.needs_restart);
 	if (!conf_diff(agent->rt.conf, reload->fresh, log_difference, agent))
 		log_info("conf", "read again, nothing has changed");
 	conf_take_at_once(agent->rt.conf, reload->fresh);
@@ -164,10 +170,14 @@ static void signals_on_reloaded(int rc, const char *why, void *arg)
 	}
 	for (size_t i = 0; i < reload->problems.n; i++)
 		log_error("conf", "%s", reload->problems.at[i].text);
-	if (rc < 0)
+	if (rc < 0) {
 		log_error("conf", "%s", why);
-	else
-		apply_configuration(signals->agent, reload);
+		err_set(&signals->agent->rt.reload_error, rc, "%s",
+			reload->problems.n ? reload->problems.at[0].text : why);
+		return;
+	}
+	err_clear(&signals->agent->rt.reload_error);
+	apply_configuration(signals->agent, reload);
 }
 
 static void reload_begin(struct signals *signals)

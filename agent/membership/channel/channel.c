@@ -19,6 +19,7 @@
 #include "base/mem.h"
 #include "base/num.h"
 #include "base/text.h"
+#include "io/clock.h"
 #include "io/loop.h"
 #include "io/net.h"
 #include "io/stream.h"
@@ -51,6 +52,9 @@ struct peer {
 	char key[PRIVKEY_HASH_LEN + 1]; /* in the registry */
 	bool accepted;			/* the other member has connected */
 	bool greeted;
+	bool probe; /* of either side: it ends after the hellos */
+	channel_probe_fn *probed;
+	void *arg;
 	bool used; /* when the timer was set, or since */
 	struct link *connection;
 	struct net_connect *connect;
@@ -74,6 +78,16 @@ static void peer_free(struct peer *peer)
 static const char *peer_shown(const struct peer *peer)
 {
 	return peer->dialled ? peer->dialled : peer->member;
+}
+
+/* A stranger gets no hello. */
+static void peer_greet(struct peer *peer, struct stream *stream)
+{
+	CLEANUP(json_freep) json *hello = json_clone(peer->channel->hello);
+
+	json_set_i64(hello, "time", clock_wall());
+	json_set_bool(hello, "probe", peer->probe);
+	link_connect(peer->connection, stream, peer->accepted && !*peer->member ? NULL : hello);
 }
 
 /* ---- callbacks of the link ---- */
@@ -103,8 +117,12 @@ static int peer_on_hello(const json *hello, struct err *err, void *arg)
 			peer->channel->name, peer_shown(peer));
 	peer->greeted = true;
 	loop_timer_at(peer->timer, USEC_NEVER);
-	if (!peer->accepted)
-		loop_timer_after(peer->timer, CHANNEL_IDLE);
+	if (peer->accepted)
+		json_as_bool(json_get(hello, "probe"), &peer->probe);
+	else
+		loop_timer_after(peer->timer, peer->probe ? 0 : CHANNEL_IDLE);
+	if (peer->probed)
+		TAKE(peer->probed)(0, "", hello, peer->arg);
 	return 0;
 }
 
@@ -124,7 +142,9 @@ static void peer_on_closed(int rc, const char *why, void *arg)
 
 	log_debug("channel", "connection %s %s: %s", peer->accepted ? "from" : "to",
 		peer_shown(peer), why);
-	if (rc != -ECONNRESET && *peer_shown(peer)) {
+	if (peer->probed)
+		TAKE(peer->probed)(rc ? rc : -ECONNRESET, why, NULL, peer->arg);
+	if (rc != -ECONNRESET && !peer->probe && *peer_shown(peer)) {
 		err_set(&channel->error, rc, "%s %s: %s", peer->accepted ? "from" : "to",
 			peer_shown(peer), why);
 		channel->error_at = loop_now(channel->config.loop);
@@ -228,7 +248,7 @@ static void peer_on_ready(void *arg)
 	if (rc < 0)
 		link_fail(peer->connection, rc, err.text);
 	else
-		link_connect(peer->connection, TAKE(peer->handshake), peer->channel->hello);
+		peer_greet(peer, TAKE(peer->handshake));
 }
 
 static void peer_on_handshake_closed(int rc, const char *why, void *arg)
@@ -300,8 +320,9 @@ static int channel_open_at(struct link_stream **ret, struct channel *channel, co
 	if (!channel->config.ops.find(member, NULL, &found, channel->config.arg))
 		return err_set(err, -ENOENT, "%s is not a member of this collective", member);
 	list_foreach (peer, &channel->peers, link) {
-		if (!peer->accepted && !peer->dialled && text_eq(peer->member, member) &&
-			text_eq(peer->key, found.key) && link_usable(peer->connection))
+		if (!peer->accepted && !peer->dialled && !peer->probe &&
+			text_eq(peer->member, member) && text_eq(peer->key, found.key) &&
+			link_usable(peer->connection))
 			usable = peer;
 	}
 	if (by_name)
@@ -351,6 +372,34 @@ int channel_dial(struct link_stream **ret, struct channel *channel, const char *
 	return link_open(ret, usable->connection, subject, ops, arg, err);
 }
 
+int channel_probe(struct channel *channel, const char *member, channel_probe_fn *done, void *arg,
+	struct err *err)
+{
+	struct channel_member found;
+	struct peer *peer = NULL;
+	int rc;
+
+	if (!channel->config.ops.find(member, NULL, &found, channel->config.arg))
+		return err_set(err, -ENOENT, "%s is not a member of this collective", member);
+	rc = channel_connect(&peer, channel, &found, err);
+	if (rc == 0) {
+		peer->probe = true;
+		peer->probed = done;
+		peer->arg = arg;
+	}
+	return rc;
+}
+
+void channel_probe_cancel(struct channel *channel, const void *arg)
+{
+	struct peer *peer;
+
+	list_foreach (peer, &channel->peers, link) {
+		if (peer->arg == arg)
+			peer->probed = NULL;
+	}
+}
+
 /* ---- connections from others ---- */
 
 /* Makes room: the oldest of too many connections of the same member is probably dead. */
@@ -395,7 +444,7 @@ void channel_accept(struct channel *channel, struct stream *stream)
 	/* strangers count as one member, whose name is empty */
 	channel_limit(channel, member.name);
 	peer = peer_new(channel, &member, true);
-	link_connect(peer->connection, stream, known ? channel->hello : NULL);
+	peer_greet(peer, stream);
 	if (known)
 		return;
 	channel_note_stranger(channel, stream);
@@ -455,14 +504,18 @@ void channel_status(const struct channel *channel, struct channel_status *ret)
 
 	*ret = (struct channel_status){.error = channel->error.text, .error_at = channel->error_at};
 	list_foreach (peer, &channel->peers, link) {
-		if (!peer->greeted)
+		if (!peer->greeted || peer->probe)
 			continue;
-		if (peer->accepted)
-			ret->accepted++;
-		else
-			ret->made++;
+		ret->accepted += peer->accepted;
+		ret->made += !peer->accepted;
 		ret->streams += link_streams(peer->connection);
 	}
+}
+
+void channel_announce(struct channel *channel, const char *name, json *value)
+{
+	json_remove(channel->hello, name);
+	json_set(channel->hello, name, value);
 }
 
 struct channel *channel_new(const struct channel_config *config)

@@ -95,6 +95,17 @@ int channel_dial(struct link_stream **ret, struct channel *channel, const char *
 	const json *subject, const struct link_stream_ops *ops, void *arg,
 	struct err *err) MUST_CHECK;
 
+/* Tests a new connection to the member, and closes it again. done is called once, from the loop, unless the channel is freed or
+ * the probe cancelled before. hello: the other side's, with "time" (microseconds since 1970) and what channel_announce() has
+ * added there; NULL after an error. */
+typedef void channel_probe_fn(int rc, const char *why, const json *hello, void *arg);
+int channel_probe(struct channel *channel, const char *member, channel_probe_fn *done, void *arg,
+	struct err *err) MUST_CHECK;
+/* Cancels the probe with this argument, if there is one. */
+void channel_probe_cancel(struct channel *channel, const void *arg);
+/* Sets a field of this member's hello. Takes over the value. */
+void channel_announce(struct channel *channel, const char *name, json *value);
+
 struct channel_status {
 	unsigned made, accepted; /* connections */
 	unsigned streams;

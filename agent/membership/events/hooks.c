@@ -131,3 +131,13 @@ void hooks_to_json(const struct hooks *h, json *answer)
 	json_set(one, "refused", hooks_refused_to_json(&h->refused));
 	json_set(one, "last", hooks_results_to_json(&h->results));
 }
+
+struct hooks_failures *hooks_failures(struct hooks *h)
+{
+	return &h->results.failures;
+}
+
+usec_t hooks_delay(const struct hooks *h)
+{
+	return usec_max(hooks_queue_delay(h->quorum), hooks_queue_delay(h->others));
+}

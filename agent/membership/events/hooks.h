@@ -26,10 +26,12 @@
 
 #include <stdbool.h>
 
+#include "base/usec.h"
 #include "wire/json.h"
 
 struct events;
 struct hooks;
+struct hooks_failures;
 struct runtime;
 
 struct hooks *hooks_new(const struct runtime *rt, struct events *events);
@@ -40,5 +42,9 @@ void hooks_free(struct hooks *hooks);
  * [{"event","program","at","took","status","error","output"}]}. "last" begins with the latest run;
  * "refused" has the programs that were not run when their event happened last. */
 void hooks_to_json(const struct hooks *hooks, json *answer);
+/* See events/hooks_results.h; they belong to the hooks. */
+struct hooks_failures *hooks_failures(struct hooks *hooks);
+/* How long the oldest event has waited for the programs of earlier ones; 0: none waits. */
+usec_t hooks_delay(const struct hooks *hooks);
 
 #endif

@@ -290,6 +290,17 @@ size_t hooks_queue_waiting(const struct hooks_queue *queue)
 	return queue->waiting - (queue->child ? 1 : 0);
 }
 
+usec_t hooks_queue_delay(const struct hooks_queue *queue)
+{
+	const struct hooks_job *job;
+
+	list_foreach (job, &queue->queue, link) {
+		if (job != hooks_queue_first(queue) || !first_is_started(queue))
+			return loop_now(queue->rt->loop) - job->created;
+	}
+	return 0;
+}
+
 uint64_t hooks_queue_dropped(const struct hooks_queue *queue)
 {
 	return queue->dropped;

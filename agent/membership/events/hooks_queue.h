@@ -31,6 +31,8 @@ void hooks_queue_add(struct hooks_queue *queue, const char *hook, const struct e
 /* The event whose program runs; NULL: none runs. */
 const char *hooks_queue_running(const struct hooks_queue *queue);
 size_t hooks_queue_waiting(const struct hooks_queue *queue);
+/* How long the oldest of them has waited; 0: there is none. */
+usec_t hooks_queue_delay(const struct hooks_queue *queue);
 uint64_t hooks_queue_dropped(const struct hooks_queue *queue);
 
 #endif

@@ -4,6 +4,9 @@
 #include "config.h"
 #include "events/hooks_results.h"
 
+#include <stdio.h>
+#include <string.h>
+
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/num.h"
@@ -25,7 +28,7 @@ struct result {
 void hooks_results_init(struct hooks_results *results)
 {
 	list_init(&results->list);
-	results->n = 0;
+	results->n = results->failures.n = 0;
 }
 
 static void hooks_results_drop(struct hooks_results *results, struct result *result)
@@ -57,6 +60,38 @@ static void hooks_results_log(const struct result *result)
 			num_format_duration(result->run.took, took));
 }
 
+/* Removes the failure of this program and event, unless it began after `began`. */
+static void hooks_failures_remove(
+	struct hooks_failures *f, const char *event, const char *program, usec_t began)
+{
+	for (size_t i = 0; i < f->n; i++) {
+		if (!text_eq(f->at[i].event, event) || !text_eq(f->at[i].program, program) ||
+			f->at[i].began > began)
+			continue;
+		memmove(&f->at[i], &f->at[i + 1], (--f->n - i) * sizeof(*f->at));
+		return;
+	}
+}
+
+void hooks_failures_forget(struct hooks_failures *failures, const struct hooks_failure *failure)
+{
+	hooks_failures_remove(failures, failure->event, failure->program, failure->began);
+}
+
+static void hooks_failures_note(struct hooks_failures *f, const struct result *result)
+{
+	struct hooks_failure *failure;
+
+	hooks_failures_remove(f, result->run.event, result->program, USEC_NEVER);
+	if (!*result->why || f->n == HOOKS_FAILURES_MAX)
+		return;
+	failure = &f->at[f->n++];
+	failure->event = result->run.event;
+	failure->began = result->run.began;
+	snprintf(failure->program, sizeof(failure->program), "%s", result->program);
+	err_set(&failure->why, 0, "%s", result->why);
+}
+
 void hooks_results_add(struct hooks_results *results, const struct hooks_run *run,
 	const struct child_result *ended)
 {
@@ -70,6 +105,7 @@ void hooks_results_add(struct hooks_results *results, const struct hooks_run *ru
 	list_add(&results->list, &result->link);
 	if (++results->n > KEPT)
 		hooks_results_drop(results, list_entry(results->list.prev, struct result, link));
+	hooks_failures_note(&results->failures, result);
 	hooks_results_log(result);
 }
 

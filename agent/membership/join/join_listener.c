@@ -31,6 +31,7 @@
 #define RETRY	     (10 * USEC_PER_SEC) /* while another program has the port */
 
 struct join_listener {
+	struct err error; /* of the last attempt to listen */
 	struct join_listener_config config;
 	struct invitations *invitations;
 	struct enroll_server *server; /* NULL: not listening */
@@ -444,12 +445,13 @@ int join_listener_open(struct join_listener *listener, struct err *err)
 		return rc;
 	options.key = key;
 	rc = enroll_server_new(&listener->server, listener->config.rt->loop, listener->invitations,
-		&options, &ops, listener, err);
+		&options, &ops, listener, &listener->error);
 	if (rc == 0) {
 		loop_timer_at(listener->retry, USEC_NEVER);
 		return 0;
 	}
 	loop_timer_after(listener->retry, RETRY);
+	err_set(err, rc, "%s", listener->error.text);
 	return err_wrap(err, rc, "nobody can join here, and no other member can reach this one");
 }
 
@@ -484,6 +486,11 @@ void join_listener_certificate_changed(struct join_listener *listener)
 		rc = enroll_server_set_certificate(listener->server, id->certificate, key, &err);
 	if (rc < 0)
 		log_error("enroll", "the new certificate can't be used for joiners: %s", err.text);
+}
+
+const char *join_listener_error(const struct join_listener *listener)
+{
+	return !listener->server && *listener->error.text ? listener->error.text : NULL;
 }
 
 bool join_listener_stats(const struct join_listener *listener, struct enroll_server_stats *ret)

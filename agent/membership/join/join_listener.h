@@ -47,6 +47,8 @@ struct invitations *join_listener_invitations(struct join_listener *listener);
 void join_listener_hold(struct join_listener *listener, bool hold);
 /* Call it after this server's certificate was replaced. */
 void join_listener_certificate_changed(struct join_listener *listener);
+/* Why it does not listen although it should; NULL: there is no error. */
+const char *join_listener_error(const struct join_listener *listener);
 /* False, with all counters 0: it does not listen. */
 bool join_listener_stats(const struct join_listener *listener, struct enroll_server_stats *ret);
 

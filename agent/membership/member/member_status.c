@@ -147,7 +147,8 @@ const char *member_trouble(struct member *m)
 		text = xstrdup("the collective has left the etcd that this member uses; if that "
 			       "lasts, collective.conf names the former one: remove etcd.endpoints "
 			       "there, and restart collectived");
-	else if (m->core_io && core_io_nospace(m->core_io))
+	/* a member that does not lead makes no further write of its own that would end the error */
+	else if (m->core_io && core_io_nospace(m->core_io) && etcd_write_error(m->etcd))
 		text = xstrdup(core_io_nospace(m->core_io));
 	else if (m->failure && !(member_quorum(m) && member_settled(m)))
 		text = xasprintf("%s%s", m->failure,

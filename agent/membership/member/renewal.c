@@ -4,6 +4,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/num.h"
+#include "base/text.h"
 #include "conf/conf.h"
 #include "identity/address.h"
 #include "identity/certmaker.h"
@@ -22,7 +23,7 @@ struct renewal {
 	struct loop_timer *timer;
 	struct certmaker *maker; /* NULL: no certificate is being made */
 	const char *why;	 /* the certificate is due for renewal */
-	bool failed;		 /* the last attempt: the next one waits */
+	struct err error;	 /* of the last attempt; "": it worked */
 	int warned_days;	 /* the last warning was for so many days; 0: there was none */
 };
 
@@ -71,11 +72,15 @@ static bool renewal_is_due(const struct renewal *r, usec_t now, const char **ret
 
 static void renewal_finish(struct renewal *r, int rc, const char *error)
 {
-	r->failed = rc < 0;
 	if (rc < 0) {
-		log_error("certificate", "it is due for renewal (%s), but: %s", r->why, error);
+		if (!text_eq(error, r->error.text))
+			log_error("certificate", "it is due for renewal (%s), but: %s", r->why,
+				error);
+		err_set(&r->error, rc, "%s", error);
+		loop_timer_after(r->timer, SOON);
 		return;
 	}
+	err_clear(&r->error);
 	log_info("certificate", "renewed (%s), serial %s", r->why,
 		r->config.rt->identity->facts->serial);
 	r->config.renewed(r->config.arg);
@@ -120,6 +125,7 @@ static void renewal_do_check(struct renewal *r, bool at_once)
 	if (r->maker)
 		return;
 	if (!renewal_is_due(r, now, &r->why)) {
+		err_clear(&r->error);
 		if (id->facts)
 			warn_of_expiry(r, id->facts->not_after - now);
 		return;
@@ -141,7 +147,14 @@ void renewal_consider(struct renewal *r)
 
 	if (renewal_is_due(r, clock_wall(), &why) &&
 		loop_timer_due(r->timer) > loop_now(r->config.rt->loop) + SOON)
-		loop_timer_after(r->timer, r->failed ? SOON : 0);
+		loop_timer_after(r->timer, *r->error.text ? SOON : 0);
+}
+
+const char *renewal_error(const struct renewal *r)
+{
+	const char *why;
+
+	return *r->error.text && renewal_is_due(r, clock_wall(), &why) ? r->error.text : NULL;
 }
 
 static void renewal_on_timer(void *arg)

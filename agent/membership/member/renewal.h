@@ -33,5 +33,7 @@ void renewal_stop(struct renewal *renewal); /* NULL is fine */
 void renewal_consider(struct renewal *renewal);
 /* Checks now whether a new certificate is due, and has it made on the worker thread. */
 void renewal_check(struct renewal *renewal);
+/* Why the last attempt has failed; it is repeated every minute. NULL: it has not, or no renewal is due any more. */
+const char *renewal_error(const struct renewal *renewal);
 
 #endif

@@ -177,6 +177,11 @@ void hardware_info(struct hardware *hardware, struct sm_info *ret)
 	hardware->supply.info(hardware->supply.self, ret);
 }
 
+bool hardware_is_set_up(const struct hardware *hardware)
+{
+	return hardware->set_up;
+}
+
 bool hardware_is_outdated(const struct hardware *hardware)
 {
 	return !hardware->config.supply_new && setup_is_outdated(hardware->config.conf);

@@ -60,6 +60,8 @@ void hardware_set_consoles(struct hardware *hardware, bool consoles);
 void hardware_drop_nodes(struct hardware *hardware);
 /* The state of the program and its nodes, for `show -v`. The texts are valid until the next call. */
 void hardware_info(struct hardware *hardware, struct sm_info *ret);
+/* This server is meant to have a program (hardware/setup.h). */
+bool hardware_is_set_up(const struct hardware *hardware);
 /* Confluent is fed, although it could follow if `collective hardware enable` were repeated. */
 bool hardware_is_outdated(const struct hardware *hardware);
 /* Takes a stream that another member has opened (channel_ops.open). */

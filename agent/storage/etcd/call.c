@@ -67,6 +67,7 @@ struct etcd_call {
 	const struct call_kind *kind;
 	struct buf body;
 	bool repeatable; /* sending it twice is harmless and gives the same answer */
+	bool puts;	 /* it needs space in etcd */
 	bool maybe;	 /* an attempt may have been applied */
 	int64_t lease;
 	usec_t attempt;
@@ -151,6 +152,8 @@ static void call_finish(
 		*result.endpoint ? result.endpoint : "no endpoint", etcd_outcome_name(outcome),
 		call->sent_at ? (loop_now(call->etcd->loop) - call->sent_at) / USEC_PER_MSEC : 0,
 		*text ? ": " : "", text);
+	if (call->puts)
+		etcd_note_put(call->etcd, &result);
 	call_release(call);
 	done(&result, arg);
 }
@@ -455,6 +458,7 @@ struct etcd_call *etcd_commit(struct etcd *etcd, const struct etcd_txn *txn,
 		call_new(etcd, &kinds[KIND_TXN], !etcd_txn_writes(txn), options, done, arg);
 	struct err err = {""};
 
+	call->puts = etcd_txn_puts(txn);
 	call_encoded(call, etcd_txn_encode(txn, &call->body, &err), err.text);
 	return call;
 }
@@ -474,6 +478,7 @@ struct etcd_call *etcd_grant(struct etcd *etcd, int64_t lease, int64_t ttl,
 	struct etcd_call *call = call_new(etcd, &kinds[KIND_GRANT], false, options, done, arg);
 
 	call->lease = lease;
+	call->puts = true;
 	call_encoded(call, etcd_encode_grant(&call->body, lease, ttl), "");
 	return call;
 }

@@ -484,3 +484,17 @@ void etcd_status(const struct etcd *etcd, struct etcd_status *ret)
 		};
 	}
 }
+
+void etcd_note_put(struct etcd *etcd, const struct etcd_result *result)
+{
+	if (result->error == ETCD_ERROR_NONE)
+		err_clear(&etcd->write_error);
+	else if (result->error == ETCD_ERROR_NOSPACE || result->error == ETCD_ERROR_PERMISSION ||
+		 result->error == ETCD_ERROR_CORRUPT)
+		err_set(&etcd->write_error, 0, "%s", result->text);
+}
+
+const char *etcd_write_error(const struct etcd *etcd)
+{
+	return *etcd->write_error.text ? etcd->write_error.text : NULL;
+}

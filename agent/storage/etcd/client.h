@@ -188,5 +188,8 @@ struct etcd_status {
 
 /* The texts live until the current callback of the loop returns. */
 void etcd_status(const struct etcd *etcd, struct etcd_status *ret);
+/* Why etcd has refused the last put, if the cause needs an administrator: no space, no permission, or corrupt data. NULL once a
+ * later one was accepted. */
+const char *etcd_write_error(const struct etcd *etcd);
 
 #endif

@@ -84,6 +84,7 @@ struct etcd {
 	char *ca, *certificate, *key;
 	char *identity_key;
 	usec_t connect_timeout;
+	struct err write_error; /* see etcd_write_error() */
 	etcd_notice_fn *notice;
 	void *arg;
 };
@@ -98,6 +99,9 @@ struct etcd_waiter {
 };
 
 /* ---- client.c ---- */
+
+/* Takes the result of each put and each grant of a lease: a full etcd still deletes. */
+void etcd_note_put(struct etcd *etcd, const struct etcd_result *result);
 
 /* -EINVAL: the text names the endpoint that is not a URL. */
 int etcd_check_endpoints(const struct etcd_config *config, struct err *err) MUST_CHECK;

@@ -28,7 +28,7 @@ struct etcd_txn {
 	struct part compare;
 	struct part branch[2];
 	size_t bytes;
-	bool writes;
+	bool writes, puts;
 	int rc;
 };
 
@@ -161,7 +161,7 @@ void etcd_txn_put(struct etcd_txn *txn, enum etcd_branch branch, const char *key
 
 	if (!txn_admit(txn, part, key, len))
 		return;
-	txn->writes = true;
+	txn->writes = txn->puts = true;
 	txn_note(txn, buf_str(&part->json, "{\"request_put\":{"));
 	txn_add_b64(txn, part, "key", key, strlen(key));
 	txn_note(txn, buf_str(&part->json, ","));
@@ -236,6 +236,11 @@ bool etcd_txn_fits(const struct etcd_txn *txn, size_t compares, size_t ops, size
 bool etcd_txn_writes(const struct etcd_txn *txn)
 {
 	return txn->writes;
+}
+
+bool etcd_txn_puts(const struct etcd_txn *txn)
+{
+	return txn->puts;
 }
 
 int etcd_txn_encode(const struct etcd_txn *txn, struct buf *b, struct err *err)

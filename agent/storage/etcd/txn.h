@@ -62,6 +62,7 @@ void etcd_txn_count(
  * values. */
 bool etcd_txn_fits(const struct etcd_txn *txn, size_t compares, size_t ops, size_t bytes);
 bool etcd_txn_writes(const struct etcd_txn *txn); /* either branch has a put or delete */
+bool etcd_txn_puts(const struct etcd_txn *txn);
 
 /* Appends the gateway's JSON. -E2BIG or -EMSGSIZE: a limit was exceeded; -EINVAL: a key is
  * empty. */

@@ -6,6 +6,8 @@
 
 #include <stdbool.h>
 
+#include "base/err.h"
+
 struct runtime {
 	struct loop *loop;
 	struct http *http;
@@ -13,6 +15,8 @@ struct runtime {
 	struct worker *disk;   /* reads and writes the replica, which takes longer */
 	struct conf *conf;     /* a reload changes it in place */
 	const char *config_path;
+	struct err reload_error;  /* why the last reload has failed; "": it has not */
+	struct err needs_restart; /* the options that it could not change; "": none */
 	/* These are replaced while the member is stopped: a module that outlives the member must not keep them. */
 	struct identity *identity;
 	char *address; /* of this server, as advertised to other members */
