@@ -80,6 +80,12 @@ static int plan_node_rename_work(
 	if (rc < 0)
 		return rc;
 	unit_delete_prefix(unit, unit_key(unit, KEY_NODES, job->object, ""));
+	if (unit_check(unit, NULL) < 0)
+		return err_set(err, -E2BIG,
+			"%s is too large to be renamed in one transaction (%d keys, %zu KiB): move "
+			"attributes to a group first, or define %s and remove %s",
+			job->object, PLAN_UNIT_OPS_MAX, PLAN_UNIT_BYTES_MAX >> 10, job->to,
+			job->object);
 	return WORK_UNIT;
 }
 
