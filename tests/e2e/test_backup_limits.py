@@ -70,6 +70,22 @@ def test_a_node_that_is_larger_than_a_frame(member, tmp_path, values):
     assert len(collective(member, "secret", "get", "n2", "secret.ipmikg").out) == VALUE_MAX + 1
 
 
+@pytest.mark.takes(25)
+def test_a_node_that_is_larger_than_the_queue_of_a_connection_is_answered_completely(member):
+    def names(operation, node, parameters=None):
+        frames = member.request(operation, f"/nodes/{node}/attributes/all", parameters, 120)
+        return [name for frame in frames for name in frame if not name.startswith("_")]
+
+    member.run("nodedefine small,large")
+    for node, value in ("small", "x"), ("large", "\\" * VALUE_MAX):
+        for i in range(40):
+            write(member, "update", f"/nodes/{node}/attributes/changed", {f"custom.a{i}": value})
+    wanted = names("retrieve", "small")
+    assert names("retrieve", "large") == names("update", "large", {"info.note": "x"}) == wanted
+    answer = member.on_nodes("noderename", "large", "other")
+    assert answer.rc != 0 and "large is too large to be renamed" in answer.err, answer
+
+
 def test_hundreds_of_groups_and_the_longest_names(member, tmp_path):
     groups = [f"g{i}".ljust(255, "x") for i in range(210)]
     node = "n" * 255

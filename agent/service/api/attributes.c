@@ -18,6 +18,9 @@
 #include "expression/attribute.h"
 #include "model/db.h"
 
+/* Bytes of one node or group that are sent at once. All of a very large one would overflow the connection's queue. */
+#define PART_MAX ((size_t)1 << 20)
+
 /* The node or group whose attributes are being sent. */
 struct attributes_output {
 	struct resource_request *request;
@@ -25,7 +28,9 @@ struct attributes_output {
 	const char *object;
 	uint32_t number;
 	bool group;
-	size_t row; /* of the catalogue: the next one to be merged */
+	size_t row;	   /* of the catalogue: the next one to be merged */
+	const char *after; /* attributes up to this one were sent before; NULL: none */
+	size_t bytes;
 };
 
 /* False: the node or group does not exist any more. */
@@ -169,6 +174,10 @@ static bool attributes_read_wanted(struct resource_request *request)
 
 static void attributes_reply(struct attributes_output *out, const char *name, json *value)
 {
+	const json *it;
+
+	json_foreach(it, value) out->bytes += json_text(it) ? strlen(json_text(it)) : 0;
+	out->bytes += strlen(out->object) + strlen(name);
 	resource_reply_about(out->request, out->object, name, value);
 }
 
@@ -215,35 +224,44 @@ static void attributes_merge_rows(struct attributes_output *out, const char *nam
 		out->row++;
 		if (order == 0)
 			return;
-		attributes_reply_unstored(out, row);
+		if (!out->after || strcmp(row->name, out->after) > 0)
+			attributes_reply_unstored(out, row);
 	}
 }
 
 static bool attributes_on_value(const char *name, const struct db_value *value, void *arg)
 {
 	struct attributes_output *out = arg;
+	const struct attribute *row;
 
-	const struct attribute *row = attribute_find(name);
-
+	if (out->after && strcmp(name, out->after) <= 0)
+		return true;
+	row = attribute_find(name);
 	attributes_merge_rows(out, name);
 	if (attributes_is_wanted(out->request, name) &&
 		(out->request->listing == RESOURCE_ALL || !attributes_is_emptied(row, value)))
 		attributes_reply(out, name, attributes_value(out, row, value));
-	return true;
+	if (out->bytes < PART_MAX)
+		return true;
+	out->request->sent_to = xstrdup(name);
+	return false;
 }
 
 void resource_emit_attributes(
 	struct resource_request *request, const struct db *db, const char *object)
 {
+	CLEANUP(freep) char *after = TAKE(request->sent_to);
 	struct attributes_output out;
 
 	if (!attributes_begin(&out, request, db, object))
 		return;
+	out.after = after;
 	if (out.group)
 		db_group_each(db, out.number, attributes_on_value, &out);
 	else
 		db_node_each(db, out.number, attributes_on_value, &out);
-	attributes_merge_rows(&out, NULL);
+	if (!request->sent_to)
+		attributes_merge_rows(&out, NULL);
 }
 
 void resource_read_attributes(struct resource_request *request)

@@ -28,7 +28,7 @@ struct resource_request;
 struct worker_job;
 
 /* Sends the frames about one name, which is request->names[request->at]; none if that node or group was deleted
- * meanwhile. */
+ * meanwhile. If it leaves request->sent_to set, it is called again for the same name. */
 typedef void resource_emit_fn(
 	struct resource_request *request, const struct db *db, const char *name);
 
@@ -81,6 +81,7 @@ struct resource_request {
 	resource_emit_fn *emit;
 	char **names; /* in one allocation with their texts */
 	size_t n_names, at;
+	char *sent_to; /* the last attribute that was sent of a large node or group; NULL: none is sent in part */
 	struct loop_defer *more;
 	char *failure;	    /* the error that the answer ends with; NULL: none */
 	struct err refusal; /* the error for each node */

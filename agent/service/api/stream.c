@@ -23,6 +23,7 @@ void resource_stream_free(struct resource_request *request)
 {
 	loop_defer_free(request->more);
 	free(request->names);
+	free(request->sent_to);
 }
 
 static void stream_end(struct resource_request *request)
@@ -44,7 +45,7 @@ static void stream_on_more(void *arg)
 	loop_doing(request->loop, request->doing);
 	if (!db)
 		return;
-	for (; request->at < request->n_names; request->at++) {
+	while (request->at < request->n_names) {
 		if (api_request_congested(request->req))
 			return;
 		if (loop_now(request->loop) > until) {
@@ -52,6 +53,7 @@ static void stream_on_more(void *arg)
 			return;
 		}
 		request->emit(request, db, request->names[request->at]);
+		request->at += !request->sent_to;
 	}
 	stream_end(request);
 }

@@ -96,10 +96,11 @@ static void answer_changed(
 	uint32_t number;
 
 	reply_warnings(request, object);
-	if (!(group ? db_group_find(db, object, &number) : db_node_find(db, object, &number)))
-		return;
 	if (whole)
 		resource_emit_attributes(request, db, object);
+	if (request->sent_to ||
+		!(group ? db_group_find(db, object, &number) : db_node_find(db, object, &number)))
+		return;
 	for (size_t i = 0; i < request->n_changed; i++) {
 		const char *name = request->changed[i];
 		struct db_value value;
