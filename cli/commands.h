@@ -18,6 +18,7 @@ int dump_to(struct call *call, const char *folder, json *request);
 int run_plain(struct call *call);
 int run_gencert(struct call *call);
 int run_show(struct call *call);
+int run_status(struct call *call);
 int run_watch(struct call *call);
 int run_invite(struct call *call);
 int run_join(struct call *call);
@@ -43,6 +44,9 @@ int run_hardware(struct call *call);
 
 /* The socket that leads from the agent at `socket` to that of the member; new. */
 char *on_socket(const char *socket, const char *member);
+
+/* The members in the arguments, each of which may also be a list: "mgt2,mgt3". A new array. */
+json *command_member_list(const struct call *call);
 
 /* A new request {"operation":operation}. */
 json *command_request(const char *operation);

@@ -1,5 +1,5 @@
 /*
-  * collective drain: shows the progress until all nodes are moved.
+ * collective drain: shows the progress until all nodes are moved.
  */
 #include "config.h"
 #include "cli/commands.h"
@@ -19,6 +19,7 @@ static int drain_print(struct call *call, const json *end)
 {
 	struct rows rows;
 
+	command_print_warnings(call, end);
 	if (call_option(call, "json")) {
 		rows_begin(&rows, call, NULL);
 		rows_end(&rows, end);

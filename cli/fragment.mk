@@ -49,6 +49,8 @@ cli_libcli_a_SOURCES = \
 	cli/show_managers.c cli/show_managers.h \
 	cli/show_hooks.c cli/show_hooks.h \
 	cli/snapshot.c cli/snapshot.h \
+	cli/status.c \
+	cli/status_screen.c cli/status_screen.h \
 	cli/target.c cli/target.h \
 	cli/this_host.c cli/this_host.h \
 	cli/typed.c cli/typed.h \

@@ -112,6 +112,8 @@ static void plan_print(const struct plan_state *p, const json *end)
 	FILE *out = p->call->out;
 	const json *row;
 
+	if (*answer_text(end, "no_quorum"))
+		output_line(out, "%s", answer_text(end, "no_quorum"));
 	json_foreach(row, p->moves) plan_print_move(out, row);
 	json_foreach(row, p->left) plan_print_left(out, row);
 	if (json_count(p->moves) > 0)
@@ -144,8 +146,7 @@ static int plan_on_frame(const json *frame, void *arg)
 	return 0;
 }
 
-/* The members in the arguments, each of which may also be a list: "mgt2,mgt3". */
-static json *parse_members(const struct call *call)
+json *command_member_list(const struct call *call)
 {
 	json *list = json_new_array();
 
@@ -166,7 +167,7 @@ int run_plan(struct call *call)
 {
 	CLEANUP(json_freep) json *end = NULL;
 	struct plan_state p = {call, json_new_array(), json_new_array()};
-	json *request, *without = parse_members(call);
+	json *request, *without = command_member_list(call);
 	int rc;
 
 	if (call_option(call, "without") && json_count(without) == 0) {

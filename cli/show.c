@@ -180,6 +180,20 @@ static void write_seen(struct output *w, const json *row)
 	output_number(w, "seen", seconds, "last seen", ago);
 }
 
+static void write_role(struct output *w, const json *row)
+{
+	const char *role = json_text(json_at(row, "role"));
+	CLEANUP(freep) char *shown = NULL;
+	bool answers;
+
+	if (!role)
+		return;
+	if (json_bool(row, "answers", &answers, NULL) == 0 && !answers)
+		shown = xasprintf(
+			"%s, %s", role, json_at(row, "seen") ? "DOWN" : "has not answered");
+	output_text_as(w, "role", "", role, shown ? shown : role);
+}
+
 /* The collective's own etcd. */
 static void write_etcd_members(struct output *w, const json *answer)
 {
@@ -191,7 +205,7 @@ static void write_etcd_members(struct output *w, const json *answer)
 		output_object(w, NULL, NULL);
 		output_copy_text(w, row, "name", "");
 		output_copy_text(w, row, "url", "");
-		output_copy_text(w, row, "role", "");
+		write_role(w, row);
 		output_copy_text(w, row, "version", "version");
 		write_size(w, row);
 		write_seen(w, row);

@@ -3,6 +3,23 @@
 
 const struct verb verbs[] = {
 	{
+		.name = "status",
+		.args = "[--can-stop MEMBER ...]",
+		.max = VERB_ANY,
+		.help = "Show on one screen whether all is well: the verdict, the members, and what needs attention",
+		.options =
+			{
+				{0, "can-stop", .among = true,
+					.help = "Answer whether the MEMBERs may be stopped together: exit "
+						"status 0 if quorum would hold and every node keep a manager"},
+				{'a', "all",
+					.help = "Show all members and findings, even if they do not fit on "
+						"the screen or are silenced"},
+				{0, "json", .help = "Print one line of JSON"},
+			},
+		.run = run_status,
+	},
+	{
 		.name = "show",
 		.args = "",
 		.help = "Show the members of the collective, its leader, and whether it has quorum",

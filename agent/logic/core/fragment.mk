@@ -21,6 +21,7 @@ agent_libagent_a_SOURCES += \
 	%D%/request.c %D%/request.h \
 	%D%/roster.c %D%/roster.h \
 	%D%/sm.c %D%/sm.h \
+	%D%/stopping.c %D%/stopping.h \
 	%D%/voters.c %D%/voters.h \
 	%D%/voters_own.c \
 	%D%/voters_picture.c \

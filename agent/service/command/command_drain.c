@@ -3,7 +3,7 @@
  * undrain.
  *
  *     {"operation":"drain","member":NAME,"reason":TEXT,"force":BOOL,"wait":BOOL}
- *     {"progress":{"left":N,"all":N}} … {"end":{"status":TEXT,"moved":N,"stay":N}}
+ *     {"progress":{"left":N,"all":N}} … {"end":{"status":TEXT,"moved":N,"stay":N,"warnings":[TEXT]}}
  *     {"operation":"undrain","member":NAME}          {"status":TEXT}
  *
  * The happy path: a scan finds another candidate for every node. The order is written to etcd, and the leader moves
@@ -27,6 +27,7 @@
 #include "command/await.h"
 #include "command/order_change.h"
 #include "command/row_stream.h"
+#include "command/stop_voters.h"
 #include "core/planner.h"
 #include "core/roster.h"
 #include "failover/node_scan.h"
@@ -80,6 +81,18 @@ static void drain_stop_waiting(struct drain *d, const char *why)
 	command_fail(d->cmd, text);
 }
 
+/* A drain is often followed by a shutdown. */
+static void drain_warn_of_quorum(const struct drain *d, json *end)
+{
+	const char *name = d->cmd->name;
+	struct err err = {""};
+
+	if (stop_voters_check(d->cmd->env, &name, 1, &err) == 0)
+		return;
+	err_wrap(&err, 0, "stopping %s would lose quorum", name);
+	json_add_str(json_set(end, "warnings", json_new_array()), err.text);
+}
+
 static void drain_finish(struct drain *d, const char *status, int64_t moved, int64_t stay)
 {
 	json *end, *frame = command_end(d->cmd, &end);
@@ -91,6 +104,7 @@ static void drain_finish(struct drain *d, const char *status, int64_t moved, int
 	json_set_str(end, "status", known ? known : status);
 	json_set_number(end, "moved", moved);
 	json_set_number(end, "stay", stay);
+	drain_warn_of_quorum(d, end);
 	command_reply(d->cmd, frame);
 }
 

@@ -7,7 +7,7 @@
  *     {"end":{"moved":N,"odd":N,"first_odd":TEXT,"members":[{"name","nodes","then"},…]}}
  *
  * The scan (failover/node_scan.h) is the one that the leader makes, but without its delays: they decide when a node
- * is moved, not where to.
+ * is moved, not where to. Without quorum nothing is moved: then there are no rows, and `end` has the reason as "no_quorum".
  */
 #include "config.h"
 #include "command/command.h"
@@ -20,9 +20,11 @@
 #include "base/name.h"
 #include "base/text.h"
 #include "command/row_stream.h"
+#include "command/stop_voters.h"
 #include "core/planner.h"
 #include "core/roster.h"
 #include "failover/node_scan.h"
+#include "member/member.h"
 
 /* The verdicts on nodes that are not moved, in the order in which they are sent. */
 static const enum planner_verdict left[] = {
@@ -37,7 +39,8 @@ struct plan_command {
 	struct node_scan *scan;
 	char **without;
 	size_t n_without;
-	struct pair *pairs; /* one for each move, sorted */
+	struct err no_quorum; /* "": quorum would hold, as far as is known */
+	struct pair *pairs;   /* one for each move, sorted */
 	size_t n_pairs, at;
 	size_t verdict;		  /* the next in left[] */
 	const char *const *names; /* of the nodes with that verdict */
@@ -158,6 +161,8 @@ static void left_end(void *arg)
 
 	n_invalid = node_scan_invalid(w->scan, &invalid);
 	json_set_number(end, "moved", (int64_t)w->n_pairs);
+	if (*w->no_quorum.text)
+		json_set_str(end, "no_quorum", w->no_quorum.text);
 	if (n_invalid > 0) {
 		json_set_number(end, "odd", (int64_t)n_invalid);
 		json_set_str(end, "first_odd", invalid);
@@ -167,7 +172,9 @@ static void left_end(void *arg)
 		row = json_add(members, json_new_object());
 		json_set_str(row, "name", planner_member(planner, i)->name);
 		json_set_number(row, "nodes", (int64_t)planner_member(planner, i)->nodes);
-		json_set_number(row, "then", (int64_t)planner_load(planner, i));
+		json_set_number(row, "then",
+			(int64_t)(*w->no_quorum.text ? planner_member(planner, i)->nodes
+						     : planner_load(planner, i)));
 	}
 	command_reply(w->cmd, frame);
 }
@@ -182,6 +189,18 @@ static void plan_moves_end(void *arg)
 
 /* ---- the command ---- */
 
+static int plan_check_quorum(struct plan_command *w)
+{
+	const struct command_env *env = w->cmd->env;
+
+	if (!member_quorum(env->parts->member))
+		return err_set(&w->no_quorum, -EHOSTDOWN, "this member has no quorum");
+	if (stop_voters_check(env, (const char *const *)w->without, w->n_without, &w->no_quorum) <
+		0)
+		return err_wrap(&w->no_quorum, -EBUSY, "quorum would be lost");
+	return 0;
+}
+
 static void plan_on_scanned(int rc, const char *why, struct node_scan *scan UNUSED, void *arg)
 {
 	static const struct row_stream_ops ops = {"moves", "plan", plan_move_row, plan_moves_end};
@@ -189,6 +208,10 @@ static void plan_on_scanned(int rc, const char *why, struct node_scan *scan UNUS
 
 	if (rc < 0) {
 		command_fail(w->cmd, why);
+		return;
+	}
+	if (plan_check_quorum(w) < 0) {
+		left_end(w);
 		return;
 	}
 	plan_copy_moves(w);

@@ -393,6 +393,7 @@ static const struct operation {
 	{"nodes", READER, command_nodes},
 	{"candidates", READER, command_candidates},
 	{"plan", READER, command_plan},
+	{"can_stop", READER | ALONE, command_can_stop},
 	{"drain", 0, command_drain},
 	{"undrain", 0, command_undrain},
 	/* it refuses readers itself, unless it is a dry run */

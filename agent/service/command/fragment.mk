@@ -2,6 +2,7 @@ agent_libagent_a_SOURCES += \
 	%D%/await.c %D%/await.h \
 	%D%/command.h \
 	%D%/command_apikey.c \
+	%D%/command_can_stop.c \
 	%D%/command_claim.c \
 	%D%/command_drain.c \
 	%D%/command_dump.c \
@@ -34,6 +35,7 @@ agent_libagent_a_SOURCES += \
 	%D%/leaving.c %D%/leaving.h \
 	%D%/order_change.c %D%/order_change.h \
 	%D%/rebalance_notes.c %D%/rebalance_notes.h \
+	%D%/readiness.c %D%/readiness.h \
 	%D%/restore_accounts.c %D%/restore_accounts.h \
 	%D%/restore_entry.c %D%/restore_entry.h \
 	%D%/restore_keys.c %D%/restore_keys.h \
@@ -44,4 +46,5 @@ agent_libagent_a_SOURCES += \
 	%D%/show_etcd.c %D%/show_etcd.h \
 	%D%/show_managers.c %D%/show_managers.h \
 	%D%/snapshot_contents.c %D%/snapshot_contents.h \
-	%D%/snapshot_survey.c %D%/snapshot_survey.h
+	%D%/snapshot_survey.c %D%/snapshot_survey.h \
+	%D%/stop_voters.c %D%/stop_voters.h

@@ -5,15 +5,19 @@
 #include "health/health.h"
 #include "cluster/cluster.h"
 #include "cluster/snapshots.h"
+#include "core/roster.h"
 #include "etcd/health.h"
 #include "identity/identity.h"
 #include "io/loop.h"
+#include "member/member.h"
 #include "record/etcd_records.h"
 
 static void show_etcd_add(
 	json *list, const struct etcd_record_member *member, const struct command_env *env)
 {
 	json *one = json_add(list, json_new_object());
+	const struct roster_member *host =
+		roster_find(member_roster(env->parts->member), member->host);
 	size_t n, i = 0;
 	const struct etcd_seen *seen = etcd_health_members(health_table(env->parts->health), &n);
 
@@ -22,7 +26,10 @@ static void show_etcd_add(
 	json_set_str(one, "name", member->host);
 	json_set_str(one, "url", *member->client ? member->client : member->peer);
 	json_set_str(one, "role", member->learner ? "learner" : "voter");
-	json_set_bool(one, "answers", i < n && seen[i].answers);
+	/* etcd goes on without its agent, but only a later answer shows that */
+	json_set_bool(one, "answers",
+		i < n && seen[i].answers &&
+			(!host || host->is_active || seen[i].answered_at > host->since));
 	if (i == n || !seen[i].answered_at)
 		return;
 	json_set_str(one, "version", seen[i].status.version);

@@ -363,6 +363,7 @@ static void health_read_list(struct etcd_health *h, const json *list)
 	json_foreach(it, list)
 	{
 		const char *name = json_text(json_at(it, "name"));
+		const char *url = json_text(json_first(json_at(it, "clientURLs")));
 		char shown[TEXT_PRINTABLE_MAX];
 
 		if (n == ETCD_MEMBERS_MAX || json_u64(it, "ID", &members[n].id, NULL) < 0)
@@ -370,6 +371,9 @@ static void health_read_list(struct etcd_health *h, const json *list)
 		snprintf(members[n].name, sizeof(members[n].name), "%.63s",
 			name ? text_printable(name, strlen(name), shown) : "");
 		text_drop_partial_char(members[n].name);
+		(void)!json_bool(it, "isLearner", &members[n].learner, NULL);
+		snprintf(members[n].client, sizeof(members[n].client), "%s",
+			url ? text_printable(url, strlen(url), shown) : "");
 		rows[n++] = it;
 	}
 	health_take_members(h, members, n);

@@ -1,5 +1,5 @@
 /*
- * struct etcd_health: the table of etcd's members, with the last answer of each and its time. Nothing else polls them.
+ * struct etcd_health: the table of etcd's members, with the last answer of each and its time. Nothing else polls them regularly.
  *
  * Every 15 s all addresses are asked, with or without quorum. One that does not answer is asked again after 3 s, and counts as
  * dead after two failures in a row.

@@ -56,6 +56,8 @@ expect '' collective delete ''
 expect 'debug' collective log etcd d
 expect 'mgt2 mgt3 mgt10' collective drain m
 expect '' collective drain mgt2 --reason ''
+expect '--can-stop' collective status --c
+expect 'mgt2 mgt3 mgt10' collective status --can-stop m
 expect '' collective watch --since ''
 expect 'mgt2 mgt3 mgt10' collective on m
 expect 'nodelist' collective on mgt2 nodelis

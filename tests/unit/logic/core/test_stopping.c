@@ -1,0 +1,151 @@
+/* Whether members may be stopped. */
+#include "config.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#include "core/stopping.h"
+#include "tests/lib/suite.h"
+
+#define STOPS(who)                                                                                 \
+	{                                                                                          \
+		who, .stops = true                                                                 \
+	}
+#define IS(who, how)                                                                               \
+	{                                                                                          \
+		who, .state = STOPPING_##how                                                       \
+	}
+#define THREE(a, b, c)	  .quorum = true, .etcd = {.n = 3, .at = {a, b, c}}
+#define HEALTHY		  THREE(STOPS("a"), IS("b", WORKS), IS("c", WORKS))
+#define EXTERNAL(a, b, c) .quorum = true, .etcd = {.external = true, .n = 3, .at = {a, b, c}}
+#define LEARNER(who, stop)                                                                         \
+	{                                                                                          \
+		who, .learner = true, .stops = (stop)                                              \
+	}
+#define UP(who) .name = (who), .active = true, .eligible = true
+
+static const struct {
+	struct stopping facts;
+	struct stopping_member members[3]; /* none: a stops and b stays, without nodes */
+	const char *reasons;		   /* their ids; "": the answer is yes */
+	const char *text;
+} cases[] = {
+	{{HEALTHY}, .reasons = "", "quorum would hold with 2 of 3 voters"},
+	{{.quorum = false}, .reasons = "no_quorum ", "no quorum"},
+	{{HEALTHY, .unknown = "a rescue"}, .reasons = "unknown ", "not known: a rescue"},
+	{{.quorum = true}, .reasons = "unknown ", "has not listed"},
+	{{THREE(STOPS("a"), STOPS("b"), IS("c", WORKS))}, .reasons = "quorum ",
+		"1 of 3 voters would be left, and 2 are needed\n"},
+	{{THREE(STOPS("a"), IS("b", WORKS), IS("c", DOWN))}, .reasons = "quorum ", "(c is down)"},
+	{{THREE(STOPS("a"), IS("b", BEHIND), IS("c", OFFLINE))}, .reasons = "quorum ",
+		"(b is not in sync, c is offline)"},
+	{{THREE(STOPS("a"), IS("b", WORKS), IS("c", NOT_READY))}, .reasons = "quorum ",
+		"not ready"},
+	{{THREE(STOPS("a"), IS("b", WORKS), IS("c", RESTARTS))}, .reasons = "quorum ", "restarted"},
+	{{THREE(STOPS("a"), IS("b", WORKS), IS("c", UNKNOWN))}, .reasons = "quorum ", "unknown"},
+	/* the one that is down already */
+	{{.quorum = true,
+		 .etcd = {.n = 3,
+			 .at = {{"a", .stops = true, .state = STOPPING_DOWN}, {"b"}, {"c"}}}},
+		.reasons = "", "2 of 3"},
+	{{THREE(STOPS("a"), LEARNER("b", false), LEARNER("c", false))}, .reasons = "quorum ",
+		"a is the only voter"},
+	{{THREE(LEARNER("a", true), IS("b", WORKS), LEARNER("c", false))}, .reasons = "",
+		"1 of 1 voter\n"},
+	{{THREE(STOPS("a"), IS("b", WORKS), LEARNER("c", false))}, .reasons = "quorum ", "1 of 2"},
+	{{.quorum = true, .etcd = {.n = 5, .at = {STOPS("a"), STOPS("b"), {"c"}, {"d"}, {"e"}}}},
+		.reasons = "", "3 of 5"},
+	{{EXTERNAL(IS("e1", WORKS), IS("e2", DOWN), IS("e3", DOWN))}, .reasons = "",
+		"no voter there"},
+	{{EXTERNAL(STOPS("a"), IS("e2", WORKS), IS("e3", WORKS))}, .reasons = "", "2 of 3"},
+	{{EXTERNAL(STOPS("a"), IS("e2", WORKS), IS("e3", DOWN))}, .reasons = "quorum ",
+		"of the external etcd"},
+	{{HEALTHY, .orphaned = {1, "n1"}, .fixed = {2, "n[2:3]"}, .stranded = {1, "n4"}},
+		.reasons = "orphaned no_candidates stranded ", "2 nodes would have no manager"},
+	{{HEALTHY, .paused = true}, .reasons = "", "no node would have to move"},
+	{{HEALTHY, .paused = true}, {{UP("a"), .stops = true, .gives = 2}, {UP("b"), .gets = 2}},
+		"paused ", "collective resume"},
+	{{HEALTHY}, {{UP("a"), .stops = true, .gives = 2}, {UP("b"), .gets = 2, .draining = true}},
+		"", "2 nodes would go to b, although it is drained"},
+	{{HEALTHY},
+		{{UP("a"), .stops = true, .gives = 1}, {UP("b"), .gets = 1, .error = "loading"}},
+		"hardware ", "1 node would go to b, which can't drive hardware: loading"},
+	{{HEALTHY},
+		{{UP("a"), .stops = true, .gives = 1}, {UP("b"), .error = "x"},
+			{UP("c"), .gets = 1}},
+		"", "1 node would move"},
+	{{HEALTHY},
+		{{UP("a"), .stops = true, .gives = 1, .held = 42 * USEC_PER_SEC},
+			{UP("b"), .gets = 1}},
+		"hold_down ", "for 42s"},
+	{{HEALTHY}, {{UP("a"), .stops = true, .held = USEC_PER_SEC}, {UP("b")}}, "", "no node"},
+	{{HEALTHY},
+		{{UP("a"), .stops = true, .gives = 1, .held = USEC_PER_SEC, .draining = true},
+			{UP("b"), .gets = 1}},
+		"", "1 node would move"},
+	{{HEALTHY}, {{UP("a"), .stops = true, .gives = 1}, {"b", .active = true, .gets = 1}},
+		"no_leader ", "may lead"},
+	{{HEALTHY}, {{UP("a"), .stops = true}, {"b", .active = true}}, "", "no node"},
+	{{HEALTHY}, {{UP("a"), .stops = true}, {"b"}, {UP("c"), .not_ready = "it is stopping"}},
+		"no_member not_ready ", "c is not ready: it is stopping"},
+	{{HEALTHY}, {{UP("a"), .stops = true}, {UP("b")}, {UP("d"), .not_ready = "it is stopping"}},
+		"", "d is not ready"},
+};
+
+struct heard {
+	char reasons[256], text[2048];
+};
+
+static void on_report(const char *id, const char *text, void *arg)
+{
+	struct heard *h = arg;
+	size_t len = strlen(h->reasons);
+
+	if (id)
+		snprintf(h->reasons + len, sizeof(h->reasons) - len, "%s ", id);
+	len = strlen(h->text);
+	snprintf(h->text + len, sizeof(h->text) - len, "%s\n", text);
+}
+
+START_TEST(each_obstacle_is_a_reason)
+{
+	static const struct stopping_member usual[3] = {{UP("a"), .stops = true}, {UP("b")}};
+	struct stopping facts = cases[_i].facts;
+	struct heard heard = {"", ""};
+	bool yes;
+
+	facts.members = cases[_i].members[0].name ? cases[_i].members : usual;
+	facts.n_members = facts.members[2].name ? 3 : 2;
+	yes = stopping_decide(&facts, on_report, &heard);
+	ck_assert_str_eq(heard.reasons, cases[_i].reasons);
+	ck_assert(yes == !*cases[_i].reasons);
+	ck_assert_msg(strstr(heard.text, cases[_i].text), "%s", heard.text);
+}
+END_TEST
+
+START_TEST(many_long_names_fit_into_the_text)
+{
+	struct stopping_etcd etcd = {.n = STOPPING_ETCD_MAX};
+	struct err err = {""};
+
+	for (size_t i = 0; i < etcd.n; i++) {
+		memset(etcd.at[i].name, 'x', NAME_MAX_LEN);
+		etcd.at[i].state = STOPPING_UNKNOWN;
+	}
+	ck_assert_int_lt(stopping_check_quorum(&etcd, &err), 0);
+	ck_assert_msg(strstr(err.text, "0 of 16 voters would be left, and 9 are"), "%s", err.text);
+}
+END_TEST
+
+static Suite *stopping_suite(void)
+{
+	Suite *suite = suite_create("stopping");
+	TCase *t = tcase_create("verdicts");
+
+	tcase_add_loop_test(t, each_obstacle_is_a_reason, 0, ARRAY_SIZE(cases));
+	tcase_add_test(t, many_long_names_fit_into_the_text);
+	suite_add_tcase(suite, t);
+	return suite;
+}
+
+SUITE_MAIN(stopping_suite)
