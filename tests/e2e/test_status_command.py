@@ -56,7 +56,7 @@ def at_terminal(member, **env):
         os.close(terminal)
 
 
-@pytest.mark.takes(18)
+@pytest.mark.takes(12)
 def test_three_servers_say_which_may_be_stopped(own_site):
     site = own_site()
     mgt1, mgt2, mgt3 = site.grown(3)
@@ -92,7 +92,7 @@ def test_three_servers_say_which_may_be_stopped(own_site):
     allows(mgt1, "mgt3")
 
 
-@pytest.mark.takes(6)
+@pytest.mark.takes(3)
 def test_an_external_etcd_counts_where_it_has_the_name_of_a_member(world3):
     name = world3.cluster.members[0].name
     first, token = world3.found(name)
@@ -108,7 +108,7 @@ def test_an_external_etcd_counts_where_it_has_the_name_of_a_member(world3):
     assert can_stop(first, name) == ["quorum", "orphaned", "no_member", "not_ready"]
 
 
-@pytest.mark.takes(60)
+@pytest.mark.takes(50)
 @pytest.mark.usefixtures("short_leases")
 def test_a_script_reboots_three_servers_in_turn(own_site, fleet):
     site = own_site(failover={"start_delay": 0, "hold_down": 5})
@@ -148,9 +148,9 @@ def test_a_script_reboots_three_servers_in_turn(own_site, fleet):
 
 def assert_degraded(mgt2, mgt3):
     """mgt1 has no power."""
-    wait_until(lambda: mgt2.raw_show()["offline"] == ["mgt1"], 30, "mgt2 to miss mgt1")
-    text = screen(mgt2, "^Collective is DEGRADED: it can lose no further server\n")
-    assert re.search(r"\nmgt1 .* offline \d+ s +voter, DOWN +0 ", text) and "\nwarning  mgt1 is offline since" in text, text
+    text = screen(mgt2, r"\nmgt1 .* offline \d+ s +voter, DOWN +0 ")
+    assert text.startswith("Collective is DEGRADED: it can lose no further server\n"), text
+    assert "\nwarning  mgt1 is offline since" in text, text
     assert re.search(r"\n    mgt1: https://\S+, voter, DOWN, ", mgt2.collective("show", "-v").out)
     assert mgt2.collective("plan", "--without", "mgt3").out == (
         f"quorum would be lost: {NO_QUORUM} (mgt1 is offline)\nnothing would be moved\n")

@@ -182,6 +182,15 @@ bool hardware_is_set_up(const struct hardware *hardware)
 	return hardware->set_up;
 }
 
+const char *hardware_error(const struct hardware *hardware)
+{
+	const char *error = hardware->supply.trouble(hardware->supply.self);
+
+	if (!hardware->set_up)
+		return NULL;
+	return error ? error : program_error(hardware->program);
+}
+
 bool hardware_is_outdated(const struct hardware *hardware)
 {
 	return !hardware->config.supply_new && setup_is_outdated(hardware->config.conf);

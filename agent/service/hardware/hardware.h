@@ -62,6 +62,8 @@ void hardware_drop_nodes(struct hardware *hardware);
 void hardware_info(struct hardware *hardware, struct sm_info *ret);
 /* This server is meant to have a program (hardware/setup.h). */
 bool hardware_is_set_up(const struct hardware *hardware);
+/* Why the program that this server is meant to have does not work now; NULL: it works, or there is none. */
+const char *hardware_error(const struct hardware *hardware);
 /* Confluent is fed, although it could follow if `collective hardware enable` were repeated. */
 bool hardware_is_outdated(const struct hardware *hardware);
 /* Takes a stream that another member has opened (channel_ops.open). */
