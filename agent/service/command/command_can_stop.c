@@ -224,7 +224,6 @@ static void can_stop_take_polls(struct can_stop *w)
 
 	if (w->rounds)
 		err_set(&w->unknown, 0, "etcd's members have not answered in time");
-	stop_voters_gather(w->cmd->env, w->table, w->without, w->n_named, etcd);
 	can_stop_end_polls(w);
 	for (size_t i = 0; i < w->n_others; i++) {
 		if (*w->others[i].not_ready.text)
@@ -244,6 +243,11 @@ static void can_stop_polled(struct command *cmd, bool late)
 	struct node_scan_options options = {.without = w->without, .at_once = true};
 	bool pending = w->rounds > 0;
 
+	/* the table would go on polling while a member is awaited */
+	if (w->table && !pending) {
+		stop_voters_gather(cmd->env, w->table, w->without, w->n_named, &w->facts.etcd);
+		etcd_health_free(TAKE(w->table));
+	}
 	for (size_t i = 0; i < w->n_others; i++)
 		pending |= w->others[i].stream != NULL;
 	if (pending && !late)
