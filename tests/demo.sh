@@ -122,11 +122,6 @@ shows() {
 	on "$there" "$@" 2>/dev/null | grep -qE "$line"
 }
 
-# voters MEMBER N: do so many servers keep the database?
-voters() {
-	[ "$(on "$1" collective show -v | grep -c ' voter')" = "$2" ]
-}
-
 # all_active MEMBER NAME...: does it see them all?
 all_active() {
 	seen=$(on "$1" collective show | sed '/^Offline/,$d')
@@ -162,9 +157,11 @@ typed mgt3 nodegroupattrib everything collective.managercandidates=mgt1,mgt2,mgt
 typed mgt3 nodeattrib n1-n12 collective.manager=mgt1 | sed '2,$d'
 typed mgt3 collective rebalance
 typed mgt3 collective nodes
+until_ok "three servers to keep the database" shows mgt3 '^Collective is OK' collective status
+until_ok "the loss of mgt1 to be safe" on mgt3 collective status --can-stop mgt1
+typed mgt3 collective status
 
 note "mgt1 loses power: the agent, the database, and everything else there."
-until_ok "three servers to keep the database" voters mgt3 3
 "$build/collective" -s "$home/mgt2/api.sock" watch >"$home/watch" 2>&1 &
 watch=$!
 until_ok "the watch to begin" grep -q 'nodes' "$home/watch"
@@ -174,8 +171,9 @@ kill "$watch"
 wait "$watch" 2>/dev/null || :
 printf '[root@mgt2]# collective watch\n'
 cat "$home/watch"
-typed mgt2 collective show
+typed mgt2 collective status
 typed mgt2 collective nodes
+typed mgt2 collective status --can-stop mgt3 || :
 
 note "Everything goes on."
 typed mgt2 nodedefine n13 collective.manager=mgt3
@@ -193,6 +191,8 @@ note "Planned work on mgt2."
 typed mgt1 collective drain mgt2 --reason memory
 until_ok "mgt1 to see it" shows mgt1 '^mgt2.*: no nodes' collective nodes
 typed mgt1 collective nodes
+until_ok "mgt1 to be ready" on mgt1 collective status --can-stop mgt2
+typed mgt1 collective status --can-stop mgt2
 
 if [ "$keep" = --keep ]; then
 	trap - EXIT INT TERM
@@ -211,7 +211,7 @@ END
 
 It goes on running. For example:
     export CONFLUENT_HOST=$home/mgt2/api.sock PATH=$build:\$PATH
-    collective show -v
+    collective status
     collective watch
 Logs: $home/mgt1/log and so on. To end it:
     $home/stop

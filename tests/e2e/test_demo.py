@@ -31,7 +31,8 @@ def test_the_demo_shows_a_server_that_loses_power():
             assert page.returncode == 0, page.stdout
             typed = re.findall(r"^\[root@.*", page.stdout, re.MULTILINE)
             assert len(typed) >= 20 and "etcd" not in "\n".join(typed), "nobody types the word"
-            assert "mgt1: offline" in page.stdout or "Offline collective members:\n    mgt1" in page.stdout, page.stdout
+            assert re.search(r"(?s)Collective is OK.*Collective is DEGRADED.*\nmgt1 +\S+ +offline .*mgt3 cannot be stopped"
+                             r".*mgt2 can be stopped", page.stdout), page.stdout
             assert len(detached.find(folder, detached.AGENT)) == 3, "it goes on running"
             (home,) = os.listdir(folder)
             stopped = run(os.path.join(folder, home, "stop"))
