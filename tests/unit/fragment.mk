@@ -12,6 +12,7 @@ include tests/unit/hosting/peers/fragment.mk
 include tests/unit/hosting/migration/fragment.mk
 include tests/unit/hosting/rescue/fragment.mk
 include tests/unit/logic/core/fragment.mk
+include tests/unit/logic/findings/fragment.mk
 include tests/unit/storage/etcd/fragment.mk
 include tests/unit/storage/write/fragment.mk
 include tests/unit/storage/copy/fragment.mk

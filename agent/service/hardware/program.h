@@ -65,6 +65,8 @@ struct program_observer {
 void program_observe(struct program *program, const struct program_observer *observer);
 /* NULL: the program has answered, and no connection to it has failed since. Else why not. */
 const char *program_error(const struct program *program);
+/* What it has answered to the last probe, such as "3.15.6"; NULL: nothing, or it has an error now. */
+const char *program_version(const struct program *program);
 /* Brings program_error() up to date as soon as the program answers, not only with the next probe. */
 void program_probe_now(struct program *program);
 /* A confluent answers nobody while it loads its database: requests then wait for up to PROGRAM_LOAD. */

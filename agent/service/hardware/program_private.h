@@ -3,6 +3,7 @@
 #define HARDWARE_PROGRAM_PRIVATE_H
 
 #include "base/list.h"
+#include "base/text.h"
 #include "hardware/program.h"
 
 #define PROBE_PERIOD (5 * USEC_PER_SEC)
@@ -25,6 +26,7 @@ struct program {
 	bool loading;	 /* see program_set_loading() */
 	struct program_observer observer;
 	struct err error; /* see program_error() */
+	char version[TEXT_PRINTABLE_MAX];
 	program_wait_fn *wait;
 	void *wait_arg;
 	program_console_fn *console;

@@ -13,6 +13,7 @@
 #include "base/text.h"
 #include "hardware/program_private.h"
 #include "io/loop.h"
+#include "wire/json.h"
 
 /* ---- whether the program works ---- */
 
@@ -51,9 +52,19 @@ void program_observe(struct program *program, const struct program_observer *obs
 static void program_on_probe_frame(const struct frame *frame, void *arg)
 {
 	struct program *program = arg;
+	CLEANUP(json_freep) json *answer = NULL;
+	const char *version;
 
-	(void)frame;
+	if (frame->type == FRAME_JSON && frame->len <= ERR_TEXT_MAX &&
+		json_parse(frame->body, frame->len, &answer, NULL) == 0 &&
+		json_str(answer, "version/value", &version, NULL) == 0)
+		text_printable(version, strlen(version), program->version);
 	program_conn_free(TAKE(program->probe));
+}
+
+const char *program_version(const struct program *program)
+{
+	return *program->version && !program_error(program) ? program->version : NULL;
 }
 
 static void program_on_probe_closed(int rc, const char *why, void *arg)

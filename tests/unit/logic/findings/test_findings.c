@@ -1,0 +1,316 @@
+/*
+ * The rows about members, nodes and etcd, the verdict, and silencing. Each test begins with three healthy servers.
+ */
+#include "config.h"
+
+#include <errno.h>
+#include <string.h>
+
+#include "base/mem.h"
+#include "base/name.h"
+#include "base/text.h"
+#include "findings/verdict.h"
+#include "tests/lib/suite.h"
+
+static struct member_facts members[7];
+static struct facts facts;
+static struct findings list;
+static struct verdict verdict;
+
+static void site(size_t servers, unsigned voters)
+{
+	static const char *const names[] = {"mgt1", "mgt2", "mgt3", "mgt4", "mgt5", "mgt6", "mgt7"};
+
+	for (size_t i = 0; i < servers; i++)
+		members[i] =
+			(struct member_facts){.name = names[i], .active = true, .eligible = true};
+	facts = (struct facts){.name = "mgt1",
+		.quorum = true,
+		.leader = "mgt1",
+		.members = members,
+		.n_members = servers,
+		.nodes = {.known = true},
+		.etcd = {.wanted = MAX(voters, 3u), .voters = voters, .working = voters}};
+}
+
+static void setup(void)
+{
+	site(3, 3);
+}
+
+static void teardown(void)
+{
+	findings_done(&list);
+}
+
+static void decide(void)
+{
+	findings_done(&list);
+	findings_decide(&facts, SCOPE_OWN, &list);
+	findings_decide(&facts, SCOPE_ALL, &list);
+	findings_finish(&list, facts.silence);
+	verdict_decide(&facts, &list, &verdict);
+}
+
+static void expect_verdict(const char *name, const char *summary)
+{
+	decide();
+	ck_assert_str_eq(verdict.name, name);
+	ck_assert_str_eq(verdict.summary, summary);
+}
+
+/* It is the only one, and its text begins like that. Then the site is healthy again. */
+static void expect_finding(const char *id, const char *name, const char *text)
+{
+	decide();
+	ck_assert_msg(list.n == 1, "%s: there are %zu findings", id, list.n);
+	ck_assert_str_eq(list.at[0].id, id);
+	ck_assert_str_eq(verdict.name, name);
+	ck_assert_msg(text_starts(list.at[0].text, text), "%s: %s", id, list.at[0].text);
+	setup();
+}
+
+START_TEST(each_row_is_complete)
+{
+	const struct finding_row *row = &finding_rows[_i];
+	const struct finding *f = findings_add(&list, (enum finding_id)_i, "mgt1", 2, "detail");
+
+	ck_assert(name_valid(row->id) && strlen(row->id) < FINDING_ID_MAX);
+	ck_assert_msg(row->cause && *f->text && *f->remedy, "%s lacks a text", row->id);
+	ck_assert_msg(!strpbrk(f->text, "{}|") && !strpbrk(f->remedy, "{}|"), "%s", row->id);
+	ck_assert_msg(row->scope == SCOPE_ALL || strstr(f->text, "mgt1"),
+		"%s is shown on other members, and has to name its own", row->id);
+}
+END_TEST
+
+START_TEST(healthy_sites_have_no_finding)
+{
+	static const struct {
+		size_t servers;
+		unsigned voters;
+		bool external;
+		const char *summary;
+	} sites[] = {
+		{1, 1, false, "it is not redundant: there is only one server"},
+		{2, 1, false, "it is not redundant: that takes a third server"},
+		{3, 3, false, "it can lose 1 server"},
+		{7, 3, false, "it can lose 1 server"},
+		{5, 5, false, "it can lose 2 servers"},
+		{1, 3, true, "it is not redundant: there is only one server"},
+		{2, 5, true, "it can lose 1 server"},
+		{3, 2, true, "it is not redundant: the external etcd has fewer than three members"},
+	};
+
+	for (size_t i = 0; i < ARRAY_SIZE(sites); i++) {
+		site(sites[i].servers, sites[i].voters);
+		facts.etcd.external = sites[i].external;
+		expect_verdict("ok", sites[i].summary);
+		ck_assert_uint_eq(list.n, 0);
+	}
+	site(3, 1);
+	members[2].eligible = false;
+	expect_verdict("ok", "it is not redundant: that takes a third member that may lead");
+}
+END_TEST
+
+START_TEST(rows_about_this_member)
+{
+	facts.removed = "it was deleted";
+	expect_finding("removed", "critical", "it was deleted");
+	facts.quorum = false;
+	facts.own.error = "no answer";
+	expect_finding("quorum", "critical", "mgt1 has no quorum: no answer");
+	facts.quorum = false;
+	facts.etcd.error = facts.own.error = "no answer";
+	facts.waits_for = "Start mgt2";
+	expect_finding("quorum", "critical", "mgt1 has no quorum. Start mgt2");
+	facts.own.error = "no space";
+	expect_finding("trouble", "degraded", "mgt1: no space");
+	facts = (struct facts){
+		.name = "mgt1", .standalone = true, .members = members, .n_members = 1};
+	expect_finding("standalone", "ok", "mgt1 is in no collective");
+	facts.own.saved_cache = "/saved";
+	expect_finding("cache", "ok", "mgt1 has saved its cache");
+	ck_assert_str_eq(list.at[0].command, "collective restore --merge /saved");
+	facts.own.disk_error = "full";
+	expect_finding("disk", "degraded", "mgt1: the copy of the database can't be written");
+	facts.own.guard_error = "no guard";
+	expect_finding("guard", "degraded", "mgt1: no guard");
+	facts.own.etcd_options = "another etcd";
+	expect_finding("etcd_options", "degraded", "mgt1: another etcd");
+}
+END_TEST
+
+START_TEST(what_is_not_known_is_not_ok)
+{
+	facts.nodes.known = false;
+	expect_finding("unknown", "degraded", "mgt1 does not know yet whether all nodes");
+	facts.behind = true;
+	expect_finding("unknown", "degraded", "mgt1 does not know the latest changes");
+	facts.etcd.working = 2;
+	facts.etcd.unknown = 1;
+	ck_assert_int_eq(verdict_tolerated(&facts), TOLERATED_UNKNOWN);
+	expect_finding("unknown", "degraded", "mgt1 does not know yet whether all voters");
+	members[1].unreported = "it is old";
+	expect_finding("unreported", "degraded", "the findings of mgt2 are not known: it is old");
+}
+END_TEST
+
+START_TEST(rows_about_members)
+{
+	facts.leader = NULL;
+	expect_finding("no_leader", "critical", "nobody leads");
+	members[2] = (struct member_facts){
+		.name = "mgt3", .eligible = true, .since = 1, .since_text = "09:14"};
+	facts.etcd.working = 2;
+	expect_finding("offline", "degraded", "mgt3 is offline since 09:14");
+	ck_assert_str_eq(list.at[0].remedy, "Start it, or: collective delete mgt3");
+	ck_assert_str_eq(verdict.summary, "it can lose no further server");
+	members[1].draining = true;
+	expect_finding("draining", "degraded", "mgt2 is being drained");
+	facts.paused = true;
+	expect_finding("paused", "degraded", "automatic moves are paused");
+	members[0].twin = "mgt3";
+	expect_finding("shared_key", "degraded", "mgt1 and mgt3 have the same key");
+	members[1].outage = "it has ended";
+	expect_finding("outage", "degraded",
+		"mgt2 can't drive hardware, and its nodes go to other "
+		"candidates after hardware.delay: it has ended");
+}
+END_TEST
+
+START_TEST(rows_about_etcd)
+{
+	site(3, 1);
+	expect_finding("tolerance", "degraded",
+		"the collective should survive the loss of 1 server, but etcd has only 1 voter");
+	site(5, 5);
+	facts.etcd.working = 4;
+	ck_assert_int_eq(verdict_tolerated(&facts), 1);
+	expect_finding("tolerance", "degraded",
+		"the collective should survive the loss of 2 servers, but 1 of the 5 voters");
+	facts.etcd.error = "an alarm";
+	expect_finding("etcd", "degraded", "an alarm");
+	members[2].etcd_unable = "too old";
+	expect_finding("etcd_unable", "degraded", "mgt3 can't keep the database");
+	members[2].etcd_error = "no room";
+	expect_finding("etcd_server", "degraded", "mgt3: no room");
+	members[2].etcd_slow_ms = 900;
+	expect_finding("etcd_disk", "degraded", "the disk of mgt3 takes 900 ms");
+	facts.etcd.revoked = 100;
+	expect_finding("revoked", "degraded", "etcd refuses the certificates of 100");
+	facts.etcd.snapshot_overdue = "";
+	expect_finding("snapshot", "degraded", "no snapshot");
+	facts.etcd.clear_secrets = 2;
+	expect_finding("clear_secrets", "degraded", "2 secrets are in etcd in clear");
+}
+END_TEST
+
+START_TEST(rows_about_nodes)
+{
+	facts.nodes.orphaned = 1;
+	expect_finding("orphaned", "critical", "1 node is orphaned: none of its candidates");
+	facts.nodes.left_alone = 2;
+	expect_finding("left_alone", "critical", "2 nodes have no candidates");
+	facts.nodes.stranded = 2;
+	expect_finding("stranded", "critical", "2 nodes stay with a member that can't drive");
+	facts.nodes.waiting = 2;
+	expect_finding("waiting", "degraded", "2 nodes have a manager that is gone, and wait for");
+	facts.nodes.waiting = facts.paused = true;
+	expect_verdict(
+		"critical", "1 node has a manager that is gone, and automatic moves are paused");
+	setup();
+	facts.nodes.kept = 1;
+	expect_finding("kept", "degraded", "1 node stays with a member that is being drained");
+	facts.nodes.unmanaged = 1996;
+	expect_finding("unmanaged", "degraded", "1996 nodes have candidates or a BMC, but no");
+	facts.nodes.no_other = 3;
+	facts.nodes.most_affected = "mgt2";
+	expect_finding("no_other_candidate", "degraded", "3 nodes can't fail over");
+	ck_assert_str_eq(list.at[0].command, "collective plan --without mgt2");
+	facts.nodes.unusable = 1;
+	expect_finding("unusable_candidates", "degraded", "1 node has candidates that can't");
+	facts.nodes.unknown = 1;
+	expect_finding("unknown_candidates", "ok", "1 node names a candidate");
+	facts.nodes.no_candidates = 1;
+	expect_finding("no_candidates", "ok", "1 node has a manager and no candidates");
+	site(1, 1);
+	facts.nodes.no_other = facts.nodes.no_candidates = 5;
+	decide();
+	ck_assert_uint_eq(list.n, 0);
+}
+END_TEST
+
+START_TEST(the_worst_comes_first_and_silenced_ones_last)
+{
+	facts.nodes.no_candidates = facts.nodes.orphaned = facts.nodes.unmanaged = 1;
+	facts.leader = NULL;
+	facts.silence = "orphaned, no_leader_x,unknown";
+	expect_verdict("critical", "nobody leads, so no node fails over");
+	ck_assert_str_eq(list.at[1].id, "unmanaged");
+	ck_assert_str_eq(list.at[2].id, "no_candidates");
+	ck_assert(text_eq(list.at[3].id, "orphaned") && list.at[3].silenced);
+	facts.silence = "unmanaged no_leader,orphaned";
+	expect_verdict("ok", "it can lose 1 server");
+	ck_assert_str_eq(verdict.health, "notice");
+}
+END_TEST
+
+START_TEST(silencing_offline_members_does_not_hide_a_lost_voter)
+{
+	members[2].active = false;
+	facts.etcd.working = 2;
+	facts.silence = "offline";
+	expect_verdict("degraded", "it can lose no further server");
+	ck_assert_str_eq(list.at[0].id, "tolerance");
+}
+END_TEST
+
+START_TEST(only_ids_can_be_silenced)
+{
+	struct err why = {""};
+
+	ck_assert_int_eq(findings_check_silence(" offline,paused  kept, ", &why), 0);
+	ck_assert_int_eq(findings_check_silence("paused, ofline", &why), -EINVAL);
+	ck_assert_str_eq(why.text, "names 'ofline', which is no finding; is it 'offline'?");
+	ck_assert_int_eq(findings_check_silence("quorum", &why), -EINVAL);
+	ck_assert_str_eq(why.text, "names 'quorum', which can't be silenced");
+}
+END_TEST
+
+START_TEST(a_detail_stays_one_line_of_text)
+{
+	char wide[3 * FINDING_TEXT_MAX + 1] = "";
+	const struct finding *f =
+		findings_add(&list, FINDING_GUARD, "mgt1", 0, "{member}\n\033[2J\xff");
+
+	ck_assert_str_eq(f->text, "mgt1: {member} ?[2J?");
+	for (size_t i = 0; i + 1 < sizeof(wide); i += 3)
+		memcpy(wide + i, "€", 3);
+	f = findings_add_copy(&list, "later", LEVEL_WARNING, "mgt2", wide, "", "");
+	ck_assert(strlen(f->text) < FINDING_TEXT_MAX && strlen(f->text) % 3 == 0);
+}
+END_TEST
+
+static Suite *make_suite(void)
+{
+	Suite *s = suite_create("findings");
+	TCase *t = tcase_create("findings");
+
+	tcase_add_checked_fixture(t, setup, teardown);
+	tcase_add_loop_test(t, each_row_is_complete, 0, FINDING_ROWS);
+	tcase_add_test(t, healthy_sites_have_no_finding);
+	tcase_add_test(t, rows_about_this_member);
+	tcase_add_test(t, what_is_not_known_is_not_ok);
+	tcase_add_test(t, rows_about_members);
+	tcase_add_test(t, rows_about_etcd);
+	tcase_add_test(t, rows_about_nodes);
+	tcase_add_test(t, the_worst_comes_first_and_silenced_ones_last);
+	tcase_add_test(t, silencing_offline_members_does_not_hide_a_lost_voter);
+	tcase_add_test(t, only_ids_can_be_silenced);
+	tcase_add_test(t, a_detail_stays_one_line_of_text);
+	suite_add_tcase(s, t);
+	return s;
+}
+
+SUITE_MAIN(make_suite)
