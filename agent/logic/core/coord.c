@@ -415,6 +415,7 @@ void coord_fence(const struct coord *c, usec_t now, struct coord_fence *ret)
 	if (!ret->may_write)
 		return;
 	ret->record_rev = self->mod_rev;
+	ret->lease = self->active.lease;
 	ret->acting = coord_acting(c, now);
 	if (!ret->acting)
 		return;

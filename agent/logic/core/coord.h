@@ -121,7 +121,7 @@ struct coord_fence {
 	bool acting;	/* may_write, and coord_acting() */
 	int64_t record_rev;
 	int64_t leader_rev;
-	int64_t lease;
+	int64_t lease; /* also if it does not lead: for keys that end with this member */
 	int64_t active_rev;
 	const char
 		*why_not; /* if not may_write: the reason, for people; valid until the next input */
