@@ -72,6 +72,13 @@ def test_each_confluent_has_all_nodes_its_own_key_and_the_uuid_of_the_site(follo
     following.run("nodegroupremove rack")
 
 
+def test_each_member_knows_the_version_of_each_confluent(following):
+    wanted = [server.version for server in following.servers]
+    for server in following.servers:
+        wait_until(lambda s=server: [row["confluent"] for row in s.agent.ask("status")["members"]] == wanted, 30,
+                   f"{server} to know the versions")
+
+
 def test_a_call_that_confluent_drops_is_noticed_and_repeated(following, server):
     before = loads(following)
     note = f"dropped by {server}"

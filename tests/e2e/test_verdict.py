@@ -132,7 +132,6 @@ def test_three_servers_lose_one_and_then_another(own_site):
         wait_no_finding(member)
 
 
-@pytest.mark.takes(25)
 def test_beside_release_0_2_0(world):
     mgt1, token = world.found()
     mgt2 = use_released(world.agent("mgt2", start=False), release="0.2.0").start()

@@ -10,6 +10,7 @@
 #define KEY_MEMBERS    "members/"
 #define KEY_ACTIVE     "active/"
 #define KEY_LEADER     "leader"
+#define KEY_STATUS     "status/"
 #define KEY_PULSE      "pulse"
 
 #define KEY_NODES     "nodes/"

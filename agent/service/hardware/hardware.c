@@ -191,6 +191,11 @@ const char *hardware_error(const struct hardware *hardware)
 	return error ? error : program_error(hardware->program);
 }
 
+const char *hardware_version(const struct hardware *hardware)
+{
+	return program_version(hardware->program);
+}
+
 bool hardware_is_outdated(const struct hardware *hardware)
 {
 	return !hardware->config.supply_new && setup_is_outdated(hardware->config.conf);

@@ -64,6 +64,8 @@ void hardware_info(struct hardware *hardware, struct sm_info *ret);
 bool hardware_is_set_up(const struct hardware *hardware);
 /* Why the program that this server is meant to have does not work now; NULL: it works, or there is none. */
 const char *hardware_error(const struct hardware *hardware);
+/* The version of the program, such as "3.15.6"; NULL: it does not answer, or there is none. */
+const char *hardware_version(const struct hardware *hardware);
 /* Confluent is fed, although it could follow if `collective hardware enable` were repeated. */
 bool hardware_is_outdated(const struct hardware *hardware);
 /* Takes a stream that another member has opened (channel_ops.open). */

@@ -9,6 +9,7 @@
 #include "copy/replica.h"
 #include "failover/executor.h"
 #include "guard/client.h"
+#include "hardware/hardware.h"
 #include "identity/identity.h"
 #include "member/etcdconf.h"
 #include "member/member.h"
@@ -44,5 +45,6 @@ void gather_own(struct gather *g)
 	f->own.saved_cache = gather_keep(g, replica_saved(replica));
 	replica_status(replica, &cache);
 	f->own.disk_error = gather_nonempty(cache.trouble);
+	f->own.confluent = hardware_version(g->env->parts->hardware);
 	f->own.guard_error = gather_guard_error(g);
 }

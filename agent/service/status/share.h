@@ -12,8 +12,6 @@
 
 #include "status/gather.h"
 
-#define KEY_STATUS "status/"
-
 struct loop;
 struct member;
 struct status_share;
