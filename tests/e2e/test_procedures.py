@@ -1,0 +1,196 @@
+"""The procedures of docs/operation.md, typed into a shell as they are written there, on the built-in etcd.
+
+The shell finds the product's commands, and stand-ins for ssh and systemctl. Like the real one, the stand-in for systemctl
+returns before a server has begun to reboot or to power off."""
+
+import collections
+import json
+import os
+import re
+import signal
+import subprocess
+
+import pytest
+
+from harness import detached
+from harness.agent import COMMAND
+from harness.wait import wait_until
+
+PAGE = os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "docs", "operation.md")
+NODES = 30
+
+# $SERVER is the folder of the server on which the command runs.
+PROGRAMS = {
+    "ssh": 'SERVER=$SERVERS/$1; shift; [ -e "$SERVER/up" ] || exit 255; export SERVER; exec sh -c "$*"',
+    "systemctl": 'echo "$*" >"$SERVER/new"; mv "$SERVER/new" "$SERVER/$1"\n'
+                 'while [ -e "$SERVER/stop" ]; do sleep 1; done',
+    # a script that asks more often is more likely to ask at a bad moment
+    "sleep": "exec /bin/sleep 0.2",
+    # the servers of a test have ports of their own
+    "collective": '[ "$1" != join ] || { to=$(cat "$SERVERS/$2/address"); shift 2; set -- join "$to" "$@"; }\n'
+                  f'exec {COMMAND} -s "$SERVER/socket" "$@"',
+    "nodegroupattrib": f'exec bash -c \'exec -a nodegroupattrib "$0" "$@"\' {COMMAND} --socket "$SERVER/socket" "$@"',
+}
+
+
+def blocks(heading):
+    """The indented blocks of a section, each a list of lines."""
+    with open(PAGE, encoding="utf-8") as page:
+        section = page.read().split(f"\n## {heading}\n")[1].split("\n## ")[0]
+    return [[line[4:] for line in block.splitlines()] for block in re.findall(r"\n\n((?: {4}.*\n)+)", section)]
+
+
+class Room:
+    """The servers, and a shell that reaches them by name."""
+
+    def __init__(self, site, folder):
+        self.site, self.folder = site, folder
+        self.servers = {}
+        self.booted = []  # names, in the order of their reboots
+        self.before_stop = lambda name: None
+        (folder / "bin").mkdir()
+        for name, text in PROGRAMS.items():
+            (folder / "bin" / name).write_text(f"#!/bin/sh\n{text}\n")
+            (folder / "bin" / name).chmod(0o755)
+        for server in site.grown(3):
+            self.place(server.title, server)
+
+    def place(self, name, server):
+        self.servers[name] = server
+        (self.folder / name).mkdir(exist_ok=True)
+        (self.folder / name / "socket").unlink(missing_ok=True)
+        (self.folder / name / "socket").symlink_to(server.socket)
+        (self.folder / name / "address").write_text(server.server)
+        (self.folder / name / "up").touch()
+
+    def switch_off(self, name):
+        """In systemd's order."""
+        server = self.servers[name]
+        (self.folder / name / "up").unlink()
+        if server.running:
+            server.term()
+        assert not detached.end(server.home)
+
+    def switch_on(self, name):
+        self.servers[name].power_on(wait=False)
+        (self.folder / name / "up").touch()
+
+    def act_as_systemd(self):
+        for name, server in self.servers.items():
+            stop, reboot, poweroff = (self.folder / name / verb for verb in ("stop", "reboot", "poweroff"))
+            if stop.exists():
+                assert stop.read_text() == "stop collectived\n"
+                self.before_stop(name)
+                server.term()
+                stop.unlink()
+            if reboot.exists():
+                reboot.unlink()
+                self.switch_off(name)
+                self.switch_on(name)
+                self.booted.append(name)
+            if poweroff.exists():
+                poweroff.unlink()
+                self.switch_off(name)
+
+    def shell(self, script, server=""):
+        """Its standard output."""
+        env = dict(os.environ, PATH=f"{self.folder}/bin:{os.environ['PATH']}", SERVERS=str(self.folder),
+                   SERVER=str(self.folder / server))
+        out, err = self.folder / "out", self.folder / "err"
+        with out.open("w") as to_out, err.open("w") as to_err:
+            process = subprocess.Popen(["bash", "-o", "pipefail", "-c", script], env=env, stdin=subprocess.DEVNULL,
+                                       stdout=to_out, stderr=to_err, start_new_session=True)
+        try:
+            while process.poll() is None:
+                wait_until(lambda: process.poll() is not None or self.has_orders(), 120, f"the end of: {script}")
+                self.act_as_systemd()
+            self.act_as_systemd()
+        finally:
+            if process.poll() is None:
+                os.killpg(process.pid, signal.SIGKILL)
+                process.wait()
+            self.site.note(f"{server}# {script}\n{out.read_text()}{err.read_text()}")
+        assert process.returncode == 0, (script, out.read_text(), err.read_text())
+        return out.read_text()
+
+    def has_orders(self):
+        return any((self.folder / name / verb).exists()
+                   for name in self.servers for verb in ("stop", "reboot", "poweroff"))
+
+    def type(self, lines):
+        """A line in brackets is an action; a line without a prompt is the output of the command before it."""
+        actions = {"(wait until collective status lists three voters in sync)": self.wait_in_sync,
+                   "(switch the servers on, in any order)": self.switch_all_on}
+        out = None
+        for line in lines:
+            prompt = re.fullmatch(r"\[root@(\w+)\]# (.*)", line)
+            if prompt:
+                out = self.shell(prompt[2], prompt[1])
+            elif line.startswith("("):
+                actions[line]()
+            else:
+                assert out == line + "\n"
+
+    def status(self):
+        answer = self.servers["mgt1"].collective("status", "--json")
+        assert answer.rc == 0, answer
+        return json.loads(answer.out)
+
+    def wait_in_sync(self):
+        def there():
+            members = self.status()["members"]
+            assert [(m["etcd_role"], m["etcd_state"]) for m in members] == [("voter", "in sync")] * 3, members
+            return True
+        wait_until(there, 120, "three voters in sync", every=0.2)
+
+    def switch_all_on(self):
+        for name in reversed(self.servers):
+            self.switch_on(name)
+
+    def lose(self, name):
+        (self.folder / name / "up").unlink()
+        self.servers.pop(name).power_off()
+        wait_until(lambda: name not in self.site.managers().values(), 60, f"the nodes of {name} to move")
+
+    def assert_well(self):
+        def there():
+            status = self.status()
+            assert status["verdict"] == "ok" and status["tolerated"] == 1, status
+            return True
+        assert collections.Counter(self.site.managers().values()) == dict.fromkeys(self.servers, NODES // 3)
+        wait_until(there, 60, "the collective to be OK", every=0.2)
+
+
+@pytest.mark.takes(45)
+@pytest.mark.usefixtures("short_leases")
+def test_the_procedures_work_as_they_are_written(own_site, tmp_path):
+    site = own_site(failover={"hold_down": 1})  # mgt3 is lost twice
+    room = Room(site, tmp_path)
+    mgt1 = room.servers["mgt1"]
+    mgt1.run("nodegroupdefine compute collective.managercandidates=mgt1,mgt2,mgt3")
+    mgt1.run(f"nodedefine n1-n{NODES} groups=compute")
+    room.shell("collective rebalance --unmanaged", "mgt1")
+    room.assert_well()
+
+    def is_spare(name):
+        assert name not in site.managers().values()
+        assert all(server.etcd.running for server in room.servers.values())
+    room.before_stop = is_spare
+    (script,) = blocks("Reboot all servers in turn")
+    room.shell("\n".join(script))
+    assert room.booted == ["mgt1", "mgt2", "mgt3"]
+    room.assert_well()
+
+    managers = site.managers()
+    down, up = blocks("Shut the site down")
+    room.type(down)
+    assert not detached.find(site.folder)
+    room.type(up)
+    room.assert_well()
+    assert site.managers() == managers
+
+    for name, lines in zip(("mgt3", "mgt4"), blocks("Replace a dead server"), strict=True):
+        room.lose("mgt3")
+        room.place(name, site.agent(f"new-{name}"))
+        room.type(lines)
+        room.assert_well()
