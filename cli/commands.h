@@ -19,6 +19,7 @@ int run_plain(struct call *call);
 int run_gencert(struct call *call);
 int run_show(struct call *call);
 int run_status(struct call *call);
+int run_check(struct call *call);
 int run_watch(struct call *call);
 int run_invite(struct call *call);
 int run_join(struct call *call);

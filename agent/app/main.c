@@ -16,6 +16,7 @@
 #include "base/log.h"
 #include "base/macros.h"
 #include "bridge/bridge.h"
+#include "check/inspect.h"
 #include "conf/conf.h"
 #include "findings/findings.h"
 #include "hookrun/hooks_runner.h"
@@ -35,13 +36,14 @@ enum {
 	OPT_PRINT_SETUP,
 	OPT_PRINT_ETCD_ACCESS,
 	OPT_BRIDGE,
+	OPT_INSPECT,
 	OPT_RELAY_HOOK,
 	OPT_RUN_HOOK
 };
 
 /* Both getopt's table and the help are made from these rows. Options without a help text are internal: the agent
- * starts itself with them to run hooks (hookrun/hooks_runner.h), and `collective hardware` (app/folder.h) and
- * `collective etcdctl` (member/etcd_access.h) use them, as does `make regen-docs`. */
+ * starts itself with them to run hooks (hookrun/hooks_runner.h) and to read confluent's files (check/inspect.h), and
+ * `collective hardware` (app/folder.h) and `collective etcdctl` (member/etcd_access.h) use them, as does `make regen-docs`. */
 static const struct {
 	const char *name;
 	int value;
@@ -64,6 +66,7 @@ static const struct {
 	{"print-etcd-access", OPT_PRINT_ETCD_ACCESS, NULL, NULL},
 	{"bridge", OPT_BRIDGE, NULL,
 		"run the bridge, which gives confluent the database, instead of the agent"},
+	{"inspect", OPT_INSPECT, NULL, NULL},
 	{"relay-hook", OPT_RELAY_HOOK, "PROGRAM", NULL},
 	{"run-hook", OPT_RUN_HOOK, NULL, NULL},
 	{"version", 'V', NULL, "print the version, and exit"},
@@ -148,6 +151,8 @@ static int print_and_exit(int value, const char *argument)
 		return EXIT_FAILURE;
 	case OPT_DUMP_FINDINGS:
 		return print_findings();
+	case OPT_INSPECT:
+		return inspect_run();
 	case OPT_RELAY_HOOK:
 		return hooks_relay(argument);
 	case OPT_RUN_HOOK:

@@ -97,6 +97,7 @@ struct conf {
 		char *guard;  /* a socket */
 		char *bridge; /* a socket */
 		char *folder; /* confluent's */
+		char *files;  /* confluent's /var/lib/confluent */
 		int port;     /* confluent's own, on loopback */
 		usec_t delay;
 	} hardware;

@@ -289,6 +289,11 @@ int child_new(
 	return 0;
 }
 
+void child_expire(struct child *c)
+{
+	loop_timer_after(c->timer, 0);
+}
+
 static void *child_wait_thread(void *arg)
 {
 	(void)waitpid((pid_t)(intptr_t)arg, NULL, 0);

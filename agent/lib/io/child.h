@@ -52,6 +52,8 @@ struct child_options {
  * that can hang: use a helper for a program of the user. Fails only for want of descriptors. */
 int child_new(struct child **ret, struct loop *loop, const struct child_options *options,
 	struct err *err) MUST_CHECK;
+/* Makes the deadline pass now. Call it only before `done`. */
+void child_expire(struct child *child);
 /* Kills the process group of a program that has not ended. NULL is fine. */
 void child_free(struct child *child);
 

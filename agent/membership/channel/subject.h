@@ -17,6 +17,7 @@
 #define SERVICE_CLUSTER	  "cluster"   /* the collective's own etcd (peers/peers.h) */
 #define SERVICE_BARRIER	  "barrier"   /* the revision that confluent has (barrier/barrier.h) */
 #define SERVICE_READY	  "ready"     /* whether the member could take over (command/readiness.h) */
+#define SERVICE_CHECK	  "check"     /* its part in `collective check` (check/check.h) */
 #define SERVICE_CONFLUENT "confluent" /* a confluent that follows the agent (follow/pipes.h) */
 
 #define SUBJECT_CLIENT_MAX 160

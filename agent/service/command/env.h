@@ -21,6 +21,7 @@ struct command_env {
 	struct migrator *migration;
 	struct peering *peering;
 	struct status *status;
+	struct check *check;
 	member_restart_fn *restart;
 	void *arg;
 };
