@@ -202,6 +202,8 @@ static void start_status(struct agent *agent)
 		.database = agent->database,
 		.hooks = agent->hooks,
 		.etcd = agent->etcd,
+		.api = &agent->api,
+		.renewal = &agent->renewal,
 	};
 
 	agent->status = status_new(&env);

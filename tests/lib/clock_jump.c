@@ -1,7 +1,7 @@
 /*
  * Preloaded into an agent (LD_PRELOAD): its clock, CLOCK_BOOTTIME, can jump, as it does while a host is suspended.
  *
- *     CLOCK_JUMP_BY   names a file with a 64-bit number: by so many microseconds the clock is later
+ *     CLOCK_JUMP_BY   names a file with two 64-bit numbers: by so many microseconds that clock is later, and the wall clock
  *
  * A timer that was set before a jump ends when it would have without.
  */
@@ -27,15 +27,15 @@ __attribute__((constructor)) static void find_file(void)
 
 	if (fd < 0)
 		return;
-	map = mmap(NULL, sizeof(*later), PROT_READ, MAP_SHARED, fd, 0);
+	map = mmap(NULL, 2 * sizeof(*later), PROT_READ, MAP_SHARED, fd, 0);
 	if (map != MAP_FAILED)
 		later = map;
 	close(fd);
 }
 
-static void shift(struct timespec *time, int sign)
+static void shift(struct timespec *time, clockid_t clock, int sign)
 {
-	int64_t by = later ? sign * *later : 0;
+	int64_t by = later ? sign * later[clock == CLOCK_REALTIME] : 0;
 	int64_t nsec = time->tv_nsec + by % 1000000 * 1000;
 
 	time->tv_sec += (time_t)(by / 1000000 + (nsec < 0 ? -1 : nsec / 1000000000));
@@ -50,8 +50,8 @@ int clock_gettime(clockid_t clock, struct timespec *ret)
 	if (!real)
 		real = REAL(clock_gettime);
 	rc = real(clock, ret);
-	if (rc == 0 && clock == CLOCK_BOOTTIME)
-		shift(ret, 1);
+	if (rc == 0 && (clock == CLOCK_BOOTTIME || clock == CLOCK_REALTIME))
+		shift(ret, clock, 1);
 	return rc;
 }
 
@@ -61,7 +61,7 @@ int timerfd_settime(int fd, int flags, const struct itimerspec *value, struct it
 	struct itimerspec at = *value;
 
 	if (flags & TFD_TIMER_ABSTIME && (at.it_value.tv_sec || at.it_value.tv_nsec)) {
-		shift(&at.it_value, -1);
+		shift(&at.it_value, CLOCK_BOOTTIME, -1);
 		if (at.it_value.tv_sec < 0)
 			at.it_value = (struct timespec){.tv_nsec = 1};
 	}

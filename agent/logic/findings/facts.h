@@ -9,6 +9,8 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "findings/dependencies.h"
+
 enum etcd_role { ETCD_ROLE_NONE, ETCD_ROLE_LEARNER, ETCD_ROLE_VOTER, ETCD_ROLE_EXTERNAL };
 enum etcd_state {
 	ETCD_STATE_NONE,
@@ -75,6 +77,7 @@ struct facts {
 	const char *removed;
 	const char *waits_for; /* without quorum: which servers have to be started */
 	struct own_facts own;
+	struct dependencies depends;
 
 	/* The rest is not filled when only the rows of the scope OWN are decided. */
 	bool behind; /* the cache lacks changes, although there is quorum */

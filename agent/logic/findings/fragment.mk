@@ -1,5 +1,6 @@
 agent_libagent_a_SOURCES += \
 	%D%/decide.h %D%/decide_etcd.c %D%/decide_members.c %D%/decide_nodes.c \
+	%D%/decide_dependencies.c %D%/dependencies.h \
 	%D%/facts.h \
 	%D%/findings.c %D%/findings.def %D%/findings.h \
 	%D%/verdict.c %D%/verdict.h

@@ -1,5 +1,8 @@
 agent_libagent_a_SOURCES += \
+	%D%/dependency_watch.c %D%/dependency_watch.h \
 	%D%/gather.c %D%/gather.h \
 	%D%/gather_etcd.c %D%/gather_members.c %D%/gather_nodes.c %D%/gather_own.c \
+	%D%/local_files.c %D%/local_files.h \
+	%D%/neighbours.c %D%/neighbours.h \
 	%D%/share.c %D%/share.h \
 	%D%/status.c %D%/status.h

@@ -16,6 +16,7 @@
 #include "cluster/snapshots.h"
 #include "cluster/versions.h"
 #include "conf/conf.h"
+#include "copy/invalid_keys.h"
 #include "copy/replica.h"
 #include "etcd/health.h"
 #include "health/health.h"
@@ -57,6 +58,15 @@ static bool gather_is_dead(const struct etcd_health *health, const struct etcd_r
 	return false;
 }
 
+static bool gather_any_leader(const struct etcd_seen *seen, size_t n)
+{
+	for (size_t i = 0; i < n; i++) {
+		if (seen[i].answers && seen[i].status.leader)
+			return true;
+	}
+	return false;
+}
+
 static enum etcd_state gather_etcd_state(const struct gather *g, const struct etcd_record_member *m)
 {
 	const struct etcd_health *health = health_table(g->env->parts->health);
@@ -72,6 +82,9 @@ static enum etcd_state gather_etcd_state(const struct gather *g, const struct et
 		return ETCD_STATE_DOWN;
 	if (i == n)
 		return ETCD_STATE_UNKNOWN;
+	/* it is cut off from the voters that give this member its quorum */
+	if (seen[i].answers && !seen[i].status.leader && gather_any_leader(seen, n))
+		return ETCD_STATE_DOWN;
 	if (seen[i].answers)
 		return seen[i].in_sync ? ETCD_STATE_IN_SYNC : ETCD_STATE_BEHIND;
 	return seen[i].answered_at || gather_is_dead(health, m) ? ETCD_STATE_DOWN
@@ -151,6 +164,27 @@ static void gather_hosts(struct gather *g, const struct cluster *cluster)
 	replica_each_below(replica, KEY_ETCD_HOSTS, gather_on_host, &reading);
 }
 
+static void gather_on_invalid(const char *key, const char *why, void *arg)
+{
+	struct gather *g = arg;
+
+	if (g->facts.depends.invalid_key)
+		return;
+	g->facts.depends.invalid_key =
+		gather_keep(g, xasprintf("%s%s", member_prefix(g->member), key));
+	g->facts.depends.invalid_why = gather_keep(g, xstrdup(why));
+}
+
+/* Secrets in clear are invalid, too, and have a row of their own. */
+static void gather_invalid(struct gather *g, const struct db *db)
+{
+	size_t n = db ? db_invalid(db) - db_clear_secrets(db) : 0;
+
+	g->facts.depends.invalid_keys = n + member_invalid_keys(g->member);
+	if (n && n <= INVALID_KEYS_MAX && !db_clear_secrets(db))
+		db_each_invalid(db, gather_on_invalid, g);
+}
+
 void gather_etcd(struct gather *g)
 {
 	const struct cluster *cluster = g->env->parts->cluster;
@@ -162,6 +196,7 @@ void gather_etcd(struct gather *g)
 	etcd->error = health_etcd(g->env->parts->health);
 	etcd->revoked = revoked >= REVOKED_MANY ? revoked : 0;
 	etcd->clear_secrets = replica_db(replica) ? db_clear_secrets(replica_db(replica)) : 0;
+	gather_invalid(g, replica_db(replica));
 	if (!g->env->rt->identity->bundle->own_etcd)
 		gather_external(g);
 	if (!cluster)

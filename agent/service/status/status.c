@@ -7,6 +7,7 @@
 #include "findings/verdict.h"
 #include "identity/identity.h"
 #include "io/loop.h"
+#include "status/dependency_watch.h"
 #include "status/gather.h"
 #include "status/share.h"
 
@@ -22,6 +23,7 @@ struct status {
 	struct status_env env;
 	char *reported[FINDING_ROWS];
 	struct status_share *share; /* NULL: there is no member */
+	struct dependency_watch *watch;
 	struct loop_timer *timer;
 	usec_t decided_at;
 };
@@ -36,6 +38,10 @@ static void status_decide_own(struct status *s, struct gather *g, struct finding
 	g->facts.reported = (const char *const *)s->reported;
 	for (size_t i = 0; g->member && i < ARRAY_SIZE(own_subjects); i++)
 		own_subjects[i](g);
+	if (g->member && !s->watch)
+		s->watch = dependency_watch_new(&s->env);
+	if (g->member)
+		dependency_watch_gather(s->watch, g);
 	findings_decide(&g->facts, SCOPE_OWN, list);
 }
 
@@ -198,6 +204,7 @@ struct status *status_new(const struct status_env *env)
 void status_detach(struct status *s)
 {
 	share_free(TAKE(s->share));
+	dependency_watch_free(TAKE(s->watch));
 }
 
 void status_free(struct status *s)

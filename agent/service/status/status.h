@@ -18,6 +18,9 @@ struct status_env {
 	struct database *database;
 	struct hooks *hooks;
 	struct builtin_etcd *etcd;
+	/* These are created later. */
+	struct api_server *const *api;
+	struct renewal *const *renewal;
 };
 
 /* Copies env. */

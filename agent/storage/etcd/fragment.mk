@@ -24,4 +24,5 @@ agent_libagent_a_SOURCES += \
 	%D%/sync.c %D%/sync.h \
 	%D%/sync_core.c %D%/sync_core.h \
 	%D%/txn.c %D%/txn.h \
+	%D%/usage.c %D%/usage.h \
 	%D%/watch.c %D%/watch.h

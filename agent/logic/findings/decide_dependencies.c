@@ -1,0 +1,303 @@
+/*
+ * The rows about what a member depends on, from struct dependencies.
+ */
+#include "config.h"
+#include "findings/decide.h"
+
+#include <stdlib.h>
+
+#include "base/mem.h"
+#include "base/num.h"
+#include "base/text.h"
+
+#define MIB ((uint64_t)1 << 20)
+#define DAY (86400 * USEC_PER_SEC)
+
+/* In seconds. The pulse comes every 15 s. */
+#define PULSE_AGE_MAX  24
+#define HOOK_DELAY_MAX 20
+#define DISK_WAIT_MAX  15
+#define CLOCK_SKEW_MAX 5
+/* Each start has errors that pass by themselves. */
+#define ERROR_AGE_MIN 12
+
+#define DISK_FREE_MIN	 (2048 * MIB)
+#define CERTIFICATE_NEAR (30 * DAY)
+
+static bool longer(usec_t duration, int seconds)
+{
+	return duration > seconds * USEC_PER_SEC;
+}
+
+static void decide_append(char **text, const char *separator, const char *more)
+{
+	CLEANUP(freep) char *before = *text;
+
+	*text = xasprintf("%s%s%s", before, separator, more);
+}
+
+/* ---- etcd ---- */
+
+void decide_writes(const struct facts *f, enum finding_id id, struct findings *list)
+{
+	if (longer(f->depends.pulse_age, PULSE_AGE_MAX) && !f->depends.write_error)
+		findings_add(
+			list, id, f->name, (size_t)(f->depends.pulse_age / USEC_PER_SEC), NULL);
+}
+
+void decide_write_refused(const struct facts *f, enum finding_id id, struct findings *list)
+{
+	findings_add_own(f, id, list, f->depends.write_error);
+}
+
+void decide_etcd_quota(const struct facts *f, enum finding_id id, struct findings *list)
+{
+	uint64_t quota = f->depends.etcd_quota;
+
+	if (quota && f->depends.etcd_size > quota / 5 * 4)
+		findings_add(list, id, f->name, (size_t)(quota / MIB), NULL);
+}
+
+void decide_etcd_behind(const struct facts *f, enum finding_id id, struct findings *list)
+{
+	for (size_t i = 0; i < f->n_members && f->quorum; i++) {
+		const struct member_facts *m = &f->members[i];
+
+		if (m->etcd_role == ETCD_ROLE_VOTER && m->etcd_state == ETCD_STATE_BEHIND)
+			findings_add(list, id, m->name, 0, NULL);
+	}
+}
+
+void decide_etcd_start(const struct facts *f, enum finding_id id, struct findings *list)
+{
+	if (longer(f->depends.etcd_error_age, ERROR_AGE_MIN))
+		findings_add_own(f, id, list, f->depends.etcd_error);
+}
+
+void decide_snapshot_failed(const struct facts *f, enum finding_id id, struct findings *list)
+{
+	findings_add_own(f, id, list, f->depends.snapshot_error);
+}
+
+void decide_invalid_keys(const struct facts *f, enum finding_id id, struct findings *list)
+{
+	const struct dependencies *d = &f->depends;
+	CLEANUP(freep) char *detail = NULL;
+
+	if (d->invalid_key)
+		detail = xasprintf("%s%s: %s", d->invalid_keys > 1 ? ", such as " : ": ",
+			d->invalid_key, d->invalid_why);
+	findings_add_count(list, id, d->invalid_keys, detail);
+}
+
+/* ---- other members ---- */
+
+static void decide_port(const struct facts *f, const struct port_facts *port, enum finding_id id,
+	struct findings *list)
+{
+	CLEANUP(freep) char *detail = NULL;
+	CLEANUP(freep) char *where = NULL;
+
+	if (!port->member)
+		return;
+	detail = xasprintf("%s: %s", port->member, port->error);
+	where = xasprintf("; for example, on %s: ", port->member);
+	decide_append(&findings_add(list, id, f->name, (size_t)port->port, detail)->remedy, where,
+		port->command);
+}
+
+void decide_etcd_port(const struct facts *f, enum finding_id id, struct findings *list)
+{
+	decide_port(f, &f->depends.ports[PORT_ETCD], id, list);
+}
+
+void decide_member_port(const struct facts *f, enum finding_id id, struct findings *list)
+{
+	const struct port_facts *ports = f->depends.ports;
+
+	decide_port(f, &ports[PORT_NEXT], id, list);
+	if (!text_eq(ports[PORT_OTHER].member, ports[PORT_NEXT].member))
+		decide_port(f, &ports[PORT_OTHER], id, list);
+}
+
+void decide_listen(const struct facts *f, enum finding_id id, struct findings *list)
+{
+	findings_add_own(f, id, list, f->depends.listen_error);
+}
+
+void decide_socket(const struct facts *f, enum finding_id id, struct findings *list)
+{
+	findings_add_own(f, id, list, f->depends.socket_taken);
+}
+
+void decide_clock(const struct facts *f, enum finding_id id, struct findings *list)
+{
+	const struct neighbour_facts *other = &f->depends.neighbour;
+	usec_t skew = llabs(other->ahead);
+	char duration[NUM_DURATION_MAX];
+	CLEANUP(freep) char *detail = NULL;
+
+	if (!longer(skew, CLOCK_SKEW_MAX))
+		return;
+	detail = xasprintf("%s %s that of %s", num_format_duration(skew, duration),
+		other->ahead > 0 ? "behind" : "ahead of", other->member);
+	findings_add_own(f, id, list, detail);
+}
+
+/* ---- disks and files ---- */
+
+/* The rows exclude each other. */
+static enum finding_id decide_disk_row(const struct disk_facts *disk)
+{
+	if (!disk->size)
+		return FINDING_ROWS;
+	if (disk->read_only)
+		return FINDING_DISK_READ_ONLY;
+	if (disk->free < MIB || disk->no_inodes)
+		return FINDING_DISK_FULL;
+	return disk->free < MIN(disk->size / 10, DISK_FREE_MIN) ? FINDING_DISK_SPACE : FINDING_ROWS;
+}
+
+void decide_disks(const struct facts *f, enum finding_id id, struct findings *list)
+{
+	for (size_t i = 0; i < DISKS; i++) {
+		if (decide_disk_row(&f->depends.disks[i]) == id)
+			findings_add_own(f, id, list, f->depends.disks[i].folder);
+	}
+}
+
+void decide_disk_hangs(const struct facts *f, enum finding_id id, struct findings *list)
+{
+	if (longer(f->depends.disk_wait, DISK_WAIT_MAX))
+		findings_add_own(f, id, list, "");
+}
+
+void decide_files(const struct facts *f, enum finding_id id, struct findings *list)
+{
+	findings_add_own(f, id, list, f->depends.file_error);
+}
+
+void decide_key_missing(const struct facts *f, enum finding_id id, struct findings *list)
+{
+	if (f->depends.key_missing)
+		findings_add_own(f, id, list, f->depends.prefix);
+}
+
+/* ---- certificates ---- */
+
+/* Continues a sentence about the certificate; new. NULL: its end is not near. A site that issues certificates for a few days
+ * has no standing warning. */
+static char *decide_expiry(const struct facts *f, size_t which)
+{
+	const struct certificate_facts *c = &f->depends.certificates[which];
+	usec_t left = c->not_after - f->depends.wall;
+	char date[NUM_UTC_MAX];
+
+	if (!c->not_after || left > usec_min(CERTIFICATE_NEAR, (c->not_after - c->not_before) / 5))
+		return NULL;
+	return xasprintf("%s %s", left > 0 ? "expires on" : "has expired on",
+		num_format_utc(c->not_after, date));
+}
+
+void decide_certificate(const struct facts *f, enum finding_id id, struct findings *list)
+{
+	const char *error = f->depends.renewal_error;
+	CLEANUP(freep) char *detail = decide_expiry(f, CERTIFICATE_MEMBER);
+
+	if (error && detail)
+		decide_append(&detail, ", and can't be renewed: ", error);
+	else if (error)
+		detail = xasprintf("can't be renewed: %s", error);
+	findings_add_own(f, id, list, detail);
+}
+
+void decide_authority(const struct facts *f, enum finding_id id, struct findings *list)
+{
+	CLEANUP(freep) char *detail = decide_expiry(f, CERTIFICATE_CA);
+
+	findings_add_own(f, id, list, detail);
+}
+
+void decide_etcd_certificate(const struct facts *f, enum finding_id id, struct findings *list)
+{
+	for (size_t i = CERTIFICATE_ETCD; i <= CERTIFICATE_ETCD_CA; i++) {
+		CLEANUP(freep) char *expiry = decide_expiry(f, i);
+		CLEANUP(freep) char *detail = NULL;
+
+		if (expiry)
+			detail = xasprintf("%s %s",
+				i == CERTIFICATE_ETCD
+					? "its certificate for etcd (etcd.certificate)"
+					: "the certificate authority of etcd (etcd.ca)",
+				expiry);
+		findings_add_own(f, id, list, detail);
+	}
+}
+
+/* ---- hooks ---- */
+
+void decide_hook_failed(const struct facts *f, enum finding_id id, struct findings *list)
+{
+	if (f->depends.hooks_failed)
+		findings_add(list, id, f->name, f->depends.hooks_failed, f->depends.hook_error);
+}
+
+void decide_hook_refused(const struct facts *f, enum finding_id id, struct findings *list)
+{
+	if (f->depends.hooks_refused)
+		findings_add(list, id, f->name, f->depends.hooks_refused, f->depends.hook_refused);
+}
+
+void decide_hook_backlog(const struct facts *f, enum finding_id id, struct findings *list)
+{
+	if (longer(f->depends.hook_delay, HOOK_DELAY_MAX))
+		findings_add(list, id, f->name, HOOK_DELAY_MAX, NULL);
+}
+
+/* ---- confluent ---- */
+
+void decide_hardware(const struct facts *f, enum finding_id id, struct findings *list)
+{
+	if (longer(f->depends.hardware_error_age, ERROR_AGE_MIN))
+		findings_add_own(f, id, list, f->depends.hardware_error);
+}
+
+void decide_confluent_unused(const struct facts *f, enum finding_id id, struct findings *list)
+{
+	if (!f->depends.confluent_unused)
+		return;
+	if (f->depends.managed)
+		findings_add(list, id, f->name, 0, ", so nobody drives the hardware of its nodes")
+			->level = LEVEL_WARNING;
+	else
+		findings_add_own(f, id, list, "");
+}
+
+void decide_confluent_outdated(const struct facts *f, enum finding_id id, struct findings *list)
+{
+	if (f->depends.confluent_outdated)
+		findings_add_own(f, id, list, "");
+}
+
+/* ---- the configuration ---- */
+
+void decide_config_invalid(const struct facts *f, enum finding_id id, struct findings *list)
+{
+	findings_add_own(f, id, list, f->depends.reload_error);
+}
+
+void decide_config_restart(const struct facts *f, enum finding_id id, struct findings *list)
+{
+	findings_add_own(f, id, list, f->depends.needs_restart);
+}
+
+void decide_config_differs(const struct facts *f, enum finding_id id, struct findings *list)
+{
+	const struct neighbour_facts *other = &f->depends.neighbour;
+	CLEANUP(freep) char *detail = NULL;
+
+	if (other->option)
+		detail = xasprintf("%s = %lld, but %s has %lld", other->option,
+			(long long)other->here, other->member, (long long)other->there);
+	findings_add_own(f, id, list, detail);
+}

@@ -1,0 +1,92 @@
+/*
+ * struct dependencies: facts about what one member depends on (findings/facts.h).
+ *
+ * All zero: nothing is wrong. A string is NULL if there is nothing to report. Texts of findings are shared through etcd, so
+ * they have no value that changes all the time.
+ */
+#ifndef FINDINGS_DEPENDENCIES_H
+#define FINDINGS_DEPENDENCIES_H
+
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include "base/usec.h"
+
+/* A port of another active member to which new connections fail. */
+struct port_facts {
+	const char *member;
+	int port;
+	const char *error;
+	const char *command; /* opens it in a firewall like this server's */
+};
+
+enum { PORT_NEXT, PORT_OTHER, PORT_ETCD, PORTS };
+
+/* The next active member by name. */
+struct neighbour_facts {
+	const char *member;
+	usec_t ahead; /* its clock is, at least; negative: behind */
+	/* The first option of which the leader's value counts, and that differs. */
+	const char *option;
+	int64_t here, there;
+};
+
+struct disk_facts {
+	uint64_t size, free; /* bytes; size 0: unknown */
+	bool no_inodes, read_only;
+	const char *folder;
+};
+
+enum { DISK_ETCD, DISK_STATE, DISK_CONFIG, DISKS };
+
+struct certificate_facts {
+	usec_t not_before, not_after; /* since 1970; not_after 0: there is no such certificate */
+};
+
+enum { CERTIFICATE_MEMBER, CERTIFICATE_CA, CERTIFICATE_ETCD, CERTIFICATE_ETCD_CA, CERTIFICATES };
+
+struct dependencies {
+	usec_t wall; /* now, since 1970 */
+
+	struct port_facts ports[PORTS];
+	const char *listen_error;
+	const char *socket_taken; /* the path, if another program listens there */
+	struct neighbour_facts neighbour;
+
+	const char *write_error; /* etcd has refused this member's last put */
+	/* For how long this member has had quorum and a leader, but has seen no pulse. */
+	usec_t pulse_age;
+	uint64_t etcd_size, etcd_quota; /* bytes; quota 0: unknown */
+	const char *
+		etcd_error; /* of this server's etcd or its supervisor, unless etcd/hosts/ has it */
+	usec_t etcd_error_age;
+	const char *snapshot_error;
+
+	struct disk_facts disks[DISKS];
+	usec_t disk_wait;	/* for how long the present poll of the disks has been running */
+	const char *file_error; /* of a file that the next start needs */
+	bool key_missing;
+	const char *prefix; /* of the keys in etcd */
+
+	struct certificate_facts certificates[CERTIFICATES];
+	const char *renewal_error;
+
+	const char *hook_refused;
+	size_t hooks_refused;
+	const char *hook_error;
+	size_t hooks_failed;
+	usec_t hook_delay;
+
+	const char *hardware_error; /* unless an outage has it */
+	usec_t hardware_error_age;
+	bool confluent_unused; /* it is installed, but not set up for the agent */
+	bool confluent_outdated;
+	size_t managed; /* nodes; only if confluent is unused */
+
+	const char *reload_error, *needs_restart;
+	size_t invalid_keys;
+	const char *invalid_key, *invalid_why; /* one of them; NULL: only the log names them */
+};
+
+#endif

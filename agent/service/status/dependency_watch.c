@@ -1,0 +1,227 @@
+#include "config.h"
+#include "status/dependency_watch.h"
+
+#include <string.h>
+
+#include "api/server.h"
+#include "base/mem.h"
+#include "base/text.h"
+#include "cluster/cluster.h"
+#include "cluster/files.h"
+#include "cluster/snapshots.h"
+#include "conf/conf.h"
+#include "copy/replica.h"
+#include "core/sm.h"
+#include "etcd/health.h"
+#include "etcd/usage.h"
+#include "hardware/hardware.h"
+#include "health/health.h"
+#include "identity/identity.h"
+#include "identity/keyring.h"
+#include "io/clock.h"
+#include "io/loop.h"
+#include "join/join_listener.h"
+#include "member/member.h"
+#include "member/moving.h"
+#include "member/renewal.h"
+#include "model/db.h"
+#include "model/keys.h"
+#include "record/orders.h"
+#include "status/gather.h"
+#include "status/local_files.h"
+#include "status/neighbours.h"
+
+#define USAGE_PERIOD (15 * USEC_PER_SEC)
+
+struct dependency_watch {
+	const struct status_env *env;
+	struct neighbours *neighbours;
+	struct local_files *files;
+	struct etcd_usage *usage; /* NULL: this member does not lead, or etcd is built in */
+	usec_t usage_due;
+	struct replica_listener listener;
+	int64_t pulse; /* its mod_revision */
+	/* 0: it is not so */
+	usec_t no_pulse_since, etcd_error_since, hardware_error_since;
+	struct certificate_facts authority;
+	bool outdated; /* confluent's drop-in was, when it was last read */
+};
+
+/* For how long the condition has held at each call. */
+static usec_t watch_age(const struct dependency_watch *w, usec_t *since, bool holds)
+{
+	usec_t now = loop_now(w->env->rt->loop);
+
+	*since = !holds ? 0 : *since ? *since : now;
+	return holds ? now - *since : 0;
+}
+
+/* ---- etcd ---- */
+
+static void watch_on_pulse(const struct store_kv *kv, void *arg)
+{
+	struct dependency_watch *w = arg;
+
+	if (kv->key_len != strlen(KEY_PULSE) || kv->mod_revision == w->pulse)
+		return;
+	w->pulse = kv->mod_revision;
+	w->no_pulse_since = loop_now(w->env->rt->loop);
+}
+
+static void watch_on_revision(int64_t revision UNUSED, void *arg)
+{
+	struct dependency_watch *w = arg;
+
+	replica_each_below(member_replica(w->env->parts->member), KEY_PULSE, watch_on_pulse, w);
+}
+
+/* A member that can't write can't share that either, so each one watches the pulse itself. */
+static void watch_writes(struct dependency_watch *w, struct gather *g)
+{
+	bool expected = g->facts.quorum && roster_leader_member(member_roster(g->member)) &&
+			!moving_why(member_moving(g->member)) && !member_view_age(g->member);
+
+	g->facts.depends.pulse_age = watch_age(w, &w->no_pulse_since, expected);
+	/* sharing this finding is the write that ends it */
+	g->facts.depends.write_error = etcd_write_error(member_etcd(g->member));
+}
+
+static void watch_quota(struct dependency_watch *w, struct gather *g)
+{
+	struct dependencies *d = &g->facts.depends;
+	usec_t now = loop_now(w->env->rt->loop);
+	size_t n;
+	const struct etcd_seen *seen = etcd_health_members(health_table(w->env->parts->health), &n);
+
+	if (!member_leads(g->member)) {
+		etcd_usage_free(TAKE(w->usage));
+	} else if (w->env->rt->identity->bundle->own_etcd) {
+		d->etcd_quota = CLUSTER_QUOTA;
+		for (size_t i = 0; i < n; i++)
+			d->etcd_size = MAX(d->etcd_size, seen[i].answers ? seen[i].status.size : 0);
+	} else if (!w->usage) {
+		w->usage = etcd_usage_new(member_etcd(g->member));
+		w->usage_due = now + USAGE_PERIOD / 2;
+	} else {
+		etcd_usage_get(w->usage, &d->etcd_size, &d->etcd_quota);
+	}
+	if (w->usage && now >= w->usage_due) {
+		w->usage_due = now + USAGE_PERIOD;
+		etcd_usage_poll(w->usage);
+	}
+}
+
+static void watch_on_host(const struct store_kv *kv, void *arg)
+{
+	struct gather *g = arg;
+	struct etcd_host_record host;
+
+	if (kv->key_len == strlen(KEY_ETCD_HOSTS) + strlen(g->facts.name) &&
+		etcd_host_decode(&host, kv->value, kv->value_len, NULL) == 0 &&
+		(*host.trouble || text_eq(host.unable, g->facts.depends.etcd_error)))
+		g->facts.depends.etcd_error = NULL;
+}
+
+static void watch_builtin_etcd(struct dependency_watch *w, struct gather *g)
+{
+	const struct cluster *cluster = w->env->parts->cluster;
+	struct dependencies *d = &g->facts.depends;
+	CLEANUP(freep) char *key = xasprintf(KEY_ETCD_HOSTS "%s", g->facts.name);
+
+	/* without quorum, and with an error in the server's record, the rows of that record report it */
+	d->etcd_error =
+		cluster && g->facts.quorum ? gather_nonempty(cluster_trouble(cluster)) : NULL;
+	if (d->etcd_error)
+		replica_each_below(member_replica(g->member), key, watch_on_host, g);
+	d->etcd_error_age = watch_age(w, &w->etcd_error_since, d->etcd_error);
+	if (cluster && snapshots_failing(cluster_snapshots(cluster)))
+		d->snapshot_error = snapshots_trouble(cluster_snapshots(cluster));
+}
+
+/* ---- this server ---- */
+
+static void watch_certificates(const struct dependency_watch *w, struct dependencies *d)
+{
+	const struct cert *own = w->env->rt->identity->facts;
+	struct renewal *renewal = *w->env->renewal;
+
+	d->certificates[CERTIFICATE_CA] = w->authority;
+	d->renewal_error = renewal_error(renewal);
+	if (own)
+		d->certificates[CERTIFICATE_MEMBER] =
+			(struct certificate_facts){own->not_before, own->not_after};
+	/* its own timer takes an hour to notice a clock that was set */
+	if (own && cert_renewal_due(own, d->wall))
+		renewal_consider(renewal);
+}
+
+static void watch_hardware(struct dependency_watch *w, struct gather *g)
+{
+	const struct member_parts *parts = w->env->parts;
+	const struct db *db = replica_db(member_replica(g->member));
+	struct dependencies *d = &g->facts.depends;
+	bool set_up = hardware_is_set_up(parts->hardware);
+	struct sm_info info;
+
+	hardware_info(parts->hardware, &info);
+	if (set_up && *info.trouble && !orders_outage(parts->orders, g->facts.name))
+		d->hardware_error = gather_keep(g, xstrdup(info.trouble));
+	d->hardware_error_age = watch_age(w, &w->hardware_error_since, d->hardware_error);
+	d->confluent_unused = d->confluent_unused && !set_up;
+	d->managed = d->confluent_unused && db ? db_managed_count(db, g->facts.name) : 0;
+	/* no release writes the former drop-in again, so the file is read only while it is outdated */
+	w->outdated = w->outdated && hardware_is_outdated(parts->hardware);
+	d->confluent_outdated = w->outdated;
+}
+
+void dependency_watch_gather(struct dependency_watch *w, struct gather *g)
+{
+	const struct runtime *rt = w->env->rt;
+	const struct member_parts *parts = w->env->parts;
+	struct dependencies *d = &g->facts.depends;
+
+	d->wall = clock_wall();
+	d->prefix = member_prefix(g->member);
+	d->key_missing = keyring_behind(parts->keyring);
+	d->listen_error = join_listener_error(parts->join_listener);
+	d->socket_taken =
+		api_server_listens(*w->env->api) || rt->stopping ? NULL : rt->conf->paths.socket;
+	d->reload_error = gather_nonempty(rt->reload_error.text);
+	d->needs_restart = gather_nonempty(rt->needs_restart.text);
+	neighbours_facts(w->neighbours, d);
+	local_files_facts(w->files, d);
+	watch_writes(w, g);
+	watch_quota(w, g);
+	watch_builtin_etcd(w, g);
+	watch_certificates(w, d);
+	watch_hardware(w, g);
+}
+
+/* ---- life ---- */
+
+struct dependency_watch *dependency_watch_new(const struct status_env *env)
+{
+	struct dependency_watch *w = xcalloc(1, sizeof(*w));
+	CLEANUP(cert_freep) struct cert *ca = NULL;
+
+	w->env = env;
+	w->neighbours = neighbours_new(env->rt, env->parts);
+	w->files = local_files_new(env->rt, env->hooks);
+	w->outdated = true;
+	w->listener = (struct replica_listener){.fn = watch_on_revision, .arg = w};
+	replica_listen(member_replica(env->parts->member), &w->listener);
+	if (cert_parse(&ca, env->rt->identity->bundle->ca_certificate, NULL) == 0)
+		w->authority = (struct certificate_facts){ca->not_before, ca->not_after};
+	return w;
+}
+
+void dependency_watch_free(struct dependency_watch *w)
+{
+	if (!w)
+		return;
+	list_del(&w->listener.link);
+	etcd_usage_free(w->usage);
+	local_files_free(w->files);
+	neighbours_free(w->neighbours);
+	free(w);
+}

@@ -1,0 +1,290 @@
+#include "config.h"
+#include "status/local_files.h"
+
+#include <errno.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <sys/statvfs.h>
+
+#include "base/buf.h"
+#include "base/file.h"
+#include "base/mem.h"
+#include "base/text.h"
+#include "conf/conf.h"
+#include "events/hooks.h"
+#include "events/hooks_find.h"
+#include "events/hooks_results.h"
+#include "findings/dependencies.h"
+#include "identity/identity.h"
+#include "identity/install.h"
+#include "identity/runtime.h"
+#include "io/loop.h"
+#include "io/worker.h"
+
+#define PERIOD	  (10 * USEC_PER_SEC)
+#define CONFLUENT "/opt/confluent/bin/confluent"
+#define PEM_BEGIN "-----BEGIN CERTIFICATE-----"
+
+enum { PEM_CLIENT, PEM_CA, PEMS };
+
+/* The worker's, until it is done. */
+struct poll {
+	struct local_files *files; /* not for the thread */
+	char *folders[DISKS];	   /* NULL: not used */
+	char *pem_paths[PEMS];
+	struct hooks_failure
+		*failures; /* afterwards: those whose programs have not changed have no event */
+	size_t n_failures;
+	struct found {
+		struct disk_facts disks[DISKS];
+		struct err file_error, hook_refused;
+		size_t hooks_refused;
+		bool confluent;
+	} found;
+	struct buf pems[PEMS];
+};
+
+struct local_files {
+	const struct runtime *rt;
+	struct hooks *hooks;
+	struct worker *worker; /* NULL: no thread could be made yet */
+	struct loop_timer *timer;
+	usec_t began; /* the poll; 0: none runs */
+	struct found found;
+	bool file_error_lasts; /* files are replaced in several steps */
+	char *pems[PEMS];      /* parsed only when they change */
+	struct certificate_facts certificates[PEMS];
+};
+
+/* ---- on the thread ---- */
+
+static void poll_disks(struct poll *p)
+{
+	dev_t devices[DISKS];
+
+	for (size_t i = 0; i < DISKS; i++) {
+		struct disk_facts *disk = &p->found.disks[i];
+		struct statvfs fs;
+		struct stat st;
+
+		if (!p->folders[i] || stat(p->folders[i], &st) < 0 ||
+			statvfs(p->folders[i], &fs) < 0)
+			continue;
+		devices[i] = st.st_dev;
+		*disk = (struct disk_facts){
+			.size = (uint64_t)fs.f_blocks * fs.f_frsize,
+			.free = (uint64_t)fs.f_bavail * fs.f_frsize,
+			.no_inodes = fs.f_files && !fs.f_favail,
+			.read_only = fs.f_flag & ST_RDONLY,
+		};
+		/* one finding for each file system */
+		for (size_t k = 0; k < i; k++) {
+			if (p->found.disks[k].size && devices[k] == st.st_dev &&
+				p->found.disks[k].read_only == disk->read_only)
+				*disk = (struct disk_facts){0};
+		}
+	}
+}
+
+static void poll_identity(struct poll *p)
+{
+	static const char *const needed[] = {INSTALL_BUNDLE, INSTALL_KEY};
+
+	for (size_t i = 0; i < ARRAY_SIZE(needed) && !*p->found.file_error.text; i++) {
+		CLEANUP(freep) char *path = file_join(p->folders[DISK_CONFIG], needed[i]);
+
+		if (file_check_secret(path, &p->found.file_error) == -ENOENT)
+			err_set(&p->found.file_error, 0, "%s is missing", path);
+	}
+}
+
+static bool poll_is_unchanged(const struct hooks_failure *f, const struct hooks_programs *programs)
+{
+	struct stat st;
+
+	for (size_t i = 0; i < programs->n; i++) {
+		if (text_eq(programs->paths[i], f->program))
+			return stat(f->program, &st) == 0 &&
+			       st.st_ctim.tv_sec * USEC_PER_SEC + st.st_ctim.tv_nsec / 1000 <=
+				       f->began;
+	}
+	return false;
+}
+
+static void poll_note_refused(struct found *found, char *const *texts, size_t n)
+{
+	for (size_t i = 0; i < n; i++) {
+		/* a folder that is refused is so for each event */
+		if (!text_eq(texts[i], found->hook_refused.text) && found->hooks_refused++ == 0)
+			err_set(&found->hook_refused, 0, "%s", texts[i]);
+	}
+}
+
+static void poll_hooks(struct poll *p)
+{
+	CLEANUP(freep) char *folder = file_join(p->folders[DISK_CONFIG], "hooks.d");
+
+	for (const char *const *event = hooks_events; *event; event++) {
+		struct hooks_programs programs;
+
+		hooks_find(folder, *event, &programs);
+		poll_note_refused(&p->found, programs.refused, programs.n_refused);
+		if (event == hooks_events)
+			poll_note_refused(&p->found, programs.misnamed, programs.n_misnamed);
+		for (size_t i = 0; i < p->n_failures; i++) {
+			if (text_eq(p->failures[i].event, *event) &&
+				poll_is_unchanged(&p->failures[i], &programs))
+				p->failures[i].event = NULL;
+		}
+		hooks_programs_done(&programs);
+	}
+}
+
+static int poll_run(void *data, struct err *err UNUSED)
+{
+	struct poll *p = data;
+
+	poll_disks(p);
+	poll_identity(p);
+	poll_hooks(p);
+	p->found.confluent = file_exists(CONFLUENT);
+	for (size_t i = 0; i < PEMS; i++) {
+		if (p->pem_paths[i] && file_read(p->pem_paths[i], &p->pems[i], NULL) < 0)
+			buf_reset(&p->pems[i]);
+	}
+	return 0;
+}
+
+static void poll_free(void *data)
+{
+	struct poll *p = data;
+
+	for (size_t i = 0; i < DISKS; i++)
+		free(p->folders[i]);
+	for (size_t i = 0; i < PEMS; i++) {
+		free(p->pem_paths[i]);
+		/* the file may have the key, too */
+		if (p->pems[i].data)
+			explicit_bzero(p->pems[i].data, p->pems[i].len);
+		buf_done(&p->pems[i]);
+	}
+	free(p->failures);
+	free(p);
+}
+
+/* ---- on the loop ---- */
+
+static void local_files_take_pem(struct local_files *f, size_t which, const char *pem)
+{
+	CLEANUP(cert_freep) struct cert *cert = NULL;
+	const char *first = pem ? strstr(pem, PEM_BEGIN) : NULL;
+
+	if (text_eq(pem, f->pems[which]))
+		return;
+	secret_free(f->pems[which]);
+	f->pems[which] = xstrdup_null(pem);
+	f->certificates[which] = (struct certificate_facts){0};
+	/* of several authorities it is not known which one counts */
+	if (first && (which == PEM_CLIENT || !strstr(first + 1, PEM_BEGIN)) &&
+		cert_parse(&cert, pem, NULL) == 0)
+		f->certificates[which] =
+			(struct certificate_facts){cert->not_before, cert->not_after};
+}
+
+static void local_files_on_polled(int rc, const char *why UNUSED, void *arg)
+{
+	struct poll *p = arg;
+	struct local_files *f = p->files;
+	const struct bundle *bundle = f->rt->identity->bundle;
+	const char *bundled[PEMS] = {bundle->etcd_certificate, bundle->etcd_ca};
+
+	f->began = 0;
+	loop_timer_after(f->timer, PERIOD);
+	if (rc < 0)
+		return;
+	f->file_error_lasts = *f->found.file_error.text && *p->found.file_error.text;
+	f->found = p->found;
+	for (size_t i = 0; i < p->n_failures; i++) {
+		if (p->failures[i].event)
+			hooks_failures_forget(hooks_failures(f->hooks), &p->failures[i]);
+	}
+	for (size_t i = 0; i < PEMS && !bundle->own_etcd; i++)
+		local_files_take_pem(f, i, p->pem_paths[i] ? buf_cstr(&p->pems[i]) : bundled[i]);
+}
+
+static const char *local_files_folder(const struct local_files *f, size_t disk)
+{
+	const struct conf *conf = f->rt->conf;
+
+	if (disk == DISK_ETCD)
+		return f->rt->identity->bundle->own_etcd ? conf->paths.etcd_dir : NULL;
+	return disk == DISK_STATE ? conf->paths.state_dir : conf->paths.config_dir;
+}
+
+static void local_files_on_timer(void *arg)
+{
+	struct local_files *f = arg;
+	const struct hooks_failures *failures = hooks_failures(f->hooks);
+	const char *paths[PEMS] = {f->rt->conf->etcd.certificate, f->rt->conf->etcd.ca};
+	struct poll *p;
+
+	if (!f->worker && worker_new(&f->worker, f->rt->loop, NULL) < 0) {
+		loop_timer_after(f->timer, PERIOD);
+		return;
+	}
+	p = xcalloc(1, sizeof(*p));
+	p->files = f;
+	for (size_t i = 0; i < DISKS; i++)
+		p->folders[i] = xstrdup_null(local_files_folder(f, i));
+	for (size_t i = 0; i < PEMS; i++) {
+		p->pem_paths[i] = f->rt->identity->bundle->own_etcd ? NULL : xstrdup_null(paths[i]);
+		buf_init(&p->pems[i], CERT_PEM_MAX);
+	}
+	p->failures = xcalloc(failures->n + 1, sizeof(*p->failures));
+	for (; p->n_failures < failures->n; p->n_failures++)
+		p->failures[p->n_failures] = failures->at[p->n_failures];
+	f->began = loop_now(f->rt->loop);
+	worker_submit(f->worker, poll_run, p, poll_free, local_files_on_polled, p);
+}
+
+void local_files_facts(const struct local_files *f, struct dependencies *ret)
+{
+	const struct hooks_failures *failures = hooks_failures(f->hooks);
+
+	for (size_t i = 0; i < DISKS; i++) {
+		ret->disks[i] = f->found.disks[i];
+		ret->disks[i].folder = local_files_folder(f, i);
+	}
+	ret->disk_wait = f->began ? loop_now(f->rt->loop) - f->began : 0;
+	ret->file_error = f->file_error_lasts ? f->found.file_error.text : NULL;
+	ret->certificates[CERTIFICATE_ETCD] = f->certificates[PEM_CLIENT];
+	ret->certificates[CERTIFICATE_ETCD_CA] = f->certificates[PEM_CA];
+	ret->confluent_unused = f->found.confluent;
+	ret->hooks_refused = f->found.hooks_refused;
+	ret->hook_refused = f->found.hooks_refused ? f->found.hook_refused.text : NULL;
+	ret->hooks_failed = failures->n;
+	ret->hook_error = failures->n ? failures->at[0].why.text : NULL;
+	ret->hook_delay = hooks_delay(f->hooks);
+}
+
+struct local_files *local_files_new(const struct runtime *rt, struct hooks *hooks)
+{
+	struct local_files *f = xcalloc(1, sizeof(*f));
+
+	f->rt = rt;
+	f->hooks = hooks;
+	f->timer = loop_timer_new(rt->loop, "local files", local_files_on_timer, f);
+	loop_timer_after(f->timer, USEC_PER_SEC);
+	return f;
+}
+
+void local_files_free(struct local_files *f)
+{
+	if (!f)
+		return;
+	worker_abandon(f->worker);
+	loop_timer_free(f->timer);
+	for (size_t i = 0; i < PEMS; i++)
+		secret_free(f->pems[i]);
+	free(f);
+}

@@ -1,0 +1,361 @@
+#include "config.h"
+#include "status/neighbours.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/mem.h"
+#include "base/text.h"
+#include "channel/channel.h"
+#include "cluster/cluster.h"
+#include "conf/conf.h"
+#include "copy/replica.h"
+#include "core/roster.h"
+#include "etcd/health.h"
+#include "findings/dependencies.h"
+#include "identity/runtime.h"
+#include "io/clock.h"
+#include "io/loop.h"
+#include "local/env.h"
+#include "member/firewall.h"
+#include "member/member.h"
+#include "member/reach.h"
+#include "model/keys.h"
+
+/* With two timeouts of 4 s a closed port is known within 22 s. */
+#define PERIOD	     (12 * USEC_PER_SEC)
+#define AGAIN	     (2 * USEC_PER_SEC)
+#define FAILURES_MIN 2
+
+struct target {
+	struct neighbours *all;
+	struct loop_timer *timer;      /* not set while a test runs */
+	char member[NAME_MAX_LEN + 1]; /* "": none */
+	int port;
+	unsigned failures; /* in a row */
+	struct err error;
+	char *command;
+};
+
+struct neighbours {
+	const struct runtime *rt;
+	const struct member_parts *parts;
+	struct target targets[PORTS];
+	usec_t asked;		     /* the next member, since 1970 */
+	struct neighbour_facts next; /* member NULL: it has not answered */
+	struct reach *reach;
+	struct {
+		char member[NAME_MAX_LEN + 1];
+		char *address;
+	} etcd[REACH_MAX];
+	size_t n_etcd;
+};
+
+static const struct roster_member *neighbours_active(const struct neighbours *n, const char *name)
+{
+	const struct roster_member *m = roster_find(member_roster(n->parts->member), name);
+
+	return m && m->is_active && member_quorum(n->parts->member) ? m : NULL;
+}
+
+static void target_end(struct target *t, const char *error)
+{
+	t->failures = error ? t->failures + 1 : 0;
+	loop_timer_after(t->timer, t->failures == 1 ? AGAIN : PERIOD);
+	/* later errors of the same cause may differ in their words, and each text is a write to etcd */
+	if (t->failures != FAILURES_MIN)
+		return;
+	err_set(&t->error, 0, "%s", error);
+	free(t->command);
+	t->command = firewall_command(firewall_name(), t->all->rt->conf,
+		t == &t->all->targets[PORT_ETCD] ? 0 : t->port, t->port);
+}
+
+static void target_set(struct target *t, const char *member, int port)
+{
+	if (text_eq(t->member, member) && t->port == port)
+		return;
+	snprintf(t->member, sizeof(t->member), "%s", member);
+	t->port = port;
+	t->failures = 0;
+}
+
+/* ---- clocks and options ---- */
+
+struct option_value {
+	const char *name;
+	int64_t value;
+};
+
+/* The options of which the leader's value counts. False: there is no such index. */
+static bool neighbours_option(const struct neighbours *n, size_t i, struct option_value *ret)
+{
+	const struct conf *conf = n->rt->conf;
+	const bool builtin = n->parts->cluster;
+	const struct option_value all[] = {
+		{"failover.delay", conf->failover.delay / USEC_PER_SEC},
+		{"failover.hold_down", conf->failover.hold_down / USEC_PER_SEC},
+		{"failover.start_delay", conf->failover.start_delay / USEC_PER_SEC},
+		{"etcd.voters", conf->etcd.voters},
+		{"etcd.replace_after", conf->etcd.replace_after / USEC_PER_SEC},
+	};
+
+	if (i >= ARRAY_SIZE(all) || (!builtin && text_starts(all[i].name, "etcd.")))
+		return false;
+	*ret = all[i];
+	return true;
+}
+
+static void neighbours_announce(const struct neighbours *n)
+{
+	json *options = json_new_object();
+	struct option_value option;
+
+	for (size_t i = 0; neighbours_option(n, i, &option); i++)
+		json_set_number(options, option.name, option.value);
+	channel_announce(n->parts->channel, "options", options);
+}
+
+static void neighbours_compare_options(struct neighbours *n, const json *options)
+{
+	struct option_value option;
+	double there;
+
+	n->next.option = NULL;
+	for (size_t i = 0; !n->next.option && neighbours_option(n, i, &option); i++) {
+		if (!json_as_number(json_get(options, option.name), &there) ||
+			!(there >= 0 && there <= INT32_MAX) || (int64_t)there == option.value)
+			continue;
+		n->next.option = option.name;
+		n->next.here = option.value;
+		n->next.there = (int64_t)there;
+	}
+}
+
+/* The other clock was read between the question and now, so a slow answer can only hide a difference. */
+static void neighbours_compare_clock(struct neighbours *n, const json *hello)
+{
+	usec_t now = clock_wall(), there, ahead = 0;
+
+	if (json_i64(hello, "time", &there, NULL) == 0 && there > 0)
+		ahead = there > now ? there - now : usec_min(there - n->asked, 0);
+	/* the text of the finding stays as long as the difference is about the same */
+	if (llabs(ahead - n->next.ahead) > USEC_PER_SEC + llabs(ahead) / 20)
+		n->next.ahead = ahead;
+}
+
+/* ---- member.port ---- */
+
+/* The first active member after this name, in a circle, other than this one and `except`. */
+static const struct roster_member *neighbours_after(
+	const struct neighbours *n, const char *name, const char *except)
+{
+	const struct roster_member *all[ROSTER_MAX], *first = NULL, *next = NULL;
+	unsigned count =
+		roster_list(member_roster(n->parts->member), ROSTER_ACTIVE, NULL, all, ROSTER_MAX);
+
+	for (unsigned i = 0; i < MIN(count, ROSTER_MAX); i++) {
+		const struct roster_member *m = all[i];
+
+		/* release 0.1.0 takes no connections of members */
+		if (text_eq(m->name, member_name(n->parts->member)) || text_eq(m->name, except) ||
+			text_starts(m->version, "0.1."))
+			continue;
+		if (!first || strcmp(m->name, first->name) < 0)
+			first = m;
+		if (strcmp(m->name, name) > 0 && (!next || strcmp(m->name, next->name) < 0))
+			next = m;
+	}
+	return next ? next : first;
+}
+
+static void neighbours_on_probed(int rc, const char *why, const json *hello, void *arg)
+{
+	struct target *t = arg;
+	struct neighbours *n = t->all;
+
+	target_end(t, rc < 0 ? why : NULL);
+	if (t != &n->targets[PORT_NEXT])
+		return;
+	n->next.member = t->member;
+	neighbours_compare_clock(n, hello);
+	neighbours_compare_options(n, json_get(hello, "options"));
+}
+
+static const struct roster_member *neighbours_choose(struct neighbours *n, const struct target *t)
+{
+	const char *self = member_name(n->parts->member), *next = n->targets[PORT_NEXT].member;
+
+	if (!member_quorum(n->parts->member) || !member_active(n->parts->member))
+		return NULL;
+	if (t == &n->targets[PORT_NEXT])
+		return neighbours_after(n, self, "");
+	if (t->failures && !text_eq(t->member, next) && neighbours_active(n, t->member))
+		return neighbours_active(n, t->member);
+	return neighbours_after(n, *t->member ? t->member : self, next);
+}
+
+static void neighbours_on_member_timer(void *arg)
+{
+	struct target *t = arg;
+	struct neighbours *n = t->all;
+	const struct roster_member *m = neighbours_choose(n, t);
+	struct err err = {""};
+
+	if (t == &n->targets[PORT_NEXT]) {
+		n->asked = clock_wall();
+		if (!m || !text_eq(m->name, t->member))
+			n->next = (struct neighbour_facts){0};
+	}
+	target_set(t, m ? m->name : "", !m ? 0 : m->active.port ? m->active.port : m->port);
+	if (!m)
+		target_end(t, NULL);
+	else if (channel_probe(n->parts->channel, m->name, neighbours_on_probed, t, &err) < 0)
+		target_end(t, err.text);
+}
+
+/* ---- the ports of the built-in etcd ---- */
+
+struct host_search {
+	const char *key;
+	bool runs;
+};
+
+static void neighbours_on_host(const struct store_kv *kv, void *arg)
+{
+	struct host_search *search = arg;
+	struct etcd_host_record host;
+
+	if (kv->key_len == strlen(search->key) &&
+		etcd_host_decode(&host, kv->value, kv->value_len, NULL) == 0)
+		search->runs = *host.running && !*host.trouble;
+}
+
+/* An etcd that does not run is another finding. */
+static bool neighbours_runs_etcd(const struct neighbours *n, const char *name)
+{
+	CLEANUP(freep) char *key = xasprintf(KEY_ETCD_HOSTS "%s", name);
+	struct host_search search = {.key = key};
+
+	if (neighbours_active(n, name))
+		replica_each_below(
+			member_replica(n->parts->member), key, neighbours_on_host, &search);
+	return search.runs;
+}
+
+static void neighbours_end_reach(struct neighbours *n)
+{
+	reach_free(TAKE(n->reach));
+	while (n->n_etcd)
+		free(n->etcd[--n->n_etcd].address);
+}
+
+static void neighbours_on_reached(int rc, const char *why, const char *host, int port, void *arg)
+{
+	struct neighbours *n = arg;
+	struct target *t = &n->targets[PORT_ETCD];
+	CLEANUP(freep) char *address = reach_address(host, port);
+
+	for (size_t i = 0; i < n->n_etcd; i++) {
+		if (text_eq(n->etcd[i].address, address))
+			target_set(t, n->etcd[i].member, port);
+	}
+	target_end(t, rc < 0 ? why : NULL);
+	neighbours_end_reach(n);
+}
+
+static void neighbours_add_url(struct neighbours *n, const char *member, const char *url)
+{
+	const char *address = text_after(url, "https://");
+
+	if (!address || n->n_etcd == REACH_MAX || !etcd_health_may_ask(url, true))
+		return;
+	snprintf(n->etcd[n->n_etcd].member, sizeof(n->etcd->member), "%s", member);
+	n->etcd[n->n_etcd++].address = xstrdup(address);
+}
+
+static void neighbours_on_etcd_timer(void *arg)
+{
+	const struct target *t = arg;
+	struct neighbours *n = t->all;
+	const struct cluster *cluster = n->parts->cluster;
+	const struct etcd_members_record *members =
+		cluster && cluster_etcd_runs(cluster) ? cluster_members(cluster) : NULL;
+	const char *addresses[REACH_MAX];
+	size_t count = 0;
+
+	for (size_t i = 0; members && i < members->n; i++) {
+		const struct etcd_record_member *m = &members->at[i];
+
+		if (!*m->client || text_eq(m->host, member_name(n->parts->member)) ||
+			!neighbours_runs_etcd(n, m->host))
+			continue;
+		neighbours_add_url(n, m->host, m->peer);
+		if (!m->learner)
+			neighbours_add_url(n, m->host, m->client);
+	}
+	/* of several closed ports any may fail first, so one that has failed is tested alone until it works */
+	for (size_t i = 0; i < n->n_etcd; i++) {
+		CLEANUP(freep) char *host = NULL;
+		int port = 0;
+
+		if (!t->failures || (text_eq(n->etcd[i].member, t->member) &&
+					    text_host_port(n->etcd[i].address, &host, &port) == 0 &&
+					    port == t->port))
+			addresses[count++] = n->etcd[i].address;
+	}
+	n->reach = reach_new(n->rt->loop, addresses, count, count, neighbours_on_reached, n);
+}
+
+/* ---- facts and life ---- */
+
+void neighbours_facts(struct neighbours *n, struct dependencies *ret)
+{
+	const char *self = member_name(n->parts->member), *next = n->next.member;
+
+	/* a reload may have changed them */
+	neighbours_announce(n);
+	for (size_t i = 0; i < PORTS; i++) {
+		const struct target *t = &n->targets[i];
+
+		if (t->failures >= FAILURES_MIN && neighbours_active(n, t->member))
+			ret->ports[i] =
+				(struct port_facts){t->member, t->port, t->error.text, t->command};
+	}
+	/* two members would both report the same difference */
+	if (next && neighbours_active(n, next) &&
+		(*n->targets[PORT_OTHER].member || strcmp(self, next) < 0))
+		ret->neighbour = n->next;
+}
+
+struct neighbours *neighbours_new(const struct runtime *rt, const struct member_parts *parts)
+{
+	struct neighbours *n = xcalloc(1, sizeof(*n));
+
+	n->rt = rt;
+	n->parts = parts;
+	for (size_t i = 0; i < PORTS; i++) {
+		struct target *t = &n->targets[i];
+
+		t->all = n;
+		t->timer = loop_timer_new(rt->loop, "neighbours",
+			i == PORT_ETCD ? neighbours_on_etcd_timer : neighbours_on_member_timer, t);
+		loop_timer_after(t->timer, PERIOD / 2 + (usec_t)i * USEC_PER_SEC);
+	}
+	neighbours_announce(n);
+	return n;
+}
+
+void neighbours_free(struct neighbours *n)
+{
+	if (!n)
+		return;
+	neighbours_end_reach(n);
+	for (size_t i = 0; i < PORTS; i++) {
+		channel_probe_cancel(n->parts->channel, &n->targets[i]);
+		loop_timer_free(n->targets[i].timer);
+		free(n->targets[i].command);
+	}
+	free(n);
+}

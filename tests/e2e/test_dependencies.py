@@ -1,0 +1,255 @@
+"""What a member depends on fails: any member reports it, and the finding ends when its remedy has been applied."""
+
+import json
+import os
+import shutil
+import signal
+import socket
+import subprocess
+
+import pytest
+
+from harness import detached
+from harness.clock import Clock
+from harness.etcd import SMALL
+from harness.findings import findings, wait_finding, wait_no_finding
+from harness.wait import wait_until
+from test_full_disk import small_disks  # noqa: F401 pylint: disable=unused-import
+
+DAY = 86400
+
+
+class Hurried:
+    """A member that is asked for its findings while the clocks of the site jump, so that nobody waits for the polls."""
+
+    def __init__(self, member, clocks):
+        self.member, self.clocks, self.title = member, clocks, member.title
+
+    def ask(self, operation):
+        for clock in self.clocks:
+            clock.jump(0.5)
+        return self.member.ask(operation)
+
+
+def hurried_pair(world, folder):
+    """mgt1 as seen in a hurry, mgt2, and the clock of mgt2."""
+    members, clocks = [], []
+    for name in ("mgt1", "mgt2"):
+        (folder / name).mkdir()
+        clocks.append(Clock(folder / name))
+        members.append(world.agent(name, start=False, name=name, ttl=300))
+        members[-1].env.update(clocks[-1].env)
+        members[-1].start()
+    mgt1, mgt2 = members
+    assert mgt2.join(mgt1, mgt1.invite("mgt2")).rc == 0
+    world.settled(members)
+    return Hurried(mgt1, clocks), mgt2, clocks[1]
+
+
+@pytest.fixture(scope="module", name="two")
+def two_members(shared_site, tmp_path_factory):
+    return hurried_pair(shared_site(flags=SMALL), tmp_path_factory.mktemp("clocks"))
+
+
+def reload(member):
+    member.write_config()
+    member.process.signal(signal.SIGHUP)
+
+
+def hook(member, name, script, mode=0o755):
+    path = member.path("hooks.d", name)
+    os.makedirs(os.path.dirname(path), mode=0o755, exist_ok=True)
+    with open(path, "w", encoding="ascii") as f:
+        f.write(f"#!/bin/sh\n{script}\n")
+    os.chmod(path, mode)
+    return path
+
+
+def test_hooks(two):
+    mgt1, mgt2, _ = two
+    path = hook(mgt2, "manager-gained", "exit 3", 0o644)
+    assert f"chmod +x {path}" in wait_finding(mgt1, "hook_refused", "mgt2")["text"]
+    os.chmod(path, 0o755)
+    wait_no_finding(mgt1)
+    mgt2.run("nodedefine n1 collective.manager=mgt2 collective.managercandidates=mgt1,mgt2")
+    assert path in wait_finding(mgt1, "hook_failed", "mgt2")["text"]
+    os.utime(path)
+    wait_no_finding(mgt1)
+
+    mgt2.config["hooks"] = {"timeout": 3600}
+    reload(mgt2)
+    mgt2.process.wait_for_line("hooks.timeout", 10)
+    hook(mgt2, "manager-lost", f"while test -e {path}; do sleep 0.1; done")
+    mgt2.run("nodeattrib n1 collective.manager=mgt1")
+    wait_until(lambda: mgt2.raw_show(True)["hooks"]["running"], 10, "the hook to run")
+    mgt2.run("nodeattrib n1 collective.manager=mgt2")
+    wait_finding(mgt1, "hook_backlog", "mgt2")
+    os.remove(path)
+    wait_no_finding(mgt1)
+
+
+def test_configuration(two):
+    mgt1, mgt2, _ = two
+    mgt2.config["failover"] = {"delay": "soon"}
+    reload(mgt2)
+    assert "failover.delay" in wait_finding(mgt1, "config_invalid", "mgt2")["text"]
+    mgt2.config["failover"] = {"delay": 7}
+    mgt2.config["member"]["ttl"] = 299
+    reload(mgt2)
+    assert wait_finding(mgt1, "config_differs")["text"] == "mgt1 has failover.delay = 0, but mgt2 has 7"
+    assert wait_finding(mgt1, "config_restart", "mgt2")["text"].endswith(" member.ttl")
+    del mgt2.config["failover"]
+    mgt2.config["member"]["ttl"] = 300
+    reload(mgt2)
+    wait_no_finding(mgt1)
+
+
+def test_files_and_keys(two):
+    mgt1, mgt2, _ = two
+    world, bundle = mgt2.world, mgt2.path("cfg", "collective")
+    os.rename(bundle, bundle + ".away")
+    world.etcd.put(world.key("groups/everything/locaton.u"), "1")
+    assert wait_finding(mgt1, "files", "mgt2")["text"].endswith(f"{bundle} is missing")
+    assert "/confluent/groups/everything/locaton.u: " in wait_finding(mgt1, "invalid_keys")["text"]
+    os.rename(bundle + ".away", bundle)
+    assert mgt2.collective("etcdctl", "del", "/confluent/groups/everything/locaton.u").rc == 0
+    wait_no_finding(mgt1)
+
+
+def test_clocks_and_certificates(two):
+    mgt1, mgt2, clock = two
+    clock.set_wall(90)
+    assert wait_finding(mgt1, "clock")["text"].startswith("the clock of mgt1 is 1m ")
+    certificate = mgt2.path("srvcert.pem")
+    os.rename(certificate, certificate + ".away")
+    os.mkdir(certificate)
+    clock.set_wall(350 * DAY)
+    wait_until(lambda: "can't be renewed" in wait_finding(mgt1, "certificate", "mgt2")["text"], 30, "the error")
+    clock.set_wall(21 * 365 * DAY)
+    assert "has expired on" in wait_finding(mgt1, "authority", "mgt2")["text"]
+    os.rmdir(certificate)
+    clock.set_wall(0)
+    assert mgt2.collective("gencert").rc == 0
+    wait_no_finding(mgt1)
+
+
+def test_an_external_etcd_fills_up(two):
+    mgt1, mgt2, _ = two
+    world = mgt2.world
+    while int(world.etcd.status_at(world.cluster.members[0].url)["dbSize"]) < 13 << 20:
+        world.etcd.put("/filler", "x" * 200_000)
+        # it writes its database in batches
+        world.etcd.call("/v3/maintenance/hash", {})
+    assert "quota of 16 MiB" in wait_finding(mgt1, "etcd_quota")["text"]
+    world.cluster.fill_up()
+    assert "alarm disarm" in wait_finding(mgt1, "write_refused")["text"]
+    assert wait_finding(Hurried(mgt2, mgt1.clocks), "writes")["level"] == "critical"
+    world.cluster.make_room()
+    wait_no_finding(mgt1)
+    wait_no_finding(Hurried(mgt2, mgt1.clocks))
+
+
+@pytest.mark.slow
+def test_ports_that_other_programs_have(world, tmp_path):
+    mgt1, mgt2, _ = hurried_pair(world, tmp_path)
+    mgt2.term()
+    with socket.socket() as port, socket.socket(socket.AF_UNIX) as api:
+        port.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
+        port.bind(("127.0.0.1", mgt2.port))
+        port.listen()
+        api.bind(mgt2.socket)
+        api.listen(1000)
+        mgt2.start(wait=False)
+        assert "in use" in wait_finding(mgt1, "listen", "mgt2")["text"]
+        wait_finding(mgt1, "socket", "mgt2")
+        assert f"port {mgt2.port}/tcp of mgt2" in wait_finding(mgt1, "member_port", "mgt1")["text"]
+    wait_no_finding(mgt1)
+
+
+@pytest.mark.slow
+@pytest.mark.skipif(os.getuid() != 0, reason="a small file system needs root")
+def test_a_disk_fills_up(world, small_disk, tmp_path):
+    clock = Clock(tmp_path)
+    member = world.agent("mgt1", start=False, name="mgt1", ttl=300)
+    member.env.update(clock.env)
+    disk = small_disk(member)
+    member.start().invite("mgt2")
+    mgt1 = Hurried(member, [clock])
+    wait_no_finding(mgt1)
+    with open(disk.filler, "wb") as f:
+        f.write(bytes(shutil.disk_usage(disk.folder).free - (2 << 20)))
+    assert member.state_dir in wait_finding(mgt1, "disk_space")["text"]
+    disk.fill()
+    wait_finding(mgt1, "disk_full")
+    member.run("nodedefine n1-n200", "location.room=" + "x" * 1000)
+    assert "No space left" in wait_finding(mgt1, "disk")["text"]
+    disk.empty()
+    wait_no_finding(mgt1)
+
+
+@pytest.mark.slow
+def test_the_certificates_for_an_external_etcd_expire(site, tmp_path):
+    """Those of the harness are valid for 10 and 30 days."""
+    mgt1, _, clock = hurried_pair(site(tls="client"), tmp_path)
+    clock.set_wall(9 * DAY)
+    assert "(etcd.certificate) expires on" in wait_finding(mgt1, "etcd_certificate", "mgt2")["text"]
+    clock.set_wall(31 * DAY)
+    wait_until(lambda: any("(etcd.ca) has expired" in row["text"] for row in findings(mgt1)), 30, "the authority")
+    clock.set_wall(0)
+    wait_no_finding(mgt1)
+
+
+@pytest.mark.slow
+def test_a_member_lacks_the_key(world, tmp_path):
+    mgt1, mgt2, _ = hurried_pair(world, tmp_path)
+    key = world.key("rekey/state")
+    assert mgt2.collective("rekey").rc == 0
+    for member in (mgt1.member, mgt2):
+        member.term()
+    world.etcd.put(key, json.dumps({**json.loads(world.etcd.get(key).value), "key": "0badc0de", "under": "0badc0de"}))
+    for member in (mgt1.member, mgt2):
+        member.start()
+    remedy = wait_finding(mgt1, "key_missing", "mgt2")["remedy"]
+    assert mgt2.collective(*remedy.split(": collective ")[1].split()).rc == 0
+    wait_no_finding(mgt1)
+
+
+def nft(server, *words):
+    subprocess.run([*server.host.enter, "nft", *words], check=True, capture_output=True, timeout=30)
+
+
+@pytest.mark.takes(60)
+@pytest.mark.skipif(not shutil.which("nft"), reason="nftables is not installed")
+def test_faults_around_the_built_in_etcd_in_real_time(own_lab):
+    """The firewall lets established connections pass, so everything goes on for now."""
+    site = own_lab()
+    mgt1, mgt2, mgt3 = site.grown(3)
+    key = site.key("etcd/snapshot")
+    wait_until(lambda: json.loads(site.etcd.get(key).value)["copy"] if site.etcd.get(key) else None, 60, "a snapshot")
+    wait_no_finding(mgt3)
+
+    nft(mgt2, "add table inet filter; add chain inet filter input { type filter hook input priority 0; }; "
+              "add rule inet filter input tcp dport { 13001, 13003 } tcp flags syn drop")
+    folder = mgt1.etcd_path("snapshots")
+    os.rename(folder, folder + ".away")
+    with open(folder, "w", encoding="ascii"):
+        site.etcd.delete(key)
+    (supervisor,) = detached.find(mgt3.home, detached.SUPERVISOR)
+    os.kill(supervisor.pid, signal.SIGSTOP)
+    try:
+        mgt3.restart()
+        wanted = {"member_port", "etcd_port", "snapshot_failed", "etcd_start"}
+
+        def reported():
+            assert wanted <= {row["id"] for row in findings(mgt2)}, findings(mgt2)
+            return True
+        wait_until(reported, 30, "all faults to be reported")
+        print(mgt2.collective("status").out)
+    finally:
+        os.kill(supervisor.pid, signal.SIGCONT)
+    assert "port 13003/tcp of the etcd on mgt2" in wait_finding(mgt2, "etcd_port", "mgt1")["text"]
+    remedy = wait_finding(mgt2, "member_port", "mgt1")["remedy"]
+    assert "on mgt2: " in remedy and "13001" in remedy
+    nft(mgt2, "insert rule inet filter input tcp dport { 13001, 13002, 13003 } accept")
+    os.remove(folder)
+    wait_no_finding(mgt3, deadline=45)
