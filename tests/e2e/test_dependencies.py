@@ -244,7 +244,6 @@ def test_faults_around_the_built_in_etcd_in_real_time(own_lab):
             assert wanted <= {row["id"] for row in findings(mgt2)}, findings(mgt2)
             return True
         wait_until(reported, 30, "all faults to be reported")
-        print(mgt2.collective("status").out)
     finally:
         os.kill(supervisor.pid, signal.SIGCONT)
     assert "port 13003/tcp of the etcd on mgt2" in wait_finding(mgt2, "etcd_port", "mgt1")["text"]
