@@ -47,6 +47,7 @@ include agent/service/apikey/fragment.mk
 include agent/service/follow/fragment.mk
 include agent/service/status/fragment.mk
 include agent/service/check/fragment.mk
+include agent/service/web/fragment.mk
 include agent/service/command/fragment.mk
 include agent/app/fragment.mk
 

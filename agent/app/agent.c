@@ -50,6 +50,7 @@
 #include "log/notify.h"
 #include "member/etcdconf.h"
 #include "member/state.h"
+#include "web/web.h"
 
 /* ---- the parts ---- */
 
@@ -209,6 +210,18 @@ static void start_status(struct agent *agent)
 	agent->status = status_new(&env);
 }
 
+static void start_web(struct agent *agent)
+{
+	const struct web_config config = {
+		.rt = &agent->rt,
+		.parts = &agent->parts,
+		.database = agent->database,
+		.status = agent->status,
+	};
+
+	agent->web = web_new(&config);
+}
+
 static void fill_command_env(struct agent *agent)
 {
 	agent->command_env = (struct command_env){
@@ -261,6 +274,7 @@ static int start_parts(struct agent *agent, struct err *err)
 		socket_watch_new(agent->rt.loop, agent->api, options.path, &agent->rt.stopping);
 	start_renewal(agent);
 	agent->address_watch = address_watch_new(&agent->local_env, agent->etcd, agent->peering);
+	start_web(agent);
 	agent->signals = signals_new(agent);
 	return agent->rt.identity->bundle ? agent_start_member(agent, false, err) : 0;
 }
@@ -271,6 +285,7 @@ static void stop_parts(struct agent *agent)
 	commands_free(TAKE(agent->commands));
 	agent_stop_member(agent);
 	signals_free(TAKE(agent->signals));
+	web_free(TAKE(agent->web));
 	address_watch_free(TAKE(agent->address_watch));
 	renewal_free(TAKE(agent->renewal));
 	socket_watch_free(TAKE(agent->socket_watch));

@@ -34,6 +34,7 @@ struct agent {
 	struct events *events;
 	struct hooks *hooks;
 	struct status *status;
+	struct web *web;
 	struct check *check;
 	/* The parts of a member. All are NULL while the server is standalone. */
 	struct member_parts parts;

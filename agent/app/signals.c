@@ -20,6 +20,7 @@
 #include "log/logsink.h"
 #include "log/notify.h"
 #include "member/member.h"
+#include "web/web.h"
 
 /* The longest time that a stopping agent waits for open requests to be answered. */
 #define ANSWERS_MAX (3 * USEC_PER_SEC)
@@ -150,6 +151,7 @@ static void apply_configuration(struct agent *agent, struct reload *reload)
 	reload->log_fd = -1;
 	log_set_level(NULL, agent->debug ? "debug" : agent->rt.conf->log.level);
 	read_group_reload(agent->read_group);
+	web_reload(agent->web);
 	http_forget_connections(agent->rt.http);
 	renewal_check(agent->renewal);
 	if (agent->parts.executor)

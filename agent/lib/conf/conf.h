@@ -102,6 +102,7 @@ struct conf {
 		usec_t delay;
 	} hardware;
 	struct {
+		char *listen;  /* "ADDRESS:PORT"; NULL: no HTTP listener */
 		char *silence; /* ids of findings; NULL: none */
 	} status;
 	struct {

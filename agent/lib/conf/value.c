@@ -190,6 +190,19 @@ int check_address(const char *value, struct err *why)
 	return 0;
 }
 
+int check_listen(const char *value, struct err *why)
+{
+	CLEANUP(freep) char *host = NULL;
+	struct in6_addr addr;
+	int port = 0;
+
+	if (text_host_port(value, &host, &port) < 0)
+		return err_set(why, -EINVAL, "has no address or a wrong port");
+	if (inet_pton(*value == '[' || strchr(host, ':') ? AF_INET6 : AF_INET, host, &addr) != 1)
+		return err_set(why, -EINVAL, "has no IP address");
+	return port ? 0 : err_set(why, -EINVAL, "has no port");
+}
+
 static int (*silence_check)(const char *value, struct err *why);
 
 void conf_set_silence_check(int (*check)(const char *value, struct err *why))

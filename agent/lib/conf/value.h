@@ -16,6 +16,7 @@ int check_target(const char *value, struct err *why);
 int check_user(const char *value, struct err *why);
 int check_name(const char *value, struct err *why);
 int check_address(const char *value, struct err *why);
+int check_listen(const char *value, struct err *why);
 int check_silence(const char *value, struct err *why);
 
 #endif

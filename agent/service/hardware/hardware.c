@@ -323,6 +323,11 @@ const struct api_hardware *hardware_api(const struct hardware *hardware)
 	return relay_api(hardware->relay);
 }
 
+const struct relay_totals *hardware_relay_totals(const struct hardware *hardware)
+{
+	return relay_totals(hardware->relay);
+}
+
 int hardware_open(struct hardware *hardware, struct link_stream *stream, const char *member,
 	const json *subject, struct err *err)
 {

@@ -23,6 +23,7 @@ struct link_stream;
 struct loop;
 struct member;
 struct orders;
+struct relay_totals;
 struct sm_info;
 struct worker;
 
@@ -48,6 +49,7 @@ struct hardware *hardware_new(const struct hardware_config *config);
 /* End the requests of the socket first. NULL is fine. */
 void hardware_free(struct hardware *hardware);
 const struct api_hardware *hardware_api(const struct hardware *hardware);
+const struct relay_totals *hardware_relay_totals(const struct hardware *hardware);
 /* True: the program is a confluent that follows this agent. False: it is fed. */
 bool hardware_is_followed(const struct hardware *hardware);
 /* Call it after each change of the database, or of its age. */

@@ -1,0 +1,28 @@
+/*
+ * The metrics in Prometheus's text format, made from one table. docs/monitoring.md lists them; a test compares both.
+ * A value that is not known has no sample.
+ */
+#ifndef WEB_METRICS_H
+#define WEB_METRICS_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "base/buf.h"
+#include "base/histogram.h"
+#include "wire/json.h"
+
+#define METRICS_TYPE "text/plain; version=0.0.4; charset=utf-8"
+
+struct metrics_facts {
+	const json *status;	   /* status_json() */
+	uint64_t serving, leading; /* 0 or 1 */
+	struct histogram failovers, writes, relays;
+	uint64_t moved_nodes, failed_writes, failed_relays;
+	usec_t certificate_start, certificate_end, snapshot; /* wall clock; 0: there is none */
+};
+
+/* -EMSGSIZE: out is full. */
+int metrics_print(const struct metrics_facts *facts, struct buf *out) MUST_CHECK;
+
+#endif

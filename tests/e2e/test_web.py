@@ -1,0 +1,328 @@
+"""The listener of status.listen: metrics with a real Prometheus, checks for load balancers, and the page in Chromium.
+With SCREENSHOTS=FOLDER the tests of the page save what they see there; docs/status-page.png is degraded.png."""
+
+import http.server
+import json
+import os
+import re
+import shutil
+import signal
+import socket
+import subprocess
+import threading
+import urllib.error
+import urllib.parse
+
+import pytest
+
+from harness.browser import DIRECT, Browser
+from harness.hardware import managed, with_programs
+from harness.ports import free_port
+from harness.process import Process
+from harness.required import missing
+from harness.wait import wait_until
+
+HERE = os.path.dirname(os.path.abspath(__file__))
+RULES = os.path.join(HERE, "../../etc/prometheus-alerts.yml")
+MARKUP = "<img src=x onerror=alert(1)> <b>\"new\" & 'disks'</b></script>"
+
+
+def reload(agent, listen):
+    agent.config.setdefault("status", {})["listen"] = listen
+    agent.write_config()
+    agent.process.signal(signal.SIGHUP)
+
+
+def url(agent, path="/"):
+    return f"http://{agent.config['status']['listen']}{path}"
+
+
+def get(agent, path):
+    """(status, body)"""
+    agent.check_alive()
+    try:
+        with DIRECT.open(url(agent, path), timeout=20) as answer:
+            return answer.status, answer.read().decode()
+    except urllib.error.HTTPError as error:
+        return error.code, error.read().decode()
+
+
+def listen(agent, address="127.0.0.1"):
+    reload(agent, f"{address}:{free_port()}")
+    wait_until(lambda: get(agent, "/health"), 30, f"{agent.title} to listen")
+
+
+def wait_health(agent, status, body):
+    def answered():
+        assert get(agent, "/health") == (status, body + "\n")
+        return True
+    wait_until(answered, 60, f"/health of {agent.title} to say: {body}")
+
+
+def metrics(agent):
+    """{name with labels, without the prefix: value}"""
+    status, text = get(agent, "/metrics")
+    assert status == 200, text
+    samples = [line.removeprefix("collective_").rsplit(" ", 1) for line in text.splitlines() if line[0] != "#"]
+    assert len(dict(samples)) == len(samples), text
+    return {name: float(value) for name, value in samples}
+
+
+def wait_metrics(agent, expected):
+    def reached():
+        found = metrics(agent)
+        assert {name: found.get(name) for name in expected} == expected
+        return found
+    return wait_until(reached, 60, f"the metrics of {agent.title}", every=0.1)
+
+
+def promtool(*arguments, stdin=""):
+    if not shutil.which("promtool"):
+        missing("not installed: prometheus")
+    done = subprocess.run(["promtool", *arguments], input=stdin, text=True, capture_output=True, timeout=120, check=False)
+    assert done.returncode == 0, done.stdout + done.stderr
+
+
+@pytest.fixture(name="servers", scope="module")
+def make_servers(shared_site):
+    """Three members that listen, and n1 to n6, two for each of them."""
+    world = shared_site()
+    members = with_programs(world, "--any")
+    managed(members, 6)
+    for member in members:
+        listen(member)
+    yield members
+    for program in world.hardware.values():
+        program.process.kill()
+
+
+def test_the_metrics_follow_the_conventions_and_are_documented(servers):
+    text = get(servers[1], "/metrics")[1]
+    promtool("check", "metrics", stdin=text)
+    served = [(name, kind, words) for name, words, kind in re.findall(r"# HELP (\w+) (.*)\n# TYPE \w+ (\w+)", text)]
+    with open(os.path.join(HERE, "../../docs/monitoring.md"), encoding="utf-8") as f:
+        assert re.findall(r"^\| `(collective_\w+)[^|]*` \| (\w+) \| (.*) \|$", f.read(), re.M) == served
+    with open(RULES, encoding="utf-8") as f:
+        assert set(re.findall(r"collective_\w+", f.read())) <= set(re.findall(r"collective_\w+", text))
+
+
+def test_the_alerts_fire_when_they_should():
+    promtool("test", "rules", os.path.join(HERE, "prometheus-alerts-test.yml"))
+
+
+def test_the_metrics_describe_the_site(servers):
+    for member in servers:
+        found = wait_metrics(member, {
+            "quorum": 1, "has_leader": 1, "is_leader": member is servers[0], "serving": 1, "nodes": 6, "unmanaged_nodes": 0,
+            'members{state="active"}': 3, 'members{state="offline"}': 0, 'member_active{member="mgt1"}': 1,
+            'member_nodes{member="mgt2"}': 2, "failovers_total": 0})
+        certificate = member.raw_show(True)["certificate"]
+        assert found["certificate_expiry_timestamp_seconds"] == certificate["not_after"]
+        assert 0 < found["certificate_start_timestamp_seconds"] < certificate["renew_at"]
+
+
+def test_writes_and_relays_are_timed(servers):
+    mgt2 = servers[1]
+    before = metrics(mgt2)
+    write = mgt2.on_nodes("nodeattrib", "n1", "location.room=7")
+    mgt2.request("retrieve", "/noderange/n1-n6/power/state")
+    mgt2.run("nodedefine loose")
+    assert "no member manages" in str(mgt2.request("retrieve", "/noderange/loose/power/state"))
+    mgt2.run("noderemove loose")
+    more = {name: value - before.get(name, 0) for name, value in metrics(mgt2).items()}
+    assert (more["write_duration_seconds_count"], more["write_errors_total"]) == (3, 0), write
+    assert (more["relay_duration_seconds_count"], more["relay_errors_total"]) == (2, 1)
+    for name, count in (("write", 3), ("relay", 2)):
+        assert 0 < more[name + "_duration_seconds_sum"] < 60
+        assert more[name + '_duration_seconds_bucket{le="60"}'] == count
+
+
+@pytest.mark.takes(8)
+def test_prometheus_scrapes_all_members(servers, tmp_path):
+    if not shutil.which("prometheus"):
+        missing("not installed: prometheus")
+    port = free_port()
+    (tmp_path / "prometheus.yml").write_text(json.dumps({
+        "global": {"scrape_interval": "1s", "evaluation_interval": "1s"}, "rule_files": [RULES],
+        "scrape_configs": [{"job_name": "collective", "static_configs": [
+            {"targets": [member.config["status"]["listen"] for member in servers]}]}]}))
+
+    def query(expression):
+        with DIRECT.open(f"http://127.0.0.1:{port}/api/v1/query?query={urllib.parse.quote(expression)}", timeout=20) as answer:
+            return [float(one["value"][1]) for one in json.load(answer)["data"]["result"]]
+
+    prometheus = Process("prometheus", ["prometheus", f"--web.listen-address=127.0.0.1:{port}",
+                                        f"--storage.tsdb.path={tmp_path}/data", f"--config.file={tmp_path}/prometheus.yml"])
+    try:
+        assert servers[0].collective("pause").rc == 0
+        wait_until(lambda: query("up") == [1, 1, 1], 90, "Prometheus to scrape", every=0.2)
+        wait_until(lambda: query("sum by (instance) (collective_member_nodes)") == [6, 6, 6], 30, "the nodes", every=0.2)
+        assert query("sum(collective_is_leader)") == [1]
+        wait_until(lambda: query('ALERTS{alertname="CollectiveDegraded", id="paused"}') == [1], 30, "one alert", every=0.2)
+    finally:
+        prometheus.kill()
+        assert servers[0].collective("resume").rc == 0
+
+
+def test_a_load_balancer_finds_the_members_that_can_serve(servers):
+    assert [get(member, "/leader")[0] for member in servers] == [200, 503, 503]
+    mgt3 = servers[2]
+    assert mgt3.collective("drain", "mgt3").rc == 0
+    wait_health(mgt3, 503, "this member is drained")
+    assert get(servers[1], "/health") == (200, "ok\n")
+    assert mgt3.collective("undrain", "mgt3").rc == 0
+    wait_health(mgt3, 200, "ok")
+    assert metrics(servers[0])["failovers_total"] == 0
+    mgt3.run("nodeattrib n5-n6 collective.manager=mgt3")
+
+
+def test_no_attribute_of_a_node_is_served(servers):
+    mgt1 = servers[0]
+    mgt1.run("nodedefine", "hidden1-hidden2", "collective.manager=mgt1", "info.note=hidden", "hardwaremanagement.manager=hidden")
+    # findings quote these
+    mgt1.run("nodeattrib", "hidden1", "collective.managercandidates=mgt1,mgt2,hidden")
+    mgt1.run("nodeattrib", "hidden2", "collective.managercandidates={hidden}")
+    wait_until(lambda: {"unknown_candidates", "unusable_candidates"} <= {
+        finding["id"] for finding in json.loads(get(mgt1, "/status.json")[1])["findings"]}, 60, "findings about candidates")
+    for path in ("/status.json", "/metrics"):
+        assert "hidden" not in get(mgt1, path)[1]
+    assert get(mgt1, "/nodes/hidden1/attributes/all")[0] == 404
+    mgt1.run("noderemove hidden1-hidden2")
+
+
+def is_refused(port):
+    with socket.socket() as probe:
+        return probe.connect_ex(("127.0.0.1", port)) != 0
+
+
+def test_the_listener_follows_the_configuration(servers):
+    """The server is standalone, and stays so."""
+    agent, port = servers[0].world.agent("new", start=False), free_port()
+    agent.config["status"] = {"listen": f"127.0.0.1:{port}"}
+    with socket.create_server(("127.0.0.1", port)):
+        agent.start()
+        agent.process.wait_for_line(f"cannot listen on 127.0.0.1:{port}: Address already in use; stop the program", 30)
+    wait_health(agent, 503, "this server is not a member of a collective")
+    assert get(agent, "/leader")[0] == 503
+    assert json.loads(get(agent, "/status.json")[1])["history"] == []
+    assert metrics(agent)["serving"] == 0
+    reload(agent, "localhost:80")
+    agent.process.wait_for_line("status.listen: 'localhost:80' has no IP address", 30)
+    assert not is_refused(port)
+    reload(agent, "")
+    wait_until(lambda: is_refused(port), 30, "the port to be closed")
+    with socket.socket(socket.AF_INET6) as probe:
+        try:
+            probe.bind(("::1", 0))
+        except OSError:
+            pytest.skip("this host has no IPv6")
+    listen(agent, "[::1]")
+
+
+@pytest.fixture(name="browser")
+def make_browser(tmp_path):
+    made = Browser(str(tmp_path / "profile"))
+    yield made
+    made.close()
+
+
+def wait_shown(browser, selector, pattern):
+    def shown():
+        texts = browser.texts(selector)
+        assert any(re.search(pattern, text) for text in texts), texts
+        return True
+    wait_until(shown, 90, f"the page to show {pattern!r} in {selector}", every=0.3)
+
+
+def check_layouts(browser, name):
+    """Nothing is wider than the screen, and both colour schemes are in effect."""
+    backgrounds = set()
+    for suffix, width, height, scheme in (("-phone", 360, 1400, "light"), ("-dark", 1180, 900, "dark"), ("", 1180, 640, "light")):
+        browser.emulate(width, height, scheme)
+        assert browser.evaluate("document.documentElement.scrollWidth") <= width
+        backgrounds.add(browser.evaluate("getComputedStyle(document.body).backgroundColor"))
+        if os.environ.get("SCREENSHOTS"):
+            browser.screenshot(os.path.join(os.environ["SCREENSHOTS"], f"{name}{suffix}.png"))
+    assert len(backgrounds) == 2
+
+
+@pytest.mark.takes(60)
+def test_the_page_follows_a_failover(own_site, short_leases, browser):
+    mgt1, mgt2, mgt3 = members = own_site(failover={"start_delay": 0}).grown(3)
+    managed(members, 1200)
+    for member in members:
+        listen(member)
+    browser.open(url(mgt2))
+    wait_shown(browser, "h1", "Collective is OK")
+    wait_shown(browser, "#members li", "^mgt1 leader .* 400 nodes 33% etcd voter, in sync")
+    check_layouts(browser, "ok")
+
+    mgt1.power_off()
+    wait_shown(browser, "#members li", "^mgt1 offline .* 0 nodes 0% etcd voter, down")
+    wait_shown(browser, "#members li", "^mgt3 .* 600 nodes 50%")
+    wait_shown(browser, "h1", "Collective is DEGRADED")
+    wait_shown(browser, "#findings li", "^warning mgt1 is offline")
+    wait_shown(browser, "#history li", "^failover .*mgt2 200, mgt3 200 nodes")
+    check_layouts(browser, "degraded")
+    (leader,) = [member for member in (mgt2, mgt3) if get(member, "/leader")[0] == 200]
+    found = wait_metrics(leader, {
+        "failovers_total": 1, "failover_duration_seconds_count": 1, "moved_nodes_total": 400, "tolerated_failures": 0,
+        'verdict{verdict="degraded"}': 1, 'member_etcd_in_sync{member="mgt1",role="voter"}': 0,
+        'finding{id="offline",level="warning",member="mgt1",silenced="false"}': 1})
+    assert 0.2 <= found["failover_duration_seconds_sum"] < 90
+    snapshot = wait_until(lambda: leader.raw_show(True)["etcd_snapshot"].get("at"), 90, "the first snapshot", every=0.5)
+    wait_metrics(leader, {"snapshot_timestamp_seconds": snapshot})
+
+    assert mgt3.collective("pause", "--reason", MARKUP).rc == 0
+    wait_shown(browser, "#history p", re.escape(MARKUP))
+    assert browser.evaluate("document.querySelectorAll('img, main script, #history p *').length") == 0
+    printed = " ".join(mgt2.collective("history").out.split())
+    assert all(sentence in printed for sentence in browser.texts("#history p")), printed
+    # a violation of the policy would be here
+    assert browser.console() == []
+    assert set(browser.evaluate("performance.getEntriesByType('resource').map(e => e.name)")) == {url(mgt2, "/status.json")}
+
+    mgt3.power_off()
+    wait_shown(browser, "h1", "Collective is CRITICAL")
+    wait_health(mgt2, 503, "this member has no quorum")
+    assert get(mgt2, "/leader")[0] == 503
+    assert mgt2.on_nodes("nodeattrib", "n1", "location.room=7").rc != 0
+    assert metrics(mgt2)["write_errors_total"] == 1
+    check_layouts(browser, "critical")
+
+    assert browser.texts("#stale") == []
+    mgt2.stop()
+    wait_shown(browser, "#stale", "This page is stale: mgt2 ")
+    assert browser.texts("h1") == ["Collective was CRITICAL"] and browser.evaluate("document.title").startswith("STALE")
+    check_layouts(browser, "stale")
+    mgt2.cont()
+    wait_shown(browser, "#live", "^live$")
+    assert browser.texts("#stale") == []
+
+
+@pytest.mark.slow
+@pytest.mark.takes(10)
+def test_the_page_has_room_for_sixty_members(world, browser):
+    """A stand-in serves the agent's page with a status in which one real member is repeated."""
+    agent = world.found()[0]
+    listen(agent)
+    page, status = get(agent, "/")[1], json.loads(get(agent, "/status.json")[1])
+    status["members"] = [{**status["members"][0], "name": f"mgt{n}", "state": "active", "nodes": 3000 + 10 * n} for n in range(1, 61)]
+    status["members"][0].update(state="leader")
+    status["members"][7].update(name="a-very-long-name" * 4)
+    status["members"][41].update(state="offline", nodes=0, since=status["now"] - 300)
+    status["nodes"] = sum(member["nodes"] for member in status["members"])
+
+    class Handler(http.server.BaseHTTPRequestHandler):
+        def do_GET(self):
+            self.send_response(200)
+            self.end_headers()
+            self.wfile.write((page if self.path == "/" else json.dumps(status)).encode())
+
+    with http.server.ThreadingHTTPServer(("127.0.0.1", 0), Handler) as server:
+        threading.Thread(target=server.serve_forever, daemon=True).start()
+        browser.open(f"http://127.0.0.1:{server.server_port}/")
+        wait_shown(browser, "#members li:first-child", "^mgt42 offline 5 min")
+        assert len(browser.texts("#members li")) == 60
+        check_layouts(browser, "sixty")
+        server.shutdown()
