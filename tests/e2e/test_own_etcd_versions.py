@@ -152,6 +152,7 @@ def test_a_rescue_does_not_restore_for_a_program_that_is_two_versions_ahead(own_
     assert answer.rc == 1 and f"etcd {version} is too new for the data" in answer.err, answer
     mgt2.install("default")
     wait_until(lambda: mgt2.etcd.log[0].text.count(" runs (process") > starts, 30, "the former etcd")
+    wait_until(lambda: "too new" not in mgt2.collective("show").err, 30, "the error to go, also without quorum")
     answer = mgt2.collective("rescue", "-y", "--lost", "mgt1")
     assert answer.rc == 0, answer
     wait_until(lambda: mgt2.has_quorum() and mgt2.run("nodelist") == "n1\n", 30, "the rescued data")

@@ -80,6 +80,11 @@ int64_t db_revision(const struct db *db)
 	return db->revision;
 }
 
+uint64_t db_changes(const struct db *db)
+{
+	return db->changes;
+}
+
 /* ---- keys ---- */
 
 /* The parts of a key: "nodes/OBJECT/ATTRIBUTE" or "groups/OBJECT/ATTRIBUTE". */
@@ -394,6 +399,7 @@ int db_put(struct db *db, const char *key, size_t key_len, const char *value, si
 	struct key_parts parts;
 	char *why;
 
+	db->changes++;
 	if (value_len > 0)
 		memcpy(copy, value, value_len);
 	copy[value_len] = '\0';
@@ -427,6 +433,7 @@ void db_delete(struct db *db, const char *key, size_t key_len)
 	struct db_invalid *invalid = db_invalid_find(db, key, key_len);
 	struct key_parts parts;
 
+	db->changes++;
 	if (invalid)
 		db_invalid_drop(db, invalid);
 	if (db_key_parse(&parts, key, key_len, NULL) == 0)

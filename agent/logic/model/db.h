@@ -68,6 +68,8 @@ void db_delete(struct db *db, const char *key, size_t key_len);
 /* All changes up to this revision have been made. */
 void db_set_revision(struct db *db, int64_t revision);
 int64_t db_revision(const struct db *db);
+/* Counts puts and deletions. The revision also grows with keys that are not in here, such as the pulse. */
+uint64_t db_changes(const struct db *db);
 
 /* The revision of a raw key, valid or not. False, and 0: there is no such key. */
 bool db_raw(const struct db *db, const char *key, int64_t *mod_revision);

@@ -147,6 +147,7 @@ struct db {
 	struct db_group *everything;
 	size_t n_items, n_orphans, n_invalid_items, n_clear;
 	int64_t revision;
+	uint64_t changes;
 	uint64_t groups_epoch; /* changes when a group is created or deleted */
 	uint64_t mark;
 	struct db_order *order;

@@ -282,7 +282,7 @@ static void executor_on_revision(int64_t revision, void *arg)
 	struct failover_executor *ex = arg;
 
 	(void)revision;
-	ex->summary_due = ex->outlook_due = true;
+	ex->summary_due = true;
 	failover_nodes_changed(ex->core);
 	failover_executor_update(ex);
 }
@@ -296,7 +296,7 @@ static void executor_on_moved(void *arg, const struct sm *sm, int from)
 
 void failover_executor_changed(struct failover_executor *ex)
 {
-	ex->summary_due = ex->outlook_due = true;
+	ex->summary_due = true;
 	failover_executor_update(ex);
 }
 
@@ -328,7 +328,6 @@ struct failover_executor *failover_executor_new(const struct failover_env *env)
 	ex->invalid_report = report_new(env->loop, "failover", 0);
 	ex->over_limit_report = report_new(env->loop, "failover", 0);
 	ex->timer = loop_timer_new(env->loop, "failover", executor_on_timer, ex);
-	ex->outlook_due = true;
 	ex->core = failover_new(random_u64(), loop_now(env->loop), executor_on_moved, ex);
 	executor_start_slots(ex);
 	ex->listener = (struct replica_listener){.fn = executor_on_revision, .arg = ex};

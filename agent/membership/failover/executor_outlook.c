@@ -2,8 +2,8 @@
  * Counts the nodes that would be left without a manager if theirs failed, while there is time to do
  * something about it.
  *
- * That takes a scan of every node. So it is made only after changes, gives way to all other work,
- * and takes a hundredth of the time at most.
+ * That takes a scan of every node. So it is made only after changes of nodes or members, gives way
+ * to all other work, and takes about a thirtieth of the time while they last.
  */
 #include "config.h"
 #include "failover/executor_private.h"
@@ -14,9 +14,12 @@
 #include "failover/node_scan.h"
 #include "io/loop.h"
 #include "member/member.h"
+#include "model/db.h"
 
-#define PERIOD (3 * USEC_PER_SEC)
-#define SHARE  100
+#define PERIOD USEC_PER_SEC
+#define SHARE  30
+/* On a busy server a scan takes long without working, and findings must not wait for minutes then. */
+#define PERIOD_MAX (10 * USEC_PER_SEC)
 
 static void executor_outlook_take(struct failover_executor *ex, const struct node_scan *scan)
 {
@@ -50,14 +53,14 @@ static void executor_outlook_on_scanned(
 	int rc, const char *why UNUSED, struct node_scan *scan, void *arg)
 {
 	struct failover_executor *ex = arg;
+	usec_t pause = usec_max(PERIOD, node_scan_took(scan) * SHARE);
 
 	ex->outlook_scan = NULL;
-	ex->outlook_next =
-		usec_add(loop_now(ex->env->loop), usec_max(PERIOD, node_scan_took(scan) * SHARE));
+	ex->outlook_next = usec_add(loop_now(ex->env->loop), usec_min(pause, PERIOD_MAX));
 	if (rc == 0)
 		executor_outlook_take(ex, scan);
 	else
-		ex->outlook_due = true;
+		ex->outlook.serial = 0;
 	node_scan_free(scan);
 	failover_executor_update(ex);
 }
@@ -66,13 +69,16 @@ usec_t failover_executor_outlook_update(struct failover_executor *ex)
 {
 	const struct node_scan_options options = {.every_node = true, .gaps = true};
 	struct member *member = ex->env->member;
-	bool ready = replica_db(member_replica(member)) && roster_complete(member_roster(member));
+	const struct db *db = replica_db(member_replica(member));
 
-	if (!ex->outlook_due || ex->outlook_scan || !ready)
+	if (ex->outlook_scan || !db || !roster_complete(member_roster(member)))
+		return USEC_NEVER;
+	if (ex->outlook.serial == ex->serial && ex->outlook.changes == db_changes(db))
 		return USEC_NEVER;
 	if (loop_now(ex->env->loop) < ex->outlook_next)
 		return ex->outlook_next;
-	ex->outlook_due = false;
+	ex->outlook.serial = ex->serial;
+	ex->outlook.changes = db_changes(db);
 	ex->outlook_scan = node_scan_new(ex->env, &options, executor_outlook_on_scanned, ex);
 	return USEC_NEVER;
 }
