@@ -18,6 +18,7 @@
 #include "conf/conf.h"
 #include "copy/invalid_keys.h"
 #include "copy/replica.h"
+#include "etcd/care.h"
 #include "etcd/health.h"
 #include "health/health.h"
 #include "identity/identity.h"
@@ -25,21 +26,33 @@
 #include "model/db.h"
 #include "model/keys.h"
 
+static bool is_among_dead(const char *name, const struct etcd_dead *dead, size_t n)
+{
+	while (n > 0 && !text_eq(dead[n - 1].name, name))
+		n--;
+	return n > 0;
+}
+
 /* Where the list of its members can't be read, each endpoint stands for one. */
 static void gather_external(struct gather *g)
 {
 	const struct etcd_health *health = health_table(g->env->parts->health);
 	struct facts *f = &g->facts;
 	const struct etcd_dead *dead;
+	size_t n, n_dead = etcd_health_dead(health, &dead), down = n_dead;
+	const struct etcd_seen *seen = etcd_health_members(health, &n);
 	struct etcd_status client;
-	size_t n;
 
 	etcd_status(member_etcd(g->member), &client);
-	etcd_health_members(health, &n);
 	f->etcd.external = true;
 	f->etcd.voters = (unsigned)(n ? n : client.n);
-	n = etcd_health_dead(health, &dead);
-	f->etcd.working = f->etcd.voters - MIN((unsigned)n, f->etcd.voters);
+	for (size_t i = 0; i < n; i++) {
+		if (!seen[i].listed.learner)
+			continue;
+		f->etcd.voters--;
+		down -= down && is_among_dead(seen[i].listed.name, dead, n_dead);
+	}
+	f->etcd.working = f->etcd.voters - MIN((unsigned)down, f->etcd.voters);
 	for (size_t i = 0; i < f->n_members; i++)
 		f->members[i].etcd_role = ETCD_ROLE_EXTERNAL;
 }
@@ -114,6 +127,26 @@ static void gather_voters(struct gather *g, const struct etcd_members_record *me
 		etcd->working += state >= ETCD_STATE_BEHIND;
 		etcd->unknown += state == ETCD_STATE_UNKNOWN;
 	}
+}
+
+/* True: there is no alarm, and only the etcd of offline members does not answer. Their findings say enough. */
+static bool gather_only_offline(const struct gather *g, const struct etcd_members_record *members)
+{
+	const struct etcd_health *health = health_table(g->env->parts->health);
+	const struct etcd_dead *dead;
+	size_t n, offline = 0;
+	const struct etcd_seen *seen = etcd_health_members(health, &n);
+
+	for (size_t i = 0; i < n; i++) {
+		if (etcd_care_remedy(seen[i].status.errors))
+			return false;
+	}
+	for (size_t i = 0; i < members->n; i++) {
+		const struct member_facts *m = gather_find(g, members->at[i].host);
+
+		offline += m && !m->active && gather_is_dead(health, &members->at[i]);
+	}
+	return offline == etcd_health_dead(health, &dead);
 }
 
 /* ---- what the servers have written ---- */
@@ -203,6 +236,8 @@ void gather_etcd(struct gather *g)
 		return;
 	gather_voters(g, cluster_members(cluster));
 	gather_hosts(g, cluster);
+	if (gather_only_offline(g, cluster_members(cluster)))
+		etcd->error = NULL;
 	if (snapshots_overdue(cluster_snapshots(cluster)))
 		etcd->snapshot_overdue = snapshots_trouble(cluster_snapshots(cluster));
 }
