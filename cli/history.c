@@ -1,5 +1,6 @@
 /*
- * collective history: prints one line for each entry, the oldest first.
+ * collective history: prints one line for each entry, the oldest first. It applies the filters itself, so they also work
+ * with agents of earlier releases.
  *
  *     2026-11-22 07:50:36  rev  812  leader    mgt1 -> mgt2: the lease of mgt1 ended
  *     2026-11-22 07:50:37  rev 9812  failover  mgt2 -> mgt1 32, mgt3 31 nodes by leader on mgt1: mgt2 is gone
@@ -13,11 +14,13 @@
 
 #include "base/buf.h"
 #include "base/mem.h"
+#include "base/name.h"
 #include "base/num.h"
 #include "base/text.h"
 #include "cli/client.h"
-#include "record/history.h"
+#include "noderange/noderange.h"
 #include "wire/frame.h"
+#include "wire/history_sentence.h"
 
 #define LATEST	   50
 #define LATEST_MAX 1000000
@@ -26,6 +29,7 @@ struct history_state {
 	json *list;
 	json *stale;
 	bool complete;
+	const char *member, *node; /* filters; NULL: none */
 };
 
 static void history_state_done(struct history_state *l)
@@ -34,11 +38,70 @@ static void history_state_done(struct history_state *l)
 	json_free(l->stale);
 }
 
+/* True: the member has written the entry, or is named in it. */
+static bool history_has_member(const json *entry, const char *member)
+{
+	static const char *const fields[] = {"by", "member", "from", "to"};
+	const json *it;
+
+	for (size_t i = 0; i < ARRAY_SIZE(fields); i++) {
+		if (text_eq(answer_text(entry, fields[i]), member))
+			return true;
+	}
+	json_foreach(it, json_at(entry, "moves"))
+	{
+		if (text_eq(answer_text(it, "from"), member) ||
+			text_eq(answer_text(it, "to"), member))
+			return true;
+	}
+	return false;
+}
+
+/* True: the noderange of the entry has the node, or leaves out names and so may have it. */
+static bool history_has_node(const json *entry, const char *node)
+{
+	const char *range = answer_text(entry, "noderange"), *at = strstr(range, node);
+	struct noderange_names names = {.n = 0};
+	bool found = strstr(range, ",...,") != NULL;
+
+	/* a name such as n1-n3 would be expanded */
+	for (; at && !found; at = strstr(at + 1, node))
+		found = (at == range || at[-1] == ',') && !text_is_digit(*node) &&
+			strchr(",", at[strlen(node)]);
+	if (found || !*range || noderange_expand(range, &names, NULL) < 0)
+		return found;
+	for (size_t i = 0; i < names.n && !found; i++)
+		found = text_eq(names.at[i], node);
+	noderange_names_done(&names);
+	return found;
+}
+
+/* Keeps the latest max entries; 0: all. */
+static void history_keep_latest(struct history_state *l, size_t max)
+{
+	CLEANUP(json_freep) json *all = l->list;
+	size_t left = json_count(all);
+	const json *it;
+
+	l->list = json_new_array();
+	json_foreach(it, all)
+	{
+		if (!max || left-- <= max)
+			json_add(l->list, json_clone(it));
+	}
+}
+
 static int history_on_frame(const json *frame, void *arg)
 {
 	struct history_state *l = arg;
 	const json *it;
-	json_foreach(it, json_at(frame, "history")) json_add(l->list, json_clone(it));
+
+	json_foreach(it, json_at(frame, "history"))
+	{
+		if ((!l->member || history_has_member(it, l->member)) &&
+			(!l->node || history_has_node(it, l->node)))
+			json_add(l->list, json_clone(it));
+	}
 	if (json_at(frame, "more"))
 		return 0;
 	if (json_at(frame, "stale"))
@@ -130,11 +193,23 @@ int run_history(struct call *call)
 			text_printable(latest, strlen(latest), shown), LATEST_MAX);
 		return CLI_USAGE;
 	}
+	l.member = call_option(call, "member");
+	l.node = call_option(call, "node");
+	if (l.member && name_check(l.member, &err) < 0) {
+		fprintf(call->err, "collective: --member: %s\n", err.text);
+		return CLI_USAGE;
+	}
+	if (l.node && name_object_check(l.node, "node", &err) < 0) {
+		fprintf(call->err, "collective: --node: %s\n", err.text);
+		return CLI_USAGE;
+	}
 	request = command_request("history");
-	json_set_number(request, "max", max);
+	json_set_number(request, "max", l.member || l.node ? 0 : max);
 	if (command_collect(call, request, CLIENT_ANSWER_TIMEOUT, history_on_frame, &l, &err) < 0)
 		return command_failed(call, err.text);
 	if (!l.complete)
 		return command_failed(call, "unexpected answer of collectived");
+	if (l.member || l.node)
+		history_keep_latest(&l, (size_t)max);
 	return history_print(call, &l);
 }

@@ -124,11 +124,13 @@ const struct verb verbs[] = {
 	{
 		.name = "history",
 		.args = "",
-		.help = "Show who has led, and which nodes were moved, when and why",
+		.help = "Show who changed what in the collective, when and why",
 		.options =
 			{
 				{'n', NULL, OPTION_VALUE, "N",
 					.help = "The latest N entries (default 50; 0: all)"},
+				{0, "member", OPTION_VALUE, "NAME", .help = "Only entries that name this member"},
+				{0, "node", OPTION_VALUE, "NAME", .help = "Only removals of this node"},
 				{0, "json", .help = "Print one line of JSON"},
 			},
 		.run = run_history,

@@ -217,6 +217,7 @@ int agent_open_port(struct agent *agent, struct err *err)
 	const struct join_listener_config config = {
 		.rt = &agent->rt,
 		.member = agent->parts.member,
+		.history = agent->parts.history,
 		.etcd = agent->own_etcd,
 		.channel = agent->parts.channel,
 		.shared = agent->follow,

@@ -15,7 +15,7 @@ WHEN = r"\d{4}-\d\d-\d\d \d\d:\d\d:\d\d"
 def history(member, *args):
     answer = member.collective("history", "--json", *args)
     assert answer.rc == 0, answer
-    return json.loads(answer.out)["history"]
+    return [e for e in json.loads(answer.out)["history"] if e["kind"] not in ("invited", "joined")]
 
 
 def leads(world, member):
@@ -129,7 +129,7 @@ def test_entries_of_one_batch_are_one_line(world):
                        json.dumps(dict(entry, moves=moves)))
     world.etcd.put(world.key("history/20261122T075038Z-y"), '{"kind":"nonsense"}')
     wait_until(lambda: mgt1.raw_show(True)["counters"]["odd_keys"] == 1, 5, "all of it to be seen")
-    told = mgt1.collective("history").out.splitlines()
+    told = [line for line in mgt1.collective("history").out.splitlines() if "invited" not in line]
     assert len(told) == 2, told
     assert told[1].endswith("  failover  mgt2 -> mgt1 32, mgt3 31 nodes by leader on mgt1: "
                             "mgt2 is gone"), told
@@ -149,7 +149,7 @@ def test_history_is_told_in_pieces_and_known_after_a_restart(world):
         while not frames or frames[-1].get("more"):
             frames.append(session.receive()["collective"])
     pieces = [len(frame["history"]) for frame in frames]
-    assert sum(pieces) == 451 and max(pieces) <= 200, "fewer in one where the member is busy"
+    assert sum(pieces) == 452 and max(pieces) <= 200, "fewer in one where the member is busy"
     assert len(history(mgt1)) == 50
     mgt1.restart()
     wait_until(lambda: mgt1.raw_show()["quorum"], 10, "quorum")

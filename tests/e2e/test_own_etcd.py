@@ -272,6 +272,8 @@ def test_f65_a_deleted_member_is_refused_by_etcd_with_its_own_files(own_site, in
     # of two servers one is a learner, whose etcd begins anew
     site.wait_voters(1, 1)
     assert all(admitted(mgt2, url) for url in doors), "and nobody else"
+    removed = "voter-removed: mgt3 was removed as a voter by leader on mgt1: the server was deleted from the collective"
+    assert removed in mgt1.history(args=("--member", "mgt3")), mgt1.history()
     mgt3.power_on()
     wait_until(lambda: mgt3.raw_show()["state"] == "removed", 20, "mgt3 to know that it is out")
     wait_until(lambda: not mgt3.etcd.running, 30, "its etcd to end")

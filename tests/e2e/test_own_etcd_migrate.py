@@ -117,12 +117,15 @@ def judge(members, writer):
         wait_until(lambda m=member: wanted <= set(m.run("nodelist").split()), 10, f"{member.title} to have all nodes")
 
 
+MOVE_KINDS = ("migrated", "learner-added", "voter-added")
+
+
 def facts(member):
     """What has to be the same after the move."""
     member.knows(member.world.etcd.revision())
     shown = member.raw_show()
     entries = json.loads(member.collective("history", "--json").out)["history"]
-    history = [(e["kind"], e["at"]) for e in entries if e["kind"] not in ("leader", "resign")]
+    history = [(e["kind"], e["at"]) for e in entries if e["kind"] not in ("leader", "resign", *MOVE_KINDS)]
     return {"members": sorted([shown["leader"], *shown["active"]]), "history": history,
             "nodes": member.run("nodeattrib n1-n6 collective.manager"),
             "user": member.request("retrieve", "/users/alice"),
@@ -174,6 +177,10 @@ def test_there_and_back_under_load(moving):
     site.cluster = another
     site.settled(members)
     assert facts(members[1]) == before
+    moved = "the collective was migrated by root on mgt1"
+    assert members[1].history("migrated") == [f"migrated: {moved}: from an external etcd to the built-in etcd",
+                                              f"migrated: {moved}: from the built-in etcd to an external etcd"]
+    assert sum(line.endswith(moved) for line in members[1].history("leader")) == 2, members[1].history()
     kept = len(writer.kept)
     wait_until(lambda: len(writer.kept) > kept + 5, 20, "further writes")
     judge(members, writer)

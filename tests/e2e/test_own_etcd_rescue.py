@@ -4,6 +4,7 @@ alone (`collective rescue`), and everybody follows."""
 import glob
 import json
 import os
+import re
 import shutil
 import time
 
@@ -76,9 +77,10 @@ def judge_rescued(site, before, load, killed_at):
 def test_f80_one_of_three_servers_goes_on_alone(own_site, installed):
     site = own_site(installed=installed)
     members = site.grown(3)
+    mgt1, mgt2, mgt3 = members
+    mgt1.run("nodedefine n1-n2 collective.manager=mgt1 collective.managercandidates=mgt1,mgt3")
     load = Load(site, members)
     load.goes_on()
-    mgt1, mgt2, mgt3 = members
     answer = mgt3.collective("rescue", "-y", "--lost", "mgt1,mgt2")
     assert answer.rc == 1 and "nothing to rescue" in answer.err, answer
     killed_at = time.monotonic()
@@ -96,12 +98,23 @@ def test_f80_one_of_three_servers_goes_on_alone(own_site, installed):
     assert mgt3.has_quorum()
     load.goes_on()
     judge_rescued(site, before, load, killed_at)
+    rescued = "the collective was rescued by root on mgt3"
+    wait_until(lambda: mgt3.history("failover"), 90, "the nodes of mgt1 to be moved", every=0.2)
+    first, *rest = mgt3.history()[-3:]
+    assert re.fullmatch(rf"rescued: {rescued}: from the data of mgt3, at revision \d+", first), mgt3.history()
+    assert rest == [f"leader: mgt1 -> mgt3: {rescued}",
+                    f"failover: mgt1 -> mgt3 2 nodes by leader on mgt3: mgt1 was given up when {rescued}"]
 
     mgt1.power_on()
     follow(site, mgt3, [mgt1])
     mgt2.power_on()
     follow(site, mgt3, [mgt1, mgt2])
     site.wait_voters(3)
+    wait_until(lambda: len(mgt3.history("voter-added")) == 4, 10, "the entries of all new voters")
+    assert sorted(mgt3.history("voter-added")) == [
+        f"voter-added: {name} was made a voter by leader on {leader}"
+        for name, leader in (("mgt1", "mgt3"), ("mgt2", "mgt1"), ("mgt2", "mgt3"), ("mgt3", "mgt1"))]
+    assert len(mgt3.history("rescued")) == 1
     judge_clusters(members)
 
 
@@ -188,6 +201,8 @@ def test_f84_a_snapshot_is_enough(own_site, installed):
     assert answer.rc == 0 and "ALL LATER CHANGES ARE LOST" in answer.out, answer
     site.settled([mgt3])
     assert mgt3.run("nodelist") == "n1\nn2\nn3\n"
+    (entry,) = mgt3.history("rescued")
+    assert f"rescued by root on mgt3: from snapshots/{name}, at revision " in entry
     mgt1.power_on()
     mgt2.power_on()
     follow(site, mgt3, [mgt1, mgt2])

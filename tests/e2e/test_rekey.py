@@ -103,6 +103,9 @@ def test_the_key_is_changed_for_everybody_and_everything(world):
     assert key_file(agents[0])[0] not in everything and not any(k in everything for k in was)
     page = agents[2].collective("rekey", "--status")
     assert page.rc == 0 and key in page.out and "idle" in page.out, page
+    assert agents[2].history("rekey-ordered", "rekeyed") == [
+        f"rekey-ordered: a change of the collective key was ordered by root on mgt2: the new key has the id {key}",
+        f"rekeyed: the change of the collective key was completed by leader on mgt1: the new key has the id {key}"]
 
 
 def test_a_restarted_member_and_a_new_one_have_the_new_key(world):

@@ -100,6 +100,11 @@ def test_everything_comes_back(own_site, etcd_kind, tmp_path):
     answer = collective(member, "restore", member.etcd_path("snapshots", name), "--replace", "--json")
     assert "deleted 1 node and 0 groups" in json.loads(answer.out)["status"]
     assert content(member, tmp_path) == before
+    member.invite("mgt2")  # a server on its own shows no history
+    first, _, last = member.history("restored")
+    assert first.startswith(f"restored: a restore was run by root on mgt1: from the snapshot {name}, mode merge; ")
+    assert "mode replace; restored 3 nodes" in last and last.endswith("deleted 1 node and 0 groups")
+    assert member.history("removed")[-1] == "removed: 1 node (later) was removed by root on mgt1: restore --replace"
 
 
 def test_damaged_files_change_nothing(single, saved, tmp_path):

@@ -114,7 +114,7 @@ def is_released(agent):
 
 EVERYTHING = (
     ["nodeattrib", "everything,-r1u02", "--json"], ["nodegroupattrib", "compute"], ["nodelist", "nested"],
-    ["collective", "nodes"], ["collective", "candidates", "n1,n12"], ["collective", "history"],
+    ["collective", "nodes"], ["collective", "candidates", "n1,n12"],
     ["collective", "secret", "get", "n1", "secret.hardwaremanagementpassword"],
     ["collective", "secret", "get", "n2", "custom.nodesecret.bios"],
     ["collective", "secret", "get", "n3", "secret.snmpcommunity"])
@@ -127,6 +127,12 @@ def agree(members):
             answers = {told(agent, *question) for agent in members}
             if len(answers) != 1:
                 raise AssertionError(f"{question}: {answers}")
+        # a release has only some of the kinds
+        entries = [json.loads(told(agent, "collective", "history", "--json", "-n", "0"))["history"]
+                   for agent in members]
+        kinds = set.intersection(*({entry["kind"] for entry in one} for one in entries))
+        entries = [[entry for entry in one if entry["kind"] in kinds] for one in entries]
+        assert "leader" in kinds and all(one == entries[0] for one in entries), entries
         return True
     wait_until(same, 10, "all members to say the same")
 

@@ -18,6 +18,7 @@ from harness.wait import wait_until
 pytestmark = pytest.mark.slow
 
 COMMANDS = r"""
+collective history -n 3
 nodelist
 nodelist n1,,n2,
 nodelist 'compute,-n[2-4]' location
@@ -95,7 +96,6 @@ collective candidates nosuch
 collective plan
 collective plan --json
 collective plan --without nosuch
-collective history -n 3
 collective invite mgt1
 collective invite bad/name
 collective invite x --ttl 90d

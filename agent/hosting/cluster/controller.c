@@ -17,6 +17,7 @@
 #include "cluster/files.h"
 #include "cluster/hosts.h"
 #include "cluster/publish.h"
+#include "cluster/voter_history.h"
 #include "conf/conf.h"
 #include "copy/replica.h"
 #include "core/coord.h"
@@ -58,6 +59,7 @@ struct cluster_controller {
 	bool fresh; /* the copy of the database may be older than what a former leader has done */
 	bool wrote; /* in this term */
 	char reason[VOTERS_REASON_MAX];
+	struct voter_removal removal;
 	struct report *waits;
 };
 
@@ -184,6 +186,8 @@ static void controller_ask(
 		.at = kind == ETCD_CLUSTER_LEADER ? controller_leader_url(c) : NULL,
 	};
 
+	if (kind == ETCD_CLUSTER_REMOVE)
+		voter_removal_set(&c->removal, request.id, members[step->member].listed.name, step);
 	c->again = step->again;
 	c->step = etcd_cluster_ask(member_etcd(c->config.member), &request, controller_on_step, c);
 }
@@ -498,6 +502,14 @@ static void controller_on_written(void *arg)
 	loop_timer_after(c->timer, 0);
 }
 
+static void controller_on_extend(
+	struct etcd_txn *txn, const char *former, const char *value, void *arg)
+{
+	const struct cluster_controller *c = arg;
+
+	voter_history_add(txn, c->config.member, former, value, &c->removal);
+}
+
 struct cluster_controller *cluster_controller_new(const struct cluster_controller_config *config)
 {
 	struct cluster_controller *c = xcalloc(1, sizeof(*c));
@@ -506,6 +518,7 @@ struct cluster_controller *cluster_controller_new(const struct cluster_controlle
 		.path = KEY_ETCD_MEMBERS,
 		.leader = true,
 		.written = controller_on_written,
+		.extend = controller_on_extend,
 		.arg = c};
 
 	c->config = *config;

@@ -3,7 +3,6 @@
 
 #include <stdio.h>
 
-#include "base/file.h"
 #include "base/mem.h"
 #include "base/text.h"
 #include "cluster/disk_speed.h"
@@ -13,6 +12,7 @@
 #include "cluster/next_bundle.h"
 #include "cluster/publish.h"
 #include "cluster/reach.h"
+#include "cluster/rescued.h"
 #include "conf/conf.h"
 #include "core/roster.h"
 #include "identity/identity.h"
@@ -21,13 +21,10 @@
 #include "model/keys.h"
 #include "trust/seal.h"
 
-#define RESCUED_MAX 256
-
 struct host_record {
 	struct host_record_config config;
 	struct publish *publish;
-	struct publish *rescued;
-	char *rescued_value; /* NULL: the present etcd is not from a rescue of this server */
+	struct rescued *rescued; /* NULL: the present etcd is not from a rescue of this server */
 	struct cluster_reach *reach;
 	struct disk_speed *disk;     /* NULL: this server has not kept the database yet */
 	struct host_trouble trouble; /* of its etcd */
@@ -179,8 +176,6 @@ void host_record_update(struct host_record *r, const struct host_record_view *vi
 {
 	bool published;
 
-	if (r->rescued_value)
-		publish_set(r->rescued, r->rescued_value, false);
 	if (!host_record_is_new(view))
 		cluster_reach_stop(r->reach);
 	/* Before the leader has listed anybody there is nobody to tell. While the supervisor does not answer nothing is known,
@@ -197,27 +192,12 @@ void host_record_update(struct host_record *r, const struct host_record_view *vi
 
 /* ---- life ---- */
 
-static char *host_record_load_rescued(const struct host_record_config *config)
-{
-	CLEANUP(freep) char *path = file_join(config->conf->paths.state_dir, ETCD_RESCUED_FILE);
-	CLEANUP(buf_done) struct buf text = BUF_INIT(RESCUED_MAX);
-	struct etcd_rescued_record record;
-
-	if (file_read(path, &text, NULL) < 0 ||
-		etcd_rescued_decode(&record, buf_cstr(&text), text.len, NULL) < 0 ||
-		!record.cluster_id || record.epoch != config->identity->bundle->epoch)
-		return NULL;
-	return etcd_rescued_encode(&record);
-}
-
 struct host_record *host_record_new(const struct host_record_config *config)
 {
 	struct host_record *r = xcalloc(1, sizeof(*r));
 	CLEANUP(freep) char *path = xasprintf("%s%s", KEY_ETCD_HOSTS, config->identity->name);
 	const struct publish_config publish = {
 		.loop = config->loop, .member = config->member, .path = path};
-	const struct publish_config rescued = {
-		.loop = config->loop, .member = config->member, .path = KEY_ETCD_RESCUED};
 	const struct cluster_reach_config reach = {
 		.loop = config->loop,
 		.conf = config->conf,
@@ -229,8 +209,7 @@ struct host_record *host_record_new(const struct host_record_config *config)
 
 	r->config = *config;
 	r->publish = publish_new(&publish);
-	r->rescued = publish_new(&rescued);
-	r->rescued_value = host_record_load_rescued(config);
+	r->rescued = rescued_new(config->loop, config->conf, config->identity, config->member);
 	r->reach = cluster_reach_new(&reach);
 	return r;
 }
@@ -242,7 +221,6 @@ void host_record_free(struct host_record *r)
 	cluster_reach_free(r->reach);
 	disk_speed_free(r->disk);
 	publish_free(r->publish);
-	publish_free(r->rescued);
-	free(r->rescued_value);
+	rescued_free(r->rescued);
 	free(r);
 }

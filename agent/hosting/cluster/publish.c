@@ -19,7 +19,8 @@
 struct publish {
 	struct publish_config config;
 	char *path, *value;
-	int64_t known;	 /* mod_revision of the key, as far as this member knows */
+	char *former;  /* the value at the revision `known`, and after a write that at `written` */
+	int64_t known; /* mod_revision of the key, as far as this member knows */
 	int64_t written; /* of the last write, which the copy may not have yet */
 	struct change *change;
 };
@@ -27,6 +28,7 @@ struct publish {
 struct publish_search {
 	const char *path, *value;
 	int64_t mod;
+	char *found; /* NULL: there is no such key */
 	bool same;
 };
 
@@ -38,6 +40,7 @@ static void publish_on_key(const struct store_kv *kv, void *arg)
 	if (kv->key_len != strlen(search->path))
 		return;
 	search->mod = kv->mod_revision;
+	search->found = xstrndup(kv->value, kv->value_len);
 	search->same = kv->value_len == len && memcmp(kv->value, search->value, len) == 0;
 }
 
@@ -50,6 +53,8 @@ static struct etcd_txn *publish_build(void *arg)
 	txn_fence(txn, p->config.member, p->config.leader ? FENCE_LEADER : FENCE_MEMBER);
 	etcd_txn_if_mod(txn, key, ETCD_EQUAL, p->known);
 	etcd_txn_put(txn, ETCD_THEN, key, p->value, strlen(p->value), 0);
+	if (p->config.extend)
+		p->config.extend(txn, p->former ? p->former : "", p->value, p->config.arg);
 	etcd_txn_get(txn, ETCD_ELSE, key);
 	return txn;
 }
@@ -76,6 +81,8 @@ static void publish_on_done(int rc, const char *why, int64_t revision, void *arg
 		return;
 	}
 	p->written = revision;
+	free(p->former);
+	p->former = xstrdup(p->value);
 	member_expect(p->config.member, revision);
 	if (p->config.written)
 		p->config.written(p->config.arg);
@@ -93,9 +100,11 @@ bool publish_set(struct publish *p, const char *value, bool always)
 {
 	struct publish_search search = {.path = p->path, .value = value};
 	struct member *member = p->config.member;
+	CLEANUP(freep) char *found = NULL;
 	struct coord_fence fence;
 
 	replica_each_below(member_replica(member), p->path, publish_on_key, &search);
+	found = search.found;
 	if (!always && (search.same || (!publish_is_seen(p) && text_eq(p->value, value))))
 		return true;
 	member_fence(member, &fence);
@@ -104,6 +113,10 @@ bool publish_set(struct publish *p, const char *value, bool always)
 	free(p->value);
 	p->value = xstrdup(value);
 	p->known = publish_is_seen(p) ? search.mod : p->written;
+	if (publish_is_seen(p)) {
+		free(p->former);
+		p->former = TAKE(found);
+	}
 	p->change = change_new(p->config.loop, member_etcd(member), PUBLISH_TIMEOUT, &ops, p);
 	return false;
 }
@@ -123,6 +136,7 @@ void publish_free(struct publish *p)
 		return;
 	change_free(p->change);
 	free(p->path);
+	free(p->former);
 	free(p->value);
 	free(p);
 }

@@ -11,6 +11,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+struct etcd_txn;
 struct loop;
 struct member;
 struct publish;
@@ -21,6 +22,8 @@ struct publish_config {
 	const char *path;	    /* below the prefix */
 	bool leader;		    /* only the leader may write it */
 	void (*written)(void *arg); /* may be NULL */
+	/* Adds to the transaction that replaces the value `former` ("": there is none). May be NULL. */
+	void (*extend)(struct etcd_txn *txn, const char *former, const char *value, void *arg);
 	void *arg;
 };
 

@@ -67,11 +67,12 @@ int builtin_etcd_can_restore(const struct builtin_etcd *etcd, struct err *err) M
  * with it. It never waits for its turn, because the administrator has decided on the present facts: after an error
  * there is no request. Once it is cancelled, the rescue goes on.
  * file: a snapshot in paths.etcd_dir; NULL: what this server's etcd has, or what an interrupted rescue has begun with.
+ * actor: for the history.
  * done gets -EINPROGRESS: the rescue goes on by itself, and why says what is in the way. -ERESTART: the new etcd is in
  * place, but the member could not be started. -ESTALE: another server was rescued. Except with -ESHUTDOWN, why says
  * what was changed. */
-int builtin_etcd_rescue(struct builtin_etcd *etcd, const char *file, own_etcd_done_fn *done,
-	void *arg, struct err *err) MUST_CHECK;
+int builtin_etcd_rescue(struct builtin_etcd *etcd, const char *file, const char *actor,
+	own_etcd_done_fn *done, void *arg, struct err *err) MUST_CHECK;
 bool builtin_etcd_is_rescuing(const struct builtin_etcd *etcd);
 /* What the rescue does or waits for; NULL: there is none. */
 const char *builtin_etcd_rescue_step(const struct builtin_etcd *etcd);

@@ -6,6 +6,7 @@
 
 #include "base/list.h"
 #include "local/builtin_etcd.h"
+#include "record/history.h"
 
 enum request_kind { REQUEST_START, REQUEST_OPEN, REQUEST_DISCARD, REQUEST_RESCUE };
 
@@ -36,6 +37,7 @@ struct builtin_etcd {
 	bool resumes;		 /* it was interrupted */
 	usec_t online_at;
 	char *rescue_address;
+	char rescue_actor[HISTORY_ACTOR_MAX];
 };
 
 struct builtin_request *builtin_request_new(

@@ -4,6 +4,7 @@
 #include "config.h"
 
 #include <errno.h>
+#include <stdio.h>
 
 #include "base/log.h"
 #include "base/mem.h"
@@ -147,6 +148,7 @@ void builtin_etcd_begin_rescue(struct builtin_etcd *e, const char *file, bool re
 		.local = e->local,
 		.address = builtin_etcd_rescue_address,
 		.file = file,
+		.actor = e->rescue_actor,
 		.may_begin = builtin_etcd_may_rescue,
 		.obstacle = builtin_etcd_find_obstacle,
 		.done = builtin_etcd_on_rescued,
@@ -201,8 +203,8 @@ int builtin_etcd_can_restore(const struct builtin_etcd *e, struct err *err)
 	return program ? 0 : -ENOENT;
 }
 
-int builtin_etcd_rescue(struct builtin_etcd *e, const char *file, own_etcd_done_fn *done, void *arg,
-	struct err *err)
+int builtin_etcd_rescue(struct builtin_etcd *e, const char *file, const char *actor,
+	own_etcd_done_fn *done, void *arg, struct err *err)
 {
 	bool waits = e->rescue != NULL;
 
@@ -216,6 +218,7 @@ int builtin_etcd_rescue(struct builtin_etcd *e, const char *file, own_etcd_done_
 	e->current = builtin_request_new(REQUEST_RESCUE, done, arg);
 	if (e->rescue && !file)
 		return 0;
+	snprintf(e->rescue_actor, sizeof(e->rescue_actor), "%s", actor);
 	builtin_etcd_begin_rescue(e, file, false);
 	e->ordered = waits;
 	return 0;

@@ -27,6 +27,7 @@
 #include "member/moving.h"
 #include "member/registry.h"
 #include "model/keys.h"
+#include "record/history.h"
 #include "trust/seal.h"
 
 #define LOOK_PERIOD  USEC_PER_SEC
@@ -38,6 +39,7 @@ struct migrator {
 	struct peering *peering;
 	struct loop_timer *timer; /* for what waits for a time */
 	usec_t attached_at;
+	char actor[HISTORY_ACTOR_MAX]; /* of the latest migration */
 	/* The migration that this server carries out; all are NULL or 0 if there is none. */
 	const struct migrator_ops *ops; /* NULL: nobody waits for it */
 	void *arg;
@@ -137,6 +139,7 @@ static void migrator_run(struct migrator *m)
 		.conf = m->conf ? m->conf : env->rt->conf,
 		.identity = env->rt->identity,
 		.member = env->parts->member,
+		.actor = m->actor,
 		.bundle = m->next,
 		.check = migrator_check,
 		.progress = migrator_on_progress,
@@ -248,8 +251,8 @@ static void migrator_read(struct migrator *m)
 		m->env->rt->worker, reading_run, reading, reading_free, migrator_on_read, reading);
 }
 
-int migrator_begin(
-	struct migrator *m, bool own, const struct migrator_ops *ops, void *arg, struct err *err)
+int migrator_begin(struct migrator *m, bool own, const char *actor, const struct migrator_ops *ops,
+	void *arg, struct err *err)
 {
 	const struct local_env *env = m->env;
 	int rc = registry_may_write(env->parts->member, err);
@@ -267,6 +270,7 @@ int migrator_begin(
 		return err_set(err, -EBUSY,
 			"this server is moving the collective to another etcd already");
 	m->ops = ops;
+	snprintf(m->actor, sizeof(m->actor), "%s", actor);
 	m->arg = arg;
 	if (!own)
 		migrator_read(m);

@@ -17,6 +17,7 @@
 #include "io/loop.h"
 #include "member/member.h"
 #include "model/keys.h"
+#include "record/history.h"
 #include "record/migration_record.h"
 #include "trust/seal.h"
 
@@ -29,6 +30,7 @@ enum migration_step {
 	MIGRATION_COPYING,   /* for the first time */
 	MIGRATION_CLOSING,
 	MIGRATION_COMPARING, /* and copying what differs */
+	MIGRATION_RECORDING, /* the entry of history */
 	MIGRATION_LEAVING,
 	/* Undoing: */
 	MIGRATION_RELEASING,
@@ -45,7 +47,9 @@ struct migration {
 	struct transfer *transfer;
 	struct loop_defer *begin;
 	unsigned transfers;
-	size_t keys;  /* the most that a transfer has seen */
+	size_t keys;	  /* the most that a transfer has seen */
+	int64_t revision; /* of the present etcd, at which both were equal */
+	struct history_entry *entry;
 	char *sealed; /* the bundle */
 	int rc;	      /* why it is being undone */
 	struct err why;
@@ -136,7 +140,7 @@ static int migration_seal(struct migration *m, struct err *err)
 				&m->sealed, err);
 }
 
-static void migration_leave(struct migration *m, int64_t revision)
+static void migration_leave(struct migration *m)
 {
 	struct err err = {""};
 	/* once, so that etcd/moved is recognized whichever attempt has written it */
@@ -147,7 +151,7 @@ static void migration_leave(struct migration *m, int64_t revision)
 		return;
 	}
 	m->step = MIGRATION_LEAVING;
-	migration_fence_leave(m->fence, revision, m->sealed, migration_allowance(m));
+	migration_fence_leave(m->fence, m->revision, m->sealed, migration_allowance(m));
 }
 
 static void migration_on_transferred(
@@ -171,7 +175,9 @@ static void migration_on_transferred(
 	} else if (result->unsure) {
 		migration_transfer(m);
 	} else {
-		migration_leave(m, result->revision);
+		m->revision = result->revision;
+		m->step = MIGRATION_RECORDING;
+		migration_target_record(m->target, m->entry);
 	}
 }
 
@@ -248,11 +254,13 @@ static void migration_on_target(int rc, const char *why, void *arg)
 
 	if (m->step == MIGRATION_CLEARING) {
 		migration_on_cleared(m, rc, why);
-	} else if (m->step != MIGRATION_PREPARING) {
+	} else if (m->step != MIGRATION_PREPARING && m->step != MIGRATION_RECORDING) {
 		/* it was stopped meanwhile */
 		return;
 	} else if (rc < 0) {
 		migration_undo(m, rc, why);
+	} else if (m->step == MIGRATION_RECORDING) {
+		migration_leave(m);
 	} else {
 		m->step = MIGRATION_COPYING;
 		migration_transfer(m);
@@ -296,9 +304,17 @@ int migration_new(struct migration **ret, const struct migration_config *config,
 		.done = migration_on_target,
 		.arg = m,
 	};
+	const struct history_spec spec = {
+		.kind = HISTORY_MIGRATED,
+		.by = member_name(config->member),
+		.actor = config->actor,
+		.reason = config->bundle->own_etcd ? "from an external etcd to the built-in etcd"
+						   : "from the built-in etcd to an external etcd",
+	};
 	int rc;
 
 	m->config = *config;
+	m->entry = history_entry_new(&spec);
 	snprintf(m->id, sizeof(m->id), "%016" PRIx64, random_u64());
 	m->fence = migration_fence_new(&fence);
 	m->begin = loop_defer_new(config->loop, migration_on_begin, m);
@@ -320,6 +336,7 @@ void migration_free(struct migration *m)
 	migration_fence_free(m->fence);
 	migration_target_free(m->target);
 	loop_defer_free(m->begin);
+	history_release(m->entry);
 	free(m->sealed);
 	free(m);
 }

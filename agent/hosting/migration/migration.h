@@ -5,7 +5,8 @@
  * 2. All keys are copied (migration/transfer.h), while everything goes on.
  * 3. From now on no member may change anything (migration/migration_fence.h). Leases, leadership and reading go on, and no node is
  *    moved. What has changed meanwhile is copied, until both are equal.
- * 4. etcd/moved is written, if nothing else was written since. That decides. It has the bundle for the new etcd, sealed for
+ * 4. The entry of history is written to the new etcd, which nobody uses unless the migration succeeds.
+ * 5. etcd/moved is written, if nothing else was written since. That decides. It has the bundle for the new etcd, sealed for
  *    the members: each that reads it starts its membership again with that one (local/migrator.h).
  *
  * Whatever fails before the last step, this server included, everybody goes on with the present etcd. After it nobody does.
@@ -39,6 +40,7 @@ struct migration_config {
 	const struct conf *conf; /* with the options for the new etcd, as far as they count */
 	const struct identity *identity; /* of this member */
 	struct member *member;
+	const char *actor;	     /* for the history */
 	const struct bundle *bundle; /* for the new etcd, which runs */
 	/* Whether the collective may move now; asked again when nothing can be changed any more. */
 	int (*check)(struct err *err, void *arg);

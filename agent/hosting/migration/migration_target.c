@@ -13,6 +13,7 @@
 #include "core/etcd_version.h"
 #include "member/etcdconf.h"
 #include "model/keys.h"
+#include "record/history.h"
 #include "record/migration_record.h"
 #include "write/change.h"
 
@@ -29,6 +30,7 @@ struct migration_target {
 	int64_t mine;	  /* mod_revision of the origin key; 0: not written */
 	int64_t leftover; /* the same of an interrupted migration, whose keys are taken over; 0: none */
 	bool unsure;	  /* the origin key may have been written without an answer */
+	const struct history_entry *entry;
 	struct change *change;
 };
 
@@ -117,6 +119,51 @@ void migration_target_prepare(struct migration_target *t)
 		.build = target_build_prepare, .verdict = target_judge, .done = target_on_prepared};
 
 	t->unsure = true;
+	t->change = change_new(t->config.loop, t->etcd, PREPARE_TIMEOUT, &ops, t);
+}
+
+/* ---- the entry of history ---- */
+
+static struct etcd_txn *target_build_record(void *arg)
+{
+	const struct migration_target *t = arg;
+	CLEANUP(freep) char *key = xasprintf("%s%s", t->ec->prefix, t->entry->key);
+	struct etcd_txn *txn = etcd_txn_new();
+
+	etcd_txn_if_mod(txn, t->origin, ETCD_EQUAL, t->mine);
+	etcd_txn_if_mod(txn, key, ETCD_EQUAL, 0);
+	history_put(txn, t->ec->prefix, t->entry);
+	etcd_txn_get(txn, ETCD_ELSE, t->origin);
+	return txn;
+}
+
+static int target_judge_recorded(const struct etcd_reply *reply, struct err *err, void *arg)
+{
+	const struct migration_target *t = arg;
+
+	if (reply->n_ops && reply->ops[0].n_kvs && reply->ops[0].kvs->mod_revision == t->mine)
+		return 0;
+	return err_set(err, -ESTALE, "%s was changed meanwhile", t->origin);
+}
+
+static void target_on_recorded(int rc, const char *why, int64_t revision UNUSED, void *arg)
+{
+	struct migration_target *t = arg;
+	struct err err = {""};
+
+	t->change = NULL;
+	if (rc < 0)
+		err_set(&err, rc, "writing to the new etcd: %s", why);
+	t->config.done(rc, err.text, t->config.arg);
+}
+
+void migration_target_record(struct migration_target *t, const struct history_entry *entry)
+{
+	static const struct change_ops ops = {.build = target_build_record,
+		.verdict = target_judge_recorded,
+		.done = target_on_recorded};
+
+	t->entry = entry;
 	t->change = change_new(t->config.loop, t->etcd, PREPARE_TIMEOUT, &ops, t);
 }
 

@@ -13,6 +13,7 @@
 
 struct bundle;
 struct conf;
+struct history_entry;
 struct http;
 struct identity;
 struct loop;
@@ -37,6 +38,8 @@ void migration_target_free(struct migration_target *target);
 
 /* Each ends with `done`, from the loop. */
 void migration_target_prepare(struct migration_target *target);
+/* Adds the entry, which must outlive the target. A later transfer removes it again. */
+void migration_target_record(struct migration_target *target, const struct history_entry *entry);
 /* Removes what this migration has written. An operation under way is given up. allowance: the time that etcd may
  * need for all keys. */
 void migration_target_clear(struct migration_target *target, usec_t allowance);

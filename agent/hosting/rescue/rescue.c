@@ -243,11 +243,11 @@ static void rescue_on_committed(int rc, const char *why, void *arg)
 static void rescue_commit(struct rescue *r)
 {
 	struct writes *writes = rescue_plan_commit(r->bundle, r->config.conf->paths.config_dir);
-	const struct etcd_rescued_record rescued = {r->source_id, r->plan.revision, r->plan.epoch};
+	const struct etcd_rescued_record rescued = rescue_plan_outcome(&r->plan, r->source_id);
 	CLEANUP(freep) char *path = file_join(r->config.conf->paths.state_dir, ETCD_RESCUED_FILE);
 	CLEANUP(freep) char *text = etcd_rescued_encode(&rescued);
 
-	/* last, because a failure only makes members save more caches */
+	/* last, because a failure only costs the entry of history, and makes members save more caches */
 	writes_replace(writes, path, text, strlen(text), 0600);
 	r->job = worker_write(r->config.worker, writes, rescue_on_committed, r);
 }
@@ -438,6 +438,8 @@ static void rescue_on_checked(int rc, const char *why, const struct source_facts
 		snprintf(r->plan.file, sizeof(r->plan.file), "%s", r->file);
 	else
 		snprintf(r->plan.file, sizeof(r->plan.file), "%s/" SOURCE_DATABASE, r->plan.aside);
+	snprintf(
+		r->plan.actor, sizeof(r->plan.actor), "%s", r->config.actor ? r->config.actor : "");
 	r->plan.checked = facts->hashed;
 	r->plan.revision = facts->revision;
 	log_warning("etcd",

@@ -41,6 +41,8 @@ struct rescue_config {
 	char *(*address)(void *arg);
 	const char *
 		file; /* to restore, in paths.etcd_dir; NULL: what this server's etcd has, or the plan */
+	const char *
+		actor; /* for the history, unless the plan has one; must outlive the rescue; NULL: unknown */
 	/* False: the others may know of a later etcd, which ends the rescue. */
 	bool (*may_begin)(void *arg);
 	/* Why it must not go on, because there is nothing to rescue any more; NULL: it may. own: where the new etcd runs; NULL: it

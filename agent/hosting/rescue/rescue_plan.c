@@ -15,6 +15,7 @@
 #include "cluster/files.h"
 #include "identity/install.h"
 #include "io/clock.h"
+#include "record/field.h"
 #include "trust/bundle.h"
 #include "wire/json.h"
 
@@ -48,6 +49,8 @@ static int rescue_plan_parse(struct rescue_plan *ret, const struct buf *text, st
 		rc = json_str_or(object, "cluster", "0", &cluster, err);
 	if (rc == 0)
 		rc = json_str_or(object, "member", "0", &member, err);
+	if (rc == 0)
+		rc = field_text(object, "actor", plan.actor, sizeof(plan.actor), err);
 	if (rc == 0 && json_at(object, "revision"))
 		rc = json_i64(object, "revision", &plan.revision, err);
 	if (rc < 0)
@@ -107,6 +110,7 @@ void rescue_plan_write(
 	json_set_bool(object, "checked", plan->checked);
 	json_set_i64(object, "revision", plan->revision);
 	json_set_str(object, "aside", plan->aside);
+	json_set_str(object, "actor", plan->actor);
 	snprintf(id, sizeof(id), "%" PRIx64, plan->cluster_id);
 	json_set_str(object, "cluster", id);
 	snprintf(id, sizeof(id), "%" PRIx64, plan->id);
@@ -142,6 +146,19 @@ struct writes *rescue_plan_commit(const struct bundle *bundle, const char *confi
 	writes_replace(writes, path, text, strlen(text), 0600);
 	rescue_plan_write(writes, NULL, config_dir);
 	return writes;
+}
+
+struct etcd_rescued_record rescue_plan_outcome(const struct rescue_plan *plan, uint64_t source_id)
+{
+	struct etcd_rescued_record record = {.cluster_id = source_id,
+		.revision = plan->revision,
+		.epoch = plan->epoch,
+		.at = clock_wall()};
+
+	memcpy(record.actor, plan->actor, sizeof(record.actor));
+	if (!text_starts(plan->file, plan->aside))
+		text_printable(plan->file, strlen(plan->file), record.file);
+	return record;
 }
 
 bool rescue_plan_is_written(

@@ -26,7 +26,8 @@ struct rescue_plan {
 	char file[PEERS_FILE_MAX]; /* what is restored, in paths.etcd_dir; "": there is no plan */
 	bool checked;		   /* the file ends with a hash */
 	int64_t revision; /* that the restored data must have; 0 in a plan of release 0.2.0 */
-	char aside[NAME_MAX_LEN + 1]; /* to which the former data folder is renamed */
+	char aside[NAME_MAX_LEN + 1];  /* to which the former data folder is renamed */
+	char actor[HISTORY_ACTOR_MAX]; /* who has ordered it; "" in a plan of release 0.2.0 */
 	uint64_t cluster_id,
 		id; /* the marker that belongs to these data (cluster/local.h); 0: none */
 };
@@ -45,6 +46,8 @@ void rescue_plan_begin(struct rescue_plan *plan, const struct bundle *bundle, co
 	const char *address);
 /* The writes that install the bundle with the new etcd, and remove the plan; new. */
 struct writes *rescue_plan_commit(const struct bundle *bundle, const char *config_dir);
+/* What etcd/rescued is to say once the plan is carried out. source_id: the cluster that has written the data. */
+struct etcd_rescued_record rescue_plan_outcome(const struct rescue_plan *plan, uint64_t source_id);
 /* For a write that has failed, perhaps at its last step: the plan, or the bundle with its epoch, is on disk. */
 bool rescue_plan_is_written(
 	const struct rescue_plan *plan, const char *config_dir, const struct bundle *bundle);

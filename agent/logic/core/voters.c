@@ -129,8 +129,8 @@ static bool voters_correct_address(struct voters_picture *p)
 		/* 3.4 would list it as a voter from then on, which it is not */
 		if (m->learner)
 			return voters_take(p, VOTERS_REMOVE, i,
-				"removes the learner on %s, which has another address: %s",
-				host->name, host->url);
+				"removes the learner on %s: it has another address: %s", host->name,
+				host->url);
 		if (!voters_is_listed(p, host->url))
 			return voters_take(p, VOTERS_UPDATE, i, "%s has another address: %s",
 				host->name, host->url);

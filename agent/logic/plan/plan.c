@@ -43,6 +43,8 @@ void plan_free(struct plan *plan)
 		plan_request_done(&plan->requests[i]);
 	if (plan->records)
 		plan->records->release(plan->records_arg);
+	if (plan->history)
+		plan->release_history(plan->history);
 	backup_free(plan->backup);
 	plan_claiming_free(plan->claiming);
 	plan_names_done(&plan->notes);
@@ -55,6 +57,33 @@ void plan_free(struct plan *plan)
 	free(plan->why);
 	free(plan->stopped);
 	free(plan);
+}
+
+static int plan_empty_work(struct plan *plan UNUSED, const struct db *db UNUSED,
+	struct job *job UNUSED, struct unit *unit UNUSED, struct err *err UNUSED)
+{
+	return WORK_UNIT;
+}
+
+struct plan *plan_new_empty(void)
+{
+	static const struct plan_kind kind = {.done = "written", .work = plan_empty_work};
+	struct plan *plan = plan_alloc(&kind);
+
+	(void)plan_add_job(plan, "history");
+	return plan;
+}
+
+void plan_set_history(struct plan *plan, struct history_entry *entry,
+	void (*release)(struct history_entry *entry))
+{
+	plan->history = entry;
+	plan->release_history = release;
+}
+
+const struct history_entry *plan_history(const struct plan *plan)
+{
+	return plan->history;
 }
 
 struct job *plan_add_job(struct plan *plan, const char *name)

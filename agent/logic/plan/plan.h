@@ -29,6 +29,7 @@
 #include "model/db.h"
 
 struct backup;
+struct history_entry;
 struct plan;
 
 /* One `name=value` of a request. */
@@ -126,6 +127,12 @@ void plan_add_seal(
 	struct plan *plan, const char *key, const char *value, size_t len, int64_t mod_revision);
 /* Restores a backup, which must be checked and without problems. Takes over the backup. */
 struct plan *plan_new_restore(struct backup *backup);
+/* Changes nothing, in one unit: for an entry of history without a change in etcd. */
+struct plan *plan_new_empty(void);
+/* The plan carries an entry of history for its transactions (write/writer.h), and calls release at its end. */
+void plan_set_history(struct plan *plan, struct history_entry *entry,
+	void (*release)(struct history_entry *entry));
+const struct history_entry *plan_history(const struct plan *plan); /* NULL: none */
 /* Wipes the secrets. No unit may be in flight. NULL is fine. */
 void plan_free(struct plan *plan);
 DEFINE_CLEANUP(struct plan *, plan_free)
@@ -241,6 +248,9 @@ void plan_restored(const struct plan *plan, size_t *ret_nodes, size_t *ret_group
 /* Returns a text such as "12 of 40 nodes were changed (n1-n12); n13-n40 were not: …" for an error;
  * the caller frees it. */
 char *plan_report(const struct plan *plan);
+/* A noderange of at most max bytes for the objects of the plan, new; *ret_n: their number. If names are left out, it
+ * ends with ",...," and the last name. max must hold two names and these commas and dots. */
+char *plan_noderange(const struct plan *plan, size_t max, size_t *ret_n);
 /* Notes about side effects of the change, such as noderanges and candidates that name a deleted
  * object. Returns their number. */
 size_t plan_notes(const struct plan *plan, const char *const **ret);

@@ -203,6 +203,8 @@ struct plan {
 	struct claiming *claiming;	       /* of a claim */
 	const struct plan_record_ops *records; /* of plan_new_records() */
 	void *records_arg;
+	struct history_entry *history; /* see plan_set_history() */
+	void (*release_history)(struct history_entry *entry);
 	struct plan_names notes;
 };
 

@@ -16,6 +16,8 @@
 /* The greatest length of a list of names. A longer one is cut; the numbers before it still say how
  * many there are. */
 #define LIST_MAX ((size_t)2 << 10)
+/* The names that plan_noderange() folds, which takes some milliseconds. */
+#define FOLDED_MAX 20000
 
 void plan_outcome(const struct plan *plan, struct plan_outcome *ret)
 {
@@ -70,6 +72,47 @@ static char *plan_report_names(
 		memcpy(text + len, ",...", sizeof(",..."));
 	}
 	return text;
+}
+
+/* Ends the text after the last whole item within max bytes. */
+static void plan_report_cut(char *text, size_t max)
+{
+	size_t end = 0;
+	bool bracket = false;
+
+	for (size_t i = 0; i <= max; i++) {
+		if (!text[i])
+			return;
+		if (text[i] == '[' || text[i] == ']')
+			bracket = text[i] == '[';
+		else if (text[i] == ',' && !bracket)
+			end = i;
+	}
+	text[end] = '\0';
+}
+
+char *plan_noderange(const struct plan *plan, size_t max, size_t *ret_n)
+{
+	size_t n = MIN(plan->n_jobs, (size_t)FOLDED_MAX);
+	CLEANUP(freep) const char **names = xcalloc(n + 1, sizeof(*names));
+	CLEANUP(freep) char *text = NULL;
+	const char *last;
+
+	*ret_n = plan->n_jobs;
+	for (size_t i = 0; i < n; i++)
+		names[i] = plan->jobs[i].object;
+	text = noderange_fold(names, n);
+	if (n == plan->n_jobs && strlen(text) <= max)
+		return TAKE(text);
+	last = plan->jobs[plan->n_jobs - 1].object;
+	max -= strlen(",...,") + strlen(last);
+	/* a single bracket may be too long */
+	for (plan_report_cut(text, max); !*text && n > 1; plan_report_cut(text, max)) {
+		n = MIN(n / 2, max / 2);
+		free(text);
+		text = noderange_fold(names, n);
+	}
+	return xasprintf("%s,...,%s", text, last);
 }
 
 /* Adds the outcome for the groups or for the nodes of the plan. */

@@ -51,7 +51,12 @@ struct executor_entry {
 	char key[HISTORY_KEY_MAX]; /* "": the next transaction creates a new entry */
 	usec_t at;
 	struct executor_tally tally;
+	int64_t assigned; /* the latest revision at which one of the nodes got its manager or candidates */
 };
+
+/* Why the managers of the nodes in an entry are gone, new (executor_gone.c). */
+char *failover_executor_why_gone(
+	const struct failover_env *env, const struct executor_entry *entry);
 
 struct executor_slot {
 	struct failover_executor *executor;

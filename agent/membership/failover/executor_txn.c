@@ -202,6 +202,7 @@ static enum add_result executor_txn_add_move(struct failover_executor *ex,
 	const struct orders *orders = ex->env->orders;
 	CLEANUP(freep) char *key = NULL;
 	struct err err = {""};
+	int64_t assigned = slot->sent[move->cause].assigned;
 	uint32_t node;
 	size_t bytes;
 
@@ -212,6 +213,8 @@ static enum add_result executor_txn_add_move(struct failover_executor *ex,
 		compares_drop_new(g);
 		return SKIPPED;
 	}
+	for (size_t i = g->n_old; i < g->n; i++)
+		assigned = MAX(assigned, g->at[i].revision);
 	compares_add_order(g, KEY_DRAINS, to, orders_drain(orders, to));
 	if (move->cause == PLANNER_DRAINED)
 		compares_add_order(g, KEY_DRAINS, from, orders_drain(orders, from));
@@ -227,6 +230,7 @@ static enum add_result executor_txn_add_move(struct failover_executor *ex,
 		compares_drop_new(g);
 		return FULL;
 	}
+	slot->sent[move->cause].assigned = assigned;
 	compares_commit_new(g);
 	etcd_txn_put(g->txn, ETCD_THEN, key, to, strlen(to), 0);
 	return ADDED;
@@ -254,8 +258,7 @@ static char *executor_reason_of(const struct failover_executor *ex,
 		if (rc == 0 && n == 1 && outage && *outage->reason)
 			rc = buf_printf(&b, ": %s", outage->reason);
 	} else if (rc == 0)
-		rc = buf_printf(&b, " %s %s", n == 1 ? "is" : "are",
-			cause == PLANNER_GONE ? "gone" : "being drained");
+		rc = buf_printf(&b, " %s being drained", n == 1 ? "is" : "are");
 	if (rc == 0 && cause == PLANNER_DRAINED && n == 1) {
 		const struct order *drain = orders_drain(ex->env->orders, tally->at[0].from);
 
@@ -297,7 +300,9 @@ static void executor_txn_put_entry(const struct failover_executor *ex, struct ex
 		[PLANNER_BALANCED] = HISTORY_REBALANCE,
 	};
 	struct executor_entry *sent = &slot->sent[cause];
-	CLEANUP(freep) char *reason = executor_reason_of(ex, &sent->tally, cause);
+	CLEANUP(freep)
+	char *reason = cause == PLANNER_GONE ? failover_executor_why_gone(ex->env, sent)
+					     : executor_reason_of(ex, &sent->tally, cause);
 	struct history_entry entry = {
 		.kind = kinds[cause],
 		.fence = fence,
@@ -368,6 +373,7 @@ void failover_executor_entry_end(struct executor_slot *slot, enum planner_cause 
 			tally->at[i].to, tally->at[i].nodes);
 	*entry->key = '\0';
 	entry->tally.n = entry->tally.nodes = 0;
+	entry->assigned = 0;
 }
 
 static void executor_begin_entries(struct executor_slot *slot)

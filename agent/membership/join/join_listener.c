@@ -23,6 +23,7 @@
 #include "member/member.h"
 #include "member/reach.h"
 #include "member/registry.h"
+#include "record/history.h"
 #include "trust/ca.h"
 #include "trust/csr.h"
 #include "identity/runtime.h"
@@ -248,6 +249,15 @@ static int admission_check(
 	return flags;
 }
 
+/* The user who has made the invitation; "": unknown. */
+static const char *join_listener_inviter(
+	const struct join_listener_config *config, const char *name)
+{
+	const struct history_entry *e = history_last_about(config->history, HISTORY_INVITED, name);
+
+	return e && text_eq(e->by, config->rt->identity->name) ? e->actor : "";
+}
+
 static void join_listener_on_redeem(struct enroll_redeem *redeem, void *arg)
 {
 	struct join_listener *listener = arg;
@@ -284,7 +294,8 @@ static void join_listener_on_redeem(struct enroll_redeem *redeem, void *arg)
 	if (config->rt->identity->bundle->own_etcd && !admission_prepare_etcd(a, record.address))
 		return;
 	a->job = registry_admit(config->rt->loop, config->member, config->rt->identity, &record,
-		(unsigned)flags, admission_on_registered, a);
+		(unsigned)flags, join_listener_inviter(config, record.name),
+		admission_on_registered, a);
 }
 
 static void join_listener_on_cancel(struct enroll_redeem *redeem, void *arg)

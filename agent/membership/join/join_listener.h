@@ -12,6 +12,7 @@
 
 struct channel;
 struct invitations;
+struct history;
 struct join_listener;
 struct member;
 struct own_etcd;
@@ -21,8 +22,9 @@ struct runtime;
 struct join_listener_config {
 	const struct runtime *rt;
 	struct member *member;
-	const struct own_etcd *etcd; /* used if the collective runs its own */
-	struct channel *channel;     /* takes connections of other members */
+	const struct history *history; /* has the users who made the invitations */
+	const struct own_etcd *etcd;   /* used if the collective runs its own */
+	struct channel *channel;       /* takes connections of other members */
 	/* Confluent follows the agent: the port is always open, on all addresses, and its connections are sorted
 	 * (enroll/sort.h). The callbacks take over a descriptor from which nothing was read, and with it the limits on
 	 * time and number; if one is NULL, the connection is closed. */

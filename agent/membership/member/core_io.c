@@ -303,6 +303,22 @@ static bool has_leaders_lease(const struct core_io *c, const char *name)
 	return led && m && m->is_active && m->active.create_rev < led->revision;
 }
 
+/* The rescue or migration that has ended the leadership of `name`; NULL: none has. */
+static const struct history_entry *replaced_etcd(const struct core_io *c, const char *name)
+{
+	const struct roster_member *m = roster_find(c->config.roster, name);
+	const struct history_entry *e, *found = NULL;
+
+	list_foreach (e, history_list(c->config.history), link) {
+		if (e->kind == HISTORY_RESCUED || e->kind == HISTORY_MIGRATED)
+			found = e;
+		else if (e->kind == HISTORY_LEADER || e->kind == HISTORY_RESIGN)
+			found = NULL;
+	}
+	/* a rescue keeps the leader's key, so a leader that survives may go on for a while */
+	return found && m && m->written_rev > found->revision && !m->is_active ? NULL : found;
+}
+
 /* Adds the history entry of a new leader. Its reason says how the former leader lost the
  * leadership. */
 static void put_leader_entry(struct core_io *c, struct etcd_txn *txn)
@@ -310,11 +326,14 @@ static void put_leader_entry(struct core_io *c, struct etcd_txn *txn)
 	struct history_entry entry = {.kind = HISTORY_LEADER};
 	bool resigned;
 	const char *from = history_last_leader(c->config.history, &resigned);
+	const struct history_entry *replaced = replaced_etcd(c, from);
 
 	snprintf(entry.from, sizeof(entry.from), "%s", from);
 	snprintf(entry.to, sizeof(entry.to), "%s", c->config.identity->name);
 	if (!*from)
 		entry.reason = xstrdup("nobody led yet");
+	else if (replaced)
+		entry.reason = history_cause(replaced);
 	else if (resigned)
 		entry.reason = xasprintf("%s resigned", from);
 	else if (!has_leaders_lease(c, from))

@@ -2,6 +2,7 @@
 #include "member/registry.h"
 
 #include <errno.h>
+#include <stdio.h>
 #include <string.h>
 
 #include "base/mem.h"
@@ -13,6 +14,7 @@
 #include "member/txn_fence.h"
 #include "model/keys.h"
 #include "record/etcd_records.h"
+#include "record/history.h"
 #include "record/view.h"
 #include "trust/bundle.h"
 #include "trust/seal.h"
@@ -42,6 +44,7 @@ struct registry_job {
 	int64_t read_rev; /* at which the last attempt read all records */
 	char *own_key, *record_key, *active_key, *records, *revoked_key;
 	char *keeper_key; /* a record that must still exist; NULL: none */
+	char actor[HISTORY_ACTOR_MAX];
 	int early_rc;
 	struct err early_why;
 };
@@ -169,6 +172,20 @@ static void registry_revoke(const struct registry_job *job, struct etcd_txn *txn
 	etcd_txn_delete(txn, ETCD_THEN, host);
 }
 
+static void registry_add_history(const struct registry_job *job, struct etcd_txn *txn)
+{
+	CLEANUP(freep)
+	char *reason = xasprintf("its address is %s%s", job->record.address,
+		job->record_rev > 0 ? ", and it replaces the former member of this name" : "");
+	const struct history_spec spec = {.kind = job->value ? HISTORY_JOINED : HISTORY_DELETED,
+		.by = job->identity->name,
+		.actor = job->actor,
+		.member = job->record.name,
+		.reason = job->value ? reason : NULL};
+
+	history_add(txn, member_prefix(job->member), &spec);
+}
+
 static struct etcd_txn *registry_build(void *arg)
 {
 	struct registry_job *job = arg;
@@ -192,6 +209,7 @@ static struct etcd_txn *registry_build(void *arg)
 	else
 		etcd_txn_delete(txn, ETCD_THEN, job->record_key);
 	registry_revoke(job, txn);
+	registry_add_history(job, txn);
 	if (job->value && job->identity->bundle->own_etcd)
 		etcd_txn_delete(txn, ETCD_THEN, job->revoked_key);
 	etcd_txn_get(txn, ETCD_ELSE, job->own_key);
@@ -381,11 +399,12 @@ static struct registry_job *registry_start(struct registry_job *job)
 
 struct registry_job *registry_admit(struct loop *loop, struct member *member,
 	const struct identity *identity, const struct member_record *record, unsigned flags,
-	registry_done_fn *done, void *arg)
+	const char *actor, registry_done_fn *done, void *arg)
 {
 	struct registry_job *job = registry_job_new(loop, member, identity, record, done, arg);
 
 	job->flags = flags;
+	snprintf(job->actor, sizeof(job->actor), "%s", actor);
 	memcpy(job->record.invited_by, identity->name, strlen(identity->name) + 1);
 	job->early_rc =
 		member_record_encode(&job->record, identity->bundle, &job->value, &job->early_why);
@@ -393,7 +412,7 @@ struct registry_job *registry_admit(struct loop *loop, struct member *member,
 }
 
 struct registry_job *registry_delete(struct loop *loop, struct member *member,
-	const struct identity *identity, const char *name, const char *keeper,
+	const struct identity *identity, const char *name, const char *keeper, const char *actor,
 	registry_done_fn *done, void *arg)
 {
 	struct member_record record = {.name = ""};
@@ -401,6 +420,7 @@ struct registry_job *registry_delete(struct loop *loop, struct member *member,
 
 	memcpy(record.name, name, strlen(name) + 1);
 	job = registry_job_new(loop, member, identity, &record, done, arg);
+	snprintf(job->actor, sizeof(job->actor), "%s", actor);
 	if (*keeper)
 		job->keeper_key = xasprintf("%s%s", job->records, keeper);
 	return registry_start(job);

@@ -2,6 +2,7 @@
  * Changes of the registry of members: admitting a member and deleting one. Each is one transaction.
  * Its conditions are that this member's own record is unchanged, that the other member's record is
  * the one that was checked, that no server is active under the name, and that no other member has the new key.
+ * It also writes the entry of history, with `actor` as the user who has invited or deleted the member.
  *
  * If the collective runs its own etcd, the transaction also revokes the certificates of a key that is deleted or
  * replaced, unless another member has it, too.
@@ -38,10 +39,10 @@ enum registry_flags {
  * address and port is left as it is. */
 struct registry_job *registry_admit(struct loop *loop, struct member *member,
 	const struct identity *identity, const struct member_record *record, unsigned flags,
-	registry_done_fn *done, void *arg);
+	const char *actor, registry_done_fn *done, void *arg);
 /* name must satisfy name_valid(). keeper: a member that must not have been deleted, or it fails with -EBUSY; "": none. */
 struct registry_job *registry_delete(struct loop *loop, struct member *member,
-	const struct identity *identity, const char *name, const char *keeper,
+	const struct identity *identity, const char *name, const char *keeper, const char *actor,
 	registry_done_fn *done, void *arg);
 /* Frees the job; done is not called any more, but the change may still be applied. NULL is fine. */
 void registry_cancel(struct registry_job *job);

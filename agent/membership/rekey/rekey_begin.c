@@ -2,6 +2,7 @@
 #include "rekey/rekey_begin.h"
 
 #include <errno.h>
+#include <stdio.h>
 #include <string.h>
 
 #include "model/keys.h"
@@ -12,6 +13,7 @@
 #include "identity/keyring.h"
 #include "io/clock.h"
 #include "member/member.h"
+#include "record/history.h"
 #include "rekey/rekey_steps.h"
 #include "trust/seal.h"
 #include "write/change.h"
@@ -24,6 +26,7 @@ struct rekey_begin {
 	struct change *change;
 	unsigned char key[KDF_KEY_LEN];
 	char id[SEAL_KEY_ID_LEN + 1];
+	char actor[HISTORY_ACTOR_MAX];
 	char *state_key;
 	int rc; /* of building the transaction */
 	struct err why;
@@ -52,6 +55,8 @@ static struct etcd_txn *rekey_begin_build(void *arg)
 	if (b->rc < 0) {
 		txn = etcd_txn_new();
 		etcd_txn_if_mod(txn, b->state_key, ETCD_EQUAL, -1);
+	} else {
+		rekey_add_history(b->env, txn, HISTORY_REKEY_ORDERED, b->actor, b->id);
 	}
 	etcd_txn_get(txn, ETCD_ELSE, b->state_key);
 	return txn;
@@ -105,11 +110,13 @@ static bool is_taken(const struct keyring *kr, const char *id)
 	return keyring_has(kr, id);
 }
 
-struct rekey_begin *rekey_begin_new(const struct rekey_env *env, rekey_begin_fn *done, void *arg)
+struct rekey_begin *rekey_begin_new(
+	const struct rekey_env *env, const char *actor, rekey_begin_fn *done, void *arg)
 {
 	struct rekey_begin *b = xcalloc(1, sizeof(*b));
 
 	b->env = env;
+	snprintf(b->actor, sizeof(b->actor), "%s", actor);
 	b->state_key = xasprintf("%s%s", member_prefix(env->member), KEY_REKEY_STATE);
 	b->done = done;
 	b->arg = arg;

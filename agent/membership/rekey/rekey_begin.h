@@ -20,7 +20,9 @@ struct rekey_begin;
  * change has begun. */
 typedef void rekey_begin_fn(int rc, const char *why, const char *key, void *arg);
 
-struct rekey_begin *rekey_begin_new(const struct rekey_env *env, rekey_begin_fn *done, void *arg);
+/* actor: for the history. */
+struct rekey_begin *rekey_begin_new(
+	const struct rekey_env *env, const char *actor, rekey_begin_fn *done, void *arg);
 /* done is not called any more. NULL is fine. */
 void rekey_begin_free(struct rekey_begin *begin);
 

@@ -42,6 +42,16 @@ static void rekey_steps_put(
 	etcd_txn_put(txn, ETCD_THEN, key, value, strlen(value), 0);
 }
 
+void rekey_add_history(const struct rekey_env *env, struct etcd_txn *txn, enum history_kind kind,
+	const char *actor, const char *id)
+{
+	CLEANUP(freep) char *reason = xasprintf("the new key has the id %s", id);
+	const struct history_spec spec = {
+		.kind = kind, .by = env->rt->identity->name, .actor = actor, .reason = reason};
+
+	history_add(txn, member_prefix(env->member), &spec);
+}
+
 /* ---- fences ---- */
 
 static bool own_fence(const struct rekey_env *env, struct etcd_txn *txn)
@@ -161,6 +171,8 @@ static int rekey_step_stage(const struct rekey_env *env, const struct rekey_chan
 	struct rekey_change next = *change;
 
 	next.stage = to;
+	if (to == REKEY_DONE)
+		rekey_add_history(env, txn, HISTORY_REKEYED, "leader", change->key);
 	if_no_newer_member(env, txn);
 	return rekey_put_change(env, &next, txn, err);
 }

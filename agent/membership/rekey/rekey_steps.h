@@ -11,6 +11,7 @@
 #include "base/err.h"
 #include "core/rekey.h"
 #include "trust/kdf.h"
+#include "record/history.h"
 
 struct rekey_env;
 struct etcd_txn;
@@ -32,5 +33,8 @@ int rekey_begin_txn(const struct rekey_env *env, const unsigned char key[KDF_KEY
 /* Adds the deletion of records that no member needs any more, at most max, and returns their
  * number. txn NULL: only counts them. */
 size_t rekey_leftovers(const struct rekey_env *env, struct etcd_txn *txn, size_t max);
+/* Adds the entry of history for the change to the key with this id. */
+void rekey_add_history(const struct rekey_env *env, struct etcd_txn *txn, enum history_kind kind,
+	const char *actor, const char *id);
 
 #endif

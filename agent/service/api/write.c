@@ -15,6 +15,7 @@
 #include "base/text.h"
 #include "io/loop.h"
 #include "model/db.h"
+#include "record/history.h"
 
 /* For up to so many nodes the answer has the whole listing, for more only what was changed. */
 #define LISTED_MAX 100
@@ -300,6 +301,16 @@ static bool write_parse(struct resource_request *request, struct resource_change
 	return false;
 }
 
+static void write_record_removal(const struct resource_request *request, struct plan *plan)
+{
+	char actor[HISTORY_ACTOR_MAX];
+	const struct history_spec spec = {.kind = HISTORY_REMOVED,
+		.by = "", /* the writer knows this member's name */
+		.actor = history_actor(api_request_peer(request->req)->uid, actor)};
+
+	plan_set_history(plan, history_entry_new(&spec), history_release);
+}
+
 void resource_change(struct resource_request *request)
 {
 	CLEANUP(resource_changes_done) struct resource_changes changes = {0};
@@ -323,6 +334,8 @@ void resource_change(struct resource_request *request)
 	if (!request->pieces)
 		request->pieces = plan_pieces_new();
 	rc = write_make_plan(request, db, argument, &changes, &plan, &err);
+	if (rc == 0 && request->change == RESOURCE_DELETE_NODES)
+		write_record_removal(request, plan);
 	if (rc == -EAGAIN)
 		resource_again(request);
 	else if (rc < 0)

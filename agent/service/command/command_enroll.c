@@ -17,6 +17,7 @@
 #include "base/text.h"
 #include "command/commands.h"
 #include "command/leave_alone.h"
+#include "command/order_change.h"
 #include "conf/conf.h"
 #include "enroll/invitations.h"
 #include "identity/address.h"
@@ -77,7 +78,7 @@ static int invite_add(struct command *cmd, struct err *err)
 	return rc;
 }
 
-static void invite_written(struct command *cmd)
+static void invite_recorded(struct command *cmd)
 {
 	const struct invite *invite = cmd->state;
 	char ttl[NUM_DURATION_MAX];
@@ -89,6 +90,16 @@ static void invite_written(struct command *cmd)
 	if (invite->made_certificate)
 		json_set_str(reply, "certificate", "generated");
 	command_reply(cmd, reply);
+}
+
+static void invite_written(struct command *cmd)
+{
+	const struct invite *invite = cmd->state;
+
+	command_record(cmd,
+		command_entry(cmd, HISTORY_INVITED, cmd->name,
+			invite->nonvoting ? "as a nonvoting member" : NULL),
+		invite_recorded);
 }
 
 static void invite_finish(struct command *cmd)

@@ -16,6 +16,7 @@
 #include "command/commands.h"
 #include "command/deletion_notes.h"
 #include "command/leaving.h"
+#include "command/order_change.h"
 #include "command/row_stream.h"
 #include "conf/conf.h"
 #include "identity/address.h"
@@ -188,6 +189,7 @@ static const struct command_hold delete_hold = {
 
 static void deletion_step(struct command *cmd)
 {
+	char actor[HISTORY_ACTOR_MAX];
 	struct deletion *d = cmd->work;
 	const struct command_env *env = cmd->env;
 	usec_t until = loop_now(env->rt->loop) + COMMAND_SLICE;
@@ -201,7 +203,7 @@ static void deletion_step(struct command *cmd)
 	}
 	command_hold(cmd, &delete_hold,
 		registry_delete(env->rt->loop, env->parts->member, env->rt->identity, cmd->name,
-			d->keeper, delete_on_deleted, cmd));
+			d->keeper, command_actor(cmd, actor), delete_on_deleted, cmd));
 }
 
 static void delete_ready(struct command *cmd, bool late)

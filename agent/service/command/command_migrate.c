@@ -19,6 +19,7 @@
 #include "local/migrator.h"
 #include "base/mem.h"
 #include "base/text.h"
+#include "command/order_change.h"
 #include "core/coord.h"
 #include "core/roster.h"
 #include "etcd/txn.h"
@@ -90,9 +91,11 @@ static void migrate_begin(struct command *cmd, bool own)
 {
 	static const struct migrator_ops ops = {
 		.progress = migrate_on_progress, .done = migrate_on_done};
+	char actor[HISTORY_ACTOR_MAX];
 	struct err err = {""};
 
-	if (migrator_begin(cmd->env->migration, own, &ops, cmd, &err) < 0) {
+	if (migrator_begin(cmd->env->migration, own, command_actor(cmd, actor), &ops, cmd, &err) <
+		0) {
 		command_fail(cmd, err.text);
 		return;
 	}

@@ -16,6 +16,7 @@
 
 #include "api/server.h"
 #include "command/env.h"
+#include "base/log.h"
 #include "base/mem.h"
 #include "base/text.h"
 #include "command/order_change.h"
@@ -24,20 +25,47 @@
 #include "io/clock.h"
 #include "member/member.h"
 #include "model/keys.h"
+#include "plan/plan.h"
 
 /* The longest wait for an order to reach the local copy. It is in etcd by then, so a late copy is no error. */
 #define COPY_LIMIT (5 * USEC_PER_SEC)
 
 /* ---- shared by all operations with orders ---- */
 
-void command_actor(const struct command *cmd, char ret[ORDERS_ACTOR_MAX])
+const char *command_actor(const struct command *cmd, char ret[HISTORY_ACTOR_MAX])
 {
-	uid_t uid = api_request_peer(cmd->req)->uid;
+	return history_actor(api_request_peer(cmd->req)->uid, ret);
+}
 
-	if (uid == 0)
-		snprintf(ret, ORDERS_ACTOR_MAX, "root");
-	else
-		snprintf(ret, ORDERS_ACTOR_MAX, "uid %lu", (unsigned long)uid);
+struct history_entry *command_entry(
+	const struct command *cmd, enum history_kind kind, const char *member, const char *reason)
+{
+	char actor[HISTORY_ACTOR_MAX];
+	const struct history_spec spec = {.kind = kind,
+		.by = cmd->env->rt->identity->name,
+		.actor = command_actor(cmd, actor),
+		.member = member,
+		.reason = reason};
+
+	return history_entry_new(&spec);
+}
+
+static void command_on_recorded(struct command *cmd, int rc, const char *why, struct plan *plan)
+{
+	if (rc < 0)
+		log_warning("history", "the entry '%s' may be missing: %s",
+			history_kind_name(plan_history(plan)->kind), why);
+	cmd->go(cmd);
+}
+
+void command_record(
+	struct command *cmd, struct history_entry *entry, void (*then)(struct command *cmd))
+{
+	struct plan *plan = plan_new_empty();
+
+	plan_set_history(plan, entry, history_release);
+	cmd->go = then;
+	command_write(cmd, plan, command_on_recorded);
 }
 
 int command_reason(const json *message, char **ret, struct err *err)

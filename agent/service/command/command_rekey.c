@@ -16,6 +16,7 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "command/commands.h"
+#include "command/order_change.h"
 #include "conf/conf.h"
 #include "identity/keyring.h"
 #include "member/member.h"
@@ -87,13 +88,15 @@ static const struct command_hold rekey_hold = {.release = rekey_release, .ends_w
 
 static void rekey_go(struct command *cmd)
 {
+	char actor[HISTORY_ACTOR_MAX];
 	struct err err = {""};
 
 	if (registry_may_write(cmd->env->parts->member, &err) < 0)
 		command_fail(cmd, err.text);
 	else
 		command_hold(cmd, &rekey_hold,
-			rekey_begin_new(cmd->env->rekey_env, rekey_on_begun, cmd));
+			rekey_begin_new(cmd->env->rekey_env, command_actor(cmd, actor),
+				rekey_on_begun, cmd));
 }
 
 void command_rekey(struct command *cmd, const json *message)

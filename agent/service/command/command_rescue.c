@@ -31,6 +31,7 @@
 #include "local/builtin_etcd.h"
 #include "local/peering.h"
 #include "member/member.h"
+#include "record/history.h"
 #include "rescue/inquiry.h"
 
 #define KNOWN_LIMIT	(5 * USEC_PER_SEC)
@@ -170,11 +171,14 @@ static void rescue_on_done(int rc, const char *why, void *arg)
 static void rescue_begin(struct command *cmd)
 {
 	struct order *order = cmd->state;
+	char actor[HISTORY_ACTOR_MAX];
 	struct err err = {""};
 
 	order->begun = true;
 	if ((order->file && builtin_etcd_can_restore(cmd->env->etcd, &err) < 0) ||
-		builtin_etcd_rescue(cmd->env->etcd, order->file, rescue_on_done, cmd, &err) < 0)
+		builtin_etcd_rescue(cmd->env->etcd, order->file,
+			history_actor(api_request_peer(cmd->req)->uid, actor), rescue_on_done, cmd,
+			&err) < 0)
 		command_fail(cmd, err.text);
 }
 

@@ -37,6 +37,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/text.h"
+#include "command/order_change.h"
 #include "command/restore_accounts.h"
 #include "command/restore_entry.h"
 #include "command/restore_keys.h"
@@ -85,6 +86,7 @@ struct restore {
 	char **delete_groups;
 	size_t at;
 	struct restore_counts counts;
+	struct history_entry *entry; /* NULL: nothing was written yet */
 };
 
 void restore_free(struct restore *r)
@@ -102,6 +104,8 @@ void restore_free(struct restore *r)
 	plan_free(r->write_accounts);
 	restore_accounts_free(r->accounts);
 	json_free(r->answer);
+	if (r->entry)
+		history_release(r->entry);
 	for (size_t i = 0; i < r->counts.deleted_groups; i++)
 		free(r->delete_groups[i]);
 	free(r->delete_groups);
@@ -220,26 +224,6 @@ static int restore_unlock(struct restore *r, const json *message, bool *ret_begu
 	return 0;
 }
 
-static int restore_read_mode(const json *message, enum backup_mode *ret, struct err *err)
-{
-	static const char *const names[] = {[BACKUP_INTO_EMPTY] = "empty",
-		[BACKUP_MERGE] = "merge",
-		[BACKUP_REPLACE] = "replace",
-		[BACKUP_ADD] = "add"};
-	const char *text;
-	int rc = json_str_or(message, "mode", "empty", &text, err);
-
-	for (size_t i = 0; rc == 0 && i < ARRAY_SIZE(names); i++) {
-		if (text_eq(text, names[i])) {
-			*ret = (enum backup_mode)i;
-			return 0;
-		}
-	}
-	return rc < 0 ? rc
-		      : err_set(err, -EINVAL,
-				"'mode' must be \"empty\", \"merge\", \"replace\" or \"add\"");
-}
-
 static void restore_begin(struct command *cmd)
 {
 	const json *message = TAKE(cmd->message);
@@ -352,8 +336,9 @@ static void restore_add(struct command *cmd, const json *message)
 
 /* ---- commit ---- */
 
-static void restore_succeed(struct restore *r)
+static void restore_succeed(struct command *cmd)
 {
+	struct restore *r = cmd->held;
 	CLEANUP(freep) char *nodes = restore_report_status(r->mode, r->dry_run, &r->counts);
 	CLEANUP(freep) char *accounts = restore_accounts_describe(r->accounts, r->dry_run);
 	CLEANUP(freep) char *status = xasprintf("%s%s", nodes, accounts);
@@ -366,6 +351,31 @@ static void restore_succeed(struct restore *r)
 	json_set_number(reply, "groups", (int64_t)r->counts.groups);
 	json_set_number(reply, "left_out", (int64_t)r->reader.left_out);
 	command_reply(r->cmd, reply);
+}
+
+static void restore_set_outcome(struct restore *r, const char *outcome)
+{
+	free(r->entry->reason);
+	r->entry->reason =
+		restore_report_reason(restore_snapshot_name(r->snapshot), r->mode, outcome);
+}
+
+/* Until restore_record() replaces it, each transaction writes the entry of a restore that is not complete. */
+static void restore_write(struct restore *r, struct plan *plan, command_written_fn *written)
+{
+	if (!plan_history(plan)) {
+		history_hold(r->entry);
+		plan_set_history(plan, r->entry, history_release);
+	}
+	command_write(r->cmd, plan, written);
+}
+
+static void restore_record(struct restore *r)
+{
+	CLEANUP(freep) char *status = restore_report_status(r->mode, false, &r->counts);
+
+	restore_set_outcome(r, status);
+	command_record(r->cmd, TAKE(r->entry), restore_succeed);
 }
 
 static void restore_write_next(struct command *cmd);
@@ -411,15 +421,15 @@ static void restore_write_next(struct command *cmd)
 	usec_t age;
 
 	if (r->write_accounts) {
-		command_write(r->cmd, TAKE(r->write_accounts), restore_on_written);
+		restore_write(r, TAKE(r->write_accounts), restore_on_written);
 		return;
 	}
 	if (r->delete_nodes) {
-		command_write(r->cmd, TAKE(r->delete_nodes), restore_on_written);
+		restore_write(r, TAKE(r->delete_nodes), restore_on_written);
 		return;
 	}
 	if (r->at == r->counts.deleted_groups) {
-		restore_succeed(r);
+		restore_record(r);
 		return;
 	}
 	if (command_awaits_current(cmd, restore_write_next))
@@ -430,7 +440,7 @@ static void restore_write_next(struct command *cmd)
 		command_fail(r->cmd, err.text);
 		return;
 	}
-	command_write(r->cmd, plan, restore_on_written);
+	restore_write(r, plan, restore_on_written);
 }
 
 /* The plan will take the backup, so the names of the groups to be deleted are copied. */
@@ -467,14 +477,21 @@ static void restore_on_checked(struct restore *r, const struct db *db)
 			backup_node_count(r->backup) - backup_existing_count(r->backup, true);
 		r->counts.groups =
 			backup_group_count(r->backup) - backup_existing_count(r->backup, false);
-		restore_succeed(r);
+		restore_succeed(r->cmd);
 		return;
 	}
-	if (r->counts.deleted_nodes)
+	r->entry = command_entry(r->cmd, HISTORY_RESTORED, NULL, NULL);
+	r->entry->began = db_revision(db);
+	restore_set_outcome(r, "not completed");
+	if (r->counts.deleted_nodes) {
 		r->delete_nodes = plan_new_node_delete_names(names, r->counts.deleted_nodes);
+		plan_set_history(r->delete_nodes,
+			command_entry(r->cmd, HISTORY_REMOVED, NULL, "restore --replace"),
+			history_release);
+	}
 	log_info("restore", "%zu nodes and %zu groups are being restored",
 		backup_node_count(r->backup), backup_group_count(r->backup));
-	command_write(r->cmd, plan_new_restore(TAKE(r->backup)), restore_on_backup_written);
+	restore_write(r, plan_new_restore(TAKE(r->backup)), restore_on_backup_written);
 }
 
 static void restore_check(struct command *cmd)

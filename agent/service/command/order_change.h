@@ -56,8 +56,15 @@ void order_change_free(struct order_change *change);
 void command_order(struct command *cmd, const struct order_change_spec *spec,
 	void (*then)(struct command *cmd));
 
-/* The user who gives the order: "root" or "uid 1000". */
-void command_actor(const struct command *cmd, char ret[ORDERS_ACTOR_MAX]);
+/* The user who has given the command: "root" or "uid 1000". Returns ret. */
+const char *command_actor(const struct command *cmd, char ret[HISTORY_ACTOR_MAX]);
+/* An entry of history by that user on this member, for history_release(). member and reason may be NULL. */
+struct history_entry *command_entry(
+	const struct command *cmd, enum history_kind kind, const char *member, const char *reason);
+/* Writes the entry of a change that has no transaction, or whose last one is over, and calls `then`: also after an
+ * error, which is logged, because the change was made. Takes the entry. */
+void command_record(
+	struct command *cmd, struct history_entry *entry, void (*then)(struct command *cmd));
 /* *ret: the "reason" in the message, new; NULL: there is none, or it is blank. */
 int command_reason(const json *message, char **ret, struct err *err) MUST_CHECK;
 /* Fills in by, actor, at and reason of *ret. reason may be NULL. -EINVAL: it is too long, or has several lines. */

@@ -1,9 +1,42 @@
 #include "config.h"
 #include "command/restore_report.h"
 
+#include <errno.h>
+
 #include "base/mem.h"
+#include "base/text.h"
 #include "command/command.h"
 #include "command/restore_accounts.h"
+
+static const char *const modes[] = {[BACKUP_INTO_EMPTY] = "empty",
+	[BACKUP_MERGE] = "merge",
+	[BACKUP_REPLACE] = "replace",
+	[BACKUP_ADD] = "add"};
+
+int restore_read_mode(const json *message, enum backup_mode *ret, struct err *err)
+{
+	const char *text;
+	int rc = json_str_or(message, "mode", "empty", &text, err);
+
+	for (size_t i = 0; rc == 0 && i < ARRAY_SIZE(modes); i++) {
+		if (text_eq(text, modes[i])) {
+			*ret = (enum backup_mode)i;
+			return 0;
+		}
+	}
+	return rc < 0 ? rc
+		      : err_set(err, -EINVAL,
+				"'mode' must be \"empty\", \"merge\", \"replace\" or \"add\"");
+}
+
+char *restore_report_reason(const char *snapshot, enum backup_mode mode, const char *outcome)
+{
+	bool option = mode != BACKUP_INTO_EMPTY;
+
+	return xasprintf("from %s%s%s%s; %s", snapshot ? "the snapshot " : "a backup",
+		snapshot ? snapshot : "", option ? ", mode " : "", option ? modes[mode] : "",
+		outcome);
+}
 
 static void report_add(const char *text, void *arg)
 {

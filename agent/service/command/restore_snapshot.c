@@ -286,6 +286,11 @@ int restore_snapshot_new(struct restore_snapshot **ret, struct command *cmd, con
 	return rc;
 }
 
+const char *restore_snapshot_name(const struct restore_snapshot *s)
+{
+	return s ? s->name : NULL;
+}
+
 void restore_snapshot_free(struct restore_snapshot *s)
 {
 	if (!s)

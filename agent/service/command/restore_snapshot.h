@@ -21,5 +21,7 @@ int restore_snapshot_new(struct restore_snapshot **ret, struct command *cmd, con
 	struct restore_reader *reader, struct restore_accounts *accounts, command_step_fn *done,
 	struct err *err) MUST_CHECK;
 void restore_snapshot_free(struct restore_snapshot *s); /* NULL is fine */
+/* As the request has it, printable; NULL for NULL. */
+const char *restore_snapshot_name(const struct restore_snapshot *snapshot);
 
 #endif

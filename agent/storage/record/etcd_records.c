@@ -323,6 +323,11 @@ char *etcd_rescued_encode(const struct etcd_rescued_record *record)
 	etcd_records_set_id(object, "cluster", record->cluster_id);
 	json_set_i64(object, "revision", record->revision);
 	json_set_number(object, "epoch", record->epoch);
+	if (record->at) {
+		json_set_seconds(object, "at", record->at);
+		json_set_str(object, "actor", record->actor);
+		json_set_str(object, "file", record->file);
+	}
 	return etcd_records_print(object);
 }
 
@@ -339,6 +344,12 @@ int etcd_rescued_decode(
 		rc = json_i64(object, "revision", &r.revision, err);
 	if (rc == 0)
 		rc = field_count(object, "epoch", &r.epoch, err);
+	if (rc == 0)
+		rc = field_time(object, "at", &r.at, err);
+	if (rc == 0)
+		rc = field_text(object, "actor", r.actor, sizeof(r.actor), err);
+	if (rc == 0)
+		rc = field_text(object, "file", r.file, sizeof(r.file), err);
 	if (rc == 0)
 		*ret = r;
 	return rc;

@@ -18,6 +18,8 @@
 #include "base/err.h"
 #include "base/macros.h"
 #include "base/name.h"
+#include "base/text.h"
+#include "record/history.h"
 #include "trust/bundle.h"
 #include "trust/seal.h"
 
@@ -87,11 +89,15 @@ struct etcd_snapshot_record {
 	uint64_t size;
 };
 
-/* {"cluster":"hex","revision":"4711","epoch":412} */
+/* {"cluster":"hex","revision":"4711","epoch":412,"at":1797997512.25,"actor":"root","file":"snapshots/…"} */
 struct etcd_rescued_record {
 	uint64_t cluster_id; /* the database has all changes of this former cluster */
 	int64_t revision;    /* up to this one */
 	int64_t epoch;	     /* of the bundle that the rescue has made */
+	/* For the history: */
+	usec_t at; /* 0: the release that has made the rescue wrote no entry */
+	char actor[HISTORY_ACTOR_MAX];
+	char file[TEXT_PRINTABLE_MAX]; /* that was restored; "": the data of that server's etcd */
 };
 /* In paths.state_dir: the value waits there until the new etcd takes writes. */
 #define ETCD_RESCUED_FILE "rescued"

@@ -4,7 +4,6 @@ agent_libagent_a_SOURCES += \
 	%D%/history.c %D%/history.h \
 	%D%/history_entry.c \
 	%D%/history_reader.c \
-	%D%/history_sentence.c \
 	%D%/keyitem.c %D%/keyitem.h \
 	%D%/migration_record.c %D%/migration_record.h \
 	%D%/orders.c %D%/orders.h \

@@ -66,9 +66,6 @@ enum history_kind {
 const char *history_kind_name(enum history_kind kind);
 /* KEY_HISTORY, KEY_CHANGES or KEY_REMOVALS. */
 const char *history_kind_folder(enum history_kind kind);
-/* What the sentence says of the member or the nodes of an entry, such as "was deleted". NULL: the
- * name is no kind, or one of history/. */
-const char *history_kind_phrase(const char *name);
 
 struct history_count {
 	char from[NAME_MAX_LEN + 1], to[NAME_MAX_LEN + 1];
@@ -146,12 +143,11 @@ void history_reader_free(struct history_reader *reader); /* NULL is fine */
 /* 1: *ret is the next entry; the caller frees it. 0: there are no more. -EAGAIN: call again; the
  * work is divided so that each call takes a millisecond or two at most. */
 int history_reader_next(struct history_reader *reader, json **ret) MUST_CHECK;
-/* The latest max entries as an array, oldest first, each with its sentence as "text". It works in
- * one go, so max is meant to be a screenful. */
+/* The latest max entries as an array, oldest first, each with its sentence as "text"
+ * (wire/history_sentence.h). It works in one go, so max is meant to be a screenful. */
 json *history_latest(const struct history *history, size_t max);
-/* What `collective history` prints of an entry of a reply after its kind, such as "mgt3 was deleted
- * by root on mgt1". New. It quotes what users have typed: escape it for the medium. */
-char *history_sentence(const json *entry);
+/* The sentence without the reason, as a reason for what follows from the entry. New. */
+char *history_cause(const struct history_entry *entry);
 
 /* ---- the value of a key (history_entry.c) ---- */
 

@@ -15,38 +15,37 @@
 #include "base/text.h"
 #include "model/keys.h"
 #include "record/field.h"
+#include "wire/history_sentence.h"
 
 /* Bytes of a value; enough if every character of every text is escaped. */
 #define VALUE_MAX ((size_t)128 << 10)
 
 static const struct {
-	const char *name, *folder, *phrase;
+	const char *name, *folder;
 } kinds[HISTORY_KINDS] = {
-	[HISTORY_LEADER] = {"leader", KEY_HISTORY, NULL},
-	[HISTORY_RESIGN] = {"resign", KEY_HISTORY, NULL},
-	[HISTORY_FAILOVER] = {"failover", KEY_HISTORY, NULL},
-	[HISTORY_DRAIN] = {"drain", KEY_HISTORY, NULL},
-	[HISTORY_REBALANCE] = {"rebalance", KEY_HISTORY, NULL},
-	[HISTORY_DRAIN_ORDERED] = {"drain-ordered", KEY_HISTORY, NULL},
-	[HISTORY_DRAIN_ENDED] = {"drain-ended", KEY_HISTORY, NULL},
-	[HISTORY_PAUSED] = {"paused", KEY_HISTORY, NULL},
-	[HISTORY_RESUMED] = {"resumed", KEY_HISTORY, NULL},
-	[HISTORY_REBALANCE_ORDERED] = {"rebalance-ordered", KEY_HISTORY, NULL},
-	[HISTORY_INVITED] = {"invited", KEY_CHANGES, "was invited"},
-	[HISTORY_JOINED] = {"joined", KEY_CHANGES, "joined with an invitation made"},
-	[HISTORY_DELETED] = {"deleted", KEY_CHANGES, "was deleted"},
-	[HISTORY_REKEY_ORDERED] = {"rekey-ordered", KEY_CHANGES,
-		"a change of the collective key was ordered"},
-	[HISTORY_REKEYED] = {"rekeyed", KEY_CHANGES,
-		"the change of the collective key was completed"},
-	[HISTORY_LEARNER_ADDED] = {"learner-added", KEY_CHANGES, "was made a learner"},
-	[HISTORY_LEARNER_REMOVED] = {"learner-removed", KEY_CHANGES, "was removed as a learner"},
-	[HISTORY_VOTER_ADDED] = {"voter-added", KEY_CHANGES, "was made a voter"},
-	[HISTORY_VOTER_REMOVED] = {"voter-removed", KEY_CHANGES, "was removed as a voter"},
-	[HISTORY_RESCUED] = {"rescued", KEY_CHANGES, "the collective was rescued"},
-	[HISTORY_MIGRATED] = {"migrated", KEY_CHANGES, "the collective was migrated"},
-	[HISTORY_RESTORED] = {"restored", KEY_CHANGES, "a restore was run"},
-	[HISTORY_REMOVED] = {"removed", KEY_REMOVALS, "removed"},
+	[HISTORY_LEADER] = {"leader", KEY_HISTORY},
+	[HISTORY_RESIGN] = {"resign", KEY_HISTORY},
+	[HISTORY_FAILOVER] = {"failover", KEY_HISTORY},
+	[HISTORY_DRAIN] = {"drain", KEY_HISTORY},
+	[HISTORY_REBALANCE] = {"rebalance", KEY_HISTORY},
+	[HISTORY_DRAIN_ORDERED] = {"drain-ordered", KEY_HISTORY},
+	[HISTORY_DRAIN_ENDED] = {"drain-ended", KEY_HISTORY},
+	[HISTORY_PAUSED] = {"paused", KEY_HISTORY},
+	[HISTORY_RESUMED] = {"resumed", KEY_HISTORY},
+	[HISTORY_REBALANCE_ORDERED] = {"rebalance-ordered", KEY_HISTORY},
+	[HISTORY_INVITED] = {"invited", KEY_CHANGES},
+	[HISTORY_JOINED] = {"joined", KEY_CHANGES},
+	[HISTORY_DELETED] = {"deleted", KEY_CHANGES},
+	[HISTORY_REKEY_ORDERED] = {"rekey-ordered", KEY_CHANGES},
+	[HISTORY_REKEYED] = {"rekeyed", KEY_CHANGES},
+	[HISTORY_LEARNER_ADDED] = {"learner-added", KEY_CHANGES},
+	[HISTORY_LEARNER_REMOVED] = {"learner-removed", KEY_CHANGES},
+	[HISTORY_VOTER_ADDED] = {"voter-added", KEY_CHANGES},
+	[HISTORY_VOTER_REMOVED] = {"voter-removed", KEY_CHANGES},
+	[HISTORY_RESCUED] = {"rescued", KEY_CHANGES},
+	[HISTORY_MIGRATED] = {"migrated", KEY_CHANGES},
+	[HISTORY_RESTORED] = {"restored", KEY_CHANGES},
+	[HISTORY_REMOVED] = {"removed", KEY_REMOVALS},
 };
 
 const char *history_kind_name(enum history_kind kind)
@@ -57,15 +56,6 @@ const char *history_kind_name(enum history_kind kind)
 const char *history_kind_folder(enum history_kind kind)
 {
 	return kinds[kind].folder;
-}
-
-const char *history_kind_phrase(const char *name)
-{
-	for (unsigned i = 0; i < HISTORY_KINDS; i++) {
-		if (text_eq(name, kinds[i].name))
-			return kinds[i].phrase;
-	}
-	return NULL;
 }
 
 void history_entry_done(struct history_entry *entry)
@@ -187,6 +177,14 @@ json *history_to_json(const struct history_entry *e)
 		json_set_number(object, "nodes", nodes);
 	history_entry_set_moves(object, e);
 	return object;
+}
+
+char *history_cause(const struct history_entry *entry)
+{
+	CLEANUP(json_freep) json *object = history_to_json(entry);
+
+	json_remove(object, "reason");
+	return history_sentence(object);
 }
 
 /* ---- decoding ---- */

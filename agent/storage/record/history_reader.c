@@ -13,6 +13,7 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "noderange/natsort.h"
+#include "wire/history_sentence.h"
 
 /* The number of results that are searched for a batch: few other entries are written in between. */
 #define BATCHES_BACK 32

@@ -7,13 +7,18 @@
 
 #include <errno.h>
 #include <inttypes.h>
+#include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 
 #include "base/log.h"
 #include "base/mem.h"
+#include "identity/identity.h"
+#include "io/clock.h"
 #include "io/loop.h"
 #include "model/db.h"
 #include "plan/plan.h"
+#include "record/history.h"
 #include "write/numbers.h"
 #include "write/value_encoder.h"
 #include "write/writer_unit.h"
@@ -75,6 +80,10 @@ void writer_job_free(struct writer_job *job)
 	value_encoder_free(job->encoder);
 	loop_timer_free(job->deadline);
 	loop_timer_free(job->resume);
+	for (size_t i = 0; i < WRITER_SLOTS; i++) {
+		if (job->removals[i])
+			history_release(job->removals[i]);
+	}
 	plan_free(job->plan);
 	free(job->trouble);
 	free(job);
@@ -242,6 +251,8 @@ static void writer_job_part_applied(
 	struct writer_job *job, const struct writer_part *part, int64_t revision)
 {
 	job->failures = 0;
+	if (part->removal)
+		part->removal->nodes += (int64_t)part->n;
 	job->applied = MAX(job->applied, revision);
 	free(TAKE(job->trouble));
 	job->limit = MIN(job->limit * 2, (size_t)WRITER_BATCH_MAX);
@@ -319,7 +330,8 @@ static enum plan_step writer_job_fill(
 			job->held = unit;
 			return PLAN_UNIT;
 		}
-		rc = writer_unit_add(batch->txn, job->writer->prefix, job->encoder, unit, &err);
+		rc = writer_unit_add(batch->txn, job->writer->prefix, job->encoder, unit,
+			plan_history(job->plan) != NULL, &err);
 		if (rc == 0) {
 			batch->units[batch->n++] = unit;
 			ret->n++;
@@ -331,6 +343,47 @@ static enum plan_step writer_job_fill(
 		}
 	}
 	return db ? PLAN_UNIT : PLAN_WAIT;
+}
+
+/* The entries of one job are a batch, and differ only in their keys and counts. */
+static struct history_entry *writer_job_new_removal(const struct writer_job *job)
+{
+	const struct history_entry *given = plan_history(job->plan), *other = NULL;
+	const struct history_spec spec = {.kind = HISTORY_REMOVED,
+		.by = job->writer->config.identity->name,
+		.actor = given->actor,
+		.reason = given->reason};
+	struct history_entry *e = history_entry_new(&spec);
+	size_t n;
+
+	for (size_t i = 0; i < WRITER_SLOTS && !other; i++)
+		other = job->removals[i];
+	if (other) {
+		e->noderange = xstrdup(other->noderange);
+		e->requested = other->requested;
+		memcpy(e->batch, other->batch, sizeof(e->batch));
+	} else {
+		e->noderange = plan_noderange(job->plan, HISTORY_RANGE_MAX, &n);
+		e->requested = (int64_t)n;
+		snprintf(e->batch, sizeof(e->batch), "%016" PRIx64, random_u64());
+	}
+	return e;
+}
+
+static void writer_job_put_history(
+	struct writer_job *job, struct writer_batch *batch, struct writer_part *part)
+{
+	struct history_entry **removal = &job->removals[batch - job->writer->batches];
+	struct history_entry entry = *plan_history(job->plan);
+
+	if (entry.kind == HISTORY_REMOVED) {
+		if (!*removal)
+			*removal = writer_job_new_removal(job);
+		part->removal = *removal;
+		entry = **removal;
+		entry.nodes += (int64_t)part->n;
+	}
+	history_put(batch->txn, job->writer->prefix, &entry);
 }
 
 static void writer_job_on_numbers(int rc, const char *why, int64_t first, void *arg)
@@ -392,6 +445,8 @@ void writer_job_step(struct writer_job *job, struct writer_batch *batch)
 		writer_job_set_deadline(job);
 	job->blocked = step != PLAN_UNIT && step != PLAN_MORE;
 	if (part.n > 0) {
+		if (plan_history(job->plan))
+			writer_job_put_history(job, batch, &part);
 		batch->parts[batch->n_parts++] = part;
 		job->out++;
 	} else if (step == PLAN_DONE && job->out == 0) {

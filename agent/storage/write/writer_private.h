@@ -13,6 +13,7 @@
 #include "write/writer.h"
 #include "write/writer_slot.h"
 
+struct history_entry;
 struct loop_timer;
 struct numbers;
 struct plan_unit;
@@ -26,6 +27,7 @@ struct writer_part {
 	struct writer_job *job;
 	struct plan_unit **units; /* points into struct writer_batch */
 	size_t n;
+	struct history_entry *removal; /* of the job, that counts these units; NULL: none */
 };
 
 struct writer_batch {
@@ -64,6 +66,8 @@ struct writer_job {
 	char *trouble;	/* the last error from etcd */
 	bool blocked;	/* nothing to do until an event calls for it */
 	bool stopped;
+	struct history_entry
+		*removals[WRITER_SLOTS]; /* what each slot has applied; NULL: not needed yet */
 };
 
 struct writer {

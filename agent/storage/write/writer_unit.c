@@ -11,6 +11,9 @@
 #include "write/value_encoder.h"
 #include "write/writer_slot.h"
 
+/* An entry of history without moves, with its key. */
+#define ENTRY_BYTES ((size_t)8 << 10)
+
 static void writer_unit_add_compare(
 	struct etcd_txn *txn, const char *prefix, const struct plan_compare *compare)
 {
@@ -84,7 +87,7 @@ static int writer_unit_encode(struct value_encoder *encoder, const struct plan_u
 }
 
 int writer_unit_add(struct etcd_txn *txn, const char *prefix, struct value_encoder *encoder,
-	const struct plan_unit *unit, struct err *err)
+	const struct plan_unit *unit, bool history, struct err *err)
 {
 	char **values;
 	size_t bytes;
@@ -98,7 +101,7 @@ int writer_unit_add(struct etcd_txn *txn, const char *prefix, struct value_encod
 	if (!etcd_txn_fits(txn,
 		    unit->n_compares + WRITER_SLOT_COMPARES +
 			    value_encoder_guard(encoder, prefix, unit, NULL),
-		    unit->n_ops + WRITER_SLOT_OPS, bytes)) {
+		    unit->n_ops + WRITER_SLOT_OPS + history, bytes + (history ? ENTRY_BYTES : 0))) {
 		writer_unit_free_values(values, unit->n_ops);
 		return err_set(
 			err, -E2BIG, "%s: this changes more at once than etcd takes", unit->object);

@@ -3,6 +3,8 @@
 #ifndef WRITE_WRITER_UNIT_H
 #define WRITE_WRITER_UNIT_H
 
+#include <stdbool.h>
+
 #include "base/err.h"
 
 struct etcd_txn;
@@ -11,8 +13,8 @@ struct value_encoder;
 
 /* Adds all of the unit or nothing. -EAGAIN: a hash is being computed, call again after the encoder's `ready`. -E2BIG:
  * it does not fit beside what the transaction has already and what a slot adds. Other errors: the unit can't be
- * written. */
+ * written. history: leaves room for an entry of history. */
 int writer_unit_add(struct etcd_txn *txn, const char *prefix, struct value_encoder *encoder,
-	const struct plan_unit *unit, struct err *err) MUST_CHECK;
+	const struct plan_unit *unit, bool history, struct err *err) MUST_CHECK;
 
 #endif

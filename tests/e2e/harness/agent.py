@@ -263,6 +263,13 @@ class Agent:
         """The facts of show() over the socket."""
         return self.ask("show", timeout=5, verbose=verbose)
 
+    def history(self, *kinds, args=()):
+        """The lines of `collective history` with these kinds, or all, as "KIND: SENTENCE"."""
+        answer = self.collective("history", "-n", "0", *args)
+        assert answer.rc == 0, answer
+        rows = [(line + " ").split(None, 4)[4].split(" ", 1) for line in answer.out.splitlines()]
+        return [f"{kind}: {text.strip()}" for kind, text in rows if not kinds or kind in kinds]
+
     def machines(self):
         return {m["machine"]: m for m in self.raw_show(True).get("machines", [])}
 

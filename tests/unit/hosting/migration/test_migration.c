@@ -351,6 +351,10 @@ static void assert_moved(void)
 	size_t n = 0;
 
 	ck_assert(has(&w.from, MOVED));
+	/* the entry of history */
+	for (size_t i = 0; i < w.to.n; i++)
+		n += w.to.keys[i].mod && text_starts(w.to.keys[i].key, TO "changes/");
+	ck_assert_uint_eq(n, 1);
 	for (size_t i = 0; i < w.from.n; i++) {
 		const char *path = text_after(w.from.keys[i].key, FROM);
 		CLEANUP(freep) char *there = xasprintf(TO "%s", path);

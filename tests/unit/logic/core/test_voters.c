@@ -230,7 +230,7 @@ static const struct {
 	{"aV*m", "update a", "another address: https://a2"},
 	{"aV* bVm cV", "update b"},
 	{"aV* bV-m cV", "update b"},
-	{"aV* bLm", "remove b", "removes the learner on b, which has another address"},
+	{"aV* bLm", "remove b", "removes the learner on b: it has another address"},
 	/* restarting */
 	{"aV*r", "restart a"},
 	{"aV*r bL", "restart a"},

@@ -3,6 +3,7 @@
 
 #include <errno.h>
 #include <stdio.h>
+#include <string.h>
 
 #include "base/text.h"
 #include "tests/lib/suite.h"
@@ -161,6 +162,36 @@ START_TEST(a_request_can_be_given_up_halfway)
 }
 END_TEST
 
+static const struct {
+	size_t n, max;
+	bool scattered;
+	const char *expected;
+} ranges[] = {
+	{400, 100, false, "n[1:400]"},
+	{3 * MANY, 100, false, "n[1:20000],...,n60000"},
+	{4, 100, true, "n[1,4,9,16]"},
+	{1000, 24, true, "n[1,4],...,n1000000"},
+};
+
+START_TEST(the_noderange_of_a_plan_is_bounded)
+{
+	size_t n = ranges[_i].n, counted;
+	CLEANUP(freep) char **names = xcalloc(n, sizeof(*names));
+	CLEANUP(plan_freep) struct plan *plan = NULL;
+	CLEANUP(freep) char *range = NULL;
+
+	for (size_t i = 1; i <= n; i++)
+		names[i - 1] = xasprintf("n%zu", ranges[_i].scattered ? i * i : i);
+	plan = plan_new_node_delete_names((const char *const *)names, n);
+	range = plan_noderange(plan, ranges[_i].max, &counted);
+	ck_assert_str_eq(range, ranges[_i].expected);
+	ck_assert_uint_le(strlen(range), ranges[_i].max);
+	ck_assert_uint_eq(counted, n);
+	for (size_t i = 0; i < n; i++)
+		free(names[i]);
+}
+END_TEST
+
 void add_piece_cases(Suite *suite)
 {
 	TCase *tc = tcase_create("pieces");
@@ -169,5 +200,6 @@ void add_piece_cases(Suite *suite)
 	tcase_add_loop_test(tc, a_plan_made_in_pieces_is_the_same, 0, (int)ARRAY_SIZE(large));
 	tcase_add_loop_test(tc, a_costly_filter_selects_what_is_changed, 0, 4);
 	tcase_add_test(tc, a_request_can_be_given_up_halfway);
+	tcase_add_loop_test(tc, the_noderange_of_a_plan_is_bounded, 0, (int)ARRAY_SIZE(ranges));
 	suite_add_tcase(suite, tc);
 }

@@ -37,7 +37,7 @@ static void on_begun(int rc, const char *why UNUSED, const char *key, void *arg 
 
 static int begin(struct member *m)
 {
-	beginning = rekey_begin_new(&m->env, on_begun, NULL);
+	beginning = rekey_begin_new(&m->env, "root", on_begun, NULL);
 	WAIT(!beginning);
 	return begun;
 }

@@ -90,6 +90,15 @@ START_TEST(an_entry_has_a_sentence)
 }
 END_TEST
 
+START_TEST(each_kind_of_change_has_a_phrase)
+{
+	const struct history_entry entry = {.kind = (enum history_kind)_i};
+	CLEANUP(freep) char *sentence = history_cause(&entry);
+
+	ck_assert_str_ne(sentence, "");
+}
+END_TEST
+
 START_TEST(moves_have_a_sentence)
 {
 	ck_assert_int_eq(
@@ -163,6 +172,7 @@ TCase *history_changes_case(void)
 
 	tcase_add_checked_fixture(t, begin, finish);
 	tcase_add_loop_test(t, an_entry_has_a_sentence, 0, ARRAY_SIZE(sentences));
+	tcase_add_loop_test(t, each_kind_of_change_has_a_phrase, HISTORY_INVITED, HISTORY_KINDS);
 	tcase_add_test(t, moves_have_a_sentence);
 	tcase_add_test(t, a_removal_counts_what_its_transactions_have_removed);
 	tcase_add_test(t, many_removals_displace_no_other_entry);

@@ -192,6 +192,16 @@ void plan_free(struct plan *plan)
 	free(plan);
 }
 
+const struct history_entry *plan_history(const struct plan *plan UNUSED)
+{
+	return NULL;
+}
+
+char *plan_noderange(const struct plan *plan UNUSED, size_t max UNUSED, size_t *ret_n UNUSED)
+{
+	ck_abort();
+}
+
 size_t plan_wants_numbers(const struct plan *plan)
 {
 	return plan->numbered || plan->stopped ? 0 : plan->options.numbers;

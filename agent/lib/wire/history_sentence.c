@@ -1,9 +1,5 @@
-/*
- * The sentence of an entry, for the command and for the agent's page. It is made from the entry of a
- * reply, which may come from an agent of another release.
- */
 #include "config.h"
-#include "record/history.h"
+#include "wire/history_sentence.h"
 
 #include <stdlib.h>
 
@@ -13,6 +9,34 @@
 
 /* More than the largest entry of a reply needs. What does not fit is left out. */
 #define SENTENCE_MAX ((size_t)1 << 20)
+
+/* What is said of the member or the nodes of an entry. Leaders, moves and orders have no phrase: their kind says it. */
+static const struct {
+	const char *kind, *phrase;
+} phrases[] = {
+	{"invited", "was invited"},
+	{"joined", "joined with an invitation made"},
+	{"deleted", "was deleted"},
+	{"rekey-ordered", "a change of the collective key was ordered"},
+	{"rekeyed", "the change of the collective key was completed"},
+	{"learner-added", "was made a learner"},
+	{"learner-removed", "was removed as a learner"},
+	{"voter-added", "was made a voter"},
+	{"voter-removed", "was removed as a voter"},
+	{"rescued", "the collective was rescued"},
+	{"migrated", "the collective was migrated"},
+	{"restored", "a restore was run"},
+	{"removed", "removed"},
+};
+
+static const char *sentence_phrase(const char *kind)
+{
+	for (size_t i = 0; i < ARRAY_SIZE(phrases); i++) {
+		if (text_eq(kind, phrases[i].kind))
+			return phrases[i].phrase;
+	}
+	return NULL;
+}
 
 static const char *sentence_field(const json *entry, const char *name)
 {
@@ -73,7 +97,7 @@ static void sentence_add_nodes(struct buf *b, const json *entry, double nodes)
 
 char *history_sentence(const json *entry)
 {
-	const char *phrase = history_kind_phrase(sentence_field(entry, "kind"));
+	const char *phrase = sentence_phrase(sentence_field(entry, "kind"));
 	const char *actor = sentence_field(entry, "actor");
 	const json *moves = json_at(entry, "moves");
 	CLEANUP(buf_done) struct buf b = BUF_INIT(SENTENCE_MAX);

@@ -1,0 +1,102 @@
+/*
+ * The reason of a failover for the history. The planner only knows that a manager is not active; earlier entries say
+ * whether an administrator has caused that.
+ */
+#include "config.h"
+#include "failover/executor_private.h"
+
+#include "base/buf.h"
+#include "base/mem.h"
+#include "core/roster.h"
+#include "failover/env.h"
+#include "member/member.h"
+
+enum absence { ABSENCE_DELETED, ABSENCE_RESCUE, ABSENCE_OTHER };
+
+struct causes {
+	const struct failover_env *env;
+	const struct history_entry *rescue, *restore; /* the latest; NULL: none */
+	unsigned leaders;			      /* since the rescue */
+};
+
+static void causes_find(struct causes *c)
+{
+	const struct history_entry *e;
+
+	list_foreach (e, history_list(c->env->history), link) {
+		if (e->kind == HISTORY_RESCUED) {
+			c->rescue = e;
+			c->leaders = 0;
+		} else if (e->kind == HISTORY_RESTORED) {
+			c->restore = e;
+		}
+		c->leaders += e->kind == HISTORY_LEADER;
+	}
+}
+
+/* *ret: the entry of the deletion. */
+static enum absence causes_absence(
+	const struct causes *c, const char *name, const struct history_entry **ret)
+{
+	const struct roster_member *m = roster_find(member_roster(c->env->member), name);
+
+	if (!m || !m->present) {
+		*ret = history_last_about(c->env->history, HISTORY_DELETED, name);
+		return *ret ? ABSENCE_DELETED : ABSENCE_OTHER;
+	}
+	/* without a revision, only the first leader since the rescue knows that it has not returned */
+	if (c->rescue && m->written_rev < c->rescue->revision &&
+		(m->written_rev || c->leaders <= 1))
+		return ABSENCE_RESCUE;
+	return ABSENCE_OTHER;
+}
+
+static const char *causes_separator(const struct buf *b)
+{
+	return b->len ? "; " : "";
+}
+
+/* Adds the part about the managers with this kind of absence, if there are any. */
+static int causes_add(const struct causes *c, const struct executor_tally *tally,
+	enum absence absence, struct buf *b)
+{
+	CLEANUP(freep) char *cause = NULL;
+	size_t n = 0;
+	int rc = 0;
+
+	for (size_t i = 0; i < tally->n && rc == 0; i++) {
+		const struct history_entry *deleted = NULL;
+		CLEANUP(freep) char *deletion = NULL;
+
+		if (failover_executor_tally_repeats(tally, i) ||
+			causes_absence(c, tally->at[i].from, &deleted) != absence)
+			continue;
+		deletion = deleted ? history_cause(deleted) : NULL;
+		rc = buf_printf(b, "%s%s", n++ && !deletion ? ", " : causes_separator(b),
+			deletion ? deletion : tally->at[i].from);
+	}
+	if (rc < 0 || !n || absence == ABSENCE_DELETED)
+		return rc;
+	if (absence == ABSENCE_OTHER)
+		return buf_printf(b, " %s gone", n == 1 ? "is" : "are");
+	cause = history_cause(c->rescue);
+	return buf_printf(b, " %s given up when %s", n == 1 ? "was" : "were", cause);
+}
+
+char *failover_executor_why_gone(const struct failover_env *env, const struct executor_entry *entry)
+{
+	CLEANUP(buf_done) struct buf b = BUF_INIT(HISTORY_REASON_MAX);
+	CLEANUP(freep) char *restore = NULL;
+	struct causes c = {.env = env};
+	int rc = 0;
+
+	causes_find(&c);
+	for (int absence = ABSENCE_DELETED; absence <= ABSENCE_OTHER && rc == 0; absence++)
+		rc = causes_add(&c, &entry->tally, (enum absence)absence, &b);
+	if (rc == 0 && c.restore && entry->assigned > c.restore->began &&
+		entry->assigned <= c.restore->revision) {
+		restore = history_cause(c.restore);
+		rc = buf_printf(&b, "; the nodes were assigned when %s", restore);
+	}
+	return xstrdup(rc < 0 ? "several members" : buf_cstr(&b));
+}
