@@ -244,7 +244,7 @@ def test_what_a_hook_writes_that_is_no_text_leaves_show_readable(world):
     mgt1, _ = member_with_hooks(world, fill)
     wait_until(lambda: mgt1.text.count("ended with status 3") == 2, 15, "both to have run")
     shown = mgt1.collective("show", "-v")
-    assert shown.rc == 0 and shown.err == "", shown
+    assert shown.rc == 0 and shown.err.startswith("mgt1: 2 hooks have failed: "), shown
     assert "Stra?e ??" in shown.out, shown.out
     last = mgt1.raw_show(True)["hooks"]["last"]
     assert last[0]["output"] == "..." + 200 * "ä", last
