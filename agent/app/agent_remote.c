@@ -16,6 +16,7 @@
 #include "conf/conf.h"
 #include "core/roster.h"
 #include "database/database.h"
+#include "command/readiness.h"
 #include "follow/follow.h"
 #include "follow/pipes.h"
 #include "hardware/hardware.h"
@@ -52,6 +53,12 @@ static int agent_serve_barrier(struct agent *agent, struct link_stream *stream,
 	return barrier_accept(agent->barrier, stream, subject, err);
 }
 
+static int agent_serve_ready(struct agent *agent, struct link_stream *stream,
+	const char *member UNUSED, const json *subject UNUSED, struct err *err)
+{
+	return readiness_accept(&agent->rt, &agent->parts, stream, err);
+}
+
 static int agent_serve_confluent(struct agent *agent, struct link_stream *stream,
 	const char *member UNUSED, const json *subject UNUSED, struct err *err)
 {
@@ -72,6 +79,7 @@ static const struct {
 	{SERVICE_AGENT, agent_serve_client},
 	{SERVICE_CLUSTER, agent_serve_peer},
 	{SERVICE_BARRIER, agent_serve_barrier},
+	{SERVICE_READY, agent_serve_ready},
 	{SERVICE_CONFLUENT, agent_serve_confluent},
 };
 

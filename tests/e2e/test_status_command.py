@@ -8,6 +8,7 @@ import subprocess
 import pytest
 
 from harness import released
+from harness.standin import StandIn
 from harness.terminal import on_terminal, read_until
 from harness.wait import wait_until
 
@@ -56,7 +57,7 @@ def at_terminal(member, **env):
         os.close(terminal)
 
 
-@pytest.mark.takes(12)
+@pytest.mark.takes(10)
 def test_three_servers_say_which_may_be_stopped(own_site):
     site = own_site()
     mgt1, mgt2, mgt3 = site.grown(3)
@@ -108,7 +109,31 @@ def test_an_external_etcd_counts_where_it_has_the_name_of_a_member(world3):
     assert can_stop(first, name) == ["quorum", "orphaned", "no_member", "not_ready"]
 
 
-@pytest.mark.takes(50)
+@pytest.mark.takes(4)
+def test_nodes_must_not_go_to_a_member_whose_confluent_has_not_started(world):
+    mgt1, token = world.found()
+    mgt2 = world.agent("mgt2", start=False)
+    path = os.path.join(mgt2.home, "hardware.sock")
+    mgt2.config["hardware"] = {"socket": path}
+    program = StandIn(path)
+    try:
+        mgt2.start()
+        assert mgt2.join(mgt1, token).rc == 0
+        mgt2.run("nodedefine n1 collective.manager=mgt2 collective.managercandidates=mgt2")
+        mgt1.run("nodedefine n2 collective.manager=mgt1 collective.managercandidates=mgt1,mgt2")
+        wait_until(lambda: "n1" in program.nodes(), 30, "the program to be fed")
+        allows(mgt1, "mgt1")
+        program.process.kill()
+        mgt2.restart()
+        wait_until(lambda: can_stop(mgt1, "mgt1") == can_stop(mgt2, "mgt1") == ["hardware"], 30, "both to refuse")
+        os.unlink(path)
+        program = StandIn(path)
+        allows(mgt1, "mgt1")
+    finally:
+        program.process.kill()
+
+
+@pytest.mark.takes(30)
 @pytest.mark.usefixtures("short_leases")
 def test_a_script_reboots_three_servers_in_turn(own_site, fleet):
     site = own_site(failover={"start_delay": 0, "hold_down": 5})
