@@ -16,6 +16,7 @@ import urllib.parse
 import pytest
 
 from harness.browser import DIRECT, Browser
+from harness.findings import wait_finding
 from harness.hardware import managed, with_programs
 from harness.ports import free_port
 from harness.process import Process
@@ -90,6 +91,7 @@ def make_servers(shared_site):
     members = with_programs(world, "--any")
     managed(members, 6)
     for member in members:
+        member.config["status"] = {"silence": "guard"}  # the site has none
         listen(member)
     yield members
     for program in world.hardware.values():
@@ -115,7 +117,8 @@ def test_the_metrics_describe_the_site(servers):
         found = wait_metrics(member, {
             "quorum": 1, "has_leader": 1, "is_leader": member is servers[0], "serving": 1, "nodes": 6, "unmanaged_nodes": 0,
             'members{state="active"}': 3, 'members{state="offline"}': 0, 'member_active{member="mgt1"}': 1,
-            'member_nodes{member="mgt2"}': 2, "failovers_total": 0})
+            'member_nodes{member="mgt2"}': 2, "failovers_total": 0, 'verdict{verdict="ok"}': 1,
+            'findings{level="warning"}': 0, 'finding{id="guard",level="warning",member="mgt3",silenced="true"}': 1})
         certificate = member.raw_show(True)["certificate"]
         assert found["certificate_expiry_timestamp_seconds"] == certificate["not_after"]
         assert 0 < found["certificate_start_timestamp_seconds"] < certificate["renew_at"]
@@ -176,14 +179,32 @@ def test_a_load_balancer_finds_the_members_that_can_serve(servers):
     mgt3.run("nodeattrib n5-n6 collective.manager=mgt3")
 
 
+@pytest.mark.slow
+@pytest.mark.takes(15)
+def test_a_member_without_its_confluent_does_not_serve_and_fails_over(world):
+    mgt1, _, mgt3 = members = with_programs(world, "--any")
+    try:
+        managed(members, 6)
+        listen(mgt1)
+        mgt3.config["hardware"]["delay"] = 5
+        listen(mgt3)
+        wait_health(mgt3, 200, "ok")
+        world.hardware["mgt3"].process.kill()
+        wait_health(mgt3, 503, "confluent on this member is out of service")
+        wait_metrics(mgt1, {"serving": 1, "failovers_total": 1, 'member_nodes{member="mgt3"}': 0})
+    finally:
+        for program in world.hardware.values():
+            program.process.kill()
+
+
 def test_no_attribute_of_a_node_is_served(servers):
     mgt1 = servers[0]
     mgt1.run("nodedefine", "hidden1-hidden2", "collective.manager=mgt1", "info.note=hidden", "hardwaremanagement.manager=hidden")
     # findings quote these
     mgt1.run("nodeattrib", "hidden1", "collective.managercandidates=mgt1,mgt2,hidden")
     mgt1.run("nodeattrib", "hidden2", "collective.managercandidates={hidden}")
-    wait_until(lambda: {"unknown_candidates", "unusable_candidates"} <= {
-        finding["id"] for finding in json.loads(get(mgt1, "/status.json")[1])["findings"]}, 60, "findings about candidates")
+    assert "hidden" in wait_finding(mgt1, "unknown_candidates")["text"]
+    wait_until(lambda: "hidden" in mgt1.ask("status")["summary"], 60, "the summary to quote the candidates")
     for path in ("/status.json", "/metrics"):
         assert "hidden" not in get(mgt1, path)[1]
     assert get(mgt1, "/nodes/hidden1/attributes/all")[0] == 404
@@ -237,7 +258,7 @@ def wait_shown(browser, selector, pattern):
 def check_layouts(browser, name):
     """Nothing is wider than the screen, and both colour schemes are in effect."""
     backgrounds = set()
-    for suffix, width, height, scheme in (("-phone", 360, 1400, "light"), ("-dark", 1180, 900, "dark"), ("", 1180, 640, "light")):
+    for suffix, width, height, scheme in (("-phone", 360, 1400, "light"), ("-dark", 1180, 900, "dark"), ("", 1180, 600, "light")):
         browser.emulate(width, height, scheme)
         assert browser.evaluate("document.documentElement.scrollWidth") <= width
         backgrounds.add(browser.evaluate("getComputedStyle(document.body).backgroundColor"))

@@ -143,7 +143,19 @@ static int answer_page(const struct web *web, struct httpd_answer *answer)
 	return buf_str(&answer->body, (const char *)web_page_html);
 }
 
-/* Findings about candidates quote values of collective.managercandidates, at the end and after a colon. */
+/* After their first colon these findings may quote a value from the database, or confluent's error about one. */
+static bool may_quote_attribute(const char *id)
+{
+	static const enum finding_id quoting[] = {FINDING_UNUSABLE_CANDIDATES,
+		FINDING_UNKNOWN_CANDIDATES, FINDING_INVALID_KEYS, FINDING_HARDWARE, FINDING_OUTAGE};
+
+	for (size_t i = 0; i < ARRAY_SIZE(quoting); i++) {
+		if (text_eq(id, finding_rows[quoting[i]].id))
+			return true;
+	}
+	return false;
+}
+
 static void remove_attributes(json *status)
 {
 	json *findings = json_new_array();
@@ -151,15 +163,18 @@ static void remove_attributes(json *status)
 
 	json_foreach(finding, json_get(status, "findings"))
 	{
-		const char *id = json_text(json_get(finding, "id"));
 		const char *text = json_text(json_get(finding, "text"));
 		json *copy = json_add(findings, json_clone(finding));
+		size_t kept = strcspn(text, ":");
+		CLEANUP(freep) char *cut = NULL;
 
-		if (text_eq(id, "unusable_candidates") || text_eq(id, "unknown_candidates")) {
-			CLEANUP(freep) char *cut = xstrndup(text, strcspn(text, ":"));
-
-			json_replace_str(copy, "text", cut);
-		}
+		if (!text[kept] || !may_quote_attribute(json_text(json_get(finding, "id"))))
+			continue;
+		cut = xasprintf("%.*s: collective status has the details", (int)kept, text);
+		json_replace_str(copy, "text", cut);
+		/* the summary may be this sentence, or its beginning */
+		if (strncmp(json_text(json_get(status, "summary")), text, kept + 1) == 0)
+			json_replace_str(status, "summary", cut);
 	}
 	json_remove(status, "findings");
 	json_set(status, "findings", findings);
