@@ -347,6 +347,8 @@ def test_nodes_without_a_manager_are_assigned(trio):
     assert trio.ok("rebalance", "--unmanaged").out.endswith("\n5 nodes got a manager\n")
     assert trio.world.managers() == {**before, **{f"b{i}": f"mgt{3 - i % 2}" for i in range(1, 7)}}
     assert trio.ok("rebalance", "--unmanaged").out.startswith("nothing to assign")
+    assert trio.one.history("assigned") == [
+        f"assigned: nodes without a manager were assigned by root on mgt1: {n}" for n in ("1 node", "5 nodes")]
 
 
 def test_one_rebalancing_at_a_time(trio):

@@ -1,7 +1,7 @@
 """The procedures of docs/operation.md, typed into a shell as they are written there, on the built-in etcd.
 
-The shell finds the product's commands, and stand-ins for ssh and systemctl. Like the real one, the stand-in for systemctl
-returns before a server has begun to reboot or to power off."""
+The shell finds the product's commands, and stand-ins for ssh and systemctl. Like the real one, the stand-in for
+systemctl returns before a server has begun to reboot or to power off."""
 
 import collections
 import json

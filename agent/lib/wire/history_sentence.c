@@ -26,6 +26,7 @@ static const struct {
 	{"rescued", "the collective was rescued"},
 	{"migrated", "the collective was migrated"},
 	{"restored", "a restore was run"},
+	{"assigned", "nodes without a manager were assigned"},
 	{"removed", "removed"},
 };
 

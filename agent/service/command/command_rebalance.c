@@ -61,8 +61,8 @@ struct rebalance {
 	json *warnings;
 
 	bool assign;
-	int64_t tried, assigned, failed; /* nodes */
-	char *failure;			 /* why the first node was not assigned */
+	int64_t tried, assigned; /* nodes */
+	char *failure;		 /* why the first node was not assigned */
 };
 
 static void rebalance_done(void *work)
@@ -173,36 +173,53 @@ static bool assign_on_result(
 	r->assigned += what == PLAN_CLAIMED || what == PLAN_CLAIM_OWN;
 	if (what != PLAN_CLAIM_FAILED && what != PLAN_CLAIM_NO_CANDIDATE)
 		return true;
-	if (r->failed++ == 0)
+	if (!r->failure)
 		r->failure = xstrdup(
 			what == PLAN_CLAIM_FAILED ? detail : "candidates were changed meanwhile");
 	return true;
 }
 
-static void assign_on_written(
-	struct command *cmd, int rc UNUSED, const char *why UNUSED, struct plan *plan)
+static void assign_finish(struct command *cmd)
 {
 	struct rebalance *r = cmd->work;
 	CLEANUP(freep) char *text = NULL;
 
-	plan_each_claim(plan, assign_on_result, r);
-	if (r->tried < r->n && !r->failed) {
-		command_later(cmd, assign_next);
-		return;
-	}
-	log_info("claim", "%" PRId64 " node%s got a manager by command", r->assigned,
-		PLURAL(r->assigned));
-	if (!r->failed) {
+	if (!r->failure) {
 		rebalance_finish(r,
 			xasprintf("%" PRId64 " node%s got a manager", r->assigned,
 				PLURAL(r->assigned)),
 			r->assigned);
 		return;
 	}
-	text = xasprintf("%s: %" PRId64 " of %" PRId64 " nodes are known to have got a manager; "
+	text = xasprintf("%s; %" PRId64 " of %" PRId64 " nodes are known to have got a manager: "
 			 "repeat collective rebalance --unmanaged",
 		r->failure, r->assigned, r->n);
 	command_fail(cmd, text);
+}
+
+/* A node that fails does not hold up the others, but a batch that fails as a whole ends the command. */
+static void assign_on_written(
+	struct command *cmd, int rc UNUSED, const char *why UNUSED, struct plan *plan)
+{
+	struct rebalance *r = cmd->work;
+	CLEANUP(freep) char *count = NULL;
+	struct plan_outcome outcome;
+
+	plan_outcome(plan, &outcome);
+	if (outcome.unknown && !r->failure)
+		r->failure = xstrdup_null(outcome.why);
+	plan_each_claim(plan, assign_on_result, r);
+	if (r->tried < r->n && (outcome.applied || !r->failure)) {
+		command_later(cmd, assign_next);
+		return;
+	}
+	if (r->assigned == 0) {
+		assign_finish(cmd);
+		return;
+	}
+	count = xasprintf("%" PRId64 " node%s", r->assigned, PLURAL(r->assigned));
+	log_info("claim", "%s got a manager by command", count);
+	command_record(cmd, command_entry(cmd, HISTORY_ASSIGNED, NULL, count), assign_finish);
 }
 
 static void assign_next(struct command *cmd)

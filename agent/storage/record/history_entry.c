@@ -45,6 +45,7 @@ static const struct {
 	[HISTORY_RESCUED] = {"rescued", KEY_CHANGES},
 	[HISTORY_MIGRATED] = {"migrated", KEY_CHANGES},
 	[HISTORY_RESTORED] = {"restored", KEY_CHANGES},
+	[HISTORY_ASSIGNED] = {"assigned", KEY_CHANGES},
 	[HISTORY_REMOVED] = {"removed", KEY_REMOVALS},
 };
 
