@@ -99,7 +99,6 @@ struct failover_executor {
 
 	/* executor_outlook.c */
 	struct node_scan *outlook_scan;
-	bool outlook_due;
 	usec_t outlook_next; /* when the next scan may begin */
 	struct failover_executor_outlook outlook;
 
