@@ -112,7 +112,8 @@ def test_three_servers_lose_one_and_then_another(own_site):
     offline = wait_finding(mgt2, "offline", about="mgt3")
     assert re.fullmatch(r"mgt3 is offline since \d\d:\d\d", offline["text"])
     status, row = mgt2.ask("status"), rows(mgt2)["mgt3"]
-    assert (status["verdict"], status["summary"], status["tolerated"]) == ("degraded", "it can lose no further server", 0)
+    assert (status["verdict"], status["tolerated"]) == ("degraded", 0)
+    assert status["summary"] == "it can lose no further server"
     assert (row["state"], row["etcd_role"], row["etcd_state"]) == ("offline", "voter", "down") and row["since"]
     mgt2.process.wait_for_line("the database is not being copied to mgt3", 30)
     wait_check(mgt2, 1, "WARNING - " + offline["text"])
