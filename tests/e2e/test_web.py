@@ -26,6 +26,7 @@ from harness.wait import wait_until
 HERE = os.path.dirname(os.path.abspath(__file__))
 RULES = os.path.join(HERE, "../../etc/prometheus-alerts.yml")
 MARKUP = "<img src=x onerror=alert(1)> <b>\"new\" & 'disks'</b></script>"
+LAYOUTS = [("-phone", 360, 1400, "light"), ("-dark", 1180, 900, "dark"), ("", 1180, 600, "light")]
 
 
 def reload(agent, listen):
@@ -80,7 +81,7 @@ def wait_metrics(agent, expected):
 def promtool(*arguments, stdin=""):
     if not shutil.which("promtool"):
         missing("not installed: prometheus")
-    done = subprocess.run(["promtool", *arguments], input=stdin, text=True, capture_output=True, timeout=120, check=False)
+    done = subprocess.run(["promtool", *arguments], input=stdin, text=True, capture_output=True, timeout=120)
     assert done.returncode == 0, done.stdout + done.stderr
 
 
@@ -115,9 +116,9 @@ def test_the_alerts_fire_when_they_should():
 def test_the_metrics_describe_the_site(servers):
     for member in servers:
         found = wait_metrics(member, {
-            "quorum": 1, "has_leader": 1, "is_leader": member is servers[0], "serving": 1, "nodes": 6, "unmanaged_nodes": 0,
+            "quorum": 1, "has_leader": 1, "is_leader": member is servers[0], "serving": 1, 'verdict{verdict="ok"}': 1,
             'members{state="active"}': 3, 'members{state="offline"}': 0, 'member_active{member="mgt1"}': 1,
-            'member_nodes{member="mgt2"}': 2, "failovers_total": 0, 'verdict{verdict="ok"}': 1,
+            "nodes": 6, "unmanaged_nodes": 0, 'member_nodes{member="mgt2"}': 2, "failovers_total": 0,
             'findings{level="warning"}': 0, 'finding{id="guard",level="warning",member="mgt3",silenced="true"}': 1})
         certificate = member.raw_show(True)["certificate"]
         assert found["certificate_expiry_timestamp_seconds"] == certificate["not_after"]
@@ -151,17 +152,19 @@ def test_prometheus_scrapes_all_members(servers, tmp_path):
             {"targets": [member.config["status"]["listen"] for member in servers]}]}]}))
 
     def query(expression):
-        with DIRECT.open(f"http://127.0.0.1:{port}/api/v1/query?query={urllib.parse.quote(expression)}", timeout=20) as answer:
+        path = "/api/v1/query?query=" + urllib.parse.quote(expression)
+        with DIRECT.open(f"http://127.0.0.1:{port}{path}", timeout=20) as answer:
             return [float(one["value"][1]) for one in json.load(answer)["data"]["result"]]
 
     prometheus = Process("prometheus", ["prometheus", f"--web.listen-address=127.0.0.1:{port}",
-                                        f"--storage.tsdb.path={tmp_path}/data", f"--config.file={tmp_path}/prometheus.yml"])
+                                        f"--storage.tsdb.path={tmp_path}/data",
+                                        f"--config.file={tmp_path}/prometheus.yml"])
     try:
         assert servers[0].collective("pause").rc == 0
         wait_until(lambda: query("up") == [1, 1, 1], 90, "Prometheus to scrape", every=0.2)
-        wait_until(lambda: query("sum by (instance) (collective_member_nodes)") == [6, 6, 6], 30, "the nodes", every=0.2)
+        wait_until(lambda: query("sum by (instance) (collective_member_nodes)") == [6, 6, 6], 30, "the nodes", 0.2)
         assert query("sum(collective_is_leader)") == [1]
-        wait_until(lambda: query('ALERTS{alertname="CollectiveDegraded", id="paused"}') == [1], 30, "one alert", every=0.2)
+        wait_until(lambda: query('ALERTS{alertname="CollectiveDegraded", id="paused"}') == [1], 30, "one alert", 0.2)
     finally:
         prometheus.kill()
         assert servers[0].collective("resume").rc == 0
@@ -199,7 +202,8 @@ def test_a_member_without_its_confluent_does_not_serve_and_fails_over(world):
 
 def test_no_attribute_of_a_node_is_served(servers):
     mgt1 = servers[0]
-    mgt1.run("nodedefine", "hidden1-hidden2", "collective.manager=mgt1", "info.note=hidden", "hardwaremanagement.manager=hidden")
+    mgt1.run("nodedefine", "hidden1-hidden2", "collective.manager=mgt1", "info.note=hidden",
+             "hardwaremanagement.manager=hidden")
     # findings quote these
     mgt1.run("nodeattrib", "hidden1", "collective.managercandidates=mgt1,mgt2,hidden")
     mgt1.run("nodeattrib", "hidden2", "collective.managercandidates={hidden}")
@@ -258,7 +262,7 @@ def wait_shown(browser, selector, pattern):
 def check_layouts(browser, name):
     """Nothing is wider than the screen, and both colour schemes are in effect."""
     backgrounds = set()
-    for suffix, width, height, scheme in (("-phone", 360, 1400, "light"), ("-dark", 1180, 900, "dark"), ("", 1180, 600, "light")):
+    for suffix, width, height, scheme in LAYOUTS:
         browser.emulate(width, height, scheme)
         assert browser.evaluate("document.documentElement.scrollWidth") <= width
         backgrounds.add(browser.evaluate("getComputedStyle(document.body).backgroundColor"))
@@ -301,7 +305,8 @@ def test_the_page_follows_a_failover(own_site, short_leases, browser):
     assert all(sentence in printed for sentence in browser.texts("#history p")), printed
     # a violation of the policy would be here
     assert browser.console() == []
-    assert set(browser.evaluate("performance.getEntriesByType('resource').map(e => e.name)")) == {url(mgt2, "/status.json")}
+    loaded = browser.evaluate("performance.getEntriesByType('resource').map(e => e.name)")
+    assert set(loaded) == {url(mgt2, "/status.json")}
 
     mgt3.power_off()
     wait_shown(browser, "h1", "Collective is CRITICAL")
@@ -328,7 +333,8 @@ def test_the_page_has_room_for_sixty_members(world, browser):
     agent = world.found()[0]
     listen(agent)
     page, status = get(agent, "/")[1], json.loads(get(agent, "/status.json")[1])
-    status["members"] = [{**status["members"][0], "name": f"mgt{n}", "state": "active", "nodes": 3000 + 10 * n} for n in range(1, 61)]
+    status["members"] = [{**status["members"][0], "name": f"mgt{n}", "state": "active", "nodes": 3000 + 10 * n}
+                         for n in range(1, 61)]
     status["members"][0].update(state="leader")
     status["members"][7].update(name="a-very-long-name" * 4)
     status["members"][41].update(state="offline", nodes=0, since=status["now"] - 300)

@@ -30,7 +30,7 @@
 
 #define RETRY	     (2 * USEC_PER_SEC)
 #define PAGE_HISTORY 30 /* entries */
-/* The cache is behind for a moment whenever etcd's watch is renewed; that takes no server out of a load balancer. */
+/* A cache that is behind for a moment, as after a broken watch, takes no server out of a load balancer. */
 #define CACHE_AGE_MAX (5 * USEC_PER_SEC)
 
 struct web {

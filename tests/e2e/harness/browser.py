@@ -1,4 +1,4 @@
-"""A headless Chromium, driven through chromedriver's WebDriver protocol. Debian's packages: chromium chromium-driver."""
+"""A headless Chromium, driven through the WebDriver protocol. Debian's packages: chromium chromium-driver."""
 
 import base64
 import json
