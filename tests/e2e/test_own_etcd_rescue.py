@@ -76,6 +76,7 @@ def judge_rescued(site, before, load, killed_at):
 @pytest.mark.essential
 def test_f80_one_of_three_servers_goes_on_alone(own_site, installed):
     site = own_site(installed=installed)
+    site.options["failover"] = {"start_delay": 0}
     members = site.grown(3)
     mgt1, mgt2, mgt3 = members
     mgt1.run("nodedefine n1-n2 collective.manager=mgt1 collective.managercandidates=mgt1,mgt3")
@@ -99,7 +100,7 @@ def test_f80_one_of_three_servers_goes_on_alone(own_site, installed):
     load.goes_on()
     judge_rescued(site, before, load, killed_at)
     rescued = "the collective was rescued by root on mgt3"
-    wait_until(lambda: mgt3.history("failover"), 90, "the nodes of mgt1 to be moved", every=0.2)
+    wait_until(lambda: mgt3.history("failover"), 45, "the nodes of mgt1 to be moved", every=0.2)
     first, *rest = mgt3.history()[-3:]
     assert re.fullmatch(rf"rescued: {rescued}: from the data of mgt3, at revision \d+", first), mgt3.history()
     assert rest == [f"leader: mgt1 -> mgt3: {rescued}",

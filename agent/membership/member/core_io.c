@@ -303,6 +303,9 @@ static bool has_leaders_lease(const struct core_io *c, const char *name)
 	return led && m && m->is_active && m->active.create_rev < led->revision;
 }
 
+/* Within this time after a rescue the leases in its data have ended. */
+#define RESCUE_ELECTION (300 * USEC_PER_SEC)
+
 /* The rescue or migration that has ended the leadership of `name`; NULL: none has. */
 static const struct history_entry *replaced_etcd(const struct core_io *c, const char *name)
 {
@@ -315,8 +318,10 @@ static const struct history_entry *replaced_etcd(const struct core_io *c, const 
 		else if (e->kind == HISTORY_LEADER || e->kind == HISTORY_RESIGN)
 			found = NULL;
 	}
-	/* a rescue keeps the leader's key, so a leader that survives may go on for a while */
-	return found && m && m->written_rev > found->revision && !m->is_active ? NULL : found;
+	if (!found || !m || m->written_rev <= found->revision)
+		return found;
+	/* The former leader has survived. A rescue keeps its key, so it may have led on. */
+	return m->is_active && clock_wall() - found->at < RESCUE_ELECTION ? found : NULL;
 }
 
 /* Adds the history entry of a new leader. Its reason says how the former leader lost the
