@@ -6,6 +6,7 @@ cli_libcli_a_SOURCES = \
 	cli/attributes.c \
 	cli/backup.c cli/backup.h \
 	cli/change.c \
+	cli/check.c \
 	cli/claim.c \
 	cli/client.c cli/client.h \
 	cli/commands.c cli/commands.h \

@@ -41,6 +41,20 @@ const struct verb verbs[] = {
 		.run = run_show,
 	},
 	{
+		.name = "check",
+		.args = "",
+		.help = "Ask all members whether they reach each other, and whether they agree in "
+			"confluent's files, keys and versions",
+		.options =
+			{
+				{0, "timeout", OPTION_VALUE, "SECONDS",
+					.help = "How long a member may take to read its files (5 to "
+						"600, default 8)"},
+				{0, "json", .help = "Print one line of JSON"},
+			},
+		.run = run_check,
+	},
+	{
 		.name = "watch",
 		.args = "",
 		.help = "Print changes of leader, quorum, members and managers as they happen",

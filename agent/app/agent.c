@@ -36,6 +36,7 @@
 #include "status/status.h"
 #include "base/mem.h"
 #include "base/text.h"
+#include "check/check.h"
 #include "cluster/cluster.h"
 #include "conf/conf.h"
 #include "events/events.h"
@@ -222,6 +223,18 @@ static void start_web(struct agent *agent)
 	agent->web = web_new(&config);
 }
 
+static void start_check(struct agent *agent)
+{
+	const struct check_env env = {
+		.rt = &agent->rt,
+		.parts = &agent->parts,
+		.database = agent->database,
+		.status = agent->status,
+	};
+
+	agent->check = check_new(&env);
+}
+
 static void fill_command_env(struct agent *agent)
 {
 	agent->command_env = (struct command_env){
@@ -239,6 +252,7 @@ static void fill_command_env(struct agent *agent)
 		.migration = agent->migration,
 		.peering = agent->peering,
 		.status = agent->status,
+		.check = agent->check,
 		.restart = agent_restart_member,
 		.arg = agent,
 	};
@@ -259,6 +273,7 @@ static int start_parts(struct agent *agent, struct err *err)
 	agent->events = events_new(agent->rt.loop);
 	agent->hooks = hooks_new(&agent->rt, agent->events);
 	start_status(agent);
+	start_check(agent);
 	agent->resources = api_resources_new(agent->rt.loop, database_api(agent->database));
 	rc = read_group_new(&agent->read_group, agent->rt.loop, agent->rt.conf, agent_on_read_group,
 		agent, err);
@@ -292,6 +307,7 @@ static void stop_parts(struct agent *agent)
 	api_server_free(TAKE(agent->api));
 	read_group_free(TAKE(agent->read_group));
 	api_resources_free(TAKE(agent->resources));
+	check_free(TAKE(agent->check));
 	status_free(TAKE(agent->status));
 	hooks_free(TAKE(agent->hooks));
 	events_free(TAKE(agent->events));

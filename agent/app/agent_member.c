@@ -17,6 +17,7 @@
 #include "join/join_listener.h"
 #include "member/renewal.h"
 #include "base/log.h"
+#include "check/check.h"
 #include "cluster/cluster.h"
 #include "conf/conf.h"
 #include "events/events.h"
@@ -242,6 +243,7 @@ int agent_start_member(struct agent *agent, bool adopt, struct err *err)
 		start_guard(agent);
 		start_hardware(agent);
 		agent_start_remote(agent);
+		check_attach(agent->check);
 		rc = builtin_etcd_attach(agent->etcd, err);
 	}
 	if (rc == 0) {
@@ -266,6 +268,7 @@ void agent_stop_member(struct agent *agent)
 		builtin_etcd_detach(agent->etcd);
 	if (agent->resources)
 		api_resources_set_hardware(agent->resources, NULL);
+	check_detach(agent->check);
 	agent_stop_remote(agent);
 	hardware_free(TAKE(agent->parts.hardware));
 	guard_client_free(TAKE(agent->parts.guard));

@@ -12,6 +12,7 @@
 #include "base/log.h"
 #include "base/text.h"
 #include "channel/subject.h"
+#include "check/check.h"
 #include "peers/peers.h"
 #include "conf/conf.h"
 #include "core/roster.h"
@@ -59,6 +60,12 @@ static int agent_serve_ready(struct agent *agent, struct link_stream *stream,
 	return readiness_accept(&agent->rt, &agent->parts, stream, err);
 }
 
+static int agent_serve_check(struct agent *agent, struct link_stream *stream,
+	const char *member UNUSED, const json *subject, struct err *err)
+{
+	return check_accept(agent->check, stream, subject, err);
+}
+
 static int agent_serve_confluent(struct agent *agent, struct link_stream *stream,
 	const char *member UNUSED, const json *subject UNUSED, struct err *err)
 {
@@ -80,6 +87,7 @@ static const struct {
 	{SERVICE_CLUSTER, agent_serve_peer},
 	{SERVICE_BARRIER, agent_serve_barrier},
 	{SERVICE_READY, agent_serve_ready},
+	{SERVICE_CHECK, agent_serve_check},
 	{SERVICE_CONFLUENT, agent_serve_confluent},
 };
 

@@ -45,5 +45,6 @@ include tests/unit/service/accounts/fragment.mk
 include tests/unit/service/barrier/fragment.mk
 include tests/unit/service/apikey/fragment.mk
 include tests/unit/service/follow/fragment.mk
+include tests/unit/service/check/fragment.mk
 check_PROGRAMS += $(UNIT_TESTS)
 TESTS += $(UNIT_TESTS)

@@ -20,10 +20,14 @@ enum etcd_state {
 	ETCD_STATE_IN_SYNC
 };
 
+/* member_facts.site of a member whose confluent could deploy, but has no keys. */
+#define SITE_NONE "none"
+
 struct member_facts {
 	const char *name, *address, *version, *confluent;
-	bool active;   /* without quorum: as last known */
-	bool eligible; /* to lead, and to be a voter */
+	const char *pyghmi, *site; /* its version; a checksum of the keys that nodes trust */
+	bool active;		   /* without quorum: as last known */
+	bool eligible;		   /* to lead, and to be a voter */
 	bool draining;
 	int64_t since;		/* when `active` changed, in seconds since 1970; 0: not known */
 	const char *since_text; /* of one that is offline: "09:14" */
@@ -64,7 +68,8 @@ struct etcd_facts {
 struct own_facts {
 	const char *error; /* of the member */
 	const char *etcd_options, *saved_cache, *disk_error, *guard_error;
-	const char *confluent; /* its version */
+	const char *confluent;	   /* its version */
+	const char *pyghmi, *site; /* as in struct member_facts */
 };
 
 struct facts {

@@ -20,7 +20,7 @@
 
 /* A notice may be intended, and leaves the verdict OK. */
 enum finding_level { LEVEL_NOTICE, LEVEL_WARNING, LEVEL_CRITICAL, FINDING_LEVELS };
-enum finding_scope { SCOPE_OWN, SCOPE_ALL };
+enum finding_scope { SCOPE_OWN, SCOPE_ALL, SCOPE_CHECK };
 
 #define FINDING(name, ...) FINDING_##name,
 enum finding_id {

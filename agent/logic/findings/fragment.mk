@@ -1,5 +1,5 @@
 agent_libagent_a_SOURCES += \
-	%D%/decide.h %D%/decide_etcd.c %D%/decide_members.c %D%/decide_nodes.c \
+	%D%/decide.h %D%/decide_confluent.c %D%/decide_etcd.c %D%/decide_members.c %D%/decide_nodes.c \
 	%D%/decide_dependencies.c %D%/dependencies.h \
 	%D%/facts.h \
 	%D%/findings.c %D%/findings.def %D%/findings.h \

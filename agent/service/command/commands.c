@@ -365,6 +365,7 @@ static const struct operation {
 } operations[] = {
 	{"show", READER, command_show},
 	{"status", READER | ANYWHERE, command_show_status},
+	{"check", ANYWHERE, command_check},
 	{"watch", READER, command_watch},
 	{"invite", ANYWHERE | REPLACES, command_invite},
 	{"invitations", 0, command_invitations},

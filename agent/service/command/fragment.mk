@@ -3,6 +3,7 @@ agent_libagent_a_SOURCES += \
 	%D%/command.h \
 	%D%/command_apikey.c \
 	%D%/command_can_stop.c \
+	%D%/command_check.c \
 	%D%/command_claim.c \
 	%D%/command_drain.c \
 	%D%/command_dump.c \

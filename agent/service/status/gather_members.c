@@ -53,6 +53,8 @@ static void gather_member(struct gather *g, const struct roster_member *r, struc
 		.address = r->address,
 		.version = self ? PACKAGE_VERSION : r->version,
 		.confluent = self ? g->facts.own.confluent : NULL,
+		.pyghmi = self ? g->facts.own.pyghmi : NULL,
+		.site = self ? g->facts.own.site : NULL,
 		.active = r->is_active || (self && !g->facts.quorum),
 		.eligible = r->voting,
 		.draining = orders_drain(orders, r->name),

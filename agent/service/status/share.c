@@ -34,13 +34,18 @@ struct status_share {
 /* ---- this member's key ---- */
 
 /* Leaves `value` empty if there is nothing to share. The least important findings are left out if there are too many. */
-static void share_encode(const struct findings *own, const char *confluent, struct buf *value)
+static void share_encode(
+	const struct findings *own, const struct own_facts *facts, struct buf *value)
 {
-	for (size_t n = own->n; n || confluent; n--) {
+	for (size_t n = own->n; n || facts->confluent || facts->site; n--) {
 		CLEANUP(json_freep) json *record = json_new_object();
 		json *list;
 
-		json_set_str(record, "confluent", confluent ? confluent : "");
+		json_set_str(record, "confluent", facts->confluent ? facts->confluent : "");
+		if (facts->pyghmi)
+			json_set_str(record, "pyghmi", facts->pyghmi);
+		if (facts->site)
+			json_set_str(record, "site", facts->site);
 		list = json_set(record, "findings", json_new_array());
 		for (size_t i = 0; i < n; i++)
 			json_add(list, finding_to_json(&own->at[i]));
@@ -98,7 +103,8 @@ static void share_write(struct status_share *share, const struct share_search *s
 		etcd_commit(member_etcd(share->member), txn, &options, share_on_written, share);
 }
 
-void share_update(struct status_share *share, const struct findings *own, const char *confluent)
+void share_update(
+	struct status_share *share, const struct findings *own, const struct own_facts *facts)
 {
 	const struct replica *replica = member_replica(share->member);
 	CLEANUP(buf_done) struct buf value = BUF_INIT(VALUE_MAX);
@@ -111,7 +117,7 @@ void share_update(struct status_share *share, const struct findings *own, const 
 		replica_revision(replica) < share->written ||
 		share->paid_at > now + (WRITE_BURST - 1) * WRITE_PERIOD)
 		return;
-	share_encode(own, confluent, &value);
+	share_encode(own, facts, &value);
 	search.lease = fence.lease;
 	replica_each_below(replica, share->path, share_on_own_key, &search);
 	if (search.same || (!value.len && !search.mod_revision))
@@ -190,11 +196,22 @@ struct share_reading {
 	struct findings *list;
 };
 
+static const char *share_read_text(
+	const struct share_reading *r, const json *record, const char *name)
+{
+	const char *text = json_text(json_get(record, name));
+	char shown[TEXT_PRINTABLE_MAX];
+
+	if (!text)
+		return NULL;
+	text_printable(text, MIN(strlen(text), (size_t)VERSION_MAX), shown);
+	return gather_keep(r->g, xstrdup(shown));
+}
+
 static bool share_decode(
 	const struct share_reading *r, const struct store_kv *kv, struct member_facts *m)
 {
 	CLEANUP(json_freep) json *record = NULL;
-	char shown[TEXT_PRINTABLE_MAX];
 	const json *rows, *row;
 	const char *confluent;
 	bool whole = true;
@@ -203,8 +220,9 @@ static bool share_decode(
 		json_array(record, "findings", &rows, NULL) < 0 ||
 		json_str_or(record, "confluent", "", &confluent, NULL) < 0)
 		return false;
-	text_printable(confluent, MIN(strlen(confluent), (size_t)VERSION_MAX), shown);
-	m->confluent = gather_keep(r->g, xstrdup(shown));
+	m->confluent = share_read_text(r, record, "confluent");
+	m->pyghmi = share_read_text(r, record, "pyghmi");
+	m->site = share_read_text(r, record, "site");
 	json_foreach(row, rows) whole &=
 		share_read_finding(row, m->name, r->g->facts.quorum, r->list);
 	return whole;

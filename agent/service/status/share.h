@@ -2,7 +2,8 @@
  * struct status_share: keeps the key status/NAME, on this member's lease, equal to its own findings and confluent's version.
  * A member that has neither has no key, so a healthy one writes once at most.
  *
- *     {"confluent":"3.15.6","findings":[{"id","level","text","remedy","command","silenced"}]}
+ *     {"confluent":"3.15.6","pyghmi":"1.6.2","site":"51c0…",
+ *      "findings":[{"id","level","text","remedy","command","silenced"}]}
  *
  * The texts are in the key, so that a member can show the findings of a later release. A write that fails is repeated
  * by the next share_update().
@@ -19,8 +20,9 @@ struct status_share;
 struct status_share *share_new(struct loop *loop, struct member *member);
 /* Before the member; NULL is fine. */
 void share_free(struct status_share *share);
-/* own: after findings_finish(). confluent may be NULL. */
-void share_update(struct status_share *share, const struct findings *own, const char *confluent);
+/* own: after findings_finish(). */
+void share_update(
+	struct status_share *share, const struct findings *own, const struct own_facts *facts);
 
 /* As in the key, and in the answer of `status`; new. */
 json *finding_to_json(const struct finding *finding);

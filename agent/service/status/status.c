@@ -22,6 +22,7 @@ static void (*const subjects[])(struct gather *g) = {gather_members, gather_node
 struct status {
 	struct status_env env;
 	char *reported[FINDING_ROWS];
+	char *pyghmi, *site;
 	struct status_share *share; /* NULL: there is no member */
 	struct dependency_watch *watch;
 	struct loop_timer *timer;
@@ -36,6 +37,8 @@ static void status_decide_own(struct status *s, struct gather *g, struct finding
 	g->facts.name = s->env.rt->identity->name;
 	g->facts.silence = s->env.rt->conf->status.silence;
 	g->facts.reported = (const char *const *)s->reported;
+	g->facts.own.pyghmi = s->pyghmi;
+	g->facts.own.site = s->site;
 	for (size_t i = 0; g->member && i < ARRAY_SIZE(own_subjects); i++)
 		own_subjects[i](g);
 	if (g->member && !s->watch)
@@ -92,7 +95,7 @@ static void status_on_timer(void *arg)
 		s->share = share_new(s->env.rt->loop, s->env.parts->member);
 	status_decide_own(s, &g, &own);
 	findings_finish(&own, g.facts.silence);
-	share_update(s->share, &own, g.facts.own.confluent);
+	share_update(s->share, &own, &g.facts.own);
 }
 
 void status_changed(struct status *s)
@@ -106,6 +109,17 @@ void status_report(struct status *s, enum finding_id id, const char *detail)
 		return;
 	free(s->reported[id]);
 	s->reported[id] = xstrdup_null(detail);
+	status_changed(s);
+}
+
+void status_set_installation(struct status *s, const char *pyghmi, const char *site)
+{
+	if (text_eq(s->pyghmi, pyghmi) && text_eq(s->site, site))
+		return;
+	free(s->pyghmi);
+	free(s->site);
+	s->pyghmi = xstrdup_null(pyghmi);
+	s->site = xstrdup_null(site);
 	status_changed(s);
 }
 
@@ -214,6 +228,8 @@ void status_free(struct status *s)
 	status_detach(s);
 	for (size_t i = 0; i < FINDING_ROWS; i++)
 		free(s->reported[i]);
+	free(s->pyghmi);
+	free(s->site);
 	loop_timer_free(s->timer);
 	free(s);
 }

@@ -78,7 +78,7 @@ START_TEST(each_row_is_complete)
 	ck_assert(name_valid(row->id) && strlen(row->id) < FINDING_ID_MAX);
 	ck_assert_msg(row->cause && *f->text && *f->remedy, "%s lacks a text", row->id);
 	ck_assert_msg(!strpbrk(f->text, "{}|") && !strpbrk(f->remedy, "{}|"), "%s", row->id);
-	ck_assert_msg(row->scope == SCOPE_ALL || strstr(f->text, "mgt1"),
+	ck_assert_msg(row->scope != SCOPE_OWN || strstr(f->text, "mgt1"),
 		"%s is shown on other members, and has to name its own", row->id);
 }
 END_TEST

@@ -1,0 +1,81 @@
+/*
+ * What has to be equal on all members that have confluent.
+ */
+#include "config.h"
+#include "findings/decide.h"
+
+#include <stddef.h>
+
+#include "base/text.h"
+
+#define NAMED_MAX  4 /* members for each value */
+#define VALUES_MAX 6
+
+/* NULL: the member has no such value. at: its offset in struct member_facts. */
+static const char *value_of(const struct member_facts *m, size_t at)
+{
+	const char *value = *(const char *const *)(const void *)((const char *)m + at);
+
+	return m->active && value && *value ? value : NULL;
+}
+
+static int describe_value(
+	struct buf *b, const struct facts *facts, size_t at, const char *value, bool shown)
+{
+	size_t n = 0;
+	int rc = shown || text_eq(value, SITE_NONE) ? buf_printf(b, "%.40s on", value)
+						    : buf_str(b, b->len ? "another on" : "one on");
+
+	for (size_t i = 0; i < facts->n_members && rc == 0; i++) {
+		if (text_eq(value_of(&facts->members[i], at), value) && n++ < NAMED_MAX)
+			rc = buf_printf(b, "%s %s", n > 1 ? "," : "", facts->members[i].name);
+	}
+	return rc == 0 && n > NAMED_MAX ? buf_printf(b, " and %zu more", n - NAMED_MAX) : rc;
+}
+
+/* Writes "3.15.6 on mgt1, mgt2; 4.0.0 on mgt3". False: all have the same. */
+static bool describe(struct buf *b, const struct facts *facts, size_t at, bool shown)
+{
+	const char *values[VALUES_MAX];
+	size_t n = 0;
+	int rc = 0;
+
+	for (size_t i = 0; i < facts->n_members && n < VALUES_MAX; i++) {
+		const char *value = value_of(&facts->members[i], at);
+		size_t k = 0;
+
+		while (k < n && !text_eq(values[k], value))
+			k++;
+		if (value && k == n)
+			values[n++] = value;
+	}
+	for (size_t k = 0; k < n && rc == 0; k++) {
+		rc = buf_str(b, k ? "; " : "");
+		if (rc == 0)
+			rc = describe_value(b, facts, at, values[k], shown);
+	}
+	return n > 1;
+}
+
+static void decide_version(const struct facts *facts, enum finding_id id, struct findings *list,
+	const char *program, size_t at)
+{
+	CLEANUP(buf_done) struct buf b = BUF_INIT(FINDING_TEXT_MAX);
+
+	if (buf_printf(&b, "%s: ", program) == 0 && describe(&b, facts, at, true))
+		findings_add(list, id, NULL, 0, buf_cstr(&b));
+}
+
+void decide_versions(const struct facts *facts, enum finding_id id, struct findings *list)
+{
+	decide_version(facts, id, list, "confluent", offsetof(struct member_facts, confluent));
+	decide_version(facts, id, list, "pyghmi", offsetof(struct member_facts, pyghmi));
+}
+
+void decide_site_differs(const struct facts *facts, enum finding_id id, struct findings *list)
+{
+	CLEANUP(buf_done) struct buf b = BUF_INIT(FINDING_TEXT_MAX);
+
+	if (describe(&b, facts, offsetof(struct member_facts, site), false))
+		findings_add(list, id, NULL, 0, buf_cstr(&b));
+}

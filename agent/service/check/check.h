@@ -1,0 +1,57 @@
+/*
+ * struct check: this member's part in `collective check`, which tests what confluent leaves to the administrator.
+ *
+ * It answers the questions of a survey (check/survey.h), from this member or as a stream of the channel:
+ *
+ *     {"service":"check","seconds":8,"full":true,"folders":[""],"entries":200}
+ *
+ * The answer is the report of check/inspect.h. With "full" it also has "version", "confluent", "silence", and "unreached":
+ * {MEMBER:WHY}. Where confluent is set up, the cheap tests also run every CHECK_PERIOD, and their problems are findings of
+ * this member. These and the questions have one process each (check/inspector.h), so a check outlives the member.
+ */
+#ifndef CHECK_CHECK_H
+#define CHECK_CHECK_H
+
+#include "base/usec.h"
+#include "local/env.h"
+#include "wire/json.h"
+
+#define CHECK_PERIOD (12 * USEC_PER_SEC)
+/* How long a member may take for an answer, in seconds. */
+#define CHECK_SECONDS_MIN 5
+#define CHECK_SECONDS	  8
+#define CHECK_SECONDS_MAX 600
+
+struct check;
+struct check_answer;
+struct database;
+struct link_stream;
+struct status;
+
+struct check_env {
+	const struct runtime *rt;
+	const struct member_parts *parts;
+	struct database *database;
+	struct status *status;
+};
+
+/* Copies env. */
+struct check *check_new(const struct check_env *env);
+/* Free the surveys first. NULL is fine. */
+void check_free(struct check *check);
+/* Call them when the member has started, and before its channel is freed. */
+void check_attach(struct check *check);
+void check_detach(struct check *check);
+
+/* The report is valid during the call. */
+typedef void check_answer_fn(const json *report, void *arg);
+/* done is called once, from the loop, a second after the question's time at the latest; the answer is gone then. */
+int check_answer(struct check_answer **ret, struct check *check, const json *question,
+	check_answer_fn *done, void *arg, struct err *err) MUST_CHECK;
+/* done is not called any more. NULL is fine. */
+void check_answer_cancel(struct check_answer *answer);
+/* Takes the question of another member; as channel_ops.open. */
+int check_accept(struct check *check, struct link_stream *stream, const json *subject,
+	struct err *err) MUST_CHECK;
+
+#endif

@@ -1,0 +1,24 @@
+/*
+ * struct survey: one run of `collective check`. It asks all members at once (check/check.h), then follows the folders that
+ * differ (check/differences.h), goes through the pending nodes (check/pending.h), and judges all of that by the table of
+ * findings. It needs no quorum, and changes nothing.
+ *
+ * A member that fails, or has not answered shortly after its time, is a finding: what is not known is not OK.
+ */
+#ifndef CHECK_SURVEY_H
+#define CHECK_SURVEY_H
+
+#include "wire/json.h"
+
+struct check;
+struct survey;
+
+/* Takes the answer of the operation `check` (docs/protocol.md), and may free the survey. */
+typedef void survey_done_fn(json *answer, void *arg);
+
+/* seconds: how long a member may take for one answer. done is called once, from the loop, after three times that at most. */
+struct survey *survey_new(struct check *check, unsigned seconds, survey_done_fn *done, void *arg);
+/* At any time, but before the member. NULL is fine. */
+void survey_free(struct survey *survey);
+
+#endif

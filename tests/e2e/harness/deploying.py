@@ -1,0 +1,244 @@
+"""A site that deploys. Each server is a host on a wire, with a confluent that follows its agent, the files that
+`osdeploy initialize` makes, a web server and a TFTP server."""
+
+import contextlib
+import http.server
+import os
+import pathlib
+import shutil
+import socket
+import ssl
+import struct
+import subprocess
+import sys
+
+from .agent import AGENT
+from .follower_link import spawn
+from .following import DEADLINE, Server
+from .process import Process
+from .required import missing
+from .wait import wait_until
+from .wirelab import Lab
+
+
+def run(*argv, **kwargs):
+    subprocess.run([str(word) for word in argv], check=True, capture_output=True, timeout=30, **kwargs)
+
+
+def newc(name, data):
+    """An entry of a cpio archive."""
+    fields = [0, 0o100644, 0, 0, 1, 0, len(data), 0, 0, 0, 0, len(name) + 1, 0]
+    head = b"070701" + b"".join(b"%08X" % field for field in fields) + name.encode() + b"\0"
+    return head + bytes(-len(head) % 4) + data + bytes(-len(data) % 4)
+
+
+class Deployer(Server):
+    """`files` is its /var/lib/confluent, `etc` its /etc/confluent. `api` is the status of /confluent-api/."""
+
+    def __init__(self, agent):
+        self.files = pathlib.Path(agent.home, "files")
+        self.files.mkdir()
+        super().__init__(agent, "3.15.6")
+        agent.config["hardware"]["files"] = str(self.files)
+        agent.write_config()
+        agent.enter = [*agent.host.enter, "unshare", "--mount"]
+        self.etc, self.site = pathlib.Path(self.folder), self.files / "public/site"
+        self.udp, self.web, self.tls = {}, None, None
+        self.api, self.has_ipxe = 401, True
+
+    def start(self, name):
+        if name in ("agent", "guard"):
+            super().start(name)
+            return
+        argv = [AGENT, "-c", self.agent.config_file, "--bridge"] if name == "bridge" else [
+            sys.executable, "-m", "harness.follower", self.socket, self.folder, str(self.port), str(self.agent.port),
+            self.version]
+        self.processes[name] = Process(name, [*self.agent.host.enter, *argv], cwd=pathlib.Path(__file__).parents[1])
+        self.log.append(self.processes[name])
+        if name == "confluent":
+            self.group.add(self.processes[name])
+
+    def shell(self, script, *arguments, **kwargs):
+        """Runs it in the agent's mount namespace."""
+        run("nsenter", "-m", "-t", self.agent.process.pid, "sh", "-ec", script, "sh", *arguments, **kwargs)
+
+    # files
+
+    def make_ssh_key(self, name, passphrase):
+        for old in self.etc.glob(f"ssh/{name}*"):
+            old.unlink()
+        run("ssh-keygen", "-t", "ed25519", "-a", "1", "-N", passphrase, "-f", self.etc / "ssh" / name)
+
+    def initialize(self, site):
+        """Makes its keys, and publishes them in that folder."""
+        for folder in ("ssh", "tls"):
+            (self.etc / folder).mkdir()
+            (site / folder).mkdir(parents=True, exist_ok=True)
+        for name, suffix in (("ca", "ca"), ("automation", "automationpubkey")):
+            self.make_ssh_key(name, self.master_key)
+            shutil.copy(self.etc / f"ssh/{name}.pub", site / f"ssh/{self}.{suffix}")
+        run("openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:prime256v1", "-nodes", "-subj",
+            f"/CN={self}", "-addext", f"subjectAltName=IP:{self.agent.host.ip}", "-keyout", "key.pem", "-out",
+            "cacert.pem", cwd=self.etc / "tls")
+        shutil.copy(self.etc / "tls/cacert.pem", site / f"tls/{self}.pem")
+        (site / f"tls/{self.agent.host.number:08x}.0").symlink_to(f"{self}.pem")
+
+    def pack(self):
+        names = [self.site / "confluent_uuid", *self.site.glob("ssh/*"), *self.site.glob("tls/*")]
+        (self.site / "initramfs.cpio").write_bytes(b"".join(
+            newc(str(path.relative_to(self.site)),
+                 os.readlink(path).encode() if path.is_symlink() else path.read_bytes())
+            for path in names) + newc("TRAILER!!!", b""))
+
+    def add_profile(self, name, boots=("boot.ipxe", "boot.img")):
+        profile = self.files / "public/os" / name
+        (profile / "boot/initramfs").mkdir(parents=True)
+        (profile / "boot/initramfs/site.cpio").symlink_to("../../../../site/initramfs.cpio")
+        for file in ("profile.yaml", *boots):
+            (profile / file).write_text(name)
+
+    # services
+
+    def show_certificate(self, owner):
+        self.tls = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+        self.tls.load_cert_chain(owner.etc / "tls/cacert.pem", owner.etc / "tls/key.pem")
+
+    def serve(self):
+        """Starts what does not run."""
+        def bind(port):
+            made = socket.socket(type=socket.SOCK_DGRAM)
+            made.bind(("", port))
+            return made
+        self.api, self.has_ipxe = 401, True
+        self.show_certificate(self)
+        for port in {67, 69, 1900, 4011} - set(self.udp):
+            self.udp[port] = self.agent.host.run(lambda port=port: bind(port))
+            if port == 69:
+                spawn(self._serve_tftp, self.udp[port])
+        if not self.web:
+            self.web = self.agent.host.run(lambda: socket.create_server(("", 443)))
+            spawn(self._serve_web, self.web)
+
+    def close(self, port):
+        listener = self.udp.pop(port, None) if port != 443 else self.web
+        self.web = None if port == 443 else self.web
+        if listener:
+            with contextlib.suppress(OSError):
+                listener.shutdown(socket.SHUT_RDWR)
+            listener.close()
+
+    def _serve_tftp(self, listener):
+        with contextlib.suppress(OSError):
+            while (got := listener.recvfrom(512))[0]:
+                if got[0].startswith(b"\0\1"):
+                    found = self.has_ipxe and got[0] == b"\0\1confluent/x86_64/ipxe.efi\0octet\0"
+                    listener.sendto(b"\0\3\0\1iPXE" if found else b"\0\5\0\1not found\0", got[1])
+
+    def _serve_web(self, listener):
+        server = self
+
+        class Handler(http.server.BaseHTTPRequestHandler):
+            def do_GET(self):
+                path = server.files / self.path.replace("/confluent-public", "public")
+                self.send_response(server.api if self.path == "/confluent-api/" else 200 if path.is_file() else 404)
+                body = path.read_bytes() if self.path != "/confluent-api/" and path.is_file() else b""
+                self.send_header("Content-Length", str(len(body)))
+                self.end_headers()
+                self.wfile.write(body)
+
+            def log_message(self, *_):
+                pass
+
+        def session(connection, peer):
+            with contextlib.suppress(OSError), self.tls.wrap_socket(connection, server_side=True) as secure:
+                Handler(secure, peer, None)
+
+        with contextlib.suppress(OSError):
+            while True:
+                spawn(session, *listener.accept())
+
+
+class DeployingLab(Lab):
+    def __init__(self):
+        if not shutil.which("ssh-keygen"):
+            missing("ssh-keygen is not installed")
+        self.servers = []
+        super().__init__(etcds=1)
+        self.original = pathlib.Path(self.folder, "original")
+
+    def start(self, size=3):
+        """Nobody deploys yet."""
+        for number in range(1, size + 1):
+            self.servers.append(Deployer(self.agent(f"mgt{number}", start=False, name=f"mgt{number}")))
+            self.servers[-1].revive()
+        first = self.agents[0]
+        for agent in self.agents[1:]:
+            token = first.invite(agent.title)
+            wait_until(first.is_active, 60, "mgt1 to found the collective")
+            answer = agent.join(first, token)
+            assert answer.rc == 0, answer
+        self.settled(self.agents)
+        for server in self.servers:
+            wait_until(lambda server=server: server.state()["following"] and server.state()["uuid"], DEADLINE,
+                       f"{server} to follow")
+        return self
+
+    def deploy(self):
+        """Initializes all servers, and gives them equal files with the profile tiny."""
+        first = self.servers[0]
+        for server in self.servers:
+            server.initialize(first.site)
+            shutil.copytree(server.etc / "ssh", self.original / server.title)
+        (first.site / "confluent_uuid").write_text(first.state()["uuid"] + "\n")
+        first.pack()
+        first.add_profile("tiny")
+        shutil.copytree(first.files, self.original / "files", symlinks=True)
+        self.restore()
+
+    def restore(self):
+        """As after deploy()."""
+        self.wire.heal()
+        for server in self.servers:
+            for source, target in (("files", server.files), (server.title, server.etc / "ssh")):
+                shutil.rmtree(target, ignore_errors=True)
+                shutil.copytree(self.original / source, target, symlinks=True)
+            server.serve()
+
+    def shut_down(self):
+        for server in self.servers:
+            for port in (443, *server.udp):
+                server.close(port)
+            for process in server.log:
+                process.kill()
+        return super().shut_down()
+
+
+class DeadMount:
+    """A file system at `path` that never answers, for the server's agent alone. All but `owner` get EACCES.
+
+    Who waits for it can be killed, as with NFS. After swallow(), those who wait then can't."""
+
+    def __init__(self, server, path, owner=0):
+        try:
+            self.fd = os.open("/dev/fuse", os.O_RDWR | os.O_NONBLOCK)
+        except OSError as error:
+            missing(f"/dev/fuse: {error.strerror}")
+        self.server, self.path = server, path
+        server.shell(f'mount -i -t fuse -o fd={self.fd},rootmode=40000,user_id={owner},group_id=0 dead "$1"', path,
+                     pass_fds=[self.fd])
+        unique = struct.unpack_from("8xQ", os.read(self.fd, 1 << 20))[0]
+        # the answer to FUSE_INIT: protocol 7.22, without any feature
+        os.write(self.fd, struct.pack("IiQIIIIHHI", 40, 0, unique, 7, 22, 0, 0, 0, 0, 4096))
+
+    def swallow(self):
+        """Takes the requests that are waiting, and returns their number."""
+        count = 0
+        with contextlib.suppress(BlockingIOError):
+            while os.read(self.fd, 1 << 20):
+                count += 1
+        return count
+
+    def close(self):
+        os.close(self.fd)
+        if self.server.agent.running:
+            self.server.shell('umount -c -l "$1"', self.path)
