@@ -43,6 +43,7 @@ include tests/unit/lib/wire/fragment.mk
 include tests/unit/helpers/bridge/fragment.mk
 include tests/unit/service/accounts/fragment.mk
 include tests/unit/service/barrier/fragment.mk
+include tests/unit/service/web/fragment.mk
 include tests/unit/service/apikey/fragment.mk
 include tests/unit/service/follow/fragment.mk
 include tests/unit/service/check/fragment.mk
