@@ -16,7 +16,7 @@ import urllib.parse
 import pytest
 
 from harness.browser import DIRECT, Browser
-from harness.findings import wait_finding
+from harness.findings import wait_finding, wait_no_finding
 from harness.hardware import managed, with_programs
 from harness.ports import free_port
 from harness.process import Process
@@ -227,6 +227,8 @@ def test_the_listener_follows_the_configuration(servers):
     with socket.create_server(("127.0.0.1", port)):
         agent.start()
         agent.process.wait_for_line(f"cannot listen on 127.0.0.1:{port}: Address already in use; stop the program", 30)
+        assert f"127.0.0.1:{port}" in wait_finding(agent, "status_listen")["text"]
+    wait_no_finding(agent, "status_listen")
     wait_health(agent, 503, "this server is not a member of a collective")
     assert get(agent, "/leader")[0] == 503
     assert json.loads(get(agent, "/status.json")[1])["history"] == []

@@ -237,16 +237,20 @@ static void web_listen(void *arg)
 	int rc = httpd_new(
 		&web->httpd, web->config.rt->loop, web->listen, web_on_request, web, &err);
 
-	if (rc == 0)
+	if (rc == 0) {
 		log_info("http", "status page and metrics at http://%s/", web->listen);
-	else if (rc != web->error)
+		status_report(web->config.status, FINDING_STATUS_LISTEN, NULL);
+		return;
+	}
+	err_wrap(&err, rc, "cannot listen on %s", web->listen);
+	status_report(web->config.status, FINDING_STATUS_LISTEN, err.text);
+	if (rc != web->error)
 		log_error("http",
-			"status.listen: cannot listen on %s: %s; %s. The agent runs without "
-			"status page and metrics, and keeps trying",
-			web->listen, err.text, listen_remedy(rc));
+			"status.listen: %s; %s. The agent runs without status page and metrics, "
+			"and keeps trying",
+			err.text, listen_remedy(rc));
 	web->error = rc;
-	if (rc < 0)
-		loop_timer_after(web->retry, RETRY);
+	loop_timer_after(web->retry, RETRY);
 }
 
 void web_reload(struct web *web)
@@ -262,6 +266,8 @@ void web_reload(struct web *web)
 	web->error = 0;
 	if (listen)
 		web_listen(web);
+	else
+		status_report(web->config.status, FINDING_STATUS_LISTEN, NULL);
 }
 
 struct web *web_new(const struct web_config *config)

@@ -2,7 +2,7 @@
  * struct web: the HTTP listener of status.listen, with the metrics, the checks for load balancers, and the status page
  * (docs/monitoring.md). It answers from memory, changes nothing, and does not read nodes.
  *
- * The agent does its work without the listener. So an address that can't be used is logged, and tried again.
+ * The agent does its work without the listener. So an address that can't be used is a finding, and is tried again.
  */
 #ifndef WEB_WEB_H
 #define WEB_WEB_H
