@@ -161,10 +161,11 @@ class Room:
         wait_until(there, 60, "the collective to be OK", every=0.2)
 
 
-@pytest.mark.takes(45)
+@pytest.mark.takes(55)
 @pytest.mark.usefixtures("short_leases")
 def test_the_procedures_work_as_they_are_written(own_site, tmp_path):
-    site = own_site(failover={"hold_down": 1})  # mgt3 is lost twice
+    # mgt3 is lost right after the start of the site, and then again
+    site = own_site(failover={"start_delay": 1, "hold_down": 1})
     room = Room(site, tmp_path)
     mgt1 = room.servers["mgt1"]
     mgt1.run("nodegroupdefine compute collective.managercandidates=mgt1,mgt2,mgt3")
