@@ -87,9 +87,9 @@ def test_three_servers_say_which_may_be_stopped(own_site):
 
     # its lease lasts, and the last regular poll has found it well
     mgt3.power_off()
-    refusal = mgt1.collective("status", "--can-stop", "mgt2")
-    assert refusal.rc == 1 and f"quorum would be lost: {NO_QUORUM} (mgt3 is down)\n" in refusal.out, refusal
-    assert mgt1.raw_show()["offline"] == []
+    assert can_stop(mgt1, "mgt2") and mgt1.raw_show()["offline"] == []
+    wait_until(lambda: f"{NO_QUORUM} (mgt3 is down)" in mgt1.collective("status", "--can-stop", "mgt2").out,
+               15, "the reason")
     allows(mgt1, "mgt3")
 
 
@@ -167,6 +167,8 @@ def test_a_script_reboots_three_servers_in_turn(own_site, fleet):
     assert members[0].collective("plan", "mgt2").out == "this member has no quorum\nnothing would be moved\n"
     answer = members[0].collective("status")
     assert answer.out.startswith("Collective is CRITICAL") and answer.seconds < 2, answer
+    members[0].restart()
+    screen(members[0], r"^Collective is CRITICAL.*\n\n.*\nmgt1 .* active .*\nmgt2 .* unknown .*\nmgt3 .* unknown ")
     for member in members[1:]:
         member.etcd.process.cont()
 

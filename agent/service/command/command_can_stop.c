@@ -64,6 +64,9 @@ static void can_stop_done(void *work)
 	can_stop_end_polls(w);
 	node_scan_free(w->scan);
 	free(w->others);
+	free((char *)w->facts.orphaned.names);
+	free((char *)w->facts.fixed.names);
+	free((char *)w->facts.stranded.names);
 }
 
 static bool is_named(const struct can_stop *w, const char *name)
@@ -156,8 +159,8 @@ static struct stopping_member member_facts(const struct can_stop *w, const struc
 	return facts;
 }
 
-/* Returns the text that ret->names points to, new. Nodes that stay with a drained member are left out. */
-static char *nodes_facts(
+/* ret->names is new. Nodes that stay with a drained member are left out. */
+static void nodes_facts(
 	const struct node_scan *scan, enum planner_verdict verdict, struct stopping_nodes *ret)
 {
 	const struct planner *planner = node_scan_planner(scan);
@@ -182,16 +185,12 @@ static char *nodes_facts(
 		ret->n += n;
 	}
 	ret->names = text;
-	return text;
 }
 
 static void can_stop_on_scanned(int rc, const char *why, struct node_scan *scan, void *arg)
 {
 	struct can_stop *w = arg;
 	CLEANUP(freep) struct stopping_member *members = NULL;
-	CLEANUP(freep) char *orphaned = NULL;
-	CLEANUP(freep) char *fixed = NULL;
-	CLEANUP(freep) char *stranded = NULL;
 	const struct planner *planner;
 	const struct planner_move *moves;
 
@@ -210,9 +209,9 @@ static void can_stop_on_scanned(int rc, const char *why, struct node_scan *scan,
 			members[moves[i].to].gets++;
 		}
 	}
-	orphaned = nodes_facts(scan, PLANNER_ORPHANED, &w->facts.orphaned);
-	fixed = nodes_facts(scan, PLANNER_FIXED, &w->facts.fixed);
-	stranded = nodes_facts(scan, PLANNER_STRANDED, &w->facts.stranded);
+	nodes_facts(scan, PLANNER_ORPHANED, &w->facts.orphaned);
+	nodes_facts(scan, PLANNER_FIXED, &w->facts.fixed);
+	nodes_facts(scan, PLANNER_STRANDED, &w->facts.stranded);
 	command_reply(w->cmd, can_stop_answer(w));
 }
 

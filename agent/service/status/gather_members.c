@@ -4,15 +4,20 @@
 #include "config.h"
 #include "status/gather.h"
 
+#include <string.h>
 #include <time.h>
 
 #include "base/mem.h"
 #include "base/text.h"
+#include "copy/replica.h"
+#include "identity/identity.h"
 #include "io/clock.h"
 #include "io/loop.h"
 #include "member/member.h"
+#include "model/keys.h"
 #include "noderange/natsort.h"
 #include "record/orders.h"
+#include "record/records.h"
 
 /* The cache lags for a moment whenever a watch is resumed. */
 #define BEHIND_MAX (5 * USEC_PER_SEC)
@@ -67,6 +72,43 @@ static void gather_member(struct gather *g, const struct roster_member *r, struc
 		m->unreported = gather_keep(g, xasprintf("it runs release %s", m->version));
 }
 
+static void gather_on_cached_record(const struct store_kv *kv, void *arg)
+{
+	struct gather *g = arg;
+	struct facts *f = &g->facts;
+	CLEANUP(freep)
+	char *name = xstrndup(kv->key + strlen(KEY_MEMBERS), kv->key_len - strlen(KEY_MEMBERS));
+	struct member_record record;
+
+	if (f->n_members == ROSTER_MAX ||
+		member_record_decode(&record, name, kv->value, kv->value_len,
+			g->env->rt->identity->bundle, NULL) < 0)
+		return;
+	f->members = xrealloc(f->members, f->n_members + 1, sizeof(*f->members));
+	/* nothing shows that it is offline; the record has the version with which it joined */
+	f->members[f->n_members++] = (struct member_facts){
+		.name = gather_keep(g, xstrdup(name)),
+		.address = gather_keep(g, xstrdup(record.address)),
+		.version = text_eq(name, f->name) ? PACKAGE_VERSION : "",
+		.active = true,
+		.eligible = !record.nonvoting,
+	};
+}
+
+static int gather_compare_facts(const void *a, const void *b)
+{
+	return natsort_compare(
+		((const struct member_facts *)a)->name, ((const struct member_facts *)b)->name);
+}
+
+/* The roster stays empty until etcd has answered, as it does not after a power failure of the site. */
+static void gather_cached_members(struct gather *g)
+{
+	replica_each_below(member_replica(g->member), KEY_MEMBERS, gather_on_cached_record, g);
+	qsort(g->facts.members, g->facts.n_members, sizeof(*g->facts.members),
+		gather_compare_facts);
+}
+
 void gather_members(struct gather *g)
 {
 	const struct roster *roster = member_roster(g->member);
@@ -83,4 +125,6 @@ void gather_members(struct gather *g)
 	f->members = xcalloc(f->n_members + 1, sizeof(*f->members));
 	for (size_t i = 0; i < f->n_members; i++)
 		gather_member(g, list[i], &f->members[i]);
+	if (n == 0 && !f->quorum)
+		gather_cached_members(g);
 }
