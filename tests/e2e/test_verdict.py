@@ -133,6 +133,19 @@ def test_three_servers_lose_one_and_then_another(own_site):
         wait_no_finding(member)
 
 
+@pytest.mark.takes(40)
+def test_two_servers_are_ok_while_the_learner_answers(own_site):
+    mgt1, mgt2 = own_site().grown(2)
+    line = "OK - mgt1 leads, 2 members are active; it is not redundant: that takes a third server"
+    wait_until(lambda: rows(mgt1)["mgt2"]["etcd_state"] == "in sync", 30, "the learner to be polled")
+    wait_check(mgt1, 0, line)
+    etcd = mgt2.etcd.process
+    etcd.signal(signal.SIGSTOP)
+    wait_finding(mgt1, "etcd_learner", about="mgt2")
+    etcd.signal(signal.SIGCONT)
+    wait_check(mgt1, 0, line)
+
+
 def test_beside_release_0_2_0(world):
     mgt1, token = world.found()
     mgt2 = use_released(world.agent("mgt2", start=False), release="0.2.0").start()

@@ -118,6 +118,17 @@ void decide_tolerance(const struct facts *f, enum finding_id id, struct findings
 	findings_add_count(list, id, (size_t)allowed, detail);
 }
 
+void decide_etcd_learner(const struct facts *f, enum finding_id id, struct findings *list)
+{
+	for (size_t i = 0; i < f->n_members && f->quorum; i++) {
+		const struct member_facts *m = &f->members[i];
+
+		if (m->active && m->etcd_role == ETCD_ROLE_LEARNER &&
+			m->etcd_state == ETCD_STATE_DOWN && !m->etcd_error)
+			findings_add(list, id, m->name, 0, NULL);
+	}
+}
+
 void decide_draining(const struct facts *f, enum finding_id id, struct findings *list)
 {
 	for (size_t i = 0; i < f->n_members; i++) {
