@@ -156,11 +156,12 @@ int run_check(struct call *call)
 {
 	CLEANUP(json_freep) json *answer = NULL;
 	const char *timeout = call_option(call, "timeout");
-	char shown[TEXT_PRINTABLE_MAX];
 	int64_t seconds = SECONDS;
 	struct err err = {""};
 
 	if (timeout && num_i64_range(timeout, SECONDS_MIN, SECONDS_MAX, &seconds) < 0) {
+		char shown[TEXT_PRINTABLE_MAX];
+
 		fprintf(call->err,
 			"collective: --timeout: '%s' is not a number between %d and %d\n",
 			text_printable(timeout, strlen(timeout), shown), SECONDS_MIN, SECONDS_MAX);

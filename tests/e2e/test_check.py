@@ -194,10 +194,12 @@ def test_what_is_installed_and_what_root_may_not_read(dep):
                      "mkdir -p confluent/bin confluent/lib/python/pyghmi-$1-info; "
                      "touch confluent/bin/collective /etc/profile.d/confluent_env.sh", version)
     two.shell("touch /etc/profile.d/zz-collective.sh")
-    with contextlib.closing(DeadMount(two, two.files / "private", owner=913)):
-        report = check(one.agent)
-    for server in (one, two):
-        server.shell("umount /opt /etc/profile.d")
+    try:
+        with contextlib.closing(DeadMount(two, two.files / "private", owner=913)):
+            report = check(one.agent)
+    finally:
+        for server in (one, two):
+            server.shell("umount /opt /etc/profile.d")
     expect_finding("versions", report, text="pyghmi: 1.5.70 on mgt1; 1.6.2 on mgt2")
     expect_finding("command_path", report, "mgt1")
     expect_finding("files_denied", report, "mgt2", "private: Permission denied")

@@ -127,15 +127,15 @@ static int walk_entry(
 	char target[4096];
 	struct stat st;
 	ssize_t len;
-	int fd;
 
 	/* a folder at the top may be a link to another disk */
 	if (!(w->depth == 1 && fstatat(folder, name, &st, 0) == 0 && S_ISDIR(st.st_mode)) &&
 		fstatat(folder, name, &st, AT_SYMLINK_NOFOLLOW) < 0)
 		return -errno;
 	if (S_ISDIR(st.st_mode)) {
+		int fd = openat(folder, name, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+
 		*letter = 'd';
-		fd = openat(folder, name, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
 		return fd < 0 ? -errno : walk_folder(w, fd, needed, ret);
 	}
 	*letter = S_ISREG(st.st_mode) ? 'f' : S_ISLNK(st.st_mode) ? 'l' : 'o';

@@ -185,15 +185,16 @@ static void visit_node(struct visit *v)
 	struct pending *p = v->p;
 	const char *insecure = visit_attribute(v, "deployment.useinsecureprotocols");
 	bool pxe = *insecure && !text_eq(insecure, "never");
-	CLEANUP(freep) char *profile = xstrdup(visit_attribute(v, "deployment.pendingprofile"));
+	CLEANUP(freep) char *profile = NULL;
 	CLEANUP(bitset_done) struct bitset active = BITSET_INIT;
 	size_t addresses = p->n_addresses;
 	const struct bitset *set;
 	const char *why = NULL;
 
 	p->pxe |= pxe;
-	if (!*profile)
+	if (!*visit_attribute(v, "deployment.pendingprofile"))
 		return;
+	profile = buf_take(&v->text);
 	p->count++;
 	db_node_each(v->db, v->node, visit_on_own_address, v);
 	if (p->n_addresses == addresses)

@@ -12,6 +12,8 @@ import struct
 import subprocess
 import sys
 
+import pytest
+
 from .agent import AGENT
 from .follower_link import spawn
 from .following import DEADLINE, Server
@@ -222,7 +224,7 @@ class DeadMount:
         try:
             self.fd = os.open("/dev/fuse", os.O_RDWR | os.O_NONBLOCK)
         except OSError as error:
-            missing(f"/dev/fuse: {error.strerror}")
+            pytest.skip(f"/dev/fuse: {error.strerror}")
         self.server, self.path = server, path
         server.shell(f'mount -i -t fuse -o fd={self.fd},rootmode=40000,user_id={owner},group_id=0 dead "$1"', path,
                      pass_fds=[self.fd])
