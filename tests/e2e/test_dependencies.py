@@ -13,6 +13,8 @@ from harness import detached
 from harness.clock import Clock
 from harness.etcd import SMALL
 from harness.findings import findings, wait_finding, wait_no_finding
+from harness.guard import Group, Guard
+from harness.standin import StandIn
 from harness.wait import wait_until
 from test_full_disk import small_disks  # noqa: F401 pylint: disable=unused-import
 
@@ -185,6 +187,63 @@ def test_a_disk_fills_up(world, small_disk, tmp_path):
     assert "No space left" in wait_finding(mgt1, "disk")["text"]
     disk.empty()
     wait_no_finding(mgt1)
+
+    mount = [*member.enter, "mount", member.config_dir, "-o"]
+    subprocess.run([*member.enter, "mount", "--bind", "-r", member.config_dir, member.config_dir], check=True)
+    assert member.config_dir in wait_finding(mgt1, "disk_read_only")["text"]
+    subprocess.run([*mount, "remount,bind,rw"], check=True)
+    wait_no_finding(mgt1)
+
+
+@pytest.mark.slow
+@pytest.mark.skipif(os.getuid() != 0, reason="a file system on /opt needs root")
+def test_confluent_is_installed_and_then_works(world, small_disk, tmp_path):
+    clock = Clock(tmp_path)
+    member = world.agent("mgt1", start=False, name="mgt1", ttl=300)
+    member.env.update(clock.env)
+    group = Group(os.path.join(member.home, "group"))
+    hardware = member.config["hardware"] = {"socket": os.path.join(member.home, "hardware.sock"), "unit": group.path,
+                                            "guard": os.path.join(member.home, "guard.sock")}
+    opt = small_disk(member, "/opt").folder
+    member.start().invite("mgt2")
+    mgt1 = Hurried(member, [clock])
+    os.makedirs(f"{opt}/confluent/bin/confluent")
+    assert wait_finding(mgt1, "confluent_unused")["level"] == "notice"
+    member.run("nodedefine n1 collective.manager=mgt1 secret.hardwaremanagementpassword=calvin")
+    wait_until(lambda: wait_finding(mgt1, "confluent_unused")["level"] == "warning", 30, "a warning")
+    program = StandIn(hardware["socket"])
+    group.add(program.process)
+    guard = Guard(member.program, member.config_file, hardware["guard"])
+    try:
+        wait_no_finding(mgt1)
+        # a secret is sealed for its key in etcd
+        sealed = world.etcd.get(world.key("nodes/n1/secret.hardwaremanagementpassword")).value
+        world.etcd.put(world.key("nodes/n1/secret.hardwaremanagementuser"), sealed)
+        assert "secret.hardwaremanagementuser" in wait_finding(mgt1, "hardware")["text"]
+        member.run("nodeattrib n1 secret.hardwaremanagementuser=root")
+        wait_no_finding(mgt1)
+    finally:
+        program.process.kill()
+        guard.process.kill()
+        group.remove()
+
+
+@pytest.mark.slow
+def test_the_etcd_user_may_only_read(site, tmp_path):
+    world = site(auth=True)
+    mgt1, mgt2, _ = hurried_pair(world, tmp_path)
+
+    def grant(kind):
+        answer = mgt2.collective("etcdctl", "--user", "root:rootpw", "role", "grant-permission", "app", "--prefix",
+                                 kind, "/confluent/")
+        assert answer.rc == 0, answer
+    grant("read")
+    assert "permission denied" in wait_finding(mgt1, "write_refused", "mgt1")["text"]
+    assert mgt2.on_nodes("nodedefine", "n1").rc == 1
+    assert findings(mgt2, "write_refused", "mgt2")
+    grant("readwrite")
+    wait_no_finding(mgt1)
+    wait_no_finding(Hurried(mgt2, mgt1.clocks))
 
 
 @pytest.mark.slow

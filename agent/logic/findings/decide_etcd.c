@@ -13,6 +13,11 @@ void decide_etcd(const struct facts *f, enum finding_id id, struct findings *lis
 	if (!f->etcd.error || f->waits_for)
 		return;
 	finding = findings_add(list, id, NULL, 0, f->etcd.error);
+	if (f->etcd.alarm) {
+		finding->level = LEVEL_CRITICAL;
+		free(finding->remedy);
+		finding->remedy = xstrdup("See: collective etcdctl alarm list");
+	}
 	if (f->etcd.external) {
 		free(finding->command);
 		finding->command = xstrdup("collective etcdctl endpoint health --cluster");

@@ -58,7 +58,8 @@ struct etcd_facts {
 	unsigned wanted; /* etcd.voters */
 	/* of the voters, some work, and of some that is not known yet */
 	unsigned voters, working, unknown;
-	const char *error;	      /* members that do not answer, and alarms */
+	const char *error; /* members that do not answer, and alarms */
+	bool alarm;
 	size_t revoked;		      /* deleted members, if they are too many */
 	const char *snapshot_overdue; /* why; "": not known */
 	size_t clear_secrets;

@@ -429,6 +429,7 @@ struct supply follow_supply(const struct supply_config *supply, void *arg)
 		.wait = follow_wait,
 		.info = follow_info,
 		.trouble = follow_trouble,
+		.warning = follow_warning,
 		.free = follow_free,
 		.self = f,
 	};

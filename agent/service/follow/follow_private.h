@@ -53,5 +53,6 @@ void follow_report(struct follow *f, usec_t now);
 usec_t follow_wait(void *self, const char *path);
 void follow_info(void *self, struct sm_info *ret);
 const char *follow_trouble(void *self);
+const char *follow_warning(void *self);
 
 #endif

@@ -76,6 +76,13 @@ void follow_info(void *self, struct sm_info *ret)
 	};
 }
 
+const char *follow_warning(void *self)
+{
+	const struct follow *f = self;
+
+	return *f->warning.text ? f->warning.text : NULL;
+}
+
 const char *follow_trouble(void *self)
 {
 	const struct follow *f = self;

@@ -390,6 +390,13 @@ static const char *feed_trouble(void *self)
 	return feed->missing && *feed->trouble.text ? feed->trouble.text : NULL;
 }
 
+static const char *feed_warning(void *self)
+{
+	const struct feed *feed = self;
+
+	return feed->x.nodes.unreadable ? feed->x.unreadable.text : NULL;
+}
+
 static void feed_info(void *self, struct sm_info *ret)
 {
 	struct feed *feed = self;
@@ -477,6 +484,7 @@ struct supply feed_new(const struct supply_config *config, void *arg)
 		.wait = feed_wait,
 		.info = feed_info,
 		.trouble = feed_trouble,
+		.warning = feed_warning,
 		.free = feed_free,
 		.self = feed,
 	};

@@ -323,7 +323,10 @@ static enum feed_step feed_compare(struct feed_exchange *x, const struct feed_so
 
 	feed_values_wanted(&wanted, &x->nodes.names, source, node->number, console, &why);
 	if (*why.text)
-		x->trouble = why;
+		x->trouble = x->unreadable = why;
+	x->nodes.unreadable -= node->unreadable;
+	node->unreadable = *why.text;
+	x->nodes.unreadable += node->unreadable;
 	feed_take_secrets(node, &wanted);
 	*ret = feed_make_change(x, node, &wanted, &left);
 	feed_values_done(&wanted, &x->nodes.names);

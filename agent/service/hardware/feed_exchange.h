@@ -73,6 +73,8 @@ struct feed_exchange {
 	void (*note)(bool bad, const char *text, void *arg);
 	void *arg;
 	struct err trouble; /* the last one; "": none */
+	struct err
+		unreadable; /* the last error of a secret; it counts while nodes.unreadable is not 0 */
 };
 
 void feed_exchange_init(struct feed_exchange *x, const char *member, const struct hash_key *key);

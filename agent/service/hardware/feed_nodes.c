@@ -22,6 +22,7 @@ static void feed_node_free(struct feed_nodes *nodes, struct feed_node *node)
 	if (node->number != FEED_NO_NUMBER)
 		nodes->at[node->number] = NULL;
 	feed_values_done(&node->has, &nodes->names);
+	nodes->unreadable -= node->unreadable;
 	free(node->refers);
 	free(node);
 }

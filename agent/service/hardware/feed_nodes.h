@@ -51,6 +51,7 @@ struct feed_node {
 	bool mine;	 /* this member manages it */
 	struct feed_node **refers;
 	size_t n_refers;
+	bool unreadable; /* one of its secrets can't be opened */
 	size_t referred; /* nodes of this member that refer to it */
 	usec_t due;	 /* FEED_COMING: when it is created */
 
@@ -75,9 +76,10 @@ struct feed_nodes {
 	char *member; /* the name of this one */
 	struct table by_name;
 	struct list stages[FEED_STAGES];
-	bool listed;   /* it is known which nodes the program has */
-	bool consoles; /* the program may open consoles */
-	bool alone;    /* all nodes are this member's */
+	size_t unreadable; /* nodes */
+	bool listed;	   /* it is known which nodes the program has */
+	bool consoles;	   /* the program may open consoles */
+	bool alone;	   /* all nodes are this member's */
 
 	const struct db *db;   /* that was last looked at; compared only */
 	struct bitset touched; /* numbers of nodes to look at */

@@ -177,6 +177,11 @@ void hardware_info(struct hardware *hardware, struct sm_info *ret)
 	hardware->supply.info(hardware->supply.self, ret);
 }
 
+const char *hardware_warning(const struct hardware *hardware)
+{
+	return hardware->supply.warning(hardware->supply.self);
+}
+
 bool hardware_is_set_up(const struct hardware *hardware)
 {
 	return hardware->set_up;

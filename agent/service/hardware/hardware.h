@@ -62,6 +62,8 @@ void hardware_set_consoles(struct hardware *hardware, bool consoles);
 void hardware_drop_nodes(struct hardware *hardware);
 /* The state of the program and its nodes, for `show -v`. The texts are valid until the next call. */
 void hardware_info(struct hardware *hardware, struct sm_info *ret);
+/* What the program lacks although it works; NULL: nothing. Valid until control returns to the loop. */
+const char *hardware_warning(const struct hardware *hardware);
 /* This server is meant to have a program (hardware/setup.h). */
 bool hardware_is_set_up(const struct hardware *hardware);
 /* Why the program that this server is meant to have does not work now; NULL: it works, or there is none. */

@@ -60,6 +60,8 @@ struct supply {
 	void (*info)(void *self, struct sm_info *ret);
 	/* NULL while the program works; else why not, valid until the next call. Lack of quorum, or of consoles, is no reason. */
 	const char *(*trouble)(void *self);
+	/* What the program lacks although it works; NULL: nothing. Unlike `info` it walks no nodes. */
+	const char *(*warning)(void *self);
 	/* The program keeps what it has. */
 	void (*free)(void *self);
 	void *self;

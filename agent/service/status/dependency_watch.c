@@ -11,7 +11,6 @@
 #include "cluster/snapshots.h"
 #include "conf/conf.h"
 #include "copy/replica.h"
-#include "core/sm.h"
 #include "etcd/health.h"
 #include "etcd/usage.h"
 #include "hardware/hardware.h"
@@ -161,11 +160,9 @@ static void watch_hardware(struct dependency_watch *w, struct gather *g)
 	const struct db *db = replica_db(member_replica(g->member));
 	struct dependencies *d = &g->facts.depends;
 	bool set_up = hardware_is_set_up(parts->hardware);
-	struct sm_info info;
 
-	hardware_info(parts->hardware, &info);
-	if (set_up && *info.trouble && !orders_outage(parts->orders, g->facts.name))
-		d->hardware_error = gather_keep(g, xstrdup(info.trouble));
+	if (set_up && !orders_outage(parts->orders, g->facts.name))
+		d->hardware_error = hardware_warning(parts->hardware);
 	d->hardware_error_age = watch_age(w, &w->hardware_error_since, d->hardware_error);
 	d->confluent_unused = d->confluent_unused && !set_up;
 	d->managed = d->confluent_unused && db ? db_managed_count(db, g->facts.name) : 0;

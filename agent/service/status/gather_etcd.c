@@ -19,6 +19,7 @@
 #include "copy/invalid_keys.h"
 #include "copy/replica.h"
 #include "etcd/care.h"
+#include "etcd/care.h"
 #include "etcd/health.h"
 #include "health/health.h"
 #include "identity/identity.h"
@@ -197,6 +198,18 @@ static void gather_hosts(struct gather *g, const struct cluster *cluster)
 	replica_each_below(replica, KEY_ETCD_HOSTS, gather_on_host, &reading);
 }
 
+static bool gather_alarm(const struct etcd_health *health)
+{
+	size_t n;
+	const struct etcd_seen *seen = etcd_health_members(health, &n);
+
+	for (size_t i = 0; i < n; i++) {
+		if (etcd_care_remedy(seen[i].status.errors))
+			return true;
+	}
+	return false;
+}
+
 static void gather_on_invalid(const char *key, const char *why, void *arg)
 {
 	struct gather *g = arg;
@@ -227,6 +240,7 @@ void gather_etcd(struct gather *g)
 
 	etcd->wanted = (unsigned)g->env->rt->conf->etcd.voters;
 	etcd->error = health_etcd(g->env->parts->health);
+	etcd->alarm = gather_alarm(health_table(g->env->parts->health));
 	etcd->revoked = revoked >= REVOKED_MANY ? revoked : 0;
 	etcd->clear_secrets = replica_db(replica) ? db_clear_secrets(replica_db(replica)) : 0;
 	gather_invalid(g, replica_db(replica));

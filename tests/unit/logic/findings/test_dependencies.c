@@ -86,6 +86,10 @@ START_TEST(the_built_in_etcd)
 	ck_assert_uint_eq(decide(), 0);
 	d->etcd_error_age++;
 	expect_finding("etcd_start", "mgt1 can't control its etcd: nobody listens");
+	facts.etcd.error = "etcd's database is full";
+	facts.etcd.alarm = true;
+	expect_finding("etcd", "is full");
+	ck_assert_int_eq(list.at[0].level, LEVEL_CRITICAL);
 	d->snapshot_error = "no room";
 	expect_finding("snapshot_failed", "mgt1: no room");
 }
