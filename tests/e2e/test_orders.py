@@ -84,7 +84,8 @@ def test_a_pause_by_hand_counts_whatever_it_says(world):
     world.etcd.put(world.key("pause"), "enough!")
     wait_until(lambda: "paused" in mgt1.raw_show(), 5, "the pause to be seen")
     answer = mgt1.collective("show")
-    assert answer.err == "Automatic moves are paused (by an administrator)\n"
+    assert answer.err == ("Automatic moves are paused (by an administrator)\n"
+                          "1 key in etcd can't be used (journalctl -u collectived)\n")
     assert mgt1.raw_show(True)["counters"]["odd_keys"] == 1
     assert len(re.findall(r"confluent/pause at revision \d+ can't be read", mgt1.text)) == 1
     assert mgt1.collective("resume").rc == 0
