@@ -215,6 +215,17 @@ def test_no_attribute_of_a_node_is_served(servers):
     mgt1.run("noderemove hidden1-hidden2")
 
 
+def test_the_error_of_confluent_in_a_failover_is_not_served(servers):
+    """It may quote an attribute."""
+    mgt1, world = servers[0], servers[0].world
+    world.etcd.put(world.key("history/20200101T000000.000000Z-x"), json.dumps({
+        "kind": "failover", "by": "mgt1", "reason": "mgt2 can't drive hardware: a-value"}))
+    wait_until(lambda: "a-value" in mgt1.collective("history").out, 30, "the entry")
+    served = get(mgt1, "/status.json")[1]
+    assert "a-value" not in served
+    assert "mgt2 can't drive hardware" in [entry["text"] for entry in json.loads(served)["history"]]
+
+
 def is_refused(port):
     with socket.socket() as probe:
         return probe.connect_ex(("127.0.0.1", port)) != 0

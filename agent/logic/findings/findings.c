@@ -110,6 +110,13 @@ static char *findings_expand(const char *pattern, const struct arguments *a)
 	return xstrndup(line.text, line.len);
 }
 
+size_t finding_public_len(const char *id, const char *text)
+{
+	enum finding_id row = finding_find(id);
+
+	return row == FINDING_ROWS || finding_rows[row].quotes ? strcspn(text, ":") : strlen(text);
+}
+
 /* ---- the list ---- */
 
 static struct finding *findings_append(

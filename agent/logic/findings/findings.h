@@ -56,6 +56,7 @@ struct finding_row {
 	const char *sentence, *remedy;
 	const char *cause;   /* for the manual, in Markdown */
 	const char *command; /* for `show`: it shows more or solves it; NULL: collective show -v */
+	bool quotes; /* after its first colon the sentence may have the value of an attribute */
 };
 
 extern const struct finding_row finding_rows[FINDING_ROWS];
@@ -76,6 +77,10 @@ void findings_decide(const struct facts *facts, enum finding_scope scope, struct
 /* Marks those that status.silence names, and sorts: the worst first, silenced ones last. */
 void findings_finish(struct findings *list, const char *silence);
 void findings_done(struct findings *list);
+
+/* The length of the beginning of a finding's text that can't have the value of an attribute. An id without a row is
+ * of a later release, and may quote one. */
+size_t finding_public_len(const char *id, const char *text);
 
 /* silence: ids with blanks or commas between them, or NULL. */
 bool findings_is_silenced(const char *silence, const char *id);

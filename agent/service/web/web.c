@@ -26,6 +26,7 @@
 #include "status/status.h"
 #include "web/metrics.h"
 #include "web/page.h"
+#include "wire/history_sentence.h"
 #include "write/writer.h"
 
 #define RETRY	     (2 * USEC_PER_SEC)
@@ -143,19 +144,6 @@ static int answer_page(const struct web *web, struct httpd_answer *answer)
 	return buf_str(&answer->body, (const char *)web_page_html);
 }
 
-/* After their first colon these findings may quote a value from the database, or confluent's error about one. */
-static bool may_quote_attribute(const char *id)
-{
-	static const enum finding_id quoting[] = {FINDING_UNUSABLE_CANDIDATES,
-		FINDING_UNKNOWN_CANDIDATES, FINDING_INVALID_KEYS, FINDING_HARDWARE, FINDING_OUTAGE};
-
-	for (size_t i = 0; i < ARRAY_SIZE(quoting); i++) {
-		if (text_eq(id, finding_rows[quoting[i]].id))
-			return true;
-	}
-	return false;
-}
-
 static void remove_attributes(json *status)
 {
 	json *findings = json_new_array();
@@ -165,10 +153,10 @@ static void remove_attributes(json *status)
 	{
 		const char *text = json_text(json_get(finding, "text"));
 		json *copy = json_add(findings, json_clone(finding));
-		size_t kept = strcspn(text, ":");
+		size_t kept = finding_public_len(json_text(json_get(finding, "id")), text);
 		CLEANUP(freep) char *cut = NULL;
 
-		if (!text[kept] || !may_quote_attribute(json_text(json_get(finding, "id"))))
+		if (!text[kept])
 			continue;
 		cut = xasprintf("%.*s: collective status has the details", (int)kept, text);
 		json_replace_str(copy, "text", cut);
@@ -180,14 +168,37 @@ static void remove_attributes(json *status)
 	json_set(status, "findings", findings);
 }
 
+/* The reason of a failover may end like the finding `outage`: with a colon and confluent's error. */
+static json *public_history(const struct history *history)
+{
+	CLEANUP(json_freep) json *latest = history ? history_latest(history, PAGE_HISTORY) : NULL;
+	json *entries = json_new_array();
+	const json *entry;
+
+	json_foreach(entry, latest)
+	{
+		const char *reason = json_text(json_get(entry, "reason"));
+		json *copy = json_add(entries, json_clone(entry));
+		CLEANUP(freep) char *cut = NULL;
+		CLEANUP(freep) char *text = NULL;
+
+		if (!reason || !text_eq(json_text(json_get(entry, "kind")),
+				       history_kind_name(HISTORY_FAILOVER)))
+			continue;
+		cut = xstrndup(reason, finding_public_len(finding_rows[FINDING_OUTAGE].id, reason));
+		json_replace_str(copy, "reason", cut);
+		text = history_sentence(copy);
+		json_replace_str(copy, "text", text);
+	}
+	return entries;
+}
+
 static int answer_status(const struct web *web, struct httpd_answer *answer)
 {
 	CLEANUP(json_freep) json *status = status_json(web->config.status);
-	const struct history *history = web->config.parts->history;
 
 	remove_attributes(status);
-	json_set(status, "history",
-		history ? history_latest(history, PAGE_HISTORY) : json_new_array());
+	json_set(status, "history", public_history(web->config.parts->history));
 	/* the browser's clock may differ */
 	json_set_seconds(status, "now", clock_wall());
 	answer->type = "application/json";

@@ -83,6 +83,15 @@ START_TEST(each_row_is_complete)
 }
 END_TEST
 
+START_TEST(what_may_quote_an_attribute_is_not_public)
+{
+	ck_assert_uint_eq(finding_public_len("hardware", "mgt1: n1: a value"), strlen("mgt1"));
+	ck_assert_uint_eq(
+		finding_public_len("of_a_later_release", "mgt1: a value"), strlen("mgt1"));
+	ck_assert_uint_eq(finding_public_len("guard", "mgt1: an error"), strlen("mgt1: an error"));
+}
+END_TEST
+
 START_TEST(healthy_sites_have_no_finding)
 {
 	static const struct {
@@ -299,6 +308,7 @@ static Suite *make_suite(void)
 
 	tcase_add_checked_fixture(t, setup, teardown);
 	tcase_add_loop_test(t, each_row_is_complete, 0, FINDING_ROWS);
+	tcase_add_test(t, what_may_quote_an_attribute_is_not_public);
 	tcase_add_test(t, healthy_sites_have_no_finding);
 	tcase_add_test(t, rows_about_this_member);
 	tcase_add_test(t, what_is_not_known_is_not_ok);
