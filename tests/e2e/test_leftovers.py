@@ -54,6 +54,18 @@ def test_what_a_deletion_and_a_new_key_leave_to_do(world):
         assert "hardware enable" not in repr(member.collective("show", "-v"))
 
 
+def test_the_command_after_a_deletion_has_all_nodes_of_an_irregular_list(world):
+    mgt1, mgt2 = world.collective(2)
+    nodes = ",".join(f"n{number * number}" for number in range(1, 121))
+    mgt1.run("nodedefine", nodes, "collective.managercandidates=mgt1,mgt2")
+    mgt2.term()
+    world.end_lease(mgt2)
+    wait_until(lambda: "mgt2" in mgt1.raw_show()["offline"], 10, "mgt2 to be offline")
+    said = warnings(mgt1.collective("delete", "mgt2"))[0]
+    mgt1.run(*shlex.split(said.split("run: ")[1]))
+    assert mgt1.run("nodeattrib everything collective.managercandidates").count(": mgt1\n") == 120
+
+
 def test_an_older_agent_does_not_take_an_assignment_for_a_rebalancing(world):
     program, _ = released.require("0.2.0")
     old = world.agent("mgt1", name="mgt1", start=False)

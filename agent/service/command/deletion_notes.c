@@ -16,6 +16,9 @@
 #define AT_ONCE	 16
 #define NO_GROUP UINT32_MAX
 #define UNLESS	 "Unless it joins again, "
+/* The largest noderange in a command: its names, which are folded in one step, and its bytes. */
+#define COMMAND_NAMES_MAX 20000
+#define COMMAND_RANGE_MAX 8192
 
 /* Nodes or groups whose own collective.managercandidates names the member. */
 struct naming {
@@ -211,35 +214,32 @@ static void note_add(json *list, char *text)
 	free(text);
 }
 
-/* A short noderange, new; NULL: none of the nodes exists. */
-static char *nodes_text(const struct db *db, const struct bitset *nodes, size_t *ret_n)
+/* Those of the nodes that exist, in natural order; nodes may be NULL. */
+static void names_of_nodes(struct row_names *ret, const struct db *db, const struct bitset *nodes)
 {
 	CLEANUP(bitset_done) struct bitset existing = BITSET_INIT;
 	CLEANUP(freep) uint32_t *sorted = NULL;
-	struct row_names names;
-	char *text;
+	size_t n;
 
 	if (nodes)
 		bitset_copy(&existing, nodes);
 	bitset_intersect(&existing, db_nodes(db));
-	*ret_n = db_sorted(db, &existing, &sorted);
-	if (*ret_n == 0)
-		return NULL;
-	row_names_of_nodes(&names, db, sorted, *ret_n);
-	text = row_names_text(names.at, names.n);
-	row_names_done(&names);
-	return text;
+	n = db_sorted(db, &existing, &sorted);
+	row_names_of_nodes(ret, db, sorted, n);
 }
 
 static void note_role(const struct deletion_notes *d, json *list, const struct bitset *nodes,
 	const char *role, const char *effect)
 {
-	size_t n;
-	CLEANUP(freep) char *some = nodes_text(d->db, nodes, &n);
+	CLEANUP(row_names_done) struct row_names names = {0};
+	CLEANUP(freep) char *some = NULL;
 
-	if (some)
-		note_add(list, xasprintf("%s was the %s of %zu node%s (%s): %s", d->member, role, n,
-				       PLURAL(n), some, effect));
+	names_of_nodes(&names, d->db, nodes);
+	if (!names.n)
+		return;
+	some = row_names_text(names.at, names.n);
+	note_add(list, xasprintf("%s was the %s of %zu node%s (%s): %s", d->member, role, names.n,
+			       PLURAL(names.n), some, effect));
 }
 
 /* The quote that a shell needs around a noderange. */
@@ -248,10 +248,14 @@ static const char *quote_for(const char *noderange)
 	return strchr(noderange, '[') ? "'" : "";
 }
 
-/* The command that corrects the candidates, new. It has a placeholder unless one value suits all objects. */
+/* The command that corrects the candidates, new. It has placeholders unless one value suits all objects, and all of
+ * these fit into it. */
 static char *naming_command(const struct deletion_notes *d, const struct naming *naming,
-	const char *program, const char *objects)
+	const char *program, const struct row_names *all, const char *placeholder)
 {
+	CLEANUP(freep)
+	char *range = all->n <= COMMAND_NAMES_MAX ? noderange_fold(all->at, all->n) : NULL;
+	const char *objects = range && strlen(range) <= COMMAND_RANGE_MAX ? range : placeholder;
 	CLEANUP(freep) char *others = NULL;
 	const char *names[ROSTER_MAX];
 	size_t n = 0;
@@ -265,15 +269,16 @@ static char *naming_command(const struct deletion_notes *d, const struct naming 
 
 static void note_nodes(const struct deletion_notes *d, json *list)
 {
-	size_t n;
-	CLEANUP(freep) char *some = nodes_text(d->db, &d->found.nodes.objects, &n);
+	CLEANUP(row_names_done) struct row_names names = {0};
 	CLEANUP(freep) char *command = NULL;
 
-	if (!some)
+	names_of_nodes(&names, d->db, &d->found.nodes.objects);
+	if (!names.n)
 		return;
-	command = naming_command(d, &d->found.nodes, "nodeattrib", some);
-	note_add(list, xasprintf("%zu node%s still name%s %s as a candidate. " UNLESS "run: %s", n,
-			       PLURAL(n), n == 1 ? "s" : "", d->member, command));
+	command = naming_command(d, &d->found.nodes, "nodeattrib", &names, "NODES");
+	note_add(list,
+		xasprintf("%zu node%s still name%s %s as a candidate. " UNLESS "run: %s", names.n,
+			PLURAL(names.n), names.n == 1 ? "s" : "", d->member, command));
 }
 
 static void note_groups(const struct deletion_notes *d, json *list)
@@ -286,7 +291,7 @@ static void note_groups(const struct deletion_notes *d, json *list)
 	names_of_groups(&names, d->db, &d->found.groups.objects);
 	if (names.n) {
 		some = row_names_text(names.at, names.n);
-		command = naming_command(d, &d->found.groups, "nodegroupattrib", some);
+		command = naming_command(d, &d->found.groups, "nodegroupattrib", &names, "GROUPS");
 		note_add(list, xasprintf("the group%s %s still name%s %s as a candidate, for %zu "
 					 "node%s. " UNLESS "run: %s",
 				       PLURAL(names.n), some, names.n == 1 ? "s" : "", d->member,
