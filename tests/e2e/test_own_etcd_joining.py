@@ -47,6 +47,8 @@ def test_a_single_server_has_nodes_and_no_collective(own_site):
         assert not listening(mgt1.config["member"]["address"], mgt1.port)
         mgt1.run("nodeattrib n1 location.u=3")
         mgt1.restart()
+    mgt1.run("noderemove n4")
+    assert mgt1.history("removed") == ["removed: 1 node (n4) was removed by root on mgt1"]
 
 
 def test_a_single_server_says_why_nothing_can_be_changed(own_site):

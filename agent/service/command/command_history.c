@@ -16,9 +16,13 @@
 #include "api/server.h"
 #include "command/env.h"
 #include "base/mem.h"
+#include "base/text.h"
+#include "command/leave_alone.h"
 #include "etcd/sync.h"
+#include "identity/identity.h"
 #include "io/loop.h"
 #include "member/member.h"
+#include "model/keys.h"
 #include "record/history.h"
 
 /* For collecting entries; formatting them as text takes twice as long again. */
@@ -92,6 +96,20 @@ static json *history_stale(const struct command_env *env)
 	return object;
 }
 
+/* A server that has invited nobody appears as no collective, but who has changed its database has to be known. */
+static bool history_is_hidden(const struct command_env *env)
+{
+	const struct history_entry *e;
+
+	if (!env->rt->identity->bundle->alone)
+		return false;
+	list_foreach (e, history_list(env->parts->history), link) {
+		if (!text_eq(history_kind_folder(e->kind), KEY_HISTORY))
+			return false;
+	}
+	return true;
+}
+
 void command_history(struct command *cmd, const json *message)
 {
 	struct history_work *w;
@@ -103,6 +121,10 @@ void command_history(struct command *cmd, const json *message)
 		rc = err_set(&err, -ERANGE, "'max' is not between 0 and %d", MAX_MAX);
 	if (rc < 0) {
 		command_fail(cmd, err.text);
+		return;
+	}
+	if (history_is_hidden(cmd->env)) {
+		command_fail(cmd, command_alone_error(cmd, COMMANDS_NOT_ENABLED));
 		return;
 	}
 	w = command_work(cmd, sizeof(*w), history_done);

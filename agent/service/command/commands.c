@@ -381,7 +381,7 @@ static const struct operation {
 	{"etcd_access", ANYWHERE, command_etcd_access},
 	{"pause", 0, command_pause},
 	{"resume", 0, command_resume},
-	{"history", READER, command_history},
+	{"history", READER | ALONE, command_history},
 	{"hardware", READER | ANYWHERE, command_hardware},
 	{"log", ANYWHERE, command_log},
 	{"secret", ALONE, command_secret},
