@@ -16,6 +16,9 @@
  * from SIGPIPE.
  *
  * Everything that a hook writes also goes to the runner's standard error, which is the journal.
+ *
+ * systemd-run is no alternative: it does not end a hook with the agent, does not report the signal
+ * that ended it, and does not keep programs alive that the hook has left behind.
  */
 #ifndef HOOKRUN_HOOKS_RUNNER_H
 #define HOOKRUN_HOOKS_RUNNER_H

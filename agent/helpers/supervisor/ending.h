@@ -1,5 +1,8 @@
 /*
  * What the end of an etcd that nobody has asked to end means. Pure.
+ *
+ * On a full disk the data never count as damaged: etcd panics when it can't write, and can't repair
+ * the end of its log. The server would lose its place, and data that only need room.
  */
 #ifndef SUPERVISOR_ENDING_H
 #define SUPERVISOR_ENDING_H

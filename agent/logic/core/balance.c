@@ -10,6 +10,8 @@
  * The search for a node that may go from one member to another goes on where the last search for
  * these two has stopped. It may do so because a member's list of nodes never gets new ones: nodes
  * that the search has passed stay unfit.
+ *
+ * An exact solution (a minimum-cost flow) is hardly ever better, and needs as many moves.
  */
 #include "config.h"
 

@@ -3,6 +3,9 @@
  * their names' bytes. Names in that folder begin with a letter or digit, and consist of letters,
  * digits, '-', '_' and '.'. Files that package managers and editors leave behind (.rpmsave,
  * .dpkg-old, .bak, …) are ignored.
+ *
+ * A program that others could have written is not run, nor one behind a folder or link that others
+ * can change, because it would run as the agent's user.
  */
 #ifndef EVENTS_HOOKS_FIND_H
 #define EVENTS_HOOKS_FIND_H

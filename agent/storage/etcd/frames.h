@@ -10,6 +10,9 @@
  * the beginning up to the list in {"…":{"…":[, some of the list's elements, and the closing
  * brackets. So a large message, which may hold everything that a watch has missed, is neither
  * stored nor processed as a whole.
+ *
+ * Watches do not ask etcd for fragments instead: it computes the size of a whole fragment again for
+ * each further event, which takes several times the processor time.
  */
 #ifndef ETCD_FRAMES_H
 #define ETCD_FRAMES_H
