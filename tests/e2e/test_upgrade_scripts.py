@@ -1,7 +1,7 @@
 """What was written against release 0.1.0 gets the same answers: commands, socket, configuration, hooks.
 
 Both versions are given the same lines, each in a collective of the same recorded state. Where an answer is to
-differ, because the old one was wrong, the line is not here: docs/compatibility.md names the kinds."""
+differ, because the old one was wrong, the line is not here: docs/NEWS names the kinds."""
 
 import json
 import os

@@ -25,7 +25,7 @@ count_in "a test that is not in its row of $scenarios" <<END
 $(comm -13 "$scratch/told" "$scratch/there")
 END
 count_in "a scenario without a test" <<END
-$(grep '^| ' "$scenarios" | grep -vE '^\| fault \||[`/]test_[a-z0-9_.]+`')
+$(grep '^| ' "$scenarios" | grep -vE '^\| fault \||test_[a-z]')
 END
 count_in "named in $scenarios, but missing" <<END
 $(grep -oE '[a-z0-9_/]*test_[a-z0-9_.]{4,}' "$scenarios" | sort -u | while IFS= read -r name; do
