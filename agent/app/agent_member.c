@@ -5,6 +5,7 @@
 
 #include "api/resources.h"
 #include "app/agent_private.h"
+#include "app/shutdown.h"
 #include "base/mem.h"
 #include "command/commands.h"
 #include "local/own_address.h"
@@ -174,7 +175,7 @@ static void start_hardware(struct agent *agent)
 {
 	struct follow_config follow = {
 		.conf = agent->rt.conf,
-		.stopping = &agent->rt.stopping,
+		.stopping = &agent->keeps_consoles,
 		.member = agent->parts.member,
 		.database = agent->database,
 		.barrier = &agent->barrier,
@@ -257,6 +258,7 @@ int agent_start_member(struct agent *agent, bool adopt, struct err *err)
 
 void agent_stop_member(struct agent *agent)
 {
+	shutdown_free(TAKE(agent->shutdown));
 	if (agent->commands)
 		commands_drop(agent->commands, "the membership has changed meanwhile");
 	if (agent->status)

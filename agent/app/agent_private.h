@@ -14,6 +14,7 @@ struct agent {
 	bool debug;
 	bool config_named; /* on the command line, so the file has to exist */
 	struct runtime rt;
+	bool keeps_consoles; /* the agent stops, and its next run goes on with them */
 	struct state *state;
 	/* Writes what the member needs after a restart, such as its lease: that must not wait for the others. */
 	struct worker *state_worker;
@@ -38,6 +39,7 @@ struct agent {
 	struct check *check;
 	/* The parts of a member. All are NULL while the server is standalone. */
 	struct member_parts parts;
+	struct shutdown *shutdown; /* NULL unless the server shuts down */
 	struct proxies *proxies;
 	struct barrier *barrier;
 	struct follow

@@ -9,10 +9,12 @@
 #include "command/commands.h"
 #include "database/database.h"
 #include "app/read_group.h"
+#include "app/shutdown.h"
 #include "member/renewal.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "conf/conf.h"
+#include "core/handover.h"
 #include "failover/executor.h"
 #include "io/http.h"
 #include "io/loop.h"
@@ -30,10 +32,11 @@
 
 struct signals {
 	struct agent *agent;
-	struct loop_signal *term, *interrupt, *hangup;
+	struct loop_signal *term, *interrupt, *hangup, *shutdown;
 	struct loop_timer *watchdog;
 	struct loop_timer *end;
 	usec_t end_by;
+	bool term_follows;	   /* a service manager sends its SIGTERM after SIGUSR1 */
 	struct worker_job *reload; /* NULL: the configuration is not being read */
 	bool reload_again;	   /* it may have changed since, and is read once more */
 };
@@ -66,26 +69,47 @@ static usec_t signals_latest_end(const struct agent *agent)
 	return lease ? usec_max(now, usec_min(end, lease - NEXT_AGENT)) : end;
 }
 
+static bool signals_may_hand_over(const struct agent *agent)
+{
+	struct coord_fence fence = {.may_write = false};
+
+	if (agent->parts.member)
+		member_fence(agent->parts.member, &fence);
+	return fence.may_write;
+}
+
+/* SIGUSR1 says that the server shuts down. After the other signals the agent may be back in a moment. */
 static void signals_on_terminate(int signo, void *arg)
 {
 	struct signals *signals = arg;
 	struct agent *agent = signals->agent;
+	const bool shuts_down = signo == SIGUSR1;
+	const bool hands_over = shuts_down && signals_may_hand_over(agent);
 
 	if (agent->rt.stopping) {
-		loop_stop(agent->rt.loop);
+		if (signo == SIGTERM && signals->term_follows)
+			signals->term_follows = false;
+		else if (!shuts_down)
+			loop_stop(agent->rt.loop);
 		return;
 	}
 	agent->rt.stopping = true;
-	log_info("agent", "stopping (%s)", strsignal(signo));
+	agent->keeps_consoles = !hands_over;
+	signals->term_follows = shuts_down;
+	log_info("agent", "stopping (%s)", shuts_down ? "the server shuts down" : strsignal(signo));
 	notify_send("STOPPING=1");
 	/* a join that was completed now would replace the member that is being stopped */
 	commands_stop(agent->commands);
 	api_server_drain(agent->api);
 	database_changed(agent->database);
-	signals->end_by = signals_latest_end(agent);
+	signals->end_by = hands_over ? loop_now(agent->rt.loop) + HANDOVER_MAX + ANSWERS_MAX
+				     : signals_latest_end(agent);
 	/* also when signals_on_stopped() is never called, because the member was replaced meanwhile */
 	loop_timer_at(signals->end, signals->end_by);
-	if (agent->parts.member)
+	if (hands_over)
+		agent->shutdown =
+			shutdown_new(agent->rt.loop, &agent->parts, signals_on_stopped, agent);
+	else if (agent->parts.member)
 		member_stop(agent->parts.member, signals_on_stopped, agent);
 	else
 		loop_stop(agent->rt.loop);
@@ -221,6 +245,7 @@ static void hold_signals(int how)
 	sigaddset(&set, SIGTERM);
 	sigaddset(&set, SIGINT);
 	sigaddset(&set, SIGHUP);
+	sigaddset(&set, SIGUSR1);
 	sigprocmask(how, &set, NULL);
 }
 
@@ -237,6 +262,7 @@ struct signals *signals_new(struct agent *agent)
 	s->term = loop_signal_new(agent->rt.loop, SIGTERM, signals_on_terminate, s);
 	s->interrupt = loop_signal_new(agent->rt.loop, SIGINT, signals_on_terminate, s);
 	s->hangup = loop_signal_new(agent->rt.loop, SIGHUP, signals_on_hangup, s);
+	s->shutdown = loop_signal_new(agent->rt.loop, SIGUSR1, signals_on_terminate, s);
 	s->end = loop_timer_new(agent->rt.loop, "end", signals_on_end, s);
 	s->watchdog = loop_timer_new(agent->rt.loop, "watchdog", signals_on_watchdog, s);
 	if (notify_watchdog_period() != USEC_NEVER)
@@ -254,6 +280,7 @@ void signals_free(struct signals *s)
 	loop_signal_free(s->term);
 	loop_signal_free(s->interrupt);
 	loop_signal_free(s->hangup);
+	loop_signal_free(s->shutdown);
 	loop_timer_free(s->watchdog);
 	loop_timer_free(s->end);
 	worker_forget(s->reload);

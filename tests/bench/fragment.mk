@@ -81,3 +81,11 @@ bench-following: collectived collective
 	COLLECTIVED='$(abs_builddir)/collectived' COLLECTIVE='$(abs_builddir)/collective' \
 		ETCD='$(ETCD)' PYTHONDONTWRITEBYTECODE=1 \
 		$(PYTHON) $(srcdir)/tests/bench/following.py '$(CONFLUENT)' $(BENCH_FLAGS)
+
+# How long the nodes of a server that shuts down wait: `make bench-shutdown`.
+EXTRA_DIST += tests/bench/shutdown.py
+.PHONY: bench-shutdown
+bench-shutdown: collectived collective
+	COLLECTIVED='$(abs_builddir)/collectived' COLLECTIVE='$(abs_builddir)/collective' \
+		ETCD='$(ETCD)' PYTHONDONTWRITEBYTECODE=1 \
+		$(PYTHON) $(srcdir)/tests/bench/shutdown.py $(BENCH_FLAGS)

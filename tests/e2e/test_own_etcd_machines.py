@@ -149,3 +149,26 @@ def test_f93_all_servers_move_into_another_network(servers):
     for machine in machines:
         wait_until(lambda m=machine: works(m) and voters(m) == 3, 120, f"{machine.name} to follow")
         assert machine.run("nodelist") == "n1\nn2\nn3\nn4\n"
+
+
+@pytest.mark.takes(40)
+def test_a_server_that_shuts_down_hands_over(servers):
+    mgt1, mgt2, mgt3 = machines = servers.switch_on("mgt1", "mgt2", "mgt3")
+    install(*machines)
+    mgt1.run("nodedefine", "n1-n4", "collective.manager=mgt1", "collective.managercandidates=mgt[1:3]")
+    join(mgt2, mgt1)
+    join(mgt3, mgt2)
+    wait_until(lambda: all(works(m) and voters(m) == 3 for m in machines), 120, "three voters")
+    mgt2.run("systemctl", "restart", "collectived")
+    wait_until(lambda: works(mgt2), 60, "mgt2 to be back")
+    assert "shut down" not in mgt2.run("collective", "history")
+
+    mgt1.process.expected_exit = True
+    mgt1.ask("systemctl", "poweroff")
+    wait_until(lambda: "mgt1" not in mgt2.run("nodeattrib", "n1-n4", "collective.manager"), 60, "the nodes to move")
+    assert mgt2.run("collective", "history", "-n", "1").endswith(": mgt1 was shut down\n")
+    mgt1.process.wait(60)
+    servers.switch_off("mgt1")
+    mgt1, = servers.switch_on("mgt1")
+    log = mgt1.run("journalctl", "-b", "-1", "-o", "cat")
+    assert log.index("the lease is revoked") < log.index("Stopping collectived-etcd.service"), log

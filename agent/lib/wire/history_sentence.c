@@ -27,6 +27,7 @@ static const struct {
 	{"migrated", "the collective was migrated"},
 	{"restored", "a restore was run"},
 	{"assigned", "nodes without a manager were assigned"},
+	{"shutdown", "was shut down"},
 	{"removed", "removed"},
 };
 
@@ -116,7 +117,7 @@ char *history_sentence(const json *entry)
 		sentence_add(&b, " ", "", phrase);
 	/* the leader moves the nodes, whoever has ordered it; the reason names that user */
 	sentence_add(&b, " ", "by ", moves && *actor ? "leader" : actor);
-	if (*actor || phrase)
+	if (*actor || (phrase && !text_eq(sentence_field(entry, "kind"), "shutdown")))
 		sentence_add(&b, " ", "on ", sentence_field(entry, "by"));
 	sentence_add(&b, ": ", "", sentence_field(entry, "reason"));
 	return xstrdup(buf_cstr(&b));

@@ -7,6 +7,7 @@ agent_libagent_a_SOURCES += \
 	%D%/etcd_version.c %D%/etcd_version.h \
 	%D%/failover.c %D%/failover.h \
 	%D%/failover_states.c \
+	%D%/handover.c %D%/handover.h \
 	%D%/leader.c %D%/leader.h \
 	%D%/leader_states.c \
 	%D%/leader_view.c %D%/leader_view.h \

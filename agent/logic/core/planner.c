@@ -98,7 +98,7 @@ size_t planner_load(const struct planner *p, uint32_t member)
 /* How well a member suits nodes that have to move; 0: it can't have them. */
 static int planner_rank(const struct planner *p, const struct planner_member *m)
 {
-	if (!m->active)
+	if (!m->active || m->shut_down)
 		return 0;
 	if (m->outage != OUTAGE_NONE)
 		return 1;
@@ -182,6 +182,8 @@ static usec_t planner_due_at(
 	usec_t awaited = planner_awaited_since(p, m);
 	usec_t due = m->gone_since ? usec_add(m->gone_since, p->config.delay) : 0;
 
+	if (m->shut_down)
+		return due;
 	if (awaited)
 		due = usec_max(due, usec_add(awaited, p->config.start_delay));
 	if (held_down && !m->never_seen && m->gone_since > m->moved_at)

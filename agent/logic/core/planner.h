@@ -21,6 +21,7 @@
  *    gone and one that is drained: it gets only nodes that would be orphaned otherwise. Once the
  *    program has failed, the member's nodes go at once to any active candidate whose program works.
  *    A member without a program gets none of these.
+ *  - A member whose server shuts down gets no nodes. When it is gone, its nodes wait for `delay` only.
  *  - A node without candidates is not moved. If all its candidates are gone, and its manager too,
  *    it is orphaned until a candidate is active again.
  *  - Hold-down: after nodes were moved away from a member because it was gone, it is chosen only if
@@ -62,6 +63,7 @@ struct planner_member {
 	const char *name;
 	bool active;
 	bool draining;
+	bool shut_down; /* its server is, or is about to be; not before an outage of etcd */
 	enum outage_level outage; /* if active */
 	bool no_program;	  /* it has said that it has none for hardware */
 	usec_t gone_since;	  /* if not active; 0: always */

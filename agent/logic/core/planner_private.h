@@ -33,7 +33,7 @@ struct planner {
 static inline bool planner_is_available(const struct planner *p, uint32_t member)
 {
 	return p->members[member].active && !p->members[member].draining &&
-	       p->members[member].outage == OUTAGE_NONE;
+	       p->members[member].outage == OUTAGE_NONE && !p->members[member].shut_down;
 }
 
 void planner_append(struct planner *p, const struct planner_move *move);

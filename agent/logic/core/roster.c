@@ -243,9 +243,14 @@ void roster_set_return(struct roster *r, const struct roster_return *back)
 	r->back = *back;
 }
 
+bool roster_is_after_return(const struct roster *r, int64_t revision)
+{
+	return revision > r->back.revision;
+}
+
 usec_t roster_awaited_since(const struct roster *r, const struct roster_member *m)
 {
-	if (m->is_active || m->written_rev > r->back.revision)
+	if (m->is_active || roster_is_after_return(r, m->written_rev))
 		return 0;
 	if (m->since <= r->back.at)
 		return r->back.at;

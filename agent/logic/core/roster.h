@@ -98,6 +98,8 @@ struct roster_return {
 	int64_t revision;
 };
 void roster_set_return(struct roster *r, const struct roster_return *back);
+/* What was written at this revision is newer than that return. */
+bool roster_is_after_return(const struct roster *r, int64_t revision);
 /* If m is not active, and nothing shows that it was alive after that return: since when it is missed,
  * but not before the return. Otherwise 0. */
 usec_t roster_awaited_since(const struct roster *r, const struct roster_member *m);

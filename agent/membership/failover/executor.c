@@ -76,7 +76,10 @@ static uint64_t executor_facts(const struct failover_executor *ex)
 	struct hash_key sum = {1, 2};
 
 	for (unsigned i = 0; i < MIN(n, (unsigned)ROSTER_MAX); i++) {
+		const int64_t shutdown = history_shutdown(env->history, list[i]);
+
 		executor_mix(&sum, list[i]->name, strlen(list[i]->name) + 1);
+		executor_mix(&sum, &shutdown, sizeof(shutdown));
 		executor_mix(&sum, &list[i]->is_active, sizeof(list[i]->is_active));
 	}
 	executor_mix(&sum, settings, sizeof(settings));

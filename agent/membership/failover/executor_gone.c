@@ -11,7 +11,7 @@
 #include "failover/env.h"
 #include "member/member.h"
 
-enum absence { ABSENCE_DELETED, ABSENCE_RESCUE, ABSENCE_OTHER };
+enum absence { ABSENCE_DELETED, ABSENCE_RESCUE, ABSENCE_SHUTDOWN, ABSENCE_OTHER };
 
 struct causes {
 	const struct failover_env *env;
@@ -48,7 +48,7 @@ static enum absence causes_absence(
 	if (c->rescue && m->written_rev < c->rescue->revision &&
 		(m->written_rev || c->leaders <= 1))
 		return ABSENCE_RESCUE;
-	return ABSENCE_OTHER;
+	return history_shutdown(c->env->history, m) ? ABSENCE_SHUTDOWN : ABSENCE_OTHER;
 }
 
 static const char *causes_separator(const struct buf *b)
@@ -79,8 +79,23 @@ static int causes_add(const struct causes *c, const struct executor_tally *tally
 		return rc;
 	if (absence == ABSENCE_OTHER)
 		return buf_printf(b, " %s gone", n == 1 ? "is" : "are");
+	if (absence == ABSENCE_SHUTDOWN)
+		return buf_printf(b, " %s shut down", n == 1 ? "was" : "were");
 	cause = history_cause(c->rescue);
 	return buf_printf(b, " %s given up when %s", n == 1 ? "was" : "were", cause);
+}
+
+bool failover_executor_all_shut_down(
+	const struct failover_env *env, const struct executor_tally *tally)
+{
+	for (size_t i = 0; i < tally->n; i++) {
+		const struct roster_member *m =
+			roster_find(member_roster(env->member), tally->at[i].from);
+
+		if (!m || !history_shutdown(env->history, m))
+			return false;
+	}
+	return true;
 }
 
 char *failover_executor_why_gone(const struct failover_env *env, const struct executor_entry *entry)

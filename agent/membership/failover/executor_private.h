@@ -57,6 +57,9 @@ struct executor_entry {
 /* Why the managers of the nodes in an entry are gone, new (executor_gone.c). */
 char *failover_executor_why_gone(
 	const struct failover_env *env, const struct executor_entry *entry);
+/* The servers of all former managers were shut down. */
+bool failover_executor_all_shut_down(
+	const struct failover_env *env, const struct executor_tally *tally);
 
 struct executor_slot {
 	struct failover_executor *executor;

@@ -309,6 +309,8 @@ static void executor_txn_put_entry(const struct failover_executor *ex, struct ex
 		.reason = reason,
 		.counts = sent->tally.at,
 		.n_counts = sent->tally.n,
+		.planned = cause == PLANNER_GONE &&
+			   failover_executor_all_shut_down(ex->env, &sent->tally),
 	};
 
 	if (!*sent->key) {

@@ -148,6 +148,8 @@ static void node_scan_add_members(struct node_scan *s)
 		m->moved_at = history_moved_at(env->history, name, &moved_rev);
 		m->gone_since = without ? 0 : roster_gone_since(list[i], m->moved_at, moved_rev);
 		m->draining = orders_drain(env->orders, name) || text_eq(s->options.drain, name);
+		m->shut_down = roster_is_after_return(
+			member_roster(env->member), history_shutdown(env->history, list[i]));
 		m->outage = m->active ? node_scan_outage(s, name) : OUTAGE_NONE;
 		m->no_program = orders_no_program(env->orders, name) != NULL;
 		m->never_seen = !m->active && !list[i]->was_seen && !without;

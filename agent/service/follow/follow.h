@@ -18,7 +18,7 @@ struct member;
 
 struct follow_config {
 	const struct conf *conf;
-	const bool *stopping; /* the agent is */
+	const bool *stopping; /* the agent is, and its next run goes on with the consoles */
 	const struct member *member;
 	struct database *database;
 	struct barrier *const *barrier; /* it is created later, and freed earlier */

@@ -33,7 +33,7 @@ struct hardware {
 	struct keyset *keys;
 	struct loop_defer *drop_keys;
 	bool allowed, closed; /* consoles are, by the lease; neither: that is not known yet */
-	bool suspended;	      /* consoles are, by an outage */
+	bool suspended;	      /* consoles are, by an outage or a shutdown */
 	bool set_up;	      /* this server is meant to have a program */
 	bool troubled;	      /* the supply was, at the last inspection */
 };
@@ -165,6 +165,13 @@ void hardware_set_consoles(struct hardware *hardware, bool consoles)
 	hardware->closed = !consoles;
 	hardware->supply.set_consoles(hardware->supply.self, consoles && !hardware->suspended);
 	program_consoles_changed(hardware->program);
+}
+
+void hardware_close_consoles(struct hardware *hardware)
+{
+	outage_watch_stop(hardware->outage);
+	hardware->suspended = true;
+	hardware->supply.set_consoles(hardware->supply.self, false);
 }
 
 void hardware_drop_nodes(struct hardware *hardware)

@@ -30,6 +30,7 @@ struct outage_watch {
 	char reason[REASON_MAX]; /* the last error of the program */
 	bool no_program;	 /* there is none here, and another member has an outage */
 	bool resumed;		 /* the key of an earlier run was looked for */
+	bool stopped;
 	struct loop_defer *work;
 	struct loop_timer *timer;
 	struct etcd_call *call;
@@ -174,6 +175,8 @@ static void outage_watch_on_work(void *arg)
 	struct coord_fence fence;
 	bool current;
 
+	if (watch->stopped)
+		return;
 	member_fence(config->member, &fence);
 	current = fence.may_write && member_view_age(config->member) == 0;
 	if (current && !watch->resumed)
@@ -197,6 +200,11 @@ static void outage_watch_on_work(void *arg)
 void outage_watch_changed(struct outage_watch *watch)
 {
 	loop_defer_schedule(watch->work);
+}
+
+void outage_watch_stop(struct outage_watch *watch)
+{
+	watch->stopped = true;
 }
 
 struct outage_watch *outage_watch_new(const struct outage_watch_config *config)

@@ -31,6 +31,8 @@ struct outage_watch_config {
 struct outage_watch *outage_watch_new(const struct outage_watch_config *config);
 /* The key stays. NULL is fine. */
 void outage_watch_free(struct outage_watch *watch);
+/* Nothing is decided or written any more, and the guard is left as it is. */
+void outage_watch_stop(struct outage_watch *watch);
 /* Call it after any change of the program, the guard, the member or the orders. The callbacks come later, from the loop. */
 void outage_watch_changed(struct outage_watch *watch);
 

@@ -28,6 +28,7 @@ struct moved {
 	char name[NAME_MAX_LEN + 1];
 	usec_t at;
 	int64_t revision;
+	int64_t shutdown; /* revision of its last entry of that kind */
 };
 
 struct history {
@@ -207,19 +208,29 @@ static struct moved *history_add_moved(struct history *h, const char *name)
 	return &h->moved[i];
 }
 
+static void history_note_shutdown(struct history *h, const struct history_entry *e)
+{
+	struct moved *moved = history_find_moved(h, e->member);
+
+	if (!moved && name_valid(e->member))
+		moved = history_add_moved(h, e->member);
+	if (moved)
+		moved->shutdown = MAX(moved->shutdown, e->revision);
+}
+
 /* at: when the moves happened; 0: the entry was noted before, and only its revision may have changed. */
 static void history_note_moved(struct history *h, const struct history_entry *e, usec_t at)
 {
-	for (size_t i = 0; e->kind == HISTORY_FAILOVER && i < e->n_counts; i++) {
+	if (e->kind == HISTORY_SHUTDOWN)
+		history_note_shutdown(h, e);
+	for (size_t i = 0; e->kind == HISTORY_FAILOVER && !e->planned && i < e->n_counts; i++) {
 		const char *name = e->counts[i].from;
 		struct moved *moved = history_find_moved(h, name);
 
-		if (!moved && at && name_valid(name)) {
+		if (!moved && at && name_valid(name))
 			moved = history_add_moved(h, name);
-			moved->at = at;
-		}
 		if (moved && at)
-			moved->at = usec_max(moved->at, at);
+			moved->at = moved->at ? usec_max(moved->at, at) : at;
 		if (moved)
 			moved->revision = MAX(moved->revision, e->revision);
 	}
@@ -231,6 +242,14 @@ usec_t history_moved_at(const struct history *h, const char *member, int64_t *re
 
 	*ret_revision = moved ? moved->revision : 0;
 	return moved ? moved->at : 0;
+}
+
+int64_t history_shutdown(const struct history *h, const struct roster_member *m)
+{
+	const struct moved *moved = history_find_moved(h, m->name);
+	int64_t registered = m->is_active ? m->active.mod_rev : m->written_rev;
+
+	return moved && registered && moved->shutdown > registered ? moved->shutdown : 0;
 }
 
 /* The time of an entry on CLOCK_BOOTTIME of this machine; never 0, which means "never". */
@@ -251,7 +270,7 @@ void history_begin(struct history *h)
 		h->at[i]->listed = false;
 	/* a new etcd cluster may have lower revisions */
 	for (size_t i = 0; i < h->n_moved; i++)
-		h->moved[i].revision = 0;
+		h->moved[i].revision = h->moved[i].shutdown = 0;
 }
 
 void history_end(struct history *h)

@@ -35,6 +35,7 @@
 struct etcd_kv;
 struct etcd_txn;
 struct history;
+struct roster_member;
 
 enum history_kind {
 	HISTORY_LEADER,	   /* from: the former leader (may be ""); to: the new one */
@@ -60,7 +61,8 @@ enum history_kind {
 	HISTORY_MIGRATED,
 	HISTORY_RESTORED,
 	HISTORY_ASSIGNED,
-	HISTORY_REMOVED, /* nodes */
+	HISTORY_SHUTDOWN, /* written by the member itself, before it goes */
+	HISTORY_REMOVED,  /* nodes */
 };
 #define HISTORY_KINDS (HISTORY_REMOVED + 1)
 /* The name in etcd and in replies: "leader", "failover", "drain-ordered", … */
@@ -91,7 +93,8 @@ struct history_entry {
 	int64_t nodes, requested; /* of a removal: removed so far, and in the whole request */
 	char *noderange; /* of the request; it has the item "..." if names are left out. NULL: none */
 	int64_t began;	 /* of a restore: it has written nothing up to this revision */
-	bool listed;	 /* since history_begin() */
+	bool planned; /* of a failover: all former managers were shut down, so no hold-down begins */
+	bool listed;  /* since history_begin() */
 	unsigned users; /* the history, and each history_hold() */
 };
 
@@ -118,6 +121,9 @@ const struct list *history_list(const struct history *history);
  * future, and is negative if the move was before this machine's boot. *ret_revision: revision of
  * the last of these moves; 0: unknown. */
 usec_t history_moved_at(const struct history *history, const char *member, int64_t *ret_revision);
+/* The revision at which this member has said that its server shuts down. 0: it has not since it registered last, or that
+ * registration is not known. */
+int64_t history_shutdown(const struct history *history, const struct roster_member *member);
 /* The latest entry of a kind; NULL: none. */
 const struct history_entry *history_last(const struct history *history, enum history_kind kind);
 /* The latest entry of a kind about this member; NULL: none. */

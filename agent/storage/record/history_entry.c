@@ -46,6 +46,7 @@ static const struct {
 	[HISTORY_MIGRATED] = {"migrated", KEY_CHANGES},
 	[HISTORY_RESTORED] = {"restored", KEY_CHANGES},
 	[HISTORY_ASSIGNED] = {"assigned", KEY_CHANGES},
+	[HISTORY_SHUTDOWN] = {"shutdown", KEY_CHANGES},
 	[HISTORY_REMOVED] = {"removed", KEY_REMOVALS},
 };
 
@@ -146,6 +147,8 @@ static char *history_entry_print(const struct history_entry *e, bool ascii)
 	struct buf b = BUF_INIT(VALUE_MAX);
 
 	history_entry_set_ascii(object, "batch", e->batch);
+	if (e->planned)
+		json_set_bool(object, "planned", true);
 	if (e->began)
 		json_set_i64(object, "began", e->began);
 	history_entry_set_moves(object, e);
@@ -301,6 +304,8 @@ static int history_entry_decode_fields(const json *object, struct history_entry 
 		rc = field_count(object, "fence", &e->fence, err);
 	if (rc == 0)
 		rc = field_count(object, "began", &e->began, err);
+	if (rc == 0)
+		rc = json_bool_or(object, "planned", false, &e->planned, err);
 	if (rc == 0 && e->kind == HISTORY_REMOVED)
 		rc = history_entry_decode_removal(object, e, err);
 	if (rc == 0)

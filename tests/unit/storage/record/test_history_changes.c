@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "base/mem.h"
+#include "core/roster.h"
 #include "etcd/codec.h"
 #include "etcd/txn.h"
 #include "tests/unit/storage/record/test_record.h"
@@ -166,6 +167,30 @@ START_TEST(what_a_migration_has_copied_is_ordered_by_time)
 }
 END_TEST
 
+START_TEST(a_shutdown_counts_until_the_next_registration_and_begins_no_hold_down)
+{
+	struct roster_member b = {.name = "b", .is_active = true, .active.mod_rev = 5};
+	int64_t moved;
+
+	revision = 9;
+	ck_assert_int_eq(
+		give("changes/1", "{\"kind\":\"shutdown\",\"by\":\"b\",\"member\":\"b\"}"), 0);
+	assert_latest(1, "text", "b was shut down|");
+	ck_assert_int_eq(history_shutdown(h, &b), 10);
+	b = (struct roster_member){.name = "b", .written_rev = 5};
+	ck_assert_int_eq(history_shutdown(h, &b), 10);
+	ck_assert_int_eq(give("history/1", "{\"kind\":\"failover\",\"planned\":true,\"moves\":["
+					   "{\"from\":\"b\",\"to\":\"a\",\"nodes\":2}]}"),
+		0);
+	ck_assert_int_eq(history_moved_at(h, "b", &moved), 0);
+	b.written_rev = 12;
+	ck_assert_int_eq(history_shutdown(h, &b), 0);
+	/* it may have returned and failed before this agent started */
+	b.written_rev = 0;
+	ck_assert_int_eq(history_shutdown(h, &b), 0);
+}
+END_TEST
+
 TCase *history_changes_case(void)
 {
 	TCase *t = tcase_create("history of changes");
@@ -173,6 +198,7 @@ TCase *history_changes_case(void)
 	tcase_add_checked_fixture(t, begin, finish);
 	tcase_add_loop_test(t, an_entry_has_a_sentence, 0, ARRAY_SIZE(sentences));
 	tcase_add_loop_test(t, each_kind_of_change_has_a_phrase, HISTORY_INVITED, HISTORY_KINDS);
+	tcase_add_test(t, a_shutdown_counts_until_the_next_registration_and_begins_no_hold_down);
 	tcase_add_test(t, moves_have_a_sentence);
 	tcase_add_test(t, a_removal_counts_what_its_transactions_have_removed);
 	tcase_add_test(t, many_removals_displace_no_other_entry);
