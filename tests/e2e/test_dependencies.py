@@ -146,6 +146,8 @@ def test_an_external_etcd_fills_up(two):
     world.cluster.fill_up()
     assert "alarm disarm" in wait_finding(mgt1, "write_refused")["text"]
     assert wait_finding(Hurried(mgt2, mgt1.clocks), "writes")["level"] == "critical"
+    refused = mgt2.collective("status", "--can-stop", "mgt2")
+    assert refused.rc == 1 and "no node could be moved" in refused.out, refused
     world.cluster.make_room()
     wait_no_finding(mgt1)
     wait_no_finding(Hurried(mgt2, mgt1.clocks))

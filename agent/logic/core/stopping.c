@@ -168,6 +168,9 @@ static void check_moves(struct decision *d)
 		say(d, "no_leader",
 			"%zu %s would not be moved, because no member that is left may lead",
 			NODES(moves));
+	else if (moves && s->leaderless)
+		say(d, "no_leader", "%zu %s would not be moved, because nobody leads",
+			NODES(moves));
 }
 
 /* These are no reason by themselves, but may explain the others. */
@@ -220,6 +223,9 @@ bool stopping_decide(const struct stopping *s, stopping_report_fn *report, void 
 		say(&d, "unknown", "the effect is not known: %s", s->unknown);
 		return false;
 	}
+	if (s->unwritable)
+		say(&d, "writes", "no node could be moved, and no member could return: %s",
+			s->unwritable);
 	check_quorum(&d);
 	check_nodes(&d);
 	check_moves(&d);

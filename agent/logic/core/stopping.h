@@ -57,8 +57,10 @@ struct stopping_nodes {
 
 struct stopping {
 	bool quorum;
-	const char *unknown; /* why the following facts can't be relied on; NULL: they can */
+	const char *unknown;	/* why the following facts can't be relied on; NULL: they can */
+	const char *unwritable; /* why etcd takes no changes; NULL: it does */
 	bool paused;
+	bool leaderless; /* nobody leads now */
 	struct stopping_etcd etcd;
 	const struct stopping_member *members;
 	size_t n_members;

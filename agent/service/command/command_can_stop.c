@@ -21,6 +21,7 @@
 #include "command/row_stream.h"
 #include "command/stop_voters.h"
 #include "conf/conf.h"
+#include "etcd/care.h"
 #include "etcd/health.h"
 #include "failover/executor.h"
 #include "failover/node_scan.h"
@@ -30,6 +31,7 @@
 #include "member/moving.h"
 #include "member/registry.h"
 #include "record/orders.h"
+#include "status/status.h"
 
 #define POLL_LIMIT (8 * USEC_PER_SEC)
 /* A member of an external etcd counts as dead after two rounds without an answer. */
@@ -45,7 +47,7 @@ struct can_stop {
 	size_t n_others;
 	struct etcd_health *table;
 	unsigned rounds; /* that the table still has to complete */
-	struct err unknown;
+	struct err unknown, alarm;
 	struct node_scan *scan;
 	struct stopping facts;
 };
@@ -119,7 +121,10 @@ static json *can_stop_answer(struct can_stop *w)
 {
 	struct lists lists = {json_new_array(), json_new_array()};
 	json *answer = json_new_object(), *names;
+	CLEANUP(freep) char *finding = status_unwritable(w->cmd->env->status);
 
+	w->facts.unwritable = *w->alarm.text ? w->alarm.text : finding;
+	w->facts.leaderless = !roster_leader_member(member_roster(w->cmd->env->parts->member));
 	w->facts.quorum = member_quorum(w->cmd->env->parts->member);
 	w->facts.paused = orders_pause(w->cmd->env->parts->orders) != NULL;
 	w->facts.unknown = *w->unknown.text ? w->unknown.text : NULL;
@@ -236,6 +241,17 @@ static void can_stop_take_polls(struct can_stop *w)
 	}
 }
 
+static void can_stop_take_alarm(struct can_stop *w)
+{
+	size_t n;
+	const struct etcd_seen *seen = etcd_health_members(w->table, &n);
+
+	for (size_t i = 0; i < n; i++) {
+		if (etcd_care_remedy(seen[i].status.errors))
+			err_set(&w->alarm, 0, "etcd has an alarm (%s)", seen[i].status.errors);
+	}
+}
+
 static void can_stop_polled(struct command *cmd, bool late)
 {
 	struct can_stop *w = cmd->work;
@@ -245,6 +261,7 @@ static void can_stop_polled(struct command *cmd, bool late)
 	/* the table would go on polling while a member is awaited */
 	if (w->table && !pending) {
 		stop_voters_gather(cmd->env, w->table, w->without, w->n_named, &w->facts.etcd);
+		can_stop_take_alarm(w);
 		etcd_health_free(TAKE(w->table));
 	}
 	for (size_t i = 0; i < w->n_others; i++)

@@ -204,6 +204,22 @@ void status_add_attention(struct status *s, json *answer)
 	json_set_str(answer, "health", verdict.health);
 }
 
+char *status_unwritable(struct status *s)
+{
+	CLEANUP(findings_done) struct findings list = {0};
+	CLEANUP(gather_done) struct gather g = {0};
+	struct verdict verdict;
+
+	status_decide(s, &g, &list, &verdict);
+	for (size_t i = 0; i < list.n; i++) {
+		enum finding_id id = finding_find(list.at[i].id);
+
+		if (id == FINDING_WRITES || id == FINDING_WRITE_REFUSED)
+			return xstrdup(list.at[i].text);
+	}
+	return NULL;
+}
+
 /* ---- life ---- */
 
 struct status *status_new(const struct status_env *env)

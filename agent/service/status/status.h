@@ -41,5 +41,7 @@ void status_set_installation(struct status *status, const char *pyghmi, const ch
 json *status_json(struct status *status);
 /* Adds "attention" and "health" to an answer of `show`. */
 void status_add_attention(struct status *status, json *answer);
+/* The text of a finding that etcd takes no changes, even if it is silenced; new. NULL: there is none. */
+char *status_unwritable(struct status *status);
 
 #endif
