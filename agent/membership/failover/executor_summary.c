@@ -33,7 +33,18 @@ static void summary_catch_up(const struct failover_executor *ex, const struct db
 	(void)node_scan_catch_up(db, loop, loop_now(loop) + CATCH_UP_TIME);
 }
 
-/* How many of the manager's nodes had that verdict, without those that have left it since. */
+/* True: the manager, or its program, was gone at the last scan, and is back. */
+static bool summary_has_recovered(
+	const struct failover_executor *ex, const struct planner_member *m)
+{
+	const struct roster_member *now = roster_find(member_roster(ex->env->member), m->name);
+
+	return (!m->active || m->outage == OUTAGE_FAILED) && now && now->is_active &&
+	       !orders_outage(ex->env->orders, m->name);
+}
+
+/* How many of the manager's nodes had that verdict, without those that have left it since. The next
+ * scan may be seconds away, so a manager that is back has none. */
 static size_t summary_count(
 	const struct failover_executor *ex, uint32_t manager, enum planner_verdict verdict)
 {
@@ -41,6 +52,8 @@ static size_t summary_count(
 	const struct db *db = replica_db(member_replica(ex->env->member));
 	size_t n = planner_count(planner, manager, verdict);
 
+	if (n && summary_has_recovered(ex, planner_member(planner, manager)))
+		return 0;
 	return n && db ? MIN(n, db_managed_count(db, planner_member(planner, manager)->name)) : n;
 }
 

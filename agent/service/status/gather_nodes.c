@@ -65,4 +65,6 @@ void gather_nodes(struct gather *g)
 		return;
 	gather_counts(g, &counts);
 	gather_outlook(&f->nodes, outlook);
+	/* the scan may be older than the remedy */
+	f->nodes.unmanaged = MIN(f->nodes.unmanaged, db_managed_count(db, ""));
 }
