@@ -159,6 +159,11 @@ def test_a_script_reboots_three_servers_in_turn(own_site, fleet):
         assert f"mgt2 cannot be stopped:\n    quorum would be lost: {NO_QUORUM} (mgt1 is " in answers.read()
 
     allows(members[0], "mgt1")
+    # the leader ends the alarm by itself, after its next poll
+    site.etcd.call("/v3/maintenance/alarm", {
+        "action": "ACTIVATE", "alarm": "NOSPACE", "memberID": members[0].etcd.status()["header"]["member_id"]})
+    assert "writes" in can_stop(members[1], "mgt1") or not site.etcd.alarms()
+    allows(members[0], "mgt1")
     for member in members[1:]:
         member.etcd.process.stop()
     assert can_stop(members[0], "mgt2") in (["unknown"], ["no_quorum"])
@@ -169,6 +174,11 @@ def test_a_script_reboots_three_servers_in_turn(own_site, fleet):
     assert answer.out.startswith("Collective is CRITICAL") and answer.seconds < 2, answer
     members[0].restart()
     screen(members[0], r"^Collective is CRITICAL.*\n\n.*\nmgt1 .* active .*\nmgt2 .* unknown .*\nmgt3 .* unknown ")
+    listed = members[0].collective("nodes").out
+    assert "(state not known)" in listed and "no member" not in listed, listed
+    for words, error in ((["candidates", "everything"], "the members are not known"), (["plan"], "has no quorum")):
+        answer = members[0].collective(*words)
+        assert answer.rc == 1 and error in answer.err, answer
     for member in members[1:]:
         member.etcd.process.cont()
 

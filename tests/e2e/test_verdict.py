@@ -67,6 +67,30 @@ def test_nodes_without_a_manager_are_not_ok_unless_that_is_accepted(pair):
     mgt1.run("noderemove n1-n20,b1,switch1")
 
 
+@pytest.mark.takes(10)
+@pytest.mark.usefixtures("short_leases")
+def test_findings_about_nodes_end_with_their_cause(world):
+    """During a pause the leader scans the nodes as seldom as the others."""
+    mgt1, mgt2 = world.collective(2)
+    mgt1.run("nodedefine b1 bmc=10.0.0.1")
+    wait_finding(mgt1, "unmanaged")
+    assert mgt2.collective("claim", "b1").rc == 0
+    assert ids_when(mgt1, lambda row: row["nodes"] == 1).isdisjoint(["unmanaged"])
+    assert mgt1.collective("pause").rc == 0
+    mgt2.term()
+    wait_finding(mgt1, "left_alone")
+    mgt2.start(wait=False)
+    assert ids_when(mgt1, lambda row: row["state"] == "active").isdisjoint(["left_alone", "kept"])
+
+
+def ids_when(member, holds):
+    """The findings in the first answer in which that holds for mgt2."""
+    def answered():
+        status = member.ask("status")
+        return holds(status["members"][1]) and status
+    return {row["id"] for row in wait_until(answered, 30, "mgt2 to change", every=0.02)["findings"]}
+
+
 def test_a_member_answers_for_the_others(pair):
     mgt1, mgt2 = pair
     world, key = mgt1.world, mgt1.world.key("status/mgt2")
@@ -122,7 +146,8 @@ def test_three_servers_lose_one_and_then_another(own_site):
         wait_finding(mgt2, "cache", about="mgt1")
     mgt1.power_off()
     os.unlink(saved.name)
-    wait_finding(mgt2, "quorum")
+    wait_until(lambda: "start mgt1 or mgt3, or fix the network" in wait_finding(mgt2, "quorum")["text"], 30, "names")
+    assert "Start" not in wait_finding(mgt2, "quorum")["remedy"]
     assert [row["state"] for row in rows(mgt2).values()] == ["unknown", "active", "offline"]
     assert wait_finding(mgt2, "cache")["text"].endswith("(as last known)")
     assert mgt2.ask("status")["tolerated"] is None

@@ -87,7 +87,7 @@ static void silent_judge(struct cluster_silent *s)
 	}
 	remedy = silent_remedy(s, s->n - there, needed - there);
 	err_set(&text, 0,
-		"The database is kept on %zu server%s, and %zu %s needed: start %s, or mend the "
+		"The database is kept on %zu server%s, and %zu %s needed: start %s, or fix the "
 		"network to there; if %s lost for good%s: collective rescue",
 		s->n, s->n == 1 ? "" : "s", needed, needed == 1 ? "is" : "of them are", remedy,
 		s->n - there == 1 ? "it is" : "they are",

@@ -17,6 +17,7 @@ void decide_removed(const struct facts *f, enum finding_id id, struct findings *
 void decide_quorum(const struct facts *f, enum finding_id id, struct findings *list)
 {
 	CLEANUP(freep) char *detail = NULL;
+	struct finding *finding;
 
 	if (f->quorum || f->removed || f->standalone)
 		return;
@@ -25,7 +26,12 @@ void decide_quorum(const struct facts *f, enum finding_id id, struct findings *l
 		detail = xasprintf(". %s", f->waits_for);
 	else if (f->own.error)
 		detail = xasprintf(": %s", f->own.error);
-	findings_add(list, id, f->name, 0, detail);
+	finding = findings_add(list, id, f->name, 0, detail);
+	if (!f->waits_for)
+		return;
+	/* the sentence says already what to start, or that it is starting */
+	free(finding->remedy);
+	finding->remedy = xstrdup("If it lasts, see the errors in collective show -v");
 }
 
 void decide_trouble(const struct facts *f, enum finding_id id, struct findings *list)

@@ -44,6 +44,12 @@ static const struct roster_member *valid_member(const struct command_env *env, c
 	return m && m->present && m->valid ? m : NULL;
 }
 
+/* False: the agent has started without quorum, and has only its cache of the nodes. */
+static bool members_are_known(const struct command_env *env)
+{
+	return roster_complete(member_roster(env->parts->member));
+}
+
 /* ---- nodes ---- */
 
 struct manager {
@@ -136,7 +142,8 @@ static int copy_managers(struct nodes *w, const struct db *db, struct err *err)
 		return 0;
 	}
 	nodes = db_managed_by(db, w->wanted);
-	if (*w->wanted && bitset_empty(nodes) && !valid_member(w->cmd->env, w->wanted))
+	if (*w->wanted && bitset_empty(nodes) && members_are_known(w->cmd->env) &&
+		!valid_member(w->cmd->env, w->wanted))
 		return err_set(err, -ENOENT,
 			"%s is no member of the collective, and no node's manager",
 			text_printable(w->wanted, strlen(w->wanted), shown));
@@ -178,10 +185,11 @@ static int manager_row(json **ret, struct err *err, void *arg)
 	json_set_number(*ret, "nodes", (int64_t)manager->nodes.n);
 	json_set_str(*ret, "noderange", w->abbreviation.text);
 	json_set_str(*ret, "state",
-		!*manager->name ? "nobody"
-		: !m		? "unknown"
-		: m->is_active	? "online"
-				: "offline");
+		!*manager->name			  ? "nobody"
+		: !members_are_known(w->cmd->env) ? "state not known"
+		: !m				  ? "unknown"
+		: m->is_active			  ? "online"
+						  : "offline");
 	json_set_bool(*ret, "draining",
 		m && orders_drain(w->cmd->env->parts->orders, manager->name) != NULL);
 	free(w->abbreviation.text);
@@ -338,6 +346,10 @@ static int candidates_row(json **ret, struct err *err, void *arg)
 		return -ENOENT;
 	if (w->at == w->nodes.n)
 		return 0;
+	if (!w->members.n && !members_are_known(w->cmd->env))
+		return err_set(err, -ENODATA,
+			"the members are not known, because etcd has not answered since the agent "
+			"started: see collective status");
 	if (!db_managed_catch_up(db, CATCH_UP))
 		return -EAGAIN;
 	if (!db_node_find(db, w->nodes.at[w->at++], &node))

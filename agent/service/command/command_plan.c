@@ -207,7 +207,10 @@ static void plan_on_scanned(int rc, const char *why, struct node_scan *scan UNUS
 	struct plan_command *w = arg;
 
 	if (rc < 0) {
-		command_fail(w->cmd, why);
+		bool unread = rc == -ENODATA && !member_quorum(w->cmd->env->parts->member);
+
+		command_fail(
+			w->cmd, unread ? "this member has no quorum: see collective status" : why);
 		return;
 	}
 	if (plan_check_quorum(w) < 0) {
