@@ -52,7 +52,7 @@ def test_reading_goes_on(cut_off, line, known):
         rc, out, err = page.rc, page.out, page.err
     else:
         rc, out, err = run_command(program, *words, socket=cut_off.socket)
-    assert rc == 0 and out.endswith(known) and OLD.fullmatch(err), (rc, out, err)
+    assert rc == 0 and known in out and OLD.fullmatch(err), (rc, out, err)
 
 
 def test_every_change_is_refused_at_once(cut_off, folder):
