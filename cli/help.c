@@ -42,20 +42,33 @@ static int print_usage(const struct verb *verb, FILE *out)
 	return len;
 }
 
+static const char *const group_titles[] = {
+	[GROUP_DAILY] = "Daily use",
+	[GROUP_MEMBERS] = "Members",
+	[GROUP_MANAGERS] = "Managers of nodes",
+	[GROUP_REPAIR] = "Backup and repair",
+};
+
+static bool starts_group(const struct verb *v)
+{
+	return v == verbs || v->group != v[-1].group;
+}
+
 void verb_help_all(FILE *out)
 {
-	fprintf(out, "usage: collective [-s PATH] COMMAND [ARGUMENT ...]\n\ncommands:\n");
+	fprintf(out, "usage: collective [-s PATH] COMMAND [ARGUMENT ...]\n");
 	for (const struct verb *v = verbs; v->name; v++) {
-		fprintf(out, "  ");
-		print_usage(v, out);
-		fprintf(out, "\n        %s\n", v->help);
+		if (starts_group(v))
+			fprintf(out, "\n%s:\n", group_titles[v->group]);
+		fprintf(out, "  %-10s  %s\n", v->name, v->help);
 	}
-	fprintf(out, "\n"
-		     "  -s, --socket PATH  the agent's socket (default: the environment's\n"
-		     "                     CONFLUENT_HOST when it is an absolute path, then\n"
-		     "                     " RUNDIR "/confluent/api.sock)\n"
-		     "  --version          print the version\n\n"
-		     "\"collective COMMAND --help\" explains the options of a command.\n");
+	fprintf(out,
+		"\nOptions:\n"
+		"  -s, --socket PATH  The agent's socket (default: CONFLUENT_HOST if it is an\n"
+		"                     absolute path, else " RUNDIR "/confluent/api.sock)\n"
+		"  --version          Print the version\n\n"
+		"\"collective COMMAND --help\" shows the arguments and options of a command.\n"
+		"For nodes and groups see nodeattrib(8), nodedefine(8) and nodelist(8).\n");
 }
 
 static void print_forms(const struct verb *program, FILE *out)
@@ -92,6 +105,22 @@ static void print_wrapped(const char *text, int column, FILE *out)
 	fprintf(out, "\n");
 }
 
+/* Prints a sentence, in lines of at most 78 characters. */
+static void print_sentence(const char *text, FILE *out)
+{
+	size_t column = 0;
+
+	while (*text) {
+		size_t len = strcspn(text, " ");
+
+		if (column && column + 1 + len > 78)
+			column = (size_t)fprintf(out, "\n") - 1;
+		column += (size_t)fprintf(out, "%s%.*s", column ? " " : "", (int)len, text);
+		text += len + (text[len] == ' ');
+	}
+	fprintf(out, ".\n");
+}
+
 void verb_help(const struct verb *verb, FILE *out)
 {
 	const struct verb_option *o;
@@ -104,6 +133,8 @@ void verb_help(const struct verb *verb, FILE *out)
 		fprintf(out, "\n");
 	}
 	fprintf(out, "\n%s.\n", verb->help);
+	if (verb->details)
+		print_sentence(verb->details, out);
 	for (int i = 0; (o = option_at(verb, i)); i++) {
 		int len = 0;
 
@@ -171,22 +202,6 @@ static void mdoc_args(const char *args, FILE *out)
 	}
 }
 
-/* Prints a sentence, in lines of at most 78 characters. */
-static void mdoc_sentence(const char *text, FILE *out)
-{
-	size_t column = 0;
-
-	while (*text) {
-		size_t len = strcspn(text, " ");
-
-		if (column && column + 1 + len > 78)
-			column = (size_t)fprintf(out, "\n") - 1;
-		column += (size_t)fprintf(out, "%s%.*s", column ? " " : "", (int)len, text);
-		text += len + (text[len] == ' ');
-	}
-	fprintf(out, ".\n");
-}
-
 static void mdoc_options(const struct verb *verb, FILE *out)
 {
 	const struct verb_option *o;
@@ -195,7 +210,7 @@ static void mdoc_options(const struct verb *verb, FILE *out)
 		fprintf(out, "%s.It ", i ? "" : ".Bl -tag -width Ds\n");
 		mdoc_option(o, out);
 		fprintf(out, "\n");
-		mdoc_sentence(o->help, out);
+		print_sentence(o->help, out);
 		if (!option_at(verb, i + 1))
 			fprintf(out, ".El\n");
 	}
@@ -203,12 +218,16 @@ static void mdoc_options(const struct verb *verb, FILE *out)
 
 void verb_mdoc(FILE *out)
 {
-	fprintf(out, ".Bl -tag -width Ds\n");
 	for (const struct verb *v = verbs; v->name; v++) {
+		if (starts_group(v))
+			fprintf(out, "%s.Ss %s\n.Bl -tag -width Ds\n", v == verbs ? "" : ".El\n",
+				group_titles[v->group]);
 		fprintf(out, ".It Cm %s", v->name);
 		mdoc_args(v->args, out);
 		fprintf(out, "\n");
-		mdoc_sentence(v->help, out);
+		print_sentence(v->help, out);
+		if (v->details)
+			print_sentence(v->details, out);
 		mdoc_options(v, out);
 	}
 	fprintf(out, ".El\n");

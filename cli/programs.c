@@ -9,7 +9,7 @@
 #define SOCKET_OPTION                                                                              \
 	{                                                                                          \
 		0, "socket", OPTION_VALUE, "PATH",                                                 \
-			.help = "The agent's socket, in place of the one that CONFLUENT_HOST "     \
+			.help = "The agent's socket, instead of the one that CONFLUENT_HOST "      \
 				"names"                                                            \
 	}
 #define MAXNODES_OPTION                                                                            \
@@ -79,7 +79,7 @@ const struct verb programs[] = {
 		.help = "Show or change attributes of groups",
 		.options =
 			{
-				{'b', "blame", .help = "Accepted, and without effect on a group"},
+				{'b', "blame", .help = "Ignored for groups"},
 				CLEAR_OPTION,
 				ENVIRONMENT_OPTION,
 				PROMPT_OPTION,
@@ -101,8 +101,8 @@ const struct verb programs[] = {
 			{
 				BLAME_OPTION,
 				{'d', "delim", OPTION_VALUE, "STRING",
-					.help = "Put STRING between the names of nodes, in place "
-						"of a line end"},
+					.help = "Put STRING between the names of nodes, instead of "
+						"a newline"},
 				JSON_OPTION,
 				SOCKET_OPTION,
 			},

@@ -39,17 +39,23 @@ struct verb_option {
 	const char *help;
 };
 
+/* The headings of `collective --help`. The verbs of a group are adjacent in the table. */
+enum verb_group { GROUP_NONE, GROUP_DAILY, GROUP_MEMBERS, GROUP_MANAGERS, GROUP_REPAIR };
+
 struct call;
 
 struct verb {
 	const char *name;
-	bool program;	  /* a program of its own, not a verb of `collective` */
-	const char *args; /* for help texts; one line for each form */
-	int min, max;	  /* number of arguments */
-	bool objects;	  /* the first argument names nodes or groups */
+	enum verb_group group; /* programs have none */
+	bool program;	       /* a program of its own, not a verb of `collective` */
+	const char *args;      /* for help texts; one line for each form */
+	int min, max;	       /* number of arguments */
+	bool objects;	       /* the first argument names nodes or groups */
 	bool runs;   /* the second argument is a program; what follows it belongs to the program */
 	bool passes; /* from the first word that is none of its options, all belong to a program */
 	const char *help; /* one line */
+	const char
+		*details; /* follows it in the help of this verb and in the manual; may be NULL */
 	struct verb_option
 		options[VERB_OPTIONS_MAX]; /* ends with one that has neither letter nor name */
 	int (*run)(struct call *call);	   /* returns the exit status */

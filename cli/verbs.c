@@ -1,17 +1,19 @@
 #include "config.h"
 #include "cli/commands.h"
 
+/* In the order of --help and of the manual page: by group, and the most used first. */
 const struct verb verbs[] = {
 	{
 		.name = "status",
+		.group = GROUP_DAILY,
 		.args = "[--can-stop MEMBER ...]",
 		.max = VERB_ANY,
-		.help = "Show on one screen whether all is well: the verdict, the members, and what needs attention",
+		.help = "Show the health of the collective and what needs attention",
 		.options =
 			{
 				{0, "can-stop", .among = true,
-					.help = "Answer whether the MEMBERs may be stopped together: exit "
-						"status 0 if quorum would hold and every node keep a manager"},
+					.help = "Check whether the MEMBERs can be stopped together: exit status 0 if quorum would hold "
+		"and every node would keep a manager"},
 				{'a', "all",
 					.help = "Show all members and findings, even if they do not fit on "
 						"the screen or are silenced"},
@@ -21,30 +23,55 @@ const struct verb verbs[] = {
 	},
 	{
 		.name = "show",
+		.group = GROUP_DAILY,
 		.args = "",
-		.help = "Show the members of the collective, its leader, and whether it has quorum",
+		.help = "Show the members, the leader, and whether there is quorum",
 		.options =
 			{
 				{'v', "verbose",
-					.help = "Add what the agent is doing and why: its "
-						"state machines, etcd, certificate, "
-						"counters"},
+					.help = "Add details: managers, state machines, etcd, certificate, counters"},
 				{0, "json", .help = "Print one line of JSON"},
 				{0, "watch", OPTION_MAYBE, "SECONDS",
-					.help = "Keep running, and print again when something has "
-						"changed; checks every SECONDS (default 2)"},
+					.help = "Poll every SECONDS (default 2), and print again after a change"},
 				{0, "check",
-					.help = "Print one line and exit as monitoring "
-						"plugins do: 0 all is well, 1 warning, "
-						"2 critical"},
+					.help = "Print one line and exit as monitoring plugins do: 0 OK, 1 warning, 2 critical"},
 			},
 		.run = run_show,
 	},
 	{
-		.name = "check",
+		.name = "history",
+		.group = GROUP_DAILY,
 		.args = "",
-		.help = "Ask all members whether they reach each other, and whether they agree in "
-			"confluent's files, keys and versions",
+		.help = "Show who changed what, when and why",
+		.options =
+			{
+				{'n', NULL, OPTION_VALUE, "N",
+					.help = "Show the latest N entries (default 50; 0: all)"},
+				{0, "member", OPTION_VALUE, "NAME", .help = "Show only entries that name this member"},
+				{0, "node", OPTION_VALUE, "NAME", .help = "Show only removals of this node"},
+				{0, "json", .help = "Print one line of JSON"},
+			},
+		.run = run_history,
+	},
+	{
+		.name = "watch",
+		.group = GROUP_DAILY,
+		.args = "",
+		.help = "Follow changes of leader, quorum, members and managers",
+		.options =
+			{
+				{0, "since", OPTION_VALUE, "REVISION",
+					.help = "Begin with the changes after this revision instead of the current state"},
+				{0, "json", .help = "Print one line of JSON for each change"},
+			},
+		.run = run_watch,
+	},
+	{
+		.name = "check",
+		.group = GROUP_DAILY,
+		.args = "",
+		.help = "Check that the members reach each other and are set up alike",
+		.details = "Compares confluent's files, keys and versions",
 		.options =
 			{
 				{0, "timeout", OPTION_VALUE, "SECONDS",
@@ -55,24 +82,46 @@ const struct verb verbs[] = {
 		.run = run_check,
 	},
 	{
-		.name = "watch",
-		.args = "",
-		.help = "Print changes of leader, quorum, members and managers as they happen",
-		.options =
-			{
-				{0, "since", OPTION_VALUE, "REVISION",
-					.help = "Begin with the changes after this revision "
-						"instead of the present state"},
-				{0, "json", .help = "Print one line of JSON for each"},
-			},
-		.run = run_watch,
+		.name = "on",
+		.group = GROUP_DAILY,
+		.args = "MEMBER COMMAND [ARGUMENT ...]",
+		.min = 2,
+		.max = VERB_ANY,
+		.runs = true,
+		.help = "Run a command with the agent of another member",
+		.details = "COMMAND, such as nodediscover, runs on this server and sends its requests to MEMBER",
+		.run = run_on,
+	},
+	{
+		.name = "secret",
+		.group = GROUP_DAILY,
+		.args = "get NODE ATTRIBUTE | seal",
+		.min = 1,
+		.max = 3,
+		.help = "Print a secret of a node, or encrypt plain-text secrets",
+		.details = "\"get\" prints one attribute in clear; \"seal\" encrypts the secrets that were written "
+		"to etcd in clear",
+		.options = {{0, "json", .help = "Print one line of JSON"}},
+		.run = run_secret,
+	},
+	{
+		.name = "log",
+		.group = GROUP_DAILY,
+		.args = "[MODULE] LEVEL",
+		.min = 1,
+		.max = 2,
+		.help = "Set the log level of the agent, or of one of its modules",
+		.details = "LEVEL is error, warning, info or debug",
+		.run = run_log,
 	},
 	{
 		.name = "invite",
+		.group = GROUP_MEMBERS,
 		.args = "NAME",
 		.min = 1,
 		.max = 1,
-		.help = "Print an invitation with which the server NAME can join, once",
+		.help = "Print an invitation for a new member",
+		.details = "The server NAME can use it once; the first invitation founds the collective",
 		.options =
 			{
 				{'n', "nonvoting", .help = "The new member will never lead"},
@@ -80,7 +129,7 @@ const struct verb verbs[] = {
 					.help = "How long the invitation is valid, such as 30m or "
 						"12h (default 24h)"},
 				{0, "list", .instead = true,
-					.help = "List the invitations this member has given"},
+					.help = "List the invitations that this member has issued"},
 				{0, "revoke", OPTION_VALUE, "NAME", .instead = true,
 					.help = "Revoke the invitation of NAME"},
 				{0, "json", .help = "With --list: print one line of JSON"},
@@ -89,11 +138,12 @@ const struct verb verbs[] = {
 	},
 	{
 		.name = "join",
+		.group = GROUP_MEMBERS,
 		.args = "SERVER",
 		.min = 1,
 		.max = 1,
-		.help = "Join the collective of SERVER (a name or an address, with :PORT if need "
-			"be)",
+		.help = "Join a collective with an invitation",
+		.details = "SERVER is the member that printed the invitation: a name or an address, optionally with :PORT",
 		.options =
 			{
 				{'i', "invitation", OPTION_VALUE, "TOKEN", .secret = true,
@@ -103,95 +153,55 @@ const struct verb verbs[] = {
 				{0, "token-file", OPTION_VALUE, "FILE",
 					.help = "Read the invitation from FILE"},
 				{0, "discard",
-					.help = "Join although this server has nodes of its own; "
-						"they are written to a backup first"},
+					.help = "Join even if this server has its own nodes; they are backed up first"},
 			},
 		.run = run_join,
 	},
 	{
+		.name = "hardware",
+		.group = GROUP_MEMBERS,
+		.args = "show | enable [DIR] | disable",
+		.min = 1,
+		.max = 2,
+		.help = "Connect this server's confluent to the collective",
+		.details = "\"enable\" lets confluent drive the hardware of this member's nodes, and imports its "
+		"database, or the dump in the folder DIR; \"disable\" lets it run on its own again",
+		.options =
+			{
+				{'y', "yes", .help = "Do not ask for confirmation"},
+				{0, "dry-run", .help = "Only print what would be done"},
+				{0, "feed",
+					.help = "Give confluent only this member's nodes: no deployment, "
+						"discovery or web interface"},
+				{0, "without-secrets",
+					.help = "Leave out secrets and hashes that can't be read"},
+				{'p', "password-file", OPTION_VALUE, "FILE",
+					.help = "Read the password of the dump from FILE (- for standard input) instead of asking for it"},
+				{0, "json", .help = "Print one line of JSON"},
+			},
+		.run = run_hardware,
+	},
+	{
 		.name = "delete",
+		.group = GROUP_MEMBERS,
 		.args = "NAME",
 		.min = 1,
 		.max = 1,
-		.help = "Remove the member NAME, which must be offline, from the collective",
+		.help = "Remove an offline member from the collective",
 		.run = run_plain,
 	},
 	{
-		.name = "gencert",
-		.args = "",
-		.help = "Make a new certificate for this server; outside a collective a new key, "
-			"too",
-		.run = run_gencert,
-	},
-	{
 		.name = "resign",
+		.group = GROUP_MEMBERS,
 		.args = "",
 		.help = "Hand the leadership over to another member",
 		.run = run_plain,
 	},
 	{
-		.name = "adopt",
-		.args = "",
-		.help = "Accept etcd as it is now, after it was restored or replaced on purpose",
-		.run = run_plain,
-	},
-	{
-		.name = "history",
-		.args = "",
-		.help = "Show who changed what in the collective, when and why",
-		.options =
-			{
-				{'n', NULL, OPTION_VALUE, "N",
-					.help = "The latest N entries (default 50; 0: all)"},
-				{0, "member", OPTION_VALUE, "NAME", .help = "Only entries that name this member"},
-				{0, "node", OPTION_VALUE, "NAME", .help = "Only removals of this node"},
-				{0, "json", .help = "Print one line of JSON"},
-			},
-		.run = run_history,
-	},
-	{
-		.name = "pause",
-		.args = "",
-		.help = "Stop automatic moves of nodes between members, until resume",
-		.options =
-			{
-				{0, "reason", OPTION_VALUE, "TEXT",
-					.help = "The reason, which every command shows while moves "
-						"are paused"},
-				{0, "json", .help = "Print one line of JSON"},
-			},
-		.run = run_pause,
-	},
-	{
-		.name = "resume",
-		.args = "",
-		.help = "Allow automatic moves again",
-		.options = {{0, "json", .help = "Print one line of JSON"}},
-		.run = run_plain,
-	},
-	{
-		.name = "log",
-		.args = "[MODULE] LEVEL",
-		.min = 1,
-		.max = 2,
-		.help = "Set the agent's log level (error, warning, info, debug), of one module or "
-			"all",
-		.run = run_log,
-	},
-	{
-		.name = "secret",
-		.args = "get NODE ATTRIBUTE | seal",
-		.min = 1,
-		.max = 3,
-		.help = "Print a secret attribute of a node in clear, or seal secrets that are in "
-			"clear in etcd",
-		.options = {{0, "json", .help = "Print one line of JSON"}},
-		.run = run_secret,
-	},
-	{
 		.name = "rekey",
+		.group = GROUP_MEMBERS,
 		.args = "",
-		.help = "Change the collective key, while the collective keeps working",
+		.help = "Change the collective key without downtime",
 		.options =
 			{
 				{0, "status", .help = "Show the progress of the last change"},
@@ -200,160 +210,36 @@ const struct verb verbs[] = {
 		.run = run_rekey,
 	},
 	{
-		.name = "rescue",
-		.args = "[--snapshot [FILE]]",
-		.max = 1,
-		.help = "Let this server go on alone when the majority of those that keep the database "
-			"was lost for good",
-		.options =
-			{
-				{0, "snapshot", .among = true,
-					.help = "Begin with the snapshot FILE of the database; without "
-						"FILE: list the snapshots on this server"},
-				{0, "lost", OPTION_VALUE, "NAMES",
-					.help = "The servers that are given up, as mgt1,mgt2; the command "
-						"asks for them otherwise"},
-				{'y', "yes",
-					.help = "Do not ask for confirmation; needs --lost if servers are "
-						"given up"},
-				{0, "json",
-					.help = "Print one line of JSON; without --yes only what the members "
-						"have"},
-			},
-		.run = run_rescue,
-	},
-	{
-		.name = "migrate",
-		.args = "builtin | external | stop",
-		.min = 1,
-		.max = 1,
-		.help = "Move the collective to the built-in etcd, or to the external etcd in this "
-			"server's collective.conf; stop ends that while it is under way",
-		.run = run_migrate,
-	},
-	{
-		.name = "dump",
-		.args = "DIR",
-		.min = 1,
-		.max = 1,
-		.help = "Write a backup of all nodes, groups and users to the folder DIR",
-		.options =
-			{
-				{'p', "password-file", OPTION_VALUE, "FILE",
-					.help = "Protect the keys of the secrets with the password "
-						"in FILE, or - for standard input; without an "
-						"option about the keys the command asks for a "
-						"password"},
-				{'u', "unprotected",
-					.help = "Write the keys of the secrets in clear"},
-				{0, "skipkeys",
-					.help = "Leave the keys of the secrets out, so that only "
-						"this collective can restore them"},
-				{'r', "redact", .help = "Leave secrets and hashes out"},
-				{0, "for-confluent", .help = "Write a backup for confluentdbutil restore, with its key in clear"},
-				{0, "without-quorum",
-					.help = "If there is no quorum, write what this server last "
-						"knew"},
-				{0, "force", .help = "Replace a backup that is in DIR already"},
-				{0, "json", .help = "Print one line of JSON"},
-			},
-		.run = run_dump,
-	},
-	{
-		.name = "snapshot",
+		.name = "gencert",
+		.group = GROUP_MEMBERS,
 		.args = "",
-		.help = "Make a snapshot of the built-in etcd now, and list the snapshots on all members",
-		.options =
-			{
-				{'l', "list", .help = "Only list the snapshots"},
-				{0, "without-quorum", .help = "Without quorum, save what a voter last knew"},
-				{0, "json", .help = "Print one line of JSON"},
-			},
-		.run = run_snapshot,
-	},
-	{
-		.name = "restore",
-		.args = "DIR | SNAPSHOT",
-		.min = 1,
-		.max = 1,
-		.help = "Restore the nodes, groups and users of the dump in the folder DIR, or of a snapshot: a file, or a name from the list",
-		.options =
-			{
-				{'p', "password-file", OPTION_VALUE, "FILE",
-					.help = "Read the password of the backup from FILE, or - "
-						"for standard input; without this option the "
-						"command asks for it if it is needed"},
-				{0, "merge",
-					.help = "Replace the nodes and groups that are in the "
-						"backup, and keep all others"},
-				{0, "replace",
-					.help = "Replace the nodes and groups that are in the "
-						"backup, and delete all others"},
-				{0, "without-secrets",
-					.help = "Leave out secrets and hashes that can't be opened "
-						"or were redacted"},
-				{0, "keys", OPTION_VALUE, "FILE",
-					.help = "Decrypt the secrets with the keys in FILE: a member's cfg/collective or cfg/snapshot-keys.json, or the keys.json of a dump"},
-				{0, "prefix", OPTION_VALUE, "PREFIX",
-					.help = "Of the collectives in the snapshot, restore the one below PREFIX"},
-				{0, "json", .help = "Print one line of JSON"},
-			},
-		.run = run_restore,
-	},
-	{
-		.name = "claim",
-		.args = "NODERANGE",
-		.min = 1,
-		.max = 1,
-		.objects = true,
-		.help = "Make this member the manager of the nodes in NODERANGE that have none",
-		.options = {{0, "json", .help = "Print one line of JSON"}},
-		.run = run_claim,
+		.help = "Make a new certificate for this server",
+		.details = "Outside a collective it makes a new key, too",
+		.run = run_gencert,
 	},
 	{
 		.name = "nodes",
+		.group = GROUP_MANAGERS,
 		.args = "[MEMBER]",
 		.max = 1,
-		.help = "List which member manages which nodes, or the nodes of MEMBER, one a line",
+		.help = "List which member manages which nodes",
+		.details = "With MEMBER it lists the nodes of that member, one per line",
 		.options =
 			{
 				{0, "unmanaged", .instead = true,
-					.help = "List the nodes that have no manager, one a line"},
+					.help = "List the nodes that have no manager, one per line"},
 				{0, "json", .help = "Print one line of JSON"},
 			},
 		.run = run_nodes,
 	},
 	{
-		.name = "candidates",
-		.args = "NODERANGE",
-		.min = 1,
-		.max = 1,
-		.objects = true,
-		.help = "List which members may manage each node",
-		.options = {{0, "json", .help = "Print one line of JSON"}},
-		.run = run_candidates,
-	},
-	{
-		.name = "plan",
-		.args = "[[--without] MEMBER ...]",
-		.max = VERB_ANY,
-		.help = "Show which nodes would be moved if the MEMBERs were gone, or as things "
-			"are now",
-		.options =
-			{
-				{0, "without", .among = true,
-					.help = "May precede the MEMBERs, and has no other effect"},
-				{0, "json", .help = "Print one line of JSON"},
-			},
-		.run = run_plan,
-	},
-	{
 		.name = "drain",
+		.group = GROUP_MANAGERS,
 		.args = "MEMBER",
 		.min = 1,
 		.max = 1,
-		.help = "Move the nodes of MEMBER to their other candidates, and give it no new "
-			"ones",
+		.help = "Move the nodes of a member to their other candidates",
+		.details = "MEMBER gets no new nodes until undrain",
 		.options =
 			{
 				{0, "reason", OPTION_VALUE,
@@ -368,17 +254,35 @@ const struct verb verbs[] = {
 	},
 	{
 		.name = "undrain",
+		.group = GROUP_MANAGERS,
 		.args = "MEMBER",
 		.min = 1,
 		.max = 1,
-		.help = "Let MEMBER get nodes again; none is moved back automatically",
+		.help = "Let a drained member get nodes again",
+		.details = "No node moves back automatically",
 		.options = {{0, "json", .help = "Print one line of JSON"}},
 		.run = run_plain,
 	},
 	{
+		.name = "plan",
+		.group = GROUP_MANAGERS,
+		.args = "[[--without] MEMBER ...]",
+		.max = VERB_ANY,
+		.help = "Show which nodes would move if members failed",
+		.details = "Without a MEMBER it shows the moves that are due now",
+		.options =
+			{
+				{0, "without", .among = true,
+					.help = "May precede the MEMBERs, and has no other effect"},
+				{0, "json", .help = "Print one line of JSON"},
+			},
+		.run = run_plan,
+	},
+	{
 		.name = "rebalance",
+		.group = GROUP_MANAGERS,
 		.args = "",
-		.help = "Spread the nodes evenly over the members, within the nodes' candidates",
+		.help = "Spread the nodes evenly over their candidates",
 		.options =
 			{
 				{0, "unmanaged", .help = "Instead, give a manager to the nodes that have candidates and no manager"},
@@ -390,53 +294,167 @@ const struct verb verbs[] = {
 		.run = run_rebalance,
 	},
 	{
-		.name = "on",
-		.args = "MEMBER COMMAND [ARGUMENT ...]",
-		.min = 2,
-		.max = VERB_ANY,
-		.runs = true,
-		.help = "Run COMMAND, such as nodediscover, with the agent of MEMBER instead of "
-			"this "
-			"server's",
-		.run = run_on,
+		.name = "pause",
+		.group = GROUP_MANAGERS,
+		.args = "",
+		.help = "Stop automatic moves of nodes, until resume",
+		.options =
+			{
+				{0, "reason", OPTION_VALUE, "TEXT",
+					.help = "The reason, which every command shows while moves "
+						"are paused"},
+				{0, "json", .help = "Print one line of JSON"},
+			},
+		.run = run_pause,
+	},
+	{
+		.name = "resume",
+		.group = GROUP_MANAGERS,
+		.args = "",
+		.help = "Allow automatic moves of nodes again",
+		.options = {{0, "json", .help = "Print one line of JSON"}},
+		.run = run_plain,
+	},
+	{
+		.name = "candidates",
+		.group = GROUP_MANAGERS,
+		.args = "NODERANGE",
+		.min = 1,
+		.max = 1,
+		.objects = true,
+		.help = "List which members may manage each node",
+		.options = {{0, "json", .help = "Print one line of JSON"}},
+		.run = run_candidates,
+	},
+	{
+		.name = "claim",
+		.group = GROUP_MANAGERS,
+		.args = "NODERANGE",
+		.min = 1,
+		.max = 1,
+		.objects = true,
+		.help = "Make this member the manager of nodes that have none",
+		.options = {{0, "json", .help = "Print one line of JSON"}},
+		.run = run_claim,
+	},
+	{
+		.name = "dump",
+		.group = GROUP_REPAIR,
+		.args = "DIR",
+		.min = 1,
+		.max = 1,
+		.help = "Back up all nodes, groups and users to a folder",
+		.options =
+			{
+				{'p', "password-file", OPTION_VALUE, "FILE",
+					.help = "Encrypt the keys of the secrets with the password in FILE (- for standard input); by "
+		"default the command asks for a password"},
+				{'u', "unprotected",
+					.help = "Write the keys of the secrets in clear"},
+				{0, "skipkeys",
+					.help = "Leave the keys of the secrets out, so that only "
+						"this collective can restore them"},
+				{'r', "redact", .help = "Leave secrets and hashes out"},
+				{0, "for-confluent", .help = "Write a backup for confluentdbutil restore, with its key in clear"},
+				{0, "without-quorum",
+					.help = "Without quorum, back up this member's cache"},
+				{0, "force", .help = "Overwrite an existing backup in DIR"},
+				{0, "json", .help = "Print one line of JSON"},
+			},
+		.run = run_dump,
+	},
+	{
+		.name = "restore",
+		.group = GROUP_REPAIR,
+		.args = "DIR | SNAPSHOT",
+		.min = 1,
+		.max = 1,
+		.help = "Restore nodes, groups and users from a dump or a snapshot",
+		.details = "DIR is the folder of a dump; SNAPSHOT is a file, or a name that snapshot --list shows",
+		.options =
+			{
+				{'p', "password-file", OPTION_VALUE, "FILE",
+					.help = "Read the password of the backup from FILE (- for standard input) instead of asking for it"},
+				{0, "merge",
+					.help = "Overwrite the nodes and groups that are in the backup, and keep the rest"},
+				{0, "replace",
+					.help = "Overwrite the nodes and groups that are in the backup, and delete the rest"},
+				{0, "without-secrets",
+					.help = "Leave out secrets and hashes that can't be decrypted or were redacted"},
+				{0, "keys", OPTION_VALUE, "FILE",
+					.help = "Decrypt the secrets with the keys in FILE: a member's cfg/collective or cfg/snapshot-keys.json, or the keys.json of a dump"},
+				{0, "prefix", OPTION_VALUE, "PREFIX",
+					.help = "If the snapshot holds several collectives, restore the one with this key prefix"},
+				{0, "json", .help = "Print one line of JSON"},
+			},
+		.run = run_restore,
+	},
+	{
+		.name = "snapshot",
+		.group = GROUP_REPAIR,
+		.args = "",
+		.help = "Make a snapshot of the built-in etcd, and list all snapshots",
+		.options =
+			{
+				{'l', "list", .help = "Only list the snapshots"},
+				{0, "without-quorum", .help = "Without quorum, save the local data of a voter"},
+				{0, "json", .help = "Print one line of JSON"},
+			},
+		.run = run_snapshot,
+	},
+	{
+		.name = "rescue",
+		.group = GROUP_REPAIR,
+		.args = "[--snapshot [FILE]]",
+		.max = 1,
+		.help = "Recover after most voters of the built-in etcd were lost",
+		.details = "This server becomes the only voter, and the other members follow it",
+		.options =
+			{
+				{0, "snapshot", .among = true,
+					.help = "Restore the snapshot FILE instead of this server's data; without FILE, list the "
+		"snapshots on this server"},
+				{0, "lost", OPTION_VALUE, "NAMES",
+					.help = "The lost voters, such as mgt1,mgt2; without this option the command asks for them"},
+				{'y', "yes",
+					.help = "Do not ask for confirmation; needs --lost if voters are lost"},
+				{0, "json",
+					.help = "Print one line of JSON; without --yes, only report the data of each member"},
+			},
+		.run = run_rescue,
+	},
+	{
+		.name = "adopt",
+		.group = GROUP_REPAIR,
+		.args = "",
+		.help = "Accept an etcd that was restored or replaced on purpose",
+		.run = run_plain,
+	},
+	{
+		.name = "migrate",
+		.group = GROUP_REPAIR,
+		.args = "builtin | external | stop",
+		.min = 1,
+		.max = 1,
+		.help = "Move the database to the built-in or an external etcd",
+		.details = "\"external\" uses the etcd in this server's collective.conf; \"stop\" cancels a "
+		"migration that is in progress",
+		.run = run_migrate,
 	},
 	{
 		.name = "etcdctl",
+		.group = GROUP_REPAIR,
 		.args = "ARGUMENT ...",
 		.min = 1,
 		.max = VERB_ANY,
 		.passes = true,
-		.help = "Run etcdctl with the endpoints and credentials of the collective's etcd",
+		.help = "Run etcdctl with the collective's endpoints and credentials",
 		.options =
 			{
 				{0, "config", OPTION_VALUE, "FILE",
-					.help = "Do not ask the agent, but read this collective.conf"},
+					.help = "Take the settings from this collective.conf instead of the agent"},
 			},
 		.run = run_etcdctl,
-	},
-	{
-		.name = "hardware",
-		.args = "show | enable [DIR] | disable",
-		.min = 1,
-		.max = 2,
-		.help = "Let confluent on this server drive the hardware of this member's nodes, and import "
-			"its own nodes, or those of the dump in the folder DIR",
-		.options =
-			{
-				{'y', "yes", .help = "Do not ask for confirmation"},
-				{0, "dry-run", .help = "Only print what would be done"},
-				{0, "feed",
-					.help = "Give confluent only this member's nodes: no deployment, "
-						"discovery or web interface"},
-				{0, "without-secrets",
-					.help = "Leave out secrets and hashes that can't be read"},
-				{'p', "password-file", OPTION_VALUE, "FILE",
-					.help = "Read the password of the dump from FILE, or - for "
-						"standard input; without this option the command asks "
-						"for it if it is needed"},
-				{0, "json", .help = "Print one line of JSON"},
-			},
-		.run = run_hardware,
 	},
 	{.name = NULL},
 };
