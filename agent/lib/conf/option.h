@@ -33,7 +33,7 @@ struct conf_option {
 	const char *expected; /* valid values, in words */
 	const char *choices;  /* for OPTION_CHOICE: the valid words, separated by blanks */
 	const char *dflt;     /* the default as a text, also for numbers; NULL: unset */
-	const char *unset;    /* what an unset option means; NULL: "none" */
+	const char *unset; /* what it means if the file lacks the option; NULL: dflt, or "none" */
 	const char *help;
 	bool file;	  /* it names a file that must exist */
 	bool secret_file; /* others must not be able to read that file */

@@ -95,14 +95,13 @@ static void wrap_facts(struct wrap *w, const struct conf_option *o)
 	char expected[OPTION_EXPECTED_MAX];
 
 	wrap_printf(w, "Expected: %s.", option_expected(o, expected));
-	if (o->dflt && w->mdoc)
-		wrap_printf(w, "Default: `%s`.", o->dflt);
-	else if (!o->dflt)
+	if (o->unset || !o->dflt)
 		wrap_printf(w, "Default: %s.", o->unset ? o->unset : "none");
+	else if (w->mdoc)
+		wrap_printf(w, "Default: `%s`.", o->dflt);
 	if (o->bundle)
-		wrap_text(w, "Once joined: what the collective uses.");
-	wrap_text(w, o->at_once ? "A reload puts a new value into effect."
-				: "A new value needs a restart.");
+		wrap_text(w, "A member defaults to the collective's value.");
+	wrap_text(w, o->at_once ? "A reload applies a new value." : "A new value needs a restart.");
 	wrap_end(w);
 }
 
@@ -150,10 +149,13 @@ void conf_sample(FILE *out)
 {
 	CLEANUP(conf_freep) struct conf *conf = conf_new();
 
-	fputs("# Configuration of collectived(8), the collective's agent. Every option is here "
-	      "with its\n"
-	      "# default; remove the '#' in front of an option to set it. \"\" means unset.\n"
-	      "# collectived -t checks this file; collective.conf(5) is its manual page.\n",
+	fputs("# Configuration of collectived(8). Most sites need to set nothing. To set an "
+	      "option, "
+	      "remove\n"
+	      "# the '#' in front of it; \"\" means unset. The value shown is the default, unless "
+	      "the\n"
+	      "# comment names another one. collectived -t checks this file; see "
+	      "collective.conf(5).\n",
 		out);
 	print_file(conf, out, true);
 }

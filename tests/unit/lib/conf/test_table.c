@@ -128,13 +128,13 @@ START_TEST(a_reload_names_each_change)
 	/* log.level has the same value in both, though one file does not have it: no change. etcd.prefix also has the
 	 * same value, but overrides the bundle in one file: a change. */
 	ck_assert_str_eq(text,
-		"etcd.endpoints: [\"http://a:1\"] -> [\"http://a:1\", \"http://b:1\"] (restart)\n"
-		"etcd.prefix: not in the file -> \"/confluent/\" (restart)\n"
-		"etcd.user: \"u\" -> not in the file (restart)\n"
-		"etcd.password_file: \"/p\" -> not in the file (restart)\n"
 		"member.ttl: 6 -> 9 (restart)\n"
+		"api.read_group: unset -> \"g\"\n"
 		"failover.delay: 0 -> 5\n"
-		"api.read_group: unset -> \"g\"\n");
+		"etcd.prefix: not in the file -> \"/confluent/\" (restart)\n"
+		"etcd.endpoints: [\"http://a:1\"] -> [\"http://a:1\", \"http://b:1\"] (restart)\n"
+		"etcd.user: \"u\" -> not in the file (restart)\n"
+		"etcd.password_file: \"/p\" -> not in the file (restart)\n");
 }
 END_TEST
 
