@@ -1,6 +1,6 @@
 #!/bin/sh
 # The documents match the programs: states.md and findings.md are what the agent prints, collectived(8) has the agent's
-# options, every command shown and every source file named exists, and every link has a target, headings included.
+# options, every command, option and source file that is named exists, and every link has a target, headings included.
 set -u
 build=$(cd "${top_builddir:-.}" && pwd) || exit 99
 cd "${top_srcdir:-.}" || exit 99
@@ -66,6 +66,40 @@ END
 		done >"$scratch/files"
 	count_in "$text: no such file" <"$scratch/files"
 done
+
+# In messages, findings and the manual: "collective VERB" where a command is recommended or has options, and the options
+# that follow it, with arguments between them. Those of `on` and `etcdctl` belong to another program, and
+# etcdctl's grant-permission names a role that is called collective.
+"$build/collective" --words >"$scratch/words" || found "collective --words failed"
+# shellcheck disable=SC2016,SC2046 # the variables are perl's; no file has a blank in its name
+! command -v perl >/dev/null 2>&1 || perl -e '
+	my %options = map { my ($verb, @own) = split; $verb => {map { $_ => 1 } @own, qw(-s --socket -h --help)} }
+		split /\n/, do { local $/; <STDIN> };
+	my $argument = qr/[A-Z%\$\/][\w%\/.,]*|[a-z]+\d[\w,]*|enable|disable|\d\w*|"[^"\n]*"/;
+	for my $file (@ARGV) {
+		open(my $in, "<", $file) or die "$file: $!";
+		my $text = do { local $/; <$in> };
+		if ($file =~ /\.(c|h|def)$/) {
+			$text =~ s{/\*.*?\*/}{}gs;
+			$text =~ s/"\s*"//g;
+		} elsif ($file =~ /\.\d$/) {
+			$text =~ s/^\.Cm (?=\w+ Fl )/collective /mg if $file =~ /collective\.1$/;
+			$text =~ s/ Fl / -/g;
+		} else {
+			$text =~ s/(?<=\S)\n(?=\S)/ /g;
+		}
+		while ($text =~ /(`|\x27|\brun:? |\bor: |\]\# )?(?<![\w\/.-])(?<!permission\ )collective\ ([a-z]+)\b((?:\ (?:--?[a-z][a-z-]*|$argument))*)/g) {
+			my ($recommended, $verb, $rest) = ($1, $2, $3);
+			my @used = $rest =~ /\ (--?[a-z][a-z-]*)/g;
+			if (!$options{$verb}) {
+				print "$file: collective $verb\n" if $recommended || @used;
+			} elsif ($verb ne "on" && $verb ne "etcdctl") {
+				print "$file: collective $verb $_\n" for grep { !$options{$verb}{$_} } @used;
+			}
+		}
+	}' README.md docs/*.md docs/*.[1-8] $(product_files) $(find agent -name '*.def') \
+	<"$scratch/words" >"$scratch/unknown" || found "perl failed"
+[ ! -e "$scratch/unknown" ] || count_in "no such command or option" <"$scratch/unknown"
 
 grep -rhoE 'docs/[a-z]+\.md' agent cli etc tests | sort -u |
 	while IFS= read -r page; do
