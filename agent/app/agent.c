@@ -68,7 +68,7 @@ static int start_identity(struct agent *agent, struct err *err)
 		log_info("join",
 			"an interrupted join was completed; the former configuration is "
 			"kept in %s",
-			backup ? backup : "no folder: there was none");
+			backup ? backup : "no folder (there was none)");
 	return agent_reload_identity(agent, err);
 }
 
@@ -366,7 +366,7 @@ static int agent_run_loop(struct agent *agent, struct err *err)
 		agent->parts.member ? "member of a collective" : "standalone");
 	notify_send("READY=1");
 	if (api_server_listens(agent->api))
-		notify_send("STATUS=%s", agent->parts.member ? "looking for etcd" : "standalone");
+		notify_send("STATUS=%s", agent->parts.member ? "connecting to etcd" : "standalone");
 	return loop_run(agent->rt.loop, err);
 }
 

@@ -46,7 +46,7 @@ static int lookup_run(void *data, struct err *err)
 		return err_set(err, rc,
 			"api.read_group: there is no group '%s' on this system (groupadd %s)",
 			l->name, l->name);
-	return rc < 0 ? err_errno(err, rc, "api.read_group: the group '%s' cannot be looked up",
+	return rc < 0 ? err_errno(err, rc, "api.read_group: the group '%s' cannot be resolved",
 				l->name)
 		      : 0;
 }

@@ -72,7 +72,7 @@ static void socket_watch_report(struct socket_watch *watch, int rc, struct err *
 			"commands reach this agent: the other program is gone");
 	} else {
 		report_change(watch->report, true,
-			"the socket was removed by another program, and is there again");
+			"the socket was removed by another program, and has been recreated");
 	}
 }
 

@@ -38,7 +38,7 @@ def test_a_missing_second_candidate_is_told_before_the_manager_dies(world):
     mgt1.run("nodedefine n1-n3 collective.manager=mgt2 collective.managercandidates=mgt2,mgt3")
     mgt1.run("nodedefine n4 collective.manager=mgt1 collective.managercandidates=mgt1,mgt2")
     mgt3.kill()
-    text = "3 nodes can't fail over: no other candidate than their manager is active"
+    text = "3 nodes can't fail over: their other candidates are offline or not set"
     wait_until(lambda: f"{text} (collective plan --without mgt2)\n" in mgt1.collective("show").err,
                20, "the missing candidate to be told")
     rc, line = check(mgt1)
@@ -111,8 +111,8 @@ def test_a_dead_etcd_is_told(world3, named):
     wait_until(mgt1.is_active, 15, "mgt1 to be active")
     victim.kill()
     wait_until(lambda: "etcd" in about(mgt1), 45, "the dead etcd to be told")
-    wait_until(lambda: f"an etcd member does not answer: {victim.name} (" in about(mgt1).get("etcd", {}).get("text", ""),
-               45, "it to be named")
+    wait_until(lambda: f"an etcd member does not answer: {victim.name} ("
+               in about(mgt1).get("etcd", {}).get("text", ""), 45, "it to be named")
     assert about(mgt1)["etcd"]["level"] == "warning"
     assert mgt1.raw_show()["quorum"] is True
     assert "does not answer" in mgt1.collective("show").err

@@ -47,7 +47,7 @@ def source(both):
     one.run("nodegroupattrib rack1 location.rack=7 secret.ipmikg=grouped")
     one.run("nodedefine n1-n3 groups=rack1,compute info.note=N-{node}")
     one.run("nodeattrib n1 location.u=3 secret.hardwaremanagementpassword=hunter2 "
-             "crypted.rootpassword=pw custom.text={{literal}} console.logging=full")
+            "crypted.rootpassword=pw custom.text={{literal}} console.logging=full")
     one.run("nodeattrib n2 deployment.useinsecureprotocols=always info.note=")
     return one
 
@@ -160,7 +160,7 @@ def test_a_password_that_release_0_1_0_took_with_its_byte_order_mark_opens(
 def test_a_wrong_password_restores_nothing(source, target, folder, password_file):
     collective(source, "dump", folder, "--password-file", password_file)
     got = collective(target, "restore", folder, "-p", "-", stdin="wrong\n", rc=1)
-    assert "it is not the password they were protected with" in got.err
+    assert "wrong password, or keys.json is damaged" in got.err
     got = collective(target, "restore", folder, rc=1)
     assert got.err.endswith("no password was given\n")
     assert target.run("nodelist") == ""
@@ -274,14 +274,14 @@ def test_all_problems_are_told_and_nothing_is_written(target, folder):
     assert lines[-1] == f"the backup has {len(lines) - 1} problems, and nothing was written"
     for text in ("group rack1: a group with a noderange has no other attributes",
                  '"n/2" is not a valid node name', "node n1: there is no attribute no.such",
-                 "node n1: there is no group nogrp", "node n1: it is said to be in group rack1",
-                 "node n3: expected an object", "node n4: groups: expected a list, found a text",
+                 "node n1: there is no group nogrp", "node n1: it lists group rack1",
+                 "node n3: expected an object", "node n4: groups: expected a list, found a string",
                  "node n4: location.u: expected an object", "node n5: there is no attribute ../x",
                  "node n5: location.u: its value is an array",
                  "node n5: Attribute console.method does not accept value telnet",
                  "node n5: secret.ipmikg: the secret is not in the form that this program writes",
-                 "node n5: crypted.rootpassword: the hashvalue is no hash",
-                 "node n5: id.index is no number", "node n5: location.row: it has neither value",
+                 "node n5: crypted.rootpassword: the hashvalue is not a hash",
+                 "node n5: id.index is not a number", "node n5: location.row: it has neither value",
                  "node n6: location.u: its value is a number"):
         assert text in got.err, text
     assert target.run("nodelist") == ""
@@ -339,8 +339,8 @@ def test_hostile_requests_are_refused_and_leave_nothing(source, target):
             ({"step": "add", "session": "x", "kind": "node", "objects": []}, "not under way"),
             ({"step": "undo"}, "'step' must be"), ({}, "'step' is missing"),
             ({"step": "begin", "mode": "all"}, "'mode' must be"),
-            ({"step": "begin", "mode": 1}, "expected a text"),
-            ({"step": "begin", "keys": {"cryptkey": 1}}, "expected a text"),
+            ({"step": "begin", "mode": 1}, "expected a string"),
+            ({"step": "begin", "keys": {"cryptkey": 1}}, "expected a string"),
             ({"step": "begin", "keys": {"cryptkey": "!!!", "collective": "a/b"}}, "not in the form"),
             ({"step": "begin", "keys": []}, "keys.json")):
         assert why in target.ask("restore", **message)["error"], message
@@ -361,8 +361,8 @@ def test_hostile_requests_are_refused_and_leave_nothing(source, target):
                      objects=[{"name": n, "entry": {}} for n in names])
     answer = restore_step(target, "commit", session=session)
     assert answer["problems"] == [
-        "node n1: it comes behind n2, which is not the order of their bytes",
-        "node n1: it comes behind n2, which is not the order of their bytes"]
+        "node n1: it comes after n2, but names must be sorted bytewise",
+        "node n1: it comes after n2, but names must be sorted bytewise"]
     assert "not under way" in restore_step(target, "commit", session=session)["error"]
 
     # a second upload takes the place of the first

@@ -67,7 +67,7 @@ def test_a_dump_of_confluentdbutil_with_its_secrets(target, folder, keys, passwo
     save_confluent(folder, CONFLUENT_SECRET, keys)
     if password:
         got = collective(target, "restore", folder, "-p", "-", stdin="wrong\n", rc=1)
-        assert "it is not the password they were protected with" in got.err
+        assert "wrong password, or keys.json is damaged" in got.err
         assert target.run("nodelist") == ""
         got = collective(target, "restore", folder, "-p", "-", stdin=password + "\n")
     else:
@@ -94,9 +94,9 @@ def test_a_dump_of_confluentdbutil_whose_secrets_do_not_open(target, folder):
     other = {"cryptkey": "*unencrypted:" + 43 * "A" + "="}
     for secret, keys, why in (
             ("*REDACTED*", None, "the secret was redacted"),
-            (CONFLUENT_SECRET, None, "to open one of confluentdbutil's, put its keys.json beside"),
-            (CONFLUENT_SECRET, other, "does not open with the keys of keys.json"),
-            (CONFLUENT_SECRET, {"cryptkey": "*unencrypted:AAAA"}, "in no form that confluentdbutil writes"),
+            (CONFLUENT_SECRET, None, "to decrypt one of confluentdbutil's, put its keys.json beside"),
+            (CONFLUENT_SECRET, other, "can't be decrypted with the keys of keys.json"),
+            (CONFLUENT_SECRET, {"cryptkey": "*unencrypted:AAAA"}, "not in confluentdbutil's format"),
             (CONFLUENT_SECRET, {"other": 1}, "keys.json has no cryptkey")):
         shutil.rmtree(folder, ignore_errors=True)
         save_confluent(folder, secret, keys)

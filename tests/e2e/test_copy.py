@@ -236,7 +236,7 @@ def test_a_damaged_copy_is_reported_and_made_anew(world):
         mgt1.start()
         facts = at(mgt1, revision)
         assert facts["loaded"] == 0 and facts["keys"] == 100, f"damage {n}: {facts}"
-        assert mgt1.process.text.count("is not used, everything is listed") == 1
+        assert mgt1.process.text.count("is not used, all keys are read from etcd") == 1
         wait_until(mgt1.is_active, 10, "it to be active")
 
 
@@ -270,7 +270,7 @@ def test_a_copy_that_ends_the_agent_does_so_only_once(world):
     mgt1.start()  # systemd does that
     facts = at(mgt1, revision)
     assert facts["loaded"] == 0 and facts["keys"] == 100, facts
-    assert mgt1.process.text.count("is not used, everything is listed") == 1
+    assert mgt1.process.text.count("is not used, all keys are read from etcd") == 1
     wait_until(mgt1.is_active, 10, "it to be active")
     stored(mgt1, revision)
     assert os.listdir(os.path.dirname(copy_of(mgt1))) == ["db"]
@@ -400,7 +400,7 @@ def test_a_full_disk_is_reported_once_and_the_agent_goes_on(world):
     facts = wait_until(lambda: database(mgt1)["copy_error"] and database(mgt1), 10, "the error")
     assert revision <= int(facts["copy_revision"]) < last
     assert f"revision {facts['copy_revision']}" in facts["copy_error"]
-    assert mgt1.text.count("the copy on disk stays at revision") == 1
+    assert mgt1.text.count("the cache on disk stays at revision") == 1
     assert mgt1.is_active()
     mgt1.kill()
     mgt1.start()

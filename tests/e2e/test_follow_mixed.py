@@ -58,6 +58,6 @@ def test_a_confluent_with_an_unknown_protocol_is_reported_and_can_be_fed(followi
     following.fed.append(StandIn(server.socket, "--protocol", "v5"))
     server.revive(["bridge", "agent"])
     following.join(server.agent)
-    server.agent.process.wait_for_line("repeat collective hardware enable, which has it fed", DEADLINE)
+    server.agent.process.wait_for_line("repeat collective hardware enable, so that the agent sends it", DEADLINE)
     os.remove(server.agent.path("confluent-master.key"))
     install_beside(following, server.agent.restart(), following.fed[0])

@@ -99,7 +99,7 @@ def test_a_file_that_can_not_be_read_is_an_error(servers):
             session.send_descriptor({"filename": "/dev/zero", "mode": "rb"}, f.fileno())
         (frame,) = session.ask("create", "/nodes/n3/inventory/firmware/updates/active",
                                {"filename": "/dev/zero"})
-        assert "/dev/zero is no regular file" in frame["error"]
+        assert "/dev/zero is not a regular file" in frame["error"]
         assert session.ask("retrieve", "/nodes/n3/power/state") == [{"state": {"value": "on"}}]
 
 

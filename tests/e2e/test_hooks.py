@@ -207,7 +207,7 @@ def test_a_program_that_others_may_write_is_not_run(world, what):
     assert "    Not run:\n" in shown and "\n        leader: " in shown and refused["error"] in shown, shown
     remedies = {"file": "chmod go-w", "folder": "chmod go-w", "link": "chmod go-w",
                 "owner": "chown root", "plain": "chmod +x",
-                "nothing": f"{hooks.folder}/leader leads to nothing: {hooks.out}/nothing is not there"}
+                "nothing": f"{hooks.folder}/leader is a broken link: {hooks.out}/nothing does not exist"}
     assert remedies[what] in refused["error"]
 
 

@@ -139,7 +139,7 @@ def test_a_hook_that_can_not_be_run_or_is_killed_is_told_as_such(member):
     agent.run("nodedefine n1 collective.manager=mgt1")
     run = wait_until(lambda: last_run(agent, "manager-gained"), 15, "the other hook to end")
     assert run["status"] == -1
-    assert "the interpreter that its first line names is not there" in run["error"]
+    assert "the interpreter that its first line names does not exist" in run["error"]
 
 
 @pytest.mark.parametrize("how", ["deadline", "end", "kill"])

@@ -59,7 +59,7 @@ def test_a_reinstalled_server_with_old_files_asks_the_others(own_site):
     site.settled(members)
     assert site.address(99) not in str(field(mgt3, "endpoint"))
     assert {url.split("//")[1].split(":")[0] for url in field(mgt3, "endpoint")} >= {site.address(1), site.address(2)}
-    mgt3.process.wait_for_line("has a later bundle: this member goes on with that", 5)
+    mgt3.process.wait_for_line("has a newer bundle: this member switches to it", 5)
 
 
 @pytest.mark.takes(25)

@@ -67,7 +67,7 @@ def test_a_replaced_program_does_not_start_on_data_that_are_two_versions_behind(
     mgt1.run("nodedefine n1")
     former = mgt1.etcd.process
     version = install(site, mgt1, "3.6")
-    reason = f"etcd {version} is too new for the data, which are of etcd 3.4: install etcd 3.5"
+    reason = f"etcd {version} is too new for the data, which were written by etcd 3.4: install etcd 3.5"
     shows(mgt1, reason)
     assert former.running
 
@@ -98,7 +98,7 @@ def test_the_data_and_the_supervisor_of_release_0_2_are_protected_too(own_site):
     assert former.running and "etcd is restarted" not in mgt1.text
     mgt1.power_off()
     mgt1.power_on()
-    shows(mgt1, f"etcd {version} is too new for the data, which are of etcd 3.4")
+    shows(mgt1, f"etcd {version} is too new for the data, which were written by etcd 3.4")
     assert f"etcd {version} runs" not in mgt1.etcd.log[0].text
 
 

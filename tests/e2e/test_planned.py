@@ -152,7 +152,7 @@ def test_a_drain_that_would_leave_nodes_with_nobody_is_refused(trio):
     trio.define("b1-b3", "mgt2", "mgt2,nosuch")
     trio.define("c1", "mgt2", None)
     err = trio.refused("drain", "mgt2")
-    assert err == ("4 nodes would have nobody to go to: no other candidate is there for b[1:3]; "
+    assert err == ("4 nodes can't be moved: no other candidate is active for b[1:3]; "
                    "c1 has no candidates "
                    "(--force drains the rest, and they stay with mgt2)\n"), err
     assert drain_order(trio) is None and trio.counts() == {"mgt2": 10}
@@ -170,7 +170,7 @@ def test_a_drained_member_is_the_last_resort(world):
     wait_until(lambda: world.managers() == {"n1": "mgt2", "n2": "mgt2"}, 10, "mgt3 to be empty")
     mgt2.kill()
     wait_until(lambda: world.managers() == {"n1": "mgt3", "n2": "mgt3"}, 20, "the last resort to be used")
-    wait_until(lambda: "2 nodes stay with a member that is being drained: no other candidate is there "
+    wait_until(lambda: "2 nodes stay with a member that is being drained: no other candidate is active "
                "(collective show -v)\n" in mgt1.collective("show").err, 10, "that to be told")
     mgt2.start()
     wait_until(lambda: world.managers() == {"n1": "mgt2", "n2": "mgt2"}, 20, "them to leave it again")
@@ -244,7 +244,7 @@ def test_a_pause_ends_the_waiting_at_once_and_is_named(trio):
         leader.cont()
     assert waiting.returncode == 1
     assert re.search(rf"automatic moves are paused by root on {others[1].title} at .*: look first, "
-                     "until collective resume: mgt2 stays ordered to be drained, 3 nodes are left",
+                     "until collective resume: the drain of mgt2 remains in effect, 3 nodes are left",
                      err), err
     trio.world.settled(trio.members)
     trio.ok("resume")
@@ -261,7 +261,7 @@ def test_a_drain_that_is_taken_back_ends_the_waiting(trio):
         wait_until(lambda: drain_order(trio), 10, "the order to be there")
         trio.world.etcd.delete(trio.world.key("drains/mgt2"))
         out, err = waiting.communicate(timeout=20)
-        assert waiting.returncode == 1 and "taken back" in err or "is drained" in out, (out, err)
+        assert waiting.returncode == 1 and "withdrawn" in err or "is drained" in out, (out, err)
     finally:
         leader.cont()
     trio.world.settled(trio.members)
@@ -416,7 +416,7 @@ def test_a_reader_may_look_and_not_order(world):
 def test_nodes_that_nobody_will_take_over_are_told(trio):
     trio.define("a1-a2", "gone", None)
     wait_until(lambda: trio.ok("show").err == (
-        "2 nodes have no candidates, and a manager that is not there: nobody takes them over "
+        "2 nodes have no candidates, and a manager that is not active: nobody takes them over "
         "(collective plan)\n"), 10, "them to be told")
     assert json.loads(trio.ok("show", "--json").out)["left_alone"] == 2
 

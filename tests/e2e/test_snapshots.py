@@ -113,7 +113,8 @@ def test_damaged_files_change_nothing(single, saved, tmp_path):
     at = data.rindex(b"N-{node}")
     path = tmp_path / "snap.db"
     for bad, why in [(data[:at] + b"M" + data[at + 1:], "its checksum is wrong"), (data[:8192], "its end is missing"),
-                     (data[:-1], "its end is missing"), (b"", "is no snapshot"), (b"{}" * 9000, "is no snapshot")]:
+                     (data[:-1], "its end is missing"), (b"", "is not a snapshot"),
+                     (b"{}" * 9000, "is not a snapshot")]:
         path.write_bytes(bad)
         assert why in refused(single, "restore", str(path))
     os.mkfifo(tmp_path / "pipe")

@@ -99,7 +99,7 @@ def test_a_backup_is_restored(world, recorded, tmp_path):
         json.dump(content, f)
     restore = ["restore", str(tmp_path), "--replace", "-p", "-"]
     got = agent.collective(*restore, stdin=recorded["password"] + "\n")
-    assert "custom.NodeSecret.Each: it is a secret, and its value an expression: set it anew" in got.err, got
+    assert "custom.NodeSecret.Each: it is a secret, and its value an expression: set it again" in got.err, got
     got = agent.collective(*restore, "--without-secrets", stdin=recorded["password"] + "\n")
     assert (got.rc, got.err) == (0, "1 secret and hashes were left out\n"), got
     check_secrets(agent, recorded)

@@ -103,7 +103,7 @@ def test_wrong_requests_change_nothing(members):
             ("create", "/users/", {"name": "bob"}, 400, "Missing user name or role"),
             ("create", "/users/", {"name": "a/b", "role": "admin"}, 400, "is not a valid user name"),
             ("update", "/users/alice", {"role": "boss", "password": "x"}, 400, 'Unrecognized role "boss"'),
-            ("update", "/users/alice", {"password": 5}, 400, "password must be a text"),
+            ("update", "/users/alice", {"password": 5}, 400, "password must be a string"),
             ("update", "/users/alice", {}, 400, "no request data provided"),
             ("update", "/users/bob", {"role": "admin"}, 404, "Target not found - Invalid user bob"),
             ("delete", "/usergroups/alice", {}, 404, "Target not found - Invalid usergroup alice"),

@@ -118,8 +118,8 @@ static void commit_on_answer(const struct dialog_answer *answer, void *arg)
 	loop_defer_schedule(c->b->work);
 	if (text_eq(result, "no-candidate"))
 		log_warning("bridge",
-			"%s was discovered here, but this member is none of its candidates; "
-			"run collective claim on one that is",
+			"%s was discovered here, but this member is not one of its candidates; run "
+			"collective claim on one that is",
 			message_text(c->request, "collective/noderange"));
 	if (failed && loop_now(c->b->loop) < usec_min(c->deadline, c->b->allow.until)) {
 		c->repeated = true;
@@ -162,7 +162,7 @@ static void commit_work(struct commit *c)
 		commit_end(c, NULL, NULL);
 	else if (c->stage >= WRITTEN && loop_now(b->loop) >= c->deadline)
 		commit_end(c, "Exception",
-			"the change is stored, but has not come back to this member in time");
+			"the change is stored, but has not reached this member's cache in time");
 }
 
 void commits_work(struct bridge *b)

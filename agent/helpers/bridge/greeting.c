@@ -96,7 +96,8 @@ static void greeting_answer(struct greeting *g, const char *operation)
 		answer = greeting_approve(g);
 	if (!answer) {
 		answer = json_new_object();
-		json_set_str(answer, "error", "the agent of the collective does not take that now");
+		json_set_str(answer, "error",
+			"the agent of the collective does not accept this request now");
 		json_set_bool(answer, "backoff", true);
 	}
 	message_send(g->stream, answer, -1);

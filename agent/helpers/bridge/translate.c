@@ -54,7 +54,7 @@ static void work_flush(struct work *w)
 static int work_check_name(const struct work *w, const char *name)
 {
 	if (!name)
-		return err_set(w->err, -EINVAL, "a name has to be a text");
+		return err_set(w->err, -EINVAL, "a name must be a string");
 	if (text_starts(w->folder, "node"))
 		return name_object_check(name, work_on_nodes(w) ? "node" : "group", w->err);
 	return *name && !strchr(name, '/')

@@ -237,7 +237,7 @@ const char *group_error(int rc)
 		return "it contains the guard itself or process 1; set hardware.unit to the unit "
 		       "of the program alone";
 	if (rc == -EINVAL)
-		return "its cgroup.procs is no list of processes; set hardware.unit to a unit or a "
-		       "control group";
+		return "its cgroup.procs is not a list of processes; set hardware.unit to a unit "
+		       "or a control group";
 	return strerror(-rc);
 }

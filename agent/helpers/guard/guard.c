@@ -215,8 +215,7 @@ static void guard_take_precedence(void)
 		log_warning(
 			"guard", "the memory of the guard can't be locked: %s", strerror(errno));
 	if (sched_setscheduler(0, SCHED_FIFO, &first) < 0 && setpriority(PRIO_PROCESS, 0, -20) < 0)
-		log_warning("guard", "the guard gets no higher priority than others: %s",
-			strerror(errno));
+		log_warning("guard", "the guard can't raise its priority: %s", strerror(errno));
 }
 
 int guard_run(const struct conf *conf)

@@ -77,7 +77,7 @@ static int hooks_runner_receive(struct run *r, size_t *len, struct err *err)
 		header->cmsg_level != SOL_SOCKET || header->cmsg_type != SCM_RIGHTS ||
 		header->cmsg_len != CMSG_LEN(sizeof(r->passed)))
 		return err_set(
-			err, -EBADMSG, "the request has not its %d descriptors", HOOKS_DESCRIPTORS);
+			err, -EBADMSG, "the request lacks its %d descriptors", HOOKS_DESCRIPTORS);
 	memcpy(r->passed, CMSG_DATA(header), sizeof(r->passed));
 	*len = (size_t)n;
 	return 0;
@@ -126,8 +126,8 @@ static int check_peer(const struct run *r, struct err *err)
 	if (rc < 0)
 		return rc;
 	if (peer.uid != 0 && peer.uid != geteuid())
-		return err_set(err, -EPERM, "user %lu asks for a program to be run",
-			(unsigned long)peer.uid);
+		return err_set(
+			err, -EPERM, "user %lu asked to run a program", (unsigned long)peer.uid);
 	return 0;
 }
 

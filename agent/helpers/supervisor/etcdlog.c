@@ -88,7 +88,7 @@ static void etcdlog_look_at_clock(struct etcdlog *o)
 	if (now < o->until)
 		return;
 	if (o->left_out)
-		log_warning("etcd", "%u lines of etcd were left out", o->left_out);
+		log_warning("etcd", "%u lines of etcd's log were dropped", o->left_out);
 	o->until = now + ETCDLOG_PERIOD;
 	o->lines = o->left_out = 0;
 	etcdlog_forget_told(o);
@@ -101,7 +101,7 @@ static void etcdlog_log(struct etcdlog *o, enum log_level level, const char *tex
 		return;
 	}
 	if (o->lines == ETCDLOG_LINES)
-		log_warning("etcd", "etcd writes too much: the next lines are left out");
+		log_warning("etcd", "etcd logs too much: the next lines are dropped");
 	if (o->lines++ < ETCDLOG_LINES)
 		log_line(level, "etcd", "%s", text);
 	else

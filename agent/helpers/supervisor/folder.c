@@ -68,7 +68,7 @@ int folder_become_owner(const char *path, struct err *err)
 	struct stat folder;
 
 	if (stat(path, &folder) < 0)
-		return err_errno(err, -errno, "cannot look at %s", path);
+		return err_errno(err, -errno, "cannot access %s", path);
 	if (folder.st_uid == geteuid())
 		return 0;
 	if (geteuid() != 0)

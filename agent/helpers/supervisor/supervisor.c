@@ -255,7 +255,7 @@ static void supervisor_on_again(void *arg)
 	struct supervisor *s = arg;
 
 	if (s->waits)
-		log_info("supervisor", "collectived has given no order: etcd goes on without it");
+		log_info("supervisor", "collectived has not connected: etcd starts without it");
 	s->waits = false;
 	s->state = SUPERVISOR_STARTING;
 	supervisor_step(s);
@@ -447,7 +447,8 @@ static void supervisor_on_idle(void *arg)
 static void supervisor_wait_for_agent(struct supervisor *s)
 {
 	s->waits = true;
-	s->why = xstrdup("etcd waits for collectived"); /* each boot begins so: nothing to log */
+	/* each boot begins so: nothing to log */
+	s->why = xstrdup("the database has not started yet (waiting for collectived)");
 	loop_timer_after(s->again, AGENT_PATIENCE);
 }
 

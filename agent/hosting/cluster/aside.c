@@ -66,7 +66,7 @@ static void aside_on_done(int rc, const char *why, void *arg)
 {
 	(void)arg;
 	if (rc < 0)
-		log_warning("etcd", "former data of etcd are still there: %s", why);
+		log_warning("etcd", "archived data of etcd are still on disk: %s", why);
 }
 
 void aside_sweep(struct worker *worker, const char *etcd_dir)

@@ -125,7 +125,7 @@ static void cluster_note_reason(struct cluster *c)
 		leads	 ? cluster_controller_reason(c->controller)
 		: leader ? leader->name
 			 : "the leader",
-		leads ? "" : " decides about etcd's members");
+		leads ? "" : " manages the voters and learners");
 	if (c->since && c->leads == leads && text_eq(c->reason, reason))
 		return;
 	c->since = loop_now(c->config.loop);

@@ -40,7 +40,7 @@ static void disk_speed_tell(struct disk_speed *s, usec_t best)
 	if (slow)
 		log_warning("etcd",
 			"the disk of %s takes %lld ms for a write: with a slow disk etcd keeps "
-			"losing its leader; paths.etcd_dir can be on another one",
+			"losing its leader; put paths.etcd_dir on a faster one",
 			s->config.folder, (long long)ms);
 	else if (s->slow)
 		log_info("etcd", "the disk of %s takes only %lld ms for a write now",

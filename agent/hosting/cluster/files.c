@@ -295,7 +295,7 @@ static int marker_id(const json *object, const char *name, uint64_t *ret, struct
 	int rc = json_str(object, name, &text, err);
 
 	if (rc == 0 && num_hex(text, ret) < 0)
-		rc = err_set(err, -EINVAL, "'%s' is no id of etcd", name);
+		rc = err_set(err, -EINVAL, "'%s' is not an etcd id", name);
 	return rc;
 }
 
@@ -321,7 +321,7 @@ int cluster_marker_load(struct cluster_marker *ret, const char *config_dir, stru
 		rc = marker_id(object, "member", &m.id, &why);
 	/* etcd's list and the data say the same in nearly all cases (core/voters_own.c), and it is written again */
 	if (rc < 0)
-		log_warning("etcd", "%s can't be understood, and is ignored: %s", path, why.text);
+		log_warning("etcd", "%s can't be parsed, and is ignored: %s", path, why.text);
 	else
 		*ret = m;
 	return 0;

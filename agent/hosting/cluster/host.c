@@ -175,7 +175,7 @@ static void cluster_host_keep(
 		log_info("etcd", "etcd is restarted, with version %s", facts->process->installed);
 		cluster_host_run(h, LOCAL_ETCD_RESTART);
 	} else if (cluster_host_is_outdated(h, facts)) {
-		log_info("etcd", "etcd is restarted, because it has other settings than it should");
+		log_info("etcd", "etcd is restarted, because its settings have changed");
 		cluster_host_run(h, LOCAL_ETCD_DATA);
 	} else if (current && h->id && !facts->id) {
 		/* the agent ended before it could note which member this is */
@@ -415,14 +415,13 @@ void cluster_host_update(struct cluster_host *h, const struct etcd_members_recor
 	if (facts.data && !quorum &&
 		cluster_files_are_later(facts.files->owner, c->identity->bundle)) {
 		snprintf(h->trouble, sizeof(h->trouble),
-			"the data of etcd on this server are later than its cfg/collective, which "
-			"is from "
-			"a backup: start another member, or put back a later one");
+			"the data of etcd on this server are newer than its cfg/collective, which "
+			"is from a backup: start another member, or restore a newer backup");
 		return;
 	}
 	if (facts.data && *facts.files->owner && !text_eq(facts.files->owner, owner)) {
 		log_info("etcd",
-			"the data of etcd on this server are of a former collective or cluster");
+			"the data of etcd on this server belong to a former collective or cluster");
 		cluster_host_set_aside(h);
 		return;
 	}

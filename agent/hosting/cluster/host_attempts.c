@@ -26,7 +26,7 @@ static void attempts_fail(struct host_attempts *a, usec_t now)
 		"its etcd has failed to join %u times, and pauses for %d s (restart collectived "
 		"there to try at once): %s",
 		a->failed, (int)(pause / USEC_PER_SEC),
-		*a->why ? a->why : "it was removed from etcd's members");
+		*a->why ? a->why : "it was removed from the etcd cluster");
 	snprintf(a->paused, sizeof(a->paused), "%.*s", (int)sizeof(a->paused) - 1, text.text);
 	text_drop_partial_char(a->paused);
 }

@@ -367,7 +367,7 @@ static void local_etcd_on_stopping(struct local_etcd *l)
 	else if (process->state == SUPERVISOR_UNKNOWN && *process->why)
 		local_etcd_finish(l, -EHOSTDOWN, process->why);
 	else if (loop_now(l->config.loop) >= l->deadline)
-		local_etcd_finish(l, -ETIMEDOUT, "etcd on this server does not end");
+		local_etcd_finish(l, -ETIMEDOUT, "etcd on this server does not stop");
 	else
 		loop_timer_after(l->poll, POLL_PERIOD);
 }

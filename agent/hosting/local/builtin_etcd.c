@@ -294,7 +294,7 @@ void builtin_etcd_give_up(struct builtin_etcd *e)
 	if (!*e->cluster && !e->rescue)
 		return;
 	builtin_etcd_finish(e, BUILTIN_ETCD_GIVEN_UP, -ESTALE,
-		"another server was rescued meanwhile, and this one follows");
+		"another server was rescued meanwhile, and this one joins its etcd");
 	supervisor_stop(local_etcd_supervisor(e->local));
 }
 

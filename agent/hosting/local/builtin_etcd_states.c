@@ -18,7 +18,7 @@ static const struct sm_state states[] = {
 				BUILTIN_ETCD_MIGRATING},
 			{"the collective uses an external etcd", BUILTIN_ETCD_DISCARDING}}},
 	[BUILTIN_ETCD_STARTING] = {"starting", "this server starts the first etcd of a new cluster",
-		{{"the start for a founding has ended, or " STOPS, BUILTIN_ETCD_IDLE},
+		{{"the start for a new collective has ended, or " STOPS, BUILTIN_ETCD_IDLE},
 			{"the start for a migration has ended", BUILTIN_ETCD_MIGRATING}}},
 	[BUILTIN_ETCD_RUNNING] = {"running",
 		"this server runs a voter, a learner or no etcd, as the leader decides",

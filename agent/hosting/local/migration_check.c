@@ -42,9 +42,8 @@ int migration_check(const struct local_env *env, struct err *err)
 	migration_list_old(env, old, sizeof(old));
 	if (*old)
 		return err_set(err, -EPERM,
-			"release 0.1 can't follow to another etcd, and is on %s: upgrade it there "
-			"and "
-			"start collectived, or delete the member",
+			"release 0.1 can't switch to another etcd, and runs on %s: upgrade it "
+			"there and start collectived, or delete the member",
 			old);
 	if (keyring_behind(env->parts->keyring) || (change && change->stage != REKEY_DONE))
 		return err_set(err, -EBUSY,

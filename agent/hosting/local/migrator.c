@@ -382,7 +382,7 @@ static void migrator_on_discarded(int rc, const char *why, void *arg)
 	m->discards = false;
 	m->leftover = builtin_etcd_has_data(m->etcd);
 	if (rc < 0)
-		log_debug("etcd", "the etcd on this server can't be ended yet: %s", why);
+		log_debug("etcd", "the etcd on this server can't be stopped yet: %s", why);
 	if (m->leftover)
 		loop_timer_after(m->timer, LOOK_PERIOD);
 }

@@ -91,7 +91,7 @@ static void peering_on_bundle_written(int rc, const char *why, void *arg)
 
 	p->bundle_write = NULL;
 	if (rc < 0) {
-		log_error("etcd", "the later bundle can't be kept: %s", why);
+		log_error("etcd", "the newer bundle can't be kept: %s", why);
 		builtin_etcd_go_on(p->etcd);
 		return;
 	}
@@ -101,7 +101,7 @@ static void peering_on_bundle_written(int rc, const char *why, void *arg)
 	}
 	rc = p->env->restart(RESTART_FOLLOW, &err, p->env->arg);
 	if (rc < 0)
-		log_error("etcd", "cannot go on with the later bundle: %s; restart collectived",
+		log_error("etcd", "cannot switch to the newer bundle: %s; restart collectived",
 			err.text);
 }
 
@@ -111,7 +111,7 @@ static void peering_on_endpoints_written(int rc, const char *why, void *arg)
 
 	p->bundle_write = NULL;
 	if (rc < 0)
-		log_error("etcd", "the later endpoints can't be kept: %s", why);
+		log_error("etcd", "the newer endpoints can't be kept: %s", why);
 }
 
 /* Nothing has to be interrupted if etcd and the keys are the same: the client gets other endpoints. */
@@ -149,7 +149,7 @@ void peering_take_bundle(struct peering *p, const char *text, const char *from)
 		builtin_etcd_end_rescue(p->etcd);
 	if (p->env->busy(p->env->arg))
 		return;
-	log_info("etcd", "%s has a later bundle: this member goes on with that", from);
+	log_info("etcd", "%s has a newer bundle: this member switches to it", from);
 	in_use = peering_use_later_endpoints(p, later);
 	/* others may not have read yet that the collective has moved to an etcd that is configured */
 	if (later->epoch != p->env->rt->identity->bundle->epoch && later->own_etcd)

@@ -203,7 +203,7 @@ static void fence_on_records(const struct etcd_result *result, void *arg)
 	if (!etcd_txn_writes(txn))
 		fence_end(f, 0, "");
 	else if (f->rounds++ == ROUNDS_MAX)
-		fence_end(f, -ETIMEDOUT, "the registry of members changes again and again");
+		fence_end(f, -ETIMEDOUT, "the registry of members keeps changing");
 	else
 		f->call =
 			etcd_commit(member_etcd(f->config.member), txn, NULL, fence_on_written, f);

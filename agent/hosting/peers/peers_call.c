@@ -163,7 +163,7 @@ static void peers_on_state(struct peers_call *call, int rc, const char *why)
 
 	if (rc == 0 && (rc = peers_state_decode(
 				&state, buf_cstr(&call->answer), call->answer.len, &err)) < 0) {
-		err_wrap(&err, rc, "its answer is no state of a member");
+		err_wrap(&err, rc, "its answer is not a member's state");
 		why = err.text;
 	}
 	call->state_done(rc, why, rc < 0 ? NULL : &state, call->arg);
@@ -196,7 +196,7 @@ static void peers_on_snapshots(struct peers_call *call, int rc, const char *why)
 		   (json_parse(buf_cstr(&call->answer), call->answer.len, &files, NULL) < 0 ||
 			   !json_is_array(files))) {
 		rc = -EREMOTEIO;
-		why = "its answer is no list of snapshots";
+		why = "its answer is not a list of snapshots";
 	}
 	call->list_done(rc, why, rc < 0 ? NULL : files, call->arg);
 }

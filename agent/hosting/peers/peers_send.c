@@ -73,7 +73,7 @@ struct peers_call *peers_send_snapshot(struct peers *peers, const char *member, 
 	if (rc < 0 || call->rc < 0) {
 		descriptor_close(fd);
 		if (rc < 0)
-			peers_call_fail(call, rc, "the snapshot is no file that can be read");
+			peers_call_fail(call, rc, "the snapshot is not a readable file");
 		return call;
 	}
 	call->reader =

@@ -70,14 +70,14 @@ static int arrival_check_space(const struct arrival *a, struct err *err)
 	uint64_t unit, left;
 
 	if (fstatvfs(a->dir, &fs) < 0)
-		return err_errno(err, -errno, "cannot look at %s", a->folder);
+		return err_errno(err, -errno, "cannot access %s", a->folder);
 	unit = fs.f_frsize;
 	left = (uint64_t)fs.f_bavail * unit;
 	if (left >= (uint64_t)fs.f_blocks * unit / 20 + a->size)
 		return 0;
 	return err_set(err, -ENOSPC,
 		"a snapshot of %llu MiB does not fit into %s, where %llu MiB are free and a "
-		"twentieth has to stay free",
+		"twentieth of the disk must stay free",
 		(unsigned long long)(a->size >> 20), a->folder, (unsigned long long)(left >> 20));
 }
 

@@ -44,8 +44,8 @@ int source_open(const char *etcd_dir, const char *file, struct err *err)
 	}
 	if (rc == -ELOOP)
 		return err_set(err, rc,
-			"%s/%s is reached through a symbolic link, and a rescue follows none: copy "
-			"the file there",
+			"%s/%s is reached through a symbolic link, which a rescue does not follow: "
+			"copy the file there",
 			etcd_dir, file);
 	return rc < 0 ? err_errno(err, rc, "cannot read %s/%s", etcd_dir, file) : fd;
 }

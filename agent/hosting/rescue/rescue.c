@@ -469,7 +469,7 @@ static void rescue_on_begin(void *arg)
 	}
 	r->follows = *r->plan.file;
 	if (r->follows && !r->file) {
-		log_info("etcd", "the rescue of etcd that was interrupted goes on");
+		log_info("etcd", "the interrupted rescue of etcd continues");
 		/* another network may be there first */
 		if (address_is_here(r->plan.address)) {
 			free(r->address);

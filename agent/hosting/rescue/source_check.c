@@ -101,10 +101,10 @@ static int check_file(struct check *c, int fd, struct err *err)
 	if (fstat(fd, &st) < 0 || stat(c->folder, &folder) < 0)
 		return err_errno(err, -errno, "cannot read %s", c->path);
 	if (!S_ISREG(st.st_mode))
-		return err_set(err, -EINVAL, "%s is no regular file", c->path);
+		return err_set(err, -EINVAL, "%s is not a regular file", c->path);
 	if (!own && st.st_nlink > 1)
 		return err_set(err, -EINVAL,
-			"%s is a hard link, and a rescue follows none: copy the file there",
+			"%s is a hard link, which a rescue does not accept: copy the file there",
 			c->path);
 	do
 		rc = check_read(c, fd, err);
@@ -168,8 +168,8 @@ static int check_member(const struct check *c, struct err *err)
 			c->path);
 	if (rc < 0 || !text_eq(record.key, identity->key_hash))
 		return err_set(err, -EPERM,
-			"this server is no member in %s: run the command on a server that was one "
-			"at that time, or " OTHER_WAY,
+			"this server is not a member in %s: run the command on a server that was "
+			"one at that time, or " OTHER_WAY,
 			c->path);
 	return 0;
 }

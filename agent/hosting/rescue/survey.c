@@ -120,16 +120,17 @@ int survey_check(const struct survey *s, struct err *err)
 
 		if (one->answers && one->state.epoch > s->at[0].state.epoch)
 			return err_set(err, -EPERM,
-				"%s belongs to a later etcd already: this server follows by itself",
+				"%s already belongs to a newer etcd: this server joins it "
+				"automatically",
 				one->name);
 	}
 	if (2 * tally.there <= tally.voters || survey_has_moved(s))
 		return 0;
 	survey_names(s, can_vote, names);
 	return err_set(err, -EPERM,
-		"%u of the %u voters of etcd are there with their data (%s), and that is enough: "
-		"see that "
-		"etcd runs on them (collective show -v, journalctl -u collectived-etcd)",
+		"%u of the %u voters of etcd are up and have their data (%s), and that is enough: "
+		"make sure that etcd runs on them (collective show -v, journalctl -u "
+		"collectived-etcd)",
 		tally.there, tally.voters, names);
 }
 
@@ -155,7 +156,7 @@ int survey_check_lost(const struct survey *s, const json *named, struct err *err
 		return 0;
 	survey_names(s, is_lost, names);
 	return err_set(err, -EINVAL,
-		*names ? "the members of etcd that do not answer are: %s; name exactly them"
-		       : "all members of etcd answer%s: none is to be given up",
+		*names ? "the servers whose etcd does not answer are: %s; name exactly these"
+		       : "etcd answers on all servers%s: none is lost",
 		names);
 }

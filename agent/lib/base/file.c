@@ -222,7 +222,7 @@ int file_check_secret(const char *path, struct err *err)
 	struct stat st;
 
 	if (stat(path, &st) < 0)
-		return err_errno(err, -errno, "cannot look at %s", path);
+		return err_errno(err, -errno, "cannot access %s", path);
 	if (st.st_mode & 077)
 		return err_set(err, -EACCES,
 			"%s can be read or written by others (mode %04o); run: chmod 600 %s", path,

@@ -77,7 +77,8 @@ static int from_utf16(struct buf *b, size_t mark, bool big, const char *name, st
 	buf_wipe(b);
 	if (broken) {
 		buf_wipe(&out);
-		return err_set(err, -EINVAL, "%s is damaged: it begins as UTF-16 and is not", name);
+		return err_set(err, -EINVAL,
+			"%s is damaged: it begins as UTF-16, but is not valid UTF-16", name);
 	}
 	out.data[out.len] = '\0';
 	*b = out;

@@ -99,7 +99,7 @@ int bolt_open(struct bolt *file)
 			file->meta = meta;
 	}
 	if (!file->meta.magic)
-		return err_set(file->err, -EBADMSG, "it is no snapshot or database of etcd");
+		return err_set(file->err, -EBADMSG, "it is not a snapshot or database of etcd");
 	if (file->meta.pages > (uint64_t)st.st_size / file->meta.page_size)
 		return bolt_damaged(file, "its end is missing");
 	return 0;

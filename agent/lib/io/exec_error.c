@@ -28,19 +28,18 @@ const char *exec_error(const char *program, int number, char text[EXEC_ERROR_MAX
 	size_t len;
 
 	if (number == ENOEXEC)
-		return "it is no program, and a script begins with #! and its interpreter";
+		return "it is not a program; a script must begin with #! and its interpreter";
 	if (number != ENOENT || access(program, F_OK) < 0)
 		return strerror(number);
 	len = read_first_line(program, line);
 	if (len && line[len - 1] == '\r')
 		snprintf(text, EXEC_ERROR_MAX,
-			"its first line ends as lines do in Windows: sed -i 's/\\r$//' %s",
-			program);
+			"its first line has a Windows line ending: sed -i 's/\\r$//' %s", program);
 	else if (len > 2)
 		snprintf(text, EXEC_ERROR_MAX,
-			"the interpreter that its first line names is not there: %s",
+			"the interpreter that its first line names does not exist: %s",
 			text_printable(line + 2, len - 2, shown));
 	else
-		snprintf(text, EXEC_ERROR_MAX, "its interpreter is not there");
+		snprintf(text, EXEC_ERROR_MAX, "its interpreter does not exist");
 	return text;
 }

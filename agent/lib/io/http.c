@@ -155,8 +155,7 @@ static void explain_old_address(const struct http_request *r, struct err *err)
 	struct err said = *err;
 
 	if (r->host && *http_host_failure(r->host) && !http_was_sent(r->easy))
-		err_set(err, 0,
-			"%s (the last known address; the host name cannot be looked up: %s)",
+		err_set(err, 0, "%s (the last known address; the host name cannot be resolved: %s)",
 			said.text, http_host_failure(r->host));
 }
 

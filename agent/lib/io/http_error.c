@@ -214,7 +214,7 @@ int http_explain_unknown(const char *why, usec_t waited, const char *endpoint, s
 
 	if (why)
 		return err_set(
-			err, -ENOENT, "cannot look up the host name in %s: %s", endpoint, why);
+			err, -ENOENT, "cannot resolve the host name in %s: %s", endpoint, why);
 	num_format_duration(waited, duration);
 	return err_set(err, -ETIMEDOUT, "no address for %s within %s", endpoint, duration);
 }

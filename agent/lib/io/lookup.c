@@ -111,7 +111,7 @@ int lookup_new(struct lookup **ret, struct loop *loop, const char *host, int por
 	rc = lookup_start(lookup, loop, q);
 	if (rc < 0) {
 		lookup_free(lookup);
-		return err_errno(err, rc, "cannot look up the host name %s", host);
+		return err_errno(err, rc, "cannot resolve the host name %s", host);
 	}
 	*ret = lookup;
 	return 0;

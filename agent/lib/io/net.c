@@ -129,7 +129,7 @@ int net_peer_credentials(int fd, struct net_peer *ret, struct err *err)
 	socklen_t len = sizeof(credentials);
 
 	if (getsockopt(fd, SOL_SOCKET, SO_PEERCRED, &credentials, &len) < 0)
-		return err_errno(err, -errno, "cannot tell who connected");
+		return err_errno(err, -errno, "cannot determine who connected");
 	ret->uid = credentials.uid;
 	ret->gid = credentials.gid;
 	ret->pid = credentials.pid;
@@ -418,7 +418,7 @@ static int unix_lock(struct net_listener *l, const char *path, struct err *err)
 		}
 		close(fd);
 	}
-	return err_set(err, -EADDRINUSE, "cannot lock %s: other processes come and go there",
+	return err_set(err, -EADDRINUSE, "cannot lock %s: other processes keep replacing it",
 		l->lock_path);
 }
 
@@ -449,14 +449,14 @@ static int unix_probe(const struct sockaddr_un *address, struct err *err)
 	int fd, rc;
 
 	if (lstat(path, &st) < 0)
-		return errno == ENOENT ? 0 : err_errno(err, -errno, "cannot look at %s", path);
+		return errno == ENOENT ? 0 : err_errno(err, -errno, "cannot access %s", path);
 	if (!S_ISSOCK(st.st_mode))
 		return err_set(err, -EEXIST, "%s is not a socket: move it away", path);
 	fd = net_connect_unix(path, err);
 	if (fd == -ECONNREFUSED || fd == -ENOENT)
 		return 0;
 	if (fd < 0 && fd != -EAGAIN)
-		return err_wrap(err, fd, "cannot tell whether %s is served", path);
+		return err_wrap(err, fd, "cannot determine whether %s is in use", path);
 	if (fd >= 0 && net_peer_credentials(fd, &peer, NULL) == 0)
 		rc = err_set(err, -EBUSY, "another program (process %d) answers on %s",
 			(int)peer.pid, path);

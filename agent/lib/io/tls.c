@@ -480,8 +480,8 @@ static int session_result(struct tls *tls, int rc, int *ret_want, struct err *er
 		if (tls->established && ERR_GET_LIB(code) == ERR_LIB_SSL &&
 			ERR_GET_REASON(code) == SSL_R_UNEXPECTED_EOF_WHILE_READING) {
 			ERR_clear_error();
-			return err_set(
-				err, -ECONNRESET, "TLS: the other side closed without saying so");
+			return err_set(err, -ECONNRESET,
+				"TLS: the other side closed without a TLS shutdown");
 		}
 		return tls_fail(err, -EPROTO, what);
 	}

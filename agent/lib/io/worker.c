@@ -263,7 +263,7 @@ struct worker_job *worker_submit(struct worker *worker, worker_run_fn *run, void
 	job->arg = arg;
 	if (worker->under_way > WORKER_JOBS_MAX) {
 		job->rc = err_set(&job->err, -EAGAIN,
-			"%d changes wait for the disk already; try again", WORKER_JOBS_MAX);
+			"%d changes are already waiting for the disk; try again", WORKER_JOBS_MAX);
 		worker_finished(worker, job);
 	} else {
 		worker_queue(worker, job);

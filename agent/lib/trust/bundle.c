@@ -179,7 +179,7 @@ int bundle_found(struct bundle **ret, usec_t now, struct err *err)
 	int rc;
 
 	if (RAND_bytes(id, sizeof(id)) != 1 || RAND_priv_bytes(b->key, sizeof(b->key)) != 1)
-		return ossl_error(err, -EIO, "no random bytes to be had");
+		return ossl_error(err, -EIO, "cannot get random bytes");
 	b->id = hex_encode(id, sizeof(id));
 	rc = ca_make(&ca, b->id, now, err);
 	if (rc == 0)
@@ -219,7 +219,7 @@ static int check_endpoint(const struct bundle_field *f, const char *url, struct 
 	if (text_starts(url, "http://") || text_starts(url, "https://"))
 		return 0;
 	return err_set(err, -EINVAL,
-		"'%s' is not an URL (expected http://host:port or https://host:port)", f->name);
+		"'%s' is not a URL (expected http://host:port or https://host:port)", f->name);
 }
 
 static int check_place(const struct bundle_field *f, const char *place, struct err *err)
@@ -252,7 +252,7 @@ static int check_list(const struct bundle *b, const struct bundle_field *f, stru
 			return rc;
 		for (size_t j = 0; j < i; j++) {
 			if (strcmp(list[j], list[i]) == 0)
-				return err_set(err, -EINVAL, "%s '%s' comes twice",
+				return err_set(err, -EINVAL, "%s '%s' appears twice",
 					urls ? "an" : "a", f->name);
 		}
 	}
@@ -285,7 +285,7 @@ static int check_held(const struct bundle *b, const struct bundle_field *f, stru
 			return err_set(err, -EINVAL, "a '%s' is empty", f->name);
 		for (size_t j = 0; j < i; j++) {
 			if (mem_equal_const(bundle_key_at(b, j), key, KDF_KEY_LEN))
-				return err_set(err, -EINVAL, "a '%s' comes twice", f->name);
+				return err_set(err, -EINVAL, "a '%s' appears twice", f->name);
 		}
 	}
 	return 0;
@@ -333,9 +333,9 @@ int bundle_check(const struct bundle *b, struct err *err)
 		return err_set(err, -EINVAL, "'prefix' does not begin and end with '/'");
 	if (!b->etcd_user != !b->etcd_password)
 		return err_set(
-			err, -EINVAL, "'etcd-user' and 'etcd-password' are not there together");
+			err, -EINVAL, "'etcd-user' and 'etcd-password' must be given together");
 	if (!b->etcd_certificate != !b->etcd_key)
 		return err_set(
-			err, -EINVAL, "'etcd-certificate' and 'etcd-key' are not there together");
+			err, -EINVAL, "'etcd-certificate' and 'etcd-key' must be given together");
 	return 0;
 }

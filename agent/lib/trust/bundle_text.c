@@ -342,7 +342,7 @@ static int read_check(const struct reader *r, bool *ret_done, struct err *err)
 		return rc;
 	if (len != KDF_SHA256_LEN || memcmp(value, digest, len) != 0)
 		return err_set(err, -EINVAL,
-			"line %d: 'check' does not fit: the bundle was damaged or edited",
+			"line %d: 'check' does not match: the bundle was damaged or edited",
 			r->number);
 	if (r->at != r->len)
 		return err_set(

@@ -169,7 +169,7 @@ int confluent_keys_open(const struct confluent_keys *keys, const char *text, cha
 	struct buf clear = BUF_INIT(SEAL_VALUE_MAX + EVP_MAX_BLOCK_LENGTH);
 
 	if (!sealed_parse(text, SEAL_VALUE_MAX, &s))
-		return err_set(err, -EINVAL, "the secret is in no form that confluent writes");
+		return err_set(err, -EINVAL, "the secret is not in confluent's format");
 	if (s.version.len == 0 && keys->integrity.len == 0)
 		return err_set(err, -ENOKEY,
 			"the secret is of an older release, and keys.json has no integritykey to "
@@ -178,8 +178,8 @@ int confluent_keys_open(const struct confluent_keys *keys, const char *text, cha
 		buf_wipe(&clear);
 		ERR_clear_error();
 		return err_set(err, -EBADMSG,
-			"the secret does not open with the keys of keys.json: they are of another "
-			"confluent, or the file was changed");
+			"the secret can't be decrypted with the keys of keys.json: they are of "
+			"another confluent, or the file was changed");
 	}
 	*ret_len = clear.len;
 	*ret = buf_take(&clear);
@@ -190,7 +190,7 @@ int confluent_keys_open(const struct confluent_keys *keys, const char *text, cha
 
 static int no_key(struct err *err)
 {
-	return err_set(err, -EINVAL, "the keys are in no form that confluentdbutil writes");
+	return err_set(err, -EINVAL, "the keys are not in confluentdbutil's format");
 }
 
 static int take_key(const struct buf *raw, struct key *ret, struct err *err)
@@ -241,9 +241,7 @@ static int unlock_key(const char *text, const char *password, struct key *ret, s
 	rc = confluent_keys_stretch(password, &salt, &made->crypt, &made->integrity, err);
 	if (rc == 0 && !sealed_open(&made->crypt, &made->integrity, &s, &raw)) {
 		ERR_clear_error();
-		rc = err_set(err, -EACCES,
-			"the keys do not open: it is not the password they were protected with, or "
-			"the file was changed");
+		rc = err_set(err, -EACCES, "wrong password, or keys.json is damaged");
 	}
 	if (rc == 0)
 		rc = take_key(&raw, ret, err);
@@ -295,7 +293,7 @@ int confluent_keys_seal(const struct confluent_keys *keys, const char *clear, si
 	if (keys->crypt.len != KDF_KEY_LEN)
 		return err_set(err, -EINVAL, "confluent's key must have %d bytes", KDF_KEY_LEN);
 	if (RAND_bytes(nonce, sizeof(nonce)) != 1)
-		return ossl_error(err, -EIO, "no random bytes to be had");
+		return ossl_error(err, -EIO, "cannot get random bytes");
 	rc = ossl_encrypt(keys->crypt.data, nonce, &associated, (const unsigned char *)clear, len,
 		sealed, err);
 	if (rc < 0)

@@ -46,7 +46,7 @@ static int make_grub(const char *value, char **ret, struct err *err)
 	unsigned char hash[GRUB_BYTES];
 
 	if (RAND_bytes(salt, sizeof(salt)) != 1)
-		return ossl_error(err, -EIO, "no random bytes to be had");
+		return ossl_error(err, -EIO, "cannot get random bytes");
 	if (!PKCS5_PBKDF2_HMAC(value, (int)strlen(value), salt, sizeof(salt), GRUB_ROUNDS,
 		    EVP_sha512(), sizeof(hash), hash))
 		return ossl_error(err, -EIO, "cannot compute PBKDF2 with SHA-512");
@@ -65,7 +65,7 @@ static int make_crypt(const char *value, char **ret, struct err *err)
 	int rc = 0;
 
 	if (RAND_bytes(salt, sizeof(salt)) != 1)
-		return ossl_error(err, -EIO, "no random bytes to be had");
+		return ossl_error(err, -EIO, "cannot get random bytes");
 	if (!crypt_gensalt_rn("$6$", 0, (const char *)salt, sizeof(salt), setting, sizeof(setting)))
 		return err_errno(err, errno ? -errno : -EIO, "no salt for SHA-512 crypt");
 	data = xcalloc(1, sizeof(*data));

@@ -53,7 +53,7 @@ static int set_times(const struct issue *order, X509 *cert, struct err *err)
 {
 	if (order->not_after <= order->not_before || order->not_before < 0 ||
 		order->not_after > ISSUE_TIME_MAX)
-		return err_set(err, -EINVAL, "there is no such time (is the clock right?)");
+		return err_set(err, -EINVAL, "the time is out of range (is the clock right?)");
 	if (!ASN1_TIME_set(X509_getm_notBefore(cert), (time_t)(order->not_before / USEC_PER_SEC)) ||
 		!ASN1_TIME_set(X509_getm_notAfter(cert), (time_t)(order->not_after / USEC_PER_SEC)))
 		return ossl_error(err, -EIO, "cannot set its validity");
@@ -70,7 +70,7 @@ static int set_serial(const struct issue *order, X509 *cert, struct err *err)
 	if (order->serial)
 		memcpy(bytes, order->serial, sizeof(bytes));
 	else if (RAND_bytes(bytes, sizeof(bytes)) != 1)
-		return ossl_error(err, -EIO, "no random bytes to be had");
+		return ossl_error(err, -EIO, "cannot get random bytes");
 	number = BN_bin2bn(bytes, sizeof(bytes), NULL);
 	ok = number && BN_to_ASN1_INTEGER(number, X509_get_serialNumber(cert));
 	BN_free(number);

@@ -141,7 +141,7 @@ static int keyset_lock_with_password(
 	if (rc < 0)
 		return rc;
 	if (RAND_bytes(salt, SALT_LEN) != 1 || RAND_bytes(nonce, OSSL_NONCE_LEN) != 1)
-		return ossl_error(err, -EIO, "no random bytes to be had");
+		return ossl_error(err, -EIO, "cannot get random bytes");
 	if (associated_data(&aad, set->collective, salt, KEYSET_ROUNDS) < 0)
 		return err_set(err, -EINVAL, "the collective id is too long");
 	rc = keyset_stretch(password, salt, KEYSET_ROUNDS, key, err);
@@ -248,9 +248,7 @@ static int keyset_do_unlock(
 		rc = ossl_decrypt(
 			key, (unsigned char *)parts.at[1].data, &aad, sealed, len, raw, err);
 	if (rc == -EBADMSG)
-		rc = err_set(err, -EACCES,
-			"the keys do not open: it is not the password they were protected with, or "
-			"the file was changed");
+		rc = err_set(err, -EACCES, "wrong password, or keys.json is damaged");
 	if (rc == 0)
 		rc = keyset_fill(set, raw, len, err);
 	mem_wipe(key, sizeof(key));

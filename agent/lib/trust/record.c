@@ -53,8 +53,8 @@ static int sort_fields(const struct record_field *fields, size_t count,
 	qsort(sorted, n, sizeof(*sorted), record_by_name);
 	for (size_t i = 1; i < n; i++) {
 		if (strcmp(sorted[i - 1].name, sorted[i].name) == 0)
-			return err_set(
-				err, -EINVAL, "field '%s' comes twice in a record", sorted[i].name);
+			return err_set(err, -EINVAL, "field '%s' appears twice in a record",
+				sorted[i].name);
 	}
 	*ret_count = n;
 	return 0;

@@ -104,7 +104,7 @@ int seal_value(const struct bundle *bundle, const char *etcd_key, const void *va
 		return rc;
 	sealed = xmalloc(OSSL_NONCE_LEN + len + OSSL_TAG_LEN);
 	if (RAND_bytes(sealed, OSSL_NONCE_LEN) != 1)
-		return ossl_error(err, -EIO, "no random bytes to be had");
+		return ossl_error(err, -EIO, "cannot get random bytes");
 	rc = kdf_collective_key(KDF_SEAL_KEY, bundle->key, bundle->id, key, err);
 	if (rc == 0)
 		rc = ossl_encrypt(key, sealed, &place, value, len, sealed + OSSL_NONCE_LEN, err);
@@ -157,7 +157,7 @@ int seal_open_with(const unsigned char key[KDF_KEY_LEN], const char *collective,
 		key, nonce, &place, nonce + OSSL_NONCE_LEN, *ret_len, (unsigned char *)clear, err);
 	if (rc == -EBADMSG)
 		err_set(err, rc,
-			"the sealed value does not open: it was changed, or moved here from "
+			"the sealed value can't be decrypted: it was changed, or moved here from "
 			"another key (set it again)");
 	if (rc < 0) {
 		mem_wipe(clear, *ret_len + 1);

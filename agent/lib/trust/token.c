@@ -41,7 +41,7 @@ int token_make(const char *name, char **ret_text, struct token_psk *ret_psk, str
 	token.bytes[name_len] = '@';
 	token.len = (name_len + 1 + TOKEN_RANDOM_MIN + 2) / 3 * 3;
 	if (RAND_bytes(token.bytes + name_len + 1, (int)(token.len - name_len - 1)) != 1)
-		return ossl_error(err, -EIO, "no random bytes to be had");
+		return ossl_error(err, -EIO, "cannot get random bytes");
 	rc = ret_psk ? token_derive(&token, ret_psk, err) : 0;
 	if (rc < 0)
 		return rc;

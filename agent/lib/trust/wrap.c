@@ -228,7 +228,8 @@ int wrap_open(const struct privkey *receiver, const char *context, const char *t
 		ERR_clear_error();
 		mem_wipe(ret, KDF_KEY_LEN);
 		rc = err_set(err, -EBADMSG,
-			"the wrapped key does not open: it was changed, or is another member's");
+			"the wrapped key can't be decrypted: it was changed, or is another "
+			"member's");
 	}
 	mem_wipe(with, sizeof(with));
 	mem_wipe(&c, sizeof(c));

@@ -95,7 +95,7 @@ const char *json_type_name(const json *value)
 	if (cJSON_IsArray(value))
 		return "an array";
 	if (cJSON_IsString(value))
-		return "a text";
+		return "a string";
 	if (cJSON_IsNumber(value))
 		return "a number";
 	if (cJSON_IsBool(value))
@@ -171,7 +171,7 @@ static int json_typed(const json *object, const char *path, cJSON_bool (*is)(con
 int json_str(const json *object, const char *path, const char **ret, struct err *err)
 {
 	const json *value = NULL;
-	int rc = json_typed(object, path, cJSON_IsString, "a text", &value, err);
+	int rc = json_typed(object, path, cJSON_IsString, "a string", &value, err);
 
 	if (rc == 0)
 		*ret = value->valuestring;
@@ -201,7 +201,8 @@ static int json_exact_integer(
 
 	if (!(d >= min && d <= JSON_EXACT_MAX))
 		return err_set(err, -ERANGE,
-			"'%s': the number is out of range (beyond 2^53 it must be sent as a text)",
+			"'%s': the number is out of range (beyond 2^53 it must be sent as a "
+			"string)",
 			path);
 	if ((double)(int64_t)d < d || (double)(int64_t)d > d)
 		return err_set(err, -EINVAL, "'%s': expected an integer, found a fraction", path);
@@ -220,7 +221,7 @@ int json_i64(const json *object, const char *path, int64_t *ret, struct err *err
 		return json_exact_integer(path, value, -JSON_EXACT_MAX, ret, err);
 	rc = num_i64(value->valuestring, ret);
 	if (rc < 0)
-		return err_set(err, rc, "'%s': the text is not a 64-bit integer", path);
+		return err_set(err, rc, "'%s': the string is not a 64-bit integer", path);
 	return 0;
 }
 
@@ -240,7 +241,7 @@ int json_u64(const json *object, const char *path, uint64_t *ret, struct err *er
 	}
 	rc = num_u64(value->valuestring, ret);
 	if (rc < 0)
-		return err_set(err, rc, "'%s': the text is not an unsigned 64-bit integer", path);
+		return err_set(err, rc, "'%s': the string is not an unsigned 64-bit integer", path);
 	return 0;
 }
 
@@ -275,7 +276,7 @@ int json_b64(const json *object, const char *path, struct buf *b, struct err *er
 	if (rc == -EMSGSIZE)
 		return err_set(err, rc, "'%s': longer than the allowed %zu bytes", path, b->max);
 	if (rc < 0)
-		return err_set(err, rc, "'%s': the text is not base64", path);
+		return err_set(err, rc, "'%s': the string is not base64", path);
 	return 0;
 }
 

@@ -47,12 +47,12 @@ static int scan_string(struct scan *s)
 			return 0;
 		}
 		if (c < 0x20)
-			return json_text_fail(s, "control character in a text");
+			return json_text_fail(s, "control character in a string");
 		if (c == '\\') {
 			if (s->end - s->at < 2)
 				break;
 			if (s->end - s->at >= 6 && memcmp(s->at, "\\u0000", 6) == 0)
-				return json_text_fail(s, "NUL in a text");
+				return json_text_fail(s, "NUL in a string");
 			s->at += 2;
 		} else if (c < 0x80) {
 			s->at++;
@@ -63,7 +63,7 @@ static int scan_string(struct scan *s)
 			s->at += len;
 		}
 	}
-	return json_text_fail(s, "text without end");
+	return json_text_fail(s, "unterminated string");
 }
 
 static size_t json_text_digits(struct scan *s)

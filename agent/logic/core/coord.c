@@ -246,7 +246,7 @@ static void coord_on_reply(struct coord *c, const struct reply *given)
 	if (reply.raft_term != 0 && reply.raft_term < c->raft_term) {
 		reply.outcome = OUTCOME_UNKNOWN;
 		reply.has_own = false;
-		reply.text = "answered from the past: the raft term is lower than one seen before";
+		reply.text = "outdated answer: the raft term is lower than one seen before";
 	} else if (reply.raft_term > c->raft_term) {
 		c->raft_term = reply.raft_term;
 	}

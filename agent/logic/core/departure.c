@@ -24,8 +24,8 @@ static int check_known(const struct departure_etcd *etcd, struct err *err)
 	if (etcd->known)
 		return 0;
 	return err_set(err, -EBUSY,
-		"the leader has not told yet which servers keep the database: run the same command "
-		"again when collective show -v lists etcd members");
+		"the leader has not reported yet which servers keep the database: run the same "
+		"command again when collective show -v lists etcd members");
 }
 
 bool departure_breaks_quorum(const struct departure_etcd *etcd)
@@ -55,7 +55,7 @@ int departure_check_deletion(const struct departure_etcd *etcd, struct err *err)
 		return 0;
 	return err_set(err, -EBUSY,
 		"%s alone keeps the database of this collective: collective show says why no other "
-		"server has a copy; mend that first",
+		"server has a replica; fix that first",
 		etcd->server);
 }
 
@@ -93,9 +93,9 @@ int departure_check_join(const struct departure *d, usec_t now, struct err *err)
 {
 	if (is_in_doubt(d, now))
 		return err_set(err, -EBUSY,
-			"the present collective of this server comes and goes, and may still need "
-			"it: collective show tells which servers are missing; mend that, or switch "
-			"them off, and join again");
+			"the present collective of this server keeps losing its quorum, and may "
+			"still need it: collective show lists which servers are missing; fix that, "
+			"or switch them off, and join again");
 	if (d->removed)
 		return check_removed(d, now, err);
 	if (!d->quorum)

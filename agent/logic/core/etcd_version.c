@@ -47,13 +47,14 @@ static int version_check_data(const char *version, unsigned data, bool old_log, 
 
 	if (own < data)
 		return err_set(err, -EPROTONOSUPPORT,
-			"etcd %s is too old for the data, which are of etcd %u.%u: install that "
-			"version",
+			"etcd %s is too old for the data, which were written by etcd %u.%u: "
+			"install that version",
 			version, major, minor);
 	if (own > data + 1)
 		return err_set(err, -EPROTONOSUPPORT,
-			"etcd %s is too new for the data, which are of etcd %u.%u: install etcd "
-			"%u.%u, and the next minor version only when all servers run that",
+			"etcd %s is too new for the data, which were written by etcd %u.%u: "
+			"install etcd %u.%u, and the next minor version only when all servers run "
+			"that",
 			version, major, minor, major, minor + 1);
 	if (old_log && etcd_version_is_older(ETCD_VERSION_NEW_LOG, version))
 		return err_set(err, -EPROTONOSUPPORT,

@@ -143,8 +143,7 @@ static void failover_show_lag(struct failover *f)
 		failover_is_working(f) && !attempt_pending(&f->work) && f->view.revision < f->need;
 
 	if (lags)
-		sm_trouble(&f->sm,
-			"waiting for the copy of the database to reach revision %" PRId64, f->need);
+		sm_trouble(&f->sm, "waiting for the cache to reach revision %" PRId64, f->need);
 	else if (f->lag_shown)
 		sm_trouble(&f->sm, "%s", "");
 	f->lag_shown = lags;
@@ -163,7 +162,7 @@ static void failover_finish_moves(struct failover *f, enum failover_state to, us
 		sm_move(&f->sm, to, now, "%s", all);
 		return;
 	}
-	sm_move(&f->sm, to, now, "%s; again in %s", all,
+	sm_move(&f->sm, to, now, "%s; retrying in %s", all,
 		num_format_duration(usec_max(f->work.not_before - now, 0), pause));
 }
 
@@ -270,9 +269,9 @@ static void failover_on_empty_plan(struct failover *f, usec_t now)
 
 	attempt_succeeded(&f->work);
 	if (f->wake_at == USEC_NEVER && f->sm.state != FAILOVER_WATCHING)
-		sm_move(&f->sm, FAILOVER_WATCHING, now, "nothing is to move");
+		sm_move(&f->sm, FAILOVER_WATCHING, now, "no node has to move");
 	else if (f->wake_at != USEC_NEVER && f->sm.state != FAILOVER_WAITING)
-		sm_move(&f->sm, FAILOVER_WAITING, now, "nodes are to move in %s",
+		sm_move(&f->sm, FAILOVER_WAITING, now, "nodes will move in %s",
 			num_format_duration(usec_max(f->wake_at - now, 0), pause));
 }
 

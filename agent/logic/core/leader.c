@@ -98,7 +98,8 @@ static const char *leader_why_resign(
 		return "the agent ends";
 	if (leader_is_on_hold(l, now, v))
 		return "it was asked to resign";
-	return v->may_lead ? "this member has no vote" : "this member is not registered any more";
+	return v->may_lead ? "this member is not eligible to lead"
+			   : "this member is not registered any more";
 }
 
 static void leader_to_resigning(struct leader *l, usec_t now, const struct leader_view *v)
@@ -164,7 +165,7 @@ static bool leader_step_waiting(struct leader *l, usec_t now, const struct leade
 	if (leader_view_key(v)->present || !leader_may_campaign(l, now, v)) {
 		leader_to_follower(l, now, v,
 			leader_view_key(v)->present ? "another member leads"
-						    : "may not lead at present");
+						    : "not eligible to lead at present");
 		return true;
 	}
 	if (!attempt_due(&l->campaign, now))
@@ -182,7 +183,8 @@ static bool leader_step_campaigning(struct leader *l, usec_t now, const struct l
 	if (!leader_view_key(v)->present && leader_may_campaign(l, now, v))
 		return false;
 	leader_to_follower(l, now, v,
-		leader_view_key(v)->present ? "another member leads" : "may not lead at present");
+		leader_view_key(v)->present ? "another member leads"
+					    : "not eligible to lead at present");
 	return true;
 }
 
@@ -192,7 +194,7 @@ static bool leader_step_leader(struct leader *l, usec_t now, const struct leader
 		leader_to_follower(l, now, v, "the lease was lost");
 	} else if (!leader_view_was_created_at(v, l->fence)) {
 		leader_to_follower(l, now, v,
-			leader_view_key(v)->present ? "the leader key was created anew"
+			leader_view_key(v)->present ? "the leader key was recreated"
 						    : "the leader key was deleted");
 	} else if (!lease_valid(v->lease, now)) {
 		leader_to_suspended(l, now);
@@ -397,7 +399,7 @@ static void leader_on_campaign(
 	} else if (leader_view_key(v)->present || !leader_may_campaign(l, now, v)) {
 		leader_to_follower(l, now, v,
 			leader_view_key(v)->present ? "another member won"
-						    : "may not lead at present");
+						    : "not eligible to lead at present");
 	} else {
 		attempt_schedule(&l->campaign, now);
 		sm_trouble(&l->sm, "campaign: %s", leader_reply_text(reply));

@@ -41,7 +41,7 @@ static const struct sm_state states[] = {
 
 const struct sm_machine lease_machine = {
 	.name = "lease",
-	.help = "The lease in etcd on which this member's keys hang.",
+	.help = "The lease in etcd to which this member's keys are attached.",
 	.states = states,
 	.count = ARRAY_SIZE(states),
 };

@@ -9,8 +9,8 @@
 
 static const struct sm_state states[] = {
 	[QUORUM_NO] = {"no",
-		"no linearizable request was answered recently: reads are answered from the local "
-		"copy, writes are refused",
+		"no linearizable request was answered recently: reads are answered from the cache, "
+		"writes are refused",
 		{{"etcd answered a linearizable request", QUORUM_YES}}},
 	[QUORUM_YES] = {"yes", "a linearizable request was answered within the validity of a lease",
 		{{"the last answer is too old, or this member's lease was not renewed in time",

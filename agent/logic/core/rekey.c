@@ -24,25 +24,25 @@ static const struct sm_state states[] = {
 			{"the change was withdrawn", REKEY_IDLE},
 			{"there is a newer key, which this member does not have", REKEY_BEHIND}}},
 	[REKEY_RESEALING] = {"resealing",
-		"the new key is in use; the leader seals anew what is under the old one",
+		"the new key is in use; the leader re-encrypts what was encrypted with the old one",
 		{{"nothing is under the old key any more", REKEY_DROPPING},
 			{"the old key was gone already", REKEY_IDLE},
 			{"the next change began", REKEY_DISTRIBUTING},
 			{"there is a newer key, which this member does not have", REKEY_BEHIND}}},
 	[REKEY_DROPPING] = {"dropping",
-		"nothing is under the old key any more; this member forgets it as soon as its own "
-		"copy of the database does not need it",
+		"nothing is under the old key any more; this member forgets it as soon as its "
+		"cache does not need it",
 		{{"the old key is gone", REKEY_IDLE}, {"the next change began", REKEY_DISTRIBUTING},
 			{"the next change was found under way", REKEY_RESEALING},
 			{"there is a newer key, which this member does not have", REKEY_BEHIND}}},
 	[REKEY_BEHIND] = {"behind",
-		"the key was changed, and this member does not have the new one: it cannot open "
+		"the key was changed, and this member does not have the new one: it cannot decrypt "
 		"new values, and writes no secrets",
 		{{"the change is complete, or its record was out of date", REKEY_IDLE},
 			{"this member has the key now", REKEY_DROPPING},
 			{"this member has the key now, and a change is under way",
 				REKEY_DISTRIBUTING},
-			{"this member has the key now, and the values are being sealed anew",
+			{"this member has the key now, and the values are being re-encrypted",
 				REKEY_RESEALING}}},
 };
 

@@ -59,7 +59,7 @@ static const char *voters_remedy(const struct voters_picture *p, const struct vo
 static bool voters_wait_for_other(struct voters_picture *p, const struct voters_member *other,
 	const char *name, const char *change)
 {
-	return voters_wait_for(p, "waits for etcd on %s before that on %s %s%s",
+	return voters_wait_for(p, "waits for etcd on %s before etcd on %s %s%s",
 		voters_name_of(p, other), name, change, voters_remedy(p, other));
 }
 
@@ -89,7 +89,7 @@ static bool voters_has_no_majority(struct voters_picture *p)
 		return false;
 	p->step->again = usec_add(p->view->now, PAUSE);
 	if (!p->voters) {
-		voters_wait_for(p, "etcd's members are not known yet");
+		voters_wait_for(p, "etcd's voters are not known yet");
 		return true;
 	}
 	voters_wait_for(p,
@@ -112,10 +112,9 @@ static bool voters_has_no_leader(struct voters_picture *p)
 
 static bool voters_keep_last_change(struct voters_picture *p)
 {
-	return p->view->unwritten &&
-	       voters_take(p, VOTERS_WRITE, VOTERS_NOWHERE,
-		       "writes a key, so that a power failure does not undo the last change of "
-		       "etcd's members");
+	return p->view->unwritten && voters_take(p, VOTERS_WRITE, VOTERS_NOWHERE,
+					     "writes a key, so that a power failure does not undo "
+					     "the last change of voters or learners");
 }
 
 static bool voters_correct_address(struct voters_picture *p)
@@ -170,7 +169,7 @@ static bool voters_hand_over(
 			"waits until another voter has all data, because etcd on %s is %s",
 			voters_name_of(p, from), why);
 	return voters_take(p, VOTERS_HAND_OVER, to,
-		"etcd on %s leads from now on, because that on %s is %s",
+		"etcd on %s leads from now on, because etcd on %s is %s",
 		voters_name_of(p, &p->view->members[to]), voters_name_of(p, from), why);
 }
 
@@ -194,7 +193,7 @@ static const char *voters_fault_of(const struct voters_picture *p, const struct 
 	/* as long as no server is there to take its place, the removal would only leave two voters */
 	if (host->lost == m->id &&
 		(host->active || p->candidate != VOTERS_NOWHERE || p->voters % 2 == 0))
-		return "its data are lost, so it has to begin anew";
+		return "its data are lost, so it has to start from scratch";
 	if (!voters_is_gone(p, m))
 		return NULL;
 	if (!host->able)
@@ -232,7 +231,7 @@ static const char *voters_fault_of_learner(
 	if (!host)
 		return "the server was deleted from the collective";
 	if (host->lost == m->id)
-		return "its data are lost, so it has to begin anew";
+		return "its data are lost, so it has to start from scratch";
 	if (!host->able)
 		return "this server can't run etcd any more";
 	/* Without another server it may stay: perhaps it only has to be switched on. */
@@ -296,7 +295,8 @@ static bool voters_remove_surplus_voter(struct voters_picture *p)
 	victim = voters_least_missed(p, false);
 	if (victim == VOTERS_NOWHERE && p->staying > p->target) {
 		victim = voters_least_missed(p, true);
-		why = "there are enough voters";
+		why = p->target == 1 ? "with fewer than three servers, there is only one voter"
+				     : "there are more voters than needed";
 	}
 	if (victim == VOTERS_NOWHERE)
 		return false;
@@ -464,14 +464,14 @@ static void voters_rest(struct voters_picture *p)
 	if (silent && silent->unstarted_at && !voters_is_over(p, silent->unstarted_at, OPENING))
 		voters_wait_for(p, "waits until etcd on %s has started", voters_name_of(p, silent));
 	else if (silent)
-		voters_wait_for(p, "etcd on %s does not answer; the others go on%s",
+		voters_wait_for(p, "etcd on %s does not answer; the others continue%s",
 			voters_name_of(p, silent), voters_remedy(p, silent));
 	else if (!p->staying)
 		voters_wait_for(
 			p, "etcd's server has to be replaced, but no other one can run etcd");
 	else if (failed)
 		voters_wait_for(p,
-			"etcd on %s did not get ready: see its log there. It gets another turn "
+			"etcd on %s did not become ready: see its log there. It gets another turn "
 			"after %d hours, or when another member leads (`collective resign`)",
 			failed->name, (int)(VOTERS_RETRY / USEC_PER_SEC / 3600));
 	else if (p->target > 1)

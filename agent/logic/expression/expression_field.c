@@ -289,7 +289,7 @@ static int parse_text(struct parser *p, struct expr_value *ret)
 	if (rc < 0)
 		return expr_eval_fail(p->eval,
 			rc == -EMSGSIZE
-				? "a text is too long"
+				? "a string is too long"
 				: "\\x takes two hexadecimal digits, \\u four, and they must be a "
 				  "character");
 	return field_advance(p);

@@ -260,7 +260,8 @@ static int check_number(const struct format *f, struct err *err)
 	if (f->type && strchr("eEfFgG%", f->type))
 		return 0;
 	if (f->has_precision)
-		return err_set(err, -EINVAL, "a precision is for texts and for the types e f g %%");
+		return err_set(
+			err, -EINVAL, "a precision is for strings and for the types e f g %%");
 	if (f->no_minus_zero)
 		return err_set(err, -EINVAL, "format flag 'z' is for the types e f g %%");
 	if (f->type == 'c' && (f->sign || f->alternate))
@@ -305,10 +306,10 @@ int expr_format_int(const struct expr_int *number, const char *format, size_t le
 static int format_check_text(const struct format *f, struct err *err)
 {
 	if (f->type && f->type != 's')
-		return err_set(err, -EINVAL, "format type '%c' is for numbers, and this is a text",
-			f->type);
+		return err_set(err, -EINVAL,
+			"format type '%c' is for numbers, and this is a string", f->type);
 	if (f->sign || f->alternate || f->no_minus_zero || f->group || f->align == '=')
-		return err_set(err, -EINVAL, "the format is one for numbers, and this is a text");
+		return err_set(err, -EINVAL, "the format is one for numbers, and this is a string");
 	return 0;
 }
 

@@ -75,9 +75,8 @@ int expr_token_next(
 		ret->kind = EXPR_TOKEN_TEXT;
 		len = text_len(s, end);
 		if (!len) {
-			*reterr_why = "a text has no closing quote (':' and '!' end a field within "
-				      "quotes, "
-				      "too: write \\x3a and \\x21)";
+			*reterr_why = "a string has no closing quote (':' and '!' end a field "
+				      "within quotes, too: write \\x3a and \\x21)";
 			return -EINVAL;
 		}
 	} else {
@@ -89,7 +88,7 @@ int expr_token_next(
 				len = n;
 		}
 		if (!len) {
-			*reterr_why = "a character that means nothing here";
+			*reterr_why = "an unexpected character";
 			return -EINVAL;
 		}
 	}

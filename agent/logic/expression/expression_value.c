@@ -55,7 +55,7 @@ static int value_too_large(struct expr_eval *eval)
 
 static int value_too_long(struct expr_eval *eval)
 {
-	return expr_eval_fail(eval, "a text is longer than %zu bytes", EXPR_TEXT_MAX);
+	return expr_eval_fail(eval, "a string is longer than %zu bytes", EXPR_TEXT_MAX);
 }
 
 /* ---- names ---- */
@@ -232,7 +232,7 @@ static int need_text(struct expr_eval *eval, const struct expr_value *v)
 {
 	if (v->kind == EXPR_TEXT)
 		return expr_eval_charge(eval, TEXT_WORK + v->text.len);
-	return expr_eval_fail(eval, "a number has no characters and no functions of texts");
+	return expr_eval_fail(eval, "a number has no characters and no string functions");
 }
 
 /* Replaces the text of v by the result of an operation, if rc says that it succeeded. */
@@ -262,7 +262,7 @@ int expr_value_index(struct expr_eval *eval, struct expr_value *v, const struct 
 	if (rc == 0)
 		rc = expr_text_index(buf_cstr(&v->text), v->text.len, at, &part);
 	if (rc == -ENOENT)
-		rc = expr_eval_fail(eval, "the text has no character %lld", (long long)at);
+		rc = expr_eval_fail(eval, "the string has no character %lld", (long long)at);
 	return value_set_text(eval, v, &part, rc);
 }
 
@@ -312,7 +312,7 @@ static int call_replace(struct expr_eval *eval, struct expr_value *v,
 	if (count != 2)
 		return err_set(eval->err, -EINVAL, "Invalid number of arguments to replace");
 	if (args[0].kind != EXPR_TEXT || args[1].kind != EXPR_TEXT)
-		return expr_eval_fail(eval, "both arguments of replace must be texts");
+		return expr_eval_fail(eval, "both arguments of replace must be strings");
 	rc = need_text(eval, v);
 	if (rc == 0)
 		rc = expr_text_replace(buf_cstr(&v->text), v->text.len, buf_cstr(&args[0].text),

@@ -38,11 +38,11 @@ static const char *verdict_why_not_redundant(const struct facts *f)
 	if (f->n_members <= 1)
 		return "there is only one server";
 	if (verdict_eligible(f, false) <= 1)
-		return "only one member may lead";
+		return "only one member is eligible to lead";
 	if (f->etcd.external)
 		return "the external etcd has fewer than three members";
 	return f->n_members == 2 ? "that takes a third server"
-				 : "that takes a third member that may lead";
+				 : "that takes a third member that is eligible to lead";
 }
 
 static void verdict_summarize(

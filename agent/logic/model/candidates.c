@@ -173,8 +173,8 @@ static bool candidates_missing(const void *arg, const char *name)
 static int candidates_too_long(size_t len, struct err *err)
 {
 	return err_set(err, -EINVAL,
-		"candidates are a text of %zu bytes, at most %d are accepted: name a group of "
-		"nodes that are called as the members are",
+		"the list of candidates has %zu bytes, at most %d are accepted: name a group of "
+		"nodes that have the members' names",
 		len, CANDIDATES_TEXT_MAX);
 }
 
@@ -282,7 +282,7 @@ struct candidates {
 };
 
 static const char too_many[] =
-	"candidates are too many different texts: they need more than 64 MiB";
+	"there are too many different lists of candidates: they need more than 64 MiB";
 
 struct candidates *candidates_new(const struct db *db, const char *const *names, size_t n)
 {

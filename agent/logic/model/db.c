@@ -110,7 +110,7 @@ static int db_key_parse(struct key_parts *parts, const char *key, size_t len, st
 	const char *kind, *object, *slash;
 
 	if (!db_is_ours(key, len))
-		return err_set(why, -EINVAL, "it is no key of a node or group");
+		return err_set(why, -EINVAL, "it is not a key of a node or group");
 	parts->of_group = *key == 'g';
 	kind = parts->of_group ? "group" : "node";
 	object = key + strlen(parts->of_group ? KEY_GROUPS : KEY_NODES);
@@ -148,7 +148,7 @@ static int db_key_name(
 	if (parts->of_group && name->row->kind == ATTRIBUTE_LIST) {
 		db_name_drop(db, name);
 		return err_set(why, -EINVAL,
-			"who belongs to a group is said by the nodes, in their attribute groups");
+			"a group's nodes are determined by the attribute groups of each node");
 	}
 	*ret = name;
 	return 0;
@@ -197,7 +197,7 @@ static int db_check_hidden(
 	if (row->kind == ATTRIBUTE_HASH && !db_is_hash(value, len))
 		return err_set(why, -EINVAL,
 			"the value is not a hash, and is not used (collective secret seal hashes "
-			"it; choose another all the same: this one may have been read in etcd)");
+			"it; then change it, because it may have been read in etcd)");
 	if (row->kind == ATTRIBUTE_SECRET && is_sealed_by_later_release(value))
 		return err_set(why, -EINVAL,
 			"the value is sealed by a later release, and is not used: upgrade this "
@@ -205,7 +205,7 @@ static int db_check_hidden(
 	if (row->kind == ATTRIBUTE_SECRET && (len == strlen(SEALED) || !text_starts(value, SEALED)))
 		return err_set(why, -EINVAL,
 			"the value is not sealed, and is not used (collective secret seal seals "
-			"it; choose another all the same: this one may have been read in etcd)");
+			"it; then change it, because it may have been read in etcd)");
 	for (size_t i = 0; i < len; i++) {
 		if (value[i] <= ' ' || value[i] > '~')
 			return err_set(why, -EINVAL,
@@ -225,7 +225,7 @@ static int db_check_plain(
 		return err_set(why, -EINVAL, "the value is neither true nor false");
 	if (row->kind == ATTRIBUTE_INTEGER &&
 		(len == 0 || len > 18 || strspn(value, "0123456789") < len))
-		return err_set(why, -EINVAL, "the value is no number");
+		return err_set(why, -EINVAL, "the value is not a number");
 	return 0;
 }
 

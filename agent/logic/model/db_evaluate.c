@@ -145,7 +145,7 @@ int db_node_text(const struct db *db, uint32_t node, const struct db_value *valu
 		return err_set(err, -EACCES, "its value is not shown");
 	case DB_BROKEN:
 		if (expression_classify(value->text, value->len, err) != EXPRESSION_INVALID)
-			err_set(err, -EINVAL, "it is no valid expression");
+			err_set(err, -EINVAL, "it is not a valid expression");
 		return -EINVAL;
 	case DB_EXPRESSION:
 		return db_node_evaluate(db, node, value->text, out, err);

@@ -100,8 +100,8 @@ int noderange_check_filter(
 		if (!finds_all(text + 1))
 			return 0;
 		return noderange_fail(in, token->at, err,
-			"%s has nothing to look for and would select every node, which a change "
-			"does not accept" NODERANGE_EMPTY_VARIABLE,
+			"%s has an empty pattern and would select every node, which a change does "
+			"not accept" NODERANGE_EMPTY_VARIABLE,
 			shown);
 	}
 	sign = find_operator(text, &found);
@@ -181,7 +181,7 @@ static int filter_has_too_many_ways(
 	char shown[TEXT_PRINTABLE_MAX];
 
 	return noderange_fail(in, at, err,
-		"Regular expression '%s' has too many ways to match a long text: write fewer '*' "
+		"Regular expression '%s' has too many ways to match a long string: write fewer '*' "
 		"and '+'",
 		text_printable(filter->value, strlen(filter->value), shown));
 }
@@ -196,7 +196,7 @@ static int filter_check_work(const struct noderange_eval *eval, const struct fil
 		noderange_progress_spend(eval->source->progress, filter->spent))
 		return -EAGAIN;
 	return noderange_fail(in, at, err,
-		"Noderange takes too long to work out: write fewer expressions and filters, or '@' "
+		"Noderange takes too long to evaluate: write fewer expressions and filters, or '@' "
 		"them with a smaller set first");
 }
 

@@ -67,7 +67,7 @@ static int lex_number(struct noderange_lexer *lexer, struct noderange_token *tok
 
 	if (lexer->at == lexer->end || !text_is_digit(text[lexer->at]))
 		return noderange_fail(lexer->in, token->at, err,
-			"Invalid syntax: '%c' needs a number right behind it", text[token->at]);
+			"Invalid syntax: '%c' needs a number right after it", text[token->at]);
 	for (; lexer->at < lexer->end && text_is_digit(text[lexer->at]); lexer->at++) {
 		size_t digit = (size_t)(text[lexer->at] - '0');
 
@@ -85,7 +85,7 @@ static int lex_quoted(struct noderange_lexer *lexer, struct noderange_token *tok
 
 	if (!end)
 		return noderange_fail(
-			lexer->in, token->at, err, "Invalid syntax: a quotation that does not end");
+			lexer->in, token->at, err, "Invalid syntax: an unclosed quote");
 	lexer->at = token->end = (size_t)(end - text) + 1;
 	return 0;
 }
@@ -303,7 +303,7 @@ static int lex_check_token(struct noderange_check *check, const struct noderange
 	default:
 		if (level->has_operator && !level->has_operand)
 			return noderange_fail(in, level->at, err,
-				"Invalid syntax: nothing stands before the operator");
+				"Invalid syntax: nothing comes before the operator");
 		level->has_operand = true;
 		level->waiting.kind = NODERANGE_END;
 		if (token->kind != NODERANGE_OPEN)

@@ -182,7 +182,7 @@ void backup_end_object(struct backup *backup)
 	backup_drop_respelled(object);
 	for (size_t i = 1; i < object->n; i++) {
 		if (text_eq(object->values[i - 1].name, object->values[i].name))
-			backup_problem(backup, "%s is there twice", object->values[i].name);
+			backup_problem(backup, "%s appears twice", object->values[i].name);
 	}
 	if (object->dynamic && object->n > 1)
 		backup_problem(backup,
@@ -223,9 +223,9 @@ static bool backup_begin(
 	}
 	if (strcmp(name, last) <= 0) {
 		backup_problem(backup,
-			text_eq(name, last) ? "it is there twice"
-					    : "it comes behind %s, which is not the "
-					      "order of their bytes",
+			text_eq(name, last)
+				? "it appears twice"
+				: "it comes after %s, but names must be sorted bytewise",
 			last);
 		return false;
 	}
@@ -296,7 +296,7 @@ static void backup_take_index(struct backup *backup, const char *text)
 {
 	if (num_i64_range(text, 1, INDEX_MAX, &backup->present->index) < 0 && !backup->verbatim)
 		backup_problem(
-			backup, "%s is no number from 1 to %lld", INDEX, (long long)INDEX_MAX);
+			backup, "%s is not a number from 1 to %lld", INDEX, (long long)INDEX_MAX);
 }
 
 static void backup_note_unlisted(struct backup *backup, const struct attribute *attribute,

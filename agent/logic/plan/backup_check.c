@@ -110,8 +110,7 @@ static int backup_check_join(
 		return 0;
 	if (group)
 		return err_set(err, -EINVAL,
-			"it is said to be in group %s, which has a noderange that alone says who "
-			"is in it",
+			"it lists group %s, whose nodes are determined by its noderange alone",
 			name);
 	if (keeps && db_group_find(db, name, &number))
 		return plan_group_check_join(db, name, &number, err);

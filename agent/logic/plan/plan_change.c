@@ -154,9 +154,8 @@ static int plan_value_set_hash(
 		return rc;
 	if (how == PLAN_HASHED && *text && !plan_is_hash(text))
 		return err_set(err, -EINVAL,
-			"Attribute %s: the value is no hash ($6$..., $5$... or $y$... of crypt(5), "
-			"or "
-			"grub.pbkdf2.sha512....)",
+			"Attribute %s: the value is not a hash ($6$..., $5$... or $y$... of "
+			"crypt(5), or grub.pbkdf2.sha512....)",
 			value->name);
 	plan_value_set_raw(value, text, strlen(text));
 	/* an empty value is stored as it is: there is nothing to hash */
@@ -357,13 +356,13 @@ int plan_request_init(struct plan_request *ret, const struct plan_change *change
 		CLEANUP(freep) char *meant = attribute_hidden_meant(name);
 
 		if (meant)
-			return err_set(err, -EINVAL,
-				"%s is not the secret that it looks like: write %s", name, meant);
+			return err_set(err, -EINVAL, "%s would not be stored as a secret: write %s",
+				name, meant);
 		/* only typed ones: a backup of an old release may have it as an ordinary
 		 * attribute */
 		if (change->how == PLAN_TYPED && text_eq(name, "custom.nodesecret"))
 			return err_set(err, -EINVAL,
-				"%s needs a name behind it, such as custom.nodesecret.bmc", name);
+				"%s needs a name after it, such as custom.nodesecret.bmc", name);
 	}
 	if (!ret->attribute || !(first ? ret->attribute->on_node : ret->attribute->on_group))
 		return refuse_unknown_name(name, clear, first, err);
@@ -372,8 +371,8 @@ int plan_request_init(struct plan_request *ret, const struct plan_change *change
 		return err_set(err, -EINVAL,
 			"Deployment lock must be manipulated by {node}/deployment/lock api");
 	if (ret->attribute->kind == ATTRIBUTE_INTEGER)
-		return err_set(
-			err, -EINVAL, "%s is given to a node when it is made, and stays", name);
+		return err_set(err, -EINVAL,
+			"%s is assigned when a node is created, and can't be changed", name);
 	if (ret->attribute->kind == ATTRIBUTE_LIST)
 		return first ? plan_change_list_of_groups(ret, err) : 0;
 	return plan_request_value(ret, name, &value, err);

@@ -166,7 +166,7 @@ static int plan_group_work(
 		 * was made */
 		if (plan->new_group && plan_find_request(plan, "nodes"))
 			return err_set(err, -EEXIST,
-				"group %s was made by somebody else meanwhile: run the command "
+				"group %s was created by somebody else meanwhile: run the command "
 				"again",
 				plan->group);
 		return plan_group_set(plan, db, job, group, unit, err);

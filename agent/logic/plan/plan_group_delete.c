@@ -176,7 +176,7 @@ static bool plan_group_delete_advance(struct plan *plan, const struct db *db)
 	plan->stage = 2;
 	if (!plan_group_delete_members_done(plan) || plan->rounds++ >= ROUNDS_MAX) {
 		plan_fail(plan, &plan->jobs[0],
-			plan->why ? plan->why : "nodes that list the group keep coming");
+			plan->why ? plan->why : "nodes keep being added to the group");
 		return false;
 	}
 	if (plan_group_delete_add_members(plan, db))

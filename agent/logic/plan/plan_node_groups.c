@@ -47,7 +47,7 @@ int plan_group_check_join(const struct db *db, const char *name, uint32_t *ret, 
 	rc = plan_group_check(db, *ret, err);
 	if (rc == 0 && *db_group_noderange(db, *ret))
 		return err_set(err, -EINVAL,
-			"group %s has a noderange, which alone says who is in it", name);
+			"group %s has a noderange, which alone determines its nodes", name);
 	return rc;
 }
 

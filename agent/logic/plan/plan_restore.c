@@ -114,8 +114,8 @@ static int restore_check_new(const struct restoring *r, struct err *err)
 	if (r->object->begun || !r->exists || (mode != BACKUP_INTO_EMPTY && mode != BACKUP_ADD) ||
 		(!r->node && text_eq(r->object->name, DB_EVERYTHING)))
 		return 0;
-	return err_set(
-		err, -EEXIST, "%s %s was made by somebody else meanwhile", kind, r->object->name);
+	return err_set(err, -EEXIST, "%s %s was created by somebody else meanwhile", kind,
+		r->object->name);
 }
 
 /* ---- nodes ---- */

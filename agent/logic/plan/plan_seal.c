@@ -69,9 +69,8 @@ static int plan_seal_work(
 			job->group ? "group" : "node", job->object);
 	if (!text_eq(from, key) && db_raw(db, key, &revision))
 		return err_set(err, -EEXIST,
-			"%s: %s is set, too, and counts: remove this key (collective etcdctl del), "
-			"or where "
-			"it is the valid one clear the other and seal again",
+			"%s: %s is also set, and takes precedence: remove this key (collective "
+			"etcdctl del), or, if it is the valid one, clear the other and seal again",
 			from, request->name);
 	rc = request->how == PLAN_EXPRESSION ? plan_seal_evaluate(db, job, request, err) : 0;
 	if (rc == 0)

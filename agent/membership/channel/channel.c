@@ -221,9 +221,8 @@ static int peer_check_key(const struct peer *peer, struct err *err)
 
 	if (rc == 0 && !text_eq(key, peer->key))
 		return err_set(err, -EKEYREJECTED,
-			"the server at %s has another key than %s: if it was installed anew, "
-			"delete %s "
-			"and invite it again",
+			"the server at %s has another key than %s: if it was reinstalled, delete "
+			"%s and invite it again",
 			stream_peer(peer->handshake), peer->member, peer->member);
 	return rc;
 }
@@ -491,7 +490,7 @@ void channel_members_changed(struct channel *channel)
 		if (found && text_eq(now.key, peer->key))
 			continue;
 		err_set(&why, 0, "%s %s", peer->member,
-			found ? "has got another key" : "is no member of the collective any more");
+			found ? "has a new key" : "is no longer a member of the collective");
 		link_refuse(peer->connection, -EACCES, why.text);
 	}
 }

@@ -152,7 +152,7 @@ static int get_addresses(const json *msg, struct enroll_request *ret, struct err
 			return err_set(err, -EBADMSG, "'addresses' has more than %d elements",
 				ENROLL_ADDRESSES_MAX);
 		if (!s)
-			return err_set(err, -EBADMSG, "'addresses': expected texts, found %s",
+			return err_set(err, -EBADMSG, "'addresses': expected strings, found %s",
 				json_type_name(it));
 		rc = message_check_text("addresses", s, ENROLL_ADDRESS_LEN_MAX, TEXT_LINE, err);
 		if (rc < 0)
@@ -188,7 +188,7 @@ static int get_etcd(const json *msg, struct enroll_request *ret, struct err *err
 		json_bool_or(object, "reached", false, &etcd.reached, err) < 0)
 		return -EBADMSG;
 	if (strlen(version) >= sizeof(etcd.version) || !text_clean(version, TEXT_LINE))
-		return err_set(err, -EBADMSG, "'version' of etcd is no version");
+		return err_set(err, -EBADMSG, "'version' of etcd is not a version");
 	snprintf(etcd.version, sizeof(etcd.version), "%s", version);
 	if (get_port(object, "client", &etcd.client_port, err) < 0 ||
 		get_port(object, "peer", &etcd.peer_port, err) < 0)

@@ -181,8 +181,8 @@ static void redeem_after_noting(struct redeem *r, int rc, const char *why)
 			redeem_refuse(r, ENROLL_BAD_TOKEN, why);
 		else
 			redeem_refuse(r, ENROLL_UNAVAILABLE,
-				"the server cannot write its book of invitations; try again with "
-				"the same invitation when that is mended");
+				"the server cannot write its file of invitations; try again with "
+				"the same invitation when that is fixed");
 	}
 	all->ops.answered(&r->pub, rc, err.text, all->arg);
 	redeem_answer_all(r);
@@ -238,7 +238,7 @@ int redeem_ask(struct redeems *all, const unsigned char identity[INVITATION_IDEN
 
 	if (!invitations_find(
 		    all->invitations, identity, INVITATION_IDENTITY_LEN, now, &invitation)) {
-		err_set(err, -EACCES, "it was withdrawn this moment");
+		err_set(err, -EACCES, "it was revoked just now");
 		return -EACCES;
 	}
 	if (strcmp(invitation.name, request->name) != 0)

@@ -116,7 +116,7 @@ static int hooks_find_step(
 	}
 	at = xasprintf("%s/%s", path_walk->done, name);
 	if (lstat(at, st) < 0)
-		return errno == ENOENT ? err_set(err, -ENOLINK, "%s is not there", at)
+		return errno == ENOENT ? err_set(err, -ENOLINK, "%s does not exist", at)
 				       : err_errno(err, -errno, "%s", at);
 	rc = check_owner(at, st, err);
 	if (rc == 0 && S_ISLNK(st->st_mode))
@@ -168,7 +168,7 @@ static int hooks_find_check(const char *path, char **ret, struct err *err)
 							   : err_errno(err, -errno, "%s", path);
 	rc = hooks_find_resolve(path, &resolved, &st, err);
 	if (rc < 0)
-		return rc == -ENOLINK ? err_wrap(err, rc, "%s leads to nothing", path) : rc;
+		return rc == -ENOLINK ? err_wrap(err, rc, "%s is a broken link", path) : rc;
 	if (!S_ISREG(st.st_mode))
 		return err_set(err, -EINVAL, "%s is not a file", path);
 	if (!(st.st_mode & (S_IXUSR | S_IXGRP | S_IXOTH)))
@@ -310,7 +310,7 @@ static void hooks_find_misnamed(struct hooks_programs *programs, const char *fol
 
 		if (meant && programs->n_misnamed < HOOKS_REFUSED_MAX)
 			hooks_find_add(&programs->misnamed, &programs->n_misnamed,
-				xasprintf("%s/%s: no event is called so, did you mean %s?", folder,
+				xasprintf("%s/%s: there is no such event, did you mean %s?", folder,
 					names[i], meant));
 	}
 	list_free(names, n);
@@ -364,8 +364,7 @@ static void hooks_search_on_done(int rc, const char *why, void *arg)
 
 	search->programs = (struct hooks_programs){0};
 	if (rc < 0)
-		hooks_find_refuse(
-			&programs, xasprintf("%s is not looked at: %s", search->folder, why));
+		hooks_find_refuse(&programs, xasprintf("%s is ignored: %s", search->folder, why));
 	search->done(&programs, search->arg);
 }
 

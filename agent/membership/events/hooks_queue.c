@@ -86,8 +86,8 @@ static void hooks_queue_drop_oldest(struct hooks_queue *queue)
 	queue->dropped++;
 	if (log_limit_pass(&queue->over_limit, loop_now(queue->rt->loop), &left_out))
 		log_warning("hooks",
-			"%s is told to no program: more events come than the programs have time "
-			"for (%" PRIu64 " were left out so far)",
+			"%s is dropped: events arrive faster than the hooks run (%" PRIu64
+			" were dropped so far)",
 			oldest->hook, queue->dropped);
 	hooks_queue_drop(queue, oldest);
 }
@@ -268,7 +268,7 @@ void hooks_queue_free(struct hooks_queue *queue)
 	if (!queue)
 		return;
 	if (queue->child)
-		log_warning("hooks", "%s: %s is ended, because the agent ends",
+		log_warning("hooks", "%s: %s is killed, because the agent is stopping",
 			hooks_queue_first(queue)->hook, queue->programs.paths[queue->at]);
 	worker_forget(queue->search);
 	child_free(queue->child);

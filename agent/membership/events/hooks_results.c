@@ -56,7 +56,7 @@ static void hooks_results_log(const struct result *result)
 		log_warning("hooks", "%s: %s%s%s", result->run.event, result->why,
 			*output ? "; it said: " : "", output);
 	else
-		log_debug("hooks", "%s: %s ended well after %s", result->run.event, result->program,
+		log_debug("hooks", "%s: %s succeeded after %s", result->run.event, result->program,
 			num_format_duration(result->run.took, took));
 }
 

@@ -58,7 +58,7 @@ static void cluster_identity_hold(struct cluster_identity *cluster, char *why)
 	if (state_save_hold(cluster->state, cluster->collective_id, why, &err) < 0)
 		log_warning("state", "%s", err.text);
 	log_error("member",
-		"%s; this member neither follows nor writes until you have looked into it and run: "
+		"%s; this member neither follows nor writes until you have checked etcd and run: "
 		"collective adopt",
 		why);
 	cluster->held(cluster->arg);

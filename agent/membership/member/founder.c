@@ -99,9 +99,9 @@ static int founder_check(const struct founder *f, struct err *err)
 	/* a member whose agent could not start the membership must not found another collective */
 	if (id->bundle)
 		return err_set(err, -EEXIST,
-			"this server is a member of a collective, but its agent could not begin to "
-			"work for "
-			"it: look at its log, mend that, and restart it");
+			"this server is a member of a collective, but its agent could not start as "
+			"one: see journalctl -u collectived, fix the error, and restart "
+			"collectived");
 	if (f->config.busy(f->config.arg))
 		return err_set(err, -EBUSY, FOUNDER_BUSY);
 	if (identity_may_replace(id, err) < 0)

@@ -103,15 +103,14 @@ static int founding_verdict(const struct etcd_reply *reply, struct err *err, voi
 	struct err why = {""};
 
 	if (reply->n_ops != 1 || op->kind != ETCD_OP_GET)
-		return err_set(err, -EPROTO, "etcd's answer is not understood");
+		return err_set(err, -EPROTO, "etcd's answer can't be parsed");
 	if (!op->n_kvs)
 		return err_set(err, -EEXIST,
 			"etcd holds records of members below %smembers/ but no collective: if they "
-			"are nobody's any more, remove them with: collective etcdctl del --prefix "
-			"%s",
+			"are no longer used, remove them with: collective etcdctl del --prefix %s",
 			prefix, prefix);
 	if (collective_record_decode(&there, op->kvs->value, op->kvs->value_len, &why) < 0)
-		return err_set(err, -EEXIST, "the key %s in etcd can't be understood (%s)",
+		return err_set(err, -EEXIST, "the key %s in etcd can't be parsed (%s)",
 			f->collective_key, why.text);
 	if (text_eq(there.id, f->bundle->id))
 		return 0;
@@ -212,7 +211,7 @@ static void founding_on_change(int rc, const char *why, int64_t revision, void *
 	else if (rc == -EINPROGRESS)
 		err_set(&err, rc,
 			"it is not known whether the collective was founded (%s): run the same "
-			"command again, it goes on where this one ended",
+			"command again, it continues where this one stopped",
 			why);
 	else
 		err_set(&err, rc, "%s", why);

@@ -197,7 +197,7 @@ static int joiner_judge(struct joiner *j, const struct etcd_reply *reply, struct
 	int rc;
 
 	if (reply->n_ops != 2)
-		return err_set(err, -EPROTO, "etcd's answer is not understood");
+		return err_set(err, -EPROTO, "etcd's answer can't be parsed");
 	if (!reply->ops[0].n_kvs)
 		return err_set(err, -ENOENT, "the etcd reached from here holds no collective");
 	rc = collective_record_decode(

@@ -139,7 +139,7 @@ const char *member_trouble(struct member *m)
 	char *text = NULL;
 
 	if (member_held(m))
-		text = xasprintf("%s; when that is meant to be, run: collective adopt",
+		text = xasprintf("%s; if that is intended, run: collective adopt",
 			cluster_identity_why_held(m->cluster));
 	else if (coord_removed(m->coord) || coord_refused(m->coord))
 		text = xstrdup(coord_membership(m->coord)->reason);
@@ -152,8 +152,7 @@ const char *member_trouble(struct member *m)
 		text = xstrdup(core_io_nospace(m->core_io));
 	else if (m->failure && !(member_quorum(m) && member_settled(m)))
 		text = xasprintf("%s%s", m->failure,
-			member_foreign(m) ? "; when that is meant to be, run: collective adopt"
-					  : "");
+			member_foreign(m) ? "; if that is intended, run: collective adopt" : "");
 	free(m->trouble);
 	m->trouble = text;
 	return text;

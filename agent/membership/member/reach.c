@@ -82,7 +82,7 @@ static void reach_begin(
 	one->reach = reach;
 	rc = text_host_port(address, &one->host, &one->port);
 	if (rc < 0)
-		err_set(&err, rc, "'%s' is no address", address);
+		err_set(&err, rc, "'%s' is not an address", address);
 	else
 		rc = net_connect_new(&one->connect, loop, one->host, one->port, REACH_TIMEOUT,
 			reach_on_connected, one, &err);

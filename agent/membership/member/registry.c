@@ -339,7 +339,7 @@ static int registry_verdict(const struct etcd_reply *reply, struct err *err, voi
 	struct view_active active;
 
 	if (reply->n_ops != READS)
-		return err_set(err, -EPROTO, "etcd's answer is not understood");
+		return err_set(err, -EPROTO, "etcd's answer can't be parsed");
 	for (size_t i = 0; i < READS; i++)
 		kv[i] = reply->ops[i].n_kvs ? reply->ops[i].kvs : NULL;
 	view_member(&own, id->name, kv[READ_OWN], id->bundle, id->key_hash);
@@ -347,7 +347,7 @@ static int registry_verdict(const struct etcd_reply *reply, struct err *err, voi
 	view_active(&active, kv[READ_ACTIVE]);
 	if (!own.info.valid || !own.info.mine)
 		return err_set(err, -EKEYREVOKED,
-			"%s is no member of the collective any more, redo invitation process",
+			"%s is no longer a member of the collective, redo invitation process",
 			id->name);
 	return registry_judge(job, reply, &there, &active, err);
 }

@@ -58,7 +58,7 @@ static bool renewal_is_due(const struct renewal *r, usec_t now, const char **ret
 	if (!id->certificate && !(*r->config.member && member_active(*r->config.member)))
 		return false;
 	if (!id->certificate)
-		*ret_why = "there was none that fits the key";
+		*ret_why = "there was none that matches the key";
 	else if (cert_check_issuer(id->certificate, id->bundle->ca_certificate, NULL) < 0)
 		*ret_why = "it was not the collective's";
 	else if (cert_renewal_due(id->facts, now))

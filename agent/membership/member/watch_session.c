@@ -194,7 +194,7 @@ static void watch_session_dispatch_copy(struct watch_session *s)
 	struct etcd_status etcd;
 
 	if (!replica_has_registry(s->replica)) {
-		etcd_sync_again(s->sync, "the copy has more keys of members than can be kept");
+		etcd_sync_again(s->sync, "the cache has more keys of members than can be kept");
 		return;
 	}
 	etcd_status(s->config.etcd, &etcd);
@@ -324,8 +324,8 @@ static void watch_session_on_loaded(const char *failure, void *arg)
 	if (failure)
 		log_debug("store", "%s", failure);
 	else if (!sync.known_revision)
-		log_info("store",
-			"the copy on disk may be of another etcd cluster: everything is listed");
+		log_info("store", "the cache on disk may belong to another etcd cluster: all keys "
+				  "are read again");
 	if (sync.known_revision) {
 		cluster_identity_applied(s->config.cluster, sync.known_revision);
 		/* Version 0.1 updated its copy even after the member had been deleted, so the

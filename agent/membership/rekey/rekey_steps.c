@@ -380,12 +380,12 @@ static int check_begin(const struct rekey_env *env, struct err *err)
 
 	if (keyring_behind(env->keyring))
 		return err_set(err, -EBUSY,
-			"this member has not got the newest collective key: look at collective "
+			"this member has not received the newest collective key: see collective "
 			"rekey --status");
 	if (change && change->stage != REKEY_DONE && !is_new_key_lost(env, change))
 		return err_set(err, -EBUSY,
-			"a change of the collective key is under way, begun by %s: look at "
-			"collective rekey --status",
+			"a change of the collective key is under way, begun by %s: see collective "
+			"rekey --status",
 			change->by);
 	list_foreach (m, keyring_members(env->keyring), link) {
 		if (!keyring_public(m))

@@ -254,7 +254,7 @@ static void rekeyer_on_counted(int rc, size_t found, int64_t revision, void *arg
 			"a former collective key is kept: a secret or a record still needs it");
 	if (done && !needed) {
 		keyring_drop(r->env->keyring);
-		log_info("rekey", "the former collective key is forgotten");
+		log_info("rekey", "the former collective key is discarded");
 	}
 	rekeyer_on_step_ended(r, REKEY_DROP, done && !needed);
 }
@@ -413,7 +413,8 @@ void rekeyer_to_json(const struct rekeyer *r, json *answer)
 	}
 	if (r->core.sm.state == REKEY_BEHIND)
 		json_set_str(answer, "note",
-			"The collective key was changed, and this member has not got the new one.");
+			"The collective key was changed, and this member has not received the new "
+			"one.");
 	else if (change && change->stage == REKEY_DONE)
 		rekeyer_tell_etcd(r, answer, change->key);
 	waiting = json_set(answer, "waiting", json_new_array());
@@ -426,9 +427,8 @@ void rekeyer_to_json(const struct rekeyer *r, json *answer)
 	}
 	if (off && json_count(waiting) && r->env->rt->identity->bundle->own_etcd)
 		json_set_str(answer, "note",
-			"etcd takes the new key on one server after the other, which waits while "
-			"another one "
-			"that keeps the database is off: start it, or delete that member.");
+			"etcd switches to the new key one server at a time, and waits while a "
+			"voter or learner is down: start it, or delete that member.");
 	free(p);
 }
 

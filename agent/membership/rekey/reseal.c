@@ -85,7 +85,7 @@ static void reseal_finish(struct reseal *r, int rc)
 
 	if (rc == 0 && r->unreadable)
 		log_warning("rekey",
-			"%zu secrets can't be opened and were left as they are: set them again",
+			"%zu secrets can't be decrypted and were left as they are: set them again",
 			r->unreadable);
 	reseal_free(r);
 	done(rc, found, revision, arg);
@@ -135,7 +135,7 @@ static void reseal_look_at(struct reseal *r, const char *key, const struct db_va
 		return;
 	if (rc < 0) {
 		if (r->unreadable++ == 0)
-			log_warning("rekey", "%s can't be sealed anew: %s", key, err.text);
+			log_warning("rekey", "%s can't be re-encrypted: %s", key, err.text);
 		return;
 	}
 	r->bytes += strlen(text);
@@ -248,7 +248,7 @@ static void reseal_on_committed(const struct etcd_result *result, void *arg)
 	case ETCD_NOT_FOUND:
 	case ETCD_REFUSED:
 	case ETCD_UNKNOWN:
-		log_debug("rekey", "sealing anew: %s", result->text);
+		log_debug("rekey", "re-encrypting: %s", result->text);
 		reseal_finish(r, -EIO);
 		return;
 	}

@@ -109,7 +109,7 @@ static int account_set(json *record, const json *value, struct err *err)
 			err, -EINVAL, "%s must be salt and hash in base64, with ! between", name);
 	if (!text_eq(name, ACCOUNT_HASH) && !account_is_loadable(value))
 		return err_set(err, -EINVAL,
-			"%s must be a text, list or object without the words cryptvalue, "
+			"%s must be a string, list or object without the words cryptvalue, "
 			"inheritedfrom and " ACCOUNT_REDACTED,
 			name);
 	json_set(record, name, json_clone(value));

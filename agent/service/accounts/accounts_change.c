@@ -223,7 +223,7 @@ int accounts_change_add(struct accounts_change *change, enum account_kind kind, 
 	if (rc < 0)
 		return rc;
 	if (accounts_change_has(change, kind, name))
-		return err_set(err, -EINVAL, "it is there twice");
+		return err_set(err, -EINVAL, "it appears twice");
 	item.name = xstrdup(name);
 	item.attributes = attributes ? json_clone(attributes) : NULL;
 	/* in case that it is deleted before it is replaced */
@@ -254,11 +254,11 @@ int accounts_change_uuid(
 		char shown[TEXT_PRINTABLE_MAX];
 
 		return err_set(err, -EINVAL,
-			"\"%s\" is no UUID such as 0c011ec7-5b1e-4a6f-9d3c-7e2f8a40b6d1",
+			"\"%s\" is not a UUID such as 0c011ec7-5b1e-4a6f-9d3c-7e2f8a40b6d1",
 			text_printable(uuid, strlen(uuid), shown));
 	}
 	if (accounts_change_has(change, item.kind, NULL))
-		return err_set(err, -EINVAL, "the UUID is there twice");
+		return err_set(err, -EINVAL, "the UUID appears twice");
 	item.value = uuid ? xstrdup(uuid) : random_uuid();
 	return change_append(change, &item, err);
 }

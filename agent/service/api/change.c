@@ -142,7 +142,7 @@ static int change_parse_object(const json *object, struct resource_changes *ret,
 			"Bad Request - %s: a value that was encrypted elsewhere can't be used here",
 			change->name);
 	return err_set(err, -EINVAL,
-		"Bad Request - %s: expected a text as value, expression, prepend, remove or "
+		"Bad Request - %s: expected a string as value, expression, prepend, remove or "
 		"hashvalue",
 		change->name);
 }
@@ -167,7 +167,7 @@ static int change_parse(const json *parameters, const json *member, struct resou
 	if (change_is_of_kind(change, ATTRIBUTE_BOOLEAN) &&
 		change_parse_scalar(parameters, change->name, ret, change))
 		return 0;
-	return err_set(err, -EINVAL, "Bad Request - %s: expected a text, found %s", change->name,
+	return err_set(err, -EINVAL, "Bad Request - %s: expected a string, found %s", change->name,
 		json_type_name(member));
 }
 

@@ -317,7 +317,7 @@ static void conn_on_readable(struct buf *received, void *arg)
 		conn_refuse(conn, 400, "too much sent ahead");
 	else if (conn->server->unhandled > UNHANDLED_MAX && conn->in.len > SHORT)
 		conn_refuse(
-			conn, 500, "collectived has too many long requests to take in, try again");
+			conn, 500, "collectived is receiving too many long requests, try again");
 	stream_pause(conn->stream, true);
 	loop_defer_schedule(conn->pump);
 }

@@ -61,7 +61,7 @@ void resource_evaluate(struct resource_request *request)
 	const struct db *db;
 
 	if (!expression_of(request)) {
-		resource_fail(request, -EINVAL, "Bad Request - expression must be a text");
+		resource_fail(request, -EINVAL, "Bad Request - expression must be a string");
 		return;
 	}
 	db = resource_db(request);

@@ -212,7 +212,7 @@ static int users_check_parameters(const struct resource_request *request, struct
 		return err_set(err, -EINVAL, "Missing user name or role");
 	if (password &&
 		(!json_text(password) || strlen(json_text(password)) > ACCOUNT_PASSWORD_MAX))
-		return err_set(err, -EINVAL, "password must be a text of at most %d bytes",
+		return err_set(err, -EINVAL, "password must be a string of at most %d bytes",
 			ACCOUNT_PASSWORD_MAX);
 	return 0;
 }

@@ -164,7 +164,7 @@ static void answer_group_renamed(
 /* ---- kinds of changes ---- */
 
 #define NO_NAME	    "Bad Request - name not specified"
-#define NO_NEW_NAME "Bad Request - rename must be a text, the new name"
+#define NO_NEW_NAME "Bad Request - rename must be a string, the new name"
 
 static const struct change_kind {
 	resource_emit_fn *answer;

@@ -298,7 +298,7 @@ static int conn_facts(const struct conn *c, struct rules_facts *ret, struct err 
 	if (!ret->db)
 		return -EAGAIN;
 	if (!age.current)
-		return err_set(err, -EAGAIN, "this member's copy of the database is not current");
+		return err_set(err, -EAGAIN, "this member's cache of the database is not current");
 	if (!conn_is_waiting(c) || !subnet_parse_address(c->peer, &ret->peer))
 		return err_set(err, -ENOTCONN, "it has closed the connection");
 	if (loop_now(config->loop) >= s->local_expires) {

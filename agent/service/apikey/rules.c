@@ -48,7 +48,8 @@ static int check_token(
 	rc = kdf_hmac(token, len, h->hash, strlen(h->hash), hmac, err);
 	if (rc == 0 && !mem_equal_const(hmac, h->hmac, sizeof(hmac)))
 		return err_set(err, -EACCES,
-			"its HMAC does not fit " APIKEY_TOKEN ": create its identity image again");
+			"its HMAC does not match " APIKEY_TOKEN
+			": create its identity image again");
 	return rc < 0 ? rc : 1;
 }
 

@@ -84,7 +84,7 @@ static void question_on_closed(int rc, const char *why, void *arg)
 		question_end(m, NULL, why);
 	else if (json_parse(buf_cstr(&m->received), m->received.len, &report, NULL) < 0 ||
 		 !json_is_object(json_get(report, "problems")))
-		question_end(m, NULL, "its answer is no report");
+		question_end(m, NULL, "its answer is not a report");
 	else
 		question_end(m, TAKE(report), NULL);
 }

@@ -75,8 +75,8 @@ static void drain_stop_waiting(struct drain *d, const char *why)
 	CLEANUP(freep) char *text = NULL;
 	int64_t left = d->await.left;
 
-	text = xasprintf("%s: %s stays ordered to be drained, %lld node%s left (collective undrain "
-			 "%s takes that back)",
+	text = xasprintf("%s: the drain of %s remains in effect, %lld node%s left (collective "
+			 "undrain %s ends it)",
 		why, d->cmd->name, (long long)left, left == 1 ? " is" : "s are", d->cmd->name);
 	command_fail(d->cmd, text);
 }
@@ -161,7 +161,7 @@ static size_t stuck_text(const struct drain *d, uint32_t place, char **ret)
 
 	kept = row_names_text(names, n_kept);
 	fixed = row_names_text(names + n_kept, n - n_kept);
-	*ret = xasprintf("%s%s%s%s%s", n_kept ? "no other candidate is there for " : "",
+	*ret = xasprintf("%s%s%s%s%s", n_kept ? "no other candidate is active for " : "",
 		n_kept ? kept : "", n_kept && n > n_kept ? "; " : "", n > n_kept ? fixed : "",
 		n > n_kept ? " has no candidates" : "");
 	return n;
@@ -230,7 +230,7 @@ static void drain_check(void *arg)
 		return;
 	}
 	if (!drain_order_of(d)) {
-		command_fail(d->cmd, "the drain was taken back meanwhile (collective undrain)");
+		command_fail(d->cmd, "the drain was withdrawn meanwhile (collective undrain)");
 		return;
 	}
 	if (!node_scan_catch_up(db, loop, loop_now(loop) + COMMAND_SLICE)) {
@@ -321,7 +321,7 @@ static void drain_on_scanned(int rc, const char *why, struct node_scan *scan, vo
 	n = stuck_text(d, node_scan_member(scan, d->cmd->name), &stuck);
 	if (n > 0 && !d->force) {
 		n_invalid = node_scan_invalid(scan, &invalid);
-		text = xasprintf("%zu node%s would have nobody to go to: %s%s%s (--force drains "
+		text = xasprintf("%zu node%s can't be moved: %s%s%s (--force drains "
 				 "the rest, and %s with %s)",
 			n, PLURAL(n), stuck,
 			n_invalid ? "; what can't be used counts as none: " : "", invalid,

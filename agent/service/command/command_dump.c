@@ -131,8 +131,8 @@ static const struct db *dump_db(const struct dump *dump, struct err *err)
 	db = command_current_db(dump->cmd->env, &age, err);
 	if (age > 0)
 		err_set(err, -EAGAIN,
-			"this member's copy of the database is not current%s%s: a backup would not "
-			"be what is in etcd; try again, or on another member",
+			"this member's cache of the database is not current%s%s: a backup could "
+			"differ from etcd; try again, or on another member",
 			age == USEC_NEVER ? "" : ", it is as it was before ",
 			age == USEC_NEVER ? "" : num_format_duration(age, shown));
 	return db;
@@ -382,7 +382,7 @@ static void dump_step(struct command *cmd)
 			loop_now(cmd->env->rt->loop) > dump->deadline)
 			rc = err_set(&err, -ETIMEDOUT,
 				"the database changes faster than it can be read: try again when "
-				"less is going on");
+				"it is less busy");
 	}
 	if (rc == 0)
 		dump_finish(dump, db);

@@ -219,7 +219,7 @@ static const char *join_stop_error(void *held)
 	if (!joiner_installs(held))
 		return COMMANDS_STOPPING;
 	return COMMANDS_STOPPING
-		"; the join is completed all the same: start it again and look at collective show";
+		"; the join is completed all the same: start it again and see collective show";
 }
 
 static const struct command_hold join_hold = {

@@ -260,9 +260,10 @@ static void resign_ready(struct command *cmd, bool late)
 		status = xasprintf("Leadership went to %s", leader->name);
 		command_status(cmd, status);
 	} else if (late && member_leads(cmd->env->parts->member)) {
-		command_fail(cmd, "no other voting member is active, so this one leads again");
+		command_fail(
+			cmd, "no other active member is eligible to lead, so this one leads again");
 	} else if (late) {
-		command_fail(cmd, "resigned, but nobody leads yet: look at collective show");
+		command_fail(cmd, "resigned, but nobody leads yet: see collective show");
 	}
 }
 
@@ -282,7 +283,7 @@ void command_resign(struct command *cmd, const json *message UNUSED)
 	if (!member_quorum(env->parts->member))
 		registry_no_quorum(&err);
 	else if (member_leads(env->parts->member) && !resign_others_may_lead(env))
-		err_set(&err, -EPERM, "no other voting member is active");
+		err_set(&err, -EPERM, "no other active member is eligible to lead");
 	else if (member_resign(env->parts->member, &err) == 0) {
 		command_wait(cmd, resign_ready, RESIGN_LIMIT);
 		return;

@@ -127,7 +127,7 @@ static void rebalance_check(void *arg)
 	}
 	if (await_continue(&r->await, MAX(r->await.all - n, 0), &err) == 0)
 		return;
-	text = xasprintf("%s: the rebalancing stays ordered, %" PRId64 " node%s moved so far",
+	text = xasprintf("%s: the rebalancing remains in effect, %" PRId64 " node%s moved so far",
 		err.text, n, n == 1 ? " was" : "s were");
 	command_fail(r->cmd, text);
 }

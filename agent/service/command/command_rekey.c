@@ -59,8 +59,8 @@ static void rekey_ready(struct command *cmd, bool late)
 		CLEANUP(freep) char *how = rekeyer_text(env->parts->rekeyer);
 
 		rekey_finish(cmd,
-			xasprintf("The collective key is being changed to %s (%s); look at "
-				  "collective rekey --status",
+			xasprintf("The collective key is being changed to %s (%s); see collective "
+				  "rekey --status",
 				cmd->name, how),
 			false);
 	}

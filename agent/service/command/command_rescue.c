@@ -144,9 +144,8 @@ static void rescue_ready(struct command *cmd, bool late)
 			"a new etcd runs on this server, but the member has not read its data yet: "
 			"see collective show -v");
 	else
-		command_fail(cmd,
-			"a new etcd runs on this server, but the member has no quorum yet: "
-			"look at collective show -v");
+		command_fail(cmd, "a new etcd runs on this server, but the member has no quorum "
+				  "yet: see collective show -v");
 }
 
 static void rescue_on_done(int rc, const char *why, void *arg)
@@ -161,8 +160,8 @@ static void rescue_on_done(int rc, const char *why, void *arg)
 		return;
 	}
 	err_set(&err, rc, "%s%s", why,
-		rc == -EINPROGRESS ? ". It is tried again and again; this command with another "
-				     "snapshot begins anew"
+		rc == -EINPROGRESS ? ". The agent keeps trying; to start over, run this command "
+				     "with another snapshot"
 		: rc == -ESHUTDOWN ? "; a rescue that has begun goes on at the next start"
 				   : "");
 	command_fail(cmd, err.text);
@@ -425,8 +424,8 @@ static int rescue_may(const struct command_env *env, struct err *err)
 	if (member_quorum(env->parts->member))
 		return err_set(err, -EPERM,
 			"the collective has quorum, so there is nothing to rescue. A server that "
-			"was lost is replaced by itself; collective delete removes it. To bring "
-			"back nodes from a snapshot: collective restore SNAPSHOT --merge");
+			"was lost is replaced automatically; collective delete removes it. To "
+			"bring back nodes from a snapshot: collective restore SNAPSHOT --merge");
 	return 0;
 }
 

@@ -396,8 +396,8 @@ static void restore_on_written(struct command *cmd, int rc, const char *why, str
 	report = outcome.why ? plan_report(plan) : xstrdup(why);
 	text = xasprintf("%s%s", report,
 		r->mode != BACKUP_REPLACE ? ""
-		: r->delete_nodes	  ? "; nothing that is not in the backup was deleted"
-					  : "; not all that is not in the backup was deleted");
+		: r->delete_nodes	  ? "; nothing was deleted"
+					  : "; some of what the backup lacks was not deleted");
 	log_warning("restore", "not everything was restored: %s", text);
 	command_fail(r->cmd, text);
 }
@@ -436,7 +436,7 @@ static void restore_write_next(struct command *cmd)
 		return;
 	db = command_current_db(r->env, &age, &err);
 	if (!db || plan_new_group_delete(&plan, db, NULL, r->delete_groups[r->at++], &err) < 0) {
-		err_wrap(&err, 0, "not all that is not in the backup was deleted");
+		err_wrap(&err, 0, "some of what the backup lacks was not deleted");
 		command_fail(r->cmd, err.text);
 		return;
 	}

@@ -43,11 +43,11 @@ static int secret_find(const struct db *db, const char *node, const char *name,
 		return err_set(err, -ENOENT, "there is no node %s",
 			text_printable(node, strlen(node), shown));
 	if (!attribute || attribute->kind != ATTRIBUTE_SECRET)
-		return err_set(err, -EINVAL, "%s is no secret that can be read%s",
+		return err_set(err, -EINVAL, "%s is not a readable secret%s",
 			text_printable(name, strlen(name), shown),
 			attribute && attribute->kind == ATTRIBUTE_HASH
 				? ": only a hash of it is kept"
-				: "; those that can begin with secret. or custom.nodesecret.");
+				: "; readable secrets begin with secret. or custom.nodesecret.");
 	if (!db_node_value(db, number, name, value) || value->len == 0)
 		return err_set(err, -ENOENT, "%s has no %s", node, name);
 	*ret_key = db_value_key(db, number, name, value);
@@ -124,9 +124,8 @@ static void seal_end(struct seal *seal)
 			seal->sealed, PLURAL(seal->sealed), seal->failed, seal->why);
 		command_fail(seal->cmd, text);
 	} else if (seal->sealed > 0) {
-		text = xasprintf(
-			"Sealed %zu secret%s. They could be read in etcd, and still can in its "
-			"history and backups: choose others",
+		text = xasprintf("Sealed %zu secret%s. They could be read in etcd, and still can "
+				 "in its history and backups: change them",
 			seal->sealed, PLURAL(seal->sealed));
 		command_status(seal->cmd, text);
 	} else {

@@ -156,7 +156,8 @@ static bool watch_send_next(struct watcher *w)
 		watch_send(w, event_to_json(event));
 		w->seq++;
 	} else {
-		watch_begin_snapshot(w, "more has happened than is kept for one who reads slowly");
+		watch_begin_snapshot(
+			w, "events were dropped, because this client reads too slowly");
 	}
 	return true;
 }
@@ -226,7 +227,7 @@ static void watch_send_waiting(struct watcher *w)
 	const char *trouble = member_trouble(w->cmd->env->parts->member);
 
 	watch_send(w, watch_frame_new("waiting",
-			      trouble ? trouble : "what is in etcd is still being read"));
+			      trouble ? trouble : "the database is still being read from etcd"));
 }
 
 static bool watch_too_many(const struct command *cmd)

@@ -222,8 +222,7 @@ bool command_applied(
 	CLEANUP(freep) char *text = NULL;
 
 	if (rc == -EINPROGRESS)
-		text = xasprintf(
-			"it is not known whether %s (%s): look at %s", what, why, shown_by);
+		text = xasprintf("it is not known whether %s (%s): see %s", what, why, shown_by);
 	if (rc < 0)
 		command_fail(cmd, text ? text : why);
 	return rc >= 0;

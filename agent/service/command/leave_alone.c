@@ -44,8 +44,7 @@ static void leaving_on_saved(int rc, const char *why, void *arg)
 		command_fail(cmd, why);
 		return;
 	}
-	log_info("collective", "%s shows itself as a collective from now on",
-		env->rt->identity->name);
+	log_info("collective", "%s is shown as a collective from now on", env->rt->identity->name);
 	database_changed(env->database);
 	leaving->go(cmd);
 }

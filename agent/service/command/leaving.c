@@ -188,7 +188,7 @@ static int claim_verdict(const struct etcd_reply *reply, struct err *err, void *
 	const char *leaver = NULL;
 
 	if (reply->n_ops != 2 * c->n)
-		return err_set(err, -EPROTO, "etcd's answer is not understood");
+		return err_set(err, -EPROTO, "etcd's answer can't be parsed");
 	c->etcd.active = 0;
 	for (size_t i = 0; i < c->n; i++) {
 		const struct etcd_op_reply *active = &reply->ops[2 * i], *claim = active + 1;
@@ -211,7 +211,8 @@ static void claim_on_done(int rc, const char *why, int64_t revision UNUSED, void
 	c->change = NULL;
 	if (rc < 0 && rc != -EBUSY)
 		err_set(&err, rc,
-			"the present collective can't be told that this server leaves: %s", why);
+			"the present collective can't be notified that this server leaves: %s",
+			why);
 	c->done(rc, *err.text ? err.text : why, c->arg);
 }
 
@@ -313,8 +314,8 @@ int leaving_count_own(const struct command *cmd, struct leaving_own *ret, struct
 	db = command_db(cmd, err);
 	if (!db && leaving_has_lost_all(env))
 		return err_set(err, -ENODATA,
-			"this server has no data of its collective, neither in etcd nor as a copy: "
-			"to join all the same, remove %s/" INSTALL_BUNDLE
+			"this server has no data of its collective, neither in etcd nor in its "
+			"cache: to join all the same, remove %s/" INSTALL_BUNDLE
 			", restart collectived, and join again",
 			env->rt->conf->paths.config_dir);
 	if (!db)

@@ -49,7 +49,7 @@ static int open_value(const struct entry_reader *r, const char *key, const char 
 		return restore_keys_open(reader->keys, key, text, ret, ret_len, err);
 	if (!seal_is_sealed(text, len))
 		return err_set(err, -EINVAL,
-			"the secret is not in the form that this program writes: to open one of "
+			"the secret is not in the form that this program writes: to decrypt one of "
 			"confluentdbutil's, put its keys.json beside main.json");
 	return seal_open(reader->bundle, key, text, len, ret, ret_len, err);
 }
@@ -131,7 +131,7 @@ static void read_hash(const struct entry_reader *r, const char *attribute, const
 	else if (*text && !backup_is_verbatim(r->reader->backup) && !hashed_looks_like(text) &&
 		 !plan_is_hash(text))
 		restore_entry_missing(
-			r, attribute, "the hashvalue is no hash of a form that is known here");
+			r, attribute, "the hashvalue is not a hash of a known format");
 	else
 		backup_value(r->reader->backup, attribute, BACKUP_HASH, text, strlen(text));
 }
@@ -154,7 +154,7 @@ static void read_plain(const struct entry_reader *r, const char *attribute, cons
 		text = truth ? "true" : "false";
 		backup_value(backup, attribute, BACKUP_VALUE, text, strlen(text));
 	} else if (!json_is_null(value)) {
-		backup_problem(backup, "%s: its value is %s, and not a text", attribute,
+		backup_problem(backup, "%s: its value is %s, not a string", attribute,
 			json_type_name(value));
 	}
 }
@@ -187,7 +187,7 @@ static void read_expression(const struct entry_reader *r, const char *attribute,
 
 	if (meant)
 		restore_entry_missing(
-			r, attribute, "it is a secret, and its value an expression: set it anew");
+			r, attribute, "it is a secret, and its value an expression: set it again");
 	else
 		backup_value(r->reader->backup, attribute, BACKUP_EXPRESSION, text, strlen(text));
 }

@@ -234,7 +234,7 @@ static int snapshot_find_file(
 		return r->file.fd < 0 ? err_errno(err, -errno, "cannot take %s", s->name) : 0;
 	}
 	if (strchr(name, '/'))
-		return err_set(err, -EINVAL, "'%s' is no name of a snapshot", s->name);
+		return err_set(err, -EINVAL, "'%s' is not the name of a snapshot", s->name);
 	r->path = xasprintf(
 		"%s/" SNAPSHOTS_FOLDER "/%s", s->cmd->env->rt->conf->paths.etcd_dir, name);
 	return 0;

@@ -70,7 +70,7 @@ static void add_stale(json *answer, const struct command_env *env, bool quorum)
 	/* with quorum, an error explains the state by itself; without, it is only the reason why nothing is known */
 	bool known = sync.revision || (quorum && trouble);
 	if (!trouble)
-		trouble = quorum ? "what is in etcd is still being read"
+		trouble = quorum ? "the database is still being read from etcd"
 				 : "etcd has not answered yet";
 	/* which servers to start says more than how they fail to answer */
 	if (!quorum && env->parts->cluster && *cluster_waits_for(env->parts->cluster)) {
@@ -84,7 +84,8 @@ static void add_stale(json *answer, const struct command_env *env, bool quorum)
 		return;
 	}
 	CLEANUP(freep)
-	char *note = known ? xstrdup(trouble) : xasprintf("Nothing is known yet: %s", trouble);
+	char *note = known ? xstrdup(trouble)
+			   : xasprintf("%s: %s", quorum ? "No data yet" : "No quorum", trouble);
 	json_set_str(answer, "note", note);
 }
 

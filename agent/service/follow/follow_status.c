@@ -25,7 +25,7 @@ static void follow_explain(const struct follow *f, usec_t now, struct err *ret)
 	else if (follow_is(f, BRIDGE_FOREIGN))
 		err_set(ret, 0,
 			"this confluent can't follow the agent (%s); repeat collective hardware "
-			"enable, which has it fed",
+			"enable, so that the agent sends it the nodes",
 			reason ? reason : "");
 	else if (trouble && *trouble)
 		err_set(ret, 0, "confluent does not follow the agent: %s", trouble);
@@ -51,7 +51,7 @@ void follow_report(struct follow *f, usec_t now)
 	if (!text_eq(warning ? warning : "", f->warning.text)) {
 		err_set(&f->warning, 0, "%s", warning ? warning : "");
 		report_change(f->warnings, warning,
-			warning ? warning : "confluent lacks nothing any more");
+			warning ? warning : "confluent has the whole database again");
 	}
 }
 

@@ -34,7 +34,7 @@ static bool feed_request_is_refused(struct feed_request *request, const json *ab
 
 	if (!json_get(about, "errorcode") && !text)
 		return false;
-	text = text ? text : "an error without a text";
+	text = text ? text : "an error without a message";
 	if (!request->failed)
 		err_set(&request->why, 0, "%s", text_printable(text, strlen(text), shown));
 	request->failed = true;

@@ -50,7 +50,7 @@ static int reading_read(struct reading *job, struct err *err)
 	if (fstat(job->fd, &st) < 0)
 		return err_errno(err, -errno, "cannot be read");
 	if (!S_ISREG(st.st_mode))
-		return err_set(err, -EINVAL, "is no regular file");
+		return err_set(err, -EINVAL, "is not a regular file");
 	if ((uint64_t)st.st_size > FILE_MAX)
 		return err_set(err, -EFBIG, "is larger than %llu GiB",
 			(unsigned long long)(FILE_MAX >> 30));
@@ -214,7 +214,7 @@ static int writing_check_space(const struct writing *job, struct err *err)
 	uint64_t unit, left;
 
 	if (fstatvfs(job->fd, &fs) < 0)
-		return err_errno(err, -errno, "cannot look at %s", job->folder);
+		return err_errno(err, -errno, "cannot access %s", job->folder);
 	unit = fs.f_frsize;
 	left = (uint64_t)fs.f_bavail * unit;
 	if (left >= (uint64_t)fs.f_blocks * unit / 20 + job->len)

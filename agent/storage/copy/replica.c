@@ -155,7 +155,8 @@ static void replica_on_loaded(int rc, const char *why, struct replica_loaded *lo
 	replica_load_free(TAKE(r->load));
 	if (rc < 0) {
 		if (rc != -ENOENT)
-			log_warning("store", "the copy in %s is not used, everything is listed: %s",
+			log_warning("store",
+				"the cache in %s is not used, all keys are read from etcd: %s",
 				r->folder, why);
 		r->config.loaded(why, r->config.arg);
 		return;

@@ -209,7 +209,7 @@ static void replica_disk_report(struct replica_disk *disk, const char *why)
 	if (why && !disk->trouble)
 		report_change(disk->report, true, why);
 	else if (!why && disk->trouble)
-		report_change(disk->report, false, "the copy on disk is being kept again");
+		report_change(disk->report, false, "the cache on disk is being updated again");
 	free(disk->trouble);
 	disk->trouble = xstrdup_null(why);
 }
@@ -226,10 +226,10 @@ static void replica_disk_drop_waiting(struct replica_disk *disk)
 static void replica_disk_give_up(struct replica_disk *disk, const char *why)
 {
 	CLEANUP(freep)
-	char *text = disk->stored ? xasprintf("the copy on disk stays at revision %" PRId64
+	char *text = disk->stored ? xasprintf("the cache on disk stays at revision %" PRId64
 					      " for now: %s",
 					    disk->stored, why)
-				  : xasprintf("the copy on disk is left as it is: %s", why);
+				  : xasprintf("the cache on disk is left as it is: %s", why);
 
 	replica_disk_report(disk, text);
 	replica_disk_drop_waiting(disk);
@@ -285,7 +285,7 @@ static void replica_disk_on_room(int rc, const char *why UNUSED, void *arg)
 		disk->pause = usec_min(2 * disk->pause, RETRY_MAX);
 	loop_timer_after(disk->timer, disk->pause);
 	if (rc == 0)
-		disk->config.list_again("the copy on disk is made anew", disk->config.arg);
+		disk->config.list_again("the cache on disk is rebuilt", disk->config.arg);
 }
 
 static void replica_disk_on_timer(void *arg)
@@ -314,7 +314,7 @@ struct replica_disk *replica_disk_new(const struct replica_disk_config *config)
 	disk->file = xcalloc(1, sizeof(*disk->file));
 	disk->file->refs = 1;
 	disk->file->folder = xstrdup(config->folder);
-	disk->timer = loop_timer_new(config->loop, "copy on disk", replica_disk_on_timer, disk);
+	disk->timer = loop_timer_new(config->loop, "cache on disk", replica_disk_on_timer, disk);
 	disk->report = report_new(config->loop, "store", 0);
 	return disk;
 }
@@ -401,7 +401,7 @@ void replica_disk_change(
 	if (disk->state != WRITING && disk->state != CURRENT)
 		return;
 	if (buf_add(&disk->waiting, frames, len) < 0) {
-		replica_disk_give_up(disk, "more has changed meanwhile than is kept back for it");
+		replica_disk_give_up(disk, "more has changed meanwhile than can be buffered");
 		return;
 	}
 	if (disk->state == CURRENT && !disk->marked)

@@ -161,11 +161,9 @@ void etcd_care_decide(const struct etcd_care_view *view, struct etcd_care_step *
 const char *etcd_care_remedy(const char *errors)
 {
 	if (strstr(errors, "CORRUPT"))
-		return "the data of etcd's members differ, and etcd refuses all changes (alarm "
-		       "CORRUPT): "
-		       "on the server whose data are wrong, stop collectived-etcd and remove the "
-		       "folder "
-		       "data in paths.etcd_dir; then run `collective etcdctl alarm disarm`";
+		return "etcd's replicas differ, and etcd refuses all changes (alarm CORRUPT): on "
+		       "the server whose data are wrong, stop collectived-etcd and remove the "
+		       "folder data in paths.etcd_dir; then run `collective etcdctl alarm disarm`";
 	if (strstr(errors, "NOSPACE"))
 		return "etcd's database is full, and etcd refuses changes (alarm NOSPACE): unused "
 		       "space is freed within the hour; if that is not enough, remove keys that "

@@ -144,7 +144,7 @@ static void client_reject_foreign(
 
 	etcd_error_set(error, ETCD_ERROR_FOREIGN,
 		"belongs to the etcd cluster %" PRIx64 ", not to %" PRIx64
-		": etcd.endpoints is wrong, or etcd was made anew",
+		": etcd.endpoints is wrong, or etcd was recreated",
 		header->cluster_id, etcd->guard.cluster_id);
 	endpoint->header = *header;
 	endpoint->identified = false;
@@ -166,7 +166,7 @@ bool etcd_endpoint_judge(struct endpoint *endpoint, const struct etcd_header *he
 	case ETCD_GUARD_STALE:
 		etcd_error_set(ret_error, ETCD_ERROR_STALE,
 			"answered with raft term %" PRIu64 " after %" PRIu64
-			" was seen: this member of etcd lags behind",
+			" was seen: this endpoint lags behind",
 			header->raft_term, term);
 		return false;
 	case ETCD_GUARD_FOREIGN:
@@ -181,7 +181,7 @@ bool etcd_endpoint_judge(struct endpoint *endpoint, const struct etcd_header *he
 	case ETCD_GUARD_TERM_BACK:
 		client_notify(endpoint, ETCD_NOTICE_TERM_BACK, before, header->revision,
 			"etcd's raft term went back from %" PRIu64 " to %" PRIu64
-			": it was made anew from a backup",
+			": it was restored from a backup",
 			term, header->raft_term);
 		return true;
 	}

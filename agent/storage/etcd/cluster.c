@@ -313,7 +313,7 @@ struct etcd_cluster_call *etcd_cluster_ask(struct etcd *etcd,
 	if (request->at && !etcd_health_may_ask(request->at, true)) {
 		call->early = true;
 		etcd_error_set(&call->error, ETCD_ERROR_REFUSED,
-			"'%s' is no URL at which an etcd may be asked", request->at);
+			"'%s' is not an allowed URL for etcd", request->at);
 	} else if (request->at) {
 		call->at = etcd_endpoint_new(etcd, request->at);
 	}

@@ -70,7 +70,7 @@ static int decode_object(json **ret, const char *body, size_t len, struct err *e
 	if (json_parse(body, len, ret, err) < 0)
 		return err_wrap(err, -EPROTO, "the answer");
 	if (!json_is_object(*ret))
-		return err_set(err, -EPROTO, "the answer is no JSON object");
+		return err_set(err, -EPROTO, "the answer is not a JSON object");
 	return 0;
 }
 
@@ -80,7 +80,7 @@ static int decode_word(char *ret, size_t size, const json *value, const char *na
 	const char *text = json_text(value);
 
 	if (!text)
-		return err_set(err, -EPROTO, "'%s': expected a text", name);
+		return err_set(err, -EPROTO, "'%s': expected a string", name);
 	if (strlen(text) >= size)
 		return err_set(err, -EPROTO, "'%s' is longer than %zu bytes", name, size - 1);
 	for (const char *p = text; *p; p++) {
@@ -191,7 +191,7 @@ static int decode_errors(struct etcd_member_status *ret, const json *root, struc
 	json_foreach(item, errors)
 	{
 		if (!json_text(item))
-			return err_set(err, -EPROTO, "'errors': expected texts");
+			return err_set(err, -EPROTO, "'errors': expected strings");
 		add_error(ret->errors, sizeof(ret->errors), json_text(item));
 	}
 	return 0;

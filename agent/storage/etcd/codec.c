@@ -124,7 +124,7 @@ static int decoder_init(struct decoder *d, const char *body, size_t len, struct 
 	if (json_parse(body, len, &d->root, err) < 0)
 		return err_wrap(err, -EPROTO, "the answer");
 	if (!json_is_object(d->root))
-		return err_set(err, -EPROTO, "the answer is no JSON object");
+		return err_set(err, -EPROTO, "the answer is not a JSON object");
 	etcd_arena_init(&d->arena, len);
 	return 0;
 }
@@ -315,7 +315,7 @@ int etcd_decode_version(
 		return -EPROTO;
 	n = strspn(text, "0123456789.abcdefghijklmnopqrstuvwxyz-+~");
 	if (!n || text[n] || n >= ETCD_VERSION_MAX)
-		return err_set(err, -EPROTO, "'etcdserver' is no version");
+		return err_set(err, -EPROTO, "'etcdserver' is not a version");
 	snprintf(version, ETCD_VERSION_MAX, "%s", text);
 	return 0;
 }

@@ -38,16 +38,15 @@ static const struct {
 	{"permission denied", 7, ETCD_ERROR_PERMISSION,
 		"give the etcd user a role that may read and write all keys of the prefix"},
 	{"rpc not supported for learner", ANY_CODE, ETCD_ERROR_LEARNER,
-		"this member of etcd is a learner: promote it, or leave it out of etcd.endpoints"},
+		"this endpoint is a learner: promote it, or leave it out of etcd.endpoints"},
 	{"etcdserver: no leader", ANY_CODE, ETCD_ERROR_NO_LEADER,
-		"this member of etcd is cut off from the majority, or the majority is down"},
+		"this endpoint is cut off from the majority, or the majority is down"},
 	{"raft: stopped", ANY_CODE, ETCD_ERROR_STOPPED, NULL},
 	{"server stopped", ANY_CODE, ETCD_ERROR_STOPPED, NULL},
 	{"raft proposal dropped", ANY_CODE, ETCD_ERROR_DROPPED, NULL},
 	{"corrupt cluster", ANY_CODE, ETCD_ERROR_CORRUPT,
-		"the data of etcd's members differ, so etcd refuses changes: replace the member "
-		"that "
-		"differs from the others, then end the alarm"},
+		"etcd's replicas differ, so etcd refuses changes: replace the one that differs "
+		"from the others, then end the alarm"},
 	{"unhealthy cluster", ANY_CODE, ETCD_ERROR_UNHEALTHY,
 		"etcd changes its members only when all voters have been connected for 5 s"},
 	{"in sync with leader", ANY_CODE, ETCD_ERROR_NOT_IN_SYNC, NULL},
@@ -61,10 +60,10 @@ static const struct {
 		"etcd's gateway can't reach its server: the server certificate must have the "
 		"extended key usage clientAuth besides serverAuth"},
 	{"connection closed", 14, ETCD_ERROR_UNAVAILABLE,
-		"when it stays so: etcd's server certificate must have the extended key usage "
+		"if this persists: etcd's server certificate must have the extended key usage "
 		"clientAuth besides serverAuth"},
 	{"connection reset by peer", 14, ETCD_ERROR_UNAVAILABLE,
-		"when it stays so: etcd's server certificate must have the extended key usage "
+		"if this persists: etcd's server certificate must have the extended key usage "
 		"clientAuth besides serverAuth"},
 	{"Method Not Allowed", 12, ETCD_ERROR_NO_GATEWAY, NULL},
 	{NULL, 7, ETCD_ERROR_PERMISSION, NULL},

@@ -49,7 +49,7 @@ static void endpoint_leave(struct endpoint *endpoint)
 	struct etcd_listener *listener;
 
 	if (endpoint->state == ENDPOINT_BAD || endpoint->state == ENDPOINT_FOREIGN)
-		etcd_endpoint_notify(endpoint, ETCD_NOTICE_GOOD, "is no endpoint any more");
+		etcd_endpoint_notify(endpoint, ETCD_NOTICE_GOOD, "is no longer an endpoint");
 	endpoint->index = ENDPOINT_FORMER;
 	etcd->slots[endpoint->slot] = false;
 	list_add_tail(&etcd->former, &endpoint->link);

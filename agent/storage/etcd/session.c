@@ -104,7 +104,8 @@ static bool session_take_version(
 	if (etcd_http_failed(response, error))
 		return false;
 	if (etcd_decode_version(endpoint->version, response->body, response->len, &err) < 0) {
-		etcd_error_set(error, ETCD_ERROR_NO_GATEWAY, "is no etcd: /version: %s", err.text);
+		etcd_error_set(
+			error, ETCD_ERROR_NO_GATEWAY, "is not an etcd: /version: %s", err.text);
 		return false;
 	}
 	return session_choose_prefix(endpoint, error) == 0;

@@ -221,7 +221,7 @@ static void snapshot_on_begin(void *arg)
 
 	snapshot_enter(snapshot);
 	if (!snapshot->at)
-		err_set(&err, rc, "this is no URL at which an etcd may be asked");
+		err_set(&err, rc, "this is not an allowed URL for etcd");
 	else
 		rc = etcd_http_send(&snapshot->request, snapshot->at, &what, &err);
 	if (rc < 0)

@@ -280,7 +280,7 @@ static void sync_core_on_created(
 		return;
 	if (sync_core_too_far_behind(core, behind)) {
 		snprintf(text, sizeof(text),
-			"%" PRId64 " revisions behind, so that listing takes less", behind);
+			"%" PRId64 " revisions behind, so reading all keys is faster", behind);
 		sync_core_list_again(core, now, text);
 		return;
 	}

@@ -323,7 +323,7 @@ static void watch_take_canceled(struct etcd_watch *watch, const struct etcd_watc
 
 	if (message->compact_revision)
 		etcd_error_set(&error, ETCD_ERROR_COMPACTED,
-			"revision %" PRId64 " is no more (compacted up to %" PRId64 ")",
+			"revision %" PRId64 " is no longer available (compacted up to %" PRId64 ")",
 			watch->start, message->compact_revision);
 	else if (!message->failed)
 		etcd_error_set(&error, ETCD_ERROR_UNAVAILABLE, "canceled by etcd");
@@ -444,7 +444,7 @@ static void watch_on_done(const struct http_response *response, void *arg)
 	watch_enter(watch);
 	if (!etcd_http_failed(&whole, &error))
 		etcd_error_set(&error, ETCD_ERROR_TRANSPORT,
-			watch->not_a_stream ? "the answer is no stream of JSON objects"
+			watch->not_a_stream ? "the answer is not a stream of JSON objects"
 					    : "etcd closed the stream");
 	if (response->rc < 0)
 		etcd_session_broken(watch->endpoint);

@@ -170,8 +170,7 @@ int identity_may_replace(const struct identity *id, struct err *err)
 			id->confluents);
 	return err_set(err, -EBUSY,
 		"%s belongs to confluent, whose files are left as they are until you decide: "
-		"'collective hardware enable' puts them aside and takes over the nodes; if "
-		"confluent "
+		"'collective hardware enable' archives them and takes over the nodes; if confluent "
 		"is not needed any more, move their folder away and restart collectived",
 		id->confluents);
 }

@@ -262,7 +262,7 @@ void keyring_preload(struct keyring *kr, const char *path, const char *value, si
 
 	if (text_eq(keyitems_name(KEYITEM_WRAPPED, path), id->name) &&
 		keyitems_put(&kr->wrapped, id->bundle, path, value, len, 0, NULL) < 0)
-		log_debug("rekey", "%s in the copy on disk is of no use", path);
+		log_debug("rekey", "%s in the cache on disk can't be used", path);
 }
 
 static struct keyring_member *keyring_do_find(const struct keyring *kr, const char *name)

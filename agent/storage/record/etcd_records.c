@@ -53,7 +53,7 @@ static int etcd_records_id(const json *object, const char *name, uint64_t *ret, 
 	if (rc < 0)
 		return rc;
 	if (num_hex(text, ret) < 0)
-		return err_set(err, -EINVAL, "'%s' is no id of etcd", name);
+		return err_set(err, -EINVAL, "'%s' is not an etcd id", name);
 	return 0;
 }
 
@@ -82,7 +82,7 @@ static int etcd_records_keys(const json *object, const char *name,
 		const char *text = json_text(it);
 
 		if (!text || !*text || n == ETCD_RECORD_KEYS_MAX || strlen(text) >= sizeof(*ret))
-			return err_set(err, -EINVAL, "'%s' is no list of key ids", name);
+			return err_set(err, -EINVAL, "'%s' is not a list of key ids", name);
 		memcpy(ret[n++], text, strlen(text) + 1);
 	}
 	return 0;
@@ -200,7 +200,7 @@ static int etcd_host_decode_port(const json *object, const char *name, int *ret,
 	if (rc < 0)
 		return rc;
 	if (port < 1 || port > 65535)
-		return err_set(err, -EINVAL, "'%s' is no port", name);
+		return err_set(err, -EINVAL, "'%s' is not a port", name);
 	*ret = (int)port;
 	return 0;
 }

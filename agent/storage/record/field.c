@@ -38,7 +38,7 @@ int field_name(const json *object, const char *name, char *dst, size_t size, str
 	int rc = field_text(object, name, dst, size, err);
 
 	if (rc == 0 && *dst && !name_valid(dst))
-		rc = err_set(err, -EINVAL, "'%s' is no name of a member", name);
+		rc = err_set(err, -EINVAL, "'%s' is not a member name", name);
 	return rc;
 }
 
@@ -55,7 +55,7 @@ int field_time(const json *object, const char *name, usec_t *ret, struct err *er
 	if (rc < 0)
 		return rc;
 	if (!(seconds >= 0 && seconds <= SECONDS_MAX))
-		return err_set(err, -EINVAL, "'%s' is no time", name);
+		return err_set(err, -EINVAL, "'%s' is not a time", name);
 	*ret = (usec_t)(seconds * (double)USEC_PER_SEC + 0.5);
 	return 0;
 }

@@ -104,7 +104,7 @@ int order_decode(struct order *ret, const char *path, const struct etcd_kv *kv, 
 		return err_set(err, -EINVAL, "the value is larger than %d bytes", VALUE_MAX);
 	rc = json_parse(kv->value, kv->value_len, &object, err);
 	if (rc == 0 && !json_is_object(object))
-		rc = err_set(err, -EINVAL, "the value is no object");
+		rc = err_set(err, -EINVAL, "the value is not an object");
 	if (rc == 0)
 		rc = orders_decode_fields(&order, object, err);
 	if (rc == 0)

@@ -113,7 +113,7 @@ static int records_get_seconds(const json *object, const char *name, usec_t *ret
 	if (rc < 0)
 		return rc;
 	if (seconds < 0 || seconds > USEC_NEVER / USEC_PER_SEC)
-		return err_set(err, -EINVAL, "'%s' is no time", name);
+		return err_set(err, -EINVAL, "'%s' is not a time", name);
 	*ret = seconds * USEC_PER_SEC;
 	return 0;
 }
@@ -259,7 +259,7 @@ int collective_record_decode(
 	if (rc == 0)
 		rc = records_get_seconds(object, "founded", &r.founded, err);
 	if (rc == 0 && !bundle_id_valid(r.id))
-		rc = err_set(err, -EINVAL, "'id' is no id of a collective");
+		rc = err_set(err, -EINVAL, "'id' is not the id of a collective");
 	if (rc == 0)
 		*ret = r;
 	return rc;

@@ -102,7 +102,7 @@ static int rekey_records_check_id(const char *what, const char *id, struct err *
 {
 	if (strlen(id) == SEAL_KEY_ID_LEN && strspn(id, "0123456789abcdef") == SEAL_KEY_ID_LEN)
 		return 0;
-	return err_set(err, -EINVAL, "'%s' is no id of a collective key", what);
+	return err_set(err, -EINVAL, "'%s' is not the id of a collective key", what);
 }
 
 /* Refuses a record that is signed with another key than the one that its contents require. */
@@ -146,7 +146,7 @@ static int rekey_records_stage(const char *name, enum rekey_stage *ret, struct e
 			return 0;
 		}
 	}
-	return err_set(err, -EINVAL, "'stage' is none that this version knows");
+	return err_set(err, -EINVAL, "'stage' is not known to this version");
 }
 
 int rekey_change_decode(struct rekey_change *ret, const char *value, size_t len,
@@ -168,7 +168,7 @@ int rekey_change_decode(struct rekey_change *ret, const char *value, size_t len,
 	if (rc == 0)
 		rc = rekey_records_check_id("from", r.from, err);
 	if (rc == 0 && num_i64_range(at, 0, USEC_NEVER / USEC_PER_SEC, &seconds) < 0)
-		rc = err_set(err, -EINVAL, "'at' is no time");
+		rc = err_set(err, -EINVAL, "'at' is not a time");
 	if (rc == 0)
 		rc = rekey_records_check_under(r.under, rekey_records_signer(&r), err);
 	if (rc < 0)

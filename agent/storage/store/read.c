@@ -154,7 +154,7 @@ static int store_load_file(struct load *load, const char *path, const struct sta
 	int rc;
 
 	if (!S_ISREG(st->st_mode))
-		return err_set(err, -EBADMSG, "it is no regular file");
+		return err_set(err, -EBADMSG, "it is not a regular file");
 	load->left = (size_t)st->st_size;
 	rc = store_load_open(load, path, (size_t)st->st_size, err);
 	if (rc == 0)
@@ -177,7 +177,7 @@ static int store_load_no_file(const char *loading, struct err *err)
 		return err_set(
 			err, -EBADMSG, "it was removed, because the agent ended while reading it");
 	if (errno == ENOENT)
-		return err_set(err, -ENOENT, "there is no copy on disk yet");
+		return err_set(err, -ENOENT, "there is no cache on disk yet");
 	return err_errno(err, -errno, "cannot remove %s", loading);
 }
 

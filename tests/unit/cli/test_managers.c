@@ -161,7 +161,7 @@ static const struct {
 	{"resume --json", ASK("resume", ""), SAY("{\"status\":\"go on\"}"), CLI_OK,
 		"{\"status\":\"go on\"}\n", ""},
 	{"resume --json", ASK("resume", ""), SAY("{\"status\":3}"), CLI_FAILED, "",
-		"unexpected answer of collectived: 'status': expected a text, found a number\n"},
+		"unexpected answer of collectived: 'status': expected a string, found a number\n"},
 	{"rebalance --dry-run --max-moves 5", ASK("rebalance", ",\"dry_run\":true,\"max_moves\":5"),
 		LINE("{\"moves\":[{\"node\":\"n17\",\"from\":\"mgt1\",\"to\":\"mgt3\",\"why\":"
 		     "\"mgt1 has 40 nodes, mgt3 has 20\"}]}")

@@ -44,7 +44,7 @@ static const struct {
 	{"{\"order\":\"dance\",\"id\":\"1\"}", -ENOSYS, "does not know 'dance'"},
 	{"{\"order\":\"start\"}", -EINVAL, "'id' is missing"},
 	{"{\"id\":\"1\"}", -EINVAL, "'order' is missing"},
-	{"{\"order\":7,\"id\":\"1\"}", -EINVAL, "expected a text"},
+	{"{\"order\":7,\"id\":\"1\"}", -EINVAL, "expected a string"},
 	{"{\"order\":\"start\",\"id\":\"1\",\"first\":\"yes\"}", -EINVAL, "'first'"},
 	{"[]", -EINVAL, "malformed"},
 	{"17", -EINVAL, "malformed"},

@@ -151,7 +151,7 @@ START_TEST(a_folder_is_no_snapshot)
 {
 	peers_send_snapshot(nodes[MGT1].peers, "mgt2", "x",
 		open(nodes[MGT1].folder, O_RDONLY | O_DIRECTORY | O_CLOEXEC), on_done, NULL);
-	ends_with(-EINVAL, "is no file");
+	ends_with(-EINVAL, "is not a readable file");
 }
 END_TEST
 

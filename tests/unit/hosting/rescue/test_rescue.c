@@ -66,8 +66,8 @@ static const struct useless {
 			"{\"id\":\"0123456789abcdef0123456789abcdef\",\"format\":1,\"founded\":1,"
 			"\"by\":\"x\"}"},
 		"is from another collective (0123456789abcdef"},
-	{9, {0, "/c/members/mgt3", NULL}, "this server is no member in"},
-	{9, {0, "/c/members/mgt3", "{}"}, "this server is no member in"},
+	{9, {0, "/c/members/mgt3", NULL}, "this server is not a member in"},
+	{9, {0, "/c/members/mgt3", "{}"}, "this server is not a member in"},
 };
 
 START_TEST(a_useless_source_is_refused_before_etcd_is_stopped)
@@ -87,7 +87,7 @@ START_TEST(a_snapshot_from_before_a_reinstallation_is_refused)
 	world_write(SNAPSHOT, 20, NULL);
 	w.identity.key_hash[10] = 'f';
 	world_begin(SNAPSHOT);
-	ends_with("this server is no member in");
+	ends_with("this server is not a member in");
 }
 END_TEST
 
@@ -114,10 +114,10 @@ START_TEST(a_link_or_a_damaged_file_is_refused_with_the_reason)
 {
 	static const char *const cases[][2] = {{"snapshots/link", "through a symbolic link"},
 		{"elsewhere/daily", "through a symbolic link"},
-		{"snapshots/twin", "is a hard link"}, {"snapshots", "is no regular file"},
+		{"snapshots/twin", "is a hard link"}, {"snapshots", "is not a regular file"},
 		{"snapshots/none", "No such file"},
 		{"snapshots/short", "is damaged (its end is missing)"},
-		{"etcd.json", "is no snapshot or database of etcd"}};
+		{"etcd.json", "is not a snapshot or database of etcd"}};
 	CLEANUP(freep) char *target = xstrdup(world_path(SNAPSHOT));
 
 	world_write(SNAPSHOT, 20, NULL);

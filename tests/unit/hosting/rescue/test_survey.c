@@ -29,7 +29,7 @@ static struct {
 	{{VOTER("a", DATA), VOTER("b", DATA), LOST("c")}, 0, "2 of the 3 voters"},
 	{{VOTER("a", DATA), VOTER("b", DATA, .revision = 2), LOST("c")}, 1, NULL},
 	{{VOTER("a", .revision = 9), VOTER("b", DATA), LOST("c")}, 0, NULL},
-	{{VOTER("a", DATA), VOTER("b", .epoch = 1), LOST("c")}, 0, "b belongs to a later"},
+	{{VOTER("a", DATA), VOTER("b", .epoch = 1), LOST("c")}, 0, "b already belongs to a newer"},
 	{{VOTER("a", DATA, .epoch = 1), VOTER("b", DATA, .revision = 9), LOST("c")}, 0, NULL},
 	{{VOTER("a", DATA, .moved = true), VOTER("b", DATA, .moved = true), LOST("c")}, 0, NULL},
 	{{VOTER("a", DATA, .moved = true), VOTER("b", DATA), LOST("c")}, 0, "(a, b)"},
@@ -101,7 +101,7 @@ START_TEST(exactly_the_lost_members_must_be_named)
 	ck_assert_int_eq(survey_check_lost(&s, named, &err), 0);
 	s.n = 1;
 	ck_assert_int_eq(survey_check_lost(&s, named, &err), -EINVAL);
-	ck_assert_str_eq(err.text, "all members of etcd answer: none is to be given up");
+	ck_assert_str_eq(err.text, "etcd answers on all servers: none is lost");
 	json_free(named);
 }
 END_TEST

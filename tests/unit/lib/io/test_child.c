@@ -129,10 +129,10 @@ END_TEST
 static const struct {
 	const char *script, *why;
 } broken[] = {
-	{"#!/no/such/interpreter -x\n",
-		"the interpreter that its first line names is not there: /no/such/interpreter -x"},
-	{"#!/bin/sh\r\necho hello\r\n", "its first line ends as lines do in Windows: sed -i"},
-	{"echo hello\n", "it is no program, and a script begins with #! and its interpreter"},
+	{"#!/no/such/interpreter -x\n", "the interpreter that its first line names does not exist: "
+					"/no/such/interpreter -x"},
+	{"#!/bin/sh\r\necho hello\r\n", "its first line has a Windows line ending: sed -i"},
+	{"echo hello\n", "it is not a program; a script must begin with #! and its interpreter"},
 };
 
 START_TEST(a_script_that_cannot_run_has_an_explanation)

@@ -173,7 +173,7 @@ START_TEST(a_known_host_is_reached_without_a_name_server)
 	http_forget_connections(http);
 	get(2, "etcd1", "/who", true);
 	check_failed(
-		2, -ECONNREFUSED, false, _i == 0 ? "cannot be looked up: Temporary" : "refused");
+		2, -ECONNREFUSED, false, _i == 0 ? "cannot be resolved: Temporary" : "refused");
 }
 END_TEST
 

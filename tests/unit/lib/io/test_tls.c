@@ -383,7 +383,7 @@ START_TEST(a_connection_that_is_cut_is_no_orderly_end)
 	run_until(both_closed);
 	ck_assert_int_eq(client.rc, -ECONNRESET);
 	ck_assert_int_eq(served.rc, -ECONNRESET);
-	ck_assert_ptr_nonnull(strstr(client.why, "without saying so"));
+	ck_assert_ptr_nonnull(strstr(client.why, "without a TLS shutdown"));
 }
 END_TEST
 

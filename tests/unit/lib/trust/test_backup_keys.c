@@ -99,7 +99,7 @@ START_TEST(another_password_or_collective_opens_nothing)
 	struct err err = {""};
 
 	ck_assert_int_eq(keyset_unlock("5f0c", text, "wrong", &set, &err), -EACCES);
-	ck_assert_ptr_nonnull(strstr(err.text, "it is not the password"));
+	ck_assert_ptr_nonnull(strstr(err.text, "wrong password"));
 	ck_assert_int_eq(keyset_unlock("5f0d", text, "right", &set, &err), -EACCES);
 	ck_assert_int_eq(keyset_unlock("5f0c", text, NULL, &set, &err), -EACCES);
 	ck_assert_str_eq(err.text, "the keys are protected by a password");

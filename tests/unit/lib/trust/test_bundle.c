@@ -178,9 +178,9 @@ START_TEST(bad_lines_are_refused_with_their_number)
 		{"endpoint http://x\r\n", "'endpoint' holds a blank or an unprintable character"},
 		{"endpoint http://\xc3\xa4\n",
 			"'endpoint' holds a blank or an unprintable character"},
-		{"endpoint ftp://x\n", "'endpoint' is not an URL (expected http://host:port or "
+		{"endpoint ftp://x\n", "'endpoint' is not a URL (expected http://host:port or "
 				       "https://host:port)"},
-		{"endpoint https://etcd1:2379\n", "an 'endpoint' comes twice"},
+		{"endpoint https://etcd1:2379\n", "an 'endpoint' appears twice"},
 		{"allow-loopback no\n", "line 8: 'allow-loopback' is not 'yes'"},
 		{"allow-loopback \n", "line 8: 'allow-loopback' is not 'yes'"},
 		{"allow-loopback yes\nallow-loopback yes\n", "line 9: a second 'allow-loopback'"},
@@ -189,9 +189,9 @@ START_TEST(bad_lines_are_refused_with_their_number)
 		{"etcd-ca YWJ=\n", "line 8: 'etcd-ca' is not base64"},
 		{"etcd-ca \n", "'etcd-ca' is empty"},
 		{"etcd-ca AGJj\n", "line 8: 'etcd-ca' holds a zero byte"},
-		{"etcd-user YWJj\n", "'etcd-user' and 'etcd-password' are not there together"},
-		{"etcd-password YWJj\n", "'etcd-user' and 'etcd-password' are not there together"},
-		{"etcd-key YWJj\n", "'etcd-certificate' and 'etcd-key' are not there together"},
+		{"etcd-user YWJj\n", "'etcd-user' and 'etcd-password' must be given together"},
+		{"etcd-password YWJj\n", "'etcd-user' and 'etcd-password' must be given together"},
+		{"etcd-key YWJj\n", "'etcd-certificate' and 'etcd-key' must be given together"},
 	};
 	char *body = body_of_small();
 
@@ -290,7 +290,7 @@ START_TEST(the_check_line_is_last_and_fits)
 		body, -EINVAL, "line 8: the 'check' line is missing (was all of it copied?)");
 	cut = xasprintf("%scheck 00\n", body);
 	expect_refused(
-		cut, -EINVAL, "line 8: 'check' does not fit: the bundle was damaged or edited");
+		cut, -EINVAL, "line 8: 'check' does not match: the bundle was damaged or edited");
 	free(cut);
 	free(more);
 	free(text);

@@ -96,7 +96,7 @@ START_TEST(bad_held_keys_are_refused)
 		const char *lines;
 		const char *why;
 	} bad[] = {
-		{HELD(B) HELD(B), "a 'held-key' comes twice"},
+		{HELD(B) HELD(B), "a 'held-key' appears twice"},
 		{HELD(A), "a 'held-key' is empty"},
 		{"held-key YWJj\n", "line 8: 'held-key' does not have 32 bytes"},
 		{HELD(B) HELD(C) HELD(D) HELD(E) HELD(F), "line 12: more than 4 of 'held-key'"},

@@ -80,7 +80,7 @@ START_TEST(bad_values_are_refused)
 			"line 8: 'revision' is not a number from 1 to 9223372036854775807"},
 		{"member 10.0.0.2\n", "'member' is not an address with a port"},
 		{"member 10.0.0.2:0\n", "'member' is not an address with a port"},
-		{"member a:1\nmember a:1\n", "a 'member' comes twice"},
+		{"member a:1\nmember a:1\n", "a 'member' appears twice"},
 	};
 	CLEANUP(freep) char *body = body_of_small();
 

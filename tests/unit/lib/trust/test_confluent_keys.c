@@ -118,7 +118,7 @@ START_TEST(changed_secrets_do_not_open)
 			if (strcmp(p, "Ag==") == 0)
 				break;
 			*p = old == 'B' ? 'C' : 'B';
-			assert_stays_shut(keys, text, -EBADMSG, "does not open with the keys");
+			assert_stays_shut(keys, text, -EBADMSG, "can't be decrypted with the keys");
 			*p = old;
 		}
 		assert_opens(keys, text, "gr\xc3\xbcn{n1}");
@@ -143,7 +143,7 @@ START_TEST(other_texts_are_no_secrets)
 	CLEANUP(confluent_keys_freep)
 	struct confluent_keys *keys = unlocked(OPEN_KEY, OPEN_INTEGRITY_KEY);
 
-	assert_stays_shut(keys, no_secrets[_i], -EINVAL, "in no form that confluent writes");
+	assert_stays_shut(keys, no_secrets[_i], -EINVAL, "not in confluent's format");
 }
 END_TEST
 
@@ -154,7 +154,7 @@ START_TEST(a_wrong_password_unlocks_nothing)
 	const char *text = forms[_i].crypt;
 
 	ck_assert_int_eq(confluent_keys_unlock(text, NULL, "Hunter2", &keys, &err), -EACCES);
-	ck_assert_ptr_nonnull(strstr(err.text, "it is not the password"));
+	ck_assert_ptr_nonnull(strstr(err.text, "wrong password"));
 	ck_assert_int_eq(confluent_keys_unlock(text, NULL, NULL, &keys, &err), -EACCES);
 	ck_assert_str_eq(err.text, "the keys are protected by a password");
 	ck_assert_int_eq(confluent_keys_unlock(text, NULL, "", &keys, &err), -EACCES);
@@ -182,7 +182,7 @@ START_TEST(other_texts_are_no_keys)
 	struct err err = {""};
 
 	ck_assert_int_eq(confluent_keys_unlock(no_keys[_i], NULL, PASSWORD, &keys, &err), -EINVAL);
-	ck_assert_str_eq(err.text, "the keys are in no form that confluentdbutil writes");
+	ck_assert_str_eq(err.text, "the keys are not in confluentdbutil's format");
 	ck_assert_int_eq(
 		confluent_keys_unlock(OPEN_KEY, _i == 3 ? "x" : no_keys[_i], PASSWORD, &keys, &err),
 		-EINVAL);

@@ -147,7 +147,7 @@ START_TEST(a_record_past_its_bounds_has_no_code)
 	struct err err = {""};
 
 	ck_assert_int_eq(record_mac(key, ID, PATH, twice, 3, mac, &err), -EINVAL);
-	ck_assert_str_eq(err.text, "field 'name' comes twice in a record");
+	ck_assert_str_eq(err.text, "field 'name' appears twice in a record");
 	for (size_t i = 0; i < ARRAY_SIZE(many); i++)
 		many[i] = (struct record_field){xasprintf("f%zu", i), "v"};
 	ck_assert_int_eq(record_mac(key, ID, PATH, many, RECORD_FIELDS_MAX, mac, NULL), 0);

@@ -172,18 +172,18 @@ static const struct {
 	const char *message, *why;
 } bad_messages[] = {
 	{"[]", "expected an object, found an array"},
-	{"\"x\"", "expected an object, found a text"},
+	{"\"x\"", "expected an object, found a string"},
 	{"null", "found null"},
 	{"{}", "'operation' is missing"},
 	{"{\"operation\":\"retrieve\"}", "'path' is missing"},
-	{"{\"operation\":1,\"path\":\"/\"}", "'operation': expected a text"},
+	{"{\"operation\":1,\"path\":\"/\"}", "'operation': expected a string"},
 	{"{\"operation\":\"retrieve\",\"path\":null}", "'path' is missing"},
 	{"{\"operation\":\"retrieve\",\"path\":\"/\",\"parameters\":[]}", "'parameters'"},
 	{"{\"Operation\":\"retrieve\",\"path\":\"/\"}", "'operation' is missing"},
 	{"{\"collective\":null}", "'collective' is missing"},
 	{"{\"collective\":\"show\"}", "'collective': expected an object"},
 	{"{\"collective\":{}}", "collective: 'operation' is missing"},
-	{"{\"collective\":{\"operation\":{}}}", "collective: 'operation': expected a text"},
+	{"{\"collective\":{\"operation\":{}}}", "collective: 'operation': expected a string"},
 };
 
 START_TEST(an_invalid_request_has_a_reason)

@@ -81,8 +81,8 @@ START_TEST(texts_that_are_not_json_are_refused)
 	refused("1e", "malformed number");
 	refused("+1", "byte 0");
 	refused(".5", "byte 0");
-	refused("\"abc", "without end");
-	refused("\"abc\\", "without end");
+	refused("\"abc", "unterminated string");
+	refused("\"abc\\", "unterminated string");
 	refused("\"a\nb\"", "control character");
 	refused("\"\\x\"", "byte");
 	refused("\"\\ud800\"", "byte");
@@ -200,7 +200,7 @@ START_TEST(getters_follow_paths_and_are_exact)
 	ck_assert_int_eq(json_str(value, "t", &text, &err), 0);
 	ck_assert_str_eq(text, "");
 	ck_assert_int_eq(json_str(value, "l", &text, &err), -EINVAL);
-	ck_assert_str_eq(err.text, "'l': expected a text, found an array");
+	ck_assert_str_eq(err.text, "'l': expected a string, found an array");
 	ck_assert_int_eq(json_str_or(value, "l", "d", &text, &err), -EINVAL);
 	ck_assert_int_eq(json_array(value, "l", &sub, &err), 0);
 	ck_assert_uint_eq(json_count(sub), 1);

@@ -23,7 +23,7 @@ static const struct {
 	bool pending; /* after a wait of DEPARTURE_LOST_AFTER */
 	const char *refusal;
 } joins[] = {
-	{{MEMBER}, true, "has not told yet"},
+	{{MEMBER}, true, "has not reported yet"},
 	{{MEMBER, .etcd = {.known = true, .voters = 1}}, false, NULL},
 	{{MEMBER, .etcd = VOTER(3, 2, 2)}, false, NULL},
 	{{MEMBER, .etcd = VOTER(3, 1, 2)}, false, "another one that keeps it is off"},
@@ -33,15 +33,15 @@ static const struct {
 	{{.quorum = true, .etcd = VOTER(1, 0, 0)}, true, NULL},
 	{{.alone = true, .starting = true}, true, NULL},
 	{{.alone = true}, false, NULL},
-	{{.silent_since = 0}, true, "comes and goes"},
-	{{.silent_since = RECENT}, true, "comes and goes"},
+	{{.silent_since = 0}, true, "keeps losing its quorum"},
+	{{.silent_since = RECENT}, true, "keeps losing its quorum"},
 	{{.silent_since = LOST}, false, NULL},
 	{{.quorum = true,
 		 .settled = true,
 		 .etcd = VOTER(1, 0, 0),
 		 .any_offline = true,
 		 .offline_at = RECENT},
-		true, "comes and goes"},
+		true, "keeps losing its quorum"},
 	{{.quorum = true,
 		 .settled = true,
 		 .etcd = VOTER(1, 0, 0),
@@ -59,7 +59,7 @@ static const struct {
 	bool breaks_quorum;
 	const char *refusal;
 } deletions[] = {
-	{{.known = false}, false, "has not told yet"},
+	{{.known = false}, false, "has not reported yet"},
 	{{.known = true, .voters = 1}, false, NULL},
 	{VOTER(1, 0, 0), true, "mgt1 alone keeps"},
 	{VOTER(1, 0, 1), true, NULL},

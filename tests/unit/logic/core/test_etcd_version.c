@@ -37,9 +37,10 @@ static const struct {
 	{"3.4.23", {"", ""}, "3.4.0", false, NULL},
 	{"3.5.16", {"", ""}, "3.4.0", false, NULL},
 	{"3.6.4", {"", ""}, "3.4.0", false,
-		"3.6.4 is too new for the data, which are of etcd 3.4: install etcd 3.5,"},
+		"3.6.4 is too new for the data, which were written by etcd 3.4: install etcd 3.5,"},
 	{"3.6.4", {"3.5.16", ""}, "3.4.0", false, "too new for the data"},
-	{"3.4.23", {"", ""}, "3.5.0", false, "too old for the data, which are of etcd 3.5"},
+	{"3.4.23", {"", ""}, "3.5.0", false,
+		"too old for the data, which were written by etcd 3.5"},
 	{"3.6.4", {"3.4.23", ""}, "3.5.0", false, NULL}, /* the list of members is outdated */
 	/* data that have no version yet */
 	{"3.6.4", {"", ""}, "3.0.0", false, NULL},

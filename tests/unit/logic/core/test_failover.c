@@ -103,7 +103,7 @@ START_TEST(moves_go_out_in_slots_and_are_looked_at_again)
 	ck_assert_str_eq(trouble(), "");
 	plan(0);
 	check_idle("watching");
-	ck_assert_str_eq(reason(), "nothing is to move");
+	ck_assert_str_eq(reason(), "no node has to move");
 }
 END_TEST
 
@@ -178,7 +178,7 @@ START_TEST(moves_due_later_cause_a_plan_in_time)
 	ck_assert_str_eq(next(), "plan");
 	planned_later(now + MS(4000));
 	ck_assert_str_eq(state(), "waiting");
-	ck_assert_str_eq(reason(), "nodes are to move in 4.0s");
+	ck_assert_str_eq(reason(), "nodes will move in 4.0s");
 	ck_assert_str_eq(next(), "");
 	ck_assert_int_eq(failover_wakeup(f), now + MS(4000));
 	now += MS(4000);

@@ -338,7 +338,7 @@ START_TEST(a_leader_whose_key_is_deleted_or_made_anew_follows)
 		strstr(r.notes, _i == 0 ? "leader: leader -> follower (the leader key "
 					  "was deleted"
 					: "leader: leader -> follower (the leader key "
-					  "was created anew; the leader is other1"));
+					  "was recreated; the leader is other1"));
 	ck_state(&r, "leader", _i == 0 ? "waiting" : "follower");
 	rig_stop(&r);
 }

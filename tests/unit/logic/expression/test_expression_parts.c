@@ -448,7 +448,7 @@ START_TEST(a_message_names_the_field)
 		{"a{n1+1}b{n7}", "{n7}: there are 2 numbers in r3u04"},
 		{"{n1/0}", "{n1/0}: a division by zero"},
 		{"{node+1}", "{node+1}: 'r3u04' is not a number"},
-		{"{node:x}", "{node:x}: format type 'x' is for numbers, and this is a text"},
+		{"{node:x}", "{node:x}: format type 'x' is for numbers, and this is a string"},
 		{"{bogus:{node}}", "bogus is not a valid attribute name"},
 	};
 	struct buf out = BUF_INIT(64);

@@ -118,7 +118,8 @@ START_TEST(healthy_sites_have_no_finding)
 	}
 	site(3, 1);
 	members[2].eligible = false;
-	expect_verdict("ok", "it is not redundant: that takes a third member that may lead");
+	expect_verdict(
+		"ok", "it is not redundant: that takes a third member that is eligible to lead");
 }
 END_TEST
 
@@ -142,7 +143,7 @@ START_TEST(rows_about_this_member)
 	expect_finding("cache", "ok", "mgt1 has saved its cache");
 	ck_assert_str_eq(list.at[0].command, "collective restore --merge /saved");
 	facts.own.disk_error = "full";
-	expect_finding("disk", "degraded", "mgt1: the copy of the database can't be written");
+	expect_finding("disk", "degraded", "mgt1: the cache can't be written");
 	facts.own.guard_error = "no guard";
 	expect_finding("guard", "degraded", "mgt1: no guard");
 	facts.own.etcd_options = "another etcd";

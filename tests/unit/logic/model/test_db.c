@@ -198,9 +198,9 @@ static const struct {
 	{"groups/g/groups", "x", "groups/g/groups: a group has no attribute groups"},
 	{"groups/g/id.index", "1", "groups/g/id.index: a group has no attribute id.index"},
 	{"groups/g/nodes", "n1",
-		"groups/g/nodes: who belongs to a group is said by the nodes, in their attribute "
-		"groups"},
-	{"nodes/n1/id.index", "x1", "nodes/n1/id.index: the value is no number"},
+		"groups/g/nodes: a group's nodes are determined by the attribute groups of each "
+		"node"},
+	{"nodes/n1/id.index", "x1", "nodes/n1/id.index: the value is not a number"},
 	{"nodes/n1/net.bootable", "yes",
 		"nodes/n1/net.bootable: the value is neither true nor false"},
 	{"nodes/n1/info.note", "a\rb",
@@ -208,8 +208,7 @@ static const struct {
 		"tab and newline are accepted)"},
 	{"nodes/n1/secret.ipmikg", "hunter2",
 		"nodes/n1/secret.ipmikg: the value is not sealed, and is not used (collective "
-		"secret seal seals it; choose another all the same: this one may have been read in "
-		"etcd)"},
+		"secret seal seals it; then change it, because it may have been read in etcd)"},
 	{"nodes/n1/secret.ipmikg", "sealed:1:hunter 2",
 		"nodes/n1/secret.ipmikg: the value is not one that a member wrote, and is not "
 		"used"},
@@ -218,12 +217,12 @@ static const struct {
 		"upgrade this member"},
 	{"nodes/n1/custom.nodesecret.x", "sealed:1:",
 		"nodes/n1/custom.nodesecret.x: the value is not sealed, and is not used "
-		"(collective secret seal seals it; choose another all the same: this one may have "
-		"been read in etcd)"},
+		"(collective secret seal seals it; then change it, because it may have been read "
+		"in etcd)"},
 	{"nodes/n1/crypted.rootpassword", "hunter2",
 		"nodes/n1/crypted.rootpassword: the value is not a hash, and is not used "
-		"(collective secret seal hashes it; choose another all the same: this one may "
-		"have been read in etcd)"},
+		"(collective secret seal hashes it; then change it, because it may have been read "
+		"in etcd)"},
 };
 
 static void one_invalid(const char *key, const char *why, void *arg)
@@ -307,7 +306,7 @@ START_TEST(foreign_keys_and_nul_bytes_are_invalid)
 	ck_assert(db_is_ours("nodes/", 6) && db_is_ours("groups/g", 8));
 	ck_assert(!db_is_ours("nodes", 5) && !db_is_ours("leader", 6) && !db_is_ours("", 0));
 	ck_assert_int_eq(db_put(db, "leader", 6, "x", 1, 4, &err), -EINVAL);
-	ck_assert_str_eq(err.text, "leader: it is no key of a node or group");
+	ck_assert_str_eq(err.text, "leader: it is not a key of a node or group");
 	ck_assert_int_eq(db_put(db, "nodes/n\0/groups", 15, "", 0, 5, &err), -EINVAL);
 	ck_assert_int_eq(db_put(db, "nodes/n1/info.note", 18, "a\0b", 3, 6, &err), -EINVAL);
 	ck_assert_str_eq(err.text,

@@ -332,7 +332,7 @@ START_TEST(a_filter_on_costly_expressions_is_refused)
 	struct err err = {""};
 
 	ck_assert_int_eq(noderange_evaluate(&source, "info.note=x", &set, &err), -EINVAL);
-	ck_assert_msg(strstr(err.text, "takes too long to work out") != NULL, "%s", err.text);
+	ck_assert_msg(strstr(err.text, "takes too long to evaluate") != NULL, "%s", err.text);
 	ck_assert_int_eq(noderange_evaluate(&source, "info.*=x", &set, &err), -EINVAL);
 	/* for fewer nodes the filter is accepted */
 	ck_assert_int_eq(noderange_evaluate(&source, "n1-n9@info.note=x", &set, &err), 0);

@@ -108,7 +108,7 @@ static const struct {
 	{"n1,\xc3\xa9", "Invalid syntax: unexpected '\xc3\xa9' (at character 4)"},
 	{"[\xc3\xa9],n2;", "Invalid syntax: unexpected ';' (at character 7)"},
 	{"n1,n[1-9:0]", "Invalid numeric sequence: a step of 0 (at character 6)"},
-	{"n1,'n2", "Invalid syntax: a quotation that does not end (at character 4)"},
+	{"n1,'n2", "Invalid syntax: an unclosed quote (at character 4)"},
 	{"n1,'n2'", "'n2' not valid: brackets and quotes can't be part of a name (at character 4)"},
 	{"n1 n2", "Invalid syntax: white space between two names (a ',' is missing) (at character "
 		  "4)"},
@@ -121,8 +121,8 @@ static const struct {
 	{"n1,n[5-3]", "5-3 not valid: a range counts upwards (at character 6)"},
 	{"", "Invalid syntax: an empty noderange (at character 1)"},
 	{"n1,()", "Invalid syntax: an empty noderange (at character 4)"},
-	{",n1", "Invalid syntax: nothing stands before the operator (at character 1)"},
-	{"n1<", "Invalid syntax: '<' needs a number right behind it (at character 3)"},
+	{",n1", "Invalid syntax: nothing comes before the operator (at character 1)"},
+	{"n1<", "Invalid syntax: '<' needs a number right after it (at character 3)"},
 	{"node-1+2", "node-1+2 not valid: a range counts upwards from one name to another (at "
 		     "character 1)"},
 };
@@ -220,9 +220,9 @@ static const struct {
 	{"(rack1@),n1", "Nothing follows the '@'", 7},
 	{"n[1-3,]", NULL, 0},
 	{"n[1-9,-]", "Nothing follows the ',-'", 6},
-	{"~", "~ has nothing to look for", 1},
-	{"n1,~^", "~^ has nothing to look for", 4},
-	{"rack1@/$", "/$ has nothing to look for", 7},
+	{"~", "~ has an empty pattern", 1},
+	{"n1,~^", "~^ has an empty pattern", 4},
+	{"rack1@/$", "/$ has an empty pattern", 7},
 	{"location.rack=", "location.rack= has no value", 1},
 	{"location.rack==", "location.rack== has no value", 1},
 	{"rack1@location.rack!=", "location.rack!= has no value", 7},
@@ -347,7 +347,7 @@ START_TEST(an_expression_with_too_many_ways_to_match_is_refused)
 
 	world_add_value(world, 0, "location.rack", value);
 	got = evaluate(filter);
-	ck_assert_msg(strstr(got, "too many ways to match a long text") != NULL, "%s", got);
+	ck_assert_msg(strstr(got, "too many ways to match a long string") != NULL, "%s", got);
 	ck_assert_msg(strstr(got, "(at character 1)") != NULL, "%s", got);
 }
 END_TEST

@@ -339,23 +339,23 @@ START_TEST(all_problems_are_reported)
 		"group dyn: a group with a noderange has no other attributes (it has location.u)\n"
 		"group everything: all nodes are members of this group, it has no noderange\n"
 		"group everything: a group has no attribute id.index\n"
-		"group everything: it is there twice\n"
-		"group a: it comes behind everything, which is not the order of their bytes\n"
+		"group everything: it appears twice\n"
+		"group a: it comes after everything, but names must be sorted bytewise\n"
 		"node n1: \"not/a/name\" is not a valid group name" NAME_RULE "\n"
 		"node n1: there is no attribute no.such\n"
 		"node n1: Attribute console.method does not accept value telnet (valid values "
 		"would be ssh,ipmi,openbmc,megasol,tsmsol,vcenter,proxmox)\n"
 		"node n1: a node has no attribute noderange\n"
 		"node n1: groups is a list, not a value\n"
-		"node n1: id.index is no number from 1 to 1000000000000\n"
+		"node n1: id.index is not a number from 1 to 1000000000000\n"
 		"node n1: location.u has no cryptvalue\n"
 		"node n1: location.row has a NUL in its value\n"
 		"node n1: Attribute secret.ipmikg does not accept an expression\n"
 		"node n1: the caller's own: 7\n"
 		"node n1: hardwaremanagement.manager is there twice\n"
 		"node n1: there is no group nogrp in the backup\n"
-		"node n1: it is said to be in group dyn, which has a noderange that alone says who "
-		"is in it\n"
+		"node n1: it lists group dyn, whose nodes are determined by its "
+		"noderange alone\n"
 		"node n1: it is in group everything twice\n"
 		"node n3: its id.index 3 is that of n2, too\n");
 	backup_free(b);
@@ -492,7 +492,7 @@ START_TEST(objects_made_meanwhile_are_not_overwritten)
 	report = plan_report(plan);
 	ck_assert_str_eq(report,
 		"2 of 3 nodes were restored (n[2:3]); n1 was not; 3 groups were restored "
-		"(dyn,everything,rack1): node n1 was made by somebody else meanwhile");
+		"(dyn,everything,rack1): node n1 was created by somebody else meanwhile");
 	plan_free(plan);
 }
 END_TEST

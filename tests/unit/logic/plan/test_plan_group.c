@@ -112,7 +112,7 @@ START_TEST(a_noderange_without_an_operand_is_refused)
 		{{"noderange", PLAN_TYPED, "rack1@"},
 			"Bad Request - noderange: Nothing follows the '@'"},
 		{{"nodes", PLAN_TYPED, "rack1,-"}, "Bad Request - Nothing follows the ',-'"},
-		{{"nodes", PLAN_PREPEND, "~"}, "Bad Request - ~ has nothing to look for"},
+		{{"nodes", PLAN_PREPEND, "~"}, "Bad Request - ~ has an empty pattern"},
 	};
 	WORLD(w, m);
 	struct plan *plan = NULL;

@@ -123,8 +123,8 @@ START_TEST(a_misspelt_secret_is_refused)
 			plan_new_group_set(&plan, m.db, NULL, "rack1", &change, 1, &err), -EINVAL);
 		if (i == 0)
 			ck_assert_str_eq(err.text,
-				"Bad Request - custom.NodeSecret.bmc is not the secret that it "
-				"looks like: write custom.nodesecret.bmc");
+				"Bad Request - custom.NodeSecret.bmc would not be stored as a "
+				"secret: write custom.nodesecret.bmc");
 	}
 }
 END_TEST

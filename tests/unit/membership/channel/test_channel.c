@@ -63,7 +63,7 @@ START_TEST(another_key_than_in_the_registry)
 	new_key(&members[MGT2]); /* its listener has the old one */
 	ask(&first, MGT1, "mgt2");
 	first_fails_with(
-		"has another key than mgt2: if it was installed anew, delete mgt2 and invite it");
+		"has another key than mgt2: if it was reinstalled, delete mgt2 and invite it");
 	ck_assert_int_eq(first.rc, -EKEYREJECTED);
 	ck_assert_uint_eq(members[MGT2].opened, 0);
 	ck_assert_ptr_nonnull(strstr(status_of(MGT1).error, "to mgt2: the server at 127.0.0.1:"));
@@ -199,9 +199,9 @@ START_TEST(a_deleted_member_is_cut_off_at_once)
 	run_until(served_is_closed);
 	ck_assert_int_lt(loop_now(loop) - start, 100 * USEC_PER_MSEC);
 	ck_assert_int_eq(second.closed, 1);
-	ck_assert_str_eq(second.why.text, "mgt1 is no member of the collective any more");
+	ck_assert_str_eq(second.why.text, "mgt1 is no longer a member of the collective");
 	leap(USEC_PER_SEC);
-	ck_assert_str_eq(first.why.text, "mgt1 is no member of the collective any more");
+	ck_assert_str_eq(first.why.text, "mgt1 is no longer a member of the collective");
 	ck_assert_int_eq(ask_with(&second, members[MGT3].channel, "mgt1", &err), -ENOENT);
 	ck_assert_str_eq(err.text, "mgt1 is not a member of this collective");
 	ask(&first, MGT1, "mgt2");
@@ -219,7 +219,7 @@ START_TEST(a_replaced_key_ends_the_connection_and_the_new_one_is_taken)
 	serve_tls(&members[MGT2], true);
 	members_changed();
 	first.got.len = 0;
-	first_fails_with("has got another key");
+	first_fails_with("has a new key");
 	ask(&first, MGT1, "mgt2");
 	first_is_answered();
 }

@@ -33,7 +33,7 @@ START_TEST(without_a_note_that_it_is_used_nothing_is_answered)
 	world_register(world.held[0]);
 	ck_assert_int_lt(world.done_rc, 0);
 	world_run_until(joiner_is_done, &j);
-	assert_out(&j, -EAGAIN, "cannot write its book");
+	assert_out(&j, -EAGAIN, "cannot write its file");
 	joiner_done(&j);
 	world_block_writes(false);
 	world.redeem = WORLD_REGISTERS;

@@ -113,7 +113,7 @@ START_TEST(no_address_is_reached_and_a_wrong_one_is_not)
 	ck_assert_int_eq(r.rc, 0);
 	reach(wrong, 1);
 	ck_assert_int_eq(r.rc, -EINVAL);
-	ck_assert_str_eq(r.why.text, "'[::1' is no address");
+	ck_assert_str_eq(r.why.text, "'[::1' is not an address");
 }
 END_TEST
 

@@ -35,9 +35,9 @@ static const struct {
 	{"{\"cryptpass\":\"AAAA!AAAA!AAAA\"}", "cryptpass must be salt and hash"},
 	{"{\"password\":\"hunter2\"}", "password attribute is invalid"},
 	{"{\"a b\":\"c\"}", "a b attribute is invalid"},
-	{"{\"displayname\":5}", "displayname must be a text"},
-	{"{\"displayname\":\"my cryptvalue\"}", "displayname must be a text"},
-	{"{\"displayname\":\"*REDACTED*\"}", "displayname must be a text"},
+	{"{\"displayname\":5}", "displayname must be a string"},
+	{"{\"displayname\":\"my cryptvalue\"}", "displayname must be a string"},
+	{"{\"displayname\":\"*REDACTED*\"}", "displayname must be a string"},
 };
 
 START_TEST(changes_are_merged_or_refused)

@@ -221,8 +221,8 @@ START_TEST(unfinished_requests_of_all_clients_are_limited)
 		if (send_half(&c[i], body, len))
 			continue;
 		refused++;
-		client_expect(&c[i], ERROR("500", "collectived has too many long requests to take "
-						  "in, try again"));
+		client_expect(&c[i], ERROR("500", "collectived is receiving too many long "
+						  "requests, try again"));
 		client_expect(&c[i], DONE);
 	}
 	ck_assert_int_ge(refused, HALVES / 4);

@@ -234,7 +234,7 @@ START_TEST(wrong_changes_are_refused)
 			{REFUSED("400", "Bad Request - nosuch attribute on node n1 is invalid")}},
 		{ASK("update", "/noderange/n1/attributes/all", "{\"location.u\":7}"),
 			{REFUSED("400",
-				"Bad Request - location.u: expected a text, found a number")}},
+				"Bad Request - location.u: expected a string, found a number")}},
 		{ASK("update", "/noderange/n1/attributes/all", "{\"location.u\":{\"value\":[7]}}"),
 			{"{\"errorcode\":400"}},
 		{ASK("update", "/noderange/n1/attributes/all",
@@ -243,7 +243,7 @@ START_TEST(wrong_changes_are_refused)
 		{ASK("update", "/noderange/n1/attributes/all", "{\"groups\":[\"a,b\"]}"),
 			{REFUSED("400", "Bad Request - groups must be a list of names")}},
 		{ASK("update", "/nodes/n1/attributes/rename", "{\"rename\":7}"),
-			{REFUSED("400", "Bad Request - rename must be a text, the new name")}});
+			{REFUSED("400", "Bad Request - rename must be a string, the new name")}});
 }
 END_TEST
 

@@ -89,7 +89,7 @@ START_TEST(an_unknown_outcome_names_a_command_that_shows_it)
 	ck_assert(!applied(-EINPROGRESS, "no answer"));
 	ck_assert_uint_eq(r.errors, 1);
 	ck_assert_str_eq(r.text,
-		"it is not known whether mgt2 was deleted (no answer): look at collective show");
+		"it is not known whether mgt2 was deleted (no answer): see collective show");
 }
 END_TEST
 

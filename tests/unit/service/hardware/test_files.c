@@ -103,7 +103,7 @@ START_TEST(only_a_regular_file_is_read)
 
 	file_reader_free(read_from(fd, &reader));
 	ck_assert_int_eq(result, -EINVAL);
-	ck_assert_str_eq(why, "/srv/fw.bin is no regular file");
+	ck_assert_str_eq(why, "/srv/fw.bin is not a regular file");
 	close(fd);
 }
 END_TEST

@@ -99,7 +99,7 @@ START_TEST(invalid_answers_are_refused_with_the_field)
 	} bad[] = {
 		{"", "the answer"},
 		{"nonsense", "the answer"},
-		{"[]", "no JSON object"},
+		{"[]", "not a JSON object"},
 		{"{}", "header/cluster_id"},
 		{"{\"header\":{}}", "cluster_id"},
 		{"{\"header\":{\"cluster_id\":\"x\"}}", "cluster_id"},

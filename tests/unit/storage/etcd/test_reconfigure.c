@@ -201,7 +201,7 @@ START_TEST(a_failed_endpoint_is_forgotten)
 	ck_assert_uint_eq(s.notices[ETCD_NOTICE_BAD], 1);
 	reconfigure("1");
 	ck_assert_uint_eq(s.notices[ETCD_NOTICE_GOOD], 1);
-	ck_assert_ptr_nonnull(strstr(s.notice, "no endpoint any more"));
+	ck_assert_ptr_nonnull(strstr(s.notice, "no longer an endpoint"));
 	get_from(1);
 	setup_end(&s);
 }

@@ -303,7 +303,7 @@ START_TEST(refusals_before_the_first_message_are_understood)
 		{404, "{\"code\":5, \"message\":\"Not Found\"}", ETCD_WATCH_FAILED, "gateway"},
 		{401, "{\"code\":16, \"message\":\"etcdserver: invalid auth token\"}",
 			ETCD_WATCH_FAILED, "token"},
-		{200, "<html>hello</html>", ETCD_WATCH_FAILED, "no stream"},
+		{200, "<html>hello</html>", ETCD_WATCH_FAILED, "not a stream"},
 		{200, "", ETCD_WATCH_FAILED, "closed the stream"},
 	};
 
