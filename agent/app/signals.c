@@ -166,7 +166,7 @@ static void apply_configuration(struct agent *agent, struct reload *reload)
 {
 	err_clear(&agent->rt.needs_restart);
 	if (!conf_diff(agent->rt.conf, reload->fresh, log_difference, agent))
-		log_info("conf", "read again, nothing has changed");
+		log_info("conf", "reloaded, nothing has changed");
 	conf_take_at_once(agent->rt.conf, reload->fresh);
 	if (reload->log_fd < 0)
 		log_error("conf", "%s", reload->log_err.text);

@@ -139,7 +139,7 @@ def test_nodes_tells_who_manages_what(pair):
         assert sum(r["nodes"] for r in rows.values()) == len(
             member.run("nodelist").splitlines())
     answer = one.collective("nodes", "nosuch")
-    assert answer.rc == 1 and "nosuch is no member" in answer.err, answer
+    assert answer.rc == 1 and "nosuch is neither a member" in answer.err, answer
 
 
 def test_candidates_are_told_for_each_node(pair):

@@ -47,7 +47,7 @@ def test_nodes_without_a_manager_are_not_ok_unless_that_is_accepted(pair):
     mgt1.run("nodedefine b1 bmc=10.0.0.1")
     mgt1.run("nodeattrib n1-n4 collective.manager=mgt1")
     wait_check(mgt2, 1, "WARNING - 17 nodes have candidates or a BMC, but no manager, such as b1; "
-                        "20 nodes name a candidate that is no member: mtg3, in n1")
+                        "20 nodes name a candidate that is not a member: mtg3, in n1")
     assert mgt2.ask("status")["unmanaged"] == 17
     assert wait_finding(mgt2, "unknown_candidates")["level"] == "notice"
 
@@ -139,7 +139,7 @@ def test_three_servers_lose_one_and_then_another(own_site):
     assert (status["verdict"], status["tolerated"]) == ("degraded", 0)
     assert status["summary"] == "it can lose no further server"
     assert (row["state"], row["etcd_role"], row["etcd_state"]) == ("offline", "voter", "down") and row["since"]
-    mgt2.process.wait_for_line("the database is not being copied to mgt3", 30)
+    mgt2.process.wait_for_line("the database is not being replicated to mgt3", 30)
     wait_check(mgt2, 1, "WARNING - " + offline["text"])
 
     with open(os.path.join(mgt1.state_dir, "copy", "saved-20261223-125803-r5120"), "w", encoding="utf-8") as saved:

@@ -76,21 +76,25 @@ static char *silent_remedy(const struct cluster_silent *s, size_t missing, size_
 static void silent_judge(struct cluster_silent *s)
 {
 	CLEANUP(freep) char *remedy = NULL;
+	CLEANUP(freep) char *cause = NULL;
 	size_t needed = s->n / 2 + 1, there = 0;
 	struct err text = {""};
 
 	for (size_t i = 0; i < s->n; i++)
 		there += s->voters[i].answers;
 	if (there >= needed) {
-		silent_set_text(s, "Etcd is starting on the servers that keep the database");
+		silent_set_text(s, "The built-in etcd is starting on the voters");
 		return;
 	}
 	remedy = silent_remedy(s, s->n - there, needed - there);
+	if (s->n == 1)
+		cause = xasprintf(
+			"Only %s can change the database, and it does not answer", remedy);
+	else
+		cause = xasprintf("Quorum needs %zu of the %zu voters", needed, s->n);
 	err_set(&text, 0,
-		"The database is kept on %zu server%s, and %zu %s needed: start %s, or fix the "
-		"network to there; if %s lost for good%s: collective rescue",
-		s->n, s->n == 1 ? "" : "s", needed, needed == 1 ? "is" : "of them are", remedy,
-		s->n - there == 1 ? "it is" : "they are",
+		"%s: start %s, or fix the network; if %s lost for good%s: collective rescue", cause,
+		remedy, s->n - there == 1 ? "it is" : "they are",
 		s->moved ? ", or got another address as this server did" : "");
 	silent_set_text(s, text.text);
 }

@@ -55,7 +55,7 @@ static const char *type_name(const config_setting_t *s)
 	case CONFIG_TYPE_FLOAT:
 		return "a number with a fraction";
 	case CONFIG_TYPE_STRING:
-		return "a text";
+		return "a string";
 	case CONFIG_TYPE_BOOL:
 		return "a boolean";
 	default:
@@ -134,7 +134,7 @@ static void refuse_type(struct reader *r, const struct conf_option *o, const con
 			type_name(s), o->name);
 	else
 		err_set(&why, 0, "is %s (expected %s%s)", type_name(s),
-			o->kind == OPTION_TEXT ? "a text: " : "", option_expected(o, expected));
+			o->kind == OPTION_TEXT ? "a string: " : "", option_expected(o, expected));
 	conf_refuse(r, o, s, why.text);
 }
 
@@ -292,7 +292,7 @@ static void read_tree(struct reader *r, const config_setting_t *root)
 			continue;
 		if (first && option_section_exists(plain_name(r, s)))
 			problem_add(r->problems, r->file, s->line,
-				"%s: is there twice (expected one section with all options; the "
+				"%s: appears twice (expected one section with all options; the "
 				"first begins in line %u)",
 				plain_name(r, s), first);
 		if (!option_section_exists(plain_name(r, s)))

@@ -188,7 +188,7 @@ int option_add_url(
 		return rc;
 	for (size_t i = 0; i < urls->n; i++)
 		if (text_eq(urls->url[i], value))
-			return err_set(why, -EINVAL, "is there twice (expected each URL once)");
+			return err_set(why, -EINVAL, "appears twice (expected each URL once)");
 	if (urls->n == (size_t)o->max)
 		return err_set(
 			why, -EINVAL, "is one too many (expected at most %" PRId64 ")", o->max);

@@ -88,7 +88,7 @@ void rules_check(
 	for (size_t i = 0; plain && i < ARRAY_SIZE(tls); i++)
 		if (option_text(conf, &conf_options[tls[i]]))
 			rules_add_problem(&r, tls[i],
-				"is of no use with %s (expected https in etcd.endpoints)", plain);
+				"has no effect with %s (expected https in etcd.endpoints)", plain);
 }
 
 static void check_file(const struct rules *r, enum conf_id id, const char *path)
@@ -96,11 +96,11 @@ static void check_file(const struct rules *r, enum conf_id id, const char *path)
 	struct stat st;
 
 	if (stat(path, &st) < 0)
-		rules_add_problem(r, id, "can not be used: %s (expected a file)", strerror(errno));
+		rules_add_problem(r, id, "cannot be used: %s (expected a file)", strerror(errno));
 	else if (!S_ISREG(st.st_mode))
 		rules_add_problem(r, id, "is not a file");
 	else if (access(path, R_OK) < 0)
-		rules_add_problem(r, id, "can not be read: %s", strerror(errno));
+		rules_add_problem(r, id, "cannot be read: %s", strerror(errno));
 	else if (conf_options[id].secret_file && (st.st_mode & 077))
 		rules_add_problem(r, id,
 			"can be read or written by others (mode %04o, run: chmod 600 %s)",
@@ -115,7 +115,7 @@ static void check_folder(const struct rules *r, enum conf_id id, const char *pat
 	if (stat(path, &st) < 0) {
 		if (!made || errno != ENOENT)
 			rules_add_problem(
-				r, id, "can not be used: %s (expected a folder)", strerror(errno));
+				r, id, "cannot be used: %s (expected a folder)", strerror(errno));
 	} else if (!S_ISDIR(st.st_mode)) {
 		rules_add_problem(r, id, "is not a folder");
 	}
@@ -126,7 +126,7 @@ static void check_socket(const struct rules *r)
 	struct stat st;
 
 	if (stat(r->conf->paths.socket, &st) == 0 && !S_ISSOCK(st.st_mode))
-		rules_add_problem(r, CONF_PATHS_SOCKET, "is there and not a socket");
+		rules_add_problem(r, CONF_PATHS_SOCKET, "exists and is not a socket");
 }
 
 static void check_log(const struct rules *r)
@@ -141,7 +141,7 @@ static void check_log(const struct rules *r)
 	folder = xstrndup(path, (size_t)MAX(slash - path, 1));
 	if (stat(folder, &st) < 0)
 		rules_add_problem(
-			r, CONF_LOG_TARGET, "can not be written: %s: %s", folder, strerror(errno));
+			r, CONF_LOG_TARGET, "cannot be written: %s: %s", folder, strerror(errno));
 	else if (stat(path, &st) == 0 && S_ISDIR(st.st_mode))
 		rules_add_problem(r, CONF_LOG_TARGET, "is a folder (expected a file)");
 }
@@ -196,6 +196,5 @@ void rules_check_groups(const struct conf *conf, const char *file, struct conf_p
 	if (rc == -ENOENT)
 		rules_add_problem(&r, CONF_API_READ_GROUP, "is not a group of this host");
 	else if (rc < 0)
-		rules_add_problem(
-			&r, CONF_API_READ_GROUP, "can not be looked up: %s", strerror(-rc));
+		rules_add_problem(&r, CONF_API_READ_GROUP, "cannot be resolved: %s", strerror(-rc));
 }

@@ -113,7 +113,7 @@ bool scan_text(char *text, size_t len, const char *file, struct conf_problems *p
 		if (c == '\n') {
 			if (where == QUOTES && opened == scan.line)
 				problem_add(problems, file, opened,
-					"a text is not closed (expected \" on the same line)");
+					"a string is not closed (expected \" on the same line)");
 			scan.line++;
 			check_include(&scan, p);
 			if (where == LINE_COMMENT)

@@ -77,10 +77,10 @@ void syntax_explain(
 	char expected[OPTION_EXPECTED_MAX];
 
 	if (syntax_is_twice(tree))
-		problem_add(problems, file, number, "a name is there twice (expected once)");
+		problem_add(problems, file, number, "a name appears twice (expected once)");
 	else if (strstr(config_error_text(tree), "array"))
 		problem_add(problems, file, number,
-			"the values of a list are of different types (expected texts only)");
+			"the values of a list are of different types (expected strings only)");
 	else if (option && option->kind != OPTION_TEXT && option->kind != OPTION_CHOICE &&
 		 option->kind != OPTION_URLS)
 		problem_add(problems, file, number,

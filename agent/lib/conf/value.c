@@ -186,7 +186,7 @@ int check_address(const char *value, struct err *why)
 		return err_set(why, -EINVAL, "is not an address");
 	if ((inet_pton(AF_INET, value, &four) == 1 && four.s_addr == INADDR_ANY) ||
 		(inet_pton(AF_INET6, value, &six) == 1 && IN6_IS_ADDR_UNSPECIFIED(&six)))
-		return err_set(why, -EINVAL, "is no address that others can connect to");
+		return err_set(why, -EINVAL, "is not an address that others can connect to");
 	return 0;
 }
 

@@ -112,7 +112,7 @@ static void check_quorum(struct decision *d)
 	struct err err = {""};
 
 	if (!d->s->etcd.n)
-		say(d, "unknown", "etcd has not listed its members: try again");
+		say(d, "unknown", "etcd has not listed its voters: try again");
 	else if (stopping_check_quorum(&d->s->etcd, &err) < 0)
 		say(d, "quorum", "quorum would be lost: %s", err.text);
 }
@@ -166,7 +166,8 @@ static void check_moves(struct decision *d)
 		say(d, "no_member", "no active member would be left");
 	else if (moves && !leader)
 		say(d, "no_leader",
-			"%zu %s would not be moved, because no member that is left may lead",
+			"%zu %s would not be moved, because no remaining member is eligible to "
+			"lead",
 			NODES(moves));
 	else if (moves && s->leaderless)
 		say(d, "no_leader", "%zu %s would not be moved, because nobody leads",

@@ -105,9 +105,9 @@ static void summary_log_orphans(struct failover_executor *ex)
 	if (n == 0)
 		text = xstrdup("no node is orphaned any more");
 	else
-		text = xasprintf("%zu %s orphaned, neither the manager nor any candidate is there: "
-				 "%s%s",
-			n, n == 1 ? "node is" : "nodes are", buf_cstr(&list), rc < 0 ? ", …" : "");
+		text = xasprintf(
+			"%zu %s orphaned, neither the manager nor any candidate is active: %s%s", n,
+			n == 1 ? "node is" : "nodes are", buf_cstr(&list), rc < 0 ? ", …" : "");
 	buf_done(&list);
 	report_change(ex->orphans_report, n > 0, text);
 	ex->logged_orphans = n;

@@ -41,7 +41,7 @@ static char *health_text_of(const struct health *h, const struct etcd_dead *dead
 	for (size_t i = 0; i < n && rc == 0; i++)
 		rc = health_add_one(&names, &dead[i], h->own);
 	if (h->own)
-		text = xasprintf("the database is not being copied to %s%s", buf_cstr(&names),
+		text = xasprintf("the database is not being replicated to %s%s", buf_cstr(&names),
 			rc < 0 ? "; …" : "");
 	else if (n == 1)
 		text = xasprintf("an etcd member does not answer: %s", buf_cstr(&names));
@@ -79,7 +79,7 @@ static void health_on_judged(void *arg)
 	if (!text_eq(text, h->text))
 		report_change(h->report, text,
 			text	 ? text
-			: h->own ? "the database is being copied to all of its servers again"
+			: h->own ? "the database is being replicated to all of its servers again"
 				 : "all etcd members answer again");
 	free(h->text);
 	h->text = text;

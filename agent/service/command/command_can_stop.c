@@ -227,7 +227,7 @@ static void can_stop_take_polls(struct can_stop *w)
 	struct stopping_etcd *etcd = &w->facts.etcd;
 
 	if (w->rounds)
-		err_set(&w->unknown, 0, "etcd's members have not answered in time");
+		err_set(&w->unknown, 0, "etcd's voters have not answered in time");
 	can_stop_end_polls(w);
 	for (size_t i = 0; i < w->n_others; i++) {
 		if (*w->others[i].not_ready.text)
@@ -377,7 +377,7 @@ static int can_stop_parse(const json *message, struct can_stop *w, struct err *e
 	json_foreach(it, list)
 	{
 		if (!json_text(it))
-			return err_set(err, -EINVAL, "'members' must be a list of texts");
+			return err_set(err, -EINVAL, "'members' must be a list of strings");
 		if (name_check(json_text(it), err) < 0)
 			return -EINVAL;
 		if (!is_named(w, json_text(it)))

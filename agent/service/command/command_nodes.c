@@ -145,7 +145,7 @@ static int copy_managers(struct nodes *w, const struct db *db, struct err *err)
 	if (*w->wanted && bitset_empty(nodes) && members_are_known(w->cmd->env) &&
 		!valid_member(w->cmd->env, w->wanted))
 		return err_set(err, -ENOENT,
-			"%s is no member of the collective, and no node's manager",
+			"%s is neither a member of the collective nor a node's manager",
 			text_printable(w->wanted, strlen(w->wanted), shown));
 	add_manager(w, db, w->wanted, nodes);
 	return 0;

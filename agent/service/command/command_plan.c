@@ -246,9 +246,9 @@ static int plan_parse(const json *message, struct plan_command *w, struct err *e
 	json_foreach(it, list)
 	{
 		if (!json_text(it) || name_check(json_text(it), err) < 0)
-			return json_text(it)
-				       ? -EINVAL
-				       : err_set(err, -EINVAL, "'without' must be a list of texts");
+			return json_text(it) ? -EINVAL
+					     : err_set(err, -EINVAL,
+						       "'without' must be a list of strings");
 		w->without[w->n_without++] = xstrdup(json_text(it));
 	}
 	return 0;

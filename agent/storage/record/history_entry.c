@@ -206,7 +206,7 @@ static int history_entry_decode_kind(const json *object, enum history_kind *ret,
 			return 0;
 		}
 	}
-	return err_set(err, -EINVAL, "'kind' is none that this version knows");
+	return err_set(err, -EINVAL, "'kind' is not known to this version");
 }
 
 static int history_entry_decode_reason(const json *object, char **ret, struct err *err)
@@ -323,7 +323,7 @@ int history_decode(struct history_entry *ret, const char *value, size_t len, str
 		return err_set(err, -EINVAL, "the value is larger than %zu bytes", VALUE_MAX);
 	rc = json_parse(value, len, &object, err);
 	if (rc == 0 && !json_is_object(object))
-		rc = err_set(err, -EINVAL, "the value is no object");
+		rc = err_set(err, -EINVAL, "the value is not an object");
 	if (rc == 0)
 		rc = history_entry_decode_fields(object, &e, err);
 	if (rc < 0) {

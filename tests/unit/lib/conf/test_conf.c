@@ -228,7 +228,7 @@ START_TEST(files_that_are_named_must_be_there)
 	ck_assert_int_eq(loaded(text), -EINVAL);
 	ck_assert_uint_eq(problems.n, 3);
 	expect_problem(0, ":2: etcd.ca: '");
-	expect_problem(0, "can not be used: No such file or directory (expected a file)");
+	expect_problem(0, "cannot be used: No such file or directory (expected a file)");
 	expect_problem(1, ":3: etcd.certificate: '");
 }
 END_TEST
@@ -263,10 +263,10 @@ START_TEST(folders_are_checked)
 	ck_assert_int_eq(loaded(bad), -EINVAL);
 	ck_assert_uint_eq(problems.n, 4);
 	expect_problem(0, "paths.config_dir: '");
-	expect_problem(0, "can not be used: No such file or directory (expected a folder)");
+	expect_problem(0, "cannot be used: No such file or directory (expected a folder)");
 	expect_problem(1, "is not a folder");
-	expect_problem(2, "is there and not a socket");
-	expect_problem(3, "can not be written: ");
+	expect_problem(2, "exists and is not a socket");
+	expect_problem(3, "cannot be written: ");
 }
 END_TEST
 

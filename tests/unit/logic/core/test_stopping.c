@@ -89,7 +89,7 @@ static const struct {
 			{UP("b"), .gets = 1}},
 		"", "1 node would move"},
 	{{HEALTHY}, {{UP("a"), .stops = true, .gives = 1}, {"b", .active = true, .gets = 1}},
-		"no_leader ", "may lead"},
+		"no_leader ", "eligible to lead"},
 	{{HEALTHY}, {{UP("a"), .stops = true}, {"b", .active = true}}, "", "no node"},
 	{{HEALTHY}, {{UP("a"), .stops = true}, {"b"}, {UP("c"), .not_ready = "it is stopping"}},
 		"no_member not_ready ", "c is not ready: it is stopping"},

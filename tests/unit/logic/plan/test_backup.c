@@ -352,7 +352,7 @@ START_TEST(all_problems_are_reported)
 		"node n1: location.row has a NUL in its value\n"
 		"node n1: Attribute secret.ipmikg does not accept an expression\n"
 		"node n1: the caller's own: 7\n"
-		"node n1: hardwaremanagement.manager is there twice\n"
+		"node n1: hardwaremanagement.manager appears twice\n"
 		"node n1: there is no group nogrp in the backup\n"
 		"node n1: it lists group dyn, whose nodes are determined by its "
 		"noderange alone\n"
