@@ -145,7 +145,7 @@ static int assign_take_quoted(struct splitter *s, char **to)
 		if (*s->at == '\\' && quote == '"' && s->at[1] && strchr("\"\\", s->at[1]))
 			s->at++;
 		if (!*s->at)
-			return bad_line(s, line, "a quotation mark has no partner");
+			return bad_line(s, line, "unbalanced quotation mark");
 		s->line += *s->at == '\n';
 		*(*to)++ = *s->at;
 	}
@@ -185,7 +185,7 @@ int assign_file(struct assignments *a, const char *path, struct err *err)
 	int rc = textfile_read(path, &text, err);
 
 	if (rc == 0 && memchr(buf_cstr(&text), '\0', text.len))
-		rc = err_set(err, -EINVAL, "%s: not a text", path);
+		rc = err_set(err, -EINVAL, "%s: not a text file", path);
 	if (rc == 0)
 		rc = textfile_check(&text, path, err);
 	s.at = text.data;
@@ -202,7 +202,7 @@ int assign_file(struct assignments *a, const char *path, struct err *err)
 		open = rc == 0 && a->n && !*a->list[a->n - 1].value;
 	}
 	if (rc == 0 && !a->n)
-		rc = err_set(err, -EINVAL, "%s: no attributes are set there", path);
+		rc = err_set(err, -EINVAL, "%s: the file sets no attributes", path);
 	buf_wipe(&text);
 	return rc;
 }

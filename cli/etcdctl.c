@@ -54,7 +54,7 @@ static int etcdctl_access(const struct call *call, json **ret, struct err *err)
 		return 0;
 	if (rc == 0)
 		err_set(&asked, 0,
-			"the agent is of an older release than this command: restart collectived");
+			"the running collectived is older than this command: restart collectived");
 	json_wipe(TAKE(*ret));
 	if (etcdctl_read(call, ret, NULL) == 0 && *ret)
 		return 0;

@@ -24,9 +24,9 @@
 		STEP_GUARD | STEP_START | STEP_START_AGENT | STEP_NO_IMPORT)
 
 static const char *const fed_notes[] = {
-	"What a confluent that is fed does not do:",
+	"In fed mode, confluent does not:",
 	"    deploy operating systems (nodedeploy, osdeploy, network boot)",
-	"    take in nodes that it discovers",
+	"    add nodes that it discovers",
 	"    serve its web interface, video consoles, and clients on other servers",
 	"    read its service.cfg",
 	NULL,
@@ -35,10 +35,10 @@ static const char *const fed_notes[] = {
 static const char *const no_notes[] = {NULL};
 
 static const char *const disable_notes[] = {
-	"What the collective has learned since stays in the collective; confluent has its former "
-	"nodes again.",
-	"Nodes that are in both have two programs that open their consoles: remove them from one "
-	"of the two.",
+	"Changes since 'hardware enable' stay in the collective; confluent gets its former nodes "
+	"back.",
+	"If a node is in both databases, two programs open its console: remove it from one of "
+	"them.",
 	NULL,
 };
 
@@ -132,10 +132,11 @@ static int enable_count(struct call *call, const struct hardware_state *state,
 	if (rc < 0 || ret->secrets == 0 || call_option(call, "without-secrets"))
 		return rc;
 	return err_set(err, -ENODATA,
-		"confluent has %zu secret%s, such as passwords of BMCs, and gives them to nobody. "
-		"Only a dump has them: run 'confluentdbutil -u dump DIR', then 'collective "
-		"hardware "
-		"enable DIR', and remove DIR. --without-secrets leaves them out",
+		"confluent has %zu secret%s, such as passwords of BMCs, which can only be imported "
+		"from "
+		"a dump: run 'confluentdbutil -u dump DIR', then 'collective hardware enable DIR', "
+		"and "
+		"remove DIR. --without-secrets leaves them out",
 		ret->secrets, ret->secrets == 1 ? "" : "s");
 }
 
@@ -295,10 +296,11 @@ static int enable_carry_out(struct call *call, struct hardware_state *state, uns
 		0)
 		return enable_failed(call, &err);
 	if (steps & STEP_LATER)
-		status = "confluent waits for nodes, because this server is no member of a "
-			 "collective yet: found one "
+		status = "confluent waits for nodes, because this server is not in a collective "
+			 "yet: found one "
 			 "(collective invite) or join one (collective join), then repeat this "
-			 "command to import them";
+			 "command to import "
+			 "them";
 	return hardware_print_status(call, hardware_enable_actions, steps, status, &import);
 }
 
@@ -352,8 +354,8 @@ static int hardware_disable(struct call *call)
 		return command_failed(call, err.text);
 	if (!steps)
 		return hardware_print_status(call, actions, 0,
-			"confluent does not work for the collective here: "
-			"there is nothing to do",
+			"confluent is not connected to the collective on this server: nothing to "
+			"do",
 			NULL);
 	if (!call_option(call, "json"))
 		hardware_print_plan(call, actions, steps, disable_notes, NULL);
@@ -420,8 +422,7 @@ static int hardware_show(struct call *call)
 	if (hardware_state_read(call, NULL, &state, &err) < 0)
 		output_line(call->err, "%s", err.text);
 	if (!state.facts.root)
-		return command_failed(
-			call, "only root may ask confluent: its socket is for nobody else");
+		return command_failed(call, "only root may query confluent");
 	w = command_output(call, call->out);
 	output_text(w, "confluent", "Confluent", hardware_shown_state(&state.facts));
 	output_flag(w, "answers", NULL, state.facts.behind);
@@ -472,7 +473,6 @@ int run_hardware(struct call *call)
 			return forms[i].run(call);
 	}
 	fprintf(call->err,
-		"collective: hardware: only \"hardware show\", \"hardware enable [DIR]\" and "
-		"\"hardware disable\" are known\n");
+		"collective: hardware: expected \"show\", \"enable [DIR]\" or \"disable\"\n");
 	return CLI_USAGE;
 }

@@ -66,9 +66,8 @@ static int import_verify(struct hardware_import *import, struct restore_upload *
 	if (import_count(left, "nodes") + import_count(left, "groups") + accounts == 0)
 		return CLI_OK;
 	err_set(&err, 0,
-		"%lld nodes, %lld groups and %lld users or user groups have not arrived, or were "
-		"deleted again meanwhile: "
-		"repeat the command",
+		"%lld nodes, %lld groups and %lld users or user groups were not imported, or were "
+		"deleted meanwhile: repeat the command",
 		(long long)import_count(left, "nodes"), (long long)import_count(left, "groups"),
 		(long long)accounts);
 	return command_failed(import->call, err.text);

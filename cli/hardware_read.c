@@ -33,7 +33,7 @@ static int reading_refused(const struct reading *r, const json *frame)
 {
 	const char *text = json_text(json_at(frame, "error"));
 
-	return err_set(r->err, -EPROTO, "confluent refuses to give out its nodes: %s",
+	return err_set(r->err, -EPROTO, "confluent refuses to list its nodes: %s",
 		text ? text : "without a reason");
 }
 

@@ -134,8 +134,8 @@ static int server_check(const struct server_user *user, const char *const words[
 	line = text_on_one_line(strstr(buf_cstr(said), "Traceback (most recent call last):\n")
 					? strrchr(buf_cstr(said), '\n') + 1
 					: buf_cstr(said));
-	return err_set(
-		err, -EIO, "%s: %s", buf_cstr(&command), *line ? line : "it failed without a word");
+	return err_set(err, -EIO, "%s: %s", buf_cstr(&command),
+		*line ? line : "it failed without a message");
 }
 
 int server_do_as(const struct server_user *user, const char *const words[], struct err *err)
@@ -229,7 +229,7 @@ int server_unit(const char *unit, enum hardware_unit *ret, struct err *err)
 		NULL, SYSTEMCTL("show", "--property=LoadState,ActiveState", unit), &said, err);
 
 	if (rc > 0)
-		rc = err_set(err, -EIO, "systemctl does not tell the state of %s: %s", unit,
+		rc = err_set(err, -EIO, "systemctl does not report the state of %s: %s", unit,
 			buf_cstr(&said));
 	if (rc == 0)
 		*ret = server_parse_unit(buf_cstr(&said));

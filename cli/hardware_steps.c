@@ -36,8 +36,8 @@ static int steps_wait(
 		if (i % 5 == 4 && server_unit(unit, &state, NULL) == 0 && state != UNIT_RUNNING)
 			break;
 	}
-	return err_set(err, -ETIMEDOUT, "%s %s at %s: journalctl -u %s tells why", unit,
-		state == UNIT_RUNNING ? "does not answer" : "has ended, and does not answer",
+	return err_set(err, -ETIMEDOUT, "%s %s at %s: journalctl -u %s shows why", unit,
+		state == UNIT_RUNNING ? "does not answer" : "has exited, and does not answer",
 		socket, unit);
 }
 
@@ -228,7 +228,7 @@ static int steps_wait_for_load(const struct hardware_state *state, struct err *e
 	}
 	return err_set(err, -ETIMEDOUT,
 		"confluent has not loaded the collective's database within %d s: journalctl -u "
-		"collectived-bridge tells why",
+		"collectived-bridge shows why",
 		LOAD_LIMIT);
 }
 
@@ -256,14 +256,14 @@ const struct hardware_action hardware_enable_actions[] = {
 		step_write_dropin},
 	{STEP_STOP_AGENT, "stop-agent", "stop the agent", step_stop_agent},
 	{STEP_STOP, "stop", "stop confluent", step_stop},
-	{STEP_FILES, "files", "let the agent use its files, in a folder of its own",
-		step_take_files},
+	{STEP_FILES, "files", "let the agent use its files, in a separate folder", step_take_files},
 	{STEP_UNFOLLOW, "unfollow",
 		"disable the bridge, and give confluent its former database and service.cfg back",
 		step_unfollow},
 	/* while confluent is stopped: a guard that remembers an old deadline ends what runs */
 	{STEP_GUARD, "guard",
-		"enable the guard, which ends consoles here when other members may open them",
+		"enable the guard, which closes this server's consoles before other members open "
+		"them",
 		step_guard},
 	{STEP_START, "start",
 		"start confluent again, without nodes: the agent gives it those of this member",
@@ -273,12 +273,13 @@ const struct hardware_action hardware_enable_actions[] = {
 	{STEP_IMPORT, "import",
 		"import confluent's database; the collective keeps what it has already", NULL},
 	{STEP_NO_IMPORT, "no-import",
-		"not import confluent's database again, since what was deleted would return (to "
-		"import it, name the folder of a dump: confluentdbutil -u dump DIR)",
+		"not import confluent's database again, because deleted nodes would return (to "
+		"import "
+		"it, name the folder of a dump: confluentdbutil -u dump DIR)",
 		NULL},
-	{STEP_LATER, "later",
-		"nothing is imported yet, because this server is no member of a collective", NULL},
-	{STEP_KEY, "master-key", "take over confluent's master key, which opens its SSH keys",
+	{STEP_LATER, "later", "nothing is imported yet, because this server is not in a collective",
+		NULL},
+	{STEP_KEY, "master-key", "take over confluent's master key, which decrypts its SSH keys",
 		step_key},
 	{STEP_FOLLOW, "follow",
 		"stop confluent, archive its database as " HARDWARE_ARCHIVE

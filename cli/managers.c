@@ -74,8 +74,9 @@ int run_nodes(struct call *call)
 
 	/* in a request, "" means nodes without a manager; on a command line, it is the unset variable of a script */
 	if (call->count && !*call->args[0]) {
-		fputs("collective: nodes: the name of the member is empty (--unmanaged lists "
-		      "the nodes of nobody)\n",
+		fputs("collective: nodes: the name of the member is empty (--unmanaged lists the "
+		      "nodes without "
+		      "a manager)\n",
 			call->err);
 		return CLI_USAGE;
 	}

@@ -95,15 +95,15 @@ static enum action choose_action(struct session *s)
 	if (action == ACTION_FILE)
 		return call->count == 1 ? action
 					: nodeattrib_wrong(s, CLI_FAILED,
-						  "Error: attributes are given, and a file of "
-						  "attributes, too");
+						  "Error: give either attributes or a file of "
+						  "attributes, not both");
 	if (action != ACTION_READ && call->count <= 1)
 		return nodeattrib_wrong(
 			s, 400 & 0xff, "Attribute names required with specified options");
 	if (action == ACTION_CLEAR && assignments)
 		return nodeattrib_wrong(s, CLI_FAILED, "Can not clear and set at the same time!");
 	if (action != ACTION_READ && assignments)
-		return wrong_words(s, " are to be names, their values come from elsewhere");
+		return wrong_words(s, " must be names without values when -e or -p is given");
 	if (action != ACTION_READ || !assignments)
 		return action;
 	if (assignments != call->count - 1)

@@ -108,9 +108,9 @@ static json *parse_attributes(struct session *s)
 	}
 	for (size_t i = 0; rc == 0 && i < a.n; i++) {
 		if (text_eq(a.list[i].name, "name"))
-			rc = err_set(&err, -EINVAL, "'name' is no attribute");
+			rc = err_set(&err, -EINVAL, "'name' is not an attribute");
 		else if (a.list[i].how != ASSIGN_SET)
-			rc = err_set(&err, -EINVAL, "%s: what is new can only be set, with '='",
+			rc = err_set(&err, -EINVAL, "%s: only '=' can be used in a definition",
 				a.list[i].name);
 		else if (a.list[i].round)
 			rc = err_set(&err, -EINVAL, "%s is given twice", a.list[i].name);

@@ -120,7 +120,7 @@ static int rescue_list(struct call *call)
 		output_line(call->out, "There is no snapshot on this server");
 		return CLI_OK;
 	}
-	output_line(call->out, "Snapshots and former data on this server:");
+	output_line(call->out, "Snapshots and archived data on this server:");
 	json_foreach(row, json_at(answer, "snapshots")) rescue_print_snapshot(call->out, row);
 	return CLI_OK;
 }
@@ -191,8 +191,8 @@ static void rescue_print_members(struct call *call, const json *answer)
 
 	output_line(call->out, "etcd, the database of the collective, %s.",
 		rescue_flag(answer, "moved", false) && !json_count(json_at(answer, "lost"))
-			? "does not find its servers any more: they have other addresses"
-			: "has lost the majority of its servers");
+			? "cannot reach its voters: their addresses have changed"
+			: "has lost the majority of its voters");
 	fputc('\n', call->out);
 	json_foreach(row, json_at(answer, "members"))
 	{
@@ -204,7 +204,7 @@ static void rescue_print_members(struct call *call, const json *answer)
 		own = false;
 	}
 	if (others)
-		output_line(call->out, "    %u other member%s no part of it", others,
+		output_line(call->out, "    %u other member%s no etcd data", others,
 			others == 1 ? " has" : "s have");
 	fputc('\n', call->out);
 }
@@ -277,8 +277,8 @@ static void rescue_print_caches(const struct call *call, const json *answer)
 		if (rescue_revision(row, "cache") > rescue_chosen(call, answer))
 			output_line(call->out,
 				"The cache of %s has later changes. It is saved there, and "
-				"collective "
-				"show says how to bring them back.",
+				"collective show explains how "
+				"to restore them.",
 				name);
 		else if (json_at(row, "verified") && !json_at(row, "cache") &&
 			 !json_at(row, "disk_busy"))
@@ -301,31 +301,30 @@ static void rescue_print_plan(struct call *call, const json *answer, const char 
 		output_line(call->out, "WARNING: %s.", advice);
 	if (file) {
 		output_line(call->out,
-			"%s will begin anew with this snapshot. ALL LATER CHANGES ARE LOST:", name);
+			"%s will restart from this snapshot. ALL LATER CHANGES ARE LOST:", name);
 		if (snapshot)
 			rescue_print_snapshot(call->out, snapshot);
 		else
 			output_line(call->out, "    %s", file);
 	} else {
 		output_line(call->out,
-			"%s will go on alone, with what it has. The other members follow.", name);
+			"%s will continue as the only voter, with its own data. The other members "
+			"follow.",
+			name);
 	}
 	rescue_print_caches(call, answer);
 	if (*lost) {
 		output_line(call->out, "Given up: %s", lost);
 		if (rescue_flag(answer, "moved", false))
-			fputs("  * If they only have other addresses now, as this server has, "
-			      "enter "
-			      "these in DNS or\n"
+			fputs("  * If only their addresses have changed, like this server's, "
+			      "update DNS or\n"
 			      "    /etc/hosts first: then none is given up.\n",
 				call->out);
 		fputs("  * If they can be repaired or started, do that instead: then nothing is "
 		      "lost.\n"
-		      "  * If they still run somewhere, what is changed there from now on is "
-		      "lost.\n"
-		      "  * They may come back at any time, as members. Their own data of etcd are "
-		      "set "
-		      "aside then.\n",
+		      "  * If they are still running, changes made on them from now on are lost.\n"
+		      "  * They can return as members at any time. Their etcd data is then "
+		      "archived.\n",
 			call->out);
 	}
 	fputc('\n', call->out);
@@ -361,9 +360,9 @@ static json *rescue_confirm(struct call *call, const char *lost)
 	if (!call_option(call, "yes")) {
 		if (words)
 			output_printf(call->out,
-				"To go on, type the names that are given up (%s): ", lost);
+				"To continue, type the names that are given up (%s): ", lost);
 		else
-			fputs("To go on, type yes: ", call->out);
+			fputs("To continue, type yes: ", call->out);
 		fflush(call->out);
 		if (!fgets(line, sizeof(line), call->in)) {
 			line[0] = '\0';
@@ -411,7 +410,7 @@ static int rescue_check_yes(struct call *call, const json *answer, const char *l
 			call, "--yes needs --lost with the names of the servers that are given up");
 	if (!advice)
 		return CLI_OK;
-	text = xasprintf("%s; without --yes this server can go on with older data", advice);
+	text = xasprintf("%s; without --yes this server can continue with older data", advice);
 	return command_failed(call, text);
 }
 
@@ -420,7 +419,7 @@ static int rescue_without_data(struct call *call, const json *answer)
 {
 	CLEANUP(freep) char *advice = rescue_advice(call, answer);
 	CLEANUP(freep)
-	char *text = xasprintf("this server has no database to go on with; %s",
+	char *text = xasprintf("this server has no database to continue with; %s",
 		advice ? advice
 		       : "'collective rescue --snapshot' lists its snapshots, and 'collective dump "
 			 "--without-quorum FOLDER' saves its cache");
@@ -437,7 +436,7 @@ static int rescue_go_on(struct call *call, const char *waits)
 
 		output_line(
 			out, "A rescue of this server is under way%s%s", *waits ? ": " : "", waits);
-		output_line(out, "It will begin anew with this snapshot:\n    %s\n", call->args[0]);
+		output_line(out, "It will restart from this snapshot:\n    %s\n", call->args[0]);
 		names = rescue_confirm(call, "");
 		if (!names)
 			return CLI_FAILED;

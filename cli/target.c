@@ -73,7 +73,7 @@ static int join_lines(const struct buf *text, const char *name, char **ret, stru
 	else if (joined.len == 0)
 		rc = err_set(err, -EINVAL, "%s: empty, where a noderange was expected", name);
 	else if (memchr(joined.data, '\0', joined.len))
-		rc = err_set(err, -EINVAL, "%s: not a text", name);
+		rc = err_set(err, -EINVAL, "%s: not a text file", name);
 	else
 		*ret = xstrdup(buf_cstr(&joined));
 	buf_done(&joined);

@@ -135,8 +135,8 @@ static int watch_on_frame(const json *frame, void *arg)
 	} else if (is_about_the_stream(event)) {
 		watch_note(w,
 			text_eq(event, "waiting")  ? "Waiting"
-			: text_eq(event, "resync") ? "Showing all that there is again"
-						   : "collectived ended this",
+			: text_eq(event, "resync") ? "Showing the current state again"
+						   : "collectived ended the watch",
 			answer_text(frame, "reason"));
 	} else {
 		watch_print_text(w, event, frame);
@@ -201,7 +201,8 @@ static int watch_follow(struct watch_state *w)
 			return command_failed(w->call, err.text);
 		if (w->connected) {
 			if (!w->ended)
-				watch_note(w, "collectived has gone away, trying again", err.text);
+				watch_note(w, "lost the connection to collectived, reconnecting",
+					err.text);
 			left = RETRY_LIMIT;
 		}
 		ever = true;

@@ -152,7 +152,7 @@ def test_confluent_and_the_agent_share_a_server(server):
     deadline = "/run/collectived/guard.sock.deadline"
     assert server.has(deadline)
     said = server.run("collective", "hardware", "disable", "--yes")
-    assert "on its own again" in said and "stays in the collective" in said
+    assert "on its own again" in said and "stay in the collective" in said
     assert not server.has(deadline), "the next guard would end the next confluent"
     assert server.nodes(HOME) == ["n1/", "n2/"]
     assert server.files() == before
@@ -201,7 +201,7 @@ def test_a_former_collective_of_confluent_is_left_alone(server):
     wait_until(lambda: server.version(HOME) == "stand-in", 20, "confluent to take its socket")
     # no member yet, and it has to be invited or to invite: the nodes wait
     server.configure()
-    assert "no member of a collective yet" in server.run("collective", "hardware", "enable", "--yes")
+    assert "not in a collective yet" in server.run("collective", "hardware", "enable", "--yes")
     assert server.version(BEHIND) == "stand-in" and server.nodes(BEHIND) == []
     server.found()
     assert json.loads(server.run("collective", "hardware", "enable", "--yes", "--json"))["imported"]["nodes"] == 2

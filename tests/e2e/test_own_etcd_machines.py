@@ -145,7 +145,7 @@ def test_f93_all_servers_move_into_another_network(servers):
     # where the database is complete: the others name that server
     told = wait_until(lambda: [out for rc, out, _ in (m.ask("collective", "rescue", "-y") for m in machines) if rc == 0], 120,
                       "the rescue")
-    assert "they have other addresses" in told[0] and "Given up" not in told[0], told
+    assert "their addresses have changed" in told[0] and "Given up" not in told[0], told
     for machine in machines:
         wait_until(lambda m=machine: works(m) and voters(m) == 3, 120, f"{machine.name} to follow")
         assert machine.run("nodelist") == "n1\nn2\nn3\nn4\n"

@@ -195,7 +195,7 @@ def test_f84_a_snapshot_is_enough(own_site, installed):
         f.write(snapshot)
     mgt3.power_on()
     answer = mgt3.collective("rescue")
-    assert answer.rc == 1 and "no database to go on with" in answer.err, answer
+    assert answer.rc == 1 and "no database to continue with" in answer.err, answer
     answer = mgt3.collective("rescue", "--snapshot")
     assert answer.rc == 0 and name in answer.out, answer
     answer = mgt3.collective("rescue", "--snapshot", name, stdin="yes\n")

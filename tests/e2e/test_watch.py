@@ -201,7 +201,7 @@ def test_a_watch_outlives_a_restart_of_the_agent(world):
         mgt1.kill()
         mgt1.start()
         watch.ready()
-        assert any("gone away" in note for note in watch.notes), watch.notes
+        assert any("lost the connection" in note for note in watch.notes), watch.notes
 
 
 def test_who_was_interrupted_amid_a_revision_gets_all_of_it_from_another_run(world):

@@ -144,7 +144,7 @@ static const struct {
 		"{\"collective\":{\"snapshots\":[{\"file\":\"a\"},"
 		"{\"file\":\"b\",\"revision\":\"0\"},{\"file\":\"c\",\"revision\":\"7\"}]}}",
 		CLI_OK,
-		"Snapshots and former data on this server:\n"
+		"Snapshots and archived data on this server:\n"
 		"    a                                             age unknown, 0.0 MB\n"
 		"    b                                             age unknown, 0.0 MB, empty or "
 		"damaged\n"
@@ -157,7 +157,8 @@ static const struct {
 		"\"data\":true}]}}",
 		CLI_FAILED, "",
 		"mgt2 may have newer data than this server's database, but its disk is busy: wait, "
-		"and run the command again; without --yes this server can go on with older data\n"},
+		"and "
+		"run the command again; without --yes this server can continue with older data\n"},
 	{"rescue", "",
 		"{\"collective\":{\"operation\":\"rescue\",\"query\":true,\"progress\":true}}",
 		"{\"collective\":{\"error\":\"there is quorum\"}}", CLI_FAILED, "",
@@ -172,7 +173,8 @@ static const struct {
 		"true}]}}",
 		CLI_FAILED, "",
 		"mgt2 has newer data than this server: run the command there; without --yes this "
-		"server can go on with older data\n"},
+		"server "
+		"can continue with older data\n"},
 	{"rescue", "\n",
 		"{\"collective\":{\"operation\":\"rescue\",\"query\":true,\"progress\":true}}",
 		"{\"collective\":{\"members\":[{\"name\":\"mgt3\",\"role\":\"voter\",\"answers\":"
@@ -183,21 +185,23 @@ static const struct {
 		"\"name\":"
 		"\"mgt4\",\"role\":\"\",\"answers\":true}],\"lost\":[\"mgt1\"]}}",
 		CLI_FAILED,
-		"etcd, the database of the collective, has lost the majority of its servers.\n\n"
+		"etcd, the database of the collective, has lost the majority of its voters.\n"
+		"\n"
 		"    mgt3             voter    has the database up to revision 4711, had quorum 5m "
 		"3s "
 		"ago (this server)\n"
 		"    mgt1             voter    does not answer\n"
 		"    ?[2J             voter    does not answer\n"
-		"    1 other member has no part of it\n\n"
-		"mgt3 will go on alone, with what it has. The other members follow.\n"
+		"    1 other member has no part of it\n"
+		"\n"
+		"mgt3 will continue as the only voter, with its own data. The other members "
+		"follow.\n"
 		"Given up: mgt1\n"
 		"  * If they can be repaired or started, do that instead: then nothing is lost.\n"
-		"  * If they still run somewhere, what is changed there from now on is lost.\n"
-		"  * They may come back at any time, as members. Their own data of etcd are set "
-		"aside "
-		"then.\n\n"
-		"To go on, type the names that are given up (mgt1): ",
+		"  * If they are still running, changes made on them from now on are lost.\n"
+		"  * They can return as members at any time. Their etcd data is then archived.\n"
+		"\n"
+		"To continue, type the names that are given up (mgt1): ",
 		"nothing was changed\n"},
 	{"pause", "", "{\"collective\":{\"operation\":\"pause\"}}",
 		"{\"collective\":{\"status\":\"Automatic moves are paused\",\"paused\":{\"by\":"

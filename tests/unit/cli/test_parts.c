@@ -346,9 +346,9 @@ static const struct {
 	{"a= 1\n", NULL,
 		": line 1: '1' is not of the form ATTRIBUTE=VALUE (write ATTRIBUTE=VALUE, without "
 		"blanks around '=')"},
-	{"a=1\nb='x\n\n", NULL, ": line 2: a quotation mark has no partner"},
-	{"", NULL, ": no attributes are set there"},
-	{"# nothing\n", NULL, ": no attributes are set there"},
+	{"a=1\nb='x\n\n", NULL, ": line 2: unbalanced quotation mark"},
+	{"", NULL, ": the file sets no attributes"},
+	{"# nothing\n", NULL, ": the file sets no attributes"},
 };
 
 START_TEST(a_file_of_assignments_is_read_as_a_shell_would)
