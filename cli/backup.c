@@ -30,8 +30,8 @@ int backup_password(struct call *call, bool twice, char **ret, struct err *err)
 	int rc = 0;
 
 	if (!path && twice)
-		password = ask_hidden_twice(call,
-			"Password of the backup: ", "Once more: ", "The two are not the same.\n");
+		password = ask_hidden_twice(call, "Password of the backup: ",
+			"Repeat the password: ", "The passwords do not match.\n");
 	else if (!path)
 		password = ask_hidden(call, "Password of the backup: ");
 	else if (text_eq(path, "-"))

@@ -26,7 +26,7 @@ static const struct result {
 	{"own", true, "managed by ", "manager", " already"},
 	{"other", false, "managed by ", "manager", ""},
 	{"no-candidate", false, " is not among its candidates (", "candidates", ")"},
-	{"gone", false, "there is no such node any more", NULL, ""},
+	{"gone", false, "the node no longer exists", NULL, ""},
 	{"failed", false, "", "why", ""},
 };
 

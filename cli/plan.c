@@ -50,12 +50,12 @@ static void plan_print_left(FILE *out, const json *row)
 		const char *why[2]; /* for one node, for several */
 	} words[] = {
 		{"orphaned", "orphaned",
-			{"none of its candidates is there", "none of their candidates is there"}},
+			{"none of its candidates is active", "none of their candidates is active"}},
 		{"fixed", "not moved", {"it has no candidates", "they have no candidates"}},
 		{"kept", "not moved",
-			{"its manager is being drained, and no other candidate is there",
+			{"its manager is being drained, and no other candidate is active",
 				"their manager is being drained, and no other candidate is "
-				"there"}},
+				"active"}},
 		{"stranded", "not moved",
 			{"neither its manager nor another candidate can drive hardware (collective "
 			 "show)",
@@ -102,9 +102,8 @@ static void plan_print_invalid(FILE *err, const json *end)
 
 	if (n >= 1 && first)
 		output_line(err,
-			"counted as without candidates, for what they have can't be used: %" PRId64
-			" node%s, the first: %s",
-			n, n == 1 ? "" : "s", first);
+			"invalid candidates are ignored: %" PRId64 " node%s, the first: %s", n,
+			n == 1 ? "" : "s", first);
 }
 
 static void plan_print(const struct plan_state *p, const json *end)
@@ -171,8 +170,7 @@ int run_plan(struct call *call)
 	int rc;
 
 	if (call_option(call, "without") && json_count(without) == 0) {
-		fputs("collective: plan: --without needs the name of a member behind it\n",
-			call->err);
+		fputs("collective: plan: --without needs the name of a member\n", call->err);
 		rc = CLI_USAGE;
 		json_free(without);
 	} else {

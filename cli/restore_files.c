@@ -102,14 +102,14 @@ int restore_files_read(struct restore_files *ret, const char *folder, struct err
 	*ret = (struct restore_files){NULL};
 	if (!has_file(folder, DUMP_MAIN) && has_file(folder, MAIN_YAML))
 		return err_set(err, -EINVAL,
-			"%s holds a backup in YAML: let confluentdbutil make it again without -y",
+			"%s holds a backup in YAML: repeat the dump of confluentdbutil without -y",
 			folder);
 	rc = restore_files_read_json(folder, DUMP_MAIN, DUMP_MAIN_MAX, &ret->main, err);
 	if (rc == 0 && has_file(folder, DUMP_KEYS))
 		rc = restore_files_read_json(folder, DUMP_KEYS, KEYS_MAX, &ret->keys, err);
 	if (rc == 0 && !json_at(ret->main, "nodes") && !json_at(ret->main, "nodegroups"))
 		rc = err_set(err, -EINVAL,
-			"%s/" DUMP_MAIN " is no backup: it has neither nodes nor nodegroups",
+			"%s/" DUMP_MAIN " is not a backup: it has neither nodes nor nodegroups",
 			folder);
 	if (rc == 0 && has_file(folder, DUMP_GLOBALS))
 		rc = restore_files_read_json(folder, DUMP_GLOBALS, SMALL_MAX, &ret->globals, err);

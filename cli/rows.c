@@ -32,7 +32,7 @@ int rows_ask(struct call *call, json *request, usec_t timeout, client_frame_fn *
 
 	if (command_collect(call, request, timeout, rows_on_answer, &c, &err) < 0)
 		return command_failed(call, err.text);
-	answer_print_age(call->err, json_at(c.end, "stale"), "; collective show tells more\n");
+	answer_print_age(call->err, json_at(c.end, "stale"), "; for details run collective show\n");
 	*ret_end = c.end;
 	return CLI_OK;
 }

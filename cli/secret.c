@@ -35,8 +35,8 @@ int run_secret(struct call *call)
 	if (text_eq(call->args[0], "seal") && call->count == 1)
 		return seal_secrets(call);
 	if (!text_eq(call->args[0], "get") || call->count != 3) {
-		fprintf(call->err, "collective: secret: only \"secret get NODE ATTRIBUTE\" and "
-				   "\"secret seal\" are known\n");
+		fprintf(call->err,
+			"collective: secret: expected \"get NODE ATTRIBUTE\" or \"seal\"\n");
 		return CLI_USAGE;
 	}
 	request = command_request("secret");
@@ -47,7 +47,8 @@ int run_secret(struct call *call)
 		return rc;
 	if (answer_needs(call, answer, "value", &value) != CLI_OK)
 		return CLI_FAILED;
-	answer_print_age(call->err, json_at(answer, "stale"), "; collective show tells more\n");
+	answer_print_age(
+		call->err, json_at(answer, "stale"), "; for details run collective show\n");
 	if (call_option(call, "json")) {
 		w = command_output(call, call->out);
 		output_text(w, "value", NULL, value);

@@ -92,7 +92,7 @@ bool session_request(struct session *s, const char *operation, const char *path,
 			s->client, operation, path, TAKE(parameters), on_frame, arg, &done, &err);
 		if (done && text_eq(operation, "retrieve") && !s->age_printed) {
 			answer_print_age(s->call->err, json_at(done, "stale"),
-				"; collective show tells more\n");
+				"; for details run collective show\n");
 			s->age_printed = json_at(done, "stale");
 		}
 		if (done)

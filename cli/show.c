@@ -421,7 +421,7 @@ static int show_check(struct call *call)
 	}
 	error = rc < 0 ? err.text : show_text_at(answer, "error");
 	if (!error && !show_text_at(answer, "health"))
-		error = "the agent is of an older release than this command: restart collectived";
+		error = "the running collectived is older than this command: restart collectived";
 	return show_attention_check(call->out, answer, error);
 }
 
@@ -482,7 +482,7 @@ int run_show(struct call *call)
 
 	if (call_option(call, "check") &&
 		(watch || call_option(call, "json") || call_option(call, "v"))) {
-		fputs("collective: show: --check stands alone: it prints one line for monitoring\n",
+		fputs("collective: show: --check can't be combined with other options\n",
 			call->err);
 		return CLI_USAGE;
 	}

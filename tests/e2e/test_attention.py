@@ -137,4 +137,4 @@ def test_who_can_not_be_asked_is_critical(world):
     assert check(gone) == (0, "COLLECTIVE OK - gone is in no collective, and has no database yet; "
                               "it is not redundant: there is only one server")
     page = gone.collective("show", "--check", "--json")
-    assert page.rc == 2 and "--check stands alone" in page.err
+    assert page.rc == 2 and "--check can't be combined" in page.err

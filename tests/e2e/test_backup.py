@@ -175,9 +175,9 @@ def test_a_wrong_password_restores_nothing(source, target, folder, password_file
 def test_the_password_is_asked_for_on_a_terminal(source, folder):
     pid, terminal = on_terminal(COMMAND, ["collective", "-s", source.socket, "dump", folder],
                                 dict(os.environ))
-    for question, typed in ((b"Password of the backup: ", b"one\n"), (b"Once more: ", b"two\n"),
-                            (b"The two are not the same.\r\nPassword of the backup: ", b"three\n"),
-                            (b"Once more: ", b"three\n")):
+    for question, typed in ((b"Password of the backup: ", b"one\n"), (b"Repeat the password: ", b"two\n"),
+                            (b"The passwords do not match.\r\nPassword of the backup: ", b"three\n"),
+                            (b"Repeat the password: ", b"three\n")):
         read_until(terminal, question)
         assert not echoes(terminal)
         os.write(terminal, typed)
@@ -285,7 +285,7 @@ def test_all_problems_are_told_and_nothing_is_written(target, folder):
                  "node n6: location.u: its value is a number"):
         assert text in got.err, text
     assert target.run("nodelist") == ""
-    for text, why in (("", "no JSON"), ("[]", "expected an object"), ("{}", "no backup"),
+    for text, why in (("", "no JSON"), ("[]", "expected an object"), ("{}", "not a backup"),
                       ('{"nodes":[]}', "expected an object, found an array"), ("{" * 2000, "")):
         with open(os.path.join(folder, "main.json"), "w", encoding="utf-8") as f:
             f.write(text)

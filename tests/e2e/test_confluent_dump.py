@@ -113,5 +113,5 @@ def test_a_dump_in_yaml_is_called_that(target, folder):
     with open(os.path.join(folder, "main.yaml"), "w", encoding="utf-8") as f:
         f.write("nodes: {}\n")
     got = collective(target, "restore", folder, rc=1)
-    assert got.err == f"{folder} holds a backup in YAML: let confluentdbutil make it again " \
+    assert got.err == f"{folder} holds a backup in YAML: repeat the dump of confluentdbutil " \
         "without -y\n"

@@ -80,7 +80,7 @@ def test_a_plan_tells_who_would_get_which_nodes_and_changes_nothing(trio):
     answer = trio.ok("plan", "--without", "mgt2")
     assert answer.err == "" and answer.out == (
         "mgt2 (24 nodes): 10 to mgt1, 11 to mgt3\n"
-        "orphaned: c[1:2] (2 nodes): none of their candidates is there\n"
+        "orphaned: c[1:2] (2 nodes): none of their candidates is active\n"
         "not moved: d1 (1 node): it has no candidates\n"
         "then mgt1 has 11 nodes (now 1)\n"
         "then mgt2 has 3 nodes (now 24)\n"

@@ -192,7 +192,7 @@ static const struct {
 		"ago (this server)\n"
 		"    mgt1             voter    does not answer\n"
 		"    ?[2J             voter    does not answer\n"
-		"    1 other member has no part of it\n"
+		"    1 other member has no etcd data\n"
 		"\n"
 		"mgt3 will continue as the only voter, with its own data. The other members "
 		"follow.\n"

@@ -30,8 +30,10 @@ static const struct {
 			     "\"result\":\"gone\"},{\"node\":\"n6\",\"result\":\"failed\","
 			     "\"why\":\"no space\"}]}") SAY("{\"end\":{}}"),
 		CLI_FAILED, "n1: claimed by mgt1\nn2: managed by mgt1 already\n",
-		"n3: managed by mgt2\nn4: mgt1 is not among its candidates (mgt2,mgt3)\n"
-		"n5: there is no such node any more\nn6: no space\n"},
+		"n3: managed by mgt2\n"
+		"n4: mgt1 is not among its candidates (mgt2,mgt3)\n"
+		"n5: the node no longer exists\n"
+		"n6: no space\n"},
 	{"claim n1", ASK("claim", ",\"noderange\":\"n1\""),
 		LINE("{\"claims\":[{\"node\":\"n1\",\"result\":\"own\",\"manager\":\"m\"}]}")
 			SAY("{\"end\":{}}"),
@@ -63,7 +65,7 @@ static const struct {
 		CLI_OK,
 		"mgt1 (draining): n[1:3] (3 nodes)\nmgt2 (offline): no nodes\n"
 		"x? (no member): n9 (1 node)\nnobody: n7 (1 node)\n",
-		"Showing what was known 42s ago (revision 812); collective show tells more\n"},
+		"Showing what was known 42s ago (revision 812); for details run collective show\n"},
 	{"nodes mgt1", ASK("nodes", ",\"member\":\"mgt1\""),
 		LINE("{\"nodes\":[\"n1\",\"n2\",3]}") LINE("{\"nodes\":[\"n10\"]}")
 			SAY("{\"end\":{}}"),
@@ -94,7 +96,7 @@ static const struct {
 					      "20,\"then\":52}]}}"),
 		CLI_OK,
 		"mgt2 (63 nodes): 32 to mgt1, 31 to mgt5\n"
-		"orphaned: n[7,9] (2 nodes): none of their candidates is there\n"
+		"orphaned: n[7,9] (2 nodes): none of their candidates is active\n"
 		"not moved: n4 (1 node): it has no candidates\n"
 		"then mgt1 has 52 nodes (now 20)\n",
 		""},
@@ -107,19 +109,19 @@ static const struct {
 		     "{\"verdict\":\"fixed\",\"nodes\":2,\"noderange\":\"n[3:4]\"}]}")
 			SAY("{\"end\":{}}"),
 		CLI_OK,
-		"orphaned: n7 (1 node): none of its candidates is there\n"
+		"orphaned: n7 (1 node): none of its candidates is active\n"
 		"not moved: n8 (1 node): its manager is being drained, and no other candidate is "
-		"there\n"
+		"active\n"
 		"not moved: n[1:2] (2 nodes): their manager is being drained, and no other "
-		"candidate is there\n"
+		"candidate is "
+		"active\n"
 		"not moved: n[3:4] (2 nodes): they have no candidates\n"
 		"nothing would be moved\n",
 		""},
 	{"plan", ASK("plan", ",\"without\":[]"),
 		SAY("{\"end\":{\"members\":[],\"odd\":2,\"first_odd\":\"of n1: bad\"}}"), CLI_OK,
 		"nothing would be moved\n",
-		"counted as without candidates, for what they have can't be used: 2 nodes, the "
-		"first: of n1: bad\n"},
+		"invalid candidates are ignored: 2 nodes, the first: of n1: bad\n"},
 	{"plan --json", ASK("plan", ",\"without\":[]"),
 		LINE("{\"left\":[{\"verdict\":\"fixed\"}]}") SAY("{\"end\":{\"moved\":0}}"), CLI_OK,
 		"{\"moves\":[],\"left\":[{\"verdict\":\"fixed\"}],\"moved\":0}\n", ""},
@@ -192,8 +194,8 @@ END_TEST
 static const struct {
 	const char *line, *err;
 } bad[] = {
-	{"plan --without", "collective: plan: --without needs the name of a member behind it\n"},
-	{"plan --without ,", "collective: plan: --without needs the name of a member behind it\n"},
+	{"plan --without", "collective: plan: --without needs the name of a member\n"},
+	{"plan --without ,", "collective: plan: --without needs the name of a member\n"},
 	{"rebalance --max-moves 0", "collective: rebalance: --max-moves: '0' is not a number "
 				    "between 1 and 1000000000\n"},
 	{"rebalance --max-moves x1",
