@@ -111,8 +111,6 @@ def main():
         print("| measured | value | bar |\n|---|---|---|")
         for leads in (False, True):
             print(row(site, members, args, leads), flush=True)
-        if os.environ.get("E2E_DEBUG_LOG"):
-            print(site.dump())
     finally:
         for text in site.shut_down():
             print(text, file=sys.stderr)

@@ -6,6 +6,7 @@ import signal
 import pytest
 
 from harness import detached, released
+from harness.agent import spawn_command
 from harness.following import Site
 from harness.load import Load
 from harness.own import OwnSite
@@ -66,7 +67,13 @@ def test_the_leader_hands_everything_over_and_no_write_fails(worlds):
 
     load = Load(site, [mgt2, mgt3])
     load.goes_on(more=1)
+    under_way = spawn_command("nodedefine", "big1-big3000", socket=mgt1.socket)
+    wait_until(lambda: site.etcd.get(site.key("nodes/big1/groups")), SOON, "the command to begin", every=0.005)
     shut_down(mgt1)
+    out, err = under_way.communicate(timeout=SOON)
+    created = {line.split(":")[0] for line in out.splitlines()}
+    stored = {key.key.split("/")[-2] for key in site.etcd.list(site.key("nodes/big"))}
+    assert created == stored and (under_way.returncode == 0) == (len(created) == 3000), err
     assert not leads_etcd(mgt1) and not is_registered(site, mgt1)
     detached.end(mgt1.home)
     moved_to(site, mgt2, mgt3)
@@ -75,6 +82,7 @@ def test_the_leader_hands_everything_over_and_no_write_fails(worlds):
     assert load.nodes.last_error is None
     assert mgt2.history("shutdown") == ["shutdown: mgt1 was shut down"]
     assert mgt2.history("failover")[-1].endswith(": mgt1 was shut down")
+    assert ": it was shut down" in mgt2.collective("status").out
 
     # Without a hold-down, the member that is back is the emptiest candidate.
     mgt1.start()

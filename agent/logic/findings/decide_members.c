@@ -84,13 +84,16 @@ void decide_offline(const struct facts *f, enum finding_id id, struct findings *
 	for (size_t i = 0; i < f->n_members; i++) {
 		const struct member_facts *m = &f->members[i];
 		CLEANUP(freep) char *since = NULL;
+		CLEANUP(freep) char *detail = NULL;
 
 		if (m->active)
 			continue;
 		if (m->since_text)
 			since = xasprintf(
 				" since %s%s", m->since_text, m->since ? "" : " or earlier");
-		findings_add(list, id, m->name, 0, since);
+		detail = xasprintf(
+			"%s%s", since ? since : "", m->shut_down ? ": it was shut down" : "");
+		findings_add(list, id, m->name, 0, *detail ? detail : NULL);
 	}
 }
 

@@ -29,6 +29,7 @@ struct member_facts {
 	bool active;		   /* without quorum: as last known */
 	bool eligible;		   /* to lead, and to be a voter */
 	bool draining;
+	bool shut_down;		/* it has said so before it went */
 	int64_t since;		/* when `active` changed, in seconds since 1970; 0: not known */
 	const char *since_text; /* of one that is offline: "09:14" */
 	size_t nodes;

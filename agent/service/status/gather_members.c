@@ -16,6 +16,7 @@
 #include "member/member.h"
 #include "model/keys.h"
 #include "noderange/natsort.h"
+#include "record/history.h"
 #include "record/orders.h"
 #include "record/records.h"
 
@@ -63,6 +64,7 @@ static void gather_member(struct gather *g, const struct roster_member *r, struc
 		.active = r->is_active || (self && !g->facts.quorum),
 		.eligible = r->voting,
 		.draining = orders_drain(orders, r->name),
+		.shut_down = history_shutdown(g->env->parts->history, r) != 0,
 		.twin = twin && gather_by_name(r, twin) < 0 ? twin->name : NULL,
 		.outage = outage ? outage->reason : NULL,
 		.outage_failed = outage && outage->failed,
