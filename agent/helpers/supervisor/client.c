@@ -18,13 +18,17 @@
 #include "io/loop.h"
 #include "io/net.h"
 #include "io/stream.h"
+#include "io/worker.h"
 #include "log/report.h"
+#include "supervisor/installed.h"
 #include "supervisor/launch.h"
 #include "supervisor/message.h"
 
 #define RETRY	   (50 * USEC_PER_MSEC)
 #define RETRY_LATE USEC_PER_SEC
 #define PATIENCE   (5 * USEC_PER_SEC) /* until a supervisor that does not answer is a problem */
+/* A supervisor that runs has noticed a changed program and determined its version within this time. */
+#define SETTLE (6 * INSTALLED_PERIOD)
 
 enum { ORDER_WANT, ORDER_RESTART, ORDER_RESTORE, ORDER_KINDS };
 
@@ -53,14 +57,26 @@ struct supervisor_client {
 	json *message; /* has the texts of `told` */
 	struct supervisor_status told, status;
 	char *trouble; /* with the connection; NULL: none */
+	bool released; /* disconnected on purpose; `told` stays true */
+	bool outdated; /* connected again since, but the supervisor does not know the versions yet */
+	struct loop_timer *poll; /* for changes of etcd's programs */
+	struct worker *worker;	 /* etcd.program may be on a file server that hangs */
+	uint64_t stamp;		 /* of the last poll; 0: there was none */
+	usec_t release_at;
 };
 
 /* ---- status ---- */
 
 static bool supervisor_client_is_waiting(const struct supervisor_client *client)
 {
-	return !client->stream || !client->message || client->at[ORDER_WANT].open ||
-	       client->at[ORDER_RESTART].open;
+	return (!client->stream && !client->released) || !client->message || client->outdated ||
+	       client->at[ORDER_WANT].open || client->at[ORDER_RESTART].open;
+}
+
+/* A supervisor that has just started has not run `etcd --version` yet. */
+static bool supervisor_knows_versions(const struct supervisor_status *status)
+{
+	return *status->installed || *status->running || *status->why;
 }
 
 static void supervisor_client_update(struct supervisor_client *client)
@@ -107,15 +123,32 @@ static void supervisor_client_send(struct supervisor_client *client, int which)
 			loop_timer_after(client->connect, 0);
 		return;
 	}
+	if (client->outdated)
+		return;
 	order->id = ++client->last_id;
 	/* if it can't be sent, the stream ends, and it is sent after the next connect */
 	(void)!supervisor_message_send(client->stream, supervisor_order_new(order));
 }
 
+static void supervisor_client_send_open(struct supervisor_client *client)
+{
+	for (int i = 0; i < ORDER_KINDS; i++) {
+		if (client->at[i].open)
+			supervisor_client_send(client, i);
+	}
+}
+
+static void supervisor_client_need(struct supervisor_client *client)
+{
+	client->needed = true;
+	client->outdated |= client->released;
+	client->released = false;
+}
+
 static void supervisor_client_order(
 	struct supervisor_client *client, int which, const struct supervisor_order *order)
 {
-	client->needed = true;
+	supervisor_client_need(client);
 	client->at[which].order = *order;
 	client->at[which].given = true;
 	supervisor_client_send(client, which);
@@ -193,7 +226,11 @@ static void supervisor_client_on_message(struct supervisor_client *client, json 
 	/* one of another version may say what this one does not understand */
 	if (rc == 1)
 		supervisor_client_on_answer(client, &answer);
-	if (rc == 0) {
+	if (rc == 0 && client->outdated && supervisor_knows_versions(&status)) {
+		client->outdated = false;
+		supervisor_client_send_open(client);
+	}
+	if (rc == 0 && !client->outdated) {
 		json_free(client->message);
 		client->message = TAKE(message);
 		client->told = status;
@@ -277,10 +314,7 @@ static void supervisor_client_on_connect(void *arg)
 		return;
 	}
 	client->at[ORDER_WANT].open = client->at[ORDER_WANT].given;
-	for (int i = 0; i < ORDER_KINDS; i++) {
-		if (client->at[i].open)
-			supervisor_client_send(client, i);
-	}
+	supervisor_client_send_open(client);
 }
 
 static void supervisor_client_on_patience(void *arg)
@@ -299,13 +333,93 @@ static void supervisor_client_on_patience(void *arg)
 		supervisor_client_end_restore(client, -ETIMEDOUT, client->trouble);
 }
 
+/* ---- while etcd is not wanted ---- */
+
+struct program_poll {
+	struct supervisor_client *client;
+	char *program;
+	struct installed_files files;
+};
+
+static int program_poll_run(void *data, struct err *err UNUSED)
+{
+	struct program_poll *poll = data;
+
+	poll->files = installed_stat(poll->program);
+	return 0;
+}
+
+static void program_poll_free(void *data)
+{
+	struct program_poll *poll = data;
+
+	free(poll->program);
+	free(poll);
+}
+
+static bool supervisor_client_is_idle(const struct supervisor_client *client)
+{
+	return client->stream && client->status.state == SUPERVISOR_STOPPED &&
+	       !client->at[ORDER_RESTORE].open && supervisor_knows_versions(&client->told);
+}
+
+/* The agent's sandbox may hide etcd.program, and a program that is there but unusable may need another fix than a new file.
+ * Only the supervisor notices a change then. */
+static bool program_poll_is_reliable(const struct program_poll *poll)
+{
+	return *poll->client->told.installed ? poll->files.some
+					     : poll->files.none && !poll->program;
+}
+
+static void supervisor_client_on_polled(int rc, const char *why UNUSED, void *arg)
+{
+	const struct program_poll *poll = arg;
+	struct supervisor_client *client = poll->client;
+	usec_t now = loop_now(client->config.loop);
+
+	loop_timer_after(client->poll, INSTALLED_PERIOD);
+	if (rc < 0)
+		return;
+	if (poll->files.stamp != client->stamp) {
+		client->release_at = now + (client->stamp ? SETTLE : INSTALLED_PERIOD);
+		client->stamp = poll->files.stamp;
+		if (client->released)
+			supervisor_look(client);
+	} else if (now >= client->release_at && supervisor_client_is_idle(client) &&
+		   program_poll_is_reliable(poll)) {
+		stream_free(TAKE(client->stream));
+		client->needed = false;
+		client->released = true;
+	}
+}
+
+static void supervisor_client_on_poll(void *arg)
+{
+	struct supervisor_client *client = arg;
+	struct program_poll *poll;
+
+	if (client->released && client->launched > 0 &&
+		waitpid(client->launched, NULL, WNOHANG) != 0)
+		client->launched = 0;
+	if ((!client->released && !supervisor_client_is_idle(client)) ||
+		(!client->worker && worker_new(&client->worker, client->config.loop, NULL) < 0)) {
+		loop_timer_after(client->poll, INSTALLED_PERIOD);
+		return;
+	}
+	poll = xcalloc(1, sizeof(*poll));
+	poll->client = client;
+	poll->program = xstrdup_null(client->config.conf->etcd.program);
+	(void)worker_submit(client->worker, program_poll_run, poll, program_poll_free,
+		supervisor_client_on_polled, poll);
+}
+
 /* ---- the agent's side ---- */
 
 void supervisor_look(struct supervisor_client *client)
 {
 	if (client->needed)
 		return;
-	client->needed = true;
+	supervisor_client_need(client);
 	loop_timer_after(client->connect, 0);
 	loop_timer_after(client->patience, PATIENCE);
 }
@@ -378,6 +492,9 @@ struct supervisor_client *supervisor_client_new(const struct supervisor_client_c
 		loop_timer_new(config->loop, "supervisor", supervisor_client_on_connect, client);
 	client->patience = loop_timer_new(
 		config->loop, "supervisor answer", supervisor_client_on_patience, client);
+	client->poll =
+		loop_timer_new(config->loop, "programs of etcd", supervisor_client_on_poll, client);
+	loop_timer_after(client->poll, USEC_PER_SEC);
 	client->changed = loop_defer_new(config->loop, supervisor_client_on_changed, client);
 	client->restored = loop_defer_new(config->loop, supervisor_client_on_restored, client);
 	client->told = (struct supervisor_status){
@@ -391,6 +508,8 @@ void supervisor_client_free(struct supervisor_client *client)
 	if (!client)
 		return;
 	stream_free(client->stream);
+	worker_abandon(client->worker);
+	loop_timer_free(client->poll);
 	loop_timer_free(client->connect);
 	loop_timer_free(client->patience);
 	loop_defer_free(client->changed);

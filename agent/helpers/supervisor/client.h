@@ -6,6 +6,9 @@
  * With systemd the supervisor is a unit that the first connection starts. Without it the client starts a supervisor
  * that outlives the agent. Nothing is started before the first order or supervisor_look().
  *
+ * While etcd is not wanted, the supervisor only knows which versions are installed. The client then keeps the last status
+ * and disconnects, so that the supervisor ends. It connects again for an order, and when the programs of etcd change.
+ *
  * Orders may be given again and again: what the supervisor knows already has no effect, and a lost connection is
  * restored. An etcd that has failed or was removed is not started by the same order again, but by
  * supervisor_restart(), by supervisor_start() with `first` after one without, or by a stop and a start.

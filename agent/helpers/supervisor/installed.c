@@ -8,6 +8,7 @@
 #include <unistd.h>
 
 #include "base/file.h"
+#include "base/hash.h"
 #include "base/mem.h"
 #include "base/text.h"
 #include "io/child.h"
@@ -103,6 +104,33 @@ static bool installed_same_file(const struct stat *a, const struct stat *b)
 {
 	return a->st_dev == b->st_dev && a->st_ino == b->st_ino && a->st_size == b->st_size &&
 	       a->st_mtim.tv_sec == b->st_mtim.tv_sec && a->st_mtim.tv_nsec == b->st_mtim.tv_nsec;
+}
+
+static void installed_stat_one(struct installed_files *files, const char *path)
+{
+	const struct hash_key key = {files->stamp, 0};
+	struct stat file = {0};
+	int error = stat(path, &file) < 0 ? errno : 0;
+	const int64_t facts[] = {error, (int64_t)file.st_dev, (int64_t)file.st_ino, file.st_size,
+		file.st_ctim.tv_sec, file.st_ctim.tv_nsec};
+
+	files->stamp = hash_bytes(&key, facts, sizeof(facts));
+	files->some |= !error;
+	files->none &= error == ENOENT;
+}
+
+struct installed_files installed_stat(const char *program)
+{
+	struct installed_files files = {.none = true};
+
+	if (program)
+		installed_stat_one(&files, program);
+	for (const char *const *folder = system_folders; !program && *folder; folder++) {
+		CLEANUP(freep) char *path = file_join(*folder, "etcd");
+
+		installed_stat_one(&files, path);
+	}
+	return files;
 }
 
 /* ---- choosing ---- */

@@ -6,6 +6,7 @@
 #define SUPERVISOR_INSTALLED_H
 
 #include <stdbool.h>
+#include <stdint.h>
 
 #include "base/usec.h"
 #include "core/etcd_version.h"
@@ -37,6 +38,15 @@ const struct etcd_programs *installed_programs(const struct installed *installed
 const char *installed_program(const struct installed *installed);
 const char *installed_version(const struct installed *installed); /* "3.4.23"; "": there is none */
 const char *installed_trouble(const struct installed *installed); /* "": none */
+
+/* What a process without a struct installed can find out about the programs: it runs none of them. */
+struct installed_files {
+	uint64_t stamp; /* changes when one is installed, replaced or removed */
+	bool some;	/* at least one is there */
+	bool none;	/* all are known to be absent */
+};
+/* program: as in the config. Blocks if the file system does; may be called on any thread. */
+struct installed_files installed_stat(const char *program);
 
 /* The path of the program that restores snapshots for this etcd, beside it or in the system's folders; new. NULL: err names
  * the remedy. etcd: its path, or NULL. version: "" if it is not known. */
