@@ -122,6 +122,13 @@ static unsigned agent_list_members(const char **ret, unsigned max, void *arg)
 	return n;
 }
 
+static uint64_t agent_count_member_changes(void *arg)
+{
+	const struct agent *agent = arg;
+
+	return roster_changes(member_roster(agent->parts.member));
+}
+
 static unsigned agent_list_other_active(const char **ret, unsigned max, void *arg)
 {
 	const struct agent *agent = arg;
@@ -171,6 +178,7 @@ void agent_start_remote(struct agent *agent)
 		.loop = agent->rt.loop,
 		.socket = agent->rt.conf->paths.socket,
 		.members = agent_list_members,
+		.changes = agent_count_member_changes,
 		.connected = agent_on_member_socket,
 		.arg = agent,
 	};

@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/hash.h"
 #include "base/mem.h"
 #include "base/text.h"
 #include "cluster/local.h"
@@ -143,14 +144,44 @@ static void hosts_forget_deleted(struct cluster_hosts *hosts)
 	hosts->n_given_up = kept;
 }
 
+static void hosts_mix(struct hash_key *sum, const void *data, size_t len)
+{
+	sum->k0 = hash_bytes(sum, data, len);
+}
+
+static void hosts_mix_record(const struct store_kv *kv, void *arg)
+{
+	hosts_mix(arg, &kv->mod_revision, sizeof(kv->mod_revision));
+}
+
+static uint64_t hosts_inputs(const struct hosts_reader *reader, struct member *member)
+{
+	struct hash_key sum = {roster_changes(member_roster(member)), reader->hosts->epoch};
+
+	for (size_t i = 0; i < reader->n; i++) {
+		const struct etcd_seen *seen = &reader->members[i];
+
+		hosts_mix(&sum, seen->listed.name, strlen(seen->listed.name));
+		hosts_mix(&sum, seen->listed.peer, strlen(seen->listed.peer));
+		hosts_mix(&sum, seen->status.version, strlen(seen->status.version));
+	}
+	replica_each_below(member_replica(member), KEY_ETCD_HOSTS, hosts_mix_record, &sum);
+	return sum.k0 | 1;
+}
+
 void cluster_hosts_read(struct cluster_hosts *hosts, struct member *member,
 	const struct etcd_seen *members, size_t n)
 {
 	struct hosts_reader reader = {.hosts = hosts, .members = members, .n = n};
 	const struct roster *roster = member_roster(member);
 	const struct roster_member *all[ROSTER_MAX];
-	unsigned count = MIN(roster_list(roster, 0, hosts_by_name, all, ROSTER_MAX), ROSTER_MAX);
+	uint64_t inputs = hosts_inputs(&reader, member);
+	unsigned count;
 
+	if (inputs == hosts->inputs)
+		return;
+	hosts->inputs = inputs;
+	count = MIN(roster_list(roster, 0, hosts_by_name, all, ROSTER_MAX), ROSTER_MAX);
 	for (size_t i = 0; i < n; i++)
 		etcd_versions_add(&reader.versions, members[i].status.version);
 	hosts->n = 0;
@@ -184,6 +215,7 @@ void cluster_hosts_forgive(struct cluster_hosts *hosts, size_t host)
 	}
 	hosts->n_given_up = kept;
 	hosts->at[host].failed_at = 0;
+	hosts->inputs = 0;
 }
 
 void cluster_hosts_give_up(struct cluster_hosts *hosts, size_t host, usec_t now)

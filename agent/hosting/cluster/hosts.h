@@ -28,9 +28,10 @@ struct cluster_hosts {
 	size_t n;
 	struct cluster_given_up given_up[ETCD_MEMBERS_MAX]; /* the latest ones */
 	size_t n_given_up;
+	uint64_t inputs; /* a hash of what `at` was made from; 0: it has to be made again */
 };
 
-/* Reads everything anew but given_up. */
+/* Reads everything anew but given_up, if any of it has changed. */
 void cluster_hosts_read(struct cluster_hosts *hosts, struct member *member,
 	const struct etcd_seen *members, size_t n);
 /* The host that runs this member of etcd; VOTERS_NOWHERE: none does. */

@@ -1,7 +1,7 @@
 /*
  * Members, active keys and the leader key, each with the revision of the last news.
  *
- * Members are few, so a name is found by searching an array. A name whose keys were deleted stays
+ * The array has the names in the order of their first news. A name whose keys were deleted stays
  * in the array with the revision of the deletion, so that older news cannot bring it back. When a
  * listing has confirmed the deletion, the name is dropped; then the revision of that listing
  * (`floor`) protects all names that are not in the array.
@@ -12,6 +12,7 @@
 
 #include <assert.h>
 #include <stdlib.h>
+#include <string.h>
 
 #include "base/macros.h"
 #include "base/mem.h"
@@ -20,7 +21,9 @@
 
 struct roster {
 	struct roster_member **members;
+	struct roster_member **sorted; /* the same ones, by strcmp() of their names */
 	unsigned count;
+	uint64_t changes;
 	/* A member was left out: [0] in or since the last complete listing, [1] in the current
 	 * one. */
 	bool over_limit[2];
@@ -48,34 +51,64 @@ void roster_free(struct roster *r)
 	for (i = 0; i < r->count; i++)
 		free(r->members[i]);
 	free(r->members);
+	free(r->sorted);
 	free(r);
+}
+
+/* The index in `sorted` that the name has, or would get. */
+static unsigned roster_place(const struct roster *r, const char *name)
+{
+	unsigned low = 0, high = r->count;
+
+	while (low < high) {
+		unsigned middle = (low + high) / 2;
+
+		if (strcmp(r->sorted[middle]->name, name) < 0)
+			low = middle + 1;
+		else
+			high = middle;
+	}
+	return low;
 }
 
 static struct roster_member *roster_lookup(const struct roster *r, const char *name)
 {
-	unsigned i;
+	unsigned i = name ? roster_place(r, name) : r->count;
 
-	for (i = 0; i < r->count; i++)
-		if (text_eq(r->members[i]->name, name))
-			return r->members[i];
-	return NULL;
+	return i < r->count && text_eq(r->sorted[i]->name, name) ? r->sorted[i] : NULL;
+}
+
+static void roster_add(struct roster *r, struct roster_member *m)
+{
+	unsigned place = roster_place(r, m->name);
+
+	r->members = xrealloc(r->members, r->count + 1, sizeof(*r->members));
+	r->sorted = xrealloc(r->sorted, r->count + 1, sizeof(*r->sorted));
+	memmove(r->sorted + place + 1, r->sorted + place, (r->count - place) * sizeof(*r->sorted));
+	r->sorted[place] = r->members[r->count++] = m;
+}
+
+static void roster_drop(struct roster *r, unsigned i)
+{
+	unsigned place = roster_place(r, r->members[i]->name);
+
+	free(r->members[i]);
+	r->count--;
+	memmove(r->members + i, r->members + i + 1, (r->count - i) * sizeof(*r->members));
+	memmove(r->sorted + place, r->sorted + place + 1, (r->count - place) * sizeof(*r->sorted));
+	r->changes++;
 }
 
 /* Drops names without any key: all of them, or those that the last listing has confirmed. */
 static void roster_drop_absent(struct roster *r, bool all)
 {
-	unsigned i, kept = 0;
-
-	for (i = 0; i < r->count; i++) {
-		struct roster_member *m = r->members[i];
+	for (unsigned i = r->count; i-- > 0;) {
+		const struct roster_member *m = r->members[i];
 		bool gone = !m->present && !m->active.present;
 
 		if (gone && (all || (m->rev <= r->floor && m->active.rev <= r->floor)))
-			free(m);
-		else
-			r->members[kept++] = m;
+			roster_drop(r, i);
 	}
-	r->count = kept;
 }
 
 /* Makes room for a member by dropping a name that is no member's. */
@@ -85,11 +118,8 @@ static void roster_drop_non_member(struct roster *r)
 
 	for (i = 0; i < r->count && r->members[i]->valid; i++)
 		;
-	if (i == r->count)
-		return;
-	free(r->members[i]);
-	for (r->count--; i < r->count; i++)
-		r->members[i] = r->members[i + 1];
+	if (i < r->count)
+		roster_drop(r, i);
 }
 
 static struct roster_member *roster_find_or_add(
@@ -109,8 +139,7 @@ static struct roster_member *roster_find_or_add(
 	copy_text(m->name, sizeof(m->name), name);
 	m->rev = m->active.rev = r->floor;
 	m->since = now;
-	r->members = xrealloc(r->members, r->count + 1, sizeof(*r->members));
-	r->members[r->count++] = m;
+	roster_add(r, m);
 	return m;
 }
 
@@ -139,7 +168,7 @@ static void roster_update_state(
 
 /* Returns true, and raises *rev, if this news of a key is newer than *rev. */
 static bool roster_is_news(
-	struct roster *r, int64_t *rev, bool present, int64_t mod_rev, int64_t revision)
+	struct roster *r, int64_t *rev, bool was, bool present, int64_t mod_rev, int64_t revision)
 {
 	int64_t at = present || revision == 0 ? mod_rev : revision;
 
@@ -147,6 +176,8 @@ static bool roster_is_news(
 	if (at <= *rev)
 		return false;
 	*rev = at;
+	/* each read of a key that is absent confirms that at a later revision */
+	r->changes += present || was;
 	return true;
 }
 
@@ -155,7 +186,7 @@ static bool roster_update_key(
 {
 	bool was = key->present;
 
-	if (!roster_is_news(r, &key->rev, info->present, info->mod_rev, revision))
+	if (!roster_is_news(r, &key->rev, was, info->present, info->mod_rev, revision))
 		return false;
 	if (!info->present) {
 		*key = (struct roster_key){.rev = key->rev};
@@ -185,7 +216,7 @@ bool roster_update_record(struct roster *r, usec_t now, const char *name,
 	if (r->listing && !revision)
 		m->listed[0] = info->present;
 	was = m->present;
-	if (!roster_is_news(r, &m->rev, info->present, info->mod_rev, revision))
+	if (!roster_is_news(r, &m->rev, was, info->present, info->mod_rev, revision))
 		return false;
 	m->present = info->present;
 	m->valid = info->present && info->valid;
@@ -423,6 +454,11 @@ bool roster_full(const struct roster *r, const char *name)
 bool roster_over_limit(const struct roster *r)
 {
 	return r->over_limit[0];
+}
+
+uint64_t roster_changes(const struct roster *r)
+{
+	return r->changes + 1;
 }
 
 int64_t roster_revision(const struct roster *r)

@@ -146,5 +146,8 @@ bool roster_full(const struct roster *r, const char *name);
 bool roster_over_limit(const struct roster *r);
 /* The highest revision of any news. */
 int64_t roster_revision(const struct roster *r);
+/* Grows with each change of a member or of the leader key; never 0. Work that walks all members compares it, so that
+ * renewals and pulses cost the same with any number of members. */
+uint64_t roster_changes(const struct roster *r);
 
 #endif

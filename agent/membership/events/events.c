@@ -298,6 +298,7 @@ void events_free(struct events *e)
 void events_attach(struct events *e, struct member *member)
 {
 	e->member = member;
+	e->roster_changes = 0;
 	replica_listen(member_replica(e->member), &e->copy);
 	events_changed(e);
 }

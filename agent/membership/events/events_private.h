@@ -35,6 +35,7 @@ struct events {
 	bool quorum;
 	struct known_member *members;
 	unsigned n_members;
+	uint64_t roster_changes; /* `members` agreed with the roster then; 0: never */
 
 	/* the window: at[first] to at[n - 1] */
 	struct event **at;

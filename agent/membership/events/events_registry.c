@@ -158,8 +158,15 @@ static void events_registry_remember(struct events *e, const struct event *event
 void events_publish_registry(struct events *e, int64_t copy)
 {
 	CLEANUP(freep) struct news *news = NULL;
-	unsigned n = collect_news(e, copy, &news);
+	uint64_t changes = roster_changes(member_roster(e->member));
+	const struct roster_member *leader = acting_leader(e);
+	unsigned n;
 
+	if (changes == e->roster_changes && text_eq(e->leader, leader ? leader->name : ""))
+		return;
+	n = collect_news(e, copy, &news);
+	if (n == 0)
+		e->roster_changes = changes;
 	qsort(news, n, sizeof(*news), compare_news);
 	for (unsigned i = 0; i < n; i++) {
 		struct event *event = news[i].event;

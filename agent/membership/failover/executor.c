@@ -61,20 +61,19 @@ static void executor_mix(struct hash_key *sum, const void *data, size_t len)
 	sum->k0 = hash_bytes(sum, data, len);
 }
 
-/* A hash of everything that all moves depend on. The order to rebalance counts by its id, because
- * its other contents change with each of its moves. */
-static uint64_t executor_facts(const struct failover_executor *ex)
+static uint64_t executor_members_hash(struct failover_executor *ex)
 {
 	const struct failover_env *env = ex->env;
 	const struct roster *roster = member_roster(env->member);
-	const struct order *order = orders_rebalance(env->orders);
-	const struct db *db = executor_db(ex);
-	const int64_t settings[] = {roster_over_limit(roster), env->conf->failover.delay,
-		env->conf->failover.hold_down, env->conf->failover.start_delay};
-	CLEANUP(freep) const struct roster_member **list = xcalloc(ROSTER_MAX, sizeof(*list));
-	unsigned n = roster_list(roster, 0, NULL, list, ROSTER_MAX);
+	uint64_t changes = roster_changes(roster) + history_shutdown_changes(env->history);
+	const struct roster_member *list[ROSTER_MAX];
 	struct hash_key sum = {1, 2};
+	unsigned n;
 
+	if (ex->members_changes == changes)
+		return ex->members_hash;
+	ex->members_changes = changes;
+	n = roster_list(roster, 0, NULL, list, ROSTER_MAX);
 	for (unsigned i = 0; i < MIN(n, (unsigned)ROSTER_MAX); i++) {
 		const int64_t shutdown = history_shutdown(env->history, list[i]);
 
@@ -82,6 +81,22 @@ static uint64_t executor_facts(const struct failover_executor *ex)
 		executor_mix(&sum, &shutdown, sizeof(shutdown));
 		executor_mix(&sum, &list[i]->is_active, sizeof(list[i]->is_active));
 	}
+	ex->members_hash = sum.k0;
+	return sum.k0;
+}
+
+/* A hash of everything that all moves depend on. The order to rebalance counts by its id, because
+ * its other contents change with each of its moves. */
+static uint64_t executor_facts(struct failover_executor *ex)
+{
+	const struct failover_env *env = ex->env;
+	const struct roster *roster = member_roster(env->member);
+	const struct order *order = orders_rebalance(env->orders);
+	const struct db *db = executor_db(ex);
+	const int64_t settings[] = {roster_over_limit(roster), env->conf->failover.delay,
+		env->conf->failover.hold_down, env->conf->failover.start_delay};
+	struct hash_key sum = {1, executor_members_hash(ex)};
+
 	executor_mix(&sum, settings, sizeof(settings));
 	executor_mix(&sum, &db, sizeof(db));
 	executor_mix(&sum, order ? order->id : "", order ? strlen(order->id) : 0);
@@ -207,6 +222,15 @@ static void executor_prune(struct failover_executor *ex, const struct failover_v
 
 /* ---- scans for the summary ---- */
 
+/* Another scan would find the same as the last one: nothing. So renewals and pulses cause none. */
+static bool executor_is_steady(const struct failover_executor *ex)
+{
+	const struct db *db = executor_db(ex);
+
+	return ex->steady && ex->scan_serial == ex->serial && db &&
+	       ex->scan_changes == db_changes(db) && !orders_rebalance(ex->env->orders);
+}
+
 /* Starts a scan if one is due, and this member makes no plans. Returns when to call it again. */
 static usec_t executor_scan_for_summary(
 	struct failover_executor *ex, const struct failover_view *view)
@@ -215,7 +239,7 @@ static usec_t executor_scan_for_summary(
 	usec_t next = usec_add(ex->scanned_at, usec_max(SUMMARY_PERIOD, cost * SUMMARY_SHARE));
 	bool plans = view->acting && view->live && !view->paused;
 
-	if (plans || !ex->summary_due || ex->scan || !executor_db(ex))
+	if (plans || !ex->summary_due || ex->scan || !executor_db(ex) || executor_is_steady(ex))
 		return USEC_NEVER;
 	if (ex->last && loop_now(ex->env->loop) < next)
 		return next;
@@ -286,7 +310,8 @@ static void executor_on_revision(int64_t revision, void *arg)
 
 	(void)revision;
 	ex->summary_due = true;
-	failover_nodes_changed(ex->core);
+	if (!executor_is_steady(ex))
+		failover_nodes_changed(ex->core);
 	failover_executor_update(ex);
 }
 

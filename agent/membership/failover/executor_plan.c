@@ -21,6 +21,7 @@
 #include "io/loop.h"
 #include "member/member.h"
 #include "member/txn_fence.h"
+#include "model/db.h"
 #include "model/keys.h"
 #include "record/orders.h"
 
@@ -171,6 +172,7 @@ static void executor_on_scanned(int rc, const char *why, struct node_scan *scan,
 	if (rc == 0) {
 		node_scan_free(ex->last);
 		ex->last = scan;
+		ex->steady = node_scan_count(scan) == 0;
 		ex->scanned_at = loop_now(ex->env->loop);
 		executor_give_plan(ex);
 	} else {
@@ -183,6 +185,7 @@ static void executor_on_scanned(int rc, const char *why, struct node_scan *scan,
 
 void failover_executor_scan(struct failover_executor *ex, bool for_plan)
 {
+	const struct db *db = replica_db(member_replica(ex->env->member));
 	struct node_scan_options options = {.urgent = for_plan};
 	int64_t mod, left;
 
@@ -192,6 +195,7 @@ void failover_executor_scan(struct failover_executor *ex, bool for_plan)
 	}
 	node_scan_free(ex->scan);
 	ex->scan_serial = ex->serial;
-	ex->summary_due = false;
+	ex->scan_changes = db ? db_changes(db) : 0;
+	ex->summary_due = ex->steady = false;
 	ex->scan = node_scan_new(ex->env, &options, executor_on_scanned, ex);
 }

@@ -91,11 +91,14 @@ struct failover_executor {
 	struct executor_slot slots[FAILOVER_SLOTS];
 	char run[32];
 	uint64_t serial, serial_hash;
+	uint64_t members_hash,
+		members_changes; /* the part of the members in it, and when it was made */
 	struct failover_executor_plan plan;
 	struct failover_executor_totals totals;
 
-	struct node_scan *scan; /* under way: for a plan, or only for the summary */
-	uint64_t scan_serial;
+	struct node_scan *scan;		    /* under way: for a plan, or only for the summary */
+	uint64_t scan_serial, scan_changes; /* serial and db_changes() when the latest one began */
+	bool steady;			    /* that has ended, and no manager has to lose a node */
 	struct node_scan *last; /* the last complete one: of the plan's moves, and of the summary */
 	usec_t scanned_at;
 	bool summary_due;

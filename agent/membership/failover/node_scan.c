@@ -457,6 +457,11 @@ uint32_t node_scan_member(const struct node_scan *s, const char *name)
 	return PLANNER_NOBODY;
 }
 
+size_t node_scan_count(const struct node_scan *s)
+{
+	return s->n_nodes;
+}
+
 uint32_t node_scan_members(const struct node_scan *s)
 {
 	return s->n;

@@ -78,6 +78,8 @@ const struct planner *node_scan_planner(const struct node_scan *scan);
 uint32_t node_scan_member(const struct node_scan *scan, const char *name);
 uint32_t node_scan_members(const struct node_scan
 		*scan); /* how many there are, managers that are no members included */
+/* How many nodes the planner has got. */
+size_t node_scan_count(const struct node_scan *scan);
 uint32_t node_scan_real_members(const struct node_scan *scan); /* how many members there are */
 /* The names of the nodes with that verdict and manager (PLANNER_NOBODY: any manager), in natural
  * order. *ret is new; the names live as long as the scan. Not for PLANNER_STAYS. */

@@ -24,6 +24,7 @@ struct member_log {
 	struct loop *loop;
 	char *self;
 	bool begun;
+	uint64_t changes; /* of the roster, at the last update */
 	struct list members;
 	char leader[NAME_MAX_LEN + 1];
 };
@@ -136,8 +137,9 @@ void member_log_update(struct member_log *log, const struct roster *roster)
 	struct known *k, *tmp;
 	unsigned n;
 
-	if (!roster_complete(roster))
+	if (!roster_complete(roster) || log->changes == roster_changes(roster))
 		return;
+	log->changes = roster_changes(roster);
 	list = xcalloc(ROSTER_MAX, sizeof(*list));
 	n = roster_list(roster, 0, NULL, list, ROSTER_MAX);
 	list_foreach (k, &log->members, link)

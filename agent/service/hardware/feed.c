@@ -265,10 +265,10 @@ static void feed_report(struct feed *feed)
 	const char *text = *feed->trouble.text ? feed->trouble.text : feed->x.trouble.text;
 	struct feed_count count;
 
-	if (text_eq(text, feed->reported))
+	if (text_eq(text, feed->reported) || (*text && feed->not_set_up))
 		return;
 	feed_nodes_count(&feed->x.nodes, &count);
-	if (*text && (count.wanted == 0 || feed->not_set_up))
+	if (*text && count.wanted == 0)
 		return;
 	snprintf(feed->reported, sizeof(feed->reported), "%s", text);
 	report_change(feed->report, *text, *text ? text : "the program for hardware answers again");

@@ -41,6 +41,7 @@ struct member_sockets {
 	char *folder;
 	int lock; /* the folder, which this agent has locked; -1: it has none */
 	struct list all;
+	uint64_t changes; /* `all` was complete then; 0: never */
 	struct loop_timer *timer;
 	struct report *report;
 	bool failed; /* there is no folder, which was logged */
@@ -154,6 +155,7 @@ static void sockets_remove(struct member_sockets *sockets, bool all)
 static void sockets_close_folder(struct member_sockets *sockets)
 {
 	sockets_remove(sockets, true);
+	sockets->changes = 0;
 	if (sockets->lock >= 0)
 		close(sockets->lock);
 	sockets->lock = -1;
@@ -182,9 +184,12 @@ static bool sockets_open_folder(struct member_sockets *sockets)
 static bool sockets_update(struct member_sockets *sockets)
 {
 	const char *members[MEMBERS_MAX];
-	unsigned created = 0;
-	unsigned n = sockets->config.members(members, MEMBERS_MAX, sockets->config.arg);
+	uint64_t changes = sockets->config.changes(sockets->config.arg);
+	unsigned created = 0, n;
 
+	if (changes == sockets->changes)
+		return true;
+	n = sockets->config.members(members, MEMBERS_MAX, sockets->config.arg);
 	for (unsigned i = 0; i < n; i++) {
 		struct member_socket *s = sockets_find(sockets, members[i]);
 
@@ -194,6 +199,7 @@ static bool sockets_update(struct member_sockets *sockets)
 			member_socket_new(sockets, members[i]);
 	}
 	sockets_remove(sockets, false);
+	sockets->changes = created <= SLICE ? changes : 0;
 	return created <= SLICE;
 }
 

@@ -9,6 +9,8 @@
 #ifndef REMOTE_SOCKETS_H
 #define REMOTE_SOCKETS_H
 
+#include <stdint.h>
+
 struct loop;
 struct member_sockets;
 
@@ -17,6 +19,8 @@ struct member_sockets_config {
 	const char *socket; /* the agent's own */
 	/* Stores the names of at most max members. Returns their number. */
 	unsigned (*members)(const char **ret, unsigned max, void *arg);
+	/* Returns another number, never 0, whenever these names may have changed. */
+	uint64_t (*changes)(void *arg);
 	/* Takes the connection of a client that wants to speak with this member's agent. */
 	void (*connected)(int fd, const char *member, void *arg);
 	void *arg;

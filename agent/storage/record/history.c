@@ -39,6 +39,7 @@ struct history {
 	uint64_t serial;
 	struct moved moved[ROSTER_MAX]; /* by name */
 	size_t n_moved;
+	uint64_t shutdown_changes;
 };
 
 struct history *history_new(void)
@@ -189,6 +190,7 @@ static void history_forget_moved(struct history *h)
 		if (h->moved[i].at < h->moved[oldest].at)
 			oldest = i;
 	}
+	h->shutdown_changes++;
 	h->n_moved--;
 	memmove(&h->moved[oldest], &h->moved[oldest + 1],
 		(h->n_moved - oldest) * sizeof(h->moved[0]));
@@ -216,6 +218,7 @@ static void history_note_shutdown(struct history *h, const struct history_entry 
 		moved = history_add_moved(h, e->member);
 	if (moved)
 		moved->shutdown = MAX(moved->shutdown, e->revision);
+	h->shutdown_changes++;
 }
 
 /* at: when the moves happened; 0: the entry was noted before, and only its revision may have changed. */
@@ -250,6 +253,11 @@ int64_t history_shutdown(const struct history *h, const struct roster_member *m)
 	int64_t registered = m->is_active ? m->active.mod_rev : m->written_rev;
 
 	return moved && registered && moved->shutdown > registered ? moved->shutdown : 0;
+}
+
+uint64_t history_shutdown_changes(const struct history *h)
+{
+	return h->shutdown_changes;
 }
 
 /* The time of an entry on CLOCK_BOOTTIME of this machine; never 0, which means "never". */

@@ -124,6 +124,8 @@ usec_t history_moved_at(const struct history *history, const char *member, int64
 /* The revision at which this member has said that its server shuts down. 0: it has not since it registered last, or that
  * registration is not known. */
 int64_t history_shutdown(const struct history *history, const struct roster_member *member);
+/* Grows whenever history_shutdown() may return something else for a member that has not changed. */
+uint64_t history_shutdown_changes(const struct history *history);
 /* The latest entry of a kind; NULL: none. */
 const struct history_entry *history_last(const struct history *history, enum history_kind kind);
 /* The latest entry of a kind about this member; NULL: none. */

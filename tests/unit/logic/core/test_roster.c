@@ -440,6 +440,28 @@ START_TEST(deleted_names_make_room)
 }
 END_TEST
 
+/* Each member reads its own keys and the leader's every two seconds. */
+START_TEST(only_changes_are_counted)
+{
+	const struct key_info none = {0};
+	uint64_t changes;
+
+	member("b", 2, true, true);
+	active("b", 3, 77);
+	changes = roster_changes(r);
+	member("b", 2, true, true);
+	active("b", 3, 77);
+	roster_update_leader(r, &none, 4);
+	roster_update_leader(r, &none, 5);
+	ck_assert_uint_eq(roster_changes(r), changes);
+	inactive("b", 6);
+	ck_assert_uint_gt(roster_changes(r), changes);
+	changes = roster_changes(r);
+	member("a", 7, true, true);
+	ck_assert_uint_gt(roster_changes(r), changes);
+}
+END_TEST
+
 TCase *core_roster_case(void)
 {
 	TCase *tc = tcase_create("roster");
@@ -462,5 +484,6 @@ TCase *core_roster_case(void)
 	tcase_add_test(tc, there_is_room_for_fewer_members_than_for_names);
 	tcase_add_test(tc, leaving_a_member_out_is_reported);
 	tcase_add_test(tc, deleted_names_make_room);
+	tcase_add_test(tc, only_changes_are_counted);
 	return tc;
 }

@@ -29,6 +29,15 @@ static unsigned on_members(const char **ret, unsigned max, void *arg UNUSED)
 	return test.n;
 }
 
+static uint64_t on_changes(void *arg UNUSED)
+{
+	uint64_t sum = 1;
+
+	for (unsigned i = 0; i < test.n; i++)
+		sum = sum * 31 + (uintptr_t)test.members[i];
+	return sum;
+}
+
 static void on_connected(int fd, const char *member, void *arg UNUSED)
 {
 	close(fd);
@@ -57,6 +66,7 @@ static struct member_sockets *start(void)
 		.loop = test.loop,
 		.socket = test.socket,
 		.members = on_members,
+		.changes = on_changes,
 		.connected = on_connected,
 	};
 
