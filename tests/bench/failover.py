@@ -1,82 +1,96 @@
-"""How long nodes are without a manager that is there: three members on three etcd processes, NODES nodes
-with one manager, which is killed; the time until etcd has another manager for the last of them. By
-itself, with COLLECTIVED, COLLECTIVE and ETCD in the environment: failover.py [--nodes N] [--kills N],
-which prints a Markdown table.
+"""How long nodes are without a manager after its server has lost power: three members with the built-in etcd, one of which
+manages all nodes. Its agent, supervisor and etcd are killed; the time ends when etcd has another manager for the last node.
+By itself, with COLLECTIVED, COLLECTIVE and ETCD in the environment: failover.py [--nodes N] [--kills N], which prints a
+Markdown table.
 
-Who is killed in turns: a member that follows; the leader; the leader together with the etcd leader. The
-times come from the test's own watch of an etcd that stays. The hold-down is off: it would make the
-second kill of a member wait."""
+Each kill follows a renewal of the member's lease at once, which is the worst moment; the best one is a third of the TTL
+shorter. The times come from a watch of an etcd that stays. Options are the defaults, except that the hold-down is off: it
+would delay the second failure of a member."""
 
 import argparse
 import collections
 import json
 import os
+import signal
+import statistics
 import sys
 import threading
 import time
+import typing
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "e2e"))
 
-from harness.agent import spawn_command  # noqa: E402
+from harness import detached  # noqa: E402
 from harness.etcdclient import Key, b64, prefix_end  # noqa: E402
+from harness.own import OwnSite, Server  # noqa: E402
 from harness.wait import wait_until  # noqa: E402
-from harness.world import World  # noqa: E402
 
-TTL = 6
+TTL = 6  # the default
+
+
+class Case(typing.NamedTuple):
+    name: str
+    leads: bool
+    leads_etcd: bool
+    bar: float  # seconds
+
+
+CASES = (Case("a follower", False, False, TTL + 1.5), Case("the leader", True, False, TTL + 1.5),
+         Case("the leader, with etcd's leader", True, True, TTL + 3))
+
+
+class Times(typing.NamedTuple):
+    """Seconds."""
+    total: float
+    lease: float    # until etcd has ended the lease; its election is a part of that
+    delay: float    # from then until the first moves are written
+    writing: float  # from then until the last ones are
+    etcd: float     # processor time of the two that stay, after the end of the lease
+    agents: float
 
 
 class Watch:
-    """What one etcd tells of active keys and of history, with the moment at which it was told. Every
-    transaction of moves writes its counts into history, so there is no need to watch the nodes, which
-    would cost as much as a further member."""
+    """When one etcd has reported the changes of active keys and of the history. Each transaction of moves writes its counts
+    into the history, so there is no need to watch the nodes, which would cost as much as a further member."""
 
-    def __init__(self, world, etcd):
-        self.active, self.history = world.key("active/"), world.key("history/")
-        self.gone = {}     # member: when its active key went
-        self.entries = {}  # key of history: what it says now
-        self.first = self.last = None
-        client = world.cluster.client_of([etcd.url])
-        since = client.revision() + 1
-        self.streams = [self.open(client, etcd, prefix, since)
-                        for prefix in (self.active, self.history)]
-        self.threads = [threading.Thread(target=self.run, args=(stream,), daemon=True)
-                        for stream in self.streams]
+    def __init__(self, site: OwnSite, server: Server) -> None:
+        self.active, self.history = site.key("active/"), site.key("history/")
+        self.gone: dict[str, float] = {}
+        self.entries: dict[str, dict] = {}
+        self.first = self.last = 0.0
+        client = server.client()
+        since = str(client.revision() + 1)
+        requests = [{"key": b64(prefix), "range_end": b64(prefix_end(prefix)), "start_revision": since}
+                    for prefix in (self.active, self.history)]
+        self.streams = [client._open(server.etcd.url, "/v3/watch", {"create_request": request}, 60)  # noqa: SLF001
+                        for request in requests]
+        self.threads = [threading.Thread(target=self.run, args=(stream,), daemon=True) for stream in self.streams]
         for thread in self.threads:
             thread.start()
 
-    @staticmethod
-    def open(client, etcd, prefix, since):
-        request = {"key": b64(prefix), "range_end": b64(prefix_end(prefix)), "start_revision": str(since)}
-        return client._open(etcd.url, "/v3/watch", {"create_request": request}, 60)  # noqa: SLF001
-
-    def run(self, stream):
+    def run(self, stream: typing.Iterable[bytes]) -> None:
         try:
             for line in stream:
                 now = time.monotonic()
                 for event in json.loads(line).get("result", {}).get("events", []):
                     self.take(now, event.get("type", "PUT"), Key(event["kv"]))
-        except (OSError, ValueError, AttributeError):
-            return  # closed
+        except Exception:  # pylint: disable=broad-except
+            return  # closed, at any place of an answer
 
-    def take(self, now, kind, key):
+    def take(self, now: float, kind: str, key: Key) -> None:
         if kind == "DELETE" and key.key.startswith(self.active):
             self.gone.setdefault(key.key[len(self.active):], now)
         elif kind == "PUT" and key.key.startswith(self.history):
             entry = json.loads(key.value)
             if entry["kind"] == "failover":
-                self.entries[key.key] = entry
                 self.first, self.last = self.first or now, now
+                self.entries[key.key] = entry
 
-    def moved(self, member):
-        """How many of the member's nodes have been moved, and to whom."""
-        counts = collections.Counter()
-        for entry in list(self.entries.values()):
-            for move in entry["moves"]:
-                if move["from"] == member:
-                    counts[move["to"]] += move["nodes"]
-        return counts
+    def moved(self, member: str) -> int:
+        return sum(move["nodes"] for entry in list(self.entries.values()) for move in entry["moves"]
+                   if move["from"] == member)
 
-    def close(self):
+    def close(self) -> None:
         for stream in self.streams:
             try:
                 stream.fp.raw._sock.shutdown(2)  # noqa: SLF001
@@ -87,108 +101,99 @@ class Watch:
             stream.close()
 
 
-def spread(values):
-    values = sorted(values)
-    return (f"p50 {values[len(values) // 2]:.2f} s, p99 {values[min(int(len(values) * .99), len(values) - 1)]:.2f} s, "
-            f"most {values[-1]:.2f} s (n = {len(values)})")
-
-
 class Failover:
-    """The collective, and what was seen."""
+    def __init__(self, site: OwnSite, nodes: int) -> None:
+        self.site, self.nodes = site, nodes
+        self.members = site.grown(3, ttl=TTL)
+        self.members[0].run("nodegroupdefine compute collective.managercandidates=mgt1,mgt2,mgt3")
+        self.members[0].run(f"nodedefine n1-n{nodes} groups=compute")
 
-    KINDS = ("a follower", "the leader", "the leader and the etcd leader")
+    def lead_etcd(self, server: Server) -> None:
+        def leads() -> bool:
+            by_id = {m.etcd.status()["header"]["member_id"]: m for m in self.members}
+            leader = by_id.get(server.etcd.status().get("leader"))
+            if leader and leader is not server:
+                leader.client().call("/v3/maintenance/transfer-leadership",
+                                     {"targetID": server.etcd.status()["header"]["member_id"]})
+            return leader is server
+        wait_until(leads, 30, f"{server.title} to have etcd's leader")
 
-    def __init__(self, world, nodes, members=3):
-        self.world, self.nodes = world, nodes
-        # straight to etcd: a proxy of the harness would be the slowest part
-        self.members = world.collective(members, ttl=TTL, proxied=False)
-        for member in self.members:
-            member.config["failover"] = {"hold_down": 0}
-            member.restart()
-        world.settled(self.members, 30)
-        self.run("nodegroupdefine", "compute")
-        self.run("nodegroupattrib", "compute", "collective.managercandidates=mgt1,mgt2,mgt3")
-        self.run("nodedefine", f"n1-n{nodes}", "groups=compute")
-        self.took = {kind: [] for kind in self.KINDS}
-        self.writing = []
-        self.uneven = 0
+    def await_renewal(self, victim: Server, other: Server) -> None:
+        """etcd names the time that a lease has left in whole seconds."""
+        client = other.client()
+        lease = {"ID": str(client.get(self.site.key(f"active/{victim.title}")).lease)}
+        lowest = TTL
 
-    def run(self, *words, member=0):
-        process = spawn_command(*words, socket=self.members[member].socket)
-        _, err = process.communicate(timeout=120)
-        assert process.returncode == 0, (words, err[-500:])
+        def renewed() -> bool:
+            nonlocal lowest
+            left = int(client.call("/v3/lease/timetolive", lease).get("TTL", 0))
+            lowest = min(lowest, left)
+            return left > lowest
+        wait_until(renewed, 30, f"{victim.title} to renew its lease", every=0.005)
 
-    def victim(self, kind):
-        leader = self.world.settled(self.members, 30)
-        if kind == "a follower":
-            return next(m for m in self.members if m is not leader)
-        return leader
-
-    def one(self, kind, phase):
-        victim = self.victim(kind)
-        etcds = self.world.cluster.members
-        doomed = self.world.cluster.wait_leader() if kind.endswith("etcd leader") else None
-        # on one that was not just restarted: its copy has all of the last failover
-        other = next(i for i, m in enumerate(self.members) if m is not victim)
-        self.run("nodeattrib", f"n1-n{self.nodes}", f"collective.manager={victim.title}", member=other)
-        watch = Watch(self.world, next(e for e in etcds if e is not doomed))
-        time.sleep(phase * TTL / 3)  # at any phase of its renewals
+    def one(self, case: Case) -> Times:
+        leader = self.site.settled(self.members, 30)
+        victim = leader if case.leads else next(m for m in self.members if m is not leader)
+        other = next(m for m in self.members if m is not victim)
+        other.run(f"nodeattrib n1-n{self.nodes} collective.manager={victim.title}")
+        self.lead_etcd(victim if case.leads_etcd else other)
+        watch = Watch(self.site, other)
+        processes = sorted(detached.find(victim.home), key=lambda one: detached.KINDS.index(one.kind))
+        others = [one for m in self.members if m is not victim for one in detached.find(m.home)]
+        victim.process.expected_exit = True
+        self.await_renewal(victim, other)
         began = time.monotonic()
-        victim.kill()
-        if doomed:
-            doomed.kill()
-
-        wait_until(lambda: watch.moved(victim.title).total() >= self.nodes, 60,
-                   f"{self.nodes} nodes to have another manager", every=0.005)
+        for process in processes:
+            process.signal(signal.SIGKILL)
+        victim.power_off()
+        wait_until(lambda: victim.title in watch.gone, 60, "the lease to end", every=0.02)
+        before = [one.cpu_seconds() for one in others]
+        wait_until(lambda: watch.moved(victim.title) >= self.nodes, 60, "all nodes to have another manager", every=0.05)
+        cpu = collections.Counter()
+        for one, used in zip(others, before):
+            cpu[one.kind] += one.cpu_seconds() - used
         watch.close()
-        counts = watch.moved(victim.title)
-        self.check(victim)
-        self.uneven = max(self.uneven, max(counts.values()) - min(counts.values()))
-        self.took[kind].append(watch.last - began)
-        self.writing.append(watch.last - watch.first)
-        print(f"{kind}: lease ended after {watch.gone.get(victim.title, began) - began:.2f} s, first nodes "
-              f"{watch.first - began:.2f} s, last {watch.last - began:.2f} s, {dict(counts)}",
-              file=sys.stderr, flush=True)
-        if doomed:
-            doomed.start()
-            self.world.cluster.wait_healthy()
-        victim.start()
-
-    def check(self, victim):
-        """What etcd itself says, all of it."""
-        suffix = "/collective.manager"
-        managers = [key.value for key in self.world.etcd.list(self.world.key("nodes/"))
-                    if key.key.endswith(suffix)]
-        assert len(managers) == self.nodes and victim.title not in managers, collections.Counter(managers)
-
-    def table(self, kills):
-        for number in range(kills):
-            for kind in self.KINDS:
-                self.one(kind, number % 10 / 10)
-        rows = [(f"kill -9 of {kind} to another manager in etcd for the last of {self.nodes} nodes, TTL {TTL} s",
-                 spread(self.took[kind])) for kind in self.KINDS]
-        rows.append((f"of that, from the first transaction to the last", spread(self.writing)))
-        rows.append(("which is nodes written a second, by the median",
-                     f"{self.nodes / sorted(self.writing)[len(self.writing) // 2]:.0f} /s"))
-        rows.append(("largest difference of the two others' nodes afterwards", str(self.uneven)))
-        return ["| measured | value |", "|---|---|", *(f"| {what} | {value} |" for what, value in rows)]
+        managers = collections.Counter(self.site.managers().values())
+        assert sum(managers.values()) == self.nodes and victim.title not in managers, managers
+        victim.power_on()
+        self.site.wait_voters(3)
+        gone = watch.gone[victim.title]
+        return Times(watch.last - began, gone - began, watch.first - gone, watch.last - watch.first,
+                     cpu[detached.ETCD], cpu[detached.AGENT])
 
 
-def failover_table(nodes, kills):
-    world = World(etcds=3)
+def spread(values: typing.Sequence[float]) -> str:
+    return f"{statistics.median(values):.2f} s (max {max(values):.2f})"
+
+
+def table(nodes: int, kills: int) -> list[str]:
+    took: dict[Case, list[Times]] = {case: [] for case in CASES}
+    site = OwnSite(failover={"hold_down": 0})
     try:
-        return Failover(world, nodes).table(kills)
+        failover = Failover(site, nodes)
+        for case in CASES * kills:
+            took[case].append(failover.one(case))
+            print(f"{case.name}:", *(f"{part} {seconds:.2f}" for part, seconds in took[case][-1]._asdict().items()),
+                  file=sys.stderr, flush=True)
     finally:
-        for text in world.shut_down():
+        for text in site.shut_down():
             print(text, file=sys.stderr)
+    lines = [f"| loses power (n = {kills}) | until all {nodes:,} nodes have another manager | of that: until the lease ends "
+             "| until the first moves | until the last ones | processor time of two etcd | of two agents | bar | holds |",
+             "|---" * 9 + "|"]
+    for case, times in took.items():
+        holds = sum(one.total <= case.bar for one in times)
+        lines.append(f"| {case.name} | {' | '.join(spread(part) for part in zip(*times))} | {case.bar:g} s | "
+                     f"{holds} of {kills} |")
+    return lines
 
 
-def main():
+def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--nodes", type=int, default=10000)
-    parser.add_argument("--kills", type=int, default=10, help="of each kind")
+    parser.add_argument("--kills", type=int, default=2, help="of each kind")
     args = parser.parse_args()
-    print("\n".join(failover_table(args.nodes, args.kills)))
+    print("\n".join(table(args.nodes, args.kills)))
 
 
 if __name__ == "__main__":

@@ -26,7 +26,7 @@ bench-noderange: tests/bench/bench_noderange
 	PYTHONDONTWRITEBYTECODE=1 $(PYTHON) $(srcdir)/tests/bench/noderange.py \
 		tests/bench/bench_noderange
 
-# What a member's death costs its nodes: `make bench-failover` (BENCH_FLAGS=--kills N) takes some minutes.
+# What a member's death costs its nodes: `make bench-failover` (BENCH_FLAGS=--kills N) takes two minutes.
 EXTRA_DIST += tests/bench/failover.py
 .PHONY: bench-failover
 bench-failover: collectived collective
@@ -89,3 +89,11 @@ bench-shutdown: collectived collective
 	COLLECTIVED='$(abs_builddir)/collectived' COLLECTIVE='$(abs_builddir)/collective' \
 		ETCD='$(ETCD)' PYTHONDONTWRITEBYTECODE=1 \
 		$(PYTHON) $(srcdir)/tests/bench/shutdown.py $(BENCH_FLAGS)
+
+# What idle members cost: `make bench-members` (BENCH_FLAGS='10 50' takes other sizes) takes three minutes.
+EXTRA_DIST += tests/bench/members.py
+.PHONY: bench-members
+bench-members: collectived collective
+	COLLECTIVED='$(abs_builddir)/collectived' COLLECTIVE='$(abs_builddir)/collective' \
+		ETCD='$(ETCD)' PYTHONDONTWRITEBYTECODE=1 \
+		$(PYTHON) $(srcdir)/tests/bench/members.py $(BENCH_FLAGS)

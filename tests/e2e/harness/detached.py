@@ -45,6 +45,11 @@ def _kind(argv, folder):
     return ETCD if os.path.basename(argv[0]) == "etcd" else None
 
 
+def cpu_seconds(pid):
+    """From the clock that clock_getcpuclockid(3) names: /proc counts in steps of 10 ms."""
+    return time.clock_gettime(~pid << 3 | 2)
+
+
 class Detached:
     """One such process. It has the methods of a Process that make sense here."""
 
@@ -72,6 +77,9 @@ class Detached:
                 return f.read().rsplit(")", 1)[1].split()[0] in ("T", "t")
         except OSError:
             return False
+
+    def cpu_seconds(self):
+        return cpu_seconds(self.pid)
 
     def stop(self):
         self.signal(signal.SIGSTOP)
