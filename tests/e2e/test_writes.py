@@ -103,6 +103,15 @@ def test_numbers_are_given_out_once(pair):
     assert len(set(numbers)) == 16, numbers
 
 
+def test_nodes_that_two_members_define_at_once_are_created_once(pair):
+    """Enough of them that neighbours share a compare; the ranges begin at different places."""
+    one, two = pair
+    at_once(lambda: tidy(create(one, "twice1-twice900")), lambda: tidy(create(two, "twice195-twice900")))
+    numbers = [key for key in one.world.etcd.list(one.world.key("nodes/twice")) if key.key.endswith("/id.index")]
+    assert len({key.value for key in numbers}) == 900
+    assert [key for key in numbers if key.version != 1] == []
+
+
 def test_different_attributes_of_one_node_both_win(pair):
     one, two = pair
     tidy(create(one, "both1"))

@@ -247,6 +247,7 @@ void plan_retry(struct plan *plan, struct plan_unit *view, int64_t revision)
 	struct unit *unit;
 	struct job *job = plan_take_back(plan, view, &unit);
 
+	plan->retried = true;
 	if (plan->ended)
 		plan_fail(plan, job, plan->stopped);
 	else
@@ -278,6 +279,12 @@ void plan_stop(struct plan *plan, const char *why)
 	if (!plan->stopped)
 		plan->stopped = xstrdup(why);
 	plan->ended = true;
+}
+
+void plan_progress(const struct plan *plan, size_t *ret_done, size_t *ret_all)
+{
+	*ret_done = plan->cursor - MIN(plan->in_flight, plan->cursor);
+	*ret_all = plan->n_jobs;
 }
 
 size_t plan_wants_numbers(const struct plan *plan)

@@ -165,6 +165,9 @@ struct plan_compare {
 	enum plan_compare_kind kind;
 	const char *key;
 	int64_t revision;
+	/* Of PLAN_NONE: no key is expected between this prefix and those of its neighbours, whose names differ by one in
+	 * the last character. So one compare of the whole range may replace theirs. */
+	bool dense;
 };
 
 /* Limits of a unit, so that it fits into a transaction together with the writer's own conditions. A
@@ -218,6 +221,8 @@ struct plan_outcome {
 	const char *why;  /* reason of the first failure; NULL: all were applied */
 };
 void plan_outcome(const struct plan *plan, struct plan_outcome *ret);
+/* How many nodes and groups the plan has worked on, of those that it knows by now. Takes constant time. */
+void plan_progress(const struct plan *plan, size_t *ret_done, size_t *ret_all);
 /* An applied change. */
 struct plan_result {
 	const char *object;

@@ -22,6 +22,9 @@
 
 #define LOCK	"deployment.lock"
 #define PENDING "deployment.pendingprofile"
+/* In n1-n10000, the keys of n100 are between those of n10 and n11. From this job on, such a longer name comes too
+ * late to be written by a transaction that is under way at the same time. */
+#define FIRST_DENSE_JOB 256
 
 /* The state while the unit of one node is made. */
 struct node_change {
@@ -190,6 +193,21 @@ static int plan_node_set(struct node_change *s)
 	return WORK_UNIT;
 }
 
+/* The length of the start, before any digit, of the plan's first name. */
+static size_t plan_node_stem(const struct plan *plan)
+{
+	return strcspn(plan->jobs[0].object, "0123456789");
+}
+
+/* Only a longer name can have keys between those of n17 and n18. etcd would read all keys of such a range before it
+ * refuses the transaction, so a plan does not try it if the database has a longer name, or after any failure. */
+static bool plan_node_is_dense(const struct plan *plan, const struct job *job)
+{
+	return !plan->retried && job - plan->jobs >= FIRST_DENSE_JOB &&
+	       strncmp(job->object, plan->jobs[0].object, plan_node_stem(plan)) == 0 &&
+	       strlen(job->object) >= plan->longest_name;
+}
+
 static int plan_node_create(struct node_change *s)
 {
 	struct plan *plan = s->plan;
@@ -198,6 +216,7 @@ static int plan_node_create(struct node_change *s)
 	int rc;
 
 	plan_compare_none(s->db, unit_key(s->unit, KEY_NODES, name, ""), s->unit);
+	s->unit->view.compares[0].dense = plan_node_is_dense(plan, s->job);
 	rc = plan_node_groups(s->db, name, plan_find_request(plan, "groups"), s->unit, s->err);
 	if (rc < 0)
 		return rc;
@@ -402,11 +421,34 @@ static int plan_node_number_new(struct plan *plan, const struct db *db, struct e
 	return plan->made < plan->n_jobs ? -EAGAIN : 0;
 }
 
+/* Finds the longest name of an existing node that has the stem of the plan. */
+static int plan_node_measure_names(struct plan *plan, const struct db *db, struct err *err UNUSED)
+{
+	const struct bitset *nodes = db_nodes(db);
+	size_t stem = plan_node_stem(plan), end = plan_piece_of(plan, SIZE_MAX, 1);
+	uint32_t node = (uint32_t)plan->made;
+
+	if (plan->n_jobs <= FIRST_DENSE_JOB)
+		return 0;
+	for (; bitset_next(nodes, node, &node); node++) {
+		const char *name = db_node_name(db, node);
+
+		if (node >= end) {
+			plan->made = node;
+			return -EAGAIN;
+		}
+		if (strncmp(name, plan->jobs[0].object, stem) == 0)
+			plan->longest_name = MAX(plan->longest_name, strlen(name));
+	}
+	return 0;
+}
+
 static int plan_node_begin_create(struct plan **ret, const char *names, bool one,
 	const struct plan_change *changes, size_t n, struct err *err)
 {
 	static plan_make_fn *const make[] = {plan_node_add_new, plan_node_number_new,
-		plan_node_rehearse, plan_note_hidden, plan_note_existing, NULL};
+		plan_node_measure_names, plan_node_rehearse, plan_note_hidden, plan_note_existing,
+		NULL};
 	CLEANUP(plan_freep) struct plan *plan = plan_alloc(&node_create_kind);
 	int rc;
 

@@ -183,9 +183,11 @@ struct plan {
 	unsigned stage;
 	unsigned rounds; /* repetitions of the present stage */
 	bool ended;
-	char *stopped;	    /* reason given to plan_stop() */
-	char *why;	    /* reason of the first failure */
-	const char *remedy; /* static text: how to complete interrupted work */
+	bool retried;	     /* a condition was false */
+	size_t longest_name; /* see plan_node_measure_names() */
+	char *stopped;	     /* reason given to plan_stop() */
+	char *why;	     /* reason of the first failure */
+	const char *remedy;  /* static text: how to complete interrupted work */
 	int64_t revision;
 
 	struct plan_request *requests;

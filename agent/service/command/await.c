@@ -18,6 +18,13 @@
 #define PROGRESS_PERIOD	 (500 * USEC_PER_MSEC)
 #define UNCHANGED_PERIOD (5 * USEC_PER_SEC)
 
+static void await_on_revision(int64_t revision UNUSED, void *arg)
+{
+	struct await *a = arg;
+
+	loop_timer_after(a->timer, 0);
+}
+
 void await_begin(struct await *a, struct command *cmd, loop_fn *check, void *arg, int64_t all)
 {
 	a->cmd = cmd;
@@ -26,6 +33,8 @@ void await_begin(struct await *a, struct command *cmd, loop_fn *check, void *arg
 	a->moved_at = loop_now(cmd->env->rt->loop);
 	a->timer = loop_timer_new(cmd->env->rt->loop, "await", check, arg);
 	loop_timer_after(a->timer, 0);
+	a->listener = (struct replica_listener){.fn = await_on_revision, .arg = a};
+	replica_listen(member_replica(cmd->env->parts->member), &a->listener);
 	cmd->endless = true;
 }
 
@@ -86,6 +95,8 @@ usec_t await_idle(const struct await *a)
 
 void await_done(struct await *a)
 {
+	if (a->timer)
+		list_del(&a->listener.link);
 	loop_timer_free(a->timer);
 	a->timer = NULL;
 }

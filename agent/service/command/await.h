@@ -1,7 +1,8 @@
 /*
  * struct await: waits until the leader has moved all nodes that a command has ordered it to move (drain,
- * rebalance). Every quarter of a second the command counts the nodes that are left; its client is sent the
- * progress. The wait fails if automatic moves are paused, if there is no quorum, or if no node has moved for
+ * rebalance). After each change in etcd, and every quarter of a second, the command counts the nodes that
+ * are left; its client is sent the progress.
+ * The wait fails if automatic moves are paused, if there is no quorum, or if no node has moved for
  * AWAIT_LIMIT. The order itself stays in force then.
  */
 #ifndef COMMAND_AWAIT_H
@@ -11,6 +12,7 @@
 
 #include "base/err.h"
 #include "base/usec.h"
+#include "copy/replica.h"
 #include "io/loop.h"
 
 /* The longest time without progress. */
@@ -21,7 +23,8 @@ struct command;
 struct await {
 	struct command *cmd;
 	struct loop_timer *timer; /* NULL: not begun */
-	int64_t all, left, sent;  /* nodes; sent: the number in the last progress message */
+	struct replica_listener listener;
+	int64_t all, left, sent; /* nodes; sent: the number in the last progress message */
 	usec_t moved_at, sent_at;
 };
 

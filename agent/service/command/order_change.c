@@ -47,7 +47,8 @@ void order_change_free(struct order_change *oc)
 	free(oc);
 }
 
-/* The first transaction compares with a revision that no key has (-1), so it only reads. */
+/* The first transaction expects that a new order does not exist yet. For a deletion it compares with a revision that no
+ * key has (-1), so it only reads. */
 static struct etcd_txn *order_change_build(void *arg)
 {
 	struct order_change *oc = arg;
@@ -169,7 +170,7 @@ int order_change_new(struct order_change **ret, const struct command_env *env,
 	oc->own_key = xasprintf("%s" KEY_MEMBERS "%s", prefix, env->rt->identity->name);
 	oc->order_key = xasprintf("%s%s", prefix, spec->path);
 	oc->entry_key = xasprintf("%s%s", prefix, oc->entry.key);
-	oc->rev = -1;
+	oc->rev = oc->value ? 0 : -1;
 	oc->done = done;
 	oc->arg = arg;
 	oc->change = change_new(

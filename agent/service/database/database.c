@@ -4,6 +4,7 @@
 #include <errno.h>
 #include <inttypes.h>
 #include <stdio.h>
+#include <string.h>
 
 #include "accounts/accounts_change.h"
 #include "member/founder.h"
@@ -17,6 +18,7 @@
 #include "io/loop.h"
 #include "member/member.h"
 #include "model/db.h"
+#include "model/keys.h"
 #include "plan/plan.h"
 #include "write/writer.h"
 #include "identity/runtime.h"
@@ -226,6 +228,21 @@ static const struct db *database_db(void *arg)
 	return replica_db(member_replica(d->member));
 }
 
+static void database_on_index_key(const struct store_kv *kv, void *arg)
+{
+	if (kv->key_len == strlen(KEY_NODEINDEX))
+		*(const struct store_kv **)arg = kv;
+}
+
+static const struct store_kv *database_node_index(void *arg)
+{
+	struct database *d = arg;
+	const struct store_kv *kv = NULL;
+
+	replica_each_below(member_replica(d->member), KEY_NODEINDEX, database_on_index_key, &kv);
+	return kv;
+}
+
 static void database_on_applied(int64_t revision, void *arg)
 {
 	struct database *d = arg;
@@ -395,6 +412,7 @@ void database_attach(struct database *d, struct member *member, const struct ide
 		.run = run,
 		.may_write = may_write,
 		.db = database_db,
+		.node_index = database_node_index,
 		.progress = database_progress,
 		.applied = database_on_applied,
 		.arg = d,

@@ -103,19 +103,19 @@ static void add_prefix_end(struct etcd_txn *txn, struct part *part, const char *
 	txn_add_b64(txn, part, "range_end", end, len);
 }
 
-/* Compares a number of a key. With `prefix`, of each key that begins with `key`: the compare must be
- * true for all of them, and an empty range counts as one key that does not exist. */
-static void txn_compare(struct etcd_txn *txn, const char *key, bool prefix, const char *target,
+/* Compares a number of a key. With the prefix `last`, of each key from `key` to the last one below it:
+ * the compare must be true for all of them, and an empty range counts as one key that does not exist. */
+static void txn_compare(struct etcd_txn *txn, const char *key, const char *last, const char *target,
 	const char *field, enum etcd_relation relation, int64_t v)
 {
 	struct part *part = &txn->compare;
 
-	if (!txn_admit(txn, part, key, prefix ? strlen(key) : 0))
+	if (!txn_admit(txn, part, key, last ? strlen(last) : 0))
 		return;
 	txn_note(txn, buf_str(&part->json, "{"));
 	txn_add_b64(txn, part, "key", key, strlen(key));
-	if (prefix)
-		add_prefix_end(txn, part, key);
+	if (last)
+		add_prefix_end(txn, part, last);
 	txn_note(txn, buf_printf(&part->json,
 			      ",\"target\":\"%s\",\"result\":\"%s\",\"%s\":\"%" PRId64 "\"}",
 			      target, relations[relation], field, v));
@@ -124,34 +124,39 @@ static void txn_compare(struct etcd_txn *txn, const char *key, bool prefix, cons
 void etcd_txn_if_create(
 	struct etcd_txn *txn, const char *key, enum etcd_relation relation, int64_t revision)
 {
-	txn_compare(txn, key, false, "CREATE", "create_revision", relation, revision);
+	txn_compare(txn, key, NULL, "CREATE", "create_revision", relation, revision);
 }
 
 void etcd_txn_if_mod(
 	struct etcd_txn *txn, const char *key, enum etcd_relation relation, int64_t revision)
 {
-	txn_compare(txn, key, false, "MOD", "mod_revision", relation, revision);
+	txn_compare(txn, key, NULL, "MOD", "mod_revision", relation, revision);
 }
 
 void etcd_txn_if_lease(
 	struct etcd_txn *txn, const char *key, enum etcd_relation relation, int64_t lease)
 {
-	txn_compare(txn, key, false, "LEASE", "lease", relation, lease);
+	txn_compare(txn, key, NULL, "LEASE", "lease", relation, lease);
 }
 
 void etcd_txn_if_empty(struct etcd_txn *txn, const char *prefix)
 {
-	txn_compare(txn, prefix, true, "CREATE", "create_revision", ETCD_EQUAL, 0);
+	etcd_txn_if_empty_range(txn, prefix, prefix);
+}
+
+void etcd_txn_if_empty_range(struct etcd_txn *txn, const char *first, const char *last)
+{
+	txn_compare(txn, first, last, "CREATE", "create_revision", ETCD_EQUAL, 0);
 }
 
 void etcd_txn_if_unchanged(struct etcd_txn *txn, const char *prefix, int64_t revision)
 {
-	txn_compare(txn, prefix, true, "MOD", "mod_revision", ETCD_LESS, revision + 1);
+	txn_compare(txn, prefix, prefix, "MOD", "mod_revision", ETCD_LESS, revision + 1);
 }
 
 void etcd_txn_if_all_mod(struct etcd_txn *txn, const char *prefix, int64_t revision)
 {
-	txn_compare(txn, prefix, true, "MOD", "mod_revision", ETCD_EQUAL, revision);
+	txn_compare(txn, prefix, prefix, "MOD", "mod_revision", ETCD_EQUAL, revision);
 }
 
 void etcd_txn_put(struct etcd_txn *txn, enum etcd_branch branch, const char *key, const void *value,

@@ -41,6 +41,8 @@ void etcd_txn_if_lease(
 	struct etcd_txn *txn, const char *key, enum etcd_relation relation, int64_t lease);
 /* Compares: true if no key exists below prefix. */
 void etcd_txn_if_empty(struct etcd_txn *txn, const char *prefix);
+/* Compares: true if no key exists below first, below last, or between them in the order of bytes. */
+void etcd_txn_if_empty_range(struct etcd_txn *txn, const char *first, const char *last);
 /* Compares: true if no key below prefix was written after this revision. Does not notice
  * deletions. */
 void etcd_txn_if_unchanged(struct etcd_txn *txn, const char *prefix, int64_t revision);

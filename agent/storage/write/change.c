@@ -21,6 +21,7 @@ struct change {
 	usec_t deadline;
 	usec_t pause;
 	bool uncertain; /* an attempt may have been applied */
+	bool has_read;	/* a compare has failed before */
 };
 
 static void change_finish(struct change *change, int rc, const char *why, int64_t revision)
@@ -52,7 +53,10 @@ static void change_on_result(const struct etcd_result *result, void *arg)
 			change_finish(change, rc, err.text, revision);
 			return;
 		}
-		if (rc == CHANGE_AT_ONCE && loop_now(change->loop) < change->deadline) {
+		/* the first failure is often only the read that the write needs, and no conflict */
+		if ((rc == CHANGE_AT_ONCE || !change->has_read) &&
+			loop_now(change->loop) < change->deadline) {
+			change->has_read = true;
 			loop_timer_after(change->again, 0);
 			return;
 		}

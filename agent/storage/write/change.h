@@ -25,7 +25,8 @@ struct change_ops {
 	/* Returns a new transaction for the present state of things. Its ETCD_ELSE reads what verdict() needs. */
 	struct etcd_txn *(*build)(void *arg);
 	/* A compare has failed; reply has the reads of ETCD_ELSE. 0: an earlier attempt was applied, end. 1: build
-	 * and commit again. Negative errno with a text: end with this error. */
+	 * and commit again, the first time at once, then after growing pauses. Negative errno with a text: end with
+	 * this error. */
 	int (*verdict)(const struct etcd_reply *reply, struct err *err, void *arg);
 	/* Called once, from the loop; the change is freed. 0: applied at this revision. -EINPROGRESS: unknown. Other
 	 * errors: not applied, and never will be. */

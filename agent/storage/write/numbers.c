@@ -13,6 +13,7 @@
 #include "etcd/txn.h"
 #include "model/db.h"
 #include "model/keys.h"
+#include "store/store.h"
 #include "write/change.h"
 
 #define TIMEOUT (8 * USEC_PER_SEC)
@@ -21,7 +22,7 @@ struct numbers {
 	struct change *change;
 	char *key, *record_key;
 	int64_t record_rev;
-	int64_t mod;   /* mod_revision of the key; -1: not read yet */
+	int64_t mod;   /* mod_revision of the key */
 	int64_t first; /* of the present attempt */
 	int64_t start; /* if the key is missing or no number */
 	int64_t count;
@@ -92,7 +93,8 @@ static int numbers_verdict(const struct etcd_reply *reply, struct err *err, void
 			"%s says %" PRId64 ": no more numbers for nodes are left; put a smaller "
 			"one there that no id.index has",
 			n->key, n->first);
-	return 1;
+	/* another member has reserved numbers, so somebody makes progress in each round */
+	return CHANGE_AT_ONCE;
 }
 
 static void numbers_on_done(int rc, const char *why, int64_t revision, void *arg)
@@ -115,16 +117,21 @@ struct numbers *numbers_reserve(
 	const struct numbers_request *request, numbers_done_fn *done, void *arg)
 {
 	struct numbers *n = xcalloc(1, sizeof(*n));
+	const struct store_kv *cached = request->cached;
 
 	n->key = xasprintf("%s" KEY_NODEINDEX, request->prefix);
 	n->record_key = xstrdup(request->record_key);
 	n->record_rev = request->record_rev;
-	n->start = numbers_after_highest(request->db);
-	/* no key has this revision, so the first attempt only reads */
-	n->mod = -1;
-	n->first = n->start;
 	n->count = (int64_t)request->count;
 	n->above = request->above;
+	if (!cached || strlen(cached->value) != cached->value_len ||
+		!numbers_parse(cached->value, &n->start))
+		n->start = numbers_after_highest(request->db);
+	n->first = MAX(n->start, n->above + 1);
+	n->mod = cached ? cached->mod_revision : 0;
+	/* no key has this revision, so the attempt only reads, and its verdict has the error */
+	if (n->first > NUMBERS_MAX - n->count)
+		n->mod = -1;
 	n->done = done;
 	n->arg = arg;
 	n->change = change_new(request->loop, request->etcd, TIMEOUT, &ops, n);

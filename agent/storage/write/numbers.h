@@ -3,6 +3,7 @@
  * it in a transaction that compares what was read, so no number is given out twice. Reserved numbers that are not
  * used after all, because a command failed or the answer was lost, remain gaps.
  *
+ * The first attempt relies on this member's cache of the key, so a reservation normally takes one transaction.
  * If the key is missing or is no number, counting starts behind the highest id.index in the database.
  */
 #ifndef WRITE_NUMBERS_H
@@ -15,6 +16,7 @@ struct db;
 struct etcd;
 struct loop;
 struct numbers;
+struct store_kv;
 
 /* The highest number that is given out. */
 #define NUMBERS_MAX INT64_C(1000000000000)
@@ -29,6 +31,8 @@ struct numbers_request {
 	const char *record_key; /* of this member's record, with the prefix */
 	int64_t record_rev;	/* its mod_revision: a deleted member reserves nothing */
 	const struct db *db;	/* NULL: none yet; not used after numbers_reserve() has returned */
+	const struct store_kv
+		*cached; /* the key in the cache; NULL: it is not there. Used like db */
 	size_t count;
 	int64_t above; /* reserve only numbers greater than this one */
 };

@@ -8,6 +8,7 @@
 #include "identity/identity.h"
 #include "io/loop.h"
 #include "model/keys.h"
+#include "plan/plan.h"
 #include "write/writer_private.h"
 
 #define TURN_MAX (5 * USEC_PER_MSEC)
@@ -182,7 +183,16 @@ void writer_forget(struct writer_job *job)
 
 void writer_status(const struct writer *w, struct writer_status *ret)
 {
+	const struct writer_job *job;
+
 	*ret = w->counts;
+	list_foreach (job, &w->jobs, link) {
+		size_t done, all;
+
+		plan_progress(job->plan, &done, &all);
+		ret->objects_done += done;
+		ret->objects += all;
+	}
 	ret->plans = w->n_jobs;
 	ret->waiting = w->n_waiting;
 }

@@ -46,6 +46,7 @@ struct etcd;
 struct identity;
 struct loop;
 struct plan;
+struct store_kv;
 struct worker;
 struct writer;
 struct writer_job;
@@ -68,6 +69,8 @@ struct writer_config {
 	 * compare would notice the mistake. Other errors: refuse plans with this text. */
 	int (*may_write)(int64_t *record_rev, struct err *why, void *arg);
 	const struct db *(*db)(void *arg); /* returns NULL if there is none yet */
+	/* The key `nodeindex` in the cache, until the next turn of the loop; NULL: it is not there. May be NULL. */
+	const struct store_kv *(*node_index)(void *arg);
 	/* As replica_progress(): the three timeouts below begin again while it changes. May be NULL. */
 	uint64_t (*progress)(void *arg);
 	/* A transaction was applied at this revision. */
@@ -94,8 +97,9 @@ void writer_forget(struct writer_job *job);
 void writer_moved(struct writer *writer);
 
 struct writer_status {
-	size_t plans;	/* under way */
-	size_t waiting; /* plans */
+	size_t plans;		      /* under way */
+	size_t waiting;		      /* plans */
+	size_t objects_done, objects; /* plan_progress() of the plans under way */
 	/* Since the start: */
 	uint64_t done;		    /* plans */
 	uint64_t errors;	    /* plans that have ended with an error */

@@ -106,6 +106,7 @@ void writer_batch_send(struct writer_batch *batch)
 {
 	struct etcd_txn *txn = TAKE(batch->txn);
 
+	writer_unit_finish(txn, batch->writer->prefix, &batch->shared);
 	if (batch->n_parts > 0)
 		writer_slot_commit(batch->slot, txn, writer_batch_on_end, batch);
 	else

@@ -33,6 +33,29 @@ static void writer_job_unblock(struct writer_job *job)
 	writer_turn_soon(job->writer);
 }
 
+/* Reservations of one member would make each other fail, so its jobs take turns. */
+static bool writer_job_any_reserves(const struct writer *w)
+{
+	const struct writer_job *job;
+
+	list_foreach (job, &w->jobs, link) {
+		if (job->numbers)
+			return true;
+	}
+	return false;
+}
+
+static void writer_job_end_reserving(struct writer_job *job)
+{
+	struct writer_job *other;
+
+	numbers_cancel(TAKE(job->numbers));
+	list_foreach (other, &job->writer->jobs, link) {
+		if (plan_wants_numbers(other->plan))
+			writer_job_unblock(other);
+	}
+}
+
 /* ---- the timeout of each phase ---- */
 
 static int64_t writer_job_copy_revision(const struct writer_job *job)
@@ -177,7 +200,7 @@ void writer_job_stop(struct writer_job *job, const char *why)
 	loop_timer_at(job->resume, USEC_NEVER);
 	writer_job_lose_held(job, why);
 	plan_stop(job->plan, why);
-	numbers_cancel(TAKE(job->numbers));
+	writer_job_end_reserving(job);
 	for (size_t i = 0; i < WRITER_SLOTS; i++) {
 		if (writer_batch_has(&w->batches[i], job))
 			writer_batch_stop(&w->batches[i]);
@@ -330,8 +353,8 @@ static enum plan_step writer_job_fill(
 			job->held = unit;
 			return PLAN_UNIT;
 		}
-		rc = writer_unit_add(batch->txn, job->writer->prefix, job->encoder, unit,
-			plan_history(job->plan) != NULL, &err);
+		rc = writer_unit_add(batch->txn, job->writer->prefix, &batch->shared, job->encoder,
+			unit, plan_history(job->plan) != NULL, &err);
 		if (rc == 0) {
 			batch->units[batch->n++] = unit;
 			ret->n++;
@@ -392,6 +415,7 @@ static void writer_job_on_numbers(int rc, const char *why, int64_t first, void *
 	struct err text = {""};
 
 	job->numbers = NULL;
+	writer_job_end_reserving(job);
 	if (rc < 0) {
 		err_set(&text, rc, "numbers for the new nodes: %s", why);
 		writer_job_stop(job, text.text);
@@ -415,8 +439,10 @@ static void writer_job_want_numbers(struct writer_job *job, int64_t record_rev)
 		.above = plan_numbers_above(job->plan),
 	};
 
-	if (request.count && !job->numbers && !job->stopped)
-		job->numbers = numbers_reserve(&request, writer_job_on_numbers, job);
+	if (!request.count || job->stopped || writer_job_any_reserves(w))
+		return;
+	request.cached = w->config.node_index ? w->config.node_index(w->config.arg) : NULL;
+	job->numbers = numbers_reserve(&request, writer_job_on_numbers, job);
 }
 
 void writer_job_step(struct writer_job *job, struct writer_batch *batch)

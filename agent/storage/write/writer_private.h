@@ -12,6 +12,7 @@
 #include "etcd/txn.h"
 #include "write/writer.h"
 #include "write/writer_slot.h"
+#include "write/writer_unit.h"
 
 struct history_entry;
 struct loop_timer;
@@ -38,7 +39,8 @@ struct writer_batch {
 	struct writer_part parts[WRITER_BATCH_MAX];
 	size_t n_parts;	      /* 0: the batch is free */
 	struct etcd_txn *txn; /* until it is sent */
-	bool closed;	      /* other jobs can't join */
+	struct writer_shared shared;
+	bool closed; /* other jobs can't join */
 };
 
 enum writer_phase { WRITER_WAITING, WRITER_WRITING, WRITER_CATCHING_UP };

@@ -35,6 +35,66 @@ static void writer_unit_add_compare(
 	}
 }
 
+/* True: a is "nodes/n17/" and b is "nodes/n18/". */
+static bool writer_unit_follows(const char *a, const char *b)
+{
+	size_t len = strlen(a);
+
+	return len >= 2 && strlen(b) == len && memcmp(a, b, len - 2) == 0 &&
+	       (unsigned char)b[len - 2] == (unsigned char)a[len - 2] + 1;
+}
+
+static bool writer_unit_has_compare(
+	const struct plan_unit *unit, const struct plan_compare *compare)
+{
+	for (size_t i = 0; unit && i < unit->n_compares; i++) {
+		const struct plan_compare *other = &unit->compares[i];
+
+		if (other->kind == compare->kind && other->revision == compare->revision &&
+			strcmp(other->key, compare->key) == 0)
+			return true;
+	}
+	return false;
+}
+
+static void writer_unit_end_range(
+	struct etcd_txn *txn, const char *prefix, struct writer_shared *shared)
+{
+	CLEANUP(freep) char *first = NULL;
+	CLEANUP(freep) char *last = NULL;
+
+	if (!shared->first)
+		return;
+	first = xasprintf("%s%s", prefix, TAKE(shared->first));
+	last = xasprintf("%s%s", prefix, TAKE(shared->last));
+	etcd_txn_if_empty_range(txn, first, last);
+}
+
+static void writer_unit_add_compares(struct etcd_txn *txn, const char *prefix,
+	struct writer_shared *shared, const struct plan_unit *unit)
+{
+	for (size_t i = 0; i < unit->n_compares; i++) {
+		const struct plan_compare *compare = &unit->compares[i];
+
+		if (compare->kind == PLAN_NONE && compare->dense) {
+			if (!shared->first || !writer_unit_follows(shared->last, compare->key)) {
+				writer_unit_end_range(txn, prefix, shared);
+				shared->first = compare->key;
+			}
+			shared->last = compare->key;
+		} else if (!writer_unit_has_compare(shared->previous, compare)) {
+			writer_unit_add_compare(txn, prefix, compare);
+		}
+	}
+	shared->previous = unit;
+}
+
+void writer_unit_finish(struct etcd_txn *txn, const char *prefix, struct writer_shared *shared)
+{
+	writer_unit_end_range(txn, prefix, shared);
+	shared->previous = NULL;
+}
+
 static void writer_unit_add_op(
 	struct etcd_txn *txn, const char *prefix, const struct plan_op *op, const char *encoded)
 {
@@ -86,8 +146,8 @@ static int writer_unit_encode(struct value_encoder *encoder, const struct plan_u
 	return 0;
 }
 
-int writer_unit_add(struct etcd_txn *txn, const char *prefix, struct value_encoder *encoder,
-	const struct plan_unit *unit, bool history, struct err *err)
+int writer_unit_add(struct etcd_txn *txn, const char *prefix, struct writer_shared *shared,
+	struct value_encoder *encoder, const struct plan_unit *unit, bool history, struct err *err)
 {
 	char **values;
 	size_t bytes;
@@ -98,8 +158,10 @@ int writer_unit_add(struct etcd_txn *txn, const char *prefix, struct value_encod
 	/* every key is sent with its prefix */
 	bytes +=
 		unit->bytes + WRITER_SLOT_BYTES + (unit->n_compares + unit->n_ops) * strlen(prefix);
+	if (shared->first)
+		bytes += 2 * (strlen(prefix) + strlen(shared->first));
 	if (!etcd_txn_fits(txn,
-		    unit->n_compares + WRITER_SLOT_COMPARES +
+		    unit->n_compares + (shared->first != NULL) + WRITER_SLOT_COMPARES +
 			    value_encoder_guard(encoder, prefix, unit, NULL),
 		    unit->n_ops + WRITER_SLOT_OPS + history, bytes + (history ? ENTRY_BYTES : 0))) {
 		writer_unit_free_values(values, unit->n_ops);
@@ -107,8 +169,7 @@ int writer_unit_add(struct etcd_txn *txn, const char *prefix, struct value_encod
 			err, -E2BIG, "%s: this changes more at once than etcd takes", unit->object);
 	}
 	(void)value_encoder_guard(encoder, prefix, unit, txn);
-	for (size_t i = 0; i < unit->n_compares; i++)
-		writer_unit_add_compare(txn, prefix, &unit->compares[i]);
+	writer_unit_add_compares(txn, prefix, shared, unit);
 	for (size_t i = 0; i < unit->n_ops; i++)
 		writer_unit_add_op(txn, prefix, &unit->ops[i], values[i]);
 	writer_unit_free_values(values, unit->n_ops);

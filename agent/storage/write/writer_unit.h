@@ -11,10 +11,20 @@ struct etcd_txn;
 struct plan_unit;
 struct value_encoder;
 
+/* Compares that the units of one transaction share: one that the previous unit has is not repeated, and dense
+ * neighbours (plan/plan.h) get one compare of their range. Zeroed for a new transaction; points into its units. */
+struct writer_shared {
+	const struct plan_unit *previous;
+	const char *first, *last; /* the range that is not in the transaction yet; NULL: none */
+};
+
 /* Adds all of the unit or nothing. -EAGAIN: a hash is being computed, call again after the encoder's `ready`. -E2BIG:
  * it does not fit beside what the transaction has already and what a slot adds. Other errors: the unit can't be
  * written. history: leaves room for an entry of history. */
-int writer_unit_add(struct etcd_txn *txn, const char *prefix, struct value_encoder *encoder,
-	const struct plan_unit *unit, bool history, struct err *err) MUST_CHECK;
+int writer_unit_add(struct etcd_txn *txn, const char *prefix, struct writer_shared *shared,
+	struct value_encoder *encoder, const struct plan_unit *unit, bool history,
+	struct err *err) MUST_CHECK;
+/* Adds what is left of the shared compares, and zeroes them. Call it before the transaction is sent. */
+void writer_unit_finish(struct etcd_txn *txn, const char *prefix, struct writer_shared *shared);
 
 #endif

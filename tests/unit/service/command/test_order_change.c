@@ -246,7 +246,6 @@ END_TEST
 START_TEST(a_lost_answer_is_found_out)
 {
 	begin();
-	kv_fault(&r.kv, KV_FINE);
 	kv_fault(&r.kv, KV_APPLY_AND_CUT);
 	pause_moves();
 	ck_assert_int_eq(r.rc, 0);
@@ -260,7 +259,6 @@ END_TEST
 START_TEST(a_request_that_comes_twice_does_nothing_the_second_time)
 {
 	begin();
-	kv_fault(&r.kv, KV_FINE);
 	kv_fault(&r.kv, KV_TWICE);
 	pause_moves();
 	ck_assert_int_eq(r.rc, 0);
@@ -274,7 +272,6 @@ END_TEST
 START_TEST(a_request_that_comes_after_its_repetition_does_nothing)
 {
 	begin();
-	kv_fault(&r.kv, KV_FINE);
 	kv_fault(&r.kv, KV_KEEP);
 	pause_moves();
 	ck_assert_int_eq(r.rc, 0);
@@ -301,7 +298,7 @@ static void put_pause_next(struct kv *kv, void *arg)
 START_TEST(a_change_by_another_member_in_between_wins)
 {
 	begin();
-	r.kv.before = put_pause_next;
+	r.kv.before = put_pause;
 	pause_moves();
 	ck_assert_int_eq(r.rc, -EEXIST);
 	ck_assert_str_eq(r.why, "paused already (on mgt2)");
@@ -370,7 +367,6 @@ END_TEST
 START_TEST(an_unknown_outcome_is_reported)
 {
 	begin();
-	kv_fault(&r.kv, KV_FINE);
 	kv_fault(&r.kv, KV_APPLY_FULL);
 	pause_moves();
 	ck_assert_int_eq(r.rc, -EINPROGRESS);

@@ -126,7 +126,7 @@ struct toy {
 	enum toy_state state;
 	int64_t after; /* the copy must have this revision first */
 	char object[32];
-	char key[64];
+	char key[64], folder[64];
 	struct plan_compare compares[TOY_COMPARES_MAX];
 	struct plan_op op;
 };
@@ -231,6 +231,11 @@ enum plan_step plan_next(struct plan *plan, const struct db *db, struct plan_uni
 		toy->state = OUT;
 		for (size_t k = 0; k < TOY_COMPARES_MAX; k++)
 			toy->compares[k].revision = seen(db, toy->key);
+		snprintf(toy->folder, sizeof(toy->folder), "nodes/%s/", toy->object);
+		if (plan->options.dense)
+			toy->compares[0] = (struct plan_compare){.kind = PLAN_NONE,
+				.key = toy->folder,
+				.dense = !plan->facts->again};
 		*ret = &toy->unit;
 		return PLAN_UNIT;
 	}
@@ -302,6 +307,12 @@ void plan_outcome(const struct plan *plan, struct plan_outcome *ret)
 		.unknown = plan->facts->unknown,
 		.revision = plan->revision,
 		.why = plan->why};
+}
+
+void plan_progress(const struct plan *plan, size_t *ret_done, size_t *ret_all)
+{
+	*ret_done = plan->facts->applied;
+	*ret_all = plan->options.n;
 }
 
 char *plan_report(const struct plan *plan)

@@ -121,6 +121,44 @@ START_TEST(a_refused_shared_transaction_is_repeated_for_each_plan)
 }
 END_TEST
 
+/* ---- compares that units share ---- */
+
+#define DENSE 12 /* the ranges are n0 to n9, and n10 to n11 */
+
+static const struct toy_options dense = {.prefix = "n", .n = DENSE, .value = "v", .dense = true};
+
+START_TEST(a_range_guards_each_of_its_nodes)
+{
+	char foreign[32], own[32];
+	struct command c;
+
+	rig_begin();
+	snprintf(foreign, sizeof(foreign), "/c/nodes/n%d/zz", _i);
+	snprintf(own, sizeof(own), "/c/nodes/n%d/a", _i);
+	kv_put(&rig.kv, foreign, "of another member");
+	rig_submit(&c, &dense);
+	rig_wait(&c);
+	ck_assert_int_eq(kv_get(&rig.kv, own)->mod, 0);
+	ck_assert_uint_eq(c.facts.applied, DENSE - 1);
+	rig_end();
+}
+END_TEST
+
+START_TEST(a_key_between_the_nodes_of_a_range_only_delays_them)
+{
+	struct command c;
+
+	rig_begin();
+	kv_put(&rig.kv, _i ? "/c/nodes/n3-bmc/a" : "/c/nodes/na/a", "of another node");
+	rig_submit(&c, &dense);
+	rig_wait(&c);
+	rig_rc(&c, 0);
+	ck_assert_uint_eq(c.facts.again, _i ? DENSE : 0);
+	ck_assert_uint_eq(c.facts.applied, DENSE);
+	rig_end();
+}
+END_TEST
+
 TCase *writer_shared_case(void)
 {
 	TCase *tc = tcase_create("shared");
@@ -130,5 +168,7 @@ TCase *writer_shared_case(void)
 	tcase_add_test(tc, plans_for_one_node_share_none);
 	tcase_add_test(tc, a_conflict_of_one_plan_does_not_block_the_others);
 	tcase_add_test(tc, a_refused_shared_transaction_is_repeated_for_each_plan);
+	tcase_add_loop_test(tc, a_range_guards_each_of_its_nodes, 0, DENSE);
+	tcase_add_loop_test(tc, a_key_between_the_nodes_of_a_range_only_delays_them, 0, 2);
 	return tc;
 }

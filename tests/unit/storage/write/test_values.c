@@ -3,6 +3,7 @@
 #include "write/writer.h"
 
 #include <errno.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -143,6 +144,31 @@ START_TEST(numbers_are_given_out_once)
 }
 END_TEST
 
+START_TEST(the_plans_of_one_member_reserve_in_turn)
+{
+	char prefix[16];
+	const struct toy_options options = {.prefix = prefix, .n = 1, .value = "v", .numbers = 1};
+	struct command commands[40];
+	uint64_t given = 0;
+
+	rig_begin();
+	for (size_t i = 0; i < ARRAY_SIZE(commands); i++) {
+		snprintf(prefix, sizeof(prefix), "n%zu", i);
+		rig_submit(&commands[i], &options);
+	}
+	for (size_t i = 0; i < ARRAY_SIZE(commands); i++) {
+		if (!commands[i].done)
+			rig_wait(&commands[i]);
+		rig_rc(&commands[i], 0);
+		given |= UINT64_C(1) << (commands[i].facts.first - 1);
+	}
+	ck_assert_uint_eq(given, (UINT64_C(1) << ARRAY_SIZE(commands)) - 1);
+	/* this rig has no cache of the key: a read and a write for the number, and the node */
+	ck_assert_uint_le(rig.kv.txns, 3 * ARRAY_SIZE(commands));
+	rig_end();
+}
+END_TEST
+
 START_TEST(without_the_key_numbers_start_behind_the_highest)
 {
 	rig_begin();
@@ -199,6 +225,7 @@ TCase *writer_values_case(void)
 	tcase_add_test(tc, a_password_is_hashed_once);
 	tcase_add_test(tc, a_value_that_can_not_be_hashed_is_refused);
 	tcase_add_test(tc, numbers_are_given_out_once);
+	tcase_add_test(tc, the_plans_of_one_member_reserve_in_turn);
 	tcase_add_test(tc, without_the_key_numbers_start_behind_the_highest);
 	tcase_add_test(tc, numbers_above_a_limit_can_be_reserved);
 	tcase_add_test(tc, a_plan_without_numbers_writes_nothing);

@@ -58,8 +58,9 @@ struct toy_options {
 	const char *from;
 	size_t padding; /* further bytes of each unit */
 	size_t numbers;
-	int64_t above;	    /* the numbers must be greater */
-	size_t compares;    /* of each unit; 0: 1 */
+	int64_t above;	 /* the numbers must be greater */
+	size_t compares; /* of each unit; 0: 1 */
+	bool dense;	 /* compares that the node has no keys, as dense until the first failure */
 	const char *beside; /* a missing key that is compared as well; NULL: none */
 };
 
