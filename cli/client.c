@@ -19,10 +19,12 @@
 #include "base/num.h"
 #include "base/text.h"
 #include "cli/peer.h"
+#include "cli/progress.h"
 #include "wire/envelope.h"
 #include "wire/frame.h"
 
 #define READ_STEP	((size_t)64 << 10)
+#define WORKING		"working"
 #define WORKING_TIMEOUT (CLIENT_ANSWER_TIMEOUT / 2) /* so short that it is not extended itself */
 #define OLD_EXTENSIONS	5 /* so a write gets an hour from an agent that does not know `working` */
 #define POLL_MAX	(3600 * USEC_PER_SEC)
@@ -37,6 +39,7 @@ struct client {
 	int version;  /* of the protocol, in the greeting */
 	bool any_version;
 	bool greeted;
+	bool silent;	     /* it shows no progress */
 	unsigned extensions; /* see OLD_EXTENSIONS */
 	struct buf in;
 	size_t at;
@@ -102,19 +105,25 @@ static int client_closed_early(struct err *err)
 	return err_set(err, -ECONNRESET, "collectived closed the connection without an answer");
 }
 
+/* What the agent is working on, new; NULL: it has not answered. */
+static json *client_ask_working(const struct client *c, usec_t timeout)
+{
+	json *request = json_new_object(), *answer = NULL;
+	struct err err;
+
+	json_set_str(request, "operation", WORKING);
+	return client_ask(c->socket, request, timeout, &answer, &err) < 0 ? NULL : answer;
+}
+
 /* True: the agent says that it is still working on what a request with this timeout may be waiting for. */
 static bool client_agent_works(struct client *c)
 {
 	CLEANUP(json_freep) json *answer = NULL;
 	bool loading = false, writing = false;
-	json *request;
-	struct err err;
 
-	if (!c->greeted || c->timeout < CLIENT_ANSWER_TIMEOUT)
-		return false;
-	request = json_new_object();
-	json_set_str(request, "operation", "working");
-	if (client_ask(c->socket, request, WORKING_TIMEOUT, &answer, &err) < 0)
+	if (c->greeted && c->timeout >= CLIENT_ANSWER_TIMEOUT)
+		answer = client_ask_working(c, WORKING_TIMEOUT);
+	if (!answer)
 		return false;
 	/* release 0.2.0 can't say so, and its restore or rescue may take that long */
 	if (json_at(answer, "error"))
@@ -131,20 +140,33 @@ static void client_set_deadline(struct client *c, usec_t timeout)
 	c->deadline = usec_add(client_now(), timeout);
 }
 
+static void client_show_progress(const struct client *c)
+{
+	CLEANUP(json_freep) json *answer = NULL;
+
+	if (c->silent || !progress_tick())
+		return;
+	answer = c->greeted ? client_ask_working(c, PROGRESS_PERIOD) : NULL;
+	progress_working(answer, c->timeout >= CLIENT_WRITE_TIMEOUT);
+}
+
 /* Waits until the socket is ready for events, at most up to the deadline. */
 static int client_wait(struct client *c, short events, struct err *err)
 {
 	struct pollfd p = {.fd = c->fd, .events = events};
+	usec_t step = progress_enabled() && !c->silent ? PROGRESS_PERIOD : POLL_MAX;
 	char shown[NUM_DURATION_MAX];
 
 	for (;;) {
-		usec_t left = usec_min(c->deadline - client_now(), POLL_MAX);
+		usec_t left = usec_min(c->deadline - client_now(), step);
 		int rc = left > 0 ? poll(&p, 1, (int)(left / USEC_PER_MSEC) + 1) : 0;
 
 		if (rc > 0)
 			return 0;
-		if (rc == 0 && left == POLL_MAX)
+		if (rc == 0 && left == step) {
+			client_show_progress(c);
 			continue;
+		}
 		if (rc == 0 && client_agent_works(c)) {
 			client_set_deadline(c, c->timeout);
 			continue;
@@ -328,6 +350,8 @@ static void client_init(struct client *c, const char *socket)
 
 static void client_done(struct client *c)
 {
+	if (!c->silent)
+		progress_end();
 	buf_wipe(&c->in);
 	if (c->fd >= 0)
 		close(c->fd);
@@ -368,6 +392,9 @@ static int client_send_collective(struct client *c, const char *socket, json *re
 	int rc;
 
 	client_init(c, socket);
+	c->silent = text_eq(json_text(json_get(request, "operation")), WORKING);
+	if (!c->silent)
+		progress_begin();
 	rc = client_connect(c, err);
 	/* it would take some of the operations, and found a collective of its own */
 	if (rc == 0 && peer_is_confluent(c->fd))
@@ -414,13 +441,17 @@ int client_collect_with(const char *socket, json *request, int fd, usec_t timeou
 		timeout == USEC_NEVER ? CLIENT_ANSWER_TIMEOUT : timeout, err);
 
 	c.streams = true;
+	c.silent = timeout == USEC_NEVER;
 	while (rc == 0) {
 		json *frame = NULL;
 
 		client_set_deadline(&c, timeout);
 		rc = client_read_collective(&c, &frame, err);
+		progress_before_frame();
 		if (rc == 0)
 			rc = on_frame(frame, arg);
+		if (rc == 0)
+			progress_after_frame(frame);
 		json_wipe(frame);
 	}
 	client_done(&c);
@@ -435,6 +466,7 @@ static int client_open_as(
 
 	client_init(c, socket);
 	c->any_version = any_version;
+	progress_begin();
 	rc = client_connect(c, err);
 	client_set_deadline(c, CLIENT_ANSWER_TIMEOUT);
 	if (rc == 0)
@@ -442,6 +474,7 @@ static int client_open_as(
 			"the agent does not know you: use this command as root or as a member of "
 			"the group that api.read_group names",
 			err);
+	progress_end();
 	c->streams = true;
 	if (rc == 0)
 		*ret = c;
@@ -490,6 +523,7 @@ int client_request(struct client *c, const char *operation, const char *path, js
 	if (parameters)
 		json_set(request, "parameters", parameters);
 	client_set_deadline(c, reads ? CLIENT_READ_TIMEOUT : CLIENT_WRITE_TIMEOUT);
+	progress_begin();
 	rc = client_send_message(c, request, err);
 	while (rc == 0) {
 		json *frame;
@@ -499,33 +533,12 @@ int client_request(struct client *c, const char *operation, const char *path, js
 			break;
 		if (json_get(frame, "_requestdone")) {
 			*ret_done = frame;
-			return 0;
+			break;
 		}
+		progress_before_frame();
 		rc = on_frame(frame, arg);
 		json_wipe(frame);
 	}
+	progress_end();
 	return rc;
-}
-
-const char *client_remedy(const char *text)
-{
-	static const struct {
-		const char *text, *remedy;
-	} remedies[] = {
-		{"Forbidden", " (only root may change something: the group that api.read_group "
-			      "names may read)"},
-		{"collective management commands may only be used by root",
-			" (the group that api.read_group names may read)"},
-		{"Collective does not have quorum",
-			" (no majority of the servers that keep the database answers: collective "
-			"show tells which are missing)"},
-		{"'assign' is not an operation of the collective",
-			" (the agent is of an older release than this command: restart "
-			"collectived, or use collective claim)"},
-	};
-
-	for (size_t i = 0; i < ARRAY_SIZE(remedies); i++)
-		if (text_eq(text, remedies[i].text))
-			return remedies[i].remedy;
-	return "";
 }

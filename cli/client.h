@@ -59,8 +59,4 @@ bool client_is_confluent(const struct client *c);
 /* NULL is fine. */
 void client_free(struct client *c);
 
-/* A hint to print after an error of the agent, or "". The agent does not add it itself, because programs recognize
- * some errors by upstream's exact words. */
-const char *client_remedy(const char *error);
-
 #endif

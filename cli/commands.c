@@ -289,3 +289,26 @@ const char *format_duration(double seconds, char *dst)
 	}
 	return num_format_duration((usec_t)(seconds * (double)USEC_PER_SEC), dst);
 }
+
+const char *client_remedy(const char *text)
+{
+	static const struct {
+		const char *text, *remedy;
+	} remedies[] = {
+		{"Forbidden", " (only root may change something: the group that api.read_group "
+			      "names may read)"},
+		{"collective management commands may only be used by root",
+			" (the group that api.read_group names may read)"},
+		{"Collective does not have quorum",
+			" (no majority of the servers that keep the database answers: collective "
+			"show tells which are missing)"},
+		{"'assign' is not an operation of the collective",
+			" (the agent is of an older release than this command: restart "
+			"collectived, or use collective claim)"},
+	};
+
+	for (size_t i = 0; i < ARRAY_SIZE(remedies); i++)
+		if (text_eq(text, remedies[i].text))
+			return remedies[i].remedy;
+	return "";
+}

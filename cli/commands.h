@@ -109,4 +109,8 @@ const char *format_duration(double seconds, char *dst);
 #define SIZE_SHOWN_MAX 32
 const char *format_size(double bytes, char *dst);
 
+/* A hint to print after an error of the agent, or "". The agent does not add it itself, because programs recognize
+ * some errors by upstream's exact words. */
+const char *client_remedy(const char *error);
+
 #endif

@@ -9,12 +9,6 @@
 #include "cli/progress.h"
 #include "cli/rows.h"
 
-static int drain_on_frame(const json *frame, void *arg)
-{
-	progress_update(arg, frame);
-	return 0;
-}
-
 static int drain_print(struct call *call, const json *end)
 {
 	struct rows rows;
@@ -31,8 +25,6 @@ static int drain_print(struct call *call, const json *end)
 int run_drain(struct call *call)
 {
 	CLEANUP(json_freep) json *end = NULL;
-	CLEANUP(freep) char *what = xasprintf("draining %s", call->args[0]);
-	struct progress progress = {.call = call, .what = what};
 	json *request = command_request("drain");
 	int rc;
 
@@ -41,7 +33,7 @@ int run_drain(struct call *call)
 		json_set_str(request, "reason", call_option(call, "reason"));
 	json_set_bool(request, "force", call_option(call, "force") != NULL);
 	json_set_bool(request, "wait", !call_option(call, "no-wait"));
-	rc = rows_ask(call, request, CLIENT_READ_TIMEOUT, drain_on_frame, &progress, &end);
-	progress_end(&progress);
+	rc = rows_ask(call, request, CLIENT_READ_TIMEOUT, progress_order_on_frame, call->out, &end);
+	progress_order_end();
 	return rc == CLI_OK ? drain_print(call, end) : rc;
 }

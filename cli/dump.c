@@ -15,6 +15,7 @@
 #include "cli/backup.h"
 #include "cli/client.h"
 #include "cli/dump_files.h"
+#include "cli/progress.h"
 #include "cli/rows.h"
 
 #define PAUSE_MAX (60 * USEC_PER_SEC)
@@ -23,7 +24,8 @@ struct dump_state {
 	struct dump_files *files;
 	json *begin; /* the first frame; it may have keys in clear */
 	json *end;
-	json *parts; /* the attributes of the next entry; NULL: it has them itself */
+	json *parts;  /* the attributes of the next entry; NULL: it has them itself */
+	size_t nodes; /* received so far */
 };
 
 static void dump_state_done(struct dump_state *d)
@@ -47,6 +49,8 @@ static int dump_on_frame(const json *frame, void *arg)
 		json_set(d->parts, json_name(part), json_clone(part));
 		return 0;
 	}
+	if (json_at(frame, "node"))
+		progress_report("%zu nodes read", ++d->nodes);
 	if (json_str(frame, "node", &name, NULL) == 0)
 		dump_files_node(d->files, name, entry);
 	else if (json_str(frame, "group", &name, NULL) == 0)
@@ -173,6 +177,7 @@ int dump_to(struct call *call, const char *folder, json *request)
 	CLEANUP(dump_state_done)
 	struct dump_state d = {.files = dump_files_new()};
 	struct err err = {""};
+	int rc;
 
 	json_set_bool(request, "parts", true);
 	if (rows_ask(call, request, PAUSE_MAX, dump_on_frame, &d, &d.end) != CLI_OK)
@@ -180,12 +185,13 @@ int dump_to(struct call *call, const char *folder, json *request)
 	if (!d.begin || !json_is_object(json_at(d.begin, "members")))
 		return command_failed(call, "unexpected answer of collectived");
 	dump_files_uuid(d.files, json_text(json_at(d.end, "uuid")));
+	progress_report("Writing the files");
 	/* confluentdbutil would take the members for those of its own collective mode */
-	if (dump_files_write(d.files, folder,
-		    call_option(call, "for-confluent") ? NULL : json_at(d.begin, "members"),
-		    json_at(d.begin, "keys"), &err) < 0)
-		return command_failed(call, err.text);
-	return dump_print(call, &d, folder);
+	rc = dump_files_write(d.files, folder,
+		call_option(call, "for-confluent") ? NULL : json_at(d.begin, "members"),
+		json_at(d.begin, "keys"), &err);
+	progress_end();
+	return rc < 0 ? command_failed(call, err.text) : dump_print(call, &d, folder);
 }
 
 int run_dump(struct call *call)

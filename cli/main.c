@@ -12,6 +12,7 @@
 #include <sys/resource.h>
 #include <unistd.h>
 
+#include "cli/progress.h"
 #include "cli/verb.h"
 
 /* Long answers are printed line by line, so a large buffer saves system calls. */
@@ -29,6 +30,7 @@ int main(int argc, char **argv)
 	/* "nodeattrib compute | head" must end without a message, also if the parent process ignores the signal */
 	signal(SIGPIPE, SIG_DFL);
 	setvbuf(stdout, NULL, isatty(STDOUT_FILENO) ? _IOLBF : _IOFBF, OUTPUT_BUFFER);
+	progress_init(stderr);
 	status = cli_run(argc, argv, getenv("CONFLUENT_HOST"), stdin, stdout, stderr);
 	if (fflush(stdout) != 0 || ferror(stdout)) {
 		if (errno != EPIPE)

@@ -5,8 +5,6 @@
 #include "cli/commands.h"
 
 #include <errno.h>
-#include <inttypes.h>
-#include <unistd.h>
 
 #include "base/mem.h"
 #include "base/text.h"
@@ -14,38 +12,14 @@
 
 struct migrate {
 	struct call *call;
-	json *end;   /* the last frame */
-	bool shown;  /* there is a line of progress */
-	bool prints; /* standard error is a terminal */
+	json *end; /* the last frame */
 };
-
-static void migrate_clear_line(struct migrate *m)
-{
-	if (m->shown)
-		fputs("\r\033[K", m->call->err);
-	m->shown = false;
-}
-
-static void migrate_print_progress(struct migrate *m, const json *progress)
-{
-	int64_t keys;
-
-	if (!m->prints || json_i64(progress, "keys", &keys, NULL) < 0)
-		return;
-	output_printf(
-		m->call->err, "\r%s: %" PRId64 " keys", answer_shown(progress, "doing"), keys);
-	fputs("\033[K", m->call->err);
-	fflush(m->call->err);
-	m->shown = true;
-}
 
 static int migrate_on_frame(const json *frame, void *arg)
 {
 	struct migrate *m = arg;
 	const json *it;
 
-	if (json_at(frame, "progress"))
-		migrate_print_progress(m, json_at(frame, "progress"));
 	json_foreach(it, json_at(frame, "offline"))
 	{
 		if (json_text(it))
@@ -60,7 +34,7 @@ static int migrate_on_frame(const json *frame, void *arg)
 
 int run_migrate(struct call *call)
 {
-	struct migrate m = {.call = call, .prints = isatty(fileno(call->err))};
+	struct migrate m = {.call = call};
 	json *request = command_request("migrate");
 	struct err err = {""};
 	int rc;
@@ -68,7 +42,6 @@ int run_migrate(struct call *call)
 	/* Every release knows "own"; an agent of 0.2 does not know "builtin". */
 	json_set_str(request, "to", text_eq(call->args[0], "builtin") ? "own" : call->args[0]);
 	rc = command_collect(call, request, CLIENT_WRITE_TIMEOUT, migrate_on_frame, &m, &err);
-	migrate_clear_line(&m);
 	rc = rc < 0 ? command_failed(call, err.text) : command_print_status(call, m.end);
 	json_free(m.end);
 	return rc;

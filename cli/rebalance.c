@@ -19,7 +19,6 @@
 struct rebalance_state {
 	struct call *call;
 	struct rows rows;
-	struct progress progress;
 };
 
 /* Prints "n17: mgt1 -> mgt3 (mgt1 has 40 nodes, mgt3 has 20)", or "n17: nobody -> mgt3 (mgt3 has 20 nodes)". */
@@ -35,14 +34,13 @@ static int rebalance_on_frame(const json *frame, void *arg)
 	struct rebalance_state *b = arg;
 	const json *row;
 
-	progress_update(&b->progress, frame);
 	json_foreach(row, json_at(frame, "moves"))
 	{
 		rows_add(&b->rows, row);
 		if (!b->rows.on)
 			rebalance_print_move(b->call->out, row);
 	}
-	return 0;
+	return progress_order_on_frame(frame, b->call->out);
 }
 
 /* NULL: an error was printed. */
@@ -70,8 +68,7 @@ static json *rebalance_make_request(struct call *call)
 int run_rebalance(struct call *call)
 {
 	CLEANUP(json_freep) json *end = NULL;
-	struct rebalance_state b = {
-		.call = call, .progress = {.call = call, .what = "rebalancing"}};
+	struct rebalance_state b = {.call = call};
 	json *request = rebalance_make_request(call);
 	int rc;
 
@@ -79,7 +76,7 @@ int run_rebalance(struct call *call)
 		return CLI_USAGE;
 	rows_begin(&b.rows, call, "moves");
 	rc = rows_ask(call, request, CLIENT_READ_TIMEOUT, rebalance_on_frame, &b, &end);
-	progress_end(&b.progress);
+	progress_order_end();
 	rows_end(&b.rows, end);
 	if (rc == CLI_OK && !b.rows.on)
 		output_line(call->out, "%s", answer_shown(end, "status"));

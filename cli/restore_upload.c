@@ -16,6 +16,7 @@
 #include "cli/client.h"
 #include "cli/commands.h"
 #include "cli/dump_files.h"
+#include "cli/progress.h"
 #include "cli/restore_files.h"
 #include "wire/frame.h"
 
@@ -163,6 +164,8 @@ static int upload_flush_piece(struct restore_upload *u, const char *kind)
 
 	if (!u->objects)
 		return CLI_OK;
+	u->sent += json_count(u->objects);
+	progress_report("%zu entries of the backup sent", u->sent);
 	request = upload_step(u, "add");
 	json_set_str(request, "kind", kind);
 	json_set(request, "objects", TAKE(u->objects));
@@ -370,6 +373,7 @@ int restore_upload(struct restore_upload *u, json **ret_answer)
 {
 	int status = upload_begin(u);
 
+	u->sent = 0;
 	if (status == CLI_OK)
 		status = upload_add_all(u, "group", u->files->groups, u->files->n_groups);
 	if (status == CLI_OK)

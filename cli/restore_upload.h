@@ -26,6 +26,7 @@ struct restore_upload {
 	bool accounts; /* the agent takes users and the UUID */
 	json *objects; /* of the next request */
 	size_t bytes;
+	size_t sent; /* objects */
 };
 
 /* Prints what is wrong with the files, and what is left out. CLI_FAILED: they can't be restored. */
