@@ -44,7 +44,7 @@ static void write_run(struct output *w, const json *row)
 		output_number(w, "took", value, "took", format_duration(value, shown));
 	output_copy_number(w, row, "status", NULL);
 	output_text_as(w, "error", *error ? "failed" : "", error,
-		*error ? without_program(row, error) : "well");
+		*error ? without_program(row, error) : "ok");
 	output_text_as(w, "output", *output ? "said" : NULL, output, said);
 	output_end(w);
 }
