@@ -64,7 +64,7 @@ def delete(site, leaving, others):
     """As the guide says: the agent is stopped, and the server stays on until etcd does without it."""
     def deleted():
         answer = others[0].collective("delete", leaving.title)
-        assert answer.rc == 0 or "is no member" in answer.err, answer
+        assert answer.rc == 0 or "is no longer a member" in answer.err, answer
         return True
     leaving.term()
     wait_until(deleted, 60, f"{leaving.title} to be deleted", every=0.5)

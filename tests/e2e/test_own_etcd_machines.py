@@ -110,7 +110,7 @@ Active collective members:
     servers.switch_off("mgt2", "mgt3")
     servers.hosts["mgt3"].drop_address()
     mgt2, = servers.switch_on("mgt2")
-    wait_until(lambda: "start mgt1 or mgt3, or mend" in mgt2.ask("collective", "show")[2], 120, "mgt2 to say what it waits for")
+    wait_until(lambda: "start mgt1 or mgt3, or fix" in mgt2.ask("collective", "show")[2], 120, "mgt2 to say what it waits for")
     mgt1, mgt3 = servers.switch_on("mgt1", "mgt3")
     wait_until(lambda: mgt2.ask("nodedefine", "n6")[0] == 0, 120, "two of three to go on")
     servers.wire.readdress(servers.hosts["mgt3"])

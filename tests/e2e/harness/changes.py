@@ -315,7 +315,7 @@ class Journey:
 
         def act():
             answer = self.anyone().collective("delete", server.title)
-            assert answer.rc == 0 or "is no member" in answer.err, answer
+            assert answer.rc == 0 or "is no longer a member" in answer.err, answer
         self.members.remove(server)
         self.load.members.remove(server)
         server.power_off()

@@ -97,7 +97,7 @@ START_TEST(moves_go_out_in_slots_and_are_looked_at_again)
 	view.revision = 14;
 	look();
 	check_idle("planning");
-	ck_assert_str_eq(trouble(), "waiting for the copy of the database to reach revision 15");
+	ck_assert_str_eq(trouble(), "waiting for the cache to reach revision 15");
 	view.revision = 15;
 	look();
 	ck_assert_str_eq(trouble(), "");
