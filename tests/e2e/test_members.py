@@ -236,7 +236,7 @@ def test_the_log_names_who_comes_and_goes_once(world):
     wait_until(lambda: "mgt3" in mgt2.show()["offline"], 15, "mgt3 to be offline")
     assert mgt1.collective("delete", "mgt3").rc == 0
     for agent in (mgt1, mgt2):
-        agent.process.wait_for_line("registry: mgt3 is no member any more", 5)
+        agent.process.wait_for_line("registry: mgt3 is no longer a member", 5)
         for line in ("registry: mgt3 is a member now", "registry: mgt3 is active",
                      "warning: registry: mgt3 is offline"):
             assert agent.text.count(line) == 1, agent.text

@@ -171,10 +171,10 @@ def test_names_that_stand_for_nothing_are_told(clean, mgt1):
     mgt1("nodedefine n1", "n1: created\n")
     mgt1(f"nodegroupattrib compute {candidates}=mgt1,service")
     mgt1("nodegrouprename service servers", "service: servers\n", err=(
-        "Warning: The noderange of group all names service, which is servers now: set it anew, "
-        "until then it is an error\n"
-        f"Warning: {candidates} of group compute names service, which is servers now: set it anew, "
-        "until then no member is a candidate by it\n"))
+        "Warning: The noderange of group all names service, which is servers now: it is invalid "
+        "until you set it again\n"
+        f"Warning: {candidates} of group compute names service, which is servers now: it yields no "
+        "candidate until you set it again\n"))
     mgt1(f"nodegroupattrib compute {candidates}=mgt1,mgt22", err=(
         f"Warning: {candidates}: mgt22 is neither a member of the collective nor a node or group "
         "(did you mean mgt2?)\n"))

@@ -278,7 +278,7 @@ static int supervisor_client_launch(struct supervisor_client *client, struct err
 
 	if (launch_is_unit())
 		return err_set(err, -ECONNREFUSED,
-			"nobody listens at %s; run: systemctl start collectived-etcd.socket",
+			"nothing listens at %s; run: systemctl start collectived-etcd.socket",
 			client->config.conf->etcd.supervisor);
 	if (client->launched > 0 && waitpid(client->launched, &status, WNOHANG) == 0)
 		return 0;

@@ -155,7 +155,7 @@ static void installed_explain_none(struct installed *installed)
 	}
 	if (configured)
 		err_set(&installed->error, 0,
-			"%s (etcd.program) is not there, or no program: " ETCD_VERSION_REMEDY,
+			"%s (etcd.program) is missing or not executable: " ETCD_VERSION_REMEDY,
 			configured);
 	else
 		err_set(&installed->error, 0, "etcd is not installed: " ETCD_VERSION_REMEDY);

@@ -123,7 +123,7 @@ void decide_tolerance(const struct facts *f, enum finding_id id, struct findings
 		detail = xasprintf(
 			"etcd has only %u voter%s", etcd->voters, etcd->voters == 1 ? "" : "s");
 	else
-		detail = xstrdup("too few members that may lead are active");
+		detail = xstrdup("too few active members are eligible to lead");
 	findings_add_count(list, id, (size_t)allowed, detail);
 }
 

@@ -265,8 +265,8 @@ static void plan_note_unmatched(struct plan *plan)
 		if (request->attribute || request->how == PLAN_CLEAR || request->n > 0)
 			continue;
 		plan_names_addf(&plan->notes,
-			"%s: nothing was set by it, for it stands for attributes that "
-			"these nodes have, and they have none of that name",
+			"%s: nothing was set, because it only matches existing attributes, and "
+			"these nodes have none of that name",
 			text_printable(request->name, strlen(request->name), shown));
 	}
 }

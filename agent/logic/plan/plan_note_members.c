@@ -173,8 +173,8 @@ static void note_left_groups(
 	if (who) {
 		list = noderange_fold((const char *const *)gone.at, gone.n);
 		plan_names_addf(&plan->notes,
-			DB_CANDIDATES " of %s names a group that %s %s out of: no candidate "
-				      "by it any more",
+			DB_CANDIDATES
+			" of %s names a group that %s %s out of: it yields no candidate any more",
 			who, list, gone.n == 1 ? "goes" : "go");
 	}
 	bitset_done(&left.groups);

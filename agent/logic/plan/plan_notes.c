@@ -63,7 +63,7 @@ static void plan_notes_about_groups(
 		return;
 	list = plan_notes_list_names(&names);
 	plan_names_addf(&plan->notes,
-		"The noderange of %s %s names %s: set it anew, until then it is an error",
+		"The noderange of %s %s names %s: it is invalid until you set it again",
 		names.n == 1 ? "group" : "groups", list, what);
 }
 
@@ -106,8 +106,8 @@ static void plan_notes_about_candidates(
 	these = plan_notes_list_names(&of_groups);
 	those = plan_notes_list_names(of_nodes);
 	plan_names_addf(&plan->notes,
-		DB_CANDIDATES " of %s%s%s%s%s names %s: set it anew, until then no member is "
-			      "a candidate by it",
+		DB_CANDIDATES
+		" of %s%s%s%s%s names %s: it yields no candidate until you set it again",
 		of_groups.n ? "group " : "", these, of_groups.n && of_nodes->n ? " and " : "",
 		of_nodes->n ? "node " : "", those, what);
 }

@@ -152,7 +152,7 @@ void member_log_update(struct member_log *log, const struct roster *roster)
 	list_foreach_safe (k, tmp, &log->members, link) {
 		if (k->seen)
 			continue;
-		log_info("registry", "%s is no member any more", k->name);
+		log_info("registry", "%s is no longer a member", k->name);
 		known_free(k);
 	}
 	member_log_check_leader(log, roster);

@@ -91,7 +91,7 @@ static int order_change_verdict(const struct etcd_reply *reply, struct err *err,
 	struct view_member own;
 
 	if (reply->n_ops != 3)
-		return err_set(err, -EPROTO, "etcd's answer is not understood");
+		return err_set(err, -EPROTO, "etcd's answer can't be parsed");
 	for (size_t i = 0; i < 3; i++)
 		kv[i] = reply->ops[i].n_kvs ? reply->ops[i].kvs : NULL;
 	if (kv[2])
@@ -99,7 +99,7 @@ static int order_change_verdict(const struct etcd_reply *reply, struct err *err,
 	view_member(&own, id->name, kv[0], id->bundle, id->key_hash);
 	if (!own.unreadable && (!own.info.valid || !own.info.mine))
 		return err_set(err, -EKEYREVOKED,
-			"%s is no member of the collective any more, redo invitation process",
+			"%s is no longer a member of the collective, redo invitation process",
 			id->name);
 	if (oc->value && kv[1] && oc->exists)
 		return order_change_exists(oc, kv[1], err);

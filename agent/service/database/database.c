@@ -205,8 +205,8 @@ static int may_write(int64_t *record_rev, struct err *why, void *arg)
 	/* a plan that is made from an old copy would leave out values that others have changed since */
 	if (fence.may_write && replica_age(member_replica(d->member)) > 0)
 		return err_set(why, -EAGAIN,
-			"this member's copy of the database is not current: try again in a moment, "
-			"or on another member");
+			"this member's cache of the database is not current: try again in a "
+			"moment, or on another member");
 	if (fence.may_write)
 		return 0;
 	/* nobody who is alone knows a quorum */

@@ -78,7 +78,7 @@ static int numbers_verdict(const struct etcd_reply *reply, struct err *err, void
 	const struct etcd_kv *record, *kv;
 
 	if (reply->n_ops != 2)
-		return err_set(err, -EPROTO, "etcd's answer is not understood");
+		return err_set(err, -EPROTO, "etcd's answer can't be parsed");
 	record = reply->ops[0].n_kvs ? reply->ops[0].kvs : NULL;
 	kv = reply->ops[1].n_kvs ? reply->ops[1].kvs : NULL;
 	if (!record || record->mod_revision != n->record_rev)

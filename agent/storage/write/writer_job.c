@@ -224,9 +224,9 @@ static const char *writer_job_trouble(const struct writer_job *job)
 			*writer_slot_trouble(w->batches[i].slot))
 			return writer_slot_trouble(w->batches[i].slot);
 	}
-	return job->trouble
-		       ? job->trouble
-		       : "others keep changing the same, or this member's copy does not get on";
+	return job->trouble ? job->trouble
+			    : "others keep changing the same keys, or this member's cache is not "
+			      "catching up";
 }
 
 static void writer_job_on_deadline(void *arg)

@@ -165,8 +165,8 @@ int writer_unit_add(struct etcd_txn *txn, const char *prefix, struct writer_shar
 			    value_encoder_guard(encoder, prefix, unit, NULL),
 		    unit->n_ops + WRITER_SLOT_OPS + history, bytes + (history ? ENTRY_BYTES : 0))) {
 		writer_unit_free_values(values, unit->n_ops);
-		return err_set(
-			err, -E2BIG, "%s: this changes more at once than etcd takes", unit->object);
+		return err_set(err, -E2BIG, "%s: this changes more at once than etcd accepts",
+			unit->object);
 	}
 	(void)value_encoder_guard(encoder, prefix, unit, txn);
 	writer_unit_add_compares(txn, prefix, shared, unit);

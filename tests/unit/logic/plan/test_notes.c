@@ -48,16 +48,16 @@ START_TEST(deleting_a_group_notes_where_it_is_named)
 	furnish(&w, &m);
 	ck_assert_int_eq(plan_new_group_delete(&plan, m.db, NULL, "service", NULL), 0);
 	notes(plan, &m,
-		"The noderange of group last names service, which is gone: set it anew, until then "
-		"it is an error\n"
+		"The noderange of group last names service, which is gone: it is invalid until you "
+		"set it again\n"
 		"collective.managercandidates of group rack1 and node n5 names service, which is "
-		"gone: set it anew, until then no member is a candidate by it\n");
+		"gone: it yields no candidate until you set it again\n");
 	ck_assert_int_eq(plan_new_group_rename(&plan, m.db, NULL, "service", "servers", NULL), 0);
 	notes(plan, &m,
-		"The noderange of group last names service, which is servers now: set it anew, "
-		"until then it is an error\n"
+		"The noderange of group last names service, which is servers now: it is invalid "
+		"until you set it again\n"
 		"collective.managercandidates of group rack1 and node n5 names service, which is "
-		"servers now: set it anew, until then no member is a candidate by it\n");
+		"servers now: it yields no candidate until you set it again\n");
 	ck_assert_int_eq(plan_new_group_delete(&plan, m.db, NULL, "rack1", NULL), 0);
 	notes(plan, &m, "");
 }
@@ -71,9 +71,8 @@ START_TEST(deleting_a_node_notes_the_groups_that_name_it)
 	furnish(&w, &m);
 	ck_assert_int_eq(plan_new_node_delete(&plan, m.db, NULL, "n2", NULL), 0);
 	notes(plan, &m,
-		"The noderange of groups dyn,last names this node, which is gone: set it anew, "
-		"until "
-		"then it is an error\n");
+		"The noderange of groups dyn,last names this node, which is gone: it is invalid "
+		"until you set it again\n");
 	ck_assert_int_eq(plan_new_node_delete(&plan, m.db, NULL, "n4-n5", NULL), 0);
 	notes(plan, &m, "");
 }
@@ -130,8 +129,8 @@ START_TEST(a_pattern_without_a_match_is_noted)
 	notes(plan, &m, "");
 	ck_assert_int_eq(plan_new_node_set(&plan, m.db, NULL, "n1-n5", &secret, 1, NULL), 0);
 	notes(plan, &m,
-		"secret.hardware*: nothing was set by it, for it stands for attributes that these "
-		"nodes have, and they have none of that name\n");
+		"secret.hardware*: nothing was set, because it only matches existing attributes, "
+		"and these nodes have none of that name\n");
 }
 END_TEST
 
@@ -182,7 +181,7 @@ START_TEST(a_member_that_leaves_a_group_of_candidates_is_noted)
 	static const struct plan_change same = {"groups", PLAN_TYPED, "service,rack1"};
 	static const struct plan_change nodes = {"nodes", PLAN_TYPED, "mgt1"};
 	static const char told[] = "collective.managercandidates of rack1 names a group that mgt2 "
-				   "goes out of: no candidate by it any more\n";
+				   "goes out of: it yields no candidate any more\n";
 	WORLD(w, m);
 	struct plan *plan;
 

@@ -105,7 +105,7 @@ START_TEST(each_change_of_a_member_is_logged_once)
 	record(r, "mgt4", true, false);
 	expect(log, r,
 		"info registry: mgt4 is a member now (nonvoting)\n"
-		"info registry: mgt1 is no member any more\n");
+		"info registry: mgt1 is no longer a member\n");
 	active(r, "mgt3", false);
 	leads(r, "mgt2");
 	expect(log, r, "info registry: mgt2 leads\n");
