@@ -1,7 +1,7 @@
 """What the loss of a member and a restart cost a real confluent: as a follower of the agent, and in its own collective
-mode, one after the other in the same run. By itself, as root, with COLLECTIVED, COLLECTIVE and ETCD in the environment:
-following.py FOLDER [--nodes N ...] [--runs N] [--own-runs N], which prints a Markdown table. FOLDER has what
-confluent's packages install in /opt/confluent. It also needs iproute2, openssl and ipmi_sim.
+mode, one after the other; a row of a Markdown table for each. It needs root, iproute2, openssl, ipmi_sim, and in
+CONFLUENT a folder with what confluent's packages install in /opt/confluent. Options are the defaults, except that the
+hold-down is off: it would delay the second failure of a member.
 
 Three servers are network namespaces on a bridge. Everything runs in namespaces of this program, and ends with it.
 
@@ -17,23 +17,20 @@ import json
 import math
 import os
 import signal
-import statistics
 import subprocess
 import sys
 import tempfile
 import threading
 import time
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "e2e"))
-
-from harness.serial import CONTROLLER, CONTROLLER_COMMANDS  # noqa: E402 needs the path above
-from harness.wait import Timeout, wait_until  # noqa: E402 needs the path above
-from harness.wire import Session  # noqa: E402 needs the path above
+from common import cpu_seconds, header, row, spread
+from harness.serial import CONTROLLER, CONTROLLER_COMMANDS
+from harness.wait import Timeout, wait_until
+from harness.wire import Session
 
 NAMES = ("mgt1", "mgt2", "mgt3")
 NETWORK = "10.77.0"
 BMCS = 8  # for each member
-TTL = 6
 TIMEOUT = 300  # seconds, for anything
 
 GROUP = {
@@ -46,8 +43,8 @@ GROUP = {
 
 AGENT = """
 etcd: {{ program = "{etcd}"; supervisor = "{home}/etcd.sock"; }};
-member: {{ name = "{name}"; ttl = {ttl}; }};
-failover: {{ hold_down = 0; start_delay = 0; }};
+member: {{ name = "{name}"; }};
+failover: {{ hold_down = 0; }};
 paths: {{ config_dir = "{home}/agent"; state_dir = "{home}/state"; etcd_dir = "{home}/etcd";
           socket = "{home}/api.sock"; }};
 hardware: {{ socket = "{home}/run/api.sock"; unit = "{home}"; guard = "{home}/guard.sock";
@@ -100,6 +97,14 @@ def plug(name, *addresses):
         run("ip", "-n", name, "address", "add", f"{address}/24", "dev", "eth0")
     for interface in ("lo", "eth0"):
         run("ip", "-n", name, "link", "set", interface, "up")
+
+
+def in_namespaces(**options):
+    """Runs this program again in namespaces of its own, with `--inside FOLDER`. options: for subprocess.run()."""
+    with tempfile.TemporaryDirectory() as folder:
+        return subprocess.run(["unshare", "--pid", "--kill-child", "--mount-proc", "--net", sys.executable, *sys.argv,
+                               "--inside", folder], env=dict(os.environ, PYTHONPATH="/opt/confluent/lib/python"),
+                              check=False, **options)
 
 
 def prepare(folder, confluent):
@@ -195,7 +200,7 @@ class Server:
 
     def spent(self):
         """Seconds of confluent's processor time."""
-        return time.clock_gettime(~self.pid << 3 | 2)
+        return cpu_seconds(self.pid)
 
 
 class Member(Server):
@@ -207,7 +212,7 @@ class Member(Server):
         self.agent = os.environ["COLLECTIVED"], "-c", f"{self.home}/collective.conf"
         for place in ("agent", "state", "etcd"):
             os.mkdir(f"{self.home}/{place}", 0o700)
-        write(f"{self.home}/collective.conf", AGENT.format(home=self.home, name=name, ttl=TTL, etcd=os.environ["ETCD"]))
+        write(f"{self.home}/collective.conf", AGENT.format(home=self.home, name=name, etcd=os.environ["ETCD"]))
         write(f"{self.home}/agent/confluent-master.key", base64.b64encode(os.urandom(32)).decode() + "\n")
         write(f"{self.home}/etc/service.cfg", "[socket]\nbindhost = ::ffff:127.0.0.1\nbindport = 13004\n")
 
@@ -299,18 +304,17 @@ class Site:
 
     def restart(self, restarted, asked):
         """The longest wait of a request in 8 s without a restart; the same after one, and on until all members are
-        reached; and the processor time of the confluent that is asked, beyond what the client costs."""
+        reached."""
         def watch(action):
-            client, spent, began = Client(asked.confluent, self.samples[asked.name][0]), asked.spent(), time.monotonic()
+            client = Client(asked.confluent, self.samples[asked.name][0])
             action()
             time.sleep(8)
             wait_until(lambda: power_works(asked.confluent, [nodes[0] for nodes in self.samples.values()]), TIMEOUT,
                        f"{asked.name} to reach all members", every=1)
-            return client.end(), asked.spent() - spent, time.monotonic() - began
-        before, usual, lasted = watch(lambda: None)
-        after, spent, took = watch(restarted.restart)
+            return client.end()
+        waits = watch(lambda: None), watch(restarted.restart)
         self.settle()
-        return before, after, max(spent - usual * took / lasted, 0)
+        return waits
 
     def lose(self, lost):
         """Seconds until power works for its nodes."""
@@ -336,18 +340,14 @@ class Site:
         self.settle()
 
 
-def spread(values):
-    if not values:
-        return ""
+def cell(values):
     if math.inf in values:
         return f"not within {TIMEOUT} s in {values.count(math.inf)} of {len(values)} runs"
-    if len(values) == 1:
-        return f"{values[0]:.2f} s"
-    return f"{statistics.median(values):.2f} s (min {min(values):.2f}, max {max(values):.2f}; n = {len(values)})"
+    return spread(values) if values else ""
 
 
 def measure(kind, folder, nodes, bmcs, runs):
-    """A column of the table. Confluent's own mode has no agent: there the leader is restarted, and a follower asked."""
+    """Cells of a row. Confluent's own mode has no agent: there the leader is restarted, and a follower asked."""
     site = Site(kind, tempfile.mkdtemp(dir=folder), nodes, bmcs)
     try:
         site.set_up()
@@ -364,8 +364,8 @@ def measure(kind, folder, nodes, bmcs, runs):
                 choice = [server for server in site.servers if server.leads() == leads]
                 lost = choice[-1 - number % len(choice)]
                 losses[leads].append(site.lose(lost))
-        print(f"{nodes} nodes, {kind.__name__}: losses {losses}, restarts {restarts}", file=sys.stderr)
-        return [spread(values) for values in (*losses.values(), *zip(*restarts))]
+                print(f"{kind.__name__}: losses {losses}, restarts {restarts}", file=sys.stderr)
+        return [cell(values) for values in (*losses.values(), *zip(*restarts))]
     except BaseException:
         for server in site.servers:
             print(run("sh", "-c", 'tail -n 20 "$0"/*.log "$0"/var/log/trace || :', server.home), file=sys.stderr)
@@ -375,33 +375,26 @@ def measure(kind, folder, nodes, bmcs, runs):
             server.power_off()
 
 
-ROWS = ("from a member's loss of power until power works for its nodes", "the same if it had etcd's leader",
-        "longest wait of a request before a restart", "longest wait of a request during a restart",
-        "confluent's processor time for that restart")
-
-
 def main():
     parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("confluent", metavar="FOLDER")
-    parser.add_argument("--nodes", type=int, nargs="+", default=[1000, 10000])
-    parser.add_argument("--runs", type=int, default=3, help="with the agent; the members take turns")
+    parser.add_argument("--nodes", type=int, default=10000, help="with the agent")
+    parser.add_argument("--runs", type=int, default=1, help="with the agent; the members take turns")
+    parser.add_argument("--own-nodes", type=int, default=1000, help="in confluent's own mode")
     parser.add_argument("--own-runs", type=int, default=1, help="in confluent's own mode")
     parser.add_argument("--inside", metavar="FOLDER", help=argparse.SUPPRESS)
     args = parser.parse_args()
+    if not os.environ.get("CONFLUENT"):
+        parser.error("set CONFLUENT to the folder of confluent, usually /opt/confluent")
     if not args.inside:
-        with tempfile.TemporaryDirectory() as folder:
-            return subprocess.call(["unshare", "--pid", "--kill-child", "--mount-proc", "--net", sys.executable,
-                                    *sys.argv, "--inside", folder])
-    prepare(args.inside, args.confluent)
+        return in_namespaces().returncode
+    prepare(args.inside, os.environ["CONFLUENT"])
     bmcs = start_bmcs(args.inside)
-    print(f"{time.strftime('%Y-%m-%d')}, {os.cpu_count()} cores, load {os.getloadavg()[0]:.2f} at the start\n")
-    print("| nodes | measured | with the agent | confluent's own mode |\n|---|---|---|---|", flush=True)
-    for nodes in args.nodes:
-        columns = [measure(kind, args.inside, nodes, bmcs, runs) if runs else [""] * len(ROWS)
-                   for kind, runs in ((Member, args.runs), (Server, args.own_runs))]
-        for row in zip(ROWS, *columns):
-            print(f"| {nodes:,} | {' | '.join(row)} |", flush=True)
-    print(f"\nload {os.getloadavg()[0]:.2f} at the end")
+    header("", "from a member's loss of power until power works for its nodes", "the same if it had etcd's leader",
+           "longest wait of a request", "the same during a restart")
+    for title, kind, nodes, runs in (("with the agent", Member, args.nodes, args.runs),
+                                     ("confluent's own mode", Server, args.own_nodes, args.own_runs)):
+        if runs:
+            row(f"{title}, {nodes:,} nodes", *measure(kind, args.inside, nodes, bmcs, runs))
     return 0
 
 

@@ -1,38 +1,21 @@
-"""What it costs that any member takes requests for the hardware of all nodes. Three members with a stand-in for
-confluent behind each; whatever is compared is measured in turns within one run. By itself, with COLLECTIVED, COLLECTIVE
-and ETCD in the environment: hardware.py [--requests N] [--nodes N] [--rounds N] [--pace SECONDS], which prints a
-Markdown table.
+"""What it costs that any member takes requests for the hardware of all nodes: a Markdown table. Three members with the
+built-in etcd have a stand-in for confluent behind each; whatever is compared is measured in turns.
 
 The stand-in can take a time for each node (--pace). It waits meanwhile and uses no processor, so three of them work at
 the same time as on three servers, whatever this machine has. Confluent needs some 3 ms of processor time for a node."""
 
 import argparse
-import os
 import statistics
-import sys
 import time
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "e2e"))
-
-from harness.hardware import managed, states, with_programs  # noqa: E402
-from harness.standin import StandIn  # noqa: E402
-from harness.wait import wait_until  # noqa: E402
-from harness.wire import Session  # noqa: E402
-from harness.world import World  # noqa: E402
+from common import cpu_seconds, default_site, duration, header, row
+from harness.hardware import managed, states, with_programs
+from harness.standin import StandIn
+from harness.wait import wait_until
+from harness.wire import Session
 
 WARM_UP = 20
-
-
-def processor(process):
-    """Milliseconds of processor time; the clock ticks in /proc are too coarse for single requests. The number is the
-    kernel's for the processor time clock of another process."""
-    return time.clock_gettime(~process.pid << 3 | 2) * 1000
-
-
-def spread(values, digits=2):
-    values = sorted(values)
-    return (f"p50 {statistics.median(values):.{digits}f} ms, p90 {values[int(len(values) * .9)]:.{digits}f}, "
-            f"max {values[-1]:.{digits}f} (n = {len(values)})")
+HOP_BAR = 0.002  # seconds
 
 
 class Site:
@@ -40,7 +23,9 @@ class Site:
 
     def __init__(self, world, nodes):
         self.world, self.nodes = world, nodes
-        self.members = with_programs(world, "--any", proxied=False)
+        with world.set_up():
+            self.members = with_programs(world, "--any")
+        world.wait_voters(3)
         self.managers = managed(self.members, nodes)
         self.wait_for_programs()
 
@@ -73,68 +58,49 @@ class Site:
         found = states(frames)
         return len(found) == self.nodes and all("state" in about for about in found.values())
 
-    def spent(self):
-        return [processor(member.process) for member in self.members]
-
     # what is measured
 
     def hop(self, requests):
         """One node, one request after the other on a connection that stays open."""
         other = next(node for node, manager in self.managers.items() if manager == "mgt2")
         ways = {
-            "asked directly": (self.world.hardware["mgt1"].path, "n1"),
-            "through the agent of its manager": (self.members[0].socket, "n1"),
-            "through the agent of another member": (self.members[0].socket, other),
+            "directly": (self.world.hardware["mgt1"].path, "n1"),
+            "at its manager": (self.members[0].socket, "n1"),
+            "at another member": (self.members[0].socket, other),
         }
         sessions = {way: Session(path, 30) for way, (path, _) in ways.items()}
         took = {way: [] for way in ways}
-        spent = {way: [] for way in ways}
         order = list(ways)
-        for number in range(requests + WARM_UP):
+        for _ in range(WARM_UP + requests):
             order.append(order.pop(0))  # whoever is first finds the processor's caches cold
             for way in order:
-                node = ways[way][1]
-                before = sum(self.spent())
                 began = time.perf_counter()
-                (answer,) = sessions[way].ask("retrieve", f"/nodes/{node}/power/state")
-                ended = time.perf_counter()
+                (answer,) = sessions[way].ask("retrieve", f"/nodes/{ways[way][1]}/power/state")
+                took[way].append(time.perf_counter() - began)
                 assert answer == {"state": {"value": "on"}}, answer
-                if number >= WARM_UP:
-                    took[way].append((ended - began) * 1000)
-                    spent[way].append(sum(self.spent()) - before)
         for session in sessions.values():
             session.close()
-        direct = statistics.median(took["asked directly"])
-        for way, values in took.items():
-            row = f"power state of one node, {way}", spread(values)
-            if way == "asked directly":
-                yield *row, ""
-            else:
-                yield (row[0], f"{row[1]}: {statistics.median(values) - direct:+.2f} ms",
-                       f"{statistics.median(spent[way]):.2f} ms")
+        medians = {way: statistics.median(values[WARM_UP:]) for way, values in took.items()}
+        direct = medians.pop("directly")
+        for way, median in medians.items():
+            row(f"one node, asked {way}", duration(direct), duration(median),
+                f"{(median - direct) * 1000:+.2f} ms (bar: {HOP_BAR * 1000:g} ms)")
 
     def timed(self, path):
-        """Milliseconds for all nodes, from connecting to the last frame; and the agents' processor time."""
-        before = self.spent()
+        """Seconds for all nodes, from connecting to the last frame."""
         began = time.perf_counter()
         with Session(path, 120) as session:
             frames = session.ask("retrieve", self.all_nodes())
-        took = (time.perf_counter() - began) * 1000
+        took = time.perf_counter() - began
         assert self.complete(frames), frames[-3:]
-        return took, [now - was for now, was in zip(self.spent(), before)]
+        return took
 
     def all_at_once(self, rounds, what):
         """All nodes: one program that has them all, beside three members with a third each."""
-        alone, three, spent = [], [], []
-        for _ in range(rounds):
-            alone.append(self.timed(self.world.hardware["mgt1"].path)[0])
-            took, agents = self.timed(self.members[0].socket)
-            three.append(took)
-            spent.append(agents)
-        ratio = statistics.median(alone) / statistics.median(three)
-        yield f"{what}, one program alone", spread(alone, 0), ""
-        yield (f"{what}, three members", f"{spread(three, 0)}: {ratio:.1f} times as fast",
-               ", ".join(f"{statistics.median(s):.1f}" for s in zip(*spent)) + " ms")
+        pairs = [(self.timed(self.world.hardware["mgt1"].path), self.timed(self.members[0].socket))
+                 for _ in range(rounds)]
+        alone, three = map(statistics.median, zip(*pairs))
+        row(what, duration(alone), duration(three), f"{alone / three:.1f} times as fast")
 
     def slow_client(self):
         """A client that requests all nodes again and again and reads nothing, until nothing moves any more."""
@@ -149,35 +115,22 @@ class Site:
         seen = {"time": time.monotonic(), "spent": 0.0}
 
         def still():
-            spent = sum(processor(program.process) for program in self.world.hardware.values())
-            if spent - seen["spent"] > 1:
+            spent = sum(cpu_seconds(program.process.pid) for program in self.world.hardware.values())
+            if spent - seen["spent"] > 0.001:
                 seen.update(time=time.monotonic(), spent=spent)
             return time.monotonic() - seen["time"] > 1
         wait_until(still, 120, "the slow client's answers to stop", every=0.2)
         return session
 
 
-def hardware_table(args):
-    world = World(etcds=1)
-    try:
-        site = Site(world, args.nodes)
-        rows = list(site.hop(args.requests))
-        what = f"power state of {args.nodes} nodes"
-        rows += site.all_at_once(args.rounds, f"{what}, programs that answer at once")
-        memory = site.members[0].process.rss_kib()
-        slow = site.slow_client()
-        memory = (site.members[0].process.rss_kib() - memory) / 1024
-        rows += site.all_at_once(args.rounds, f"the same beside a client that reads nothing (memory {memory:+.1f} MiB)")
-        slow.close()
-        site.restart_programs("--pace", str(args.pace))
-        rows += site.all_at_once(args.rounds, f"{what}, programs that need {args.pace * 1000:g} ms for each")
-        return ["| measured | time | processor time of the agents |", "|---|---|---|",
-                *(f"| {' | '.join(row)} |" for row in rows)]
-    finally:
-        for program in getattr(world, "hardware", {}).values():
-            program.process.kill()
-        for text in world.shut_down():
-            print(text, file=sys.stderr)
+def measure(site, args):
+    header("power state of", "one stand-in, directly", "through the agents", "difference")
+    site.hop(args.requests)
+    site.all_at_once(args.rounds, f"{args.nodes:,} nodes")
+    with site.slow_client():
+        site.all_at_once(args.rounds, "the same beside a client that requests everything and reads nothing")
+    site.restart_programs("--pace", str(args.pace))
+    site.all_at_once(1, f"{args.nodes:,} nodes, if a stand-in needs {args.pace * 1000:g} ms for each")
 
 
 def main():
@@ -187,10 +140,12 @@ def main():
     parser.add_argument("--rounds", type=int, default=9)
     parser.add_argument("--pace", type=float, default=0.003, help="seconds that a program needs for a node")
     args = parser.parse_args()
-    print(f"{time.strftime('%Y-%m-%d')}, {os.cpu_count()} cores, load {os.getloadavg()[0]:.2f} at the start")
-    print()
-    print("\n".join(hardware_table(args)))
-    print(f"\nload {os.getloadavg()[0]:.2f} at the end")
+    with default_site() as world:
+        try:
+            measure(Site(world, args.nodes), args)
+        finally:
+            for program in getattr(world, "hardware", {}).values():
+                program.process.kill()
 
 
 if __name__ == "__main__":

@@ -1,23 +1,13 @@
-"""How long the collective's own etcd takes to begin, to grow, and to go on after the loss of a server. By itself, with
-COLLECTIVED, COLLECTIVE and ETCD in the environment: own_etcd.py [--runs N] [--kills N], which prints a Markdown table.
+"""How long the built-in etcd takes to start, to grow, and to go on after the loss of a server: a Markdown table.
 
 All servers are on this host, each with an address and an etcd of its own, so they share its processors and its disk."""
 
 import argparse
-import os
-import sys
 import time
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "e2e"))
-
-from harness.own import OwnSite  # noqa: E402
-from harness.wait import wait_until  # noqa: E402
-from harness.wire import Closed  # noqa: E402
-
-
-def spread(values):
-    values = sorted(values)
-    return f"{values[len(values) // 2]:.2f} s (min {values[0]:.2f}, max {values[-1]:.2f}; n = {len(values)})"
+from common import default_site, header, row, spread
+from harness.wait import wait_until
+from harness.wire import Closed
 
 
 class Growth:
@@ -48,7 +38,7 @@ class Growth:
             time.sleep(0.005)
 
     def one(self, site):
-        first, second, third = (site.agent(f"mgt{number}", ttl=8) for number in (1, 2, 3))
+        first, second, third = (site.agent(f"mgt{number}") for number in (1, 2, 3))
         self.timed("found", lambda: first.run("nodedefine n1-n4"))
         token = first.invite("mgt2")
         answer = self.timed("second", lambda: second.join(first, token))
@@ -99,17 +89,13 @@ class Losses:
 def table(runs, kills):
     growth = Growth()
     for left in reversed(range(runs)):
-        site = OwnSite()
-        try:
+        with default_site() as site:
             members = growth.one(site)
             if left:
                 continue
             losses = Losses(site, members)
             for number in range(kills):
                 losses.one(number)
-        finally:
-            for text in site.shut_down():
-                print(text, file=sys.stderr)
     rows = [
         ("`nodedefine` on a new server, which starts etcd", growth.took["found"]),
         ("`collective join` of the second server", growth.took["second"]),
@@ -117,7 +103,9 @@ def table(runs, kills):
         ("of that, while two voters were both needed", growth.took["two"]),
         ("the server with etcd's leader loses power, until another one has acknowledged a change", losses.took),
     ]
-    return ["| measured | value |", "|---|---|", *(f"| {what} | {spread(took)} |" for what, took in rows)]
+    header("measured", "time")
+    for what, took in rows:
+        row(what, spread(took))
 
 
 def main():
@@ -125,7 +113,7 @@ def main():
     parser.add_argument("--runs", type=int, default=5, help="collectives")
     parser.add_argument("--kills", type=int, default=10)
     args = parser.parse_args()
-    print("\n".join(table(args.runs, args.kills)))
+    table(args.runs, args.kills)
 
 
 if __name__ == "__main__":

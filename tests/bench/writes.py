@@ -6,7 +6,6 @@ writes.py [--connections N] [--writes N] [--rounds N]."""
 import argparse
 import base64
 import json
-import os
 import resource
 import selectors
 import socket
@@ -15,13 +14,10 @@ import struct
 import sys
 import time
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "e2e"))
-
-from harness.agent import spawn_command  # noqa: E402
-from harness.wire import JSON, Session  # noqa: E402
-from harness.world import World  # noqa: E402
-
-TICKS = os.sysconf("SC_CLK_TCK")
+from common import cpu_seconds
+from harness.agent import spawn_command
+from harness.wire import JSON, Session
+from harness.world import World
 
 
 def agent_request(number):
@@ -80,13 +76,6 @@ def loop(connections, writes, request, answered):
     return took, waits
 
 
-def cpu(pid):
-    """Seconds of processor time of a process."""
-    with open(f"/proc/{pid}/stat", encoding="ascii") as f:
-        fields = f.read().rpartition(")")[2].split()
-    return (int(fields[11]) + int(fields[12])) / TICKS
-
-
 def measure(world, member, args):
     etcd = world.cluster.members[0]
     rates = {"socket": [], "gateway": []}
@@ -100,10 +89,10 @@ def measure(world, member, args):
                          for _ in range(args.connections)]
                 how = gateway_request, gateway_answered
             pids = {"agent": member.process.pid, "etcd": etcd.process.pid}
-            before = {n: cpu(pid) for n, pid in pids.items()}
+            before = {n: cpu_seconds(pid) for n, pid in pids.items()}
             own = resource.getrusage(resource.RUSAGE_SELF).ru_utime
             took, waits = loop(socks, args.writes, *how)
-            spent = ", ".join(f"{n} {(cpu(pid) - before[n]) * 1e6 / args.writes:.0f}"
+            spent = ", ".join(f"{n} {(cpu_seconds(pid) - before[n]) * 1e6 / args.writes:.0f}"
                               for n, pid in pids.items())
             own = (resource.getrusage(resource.RUSAGE_SELF).ru_utime - own) * 1e6 / args.writes
             rates[name].append(args.writes / took)
