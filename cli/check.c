@@ -147,8 +147,8 @@ static int check_ask(struct call *call, int64_t seconds, json **ret, struct err 
 			"the running collectived is too old for collective check: upgrade it, and "
 			"run systemctl restart collectived");
 	if (error || !json_is_array(json_at(*ret, "tests")))
-		return err_set(
-			err, -EREMOTEIO, "%s", error ? error : "unexpected answer of collectived");
+		return err_set(err, -EREMOTEIO, "%s",
+			error ? error : "unexpected answer from collectived");
 	return 0;
 }
 

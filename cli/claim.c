@@ -33,7 +33,7 @@ static const struct result {
 static const struct result *find_result(const json *row)
 {
 	static const struct result unknown = {
-		"", false, "unexpected answer of collectived", NULL, ""};
+		"", false, "unexpected answer from collectived", NULL, ""};
 
 	for (size_t i = 0; i < ARRAY_SIZE(results); i++) {
 		if (text_eq(json_text(json_at(row, "result")), results[i].word))

@@ -91,7 +91,7 @@ static int client_connect(struct client *c, struct err *err)
 	memcpy(address.sun_path, c->socket, len + 1);
 	c->fd = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0);
 	if (c->fd < 0)
-		return err_errno(err, -errno, "cannot make a socket");
+		return err_errno(err, -errno, "cannot create a socket");
 	/* on Linux the send timeout also limits connect(), which waits while the agent's backlog is full */
 	if (setsockopt(c->fd, SOL_SOCKET, SO_SNDTIMEO, &timeout, sizeof(timeout)) < 0)
 		return err_errno(err, -errno, "cannot set a timeout");
@@ -211,7 +211,7 @@ static int client_receive_some(struct client *c, struct err *err)
 	c->at = 0;
 	to = buf_reserve(&c->in, READ_STEP);
 	if (!to)
-		return err_set(err, -EMSGSIZE, "collectived sent too much");
+		return err_set(err, -EMSGSIZE, "the answer of collectived is too large");
 	n = recv(c->fd, to, READ_STEP, MSG_DONTWAIT);
 	if (n < 0 && (errno == EAGAIN || errno == EINTR)) {
 		/* the program that reads our output may have delayed us, which must not count */
@@ -248,7 +248,7 @@ static int client_receive_frame(struct client *c, struct frame *ret, struct err 
 		if (rc == 0)
 			rc = client_receive_some(c, err);
 		else
-			err_wrap(err, rc, "what listens at %s is not collectived", c->socket);
+			err_wrap(err, rc, "the program at %s is not collectived", c->socket);
 		if (rc < 0)
 			return rc;
 	}
@@ -267,7 +267,7 @@ static int client_receive_json(struct client *c, json **ret, struct err *err)
 		rc = err_set(err, -EPROTO, "a frame of type %d", (int)frame.type);
 	client_drop_frame(c, &frame);
 	if (rc < 0)
-		err_wrap(err, rc, "unexpected answer of what listens at %s", c->socket);
+		err_wrap(err, rc, "unexpected answer from the program at %s", c->socket);
 	return rc;
 }
 
@@ -287,13 +287,13 @@ static int client_read_greeting(struct client *c, const char *denied, struct err
 		rc = envelope_check_banner(frame.body, frame.len, err);
 	client_drop_frame(c, &frame);
 	if (rc < 0)
-		return err_wrap(err, rc, "what listens at %s is not collectived", c->socket);
+		return err_wrap(err, rc, "the program at %s is not collectived", c->socket);
 	rc = client_receive_json(c, &message, err);
 	if (rc < 0)
 		return rc;
 	rc = json_i64(message, "authpassed", &passed, err);
 	if (rc < 0)
-		return err_wrap(err, rc, "unexpected greeting of what listens at %s", c->socket);
+		return err_wrap(err, rc, "unexpected greeting from the program at %s", c->socket);
 	if (!passed && json_str(message, "error", &why, NULL) == 0)
 		return err_set(err, -EAGAIN, "%s", why);
 	c->greeted = passed;
@@ -317,7 +317,7 @@ static int client_read_collective(struct client *c, json **ret, struct err *err)
 	}
 	if (json_str(message, "error", &text, NULL) == 0)
 		return err_set(err, -EPROTO, "collectived refused the request: %s", text);
-	return err_wrap(err, -EPROTO, "unexpected answer of collectived");
+	return err_wrap(err, -EPROTO, "unexpected answer from collectived");
 }
 
 /* Sends a message; takes it. */
@@ -471,8 +471,8 @@ static int client_open_as(
 	client_set_deadline(c, CLIENT_ANSWER_TIMEOUT);
 	if (rc == 0)
 		rc = client_read_greeting(c,
-			"the agent does not know you: use this command as root or as a member of "
-			"the group that api.read_group names",
+			"permission denied: run this command as root, or as a member of the group "
+			"in api.read_group",
 			err);
 	progress_end();
 	c->streams = true;

@@ -58,7 +58,7 @@ int answer_needs(struct call *call, const json *answer, const char *name, const 
 
 	if (json_str(answer, name, ret, &err) == 0)
 		return CLI_OK;
-	err_wrap(&err, 0, "unexpected answer of collectived");
+	err_wrap(&err, 0, "unexpected answer from collectived");
 	return command_failed(call, err.text);
 }
 
@@ -70,9 +70,9 @@ void answer_print_age(FILE *err, const json *stale, const char *end)
 
 	if (!stale)
 		return;
-	fputs("Showing what was known", err);
+	fputs("Showing cached data", err);
 	if (json_number(stale, "age", &age, NULL) == 0)
-		fprintf(err, " %s ago", format_duration(age, shown));
+		fprintf(err, " from %s ago", format_duration(age, shown));
 	if (json_i64(stale, "revision", &revision, NULL) == 0)
 		fprintf(err, " (revision %" PRId64 ")", revision);
 	fputs(end, err);
@@ -295,16 +295,16 @@ const char *client_remedy(const char *text)
 	static const struct {
 		const char *text, *remedy;
 	} remedies[] = {
-		{"Forbidden", " (only root may change something: the group that api.read_group "
-			      "names may read)"},
+		{"Forbidden",
+			" (only root may make changes; the group in api.read_group may only read)"},
 		{"collective management commands may only be used by root",
-			" (the group that api.read_group names may read)"},
-		{"Collective does not have quorum",
-			" (no majority of the servers that keep the database answers: collective "
-			"show tells which are missing)"},
+			" (the group in api.read_group may only read)"},
+		{"Collective does not have quorum", " (no majority of etcd's voters answers: "
+						    "collective status shows which are down)"},
 		{"'assign' is not an operation of the collective",
-			" (the agent is of an older release than this command: restart "
-			"collectived, or use collective claim)"},
+			" (the running collectived is older than this command: restart "
+			"collectived, or use "
+			"collective claim)"},
 	};
 
 	for (size_t i = 0; i < ARRAY_SIZE(remedies); i++)

@@ -76,8 +76,8 @@ static bool may_overwrite(struct call *call, const char *folder, struct err *err
 
 		if (file_exists(path)) {
 			err_set(err, -EEXIST,
-				"%s is there already: choose another folder, or --force to replace "
-				"the backup in this one",
+				"%s already exists: choose another folder, or use --force to "
+				"overwrite the backup",
 				path);
 			return false;
 		}
@@ -108,9 +108,9 @@ static const char *choose_keys(struct call *call, struct err *err)
 			"exclude each other");
 	else if (n == 0 && !ask_possible(call))
 		err_set(err, -EINVAL,
-			"say what becomes of the secrets: --password-file FILE protects the keys "
-			"that open them, --unprotected writes the keys in clear, --skipkeys leaves "
-			"the keys out, --redact leaves the secrets out");
+			"choose how to store the secrets: --password-file FILE encrypts their "
+			"keys, --unprotected writes the keys in clear, --skipkeys leaves the keys "
+			"out, --redact leaves the secrets out");
 	else
 		return n ? keys : "password";
 	return NULL;
@@ -142,12 +142,12 @@ static void dump_print_notes(struct call *call, const struct dump_state *d)
 
 	if (json_i64(d->end, "odd", &invalid, NULL) == 0 && invalid > 0)
 		fprintf(call->err,
-			"%lld key%s in etcd can't be used, not all of %s is in the backup "
-			"(collective show -v; secrets that are in clear there: collective secret "
-			"seal, then back up again)\n",
+			"%lld key%s in etcd can't be used, so the backup of %s is incomplete (see "
+			"collective show -v; for secrets stored in clear, run collective secret "
+			"seal and back up again)\n",
 			(long long)invalid, invalid == 1 ? "" : "s", invalid == 1 ? "it" : "them");
 	if (call_option(call, "unprotected") || call_option(call, "for-confluent"))
-		fprintf(call->err, "%s opens all secrets of this backup: keep it apart\n",
+		fprintf(call->err, "%s decrypts all secrets of this backup: store it separately\n",
 			DUMP_KEYS);
 }
 
@@ -183,7 +183,7 @@ int dump_to(struct call *call, const char *folder, json *request)
 	if (rows_ask(call, request, PAUSE_MAX, dump_on_frame, &d, &d.end) != CLI_OK)
 		return CLI_FAILED;
 	if (!d.begin || !json_is_object(json_at(d.begin, "members")))
-		return command_failed(call, "unexpected answer of collectived");
+		return command_failed(call, "unexpected answer from collectived");
 	dump_files_uuid(d.files, json_text(json_at(d.end, "uuid")));
 	progress_report("Writing the files");
 	/* confluentdbutil would take the members for those of its own collective mode */

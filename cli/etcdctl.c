@@ -191,7 +191,7 @@ int run_etcdctl(struct call *call)
 	if (json_at(access, "error"))
 		return command_failed(call, answer_text(access, "error"));
 	if (!json_count(json_at(access, "endpoints")))
-		return command_failed(call, "unexpected answer of collectived");
+		return command_failed(call, "unexpected answer from collectived");
 	program = etcdctl_find(access);
 	if (!program) {
 		command_failed(call,

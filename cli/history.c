@@ -208,7 +208,7 @@ int run_history(struct call *call)
 	if (command_collect(call, request, CLIENT_ANSWER_TIMEOUT, history_on_frame, &l, &err) < 0)
 		return command_failed(call, err.text);
 	if (!l.complete)
-		return command_failed(call, "unexpected answer of collectived");
+		return command_failed(call, "unexpected answer from collectived");
 	if (l.member || l.node)
 		history_keep_latest(&l, (size_t)max);
 	return history_print(call, &l);

@@ -202,8 +202,8 @@ void progress_end(void)
 static void on_interrupt(int number)
 {
 	static const char text[] =
-		"\ninterrupted: the order remains in effect (collective history shows its moves; "
-		"collective undrain or collective pause stops it)\n";
+		"\ninterrupted: the moves continue (collective history shows them; "
+		"collective undrain or collective pause stops them)\n";
 
 	(void)!write(STDERR_FILENO, text, sizeof(text) - 1);
 	raise(number);

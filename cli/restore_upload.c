@@ -47,7 +47,7 @@ static void upload_on_ignored(const char *name, size_t entries, void *arg)
 {
 	struct checking *c = arg;
 
-	output_line(c->call->err, "%s: %zu entr%s not restored, there is no place for %s here",
+	output_line(c->call->err, "%s: %zu entr%s not restored, the collective does not store %s",
 		name, entries, entries == 1 ? "y is" : "ies are", entries == 1 ? "it" : "them");
 }
 

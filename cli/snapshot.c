@@ -67,7 +67,7 @@ int snapshot_find(struct call *call, const char *name, char **ret_file, char **r
 		err_set(&err, 0,
 			row ? "the snapshot %s is truncated: collective snapshot --list shows the "
 			      "others"
-			    : "%s is no file or folder here, and no snapshot that collective "
+			    : "%s is neither a file, a folder, nor a snapshot that collective "
 			      "snapshot --list shows",
 			name);
 		return command_failed(call, err.text);

@@ -82,7 +82,7 @@ static int status_can_stop(struct call *call)
 		    &answer) != CLI_OK)
 		return CLI_FAILED;
 	if (json_bool(answer, "can_stop", &yes, &err) < 0) {
-		err_wrap(&err, 0, "unexpected answer of collectived");
+		err_wrap(&err, 0, "unexpected answer from collectived");
 		return command_failed(call, err.text);
 	}
 	if (call_option(call, "json"))

@@ -81,7 +81,7 @@ def without_seals(content):
 def test_a_backup_looks_as_administrators_know_it(source, folder):
     got = collective(source, "dump", folder, "--unprotected")
     assert got.out.startswith("dumped 3 nodes and 4 groups as of revision "), got
-    assert got.err == "keys.json opens all secrets of this backup: keep it apart\n"
+    assert got.err == "keys.json decrypts all secrets of this backup: store it separately\n"
     for name in ("main.json", "keys.json", "collective.json"):
         assert stat.S_IMODE(os.stat(os.path.join(folder, name)).st_mode) == 0o600
     assert sorted(os.listdir(folder)) == ["collective.json", "keys.json", "main.json"]
@@ -220,12 +220,12 @@ def test_redacted_and_without_keys(source, target, folder, tmp_path):
 def test_a_backup_is_not_overwritten_by_mistake(source, folder):
     collective(source, "dump", folder, "--unprotected")
     got = collective(source, "dump", folder, "--redact", rc=1)
-    assert "keys.json is there already" in got.err or "main.json is there already" in got.err
+    assert "keys.json already exists" in got.err or "main.json already exists" in got.err
     got = collective(source, "dump", folder, "--redact", "--force", "--json")
     assert json.loads(got.out)["nodes"] == 3
     assert not os.path.exists(os.path.join(folder, "keys.json"))
     got = collective(source, "dump", folder + "2", rc=1)
-    assert "say what becomes of the secrets" in got.err
+    assert "choose how to store the secrets" in got.err
     got = collective(source, "dump", folder + "2", "--redact", "--unprotected", rc=1)
     assert "exclude each other" in got.err
 

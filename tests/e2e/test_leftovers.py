@@ -72,4 +72,4 @@ def test_an_older_agent_does_not_take_an_assignment_for_a_rebalancing(world):
     old.program = program
     old.start()
     answer = old.collective("rebalance", "--unmanaged")
-    assert (answer.rc, answer.out) == (1, "") and "older release" in answer.err, answer
+    assert (answer.rc, answer.out) == (1, "") and "older than this command" in answer.err, answer

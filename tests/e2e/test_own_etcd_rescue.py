@@ -335,7 +335,7 @@ def test_f95_all_servers_have_lost_the_data_of_etcd(own_site, tmp_path):
     dump = ("dump", "--unprotected", folder)
     assert mgt1.collective(*dump).rc == 1
     answer = mgt1.collective(*dump, "--without-quorum")
-    assert answer.rc == 0 and "dumped 4 nodes" in answer.out and "what was known" in answer.err, answer
+    assert answer.rc == 0 and "dumped 4 nodes" in answer.out and "Showing cached data" in answer.err, answer
     mgt1.term()
     os.remove(mgt1.path("cfg", "collective"))
     mgt1.start()

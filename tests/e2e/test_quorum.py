@@ -8,7 +8,7 @@ import pytest
 from harness.agent import NO_QUORUM, run_command
 from harness.wait import wait_until
 
-OLD = re.compile(r"Showing what was known \S+ ago \(revision \d+\)(; for details run collective show)?\n")
+OLD = re.compile(r"Showing cached data from \S+ ago \(revision \d+\)(; for details run collective show)?\n")
 
 
 @pytest.fixture(scope="module")

@@ -48,7 +48,7 @@ def test_the_copy_on_disk_answers_without_etcd(members, recorded):
     mgt1 = members[0]
     mgt1.network("refuse")
     mgt1.start()
-    assert ask(mgt1, "nodelist")[2].startswith("Showing what was known ")
+    assert ask(mgt1, "nodelist")[2].startswith("Showing cached data")
     # the copy is of nodes and groups
     check_answers(mgt1, recorded, leave_out=["candidates", "history"])
     check_secrets(mgt1, recorded)

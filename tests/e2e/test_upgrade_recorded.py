@@ -46,7 +46,7 @@ def has_expired(certificate):
 
 def test_the_copy_on_disk_answers_without_quorum(members, recorded):
     mgt2 = members[1].start()
-    assert ask(mgt2, "nodelist")[2].startswith("Showing what was known ")
+    assert ask(mgt2, "nodelist")[2].startswith("Showing cached data")
     check_answers(mgt2, recorded, leave_out=["candidates", "history"])
     check_secrets(mgt2, recorded)
 

@@ -18,8 +18,8 @@ SANITIZER_REPORT = re.compile(r"ERROR: AddressSanitizer|LeakSanitizer|runtime er
                               r"MemorySanitizer|Assertion .* failed|assertion failed")
 
 # The answer of a member without quorum to a command that changes something.
-NO_QUORUM = ("Collective does not have quorum (no majority of the servers that keep the database answers: "
-             "collective show tells which are missing)\n")
+NO_QUORUM = ("Collective does not have quorum (no majority of etcd's voters answers: "
+             "collective status shows which are down)\n")
 
 
 class Died(Exception):

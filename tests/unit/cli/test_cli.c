@@ -388,7 +388,7 @@ static const struct {
 		"Leader: unknown\n"
 		"Offline collective members:\n"
 		"    a?[2J?b\n",
-		"Showing what was known 12s ago (revision 812): etcd does not answer\n",
+		"Showing cached data from 12s ago (revision 812): etcd does not answer\n",
 		"{\"quorum\":false,\"leader\":\"\",\"active\":[],"
 		"\"offline\":[\"a\\u001b[2J\xc2\x9b"
 		"b\"],\"nonvoting\":[],"
@@ -477,7 +477,7 @@ static const struct {
 		"    x\n"
 		"State machines:\n"
 		"    m: for an unknown time, next in an unknown time\n",
-		"Showing what was known 0ms ago\n", NULL},
+		"Showing cached data from 0ms ago\n", NULL},
 	{"{}", "Leader: unknown\n", "", "{\"leader\":\"\"}\n"},
 };
 

@@ -46,12 +46,12 @@ static const struct {
 	{"invite mgt2", "",
 		"{\"collective\":{\"operation\":\"invite\",\"name\":\"mgt2\",\"role\":null}}",
 		"{\"collective\":{\"error\":\"Collective does not have quorum\"}}", CLI_FAILED, "",
-		"Collective does not have quorum (no majority of the servers that keep the "
-		"database answers: collective show tells which are missing)\n"},
+		"Collective does not have quorum (no majority of etcd's voters answers: collective "
+		"status shows which are down)\n"},
 	{"invite mgt2", "",
 		"{\"collective\":{\"operation\":\"invite\",\"name\":\"mgt2\",\"role\":null}}",
 		"{\"collective\":{\"status\":\"?\"}}", CLI_FAILED, "",
-		"unexpected answer of collectived: 'invitation' is missing\n"},
+		"unexpected answer from collectived: 'invitation' is missing\n"},
 	{"invite --list", "", "{\"collective\":{\"operation\":\"invitations\"}}",
 		"{\"collective\":{\"invitations\":[]}}", CLI_OK, "No invitations\n", ""},
 	{"invite --list --json", "", "{\"collective\":{\"operation\":\"invitations\"}}",
@@ -246,7 +246,7 @@ static const struct {
 		"2026-11-22 07:50:39  rev 9816  drain-ordered  mgt3 by uid 7 on mgt1\n"
 		"-                    rev                      \n"
 		"-                    rev                      \n",
-		"Showing what was known 5.0s ago (revision 9999)\n"},
+		"Showing cached data from 5.0s ago (revision 9999)\n"},
 	{"history --json", "", "{\"collective\":{\"operation\":\"history\",\"max\":50}}",
 		"{\"collective\":{\"history\":[{\"kind\":\"leader\",\"new\":[1]}],\"paused\":{"
 		"\"by\":\"mgt1\"}}}",
@@ -258,7 +258,7 @@ static const struct {
 		CLI_FAILED, "", "Collective mode not enabled on this system\n"},
 	{"history", "", "{\"collective\":{\"operation\":\"history\",\"max\":50}}",
 		"{\"collective\":{\"status\":\"x\"}}", CLI_FAILED, "",
-		"unexpected answer of collectived\n"},
+		"unexpected answer from collectived\n"},
 	{"log etcd info", "",
 		"{\"collective\":{\"operation\":\"log\",\"module\":\"etcd\",\"level\":\"info\"}}",
 		"{\"errorcode\":400,\"error\":\"Bad Request\"}", CLI_FAILED, "",
@@ -288,13 +288,13 @@ static const struct {
 	struct script script;
 	const char *err;
 } broken[] = {
-	{{GOOD, "{\"authpassed\":0}", ""},
-		"collective management commands may only be used by root (the group that "
-		"api.read_group names may read)\n"},
+	{{GOOD, "{\"authpassed\":0}", ""}, "collective management commands may only be used by "
+					   "root (the group in api.read_group "
+					   "may only read)\n"},
 	{{GOOD, "{\"authpassed\":1}", ""}, "closed the connection without an answer"},
 	{{GOOD, "{\"authpassed\":\"no\"}", ""}, "unexpected greeting"},
 	{{GOOD, "{\"a\":1}", ""}, "unexpected greeting"},
-	{{GOOD, "{\"authpassed\":1}", "[]"}, "unexpected answer of collectived"},
+	{{GOOD, "{\"authpassed\":1}", "[]"}, "unexpected answer from collectived"},
 	{{GOOD, "{\"authpassed\":1}", "{\"collective\":3}"}, "unexpected answer"},
 	{{GOOD, "{\"authpassed\":1}", "{bad"}, "not valid JSON"},
 	{{GOOD, "{\"authpassed\":1}", "\x80junk", .raw = true}, "is not collectived"},

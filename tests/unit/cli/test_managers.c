@@ -47,13 +47,13 @@ static const struct {
 		""},
 	{"claim n1", ASK("claim", ",\"noderange\":\"n1\""),
 		REFUSED("Collective does not have quorum"), CLI_FAILED, "",
-		"Collective does not have quorum (no majority of the servers that keep the "
-		"database answers: collective show tells which are missing)\n"},
+		"Collective does not have quorum (no majority of etcd's voters answers: collective "
+		"status shows which are down)\n"},
 	{"claim n1 --json", ASK("claim", ",\"noderange\":\"n1\""), REFUSED("no"), CLI_FAILED,
 		"{\"claims\":[]}\n", "no\n"},
 	{"claim n1", ASK("claim", ",\"noderange\":\"n1\""),
 		LINE("{\"claims\":[{\"result\":\"new\"},3]}") SAY("{\"end\":{}}"), CLI_FAILED, "",
-		"?: unexpected answer of collectived\n?: unexpected answer of collectived\n"},
+		"?: unexpected answer from collectived\n?: unexpected answer from collectived\n"},
 	{"nodes", ASK("nodes", ""),
 		LINE("{\"managers\":[{\"name\":\"mgt1\",\"nodes\":3,\"noderange\":\"n[1:3]\","
 		     "\"state\":\"online\",\"draining\":true},{\"name\":\"mgt2\",\"nodes\":0,"
@@ -65,7 +65,8 @@ static const struct {
 		CLI_OK,
 		"mgt1 (draining): n[1:3] (3 nodes)\nmgt2 (offline): no nodes\n"
 		"x? (no member): n9 (1 node)\nnobody: n7 (1 node)\n",
-		"Showing what was known 42s ago (revision 812); for details run collective show\n"},
+		"Showing cached data from 42s ago (revision 812); for details run collective "
+		"show\n"},
 	{"nodes mgt1", ASK("nodes", ",\"member\":\"mgt1\""),
 		LINE("{\"nodes\":[\"n1\",\"n2\",3]}") LINE("{\"nodes\":[\"n10\"]}")
 			SAY("{\"end\":{}}"),
@@ -140,7 +141,7 @@ static const struct {
 		CLI_FAILED, "", "nothing moves\n"},
 	{"drain mgt2", ASK("drain", ",\"member\":\"mgt2\",\"force\":false,\"wait\":true"),
 		SAY("{\"end\":{}}"), CLI_FAILED, "",
-		"unexpected answer of collectived: 'status' is missing\n"},
+		"unexpected answer from collectived: 'status' is missing\n"},
 	{"undrain mgt2", ASK("undrain", ",\"member\":\"mgt2\""),
 		SAY("{\"status\":\"mgt2 may be chosen again; nothing moves back by itself\"}"),
 		CLI_OK, "mgt2 may be chosen again; nothing moves back by itself\n", ""},
@@ -163,7 +164,8 @@ static const struct {
 	{"resume --json", ASK("resume", ""), SAY("{\"status\":\"go on\"}"), CLI_OK,
 		"{\"status\":\"go on\"}\n", ""},
 	{"resume --json", ASK("resume", ""), SAY("{\"status\":3}"), CLI_FAILED, "",
-		"unexpected answer of collectived: 'status': expected a string, found a number\n"},
+		"unexpected answer from collectived: 'status': expected a string, found a "
+		"number\n"},
 	{"rebalance --dry-run --max-moves 5", ASK("rebalance", ",\"dry_run\":true,\"max_moves\":5"),
 		LINE("{\"moves\":[{\"node\":\"n17\",\"from\":\"mgt1\",\"to\":\"mgt3\",\"why\":"
 		     "\"mgt1 has 40 nodes, mgt3 has 20\"}]}")

@@ -75,13 +75,14 @@ static const struct talk reading[] = {
 	{"nodeattrib n1", "", RETRIEVE("/noderange/n1/attributes/current"),
 		{NODE("n1", MGT2) "{\"_requestdone\":1,\"stale\":{\"age\":42,\"revision\":812}}"},
 		0, "n1: collective.manager: mgt2\n",
-		"Showing what was known 42s ago (revision 812); for details run collective show\n"},
+		"Showing cached data from 42s ago (revision 812); for details run collective "
+		"show\n"},
 	{"nodelist", "", RETRIEVE("/nodes/"),
 		{"{\"_requestdone\":1,\"paused\":{\"actor\":\"root\",\"by\":\"mgt1\",\"reason\":"
 		 "\"x\"}}"},
 		0, "", "Automatic moves are paused (by an administrator by root on mgt1: x)\n"},
 	{"nodelist", "", RETRIEVE("/nodes/"), {"{\"_requestdone\":1,\"stale\":{}}"}, 0, "",
-		"Showing what was known; for details run collective show\n"},
+		"Showing cached data; for details run collective show\n"},
 	{"nodeattrib n1-n2 --json", "", RETRIEVE("/noderange/n1-n2/attributes/current"),
 		{NODE("n1", MGT2) NODE("n1", "\"groups\":[\"everything\"]") NODE("n2", MGT1) DONE},
 		0,
@@ -165,8 +166,8 @@ static const struct talk changing[] = {
 		400 & 0xff, "", "Error: Bad Request - nosuch attribute on node n1 is invalid\n"},
 	{"nodeattrib n1 a=1", "", UPDATE("/noderange/n1/attributes/all", "{\"a\":\"1\"}"),
 		{ERROR("500", "Collective does not have quorum") DONE}, 244, "",
-		"Error: Collective does not have quorum (no majority of the servers that keep the "
-		"database answers: collective show tells which are missing)\n"},
+		"Error: Collective does not have quorum (no majority of etcd's voters answers: "
+		"collective status shows which are down)\n"},
 	{"nodeattrib n1 a=1", "", UPDATE("/noderange/n1/attributes/all", "{\"a\":\"1\"}"),
 		{"{\"error\":\"x\"}\n{\"_requestdone\":1,\"stale\":{\"age\":1}}"}, 1, "",
 		"Error: x\n"},
@@ -414,7 +415,7 @@ static const struct {
 	struct script script;
 	const char *out, *err;
 } broken[] = {
-	{{GOOD, "{\"authpassed\":0}", ""}, "", "the agent does not know you: use this command as"},
+	{{GOOD, "{\"authpassed\":0}", ""}, "", "permission denied: run this command as"},
 	{{GOOD, "{\"authpassed\":0,\"error\":\"too\\u001b many\"}", ""}, "", "too? many"},
 	{{GOOD, PASSED, ""}, "", "closed the connection without an answer"},
 	{{GOOD, PASSED, NODE("n1", MGT2)}, "n1: collective.manager: mgt2\n",

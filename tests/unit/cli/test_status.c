@@ -205,7 +205,7 @@ static const struct {
 	{"status", STATUS, SAY("{\"verdict\":\"ok\",\"members\":3,\"findings\":[7]}"), CLI_OK,
 		"Collective is OK\n\n?        ?\n", ""},
 	{"status", STATUS, SAY("{}"), CLI_FAILED, "",
-		"unexpected answer of collectived: 'verdict' is missing\n"},
+		"unexpected answer from collectived: 'verdict' is missing\n"},
 	{"status", STATUS, OLD("status"), CLI_FAILED, "", OLDER "collective show\n"},
 	{"status --can-stop a", CAN_STOP("\"a\""), OLD("can_stop"), CLI_FAILED, "",
 		OLDER "collective plan --without MEMBER\n"},
@@ -219,7 +219,7 @@ static const struct {
 	{"status --can-stop a --json", CAN_STOP("\"a\""), SAY("{\"can_stop\":false}"), CLI_FAILED,
 		"{\"can_stop\":false}\n", ""},
 	{"status --can-stop a", CAN_STOP("\"a\""), SAY("{}"), CLI_FAILED, "",
-		"unexpected answer of collectived: 'can_stop' is missing\n"},
+		"unexpected answer from collectived: 'can_stop' is missing\n"},
 };
 
 START_TEST(the_command_sends_its_request_and_prints_the_answer)
