@@ -50,12 +50,11 @@ static void plan_print_left(FILE *out, const json *row)
 		const char *why[2]; /* for one node, for several */
 	} words[] = {
 		{"orphaned", "orphaned",
-			{"none of its candidates is active", "none of their candidates is active"}},
+			{"none of its candidates is there", "none of their candidates is there"}},
 		{"fixed", "not moved", {"it has no candidates", "they have no candidates"}},
 		{"kept", "not moved",
-			{"its manager is being drained, and no other candidate is active",
-				"their manager is being drained, and no other candidate is "
-				"active"}},
+			{"its manager is being drained, and no other candidate is there",
+				"their manager is being drained, and no other candidate is there"}},
 		{"stranded", "not moved",
 			{"neither its manager nor another candidate can drive hardware (collective "
 			 "show)",

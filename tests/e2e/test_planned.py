@@ -80,7 +80,7 @@ def test_a_plan_tells_who_would_get_which_nodes_and_changes_nothing(trio):
     answer = trio.ok("plan", "--without", "mgt2")
     assert answer.err == "" and answer.out == (
         "mgt2 (24 nodes): 10 to mgt1, 11 to mgt3\n"
-        "orphaned: c[1:2] (2 nodes): none of their candidates is active\n"
+        "orphaned: c[1:2] (2 nodes): none of their candidates is there\n"
         "not moved: d1 (1 node): it has no candidates\n"
         "then mgt1 has 11 nodes (now 1)\n"
         "then mgt2 has 3 nodes (now 24)\n"
@@ -226,7 +226,7 @@ def test_progress_is_told_and_an_interrupt_leaves_the_order(trio):
         leader.cont()
     assert drain_order(trio) is not None
     wait_until(lambda: "mgt2" not in trio.counts(), 20, "it to be done all the same")
-    assert err == "" or "goes on without this command" in err, err
+    assert err == "" or "the moves continue" in err, err
     trio.world.settled(trio.members)
 
 

@@ -37,7 +37,7 @@ def cut_off(shared_site, folder):
 def test_what_is_known_is_shown_with_its_age(cut_off):
     page = cut_off.collective("show")
     assert page.rc == 0 and page.out.startswith("Quorum: False\n")
-    assert re.search(r"known \d+(\.\d)?(ms|s|m) ago", page.err) and "http://" in page.err, page.err
+    assert re.search(r"cached data from \d+(\.\d)?(ms|s|m) ago", page.err) and "http://" in page.err, page.err
     facts = cut_off.raw_show()["stale"]
     assert facts["age"] >= 0 and int(facts["revision"]) > 0
 

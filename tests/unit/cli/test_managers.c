@@ -97,7 +97,7 @@ static const struct {
 					      "20,\"then\":52}]}}"),
 		CLI_OK,
 		"mgt2 (63 nodes): 32 to mgt1, 31 to mgt5\n"
-		"orphaned: n[7,9] (2 nodes): none of their candidates is active\n"
+		"orphaned: n[7,9] (2 nodes): none of their candidates is there\n"
 		"not moved: n4 (1 node): it has no candidates\n"
 		"then mgt1 has 52 nodes (now 20)\n",
 		""},
@@ -110,12 +110,12 @@ static const struct {
 		     "{\"verdict\":\"fixed\",\"nodes\":2,\"noderange\":\"n[3:4]\"}]}")
 			SAY("{\"end\":{}}"),
 		CLI_OK,
-		"orphaned: n7 (1 node): none of its candidates is active\n"
+		"orphaned: n7 (1 node): none of its candidates is there\n"
 		"not moved: n8 (1 node): its manager is being drained, and no other candidate is "
-		"active\n"
+		"there\n"
 		"not moved: n[1:2] (2 nodes): their manager is being drained, and no other "
 		"candidate is "
-		"active\n"
+		"there\n"
 		"not moved: n[3:4] (2 nodes): they have no candidates\n"
 		"nothing would be moved\n",
 		""},
