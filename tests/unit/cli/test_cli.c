@@ -312,26 +312,6 @@ START_TEST(there_is_no_program_without_a_page)
 }
 END_TEST
 
-START_TEST(the_help_has_each_group_once_and_fits_80_columns)
-{
-	char *text = NULL;
-	FILE *f;
-
-	for (const struct verb *v = verbs; v->name; v++) {
-		ck_assert_msg(v->group != GROUP_NONE, "%s has no group", v->name);
-		ck_assert_msg(
-			v == verbs || v->group >= v[-1].group, "%s is not with its group", v->name);
-	}
-	f = stream(&text);
-	verb_help_all(f);
-	fclose(f);
-	/* the options that follow have a path of any length */
-	for (const char *line = text; strstr(line, "Options:"); line = strchr(line, '\n') + 1)
-		ck_assert_msg(strcspn(line, "\n") < 80, "too long: %.80s", line);
-	free(text);
-}
-END_TEST
-
 START_TEST(the_words_name_each_verb_once)
 {
 	char *words = NULL;
@@ -555,7 +535,6 @@ static Suite *suite(void)
 	tcase_add_loop_test(
 		t, each_program_has_a_page_made_from_its_row, 0, ARRAY_SIZE(program_pages));
 	tcase_add_test(t, there_is_no_program_without_a_page);
-	tcase_add_test(t, the_help_has_each_group_once_and_fits_80_columns);
 	tcase_add_test(t, the_words_name_each_verb_once);
 	suite_add_tcase(s, t);
 	t = tcase_create("output");

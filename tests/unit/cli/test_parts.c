@@ -1,5 +1,5 @@
 /*
- * Parts of the commands for nodes: the selection of attributes, values as text, assignments.
+ * Parts of the commands: the selection of attributes, values as text, assignments, the list of commands.
  */
 #include "config.h"
 
@@ -406,6 +406,28 @@ START_TEST(invitations_are_listed_a_line_each)
 }
 END_TEST
 
+START_TEST(the_help_has_each_group_once_and_fits_80_columns)
+{
+	char *text = NULL;
+	size_t len;
+	FILE *f;
+
+	for (const struct verb *v = verbs; v->name; v++) {
+		ck_assert_msg(v->group != GROUP_NONE, "%s has no group", v->name);
+		ck_assert_msg(
+			v == verbs || v->group >= v[-1].group, "%s is not with its group", v->name);
+	}
+	f = open_memstream(&text, &len);
+	ck_assert_ptr_nonnull(f);
+	verb_help_all(f);
+	fclose(f);
+	/* the options that follow have a path of any length */
+	for (const char *line = text; strstr(line, "Options:"); line = strchr(line, '\n') + 1)
+		ck_assert_msg(strcspn(line, "\n") < 80, "too long: %.80s", line);
+	free(text);
+}
+END_TEST
+
 static Suite *suite(void)
 {
 	Suite *s = suite_create("cli_parts");
@@ -421,6 +443,7 @@ static Suite *suite(void)
 	tcase_add_loop_test(
 		texts, values_are_printed_as_upstream_prints_them, 0, ARRAY_SIZE(values));
 	tcase_add_test(texts, a_line_that_does_not_fit_is_an_error);
+	tcase_add_test(texts, the_help_has_each_group_once_and_fits_80_columns);
 	tcase_add_test(texts, invitations_are_listed_a_line_each);
 	tcase_add_loop_test(assign, assignments_become_parameters, 0, ARRAY_SIZE(assigned));
 	tcase_add_test(assign, the_environment_is_asked_for_both_spellings);
