@@ -71,10 +71,14 @@ static usec_t signals_latest_end(const struct agent *agent)
 
 static bool signals_may_hand_over(const struct agent *agent)
 {
-	struct coord_fence fence = {.may_write = false};
+	struct coord_fence fence;
 
-	if (agent->parts.member)
-		member_fence(agent->parts.member, &fence);
+	if (!agent->parts.member)
+		return false;
+	member_fence(agent->parts.member, &fence);
+	if (!fence.may_write)
+		log_info("shutdown", "no handover, the lease is left to expire: %s",
+			fence.why_not ? fence.why_not : "this member is not registered");
 	return fence.may_write;
 }
 
@@ -84,7 +88,7 @@ static void signals_on_terminate(int signo, void *arg)
 	struct signals *signals = arg;
 	struct agent *agent = signals->agent;
 	const bool shuts_down = signo == SIGUSR1;
-	const bool hands_over = shuts_down && signals_may_hand_over(agent);
+	bool hands_over;
 
 	if (agent->rt.stopping) {
 		if (signo == SIGTERM && signals->term_follows)
@@ -94,10 +98,11 @@ static void signals_on_terminate(int signo, void *arg)
 		return;
 	}
 	agent->rt.stopping = true;
-	agent->keeps_consoles = !hands_over;
 	signals->term_follows = shuts_down;
 	log_info("agent", "stopping (%s)", shuts_down ? "the server shuts down" : strsignal(signo));
 	notify_send("STOPPING=1");
+	hands_over = shuts_down && signals_may_hand_over(agent);
+	agent->keeps_consoles = !hands_over;
 	/* a join that was completed now would replace the member that is being stopped */
 	commands_stop(agent->commands);
 	api_server_drain(agent->api);

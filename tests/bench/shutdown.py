@@ -1,8 +1,8 @@
-"""How long the nodes of a server that shuts down wait, in the default set-up. By itself, with COLLECTIVED, COLLECTIVE and
-ETCD in the environment: shutdown.py [--nodes N] [--runs N], which prints a Markdown table.
+"""How long the nodes of a server that shuts down wait, in the default set-up. By itself, with COLLECTIVED, COLLECTIVE
+and ETCD in the environment: shutdown.py [--nodes N] [--runs N], which prints a Markdown table.
 
-The time runs from the signal to the agent until the copy of another member shows that the server has no node left. The
-server's etcd is stopped as soon as its agent has ended, as systemd does it. Both other members are asked to write all the
+The time runs from the signal to the agent until the copy of another member shows that the server has no node left.
+The server's etcd is stopped as soon as its agent has ended, as systemd does it. Both other members write all the
 time."""
 
 import argparse
@@ -47,7 +47,8 @@ def make_etcd_leader(members, wanted):
     leader = wanted.etcd.status()["leader"]
     holder = next(m for m in members if etcd_id(m) == leader)
     if holder is not wanted:
-        holder.client().call_at(holder.etcd.url, "/v3/maintenance/transfer-leadership", {"targetID": etcd_id(wanted)}, 10)
+        holder.client().call_at(holder.etcd.url, "/v3/maintenance/transfer-leadership",
+                                {"targetID": etcd_id(wanted)}, 10)
 
 
 def switch_off(member):
@@ -92,8 +93,8 @@ def row(site, members, args, leads):
     writers = [writer for _, some in runs for writer in some]
     who = "the leader, which also has etcd's leader," if leads else "a follower"
     return (f"| {who} shuts down, until its {args.nodes:,} nodes have moved | {statistics.median(took):.2f} s "
-            f"(max {max(took):.2f}); {sum(len(w.failed) for w in writers)} of {sum(len(w.took) for w in writers)} writes "
-            f"failed, the slowest took {max(max(w.took) for w in writers):.2f} s | {BAR} s, no write fails |")
+            f"(max {max(took):.2f}); {sum(len(w.failed) for w in writers)} of {sum(len(w.took) for w in writers)} "
+            f"writes failed, the slowest took {max(max(w.took) for w in writers):.2f} s | {BAR} s, no write fails |")
 
 
 def main():

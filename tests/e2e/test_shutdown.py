@@ -1,4 +1,4 @@
-"""A server that shuts down hands over its consoles, nodes and leaderships. The leases are long, so what happens here is not
+"""A server that shuts down hands over its consoles, nodes and leaderships. The leases are long, so nothing here is
 the result of their end. test_own_etcd_machines.py has the same with systemd."""
 
 import signal

@@ -80,8 +80,9 @@ static void guard_end_unit(struct guard *guard)
 	guard_set_deadline(guard, 0);
 	if (count > 0)
 		log_warning("guard", "%s: ended, with %d processes, because %s", guard->unit, count,
-			guard->ordered ? "the agent has found it out of service"
-				       : "this member's lease was not renewed in time");
+			guard->ordered
+				? "the agent has found it out of service, or the server shuts down"
+				: "this member's lease was not renewed in time");
 	else if (count < 0 && count != -ENOENT)
 		log_error("guard", "%s can't be ended: %s", guard->unit, group_error(count));
 }
