@@ -141,14 +141,16 @@ def singles(first: Server, offline: List[str]) -> Dict[str, Dict[str, List[float
             ("collective pause", "collective pause", (order, "pause", {})),
             ("collective drain", "collective drain mgt3", (order, "drain", {"member": "mgt3"})),
         ]
-        if len(offline) > 1 and number % 4 == 3:
-            steps.append(("collective delete", f"collective delete {offline.pop()}",
-                          (order, "delete", {"member": offline.pop()})))
         for title, line, request in steps:
             for way, step in (("command", (command, first, line)), ("socket", request)):
                 took[way].setdefault(title, []).append(timed(*step))
                 if title in UNDO:
                     order(*UNDO[title])
+        # apart from each other: after a deletion all members write new lists of revoked certificates
+        if offline and number % 3 == 2:
+            way, name = ("command", "socket")[len(offline) % 2], offline.pop()
+            step = (command, first, f"collective delete {name}") if way == "command" else (order, "delete", {"member": name})
+            took[way].setdefault("collective delete", []).append(timed(*step))
     return took
 
 
