@@ -149,7 +149,8 @@ def singles(first: Server, offline: List[str]) -> Dict[str, Dict[str, List[float
         # apart from each other: after a deletion all members write new lists of revoked certificates
         if offline and number % 3 == 2:
             way, name = ("command", "socket")[len(offline) % 2], offline.pop()
-            step = (command, first, f"collective delete {name}") if way == "command" else (order, "delete", {"member": name})
+            step = {"command": (command, first, f"collective delete {name}"),
+                    "socket": (order, "delete", {"member": name})}[way]
             took[way].setdefault("collective delete", []).append(timed(*step))
     return took
 

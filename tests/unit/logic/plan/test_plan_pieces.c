@@ -192,6 +192,43 @@ START_TEST(the_noderange_of_a_plan_is_bounded)
 }
 END_TEST
 
+/* The database has n0 to n19999, and a longer name that only the second piece finds. */
+static const struct {
+	const char *names, *longer;
+	bool retry; /* the first unit fails */
+	size_t dense;
+} neighbours[] = {
+	{"n20000-n20299", NULL, false, 300 - 256},
+	{"n20000-n20299", "nodes/n200001/groups", false, 0},
+	{"n20000-n20299", NULL, true, 0},
+	{"m1-m300", "nodes/n200001/groups", false, 300 - 256},
+	{"m1-m256", NULL, false, 0},
+};
+
+START_TEST(new_nodes_are_dense_where_no_other_name_can_be_between_them)
+{
+	CLEANUP(plan_freep) struct plan *plan = NULL;
+	bool retry = neighbours[_i].retry;
+	struct plan_unit *unit;
+	size_t dense = 0;
+
+	if (neighbours[_i].longer)
+		test_put(db, neighbours[_i].longer, "");
+	ck_assert_int_eq(make(&plan, CREATE, NULL, neighbours[_i].names, NULL), 0);
+	plan_give_numbers(plan, 1);
+	while (plan_next(plan, db, &unit) == PLAN_UNIT) {
+		ck_assert_int_eq(unit->compares[0].kind, PLAN_NONE);
+		dense += unit->compares[0].dense;
+		if (retry)
+			plan_retry(plan, unit, 0);
+		else
+			plan_applied(plan, unit, 1);
+		retry = false;
+	}
+	ck_assert_uint_eq(dense, neighbours[_i].dense);
+}
+END_TEST
+
 void add_piece_cases(Suite *suite)
 {
 	TCase *tc = tcase_create("pieces");
@@ -201,5 +238,7 @@ void add_piece_cases(Suite *suite)
 	tcase_add_loop_test(tc, a_costly_filter_selects_what_is_changed, 0, 4);
 	tcase_add_test(tc, a_request_can_be_given_up_halfway);
 	tcase_add_loop_test(tc, the_noderange_of_a_plan_is_bounded, 0, (int)ARRAY_SIZE(ranges));
+	tcase_add_loop_test(tc, new_nodes_are_dense_where_no_other_name_can_be_between_them, 0,
+		(int)ARRAY_SIZE(neighbours));
 	suite_add_tcase(suite, tc);
 }
