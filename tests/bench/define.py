@@ -119,7 +119,7 @@ def offline_members(site: OwnSite, first: Server, count: int) -> List[str]:
 
 
 def singles(first: Server, offline: List[str]) -> Dict[str, Dict[str, List[float]]]:
-    """Seconds for each way and command. mgt3 has no nodes: moving them is the leader's work, and no part of an order."""
+    """Seconds for each way and command. mgt3 has no nodes: moving them is no part of an order."""
     took: Dict[str, Dict[str, List[float]]] = {"command": {}, "socket": {}}
 
     def change(operation: str, path: str, parameters: Dict[str, str]) -> None:
@@ -181,8 +181,8 @@ def print_many(nodes: int, results: Dict[str, List[Tuple[float, float, float]]])
     title = f"`nodedefine n1-n{nodes}`"
     print(f"| {title} | {ours[0]:.2f} s; the same keys through the gateway {gateway[0]:.2f} s | "
           f"{100 * gateway[0] / ours[0]:.0f} % of the gateway's rate | 90 % |")
-    print(f"| its processor time | etcd {ours[1]:.2f} s, agents {ours[2]:.2f} s; through the gateway {gateway[1]:.2f} s "
-          f"and {gateway[2]:.2f} s | etcd has {100 * ours[1] / (ours[1] + ours[2]):.0f} % | |", flush=True)
+    print(f"| its processor time | etcd {ours[1]:.2f} s, agents {ours[2]:.2f} s; through the gateway "
+          f"{gateway[1]:.2f} s and {gateway[2]:.2f} s | etcd has {100 * ours[1] / (ours[1] + ours[2]):.0f} % | |", flush=True)
     if os.environ.get("CONFLUENT"):
         theirs = confluent_seconds()
         print(f"| {title} in a single confluent | {theirs:.2f} s | {theirs / ours[0]:.1f} times as fast | 2 |")
@@ -192,9 +192,9 @@ def print_singles(took: Dict[str, Dict[str, List[float]]]) -> None:
     typed, sent = ({title: 1000 * statistics.median(values) for title, values in took[way].items()}
                    for way in ("command", "socket"))
     for title in typed:
-        ratios = f"{typed[title] / typed['nodeattrib']:.1f} and {sent[title] / sent['nodeattrib']:.1f} times | at most 2"
+        ratios = f"{typed[title] / typed['nodeattrib']:.1f} and {sent[title] / sent['nodeattrib']:.1f} times"
         print(f"| one `{title}` | {typed[title]:.1f} ms; on the socket {sent[title]:.1f} ms | "
-              f"{'a plain write |' if title == 'nodeattrib' else ratios} |")
+              f"{'a plain write |' if title == 'nodeattrib' else ratios + ' | at most 2'} |")
 
 
 def main() -> None:
