@@ -182,7 +182,8 @@ def print_many(nodes: int, results: Dict[str, List[Tuple[float, float, float]]])
     print(f"| {title} | {ours[0]:.2f} s; the same keys through the gateway {gateway[0]:.2f} s | "
           f"{100 * gateway[0] / ours[0]:.0f} % of the gateway's rate | 90 % |")
     print(f"| its processor time | etcd {ours[1]:.2f} s, agents {ours[2]:.2f} s; through the gateway "
-          f"{gateway[1]:.2f} s and {gateway[2]:.2f} s | etcd has {100 * ours[1] / (ours[1] + ours[2]):.0f} % | |", flush=True)
+          f"{gateway[1]:.2f} s and {gateway[2]:.2f} s | etcd has {100 * ours[1] / (ours[1] + ours[2]):.0f} % | |",
+          flush=True)
     if os.environ.get("CONFLUENT"):
         theirs = confluent_seconds()
         print(f"| {title} in a single confluent | {theirs:.2f} s | {theirs / ours[0]:.1f} times as fast | 2 |")
