@@ -239,7 +239,7 @@ def test_a_hook_may_do_what_root_may(boot):
     assert "192.0.2.7/32" in machine.run("ip", "address", "show", "dev", "lo")
     assert machine.run("systemctl", "show", "-P", "MainPID", "etcd") != etcd
     wait_until(lambda: "Quorum: True" in machine.run("collective", "show"), 15, "etcd to be back")
-    assert re.search(r"manager-gained: /root/gained, .* well",
+    assert re.search(r"manager-gained: /root/gained, .* ok",
                      machine.run("collective", "show", "-v"))
     machine.run("noderemove", "n3")
     wait_until(lambda: "failed ended with status 3, said no such switch" in machine.run(
