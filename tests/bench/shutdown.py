@@ -15,9 +15,9 @@ import time
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "e2e"))
 
-from harness import detached  # noqa: E402
-from harness.own import OwnSite  # noqa: E402
-from harness.wait import wait_until  # noqa: E402
+from harness import detached  # noqa: E402 needs the path above
+from harness.own import OwnSite  # noqa: E402 needs the path above
+from harness.wait import wait_until  # noqa: E402 needs the path above
 
 BAR = 2  # seconds for 10,000 nodes
 

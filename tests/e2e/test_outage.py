@@ -89,7 +89,7 @@ def test_the_nodes_of_a_stopped_program_move_and_the_outage_ends_by_itself(serve
     wait_until(lambda: one.attention("stranded"), 10, "show to count the node that stays")
     assert "not moved: n2 (1 node): neither its manager nor" in one.agent.collective("plan").out
     assert not two.attention("guard")
-    assert one.agent.world.etcd.get(one.agent.world.key("outages/mgt2")).lease, "also that of a member that does not lead"
+    assert one.agent.world.etcd.get(one.agent.world.key("outages/mgt2")).lease, "also if it does not lead"
 
     # an agent that has never seen the program, as after a boot
     two.agent.restart()

@@ -120,7 +120,8 @@ def test_damaged_files_change_nothing(single, saved, tmp_path):
     os.mkfifo(tmp_path / "pipe")
     assert "not a regular file" in refused(single, "restore", str(tmp_path / "pipe"))
     assert "No such file" in refused(single, "restore", str(tmp_path / "none"))
-    assert "nor a snapshot that collective snapshot --list shows" in refused(single, "restore", "mgt1@20200101-000000-r1")
+    error = refused(single, "restore", "mgt1@20200101-000000-r1")
+    assert "nor a snapshot that collective snapshot --list shows" in error
     assert single.run("nodelist") == ""
     # as the file in etcd's data folder is
     path.write_bytes(data[:-32])

@@ -105,6 +105,7 @@ START_TEST(nodes_wait_for_the_delay_only_and_avoid_a_member_that_shuts_down)
 	members[0].shut_down = true;
 	ck_assert_int_eq(verdict(&config, 1), PLANNER_ORPHANED);
 	/* while it is active, it may still have consoles */
+	/* cppcheck-suppress unreadVariable ; read through config */
 	members[1] = (struct planner_member){.name = "mgt2", .active = true};
 	ck_assert_int_eq(verdict(&config, 0), PLANNER_STAYS);
 }
