@@ -5,6 +5,7 @@ prints a Markdown table.
 All servers are on this host. The last column is not measured: it continues the line through the first and the last size."""
 
 import argparse
+import concurrent.futures
 import os
 import statistics
 import sys
@@ -13,7 +14,7 @@ import time
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "e2e"))
 
 from harness import detached  # noqa: E402
-from harness.own import OwnSite  # noqa: E402
+from harness.own import OwnSite, Server  # noqa: E402
 from harness.traffic import Traffic  # noqa: E402
 from harness.wait import wait_until  # noqa: E402
 
@@ -32,13 +33,16 @@ def mebibytes(pid: int, field: str) -> float:
 
 def grow(site: OwnSite, size: int) -> None:
     first = site.agents[0]
-    with site.set_up():
-        while len(site.agents) < size:
-            site.add(first, f"mgt{len(site.agents) + 1}", ttl=TTL)
+    # started here, because a process of the harness ends with the thread that has started it
+    added = [site.agent(f"mgt{number}", ttl=TTL) for number in range(len(site.agents) + 1, size + 1)]
+
+    def join(server: Server) -> None:
+        answer = server.join(first, first.invite(server.title))
+        assert answer.rc == 0, answer
+    with site.set_up(), concurrent.futures.ThreadPoolExecutor(4) as pool:
+        list(pool.map(join, added))
     wait_until(lambda: len(first.raw_show()["active"]) == size - 1, 60, f"{size} members to be active")
-    # a new member tests its ports, and needs a supervisor for a moment
-    wait_until(lambda: len(detached.find(site.folder, detached.SUPERVISOR)) == 3, 60,
-               "only the servers of etcd to have a supervisor", every=0.5)
+    time.sleep(3)  # a new member tests its ports, and writes what it has found
 
 
 def measure(site: OwnSite, seconds: float) -> dict[str, float]:
@@ -90,7 +94,7 @@ def table(results: dict[int, dict[str, float]]) -> list[str]:
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("sizes", type=int, nargs="*", default=[10, 50, 150], help="two or more, from 3 to 250")
-    parser.add_argument("--seconds", type=float, default=15, help="for each size; the longest period of an agent is 15")
+    parser.add_argument("--seconds", type=float, default=24, help="for each size; two periods of the tests of ports")
     args = parser.parse_args()
     sizes = sorted(set(args.sizes))
     if len(sizes) < 2 or sizes[0] < 3 or sizes[-1] > 250:
@@ -106,7 +110,9 @@ def main() -> None:
     finally:
         for text in site.shut_down():
             print(text, file=sys.stderr)
-    print("\n".join(table(results)))
+        # also if this host can't carry the largest size
+        if len(results) > 1:
+            print("\n".join(table(results)))
 
 
 if __name__ == "__main__":
