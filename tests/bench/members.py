@@ -2,7 +2,11 @@
 there. By itself, with COLLECTIVED, COLLECTIVE and ETCD in the environment: members.py [--seconds N] [SIZE...], which
 prints a Markdown table.
 
-All servers are on this host. The last column is not measured: it continues the line through the first and the last size."""
+All servers are on this host. The last column is not measured: it continues the line through the first and the last size.
+
+A member without etcd tests its ports with each voter when it joins, and then every ten minutes. These connections stay for
+two minutes, with a ping each second. Here most members have just joined, so the figures are an upper limit, above all the
+leader's."""
 
 import argparse
 import concurrent.futures
