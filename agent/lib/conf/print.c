@@ -65,8 +65,11 @@ static void wrap_literal(struct wrap *w, const char *token, size_t len)
 static void wrap_text(struct wrap *w, const char *text)
 {
 	while (*text) {
-		size_t len = strcspn(text, " ");
+		/* a literal may contain blanks */
+		const char *close = *text == '`' ? strchr(text + 1, '`') : NULL;
+		size_t len = close ? (size_t)(close - text) : 0;
 
+		len += strcspn(text + len, " ");
 		if (*text == '`')
 			wrap_literal(w, text, len);
 		else if (len)

@@ -153,6 +153,8 @@ START_TEST(the_sample_file_is_made_from_the_table)
 	CLEANUP(freep) char *have = sample_of_the_tree();
 	CLEANUP(freep) char *want = golden_printed(conf_sample);
 
+	ck_assert_ptr_null(strchr(want, '`'));
+	ck_assert_ptr_nonnull(strstr(want, "'collective check'"));
 	ck_assert_msg(text_eq(have, want), "etc/collective.conf.in is old: make regen-conf");
 }
 END_TEST
