@@ -1,5 +1,5 @@
 /*
- * The facts come from five modules and are needed for a moment only, so they are polled.
+ * The facts come from several modules and are needed for a moment only, so they are polled.
  */
 #include "config.h"
 #include "app/shutdown.h"
@@ -9,6 +9,7 @@
 #include "base/text.h"
 #include "cluster/cluster.h"
 #include "core/handover.h"
+#include "database/database.h"
 #include "etcd/cluster.h"
 #include "guard/client.h"
 #include "hardware/hardware.h"
@@ -18,6 +19,7 @@
 #include "member/txn_fence.h"
 #include "model/keys.h"
 #include "record/history.h"
+#include "write/writer.h"
 
 #define POLL		(5 * USEC_PER_MSEC)
 #define REQUEST_TIMEOUT (1500 * USEC_PER_MSEC)
@@ -33,6 +35,7 @@ struct voter {
 struct shutdown {
 	struct loop *loop;
 	const struct member_parts *parts;
+	struct database *database;
 	void (*done)(void *arg);
 	void *arg;
 	struct loop_timer *timer;
@@ -171,6 +174,7 @@ static void shutdown_resign(struct shutdown *s)
 	/* 0 if the lease is lost by now, or in use by another agent */
 	member_fence(s->parts->member, &fence);
 	s->lease = fence.lease;
+	database_set_finishing(s->database, false);
 	member_stop(s->parts->member, shutdown_on_resigned, s);
 }
 
@@ -198,15 +202,18 @@ static void shutdown_revoke(struct shutdown *s)
 static void shutdown_gather(const struct shutdown *s, struct handover_facts *ret)
 {
 	struct etcd_sync_status sync;
+	struct writer_status writes;
 
+	database_writes(s->database, &writes);
 	member_sync_status(s->parts->member, &sync);
 	*ret = (struct handover_facts){
 		.elapsed = loop_now(s->loop) - s->began,
 		/* with its own entry this member has those of the servers that began earlier */
 		.step_done = s->step_done &&
 			     (s->step != HANDOVER_ANNOUNCE || sync.revision >= s->announced),
-		.consoles_closed =
-			!hardware_is_set_up(s->parts->hardware) || guard_has_ended(s->parts->guard),
+		.consoles_closed = !hardware_is_set_up(s->parts->hardware) ||
+				   guard_end_is_confirmed(s->parts->guard),
+		.writing = writes.plans || writes.waiting,
 		.voters = s->self.id ? s->n_others + 1 : 0,
 	};
 	for (unsigned i = 0; i < s->n_others; i++) {
@@ -257,18 +264,20 @@ static void shutdown_on_poll(void *arg)
 		shutdown_resign(s);
 }
 
-struct shutdown *shutdown_new(
-	struct loop *loop, const struct member_parts *parts, void (*done)(void *arg), void *arg)
+struct shutdown *shutdown_new(struct loop *loop, const struct member_parts *parts,
+	struct database *database, void (*done)(void *arg), void *arg)
 {
 	struct shutdown *s = xcalloc(1, sizeof(*s));
 
 	s->loop = loop;
 	s->parts = parts;
+	s->database = database;
 	s->done = done;
 	s->arg = arg;
 	s->began = loop_now(loop);
 	s->timer = loop_timer_new(loop, "shutdown", shutdown_on_poll, s);
 	loop_timer_after(s->timer, POLL);
+	member_abstain(parts->member);
 	hardware_close_consoles(parts->hardware);
 	shutdown_announce(s);
 	if (parts->cluster)

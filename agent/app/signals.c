@@ -106,14 +106,14 @@ static void signals_on_terminate(int signo, void *arg)
 	/* a join that was completed now would replace the member that is being stopped */
 	commands_stop(agent->commands);
 	api_server_drain(agent->api);
-	database_changed(agent->database);
+	database_set_finishing(agent->database, hands_over);
 	signals->end_by = hands_over ? loop_now(agent->rt.loop) + HANDOVER_MAX + ANSWERS_MAX
 				     : signals_latest_end(agent);
 	/* also when signals_on_stopped() is never called, because the member was replaced meanwhile */
 	loop_timer_at(signals->end, signals->end_by);
 	if (hands_over)
-		agent->shutdown =
-			shutdown_new(agent->rt.loop, &agent->parts, signals_on_stopped, agent);
+		agent->shutdown = shutdown_new(
+			agent->rt.loop, &agent->parts, agent->database, signals_on_stopped, agent);
 	else if (agent->parts.member)
 		member_stop(agent->parts.member, signals_on_stopped, agent);
 	else

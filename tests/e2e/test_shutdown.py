@@ -2,6 +2,7 @@
 the result of their end. test_own_etcd_machines.py has the same with systemd."""
 
 import signal
+import time
 
 import pytest
 
@@ -14,6 +15,7 @@ from harness.wait import wait_until
 
 NODES = 300
 SOON = 20  # seconds; less than a lease has left
+WAIT = 3  # seconds that a running change gets
 
 
 @pytest.fixture(autouse=True)
@@ -69,11 +71,13 @@ def test_the_leader_hands_everything_over_and_no_write_fails(worlds):
     load.goes_on(more=1)
     under_way = spawn_command("nodedefine", "big1-big3000", socket=mgt1.socket)
     wait_until(lambda: site.etcd.get(site.key("nodes/big1/groups")), SOON, "the command to begin", every=0.005)
+    began = time.monotonic()
     shut_down(mgt1)
     out, err = under_way.communicate(timeout=SOON)
     created = {line.split(":")[0] for line in out.splitlines()}
     stored = {key.key.split("/")[-2] for key in site.etcd.list(site.key("nodes/big"))}
     assert created == stored and (under_way.returncode == 0) == (len(created) == 3000), err
+    assert under_way.returncode == 0 or time.monotonic() - began >= WAIT, err
     assert not leads_etcd(mgt1) and not is_registered(site, mgt1)
     detached.end(mgt1.home)
     moved_to(site, mgt2, mgt3)
@@ -140,6 +144,20 @@ def test_consoles_are_closed_before_the_lease_ends(worlds, hangs):
     assert not goes.process("confluent").running or (not hangs and goes.state()["consoles"] == [])
     stays.has_consoles("n1", "n2")
     assert goes.agent.process.ended(SOON) == 0
+
+
+@pytest.mark.takes(20)
+def test_without_a_guard_confluent_stops_serving_before_the_lease_ends(worlds):
+    worlds.append(Site())
+    site = worlds[-1].start(2)
+    goes = site.servers[1]
+    goes.process("guard").kill()
+    goes.agent.process.expected_exit = True
+    goes.agent.process.signal(signal.SIGUSR1)
+    wait_until(lambda: not goes.control("offer", "probe"), SOON, "confluent to make no offers", every=0.005)
+    assert is_registered(site, goes)
+    assert goes.agent.process.ended(SOON) == 0
+    assert not is_registered(site, goes)
 
 
 @pytest.mark.takes(20)

@@ -199,6 +199,9 @@ static int bridge_on_message(struct bridge *b, const json *message)
 		b->allow.serial = message_number(message, "serial");
 		b->allow.until = message_number(message, "until");
 		b->allow.consoles = message_flag(message, "consoles");
+		/* `closed` also confirms that confluent has stopped serving */
+		if (b->allow.serving && !message_flag(message, "serving"))
+			b->quiet_since = 0;
 		b->allow.serving = message_flag(message, "serving");
 	}
 	return 0;

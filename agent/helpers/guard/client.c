@@ -254,10 +254,20 @@ void guard_set_ending(struct guard_client *client, bool ending)
 	guard_expire(client);
 }
 
+void guard_forget_end(struct guard_client *client)
+{
+	guard_set_ending(client, false);
+	client->disarmed = false;
+}
+
+bool guard_end_is_confirmed(const struct guard_client *client)
+{
+	return (!client->wanted && client->disarmed) || client->ended;
+}
+
 bool guard_has_ended(const struct guard_client *client)
 {
-	return (!client->wanted && client->disarmed) || client->ended ||
-	       (!client->consoles && client->trouble);
+	return guard_end_is_confirmed(client) || (!client->consoles && client->trouble);
 }
 
 /* ---- life ---- */

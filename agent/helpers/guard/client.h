@@ -47,6 +47,10 @@ void guard_expire(struct guard_client *client);
 void guard_set_ending(struct guard_client *client, bool ending);
 /* The program was not allowed consoles, or the guard has found no process of it since guard_set_ending(). */
 bool guard_has_ended(const struct guard_client *client);
+/* Stricter: guard_disarm() was called, or the guard has found no process. A silent guard confirms nothing. */
+bool guard_end_is_confirmed(const struct guard_client *client);
+/* Earlier confirmations do not count any more. */
+void guard_forget_end(struct guard_client *client);
 
 /* The program may have consoles, and the guard has not answered since GUARD_PATIENCE. */
 bool guard_lost(const struct guard_client *client);

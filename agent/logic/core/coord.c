@@ -51,7 +51,7 @@ struct coord {
 	uint64_t read_term; /* of the last answered CONFIRM, at first the saved one */
 	struct roster_return back;
 	bool view_live;
-	bool stopping;
+	bool abstains, stopping;
 	usec_t stop_deadline;
 	struct action notes[NOTES_MAX];
 	unsigned first_note, notes_count;
@@ -94,6 +94,7 @@ static struct leader_view coord_leader_view(const struct coord *c)
 		.membership_known = c->membership.sm.state != MEMBERSHIP_WAITING,
 		.may_lead = membership_may_lead(&c->membership),
 		.registered = c->membership.sm.state == MEMBERSHIP_ACTIVE,
+		.abstains = c->abstains,
 	};
 }
 
@@ -306,6 +307,9 @@ void coord_input(struct coord *c, usec_t now, const struct coord_event *event)
 	case COORD_RESIGN:
 		v = coord_leader_view(c);
 		leader_resign(&c->leader, c->now, &v);
+		break;
+	case COORD_ABSTAIN:
+		c->abstains = true;
 		break;
 	case COORD_STOP:
 		coord_on_stop(c);

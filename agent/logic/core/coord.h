@@ -75,6 +75,8 @@ enum coord_event_kind {
 	 * member is active. Without effect if this member does not lead, or if no other member
 	 * could. */
 	COORD_RESIGN,
+	/* The server shuts down: do not campaign any more. A leader goes on leading. */
+	COORD_ABSTAIN,
 	/* The agent ends: resign, but leave the lease and the active key to the next run. Go on
 	 * until coord_done(). */
 	COORD_STOP,

@@ -25,7 +25,7 @@ enum handover_step handover_next(enum handover_step step, const struct handover_
 	if (step == HANDOVER_ANNOUNCE && f->step_done && majority && f->leads_etcd)
 		return HANDOVER_TRANSFER;
 	if (step == HANDOVER_ANNOUNCE || step == HANDOVER_TRANSFER) {
-		bool ready = !possible || (majority && f->consoles_closed);
+		bool ready = !f->writing && (!possible || (majority && f->consoles_closed));
 
 		return (f->step_done && ready) || f->elapsed >= HANDOVER_WAIT ? HANDOVER_RESIGN
 									      : step;

@@ -7,7 +7,8 @@
  *     resign     the member stops, and gives up the leadership
  *     revoke     its lease ends, so the leader moves its nodes as in any failover
  *
- * Meanwhile the program for hardware closes its consoles; the guard ends one that has not after HANDOVER_CLOSE.
+ * Meanwhile the program for hardware closes its consoles and stops serving nodes that boot; the guard ends one that has
+ * not after HANDOVER_CLOSE. Changes of the database that are under way may finish before the member resigns.
  *
  * The lease is left to expire if the consoles may still be open, or if the built-in etcd has no majority without this
  * server: then the others could not finish the moves. No step is awaited beyond HANDOVER_MAX.
@@ -22,7 +23,7 @@
 #include "base/usec.h"
 
 #define HANDOVER_CLOSE (500 * USEC_PER_MSEC)
-/* The announcement, the answers of the voters and the consoles are awaited until then. */
+/* The announcement, the answers of the voters, the consoles and changes are awaited until then. */
 #define HANDOVER_WAIT (3 * USEC_PER_SEC)
 /* Far below TimeoutStopSec of collectived.service. */
 #define HANDOVER_MAX (5 * USEC_PER_SEC)
@@ -39,6 +40,7 @@ struct handover_facts {
 	usec_t elapsed;
 	bool step_done; /* the request of the present step has ended */
 	bool consoles_closed;
+	bool writing; /* a change of the database is under way */
 	bool leads_etcd;
 	/* Of the built-in etcd; all 0 unless this server is a voter. Other voters stay if they have answered and do not shut
 	 * down themselves; they are pending while they may still answer. */

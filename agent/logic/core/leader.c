@@ -57,7 +57,8 @@ static bool leader_is_wanted(const struct leader *l, usec_t now, const struct le
 
 static bool leader_may_campaign(const struct leader *l, usec_t now, const struct leader_view *v)
 {
-	return leader_is_wanted(l, now, v) && v->registered && lease_valid(v->lease, now);
+	return leader_is_wanted(l, now, v) && v->registered && !v->abstains &&
+	       lease_valid(v->lease, now);
 }
 
 static void leader_to_follower(

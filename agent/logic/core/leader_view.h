@@ -18,6 +18,7 @@ struct leader_view {
 	bool membership_known; /* the state of membership is not "waiting" */
 	bool may_lead;	       /* membership_may_lead() */
 	bool registered;       /* the state of membership is "active" */
+	bool abstains;	       /* see COORD_ABSTAIN */
 };
 
 /* The leader key as last seen. Never NULL. */

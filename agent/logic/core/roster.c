@@ -245,6 +245,7 @@ bool roster_update_active(struct roster *r, usec_t now, const char *name,
 	if (!roster_update_key(r, &m->active, info, revision))
 		return false;
 	m->written_rev = MAX(m->written_rev, m->active.mod_rev);
+	m->registered_rev = MAX(m->registered_rev, m->active.mod_rev);
 	if (info->present && info->version)
 		copy_text(m->version, sizeof(m->version), info->version);
 	roster_update_state(r, m, now, r->listing || revision ? 0 : info->mod_rev);

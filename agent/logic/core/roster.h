@@ -59,7 +59,8 @@ struct roster_member {
 	usec_t since;	     /* when is_active last changed, or when the name was first seen */
 	int64_t active_rev;  /* the highest revision at which it was certainly active */
 	int64_t written_rev; /* at which it last wrote its active key or the leader key */
-	bool listed[2];	     /* the current listing has its record, and its active key */
+	int64_t registered_rev; /* at which it last wrote its active key */
+	bool listed[2];		/* the current listing has its record, and its active key */
 };
 
 struct roster;

@@ -352,6 +352,14 @@ void member_stop(struct member *m, void (*done)(void *arg), void *arg)
 	member_pump(m);
 }
 
+void member_abstain(struct member *m)
+{
+	struct coord_event event = {.kind = COORD_ABSTAIN};
+
+	member_input(&event, m);
+	member_pump(m);
+}
+
 int member_resign(struct member *m, struct err *err)
 {
 	struct coord_event event = {.kind = COORD_RESIGN};

@@ -57,6 +57,8 @@ int member_new(struct member **ret, const struct member_config *config, struct e
 void member_free(struct member *m);
 /* Resigns leadership, then calls done from the loop, after 1.5 s at the latest. */
 void member_stop(struct member *m, void (*done)(void *arg), void *arg);
+/* From now on this member does not try to become the leader. */
+void member_abstain(struct member *m);
 
 /* Uses the endpoints and keys that the identity's bundle has now, without an interruption. */
 int member_reconfigure(struct member *m, const struct conf *conf, struct err *err) MUST_CHECK;

@@ -54,7 +54,7 @@ struct database {
 	struct replica_listener listener;
 	struct accounts *accounts;
 	struct db *empty; /* NULL until it is read */
-	bool storing_uuid;
+	bool storing_uuid, finishing;
 	struct list writes;
 	struct loop_defer *refuse;
 	struct loop_timer *grace; /* runs for GRACE after the member has started */
@@ -198,7 +198,7 @@ static int may_write(int64_t *record_rev, struct err *why, void *arg)
 	const struct member *member = d->member;
 	struct coord_fence fence;
 
-	if (d->config.rt->stopping)
+	if (d->config.rt->stopping && !d->finishing)
 		return err_set(why, -ESHUTDOWN, "collectived is stopping");
 	member_fence(member, &fence);
 	*record_rev = fence.record_rev;
@@ -446,6 +446,12 @@ void database_changed(struct database *d)
 		return;
 	writer_moved(d->writer);
 	database_notify(d);
+}
+
+void database_set_finishing(struct database *d, bool finishing)
+{
+	d->finishing = finishing;
+	database_changed(d);
 }
 
 const struct api_database *database_api(const struct database *d)

@@ -38,6 +38,8 @@ void database_attach(
 void database_detach(struct database *database);
 /* Call it after any change of the member's state. NULL is fine. */
 void database_changed(struct database *database);
+/* While `finishing`, changes go on although the agent is stopping. */
+void database_set_finishing(struct database *database, bool finishing);
 
 const struct api_database *database_api(const struct database *database);
 /* Users, user groups and the UUID of the site (accounts/accounts.h); it lives as long as the database. */

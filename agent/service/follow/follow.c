@@ -274,7 +274,8 @@ static usec_t follow_allow(struct follow *f, usec_t now)
 			permit.serving != f->permit.serving)) {
 		json *allow = message_new("allow");
 
-		f->serial += !f->allowed || permit.consoles != f->permit.consoles;
+		f->serial += !f->allowed || permit.consoles != f->permit.consoles ||
+			     (f->permit.serving && f->facts.shuts_down);
 		f->permit = permit;
 		f->allowed = f->facts.said = true;
 		json_set_i64(allow, "serial", f->serial);
@@ -384,6 +385,14 @@ static void follow_set_consoles(void *self, bool consoles)
 	loop_defer_schedule(f->work);
 }
 
+static void follow_stop_serving(void *self)
+{
+	struct follow *f = self;
+
+	f->facts.shuts_down = true;
+	loop_defer_schedule(f->work);
+}
+
 static void follow_drop_nodes(void *self)
 {
 	struct follow *f = self;
@@ -425,6 +434,7 @@ struct supply follow_supply(const struct supply_config *supply, void *arg)
 	return (struct supply){
 		.changed = follow_changed,
 		.set_consoles = follow_set_consoles,
+		.stop_serving = follow_stop_serving,
 		.drop_nodes = follow_drop_nodes,
 		.wait = follow_wait,
 		.info = follow_info,

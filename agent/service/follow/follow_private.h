@@ -34,7 +34,7 @@ struct follow {
 	bool consoles, armed, dropped;
 	struct permit_facts facts;
 	struct permit permit; /* as sent last */
-	int64_t serial;	      /* of that; it changes with `consoles` */
+	int64_t serial;	      /* of that; it changes with `consoles`, and at a shutdown */
 	bool allowed;	      /* it was sent on this link */
 	int64_t asked;	      /* the revision that the barrier has waited for longest */
 	usec_t asked_at;      /* 0: confluent has it */

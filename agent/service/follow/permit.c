@@ -7,13 +7,14 @@ bool permit_decide(const struct permit_facts *f, struct permit *ret, usec_t *ret
 	usec_t behind = usec_add(usec_min(f->stale_since ? f->stale_since : USEC_NEVER,
 					 f->asked_since ? f->asked_since : USEC_NEVER),
 		f->ttl / 2);
-	bool valid = f->lease_end > f->now && f->was_current;
+	bool valid = f->lease_end > f->now && f->was_current && !f->shuts_down;
 
 	*ret = (struct permit){.until = f->lease_end,
 		.consoles = valid && f->consoles,
 		.serving = valid && f->now < behind};
 	*ret_again = f->now < behind ? behind : USEC_NEVER;
-	if (f->said || (ret->consoles && ret->serving) || f->now >= f->started + PERMIT_START)
+	if (f->said || f->shuts_down || (ret->consoles && ret->serving) ||
+		f->now >= f->started + PERMIT_START)
 		return true;
 	*ret_again = f->started + PERMIT_START;
 	return false;

@@ -7,6 +7,7 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "conf/conf.h"
+#include "guard/client.h"
 #include "hardware/feed.h"
 #include "hardware/outage_watch.h"
 #include "hardware/relay.h"
@@ -172,6 +173,11 @@ void hardware_close_consoles(struct hardware *hardware)
 	outage_watch_stop(hardware->outage);
 	hardware->suspended = true;
 	hardware->supply.set_consoles(hardware->supply.self, false);
+	if (!hardware->supply.stop_serving)
+		return;
+	/* without a lease this member is not awaited by the barriers of the others */
+	guard_forget_end(hardware->config.guard_client);
+	hardware->supply.stop_serving(hardware->supply.self);
 }
 
 void hardware_drop_nodes(struct hardware *hardware)

@@ -58,7 +58,7 @@ void hardware_changed(struct hardware *hardware);
 void hardware_member_changed(struct hardware *hardware);
 /* Says whether this member's lease allows the program to have consoles; see struct supply. */
 void hardware_set_consoles(struct hardware *hardware, bool consoles);
-/* The server shuts down: the program closes its consoles and gets none again. Its end is no outage. */
+/* The server shuts down: the program closes its consoles and stops serving nodes, for good. Its end is no outage. */
 void hardware_close_consoles(struct hardware *hardware);
 /* This server is no member any more: the program loses its nodes. */
 void hardware_drop_nodes(struct hardware *hardware);

@@ -51,6 +51,9 @@ struct supply {
 	/* Whether the program may have consoles; called often with the same value. Before the first call the program keeps
 	 * what it has, since the lease of an agent that was restarted may still be valid. */
 	void (*set_consoles)(void *self, bool consoles);
+	/* For good. The guard is disarmed once more when that is done and the consoles are closed. NULL: the program serves no
+	 * nodes that boot. */
+	void (*stop_serving)(void *self);
 	/* This server is no member any more: the program loses its nodes. */
 	void (*drop_nodes)(void *self);
 	/* How long a request with this path should wait because the program does not have all nodes in it yet. 0: it has

@@ -250,7 +250,7 @@ usec_t history_moved_at(const struct history *h, const char *member, int64_t *re
 int64_t history_shutdown(const struct history *h, const struct roster_member *m)
 {
 	const struct moved *moved = history_find_moved(h, m->name);
-	int64_t registered = m->is_active ? m->active.mod_rev : m->written_rev;
+	int64_t registered = m->is_active ? m->active.mod_rev : m->registered_rev;
 
 	return moved && registered && moved->shutdown > registered ? moved->shutdown : 0;
 }

@@ -265,6 +265,12 @@ START_TEST(without_a_guard_only_a_program_without_consoles_counts_as_ended)
 	guard_set_ending(client, true);
 	pass(GUARD_PATIENCE + USEC_PER_SEC);
 	ck_assert(guard_has_ended(client) == !_i);
+	/* an earlier run of the agent may have allowed consoles */
+	ck_assert(!guard_end_is_confirmed(client));
+	guard_disarm(client);
+	ck_assert(guard_end_is_confirmed(client));
+	guard_forget_end(client);
+	ck_assert(!guard_end_is_confirmed(client));
 }
 END_TEST
 

@@ -71,6 +71,23 @@ START_TEST(steps_and_their_end)
 }
 END_TEST
 
+START_TEST(a_running_change_is_awaited_for_a_limited_time)
+{
+	/* _i 1: the only voter */
+	struct handover_facts facts = {.elapsed = HANDOVER_WAIT - 1,
+		.step_done = true,
+		.consoles_closed = true,
+		.writing = true,
+		.voters = (unsigned)_i};
+
+	ck_assert_int_eq(handover_next(HANDOVER_ANNOUNCE, &facts), HANDOVER_ANNOUNCE);
+	facts.elapsed++;
+	ck_assert_int_eq(handover_next(HANDOVER_ANNOUNCE, &facts), HANDOVER_RESIGN);
+	ck_assert_int_eq(
+		handover_next(HANDOVER_RESIGN, &facts), _i ? HANDOVER_END : HANDOVER_REVOKE);
+}
+END_TEST
+
 /* About a node whose candidates are the first two members. */
 static enum planner_verdict verdict(const struct planner_config *config, uint32_t manager)
 {
@@ -117,6 +134,7 @@ static Suite *handover_suite(void)
 	TCase *tc = tcase_create("steps");
 
 	tcase_add_loop_test(tc, steps_and_their_end, 0, ARRAY_SIZE(scenarios));
+	tcase_add_loop_test(tc, a_running_change_is_awaited_for_a_limited_time, 0, 2);
 	tcase_add_test(tc, nodes_wait_for_the_delay_only_and_avoid_a_member_that_shuts_down);
 	suite_add_tcase(suite, tc);
 	return suite;

@@ -165,6 +165,25 @@ START_TEST(a_refused_pulse_updates_the_leaders_view)
 }
 END_TEST
 
+START_TEST(a_member_that_abstains_goes_on_leading_but_does_not_campaign)
+{
+	struct action action;
+	struct rig r;
+
+	rig_start(&r, 0);
+	rig_lead(&r, 1);
+	rig_event(&r, COORD_ABSTAIN);
+	ck_assert(coord_acting(r.core, r.now));
+	rig_event(&r, COORD_RESIGN);
+	action = rig_take(&r, ACTION_RESIGN);
+	r.leader = (struct key_info){0};
+	rig_answer(&r, &action, OUTCOME_OK, 30);
+	rig_live(&r, 2 * TTL * USEC_PER_SEC);
+	ck_assert(!rig_has(&r, ACTION_CAMPAIGN));
+	rig_stop(&r);
+}
+END_TEST
+
 START_TEST(resigning_hands_over_and_leaves_one_ttl_to_the_others)
 {
 	struct action action;
@@ -306,6 +325,7 @@ TCase *core_tenure_case(void)
 	tcase_add_test(tc, a_key_that_is_repaired_in_time_is_not_cleared);
 	tcase_add_test(tc, a_pulse_goes_out_each_15_s_and_is_fenced);
 	tcase_add_test(tc, a_refused_pulse_updates_the_leaders_view);
+	tcase_add_test(tc, a_member_that_abstains_goes_on_leading_but_does_not_campaign);
 	tcase_add_test(tc, resigning_hands_over_and_leaves_one_ttl_to_the_others);
 	tcase_add_test(tc, a_member_that_resigned_leads_again_if_no_other_is_left);
 	tcase_add_loop_test(

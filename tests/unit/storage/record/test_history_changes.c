@@ -177,16 +177,17 @@ START_TEST(a_shutdown_counts_until_the_next_registration_and_begins_no_hold_down
 		give("changes/1", "{\"kind\":\"shutdown\",\"by\":\"b\",\"member\":\"b\"}"), 0);
 	assert_latest(1, "text", "b was shut down|");
 	ck_assert_int_eq(history_shutdown(h, &b), 10);
-	b = (struct roster_member){.name = "b", .written_rev = 5};
+	/* it has become the leader after the entry */
+	b = (struct roster_member){.name = "b", .registered_rev = 5, .written_rev = 11};
 	ck_assert_int_eq(history_shutdown(h, &b), 10);
 	ck_assert_int_eq(give("history/1", "{\"kind\":\"failover\",\"planned\":true,\"moves\":["
 					   "{\"from\":\"b\",\"to\":\"a\",\"nodes\":2}]}"),
 		0);
 	ck_assert_int_eq(history_moved_at(h, "b", &moved), 0);
-	b.written_rev = 12;
+	b.registered_rev = 12;
 	ck_assert_int_eq(history_shutdown(h, &b), 0);
 	/* it may have returned and failed before this agent started */
-	b.written_rev = 0;
+	b.registered_rev = 0;
 	ck_assert_int_eq(history_shutdown(h, &b), 0);
 }
 END_TEST
