@@ -1,12 +1,9 @@
-"""What idle members cost: one site with the built-in etcd and default options grows to each of the sizes, and is measured
-there. By itself, with COLLECTIVED, COLLECTIVE and ETCD in the environment: members.py [--seconds N] [SIZE...], which
-prints a Markdown table.
+"""What idle members cost: one site with the built-in etcd and default options grows to each of the sizes, and is
+measured there. By itself, with COLLECTIVED, COLLECTIVE and ETCD in the environment: members.py [--seconds N]
+[SIZE...], which prints a Markdown table.
 
-All servers are on this host. The last column is not measured: it continues the line through the first and the last size.
-
-A member without etcd tests its ports with each voter when it joins, and then every ten minutes. These connections stay for
-two minutes, with a ping each second. Here most members have just joined, so the figures are an upper limit, above all the
-leader's."""
+All servers are on this host. The last column is not measured: it continues the line through the first and the last
+size."""
 
 import argparse
 import concurrent.futures
@@ -17,10 +14,10 @@ import time
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "e2e"))
 
-from harness import detached  # noqa: E402
-from harness.own import OwnSite, Server  # noqa: E402
-from harness.traffic import Traffic  # noqa: E402
-from harness.wait import wait_until  # noqa: E402
+from harness import detached  # noqa: E402 needs the path above
+from harness.own import OwnSite, Server  # noqa: E402 needs the path above
+from harness.traffic import Traffic  # noqa: E402 needs the path above
+from harness.wait import wait_until  # noqa: E402 needs the path above
 
 TTL = 6  # the default
 MEMBERS_MAX = 500
@@ -46,7 +43,7 @@ def grow(site: OwnSite, size: int) -> None:
     with site.set_up(), concurrent.futures.ThreadPoolExecutor(4) as pool:
         list(pool.map(join, added))
     wait_until(lambda: len(first.raw_show()["active"]) == size - 1, 60, f"{size} members to be active")
-    time.sleep(3)  # a new member tests its ports, and writes what it has found
+    time.sleep(6)  # a new member tests its ports, writes what it has found, and closes those connections
 
 
 def measure(site: OwnSite, seconds: float) -> dict[str, float]:
@@ -89,7 +86,8 @@ def table(results: dict[int, dict[str, float]]) -> list[str]:
         lines.append(f"| {what} | {' | '.join(number(one[what]) for one in results.values())} | {formula} | "
                      f"{number(max(first, base + slope * MEMBERS_MAX))} |")
     lines += ["", f"| from {few} to {many} members | factor | bar | holds |", "|---|---|---|---|"]
-    for label, what, bar in (("an agent's processor time", AGENT, GROWTH_MAX), ("etcd's processor time", ETCD, many / few)):
+    bars = (("an agent's processor time", AGENT, GROWTH_MAX), ("etcd's processor time", ETCD, many / few))
+    for label, what, bar in bars:
         factor = results[many][what] / results[few][what]
         lines.append(f"| {label} | {factor:.2f} | at most {bar:.3g} | {'yes' if factor <= bar else 'no'} |")
     return lines

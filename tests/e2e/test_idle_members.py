@@ -40,8 +40,8 @@ def test_a_further_member_costs_the_same_and_has_no_supervisor_until_it_is_neede
     wait_supervisors(site, {"mgt1", "mgt2", "mgt3"})
     requests, size = per_renewal(site)
     site.seen(f"for each renewal {requests:.2f} requests and {size:.0f} bytes")
-    # With any number of members a renewal comes with one read of three keys, and each 15 s with the status of three voters
-    # and a pulse: 2.5 requests and 1.2 kB. One request or key for each of the twelve would be far more.
+    # With any number of members a renewal comes with one read of three keys, and each 15 s with the status of three
+    # voters and a pulse: 2.5 requests and 1.2 kB. One request or key for each of the twelve would be far more.
     assert requests < 3.5 and size < 2000
 
     # the leader still learns which servers can run etcd

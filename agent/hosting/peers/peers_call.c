@@ -87,8 +87,9 @@ static void peers_call_on_closed(int rc, const char *why, void *arg)
 	} else {
 		call->rc = err_set(&call->why, rc, "%s", why);
 		buf_reset(&call->answer);
-		if (channel_open_by_name(&call->stream, call->peers->config.channel, call->member,
-			    call->subject, &peers_call_ops, call, NULL) < 0)
+		if (channel_open_with(&call->stream, call->peers->config.channel, call->member,
+			    CHANNEL_BY_NAME | CHANNEL_RARE, call->subject, &peers_call_ops, call,
+			    NULL) < 0)
 			peers_call_end(call, rc, why);
 	}
 }
@@ -136,8 +137,8 @@ struct peers_call *peers_call_new(struct peers *peers, struct list *list, const 
 	loop_timer_after(call->patience, PEERS_PATIENCE);
 	rc = address ? channel_dial(&call->stream, channel, address, port, subject, &peers_call_ops,
 			       call, &err)
-		     : channel_open(&call->stream, channel, member, subject, &peers_call_ops, call,
-			       &err);
+		     : channel_open_with(&call->stream, channel, member, CHANNEL_RARE, subject,
+			       &peers_call_ops, call, &err);
 	if (rc < 0)
 		peers_call_fail(call, rc, err.text);
 	return call;

@@ -56,11 +56,11 @@ struct peer {
 	channel_probe_fn *probed;
 	void *arg;
 	bool used; /* when the timer was set, or since */
+	bool kept; /* it had a stream without CHANNEL_RARE */
 	struct link *connection;
 	struct net_connect *connect;
 	struct stream *handshake;
-	struct loop_timer
-		*timer; /* CHANNEL_TIMEOUT, then CHANNEL_IDLE if this member has connected */
+	struct loop_timer *timer; /* CHANNEL_TIMEOUT; then, if made here, the idle time */
 };
 
 static void peer_free(struct peer *peer)
@@ -72,6 +72,11 @@ static void peer_free(struct peer *peer)
 	link_free(peer->connection);
 	free(peer->dialled);
 	free(peer);
+}
+
+static usec_t peer_idle_time(const struct peer *peer)
+{
+	return peer->kept ? CHANNEL_IDLE : CHANNEL_IDLE_RARE;
 }
 
 /* For texts. */
@@ -120,7 +125,7 @@ static int peer_on_hello(const json *hello, struct err *err, void *arg)
 	if (peer->accepted)
 		json_as_bool(json_get(hello, "probe"), &peer->probe);
 	else
-		loop_timer_after(peer->timer, peer->probe ? 0 : CHANNEL_IDLE);
+		loop_timer_after(peer->timer, peer->probe ? 0 : peer_idle_time(peer));
 	if (peer->probed)
 		TAKE(peer->probed)(0, "", hello, peer->arg);
 	return 0;
@@ -164,7 +169,7 @@ static void peer_on_timer(void *arg)
 		link_refuse(peer->connection, -ECONNRESET, "");
 	} else {
 		peer->used = in_use;
-		loop_timer_after(peer->timer, CHANNEL_IDLE);
+		loop_timer_after(peer->timer, peer_idle_time(peer));
 	}
 }
 
@@ -308,8 +313,8 @@ static int channel_connect(struct peer **ret, struct channel *channel,
 	return rc;
 }
 
-static int channel_open_at(struct link_stream **ret, struct channel *channel, const char *member,
-	bool by_name, const json *subject, const struct link_stream_ops *ops, void *arg,
+int channel_open_with(struct link_stream **ret, struct channel *channel, const char *member,
+	unsigned flags, const json *subject, const struct link_stream_ops *ops, void *arg,
 	struct err *err)
 {
 	struct channel_member found;
@@ -324,26 +329,21 @@ static int channel_open_at(struct link_stream **ret, struct channel *channel, co
 			link_usable(peer->connection))
 			usable = peer;
 	}
-	if (by_name)
+	if (flags & CHANNEL_BY_NAME)
 		snprintf(found.address, sizeof(found.address), "%s", found.name);
 	if (!usable)
 		rc = channel_connect(&usable, channel, &found, err);
 	if (rc < 0)
 		return rc;
 	usable->used = true;
+	usable->kept |= !(flags & CHANNEL_RARE);
 	return link_open(ret, usable->connection, subject, ops, arg, err);
 }
 
 int channel_open(struct link_stream **ret, struct channel *channel, const char *member,
 	const json *subject, const struct link_stream_ops *ops, void *arg, struct err *err)
 {
-	return channel_open_at(ret, channel, member, false, subject, ops, arg, err);
-}
-
-int channel_open_by_name(struct link_stream **ret, struct channel *channel, const char *member,
-	const json *subject, const struct link_stream_ops *ops, void *arg, struct err *err)
-{
-	return channel_open_at(ret, channel, member, true, subject, ops, arg, err);
+	return channel_open_with(ret, channel, member, 0, subject, ops, arg, err);
 }
 
 /* Connections to the same address are shared, too. */
@@ -366,6 +366,7 @@ int channel_dial(struct link_stream **ret, struct channel *channel, const char *
 		if (rc < 0)
 			return rc;
 		usable->dialled = TAKE(where);
+		usable->kept = true;
 	}
 	usable->used = true;
 	return link_open(ret, usable->connection, subject, ops, arg, err);

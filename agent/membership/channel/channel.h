@@ -26,9 +26,10 @@
 #include "channel/link.h"
 #include "trust/privkey.h"
 
-#define CHANNEL_PROTOCOL "collective-member/1"
-#define CHANNEL_TIMEOUT	 (4 * USEC_PER_SEC) /* until the other side has said who it is */
-#define CHANNEL_IDLE	 (60 * USEC_PER_SEC)
+#define CHANNEL_PROTOCOL  "collective-member/1"
+#define CHANNEL_TIMEOUT	  (4 * USEC_PER_SEC) /* until the other side has said who it is */
+#define CHANNEL_IDLE	  (60 * USEC_PER_SEC)
+#define CHANNEL_IDLE_RARE (2 * USEC_PER_SEC)
 
 struct channel;
 struct loop;
@@ -85,12 +86,18 @@ int channel_open(struct link_stream **ret, struct channel *channel, const char *
 	const json *subject, const struct link_stream_ops *ops, void *arg,
 	struct err *err) MUST_CHECK;
 
-/* The same, but at the address that the host's resolver has for the member's name: the registry may have a former one. */
-int channel_open_by_name(struct link_stream **ret, struct channel *channel, const char *member,
-	const json *subject, const struct link_stream_ops *ops, void *arg,
+enum channel_flag {
+	/* At the address that the host's resolver has for the member's name: the registry may have a former one. */
+	CHANNEL_BY_NAME = 1,
+	/* No further stream is expected soon, so a connection that has no others is closed after CHANNEL_IDLE_RARE: the pings
+	 * of idle connections from all members would keep the voters busy. */
+	CHANNEL_RARE = 2,
+};
+int channel_open_with(struct link_stream **ret, struct channel *channel, const char *member,
+	unsigned flags, const json *subject, const struct link_stream_ops *ops, void *arg,
 	struct err *err) MUST_CHECK;
 
-/* The same to the member at this address. Its connection is not shared with channel_open(). */
+/* As channel_open(), to the member at this address. Its connection is not shared with channel_open(). */
 int channel_dial(struct link_stream **ret, struct channel *channel, const char *address, int port,
 	const json *subject, const struct link_stream_ops *ops, void *arg,
 	struct err *err) MUST_CHECK;

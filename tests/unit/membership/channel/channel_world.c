@@ -292,6 +292,8 @@ void leap(usec_t time)
 
 /* ---- requests ---- */
 
+unsigned request_flags;
+
 static void on_readable(struct buf *received, void *arg)
 {
 	struct request *r = arg;
@@ -319,7 +321,8 @@ int ask_with(struct request *r, struct channel *channel, const char *member, str
 
 	buf_done(&r->got);
 	*r = (struct request){.got = BUF_INIT(1000)};
-	rc = channel_open(&r->stream, channel, member, subject, &request_ops, r, err);
+	rc = channel_open_with(
+		&r->stream, channel, member, request_flags, subject, &request_ops, r, err);
 	if (rc == 0)
 		ck_assert_int_eq(link_stream_send(r->stream, "hello", 5), 0);
 	return rc;

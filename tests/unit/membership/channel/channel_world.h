@@ -47,6 +47,7 @@ struct request {
 
 extern struct member members[MEMBERS];
 extern struct request first, second;
+extern unsigned request_flags; /* of ask() */
 extern struct loop *loop;
 extern bool trusts_all;	      /* whoever is dialled has a certificate of the collective */
 extern bool no_registry;      /* says a member that knows nobody */

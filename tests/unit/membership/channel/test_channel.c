@@ -56,6 +56,27 @@ START_TEST(an_idle_connection_is_closed_and_made_again)
 }
 END_TEST
 
+START_TEST(a_connection_for_rare_streams_is_closed_soon_unless_others_use_it)
+{
+	for (unsigned others = 0; others < 2; others++) {
+		request_flags = CHANNEL_RARE;
+		ask(&first, MGT1, "mgt2");
+		first_is_answered();
+		link_stream_finish(TAKE(first.stream), NULL);
+		request_flags = 0;
+		if (others) {
+			ask(&first, MGT1, "mgt2");
+			first_is_answered();
+			link_stream_finish(TAKE(first.stream), NULL);
+		}
+		leap(3 * CHANNEL_IDLE_RARE);
+		ck_assert_uint_eq(status_of(MGT1).made, others);
+		ck_assert_uint_eq(status_of(MGT2).accepted, others);
+		ck_assert_str_eq(status_of(MGT2).error, "");
+	}
+}
+END_TEST
+
 /* ---- who answers ---- */
 
 START_TEST(another_key_than_in_the_registry)
@@ -304,6 +325,7 @@ static Suite *make_suite(void)
 	tcase_add_test(t, requests_share_a_connection);
 	tcase_add_test(t, two_members_can_ask_each_other_at_once);
 	tcase_add_test(t, an_idle_connection_is_closed_and_made_again);
+	tcase_add_test(t, a_connection_for_rare_streams_is_closed_soon_unless_others_use_it);
 	tcase_add_test(t, another_key_than_in_the_registry);
 	tcase_add_test(t, an_agent_that_is_too_old);
 	tcase_add_test(t, nobody_listens);
