@@ -109,7 +109,7 @@ def test_wrong_requests_change_nothing(members):
             ("delete", "/usergroups/alice", {}, 404, "Target not found - Invalid usergroup alice"),
             ("retrieve", "/uuid", {}, 404, "the site has no UUID yet"),
             ("update", "/uuid", {"resync": "1"}, 400, "confetty set /uuid uuid="),
-            ("update", "/uuid", {"uuid": "none"}, 400, '"none" is no UUID')):
+            ("update", "/uuid", {"uuid": "none"}, 400, '"none" is not a UUID')):
         got = refusal(mgt1, operation, path, **parameters)
         assert got[0] == code and why in got[1], got
     assert stored(mgt1) == before

@@ -242,7 +242,7 @@ def test_secrets_are_shown_to_root_only_and_are_not_in_etcd(pair):
         assert SECRET not in member.text
     for node, attribute, part in (("sec1", "crypted.rootpassword", "only a hash"),
                                   ("nosuch", "secret.x", "nosuch"),
-                                  ("sec1", "info.note", "no secret"),
+                                  ("sec1", "info.note", "is not a readable secret"),
                                   ("sec1", "secret.ipmikg", "has no secret.ipmikg")):
         answer = one.ask("secret", node=node, attribute=attribute)
         assert part in answer["error"], answer
