@@ -27,6 +27,10 @@
 #define PERIOD	     (12 * USEC_PER_SEC)
 #define AGAIN	     (2 * USEC_PER_SEC)
 #define FAILURES_MIN 2
+/* A test costs both sides a handshake, which is most of what an idle agent does. Among more members than this, a round of
+ * all others takes minutes anyway, and `collective check` tests all pairs at once. */
+#define FEW_MEMBERS 5
+#define PERIOD_MANY (120 * USEC_PER_SEC)
 
 struct target {
 	struct neighbours *all;
@@ -59,10 +63,22 @@ static const struct roster_member *neighbours_active(const struct neighbours *n,
 	return m && m->is_active && member_quorum(n->parts->member) ? m : NULL;
 }
 
+static usec_t target_pause(const struct target *t)
+{
+	const struct neighbours *n = t->all;
+
+	if (t->failures)
+		return t->failures == 1 ? AGAIN : PERIOD;
+	if (t == &n->targets[PORT_OTHER] && roster_list(member_roster(n->parts->member),
+						    ROSTER_ACTIVE, NULL, NULL, 0) > FEW_MEMBERS)
+		return PERIOD_MANY;
+	return PERIOD;
+}
+
 static void target_end(struct target *t, const char *error)
 {
 	t->failures = error ? t->failures + 1 : 0;
-	loop_timer_after(t->timer, t->failures == 1 ? AGAIN : PERIOD);
+	loop_timer_after(t->timer, target_pause(t));
 	/* later errors of the same cause may differ in their words, and each text is a write to etcd */
 	if (t->failures != FAILURES_MIN)
 		return;
