@@ -58,6 +58,15 @@ check-sanitized:
 	$(MAKE) $(AM_MAKEFLAGS) check \
 		TESTS='$(filter-out tests/sim/mutations.sh,$(TESTS))'
 
+# The same without the programs that take 20 s of processor time or more under sanitizers. What they test also has
+# end-to-end tests in the default check.
+LONG_UNIT_TESTS = %/test_backup_keys %/store/test_damage %/test_migration %/test_noderange_limits \
+	%/test_relocate %/rescue/test_rescue
+.PHONY: check-sanitized-short
+check-sanitized-short:
+	$(MAKE) $(AM_MAKEFLAGS) check \
+		TESTS='$(filter-out tests/sim/mutations.sh $(LONG_UNIT_TESTS),$(TESTS))'
+
 # For an answer in two minutes: the unit tests and the lints, not what is simulated or replayed.
 .PHONY: check-quick
 check-quick:
