@@ -409,6 +409,10 @@ void cluster_host_update(struct cluster_host *h, const struct etcd_members_recor
 		.lost = cluster_host_has_lost(what, facts.process) ? h->id : 0,
 	};
 	host_record_update(h->record, &view);
+	/* the supervisor has started etcd by itself since, so no further order ends the error of the last one */
+	if (h->failed_at && facts.process->state == SUPERVISOR_RUNNING &&
+		facts.process->since > h->failed_at)
+		*h->trouble = '\0';
 	if (!cluster_host_may_act(h, what, facts.process))
 		return;
 	h->doing = what;
