@@ -1,6 +1,6 @@
 dnl collective: a coordination agent for HPC management servers.
 AC_PREREQ([2.69])
-AC_INIT([collective], [0.3.0])
+AC_INIT([collective], [0.4.0])
 AC_CONFIG_SRCDIR([agent/app/main.c])
 AC_CONFIG_AUX_DIR([build-aux])
 AC_CONFIG_MACRO_DIRS([m4])
@@ -38,6 +38,7 @@ PKG_CHECK_MODULES([LMDB], [lmdb >= 0.9.21])
 PKG_CHECK_MODULES([PCRE2], [libpcre2-8 >= 10.30])
 dnl Version 6 has renamed the package.
 PKG_CHECK_MODULES([MSGPACK], [msgpack-c], [], [PKG_CHECK_MODULES([MSGPACK], [msgpack >= 3.1])])
+PKG_CHECK_MODULES([YAML], [yaml-0.1 >= 0.1.7])
 PKG_CHECK_MODULES([CHECK], [check >= 0.15], [have_check=yes], [have_check=no])
 AM_CONDITIONAL([HAVE_CHECK], [test "x$have_check" = xyes])
 

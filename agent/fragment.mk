@@ -52,7 +52,7 @@ include agent/service/command/fragment.mk
 include agent/app/fragment.mk
 
 AGENT_LIBS = agent/libagent.a $(CURL_LIBS) $(CJSON_LIBS) $(SSL_LIBS) $(CRYPTO_LIBS) $(CRYPT_LIBS) \
-	$(CONFIG_LIBS) $(EVENT_LIBS) $(LMDB_LIBS) $(PCRE2_LIBS) $(MSGPACK_LIBS) -lpthread
+	$(CONFIG_LIBS) $(EVENT_LIBS) $(LMDB_LIBS) $(PCRE2_LIBS) $(MSGPACK_LIBS) $(YAML_LIBS) -lpthread
 
 sbin_PROGRAMS += collectived
 collectived_SOURCES = agent/app/main.c
