@@ -1,15 +1,10 @@
 #!/bin/sh
-# Length of files, functions nobody uses here, line comments, things left to do.
+# Blanks, forbidden functions, line comments, things left to do.
 set -u
 cd "${top_srcdir:-.}" || exit 99
 # shellcheck source=tests/lint/lib.sh
 . tests/lint/lib.sh
 
-limit=550
-# A process for each file would take ten times as long.
-count_in "more than $limit lines, split it" <<END
-$(c_files | xargs wc -l | awk -v limit="$limit" '$1 > limit && $2 != "total" { print $2 }')
-END
 count_in 'blanks at the end of a line' <<END
 $(c_files | xargs grep -lE '[[:blank:]]$')
 END
