@@ -4,7 +4,8 @@
 # absolute path, which is the value for RELEASED. Fails, and says why, if a release can't be built.
 set -eu
 releases='0.1.0 31bbb0f
-0.2.0 d44c2b48'
+0.2.0 d44c2b48
+0.3.0 dbf16303'
 
 fail() {
 	echo "released.sh: $*" >&2
