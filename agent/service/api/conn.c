@@ -194,6 +194,7 @@ static void conn_handle_message(struct api_conn *conn, json *message)
 	int rc = envelope_parse(message, &e, &err);
 
 	if (rc == 0 && conn->peer.access == API_NONE) {
+		request_refused(conn->server, &conn->peer, message);
 		conn_refuse_without_access(conn, &e);
 	} else if (rc == 0 && e.kind != ENVELOPE_LOGIN) {
 		request_new(conn, &e, TAKE(message));

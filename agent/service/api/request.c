@@ -37,6 +37,13 @@ void request_cancel(struct api_request *req)
 		req->hooks.cancelled(req->hooks_arg);
 }
 
+void request_refused(struct api_server *server, const struct api_peer *peer, const json *message)
+{
+	(void)server;
+	(void)message;
+	log_debug("api", "a request of %s was refused", peer->name);
+}
+
 void request_drained(struct api_request *req)
 {
 	if (req->hooks.drained)
@@ -72,6 +79,8 @@ void api_request_error(struct api_request *req, int code, const char *text)
 {
 	json *value;
 
+	if (code == 403 && req->server)
+		request_refused(req->server, &req->peer, req->message);
 	if (req->kind == ENVELOPE_COLLECTIVE) {
 		value = json_new_object();
 		json_set_str(value, "error", text);

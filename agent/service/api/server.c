@@ -110,6 +110,11 @@ int api_server_identify(
 	ret->access = server_authorize(server, fd, &credentials);
 	snprintf(ret->name, sizeof(ret->name), "uid %lu pid %ld", (unsigned long)credentials.uid,
 		(long)credentials.pid);
+	if (credentials.uid == 0)
+		snprintf(ret->user, sizeof(ret->user), "root");
+	else
+		snprintf(ret->user, sizeof(ret->user), "uid %lu", (unsigned long)credentials.uid);
+	*ret->origin = '\0';
 	return 0;
 }
 

@@ -22,6 +22,7 @@
 
 #include "base/err.h"
 #include "base/macros.h"
+#include "base/name.h"
 #include "base/usec.h"
 #include "wire/frame.h"
 #include "wire/json.h"
@@ -34,11 +35,14 @@ struct api_request;
 enum api_access { API_NONE, API_READ, API_FULL };
 
 #define API_PEER_NAME_MAX 160
+#define API_USER_MAX	  128
 
 struct api_peer {
 	uid_t uid;
 	enum api_access access;
-	char name[API_PEER_NAME_MAX]; /* "uid 0 pid 12", "uid 0 pid 12 on mgt3" */
+	char name[API_PEER_NAME_MAX];  /* "uid 0 pid 12", "uid 0 pid 12 on mgt3" */
+	char user[API_USER_MAX + 1];   /* the login name; "uid 1000" if the account has none */
+	char origin[NAME_MAX_LEN + 1]; /* the member where the client runs; "": this server */
 };
 
 struct api_handlers {

@@ -330,6 +330,11 @@ static int proxy_parse(
 	if (rc < 0)
 		return rc;
 	ret->uid = (uid_t)uid;
+	if (uid == 0)
+		snprintf(ret->user, sizeof(ret->user), "root");
+	else
+		snprintf(ret->user, sizeof(ret->user), "uid %lu", (unsigned long)ret->uid);
+	snprintf(ret->origin, sizeof(ret->origin), "%s", member);
 	ret->access = may_change ? API_FULL : API_READ;
 	return 0;
 }
