@@ -19,9 +19,6 @@
 #define SALT_BYTES  8
 #define HASH_BYTES  32
 
-/* What confluent's parser of noderanges takes, through which it passes all names of its database. */
-#define NAME_PUNCTUATION "._-@$+=:~^!* "
-
 const char *account_noun(enum account_kind kind)
 {
 	return kind == ACCOUNT_USER ? "user" : "usergroup";
@@ -36,16 +33,27 @@ int account_check_name(enum account_kind kind, const char *name, struct err *err
 {
 	char shown[TEXT_PRINTABLE_MAX];
 	size_t len = strlen(name);
-	bool valid = len > 0 && len <= ACCOUNT_NAME_MAX && name[0] != ' ' && name[len - 1] != ' ';
 
-	for (size_t i = 0; valid && i < len; i++)
-		valid = text_is_alnum(name[i]) || strchr(NAME_PUNCTUATION, name[i]);
-	if (valid)
+	if (len > 0 && len <= ACCOUNT_NAME_MAX && !strpbrk(name, "\t\n") &&
+		attribute_check_text(name, len, NULL) == 0)
 		return 0;
 	return err_set(err, -EINVAL,
-		"\"%s\" is not a valid %s name: use up to %d letters, digits, inner spaces and "
-		"characters of ._-@$+=:~^!*",
+		"\"%s\" is not a valid %s name: use 1 to %d bytes of text without control "
+		"characters",
 		text_printable(name, len, shown), account_noun(kind), ACCOUNT_NAME_MAX);
+}
+
+int account_check_new_name(enum account_kind kind, const char *name, struct err *err)
+{
+	char shown[TEXT_PRINTABLE_MAX];
+	size_t len = strlen(name);
+	int rc = account_check_name(kind, name, err);
+
+	if (rc < 0 || (!strchr(name, '/') && name[0] != ' ' && name[len - 1] != ' '))
+		return rc;
+	return err_set(err, -EINVAL,
+		"\"%s\" is not a valid %s name: use no '/', and no space at either end",
+		text_printable(name, len, shown), account_noun(kind));
 }
 
 static int account_set_role(json *record, const char *typed, struct err *err)
@@ -88,12 +96,16 @@ static bool account_is_loadable(const json *value)
 		       !text_eq(json_text(value), ACCOUNT_REDACTED));
 }
 
-static int account_set(json *record, const json *value, struct err *err)
+static int account_set(json *record, const json *value, bool stored, struct err *err)
 {
 	const char *name = json_name(value), *text = json_text(value);
 
 	if (text_eq(name, "name") || text_eq(name, "id") || json_get(record, name))
 		return 0;
+	if (text_eq(name, "role") && stored) {
+		json_set_str(record, name, text);
+		return 0;
+	}
 	if (text_eq(name, "role"))
 		return account_set_role(record, text ? text : "", err);
 	if (json_is_null(value))
@@ -125,7 +137,7 @@ int account_merge(
 	int rc = 0;
 
 	/* before the loops, whose time grows with the square of the attributes */
-	if (changes && json_print(changes, &text) < 0)
+	if ((changes || base) && json_print(changes ? changes : base, &text) < 0)
 		rc = -EMSGSIZE;
 	buf_cut(&text, 0);
 	if (id)
@@ -133,12 +145,12 @@ int account_merge(
 	json_foreach(it, base)
 	{
 		if (rc == 0 && !json_get(changes, json_name(it)))
-			rc = account_set(record, it, err);
+			rc = account_set(record, it, true, err);
 	}
 	json_foreach(it, changes)
 	{
 		if (rc == 0)
-			rc = account_set(record, it, err);
+			rc = account_set(record, it, false, err);
 	}
 	if (rc == 0 && !json_get(record, "role"))
 		rc = account_set_role(record, "Administrator", err);
@@ -154,7 +166,7 @@ int account_merge(
 	return rc;
 }
 
-static bool account_is_part_of(const json *part, const json *whole)
+bool account_is_part_of(const json *part, const json *whole)
 {
 	const json *it;
 

@@ -13,7 +13,7 @@
 #include "base/err.h"
 #include "wire/json.h"
 
-#define ACCOUNT_NAME_MAX     128
+#define ACCOUNT_NAME_MAX     255
 #define ACCOUNT_BYTES_MAX    4096 /* of a record as JSON, without the id, which a restore may change */
 #define ACCOUNT_TEXT_MAX     (ACCOUNT_BYTES_MAX + 64) /* with it */
 #define ACCOUNT_PASSWORD_MAX 1024
@@ -26,10 +26,15 @@ enum account_kind { ACCOUNT_USER, ACCOUNT_GROUP };
 const char *account_noun(enum account_kind kind);
 const char *account_area(enum account_kind kind);
 int account_check_name(enum account_kind kind, const char *name, struct err *err) MUST_CHECK;
+/* The same for a name that is typed. It must also be a part of a path, which an imported one may not be. */
+int account_check_new_name(enum account_kind kind, const char *name, struct err *err) MUST_CHECK;
 /* Makes a new record of `base` (may be NULL) and `changes`, in which null removes an attribute. Completes an
- * abbreviated role. Ignores "name" and "id" of the changes; id is that of the new record, NULL for none. */
+ * abbreviated role in the changes. That of `base` stays as it is: any text, or null, which allows nothing.
+ * Ignores "name" and "id" of the changes; id is that of the new record, NULL for none. */
 int account_merge(json **ret, const json *base, const json *changes, const char *id,
 	struct err *err) MUST_CHECK;
+/* True: `whole` has all attributes of `part`, except for the id. */
+bool account_is_part_of(const json *part, const json *whole);
 /* True: both have the same attributes, whatever their order and their ids. */
 bool account_same(const json *a, const json *b);
 /* The "cryptpass" for a password; new text. It takes milliseconds: call it on a worker thread. */

@@ -74,16 +74,22 @@ void accounts_change_free(struct accounts_change *change)
 /* old NULL: there is no record that could be read. */
 static int item_make_value(struct item *item, const json *old, struct err *err)
 {
-	CLEANUP(json_wipep) json *password = json_new_object();
+	CLEANUP(json_wipep) json *restored = NULL;
 	CLEANUP(json_wipep) json *record = NULL;
 	struct buf text = BUF_INIT(ACCOUNT_TEXT_MAX);
 	const char *id = old ? json_text(json_get(old, "id")) : *item->id ? item->id : NULL;
 	int rc;
 
-	if (item->action == ACCOUNT_REPLACE_BUT_PASSWORD)
-		json_set_str(password, ACCOUNT_HASH, json_text(json_get(old, ACCOUNT_HASH)));
-	rc = account_merge(&record, item->action == ACCOUNT_UPDATE ? old : password,
-		item->attributes, id, err);
+	if (item->action == ACCOUNT_CREATE || item->action == ACCOUNT_UPDATE) {
+		rc = account_merge(&record, item->action == ACCOUNT_UPDATE ? old : NULL,
+			item->attributes, id, err);
+	} else {
+		restored = json_clone(item->attributes);
+		if (item->action == ACCOUNT_REPLACE_BUT_PASSWORD)
+			json_set_str(
+				restored, ACCOUNT_HASH, json_text(json_get(old, ACCOUNT_HASH)));
+		rc = account_merge(&record, restored, NULL, id, err);
+	}
 	if (rc < 0 || (old && account_same(old, record)))
 		return rc;
 	rc = json_print(record, &text);
@@ -218,7 +224,8 @@ int accounts_change_add(struct accounts_change *change, enum account_kind kind, 
 	enum account_action action, const json *attributes, struct err *err)
 {
 	struct item item = {.kind = kind, .action = action};
-	int rc = account_check_name(kind, name, err);
+	int rc = action == ACCOUNT_CREATE ? account_check_new_name(kind, name, err)
+					  : account_check_name(kind, name, err);
 
 	if (rc < 0)
 		return rc;

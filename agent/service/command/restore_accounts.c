@@ -58,8 +58,8 @@ static void note_existing(struct restore_accounts *r, enum account_kind kind, co
 
 	r->existing[kind]++;
 	if (accounts_get(r->accounts, kind, name, &here, &revision, NULL) == 0 &&
-		account_merge(&merged, here, attributes, NULL, NULL) == 0 &&
-		account_same(here, merged))
+		account_merge(&merged, attributes, NULL, NULL, NULL) == 0 &&
+		account_is_part_of(merged, here))
 		return;
 	text = xasprintf(
 		"%s %s: its role, password or other attributes differ", account_noun(kind), name);

@@ -235,14 +235,32 @@ static void view_send_members(struct view *v, const struct view_source *source)
 	view_send_area(v, MIRROR_MEMBERS, entries);
 }
 
+/* Confluent would create an account without a role as an Administrator. */
+static void view_replace_null_roles(const json *accounts)
+{
+	const json *account;
+
+	json_foreach(account, accounts)
+	{
+		if (json_at(account, "role"))
+			continue;
+		json_remove((json *)account, "role");
+		json_set_str((json *)account, "role", "Stub");
+	}
+}
+
 static void view_send_accounts(struct view *v, const struct view_source *source)
 {
 	CLEANUP(json_wipep) json *accounts = accounts_view(source->accounts, NULL);
 	CLEANUP(json_freep) json *none = json_new_object();
 
 	v->accounts = accounts_version(source->accounts);
-	for (enum mirror_area area = MIRROR_USERGROUPS; area <= MIRROR_USERS; area++)
-		view_send_area(v, area, v->dropped ? none : json_get(accounts, mirror_areas[area]));
+	for (enum mirror_area area = MIRROR_USERGROUPS; area <= MIRROR_USERS; area++) {
+		const json *entries = v->dropped ? none : json_get(accounts, mirror_areas[area]);
+
+		view_replace_null_roles(entries);
+		view_send_area(v, area, entries);
+	}
 }
 
 /* ---- all of it ---- */

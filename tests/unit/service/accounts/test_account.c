@@ -60,6 +60,18 @@ START_TEST(changes_are_merged_or_refused)
 }
 END_TEST
 
+START_TEST(a_stored_role_stays_as_it_is)
+{
+	static const char *const records[] = {"{\"role\":\"Admin\"}", "{\"role\":null}"};
+	CLEANUP(json_freep) json *base = parse(records[_i]);
+	CLEANUP(json_freep) json *changes = parse("{\"displayname\":\"A\"}");
+	CLEANUP(json_freep) json *record = NULL;
+
+	ck_assert_int_eq(account_merge(&record, base, changes, NULL, NULL), 0);
+	ck_assert(json_equal(json_get(record, "role"), json_get(base, "role")));
+}
+END_TEST
+
 START_TEST(a_record_has_a_limit)
 {
 	CLEANUP(freep) char *one = xasprintf("{\"a\":\"%3000s\"}", "");
@@ -76,11 +88,17 @@ END_TEST
 
 START_TEST(names_and_uuids_are_checked)
 {
-	static const char *const good[] = {"alice", "a.b@example.com", "domain users", "host$"};
-	static const char *const bad[] = {"", "a/b", " a", "a(b", "a\\b", "a,b", "a\n", "\xc3\xa4"};
+	static const char *const good[] = {"alice", "a.b@example.com", "domain users", "host$",
+		"CORP\\hpc-admins", "a(b", "\xc3\xa4"};
+	static const char *const imported[] = {"CORP/hpc", " a"};
+	static const char *const bad[] = {"", "a\n", "a\x1b", "\xe4"};
 
 	for (size_t i = 0; i < ARRAY_SIZE(good); i++)
-		ck_assert_int_eq(account_check_name(ACCOUNT_USER, good[i], NULL), 0);
+		ck_assert_int_eq(account_check_new_name(ACCOUNT_USER, good[i], NULL), 0);
+	for (size_t i = 0; i < ARRAY_SIZE(imported); i++) {
+		ck_assert_int_eq(account_check_name(ACCOUNT_USER, imported[i], NULL), 0);
+		ck_assert_int_eq(account_check_new_name(ACCOUNT_USER, imported[i], NULL), -EINVAL);
+	}
 	for (size_t i = 0; i < ARRAY_SIZE(bad); i++)
 		ck_assert_int_eq(account_check_name(ACCOUNT_USER, bad[i], NULL), -EINVAL);
 	ck_assert(account_uuid_valid("0c011ec7-5b1e-4a6f-9d3c-7e2f8a40b6d1"));
@@ -95,6 +113,7 @@ static Suite *account_suite(void)
 	TCase *tc = tcase_create("record");
 
 	tcase_add_loop_test(tc, changes_are_merged_or_refused, 0, ARRAY_SIZE(merges));
+	tcase_add_loop_test(tc, a_stored_role_stays_as_it_is, 0, 2);
 	tcase_add_test(tc, a_record_has_a_limit);
 	tcase_add_test(tc, names_and_uuids_are_checked);
 	suite_add_tcase(suite, tc);
