@@ -7,6 +7,7 @@ void outage_resume(struct outage *outage, enum outage_level level, usec_t age, u
 		.level = level,
 		.suspended = level == OUTAGE_FAILED,
 		.begun = true,
+		.faulty = true,
 		.since = now - usec_max(age, 0),
 	};
 }
@@ -33,9 +34,14 @@ void outage_decide(struct outage *outage, const struct outage_facts *facts, usec
 
 	if (facts->works && !outage->recovering)
 		outage->works_since = now;
+	if (!facts->works && outage->recovering && outage->begun)
+		outage->relapsed = true;
+	if (!facts->works && !facts->starting)
+		outage->faulty = true;
 	outage->recovering = facts->works;
+	outage->starting = (facts->works || facts->starting) && !outage->relapsed;
 	if (!facts->set_up ||
-		(facts->works && (!outage->begun || now >= outage->works_since + grace))) {
+		(facts->works && (!outage->faulty || now >= outage->works_since + grace))) {
 		*outage = (struct outage){.wakeup = USEC_NEVER};
 	} else if (facts->works) {
 		outage->kill = false;

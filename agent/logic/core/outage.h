@@ -6,6 +6,7 @@
  *
  * The first level comes early, so that nodes stay where they are when the programs of all members fail at about the same
  * time. An outage ends when the program has worked for the grace time, so one that crashes after each start fails, too.
+ * An outage that was nothing but a start, as at a boot, ends as soon as the program works.
  *
  * Pure: no I/O, no clock.
  */
@@ -24,18 +25,22 @@ enum outage_level { OUTAGE_NONE, OUTAGE_DOWN, OUTAGE_FAILED };
 struct outage_facts {
 	bool set_up; /* this server is meant to have a program */
 	bool works;
+	bool starting; /* it does not work yet, and nothing is known to be wrong with it */
 	bool consoles_ended;
 	bool paused; /* automatic moves are */
 	usec_t delay;
 };
 
-/* Zeroed: there is no outage. The first four members are the verdict. */
+/* Zeroed: there is no outage. The first five members are the verdict. */
 struct outage {
 	enum outage_level level;
 	bool suspended; /* the program must have no consoles */
 	bool kill;	/* it may have some and does not work, so the guard has to end it */
+	bool starting;	/* the program starts, or works again: nobody has to do anything */
 	usec_t wakeup;	/* when to decide again at the latest */
 	bool begun, recovering;
+	bool faulty;   /* the outage is more than a start */
+	bool relapsed; /* the program has worked during the outage, and failed again */
 	usec_t since, works_since;
 };
 

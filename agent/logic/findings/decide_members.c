@@ -165,7 +165,7 @@ void decide_outage(const struct facts *f, enum finding_id id, struct findings *l
 		const struct member_facts *m = &f->members[i];
 		CLEANUP(freep) char *detail = NULL;
 
-		if (!m->outage || !m->active)
+		if (!m->outage || m->outage_starting || !m->active)
 			continue;
 		detail = xasprintf("%s: %s",
 			f->paused ? "automatic moves are paused"
@@ -174,6 +174,14 @@ void decide_outage(const struct facts *f, enum finding_id id, struct findings *l
 				: "its nodes go to other candidates after hardware.delay",
 			m->outage);
 		findings_add(list, id, m->name, 0, detail);
+	}
+}
+
+void decide_confluent_starting(const struct facts *f, enum finding_id id, struct findings *list)
+{
+	for (size_t i = 0; i < f->n_members; i++) {
+		if (f->members[i].outage_starting && f->members[i].active)
+			findings_add(list, id, f->members[i].name, 0, NULL);
 	}
 }
 

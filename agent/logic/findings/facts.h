@@ -37,6 +37,7 @@ struct member_facts {
 	const char *unreported; /* why its findings are not known */
 	const char *outage;	/* why it can't drive hardware */
 	bool outage_failed;	/* hardware.delay has passed */
+	bool outage_starting;	/* confluent starts, or works again */
 	enum etcd_role etcd_role;
 	enum etcd_state etcd_state;
 	const char *etcd_unable, *etcd_error;

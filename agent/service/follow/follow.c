@@ -424,6 +424,7 @@ struct supply follow_supply(const struct supply_config *supply, void *arg)
 	f->supply = *supply;
 	*f->config.self = f;
 	list_init(&f->syncs);
+	f->starting = true;
 	f->facts.started = f->unlinked_at = f->since = loop_now(supply->loop);
 	f->facts.ttl = f->config.conf->member.ttl;
 	f->report = report_new(supply->loop, "hardware", 0);
@@ -439,6 +440,7 @@ struct supply follow_supply(const struct supply_config *supply, void *arg)
 		.wait = follow_wait,
 		.info = follow_info,
 		.trouble = follow_trouble,
+		.starting = follow_starting,
 		.warning = follow_warning,
 		.free = follow_free,
 		.self = f,

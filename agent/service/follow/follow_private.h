@@ -27,6 +27,9 @@ struct follow {
 	struct loop_defer *work;
 	struct loop_timer *timer;
 	usec_t retry_at, unlinked_at, ticked_at, since;
+	usec_t stale_at; /* when the view was last seen not to be current */
+	bool followed;	 /* confluent has, since this agent runs */
+	bool starting;	 /* see struct supply */
 	unsigned silent; /* ticks since the last status */
 	struct program_conn *shutdown;
 	bool shut_down; /* since the link was lost */
@@ -53,6 +56,7 @@ void follow_report(struct follow *f, usec_t now);
 usec_t follow_wait(void *self, const char *path);
 void follow_info(void *self, struct sm_info *ret);
 const char *follow_trouble(void *self);
+bool follow_starting(void *self);
 const char *follow_warning(void *self);
 
 #endif

@@ -9,8 +9,12 @@
 #include "conf/conf.h"
 #include "core/sm.h"
 #include "follow/view.h"
+#include "hardware/program.h"
 #include "io/loop.h"
 #include "log/report.h"
+
+/* On a server that boots, the bridge and confluent may appear this much later than the agent. */
+#define BOOT (30 * USEC_PER_SEC)
 
 static void follow_explain(const struct follow *f, usec_t now, struct err *ret)
 {
@@ -33,12 +37,37 @@ static void follow_explain(const struct follow *f, usec_t now, struct err *ret)
 		err_set(ret, 0, "confluent has not loaded the database yet");
 }
 
+/* Each step of a start has its time limit, so that one that hangs is reported as a failure. */
+static bool follow_is_starting(const struct follow *f, usec_t now)
+{
+	const char *trouble = message_text(f->status, "trouble");
+
+	if ((trouble && *trouble) || follow_is(f, BRIDGE_FOREIGN))
+		return false;
+	if (follow_is(f, BRIDGE_WAITING))
+		return now < usec_max(f->since, f->stale_at) + BOOT;
+	if (follow_is(f, BRIDGE_LOADING))
+		return now < f->since + PROGRAM_LOAD;
+	/* until it has answered the first probe */
+	if (follow_is(f, BRIDGE_FOLLOWING))
+		return now < f->since + PROGRAM_SILENCE;
+	return !f->followed && now < f->facts.started + BOOT;
+}
+
 void follow_report(struct follow *f, usec_t now)
 {
 	const char *warning = message_text(f->status, "warning");
 	bool usual = follow_is(f, BRIDGE_LOADING) || follow_is(f, BRIDGE_WAITING);
 	struct err trouble = {""};
 
+	if (!f->facts.was_current)
+		f->stale_at = now;
+	if (follow_is(f, BRIDGE_FOLLOWING))
+		f->followed = true;
+	if (f->starting != follow_is_starting(f, now)) {
+		f->starting = !f->starting;
+		f->supply.troubled(f->supply.arg);
+	}
 	follow_explain(f, now, &trouble);
 	if (!text_eq(trouble.text, f->trouble.text) && (f->status || *trouble.text)) {
 		f->trouble = trouble;
@@ -74,6 +103,13 @@ void follow_info(void *self, struct sm_info *ret)
 		.since = f->since,
 		.next_wakeup = loop_timer_due(f->timer),
 	};
+}
+
+bool follow_starting(void *self)
+{
+	const struct follow *f = self;
+
+	return f->starting;
 }
 
 const char *follow_warning(void *self)

@@ -237,7 +237,7 @@ static const char *hardware_on_no_leader(void *arg)
 	return hardware->supply.trouble(hardware->supply.self);
 }
 
-static bool hardware_on_inspect(const char **ret_error, void *arg)
+static bool hardware_on_inspect(const char **ret_error, bool *ret_starting, void *arg)
 {
 	struct hardware *hardware = arg;
 	const char *trouble = hardware->supply.trouble(hardware->supply.self);
@@ -246,6 +246,8 @@ static bool hardware_on_inspect(const char **ret_error, void *arg)
 	if (hardware->troubled && !trouble && hardware->config.supply_new)
 		program_probe_now(hardware->program);
 	hardware->troubled = trouble != NULL;
+	*ret_starting =
+		hardware->supply.starting && hardware->supply.starting(hardware->supply.self);
 	/* the bridge knows more than the last probe */
 	*ret_error =
 		trouble && hardware->config.supply_new ? trouble : program_error(hardware->program);

@@ -91,6 +91,7 @@ static void outage_watch_write(struct outage_watch *watch, const struct order *k
 	struct order order = {
 		.at = clock_wall() - (now - watch->outage.since),
 		.failed = watch->outage.level == OUTAGE_FAILED,
+		.starting = watch->outage.starting,
 	};
 
 	etcd_txn_if_mod(txn, key, ETCD_EQUAL, known ? known->mod_revision : 0);
@@ -113,6 +114,7 @@ static usec_t outage_watch_publish(struct outage_watch *watch, usec_t now)
 		orders_no_program(watch->config.orders, member_name(watch->config.member));
 
 	if (watch->call || (outage_level_of(known) == watch->outage.level &&
+				   (!known || known->starting == watch->outage.starting) &&
 				   (none != NULL) == watch->no_program))
 		return USEC_NEVER;
 	if (now < watch->next_write)
@@ -150,6 +152,11 @@ static void outage_watch_log(
 		log_info("hardware", "the outage of the program for hardware is over");
 		return;
 	}
+	if (outage->level == OUTAGE_DOWN && outage->starting) {
+		log_info("hardware",
+			"nodes are not moved to this member until confluent has started");
+		return;
+	}
 	log_warning("hardware", "out of service for %s, so %s: %s",
 		num_format_duration(now - outage->since, age),
 		outage->level == OUTAGE_FAILED ? "this member's nodes go to other candidates"
@@ -164,10 +171,12 @@ static void outage_watch_on_work(void *arg)
 	const struct outage before = watch->outage;
 	const usec_t now = loop_now(config->loop);
 	const char *error = NULL;
-	const bool set_up = config->inspect(&error, config->arg);
+	bool starting = false;
+	const bool set_up = config->inspect(&error, &starting, config->arg);
 	const struct outage_facts facts = {
 		.set_up = set_up,
 		.works = !error,
+		.starting = starting,
 		.consoles_ended = guard_has_ended(config->guard),
 		.paused = orders_pause(config->orders) != NULL,
 		.delay = config->conf->hardware.delay,

@@ -21,8 +21,9 @@ struct outage_watch_config {
 	struct member *member;
 	const struct orders *orders;
 	struct guard_client *guard;
-	/* Whether this server is meant to have a program. *ret_error: why that does not work; NULL: it does. */
-	bool (*inspect)(const char **ret_error, void *arg);
+	/* Whether this server is meant to have a program. *ret_error: why that does not work; NULL: it does.
+	 * *ret_starting: that error is normal at this time. */
+	bool (*inspect)(const char **ret_error, bool *ret_starting, void *arg);
 	/* The program must have no consoles, or may have them again. */
 	void (*suspend)(bool suspended, void *arg);
 	void *arg;

@@ -85,6 +85,8 @@ static void program_probe(struct program *program)
 		.frame = program_on_probe_frame, .closed = program_on_probe_closed};
 
 	program->probe = program_conn_make(program, &ops, program);
+	/* It needs no nodes, and program_release() would not find it. */
+	program->probe->client.feeds = true;
 	if (program_conn_send(program->probe, FRAME_JSON, request, strlen(request), NULL) < 0)
 		program_conn_free(TAKE(program->probe));
 }

@@ -63,6 +63,9 @@ struct supply {
 	void (*info)(void *self, struct sm_info *ret);
 	/* NULL while the program works; else why not, valid until the next call. Lack of quorum, or of consoles, is no reason. */
 	const char *(*trouble)(void *self);
+	/* True: the program is within the time that its start may take. `troubled` is called when that changes. NULL: a start
+	 * can't be told from a failure. */
+	bool (*starting)(void *self);
 	/* What the program lacks although it works; NULL: nothing. Unlike `info` it walks no nodes. */
 	const char *(*warning)(void *self);
 	/* The program keeps what it has. */

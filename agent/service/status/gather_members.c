@@ -68,6 +68,7 @@ static void gather_member(struct gather *g, const struct roster_member *r, struc
 		.twin = twin && gather_by_name(r, twin) < 0 ? twin->name : NULL,
 		.outage = outage ? outage->reason : NULL,
 		.outage_failed = outage && outage->failed,
+		.outage_starting = outage && outage->starting,
 	};
 	gather_since(g, r, m);
 	if (m->active && (text_starts(m->version, "0.1.") || text_starts(m->version, "0.2.")))

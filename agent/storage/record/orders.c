@@ -72,6 +72,8 @@ static int orders_decode_fields(struct order *ret, const json *object, struct er
 	if (rc == 0)
 		rc = json_bool_or(object, "failed", false, &ret->failed, err);
 	if (rc == 0)
+		rc = json_bool_or(object, "starting", false, &ret->starting, err);
+	if (rc == 0)
 		rc = json_bool_or(object, "no_program", false, &ret->no_program, err);
 	if (rc == 0)
 		rc = field_text(object, "id", ret->id, sizeof(ret->id), err);
@@ -132,6 +134,8 @@ static json *orders_to_json(const struct order *order)
 		json_set_bool(object, "force", true);
 	if (order->failed)
 		json_set_bool(object, "failed", true);
+	if (order->starting)
+		json_set_bool(object, "starting", true);
 	if (order->no_program)
 		json_set_bool(object, "no_program", true);
 	orders_set_text(object, "id", order->id);

@@ -9,7 +9,7 @@
  *
  * A member whose program for hardware is out of service (core/outage.h) writes an order itself:
  *
- *     outages/<member> prefer others; "failed": move its nodes {"at","reason","failed"}
+ *     outages/<member> prefer others; "failed": move its nodes {"at","reason","failed","starting"}
  *
  * While another member has an outage, one that has no program at all says so with that key: {"no_program"}.
  *
@@ -46,7 +46,7 @@ struct order {
 	char reason[ORDERS_REASON_MAX + 1];
 	usec_t at; /* wall clock */
 	bool force;
-	bool failed, no_program; /* outage */
+	bool failed, starting, no_program; /* outage */
 	/* rebalance */
 	char id[ORDERS_ID_MAX];
 	int64_t max, left; /* moves */

@@ -157,6 +157,32 @@ START_TEST(a_short_delay_shortens_the_grace_time)
 }
 END_TEST
 
+START_TEST(a_slow_start_is_no_fault_and_ends_when_the_program_works)
+{
+	facts.starting = true;
+	run(false, S(70));
+	ck_assert(outage.level == OUTAGE_DOWN && outage.starting);
+	run(true, 0);
+	ck_assert_int_eq(outage.level, OUTAGE_NONE);
+}
+END_TEST
+
+START_TEST(a_repaired_program_counts_as_starting_unless_it_has_crashed_again)
+{
+	run(false, S(20));
+	ck_assert(outage.level == OUTAGE_DOWN && !outage.starting);
+	facts.starting = true;
+	run(false, S(5));
+	ck_assert(outage.level == OUTAGE_DOWN && outage.starting);
+	facts.starting = false;
+	run(true, S(5));
+	ck_assert(outage.level == OUTAGE_DOWN && outage.starting);
+	run(false, S(1));
+	run(true, S(5));
+	ck_assert(outage.level == OUTAGE_DOWN && !outage.starting);
+}
+END_TEST
+
 static Suite *outage_suite(void)
 {
 	Suite *suite = suite_create("outage");
@@ -173,6 +199,8 @@ static Suite *outage_suite(void)
 	tcase_add_test(tc, a_server_without_a_program_has_no_outage);
 	tcase_add_test(tc, a_restart_of_the_agent_neither_ends_an_outage_nor_prolongs_it);
 	tcase_add_test(tc, a_short_delay_shortens_the_grace_time);
+	tcase_add_test(tc, a_slow_start_is_no_fault_and_ends_when_the_program_works);
+	tcase_add_test(tc, a_repaired_program_counts_as_starting_unless_it_has_crashed_again);
 	suite_add_tcase(suite, tc);
 	return suite;
 }

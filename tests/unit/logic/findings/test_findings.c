@@ -186,6 +186,10 @@ START_TEST(rows_about_members)
 	expect_finding("outage", "degraded",
 		"mgt2 can't drive hardware, and its nodes go to other "
 		"candidates after hardware.delay: it has ended");
+	site(3, 3);
+	members[1].outage = "confluent has not loaded the database yet";
+	members[1].outage_starting = true;
+	expect_finding("confluent_starting", "ok", "confluent on mgt2 is starting");
 }
 END_TEST
 

@@ -134,6 +134,23 @@ START_TEST(an_error_ends_with_a_probe_on_demand)
 }
 END_TEST
 
+static usec_t on_wait(const char *path UNUSED, void *arg UNUSED)
+{
+	return 10 * USEC_PER_SEC;
+}
+
+START_TEST(the_probe_is_not_held_back_like_a_request)
+{
+	usec_t begin = loop_now(loop);
+
+	fake_program_listen();
+	program_hold(program, on_wait, NULL);
+	program_probe_now(program);
+	client_expect(fake_program_accept(), "{\"operation\":\"retrieve\",\"path\":\"/version\"}");
+	ck_assert_int_lt(loop_now(loop) - begin, USEC_PER_SEC);
+}
+END_TEST
+
 START_TEST(changes_are_logged_with_who_asked_and_without_secrets)
 {
 	struct program_conn *conn = program_conn_new(program, &root, &ops, NULL);
@@ -236,6 +253,7 @@ static Suite *program_suite(void)
 	tcase_add_test(tc, requests_wait_for_a_program_that_is_starting);
 	tcase_add_test(tc, a_missing_folder_is_reported_at_once_with_the_remedy);
 	tcase_add_test(tc, an_error_ends_with_a_probe_on_demand);
+	tcase_add_test(tc, the_probe_is_not_held_back_like_a_request);
 	tcase_add_test(tc, changes_are_logged_with_who_asked_and_without_secrets);
 	tcase_add_test(tc, a_reader_may_only_retrieve_without_parameters);
 	tcase_add_test(tc, a_paused_connection_delivers_nothing_until_it_goes_on);
