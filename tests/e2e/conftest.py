@@ -12,6 +12,7 @@ sys.path.insert(0, os.path.dirname(__file__))
 
 from harness import admission  # noqa: E402
 from harness.agent import AGENT, COMMAND  # noqa: E402
+from harness.confluent import CONFLUENT, version  # noqa: E402
 from harness.etcd import etcd_binary, etcd_version  # noqa: E402
 from harness.fleet import Fleet  # noqa: E402
 from harness.own import OwnLab, OwnSite  # noqa: E402
@@ -29,7 +30,8 @@ def pytest_report_header():
     etcd, newer = etcd_binary(), etcd_binary("3.5")
     return [f"agent: {AGENT}, command: {COMMAND}",
             f"etcd: {etcd} ({etcd_version(etcd) if etcd else 'none'}), "
-            f"3.5: {newer or 'not at hand (ETCD_35 is not set)'}"]
+            f"3.5: {newer or 'not at hand (ETCD_35 is not set)'}",
+            f"confluent: {f'{CONFLUENT} ({version()})' if CONFLUENT else 'the stand-in (CONFLUENT is not set)'}"]
 
 
 @pytest.hookimpl(hookwrapper=True)
@@ -66,6 +68,8 @@ def pytest_itemcollected(item):
     long = takes and takes.args[0] >= SLOW_SECONDS and not item.get_closest_marker("essential")
     if long or item.get_closest_marker("timing"):
         item.add_marker(pytest.mark.slow)
+    if item.get_closest_marker("real_confluent"):
+        item.add_marker(pytest.mark.confluent)
 
 
 @pytest.hookimpl(tryfirst=True)
@@ -73,6 +77,9 @@ def pytest_collection_modifyitems(config, items):
     """What runs side by side (run.sh: --dist loadgroup) is a test; tests that share a site are one
     piece, for one worker. The pieces that take longest begin first, so that none is left at the end
     while the other workers have nothing to do."""
+    if not CONFLUENT:
+        config.hook.pytest_deselected(items=[item for item in items if item.get_closest_marker("real_confluent")])
+        items[:] = [item for item in items if not item.get_closest_marker("real_confluent")]
     if not hasattr(config, "workerinput"):
         return
     takes = collections.Counter()

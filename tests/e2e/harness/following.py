@@ -1,18 +1,27 @@
-"""Sites whose confluents follow their agents: each server has an agent, a guard, a bridge and follower.py."""
+"""Sites whose confluents follow their agents: each server has an agent, a guard, a bridge and a confluent.
+
+That is the stand-in of follower.py, or with CONFLUENT the real one: confluent.py says how to use it."""
 
 import base64
 import os
 import re
+import shutil
+import socket
 import subprocess
 import sys
 
 from .agent import AGENT, SANITIZER_REPORT
+from .confluent import BMC_PASSWORD, BMC_USER, CONFLUENT, Bmc, Confluent, System, version as installed_version
+from .confluent_control import BOOT_NETWORK, NODE_ADDRESS, Control, node_uuid
 from .follower_database import VERSIONS
 from .guard import LIST, Group, Guard
 from .ports import free_port
 from .process import Process
+from .required import missing
+from .serial import Serial
 from .wait import wait_until
 from .wire import Session
+from .wirelab import Lab
 from .world import World
 
 DEADLINE = 40  # seconds; it includes a start of confluent and its pause between attempts to connect
@@ -28,10 +37,12 @@ def make_certificate(folder):
 class Server:
     """As `collective hardware enable` leaves it. `processes` has those that run beside the agent, by their names."""
 
+    confluent = None  # the real one
+    host = None  # of a wire
+
     def __init__(self, agent, version):
         self.agent, self.title, self.version = agent, agent.title, version
-        self.folder, self.port = os.path.join(agent.home, "confluent"), free_port()
-        self.socket = os.path.join(agent.home, "hardware.sock")
+        self.folder, self.port, self.socket = self.place()
         self.group = Group(os.path.join(agent.home, "group"), LIST)
         self.processes, self.log = {}, []
         self.master_key = base64.b64encode(os.urandom(32)).decode()
@@ -47,6 +58,10 @@ class Server:
     def __repr__(self):
         return self.title
 
+    def place(self):
+        """Confluent's folder, port and socket."""
+        return os.path.join(self.agent.home, "confluent"), free_port(), os.path.join(self.agent.home, "hardware.sock")
+
     def process(self, name):
         return self.agent.process if name == "agent" else self.processes.get(name)
 
@@ -54,17 +69,26 @@ class Server:
         if name == "agent":
             self.agent.start()
             return
+        enter = self.agent.enter
         if name == "guard":
-            process = Guard(AGENT, self.agent.config_file, self.agent.config["hardware"]["guard"]).process
+            process = Guard(AGENT, self.agent.config_file, self.agent.config["hardware"]["guard"], enter).process
         elif name == "bridge":
-            process = Process(name, [AGENT, "-c", self.agent.config_file, "--bridge"])
+            process = Process(name, [*enter, AGENT, "-c", self.agent.config_file, "--bridge"])
         else:
-            process = Process(name, [sys.executable, "-m", "harness.follower", self.socket, self.folder, str(self.port),
-                                     str(self.agent.port), self.version],
-                              cwd=os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
+            process = self.start_confluent()
             self.group.add(process)
         self.processes[name] = process
         self.log.append(process)
+
+    def start_confluent(self):
+        return Process("confluent", [*self.agent.enter, sys.executable, "-m", "harness.follower", self.socket,
+                                     self.folder, str(self.port), str(self.agent.port), self.version],
+                       cwd=os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
+
+    def connect(self, address="127.0.0.1"):
+        """A connection from this server to its agent's port."""
+        target = address, self.agent.port
+        return self.host.connect(target, DEADLINE) if self.host else socket.create_connection(target, DEADLINE)
 
     def revive(self, names=("confluent", "guard", "bridge", "agent")):
         """Continues those that are stopped, and starts those that have ended, as systemd would."""
@@ -82,6 +106,10 @@ class Server:
         with Session(self.socket + ".control", timeout, greet=False) as session:
             session.send([method, *args])
             return session.receive()[0]
+
+    def lose_database(self):
+        self.process("confluent").kill()
+        os.remove(os.path.join(self.folder, "cfg.json"))
 
     def state(self):
         return self.control("state", timeout=10)
@@ -106,8 +134,47 @@ class Server:
             return session.ask(operation, path, parameters)
 
 
-class Site(World):
+class RealServer(Server):
+    """With the real confluent. The agent is one of a Lab. outside: the host of the nodes."""
+
+    def __init__(self, agent, outside):
+        self.host, self.outside = agent.host, outside
+        self.system = System(agent.host, os.path.join(agent.home, "system"))
+        self.confluent = Confluent(self.system, os.path.join(agent.home, "confluent"))
+        agent.enter = self.system.enter
+        super().__init__(agent, installed_version())
+        with open(os.path.join(self.folder, "service.cfg"), "w", encoding="ascii") as f:
+            f.write(f"[socket]\nbindhost = ::ffff:127.0.0.1\nbindport = {self.port}\n")
+        self.name_confluent()
+
+    def place(self):
+        return self.confluent.folder, 13004, self.confluent.socket
+
+    def name_confluent(self):
+        with open(os.path.join(self.folder, "cfg", "myname"), "w", encoding="ascii") as f:
+            f.write(self.title)
+
+    def start_confluent(self):
+        return self.confluent.start()
+
+    def control(self, method, *args, timeout=DEADLINE):
+        return getattr(Control(self.confluent, self.outside, timeout), method)(*args)
+
+    def lose_database(self):
+        self.confluent.kill()
+        shutil.rmtree(os.path.join(self.folder, "cfg"))
+        os.mkdir(os.path.join(self.folder, "cfg"), 0o700)
+        self.name_confluent()
+
+    def tool(self, *argv, direct=False, **kwargs):
+        """The Answer of a program on this server, at the agent's socket or at confluent's. See System.tool()."""
+        return self.system.tool(self.socket if direct else self.agent.socket, *argv, **kwargs)
+
+
+class StandInSite(World):
     """`servers` are those whose confluents follow; they alternate between the recorded versions."""
+
+    COMPLAINT = "failure:|Traceback"
 
     def __init__(self, **cluster):
         super().__init__(**cluster)
@@ -136,11 +203,19 @@ class Site(World):
                 server.agent.invite("mgt2")
                 wait_until(server.agent.is_active, 60, "mgt1 to found the collective")
         self.run("nodedefine probe")
+        self.identify("probe")
         for number, server in enumerate(self.servers, 1):
-            self.run(f"nodedefine n{number} collective.manager={server} collective.managercandidates=mgt[1:{size}] "
-                     "console.method=ipmi hardwaremanagement.method=ipmi")
+            self.run(f"nodedefine n{number} collective.manager={server} collective.managercandidates=mgt[1:{size}]",
+                     *self.bmc(f"n{number}"))
         self.serving()
         return self
+
+    def bmc(self, _):
+        """The attributes of a node that has power and a console."""
+        return "console.method=ipmi", "hardwaremanagement.method=ipmi"
+
+    def identify(self, noderange):
+        """Gives nodes what confluent needs to recognize them when they boot."""
 
     def run(self, line, *arguments):
         return self.agents[0].run(line, *arguments)
@@ -188,6 +263,79 @@ class Site(World):
                 except AssertionError:
                     failed = True
                 process.kill()
-                if failed or SANITIZER_REPORT.search(process.text) or re.search("failure:|Traceback", process.text):
+                if failed or SANITIZER_REPORT.search(process.text) or re.search(self.COMPLAINT, process.text):
                     found.append(f"{server} {process.title}: {process.text[-4000:]}")
         return found + super().shut_down()
+
+
+class Cable:
+    """Agent.network() for an agent on a wire."""
+
+    def __init__(self, lab, agent):
+        self.lab, self.agent = lab, agent
+
+    def set(self, mode, _):
+        self.lab.cut_off(self.agent, down={"pass": False, "blackhole": True}[mode])
+
+
+class RealSite(StandInSite, Lab):
+    """`bmcs` has the BMCs by their nodes. Their consoles answer in upper case."""
+
+    # Confluent prints the exception of a call that it drops.
+    COMPLAINT = r"(?m)^\w*(Error|Exception)\(.*\)$"
+
+    def __init__(self, etcds=1, **cluster):
+        if not shutil.which("ipmi_sim"):
+            missing("ipmi_sim is not installed")
+        super().__init__(etcds=etcds, **cluster)
+        self.outside = self.wire.host("nodes")
+        self.serial = Serial(self.outside.run(Serial.listen))
+        self.bmcs, self.confluents = {}, []
+
+    def agent(self, title, start=True, **kwargs):
+        made = super().agent(title, start, **kwargs)
+        made.proxies = [Cable(self, made)]
+        return made
+
+    def server(self, title):
+        server = RealServer(self.agent(title, start=False, name=title), self.outside)
+        self.servers.append(server)
+        self.confluents.append(server.confluent)
+        server.system.run("sh", "-ec", BOOT_NETWORK)
+        return server
+
+    def standalone(self, title):
+        """A Confluent without an agent, which answers."""
+        home = os.path.join(self.folder, title)
+        self.confluents.append(Confluent(System(self.wire.host(title), f"{home}/system"), f"{home}/confluent"))
+        self.confluents[-1].start()
+        return self.confluents[-1].wait()
+
+    def bmc(self, node):
+        if node not in self.bmcs:
+            host = self.wire.host(f"{node}-bmc")
+            self.bmcs[node] = Bmc(host.enter, os.path.join(self.folder, host.name), host.ip,
+                                  f"{self.outside.ip}:{self.serial.port}")
+        return (*super().bmc(node), f"hardwaremanagement.manager={self.bmcs[node].address}",
+                f"secret.hardwaremanagementuser={BMC_USER}", f"secret.hardwaremanagementpassword={BMC_PASSWORD}")
+
+    def identify(self, noderange):
+        for node in self.run("nodelist", noderange).split():
+            self.run(f"nodeattrib {node} id.uuid={node_uuid(node)} net.boot.ipv4_address={NODE_ADDRESS}")
+
+    def dump(self):
+        traces = [one.logs / "trace" for one in self.confluents]
+        return super().dump() + "".join(f"\n---- {one}\n{one.read_text()[-2000:]}" for one in traces if one.exists())
+
+    def end_agents(self):
+        found = super().end_agents()
+        for bmc in self.bmcs.values():
+            bmc.process.kill()
+        self.serial.listener.close()
+        for confluent in self.confluents:
+            confluent.kill()
+            confluent.system.close()
+        return found
+
+
+Site = RealSite if CONFLUENT else StandInSite

@@ -35,6 +35,7 @@ def arm(site, noderange, *attributes, servers=None):
     if os.geteuid() != 0:
         pytest.skip("nodes connect from a port that only root may use")
     site.run(f"nodedefine {noderange} deployment.apiarmed=once deployment.pendingprofile=tiny", *attributes)
+    site.identify(noderange)
     site.serving(servers)
 
 
@@ -56,7 +57,7 @@ class Installer:
         """A key that the server has accepted, or None."""
         key = os.urandom(16).hex()
         try:
-            with Handshake(("127.0.0.1", server.agent.port), timeout=timeout) as handshake:
+            with Handshake(("127.0.0.1", server.agent.port), server.host, timeout=timeout) as handshake:
                 handshake.hash = crypt(key, f"$5${key[:8]}$")
                 handshake.send_name(self.name)
                 handshake.send_key(handshake.read_nonce())

@@ -1,0 +1,264 @@
+"""The real confluent, unmodified. CONFLUENT is a folder with what its packages install in /opt/confluent.
+
+With CONFLUENT set, `Site` of following.py has real confluents in the place of the stand-ins:
+
+    worlds.append(Site())
+    server = worlds[-1].start(2).servers[0]             # mark the test `confluent`, or `real_confluent` if it needs one
+    server.system.run("useradd", "-G", "users", "alice")  # only this server and its agent know the account
+    server.tool("nodepower", "n1", user="alice")        # confluent's tool, at the agent's socket: an Answer
+    server.tool("nodepower", "n1", direct=True)         # as root, at confluent's own socket
+    server.tool(COMMAND, "show", user="alice")          # any other program
+    server.confluent.http("GET", "/nodes/", headers)    # its web API: (status, body)
+    server.folder, server.confluent.logs                # its /etc/confluent and /var/log/confluent
+
+    alone = site.standalone("alone")                    # a Confluent without an agent; it has `system` and tool(), too
+
+Each server is a host on a wire (netns.py) with a mount namespace, so this host's /etc, /run and /var stay as they are.
+The nodes that Site.start() defines have simulated BMCs; site.bmc() makes another one."""
+
+import contextlib
+import http.client
+import json
+import os
+import pathlib
+import re
+import shutil
+import signal
+import socket
+import subprocess
+import time
+
+from .agent import Answer
+from .follower_link import spawn
+from .netns import why_not
+from .process import Process
+from .required import missing
+from .serial import CONTROLLER, CONTROLLER_COMMANDS
+from .wait import wait_until
+from .wire import Session
+
+CONFLUENT = os.environ.get("CONFLUENT", "")
+PROGRAM = ["/opt/confluent/bin/confluent", "-f", "-o"]
+PATH = "/opt/confluent/bin:/usr/sbin:/usr/bin:/sbin:/bin"
+ENVIRONMENT = ["env", "-i", f"PATH={PATH}", "PYTHONPATH=/opt/confluent/lib/python", "PYTHONUNBUFFERED=1", "HOME=/root",
+               "LANG=C.UTF-8"]
+BMC_USER, BMC_PASSWORD = "admin", "secret1"
+
+# For a new mount namespace. $1: an empty folder, which gets what is changed below /etc, /var and /opt; $2: CONFLUENT.
+INSTALL = """
+mkdir "$1/installed"
+mount -n --bind "$2" "$1/installed"
+for top in etc var opt; do
+    mkdir "$1/$top" "$1/$top.work"
+    mount -n -t overlay -o "lowerdir=/$top,upperdir=$1/$top,workdir=$1/$top.work" overlay "/$top"
+done
+mount -n -t tmpfs -o mode=755 tmpfs /run
+mkdir -p /run/confluent /opt/confluent
+for place in etc var/log var/cache var/lib; do
+    mkdir -p "$1/empty/$place" "/$place/confluent"
+    mount -n --bind "$1/empty/$place" "/$place/confluent"
+done
+mount -n --bind -o ro "$1/installed" /opt/confluent
+"""
+
+# Confluent's paths are built in. For a new mount namespace: they lead into the folder $1.
+PLACES = """
+for place in etc run var/log var/cache var/lib; do
+    mkdir -p "$1/$place" && mount -n --bind "$1/$place" "/$place/confluent"
+done
+rm -f /run/confluent/api.sock /run/confluent/pid
+"""
+
+# $3: the host name. When its input ends, also with the test's process, it kills all that runs on its host.
+HOLD = INSTALL + """
+hostname "$3"
+mount -n -t sysfs sysfs /sys
+mount -n -t tmpfs -o mode=700 tmpfs /root
+rm -f /etc/resolv.conf /etc/hosts
+echo nameserver 127.0.0.1 >/etc/resolv.conf
+echo 127.0.0.1 localhost >/etc/hosts
+echo ready
+read -r _ || :
+own=$(readlink /proc/$$/ns/uts)
+for one in $(find /proc/[0-9]*/ns/uts -maxdepth 0 -printf '%l %p\\n' 2>/dev/null | grep -F "$own" | cut -d/ -f3); do
+    [ "$one" = $$ ] || kill -9 "$one" 2>/dev/null || :
+done
+"""
+
+# $1: the socket that the program is to find at the usual place.
+AT_SOCKET = """
+mount -n -t tmpfs -o mode=755 tmpfs /run/confluent
+touch /run/confluent/api.sock
+mount -n --bind "$1" /run/confluent/api.sock
+shift
+exec "$@"
+"""
+
+
+def version():
+    text = pathlib.Path(CONFLUENT, "lib/python/confluent/__init__.py").read_text(encoding="ascii")
+    return re.search(r"__version__ = ['\"](.*)['\"]", text)[1]
+
+
+class System:
+    """A host of a wire with files, accounts and a host name of its own, and with confluent's packages. `enter` is what
+    to put before an argv so that it runs there."""
+
+    def __init__(self, host, folder):
+        if reason := why_not():
+            missing(reason)
+        self.host = host
+        os.makedirs(folder)
+        # pylint: disable=consider-using-with
+        self.holder = subprocess.Popen(
+            [*host.enter, "unshare", "--mount", "--uts", "sh", "-euc", HOLD, "sh", folder, CONFLUENT, host.name],
+            stdin=subprocess.PIPE, stdout=subprocess.PIPE, start_new_session=True)
+        assert self.holder.stdout.readline() == b"ready\n", f"cannot install {CONFLUENT} on {host}"
+        self.enter = ["nsenter", "--net", "--mount", "--uts", f"--target={self.holder.pid}", "--"]
+        self.names = host.run(lambda: socket.socket(type=socket.SOCK_DGRAM))
+        self.names.bind(("127.0.0.1", 53))
+        spawn(self._know_no_name)
+
+    def _know_no_name(self):
+        """Without a name server, confluent waits seconds for each name."""
+        with contextlib.suppress(OSError):
+            while (got := self.names.recvfrom(512))[0]:
+                self.names.sendto(got[0][:2] + b"\x81\x83" + got[0][4:], got[1])
+
+    def path(self, path):
+        """One of its files, for the test."""
+        return pathlib.Path(f"/proc/{self.holder.pid}/root{path}")
+
+    def ask(self, *argv, stdin="", timeout=120):
+        started = time.monotonic()
+        done = subprocess.run([*self.enter, *ENVIRONMENT, *argv], input=stdin, capture_output=True, text=True,
+                              timeout=timeout, check=False)
+        return Answer(["", *argv], done.returncode, done.stdout, done.stderr, time.monotonic() - started)
+
+    def run(self, *argv, **kwargs):
+        """Standard output of a command, which has to succeed."""
+        answer = self.ask(*argv, **kwargs)
+        assert answer.rc == 0, answer
+        return answer.out
+
+    def tool(self, path, *argv, user=None, **kwargs):
+        """A program that finds the socket `path` at /run/confluent/api.sock."""
+        become = ["setpriv", "--reuid", user, "--regid", self.run("id", "-g", user).strip(), "--init-groups",
+                  "env", f"USER={user}", "HOME=/tmp"] if user else []
+        answer = self.ask("unshare", "--mount", "sh", "-euc", AT_SOCKET, "sh", path, *become, *argv, **kwargs)
+        answer.argv = ["", *argv]
+        return answer
+
+    def close(self):
+        self.holder.communicate(timeout=30)
+        with contextlib.suppress(OSError):
+            self.names.shutdown(socket.SHUT_RDWR)
+        self.names.close()
+
+
+class Confluent:
+    """It runs as root. `folder` is its /etc/confluent, `logs` its /var/log/confluent."""
+
+    def __init__(self, system, home):
+        self.system, self.home, self.process = system, home, None
+        self.folder, self.logs = f"{home}/etc", pathlib.Path(home, "var/log")
+        self.socket = f"{home}/run/api.sock"
+        os.makedirs(f"{self.folder}/cfg", 0o700)
+        os.makedirs(f"{home}/run")
+        shutil.copy(pathlib.Path(__file__).with_name("confluent_inside.py"), f"{home}/run")
+
+    def start(self):
+        """Its Process. It does not answer yet."""
+        self.kill()
+        self.process = Process("confluent", [*self.system.enter, *ENVIRONMENT, "setsid", "unshare", "--mount", "sh",
+                                             "-euc", PLACES + 'shift; exec "$@"', "sh", self.home, *PROGRAM])
+        return self.process
+
+    def kill(self):
+        """With the programs that it has started, as systemd does it."""
+        if not self.process:
+            return
+        own = os.readlink(f"/proc/{self.system.holder.pid}/ns/uts")
+        for pid in map(int, filter(str.isdigit, os.listdir("/proc"))):
+            with contextlib.suppress(OSError):
+                if os.getsid(pid) == self.process.pid and os.readlink(f"/proc/{pid}/ns/uts") == own:
+                    os.kill(pid, signal.SIGKILL)
+        self.process.kill()
+        self.process = None
+
+    def wait(self):
+        wait_until(lambda: self.ask("retrieve", "/nodes/") is not None, 120, "confluent to answer", every=0.2)
+        return self
+
+    def ask(self, operation, path, parameters=None, timeout=60):
+        with Session(self.socket, timeout) as session:
+            return session.ask(operation, path, parameters)
+
+    def tool(self, *argv, **kwargs):
+        return self.system.tool(self.socket, *argv, **kwargs)
+
+    def send_http(self, method, path, headers=None, body=None, timeout=60):
+        """As the web server in front of it; the connection, which has the answer."""
+        connection = http.client.HTTPConnection("127.0.0.1", 4005)
+        connection.sock = self.system.host.run(socket.socket)
+        connection.sock.settimeout(timeout)
+        try:
+            connection.sock.connect(("127.0.0.1", 4005))
+            connection.request(method, path, body, headers or {})
+        except OSError:
+            connection.close()
+            raise
+        return connection
+
+    def http(self, *args, **kwargs):
+        """(status, body)"""
+        with contextlib.closing(self.send_http(*args, **kwargs)) as connection:
+            answer = connection.getresponse()
+            return answer.status, answer.read()
+
+    def inside(self, function, *args, timeout=60):
+        """The result of a function of confluent_inside.py, which confluent runs for its debug socket."""
+        line = ("import sys; sys.path += {'/run/confluent'} - {*sys.path}; "
+                f"__import__('confluent_inside').call({json.dumps([function, *args])!r})\n")
+        with socket.socket(socket.AF_UNIX) as debug:
+            debug.settimeout(timeout)
+            debug.connect(f"{self.home}/run/dbg.sock")
+            debug.sendall(line.encode())
+            said = b""
+            while not (found := re.search(rb"result: (.*)\n", said)):
+                more = debug.recv(1 << 20)
+                if not more:
+                    raise ConnectionError("confluent has closed its debug socket")
+                said += more
+                if b"Traceback" in said and said.endswith(b">>> "):
+                    raise RuntimeError(said.decode())
+        return json.loads(found[1])
+
+
+class Bmc:
+    """A simulated BMC at that address of the host that `enter` leads to. serial: ADDRESS:PORT of its node's console."""
+
+    CHASSIS = """#!/bin/sh
+case "$*" in
+*"get power"*) echo "power:$(cat "$0.power")" ;;
+*"set power 0"*) echo 0 >"$0.power" ;;
+*"set power 1"*) echo 1 >"$0.power" ;;
+esac
+"""
+
+    def __init__(self, enter, folder, address, serial):
+        self.folder, self.address = pathlib.Path(folder), address
+        (self.folder / "state").mkdir(parents=True)
+        (self.folder / "commands").write_text(CONTROLLER_COMMANDS)
+        (self.folder / "chassis").write_text(self.CHASSIS)
+        (self.folder / "chassis").chmod(0o700)
+        (self.folder / "chassis.power").write_text("1\n")
+        (self.folder / "lan").write_text(
+            CONTROLLER % {"address": address, "port": 623, "password": BMC_PASSWORD, "serial": serial} +
+            f'chassis_control "{folder}/chassis"\n')
+        self.process = Process("ipmi_sim", [*enter, "ipmi_sim", "-n", "-c", f"{folder}/lan", "-f", f"{folder}/commands",
+                                            "-s", f"{folder}/state"])
+
+    @property
+    def power(self):
+        return "on" if (self.folder / "chassis.power").read_text() == "1\n" else "off"
