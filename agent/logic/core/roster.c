@@ -466,3 +466,10 @@ int64_t roster_revision(const struct roster *r)
 {
 	return r->revision;
 }
+
+bool roster_is_nonvoting(const struct roster *r, const char *name)
+{
+	const struct roster_member *m = roster_find(r, name);
+
+	return m && m->valid && !m->voting;
+}

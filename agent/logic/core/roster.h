@@ -115,6 +115,8 @@ bool roster_complete(const struct roster *r);
 
 /* NULL if the name is unknown. */
 const struct roster_member *roster_find(const struct roster *r, const char *name);
+/* False, too, if there is no such member. */
+bool roster_is_nonvoting(const struct roster *r, const char *name);
 /* The member whose valid record has this member's public key, whatever its name is; NULL: there is
  * none. */
 const struct roster_member *roster_find_own(const struct roster *r);

@@ -19,6 +19,8 @@
 #include "base/mem.h"
 #include "base/num.h"
 #include "base/text.h"
+#include "channel/forward.h"
+#include "channel/subject.h"
 #include "io/clock.h"
 #include "io/loop.h"
 #include "io/net.h"
@@ -30,6 +32,7 @@
 #define ACCEPTED_MAX 4
 /* A part of CHANNEL_TIMEOUT, so that the text says what has taken so long. */
 #define CONNECT_TIMEOUT (3 * USEC_PER_SEC)
+#define FORWARDERS_MAX	16
 /* The end of a refusal, with the collective's id. Its epoch follows. */
 #define DELETED "it was deleted from the collective %s, epoch "
 
@@ -38,6 +41,9 @@ struct channel {
 	char *name, *collective;
 	json *hello;
 	struct list peers; /* oldest first */
+	struct list forwards;
+	json *failed;  /* has the names of the members to which the last connection has failed */
+	unsigned turn; /* among the forwarders */
 	struct err error;
 	usec_t error_at;
 	struct log_limit refusals;
@@ -51,7 +57,9 @@ struct peer {
 	char *dialled;			/* address and port; NULL: the member is known */
 	char key[PRIVKEY_HASH_LEN + 1]; /* in the registry */
 	bool accepted;			/* the other member has connected */
+	bool linked;			/* the link has the connection */
 	bool greeted;
+	bool any_forwarder; /* until it is greeted, it has only streams that another member can forward as well */
 	bool probe; /* of either side: it ends after the hellos */
 	channel_probe_fn *probed;
 	void *arg;
@@ -85,11 +93,23 @@ static const char *peer_shown(const struct peer *peer)
 	return peer->dialled ? peer->dialled : peer->member;
 }
 
+static void peer_set_failed(const struct peer *peer, bool failed)
+{
+	if (peer->accepted || peer->dialled)
+		return;
+	json_remove(peer->channel->failed, peer->member);
+	if (failed)
+		json_set_bool(peer->channel->failed, peer->member, true);
+}
+
+static void peer_fail(struct peer *peer, int rc, const char *why);
+
 /* A stranger gets no hello. */
 static void peer_greet(struct peer *peer, struct stream *stream)
 {
 	CLEANUP(json_freep) json *hello = json_clone(peer->channel->hello);
 
+	peer->linked = true;
 	json_set_i64(hello, "time", clock_wall());
 	json_set_bool(hello, "probe", peer->probe);
 	link_connect(peer->connection, stream, peer->accepted && !*peer->member ? NULL : hello);
@@ -121,6 +141,8 @@ static int peer_on_hello(const json *hello, struct err *err, void *arg)
 		return err_set(err, -EACCES, "%s and %s belong to different collectives",
 			peer->channel->name, peer_shown(peer));
 	peer->greeted = true;
+	peer->any_forwarder = false;
+	peer_set_failed(peer, false);
 	loop_timer_at(peer->timer, USEC_NEVER);
 	if (peer->accepted)
 		json_as_bool(json_get(hello, "probe"), &peer->probe);
@@ -134,9 +156,17 @@ static int peer_on_hello(const json *hello, struct err *err, void *arg)
 static int peer_on_open(struct link_stream *stream, const json *subject, struct err *err, void *arg)
 {
 	const struct peer *peer = arg;
-	const struct channel_config *config = &peer->channel->config;
+	struct channel *channel = peer->channel;
+	const struct channel_config *config = &channel->config;
+	const char *from = json_text(json_get(subject, "from"));
 
-	return config->ops.open(stream, peer->member, subject, err, config->arg);
+	if (text_eq(json_text(json_get(subject, "service")), SERVICE_FORWARD))
+		return forward_accept(&channel->forwards, channel, channel->name, stream,
+			peer->member, subject, err);
+	/* Each member has the collective's keys, so a forwarder is believed as much as the member that it names. */
+	if (!from || !name_valid(from))
+		from = peer->member;
+	return config->ops.open(stream, from, subject, err, config->arg);
 }
 
 /* Keeps why a connection has failed. An orderly end, also that of the other agent, is none. */
@@ -147,6 +177,8 @@ static void peer_on_closed(int rc, const char *why, void *arg)
 
 	log_debug("channel", "connection %s %s: %s", peer->accepted ? "from" : "to",
 		peer_shown(peer), why);
+	if (!peer->greeted || rc == -ETIMEDOUT)
+		peer_set_failed(peer, true);
 	if (peer->probed)
 		TAKE(peer->probed)(rc ? rc : -ECONNRESET, why, NULL, peer->arg);
 	if (rc != -ECONNRESET && !peer->probe && *peer_shown(peer)) {
@@ -164,7 +196,7 @@ static void peer_on_timer(void *arg)
 	bool in_use = link_streams(peer->connection) > 0;
 
 	if (!peer->greeted) {
-		link_fail(peer->connection, -ETIMEDOUT, "it did not answer in time");
+		peer_fail(peer, -ETIMEDOUT, "it did not answer in time");
 	} else if (!in_use && !peer->used) {
 		link_refuse(peer->connection, -ECONNRESET, "");
 	} else {
@@ -259,7 +291,7 @@ static void peer_on_handshake_closed(int rc, const char *why, void *arg)
 {
 	struct peer *peer = arg;
 
-	link_fail(peer->connection, rc ? rc : -EPROTO, rc ? why : "it has closed the connection");
+	peer_fail(peer, rc ? rc : -EPROTO, rc ? why : "it has closed the connection");
 }
 
 static int peer_begin_handshake(struct peer *peer, int fd, struct err *err)
@@ -291,10 +323,54 @@ static void peer_on_connect(int fd, const char *why, void *arg)
 
 	net_connect_free(TAKE(peer->connect));
 	if (fd < 0) {
-		link_fail(peer->connection, fd, why);
+		peer_fail(peer, fd, why);
 		return;
 	}
 	rc = peer_begin_handshake(peer, fd, &err);
+	if (rc < 0)
+		link_fail(peer->connection, rc, err.text);
+}
+
+/* Finds the forwarder whose turn it is. even_failed: take one that has failed if there is no other. */
+static bool channel_next_forwarder(
+	struct channel *channel, bool even_failed, struct channel_member *ret)
+{
+	const struct channel_config *config = &channel->config;
+	const char *names[FORWARDERS_MAX];
+	unsigned n = config->ops.forwarders(names, FORWARDERS_MAX, config->arg);
+
+	for (unsigned i = 0; i < n; i++) {
+		const char *name = names[channel->turn++ % n];
+
+		if (!json_get(channel->failed, name))
+			return config->ops.find(name, NULL, ret, config->arg);
+	}
+	return n && even_failed &&
+	       config->ops.find(names[channel->turn++ % n], NULL, ret, config->arg);
+}
+
+/* The connection could not be made. As long as its link has sent nothing, another forwarder can take its streams. */
+static void peer_fail(struct peer *peer, int rc, const char *why)
+{
+	struct channel *channel = peer->channel;
+	struct channel_member next;
+	struct err err = {""};
+
+	peer_set_failed(peer, true);
+	if (!peer->any_forwarder) {
+		link_fail(peer->connection, rc, why);
+		return;
+	}
+	err_set(&err, rc, "%s, which forwards to it, can't be reached: %s", peer->member, why);
+	if (!peer->linked && channel_next_forwarder(channel, false, &next)) {
+		net_connect_free(TAKE(peer->connect));
+		stream_free(TAKE(peer->handshake));
+		memcpy(peer->member, next.name, sizeof(peer->member));
+		memcpy(peer->key, next.key, sizeof(peer->key));
+		loop_timer_after(peer->timer, CHANNEL_TIMEOUT);
+		rc = net_connect_new(&peer->connect, channel->config.loop, next.address, next.port,
+			CONNECT_TIMEOUT, peer_on_connect, peer, &err);
+	}
 	if (rc < 0)
 		link_fail(peer->connection, rc, err.text);
 }
@@ -317,27 +393,44 @@ int channel_open_with(struct link_stream **ret, struct channel *channel, const c
 	unsigned flags, const json *subject, const struct link_stream_ops *ops, void *arg,
 	struct err *err)
 {
-	struct channel_member found;
+	const struct channel_config *config = &channel->config;
+	CLEANUP(json_freep) json *outer = NULL;
+	struct channel_member found, forwarder;
 	struct peer *peer, *usable = NULL;
 	int rc = 0;
 
 	if (!channel->config.ops.find(member, NULL, &found, channel->config.arg))
 		return err_set(err, -ENOENT, "%s is not a member of this collective", member);
+	/* Without quorum all forwarders may be gone for long, while the registry still lists them as active. */
+	if (found.forwarded && !(flags & CHANNEL_BY_NAME) &&
+		channel_next_forwarder(channel,
+			config->ops.has_present_registry &&
+				config->ops.has_present_registry(config->arg),
+			&forwarder)) {
+		outer = json_new_object();
+		json_set_str(outer, "service", SERVICE_FORWARD);
+		json_set_str(outer, "to", member);
+		json_set(outer, "subject", json_clone(subject));
+		found = forwarder;
+	}
 	list_foreach (peer, &channel->peers, link) {
 		if (!peer->accepted && !peer->dialled && !peer->probe &&
-			text_eq(peer->member, member) && text_eq(peer->key, found.key) &&
+			(peer->greeted || peer->any_forwarder == (outer != NULL)) &&
+			text_eq(peer->member, found.name) && text_eq(peer->key, found.key) &&
 			link_usable(peer->connection))
 			usable = peer;
 	}
 	if (flags & CHANNEL_BY_NAME)
 		snprintf(found.address, sizeof(found.address), "%s", found.name);
-	if (!usable)
+	if (!usable) {
 		rc = channel_connect(&usable, channel, &found, err);
-	if (rc < 0)
-		return rc;
+		if (rc < 0)
+			return rc;
+		usable->any_forwarder = outer;
+	}
 	usable->used = true;
 	usable->kept |= !(flags & CHANNEL_RARE);
-	return link_open(ret, usable->connection, subject, ops, arg, err);
+	return link_open(ret, usable->connection, outer ? outer : subject, ops, arg, err);
 }
 
 int channel_open(struct link_stream **ret, struct channel *channel, const char *member,
@@ -530,6 +623,8 @@ struct channel *channel_new(const struct channel_config *config)
 	json_set_str(channel->hello, "version", config->version);
 	json_set_str(channel->hello, "collective", config->collective);
 	list_init(&channel->peers);
+	list_init(&channel->forwards);
+	channel->failed = json_new_object();
 	return channel;
 }
 
@@ -541,6 +636,8 @@ void channel_free(struct channel *channel)
 		return;
 	while ((peer = list_first(&channel->peers, struct peer, link)))
 		peer_free(peer);
+	forward_free_all(&channel->forwards);
+	json_free(channel->failed);
 	json_free(channel->hello);
 	free(channel->name);
 	free(channel->collective);

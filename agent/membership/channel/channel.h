@@ -10,6 +10,9 @@
  * certificate counts. Call channel_members_changed() after each change of the registry: connections to deleted members
  * end at once. Without quorum the last known registry counts.
  *
+ * Two nonvoting members need not reach each other: the voting members forward their streams, in turn. If no connection to
+ * one of these can be made, the waiting streams go to the next. Only without any of them is the connection direct.
+ *
  * A member of release 0.1.0 does not know the protocol: opening fails with a text that says so.
  *
  * A server that knows no registry, or a very old one, can call channel_dial(): whoever answers at the address has to show
@@ -40,11 +43,15 @@ struct channel_member {
 	char address[256];
 	int port;
 	char key[PRIVKEY_HASH_LEN + 1];
+	bool forwarded; /* streams to it go through one of channel_ops.forwarders */
 };
 
 struct channel_ops {
 	/* The member with this name, or with this key; the other argument is NULL. False: there is none. */
 	bool (*find)(const char *name, const char *key, struct channel_member *ret, void *arg);
+	/* Stores the names of the members that forward this one's streams, at most max, and returns their number. May be
+	 * NULL if no member is `forwarded`. */
+	unsigned (*forwarders)(const char **ret, unsigned max, void *arg);
 	/* False: this server has not seen the registry yet, so `find` finds nobody. */
 	bool (*has_registry)(void *arg);
 	/* This server's registry is the present one, so whom `find` does not find is no member. NULL: that is never

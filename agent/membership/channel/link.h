@@ -83,6 +83,8 @@ void link_stream_pause(struct link_stream *stream, bool paused);
 /* Sends what is queued, then ends the stream. why is told to the other side; NULL: it has finished. Nothing is called
  * any more, and the stream must not be used again. */
 void link_stream_finish(struct link_stream *stream, const char *why);
+/* As link_stream_finish(), for a forwarded stream whose other connection has ended: `closed` gets -EHOSTUNREACH. */
+void link_stream_lose(struct link_stream *stream, const char *why);
 /* As link_stream_finish(), but drops what is queued. */
 void link_stream_free(struct link_stream *stream, const char *why);
 

@@ -18,6 +18,8 @@
 #define CREDIT_MIN (LINK_WINDOW / 4)
 /* What is queued, the longest piece that is added to it, and sent bytes at the front that make up to half of it. */
 #define OUT_MAX ((size_t)64 << 20)
+/* Precedes the reason of link_stream_lose(). */
+#define LOST '\1'
 
 static struct link_stream *link_stream_new(struct link *link, uint32_t number)
 {
@@ -141,6 +143,10 @@ void link_stream_on_end(struct link_stream *s, const struct message *m)
 	s->ended = true;
 	s->rc = m->len ? -EREMOTEIO : 0;
 	s->why = message_reason(m);
+	if (m->len && m->body[0] == LOST) {
+		s->rc = -EHOSTUNREACH;
+		memmove(s->why, s->why + 1, strlen(s->why));
+	}
 	list_del(&s->turn);
 	link_stream_drop_queue(s);
 	link_stream_wake(s);
@@ -332,6 +338,13 @@ void link_stream_finish(struct link_stream *stream, const char *why)
 	link_stream_count_consumed(stream, stream->in.len);
 	buf_wipe(&stream->in);
 	link_stream_ask_turn(stream);
+}
+
+void link_stream_lose(struct link_stream *stream, const char *why)
+{
+	CLEANUP(freep) char *marked = xasprintf("%c%s", LOST, why);
+
+	link_stream_finish(stream, marked);
 }
 
 void link_stream_free(struct link_stream *stream, const char *why)

@@ -69,7 +69,9 @@ static char *etcd_addresses(const struct join_etcd *j)
 		CLEANUP(freep) char *peer = reach_address(host, j->config.rt->conf->etcd.peer_port);
 		if (is_own_host(j, &own, host)) {
 			has_own = true;
-			rc = buf_printf(&b, " %s %s", client, peer);
+			rc = buf_printf(&b, " %s", client);
+			if (rc == 0 && j->redeem->voting)
+				rc = buf_printf(&b, " %s", peer);
 		} else {
 			rc = buf_printf(&others, " %s", client);
 		}
@@ -129,9 +131,9 @@ static void join_etcd_on_open(int rc, const char *why, void *arg)
 {
 	struct join_etcd *j = arg;
 	const struct enroll_request *request = j->redeem->request;
-	/* a server without etcd needs only the first */
+	/* a server without etcd needs only the first, and a nonvoting one never runs it */
 	const int ports[] = {request->port, request->etcd->client_port, request->etcd->peer_port};
-	size_t n = *request->etcd->version ? ARRAY_SIZE(ports) : 1;
+	size_t n = *request->etcd->version && j->redeem->voting ? ARRAY_SIZE(ports) : 1;
 	char *addresses[ARRAY_SIZE(ports)];
 
 	if (rc == -ECANCELED)

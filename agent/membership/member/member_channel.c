@@ -24,6 +24,8 @@ static void describe(const struct roster_member *m, struct channel_member *ret)
 	snprintf(ret->address, sizeof(ret->address), "%s", active ? m->active.value : m->address);
 	snprintf(ret->key, sizeof(ret->key), "%s", m->key);
 	ret->port = active && m->active.port ? m->active.port : m->port;
+	/* a forwarder could not pass on that release 0.1.0 has no channel */
+	ret->forwarded = !m->voting && !text_starts(m->version, "0.1.");
 }
 
 static const struct roster_member *find_key(const struct roster *roster, const char *key)
@@ -90,6 +92,26 @@ static bool on_find(const char *name, const char *key, struct channel_member *re
 	return true;
 }
 
+static unsigned on_forwarders(const char **ret, unsigned max, void *arg)
+{
+	const struct member_channel_config *config = arg;
+	const struct roster *roster = member_roster(config->member);
+	const struct roster_member *all[ROSTER_MAX];
+	unsigned count = roster_list(roster, ROSTER_ACTIVE | ROSTER_VOTING, NULL, all, ROSTER_MAX),
+		 n = 0;
+
+	if (!roster_is_nonvoting(roster, member_name(config->member)))
+		return 0;
+	for (unsigned i = 0; i < MIN(count, ROSTER_MAX) && n < max; i++) {
+		const char *version = all[i]->version;
+
+		if (!text_starts(version, "0.1.") && !text_starts(version, "0.2.") &&
+			!text_starts(version, "0.3."))
+			ret[n++] = all[i]->name;
+	}
+	return n;
+}
+
 static void on_member_key(const struct store_kv *kv UNUSED, void *arg)
 {
 	*(bool *)arg = true;
@@ -154,6 +176,7 @@ struct channel *member_channel_new(const struct member_channel_config *config)
 		.collective = config->identity->bundle->id,
 		.epoch = config->identity->bundle->epoch,
 		.ops = {.find = on_find,
+			.forwarders = on_forwarders,
 			.has_registry = on_has_registry,
 			.has_present_registry = on_has_present_registry,
 			.trust = on_trust,

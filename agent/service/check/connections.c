@@ -68,8 +68,11 @@ struct connections *connections_new(struct loop *loop, const struct member_parts
 	usec_t time, connections_done_fn *done, void *arg)
 {
 	const struct roster_member *all[ROSTER_MAX];
-	unsigned n = roster_list(member_roster(parts->member), 0, member_compare, all, ROSTER_MAX);
+	const struct roster *roster = member_roster(parts->member);
 	const char *self = member_name(parts->member);
+	/* nonvoting members need not reach each other */
+	unsigned n = roster_list(roster, roster_is_nonvoting(roster, self) ? ROSTER_VOTING : 0,
+		member_compare, all, ROSTER_MAX);
 	struct connections *c = xcalloc(1, sizeof(*c));
 	unsigned first = 0;
 

@@ -60,6 +60,8 @@ static void judge_connections(
 	const struct survey *s, const struct surveyed *m, struct findings *list)
 {
 	CLEANUP(buf_done) struct buf detail = BUF_INIT(512);
+	const struct member *member = s->check->env.parts->member;
+	bool nonvoting = member && roster_is_nonvoting(member_roster(member), m->name);
 	const char *why = NULL;
 	const json *it;
 
@@ -68,6 +70,9 @@ static void judge_connections(
 		const struct surveyed *other = json_name(it) ? survey_find(s, json_name(it)) : NULL;
 
 		if (!other || !other->report)
+			continue;
+		/* release 0.3.0 also tries the nonvoting members from one of them */
+		if (nonvoting && roster_is_nonvoting(member_roster(member), other->name))
 			continue;
 		if (buf_printf(&detail, "%s%s", why ? ", " : "", other->name) < 0)
 			break;

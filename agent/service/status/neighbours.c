@@ -27,7 +27,7 @@
 #define PERIOD	     (12 * USEC_PER_SEC)
 #define AGAIN	     (2 * USEC_PER_SEC)
 #define FAILURES_MIN 2
-/* A test costs both sides a handshake, which is most of what an idle agent does. Among more members than this, a round of
+/* A test costs both sides a handshake, which is most of what an idle agent does. Among more voting members than this, a round of
  * all others takes minutes anyway, and `collective check` tests all pairs at once. */
 #define FEW_MEMBERS 5
 #define PERIOD_MANY (120 * USEC_PER_SEC)
@@ -63,15 +63,25 @@ static const struct roster_member *neighbours_active(const struct neighbours *n,
 	return m && m->is_active && member_quorum(n->parts->member) ? m : NULL;
 }
 
+static bool neighbours_is_nonvoting(const struct neighbours *n)
+{
+	return roster_is_nonvoting(member_roster(n->parts->member), member_name(n->parts->member));
+}
+
 static usec_t target_pause(const struct target *t)
 {
 	const struct neighbours *n = t->all;
+	const struct roster *roster = member_roster(n->parts->member);
+	unsigned nonvoting = roster_list(roster, ROSTER_ACTIVE | ROSTER_NONVOTING, NULL, NULL, 0);
 
 	if (t->failures)
 		return t->failures == 1 ? AGAIN : PERIOD;
-	if (t == &n->targets[PORT_OTHER] && roster_list(member_roster(n->parts->member),
-						    ROSTER_ACTIVE, NULL, NULL, 0) > FEW_MEMBERS)
+	if (t == &n->targets[PORT_OTHER] &&
+		roster_list(roster, ROSTER_ACTIVE | ROSTER_VOTING, NULL, NULL, 0) > FEW_MEMBERS)
 		return PERIOD_MANY;
+	/* all nonvoting members test the same few, which get about two tests a second from them */
+	if (neighbours_is_nonvoting(n))
+		return usec_min(usec_max(PERIOD, nonvoting * USEC_PER_SEC), PERIOD_MANY);
 	return PERIOD;
 }
 
@@ -168,8 +178,9 @@ static const struct roster_member *neighbours_after(
 	const struct neighbours *n, const char *name, const char *except)
 {
 	const struct roster_member *all[ROSTER_MAX], *first = NULL, *next = NULL;
+	unsigned filter = ROSTER_ACTIVE | (neighbours_is_nonvoting(n) ? ROSTER_VOTING : 0);
 	unsigned count =
-		roster_list(member_roster(n->parts->member), ROSTER_ACTIVE, NULL, all, ROSTER_MAX);
+		roster_list(member_roster(n->parts->member), filter, NULL, all, ROSTER_MAX);
 
 	for (unsigned i = 0; i < MIN(count, ROSTER_MAX); i++) {
 		const struct roster_member *m = all[i];
@@ -341,7 +352,8 @@ void neighbours_facts(struct neighbours *n, struct dependencies *ret)
 	}
 	/* two members would both report the same difference */
 	if (next && neighbours_active(n, next) &&
-		(*n->targets[PORT_OTHER].member || strcmp(self, next) < 0))
+		(roster_list(member_roster(n->parts->member), ROSTER_ACTIVE, NULL, NULL, 0) > 2 ||
+			strcmp(self, next) < 0))
 		ret->neighbour = n->next;
 }
 

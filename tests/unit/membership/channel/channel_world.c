@@ -79,6 +79,16 @@ static bool on_find(const char *name, const char *key, struct channel_member *re
 	return false;
 }
 
+static unsigned on_forwarders(const char **ret, unsigned max, void *arg)
+{
+	const struct member *m = arg;
+	unsigned n = 0;
+
+	for (; n < MIN(max, MEMBERS) && m->forwarders[n]; n++)
+		ret[n] = m->forwarders[n];
+	return n;
+}
+
 static bool on_has_registry(void *arg UNUSED)
 {
 	return !no_registry;
@@ -151,6 +161,7 @@ struct channel *channel_of(struct member *m, const char *name, const char *colle
 		.collective = collective,
 		.epoch = m->epoch,
 		.ops = {.find = on_find,
+			.forwarders = on_forwarders,
 			.has_registry = on_has_registry,
 			.has_present_registry = on_has_present_registry,
 			.trust = on_trust,

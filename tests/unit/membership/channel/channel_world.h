@@ -23,7 +23,8 @@ struct served {
 struct member {
 	struct channel_member record; /* in the registry; no name: deleted */
 	struct test_cert cert;
-	unsigned epoch; /* for channel_of() */
+	unsigned epoch;			 /* for channel_of() */
+	const char *forwarders[MEMBERS]; /* of its streams, up to the first NULL */
 	struct channel *channel;
 	struct net_listener *listener;
 	struct tls_server *tls;

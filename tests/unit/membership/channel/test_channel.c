@@ -316,6 +316,97 @@ START_TEST(a_member_can_not_have_many_connections)
 }
 END_TEST
 
+/* ---- forwarded streams ---- */
+
+static void forward_through(const char *one, const char *other)
+{
+	members[MGT3].record.forwarded = true;
+	members[MGT1].forwarders[0] = one;
+	members[MGT1].forwarders[1] = other;
+}
+
+static bool first_has_closed(void)
+{
+	return first.closed;
+}
+
+START_TEST(a_forwarded_stream_names_its_origin_and_passes_on_its_end)
+{
+	forward_through("mgt2", NULL);
+	ask(&first, MGT1, "mgt3");
+	first_is_answered();
+	ck_assert_str_eq(members[MGT3].opened_by, "mgt1");
+	ck_assert_uint_eq(members[MGT2].opened, 0);
+	ck_assert_uint_eq(status_of(MGT2).streams, 2);
+	link_stream_finish(members[MGT3].served[0].stream, _i ? "no" : NULL);
+	run_until(first_has_closed);
+	ck_assert_int_eq(first.rc, _i ? -EREMOTEIO : 0);
+	ck_assert_str_eq(first.why.text, _i ? "no" : "");
+}
+END_TEST
+
+START_TEST(what_the_forwarder_does_not_reach_has_not_refused)
+{
+	forward_through("mgt2", NULL);
+	net_listener_free(TAKE(members[MGT3].listener));
+	ask(&first, MGT1, "mgt3");
+	run_until(first_has_closed);
+	ck_assert_int_eq(first.rc, -EHOSTUNREACH);
+	ck_assert_ptr_eq(strstr(first.why.text, "through mgt2: "), first.why.text);
+}
+END_TEST
+
+START_TEST(streams_turn_to_the_next_forwarder)
+{
+	/* mgt1's own closed port stands for a forwarder that is down */
+	members[MGT2].record.forwarded = true;
+	members[MGT1].forwarders[0] = "mgt1";
+	members[MGT1].forwarders[1] = "mgt3";
+	net_listener_free(TAKE(members[MGT1].listener));
+	ask(&first, MGT1, "mgt2");
+	first_is_answered();
+	ck_assert_str_eq(members[MGT2].opened_by, "mgt1");
+	ck_assert_uint_eq(status_of(MGT3).streams, 2);
+}
+END_TEST
+
+START_TEST(without_quorum_and_forwarders_the_connection_is_direct)
+{
+	present_registry = _i;
+	forward_through("mgt2", NULL);
+	net_listener_free(TAKE(members[MGT2].listener));
+	ask(&first, MGT1, "mgt3");
+	first_fails_with("mgt2, which forwards to it, can't be reached");
+	ask(&second, MGT1, "mgt3");
+	run_until(both_are_over);
+	ck_assert_int_eq(second.closed, present_registry);
+}
+END_TEST
+
+static bool first_has_everything(void)
+{
+	return first.got.len == LINK_STREAM_QUEUE + strlen("hello");
+}
+
+START_TEST(a_slow_reader_of_a_forwarded_stream_pauses_the_sender)
+{
+	CLEANUP(freep) char *bytes = xcalloc(1, LINK_STREAM_QUEUE);
+
+	forward_through("mgt2", NULL);
+	ask(&first, MGT1, "mgt3");
+	first_is_answered();
+	first.got.max = 2 * LINK_STREAM_QUEUE;
+	link_stream_pause(first.stream, true);
+	ck_assert_int_eq(
+		link_stream_send(members[MGT3].served[0].stream, bytes, LINK_STREAM_QUEUE), 0);
+	run_for(USEC_PER_SEC);
+	ck_assert_uint_gt(
+		link_stream_queued(members[MGT3].served[0].stream), LINK_STREAM_QUEUE / 2);
+	link_stream_pause(first.stream, false);
+	run_until(first_has_everything);
+}
+END_TEST
+
 static Suite *make_suite(void)
 {
 	Suite *s = suite_create("channel/channel");
@@ -340,6 +431,11 @@ static Suite *make_suite(void)
 	tcase_add_loop_test(t, an_agent_ends_with_open_streams, 0, 2);
 	tcase_add_loop_test(t, an_agent_ends_while_it_connects, 0, 10);
 	tcase_add_test(t, a_member_can_not_have_many_connections);
+	tcase_add_loop_test(t, a_forwarded_stream_names_its_origin_and_passes_on_its_end, 0, 2);
+	tcase_add_test(t, what_the_forwarder_does_not_reach_has_not_refused);
+	tcase_add_test(t, streams_turn_to_the_next_forwarder);
+	tcase_add_loop_test(t, without_quorum_and_forwarders_the_connection_is_direct, 0, 2);
+	tcase_add_test(t, a_slow_reader_of_a_forwarded_stream_pauses_the_sender);
 	suite_add_tcase(s, t);
 	return s;
 }
