@@ -14,6 +14,7 @@
 #include "cli/ask.h"
 #include "cli/backup.h"
 #include "cli/client.h"
+#include "cli/dump_export.h"
 #include "cli/dump_files.h"
 #include "cli/progress.h"
 #include "cli/rows.h"
@@ -22,7 +23,8 @@
 
 struct dump_state {
 	struct dump_files *files;
-	json *begin; /* the first frame; it may have keys in clear */
+	struct dump_export *export; /* NULL: the backup is for a collective */
+	json *begin;		    /* the first frame; it may have keys in clear */
 	json *end;
 	json *parts;  /* the attributes of the next entry; NULL: it has them itself */
 	size_t nodes; /* received so far */
@@ -31,13 +33,29 @@ struct dump_state {
 static void dump_state_done(struct dump_state *d)
 {
 	dump_files_free(d->files);
+	dump_export_free(d->export);
 	json_wipe(d->begin);
 	json_free(d->end);
 	json_free(d->parts);
 }
 
+static void dump_add(struct dump_state *d, const char *kind, const char *name, const json *entry)
+{
+	CLEANUP(json_wipep) json *exported = NULL;
+
+	if (d->export && entry)
+		entry = exported = dump_export_entry(d->export, kind, name, entry);
+	if (text_eq(kind, "node"))
+		dump_files_node(d->files, name, entry);
+	else if (text_eq(kind, "group"))
+		dump_files_group(d->files, name, entry);
+	else
+		dump_files_account(d->files, text_eq(kind, "user"), name, entry);
+}
+
 static int dump_on_frame(const json *frame, void *arg)
 {
+	static const char *const kinds[] = {"node", "group", "user", "usergroup"};
 	struct dump_state *d = arg;
 	const json *entry = d->parts ? d->parts : json_at(frame, "entry");
 	const json *part = json_first(json_at(frame, "part"));
@@ -51,15 +69,11 @@ static int dump_on_frame(const json *frame, void *arg)
 	}
 	if (json_at(frame, "node"))
 		progress_report("%zu nodes read", ++d->nodes);
-	if (json_str(frame, "node", &name, NULL) == 0)
-		dump_files_node(d->files, name, entry);
-	else if (json_str(frame, "group", &name, NULL) == 0)
-		dump_files_group(d->files, name, entry);
-	else if (json_str(frame, "user", &name, NULL) == 0)
-		dump_files_account(d->files, true, name, json_at(frame, "entry"));
-	else if (json_str(frame, "usergroup", &name, NULL) == 0)
-		dump_files_account(d->files, false, name, json_at(frame, "entry"));
-	else if (json_at(frame, "begin") && !d->begin)
+	for (size_t i = 0; i < ARRAY_SIZE(kinds); i++) {
+		if (json_str(frame, kinds[i], &name, NULL) == 0)
+			dump_add(d, kinds[i], name, entry);
+	}
+	if (json_at(frame, "begin") && !d->begin)
 		d->begin = json_clone(json_at(frame, "begin"));
 	json_free(TAKE(d->parts));
 	return 0;
@@ -146,6 +160,8 @@ static void dump_print_notes(struct call *call, const struct dump_state *d)
 			"collective show -v; for secrets stored in clear, run collective secret "
 			"seal and back up again)\n",
 			(long long)invalid, invalid == 1 ? "" : "s", invalid == 1 ? "it" : "them");
+	if (d->export)
+		dump_export_print_notes(d->export, call->err);
 	if (call_option(call, "unprotected") || call_option(call, "for-confluent"))
 		fprintf(call->err, "%s decrypts all secrets of this backup: store it separately\n",
 			DUMP_KEYS);
@@ -179,16 +195,19 @@ int dump_to(struct call *call, const char *folder, json *request)
 	struct err err = {""};
 	int rc;
 
+	if (call_option(call, "for-confluent"))
+		d.export = dump_export_new(DUMP_EXPORT_ATTRIBUTES);
 	json_set_bool(request, "parts", true);
 	if (rows_ask(call, request, PAUSE_MAX, dump_on_frame, &d, &d.end) != CLI_OK)
 		return CLI_FAILED;
 	if (!d.begin || !json_is_object(json_at(d.begin, "members")))
 		return command_failed(call, "unexpected answer from collectived");
 	dump_files_uuid(d.files, json_text(json_at(d.end, "uuid")));
+	if (d.export)
+		dump_files_next_index(d.files, dump_export_next_index(d.export));
 	progress_report("Writing the files");
 	/* confluentdbutil would take the members for those of its own collective mode */
-	rc = dump_files_write(d.files, folder,
-		call_option(call, "for-confluent") ? NULL : json_at(d.begin, "members"),
+	rc = dump_files_write(d.files, folder, d.export ? NULL : json_at(d.begin, "members"),
 		json_at(d.begin, "keys"), &err);
 	progress_end();
 	return rc < 0 ? command_failed(call, err.text) : dump_print(call, &d, folder);

@@ -192,6 +192,13 @@ void dump_files_uuid(struct dump_files *f, const char *uuid)
 	json_set_str(f->globals, DUMP_UUID, uuid);
 }
 
+void dump_files_next_index(struct dump_files *f, int64_t index)
+{
+	if (!f->globals)
+		f->globals = json_new_object();
+	json_set_number(f->globals, "max_node_index", index);
+}
+
 static int by_name_and_order(const void *a, const void *b)
 {
 	const struct entry *entry_a = a, *entry_b = b;

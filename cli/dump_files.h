@@ -39,6 +39,9 @@ void dump_files_account(struct dump_files *f, bool user, const char *name, const
 /* NULL: the site has none. */
 void dump_files_uuid(struct dump_files *f, const char *uuid);
 
+/* For confluentdbutil, after dump_files_uuid(): the id.index of the next node that is created. */
+void dump_files_next_index(struct dump_files *f, int64_t index);
+
 /* Call it when everything was added. */
 void dump_files_count(struct dump_files *f, size_t *ret_nodes, size_t *ret_groups);
 /* members: the content of collective.json. keys: the content of keys.json. NULL: there is none, and that file

@@ -12,6 +12,7 @@ cli_libcli_a_SOURCES = \
 	cli/commands.c cli/commands.h \
 	cli/drain.c \
 	cli/dump.c \
+	cli/dump_export.c cli/dump_export.h \
 	cli/dump_files.c cli/dump_files.h \
 	cli/etcdctl.c \
 	cli/hardware.c \

@@ -213,7 +213,7 @@ def test_a_backup_for_confluent_has_its_master_key_and_its_form_of_secrets(membe
         collective(mgt1, "dump", folder, "--for-confluent")
     finally:
         os.unlink(mgt1.path("confluent-master.key"))
-    assert sorted(os.listdir(folder)) == ["keys.json", "main.json"]
+    assert sorted(os.listdir(folder)) == ["globals.json", "keys.json", "main.json"]
     assert load(folder, "keys.json") == {"cryptkey": "*unencrypted:" + key}
     node = load(folder)["nodes"]["n1"]
     assert node["secret.ipmikg"]["cryptvalue"].endswith("!Ag==") and node["crypted.rootpassword"] == {}
