@@ -108,27 +108,19 @@ static int hardware_print_status(struct call *call, const struct hardware_action
 
 /* ---- enable ---- */
 
-/* Also shows, before anything is changed, that confluentdbutil works. */
-static int enable_count_dump(
-	const struct hardware_state *state, struct hardware_read *ret, struct err *err)
-{
-	CLEANUP(restore_files_done) struct restore_files files = {NULL};
-	int rc = hardware_make_dump(state, err);
-
-	if (rc == 0)
-		rc = hardware_folder_read_dump(&state->confluent, HARDWARE_DUMP, &files, err);
-	hardware_forget_dump();
-	*ret = (struct hardware_read){.nodes = files.n_nodes, .groups = files.n_groups};
-	return rc;
-}
-
-/* Counts the nodes that will be read. An error: they have secrets, which only a dump has. */
-static int enable_count(struct call *call, const struct hardware_state *state,
+/* Puts confluent's database into HARDWARE_DUMP, and counts its nodes. Without confluentdbutil it is read at the socket,
+ * and it is an error if there are secrets. */
+static int enable_read(struct call *call, const struct hardware_state *state,
 	struct hardware_read *ret, struct err *err)
 {
-	int rc = state->tool ? enable_count_dump(state, ret, err)
-			     : hardware_read(call->socket, NULL, ret, err);
+	CLEANUP(restore_files_done) struct restore_files files = {NULL};
+	int rc = state->tool ? hardware_make_dump(state, err)
+			     : hardware_read(call->socket, HARDWARE_DUMP, ret, err);
 
+	if (rc == 0 && state->tool) {
+		rc = hardware_folder_read_dump(&state->confluent, HARDWARE_DUMP, &files, err);
+		*ret = (struct hardware_read){.nodes = files.n_nodes, .groups = files.n_groups};
+	}
 	if (rc < 0 || ret->secrets == 0 || call_option(call, "without-secrets"))
 		return rc;
 	return err_set(err, -ENODATA,
@@ -161,6 +153,9 @@ static void enable_prepare_import(
 		.call = call,
 		.folder = dump ? dump : HARDWARE_SAVED,
 		.member = state->member,
+		/* what was saved has no list of members */
+		.of_collective = !dump && !state->tool && !state->facts.archived &&
+				 hardware_folder_has(&state->confluent, "collective"),
 		/* what was saved never has any, and the user knows it */
 		.without_secrets = !dump || call_option(call, "without-secrets"),
 	};
@@ -192,7 +187,7 @@ static int enable_import_own(struct hardware_import *import, const struct hardwa
 	own.without_nodes = !hardware_plan_imports_nodes(&state->facts);
 	if (state->facts.dump && file_exists(globals))
 		return CLI_OK;
-	if (hardware_make_dump(state, &err) < 0)
+	if (!file_exists(HARDWARE_DUMP) && hardware_make_dump(state, &err) < 0)
 		return command_failed(import->call, err.text);
 	status = hardware_import(&own);
 	if (!import->answer)
@@ -225,21 +220,30 @@ static int enable_import(struct hardware_import *import, const struct hardware_s
 	return status == CLI_OK && own ? enable_import_own(import, state) : status;
 }
 
-/* Also finds out what would be imported, if the agent can be asked already. */
-static int enable_dry_run(struct call *call, const struct hardware_state *state, unsigned steps,
-	const struct hardware_read *read)
+/* Does the import as a dry run, and checks the other steps. read: what HARDWARE_DUMP has; NULL: there is none. */
+static int enable_try(struct hardware_import *import, const struct hardware_state *state,
+	unsigned steps, const struct hardware_read *read)
 {
-	CLEANUP(hardware_import_done) struct hardware_import import;
+	const struct hardware_facts *f = &state->facts;
+	CLEANUP(freep) char *bundle = file_join(state->folder, "cfg/collective");
 	int status = CLI_OK;
 
-	enable_prepare_import(&import, call, state);
-	import.dry_run = true;
-	enable_print_plan(call, &state->facts, steps, read);
-	if (steps & STEP_IMPORT && state->member && state->facts.member)
-		status = enable_import(&import, state);
-	return status == CLI_OK ? hardware_print_status(call, hardware_enable_actions, steps,
-					  "nothing was changed", &import)
-				: status;
+	import->dry_run = true;
+	/* the first request to a standalone agent would found a collective */
+	import->offline = !state->member || !f->member;
+	import->bundle = import->offline && f->member ? bundle : NULL;
+	if (read && !state->tool) {
+		import->folder = HARDWARE_DUMP;
+		status = hardware_import(import);
+	} else if (steps & (STEP_IMPORT | STEP_LATER) && (read || f->dump || f->moved)) {
+		status = enable_import(import, state);
+	}
+	import->bundle = NULL;
+	if (state->tool && steps & STEP_KEY && !file_exists(HARDWARE_DUMP) &&
+		hardware_folder_has(&state->confluent, "globals") &&
+		hardware_make_dump(state, NULL) < 0)
+		hardware_forget_dump();
+	return hardware_check_steps(steps, import->call, state) == CLI_OK ? status : CLI_FAILED;
 }
 
 static int enable_failed(struct call *call, const struct err *err)
@@ -273,7 +277,9 @@ static int enable_note_feeding(const struct hardware_facts *f, struct err *err)
 	return rc == 0 ? server_do(SYSTEMCTL("daemon-reload"), err) : rc;
 }
 
-static int enable_carry_out(struct call *call, struct hardware_state *state, unsigned steps)
+/* noted: enable_try() has printed the notes of the import. */
+static int enable_carry_out(
+	struct call *call, struct hardware_state *state, unsigned steps, bool noted)
 {
 	CLEANUP(hardware_import_done) struct hardware_import import = {NULL};
 	const char *status = "confluent drives the hardware of this member's nodes";
@@ -288,6 +294,7 @@ static int enable_carry_out(struct call *call, struct hardware_state *state, uns
 	steps = (steps & FIRST_PHASE) | hardware_plan_rest(&state->facts);
 	if (steps & STEP_IMPORT) {
 		enable_prepare_import(&import, call, state);
+		import.noted = noted;
 		if (enable_import(&import, state) != CLI_OK || enable_note_import(state, &err) < 0)
 			return enable_failed(call, &err);
 		enable_forget_saved();
@@ -304,38 +311,56 @@ static int enable_carry_out(struct call *call, struct hardware_state *state, uns
 	return hardware_print_status(call, hardware_enable_actions, steps, status, &import);
 }
 
+static int enable_run(struct call *call, struct hardware_state *state, unsigned steps)
+{
+	CLEANUP(hardware_import_done) struct hardware_import trial;
+	const struct hardware_facts *f = &state->facts;
+	bool dry_run = call_option(call, "dry-run") != NULL;
+	bool asks = steps & (STEP_START | STEP_IMPORT | STEP_FOLLOW);
+	struct hardware_read count = {0};
+	const struct hardware_read *read = NULL;
+	struct err err = {""};
+
+	enable_prepare_import(&trial, call, state);
+	if (steps & STEP_READ && enable_read(call, state, &count, &err) == 0)
+		read = &count;
+	else if (steps & STEP_READ && (f->moved || f->at_home))
+		return command_failed(call, err.text);
+	else if (steps & STEP_READ) /* confluentdbutil fails on the agent's files */
+		output_line(call->err, "the import can't be tried before the agent's files have "
+				       "left confluent's folder: systemctl restart collectived");
+	if (hardware_plan_why_fed(f))
+		output_line(call->err, "%s", hardware_plan_why_fed(f));
+	if (dry_run || asks)
+		enable_print_plan(call, f, steps, read);
+	fflush(call->out);
+	if (!read)
+		hardware_forget_dump();
+	if (steps && enable_try(&trial, state, steps, read) != CLI_OK)
+		return command_failed(call,
+			"nothing was stopped or changed: correct that, and repeat the command");
+	if (dry_run)
+		return hardware_print_status(
+			call, hardware_enable_actions, steps, "nothing was changed", &trial);
+	/* it has the secrets beside their key, and the question may never be answered */
+	hardware_forget_dump();
+	if (asks && !hardware_confirmed(call))
+		return CLI_FAILED;
+	return enable_carry_out(call, state, steps, !trial.offline || (trial.answer && !f->member));
+}
+
 static int hardware_enable(struct call *call)
 {
 	CLEANUP(hardware_state_done) struct hardware_state state;
-	const struct hardware_facts *f = &state.facts;
-	struct hardware_read count = {0};
-	const struct hardware_read *read = NULL;
 	struct err err = {""};
 	unsigned steps = 0;
 	int status;
 
 	if (hardware_state_read(call, call->count > 1 ? call->args[1] : NULL, &state, &err) < 0 ||
-		hardware_plan_enable(f, &steps, &err) < 0)
+		hardware_plan_enable(&state.facts, &steps, &err) < 0)
 		return command_failed(call, err.text);
 	hardware_forget_dump();
-	/* confluentdbutil fails on the agent's files */
-	if (steps & STEP_READ && (f->moved || f->at_home)) {
-		if (enable_count(call, &state, &count, &err) < 0)
-			return command_failed(call, err.text);
-		read = &count;
-	}
-	if (hardware_plan_why_fed(f))
-		output_line(call->err, "%s", hardware_plan_why_fed(f));
-	if (call_option(call, "dry-run")) {
-		status = enable_dry_run(call, &state, steps, read);
-	} else {
-		bool asks = steps & (STEP_START | STEP_IMPORT | STEP_FOLLOW);
-
-		if (asks)
-			enable_print_plan(call, f, steps, read);
-		status = !asks || hardware_confirmed(call) ? enable_carry_out(call, &state, steps)
-							   : CLI_FAILED;
-	}
+	status = enable_run(call, &state, steps);
 	hardware_forget_dump();
 	return status;
 }

@@ -4,6 +4,7 @@
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <libgen.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -305,7 +306,9 @@ int hardware_folder_remove_dump(const char *path, struct err *err)
 int hardware_folder_dump(
 	const struct hardware_folder *f, const char *tool, const char *to, struct err *err)
 {
-	int rc = folder_as_user(f, folder_make_cfg, NULL, err);
+	/* a folder in which confluent has run stays as it is, because a dry run gets here, too */
+	int rc =
+		hardware_folder_has(f, GLOBALS) ? 0 : folder_as_user(f, folder_make_cfg, NULL, err);
 
 	if (rc == 0)
 		rc = hardware_folder_remove_dump(to, err);
@@ -353,6 +356,39 @@ int hardware_folder_certificate(const struct hardware_folder *f, struct err *err
 				certificate, NULL},
 			err);
 	return rc == 0 ? folder_as_user(f, folder_place_certificate, NULL, err) : rc;
+}
+
+/* Runs as confluent's user. The usual folder will be given to that user. */
+static int folder_check_settings(void *arg, struct err *err)
+{
+	const struct hardware_folder *f = arg;
+	CLEANUP(freep) char *named = file_join(f->path, SETTINGS);
+	CLEANUP(freep) char *real = realpath(named, NULL);
+	CLEANUP(freep) char *text = NULL;
+	int rc = folder_edit_settings(named, f->port, &text, err);
+	const char *folder = real ? dirname(real) : f->path;
+
+	if (rc > 0 && faccessat(AT_FDCWD, folder, W_OK, AT_EACCESS) < 0 && errno != ENOENT &&
+		(errno != EACCES || !text_eq(folder, USUAL)))
+		return err_errno(
+			err, -errno, "confluent's user can't replace %s in %s", SETTINGS, folder);
+	return MIN(rc, 0);
+}
+
+int hardware_folder_check(const struct hardware_folder *f, struct err *err)
+{
+	CLEANUP(freep) char *cfg = file_join(f->path, "cfg");
+	CLEANUP(freep) char *openssl = server_find("openssl", "");
+	struct hardware_folder copy = *f;
+	struct stat outer, inner;
+
+	if (!openssl && !hardware_folder_has_certificate(f))
+		return err_set(err, -ENOENT, "confluent needs a certificate: install openssl");
+	if (!hardware_folder_archived(f) && stat(f->path, &outer) == 0 && lstat(cfg, &inner) == 0 &&
+		outer.st_dev != inner.st_dev)
+		return err_set(err, -EBUSY,
+			"%s is a mount point, so it can't be archived: make it a folder", cfg);
+	return server_act_as(&f->user, folder_check_settings, &copy, err);
 }
 
 int hardware_folder_prepare(const struct hardware_folder *f, const char *name, struct err *err)

@@ -44,6 +44,8 @@ int hardware_folder_read_dump(const struct hardware_folder *f, const char *path,
 int hardware_folder_remove_dump(const char *path, struct err *err) MUST_CHECK;
 /* Makes confluent's key and certificate, unless it has both. */
 int hardware_folder_certificate(const struct hardware_folder *f, struct err *err) MUST_CHECK;
+/* Changes nothing. An error: hardware_folder_prepare() would fail. */
+int hardware_folder_check(const struct hardware_folder *f, struct err *err) MUST_CHECK;
 /* Archives cfg/, of which only the master key and the UUID stay; writes the name, the certificate and service.cfg. */
 int hardware_folder_prepare(
 	const struct hardware_folder *f, const char *name, struct err *err) MUST_CHECK;

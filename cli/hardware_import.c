@@ -4,8 +4,10 @@
 #include <time.h>
 
 #include "base/mem.h"
+#include "base/text.h"
 #include "base/usec.h"
 #include "cli/commands.h"
+#include "cli/dump_files.h"
 #include "cli/hardware_folder.h"
 #include "cli/restore_files.h"
 #include "cli/restore_upload.h"
@@ -73,12 +75,42 @@ static int import_verify(struct hardware_import *import, struct restore_upload *
 	return command_failed(import->call, err.text);
 }
 
-static void import_warn(const struct hardware_import *import)
+static int import_on_uuid(const json *frame, void *arg)
+{
+	char **uuid = arg;
+
+	if (!*uuid)
+		*uuid = xstrdup_null(json_text(json_at(frame, "uuid/value")));
+	return 0;
+}
+
+/* All members of a confluent collective have the same database, with one UUID. An import writes that last. */
+static bool import_was_done_elsewhere(struct call *call, const struct restore_files *files)
+{
+	CLEANUP(freep) char *uuid = NULL;
+	CLEANUP(json_freep) json *done = NULL;
+	struct client *client = NULL;
+
+	if (client_open(call->socket, &client, NULL) == 0)
+		(void)!client_request(
+			client, "retrieve", "/uuid", NULL, import_on_uuid, &uuid, &done, NULL);
+	client_free(client);
+	return uuid && text_eq(uuid, json_text(json_at(files->globals, DUMP_UUID)));
+}
+
+static void import_warn(const struct hardware_import *import, size_t unmanaged)
 {
 	const char *uuid = json_text(json_at(import->answer, "other_uuid"));
 
-	restore_print_notes(import->call, import->answer);
-	if (uuid)
+	if (!import->noted)
+		restore_print_notes(import->call, import->answer);
+	if (unmanaged && !import->dry_run)
+		output_line(import->call->err,
+			"%zu node%s no manager, because "
+			"collective.managercandidates does not name %s: when "
+			"the candidates have joined, run 'collective rebalance --unmanaged'",
+			unmanaged, unmanaged == 1 ? " gets" : "s get", import->member);
+	if (uuid && !import->noted)
 		output_line(import->call->err,
 			"warning: this confluent had another UUID than the collective, which keeps "
 			"%s. "
@@ -100,22 +132,40 @@ int hardware_import(struct hardware_import *import)
 		.mode = "add",
 		.without_secrets = import->without_secrets,
 		.dry_run = import->dry_run,
-		.manager = import->member};
+		.offline = import->offline};
 	struct err err = {""};
+	bool standalone;
 	int status;
 
 	if (hardware_folder_read_dump(import->dumped_by, import->folder, &files, &err) < 0)
 		return command_failed(import->call, err.text);
 	if (import->without_nodes)
 		files.n_nodes = files.n_groups = 0;
-	status = restore_check_files(import->call, &files);
-	if (status == CLI_OK)
+	if (!files.keys && !files.of_confluent && import->bundle)
+		(void)!restore_files_read_keys(&files, import->bundle, NULL);
+	/* in a collective, a node without a manager is driven by nobody, and that is meant */
+	standalone = !import->of_collective && json_count(files.members) < 2;
+	upload.manager = standalone ? import->member : NULL;
+	status = import->noted ? CLI_OK : restore_check_files(import->call, &files);
+	if (status == CLI_OK && !import->offline)
 		status = import_wait_until_writable(import->call);
-	if (status == CLI_OK)
-		status = restore_upload(&upload, &import->answer);
-	if (status == CLI_OK)
-		import_warn(import);
-	return status == CLI_OK && !import->dry_run ? import_verify(import, &upload) : status;
+	if (status != CLI_OK)
+		return status;
+	upload.may_refuse = !standalone && import->dumped_by && !import->offline &&
+			    import_was_done_elsewhere(import->call, &files);
+	status = restore_upload(&upload, &import->answer);
+	if (status != CLI_OK)
+		return status;
+	if (json_at(import->answer, "problems")) {
+		json_free(TAKE(import->answer));
+		if (!import->noted)
+			output_line(import->call->err,
+				"this confluent's database is not imported: the collective has a "
+				"corrected copy of it already");
+		return CLI_OK;
+	}
+	import_warn(import, upload.unmanaged);
+	return import->dry_run ? CLI_OK : import_verify(import, &upload);
 }
 
 void hardware_import_done(struct hardware_import *import)

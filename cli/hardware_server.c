@@ -9,6 +9,7 @@
 #include <stdint.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/mman.h>
 #include <sys/stat.h>
 #include <sys/wait.h>
 #include <unistd.h>
@@ -21,7 +22,7 @@
 #include "cli/client.h"
 
 #define SAID_MAX       ((size_t)64 << 10)
-#define AGENT_SAID_MAX ((size_t)4 << 20) /* it may print certificates */
+#define AGENT_SAID_MAX ((size_t)256 << 20) /* it may print a note for each node */
 #define DROPIN_MAX     ((size_t)64 << 10)
 #define DROPIN	       "collective.conf"
 #define DROPIN_LEFT    "collective.conf.leaving" /* systemd reads no such name */
@@ -54,10 +55,10 @@ char *server_find(const char *name, const char *folder)
 }
 
 /* In the child; returns only after an error. Another user gets a session of its own, without root's terminal. */
-static void server_exec(const struct server_user *user, const char *const words[], int out)
+static void server_exec(const struct server_user *user, const char *const words[], int in, int out)
 {
-	int in = open("/dev/null", O_RDONLY | O_CLOEXEC);
-
+	if (in < 0)
+		in = open("/dev/null", O_RDONLY | O_CLOEXEC);
 	if (in < 0 || dup2(in, STDIN_FILENO) < 0 || dup2(out, STDOUT_FILENO) < 0 ||
 		dup2(out, STDERR_FILENO) < 0)
 		return;
@@ -72,8 +73,8 @@ static void server_exec(const struct server_user *user, const char *const words[
 }
 
 /* Starts the program with its output, errors included, in a pipe. Returns the read end. */
-static int server_spawn(
-	const struct server_user *user, const char *const words[], pid_t *ret, struct err *err)
+static int server_spawn(const struct server_user *user, const char *const words[], int in,
+	pid_t *ret, struct err *err)
 {
 	int ends[2], rc;
 
@@ -81,7 +82,7 @@ static int server_spawn(
 		return err_errno(err, -errno, "cannot run %s", words[0]);
 	*ret = fork();
 	if (*ret == 0) {
-		server_exec(user, words, ends[1]);
+		server_exec(user, words, in, ends[1]);
 		dprintf(ends[1], "cannot run %s: %s", words[0], strerror(errno));
 		_exit(127);
 	}
@@ -92,14 +93,15 @@ static int server_spawn(
 	return rc;
 }
 
-/* Returns the exit status of the program; said: what it has printed. user NULL: this process's. */
-static int server_run(const struct server_user *user, const char *const words[], struct buf *said,
-	struct err *err)
+/* Returns the exit status of the program; said: what it has printed. user NULL: this process's. in: its
+ * standard input; -1: none. */
+static int server_run(const struct server_user *user, const char *const words[], int in,
+	struct buf *said, struct err *err)
 {
 	char piece[4096];
 	ssize_t n;
 	pid_t pid = 0;
-	int status = 0, fd = server_spawn(user, words, &pid, err);
+	int status = 0, fd = server_spawn(user, words, in, &pid, err);
 
 	if (fd < 0)
 		return fd;
@@ -114,13 +116,13 @@ static int server_run(const struct server_user *user, const char *const words[],
 }
 
 /* server_run(), for which a status other than 0 is an error. */
-static int server_check(const struct server_user *user, const char *const words[], struct buf *said,
-	struct err *err)
+static int server_check(const struct server_user *user, const char *const words[], int in,
+	struct buf *said, struct err *err)
 {
 	CLEANUP(buf_done) struct buf command = BUF_INIT(SAID_MAX);
 	CLEANUP(freep) char *line = NULL;
 	size_t len;
-	int rc = server_run(user, words, said, err);
+	int rc = server_run(user, words, in, said, err);
 
 	if (rc <= 0)
 		return rc;
@@ -142,7 +144,7 @@ int server_do_as(const struct server_user *user, const char *const words[], stru
 {
 	CLEANUP(buf_done) struct buf said = BUF_INIT(SAID_MAX);
 
-	return server_check(user, words, &said, err);
+	return server_check(user, words, -1, &said, err);
 }
 
 int server_do(const char *const words[], struct err *err)
@@ -150,7 +152,8 @@ int server_do(const char *const words[], struct err *err)
 	return server_do_as(NULL, words, err);
 }
 
-int server_agent_with(const char *option, const char *config, json **ret, struct err *err)
+static int server_run_agent(
+	const char *option, const char *config, int in, json **ret, struct err *err)
 {
 	struct buf said = BUF_INIT(AGENT_SAID_MAX);
 	CLEANUP(freep) char *self = realpath("/proc/self/exe", NULL);
@@ -158,7 +161,7 @@ int server_agent_with(const char *option, const char *config, json **ret, struct
 	CLEANUP(freep) char *found = server_find("collectived", self ? dirname(self) : "");
 	const char *const words[] = {
 		found ? found : SBINDIR "/collectived", option, config ? "-c" : NULL, config, NULL};
-	int rc = server_check(NULL, words, &said, err);
+	int rc = server_check(NULL, words, in, &said, err);
 
 	if (rc == 0 && ret)
 		rc = json_parse(buf_cstr(&said), said.len, ret, err);
@@ -168,9 +171,38 @@ int server_agent_with(const char *option, const char *config, json **ret, struct
 	return rc;
 }
 
+int server_agent_with(const char *option, const char *config, json **ret, struct err *err)
+{
+	return server_run_agent(option, config, -1, ret, err);
+}
+
 int server_agent(const char *option, json **ret, struct err *err)
 {
-	return server_agent_with(option, NULL, ret, err);
+	return server_run_agent(option, NULL, -1, ret, err);
+}
+
+/* The input may have secrets, so its file is in memory and has no name. */
+int server_agent_try(const char *option, const json *input, json **ret, struct err *err)
+{
+	CLEANUP(buf_wipe) struct buf text = BUF_INIT(SIZE_MAX / 4);
+	int fd = memfd_create("input", MFD_CLOEXEC);
+	int rc = fd < 0 ? -errno : json_print(input, &text);
+
+	for (size_t done = 0; rc == 0 && done < text.len;) {
+		ssize_t n = write(fd, text.data + done, text.len - done);
+
+		if (n < 0)
+			rc = -errno;
+		else
+			done += (size_t)n;
+	}
+	if (rc < 0)
+		err_errno(err, rc, "cannot run collectived %s", option);
+	else
+		rc = server_run_agent(option, NULL, fd, ret, err);
+	if (fd >= 0)
+		close(fd);
+	return rc;
 }
 
 int server_act_as(const struct server_user *user, int (*fn)(void *arg, struct err *err), void *arg,
@@ -226,7 +258,7 @@ int server_unit(const char *unit, enum hardware_unit *ret, struct err *err)
 {
 	CLEANUP(buf_done) struct buf said = BUF_INIT(SAID_MAX);
 	int rc = server_run(
-		NULL, SYSTEMCTL("show", "--property=LoadState,ActiveState", unit), &said, err);
+		NULL, SYSTEMCTL("show", "--property=LoadState,ActiveState", unit), -1, &said, err);
 
 	if (rc > 0)
 		rc = err_set(err, -EIO, "systemctl does not report the state of %s: %s", unit,
@@ -243,7 +275,7 @@ int server_unit_user(const char *unit, struct server_user *ret, struct err *err)
 	const struct passwd *user;
 	const char *value;
 	uint64_t uid;
-	int rc = server_check(NULL, SYSTEMCTL("show", "--property=User", unit), &said, err);
+	int rc = server_check(NULL, SYSTEMCTL("show", "--property=User", unit), -1, &said, err);
 
 	*ret = (struct server_user){0};
 	value = strstr(buf_cstr(&said), "User=");
@@ -317,6 +349,17 @@ int server_write_dropin(
 	if (rc == 0)
 		rc = file_replace(path, text.data, text.len, 0644, err);
 	return rc == 0 ? file_remove(left, err) : rc;
+}
+
+int server_check_dropin(const struct server_paths *paths, struct err *err)
+{
+	CLEANUP(freep) char *parent = xstrdup(paths->folder);
+	const char *folder = file_exists(paths->folder) ? paths->folder : dirname(parent);
+
+	if (!file_exists(paths->fed) || !file_exists(paths->follower))
+		return err_set(err, -ENOENT, "%s or %s is missing: install the package again",
+			paths->fed, paths->follower);
+	return access(folder, W_OK) < 0 ? err_errno(err, -errno, "cannot write to %s", folder) : 0;
 }
 
 int server_retire_dropin(const struct server_paths *paths, struct err *err)

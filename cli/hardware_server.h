@@ -39,6 +39,8 @@ int server_agent(const char *option, json **ret, struct err *err) MUST_CHECK;
 /* The same with a configuration file; NULL: the default one. */
 int server_agent_with(
 	const char *option, const char *config, json **ret, struct err *err) MUST_CHECK;
+/* The same with an option that reads JSON from standard input (app/trial.h of the agent). */
+int server_agent_try(const char *option, const json *input, json **ret, struct err *err) MUST_CHECK;
 /* Runs a command and waits for it. The error has what it has printed. */
 int server_do(const char *const words[], struct err *err) MUST_CHECK;
 int server_do_as(
@@ -60,6 +62,8 @@ enum hardware_dropin server_dropin(const struct server_paths *paths, bool *ret_r
 /* kind: DROPIN_FED, DROPIN_FED_ONLY or DROPIN_FOLLOWER. */
 int server_write_dropin(const struct server_paths *paths, enum hardware_dropin kind, bool ran,
 	struct err *err) MUST_CHECK;
+/* An error: server_write_dropin() would fail. */
+int server_check_dropin(const struct server_paths *paths, struct err *err) MUST_CHECK;
 /* Removes it in two steps, with a start of confluent between them: an interrupted `disable` still knows `ran`. */
 int server_retire_dropin(const struct server_paths *paths, struct err *err) MUST_CHECK;
 int server_remove_dropin(const struct server_paths *paths, struct err *err) MUST_CHECK;

@@ -9,14 +9,19 @@
 #include "base/file.h"
 #include "base/mem.h"
 #include "base/text.h"
+#include "cli/commands.h"
 #include "cli/hardware_read.h"
 #include "cli/hardware_server.h"
 #include "cli/output.h"
 #include "cli/restore_files.h"
+#include "cli/restore_upload.h"
 
 #define ANSWER_LIMIT   90  /* seconds until a program that was started has to answer */
 #define LOAD_LIMIT     300 /* seconds until it has to have the database */
 #define MASTER_KEY_LEN 32
+#define NO_MASTER_KEY                                                                              \
+	"the dump of confluentdbutil has no master key of 32 bytes: with --feed confluent needs "  \
+	"none"
 #define GUARD_DEADLINE RUNDIR "/collectived/guard.sock.deadline"
 
 /* answers: what has to answer at the socket; SERVER_NOBODY: anything. */
@@ -192,10 +197,7 @@ static int step_key(struct call *call, struct hardware_state *state, struct err 
 		line = steps_read_key(&state->confluent, HARDWARE_DUMP);
 	hardware_forget_dump();
 	if (!line)
-		return err_set(err, -EPROTO,
-			"the dump of confluentdbutil has no master key of %d bytes: with --feed "
-			"confluent needs none",
-			MASTER_KEY_LEN);
+		return err_set(err, -EPROTO, NO_MASTER_KEY);
 	return file_replace(path, line, strlen(line), 0600, err);
 }
 
@@ -292,6 +294,64 @@ const struct hardware_action hardware_enable_actions[] = {
 		step_load},
 	{.name = NULL},
 };
+
+/* ---- enable: what would fail ---- */
+
+static int steps_check_unit(const char *name, bool optional, struct err *err)
+{
+	enum hardware_unit unit;
+	int rc = server_unit(name, &unit, err);
+
+	if (rc == 0 && unit == UNIT_MASKED)
+		return err_set(err, -EACCES, "%s is masked: systemctl unmask %s", name, name);
+	if (rc == 0 && unit == UNIT_MISSING && !optional)
+		return err_set(err, -ENOENT, "systemd has no %s: install the package again", name);
+	return rc;
+}
+
+static int steps_check_here(unsigned steps, const struct hardware_state *state, struct err *err)
+{
+	CLEANUP(secret_freep) char *key = steps_read_key(&state->confluent, HARDWARE_DUMP);
+	int rc = steps & (STEP_DROPIN | STEP_FOLLOW) ? server_check_dropin(&server_paths, err) : 0;
+
+	if (rc == 0 && steps & (STEP_START_AGENT | STEP_LOAD))
+		rc = steps_check_unit(SERVER_AGENT, false, err);
+	if (rc == 0 && steps & STEP_GUARD)
+		rc = steps_check_unit(SERVER_GUARD, true, err);
+	if (rc == 0 && steps & STEP_BRIDGE)
+		rc = steps_check_unit(SERVER_BRIDGE, false, err);
+	if (rc == 0 && steps & STEP_FOLLOW)
+		rc = hardware_folder_check(&state->confluent, err);
+	if (rc == 0 && steps & STEP_KEY && !key && file_exists(HARDWARE_DUMP))
+		rc = err_set(err, -EPROTO, NO_MASTER_KEY);
+	return rc;
+}
+
+int hardware_check_steps(unsigned steps, struct call *call, const struct hardware_state *state)
+{
+	CLEANUP(restore_files_done) struct restore_files files = {NULL};
+	CLEANUP(json_freep) json *input = json_new_object();
+	CLEANUP(json_freep) json *answer = NULL;
+	struct err err = {""};
+	const json *it;
+
+	if (hardware_folder_read_dump(&state->confluent, HARDWARE_DUMP, &files, NULL) == 0 &&
+		files.members)
+		json_set(input, "members", TAKE(files.members));
+	/* after an interrupted command, etcd and confluent themselves may have their ports */
+	if (steps & STEP_IMPORT && steps & STEP_DROPIN && !state->facts.member)
+		json_set_bool(input, "founds", true);
+	if (steps & STEP_FOLLOW && !state->facts.edited)
+		json_set_bool(input, "follows", true);
+	if (server_agent_try("--try-server", input, &answer, &err) < 0)
+		return command_failed(call, err.text);
+	json_foreach(it, json_at(answer, "warnings"))
+		output_line(call->err, "warning: %s", json_text(it));
+	restore_print_list(call, answer, "problems");
+	if (steps_check_here(steps, state, &err) < 0)
+		return command_failed(call, err.text);
+	return json_count(json_at(answer, "problems")) > 0 ? CLI_FAILED : CLI_OK;
+}
 
 /* ---- disable ---- */
 

@@ -25,6 +25,9 @@ extern const struct hardware_action hardware_disable_actions[];
 int hardware_make_dump(const struct hardware_state *state, struct err *err) MUST_CHECK;
 void hardware_forget_dump(void);
 
+/* Changes nothing, and prints what would make these steps of `enable` fail, apart from the import. It uses the dump in
+ * HARDWARE_DUMP, if there is one. Returns CLI_OK or CLI_FAILED. */
+int hardware_check_steps(unsigned steps, struct call *call, const struct hardware_state *state);
 /* Carries out those of the steps that have a function. */
 int hardware_run_steps(const struct hardware_action *actions, unsigned steps, struct call *call,
 	struct hardware_state *state, struct err *err) MUST_CHECK;

@@ -84,15 +84,11 @@ static bool has_file(const char *folder, const char *name)
 }
 
 /* Without keys the members tell: only `collective dump` writes their ports. */
-static bool is_of_confluent(const struct restore_files *f, const char *folder)
+static bool is_of_confluent(const struct restore_files *f)
 {
-	CLEANUP(json_freep) json *members = NULL;
-
 	if (f->keys)
 		return !json_at(f->keys, "collective");
-	return f->globals &&
-	       (restore_files_read_json(folder, DUMP_COLLECTIVE, SMALL_MAX, &members, NULL) < 0 ||
-		       !json_at(json_first(members), "port"));
+	return f->globals && !json_at(json_first(f->members), "port");
 }
 
 int restore_files_read(struct restore_files *ret, const char *folder, struct err *err)
@@ -113,8 +109,9 @@ int restore_files_read(struct restore_files *ret, const char *folder, struct err
 			folder);
 	if (rc == 0 && has_file(folder, DUMP_GLOBALS))
 		rc = restore_files_read_json(folder, DUMP_GLOBALS, SMALL_MAX, &ret->globals, err);
-	if (rc == 0)
-		ret->of_confluent = is_of_confluent(ret, folder);
+	if (restore_files_read_json(folder, DUMP_COLLECTIVE, SMALL_MAX, &ret->members, NULL) < 0)
+		json_free(TAKE(ret->members));
+	ret->of_confluent = is_of_confluent(ret);
 	if (rc == 0)
 		rc = sort_part(ret->main, "users", &ret->users, &ret->n_users, err);
 	if (rc == 0)
@@ -176,6 +173,7 @@ void restore_files_done(struct restore_files *f)
 	free(f->users);
 	free(f->usergroups);
 	json_free(f->globals);
+	json_free(f->members);
 	json_wipe(f->main);
 	json_wipe(f->keys);
 }

@@ -17,6 +17,7 @@ struct restore_files {
 	json *main;
 	json *keys;	   /* NULL: there is no keys.json */
 	json *globals;	   /* NULL: there is no globals.json */
+	json *members;	   /* NULL: there is no collective.json that can be read */
 	bool of_confluent; /* confluentdbutil has written the backup */
 	/* Sorted by name (strcmp()). */
 	const json **nodes, **groups, **users, **usergroups;

@@ -16,8 +16,10 @@
 #include "cli/client.h"
 #include "cli/commands.h"
 #include "cli/dump_files.h"
+#include "cli/hardware_server.h"
 #include "cli/progress.h"
 #include "cli/restore_files.h"
+#include "noderange/noderange.h"
 #include "wire/frame.h"
 
 /* The size of a request. The agent needs a few milliseconds for so much JSON. */
@@ -25,6 +27,7 @@
 #define ENTRY_MAX    (FRAME_REQUEST_MAX - 4096)
 #define OBJECT_BYTES 48 /* of the JSON around a name and its entry */
 #define MANAGER	     "collective.manager"
+#define CANDIDATES   "collective.managercandidates"
 #define EVERYTHING   "everything"
 #define PROBLEMS_MAX 100
 
@@ -77,6 +80,7 @@ void restore_upload_done(struct restore_upload *u)
 {
 	secret_free(TAKE(u->password));
 	json_wipe(TAKE(u->objects));
+	json_wipe(TAKE(u->requests));
 	free(TAKE(u->session));
 }
 
@@ -145,6 +149,13 @@ static int upload_begin(struct restore_upload *u)
 
 	if (!request)
 		return CLI_FAILED;
+	if (u->offline) {
+		json_wipe(u->requests);
+		u->requests = json_new_array();
+		json_add(u->requests, request);
+		u->accounts = true;
+		return CLI_OK;
+	}
 	rc = command_ask(u->call, request, CLIENT_ANSWER_TIMEOUT, &answer);
 	if (rc != CLI_OK)
 		return rc;
@@ -170,26 +181,47 @@ static int upload_flush_piece(struct restore_upload *u, const char *kind)
 	json_set_str(request, "kind", kind);
 	json_set(request, "objects", TAKE(u->objects));
 	u->bytes = 0;
-	return command_ask(u->call, request, CLIENT_ANSWER_TIMEOUT, &answer);
+	if (!u->offline)
+		return command_ask(u->call, request, CLIENT_ANSWER_TIMEOUT, &answer);
+	json_add(u->requests, request);
+	return CLI_OK;
 }
 
-/* True: the node has a manager in the backup, of its own or of a group. */
-static bool upload_has_manager(const struct restore_upload *u, const json *node)
+/* The node's value or expression in the backup, its own or a group's. NULL: it has none, or an empty one. */
+static const char *upload_value(const struct restore_upload *u, const json *node, const char *name)
 {
 	const json *groups = json_at(u->files->main, "nodegroups"), *it;
+	const json *item = json_get(node, name);
+	const char *text;
 
-	if (json_get(node, MANAGER) || json_get(json_get(groups, EVERYTHING), MANAGER))
-		return true;
 	json_foreach(it, json_get(node, "groups"))
 	{
-		if (json_text(it) && json_get(json_get(groups, json_text(it)), MANAGER))
-			return true;
+		if (!item && json_text(it))
+			item = json_get(json_get(groups, json_text(it)), name);
 	}
-	return false;
+	if (!item)
+		item = json_get(json_get(groups, EVERYTHING), name);
+	text = json_text(json_get(item, json_get(item, "expression") ? "expression" : "value"));
+	return text && *text ? text : NULL;
+}
+
+/* Candidates that only the database can resolve, such as a group, do not count as naming the manager. */
+static bool upload_may_manage(const struct restore_upload *u, const json *node)
+{
+	const char *candidates = upload_value(u, node, CANDIDATES);
+	struct noderange_names names = {NULL};
+	bool may = !candidates;
+
+	if (candidates && noderange_expand(candidates, &names, NULL) == 0) {
+		for (size_t i = 0; i < names.n; i++)
+			may |= text_eq(names.at[i], u->manager);
+		noderange_names_done(&names);
+	}
+	return may;
 }
 
 /* The entry for the agent, without the "nodes" of a group, because the nodes have "groups". */
-static json *upload_make_entry(const struct restore_upload *u, const json *object, bool node)
+static json *upload_make_entry(struct restore_upload *u, const json *object, bool node)
 {
 	json *entry;
 	const json *it;
@@ -204,8 +236,14 @@ static json *upload_make_entry(const struct restore_upload *u, const json *objec
 		return entry;
 	}
 	entry = json_clone(object);
-	if (node && u->manager && json_is_object(entry) && !upload_has_manager(u, object))
+	if (!node || !u->manager || !json_is_object(entry) || upload_value(u, object, MANAGER))
+		return entry;
+	if (upload_may_manage(u, object)) {
+		json_remove(entry, MANAGER);
 		json_set_str(json_set(entry, MANAGER, json_new_object()), "value", u->manager);
+	} else {
+		u->unmanaged++;
+	}
 	return entry;
 }
 
@@ -339,15 +377,22 @@ static int upload_commit(struct restore_upload *u, json *request, int fd, json *
 	CLEANUP(json_freep) json *answer = NULL;
 	const char *text;
 	struct err err = {""};
-	int rc = client_collect_with(
-		u->call->socket, request, fd, CLIENT_WRITE_TIMEOUT, upload_on_frame, &answer, &err);
+	int rc;
 
+	if (u->offline) {
+		json_add(u->requests, request);
+		rc = server_agent_try("--try-restore", u->requests, &answer, &err);
+	} else {
+		rc = client_collect_with(u->call->socket, request, fd, CLIENT_WRITE_TIMEOUT,
+			upload_on_frame, &answer, &err);
+	}
 	if (rc == -ETIMEDOUT || rc == -ECONNRESET || (rc < 0 && u->session))
 		err_wrap(&err, 0, "it is not known what was restored");
 	if (rc < 0)
 		return command_failed(u->call, err.text);
 	command_check_paused(u->call, u->call->err, answer);
-	if (json_str(answer, "error", &text, NULL) < 0) {
+	if (json_str(answer, "error", &text, NULL) < 0 ||
+		(u->may_refuse && json_at(answer, "problems"))) {
 		*ret_answer = TAKE(answer);
 		return CLI_OK;
 	}
@@ -373,7 +418,7 @@ int restore_upload(struct restore_upload *u, json **ret_answer)
 {
 	int status = upload_begin(u);
 
-	u->sent = 0;
+	u->sent = u->unmanaged = 0;
 	if (status == CLI_OK)
 		status = upload_add_all(u, "group", u->files->groups, u->files->n_groups);
 	if (status == CLI_OK)

@@ -19,9 +19,14 @@ struct restore_upload {
 	const char *mode; /* "empty", "merge", "replace" or "add" */
 	bool without_secrets;
 	bool dry_run;
-	const char *manager; /* for the nodes that have none in the backup; NULL: they get none */
+	bool offline;	 /* a dry run without the agent, as if the collective had no nodes */
+	bool may_refuse; /* an answer with "problems" is returned, not printed */
+	/* For the nodes that have none in the backup, unless their candidates exclude it. NULL: they get none. */
+	const char *manager;
 	/* Set by restore_upload(). */
-	char *password; /* is asked for once */
+	size_t unmanaged; /* nodes that did not get the manager because of their candidates */
+	json *requests;	  /* offline: so far */
+	char *password;	  /* is asked for once */
 	char *session;
 	bool accounts; /* the agent takes users and the UUID */
 	json *objects; /* of the next request */

@@ -8,4 +8,5 @@ agent_libagent_a_SOURCES += \
 	%D%/shutdown.c %D%/shutdown.h \
 	%D%/signals.c %D%/signals.h \
 	%D%/socket_watch.c %D%/socket_watch.h \
-	%D%/states.c %D%/states.h
+	%D%/states.c %D%/states.h \
+	%D%/trial.c %D%/trial.h

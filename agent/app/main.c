@@ -13,6 +13,7 @@
 #include "app/agent.h"
 #include "app/folder.h"
 #include "app/states.h"
+#include "app/trial.h"
 #include "base/log.h"
 #include "base/macros.h"
 #include "bridge/bridge.h"
@@ -34,6 +35,8 @@ enum {
 	OPT_GUARD,
 	OPT_MOVE_FILES,
 	OPT_PRINT_SETUP,
+	OPT_TRY_RESTORE,
+	OPT_TRY_SERVER,
 	OPT_PRINT_ETCD_ACCESS,
 	OPT_BRIDGE,
 	OPT_INSPECT,
@@ -43,7 +46,7 @@ enum {
 
 /* Both getopt's table and the help are made from these rows. Options without a help text are internal: the agent
  * starts itself with them to run hooks (hookrun/hooks_runner.h) and to read confluent's files (check/inspect.h), and
- * `collective hardware` (app/folder.h) and `collective etcdctl` (member/etcd_access.h) use them, as does `make regen-docs`. */
+ * `collective hardware` (app/folder.h, app/trial.h) and `collective etcdctl` (member/etcd_access.h) use them, as does `make regen-docs`. */
 static const struct {
 	const char *name;
 	int value;
@@ -63,6 +66,8 @@ static const struct {
 	{"guard", OPT_GUARD, NULL, "run the guard, which ends consoles, instead of the agent"},
 	{"move-files", OPT_MOVE_FILES, NULL, NULL},
 	{"print-setup", OPT_PRINT_SETUP, NULL, NULL},
+	{"try-restore", OPT_TRY_RESTORE, NULL, NULL},
+	{"try-server", OPT_TRY_SERVER, NULL, NULL},
 	{"print-etcd-access", OPT_PRINT_ETCD_ACCESS, NULL, NULL},
 	{"bridge", OPT_BRIDGE, NULL,
 		"run the bridge, which gives confluent the database, instead of the agent"},
@@ -198,6 +203,12 @@ int main(int argc, char **argv)
 			break;
 		case OPT_PRINT_SETUP:
 			beside = folder_print_setup;
+			break;
+		case OPT_TRY_RESTORE:
+			beside = trial_restore;
+			break;
+		case OPT_TRY_SERVER:
+			beside = trial_server;
 			break;
 		case OPT_PRINT_ETCD_ACCESS:
 			beside = etcd_access_print;

@@ -42,6 +42,7 @@ agent_libagent_a_SOURCES += \
 	%D%/restore_keys.c %D%/restore_keys.h \
 	%D%/restore_report.c %D%/restore_report.h \
 	%D%/restore_snapshot.c %D%/restore_snapshot.h \
+	%D%/restore_trial.c %D%/restore_trial.h \
 	%D%/row_stream.c %D%/row_stream.h \
 	%D%/show.c %D%/show.h \
 	%D%/show_etcd.c %D%/show_etcd.h \
