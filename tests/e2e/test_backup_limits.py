@@ -42,14 +42,17 @@ def round_trip(member, tmp_path):
     return before
 
 
-def test_hundreds_of_attributes(member, tmp_path):
+def test_more_attributes_than_a_transaction_holds(member, tmp_path):
     member.run("nodegroupdefine g")
     member.run("nodedefine n1 groups=g")
     for part in "abc":
-        member.run("nodeattrib n1", *(f"custom.{part}{i}={i}" for i in range(100)))
-        member.run("nodegroupattrib g", *(f"custom.nodesecret.{part}{i}={i}" for i in range(100)))
+        member.run("nodeattrib n1", *(f"custom.{part}{i}={i}" for i in range(700)))
+        member.run("nodegroupattrib g", *(f"custom.nodesecret.{part}{i}={i}" for i in range(700)))
+    for command in ("noderename", "n1", "n2"), ("nodegrouprename", "g", "h"):
+        answer = member.on_nodes(*command)
+        assert answer.rc != 0 and "is too large to be renamed in one transaction (1800 keys" in answer.err, answer
     before = round_trip(member, tmp_path)
-    assert len(before["nodes"]["n1"]) == 302 and len(before["nodegroups"]["g"]) == 301
+    assert len(before["nodes"]["n1"]) == 2102 and len(before["nodegroups"]["g"]) == 2101
     assert collective(member, "secret", "get", "n1", "custom.nodesecret.c99").out == "99\n"
     for part in "de":
         member.run("nodeattrib n1", *(f"custom.{part}{i}={i}" for i in range(100)))

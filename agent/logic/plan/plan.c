@@ -163,9 +163,10 @@ int plan_rehearse(struct plan *plan, const struct db *db, struct job *job, struc
 {
 	struct unit *unit = NULL;
 	int rc = plan_make_unit(plan, db, job, &unit, err);
+	int ops = unit ? (int)unit->view.n_ops : 0;
 
 	unit_free(unit);
-	return rc < 0 ? rc : 0;
+	return rc < 0 ? rc : ops;
 }
 
 /* Makes the unit of a job. False: there is nothing to write, or the job has failed. */
@@ -190,7 +191,8 @@ static bool plan_work(
 
 enum plan_step plan_next(struct plan *plan, const struct db *db, struct plan_unit **ret)
 {
-	unsigned looks = plan->kind->looks ? plan->kind->looks : LOOKS_MAX;
+	unsigned looks = plan->kind->looks ? plan->kind->looks
+					   : LOOKS_MAX / (1 + (unsigned)plan->n_requests / 4);
 	struct job *job;
 
 	for (unsigned looked = 0;;) {

@@ -58,7 +58,7 @@ struct plan_change {
  * GRUB's form of PBKDF2. */
 bool plan_is_hash(const char *text);
 
-#define PLAN_CHANGES_MAX 100		   /* attributes in one request */
+#define PLAN_CHANGES_MAX 1024		   /* attributes in one request */
 #define PLAN_LIST_MAX	 100		   /* groups in one change */
 #define PLAN_OBJECTS_MAX ((size_t)1 << 18) /* nodes in one request */
 
@@ -172,8 +172,8 @@ struct plan_compare {
 
 /* Limits of a unit, so that it fits into a transaction together with the writer's own conditions. A
  * request that needs more is refused. */
-#define PLAN_UNIT_COMPARES_MAX 112
-#define PLAN_UNIT_OPS_MAX      112
+#define PLAN_UNIT_COMPARES_MAX 1800
+#define PLAN_UNIT_OPS_MAX      1800
 #define PLAN_UNIT_BYTES_MAX    ((size_t)900 << 10)
 
 /* Belongs to the plan, and does not change until its outcome is reported. */

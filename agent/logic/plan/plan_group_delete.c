@@ -105,6 +105,11 @@ static int plan_group_delete_begin(const struct plan *plan, const struct db *db,
 		unit_put_text(unit, unit_key(unit, KEY_GROUPS, plan->to, "noderange"), noderange);
 	else
 		plan_compare_group(db, plan->group, unit);
+	if (unit_check(unit, NULL) < 0)
+		return err_set(err, -E2BIG,
+			"%s is too large to be renamed in one transaction (%d keys, %zu KiB): move "
+			"attributes to another group first",
+			plan->group, PLAN_UNIT_OPS_MAX, PLAN_UNIT_BYTES_MAX >> 10);
 	/* no node can have joined a group with a noderange */
 	if (*noderange && bitset_empty(db_group_members(db, group))) {
 		unit_delete_prefix(unit, unit_key(unit, KEY_GROUPS, plan->group, ""));

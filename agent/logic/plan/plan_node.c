@@ -25,6 +25,8 @@
 /* In n1-n10000, the keys of n100 are between those of n10 and n11. From this job on, such a longer name comes too
  * late to be written by a transaction that is under way at the same time. */
 #define FIRST_DENSE_JOB 256
+/* Attributes that one piece rehearses; this takes some milliseconds. */
+#define REHEARSED_MAX 4096
 
 /* The state while the unit of one node is made. */
 struct node_change {
@@ -276,15 +278,17 @@ static void plan_note_unmatched(struct plan *plan)
 static int plan_node_rehearse(struct plan *plan, const struct db *db, struct err *err)
 {
 	bool all = plan_depends_on_node(plan), seen[2] = {false, false};
-	size_t end = all ? plan_piece_end(plan, 16) : plan->n_jobs;
+	size_t end = all ? plan_piece_end(plan, 16) : plan->n_jobs, work = 0;
 	int rc = 0;
 
-	for (; plan->made < end && rc >= 0; plan->made++) {
+	for (; plan->made < end && rc >= 0 && work < REHEARSED_MAX; plan->made++) {
 		struct job *job = &plan->jobs[plan->made];
 		bool new = job->number >= 0;
 
 		if (all || !seen[new])
 			rc = plan_rehearse(plan, db, job, err);
+		if (all && rc >= 0)
+			work += MAX((size_t)rc, plan->n_requests);
 		seen[new] = true;
 	}
 	if (rc < 0)

@@ -225,7 +225,8 @@ size_t plan_piece_of(const struct plan *plan, size_t n, size_t cost);
 struct job *plan_add_job(struct plan *plan, const char *name);
 /* Repeats a job in the present stage, when the database has this revision. */
 void plan_redo(struct plan *plan, size_t job, int64_t not_before);
-/* Makes the unit of a job and drops it, to find errors before anything is written. */
+/* Makes the unit of a job and drops it, to find errors before anything is written. Returns the number of its
+ * operations. */
 int plan_rehearse(struct plan *plan, const struct db *db, struct job *job, struct err *err);
 /* Marks a job as failed; none of its units may be in flight. */
 void plan_fail(struct plan *plan, struct job *job, const char *why);

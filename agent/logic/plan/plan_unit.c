@@ -12,8 +12,8 @@
 #include "plan/plan_private.h"
 
 #define CHUNK_BYTES 512
-/* The size of a condition or an operation without its texts, rounded up. */
-#define ENTRY_BYTES 64
+/* The size of a condition or an operation without its texts, with room for the prefix of its key. */
+#define ENTRY_BYTES 128
 
 struct chunk {
 	struct chunk *next;

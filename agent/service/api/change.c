@@ -24,8 +24,6 @@
 #include "expression/attribute.h"
 #include "trust/hashed.h"
 
-#define CHANGES_MAX 1024
-
 void resource_changes_done(struct resource_changes *changes)
 {
 	for (size_t i = 0; i < changes->n_pool; i++)
@@ -173,15 +171,16 @@ static int change_parse(const json *parameters, const json *member, struct resou
 
 int resource_changes_parse(const json *parameters, struct resource_changes *ret, struct err *err)
 {
-	size_t n = json_count(parameters);
+	size_t n = json_count(parameters) - (json_get(parameters, "name") ? 1 : 0);
 	const json *it;
 	int rc;
 
 	*ret = (struct resource_changes){0};
-	if (n > CHANGES_MAX)
+	if (n > PLAN_CHANGES_MAX)
 		return err_set(err, -EINVAL,
-			"Bad Request - %zu attributes in one request, at most %d are possible", n,
-			CHANGES_MAX);
+			"Bad Request - %zu attributes in one request, at most %d are possible: set "
+			"the others with a further command",
+			n, PLAN_CHANGES_MAX);
 	ret->at = xcalloc(n + 1, sizeof(*ret->at));
 	ret->pool = xcalloc(n + 1, sizeof(*ret->pool));
 	json_foreach(it, parameters)

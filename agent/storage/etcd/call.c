@@ -184,6 +184,9 @@ static void call_attempt_failed(struct etcd_call *call, bool definite)
 {
 	bool last = call->retry == ETCD_RETRY_NEVER && !call_asked_the_wrong_one(call);
 
+	/* a read may have reached a member that is behind, but a write gets the same answer from each */
+	if (call->error.kind == ETCD_ERROR_FUTURE_REVISION && !call->repeatable)
+		last = true;
 	call->maybe |= !definite;
 	if (etcd_error_permanent(call->error.kind) || last || (!call->repeatable && !definite)) {
 		if (call->error.kind == ETCD_ERROR_LEASE_NOT_FOUND)

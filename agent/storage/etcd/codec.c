@@ -196,6 +196,10 @@ static int decode_op(
 		ret->kind = ETCD_OP_DELETE;
 		return json_i64_or(deleted, "deleted", 0, &ret->deleted, err) < 0 ? -EPROTO : 0;
 	}
+	if (json_get(item, "response_txn")) {
+		ret->kind = ETCD_OP_NESTED;
+		return 0;
+	}
 	if (!json_get(item, "response_put"))
 		return err_set(err, -EPROTO, "neither a range, a put nor a delete");
 	ret->kind = ETCD_OP_PUT;

@@ -36,7 +36,7 @@ struct etcd_kv {
 	int64_t lease; /* 0: none */
 };
 
-enum etcd_op_kind { ETCD_OP_GET, ETCD_OP_PUT, ETCD_OP_DELETE };
+enum etcd_op_kind { ETCD_OP_GET, ETCD_OP_PUT, ETCD_OP_DELETE, ETCD_OP_NESTED };
 
 /* The answer to one operation of the applied branch, in the order of the operations. */
 struct etcd_op_reply {

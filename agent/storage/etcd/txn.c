@@ -5,6 +5,7 @@
 #include "config.h"
 #include "etcd/txn.h"
 
+#include <assert.h>
 #include <errno.h>
 #include <inttypes.h>
 #include <stdio.h>
@@ -15,19 +16,31 @@
 #include "etcd/codec.h"
 
 /* Base64 of the largest transaction, with names and braces around each entry. */
-#define JSON_MAX (ETCD_TXN_BYTES_MAX / 3 * 4 + (size_t)ETCD_TXN_OPS_MAX * 1024)
+#define JSON_MAX (ETCD_TXN_BYTES_MAX / 3 * 4 + (size_t)ETCD_TXN_WIDE_MAX * 128)
 /* Size of an entry besides its key and value, in etcd's own encoding; rounded up. */
 #define ENTRY_BYTES 48
+/* Entries of one nested transaction. etcd's limit of 128 applies to their sum with the entries of the outer one. */
+#define NESTED_ENTRIES 64
+#define NESTED_MAX     (ETCD_TXN_WIDE_MAX / NESTED_ENTRIES)
+_Static_assert(2 * NESTED_MAX + 1 + NESTED_ENTRIES <= ETCD_TXN_OPS_MAX, "etcd would refuse it");
+/* The result of a nested compare does not reach the outer transaction. But etcd checks all operations that it has
+ * chosen before it applies any, so a read of a revision that can't exist aborts the whole request. */
+#define ABORT "{\"request_range\":{\"key\":\"%s\",\"revision\":\"9223372036854775807\"}}"
 
 struct part {
 	struct buf json;
 	size_t n;
+	size_t starts
+		[NESTED_MAX]; /* offsets in json: of the first entry of each nested transaction */
+	size_t last;	      /* of the last entry */
 };
 
 struct etcd_txn {
 	struct part compare;
 	struct part branch[2];
+	size_t entries_max; /* in each part */
 	size_t bytes;
+	char *abort_key; /* base64 of the first compared key, which etcd's user may read */
 	bool writes, puts;
 	int rc;
 };
@@ -42,6 +55,7 @@ struct etcd_txn *etcd_txn_new(void)
 {
 	struct etcd_txn *txn = xcalloc(1, sizeof(*txn));
 
+	txn->entries_max = ETCD_TXN_OPS_MAX;
 	buf_init(&txn->compare.json, JSON_MAX);
 	buf_init(&txn->branch[ETCD_THEN].json, JSON_MAX);
 	buf_init(&txn->branch[ETCD_ELSE].json, JSON_MAX);
@@ -55,7 +69,13 @@ void etcd_txn_free(struct etcd_txn *txn)
 	buf_done(&txn->compare.json);
 	buf_done(&txn->branch[ETCD_THEN].json);
 	buf_done(&txn->branch[ETCD_ELSE].json);
+	free(txn->abort_key);
 	free(txn);
+}
+
+void etcd_txn_widen(struct etcd_txn *txn)
+{
+	txn->entries_max = ETCD_TXN_WIDE_MAX;
 }
 
 static void txn_note(struct etcd_txn *txn, int rc)
@@ -72,7 +92,7 @@ static bool txn_admit(struct etcd_txn *txn, struct part *part, const char *key, 
 
 	if (!*key)
 		txn_note(txn, -EINVAL);
-	if (part->n >= ETCD_TXN_OPS_MAX)
+	if (part->n >= txn->entries_max)
 		txn_note(txn, -E2BIG);
 	if (bytes > room || strlen(key) > room - bytes || ENTRY_BYTES > room - bytes - strlen(key))
 		txn_note(txn, -EMSGSIZE);
@@ -80,9 +100,12 @@ static bool txn_admit(struct etcd_txn *txn, struct part *part, const char *key, 
 		return false;
 	cost = bytes + strlen(key) + ENTRY_BYTES;
 	txn->bytes += cost;
-	part->n++;
-	if (part->n > 1)
+	if (part->n > 0)
 		txn_note(txn, buf_str(&part->json, ","));
+	part->last = part->json.len;
+	if (part->n % NESTED_ENTRIES == 0)
+		part->starts[part->n / NESTED_ENTRIES] = part->last;
+	part->n++;
 	return txn->rc == 0;
 }
 
@@ -112,6 +135,8 @@ static void txn_compare(struct etcd_txn *txn, const char *key, const char *last,
 
 	if (!txn_admit(txn, part, key, last ? strlen(last) : 0))
 		return;
+	if (!txn->abort_key)
+		txn->abort_key = b64_encode(key, strlen(key));
 	txn_note(txn, buf_str(&part->json, "{"));
 	txn_add_b64(txn, part, "key", key, strlen(key));
 	if (last)
@@ -231,9 +256,9 @@ bool etcd_txn_fits(const struct etcd_txn *txn, size_t compares, size_t ops, size
 	size_t most = MAX(txn->branch[ETCD_THEN].n, txn->branch[ETCD_ELSE].n);
 	size_t room = ETCD_TXN_BYTES_MAX - txn->bytes;
 
-	if (txn->rc < 0 || compares > ETCD_TXN_OPS_MAX || ops > ETCD_TXN_OPS_MAX)
+	if (txn->rc < 0 || compares > txn->entries_max || ops > txn->entries_max)
 		return false;
-	return txn->compare.n + compares <= ETCD_TXN_OPS_MAX && most + ops <= ETCD_TXN_OPS_MAX &&
+	return txn->compare.n + compares <= txn->entries_max && most + ops <= txn->entries_max &&
 	       (compares + ops) * ENTRY_BYTES <= room &&
 	       bytes <= room - (compares + ops) * ENTRY_BYTES;
 }
@@ -248,19 +273,64 @@ bool etcd_txn_puts(const struct etcd_txn *txn)
 	return txn->puts;
 }
 
+/* Appends all entries of the part but the last as nested transactions, each followed by a comma. */
+static int txn_encode_nested(const struct etcd_txn *txn, const struct part *part, struct buf *b)
+{
+	int rc = 0;
+
+	for (size_t first = 0; first + 1 < part->n && rc == 0; first += NESTED_ENTRIES) {
+		size_t i = first / NESTED_ENTRIES;
+		size_t end = first + NESTED_ENTRIES < part->n ? part->starts[i + 1] : part->last;
+		const char *entries = buf_cstr(&part->json) + part->starts[i];
+		int len = (int)(end - 1 - part->starts[i]);
+
+		if (part == &txn->compare)
+			rc = buf_printf(b,
+				"{\"request_txn\":{\"compare\":[%.*s],\"failure\":[" ABORT "]}},",
+				len, entries, txn->abort_key);
+		else
+			rc = buf_printf(b, "{\"request_txn\":{\"success\":[%.*s]}},", len, entries);
+	}
+	return rc;
+}
+
+/* The last operation stays in the outer transaction, because etcd does not count nested puts when it is out of space. */
+static int txn_encode_wide(const struct etcd_txn *txn, struct buf *b)
+{
+	const struct part *compare = &txn->compare, *then = &txn->branch[ETCD_THEN];
+	int rc = buf_printf(
+		b, "{\"compare\":[%s],\"success\":[", buf_cstr(&compare->json) + compare->last);
+
+	assert(then->n > 0);
+	if (rc == 0)
+		rc = txn_encode_nested(txn, compare, b);
+	if (rc == 0)
+		rc = txn_encode_nested(txn, then, b);
+	if (rc < 0)
+		return rc;
+	return buf_printf(b, "%s],\"failure\":[%s]}", buf_cstr(&then->json) + then->last,
+		buf_cstr(&txn->branch[ETCD_ELSE].json));
+}
+
 int etcd_txn_encode(const struct etcd_txn *txn, struct buf *b, struct err *err)
 {
+	int rc;
+
 	if (txn->rc == -EINVAL)
 		return err_set(err, txn->rc, "a transaction names an empty key");
 	if (txn->rc == -E2BIG)
 		return err_set(err, txn->rc,
-			"a transaction has more than %d compares or operations", ETCD_TXN_OPS_MAX);
+			"a transaction has more than %zu compares or operations", txn->entries_max);
 	if (txn->rc < 0)
 		return err_set(
 			err, txn->rc, "a transaction has more than %zu bytes", ETCD_TXN_BYTES_MAX);
-	if (buf_printf(b, "{\"compare\":[%s],\"success\":[%s],\"failure\":[%s]}",
-		    buf_cstr(&txn->compare.json), buf_cstr(&txn->branch[ETCD_THEN].json),
-		    buf_cstr(&txn->branch[ETCD_ELSE].json)) < 0)
+	if (MAX(txn->compare.n, txn->branch[ETCD_THEN].n) > ETCD_TXN_OPS_MAX)
+		rc = txn_encode_wide(txn, b);
+	else
+		rc = buf_printf(b, "{\"compare\":[%s],\"success\":[%s],\"failure\":[%s]}",
+			buf_cstr(&txn->compare.json), buf_cstr(&txn->branch[ETCD_THEN].json),
+			buf_cstr(&txn->branch[ETCD_ELSE].json));
+	if (rc < 0)
 		return err_set(err, -EMSGSIZE, "a transaction does not fit its buffer");
 	return 0;
 }

@@ -9,6 +9,11 @@
  * The limits leave room below etcd's defaults (128 entries in each of compare, then and else; 1.5
  * MiB). A put without a lease detaches the key from its lease, so the lease always has to be given
  * (0: none). A branch may write a key only once; etcd refuses more.
+ *
+ * After etcd_txn_widen() a transaction may have more entries. If it does, all compares and operations of
+ * ETCD_THEN but the last of each are sent in nested transactions, which etcd applies in the same revision.
+ * If one of those compares is false, etcd applies neither branch and refuses the request with
+ * ETCD_ERROR_FUTURE_REVISION. The answer has no results for the nested operations.
  */
 #ifndef ETCD_TXN_H
 #define ETCD_TXN_H
@@ -21,6 +26,7 @@
 #include "base/err.h"
 
 #define ETCD_TXN_OPS_MAX   126
+#define ETCD_TXN_WIDE_MAX  1920
 #define ETCD_TXN_BYTES_MAX ((size_t)1 << 20)
 
 struct etcd_txn;
@@ -31,6 +37,8 @@ enum etcd_branch { ETCD_THEN, ETCD_ELSE };
 struct etcd_txn *etcd_txn_new(void);
 void etcd_txn_free(struct etcd_txn *txn); /* NULL is fine */
 DEFINE_CLEANUP(struct etcd_txn *, etcd_txn_free)
+/* Raises the limit of entries to ETCD_TXN_WIDE_MAX. ETCD_ELSE must stay short, because it is never nested. */
+void etcd_txn_widen(struct etcd_txn *txn);
 
 /* A key that does not exist has create, mod and lease 0. */
 void etcd_txn_if_create(

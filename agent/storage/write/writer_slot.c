@@ -164,10 +164,15 @@ static void writer_slot_sent(struct writer_slot *slot, const struct etcd_result 
 		return;
 	case ETCD_NOT_FOUND:
 	case ETCD_REFUSED:
-		if (etcd_error_passing(result->error))
+		if (result->error == ETCD_ERROR_FUTURE_REVISION) {
+			/* A compare of a wide transaction has failed (etcd/txn.h), which is no error. */
+			free(TAKE(slot->why));
+			writer_slot_go(slot, STEP_CLOSE);
+		} else if (etcd_error_passing(result->error)) {
 			writer_slot_retry(slot);
-		else
+		} else {
 			writer_slot_finish(slot, WRITER_REFUSED, 0);
+		}
 		return;
 	}
 }

@@ -13,6 +13,15 @@
 
 /* An entry of history without moves, with its key. */
 #define ENTRY_BYTES ((size_t)8 << 10)
+/* Compares or operations of a unit that fit into an ordinary transaction beside those of the writer. */
+#define NARROW_MAX 112
+_Static_assert(PLAN_UNIT_OPS_MAX + ETCD_TXN_OPS_MAX - NARROW_MAX <= ETCD_TXN_WIDE_MAX,
+	"a unit has to fit into a transaction");
+
+static bool writer_unit_is_wide(const struct plan_unit *unit)
+{
+	return MAX(unit->n_compares, unit->n_ops) > NARROW_MAX;
+}
 
 static void writer_unit_add_compare(
 	struct etcd_txn *txn, const char *prefix, const struct plan_compare *compare)
@@ -123,8 +132,8 @@ static void writer_unit_free_values(char **values, size_t n)
 	free(values);
 }
 
-/* Returns the encoded values, NULL where a value is written as it is, and the sum of their sizes, which unit->bytes
- * does not include. */
+/* Returns the encoded values, NULL where a value is written as it is, and the size of all keys and values of the
+ * operations, without the prefix. */
 static int writer_unit_encode(struct value_encoder *encoder, const struct plan_unit *unit,
 	char ***ret, size_t *bytes, struct err *err)
 {
@@ -140,7 +149,7 @@ static int writer_unit_encode(struct value_encoder *encoder, const struct plan_u
 			writer_unit_free_values(values, i);
 			return rc;
 		}
-		*bytes += values[i] ? strlen(values[i]) : 0;
+		*bytes += strlen(op->key) + (values[i] ? strlen(values[i]) : op->len);
 	}
 	*ret = values;
 	return 0;
@@ -151,13 +160,24 @@ int writer_unit_add(struct etcd_txn *txn, const char *prefix, struct writer_shar
 {
 	char **values;
 	size_t bytes;
-	int rc = writer_unit_encode(encoder, unit, &values, &bytes, err);
+	int rc;
 
+	/* etcd answers nobody else while it applies a transaction, so none is larger than it has to be */
+	if (shared->previous && writer_unit_is_wide(shared->previous))
+		return err_set(err, -E2BIG, "%s: the transaction is full", unit->object);
+	rc = writer_unit_encode(encoder, unit, &values, &bytes, err);
 	if (rc < 0)
 		return rc;
-	/* every key is sent with its prefix */
-	bytes +=
-		unit->bytes + WRITER_SLOT_BYTES + (unit->n_compares + unit->n_ops) * strlen(prefix);
+	/* every key is sent with its prefix, and a range has two */
+	bytes += WRITER_SLOT_BYTES + unit->n_ops * strlen(prefix);
+	for (size_t i = 0; i < unit->n_compares; i++)
+		bytes += 2 * (strlen(prefix) + strlen(unit->compares[i].key));
+	for (size_t i = 0; i < unit->n_ops; i++) {
+		if (unit->ops[i].kind == PLAN_DELETE_PREFIX)
+			bytes += strlen(prefix) + strlen(unit->ops[i].key);
+	}
+	if (writer_unit_is_wide(unit))
+		etcd_txn_widen(txn);
 	if (shared->first)
 		bytes += 2 * (strlen(prefix) + strlen(shared->first));
 	if (!etcd_txn_fits(txn,

@@ -373,27 +373,30 @@ START_TEST(problems_past_a_hundred_are_counted)
 }
 END_TEST
 
+#define GROUPS_MOST 350u /* of a large node */
+
 /* n1 with so many groups, and so many attributes with this beginning. */
 static struct backup *large(enum backup_mode mode, unsigned n, const char *beginning)
 {
 	struct backup *b = backup_new(mode);
 	char name[32];
 
-	for (unsigned i = 0; i < n; i++) {
+	for (unsigned i = 0; i < MIN(n, GROUPS_MOST); i++) {
 		snprintf(name, sizeof(name), "g%03u", i);
 		ck_assert(backup_group(b, name));
 	}
 	ck_assert(backup_node(b, "n1"));
 	for (unsigned i = n; i-- > 0;) {
 		snprintf(name, sizeof(name), "g%03u", i);
-		backup_join(b, name);
+		if (i < GROUPS_MOST)
+			backup_join(b, name);
 		snprintf(name, sizeof(name), "%s%03u", beginning, i);
 		value(b, name, "x");
 	}
 	return b;
 }
 
-static const unsigned large_sizes[] = {100, 101, 110, 111, 112, 113, 350};
+static const unsigned large_sizes[] = {100, 101, 350, 899, 900, 1798, 1799};
 
 START_TEST(a_node_of_any_size_is_restored_and_replaced)
 {
@@ -401,16 +404,16 @@ START_TEST(a_node_of_any_size_is_restored_and_replaced)
 	CLEANUP(buf_done) struct buf groups = BUF_INIT(4096);
 	WORLD(w, m);
 
-	for (unsigned i = n; i-- > 0;)
+	for (unsigned i = MIN(n, GROUPS_MOST); i-- > 0;)
 		ck_assert_int_eq(buf_printf(&groups, "g%03u%s", i, i ? "," : ""), 0);
 	restore(&w, &m, large(BACKUP_INTO_EMPTY, n, "custom.a"));
 	assert_key(&w, "nodes/n1/groups", buf_cstr(&groups));
-	ck_assert_uint_eq(db_keys(m.db), 2 * n + 2);
+	ck_assert_uint_eq(db_keys(m.db), n + MIN(n, GROUPS_MOST) + 2);
 	restore(&w, &m, large(BACKUP_MERGE, n, "custom.b"));
 	assert_key(&w, "nodes/n1/custom.a099", NULL);
 	assert_key(&w, "nodes/n1/custom.b099", "x");
 	assert_key(&w, "nodes/n1/id.index", "1");
-	ck_assert_uint_eq(db_keys(m.db), 2 * n + 2);
+	ck_assert_uint_eq(db_keys(m.db), n + MIN(n, GROUPS_MOST) + 2);
 }
 END_TEST
 

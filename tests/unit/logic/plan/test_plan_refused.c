@@ -195,20 +195,20 @@ START_TEST(requests_have_ceilings)
 {
 	WORLD(w, m);
 	CLEANUP(freep) char *big = xcalloc(1, ATTRIBUTE_VALUE_MAX + 2);
-	struct plan_change changes[101];
-	char names[101][32];
+	struct plan_change changes[1025];
+	char names[1025][32];
 	struct plan *plan;
 	struct err err;
 
 	furnish_nodes(&w, &m);
-	for (size_t i = 0; i < 101; i++) {
+	for (size_t i = 0; i < 1025; i++) {
 		snprintf(names[i], sizeof(names[i]), "custom.a%zu", i);
 		changes[i] = (struct plan_change){names[i], PLAN_TYPED, "x"};
 	}
-	ck_assert_int_eq(plan_new_node_set(&plan, m.db, NULL, "n1", changes, 101, &err), -EINVAL);
-	ck_assert_str_eq(
-		err.text, "Bad Request - 101 attributes in one request, at most 100 are accepted");
-	ck_assert_int_eq(plan_new_node_set(&plan, m.db, NULL, "n1", changes, 100, &err), 0);
+	ck_assert_int_eq(plan_new_node_set(&plan, m.db, NULL, "n1", changes, 1025, &err), -EINVAL);
+	ck_assert_str_eq(err.text,
+		"Bad Request - 1025 attributes in one request, at most 1024 are accepted");
+	ck_assert_int_eq(plan_new_node_set(&plan, m.db, NULL, "n1", changes, 1024, &err), 0);
 	carry_out(&w, &m, plan);
 	changes[1].name = changes[0].name;
 	ck_assert_int_eq(plan_new_node_set(&plan, m.db, NULL, "n1", changes, 2, &err), -EINVAL);

@@ -248,6 +248,63 @@ START_TEST(a_full_transaction_fits)
 }
 END_TEST
 
+/* Each key must not exist, and is written. */
+static struct etcd_txn *wide_creation(int n)
+{
+	struct etcd_txn *txn = etcd_txn_new();
+
+	etcd_txn_widen(txn);
+	for (int i = 0; i < n; i++) {
+		CLEANUP(freep) char *key = xasprintf("/p/%d", i);
+
+		etcd_txn_if_create(txn, key, ETCD_EQUAL, 0);
+		etcd_txn_put(txn, ETCD_THEN, key, "x", 1, 0);
+	}
+	return txn;
+}
+
+static void change_keys(const char *cleared, int created)
+{
+	CLEANUP(freep) char *key = xasprintf("/p/%d", created);
+	struct etcd_txn *txn = etcd_txn_new();
+
+	if (cleared)
+		etcd_txn_delete_prefix(txn, ETCD_THEN, cleared);
+	else
+		etcd_txn_put(txn, ETCD_THEN, key, "x", 1, 0);
+	ck_assert_int_eq(commit(txn), ETCD_OK);
+}
+
+START_TEST(a_wide_transaction_is_applied_whole_or_not_at_all)
+{
+	static const int sizes[] = {127, 128, 129, 130, ETCD_TXN_WIDE_MAX};
+
+	begin(_i, 1, NULL, NULL);
+	for (size_t i = 0; i < ARRAY_SIZE(sizes); i++) {
+		const int n = sizes[i], taken[] = {0, 63, 64, n - 2, n - 1};
+
+		for (size_t k = 0; k < ARRAY_SIZE(taken); k++) {
+			change_keys(NULL, taken[k]);
+			if (taken[k] == n - 1) {
+				ck_assert_int_eq(commit(wide_creation(n)), ETCD_COMPARE_FAILED);
+			} else {
+				ck_assert_int_eq(commit(wide_creation(n)), ETCD_REFUSED);
+				ck_assert_int_eq(s.error, ETCD_ERROR_FUTURE_REVISION);
+			}
+			ck_assert_int_eq(get("/p/", "/p0", 0, 0), ETCD_OK);
+			ck_assert_uint_eq(s.n_kvs, 1);
+			change_keys("/p/", 0);
+		}
+		ck_assert_int_eq(commit(wide_creation(n)), ETCD_OK);
+		ck_assert_int_eq(get("/p/", "/p0", 0, 0), ETCD_OK);
+		ck_assert_uint_eq(s.n_kvs, (size_t)n);
+		change_keys("/p/", 0);
+	}
+	ck_assert_int_eq(commit(wide_creation(ETCD_TXN_WIDE_MAX + 1)), ETCD_REFUSED);
+	finish();
+}
+END_TEST
+
 static enum etcd_outcome keepalive(int64_t lease)
 {
 	etcd_keepalive(s.etcd, lease, patience, on_done, &s);
@@ -507,6 +564,7 @@ static Suite *suite(void)
 	tcase_add_loop_test(t, each_compare_means_what_it_says, 0, n);
 	tcase_add_loop_test(t, both_branches_do_what_they_say, 0, n);
 	tcase_add_loop_test(t, a_full_transaction_fits, 0, n);
+	tcase_add_loop_test(t, a_wide_transaction_is_applied_whole_or_not_at_all, 0, n);
 	tcase_add_loop_test(t, a_lease_lives_and_goes, 0, n);
 	tcase_add_loop_test(t, compacted_and_future_revisions_are_refused, 0, n);
 	tcase_add_loop_test(t, a_full_database_is_named_with_its_remedy, 0, n);

@@ -173,7 +173,7 @@ struct plan *toy_plan(const struct toy_options *options, struct toy_facts *facts
 			.n_compares = options->compares ? options->compares : 1,
 			.ops = &toy->op,
 			.n_ops = 1,
-			.bytes = 2 * strlen(toy->key) + toy->op.len + options->padding};
+			.bytes = 2 * strlen(toy->key) + toy->op.len};
 	}
 	return plan;
 }

@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "base/macros.h"
+#include "base/mem.h"
 #include "io/loop.h"
 #include "model/db.h"
 #include "tests/unit/storage/write/test_write.h"
@@ -474,10 +475,11 @@ END_TEST
 
 START_TEST(a_unit_too_large_for_a_transaction_is_refused)
 {
-	const struct toy_options options = {
-		.prefix = "n", .n = 1, .value = "v", .padding = 2 << 20};
+	CLEANUP(freep) char *value = xcalloc(1, (2 << 20) + 1);
+	const struct toy_options options = {.prefix = "n", .n = 1, .value = value};
 	struct command c;
 
+	memset(value, 'v', 2 << 20);
 	rig_begin();
 	rig_submit(&c, &options);
 	rig_wait(&c);

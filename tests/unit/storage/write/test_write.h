@@ -56,7 +56,6 @@ struct toy_options {
 	const char *attribute; /* NULL: "a" */
 	enum plan_protection protection;
 	const char *from;
-	size_t padding; /* further bytes of each unit */
 	size_t numbers;
 	int64_t above;	 /* the numbers must be greater */
 	size_t compares; /* of each unit; 0: 1 */
