@@ -1,6 +1,6 @@
 /*
  * collective history: prints one line for each entry, the oldest first. It applies the filters itself, so they also work
- * with agents of earlier releases.
+ * with agents of earlier releases. With --changes the agent does, because a noderange needs the database.
  *
  *     2026-11-22 07:50:36  rev  812  leader    mgt1 -> mgt2: the lease of mgt1 ended
  *     2026-11-22 07:50:37  rev 9812  failover  mgt2 -> mgt1 32, mgt3 31 nodes by leader on mgt1: mgt2 is gone
@@ -41,7 +41,7 @@ static void history_state_done(struct history_state *l)
 /* True: the member has written the entry, or is named in it. */
 static bool history_has_member(const json *entry, const char *member)
 {
-	static const char *const fields[] = {"by", "member", "from", "to"};
+	static const char *const fields[] = {"by", "via", "member", "from", "to"};
 	const json *it;
 
 	for (size_t i = 0; i < ARRAY_SIZE(fields); i++) {
@@ -183,6 +183,7 @@ int run_history(struct call *call)
 {
 	CLEANUP(history_state_done) struct history_state l = {.list = json_new_array()};
 	const char *latest = call_option(call, "n");
+	bool changes = call_option(call, "changes");
 	char shown[TEXT_PRINTABLE_MAX];
 	struct err err = {""};
 	json *request;
@@ -203,7 +204,17 @@ int run_history(struct call *call)
 		fprintf(call->err, "collective: --node: %s\n", err.text);
 		return CLI_USAGE;
 	}
-	request = command_request("history");
+	if (call->count && (!changes || l.node)) {
+		fprintf(call->err, "collective: history: '%s' needs --changes, without --node\n",
+			text_printable(call->args[0], strlen(call->args[0]), shown));
+		return CLI_USAGE;
+	}
+	request = command_request(changes ? "changes" : "history");
+	if (changes) {
+		json_set_str(request, "noderange", call->count ? call->args[0] : l.node);
+		json_set_str(request, "member", l.member);
+		l.member = l.node = NULL;
+	}
 	json_set_number(request, "max", l.member || l.node ? 0 : max);
 	if (command_collect(call, request, CLIENT_ANSWER_TIMEOUT, history_on_frame, &l, &err) < 0)
 		return command_failed(call, err.text);

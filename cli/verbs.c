@@ -41,10 +41,13 @@ const struct verb verbs[] = {
 	{
 		.name = "history",
 		.group = GROUP_DAILY,
-		.args = "",
+		.args = "[--changes [NODERANGE]]",
+		.max = 1,
 		.help = "Show who changed what, when and why",
 		.options =
 			{
+				{0, "changes", .among = true,
+					.help = "Show the changes of nodes, groups and users instead; with NODERANGE, those of these nodes"},
 				{'n', NULL, OPTION_VALUE, "N",
 					.help = "Show the latest N entries (default 50; 0: all)"},
 				{0, "member", OPTION_VALUE, "NAME", .help = "Show only entries that name this member"},

@@ -79,8 +79,11 @@ static void commit_on_answer(const struct dialog_answer *answer, void *arg);
 static void commit_send(void *arg)
 {
 	struct commit *c = arg;
+	json *request = json_clone(c->request);
 
-	dialog_ask(c->dialog, json_clone(c->request), TIMEOUT, commit_on_answer);
+	/* Otherwise the log and the history would name the user that the bridge runs as. */
+	json_set_str(request, "for", "confluent");
+	dialog_ask(c->dialog, request, TIMEOUT, commit_on_answer);
 }
 
 static void commit_go_on(struct commit *c, const json *request)

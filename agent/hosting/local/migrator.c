@@ -39,7 +39,7 @@ struct migrator {
 	struct peering *peering;
 	struct loop_timer *timer; /* for what waits for a time */
 	usec_t attached_at;
-	char actor[HISTORY_ACTOR_MAX]; /* of the latest migration */
+	char actor[HISTORY_WHO_MAX]; /* of the latest migration */
 	/* The migration that this server carries out; all are NULL or 0 if there is none. */
 	const struct migrator_ops *ops; /* NULL: nobody waits for it */
 	void *arg;

@@ -86,7 +86,7 @@ void log_line(enum log_level level, const char *module, const char *fmt, ...)
 	char text[LOG_LINE_MAX];
 	va_list ap;
 
-	if (!log_passes(level, module))
+	if (!log_passes(level, module) && !text_eq(module, LOG_AUDIT))
 		return;
 	va_start(ap, fmt);
 	vsnprintf(text, sizeof(text), fmt, ap);

@@ -16,6 +16,9 @@
 
 enum log_level { LOG_LEVEL_ERROR, LOG_LEVEL_WARNING, LOG_LEVEL_INFO, LOG_LEVEL_DEBUG };
 
+/* The module of changes and refusals. No level hides its lines. */
+#define LOG_AUDIT "audit"
+
 typedef void log_sink_fn(enum log_level level, const char *module, const char *text, void *arg);
 
 /* NULL restores standard error. The sink gets the text without a newline. */

@@ -97,6 +97,22 @@ static void sentence_add_nodes(struct buf *b, const json *entry, double nodes)
 		sentence_field(entry, "noderange"), nodes == 1 ? "was" : "were");
 }
 
+/* "n[1:4]", "n1 -> m1", "group compute (n[1:40])", "user alice" */
+static void sentence_add_objects(struct buf *b, const json *entry)
+{
+	const char *nodes = sentence_field(entry, "noderange");
+
+	sentence_add(b, "", "group ", sentence_field(entry, "groups"));
+	sentence_add(b, " -> ", "", sentence_field(entry, "new_groups"));
+	if (b->len && *nodes)
+		(void)!buf_printf(b, " (%s)", nodes);
+	else
+		sentence_add(b, "", "", nodes);
+	sentence_add(b, " -> ", "", sentence_field(entry, "new_noderange"));
+	sentence_add(b, ", ", "user ", sentence_field(entry, "users"));
+	sentence_add(b, ", ", "user group ", sentence_field(entry, "usergroups"));
+}
+
 char *history_sentence(const json *entry)
 {
 	const char *phrase = sentence_phrase(sentence_field(entry, "kind"));
@@ -107,6 +123,8 @@ char *history_sentence(const json *entry)
 
 	if (moves)
 		sentence_add_moves(&b, moves);
+	else if (json_at(entry, "what"))
+		sentence_add_objects(&b, entry);
 	else if (json_at(entry, "nodes") && json_number(entry, "nodes", &nodes, NULL) == 0)
 		sentence_add_nodes(&b, entry, nodes);
 	else
@@ -120,5 +138,6 @@ char *history_sentence(const json *entry)
 	if (*actor || (phrase && !text_eq(sentence_field(entry, "kind"), "shutdown")))
 		sentence_add(&b, " ", "on ", sentence_field(entry, "by"));
 	sentence_add(&b, ": ", "", sentence_field(entry, "reason"));
+	sentence_add(&b, ": ", "", sentence_field(entry, "what"));
 	return xstrdup(buf_cstr(&b));
 }

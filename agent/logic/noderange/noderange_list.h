@@ -1,6 +1,5 @@
 /*
- * struct noderange_list: different names, numbered from 0 in the order in which they were added; private to this
- * folder.
+ * struct noderange_list: different names, numbered from 0 in the order in which they were added.
  *
  * All names are in one pool of bytes. The hash table is built when it is first needed, so that names that are known
  * to differ are appended without it.

@@ -21,6 +21,7 @@ agent_libagent_a_SOURCES += \
 	%D%/plan_notes.c \
 	%D%/plan_private.h \
 	%D%/plan_record.c %D%/plan_record.h \
+	%D%/plan_objects.h \
 	%D%/plan_report.c \
 	%D%/plan_restore.c \
 	%D%/plan_seal.c \

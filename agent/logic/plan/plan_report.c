@@ -10,14 +10,13 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "noderange/noderange.h"
+#include "plan/plan_objects.h"
 #include "plan/plan_private.h"
 
 #define REPORT_MAX ((size_t)64 << 10)
 /* The greatest length of a list of names. A longer one is cut; the numbers before it still say how
  * many there are. */
 #define LIST_MAX ((size_t)2 << 10)
-/* The names that plan_noderange() folds, which takes some milliseconds. */
-#define FOLDED_MAX 20000
 
 void plan_outcome(const struct plan *plan, struct plan_outcome *ret)
 {
@@ -91,20 +90,15 @@ static void plan_report_cut(char *text, size_t max)
 	text[end] = '\0';
 }
 
-char *plan_noderange(const struct plan *plan, size_t max, size_t *ret_n)
+char *plan_fold(const char *const *names, size_t all, size_t max)
 {
-	size_t n = MIN(plan->n_jobs, (size_t)FOLDED_MAX);
-	CLEANUP(freep) const char **names = xcalloc(n + 1, sizeof(*names));
-	CLEANUP(freep) char *text = NULL;
+	size_t n = MIN(all, (size_t)PLAN_FOLDED_MAX);
+	CLEANUP(freep) char *text = noderange_fold(names, n);
 	const char *last;
 
-	*ret_n = plan->n_jobs;
-	for (size_t i = 0; i < n; i++)
-		names[i] = plan->jobs[i].object;
-	text = noderange_fold(names, n);
-	if (n == plan->n_jobs && strlen(text) <= max)
+	if (n == all && strlen(text) <= max)
 		return TAKE(text);
-	last = plan->jobs[plan->n_jobs - 1].object;
+	last = names[all - 1];
 	max -= strlen(",...,") + strlen(last);
 	/* a single bracket may be too long */
 	for (plan_report_cut(text, max); !*text && n > 1; plan_report_cut(text, max)) {
@@ -113,6 +107,27 @@ char *plan_noderange(const struct plan *plan, size_t max, size_t *ret_n)
 		text = noderange_fold(names, n);
 	}
 	return xasprintf("%s,...,%s", text, last);
+}
+
+char *plan_noderange(const struct plan *plan, size_t max, size_t *ret_n)
+{
+	CLEANUP(freep) const char **names = xcalloc(plan->n_jobs + 1, sizeof(*names));
+
+	*ret_n = plan->n_jobs;
+	for (size_t i = 0; i < plan->n_jobs; i++)
+		names[i] = plan->jobs[i].object;
+	return plan_fold(names, plan->n_jobs, max);
+}
+
+bool plan_next_node(const struct plan *plan, size_t *at, const char **ret, const char **ret_new)
+{
+	while (*at < plan->n_jobs && plan->jobs[*at].group)
+		++*at;
+	if (*at == plan->n_jobs || plan->records)
+		return false;
+	*ret = plan->jobs[*at].object;
+	*ret_new = plan->jobs[(*at)++].to;
+	return true;
 }
 
 /* Adds the outcome for the groups or for the nodes of the plan. */

@@ -251,11 +251,13 @@ static int admission_check(
 
 /* The user who has made the invitation; "": unknown. */
 static const char *join_listener_inviter(
-	const struct join_listener_config *config, const char *name)
+	const struct join_listener_config *config, const char *name, char ret[HISTORY_WHO_MAX])
 {
 	const struct history_entry *e = history_last_about(config->history, HISTORY_INVITED, name);
 
-	return e && text_eq(e->by, config->rt->identity->name) ? e->actor : "";
+	return e && text_eq(e->by, config->rt->identity->name)
+		       ? history_actor(e->actor, e->origin, ret)
+		       : "";
 }
 
 static void join_listener_on_redeem(struct enroll_redeem *redeem, void *arg)
@@ -265,6 +267,7 @@ static void join_listener_on_redeem(struct enroll_redeem *redeem, void *arg)
 	const struct enroll_request *request = redeem->request;
 	struct member_record record = {.port = request->port, .nonvoting = !redeem->voting};
 	struct admission *a = xcalloc(1, sizeof(*a));
+	char inviter[HISTORY_WHO_MAX];
 	struct err err = {""};
 	int flags;
 
@@ -294,7 +297,7 @@ static void join_listener_on_redeem(struct enroll_redeem *redeem, void *arg)
 	if (config->rt->identity->bundle->own_etcd && !admission_prepare_etcd(a, record.address))
 		return;
 	a->job = registry_admit(config->rt->loop, config->member, config->rt->identity, &record,
-		(unsigned)flags, join_listener_inviter(config, record.name),
+		(unsigned)flags, join_listener_inviter(config, record.name, inviter),
 		admission_on_registered, a);
 }
 

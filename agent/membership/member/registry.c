@@ -44,7 +44,7 @@ struct registry_job {
 	int64_t read_rev; /* at which the last attempt read all records */
 	char *own_key, *record_key, *active_key, *records, *revoked_key;
 	char *keeper_key; /* a record that must still exist; NULL: none */
-	char actor[HISTORY_ACTOR_MAX];
+	char actor[HISTORY_WHO_MAX];
 	int early_rc;
 	struct err early_why;
 };

@@ -26,7 +26,7 @@ struct rekey_begin {
 	struct change *change;
 	unsigned char key[KDF_KEY_LEN];
 	char id[SEAL_KEY_ID_LEN + 1];
-	char actor[HISTORY_ACTOR_MAX];
+	char actor[HISTORY_WHO_MAX];
 	char *state_key;
 	int rc; /* of building the transaction */
 	struct err why;

@@ -376,10 +376,14 @@ int conn_new(struct api_server *server, int fd, const struct api_peer *peer, con
 
 void conn_free(struct api_conn *conn)
 {
-	struct api_request *current = TAKE(conn->current);
+	struct api_request *current = conn->current;
 	void (*release)(void *kept) = conn->release;
 	void *kept = conn->kept;
 
+	/* Most clients leave without a request when the greeting refuses them. */
+	if (conn->peer.access == API_NONE && !conn->messages)
+		request_refused(conn->server, &conn->peer, NULL);
+	trail_close(conn);
 	list_del(&conn->link);
 	conn->server->held[conn->peer.access]--;
 	conn->server->counters.connections--;

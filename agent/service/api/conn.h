@@ -8,6 +8,7 @@
 #ifndef API_CONN_H
 #define API_CONN_H
 
+#include "api/audit.h"
 #include "api/server.h"
 #include "base/buf.h"
 #include "base/list.h"
@@ -37,6 +38,8 @@ struct api_server {
 	size_t unhandled;	     /* memory of struct api_conn.in, of all connections */
 	struct api_counters counters;
 	struct log_limit over_limit;
+	struct audit_limit audit_limits[AUDIT_LIMITS];
+	struct trail *confluent_trail; /* of its latest write; NULL: none */
 };
 
 struct api_conn {
@@ -51,12 +54,13 @@ struct api_conn {
 	struct api_request *current; /* at most one */
 	void *kept;		     /* by a handler, see api_request_keep() */
 	void (*release)(void *kept);
-	struct list files; /* struct api_file.link */
-	unsigned messages; /* handled so far */
-	unsigned tries;	   /* messages that a peer without access may still send */
-	bool broken;	   /* the pump will free the connection */
-	bool deploys;	   /* the client has set deployment.pendingprofile */
-	bool closing;	   /* the last answer is being sent */
+	struct list files;   /* struct api_file.link */
+	struct trail *trail; /* what the client has changed; NULL: nothing */
+	unsigned messages;   /* handled so far */
+	unsigned tries;	     /* messages that a peer without access may still send */
+	bool broken;	     /* the pump will free the connection */
+	bool deploys;	     /* the client has set deployment.pendingprofile */
+	bool closing;	     /* the last answer is being sent */
 };
 
 struct api_request {
@@ -66,6 +70,7 @@ struct api_request {
 	struct api_peer peer;
 	enum envelope_kind kind;
 	bool answered; /* at least one frame was sent */
+	bool audited;  /* audit_request() has seen it */
 	bool last;     /* the connection ends with this answer */
 	bool hang_up;  /* at once, in both directions */
 	bool holding;  /* see api_request_hold() */

@@ -1,5 +1,6 @@
 agent_libagent_a_SOURCES += \
 	%D%/attributes.c \
+	%D%/audit.c %D%/audit.h \
 	%D%/change.c \
 	%D%/conn.c %D%/conn.h \
 	%D%/database.h \
@@ -14,5 +15,6 @@ agent_libagent_a_SOURCES += \
 	%D%/server.c %D%/server.h \
 	%D%/starting.c \
 	%D%/stream.c \
+	%D%/trail.c \
 	%D%/users.c \
 	%D%/write.c

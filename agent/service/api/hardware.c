@@ -19,6 +19,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "api/audit.h"
 #include "api/conn.h"
 #include "api/resource_request.h"
 #include "base/buf.h"
@@ -205,6 +206,7 @@ static void hardware_refuse(
 {
 	struct err text = request->refusal;
 
+	audit_request(request->req, NOT_IMPLEMENTED, text.text);
 	if (request->by_node)
 		resource_stream_nodes(request, db, nodes, hardware_emit_refusal);
 	else
@@ -304,6 +306,7 @@ static void hardware_hand_over(struct resource_request *request, const struct db
 		return;
 	}
 	ret.req = resource_hand_over(request);
+	audit_request(ret.req, 0, NULL);
 	server->serve(&ret, server->arg);
 }
 
@@ -325,6 +328,7 @@ void resource_own(struct resource_request *request)
 	} else {
 		ret.parts = xcalloc(1, sizeof(*ret.parts));
 		ret.req = resource_hand_over(request);
+		audit_request(ret.req, 0, NULL);
 		server->serve(&ret, server->arg);
 	}
 }

@@ -39,9 +39,7 @@ void request_cancel(struct api_request *req)
 
 void request_refused(struct api_server *server, const struct api_peer *peer, const json *message)
 {
-	(void)server;
-	(void)message;
-	log_debug("api", "a request of %s was refused", peer->name);
+	audit_forbidden(server, peer, message);
 }
 
 void request_drained(struct api_request *req)
@@ -64,6 +62,7 @@ static void request_annotate(const struct api_server *server, json *value)
 void api_request_reply(struct api_request *req, json *value)
 {
 	if (req->kind == ENVELOPE_COLLECTIVE) {
+		audit_request(req, 500, json_text(json_get(value, "error")));
 		if (!req->answered)
 			request_annotate(req->server, value);
 		req->answered = true;
@@ -79,8 +78,11 @@ void api_request_error(struct api_request *req, int code, const char *text)
 {
 	json *value;
 
-	if (code == 403 && req->server)
+	if (code == 403 && req->server && !req->audited) {
 		request_refused(req->server, &req->peer, req->message);
+		req->audited = true;
+	}
+	audit_request(req, code, text);
 	if (req->kind == ENVELOPE_COLLECTIVE) {
 		value = json_new_object();
 		json_set_str(value, "error", text);
@@ -96,6 +98,7 @@ void api_request_done(struct api_request *req)
 	struct api_conn *conn = req->conn;
 	json *done;
 
+	audit_request(req, 0, NULL);
 	if (conn && !req->last) {
 		done = envelope_new_done();
 		if (req->stale)

@@ -205,6 +205,7 @@ void api_server_free(struct api_server *server)
 		list_del(&req->link);
 		req->server = NULL;
 	}
+	trail_free(server->confluent_trail);
 	free(server);
 }
 

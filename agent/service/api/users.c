@@ -9,6 +9,7 @@
 #include <string.h>
 
 #include "accounts/accounts_change.h"
+#include "api/audit.h"
 #include "base/mem.h"
 #include "base/text.h"
 #include "io/worker.h"
@@ -121,6 +122,7 @@ static void users_on_written(int rc, const char *why, struct plan *plan, void *a
 
 	(void)plan;
 	request->write = NULL;
+	trail_written(request->req, rc < 0);
 	if (rc < 0) {
 		resource_fail(request, -EIO, why);
 	} else if (request->serve == resource_change_uuid) {
@@ -137,13 +139,26 @@ static void users_on_written(int rc, const char *why, struct plan *plan, void *a
 static void users_write(struct resource_request *request, struct accounts_change *change, int rc,
 	const struct err *err)
 {
+	struct trail_change record = {.parameters = request->parameters,
+		.list = users_kind(request) == ACCOUNT_USER ? HISTORY_USERS : HISTORY_USERGROUPS,
+		.name = *request->scope ? request->scope : NULL};
+	struct plan *plan;
+
 	if (rc < 0) {
 		accounts_change_free(change);
 		users_fail(request, rc, err);
 		return;
 	}
-	request->write = request->database->write(
-		accounts_change_plan(change), users_on_written, request, request->database->arg);
+	if (text_eq(request->operation, "create")) {
+		record.verb = "created";
+		record.name = json_text(json_get(request->parameters, "name"));
+	} else if (text_eq(request->operation, "delete")) {
+		record.verb = "removed";
+	}
+	plan = accounts_change_plan(change);
+	trail_add(request->req, plan, &record);
+	request->write =
+		request->database->write(plan, users_on_written, request, request->database->arg);
 }
 
 /* hash: for the parameter "password"; NULL: that is missing, or null. */

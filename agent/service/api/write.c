@@ -11,11 +11,11 @@
 #include <errno.h>
 #include <string.h>
 
+#include "api/audit.h"
 #include "base/mem.h"
 #include "base/text.h"
 #include "io/loop.h"
 #include "model/db.h"
-#include "record/history.h"
 
 /* For up to so many nodes the answer has the whole listing, for more only what was changed. */
 #define LISTED_MAX 100
@@ -263,6 +263,8 @@ static void write_on_written(int rc, const char *why, struct plan *plan, void *a
 		request->failure = outcome.why && (outcome.applied > 0 || outcome.unknown > 0)
 					   ? plan_report(plan)
 					   : xstrdup(why);
+	audit_request(request->req, 500, request->failure);
+	trail_written(request->req, rc < 0);
 	request->n_changed = plan_changed_names(plan, &request->changed);
 	names = xcalloc(outcome.applied + 1, sizeof(*names));
 	if (group && outcome.applied > 0)
@@ -301,14 +303,39 @@ static bool write_parse(struct resource_request *request, struct resource_change
 	return false;
 }
 
-static void write_record_removal(const struct resource_request *request, struct plan *plan)
+/* Gives the plan its entry of history. argument: as for write_make_plan(). */
+static void write_record(const struct resource_request *request, const struct db *db,
+	const char *argument, struct plan *plan)
 {
-	char actor[HISTORY_ACTOR_MAX];
-	const struct history_spec spec = {.kind = HISTORY_REMOVED,
-		.by = "", /* the writer knows this member's name */
-		.actor = history_actor(api_request_peer(request->req)->uid, actor)};
+	static const char *const verbs[ARRAY_SIZE(kinds)] = {[RESOURCE_CREATE_RANGE] = "defined",
+		[RESOURCE_CREATE_NODE] = "defined",
+		[RESOURCE_CREATE_GROUP] = "defined",
+		[RESOURCE_DELETE_NODES] = "removed",
+		[RESOURCE_DELETE_GROUP] = "removed",
+		[RESOURCE_RENAME_NODES] = "renamed",
+		[RESOURCE_RENAME_GROUP] = "renamed"};
+	struct trail_change change = {.verb = verbs[request->change],
+		.list = HISTORY_GROUPS,
+		.removes_nodes = request->change == RESOURCE_DELETE_NODES};
+	CLEANUP(freep) const char **members = NULL;
+	uint32_t group, node;
 
-	plan_set_history(plan, history_entry_new(&spec), history_release);
+	if (kinds[request->change].attributes || request->change == RESOURCE_LOCK_NODES)
+		change.parameters = request->parameters;
+	if (request->about_group)
+		change.name = request->change == RESOURCE_CREATE_GROUP ? argument : request->scope;
+	if (request->change == RESOURCE_RENAME_GROUP)
+		change.new_name = argument;
+	/* The members inherit the change, unless it only adds or removes some; the plan has those. */
+	if (change.name && !text_eq(change.name, DB_EVERYTHING) &&
+		db_group_find(db, change.name, &group) &&
+		!(json_count(change.parameters) == 1 && json_get(change.parameters, "nodes"))) {
+		members = xcalloc(bitset_count(db_group_members(db, group)) + 1, sizeof(*members));
+		bitset_foreach(node, db_group_members(db, group)) members[change.n_members++] =
+			db_node_name(db, node);
+		change.members = members;
+	}
+	trail_add(request->req, plan, &change);
 }
 
 void resource_change(struct resource_request *request)
@@ -334,8 +361,8 @@ void resource_change(struct resource_request *request)
 	if (!request->pieces)
 		request->pieces = plan_pieces_new();
 	rc = write_make_plan(request, db, argument, &changes, &plan, &err);
-	if (rc == 0 && request->change == RESOURCE_DELETE_NODES)
-		write_record_removal(request, plan);
+	if (rc == 0)
+		write_record(request, db, argument, plan);
 	if (rc == -EAGAIN)
 		resource_again(request);
 	else if (rc < 0)

@@ -19,6 +19,7 @@
 #include <errno.h>
 #include <string.h>
 
+#include "api/audit.h"
 #include "command/env.h"
 #include "base/log.h"
 #include "base/mem.h"
@@ -153,6 +154,12 @@ static int claim_make_plan(const struct claim *claim, struct plan **ret, struct 
 		command_members(claim->cmd, names), err);
 }
 
+static void claim_submit(struct command *cmd, struct plan *plan)
+{
+	trail_add(cmd->req, plan, &(struct trail_change){.verb = "claimed"});
+	command_write(cmd, plan, claim_on_written);
+}
+
 static void claim_write(struct command *cmd)
 {
 	struct plan *plan = NULL;
@@ -164,7 +171,7 @@ static void claim_write(struct command *cmd)
 	else if (rc < 0)
 		command_fail(cmd, err.text);
 	else
-		command_write(cmd, plan, claim_on_written);
+		claim_submit(cmd, plan);
 }
 
 void command_claim(struct command *cmd, const json *message)

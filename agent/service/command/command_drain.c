@@ -287,7 +287,6 @@ static void drain_give_order(struct drain *d)
 		.path = path,
 		.order = &order,
 		.kind = HISTORY_DRAIN_ORDERED,
-		.actor = order.actor,
 		.member = d->cmd->name,
 	};
 	struct err err = {""};
@@ -414,16 +413,13 @@ static void undrain_go(struct command *cmd)
 	CLEANUP(freep)
 	char *missing = xasprintf("%s is not %s", cmd->name,
 		m && m->valid ? "being drained" : "a recognized collective member");
-	char actor[ORDERS_ACTOR_MAX];
 	const struct order_change_spec spec = {
 		.path = path,
 		.missing = missing,
 		.kind = HISTORY_DRAIN_ENDED,
-		.actor = actor,
 		.member = cmd->name,
 	};
 
-	command_actor(cmd, actor);
 	command_order(cmd, &spec, undrain_ordered);
 }
 

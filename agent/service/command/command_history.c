@@ -5,6 +5,8 @@
  *     {"history":[{…},…],"more":true}             any number of these, oldest first
  *     {"history":[{…},…]}                         the last one; with "stale" if the copy may be old
  *
+ * changes: the same for the changes of the database. "noderange" and "member" select some.
+ *
  * The entries that exist when the command begins are sent in slices, so that the loop is never held up, and as fast
   * as the client reads.
  */
@@ -18,11 +20,13 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "command/leave_alone.h"
+#include "command/row_stream.h"
 #include "etcd/sync.h"
 #include "identity/identity.h"
 #include "io/loop.h"
 #include "member/member.h"
 #include "model/keys.h"
+#include "record/change_filter.h"
 #include "record/history.h"
 
 /* For collecting entries; formatting them as text takes twice as long again. */
@@ -34,6 +38,9 @@
 struct history_work {
 	struct history_reader *reader;
 	json *stale; /* NULL: it is current */
+	struct change_filter filter;
+	const char *noderange; /* NULL: all changes */
+	int64_t max;
 };
 
 static void history_done(void *arg)
@@ -42,6 +49,7 @@ static void history_done(void *arg)
 
 	history_reader_free(w->reader);
 	json_free(w->stale);
+	change_filter_done(&w->filter);
 }
 
 /* Sends one frame, with the entries that one slice has collected. */
@@ -104,10 +112,20 @@ static bool history_is_hidden(const struct command_env *env)
 	if (!env->rt->identity->bundle->alone)
 		return false;
 	list_foreach (e, history_list(env->parts->history), link) {
-		if (!text_eq(history_kind_folder(e->kind), KEY_HISTORY))
+		if (e->kind != HISTORY_CHANGED &&
+			!text_eq(history_kind_folder(e->kind), KEY_HISTORY))
 			return false;
 	}
 	return true;
+}
+
+static int history_parse_max(const json *message, int64_t *ret, struct err *err)
+{
+	int rc = json_i64_or(message, "max", 0, ret, err);
+
+	if (rc == 0 && (*ret < 0 || *ret > MAX_MAX))
+		rc = err_set(err, -ERANGE, "'max' is not between 0 and %d", MAX_MAX);
+	return rc;
 }
 
 void command_history(struct command *cmd, const json *message)
@@ -115,11 +133,8 @@ void command_history(struct command *cmd, const json *message)
 	struct history_work *w;
 	struct err err = {""};
 	int64_t max;
-	int rc = json_i64_or(message, "max", 0, &max, &err);
 
-	if (rc == 0 && (max < 0 || max > MAX_MAX))
-		rc = err_set(&err, -ERANGE, "'max' is not between 0 and %d", MAX_MAX);
-	if (rc < 0) {
+	if (history_parse_max(message, &max, &err) < 0) {
 		command_fail(cmd, err.text);
 		return;
 	}
@@ -132,4 +147,39 @@ void command_history(struct command *cmd, const json *message)
 	w->stale = history_stale(cmd->env);
 	cmd->ends_with_client = true;
 	command_later(cmd, history_step);
+}
+
+static void changes_select(struct command *cmd)
+{
+	struct history_work *w = cmd->work;
+	struct err err = {""};
+	const struct db *db = command_db(cmd, &err);
+	int rc = db ? 0 : -ENOENT;
+
+	if (rc == 0 && w->noderange)
+		rc = change_filter_select(&w->filter, db, w->noderange, &err);
+	if (rc == -EAGAIN) {
+		command_later(cmd, changes_select);
+	} else if (rc < 0) {
+		command_fail(cmd, err.text);
+	} else {
+		w->reader = history_reader_new_changes(cmd->env->parts->history, (size_t)w->max,
+			change_filter_accepts, &w->filter);
+		w->stale = history_stale(cmd->env);
+		command_later(cmd, history_step);
+	}
+}
+
+void command_changes(struct command *cmd, const json *message)
+{
+	struct history_work *w = command_work(cmd, sizeof(*w), history_done);
+	struct err err = {""};
+
+	cmd->ends_with_client = true;
+	if (history_parse_max(message, &w->max, &err) < 0 ||
+		json_str_or(message, "noderange", NULL, &w->noderange, &err) < 0 ||
+		json_str_or(message, "member", NULL, &w->filter.member, &err) < 0)
+		command_fail(cmd, err.text);
+	else
+		command_when_readable(cmd, changes_select);
 }

@@ -189,7 +189,7 @@ static const struct command_hold delete_hold = {
 
 static void deletion_step(struct command *cmd)
 {
-	char actor[HISTORY_ACTOR_MAX];
+	char actor[HISTORY_WHO_MAX];
 	struct deletion *d = cmd->work;
 	const struct command_env *env = cmd->env;
 	usec_t until = loop_now(env->rt->loop) + COMMAND_SLICE;

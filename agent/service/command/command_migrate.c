@@ -91,7 +91,7 @@ static void migrate_begin(struct command *cmd, bool own)
 {
 	static const struct migrator_ops ops = {
 		.progress = migrate_on_progress, .done = migrate_on_done};
-	char actor[HISTORY_ACTOR_MAX];
+	char actor[HISTORY_WHO_MAX];
 	struct err err = {""};
 
 	if (migrator_begin(cmd->env->migration, own, command_actor(cmd, actor), &ops, cmd, &err) <

@@ -32,15 +32,17 @@
 
 /* ---- shared by all operations with orders ---- */
 
-const char *command_actor(const struct command *cmd, char ret[HISTORY_ACTOR_MAX])
+const char *command_actor(const struct command *cmd, char ret[HISTORY_WHO_MAX])
 {
-	return history_actor(api_request_peer(cmd->req)->uid, ret);
+	const struct api_peer *peer = api_request_peer(cmd->req);
+
+	return history_actor(peer->user, peer->origin, ret);
 }
 
 struct history_entry *command_entry(
 	const struct command *cmd, enum history_kind kind, const char *member, const char *reason)
 {
-	char actor[HISTORY_ACTOR_MAX];
+	char actor[HISTORY_WHO_MAX];
 	const struct history_spec spec = {.kind = kind,
 		.by = cmd->env->rt->identity->name,
 		.actor = command_actor(cmd, actor),
@@ -96,13 +98,15 @@ static int check_reason(const char *reason, struct err *err)
 int command_order_begin(
 	const struct command *cmd, const char *reason, struct order *ret, struct err *err)
 {
+	const struct api_peer *peer = api_request_peer(cmd->req);
 	int rc = reason ? check_reason(reason, err) : 0;
 
 	if (rc < 0)
 		return rc;
 	*ret = (struct order){.at = clock_wall()};
-	snprintf(ret->by, sizeof(ret->by), "%s", cmd->env->rt->identity->name);
-	command_actor(cmd, ret->actor);
+	snprintf(ret->by, sizeof(ret->by), "%s",
+		*peer->origin ? peer->origin : cmd->env->rt->identity->name);
+	snprintf(ret->actor, sizeof(ret->actor), "%.*s", ORDERS_ACTOR_MAX - 1, peer->user);
 	snprintf(ret->reason, sizeof(ret->reason), "%s", reason ? reason : "");
 	return 0;
 }
@@ -143,12 +147,16 @@ static const struct command_hold order_hold = {.release = order_release, .ends_w
 void command_order(struct command *cmd, const struct order_change_spec *spec,
 	void (*then)(struct command *cmd))
 {
+	struct order_change_spec with_actor = *spec;
+	char actor[HISTORY_WHO_MAX];
 	struct order_change *change;
 	struct err err = {""};
 
+	with_actor.actor = command_actor(cmd, actor);
 	if (!cmd->env->parts->member)
 		err_set(&err, -ENOENT, COMMANDS_MEMBERSHIP_CHANGED);
-	else if (order_change_new(&change, cmd->env, spec, orders_on_changed, cmd, &err) == 0) {
+	else if (order_change_new(&change, cmd->env, &with_actor, orders_on_changed, cmd, &err) ==
+		 0) {
 		command_hold(cmd, &order_hold, change);
 		cmd->go = then;
 		return;
@@ -172,7 +180,6 @@ static void pause_go(struct command *cmd)
 		.order = &order,
 		.exists = "automatic moves are paused already",
 		.kind = HISTORY_PAUSED,
-		.actor = order.actor,
 		.reason = reason,
 	};
 	struct err err = {""};
@@ -203,15 +210,12 @@ static void orders_resumed(struct command *cmd)
 
 static void resume_go(struct command *cmd)
 {
-	char actor[ORDERS_ACTOR_MAX];
 	struct order_change_spec spec = {
 		.path = KEY_PAUSE,
 		.missing = "automatic moves are not paused",
 		.kind = HISTORY_RESUMED,
-		.actor = actor,
 	};
 
-	command_actor(cmd, actor);
 	command_order(cmd, &spec, orders_resumed);
 }
 

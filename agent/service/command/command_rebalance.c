@@ -148,7 +148,6 @@ static void rebalance_give_order(struct rebalance *r)
 		.order = &order,
 		.exists = "a rebalancing is under way already",
 		.kind = HISTORY_REBALANCE_ORDERED,
-		.actor = order.actor,
 	};
 	struct err err = {""};
 

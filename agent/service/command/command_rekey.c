@@ -88,7 +88,7 @@ static const struct command_hold rekey_hold = {.release = rekey_release, .ends_w
 
 static void rekey_go(struct command *cmd)
 {
-	char actor[HISTORY_ACTOR_MAX];
+	char actor[HISTORY_WHO_MAX];
 	struct err err = {""};
 
 	if (registry_may_write(cmd->env->parts->member, &err) < 0)

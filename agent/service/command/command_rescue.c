@@ -170,14 +170,17 @@ static void rescue_on_done(int rc, const char *why, void *arg)
 static void rescue_begin(struct command *cmd)
 {
 	struct order *order = cmd->state;
-	char actor[HISTORY_ACTOR_MAX];
+	const struct api_peer *peer = api_request_peer(cmd->req);
+	char actor[HISTORY_WHO_MAX];
 	struct err err = {""};
 
+	/* The record of a rescue has no room for a long name of a member. */
+	if (strlen(history_actor(peer->user, peer->origin, actor)) >= HISTORY_ACTOR_MAX)
+		history_actor(peer->user, "", actor);
 	order->begun = true;
 	if ((order->file && builtin_etcd_can_restore(cmd->env->etcd, &err) < 0) ||
-		builtin_etcd_rescue(cmd->env->etcd, order->file,
-			history_actor(api_request_peer(cmd->req)->uid, actor), rescue_on_done, cmd,
-			&err) < 0)
+		builtin_etcd_rescue(cmd->env->etcd, order->file, actor, rescue_on_done, cmd, &err) <
+			0)
 		command_fail(cmd, err.text);
 }
 

@@ -381,6 +381,7 @@ static const struct operation {
 	{"pause", 0, command_pause},
 	{"resume", 0, command_resume},
 	{"history", READER | ALONE, command_history},
+	{"changes", READER | ALONE, command_changes},
 	{"hardware", READER | ANYWHERE, command_hardware},
 	{"log", ANYWHERE, command_log},
 	{"secret", ALONE, command_secret},

@@ -145,7 +145,7 @@ static void fill_entry(struct order_change *oc, const struct order_change_spec *
 	e->kind = spec->kind;
 	e->at = clock_wall();
 	snprintf(e->by, sizeof(e->by), "%s", name);
-	snprintf(e->actor, sizeof(e->actor), "%s", spec->actor);
+	history_set_actor(e, spec->actor);
 	snprintf(e->member, sizeof(e->member), "%s", spec->member ? spec->member : "");
 	e->reason = xstrdup_null(spec->reason);
 	history_make_key(e->key, e->at, name);

@@ -34,7 +34,7 @@ struct order_change_spec {
 	const char *missing;
 	/* For the entry of history. */
 	enum history_kind kind;
-	const char *actor;  /* from command_actor() */
+	const char *actor;  /* command_order() sets it */
 	const char *member; /* that the order is about; NULL: none */
 	const char *reason; /* NULL: none */
 };
@@ -57,7 +57,7 @@ void command_order(struct command *cmd, const struct order_change_spec *spec,
 	void (*then)(struct command *cmd));
 
 /* The user who has given the command: "root" or "uid 1000". Returns ret. */
-const char *command_actor(const struct command *cmd, char ret[HISTORY_ACTOR_MAX]);
+const char *command_actor(const struct command *cmd, char ret[HISTORY_WHO_MAX]);
 /* An entry of history by that user on this member, for history_release(). member and reason may be NULL. */
 struct history_entry *command_entry(
 	const struct command *cmd, enum history_kind kind, const char *member, const char *reason);

@@ -21,7 +21,7 @@
 #include "io/clock.h"
 #include "model/keys.h"
 
-static const char *const folders[] = {KEY_HISTORY, KEY_CHANGES, KEY_REMOVALS};
+static const char *const folders[] = {KEY_HISTORY, KEY_CHANGES, KEY_REMOVALS, KEY_EDITS};
 #define FOLDERS ARRAY_SIZE(folders)
 
 struct moved {
@@ -404,8 +404,9 @@ static void history_make_key_in(
 
 	if (!gmtime_r(&seconds, &tm) || !strftime(stamp, sizeof(stamp), "%Y%m%dT%H%M%S", &tm))
 		snprintf(stamp, sizeof(stamp), "00000000T000000");
-	snprintf(ret, HISTORY_KEY_MAX, "%s%s.%06dZ-%.*s-%08x", folder, stamp,
-		(int)(wall % USEC_PER_SEC), NAME_MAX_LEN, by, (unsigned)(random_u64() >> 32));
+	snprintf(ret, HISTORY_KEY_MAX, "%s%s.%06dZ-%.*s%s%08x", folder, stamp,
+		(int)(wall % USEC_PER_SEC), NAME_MAX_LEN, by, *by ? "-" : "",
+		(unsigned)(random_u64() >> 32));
 }
 
 void history_make_key(char ret[HISTORY_KEY_MAX], usec_t wall, const char *by)
@@ -428,7 +429,7 @@ struct history_entry *history_entry_new(const struct history_spec *spec)
 	e->kind = spec->kind;
 	e->at = clock_wall();
 	snprintf(e->by, sizeof(e->by), "%s", spec->by);
-	snprintf(e->actor, sizeof(e->actor), "%s", spec->actor ? spec->actor : "");
+	history_set_actor(e, spec->actor ? spec->actor : "");
 	snprintf(e->member, sizeof(e->member), "%s", spec->member ? spec->member : "");
 	e->reason = xstrdup_null(spec->reason);
 	e->users = 1;
@@ -444,13 +445,18 @@ void history_add(struct etcd_txn *txn, const char *prefix, const struct history_
 	history_release(e);
 }
 
-const char *history_actor(uid_t uid, char ret[HISTORY_ACTOR_MAX])
+const char *history_actor(const char *user, const char *origin, char ret[HISTORY_WHO_MAX])
 {
-	if (uid == 0)
-		snprintf(ret, HISTORY_ACTOR_MAX, "root");
-	else
-		snprintf(ret, HISTORY_ACTOR_MAX, "uid %lu", (unsigned long)uid);
+	snprintf(ret, HISTORY_WHO_MAX, "%s%s%s", user, *origin ? ":" : "", origin);
 	return ret;
+}
+
+void history_set_actor(struct history_entry *e, const char *actor)
+{
+	size_t len = strcspn(actor, ":");
+
+	snprintf(e->actor, sizeof(e->actor), "%.*s", (int)len, actor);
+	snprintf(e->origin, sizeof(e->origin), "%s", actor[len] ? actor + len + 1 : "");
 }
 
 /* ---- pruning ---- */
@@ -458,7 +464,9 @@ const char *history_actor(uid_t uid, char ret[HISTORY_ACTOR_MAX])
 /* The number of entries of a folder that this member is to delete. */
 static size_t history_excess(const struct history *h, size_t folder, const char *writer)
 {
-	if (h->in_folder[folder] <= HISTORY_MAX)
+	size_t slack = text_eq(folders[folder], KEY_EDITS) ? HISTORY_MAX / 10 - 1 : 0;
+
+	if (h->in_folder[folder] <= HISTORY_MAX + slack)
 		return 0;
 	if (writer && (text_eq(folders[folder], KEY_HISTORY) ||
 			      !text_eq(history_end_of(h, folder, true)->by, writer)))

@@ -4,8 +4,8 @@
  *
  * A key is FOLDER/<time>-<seq>: the UTC time as 20261122T075036.123456Z, and a part that no other
  * writer uses. The kind decides the folder: history/ has leaders, moves and orders, removals/ the
- * removals of nodes, and changes/ the rest. Releases up to 0.2.0 warn of unknown kinds in history/,
- * and ignore the other two. Each folder keeps its latest HISTORY_MAX entries, so many entries of one
+ * removals of nodes, edits/ what commands have changed in the database, and changes/ the rest. A release
+ * warns of unknown kinds in the folders that it knows, and ignores the other folders. Each folder keeps its latest HISTORY_MAX entries, so many entries of one
  * do not displace those of another. Entries are shown in the order of their revisions, because
  * clocks differ.
  */
@@ -29,6 +29,10 @@
 #define HISTORY_REASON_MAX  500
 #define HISTORY_RANGE_MAX   1000
 #define HISTORY_ACTOR_MAX   32
+#define HISTORY_USER_MAX    129
+#define HISTORY_LIST_MAX    3000 /* bytes of one list of HISTORY_CHANGED */
+/* An actor as history_actor() writes it. */
+#define HISTORY_WHO_MAX (HISTORY_USER_MAX + 1 + NAME_MAX_LEN)
 /* Entries of one folder in memory. If etcd has more, the oldest are not kept here. */
 #define HISTORY_KEPT_MAX (2 * HISTORY_MAX)
 
@@ -63,12 +67,25 @@ enum history_kind {
 	HISTORY_ASSIGNED,
 	HISTORY_SHUTDOWN, /* written by the member itself, before it goes */
 	HISTORY_REMOVED,  /* nodes */
+	HISTORY_CHANGED,  /* nodes, groups or accounts, by one command */
 };
-#define HISTORY_KINDS (HISTORY_REMOVED + 1)
+#define HISTORY_KINDS (HISTORY_CHANGED + 1)
 /* The name in etcd and in replies: "leader", "failover", "drain-ordered", … */
 const char *history_kind_name(enum history_kind kind);
-/* KEY_HISTORY, KEY_CHANGES or KEY_REMOVALS. */
+/* KEY_HISTORY, KEY_CHANGES, KEY_REMOVALS or KEY_EDITS. */
 const char *history_kind_folder(enum history_kind kind);
+
+/* The lists of HISTORY_CHANGED, with commas between their items. The item "..." stands for those that do not fit. */
+enum history_list {
+	HISTORY_NODES,	   /* a noderange */
+	HISTORY_NEW_NODES, /* a noderange of the names that a rename has given */
+	HISTORY_GROUPS,
+	HISTORY_NEW_GROUPS,
+	HISTORY_USERS,
+	HISTORY_USERGROUPS,
+	HISTORY_WHAT, /* "created", "location.u", "role=Operator" */
+};
+#define HISTORY_LISTS (HISTORY_WHAT + 1)
 
 struct history_count {
 	char from[NAME_MAX_LEN + 1], to[NAME_MAX_LEN + 1];
@@ -80,9 +97,11 @@ struct history_entry {
 	char key[HISTORY_KEY_MAX]; /* relative to the prefix */
 	int64_t revision;	   /* of the last write */
 	enum history_kind kind;
-	usec_t at;		       /* wall clock of the member that wrote it */
-	char by[NAME_MAX_LEN + 1];     /* that member */
-	char actor[HISTORY_ACTOR_MAX]; /* that requested it: "leader", "root", "uid 1000" */
+	usec_t at;		   /* wall clock of the member that wrote it */
+	char by[NAME_MAX_LEN + 1]; /* that member */
+	char actor
+		[HISTORY_USER_MAX]; /* that requested it: "leader", "confluent", "root", "uid 1000" */
+	char origin[NAME_MAX_LEN + 1]; /* the member where the actor gave the command; "": by */
 	char member[NAME_MAX_LEN + 1]; /* that the entry concerns */
 	char from[NAME_MAX_LEN + 1], to[NAME_MAX_LEN + 1];
 	char *reason;	/* NULL: none */
@@ -92,7 +111,10 @@ struct history_entry {
 	size_t n_counts;
 	int64_t nodes, requested; /* of a removal: removed so far, and in the whole request */
 	char *noderange; /* of the request; it has the item "..." if names are left out. NULL: none */
-	int64_t began;	 /* of a restore: it has written nothing up to this revision */
+	char *lists[HISTORY_LISTS]; /* NULL: empty */
+	struct history_entry *
+		with; /* of a removal that is to be written: its HISTORY_CHANGED, held; NULL: none */
+	int64_t began; /* of a restore: it has written nothing up to this revision */
 	bool planned; /* of a failover: all former managers were shut down, so no hold-down begins */
 	bool listed;  /* since history_begin() */
 	unsigned users; /* the history, and each history_hold() */
@@ -148,6 +170,11 @@ void history_release(struct history_entry *entry);
  * "moves":[{"from":"mgt2","to":"mgt1","nodes":32},{"from":"mgt2","to":"mgt3","nodes":31}]} */
 struct history_reader;
 struct history_reader *history_reader_new(const struct history *history, size_t max);
+/* The same for the changes of the database, which the reader above leaves out: HISTORY_CHANGED and HISTORY_RESTORED.
+ * Only entries that `wanted` accepts count. */
+typedef bool history_filter_fn(const struct history_entry *entry, void *arg);
+struct history_reader *history_reader_new_changes(
+	const struct history *history, size_t max, history_filter_fn *wanted, void *arg);
 void history_reader_free(struct history_reader *reader); /* NULL is fine */
 /* 1: *ret is the next entry; the caller frees it. 0: there are no more. -EAGAIN: call again; the
  * work is divided so that each call takes a millisecond or two at most. */
@@ -186,15 +213,19 @@ struct history_spec {
 struct history_entry *history_entry_new(const struct history_spec *spec);
 /* Adds such an entry to the transaction, whose compares must let it be applied once only. */
 void history_add(struct etcd_txn *txn, const char *prefix, const struct history_spec *spec);
-/* The actor that a user is. */
-const char *history_actor(uid_t uid, char ret[HISTORY_ACTOR_MAX]);
+/* The actor for a history_spec: "USER", or "USER:ORIGIN" if the command was given on another member. No login name
+ * has a colon. */
+const char *history_actor(const char *user, const char *origin, char ret[HISTORY_WHO_MAX]);
+/* Sets actor and origin from such a text. */
+void history_set_actor(struct history_entry *entry, const char *actor);
 
 /* True if a folder has more than HISTORY_MAX entries, and this member is to delete them: the leader
  * for all folders, another member for those whose newest entry it has written, because a leader of
  * release 0.2.0 knows only history/. writer: this member; NULL: it leads. */
 bool history_overflows(const struct history *history, const char *writer);
 /* Adds the deletion of the oldest of those entries, at most max of them, and returns their number.
- * The transaction needs no conditions for them, because an old entry is never written again. */
+ * The transaction needs no conditions for them, because an old entry is never written again. edits/ may
+ * exceed HISTORY_MAX by a tenth, so that only one command in a hundred causes a deletion. */
 size_t history_prune(const struct history *history, const char *writer, struct etcd_txn *txn,
 	const char *prefix, size_t max);
 

@@ -48,6 +48,17 @@ static const struct {
 	[HISTORY_ASSIGNED] = {"assigned", KEY_CHANGES},
 	[HISTORY_SHUTDOWN] = {"shutdown", KEY_CHANGES},
 	[HISTORY_REMOVED] = {"removed", KEY_REMOVALS},
+	[HISTORY_CHANGED] = {"changed", KEY_EDITS},
+};
+
+static const char *const list_names[HISTORY_LISTS] = {
+	[HISTORY_NODES] = "noderange",
+	[HISTORY_NEW_NODES] = "new_noderange",
+	[HISTORY_GROUPS] = "groups",
+	[HISTORY_NEW_GROUPS] = "new_groups",
+	[HISTORY_USERS] = "users",
+	[HISTORY_USERGROUPS] = "usergroups",
+	[HISTORY_WHAT] = "what",
 };
 
 const char *history_kind_name(enum history_kind kind)
@@ -66,6 +77,10 @@ void history_entry_done(struct history_entry *entry)
 	free(TAKE(entry->noderange));
 	free(TAKE(entry->counts));
 	entry->n_counts = 0;
+	for (size_t i = 0; i < HISTORY_LISTS; i++)
+		free(TAKE(entry->lists[i]));
+	if (entry->with)
+		history_release(TAKE(entry->with));
 }
 
 /* ---- encoding ---- */
@@ -121,12 +136,15 @@ static void history_entry_set_moves(json *object, const struct history_entry *e)
 
 static json *history_entry_to_json(const struct history_entry *e, bool ascii)
 {
+	/* Releases up to 0.3.0 refuse a longer actor in the folders that they read. */
+	size_t room = e->kind == HISTORY_CHANGED ? HISTORY_USER_MAX : HISTORY_ACTOR_MAX;
+	CLEANUP(freep) char *actor = xstrndup(e->actor, strnlen(e->actor, room - 1));
 	json *object = json_new_object();
 
 	json_set_str(object, "kind", kinds[e->kind].name);
 	json_set_seconds(object, "at", e->at);
 	history_entry_set_ascii(object, "by", e->by);
-	history_entry_set_ascii(object, "actor", e->actor);
+	history_entry_set_ascii(object, "actor", actor);
 	history_entry_set_ascii(object, "member", e->member);
 	history_entry_set_ascii(object, "from", e->from);
 	history_entry_set_ascii(object, "to", e->to);
@@ -138,6 +156,10 @@ static json *history_entry_to_json(const struct history_entry *e, bool ascii)
 		json_set_number(object, "requested", e->requested);
 		history_entry_set_ascii(object, "noderange", e->noderange ? e->noderange : "");
 	}
+	for (size_t i = 0; i < HISTORY_LISTS; i++) {
+		if (e->lists[i])
+			json_set_str(object, list_names[i], e->lists[i]);
+	}
 	return object;
 }
 
@@ -146,6 +168,7 @@ static char *history_entry_print(const struct history_entry *e, bool ascii)
 	CLEANUP(json_freep) json *object = history_entry_to_json(e, ascii);
 	struct buf b = BUF_INIT(VALUE_MAX);
 
+	history_entry_set_ascii(object, "origin", e->origin);
 	history_entry_set_ascii(object, "batch", e->batch);
 	if (e->planned)
 		json_set_bool(object, "planned", true);
@@ -174,6 +197,11 @@ json *history_to_json(const struct history_entry *e)
 	json *object = history_entry_to_json(e, false);
 	int64_t nodes = 0;
 
+	if (*e->origin) {
+		json_remove(object, "by");
+		history_entry_set_ascii(object, "by", e->origin);
+		history_entry_set_ascii(object, "via", e->by);
+	}
 	json_set_i64(object, "revision", e->revision);
 	for (size_t i = 0; i < e->n_counts; i++)
 		nodes += (int64_t)e->counts[i].nodes;
@@ -240,6 +268,19 @@ static int history_entry_decode_removal(
 	return rc;
 }
 
+static int history_entry_decode_lists(const json *object, struct history_entry *e, struct err *err)
+{
+	for (size_t i = 0; i < HISTORY_LISTS; i++) {
+		char list[HISTORY_LIST_MAX + 1];
+		int rc = field_text(object, list_names[i], list, sizeof(list), err);
+
+		if (rc < 0)
+			return rc;
+		e->lists[i] = *list ? xstrdup(list) : NULL;
+	}
+	return 0;
+}
+
 static int history_entry_decode_move(const json *object, struct history_count *ret, struct err *err)
 {
 	int64_t nodes;
@@ -293,6 +334,8 @@ static int history_entry_decode_fields(const json *object, struct history_entry 
 	if (rc == 0)
 		rc = field_text(object, "actor", e->actor, sizeof(e->actor), err);
 	if (rc == 0)
+		rc = field_text(object, "origin", e->origin, sizeof(e->origin), err);
+	if (rc == 0)
 		rc = field_text(object, "member", e->member, sizeof(e->member), err);
 	if (rc == 0)
 		rc = field_text(object, "from", e->from, sizeof(e->from), err);
@@ -308,6 +351,8 @@ static int history_entry_decode_fields(const json *object, struct history_entry 
 		rc = json_bool_or(object, "planned", false, &e->planned, err);
 	if (rc == 0 && e->kind == HISTORY_REMOVED)
 		rc = history_entry_decode_removal(object, e, err);
+	if (rc == 0 && e->kind == HISTORY_CHANGED)
+		rc = history_entry_decode_lists(object, e, err);
 	if (rc == 0)
 		rc = history_entry_decode_reason(object, &e->reason, err);
 	return rc == 0 ? history_entry_decode_moves(object, e, err) : rc;

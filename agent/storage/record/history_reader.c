@@ -35,6 +35,8 @@ struct history_reader {
 	struct history_entry **entries; /* held; the newest first */
 	size_t n_entries, next;
 	size_t max;
+	history_filter_fn *wanted; /* NULL: all */
+	void *arg;
 	struct sum *sums;
 	size_t n_sums, printed;
 };
@@ -59,7 +61,8 @@ static void history_reader_sort_migrated(struct history_reader *t)
 	}
 }
 
-struct history_reader *history_reader_new(const struct history *history, size_t max)
+static struct history_reader *history_reader_make(
+	const struct history *history, size_t max, bool changes)
 {
 	struct history_reader *t = xcalloc(1, sizeof(*t));
 	const struct list *all = history_list(history), *at;
@@ -69,10 +72,29 @@ struct history_reader *history_reader_new(const struct history *history, size_t 
 	t->entries = xcalloc(n + 1, sizeof(*t->entries));
 	t->sums = xcalloc(MIN(n, t->max) + 1, sizeof(*t->sums));
 	for (at = all->prev; at != all; at = at->prev) {
-		t->entries[t->n_entries] = list_entry(at, struct history_entry, link);
-		history_hold(t->entries[t->n_entries++]);
+		struct history_entry *e = list_entry(at, struct history_entry, link);
+
+		if (e->kind == HISTORY_CHANGED && !changes)
+			continue;
+		history_hold(e);
+		t->entries[t->n_entries++] = e;
 	}
 	history_reader_sort_migrated(t);
+	return t;
+}
+
+struct history_reader *history_reader_new(const struct history *history, size_t max)
+{
+	return history_reader_make(history, max, false);
+}
+
+struct history_reader *history_reader_new_changes(
+	const struct history *history, size_t max, history_filter_fn *wanted, void *arg)
+{
+	struct history_reader *t = history_reader_make(history, max, true);
+
+	t->wanted = wanted;
+	t->arg = arg;
 	return t;
 }
 
@@ -131,7 +153,9 @@ static void history_reader_add_entry(struct history_reader *t, const struct hist
 {
 	struct sum *sum = history_reader_sum_of(t, e);
 
-	if (!sum && t->n_sums < t->max) {
+	if (t->wanted && e->kind != HISTORY_CHANGED && e->kind != HISTORY_RESTORED)
+		return;
+	if (!sum && t->n_sums < t->max && (!t->wanted || t->wanted(e, t->arg))) {
 		t->sums[t->n_sums++] = (struct sum){.newest = e, .at = e->at, .nodes = e->nodes};
 	} else if (sum) {
 		if (!sum->counts)

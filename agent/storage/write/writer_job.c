@@ -379,6 +379,7 @@ static struct history_entry *writer_job_new_removal(const struct writer_job *job
 	struct history_entry *e = history_entry_new(&spec);
 	size_t n;
 
+	memcpy(e->origin, given->origin, sizeof(e->origin));
 	for (size_t i = 0; i < WRITER_SLOTS && !other; i++)
 		other = job->removals[i];
 	if (other) {
@@ -393,12 +394,22 @@ static struct history_entry *writer_job_new_removal(const struct writer_job *job
 	return e;
 }
 
+/* Takes a copy, because the maker of the entry need not know this member's name. */
+static void writer_job_put_entry(
+	const struct writer_job *job, struct writer_batch *batch, struct history_entry entry)
+{
+	snprintf(entry.by, sizeof(entry.by), "%s", job->writer->config.identity->name);
+	history_put(batch->txn, job->writer->prefix, &entry);
+}
+
 static void writer_job_put_history(
 	struct writer_job *job, struct writer_batch *batch, struct writer_part *part)
 {
 	struct history_entry **removal = &job->removals[batch - job->writer->batches];
 	struct history_entry entry = *plan_history(job->plan);
 
+	if (entry.with && etcd_txn_fits(batch->txn, 0, WRITER_SLOT_OPS + 2, 0))
+		writer_job_put_entry(job, batch, *entry.with);
 	if (entry.kind == HISTORY_REMOVED) {
 		if (!*removal)
 			*removal = writer_job_new_removal(job);
@@ -406,7 +417,7 @@ static void writer_job_put_history(
 		entry = **removal;
 		entry.nodes += (int64_t)part->n;
 	}
-	history_put(batch->txn, job->writer->prefix, &entry);
+	writer_job_put_entry(job, batch, entry);
 }
 
 static void writer_job_on_numbers(int rc, const char *why, int64_t first, void *arg)

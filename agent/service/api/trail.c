@@ -1,0 +1,210 @@
+/*
+ * struct trail: what one command has changed so far, for its entry in the history.
+ *
+ * A command is a connection whose changes follow each other closely. Each of its plans carries the entry with all that
+ * the command has asked for until then, under the same key. So a command has one entry, however many requests and
+ * transactions it takes, and the entry needs no transaction of its own.
+ *
+ * The bridge has a connection for each call of confluent, and confluent divides some changes into a call for each node.
+ * So the server keeps the trail of the latest call, and the next one continues it if it is more of the same.
+ */
+#include "config.h"
+#include "api/audit.h"
+
+#include <string.h>
+
+#include "api/conn.h"
+#include "base/mem.h"
+#include "base/text.h"
+#include "io/loop.h"
+#include "noderange/noderange_list.h"
+#include "plan/plan.h"
+#include "plan/plan_objects.h"
+
+/* The longest pause between two changes of a command, and between two calls of confluent that belong together. */
+#define COMMAND_GAP (10 * USEC_PER_SEC)
+#define CALL_GAP    (USEC_PER_SEC / 2)
+
+struct trail {
+	struct history_entry *first; /* has the key and the time */
+	struct noderange_list lists[HISTORY_LISTS];
+	usec_t active;
+	bool confluent;
+	bool only_clears;
+};
+
+void trail_free(struct trail *t)
+{
+	if (!t)
+		return;
+	for (size_t i = 0; i < HISTORY_LISTS; i++)
+		noderange_list_done(&t->lists[i]);
+	history_release(t->first);
+	free(t);
+}
+
+static void trail_note(struct trail *t, enum history_list list, const char *item)
+{
+	uint32_t number;
+
+	/* One more than is ever shown, so that the text says that some are left out. */
+	if (item && t->lists[list].n <= PLAN_FOLDED_MAX)
+		(void)!noderange_list_add(&t->lists[list], item, strlen(item), &number);
+}
+
+/* Returns NULL for an empty list. The caller frees the text. */
+static char *trail_print(const struct trail *t, enum history_list which)
+{
+	const struct noderange_list *list = &t->lists[which];
+	CLEANUP(freep) const char **items = xcalloc(list->n + 1, sizeof(*items));
+	CLEANUP(buf_done) struct buf b = BUF_INIT(HISTORY_LIST_MAX - sizeof(", ..."));
+	const char *comma = which == HISTORY_WHAT ? ", " : ",";
+
+	if (!list->n)
+		return NULL;
+	for (size_t i = 0; i < list->n; i++)
+		items[i] = noderange_list_name(list, i);
+	if (which == HISTORY_NODES || which == HISTORY_NEW_NODES)
+		return plan_fold(items, list->n, HISTORY_LIST_MAX);
+	for (size_t i = 0; i < list->n; i++) {
+		if (buf_printf(&b, "%s%s", i ? comma : "", items[i]) < 0)
+			return xasprintf("%s%s...", buf_cstr(&b), comma);
+	}
+	return xstrdup(buf_cstr(&b));
+}
+
+/* The trail of this request alone. */
+static struct trail *trail_new(
+	const struct api_request *req, const struct plan *plan, const struct trail_change *change)
+{
+	struct trail *t = xcalloc(1, sizeof(*t));
+	char actor[HISTORY_WHO_MAX], name[TEXT_PRINTABLE_MAX];
+	struct history_spec spec = {.kind = HISTORY_CHANGED, .by = "", .actor = "confluent"};
+	const char *node, *new_name;
+	const json *it;
+
+	t->confluent = audit_is_confluent(&req->peer, req->message);
+	if (!t->confluent)
+		spec.actor = history_actor(req->peer.user, req->peer.origin, actor);
+	t->first = history_entry_new(&spec);
+	t->only_clears = !change->verb;
+	trail_note(t, HISTORY_WHAT, change->verb);
+	json_foreach(it, change->parameters)
+	{
+		CLEANUP(freep) char *text = audit_parameter(it);
+
+		t->only_clears &= json_is_null(it);
+		if (!text_eq(json_name(it), "name"))
+			trail_note(t, HISTORY_WHAT, text);
+	}
+	if (change->name)
+		trail_note(
+			t, change->list, text_printable(change->name, strlen(change->name), name));
+	trail_note(t, HISTORY_NEW_GROUPS, change->new_name);
+	for (size_t i = 0; i < change->n_members; i++)
+		trail_note(t, HISTORY_NODES, change->members[i]);
+	for (size_t at = 0; plan_next_node(plan, &at, &node, &new_name);) {
+		trail_note(t, HISTORY_NODES, node);
+		trail_note(t, HISTORY_NEW_NODES, new_name);
+	}
+	return t;
+}
+
+static bool trail_covers(struct trail *t, const struct trail *next, enum history_list which)
+{
+	const struct noderange_list *list = &next->lists[which];
+	uint32_t number;
+
+	for (size_t i = 0; i < list->n; i++) {
+		const char *item = noderange_list_name(list, i);
+
+		if (!noderange_list_find(&t->lists[which], item, strlen(item), &number))
+			return false;
+	}
+	return true;
+}
+
+/* Confluent makes the same change for further objects, or sets attributes after it has cleared others. */
+static bool trail_is_continued_by(struct trail *t, const struct trail *next)
+{
+	if (t->lists[HISTORY_WHAT].n == next->lists[HISTORY_WHAT].n &&
+		trail_covers(t, next, HISTORY_WHAT))
+		return true;
+	return t->only_clears && !next->lists[HISTORY_NEW_NODES].n &&
+	       next->lists[HISTORY_NODES].n && trail_covers(t, next, HISTORY_NODES);
+}
+
+/* Takes next. Returns the trail of the connection, which has it now. */
+static struct trail *trail_continue(struct api_conn *conn, struct trail *next)
+{
+	struct trail **latest = &conn->server->confluent_trail, *t;
+	usec_t now = loop_now(conn->server->loop);
+
+	if (conn->trail && now - conn->trail->active > COMMAND_GAP)
+		trail_free(TAKE(conn->trail));
+	if (!conn->trail && next->confluent && *latest && now - (*latest)->active <= CALL_GAP &&
+		trail_is_continued_by(*latest, next))
+		conn->trail = TAKE(*latest);
+	t = conn->trail;
+	if (!t)
+		return conn->trail = next;
+	for (size_t i = 0; i < HISTORY_LISTS; i++) {
+		for (size_t k = 0; k < next->lists[i].n; k++)
+			trail_note(
+				t, (enum history_list)i, noderange_list_name(&next->lists[i], k));
+	}
+	t->only_clears &= next->only_clears;
+	trail_free(next);
+	return t;
+}
+
+void trail_add(struct api_request *req, struct plan *plan, const struct trail_change *change)
+{
+	struct history_entry *entry;
+	struct history_spec spec = {.kind = HISTORY_REMOVED, .by = ""};
+	char actor[HISTORY_WHO_MAX];
+	struct trail *t;
+
+	if (audit_is_report(&req->peer, req->message))
+		return;
+	t = trail_new(req, plan, change);
+	if (req->conn)
+		t = trail_continue(req->conn, t);
+	t->active = loop_now(req->server->loop);
+	entry = xmemdup(t->first, sizeof(*entry));
+	for (size_t i = 0; i < HISTORY_LISTS; i++)
+		entry->lists[i] = trail_print(t, (enum history_list)i);
+	if (change->removes_nodes) {
+		struct history_entry *with = entry;
+
+		spec.actor = history_actor(with->actor, with->origin, actor);
+		entry = history_entry_new(&spec);
+		entry->with = with;
+	}
+	plan_set_history(plan, entry, history_release);
+	if (!req->conn)
+		trail_free(t);
+}
+
+void trail_written(struct api_request *req, bool failed)
+{
+	if (!req->conn || !req->conn->trail)
+		return;
+	req->conn->trail->active = loop_now(req->server->loop);
+	if (failed)
+		trail_free(TAKE(req->conn->trail));
+}
+
+void trail_close(struct api_conn *conn)
+{
+	struct trail *t = TAKE(conn->trail);
+
+	/* While a request is open, its plan may still write the entry. */
+	if (!t || !t->confluent || conn->current) {
+		trail_free(t);
+		return;
+	}
+	trail_free(conn->server->confluent_trail);
+	conn->server->confluent_trail = t;
+	t->active = loop_now(conn->server->loop);
+}

@@ -1,0 +1,31 @@
+/*
+ * struct change_filter: selects the changes in the history that concern the nodes of a noderange.
+ */
+#ifndef RECORD_CHANGE_FILTER_H
+#define RECORD_CHANGE_FILTER_H
+
+#include <stdbool.h>
+
+#include "base/err.h"
+#include "base/macros.h"
+#include "noderange/noderange_list.h"
+
+struct db;
+struct history_entry;
+struct noderange_progress;
+
+struct change_filter {
+	struct noderange_list names; /* of nodes and groups, also of those that exist no longer */
+	struct noderange_progress *progress;
+	const char *member; /* only changes that were asked for there; NULL: all */
+	bool by_name;
+};
+
+/* Begin with a zeroed filter. -EAGAIN: call again. -EINVAL: the noderange is invalid. */
+int change_filter_select(struct change_filter *filter, const struct db *db, const char *noderange,
+	struct err *err) MUST_CHECK;
+/* A history_filter_fn. An entry that does not name all of its nodes is accepted for any. */
+bool change_filter_accepts(const struct history_entry *entry, void *filter);
+void change_filter_done(struct change_filter *filter);
+
+#endif
