@@ -65,6 +65,18 @@ static bool hardware_on_quorum(void *arg)
 	return member_quorum(hardware->config.member);
 }
 
+static bool hardware_has_console(const struct hardware *hardware, const char *node)
+{
+	const struct api_database *database = hardware->config.database;
+	struct api_age age;
+	const struct db *db = database->read(&age, NULL, database->arg);
+	struct db_value method;
+	uint32_t number;
+
+	return db && db_node_find(db, node, &number) &&
+	       db_node_value(db, number, "console.method", &method) && method.len > 0;
+}
+
 /* A program that is fed loses a node that gets another manager. One that follows keeps it, and would pass its console on. */
 static enum program_console hardware_on_console(const char *node, void *arg)
 {
@@ -74,9 +86,10 @@ static enum program_console hardware_on_console(const char *node, void *arg)
 	if (hardware->config.supply_new && (!hardware_on_manager(node, manager, arg) ||
 						   !text_eq(manager, hardware->config.name)))
 		return PROGRAM_CONSOLE_ELSEWHERE;
-	return hardware->closed && !member_quorum(hardware->config.member)
-		       ? PROGRAM_CONSOLE_NO_QUORUM
-		       : PROGRAM_CONSOLE_HERE;
+	if (hardware->closed && !member_quorum(hardware->config.member))
+		return PROGRAM_CONSOLE_NO_QUORUM;
+	return hardware_has_console(hardware, node) ? PROGRAM_CONSOLE_HERE
+						    : PROGRAM_CONSOLE_NO_METHOD;
 }
 
 /* ---- the supply of nodes ---- */

@@ -262,7 +262,7 @@ static bool program_conn_deliver(struct program_conn *c, const struct frame *fra
 		return false;
 	}
 	program_session_answered(c, frame);
-	return program_conn_pass(c, frame);
+	return program_session_hides(c, frame) || program_conn_pass(c, frame);
 }
 
 static void program_conn_on_readable(struct buf *received, void *arg)

@@ -80,6 +80,7 @@ void program_release(struct program *program);
 
 enum program_console {
 	PROGRAM_CONSOLE_HERE,
+	PROGRAM_CONSOLE_NO_METHOD, /* here, but the node has no console.method */
 	PROGRAM_CONSOLE_NO_QUORUM,
 	PROGRAM_CONSOLE_ELSEWHERE, /* the program has the node, but another member manages it */
 };

@@ -4,6 +4,9 @@
  *
  * A console is refused, or ended, when another member manages its node. Without quorum a new one is refused. One that is
  * open, or that nodeconsole opens again, stays, so that it goes on by itself later, and its user is told why it is silent.
+ *
+ * Confluent is made to close a console by an empty console.method, as during a handover, and then reports the attribute as
+ * not configured. That report is passed on only if it is true of the database.
  */
 #include "config.h"
 #include "hardware/program.h"
@@ -21,15 +24,20 @@
 #define NOT_FOUND 404
 /* Confluent clears the screen when it loses a console. */
 #define NOTICE_DELAY USEC_PER_SEC
+/* A handover takes less. */
+#define CLOSED_DELAY (3 * USEC_PER_SEC)
 
 #define NO_QUORUM "no quorum: consoles are closed until it is back (collective show)"
+#define CLOSED	  "the node's manager has closed its consoles for now (collective status)"
+#define NO_METHOD "[The console.method attribute for this node is not configured"
 #define ELSEWHERE "another member manages the node"
 
 struct program_session {
 	char *path;
 	char *node; /* NULL: it is no console */
 	bool started;
-	bool silent; /* for lack of quorum */
+	bool silent;	/* for lack of quorum */
+	bool connected; /* confluent is, to the node */
 	struct loop_timer *notice;
 };
 
@@ -53,9 +61,9 @@ static char *session_console_node(const char *path)
 
 static void session_on_notice(void *arg)
 {
-	static const char text[] = "\r\n[" NO_QUORUM "]\r\n";
-	const struct frame frame = {.type = FRAME_TEXT, .body = text, .len = strlen(text)};
 	struct program_conn *c = arg;
+	const char *text = c->session->silent ? "\r\n[" NO_QUORUM "]\r\n" : "\r\n[" CLOSED "]\r\n";
+	const struct frame frame = {.type = FRAME_TEXT, .body = text, .len = strlen(text)};
 
 	if (!c->failed)
 		program_conn_pass(c, &frame);
@@ -120,6 +128,42 @@ void program_session_answered(struct program_conn *c, const struct frame *frame)
 		program_session_free(TAKE(c->session));
 	else
 		session_update(c);
+}
+
+static bool session_reports_no_method(const struct frame *frame)
+{
+	/* while confluent has no leader, the report is empty */
+	static const char empty[] = "\033[1;1H[]";
+
+	return memmem(frame->body, frame->len, NO_METHOD, strlen(NO_METHOD)) ||
+	       memmem(frame->body, frame->len, empty, strlen(empty));
+}
+
+bool program_session_hides(struct program_conn *c, const struct frame *frame)
+{
+	struct program_session *session = c->session;
+	CLEANUP(json_freep) json *message = NULL;
+	const char *state;
+
+	if (!session || !session->node)
+		return false;
+	if (frame->type == FRAME_JSON) {
+		if (json_parse(frame->body, frame->len, &message, NULL) < 0 ||
+			json_str(message, "connectstate", &state, NULL) < 0)
+			return false;
+		session->connected = text_eq(state, "connected");
+		if (!session->silent && !text_eq(state, "unconnected"))
+			loop_timer_at(session->notice, USEC_NEVER);
+		return text_eq(json_text(json_get(message, "error")), "misconfigured") &&
+		       session_judge(c->program, session->node) != PROGRAM_CONSOLE_NO_METHOD;
+	}
+	/* a node may print these words, too */
+	if (session->connected || !session_reports_no_method(frame) ||
+		session_judge(c->program, session->node) == PROGRAM_CONSOLE_NO_METHOD)
+		return false;
+	if (!session->silent)
+		loop_timer_after(session->notice, CLOSED_DELAY);
+	return true;
 }
 
 void program_judge_consoles(struct program *program, program_console_fn *console, void *arg)

@@ -79,6 +79,8 @@ int program_session_start(
 	struct program_conn *c, const struct envelope *e, struct err *err) MUST_CHECK;
 /* With each frame of the program. */
 void program_session_answered(struct program_conn *c, const struct frame *frame);
+/* True: the frame would mislead the user of the console. */
+bool program_session_hides(struct program_conn *c, const struct frame *frame);
 void program_session_free(struct program_session *session); /* NULL is fine */
 
 #endif

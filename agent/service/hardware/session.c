@@ -4,7 +4,7 @@
  *                                              +-> REFUSED (the rest of an error is passed on)
  *
  * An attempt fails when the manager can't be reached, or does not have the node yet (404). Then the node's present
- * manager is looked up again after RETRY.
+ * manager is looked up again after RETRY, or after RETRY_LATE once relay_config.patience has passed.
  */
 #include "config.h"
 #include "hardware/session.h"
@@ -20,9 +20,12 @@
 #include "io/loop.h"
 #include "wire/envelope.h"
 
-#define RETRY	    (100 * USEC_PER_MSEC)
-#define NOT_FOUND   404
-#define UNAVAILABLE 503
+#define RETRY	      (100 * USEC_PER_MSEC)
+#define RETRY_LATE    (2 * USEC_PER_SEC)
+#define NOTICE_PERIOD (10 * USEC_PER_SEC)
+#define NOT_FOUND     404
+#define SERVER_ERROR  500
+#define UNAVAILABLE   503
 
 enum session_state { WAITING, STARTING, OPEN, REFUSED };
 
@@ -36,7 +39,38 @@ struct session {
 	struct line *line; /* NULL: WAITING */
 	struct loop_timer *retry;
 	usec_t until;
+	bool resumed;	  /* the client has had this console open before */
+	bool answered;	  /* it was told that the console has started, before that was true */
+	struct err shown; /* the last error on its screen */
+	usec_t next_notice;
 };
+
+/* ---- a resumed console that is not open yet ---- */
+
+static void session_answer(struct session *s)
+{
+	json *started;
+
+	if (!s->resumed || s->answered || s->state == OPEN || s->state == REFUSED)
+		return;
+	s->answered = true;
+	started = json_new_object();
+	json_set_number(started, "started", 1);
+	api_request_reply(s->req, started);
+}
+
+static void session_show_error(struct session *s, const struct err *why, usec_t now)
+{
+	CLEANUP(freep) char *text = NULL;
+
+	if (now < s->next_notice || text_eq(why->text, s->shown.text))
+		return;
+	s->shown = *why;
+	s->next_notice = now + NOTICE_PERIOD;
+	text = xasprintf("\r\n[waiting for the console: %s]\r\n", why->text);
+	api_request_forward(
+		s->req, &(struct frame){.type = FRAME_TEXT, .body = text, .len = strlen(text)});
+}
 
 /* ---- the end ---- */
 
@@ -55,6 +89,7 @@ static void session_hang_up(struct session *s)
 {
 	struct api_request *req = s->req;
 
+	session_answer(s);
 	session_free(s);
 	api_request_hang_up(req);
 }
@@ -77,21 +112,29 @@ static void session_fail(struct session *s, const char *why)
 /* The attempt has failed. why may belong to the line. */
 static void session_try_again(struct session *s, const char *why)
 {
+	const usec_t now = loop_now(s->config->backend.loop);
+	const bool late = now >= s->until;
 	struct err text = {""};
 
 	err_set(&text, 0, "%s", why);
 	if (s->line)
 		line_free(TAKE(s->line));
 	s->state = WAITING;
-	if (loop_now(s->config->backend.loop) < s->until) {
-		loop_timer_after(s->retry, RETRY);
-		return;
-	}
 	/* the node may have another manager by now */
-	if (s->config->quorum && !s->config->quorum(s->config->arg) &&
+	if (late && s->config->quorum && !s->config->quorum(s->config->arg) &&
 		!strstr(text.text, "no quorum"))
 		err_wrap(&text, 0, "%s has no quorum", s->config->backend.name);
-	session_fail(s, text.text);
+	if (late && !s->resumed) {
+		session_fail(s, text.text);
+		return;
+	}
+	if (late) {
+		session_answer(s);
+		session_show_error(s, &text, now);
+		/* what was typed that long ago is dropped */
+		api_request_hold(s->req, false);
+	}
+	loop_timer_after(s->retry, late ? RETRY_LATE : RETRY);
 }
 
 /* ---- frames ---- */
@@ -105,9 +148,9 @@ static bool session_started(struct session *s, const json *message)
 	if (json_i64(message, "errorcode", &code, NULL) < 0) {
 		s->state = OPEN;
 		api_request_hold(s->req, false);
-		return true;
+		return !s->answered || !json_get(message, "started");
 	}
-	if (code != NOT_FOUND) {
+	if (code != NOT_FOUND && !s->answered && !(s->resumed && code >= SERVER_ERROR)) {
 		s->state = REFUSED;
 		return true;
 	}
@@ -181,11 +224,31 @@ static void session_on_backend_drained(void *arg)
 
 /* ---- the client ---- */
 
+/* While the console is not open, input is dropped, and a request gets the error. */
+static void session_refuse(struct session *s, const struct frame *frame)
+{
+	CLEANUP(json_wipep) json *message = NULL;
+	const char *operation;
+
+	if (frame->type != FRAME_JSON || json_parse(frame->body, frame->len, &message, NULL) < 0)
+		return;
+	operation = json_text(json_get(message, "operation"));
+	if (text_eq(operation, "stop")) {
+		session_hang_up(s);
+	} else if (text_eq(operation, "retrieve") || text_eq(operation, "update")) {
+		api_request_reply(
+			s->req, envelope_new_error(UNAVAILABLE, "the console is not open"));
+		api_request_reply(s->req, envelope_new_done());
+	}
+}
+
 static void session_on_client_frame(const struct frame *frame, void *arg)
 {
 	struct session *s = arg;
 
-	if (backend_send(s->line->backend, frame->type, frame->body, frame->len, NULL) < 0)
+	if (s->state != OPEN)
+		session_refuse(s, frame);
+	else if (backend_send(s->line->backend, frame->type, frame->body, frame->len, NULL) < 0)
 		session_hang_up(s);
 	else if (backend_queued(s->line->backend) > TUNNEL_CONGESTED)
 		api_request_hold(s->req, true);
@@ -224,7 +287,8 @@ static void session_on_retry(void *arg)
 			"no member manages %s: choose one with nodeattrib %s "
 			"collective.manager=MEMBER",
 			node, node);
-		session_fail(s, text.text);
+		s->until = 0;
+		session_try_again(s, text.text);
 		return;
 	}
 	s->state = STARTING;
@@ -234,7 +298,7 @@ static void session_on_retry(void *arg)
 		return;
 	line_explain(s->line, rc, err.text, &text);
 	/* a new console on a member without quorum: its user would wait for nothing */
-	if (rc == -EAGAIN)
+	if (rc == -EAGAIN && !s->resumed)
 		session_fail(s, text.text);
 	else
 		session_try_again(s, text.text);
@@ -270,6 +334,8 @@ void session_start(const struct relay_config *config, struct list *sessions, str
 	s->req = request->req;
 	s->until = usec_add(loop_now(config->backend.loop), config->patience);
 	s->retry = loop_timer_new(config->backend.loop, "console", session_on_retry, s);
+	s->resumed = strstr(s->part->path, "/console/session") &&
+		     json_at(api_request_message(s->req), "parameters/skipreplay");
 	list_add_tail(sessions, &s->link);
 	api_request_hold(s->req, true);
 	api_request_watch(s->req, &hooks, s);

@@ -3,8 +3,12 @@
  * unchanged in both directions.
  *
  * When the node gets another manager, its old one ends the console. The client's connection is closed then, and
- * confluent's nodeconsole connects again by itself, but only once. So a start is not answered with an error before the
- * new manager has had time to take the node over (relay_config.patience). What the client sends meanwhile waits.
+ * confluent's nodeconsole connects again by itself. A start is not answered with an error before the new manager has had
+ * time to take the node over (relay_config.patience). What the client sends meanwhile waits.
+ *
+ * After an error nodeconsole does not try again, and it crashes if the connection ends without an answer. So a console that
+ * is resumed (parameter `skipreplay`) gets {"started":1} in both cases. The error becomes a line on the screen, and the
+ * attempts go on for as long as the client stays.
  */
 #ifndef HARDWARE_SESSION_H
 #define HARDWARE_SESSION_H

@@ -4,6 +4,7 @@
 #include <sys/socket.h>
 
 #include "hardware/program.h"
+#include "model/db.h"
 #include "tests/unit/service/hardware/relay_fixture.h"
 #include "wire/frame.h"
 
@@ -190,6 +191,88 @@ START_TEST(a_console_that_is_opened_again_stays_without_quorum_and_says_so)
 }
 END_TEST
 
+#define RESUME(node) ASK("start", "/nodes/" node "/console/session", "{\"skipreplay\":\"True\"}")
+
+START_TEST(a_resumed_console_outlasts_any_outage_without_a_hot_loop)
+{
+	static const struct conversation refused = {
+		GET("/nodes/n1/power/state"), {REFUSED("503", "the console is not open")}};
+	const usec_t begin = loop_now(api.loop);
+	struct client *there;
+	int attempts = 0;
+
+	fake_put("nodes/n1/collective.manager", "mgt2");
+	client_send(&rig.client, RESUME("n1"));
+	type(&rig.client, "reboot\r");
+	client_expect(&rig.client, "{\"started\":1}");
+	free(client_receive(&rig.client)); /* why mgt2 is unreachable */
+	fake_talk(&rig.client, &refused, 1);
+	fake_put("nodes/n1/collective.manager", "mgt1");
+	db_managed_catch_up(fake.member.db, 100);
+	for (; loop_now(api.loop) < begin + 14 * USEC_PER_SEC; attempts++) {
+		there = fake_program_accept();
+		client_expect(there, RESUME("n1"));
+		client_send(there, "{\"errorcode\":500,\"error\":\"Unexpected error\"}");
+	}
+	ck_assert_int_le(attempts, 7);
+	client_expect(&rig.client, "\r\n[waiting for the console: Unexpected error]\r\n");
+	there = fake_program_accept();
+	client_expect(there, RESUME("n1"));
+	client_send(there, "{\"started\":1}");
+	type(there, "login: ");
+	client_expect(&rig.client, "login: ");
+	type(&rig.client, "root\r");
+	client_expect(there, "root\r");
+}
+END_TEST
+
+START_TEST(a_resumed_console_without_a_manager_says_so_and_can_be_left)
+{
+	fake_put("nodes/n1/collective.manager", "");
+	client_send(&rig.client, RESUME("n1"));
+	client_expect(&rig.client, "{\"started\":1}");
+	client_expect(&rig.client, "\r\n[waiting for the console: no member manages n1: choose one "
+				   "with nodeattrib n1 collective.manager=MEMBER]\r\n");
+	client_send(&rig.client, BARE("stop", "/nodes/n1/console/session"));
+	client_expect_closed(&rig.client);
+}
+END_TEST
+
+START_TEST(a_resumed_console_is_answered_before_the_agent_ends)
+{
+	client_send(&rig.client, RESUME("n1"));
+	client_expect(fake_program_accept(), RESUME("n1"));
+	relay_stop();
+	client_expect(&rig.client, "{\"started\":1}");
+	client_expect_closed(&rig.client);
+}
+END_TEST
+
+#define MISCONFIGURED "{\"connectstate\":\"unconnected\",\"error\":\"misconfigured\"}"
+#define NO_METHOD     "\033c[The console.method attribute for this node is not configured,\r\nset it]"
+
+START_TEST(a_missing_console_method_is_reported_only_if_it_is_true)
+{
+	struct client *there = open_console();
+
+	judge(PROGRAM_CONSOLE_HERE);
+	client_send(there, MISCONFIGURED);
+	type(there, NO_METHOD);
+	type(there, "\033c\033[2J\033[1;1H[]");
+	client_expect(&rig.client, "\r\n[the node's manager has closed its consoles for now "
+				   "(collective status)]\r\n");
+	client_send(there, "{\"connectstate\":\"connected\"}");
+	client_expect(&rig.client, "{\"connectstate\":\"connected\"}");
+	type(there, NO_METHOD);
+	client_expect(&rig.client, NO_METHOD);
+	judge(PROGRAM_CONSOLE_NO_METHOD);
+	client_send(there, MISCONFIGURED);
+	type(there, NO_METHOD);
+	client_expect(&rig.client, MISCONFIGURED);
+	client_expect(&rig.client, NO_METHOD);
+}
+END_TEST
+
 static Suite *session_suite(void)
 {
 	Suite *suite = suite_create("consoles");
@@ -206,6 +289,10 @@ static Suite *session_suite(void)
 	tcase_add_test(tc, a_console_is_not_started_until_this_member_knows_that_it_is_the_manager);
 	tcase_add_test(tc, a_new_console_is_refused_without_quorum);
 	tcase_add_test(tc, a_console_that_is_opened_again_stays_without_quorum_and_says_so);
+	tcase_add_test(tc, a_resumed_console_outlasts_any_outage_without_a_hot_loop);
+	tcase_add_test(tc, a_resumed_console_without_a_manager_says_so_and_can_be_left);
+	tcase_add_test(tc, a_resumed_console_is_answered_before_the_agent_ends);
+	tcase_add_test(tc, a_missing_console_method_is_reported_only_if_it_is_true);
 	suite_add_tcase(suite, tc);
 	return suite;
 }
