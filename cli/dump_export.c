@@ -3,7 +3,6 @@
 
 #include <string.h>
 
-#include "base/b64.h"
 #include "base/file.h"
 #include "base/mem.h"
 #include "base/text.h"
@@ -151,32 +150,6 @@ static bool export_name_restores(const char *name)
 	return !*name;
 }
 
-static bool export_is_hash(const char *text)
-{
-	CLEANUP(buf_wipe) struct buf bytes = BUF_INIT(TABLE_MAX);
-	const char *hash = text ? strchr(text, '!') : NULL;
-
-	return hash && b64_decode(text, (size_t)(hash - text), &bytes) == 0 &&
-	       b64_decode(hash + 1, strlen(hash + 1), &bytes) == 0;
-}
-
-/* confluentdbutil ignores other attributes, and searches each value for these words. */
-static bool export_account_has(const char *kind, const json *item)
-{
-	const char *name = json_name(item), *text = json_text(item);
-
-	if (!text_eq(kind, "user"))
-		return false;
-	if (text_eq(name, "cryptpass"))
-		return export_is_hash(text);
-	if (!ONE_OF(name, "id", "displayname", "authid", "authenticators"))
-		return false;
-	if (text)
-		return !strstr(text, "cryptvalue") && !text_eq(text, "*REDACTED*");
-	return !text_eq(name, "id") &&
-	       (json_is_array(item) || (json_is_object(item) && !json_get(item, "cryptvalue")));
-}
-
 /* confluentdbutil refuses a role of the site's own, and makes an Administrator of an account with an empty one. */
 static const char *export_role(
 	struct dump_export *e, const char *kind, const char *name, const char *role)
@@ -211,7 +184,8 @@ static json *export_account(
 	{
 		if (text_eq(json_name(it), "role"))
 			json_set_str(exported, "role", export_role(e, kind, name, role));
-		else if (export_account_has(kind, it))
+		else if (text_eq(kind, "user") && ONE_OF(json_name(it), "id", "displayname",
+							  "cryptpass", "authid", "authenticators"))
 			json_set(exported, json_name(it), json_clone(it));
 		else
 			export_note(e, name,

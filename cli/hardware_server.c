@@ -351,15 +351,16 @@ int server_write_dropin(
 	return rc == 0 ? file_remove(left, err) : rc;
 }
 
-int server_check_dropin(const struct server_paths *paths, struct err *err)
+int server_check_dropin(
+	const struct server_paths *paths, enum hardware_dropin kind, struct err *err)
 {
+	CLEANUP(buf_done) struct buf text = BUF_INIT(DROPIN_MAX);
 	CLEANUP(freep) char *parent = xstrdup(paths->folder);
 	const char *folder = file_exists(paths->folder) ? paths->folder : dirname(parent);
 
-	if (!file_exists(paths->fed) || !file_exists(paths->follower))
-		return err_set(err, -ENOENT, "%s or %s is missing: install the package again",
-			paths->fed, paths->follower);
-	return access(folder, W_OK) < 0 ? err_errno(err, -errno, "cannot write to %s", folder) : 0;
+	if (access(folder, W_OK) < 0)
+		return err_errno(err, -errno, "cannot write to %s", folder);
+	return server_make_dropin(paths, kind, true, &text, err);
 }
 
 int server_retire_dropin(const struct server_paths *paths, struct err *err)

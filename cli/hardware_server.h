@@ -63,7 +63,8 @@ enum hardware_dropin server_dropin(const struct server_paths *paths, bool *ret_r
 int server_write_dropin(const struct server_paths *paths, enum hardware_dropin kind, bool ran,
 	struct err *err) MUST_CHECK;
 /* An error: server_write_dropin() would fail. */
-int server_check_dropin(const struct server_paths *paths, struct err *err) MUST_CHECK;
+int server_check_dropin(
+	const struct server_paths *paths, enum hardware_dropin kind, struct err *err) MUST_CHECK;
 /* Removes it in two steps, with a start of confluent between them: an interrupted `disable` still knows `ran`. */
 int server_retire_dropin(const struct server_paths *paths, struct err *err) MUST_CHECK;
 int server_remove_dropin(const struct server_paths *paths, struct err *err) MUST_CHECK;

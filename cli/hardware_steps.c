@@ -312,8 +312,10 @@ static int steps_check_unit(const char *name, bool optional, struct err *err)
 static int steps_check_here(unsigned steps, const struct hardware_state *state, struct err *err)
 {
 	CLEANUP(secret_freep) char *key = steps_read_key(&state->confluent, HARDWARE_DUMP);
-	int rc = steps & (STEP_DROPIN | STEP_FOLLOW) ? server_check_dropin(&server_paths, err) : 0;
+	int rc = steps & STEP_DROPIN ? server_check_dropin(&server_paths, DROPIN_FED, err) : 0;
 
+	if (rc == 0 && steps & STEP_FOLLOW)
+		rc = server_check_dropin(&server_paths, DROPIN_FOLLOWER, err);
 	if (rc == 0 && steps & (STEP_START_AGENT | STEP_LOAD))
 		rc = steps_check_unit(SERVER_AGENT, false, err);
 	if (rc == 0 && steps & STEP_GUARD)
