@@ -15,6 +15,7 @@
 #include <sys/resource.h>
 #include <sys/stat.h>
 
+#include "api/logins.h"
 #include "api/resources.h"
 #include "api/server.h"
 #include "app/agent_member.h"
@@ -127,6 +128,27 @@ static void agent_on_read_group(const gid_t *number, void *arg)
 
 	if (agent->api)
 		api_server_set_read_group(agent->api, number);
+}
+
+static const char *agent_confluent_version(void *arg)
+{
+	const struct agent *agent = arg;
+
+	return agent->parts.hardware ? hardware_version(agent->parts.hardware) : NULL;
+}
+
+static int start_logins(struct agent *agent, struct err *err)
+{
+	const struct logins_config config = {
+		.loop = agent->rt.loop,
+		.conf = agent->rt.conf,
+		.database = database_api(agent->database),
+		.accounts = database_accounts(agent->database),
+		.version = agent_confluent_version,
+		.arg = agent,
+	};
+
+	return logins_new(&agent->logins, &config, err);
 }
 
 static void agent_on_certificate(void *arg)
@@ -277,8 +299,11 @@ static int start_parts(struct agent *agent, struct err *err)
 	agent->resources = api_resources_new(agent->rt.loop, database_api(agent->database));
 	rc = read_group_new(&agent->read_group, agent->rt.loop, agent->rt.conf, agent_on_read_group,
 		agent, err);
+	if (rc == 0)
+		rc = start_logins(agent, err);
 	if (rc < 0)
 		return rc;
+	options.logins = agent->logins;
 	options.read_group = read_group_number(agent->read_group);
 	rc = api_server_new(
 		&agent->api, agent->rt.loop, &options, &commands_handlers, agent->commands, err);
@@ -305,6 +330,7 @@ static void stop_parts(struct agent *agent)
 	renewal_free(TAKE(agent->renewal));
 	socket_watch_free(TAKE(agent->socket_watch));
 	api_server_free(TAKE(agent->api));
+	logins_free(TAKE(agent->logins));
 	read_group_free(TAKE(agent->read_group));
 	api_resources_free(TAKE(agent->resources));
 	check_free(TAKE(agent->check));

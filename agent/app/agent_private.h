@@ -20,6 +20,7 @@ struct agent {
 	struct worker *state_worker;
 	struct api_server *api;
 	struct read_group *read_group;
+	struct logins *logins;
 	struct socket_watch *socket_watch;
 	struct commands *commands;
 	struct api_resources *resources;

@@ -56,20 +56,29 @@ int account_check_new_name(enum account_kind kind, const char *name, struct err 
 		text_printable(name, len, shown), account_noun(kind));
 }
 
-static int account_set_role(json *record, const char *typed, struct err *err)
+/* An exact name counts before an abbreviation, and confluent's roles before those of the site. */
+static int account_set_role(json *record, const char *typed, const json *site, struct err *err)
 {
-	static const char *const roles[] = {"Administrator", "Operator", "Monitor", "Stub"};
+	static const char *const own[] = {"Administrator", "Operator", "Monitor", "Stub"};
+	CLEANUP(buf_done) struct buf valid = BUF_INIT(ERR_TEXT_MAX / 2);
+	const char *found = NULL;
 	char shown[TEXT_PRINTABLE_MAX];
+	const json *it = json_first(site);
 
-	for (size_t i = 0; *typed && i < ARRAY_SIZE(roles); i++) {
-		if (strncasecmp(roles[i], typed, strlen(typed)) == 0) {
-			json_set_str(record, "role", roles[i]);
-			return 0;
-		}
+	for (size_t i = 0; i < ARRAY_SIZE(own) || it; i++) {
+		const char *role = i < ARRAY_SIZE(own) ? own[i] : json_text(it);
+
+		if (i >= ARRAY_SIZE(own))
+			it = json_next(it);
+		if (text_eq(role, typed) || (!found && !strncasecmp(role, typed, strlen(typed))))
+			found = role;
+		(void)!buf_printf(&valid, "%s%s", i ? "," : "", role);
 	}
-	return err_set(err, -EINVAL,
-		"Unrecognized role \"%s\" (valid roles: Administrator,Operator,Monitor,Stub)",
-		text_printable(typed, strlen(typed), shown));
+	if (!*typed || !found)
+		return err_set(err, -EINVAL, "Unrecognized role \"%s\" (valid roles: %s)",
+			text_printable(typed, strlen(typed), shown), buf_cstr(&valid));
+	json_set_str(record, "role", found);
+	return 0;
 }
 
 static bool account_is_hash(const char *text)
@@ -96,18 +105,16 @@ static bool account_is_loadable(const json *value)
 		       !text_eq(json_text(value), ACCOUNT_REDACTED));
 }
 
-static int account_set(json *record, const json *value, bool stored, struct err *err)
+static int account_set(json *record, const json *value, struct err *err)
 {
 	const char *name = json_name(value), *text = json_text(value);
 
 	if (text_eq(name, "name") || text_eq(name, "id") || json_get(record, name))
 		return 0;
-	if (text_eq(name, "role") && stored) {
+	if (text_eq(name, "role")) {
 		json_set_str(record, name, text);
 		return 0;
 	}
-	if (text_eq(name, "role"))
-		return account_set_role(record, text ? text : "", err);
 	if (json_is_null(value))
 		return 0;
 	if (!attribute_name_valid(name) || text_eq(name, "password")) {
@@ -128,8 +135,8 @@ static int account_set(json *record, const json *value, bool stored, struct err 
 	return 0;
 }
 
-int account_merge(
-	json **ret, const json *base, const json *changes, const char *id, struct err *err)
+int account_merge_at_site(json **ret, const json *base, const json *changes, const json *site_roles,
+	const char *id, struct err *err)
 {
 	CLEANUP(buf_wipe) struct buf text = BUF_INIT(ACCOUNT_TEXT_MAX);
 	CLEANUP(json_wipep) json *record = json_new_object();
@@ -145,15 +152,19 @@ int account_merge(
 	json_foreach(it, base)
 	{
 		if (rc == 0 && !json_get(changes, json_name(it)))
-			rc = account_set(record, it, true, err);
+			rc = account_set(record, it, err);
 	}
 	json_foreach(it, changes)
 	{
-		if (rc == 0)
-			rc = account_set(record, it, false, err);
+		const char *typed = json_text(it) ? json_text(it) : "";
+
+		if (rc == 0 && text_eq(json_name(it), "role") && !json_get(record, "role"))
+			rc = account_set_role(record, typed, site_roles, err);
+		else if (rc == 0)
+			rc = account_set(record, it, err);
 	}
 	if (rc == 0 && !json_get(record, "role"))
-		rc = account_set_role(record, "Administrator", err);
+		json_set_str(record, "role", "Administrator");
 	if (rc == 0 &&
 		(json_print(record, &text) < 0 ||
 			text.len > ACCOUNT_BYTES_MAX + (id ? strlen("'id':'',") + strlen(id) : 0)))
@@ -164,6 +175,12 @@ int account_merge(
 	if (rc == 0)
 		*ret = TAKE(record);
 	return rc;
+}
+
+int account_merge(
+	json **ret, const json *base, const json *changes, const char *id, struct err *err)
+{
+	return account_merge_at_site(ret, base, changes, NULL, id, err);
 }
 
 bool account_is_part_of(const json *part, const json *whole)

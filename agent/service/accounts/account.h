@@ -33,6 +33,9 @@ int account_check_new_name(enum account_kind kind, const char *name, struct err 
  * Ignores "name" and "id" of the changes; id is that of the new record, NULL for none. */
 int account_merge(json **ret, const json *base, const json *changes, const char *id,
 	struct err *err) MUST_CHECK;
+/* The same, but the changes may also name one of the array site_roles, which may be NULL. */
+int account_merge_at_site(json **ret, const json *base, const json *changes, const json *site_roles,
+	const char *id, struct err *err) MUST_CHECK;
 /* True: `whole` has all attributes of `part`, except for the id. */
 bool account_is_part_of(const json *part, const json *whole);
 /* True: both have the same attributes, whatever their order and their ids. */

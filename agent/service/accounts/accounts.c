@@ -18,6 +18,7 @@ struct accounts {
 	const struct identity *identity;
 	uint64_t fingerprint; /* at the last accounts_version() */
 	uint64_t version;
+	json *site_roles;
 };
 
 struct accounts *accounts_new(void)
@@ -27,7 +28,20 @@ struct accounts *accounts_new(void)
 
 void accounts_free(struct accounts *accounts)
 {
+	if (accounts)
+		json_free(accounts->site_roles);
 	free(accounts);
+}
+
+void accounts_set_site_roles(struct accounts *accounts, json *names)
+{
+	json_free(accounts->site_roles);
+	accounts->site_roles = names;
+}
+
+const json *accounts_site_roles(const struct accounts *accounts)
+{
+	return accounts->site_roles;
 }
 
 void accounts_attach(

@@ -30,6 +30,10 @@ json *accounts_view(const struct accounts *accounts, size_t *ret_unreadable);
 /* A number that grows whenever accounts_view() may have changed. It decrypts nothing. */
 uint64_t accounts_version(struct accounts *accounts);
 
+/* The roles of authorization.yaml, as an array, which is taken. NULL: none. */
+void accounts_set_site_roles(struct accounts *accounts, json *names);
+const json *accounts_site_roles(const struct accounts *accounts);
+
 /* The names as a new JSON array, sorted by their bytes. */
 json *accounts_names(const struct accounts *accounts, enum account_kind kind);
 /* *ret is new; free it with json_wipe(). -ENOENT: there is none. Other errors: it can't be read. *ret_revision, the

@@ -72,7 +72,8 @@ void accounts_change_free(struct accounts_change *change)
 /* ---- deciding: these return as plan_record_ops.decide ---- */
 
 /* old NULL: there is no record that could be read. */
-static int item_make_value(struct item *item, const json *old, struct err *err)
+static int item_make_value(
+	const struct accounts *accounts, struct item *item, const json *old, struct err *err)
 {
 	CLEANUP(json_wipep) json *restored = NULL;
 	CLEANUP(json_wipep) json *record = NULL;
@@ -81,8 +82,8 @@ static int item_make_value(struct item *item, const json *old, struct err *err)
 	int rc;
 
 	if (item->action == ACCOUNT_CREATE || item->action == ACCOUNT_UPDATE) {
-		rc = account_merge(&record, item->action == ACCOUNT_UPDATE ? old : NULL,
-			item->attributes, id, err);
+		rc = account_merge_at_site(&record, item->action == ACCOUNT_UPDATE ? old : NULL,
+			item->attributes, accounts_site_roles(accounts), id, err);
 	} else {
 		restored = json_clone(item->attributes);
 		if (item->action == ACCOUNT_REPLACE_BUT_PASSWORD)
@@ -122,7 +123,7 @@ static int item_decide(const struct accounts *accounts, struct item *item, struc
 			err, -EINVAL, "%s %s exists already", account_noun(item->kind), item->name);
 	if (item->action == ACCOUNT_ADD && old)
 		return 0;
-	rc = item_make_value(item, old, err);
+	rc = item_make_value(accounts, item, old, err);
 	ret->value = item->value;
 	ret->protection = PLAN_SEAL;
 	return rc;

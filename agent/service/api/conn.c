@@ -7,6 +7,9 @@
  * however many were sent ahead. Pumps run with low priority (loop_low_priority_new()), so that clients can't delay
  * the renewal of leases.
  *
+ * A request of another user than root waits for a lookup of its role. So does one within a console, which confluent
+ * would carry out as root's.
+ *
  * Errors: a message that is no request, or that the peer may not send, is answered with the reason. So are a
  * request that is too long and bytes that are no frame or no JSON, but these also end the connection, because the
  * beginning of the next frame is unknown. If an answer can't be sent, the connection is dropped. A connection is
@@ -22,6 +25,8 @@
 #include <errno.h>
 #include <string.h>
 
+#include "api/file.h"
+#include "api/logins.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/text.h"
@@ -46,11 +51,18 @@
  * of leases with it; all that they can get is a refusal. */
 static const size_t request_max[] = {
 	[API_NONE] = (size_t)4 << 10,
+	[API_ROLE] = (size_t)512 << 10,
 	[API_READ] = (size_t)64 << 10,
 	[API_FULL] = FRAME_REQUEST_MAX,
 };
 
 #define REFUSAL "collective management commands may only be used by root"
+
+/* For the limits, a reader who has a role counts as a user with a role. */
+static enum api_access peer_limits(const struct api_peer *peer)
+{
+	return peer->access == API_READ && peer->login.has_role ? API_ROLE : peer->access;
+}
 
 static void conn_drop_later(struct api_conn *conn, const char *why)
 {
@@ -147,6 +159,9 @@ static bool conn_is_allowed(const struct api_conn *conn, const struct envelope *
 {
 	const struct api_handlers *handlers = &conn->server->handlers;
 
+	/* As in confluent, no role gives an operation of the collective. This one only extends a client's timeout. */
+	if (conn->peer.access == API_ROLE)
+		return e->kind == ENVELOPE_COLLECTIVE && text_eq(e->operation, "working");
 	if (conn->peer.access == API_READ && e->kind == ENVELOPE_COLLECTIVE)
 		return handlers->readable ? handlers->readable(e->operation)
 					  : text_eq(e->operation, "show");
@@ -154,6 +169,103 @@ static bool conn_is_allowed(const struct api_conn *conn, const struct envelope *
 		return text_eq(e->operation, "retrieve");
 	return conn->peer.access == API_FULL;
 }
+
+/* ---- roles ---- */
+
+static void conn_on_login(const char *error, void *arg)
+{
+	struct api_conn *conn = arg;
+
+	conn->lookup = NULL;
+	conn->looked_up = true;
+	free(conn->lookup_error);
+	conn->lookup_error = xstrdup_null(error);
+	loop_defer_schedule(conn->pump);
+}
+
+/* True: the request has to wait. Root's needs the site's roles only if it assigns one. */
+static bool conn_look_up(struct api_conn *conn, const struct envelope *e)
+{
+	if (conn->looked_up || !conn->server->logins || conn->refusal ||
+		e->kind != ENVELOPE_REQUEST || conn->peer.access == API_NONE ||
+		(conn->peer.access == API_FULL && !json_get(e->body, "role")))
+		return false;
+	conn->lookup = login_look_up(conn->server->logins, &conn->peer, conn_on_login, conn);
+	return true;
+}
+
+/* Returns 0 if the peer's role allows the request, otherwise the code of the answer, with its text in err. */
+static int conn_check_role(const struct api_conn *conn, const struct envelope *e, struct err *err)
+{
+	if (!conn->looked_up || conn->peer.access == API_FULL)
+		return err_set(err, 403, "Forbidden");
+	if (conn->lookup_error)
+		return err_set(err, 503, "%s", conn->lookup_error);
+	return logins_authorize(conn->server->logins, &conn->peer, e->operation, e->path, err) < 0
+		       ? 403
+		       : 0;
+}
+
+/* Of two members with one name, the first counts here and the last in confluent. */
+static bool message_is_ambiguous(const json *message)
+{
+	static const char *const names[] = {"operation", "path", "parameters"};
+	const json *it;
+
+	for (size_t i = 0; i < ARRAY_SIZE(names); i++) {
+		unsigned n = 0;
+
+		json_foreach(it, message) n += text_eq(json_name(it), names[i]);
+		if (n > 1)
+			return true;
+	}
+	return false;
+}
+
+static bool message_controls_console(const json *message)
+{
+	static const char *const controls[] = {
+		"break", "pause", "reopen", "resize", "resume", "stop"};
+
+	for (size_t i = 0; i < ARRAY_SIZE(controls); i++) {
+		if (text_eq(json_text(json_get(message, "operation")), controls[i]))
+			return true;
+	}
+	return false;
+}
+
+/* True: the message may go to the console's confluent. It would get there unchanged, so it may neither name a file
+ * nor start another session (api/hardware.c). */
+static bool conn_check_in_console(struct api_conn *conn, const json *message)
+{
+	struct err err = {"Forbidden"};
+	struct envelope e;
+	const json *it;
+	int code = 403;
+
+	if (message_controls_console(message))
+		return true;
+	if (envelope_parse(message, &e, NULL) == 0 && e.kind == ENVELOPE_REQUEST &&
+		!text_eq(e.operation, "start")) {
+		if (conn_look_up(conn, &e))
+			return false;
+		code = conn_check_role(conn, &e, &err);
+	}
+	json_foreach(it, json_get(message, "parameters"))
+	{
+		if (api_parameter_names_file(it))
+			code = 403;
+	}
+	if (code == 0)
+		return true;
+	if (code == 403)
+		request_refused(conn->server, &conn->peer, message);
+	conn_send(conn, envelope_new_error(code, err.text));
+	conn_send(conn, envelope_new_done());
+	return false;
+}
+
+/* ---- requests ---- */
 
 static void conn_serve_collective(struct api_conn *conn, const struct envelope *e)
 {
@@ -170,11 +282,14 @@ static void conn_serve_collective(struct api_conn *conn, const struct envelope *
 static void conn_serve_resource(struct api_conn *conn, const struct envelope *e)
 {
 	struct api_server *server = conn->server;
+	struct err err = {""};
+	int code = conn_check_role(conn, e, &err);
 
+	conn->current->peer.login.granted = code == 0;
 	if (*e->path != '/')
 		api_request_error(conn->current, 400, "Bad Request - the path must begin with /");
-	else if (!conn_is_allowed(conn, e))
-		api_request_error(conn->current, 403, "Forbidden");
+	else if (code && !conn_is_allowed(conn, e))
+		api_request_error(conn->current, code, err.text);
 	else if (server->draining)
 		api_request_error(conn->current, 500, "collectived is stopping");
 	else if (root_serve(conn->current, e->operation, e->path))
@@ -193,6 +308,10 @@ static void conn_handle_message(struct api_conn *conn, json *message)
 	struct err err = {""};
 	int rc = envelope_parse(message, &e, &err);
 
+	if (rc == 0 && conn_look_up(conn, &e)) {
+		json_wipe(message);
+		return;
+	}
 	if (rc == 0 && conn->peer.access == API_NONE) {
 		request_refused(conn->server, &conn->peer, message);
 		conn_refuse_without_access(conn, &e);
@@ -221,11 +340,12 @@ static void conn_handle_frame(struct api_conn *conn, struct frame *frame)
 		conn_take_file(conn, frame);
 		return;
 	}
-	if (conn->current) {
+	if (conn->current && (conn->peer.access == API_FULL || frame->type == FRAME_TEXT)) {
 		conn->current->hooks.frame(frame, conn->current->hooks_arg);
 		return;
 	}
-	conn->messages++;
+	if (!conn->looked_up)
+		conn->messages++;
 	if (frame->type == FRAME_TEXT) {
 		conn_bad_request(conn, NULL);
 		return;
@@ -234,7 +354,13 @@ static void conn_handle_frame(struct api_conn *conn, struct frame *frame)
 		conn_refuse(conn, 400, err.text);
 		return;
 	}
-	conn_handle_message(conn, message);
+	if (conn->peer.access != API_FULL && message_is_ambiguous(message))
+		conn_refuse(conn, 400, "operation, path or parameters appear twice");
+	else if (!conn->current)
+		conn_handle_message(conn, TAKE(message));
+	else if (conn_check_in_console(conn, message))
+		conn->current->hooks.frame(frame, conn->current->hooks_arg);
+	json_wipe(message);
 }
 
 /* True: the next frame may be handled. */
@@ -243,7 +369,7 @@ static bool conn_is_ready(const struct api_conn *conn)
 {
 	const struct api_request *current = conn->current;
 
-	if (conn->broken || conn->closing)
+	if (conn->broken || conn->closing || conn->lookup)
 		return false;
 	if (current)
 		return current->hooks.frame && !current->holding;
@@ -262,7 +388,7 @@ static bool conn_pump_frames(struct api_conn *conn)
 
 		if (i && loop_now(conn->server->loop) > until)
 			break;
-		rc = frame_get(&conn->in, request_max[conn->peer.access], &frame, &err);
+		rc = frame_get(&conn->in, request_max[peer_limits(&conn->peer)], &frame, &err);
 		if (rc == 0)
 			return false;
 		if (rc == -ESHUTDOWN) {
@@ -274,6 +400,9 @@ static bool conn_pump_frames(struct api_conn *conn)
 			return false;
 		}
 		conn_handle_frame(conn, &frame);
+		if (conn->lookup)
+			break;
+		conn->looked_up = false;
 		/* The frame may have contained the token of an invitation. */
 		mem_wipe(conn->in.data + FRAME_HEADER, frame.len);
 		frame_drop(&conn->in, &frame);
@@ -344,8 +473,9 @@ static void conn_on_closed(int rc, const char *why, void *arg)
 int conn_new(struct api_server *server, int fd, const struct api_peer *peer, const char *refusal,
 	struct err *err)
 {
-	const struct stream_limits limits = {
-		.receive = RECEIVE_MAX, .send = SEND_MAX, .descriptors = peer->access == API_FULL};
+	const struct stream_limits limits = {.receive = RECEIVE_MAX,
+		.send = SEND_MAX,
+		.descriptors = peer->access == API_FULL || peer->login.has_role};
 	static const struct stream_ops ops = {
 		.readable = conn_on_readable,
 		.drained = conn_on_drained,
@@ -387,6 +517,8 @@ void conn_free(struct api_conn *conn)
 	list_del(&conn->link);
 	conn->server->held[conn->peer.access]--;
 	conn->server->counters.connections--;
+	login_cancel(conn->lookup);
+	free(conn->lookup_error);
 	loop_defer_free(conn->pump);
 	stream_free(conn->stream);
 	conn_free_files(conn);

@@ -17,6 +17,7 @@
 #include "wire/envelope.h"
 #include "wire/frame.h"
 
+struct login_lookup;
 struct loop_defer;
 
 /* With more than this queued for a client, a handler that streams waits for `drained`. */
@@ -28,12 +29,14 @@ struct api_server {
 	struct api_handlers handlers;
 	void *arg;
 	enum api_access (*authorize)(int fd, const struct net_peer *peer, void *arg);
+	struct logins *logins; /* NULL: nobody has a role */
 	bool has_group;
 	bool draining;
 	gid_t group;
 	unsigned limit;
 	unsigned held[API_FULL + 1]; /* connections and abandoned requests, by access */
 	struct list conns;	     /* struct api_conn.link */
+	struct list arrivals;	     /* struct arrival.link: not greeted yet */
 	struct list abandoned;	     /* struct api_request.link: the client has gone */
 	size_t unhandled;	     /* memory of struct api_conn.in, of all connections */
 	struct api_counters counters;
@@ -48,6 +51,10 @@ struct api_conn {
 	struct stream *stream;
 	struct loop_defer *pump;
 	struct api_peer peer;
+	/* Of the peer's role. The frame that needs it stays in `in` meanwhile, and is handled again. */
+	struct login_lookup *lookup;
+	bool looked_up;		     /* for the first frame in `in` */
+	char *lookup_error;	     /* NULL: it has succeeded */
 	char *refusal;		     /* the answer to each request; NULL: they are served */
 	struct buf in;		     /* received, not yet handled */
 	size_t unhandled;	     /* what `in` counts for in api_server.unhandled */

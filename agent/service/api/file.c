@@ -1,6 +1,7 @@
 #include "config.h"
 #include "api/file.h"
 
+#include <errno.h>
 #include <string.h>
 
 #include "api/conn.h"
@@ -10,6 +11,8 @@
 
 /* More than any of confluent's commands passes. A further file replaces the oldest. */
 #define FILES_MAX 8
+/* Confluent opens the files in it for everybody. */
+#define ASSETS "/var/lib/confluent/client_assets/"
 
 static void file_free(struct api_file *file)
 {
@@ -80,4 +83,48 @@ void conn_free_files(struct api_conn *conn)
 const struct api_file *api_request_file(const struct api_request *req, const char *name)
 {
 	return req->conn ? conn_find_file(req->conn, name) : NULL;
+}
+
+bool api_parameter_names_file(const json *parameter)
+{
+	const char *name = json_name(parameter);
+
+	return text_eq(name, "filename") || text_eq(name, "dirname") || text_eq(name, "url");
+}
+
+/* True: confluent uses the name as it is. It expands braces and normalizes a path before it searches the passed files. */
+static bool file_name_is_plain(const char *name)
+{
+	if (*name != '/' || strpbrk(name, "{}"))
+		return false;
+	for (const char *part = name; part; part = strchr(part + 1, '/')) {
+		size_t len = strcspn(part + 1, "/");
+
+		if (len <= 2 && strspn(part + 1, ".") == len)
+			return false;
+	}
+	return true;
+}
+
+int api_request_check_file(
+	const struct api_request *req, const char *name, bool writes, struct err *err)
+{
+	char shown[TEXT_PRINTABLE_MAX];
+	bool plain = file_name_is_plain(name);
+
+	if (plain && text_starts(name, ASSETS))
+		return 0;
+	if (writes ? text_eq(name, "/tmp") || text_eq(name, "/var/tmp")
+		   : plain && api_request_file(req, name))
+		return 0;
+	text_printable(name, strlen(name), shown);
+	if (writes)
+		return err_set(err, -EACCES,
+			"Forbidden - only root may have confluent write to %s: name /tmp or "
+			"/var/tmp",
+			shown);
+	return err_set(err, -EACCES,
+		"Forbidden - %s has to be opened by your command and passed with the request, as "
+		"nodefirmware and nodemedia do for up to %d files",
+		shown, FILES_MAX);
 }

@@ -8,6 +8,7 @@ agent_libagent_a_SOURCES += \
 	%D%/file.c %D%/file.h \
 	%D%/hardware.c %D%/hardware.h \
 	%D%/listing.c \
+	%D%/logins.c %D%/logins.h \
 	%D%/request.c \
 	%D%/resource_request.h \
 	%D%/resources.c %D%/resources.h \

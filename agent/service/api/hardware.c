@@ -21,11 +21,13 @@
 
 #include "api/audit.h"
 #include "api/conn.h"
+#include "api/file.h"
 #include "api/resource_request.h"
 #include "base/buf.h"
 #include "base/macros.h"
 #include "base/mem.h"
 #include "base/text.h"
+#include "io/clock.h"
 #include "model/db.h"
 #include "noderange/noderange.h"
 #include "wire/envelope.h"
@@ -133,12 +135,17 @@ void resource_reply_hardware_items(struct resource_request *request)
 
 /* ---- refusals ---- */
 
+static bool hardware_is_by_role(const struct resource_request *request)
+{
+	return api_request_peer(request->req)->login.granted;
+}
+
 /* True: the peer may not use this path, or not in this way. A parameter could name a file or an address that the program
  * opens with its own rights. */
 static bool hardware_is_forbidden(
 	const struct resource_request *request, const struct hardware_path *path)
 {
-	if (api_request_peer(request->req)->access == API_FULL)
+	if (api_request_peer(request->req)->access == API_FULL || hardware_is_by_role(request))
 		return false;
 	return !path || !path->readable || !text_eq(request->operation, "retrieve") ||
 	       json_count(request->parameters);
@@ -150,6 +157,52 @@ static bool hardware_path_is(
 {
 	return request->n_parts == 4 && text_eq(request->parts[2], first) &&
 	       text_eq(request->parts[3], second);
+}
+
+/* The parameter "filename" if it has to be expanded for each node here, because its values are checked. */
+static const json *hardware_file_expression(const struct resource_request *request)
+{
+	const json *file = json_get(request->parameters, "filename");
+
+	return hardware_is_by_role(request) && *request->scope && json_text(file) &&
+			       strchr(json_text(file), '{')
+		       ? file
+		       : NULL;
+}
+
+static int hardware_check_file(
+	const struct resource_request *request, const char *name, struct err *err)
+{
+	size_t scheme = strspn(name, "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ");
+	bool writes = (request->n_parts > 2 && text_eq(request->parts[2], "support")) ||
+		      (request->n_parts > 4 && text_eq(request->parts[4], "save_licenses"));
+
+	/* the BMC fetches that itself */
+	if (hardware_path_is(request, "media", "attach") && scheme &&
+		text_starts(name + scheme, "://"))
+		return 0;
+	return api_request_check_file(request->req, name, writes, err);
+}
+
+/* False: a parameter names a file that the peer may not name, and the request has failed. */
+static bool hardware_check_files(struct resource_request *request)
+{
+	const json *expression = hardware_file_expression(request), *it;
+	struct err err = {""};
+
+	/* there it is the name for an upload */
+	if (!hardware_is_by_role(request) || text_eq(request->parts[0], "staging"))
+		return true;
+	json_foreach(it, request->parameters)
+	{
+		if (it != expression && api_parameter_names_file(it) &&
+			hardware_check_file(request, json_text(it) ? json_text(it) : "", &err) <
+				0) {
+			resource_fail(request, -EACCES, err.text);
+			return false;
+		}
+	}
+	return true;
 }
 
 void api_hardware_note_change(struct api_request *req, const json *parameters)
@@ -218,12 +271,61 @@ static void hardware_refuse(
 struct managed {
 	const char *manager;
 	const char *node;
+	char *file; /* see hardware_file_expression() */
 };
+
+/* Orders the nodes by their parts. */
+static int compare_parts(const struct managed *x, const struct managed *y)
+{
+	int rc = strcmp(x->manager, y->manager);
+
+	return rc || !x->file ? rc : strcmp(x->file, y->file);
+}
+
+static bool hardware_is_shell(const struct resource_request *request)
+{
+	return request->n_parts >= 4 && text_eq(request->parts[2], "shell");
+}
+
+/* Confluent keeps the shells of each user apart, but takes all of ours for root's. So the ID of a user's is USER:ID. */
+static int part_add_shell(const struct resource_request *request, struct buf *path)
+{
+	const char *user = api_request_peer(request->req)->user;
+	const char *id = request->n_parts > 4 ? request->parts[4] : "";
+
+	if (!hardware_is_by_role(request))
+		return buf_printf(path, "/%s", id);
+	if (*id)
+		return buf_printf(path, "/%s:%s", user, id);
+	return buf_printf(path, "/%s:%u", user, (unsigned)(random_u64() % 1000000));
+}
+
+/* Sets the file of each node. */
+static int hardware_expand_files(const struct resource_request *request, const struct db *db,
+	struct managed *all, size_t n, struct err *err)
+{
+	const char *expression = json_text(hardware_file_expression(request));
+	int rc = 0;
+
+	for (size_t i = 0; expression && i < n && rc == 0; i++) {
+		CLEANUP(buf_done) struct buf text = BUF_INIT(ATTRIBUTE_VALUE_MAX);
+		uint32_t node;
+
+		if (db_node_find(db, all[i].node, &node))
+			rc = db_node_evaluate(db, node, expression, &text, err);
+		if (rc == 0)
+			rc = hardware_check_file(request, buf_cstr(&text), err);
+		all[i].file = xstrdup(buf_cstr(&text));
+	}
+	for (size_t i = 0; rc < 0 && i < n; i++)
+		free(all[i].file);
+	return rc;
+}
 
 static int compare_managed(const void *a, const void *b)
 {
 	const struct managed *x = a, *y = b;
-	int rc = strcmp(x->manager, y->manager);
+	int rc = compare_parts(x, y);
 
 	return rc ? rc : strcmp(x->node, y->node);
 }
@@ -234,11 +336,14 @@ static char *part_path(const struct resource_request *request,
 	const struct noderange_source *source, const char *const *nodes, size_t n)
 {
 	CLEANUP(freep) char *names = noderange_abbreviate(source, nodes, n, NULL, 0);
+	bool starts_shell = hardware_is_shell(request) && text_eq(request->operation, "start");
 	struct buf path = BUF_INIT(SIZE_MAX / 4);
 	int rc = buf_printf(&path, "/%s/%s", request->parts[0], names);
 
-	for (size_t i = 2; i < request->n_parts && rc == 0; i++)
+	for (size_t i = 2; i < (starts_shell ? 4 : request->n_parts) && rc == 0; i++)
 		rc = buf_printf(&path, "/%s", request->parts[i]);
+	if (starts_shell && rc == 0)
+		rc = part_add_shell(request, &path);
 	assert(rc == 0);
 	return buf_take(&path);
 }
@@ -248,6 +353,7 @@ static struct api_hardware_part part_make(const struct resource_request *request
 {
 	struct api_hardware_part part = {
 		.manager = xstrdup(at->manager),
+		.file = xstrdup_null(at->file),
 		.nodes = xcalloc(n, sizeof(*part.nodes)),
 		.n = n,
 	};
@@ -266,6 +372,7 @@ void api_hardware_parts_free(struct api_hardware_part *parts, size_t n)
 		free(parts[i].nodes);
 		free(parts[i].manager);
 		free(parts[i].path);
+		free(parts[i].file);
 	}
 	free(parts);
 }
@@ -278,11 +385,16 @@ static void hardware_hand_over(struct resource_request *request, const struct db
 	const struct api_database *database = request->database;
 	const struct noderange_source source = db_noderange_source(db);
 	struct api_hardware_request ret = {
-		.operation = request->operation, .by_node = request->by_node && !here};
+		.operation = request->operation,
+		.by_node = request->by_node && !here,
+		.own_items = hardware_is_shell(request) && hardware_is_by_role(request),
+	};
 	const char *alone = database->alone ? database->alone(database->arg) : NULL;
 	CLEANUP(freep) struct managed *all = xcalloc(bitset_count(nodes) + 1, sizeof(*all));
+	struct err err = {""};
 	size_t n = 0;
 	uint32_t node;
+	int rc;
 
 	if (here)
 		alone = server->name;
@@ -290,13 +402,20 @@ static void hardware_hand_over(struct resource_request *request, const struct db
 	bitset_foreach(node, nodes)(void) db_managed_is(db, node, "");
 	bitset_foreach(node, nodes) all[n++] =
 		(struct managed){alone ? alone : db_managed_text(db, node), db_node_name(db, node)};
+	rc = hardware_expand_files(request, db, all, n, &err);
+	if (rc < 0) {
+		resource_fail(request, rc == -EACCES ? rc : -EINVAL, err.text);
+		return;
+	}
 	qsort(all, n, sizeof(*all), compare_managed);
 	ret.parts = xcalloc(n + 1, sizeof(*ret.parts));
 	for (size_t begin = 0, end; begin < n; begin = end) {
-		for (end = begin + 1; end < n && text_eq(all[end].manager, all[begin].manager);)
+		for (end = begin + 1; end < n && !compare_parts(&all[end], &all[begin]);)
 			end++;
 		ret.parts[ret.n++] = part_make(request, &source, all + begin, end - begin);
 	}
+	for (size_t i = 0; i < n; i++)
+		free(all[i].file);
 	if (ret.n > 1 && text_eq(request->parts[2], "layout")) {
 		api_hardware_parts_free(ret.parts, ret.n);
 		err_set(&request->refusal, 0,
@@ -325,7 +444,7 @@ void resource_own(struct resource_request *request)
 	} else if (!server->follows && json_get(request->parameters, "node")) {
 		/* the program would keep the node for itself */
 		resource_fail(request, -ENOSYS, "assigning what was discovered " NOT_FOLLOWING);
-	} else {
+	} else if (hardware_check_files(request)) {
 		ret.parts = xcalloc(1, sizeof(*ret.parts));
 		ret.req = resource_hand_over(request);
 		audit_request(ret.req, 0, NULL);
@@ -346,6 +465,8 @@ void resource_hardware(struct resource_request *request)
 		resource_fail(request, -EACCES, "Forbidden");
 		return;
 	}
+	if (!hardware_check_files(request))
+		return;
 	db = resource_db(request);
 	if (!db || !resource_nodes(request, db, &nodes))
 		return;

@@ -15,6 +15,7 @@
 struct api_hardware_part {
 	char *manager; /* "": these nodes have none; NULL: this member, because the request is about no node */
 	char *path;   /* of the request, with these nodes only; NULL: unchanged */
+	char *file;   /* the value of the parameter "filename" for these nodes; NULL: unchanged */
 	char **nodes; /* sorted by strcmp() */
 	size_t n;
 };
@@ -22,7 +23,8 @@ struct api_hardware_part {
 struct api_hardware_request {
 	struct api_request *req;
 	const char *operation;
-	bool by_node; /* frames name their node: {"databynode":{…}} */
+	bool by_node;	/* frames name their node: {"databynode":{…}} */
+	bool own_items; /* of a listing, the client gets only the items USER:ID of its user, as ID */
 	struct api_hardware_part *parts;
 	size_t n;
 };

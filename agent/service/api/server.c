@@ -2,8 +2,10 @@
  * The socket server: listens, decides what each peer may do, and owns the connections.
  *
  * Anybody may connect, so that a user without access gets a clear refusal. So that such users can't keep root out,
- * peers without access may hold at most an eighth of the connections, and readers half. A peer over the limit is told
- * so and disconnected at once.
+ * peers without access may hold at most an eighth of the connections, readers half, and so does each user with a role;
+ * an eighth is reserved for root. A peer over the limit is told so and disconnected at once.
+ *
+ * The greeting says whether the peer has access, so its role is looked up before.
  */
 #include "config.h"
 #include "api/server.h"
@@ -15,6 +17,7 @@
 #include <unistd.h>
 
 #include "api/conn.h"
+#include "api/logins.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "io/loop.h"
@@ -23,6 +26,16 @@
 #define CONNECTIONS_DEFAULT 256
 /* As upstream's: anyone may connect, the credentials decide. */
 #define SOCKET_MODE 0666
+
+/* A connection whose peer is being looked up. */
+struct arrival {
+	struct list link;
+	struct api_server *server;
+	struct api_peer peer;
+	struct login_lookup *lookup;
+	char *refusal;
+	int fd;
+};
 
 static bool peer_is_in_group(int fd, gid_t group)
 {
@@ -50,11 +63,25 @@ static enum api_access server_authorize(
 	if (server->has_group &&
 		(peer->gid == server->group || peer_is_in_group(fd, server->group)))
 		return API_READ;
-	return API_NONE;
+	return server->logins ? API_ROLE : API_NONE;
 }
 
-static bool server_is_below_limit(const struct api_server *server, enum api_access access)
+static unsigned server_count_of_user(const struct api_server *server, uid_t uid)
 {
+	const struct arrival *arrival;
+	const struct api_conn *conn;
+	unsigned n = 0;
+
+	list_foreach (conn, &server->conns, link)
+		n += conn->peer.uid == uid;
+	list_foreach (arrival, &server->arrivals, link)
+		n += arrival->peer.uid == uid;
+	return n;
+}
+
+static bool server_is_below_limit(const struct api_server *server, const struct api_peer *peer)
+{
+	enum api_access access = peer->access;
 	unsigned all = 0;
 	unsigned limit = server->limit;
 
@@ -62,6 +89,10 @@ static bool server_is_below_limit(const struct api_server *server, enum api_acce
 		all += server->held[i];
 	if (all >= limit)
 		return false;
+	if (access != API_FULL && all - server->held[API_FULL] >= limit - limit / 8)
+		return false;
+	if (access == API_ROLE)
+		return server_count_of_user(server, peer->uid) < MAX(limit / 2, 1);
 	if (access == API_NONE)
 		limit /= 8;
 	else if (access == API_READ)
@@ -115,15 +146,21 @@ int api_server_identify(
 	else
 		snprintf(ret->user, sizeof(ret->user), "uid %lu", (unsigned long)credentials.uid);
 	*ret->origin = '\0';
+	ret->login = (struct api_login){0};
 	return 0;
 }
 
-void api_server_take(
+struct logins *api_server_logins(const struct api_server *server)
+{
+	return server->logins;
+}
+
+static void server_admit(
 	struct api_server *server, int fd, const struct api_peer *peer, const char *refusal)
 {
 	struct err err = {""};
 
-	if (!server_is_below_limit(server, peer->access)) {
+	if (!server_is_below_limit(server, peer)) {
 		server_refuse(server, fd, peer->name);
 		return;
 	}
@@ -131,6 +168,43 @@ void api_server_take(
 		server->counters.refused++;
 	if (conn_new(server, fd, peer, refusal, &err) < 0)
 		log_warning("api", "%s: %s", peer->name, err.text);
+}
+
+static void arrival_unlink(struct arrival *arrival)
+{
+	list_del(&arrival->link);
+	arrival->server->held[arrival->peer.access]--;
+}
+
+/* If the lookup has failed, the peer is greeted, because confluent's commands show only the error of a request. */
+static void arrival_on_login(const char *error, void *arg)
+{
+	CLEANUP(freep) struct arrival *arrival = arg;
+	CLEANUP(freep) char *refusal = arrival->refusal;
+	struct api_peer *peer = &arrival->peer;
+
+	arrival_unlink(arrival);
+	if (peer->access == API_ROLE && !peer->login.has_role && !error)
+		peer->access = API_NONE;
+	server_admit(arrival->server, arrival->fd, peer,
+		refusal || peer->access != API_ROLE ? refusal : error);
+}
+
+void api_server_take(
+	struct api_server *server, int fd, const struct api_peer *peer, const char *refusal)
+{
+	struct arrival *arrival;
+
+	if (peer->access == API_FULL || !server->logins || !server_is_below_limit(server, peer)) {
+		server_admit(server, fd, peer, refusal);
+		return;
+	}
+	arrival = xcalloc(1, sizeof(*arrival));
+	*arrival = (struct arrival){
+		.server = server, .peer = *peer, .refusal = xstrdup_null(refusal), .fd = fd};
+	arrival->lookup = login_look_up(server->logins, &arrival->peer, arrival_on_login, arrival);
+	list_add_tail(&server->arrivals, &arrival->link);
+	server->held[peer->access]++;
 }
 
 static void server_on_accept(int fd, const char *who, void *arg)
@@ -174,7 +248,9 @@ int api_server_new(struct api_server **ret, struct loop *loop, const struct api_
 	int rc;
 
 	list_init(&server->conns);
+	list_init(&server->arrivals);
 	list_init(&server->abandoned);
+	server->logins = options->logins;
 	server->loop = loop;
 	server->handlers = *handlers;
 	server->arg = arg;
@@ -190,12 +266,20 @@ int api_server_new(struct api_server **ret, struct loop *loop, const struct api_
 
 void api_server_free(struct api_server *server)
 {
+	struct arrival *arrival;
 	struct api_conn *conn;
 	struct api_request *req, *tmp;
 
 	if (!server)
 		return;
 	net_listener_free(server->listener);
+	while ((arrival = list_first(&server->arrivals, struct arrival, link))) {
+		arrival_unlink(arrival);
+		login_cancel(arrival->lookup);
+		close(arrival->fd);
+		free(arrival->refusal);
+		free(arrival);
+	}
 	/* A handler may end other requests when its own is cancelled, but that never frees a connection. */
 	while ((conn = list_first(&server->conns, struct api_conn, link))) {
 		stream_send_now(conn->stream);
@@ -219,6 +303,8 @@ bool api_server_idle(const struct api_server *server)
 	const struct api_conn *conn;
 
 	list_foreach (conn, &server->conns, link) {
+		if (conn->lookup)
+			return false;
 		if (conn->current ? !conn->current->hooks.frame : stream_queued(conn->stream) > 0)
 			return false;
 	}

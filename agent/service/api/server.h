@@ -11,8 +11,10 @@
  *
  * The credentials of the connecting process decide what it may do. Uid 0 and the agent's own uid may do everything.
  * Members of the read group (primary or supplementary) may `retrieve` resources and use the operations that
- * api_handlers.readable allows. All others are refused. The kernel tells the groups of a process, so no user database
- * is asked. Clients on other members have what they may do there (remote/proxy.h).
+ * api_handlers.readable allows. The kernel reports the groups of a process, so that needs no name service.
+ * A login account that has a role in confluent may also request the resources that its role allows, which is
+ * determined anew for each request (api/logins.h). All others are refused. Clients on other members have what they may
+ * do there (remote/proxy.h).
  */
 #ifndef API_SERVER_H
 #define API_SERVER_H
@@ -27,15 +29,27 @@
 #include "wire/frame.h"
 #include "wire/json.h"
 
+struct logins;
 struct loop;
 struct net_peer;
 struct api_server;
 struct api_request;
 
-enum api_access { API_NONE, API_READ, API_FULL };
+/* What the credentials allow. API_ROLE: nothing, but the peer has a role, or that is still being looked up. */
+enum api_access { API_NONE, API_ROLE, API_READ, API_FULL };
 
 #define API_PEER_NAME_MAX 160
-#define API_USER_MAX	  128
+#define API_USER_MAX	  255
+
+/* What the latest lookup has found. */
+struct api_login {
+	bool named; /* api_peer.user is the name of an account */
+	bool owner; /* of confluent's folder */
+	bool has_role;
+	bool granted; /* in the peer of a request: its role allows the request */
+	char group[API_USER_MAX +
+		   1]; /* its first group that is a user group of confluent; "": none */
+};
 
 struct api_peer {
 	uid_t uid;
@@ -43,6 +57,7 @@ struct api_peer {
 	char name[API_PEER_NAME_MAX];  /* "uid 0 pid 12", "uid 0 pid 12 on mgt3" */
 	char user[API_USER_MAX + 1];   /* the login name; "uid 1000" if the account has none */
 	char origin[NAME_MAX_LEN + 1]; /* the member where the client runs; "": this server */
+	struct api_login login;
 };
 
 struct api_handlers {
@@ -51,7 +66,7 @@ struct api_handlers {
 	void (*collective)(
 		struct api_request *req, const char *operation, const json *message, void *arg);
 	/* A request for a path that the server does not serve itself. parameters is NULL if none were sent. The
-	 * operation of a peer with API_READ is always "retrieve". NULL: every such path is answered with 404. */
+	 * operation of a peer with API_READ is "retrieve", unless its role has granted it. NULL: every such path is answered with 404. */
 	void (*resource)(struct api_request *req, const char *operation, const char *path,
 		const json *parameters, void *arg);
 	/* May a peer with API_READ use this operation of {"collective":…}? NULL: "show" only. */
@@ -64,7 +79,8 @@ struct api_handlers {
 struct api_options {
 	const char *path;	 /* of the socket */
 	const gid_t *read_group; /* NULL: none */
-	unsigned connections; /* limit; 0: 256. Peers without access get an eighth, readers half */
+	struct logins *logins;	 /* must outlive the server; NULL: nobody has a role */
+	unsigned connections;	 /* limit; 0: 256. Other users than root get a part (server.c) */
 	/* For tests: decides instead of the credentials what a peer may do. NULL: the credentials decide. */
 	enum api_access (*authorize)(int fd, const struct net_peer *peer, void *arg);
 };
@@ -83,6 +99,8 @@ void api_server_free(struct api_server *server);
 /* What the process at the other end of a connection to a unix socket may do on this server. */
 int api_server_identify(
 	const struct api_server *server, int fd, struct api_peer *ret, struct err *err) MUST_CHECK;
+/* Those of api_options. */
+struct logins *api_server_logins(const struct api_server *server);
 /* Takes a connection that came to the agent in another way than through the server's own socket. What the client may do
  * is up to peer->access. refusal: the answer to each request; NULL: they are served. */
 void api_server_take(

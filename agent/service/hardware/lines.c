@@ -4,6 +4,7 @@
 #include <errno.h>
 
 #include "api/file.h"
+#include "api/hardware.h"
 #include "api/server.h"
 #include "base/buf.h"
 #include "base/mem.h"
@@ -86,12 +87,13 @@ struct line *lines_take(
 	return line;
 }
 
-static int line_send_files(struct line *line, const struct api_request *req, struct err *err)
+static int line_send_files(
+	struct line *line, const struct api_request *req, const json *message, struct err *err)
 {
 	const json *parameter;
 	int rc = 0;
 
-	json_foreach(parameter, json_at(api_request_message(req), "parameters"))
+	json_foreach(parameter, json_at(message, "parameters"))
 	{
 		const char *name = json_text(parameter);
 		const struct api_file *file = name ? api_request_file(req, name) : NULL;
@@ -102,19 +104,22 @@ static int line_send_files(struct line *line, const struct api_request *req, str
 	return rc;
 }
 
-int line_send(struct line *line, const struct api_request *req, const char *path, struct err *err)
+int line_send(struct line *line, const struct api_request *req,
+	const struct api_hardware_part *part, struct err *err)
 {
 	CLEANUP(json_wipep) json *message = json_clone(api_request_message(req));
 	struct buf text = BUF_INIT(FRAME_REQUEST_MAX);
 	int rc;
 
-	if (path)
-		json_replace_str(message, "path", path);
+	if (part->path)
+		json_replace_str(message, "path", part->path);
+	if (part->file)
+		json_replace_str((json *)json_get(message, "parameters"), "filename", part->file);
 	rc = json_print(message, &text);
 	if (rc < 0)
 		err_set(err, rc, "the request is too long");
 	else
-		rc = line_send_files(line, req, err);
+		rc = line_send_files(line, req, message, err);
 	if (rc == 0)
 		rc = backend_send(line->backend, FRAME_JSON, text.data, text.len, err);
 	buf_wipe(&text);

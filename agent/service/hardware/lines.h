@@ -8,6 +8,7 @@
 #include "base/list.h"
 #include "hardware/backend.h"
 
+struct api_hardware_part;
 struct api_request;
 
 struct lines {
@@ -39,10 +40,10 @@ void lines_free(struct lines *lines);
 /* The line to this member, for one request. After `closed` it has to be freed. */
 struct line *lines_take(
 	struct lines *lines, const char *member, const struct program_ops *ops, void *arg);
-/* Sends the files that the client's request names, then the request with another path (NULL: its own). -EPIPE: the
+/* Sends the files that the client's request names, then the request with the path and the file of the part. -EPIPE: the
  * connection had ended, and nothing was carried out. */
-int line_send(struct line *line, const struct api_request *req, const char *path,
-	struct err *err) MUST_CHECK;
+int line_send(struct line *line, const struct api_request *req,
+	const struct api_hardware_part *part, struct err *err) MUST_CHECK;
 /* What to tell the user about a failure: a program_ops.closed, or a line_send(). */
 void line_explain(const struct line *line, int rc, const char *why, struct err *ret);
 /* The request was answered: the line can be taken again. */

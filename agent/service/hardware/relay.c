@@ -217,6 +217,14 @@ static bool relay_part_lacks_node(struct relay_part *part, const json *message)
 	return true;
 }
 
+static void relay_reply_own_item(struct relay_request *r, const char *href)
+{
+	const char *rest = text_after(href, api_request_peer(r->req)->user);
+
+	if (rest && *rest == ':')
+		api_request_reply(r->req, envelope_new_item(rest + 1));
+}
+
 /* False: the frame is not for the client. */
 static bool relay_part_parse(struct relay_part *part, const struct frame *frame, bool *ret_done)
 {
@@ -229,6 +237,10 @@ static bool relay_part_parse(struct relay_part *part, const struct frame *frame,
 	*ret_done = json_get(message, "_requestdone") != NULL;
 	if (*ret_done)
 		return false;
+	if (part->request->spec.own_items && json_text(json_at(message, "item/href"))) {
+		relay_reply_own_item(part->request, json_text(json_at(message, "item/href")));
+		return false;
+	}
 	nodes = json_get(message, "databynode");
 	if (!nodes)
 		return !relay_part_lacks_node(part, message) &&
@@ -300,7 +312,7 @@ static void relay_part_begin(struct relay_part *part)
 
 		part->line = lines_take(r->lines, manager, &ops, part);
 		backend_pause(part->line->backend, r->paused);
-		rc = line_send(part->line, r->req, part->spec->path, &err);
+		rc = line_send(part->line, r->req, part->spec, &err);
 		if (rc == 0)
 			return;
 		/* a kept connection has ended, and its `closed` is yet to come */
@@ -349,11 +361,13 @@ static struct lines *relay_lines(struct relay *relay, struct api_request *req)
 {
 	void **kept = api_request_keep(req, relay_release_lines);
 	const struct api_peer *peer = api_request_peer(req);
-	struct program_client client = {.may_change = peer->access == API_FULL};
+	struct program_client client = {
+		.may_change = peer->access == API_FULL || peer->login.granted};
 	struct lines *lines = *kept;
 
 	snprintf(client.name, sizeof(client.name), "%s", peer->name);
-	if (lines && !lines->env) {
+	/* a reader may have been given a role meanwhile */
+	if (lines && (!lines->env || (client.may_change && !lines->client.may_change))) {
 		lines_free(lines);
 		lines = NULL;
 	}

@@ -293,7 +293,7 @@ static void session_on_retry(void *arg)
 	}
 	s->state = STARTING;
 	s->line = lines_take(s->lines, manager, &ops, s);
-	rc = line_send(s->line, s->req, s->part->path, &err);
+	rc = line_send(s->line, s->req, s->part, &err);
 	if (rc == 0)
 		return;
 	line_explain(s->line, rc, err.text, &text);

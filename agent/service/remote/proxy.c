@@ -13,6 +13,7 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
+#include "api/logins.h"
 #include "api/server.h"
 #include "base/list.h"
 #include "base/log.h"
@@ -25,7 +26,7 @@
 #include "wire/envelope.h"
 #include "wire/frame.h"
 
-/* Clients of other members at the same time; readers may have half of them. */
+/* Clients of other members at the same time; other users than root may have half of them. */
 #define CLIENTS_MAX 256
 /* With more than this queued on one side, the other one is paused. */
 #define CONGESTED ((size_t)256 << 10)
@@ -56,6 +57,7 @@ struct proxy {
 	char member[NAME_MAX_LEN + 1]; /* the other one */
 	bool client;		       /* this is the client's side */
 	struct api_peer peer;
+	struct login_lookup *lookup; /* NULL: it has ended */
 	int fd; /* until `local` is there: on the client's side, until the member has greeted the client */
 	struct stream *local;
 	struct link_stream *remote; /* NULL: it has ended */
@@ -67,6 +69,7 @@ struct proxy {
 static void proxy_free(struct proxy *t, const char *why)
 {
 	list_del(&t->link);
+	login_cancel(t->lookup);
 	if (t->client)
 		t->owner->clients[t->peer.access]--;
 	if (t->fd >= 0)
@@ -135,18 +138,25 @@ static void proxy_explain(const struct proxy *t, const char *why, struct err *re
 	err_set(ret, 0, "Collective member %s is unreachable (%s)", t->member, why);
 }
 
-/* The member has not answered at all: hands the client over to this member's socket server. */
-static void proxy_refuse(struct proxy *t, const char *why)
+/* Hands the client over to this member's socket server. */
+static void proxy_hand_over(struct proxy *t, const char *refusal)
 {
 	struct api_server *api = t->owner->config.api;
 	struct api_peer peer = t->peer;
-	struct err text;
 	int fd = t->fd;
 
-	proxy_explain(t, why, &text);
 	t->fd = -1;
 	proxy_free(t, NULL);
-	api_server_take(api, fd, &peer, text.text);
+	api_server_take(api, fd, &peer, refusal);
+}
+
+/* The member has not answered at all. */
+static void proxy_refuse(struct proxy *t, const char *why)
+{
+	struct err text;
+
+	proxy_explain(t, why, &text);
+	proxy_hand_over(t, text.text);
 }
 
 /* ---- the local end ---- */
@@ -276,10 +286,10 @@ static const struct link_stream_ops remote_ops = {
 
 static bool proxies_have_room(const struct proxies *proxies, enum api_access access)
 {
-	unsigned readers = proxies->clients[API_READ];
+	unsigned others = proxies->clients[API_READ] + proxies->clients[API_ROLE];
 
-	return readers + proxies->clients[API_FULL] < CLIENTS_MAX &&
-	       (access == API_FULL || readers < CLIENTS_MAX / 2);
+	return others + proxies->clients[API_FULL] < CLIENTS_MAX &&
+	       (access == API_FULL || others < CLIENTS_MAX / 2);
 }
 
 static void proxy_open(struct proxy *t)
@@ -287,11 +297,27 @@ static void proxy_open(struct proxy *t)
 	struct err err = {""};
 	json *subject = subject_new(SERVICE_AGENT, t->peer.name, t->peer.access == API_FULL);
 
-	json_set_number(subject, "uid", t->peer.uid);
+	/* A member before 0.4.0 would let this client read everything. Without "uid" it refuses the stream. */
+	json_set_number(subject, t->peer.access == API_ROLE ? "role_uid" : "uid", t->peer.uid);
+	if (t->peer.login.named) {
+		json_set_str(subject, "user", t->peer.user);
+		json_set_str(subject, "usergroup", t->peer.login.group);
+	}
 	if (channel_open(&t->remote, t->owner->config.channel, t->member, subject, &remote_ops, t,
 		    &err) < 0)
 		proxy_refuse(t, err.text);
 	json_free(subject);
+}
+
+static void proxy_on_login(const char *error, void *arg)
+{
+	struct proxy *t = arg;
+
+	t->lookup = NULL;
+	if (t->peer.access == API_ROLE && !t->peer.login.has_role)
+		proxy_hand_over(t, error);
+	else
+		proxy_open(t);
 }
 
 void proxies_connect(struct proxies *proxies, int fd, const char *member)
@@ -312,7 +338,11 @@ void proxies_connect(struct proxies *proxies, int fd, const char *member)
 	} else {
 		t = proxy_new(proxies, member, &peer, true);
 		t->fd = fd;
-		proxy_open(t);
+		if (peer.access != API_FULL && api_server_logins(api))
+			t->lookup =
+				login_look_up(api_server_logins(api), &t->peer, proxy_on_login, t);
+		else
+			proxy_open(t);
 	}
 }
 
@@ -321,21 +351,27 @@ void proxies_connect(struct proxies *proxies, int fd, const char *member)
 static int proxy_parse(
 	const json *subject, const char *member, struct api_peer *ret, struct err *err)
 {
-	bool may_change;
+	const char *user = json_text(json_get(subject, "user"));
+	const char *group = json_text(json_get(subject, "usergroup"));
+	bool may_change, may_read = !json_get(subject, "role_uid");
 	int64_t uid;
 	int rc = subject_client(subject, member, ret->name, &may_change, err);
 
 	if (rc == 0)
-		rc = json_i64(subject, "uid", &uid, err);
+		rc = json_i64(subject, may_read ? "uid" : "role_uid", &uid, err);
 	if (rc < 0)
 		return rc;
 	ret->uid = (uid_t)uid;
-	if (uid == 0)
-		snprintf(ret->user, sizeof(ret->user), "root");
+	ret->login = (struct api_login){.named = user != NULL};
+	if (user || uid == 0)
+		snprintf(ret->user, sizeof(ret->user), "%s", user ? user : "root");
 	else
 		snprintf(ret->user, sizeof(ret->user), "uid %lu", (unsigned long)ret->uid);
+	snprintf(ret->login.group, sizeof(ret->login.group), "%s", group ? group : "");
 	snprintf(ret->origin, sizeof(ret->origin), "%s", member);
-	ret->access = may_change ? API_FULL : API_READ;
+	ret->access = may_read ? API_READ : API_ROLE;
+	if (may_change)
+		ret->access = API_FULL;
 	return 0;
 }
 

@@ -4,7 +4,8 @@
  *     tool -- socket (remote/sockets.h) -- proxy == channel == proxy -- the member's socket server (api/server.h)
  *
  * Bytes pass unchanged in both directions. The client may do on the other member what it may do here: everything as root,
- * reading as a member of the read group.
+ * reading as a member of the read group, and what the role of its user or user group allows. These two names are
+ * resolved here, when the client connects.
  *
  * If the member can't be reached, this agent answers each request with the reason. If the member is lost later, the
  * client gets the reason as the last answer, except in a console or in the middle of a frame, where it would be taken

@@ -1,1 +1,1 @@
-UNIT_TESTS += %D%/test_account
+UNIT_TESTS += %D%/test_account %D%/test_roles

@@ -28,6 +28,11 @@ static const struct {
 	{"{\"cryptpass\":null,\"authenticators\":{\"challenges\":null,\"count\":3}}",
 		"{\"id\":\"7\",\"role\":\"Monitor\",\"authenticators\":{\"challenges\":null,"
 		"\"count\":3}}"},
+	{"{\"cryptpass\":null,\"role\":\"pow\"}", "{\"id\":\"7\",\"role\":\"Power\"}"},
+	{"{\"cryptpass\":null,\"role\":\"Op\"}", "{\"id\":\"7\",\"role\":\"Op\"}"},
+	{"{\"cryptpass\":null,\"role\":\"op\"}", "{\"id\":\"7\",\"role\":\"Operator\"}"},
+	{"{\"role\":\"x\"}", "Unrecognized role \"x\" (valid roles: "
+			     "Administrator,Operator,Monitor,Stub,Power,Op)"},
 	{"{\"role\":\"\"}", "Unrecognized role \"\""},
 	{"{\"role\":null}", "Unrecognized role"},
 	{"{\"role\":\"Monitors\"}", "Unrecognized role \"Monitors\""},
@@ -45,11 +50,12 @@ START_TEST(changes_are_merged_or_refused)
 	CLEANUP(json_freep)
 	json *base = parse("{\"id\":\"7\",\"role\":\"Monitor\",\"cryptpass\":\"AAAA!AAAA\"}");
 	CLEANUP(json_freep) json *changes = parse(merges[_i].changes);
+	CLEANUP(json_freep) json *site = parse("[\"Power\",\"Op\"]");
 	CLEANUP(json_freep) json *record = NULL;
 	CLEANUP(buf_done) struct buf text = BUF_INIT(ACCOUNT_BYTES_MAX);
 	struct err err = {""};
 
-	if (account_merge(&record, base, changes, "7", &err) < 0) {
+	if (account_merge_at_site(&record, base, changes, site, "7", &err) < 0) {
 		ck_assert_msg(text_starts(err.text, merges[_i].result), "%s", err.text);
 		return;
 	}

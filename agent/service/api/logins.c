@@ -1,0 +1,428 @@
+#include "config.h"
+#include "api/logins.h"
+
+#include <errno.h>
+#include <grp.h>
+#include <pwd.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/stat.h>
+
+#include "accounts/accounts.h"
+#include "accounts/roles.h"
+#include "api/resource_request.h"
+#include "base/file.h"
+#include "base/log.h"
+#include "base/mem.h"
+#include "base/text.h"
+#include "conf/conf.h"
+#include "io/loop.h"
+#include "io/worker.h"
+
+#define RULES_FILE "authorization.yaml"
+#define CHANGED	   "/attributes/changed"
+#define RULES_MAX  ((size_t)256 << 10)
+#define ENTRY_MAX  ((size_t)16 << 20) /* of a group, with the names of all members */
+#define TIMEOUT	   (10 * USEC_PER_SEC)
+/* For a member of the read group without a role, who can go on without an answer. */
+#define READER_TIMEOUT USEC_PER_SEC
+#define RETRY	       (20 * USEC_PER_MSEC)
+/* The file is also read without a request, because confluent's own writes may name a role of the site. */
+#define POLL (10 * USEC_PER_SEC)
+
+struct logins {
+	struct logins_config config;
+	struct worker *worker;
+	struct loop_timer *poll;
+	struct login_lookup *polling;
+	struct api_peer self; /* for whom the poll looks up */
+	struct roles *roles;  /* NULL: see error */
+	struct buf text;      /* that they were parsed from */
+	struct err error;
+	bool users_are_roots; /* since confluent 4, no role may change users and user groups */
+};
+
+struct login_lookup {
+	struct logins *logins;
+	struct api_peer *peer;
+	struct worker_job *job;
+	struct loop_timer *timer;
+	usec_t until;
+	login_fn *done;
+	void *arg;
+};
+
+/* The work of the thread. */
+struct query {
+	struct login_lookup *lookup; /* for the loop only */
+	char *folder;
+	uid_t uid;
+	bool wants_names;
+	char *user; /* NULL: the uid has no account */
+	char **groups;
+	size_t n_groups;
+	bool owner;
+	struct buf text;
+	struct err unreadable;
+};
+
+/* ---- the thread ---- */
+
+static int query_add_group(struct query *q, gid_t gid)
+{
+	CLEANUP(freep) char *space = NULL;
+	struct group group, *found = NULL;
+	int rc = ERANGE;
+
+	for (size_t size = 4096; rc == ERANGE && size <= ENTRY_MAX; size *= 4) {
+		space = xrealloc(space, size, 1);
+		rc = getgrgid_r(gid, &group, space, size, &found);
+	}
+	if (found) {
+		q->groups = xgrow(q->groups, q->n_groups, sizeof(*q->groups));
+		q->groups[q->n_groups++] = xstrdup(group.gr_name);
+	}
+	return -rc;
+}
+
+/* The groups are those of the name service, not of the process, so a change counts without a new login. */
+static int query_names(struct query *q)
+{
+	CLEANUP(freep) gid_t *gids = NULL;
+	struct passwd entry, *found = NULL;
+	char space[16384];
+	int n = 32, rc = -getpwuid_r(q->uid, &entry, space, sizeof(space), &found);
+
+	if (!found || strlen(entry.pw_name) > API_USER_MAX)
+		return rc;
+	q->user = xstrdup(entry.pw_name);
+	do
+		gids = xrealloc(gids, (size_t)n, sizeof(*gids));
+	while (getgrouplist(q->user, entry.pw_gid, gids, &n) < 0);
+	for (int i = 0; i < n && rc == 0; i++)
+		rc = query_add_group(q, gids[i]);
+	return rc;
+}
+
+static int query_run(void *data, struct err *err)
+{
+	struct query *q = data;
+	CLEANUP(freep) char *path = file_join(q->folder, RULES_FILE);
+	struct stat st;
+	int rc = file_read(path, &q->text, &q->unreadable);
+
+	if (rc == 0 || rc == -ENOENT)
+		*q->unreadable.text = '\0';
+	q->owner = stat(q->folder, &st) == 0 && st.st_uid == q->uid;
+	rc = q->wants_names ? query_names(q) : 0;
+	/* not rc, because -EAGAIN would mean that the worker is busy */
+	if (rc < 0)
+		return err_set(err, -EIO, "the name service fails for uid %lu (errno %d)",
+			(unsigned long)q->uid, -rc);
+	return 0;
+}
+
+static void query_free(void *data)
+{
+	struct query *q = data;
+
+	for (size_t i = 0; i < q->n_groups; i++)
+		free(q->groups[i]);
+	free(q->groups);
+	free(q->user);
+	free(q->folder);
+	buf_done(&q->text);
+	free(q);
+}
+
+/* ---- roles ---- */
+
+/* The role in a record, as a new text; NULL: there is no such record. One that can't be read allows nothing, and
+ * neither does the role null. */
+static char *logins_role_of(const struct logins *l, enum account_kind kind, const char *name)
+{
+	CLEANUP(json_wipep) json *record = NULL;
+	const char *role;
+	int64_t revision;
+	int rc = accounts_get(l->config.accounts, kind, name, &record, &revision, NULL);
+
+	if (rc == -ENOENT)
+		return NULL;
+	if (rc == 0 && !json_get(record, "role"))
+		return xstrdup(ROLE_ADMINISTRATOR);
+	role = json_text(json_get(record, "role"));
+	return xstrdup(role ? role : "");
+}
+
+static char *logins_own_role(const struct logins *l, const struct api_peer *peer)
+{
+	char *role = peer->login.named ? logins_role_of(l, ACCOUNT_USER, peer->user) : NULL;
+
+	if (text_eq(role, ROLE_STUB))
+		free(TAKE(role));
+	return role;
+}
+
+static char *logins_role(const struct logins *l, const struct api_peer *peer)
+{
+	char *role = peer->login.owner ? xstrdup(ROLE_ADMINISTRATOR) : logins_own_role(l, peer);
+
+	if (!role && *peer->login.group)
+		role = logins_role_of(l, ACCOUNT_GROUP, peer->login.group);
+	return role;
+}
+
+static void logins_take_rules(struct logins *l, struct query *q)
+{
+	struct err error = q->unreadable;
+
+	if (!*error.text && l->roles && text_eq(buf_cstr(&q->text), buf_cstr(&l->text)) &&
+		q->text.len == l->text.len)
+		return;
+	roles_free(TAKE(l->roles));
+	buf_done(&l->text);
+	l->text = q->text;
+	buf_init(&q->text, 0);
+	if (!*error.text && roles_parse(&l->roles, buf_cstr(&l->text), l->text.len, &error) < 0)
+		err_wrap(&error, 0, "%s/" RULES_FILE, q->folder);
+	if (l->roles)
+		accounts_set_site_roles(l->config.accounts, roles_of_site(l->roles));
+	if (l->roles && (l->text.len || *l->error.text))
+		log_info("api", "the roles of %s/" RULES_FILE " are in effect", q->folder);
+	else if (!text_eq(error.text, l->error.text))
+		log_warning("api",
+			"%s; until that is corrected, all roles but Administrator are refused",
+			error.text);
+	l->error = error;
+}
+
+static void logins_take_names(const struct logins *l, const struct query *q, struct api_peer *peer)
+{
+	peer->login.named = q->user != NULL;
+	if (q->user)
+		snprintf(peer->user, sizeof(peer->user), "%s", q->user);
+	for (size_t i = 0; i < q->n_groups && !*peer->login.group; i++) {
+		CLEANUP(freep) char *role = logins_role_of(l, ACCOUNT_GROUP, q->groups[i]);
+
+		if (role)
+			snprintf(peer->login.group, sizeof(peer->login.group), "%s", q->groups[i]);
+	}
+}
+
+/* ---- lookups ---- */
+
+void login_cancel(struct login_lookup *lookup)
+{
+	if (!lookup)
+		return;
+	worker_forget(lookup->job);
+	loop_timer_free(lookup->timer);
+	free(lookup);
+}
+
+static void lookup_end(struct login_lookup *lookup, const char *why)
+{
+	login_fn *done = lookup->done;
+	void *arg = lookup->arg;
+	struct err error = {""};
+
+	if (why)
+		err_set(&error, 0, "your role can't be determined: %s; try again", why);
+	login_cancel(lookup);
+	done(why ? error.text : NULL, arg);
+}
+
+static void lookup_on_answer(int rc, const char *why, void *arg)
+{
+	struct query *q = arg;
+	struct login_lookup *lookup = q->lookup;
+	struct api_peer *peer = lookup->peer;
+	CLEANUP(freep) char *role = NULL;
+
+	lookup->job = NULL;
+	if (rc == -EAGAIN) {
+		loop_timer_after(lookup->timer, RETRY);
+		return;
+	}
+	if (rc < 0) {
+		lookup_end(lookup, why);
+		return;
+	}
+	logins_take_rules(lookup->logins, q);
+	if (!*peer->origin) {
+		peer->login.owner = q->owner;
+		*peer->login.group = '\0';
+	}
+	if (q->wants_names)
+		logins_take_names(lookup->logins, q, peer);
+	role = logins_role(lookup->logins, peer);
+	peer->login.has_role = role != NULL;
+	lookup_end(lookup, NULL);
+}
+
+static void lookup_on_timer(void *arg)
+{
+	struct login_lookup *lookup = arg;
+	const struct logins *l = lookup->logins;
+	const struct api_peer *peer = lookup->peer;
+	bool starting =
+		peer->access != API_FULL && resource_database_is_starting(l->config.database);
+	CLEANUP(freep) char *own = NULL;
+	struct query *q;
+
+	if (loop_now(l->config.loop) >= lookup->until) {
+		lookup_end(lookup,
+			starting ? "collectived is still loading the database"
+				 : "the name service or confluent's folder does not answer");
+		return;
+	}
+	if (starting) {
+		loop_timer_after(lookup->timer, RETRY);
+		return;
+	}
+	own = logins_own_role(l, peer);
+	q = xcalloc(1, sizeof(*q));
+	q->lookup = lookup;
+	q->folder = xstrdup(l->config.conf->hardware.folder);
+	q->uid = peer->uid;
+	/* the member where the client runs has resolved its names */
+	q->wants_names = peer->access != API_FULL && !*peer->origin && !own;
+	buf_init(&q->text, RULES_MAX);
+	lookup->job = worker_submit(l->worker, query_run, q, query_free, lookup_on_answer, q);
+	loop_timer_at(lookup->timer, lookup->until);
+}
+
+struct login_lookup *login_look_up(
+	struct logins *logins, struct api_peer *peer, login_fn *done, void *arg)
+{
+	struct login_lookup *lookup = xcalloc(1, sizeof(*lookup));
+	bool only_reads = peer->access == API_READ && !peer->login.has_role;
+
+	*lookup = (struct login_lookup){.logins = logins, .peer = peer, .done = done, .arg = arg};
+	lookup->until = loop_now(logins->config.loop) + (only_reads ? READER_TIMEOUT : TIMEOUT);
+	lookup->timer = loop_timer_new(logins->config.loop, "login", lookup_on_timer, lookup);
+	loop_timer_after(lookup->timer, 0);
+	return lookup;
+}
+
+/* ---- requests ---- */
+
+/* /noderange/X/nodes/n1/… means /nodes/n1/…, whether n1 is in X or not. The result points into path. */
+static const char *logins_served_path(const char *path)
+{
+	const char *range = text_after(path, "/noderange/");
+	const char *rest = range ? strchr(range, '/') : NULL;
+	const char *node = rest ? text_after(rest, "/nodes/") : NULL;
+
+	return node && *node ? rest : path;
+}
+
+/* Confluent matches the path as it was sent. Here the rules must also hold for the path that is served, so that no
+ * other spelling gets around them. */
+static bool logins_allow(
+	struct roles *roles, const char *role, const char *operation, const char *sent)
+{
+	CLEANUP(freep) char *path = xstrdup(sent);
+	const char *served = logins_served_path(path);
+	char *changed = strstr(served, CHANGED);
+	const char *after = changed ? changed + strlen(CHANGED) : NULL;
+	size_t len;
+
+	/* our own variant of the update that confluent's commands send */
+	if (after && !after[strspn(after, "/")] && text_eq(operation, "update"))
+		snprintf(changed, sizeof(CHANGED), "/attributes/all");
+	if (!roles_allow(roles, role, operation, path) ||
+		!roles_allow(roles, role, operation, served))
+		return false;
+	/* the agent and confluent each ignore one '/' at the end */
+	len = strlen(path);
+	for (int slashes = 0; slashes <= 2; slashes++) {
+		if (roles_deny(roles, role, operation, path) ||
+			roles_deny(roles, role, operation, served))
+			return false;
+		if (len > 1 && path[len - 1] == '/')
+			path[--len] = '\0';
+	}
+	return true;
+}
+
+static void logins_note_version(struct logins *l)
+{
+	const char *version = l->config.version(l->config.arg);
+
+	if (version)
+		l->users_are_roots = strverscmp(version, "4") >= 0;
+}
+
+int logins_authorize(struct logins *l, const struct api_peer *peer, const char *operation,
+	const char *path, struct err *err)
+{
+	static const char *const operations[] = {"create", "delete", "retrieve", "start", "update"};
+	CLEANUP(freep) char *role = logins_role(l, peer);
+	bool known = false;
+
+	for (size_t i = 0; i < ARRAY_SIZE(operations); i++)
+		known |= text_eq(operation, operations[i]);
+	logins_note_version(l);
+	if (!role || !*role || !known ||
+		(l->users_are_roots && text_starts(path, "/user") &&
+			!text_eq(operation, "retrieve")))
+		return err_set(err, -EACCES, "Forbidden");
+	if (text_eq(role, ROLE_ADMINISTRATOR))
+		return 0;
+	if (!l->roles)
+		return err_set(
+			err, -EACCES, "Forbidden until root has corrected %s", l->error.text);
+	return logins_allow(l->roles, role, operation, path) ? 0
+							     : err_set(err, -EACCES, "Forbidden");
+}
+
+/* ---- the module ---- */
+
+static void logins_on_polled(const char *error, void *arg)
+{
+	struct logins *l = arg;
+
+	(void)error;
+	l->polling = NULL;
+	loop_timer_after(l->poll, POLL);
+}
+
+static void logins_on_poll(void *arg)
+{
+	struct logins *l = arg;
+
+	logins_note_version(l);
+	l->polling = login_look_up(l, &l->self, logins_on_polled, l);
+}
+
+int logins_new(struct logins **ret, const struct logins_config *config, struct err *err)
+{
+	struct worker *worker;
+	struct logins *l;
+	int rc = worker_new(&worker, config->loop, err);
+
+	if (rc < 0)
+		return rc;
+	l = xcalloc(1, sizeof(*l));
+	l->config = *config;
+	l->worker = worker;
+	l->self.access = API_FULL;
+	buf_init(&l->text, 0);
+	l->poll = loop_timer_new(config->loop, "roles", logins_on_poll, l);
+	loop_timer_after(l->poll, 0);
+	*ret = l;
+	return 0;
+}
+
+void logins_free(struct logins *l)
+{
+	if (!l)
+		return;
+	login_cancel(l->polling);
+	loop_timer_free(l->poll);
+	worker_abandon(l->worker);
+	roles_free(l->roles);
+	buf_done(&l->text);
+	free(l);
+}

@@ -1,0 +1,49 @@
+/*
+ * struct logins: which role of confluent a login account has, and what the roles allow (accounts/roles.h).
+ *
+ * An account has the role of confluent's user of the same name. If there is none, or its role is Stub, it has that of
+ * its first group that is a user group of confluent. The owner of confluent's folder, as whom confluent runs, is an
+ * Administrator.
+ *
+ * The name service and the site's authorization.yaml may hang, so a lookup reads them on a thread of its own. While the
+ * file is unreadable or invalid, only Administrators have a role that allows something.
+ */
+#ifndef API_LOGINS_H
+#define API_LOGINS_H
+
+#include "api/server.h"
+
+struct accounts;
+struct api_database;
+struct conf;
+struct login_lookup;
+
+struct logins_config {
+	struct loop *loop;
+	const struct conf *conf;
+	const struct api_database *database;
+	struct accounts *accounts; /* is given the names of the site's roles */
+	/* The version of this server's confluent, such as "3.15.6"; NULL: it is not known now. */
+	const char *(*version)(void *arg);
+	void *arg;
+};
+
+/* Copies config; what it refers to must outlive the logins. */
+int logins_new(struct logins **ret, const struct logins_config *config, struct err *err) MUST_CHECK;
+/* Cancel all lookups first. NULL is fine. */
+void logins_free(struct logins *logins);
+
+/* error NULL: the peer's login and the rules are current. Otherwise it is a sentence for the client. */
+typedef void login_fn(const char *error, void *arg);
+/* Updates peer->user and peer->login, so the peer must outlive the lookup. Waits for the database of an agent that is
+ * starting. done is called once, from the loop, and the lookup is gone then. */
+struct login_lookup *login_look_up(
+	struct logins *logins, struct api_peer *peer, login_fn *done, void *arg);
+/* done is not called any more. NULL is fine. */
+void login_cancel(struct login_lookup *lookup);
+
+/* Call it after a lookup. -EACCES: the peer's role does not allow the request, and err is the answer. */
+int logins_authorize(struct logins *logins, const struct api_peer *peer, const char *operation,
+	const char *path, struct err *err) MUST_CHECK;
+
+#endif

@@ -1,0 +1,373 @@
+"""Login accounts have the roles that confluent gives them. With CONFLUENT, the table is also checked against it."""
+
+import os
+import pathlib
+import socket
+import subprocess
+
+import pytest
+
+from harness.agent import COMMAND
+from harness.confluent import CONFLUENT
+from harness.following import DEADLINE, Site
+from harness.wait import wait_until
+from harness.wire import TEXT, Session
+
+pytestmark = [pytest.mark.confluent, pytest.mark.skipif(os.getuid() != 0, reason="another user can't be tried")]
+
+RULES = """
+allowedbyrole:
+  Power:
+    retrieve: &power ['/node*/power/stat?']
+    update: *power
+    start: ['/nodes/n[!3]/console/session']
+  Editor: {update: ['/node*/attributes/all'], retrieve: ['/noderange/rack/*']}
+deniedbyrole:
+  Power: {update: ['/nodes/[a-m]*']}
+"""
+USERGROUPS = {"watchers": "Monitor", "CORP\\operators": "Operator"}
+# The letter in the table: login name, role in confluent, groups. The first group is the primary one.
+ACCOUNTS = {
+    "A": ("ada", "Administrator", ["plain"]),
+    "O": ("otto", "Operator", ["plain"]),
+    "M": ("mona", "Monitor", ["plain", "CORP\\operators"]),
+    "P": ("pia", "Power", ["plain"]),
+    "E": ("ed", "Editor", ["plain"]),
+    "g": ("gus", None, ["plain", "CORP\\operators"]),
+    "f": ("fay", None, ["watchers", "CORP\\operators"]),
+    "s": ("stu", "Stub", ["plain", "watchers"]),
+    " ": ("stranger", None, ["plain"]),
+    "_": ("stub", "Stub", ["plain"]),
+    "c": ("chris", None, ["plain"]),
+    "r": ("rita", None, ["nogroup"]),
+}
+UIDS = {name: 61000 + i for i, (name, _, _) in enumerate(ACCOUNTS.values())}
+GIDS = {"CORP\\operators": 62000, "watchers": 62001, "plain": 62002, "nogroup": 65534}
+COLUMNS = "AOMPEgfs"
+
+# Who is not refused, as confluent 3.15.6 answers. The names do not exist, so nothing is changed.
+TABLE = [
+    ("AOM..gfs", "retrieve", "/"),
+    ("AO...g..", "retrieve", "/version"),
+    ("AOM..gfs", "retrieve", "/nodes/"),
+    ("AO...g..", "retrieve", "/nodes"),
+    ("AOM..gfs", "retrieve", "/noderange/x/nodes/"),
+    ("AOM..gfs", "retrieve", "/noderange/x/attributes/all"),
+    ("AOM..gfs", "retrieve", "/nodegroups/x/attributes/current"),
+    ("AO...g..", "retrieve", "/nodegroups/"),
+    ("AOMP.gfs", "retrieve", "/noderange/x/power/state"),
+    ("AOMP.gfs", "retrieve", "/noderange/x/nodes/x/power/state"),
+    ("AO...g..", "retrieve", "/nodes/x/power/state/"),
+    ("AOM..gfs", "retrieve", "/nodes/x/sensors/hardware/all/all"),
+    ("AOM..gfs", "retrieve", "/nodes/x/health/hardware"),
+    ("AO...g..", "retrieve", "/nodes/x/inventory/hardware/all/all"),
+    ("AO...g..", "retrieve", "/nodes/x/configuration/management_controller/users/all"),
+    ("AO..Eg..", "retrieve", "/noderange/rack/identify"),
+    ("AO...g..", "retrieve", "/discovery/"),
+    ("AO...g..", "retrieve", "/users/"),
+    ("AO.P.g..", "update", "/nodes/x/power/state"),
+    ("AO...g..", "update", "/nodes/backup/power/state"),
+    ("AO...g..", "update", "/nodes/x/boot/nextdevice"),
+    ("AO..Eg..", "update", "/noderange/x/attributes/all"),
+    ("AO...g..", "update", "/nodes/x/attributes/rename"),
+    ("A.......", "update", "/nodes/x/deployment/lock"),
+    ("AO...g..", "update", "/nodes/x/media/detach"),
+    ("AO...g..", "update", "/nodes/x/configuration/system/all"),
+    ("A.......", "update", "/nodes/x/configuration/management_controller/users/2"),
+    ("A.......", "update", "/deployment/profiles/x"),
+    ("A.......", "update", "/users/x"),
+    ("AO...g..", "create", "/nodes/"),
+    ("AO...g..", "create", "/noderange/x/attributes/expression"),
+    ("AO...g..", "create", "/nodes/x/inventory/firmware/updates/active"),
+    ("A.......", "create", "/noderange/x/abbreviate"),
+    ("A.......", "create", "/nodegroups/"),
+    ("A.......", "create", "/usergroups/"),
+    ("AO...g..", "delete", "/nodes/x"),
+    ("AO...g..", "delete", "/nodegroups/x"),
+    ("A.......", "delete", "/users/x"),
+    ("AO.P.g..", "start", "/nodes/nx/console/session"),
+    ("AO...g..", "start", "/nodes/x/shell/sessions/"),
+    ("........", "shutdown", "/"),
+]
+
+
+def write_accounts(server, **other_groups):
+    groups = {name: other_groups.get(name, own) for name, _, own in ACCOUNTS.values()}
+    (server.etc / "passwd").write_text("root:x:0:0::/root:/bin/sh\n" + "".join(
+        f"{name}:x:{uid}:{GIDS[groups[name][0]]}::/tmp:/bin/sh\n" for name, uid in UIDS.items()))
+    (server.etc / "group").write_text("root:x:0:\n" + "".join(
+        f"{group}:x:{gid}:{','.join(name for name in groups if group in groups[name][1:])}\n"
+        for group, gid in GIDS.items()))
+
+
+def write_rules(server, text):
+    pathlib.Path(server.folder, "authorization.yaml").write_text(text, encoding="ascii")
+
+
+class RoleSite(Site):
+    """Its servers have the accounts and the rules."""
+
+    def server(self, title):
+        server = super().server(title)
+        server.etc = server.system.path("/etc") if CONFLUENT else pathlib.Path(server.agent.home, "accounts")
+        if not CONFLUENT:
+            server.etc.mkdir()
+            server.agent.enter = ["unshare", "--mount", "sh", "-ec",
+                                  'for f in passwd group; do mount -n --bind "$0/$f" /etc/$f; done; exec "$@"',
+                                  str(server.etc)]
+        write_accounts(server)
+        write_rules(server, RULES)
+        for folder in (self.folder, server.agent.home):
+            os.chmod(folder, 0o711)
+        return server
+
+
+def create(site, area, name, role):
+    frames = site.agents[0].request("create", f"/{area}/", {"name": name, "role": role})
+    assert {"item": {"href": name}} in frames, frames
+
+
+@pytest.fixture(scope="module", name="site")
+def make_site(shared_worlds):
+    site = RoleSite()
+    shared_worlds.append(site)
+    site.options["api"] = {"read_group": "nogroup"}
+    site.start(2)
+    for name, role in USERGROUPS.items():
+        create(site, "usergroups", name, role)
+    for name, role, _ in ACCOUNTS.values():
+        if role:
+            create(site, "users", name, role)
+    site.serving()
+    wait_until(lambda: os.path.exists(through(site)), DEADLINE, "mgt1 to have a socket for mgt2")
+    return site
+
+
+def through(site):
+    """The socket of `collective on mgt2` on mgt1."""
+    return os.path.join(site.agents[0].home, "members", "mgt2.sock")
+
+
+class Login(Session):
+    """The credentials of a connection are those of the process that has connected it."""
+
+    def __init__(self, path, user):  # pylint: disable=super-init-not-called
+        self.sock = socket.socket(socket.AF_UNIX)
+        child = os.fork()
+        if child == 0:
+            try:
+                os.setgroups([])
+                os.setgid(GIDS["nogroup" if user == "rita" else "plain"])
+                os.setuid(UIDS.get(user, 61999))
+                self.sock.connect(path)
+            finally:
+                os._exit(0)
+        os.waitpid(child, 0)
+        self.sock.settimeout(DEADLINE)
+        self.banner, self.passed = self.receive(), self.receive()["authpassed"]
+
+    def refuses(self, operation, path, parameters=None):
+        """The text of the refusal; None: there is none."""
+        frames = self.ask(operation, path, parameters)
+        return frames[0]["error"] if frames and frames[0].get("errorcode") == 403 else None
+
+
+def here(site, user):
+    return Login(site.agents[0].socket, user)
+
+
+# ---- the table ----
+
+
+def column(path, letter):
+    """The letter, or a dot, for each row."""
+    found = []
+    for _, operation, target in TABLE:
+        with Login(path, ACCOUNTS[letter][0]) as login:
+            assert login.passed == 1, letter
+            login.send({"operation": operation, "path": target})
+            first = login.receive()
+        refused = first.get("errorcode") == 403
+        assert not refused or first == {"errorcode": 403, "error": "Forbidden", "detail": '{"error": "Forbidden"}'}
+        found.append("." if refused else letter)
+    return found
+
+
+@pytest.mark.parametrize("where", ["mgt1", "mgt2", "collective on"] + ["confluent"] * bool(CONFLUENT))
+def test_each_role_may_request_what_confluent_allows_it(site, where):
+    server = site.servers[where in ("mgt2", "collective on")]
+    path = {"collective on": through(site), "confluent": server.socket}.get(where, server.agent.socket)
+    expected = list(TABLE)
+    for i, (_, operation, target) in enumerate(TABLE):
+        if server.version >= "4" and target.startswith("/user") and operation != "retrieve":
+            expected[i] = ("........", operation, target)
+    rows = zip(*(column(path, letter) for letter in COLUMNS))
+    assert [("".join(row), *request[1:]) for row, request in zip(rows, TABLE)] == expected
+    for user in ("stranger", "stub"):
+        with Login(path, user) as login:
+            assert login.passed == 0
+    for operation in ("show", "invite", "delete", "rekey", "dump", "secret"):
+        with Login(path, "ada") as login:
+            assert login.collective(operation=operation, name="mgt2") == {
+                "error": "collective management commands may only be used by root"}
+
+
+def test_no_other_spelling_gets_around_a_rule(site):
+    with here(site, "mona") as login:
+        assert login.refuses("retrieve", "/noderange/sensors/nodes/n1/inventory/hardware/all/all")
+    with here(site, "pia") as login:
+        assert login.refuses("update", "/noderange/x/nodes/backup/power/state")
+    with here(site, "ed") as login:
+        assert login.refuses("retrieve", "/noderange/rack/nodes/n1/attributes/all")
+        assert not login.refuses("update", "/nodes/x/attributes/changed")
+    for user in ("mona", "rita"):
+        with here(site, user) as login:
+            login.send(b'{"operation":"retrieve","path":"/nodes/n1/power/state","operation":"update"}')
+            assert "appear twice" in login.answer()[0]["error"]
+
+
+# ---- requests that are carried out ----
+
+
+def test_an_operator_switches_the_nodes_of_all_members(site):
+    def states(frames):
+        return {node: about["state"]["value"] for frame in frames for node, about in frame["databynode"].items()}
+    for state in ("off", "on"):
+        with here(site, "gus") as login:
+            states(login.ask("update", "/noderange/n1,n2/power/state", {"state": state}))
+        with here(site, "mona") as login:
+            assert states(login.ask("retrieve", "/noderange/n1,n2/power/state")) == {"n1": state, "n2": state}
+
+
+def test_our_commands_work_with_a_role(site):
+    def run(user, *argv):
+        # through its descriptor, because the folder of the build may be closed to others
+        with open(COMMAND, "rb") as f:
+            done = subprocess.run(argv, executable=f"/proc/self/fd/{f.fileno()}", pass_fds=[f.fileno()], text=True,
+                                  user=UIDS[user], group=GIDS["plain"], extra_groups=[], capture_output=True,
+                                  env=os.environ | {"CONFLUENT_HOST": site.agents[0].socket}, timeout=60, check=False)
+        return done.stdout + done.stderr
+    assert run("otto", "nodedefine", "v1") == "v1: created\n"
+    assert run("otto", "nodeattrib", "v1", "location.u=3") == "v1: 3\n"
+    assert run("mona", "nodeattrib", "v1", "location.u") == "v1: location.u: 3\n"
+    assert run("mona", "nodelist", "v1") == "v1\n"
+    assert "Forbidden" in run("mona", "nodeattrib", "v1", "location.u=4")
+    assert "only be used by root" in run("ada", "collective", "drain", "mgt2")
+    assert run("otto", "noderemove", "v1") == "v1: deleted\n"
+
+
+def test_a_request_within_a_console_needs_its_own_permission(site):
+    def answer(login):
+        while not isinstance(frame := login.receive(), dict) or not {"error", "state"} & frame.keys():
+            pass
+        return frame
+    with here(site, "pia") as login:
+        login.send({"operation": "start", "path": "/nodes/n2/console/session"})
+        assert login.receive() == {"started": 1}
+        login.send({"operation": "resize", "width": 80, "height": 24})
+        for request in ({"operation": "delete", "path": "/nodes/n1"}, {"operation": "shutdown", "path": "/"},
+                        {"operation": "start", "path": "/nodes/n2/console/session"},
+                        {"operation": "update", "path": "/nodes/n2/power/state", "parameters": {"filename": "/x"}}):
+            login.send(request)
+            assert answer(login)["error"] == "Forbidden"
+        if CONFLUENT:
+            login.send({"operation": "retrieve", "path": "/nodes/n2/power/state"})
+            assert answer(login) == {"state": {"value": "on"}}
+            site.servers[1].has_consoles("n2")
+        else:
+            login.send(b"typed", TEXT)
+            assert login.receive() == {"_requestdone": 1} and login.receive() == "typed"
+
+
+def test_a_file_has_to_be_opened_by_the_user(site):
+    firmware, data = "/noderange/n1,n2/inventory/firmware/updates/active", "/nodes/n1/support/servicedata/"
+    with here(site, "otto") as login, open(__file__, "rb") as f:
+        for name in ("/passed", "/etc/./shadow", "/n1.bin"):
+            login.send_descriptor({"filename": name, "mode": "rb"}, f.fileno())
+        for path, parameters in (
+                (firmware, {"filename": "/etc/shadow"}), (firmware, {"filename": "/etc/./shadow"}),
+                (firmware, {"url": "x://../etc/shadow"}), (firmware, {"filename": "/{node}.bin"}),
+                (firmware, {"filename": "/var/lib/confluent/client_assets/../private/x"}),
+                (data, {"filename": "/passed"}), (data, {"filename": "/var/lib/confluent/private"})):
+            assert login.refuses("create", path, parameters), parameters
+        assert not login.refuses("create", data, {"filename": "/tmp"})
+        assert not login.refuses("update", "/nodes/n1/media/attach", {"url": "http://127.0.0.1/x.iso"})
+
+
+@pytest.mark.real_confluent
+def test_shells_of_others_are_out_of_reach(site):
+    with site.agents[0].session() as root, here(site, "otto") as otto, here(site, "gus") as gus:
+        for session, name in ((root, "a"), (otto, "b")):
+            session.send({"operation": "start", "path": f"/nodes/n2/shell/sessions/{name}"})
+            assert session.receive() == {"started": 1}
+        assert gus.ask("retrieve", "/nodes/n2/shell/sessions/") == []
+        with here(site, "otto") as again:
+            assert again.ask("retrieve", "/nodes/n2/shell/sessions/") == [{"item": {"href": "b"}}]
+
+
+@pytest.mark.real_confluent
+def test_the_commands_of_confluent_work_without_a_password(site):
+    server = site.servers[0]
+    assert sorted(server.tool("nodepower", "n1,n2", user="mona").out.splitlines()) == ["n1: on", "n2: on"]
+    for command in (["nodepower", "n2", "off"], ["nodeattrib", "n2", "location.u=1"], ["noderemove", "n2"]):
+        answer = server.tool(*command, user="mona")
+        assert answer.rc != 0 and "Forbidden" in answer.err and "Traceback" not in answer.err, answer
+    assert server.tool("nodeattrib", "n2", "location.u=1", user="otto").out == "n2: 1\n"
+
+
+# ---- changes ----
+
+
+def test_a_changed_role_counts_from_the_next_request(site):
+    mgt1, power = site.agents[0], ("/nodes/n2/power/state", {"state": "on"})
+    write_accounts(site.servers[0])
+    create(site, "users", "chris", "mon")
+    with here(site, "chris") as login, here(site, "rita") as reader:
+        assert login.refuses("update", *power) and not login.refuses("retrieve", power[0])
+        mgt1.request("update", "/users/chris", {"role": "pow"})
+        assert not login.refuses("update", *power)
+        mgt1.request("delete", "/users/chris")
+        assert login.refuses("retrieve", power[0])
+        write_accounts(site.servers[0], chris=["plain", "watchers"])
+        assert not login.refuses("retrieve", power[0])
+        assert reader.ask("retrieve", power[0]) and reader.refuses("update", *power)
+        create(site, "users", "rita", "Power")
+        assert reader.ask("update", *power) == [{"state": {"value": "on"}}]
+        assert not reader.refuses("retrieve", "/nodegroups/")
+        mgt1.request("delete", "/users/rita")
+
+
+def test_the_role_null_allows_nothing_and_is_not_replaced_by_that_of_a_group(site):
+    mgt1 = site.agents[0]
+    write_accounts(site.servers[0], chris=["watchers"])
+    session = mgt1.ask("restore", step="begin", mode="add")["session"]
+    mgt1.ask("restore", step="add", session=session, kind="user", objects=[{"name": "chris", "entry": {"role": None}}])
+    mgt1.ask("restore", step="commit", session=session)
+    assert {"role": {"value": None}} in mgt1.request("retrieve", "/users/chris")
+    with here(site, "chris") as login:
+        assert login.passed == 1 and login.refuses("retrieve", "/")
+    mgt1.request("delete", "/users/chris")
+
+
+def test_a_changed_file_counts_at_once_and_a_broken_one_allows_nothing(site):
+    server = site.servers[0]
+    with here(site, "mona") as mona, here(site, "ada") as ada:
+        write_rules(server, RULES + "  Monitor: {retrieve: [/nodes/]}\n")
+        assert mona.refuses("retrieve", "/nodes/") and not mona.refuses("retrieve", "/")
+        write_rules(server, "allowedbyrole:\n  Monitor: {retrieve: [*]}\n")
+        assert "authorization.yaml: line 2" in mona.refuses("retrieve", "/")
+        server.agent.process.wait_for_line("all roles but Administrator are refused", DEADLINE)
+        assert not ada.refuses("retrieve", "/")
+        write_rules(server, RULES)
+        assert not mona.refuses("retrieve", "/nodes/")
+
+
+def test_one_user_cannot_take_all_connections(site):
+    logins = [here(site, "mona") for _ in range(129)]
+    try:
+        assert logins[100].passed == 1 and logins[-1].passed == 0
+        with here(site, "otto") as login:
+            assert login.passed == 1 and site.agents[0].answers()
+    finally:
+        for login in logins:
+            login.close()

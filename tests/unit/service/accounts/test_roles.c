@@ -1,0 +1,118 @@
+#include "config.h"
+
+#include <check.h>
+#include <errno.h>
+#include <string.h>
+
+#include "accounts/roles.h"
+#include "base/text.h"
+#include "tests/lib/suite.h"
+
+/* The results are those of Python's fnmatch. */
+static const struct {
+	const char *pattern, *path;
+	bool matches;
+} patterns[] = {
+	{"*", "", true},
+	{"/node*", "/nodegroups/g/attributes/all", true},
+	{"/node*/state", "/nodes/n1/power/state/", false},
+	{"*a*b", "aabab", true},
+	{"/N*", "/nodes", false},
+	{"n?", "n\xc3\xa4", true},
+	{"n??", "n\xc3\xa4", false},
+	{"n?", "n", false},
+	{"n[1-3]", "n2", true},
+	{"n[1-3]", "n[1-3]", false},
+	{"n[!1-3]", "n/", true},
+	{"n[^1]", "n2", false},
+	{"n[^1]", "n^", true},
+	{"n[3-1]", "n2", false},
+	{"n[]]", "n]", true},
+	{"n[!]]", "n]", false},
+	{"n[a-]", "n-", true},
+	{"n[", "n[", true},
+	{"n[]", "n[]", true},
+	{"n[!", "n[!", true},
+	{"n[[:digit:]]", "n1", false},
+	{"n\\*", "n\\1", true},
+	{"n\\*", "n*", false},
+};
+
+START_TEST(patterns_match_as_in_python)
+{
+	ck_assert(roles_match(patterns[_i].pattern, patterns[_i].path) == patterns[_i].matches);
+}
+END_TEST
+
+/* What the role Operator may do about `update /nodes/n1/identify`. */
+static const struct {
+	const char *file;
+	bool allowed, denied;
+} files[] = {
+	{"", true, false},
+	{"# nothing\nother: 1\nallowedbyrole:\n", true, false},
+	{"allowedbyrole: {Operator: {retrieve: ['*']}}", false, false},
+	{"allowedbyrole: {Operator: {update: ['*']}, Operator: {}}", false, false},
+	{"allowedbyrole: {Operator: {update: '*'}}", true, false},
+	{"allowedbyrole: {Operator: {update: /nodes/n1/identify}}", false, false},
+	{"allowedbyrole: {Operator: }", false, false},
+	{"deniedbyrole: {Operator: {update: [/x, '*fy']}}", true, true},
+	{"deniedbyrole: {Operator: {delete: ['*']}}", true, false},
+	{"deniedbyrole: {Operator: {update: }}", true, true},
+	{"deniedbyrole: {Operator: {update: [[x]]}}", true, true},
+	{"deniedbyrole: {Operator: [update]}", true, true},
+	{"a: &a {update: ['*']}\ndeniedbyrole: {Operator: *a}", true, true},
+	{"a: &a {update: ['*']}\ndeniedbyrole: {Operator: {<<: [{}, *a]}}", true, true},
+	{"a: &a {update: ['*']}\ndeniedbyrole: {Operator: {update: [], <<: *a}}", true, false},
+	{"allowedbyrole: {Operator: &a {<<: *a}}", false, false},
+};
+
+START_TEST(the_file_replaces_the_entries_of_roles)
+{
+	struct roles *roles = NULL;
+
+	ck_assert_int_eq(roles_parse(&roles, files[_i].file, strlen(files[_i].file), NULL), 0);
+	ck_assert(roles_allow(roles, "Operator", "update", "/nodes/n1/identify") ==
+		  files[_i].allowed);
+	ck_assert(
+		roles_deny(roles, "Operator", "update", "/nodes/n1/identify") == files[_i].denied);
+	ck_assert(roles_allow(roles, "Monitor", "retrieve", "/nodes/"));
+	roles_free(roles);
+}
+END_TEST
+
+static const struct {
+	const char *file, *error;
+} invalid[] = {
+	{"allowedbyrole:\n\tA: {}", "line 2: "},
+	{"allowedbyrole:\n  A:\n    retrieve: [*]", "line 3: "},
+	{"a: \xff", "line 1: "},
+	{"a: 1\n---\nb: 2", "line 2: a second document"},
+	{"allowedbyrole", "line 1: expected a mapping of allowedbyrole and deniedbyrole"},
+	{"deniedbyrole:\n- A", "line 2: expected a mapping of roles"},
+};
+
+START_TEST(an_invalid_file_is_refused_with_its_line)
+{
+	struct roles *roles = NULL;
+	struct err err = {""};
+
+	ck_assert_int_eq(
+		roles_parse(&roles, invalid[_i].file, strlen(invalid[_i].file), &err), -EINVAL);
+	ck_assert_msg(text_starts(err.text, invalid[_i].error), "%s", err.text);
+}
+END_TEST
+
+static Suite *roles_suite(void)
+{
+	Suite *suite = suite_create("roles");
+	TCase *tc = tcase_create("rules");
+
+	tcase_add_loop_test(tc, patterns_match_as_in_python, 0, ARRAY_SIZE(patterns));
+	tcase_add_loop_test(tc, the_file_replaces_the_entries_of_roles, 0, ARRAY_SIZE(files));
+	tcase_add_loop_test(tc, an_invalid_file_is_refused_with_its_line, 0, ARRAY_SIZE(invalid));
+	suite_add_tcase(suite, tc);
+	return suite;
+}
+
+SUITE_MAIN(roles_suite)
