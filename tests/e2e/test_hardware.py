@@ -41,9 +41,9 @@ def test_a_change_is_carried_out_by_the_manager_and_logged_there(servers):
             "n1": {"state": {"value": "off"}}, "n2": {"state": {"value": "off"}}}
         assert session.ask("retrieve", "/nodes/n1/power/state") == [{"state": {"value": "off"}}]
         session.ask("update", "/noderange/n1-n2/power/state", {"state": "on"})
-    line = "update /noderange/n[1:2]/power/state (state=off), asked by uid 0 pid "
-    assert servers[0].process.wait_for_line(line, 5)[1].endswith(" on mgt3")
-    assert line not in servers[1].text + servers[2].text
+    line = "update /noderange/n1-n2/power/state (state=off), asked by root (uid 0 pid "
+    servers[2].process.wait_for_line(line, 5)
+    assert "power/state" not in servers[0].text + servers[1].text
 
 
 def test_a_console_goes_both_ways_through_its_manager(servers):

@@ -87,7 +87,7 @@ def test_a_change_names_who_asked_for_it_and_where(servers):
     with Session(way(servers[0], "mgt2")) as session:
         assert session.ask("update", "/nodes/n2/power/state", {"state": "off"}) == [{"state": {"value": "off"}}]
     servers[1].process.wait_for_line(
-        f"update /nodes/n2/power/state (state=off), asked by uid {os.getuid()} pid {os.getpid()} on mgt1", 5)
+        f"update /nodes/n2/power/state (state=off), asked by root (uid 0 pid {os.getpid()} on mgt1)", 5)
 
 
 @pytest.mark.skipif(os.getuid() != 0, reason="another user can't be tried")

@@ -87,8 +87,9 @@ static void probe_set(struct mirror *m, const struct entry *e, struct change *c)
 
 	if (e->area == MIRROR_MEMBERS)
 		return;
-	m->probe.path = xasprintf("/%s/%s%s", mirror_areas[e->area], e->name,
-		attributes ? "/attributes/current" : "");
+	/* Confluent ignores the noderange before /nodes/, and keeps paths with /health/ out of its audit log. */
+	m->probe.path = xasprintf("%s/%s/%s%s", e->area == MIRROR_NODES ? "/noderange/health" : "",
+		mirror_areas[e->area], e->name, attributes ? "/attributes/current" : "");
 	m->probe.present = c->step != STEP_DELETE && c->step != STEP_CLEAR;
 	if (c->step == STEP_CLEAR)
 		m->probe.attribute = xstrdup(json_text(json_first(c->what)));

@@ -1,5 +1,4 @@
 agent_libagent_a_SOURCES += \
-	%D%/asked.c %D%/asked.h \
 	%D%/backend.c %D%/backend.h \
 	%D%/feed.c %D%/feed.h \
 	%D%/feed_answer.c \

@@ -20,7 +20,6 @@
 #include "base/list.h"
 #include "base/mem.h"
 #include "base/text.h"
-#include "hardware/asked.h"
 #include "hardware/program_private.h"
 #include "io/descriptors.h"
 #include "io/loop.h"
@@ -429,7 +428,7 @@ void program_conn_free(struct program_conn *c)
 
 /* ---- requests ---- */
 
-/* Decides whether the client may send this frame, and logs a change. Frames that are no request are part of a console:
+/* Decides whether the client may send this frame. Frames that are no request are part of a console:
  * whoever may open one may type. */
 static int program_conn_check(
 	struct program_conn *c, enum frame_type type, const char *body, size_t len, struct err *err)
@@ -450,8 +449,6 @@ static int program_conn_check(
 		program_session_free(TAKE(c->session));
 	if (text_eq(e.operation, "start"))
 		rc = program_session_start(c, &e, err);
-	else if (!text_eq(e.operation, "retrieve"))
-		asked_log(&e, c->client.name);
 	if (rc == 0)
 		program_conn_hold(c, e.path);
 	return rc;

@@ -8,8 +8,7 @@
  * noticed: while there are connections, it is asked for its version now and then, and all connections end when it has
  * sent nothing at all for PROGRAM_SILENCE.
  *
- * Whoever asks is named: changes are logged with that name, and a reader's connection passes on `retrieve` without
- * parameters only.
+ * A reader's connection passes on only `retrieve` without parameters.
  */
 #ifndef HARDWARE_PROGRAM_H
 #define HARDWARE_PROGRAM_H

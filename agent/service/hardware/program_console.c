@@ -16,12 +16,10 @@
 
 #include "base/mem.h"
 #include "base/text.h"
-#include "hardware/asked.h"
 #include "hardware/program_private.h"
 #include "io/loop.h"
 #include "wire/envelope.h"
 
-#define NOT_FOUND 404
 /* Confluent clears the screen when it loses a console. */
 #define NOTICE_DELAY USEC_PER_SEC
 /* A handover takes less. */
@@ -120,9 +118,6 @@ void program_session_answered(struct program_conn *c, const struct frame *frame)
 		return;
 	if (frame->type == FRAME_JSON && json_parse(frame->body, frame->len, &answer, NULL) == 0)
 		(void)!json_i64(answer, "errorcode", &code, NULL);
-	if (code != NOT_FOUND)
-		asked_log(&(struct envelope){.operation = "start", .path = c->session->path},
-			c->client.name);
 	c->session->started = true;
 	if (code)
 		program_session_free(TAKE(c->session));

@@ -340,6 +340,8 @@ static enum plan_step writer_job_fill(
 {
 	const struct writer_config *config = &job->writer->config;
 	const struct db *db = config->db(config->arg);
+	const struct history_entry *entry = plan_history(job->plan);
+	size_t entries = entry ? 1 + (entry->with != NULL) : 0;
 	struct err err = {""};
 	int rc;
 
@@ -354,7 +356,7 @@ static enum plan_step writer_job_fill(
 			return PLAN_UNIT;
 		}
 		rc = writer_unit_add(batch->txn, job->writer->prefix, &batch->shared, job->encoder,
-			unit, plan_history(job->plan) != NULL, &err);
+			unit, entries, &err);
 		if (rc == 0) {
 			batch->units[batch->n++] = unit;
 			ret->n++;
@@ -408,7 +410,7 @@ static void writer_job_put_history(
 	struct history_entry **removal = &job->removals[batch - job->writer->batches];
 	struct history_entry entry = *plan_history(job->plan);
 
-	if (entry.with && etcd_txn_fits(batch->txn, 0, WRITER_SLOT_OPS + 2, 0))
+	if (entry.with)
 		writer_job_put_entry(job, batch, *entry.with);
 	if (entry.kind == HISTORY_REMOVED) {
 		if (!*removal)

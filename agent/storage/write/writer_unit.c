@@ -12,7 +12,7 @@
 #include "write/writer_slot.h"
 
 /* An entry of history without moves, with its key. */
-#define ENTRY_BYTES ((size_t)8 << 10)
+#define ENTRY_BYTES ((size_t)24 << 10)
 /* Compares or operations of a unit that fit into an ordinary transaction beside those of the writer. */
 #define NARROW_MAX 112
 _Static_assert(PLAN_UNIT_OPS_MAX + ETCD_TXN_OPS_MAX - NARROW_MAX <= ETCD_TXN_WIDE_MAX,
@@ -156,7 +156,8 @@ static int writer_unit_encode(struct value_encoder *encoder, const struct plan_u
 }
 
 int writer_unit_add(struct etcd_txn *txn, const char *prefix, struct writer_shared *shared,
-	struct value_encoder *encoder, const struct plan_unit *unit, bool history, struct err *err)
+	struct value_encoder *encoder, const struct plan_unit *unit, size_t history,
+	struct err *err)
 {
 	char **values;
 	size_t bytes;
@@ -183,7 +184,7 @@ int writer_unit_add(struct etcd_txn *txn, const char *prefix, struct writer_shar
 	if (!etcd_txn_fits(txn,
 		    unit->n_compares + (shared->first != NULL) + WRITER_SLOT_COMPARES +
 			    value_encoder_guard(encoder, prefix, unit, NULL),
-		    unit->n_ops + WRITER_SLOT_OPS + history, bytes + (history ? ENTRY_BYTES : 0))) {
+		    unit->n_ops + WRITER_SLOT_OPS + history, bytes + history * ENTRY_BYTES)) {
 		writer_unit_free_values(values, unit->n_ops);
 		return err_set(err, -E2BIG, "%s: this changes more at once than etcd accepts",
 			unit->object);

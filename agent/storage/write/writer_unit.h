@@ -20,9 +20,9 @@ struct writer_shared {
 
 /* Adds all of the unit or nothing. -EAGAIN: a hash is being computed, call again after the encoder's `ready`. -E2BIG:
  * it does not fit beside what the transaction has already and what a slot adds. Other errors: the unit can't be
- * written. history: leaves room for an entry of history. */
+ * written. history: leaves room for so many entries of history. */
 int writer_unit_add(struct etcd_txn *txn, const char *prefix, struct writer_shared *shared,
-	struct value_encoder *encoder, const struct plan_unit *unit, bool history,
+	struct value_encoder *encoder, const struct plan_unit *unit, size_t history,
 	struct err *err) MUST_CHECK;
 /* Adds what is left of the shared compares, and zeroes them. Call it before the transaction is sent. */
 void writer_unit_finish(struct etcd_txn *txn, const char *prefix, struct writer_shared *shared);

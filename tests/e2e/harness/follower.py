@@ -75,7 +75,9 @@ class Program:
             request = frames.receive()
 
     def answer(self, operation, parts, parameters):
-        if parts == ["version"]:
+        if parts[0] == "noderange" and parts[2:3] == ["nodes"] and parts[3:]:
+            parts = parts[2:]
+        if parts[0] == "version":
             return self.answers["version"]
         if parts == ["uuid"]:
             return [{"uuid": {"value": self.link.uuid}}]

@@ -348,7 +348,7 @@ START_TEST(a_node_that_went_between_two_loads_is_deleted_by_a_call)
 	load(false);
 	call = mirror_next(m, now);
 	ck_assert_str_eq(message_text(call, "function"), "_rpc_del_nodes");
-	ck_assert_str_eq(mirror_probe(m), "/nodes/n1/attributes/current");
+	ck_assert_str_eq(mirror_probe(m), "/noderange/health/nodes/n1/attributes/current");
 }
 END_TEST
 

@@ -151,24 +151,18 @@ START_TEST(the_probe_is_not_held_back_like_a_request)
 }
 END_TEST
 
-START_TEST(changes_are_logged_with_who_asked_and_without_secrets)
+START_TEST(once_the_version_is_known_the_probe_is_one_that_confluent_does_not_log)
 {
-	struct program_conn *conn = program_conn_new(program, &root, &ops, NULL);
+	struct client *there;
 
-	ck_assert_int_eq(
-		ask(conn, ASK("update", "/noderange/n[1:2]/power/state", "{\"state\":\"off\"}")),
-		0);
-	ck_assert_int_eq(
-		ask(conn, ASK("update", "/nodes/n1/configuration/management_controller/users/2",
-				  "{\"password\":\"hunter2\"}")),
-		0);
-	ck_assert_int_eq(ask(conn, ASK("retrieve", "/nodes/n1/power/state", "{}")), 0);
-	ck_assert_str_eq(buf_cstr(&logged),
-		"hardware: update /noderange/n[1:2]/power/state (state=off), asked by uid 0 pid 12 "
-		"on mgt3\n"
-		"hardware: update /nodes/n1/configuration/management_controller/users/2, "
-		"asked by uid 0 pid 12 on mgt3\n");
-	program_conn_free(conn);
+	fake_program_listen();
+	program_probe_now(program);
+	client_send(fake_program_accept(), "{\"version\":{\"value\":\"3.15.6\"}}");
+	loop_until(loop, works, NULL, "the answer");
+	program_probe_now(program);
+	there = fake_program_accept();
+	client_expect(there, "{\"operation\":\"retrieve\",\"path\":\"/version/health/\"}");
+	ck_assert_str_eq(program_version(program), "3.15.6");
 }
 END_TEST
 
@@ -254,7 +248,7 @@ static Suite *program_suite(void)
 	tcase_add_test(tc, a_missing_folder_is_reported_at_once_with_the_remedy);
 	tcase_add_test(tc, an_error_ends_with_a_probe_on_demand);
 	tcase_add_test(tc, the_probe_is_not_held_back_like_a_request);
-	tcase_add_test(tc, changes_are_logged_with_who_asked_and_without_secrets);
+	tcase_add_test(tc, once_the_version_is_known_the_probe_is_one_that_confluent_does_not_log);
 	tcase_add_test(tc, a_reader_may_only_retrieve_without_parameters);
 	tcase_add_test(tc, a_paused_connection_delivers_nothing_until_it_goes_on);
 	tcase_add_test(tc, a_passed_file_arrives_with_its_announcement);
