@@ -1,5 +1,6 @@
 # End-to-end tests on real etcd processes: `make check-e2e`, with E2E_FLAGS for pytest, e.g.
-# E2E_FLAGS='-k takeover -x'. ETCD_35 may name a second, newer etcd to run a part of them on.
+# E2E_FLAGS='-k takeover -x'. ETCD_35 may name a second, newer etcd to run a part of them on, and CONFLUENT
+# an installed confluent for those that are marked `confluent`.
 EXTRA_DIST += tests/e2e
 
 # Where the programs are that are tested; `make distcheck INSTALLED_TO=FOLDER` leaves there what the
@@ -21,7 +22,7 @@ $(PRELOADED):
 check-e2e: collectived collective $(PRELOADED)
 	SLOW_HOST='$(abs_builddir)/tests/lib/slow_host.so' CLOCK_JUMP='$(abs_builddir)/tests/lib/clock_jump.so' \
 		COLLECTIVED='$(E2E_FOLDER)/collectived' COLLECTIVE='$(COMMAND)' \
-		ETCD='$(ETCD)' ETCDCTL='$(ETCDCTL)' PYTHON='$(PYTHON)' \
+		BUILD='$(abs_builddir)' CONFLUENT='$(CONFLUENT)' ETCD='$(ETCD)' ETCDCTL='$(ETCDCTL)' PYTHON='$(PYTHON)' \
 		$(SHELL) $(srcdir)/tests/e2e/run.sh $(E2E_FLAGS)
 
 installcheck-local:

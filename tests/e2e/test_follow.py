@@ -1,23 +1,28 @@
 """Confluent as a follower of its agent: what it gets, what it writes, and its requests for other members' nodes."""
 
-import base64
 import functools
+import hashlib
+import itertools
 import os
+import re
 import ssl
 
 import msgpack
 import pytest
 
+from harness.confluent import CONFLUENT
 from harness.follower import crypt
 from harness.follower_database import VERSIONS, recorded
-from harness.follower_link import LENGTH, connect_tls, sized, tls_context
-from harness.following import DEADLINE, Site, make_certificate
+from harness.follower_link import LENGTH, Frames, sized, tls_context
+from harness.following import DEADLINE, Site, StandInSite, make_certificate
 from harness.installer import STEPS, Installer, arm, meanwhile, together
 from harness.wait import wait_until
 from harness.wire import TEXT, Session
 
 SET = "_rpc_master_set_node_attributes"
 LEADER = "127.13.0.1"
+
+pytestmark = pytest.mark.confluent
 
 
 @pytest.fixture(scope="module", name="following")
@@ -26,9 +31,27 @@ def make_following(shared_worlds):
     return shared_worlds[-1].start()
 
 
-@pytest.fixture(params=VERSIONS, name="server")
+@pytest.fixture(params=[0] if CONFLUENT else [0, 1], ids=["installed"] if CONFLUENT else VERSIONS, name="server")
 def make_server(following, request):
-    return next(server for server in following.servers if server.version == request.param)
+    return following.servers[request.param]
+
+
+@pytest.fixture(scope="module", name="stand_ins")
+def make_stand_ins(shared_worlds, request):
+    if not CONFLUENT:
+        return request.getfixturevalue("following")
+    shared_worlds.append(StandInSite())
+    return shared_worlds[-1].start()
+
+
+@pytest.fixture(params=[0, 1], ids=VERSIONS, name="stand_in")
+def make_stand_in(stand_ins, request):
+    return stand_ins.servers[request.param]
+
+
+def connect(server, address, folder=None):
+    """To its agent's port, with the certificate in that folder."""
+    return Frames(tls_context(ssl.PROTOCOL_TLS_CLIENT, "TLSv1.3", folder).wrap_socket(server.connect(address)))
 
 
 def installer(site, name):
@@ -56,7 +79,7 @@ def test_each_confluent_has_all_nodes_its_own_key_and_the_uuid_of_the_site(follo
         assert node["location.u"] == {"value": "12"} and node["net.bootable"] == {"value": True}
         assert node["secret.hardwaremanagementpassword"] == {"value": "secret1"}
         assert node["crypted.rootpassword"]["hashvalue"].startswith("$6$")
-        assert ("deployment.storage" in node) == (server.version == "4.0.0")
+        assert ("deployment.storage" in node) == server.version.startswith("4.")
         assert state["master_key"] == "*unencrypted:" + server.master_key
         assert state["uuid"] and state["uuid"] == following.servers[0].state()["uuid"]
         assert sorted(state["members"]) == ["localhost", "mgt1", "mgt2", "mgt3"]
@@ -79,7 +102,9 @@ def test_each_member_knows_the_version_of_each_confluent(following):
                    f"{server} to know the versions")
 
 
-def test_a_call_that_confluent_drops_is_noticed_and_repeated(following, server):
+@pytest.mark.stand_in
+def test_a_call_that_confluent_drops_is_noticed_and_repeated(stand_ins, stand_in):
+    following, server = stand_ins, stand_in
     before = loads(following)
     note = f"dropped by {server}"
     server.control("drop", note)
@@ -90,8 +115,10 @@ def test_a_call_that_confluent_drops_is_noticed_and_repeated(following, server):
     assert loads(following) == before
 
 
-def test_what_changes_during_a_load_arrives_after_it(following, server):
+@pytest.mark.stand_in
+def test_what_changes_during_a_load_arrives_after_it(stand_ins, stand_in):
     """Also for consoles, which a load leaves open."""
+    following, server = stand_ins, stand_in
     other = following.servers[2]
     own = [f"n{following.servers.index(server) + 1}"]
     following.run(f"nodedefine moved,removed collective.manager={server} console.method=ipmi")
@@ -109,11 +136,10 @@ def test_what_changes_during_a_load_arrives_after_it(following, server):
 
 
 def test_a_confluent_that_has_lost_its_database_joins_again(following, server):
-    server.process("confluent").kill()
-    os.remove(os.path.join(server.folder, "cfg.json"))
+    server.lose_database()
     following.serving()
     state = server.state()
-    assert (state["joins"], state["loads"]) == (1, 1) and state["master_key"].endswith(server.master_key)
+    assert (state.get("joins", 1), state["loads"]) == (1, 1) and state["master_key"].endswith(server.master_key)
 
 
 # ---- what confluent writes ----
@@ -131,11 +157,17 @@ def test_the_recorded_writes_of_the_web_api_are_stored_before_they_are_answered(
     node = replay("set node")["nodes"]["w1"]
     assert node["net.hostname"] == {"value": "w1-eth"} and node["net.bootable"] == {"value": True}
     assert following.stored("w1", "info.note") == "from the web"
-    sent = recorded(server.version)["writes"]["set secrets"][0]["args"][1]["w1"]
     node = replay("set secrets")["nodes"]["w1"]
     assert node["secret.hardwaremanagementpassword"] == {"value": "Secret12345"}
-    assert node["crypted.rootpassword"]["hashvalue"] == sent["crypted.rootpassword"]["hashvalue"]
-    assert node["crypted.grubpassword"]["grubhashvalue"] == sent["crypted.grubpassword"]["grubhashvalue"]
+    root, grub = node["crypted.rootpassword"]["hashvalue"], node["crypted.grubpassword"]["grubhashvalue"]
+    if server.confluent:
+        _, _, _, rounds, salt, digest = grub.split(".")
+        assert crypt("root1", root) == root
+        assert hashlib.pbkdf2_hmac("sha512", b"grub1", bytes.fromhex(salt), int(rounds)) == bytes.fromhex(digest)
+    else:
+        sent = recorded(server.version)["writes"]["set secrets"][0]["args"][1]["w1"]
+        assert root == sent["crypted.rootpassword"]["hashvalue"]
+        assert grub == sent["crypted.grubpassword"]["grubhashvalue"]
     assert "Secret12345" not in following.stored("w1", "secret.hardwaremanagementpassword")
     assert "location.room" not in replay("clear node")["nodes"]["w1"]
     assert replay("remove from group")["nodes"]["w1"]["groups"] == ["everything"]
@@ -194,7 +226,9 @@ HOSTILE = {
 
 
 @pytest.mark.takes(10)
-def test_hostile_messages_cost_no_more_than_the_connection(following):
+@pytest.mark.stand_in
+def test_hostile_messages_cost_no_more_than_the_connection(stand_ins):
+    following = stand_ins
     server = following.servers[0]
     bridge = server.process("bridge")
     for case, data in HOSTILE.items():
@@ -237,7 +271,7 @@ def test_discovery_by_pxe_gives_no_manager(following, server):
 
 def log_in(server, user, password):
     """As upstream's tools do with CONFLUENT_HOST; the session, or None."""
-    session = connect_tls("127.0.0.1", server.agent.port, tls_context(ssl.PROTOCOL_TLS_CLIENT, "TLSv1.3"))
+    session = connect(server, "127.0.0.1")
     assert session.receive() == "Confluent -- v4 --" and session.receive() == {"authpassed": 0}
     session.send({"username": user, "password": password})
     if session.receive()["authpassed"]:
@@ -257,6 +291,8 @@ def test_a_user_made_on_one_member_runs_remote_commands_on_all(following, server
             assert len(session.ask("retrieve", "/noderange/n1-n3/power/state")) == 3
     assert all(state["users"]["alice"]["role"] == "Operator" for state in replay("set user"))
     other = following.servers[2]
+    # Confluent remembers the last password that was right until it is given another one.
+    log_in(other, "alice", "second").close()
     assert not log_in(other, "alice", "first")
     other.control("disconnect")
     following.serving()
@@ -272,11 +308,24 @@ def test_a_user_made_on_one_member_runs_remote_commands_on_all(following, server
 
 
 def test_power_reaches_the_manager_from_every_agent_and_confluent(following):
-    for ask in [call for one in following.servers for call in (one.ask, one.agent.request)]:
-        state = base64.b16encode(os.urandom(4)).decode()
+    asks = [call for one in following.servers for call in (one.ask, one.agent.request)]
+    for ask, state in zip(asks, itertools.cycle(["off", "on"])):
         frames = ask("update", "/noderange/n1-n3/power/state", {"state": state})
         assert "error" not in repr(frames)
-        assert [one.state()["power"] for one in following.servers] == [{f"n{i}": state} for i in (1, 2, 3)]
+        assert following.power() == {f"n{i}": state for i in (1, 2, 3)}
+
+
+def expect_upper_case(session, manager, node):
+    """The real confluent has connected to the node's BMC."""
+    wait_until(lambda: node in manager.state()["connected"], DEADLINE, f"{manager} to reach the console of {node}")
+    # 4.0 ends a session in which something is typed before its manager has answered
+    while "connectstate" not in session.receive():
+        pass
+    word, seen = f"hello{os.urandom(4).hex()}", ""
+    session.send(word.encode(), TEXT)
+    while word.upper() not in seen:
+        frame = session.receive()
+        seen += frame if isinstance(frame, str) else ""
 
 
 def test_a_console_reaches_the_manager_from_every_agent_and_confluent(following):
@@ -285,7 +334,11 @@ def test_a_console_reaches_the_manager_from_every_agent_and_confluent(following)
             wait_until(lambda: f"n{number}" in manager.state()["consoles"], DEADLINE, "the console to be open")
             with Session(path, DEADLINE) as session:
                 session.send({"operation": "start", "path": f"/nodes/n{number}/console/session"})
-                assert session.receive() == {"started": 1} and session.receive() == f"n{number} at {manager}\r\n"
+                assert session.receive() == {"started": 1}
+                if manager.confluent:
+                    expect_upper_case(session, manager, f"n{number}")
+                    continue
+                assert session.receive() == f"n{number} at {manager}\r\n"
                 session.send(b"hello\r", TEXT)
                 assert session.receive() == "hello\r"
 
@@ -303,22 +356,23 @@ def test_a_console_moves_with_its_node(following):
 def test_a_request_for_a_member_without_confluent_fails_with_a_sentence(following):
     first, _, third = following.servers
     third.process("confluent").kill()
-    (frame,) = first.ask("retrieve", "/nodes/n3/power/state")
-    assert "mgt3 is unreachable" in frame["error"], frame
-    following.serving()
+    try:
+        assert re.search("mgt3 (is|went) unreachable", first.error("n3"))
+    finally:
+        following.serving()
 
 
 @pytest.mark.parametrize("certificate", ["another", "none"])
 def test_a_stranger_gets_nothing_from_the_leader(following, tmp_path, certificate):
     server = following.servers[0]
-    before, form = loads(following), recorded(server.version)["port"]
+    before, form = loads(following), recorded(VERSIONS[0])["port"]
     make_certificate(tmp_path)
-    context = tls_context(ssl.PROTOCOL_TLS_CLIENT, "TLSv1.3", tmp_path if certificate == "another" else None)
+    folder = tmp_path if certificate == "another" else None
     other = server.state()["members"]["mgt2"]["address"]
     for address, request in [(LEADER, form[name]) for name in ("connect", "enroll", "getinfo")] + \
             [(other, form["proxyconsole"]["frame"])]:
         received = []
-        with pytest.raises((ConnectionError, ssl.SSLError)), connect_tls(address, server.agent.port, context) as frames:
+        with pytest.raises((ConnectionError, ssl.SSLError)), connect(server, address, folder) as frames:
             frames.send(request)
             while True:
                 received.append(frames.receive())
@@ -367,11 +421,11 @@ def test_the_key_of_an_identity_image_and_a_state_reach_all_members(following, s
     following.run("nodedefine i1 deployment.pendingprofile=tiny secret.selfapiarmtoken=token")
     following.serving()
     node = installer(following, "i1")
-    assert server.control("replay", "key of an identity image", {"n1": "i1"}) is None
     node.key = "key"
+    assert node.ask(server, "register", crypt(node.key, "$5$12345678$"), "token") == 200
     for one in following.servers:
         assert node.step("deploycfg", one) and not one.value("i1", "secret.selfapiarmtoken")
-    assert node.step("state", server) and server.control("replay", "sealed key", {"n1": "i1"}) is None
+    assert node.step("state", server) and node.step("sealed key", server)
     for one in following.servers:
         assert [one.value("i1", f"deployment.{part}") for part in ("state", "sealedapikey")] == ["installing", "sealed"]
     following.run("noderemove i1")
@@ -382,15 +436,12 @@ def test_the_token_of_an_identity_image_gives_one_key_if_two_members_take_it(fol
     following.serving()
 
     def register(node, server):
-        hashed = crypt(server.title, "$5$12345678$")
-        first = recorded(server.version)["writes"]["key of an identity image"][0]
-        words = {"n1": node.name, first["args"][1]["n1"]["crypted.selfapikey"]["hashvalue"]: hashed}
-        return server.control("replay", "key of an identity image", words)
+        return node.ask(server, "register", crypt(server.title, "$5$12345678$"), "token")
 
     for node in (installer(following, f"t{i}") for i in range(1, 6)):
-        refusals = together(functools.partial(register, node), following.servers[:2])
-        assert [refusal[0] for refusal in refusals if refusal] == ["ValueError"], refusals
-        node.key = following.servers[refusals.index(None)].title
+        statuses = together(functools.partial(register, node), following.servers[:2])
+        assert sorted(statuses) in ([200, 401], [200, 500])
+        node.key = following.servers[statuses.index(200)].title
         assert all(node.step("deploycfg", server) for server in following.servers)
     following.run("noderemove t1-t5")
 

@@ -1,5 +1,6 @@
 """Members whose confluents follow them fail, while nodes install themselves and consoles are open."""
 
+import re
 import threading
 
 import pytest
@@ -7,7 +8,8 @@ import pytest
 from harness.following import DEADLINE, Site
 from harness.installer import STEPS, Installer, arm, meanwhile, together
 from harness.wait import wait_until
-from harness.wire import Session
+
+pytestmark = pytest.mark.confluent
 
 TTL = 5
 BRIEFLY = 1  # seconds for which a node waits for a server that may hang, as the real one does for its key
@@ -63,8 +65,7 @@ def test_consoles_and_requests_go_on_when_a_member_is_lost(following):
     first, second, third = following.servers
     for name in PROCESSES["member"]:
         second.process(name).kill()
-    (frame,) = first.ask("retrieve", "/nodes/n2/power/state")
-    assert "mgt2 is unreachable" in frame["error"], frame
+    assert re.search("mgt2 (is|went) unreachable", first.error("n2"))
     (manager,) = wait_until(lambda: holders([first, third], "n2"), DEADLINE, "another member to open the console")
     for server in (first, third):
         server.has("n2", "collective.manager", manager)
@@ -155,10 +156,9 @@ def test_a_confluent_that_has_hung_gives_no_401_to_a_request_that_has_waited(fol
     following.run("nodeattrib waiting", "info.note=a call that is ahead of the key")
     carry_out(node, "key", [first])
     try:
-        with Session(victim.socket + ".control", DEADLINE, greet=False) as session:
-            session.send(["request", node.name, node.key, "deploycfg"])
+        with victim.requested(node.name, node.key, "deploycfg") as status:
             victim.process("confluent").cont()
-            assert session.receive() != [401]
+            assert status() != 401
     except ConnectionError:
         assert not victim.process("confluent").running
     following.run("noderemove waiting")

@@ -10,6 +10,8 @@ from harness.installer import STEPS, Installer, arm
 from harness.standin import StandIn
 from harness.wait import wait_until
 
+pytestmark = pytest.mark.confluent
+
 
 @pytest.fixture(name="following")
 def make_following(worlds):
@@ -35,8 +37,7 @@ def install_beside(site, agent, program):
     for one in (server.agent, agent):
         assert one.request("retrieve", "/nodes/n1/power/state") == [{"state": {"value": "on"}}]
         assert one.request("retrieve", "/nodes/n2/power/state") == [{"state": {"value": "on"}}]
-    (frame,) = server.ask("retrieve", "/nodes/n2/power/state")
-    assert "mgt2" in frame["error"], frame
+    assert "mgt2" in server.error("n2")
 
 
 @pytest.mark.takes(5)

@@ -100,6 +100,25 @@ def version():
     return re.search(r"__version__ = ['\"](.*)['\"]", text)[1]
 
 
+class NameServer:
+    """At 127.0.0.1 of the host. It knows no name; without one, confluent waits seconds for each."""
+
+    def __init__(self, host):
+        self.socket = host.run(lambda: socket.socket(type=socket.SOCK_DGRAM))
+        self.socket.bind(("127.0.0.1", 53))
+        spawn(self._serve)
+
+    def _serve(self):
+        with contextlib.suppress(OSError):
+            while (got := self.socket.recvfrom(512))[0]:
+                self.socket.sendto(got[0][:2] + b"\x81\x83" + got[0][4:], got[1])
+
+    def close(self):
+        with contextlib.suppress(OSError):
+            self.socket.shutdown(socket.SHUT_RDWR)
+        self.socket.close()
+
+
 class System:
     """A host of a wire with files, accounts and a host name of its own, and with confluent's packages. `enter` is what
     to put before an argv so that it runs there."""
@@ -115,15 +134,7 @@ class System:
             stdin=subprocess.PIPE, stdout=subprocess.PIPE, start_new_session=True)
         assert self.holder.stdout.readline() == b"ready\n", f"cannot install {CONFLUENT} on {host}"
         self.enter = ["nsenter", "--net", "--mount", "--uts", f"--target={self.holder.pid}", "--"]
-        self.names = host.run(lambda: socket.socket(type=socket.SOCK_DGRAM))
-        self.names.bind(("127.0.0.1", 53))
-        spawn(self._know_no_name)
-
-    def _know_no_name(self):
-        """Without a name server, confluent waits seconds for each name."""
-        with contextlib.suppress(OSError):
-            while (got := self.names.recvfrom(512))[0]:
-                self.names.sendto(got[0][:2] + b"\x81\x83" + got[0][4:], got[1])
+        self.names = NameServer(host)
 
     def path(self, path):
         """One of its files, for the test."""
@@ -151,8 +162,6 @@ class System:
 
     def close(self):
         self.holder.communicate(timeout=30)
-        with contextlib.suppress(OSError):
-            self.names.shutdown(socket.SHUT_RDWR)
         self.names.close()
 
 
@@ -225,7 +234,7 @@ class Confluent:
             debug.connect(f"{self.home}/run/dbg.sock")
             debug.sendall(line.encode())
             said = b""
-            while not (found := re.search(rb"result: (.*)\n", said)):
+            while not (found := re.search(rb"result: (.*)\n>>> ", said)):
                 more = debug.recv(1 << 20)
                 if not more:
                     raise ConnectionError("confluent has closed its debug socket")

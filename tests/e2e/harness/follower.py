@@ -106,6 +106,8 @@ class Program:
                 states[name] = {"state": {"value": self.route(name, operation, parameters)}}
             except OSError:
                 states[name] = {"errorcode": 503, "error": f"{self.database.value(name, MANAGER)} is unreachable"}
+                if parts[0] == "nodes":
+                    return [{"errorcode": 500, "error": "Target Resource Unavailable"}]
         return [about if parts[0] == "nodes" else {"databynode": {name: about}} for name, about in states.items()]
 
     def group(self, name, rest):
@@ -286,8 +288,17 @@ class Control:
         return (self.link.has_quorum and uuid == self.link.uuid and node in self.database.nodes and
                 self.is_candidate(node))
 
+    def register(self, node, hashed, token):
+        """The HTTP status of the request with which an identity image registers its key."""
+        self.link.idle.wait()
+        if self.database.value(node, "secret.selfapiarmtoken") != token:
+            return self.program.recording["self"]["no key"]
+        action = "key of an identity image"
+        recorded_hash = self.program.recording["writes"][action][0]["args"][1]["n1"]["crypted.selfapikey"]["hashvalue"]
+        return 500 if self.replay(action, {"n1": node, recorded_hash: hashed}) else 200
+
     def request(self, node, key, step):
-        """The HTTP status of a request below /self/: deploycfg, state, staged or complete."""
+        """The HTTP status of a request below /self/: deploycfg, state, sealed key, staged or complete."""
         self.link.idle.wait()
         status = self.program.recording["self"]
         if not self.link.has_quorum:

@@ -3,6 +3,7 @@
 That is the stand-in of follower.py, or with CONFLUENT the real one: confluent.py says how to use it."""
 
 import base64
+import contextlib
 import os
 import re
 import shutil
@@ -107,6 +108,13 @@ class Server:
             session.send([method, *args])
             return session.receive()[0]
 
+    @contextlib.contextmanager
+    def requested(self, *request):
+        """Sends a node's request, also to a confluent that is stopped. It gives a function that waits for the status."""
+        with Session(self.socket + ".control", DEADLINE, greet=False) as session:
+            session.send(["request", *request])
+            yield lambda: session.receive()[0]
+
     def lose_database(self):
         self.process("confluent").kill()
         os.remove(os.path.join(self.folder, "cfg.json"))
@@ -132,6 +140,11 @@ class Server:
         """A request at confluent's own socket, as its web API makes them."""
         with Session(self.socket, DEADLINE) as session:
             return session.ask(operation, path, parameters)
+
+    def error(self, node):
+        """What `nodepower` prints at confluent's own socket. A request below /nodes/ would lose the reason."""
+        (frame,) = self.ask("retrieve", f"/noderange/{node}/power/state")
+        return frame["databynode"][node]["error"]
 
 
 class RealServer(Server):
@@ -159,6 +172,11 @@ class RealServer(Server):
 
     def control(self, method, *args, timeout=DEADLINE):
         return getattr(Control(self.confluent, self.outside, timeout), method)(*args)
+
+    @contextlib.contextmanager
+    def requested(self, *request):
+        with contextlib.closing(Control(self.confluent, self.outside, DEADLINE).begin_request(*request)) as connection:
+            yield lambda: connection.getresponse().status
 
     def lose_database(self):
         self.confluent.kill()
@@ -213,6 +231,13 @@ class StandInSite(World):
     def bmc(self, _):
         """The attributes of a node that has power and a console."""
         return "console.method=ipmi", "hardwaremanagement.method=ipmi"
+
+    def power(self):
+        """{node: the state that was set}; a stand-in keeps it for the nodes that it manages."""
+        found = [server.state()["power"] for server in self.servers]
+        assert all(server.value(node, "collective.manager") == server.title
+                   for server, nodes in zip(self.servers, found) for node in nodes)
+        return {node: state for nodes in found for node, state in nodes.items()}
 
     def identify(self, noderange):
         """Gives nodes what confluent needs to recognize them when they boot."""
@@ -282,7 +307,7 @@ class RealSite(StandInSite, Lab):
     """`bmcs` has the BMCs by their nodes. Their consoles answer in upper case."""
 
     # Confluent prints the exception of a call that it drops.
-    COMPLAINT = r"(?m)^\w*(Error|Exception)\(.*\)$"
+    COMPLAINT = r"(?m)^(Exception|(Value|Key|Type|Index|Attribute)Error)\(.*\)$"
 
     def __init__(self, etcds=1, **cluster):
         if not shutil.which("ipmi_sim"):
@@ -319,6 +344,9 @@ class RealSite(StandInSite, Lab):
         return (*super().bmc(node), f"hardwaremanagement.manager={self.bmcs[node].address}",
                 f"secret.hardwaremanagementuser={BMC_USER}", f"secret.hardwaremanagementpassword={BMC_PASSWORD}")
 
+    def power(self):
+        return {node: bmc.power for node, bmc in self.bmcs.items()}
+
     def identify(self, noderange):
         for node in self.run("nodelist", noderange).split():
             self.run(f"nodeattrib {node} id.uuid={node_uuid(node)} net.boot.ipv4_address={NODE_ADDRESS}")
@@ -327,13 +355,17 @@ class RealSite(StandInSite, Lab):
         traces = [one.logs / "trace" for one in self.confluents]
         return super().dump() + "".join(f"\n---- {one}\n{one.read_text()[-2000:]}" for one in traces if one.exists())
 
+    def shut_down(self):
+        for confluent in self.confluents:
+            confluent.kill()
+        return super().shut_down()
+
     def end_agents(self):
         found = super().end_agents()
         for bmc in self.bmcs.values():
             bmc.process.kill()
         self.serial.listener.close()
         for confluent in self.confluents:
-            confluent.kill()
             confluent.system.close()
         return found
 

@@ -87,16 +87,21 @@ class Machine:
         self.name, self.host, self.disk = name, host, disk
         self.group = f"collective-{uuid.uuid4().hex[:8]}-{name}"
         self.warden = Warden(self.group, WARDEN)
-        binds = [f"--bind-ro={package(kind)}:/root/collective.{kind}" for kind in ("deb", "rpm")]
-        mount = ["unshare", "--mount", "sh", "-euc", MOUNT, name, disk] if disk else []
-        root = [f"--directory={disk}/root"] if disk else ["--volatile=overlay", f"--directory={PACKAGES}/root"]
+        mount, root = self.files()
         self.process = Process(name, [
             *mount, "sh", "-c", START, self.group,
             "systemd-nspawn", "--quiet", "--boot", "--register=no", "--keep-unit", "--link-journal=no",
             "--resolv-conf=off", "--capability=CAP_NET_ADMIN,CAP_IPC_LOCK",
             "--console=pipe", *root, f"--hostname={name}",
-            f"--machine={self.group}", f"--network-namespace-path=/proc/{os.getpid()}/fd/{host.namespace}",
-            *binds])
+            f"--machine={self.group}", f"--network-namespace-path=/proc/{os.getpid()}/fd/{host.namespace}"])
+
+    def files(self):
+        """What the argv of systemd-nspawn begins with, and its options for the root and for further mounts."""
+        binds = [f"--bind-ro={package(kind)}:/root/collective.{kind}" for kind in ("deb", "rpm")]
+        if not self.disk:
+            return [], ["--volatile=overlay", f"--directory={PACKAGES}/root", *binds]
+        return (["unshare", "--mount", "sh", "-euc", MOUNT, self.name, self.disk],
+                [f"--directory={self.disk}/root", *binds])
 
     def __repr__(self):
         return f"<machine {self.name} {self.host.ip}>"

@@ -1,0 +1,169 @@
+"""Booted machines (machine.py) on which the real confluent is installed and runs under systemd as its own user.
+
+Confluent needs the Python packages of this host, so /usr is an overlay of this host's. The agent is installed from the
+build in the folder BUILD. There is no SSH server: `ssh` asks the test to run the command on the other machine."""
+
+import json
+import os
+import pathlib
+import shutil
+import socketserver
+import subprocess
+import tempfile
+
+from .confluent import CONFLUENT, Bmc, NameServer, version
+from .follower_link import spawn
+from .machine import Machine
+from .netns import Wire, why_not
+from .required import missing
+from .serial import Serial
+
+BUILD = os.environ.get("BUILD", "")
+
+MOUNT = """
+disk=$1
+shift
+mkdir -p "$disk/upper" "$disk/work" "$disk/root/usr" "$disk/root/etc" "$disk/root/var"
+mount -n -t overlay "$0" -o "lowerdir=/usr,upperdir=$disk/upper,workdir=$disk/work" "$disk/root/usr"
+for name in bin sbin lib lib64; do
+	[ ! -L /$name ] || cp -P /$name "$disk/root"
+done
+for name in alternatives default/locale ld.so.cache login.defs nsswitch.conf os-release pam.d profile protocols \\
+		security services ssl/openssl.cnf; do
+	[ ! -e /etc/$name ] || tar -c -C / etc/$name | tar -x -C "$disk/root"
+done
+ln -s ../run "$disk/root/var/run"
+exec "$@"
+"""
+
+UNIT = """[Service]
+User=confluent
+AmbientCapabilities=CAP_CHOWN CAP_NET_BIND_SERVICE CAP_NET_RAW CAP_SETGID CAP_SETUID
+ConfigurationDirectory=confluent
+RuntimeDirectory=confluent
+LogsDirectory=confluent
+CacheDirectory=confluent
+StateDirectory=confluent
+{start}
+ExecStop=/opt/confluent/bin/confetty shutdown /
+Restart=on-failure
+[Install]
+WantedBy=multi-user.target
+"""
+FORKING = "Type=forking\nExecStart=/opt/confluent/bin/confluent"
+NOTIFYING = "Type=notify\nExecStart=/opt/confluent/bin/confluent -f"
+
+SSH = """#!/usr/bin/python3
+import json, socket, sys
+with socket.socket(socket.AF_UNIX) as test:
+    test.connect("/run/ssh.sock")
+    test.sendall(json.dumps([sys.argv[1], " ".join(sys.argv[2:])]).encode() + b"\\n")
+    status, out, err = json.loads(test.makefile().read())
+sys.stdout.write(out)
+sys.stderr.write(err)
+sys.exit(status)
+"""
+
+
+class Server(Machine):
+    def __init__(self, room, name):
+        self.room = room
+        super().__init__(name, room.wire.host(name), os.path.join(room.folder, name))
+        self.names = NameServer(self.host)
+
+    def files(self):
+        root = pathlib.Path(self.disk, "root")
+        hosts = "".join(f"10.77.0.{number} {name}\n" for number, name in enumerate(self.room.NAMES, 1))
+        for path, text in {
+                "etc/passwd": "root:x:0:0::/root:/bin/bash\nconfluent:x:913:913::/var/lib/confluent:/bin/false\n",
+                "etc/group": "root:x:0:\nconfluent:x:913:\n",
+                "etc/machine-id": "",
+                "etc/hosts": "127.0.0.1 localhost\n" + hosts,
+                "etc/resolv.conf": "nameserver 127.0.0.1\n",
+                "etc/profile.d/confluent_env.sh": "export PATH=/opt/confluent/bin:$PATH\n",
+                "etc/systemd/system/confluent.service": UNIT.format(start=FORKING if version() < "4" else NOTIFYING),
+                "root/.profile": ""}.items():
+            (root / path).parent.mkdir(parents=True, exist_ok=True)
+            (root / path).write_text(text)
+        return (["unshare", "--mount", "sh", "-euc", MOUNT, self.name, self.disk],
+                [f"--directory={root}", f"--bind-ro={CONFLUENT}:/opt/confluent",
+                 f"--bind-ro={self.room.folder}/built:/srv/built", f"--bind={self.room.folder}/ssh.sock:/run/ssh.sock"])
+
+    def login(self, line):
+        """As ask(), in a login shell."""
+        return self.ask("bash", "--login", "-o", "pipefail", "-c", line)
+
+    def type(self, line):
+        """Its standard output; it has to succeed."""
+        status, out, err = self.login(line)
+        assert status == 0, f"[root@{self.name}]# {line}\n{out}{err}"
+        return out
+
+    def install_agent(self):
+        """As docs/setup.md has it for a build from source, but the build may have another prefix than /usr."""
+        self.shell("cd /srv/built; find . ! -type d | tar -c -T - | tar -x -C /\n"
+                   "[ -e /usr/bin/collective ] || ln -s $(find . -path '*/bin/collective' -type f | cut -c 2-) /usr/bin\n"
+                   "systemd-sysusers; systemd-tmpfiles --create collective.conf\n"
+                   "systemctl daemon-reload; systemctl enable --now collectived")
+
+    def remove_agent(self):
+        """As the packages do it."""
+        self.shell("systemctl disable --now collectived-bridge; systemctl stop collectived-etcd\n"
+                   "cd /srv/built; find . ! -type d | (cd /; xargs rm -f); rm -f /usr/bin/collective")
+
+    def dump(self):
+        logs = self.run("sh", "-c", "cd /var/log/confluent; tail -n 15 events trace stderr", check=False)
+        return f"{super().dump()}{logs}{self.process.text[-1000:]}\n"
+
+
+class Room:
+    """`servers` has the machines by their names. Confluent does not run yet."""
+
+    NAMES = "mgt1", "mgt2", "mgt3"
+
+    def __init__(self):
+        for program in ("systemd-nspawn", "/lib/systemd/systemd", "ipmi_sim"):
+            if not shutil.which(program):
+                missing(f"{program} is not installed")
+        if reason := why_not() or (not BUILD and "BUILD is not set: use make check-e2e"):
+            missing(reason)
+        self.folder, self.wire = tempfile.mkdtemp(prefix="co-"), Wire()
+        self.servers, self.bmcs, self.serial = {}, [], None
+        servers = self.servers
+
+        class Ssh(socketserver.StreamRequestHandler):
+            def handle(self):
+                name, line = json.loads(self.rfile.readline())
+                self.wfile.write(json.dumps(servers[name].ask("sh", "-c", line)).encode())
+        self.ssh = socketserver.ThreadingUnixStreamServer(f"{self.folder}/ssh.sock", Ssh)
+        spawn(self.ssh.serve_forever)
+
+    def boot(self):
+        done = subprocess.run(["make", "-C", BUILD, "install", f"DESTDIR={self.folder}/built"], capture_output=True,
+                              text=True, check=False)
+        assert done.returncode == 0, done.stderr
+        for name in self.NAMES:
+            self.servers[name] = Server(self, name)
+        for server in self.servers.values():
+            server.wait().write("/usr/bin/ssh", SSH, "0755")
+        host = self.wire.host("nodes")
+        self.serial = Serial(host.run(Serial.listen))
+        self.serial.address = f"{host.ip}:{self.serial.port}"
+
+    def bmc(self):
+        """The address of a further one. The console of its node answers in upper case."""
+        host = self.wire.host(f"bmc{len(self.bmcs)}")
+        self.bmcs.append(Bmc(host.enter, os.path.join(self.folder, host.name), host.ip, self.serial.address))
+        return host.ip
+
+    def close(self):
+        for server in self.servers.values():
+            server.kill()
+            server.names.close()
+        for bmc in self.bmcs:
+            bmc.process.kill()
+        self.ssh.shutdown()
+        self.ssh.server_close()
+        self.wire.close()
+        if not os.environ.get("E2E_KEEP"):
+            shutil.rmtree(self.folder, ignore_errors=True)
