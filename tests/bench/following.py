@@ -24,7 +24,7 @@ import threading
 import time
 
 from common import cpu_seconds, header, row, spread
-from harness.serial import CONTROLLER, CONTROLLER_COMMANDS
+from harness.confluent import BMC_PASSWORD, BMC_USER, INSTALL, PLACES, Bmc
 from harness.wait import Timeout, wait_until
 from harness.wire import Session
 
@@ -34,8 +34,8 @@ BMCS = 8  # for each member
 TIMEOUT = 300  # seconds, for anything
 
 GROUP = {
-    "hardwaremanagement.method": "ipmi", "secret.hardwaremanagementuser": "admin",
-    "secret.hardwaremanagementpassword": "secret1", "collective.managercandidates": ",".join(NAMES),
+    "hardwaremanagement.method": "ipmi", "secret.hardwaremanagementuser": BMC_USER,
+    "secret.hardwaremanagementpassword": BMC_PASSWORD, "collective.managercandidates": ",".join(NAMES),
     "hardwaremanagement.manager": "10.2.{n1/250}.{n1%250}", "net.ipv4_address": "10.1.{n1/250}.{n1%250}/16",
     "net.ipv4_gateway": "10.1.255.254", "net.hostname": "{node}-eth", "dns.domain": "example", "type": "server",
     "location.rack": "{n1/40}", "location.u": "{n1%40}", "deployment.profile": "alma9",
@@ -51,11 +51,8 @@ hardware: {{ socket = "{home}/run/api.sock"; unit = "{home}"; guard = "{home}/gu
              bridge = "{home}/bridge.sock"; folder = "{home}/etc"; }};
 """
 
-# Confluent's paths are built in. When it ends, it is started again.
-CONFLUENT = """
-for place in etc run var/log var/cache var/lib; do
-    mkdir -p "$1/$place" && mount --bind "$1/$place" "/$place/confluent"
-done
+# When confluent ends, it is started again.
+CONFLUENT = PLACES + """
 while :; do
     rm -f /run/confluent/api.sock /run/confluent/pid
     setsid "$2" /opt/confluent/bin/confluent -f -o &
@@ -109,15 +106,7 @@ def in_namespaces(**options):
 
 def prepare(folder, confluent):
     """The files of this host stay as they are: what is changed below /etc, /var and /opt is kept in the folder."""
-    installed = tempfile.mkdtemp(dir=folder)
-    run("mount", "--bind", confluent, installed)
-    for top in ("etc", "var", "opt"):
-        upper, work = tempfile.mkdtemp(dir=folder), tempfile.mkdtemp(dir=folder)
-        run("mount", "-t", "overlay", "-o", f"lowerdir=/{top},upperdir={upper},workdir={work}", "overlay", f"/{top}")
-    run("mount", "-t", "tmpfs", "tmpfs", "/run")
-    for place in ("etc", "run", "var/log", "var/cache", "var/lib", "opt"):
-        os.makedirs(f"/{place}/confluent", exist_ok=True)
-    run("mount", "--bind", installed, "/opt/confluent")
+    run("sh", "-euc", INSTALL, "sh", tempfile.mkdtemp(dir=folder), confluent)
     hosts = {name: f"{NETWORK}.{number + 1}" for number, name in enumerate(NAMES)}
     write("/etc/hosts", "127.0.0.1 localhost\n" + "".join(f"{address} {name}\n" for name, address in hosts.items()))
     run("ip", "link", "add", "switch", "up", "type", "bridge")
@@ -128,14 +117,8 @@ def prepare(folder, confluent):
 def start_bmcs(folder):
     addresses = [f"{NETWORK}.{100 + number}" for number in range(BMCS * len(NAMES))]
     plug("bmcs", *addresses)
-    write(f"{folder}/commands", CONTROLLER_COMMANDS)
-    write(f"{folder}/chassis", "#!/bin/sh\necho power:1\n", 0o700)
     for address in addresses:
-        text = CONTROLLER % {"address": address, "port": 623, "password": "secret1", "serial": f"{address}:9001"}
-        write(f"{folder}/{address}", f'{text}chassis_control "{folder}/chassis"\n')
-        subprocess.Popen(["ip", "netns", "exec", "bmcs", "ipmi_sim", "-n", "-c", f"{folder}/{address}", "-f",
-                          f"{folder}/commands", "-s", tempfile.mkdtemp(dir=folder)],
-                         stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
+        Bmc(["ip", "netns", "exec", "bmcs"], f"{folder}/{address}", address, f"{address}:9001")
     return addresses
 
 

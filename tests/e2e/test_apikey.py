@@ -11,9 +11,13 @@ import subprocess
 
 import pytest
 
+from harness.confluent import CONFLUENT
+from harness.following import RealSite
 from harness.node_key import GREETING, Handshake, Refused, register
 from harness.wait import wait_until
 from harness.wirelab import AGENT_PORT, Lab
+
+pytestmark = pytest.mark.confluent
 
 FAR, FAR6 = "192.0.2.7", "2001:db8::7"  # reach mgt1, but belong to none of its networks
 
@@ -25,9 +29,20 @@ def follow(agent):
     return agent.start()
 
 
-class FollowingLab(Lab):
+class LabWithoutConfluent(Lab):
     def agent(self, title, start=True, **kwargs):
         return follow(super().agent(title, start=False, **kwargs))
+
+
+class LabWithConfluent(RealSite):
+    """A key is handed out when the real confluents have it."""
+
+    def collective(self, size=3):
+        self.options["log"] = {"level": "debug"}
+        return self.start(size).agents
+
+
+FollowingLab = LabWithConfluent if CONFLUENT else LabWithoutConfluent
 
 
 def on_host(host, line):

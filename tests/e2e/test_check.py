@@ -11,10 +11,13 @@ import time
 import pytest
 
 from harness import released
+from harness.confluent import CONFLUENT
 from harness.deploying import DeadMount, DeployingLab
 from harness.findings import wait_finding, wait_no_finding
 from harness.following import DEADLINE
 from harness.wait import wait_until
+
+pytestmark = pytest.mark.confluent
 
 
 def check(agent, *options):
@@ -44,8 +47,8 @@ def wait_ok(agent):
     return wait_until(is_ok, DEADLINE, "the check to find nothing")
 
 
-def start(worlds):
-    worlds.append(DeployingLab())
+def start(worlds, **kwargs):
+    worlds.append(DeployingLab(**kwargs))
     lab = worlds[-1].start()
     assert results(wait_ok(lab.agents[0])) == {
         "members": "ok", "programs": "ok", "files": "skipped", "initialize": "skipped", "images": "skipped",
@@ -65,6 +68,17 @@ def make_site(shared):
     shared.restore()
 
 
+@pytest.fixture(name="shared_stand_ins", scope="module")
+def make_shared_stand_ins(shared_worlds, request):
+    return start(shared_worlds, real=False) if CONFLUENT else request.getfixturevalue("shared")
+
+
+@pytest.fixture(name="stand_ins")
+def make_stand_ins(shared_stand_ins):
+    yield shared_stand_ins
+    shared_stand_ins.restore()
+
+
 def test_a_site_that_is_set_up_is_ok_on_each_member_and_many_may_ask_at_once(dep):
     for server in dep.servers:
         for name in ("private/identity_files", ".ansible"):
@@ -75,7 +89,8 @@ def test_a_site_that_is_set_up_is_ok_on_each_member_and_many_may_ask_at_once(dep
             assert found(report) == [] and all(m["checked"] and m["compared"] for m in report["members"])
             assert set(results(report).values()) == {"ok", "skipped"} and results(report)["services"] == "ok"
     answer = dep.agents[1].collective("check")
-    assert answer.rc == 0 and answer.out.startswith("Check is OK\n") and "mgt3    yes      3.15.6" in answer.out
+    assert answer.rc == 0 and answer.out.startswith("Check is OK\n")
+    assert f"mgt3    yes      {server.version}" in answer.out
     assert dep.agents[0].collective("check", "--timeout", "1").rc == 2
     assert dep.agents[0].collective("check", "--socket", dep.folder + "/none").rc == 3
 
@@ -146,7 +161,6 @@ def test_services_are_asked_what_a_node_asks(dep):
     one.close(69)
     two.api, two.has_ipxe = 503, False
     three.show_certificate(one)
-    three.close(4011)
     assert "tftp" not in dict(found(check(one.agent))), "no node may use PXE"
     one.agent.run("nodedefine pxe deployment.useinsecureprotocols=firmware")
     report = check(one.agent)
@@ -156,8 +170,18 @@ def test_services_are_asked_what_a_node_asks(dep):
     expect_finding("web_server", report, "mgt2", "/confluent-api/ gives status 503")
     expect_finding("tftp", report, "mgt2", "ipxe.efi")
     expect_finding("web_certificate", report, "mgt3", three.agent.host.ip)
+    assert len(report["findings"]) == 5
+
+
+@pytest.mark.stand_in
+def test_a_port_at_which_confluent_does_not_listen_is_named(stand_ins):
+    one, _, three = stand_ins.servers
+    three.close(4011)
+    one.agent.run("nodedefine pxe deployment.useinsecureprotocols=firmware")
+    report = check(one.agent)
+    one.agent.run("noderemove pxe")
     expect_finding("boot_ports", report, "mgt3", "4011")
-    assert len(report["findings"]) == 6
+    assert len(report["findings"]) == 1
 
 
 def test_pending_nodes_that_cannot_boot_are_named(dep):
@@ -249,7 +273,9 @@ def test_members_that_are_cut_off_stopped_or_slow(dep):
 
 
 @pytest.mark.takes(30)
-def test_the_cheap_tests_become_findings_and_go_away(dep):
+@pytest.mark.stand_in
+def test_the_cheap_tests_become_findings_and_go_away(stand_ins):
+    dep = stand_ins
     one, two, three = dep.servers
     two.make_ssh_key("automation", "another")
     shutil.rmtree(three.files)

@@ -13,7 +13,7 @@ import pytest
 from harness.confluent import CONFLUENT
 from harness.follower import crypt
 from harness.follower_database import VERSIONS, recorded
-from harness.follower_link import LENGTH, Frames, sized, tls_context
+from harness.follower_link import LENGTH, sized
 from harness.following import DEADLINE, Site, StandInSite, make_certificate
 from harness.installer import STEPS, Installer, arm, meanwhile, together
 from harness.wait import wait_until
@@ -47,11 +47,6 @@ def make_stand_ins(shared_worlds, request):
 @pytest.fixture(params=[0, 1], ids=VERSIONS, name="stand_in")
 def make_stand_in(stand_ins, request):
     return stand_ins.servers[request.param]
-
-
-def connect(server, address, folder=None):
-    """To its agent's port, with the certificate in that folder."""
-    return Frames(tls_context(ssl.PROTOCOL_TLS_CLIENT, "TLSv1.3", folder).wrap_socket(server.connect(address)))
 
 
 def installer(site, name):
@@ -269,16 +264,6 @@ def test_discovery_by_pxe_gives_no_manager(following, server):
 # ---- users ----
 
 
-def log_in(server, user, password):
-    """As upstream's tools do with CONFLUENT_HOST; the session, or None."""
-    session = connect(server, "127.0.0.1")
-    assert session.receive() == "Confluent -- v4 --" and session.receive() == {"authpassed": 0}
-    session.send({"username": user, "password": password})
-    if session.receive()["authpassed"]:
-        return session
-    return session.close()
-
-
 def test_a_user_made_on_one_member_runs_remote_commands_on_all(following, server):
     def replay(action):
         assert server.control("replay", action, {}) is None, action
@@ -287,16 +272,16 @@ def test_a_user_made_on_one_member_runs_remote_commands_on_all(following, server
 
     assert all(state["users"]["alice"]["role"] == "Administrator" for state in replay("create user"))
     for one in following.servers:
-        with log_in(one, "alice", "first") as session:
+        with one.log_in("alice", "first") as session:
             assert len(session.ask("retrieve", "/noderange/n1-n3/power/state")) == 3
     assert all(state["users"]["alice"]["role"] == "Operator" for state in replay("set user"))
     other = following.servers[2]
     # Confluent remembers the last password that was right until it is given another one.
-    log_in(other, "alice", "second").close()
-    assert not log_in(other, "alice", "first")
+    other.log_in("alice", "second").close()
+    assert not other.log_in("alice", "first")
     other.control("disconnect")
     following.serving()
-    log_in(other, "alice", "second").close()
+    other.log_in("alice", "second").close()
     assert not any("second" in key.value for key in following.etcd.list(following.key("users/")))
     assert all(not state["users"] for state in replay("delete user"))
     assert all(state["usergroups"] == {"ops": {"role": "Operator"}} for state in replay("create user group"))
@@ -372,7 +357,7 @@ def test_a_stranger_gets_nothing_from_the_leader(following, tmp_path, certificat
     for address, request in [(LEADER, form[name]) for name in ("connect", "enroll", "getinfo")] + \
             [(other, form["proxyconsole"]["frame"])]:
         received = []
-        with pytest.raises((ConnectionError, ssl.SSLError)), connect(server, address, folder) as frames:
+        with pytest.raises((ConnectionError, ssl.SSLError)), server.connect(address, folder) as frames:
             frames.send(request)
             while True:
                 received.append(frames.receive())

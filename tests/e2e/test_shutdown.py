@@ -131,6 +131,7 @@ def test_pause_and_delay_count_and_a_whole_site_moves_nothing(world):
 
 @pytest.mark.takes(20)
 @pytest.mark.parametrize("hangs", [False, True], ids=["confluent works", "confluent hangs"])
+@pytest.mark.confluent
 def test_consoles_are_closed_before_the_lease_ends(worlds, hangs):
     worlds.append(Site())
     site = worlds[-1].start(2)
@@ -147,6 +148,7 @@ def test_consoles_are_closed_before_the_lease_ends(worlds, hangs):
 
 
 @pytest.mark.takes(20)
+@pytest.mark.confluent
 def test_without_a_guard_confluent_stops_serving_before_the_lease_ends(worlds):
     worlds.append(Site())
     site = worlds[-1].start(2)

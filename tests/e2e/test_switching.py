@@ -41,6 +41,8 @@ confetty create /users/bob role=Operator password=second
 confetty create /users/carol role=Power password=third
 confetty create /usergroups/watchers role=Monitor
 """
+CHANGES = ("nodedefine n9 groups=compute collective.manager=mgt2", "noderemove n7", "nodeattrib n5 -c id.serial",
+           "nodegroupattrib compute location.room='r{n1/4}'", "confetty create /users/dave role=Monitor")
 PASSWORDS = {"alice": "first", "bob": "second", "carol": "third"}
 # What confluent's own tools show.
 FACTS = """
@@ -111,8 +113,8 @@ class Administrator:
         for number, server in enumerate(self.servers):
             repeat(server, f"python3 /opt/standin/console.py n{(number + 1) % 3 + 1} hello{os.urandom(4).hex()}")
         for server, (user, password) in zip(self.servers, PASSWORDS.items()):
-            remote = f"echo y | HOME=$(mktemp -d) CONFLUENT_HOST={server.name} CONFLUENT_USER={user} CONFLUENT_PASSPHRASE"
-            repeat(server, f"{remote}={password} nodepower n2", "n2: on")
+            remote = f"CONFLUENT_HOST={server.name} CONFLUENT_USER={user} CONFLUENT_PASSPHRASE={password}"
+            repeat(server, f"echo y | HOME=$(mktemp -d) {remote} nodepower n2", "n2: on")
 
     def type(self, line):
         prompt = re.fullmatch(r"\[root@(\w+)\]# (.*)", line)
@@ -173,7 +175,10 @@ def set_up(room):
     for count, server in enumerate(others, 2):
         repeat(first, f"ssh {server.name} {OWN} join mgt1 -i $({OWN} invite {server.name})", "Success")
         wait_active(first, count)
-    first.type("set -e" + DATABASE + "".join(f"nodeattrib n{n} bmc={room.bmc()}\n" for n in (1, 2, 3)))
+    for line in DATABASE.replace("\\\n", "").strip().splitlines():
+        first.type(line)
+    for number in (1, 2, 3):
+        first.type(f"nodeattrib n{number} bmc={room.bmc()}")
 
 
 @pytest.mark.takes(240)
@@ -193,8 +198,8 @@ def test_a_site_switches_and_returns_with_all_that_it_had(room):
         assert '"following"' in server.type("collective hardware show --json")
 
     # The way back has to bring what has changed since.
-    first.type("set -e; nodedefine n9 groups=compute collective.manager=mgt2; noderemove n7; nodeattrib n5 -c id.serial\n"
-               "nodegroupattrib compute location.room='r{n1/4}'; confetty create /users/dave role=Monitor")
+    for line in CHANGES:
+        first.type(line)
     before, administrator.facts = administrator.facts, first.type(FACTS).splitlines()
     assert administrator.facts != before
 

@@ -10,6 +10,7 @@ import pytest
 
 from harness import released
 from harness.backup import collective, load, save
+from harness.following import Site
 from harness.wait import wait_until
 
 UUID = "0c011ec7-5b1e-4a6f-9d3c-7e2f8a40b6d1"
@@ -240,6 +241,33 @@ def test_users_survive_a_change_of_the_key_and_are_read_without_etcd(world):
     assert stored(mgt2, "--without-quorum") == before
     assert mgt2.read("/uuid") == ({"uuid": {"value": UUID}}, True)
     assert refusal(mgt2, "delete", "/users/user1")[0] == 500
+
+
+@pytest.mark.confluent
+@pytest.mark.takes(5)
+def test_confluent_has_the_users_of_the_agents_after_a_change_of_the_key_and_a_restore(worlds, tmp_path):
+    worlds.append(Site())
+    site, folder = worlds[-1].start(2), str(tmp_path / "dump")
+    mgt1 = site.agents[0]
+
+    def expect(role, password, former):
+        site.serving()
+        for server in site.servers:
+            server.log_in("alice", password).close()
+            assert not server.log_in("alice", former)
+            assert {"role": {"value": role}} in server.ask("retrieve", "/users/alice")
+            assert {"role": {"value": "Monitor"}} in server.ask("retrieve", "/usergroups/domain users")
+            assert server.ask("retrieve", "/uuid") == ask(mgt1, "retrieve", "/uuid")
+
+    ask(mgt1, "create", "/usergroups/", name="domain users", role="mon")
+    ask(mgt1, "create", "/users/", name="alice", role="admin", password="gr\xfcn{n1}")
+    expect("Administrator", "gr\xfcn{n1}", "two")
+    collective(mgt1, "dump", folder, "--skipkeys")
+    change_key(site.agents)
+    ask(mgt1, "update", "/users/alice", password="two", role="op")
+    expect("Operator", "two", "gr\xfcn{n1}")
+    collective(mgt1, "restore", folder, "--replace")
+    expect("Administrator", "gr\xfcn{n1}", "two")
 
 
 def test_a_server_that_is_alone_has_users_and_does_not_lose_them_by_a_join(own_site):

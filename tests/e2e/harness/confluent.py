@@ -8,6 +8,7 @@ With CONFLUENT set, `Site` of following.py has real confluents in the place of t
     server.tool("nodepower", "n1", user="alice")        # confluent's tool, at the agent's socket: an Answer
     server.tool("nodepower", "n1", direct=True)         # as root, at confluent's own socket
     server.tool(COMMAND, "show", user="alice")          # any other program
+    server.confluent.run("confluentdbutil", ...)        # a tool that works on confluent's files
     server.confluent.http("GET", "/nodes/", headers)    # its web API: (status, body)
     server.folder, server.confluent.logs                # its /etc/confluent and /var/log/confluent
 
@@ -66,7 +67,10 @@ PLACES = """
 for place in etc run var/log var/cache var/lib; do
     mkdir -p "$1/$place" && mount -n --bind "$1/$place" "/$place/confluent"
 done
-rm -f /run/confluent/api.sock /run/confluent/pid
+"""
+START = PLACES + """rm -f /run/confluent/api.sock /run/confluent/pid
+shift
+exec "$@"
 """
 
 # $3: the host name. When its input ends, also with the test's process, it kills all that runs on its host.
@@ -180,7 +184,7 @@ class Confluent:
         """Its Process. It does not answer yet."""
         self.kill()
         self.process = Process("confluent", [*self.system.enter, *ENVIRONMENT, "setsid", "unshare", "--mount", "sh",
-                                             "-euc", PLACES + 'shift; exec "$@"', "sh", self.home, *PROGRAM])
+                                             "-euc", START, "sh", self.home, *PROGRAM])
         return self.process
 
     def kill(self):
@@ -205,6 +209,10 @@ class Confluent:
 
     def tool(self, *argv, **kwargs):
         return self.system.tool(self.socket, *argv, **kwargs)
+
+    def run(self, *argv):
+        """Standard output of a command that sees confluent's folders at their usual places."""
+        return self.system.run("unshare", "--mount", "sh", "-euc", PLACES + 'shift; exec "$@"', "sh", self.home, *argv)
 
     def send_http(self, method, path, headers=None, body=None, timeout=60):
         """As the web server in front of it; the connection, which has the answer."""

@@ -26,11 +26,11 @@ shift
 mkdir -p "$disk/upper" "$disk/work" "$disk/root/usr" "$disk/root/etc" "$disk/root/var"
 mount -n -t overlay "$0" -o "lowerdir=/usr,upperdir=$disk/upper,workdir=$disk/work" "$disk/root/usr"
 for name in bin sbin lib lib64; do
-	[ ! -L /$name ] || cp -P /$name "$disk/root"
+    [ ! -L /$name ] || cp -P /$name "$disk/root"
 done
 for name in alternatives default/locale ld.so.cache login.defs nsswitch.conf os-release pam.d profile protocols \\
-		security services ssl/openssl.cnf; do
-	[ ! -e /etc/$name ] || tar -c -C / etc/$name | tar -x -C "$disk/root"
+        security services ssl/openssl.cnf; do
+    [ ! -e /etc/$name ] || tar -c -C / etc/$name | tar -x -C "$disk/root"
 done
 ln -s ../run "$disk/root/var/run"
 exec "$@"
@@ -85,7 +85,8 @@ class Server(Machine):
                 "root/.profile": ""}.items():
             (root / path).parent.mkdir(parents=True, exist_ok=True)
             (root / path).write_text(text)
-        return (["unshare", "--mount", "sh", "-euc", MOUNT, self.name, self.disk],
+        # Confluent takes its interfaces from /sys, which is mounted before the machine enters its network.
+        return ([*self.host.enter, "unshare", "--mount", "sh", "-euc", MOUNT, self.name, self.disk],
                 [f"--directory={root}", f"--bind-ro={CONFLUENT}:/opt/confluent",
                  f"--bind-ro={self.room.folder}/built:/srv/built", f"--bind={self.room.folder}/ssh.sock:/run/ssh.sock"])
 

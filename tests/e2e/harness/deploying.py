@@ -10,14 +10,12 @@ import socket
 import ssl
 import struct
 import subprocess
-import sys
 
 import pytest
 
-from .agent import AGENT
+from .confluent import CONFLUENT
 from .follower_link import spawn
-from .following import DEADLINE, Server
-from .process import Process
+from .following import DEADLINE, RealServer, Server
 from .required import missing
 from .wait import wait_until
 from .wirelab import Lab
@@ -35,30 +33,21 @@ def newc(name, data):
 
 
 class Deployer(Server):
-    """`files` is its /var/lib/confluent, `etc` its /etc/confluent. `api` is the status of /confluent-api/."""
+    """`files` is its /var/lib/confluent, `etc` its /etc/confluent. `api` is the status of /confluent-api/, or None for
+    confluent's."""
 
-    def __init__(self, agent):
-        self.files = pathlib.Path(agent.home, "files")
-        self.files.mkdir()
-        super().__init__(agent, "3.15.6")
+    UDP_PORTS = {67, 69, 1900, 4011}  # at which the test listens
+
+    def __init__(self, agent, version="3.15.6"):
+        super().__init__(agent, version)
+        self.files = pathlib.Path(self.confluent.home, "var/lib") if self.confluent else pathlib.Path(agent.home, "files")
+        self.files.mkdir(parents=True)
         agent.config["hardware"]["files"] = str(self.files)
         agent.write_config()
-        agent.enter = [*agent.host.enter, "unshare", "--mount"]
+        agent.enter = [*agent.enter, "unshare", "--mount"]
         self.etc, self.site = pathlib.Path(self.folder), self.files / "public/site"
         self.udp, self.web, self.tls = {}, None, None
-        self.api, self.has_ipxe = 401, True
-
-    def start(self, name):
-        if name in ("agent", "guard"):
-            super().start(name)
-            return
-        argv = [AGENT, "-c", self.agent.config_file, "--bridge"] if name == "bridge" else [
-            sys.executable, "-m", "harness.follower", self.socket, self.folder, str(self.port), str(self.agent.port),
-            self.version]
-        self.processes[name] = Process(name, [*self.agent.host.enter, *argv], cwd=pathlib.Path(__file__).parents[1])
-        self.log.append(self.processes[name])
-        if name == "confluent":
-            self.group.add(self.processes[name])
+        self.api, self.has_ipxe = None, True
 
     def shell(self, script, *arguments, **kwargs):
         """Runs it in the agent's mount namespace."""
@@ -71,13 +60,18 @@ class Deployer(Server):
             old.unlink()
         run("ssh-keygen", "-t", "ed25519", "-a", "1", "-N", passphrase, "-f", self.etc / "ssh" / name)
 
+    def make_ssh_keys(self):
+        (self.etc / "ssh").mkdir()
+        for name in ("ca", "automation"):
+            self.make_ssh_key(name, self.master_key)
+
     def initialize(self, site):
         """Makes its keys, and publishes them in that folder."""
+        self.make_ssh_keys()
+        (self.etc / "tls").mkdir(exist_ok=True)
         for folder in ("ssh", "tls"):
-            (self.etc / folder).mkdir()
             (site / folder).mkdir(parents=True, exist_ok=True)
         for name, suffix in (("ca", "ca"), ("automation", "automationpubkey")):
-            self.make_ssh_key(name, self.master_key)
             shutil.copy(self.etc / f"ssh/{name}.pub", site / f"ssh/{self}.{suffix}")
         run("openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:prime256v1", "-nodes", "-subj",
             f"/CN={self}", "-addext", f"subjectAltName=IP:{self.agent.host.ip}", "-keyout", "key.pem", "-out",
@@ -111,15 +105,19 @@ class Deployer(Server):
             made = socket.socket(type=socket.SOCK_DGRAM)
             made.bind(("", port))
             return made
-        self.api, self.has_ipxe = 401, True
+        self.api, self.has_ipxe = None, True
         self.show_certificate(self)
-        for port in {67, 69, 1900, 4011} - set(self.udp):
+        for port in self.UDP_PORTS - set(self.udp):
             self.udp[port] = self.agent.host.run(lambda port=port: bind(port))
             if port == 69:
                 spawn(self._serve_tftp, self.udp[port])
         if not self.web:
             self.web = self.agent.host.run(lambda: socket.create_server(("", 443)))
             spawn(self._serve_web, self.web)
+
+    def listens(self):
+        bound = pathlib.Path(f"/proc/{self.agent.process.pid}/net/udp").read_text(encoding="ascii")
+        return all(f":{port:04X} " in bound for port in Deployer.UDP_PORTS)
 
     def close(self, port):
         listener = self.udp.pop(port, None) if port != 443 else self.web
@@ -136,13 +134,19 @@ class Deployer(Server):
                     found = self.has_ipxe and got[0] == b"\0\1confluent/x86_64/ipxe.efi\0octet\0"
                     listener.sendto(b"\0\3\0\1iPXE" if found else b"\0\5\0\1not found\0", got[1])
 
+    def api_status(self):
+        return 401
+
     def _serve_web(self, listener):
         server = self
 
         class Handler(http.server.BaseHTTPRequestHandler):
             def do_GET(self):
                 path = server.files / self.path.replace("/confluent-public", "public")
-                self.send_response(server.api if self.path == "/confluent-api/" else 200 if path.is_file() else 404)
+                if self.path == "/confluent-api/":
+                    self.send_response(server.api or server.api_status())
+                else:
+                    self.send_response(200 if path.is_file() else 404)
                 body = path.read_bytes() if self.path != "/confluent-api/" and path.is_file() else b""
                 self.send_header("Content-Length", str(len(body)))
                 self.end_headers()
@@ -160,18 +164,34 @@ class Deployer(Server):
                 spawn(session, *listener.accept())
 
 
+class RealDeployer(RealServer, Deployer):
+    """The real confluent listens for nodes, answers behind the web server, and makes the SSH keys."""
+
+    UDP_PORTS = {69}
+
+    def make_ssh_keys(self):
+        self.confluent.run("osdeploy", "initialize", "-s", "-a")
+
+    def api_status(self):
+        try:
+            return self.confluent.http("GET", "/")[0]
+        except OSError:
+            return 503
+
+
 class DeployingLab(Lab):
-    def __init__(self):
+    def __init__(self, real=bool(CONFLUENT)):
         if not shutil.which("ssh-keygen"):
             missing("ssh-keygen is not installed")
-        self.servers = []
+        self.servers, self.real = [], real
         super().__init__(etcds=1)
         self.original = pathlib.Path(self.folder, "original")
 
     def start(self, size=3):
         """Nobody deploys yet."""
         for number in range(1, size + 1):
-            self.servers.append(Deployer(self.agent(f"mgt{number}", start=False, name=f"mgt{number}")))
+            agent = self.agent(f"mgt{number}", start=False, name=f"mgt{number}")
+            self.servers.append(RealDeployer(agent, None) if self.real else Deployer(agent))
             self.servers[-1].revive()
         first = self.agents[0]
         for agent in self.agents[1:]:
@@ -196,6 +216,8 @@ class DeployingLab(Lab):
         first.add_profile("tiny")
         shutil.copytree(first.files, self.original / "files", symlinks=True)
         self.restore()
+        for server in self.servers:
+            wait_until(server.listens, DEADLINE, f"{server} to listen for nodes", every=0.2)
 
     def restore(self):
         """As after deploy()."""
@@ -213,6 +235,13 @@ class DeployingLab(Lab):
             for process in server.log:
                 process.kill()
         return super().shut_down()
+
+    def end_agents(self):
+        found = super().end_agents()
+        for server in self.servers:
+            if server.confluent:
+                server.system.close()
+        return found
 
 
 class DeadMount:

@@ -8,6 +8,7 @@ import os
 import re
 import shutil
 import socket
+import ssl
 import subprocess
 import sys
 
@@ -15,6 +16,7 @@ from .agent import AGENT, SANITIZER_REPORT
 from .confluent import BMC_PASSWORD, BMC_USER, CONFLUENT, Bmc, Confluent, System, version as installed_version
 from .confluent_control import BOOT_NETWORK, NODE_ADDRESS, Control, node_uuid
 from .follower_database import VERSIONS
+from .follower_link import Frames, tls_context
 from .guard import LIST, Group, Guard
 from .ports import free_port
 from .process import Process
@@ -86,10 +88,20 @@ class Server:
                                      self.folder, str(self.port), str(self.agent.port), self.version],
                        cwd=os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 
-    def connect(self, address="127.0.0.1"):
-        """A connection from this server to its agent's port."""
+    def connect(self, address="127.0.0.1", folder=None):
+        """TLS from this server to its agent's port, with the certificate in that folder."""
         target = address, self.agent.port
-        return self.host.connect(target, DEADLINE) if self.host else socket.create_connection(target, DEADLINE)
+        plain = self.host.connect(target, DEADLINE) if self.host else socket.create_connection(target, DEADLINE)
+        return Frames(tls_context(ssl.PROTOCOL_TLS_CLIENT, "TLSv1.3", folder).wrap_socket(plain))
+
+    def log_in(self, user, password):
+        """As upstream's tools do with CONFLUENT_HOST; the session, or None."""
+        session = self.connect()
+        assert session.receive() == "Confluent -- v4 --" and session.receive() == {"authpassed": 0}
+        session.send({"username": user, "password": password})
+        if session.receive()["authpassed"]:
+            return session
+        return session.close()
 
     def revive(self, names=("confluent", "guard", "bridge", "agent")):
         """Continues those that are stopped, and starts those that have ended, as systemd would."""

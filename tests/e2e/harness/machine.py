@@ -28,8 +28,8 @@ ENVIRONMENT = ["env", "-i", "PATH=/usr/sbin:/usr/bin:/sbin:/bin", "HOME=/root", 
 # Each systemd has a part of its own of those hierarchies of control groups that there are.
 START = """
 for top in /sys/fs/cgroup/systemd /sys/fs/cgroup/unified /sys/fs/cgroup; do
-	[ -e "$top/cgroup.procs" ] || continue
-	mkdir "$top/$0" && echo $$ >"$top/$0/cgroup.procs" || exit 1
+    [ -e "$top/cgroup.procs" ] || continue
+    mkdir "$top/$0" && echo $$ >"$top/$0/cgroup.procs" || exit 1
 done
 exec "$@"
 """
@@ -39,10 +39,10 @@ exec "$@"
 WARDEN = """
 read -r _ && exit
 for group in /sys/fs/cgroup/$0 /sys/fs/cgroup/*/$0; do
-	while [ -d "$group" ]; do
-		find "$group" -name cgroup.procs -exec cat {} + | xargs -r kill -9
-		find "$group" -depth -type d -exec rmdir {} + || sleep 0.1
-	done 2>/dev/null
+    while [ -d "$group" ]; do
+        find "$group" -name cgroup.procs -exec cat {} + | xargs -r kill -9
+        find "$group" -depth -type d -exec rmdir {} + || sleep 0.1
+    done 2>/dev/null
 done
 """
 
