@@ -107,6 +107,9 @@ def write_rules(server, text):
 class RoleSite(Site):
     """Its servers have the accounts and the rules."""
 
+    # The stand-in is like a confluent that was started before the rules were written.
+    COMPLAINT = Site.COMPLAINT if CONFLUENT else "failure:(?!.*role .* is unknown)|Traceback"
+
     def server(self, title):
         server = super().server(title)
         server.etc = server.system.path("/etc") if CONFLUENT else pathlib.Path(server.agent.home, "accounts")
@@ -326,6 +329,9 @@ def test_a_changed_role_counts_from_the_next_request(site):
         assert login.refuses("update", *power) and not login.refuses("retrieve", power[0])
         mgt1.request("update", "/users/chris", {"role": "pow"})
         assert not login.refuses("update", *power)
+        known = "Power" if CONFLUENT else None
+        wait_until(lambda: site.servers[0].state()["users"].get("chris", {}).get("role") == known,
+                   DEADLINE, "confluent to lose the former role")
         mgt1.request("delete", "/users/chris")
         assert login.refuses("retrieve", power[0])
         write_accounts(site.servers[0], chris=["plain", "watchers"])

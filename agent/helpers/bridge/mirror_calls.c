@@ -40,6 +40,14 @@ static void change_done(struct change *c)
 	json_wipe(c->after);
 }
 
+static bool gets_site_role(const json *given, const json *view)
+{
+	const char *role = message_text(view, "role");
+
+	return !text_eq(role, message_text(given, "role")) && !text_eq(role, "Administrator") &&
+	       !text_eq(role, "Operator") && !text_eq(role, "Monitor") && !text_eq(role, "Stub");
+}
+
 static struct change change_of(const struct mirror *m, const struct entry *e)
 {
 	CLEANUP(json_wipep) json *view = mirror_view(m, e, false);
@@ -52,6 +60,9 @@ static struct change change_of(const struct mirror *m, const struct entry *e)
 		return (struct change){STEP_NONE};
 	/* before the last attempt, so that a node whose changes confluent refuses is missing and not out of date */
 	if (!view || (given && e->area == MIRROR_NODES && e->failures == FAILURES_MAX - 1))
+		return (struct change){.step = STEP_DELETE};
+	/* Confluent may not know a role of the site. It would then keep the former one, and the probe would pass. */
+	if (given && functions[e->area][STEP_CREATE] && gets_site_role(given, view))
 		return (struct change){.step = STEP_DELETE};
 	if (!given && functions[e->area][STEP_CREATE]) {
 		json_set_str(set, "role", message_text(view, "role"));
