@@ -471,8 +471,9 @@ static int client_open_as(
 	client_set_deadline(c, CLIENT_ANSWER_TIMEOUT);
 	if (rc == 0)
 		rc = client_read_greeting(c,
-			"permission denied: run this command as root, or as a member of the group "
-			"in api.read_group",
+			"permission denied: run this command as root, as a user with a role, or as "
+			"a "
+			"member of the group in api.read_group",
 			err);
 	progress_end();
 	c->streams = true;

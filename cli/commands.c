@@ -295,8 +295,8 @@ const char *client_remedy(const char *text)
 	static const struct {
 		const char *text, *remedy;
 	} remedies[] = {
-		{"Forbidden",
-			" (only root may make changes; the group in api.read_group may only read)"},
+		{"Forbidden", " (your role does not allow it; the group in api.read_group may only "
+			      "read)"},
 		{"collective management commands may only be used by root",
 			" (the group in api.read_group may only read)"},
 		{"Collective does not have quorum", " (no majority of etcd's voters answers: "
