@@ -7,6 +7,7 @@ import subprocess
 
 import pytest
 
+from harness import released
 from harness.agent import COMMAND
 from harness.confluent import CONFLUENT
 from harness.following import DEADLINE, Site
@@ -146,9 +147,9 @@ def make_site(shared_worlds):
     return site
 
 
-def through(site):
-    """The socket of `collective on mgt2` on mgt1."""
-    return os.path.join(site.agents[0].home, "members", "mgt2.sock")
+def through(site, member="mgt2"):
+    """The socket of `collective on` on mgt1."""
+    return os.path.join(site.agents[0].home, "members", f"{member}.sock")
 
 
 class Login(Session):
@@ -184,15 +185,17 @@ def here(site, user):
 
 def column(path, letter):
     """The letter, or a dot, for each row."""
-    found = []
-    for _, operation, target in TABLE:
-        with Login(path, ACCOUNTS[letter][0]) as login:
-            assert login.passed == 1, letter
-            login.send({"operation": operation, "path": target})
-            first = login.receive()
-        refused = first.get("errorcode") == 403
-        assert not refused or first == {"errorcode": 403, "error": "Forbidden", "detail": '{"error": "Forbidden"}'}
-        found.append("." if refused else letter)
+    found, user = [], ACCOUNTS[letter][0]
+    with Login(path, user) as login:
+        assert login.passed == 1, user
+        for _, operation, target in TABLE:
+            if operation == "start":
+                with Login(path, user) as session:
+                    session.send({"operation": operation, "path": target})
+                    refusal = session.receive().get("error")
+            else:
+                refusal = login.refuses(operation, target)
+            found.append("." if refusal == "Forbidden" else letter)
     return found
 
 
@@ -256,7 +259,17 @@ def test_our_commands_work_with_a_role(site):
     assert run("mona", "nodelist", "v1") == "v1\n"
     assert "Forbidden" in run("mona", "nodeattrib", "v1", "location.u=4")
     assert "only be used by root" in run("ada", "collective", "drain", "mgt2")
+    assert run("otto", "collective", "on", "mgt2", "printenv", "CONFLUENT_HOST") == through(site) + "\n"
     assert run("otto", "noderemove", "v1") == "v1: deleted\n"
+
+
+def test_an_operator_gets_no_secret(site):
+    with here(site, "otto") as login:
+        login.ask("update", "/nodes/probe/attributes/all", {"secret.snmpcommunity": "hunter2"})
+        frames = login.ask("create", "/nodes/probe/attributes/expression", {"expression": "{secret.snmpcommunity}"})
+        assert frames[0]["errorcode"] == 400
+        frames = login.ask("retrieve", "/nodes/probe/attributes/current")
+        assert {"secret.snmpcommunity": {"isset": True}} in frames
 
 
 def test_a_request_within_a_console_needs_its_own_permission(site):
@@ -377,3 +390,21 @@ def test_one_user_cannot_take_all_connections(site):
     finally:
         for login in logins:
             login.close()
+
+
+@pytest.mark.slow
+def test_a_member_of_the_former_release_serves_its_nodes_and_lets_no_role_read_everything(site):
+    released.require("0.3.0")
+    old = site.server("mgt3")
+    released.use_released(old.agent, True, "0.3.0")
+    old.revive()
+    site.join(old.agent)
+    site.run("nodedefine n3 collective.manager=mgt3", *site.bmc("n3"))
+    site.serving()
+    wait_until(lambda: os.path.exists(through(site, "mgt3")), DEADLINE, "mgt1 to have a socket for mgt3")
+    with here(site, "otto") as login:
+        assert login.ask("update", "/nodes/n3/power/state", {"state": "on"}) == [{"state": {"value": "on"}}]
+    with Login(through(site, "mgt3"), "mona") as login:
+        assert login.ask("retrieve", "/users/")[0]["errorcode"] == 503
+    with Login(through(site, "mgt3"), "rita") as login:
+        assert {"item": {"href": "mona"}} in login.ask("retrieve", "/users/")

@@ -93,6 +93,9 @@ static int line_send_files(
 	const json *parameter;
 	int rc = 0;
 
+	/* a user who may only read must not fill the disk of another member */
+	if (text_eq(json_text(json_get(message, "operation")), "retrieve"))
+		return 0;
 	json_foreach(parameter, json_at(message, "parameters"))
 	{
 		const char *name = json_text(parameter);
