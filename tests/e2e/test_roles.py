@@ -267,7 +267,7 @@ def test_an_operator_gets_no_secret(site):
     with here(site, "otto") as login:
         login.ask("update", "/nodes/probe/attributes/all", {"secret.snmpcommunity": "hunter2"})
         frames = login.ask("create", "/nodes/probe/attributes/expression", {"expression": "{secret.snmpcommunity}"})
-        assert frames[0]["errorcode"] == 400
+        assert frames == [{"value": ""}]
         frames = login.ask("retrieve", "/nodes/probe/attributes/current")
         assert {"secret.snmpcommunity": {"isset": True}} in frames
 
