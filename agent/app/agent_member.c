@@ -171,12 +171,14 @@ static void agent_on_end_program(void *arg)
 }
 
 /* Requests for the hardware of nodes are served from now on. */
-static void start_hardware(struct agent *agent)
+static void start_hardware(struct agent *agent, bool joined)
 {
 	struct follow_config follow = {
 		.conf = agent->rt.conf,
 		.stopping = &agent->keeps_consoles,
 		.member = agent->parts.member,
+		.identity = agent->rt.identity,
+		.joined = joined,
 		.database = agent->database,
 		.barrier = &agent->barrier,
 		.self = &agent->follow,
@@ -242,7 +244,7 @@ int agent_start_member(struct agent *agent, bool adopt, struct err *err)
 		database_attach(agent->database, agent->parts.member, agent->rt.identity);
 		events_attach(agent->events, agent->parts.member);
 		start_guard(agent);
-		start_hardware(agent);
+		start_hardware(agent, adopt);
 		agent_start_remote(agent);
 		check_attach(agent->check);
 		rc = builtin_etcd_attach(agent->etcd, err);

@@ -21,6 +21,7 @@
 #define KEY_USERS      "users/"
 #define KEY_USERGROUPS "usergroups/"
 #define KEY_UUID       "uuid"
+#define KEY_MASTERKEYS "masterkeys/"
 
 #define KEY_PAUSE     "pause"
 #define KEY_DRAINS    "drains/"

@@ -198,12 +198,13 @@ static void reseal_on_account(const struct store_kv *kv, void *arg)
 	reseal_look_at(r, kv->key, &value);
 }
 
-/* Goes through user groups and users, which is the order of their keys. True: until the batch was full. */
+/* Goes through master keys, user groups and users, which is the order of their keys. True: until the batch was full. */
 static bool reseal_scan_accounts(struct reseal *r)
 {
 	const struct replica *replica = member_replica(r->env->member);
 
 	r->in_accounts = true;
+	replica_each_below(replica, KEY_MASTERKEYS, reseal_on_account, r);
 	replica_each_below(replica, KEY_USERGROUPS, reseal_on_account, r);
 	replica_each_below(replica, KEY_USERS, reseal_on_account, r);
 	return r->n == r->limit;

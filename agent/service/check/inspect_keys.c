@@ -5,20 +5,16 @@
 #include "check/inspect_private.h"
 
 #include <errno.h>
-#include <fcntl.h>
 #include <string.h>
 #include <sys/stat.h>
-#include <sys/wait.h>
-#include <unistd.h>
 
 #include "base/file.h"
 #include "base/mem.h"
 #include "base/text.h"
 #include "bridge/enabled.h"
-#include "io/spawn.h"
+#include "follow/ssh_key.h"
 
-#define KEY_MAX	   ((size_t)64 << 10)
-#define SSH_KEYGEN "/usr/bin/ssh-keygen"
+#define KEY_MAX ((size_t)64 << 10)
 
 static const struct published {
 	const char *own, *folder, *suffix;
@@ -59,31 +55,6 @@ static bool keys_have_authority(const struct inspection *in)
 	return false;
 }
 
-/* 0: it opens; -EKEYREJECTED: it does not. Without a terminal, ssh-keygen reads the passphrase from standard input. */
-static int key_open(const char *path, const struct buf *passphrase)
-{
-	const char *argv[] = {SSH_KEYGEN, "-y", "-f", path, NULL}, *environment[] = {NULL};
-	struct spawn_options options = {
-		.argv = argv, .environment = environment, .more = -1, .session = true};
-	int input[2], status = 0, rc = 0;
-	pid_t pid = 0;
-
-	if (pipe2(input, O_CLOEXEC | O_NONBLOCK) < 0)
-		return -errno;
-	options.input = input[0];
-	options.output = open("/dev/null", O_WRONLY | O_CLOEXEC);
-	if (options.output < 0 || write(input[1], buf_cstr(passphrase), passphrase->len) < 0)
-		rc = -errno;
-	close(input[1]);
-	if (rc == 0)
-		rc = -spawn_program(&pid, &options);
-	spawn_close(&options.input);
-	spawn_close(&options.output);
-	if (rc == 0 && waitpid(pid, &status, 0) < 0)
-		rc = -errno;
-	return rc == 0 && status != 0 ? -EKEYREJECTED : rc;
-}
-
 /* Opening a key takes a tenth of a second, so the report names what has opened, for the next order. */
 static void keys_open(struct inspection *in, const char *name, json *opened)
 {
@@ -110,7 +81,7 @@ static void keys_open(struct inspection *in, const char *name, json *opened)
 			key.len));
 	if (json_equal(json_get(opened, name), json_get(json_get(in->order, "opened"), name)))
 		return;
-	rc = key_open(path, &master);
+	rc = ssh_key_open(path, buf_cstr(&master));
 	if (rc == -EKEYREJECTED)
 		inspect_problem(in, "ssh_key", "%s", path);
 	else if (rc < 0)

@@ -18,6 +18,7 @@
 #include "database/database.h"
 #include "follow/follow_private.h"
 #include "follow/hello.h"
+#include "follow/master_key.h"
 #include "follow/view.h"
 #include "hardware/program.h"
 #include "io/loop.h"
@@ -191,6 +192,19 @@ static void follow_link(struct follow *f, usec_t now)
 	follow_send(json_clone(f->hello), f);
 }
 
+/* A hello with another key makes the bridge give confluent a new load. */
+static void follow_on_key_chosen(bool replaced, void *arg)
+{
+	struct follow *f = arg;
+
+	if (replaced) {
+		follow_unlink(f);
+		json_wipe(TAKE(f->hello));
+		f->retry_at = 0;
+	}
+	loop_defer_schedule(f->work);
+}
+
 /* ---- work ---- */
 
 static void follow_send_view(struct follow *f, const struct db *db, usec_t until)
@@ -238,6 +252,9 @@ static void follow_supply_view(struct follow *f, usec_t now)
 		return;
 	if (age.current && !uuid && !f->dropped)
 		database_ensure_uuid(f->config.database);
+	if (age.current && master_key_poll(f->master_key, message_text(f->hello, "key"),
+				   follow_is(f, BRIDGE_FOLLOWING) && !f->config.joined))
+		return;
 	/* a load without the UUID would have to be repeated */
 	if (starting && (!age.current || !uuid))
 		return;
@@ -413,6 +430,7 @@ static void follow_free(void *self)
 	report_free(f->report);
 	report_free(f->warnings);
 	json_wipe(f->hello);
+	master_key_free(f->master_key);
 	free(f);
 }
 
@@ -423,6 +441,12 @@ struct supply follow_supply(const struct supply_config *supply, void *arg)
 	f->config = *(const struct follow_config *)arg;
 	f->supply = *supply;
 	*f->config.self = f;
+	f->master_key = master_key_new(&(struct master_key_config){.loop = supply->loop,
+		.conf = f->config.conf,
+		.member = f->config.member,
+		.identity = f->config.identity,
+		.chosen = follow_on_key_chosen,
+		.arg = f});
 	list_init(&f->syncs);
 	f->starting = true;
 	f->facts.started = f->unlinked_at = f->since = loop_now(supply->loop);

@@ -19,7 +19,9 @@ struct member;
 struct follow_config {
 	const struct conf *conf;
 	const bool *stopping; /* the agent is, and its next run goes on with the consoles */
-	const struct member *member;
+	struct member *member;
+	const struct identity *identity;
+	bool joined; /* just now, so what confluent has loaded is from another collective */
 	struct database *database;
 	struct barrier *const *barrier; /* it is created later, and freed earlier */
 	struct follow **self;		/* is set as long as the follow exists */

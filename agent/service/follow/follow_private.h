@@ -19,6 +19,7 @@ struct follow {
 	struct follow_config config;
 	struct supply_config supply;
 	json *hello;
+	struct master_key *master_key;
 	struct stream *link; /* NULL: not connected */
 	json *status;	     /* of the bridge on this link; NULL: none yet */
 	struct view *view;

@@ -2,6 +2,8 @@ agent_libagent_a_SOURCES += \
 	%D%/follow.c %D%/follow.h \
 	%D%/follow_hold.c %D%/follow_private.h %D%/follow_status.c \
 	%D%/hello.c %D%/hello.h \
+	%D%/master_key.c %D%/master_key.h \
 	%D%/permit.c %D%/permit.h \
 	%D%/pipes.c %D%/pipes.h \
+	%D%/ssh_key.c %D%/ssh_key.h \
 	%D%/view.c %D%/view.h

@@ -18,12 +18,11 @@
 #define FILE_MAX       ((size_t)64 << 10)
 #define MASTER_KEY_LEN 32
 
-static int hello_add_key(json *hello, const char *folder, struct err *err)
+int hello_read_key(char **ret, const char *folder, const char *name, struct err *err)
 {
-	CLEANUP(freep) char *path = file_join(folder, BRIDGE_MASTER_KEY_FILE);
+	CLEANUP(freep) char *path = file_join(folder, name);
 	CLEANUP(buf_wipe) struct buf file = BUF_INIT(FILE_MAX);
 	CLEANUP(buf_wipe) struct buf bytes = BUF_INIT(FILE_MAX);
-	CLEANUP(secret_freep) char *key = NULL;
 	int rc = file_read(path, &file, err);
 	size_t len = file.len;
 	const char *text = text_trim(buf_cstr(&file), &len);
@@ -35,8 +34,7 @@ static int hello_add_key(json *hello, const char *folder, struct err *err)
 			"%s is not %d bytes in base64; remove it, and run collective hardware "
 			"enable",
 			path, MASTER_KEY_LEN);
-	key = xstrndup(text, len);
-	json_set_str(hello, "key", key);
+	*ret = xstrndup(text, len);
 	return 0;
 }
 
@@ -75,12 +73,14 @@ static int hello_add_identity(json *hello, const char *folder, struct err *err)
 int hello_read(json **ret, const char *folder, const char *member, struct err *err)
 {
 	CLEANUP(json_wipep) json *hello = message_new("hello");
-	int rc = hello_add_key(hello, folder, err);
+	CLEANUP(secret_freep) char *key = NULL;
+	int rc = hello_read_key(&key, folder, BRIDGE_MASTER_KEY_FILE, err);
 
 	if (rc == 0)
 		rc = hello_add_identity(hello, folder, err);
 	if (rc < 0)
 		return rc;
+	json_set_str(hello, "key", key);
 	json_set_number(hello, "format", MESSAGE_FORMAT);
 	json_set_str(hello, "name", member);
 	*ret = TAKE(hello);

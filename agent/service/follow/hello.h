@@ -9,6 +9,8 @@
 #include "base/err.h"
 #include "wire/json.h"
 
+/* Reads a file with a master key. secret_free() *ret. */
+int hello_read_key(char **ret, const char *folder, const char *name, struct err *err) MUST_CHECK;
 /* Wipe *ret. */
 int hello_read(json **ret, const char *folder, const char *member, struct err *err) MUST_CHECK;
 

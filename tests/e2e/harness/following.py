@@ -48,11 +48,10 @@ class Server:
         self.folder, self.port, self.socket = self.place()
         self.group = Group(os.path.join(agent.home, "group"), LIST)
         self.processes, self.log = {}, []
-        self.master_key = base64.b64encode(os.urandom(32)).decode()
         make_certificate(self.folder)
         with open(os.open(agent.path("confluent-master.key"), os.O_CREAT | os.O_WRONLY, 0o600), "w",
                   encoding="ascii") as f:
-            f.write(self.master_key + "\n")
+            f.write(base64.b64encode(os.urandom(32)).decode() + "\n")
         agent.config["hardware"] = {
             "socket": self.socket, "unit": self.group.path, "guard": os.path.join(agent.home, "guard.sock"),
             "bridge": os.path.join(agent.home, "bridge.sock"), "folder": self.folder, "port": self.port}
@@ -60,6 +59,12 @@ class Server:
 
     def __repr__(self):
         return self.title
+
+    @property
+    def master_key(self):
+        """The agent may replace the one that the server begins with."""
+        with open(self.agent.path("confluent-master.key"), encoding="ascii") as f:
+            return f.read().strip()
 
     def place(self):
         """Confluent's folder, port and socket."""
@@ -122,7 +127,7 @@ class Server:
 
     @contextlib.contextmanager
     def requested(self, *request):
-        """Sends a node's request, also to a confluent that is stopped. It gives a function that waits for the status."""
+        """Sends a node's request, also to a confluent that is stopped. Yields a function that waits for the status."""
         with Session(self.socket + ".control", DEADLINE, greet=False) as session:
             session.send(["request", *request])
             yield lambda: session.receive()[0]
