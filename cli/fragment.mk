@@ -42,6 +42,8 @@ cli_libcli_a_SOURCES = \
 	cli/rescue.c \
 	cli/restore.c \
 	cli/restore_files.c cli/restore_files.h \
+	cli/restore_parse.c cli/restore_parse.h \
+	cli/restore_repair.c cli/restore_repair.h \
 	cli/restore_upload.c cli/restore_upload.h \
 	cli/rows.c cli/rows.h \
 	cli/secret.c \
@@ -64,7 +66,7 @@ cli_libcli_a_SOURCES = \
 
 bin_PROGRAMS += collective
 collective_SOURCES = cli/main.c
-collective_LDADD = cli/libcli.a agent/libagent.a $(CJSON_LIBS) $(PCRE2_LIBS)
+collective_LDADD = cli/libcli.a agent/libagent.a $(CJSON_LIBS) $(PCRE2_LIBS) $(YAML_LIBS)
 
 # The commands for nodes and groups are the same binary, by other names: symbolic links beside it.
 NODE_COMMANDS = nodeattrib nodegroupattrib nodelist nodegrouplist nodedefine nodegroupdefine \

@@ -182,7 +182,8 @@ static int enable_import_own(struct hardware_import *import, const struct hardwa
 	own.answer = NULL;
 	own.folder = HARDWARE_DUMP;
 	own.dumped_by = &state->confluent;
-	own.without_secrets = call_option(import->call, "without-secrets") != NULL;
+	/* the keys are the right ones, so what they can't decrypt is lost to confluent, too */
+	own.without_secrets = true;
 	/* an earlier release has imported the nodes, and some may have been deleted since */
 	own.without_nodes = !hardware_plan_imports_nodes(&state->facts);
 	if (state->facts.dump && file_exists(globals))

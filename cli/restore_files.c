@@ -12,13 +12,13 @@
 #include "base/text.h"
 #include "base/textfile.h"
 #include "cli/dump_files.h"
+#include "cli/restore_parse.h"
+#include "cli/restore_repair.h"
 
 #define KEYS_MAX   ((size_t)512 << 10)
 #define BUNDLE	   "collective-bundle "
 #define SMALL_MAX  ((size_t)1 << 20)
 #define EVERYTHING "everything"
-/* confluentdbutil writes it in place of main.json if the backup is in YAML. */
-#define MAIN_YAML "main.yaml"
 
 static int restore_files_by_name(const void *a, const void *b)
 {
@@ -37,17 +37,28 @@ static int check_regular(const char *path, struct err *err)
 	return S_ISREG(st.st_mode) ? 0 : err_set(err, -EINVAL, "%s is not a file", path);
 }
 
+/* The path of NAME.json, or that of NAME.yaml if the folder has only this. The caller frees it. */
+static char *restore_files_path(const char *folder, const char *name)
+{
+	CLEANUP(freep) char *path = file_join(folder, name);
+	CLEANUP(freep)
+	char *yaml = xasprintf("%.*syaml", (int)(strlen(path) - strlen("json")), path);
+
+	return !file_exists(path) && file_exists(yaml) ? TAKE(yaml) : TAKE(path);
+}
+
 static int restore_files_read_json(
 	const char *folder, const char *name, size_t max, json **ret, struct err *err)
 {
-	CLEANUP(freep) char *path = file_join(folder, name);
+	CLEANUP(freep) char *path = restore_files_path(folder, name);
 	struct buf b = BUF_INIT(max);
 	int rc = check_regular(path, err);
 
 	if (rc == 0)
 		rc = textfile_read(path, &b, err);
 	if (rc == 0) {
-		rc = json_parse(buf_cstr(&b), b.len, ret, err);
+		rc = text_eq(strrchr(path, '.'), ".yaml") ? restore_parse_yaml(&b, ret, err)
+							  : restore_parse_json(&b, ret, err);
 		if (rc < 0)
 			err_wrap(err, rc, "%s", path);
 	}
@@ -78,7 +89,7 @@ static int sort_part(
 
 static bool has_file(const char *folder, const char *name)
 {
-	CLEANUP(freep) char *path = file_join(folder, name);
+	CLEANUP(freep) char *path = restore_files_path(folder, name);
 
 	return file_exists(path);
 }
@@ -91,15 +102,27 @@ static bool is_of_confluent(const struct restore_files *f)
 	return f->globals && !json_at(json_first(f->members), "port");
 }
 
+static void restore_files_repair(struct restore_files *f, const char *folder)
+{
+	CLEANUP(json_wipep) json *dump = TAKE(f->main);
+	CLEANUP(freep) char *tenants = file_join(folder, "tenants");
+	bool autosense = true;
+
+	f->notes = json_new_array();
+	f->main = restore_repair(dump, f->notes);
+	if (file_exists(tenants))
+		json_add_str(f->notes, "the tenants are left out: the collective has none");
+	if (json_as_bool(json_get(f->globals, "discovery.autosense"), &autosense) && !autosense)
+		json_add_str(f->notes,
+			"discovery.autosense is left out: each confluent has its own; to turn it "
+			"off, run 'confetty set /discovery/autosense enabled=false' there");
+}
+
 int restore_files_read(struct restore_files *ret, const char *folder, struct err *err)
 {
 	int rc;
 
 	*ret = (struct restore_files){NULL};
-	if (!has_file(folder, DUMP_MAIN) && has_file(folder, MAIN_YAML))
-		return err_set(err, -EINVAL,
-			"%s holds a backup in YAML: repeat the dump of confluentdbutil without -y",
-			folder);
 	rc = restore_files_read_json(folder, DUMP_MAIN, DUMP_MAIN_MAX, &ret->main, err);
 	if (rc == 0 && has_file(folder, DUMP_KEYS))
 		rc = restore_files_read_json(folder, DUMP_KEYS, KEYS_MAX, &ret->keys, err);
@@ -112,6 +135,8 @@ int restore_files_read(struct restore_files *ret, const char *folder, struct err
 	if (restore_files_read_json(folder, DUMP_COLLECTIVE, SMALL_MAX, &ret->members, NULL) < 0)
 		json_free(TAKE(ret->members));
 	ret->of_confluent = is_of_confluent(ret);
+	if (rc == 0 && ret->of_confluent)
+		restore_files_repair(ret, folder);
 	if (rc == 0)
 		rc = sort_part(ret->main, "users", &ret->users, &ret->n_users, err);
 	if (rc == 0)
@@ -158,6 +183,8 @@ int restore_files_read_keys(struct restore_files *f, const char *path, struct er
 		f->keys = restore_files_bundle(text);
 	else if (*text == '{' && json_parse(buf_cstr(&b), b.len, &f->keys, err) < 0)
 		return err_wrap(err, -EINVAL, "%s", path);
+	else if (text_starts(text, "cryptkey:") && restore_parse_yaml(&b, &f->keys, err) < 0)
+		return err_wrap(err, -EINVAL, "%s", path);
 	if (!f->keys || restore_files_keys(f) == RESTORE_NOT_KEYS)
 		return err_set(err, -EINVAL,
 			"%s has no keys: --keys takes a member's cfg/collective or "
@@ -174,6 +201,7 @@ void restore_files_done(struct restore_files *f)
 	free(f->usergroups);
 	json_free(f->globals);
 	json_free(f->members);
+	json_free(f->notes);
 	json_wipe(f->main);
 	json_wipe(f->keys);
 }

@@ -1,7 +1,7 @@
 /*
  * struct restore_files: reads the files of a backup, written by `collective dump` (cli/dump_files.h) or by
  * confluentdbutil. It checks only the form of the files, and whether "nodes" of groups and "groups" of nodes agree;
- * the agent checks the rest.
+ * the agent checks the rest. A backup of confluentdbutil may be in YAML, and is repaired (cli/restore_repair.h).
  */
 #ifndef CLI_RESTORE_FILES_H
 #define CLI_RESTORE_FILES_H
@@ -18,6 +18,7 @@ struct restore_files {
 	json *keys;	   /* NULL: there is no keys.json */
 	json *globals;	   /* NULL: there is no globals.json */
 	json *members;	   /* NULL: there is no collective.json that can be read */
+	json *notes;	   /* about what was repaired; NULL: the backup is not confluent's */
 	bool of_confluent; /* confluentdbutil has written the backup */
 	/* Sorted by name (strcmp()). */
 	const json **nodes, **groups, **users, **usergroups;

@@ -58,10 +58,12 @@ int restore_check_files(struct call *call, const struct restore_files *files)
 {
 	struct checking c = {.call = call};
 	size_t n = restore_files_check(files, upload_on_problem, &c);
+	const json *it;
 
 	if (n > PROBLEMS_MAX)
 		fprintf(call->err, "and %zu more\n", n - PROBLEMS_MAX);
 	restore_files_each_ignored(files, upload_on_ignored, &c);
+	json_foreach(it, files->notes) output_line(call->err, "%s", json_text(it));
 	if (n == 0)
 		return CLI_OK;
 	if (files->of_confluent) {
@@ -132,6 +134,8 @@ static json *upload_first_step(struct restore_upload *u, const char *name)
 	json_set_bool(request, "without_secrets", u->without_secrets);
 	if (json_at(u->files->globals, DUMP_UUID))
 		json_set(request, "uuid", json_clone(json_at(u->files->globals, DUMP_UUID)));
+	if (u->files->of_confluent)
+		json_set_bool(request, "confluent", true);
 	if (u->dry_run)
 		json_set_bool(request, "dry_run", true);
 	if (upload_add_keys(u, request, &err) == 0)

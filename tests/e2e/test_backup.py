@@ -278,7 +278,6 @@ def test_all_problems_are_told_and_nothing_is_written(target, folder):
                  "node n3: expected an object", "node n4: groups: expected a list, found a string",
                  "node n4: location.u: expected an object", "node n5: there is no attribute ../x",
                  "node n5: location.u: its value is an array",
-                 "node n5: Attribute console.method does not accept value telnet",
                  "node n5: secret.ipmikg: the secret is not in the form that this program writes",
                  "node n5: crypted.rootpassword: the hashvalue is not a hash",
                  "node n5: id.index is not a number", "node n5: location.row: it has neither value",

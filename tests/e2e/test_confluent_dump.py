@@ -1,6 +1,7 @@
 """Databases of confluent, as `confluentdbutil dump` writes them, are restored."""
 
 import os
+import re
 import shutil
 
 import pytest
@@ -108,10 +109,83 @@ def test_a_dump_of_confluentdbutil_whose_secrets_do_not_open(target, folder):
     assert got.err == LEFT_OUT + "2 secrets and hashes were left out\n"
 
 
-def test_a_dump_in_yaml_is_called_that(target, folder):
+RECORDED = os.path.join(os.path.dirname(__file__), "recorded", "dumps")
+
+
+def recorded(*names):
+    with open(os.path.join(RECORDED, *names), encoding="utf-8", newline="") as f:
+        return f.read()
+
+
+def blame(member):
+    return member.run("nodeattrib everything --blame")
+
+
+def accounts(member, folder):
+    collective(member, "dump", folder, "--unprotected", "--force")
+    return {kind: load(folder)[kind] for kind in ("users", "usergroups")}
+
+
+@pytest.mark.parametrize("dump", ["3.15.6-json", "4.0.0-yaml"])
+def test_all_that_a_real_confluent_has_stored_is_taken(target, folder, dump):
+    got = collective(target, "restore", os.path.join(RECORDED, dump), "--replace", "-p", "-", stdin="hunter2\n")
+    assert got.err == recorded("notes.txt")
+    after = blame(target)
+    # the new number depends on the tests before this one
+    ours = set(re.sub(r"(?m)^(sw_1: id.index:) (?!1$)\d+$", r"\1 NEW", after).splitlines())
+    theirs = set(recorded("blame.txt").splitlines())
+    changes = sorted(("+ " if line in ours else "- ") + line for line in ours ^ theirs)
+    assert changes == sorted(recorded("changes.txt").splitlines())
+    for node, name, clear in (("n1", "secret.ipmikg", "grün{n1}"), ("n2", "bmcpass", "of the group"),
+                              ("n3", "custom.nodesecret.token", "in clear before 4.0"),
+                              ("sw_1", "custom.nodesecret.secret.former", "former")):
+        assert collective(target, "secret", "get", node, name).out == clear + "\n"
+    stored = accounts(target, folder)
+    assert {name: record["role"] for part in stored.values() for name, record in part.items()} == {
+        "alice": "RackAdmin", "jürgen": "Stub", "CORP\\hpc-admins": "Operator", "CORP/hpc users": "Monitor"}
+    assert stored["users"]["jürgen"]["authenticators"]["credentials"]["signature_count"] == 3
+    assert load(folder)["nodegroups"]["rack1"]["crypted.rootpassword"]["hashvalue"].startswith("$1$saltsalt$")
+
+    # a dump of the collective keeps all of it
+    target.wipe()
+    collective(target, "restore", folder, "--replace")
+    assert blame(target) == after
+    assert accounts(target, folder) == stored
+
+
+def test_what_no_value_can_hold_gets_a_note(target, folder):
+    save_confluent(folder, CONFLUENT_SECRET, CONFLUENT_KEY)
+    save(folder, {"confluent_uuid": "mine", "discovery.autosense": False}, "globals.json")
+    os.makedirs(os.path.join(folder, "tenants", "t1"))
+    save(folder, {
+        "nodegroups": {"everything": {"dns.domain": {"value": "d"}, "noderange": {"value": "n1"}}},
+        "nodes": {"n1": {"groups": [], "info.note": {"value": "x" * (2 << 20)}, "custom.half": {"value": "a\udc80😀"},
+                         "net.bootable": {"expression": "{n1}", "value": "1"}, "id.index": {"value": None}}},
+        "users": {"old": {"role": None, "cryptpass": "AAAA!AAAA", "photo": "x" * 5000}, "a\nb": {}}})
+    got = collective(target, "restore", folder, "--replace")
+    assert [line.split(" (")[0] for line in got.err.splitlines()] == [
+        "group everything: noderange is not an attribute of a group here, and is stored as custom.noderange",
+        "node n1: info.note is left out: it is longer than 256 KiB",
+        "node n1: custom.half is stored without its control characters",
+        "node n1: net.bootable can't be an expression here, and is stored as its result",
+        "node n1: it was not in the group everything, and now inherits from it",
+        "the tenants are left out: the collective has none",
+        "discovery.autosense is left out: each confluent has its own; to turn it off, run "
+        "'confetty set /discovery/autosense enabled=false' there",
+        'confluent_uuid is left out: "mine" is not a UUID such as 0c011ec7-5b1e-4a6f-9d3c-7e2f8a40b6d1',
+        "user a?b: it is left out", "user old: it has no role, which allows nothing: give it one",
+        "user old: photo is left out"]
+    assert target.run("nodeattrib n1 custom.half net.bootable") == "n1: custom.half: a😀\nn1: net.bootable: True\n"
+    user = accounts(target, folder + "-again")["users"]["old"]
+    assert (user["role"], user["cryptpass"]) == (None, "AAAA!AAAA")
+
+
+@pytest.mark.parametrize("text, why", [
+    ("nodes: [\n", "not valid YAML in line 2"), ("a: &a [*a]\n", "aliases"), ("[" * 100, "deep nesting"),
+    ("? [a]\n: b\n", "a key is not a string"), ("", "expected an object")])
+def test_yaml_that_cannot_be_read_is_refused(target, folder, text, why):
     os.makedirs(folder)
     with open(os.path.join(folder, "main.yaml"), "w", encoding="utf-8") as f:
-        f.write("nodes: {}\n")
+        f.write(text)
     got = collective(target, "restore", folder, rc=1)
-    assert got.err == f"{folder} holds a backup in YAML: repeat the dump of confluentdbutil " \
-        "without -y\n"
+    assert got.err.startswith(f"{folder}/main.yaml: ") and why in got.err

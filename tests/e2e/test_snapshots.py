@@ -138,7 +138,7 @@ def test_what_etcdctl_has_written_is_restored_as_it_was(single):
     name = make(single)
     lose_all(single)
     answer = collective(single, "restore", name)
-    assert "node n2: console.method is invalid" in answer.err and "has 1 invalid key" in answer.err
+    assert "console.method: telnet is stored, but" in answer.err and "has 1 invalid key" in answer.err
     assert world.etcd.get(world.key("nodes/n2/console.method")).value == "telnet"
     assert len({line.split()[-1] for line in single.run("nodeattrib everything id.index").splitlines()}) == 3
 

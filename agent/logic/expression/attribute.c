@@ -224,11 +224,15 @@ bool attribute_restricted(const struct attribute *attribute)
 	return attribute->values != ATTRIBUTE_ANY && attribute->values != ATTRIBUTE_USUALLY;
 }
 
-/* It checks neither groups nor named forms, and 3.15 has no list for the last two. */
-bool attribute_unchecked_upstream(const struct attribute *attribute, const char *name, bool of_node)
+bool attribute_is_hash(const char *text)
 {
-	return !of_node || !text_eq(name, attribute->name) || text_eq(name, "pubkeys.addpolicy") ||
-	       text_eq(name, "snmp.privacyprotocol");
+	const char *rest = *text == '$' ? text + 1 : text_after(text, "grub.pbkdf2.");
+
+	for (const char *s = rest; s && *s; s++) {
+		if (*s <= ' ' || *s > '~' || s - text >= ATTRIBUTE_HASH_MAX)
+			return false;
+	}
+	return rest && *rest;
 }
 
 int attribute_check_text(const char *value, size_t len, struct err *err)

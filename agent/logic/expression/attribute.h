@@ -16,6 +16,7 @@
 
 #define ATTRIBUTE_NAME_MAX    255
 #define ATTRIBUTE_VALUE_MAX   ((size_t)256 << 10) /* bytes of one value; more is refused */
+#define ATTRIBUTE_HASH_MAX    4096
 #define ATTRIBUTE_PATTERN_MAX 1024 /* bytes of a pattern; a longer one matches nothing */
 
 enum attribute_kind {
@@ -73,9 +74,8 @@ bool attribute_truth(const char *value);
 bool attribute_boolean(const char *name, const char *value, bool *ret);
 /* True: the row refuses values that it does not list, and therefore expressions. */
 bool attribute_restricted(const struct attribute *attribute);
-/* True: some version of confluent stores any value under this name, so its database may have one that the row refuses. */
-bool attribute_unchecked_upstream(
-	const struct attribute *attribute, const char *name, bool of_node);
+/* True: the text names the scheme of a hash, whichever that is, so it is not taken for a password in clear. */
+bool attribute_is_hash(const char *text);
 /* A note about a value that is taken although the row does not list it. New text; NULL: the value needs none. */
 char *attribute_note(const struct attribute *attribute, const char *name, const char *value);
 /* -EINVAL: the text is too long, not UTF-8, or has a control character other than tab and newline. err does not quote the

@@ -116,7 +116,7 @@ void backup_note(struct backup *backup, const char *fmt, ...)
 	CLEANUP(freep) char *note = NULL;
 	va_list ap;
 
-	if (backup->notes.n == BACKUP_PROBLEMS_MAX)
+	if (backup->notes.n > BACKUP_NOTES_MAX)
 		return;
 	va_start(ap, fmt);
 	note = xvasprintf(fmt, ap);
@@ -125,7 +125,8 @@ void backup_note(struct backup *backup, const char *fmt, ...)
 		if (text_eq(backup->notes.at[i], note))
 			return;
 	}
-	plan_names_add(&backup->notes, note);
+	plan_names_add(&backup->notes,
+		backup->notes.n < BACKUP_NOTES_MAX ? note : "further notes are not listed");
 }
 
 size_t backup_problem_count(const struct backup *backup)
@@ -294,7 +295,12 @@ static void backup_keep(struct backup *backup, const struct attribute *attribute
 
 static void backup_take_index(struct backup *backup, const char *text)
 {
-	if (num_i64_range(text, 1, INDEX_MAX, &backup->present->index) < 0 && !backup->verbatim)
+	if (num_i64_range(text, 1, INDEX_MAX, &backup->present->index) == 0)
+		return;
+	if (backup->verbatim)
+		backup_note(backup, "%s: its %s is not valid, and it gets a new one", backup->about,
+			INDEX);
+	else
 		backup_problem(
 			backup, "%s is not a number from 1 to %lld", INDEX, (long long)INDEX_MAX);
 }
@@ -324,8 +330,8 @@ static bool backup_keep_verbatim(struct backup *backup, const struct attribute *
 	return true;
 }
 
-/* Checks the value as if a command had set it, with the same errors. A word that confluent may have stored unchecked
- * gets a note instead. */
+/* Checks the value as if a command had set it, with the same errors. A word that is not among the known ones gets a
+ * note instead: confluent stores any, and a dump of the collective has what was imported from there. */
 static int backup_check_set(struct backup *backup, const struct attribute *attribute,
 	const char *name, enum plan_how how, const char *text, struct err *err)
 {
@@ -335,8 +341,7 @@ static int backup_check_set(struct backup *backup, const struct attribute *attri
 	const struct plan_value *value;
 	int rc = 0;
 
-	if (attribute_restricted(attribute) &&
-		attribute_unchecked_upstream(attribute, name, backup->of_node)) {
+	if (attribute_restricted(attribute)) {
 		plan_request_init_value(&request, name, text);
 		unrestricted.values = ATTRIBUTE_ANY;
 		request.attribute = &unrestricted;
@@ -360,8 +365,7 @@ static int backup_check_expression(struct backup *backup, const struct attribute
 {
 	int rc;
 
-	if (!attribute->expression || attribute_restricted(attribute) ||
-		expression_classify(text, len, NULL) != EXPRESSION_INVALID)
+	if (!attribute->expression || expression_classify(text, len, NULL) != EXPRESSION_INVALID)
 		return backup_check_set(backup, attribute, name, PLAN_EXPRESSION, text, err);
 	rc = attribute_check_text(text, len, err);
 	if (rc < 0)

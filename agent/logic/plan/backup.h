@@ -33,6 +33,7 @@ struct db;
 
 #define BACKUP_BYTES_MAX    (UINT64_C(8) << 30) /* of all names and values; etcd holds no more */
 #define BACKUP_PROBLEMS_MAX 100			/* that are kept; more are only counted */
+#define BACKUP_NOTES_MAX    10000
 
 enum backup_mode {
 	BACKUP_INTO_EMPTY, /* refused if the database has nodes or groups */
@@ -47,8 +48,9 @@ DEFINE_CLEANUP(struct backup *, backup_free)
 
 /* ---- filling: first all groups, then all nodes, each sorted by the bytes of their names ---- */
 
-/* The values come from etcd, and nobody can edit them: one that a command would refuse, because it was written with
- * etcdctl, is restored with a note. A node whose number is invalid or another's gets a new one. */
+/* The backup is a snapshot of etcd or a database of confluent, which have what commands would refuse. Such a value is
+ * restored with a note. A node whose number is invalid or another's gets a new one, and it leaves a group that it can't
+ * be in. */
 void backup_take_verbatim(struct backup *backup);
 bool backup_is_verbatim(const struct backup *backup);
 
@@ -87,7 +89,7 @@ bool backup_check(struct backup *backup, const struct db *db);
 size_t backup_problem_count(const struct backup *backup);
 void backup_each_problem(
 	const struct backup *backup, void (*fn)(const char *text, void *arg), void *arg);
-/* Notes about unusual values that are restored all the same; BACKUP_PROBLEMS_MAX at most. */
+/* Notes about unusual values that are restored all the same. After BACKUP_NOTES_MAX the last one says so. */
 size_t backup_notes(const struct backup *backup, const char *const **ret);
 /* With BACKUP_ADD: the number of nodes or groups that the database has already. */
 size_t backup_existing_count(const struct backup *backup, bool node);

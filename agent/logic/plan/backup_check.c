@@ -118,11 +118,41 @@ static int backup_check_join(
 		keeps ? ", nor here" : "");
 }
 
+/* Removes the groups that the node can't join, and those that it has joined already. */
+static void backup_repair_groups(
+	struct backup *backup, const struct db *db, struct backup_object *object)
+{
+	struct plan_names kept = {0};
+	bool twice = plan_names_twice(&object->groups) != NULL;
+
+	for (size_t i = 0; i < object->groups.n; i++) {
+		const char *name = object->groups.at[i];
+		struct err err = {""};
+		size_t same = twice ? 0 : kept.n;
+
+		while (same < kept.n && !text_eq(kept.at[same], name))
+			same++;
+		if (same < kept.n)
+			backup_note(backup,
+				"node %s: it lists group %s twice; the first place counts",
+				object->name, name);
+		else if (backup_check_join(backup, db, name, &err) < 0)
+			backup_note(backup, "node %s: %s; it is left out of that group",
+				object->name, err.text);
+		else
+			plan_names_add(&kept, name);
+	}
+	plan_names_done(&object->groups);
+	object->groups = kept;
+}
+
 static void backup_check_node(struct backup *backup, const struct db *db, size_t i)
 {
 	struct backup_object *object = &backup->nodes.at[i];
-	const char *twice = plan_names_twice(&object->groups);
+	const char *twice;
 
+	if (backup->verbatim)
+		backup_repair_groups(backup, db, object);
 	if (backup_look_up(backup, db, object, true))
 		return;
 	for (size_t j = 0; j < object->groups.n; j++) {
@@ -131,6 +161,7 @@ static void backup_check_node(struct backup *backup, const struct db *db, size_t
 		if (backup_check_join(backup, db, object->groups.at[j], &err) < 0)
 			backup_blame(backup, true, object->name, "%s", err.text);
 	}
+	twice = plan_names_twice(&object->groups);
 	if (twice)
 		backup_blame(backup, true, object->name, "it is in group %s twice", twice);
 	if (object->index > 0)
@@ -155,15 +186,21 @@ static void backup_check_numbers(struct backup *backup)
 
 	qsort(backup->numbers, backup->n_numbers, sizeof(*numbers), backup_compare_numbers);
 	for (size_t i = 1; i < backup->n_numbers; i++) {
+		struct backup_object *object = &backup->nodes.at[numbers[i].node];
+		const char *other = backup->nodes.at[numbers[i - 1].node].name;
+
 		if (numbers[i - 1].number != numbers[i].number)
 			continue;
+		object->renumber = backup->verbatim;
 		if (backup->verbatim)
-			backup->nodes.at[numbers[i].node].renumber = true;
+			backup_note(backup,
+				"node %s: its " INDEX
+				" %lld is that of %s, too, and it gets a new one",
+				object->name, (long long)numbers[i].number, other);
 		else
-			backup_blame(backup, true, backup->nodes.at[numbers[i].node].name,
+			backup_blame(backup, true, object->name,
 				"its " INDEX " %lld is that of %s, too",
-				(long long)numbers[i].number,
-				backup->nodes.at[numbers[i - 1].node].name);
+				(long long)numbers[i].number, other);
 	}
 }
 

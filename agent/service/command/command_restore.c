@@ -3,7 +3,7 @@
  * them in several requests, because the size of a request is limited.
  *
  *     {"operation":"restore","step":"begin","mode":"empty"|"merge"|"replace"|"add","without_secrets":false,
- *      "dry_run":false,"keys":{…}|null,"password":TEXT|null,"uuid":TEXT|null}
+ *      "dry_run":false,"confluent":false,"keys":{…}|null,"password":TEXT|null,"uuid":TEXT|null}
  *                                                               {"session":TEXT,"accounts":true}
  *     {…,"step":"add","session":TEXT,"kind":"group"|"node"|"user"|"usergroup",
  *      "objects":[{"name":NAME,"entry":{…}},…]}    with "continued":true, more of the object before it
@@ -233,7 +233,7 @@ static void restore_begin(struct command *cmd)
 	usec_t age;
 	const struct db *db = command_current_db(env, &age, &err);
 	enum backup_mode mode = BACKUP_INTO_EMPTY;
-	bool without, dry_run, begun;
+	bool without, dry_run, confluent, begun;
 	const char *uuid = NULL;
 	int rc = db ? restore_read_mode(message, &mode, &err) : -EAGAIN;
 
@@ -241,6 +241,8 @@ static void restore_begin(struct command *cmd)
 		rc = json_bool_or(message, "without_secrets", false, &without, &err);
 	if (rc == 0)
 		rc = json_bool_or(message, "dry_run", false, &dry_run, &err);
+	if (rc == 0)
+		rc = json_bool_or(message, "confluent", false, &confluent, &err);
 	if (rc == 0)
 		rc = json_str_or(message, "uuid", NULL, &uuid, &err);
 	if (rc == 0)
@@ -261,6 +263,8 @@ static void restore_begin(struct command *cmd)
 	snprintf(r->session, sizeof(r->session), "%016" PRIx64 "%016" PRIx64, random_u64(),
 		random_u64());
 	r->backup = backup_new(mode);
+	if (confluent)
+		backup_take_verbatim(r->backup);
 	r->reader = (struct restore_reader){.backup = r->backup, .without_secrets = without};
 	r->accounts = restore_accounts_new(database_accounts(env->database), &r->reader, mode);
 	if (uuid)
@@ -526,6 +530,7 @@ static void restore_commit(struct command *cmd, const json *message)
 	*commands_upload(cmd->commands) = NULL;
 	loop_timer_at(r->idle, USEC_NEVER);
 	r->cmd = cmd;
+	restore_entry_check_keys(&r->reader);
 	command_hold(cmd, &restore_hold, r);
 	command_later(cmd, restore_check);
 }

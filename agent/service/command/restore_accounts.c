@@ -67,6 +67,54 @@ static void note_existing(struct restore_accounts *r, enum account_kind kind, co
 		json_add_str(r->differences, text);
 }
 
+/* Copies the attribute into `kept` if a record can have it beside those that are there. */
+static void keep_attribute(
+	struct restore_accounts *r, const char *about, json *kept, const json *it)
+{
+	CLEANUP(json_wipep) json *record = NULL;
+	struct err err = {""};
+	char shown[TEXT_PRINTABLE_MAX];
+
+	if (!it || json_get(kept, json_name(it)))
+		return;
+	json_set(kept, json_name(it), json_clone(it));
+	if (account_merge(&record, kept, NULL, NULL, &err) == 0)
+		return;
+	json_remove(kept, json_name(it));
+	backup_note(r->reader->backup, "%s: %s is left out (%s)", about,
+		text_printable(json_name(it), strlen(json_name(it)), shown), err.text);
+}
+
+/* Returns the attributes that a record can have, and notes the others. NULL: the account is left out. */
+static json *repair_account(struct restore_accounts *r, enum account_kind kind, const char *name,
+	const json *attributes)
+{
+	char shown[TEXT_PRINTABLE_MAX];
+	CLEANUP(freep)
+	char *about =
+		xasprintf("%s %s", account_noun(kind), text_printable(name, strlen(name), shown));
+	const json *role = json_get(attributes, "role"), *it;
+	struct err err = {""};
+	json *kept;
+
+	if (account_check_name(kind, name, &err) < 0) {
+		backup_note(r->reader->backup, "%s: it is left out (%s)", about, err.text);
+		return NULL;
+	}
+	kept = json_new_object();
+	/* these two first, so that other attributes can't take their room */
+	keep_attribute(r, about, kept, role);
+	/* without the member it would be an Administrator */
+	if (role && !json_get(kept, "role"))
+		json_set_null(kept, "role");
+	if (role && !json_text(json_get(kept, "role")))
+		backup_note(r->reader->backup,
+			"%s: it has no role, which allows nothing: give it one", about);
+	keep_attribute(r, about, kept, json_get(attributes, ACCOUNT_HASH));
+	json_foreach(it, attributes) keep_attribute(r, about, kept, it);
+	return kept;
+}
+
 static int read_account(struct restore_accounts *r, enum account_kind kind, const char *name,
 	const json *entry, struct err *err)
 {
@@ -91,6 +139,13 @@ static int read_account(struct restore_accounts *r, enum account_kind kind, cons
 				"out)");
 		r->reader->left_out++;
 		action = ACCOUNT_REPLACE_BUT_PASSWORD;
+	}
+	if (backup_is_verbatim(r->reader->backup)) {
+		CLEANUP(json_wipep) json *all = TAKE(attributes);
+
+		attributes = repair_account(r, kind, name, all);
+		if (!attributes)
+			return 0;
 	}
 	rc = accounts_change_add(r->change, kind, name,
 		r->mode == BACKUP_ADD ? ACCOUNT_ADD : action, attributes, err);
@@ -150,7 +205,11 @@ void restore_accounts_uuid(struct restore_accounts *r, const char *uuid)
 	struct err err = {""};
 
 	if (accounts_change_uuid(r->change, uuid, replace, &err) < 0) {
-		backup_add_problem(r->reader->backup, xasprintf("confluent_uuid: %s", err.text));
+		if (backup_is_verbatim(r->reader->backup))
+			backup_note(r->reader->backup, "confluent_uuid is left out: %s", err.text);
+		else
+			backup_add_problem(
+				r->reader->backup, xasprintf("confluent_uuid: %s", err.text));
 		return;
 	}
 	r->has_uuid = true;

@@ -14,7 +14,6 @@
 #include "model/db.h"
 #include "model/keys.h"
 #include "plan/backup.h"
-#include "plan/plan.h"
 #include "trust/hashed.h"
 #include "trust/seal.h"
 
@@ -37,6 +36,18 @@ static void restore_entry_missing(
 	} else {
 		backup_problem(r->reader->backup, "%s: %s " WITHOUT, attribute, why);
 	}
+}
+
+static void restore_entry_note(
+	const struct entry_reader *r, const char *attribute, const char *text)
+{
+	backup_note(r->reader->backup, "%s %s: %s %s", r->node ? "node" : "group", r->name,
+		attribute, text);
+}
+
+static bool has_keys_of_confluent(const struct entry_reader *r)
+{
+	return r->reader->keys && restore_keys_of_confluent(r->reader->keys);
 }
 
 static int open_value(const struct entry_reader *r, const char *key, const char *text, char **ret,
@@ -87,10 +98,16 @@ static void restore_entry_add_secret(const struct entry_reader *r, const char *a
 	const char *same = restore_entry_same_secret(r, attribute, key, clear, len);
 	CLEANUP(freep) char *sealed = NULL;
 	struct err err = {""};
+	bool usable = attribute_check_text(clear, len, NULL) == 0;
 
+	if (!usable && has_keys_of_confluent(r))
+		restore_entry_note(r, attribute,
+			"is stored, but confluent won't get it: it has control characters, or is "
+			"not "
+			"text; set it again");
 	if (same)
 		backup_value(r->reader->backup, attribute, BACKUP_SEALED, same, strlen(same));
-	else if (r->reader->keys && restore_keys_of_confluent(r->reader->keys))
+	else if (usable && has_keys_of_confluent(r))
 		backup_value(r->reader->backup, attribute, BACKUP_VALUE, clear, len);
 	else if (seal_value(r->reader->bundle, key, clear, len, &sealed, &err) < 0)
 		backup_problem(r->reader->backup, "%s: %s", attribute, err.text);
@@ -106,6 +123,7 @@ static void read_secret(const struct entry_reader *r, const char *attribute, con
 	char *clear = NULL;
 	struct err err = {""};
 	size_t len;
+	int rc;
 
 	if (text_eq(text, DUMP_REDACTED)) {
 		restore_entry_missing(r, attribute, "the secret was redacted");
@@ -115,10 +133,20 @@ static void read_secret(const struct entry_reader *r, const char *attribute, con
 		backup_value(r->reader->backup, attribute, BACKUP_VALUE, "", 0);
 		return;
 	}
-	if (open_value(r, key, text, &clear, &len, &err) < 0) {
+	rc = open_value(r, key, text, &clear, &len, &err);
+	if (rc < 0 && has_keys_of_confluent(r)) {
+		restore_entry_note(
+			r, attribute, "is left out: it can't be decrypted; set it again");
+		r->reader->unopened++;
+		r->reader->left_out++;
+		backup_value(r->reader->backup, attribute, BACKUP_KEEP, "", 0);
+		return;
+	}
+	if (rc < 0) {
 		restore_entry_missing(r, attribute, err.text);
 		return;
 	}
+	r->reader->opened++;
 	restore_entry_add_secret(r, attribute, key, clear, len);
 	mem_wipe(clear, len);
 	free(clear);
@@ -128,8 +156,7 @@ static void read_hash(const struct entry_reader *r, const char *attribute, const
 {
 	if (text_eq(text, DUMP_REDACTED))
 		restore_entry_missing(r, attribute, "the hash was redacted");
-	else if (*text && !backup_is_verbatim(r->reader->backup) && !hashed_looks_like(text) &&
-		 !plan_is_hash(text))
+	else if (*text && !backup_is_verbatim(r->reader->backup) && !attribute_is_hash(text))
 		restore_entry_missing(
 			r, attribute, "the hashvalue is not a hash of a known format");
 	else
@@ -278,4 +305,13 @@ void restore_entry_read(struct restore_reader *reader, bool node, const char *na
 			read_attribute(&r, attribute, it);
 		}
 	}
+}
+
+void restore_entry_check_keys(const struct restore_reader *reader)
+{
+	if (reader->unopened > 0 && reader->opened == 0 && !reader->without_secrets)
+		backup_add_problem(reader->backup,
+			xstrdup("the secrets can't be decrypted with the keys of keys.json: they "
+				"are "
+				"of another confluent, or the file was changed " WITHOUT));
 }

@@ -4,7 +4,7 @@
  *
  * Secrets are decrypted with the keys of the backup, or with those of this collective if the backup has none, and are
  * sealed for this collective at once. A secret that can't be decrypted, or that was redacted, is a problem, unless
- * without_secrets is set.
+ * without_secrets is set. Confluent keeps secrets of a former master key, which it can't decrypt itself: these get a note.
  *
  * Backups of confluentdbutil are accepted, too. They differ in three points: a redacted attribute is a text instead
  * of an object; a hash may have a second form, for GRUB; `_expressionkeys` is an index, which is ignored.
@@ -29,13 +29,16 @@ struct restore_reader {
 	/* BACKUP_ADD: a secret that the object has here already is taken as it is here, so that it counts as the same.
 	 * NULL: all secrets are sealed anew. */
 	const struct db *db;
-	bool without_secrets; /* leaves out secrets and hashes that can't be restored */
-	size_t left_out;      /* their number */
+	bool without_secrets;	 /* leaves out secrets and hashes that can't be restored */
+	size_t left_out;	 /* their number */
+	size_t opened, unopened; /* secrets that confluent's keys have decrypted, and not */
 };
 
 /* node: true for a node, false for a group. The `nodes` of a group are ignored, because the nodes have `groups`.
  * continued: the entry has further attributes of the object before it. */
 void restore_entry_read(struct restore_reader *reader, bool node, const char *name,
 	const json *entry, bool continued);
+/* Call it after the last entry. Keys that decrypt none of the secrets are those of another backup: that is a problem. */
+void restore_entry_check_keys(const struct restore_reader *reader);
 
 #endif

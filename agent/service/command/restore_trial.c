@@ -47,6 +47,7 @@ static json *restore_trial_check(const json *requests, struct restore_reader *re
 	if (uuid)
 		restore_accounts_uuid(accounts, uuid);
 	json_foreach(it, requests) restore_trial_add(reader, accounts, it);
+	restore_entry_check_keys(reader);
 	while (backup_check(reader->backup, db))
 		;
 	if (backup_problem_count(backup) > 0) {
@@ -75,6 +76,8 @@ json *restore_trial(const json *requests)
 	json *answer;
 	int rc = json_bool_or(begin, "without_secrets", false, &reader.without_secrets, &err);
 
+	if (json_at(begin, "confluent"))
+		backup_take_verbatim(backup);
 	if (rc == 0 && object)
 		rc = restore_keys_new(&keys, object, json_text(json_at(begin, "password")), &err);
 	if (keys)

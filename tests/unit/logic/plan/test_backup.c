@@ -343,8 +343,6 @@ START_TEST(all_problems_are_reported)
 		"group a: it comes after everything, but names must be sorted bytewise\n"
 		"node n1: \"not/a/name\" is not a valid group name" NAME_RULE "\n"
 		"node n1: there is no attribute no.such\n"
-		"node n1: Attribute console.method does not accept value telnet (valid values "
-		"would be ssh,ipmi,openbmc,megasol,tsmsol,vcenter,proxmox)\n"
 		"node n1: a node has no attribute noderange\n"
 		"node n1: groups is a list, not a value\n"
 		"node n1: id.index is not a number from 1 to 1000000000000\n"
