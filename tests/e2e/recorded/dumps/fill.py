@@ -62,7 +62,8 @@ async def fill() -> None:
     cfm._validroles.append("RackAdmin")
     await done(manager.create_user("alice", "RackAdmin", attributemap={"password": "alice's", "e mail": "a@b"}))
     await done(manager.create_user("jürgen", "Stub", attributemap={
-        "webauthid": "AAAA", "authenticators": {"challenges": None, "credentials": {"id": "AAAA", "signature_count": 3}}}))
+        "webauthid": "AAAA",
+        "authenticators": {"challenges": None, "credentials": {"id": "AAAA", "signature_count": 3}}}))
     await done(manager.create_usergroup("CORP\\hpc-admins", "Operator"))
     await done(manager.create_usergroup("CORP/hpc users", "Monitor"))
     cfm.ConfigManager.wait_for_sync(True)
