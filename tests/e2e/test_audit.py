@@ -4,10 +4,15 @@ changes on every member. Confluent's own writes are in test_audit_confluent.py."
 import json
 import os
 import re
+import subprocess
+import sys
 
 import pytest
 
 from harness.hardware import with_programs
+from harness.installer import together
+from harness.reader import as_reader
+from harness.released import use_released
 from harness.wait import wait_until
 from harness.wire import Session
 
@@ -15,7 +20,10 @@ from harness.wire import Session
 @pytest.fixture(name="servers", scope="module")
 def make_servers(shared_site):
     world = shared_site()
+    world.options["api"] = {"read_group": "nogroup"}
     members = with_programs(world, "--any")
+    for folder in (world.folder, members[0].home):
+        os.chmod(folder, 0o711)
     wait_until(lambda: os.path.exists(os.path.join(members[0].home, "members", "mgt2.sock")), 5, "mgt2's socket")
     yield members
     for program in world.hardware.values():
@@ -118,6 +126,12 @@ def test_hardware_and_operations_are_logged_where_they_are_asked_at_any_level(se
     (line,) = audited(mgt1, "undrain")
     assert line.startswith("collective undrain (member=nosuch), asked by root (uid 0), refused: ")
     assert "/h1/" not in mgt2.text
+    with mgt1.session() as session:
+        session.send({"operation": "start", "path": "/nodes/h1/console/session"})
+        session.receive()
+        session.send({"operation": "update", "path": "/nodes/h1/power/state", "parameters": {"state": "on"}})
+        mgt1.process.wait_for_line("audit: update /nodes/h1/power/state (state=on), asked by root", 5)
+    assert audited(mgt1, "/h1/console") == ["start /nodes/h1/console/session, asked by root (uid 0)"]
 
 
 def test_history_names_the_member_where_the_command_was_typed(servers):
@@ -132,3 +146,60 @@ def test_history_names_the_member_where_the_command_was_typed(servers):
         "removed: 1 node (d1) was removed by root on mgt1", "paused: by root on mgt1", "resumed: by root on mgt1",
         "invited: mgt9 was invited by root on mgt1"]
     assert audited(mgt2, "/d1") == ["delete /nodes/d1, asked by root (uid 0 on mgt1)"]
+
+
+@pytest.mark.skipif(os.getuid() != 0, reason="needs root to be somebody else")
+def test_refusals_are_logged_but_cannot_fill_the_disk(servers):
+    mgt1 = servers[0]
+
+    def work():
+        with Session(mgt1.socket) as session:
+            for number in range(1000):
+                session.ask("update", f"/nodes/f{number}\n/attributes/all", {"bmcpass": "hunter2"})
+            session.send({"collective": {"operation": "changes", "max": 1}})
+            return session.receive()["collective"]
+
+    assert len(as_reader(work)["history"]) <= 1
+    lines = audited(mgt1, "refused: Forbidden")
+    assert re.fullmatch(r"update /nodes/f0\?/attributes/all \(secret.hardwaremanagementpassword\), "
+                        r"asked by (nobody|uid 65534) \(uid 65534\), refused: Forbidden", lines[0])
+    assert 200 <= len(lines) < 220 and any(line.endswith("this user are counted)") for line in lines)
+    subprocess.run([sys.executable, "-c", "import os, socket, sys; os.setgroups([]); os.setgid(54321); os.setuid(54321); "
+                    "s = socket.socket(socket.AF_UNIX); s.connect(sys.argv[1]); s.recv(99)", mgt1.socket], check=True)
+    mgt1.process.wait_for_line("audit: connect, asked by uid 54321 (uid 54321 pid ", 5)
+
+
+def set_singly(member, count):
+    """A connection, and so an entry, for each change."""
+    member.run("nodedefine many[1:20]")
+    together(lambda node: [member.request("update", f"/nodes/many{node}/attributes/current", {"info.note": str(turn)})
+                           for turn in range(count // 20)], range(1, 21))
+
+
+def test_the_entries_are_bounded_and_push_no_others_out(servers):
+    mgt2 = servers[1]
+    before = mgt2.history()
+    set_singly(mgt2, 1300)
+    wait_until(lambda: 1000 <= len(mgt2.world.etcd.list(mgt2.world.key("edits/"))) < 1100, 20, "the oldest to go")
+    assert mgt2.history()[:len(before)] == before
+    mgt2.run("nodedefine", ",".join(os.urandom(8).hex() for _ in range(400)))
+    assert len(changes(mgt2, "many1")[-1]) < 3100 and ",...," in changes(mgt2, "many1")[-1]
+
+
+@pytest.mark.slow
+@pytest.mark.takes(20)
+def test_a_leader_of_release_0_3_0_is_not_disturbed(world):
+    old = use_released(world.agent("mgt1", start=False, name="mgt1"), release="0.3.0").start()
+    token = old.invite("mgt2")
+    new = world.agent("mgt2")
+    assert new.join(old, token).rc == 0
+    world.settled([old, new])
+    set_singly(new, 1300)
+    wait_until(lambda: len(world.etcd.list(world.key("edits/"))) < 1100, 20, "mgt2 to delete the oldest")
+    with Session(os.path.join(old.home, "members", "mgt2.sock")) as session:
+        session.ask("delete", "/nodes/many1")
+    assert new.history("removed") == ["removed: 1 node (many1) was removed by root on mgt1"]
+    assert len(wait_until(lambda: old.history("removed"), 5, "mgt1 to show the removal")) == 1
+    assert old.raw_show(True)["counters"]["odd_keys"] == 0 and "can't be read" not in old.text
+    old.command = new.command
+    assert "'changes' is not an operation" in old.collective("history", "--changes").err

@@ -84,7 +84,7 @@ def test_the_nodes_of_a_stopped_program_move_and_the_outage_ends_by_itself(serve
         start_console(session, "n1")
         assert session.receive() == {"started": 1}
     assert time.monotonic() - began >= DELAY and one.manager("n1") == "mgt1"
-    assert "asked by" not in two.agent.text
+    assert one.agent.text.count("audit: start /nodes/n1/console/session") == 1
     assert "mgt2 can't drive hardware: the program for hardware is not running" in one.agent.collective("history").out
     wait_until(lambda: one.attention("stranded"), 10, "show to count the node that stays")
     assert "not moved: n2 (1 node): neither its manager nor" in one.agent.collective("plan").out

@@ -302,3 +302,14 @@ void audit_request(struct api_request *req, int code, const char *error)
 			  : "failed",
 		error);
 }
+
+void audit_in_console(struct api_conn *conn, const struct frame *frame)
+{
+	CLEANUP(json_wipep) json *message = NULL;
+	struct envelope e;
+
+	if (frame->type == FRAME_JSON && json_parse(frame->body, frame->len, &message, NULL) == 0 &&
+		envelope_parse(message, &e, NULL) == 0 && e.kind == ENVELOPE_REQUEST &&
+		audit_is_change(&e, false))
+		audit_log(conn->server, &conn->peer, message, NULL, NULL);
+}

@@ -17,6 +17,7 @@ struct api_conn;
 struct api_peer;
 struct api_request;
 struct api_server;
+struct frame;
 struct plan;
 struct trail;
 
@@ -31,6 +32,8 @@ struct audit_limit {
 void audit_request(struct api_request *req, int code, const char *error);
 /* Logs that the peer may not send this message. message NULL: it may not even connect. */
 void audit_forbidden(struct api_server *server, const struct api_peer *peer, const json *message);
+/* Logs a change that the peer asks for within a console. */
+void audit_in_console(struct api_conn *conn, const struct frame *frame);
 /* True: the bridge has sent the message for confluent, which does not pass on who has asked it. */
 bool audit_is_confluent(const struct api_peer *peer, const json *message);
 /* True: the message is confluent's, and stores the status or a key of a node. */

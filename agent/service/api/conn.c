@@ -331,6 +331,12 @@ static void conn_handle_message(struct api_conn *conn, json *message)
 	json_wipe(message);
 }
 
+static void conn_pass_frame(struct api_conn *conn, const struct frame *frame)
+{
+	audit_in_console(conn, frame);
+	conn->current->hooks.frame(frame, conn->current->hooks_arg);
+}
+
 static void conn_handle_frame(struct api_conn *conn, struct frame *frame)
 {
 	struct err err = {""};
@@ -341,7 +347,7 @@ static void conn_handle_frame(struct api_conn *conn, struct frame *frame)
 		return;
 	}
 	if (conn->current && (conn->peer.access == API_FULL || frame->type == FRAME_TEXT)) {
-		conn->current->hooks.frame(frame, conn->current->hooks_arg);
+		conn_pass_frame(conn, frame);
 		return;
 	}
 	if (!conn->looked_up)
@@ -359,7 +365,7 @@ static void conn_handle_frame(struct api_conn *conn, struct frame *frame)
 	else if (!conn->current)
 		conn_handle_message(conn, TAKE(message));
 	else if (conn_check_in_console(conn, message))
-		conn->current->hooks.frame(frame, conn->current->hooks_arg);
+		conn_pass_frame(conn, frame);
 	json_wipe(message);
 }
 

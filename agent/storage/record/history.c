@@ -447,7 +447,8 @@ void history_add(struct etcd_txn *txn, const char *prefix, const struct history_
 
 const char *history_actor(const char *user, const char *origin, char ret[HISTORY_WHO_MAX])
 {
-	snprintf(ret, HISTORY_WHO_MAX, "%s%s%s", user, *origin ? ":" : "", origin);
+	snprintf(ret, HISTORY_WHO_MAX, "%.*s%s%s", HISTORY_USER_MAX - 1, user, *origin ? ":" : "",
+		origin);
 	return ret;
 }
 
