@@ -306,6 +306,11 @@ def test_a_file_has_to_be_opened_by_the_user(site):
                 (firmware, {"filename": "/var/lib/confluent/client_assets/../private/x"}),
                 (data, {"filename": "/passed"}), (data, {"filename": "/var/lib/confluent/private"})):
             assert login.refuses("create", path, parameters), parameters
+        login.send_descriptor({"filename": "/n2.bin", "mode": "rb"}, f.fileno())
+        if CONFLUENT:
+            # no such files exist, so confluent has got the passed ones
+            frames = login.ask("create", firmware, {"filename": "/{node}.bin"})
+            assert sorted(frame["created"].split("/")[1] for frame in frames) == ["n1", "n2"], frames
         assert not login.refuses("create", data, {"filename": "/tmp"})
         assert not login.refuses("update", "/nodes/n1/media/attach", {"url": "http://127.0.0.1/x.iso"})
 

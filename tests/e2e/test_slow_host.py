@@ -4,7 +4,9 @@ import os
 
 import pytest
 
+from harness.reader import as_reader
 from harness.wait import holds_for, wait_until
+from harness.wire import Session
 
 SLOW_HOST = os.environ.get("SLOW_HOST")
 
@@ -78,6 +80,24 @@ def test_a_start_does_not_wait_for_the_name_service(world, host):
     since = len(mgt1.process.lines)
     assert mgt1.term() == 0, "it does not wait at its end either"
     assert "the name service" not in "\n".join(t for _, t in mgt1.process.lines[since:])
+
+
+@pytest.mark.skipif(os.getuid() != 0, reason="another user can't be tried")
+def test_a_reader_needs_no_name_service(world, host):
+    world.options["api"] = {"read_group": "nogroup"}
+    (mgt1,) = world.collective(1)
+    for folder in (world.folder, mgt1.home):
+        os.chmod(folder, 0o711)
+    start_on(host, mgt1)
+    mgt1.run("nodedefine n1")
+    host.hang(host.names)
+
+    def ask():
+        with Session(mgt1.socket, 30) as session:
+            return [session.ask("retrieve", "/nodes/"), session.ask("delete", "/nodes/n1")]
+    listed, refused = as_reader(ask)
+    assert listed == [{"item": {"href": "n1/"}}] and "name service" in refused[0]["error"]
+    assert mgt1.run("nodelist") == "n1\n" and host.seen() == []
 
 
 def test_a_group_that_is_not_there_is_told_and_keeps_nobody_from_starting(world):
