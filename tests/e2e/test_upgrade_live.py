@@ -1,4 +1,4 @@
-"""A running collective with built-in etcd is upgraded from the last release, and both versions work side by side."""
+"""A running collective with built-in etcd is upgraded from a former release, and both versions work side by side."""
 
 import os
 
@@ -6,18 +6,22 @@ import pytest
 
 from harness import detached, released
 from harness.agent import COMMAND
+from harness.following import Site
+from harness.guard import Guard
+from harness.installer import STEPS, Installer, arm
 from harness.load import Load
+from harness.process import Process
 from harness.standin import StandIn
 from harness.wait import wait_until
 
-LAST = "0.2.0"
+FORMER = [pytest.param("0.2.0", marks=pytest.mark.slow), released.LAST]
 
 
 def server(site, title, old):
-    """A standalone server of the last release, or of this tree."""
+    """A standalone server of the site's former release, or of this tree."""
     made = site.agent(title, start=False, name=title)
     made.config["hardware"] = {"socket": os.path.join(made.home, "hardware", "api.sock")}
-    return released.use_released(made, old, LAST).start()
+    return released.use_released(made, old, site.release).start()
 
 
 def found(site, old):
@@ -62,7 +66,7 @@ def exchange_secrets(members, value):
 def check_commands(member):
     """The commands of both versions work with this agent, and print the same."""
     printed = []
-    for version, command in (("old", released.require(LAST)[1]), ("new", COMMAND)):
+    for version, command in (("old", released.require(member.world.release)[1]), ("new", COMMAND)):
         member.command = command
         member.run(f"nodeattrib n2 custom.command={version}")
         assert member.run("nodeattrib n2 custom.command") == f"n2: custom.command: {version}\n"
@@ -85,8 +89,10 @@ def manager_writes(site):
 
 @pytest.mark.takes(20)
 @pytest.mark.essential
-def test_three_members_are_upgraded_while_writes_go_on(own_site):
+@pytest.mark.parametrize("release", FORMER)
+def test_three_members_are_upgraded_while_writes_go_on(own_site, release):
     site = own_site()
+    site.release = release
     with site.set_up():
         mgt1, token = found(site, old=True)
         members = [mgt1, join(mgt1, "mgt2", True, token), join(mgt1, "mgt3", True)]
@@ -117,9 +123,11 @@ def test_three_members_are_upgraded_while_writes_go_on(own_site):
 @pytest.mark.slow
 @pytest.mark.takes(15)
 @pytest.mark.parametrize("founder_is_old", [True, False], ids=["old-founder", "new-founder"])
-def test_each_version_joins_the_other_and_reaches_its_nodes(own_site, request, founder_is_old):
-    released.require(LAST)
+@pytest.mark.parametrize("release", FORMER)
+def test_each_version_joins_the_other_and_reaches_its_nodes(own_site, request, founder_is_old, release):
+    released.require(release)
     site = own_site()
+    site.release = release
     with site.set_up():
         mgt1, token = found(site, founder_is_old)
     mgt2 = join(mgt1, "mgt2", not founder_is_old, token)
@@ -138,3 +146,48 @@ def test_each_version_joins_the_other_and_reaches_its_nodes(own_site, request, f
             wanted = [{"description": {"value": manager.config["hardware"]["socket"]}}]
             wait_until(lambda m=asked, n=number, w=wanted: m.request("retrieve", f"/nodes/n{n}/description") == w,
                        30, f"{asked.title} to reach n{number} through {manager.title}")
+
+
+class ReleasedSite(Site):
+    """Agents, guards and bridges are those of the last release at first."""
+
+    def server(self, title):
+        made = super().server(title)
+        agent = released.use_released(made.agent, True, released.LAST)
+        made.processes["guard"] = Guard(agent.program, agent.config_file, agent.config["hardware"]["guard"],
+                                        agent.enter).process
+        made.processes["bridge"] = Process("bridge", [*agent.enter, agent.program, "-c", agent.config_file, "--bridge"])
+        made.log += made.processes.values()
+        return made
+
+
+def check_following(site, node):
+    """A node is installed, by turns from both servers, and each confluent has the console of its own node."""
+    site.settled([one.agent for one in site.servers])
+    arm(site, node)
+    site.identify(node)
+    site.serving()
+    installer = Installer(node, site.servers[0].state()["uuid"])
+    for number, step in enumerate(STEPS):
+        assert installer.step(step, site.servers[number % 2]), step
+    for number, one in enumerate(site.servers, 1):
+        one.has(node, "deployment.profile", "tiny")
+        one.has_consoles(f"n{number}")
+        assert "state" in site.servers[0].agent.request("retrieve", f"/nodes/n{number}/power/state")[0]
+
+
+@pytest.mark.takes(10)
+def test_bridge_and_guard_outlive_the_upgrade_of_their_agent(worlds):
+    worlds.append(ReleasedSite())
+    site = worlds[-1].start(2)
+    first, second = site.servers
+    processes = [dict(one.processes) for one in site.servers]
+    released.use_released(first.agent, False).restart()
+    check_following(site, "new1")
+    assert [one.processes for one in site.servers] == processes
+    assert all(process.running for one in processes for process in one.values())
+
+    # between the installation and the agent's restart, a bridge that is started again is the new one
+    assert second.processes["bridge"].term() == 0
+    second.start("bridge")
+    check_following(site, "new2")

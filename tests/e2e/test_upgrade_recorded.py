@@ -1,4 +1,4 @@
-"""What release 0.2.0 stored opens whole: built-in etcd, snapshot, bundle, copy on disk, and an enabled confluent."""
+"""What releases from 0.2.0 on stored opens whole: built-in etcd, snapshots, bundle, cache, users, and confluent."""
 
 import os
 import pathlib
@@ -8,22 +8,32 @@ import pytest
 
 from harness import released
 from harness.answers import ask, bundle_format, check_answers, check_secrets
+from harness.backup import collective, load as load_dump
+from harness.findings import wait_finding
+from harness.following_services import MASTER_KEY, UUID, FollowingServices
 from harness.load import judge_clusters
 from harness.released_site import RecordedSite, folders_of, load
-from harness.services import AGENT, CONFLUENT, DROP_IN, GUARD, Services
+from harness.services import AGENT, BRIDGE, CONFLUENT, DROP_IN, GUARD, Services
 from harness.wait import wait_until
 
-SHIPPED = pathlib.Path(__file__).parents[2] / "etc" / DROP_IN
+
+def shipped(name):
+    return (pathlib.Path(__file__).parents[2] / "etc" / name).read_text(encoding="utf-8")
 
 
 # Module scope also keeps these tests on one worker, where none waits for the addresses of another.
-@pytest.fixture(name="recorded", scope="module")
-def load_recorded():
-    return load("collective.json")
+@pytest.fixture(name="recordings", scope="module")
+def load_recordings():
+    return {release: load(release, "collective.json") for release in ("0.2.0", "0.3.0")}
+
+
+@pytest.fixture(name="recorded", params=[pytest.param("0.2.0", marks=pytest.mark.slow), "0.3.0"])
+def choose_recording(request, recordings):
+    return recordings[request.param]
 
 
 @pytest.fixture(name="recorded_site")
-def make_site(worlds, recorded):
+def make_site(worlds, recordings):
     # nodes keep their recorded managers while members are away
     worlds.append(RecordedSite(failover={"start_delay": 600, "delay": 600}))
     return worlds[-1]
@@ -44,6 +54,31 @@ def has_expired(certificate):
     return done.returncode == 1
 
 
+def check_accounts(member, recorded, tmp_path):
+    collective(member, "dump", str(tmp_path / "dump"), "--skipkeys")
+    for kind, accounts in recorded.get("accounts", {}).items():
+        assert load_dump(tmp_path / "dump")[kind] == accounts
+
+
+def check_earlier_snapshot(member, recorded):
+    """Only snapshot-keys.json has its key."""
+    member.run("noderemove n1-n2")
+    collective(member, "restore", recorded["earlier_snapshot"], "--merge")
+    check_secrets(member, recorded)
+
+
+def check_shared_finding(reader, owner, status):
+    """The owner is stopped meanwhile, because it would correct its key."""
+    site = reader.world
+    owner.stop()
+    try:
+        lease = site.etcd.get(site.key(f"active/{owner.title}")).lease
+        site.etcd.put(site.key(f"status/{owner.title}"), status["value"], lease)
+        assert wait_finding(reader, "config_invalid", about=owner.title)["text"] == status["text"]
+    finally:
+        owner.cont()
+
+
 def test_the_copy_on_disk_answers_without_quorum(members, recorded):
     mgt2 = members[1].start()
     assert ask(mgt2, "nodelist")[2].startswith("Showing cached data")
@@ -52,7 +87,7 @@ def test_the_copy_on_disk_answers_without_quorum(members, recorded):
 
 
 @pytest.mark.takes(15)
-def test_the_built_in_etcd_opens_whole(recorded_site, members, recorded):
+def test_the_built_in_etcd_opens_whole(recorded_site, members, recorded, tmp_path):
     certificates = [path for m in members for path in (m.path("srvcert.pem"), m.etcd_path("server.pem"))]
     assert all(map(has_expired, certificates))
     assert [bundle_format(member) for member in members] == [3, 3, 3]
@@ -66,6 +101,7 @@ def test_the_built_in_etcd_opens_whole(recorded_site, members, recorded):
     for member in members:
         check_answers(member, recorded)
         check_secrets(member, recorded)
+    check_accounts(members[0], recorded, tmp_path)
     wait_until(lambda: not any(map(has_expired, certificates)), 30, "all certificates to be renewed")
 
     # the recorded authority admits a server, and the recorded key opens the secrets there
@@ -74,10 +110,13 @@ def test_the_built_in_etcd_opens_whole(recorded_site, members, recorded):
     recorded_site.settled([*members, mgt4])
     check_secrets(mgt4, recorded)
     judge_clusters(members)
+    if "status" in recorded:
+        check_earlier_snapshot(members[0], recorded)
+        check_shared_finding(members[0], members[2], recorded["status"])
 
 
 @pytest.mark.takes(15)
-def test_a_reinstalled_server_is_rescued_from_the_snapshot(members, recorded):
+def test_a_reinstalled_server_is_rescued_from_the_snapshot(members, recorded, tmp_path):
     name = "{by}@{file}".format(**recorded["snapshot"])
     server = next(member for member in members if member.title == recorded["snapshot"]["copy"])
     path = pathlib.Path(server.etcd_path("snapshots", name))
@@ -96,6 +135,7 @@ def test_a_reinstalled_server_is_rescued_from_the_snapshot(members, recorded):
     # candidates depend on who is active
     check_answers(server, recorded, leave_out=["candidates"])
     check_secrets(server, recorded)
+    check_accounts(server, recorded, tmp_path)
 
 
 def files_below(folder):
@@ -107,10 +147,10 @@ def files_below(folder):
 @pytest.mark.slow  # needs root, which the quick check does not
 @pytest.mark.takes(15)
 def test_an_enabled_confluent_stays_enabled_and_can_be_disabled(recorded_site, request):
-    enabled = load("confluent.json")
+    enabled = load("0.2.0", "confluent.json")
     mgt1 = recorded_site.agent("mgt1", start=False)
     del mgt1.config["paths"]["config_dir"]  # the default, which Services leads to the same folder
-    services = Services(mgt1, SHIPPED.read_text(encoding="utf-8"))
+    services = Services(mgt1, shipped(DROP_IN))
     request.addfinalizer(services.close)
     recorded_site.unpack(enabled["disks"], **folders_of(mgt1), units=services.units)
     archived = files_below(mgt1.path("aside-confluent"))
@@ -129,4 +169,36 @@ def test_an_enabled_confluent_stays_enabled_and_can_be_disabled(recorded_site, r
     assert "on its own again" in services.hardware("disable", "--yes")["status"]
     assert services.confluent.nodes() == enabled["nodes"]
     assert archived.items() <= files_below(mgt1.config_dir).items()
+    assert not os.listdir(services.units)
+
+
+@pytest.mark.slow  # needs root
+@pytest.mark.takes(15)
+def test_a_following_confluent_goes_on_following_and_can_be_disabled(recorded_site, request):
+    enabled = load("0.3.0", "confluent.json")
+    mgt1 = recorded_site.agent("mgt1", start=False)
+    services = FollowingServices(mgt1, shipped)
+    request.addfinalizer(services.close)
+    recorded_site.unpack(enabled["disks"], **folders_of(mgt1), units=services.units, collective=services.agent_folder)
+    for unit in (GUARD, BRIDGE, AGENT, CONFLUENT):
+        services.systemctl("start", unit)
+    wait_until(lambda: mgt1.ask("hardware").get("writable"), 60, "mgt1 to have opened its database")
+    shown = services.hardware("show")
+    assert (shown["mode"], shown["bridge"], shown["guard"]) == ("following", "running", "running")
+    check_answers(mgt1, enabled)
+    check_secrets(mgt1, enabled)
+    assert pathlib.Path(services.agent_folder, "confluent-master.key").read_text("ascii") == MASTER_KEY + "\n"
+    assert mgt1.request("retrieve", "/users/")[0]["item"]["href"].startswith("alice")
+
+    change = {"n2": {"info.note": "of confluent"}}
+    assert services.control("write", "_rpc_master_set_node_attributes", None, change, False) is None
+    assert mgt1.run("nodeattrib n2 info.note") == "n2: info.note: of confluent\n"
+    mgt1.run("noderemove n1")
+    wait_until(lambda: "n1" not in services.control("state")["nodes"], 30, "confluent to have lost n1")
+    assert services.control("state")["uuid"] == UUID
+    assert services.hardware("enable", "--yes")["steps"] == []
+
+    assert "on its own again" in services.hardware("disable", "--yes")["status"]
+    assert services.confluent.nodes() == enabled["nodes"]
+    assert pathlib.Path(mgt1.path("service.cfg")).read_text("ascii") == "[http]\nbindport = 4006\n"
     assert not os.listdir(services.units)

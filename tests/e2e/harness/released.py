@@ -1,5 +1,5 @@
 """The programs of releases, which are in $RELEASED/RELEASE (tests/released.sh), and what a collective of three
-of release 0.1.0 left behind when all of it was switched off (../released/). For 0.2.0 see released_site.py.
+of release 0.1.0 left behind when all of it was switched off (../released/). For later ones see released_site.py.
 
 The recorded files are texts. etcd's are its revisions, in order: a new etcd that is given them has the same
 keys at the same revisions, whatever version it is. It has the same cluster id, too, which members remember:
@@ -22,6 +22,7 @@ from .world import World
 RELEASED = os.environ.get("RELEASED")
 FOLDER = os.path.join(os.path.dirname(__file__), "..", "released")
 MEMBERS = ("mgt1", "mgt2", "mgt3")
+LAST = "0.3.0"  # as in ./bootstrap; a test that needs the programs of another release has to be marked `slow`
 
 
 def programs(release="0.1.0"):

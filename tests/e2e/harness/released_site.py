@@ -1,4 +1,4 @@
-"""Servers with built-in etcd as release 0.2.0 left them on their disks (../released/record_0_2_0.py).
+"""Servers with built-in etcd as releases from 0.2.0 on left them on their disks (../released/).
 
 etcd's data and the bundles contain the addresses of the servers, so all recorded sites use the same ones, and take
 turns. The certificates of the servers expired minutes after the recording: today's tests see what later ones will."""
@@ -67,5 +67,5 @@ def folders_of(*servers):
     return found
 
 
-def load(name):
-    return released.load(os.path.join("0.2.0", name))
+def load(version, name):
+    return released.load(os.path.join(version, name))

@@ -25,7 +25,7 @@ from harness.services import CONFLUENT, DROP_IN, Services  # noqa: E402 (needs t
 from harness.wait import wait_until  # noqa: E402 (needs the path)
 
 RELEASE, COMMIT = "0.2.0", "d44c2b48"
-SPARE = 60
+SPARE = 100
 YEAR = 365 * 86400
 BOOT_ID = pathlib.Path("/proc/sys/kernel/random/boot_id").read_text("ascii").strip()
 # 0.1.0 accepted these, 0.2.0 refuses them.
@@ -64,12 +64,12 @@ def make_site():
     return site
 
 
-def server(site, title):
+def server(site, title, release):
     """Not started. A short lease, because tests wait for the recorded one to end."""
-    return released.use_released(site.agent(title, start=False, ttl=8), release=RELEASE)
+    return released.use_released(site.agent(title, start=False, ttl=8), release=release)
 
 
-def save(site, name, content, **more):
+def save(site, release, name, content, **more):
     """Shuts the servers down, and writes the content with all their files."""
     complaints = site.end_agents()
     assert not complaints and not detached.find(site.folder), complaints
@@ -82,7 +82,7 @@ def save(site, name, content, **more):
         lease = pathlib.Path(member.state_dir, "lease")
         lease.write_text(lease.read_text("ascii").replace(BOOT_ID, str(uuid.UUID(int=1))), "ascii")
     disks = site.pack(**folders_of(*site.agents), **more)
-    released.save(os.path.join(RELEASE, name), {**content, "disks": disks})
+    released.save(os.path.join(release, name), {**content, "disks": disks})
 
 
 def catch_up(members):
@@ -103,31 +103,45 @@ def make_snapshot(site, leader):
     return wait_until(lambda: copied(revision), 30, "a snapshot with all nodes")
 
 
-def record_collective(site):
-    members = {name: server(site, name).start() for name in released.MEMBERS}
+def found(site, release):
+    members = {name: server(site, name, release).start() for name in released.MEMBERS}
     mgt1, mgt2, mgt3 = members.values()
     with site.set_up():
         for joiner in (mgt2, mgt3):
             answer = joiner.join(mgt1, mgt1.invite(joiner.title))
             assert answer.rc == 0, answer
     site.wait_voters(3)
-    leader = site.settled(site.agents)
+    site.settled(site.agents)
+    return members
+
+
+def fill(site, members):
     for name, program, *args in record.COMMANDS:
         if not set(args) & set(REFUSED):
             members[name].run(program, *args)
             catch_up(site.agents)
-    snapshot = make_snapshot(site, leader)
+
+
+def describe(site, mgt1):
+    """What tests compare with."""
+    snapshot = make_snapshot(site, site.settled(site.agents))
     catch_up(site.agents)
     site.saved(site.agents)
     answers = [[question, list(record.run(mgt1, *question))] for question in QUESTIONS]
-    save(site, "collective.json", {
+    return {
         "answers": answers, "secrets": record.secrets(mgt1, mgt1.run("nodelist").split()),
-        "cluster_id": f"{mgt1.etcd.cluster_id:x}", "snapshot": {key: snapshot[key] for key in ("file", "by", "copy")}})
+        "cluster_id": f"{mgt1.etcd.cluster_id:x}", "snapshot": {key: snapshot[key] for key in ("file", "by", "copy")}}
+
+
+def record_collective(site):
+    members = found(site, RELEASE)
+    fill(site, members)
+    save(site, RELEASE, "collective.json", describe(site, members["mgt1"]))
 
 
 def record_confluent(site):
     """A confluent with two nodes, a key and a certificate of its own is enabled, which founds a collective."""
-    mgt1 = server(site, "mgt1")
+    mgt1 = server(site, "mgt1", RELEASE)
     drop_in = subprocess.run(["git", "show", f"{COMMIT}:etc/{DROP_IN}"], cwd=HERE, check=True, text=True,
                              capture_output=True).stdout
     services = Services(mgt1, drop_in)
@@ -146,13 +160,13 @@ def record_confluent(site):
                    "answers": [[question, list(record.run(mgt1, *question))]]}
     finally:
         services.close()
-    save(site, "confluent.json", content, units=services.units)
+    save(site, RELEASE, "confluent.json", content, units=services.units)
 
 
-def main():
-    assert released.programs(RELEASE), "RELEASED names no folder with the programs of the release"
-    os.makedirs(os.path.join(HERE, RELEASE), exist_ok=True)
-    for part in (record_collective, record_confluent):
+def run(release, *parts):
+    assert released.programs(release), "RELEASED names no folder with the programs of the release"
+    os.makedirs(os.path.join(HERE, release), exist_ok=True)
+    for part in parts:
         site = make_site()
         try:
             part(site)
@@ -165,4 +179,4 @@ def main():
 
 
 if __name__ == "__main__":
-    main()
+    run(RELEASE, record_collective, record_confluent)
