@@ -231,7 +231,8 @@ def test_what_is_installed_and_what_root_may_not_read(dep):
 
 
 @pytest.mark.takes(4)
-def test_a_member_of_the_last_release_or_one_that_is_down_is_never_ok(world):
+@pytest.mark.slow
+def test_a_member_of_release_0_2_0_or_one_that_is_down_is_never_ok(world):
     first, _ = world.found()
     assert check(first)["ok"] and set(results(check(first)).values()) == {"ok", "skipped"}
     old = released.use_released(world.agent("mgt2", start=False, name="mgt2"), True, "0.2.0").start()

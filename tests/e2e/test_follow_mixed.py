@@ -41,7 +41,7 @@ def install_beside(site, agent, program):
 
 
 @pytest.mark.takes(5)
-@pytest.mark.parametrize("old", [False, True], ids=["this release", "0.2.0"])
+@pytest.mark.parametrize("old", [False, pytest.param(True, marks=pytest.mark.slow)], ids=["this release", "0.2.0"])
 def test_a_member_that_feeds_works_beside_one_that_is_followed(following, old):
     """Also with what only newer members write: a user, the site's UUID, a node's key."""
     agent = released.use_released(following.agent("mgt2", start=False, name="mgt2"), old, "0.2.0")

@@ -66,6 +66,7 @@ def test_the_command_after_a_deletion_has_all_nodes_of_an_irregular_list(world):
     assert mgt1.run("nodeattrib everything collective.managercandidates").count(": mgt1\n") == 120
 
 
+@pytest.mark.slow
 def test_an_older_agent_does_not_take_an_assignment_for_a_rebalancing(world):
     program, _ = released.require("0.2.0")
     old = world.agent("mgt1", name="mgt1", start=False)

@@ -292,6 +292,7 @@ def test_users_survive_a_rescue(own_site):
     assert has_password(stored(mgt2)["users"]["alice"], "one")
 
 
+@pytest.mark.slow
 def test_beside_a_leader_of_the_release_without_users(world):
     """It does not seal them anew, and shows values that it would not have taken."""
     released.require("0.2.0")

@@ -171,6 +171,7 @@ def test_two_servers_are_ok_while_the_learner_answers(own_site):
     wait_check(mgt1, 0, line)
 
 
+@pytest.mark.slow
 def test_beside_release_0_2_0(world):
     mgt1, token = world.found()
     mgt2 = use_released(world.agent("mgt2", start=False), release="0.2.0").start()
