@@ -72,14 +72,20 @@ def pytest_itemcollected(item):
         item.add_marker(pytest.mark.confluent)
 
 
+def _deselect(config, items, marker):
+    config.hook.pytest_deselected(items=[item for item in items if item.get_closest_marker(marker)])
+    items[:] = [item for item in items if not item.get_closest_marker(marker)]
+
+
 @pytest.hookimpl(tryfirst=True)
 def pytest_collection_modifyitems(config, items):
     """What runs side by side (run.sh: --dist loadgroup) is a test; tests that share a site are one
     piece, for one worker. The pieces that take longest begin first, so that none is left at the end
     while the other workers have nothing to do."""
     if not CONFLUENT:
-        config.hook.pytest_deselected(items=[item for item in items if item.get_closest_marker("real_confluent")])
-        items[:] = [item for item in items if not item.get_closest_marker("real_confluent")]
+        _deselect(config, items, "real_confluent")
+    elif config.option.markexpr == "confluent":
+        _deselect(config, items, "stand_in")
     if not hasattr(config, "workerinput"):
         return
     takes = collections.Counter()

@@ -12,6 +12,7 @@ import subprocess
 import pytest
 
 from harness.confluent import CONFLUENT
+from harness.follower_link import Frames
 from harness.following import RealSite
 from harness.node_key import GREETING, Handshake, Refused, register
 from harness.wait import wait_until
@@ -271,8 +272,13 @@ def test_other_tls_does_not_reach_the_agent(members):
     one, _ = members
     context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
     context.check_hostname, context.verify_mode = False, ssl.CERT_NONE
-    with pytest.raises(OSError), one.host.connect((one.host.ip, AGENT_PORT), 30) as plain:
-        context.wrap_socket(plain)
+    with one.host.connect((one.host.ip, AGENT_PORT), 30) as plain:
+        if CONFLUENT:
+            with Frames(context.wrap_socket(plain)) as frames:
+                assert frames.receive() == "Confluent -- v4 --"
+        else:
+            with pytest.raises(OSError):
+                context.wrap_socket(plain)
 
 
 def test_a_member_never_connects_from_the_port_of_a_node(members):

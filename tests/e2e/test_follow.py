@@ -3,14 +3,13 @@
 import functools
 import hashlib
 import itertools
-import os
 import re
 import ssl
 
 import msgpack
 import pytest
 
-from harness.confluent import CONFLUENT
+from harness.confluent import CONFLUENT, answers_in_upper_case
 from harness.follower import crypt
 from harness.follower_database import VERSIONS, recorded
 from harness.follower_link import LENGTH, sized
@@ -300,19 +299,6 @@ def test_power_reaches_the_manager_from_every_agent_and_confluent(following):
         assert following.power() == {f"n{i}": state for i in (1, 2, 3)}
 
 
-def expect_upper_case(session, manager, node):
-    """The real confluent has connected to the node's BMC."""
-    wait_until(lambda: node in manager.state()["connected"], DEADLINE, f"{manager} to reach the console of {node}")
-    # 4.0 ends a session in which something is typed before its manager has answered
-    while "connectstate" not in session.receive():
-        pass
-    word, seen = f"hello{os.urandom(4).hex()}", ""
-    session.send(word.encode(), TEXT)
-    while word.upper() not in seen:
-        frame = session.receive()
-        seen += frame if isinstance(frame, str) else ""
-
-
 def test_a_console_reaches_the_manager_from_every_agent_and_confluent(following):
     for path in [path for one in following.servers for path in (one.socket, one.agent.socket)]:
         for number, manager in enumerate(following.servers, 1):
@@ -321,7 +307,8 @@ def test_a_console_reaches_the_manager_from_every_agent_and_confluent(following)
                 session.send({"operation": "start", "path": f"/nodes/n{number}/console/session"})
                 assert session.receive() == {"started": 1}
                 if manager.confluent:
-                    expect_upper_case(session, manager, f"n{number}")
+                    wait_until(lambda: f"n{number}" in manager.state()["connected"], DEADLINE, "the BMC to answer")
+                    assert answers_in_upper_case(session)
                     continue
                 assert session.receive() == f"n{number} at {manager}\r\n"
                 session.send(b"hello\r", TEXT)

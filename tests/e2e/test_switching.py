@@ -6,8 +6,9 @@ import re
 
 import pytest
 
-from harness.confluent import BMC_PASSWORD, BMC_USER
+from harness.confluent import BMC_PASSWORD, BMC_USER, answers_in_upper_case
 from harness.confluent_machine import Room
+from harness.installer import together
 from harness.wait import wait_until
 
 pytestmark = pytest.mark.real_confluent
@@ -16,58 +17,47 @@ PAGE = os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "doc
 DEADLINE = 120  # seconds
 OWN = "/opt/confluent/bin/collective"
 
-ROLES = """Power:
-  retrieve:
-  - /node*/power/state
+ROLES = """allowedbyrole:
+  Power:
+    retrieve:
+    - /node*/power/state
 """
-# n1 to n3 have BMCs. The servers, the PDU and n8 have no manager.
-DATABASE = f"""
-nodedefine mgt1,mgt2,mgt3
-nodedefine pdu1 type=generic info.note='row 1, Größe "M"'
-nodegroupattrib everything dns.domain=cluster.example
-nodegroupdefine compute collective.managercandidates=mgt1,mgt2,mgt3 net.ipv4_address='10.1.0.{{n1}}/16' \\
-    net.ib.hostname='{{node}}-ib' location.u='{{n1*2}}' crypted.rootpassword=root1
-nodegroupdefine ipmi hardwaremanagement.method=ipmi console.method=ipmi secret.hardwaremanagementuser={BMC_USER} \\
-    secret.hardwaremanagementpassword=outdated
-nodegroupdefine rack2 collective.managercandidates=mgt2,mgt3 location.rack=2 deployment.lock=locked
-nodegroupdefine odd noderange=n1,n3,n5
-for n in 1 2 3; do nodedefine n$n groups=ipmi,compute collective.manager=mgt$n bmcpass={BMC_PASSWORD}; done
-nodedefine n4-n7 groups=rack2,compute collective.manager=mgt3
-nodedefine n8 groups=compute,rack2 custom.owner=physics deployment.profile=alma9
-nodeattrib n5 location.u=40 net.hostname='{{node}}-{{location.rack}}' net.bootable=true id.serial=S5
-nodeattrib n6 secret.snmpcommunity=private deployment.pendingprofile=alma9 deployment.apiarmed=once
-confetty create /users/alice role=Administrator password=first
-confetty create /users/bob role=Operator password=second
-confetty create /users/carol role=Power password=third
-confetty create /usergroups/watchers role=Monitor
-"""
-CHANGES = ("nodedefine n9 groups=compute collective.manager=mgt2", "noderemove n7", "nodeattrib n5 -c id.serial",
-           "nodegroupattrib compute location.room='r{n1/4}'", "confetty create /users/dave role=Monitor")
 PASSWORDS = {"alice": "first", "bob": "second", "carol": "third"}
-# What confluent's own tools show.
-FACTS = """
-nodeattrib everything --blame
-for group in $(nodegrouplist | sort); do nodegroupattrib $group; done
-for kind in users usergroups; do
-    for name in $(confetty ls /$kind | sort); do echo $name; confetty show /$kind/$name | sort; done
-done
-confetty show /uuid
-"""
-CONSOLE = """
-import sys
-sys.path.append("/opt/standin")
-from wire import TEXT, Session
-with Session("/run/confluent/api.sock", 10) as session:
-    session.send({"operation": "start", "path": f"/nodes/{sys.argv[1]}/console/session"})
-    assert session.receive() == {"started": 1}
-    while "connectstate" not in session.receive():
-        pass
-    session.send(sys.argv[2].encode(), TEXT)
-    seen = ""
-    while sys.argv[2].upper() not in seen:
-        frame = session.receive()
-        seen += frame if isinstance(frame, str) else ""
-"""
+# n1 to n3 have BMCs. The servers, the PDU and n8 have no manager.
+DATABASE = [
+    ("create", "/noderange/", {"name": "mgt1,mgt2,mgt3"}),
+    ("create", "/nodes/", {"name": "pdu1", "type": "generic", "info.note": 'row 1, Gr\xf6\xdfe "M"'}),
+    ("update", "/nodegroups/everything/attributes/current", {"dns.domain": "cluster.example"}),
+    ("create", "/nodegroups/", {
+        "name": "compute", "collective.managercandidates": "mgt1,mgt2,mgt3", "net.ipv4_address": "10.1.0.{n1}/16",
+        "net.ib.hostname": "{node}-ib", "location.u": "{n1*2}", "crypted.rootpassword": "root1"}),
+    ("create", "/nodegroups/", {
+        "name": "ipmi", "hardwaremanagement.method": "ipmi", "console.method": "ipmi",
+        "secret.hardwaremanagementuser": BMC_USER, "secret.hardwaremanagementpassword": "outdated"}),
+    ("create", "/nodegroups/", {"name": "rack2", "collective.managercandidates": "mgt2,mgt3", "location.rack": "2"}),
+    *[("create", "/nodes/", {"name": f"n{n}", "groups": "ipmi,compute", "collective.manager": f"mgt{n}",
+                             "secret.hardwaremanagementpassword": BMC_PASSWORD}) for n in (1, 2, 3)],
+    ("create", "/noderange/", {"name": "n4-n7", "groups": "rack2,compute", "collective.manager": "mgt3"}),
+    ("create", "/nodes/", {"name": "n8", "groups": "compute,rack2", "custom.owner": "physics"}),
+    ("create", "/nodegroups/", {"name": "odd", "noderange": "n1,n3,n5"}),
+    ("update", "/nodes/n5/attributes/current", {
+        "location.u": "40", "net.hostname": "{node}-{location.rack}", "net.bootable": "true", "id.serial": "S5"}),
+    ("update", "/nodes/n6/attributes/current", {
+        "secret.snmpcommunity": "private", "deployment.pendingprofile": "alma9", "deployment.apiarmed": "once"}),
+    ("update", "/nodes/n4/attributes/current", {"deployment.profile": "alma9"}),
+    ("update", "/nodes/n4/deployment/lock", {"lock": "locked"}),
+    *[("create", "/users/", {"name": name, "role": role, "password": PASSWORDS[name]})
+      for name, role in (("alice", "Administrator"), ("bob", "Operator"), ("carol", "Power"))],
+    ("create", "/usergroups/", {"name": "watchers", "role": "Monitor"}),
+]
+# Between the switch and the way back.
+CHANGES = [
+    ("create", "/nodes/", {"name": "n9", "groups": "compute", "collective.manager": "mgt2"}),
+    ("delete", "/nodes/n7"),
+    ("update", "/nodes/n5/attributes/current", {"id.serial": None}),
+    ("update", "/nodegroups/compute/attributes/current", {"location.room": "r{n1+4}"}),
+    ("create", "/users/", {"name": "dave", "role": "Monitor"}),
+]
 
 
 def steps(heading):
@@ -90,10 +80,36 @@ def repeat(server, line, wanted=""):
 def wait_active(server, count):
     """In confluent's own collective mode."""
     def are_active():
-        out = server.type(f"{OWN} show")
-        assert "Quorum: True" in out and len(set(re.findall(r"mgt\d", out.split("Offline")[0]))) == count, out
+        with server.session() as session:
+            shown = session.collective(operation="show")
+        assert shown.get("quorum") and len({shown["leader"], *shown["active"]}) == count, shown
         return True
     wait_until(are_active, DEADLINE, f"{count} active members", every=1)
+
+
+def facts(server):
+    """Lines that say what the site has."""
+    lines = server.type("nodeattrib everything --blame").splitlines()
+    for kind in ("users", "usergroups"):
+        for name in sorted(frame["item"]["href"] for frame in server.request("retrieve", f"/{kind}/")):
+            found = dict(item for frame in server.request("retrieve", f"/{kind}/{name}") for item in frame.items())
+            lines.append(f"{kind}/{name}: {found['role']['value']}, password: {found.get('password', {}).get('isset')}")
+    return lines + [repr(server.request("retrieve", path)) for path in ("/uuid", "/noderange/odd/nodes/")]
+
+
+def has_power(server):
+    frames = server.request("retrieve", "/noderange/n1-n3/power/state")
+    found = {node: about for frame in frames for node, about in frame["databynode"].items()}
+    assert found == dict.fromkeys(["n1", "n2", "n3"], {"state": {"value": "on"}})
+    return True
+
+
+def has_console(server, node):
+    with server.session() as session:
+        session.sock.settimeout(15)
+        session.send({"operation": "start", "path": f"/nodes/{node}/console/session"})
+        assert session.receive() == {"started": 1}
+        return answers_in_upper_case(session)
 
 
 class Administrator:
@@ -104,17 +120,21 @@ class Administrator:
         self.facts = None
 
     def expect_all_to_work(self):
-        for server in self.servers:
-            def has_facts(server=server):
-                assert server.type(FACTS).splitlines() == self.facts
-                return True
-            wait_until(has_facts, DEADLINE, f"{server.name} to have the database", every=1)
-            repeat(server, "nodepower n1-n3 | sort", "n1: on\nn2: on\nn3: on\n")
-        for number, server in enumerate(self.servers):
-            repeat(server, f"python3 /opt/standin/console.py n{(number + 1) % 3 + 1} hello{os.urandom(4).hex()}")
-        for server, (user, password) in zip(self.servers, PASSWORDS.items()):
+        """Each server has the database, all power, the console of another's node, and takes a user's password."""
+        def check(number):
+            server, (user, password) = self.servers[number], list(PASSWORDS.items())[number]
+            wait_until(lambda: has_power(server), DEADLINE, f"power at {server.name}", every=1)
+            assert facts(server) == self.facts, server.name
+            wait_until(lambda: has_console(server, f"n{(number + 1) % 3 + 1}"), DEADLINE, f"a console at {server.name}",
+                       every=1)
             remote = f"CONFLUENT_HOST={server.name} CONFLUENT_USER={user} CONFLUENT_PASSPHRASE={password}"
             repeat(server, f"echo y | HOME=$(mktemp -d) {remote} nodepower n2", "n2: on")
+        together(check, range(len(self.servers)))
+
+    def set_role_again(self):
+        """The export has no role of the site's own."""
+        assert {"role": {"value": "Stub"}} in self.servers[0].request("retrieve", "/users/carol")
+        self.servers[0].request("update", "/users/carol", {"role": "Power"})
 
     def type(self, line):
         prompt = re.fullmatch(r"\[root@(\w+)\]# (.*)", line)
@@ -134,6 +154,7 @@ class Administrator:
         found, joined = [], 1
         actions = {
             "Install the agent": lambda: [server.install_agent() for server in self.servers],
+            "Let the others join": self.set_role_again,
             "When power and consoles work": self.expect_all_to_work,
             "Remove the package": lambda: [server.remove_agent() for server in self.servers]}
         for text, lines in steps(heading):
@@ -162,35 +183,33 @@ def make_room():
 
 
 def set_up(room):
-    first, *others = room.servers.values()
-    for server in room.servers.values():
-        with open(os.path.join(os.path.dirname(__file__), "harness", "wire.py"), encoding="ascii") as f:
-            server.write("/opt/standin/wire.py", f.read())
-        server.write("/opt/standin/console.py", CONSOLE)
+    def start(server):
         server.write("/etc/confluent/authorization.yaml", ROLES)
-        server.shell("chown -R confluent: /etc/confluent; systemctl enable --now confluent")
-    for server in room.servers.values():
-        repeat(server, "nodelist")
-        server.type(f"{OWN} gencert")
+        server.type(f"{OWN} gencert && chown -R confluent: /etc/confluent && systemctl enable --now confluent")
+        wait_until(lambda: server.request("retrieve", "/version"), DEADLINE, "confluent to answer", every=0.5)
+        wait_until(lambda: server.host.connect(("127.0.0.1", 13001)).close() or True, DEADLINE, "its port", every=0.5)
+
+    first, *others = room.servers.values()
+    together(start, room.servers.values())
     for count, server in enumerate(others, 2):
         repeat(first, f"ssh {server.name} {OWN} join mgt1 -i $({OWN} invite {server.name})", "Success")
         wait_active(first, count)
-    for line in DATABASE.replace("\\\n", "").strip().splitlines():
-        first.type(line)
+    for request in DATABASE:
+        first.request(*request)
     for number in (1, 2, 3):
-        first.type(f"nodeattrib n{number} bmc={room.bmc()}")
+        first.request("update", f"/nodes/n{number}/attributes/current", {"hardwaremanagement.manager": room.bmc()})
 
 
-@pytest.mark.takes(240)
+@pytest.mark.takes(120)
 def test_a_site_switches_and_returns_with_all_that_it_had(room):
     set_up(room)
     administrator = Administrator(room)
     first = administrator.servers[0]
-    administrator.facts = first.type(FACTS).splitlines()
+    administrator.facts = facts(first)
     print("\n".join(administrator.facts))
-    for line in ("n5: net.hostname: n5-2 (derived from expression \"{node}-{location.rack}\")", 'role="Power"',
-                 "n4: deployment.lock: locked (inherited from group rack2)", 'role="Monitor"'):
-        assert line in administrator.facts
+    for line in ("n5: net.hostname: n5-2 (derived from", "n4: location.rack: 2 (inherited from group rack2)",
+                 "users/carol: Power, password: True", "usergroups/watchers: Monitor"):
+        assert any(fact.startswith(line) for fact in administrator.facts), line
     administrator.expect_all_to_work()
 
     assert administrator.follow("To this collective mode") == ["Install the agent", "When power and consoles work"]
@@ -198,13 +217,13 @@ def test_a_site_switches_and_returns_with_all_that_it_had(room):
         assert '"following"' in server.type("collective hardware show --json")
 
     # The way back has to bring what has changed since.
-    for line in CHANGES:
-        first.type(line)
-    before, administrator.facts = administrator.facts, first.type(FACTS).splitlines()
+    for request in CHANGES:
+        first.request(*request)
+    before, administrator.facts = administrator.facts, facts(first)
     assert administrator.facts != before
 
-    assert administrator.follow("Back to confluent's own collective mode") == ["When power and consoles work",
-                                                                               "Remove the package"]
+    assert administrator.follow("Back to confluent's own collective mode") == [
+        "Let the others join", "When power and consoles work", "Remove the package"]
     for server in administrator.servers:
         assert server.type("command -v collective") == OWN + "\n"
         wait_active(server, 3)

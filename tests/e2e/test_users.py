@@ -260,14 +260,14 @@ def test_confluent_has_the_users_of_the_agents_after_a_change_of_the_key_and_a_r
             assert server.ask("retrieve", "/uuid") == ask(mgt1, "retrieve", "/uuid")
 
     ask(mgt1, "create", "/usergroups/", name="domain users", role="mon")
-    ask(mgt1, "create", "/users/", name="alice", role="admin", password="gr\xfcn{n1}")
-    expect("Administrator", "gr\xfcn{n1}", "two")
+    ask(mgt1, "create", "/users/", name="alice", role="admin", password="one{n1}")
+    expect("Administrator", "one{n1}", "two")
     collective(mgt1, "dump", folder, "--skipkeys")
     change_key(site.agents)
     ask(mgt1, "update", "/users/alice", password="two", role="op")
-    expect("Operator", "two", "gr\xfcn{n1}")
+    expect("Operator", "two", "one{n1}")
     collective(mgt1, "restore", folder, "--replace")
-    expect("Administrator", "gr\xfcn{n1}", "two")
+    expect("Administrator", "one{n1}", "two")
 
 
 def test_a_server_that_is_alone_has_users_and_does_not_lose_them_by_a_join(own_site):

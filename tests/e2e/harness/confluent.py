@@ -36,7 +36,7 @@ from .process import Process
 from .required import missing
 from .serial import CONTROLLER, CONTROLLER_COMMANDS
 from .wait import wait_until
-from .wire import Session
+from .wire import TEXT, Session
 
 CONFLUENT = os.environ.get("CONFLUENT", "")
 PROGRAM = ["/opt/confluent/bin/confluent", "-f", "-o"]
@@ -102,6 +102,19 @@ exec "$@"
 def version():
     text = pathlib.Path(CONFLUENT, "lib/python/confluent/__init__.py").read_text(encoding="ascii")
     return re.search(r"__version__ = ['\"](.*)['\"]", text)[1]
+
+
+def answers_in_upper_case(session):
+    """Types into a console that has started, and waits for the answer of its node."""
+    # 4.0 ends a session in which something is typed before the node's manager has answered.
+    while "connectstate" not in session.receive():
+        pass
+    word, seen = f"hello{os.urandom(4).hex()}", ""
+    session.send(word.encode(), TEXT)
+    while word.upper() not in seen:
+        frame = session.receive()
+        seen += frame if isinstance(frame, str) else ""
+    return True
 
 
 class NameServer:

@@ -17,6 +17,7 @@ from .machine import Machine
 from .netns import Wire, why_not
 from .required import missing
 from .serial import Serial
+from .wire import Session
 
 BUILD = os.environ.get("BUILD", "")
 
@@ -38,6 +39,7 @@ exec "$@"
 
 UNIT = """[Service]
 User=confluent
+Environment=PYTHONPATH=/opt/confluent/lib/python
 AmbientCapabilities=CAP_CHOWN CAP_NET_BIND_SERVICE CAP_NET_RAW CAP_SETGID CAP_SETUID
 ConfigurationDirectory=confluent
 RuntimeDirectory=confluent
@@ -50,6 +52,7 @@ Restart=on-failure
 [Install]
 WantedBy=multi-user.target
 """
+PROFILE = "export PATH=/opt/confluent/bin:$PATH PYTHONPATH=/opt/confluent/lib/python\n"
 FORKING = "Type=forking\nExecStart=/opt/confluent/bin/confluent"
 NOTIFYING = "Type=notify\nExecStart=/opt/confluent/bin/confluent -f"
 
@@ -80,7 +83,7 @@ class Server(Machine):
                 "etc/machine-id": "",
                 "etc/hosts": "127.0.0.1 localhost\n" + hosts,
                 "etc/resolv.conf": "nameserver 127.0.0.1\n",
-                "etc/profile.d/confluent_env.sh": "export PATH=/opt/confluent/bin:$PATH\n",
+                "etc/profile.d/confluent_env.sh": PROFILE,
                 "etc/systemd/system/confluent.service": UNIT.format(start=FORKING if version() < "4" else NOTIFYING),
                 "root/.profile": ""}.items():
             (root / path).parent.mkdir(parents=True, exist_ok=True)
@@ -89,6 +92,17 @@ class Server(Machine):
         return ([*self.host.enter, "unshare", "--mount", "sh", "-euc", MOUNT, self.name, self.disk],
                 [f"--directory={root}", f"--bind-ro={CONFLUENT}:/opt/confluent",
                  f"--bind-ro={self.room.folder}/built:/srv/built", f"--bind={self.room.folder}/ssh.sock:/run/ssh.sock"])
+
+    def session(self):
+        """At the socket that commands use."""
+        return Session(f"/proc/{self._first_process()}/root/run/confluent/api.sock", 60)
+
+    def request(self, operation, path, parameters=None):
+        """The frames of an answer without an error."""
+        with self.session() as session:
+            frames = session.ask(operation, path, parameters)
+        assert not any("error" in frame for frame in frames), (path, frames)
+        return frames
 
     def login(self, line):
         """As ask(), in a login shell."""
@@ -103,7 +117,7 @@ class Server(Machine):
     def install_agent(self):
         """As docs/setup.md has it for a build from source, but the build may have another prefix than /usr."""
         self.shell("cd /srv/built; find . ! -type d | tar -c -T - | tar -x -C /\n"
-                   "[ -e /usr/bin/collective ] || ln -s $(find . -path '*/bin/collective' -type f | cut -c 2-) /usr/bin\n"
+                   "[ -e /usr/bin/collective ] || ln -s /$(find * -path '*/bin/collective' -type f) /usr/bin\n"
                    "systemd-sysusers; systemd-tmpfiles --create collective.conf\n"
                    "systemctl daemon-reload; systemctl enable --now collectived")
 
@@ -113,7 +127,7 @@ class Server(Machine):
                    "cd /srv/built; find . ! -type d | (cd /; xargs rm -f); rm -f /usr/bin/collective")
 
     def dump(self):
-        logs = self.run("sh", "-c", "cd /var/log/confluent; tail -n 15 events trace stderr", check=False)
+        logs = self.run("sh", "-c", "cd /var/log/confluent; tail -n 15 events trace", check=False)
         return f"{super().dump()}{logs}{self.process.text[-1000:]}\n"
 
 

@@ -40,7 +40,7 @@ class Deployer(Server):
 
     def __init__(self, agent, version="3.15.6"):
         super().__init__(agent, version)
-        self.files = pathlib.Path(self.confluent.home, "var/lib") if self.confluent else pathlib.Path(agent.home, "files")
+        self.files = pathlib.Path(agent.home, "confluent/var/lib" if self.confluent else "files")
         self.files.mkdir(parents=True)
         agent.config["hardware"]["files"] = str(self.files)
         agent.write_config()

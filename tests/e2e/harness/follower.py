@@ -191,7 +191,7 @@ class Program:
             self.greet(frames, form["greeting"])
             request = frames.receive()
             while "username" in request:
-                if self.database.password_fits(request["username"], request["password"]):
+                if self.database.password_fits(request["username"], request["password"], self.version):
                     frames.send(form["login"])
                     return self.serve_requests(frames, frames.receive())
                 frames.send(form["wrong password"])

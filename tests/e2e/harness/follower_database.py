@@ -68,13 +68,14 @@ class Database:
     def is_own(self, node):
         return self.value(node, MANAGER) == self.name
 
-    def password_fits(self, user, password):
+    def password_fits(self, user, password, version):
         stored = self.data["users"].get(user, {}).get("cryptpass")
         if not stored:
             return False
         salt, digest = (base64.b64decode(part) for part in stored.split("!"))
+        encoding = "latin-1" if version < "4" else "utf-8"
         fits = (self.last_passwords.pop(user, None) == password or
-                hashlib.pbkdf2_hmac("sha256", password.encode(), salt, 10000) == digest)
+                hashlib.pbkdf2_hmac("sha256", password.encode(encoding), salt, 10000) == digest)
         if fits:
             self.last_passwords[user] = password
         return fits

@@ -34,8 +34,8 @@ done
 exec "$@"
 """
 
-# The first process of a container outlives systemd-nspawn. So when the test's process ends without kill(), this ends all
-# that is in the machine's control groups, and removes them.
+# The first process of a container outlives systemd-nspawn. So when the test's process ends without kill(), this ends
+# all that is in the machine's control groups, and removes them.
 WARDEN = """
 read -r _ && exit
 for group in /sys/fs/cgroup/$0 /sys/fs/cgroup/*/$0; do
