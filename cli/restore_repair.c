@@ -9,6 +9,7 @@
 #include "base/text.h"
 #include "expression/attribute.h"
 #include "model/db.h"
+#include "wire/plain.h"
 
 #define LOCK	 "deployment.lock"
 #define REDACTED "*REDACTED*"
@@ -180,29 +181,6 @@ static const json *repair_inherited(const struct repair *r, const char *name)
 	return item;
 }
 
-/* Appends the value as confluent's nodeattrib shows it, and as JSON where that has no form for it. */
-static int repair_print(const json *value, struct buf *b)
-{
-	const json *it;
-	bool truth;
-	int rc = 0;
-
-	if (json_text(value))
-		return buf_str(b, json_text(value));
-	if (json_as_bool(value, &truth))
-		return buf_str(b, truth ? "True" : "False");
-	if (!json_is_array(value))
-		return json_is_null(value) ? 0 : json_print(value, b);
-	json_foreach(it, value)
-	{
-		if (rc == 0 && it != json_first(value))
-			rc = buf_str(b, ",");
-		if (rc == 0)
-			rc = repair_print(it, b);
-	}
-	return rc;
-}
-
 /* Removes the characters that no value can have. Returns the size in etcd, where literal braces are doubled. */
 static size_t repair_characters(const struct repair *r, const char *name, struct buf *b)
 {
@@ -229,7 +207,7 @@ static json *repair_text(
 	CLEANUP(buf_wipe) struct buf text = BUF_INIT(ATTRIBUTE_VALUE_MAX);
 	json *item;
 
-	if (repair_print(value, &text) < 0 ||
+	if (plain_print(value, &text) < 0 ||
 		(repair_characters(r, name, &text) > ATTRIBUTE_VALUE_MAX &&
 			text_eq(member, "value"))) {
 		repair_note(r, name, "is left out: it is longer than %zu KiB",

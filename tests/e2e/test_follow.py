@@ -182,7 +182,7 @@ def test_a_bare_string_is_literal(following, server):
 REFUSED = {
     "unknown attribute": (SET, None, {"n1": {"no.such": "x"}}, False),
     "unknown node": (SET, None, {"nobody": {"info.note": "x"}}, False),
-    "invalid value": (SET, None, {"n1": {"console.logging": "sometimes"}}, False),
+    "invalid hash": (SET, None, {"n1": {"crypted.rootpassword": {"hashvalue": "clear"}}}, False),
     "a path for a name": (SET, None, {"../users/eve": {"role": "Administrator"}}, True),
     "a range for a name": ("_rpc_master_del_nodes", None, ["n1-n3"]),
     "a new member": ("add_collective_member", "evil", "127.0.0.1", "sha512$00", None),
@@ -191,8 +191,8 @@ REFUSED = {
     "no arguments": (SET,),
     "wrong types": (SET, 7, ["n1"], "x"),
     "a node that is no map": (SET, None, {"n1": 7}, False),
-    "no UTF-8": (SET, None, {"n1": {"info.note": "\udcff"}}, False),
-    "a NUL": (SET, None, {"n1": {"info.note": "a\0b"}}, False),
+    "no UTF-8": (SET, None, {"n1": {"secret.ipmikg": "\udcff"}}, False),
+    "a NUL": (SET, None, {"n1": {"secret.ipmikg": "a\0b"}}, False),
 }
 
 

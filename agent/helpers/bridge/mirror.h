@@ -83,6 +83,9 @@ char *mirror_take_console(struct mirror *m);
 
 /* ---- questions ---- */
 
+/* The name under which confluent's attribute is stored; free() it. One that only a later confluent knows is stored as a custom
+ * one, as by an import, and confluent gets it back under its own name. */
+char *mirror_stored_name(const struct mirror *m, const char *attribute);
 /* Of the last mirror_complete(); 0: there was none. */
 int64_t mirror_revision(const struct mirror *m);
 /* Confluent has all changes up to this revision. */

@@ -10,6 +10,7 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "bridge/message.h"
+#include "expression/attribute.h"
 #include "model/db.h"
 
 #define API_KEY "crypted.selfapikey"
@@ -44,6 +45,36 @@ static json *view_replace(json *node, const char *attribute)
 	return json_set(node, attribute, json_new_object());
 }
 
+char *mirror_stored_name(const struct mirror *m, const char *attribute)
+{
+	if (attribute_find(attribute) || !attribute_name_valid(attribute) ||
+		text_starts(attribute, "crypted.") || !m->attributes ||
+		!view_takes(m, attribute, false))
+		return xstrdup(attribute);
+	return xasprintf(
+		"custom.%s%s", text_starts(attribute, "secret.") ? "nodesecret." : "", attribute);
+}
+
+/* Reverses mirror_stored_name(): adds the item under confluent's name. False: it has no other name. */
+static bool view_add_original(const struct mirror *m, json *node, const json *item)
+{
+	const char *name = text_after(json_name(item), "custom.nodesecret.");
+	const char *value = message_text(item, "value");
+	CLEANUP(freep) char *stored = NULL;
+
+	if (!name)
+		name = text_after(json_name(item), "custom.");
+	stored = name ? mirror_stored_name(m, name) : NULL;
+	if (!text_eq(stored, json_name(item)))
+		return false;
+	/* confluent refuses a string for a boolean attribute */
+	if (!text_starts(name, "secret.") && (text_eq(value, "True") || text_eq(value, "False")))
+		json_set_bool(view_replace(node, name), "value", attribute_truth(value));
+	else
+		json_set(node, name, json_clone(item));
+	return true;
+}
+
 static json *view_node(const struct mirror *m, const struct entry *e, bool loading)
 {
 	const struct entry *member = mirror_find(m, MIRROR_MEMBERS, e->name);
@@ -58,7 +89,8 @@ static json *view_node(const struct mirror *m, const struct entry *e, bool loadi
 		return NULL;
 	for (const json *at = json_first(node), *next; at; at = next) {
 		next = json_next(at);
-		if (!view_takes(m, json_name(at), loading))
+		if (!view_takes(m, json_name(at), loading) ||
+			(!loading && view_add_original(m, node, at)))
 			json_remove(node, json_name(at));
 	}
 	/* a follower fails every request that involves a node without a manager, such as the PDU of an own node */

@@ -10,6 +10,7 @@
 #include "base/b64.h"
 #include "base/mem.h"
 #include "base/text.h"
+#include "wire/plain.h"
 
 #define BYTES_MAX 1024 /* of a salt or a hash */
 
@@ -93,17 +94,22 @@ static char *unpack_text(const msgpack_object *o)
 {
 	const char *at;
 	size_t len;
+	char *text;
 
 	if (o->type != MSGPACK_OBJECT_STR && o->type != MSGPACK_OBJECT_BIN)
 		return NULL;
 	at = o->type == MSGPACK_OBJECT_STR ? o->via.str.ptr : o->via.bin.ptr;
 	len = o->type == MSGPACK_OBJECT_STR ? o->via.str.size : o->via.bin.size;
-	for (size_t i = 0, n; i < len; i += n) {
-		n = at[i] ? text_char_len(at + i, len - i) : 0;
+	text = xcalloc(len + 1, 1);
+	for (size_t i = 0; i < len;) {
+		size_t n = at[i] ? text_char_len(at + i, len - i) : 0;
+
 		if (n == 0)
-			return NULL;
+			text[i++] = PACK_SUBSTITUTE;
+		memcpy(text + i, at + i, n);
+		i += n;
 	}
-	return xstrndup(len ? at : "", len);
+	return text;
 }
 
 static json *unpack_value(const msgpack_object *o);
@@ -122,12 +128,22 @@ static json *unpack_array(const msgpack_object_array *array)
 	return TAKE(result);
 }
 
+/* A node's report is YAML, whose keys may be numbers, too. */
+static char *unpack_key(const msgpack_object *o)
+{
+	CLEANUP(json_freep) json *key = unpack_value(o);
+	CLEANUP(buf_done) struct buf text = BUF_INIT(PACK_MAX);
+
+	return key && plain_print(key, &text) == 0 ? xstrdup(buf_cstr(&text)) : NULL;
+}
+
 static json *unpack_map(const msgpack_object_map *map, bool lenient)
 {
 	CLEANUP(json_wipep) json *result = json_new_object();
 
 	for (uint32_t i = 0; i < map->size; i++) {
-		CLEANUP(freep) char *name = unpack_text(&map->ptr[i].key);
+		const msgpack_object *key = &map->ptr[i].key;
+		CLEANUP(freep) char *name = lenient ? unpack_text(key) : unpack_key(key);
 		json *child = name ? unpack_value(&map->ptr[i].val) : NULL;
 
 		if (!name || (!child && !lenient))
@@ -188,6 +204,24 @@ static bool unpack_counts_fit(const unsigned char *at, size_t len)
 	return open == 0;
 }
 
+/* Any node can report a value that is too deep for the library, and must not end confluent's connection by that. The last
+ * member of a call is its id: 8 bytes in base64. */
+static json *unpack_id_only(const char *at, size_t len)
+{
+	static const char key[] = "\xa3xid\xac";
+	const size_t id_len = 12;
+	msgpack_object id = {.type = MSGPACK_OBJECT_STR};
+	json *call;
+
+	if (len < strlen(key) + id_len ||
+		memcmp(at + len - id_len - strlen(key), key, strlen(key)) != 0)
+		return NULL;
+	id.via.str = (msgpack_object_str){.size = (uint32_t)id_len, .ptr = at + len - id_len};
+	call = json_new_object();
+	json_set(call, "xid", unpack_value(&id));
+	return call;
+}
+
 int pack_take(struct buf *received, json **ret, struct err *err)
 {
 	msgpack_unpacked unpacked;
@@ -209,6 +243,8 @@ int pack_take(struct buf *received, json **ret, struct err *err)
 			MSGPACK_UNPACK_SUCCESS &&
 		used == len && unpacked.data.type == MSGPACK_OBJECT_MAP)
 		*ret = unpack_map(&unpacked.data.via.map, true);
+	else
+		*ret = unpack_id_only(received->data + PACK_HEADER, len);
 	msgpack_unpacked_destroy(&unpacked);
 	mem_wipe(received->data, PACK_HEADER + len);
 	buf_consume(received, PACK_HEADER + len);

@@ -13,12 +13,15 @@
 #define PACK_HEADER 8
 /* Of a message from confluent. */
 #define PACK_MAX ((size_t)32 << 20)
+/* Takes the place of a NUL, and of a byte that is not part of a UTF-8 character. It is a control character, so no name or
+ * secret that has it is accepted. */
+#define PACK_SUBSTITUTE '\x1a'
 
 /* Appends the message with its header. A member `cryptpass`, "SALT!HASH" in base64, becomes two byte strings. */
 int pack_put(struct buf *b, const json *message) MUST_CHECK;
 /* Consumes a message. 1: *ret is the message, or NULL for length 0; 0: more bytes are needed; else an error, which is final
- * for the connection. A member of the map that JSON can't hold, such as a text that is not UTF-8, is null: the call can
- * still be answered. */
+ * for the connection. A member of the map that JSON can't hold is null, and a call that is nested too deeply has only its
+ * `xid`: it can still be answered. */
 int pack_take(struct buf *received, json **ret, struct err *err) MUST_CHECK;
 
 #endif

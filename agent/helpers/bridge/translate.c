@@ -10,11 +10,15 @@
 #include "bridge/dialog.h"
 #include "bridge/message.h"
 #include "bridge/mirror.h"
+#include "bridge/pack.h"
+#include "expression/attribute.h"
 #include "model/db.h"
 #include "plan/plan_apikey.h"
 #include "wire/envelope.h"
+#include "wire/plain.h"
 
 #define NAMES_MAX ((size_t)64 << 10) /* bytes of the nodes in one request */
+#define LOCK	  "deployment.lock"
 
 struct work {
 	const char *member;
@@ -96,16 +100,67 @@ static void work_note_attribute(struct work *w, const char *name)
 			      text_eq(name, APIKEY_TOKEN);
 }
 
-/* A node's report is whatever its installer has printed, and must not be refused for a control character. */
-static json *report_printable(const json *value)
+/* Returns the string that is stored for a value. A node's report is whatever its installer has printed: control characters
+ * become spaces there, and what is too long is cut off. Other values lose their control characters, as in an import. */
+static json *value_text(const json *value, bool report)
 {
-	CLEANUP(freep) char *text = xstrdup(json_text(value));
+	CLEANUP(buf_wipe) struct buf b = BUF_INIT(8 * PACK_MAX);
+	size_t kept = 0, size = 0;
 
-	for (char *c = text; *c; c++) {
-		if (((unsigned char)*c < ' ' && *c != '\n' && *c != '\t') || *c == 0x7f)
+	if (plain_print(value, &b) < 0)
+		return json_clone(value);
+	for (size_t i = 0, len; i < b.len; i += len) {
+		char *c = b.data + i;
+		size_t n = len = MAX(text_char_len(c, b.len - i), (size_t)1);
+
+		if (attribute_check_text(c, len, NULL) < 0) {
 			*c = ' ';
+			n = report ? 1 : 0;
+		}
+		/* braces take two bytes in etcd, the others in the request */
+		size += strchr("{}\"\\\n\t", *c) ? 2 : n;
+		if (report && size > ATTRIBUTE_VALUE_MAX)
+			break;
+		memmove(b.data + kept, c, n);
+		kept += n;
 	}
-	return json_new_str(text);
+	buf_cut(&b, kept);
+	return json_new_str(buf_cstr(&b));
+}
+
+/* Returns the parameter for what confluent would store in an attribute that is no list. A bare string is literal here,
+ * and could be an expression on the socket. */
+static json *value_parameter(const char *name, const json *item)
+{
+	const struct attribute *row = attribute_find(name);
+	const json *expression = json_get(item, "expression"), *value = json_get(item, "value");
+	bool report = text_starts(name, "deployment.state");
+	json *parameter;
+
+	/* a hash has its own members, and a secret that was altered would be worthless */
+	if (attribute_hidden(row) && json_is_object(item))
+		return json_clone(item);
+	parameter = json_new_object();
+	if (attribute_hidden(row))
+		json_set(parameter, "value", json_clone(item));
+	else if (json_text(expression)) /* a node must not be able to store one */
+		json_set(
+			parameter, report ? "value" : "expression", value_text(expression, report));
+	else if (value || (json_is_object(item) && !json_first(item)))
+		json_set(parameter, "value", value_text(value, report));
+	else
+		json_set(parameter, "value", value_text(item, report));
+	return parameter;
+}
+
+/* Returns the name under which the attribute is stored; the caller frees it. NULL: it can't be changed. */
+static char *stored_name(const struct work *w, const char *given)
+{
+	const char *name = attribute_unalias(given);
+
+	if (text_eq(name, "id.index") || text_eq(name, MIRROR_MARK))
+		return NULL;
+	return mirror_stored_name(w->mirror, name);
 }
 
 /* Discovery names its own member as the manager if its view has none, along with what it has learnt of the BMC. */
@@ -149,24 +204,49 @@ static json *work_parameters(struct work *w, const json *attributes, bool claim)
 
 	json_foreach(at, attributes)
 	{
-		const char *name = json_name(at);
-		bool list = text_eq(name, "groups") || text_eq(name, "nodes") ||
-			    text_eq(name, "noderange");
+		CLEANUP(freep) char *name = stored_name(w, json_name(at));
+		const struct attribute *row = name ? attribute_find(name) : NULL;
 
-		work_note_attribute(w, name);
-		if (json_is_null(at) || text_eq(name, "id.index") ||
-			(claim && text_eq(name, DB_MANAGER)))
+		if (!name || json_is_null(at) || (claim && text_eq(name, DB_MANAGER)))
 			continue;
-		/* a bare text is literal here, and may be an expression on the socket */
-		if (list || json_is_object(at))
+		work_note_attribute(w, name);
+		if (!row || row->kind == ATTRIBUTE_LIST || row->kind == ATTRIBUTE_NODERANGE)
 			json_set(parameters, name, json_clone(at));
 		else
-			json_set(json_set(parameters, name, json_new_object()), "value",
-				json_text(at) && text_starts(name, "deployment.state")
-					? report_printable(at)
-					: json_clone(at));
+			json_set(parameters, name, value_parameter(name, at));
 	}
 	return parameters;
+}
+
+/* A group has no lock here. As in an import, its nodes get it. Returns that request; NULL: none is needed. */
+static json *take_lock_of_group(const struct work *w, const char *group, json *parameters)
+{
+	json *lock;
+
+	if (work_on_nodes(w) || !json_get(parameters, LOCK))
+		return NULL;
+	lock = json_new_object();
+	json_set(lock, LOCK, json_clone(json_get(parameters, LOCK)));
+	json_remove(parameters, LOCK);
+	return dialog_request("update", lock, "/noderange/%s/attributes/current", group);
+}
+
+/* Takes the parameters. */
+static int work_change(struct work *w, const char *name, json *parameters, bool create)
+{
+	json *lock = take_lock_of_group(w, name, parameters);
+	int rc = 0;
+
+	if (create || json_first(parameters))
+		rc = work_add(
+			w, create ? "create" : "update", name, "/attributes/current", parameters);
+	else
+		json_free(parameters);
+	if (lock) {
+		work_flush(w);
+		json_add(w->ret->requests, lock);
+	}
+	return rc;
 }
 
 static int set_one(struct work *w, const json *attributes, bool create)
@@ -191,10 +271,7 @@ static int set_one(struct work *w, const json *attributes, bool create)
 		json_set_str(arguments, "hash", hash);
 		return 0;
 	}
-	if (create || json_first(parameters))
-		rc = work_add(w, create ? "create" : "update", name, "/attributes/current",
-			TAKE(parameters));
-	return rc;
+	return work_change(w, name, TAKE(parameters), create);
 }
 
 static int set_attributes(struct work *w)
@@ -210,40 +287,55 @@ static int set_attributes(struct work *w)
 }
 
 /* For one name, or an array of them. */
-static int work_add_each(
-	struct work *w, const char *operation, const char *suffix, const json *what)
+static int work_each(struct work *w, int (*fn)(struct work *w, const char *name))
 {
 	const json *names = w->args[0];
 	int rc = 0;
 
 	if (!json_is_array(names))
-		return work_add(
-			w, operation, json_text(names), suffix, what ? json_clone(what) : NULL);
+		return fn(w, json_text(names));
 	for (const json *at = json_first(names); at && rc == 0; at = json_next(at))
-		rc = work_add(w, operation, json_text(at), suffix, what ? json_clone(what) : NULL);
+		rc = fn(w, json_text(at));
 	return rc;
+}
+
+/* Confluent expands a pattern to all that it has of the node, which may be more than a command could clear. */
+static int clear_one(struct work *w, const char *object)
+{
+	CLEANUP(json_freep) json *parameters = json_new_object();
+	const json *at;
+	int rc = work_check_name(w, object);
+
+	json_foreach(at, w->args[1])
+	{
+		CLEANUP(freep) char *name = json_text(at) ? stored_name(w, json_text(at)) : NULL;
+
+		if (!json_text(at))
+			return -EINVAL;
+		if (!name || !attribute_find(name) || json_get(parameters, name))
+			continue;
+		work_note_attribute(w, name);
+		if (text_eq(name, LOCK))
+			json_set_str(json_set(parameters, name, json_new_object()), "value", "");
+		else
+			json_set_null(parameters, name);
+	}
+	return rc < 0 ? rc : work_change(w, object, TAKE(parameters), false);
 }
 
 static int clear_attributes(struct work *w)
 {
-	CLEANUP(json_freep) json *parameters = json_new_object();
-	const json *at;
+	return work_each(w, clear_one);
+}
 
-	json_foreach(at, w->args[1])
-	{
-		if (!json_text(at))
-			return -EINVAL;
-		work_note_attribute(w, json_text(at));
-		json_set_null(parameters, json_text(at));
-	}
-	return json_first(parameters)
-		       ? work_add_each(w, "update", "/attributes/current", parameters)
-		       : 0;
+static int delete_one(struct work *w, const char *name)
+{
+	return work_add(w, "delete", name, "", NULL);
 }
 
 static int delete_objects(struct work *w)
 {
-	return work_add_each(w, "delete", "", NULL);
+	return work_each(w, delete_one);
 }
 
 static int rename_objects(struct work *w)
@@ -266,25 +358,66 @@ static int rename_objects(struct work *w)
 
 /* ---- users and their groups ---- */
 
+/* Takes the parameters. */
+static int work_add_account(struct work *w, const char *operation, json *parameters)
+{
+	const char *password = json_text(json_get(parameters, "password"));
+	const char *challenge = message_text(parameters, "authenticators/challenges/request");
+
+	if (password && strchr(password, PACK_SUBSTITUTE)) {
+		json_wipe(parameters);
+		return err_set(w->err, -EINVAL, "a password must be UTF-8 text without NUL");
+	}
+	/* With a new passkey, 4.0 writes back the last challenge of 3.15 as raw bytes, and could not read it again. */
+	if (challenge && strchr(challenge, PACK_SUBSTITUTE)) {
+		json *kept = json_clone(json_get(parameters, "authenticators"));
+
+		json_remove(kept, "challenges");
+		json_remove(parameters, "authenticators");
+		json_set(parameters, "authenticators", kept);
+	}
+	return work_add(w, operation, json_text(w->args[0]), "", parameters);
+}
+
+/* Confluent stores a number or a boolean for an account, but can't load one. */
+static json *account_parameters(const json *attributes)
+{
+	json *parameters = json_new_object();
+	const json *at;
+	double number;
+	bool truth;
+
+	json_foreach(at, json_is_object(attributes) ? attributes : NULL)
+	{
+		bool scalar = json_as_number(at, &number) || json_as_bool(at, &truth);
+
+		json_set(
+			parameters, json_name(at), scalar ? value_text(at, false) : json_clone(at));
+	}
+	return parameters;
+}
+
 /* name, role; for a user also id, display name, further attributes */
 static int create_account(struct work *w)
 {
 	const char *role = json_text(w->args[1]);
-	json *parameters = json_is_object(w->args[4]) ? json_clone(w->args[4]) : json_new_object();
+	json *parameters = account_parameters(w->args[4]);
 
 	json_remove(parameters, "name");
 	if (!json_get(parameters, "role"))
 		json_set_str(parameters, "role", role ? role : "Administrator");
 	if (json_text(w->args[3]) && !json_get(parameters, "displayname"))
 		json_set_str(parameters, "displayname", json_text(w->args[3]));
-	return work_add(w, "create", json_text(w->args[0]), "", parameters);
+	return work_add_account(w, "create", parameters);
 }
 
 static int set_account(struct work *w)
 {
-	return json_is_object(w->args[1])
-		       ? work_add(w, "update", json_text(w->args[0]), "", json_clone(w->args[1]))
-		       : -EINVAL;
+	if (!json_is_object(w->args[1]))
+		return -EINVAL;
+	return json_first(w->args[1])
+		       ? work_add_account(w, "update", account_parameters(w->args[1]))
+		       : 0;
 }
 
 static const struct {
@@ -335,12 +468,15 @@ int translate(const json *call, const char *member, const struct mirror *mirror,
 
 	while (row < ARRAY_SIZE(calls) && !text_eq(verb, calls[row].function))
 		row++;
+	if (!function)
+		return err_set(
+			err, -EINVAL, "the call can't be read: a value may be nested too deeply");
 	if (row == ARRAY_SIZE(calls))
 		return err_set(err, -EINVAL,
 			"confluent can change only nodes, groups and users of this collective; "
 			"for anything else use the command collective");
 	*ret = (struct translation){.requests = json_new_array()};
-	err_set(err, 0, "the arguments of %s are invalid, or a value is not UTF-8 text", verb);
+	err_set(err, 0, "the arguments of %s are invalid", verb);
 	rc = translate_as(row, json_get(call, "args"), &w);
 	buf_done(&w.names);
 	if (rc < 0)

@@ -52,6 +52,7 @@ struct plan_change {
 	const char *name;
 	enum plan_how how;
 	const char *value; /* "" with PLAN_CLEAR */
+	bool of_confluent; /* confluent has checked it by its own rules: any word and any scheme of a hash is accepted */
 };
 
 /* True: PLAN_HASHED accepts it. It has a form of crypt(5) that is still secure, such as "$6$salt$86 characters", or

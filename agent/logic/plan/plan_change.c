@@ -212,6 +212,24 @@ static int plan_value_fill(
 	return plan_value_set_typed(value, text, how == PLAN_EXPRESSION, err);
 }
 
+static int plan_value_fill_of_confluent(
+	struct plan_value *value, enum plan_how how, const char *text, struct err *err)
+{
+	const struct attribute *row = value->attribute;
+	struct attribute unrestricted = *row;
+	int rc;
+
+	if (how == PLAN_HASHED && row->kind == ATTRIBUTE_HASH && attribute_is_hash(text)) {
+		plan_value_set_raw(value, text, strlen(text));
+		return 0;
+	}
+	unrestricted.values = ATTRIBUTE_ANY;
+	value->attribute = &unrestricted;
+	rc = plan_value_fill(value, how, text, err);
+	value->attribute = row;
+	return rc;
+}
+
 /* The index of the value with this name, or the one at which it must be inserted. */
 static size_t plan_request_find_value(
 	const struct plan_request *request, const char *name, bool *ret_there)
@@ -254,7 +272,10 @@ int plan_request_value(struct plan_request *request, const char *name,
 	if (!value->clear) {
 		if (!value->attribute)
 			return err_set(err, -EINVAL, "%s attribute is invalid", name);
-		rc = plan_value_fill(value, request->how, request->value, err);
+		if (request->of_confluent)
+			rc = plan_value_fill_of_confluent(value, request->how, request->value, err);
+		else
+			rc = plan_value_fill(value, request->how, request->value, err);
 		if (rc < 0)
 			return rc;
 	}
@@ -330,6 +351,7 @@ int plan_request_init(struct plan_request *ret, const struct plan_change *change
 	size_t len = strlen(given);
 
 	ret->how = change->how;
+	ret->of_confluent = change->of_confluent;
 	ret->name = xstrdup(name);
 	/* ignore blanks and line ends around the name */
 	if (text_eq(name, "collective.manager"))

@@ -48,6 +48,7 @@ struct plan_value {
 
 struct plan_request {
 	enum plan_how how;
+	bool of_confluent;
 	char *name;			   /* never an alias */
 	char *value;			   /* as given */
 	const struct attribute *attribute; /* NULL: name is a pattern */

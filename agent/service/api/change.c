@@ -6,7 +6,7 @@
  *     ["a","b"]            replace a list        {"prepend":"a,b"}, {"remove":"a,b"}
  *                                                {"hashvalue":"$6$…"}    a hash made elsewhere
  *
- * Confluent's own writes have more forms: true and false, also as a value; a whole number as a value; a hash with a
+ * Confluent's own writes have more forms: true and false, also as a value; a whole number or null as a value; a hash with a
  * "grubhashvalue" beside it; and {} for an emptied hash.
  *
  * Anything else is refused with the name of the parameter, also a value that another confluent has encrypted.
@@ -81,14 +81,16 @@ static const char *change_hash(const json *object, const struct plan_change *cha
 	return grub && hashed_for_grub(change->name) ? grub : hash;
 }
 
-/* False: the member is neither a whole number nor a boolean. */
+/* False: the member is not a whole number, a boolean or null. Like an empty value, null overrides that of a group. */
 static bool change_parse_scalar(const json *object, const char *name, struct resource_changes *ret,
 	struct plan_change *change)
 {
 	int64_t number;
 	bool truth;
 
-	if (json_bool(object, name, &truth, NULL) == 0)
+	if (json_get(object, name) && json_is_null(json_get(object, name)))
+		change->value = "";
+	else if (json_bool(object, name, &truth, NULL) == 0)
 		change->value = truth ? "true" : "false";
 	else if (!json_text(json_get(object, name)) && json_i64(object, name, &number, NULL) == 0)
 		change->value = ret->pool[ret->n_pool++] = xasprintf("%" PRId64, number);

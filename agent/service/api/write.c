@@ -291,16 +291,21 @@ static void write_on_written(int rc, const char *why, struct plan *plan, void *a
 
 static bool write_parse(struct resource_request *request, struct resource_changes *changes)
 {
+	bool of_confluent = audit_is_confluent(
+		api_request_peer(request->req), api_request_message(request->req));
 	struct err err = {""};
 
 	if (!request->parameters || json_count(request->parameters) == 0) {
 		resource_fail(request, -EINVAL, "Bad Request - no request data provided");
 		return false;
 	}
-	if (resource_changes_parse(request->parameters, changes, &err) == 0)
-		return true;
-	resource_fail(request, -EINVAL, err.text);
-	return false;
+	if (resource_changes_parse(request->parameters, changes, &err) < 0) {
+		resource_fail(request, -EINVAL, err.text);
+		return false;
+	}
+	for (size_t i = 0; i < changes->n; i++)
+		changes->at[i].of_confluent = of_confluent;
+	return true;
 }
 
 /* Gives the plan its entry of history. argument: as for write_make_plan(). */

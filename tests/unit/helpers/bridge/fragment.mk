@@ -1,1 +1,1 @@
-UNIT_TESTS += %D%/test_mirror %D%/test_pack %D%/test_translate
+UNIT_TESTS += %D%/test_mirror %D%/test_pack %D%/test_translate %D%/test_writes

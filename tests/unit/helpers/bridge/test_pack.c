@@ -8,6 +8,7 @@
 #include "tests/lib/suite.h"
 
 #define BYTES(text) text, sizeof(text) - 1
+#define DEEP	    "\x91\x91\x91\x91\x91\x91\x91\x91\x91\x91"
 
 static json *parse(const char *text)
 {
@@ -57,8 +58,16 @@ static const struct {
 } inputs[] = {
 	{BYTES("\0\0\0\0\0\0\0\0"), 1, NULL},
 	/* not UTF-8, and a NUL */
-	{BYTES("\0\0\0\0\0\0\0\x0a\x82\xa1x\xa1y\xa1q\x91\xa1\xff"), 1, "{\"x\":\"y\",\"q\":null}"},
-	{BYTES("\0\0\0\0\0\0\0\x05\x81\xa1q\xa1\0"), 1, "{\"q\":null}"},
+	{BYTES("\0\0\0\0\0\0\0\x0a\x82\xa1x\xa1y\xa1q\x91\xa1\xff"), 1,
+		"{\"x\":\"y\",\"q\":[\"\\u001a\"]}"},
+	{BYTES("\0\0\0\0\0\0\0\x05\x81\xa1q\xa1\0"), 1, "{\"q\":\"\\u001a\"}"},
+	/* a number as a key; an extension type */
+	{BYTES("\0\0\0\0\0\0\0\x06\x81\xa1q\x81\x01\x02"), 1, "{\"q\":{\"1\":2}}"},
+	{BYTES("\0\0\0\0\0\0\0\x06\x81\xa1q\xd4\x01\x02"), 1, "{\"q\":null}"},
+	/* too deep for the library */
+	{BYTES("\0\0\0\0\0\0\0\x3d\x82\xa1q" DEEP DEEP DEEP DEEP "\xc0\xa3xid\xac"
+	       "MTIzNDU2Nzg="),
+		1, "{\"xid\":\"MTIzNDU2Nzg=\"}"},
 	{BYTES("\0\0\0\0\0\0\0\x01\x90"), -EPROTO, NULL},
 	{BYTES("\0\0\0\0\0\0\0\x02\x80\x80"), -EPROTO, NULL},
 	{BYTES("\0\0\0\0\0\0\0\x03\x81\x01\x01"), -EPROTO, NULL},

@@ -48,8 +48,8 @@ static const struct {
 	{"clear_node_attributes", "null,['n1','n2'],['secret.selfapiarmtoken']",
 		UPDATE("/noderange/n1,n2/attributes/current", "{'secret.selfapiarmtoken':null}"),
 		true},
-	{"clear_group_attributes", "null,'rack',['a.b']",
-		UPDATE("/nodegroups/rack/attributes/current", "{'a.b':null}"), false},
+	{"clear_group_attributes", "null,'rack',['custom.b']",
+		UPDATE("/nodegroups/rack/attributes/current", "{'custom.b':null}"), false},
 	{"del_groups", "null,['a','b']",
 		"{'operation':'delete','path':'/nodegroups/a'},{'operation':'delete','path':'/"
 		"nodegroups/b'}",
@@ -62,6 +62,11 @@ static const struct {
 		true},
 	{"set_usergroup", "null,'ops',{'role':'Monitor'}",
 		UPDATE("/usergroups/ops", "{'role':'Monitor'}"), true},
+	{"set_user",
+		"null,'a',{'desk':7,'authenticators':{'challenges':{'request':'\\u001a'},'"
+		"credentials':{'id':'eA=='}}}",
+		UPDATE("/users/a", "{'desk':'7','authenticators':{'credentials':{'id':'eA=='}}}"),
+		true},
 	{"add_collective_member", "'mgt9','10.0.0.9','sha512$00'", NULL, false},
 	{"del_nodes", "null,['n1/../..']", NULL, false},
 	{"del_nodes", "null,['n1,everything']", NULL, false},
