@@ -7,6 +7,8 @@ import shutil
 import pytest
 
 from harness.backup import collective, load, save
+from harness.following import DEADLINE, Site
+from harness.wait import wait_until
 
 
 @pytest.fixture(scope="module")
@@ -151,6 +153,30 @@ def test_all_that_a_real_confluent_has_stored_is_taken(target, folder, dump):
     collective(target, "restore", folder, "--replace")
     assert blame(target) == after
     assert accounts(target, folder) == stored
+
+
+@pytest.mark.confluent
+def test_a_following_confluent_takes_what_was_imported(worlds, folder):
+    shutil.copytree(os.path.join(RECORDED, "3.15.6-json"), folder)
+    main = load(folder)
+    # this confluent has no authorization.yaml with the role of the recording
+    main["users"]["alice"]["role"] = None
+    save(folder, main)
+    worlds.append(Site())
+    server = worlds[-1].start(1).servers[0]
+    collective(server.agent, "restore", folder, "--replace")
+
+    def has_all():
+        state = server.state()
+        roles = {name: one["role"] for kind in ("users", "usergroups") for name, one in state[kind].items()}
+        assert roles == {"alice": "Stub", "jürgen": "Stub", "CORP\\hpc-admins": "Operator", "CORP/hpc users": "Monitor"}
+        assert set(state["nodes"]) >= {"n1", "n2", "n3", "sw_1", "sw_1-2", "x_spare", "z1"}
+        return True
+
+    wait_until(has_all, DEADLINE, "confluent to have the nodes and accounts")
+    server.has("n1", "deployment.lock", "locked")
+    server.has("n1", "type", "generic")
+    server.has("n2", "net.ib0_1.ipv4_address", "10.1.0.2")
 
 
 def test_what_no_value_can_hold_gets_a_note(target, folder):

@@ -96,7 +96,8 @@ static void probe_set(struct mirror *m, const struct entry *e, struct change *c)
 {
 	bool attributes = e->area == MIRROR_NODES || e->area == MIRROR_GROUPS;
 
-	if (e->area == MIRROR_MEMBERS)
+	/* an imported account may have a name that no path can have */
+	if (e->area == MIRROR_MEMBERS || strchr(e->name, '/'))
 		return;
 	/* Confluent ignores the noderange before /nodes/, and keeps paths with /health/ out of its audit log. */
 	m->probe.path = xasprintf("%s/%s/%s%s", e->area == MIRROR_NODES ? "/noderange/health" : "",
