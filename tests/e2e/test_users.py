@@ -179,7 +179,7 @@ def add(member, users, uuid):
 def test_an_import_adds_users_and_changes_none(members):
     mgt1 = members[0]
     first = {"alice": {"id": "100000", "role": "Monitor", "cryptpass": "AAAA!AAAA"}}
-    assert add(mgt1, {**first, "a\\b": {}}, UUID)["problems"][0].startswith("user a\\b: ")
+    assert add(mgt1, {**first, "a\nb": {}}, UUID)["problems"][0].startswith("user a?b: ")
     assert names(mgt1) == []
     assert add(mgt1, first, UUID)["users"] == 1
     assert add(mgt1, first, UUID)["differences"] == []
