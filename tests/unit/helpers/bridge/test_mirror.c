@@ -95,8 +95,10 @@ static void model_call(const json *call)
 	}
 }
 
-static bool model_probe(const char *path)
+static bool model_probe(const char *probe)
 {
+	const char *of_node = text_after(probe, "/noderange/health");
+	const char *path = of_node ? of_node : probe;
 	CLEANUP(json_freep) json *frames = json_new_array();
 	const char *tail = strstr(path, "/attributes/");
 	CLEANUP(freep)
