@@ -172,7 +172,7 @@ const struct verb verbs[] = {
 		.options =
 			{
 				{'y', "yes", .help = "Do not ask for confirmation"},
-				{0, "dry-run", .help = "Only print what would be done"},
+				{0, "dry-run", .help = "Try the import and the other steps, and change nothing"},
 				{0, "feed",
 					.help = "Give confluent only this member's nodes: no deployment, "
 						"discovery or web interface"},

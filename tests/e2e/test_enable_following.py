@@ -45,6 +45,8 @@ files = {
              "nodes": {name: {k: {"value": v} for k, v in node.items()} for name, node in nodes.items()},
              "users": {"alice": {"id": "1", "role": "Administrator", "cryptpass": "AAAA!AAAA"}}},
 }
+if os.path.exists("/etc/confluent-dump"):
+    files |= json.load(open("/etc/confluent-dump"))
 for name, content in files.items():
     with open(f"{sys.argv[3]}/{name}.json", "w") as f:
         json.dump(content, f)
@@ -164,15 +166,65 @@ def test_a_fed_confluent_is_converted_and_fed_again(server):
     wait_until(lambda: hardware(server, "show")["fed"] == 1, 20, "confluent to be fed")
 
 
-def test_a_refused_import_leaves_the_database_alone(server):
+def test_nothing_is_stopped_before_it_is_known_to_work(server):
+    def expect_refusal(text):
+        for option in ("--dry-run", "--yes"):
+            rc, _, said = server.ask("collective", "hardware", "enable", option)
+            assert rc == 1 and text in said and "nothing was stopped or changed" in said, said
+
+    def state():
+        return pid(server, "confluent"), server.shell(
+            "find /etc/confluent /etc/collective /etc/systemd/system /run/collective-dump /var/lib/collectived*"
+            " -printf '%p %u %T@\\n' 2>&1 | sort")
+
     server.protocol(HOME, "update", "/nodes/n1/attributes/current", {"no.such": "attribute"})
-    before = database(server)
+    before = state()
+    rc, out, said = server.ask("collective", "hardware", "enable", "--dry-run", "--json")
+    assert rc == 0 and "no.such" in said and json.loads(out)["missing"]["nodes"] == 2, said
+    server.write("/etc/confluent-dump", json.dumps({"keys": {"cryptkey": "*unencrypted:AAAA"}}))
+    expect_refusal("no master key")
+    server.run("rm", "/etc/confluent-dump")
+    server.run("mv", "/usr/bin/etcd", "/root")
+    expect_refusal("etcd is not installed")
+    server.run("mv", "/root/etcd", "/usr/bin")
+    server.run("systemd-run", "--unit=other", "python3", "-m", "http.server", "-b", "127.0.0.1", "13004")
+    wait_until(lambda: ":13004 " in server.run("ss", "-ltn"), 20, "the port to be taken")
+    expect_refusal("port 13004 is in use")
+    server.run("systemctl", "stop", "other", "collectived")
+    assert hardware(server, "enable", "--dry-run")["missing"]["users"] == 1
+    assert state()[0] == before[0] and set(state()[1].splitlines()) - set(before[1].splitlines()) == set()
+
+
+def test_a_standalone_confluent_manages_its_nodes_unless_their_candidates_exclude_it(server):
+    server.protocol(HOME, "update", "/nodes/n1/attributes/current", {"collective.managercandidates": "mgt[1:3]"})
+    server.protocol(HOME, "update", "/nodes/n2/attributes/current", {"collective.managercandidates": "mgt2,mgt3"})
+    server.protocol(HOME, "create", "/nodes", {"name": "n3", "collective.manager": ""})
     rc, _, said = server.ask("collective", "hardware", "enable", "--yes")
-    assert rc == 1 and "no.such" in said
-    assert not server.has("/etc/collective/confluent-master.key") and not server.has("/run/collective-dump")
-    assert database(server) == before
-    hardware(server, "disable", "--yes")
-    expect_standalone(server, before)
+    assert rc == 0 and "1 node gets no manager" in said, said
+    assert server.run("nodelist", "collective.manager=mgt1") == "n1\nn3\n"
+
+
+def test_the_nodes_of_a_confluent_collective_keep_their_managers(server):
+    members = {name: {"name": name, "address": "127.0.0.1"} for name in ("mgt1.cluster", "mgt2")}
+    server.write("/etc/confluent-dump", json.dumps({"collective": members}))
+    server.protocol(HOME, "update", "/nodes/n1/attributes/current", {"collective.manager": "mgt2"})
+    rc, _, said = server.ask("collective", "hardware", "enable", "--yes")
+    assert rc == 0 and "set member.name" in said, said
+    assert server.run("nodeattrib", "n1-n2", "collective.manager").split() == \
+        ["n1:", "collective.manager:", "mgt2", "n2:", "collective.manager:"]
+
+
+def test_a_database_that_was_imported_with_corrections_is_not_refused_again(server):
+    users = {f"user{i}": {"role": "Monitor"} for i in range(5000)}
+    server.write("/etc/confluent-dump", json.dumps({"collective": {"mgt1": {}, "mgt2": {}},
+                                                    "main": {"nodes": {"n1": {}, "n2": {}}, "users": users}}))
+    assert server.ask("collective", "hardware", "enable", "--dry-run")[0] == 1
+    server.write("/srv/dump/main.json", json.dumps({"nodes": {"n1": {}}}))
+    server.write("/srv/dump/globals.json", json.dumps({"confluent_uuid": UUID}))
+    server.shell("systemctl stop confluent; systemctl restart collectived; collective restore /srv/dump")
+    rc, _, said = server.ask("collective", "hardware", "enable", "--yes")
+    assert rc == 0 and said.count("corrected copy") == 1, said
+    assert server.run("nodelist") == "n1\n" and hardware(server, "show")["mode"] == "following"
 
 
 @pytest.mark.takes(90)

@@ -42,7 +42,8 @@ def make_member(world, tmp_path):
     for line in ("nodegroupdefine all " + " ".join(every_attribute(True)), "nodegroupdefine expression",
                  "nodegroupdefine rack location.u={n1} net.hostname={node}-{location.u}", "nodedefine gone1-gone5",
                  "nodedefine n1 " + " ".join(every_attribute(False)), "nodedefine n2,cryptvalue groups=rack,all",
-                 "nodedefine n3 groups=rack,expression location.u=", "nodegroupdefine some noderange=n1,n3",
+                 "nodedefine n3 groups=rack location.u=", "nodedefine n4 groups=rack,expression",
+                 "nodegroupdefine some noderange=n1,n3",
                  "noderemove gone1-gone5"):
         member.run(line)
     for name, value in ODD.items():
@@ -60,7 +61,7 @@ def test_what_confluentdbutil_refuses_is_left_out_and_named(member, tmp_path):
         {"alice": "Operator", "bob@example.org": "Monitor", "carol": "Stub", "dave": "Stub"}
     assert content["usergroups"] == {"domain users": {"role": "Monitor"}, "rack": {"role": "Stub"}}
     assert content["users"]["carol"]["cryptpass"] == HASH and set(content["users"]["bob@example.org"]) == {"id", "role"}
-    assert content["nodes"]["n3"]["groups"] == ["rack", "everything"] and "custom.open" not in content["nodes"]["n3"]
+    assert content["nodes"]["n4"]["groups"] == ["rack", "everything"] and "custom.open" not in content["nodes"]["n3"]
     assert load(folder, "globals.json")["max_node_index"] > content["nodes"]["n3"]["id.index"]["value"]
     for note in ("'confetty set /users/NAME role=Power': user carol", "role=Administrator': usergroup CORP\\admins",
                  "custom.bad is left out, because its expression is invalid: group rack"):
@@ -84,7 +85,8 @@ def make_confluent(tmp_path):
 @pytest.mark.takes(20)
 def test_confluent_shows_what_the_collective_had(member, confluent, tmp_path):
     def facts(socket):
-        said = confluent.system.tool(socket, "sh", "-ec", "nodeattrib everything --blame; nodelist some; "
+        """Confluent's nodeattrib itself fails on the group of n4."""
+        said = confluent.system.tool(socket, "sh", "-ec", "nodeattrib everything,-n4 --blame; nodelist some; "
                                      "nodegroupattrib all; nodegroupattrib rack")
         assert said.rc == 0, said.err
         return set(re.sub("BROKEN EXPRESSION: .* [(]", "(", said.out).splitlines())

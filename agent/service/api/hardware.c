@@ -377,6 +377,22 @@ void api_hardware_parts_free(struct api_hardware_part *parts, size_t n)
 	free(parts);
 }
 
+/* Confluent needs a manager for consoles and for most methods, but serves other nodes where it is asked, such as some
+ * PDUs. Which methods these are depends on its version, so one that follows decides about all but those of BMCs. */
+static const char *hardware_member_for(
+	const struct resource_request *request, const struct db *db, uint32_t node)
+{
+	const char *manager = db_managed_text(db, node);
+	struct db_value method;
+
+	if (*manager || !request->hardware->follows || text_eq(request->parts[2], "console"))
+		return manager;
+	if (!db_node_value(db, node, "hardwaremanagement.method", &method) || !method.len ||
+		text_eq(method.text, "ipmi") || text_eq(method.text, "redfish"))
+		return "";
+	return request->hardware->name;
+}
+
 /* here: to this member's program, whoever manages the nodes. Its answer does not name them. */
 static void hardware_hand_over(struct resource_request *request, const struct db *db,
 	const struct bitset *nodes, bool here)
@@ -401,7 +417,7 @@ static void hardware_hand_over(struct resource_request *request, const struct db
 	/* brings the index up to date for these nodes, before any of its texts is used */
 	bitset_foreach(node, nodes)(void) db_managed_is(db, node, "");
 	bitset_foreach(node, nodes) all[n++] =
-		(struct managed){alone ? alone : db_managed_text(db, node), db_node_name(db, node)};
+		(struct managed){alone ? alone : hardware_member_for(request, db, node), db_node_name(db, node)};
 	rc = hardware_expand_files(request, db, all, n, &err);
 	if (rc < 0) {
 		resource_fail(request, rc == -EACCES ? rc : -EINVAL, err.text);
