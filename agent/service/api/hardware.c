@@ -416,8 +416,8 @@ static void hardware_hand_over(struct resource_request *request, const struct db
 		alone = server->name;
 	/* brings the index up to date for these nodes, before any of its texts is used */
 	bitset_foreach(node, nodes)(void) db_managed_is(db, node, "");
-	bitset_foreach(node, nodes) all[n++] =
-		(struct managed){alone ? alone : hardware_member_for(request, db, node), db_node_name(db, node)};
+	bitset_foreach(node, nodes) all[n++] = (struct managed){
+		alone ? alone : hardware_member_for(request, db, node), db_node_name(db, node)};
 	rc = hardware_expand_files(request, db, all, n, &err);
 	if (rc < 0) {
 		resource_fail(request, rc == -EACCES ? rc : -EINVAL, err.text);
