@@ -77,7 +77,7 @@ class Server(Machine):
     def version(self, socket):
         return self.protocol(socket, "retrieve", "/version")[0]["version"]["value"]
 
-    def files(self):
+    def own_files(self):
         """What confluent has below /etc/confluent, with owners and contents."""
         return self.shell("cd /etc/confluent; find cfg privkey.pem -type f -printf '%p %u %m ' -exec sha256sum {} +")
 
@@ -117,7 +117,7 @@ def make_server(machine):
 @pytest.mark.takes(20)
 @pytest.mark.essential
 def test_confluent_and_the_agent_share_a_server(server):
-    before, main = server.files(), server.run("systemctl", "show", "-P", "MainPID", "confluent")
+    before, main = server.own_files(), server.run("systemctl", "show", "-P", "MainPID", "confluent")
     server.install()
     # the agent waits, says so once, and changes nothing
     status = server.run("systemctl", "show", "-P", "StatusText", "collectived")
@@ -125,7 +125,7 @@ def test_confluent_and_the_agent_share_a_server(server):
     holds_for(lambda: server.version(HOME) == "stand-in", 5, "confluent keeps its socket")
     assert server.run("journalctl", "-u", "collectived").count("commands do not reach this agent") == 1
     assert server.run("systemctl", "show", "-P", "MainPID", "confluent") == main
-    assert server.files() == before
+    assert server.own_files() == before
     rc, _, said = server.ask("collective", "invite", "mgt2")
     assert rc == 1 and "collective hardware enable" in said
     assert "works on its own" in server.run("collective", "hardware", "show")
@@ -137,7 +137,7 @@ def test_confluent_and_the_agent_share_a_server(server):
     assert "drop-in" in plan["steps"] and "import" in plan["steps"]
     rc, said, _ = server.ask("collective", "hardware", "enable", stdin="n\n")
     assert rc == 1 and "deploy operating systems" in said and "(2 nodes, 1 group)" in said
-    assert server.nodes(HOME) == ["n1/", "n2/"] and server.files() == before
+    assert server.nodes(HOME) == ["n1/", "n2/"] and server.own_files() == before
 
     # a server that nobody has configured anything on needs no second command
     answer = json.loads(server.run("collective", "hardware", "enable", "--yes", "--json"))
@@ -155,7 +155,7 @@ def test_confluent_and_the_agent_share_a_server(server):
     assert "on its own again" in said and "stay in the collective" in said
     assert not server.has(deadline), "the next guard would end the next confluent"
     assert server.nodes(HOME) == ["n1/", "n2/"]
-    assert server.files() == before
+    assert server.own_files() == before
     assert not server.has("/etc/systemd/system/confluent.service.d")
     assert server.run("systemctl", "is-active", "collectived") == "active\n"
     assert "nothing to do" in server.run("collective", "hardware", "disable", "--yes")
@@ -188,13 +188,13 @@ def test_secrets_are_not_lost_silently(server):
 def test_a_former_collective_of_confluent_is_left_alone(server):
     server.shell("systemctl stop confluent; printf '\\317\\232\\127\\023' >/etc/confluent/cfg/collective;"
                  "chown confluent /etc/confluent/cfg/collective")
-    before = server.files()
+    before = server.own_files()
     server.install()
     wait_until(lambda: server.ask("collective", "show")[1] == "Collective mode not enabled on this system\n", 20,
                "the agent to answer")
     server.run("collective", "gencert")
     assert server.has("/etc/collective/privkey.pem")
-    assert server.files() == before
+    assert server.own_files() == before
     rc, _, said = server.ask("collective", "hardware", "enable", "--yes")
     assert rc == 1 and "systemctl start confluent" in said
     server.run("systemctl", "start", "confluent")
@@ -206,7 +206,7 @@ def test_a_former_collective_of_confluent_is_left_alone(server):
     server.found()
     assert json.loads(server.run("collective", "hardware", "enable", "--yes", "--json"))["imported"]["nodes"] == 2
     server.run("collective", "hardware", "disable", "--yes")
-    assert server.files() == before
+    assert server.own_files() == before
 
 
 def interrupted(server, command):
@@ -244,15 +244,15 @@ def test_confluent_is_installed_on_a_member(machine):
 
 @pytest.mark.takes(60)
 def test_interrupted_commands_are_completed_by_repeating_them(server):
-    before = server.files()
+    before = server.own_files()
     server.install()
     server.configure()
     for _ in interrupted(server, "enable"):
         assert server.version(BEHIND) == "stand-in" and server.version(HOME) != "stand-in"
         assert server.has("/var/lib/collectived/from-confluent/main.json")
         server.run("collective", "hardware", "disable", "--yes")
-        assert server.files() == before and server.nodes(HOME) == ["n1/", "n2/"]
+        assert server.own_files() == before and server.nodes(HOME) == ["n1/", "n2/"]
     for _ in interrupted(server, "disable"):
-        assert server.files() == before and server.nodes(HOME) == ["n1/", "n2/"]
+        assert server.own_files() == before and server.nodes(HOME) == ["n1/", "n2/"]
         assert not server.has("/etc/systemd/system/confluent.service.d")
         server.run("collective", "hardware", "enable", "--yes")
