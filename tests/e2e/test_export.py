@@ -41,10 +41,10 @@ def make_member(world, tmp_path):
     collective(member, "restore", str(tmp_path / "users"))
     for line in ("nodegroupdefine all " + " ".join(every_attribute(True)), "nodegroupdefine expression",
                  "nodegroupdefine rack location.u={n1} net.hostname={node}-{location.u}", "nodedefine gone1-gone5",
-                 "nodedefine n1 " + " ".join(every_attribute(False)), "nodedefine n2,cryptvalue groups=rack,all",
+                 "nodedefine n1 " + " ".join(every_attribute(False)), "nodedefine n2 groups=rack,all",
                  "nodedefine n3 groups=rack location.u=", "nodedefine n4 groups=rack,expression",
                  "nodegroupdefine some noderange=n1,n3",
-                 "noderemove gone1-gone5"):
+                 "nodedefine cryptvalue", "noderemove gone1-gone5"):
         member.run(line)
     for name, value in ODD.items():
         world.etcd.put(world.key(f"nodes/n3/{name}"), value)

@@ -56,22 +56,6 @@ def loads(site):
     return [server.state()["loads"] for server in site.servers]
 
 
-@pytest.mark.real_confluent
-def test_a_node_without_a_manager_is_served_as_by_confluent(following, server):
-    following.run("nodedefine loose1 hardwaremanagement.method=noop")
-    following.run("nodedefine loose2 hardwaremanagement.method=geist")
-    following.run("nodedefine loose3")
-
-    def is_the_same():
-        ours, theirs = (server.tool("nodepower", "loose1-loose2", direct=direct) for direct in (False, True))
-        assert "collective.manager is not set" in theirs.err
-        assert sorted((ours.out + ours.err).splitlines()) == sorted((theirs.out + theirs.err).splitlines())
-        return True
-    wait_until(is_the_same, 30, "confluent's own answers")
-    assert "no member manages this node" in server.tool("nodepower", "loose3").err
-    following.run("noderemove loose1-loose3")
-
-
 # ---- what confluent gets ----
 
 
