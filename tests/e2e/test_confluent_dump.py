@@ -1,11 +1,14 @@
 """Databases of confluent, as `confluentdbutil dump` writes them, are restored."""
 
+import json
 import os
 import re
 import shutil
+import subprocess
 
 import pytest
 
+from harness.agent import AGENT
 from harness.backup import collective, load, save
 from harness.following import DEADLINE, Site
 from harness.wait import wait_until
@@ -153,6 +156,17 @@ def test_all_that_a_real_confluent_has_stored_is_taken(target, folder, dump):
     collective(target, "restore", folder, "--replace")
     assert blame(target) == after
     assert accounts(target, folder) == stored
+
+
+def test_a_dry_run_without_a_collective_has_the_notes_of_the_agent():
+    dump = os.path.join(RECORDED, "3.15.6-json")
+    requests = [{"step": "begin", "confluent": True, "without_secrets": True, "keys": load(dump, "keys.json")},
+                {"step": "add", "kind": "node", "objects": [{"name": "n3", "entry": load(dump)["nodes"]["n3"]}]}]
+    done = subprocess.run([AGENT, "--try-restore"], input=json.dumps(requests), capture_output=True, text=True,
+                          timeout=60, check=True)
+    notes = json.loads(done.stdout)["notes"]
+    assert notes[-1].startswith("node n3: there is no group dyn in the backup")
+    assert any(note.startswith("node n3: secret.hardwaremanagementpassword is stored, but") for note in notes)
 
 
 @pytest.mark.confluent

@@ -76,6 +76,7 @@ json *restore_trial(const json *requests)
 	json *answer;
 	int rc = json_bool_or(begin, "without_secrets", false, &reader.without_secrets, &err);
 
+	bundle->id = xstrdup("trial");
 	if (json_at(begin, "confluent"))
 		backup_take_verbatim(backup);
 	if (rc == 0 && object)
