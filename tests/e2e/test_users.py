@@ -268,6 +268,11 @@ def test_confluent_has_the_users_of_the_agents_after_a_change_of_the_key_and_a_r
     expect("Operator", "two", "one{n1}")
     collective(mgt1, "restore", folder, "--replace")
     expect("Administrator", "one{n1}", "two")
+    for server in site.servers:
+        # Confluent 3 hashes it in Latin-1.
+        ask(server.agent, "update", "/users/alice", password="gr\xfcn\xa7")
+        site.serving()
+        server.log_in("alice", "gr\xfcn\xa7").close()
 
 
 def test_a_server_that_is_alone_has_users_and_does_not_lose_them_by_a_join(own_site):

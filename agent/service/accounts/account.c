@@ -223,6 +223,26 @@ int account_hash(const char *password, char **ret, struct err *err)
 	return 0;
 }
 
+void account_to_latin1(char *password)
+{
+	unsigned char *from = (unsigned char *)password, *to = from;
+
+	for (const unsigned char *at = from; *at; at++) {
+		if (*at > 0xc3)
+			return;
+	}
+	for (; *from; from++) {
+		if (*from >= 0xc2 && from[1]) {
+			*to++ = (unsigned char)((from[0] & 0x03) << 6 | (from[1] & 0x3f));
+			from++;
+		} else {
+			*to++ = *from;
+		}
+	}
+	/* No part of the password stays behind its new end. */
+	memset(to, 0, (size_t)(from - to));
+}
+
 bool account_uuid_valid(const char *text)
 {
 	static const char form[] = "xxxxxxxx-xxxx-xxxx-xxxx-xxxxxxxxxxxx";

@@ -42,6 +42,8 @@ bool account_is_part_of(const json *part, const json *whole);
 bool account_same(const json *a, const json *b);
 /* The "cryptpass" for a password; new text. It takes milliseconds: call it on a worker thread. */
 int account_hash(const char *password, char **ret, struct err *err) MUST_CHECK;
+/* Converts UTF-8 in place. A password with a character that Latin-1 lacks stays as it is. */
+void account_to_latin1(char *password);
 bool account_uuid_valid(const char *text);
 
 #endif

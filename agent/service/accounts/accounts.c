@@ -19,6 +19,8 @@ struct accounts {
 	uint64_t fingerprint; /* at the last accounts_version() */
 	uint64_t version;
 	json *site_roles;
+	accounts_confluent_fn *confluent;
+	void *confluent_arg;
 };
 
 struct accounts *accounts_new(void)
@@ -42,6 +44,20 @@ void accounts_set_site_roles(struct accounts *accounts, json *names)
 const json *accounts_site_roles(const struct accounts *accounts)
 {
 	return accounts->site_roles;
+}
+
+void accounts_set_confluent(struct accounts *accounts, accounts_confluent_fn *confluent, void *arg)
+{
+	accounts->confluent = confluent;
+	accounts->confluent_arg = arg;
+}
+
+bool accounts_hash_latin1(const struct accounts *accounts)
+{
+	const char *version =
+		accounts->confluent ? accounts->confluent(accounts->confluent_arg) : NULL;
+
+	return version && text_starts(version, "3.");
 }
 
 void accounts_attach(

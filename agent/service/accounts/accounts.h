@@ -34,6 +34,12 @@ uint64_t accounts_version(struct accounts *accounts);
 void accounts_set_site_roles(struct accounts *accounts, json *names);
 const json *accounts_site_roles(const struct accounts *accounts);
 
+/* The version of this server's confluent; NULL: it is not known now. */
+typedef const char *accounts_confluent_fn(void *arg);
+void accounts_set_confluent(struct accounts *accounts, accounts_confluent_fn *confluent, void *arg);
+/* True: that confluent hashes a password in Latin-1, as versions before 4.0 do. */
+bool accounts_hash_latin1(const struct accounts *accounts);
+
 /* The names as a new JSON array, sorted by their bytes. */
 json *accounts_names(const struct accounts *accounts, enum account_kind kind);
 /* *ret is new; free it with json_wipe(). -ENOENT: there is none. Other errors: it can't be read. *ret_revision, the

@@ -406,6 +406,7 @@ int logins_new(struct logins **ret, const struct logins_config *config, struct e
 		return rc;
 	l = xcalloc(1, sizeof(*l));
 	l->config = *config;
+	accounts_set_confluent(config->accounts, config->version, config->arg);
 	l->worker = worker;
 	l->self.access = API_FULL;
 	buf_init(&l->text, 0);

@@ -250,6 +250,8 @@ void resource_change_account(struct resource_request *request)
 	}
 	hashing = xcalloc(1, sizeof(*hashing));
 	*hashing = (struct hashing){.request = request, .password = xstrdup(password)};
+	if (request->database->accounts && accounts_hash_latin1(request->database->accounts))
+		account_to_latin1(hashing->password);
 	request->hashing = worker_submit(request->database->worker, users_hash_run, hashing,
 		users_hash_drop, users_on_hashed, hashing);
 }
