@@ -283,7 +283,8 @@ static void fill_command_env(struct agent *agent)
 /* Call stop_parts() also if this fails. */
 static int start_parts(struct agent *agent, struct err *err)
 {
-	struct api_options options = {.path = agent->rt.conf->paths.socket};
+	struct api_options options = {
+		.path = agent->rt.conf->paths.socket, .bridge_pid = &agent->bridge_pid};
 	int rc = start_foundation(agent, err);
 
 	if (rc < 0)

@@ -181,6 +181,7 @@ static void start_hardware(struct agent *agent, bool joined)
 		.joined = joined,
 		.database = agent->database,
 		.barrier = &agent->barrier,
+		.bridge_pid = &agent->bridge_pid,
 		.self = &agent->follow,
 	};
 	struct hardware_config config = {

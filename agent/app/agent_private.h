@@ -43,6 +43,7 @@ struct agent {
 	struct shutdown *shutdown; /* NULL unless the server shuts down */
 	struct proxies *proxies;
 	struct barrier *barrier;
+	pid_t bridge_pid; /* 0: no bridge is connected */
 	struct follow
 		*follow; /* belongs to parts.hardware; NULL, like the next: the program is fed */
 	struct pipes *pipes;

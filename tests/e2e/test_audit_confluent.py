@@ -1,11 +1,14 @@
 """The trace of confluent's own writes, and what the agent leaves in confluent's audit log."""
 
+import copy
 import pathlib
 
 import pytest
 
 from harness.following import Site
 from harness.installer import STEPS, Installer, arm
+from harness.process import Process
+from harness.released import use_released
 from harness.wait import Timeout, wait_until
 
 pytestmark = [pytest.mark.confluent, pytest.mark.slow]
@@ -58,6 +61,17 @@ def test_the_reports_and_keys_of_a_node_are_left_out(following):
     assert changes(server)[-1].startswith("d1 by confluent on mgt1: deployment.pendingprofile=, ")
 
 
+def test_a_bridge_of_release_0_3_0_is_recognised(following):
+    server = following.servers[1]
+    old = use_released(copy.copy(server.agent), release="0.3.0")
+    server.process("bridge").term()
+    server.processes["bridge"] = Process("bridge", [*old.enter, old.program, "-c", old.config_file, "--bridge"])
+    server.log.append(server.processes["bridge"])
+    wait_until(lambda: server.control("write", SET, None, {"n2": {"info.note": "old"}}, False) is None, 60,
+               "confluent to write through that bridge")
+    assert changes(server)[-1] == "n2 by confluent on mgt2: info.note"
+
+
 @pytest.mark.real_confluent
 def test_a_command_that_confluent_divides_by_node_is_one_entry(following):
     server = following.servers[0]
@@ -92,6 +106,6 @@ def test_the_agent_adds_no_lines_to_the_audit_log_and_still_notices_a_hang(follo
     server.processes["confluent"].stop()
     try:
         wait_until(silent, 40, "the agent to notice the hang")
-        assert "mgt1 can't drive hardware" in server.agent.collective("status").out
+        wait_until(lambda: "mgt1 can't drive hardware" in server.agent.collective("status").out, 30, "the finding")
     finally:
         server.processes["confluent"].cont()

@@ -10,7 +10,6 @@
 #include "api/audit.h"
 
 #include <string.h>
-#include <unistd.h>
 
 #include "api/conn.h"
 #include "base/log.h"
@@ -47,8 +46,9 @@ static bool audit_is_among(const char *name, const char *const *names)
 
 bool audit_is_confluent(const struct api_peer *peer, const json *message)
 {
-	return (peer->uid == 0 || peer->uid == geteuid()) && !*peer->origin &&
-	       text_eq(json_text(json_get(message, "for")), "confluent");
+	/* A bridge of release 0.3.0 does not say so, and a newer one may write before the agent has connected to it. */
+	return peer->access == API_FULL && !*peer->origin &&
+	       (peer->bridge || text_eq(json_text(json_get(message, "for")), "confluent"));
 }
 
 enum report { NO_REPORT, STATUS, PROGRESS, KEY };

@@ -30,6 +30,7 @@ struct api_server {
 	void *arg;
 	enum api_access (*authorize)(int fd, const struct net_peer *peer, void *arg);
 	struct logins *logins; /* NULL: nobody has a role */
+	const pid_t *bridge_pid;
 	bool has_group;
 	bool draining;
 	gid_t group;

@@ -146,6 +146,8 @@ int api_server_identify(
 	else
 		snprintf(ret->user, sizeof(ret->user), "uid %lu", (unsigned long)credentials.uid);
 	*ret->origin = '\0';
+	ret->bridge =
+		server->bridge_pid && credentials.pid && credentials.pid == *server->bridge_pid;
 	ret->login = (struct api_login){0};
 	return 0;
 }
@@ -251,6 +253,7 @@ int api_server_new(struct api_server **ret, struct loop *loop, const struct api_
 	list_init(&server->arrivals);
 	list_init(&server->abandoned);
 	server->logins = options->logins;
+	server->bridge_pid = options->bridge_pid;
 	server->loop = loop;
 	server->handlers = *handlers;
 	server->arg = arg;

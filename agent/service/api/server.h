@@ -58,6 +58,7 @@ struct api_peer {
 	char user[API_USER_MAX + 1];   /* the login name; "uid 1000" if the account has none */
 	char origin[NAME_MAX_LEN + 1]; /* the member where the client runs; "": this server */
 	struct api_login login;
+	bool bridge; /* it is the bridge of this server */
 };
 
 struct api_handlers {
@@ -79,6 +80,7 @@ struct api_handlers {
 struct api_options {
 	const char *path;	 /* of the socket */
 	const gid_t *read_group; /* NULL: none */
+	const pid_t *bridge_pid; /* must outlive the server; NULL or 0: there is no bridge */
 	struct logins *logins;	 /* must outlive the server; NULL: nobody has a role */
 	unsigned connections;	 /* limit; 0: 256. Other users than root get a part (server.c) */
 	/* For tests: decides instead of the credentials what a peer may do. NULL: the credentials decide. */

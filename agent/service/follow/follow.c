@@ -118,6 +118,7 @@ static void follow_unlink(struct follow *f)
 	while ((s = list_first(&f->syncs, struct sync, link)))
 		sync_free(s);
 	stream_free(TAKE(f->link));
+	*f->config.bridge_pid = 0;
 	view_free(TAKE(f->view));
 	if (f->status)
 		f->unlinked_at = f->since = loop_now(f->supply.loop);
@@ -176,6 +177,7 @@ static void follow_link(struct follow *f, usec_t now)
 		.drained = follow_on_drained,
 		.closed = follow_on_closed};
 	const struct conf *conf = f->config.conf;
+	struct net_peer bridge;
 	int fd;
 
 	f->retry_at = now + (now < f->unlinked_at + ORPHAN ? RETRY : TICK);
@@ -188,6 +190,8 @@ static void follow_link(struct follow *f, usec_t now)
 	fd = net_connect_unix(conf->hardware.bridge, NULL);
 	if (fd < 0 || stream_new(&f->link, f->supply.loop, fd, NULL, &limits, &ops, f, NULL) < 0)
 		return;
+	if (net_peer_credentials(fd, &bridge, NULL) == 0)
+		*f->config.bridge_pid = bridge.pid;
 	f->view = view_new(follow_send, f);
 	follow_send(json_clone(f->hello), f);
 }

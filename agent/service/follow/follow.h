@@ -7,6 +7,7 @@
 #define FOLLOW_FOLLOW_H
 
 #include <stdint.h>
+#include <sys/types.h>
 
 #include "hardware/supply.h"
 
@@ -24,7 +25,8 @@ struct follow_config {
 	bool joined; /* just now, so what confluent has loaded is from another collective */
 	struct database *database;
 	struct barrier *const *barrier; /* it is created later, and freed earlier */
-	struct follow **self;		/* is set as long as the follow exists */
+	pid_t *bridge_pid;    /* is set to that of the bridge while it is connected, else to 0 */
+	struct follow **self; /* is set as long as the follow exists */
 };
 
 /* A supply_new_fn; arg is a struct follow_config, which is copied. */

@@ -363,6 +363,7 @@ static int proxy_parse(
 		return rc;
 	ret->uid = (uid_t)uid;
 	ret->login = (struct api_login){.named = user != NULL};
+	ret->bridge = false;
 	if (user || uid == 0)
 		snprintf(ret->user, sizeof(ret->user), "%s", user ? user : "root");
 	else
