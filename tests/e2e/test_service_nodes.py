@@ -77,9 +77,11 @@ class Racks(OwnLab):
             self.join(server, *(["-n"] if server in self.racks else []))
         self.wait_voters(3)
         for number, server in enumerate(self.racks, 1):
-            self.agents[0].run(f"nodedefine r{number} collective.manager={server} console.method=ipmi "
-                               f"collective.managercandidates={server},mgt1 hardwaremanagement.method=ipmi",
-                               *self.bmc(f"r{number}"))
+            words = (f"nodedefine r{number} collective.manager={server} console.method=ipmi "
+                     f"collective.managercandidates={server},mgt1 hardwaremanagement.method=ipmi",
+                     *self.bmc(f"r{number}"))
+            # etcd has just got new voters
+            wait_until(lambda words=words: self.agents[0].run(*words), DEADLINE, "a write")
         for server in self.servers:
             follows(server)
             server.has("r3", "collective.manager", "sn3")
