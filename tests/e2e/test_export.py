@@ -98,7 +98,8 @@ def test_confluent_shows_what_the_collective_had(member, confluent, tmp_path):
     system.run("unshare", "--mount", "sh", "-euc", PLACES + f"confluentdbutil restore {folder}", "sh", confluent.home)
     confluent.start()
     before, after = facts(member.socket), facts(confluent.wait().socket)
-    left_out = {"groups", *re.findall(r"^(\S+) is left out", dumped.err, re.MULTILINE)}
+    # confluent lists the nodes of a group in no order; what they inherit shows the groups
+    left_out = {"groups", "nodes", *re.findall(r"^(\S+) is left out", dumped.err, re.MULTILINE)}
     assert len(before) > 300 and len(left_out) < 30
     differences = [line for line in sorted(before ^ after) if not left_out & set(re.split(": ?", line)[1:2])]
     assert not differences, "\n".join(("< " if line in before else "> ") + line for line in differences)
