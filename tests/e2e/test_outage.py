@@ -176,7 +176,6 @@ def test_a_member_whose_confluent_does_not_follow_any_more_gives_up_its_nodes(wo
     assert "mgt2 can't drive hardware: " in one.agent.collective("history").out
 
     two.revive()
-    wait_until(lambda: all(row["about"] != "outage" for row in one.agent.raw_show()["attention"]), 40,
-               "the outage to end")
+    wait_until(lambda: not site.etcd.get(site.key("outages/mgt2")), 40, "the outage to end")
     site.run("nodeattrib n2 collective.manager=mgt2")
     two.has_consoles("n2")
