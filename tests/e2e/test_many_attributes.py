@@ -1,6 +1,7 @@
 """Nodes and groups with more attributes than etcd's 128 operations: each change is still one transaction."""
 
 import json
+import time
 
 import pytest
 
@@ -147,6 +148,16 @@ def test_a_rename_whose_answer_is_lost_is_reported_as_done(member):
     member.world.interceptor.after = lose
     member.run("noderename n1 n2")
     assert not member.world.interceptor.after and shown(member, "n2") == ports("a")
+
+
+@pytest.mark.slow
+def test_a_busy_etcd_gets_more_than_a_second(member):
+    site = member.world
+    since = site.etcd.revision() + 1
+    site.interceptor.before = lambda: time.sleep(1.5)
+    member.run("nodedefine n1", *words(ports("a")))
+    assert shown(member, "n1") == ports("a")
+    assert "closed" not in [key.value for _, _, key in site.etcd.history(site.key(""), since)]
 
 
 @pytest.mark.slow

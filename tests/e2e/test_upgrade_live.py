@@ -176,6 +176,7 @@ def check_following(site, node):
         assert "state" in site.servers[0].agent.request("retrieve", f"/nodes/n{number}/power/state")[0]
 
 
+@pytest.mark.slow
 @pytest.mark.takes(10)
 def test_bridge_and_guard_outlive_the_upgrade_of_their_agent(worlds):
     worlds.append(ReleasedSite())

@@ -263,6 +263,11 @@ bool etcd_txn_fits(const struct etcd_txn *txn, size_t compares, size_t ops, size
 	       bytes <= room - (compares + ops) * ENTRY_BYTES;
 }
 
+bool etcd_txn_is_nested(const struct etcd_txn *txn)
+{
+	return MAX(txn->compare.n, txn->branch[ETCD_THEN].n) > ETCD_TXN_OPS_MAX;
+}
+
 bool etcd_txn_writes(const struct etcd_txn *txn)
 {
 	return txn->writes;
@@ -324,7 +329,7 @@ int etcd_txn_encode(const struct etcd_txn *txn, struct buf *b, struct err *err)
 	if (txn->rc < 0)
 		return err_set(
 			err, txn->rc, "a transaction has more than %zu bytes", ETCD_TXN_BYTES_MAX);
-	if (MAX(txn->compare.n, txn->branch[ETCD_THEN].n) > ETCD_TXN_OPS_MAX)
+	if (etcd_txn_is_nested(txn))
 		rc = txn_encode_wide(txn, b);
 	else
 		rc = buf_printf(b, "{\"compare\":[%s],\"success\":[%s],\"failure\":[%s]}",

@@ -71,6 +71,7 @@ void etcd_txn_count(
 /* True if there is room for so many more compares, operations in one branch, and bytes of keys and
  * values. */
 bool etcd_txn_fits(const struct etcd_txn *txn, size_t compares, size_t ops, size_t bytes);
+bool etcd_txn_is_nested(const struct etcd_txn *txn);
 bool etcd_txn_writes(const struct etcd_txn *txn); /* either branch has a put or delete */
 bool etcd_txn_puts(const struct etcd_txn *txn);
 

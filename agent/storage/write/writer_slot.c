@@ -13,6 +13,8 @@
 #define FIRST_PAUSE (50 * USEC_PER_MSEC)
 #define LAST_PAUSE  (800 * USEC_PER_MSEC)
 #define CLOSED	    "closed"
+/* A busy etcd needs more than the usual second to parse so many operations. Each attempt would be cancelled before that. */
+#define NESTED_TIMEOUT (8 * USEC_PER_SEC)
 
 enum step {
 	STEP_NONE,
@@ -244,8 +246,10 @@ static void writer_slot_on_result(const struct etcd_result *result, void *arg)
 
 static void writer_slot_send(struct writer_slot *slot, const struct etcd_txn *txn)
 {
-	const struct etcd_call_options options = {.pool = POOL};
+	struct etcd_call_options options = {.pool = POOL};
 
+	if (etcd_txn_is_nested(txn))
+		options.timeout = options.attempt = NESTED_TIMEOUT;
 	slot->call = etcd_commit(slot->etcd, txn, &options, writer_slot_on_result, slot);
 }
 

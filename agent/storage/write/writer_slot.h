@@ -60,8 +60,8 @@ void writer_slot_free(struct writer_slot *slot);
 /* Takes txn, whose ETCD_ELSE must be empty. The slot must be free. */
 void writer_slot_commit(
 	struct writer_slot *slot, struct etcd_txn *txn, writer_slot_fn *done, void *arg);
-/* Makes one last attempt to find out the outcome if it is uncertain; done is called within about 4 s. Without effect
- * on a free slot. */
+/* Makes one last attempt to find out the outcome if it is uncertain; done is called within about 4 s, or 10 s
+ * for a wide transaction. Without effect on a free slot. */
 void writer_slot_give_up(struct writer_slot *slot);
 /* The last error from etcd for this transaction; "" if there was none. */
 const char *writer_slot_trouble(const struct writer_slot *slot);
