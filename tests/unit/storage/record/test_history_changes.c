@@ -198,7 +198,8 @@ TCase *history_changes_case(void)
 
 	tcase_add_checked_fixture(t, begin, finish);
 	tcase_add_loop_test(t, an_entry_has_a_sentence, 0, ARRAY_SIZE(sentences));
-	tcase_add_loop_test(t, each_kind_of_change_has_a_phrase, HISTORY_INVITED, HISTORY_KINDS);
+	/* The sentence of HISTORY_CHANGED is made of its lists. */
+	tcase_add_loop_test(t, each_kind_of_change_has_a_phrase, HISTORY_INVITED, HISTORY_CHANGED);
 	tcase_add_test(t, a_shutdown_counts_until_the_next_registration_and_begins_no_hold_down);
 	tcase_add_test(t, moves_have_a_sentence);
 	tcase_add_test(t, a_removal_counts_what_its_transactions_have_removed);
