@@ -77,14 +77,14 @@ def repeat(server, line, wanted=""):
     wait_until(printed, DEADLINE, f"{server.name}# {line}", every=1)
 
 
-def wait_active(server, count):
+def wait_active(server, count, deadline=DEADLINE):
     """In confluent's own collective mode."""
     def are_active():
         with server.session() as session:
             shown = session.collective(operation="show")
         assert shown.get("quorum") and len({shown["leader"], *shown["active"]}) == count, shown
         return True
-    wait_until(are_active, DEADLINE, f"{count} active members", every=1)
+    wait_until(are_active, deadline, f"{count} active members", every=1)
 
 
 def facts(server):
@@ -189,10 +189,16 @@ def set_up(room):
         wait_until(lambda: server.request("retrieve", "/version"), DEADLINE, "confluent to answer", every=0.5)
         wait_until(lambda: server.host.connect(("127.0.0.1", 13001)).close() or True, DEADLINE, "its port", every=0.5)
 
+    def join(server, count):
+        """On a busy host confluent 3 gives up its first load after it has reported success, and does not try again."""
+        assert "Success" in first.type(f"ssh {server.name} {OWN} join mgt1 -i $({OWN} invite {server.name})")
+        wait_active(server, count, 25)
+        return True
+
     first, *others = room.servers.values()
     together(start, room.servers.values())
     for count, server in enumerate(others, 2):
-        repeat(first, f"ssh {server.name} {OWN} join mgt1 -i $({OWN} invite {server.name})", "Success")
+        wait_until(lambda s=server, c=count: join(s, c), 2 * DEADLINE, f"{server.name} to join", every=1)
         wait_active(first, count)
     for request in DATABASE:
         first.request(*request)
