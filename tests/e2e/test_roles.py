@@ -1,16 +1,21 @@
 """Login accounts have the roles that confluent gives them. With CONFLUENT, the table is also checked against it."""
 
+import contextlib
+import http.server
+import json
 import os
 import pathlib
 import socket
+import ssl
 import subprocess
+import threading
 
 import pytest
 
 from harness import released
 from harness.agent import COMMAND
 from harness.confluent import CONFLUENT
-from harness.following import DEADLINE, Site
+from harness.following import DEADLINE, Site, make_certificate
 from harness.wait import wait_until
 from harness.wire import TEXT, Session
 
@@ -258,6 +263,9 @@ def test_our_commands_work_with_a_role(site):
     assert run("mona", "nodeattrib", "v1", "location.u") == "v1: location.u: 3\n"
     assert run("mona", "nodelist", "v1") == "v1\n"
     assert "Forbidden" in run("mona", "nodeattrib", "v1", "location.u=4")
+    for command in (["nodelist"], ["nodeattrib", "v1"], ["nodedefine", "v2"], ["noderemove", "v1"]):
+        assert "run this command as root, as a user with a role, or as a member" in run("stranger", *command)
+    assert "only be used by root" in run("stranger", "collective", "show")
     assert "only be used by root" in run("ada", "collective", "drain", "mgt2")
     assert run("otto", "collective", "on", "mgt2", "printenv", "CONFLUENT_HOST") == through(site) + "\n"
     assert run("otto", "noderemove", "v1") == "v1: deleted\n"
@@ -295,24 +303,127 @@ def test_a_request_within_a_console_needs_its_own_permission(site):
             assert login.receive() == {"_requestdone": 1} and login.receive() == "typed"
 
 
-def test_a_file_has_to_be_opened_by_the_user(site):
-    firmware, data = "/noderange/n1,n2/inventory/firmware/updates/active", "/nodes/n1/support/servicedata/"
-    with here(site, "otto") as login, open(__file__, "rb") as f:
+FIRMWARE = "/nodes/{}/inventory/firmware/updates/active"
+
+
+@contextlib.contextmanager
+def without_account(server, user):
+    passwd = server.etc / "passwd"
+    passwd.write_text(passwd.read_text().replace(f"{user}:", "another:"))
+    try:
+        yield
+    finally:
+        write_accounts(server)
+
+
+def test_a_manager_without_the_account_takes_only_files_that_the_user_has_opened(site):
+    def refused(operation, path, **parameters):
+        return "mgt2 can't use this file with your rights - you have no account there" in str(
+            login.ask(operation, path, parameters))
+    firmware, data = FIRMWARE.format("n2"), "/nodes/n2/support/servicedata/"
+    with without_account(site.servers[1], "otto"), here(site, "otto") as login, open(__file__, "rb") as f:
         for name in ("/passed", "/etc/./shadow", "/n1.bin"):
             login.send_descriptor({"filename": name, "mode": "rb"}, f.fileno())
-        for path, parameters in (
-                (firmware, {"filename": "/etc/shadow"}), (firmware, {"filename": "/etc/./shadow"}),
-                (firmware, {"url": "x://../etc/shadow"}), (firmware, {"filename": "/{node}.bin"}),
-                (firmware, {"filename": "/var/lib/confluent/client_assets/../private/x"}),
-                (data, {"filename": "/passed"}), (data, {"filename": "/var/lib/confluent/private"})):
-            assert login.refuses("create", path, parameters), parameters
+        for name in ("/etc/shadow", "/etc/./shadow", "/{node}.bin", "/var/lib/confluent/client_assets/../private/x"):
+            assert refused("create", firmware, filename=name), name
+        assert refused("create", firmware, url="x://../etc/shadow")
+        assert refused("create", data, filename="/passed") and refused("create", data, filename="/var/lib/confluent")
         login.send_descriptor({"filename": "/n2.bin", "mode": "rb"}, f.fileno())
         if CONFLUENT:
             # no such files exist, so confluent has got the passed ones
-            frames = login.ask("create", firmware, {"filename": "/{node}.bin"})
+            frames = login.ask("create", "/noderange/n1,n2/inventory/firmware/updates/active",
+                               {"filename": "/{node}.bin"})
             assert sorted(frame["created"].split("/")[1] for frame in frames) == ["n1", "n2"], frames
-        assert not login.refuses("create", data, {"filename": "/tmp"})
-        assert not login.refuses("update", "/nodes/n1/media/attach", {"url": "http://127.0.0.1/x.iso"})
+        assert not refused("create", data, filename="/tmp")
+        assert not refused("update", "/nodes/n2/media/attach", url="http://127.0.0.1/x.iso")
+
+
+@pytest.mark.parametrize("node", ["n1", "n2"])
+def test_a_named_file_is_left_to_confluent_and_the_agent_stays_root(site, node):
+    with here(site, "otto") as login:
+        assert "your rights" not in str(login.ask("create", FIRMWARE.format(node), {"filename": "/etc/passwd"}))
+    for status in pathlib.Path(f"/proc/{site.agents[node == 'n2'].process.pid}/task").glob("*/status"):
+        with contextlib.suppress(FileNotFoundError, ProcessLookupError):
+            assert "Uid:\t0\t0\t0\t0\n" in status.read_text()
+
+
+@pytest.mark.real_confluent
+@pytest.mark.parametrize("node", ["n1", "n2"])
+def test_a_named_file_is_read_with_the_rights_of_the_user(site, node):
+    site.servers[node == "n2"].system.run(
+        "sh", "-ec", "umask 077; echo x >/opt/own.bin; echo x >/opt/roots.bin; chown otto /opt/own.bin")
+
+    def ask(user, name):
+        with here(site, user) as login:
+            return str(login.ask("create", FIRMWARE.format(node), {"filename": name}))
+    assert "'created'" in ask("otto", "/opt/own.bin")
+    assert "not readable by otto" in ask("otto", "/opt/roots.bin")
+    assert "not readable by gus" in ask("gus", "/opt/own.bin")
+
+
+class Redfish(http.server.BaseHTTPRequestHandler):
+    """A BMC that has service data. One document answers every request."""
+
+    LINK = {"@odata.id": "/redfish/v1/1"}
+    BODY = json.dumps({
+        "Systems": LINK, "Managers": LINK, "Members": [LINK], "Vendor": "Lenovo", "Oem": {"Lenovo": {"x": 1}},
+        "Links": {"ManagedBy": [LINK], "OEM": {"Lenovo": {"Inventory": ["hdd", "hostMAC", "backPlane"]}}},
+        "UUID": "0", "CSRFToken": "x", "status": 2}).encode()
+
+    def answer(self):
+        self.rfile.read(int(self.headers.get("Content-Length", 0)))
+        self.send_response(200)
+        self.send_header("Content-Type", "application/json")
+        self.send_header("X-Auth-Token", "x")
+        self.send_header("Content-Length", str(len(self.BODY)))
+        self.end_headers()
+        self.wfile.write(self.BODY)
+
+    do_GET = do_POST = do_DELETE = answer
+
+
+@pytest.mark.real_confluent
+def test_a_download_belongs_to_the_user(site, tmp_path):
+    make_certificate(tmp_path)
+    tls = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+    tls.load_cert_chain(tmp_path / "srvcert.pem", tmp_path / "privkey.pem")
+    with site.outside.run(lambda: http.server.ThreadingHTTPServer((site.outside.ip, 443), Redfish)) as bmc:
+        bmc.socket = tls.wrap_socket(bmc.socket, server_side=True, do_handshake_on_connect=False)
+        threading.Thread(target=bmc.serve_forever, daemon=True).start()
+        try:
+            for server in site.servers[:2]:
+                site.run(f"nodedefine r-{server} collective.manager={server} hardwaremanagement.method=redfish",
+                         f"hardwaremanagement.manager={site.outside.ip}", "secret.hardwaremanagementuser=a",
+                         "secret.hardwaremanagementpassword=b")
+                server.system.run("install", "-d", "-o", "otto", "-m", "700", "/opt/saved")
+                server.confluent.inside("allow_downloads")
+            answer = site.servers[0].tool("nodesupport", "r-mgt1,r-mgt2", "servicedata", "/opt/saved", user="otto")
+        finally:
+            bmc.shutdown()
+    for server in site.servers[:2]:
+        assert [(f.stat().st_uid, f.read_bytes()) for f in server.system.path("/opt/saved").iterdir()] == [
+            (UIDS["otto"], Redfish.BODY)], answer
+    site.run("noderemove r-mgt1,r-mgt2")
+
+
+@pytest.mark.real_confluent
+@pytest.mark.parametrize("slash", ["/", ""])
+def test_a_shell_starts_without_a_name(site, slash):
+    path = "/nodes/n1/shell/sessions/"
+    with site.agents[0].session() as root, here(site, "ada") as ada, here(site, "ada") as again:
+        before = again.ask("retrieve", path)
+        for session in (root, ada):
+            session.send({"operation": "start", "path": path[:-1] + slash})
+            assert session.receive() == {"started": 1}
+        assert len([item for item in again.ask("retrieve", path) if item not in before]) == 1
+
+
+@pytest.mark.real_confluent
+def test_an_account_without_a_role_gets_what_confluent_gives_it(site):
+    server = site.servers[0]
+    for command in (["nodepower", "n1"], ["nodelist"], ["nodeattrib", "n1"]):
+        ours, its = (server.tool(*command, user="stranger", direct=direct) for direct in (False, True))
+        assert (ours.rc, ours.out, ours.err) == (its.rc, its.out, its.err) and "Unauthenticated" in ours.err
 
 
 @pytest.mark.real_confluent
@@ -409,6 +520,7 @@ def test_a_member_of_the_former_release_serves_its_nodes_and_lets_no_role_read_e
     wait_until(lambda: os.path.exists(through(site, "mgt3")), DEADLINE, "mgt1 to have a socket for mgt3")
     with here(site, "otto") as login:
         assert login.ask("update", "/nodes/n3/power/state", {"state": "on"}) == [{"state": {"value": "on"}}]
+        assert "older than 0.4.0" in str(login.ask("create", FIRMWARE.format("n3"), {"filename": "/etc/passwd"}))
     with Login(through(site, "mgt3"), "mona") as login:
         assert login.ask("retrieve", "/users/")[0]["errorcode"] == 503
     with Login(through(site, "mgt3"), "rita") as login:

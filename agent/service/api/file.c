@@ -106,25 +106,12 @@ static bool file_name_is_plain(const char *name)
 	return true;
 }
 
-int api_request_check_file(
-	const struct api_request *req, const char *name, bool writes, struct err *err)
+bool api_request_file_is_harmless(const struct api_request *req, const char *name, bool writes)
 {
-	char shown[TEXT_PRINTABLE_MAX];
 	bool plain = file_name_is_plain(name);
 
 	if (plain && text_starts(name, ASSETS))
-		return 0;
-	if (writes ? text_eq(name, "/tmp") || text_eq(name, "/var/tmp")
-		   : plain && api_request_file(req, name))
-		return 0;
-	text_printable(name, strlen(name), shown);
-	if (writes)
-		return err_set(err, -EACCES,
-			"Forbidden - only root may have confluent write to %s: name /tmp or "
-			"/var/tmp",
-			shown);
-	return err_set(err, -EACCES,
-		"Forbidden - %s has to be opened by your command and passed with the request, as "
-		"nodefirmware and nodemedia do for up to %d files",
-		shown, FILES_MAX);
+		return true;
+	return writes ? text_eq(name, "/tmp") || text_eq(name, "/var/tmp")
+		      : plain && api_request_file(req, name);
 }

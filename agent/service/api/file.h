@@ -7,7 +7,6 @@
 
 #include <stdbool.h>
 
-#include "base/err.h"
 #include "base/list.h"
 #include "wire/json.h"
 
@@ -23,11 +22,9 @@ struct api_file {
 
 /* The passed file that the value of a parameter names; NULL: it names none. */
 const struct api_file *api_request_file(const struct api_request *req, const char *name);
-/* Confluent takes each request for root's, so it would open a named file with other rights than the client's. These
- * are for clients that only have a role. */
 bool api_parameter_names_file(const json *parameter);
-/* -EACCES: the client may not name this file, and err is the answer. writes: confluent would write there. */
-int api_request_check_file(
-	const struct api_request *req, const char *name, bool writes, struct err *err) MUST_CHECK;
+/* True: a client that only has a role may name this file also where confluent takes the request for root's, and opens
+ * it with other rights than the client's. writes: confluent would write there. */
+bool api_request_file_is_harmless(const struct api_request *req, const char *name, bool writes);
 
 #endif

@@ -170,8 +170,8 @@ static const json *hardware_file_expression(const struct resource_request *reque
 		       : NULL;
 }
 
-static int hardware_check_file(
-	const struct resource_request *request, const char *name, struct err *err)
+static enum api_identity hardware_file_identity(
+	const struct resource_request *request, const char *name)
 {
 	size_t scheme = strspn(name, "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ");
 	bool writes = (request->n_parts > 2 && text_eq(request->parts[2], "support")) ||
@@ -180,29 +180,30 @@ static int hardware_check_file(
 	/* the BMC fetches that itself */
 	if (hardware_path_is(request, "media", "attach") && scheme &&
 		text_starts(name + scheme, "://"))
-		return 0;
-	return api_request_check_file(request->req, name, writes, err);
+		return API_AS_AGENT;
+	if (!api_request_file_is_harmless(request->req, name, writes))
+		return API_AS_USER;
+	return writes ? API_AS_USER_IF_POSSIBLE : API_AS_AGENT;
 }
 
-/* False: a parameter names a file that the peer may not name, and the request has failed. */
-static bool hardware_check_files(struct resource_request *request)
+/* file: the value of hardware_file_expression() for the nodes of a part; NULL: there is none. */
+static enum api_identity hardware_identity(const struct resource_request *request, const char *file)
 {
-	const json *expression = hardware_file_expression(request), *it;
-	struct err err = {""};
+	const json *expression = file ? hardware_file_expression(request) : NULL, *it;
+	enum api_identity identity = API_AS_AGENT;
 
 	/* there it is the name for an upload */
 	if (!hardware_is_by_role(request) || text_eq(request->parts[0], "staging"))
-		return true;
+		return identity;
 	json_foreach(it, request->parameters)
 	{
-		if (it != expression && api_parameter_names_file(it) &&
-			hardware_check_file(request, json_text(it) ? json_text(it) : "", &err) <
-				0) {
-			resource_fail(request, -EACCES, err.text);
-			return false;
-		}
+		const char *name = it == expression ? file : json_text(it);
+		enum api_identity needed = hardware_file_identity(request, name ? name : "");
+
+		if (api_parameter_names_file(it) && needed > identity)
+			identity = needed;
 	}
-	return true;
+	return identity;
 }
 
 void api_hardware_note_change(struct api_request *req, const json *parameters)
@@ -313,8 +314,6 @@ static int hardware_expand_files(const struct resource_request *request, const s
 
 		if (db_node_find(db, all[i].node, &node))
 			rc = db_node_evaluate(db, node, expression, &text, err);
-		if (rc == 0)
-			rc = hardware_check_file(request, buf_cstr(&text), err);
 		all[i].file = xstrdup(buf_cstr(&text));
 	}
 	for (size_t i = 0; rc < 0 && i < n; i++)
@@ -356,6 +355,7 @@ static struct api_hardware_part part_make(const struct resource_request *request
 		.file = xstrdup_null(at->file),
 		.nodes = xcalloc(n, sizeof(*part.nodes)),
 		.n = n,
+		.identity = hardware_identity(request, at->file),
 	};
 
 	for (size_t i = 0; i < n; i++)
@@ -420,7 +420,7 @@ static void hardware_hand_over(struct resource_request *request, const struct db
 		alone ? alone : hardware_member_for(request, db, node), db_node_name(db, node)};
 	rc = hardware_expand_files(request, db, all, n, &err);
 	if (rc < 0) {
-		resource_fail(request, rc == -EACCES ? rc : -EINVAL, err.text);
+		resource_fail(request, -EINVAL, err.text);
 		return;
 	}
 	qsort(all, n, sizeof(*all), compare_managed);
@@ -460,8 +460,9 @@ void resource_own(struct resource_request *request)
 	} else if (!server->follows && json_get(request->parameters, "node")) {
 		/* the program would keep the node for itself */
 		resource_fail(request, -ENOSYS, "assigning what was discovered " NOT_FOLLOWING);
-	} else if (hardware_check_files(request)) {
+	} else {
 		ret.parts = xcalloc(1, sizeof(*ret.parts));
+		ret.parts->identity = hardware_identity(request, NULL);
 		ret.req = resource_hand_over(request);
 		audit_request(ret.req, 0, NULL);
 		server->serve(&ret, server->arg);
@@ -481,8 +482,6 @@ void resource_hardware(struct resource_request *request)
 		resource_fail(request, -EACCES, "Forbidden");
 		return;
 	}
-	if (!hardware_check_files(request))
-		return;
 	db = resource_db(request);
 	if (!db || !resource_nodes(request, db, &nodes))
 		return;

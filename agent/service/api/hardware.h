@@ -11,6 +11,10 @@
 
 #include "api/server.h"
 
+/* As whom the manager's agent connects to its program. Confluent checks that user's access to a named file, and makes
+ * it the owner of a download. */
+enum api_identity { API_AS_AGENT, API_AS_USER_IF_POSSIBLE, API_AS_USER };
+
 /* The nodes of one manager. */
 struct api_hardware_part {
 	char *manager; /* "": these nodes have none; NULL: this member, because the request is about no node */
@@ -18,6 +22,7 @@ struct api_hardware_part {
 	char *file;   /* the value of the parameter "filename" for these nodes; NULL: unchanged */
 	char **nodes; /* sorted by strcmp() */
 	size_t n;
+	enum api_identity identity;
 };
 
 struct api_hardware_request {

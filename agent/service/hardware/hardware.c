@@ -301,6 +301,7 @@ static void hardware_watch_outages(struct hardware *hardware)
 		.no_leader = hardware_on_no_leader,
 		.arg = hardware,
 		.unit = config->conf->hardware.unit,
+		.follows = config->supply_new != NULL,
 		/* feeding keeps a connection open */
 		.probes = config->supply_new != NULL,
 	};

@@ -63,15 +63,16 @@ void lines_free(struct lines *lines)
 	free(lines);
 }
 
-struct line *lines_take(
-	struct lines *lines, const char *member, const struct program_ops *ops, void *arg)
+struct line *lines_take(struct lines *lines, const char *member, enum api_identity identity,
+	const struct program_ops *ops, void *arg)
 {
 	static const struct program_ops line_ops = {
 		.frame = line_on_frame, .drained = line_on_drained, .closed = line_on_closed};
+	struct program_client client = lines->client;
 	struct line *line;
 
 	list_foreach (line, &lines->all, link) {
-		if (!line->ops && text_eq(line->member, member)) {
+		if (!line->ops && text_eq(line->member, member) && line->identity == identity) {
 			line->ops = ops;
 			line->arg = arg;
 			return line;
@@ -82,7 +83,8 @@ struct line *lines_take(
 	line->member = xstrdup(member);
 	line->ops = ops;
 	line->arg = arg;
-	line->backend = backend_new(lines->env, member, &lines->client, &line_ops, line);
+	line->identity = client.identity = identity;
+	line->backend = backend_new(lines->env, member, &client, &line_ops, line);
 	list_add_tail(&lines->all, &line->link);
 	return line;
 }
@@ -131,7 +133,16 @@ int line_send(struct line *line, const struct api_request *req,
 
 void line_explain(const struct line *line, int rc, const char *why, struct err *ret)
 {
-	if (rc == -EBADF)
+	const char *reason =
+		line->identity == API_AS_USER ? text_after(why, PROGRAM_NOT_AS_USER) : NULL;
+
+	if (reason)
+		err_set(ret, rc,
+			"%s can't use this file with your rights%s. Without them, it reads only "
+			"files "
+			"that your command passes, and saves only to /tmp or /var/tmp",
+			line->member, *reason ? reason : " - its collectived is older than 0.4.0");
+	else if (rc == -EBADF)
 		err_set(ret, rc, "%s", why);
 	else if (rc == -EREMOTEIO || text_eq(line->member, line->lines->env->name))
 		err_set(ret, rc, "%s: %s", line->member, why);

@@ -8,9 +8,6 @@
 #include "base/list.h"
 #include "hardware/backend.h"
 
-struct api_hardware_part;
-struct api_request;
-
 struct lines {
 	struct list link; /* on the list of lines_new() */
 	const struct backend_env *env;
@@ -23,6 +20,7 @@ struct line {
 	struct list link;
 	struct lines *lines;
 	char *member;
+	enum api_identity identity;
 	struct backend *backend;
 	bool kept; /* it has answered a request before */
 	/* Of the request that is being answered. NULL: none, and frames are dropped. */
@@ -38,8 +36,8 @@ void lines_close(struct lines *lines);
 void lines_free(struct lines *lines);
 
 /* The line to this member, for one request. After `closed` it has to be freed. */
-struct line *lines_take(
-	struct lines *lines, const char *member, const struct program_ops *ops, void *arg);
+struct line *lines_take(struct lines *lines, const char *member, enum api_identity identity,
+	const struct program_ops *ops, void *arg);
 /* Sends the files that the client's request names, then the request with the path and the file of the part. -EPIPE: the
  * connection had ended, and nothing was carried out. */
 int line_send(struct line *line, const struct api_request *req,

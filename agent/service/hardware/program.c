@@ -25,6 +25,7 @@
 #include "io/loop.h"
 #include "io/net.h"
 #include "io/stream.h"
+#include "io/worker.h"
 #include "wire/envelope.h"
 
 #define RETRY (50 * USEC_PER_MSEC)
@@ -250,7 +251,9 @@ static bool program_conn_deliver(struct program_conn *c, const struct frame *fra
 	c->program->silent = 0;
 	if (c->state == GREETING) {
 		rc = program_conn_greeted(c, frame, &err);
-		if (rc < 0)
+		if (rc == -EACCES && c->client.identity != API_AS_AGENT)
+			program_user_give_up(c, "confluent there does not know your role yet");
+		else if (rc < 0)
 			program_conn_fail_to_open(c, rc, err.text);
 		return rc == 0;
 	}
@@ -339,7 +342,7 @@ static bool program_conn_refused(struct program_conn *c, int *ret_rc, struct err
 	return true;
 }
 
-static void program_conn_connect(struct program_conn *c)
+void program_conn_connected(struct program_conn *c, int rc, struct err *err)
 {
 	static const struct stream_limits limits = {
 		.receive = FRAME_HEADER + (size_t)FRAME_BODY_MAX, .send = QUEUE_MAX};
@@ -349,19 +352,17 @@ static void program_conn_connect(struct program_conn *c)
 		.closed = program_conn_on_closed,
 	};
 	struct program *program = c->program;
-	struct err err = {""};
-	int rc = net_connect_unix(program->socket, &err);
 
-	if (rc < 0 && !program_conn_refused(c, &rc, &err)) {
+	if (rc < 0 && !program_conn_refused(c, &rc, err)) {
 		loop_timer_after(c->timer, RETRY);
 		return;
 	}
 	if (rc >= 0) {
 		program->missed = USEC_NEVER;
-		rc = stream_new(&c->stream, program->loop, rc, NULL, &limits, &ops, c, &err);
+		rc = stream_new(&c->stream, program->loop, rc, NULL, &limits, &ops, c, err);
 	}
 	if (rc < 0)
-		program_conn_fail_to_open(c, rc, err.text);
+		program_conn_fail_to_open(c, rc, err->text);
 	else
 		c->state = GREETING;
 }
@@ -369,11 +370,16 @@ static void program_conn_connect(struct program_conn *c)
 static void program_conn_on_timer(void *arg)
 {
 	struct program_conn *c = arg;
+	struct err err = {""};
 
 	if (c->failed)
 		c->ops.closed(c->rc, c->why.text, c->arg);
+	else if (c->job)
+		program_user_give_up(c, "the name service there does not answer");
+	else if (c->client.identity != API_AS_AGENT)
+		program_user_connect(c);
 	else
-		program_conn_connect(c);
+		program_conn_connected(c, net_connect_unix(c->program->socket, &err), &err);
 }
 
 struct program_conn *program_conn_make(
@@ -413,6 +419,7 @@ void program_conn_free(struct program_conn *c)
 	if (!c)
 		return;
 	list_del(&c->link);
+	worker_forget(c->job);
 	loop_timer_free(c->timer);
 	loop_timer_free(c->hold);
 	free(c->held);

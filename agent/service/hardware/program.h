@@ -16,6 +16,7 @@
 #include <stdbool.h>
 #include <stddef.h>
 
+#include "api/hardware.h"
 #include "base/err.h"
 #include "base/usec.h"
 #include "wire/frame.h"
@@ -26,6 +27,9 @@
 /* How long a program that has just ended may take to start. */
 #define PROGRAM_START (8 * USEC_PER_SEC)
 
+/* How the reason for the end of a connection begins if API_AS_USER is impossible. */
+#define PROGRAM_NOT_AS_USER "Forbidden"
+
 struct loop;
 struct program;
 struct program_conn;
@@ -33,6 +37,8 @@ struct program_conn;
 /* Who has sent a request. */
 struct program_client {
 	char name[160]; /* "uid 0 pid 12 on mgt3" */
+	char user[API_USER_MAX + 1];
+	enum api_identity identity;
 	bool may_change;
 	bool feeds; /* the agent itself, which feeds the program: its requests are neither logged nor held back */
 };
@@ -58,6 +64,7 @@ struct program_observer {
 	const char *(*no_leader)(void *arg);
 	void *arg;
 	const char *unit; /* hardware.unit, for messages */
+	bool follows;	  /* it is a confluent that follows, and so has the users */
 	bool probes;	  /* the program is probed also while it has no connections */
 };
 /* Copies observer. */

@@ -1,4 +1,4 @@
-/* Shared by program.c, which has the connections, program_console.c and program_probe.c. */
+/* Shared by program.c, which has the connections, and the other program_*.c. */
 #ifndef HARDWARE_PROGRAM_PRIVATE_H
 #define HARDWARE_PROGRAM_PRIVATE_H
 
@@ -16,7 +16,8 @@ enum program_state { CONNECTING, GREETING, OPEN };
 struct program {
 	struct loop *loop;
 	char *socket;
-	struct list conns; /* without the probe */
+	struct worker *worker; /* connects as users; NULL: not needed so far */
+	struct list conns;     /* without the probe */
 	struct loop_timer *timer;
 	struct program_conn *probe; /* NULL: none is under way */
 	unsigned silent; /* periods since its last frame: the time alone would also count while
@@ -40,7 +41,8 @@ struct program_conn {
 	struct program_ops ops;
 	void *arg;
 	enum program_state state;
-	struct stream *stream; /* NULL: CONNECTING */
+	struct stream *stream;	/* NULL: CONNECTING */
+	struct worker_job *job; /* is connecting as the user; NULL: none */
 	struct list early;
 	size_t early_bytes;
 	char *held;		  /* the path of the request that is held back; NULL: none is */
@@ -64,6 +66,15 @@ struct program_conn *program_conn_make(
 void program_conn_fail(struct program_conn *c, int rc, const char *why);
 /* Gives the frame to the connection's user. False: the connection was freed, or has failed. */
 bool program_conn_pass(struct program_conn *c, const struct frame *frame);
+
+/* The end of an attempt to connect: a descriptor, or a negative errno with its text. */
+void program_conn_connected(struct program_conn *c, int rc, struct err *err);
+
+/* ---- program_user.c ---- */
+
+void program_user_connect(struct program_conn *c);
+/* Connects again as the agent if the client's identity allows that, and fails otherwise. */
+void program_user_give_up(struct program_conn *c, const char *why);
 
 /* ---- program_probe.c ---- */
 

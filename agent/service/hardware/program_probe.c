@@ -13,6 +13,7 @@
 #include "base/text.h"
 #include "hardware/program_private.h"
 #include "io/loop.h"
+#include "io/worker.h"
 #include "wire/json.h"
 
 /* ---- whether the program works ---- */
@@ -150,6 +151,8 @@ void program_free(struct program *program)
 		return;
 	program_conn_free(program->probe);
 	loop_timer_free(program->timer);
+	if (program->worker)
+		worker_abandon(program->worker);
 	free(program->socket);
 	free(program);
 }

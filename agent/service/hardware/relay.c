@@ -310,7 +310,7 @@ static void relay_part_begin(struct relay_part *part)
 	while (again) {
 		int rc;
 
-		part->line = lines_take(r->lines, manager, &ops, part);
+		part->line = lines_take(r->lines, manager, part->spec->identity, &ops, part);
 		backend_pause(part->line->backend, r->paused);
 		rc = line_send(part->line, r->req, part->spec, &err);
 		if (rc == 0)
@@ -366,6 +366,7 @@ static struct lines *relay_lines(struct relay *relay, struct api_request *req)
 	struct lines *lines = *kept;
 
 	snprintf(client.name, sizeof(client.name), "%s", peer->name);
+	snprintf(client.user, sizeof(client.user), "%s", peer->user);
 	/* a reader may have been given a role meanwhile */
 	if (lines && (!lines->env || (client.may_change && !lines->client.may_change))) {
 		lines_free(lines);

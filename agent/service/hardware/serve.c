@@ -2,6 +2,7 @@
 #include "hardware/serve.h"
 
 #include <errno.h>
+#include <stdio.h>
 #include <string.h>
 
 #include "base/mem.h"
@@ -190,7 +191,13 @@ static void served_on_program_closed(int rc, const char *why, void *arg)
 
 json *serve_subject(const struct program_client *client)
 {
-	return subject_new(SERVICE_HARDWARE, client->name, client->may_change);
+	/* a member before 0.4.0 would ask as root; without "change" it refuses all parameters */
+	json *subject = subject_new(SERVICE_HARDWARE, client->name,
+		client->may_change && client->identity != API_AS_USER);
+
+	if (client->identity != API_AS_AGENT)
+		json_set_str(subject, "user", client->user);
+	return subject;
 }
 
 int serve_open(struct serve *serve, struct link_stream *stream, const char *member,
@@ -207,11 +214,17 @@ int serve_open(struct serve *serve, struct link_stream *stream, const char *memb
 		.closed = served_on_program_closed,
 	};
 	struct program_client client = {0};
+	const char *user = json_text(json_get(subject, "user"));
 	struct served *s;
 	int rc = subject_client(subject, member, client.name, &client.may_change, err);
 
 	if (rc < 0)
 		return rc;
+	if (user) {
+		snprintf(client.user, sizeof(client.user), "%s", user);
+		client.identity = client.may_change ? API_AS_USER_IF_POSSIBLE : API_AS_USER;
+		client.may_change = true;
+	}
 	s = xcalloc(1, sizeof(*s));
 	s->serve = serve;
 	s->tunnel = tunnel_new(serve->loop, FRAME_REQUEST_MAX, &tunnel_ops, s);

@@ -292,7 +292,7 @@ static void session_on_retry(void *arg)
 		return;
 	}
 	s->state = STARTING;
-	s->line = lines_take(s->lines, manager, &ops, s);
+	s->line = lines_take(s->lines, manager, s->part->identity, &ops, s);
 	rc = line_send(s->line, s->req, s->part, &err);
 	if (rc == 0)
 		return;

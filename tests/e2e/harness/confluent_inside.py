@@ -3,6 +3,7 @@ functions, and replaces none of them. Versions before 4.0 use eventlet, later on
 
 import asyncio
 import base64
+import gc
 import inspect
 import json
 import socket
@@ -21,6 +22,13 @@ def call(request):
     function, *args = json.loads(request)
     result = globals()[function](*args)
     print("result:", json.dumps(result, default=lambda v: v.decode() if isinstance(v, bytes) else list(v)))
+
+
+def allow_downloads():
+    """Debian 12's pyghmi calls Thread.isAlive(), which its Python no longer has."""
+    for thread in gc.get_objects():
+        if type(thread) is type and thread.__name__ == "Thread" and hasattr(thread, "is_alive"):
+            thread.isAlive = thread.is_alive
 
 
 def has_quorum():
