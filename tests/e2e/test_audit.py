@@ -100,6 +100,36 @@ def test_the_requests_of_one_client_are_one_entry_without_those_that_were_refuse
                                       "asked by root (uid 0), refused: Bad Request"]
 
 
+def test_an_entry_does_not_name_the_nodes_that_have_failed(servers):
+    mgt1 = servers[0]
+    assert mgt1.collective("pause").rc == 0
+    mgt1.run("nodedefine e1-e4")
+    mgt1.run("nodeattrib e2-e3 collective.manager=mgt2")
+    assert "e4: claimed by mgt1" in mgt1.collective("claim", "e1-e4").out
+    wait_until(lambda: changes(mgt1)[-1] == "e[1,4] by root on mgt1: claimed", 5, "the entry to be corrected")
+    assert mgt1.collective("resume").rc == 0
+
+
+def test_secrets_within_values_are_not_logged(servers):
+    mgt1 = servers[0]
+    mgt1.run("nodedefine s1 collective.manager=mgt1")
+    with mgt1.session() as session:
+        session.ask("update", "/nodes/s1/media/attach", {"filename": "https://me:hunter2@s1.example/a.iso"})
+        session.ask("create", "/nodegroups/", {"name": "s1g", "noderange": "crypted.rootpassword=hunter2"})
+        for noderange in ("s1,bmcpass=hunter2", "s1,crypted.rootpassword=hunter2,secret.snmpcommunity=x"):
+            session.ask("delete", f"/noderange/{noderange}")
+    lines = audited(mgt1, "s1")
+    assert len(lines) == 5 and "(filename=https://...@s1.example/a.iso)" in lines[1]
+    assert "hunter2" not in mgt1.text + "".join(changes(mgt1))
+
+
+def test_no_name_hides_a_change(servers):
+    mgt1 = servers[0]
+    mgt1.run("nodedefine expression")
+    mgt1.request("delete", "/nodes/expression")
+    assert audited(mgt1, "/expression") == ["delete /nodes/expression, asked by root (uid 0)"]
+
+
 def test_accounts(servers):
     mgt1 = servers[0]
     mgt1.request("create", "/users/", {"name": "eve", "role": "Administrator", "password": "hunter2"})

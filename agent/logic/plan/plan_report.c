@@ -121,7 +121,7 @@ char *plan_noderange(const struct plan *plan, size_t max, size_t *ret_n)
 
 bool plan_next_node(const struct plan *plan, size_t *at, const char **ret, const char **ret_new)
 {
-	while (*at < plan->n_jobs && plan->jobs[*at].group)
+	while (*at < plan->n_jobs && (plan->jobs[*at].group || plan->jobs[*at].state == JOB_FAILED))
 		++*at;
 	if (*at == plan->n_jobs || plan->records)
 		return false;

@@ -111,6 +111,38 @@ bool audit_is_report(const struct api_peer *peer, const json *message)
 
 /* ---- describing a request ---- */
 
+/* A noderange that compares a secret is refused, but has the value in it. Returns where that begins; NULL: nowhere. */
+static const char *audit_secret_in(const char *text)
+{
+	static const char *const names[] = {
+		"secret.", "crypted.", "bmcpass", "bmcuser", "switchpass", "switchuser"};
+	const char *first = NULL;
+
+	for (size_t i = 0; i < ARRAY_SIZE(names); i++) {
+		const char *name = strstr(text, names[i]);
+
+		if (name && (!first || name < first))
+			first = name;
+	}
+	return first ? strpbrk(first, "=~") : NULL;
+}
+
+/* Appends a value without the login of a URL, and without the secret of a noderange. */
+static void audit_add_value(struct buf *b, const char *text)
+{
+	const char *url = strstr(text, "://"), *host = url ? strrchr(url, '@') : NULL, *secret;
+	size_t len;
+
+	if (host) {
+		(void)!buf_printf(b, "%.*s://...", (int)MIN(url - text, TEXT_PRINTABLE_MAX), text);
+		text = host;
+	}
+	secret = audit_secret_in(text);
+	len = secret ? (size_t)(secret - text) : strlen(text);
+	(void)!buf_printf(
+		b, "%.*s%s", (int)MIN(len, (size_t)TEXT_PRINTABLE_MAX), text, secret ? "..." : "");
+}
+
 char *audit_parameter(const json *parameter)
 {
 	const char *name = attribute_unalias(json_name(parameter));
@@ -126,7 +158,7 @@ char *audit_parameter(const json *parameter)
 				   : text_eq(json_name(value), "remove") ? "-="
 									 : "=");
 		if (json_text(value))
-			(void)!buf_printf(&b, "%.*s", TEXT_PRINTABLE_MAX, json_text(value));
+			audit_add_value(&b, json_text(value));
 		for (it = json_is_array(value) ? json_first(value) : NULL; json_text(it);
 			it = json_next(it))
 			(void)!buf_printf(&b, "%s%s", json_text(it), json_next(it) ? "," : "");
@@ -146,16 +178,6 @@ static void audit_quote(struct buf *b, const char *text, size_t len, size_t max)
 	}
 	if (len > max)
 		(void)!buf_str(b, "...");
-}
-
-/* A noderange that compares a secret is refused, but has the value in it. Returns where that begins; NULL: nowhere. */
-static const char *audit_secret_in(const char *path)
-{
-	const char *name = strstr(path, "secret.");
-
-	if (!name)
-		name = strstr(path, "crypted.");
-	return name ? strpbrk(name, "=~") : NULL;
 }
 
 static void audit_describe(struct buf *b, const struct envelope *e)
@@ -197,15 +219,24 @@ static bool audit_has_flag(const struct envelope *e, const char *name)
 	return json_as_bool(json_get(e->body, name), &set) && set;
 }
 
+/* A node, a group or an account may have the name of such a resource. */
+static bool audit_only_computes(const struct envelope *e)
+{
+	const char *last = strrchr(e->path, '/');
+
+	if (text_eq(e->operation, "delete") || text_starts(e->path, "/user"))
+		return false;
+	return text_eq(last, "/abbreviate") || text_eq(last, "/expression") ||
+	       (text_eq(last, "/check") && text_starts(e->path, "/nodegroups/"));
+}
+
 static bool audit_is_change(const struct envelope *e, bool failed)
 {
 	const char *step = json_text(json_get(e->body, "step"));
-	const char *last = e->path ? strrchr(e->path, '/') : NULL;
 
 	if (e->kind == ENVELOPE_REQUEST)
 		return !text_eq(e->operation, "retrieve") && !text_eq(e->operation, "stop") &&
-		       !text_eq(last, "/abbreviate") && !text_eq(last, "/expression") &&
-		       !(text_eq(last, "/check") && text_starts(e->path, "/nodegroups/"));
+		       !audit_only_computes(e);
 	if (text_eq(e->operation, "secret"))
 		return audit_has_flag(e, "seal");
 	/* A restore is logged when it begins. */
@@ -277,7 +308,10 @@ static bool audit_may_quote(const struct envelope *e)
 		return false;
 	json_foreach(it, e->body)
 	{
-		if (!json_is_null(it) && !audit_is_among(json_name(it), shown))
+		const char *text = json_text(json_is_object(it) ? json_first(it) : it);
+
+		if ((!json_is_null(it) && !audit_is_among(json_name(it), shown)) ||
+			(text && (audit_secret_in(text) || strstr(text, "://"))))
 			return true;
 	}
 	return audit_secret_in(e->path) != NULL;
@@ -303,13 +337,16 @@ void audit_request(struct api_request *req, int code, const char *error)
 		error);
 }
 
-void audit_in_console(struct api_conn *conn, const struct frame *frame)
+void audit_passed(const char *user, const char *client, const struct frame *frame)
 {
+	CLEANUP(buf_done) struct buf b = BUF_INIT(4 * PART_MAX);
 	CLEANUP(json_wipep) json *message = NULL;
 	struct envelope e;
 
-	if (frame->type == FRAME_JSON && json_parse(frame->body, frame->len, &message, NULL) == 0 &&
-		envelope_parse(message, &e, NULL) == 0 && e.kind == ENVELOPE_REQUEST &&
-		audit_is_change(&e, false))
-		audit_log(conn->server, &conn->peer, message, NULL, NULL);
+	if (frame->type != FRAME_JSON || json_parse(frame->body, frame->len, &message, NULL) < 0 ||
+		envelope_parse(message, &e, NULL) < 0 || e.kind != ENVELOPE_REQUEST ||
+		!audit_is_change(&e, false))
+		return;
+	audit_describe(&b, &e);
+	log_info(LOG_AUDIT, "%s, asked by %s (%s)", buf_cstr(&b), user, client);
 }

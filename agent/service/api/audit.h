@@ -14,6 +14,7 @@
 #include "wire/json.h"
 
 struct api_conn;
+struct api_database;
 struct api_peer;
 struct api_request;
 struct api_server;
@@ -32,8 +33,8 @@ struct audit_limit {
 void audit_request(struct api_request *req, int code, const char *error);
 /* Logs that the peer may not send this message. message NULL: it may not even connect. */
 void audit_forbidden(struct api_server *server, const struct api_peer *peer, const json *message);
-/* Logs a change that the peer asks for within a console. */
-void audit_in_console(struct api_conn *conn, const struct frame *frame);
+/* Logs a change that goes to confluent unchanged: within a console, or from a member that logs none itself. */
+void audit_passed(const char *user, const char *client, const struct frame *frame);
 /* True: the bridge has sent the message for confluent, which does not pass on who has asked it. */
 bool audit_is_confluent(const struct api_peer *peer, const json *message);
 /* True: the message is confluent's, and stores the status or a key of a node. */
@@ -55,8 +56,10 @@ struct trail_change {
 
 /* Gives the plan the entry of the command that the request is part of. Call it from the request's handler. */
 void trail_add(struct api_request *req, struct plan *plan, const struct trail_change *change);
-/* The plan has ended. After a failure the next request begins a new entry, which does not name what has failed. */
-void trail_written(struct api_request *req, bool failed);
+/* The plan has ended. After a failure the entry is written again without the nodes that have failed, and the next
+ * request begins a new one. */
+void trail_written(
+	struct api_request *req, const struct api_database *database, const struct plan *plan);
 /* The connection ends. */
 void trail_close(struct api_conn *conn);
 void trail_free(struct trail *trail); /* NULL is fine */

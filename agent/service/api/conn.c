@@ -259,7 +259,7 @@ static bool conn_check_in_console(struct api_conn *conn, const json *message)
 	if (code == 0)
 		return true;
 	if (code == 403)
-		request_refused(conn->server, &conn->peer, message);
+		audit_forbidden(conn->server, &conn->peer, message);
 	conn_send(conn, envelope_new_error(code, err.text));
 	conn_send(conn, envelope_new_done());
 	return false;
@@ -313,7 +313,7 @@ static void conn_handle_message(struct api_conn *conn, json *message)
 		return;
 	}
 	if (rc == 0 && conn->peer.access == API_NONE) {
-		request_refused(conn->server, &conn->peer, message);
+		audit_forbidden(conn->server, &conn->peer, message);
 		conn_refuse_without_access(conn, &e);
 	} else if (rc == 0 && e.kind != ENVELOPE_LOGIN) {
 		request_new(conn, &e, TAKE(message));
@@ -333,7 +333,7 @@ static void conn_handle_message(struct api_conn *conn, json *message)
 
 static void conn_pass_frame(struct api_conn *conn, const struct frame *frame)
 {
-	audit_in_console(conn, frame);
+	audit_passed(conn->peer.user, conn->peer.name, frame);
 	conn->current->hooks.frame(frame, conn->current->hooks_arg);
 }
 
@@ -518,7 +518,7 @@ void conn_free(struct api_conn *conn)
 
 	/* Most clients leave without a request when the greeting refuses them. */
 	if (conn->peer.access == API_NONE && !conn->messages)
-		request_refused(conn->server, &conn->peer, NULL);
+		audit_forbidden(conn->server, &conn->peer, NULL);
 	trail_close(conn);
 	list_del(&conn->link);
 	conn->server->held[conn->peer.access]--;

@@ -108,8 +108,6 @@ void conn_free_files(struct api_conn *conn);
 
 /* Makes the connection's current request; takes message. */
 void request_new(struct api_conn *conn, const struct envelope *e, json *message);
-/* Every request that is refused because the peer may not send it passes through here, once. */
-void request_refused(struct api_server *server, const struct api_peer *peer, const json *message);
 /* The client is gone: detaches the request from its connection and tells the handler. */
 void request_cancel(struct api_request *req);
 /* The client has read what was queued: tells the handler. */

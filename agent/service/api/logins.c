@@ -365,7 +365,7 @@ int logins_authorize(struct logins *l, const struct api_peer *peer, const char *
 		known |= text_eq(operation, operations[i]);
 	logins_note_version(l);
 	if (!role || !*role || !known ||
-		(l->users_are_roots && text_starts(path, "/user") &&
+		(l->users_are_roots && !peer->login.owner && text_starts(path, "/user") &&
 			!text_eq(operation, "retrieve")))
 		return err_set(err, -EACCES, "Forbidden");
 	if (text_eq(role, ROLE_ADMINISTRATOR))

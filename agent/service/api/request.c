@@ -37,11 +37,6 @@ void request_cancel(struct api_request *req)
 		req->hooks.cancelled(req->hooks_arg);
 }
 
-void request_refused(struct api_server *server, const struct api_peer *peer, const json *message)
-{
-	audit_forbidden(server, peer, message);
-}
-
 void request_drained(struct api_request *req)
 {
 	if (req->hooks.drained)
@@ -79,7 +74,7 @@ void api_request_error(struct api_request *req, int code, const char *text)
 	json *value;
 
 	if (code == 403 && req->server && !req->audited) {
-		request_refused(req->server, &req->peer, req->message);
+		audit_forbidden(req->server, &req->peer, req->message);
 		req->audited = true;
 	}
 	audit_request(req, code, text);

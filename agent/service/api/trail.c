@@ -14,6 +14,8 @@
 #include <string.h>
 
 #include "api/conn.h"
+#include "api/database.h"
+#include "base/log.h"
 #include "base/mem.h"
 #include "base/text.h"
 #include "io/loop.h"
@@ -28,6 +30,7 @@
 struct trail {
 	struct history_entry *first; /* has the key and the time */
 	struct noderange_list lists[HISTORY_LISTS];
+	size_t earlier[HISTORY_LISTS]; /* items that the requests before the latest have added */
 	usec_t active;
 	bool confluent;
 	bool only_clears;
@@ -73,6 +76,25 @@ static char *trail_print(const struct trail *t, enum history_list which)
 	return xstrdup(buf_cstr(&b));
 }
 
+static void trail_note_nodes(struct trail *t, const struct plan *plan)
+{
+	const char *node, *new_name;
+
+	for (size_t at = 0; plan_next_node(plan, &at, &node, &new_name);) {
+		trail_note(t, HISTORY_NODES, node);
+		trail_note(t, HISTORY_NEW_NODES, new_name);
+	}
+}
+
+static struct history_entry *trail_entry(const struct trail *t)
+{
+	struct history_entry *entry = xmemdup(t->first, sizeof(*entry));
+
+	for (size_t i = 0; i < HISTORY_LISTS; i++)
+		entry->lists[i] = trail_print(t, (enum history_list)i);
+	return entry;
+}
+
 /* The trail of this request alone. */
 static struct trail *trail_new(
 	const struct api_request *req, const struct plan *plan, const struct trail_change *change)
@@ -80,7 +102,6 @@ static struct trail *trail_new(
 	struct trail *t = xcalloc(1, sizeof(*t));
 	char actor[HISTORY_WHO_MAX], name[TEXT_PRINTABLE_MAX];
 	struct history_spec spec = {.kind = HISTORY_CHANGED, .by = "", .actor = "confluent"};
-	const char *node, *new_name;
 	const json *it;
 
 	t->confluent = audit_is_confluent(&req->peer, req->message);
@@ -103,10 +124,7 @@ static struct trail *trail_new(
 	trail_note(t, HISTORY_NEW_GROUPS, change->new_name);
 	for (size_t i = 0; i < change->n_members; i++)
 		trail_note(t, HISTORY_NODES, change->members[i]);
-	for (size_t at = 0; plan_next_node(plan, &at, &node, &new_name);) {
-		trail_note(t, HISTORY_NODES, node);
-		trail_note(t, HISTORY_NEW_NODES, new_name);
-	}
+	trail_note_nodes(t, plan);
 	return t;
 }
 
@@ -149,6 +167,7 @@ static struct trail *trail_continue(struct api_conn *conn, struct trail *next)
 	if (!t)
 		return conn->trail = next;
 	for (size_t i = 0; i < HISTORY_LISTS; i++) {
+		t->earlier[i] = t->lists[i].n;
 		for (size_t k = 0; k < next->lists[i].n; k++)
 			trail_note(
 				t, (enum history_list)i, noderange_list_name(&next->lists[i], k));
@@ -171,9 +190,7 @@ void trail_add(struct api_request *req, struct plan *plan, const struct trail_ch
 	if (req->conn)
 		t = trail_continue(req->conn, t);
 	t->active = loop_now(req->server->loop);
-	entry = xmemdup(t->first, sizeof(*entry));
-	for (size_t i = 0; i < HISTORY_LISTS; i++)
-		entry->lists[i] = trail_print(t, (enum history_list)i);
+	entry = trail_entry(t);
 	if (change->removes_nodes) {
 		struct history_entry *with = entry;
 
@@ -186,13 +203,48 @@ void trail_add(struct api_request *req, struct plan *plan, const struct trail_ch
 		trail_free(t);
 }
 
-void trail_written(struct api_request *req, bool failed)
+static void trail_take_back(struct trail *t, enum history_list which)
 {
-	if (!req->conn || !req->conn->trail)
+	CLEANUP(noderange_list_done) struct noderange_list all = t->lists[which];
+
+	t->lists[which] = (struct noderange_list){0};
+	for (size_t i = 0; i < t->earlier[which]; i++)
+		trail_note(t, which, noderange_list_name(&all, i));
+}
+
+static void trail_on_corrected(int rc, const char *why, struct plan *plan UNUSED, void *arg UNUSED)
+{
+	if (rc < 0)
+		log_warning("history", "an entry may name nodes that were not changed: %s", why);
+}
+
+void trail_written(
+	struct api_request *req, const struct api_database *database, const struct plan *plan)
+{
+	struct trail *t = req->conn ? req->conn->trail : NULL;
+	struct plan_outcome outcome;
+
+	if (!t)
 		return;
-	req->conn->trail->active = loop_now(req->server->loop);
-	if (failed)
-		trail_free(TAKE(req->conn->trail));
+	t->active = loop_now(req->server->loop);
+	plan_outcome(plan, &outcome);
+	if (!outcome.why)
+		return;
+	if (outcome.revision) {
+		struct plan *correction = plan_new_empty();
+
+		/* The members of a group inherit what was written, even if their own changes have failed. */
+		if (t->lists[HISTORY_GROUPS].n || outcome.unknown)
+			trail_note(t, HISTORY_WHAT, "incomplete");
+		if (!t->lists[HISTORY_GROUPS].n) {
+			trail_take_back(t, HISTORY_NODES);
+			trail_take_back(t, HISTORY_NEW_NODES);
+			trail_note_nodes(t, plan);
+		}
+		plan_set_history(correction, trail_entry(t), history_release);
+		(void)database->write(correction, trail_on_corrected, NULL, database->arg);
+	}
+	trail_free(TAKE(req->conn->trail));
 }
 
 void trail_close(struct api_conn *conn)

@@ -120,9 +120,8 @@ static void users_on_written(int rc, const char *why, struct plan *plan, void *a
 {
 	struct resource_request *request = arg;
 
-	(void)plan;
 	request->write = NULL;
-	trail_written(request->req, rc < 0);
+	trail_written(request->req, request->database, plan);
 	if (rc < 0) {
 		resource_fail(request, -EIO, why);
 	} else if (request->serve == resource_change_uuid) {

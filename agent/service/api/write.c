@@ -264,7 +264,7 @@ static void write_on_written(int rc, const char *why, struct plan *plan, void *a
 					   ? plan_report(plan)
 					   : xstrdup(why);
 	audit_request(request->req, 500, request->failure);
-	trail_written(request->req, rc < 0);
+	trail_written(request->req, request->database, plan);
 	request->n_changed = plan_changed_names(plan, &request->changed);
 	names = xcalloc(outcome.applied + 1, sizeof(*names));
 	if (group && outcome.applied > 0)

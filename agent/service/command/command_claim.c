@@ -26,6 +26,7 @@
 #include "base/text.h"
 #include "command/row_stream.h"
 #include "core/roster.h"
+#include "database/database.h"
 #include "member/member.h"
 #include "member/registry.h"
 #include "model/db.h"
@@ -127,6 +128,7 @@ static void claim_on_written(struct command *cmd, int rc, const char *why, struc
 	struct claim *claim = cmd->work;
 	struct plan_outcome outcome;
 
+	trail_written(cmd->req, database_api(cmd->env->database), plan);
 	plan_outcome(plan, &outcome);
 	plan_each_claim(plan, claim_add_row, claim);
 	if (claim->counts[PLAN_CLAIMED] > 0)
