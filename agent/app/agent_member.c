@@ -178,6 +178,7 @@ static void start_hardware(struct agent *agent, bool joined)
 		.stopping = &agent->keeps_consoles,
 		.member = agent->parts.member,
 		.identity = agent->rt.identity,
+		.keyring = agent->parts.keyring,
 		.joined = joined,
 		.database = agent->database,
 		.barrier = &agent->barrier,

@@ -15,7 +15,7 @@ from harness.confluent import CONFLUENT
 from harness.follower_link import Frames
 from harness.following import RealSite
 from harness.node_key import GREETING, Handshake, Refused, register
-from harness.wait import wait_until
+from harness.wait import holds_for, wait_until
 from harness.wirelab import AGENT_PORT, Lab
 
 pytestmark = pytest.mark.confluent
@@ -341,6 +341,9 @@ def test_a_rollback_outlasts_a_loss_of_quorum(worlds, short_leases):
     ask(one, "i2")  # the barrier is slow while a new member waits for its bridge, and TCP would back off meanwhile
     with lost_answer(one, "i1"):
         one.world.cut_off(one)
-    wait_until(lambda: "the outcome of a change is not known" in one.text, 60, "the first attempt to fail")
+    # Whether the first attempt is sent in vain or refused at once depends on when the lease ends.
+    wait_until(lambda: "the answer was lost" in one.text, 60, "the first attempt")
+    wait_until(lambda: not one.world.etcd.get(one.world.key("active/mgt1")), 60, "the lease to end")
+    holds_for(lambda: stored(one, "i1", "deployment.apiarmed") != "once", 6, "the node stays disarmed")
     one.world.reconnect(one)
     wait_until(lambda: stored(one, "i1", "deployment.apiarmed") == "once", 60, "the rollback")

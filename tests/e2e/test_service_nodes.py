@@ -208,6 +208,20 @@ def test_a_service_node_works_for_the_nodes_of_other_racks(site):
         assert "error" not in console.receive()
 
 
+def test_another_head_forwards_for_one_that_does_not_reach_a_rack(site):
+    sn1, sn2, _ = site.racks
+    way = [sn2.agent.host], [site.heads[2].agent.host]
+    # it ends the connections that the head has, so that no stream is lost with one
+    site.heads[2].agent.restart()
+    site.wire.between(*way, down=True)
+    try:
+        for _ in range(2 * len(site.heads)):
+            assert "state" in sn1.agent.request("retrieve", "/nodes/r2/power/state")[0]
+    finally:
+        site.wire.between(*way)
+    wait_until(lambda: is_ok(site), 60, "all to be OK")
+
+
 def test_a_way_that_is_needed_is_a_finding(site):
     mgt1, mgt2, mgt3 = site.heads
     sn1 = site.racks[0]
@@ -300,3 +314,22 @@ def test_an_upgrade_replaces_no_master_key(worlds):
     wait_until(lambda: site.etcd.get(site.key("masterkeys/mgt2")), DEADLINE, "its key to be stored")
     site.serving()
     assert (server.master_key, server.state()["loads"]) == (key, loads)
+
+
+def test_a_member_without_the_collective_key_leaves_its_stored_master_key(worlds):
+    worlds.append(StandInSite())
+    site = worlds[-1].start(1)
+    server = site.server("mgt2")
+    server.revive()
+    site.join(server.agent)
+    record = site.key("masterkeys/mgt2")
+    key_id = wait_until(lambda: site.etcd.get(record), DEADLINE, "its key to be stored").value.split(":")[2]
+    switch_off(site, server.agent)
+    succeeds(site.agents[0], "rekey")
+    wait_until(lambda: site.etcd.get(record).value.split(":")[2] != key_id and
+               '"done"' in site.etcd.get(site.key("rekey/state")).value, DEADLINE, "the change to end")
+    stored = site.etcd.get(record).value
+    site.etcd.delete(site.key(f"rekey/wrapped/{stored.split(':')[2]}/mgt2"))
+    server.agent.start()
+    wait_until(lambda: findings(server.agent, "key_missing"), DEADLINE, "the key to be missed")
+    holds_for(lambda: site.etcd.get(record).value == stored, 3, "the record stays")

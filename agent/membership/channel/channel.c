@@ -161,8 +161,8 @@ static int peer_on_open(struct link_stream *stream, const json *subject, struct 
 	const char *from = json_text(json_get(subject, "from"));
 
 	if (text_eq(json_text(json_get(subject, "service")), SERVICE_FORWARD))
-		return forward_accept(&channel->forwards, channel, channel->name, stream,
-			peer->member, subject, err);
+		return forward_accept(&channel->forwards, config->loop, channel, channel->name,
+			stream, peer->member, subject, err);
 	/* Each member has the collective's keys, so a forwarder is believed as much as the member that it names. */
 	if (!from || !name_valid(from))
 		from = peer->member;
@@ -394,6 +394,7 @@ int channel_open_with(struct link_stream **ret, struct channel *channel, const c
 	struct err *err)
 {
 	const struct channel_config *config = &channel->config;
+	const bool detour = flags & CHANNEL_DETOUR;
 	CLEANUP(json_freep) json *outer = NULL;
 	struct channel_member found, forwarder;
 	struct peer *peer, *usable = NULL;
@@ -402,16 +403,19 @@ int channel_open_with(struct link_stream **ret, struct channel *channel, const c
 	if (!channel->config.ops.find(member, NULL, &found, channel->config.arg))
 		return err_set(err, -ENOENT, "%s is not a member of this collective", member);
 	/* Without quorum all forwarders may be gone for long, while the registry still lists them as active. */
-	if (found.forwarded && !(flags & CHANNEL_BY_NAME) &&
+	if ((found.forwarded || detour) && !(flags & CHANNEL_BY_NAME) &&
 		channel_next_forwarder(channel,
-			config->ops.has_present_registry &&
+			!detour && config->ops.has_present_registry &&
 				config->ops.has_present_registry(config->arg),
 			&forwarder)) {
 		outer = json_new_object();
 		json_set_str(outer, "service", SERVICE_FORWARD);
 		json_set_str(outer, "to", member);
 		json_set(outer, "subject", json_clone(subject));
+		json_set_bool(outer, "last", detour);
 		found = forwarder;
+	} else if (detour) {
+		return err_set(err, -EHOSTUNREACH, "no other member can forward to %s", member);
 	}
 	list_foreach (peer, &channel->peers, link) {
 		if (!peer->accepted && !peer->dialled && !peer->probe &&
@@ -437,6 +441,17 @@ int channel_open(struct link_stream **ret, struct channel *channel, const char *
 	const json *subject, const struct link_stream_ops *ops, void *arg, struct err *err)
 {
 	return channel_open_with(ret, channel, member, 0, subject, ops, arg, err);
+}
+
+bool channel_is_connecting(const struct channel *channel, const char *member)
+{
+	const struct peer *peer;
+
+	list_foreach (peer, &channel->peers, link) {
+		if (peer->connect && !peer->probe && text_eq(peer->member, member))
+			return true;
+	}
+	return false;
 }
 
 /* Connections to the same address are shared, too. */

@@ -49,7 +49,7 @@ struct channel_member {
 struct channel_ops {
 	/* The member with this name, or with this key; the other argument is NULL. False: there is none. */
 	bool (*find)(const char *name, const char *key, struct channel_member *ret, void *arg);
-	/* Stores the names of the members that forward this one's streams, at most max, and returns their number. May be
+	/* Stores the names of the other members that can forward streams, at most max, and returns their number. May be
 	 * NULL if no member is `forwarded`. */
 	unsigned (*forwarders)(const char **ret, unsigned max, void *arg);
 	/* False: this server has not seen the registry yet, so `find` finds nobody. */
@@ -99,10 +99,15 @@ enum channel_flag {
 	/* No further stream is expected soon, so a connection that has no others is closed after CHANNEL_IDLE_RARE: the pings
 	 * of idle connections from all members would keep the voters busy. */
 	CHANNEL_RARE = 2,
+	/* For a forwarder that does not reach the member: through another one, which is the last. */
+	CHANNEL_DETOUR = 4,
 };
 int channel_open_with(struct link_stream **ret, struct channel *channel, const char *member,
 	unsigned flags, const json *subject, const struct link_stream_ops *ops, void *arg,
 	struct err *err) MUST_CHECK;
+
+/* True: a TCP connection to the member has been begun, and is not established yet. */
+bool channel_is_connecting(const struct channel *channel, const char *member);
 
 /* As channel_open(), to the member at this address. Its connection is not shared with channel_open(). */
 int channel_dial(struct link_stream **ret, struct channel *channel, const char *address, int port,

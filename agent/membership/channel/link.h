@@ -85,6 +85,10 @@ void link_stream_pause(struct link_stream *stream, bool paused);
 void link_stream_finish(struct link_stream *stream, const char *why);
 /* As link_stream_finish(), for a forwarded stream whose other connection has ended: `closed` gets -EHOSTUNREACH. */
 void link_stream_lose(struct link_stream *stream, const char *why);
+/* True: the other side has not been told about this stream yet. */
+bool link_stream_is_waiting(const struct link_stream *stream);
+/* Frees a stream that is waiting; `to`, which has just been opened, gets what is queued. */
+void link_stream_move(struct link_stream *to, struct link_stream *from);
 /* As link_stream_finish(), but drops what is queued. */
 void link_stream_free(struct link_stream *stream, const char *why);
 

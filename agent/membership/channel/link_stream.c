@@ -347,6 +347,18 @@ void link_stream_lose(struct link_stream *stream, const char *why)
 	link_stream_finish(stream, marked);
 }
 
+bool link_stream_is_waiting(const struct link_stream *stream)
+{
+	return stream->subject;
+}
+
+void link_stream_move(struct link_stream *to, struct link_stream *from)
+{
+	to->out = from->out;
+	buf_init(&from->out, OUT_MAX);
+	link_stream_release(from);
+}
+
 void link_stream_free(struct link_stream *stream, const char *why)
 {
 	if (stream->subject) {

@@ -24,8 +24,7 @@ static void describe(const struct roster_member *m, struct channel_member *ret)
 	snprintf(ret->address, sizeof(ret->address), "%s", active ? m->active.value : m->address);
 	snprintf(ret->key, sizeof(ret->key), "%s", m->key);
 	ret->port = active && m->active.port ? m->active.port : m->port;
-	/* a forwarder could not pass on that release 0.1.0 has no channel */
-	ret->forwarded = !m->voting && !text_starts(m->version, "0.1.");
+	ret->forwarded = false;
 }
 
 static const struct roster_member *find_key(const struct roster *roster, const char *key)
@@ -89,6 +88,9 @@ static bool on_find(const char *name, const char *key, struct channel_member *re
 	if (!found || !found->valid)
 		return false;
 	describe(found, ret);
+	/* a forwarder could not pass on that release 0.1.0 has no channel */
+	ret->forwarded = !found->voting && !text_starts(found->version, "0.1.") &&
+			 roster_is_nonvoting(roster, member_name(config->member));
 	return true;
 }
 
@@ -100,13 +102,12 @@ static unsigned on_forwarders(const char **ret, unsigned max, void *arg)
 	unsigned count = roster_list(roster, ROSTER_ACTIVE | ROSTER_VOTING, NULL, all, ROSTER_MAX),
 		 n = 0;
 
-	if (!roster_is_nonvoting(roster, member_name(config->member)))
-		return 0;
 	for (unsigned i = 0; i < MIN(count, ROSTER_MAX) && n < max; i++) {
 		const char *version = all[i]->version;
 
 		if (!text_starts(version, "0.1.") && !text_starts(version, "0.2.") &&
-			!text_starts(version, "0.3."))
+			!text_starts(version, "0.3.") &&
+			!text_eq(all[i]->name, member_name(config->member)))
 			ret[n++] = all[i]->name;
 	}
 	return n;

@@ -21,6 +21,7 @@
 #include "follow/master_key.h"
 #include "follow/view.h"
 #include "hardware/program.h"
+#include "identity/keyring.h"
 #include "io/loop.h"
 #include "io/net.h"
 #include "io/stream.h"
@@ -256,8 +257,10 @@ static void follow_supply_view(struct follow *f, usec_t now)
 		return;
 	if (age.current && !uuid && !f->dropped)
 		database_ensure_uuid(f->config.database);
-	if (age.current && master_key_poll(f->master_key, message_text(f->hello, "key"),
-				   follow_is(f, BRIDGE_FOLLOWING) && !f->config.joined))
+	/* Without the collective key it would take its stored master key for missing, and replace it. */
+	if (age.current && !keyring_behind(f->config.keyring) &&
+		master_key_poll(f->master_key, message_text(f->hello, "key"),
+			follow_is(f, BRIDGE_FOLLOWING) && !f->config.joined))
 		return;
 	/* a load without the UUID would have to be repeated */
 	if (starting && (!age.current || !uuid))

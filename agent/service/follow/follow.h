@@ -15,6 +15,8 @@ struct barrier;
 struct conf;
 struct database;
 struct follow;
+struct identity;
+struct keyring;
 struct member;
 
 struct follow_config {
@@ -22,6 +24,7 @@ struct follow_config {
 	const bool *stopping; /* the agent is, and its next run goes on with the consoles */
 	struct member *member;
 	const struct identity *identity;
+	const struct keyring *keyring;
 	bool joined; /* just now, so what confluent has loaded is from another collective */
 	struct database *database;
 	struct barrier *const *barrier; /* it is created later, and freed earlier */

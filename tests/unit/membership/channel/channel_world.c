@@ -65,8 +65,10 @@ static int on_open(struct link_stream *stream, const char *member, const json *s
 
 /* ---- members ---- */
 
-static bool on_find(const char *name, const char *key, struct channel_member *ret, void *arg UNUSED)
+static bool on_find(const char *name, const char *key, struct channel_member *ret, void *arg)
 {
+	const struct member *m = arg;
+
 	for (unsigned i = 0; i < MEMBERS; i++) {
 		const struct channel_member *record = &members[i].record;
 
@@ -74,6 +76,8 @@ static bool on_find(const char *name, const char *key, struct channel_member *re
 			!text_eq(name ? name : key, name ? record->name : record->key))
 			continue;
 		*ret = *record;
+		if (m->misses && text_eq(m->misses, record->name))
+			ret->port = m->record.port;
 		return true;
 	}
 	return false;

@@ -25,6 +25,7 @@ struct member {
 	struct test_cert cert;
 	unsigned epoch;			 /* for channel_of() */
 	const char *forwarders[MEMBERS]; /* of its streams, up to the first NULL */
+	const char *misses;		 /* the member in whose place it reaches itself */
 	struct channel *channel;
 	struct net_listener *listener;
 	struct tls_server *tls;

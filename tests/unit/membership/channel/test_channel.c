@@ -356,6 +356,25 @@ START_TEST(what_the_forwarder_does_not_reach_has_not_refused)
 }
 END_TEST
 
+START_TEST(a_forwarder_that_does_not_reach_the_target_asks_one_other)
+{
+	forward_through("mgt2", NULL);
+	members[MGT2].misses = "mgt3";
+	members[MGT2].forwarders[0] = "mgt1";
+	ask(&first, MGT1, "mgt3");
+	/* from now on mgt1 stands for the second forwarder */
+	members[MGT3].record.forwarded = false;
+	if (_i) {
+		members[MGT1].misses = "mgt3";
+		first_fails_with("through mgt2: through mgt1: the server at");
+		return;
+	}
+	first_is_answered();
+	ck_assert_str_eq(members[MGT3].opened_by, "mgt1");
+	ck_assert_uint_eq(members[MGT3].opened, 1);
+}
+END_TEST
+
 START_TEST(streams_turn_to_the_next_forwarder)
 {
 	/* mgt1's own closed port stands for a forwarder that is down */
@@ -433,6 +452,7 @@ static Suite *make_suite(void)
 	tcase_add_test(t, a_member_can_not_have_many_connections);
 	tcase_add_loop_test(t, a_forwarded_stream_names_its_origin_and_passes_on_its_end, 0, 2);
 	tcase_add_test(t, what_the_forwarder_does_not_reach_has_not_refused);
+	tcase_add_loop_test(t, a_forwarder_that_does_not_reach_the_target_asks_one_other, 0, 2);
 	tcase_add_test(t, streams_turn_to_the_next_forwarder);
 	tcase_add_loop_test(t, without_quorum_and_forwarders_the_connection_is_direct, 0, 2);
 	tcase_add_test(t, a_slow_reader_of_a_forwarded_stream_pauses_the_sender);
