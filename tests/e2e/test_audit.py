@@ -9,7 +9,7 @@ import sys
 
 import pytest
 
-from harness.hardware import with_programs
+from harness.hardware import StandIn, with_programs
 from harness.installer import together
 from harness.reader import as_reader
 from harness.released import use_released
@@ -220,11 +220,22 @@ def test_the_entries_are_bounded_and_push_no_others_out(servers):
 @pytest.mark.slow
 @pytest.mark.takes(20)
 def test_a_leader_of_release_0_3_0_is_not_disturbed(world):
+    world.options["hardware"] = {"socket": os.path.join(world.folder, "mgt1", "hardware", "api.sock")}
     old = use_released(world.agent("mgt1", start=False, name="mgt1"), release="0.3.0").start()
     token = old.invite("mgt2")
+    path = os.path.join(world.folder, "mgt2", "hardware", "api.sock")
+    world.options["hardware"] = {"socket": path}
     new = world.agent("mgt2")
     assert new.join(old, token).rc == 0
     world.settled([old, new])
+    program = StandIn(path, "--any")
+    try:
+        new.run("nodedefine h1 collective.manager=mgt2")
+        old.knows(int(new.raw_show(True)["database"]["revision"]))
+        old.request("update", "/nodes/h1/power/state", {"state": "off"})
+    finally:
+        program.process.kill()
+    assert audited(new, "/h1/") == ["update /nodes/h1/power/state (state=off), asked by root (uid 0 on mgt1)"]
     set_singly(new, 1300)
     wait_until(lambda: len(world.etcd.list(world.key("edits/"))) < 1100, 20, "mgt2 to delete the oldest")
     with Session(os.path.join(old.home, "members", "mgt2.sock")) as session:

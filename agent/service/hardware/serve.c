@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "api/audit.h"
 #include "base/mem.h"
 #include "channel/link.h"
 #include "channel/subject.h"
@@ -25,6 +26,7 @@ struct served {
 	struct file_writer *file; /* is arriving; NULL: none */
 	char *announcement;	  /* of that file */
 	bool file_arrived;	  /* and is being written; later frames wait */
+	char *unlogged; /* the client, if its member does not log its requests; NULL: it does */
 };
 
 static void served_forget_file(struct served *s)
@@ -42,6 +44,7 @@ static void served_free(struct served *s, const char *why)
 	tunnel_free(s->tunnel, why);
 	program_conn_free(s->conn);
 	served_forget_file(s);
+	free(s->unlogged);
 	free(s);
 }
 
@@ -139,6 +142,8 @@ static void served_on_request(const struct frame *frame, void *arg)
 	} else if (frame->type == FRAME_FD) {
 		rc = served_begin_file(s, frame, &err);
 	} else {
+		if (s->unlogged)
+			audit_passed("root", s->unlogged, frame);
 		rc = program_conn_send(s->conn, frame->type, frame->body, frame->len, &err);
 		served_balance(s);
 	}
@@ -195,6 +200,7 @@ json *serve_subject(const struct program_client *client)
 	json *subject = subject_new(SERVICE_HARDWARE, client->name,
 		client->may_change && client->identity != API_AS_USER);
 
+	json_set_bool(subject, "logged", true);
 	if (client->identity != API_AS_AGENT)
 		json_set_str(subject, "user", client->user);
 	return subject;
@@ -227,6 +233,9 @@ int serve_open(struct serve *serve, struct link_stream *stream, const char *memb
 	}
 	s = xcalloc(1, sizeof(*s));
 	s->serve = serve;
+	/* A member before 0.4.0 leaves the log to the manager, and lets only root change something. */
+	if (client.may_change && !json_get(subject, "logged"))
+		s->unlogged = xstrdup(client.name);
 	s->tunnel = tunnel_new(serve->loop, FRAME_REQUEST_MAX, &tunnel_ops, s);
 	tunnel_take(s->tunnel, stream);
 	s->conn = program_conn_new(serve->program, &client, &program_ops, s);
