@@ -493,6 +493,7 @@ int conn_new(struct api_server *server, int fd, const struct api_peer *peer, con
 	conn->server = server;
 	conn->peer = *peer;
 	conn->tries = TRIES_MAX;
+	conn->greeted_at = loop_now(server->loop);
 	list_init(&conn->files);
 	/* Room for the longest request, and for what one wake-up may receive beyond BACKLOG. */
 	buf_init(&conn->in, FRAME_HEADER + FRAME_REQUEST_MAX + BACKLOG + 2 * RECEIVE_MAX);

@@ -64,11 +64,12 @@ struct api_conn {
 	void (*release)(void *kept);
 	struct list files;   /* struct api_file.link */
 	struct trail *trail; /* what the client has changed; NULL: nothing */
-	unsigned messages;   /* handled so far */
-	unsigned tries;	     /* messages that a peer without access may still send */
-	bool broken;	     /* the pump will free the connection */
-	bool deploys;	     /* the client has set deployment.pendingprofile */
-	bool closing;	     /* the last answer is being sent */
+	usec_t greeted_at;
+	unsigned messages; /* handled so far */
+	unsigned tries;	   /* messages that a peer without access may still send */
+	bool broken;	   /* the pump will free the connection */
+	bool deploys;	   /* the client has set deployment.pendingprofile */
+	bool closing;	   /* the last answer is being sent */
 };
 
 struct api_request {
@@ -108,6 +109,8 @@ void conn_free_files(struct api_conn *conn);
 
 /* Makes the connection's current request; takes message. */
 void request_new(struct api_conn *conn, const struct envelope *e, json *message);
+/* Ends a request of api_request_resumes_console() so that its client tries again. */
+void request_resume_later(struct api_request *req, const char *why);
 /* The client is gone: detaches the request from its connection and tells the handler. */
 void request_cancel(struct api_request *req);
 /* The client has read what was queued: tells the handler. */

@@ -12,6 +12,7 @@ agent_libagent_a_SOURCES += \
 	%D%/request.c \
 	%D%/resource_request.h \
 	%D%/resources.c %D%/resources.h \
+	%D%/resume.c \
 	%D%/root.c \
 	%D%/server.c %D%/server.h \
 	%D%/starting.c \

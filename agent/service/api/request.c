@@ -73,6 +73,10 @@ void api_request_error(struct api_request *req, int code, const char *text)
 {
 	json *value;
 
+	if (code >= 500 && req->conn && api_request_resumes_console(req)) {
+		request_resume_later(req, text);
+		return;
+	}
 	if (code == 403 && req->server && !req->audited) {
 		audit_forbidden(req->server, &req->peer, req->message);
 		req->audited = true;

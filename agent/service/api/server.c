@@ -26,6 +26,8 @@
 #define CONNECTIONS_DEFAULT 256
 /* As upstream's: anyone may connect, the credentials decide. */
 #define SOCKET_MODE 0666
+/* A client that was greeted sends its request within this time, and confetty crashes if that gets no answer. */
+#define FIRST_REQUEST USEC_PER_SEC
 
 /* A connection whose peer is being looked up. */
 struct arrival {
@@ -306,7 +308,8 @@ bool api_server_idle(const struct api_server *server)
 	const struct api_conn *conn;
 
 	list_foreach (conn, &server->conns, link) {
-		if (conn->lookup)
+		if (conn->lookup || (!conn->messages && loop_now(server->loop) <
+								conn->greeted_at + FIRST_REQUEST))
 			return false;
 		if (conn->current ? !conn->current->hooks.frame : stream_queued(conn->stream) > 0)
 			return false;

@@ -109,7 +109,7 @@ void api_server_take(
 	struct api_server *server, int fd, const struct api_peer *peer, const char *refusal);
 /* Call it when the agent is stopping: new requests for resources are refused, open requests go on. */
 void api_server_drain(struct api_server *server);
-/* True: every answer was sent, and the only open requests are consoles, which go on until somebody ends them. */
+/* True: every answer was sent, no client has just connected, and the only open requests are consoles, which go on until somebody ends them. */
 bool api_server_idle(const struct api_server *server);
 /* NULL: no read group. Takes effect for new connections. */
 void api_server_set_read_group(struct api_server *server, const gid_t *group);
@@ -153,6 +153,8 @@ const json *api_request_message(const struct api_request *req);
 void api_request_forward(struct api_request *req, const struct frame *frame);
 /* Ends the request and the connection. */
 void api_request_hang_up(struct api_request *req);
+/* True: the client starts a console that it has had open before. */
+bool api_request_resumes_console(const struct api_request *req);
 /* While held, the hook `frame` is not called, and the client's frames wait. */
 void api_request_hold(struct api_request *req, bool hold);
 /* Where the handler keeps something for the next requests of this connection; release frees it after the last one.

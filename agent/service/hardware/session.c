@@ -334,8 +334,7 @@ void session_start(const struct relay_config *config, struct list *sessions, str
 	s->req = request->req;
 	s->until = usec_add(loop_now(config->backend.loop), config->patience);
 	s->retry = loop_timer_new(config->backend.loop, "console", session_on_retry, s);
-	s->resumed = strstr(s->part->path, "/console/session") &&
-		     json_at(api_request_message(s->req), "parameters/skipreplay");
+	s->resumed = api_request_resumes_console(s->req);
 	list_add_tail(sessions, &s->link);
 	api_request_hold(s->req, true);
 	api_request_watch(s->req, &hooks, s);

@@ -248,6 +248,28 @@ START_TEST(a_resumed_console_is_answered_before_the_agent_ends)
 }
 END_TEST
 
+START_TEST(a_resumed_console_tries_again_while_the_agent_has_no_database)
+{
+	fake.unreadable = "not loaded";
+	client_send(&rig.client, RESUME("n1"));
+	client_expect(&rig.client, "{\"started\":1}");
+	client_expect(&rig.client, "\r[waiting for the console: not loaded]\033[K");
+	type(&rig.client, "reboot\r");
+	client_expect_closed(&rig.client);
+}
+END_TEST
+
+START_TEST(a_stopping_agent_answers_a_console_that_has_just_connected)
+{
+	api_server_drain(api.server);
+	ck_assert(!api_server_idle(api.server));
+	client_send(&rig.client, RESUME("n1"));
+	client_expect(&rig.client, "{\"started\":1}");
+	client_expect(&rig.client, "\r[waiting for the console: collectived is stopping]\033[K");
+	ck_assert(api_server_idle(api.server));
+}
+END_TEST
+
 #define MISCONFIGURED "{\"connectstate\":\"unconnected\",\"error\":\"misconfigured\"}"
 #define NO_METHOD     "\033c[The console.method attribute for this node is not configured,\r\nset it]"
 
@@ -292,6 +314,8 @@ static Suite *session_suite(void)
 	tcase_add_test(tc, a_resumed_console_outlasts_any_outage_without_a_hot_loop);
 	tcase_add_test(tc, a_resumed_console_without_a_manager_says_so_and_can_be_left);
 	tcase_add_test(tc, a_resumed_console_is_answered_before_the_agent_ends);
+	tcase_add_test(tc, a_resumed_console_tries_again_while_the_agent_has_no_database);
+	tcase_add_test(tc, a_stopping_agent_answers_a_console_that_has_just_connected);
 	tcase_add_test(tc, a_missing_console_method_is_reported_only_if_it_is_true);
 	suite_add_tcase(suite, tc);
 	return suite;
