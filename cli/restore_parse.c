@@ -70,6 +70,7 @@ static json *parse_scalar(const yaml_event_t *event, bool key)
 	char *text = (char *)event->data.scalar.value;
 	size_t len = event->data.scalar.length;
 	json *value = NULL;
+	const char *e;
 
 	for (size_t i = 0; i < len; i++) {
 		if (!text[i])
@@ -81,8 +82,9 @@ static json *parse_scalar(const yaml_event_t *event, bool key)
 		return json_new_str(text + 1);
 	if (len == 0 || text_eq(text, "~"))
 		return json_new_null();
-	/* YAML 1.1 takes 1e5 for a string, so Python does not quote it */
-	if ((!strpbrk(text, "eE") || strchr(text, '.') || !strpbrk(text, "0123456789")) &&
+	/* YAML 1.1 takes 1e+5 and 1.5e3 for strings, so Python does not quote them */
+	e = strpbrk(text, "0123456789") ? strpbrk(text, "eE") : NULL;
+	if ((!e || (strchr(text, '.') && (e[1] == '+' || e[1] == '-'))) &&
 		json_parse(text, len, &value, NULL) == 0)
 		return value;
 	return json_new_str(text);

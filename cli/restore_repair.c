@@ -11,7 +11,6 @@
 #include "model/db.h"
 #include "wire/plain.h"
 
-#define LOCK	 "deployment.lock"
 #define REDACTED "*REDACTED*"
 #define STEM_MAX 220 /* bytes of a new name, without its prefix and number */
 
@@ -305,17 +304,11 @@ static json *repair_object(const struct repair *r)
 		if (text_eq(name, list))
 			json_set(entry, list,
 				repair_list(it, r->node ? r->group_names : r->node_names));
-		else if (!r->node && text_eq(name, LOCK))
-			repair_note(r, name, "is set on each node that inherits it instead");
 		else if (!text_eq(name, "_expressionkeys"))
 			repair_attribute(r, it, entry);
 	}
-	if (!r->node)
-		return entry;
-	it = repair_inherited(r, LOCK);
-	if (it && !json_get(r->object, LOCK))
-		repair_attribute(r, it, entry);
-	repair_check_everything(r);
+	if (r->node)
+		repair_check_everything(r);
 	return entry;
 }
 

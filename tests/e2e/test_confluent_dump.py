@@ -157,6 +157,13 @@ def test_all_that_a_real_confluent_has_stored_is_taken(target, folder, dump):
     assert blame(target) == after
     assert accounts(target, folder) == stored
 
+    # the lock of a group also holds for a node that joins it later
+    target.run("nodedefine later groups=rack1")
+    assert "locked deployment" in target.on_nodes("nodeattrib", "later", "deployment.pendingprofile=p").err
+    target.run("nodegroupattrib rack1 deployment.lock=unlocked")
+    target.run("nodeattrib later deployment.pendingprofile=p")
+    assert target.run("nodeattrib n3 deployment.lock") == "n3: deployment.lock: autolock\n"
+
 
 def test_a_dry_run_without_a_collective_has_the_notes_of_the_agent():
     dump = os.path.join(RECORDED, "3.15.6-json")
@@ -218,6 +225,16 @@ def test_what_no_value_can_hold_gets_a_note(target, folder):
     assert target.run("nodeattrib n1 custom.half net.bootable") == "n1: custom.half: a😀\nn1: net.bootable: True\n"
     user = accounts(target, folder + "-again")["users"]["old"]
     assert (user["role"], user["cryptpass"]) == (None, "AAAA!AAAA")
+
+
+def test_yaml_strings_that_resemble_numbers_are_kept(target, folder):
+    os.makedirs(folder)
+    words = ("1e5", "1e+5", "1.5e3", "1.50E10")
+    values = ", ".join(f"custom.v{number}: {{value: {word}}}" for number, word in enumerate(words))
+    with open(os.path.join(folder, "main.yaml"), "w", encoding="utf-8") as f:
+        f.write(f"nodegroups: {{}}\nnodes: {{n1: {{{values}}}}}\n")
+    collective(target, "restore", folder, "--replace")
+    assert tuple(line.split()[-1] for line in target.run("nodeattrib n1 custom.v*").splitlines()) == words
 
 
 @pytest.mark.parametrize("text, why", [

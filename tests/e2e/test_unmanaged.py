@@ -14,6 +14,7 @@ def test_a_node_without_a_manager_is_served_as_by_confluent(worlds):
     following.run("nodedefine loose1 hardwaremanagement.method=noop")
     following.run("nodedefine loose2 hardwaremanagement.method=geist")
     following.run("nodedefine loose3")
+    following.run("nodedefine mgt1,mgt2 hardwaremanagement.method=ipmi")
 
     def is_the_same():
         ours, theirs = (server.tool("nodepower", "loose1-loose2", direct=direct) for direct in (False, True))
@@ -21,4 +22,5 @@ def test_a_node_without_a_manager_is_served_as_by_confluent(worlds):
         assert sorted((ours.out + ours.err).splitlines()) == sorted((theirs.out + theirs.err).splitlines())
         return True
     wait_until(is_the_same, 30, "confluent's own answers")
-    assert "no member manages this node" in server.tool("nodepower", "loose3").err
+    for node in ("loose3", "mgt1", "mgt2"):
+        assert "no member manages this node" in server.tool("nodepower", node).err

@@ -18,7 +18,6 @@
 #include "wire/plain.h"
 
 #define NAMES_MAX ((size_t)64 << 10) /* bytes of the nodes in one request */
-#define LOCK	  "deployment.lock"
 
 struct work {
 	const char *member;
@@ -218,35 +217,14 @@ static json *work_parameters(struct work *w, const json *attributes, bool claim)
 	return parameters;
 }
 
-/* A group has no lock here. As in an import, its nodes get it. Returns that request; NULL: none is needed. */
-static json *take_lock_of_group(const struct work *w, const char *group, json *parameters)
-{
-	json *lock;
-
-	if (work_on_nodes(w) || !json_get(parameters, LOCK))
-		return NULL;
-	lock = json_new_object();
-	json_set(lock, LOCK, json_clone(json_get(parameters, LOCK)));
-	json_remove(parameters, LOCK);
-	return dialog_request("update", lock, "/noderange/%s/attributes/current", group);
-}
-
 /* Takes the parameters. */
 static int work_change(struct work *w, const char *name, json *parameters, bool create)
 {
-	json *lock = take_lock_of_group(w, name, parameters);
-	int rc = 0;
-
 	if (create || json_first(parameters))
-		rc = work_add(
+		return work_add(
 			w, create ? "create" : "update", name, "/attributes/current", parameters);
-	else
-		json_free(parameters);
-	if (lock) {
-		work_flush(w);
-		json_add(w->ret->requests, lock);
-	}
-	return rc;
+	json_free(parameters);
+	return 0;
 }
 
 static int set_one(struct work *w, const json *attributes, bool create)
@@ -315,10 +293,7 @@ static int clear_one(struct work *w, const char *object)
 		if (!name || !attribute_find(name) || json_get(parameters, name))
 			continue;
 		work_note_attribute(w, name);
-		if (text_eq(name, LOCK))
-			json_set_str(json_set(parameters, name, json_new_object()), "value", "");
-		else
-			json_set_null(parameters, name);
+		json_set_null(parameters, name);
 	}
 	return rc < 0 ? rc : work_change(w, object, TAKE(parameters), false);
 }

@@ -335,21 +335,13 @@ static bool backup_keep_verbatim(struct backup *backup, const struct attribute *
 static int backup_check_set(struct backup *backup, const struct attribute *attribute,
 	const char *name, enum plan_how how, const char *text, struct err *err)
 {
-	const struct plan_change change = {.name = name, .how = how, .value = text};
+	const struct plan_change change = {
+		.name = name, .how = how, .value = text, .of_confluent = true};
 	struct plan_request request = {.how = how};
-	struct attribute unrestricted = *attribute;
 	const struct plan_value *value;
-	int rc = 0;
+	int rc = plan_request_init(
+		&request, &change, false, backup->of_node ? "" : NULL, false, err);
 
-	if (attribute_restricted(attribute)) {
-		plan_request_init_value(&request, name, text);
-		unrestricted.values = ATTRIBUTE_ANY;
-		request.attribute = &unrestricted;
-		request.how = how;
-	} else {
-		rc = plan_request_init(
-			&request, &change, false, backup->of_node ? "" : NULL, false, err);
-	}
 	if (rc == 0)
 		rc = plan_request_value(&request, name, &value, err);
 	if (rc == 0 && value->plain)

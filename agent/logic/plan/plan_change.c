@@ -389,7 +389,8 @@ int plan_request_init(struct plan_request *ret, const struct plan_change *change
 	if (!ret->attribute || !(first ? ret->attribute->on_node : ret->attribute->on_group))
 		return refuse_unknown_name(name, clear, first, err);
 	/* nobody types a literal value: confluent locks a node in the change that completes its deployment */
-	if (text_eq(name, "deployment.lock") && change->how != PLAN_VALUE)
+	if (text_eq(name, "deployment.lock") && first && change->how != PLAN_VALUE &&
+		!change->of_confluent)
 		return err_set(err, -EINVAL,
 			"Deployment lock must be manipulated by {node}/deployment/lock api");
 	if (ret->attribute->kind == ATTRIBUTE_INTEGER)

@@ -191,6 +191,9 @@ static void attributes_reply_unstored(struct attributes_output *out, const struc
 	if (!(out->group ? row->on_group : row->on_node) || strchr(row->name, '*') ||
 		!attributes_is_wanted(out->request, row->name))
 		return;
+	/* groups had no lock before 0.4.0, and the listing of those that have none stays the same */
+	if (out->group && text_eq(row->name, "deployment.lock"))
+		return;
 	if (!out->group && text_eq(row->name, "groups")) {
 		attributes_reply(out, row->name, attributes_list_of_groups(out->db, out->number));
 	} else if (out->group && text_eq(row->name, "nodes")) {
