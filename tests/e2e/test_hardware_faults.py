@@ -125,7 +125,7 @@ def test_an_agent_stops_with_a_console_and_a_watch_open(world, limit):
         watch.kill()
         with pytest.raises(Closed):
             session.receive()
-    wait_until(lambda: "start /nodes/n1/console/session, asked by root (uid 0 pid" in members[1].text, 5,
+    wait_until(lambda: "start /nodes/n1/console/session (skipreplay), asked by root" in members[1].text, 5,
                "mgt2 to log the console")
     for program in world.hardware.values():
         program.process.kill()
