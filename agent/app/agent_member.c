@@ -163,6 +163,13 @@ static void agent_on_disarm_guard(void *arg)
 	guard_disarm(agent->parts.guard);
 }
 
+static void agent_on_withdraw_deadline(void *arg)
+{
+	struct agent *agent = arg;
+
+	guard_withdraw(agent->parts.guard);
+}
+
 static void agent_on_end_program(void *arg)
 {
 	struct agent *agent = arg;
@@ -202,6 +209,7 @@ static void start_hardware(struct agent *agent, bool joined)
 
 	agent->feed_guard = (struct feed_guard){.arm = agent_on_arm_guard,
 		.disarm = agent_on_disarm_guard,
+		.withdraw = agent_on_withdraw_deadline,
 		.end = agent_on_end_program,
 		.arg = agent};
 

@@ -5,6 +5,7 @@ import hashlib
 import itertools
 import re
 import ssl
+import sys
 
 import msgpack
 import pytest
@@ -15,6 +16,7 @@ from harness.follower_database import VERSIONS, recorded
 from harness.follower_link import LENGTH, sized
 from harness.following import DEADLINE, Site, StandInSite, make_certificate
 from harness.installer import STEPS, Installer, arm, meanwhile, together
+from harness.process import Process
 from harness.wait import wait_until
 from harness.wire import TEXT, Session
 
@@ -439,3 +441,27 @@ def test_a_restart_of_the_agent_causes_no_load_and_loses_no_write(following, end
     following.heal()
     assert loads(following) == before and second.process("confluent") is confluent
     second.has_consoles("n2")
+
+
+def test_the_deadline_of_the_last_run_does_not_end_a_confluent_that_starts(following):
+    """The sequence of `hardware enable`, and of `systemctl restart collectived confluent`."""
+    server = following.servers[1]
+
+    def deadline():
+        with open(server.agent.config["hardware"]["guard"] + ".deadline", encoding="ascii") as f:
+            return int(f.read().split()[1])
+
+    wait_until(deadline, DEADLINE, "the guard to be armed")
+    assert server.agent.process.term() == 0
+    server.process("confluent").expected_exit = True
+    server.process("confluent").kill()
+    starting = Process("starting", [sys.executable, "-c", "import signal; signal.pause()"])
+    try:
+        server.group.add(starting)
+        server.agent.start()
+        wait_until(lambda: not deadline(), DEADLINE, "the deadline to be gone")
+        assert starting.running
+    finally:
+        starting.kill()
+    following.heal()
+    wait_until(deadline, DEADLINE, "the guard to be armed again")

@@ -27,9 +27,10 @@ struct guard_client {
 	struct loop_timer *retry;
 	int fd; /* connected to the guard; -1: not */
 	struct loop_io *io;
-	bool wanted;   /* between guard_arm() and guard_disarm() */
-	bool consoles; /* guard_arm() has returned true since */
-	bool disarmed; /* guard_disarm() was called: the consoles of an earlier run have ended */
+	bool wanted;	/* between guard_arm() and guard_disarm() */
+	bool consoles;	/* guard_arm() has returned true since */
+	bool disarmed;	/* guard_disarm() was called: the consoles of an earlier run have ended */
+	bool withdrawn; /* guard_withdraw() has sent its message */
 	bool ending, ended; /* see guard_set_ending() */
 	usec_t until;	    /* as sent last; 0: no deadline */
 	usec_t confirmed;   /* as the guard answered last */
@@ -233,6 +234,14 @@ void guard_disarm(struct guard_client *client)
 		return;
 	client->wanted = client->consoles = false;
 	client->until = client->confirmed = 0;
+	guard_client_send(client);
+}
+
+void guard_withdraw(struct guard_client *client)
+{
+	if (client->wanted || client->withdrawn)
+		return;
+	client->withdrawn = true;
 	guard_client_send(client);
 }
 

@@ -40,6 +40,8 @@ bool guard_arm(struct guard_client *client, usec_t until);
 /* No effect unless the guard is armed. */
 void guard_extend(struct guard_client *client, usec_t until);
 void guard_disarm(struct guard_client *client);
+/* Cancels the deadline that an earlier run of the agent has left. No effect while the guard is armed. */
+void guard_withdraw(struct guard_client *client);
 /* The deadline is now, until the next guard_extend(). No effect unless the guard is armed. */
 void guard_expire(struct guard_client *client);
 /* While `ending`, a program that may have consoles, also from an earlier run of the agent, is ended at once, although the

@@ -292,6 +292,7 @@ static usec_t follow_allow(struct follow *f, usec_t now)
 	f->facts.now = now;
 	f->facts.lease_end = f->dropped ? 0 : member_lease_end(f->config.member);
 	f->facts.consoles = f->consoles && f->armed;
+	f->facts.absent = follow_is(f, BRIDGE_ABSENT);
 	if (permit_decide(&f->facts, &permit, &again) && f->status &&
 		(!f->allowed || permit.until != f->permit.until ||
 			permit.consoles != f->permit.consoles ||
@@ -308,8 +309,12 @@ static usec_t follow_allow(struct follow *f, usec_t now)
 		json_set_bool(allow, "serving", permit.serving);
 		follow_send(allow, f);
 	}
-	if (guard && !f->consoles && f->allowed && message_number(f->status, "closed") == f->serial)
-		guard->disarm(guard->arg);
+	if (guard && f->allowed && message_number(f->status, "closed") == f->serial) {
+		if (f->consoles)
+			guard->withdraw(guard->arg);
+		else
+			guard->disarm(guard->arg);
+	}
 	return arm && !f->armed && now < f->since + PERMIT_START ? usec_min(again, now + RETRY)
 								 : again;
 }

@@ -13,7 +13,7 @@ bool permit_decide(const struct permit_facts *f, struct permit *ret, usec_t *ret
 		.consoles = valid && f->consoles,
 		.serving = valid && f->now < behind};
 	*ret_again = f->now < behind ? behind : USEC_NEVER;
-	if (f->said || f->shuts_down || (ret->consoles && ret->serving) ||
+	if (f->said || f->absent || f->shuts_down || (ret->consoles && ret->serving) ||
 		f->now >= f->started + PERMIT_START)
 		return true;
 	*ret_again = f->started + PERMIT_START;

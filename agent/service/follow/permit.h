@@ -18,6 +18,7 @@ struct permit_facts {
 	bool said;	    /* this run has sent a permit before */
 	usec_t lease_end;   /* 0: there is no lease */
 	bool consoles;	    /* they are wanted, and the guard is armed */
+	bool absent;	    /* confluent is not running, so it has no consoles to keep */
 	bool shuts_down;    /* this server does */
 	bool was_current;   /* the bridge has had a current view from this run, under this lease */
 	usec_t stale_since; /* the copy is not known to be current since then; 0: it is */

@@ -22,6 +22,8 @@ struct feed_guard {
 	bool (*arm)(void *arg);
 	/* The program has no console that could be in the way of another member. */
 	void (*disarm)(void *arg);
+	/* The program has no console yet, so the deadline of an earlier run must not end it. */
+	void (*withdraw)(void *arg);
 	/* Ends the program now, if the guard is armed. May be NULL. */
 	void (*end)(void *arg);
 	void *arg;
