@@ -68,6 +68,7 @@ static void copy_search_on_key(const struct store_kv *kv, void *arg)
 	snprintf(search->ret->address, sizeof(search->ret->address), "%s", record.address);
 	snprintf(search->ret->key, sizeof(search->ret->key), "%s", record.key);
 	search->ret->port = record.port;
+	search->ret->forwarded = false;
 	search->found = true;
 }
 
