@@ -127,7 +127,9 @@ const struct verb verbs[] = {
 		.details = "The server NAME can use it once; the first invitation founds the collective",
 		.options =
 			{
-				{'n', "nonvoting", .help = "The new member will never lead"},
+				{'n', "nonvoting",
+					.help = "The new member will never lead, and need not reach "
+						"other such members"},
 				{0, "ttl", OPTION_VALUE, "DURATION",
 					.help = "How long the invitation is valid, such as 30m or "
 						"12h (default 24h)"},

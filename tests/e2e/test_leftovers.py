@@ -2,6 +2,8 @@
 
 import shlex
 
+import pytest
+
 from harness import released
 from harness.wait import wait_until
 

@@ -62,7 +62,6 @@ static int account_set_role(json *record, const char *typed, const json *site, s
 	static const char *const own[] = {"Administrator", "Operator", "Monitor", "Stub"};
 	CLEANUP(buf_done) struct buf valid = BUF_INIT(ERR_TEXT_MAX / 2);
 	const char *found = NULL;
-	char shown[TEXT_PRINTABLE_MAX];
 	const json *it = json_first(site);
 
 	for (size_t i = 0; i < ARRAY_SIZE(own) || it; i++) {
@@ -74,9 +73,12 @@ static int account_set_role(json *record, const char *typed, const json *site, s
 			found = role;
 		(void)!buf_printf(&valid, "%s%s", i ? "," : "", role);
 	}
-	if (!*typed || !found)
+	if (!*typed || !found) {
+		char shown[TEXT_PRINTABLE_MAX];
+
 		return err_set(err, -EINVAL, "Unrecognized role \"%s\" (valid roles: %s)",
 			text_printable(typed, strlen(typed), shown), buf_cstr(&valid));
+	}
 	json_set_str(record, "role", found);
 	return 0;
 }

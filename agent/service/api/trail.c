@@ -55,22 +55,31 @@ static void trail_note(struct trail *t, enum history_list list, const char *item
 		(void)!noderange_list_add(&t->lists[list], item, strlen(item), &number);
 }
 
+static char *trail_fold(const struct noderange_list *list)
+{
+	const char **names = xcalloc(list->n, sizeof(*names));
+	char *folded;
+
+	for (size_t i = 0; i < list->n; i++)
+		names[i] = noderange_list_name(list, i);
+	folded = plan_fold(names, list->n, HISTORY_LIST_MAX);
+	free(names);
+	return folded;
+}
+
 /* Returns NULL for an empty list. The caller frees the text. */
 static char *trail_print(const struct trail *t, enum history_list which)
 {
 	const struct noderange_list *list = &t->lists[which];
-	CLEANUP(freep) const char **items = xcalloc(list->n + 1, sizeof(*items));
 	CLEANUP(buf_done) struct buf b = BUF_INIT(HISTORY_LIST_MAX - sizeof(", ..."));
 	const char *comma = which == HISTORY_WHAT ? ", " : ",";
 
 	if (!list->n)
 		return NULL;
-	for (size_t i = 0; i < list->n; i++)
-		items[i] = noderange_list_name(list, i);
 	if (which == HISTORY_NODES || which == HISTORY_NEW_NODES)
-		return plan_fold(items, list->n, HISTORY_LIST_MAX);
+		return trail_fold(list);
 	for (size_t i = 0; i < list->n; i++) {
-		if (buf_printf(&b, "%s%s", i ? comma : "", items[i]) < 0)
+		if (buf_printf(&b, "%s%s", i ? comma : "", noderange_list_name(list, i)) < 0)
 			return xasprintf("%s%s...", buf_cstr(&b), comma);
 	}
 	return xstrdup(buf_cstr(&b));
@@ -100,7 +109,7 @@ static struct trail *trail_new(
 	const struct api_request *req, const struct plan *plan, const struct trail_change *change)
 {
 	struct trail *t = xcalloc(1, sizeof(*t));
-	char actor[HISTORY_WHO_MAX], name[TEXT_PRINTABLE_MAX];
+	char actor[HISTORY_WHO_MAX];
 	struct history_spec spec = {.kind = HISTORY_CHANGED, .by = "", .actor = "confluent"};
 	const json *it;
 
@@ -118,9 +127,12 @@ static struct trail *trail_new(
 		if (!text_eq(json_name(it), "name"))
 			trail_note(t, HISTORY_WHAT, text);
 	}
-	if (change->name)
-		trail_note(
-			t, change->list, text_printable(change->name, strlen(change->name), name));
+	if (change->name) {
+		char name[TEXT_PRINTABLE_MAX];
+
+		text_printable(change->name, strlen(change->name), name);
+		trail_note(t, change->list, name);
+	}
 	trail_note(t, HISTORY_NEW_GROUPS, change->new_name);
 	for (size_t i = 0; i < change->n_members; i++)
 		trail_note(t, HISTORY_NODES, change->members[i]);
@@ -180,21 +192,23 @@ static struct trail *trail_continue(struct api_conn *conn, struct trail *next)
 void trail_add(struct api_request *req, struct plan *plan, const struct trail_change *change)
 {
 	struct history_entry *entry;
-	struct history_spec spec = {.kind = HISTORY_REMOVED, .by = ""};
-	char actor[HISTORY_WHO_MAX];
 	struct trail *t;
 
 	if (audit_is_report(&req->peer, req->message))
 		return;
 	t = trail_new(req, plan, change);
-	if (req->conn)
+	if (req->conn) {
 		t = trail_continue(req->conn, t);
-	t->active = loop_now(req->server->loop);
+		t->active = loop_now(req->conn->server->loop);
+	}
 	entry = trail_entry(t);
 	if (change->removes_nodes) {
 		struct history_entry *with = entry;
+		char actor[HISTORY_WHO_MAX];
+		const struct history_spec spec = {.kind = HISTORY_REMOVED,
+			.by = "",
+			.actor = history_actor(with->actor, with->origin, actor)};
 
-		spec.actor = history_actor(with->actor, with->origin, actor);
 		entry = history_entry_new(&spec);
 		entry->with = with;
 	}

@@ -51,7 +51,7 @@ def share_finding(site, member):
 
 
 def record_collective(site):
-    """With users, orders in the history, a shared finding, and a snapshot whose key only snapshot-keys.json still has."""
+    """With users, orders in the history, a shared finding, and a snapshot whose key only snapshot-keys.json has."""
     members = former.found(site, RELEASE)
     mgt1 = members["mgt1"]
     for order in ORDERS:
