@@ -12,9 +12,10 @@ sys.path.insert(0, os.path.dirname(__file__))
 
 from harness import admission  # noqa: E402
 from harness.agent import AGENT, COMMAND  # noqa: E402
-from harness.confluent import CONFLUENT, version  # noqa: E402
+from harness.confluent import CONFLUENT, Confluent, System, version  # noqa: E402
 from harness.etcd import etcd_binary, etcd_version  # noqa: E402
 from harness.fleet import Fleet  # noqa: E402
+from harness.netns import Wire  # noqa: E402
 from harness.own import OwnLab, OwnSite  # noqa: E402
 from harness.required import missing  # noqa: E402
 from harness.wirelab import Lab  # noqa: E402
@@ -172,6 +173,17 @@ def fleet():
     yield make
     for one in made:
         one.close()
+
+
+@pytest.fixture(name="confluent")
+def make_confluent(tmp_path):
+    """The real one, without an agent and not started."""
+    wire = Wire()
+    confluent = Confluent(System(wire.host("alone"), str(tmp_path / "system")), str(tmp_path / "confluent"))
+    yield confluent
+    confluent.kill()
+    confluent.system.close()
+    wire.close()
 
 
 @pytest.fixture

@@ -1,5 +1,6 @@
 """Databases of confluent, as `confluentdbutil dump` writes them, are restored."""
 
+import copy
 import json
 import os
 import re
@@ -10,6 +11,7 @@ import pytest
 
 from harness.agent import AGENT
 from harness.backup import collective, load, save
+from harness.confluent import PLACES
 from harness.following import DEADLINE, Site
 from harness.wait import wait_until
 
@@ -163,6 +165,55 @@ def test_all_that_a_real_confluent_has_stored_is_taken(target, folder, dump):
     target.run("nodegroupattrib rack1 deployment.lock=unlocked")
     target.run("nodeattrib later deployment.pendingprofile=p")
     assert target.run("nodeattrib n3 deployment.lock") == "n3: deployment.lock: autolock\n"
+
+
+# Values that only `confluentdbutil restore` and `merge` store.
+UNCHECKED = {
+    "nodegroups": {"everything": {}, "xcat": {
+        "console.method": {"value": "kvm"}, "deployment.lock": {"value": "locked"},
+        "crypted.rootpassword": {"hashvalue": "$1$saltsalt$qjXMvbEw8oaL.CzflDtaK/"},
+        "hardwaremanagement.manager": {"expression": "{node}-imm"}}},
+    "nodes": {name: {"groups": ["xcat", "everything"], "type": {"value": "generic"}, "location.u": {"value": "top"}}
+              for name in ("m1", "m2", "m3", "m4", "z1")}}
+
+
+@pytest.mark.real_confluent
+@pytest.mark.takes(20)
+@pytest.mark.parametrize("subcommand", [None, "restore", "merge"])
+def test_what_the_installed_confluent_has_stored_is_taken(target, confluent, folder, subcommand):
+    """subcommand: of confluentdbutil, which loads a further dump."""
+    def offline(line):
+        return confluent.system.ask("unshare", "--mount", "sh", "-euc", PLACES + line, "sh", confluent.home)
+
+    def succeed(line):
+        done = offline(line)
+        assert done.rc == 0, done
+
+    def lines(text):
+        """Early versions lack id.index, and show the token in clear. The recorded dumps cover both."""
+        return {line for line in text.replace("\0", "").splitlines()
+                if not re.search(r": (id\.index|custom\.nodesecret\.token): ", line)}
+
+    if subcommand and subcommand not in offline("confluentdbutil --help").out:
+        pytest.skip(f"this confluentdbutil can't {subcommand}")
+    succeed(f"python3 {RECORDED}/fill.py; confluentdbutil -u dump {folder}")
+    if subcommand:
+        given = copy.deepcopy(UNCHECKED)
+        # earlier versions have no locks
+        if "deployment.lock" not in load(folder)["nodegroups"]["rack1"]:
+            del given["nodegroups"]["xcat"]["deployment.lock"]
+        save(folder, given)
+        succeed(f"confluentdbutil {subcommand} {folder}; confluentdbutil -u dump {folder}")
+    confluent.start()
+    # confluent's nodeattrib fails on z1
+    before = confluent.wait().tool("nodeattrib", "everything,-z1", "--blame").out
+    collective(target, "restore", folder, "--replace")
+    after = target.run("nodeattrib everything,-z1 --blame")
+    theirs, ours = lines(before), lines(after)
+    differences = {("+ " if line in ours else "- ") + line for line in ours ^ theirs}
+    unexpected = sorted(differences - set(recorded("changes.txt").splitlines()))
+    assert len(ours & theirs) >= 20 and not unexpected, "\n".join(unexpected)
+    assert not subcommand or "m1: type: generic" in ours
 
 
 def test_a_dry_run_without_a_collective_has_the_notes_of_the_agent():

@@ -8,8 +8,7 @@ import re
 import pytest
 
 from harness.backup import collective, load, save
-from harness.confluent import PLACES, Confluent, System
-from harness.netns import Wire
+from harness.confluent import PLACES
 
 TABLE = pathlib.Path(__file__).parents[2] / "agent/logic/expression/attributes.def"
 ROW = r'^ATTRIBUTE\("([^"]+)", (TEXT|BOOLEAN|SECRET|HASH), (NODE|BOTH|NAMED), \w+, (\w+), (?:NULL|"(\S+?)[ "])'
@@ -69,16 +68,6 @@ def test_what_confluentdbutil_refuses_is_left_out_and_named(member, tmp_path):
     if not os.path.exists("/opt/confluent"):
         assert "net.a.extra_settings is left out, because confluent 3.15 has no such attribute: node n1" in notes
         assert "deployment.state_last_updated" not in content["nodegroups"]["all"]
-
-
-@pytest.fixture(name="confluent")
-def make_confluent(tmp_path):
-    wire = Wire()
-    confluent = Confluent(System(wire.host("alone"), str(tmp_path / "system")), str(tmp_path / "confluent"))
-    yield confluent
-    confluent.kill()
-    confluent.system.close()
-    wire.close()
 
 
 @pytest.mark.real_confluent

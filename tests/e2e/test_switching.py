@@ -221,6 +221,11 @@ def test_a_site_switches_and_returns_with_all_that_it_had(room):
     assert administrator.follow("To this collective mode") == ["Install the agent", "When power and consoles work"]
     for server in administrator.servers:
         assert '"following"' in server.type("collective hardware show --json")
+    # Nodes without a manager stop no server from being switched off, and a request for one is answered.
+    for server in administrator.servers:
+        repeat(first, f"collective status --can-stop {server.name}")
+    status, out, err = first.login("timeout 20 nodepower mgt1")
+    assert status != 124 and "no member manages this node" in out + err, (status, out, err)
 
     # The way back has to bring what has changed since.
     for request in CHANGES:
