@@ -176,8 +176,8 @@ static void logins_take_rules(struct logins *l, struct query *q)
 {
 	struct err error = q->unreadable;
 
-	if (!*error.text && l->roles && text_eq(buf_cstr(&q->text), buf_cstr(&l->text)) &&
-		q->text.len == l->text.len)
+	if (!*error.text && l->roles && q->text.len == l->text.len &&
+		memcmp(buf_cstr(&q->text), buf_cstr(&l->text), q->text.len) == 0)
 		return;
 	roles_free(TAKE(l->roles));
 	buf_done(&l->text);
