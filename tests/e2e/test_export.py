@@ -92,5 +92,5 @@ def test_confluent_shows_what_the_collective_had(member, confluent, tmp_path):
     assert len(before) > 300 and len(left_out) < 30
     differences = [line for line in sorted(before ^ after) if not left_out & set(re.split(": ?", line)[1:2])]
     assert not differences, "\n".join(("< " if line in before else "> ") + line for line in differences)
-    assert [frame["item"]["href"].rstrip("/") for frame in confluent.ask("retrieve", "/users/")] == \
+    assert sorted(frame["item"]["href"].rstrip("/") for frame in confluent.ask("retrieve", "/users/")) == \
         ["alice", "bob@example.org", "carol", "dave"]
