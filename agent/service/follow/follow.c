@@ -384,7 +384,8 @@ static void follow_on_work(void *arg)
 
 int64_t follow_applied(const struct follow *f)
 {
-	return f->shut_down ? INT64_MAX : message_number(f->status, "applied");
+	/* a confluent that was asked to shut down serves nodes until it has closed that connection */
+	return f->shut_down && !f->shutdown ? INT64_MAX : message_number(f->status, "applied");
 }
 
 void follow_asked(struct follow *f, int64_t revision)
