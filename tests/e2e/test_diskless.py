@@ -12,8 +12,10 @@ UNITS = "confluent collectived collectived-bridge collectived-guard collectived-
 # With confluent's own code, and the master key in its own database.
 SIGN = """setpriv --reuid confluent --regid confluent --clear-groups \
 env PYTHONPATH=/opt/confluent/lib/python python3 -c '
-import subprocess, confluent.sshutil
+import asyncio, subprocess, confluent.sshutil
 phrase = confluent.sshutil.get_passphrase()
+if asyncio.iscoroutine(phrase):
+    phrase = asyncio.run(phrase)
 subprocess.run(["ssh-keygen", "-y", "-P", phrase, "-f", "/etc/confluent/ssh/ca"], check=True)'
 """
 

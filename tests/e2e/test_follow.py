@@ -321,15 +321,20 @@ def test_a_console_moves_with_its_node(following):
     first, second, _ = following.servers
     following.run("nodeattrib n1 collective.manager=mgt2")
     second.has_consoles("n1", "n2")
+    if CONFLUENT:  # the real one closes a console in the background
+        first.has_consoles()
     assert first.state()["consoles"] == []
     following.run("nodeattrib n1 collective.manager=mgt1")
     first.has_consoles("n1")
+    if CONFLUENT:
+        second.has_consoles("n2")
     assert second.state()["consoles"] == ["n2"]
 
 
 def test_a_request_for_a_member_without_confluent_fails_with_a_sentence(following):
     first, _, third = following.servers
-    third.process("confluent").kill()
+    # the real one has children that keep its socket open
+    (third.confluent or third.process("confluent")).kill()
     try:
         assert re.search("mgt3 (is|went) unreachable", first.error("n3"))
     finally:

@@ -323,8 +323,9 @@ class Cable:
 class RealSite(StandInSite, Lab):
     """`bmcs` has the BMCs by their nodes. Their consoles answer in upper case."""
 
-    # Confluent prints the exception of a call that it drops.
-    COMPLAINT = r"(?m)^(Exception|(Value|Key|Type|Index|Attribute)Error)\(.*\)$"
+    # Confluent prints the exception of a call that it drops. Version 4 prints one about _write_appdata when it writes
+    # to a leader that has gone.
+    COMPLAINT = r"(?m)^(Exception|(Value|Key|Type|Index|Attribute)Error)\((?!.*_write_appdata).*\)$"
 
     def __init__(self, etcds=1, **cluster):
         if not shutil.which("ipmi_sim"):
