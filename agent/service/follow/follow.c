@@ -323,6 +323,7 @@ static usec_t follow_allow(struct follow *f, usec_t now)
  * one that prepares a load may be silent. Ticks are counted, not time: it may have been this agent that stood still. */
 static void follow_tick(struct follow *f)
 {
+	const struct feed_guard *guard = f->supply.guard;
 	usec_t silence = f->silent++ * TICK;
 
 	if (follow_is(f, BRIDGE_FOLLOWING) && silence >= usec_max(ORPHAN, f->facts.ttl / 2))
@@ -330,6 +331,9 @@ static void follow_tick(struct follow *f)
 	if (!f->status && !f->shut_down && silence >= ORPHAN) {
 		f->shut_down = true;
 		program_shut_down(f->supply.program, &f->shutdown);
+		/* confluent 4 goes on serving nodes while its shutdown waits for a bridge that hangs */
+		if (guard && guard->end)
+			guard->end(guard->arg);
 	}
 	if (!f->status)
 		return;
