@@ -166,13 +166,16 @@ static void check_unit(const struct plan_unit *unit)
 	ck_assert_uint_le(unit->n_ops, PLAN_UNIT_OPS_MAX);
 	ck_assert_uint_le(unit->bytes, PLAN_UNIT_BYTES_MAX);
 	ck_assert_uint_gt(unit->n_ops, 0);
+	/* Check writes to a file for each assertion that holds, which would be millions here. */
 	for (size_t i = 0; i < unit->n_ops; i++) {
+		const struct plan_op *op = &unit->ops[i];
+
 		for (size_t j = 0; j < unit->n_ops; j++) {
-			if (i == j)
-				continue;
-			ck_assert_str_ne(unit->ops[i].key, unit->ops[j].key);
-			if (unit->ops[i].kind == PLAN_DELETE_PREFIX)
-				ck_assert(!text_starts(unit->ops[j].key, unit->ops[i].key));
+			const char *other = unit->ops[j].key;
+
+			if (i != j && (op->kind == PLAN_DELETE_PREFIX ? text_starts(other, op->key)
+								      : text_eq(other, op->key)))
+				ck_abort_msg("%s overlaps %s in one transaction", op->key, other);
 		}
 	}
 }
