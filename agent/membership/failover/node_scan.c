@@ -167,9 +167,12 @@ static int node_scan_compare_names(const void *a, const void *b)
 /* PLANNER_NOBODY: there is no member of that name. */
 static uint32_t node_scan_find_member(const struct node_scan *s, const char *name)
 {
-	const char **found =
-		bsearch(&name, s->names, s->n_real, sizeof(*s->names), node_scan_compare_names);
+	const char **found;
 
+	/* without any member, names is NULL */
+	if (s->n_real == 0)
+		return PLANNER_NOBODY;
+	found = bsearch(&name, s->names, s->n_real, sizeof(*s->names), node_scan_compare_names);
 	return found ? (uint32_t)(found - s->names) : PLANNER_NOBODY;
 }
 
