@@ -211,10 +211,10 @@ def test_a_service_node_works_for_the_nodes_of_other_racks(site):
 def test_another_head_forwards_for_one_that_does_not_reach_a_rack(site):
     sn1, sn2, _ = site.racks
     way = [sn2.agent.host], [site.heads[2].agent.host]
-    # it ends the connections that the head has, so that no stream is lost with one
-    site.heads[2].agent.restart()
     site.wire.between(*way, down=True)
     try:
+        # it ends the connections that the head has, so that no stream is lost with one
+        site.heads[2].agent.restart()
         for _ in range(2 * len(site.heads)):
             assert "state" in sn1.agent.request("retrieve", "/nodes/r2/power/state")[0]
     finally:
