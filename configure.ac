@@ -25,7 +25,7 @@ PKG_INSTALLDIR
 
 AS_VAR_IF([ac_cv_prog_cc_c11], [no], [AC_MSG_ERROR([a C11 compiler is required])])
 AC_CHECK_TYPE([unsigned __int128], [], [AC_MSG_ERROR([a 64-bit platform is required, with 128-bit integers])])
-AC_CHECK_FUNC([posix_spawn_file_actions_addclosefrom_np], [], [AC_MSG_ERROR([glibc 2.34 is required])])
+AC_CHECK_FUNC([fcntl64], [], [AC_MSG_ERROR([glibc 2.28 is required])])
 
 PKG_CHECK_MODULES([CURL], [libcurl >= 7.76])
 PKG_CHECK_MODULES([CJSON], [libcjson >= 1.7.14])

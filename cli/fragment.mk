@@ -66,7 +66,7 @@ cli_libcli_a_SOURCES = \
 
 bin_PROGRAMS += collective
 collective_SOURCES = cli/main.c
-collective_LDADD = cli/libcli.a agent/libagent.a $(CJSON_LIBS) $(PCRE2_LIBS) $(YAML_LIBS)
+collective_LDADD = cli/libcli.a agent/libagent.a $(CJSON_LIBS) $(PCRE2_LIBS) $(YAML_LIBS) -lpthread
 
 # The commands for nodes and groups are the same binary, by other names: symbolic links beside it.
 NODE_COMMANDS = nodeattrib nodegroupattrib nodelist nodegrouplist nodedefine nodegroupdefine \

@@ -9,11 +9,12 @@ E2E_FOLDER = $(abs_builddir)
 COMMAND = $(E2E_FOLDER)/collective
 
 # What tests preload into agents; libtool is not needed for it.
-PRELOADED = tests/lib/slow_host.so tests/lib/clock_jump.so
-EXTRA_DIST += tests/lib/slow_host.c tests/lib/clock_jump.c
+PRELOADED = tests/lib/slow_host.so tests/lib/clock_jump.so tests/lib/old_kernel.so
+EXTRA_DIST += $(PRELOADED:.so=.c)
 CLEANFILES += $(PRELOADED)
 tests/lib/slow_host.so: tests/lib/slow_host.c
 tests/lib/clock_jump.so: tests/lib/clock_jump.c
+tests/lib/old_kernel.so: tests/lib/old_kernel.c
 $(PRELOADED):
 	$(AM_V_CC)$(MKDIR_P) tests/lib && $(CC) -D_GNU_SOURCE -O1 -Wall -fPIC -shared -o $@ \
 		$(srcdir)/$(@:.so=.c) -ldl
@@ -21,6 +22,7 @@ $(PRELOADED):
 .PHONY: check-e2e
 check-e2e: collectived collective $(PRELOADED)
 	SLOW_HOST='$(abs_builddir)/tests/lib/slow_host.so' CLOCK_JUMP='$(abs_builddir)/tests/lib/clock_jump.so' \
+		OLD_KERNEL='$(abs_builddir)/tests/lib/old_kernel.so' \
 		COLLECTIVED='$(E2E_FOLDER)/collectived' COLLECTIVE='$(COMMAND)' \
 		BUILD='$(abs_builddir)' CONFLUENT='$(CONFLUENT)' ETCD='$(ETCD)' ETCDCTL='$(ETCDCTL)' PYTHON='$(PYTHON)' \
 		$(SHELL) $(srcdir)/tests/e2e/run.sh $(E2E_FLAGS)

@@ -11,9 +11,9 @@
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
-#include <poll.h>
 #include <signal.h>
 #include <stdbool.h>
+#include <stdio.h>
 #include <string.h>
 #include <sys/syscall.h>
 #include <unistd.h>
@@ -50,7 +50,7 @@ static const char *group_next_folder(struct folders *f)
 
 		if (f->at >= f->len) {
 			f->at = 0;
-			f->len = getdents64(f->fd, f->piece, sizeof(f->piece));
+			f->len = syscall(SYS_getdents64, f->fd, f->piece, sizeof(f->piece));
 			if (f->len <= 0)
 				return NULL;
 		}
@@ -109,16 +109,22 @@ static int group_open(const char *unit)
 
 /* ---- processes ---- */
 
+/* A zombie does not live, unless only its first thread has ended. If the state can't be read, the process lives. */
 static bool group_process_lives(pid_t pid)
 {
-	struct pollfd ended = {.fd = (int)syscall(SYS_pidfd_open, pid, 0), .events = POLLIN};
-	bool lives;
+	char path[32], status[2 * PIECE];
+	ssize_t len;
+	int fd;
 
-	if (ended.fd < 0)
-		return errno != ESRCH;
-	lives = poll(&ended, 1, 0) == 0;
-	close(ended.fd);
-	return lives;
+	snprintf(path, sizeof(path), "/proc/%d/status", pid);
+	fd = open(path, O_RDONLY | O_CLOEXEC);
+	len = fd < 0 ? -1 : read(fd, status, sizeof(status) - 1);
+	if (fd >= 0)
+		close(fd);
+	if (len <= 0)
+		return kill(pid, 0) == 0 || errno != ESRCH;
+	status[len] = '\0';
+	return !strstr(status, "\nState:\tZ") || !strstr(status, "\nThreads:\t1\n");
 }
 
 /* Returns 1 if the process lives, else 0. Process 0 is one of another PID namespace: it lives, and kill() must not get

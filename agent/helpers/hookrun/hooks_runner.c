@@ -15,7 +15,6 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/socket.h>
-#include <sys/syscall.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -165,9 +164,9 @@ static int hooks_runner_start(struct run *r, struct err *err)
 		return -number;
 	}
 	spawn_close(&r->passed[FAILURE]);
-	r->pid_fd = (int)syscall(SYS_pidfd_open, r->pid, 0);
+	r->pid_fd = spawn_watch(r->pid);
 	if (r->pid_fd < 0)
-		return err_errno(err, -errno, "pidfd_open");
+		return err_errno(err, r->pid_fd, "cannot watch %s", r->program);
 	return 0;
 }
 

@@ -61,7 +61,6 @@ pid_t launch_supervisor(
 
 	if (rc < 0)
 		return rc;
-	/* in the order that io/spawn.h asks for */
 	options.input = open("/dev/null", O_RDONLY | O_CLOEXEC);
 	options.output = launch_open_log(folder, err);
 	/* the path is for those who list processes; an upgrade may have removed the file */

@@ -1,16 +1,9 @@
-/*
- * fork() instead of io/spawn.h, because only the new process itself can ask the kernel for its end with this one
- * (PR_SET_PDEATHSIG). Between fork() and execve() it may only call what is safe in a signal handler.
- */
 #include "config.h"
 #include "supervisor/process.h"
 
 #include <errno.h>
 #include <fcntl.h>
 #include <stdlib.h>
-#include <sys/prctl.h>
-#include <sys/stat.h>
-#include <sys/syscall.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -25,8 +18,6 @@
 #define PIECE ((size_t)16 << 10)
 #define TURN  (4 * PIECE) /* read per wake-up */
 
-enum { FAILURE = 3 }; /* descriptor of the new process: the errno of a failed start */
-
 struct process {
 	struct process_config config;
 	pid_t pid; /* 0 once it was waited for */
@@ -38,95 +29,30 @@ struct process {
 
 /* ---- start ---- */
 
-static NORETURN void process_fail(int number)
-{
-	(void)!write(FAILURE, &number, sizeof(number));
-	_exit(127);
-}
-
-/* In the new process. The descriptors have numbers above FAILURE. */
-static NORETURN void process_exec(
-	const char *const *argv, pid_t parent, int null, int output, int failure)
-{
-	const struct sigaction dflt = {.sa_handler = SIG_DFL};
-	sigset_t none;
-
-	if (dup2(null, STDIN_FILENO) < 0 || dup2(output, STDOUT_FILENO) < 0 ||
-		dup2(output, STDERR_FILENO) < 0 || dup3(failure, FAILURE, O_CLOEXEC) < 0)
-		_exit(127);
-	closefrom(FAILURE + 1);
-	for (int signo = 1; signo < NSIG; signo++)
-		(void)sigaction(signo, &dflt, NULL);
-	sigemptyset(&none);
-	(void)sigprocmask(SIG_SETMASK, &none, NULL);
-	(void)setpgid(0, 0);
-	umask(077);
-	if (chdir("/") < 0 || prctl(PR_SET_PDEATHSIG, SIGKILL) < 0)
-		process_fail(errno);
-	/* it may have ended before the kernel was asked */
-	if (getppid() != parent)
-		_exit(127);
-	/* execve() takes the texts as they are; its prototype is older than const */
-	(void)execve(
-		argv[0], (char *const *)(void *)argv, (char *const *)(void *)environment_of_etcd);
-	process_fail(errno);
-}
-
-/* A descriptor above FAILURE in place of fd, which is closed. */
-static int process_lift(int fd)
-{
-	int lifted = fd < 0 ? -1 : fcntl(fd, F_DUPFD_CLOEXEC, FAILURE + 1);
-
-	spawn_close(&fd);
-	return lifted;
-}
-
-/* Returns 0 or the errno of the failed start. */
-static int process_fork(struct process *p, int null, int output, int failure[2])
-{
-	pid_t parent = getpid();
-	int number = 0;
-
-	p->pid = fork();
-	if (p->pid == 0)
-		process_exec(p->config.argv, parent, null, output, failure[1]);
-	number = p->pid < 0 ? errno : 0;
-	spawn_close(&failure[1]);
-	/* the end of the file, because execve() has closed the other side */
-	if (!number && read(failure[0], &number, sizeof(number)) != sizeof(number))
-		return 0;
-	if (p->pid > 0)
-		(void)waitpid(p->pid, NULL, 0);
-	p->pid = 0;
-	return number;
-}
-
 static int process_start(struct process *p, struct err *err)
 {
-	int output[2] = {-1, -1}, failure[2] = {-1, -1};
-	int null = process_lift(open("/dev/null", O_RDONLY | O_CLOEXEC));
+	struct spawn_options options = {.argv = p->config.argv,
+		.environment = environment_of_etcd,
+		.input = open("/dev/null", O_RDONLY | O_CLOEXEC),
+		.more = -1,
+		.tied = true,
+		.umask = 077};
 	const char *program = p->config.argv[0];
 	char text[EXEC_ERROR_MAX];
-	int number = 0;
+	int output[2] = {-1, -1};
+	int number = options.input < 0 || pipe2(output, O_CLOEXEC) < 0 ? errno : 0;
 
-	if (pipe2(output, O_CLOEXEC) < 0 || pipe2(failure, O_CLOEXEC) < 0)
-		number = errno;
-	output[1] = process_lift(output[1]);
-	failure[1] = process_lift(failure[1]);
-	if (!number && (null < 0 || output[1] < 0 || failure[1] < 0))
-		number = EMFILE;
-	if (!number)
-		number = process_fork(p, null, output[1], failure);
 	p->output_fd = output[0];
-	spawn_close(&null);
-	spawn_close(&output[1]);
-	spawn_close(&failure[0]);
-	spawn_close(&failure[1]);
+	options.output = output[1];
+	if (!number)
+		number = spawn_program(&p->pid, &options);
+	spawn_close(&options.input);
+	spawn_close(&options.output);
 	if (number)
 		return err_set(err, -number, "cannot run %s: %s", program,
 			exec_error(program, number, text));
-	p->pid_fd = (int)syscall(SYS_pidfd_open, p->pid, 0);
-	return p->pid_fd < 0 ? err_errno(err, -errno, "cannot watch %s", program) : 0;
+	p->pid_fd = spawn_watch(p->pid);
+	return p->pid_fd < 0 ? err_errno(err, p->pid_fd, "cannot watch %s", program) : 0;
 }
 
 /* ---- output and end ---- */

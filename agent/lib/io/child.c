@@ -1,5 +1,5 @@
 /*
- * posix_spawn() with a pipe for the input, one for the output, and a pidfd, which is readable when
+ * A program with a pipe for the input, one for the output, and a descriptor that is readable when
  * the program has ended. The loop never waits for the end of a program.
  *
  * What can go wrong:
@@ -13,12 +13,9 @@
 
 #include <errno.h>
 #include <fcntl.h>
-#include <pthread.h>
 #include <signal.h>
-#include <stdint.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/syscall.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -40,7 +37,7 @@ struct child {
 	struct loop *loop;
 	char *program;
 	pid_t pid;	 /* 0 once it was waited for */
-	int start_error; /* errno of posix_spawn(); 0: the program was started */
+	int start_error; /* errno of spawn_program(); 0: the program was started */
 	int pid_fd, input_fd, output_fd;
 	int errno_fd; /* read end of CHILD_ERRNO_FD; -1: argv[0] is the program */
 	struct loop_io *pid_io, *input_io, *output_io;
@@ -238,9 +235,9 @@ static int child_start(
 	c->input_fd = take_fd(&pipes[INPUT][1]);
 	c->output_fd = take_fd(&pipes[OUTPUT][0]);
 	c->errno_fd = take_fd(&pipes[ERRNO][0]);
-	c->pid_fd = (int)syscall(SYS_pidfd_open, c->pid, 0);
+	c->pid_fd = spawn_watch(c->pid);
 	if (c->pid_fd < 0)
-		return err_errno(err, -errno, "cannot watch %s", c->program);
+		return err_errno(err, c->pid_fd, "cannot watch %s", c->program);
 	(void)fcntl(c->input_fd, F_SETFL, O_NONBLOCK);
 	(void)fcntl(c->output_fd, F_SETFL, O_NONBLOCK);
 	if (c->errno_fd >= 0)
@@ -294,38 +291,13 @@ void child_expire(struct child *c)
 	loop_timer_after(c->timer, 0);
 }
 
-static void *child_wait_thread(void *arg)
-{
-	(void)waitpid((pid_t)(intptr_t)arg, NULL, 0);
-	return NULL;
-}
-
-/* A killed process that waits for a disk ends late, so a thread waits for its end. Without that
- * thread, the process remains a zombie until the agent ends. */
-static void child_reap(struct child *c)
-{
-	pthread_attr_t attributes;
-	pthread_t thread;
-	sigset_t all;
-
-	if (c->pid <= 0)
-		return;
-	child_kill_group(c, SIGKILL);
-	if (waitpid(c->pid, NULL, WNOHANG) != 0)
-		return;
-	sigfillset(&all);
-	pthread_attr_init(&attributes);
-	pthread_attr_setdetachstate(&attributes, PTHREAD_CREATE_DETACHED);
-	pthread_attr_setsigmask_np(&attributes, &all);
-	(void)pthread_create(&thread, &attributes, child_wait_thread, (void *)(intptr_t)c->pid);
-	pthread_attr_destroy(&attributes);
-}
-
 void child_free(struct child *c)
 {
 	if (!c)
 		return;
-	child_reap(c);
+	child_kill_group(c, SIGKILL);
+	if (c->pid > 0)
+		spawn_reap(c->pid);
 	loop_io_free(c->pid_io);
 	loop_io_free(c->input_io);
 	loop_io_free(c->output_io);

@@ -1,40 +1,196 @@
+/*
+ * posix_spawn() can't tie a child to its parent, and before glibc 2.34 it can't close the other descriptors. fork() would
+ * copy the page tables of the whole cache. So this uses vfork(): until execve() the child runs in the parent's memory, with
+ * all signals blocked, and makes only system calls.
+ *
+ * A thread waits for the end of a child, because pidfd_open() needs Linux 5.3, and a handler for SIGCHLD would interrupt
+ * every other thread.
+ */
 #include "config.h"
 #include "io/spawn.h"
 
+#include <dirent.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <pthread.h>
 #include <signal.h>
-#include <spawn.h>
+#include <stdlib.h>
+#include <sys/eventfd.h>
+#include <sys/prctl.h>
+#include <sys/stat.h>
+#include <sys/syscall.h>
+#include <sys/wait.h>
 #include <unistd.h>
+
+#include "base/mem.h"
+
+enum { GIVEN_MAX = 4 }; /* the program gets descriptors below this number only */
+
+/* ---- the child, before execve(); each function returns 0 or an errno ---- */
+
+static int spawn_close_all_on_exec(void)
+{
+	char piece[2048] __attribute__((aligned(8)));
+	int folder = open("/proc/self/fd", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+	long len = -1;
+
+	while (folder >= 0 && (len = syscall(SYS_getdents64, folder, piece, sizeof(piece))) > 0) {
+		for (long at = 0; at < len;) {
+			const struct dirent64 *entry = (const void *)(piece + at);
+
+			if (entry->d_name[0] != '.')
+				(void)fcntl(
+					(int)strtol(entry->d_name, NULL, 10), F_SETFD, FD_CLOEXEC);
+			at += entry->d_reclen;
+		}
+	}
+	return len < 0 ? errno : 0;
+}
+
+static int spawn_give_descriptors(const struct spawn_options *options)
+{
+	int given[GIVEN_MAX] = {options->input, options->output, options->output, options->more};
+	int n = options->more < 0 ? GIVEN_MAX - 1 : GIVEN_MAX;
+
+	/* A descriptor may have the number that another one is to get, so all are copied first. */
+	for (int i = 0; i < n; i++) {
+		given[i] = fcntl(given[i], F_DUPFD_CLOEXEC, GIVEN_MAX);
+		if (given[i] < 0)
+			return errno;
+	}
+	for (int i = 0; i < n; i++) {
+		if (dup2(given[i], i) < 0)
+			return errno;
+	}
+	return 0;
+}
+
+static int spawn_exec(const struct spawn_options *options, pid_t parent)
+{
+	const struct sigaction dflt = {.sa_handler = SIG_DFL};
+	int number = spawn_close_all_on_exec();
+	sigset_t none;
+
+	if (!number)
+		number = spawn_give_descriptors(options);
+	if (number)
+		return number;
+	if ((options->session ? setsid() : setpgid(0, 0)) < 0 || chdir("/") < 0 ||
+		(options->tied && prctl(PR_SET_PDEATHSIG, SIGKILL) < 0))
+		return errno;
+	/* The parent may have been killed before the tie was made. */
+	if (options->tied && getppid() != parent)
+		return ESRCH;
+	if (options->umask)
+		umask(options->umask);
+	for (int signo = 1; signo < NSIG; signo++)
+		(void)sigaction(signo, &dflt, NULL);
+	sigemptyset(&none);
+	(void)sigprocmask(SIG_SETMASK, &none, NULL);
+	/* execve() does not change the strings; its prototype is older than const. */
+	(void)execve(options->argv[0], (char *const *)(void *)options->argv,
+		(char *const *)(void *)options->environment);
+	return errno;
+}
+
+/* ---- the parent ---- */
+
+/* The child writes its errno to `failure`, not to memory: qemu and valgrind turn vfork() into fork(). */
+static pid_t spawn_vfork(const struct spawn_options *options, int failure)
+{
+	pid_t parent = getpid(), pid = vfork();
+
+	if (pid == 0) {
+		int number = spawn_exec(options, parent);
+
+		(void)!write(failure, &number, sizeof(number));
+		_exit(127);
+	}
+	return pid;
+}
 
 int spawn_program(pid_t *ret, const struct spawn_options *options)
 {
-	posix_spawn_file_actions_t actions;
-	posix_spawnattr_t attributes;
-	sigset_t all, none;
-	int number, last = STDERR_FILENO;
+	int ends[2], failure, number;
+	sigset_t all, before;
+	pid_t pid;
+
+	if (pipe2(ends, O_CLOEXEC) < 0)
+		return errno;
+	sigfillset(&all);
+	(void)pthread_sigmask(SIG_SETMASK, &all, &before);
+	failure = fcntl(ends[1], F_DUPFD_CLOEXEC, GIVEN_MAX);
+	pid = failure < 0 ? -1 : spawn_vfork(options, failure);
+	number = pid < 0 ? errno : 0;
+	spawn_close(&failure);
+	close(ends[1]);
+	/* A successful execve() closes the pipe. */
+	if (pid > 0 && read(ends[0], &number, sizeof(number)) > 0)
+		(void)waitpid(pid, NULL, 0);
+	(void)pthread_sigmask(SIG_SETMASK, &before, NULL);
+	close(ends[0]);
+	if (!number)
+		*ret = pid;
+	return number;
+}
+
+struct waiter {
+	pid_t pid;
+	int event; /* signalled at the child's end; -1: the waiter reaps the child instead */
+};
+
+static void *spawn_wait(void *arg)
+{
+	struct waiter *waiter = arg;
+	siginfo_t info;
+
+	while (waitid(P_PID, (id_t)waiter->pid, &info,
+		       WEXITED | (waiter->event < 0 ? 0 : WNOWAIT)) < 0 &&
+		errno == EINTR)
+		;
+	if (waiter->event >= 0)
+		(void)eventfd_write(waiter->event, 1);
+	spawn_close(&waiter->event);
+	free(waiter);
+	return NULL;
+}
+
+/* Takes the descriptor. */
+static int spawn_start_waiter(pid_t pid, int event)
+{
+	struct waiter *waiter = xmemdup(&(struct waiter){pid, event}, sizeof(*waiter));
+	sigset_t all, before;
+	pthread_t thread;
+	int number;
 
 	sigfillset(&all);
-	sigemptyset(&none);
-	posix_spawn_file_actions_init(&actions);
-	posix_spawn_file_actions_adddup2(&actions, options->input, STDIN_FILENO);
-	posix_spawn_file_actions_adddup2(&actions, options->output, STDOUT_FILENO);
-	posix_spawn_file_actions_adddup2(&actions, options->output, STDERR_FILENO);
-	if (options->more >= 0)
-		posix_spawn_file_actions_adddup2(&actions, options->more, ++last);
-	posix_spawn_file_actions_addclosefrom_np(&actions, last + 1);
-	posix_spawn_file_actions_addchdir_np(&actions, "/");
-	posix_spawnattr_init(&attributes);
-	posix_spawnattr_setpgroup(&attributes, 0);
-	posix_spawnattr_setsigdefault(&attributes, &all);
-	posix_spawnattr_setsigmask(&attributes, &none);
-	posix_spawnattr_setflags(
-		&attributes, (options->session ? POSIX_SPAWN_SETSID : POSIX_SPAWN_SETPGROUP) |
-				     POSIX_SPAWN_SETSIGDEF | POSIX_SPAWN_SETSIGMASK);
-	/* posix_spawn() takes the strings as they are; its prototype is older than const. */
-	number = posix_spawn(ret, options->argv[0], &actions, &attributes,
-		(char *const *)(void *)options->argv, (char *const *)(void *)options->environment);
-	posix_spawn_file_actions_destroy(&actions);
-	posix_spawnattr_destroy(&attributes);
-	return number;
+	(void)pthread_sigmask(SIG_SETMASK, &all, &before);
+	number = pthread_create(&thread, NULL, spawn_wait, waiter);
+	(void)pthread_sigmask(SIG_SETMASK, &before, NULL);
+	if (!number)
+		return -pthread_detach(thread);
+	spawn_close(&event);
+	free(waiter);
+	return -number;
+}
+
+int spawn_watch(pid_t pid)
+{
+	int event = eventfd(0, EFD_CLOEXEC);
+	/* The waiter has a copy, because the caller may close its descriptor first. */
+	int copy = event < 0 ? -1 : fcntl(event, F_DUPFD_CLOEXEC, 0);
+	int rc = copy < 0 ? -errno : spawn_start_waiter(pid, copy);
+
+	if (rc < 0)
+		spawn_close(&event);
+	return rc < 0 ? rc : event;
+}
+
+void spawn_reap(pid_t pid)
+{
+	/* If no thread can be started, the child remains a zombie until this process ends. */
+	if (waitpid(pid, NULL, WNOHANG) == 0)
+		(void)spawn_start_waiter(pid, -1);
 }
 
 void spawn_close(int *fd)

@@ -1,5 +1,6 @@
 /*
- * Starts a program with posix_spawn(), in the folder / and with default signals.
+ * Starts a program, in the folder / and with default signals, and watches for its end. It needs nothing that is newer
+ * than glibc 2.28 and Linux 4.18, which Enterprise Linux 8 has.
  */
 #ifndef IO_SPAWN_H
 #define IO_SPAWN_H
@@ -13,14 +14,19 @@ struct spawn_options {
 	int input, output; /* become standard input, and standard output and error */
 	int more;	   /* becomes descriptor 3; -1: none */
 	bool session;	   /* in a session of its own; else in a process group of its own */
+	bool tied;	   /* the kernel kills it when the calling thread ends */
+	mode_t umask;	   /* 0: that of this process */
 };
 
-/* Returns 0, or the errno of the failed start. The program inherits no other descriptor.
- *
- * The descriptors are copied in the order of the fields, so none may have the number that an
- * earlier one gets, unless both are equal. Pipes that were made in this order with the lowest free
- * descriptors satisfy that, even if this process has no standard input or output. */
+/* Returns 0, or the errno of the failed start. The program inherits no other descriptor. */
 int spawn_program(pid_t *ret, const struct spawn_options *options);
+
+/* Returns a descriptor that becomes readable when this child has ended, or a negative errno. The caller still has to reap
+ * the child, and until then its process id stays valid. */
+int spawn_watch(pid_t pid);
+
+/* Reaps a child that was killed, without blocking: one that waits for a disk ends late. */
+void spawn_reap(pid_t pid);
 
 /* Closes a descriptor, which is -1 afterwards. -1 is fine. */
 void spawn_close(int *fd);
