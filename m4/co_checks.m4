@@ -6,8 +6,11 @@ AC_DEFUN([CO_SANITIZERS], [
     [co_sanitizers=$enableval], [co_sanitizers=no])
   AS_VAR_IF([co_sanitizers], [yes], [co_sanitizers=address,undefined])
   AS_VAR_IF([co_sanitizers], [no],
-    [AS_CASE([" $CFLAGS "], [*" -O0 "*], [], [AC_DEFINE([_FORTIFY_SOURCE], [2],
-      [Bounds checks of the C library])])],
+    [AC_DEFINE([FORTIFIED], [1], [Define for the bounds checks of the C library.])
+     AH_BOTTOM([/* The compiler or the distribution's flags may have chosen a level. Any level needs optimization. */
+#if defined FORTIFIED && defined __OPTIMIZE__ && !defined _FORTIFY_SOURCE
+# define _FORTIFY_SOURCE 2
+#endif])],
     [AS_VAR_APPEND([AM_CFLAGS],
       [" -fsanitize=$co_sanitizers -fno-sanitize-recover=all -fno-omit-frame-pointer"])
      AS_VAR_APPEND([AM_LDFLAGS], [" -fsanitize=$co_sanitizers"])])
