@@ -22,6 +22,7 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "cli/hardware_server.h"
+#include "core/etcd_version.h"
 
 #define ASK_TIMEOUT   (5 * USEC_PER_SEC)
 #define ENDPOINTS_MAX ((size_t)64 << 10) /* bytes */
@@ -175,7 +176,7 @@ static char *etcdctl_find(const json *access)
 	/* the agent has named the folder, and may have fewer rights than this user */
 	if (found && (stat(found, &file) < 0 || (file.st_uid && file.st_uid != geteuid())))
 		free(TAKE(found));
-	return found;
+	return found ? found : server_find("etcdctl", ETCD_BUNDLED);
 }
 
 int run_etcdctl(struct call *call)

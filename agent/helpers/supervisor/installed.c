@@ -18,8 +18,10 @@
 #define TIMEOUT	   (20 * USEC_PER_SEC)
 #define OUTPUT_MAX 4096
 
-static const char *const system_folders[] = {
-	"/usr/bin", "/usr/sbin", "/usr/local/bin", "/usr/local/sbin", NULL};
+/* A package links its etcd into a folder for that minor version, which stays when another package replaces it. */
+static const char *const system_folders[] = {"/usr/bin", "/usr/sbin", "/usr/local/bin",
+	"/usr/local/sbin", ETCD_BUNDLED, ETCD_BUNDLED "/kept-3.5", ETCD_BUNDLED "/kept-3.6", NULL};
+_Static_assert(ARRAY_SIZE(system_folders) - 1 <= ETCD_PROGRAMS_MAX, "each folder is searched");
 
 /* A place where etcd may be. */
 struct candidate {
@@ -161,6 +163,17 @@ static void installed_explain_none(struct installed *installed)
 		err_set(&installed->error, 0, "etcd is not installed: " ETCD_VERSION_REMEDY);
 }
 
+/* The candidate's place among the n that are known. A bundled etcd comes before older ones only, so installing a package
+ * never lowers the version, and a site's own later one is still used. */
+static size_t installed_rank(
+	const struct candidate *const *known, size_t n, const struct candidate *c)
+{
+	while (n && strstr(c->path, ETCD_BUNDLED "/") &&
+		etcd_version_is_older(known[n - 1]->version, c->version))
+		n--;
+	return n;
+}
+
 static void installed_choose(struct installed *installed)
 {
 	struct etcd_programs *programs = &installed->programs;
@@ -170,12 +183,17 @@ static void installed_choose(struct installed *installed)
 	programs->n = 0;
 	for (size_t i = 0; i < installed->n; i++) {
 		const struct candidate *c = &installed->at[i];
+		size_t rank;
 
 		if (!c->there || !*c->version)
 			continue;
-		known[programs->n] = c;
-		memcpy(programs->at[programs->n++], c->version, sizeof(c->version));
+		rank = installed_rank(known, programs->n, c);
+		for (size_t k = programs->n++; k > rank; k--)
+			known[k] = known[k - 1];
+		known[rank] = c;
 	}
+	for (size_t i = 0; i < programs->n; i++)
+		memcpy(programs->at[i], known[i]->version, sizeof(programs->at[i]));
 	if (!programs->n)
 		installed_explain_none(installed);
 	else if (etcd_version_pick(programs, &installed->required, &chosen, &installed->error) == 0)

@@ -19,7 +19,9 @@
 #define ETCD_VERSION_OLDEST "3.4"
 /* This version still reads the log entries of earlier ones, and writes none in their format. The next one panics at them. */
 #define ETCD_VERSION_NEW_LOG "3.6"
-#define ETCD_PROGRAMS_MAX    4
+#define ETCD_PROGRAMS_MAX    8
+/* The packages of a release bring etcd in this folder, whatever the prefix of this build is. */
+#define ETCD_BUNDLED "/usr/libexec/collective"
 
 #define ETCD_VERSION_REMEDY                                                                        \
 	"install etcd 3.4 or later (Debian's package etcd-server), or set etcd.program to its "    \

@@ -31,7 +31,18 @@ static const struct {
 	{{NULL, PRINTS("3.6.4")}, "3.4.0", -1, "3.6.4", "too new for the data"},
 	{{"echo hello", NULL}, "", -1, "", "does not print the version"},
 	{{NULL, NULL}, "", -1, "", "etcd is not installed"},
+
+	{{NULL, PRINTS("3.5.16")}, "", 1, "3.5.16", ""},
+	{{PRINTS("3.4.23"), PRINTS("3.5.16")}, "", 1, "3.5.16", ""},
+	{{PRINTS("3.4.23"), PRINTS("3.5.16")}, "3.4.0", 1, "3.5.16", ""},
+	{{PRINTS("3.4.23"), PRINTS("3.6.4")}, "3.4.0", 0, "3.4.23", ""},
+	{{PRINTS("3.5.21"), PRINTS("3.5.16")}, "3.5.0", 0, "3.5.21", ""},
+	{{PRINTS("3.6.4"), PRINTS("3.5.16")}, "3.5.0", 0, "3.6.4", ""},
+	{{NULL, PRINTS("3.5.16")}, "3.6.0", -1, "3.5.16", "too old for the data"},
 };
+
+/* The second folder is that of a package. */
+#define FIRST_BUNDLED (int)(ARRAY_SIZE(cases) - 7)
 
 static void on_changed(void *arg)
 {
@@ -40,13 +51,17 @@ static void on_changed(void *arg)
 
 START_TEST(a_program_that_fits_is_found_in_any_folder)
 {
-	char *folders[] = {test_folder_new(), test_folder_new(), NULL};
+	char *roots[] = {test_folder_new(), test_folder_new()};
+	CLEANUP(freep)
+	char *second = xasprintf("%s%s", roots[1], _i < FIRST_BUNDLED ? "" : ETCD_BUNDLED);
+	char *folders[] = {roots[0], second, NULL};
 	char *paths[] = {file_join(folders[0], "etcd"), file_join(folders[1], "etcd")};
 	struct installed_config config = {
 		.folders = (const char *const *)folders, .changed = on_changed};
 	struct etcd_versions versions = {.old_log = false};
 	struct installed *installed;
 
+	ck_assert_int_eq(file_make_folder(second, 0700, NULL), 0);
 	for (size_t i = 0; i < 2; i++) {
 		const char *body = cases[_i].scripts[i];
 		CLEANUP(freep) char *script = xasprintf("#!/bin/sh\n%s\n", body ? body : "");
@@ -71,7 +86,7 @@ START_TEST(a_program_that_fits_is_found_in_any_folder)
 	loop_free(config.loop);
 	for (size_t i = 0; i < 2; i++) {
 		free(paths[i]);
-		test_folder_remove(folders[i]);
+		test_folder_remove(roots[i]);
 	}
 }
 END_TEST
