@@ -2,7 +2,7 @@
 ETC_MADE = etc/collective.conf etc/collectived.service etc/collectived-etcd.service etc/collectived-etcd.timer \
 	etc/collectived-bridge.service etc/collectived-guard.service etc/collectived-hook@.service etc/tmpfiles.conf \
 	etc/profile/zz-collective.sh etc/profile/zz-collective.csh
-EXTRA_DIST += $(ETC_MADE:=.in) etc/collectived-etcd.socket etc/collectived-hook.socket etc/sysusers.conf
+EXTRA_DIST += $(ETC_MADE:=.in) etc/collectived-etcd.socket etc/collectived-hook.socket etc/sysusers.conf etc/firewalld.xml
 CLEANFILES += $(ETC_MADE)
 
 $(ETC_MADE): %: %.in Makefile
@@ -30,6 +30,11 @@ profiledir = $(sysconfdir)/profile.d
 dist_profile_DATA = etc/profile/collective.sh etc/profile/collective.csh
 profile_DATA = etc/profile/zz-collective.sh etc/profile/zz-collective.csh
 
+# With confluent, zz-collective.sh puts this hierarchy first. A link would break where a package compresses the pages.
+firstmandir = $(pkgdatadir)/man/man1
+firstman_DATA = docs/collective.1
+firewallddir = $(prefix)/lib/firewalld/services
+
 # bash loads the file that has the name of the command; all commands share one. The link in bin is for
 # zz-collective.sh.
 install-data-hook:
@@ -42,7 +47,9 @@ install-data-hook:
 # An existing configuration belongs to the administrator: an installation does not replace it, and it is
 # removed only if it is still the sample.
 install-data-local: etc/collective.conf etc/tmpfiles.conf
-	$(MKDIR_P) '$(DESTDIR)$(sysusersdir)' '$(DESTDIR)$(tmpfilesdir)' '$(DESTDIR)$(sysconfdir)/confluent'
+	$(MKDIR_P) '$(DESTDIR)$(sysusersdir)' '$(DESTDIR)$(tmpfilesdir)' '$(DESTDIR)$(sysconfdir)/confluent' \
+		'$(DESTDIR)$(firewallddir)'
+	$(INSTALL_DATA) '$(srcdir)/etc/firewalld.xml' '$(DESTDIR)$(firewallddir)/collective.xml'
 	$(INSTALL_DATA) '$(srcdir)/etc/sysusers.conf' '$(DESTDIR)$(sysusersdir)/collective.conf'
 	$(INSTALL_DATA) etc/tmpfiles.conf '$(DESTDIR)$(tmpfilesdir)/collective.conf'
 	test -e '$(DESTDIR)$(sysconfdir)/confluent/collective.conf' || \
@@ -53,7 +60,7 @@ uninstall-local: etc/collective.conf
 	if test -z '$(DESTDIR)' && test -e /etc/systemd/system/confluent.service.d/collective.conf; then \
 		echo 'first give confluent its own place back: make install, collective hardware disable' >&2; exit 1; \
 	fi
-	rm -f '$(DESTDIR)$(pkgdatadir)/bin/collective'
+	rm -f '$(DESTDIR)$(pkgdatadir)/bin/collective' '$(DESTDIR)$(firewallddir)/collective.xml'
 	rm -f '$(DESTDIR)$(sysusersdir)/collective.conf' '$(DESTDIR)$(tmpfilesdir)/collective.conf'
 	if cmp -s etc/collective.conf '$(DESTDIR)$(sysconfdir)/confluent/collective.conf'; then \
 		rm -f '$(DESTDIR)$(sysconfdir)/confluent/collective.conf'; \

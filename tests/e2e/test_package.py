@@ -4,6 +4,7 @@ import base64
 import json
 import os
 import re
+from xml.etree import ElementTree
 
 import pytest
 
@@ -69,6 +70,9 @@ def installed_files(machine):
     assert "complete" in machine.run("cat", "/usr/share/bash-completion/completions/nodelist")
     assert machine.run("stat", "-c", "%a %U", "/var/lib/collectived") == "700 root\n"
     assert machine.run("getent", "group", "collective")
+    service = ElementTree.fromstring(machine.run("cat", "/usr/lib/firewalld/services/collective.xml"))
+    assert [(port.get("port"), port.get("protocol")) for port in service.iter("port")] == [
+        ("13001", "tcp"), ("13002", "tcp"), ("13003", "tcp")]
 
 
 def test_the_deb_is_installed_upgraded_and_removed(boot):
@@ -148,6 +152,8 @@ CONFLUENT_FILES = """
 mkdir -p /root/c/opt/confluent/bin /root/c/etc/profile.d
 for name in confluent collective nodelist; do install -m 0755 /bin/true /root/c/opt/confluent/bin/$name; done
 echo 'export PATH=/opt/confluent/bin:$PATH' >/root/c/etc/profile.d/confluent_env.sh
+echo 'export MANPATH=/opt/confluent/share/man:$MANPATH' >>/root/c/etc/profile.d/confluent_env.sh
+for name in collective nodepower; do install -D -m 0644 /etc/hosts /root/c/opt/confluent/share/man/man1/$name.1; done
 echo 'setenv PATH /opt/confluent/bin:$PATH' >/root/c/etc/profile.d/confluent_env.csh
 useradd -r confluent
 """
@@ -201,6 +207,9 @@ def test_confluent_is_installed_later(boot, kind):
     assert machine.run("bash", "-lc", "command -v collective nodelist") == ours + theirs
     login = "foreach f (/etc/profile.d/*.csh)\nsource $f\nend\nunalias *\nwhich collective nodelist\n"
     assert machine.run("tcsh", "-f", stdin=login) == ours + theirs
+    pages = "/usr/share/collective/man/man1/collective.1\n/opt/confluent/share/man/man1/nodepower.1\n"
+    assert machine.run("bash", "-lc", "man -w collective nodepower") == pages
+    assert machine.run("tcsh", "-f", stdin=login.replace("which collective nodelist", "man -w collective nodepower")) == pages
     wait_until(lambda: "Leader: mgt1" in machine.run("bash", "-lc", "collective show"), 15, "mgt1 to lead")
 
     # the four files restore the member from either folder

@@ -2,6 +2,7 @@
 #include "member/firewall.h"
 
 #include <stdbool.h>
+#include <string.h>
 #include <unistd.h>
 
 #include "base/buf.h"
@@ -14,13 +15,18 @@
 /* nft prints the rule only if it was accepted, in the form that the file for the next boot needs. */
 #define NFT_INSERT "nft --echo insert rule inet filter input tcp dport { "
 
+/* Those of etc/firewalld.xml. */
+static const int service_ports[] = {13001, 13002, 13003};
+
 /* The first that is installed manages the firewall; nftables is there on every system. */
 static const struct {
 	const char *name, *file;
 	const char *begin, *before, *after, *between, *end;
+	const char *service; /* the whole command, for the default ports */
 } firewalls[] = {
 	{"firewalld", "/usr/bin/firewall-cmd", "firewall-cmd --permanent", " --add-port=", "/tcp",
-		"", " && firewall-cmd --reload"},
+		"", " && firewall-cmd --reload",
+		"firewall-cmd --permanent --add-service=collective && firewall-cmd --reload"},
 	{"ufw", "/usr/sbin/ufw", "ufw allow ", "", "", ",", "/tcp"},
 	{"nftables-sysconfig", "/etc/sysconfig/nftables.conf", NFT_INSERT, "", "", ", ",
 		" } accept >> /etc/sysconfig/nftables.conf"},
@@ -47,6 +53,9 @@ char *firewall_command(const char *name, const struct conf *conf, int member_por
 
 	while (firewalls[i].file && !text_eq(firewalls[i].name, name))
 		i++;
+	if (firewalls[i].service && !other &&
+		memcmp(ports, service_ports, sizeof(service_ports)) == 0)
+		return xstrdup(firewalls[i].service);
 	rc = buf_str(&b, firewalls[i].begin);
 	for (size_t first = !member_port, k = first; k < n && rc == 0; k++)
 		rc = buf_printf(&b, "%s%s%d%s", k > first ? firewalls[i].between : "",

@@ -128,8 +128,8 @@ END_TEST
 START_TEST(each_firewall_has_its_command)
 {
 	static const char *const commands[][2] = {
-		{"firewalld", "firewall-cmd --permanent --add-port=13001/tcp --add-port=13002/tcp "
-			      "--add-port=13003/tcp && firewall-cmd --reload"},
+		{"firewalld", "firewall-cmd --permanent --add-service=collective && firewall-cmd "
+			      "--reload"},
 		{"ufw", "ufw allow 13001,13002,13003/tcp"},
 		{"nftables", NFT "/etc/nftables.conf"},
 		{"nftables-sysconfig", NFT "/etc/sysconfig/nftables.conf"},
@@ -137,6 +137,8 @@ START_TEST(each_firewall_has_its_command)
 	};
 	struct conf *conf = conf_new();
 	CLEANUP(freep) char *other = firewall_command("ufw", conf, 15001, 14001);
+	CLEANUP(freep) char *moved = firewall_command("firewalld", conf, 15001, 0);
+	CLEANUP(freep) char *more = firewall_command("firewalld", conf, 13001, 14001);
 
 	for (size_t i = 0; i < ARRAY_SIZE(commands); i++) {
 		CLEANUP(freep) char *command = firewall_command(commands[i][0], conf, 13001, 13002);
@@ -144,6 +146,10 @@ START_TEST(each_firewall_has_its_command)
 		ck_assert_str_eq(command, commands[i][1]);
 	}
 	ck_assert_str_eq(other, "ufw allow 15001,13002,13003,14001/tcp");
+	ck_assert_str_eq(moved,
+		"firewall-cmd --permanent --add-port=15001/tcp --add-port=13002/tcp "
+		"--add-port=13003/tcp && firewall-cmd --reload");
+	ck_assert_ptr_nonnull(strstr(more, "--add-port=14001/tcp"));
 	ck_assert_ptr_nonnull(firewall_name());
 	conf_free(conf);
 }
