@@ -22,8 +22,8 @@ dist_man_MANS =
 dist_doc_DATA =
 TESTS =
 EXTRA_DIST = bootstrap README.md .clang-format .ci/run tests/demo.sh tests/fetch-etcd.sh tests/fresh.sh \
-	tests/libcurls.sh tests/packages.sh tests/released.sh tests/tarball.sh \
-	tests/lib/lsan.supp tests/lib/packages.sh
+	tests/libcurls.sh tests/packages.sh tests/release.sh tests/released.sh tests/tarball.sh \
+	tests/lib/lsan.supp
 CLEANFILES =
 BUILT_SOURCES =
 

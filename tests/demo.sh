@@ -9,6 +9,8 @@ set -eu
 build=$1
 keep=${2-}
 ttl=5
+# The agent finds a bundled etcd by itself.
+etcd_program=$(command -v etcd | sed 's/.*/program = "&";/')
 
 home=$(mktemp -d "${TMPDIR:-/tmp}/collective-demo.XXXXXX")
 chmod 700 "$home"
@@ -16,7 +18,7 @@ chmod 700 "$home"
 # processes MEMBER: those of that server, or of all ("mgt"): what they run with is below its folder.
 processes() {
 	for one in /proc/[0-9]*; do
-		! grep -qsF "$home/$1" "$one/cmdline" || printf '%s ' "${one#/proc/}"
+		! tr '\0' ' ' 2>/dev/null <"$one/cmdline" | grep -qF "$home/$1" || printf '%s ' "${one#/proc/}"
 	done
 }
 
@@ -106,7 +108,7 @@ power_on() {
 	chmod 700 "$home/$1/config"
 	cat >"$home/$1/collective.conf" <<END
 member: { name = "$1"; address = "$(address_of "$1")"; port = $((23000 + number)); ttl = $ttl; };
-etcd: { program = "$(command -v etcd)"; supervisor = "$home/$1/etcd.sock"; };
+etcd: { $etcd_program supervisor = "$home/$1/etcd.sock"; };
 paths: { config_dir = "$home/$1/config"; state_dir = "$home/$1/state"; etcd_dir = "$home/$1/etcd";
          socket = "$home/$1/api.sock"; };
 END

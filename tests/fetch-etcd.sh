@@ -7,8 +7,8 @@ here=$(cd "$(dirname "$0")" && pwd)
 mkdir -p "$1"
 folder=$(cd "$1" && pwd)
 program=$folder/root/usr/bin/etcd
-# shellcheck source=tests/lib/packages.sh
-. "$here/lib/packages.sh"
+# shellcheck source=etc/packaging/suites.sh
+. "$here/../etc/packaging/suites.sh"
 
 give_up() {
 	echo "no second etcd: $*" >&2

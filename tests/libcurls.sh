@@ -7,8 +7,8 @@ top=$(cd "$(dirname "$0")/.." && pwd)
 mkdir -p "$1"
 all=$(cd "$1" && pwd)
 build=$(cd "$2" && pwd)
-# shellcheck source=tests/lib/packages.sh
-. "$top/tests/lib/packages.sh"
+# shellcheck source=etc/packaging/suites.sh
+. "$top/etc/packaging/suites.sh"
 
 TESTS="lib/io/test_http lib/io/test_https storage/etcd/test_client storage/etcd/test_watch"
 SOURCES="http http_error http_hosts http_pool http_setup"

@@ -1,13 +1,15 @@
 """The first pages of the guide on three machines with systemd and the package: nobody sets up an etcd, and the servers go
 on after the loss of one, of all, and of their addresses."""
 
+import json
+import re
 import shutil
 import tempfile
 from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
-from harness.machine import Machine, require_machines
+from harness.machine import Machine, of_the_release, require_machines
 from harness.netns import Wire
 from harness.wait import wait_until
 
@@ -172,3 +174,83 @@ def test_a_server_that_shuts_down_hands_over(servers):
     mgt1, = servers.switch_on("mgt1")
     log = mgt1.run("journalctl", "-b", "-1", "-o", "cat")
     assert log.index("the lease is revoked") < log.index("Stopping collectived-etcd.service"), log
+
+
+def rpm(machine, platform):
+    """Installs the release's RPM for that platform. Debian has no database of RPMs to depend on."""
+    machine.run("rpm", "-U", "--nodeps", "--oldpackage", of_the_release(machine, f"*.{platform}.*.rpm"))
+
+
+def etcd_versions(machine):
+    """The minor versions of the voters, by the names of their servers."""
+    return re.findall(r", voter, version (\d+\.\d+)", machine.run("collective", "show", "-v", check=False))
+
+
+def libcrypto(machine):
+    """The folder of the one that the agent has loaded."""
+    maps = machine.shell("cat /proc/$(systemctl show -P MainPID collectived)/maps")
+    return re.search(r"(/\S+)/libcrypto", maps).group(1)
+
+
+@pytest.mark.takes(120)
+def test_the_release_is_installed_upgraded_and_removed(servers):
+    mgt1, mgt2, mgt3 = machines = servers.switch_on("mgt1", "mgt2", "mgt3")
+    for machine, platform in zip(machines, ("el8", "el8", "sles15")):
+        # As on Enterprise Linux, there is no etcd, and new services are disabled.
+        machine.shell("rm /usr/bin/etcd*; echo 'disable *' >/usr/lib/systemd/system-preset/99-default.preset")
+        rpm(machine, platform)
+        assert machine.run("systemctl", "is-enabled", "collectived") == "enabled\n"
+        assert libcrypto(machine) == "/usr/lib/collective"
+    assert mgt1.run("nodedefine", "n1-n2", "collective.manager=mgt1") == "n1: created\nn2: created\n"
+    join(mgt2, mgt1)
+    join(mgt3, mgt2)
+    wait_until(lambda: etcd_versions(mgt3) == ["3.5"] * 3 and works(mgt3), 120, "three voters")
+    mgt2.run("nodegroupattrib", "everything", "collective.managercandidates=mgt1,mgt2,mgt3")
+
+    def leases():
+        listed = json.loads(mgt2.run("collective", "etcdctl", "get", "--prefix", "/confluent/active/", "-w", "json"))
+        return [key["lease"] for key in listed["kvs"]]
+    before = leases()
+    assert len(before) == 3
+    for machine in machines:
+        rpm(machine, "el9")
+        assert libcrypto(machine) != "/usr/lib/collective"
+        wait_until(lambda at=machine: works(at), 60, f"the new agent of {machine.name}")
+    assert leases() == before
+    assert mgt3.run("nodeattrib", "n1", "collective.manager") == "n1: collective.manager: mgt1\n"
+
+    # The snapshot of a rescue is restored by the bundled etcdutl.
+    servers.switch_off("mgt2", "mgt3")
+    wait_until(lambda: not works(mgt1), 60, "mgt1 to lose quorum")
+    mgt1.run("collective", "rescue", "--yes")
+    wait_until(lambda: mgt1.ask("nodedefine", "n3")[0] == 0, 120, "mgt1 to work alone")
+
+    for machine in (mgt1, *servers.switch_on("mgt2", "mgt3")):
+        machine.run("rpm", "-e", "collective")
+        assert machine.run("pgrep", "-a", "etcd|collectived", check=False) == ""
+        assert not machine.has("/usr/libexec/collective") and not machine.has("/usr/lib/collective")
+    assert mgt1.has("/etc/confluent/privkey.pem") and mgt1.run("ls", "/var/lib/collectived-etcd")
+
+
+@pytest.mark.takes(120)
+def test_native_and_bundled_packages_replace_each_other(servers):
+    """The machines have Debian's etcd 3.4, and the release brings 3.5."""
+    mgt1, mgt2, mgt3 = machines = servers.switch_on("mgt1", "mgt2", "mgt3")
+    install(*machines)
+    mgt1.run("nodedefine", "n1")
+    join(mgt2, mgt1)
+    join(mgt3, mgt1)
+    wait_until(lambda: etcd_versions(mgt1) == ["3.4"] * 3, 120, "three voters")
+    for n, machine in enumerate(machines, 1):
+        machine.run("dpkg", "--force-unsafe-io", "-i", of_the_release(machine, "*.deb"))
+        wait_until(lambda n=n: etcd_versions(mgt1) == ["3.5"] * n + ["3.4"] * (3 - n) and works(mgt1), 120,
+                   f"etcd 3.5 on {machine.name}")
+
+    install(*machines)
+    assert not mgt1.has("/usr/libexec/collective/etcd")
+    servers.switch_off("mgt1", "mgt2", "mgt3")
+    mgt1, mgt2, mgt3 = servers.switch_on("mgt1", "mgt2", "mgt3")
+    wait_until(lambda: etcd_versions(mgt1) == ["3.5"] * 3 and works(mgt1), 120, "the kept etcd after a loss of power")
+    assert mgt3.run("nodelist") == "n1\n"
+    mgt3.run("dpkg", "--remove", "collective")
+    assert not mgt3.has("/usr/libexec/collective")

@@ -1,6 +1,7 @@
 #!/bin/sh
 # What the flags promise is read back from the binaries: position independent, relocations
 # read-only and bound at start, no executable stack, no search path of the build machine.
+# The arguments name other files than the two programs; SEARCH_PATH is then the only search path that they may have.
 set -u
 cd "${top_builddir:-.}" || exit 99
 # shellcheck source=tests/lint/lib.sh
@@ -8,7 +9,8 @@ cd "${top_builddir:-.}" || exit 99
 command -v readelf >/dev/null 2>&1 || skip "no readelf"
 
 checked=0
-for program in collectived collective; do
+[ $# -gt 0 ] || set -- collectived collective
+for program; do
 	[ -x "$program" ] || { found "$program is not built" && continue; }
 	checked=$((checked + 1))
 	readelf -hW "$program" | grep -q 'Type:.*DYN' || found "$program: not position independent"
@@ -16,7 +18,9 @@ for program in collectived collective; do
 	readelf -dW "$program" | grep -qE 'BIND_NOW|FLAGS_1.*NOW' ||
 		found "$program: symbols are bound lazily"
 	readelf -lW "$program" | grep 'GNU_STACK' | grep -q 'RWE' && found "$program: executable stack"
-	readelf -dW "$program" | grep -qE 'RPATH|RUNPATH' && found "$program: has a search path"
+	readelf -dW "$program" | grep -E 'RPATH|RUNPATH' | grep -qvF "[${SEARCH_PATH-}]" &&
+		found "$program: has a search path"
+	readelf -sW "$program" | grep -q __stack_chk_fail || found "$program: no stack protector"
 done
 [ "$checked" -gt 0 ] || found "no program to look at"
 finish

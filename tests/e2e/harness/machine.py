@@ -21,6 +21,7 @@ from .required import missing
 from .wait import wait_until
 
 PACKAGES = os.environ.get("PACKAGES", "")
+RELEASE = os.environ.get("RELEASE", "")
 HOOKS_PAGE = os.path.join(os.path.dirname(__file__), "..", "..", "..", "docs", "hooks.md")
 ENTER = ["-m", "-u", "-i", "-n", "-p", "-C", "-r", "-w"]
 ENVIRONMENT = ["env", "-i", "PATH=/usr/sbin:/usr/bin:/sbin:/bin", "HOME=/root", "LANG=C.UTF-8", "TERM=dumb"]
@@ -66,6 +67,14 @@ def require_machines():
         missing(reason)
 
 
+def of_the_release(machine, pattern):
+    """The path there of the one file of `./bootstrap release` that matches."""
+    if not os.path.isdir(RELEASE):
+        missing("no release at hand: RELEASE is not set")
+    found, = machine.shell(f"ls /root/release/{pattern}").split()
+    return found
+
+
 def of_the_hooks_page(line):
     """The commands that docs/hooks.md has in one piece with this line."""
     with open(HOOKS_PAGE, encoding="utf-8") as f:
@@ -98,6 +107,8 @@ class Machine:
     def files(self):
         """What the argv of systemd-nspawn begins with, and its options for the root and for further mounts."""
         binds = [f"--bind-ro={package(kind)}:/root/collective.{kind}" for kind in ("deb", "rpm")]
+        if os.path.isdir(RELEASE):
+            binds.append(f"--bind-ro={RELEASE}:/root/release")
         if not self.disk:
             return [], ["--volatile=overlay", f"--directory={PACKAGES}/root", *binds]
         return (["unshare", "--mount", "sh", "-euc", MOUNT, self.name, self.disk],

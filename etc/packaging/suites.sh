@@ -3,11 +3,15 @@
 # that have set `folder`, an absolute path; everything is kept there. Each function returns 1 when it
 # cannot do its work, and $folder/apt.log says why.
 
-apt_aside() {
-	apt-get -q -o Dir::Etc::SourceList="$folder/sources.list" -o Dir::Etc::SourceParts=/dev/null \
+# apt_tool_aside TOOL ARGUMENT...: apt-get or apt-cache.
+apt_tool_aside() {
+	"$@" -q -o Dir::Etc::SourceList="$folder/sources.list" -o Dir::Etc::SourceParts=/dev/null \
 		-o Dir::State::Lists="$folder/lists" -o Dir::Cache="$folder/cache" \
-		-o Dir::State::status="$folder/status" -o Acquire::Languages=none \
-		-o APT::Sandbox::User=root "$@" >>"$folder/apt.log" 2>&1
+		-o Dir::State::status="$folder/status" -o Acquire::Languages=none -o APT::Sandbox::User=root
+}
+
+apt_aside() {
+	apt_tool_aside apt-get "$@" >>"$folder/apt.log" 2>&1
 }
 
 # packages_of SUITE...: from the mirror that this host uses.
@@ -24,6 +28,7 @@ packages_of() {
 	fi
 	for suite in "$@"; do
 		echo "deb $mirror $suite main"
+		echo "deb-src $mirror $suite main"
 	done >"$folder/sources.list"
 	apt_aside update
 }

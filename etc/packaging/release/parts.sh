@@ -1,0 +1,209 @@
+#!/bin/sh
+# parts.sh FOLDER: fetches and builds the tools and the bundled parts of a release, as `pins` lists them. A step that has
+# succeeded with the same pins is not repeated. FOLDER then has:
+#
+#   tool/, headers/, library/, static/   the compiler, and what the programs are compiled and linked against
+#   openssl/                             the private OpenSSL
+#   etcd/                                the static etcd, etcdctl and etcdutl
+#   licences/NAME/, lists/STEP           each bundled part's licence, and its line: name, version, licence, origin
+#   sources/                             the sources of the parts that are under the LGPL
+set -eu
+here=$(cd "$(dirname "$0")" && pwd)
+mkdir -p "$1"
+parts=$(cd "$1" && pwd)
+folder=$parts/debian
+# shellcheck source=etc/packaging/suites.sh
+. "$here/../suites.sh"
+# shellcheck source=etc/packaging/release/common.sh
+. "$here/common.sh"
+
+# pinned PART: the package, version and licence of each of its rows.
+pinned() {
+	awk -v part="$1" '$1 == part { print $3, $4, $5 }' "$here/pins"
+}
+
+# listed NAME VERSION LICENCE ORIGIN FILE...: records a bundled part, with the files of its licence.
+listed() {
+	printf '%s\t%s\t%s\t%s\n' "$1" "$2" "$3" "$4" >>"$list"
+	texts=$parts/licences/$1
+	shift 4
+	mkdir -p "$texts"
+	cp -RL "$@" "$texts"
+}
+
+# ---- conda-forge ----
+
+# environment PART [OPTION...]: installs the part's packages in a folder of that name.
+environment() {
+	part=$1
+	shift
+	rm -rf "${parts:?}/$part"
+	# shellcheck disable=SC2046 # one word for each package
+	micromamba create -y -r "$parts/mamba" -p "$parts/$part" --override-channels -c conda-forge "$@" \
+		$(pinned "$part" | awk '{ print $1 "==" $2 }')
+}
+
+# conda_info PART PACKAGE VERSION: the folder with the package's licence and recipe.
+conda_info() {
+	echo "$(jq -r .extracted_package_dir "$parts/$1/conda-meta/$2-$3"-*.json)/info"
+}
+
+list_environment() {
+	pinned "$1" | while read -r package version licence; do
+		listed "${package%-nocgo}" "$version" "$licence" conda-forge \
+			"$(conda_info "$1" "$package" "$version")"/licenses/*
+	done
+}
+
+step_conda() {
+	for part in tool go headers library; do
+		environment "$part"
+	done
+	# OpenSSL has the folder of its configuration and modules compiled in.
+	environment openssl --relocate-prefix "$PRIVATE_LIBRARIES"
+	# The compiler would write its own folder into each program's search path.
+	sed -i 's/%{!static:-rpath [^}]*}//' "$parts"/tool/lib/gcc/*/*/specs
+	# libevent has brought along a later OpenSSL than that of the headers.
+	(cd "$parts/library" && rm -rf include/openssl lib/libssl.* lib/libcrypto.* lib/pkgconfig/*ssl.pc lib/pkgconfig/libcrypto.pc)
+	for part in go library openssl; do
+		list_environment "$part"
+	done
+}
+
+# ---- Debian ----
+
+# check_pin PACKAGE PIN VERSION
+check_pin() {
+	case ${3#*:} in
+	"$2"-*) ;;
+	*) die "Debian has $1 $3, and the pin is $2: update etc/packaging/release/pins" ;;
+	esac
+}
+
+# fetch_source PACKAGE PIN FOLDER: its source package, in the latest revision that the mirror can deliver. Sets `revision`.
+fetch_source() {
+	mkdir -p "$3"
+	for revision in $(apt_tool_aside apt-cache showsrc --only-source "$1" | sed -n 's/^Version: //p' | sort -rV); do
+		check_pin "$1" "$2" "$revision"
+		! (cd "$3" && apt_aside source --download-only --only-source "$1=$revision") || return 0
+		echo "warning: the mirror lists $1 $revision, but can't deliver it: a security fix may be missing"
+	done
+	die "cannot fetch $1: $folder/apt.log"
+}
+
+step_debian() {
+	rm -rf "$folder" "$parts/sources"
+	packages_of "$(awk '$1 == "etcd" { print $2 }' "$here/pins")" || die "cannot reach Debian's mirror: $folder/apt.log"
+	pinned source | while read -r package version licence; do
+		fetch_source "$package" "$version" "$folder/source/$package"
+		dpkg-source -x "$folder/source/$package"/*.dsc "$folder/$package"
+		listed "$package" "$revision" "$licence" Debian "$folder/$package/debian/copyright"
+	done
+	pinned library | grep LGPL | while read -r package version _; do
+		fetch_source "$package" "$version" "$folder/source/$package"
+		mkdir -p "$parts/sources/$package"
+		cp -R "$folder/source/$package"/*.orig.tar.* "$(conda_info library "$package" "$version")/recipe" \
+			"$parts/sources/$package"
+	done
+	package_whole "$(pinned etcd | cut -d' ' -f1)" || die "cannot fetch etcd: $folder/apt.log"
+	for deb in "$folder"/cache/archives/golang-*.deb; do
+		dpkg-deb --show --showformat='${Package} ${Version}\n' "$deb" >>"$folder/versions"
+		package=$(tail -n 1 "$folder/versions" | cut -d' ' -f1)
+		dpkg-deb --fsys-tarfile "$deb" | tar -C "$folder/root" -xv | sed "s/\$/ $package/" >>"$folder/files"
+	done
+	rm -rf "$folder/cache" "$folder/lists"
+}
+
+# ---- what is compiled ----
+
+# pkg_config_file NAME VERSION CFLAGS LIBS: for a library that comes without one.
+pkg_config_file() {
+	printf 'Name: %s\nDescription: %s\nVersion: %s\nCflags: %s\nLibs: %s\n' "$1" "$1" "$2" "$3" "$4" \
+		>"$parts/static/lib/pkgconfig/$1.pc"
+}
+
+pin_of() {
+	awk -v package="$1" '$3 == package { print $4 }' "$here/pins"
+}
+
+# conda-forge has no cJSON, and its libcurl needs nine further libraries.
+step_static() {
+	static=$parts/static
+	flags="$RELEASE_CFLAGS -D_FORTIFY_SOURCE=2 -ffile-prefix-map=$parts=."
+	rm -rf "$static" "$folder/curl-build"
+	mkdir -p "$static/lib/pkgconfig" "$static/include/cjson"
+	# shellcheck disable=SC2086
+	"${TOOL}gcc" $flags -fPIC -c "$folder/cjson/cJSON.c" -o "$folder/cJSON.o"
+	"${TOOL}ar" rcD "$static/lib/libcjson.a" "$folder/cJSON.o"
+	cp "$folder/cjson/cJSON.h" "$static/include/cjson"
+
+	# Without a bundle of its own, libcurl trusts the authorities that OpenSSL trusts.
+	cmake -S "$folder/curl" -B "$folder/curl-build" -DCMAKE_C_COMPILER="${TOOL}gcc" -DCMAKE_C_FLAGS="$flags" \
+		-DCMAKE_POSITION_INDEPENDENT_CODE=ON -DCMAKE_UNITY_BUILD=ON -DCMAKE_UNITY_BUILD_BATCH_SIZE=32 \
+		-DBUILD_SHARED_LIBS=OFF -DBUILD_CURL_EXE=OFF -DBUILD_TESTING=OFF -DBUILD_EXAMPLES=OFF \
+		-DBUILD_LIBCURL_DOCS=OFF -DBUILD_MISC_DOCS=OFF -DHTTP_ONLY=ON -DCURL_USE_PKGCONFIG=OFF \
+		-DCURL_USE_OPENSSL=ON -DOPENSSL_ROOT_DIR="$parts/headers" \
+		-DCURL_CA_BUNDLE=none -DCURL_CA_PATH=none -DCURL_CA_FALLBACK=ON \
+		-DCURL_ZLIB=OFF -DCURL_BROTLI=OFF -DCURL_ZSTD=OFF -DCURL_USE_LIBSSH2=OFF -DCURL_USE_LIBPSL=OFF \
+		-DUSE_LIBIDN2=OFF -DUSE_NGHTTP2=OFF
+	cmake --build "$folder/curl-build" -j "$(nproc)"
+	cp "$folder/curl-build/lib/libcurl.a" "$static/lib"
+	cp -R "$folder/curl/include/curl" "$static/include"
+
+	pkg_config_file libcjson "$(pin_of cjson)" "-I$static/include -I$static/include/cjson" "-L$static/lib -lcjson -lm"
+	pkg_config_file libcurl "$(pin_of curl)" "-I$static/include" \
+		"-L$static/lib -lcurl -L$parts/headers/lib -lssl -lcrypto -pthread"
+	pkg_config_file lmdb "$(pin_of lmdb)" "-I$parts/library/include" "-L$parts/library/lib -llmdb"
+}
+
+go() {
+	env GOROOT="$parts/go/go" GOPATH="$folder/root/usr/share/gocode" GOCACHE="$parts/go-cache" GOENV=off GOFLAGS= \
+		GO111MODULE=off GOTOOLCHAIN=local CGO_ENABLED=0 "$parts/go/bin/go" "$@"
+}
+
+# The licences that a Debian package's copyright file has for upstream's files.
+licences_in() {
+	awk '/^Files:/ { upstream = $2 !~ /^debian\// } /^$/ { upstream = 0 }
+		upstream && sub(/^License: */, "") && !seen[$0]++ { printf "%s%s", n++ ? ", " : "", $0 }' "$1"
+}
+
+step_etcd() {
+	set -- go.etcd.io/etcd/server go.etcd.io/etcd/etcdctl go.etcd.io/etcd/etcdutl
+	rm -rf "$parts/etcd"
+	go build -trimpath -ldflags='-s -w' -o "$parts/etcd/" "$@"
+	mv "$parts/etcd/server" "$parts/etcd/etcd"
+	# Only the Debian packages that have a file in one of the programs are bundled.
+	# shellcheck disable=SC2016 # a template of Go
+	go list -deps -f '{{if not .Standard}}{{range .GoFiles}}{{$.Dir}}/{{.}}{{"\n"}}{{end}}{{end}}' "$@" |
+		xargs realpath --relative-to="$folder/root" | sed 's,^,./,' >"$folder/compiled"
+	awk 'NR == FNR { compiled[$1] = 1; next } $1 in compiled { print $2 }' "$folder/compiled" "$folder/files" |
+		sort -u | grep -wFf - "$folder/versions" | while read -r package revision; do
+		copyright=$folder/root/usr/share/doc/$package/copyright
+		if [ "$package" = "$(pinned etcd | cut -d' ' -f1)" ]; then
+			check_pin "$package" "$(pin_of "$package")" "$revision"
+			package=etcd
+		fi
+		listed "${package%-dev}" "$revision" "$(licences_in "$copyright")" Debian "$copyright"
+	done
+	# Debian's copyright files refer to these.
+	cp /usr/share/common-licenses/Apache-2.0 /usr/share/common-licenses/MPL-2.0 "$parts/licences"
+}
+
+step() {
+	list=$parts/lists/$1
+	[ ! -e "$list.done" ] || return 0
+	: >"$list"
+	logged "$parts/$1.log" "step_$1"
+	sed -n 's/^warning: the mirror/release: &/p' "$parts/$1.log" >&2
+	: >"$list.done"
+}
+
+stamp=$(cat "$here/pins" "$here/common.sh" "$0" | sha256sum)$parts
+if [ "$(cat "$parts/stamp" 2>/dev/null)" != "$stamp" ]; then
+	rm -rf "$parts/lists" "$parts/licences"
+	mkdir "$parts/lists"
+	echo "$stamp" >"$parts/stamp"
+fi
+for name in conda debian static etcd; do
+	step "$name"
+done
