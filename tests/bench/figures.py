@@ -30,6 +30,7 @@ SECTIONS = (
     Section("hardware", 60, "--nodes 30 --requests 20 --rounds 1"),
     Section("members", 420, "--seconds 1 3 5"),
     Section("following", 400, "--nodes 48 --own-runs 0", needs_confluent=True),
+    Section("installing", 420, "--nodes 30 --only agent", needs_confluent=True),
 )
 
 
@@ -62,7 +63,7 @@ def main() -> int:
     names = [section.name for section in SECTIONS]
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("sections", nargs="*", help=f"only these, of {', '.join(names)}")
-    parser.add_argument("--minutes", type=float, default=25, help="for all together (default: 25)")
+    parser.add_argument("--minutes", type=float, default=32, help="for all together (default: 32)")
     parser.add_argument("--small", action="store_true", help="tiny sizes, to see that the benchmarks work")
     parser.add_argument("--output", type=argparse.FileType("w"), default=sys.stdout, metavar="FILE")
     args = parser.parse_args()

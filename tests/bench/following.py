@@ -222,6 +222,21 @@ class Member(Server):
         return status["leader"] == status["header"]["member_id"]
 
 
+def form(servers):
+    """Starts the servers, and makes a collective of them."""
+    first = servers[0]
+    for server in servers:
+        server.power_on()
+        wait_until(lambda s=server: Session(s.socket).close() or True, 60, f"{server.name} to answer", every=0.2)
+        if server is not first:
+            wait_until(lambda s=server: s.join(first), 60, f"{server.name} to join", every=2)
+            wait_until(lambda s=server: s.name in first.collective("show").split("Offline")[0], 60,
+                       f"{server.name} to be active", every=1)
+            time.sleep(5)  # for etcd, and for confluent's load
+    # confluent takes only nodes as candidates
+    ask(first.socket, "create", "/noderange/", {"name": ",".join(NAMES)})
+
+
 class Client(threading.Thread):
     """Asks a confluent for the power state of a node, 20 times a second. A request that fails is repeated, and waits
     until one succeeds."""
@@ -253,17 +268,8 @@ class Site:
             self.samples[name] = [f"n{first + (last - first) * step // (BMCS - 1)}" for step in range(BMCS)]
 
     def set_up(self):
+        form(self.servers)
         first = self.servers[0]
-        for server in self.servers:
-            server.power_on()
-            wait_until(lambda s=server: Session(s.socket).close() or True, 60, f"{server.name} to answer", every=0.2)
-            if server is not first:
-                wait_until(lambda s=server: s.join(first), 60, f"{server.name} to join", every=2)
-                wait_until(lambda s=server: s.name in first.collective("show").split("Offline")[0], 60,
-                           f"{server.name} to be active", every=1)
-                time.sleep(5)  # for etcd, and for confluent's load
-        # confluent takes only nodes as candidates
-        ask(first.socket, "create", "/noderange/", {"name": ",".join(NAMES)})
         ask(first.socket, "create", "/nodegroups/", {"name": "compute", **GROUP})
         for name, (low, high) in self.shares.items():
             for start in range(low, high + 1, 250):
