@@ -169,20 +169,24 @@ static void relay_part_note(struct relay_part *part, const json *nodes)
 	}
 }
 
-/* True: another program has sent the same already. Errors are compared by their code, because their texts differ in the
- * order of names. */
+/* True: another program has sent the same already. Errors are compared by their words in any order, because each confluent
+ * lists names in an order of its own. */
 static bool relay_is_repeated(
 	struct relay_request *r, const json *message, const struct frame *frame)
 {
 	static const struct hash_key key = {0, 0};
-	int64_t code;
-	uint64_t hash;
+	const char *text = frame->body;
+	bool error = json_get(message, "errorcode") != NULL;
+	uint64_t hash = 0;
 
 	if (r->spec.n < 2)
 		return false;
-	hash = json_i64(message, "errorcode", &code, NULL) == 0
-		       ? hash_bytes(&key, &code, sizeof(code))
-		       : hash_bytes(&key, frame->body, frame->len);
+	for (size_t i = 0, word = 0; i <= frame->len; i++) {
+		if (i == frame->len || (error && strchr(" ,'\"()[]{}", text[i]))) {
+			hash += hash_bytes(&key, text + word, i - word);
+			word = i + 1;
+		}
+	}
 	for (size_t i = 0; i < r->n_seen; i++) {
 		if (r->seen[i] == hash)
 			return true;

@@ -58,6 +58,29 @@ START_TEST(a_program_that_lacks_a_node_is_an_error_for_each_node_of_its_part)
 }
 END_TEST
 
+START_TEST(errors_with_one_code_are_one_only_if_they_have_the_same_words)
+{
+	static const char *const errors[] = {
+		"{\"errorcode\":400,\"error\":\"Bad Request - valid are on,off\"}",
+		"{\"errorcode\":400,\"error\":\"Bad Request - valid are off,on\"}",
+		"{\"errorcode\":400,\"error\":\"Bad Request - valid are on,boot\"}",
+		"{\"errorcode\":500,\"error\":\"Bad Request - valid are on,boot\"}"};
+	struct client *there;
+
+	client_send(&rig.client, GET("/noderange/n1-n3/power/state"));
+	there = fake_program_accept();
+	client_expect(there, GET("/noderange/n[1:2]/power/state"));
+	expect_start(&rig.client, "{\"databynode\":{\"n3\":{\"errorcode\":503,");
+	for (size_t i = 0; i < ARRAY_SIZE(errors); i++)
+		client_send(there, errors[i]);
+	client_send(there, DONE);
+	client_expect(&rig.client, errors[0]);
+	client_expect(&rig.client, errors[2]);
+	client_expect(&rig.client, errors[3]);
+	client_expect(&rig.client, DONE);
+}
+END_TEST
+
 START_TEST(the_next_request_uses_the_same_connection)
 {
 	struct client *there;
@@ -386,6 +409,7 @@ static Suite *relay_suite(void)
 	tcase_add_checked_fixture(tc, relay_set_up, relay_tear_down);
 	tcase_add_test(tc, a_request_is_split_by_manager_and_has_one_end);
 	tcase_add_test(tc, a_program_that_lacks_a_node_is_an_error_for_each_node_of_its_part);
+	tcase_add_test(tc, errors_with_one_code_are_one_only_if_they_have_the_same_words);
 	tcase_add_test(tc, the_next_request_uses_the_same_connection);
 	tcase_add_test(tc, a_retrieve_is_sent_again_if_the_kept_connection_was_dead);
 	tcase_add_test(tc, a_change_is_never_sent_twice);
