@@ -18,6 +18,8 @@
 #include "wire/plain.h"
 
 #define NAMES_MAX ((size_t)64 << 10) /* bytes of the nodes in one request */
+/* Upstream's nodes send a word as their state, and about 1 KiB as a key that their TPM has sealed. */
+#define REPORT_MAX 4096
 
 struct work {
 	const char *member;
@@ -100,9 +102,13 @@ static void work_note_attribute(struct work *w, const char *name)
 }
 
 /* Returns the string that is stored for a value. A node's report is whatever its installer has printed: control characters
- * become spaces there, and what is too long is cut off. Other values lose their control characters, as in an import. */
-static json *value_text(const json *value, bool report)
+ * become spaces there. Other values lose them, as in an import. What a node sends is cut off, because an error could end its
+ * deployment. */
+static json *value_text(const char *name, const json *value)
 {
+	bool report = text_starts(name, "deployment.state");
+	bool of_node =
+		report || text_eq(name, "deployment.client_ip") || text_eq(name, APIKEY_SEALED);
 	CLEANUP(buf_wipe) struct buf b = BUF_INIT(8 * PACK_MAX);
 	size_t kept = 0, size = 0;
 
@@ -118,7 +124,7 @@ static json *value_text(const json *value, bool report)
 		}
 		/* braces take two bytes in etcd, the others in the request */
 		size += strchr("{}\"\\\n\t", *c) ? 2 : n;
-		if (report && size > ATTRIBUTE_VALUE_MAX)
+		if (of_node && size > REPORT_MAX)
 			break;
 		memmove(b.data + kept, c, n);
 		kept += n;
@@ -143,12 +149,11 @@ static json *value_parameter(const char *name, const json *item)
 	if (attribute_hidden(row))
 		json_set(parameter, "value", json_clone(item));
 	else if (json_text(expression)) /* a node must not be able to store one */
-		json_set(
-			parameter, report ? "value" : "expression", value_text(expression, report));
+		json_set(parameter, report ? "value" : "expression", value_text(name, expression));
 	else if (value || (json_is_object(item) && !json_first(item)))
-		json_set(parameter, "value", value_text(value, report));
+		json_set(parameter, "value", value_text(name, value));
 	else
-		json_set(parameter, "value", value_text(item, report));
+		json_set(parameter, "value", value_text(name, item));
 	return parameter;
 }
 

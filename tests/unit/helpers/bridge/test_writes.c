@@ -163,17 +163,21 @@ END_TEST
 
 START_TEST(a_report_that_is_too_long_is_cut_off)
 {
+	static const char *const names[] = {"state", "state_detail", "client_ip", "sealedapikey"};
 	CLEANUP(freep) char *text = xcalloc(2 * ATTRIBUTE_VALUE_MAX + 1, 1);
-	CLEANUP(freep) char *args = NULL;
 	struct err err = {""};
 
 	memset(text, _i ? '{' : 'x', 2 * ATTRIBUTE_VALUE_MAX);
-	args = xasprintf("{'n1':{'deployment.state':'%s','deployment.state_detail':'%s'}},false",
-		text, text);
-	call("set_node_attributes", args, &err);
-	ck_assert_str_eq(err.text, "");
-	ck_assert_uint_eq(strlen(world_value(&fake.world, "nodes/n1/deployment.state_detail")),
-		ATTRIBUTE_VALUE_MAX);
+	for (size_t i = 0; i < ARRAY_SIZE(names); i++) {
+		CLEANUP(freep) char *key = xasprintf("nodes/n1/deployment.%s", names[i]);
+		CLEANUP(freep)
+		char *args =
+			xasprintf("{'n1':{'deployment.%s':{'value':'%s'}}},false", names[i], text);
+
+		call("set_node_attributes", args, &err);
+		ck_assert_str_eq(err.text, "");
+		ck_assert_uint_eq(strlen(world_value(&fake.world, key)), 4096);
+	}
 }
 END_TEST
 
