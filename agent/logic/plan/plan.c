@@ -283,6 +283,15 @@ void plan_stop(struct plan *plan, const char *why)
 	plan->ended = true;
 }
 
+bool plan_unit_stores(const struct plan *plan, const struct plan_unit *unit)
+{
+	for (size_t i = 0; i < unit->n_ops; i++) {
+		if (unit->ops[i].kind == PLAN_PUT && unit->ops[i].len > 0)
+			return !plan->kind->deletes;
+	}
+	return false;
+}
+
 void plan_progress(const struct plan *plan, size_t *ret_done, size_t *ret_all)
 {
 	*ret_done = plan->cursor - MIN(plan->in_flight, plan->cursor);

@@ -187,6 +187,9 @@ struct plan_unit {
 	size_t bytes; /* approximate size of all keys and values */
 };
 
+/* False: the unit only deletes, or is a step of a deletion. */
+bool plan_unit_stores(const struct plan *plan, const struct plan_unit *unit);
+
 /* The caller assigns the numbers of new nodes (id.index): plan_wants_numbers() returns how many
  * this plan still needs, and plan_give_numbers() passes the first of them. plan_next() returns
  * PLAN_WAIT until then. */

@@ -191,8 +191,10 @@ static bool plan_group_delete_advance(struct plan *plan, const struct db *db)
 	return true;
 }
 
-static const struct plan_kind group_delete_kind = {
-	.done = "deleted", .work = plan_group_delete_work, .advance = plan_group_delete_advance};
+static const struct plan_kind group_delete_kind = {.done = "deleted",
+	.deletes = true,
+	.work = plan_group_delete_work,
+	.advance = plan_group_delete_advance};
 static const struct plan_kind group_rename_kind = {
 	.done = "renamed", .work = plan_group_delete_work, .advance = plan_group_delete_advance};
 

@@ -153,6 +153,7 @@ struct plan_kind {
 	bool (*advance)(struct plan *plan, const struct db *db);
 	/* How many jobs without a change one call of plan_next() may skip; 0: the default. */
 	unsigned looks;
+	bool deletes; /* what it stores serves a deletion */
 };
 
 /* One step of making a plan. 0: complete. -EAGAIN: a piece is done, plan->made is the position, and

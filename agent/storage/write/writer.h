@@ -46,6 +46,7 @@ struct etcd;
 struct identity;
 struct loop;
 struct plan;
+struct plan_unit;
 struct store_kv;
 struct worker;
 struct writer;
@@ -68,6 +69,9 @@ struct writer_config {
 	 * includes a db() that is not current: a value that seems to be set already is not written at all, so no
 	 * compare would notice the mistake. Other errors: refuse plans with this text. */
 	int (*may_write)(int64_t *record_rev, struct err *why, void *arg);
+	/* An error refuses the unit and the rest of its plan. May be NULL. */
+	int (*admit)(
+		const struct plan *plan, const struct plan_unit *unit, struct err *why, void *arg);
 	const struct db *(*db)(void *arg); /* returns NULL if there is none yet */
 	/* The key `nodeindex` in the cache, until the next turn of the loop; NULL: it is not there. May be NULL. */
 	const struct store_kv *(*node_index)(void *arg);

@@ -346,11 +346,18 @@ static enum plan_step writer_job_fill(
 	int rc;
 
 	while (db && ret->n < job->limit && batch->n < WRITER_BATCH_MAX) {
+		bool held = job->held != NULL;
 		struct plan_unit *unit = TAKE(job->held);
 		enum plan_step step = unit ? PLAN_UNIT : plan_next(job->plan, db, &unit);
 
 		if (step != PLAN_UNIT)
 			return step;
+		if (!held && config->admit &&
+			config->admit(job->plan, unit, &err, config->arg) < 0) {
+			plan_not_applied(job->plan, unit, PLAN_REFUSED, err.text);
+			plan_stop(job->plan, err.text);
+			continue;
+		}
 		if (!writer_batch_takes(batch, unit)) {
 			job->held = unit;
 			return PLAN_UNIT;
