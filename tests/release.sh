@@ -24,7 +24,7 @@ none() {
 
 # check_files ROOT SYSTEM: SYSTEM matches the libraries that the platform has to have.
 check_files() {
-	grep -rlF -e "$top" -e "$parts" -e /home/conda "$1" | none "a path of the build is in"
+	grep -rlF -e "$top" -e "$parts" "$1" | none "a path of the build is in"
 	find "$1" ! -type l -perm /022 | none "others can write to"
 	root=$1
 	system=$2

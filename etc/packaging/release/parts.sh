@@ -126,15 +126,26 @@ pin_of() {
 	awk -v package="$1" '$3 == package { print $4 }' "$here/pins"
 }
 
-# conda-forge has no cJSON, and its libcurl needs nine further libraries.
+# archive NAME SOURCE...
+archive() {
+	library=$1
+	shift
+	for file; do
+		# shellcheck disable=SC2086
+		"${TOOL}gcc" $flags -fPIC -c "$file" -o "$file.o"
+		"${TOOL}ar" rcD "$static/lib/lib$library.a" "$file.o"
+	done
+}
+
+# conda-forge has no cJSON, its LMDB has no stack protector, and its libcurl needs nine further libraries.
 step_static() {
 	static=$parts/static
 	flags="$RELEASE_CFLAGS -D_FORTIFY_SOURCE=2 -ffile-prefix-map=$parts=."
 	rm -rf "$static" "$folder/curl-build"
 	mkdir -p "$static/lib/pkgconfig" "$static/include/cjson"
-	# shellcheck disable=SC2086
-	"${TOOL}gcc" $flags -fPIC -c "$folder/cjson/cJSON.c" -o "$folder/cJSON.o"
-	"${TOOL}ar" rcD "$static/lib/libcjson.a" "$folder/cJSON.o"
+	archive lmdb "$folder/lmdb/libraries/liblmdb/mdb.c" "$folder/lmdb/libraries/liblmdb/midl.c"
+	cp "$folder/lmdb/libraries/liblmdb/lmdb.h" "$static/include"
+	archive cjson "$folder/cjson/cJSON.c"
 	cp "$folder/cjson/cJSON.h" "$static/include/cjson"
 
 	# Without a bundle of its own, libcurl trusts the authorities that OpenSSL trusts.
@@ -153,7 +164,7 @@ step_static() {
 	pkg_config_file libcjson "$(pin_of cjson)" "-I$static/include -I$static/include/cjson" "-L$static/lib -lcjson -lm"
 	pkg_config_file libcurl "$(pin_of curl)" "-I$static/include" \
 		"-L$static/lib -lcurl -L$parts/headers/lib -lssl -lcrypto -pthread"
-	pkg_config_file lmdb "$(pin_of lmdb)" "-I$parts/library/include" "-L$parts/library/lib -llmdb"
+	pkg_config_file lmdb "$(pin_of lmdb)" "-I$static/include" "-L$static/lib -llmdb -pthread"
 }
 
 go() {

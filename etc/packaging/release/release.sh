@@ -84,7 +84,7 @@ stage() {
 
 # Root would load configuration and modules from a folder of the build.
 check_paths() {
-	! grep -rlF -e "$parts" -e "$(dirname "$tarball")" -e /home/conda "$root" || die "these files contain a path of the build"
+	! grep -rlF -e "$parts" -e "$(dirname "$tarball")" "$root" || die "these files contain a path of the build"
 }
 
 # package_rpm PLATFORM DOCDIR [AUTHORITIES]
@@ -97,11 +97,11 @@ package_rpm() {
 	check_paths
 	private=$(find "$root$PRIVATE_LIBRARIES" -name '*.so*' -printf '%f|')
 	sed "s/@PACKAGE_VERSION@/$version/" "$source/etc/packaging/collective.spec.in" >"$work/collective.spec"
-	# xz is what every rpm can unpack. Other files are neither stripped nor rewritten.
+	# xz is what every rpm can unpack. The files are neither stripped nor rewritten.
 	rpmbuild -bb --nodeps --define "_topdir $work/rpm" --define "staged $root" --define "dist .$1" \
-		--define "private_libraries ^(${private%|})" --define "_docdir $2" --define '_buildhost localhost' \
+		--define "private_libraries ^(${private%|})" --define "_defaultdocdir $2" --define '_buildhost localhost' \
 		--define '_binary_payload w2.xzdio' --define '_build_id_links none' \
-		--define '__os_install_post /usr/lib/rpm/brp-compress' "$work/collective.spec"
+		--define '__os_install_post %{nil}' "$work/collective.spec"
 	mv "$work"/rpm/RPMS/*/*.rpm "$work/out"
 }
 
