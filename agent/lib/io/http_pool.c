@@ -29,6 +29,9 @@
 #define KEEPALIVE_IDLE_S  3
 #define KEEPALIVE_INTVL_S 1
 #define KEEPALIVE_COUNT	  3
+/* libcurl's own limit follows the number of requests under way, so it would close connections after each burst, and the
+ * next burst would pay for new TLS handshakes. */
+#define CONNECTIONS_KEPT 16L
 
 struct http_pool_socket {
 	struct http_pool *pool;
@@ -179,6 +182,8 @@ static int http_pool_new(struct http_pool **ret, struct loop *loop, const char *
 		curl_multi_setopt(pool->multi, CURLMOPT_TIMERFUNCTION,
 			http_pool_on_timer_request) != CURLM_OK ||
 		curl_multi_setopt(pool->multi, CURLMOPT_TIMERDATA, pool) != CURLM_OK ||
+		curl_multi_setopt(pool->multi, CURLMOPT_MAXCONNECTS, CONNECTIONS_KEPT) !=
+			CURLM_OK ||
 		curl_multi_setopt(pool->multi, CURLMOPT_PIPELINING, CURLPIPE_NOTHING) != CURLM_OK)
 		return err_set(err, -EIO, "cannot set up libcurl");
 	*ret = TAKE(pool);
