@@ -15,6 +15,7 @@ import asyncio
 import collections
 import contextlib
 import ctypes
+import errno
 import itertools
 import os
 import random
@@ -27,7 +28,7 @@ import time
 from typing import NamedTuple
 
 from common import cpu_seconds, duration, header, row
-from following import GROUP, NAMES, NETWORK, TIMEOUT, Member, Server, ask, form, in_namespaces, prepare, run
+from following import GROUP, NAMES, NETWORK, TIMEOUT, Member, Server, ask, form, in_namespaces, prepare, run, write
 from harness.node_key import ACCEPTED, ECHO, END, GREETING, HASH, NAME, NONCE, field
 from harness.wait import wait_until
 
@@ -78,54 +79,65 @@ def processor_times(server):
     return times
 
 
-class Connection(asyncio.Protocol):
-    """Less work for each request than asyncio's streams."""
+class Connection:
+    """A plain socket: asyncio's streams take more processor time, and would close it some time after a timeout."""
 
-    def __init__(self):
-        self.data, self.closed, self.waiter, self.transport = b"", False, None, None
+    def __init__(self, source, timeout):
+        self.socket, self.timeout, self.data = socket.socket(), timeout, b""
+        self.socket.setblocking(False)
+        self.socket.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
+        self.socket.bind(source)
 
-    def connection_made(self, transport):
-        self.transport = transport
+    def __enter__(self):
+        return self
 
-    def data_received(self, data):
-        self.data += data
-        self.wake()
+    def __exit__(self, *_):
+        self.socket.close()
 
-    def connection_lost(self, exc):
-        self.closed = True
-        self.wake()
+    async def wait(self, add, remove):
+        """Until the socket is ready, or the timeout is over."""
+        loop, fd = asyncio.get_running_loop(), self.socket.fileno()
+        woken = loop.create_future()
 
-    def wake(self):
-        if self.waiter and not self.waiter.done():
-            self.waiter.set_result(None)
+        def wake():
+            if not woken.done():
+                woken.set_result(None)
+        timer = loop.call_later(self.timeout, wake)
+        add(fd, wake)
+        try:
+            await woken
+        finally:
+            remove(fd)
+            timer.cancel()
 
-    async def read(self, size, timeout):
+    async def connect(self, member, port):
+        loop, address = asyncio.get_running_loop(), (f"{NETWORK}.{member + 1}", port)
+        self.socket.connect_ex(address)
+        error = self.socket.connect_ex(address)
+        if error == errno.EALREADY:
+            await self.wait(loop.add_writer, loop.remove_writer)
+            error = self.socket.connect_ex(address)
+        if error == errno.EALREADY:
+            raise TimeoutError
+        if error not in (0, errno.EISCONN):
+            raise OSError(error, os.strerror(error))
+
+    async def read(self, size):
         """Fewer bytes if the server has closed the connection."""
         loop = asyncio.get_running_loop()
-        end = loop.time() + timeout
-        while len(self.data) < size and not self.closed:
-            if loop.time() >= end:
-                raise asyncio.TimeoutError
-            self.waiter, timer = loop.create_future(), loop.call_at(end, self.wake)
-            await self.waiter
-            timer.cancel()
+        while len(self.data) < size:
+            await self.wait(loop.add_reader, loop.remove_reader)
+            try:
+                more = self.socket.recv(65536)
+            except BlockingIOError:
+                raise TimeoutError from None
+            except ConnectionResetError:
+                break
+            if not more:
+                break
+            self.data += more
         data, self.data = self.data[:size], self.data[size:]
         return data
-
-
-@contextlib.asynccontextmanager
-async def connect(source, member, port, timeout):
-    loop = asyncio.get_running_loop()
-    with socket.socket() as sock:
-        sock.setblocking(False)
-        sock.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
-        sock.bind(source)
-        await asyncio.wait_for(loop.sock_connect(sock, (f"{NETWORK}.{member + 1}", port)), timeout)
-        transport, connection = await loop.create_connection(Connection, sock=sock)
-        try:
-            yield connection
-        finally:
-            transport.abort()
 
 
 class Node:
@@ -138,15 +150,16 @@ class Node:
         self.member = (self.member + 1) % len(NAMES)
 
     async def handshake(self, hashed):
-        async with connect((self.address, random.randrange(300, 1000)), self.member, 13001, KEY_TIMEOUT) as c:
-            if await c.read(len(GREETING), KEY_TIMEOUT) != GREETING:
+        with Connection((self.address, random.randrange(300, 1000)), KEY_TIMEOUT) as c:
+            await c.connect(self.member, 13001)
+            if await c.read(len(GREETING)) != GREETING:
                 return False
-            c.transport.write(field(NAME, self.name.encode()) + field(END))
-            challenge = await c.read(36, KEY_TIMEOUT)
+            c.socket.send(field(NAME, self.name.encode()) + field(END))
+            challenge = await c.read(36)
             if challenge[:1] != bytes([NONCE]):
                 return False
-            c.transport.write(field(ECHO, challenge[2:34]) + field(HASH, hashed) + field(END))
-            return await c.read(2, KEY_TIMEOUT) == field(ACCEPTED)
+            c.socket.send(field(ECHO, challenge[2:34]) + field(HASH, hashed) + field(END))
+            return await c.read(2) == field(ACCEPTED)
 
     async def get_key(self):
         refusals = 0
@@ -158,7 +171,7 @@ class Node:
                         self.rollout.slowest_key = max(self.rollout.slowest_key, time.monotonic() - began)
                         return True
                     refusals += 1
-                except (asyncio.TimeoutError, OSError):
+                except OSError:
                     if self.member != self.rollout.killed:
                         self.rollout.counts["key timeouts"] += 1
                         refusals = 0
@@ -170,14 +183,15 @@ class Node:
     async def exchange(self, path, body):
         """The status; 503, as from a proxy, if confluent does not listen, and 502 if it closes the connection."""
         try:
-            async with connect((self.address, 0), self.member, 4005, PROXY_TIMEOUT) as c:
-                c.transport.write(
+            with Connection((self.address, 0), PROXY_TIMEOUT) as c:
+                await c.connect(self.member, 4005)
+                c.socket.send(
                     f"{'POST' if body else 'GET'} /self/{path} HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n"
                     f"CONFLUENT_NODENAME: {self.name}\r\nCONFLUENT_APIKEY: {self.key}\r\n"
                     f"X-Forwarded-For: {self.address}\r\nX-Forwarded-Host: {NETWORK}.{self.member + 1}\r\n"
                     f"Content-Length: {len(body)}\r\n\r\n{body}".encode())
-                return int((await c.read(1 << 20, PROXY_TIMEOUT))[9:12] or 502)
-        except asyncio.TimeoutError:
+                return int((await c.read(1 << 20))[9:12] or 502)
+        except TimeoutError:
             return 504
         except OSError:
             return 503
@@ -374,6 +388,9 @@ def main():
         return in_namespaces().returncode
     resource.setrlimit(resource.RLIMIT_NOFILE, [resource.getrlimit(resource.RLIMIT_NOFILE)[1]] * 2)
     prepare(args.inside, os.environ["CONFLUENT"])
+    # without these files confluent runs localectl for the requests of nodes
+    write("/etc/vconsole.conf", "KEYMAP=us\n")
+    write("/etc/locale.conf", "LANG=C.UTF-8\n")
     run("ip", "link", "set", "lo", "up")
     run("ip", "address", "add", f"{NETWORK}.254/24", "dev", "switch")
     run("ip", "route", "add", "local", f"{SUBNET}.0.0/16", "dev", "lo")
