@@ -372,7 +372,7 @@ static json *account_parameters(const json *attributes)
 		bool scalar = json_as_number(at, &number) || json_as_bool(at, &truth);
 
 		json_set(
-			parameters, json_name(at), scalar ? value_text(at, false) : json_clone(at));
+			parameters, json_name(at), scalar ? value_text("", at) : json_clone(at));
 	}
 	return parameters;
 }
