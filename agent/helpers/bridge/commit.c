@@ -4,10 +4,14 @@
  * if one is needed; confluent has that revision; the answer.
  *
  * While the lease is valid, a request that the agent did not answer or could not carry out is repeated, so a restart of the
- * agent loses no write.
+ * agent loses no write. Setting can be repeated. Deleting, renaming and creating an account would then be refused, so each
+ * attempt of these follows a probe that shows whether the last one was carried out. A refusal is never taken for success.
  */
 #include "config.h"
 #include "bridge/bridge_private.h"
+
+#include <errno.h>
+#include <string.h>
 
 #include "base/mem.h"
 #include "base/text.h"
@@ -29,7 +33,9 @@ struct commit {
 	enum { QUEUED, WRITING, WRITTEN, SYNCING, APPLYING } stage;
 	struct translation translation;
 	const json *request; /* the current one */
-	bool repeated;
+	bool probing;	     /* the probe is under way, not the request */
+	bool needed;	     /* a probe has shown that the request had yet to be carried out */
+	bool unknown;	     /* an attempt may have been carried out */
 	usec_t deadline;
 	struct dialog *dialog;
 	struct loop_timer *retry;
@@ -76,38 +82,64 @@ static void commit_end(struct commit *c, const char *exception, const char *text
 
 static void commit_on_answer(const struct dialog_answer *answer, void *arg);
 
-static void commit_send(void *arg)
+/* Returns the request for what the current one creates or deletes; NULL: it needs none. */
+static json *commit_probe(const json *request)
 {
-	struct commit *c = arg;
+	const char *operation = message_text(request, "operation"),
+		   *path = message_text(request, "path");
+	const char *name = message_text(request, "parameters/rename");
+
+	if (text_eq(operation, "delete") && !text_starts(path, "/noderange/"))
+		return dialog_request("retrieve", NULL, "%s", path);
+	if (text_eq(operation, "create") && text_starts(path, "/user"))
+		name = message_text(request, "parameters/name");
+	return name ? dialog_request("retrieve", NULL, "/%.*s/%s", (int)strcspn(path + 1, "/"),
+			      path + 1, name)
+		    : NULL;
+}
+
+static void commit_send(struct commit *c)
+{
 	json *request = json_clone(c->request);
 
 	/* Otherwise the log and the history would name the user that the bridge runs as. */
 	json_set_str(request, "for", "confluent");
+	c->probing = false;
 	dialog_ask(c->dialog, request, TIMEOUT, commit_on_answer);
+}
+
+static void commit_attempt(void *arg)
+{
+	struct commit *c = arg;
+	json *probe = commit_probe(c->request);
+
+	c->probing = probe;
+	if (probe)
+		dialog_ask(c->dialog, probe, TIMEOUT, commit_on_answer);
+	else
+		commit_send(c);
 }
 
 static void commit_go_on(struct commit *c, const json *request)
 {
 	c->request = request;
-	c->repeated = false;
+	c->needed = c->unknown = false;
 	c->deadline = loop_now(c->b->loop) + TIMEOUT;
 	if (request)
-		commit_send(c);
+		commit_attempt(c);
 	else
 		commit_stop_writing(c);
 }
 
-/* Setting can be repeated; deleting and renaming then find nothing, and a user that is created again exists. */
-static bool commit_was_done_before(const struct commit *c, int code)
+static void commit_on_probe(struct commit *c, int code)
 {
-	const char *operation = message_text(c->request, "operation");
+	bool reached = code == (text_eq(message_text(c->request, "operation"), "delete") ? 404 : 0);
 
-	if (!c->repeated)
-		return false;
-	if (text_eq(operation, "create"))
-		return code == 400 && text_starts(message_text(c->request, "path"), "/user");
-	return code == 404 &&
-	       (text_eq(operation, "delete") || json_at(c->request, "parameters/rename"));
+	c->needed |= !reached && !c->unknown;
+	if (reached && c->needed && c->unknown)
+		commit_go_on(c, json_next(c->request));
+	else
+		commit_send(c);
 }
 
 static void commit_on_answer(const struct dialog_answer *answer, void *arg)
@@ -125,15 +157,19 @@ static void commit_on_answer(const struct dialog_answer *answer, void *arg)
 			"collective claim on one that is",
 			message_text(c->request, "collective/noderange"));
 	if (failed && loop_now(c->b->loop) < usec_min(c->deadline, c->b->allow.until)) {
-		c->repeated = true;
+		c->unknown |= !c->probing && answer->rc != -ECONNREFUSED;
 		loop_timer_after(c->retry, RETRY);
 	} else if (failed) {
 		commit_end(c, "Exception", why ? why : answer->error);
+	} else if (c->probing) {
+		commit_on_probe(c, answer->code);
 	} else if (json_as_bool(
 			   json_at(json_first(answer->frames), "collective/stored"), &stored) &&
 		   !stored) {
-		commit_end(c, "ValueError", "the node's token is used up, or its key is invalid");
-	} else if (answer->code && !commit_was_done_before(c, answer->code)) {
+		commit_end(c, "ValueError",
+			"the node's token is used up, its key is invalid, or a member's confluent "
+			"is late");
+	} else if (answer->code) {
 		commit_end(c, "ValueError", answer->error);
 	} else {
 		commit_go_on(c, json_next(c->request));
@@ -148,7 +184,7 @@ static void commit_work(struct commit *c)
 		c->stage = WRITING;
 		b->n_writing++;
 		c->dialog = dialog_new(b->loop, b->conf->paths.socket, c);
-		c->retry = loop_timer_new(b->loop, "write", commit_send, c);
+		c->retry = loop_timer_new(b->loop, "write", commit_attempt, c);
 		commit_go_on(c, json_first(c->translation.requests));
 	}
 	if (c->stage == WRITTEN && b->agent && c->xid) {
@@ -165,7 +201,8 @@ static void commit_work(struct commit *c)
 		commit_end(c, NULL, NULL);
 	else if (c->stage >= WRITTEN && loop_now(b->loop) >= c->deadline)
 		commit_end(c, "Exception",
-			"the change is stored, but has not reached this member's cache in time");
+			"the change is stored, but has not reached the members' confluents in "
+			"time");
 }
 
 void commits_work(struct bridge *b)
