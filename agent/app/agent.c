@@ -264,6 +264,7 @@ static void fill_command_env(struct agent *agent)
 		.parts = &agent->parts,
 		.failover_env = &agent->failover_env,
 		.rekey_env = &agent->rekey_env,
+		.barrier = &agent->barrier,
 		.api = agent->api,
 		.resources = agent->resources,
 		.founder = agent->founder,

@@ -138,6 +138,10 @@ static unsigned agent_list_other_active(const char **ret, unsigned max, void *ar
 	unsigned n = 0;
 
 	for (unsigned i = 0; i < MIN(all, ROSTER_MAX) && n < max; i++) {
+		/* no confluent follows these releases, so it does not matter if they can't be reached */
+		if (text_starts(members[i]->version, "0.1.") ||
+			text_starts(members[i]->version, "0.2."))
+			continue;
 		if (!text_eq(members[i]->name, member_name(agent->parts.member)))
 			ret[n++] = members[i]->name;
 	}
@@ -158,12 +162,12 @@ static int64_t agent_get_applied(void *arg)
 	return agent->follow ? follow_applied(agent->follow) : INT64_MAX;
 }
 
-static void agent_on_asked(int64_t revision, void *arg)
+static void agent_on_asked(int64_t revision, bool patient, void *arg)
 {
 	struct agent *agent = arg;
 
 	if (agent->follow)
-		follow_asked(agent->follow, revision);
+		follow_asked(agent->follow, revision, patient);
 }
 
 void agent_start_remote(struct agent *agent)
@@ -185,6 +189,7 @@ void agent_start_remote(struct agent *agent)
 	const struct barrier_config barrier = {
 		.loop = agent->rt.loop,
 		.channel = agent->parts.channel,
+		.member = agent->parts.member,
 		.timeout = agent->rt.conf->member.ttl,
 		.members = agent_list_other_active,
 		.applied = agent_get_applied,

@@ -51,13 +51,20 @@ tests_sim_sim_voters_SOURCES = \
 	tests/sim/voters_world.h
 tests_sim_sim_voters_LDADD = $(AGENT_LIBS)
 
+check_PROGRAMS += tests/sim/sim_keys
+TESTS += tests/sim/sim_keys
+tests_sim_sim_keys_SOURCES = tests/sim/runner.c tests/sim/runner.h tests/sim/sim_keys.c
+tests_sim_sim_keys_LDADD = $(AGENT_LIBS)
+
 .PHONY: check-sim
-check-sim: tests/sim/sim_coord tests/sim/sim_failover tests/sim/sim_sync tests/sim/sim_voters
+check-sim: tests/sim/sim_coord tests/sim/sim_failover tests/sim/sim_keys tests/sim/sim_sync tests/sim/sim_voters
 	tests/sim/sim_coord --seeds 100000
 	tests/sim/sim_coord --mutations
 	tests/sim/sim_failover --safety --seeds 10000
 	tests/sim/sim_failover --liveness --seeds 10000
 	tests/sim/sim_failover --mutations
+	tests/sim/sim_keys --seeds 20000
+	tests/sim/sim_keys --mutations
 	tests/sim/sim_sync --seeds 2000
 	tests/sim/sim_sync --mutations
 	tests/sim/sim_voters --seeds 10000

@@ -22,6 +22,7 @@ struct publish {
 	char *former;  /* the value at the revision `known`, and after a write that at `written` */
 	int64_t known; /* mod_revision of the key, as far as this member knows */
 	int64_t written; /* of the last write, which the copy may not have yet */
+	int64_t lease;
 	struct change *change;
 };
 
@@ -52,7 +53,7 @@ static struct etcd_txn *publish_build(void *arg)
 
 	txn_fence(txn, p->config.member, p->config.leader ? FENCE_LEADER : FENCE_MEMBER);
 	etcd_txn_if_mod(txn, key, ETCD_EQUAL, p->known);
-	etcd_txn_put(txn, ETCD_THEN, key, p->value, strlen(p->value), 0);
+	etcd_txn_put(txn, ETCD_THEN, key, p->value, strlen(p->value), p->lease);
 	if (p->config.extend)
 		p->config.extend(txn, p->former ? p->former : "", p->value, p->config.arg);
 	etcd_txn_get(txn, ETCD_ELSE, key);
@@ -112,6 +113,7 @@ bool publish_set(struct publish *p, const char *value, bool always)
 		return false;
 	free(p->value);
 	p->value = xstrdup(value);
+	p->lease = p->config.leased ? fence.lease : 0;
 	p->known = publish_is_seen(p) ? search.mod : p->written;
 	if (publish_is_seen(p)) {
 		free(p->former);

@@ -21,6 +21,7 @@ struct publish_config {
 	struct member *member;
 	const char *path;	    /* below the prefix */
 	bool leader;		    /* only the leader may write it */
+	bool leased;		    /* it ends with this member's lease */
 	void (*written)(void *arg); /* may be NULL */
 	/* Adds to the transaction that replaces the value `former` ("": there is none). May be NULL. */
 	void (*extend)(struct etcd_txn *txn, const char *former, const char *value, void *arg);

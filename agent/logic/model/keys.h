@@ -11,6 +11,7 @@
 #define KEY_ACTIVE     "active/"
 #define KEY_LEADER     "leader"
 #define KEY_STATUS     "status/"
+#define KEY_BARRIER    "barrier/"
 #define KEY_PULSE      "pulse"
 
 #define KEY_NODES     "nodes/"

@@ -236,13 +236,15 @@ static void conn_disarm(struct conn *c, const struct db *db, const struct rules_
 	}
 }
 
-/* A member that is too late for the barrier has stopped serving nodes. */
-static void conn_on_barrier(bool complete UNUSED, void *arg)
+static void conn_on_barrier(bool complete, void *arg)
 {
 	struct conn *c = arg;
 
 	c->wait = NULL;
-	conn_decide(c);
+	if (complete)
+		conn_decide(c);
+	else
+		conn_refuse(c, "not all members' confluents got the key in time; it stays armed");
 }
 
 /* The loser of a race does not try again: it would replace the key of the winner. */

@@ -9,10 +9,15 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/num.h"
+#include "base/text.h"
 #include "channel/channel.h"
 #include "channel/subject.h"
+#include "cluster/publish.h"
+#include "copy/replica.h"
 #include "core/roster.h"
 #include "io/loop.h"
+#include "member/member.h"
+#include "model/keys.h"
 
 /* How release 0.2.0 refuses the stream; the channel carries a refusal only as text. */
 #define NO_SERVICE "has no service '" SERVICE_BARRIER "'"
@@ -22,6 +27,10 @@ struct barrier {
 	struct rounds rounds;
 	struct loop_timer *timer;
 	struct log_limit timeouts;
+	struct publish *key; /* this member's in etcd */
+	struct replica_listener listener;
+	int64_t heard,
+		answered; /* the highest revisions that this member was asked for there, and has confirmed */
 };
 
 struct barrier_wait {
@@ -68,6 +77,7 @@ static void question_ask(struct barrier *b, struct rounds_member *member)
 	member->question = q;
 	json_set_str(subject, "service", SERVICE_BARRIER);
 	json_set_i64(subject, "revision", member->asked);
+	json_set_bool(subject, "patient", true);
 	rc = channel_open(&q->stream, b->config.channel, member->name, subject, &ops, q, &err);
 	if (rc < 0)
 		question_on_closed(rc, err.text, q);
@@ -80,6 +90,62 @@ static void question_cancel(struct rounds_member *member)
 	if (q)
 		link_stream_free(q->stream, "nobody waits any more");
 	free(q);
+}
+
+/* ---- the detour through etcd ---- */
+
+static void detour_on_key(const struct store_kv *kv, void *arg)
+{
+	struct barrier *b = arg;
+	CLEANUP(json_freep) json *record = NULL;
+	struct rounds_member *m;
+	int64_t revision;
+
+	if (json_parse(kv->value, kv->value_len, &record, NULL) < 0)
+		return;
+	barrier_changed(b);
+	list_foreach (m, &b->rounds.members, link) {
+		if (text_eq(text_after(kv->key, KEY_BARRIER), m->name) &&
+			json_i64(record, "has", &revision, NULL) == 0 &&
+			revision < kv->mod_revision)
+			m->confirmed = MAX(m->confirmed, revision);
+	}
+	if (json_i64(json_get(record, "asks"), member_name(b->config.member), &revision, NULL) <
+			0 ||
+		revision <= b->heard || revision >= kv->mod_revision)
+		return;
+	b->heard = revision;
+	b->config.asked(revision, true, b->config.arg);
+}
+
+static void detour_write(struct barrier *b, int64_t applied)
+{
+	CLEANUP(json_freep) json *record = json_new_object();
+	CLEANUP(buf_done) struct buf text = BUF_INIT(ROSTER_MAX * 2 * NAME_MAX_LEN);
+	json *asks = json_set(record, "asks", json_new_object());
+	const struct rounds_member *m;
+
+	list_foreach (m, &b->rounds.members, link) {
+		if (m->detour)
+			json_set_i64(asks, m->name, m->detour);
+	}
+	/* a confluent that stays a little behind the questions still confirms the earlier ones */
+	b->answered = MAX(b->answered, MIN(applied, b->heard));
+	json_set_i64(record, "has", b->answered);
+	if ((b->heard || json_first(asks)) && json_print(record, &text) == 0)
+		publish_set(b->key, text.data, false);
+}
+
+static void detour_on_written(void *arg)
+{
+	barrier_changed(arg);
+}
+
+static void detour_on_revision(int64_t revision UNUSED, void *arg)
+{
+	struct barrier *b = arg;
+
+	replica_each_below(member_replica(b->config.member), KEY_BARRIER, detour_on_key, b);
 }
 
 /* ---- waiting ---- */
@@ -102,8 +168,8 @@ static void barrier_log_timeout(struct barrier *b, const struct rounds_action *a
 		!log_limit_pass(&b->timeouts, loop_now(b->config.loop), &left_out))
 		return;
 	log_warning("bridge",
-		"confluent on %s has not confirmed revision %" PRId64 " within %s, so it may "
-		"give installing nodes old data: check collective show there",
+		"confluent on %s has not confirmed revision %" PRId64 " within %s, so "
+		"installing nodes have to wait: check collective show there",
 		action->member ? action->member->name : "this server", action->wait->revision,
 		num_format_duration(b->config.timeout, duration));
 }
@@ -115,11 +181,11 @@ static void barrier_on_timer(void *arg)
 	const char *names[ROSTER_MAX];
 	struct rounds_action action;
 	enum rounds_step step;
+	int64_t applied;
 
 	rounds_set_members(&b->rounds, names, config->members(names, ROSTER_MAX, config->arg));
 	do {
-		int64_t applied = config->applied ? config->applied(config->arg) : INT64_MAX;
-
+		applied = config->applied ? config->applied(config->arg) : INT64_MAX;
 		step = rounds_next(&b->rounds, applied, loop_now(config->loop), &action);
 		if (step == ROUNDS_TIMEOUT)
 			barrier_log_timeout(b, &action);
@@ -131,6 +197,8 @@ static void barrier_on_timer(void *arg)
 			barrier_end_wait(action.wait, step == ROUNDS_COMPLETE);
 	} while (step != ROUNDS_IDLE);
 	loop_timer_at(b->timer, action.wake);
+	if (b->key)
+		detour_write(b, applied);
 }
 
 void barrier_changed(struct barrier *barrier)
@@ -139,8 +207,8 @@ void barrier_changed(struct barrier *barrier)
 		loop_timer_after(barrier->timer, 0);
 }
 
-struct barrier_wait *barrier_wait(
-	struct barrier *barrier, int64_t revision, barrier_done_fn *done, void *arg)
+static struct barrier_wait *barrier_add(
+	struct barrier *barrier, int64_t revision, bool patient, barrier_done_fn *done, void *arg)
 {
 	const struct barrier_config *config = &barrier->config;
 	struct barrier_wait *wait = xcalloc(1, sizeof(*wait));
@@ -151,8 +219,14 @@ struct barrier_wait *barrier_wait(
 	rounds_add(&barrier->rounds, &wait->wait);
 	barrier_changed(barrier);
 	if (config->asked)
-		config->asked(revision, config->arg);
+		config->asked(revision, patient, config->arg);
 	return wait;
+}
+
+struct barrier_wait *barrier_wait(
+	struct barrier *barrier, int64_t revision, barrier_done_fn *done, void *arg)
+{
+	return barrier_add(barrier, revision, true, done, arg);
 }
 
 void barrier_forget(struct barrier_wait *wait)
@@ -185,7 +259,7 @@ int barrier_accept(
 
 	if (rc < 0)
 		return rc;
-	wait = barrier_wait(barrier, revision, answer_on_done, stream);
+	wait = barrier_add(barrier, revision, json_get(subject, "patient"), answer_on_done, stream);
 	wait->wait.local = true;
 	link_stream_take(stream, &ops, wait);
 	return 0;
@@ -200,6 +274,19 @@ struct barrier *barrier_new(const struct barrier_config *config)
 	b->config = *config;
 	rounds_init(&b->rounds, config->timeout);
 	b->timer = loop_timer_new(config->loop, "barrier", barrier_on_timer, b);
+	if (config->member) {
+		CLEANUP(freep)
+		char *path = xasprintf(KEY_BARRIER "%s", member_name(config->member));
+
+		b->key = publish_new(&(struct publish_config){.loop = config->loop,
+			.member = config->member,
+			.path = path,
+			.leased = true,
+			.written = detour_on_written,
+			.arg = b});
+		b->listener = (struct replica_listener){.fn = detour_on_revision, .arg = b};
+		replica_listen(member_replica(config->member), &b->listener);
+	}
 	return b;
 }
 
@@ -215,6 +302,8 @@ void barrier_free(struct barrier *barrier)
 	list_foreach (member, &barrier->rounds.members, link)
 		question_cancel(member);
 	rounds_done(&barrier->rounds);
+	list_del(&barrier->listener.link);
+	publish_free(barrier->key);
 	loop_timer_free(barrier->timer);
 	free(barrier);
 }

@@ -1,14 +1,15 @@
 /*
  * struct barrier: waits until the confluents of all active members have a revision of etcd. The next step of a node may
- * go to any member, so a write that this step depends on is answered only then. Nothing is written to etcd.
+ * go to any member, so a write that this step depends on is answered only then.
  *
  * A question is a stream of the channel without any bytes, which the other member finishes when its confluent has the
  * revision:
  *
- *     {"service":"barrier","revision":"812"}
+ *     {"service":"barrier","revision":"812","patient":true}
  *
- * A member that can't be reached is asked again while it is active. One that has confirmed nothing for `timeout` is awaited
- * only briefly, until it does. One whose release lacks the service has no confluent that follows it, and counts as done.
+ * A member that can't be reached is asked again while it is active, and answers through etcd (barrier/MEMBER). One whose
+ * release lacks the service has no confluent that follows it, and counts as done. A member whose confluent is slow or hangs
+ * takes it out of service, and confirms then (follow/permit.h).
  */
 #ifndef BARRIER_BARRIER_H
 #define BARRIER_BARRIER_H
@@ -25,21 +26,25 @@ struct barrier_wait;
 struct channel;
 struct link_stream;
 struct loop;
+struct member;
 
 struct barrier_config {
 	struct loop *loop;
 	struct channel *channel; /* must outlive the barrier */
+	struct member *member;	 /* likewise; NULL: nothing goes through etcd */
 	usec_t timeout;		 /* member.ttl */
 	/* Stores the names of the other active members, at most max, and returns their number. */
 	unsigned (*members)(const char **ret, unsigned max, void *arg);
 	/* The revision that this server's confluent has. NULL, or INT64_MAX: there is nothing to wait for. */
 	int64_t (*applied)(void *arg);
-	/* Somebody, here or on another member, begins to wait for this revision. May be NULL. */
-	void (*asked)(int64_t revision, void *arg);
+	/* Somebody, here or on another member, begins to wait for this revision. patient false: release 0.3.0, which goes on
+	 * after `timeout` without an answer. May be NULL. */
+	void (*asked)(int64_t revision, bool patient, void *arg);
 	void *arg;
 };
 
-/* complete false: the time is up, which the barrier has logged, or the barrier is being freed. */
+/* complete false: the time is up, which the barrier has logged, or the barrier is being freed. Some confluent may
+ * then still serve nodes without the revision. */
 typedef void barrier_done_fn(bool complete, void *arg);
 
 /* Copies config. */

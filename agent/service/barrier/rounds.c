@@ -71,23 +71,16 @@ void rounds_answered(struct rounds_member *member, bool confirmed, usec_t now)
 	member->asked = 0;
 }
 
-/* Until when the wait goes on for other members, and for which one; 0: all have confirmed. */
-static usec_t rounds_awaited(
-	struct rounds *r, const struct rounds_wait *wait, struct rounds_member **ret)
+/* Returns an active member that has not confirmed the revision, or NULL. */
+static struct rounds_member *rounds_late(struct rounds *r, int64_t revision)
 {
 	struct rounds_member *m;
-	usec_t latest = 0;
 
 	list_foreach (m, &r->members, link) {
-		usec_t since = m->owed ? usec_min(m->owed_since, wait->begun) : wait->begun;
-		usec_t until = usec_max(usec_add(since, r->timeout), wait->begun + ROUNDS_GRACE);
-
-		if (m->active && m->confirmed < wait->revision && until > latest) {
-			latest = until;
-			*ret = m;
-		}
+		if (m->active && m->confirmed < revision)
+			return m;
 	}
-	return latest;
+	return NULL;
 }
 
 static enum rounds_step rounds_next_question(
@@ -98,6 +91,10 @@ static enum rounds_step rounds_next_question(
 	list_foreach (m, &r->members, link) {
 		bool needed = m->active && (m->owed || m->confirmed < highest);
 
+		if (m->owed && now < m->owed_since + ROUNDS_DETOUR)
+			ret->wake = usec_min(ret->wake, m->owed_since + ROUNDS_DETOUR);
+		else if (m->owed && m->confirmed < highest)
+			m->detour = highest;
 		if (needed == (m->asked != 0))
 			continue;
 		if (needed && now < m->retry_at) {
@@ -121,16 +118,15 @@ enum rounds_step rounds_next(
 
 	*ret = (struct rounds_action){.wake = USEC_NEVER};
 	list_foreach (wait, &r->waits, link) {
-		struct rounds_member *late = NULL;
-		usec_t until = wait->local ? 0 : rounds_awaited(r, wait, &late);
+		struct rounds_member *late = wait->local ? NULL : rounds_late(r, wait->revision);
+		bool complete = !late && applied >= wait->revision;
+		usec_t until = usec_add(wait->begun, r->timeout);
 
-		if (applied < wait->revision)
-			until = usec_add(wait->begun, r->timeout);
-		if (now >= until) {
+		if (complete || now >= until) {
 			list_del(&wait->link);
 			ret->wait = wait;
 			ret->member = late;
-			return until ? ROUNDS_TIMEOUT : ROUNDS_COMPLETE;
+			return complete ? ROUNDS_COMPLETE : ROUNDS_TIMEOUT;
 		}
 		if (late)
 			highest = MAX(highest, wait->revision);

@@ -5,8 +5,8 @@
  * Each member has one open question at most, for the highest revision that was awaited when it was asked. Waits that
  * begin meanwhile share the next one. A question that fails is repeated with exponential backoff.
  *
- * A member is asked until it confirms, even if nobody waits any more. Once that has taken `timeout`, it is overdue, and
- * waits give it only ROUNDS_GRACE: an installer that waits a second for each attempt would never succeed otherwise.
+ * A wait is complete only when every active member has confirmed: time alone proves nothing about a confluent. A member is
+ * asked until it confirms, even if nobody waits any more. Once that has taken ROUNDS_DETOUR, it is also asked through etcd.
  */
 #ifndef BARRIER_ROUNDS_H
 #define BARRIER_ROUNDS_H
@@ -20,8 +20,8 @@
 
 #define ROUNDS_BACKOFF_MIN (50 * USEC_PER_MSEC)
 #define ROUNDS_BACKOFF_MAX (500 * USEC_PER_MSEC)
-/* A member that works, and is merely out of this one's reach, gets a revision from etcd within this time. */
-#define ROUNDS_GRACE (400 * USEC_PER_MSEC)
+/* The rest of the second for which an installer waits is enough for a question and its answer through etcd. */
+#define ROUNDS_DETOUR (400 * USEC_PER_MSEC)
 
 /* Belongs to the caller, who ends it early with list_del(). */
 struct rounds_wait {
@@ -35,10 +35,11 @@ struct rounds_member {
 	struct list link;
 	char name[NAME_MAX_LEN + 1];
 	bool active;
-	int64_t confirmed;
-	int64_t asked; /* revision of the open question; 0: none */
-	int64_t owed;  /* revision of the last question, until one is confirmed; 0: none */
+	int64_t confirmed; /* the caller raises it for an answer through etcd */
+	int64_t asked;	   /* revision of the open question; 0: none */
+	int64_t owed;	   /* revision of the last question, until one is confirmed; 0: none */
 	usec_t owed_since;
+	int64_t detour; /* revision of the last question through etcd; 0: none */
 	usec_t retry_at, backoff;
 	void *question; /* for the caller */
 };

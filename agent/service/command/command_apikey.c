@@ -4,27 +4,39 @@
  *     {"operation":"apikey","node":"n1","hash":"$5$…"}        {"stored":true}
  *
  * Confluent would check the token, store the hash and remove the token in three steps, so two members could both accept
- * it. Here one transaction needs the token and uses it up. stored is false if another key has used it.
+ * it. Here the steps are those of apikey/apikey.h: the hash, the barrier, and a transaction that uses the token up if the hash
+ * is still this one. stored is false if another key has won, or if the barrier took too long; the node then keeps its token.
  */
 #include "config.h"
 #include "command/command.h"
 
+#include "barrier/barrier.h"
 #include "base/mem.h"
 #include "base/text.h"
+#include "command/env.h"
 #include "command/row_stream.h"
+#include "identity/runtime.h"
+#include "io/loop.h"
 #include "model/db.h"
 #include "plan/plan.h"
 #include "plan/plan_apikey.h"
 #include "trust/hashed.h"
 
+/* The node waits 15 s for confluent, which does not notice when it leaves. */
+#define TIMEOUT (10 * USEC_PER_SEC)
+
 struct apikey {
 	char *node, *hash;
+	usec_t deadline;
+	struct barrier_wait *wait;
+	bool everywhere; /* all confluents have the hash */
 };
 
 static void apikey_done(void *work)
 {
 	struct apikey *key = work;
 
+	barrier_forget(key->wait);
 	free(key->node);
 	free(key->hash);
 }
@@ -37,34 +49,57 @@ static void apikey_reply(struct command *cmd, bool stored)
 	command_reply(cmd, reply);
 }
 
-static void apikey_on_written(
-	struct command *cmd, int rc, const char *why, struct plan *plan UNUSED)
+static void apikey_write(struct command *cmd);
+
+static void apikey_on_barrier(bool complete, void *arg)
 {
-	if (rc < 0)
-		command_fail(cmd, why);
+	struct command *cmd = arg;
+	struct apikey *key = cmd->work;
+
+	key->wait = NULL;
+	key->everywhere = complete;
+	if (complete && loop_now(cmd->env->rt->loop) < key->deadline)
+		apikey_write(cmd);
 	else
-		apikey_reply(cmd, true);
+		apikey_reply(cmd, false);
+}
+
+static void apikey_on_written(struct command *cmd, int rc, const char *why, struct plan *plan)
+{
+	struct apikey *key = cmd->work;
+	struct plan_outcome outcome;
+
+	if (rc < 0) {
+		command_fail(cmd, why);
+	} else if (key->everywhere || !*cmd->env->barrier) {
+		apikey_reply(cmd, key->everywhere);
+	} else {
+		plan_outcome(plan, &outcome);
+		key->wait =
+			barrier_wait(*cmd->env->barrier, outcome.revision, apikey_on_barrier, cmd);
+	}
 }
 
 static void apikey_write(struct command *cmd)
 {
 	const struct apikey *key = cmd->work;
-	const struct plan_apikey change = {.hash = key->hash, .use_token = true};
+	const struct plan_apikey change = {.hash = key->hash, .use_token = key->everywhere};
 	struct err err = {""};
 	usec_t age;
 	const struct db *db = command_current_db(cmd->env, &age, &err);
 	struct db_value value;
 	uint32_t node;
+	bool found = db && db_node_find(db, key->node, &node) && hashed_looks_like(key->hash);
+	bool ours = found && db_node_own(db, node, APIKEY_HASH, &value) &&
+		    text_eq(value.text, key->hash);
+	bool token = found && db_node_value(db, node, APIKEY_TOKEN, &value) && value.len > 0;
 
 	if (!db)
 		command_fail(cmd, err.text);
-	else if (!db_node_find(db, key->node, &node) || !hashed_looks_like(key->hash))
-		apikey_reply(cmd, false);
-	else if (db_node_value(db, node, APIKEY_TOKEN, &value) && value.len > 0)
+	else if (token && (ours || !key->everywhere))
 		command_write(cmd, plan_new_apikey(db, node, &change), apikey_on_written);
 	else
-		apikey_reply(cmd, db_node_own(db, node, APIKEY_HASH, &value) &&
-					  text_eq(value.text, key->hash));
+		apikey_reply(cmd, ours);
 }
 
 void command_apikey(struct command *cmd, const json *message)
@@ -78,5 +113,6 @@ void command_apikey(struct command *cmd, const json *message)
 	key = command_work(cmd, sizeof(*key), apikey_done);
 	key->node = xstrdup(node);
 	key->hash = xstrdup(hash);
+	key->deadline = loop_now(cmd->env->rt->loop) + TIMEOUT;
 	command_when_current(cmd, apikey_write);
 }

@@ -22,6 +22,7 @@ struct command_env {
 	struct peering *peering;
 	struct status *status;
 	struct check *check;
+	struct barrier *const *barrier; /* it exists only on a member */
 	member_restart_fn *restart;
 	void *arg;
 };

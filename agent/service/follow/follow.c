@@ -34,12 +34,15 @@
 #define RETRY	  (100 * USEC_PER_MSEC)
 /* A confluent whose bridge is away keeps its consoles and makes offers from old data. After this long it is shut down; it
  * then waits for its leader before it does either. */
-#define ORPHAN (3 * USEC_PER_SEC)
+#define ORPHAN	     (3 * USEC_PER_SEC)
+#define SYNC_TIMEOUT (30 * USEC_PER_SEC)
+
 struct sync {
 	struct list link;
 	struct follow *follow;
 	int64_t id, revision;
 	bool everywhere;
+	usec_t expires; /* the bridge has given up by then */
 	struct barrier_wait *wait;
 };
 
@@ -71,19 +74,23 @@ static void sync_free(struct sync *s)
 	free(s);
 }
 
-static void sync_on_done(bool complete UNUSED, void *arg)
+/* A sync whose barrier is not complete stays, and begins the next one. */
+static void sync_on_done(bool complete, void *arg)
 {
 	struct sync *s = arg;
-	json *synced = message_new("synced");
 
 	s->wait = NULL;
-	json_set_i64(synced, "id", s->id);
-	json_set_i64(synced, "revision", s->revision);
-	/* a barrier that is being freed has not waited; the bridge asks the next run */
-	if (*s->follow->config.barrier)
-		follow_send(TAKE(synced), s->follow);
-	json_free(synced);
-	sync_free(s);
+	if (complete) {
+		json *synced = message_new("synced");
+
+		json_set_i64(synced, "id", s->id);
+		json_set_i64(synced, "revision", s->revision);
+		follow_send(synced, s->follow);
+	} else {
+		loop_defer_schedule(s->follow->work);
+	}
+	if (complete || loop_now(s->follow->supply.loop) >= s->expires)
+		sync_free(s);
 }
 
 static void follow_on_sync(struct follow *f, const json *message)
@@ -92,6 +99,7 @@ static void follow_on_sync(struct follow *f, const json *message)
 
 	s->follow = f;
 	s->id = message_number(message, "id");
+	s->expires = loop_now(f->supply.loop) + SYNC_TIMEOUT;
 	list_add_tail(&f->syncs, &s->link);
 	s->everywhere = message_flag(message, "everywhere");
 }
@@ -104,7 +112,8 @@ static void follow_start_syncs(struct follow *f, const struct db *db)
 	list_foreach_safe (s, next, &f->syncs, link) {
 		if (s->wait)
 			continue;
-		s->revision = db_revision(db);
+		if (!s->revision)
+			s->revision = db_revision(db);
 		if (s->everywhere)
 			s->wait = barrier_wait(*f->config.barrier, s->revision, sync_on_done, s);
 		else
@@ -125,6 +134,7 @@ static void follow_unlink(struct follow *f)
 		f->unlinked_at = f->since = loop_now(f->supply.loop);
 	json_free(TAKE(f->status));
 	f->sent = f->allowed = false;
+	f->facts.revision = f->facts.applied = f->facts.refused = f->facts.muted = 0;
 }
 
 static void follow_on_closed(int rc UNUSED, const char *why UNUSED, void *arg)
@@ -240,6 +250,15 @@ static void follow_send_view(struct follow *f, const struct db *db, usec_t until
 		loop_defer_schedule(f->work);
 }
 
+/* While this member had no lease, or no confluent, keys were handed out without it. Its cache may seem current without them. */
+static bool follow_has_caught_up(const struct follow *f)
+{
+	const struct roster_member *self =
+		roster_find(member_roster(f->config.member), f->supply.member);
+
+	return self && self->is_active && f->facts.cached >= MAX(self->registered_rev, f->promised);
+}
+
 static void follow_supply_view(struct follow *f, usec_t now)
 {
 	struct api_age age;
@@ -250,9 +269,7 @@ static void follow_supply_view(struct follow *f, usec_t now)
 	/* others may have taken this member's nodes while it had no lease */
 	f->facts.was_current &= now < f->facts.lease_end;
 	f->facts.stale_since = db && age.current ? 0 : usec_max(db ? now - age.age : 0, 1);
-	if (follow_applied(f) >= f->asked)
-		f->asked_at = 0;
-	f->facts.asked_since = db && db_revision(db) >= f->asked ? 0 : f->asked_at;
+	f->facts.cached = db ? db_revision(db) : 0;
 	if (!db || !f->status)
 		return;
 	if (age.current && !uuid && !f->dropped)
@@ -272,7 +289,7 @@ static void follow_supply_view(struct follow *f, usec_t now)
 		return;
 	}
 	follow_send_view(f, db, now + SLICE);
-	f->facts.was_current |= f->sent && age.current;
+	f->facts.was_current |= f->sent && age.current && follow_has_caught_up(f);
 	if (f->sent && f->facts.was_current)
 		follow_start_syncs(f, db);
 }
@@ -293,6 +310,11 @@ static usec_t follow_allow(struct follow *f, usec_t now)
 	f->facts.lease_end = f->dropped ? 0 : member_lease_end(f->config.member);
 	f->facts.consoles = f->consoles && f->armed;
 	f->facts.absent = follow_is(f, BRIDGE_ABSENT);
+	f->facts.revision = message_number(f->status, "revision");
+	f->facts.applied = message_number(f->status, "applied");
+	f->facts.silent_since = message_number(f->status, "silent");
+	f->facts.idle = follow_is(f, BRIDGE_FOLLOWING) ? !message_flag(f->status, "busy")
+						       : !follow_is(f, BRIDGE_WAITING);
 	if (permit_decide(&f->facts, &permit, &again) && f->status &&
 		(!f->allowed || permit.until != f->permit.until ||
 			permit.consoles != f->permit.consoles ||
@@ -330,6 +352,8 @@ static void follow_tick(struct follow *f)
 		follow_unlink(f);
 	if (!f->status && !f->shut_down && silence >= ORPHAN) {
 		f->shut_down = true;
+		f->facts.was_current = false;
+		f->promised = f->facts.awaited.last;
 		program_shut_down(f->supply.program, &f->shutdown);
 		/* confluent 4 goes on serving nodes while its shutdown waits for a bridge that hangs */
 		if (guard && guard->end)
@@ -341,22 +365,18 @@ static void follow_tick(struct follow *f)
 	view_retry(f->view);
 }
 
-/* Returns when it has to be called again. */
-static usec_t follow_end_if_hung(struct follow *f, usec_t now)
+static void follow_end_if_late(struct follow *f, usec_t *again)
 {
 	const struct feed_guard *guard = f->supply.guard;
-	usec_t at = permit_hang_deadline(
-		message_number(f->status, "silent"), f->asked_at, f->facts.ttl);
 
-	if (now < at || !guard || !guard->end)
-		return now < at ? at : USEC_NEVER;
+	if (!guard || !guard->end || !permit_must_end(&f->facts, again))
+		return;
 	log_warning("hardware",
-		"confluent has not answered for %lld s while other members wait for it, and is "
-		"ended: it would refuse the new keys of nodes",
-		(long long)(f->facts.ttl / USEC_PER_SEC));
+		"confluent has not answered in time while other members wait for it, and is "
+		"ended: it would refuse the new keys of nodes");
+	/* the guard is not armed for a confluent without consoles */
+	guard->arm(guard->arg);
 	guard->end(guard->arg);
-	f->asked_at = now;
-	return USEC_NEVER;
 }
 
 static void follow_on_work(void *arg)
@@ -376,7 +396,7 @@ static void follow_on_work(void *arg)
 	}
 	follow_supply_view(f, now);
 	next = usec_min(follow_allow(f, now), f->ticked_at + TICK);
-	next = usec_min(next, follow_end_if_hung(f, now));
+	follow_end_if_late(f, &next);
 	if (!f->link)
 		next = usec_min(next, f->retry_at);
 	loop_timer_at(f->timer, next);
@@ -389,15 +409,16 @@ static void follow_on_work(void *arg)
 int64_t follow_applied(const struct follow *f)
 {
 	/* a confluent that was asked to shut down serves nodes until it has closed that connection */
-	return f->shut_down && !f->shutdown ? INT64_MAX : message_number(f->status, "applied");
+	return f->shut_down && !f->shutdown ? INT64_MAX : permit_confirmed(&f->facts);
 }
 
-void follow_asked(struct follow *f, int64_t revision)
+void follow_asked(struct follow *f, int64_t revision, bool patient)
 {
-	if (f->asked_at)
+	if (f->shut_down)
+		f->promised = MAX(f->promised, revision);
+	if (revision <= follow_applied(f))
 		return;
-	f->asked = revision;
-	f->asked_at = loop_now(f->supply.loop);
+	permit_asked(&f->facts, revision, patient, loop_now(f->supply.loop));
 	loop_defer_schedule(f->work);
 }
 

@@ -36,6 +36,6 @@ struct follow_config {
 struct supply follow_supply(const struct supply_config *supply, void *arg);
 /* For barrier_config.applied and .asked. */
 int64_t follow_applied(const struct follow *follow);
-void follow_asked(struct follow *follow, int64_t revision);
+void follow_asked(struct follow *follow, int64_t revision, bool patient);
 
 #endif

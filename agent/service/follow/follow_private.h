@@ -40,8 +40,7 @@ struct follow {
 	struct permit permit; /* as sent last */
 	int64_t serial;	      /* of that; it changes with `consoles`, and at a shutdown */
 	bool allowed;	      /* it was sent on this link */
-	int64_t asked;	      /* the revision that the barrier has waited for longest */
-	usec_t asked_at;      /* 0: confluent has it */
+	int64_t promised; /* the highest revision that was confirmed because confluent was shut down */
 
 	struct err unlinked, trouble, warning;
 	struct report *report, *warnings;

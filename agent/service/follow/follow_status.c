@@ -15,6 +15,9 @@
 
 /* On a server that boots, the bridge and confluent may appear this much later than the agent. */
 #define BOOT (30 * USEC_PER_SEC)
+#define SLOW                                                                                       \
+	"confluent takes the keys of nodes too slowly, and serves no nodes that boot for 2 "       \
+	"minutes"
 
 static void follow_explain(const struct follow *f, usec_t now, struct err *ret)
 {
@@ -75,6 +78,8 @@ void follow_report(struct follow *f, usec_t now)
 			*trouble.text ? trouble.text : "confluent follows the agent");
 		f->supply.troubled(f->supply.arg);
 	}
+	if (!warning && now < f->facts.rest_end)
+		warning = SLOW;
 	if (!warning && f->view)
 		warning = view_trouble(f->view);
 	if (!text_eq(warning ? warning : "", f->warning.text)) {
@@ -90,7 +95,9 @@ void follow_info(void *self, struct sm_info *ret)
 	const char *state = message_text(f->status, "state");
 	const char *reason = message_text(f->status, "reason");
 
-	if (follow_is(f, BRIDGE_FOLLOWING) && !f->permit.serving)
+	if (follow_is(f, BRIDGE_FOLLOWING) && f->facts.now < f->facts.rest_end)
+		reason = SLOW;
+	else if (follow_is(f, BRIDGE_FOLLOWING) && !f->permit.serving)
 		reason = "it serves no nodes that boot, because this member has no quorum or is "
 			 "behind";
 	else if (follow_is(f, BRIDGE_FOLLOWING) && !f->permit.consoles)

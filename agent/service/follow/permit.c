@@ -1,27 +1,117 @@
 #include "config.h"
 #include "follow/permit.h"
 
-bool permit_decide(const struct permit_facts *f, struct permit *ret, usec_t *ret_again)
-{
-	/* Others wait member.ttl for this member; it has to be silent before they go on without it. */
-	usec_t behind = usec_add(usec_min(f->stale_since ? f->stale_since : USEC_NEVER,
-					 f->asked_since ? f->asked_since : USEC_NEVER),
-		f->ttl / 2);
-	bool valid = f->lease_end > f->now && f->was_current && !f->shuts_down;
+#include "base/macros.h"
 
-	*ret = (struct permit){.until = f->lease_end,
-		.consoles = valid && f->consoles,
-		.serving = valid && f->now < behind};
-	*ret_again = f->now < behind ? behind : USEC_NEVER;
-	if (f->said || f->absent || f->shuts_down || (ret->consoles && ret->serving) ||
-		f->now >= f->started + PERMIT_START)
-		return true;
-	*ret_again = f->started + PERMIT_START;
-	return false;
+static void awaited_add(struct permit_awaited *a, int64_t revision, usec_t now)
+{
+	if (!a->since)
+		*a = (struct permit_awaited){revision, revision, now, 0};
+	if (revision > a->last && !a->last_since)
+		a->last_since = now;
+	a->last = MAX(a->last, revision);
 }
 
-usec_t permit_hang_deadline(usec_t silent_since, usec_t asked_at, usec_t ttl)
+/* Returns how long the wait has taken that ends with this revision; USEC_NEVER: none ends. */
+static usec_t awaited_confirm(struct permit_awaited *a, int64_t revision, usec_t now)
 {
-	return silent_since && asked_at ? usec_max(silent_since, asked_at) + ttl - ttl / 10
-					: USEC_NEVER;
+	usec_t since = a->since;
+
+	if (!since || revision < a->first)
+		return USEC_NEVER;
+	*a = (struct permit_awaited){a->last, a->last, revision < a->last ? a->last_since : 0, 0};
+	return now - since;
+}
+
+static usec_t awaited_deadline(const struct permit_awaited *a, usec_t limit)
+{
+	return a->since ? a->since + limit : USEC_NEVER;
+}
+
+void permit_asked(struct permit_facts *f, int64_t revision, bool patient, usec_t now)
+{
+	awaited_add(&f->awaited, revision, now);
+	if (!patient)
+		awaited_add(&f->impatient, revision, now);
+}
+
+int64_t permit_confirmed(const struct permit_facts *f)
+{
+	/* it serves a node again only by a call with the node's latest key */
+	return f->muted ? f->revision : f->applied;
+}
+
+/* When confluent has been too slow for PERMIT_SLOW. One that is idle is not the cause of the wait. */
+static usec_t permit_slow_deadline(const struct permit_facts *f)
+{
+	return f->idle ? USEC_NEVER
+		       : awaited_deadline(
+				 &f->awaited, usec_max(PERMIT_SLOW - f->slow, PERMIT_PROMPT));
+}
+
+static void permit_account(struct permit_facts *f)
+{
+	usec_t took;
+
+	f->muted |= f->refused && f->revision > f->refused && f->idle;
+	took = awaited_confirm(&f->awaited, permit_confirmed(f), f->now);
+	awaited_confirm(&f->impatient, permit_confirmed(f), f->now);
+	if (took != USEC_NEVER)
+		f->slow = took <= PERMIT_PROMPT ? 0 : f->slow + took;
+	/* The time does not count in which the agent itself is cut off or behind. */
+	if (f->lease_end <= f->now || (f->cached < f->awaited.first && f->awaited.since &&
+					      f->now > f->awaited.since + f->ttl))
+		f->slow = f->awaited.since ? f->awaited.since - f->now : 0;
+	if (f->now < f->rest_end || f->now < permit_slow_deadline(f))
+		return;
+	f->rest_end = f->now + PERMIT_REST;
+	f->slow = f->awaited.since - f->now; /* the sum begins again */
+}
+
+bool permit_decide(struct permit_facts *f, struct permit *ret, usec_t *ret_again)
+{
+	bool valid = f->lease_end > f->now && f->was_current && !f->shuts_down;
+	usec_t behind = f->stale_since ? f->stale_since + f->ttl / 2 : USEC_NEVER;
+
+	permit_account(f);
+	if (f->cached < f->awaited.first)
+		behind = usec_min(behind, awaited_deadline(&f->awaited, f->ttl / 2));
+	*ret = (struct permit){.until = f->lease_end,
+		.consoles = valid && f->consoles,
+		.serving = valid && f->now < behind && f->now >= f->rest_end};
+	*ret_again = f->now < behind ? behind : USEC_NEVER;
+	if (!f->said && !f->absent && !f->shuts_down && !(ret->consoles && ret->serving) &&
+		f->now < f->started + PERMIT_START) {
+		*ret_again = f->started + PERMIT_START;
+		return false;
+	}
+	/* without a link the order reaches no bridge, and the next one may be another */
+	if (ret->serving || !f->revision)
+		f->refused = f->muted = 0;
+	else if (!f->refused)
+		f->refused = MAX(f->cached, f->revision);
+	return true;
+}
+
+bool permit_must_end(struct permit_facts *f, usec_t *again)
+{
+	usec_t limit = f->ttl - f->ttl / 10, at = USEC_NEVER;
+
+	if (f->awaited.since && f->silent_since)
+		at = usec_max(f->silent_since, f->awaited.since) + limit;
+	/* Release 0.3.0 goes on after `ttl`, and may have spent half of that on its previous question. */
+	f->restarted = f->absent || (f->restarted && !f->applied);
+	if (!f->idle && !f->restarted)
+		at = usec_min(at, awaited_deadline(&f->impatient, limit / 2));
+	if (f->now < f->rest_end)
+		at = usec_min(at, permit_slow_deadline(f));
+	if (f->now < at) {
+		*again = usec_min(*again, at);
+		return false;
+	}
+	/* the next order is due only if this one has had no effect */
+	f->slow = f->now < f->rest_end ? 0 : f->slow + f->now - f->awaited.since;
+	f->awaited.since = f->now;
+	f->impatient.since = f->impatient.since ? f->now : 0;
+	return true;
 }

@@ -31,8 +31,9 @@ static int64_t on_applied(void *arg)
 	return ((struct side *)arg)->applied;
 }
 
-static void on_asked(int64_t revision, void *arg)
+static void on_asked(int64_t revision, bool patient, void *arg)
 {
+	ck_assert(patient);
 	((struct side *)arg)->asked = revision;
 }
 

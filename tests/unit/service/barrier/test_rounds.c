@@ -134,7 +134,7 @@ START_TEST(only_active_members_count)
 END_TEST
 
 /* Attempts of an installer: each has a new revision, and ends after a second. */
-START_TEST(an_overdue_member_is_awaited_briefly_until_it_confirms)
+START_TEST(a_late_member_is_asked_through_etcd_and_never_passed_over)
 {
 	struct rounds_member *two, *three;
 
@@ -142,36 +142,25 @@ START_TEST(an_overdue_member_is_awaited_briefly_until_it_confirms)
 	two = expect_ask("mgt2", 10);
 	three = expect_ask("mgt3", 10);
 	rounds_answered(two, true, now);
-	list_del(&waits[0].link);
 	expect(ROUNDS_IDLE);
-	now += TTL;
-	rounds_answered(three, false, now);
-	now += ROUNDS_BACKOFF_MAX;
-	expect_ask("mgt3", 10);
+	ck_assert_int_eq(three->detour, 0);
+	ck_assert_int_eq(action.wake, now + ROUNDS_DETOUR);
+	now = action.wake;
+	expect(ROUNDS_IDLE);
+	ck_assert_int_eq(three->detour, 10);
+	ck_assert_int_eq(two->detour, 0);
+	list_del(&waits[0].link);
 
+	now += 10 * TTL;
 	add(0, 11);
 	rounds_answered(expect_ask("mgt2", 11), true, now);
 	expect(ROUNDS_IDLE);
-	ck_assert_int_eq(action.wake, now + ROUNDS_GRACE);
-	now = action.wake;
-	expect(ROUNDS_TIMEOUT);
-	ck_assert_ptr_eq(action.member, three);
-
-	/* the others, and this server, keep all their time */
-	add(0, 12);
-	expect_ask("mgt2", 12);
-	expect(ROUNDS_IDLE);
+	ck_assert_int_eq(three->detour, 11);
 	ck_assert_int_eq(action.wake, now + TTL);
-	rounds_answered(two, true, now);
-	applied = 11;
+	three->confirmed = 10;
 	expect(ROUNDS_IDLE);
-	ck_assert_int_eq(action.wake, now + TTL);
-
-	applied = 12;
-	rounds_answered(three, true, now);
-	expect_ask("mgt3", 12);
-	expect(ROUNDS_IDLE);
-	ck_assert_int_eq(action.wake, now + TTL);
+	three->confirmed = 11;
+	expect_complete(0);
 }
 END_TEST
 
@@ -189,7 +178,7 @@ START_TEST(a_member_that_has_confirmed_meanwhile_is_not_overdue)
 	add(0, 11);
 	expect_ask("mgt2", 11);
 	expect(ROUNDS_IDLE);
-	ck_assert_int_eq(action.wake, now + TTL);
+	ck_assert_int_eq(two->detour, 0);
 }
 END_TEST
 
@@ -214,7 +203,7 @@ static Suite *make_suite(void)
 	tcase_add_test(t, this_server_counts_too);
 	tcase_add_test(t, a_member_is_asked_again_until_the_time_is_up);
 	tcase_add_test(t, only_active_members_count);
-	tcase_add_test(t, an_overdue_member_is_awaited_briefly_until_it_confirms);
+	tcase_add_test(t, a_late_member_is_asked_through_etcd_and_never_passed_over);
 	tcase_add_test(t, a_member_that_has_confirmed_meanwhile_is_not_overdue);
 	tcase_add_test(t, the_question_of_another_member_is_not_passed_on);
 	suite_add_tcase(s, t);
