@@ -20,6 +20,7 @@
 
 #include "base/file.h"
 #include "base/mem.h"
+#include "base/owner.h"
 #include "base/text.h"
 #include "cli/hardware_server.h"
 #include "core/etcd_version.h"
@@ -174,7 +175,7 @@ static char *etcdctl_find(const json *access)
 	found = server_find("etcdctl", *etcd ? dirname(etcd) : "/usr/local/bin");
 	free(etcd);
 	/* the agent has named the folder, and may have fewer rights than this user */
-	if (found && (stat(found, &file) < 0 || (file.st_uid && file.st_uid != geteuid())))
+	if (found && owner_check(found, " root ", NULL, &file, NULL) < 0)
 		free(TAKE(found));
 	return found ? found : server_find("etcdctl", ETCD_BUNDLED);
 }

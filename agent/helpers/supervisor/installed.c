@@ -10,6 +10,7 @@
 #include "base/file.h"
 #include "base/hash.h"
 #include "base/mem.h"
+#include "base/owner.h"
 #include "base/text.h"
 #include "io/child.h"
 #include "io/loop.h"
@@ -61,6 +62,15 @@ static bool installed_is_locked(const char *path)
 
 	return stat(path, &file) < 0 ? errno == EACCES
 				     : S_ISREG(file.st_mode) && access(path, X_OK) < 0;
+}
+
+int installed_check_owner(const struct installed *installed, const char *path, struct err *err)
+{
+	const char *trusted = geteuid() == 0 ? " root " : "! confluent ";
+	struct stat file;
+	int rc = installed->config.program ? owner_check(path, trusted, NULL, &file, err) : 0;
+
+	return rc < 0 ? err_wrap(err, rc, "%s (etcd.program) is not run", path) : 0;
 }
 
 static char *installed_search(const char *etcd, const char *name)
@@ -257,7 +267,8 @@ static void installed_ask(struct installed *installed, struct candidate *c)
 
 	*c->version = '\0';
 	installed->asked = c;
-	c->again = child_new(&installed->child, installed->config.loop, &options, &c->error) < 0;
+	c->again = installed_check_owner(installed, c->path, &c->error) < 0 ||
+		   child_new(&installed->child, installed->config.loop, &options, &c->error) < 0;
 }
 
 bool installed_look(struct installed *installed)

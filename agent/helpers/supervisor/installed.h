@@ -48,6 +48,12 @@ struct installed_files {
 /* program: as in the config. Blocks if the file system does; may be called on any thread. */
 struct installed_files installed_stat(const char *program);
 
+/* The test of ownership for etcd.program and the tools beside it. Root runs only what no other user can change. etcd's own
+ * user also runs the files of a release archive, which keep the uid of their builder, but none of confluent's user.
+ * Without that option every program passes: nobody but root has chosen the system's folders. */
+int installed_check_owner(
+	const struct installed *installed, const char *path, struct err *err) MUST_CHECK;
+
 /* The path of the program that restores snapshots for this etcd, beside it or in the system's folders; new. NULL: err names
  * the remedy. etcd: its path, or NULL. version: "" if it is not known. */
 char *installed_find_restorer(const char *etcd, const char *version, struct err *err);

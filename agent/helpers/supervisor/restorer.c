@@ -194,6 +194,8 @@ static int restorer_run(struct restorer *restorer, struct err *err)
 
 	if (!program)
 		return -ENOENT;
+	if (installed_check_owner(installed, program, err) < 0)
+		return -EPERM;
 
 	const char *const argv[] = {program, "snapshot", "restore", restorer->snapshot, "--name",
 		job->name, "--initial-cluster", cluster, "--initial-advertise-peer-urls", job->urls,

@@ -1,9 +1,9 @@
 #include "config.h"
 #include "base/file.h"
 
+#include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
-#include <ftw.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/stat.h>
@@ -11,13 +11,15 @@
 
 #include "base/mem.h"
 
-#define FILE_CHUNK   65536
-#define FOLDERS_OPEN 16 /* at a time, while a folder is removed */
+#define FILE_CHUNK 65536
 
-static void closep(int *fd)
+void closep(int *fd)
 {
+	int number = errno;
+
 	if (*fd >= 0)
 		close(*fd);
+	errno = number;
 }
 
 int file_read(const char *path, struct buf *b, struct err *err)
@@ -26,6 +28,11 @@ int file_read(const char *path, struct buf *b, struct err *err)
 
 	if (fd < 0)
 		return err_errno(err, -errno, "cannot open %s", path);
+	return file_read_fd(fd, path, b, err);
+}
+
+int file_read_fd(int fd, const char *path, struct buf *b, struct err *err)
+{
 	for (;;) {
 		size_t room = MIN((size_t)FILE_CHUNK, b->max - b->len);
 		char over;
@@ -185,17 +192,36 @@ int file_remove_unsynced(const char *path, struct err *err)
 	return remove_one(path, false, err);
 }
 
-static int remove_entry(
-	const char *path, const struct stat *file UNUSED, int type UNUSED, struct FTW *at UNUSED)
+int file_remove_at(int folder, const char *name)
 {
-	return remove(path);
+	int fd = openat(folder, name, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC), rc = 0;
+	DIR *dir = fd < 0 ? NULL : fdopendir(fd);
+	const struct dirent *entry;
+
+	while (dir && rc == 0 && (entry = readdir(dir))) {
+		if (strcmp(entry->d_name, ".") != 0 && strcmp(entry->d_name, "..") != 0)
+			rc = file_remove_at(fd, entry->d_name);
+	}
+	if (dir)
+		closedir(dir);
+	if (rc == 0 && unlinkat(folder, name, dir ? AT_REMOVEDIR : 0) < 0 && errno != ENOENT)
+		rc = -errno;
+	return rc;
 }
 
 int file_remove_folder(const char *path, struct err *err)
 {
-	if (nftw(path, remove_entry, FOLDERS_OPEN, FTW_DEPTH | FTW_PHYS) == 0 || errno == ENOENT)
-		return 0;
-	return err_errno(err, -errno, "cannot remove %s", path);
+	int rc = file_remove_at(AT_FDCWD, path);
+
+	return rc < 0 ? err_errno(err, rc, "cannot remove %s", path) : 0;
+}
+
+/* mkdir() has applied the umask. The owner of the parent may have replaced the folder by a link since. */
+static int set_folder_mode(const char *path, mode_t mode)
+{
+	CLEANUP(closep) int fd = open(path, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
+
+	return fd < 0 ? -1 : fchmod(fd, mode);
 }
 
 int file_make_folder(const char *path, mode_t mode, struct err *err)
@@ -208,8 +234,7 @@ int file_make_folder(const char *path, mode_t mode, struct err *err)
 		if (saved != '/' && saved != '\0')
 			continue;
 		*p = '\0';
-		/* mkdir() applies the umask to the mode */
-		if (mkdir(copy, mode) == 0 ? chmod(copy, mode) < 0 : errno != EEXIST)
+		if (mkdir(copy, mode) == 0 ? set_folder_mode(copy, mode) < 0 : errno != EEXIST)
 			return err_errno(err, -errno, "cannot make the folder %s", copy);
 		*p = saved;
 		if (!saved)

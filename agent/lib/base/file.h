@@ -19,9 +19,14 @@
 #include "base/buf.h"
 #include "base/err.h"
 
+/* For CLEANUP(); keeps errno. A negative descriptor is fine. */
+void closep(int *fd);
+
 /* Appends the whole file to b. -EMSGSIZE: above b's limit; else the errno of open() or read(). The
  * text names the path. */
 int file_read(const char *path, struct buf *b, struct err *err) MUST_CHECK;
+/* The same for a file that is open; path is for the text. */
+int file_read_fd(int fd, const char *path, struct buf *b, struct err *err) MUST_CHECK;
 int file_replace(
 	const char *path, const void *data, size_t len, mode_t mode, struct err *err) MUST_CHECK;
 /* The same, but the file gets the owner of its folder, so that a service that runs as that user can read it. */
@@ -33,6 +38,8 @@ int file_rename(const char *from, const char *to, struct err *err) MUST_CHECK;
 int file_remove(const char *path, struct err *err) MUST_CHECK;
 /* Removes the folder with all that is in it. A missing one is fine. */
 int file_remove_folder(const char *path, struct err *err) MUST_CHECK;
+/* The same for an entry of an open folder. It follows no link, even if another user changes the tree meanwhile. */
+int file_remove_at(int folder, const char *name) MUST_CHECK;
 int file_replace_unsynced(
 	const char *path, const void *data, size_t len, mode_t mode, struct err *err) MUST_CHECK;
 int file_remove_unsynced(const char *path, struct err *err) MUST_CHECK;

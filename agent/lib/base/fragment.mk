@@ -12,6 +12,7 @@ agent_libagent_a_SOURCES += \
 	%D%/mem.c %D%/mem.h \
 	%D%/name.c %D%/name.h \
 	%D%/num.c %D%/num.h \
+	%D%/owner.c %D%/owner.h \
 	%D%/text.c %D%/text.h \
 	%D%/textfile.c %D%/textfile.h \
 	%D%/usec.h \

@@ -377,7 +377,7 @@ int conf_parse_string(struct conf **ret, const char *text, size_t len, const cha
 	return 0;
 }
 
-/* groups: also check that the groups in the file exist. */
+/* groups: also check that the groups in the file exist, and all owners. */
 static int conf_read_file(struct conf **ret, const char *path, bool must_exist, bool groups,
 	struct conf_problems *problems)
 {
@@ -400,6 +400,8 @@ static int conf_read_file(struct conf **ret, const char *path, bool must_exist, 
 	conf = conf_read_text(&text, path, problems);
 	if (conf)
 		rules_check_files(conf, path, problems);
+	if (conf)
+		rules_check_owners(conf, path, groups, problems);
 	if (conf && groups)
 		rules_check_groups(conf, path, problems);
 	if (problems->n)

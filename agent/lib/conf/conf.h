@@ -143,9 +143,13 @@ void conf_find_folder(struct conf *conf);
 int conf_parse_string(struct conf **ret, const char *text, size_t len, const char *name,
 	struct conf_problems *problems) MUST_CHECK;
 
-/* For `collectived -t`: like conf_load(), but also checks that groups exist, which may have to wait for a name
- * service. */
+/* For `collectived -t`: like conf_load(), but also checks that groups exist, and the owners of all paths. It may have to
+ * wait for a name service or a file server. */
 int conf_check(const char *path, bool must_exist, struct conf_problems *problems) MUST_CHECK;
+
+/* The test of ownership for a value of an option, as conf_load() does it for all but hardware.files and etcd.program. It
+ * passes a default, what does not exist yet, and anything if this process is not root's. */
+int conf_check_owner(enum conf_id id, const char *path, struct err *err) MUST_CHECK;
 
 /* Looks up the number of a group. -ENOENT: there is no such group. Other errors: the name service has failed. It
  * may have to wait for the name service. */

@@ -35,6 +35,9 @@ struct conf_option {
 	const char *dflt;     /* the default as a text, also for numbers; NULL: unset */
 	const char *unset; /* what it means if the file lacks the option; NULL: dflt, or "none" */
 	const char *help;
+	/* It names a path that gets the test of ownership, with these further users (base/owner.h); NULL: no path. */
+	const char *owners;
+	bool tested_at_use; /* not when the file is read, because the path may be on a file server that hangs */
 	bool file;	  /* it names a file that must exist */
 	bool secret_file; /* others must not be able to read that file */
 	bool folder;	  /* it names a folder that must exist */

@@ -12,6 +12,7 @@
 #include <unistd.h>
 
 #include "base/mem.h"
+#include "base/owner.h"
 #include "base/text.h"
 #include "conf/option.h"
 #include "conf/problem.h"
@@ -165,6 +166,47 @@ void rules_check_files(const struct conf *conf, const char *file, struct conf_pr
 		check_socket(&r);
 	if (conf_given(conf, CONF_LOG_TARGET))
 		check_log(&r);
+}
+
+/* *st is left unchanged if the value needs no test. */
+static int rules_check_owner(enum conf_id id, const char *path, struct stat *st, struct err *err)
+{
+	const struct conf_option *o = &conf_options[id];
+	int rc;
+
+	if (geteuid() != 0 || !o->owners || !path || *path != '/' || text_eq(path, o->dflt))
+		return 0;
+	rc = owner_check(path, o->owners, NULL, st, err);
+	/* the other rules, or the use, report a path that can't be reached */
+	return rc == -ENOLINK || rc == -ENOTDIR ? 0 : rc;
+}
+
+int conf_check_owner(enum conf_id id, const char *path, struct err *err)
+{
+	return rules_check_owner(id, path, &(struct stat){0}, err);
+}
+
+void rules_check_owners(
+	const struct conf *conf, const char *file, bool all, struct conf_problems *problems)
+{
+	const struct rules r = {.conf = conf, .file = file, .problems = problems};
+	CLEANUP(freep) char *real = realpath(file, NULL);
+	bool roots = !real || owner_check(real, " root ", NULL, &(struct stat){0}, NULL) == 0;
+
+	for (enum conf_id id = 0; id < CONF_OPTIONS; id++) {
+		struct stat st = {0};
+		struct err err = {""};
+
+		if (conf_options[id].tested_at_use && !all)
+			continue;
+		if (rules_check_owner(id, option_text(conf, &conf_options[id]), &st, &err) < 0)
+			rules_add_problem(&r, id, "is not safe for root: %s", err.text);
+		/* whoever has chosen a free name in /tmp can create it after the test */
+		else if (!roots && S_ISDIR(st.st_mode) && st.st_mode & S_IWOTH)
+			rules_add_problem(&r, id,
+				"can be created or filled by any user (expected a folder that only "
+				"root can write to)");
+	}
 }
 
 int conf_find_group(const char *name, gid_t *ret)

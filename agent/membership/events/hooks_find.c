@@ -1,28 +1,22 @@
-/*
- * A program runs with the agent's rights, so the path to it is resolved step by step, and each
- * folder and link is checked for who may change it.
- */
 #include "config.h"
 #include "events/hooks_find.h"
 
 #include <dirent.h>
 #include <errno.h>
-#include <limits.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
-#include <unistd.h>
 
 #include "base/err.h"
 #include "base/file.h"
 #include "base/mem.h"
 #include "base/name.h"
+#include "base/owner.h"
 #include "base/text.h"
 #include "io/worker.h"
 
 /* How many entries of a folder are read. */
 #define ENTRIES_MAX 1024
-#define LINKS_MAX   40
 
 static void hooks_find_add(char ***list, size_t *n, char *text)
 {
@@ -49,112 +43,7 @@ const char *const hooks_events[] = {"started", "leader", "follower", "quorum-los
 	"quorum-regained", "member-online", "member-offline", "manager-gained", "manager-lost",
 	NULL};
 
-/* ---- owner and mode ---- */
-
-static int check_owner(const char *path, const struct stat *st, struct err *err)
-{
-	bool sticky = S_ISDIR(st->st_mode) && (st->st_mode & S_ISVTX);
-
-	if (st->st_uid != 0 && st->st_uid != geteuid())
-		return err_set(err, -EPERM,
-			"%s belongs to user %lu: it must be root's or the agent's user's, chown "
-			"root %s",
-			path, (unsigned long)st->st_uid, path);
-	if (!S_ISLNK(st->st_mode) && (st->st_mode & (S_IWGRP | S_IWOTH)) && !sticky)
-		return err_set(
-			err, -EPERM, "%s may be written by others: chmod go-w %s", path, path);
-	return 0;
-}
-
-/* ---- the path to a program ---- */
-
-struct path_walk {
-	char *done; /* the resolved part; "" for "/" */
-	char *rest;
-	int links;
-};
-
-static void path_walk_done(struct path_walk *path_walk)
-{
-	free(path_walk->done);
-	free(path_walk->rest);
-}
-
-static int hooks_find_follow(struct path_walk *path_walk, const char *link, struct err *err)
-{
-	char target[PATH_MAX];
-	ssize_t len = readlink(link, target, sizeof(target) - 1);
-	char *rest;
-
-	if (len < 0)
-		return err_errno(err, -errno, "%s", link);
-	if (++path_walk->links > LINKS_MAX)
-		return err_errno(err, -ELOOP, "%s", link);
-	target[len] = '\0';
-	rest = xasprintf("%s/%s", target, path_walk->rest);
-	free(path_walk->rest);
-	path_walk->rest = rest;
-	if (*target == '/')
-		*path_walk->done = '\0';
-	return 0;
-}
-
-static int hooks_find_step(
-	struct path_walk *path_walk, const char *name, struct stat *st, struct err *err)
-{
-	CLEANUP(freep) char *at = NULL;
-	int rc;
-
-	if (text_eq(name, ".") || !*name)
-		return 0;
-	if (text_eq(name, "..")) {
-		char *slash = strrchr(path_walk->done, '/');
-
-		if (slash)
-			*slash = '\0';
-		return 0;
-	}
-	at = xasprintf("%s/%s", path_walk->done, name);
-	if (lstat(at, st) < 0)
-		return errno == ENOENT ? err_set(err, -ENOLINK, "%s does not exist", at)
-				       : err_errno(err, -errno, "%s", at);
-	rc = check_owner(at, st, err);
-	if (rc == 0 && S_ISLNK(st->st_mode))
-		return hooks_find_follow(path_walk, at, err);
-	if (rc == 0) {
-		free(path_walk->done);
-		path_walk->done = TAKE(at);
-	}
-	return rc;
-}
-
-/* Resolves the path, and checks each folder and link on it. *ret is new, and has no links; *st
- * describes the file. -ENOLINK: the path leads to something that does not exist. */
-static int hooks_find_resolve(const char *path, char **ret, struct stat *st, struct err *err)
-{
-	CLEANUP(path_walk_done) struct path_walk path_walk = {xstrdup(""), xstrdup(path), 0};
-	int rc;
-
-	if (*path != '/')
-		return err_set(err, -EINVAL, "%s does not begin with /", path);
-	if (lstat("/", st) < 0)
-		return err_errno(err, -errno, "/");
-	rc = check_owner("/", st, err);
-	while (rc == 0 && *path_walk.rest) {
-		size_t len = strcspn(path_walk.rest, "/");
-		CLEANUP(freep) char *name = xstrndup(path_walk.rest, len);
-		const char *rest = path_walk.rest + len + (path_walk.rest[len] == '/');
-
-		memmove(path_walk.rest, rest, strlen(rest) + 1);
-		rc = hooks_find_step(&path_walk, name, st, err);
-	}
-	if (rc < 0)
-		return rc;
-	if (lstat(*path_walk.done ? path_walk.done : "/", st) < 0)
-		return err_errno(err, -errno, "%s", path);
-	*ret = TAKE(path_walk.done);
-	return 0;
-}
+/* ---- programs ---- */
 
 /* 0: the program may be run, and *ret is its resolved path, new; -ENOENT: it does not exist. */
 static int hooks_find_check(const char *path, char **ret, struct err *err)
@@ -166,7 +55,7 @@ static int hooks_find_check(const char *path, char **ret, struct err *err)
 	if (lstat(path, &st) < 0)
 		return errno == ENOENT || errno == ENOTDIR ? -ENOENT
 							   : err_errno(err, -errno, "%s", path);
-	rc = hooks_find_resolve(path, &resolved, &st, err);
+	rc = owner_check(path, NULL, &resolved, &st, err);
 	if (rc < 0)
 		return rc == -ENOLINK ? err_wrap(err, rc, "%s is a broken link", path) : rc;
 	if (!S_ISREG(st.st_mode))
@@ -266,13 +155,12 @@ static void hooks_find_add_folder(struct hooks_programs *programs, const char *f
 
 static bool folder_is_safe(struct hooks_programs *programs, const char *folder)
 {
-	CLEANUP(freep) char *resolved = NULL;
 	struct err err = {""};
 	struct stat st;
 
 	if (stat(folder, &st) < 0 || !S_ISDIR(st.st_mode))
 		return false;
-	if (hooks_find_resolve(folder, &resolved, &st, &err) == 0)
+	if (owner_check(folder, NULL, NULL, &st, &err) == 0)
 		return true;
 	hooks_find_refuse(programs, xstrdup(err.text));
 	return false;

@@ -30,9 +30,7 @@ struct hooks_programs {
 /* The names of all events; NULL-terminated. */
 extern const char *const hooks_events[];
 
-/* A program must be a regular file that is executable. It, and every folder and symbolic link on
- * the path to it, must belong to root or the agent's user, and must not be writable by others. A
- * folder with the sticky bit, like /tmp, may be. */
+/* A program must be a regular file that is executable, and pass the test of ownership (base/owner.h). */
 void hooks_find(const char *folder, const char *event, struct hooks_programs *ret);
 void hooks_programs_done(struct hooks_programs *programs);
 

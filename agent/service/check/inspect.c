@@ -17,6 +17,7 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "check/inspect_private.h"
+#include "conf/conf.h"
 #include "io/clock.h"
 
 #define ORDER_MAX   ((size_t)1 << 20)
@@ -173,6 +174,7 @@ int inspect_run(void)
 	CLEANUP(json_freep) json *order = NULL;
 	CLEANUP(json_freep) json *report = json_new_object();
 	struct inspection in = {.report = report};
+	struct err err = {""};
 	double seconds;
 
 	/* it reads the master key; and nobody would end it after a crash of the agent */
@@ -190,7 +192,11 @@ int inspect_run(void)
 	in.order = order;
 	in.until = clock_boot() + (usec_t)(seconds * 0.85 * USEC_PER_SEC);
 	in.problems = json_set(report, "problems", json_new_object());
-	inspect_all(&in);
+	if (conf_check_owner(CONF_HARDWARE_FILES, in.files, &err) == 0)
+		inspect_all(&in);
+	else
+		inspect_problem(
+			&in, "unreadable", "hardware.files is not safe for root: %s", err.text);
 	if (json_print(report, &output) < 0 || puts(buf_cstr(&output)) < 0)
 		return EXIT_FAILURE;
 	return EXIT_SUCCESS;

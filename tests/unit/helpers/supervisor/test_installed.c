@@ -2,6 +2,8 @@
 #include "supervisor/installed.h"
 
 #include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
 
 #include "base/file.h"
 #include "base/mem.h"
@@ -115,6 +117,50 @@ START_TEST(the_restorer_depends_on_the_version)
 }
 END_TEST
 
+static const struct {
+	uid_t user, owner;
+	mode_t mode;
+	const char *error;
+} owners[] = {
+	{0, 0, 0755, ""},
+	{0, 0, 0757, "chmod go-w"},
+	{0, 12345, 0755, "belongs to user 12345"},
+	/* etcd's user, and the files of a release archive */
+	{12346, 12345, 0755, ""},
+	{12346, 12345, 0757, "chmod go-w"},
+};
+
+START_TEST(a_configured_program_runs_only_after_the_test_of_ownership)
+{
+	static const char script[] = "#!/bin/sh\n: >\"${0%/*}/out/ran\"\n" PRINTS("3.5.16") "\n";
+	char *folder = test_folder_new();
+	CLEANUP(freep) char *etcd = file_join(folder, "etcd"), *out = file_join(folder, "out");
+	CLEANUP(freep) char *ran = file_join(out, "ran");
+	struct installed_config config = {.program = etcd, .changed = on_changed};
+	struct installed *installed;
+
+	ck_assert_int_eq(
+		file_replace_unsynced(etcd, script, strlen(script), owners[_i].mode, NULL), 0);
+	ck_assert(file_make_folder(out, 0777, NULL) == 0 && chmod(folder, 0755) == 0);
+	/* without root, or in a user namespace, there are no other users */
+	if (geteuid() == 0 && chown(etcd, owners[_i].owner, (gid_t)-1) == 0 &&
+		seteuid(owners[_i].user) == 0) {
+		ck_assert_int_eq(loop_new(&config.loop, NULL), 0);
+		config.arg = config.loop;
+		installed = installed_new(&config);
+		if (!installed_look(installed))
+			ck_assert_int_eq(loop_run(config.loop, NULL), 0);
+		ck_assert_ptr_nonnull(strstr(installed_trouble(installed), owners[_i].error));
+		ck_assert_str_eq(installed_program(installed), *owners[_i].error ? "" : etcd);
+		ck_assert(file_exists(ran) == !*owners[_i].error);
+		installed_free(installed);
+		loop_free(config.loop);
+		ck_assert_int_eq(seteuid(0), 0);
+	}
+	test_folder_remove(folder);
+}
+END_TEST
+
 static Suite *suite(void)
 {
 	Suite *s = suite_create("supervisor: the installed programs");
@@ -122,6 +168,8 @@ static Suite *suite(void)
 
 	tcase_add_loop_test(t, a_program_that_fits_is_found_in_any_folder, 0, ARRAY_SIZE(cases));
 	tcase_add_loop_test(t, the_restorer_depends_on_the_version, 0, 4);
+	tcase_add_loop_test(t, a_configured_program_runs_only_after_the_test_of_ownership, 0,
+		ARRAY_SIZE(owners));
 	suite_add_tcase(s, t);
 	return s;
 }

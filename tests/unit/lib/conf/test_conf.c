@@ -335,6 +335,66 @@ START_TEST(loopback_endpoints)
 }
 END_TEST
 
+/* A folder that any user can write to needs no second account. */
+START_TEST(each_path_gets_the_test_of_ownership)
+{
+	CLEANUP(freep) char *open = file_join(folder, "open");
+	CLEANUP(freep) char *value = file_join(open, "x");
+	unsigned paths = 0;
+
+	ck_assert(mkdir(open, 0700) == 0 && chmod(open, 0777) == 0);
+	for (const struct conf_option *o = conf_options; o < conf_options + CONF_OPTIONS; o++) {
+		CLEANUP(freep)
+		char *text = xasprintf("%s: { %s = \"%s\"; };", o->section, o->name, value);
+		CLEANUP(freep) char *path = put("collective.conf", 0644, text);
+		CLEANUP(freep)
+		char *said = xasprintf("%s.%s: '%s' is not safe for root: %s may be written by "
+				       "others: chmod go-w %s",
+			o->section, o->name, value, open, open);
+		bool found = false;
+
+		if (!o->expected || !strstr(o->expected, "absolute path"))
+			continue;
+		paths++;
+		(void)!conf_check(path, true, &problems);
+		for (size_t i = 0; i < problems.n; i++)
+			found |= strstr(problems.at[i].text, said) != NULL;
+		ck_assert_msg(found == (geteuid() == 0), "%s", text);
+	}
+	ck_assert_uint_ge(paths, 17);
+}
+END_TEST
+
+START_TEST(a_folder_of_another_user_is_refused)
+{
+	CLEANUP(freep) char *theirs = file_join(folder, "theirs");
+	CLEANUP(freep) char *direct = xasprintf("hardware: { bridge = \"%s/b.sock\"; };", theirs);
+	CLEANUP(freep)
+	char *around = xasprintf("paths: { state_dir = \"%s/new/../theirs\"; };", folder);
+
+	ck_assert_int_eq(mkdir(theirs, 0755), 0);
+	ck_assert_int_eq(loaded(direct), 0);
+	if (geteuid() != 0 || chown(theirs, 12345, (gid_t)-1) < 0)
+		return;
+	ck_assert_int_eq(loaded(direct), -EINVAL);
+	expect_problem(0, "belongs to user 12345");
+	ck_assert_int_eq(loaded(around), -EINVAL);
+}
+END_TEST
+
+START_TEST(only_root_may_choose_a_free_name_in_tmp)
+{
+	CLEANUP(freep) char *text = xasprintf("hardware: { bridge = \"%s.sock\"; };", folder);
+
+	ck_assert_int_eq(loaded(text), 0);
+	if (geteuid() != 0 || chown(folder, 12345, (gid_t)-1) < 0)
+		return;
+	ck_assert_int_eq(loaded(text), -EINVAL);
+	expect_problem(0, "can be created or filled by any user");
+	ck_assert_int_eq(loaded("paths: { socket = \"" RUNDIR "/confluent/api.sock\"; };"), 0);
+}
+END_TEST
+
 static Suite *conf_suite(void)
 {
 	Suite *suite = suite_create("conf");
@@ -356,6 +416,9 @@ static Suite *conf_suite(void)
 	tcase_add_test(files, files_that_are_named_must_be_there);
 	tcase_add_test(files, a_password_that_others_can_read_is_refused);
 	tcase_add_test(files, folders_are_checked);
+	tcase_add_test(files, each_path_gets_the_test_of_ownership);
+	tcase_add_test(files, a_folder_of_another_user_is_refused);
+	tcase_add_test(files, only_root_may_choose_a_free_name_in_tmp);
 	tcase_add_test(files, an_existing_socket_is_accepted);
 	tcase_add_test(files, check_also_looks_up_groups);
 	suite_add_tcase(suite, files);

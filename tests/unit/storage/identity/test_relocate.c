@@ -39,12 +39,12 @@ static bool burn(void)
 
 int __real_rename(const char *from, const char *to);
 int __real_renameat(int from_at, const char *from, int to_at, const char *to);
-int __real_remove(const char *path);
+int __real_unlinkat(int at, const char *path, int flags);
 int __real_mkdir(const char *path, mode_t mode);
 int __real_rmdir(const char *path);
 int __wrap_rename(const char *from, const char *to);
 int __wrap_renameat(int from_at, const char *from, int to_at, const char *to);
-int __wrap_remove(const char *path);
+int __wrap_unlinkat(int at, const char *path, int flags);
 int __wrap_fsync(int fd);
 int __wrap_mkdir(const char *path, mode_t mode);
 int __wrap_rmdir(const char *path);
@@ -59,9 +59,9 @@ int __wrap_renameat(int from_at, const char *from, int to_at, const char *to)
 	return burn() ? -1 : __real_renameat(from_at, from, to_at, to);
 }
 
-int __wrap_remove(const char *path)
+int __wrap_unlinkat(int at, const char *path, int flags)
 {
-	return burn() ? -1 : __real_remove(path);
+	return burn() ? -1 : __real_unlinkat(at, path, flags);
 }
 
 /* The end of a process loses nothing that is not synced, and the test has thousands of these calls. */
