@@ -272,16 +272,6 @@ static void caller_on_closed(int rc UNUSED, const char *why UNUSED, void *arg)
 	stream_free(caller_release(arg));
 }
 
-static void bridge_take_remote(struct bridge *b, int fd, struct stream *agent)
-{
-	static const struct stream_ops ops = {.closed = caller_on_closed};
-	struct stream *stream;
-
-	stream_free(agent);
-	if (stream_new(&stream, b->loop, fd, NULL, &agent_limits, &ops, NULL, NULL) == 0)
-		splice_to_confluent(b, stream, false);
-}
-
 static void caller_on_readable(struct buf *received, void *arg)
 {
 	struct bridge *b = ((struct caller *)arg)->b;
@@ -300,7 +290,8 @@ static void caller_on_readable(struct buf *received, void *arg)
 		return;
 	}
 	if (fd >= 0 && text_eq(op, "remote")) {
-		bridge_take_remote(b, fd, stream);
+		stream_free(stream);
+		splice_remote(b, fd);
 		return;
 	}
 	if (fd >= 0)
@@ -308,7 +299,7 @@ static void caller_on_readable(struct buf *received, void *arg)
 	if (text_eq(op, "hello"))
 		bridge_link(b, stream, message);
 	else if (text_eq(op, "member") && b->mirror)
-		splice_to_confluent(b, stream, true);
+		splice_member(b, stream);
 	else
 		stream_free(stream);
 }

@@ -80,8 +80,10 @@ void commits_free(struct bridge *b);
 
 /* Joins two streams; unread bytes are passed on, too. */
 void splice_streams(struct bridge *b, struct stream *one, struct stream *other);
-/* Joins a stream with a new connection to confluent's own port. member: under TLS as its leader, and without its greeting. */
-void splice_to_confluent(struct bridge *b, struct stream *stream, bool member);
+/* Joins a member's stream with a new connection to confluent's own port, as its leader and without its greeting. */
+void splice_member(struct bridge *b, struct stream *stream);
+/* Takes the connection of a remote command, before its TLS handshake. docs/protocol.md has the limits. */
+void splice_remote(struct bridge *b, int fd);
 void splices_free(struct bridge *b);
 
 #endif

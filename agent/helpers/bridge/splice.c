@@ -1,13 +1,21 @@
 /*
- * Two streams whose bytes are passed on without being understood: remote commands, and what one confluent asks of another
- * one. When a stream ends, the other one still sends what it has.
+ * Two streams whose bytes are passed on: remote commands, and what one confluent asks of another one. When a stream ends,
+ * the other one still sends what it has. An established session is never ended for a newcomer. The agent limits the
+ * connections of members (follow/pipes.c).
+ *
+ * The bridge ends the TLS of a remote command, with confluent's certificate, because only the clear text shows whether the
+ * client has logged in. It connects to confluent without a certificate, like the client.
  */
 #include "config.h"
 #include "bridge/bridge_private.h"
 
+#include <errno.h>
+#include <sys/socket.h>
 #include <unistd.h>
 
+#include "base/file.h"
 #include "base/mem.h"
+#include "base/text.h"
 #include "bridge/peer.h"
 #include "conf/conf.h"
 #include "io/loop.h"
@@ -16,16 +24,23 @@
 #include "io/tls.h"
 #include "wire/frame.h"
 
-/* Of each kind, so that strangers can't keep members out. Beyond that, the one that was idle longest ends. */
-#define SPLICES_MAX 512
-#define CHUNK	    ((size_t)64 << 10)
-#define TIMEOUT	    (10 * USEC_PER_SEC)
-#define GREETING    2 /* frames */
+#define LOGIN_DEADLINE (60 * USEC_PER_SEC)
+#define CHUNK	       ((size_t)64 << 10)
+#define TIMEOUT	       (10 * USEC_PER_SEC)
+#define GREETING       2 /* frames */
+
+enum scope { SCOPE_ADDRESS, SCOPE_NETWORK, SCOPE_ALL, SCOPES };
+
+/* How many remote commands may wait for their login, and be open at all. */
+static const struct {
+	unsigned waiting, open;
+} remote_limits[SCOPES] = {{128, 512}, {256, 1024}, {1024, 2048}};
 
 struct end {
 	struct splice *splice;
 	struct stream *stream; /* NULL: not connected yet, or no more */
 	unsigned skip;	       /* frames that are not passed on */
+	size_t left;	       /* of the frame that confluent is sending to a remote command */
 };
 
 struct splice {
@@ -34,6 +49,8 @@ struct splice {
 	bool member; /* else a remote command */
 	struct end ends[2];
 	struct net_connect *connect;
+	char *from[SCOPES];	     /* of a remote command; NULL for SCOPE_ALL */
+	struct loop_timer *deadline; /* for its login; NULL: it has logged in */
 };
 
 static const struct stream_limits limits = {.receive = CHUNK, .send = 4 * CHUNK};
@@ -44,6 +61,9 @@ static void splice_free(struct splice *s)
 	stream_free(s->ends[0].stream);
 	stream_free(s->ends[1].stream);
 	net_connect_free(s->connect);
+	loop_timer_free(s->deadline);
+	free(s->from[SCOPE_ADDRESS]);
+	free(s->from[SCOPE_NETWORK]);
 	free(s);
 }
 
@@ -60,14 +80,51 @@ static struct stream *end_other(const struct end *end)
 	return end->splice->ends[end == end->splice->ends].stream;
 }
 
+static void splice_notice_login(struct splice *s, const struct frame *frame)
+{
+	CLEANUP(json_freep) json *message = NULL;
+	int64_t passed;
+
+	if (frame->type == FRAME_JSON && json_parse(frame->body, frame->len, &message, NULL) == 0 &&
+		json_i64(message, "authpassed", &passed, NULL) == 0 && passed == 1)
+		loop_timer_free(TAKE(s->deadline));
+}
+
+/* Each frame ends a TLS record: confetty reads one frame after each select(), and would not notice a second one. */
+static void end_pass_frames(struct end *end, struct buf *received, struct stream *client)
+{
+	while (received->len >= (end->left ? 1 : FRAME_HEADER)) {
+		const unsigned char *header = (const unsigned char *)received->data;
+		struct frame frame;
+		size_t len;
+
+		if (end->splice->deadline) {
+			if (frame_get(received, CHUNK, &frame, NULL) <= 0)
+				return;
+			splice_notice_login(end->splice, &frame);
+		}
+		if (!end->left)
+			end->left = FRAME_HEADER +
+				    (size_t)(header[1] << 16 | header[2] << 8 | header[3]);
+		len = MIN(end->left, received->len);
+		if (stream_send(client, received->data, len) == 0)
+			stream_send_now(client);
+		buf_consume(received, len);
+		end->left -= len;
+	}
+	stream_pause(end->stream, stream_queued(client) > CHUNK);
+}
+
 static void end_on_readable(struct buf *received, void *arg)
 {
 	struct end *end = arg;
 	struct stream *other = end_other(end);
 	struct frame frame;
 
-	list_del(&end->splice->link);
-	list_add_tail(&end->splice->b->splices, &end->splice->link);
+	if (other && !end->splice->member && end == &end->splice->ends[1]) {
+		end_pass_frames(end, received, other);
+		return;
+	}
 	for (; end->skip > 0; end->skip--) {
 		if (frame_get(received, CHUNK, &frame, NULL) <= 0)
 			return;
@@ -103,8 +160,7 @@ static void end_on_ready(void *arg)
 	struct end *end = arg;
 	struct err err = {""};
 
-	if (end->splice->member &&
-		peer_check(end->splice->b->conf->hardware.folder, end->stream, &err) < 0) {
+	if (peer_check(end->splice->b->conf->hardware.folder, end->stream, &err) < 0) {
 		bridge_log_refusal(end->splice->b, err.text);
 		splice_free(end->splice);
 		return;
@@ -114,16 +170,8 @@ static void end_on_ready(void *arg)
 
 static struct splice *splice_new(struct bridge *b, struct stream *stream, bool member)
 {
-	struct splice *s, *idle = NULL;
-	unsigned n = 0;
+	struct splice *s = xcalloc(1, sizeof(*s));
 
-	list_foreach (s, &b->splices, link) {
-		if (s->member == member && n++ == 0)
-			idle = s;
-	}
-	if (n >= SPLICES_MAX)
-		splice_free(idle);
-	s = xcalloc(1, sizeof(*s));
 	*s = (struct splice){.b = b, .member = member, .ends = {{s, stream}, {s}}};
 	list_add_tail(&b->splices, &s->link);
 	return s;
@@ -163,7 +211,11 @@ static void splice_on_connected(int fd, const char *why, void *arg)
 	int rc = fd < 0 ? err_set(&err, fd, "confluent's port does not answer: %s", why) : 0;
 
 	end->skip = s->member ? GREETING : 0;
-	if (rc == 0 && s->member && (rc = tls_new_confluent(&tls, false, s->b->identity, &err)) < 0)
+	if (rc == 0 && s->member)
+		rc = tls_new_confluent(&tls, false, s->b->identity, &err);
+	else if (rc == 0)
+		rc = tls_new_remote(&tls, NULL, NULL, &err);
+	if (rc < 0 && fd >= 0)
 		close(fd);
 	if (rc < 0 || stream_new(&end->stream, s->b->loop, fd, tls, &limits, &ops, end, &err) < 0) {
 		bridge_log_refusal(s->b, err.text);
@@ -171,12 +223,80 @@ static void splice_on_connected(int fd, const char *why, void *arg)
 	}
 }
 
-void splice_to_confluent(struct bridge *b, struct stream *stream, bool member)
+static void splice_connect(void *arg)
 {
-	struct splice *s = splice_new(b, stream, member);
+	struct end *end = arg;
+	struct splice *s = end->splice;
+	struct bridge *b = s->b;
 
-	end_take(&s->ends[0], stream);
+	end_take(end, end->stream);
 	if (net_connect_new(&s->connect, b->loop, "127.0.0.1", b->conf->hardware.port, TIMEOUT,
 		    splice_on_connected, s, NULL) < 0)
 		splice_free(s);
+}
+
+void splice_member(struct bridge *b, struct stream *stream)
+{
+	splice_connect(&splice_new(b, stream, true)->ends[0]);
+}
+
+/* ---- remote commands ---- */
+
+static void splice_on_deadline(void *arg)
+{
+	splice_free(arg);
+}
+
+/* False: the newcomer is over a limit. Beyond its own address, it replaces the oldest one that has not logged in. */
+static bool splice_make_room(const struct splice *newcomer, enum scope scope)
+{
+	struct splice *s, *oldest = NULL;
+	unsigned waiting = 0, open = 0;
+
+	list_foreach (s, &newcomer->b->splices, link) {
+		if (s == newcomer || s->member || !text_eq(s->from[scope], newcomer->from[scope]))
+			continue;
+		open++;
+		if (s->deadline && waiting++ == 0)
+			oldest = s;
+	}
+	if (waiting < remote_limits[scope].waiting && open < remote_limits[scope].open)
+		return true;
+	if (!oldest || scope == SCOPE_ADDRESS)
+		return false;
+	splice_free(oldest);
+	return true;
+}
+
+void splice_remote(struct bridge *b, int fd)
+{
+	static const struct stream_ops ops = {.ready = splice_connect, .closed = end_on_closed};
+	CLEANUP(freep) char *certificate = file_join(b->conf->hardware.folder, "srvcert.pem");
+	CLEANUP(freep) char *key = file_join(b->conf->hardware.folder, "privkey.pem");
+	struct splice *s = splice_new(b, NULL, false);
+	struct tls *tls = NULL;
+	struct err err = {""};
+	int rc = 0;
+
+	s->from[SCOPE_ADDRESS] = net_peer_address(fd);
+	s->from[SCOPE_NETWORK] = net_peer_network(fd);
+	s->deadline = loop_timer_new(b->loop, "login", splice_on_deadline, s);
+	loop_timer_after(s->deadline, LOGIN_DEADLINE);
+	/* nothing else ends the session of a host that was switched off */
+	(void)setsockopt(fd, SOL_SOCKET, SO_KEEPALIVE, &(int){1}, sizeof(int));
+	for (int scope = 0; scope < SCOPES && rc == 0; scope++) {
+		if (!splice_make_room(s, (enum scope)scope))
+			rc = err_set(&err, -ENOSPC,
+				"too many remote commands are open for one more from %s",
+				s->from[SCOPE_ADDRESS]);
+	}
+	if (rc == 0)
+		rc = tls_new_remote(&tls, certificate, key, &err);
+	if (rc < 0)
+		close(fd);
+	if (rc < 0 || stream_new(&s->ends[0].stream, b->loop, fd, tls, &limits, &ops, s->ends,
+			      &err) < 0) {
+		bridge_log_refusal(b, err.text);
+		splice_free(s);
+	}
 }

@@ -102,6 +102,18 @@ char *net_peer_address(int fd)
 	return net_address_of(fd, &(int){0}, getpeername);
 }
 
+char *net_peer_network(int fd)
+{
+	struct sockaddr_in6 peer = {0};
+	char text[INET6_ADDRSTRLEN];
+
+	if (getpeername(fd, (struct sockaddr *)&peer, &(socklen_t){sizeof(peer)}) < 0 ||
+		peer.sin6_family != AF_INET6 || IN6_IS_ADDR_V4MAPPED(&peer.sin6_addr))
+		return net_peer_address(fd);
+	memset(peer.sin6_addr.s6_addr + 8, 0, 8);
+	return xasprintf("%s/64", inet_ntop(AF_INET6, &peer.sin6_addr, text, sizeof(text)));
+}
+
 char *net_own_address(int fd)
 {
 	return net_address_of(fd, &(int){0}, getsockname);
@@ -467,6 +479,15 @@ static int unix_probe(const struct sockaddr_un *address, struct err *err)
 	return rc;
 }
 
+/* As chmod(), but follows no link: the folder may be confluent's, whose user can replace the socket. */
+static int unix_set_mode(const char *path, mode_t mode)
+{
+	CLEANUP(closep) int fd = open(path, O_PATH | O_NOFOLLOW | O_CLOEXEC);
+	CLEANUP(freep) char *opened = xasprintf("/proc/self/fd/%d", fd);
+
+	return fd < 0 ? -1 : chmod(opened, mode);
+}
+
 static int unix_bind(
 	struct net_listener *l, const char *path, mode_t mode, gid_t group, struct err *err)
 {
@@ -486,7 +507,7 @@ static int unix_bind(
 		return err_errno(err, -errno, "cannot make the socket %s", temporary);
 	/* Nobody can connect before listen(). */
 	if ((group != (gid_t)-1 && lchown(temporary, (uid_t)-1, group) < 0) ||
-		chmod(temporary, mode) < 0 || lstat(temporary, &st) < 0 ||
+		unix_set_mode(temporary, mode) < 0 || lstat(temporary, &st) < 0 ||
 		listen(l->fd, BACKLOG) < 0 || rename(temporary, path) < 0) {
 		rc = err_errno(err, -errno, "cannot set up the socket %s", path);
 		unlink(temporary);

@@ -75,6 +75,8 @@ void net_connect_free(struct net_connect *c);
 char *net_peer_text(int fd);
 /* The peer's address, without the port; v4-mapped v6 as v4; new. */
 char *net_peer_address(int fd);
+/* The same, but of an IPv6 address its /64, in which one host can choose any address. */
+char *net_peer_network(int fd);
 /* The address of this host that the peer has reached, in the same form. */
 char *net_own_address(int fd);
 /* The ports of both ends; 0: unknown. */

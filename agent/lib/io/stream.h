@@ -76,7 +76,7 @@ void stream_finish(struct stream *s, usec_t grace);
 /* As stream_finish(), but closes both directions at the same moment: the peer can't send any more,
  * and sees no half-closed connection. */
 void stream_hang_up(struct stream *s, usec_t grace);
-/* Before stream_free(), when the loop runs no more: sends those of the queued bytes that the kernel takes at once. */
+/* Sends those of the queued bytes that the kernel takes at once, without the loop. `drained` may not follow. */
 void stream_send_now(struct stream *s);
 /* As net_peer_text(). */
 const char *stream_peer(const struct stream *s);

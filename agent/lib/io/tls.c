@@ -391,6 +391,33 @@ int tls_new_confluent(struct tls **ret, bool server, const char *pem, struct err
 	return rc;
 }
 
+int tls_new_remote(struct tls **ret, const char *certificate, const char *key, struct err *err)
+{
+	SSL_CTX *context = NULL;
+	int rc;
+
+	ERR_clear_error();
+	rc = context_new(&context, key ? TLS_server_method() : TLS_client_method(), err);
+	if (rc < 0)
+		return rc;
+	SSL_CTX_set_min_proto_version(context, TLS1_2_VERSION);
+	SSL_CTX_set_cipher_list(context, "ECDHE+AESGCM");
+	SSL_CTX_set_ciphersuites(context, OSSL_default_ciphersuites());
+	SSL_CTX_set_default_passwd_cb_userdata(context, (char *)""); /* never prompt */
+	if (key && SSL_CTX_use_certificate_chain_file(context, certificate) != 1)
+		rc = tls_fail(err, -EINVAL, certificate);
+	else if (key && SSL_CTX_use_PrivateKey_file(context, key, SSL_FILETYPE_PEM) != 1)
+		rc = tls_fail(err, -EINVAL, key);
+	else
+		rc = tls_new(ret, context, err);
+	SSL_CTX_free(context); /* the session holds it */
+	if (rc == 0 && key)
+		SSL_set_accept_state((*ret)->ssl);
+	else if (rc == 0)
+		SSL_set_connect_state((*ret)->ssl);
+	return rc;
+}
+
 void tls_free(struct tls *tls)
 {
 	if (!tls)

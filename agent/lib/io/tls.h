@@ -47,6 +47,9 @@ int tls_new_member(struct tls **ret, const char *protocol, const char *certifica
 /* For confluent's collective protocol, which also needs TLS 1.2. Both sides show a certificate, and any is accepted: see
  * tls_peer_certificate(). pem has the certificate and its key. */
 int tls_new_confluent(struct tls **ret, bool server, const char *pem, struct err *err) MUST_CHECK;
+/* For confluent's remote commands. Only the server shows a certificate, from these files; NULL: this is the client. */
+int tls_new_remote(
+	struct tls **ret, const char *certificate, const char *key, struct err *err) MUST_CHECK;
 void tls_free(struct tls *tls);
 
 /* After the handshake: true if the pre-shared key authenticated it. */

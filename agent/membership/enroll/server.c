@@ -73,6 +73,7 @@ struct enroll_conn {
 	struct loop_timer *deadline;
 	usec_t since;
 	char *peer;    /* address without port */
+	char *network; /* of the peer */
 	char *reached; /* address of this server, likewise */
 	bool proved;
 	unsigned char identity[INVITATION_IDENTITY_LEN];
@@ -120,6 +121,7 @@ static void enroll_conn_free(struct enroll_conn *c)
 	stream_free(c->stream);
 	certificate_drop(c->certificate);
 	free(c->peer);
+	free(c->network);
 	free(c->reached);
 	free(c);
 }
@@ -310,7 +312,7 @@ static bool offers_live_key(struct enroll_conn *c)
 	return live;
 }
 
-/* Returns the oldest stranger and the number of strangers, from the address peer or, if that is
+/* Returns the oldest stranger and the number of strangers, from the address or network peer or, if that is
  * NULL, from all. spare_good: leaves out those whose handshake names a valid invitation. */
 static struct enroll_conn *oldest_stranger(
 	struct enroll_server *s, const char *peer, bool spare_good, unsigned *ret_count)
@@ -319,7 +321,7 @@ static struct enroll_conn *oldest_stranger(
 	unsigned count = 0;
 
 	list_foreach (c, &s->conns, link) {
-		if (c->proved || (peer && strcmp(c->peer, peer) != 0) ||
+		if (c->proved || (peer && !text_eq(c->peer, peer) && !text_eq(c->network, peer)) ||
 			(spare_good && offers_live_key(c)))
 			continue;
 		count++;
@@ -337,7 +339,7 @@ static void enroll_conn_push_out(struct enroll_conn *c)
 }
 
 /* False: the new connection must be closed. */
-static bool enroll_server_make_room(struct enroll_server *s, const char *peer)
+static bool enroll_server_make_room(struct enroll_server *s, const char *peer, const char *network)
 {
 	struct enroll_conn *oldest;
 	unsigned count;
@@ -349,7 +351,9 @@ static bool enroll_server_make_room(struct enroll_server *s, const char *peer)
 	}
 	if (s->stats.connections < CONNECTIONS_MAX)
 		return true;
-	oldest = oldest_stranger(s, NULL, true, &count);
+	oldest = oldest_stranger(s, network, true, &count);
+	if (count < STRANGERS_MAX)
+		oldest = oldest_stranger(s, NULL, true, &count);
 	if (!oldest)
 		oldest = oldest_stranger(s, NULL, false, &count);
 	if (!oldest)
@@ -397,6 +401,7 @@ static void enroll_server_on_accept(int fd, const char *peer UNUSED, void *arg)
 	const struct enroll_server_ops *ops = &s->redeems.ops;
 	enum sort_client client = ops->other ? sort_by_address(fd) : SORT_UNDECIDED;
 	CLEANUP(freep) char *address = net_peer_address(fd);
+	CLEANUP(freep) char *network = net_peer_network(fd);
 	struct enroll_conn *c;
 
 	if (ops->other && client != SORT_UNDECIDED) {
@@ -404,7 +409,7 @@ static void enroll_server_on_accept(int fd, const char *peer UNUSED, void *arg)
 		return;
 	}
 	s->stats.accepted++;
-	if (!enroll_server_make_room(s, address)) {
+	if (!enroll_server_make_room(s, address, network)) {
 		s->stats.dropped++;
 		close(fd);
 		return;
@@ -414,6 +419,7 @@ static void enroll_server_on_accept(int fd, const char *peer UNUSED, void *arg)
 	c->fd = fd;
 	c->since = loop_now(s->loop);
 	c->peer = TAKE(address);
+	c->network = TAKE(network);
 	c->reached = net_own_address(fd);
 	c->certificate = s->certificate;
 	c->certificate->users++;
@@ -422,10 +428,13 @@ static void enroll_server_on_accept(int fd, const char *peer UNUSED, void *arg)
 	loop_timer_at(c->deadline, usec_add(c->since, HANDSHAKE_DEADLINE));
 	list_add_tail(&s->conns, &c->link);
 	s->stats.connections++;
-	if (ops->other)
+	if (ops->other) {
 		c->hello = loop_io_new(s->loop, fd, LOOP_READ, enroll_conn_on_hello, c);
-	else
+		/* in a burst of remote commands, the next ones would push it out before the loop polls it */
+		enroll_conn_on_hello(LOOP_READ, c);
+	} else {
 		enroll_conn_begin_handshake(c);
+	}
 }
 
 static size_t enroll_server_on_find_psk(const unsigned char *identity, size_t identity_len,

@@ -27,6 +27,8 @@
 #define SLICE_PAUSE (5 * USEC_PER_MSEC)
 #define SOCKET_MODE 0666
 #define SUFFIX	    ".sock"
+/* In the folder. Anybody can open the folder itself, and so could lock it. */
+#define LOCK ".lock"
 
 struct member_socket {
 	struct list link;
@@ -38,8 +40,8 @@ struct member_socket {
 
 struct member_sockets {
 	struct member_sockets_config config;
-	char *folder;
-	int lock; /* the folder, which this agent has locked; -1: it has none */
+	char *folder, *lock_path;
+	int lock; /* the file that this agent has locked; -1: it has none */
 	struct list all;
 	uint64_t changes; /* `all` was complete then; 0: never */
 	struct loop_timer *timer;
@@ -54,14 +56,14 @@ static bool sockets_have_folder(const struct member_sockets *sockets)
 	struct stat held, there;
 
 	return sockets->lock >= 0 && fstat(sockets->lock, &held) == 0 &&
-	       lstat(sockets->folder, &there) == 0 && held.st_dev == there.st_dev &&
+	       lstat(sockets->lock_path, &there) == 0 && held.st_dev == there.st_dev &&
 	       held.st_ino == there.st_ino;
 }
 
 /* Removes the sockets that an agent has left which was killed. */
-static void sockets_sweep(const struct member_sockets *sockets)
+static void sockets_sweep(int fd)
 {
-	DIR *folder = opendir(sockets->folder);
+	DIR *folder = fdopendir(fcntl(fd, F_DUPFD_CLOEXEC, 0));
 	const struct dirent *entry;
 
 	while (folder && (entry = readdir(folder))) {
@@ -75,11 +77,14 @@ static void sockets_sweep(const struct member_sockets *sockets)
 static int sockets_lock_folder(struct member_sockets *sockets, struct err *err)
 {
 	int rc = file_make_folder(sockets->folder, 0755, err);
+	CLEANUP(closep) int folder = -1;
 	int fd;
 
 	if (rc < 0)
 		return rc;
-	fd = open(sockets->folder, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
+	folder = open(sockets->folder, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
+	fd = folder < 0 ? -1
+			: openat(folder, LOCK, O_RDWR | O_CREAT | O_NOFOLLOW | O_CLOEXEC, 0600);
 	if (fd < 0)
 		return err_errno(err, -errno, "cannot open %s", sockets->folder);
 	if (flock(fd, LOCK_EX | LOCK_NB) < 0) {
@@ -90,7 +95,7 @@ static int sockets_lock_folder(struct member_sockets *sockets, struct err *err)
 			sockets->folder);
 	}
 	sockets->lock = fd;
-	sockets_sweep(sockets);
+	sockets_sweep(folder);
 	return 0;
 }
 
@@ -156,6 +161,8 @@ static void sockets_close_folder(struct member_sockets *sockets)
 {
 	sockets_remove(sockets, true);
 	sockets->changes = 0;
+	if (sockets_have_folder(sockets))
+		(void)unlink(sockets->lock_path);
 	if (sockets->lock >= 0)
 		close(sockets->lock);
 	sockets->lock = -1;
@@ -218,6 +225,7 @@ struct member_sockets *member_sockets_new(const struct member_sockets_config *co
 
 	sockets->config = *config;
 	sockets->folder = file_join(dirname(copy), "members");
+	sockets->lock_path = file_join(sockets->folder, LOCK);
 	sockets->lock = -1;
 	list_init(&sockets->all);
 	sockets->report = report_new(config->loop, "api", 0);
@@ -240,5 +248,6 @@ void member_sockets_free(struct member_sockets *sockets)
 	loop_timer_free(sockets->timer);
 	report_free(sockets->report);
 	free(sockets->folder);
+	free(sockets->lock_path);
 	free(sockets);
 }

@@ -1,1 +1,3 @@
 UNIT_TESTS += %D%/test_mirror %D%/test_pack %D%/test_translate %D%/test_writes
+UNIT_TESTS += %D%/test_splice
+%C%_test_splice_LDFLAGS = $(AM_LDFLAGS) -Wl,--wrap=getpeername

@@ -1,8 +1,10 @@
 #include "config.h"
 #include "remote/sockets.h"
 
+#include <fcntl.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/file.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -144,13 +146,12 @@ START_TEST(a_folder_that_was_removed_is_there_again)
 {
 	struct member_sockets *sockets = start();
 	CLEANUP(freep) char *folder = path("");
-	CLEANUP(freep) char *at = path("mgt2.sock");
 	struct client c;
+	CLEANUP(freep) char *at = path("mgt2.sock");
 
 	test.members[test.n++] = "mgt2";
 	wait_for(is_there, "mgt2.sock");
-	ck_assert_int_eq(unlink(at), 0);
-	ck_assert_int_eq(rmdir(folder), 0);
+	ck_assert_int_eq(file_remove_folder(folder, NULL), 0);
 	wait_for(is_there, "mgt2.sock");
 	client_connect(&c, test.loop, at);
 	wait_for(was_asked, "mgt2");
@@ -192,6 +193,25 @@ START_TEST(a_second_agent_leaves_the_sockets_of_the_first_alone)
 }
 END_TEST
 
+START_TEST(other_users_cannot_hold_the_lock)
+{
+	CLEANUP(freep) char *folder = path(""), *lock = path(".lock");
+	struct member_sockets *sockets;
+	struct stat st;
+	int fd;
+
+	ck_assert_int_eq(mkdir(folder, 0755), 0);
+	fd = open(folder, O_RDONLY | O_CLOEXEC);
+	ck_assert_int_eq(flock(fd, LOCK_EX), 0);
+	sockets = start();
+	test.members[test.n++] = "mgt2";
+	wait_for(is_there, "mgt2.sock");
+	ck_assert(stat(lock, &st) == 0 && (st.st_mode & 077) == 0);
+	member_sockets_free(sockets);
+	close(fd);
+}
+END_TEST
+
 static Suite *suite(void)
 {
 	Suite *s = suite_create("sockets of members");
@@ -199,6 +219,7 @@ static Suite *suite(void)
 
 	tcase_add_checked_fixture(t, setup, teardown);
 	tcase_add_test(t, sockets_come_and_go_with_members);
+	tcase_add_test(t, other_users_cannot_hold_the_lock);
 	tcase_add_test(t, many_members_have_one_each);
 	tcase_add_test(t, a_folder_that_was_removed_is_there_again);
 	tcase_add_test(t, sockets_of_a_killed_agent_are_removed);
