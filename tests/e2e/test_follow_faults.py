@@ -5,6 +5,7 @@ import threading
 
 import pytest
 
+from harness.follower import crypt
 from harness.following import DEADLINE, Site
 from harness.installer import STEPS, Installer, arm, meanwhile, together
 from harness.wait import wait_until
@@ -162,3 +163,29 @@ def test_a_confluent_that_has_hung_gives_no_401_to_a_request_that_has_waited(fol
     except ConnectionError:
         assert not victim.process("confluent").running
     following.run("noderemove waiting")
+
+
+@pytest.mark.slow
+@pytest.mark.takes(15)
+def test_nodes_stay_armed_while_a_confluent_that_serves_lacks_their_keys(following):
+    """Without its guard, the member can't end the confluent."""
+    first, victim, _ = following.servers
+    following.run("nodedefine image secret.selfapiarmtoken=token deployment.pendingprofile=tiny")
+    arm(following, "late")
+    node, image = (Installer(name, first.state()["uuid"]) for name in ("late", "image"))
+    image.key = "key"
+
+    def register() -> int:
+        return image.ask(first, "register", crypt(image.key, "$5$12345678$"), "token")
+
+    for name in ("guard", "confluent"):
+        victim.process(name).stop()
+    try:
+        assert together(lambda ask: ask(), [lambda: node.step("key", first), register]) == [False, 500]
+        assert following.stored("late", "deployment.apiarmed") == "once"
+        assert following.stored("image", "secret.selfapiarmtoken")
+    finally:
+        following.heal()
+    assert node.step("key", first) and register() == 200
+    assert all(one.step("deploycfg", server) for one in (node, image) for server in following.servers)
+    following.run("noderemove late,image")

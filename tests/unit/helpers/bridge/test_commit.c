@@ -1,0 +1,222 @@
+/* Confluent's writes at the agent's real socket, with attempts that fail on the way. Only the accounts are a model. */
+#include "config.h"
+
+#include <errno.h>
+#include <string.h>
+
+#include "base/mem.h"
+#include "bridge/bridge_private.h"
+#include "bridge/dialog.h"
+#include "bridge/message.h"
+#include "conf/conf.h"
+#include "model/db.h"
+#include "tests/lib/test_clock.h"
+#include "tests/unit/service/api/fake_database.h"
+
+#define NEW_USER(name, role) "create_user", "'" name "','" role "',null,null,null"
+
+static const struct {
+	/* A letter for each attempt: it can't connect, is lost, or its answer is lost. Further ones succeed. */
+	const char *faults;
+	const char *function, *args; /* ' stands for " */
+	const char *exception;	     /* NULL: it is stored */
+	const char *there, *gone;    /* nodes */
+} cases[] = {
+	{"cla", "set_node_attributes", "{'x':{}},true", NULL, "x"},
+	{"", NEW_USER("new", "Operator")},
+	{"cl", NEW_USER("new", "Operator")},
+	{"ac", NEW_USER("new", "Operator")},
+	{"c", NEW_USER("old", "Operator"), "ValueError"},
+	{"l", NEW_USER("old", "Operator"), "ValueError"},
+	{"a", NEW_USER("old", "Operator"), "ValueError"},
+	{"c", NEW_USER("new", "Emperor"), "ValueError"},
+	{"a", NEW_USER("new", "Emperor"), "ValueError"},
+	{"a", "del_nodes", "['n1']", NULL, "n2", "n1"},
+	{"l", "del_nodes", "['n1']", NULL, "n2", "n1"},
+	{"c", "del_nodes", "['x']", "ValueError"},
+	{"a", "del_nodes", "['x']", "ValueError"},
+	{"a", "del_nodes", "['x','n1']", "ValueError", "n1"},
+	{"a", "del_groups", "['rack1']"},
+	{"a", "rename_nodes", "{'n1':'x'}", NULL, "x", "n1"},
+	{"a", "rename_nodes", "{'n1':'n2'}", "ValueError", "n1"},
+	{"c", "rename_nodes", "{'x':'y'}", "ValueError", NULL, "y"},
+	{"a", "rename_nodes", "{'x':'n2'}", "ValueError"},
+	{"a", "rename_nodegroups", "{'rack1':'x'}"},
+	{"l", "rename_nodegroups", "{'x':'y'}", "ValueError"},
+};
+
+static struct client client;
+static struct conf conf;
+static struct bridge bridge;
+static const char *faults;
+static bool created;
+static dialog_fn *waiting;
+
+void __real_dialog_ask(struct dialog *dialog, json *request, usec_t timeout, dialog_fn *done);
+void __wrap_dialog_ask(struct dialog *dialog, json *request, usec_t timeout, dialog_fn *done);
+
+static void lose_answer(const struct dialog_answer *answer UNUSED, void *arg)
+{
+	waiting(&(struct dialog_answer){.rc = -ECONNRESET, .error = "closed"}, arg);
+}
+
+static int users_answer(const json *request)
+{
+	const char *path = message_text(request, "path");
+
+	if (text_eq(message_text(request, "operation"), "retrieve"))
+		return text_eq(path, "/users/old") || (created && text_eq(path, "/users/new"))
+			       ? 0
+			       : 404;
+	if (created || !text_eq(message_text(request, "parameters/name"), "new") ||
+		!text_eq(message_text(request, "parameters/role"), "Operator"))
+		return 400;
+	created = true;
+	return 0;
+}
+
+void __wrap_dialog_ask(struct dialog *dialog, json *request, usec_t timeout, dialog_fn *done)
+{
+	bool probe = text_eq(message_text(request, "operation"), "retrieve");
+	char fault = *faults && !probe ? *faults++ : '\0';
+	struct dialog_answer answer = {.error = "refused"};
+
+	waiting = done;
+	if (fault == 'a')
+		done = lose_answer;
+	if (fault == 'c' || fault == 'l') {
+		answer.rc = fault == 'c' ? -ECONNREFUSED : -ECONNRESET;
+	} else if (text_starts(message_text(request, "path"), "/users")) {
+		answer.code = users_answer(request);
+	} else {
+		__real_dialog_ask(dialog, request, timeout, done);
+		return;
+	}
+	json_free(request);
+	/* the link is the first member of the only commit */
+	done(&answer, bridge.commits.next);
+}
+
+static void on_work(void *arg)
+{
+	commits_work(arg);
+}
+
+static void set_up(void)
+{
+	fake_start(&client);
+	test_clock_leaps = true;
+	conf.paths.socket = api.path;
+	conf.member.ttl = 6 * USEC_PER_SEC;
+	bridge = (struct bridge){.conf = &conf, .loop = api.loop, .member = xstrdup("mgt1")};
+	bridge.mirror = mirror_new("mgt1", "", &(struct hash_key){1, 2});
+	bridge.work = loop_defer_new(api.loop, on_work, &bridge);
+	bridge.answers = json_new_object();
+	bridge.allow.until = USEC_NEVER;
+	list_init(&bridge.commits);
+	faults = "";
+	created = false;
+}
+
+static void tear_down(void)
+{
+	commits_free(&bridge);
+	json_free(bridge.answers);
+	loop_defer_free(bridge.work);
+	mirror_free(bridge.mirror);
+	free(bridge.member);
+	fake_stop(&client);
+}
+
+static bool is_written(void *arg UNUSED)
+{
+	return bridge.n_writing == 0;
+}
+
+static void call(const char *function, const char *args)
+{
+	CLEANUP(freep)
+	char *text = xasprintf(
+		"{'xid':'1','function':'_rpc_master_%s','args':[null,%s]}", function, args);
+	CLEANUP(json_freep) json *message = NULL;
+
+	for (char *at = text; (at = strchr(at, '\''));)
+		*at = '"';
+	ck_assert_int_eq(json_parse(text, strlen(text), &message, NULL), 0);
+	commit_begin(&bridge, message);
+	commits_work(&bridge);
+	loop_until(api.loop, is_written, NULL, "the end of the requests");
+}
+
+static const char *exception(void)
+{
+	return json_text(json_first(json_at(bridge.answers, "1/exc")));
+}
+
+START_TEST(only_a_write_that_was_carried_out_succeeds)
+{
+	uint32_t node;
+
+	faults = cases[_i].faults;
+	call(cases[_i].function, cases[_i].args);
+	ck_assert_pstr_eq(exception(), cases[_i].exception);
+	/* one that is stored waits until confluent has it */
+	ck_assert_uint_eq(bridge.n_commits, !cases[_i].exception);
+	ck_assert(!cases[_i].there || db_node_find(fake.member.db, cases[_i].there, &node));
+	ck_assert(!cases[_i].gone || !db_node_find(fake.member.db, cases[_i].gone, &node));
+}
+END_TEST
+
+START_TEST(a_write_is_repeated_only_while_the_lease_is_valid)
+{
+	fake.refusal = "Collective does not have quorum";
+	bridge.allow.until = loop_now(api.loop) + USEC_PER_SEC;
+	call("del_nodes", "['n1']");
+	ck_assert_pstr_eq(exception(), "Exception");
+	ck_assert_int_ge(loop_now(api.loop), bridge.allow.until);
+}
+END_TEST
+
+static void on_time(void *arg)
+{
+	loop_stop(arg);
+}
+
+START_TEST(a_write_that_the_barrier_does_not_confirm_is_no_success)
+{
+	struct loop_timer *timer = loop_timer_new(api.loop, "test", on_time, api.loop);
+
+	call("set_node_attributes", "{'n1':{'deployment.profile':'x'}},false");
+	loop_timer_after(timer, 60 * USEC_PER_SEC);
+	ck_assert_int_eq(loop_run(api.loop, NULL), 0);
+	loop_timer_free(timer);
+	commits_work(&bridge);
+	ck_assert_pstr_eq(exception(), "Exception");
+}
+END_TEST
+
+START_TEST(the_write_of_a_confluent_that_has_left_is_not_answered)
+{
+	call("del_nodes", "['n1']");
+	commits_orphan(&bridge);
+	commits_work(&bridge);
+	ck_assert(bridge.n_commits == 0 && !json_first(bridge.answers));
+}
+END_TEST
+
+static Suite *make_suite(void)
+{
+	Suite *suite = suite_create("bridge: writes of confluent that are repeated");
+	TCase *tcase = tcase_create("commit");
+
+	tcase_add_checked_fixture(tcase, set_up, tear_down);
+	tcase_add_loop_test(
+		tcase, only_a_write_that_was_carried_out_succeeds, 0, ARRAY_SIZE(cases));
+	tcase_add_test(tcase, a_write_is_repeated_only_while_the_lease_is_valid);
+	tcase_add_test(tcase, a_write_that_the_barrier_does_not_confirm_is_no_success);
+	tcase_add_test(tcase, the_write_of_a_confluent_that_has_left_is_not_answered);
+	suite_add_tcase(suite, tcase);
+	return suite;
+}
+
+SUITE_MAIN(make_suite)
