@@ -162,12 +162,19 @@ static int64_t agent_get_applied(void *arg)
 	return agent->follow ? follow_applied(agent->follow) : INT64_MAX;
 }
 
-static void agent_on_asked(int64_t revision, bool patient, void *arg)
+static int64_t agent_get_needed(void *arg)
+{
+	const struct agent *agent = arg;
+
+	return agent->follow ? follow_needed(agent->follow) : 0;
+}
+
+static void agent_on_asked(int64_t revision, const json *needs, bool patient, void *arg)
 {
 	struct agent *agent = arg;
 
 	if (agent->follow)
-		follow_asked(agent->follow, revision, patient);
+		follow_asked(agent->follow, revision, needs, patient);
 }
 
 void agent_start_remote(struct agent *agent)
@@ -193,6 +200,7 @@ void agent_start_remote(struct agent *agent)
 		.timeout = agent->rt.conf->member.ttl,
 		.members = agent_list_other_active,
 		.applied = agent_get_applied,
+		.needed = agent_get_needed,
 		.asked = agent_on_asked,
 		.arg = agent,
 	};

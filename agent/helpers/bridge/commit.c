@@ -1,7 +1,7 @@
 /*
  * A write of confluent, from its call to the answer. Confluent does not apply its own write, so the order is: the requests at
  * the agent's socket, which answers when etcd has them; `sync`, which names a revision that includes them, after the barrier
- * if one is needed; confluent has that revision; the answer.
+ * if one is needed; confluent has the entries that were written; the answer.
  *
  * While the lease is valid, a request that the agent did not answer or could not carry out is repeated, so a restart of the
  * agent loses no write. Setting can be repeated. Deleting, renaming and creating an account would then be refused, so each
@@ -39,7 +39,7 @@ struct commit {
 	usec_t deadline;
 	struct dialog *dialog;
 	struct loop_timer *retry;
-	int64_t sync, revision;
+	int64_t sync, revision, ticket;
 };
 
 /* exception: NULL, or its type in Python. */
@@ -76,6 +76,7 @@ static void commit_end(struct commit *c, const char *exception, const char *text
 	c->b->n_commits--;
 	list_del(&c->link);
 	json_wipe(c->translation.requests);
+	json_free(c->translation.needs);
 	free(c->xid);
 	free(c);
 }
@@ -194,6 +195,8 @@ static void commit_work(struct commit *c)
 		c->sync = ++b->syncs;
 		json_set_i64(sync, "id", c->sync);
 		json_set_bool(sync, "everywhere", c->translation.everywhere);
+		if (c->translation.needs)
+			json_set(sync, "needs", json_clone(c->translation.needs));
 		message_send(b->agent, sync, -1);
 	}
 	if (c->stage >= WRITTEN &&

@@ -11,18 +11,22 @@
  * On the control link, from the agent:
  *
  *     begin, end  area: what was not put between the two is deleted
- *     put         area, name, entry: JSON text in confluent's format, or null
+ *     put         area, name, entry: JSON text in confluent's format, or null; urgent: see mirror_hurry()
+ *     await       ticket, needs: somebody waits for these entries, which were sent. `needs` is an array of names: "n1" for a
+ *                 node, "users/alice", "usergroups/admins". Tickets ascend, also from one link to the next
  *     complete    revision, uuid: all changes up to this revision were sent
  *     allow       serial, until (the end of the lease), consoles, serving: see mirror_allow()
  *     ping        asks for a status
- *     synced      id, revision: answers `sync`
+ *     synced      id, revision, ticket (of its needs, or 0): answers `sync`
  *
  * and from the bridge:
  *
  *     status      state, reason, trouble, warning; revision of its view; applied, the revision that confluent has; busy;
+ *                 awaited and switched, see struct mirror_progress (release 0.3.0 has neither);
  *                 silent, since when confluent has owed an answer, if that is long;
  *                 closed, the serial of an `allow` since which confluent certainly has no consoles, or 0
- *     sync        id, everywhere: asks for the revision of the agent's copy; with `everywhere` after the barrier
+ *     sync        id, everywhere, needs (missing: everything): asks for the revision of the agent's copy; with `everywhere`
+ *                 after the barrier
  *
  * A bridge outlives upgrades of the agent, so members may be added but never change their meaning. A bridge that gets
  * another format ends, and is started again from the new program.

@@ -75,6 +75,7 @@ static void entry_free(struct entry *e)
 {
 	secret_free(e->wanted);
 	secret_free(e->given);
+	secret_free(e->goal);
 	free(e);
 }
 
@@ -82,40 +83,78 @@ static enum mirror_queue entry_queue(const struct entry *e)
 {
 	if (e->area == MIRROR_NODES)
 		return QUEUE_NODES;
-	return e->area == MIRROR_MEMBERS ||
-			       (e->area == MIRROR_GROUPS && (!e->given || text_eq(e->wanted, "{}")))
+	if (e->area == MIRROR_USERS || e->area == MIRROR_USERGROUPS)
+		return QUEUE_URGENT;
+	return e->area == MIRROR_MEMBERS || !e->given || text_eq(e->wanted, "{}")
 		       ? QUEUE_BEFORE_NODES
 		       : QUEUE_AFTER_NODES;
 }
 
-static void entry_enqueue(struct mirror *m, struct entry *e, enum mirror_queue queue)
+static void debt_add(struct debt *sum, const struct entry *e, const struct debt *debt)
 {
-	e->queue = queue;
+	/* the queue of a group follows from its last change alone */
+	sum->queue = e->area == MIRROR_GROUPS ? debt->queue : MIN(sum->queue, debt->queue);
+	sum->since = MIN(sum->since, debt->since);
+	sum->ticket = MIN(sum->ticket, debt->ticket);
+	sum->switches |= debt->switches;
+}
+
+static void entry_owe(struct mirror *m, struct entry *e, struct debt debt)
+{
+	enum mirror_queue former;
+
+	if (!list_linked(&e->queued))
+		e->owed = DEBT_NONE;
+	former = e->owed.queue;
+	debt_add(&e->owed, e, &debt);
+	/* calls that have begun satisfy whoever waits, unless the entry has changed since */
+	if (e->begun && (debt.since != INT64_MAX || e->later.queue != QUEUES))
+		debt_add(&e->later, e, &debt);
+	if (e->owed.queue == former)
+		return;
+	e->after = m->revision;
 	list_del(&e->queued);
-	list_add_tail(&m->queues[queue], &e->queued);
+	list_add_tail(&m->queues[e->owed.queue], &e->queued);
 }
 
 void mirror_touch(struct mirror *m, struct entry *e)
 {
-	bool queued = list_linked(&e->queued) && e->queue != QUEUE_OVERLAY;
+	/* otherwise a value that keeps changing would put off the clearing of another one for ever */
+	if (e->begun && !e->sent_all && !e->goal && e->area != MIRROR_GROUPS) {
+		CLEANUP(json_wipep) json *view = mirror_view(m, e, false);
 
-	e->sent_all = false;
-	if (!queued)
-		e->since = m->revision;
-	if (!queued || e->queue != entry_queue(e))
-		entry_enqueue(m, e, entry_queue(e));
+		e->goal = entry_print(view);
+	}
+	entry_owe(m, e, (struct debt){entry_queue(e), m->revision, INT64_MAX, false});
+}
+
+void mirror_touch_moved(struct mirror *m, struct entry *e)
+{
+	entry_owe(m, e, (struct debt){QUEUE_URGENT, m->revision, INT64_MAX, true});
+}
+
+void mirror_restart(struct entry *e)
+{
+	e->begun = e->sent_all = false;
+	secret_free(TAKE(e->goal));
 }
 
 void mirror_touch_overlay(struct mirror *m, struct entry *e)
 {
-	e->sent_all = false;
-	if (!list_linked(&e->queued))
-		entry_enqueue(m, e, QUEUE_OVERLAY);
+	mirror_restart(e);
+	entry_owe(m, e, (struct debt){QUEUE_OVERLAY, INT64_MAX, INT64_MAX, true});
 }
 
 void mirror_settle(struct mirror *m, struct entry *e)
 {
+	bool changed = e->begun && e->later.queue != QUEUES;
+
 	list_del(&e->queued);
+	mirror_restart(e);
+	if (changed) {
+		entry_owe(m, e, e->later);
+		return;
+	}
 	/* a member keeps its number, so that no other one gets its address */
 	if (e->wanted || e->given || e->referred || e->area == MIRROR_MEMBERS)
 		return;
@@ -138,20 +177,12 @@ static void mirror_touch_nodes(struct mirror *m, bool only_own)
 
 /* ---- what the agent says ---- */
 
-static void mirror_note_node(struct mirror *m, struct entry *e, const json *node, usec_t now)
+/* Counts the references of an own node to others. step: 1, or -1 for those of its former entry. */
+static void mirror_count_references(struct mirror *m, const json *node, int step)
 {
-	bool own = text_eq(message_text(node, DB_MANAGER "/value"), m->member);
 	const json *attribute;
 
-	if (own != e->own) {
-		list_del(&e->step);
-		e->gained = own && e->given && mirror_has_console(node);
-		e->console_at = e->gained ? now + MIRROR_HANDOVER : 0;
-		if (e->gained)
-			list_add_tail(&m->handovers, &e->step);
-	}
-	e->own = own;
-	json_foreach(attribute, own ? node : NULL)
+	json_foreach(attribute, node)
 	{
 		const char *name = message_text(attribute, "value");
 		struct entry *other;
@@ -159,10 +190,30 @@ static void mirror_note_node(struct mirror *m, struct entry *e, const json *node
 		if (!name || !*name || !attribute_refers_to_node(json_name(attribute)))
 			continue;
 		other = mirror_entry(m, MIRROR_NODES, name);
-		if (!other->referred)
-			mirror_touch(m, other);
-		other->referred = true;
+		other->referred += (unsigned)step;
+		if (other->referred == (step > 0 ? 1U : 0U))
+			mirror_touch_moved(m, other);
 	}
+}
+
+/* Call it while the entry still has its former text. */
+static void mirror_note_node(struct mirror *m, struct entry *e, const json *node, usec_t now)
+{
+	bool own = text_eq(message_text(node, DB_MANAGER "/value"), m->member);
+	CLEANUP(json_wipep) json *former = entry_parse(e->own ? e->wanted : NULL);
+
+	if (own != e->own) {
+		list_del(&e->step);
+		e->gained = own && e->given && mirror_has_console(node);
+		e->console_at = e->gained ? now + MIRROR_HANDOVER : 0;
+		if (e->gained)
+			list_add_tail(&m->handovers, &e->step);
+		if (e->given)
+			mirror_touch_moved(m, e);
+	}
+	e->own = own;
+	mirror_count_references(m, own ? node : NULL, 1);
+	mirror_count_references(m, former, -1);
 }
 
 int mirror_put(
@@ -177,13 +228,16 @@ int mirror_put(
 		if (entry && !json_is_object(tree))
 			return -EINVAL;
 		e = mirror_entry(m, area, name);
-		secret_free(e->wanted);
-		e->wanted = xstrdup_null(entry);
-		m->refused -= e->failures >= FAILURES_MAX;
-		e->failures = 0;
-		mirror_touch(m, e);
 		if (area == MIRROR_NODES)
 			mirror_note_node(m, e, tree, now);
+		secret_free(e->wanted);
+		e->wanted = xstrdup_null(entry);
+		/* it is tried alone, since it would probably make a call for many fail again */
+		if (e->failures >= FAILURES_MAX) {
+			m->refused--;
+			e->failures = 1;
+		}
+		mirror_touch(m, e);
 		if (area == MIRROR_MEMBERS)
 			mirror_touch(m, mirror_entry(m, MIRROR_NODES, name));
 	}
@@ -213,6 +267,35 @@ void mirror_complete(struct mirror *m, int64_t revision)
 {
 	m->complete = true;
 	m->revision = revision;
+}
+
+void mirror_hurry(struct mirror *m, const char *node)
+{
+	struct entry *e = mirror_find(m, MIRROR_NODES, node);
+
+	if (e && list_linked(&e->queued))
+		entry_owe(m, e, (struct debt){QUEUE_URGENT, INT64_MAX, INT64_MAX, false});
+}
+
+void mirror_await(struct mirror *m, const json *needs, int64_t ticket)
+{
+	const json *need;
+
+	m->ticket = ticket;
+	json_foreach(need, needs)
+	{
+		const char *name = json_text(need) ? json_text(need) : "";
+		const char *user = text_after(name, "users/"),
+			   *group = text_after(name, "usergroups/");
+		struct entry *e = mirror_find(m, MIRROR_NODES, name);
+
+		if (user)
+			e = mirror_find(m, MIRROR_USERS, user);
+		if (group)
+			e = mirror_find(m, MIRROR_USERGROUPS, group);
+		if (e && list_linked(&e->queued))
+			entry_owe(m, e, (struct debt){QUEUE_AWAITED, INT64_MAX, ticket, false});
+	}
 }
 
 void mirror_allow(struct mirror *m, bool consoles, bool serving)
@@ -249,30 +332,22 @@ int64_t mirror_revision(const struct mirror *m)
 	return m->revision;
 }
 
-int64_t mirror_applied(const struct mirror *m)
+struct mirror_progress mirror_progress(const struct mirror *m)
 {
-	int64_t applied = m->revision;
+	bool calm = list_empty(&m->handovers);
+	struct mirror_progress progress = {m->revision, m->ticket, m->ticket, calm, calm};
 
-	for (int q = 0; q < QUEUE_OVERLAY; q++) {
+	for (int q = 0; q < QUEUES; q++) {
 		const struct entry *e;
 
 		list_foreach (e, &m->queues[q], queued) {
-			applied = MIN(applied, e->since);
-			/* only groups change their place in a queue */
-			if (q == QUEUE_NODES)
-				break;
+			progress.applied = MIN(progress.applied, e->owed.since);
+			progress.awaited = MIN(progress.awaited, e->owed.ticket - 1);
+			progress.switched &= !e->owed.switches;
+			progress.idle = false;
 		}
 	}
-	return applied;
-}
-
-bool mirror_idle(const struct mirror *m)
-{
-	for (int q = 0; q < QUEUES; q++) {
-		if (!list_empty(&m->queues[q]))
-			return false;
-	}
-	return list_empty(&m->handovers);
+	return progress;
 }
 
 usec_t mirror_wakeup(const struct mirror *m)

@@ -5,6 +5,10 @@
  * Confluent acknowledges a call that has failed like any other, and one bad attribute drops the call for all its nodes. So
  * each call comes with a probe, a request for confluent's socket that shows whether it has taken effect. A call that has
  * failed is halved until the node at fault is found; that one is deleted in confluent rather than left out of date.
+ *
+ * Entries that somebody waits for go first, then urgent ones; for every fourth call the queues take turns. An entry that changes
+ * during its calls is given the state with which they began, and is then queued anew. So nothing that is written holds up
+ * anything else for long.
  */
 #ifndef BRIDGE_MIRROR_H
 #define BRIDGE_MIRROR_H
@@ -24,7 +28,8 @@
 #define MIRROR_MARK "custom.collective.mark"
 /* The former manager of a node needs this long to close its console. */
 #define MIRROR_HANDOVER (500 * USEC_PER_MSEC)
-#define MIRROR_CALL_MAX 1000 /* nodes */
+/* Nodes. Confluent answers nobody during a call, and takes about 50 ms for so many. */
+#define MIRROR_CALL_MAX 128
 
 enum mirror_area {
 	MIRROR_MEMBERS,
@@ -52,6 +57,10 @@ int mirror_put(struct mirror *m, enum mirror_area area, const char *name, const 
 	usec_t now) MUST_CHECK;
 void mirror_end(struct mirror *m, enum mirror_area area);
 void mirror_complete(struct mirror *m, int64_t revision);
+/* The node that was just put has a change that passes bulk changes. */
+void mirror_hurry(struct mirror *m, const char *node);
+/* Somebody waits until confluent has these entries as they are now. needs: see bridge/message.h. Tickets ascend. */
+void mirror_await(struct mirror *m, const json *needs, int64_t ticket);
 /* Both are false at first. Without `consoles` this member's nodes have no console.method. Without `serving` confluent makes
  * no offers, answers no searches, and fails requests of nodes with 500: a 401 would make a node discard its key. */
 void mirror_allow(struct mirror *m, bool consoles, bool serving);
@@ -88,10 +97,18 @@ char *mirror_take_console(struct mirror *m);
 char *mirror_stored_name(const struct mirror *m, const char *attribute);
 /* Of the last mirror_complete(); 0: there was none. */
 int64_t mirror_revision(const struct mirror *m);
-/* Confluent has all changes up to this revision. */
-int64_t mirror_applied(const struct mirror *m);
-/* Confluent has all that it is to have. */
-bool mirror_idle(const struct mirror *m);
+/* What confluent has. */
+struct mirror_progress {
+	int64_t applied; /* all changes up to this revision */
+	int64_t awaited; /* what was awaited up to this ticket */
+	int64_t ticket;	 /* the last one, whether confluent has that or not */
+	bool switched;	 /* consoles and serving, as mirror_allow() and the managers say */
+	bool idle;	 /* everything */
+};
+/* Walks the entries that are queued. */
+struct mirror_progress mirror_progress(const struct mirror *m);
+#define mirror_applied(m) (mirror_progress(m).applied)
+#define mirror_idle(m)	  (mirror_progress(m).idle)
 /* The name of something that confluent has refused, and how many there are; NULL: nothing. */
 const char *mirror_refused(const struct mirror *m, size_t *ret_count);
 /* The member that confluent means by this address; NULL: none. */

@@ -12,6 +12,9 @@
 #include "base/text.h"
 #include "bridge/message.h"
 
+/* So many calls in a row may go ahead of the other queues. */
+#define PASSES_MAX 3
+
 /* Setting comes before clearing: a member that serves again has the new values before it makes offers. */
 enum step { STEP_NONE, STEP_DELETE, STEP_CREATE, STEP_SET, STEP_CLEAR };
 
@@ -50,7 +53,7 @@ static bool gets_site_role(const json *given, const json *view)
 
 static struct change change_of(const struct mirror *m, const struct entry *e)
 {
-	CLEANUP(json_wipep) json *view = mirror_view(m, e, false);
+	CLEANUP(json_wipep) json *view = e->goal ? entry_parse(e->goal) : mirror_view(m, e, false);
 	CLEANUP(json_wipep) json *given = entry_parse(e->given);
 	CLEANUP(json_wipep) json *set = json_new_object();
 	CLEANUP(json_freep) json *clear = json_new_array();
@@ -86,8 +89,9 @@ static struct change change_of(const struct mirror *m, const struct entry *e)
 	if (!json_first(clear))
 		return (struct change){STEP_NONE};
 	/* a user loses an attribute by being created again */
-	return functions[e->area][STEP_CLEAR] ? (struct change){STEP_CLEAR, TAKE(clear), TAKE(view)}
-					      : (struct change){.step = STEP_DELETE};
+	return functions[e->area][STEP_CLEAR]
+		       ? (struct change){STEP_CLEAR, TAKE(clear), TAKE(view), true}
+		       : (struct change){.step = STEP_DELETE};
 }
 
 /* ---- probes ---- */
@@ -137,6 +141,9 @@ static void call_add(struct mirror *m, struct entry *e, struct change *c, json *
 {
 	e->sent = entry_print(c->after);
 	e->sent_all = c->last;
+	if (!e->begun)
+		e->later = DEBT_NONE;
+	e->begun = true;
 	m->batch[m->n_batch++] = e;
 	if (json_is_object(subjects))
 		json_set(subjects, e->name, TAKE(c->what));
@@ -150,12 +157,12 @@ static void call_add_more(struct mirror *m, const struct change *first, json *su
 	struct entry *e, *next;
 	size_t seen = 0;
 
-	list_foreach_safe (e, next, &m->queues[m->batch[0]->queue], queued) {
+	list_foreach_safe (e, next, &m->queues[m->batch[0]->owed.queue], queued) {
 		CLEANUP(change_done) struct change c = {STEP_NONE};
 
 		if (seen++ == m->batch_max)
 			return;
-		if (e == m->batch[0])
+		if (e == m->batch[0] || e->area != MIRROR_NODES)
 			continue;
 		c = change_of(m, e);
 		if (c.step == STEP_NONE)
@@ -168,6 +175,7 @@ static void call_add_more(struct mirror *m, const struct change *first, json *su
 
 static void call_for_object(struct mirror *m, struct entry *e, struct change *c, json *args)
 {
+	bool create = e->area != MIRROR_NODES || e->failures > 0;
 	json *subjects;
 
 	json_add(args, json_new_null()); /* the tenant */
@@ -175,8 +183,11 @@ static void call_for_object(struct mirror *m, struct entry *e, struct change *c,
 	call_add(m, e, c, subjects);
 	if (e->area == MIRROR_NODES && e->failures == 0)
 		call_add_more(m, c, subjects);
+	/* leave to create nodes makes confluent parse each name, which takes longer than all the rest */
+	for (size_t i = 0; i < m->n_batch; i++)
+		create |= !m->batch[i]->given;
 	if (c->step != STEP_DELETE)
-		json_add(args, c->step == STEP_SET ? json_new_bool(true) : TAKE(c->what));
+		json_add(args, c->step == STEP_SET ? json_new_bool(create) : TAKE(c->what));
 }
 
 static void call_for_account(struct mirror *m, struct entry *e, struct change *c, json *args)
@@ -216,27 +227,64 @@ static json *call_new(struct mirror *m, struct entry *e, struct change *c)
 	return call;
 }
 
+/* True: confluent has all changes of nodes that came with this change of a group, or before it. */
+static bool nodes_have_left(const struct mirror *m, const struct entry *group)
+{
+	for (int q = QUEUE_AWAITED; q <= QUEUE_NODES; q++) {
+		const struct entry *e;
+
+		list_foreach (e, &m->queues[q], queued) {
+			if (e->owed.since <= group->after)
+				return false;
+		}
+	}
+	return m->complete || m->revision > group->after;
+}
+
+static json *call_from(struct mirror *m, enum mirror_queue queue)
+{
+	struct entry *e;
+
+	while ((e = list_first(&m->queues[queue], struct entry, queued)) &&
+		(queue != QUEUE_AFTER_NODES || nodes_have_left(m, e))) {
+		CLEANUP(change_done) struct change c = change_of(m, e);
+
+		if (c.step != STEP_NONE)
+			return call_new(m, e, &c);
+		mirror_settle(m, e);
+	}
+	return NULL;
+}
+
+/* The queues from QUEUE_URGENT on take turns. */
+static json *call_in_turn(struct mirror *m)
+{
+	json *call = NULL;
+
+	m->passed = 0;
+	for (int i = QUEUE_URGENT; i < QUEUES && !call; i++) {
+		m->turn = m->turn + 1 < QUEUES ? MAX(m->turn + 1, QUEUE_URGENT) : QUEUE_URGENT;
+		call = call_from(m, m->turn);
+	}
+	return call;
+}
+
 json *mirror_next(struct mirror *m, usec_t now)
 {
 	struct entry *e;
+	json *call;
 
 	while ((e = list_first(&m->handovers, struct entry, step)) && e->console_at <= now) {
 		list_del(&e->step);
 		e->console_at = 0;
-		mirror_touch(m, e);
+		mirror_touch_moved(m, e);
 	}
-	for (int q = 0; q < QUEUES; q++) {
-		if (q == QUEUE_AFTER_NODES && !m->complete)
-			continue;
-		while ((e = list_first(&m->queues[q], struct entry, queued))) {
-			CLEANUP(change_done) struct change c = change_of(m, e);
-
-			if (c.step != STEP_NONE)
-				return call_new(m, e, &c);
-			mirror_settle(m, e);
-		}
-	}
-	return NULL;
+	call = call_from(m, QUEUE_BEFORE_NODES);
+	if (!call && m->passed++ == PASSES_MAX)
+		call = call_in_turn(m);
+	for (int q = QUEUE_AWAITED; q <= QUEUE_URGENT && !call; q++)
+		call = call_from(m, q);
+	return call ? call : call_in_turn(m);
 }
 
 static void call_applied(struct mirror *m, struct entry *e)
@@ -250,7 +298,7 @@ static void call_applied(struct mirror *m, struct entry *e)
 		e->failures = 0;
 	/* comparing it once more would double the cost of a failover */
 	if (e->sent_all)
-		list_del(&e->queued);
+		mirror_settle(m, e);
 	if (!mirror_has_console(node))
 		return;
 	e->gained = false;
@@ -259,12 +307,28 @@ static void call_applied(struct mirror *m, struct entry *e)
 		list_add_tail(&m->consoles, &e->step);
 }
 
+static void call_failed(struct mirror *m, struct entry *e)
+{
+	if (m->n_batch == 1)
+		e->failures++;
+	if (e->failures == FAILURES_MAX && e->begun && e->later.queue != QUEUES) {
+		/* what was refused is out of date; the next attempt waits for its turn */
+		e->failures = 1;
+		mirror_settle(m, e);
+		return;
+	}
+	m->refused += e->failures == FAILURES_MAX;
+	mirror_restart(e);
+}
+
 void mirror_done(struct mirror *m, bool applied)
 {
-	for (size_t i = 0; applied && i < m->n_batch; i++)
-		call_applied(m, m->batch[i]);
-	if (!applied && m->n_batch == 1)
-		m->refused += ++m->batch[0]->failures == FAILURES_MAX;
+	for (size_t i = 0; i < m->n_batch; i++) {
+		if (applied)
+			call_applied(m, m->batch[i]);
+		else
+			call_failed(m, m->batch[i]);
+	}
 	m->batch_max = applied ? MIN(2 * m->batch_max, MIRROR_CALL_MAX) : MAX(m->n_batch / 2, 1);
 	mirror_forget_call(m);
 }

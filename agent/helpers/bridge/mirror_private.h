@@ -9,10 +9,24 @@
 #include "bridge/mirror.h"
 #include "model/db_table.h"
 
-/* A node can only join a group that exists, and a group can only go, or become dynamic, when its nodes have left. Users
- * come after nodes, too. QUEUE_OVERLAY has nodes of which only this member's additions change: they may be all, and a node
- * that is being deployed must not wait behind them. */
-enum mirror_queue { QUEUE_BEFORE_NODES, QUEUE_NODES, QUEUE_AFTER_NODES, QUEUE_OVERLAY, QUEUES };
+enum mirror_queue {
+	QUEUE_BEFORE_NODES, /* members and groups: a node can only join a group that exists */
+	QUEUE_AWAITED,
+	QUEUE_URGENT, /* accounts, and nodes that move or are deployed */
+	QUEUE_NODES,
+	QUEUE_AFTER_NODES, /* a group can only go, or become dynamic, when its nodes have left */
+	QUEUE_OVERLAY,	   /* nodes of which only this member's additions change; they may be all */
+	QUEUES
+};
+
+/* Why an entry is queued. */
+struct debt {
+	enum mirror_queue queue;
+	int64_t since; /* confluent has the entry as of this revision; INT64_MAX: as of the last one */
+	int64_t ticket; /* the first one that waits for it; INT64_MAX: none does */
+	bool switches;	/* consoles or serving */
+};
+#define DEBT_NONE ((struct debt){QUEUES, INT64_MAX, INT64_MAX, false})
 
 /* Entries are kept as texts, which take a fifth of the memory of trees. */
 struct entry {
@@ -21,16 +35,19 @@ struct entry {
 	char *wanted;  /* from the agent; NULL: it does not exist */
 	char *given;   /* to confluent; NULL: it does not have it */
 	char *sent;    /* what `given` becomes if the call that is under way is applied */
-	bool sent_all; /* that call gives it its whole view, which has not changed since */
+	bool sent_all; /* that call gives it the rest of its view */
+	bool begun;    /* calls are giving it its view */
+	char *goal;    /* that view, if it has changed since and takes further calls */
 	unsigned listing;
 	struct list queued; /* wanted and given may differ */
-	enum mirror_queue queue;
-	int64_t since;	   /* they did not as of this revision */
-	unsigned failures; /* of calls for this entry alone, since it last changed */
-	unsigned number;   /* of a member; it makes its address */
+	struct debt owed;   /* while it is queued */
+	struct debt later;  /* while `begun`: the part of it that those calls leave */
+	int64_t after;	    /* in QUEUE_AFTER_NODES: the revision at which it was added */
+	unsigned failures;  /* of calls for this entry alone */
+	unsigned number;    /* of a member; it makes its address */
 	/* nodes */
 	bool own;
-	bool referred;	   /* by a node of this member */
+	unsigned referred; /* by so many attributes of this member's nodes */
 	bool gained;	   /* its console has to be opened */
 	struct list step;  /* in `handovers` or `consoles` */
 	usec_t console_at; /* end of its handover; 0: there is none */
@@ -43,7 +60,7 @@ struct mirror {
 	struct table tables[MIRROR_AREAS];
 	unsigned listings[MIRROR_AREAS];
 	struct list queues[QUEUES], handovers, consoles;
-	int64_t revision;
+	int64_t revision, ticket;
 	bool complete; /* nothing was put since mirror_complete() */
 	bool allow_consoles, allow_serving;
 	json *attributes; /* NULL: not known yet */
@@ -53,6 +70,8 @@ struct mirror {
 	struct entry *batch[MIRROR_CALL_MAX];
 	size_t n_batch, batch_max;
 	uint64_t calls;
+	unsigned passed;	/* calls in a row that went ahead of the other queues */
+	enum mirror_queue turn; /* of those, the one that had the last call */
 	struct {
 		char *path;
 		char *attribute; /* NULL: the probe is about the entry itself */
@@ -73,7 +92,12 @@ struct entry *mirror_each(const struct mirror *m, enum mirror_area area, const s
 void mirror_touch(struct mirror *m, struct entry *e);
 /* The same for a node whose data have not changed. */
 void mirror_touch_overlay(struct mirror *m, struct entry *e);
-/* Takes it from its queue, and frees it if nobody has it any more. */
+/* The same for a node whose console is opened or closed, because it has another manager. */
+void mirror_touch_moved(struct mirror *m, struct entry *e);
+/* The next call for the entry begins anew, with its present view. */
+void mirror_restart(struct entry *e);
+/* Its calls are over. Takes it from its queue, and queues it again if it has changed meanwhile. Frees it if nobody has it any
+ * more. */
 void mirror_settle(struct mirror *m, struct entry *e);
 void mirror_forget_call(struct mirror *m);
 

@@ -183,6 +183,7 @@ static void view_load_entry(struct mirror *m, struct entry *e, json *area, bool 
 	e->given = gone ? xstrdup("{}") : entry_print(view);
 	e->failures = 0;
 	list_del(&e->queued);
+	mirror_restart(e);
 	(view && e->area == MIRROR_NODES ? mirror_touch_overlay : mirror_touch)(m, e);
 }
 

@@ -67,6 +67,16 @@ static int work_check_name(const struct work *w, const char *name)
 		       : err_set(w->err, -EINVAL, "a name must not be empty, or have '/'");
 }
 
+static void work_need(struct work *w, const char *name)
+{
+	CLEANUP(freep) char *account = xasprintf("%s/%s", w->folder, name);
+
+	if (text_eq(w->folder, "nodegroups") || json_count(w->ret->needs) == MIRROR_CALL_MAX)
+		json_free(TAKE(w->ret->needs));
+	if (w->ret->needs)
+		json_add_str(w->ret->needs, work_on_nodes(w) ? name : account);
+}
+
 /* Takes the parameters. */
 static int work_add(struct work *w, const char *operation, const char *name, const char *suffix,
 	json *parameters)
@@ -79,6 +89,7 @@ static int work_add(struct work *w, const char *operation, const char *name, con
 		json_wipe(parameters);
 		return rc;
 	}
+	work_need(w, name);
 	/* in a noderange a name with '-' may be a range */
 	joins = work_on_nodes(w) && w->names.len > 0 && w->names.len < NAMES_MAX &&
 		!strchr(name, '-') && !strchr(buf_cstr(&w->names), '-') &&
@@ -245,6 +256,8 @@ static int set_one(struct work *w, const json *attributes, bool create)
 	if (rc < 0)
 		return rc;
 	parameters = work_parameters(w, attributes, claim);
+	if (claim || hash)
+		work_need(w, name);
 	if (claim)
 		json_set_str(work_operation(w, "claim"), "noderange", name);
 	if (hash) {
@@ -329,6 +342,7 @@ static int rename_objects(struct work *w)
 		rc = work_check_name(w, json_text(at));
 		if (rc < 0)
 			break;
+		work_need(w, json_text(at));
 		parameters = json_new_object();
 		json_set_str(parameters, "rename", json_text(at));
 		rc = work_add(w, "update", json_name(at), "/attributes/rename", parameters);
@@ -371,8 +385,7 @@ static json *account_parameters(const json *attributes)
 	{
 		bool scalar = json_as_number(at, &number) || json_as_bool(at, &truth);
 
-		json_set(
-			parameters, json_name(at), scalar ? value_text("", at) : json_clone(at));
+		json_set(parameters, json_name(at), scalar ? value_text("", at) : json_clone(at));
 	}
 	return parameters;
 }
@@ -455,11 +468,13 @@ int translate(const json *call, const char *member, const struct mirror *mirror,
 		return err_set(err, -EINVAL,
 			"confluent can change only nodes, groups and users of this collective; "
 			"for anything else use the command collective");
-	*ret = (struct translation){.requests = json_new_array()};
+	*ret = (struct translation){.requests = json_new_array(), .needs = json_new_array()};
 	err_set(err, 0, "the arguments of %s are invalid", verb);
 	rc = translate_as(row, json_get(call, "args"), &w);
 	buf_done(&w.names);
-	if (rc < 0)
+	if (rc < 0) {
 		json_wipe(TAKE(ret->requests));
+		json_free(TAKE(ret->needs));
+	}
 	return rc < 0 ? -EINVAL : 0;
 }

@@ -13,7 +13,8 @@
 struct mirror;
 
 struct translation {
-	json *requests;	 /* an array; wipe it */
+	json *requests; /* an array; wipe it */
+	json *needs; /* what it changes, as in bridge/message.h; NULL: a group, or many nodes. Free it */
 	bool everywhere; /* the next request that depends on this write may go to any member */
 };
 

@@ -193,5 +193,7 @@ bool db_managed_changed(const struct db *db, struct bitset *ret);
 /* The same for the nodes that were created or deleted, or of which any attribute may have changed, inherited ones
  * included. */
 bool db_touched(const struct db *db, struct bitset *ret);
+/* Adds to *set those of them whose own manager, API key or deployment.* has changed since the last call. */
+void db_touched_urgently(const struct db *db, struct bitset *set);
 
 #endif

@@ -20,6 +20,9 @@ void db_managed_node_changed(struct db *db, const struct db_node *node, const st
 	if (!node->object.exists)
 		return;
 	bitset_add(&db->managed->touched, node->object.number);
+	if (name && (name == db->manager_name || text_starts(name->text, "deployment.") ||
+			    text_eq(name->text, "crypted.selfapikey")))
+		bitset_add(&db->managed->urgent, node->object.number);
 	if (!name || name == db->manager_name ||
 		bitset_has(&db->managed->depending, node->object.number))
 		bitset_add(&db->managed->dirty, node->object.number);
@@ -249,6 +252,12 @@ bool db_touched(const struct db *db, struct bitset *ret)
 	return first;
 }
 
+void db_touched_urgently(const struct db *db, struct bitset *set)
+{
+	bitset_unite(set, &db->managed->urgent);
+	bitset_reset(&db->managed->urgent);
+}
+
 void db_managed_free(struct db_managed *managed)
 {
 	struct table_link *link;
@@ -263,6 +272,7 @@ void db_managed_free(struct db_managed *managed)
 	bitset_done(&managed->depending);
 	bitset_done(&managed->changed);
 	bitset_done(&managed->touched);
+	bitset_done(&managed->urgent);
 	bitset_done(&managed->found);
 	free(managed->indexes);
 	free(managed);

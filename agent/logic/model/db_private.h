@@ -116,8 +116,9 @@ struct db_managed {
 	bool asked;	       /* db_managed_changed() was called */
 	struct bitset touched; /* for db_touched() */
 	bool touched_asked;
-	struct bitset found; /* what db_managed_by() returned */
-	uint32_t *indexes;   /* of each node that has a manager, in the nodes of that manager */
+	struct bitset urgent; /* for db_touched_urgently() */
+	struct bitset found;  /* what db_managed_by() returned */
+	uint32_t *indexes;    /* of each node that has a manager, in the nodes of that manager */
 	uint32_t n_indexes;
 };
 

@@ -260,7 +260,8 @@ static void conn_on_stored(int rc, const char *why, struct plan *plan, void *arg
 	}
 	plan_outcome(plan, &outcome);
 	c->state = CONN_BARRIER;
-	c->wait = barrier_wait(c->server->config.barrier, outcome.revision, conn_on_barrier, c);
+	c->wait = barrier_wait_for_node(
+		c->server->config.barrier, outcome.revision, c->handshake.name, conn_on_barrier, c);
 }
 
 static void conn_store(struct conn *c, const struct db *db, uint32_t node)

@@ -19,8 +19,9 @@
 #include "member/member.h"
 #include "model/keys.h"
 
-/* How release 0.2.0 refuses the stream; the channel carries a refusal only as text. */
-#define NO_SERVICE "has no service '" SERVICE_BARRIER "'"
+/* How an older release refuses the stream; the channel carries a refusal only as text. */
+#define NO_SERVICE "has no service '"
+#define NEEDS_MAX  3800 /* bytes; they have to fit into the subject of a stream */
 
 struct barrier {
 	struct barrier_config config;
@@ -35,6 +36,7 @@ struct barrier {
 
 struct barrier_wait {
 	struct rounds_wait wait;
+	json *needs;
 	barrier_done_fn *done;
 	void *arg;
 };
@@ -64,20 +66,51 @@ static void question_on_closed(int rc, const char *why, void *arg)
 	free(q);
 }
 
+/* Returns what the waits need that the member is asked for; NULL: everything. If that is too much for one question, it lowers
+ * the revision that is asked for. */
+static json *question_needs(const struct barrier *b, struct rounds_member *member)
+{
+	CLEANUP(json_freep) json *needs = json_new_array();
+	const struct barrier_wait *w;
+	const json *need;
+	int64_t lowest = INT64_MAX;
+	size_t size = 0;
+
+	list_foreach (w, &b->rounds.waits, wait.link) {
+		int64_t revision = w->wait.revision;
+
+		if (w->wait.local || revision <= member->confirmed || revision > member->asked)
+			continue;
+		lowest = MIN(lowest, revision);
+		json_foreach(need, w->needs) size += strlen(json_text(need)) + strlen("\"\",");
+		if (w->needs && size <= NEEDS_MAX) {
+			json_foreach(need, w->needs) json_add_str(needs, json_text(need));
+		} else if (w->needs && revision > lowest) {
+			member->asked = revision - 1;
+		} else {
+			return NULL;
+		}
+	}
+	return json_first(needs) ? TAKE(needs) : NULL;
+}
+
 static void question_ask(struct barrier *b, struct rounds_member *member)
 {
 	static const struct link_stream_ops ops = {
 		.readable = discard, .closed = question_on_closed};
 	CLEANUP(json_freep) json *subject = json_new_object();
 	struct question *q = xcalloc(1, sizeof(*q));
+	json *needs = question_needs(b, member);
 	struct err err = {""};
 	int rc;
 
 	*q = (struct question){.barrier = b, .member = member};
 	member->question = q;
-	json_set_str(subject, "service", SERVICE_BARRIER);
+	json_set_str(subject, "service", b->config.pacing ? SERVICE_PACE : SERVICE_BARRIER);
 	json_set_i64(subject, "revision", member->asked);
 	json_set_bool(subject, "patient", true);
+	if (needs)
+		json_set(subject, "needs", needs);
 	rc = channel_open(&q->stream, b->config.channel, member->name, subject, &ops, q, &err);
 	if (rc < 0)
 		question_on_closed(rc, err.text, q);
@@ -107,15 +140,17 @@ static void detour_on_key(const struct store_kv *kv, void *arg)
 	list_foreach (m, &b->rounds.members, link) {
 		if (text_eq(text_after(kv->key, KEY_BARRIER), m->name) &&
 			json_i64(record, "has", &revision, NULL) == 0 &&
-			revision < kv->mod_revision)
+			revision < kv->mod_revision) {
+			m->whole = revision;
 			m->confirmed = MAX(m->confirmed, revision);
+		}
 	}
 	if (json_i64(json_get(record, "asks"), member_name(b->config.member), &revision, NULL) <
 			0 ||
 		revision <= b->heard || revision >= kv->mod_revision)
 		return;
 	b->heard = revision;
-	b->config.asked(revision, true, b->config.arg);
+	b->config.asked(revision, NULL, true, b->config.arg);
 }
 
 static void detour_write(struct barrier *b, int64_t applied)
@@ -156,7 +191,7 @@ static void barrier_end_wait(struct rounds_wait *ended, bool complete)
 
 	list_del(&ended->link);
 	wait->done(complete, wait->arg);
-	free(wait);
+	barrier_forget(wait);
 }
 
 static void barrier_log_timeout(struct barrier *b, const struct rounds_action *action)
@@ -164,7 +199,7 @@ static void barrier_log_timeout(struct barrier *b, const struct rounds_action *a
 	char duration[NUM_DURATION_MAX];
 	unsigned left_out;
 
-	if (action->wait->local ||
+	if (action->wait->local || b->config.pacing ||
 		!log_limit_pass(&b->timeouts, loop_now(b->config.loop), &left_out))
 		return;
 	log_warning("bridge",
@@ -186,6 +221,7 @@ static void barrier_on_timer(void *arg)
 	rounds_set_members(&b->rounds, names, config->members(names, ROSTER_MAX, config->arg));
 	do {
 		applied = config->applied ? config->applied(config->arg) : INT64_MAX;
+		b->rounds.narrow = config->needed ? config->needed(config->arg) : 0;
 		step = rounds_next(&b->rounds, applied, loop_now(config->loop), &action);
 		if (step == ROUNDS_TIMEOUT)
 			barrier_log_timeout(b, &action);
@@ -207,26 +243,38 @@ void barrier_changed(struct barrier *barrier)
 		loop_timer_after(barrier->timer, 0);
 }
 
-static struct barrier_wait *barrier_add(
-	struct barrier *barrier, int64_t revision, bool patient, barrier_done_fn *done, void *arg)
+static struct barrier_wait *barrier_add(struct barrier *barrier, int64_t revision,
+	const json *needs, bool patient, barrier_done_fn *done, void *arg)
 {
 	const struct barrier_config *config = &barrier->config;
 	struct barrier_wait *wait = xcalloc(1, sizeof(*wait));
 
-	*wait = (struct barrier_wait){.done = done, .arg = arg};
+	*wait = (struct barrier_wait){
+		.needs = needs ? json_clone(needs) : NULL, .done = done, .arg = arg};
+	wait->wait.narrow = needs;
 	wait->wait.revision = revision;
 	wait->wait.begun = loop_now(config->loop);
 	rounds_add(&barrier->rounds, &wait->wait);
 	barrier_changed(barrier);
 	if (config->asked)
-		config->asked(revision, patient, config->arg);
+		config->asked(revision, needs, patient, config->arg);
 	return wait;
 }
 
-struct barrier_wait *barrier_wait(
-	struct barrier *barrier, int64_t revision, barrier_done_fn *done, void *arg)
+struct barrier_wait *barrier_wait(struct barrier *barrier, int64_t revision, const json *needs,
+	barrier_done_fn *done, void *arg)
 {
-	return barrier_add(barrier, revision, true, done, arg);
+	rounds_reopen(&barrier->rounds, revision);
+	return barrier_add(barrier, revision, needs, true, done, arg);
+}
+
+struct barrier_wait *barrier_wait_for_node(struct barrier *barrier, int64_t revision,
+	const char *node, barrier_done_fn *done, void *arg)
+{
+	CLEANUP(json_freep) json *needs = json_new_array();
+
+	json_add_str(needs, node);
+	return barrier_wait(barrier, revision, needs, done, arg);
 }
 
 void barrier_forget(struct barrier_wait *wait)
@@ -234,6 +282,7 @@ void barrier_forget(struct barrier_wait *wait)
 	if (!wait)
 		return;
 	list_del(&wait->wait.link);
+	json_free(wait->needs);
 	free(wait);
 }
 
@@ -253,13 +302,15 @@ int barrier_accept(
 	struct barrier *barrier, struct link_stream *stream, const json *subject, struct err *err)
 {
 	static const struct link_stream_ops ops = {.readable = discard, .closed = answer_on_closed};
+	const json *needs = json_get(subject, "needs");
 	struct barrier_wait *wait;
 	int64_t revision;
 	int rc = json_i64(subject, "revision", &revision, err);
 
 	if (rc < 0)
 		return rc;
-	wait = barrier_add(barrier, revision, json_get(subject, "patient"), answer_on_done, stream);
+	wait = barrier_add(barrier, revision, json_is_array(needs) ? needs : NULL,
+		json_get(subject, "patient"), answer_on_done, stream);
 	wait->wait.local = true;
 	link_stream_take(stream, &ops, wait);
 	return 0;

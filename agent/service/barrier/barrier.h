@@ -5,7 +5,9 @@
  * A question is a stream of the channel without any bytes, which the other member finishes when its confluent has the
  * revision:
  *
- *     {"service":"barrier","revision":"812","patient":true}
+ *     {"service":"barrier","revision":"812","patient":true,"needs":["n1","n7"]}
+ *
+ * With `needs` (bridge/message.h) it may do so as soon as confluent has these entries as of the revision.
  *
  * A member that can't be reached is asked again while it is active, and answers through etcd (barrier/MEMBER). One whose
  * release lacks the service has no confluent that follows it, and counts as done. A member whose confluent is slow or hangs
@@ -32,14 +34,17 @@ struct barrier_config {
 	struct loop *loop;
 	struct channel *channel; /* must outlive the barrier */
 	struct member *member;	 /* likewise; NULL: nothing goes through etcd */
-	usec_t timeout;		 /* member.ttl */
+	bool pacing;	/* it slows writers down: another service, and its timeouts are no error */
+	usec_t timeout; /* member.ttl */
 	/* Stores the names of the other active members, at most max, and returns their number. */
 	unsigned (*members)(const char **ret, unsigned max, void *arg);
 	/* The revision that this server's confluent has. NULL, or INT64_MAX: there is nothing to wait for. */
 	int64_t (*applied)(void *arg);
+	/* The revision up to which it has what `asked` has named. May be NULL. */
+	int64_t (*needed)(void *arg);
 	/* Somebody, here or on another member, begins to wait for this revision. patient false: release 0.3.0, which goes on
 	 * after `timeout` without an answer. May be NULL. */
-	void (*asked)(int64_t revision, bool patient, void *arg);
+	void (*asked)(int64_t revision, const json *needs, bool patient, void *arg);
 	void *arg;
 };
 
@@ -53,9 +58,11 @@ struct barrier *barrier_new(const struct barrier_config *config);
 void barrier_free(struct barrier *barrier);
 
 /* done is called once, from the loop; the wait is gone then. done may begin and forget waits, but must not free the
- * barrier. */
-struct barrier_wait *barrier_wait(
-	struct barrier *barrier, int64_t revision, barrier_done_fn *done, void *arg);
+ * barrier. Copies needs; NULL: everything. */
+struct barrier_wait *barrier_wait(struct barrier *barrier, int64_t revision, const json *needs,
+	barrier_done_fn *done, void *arg);
+struct barrier_wait *barrier_wait_for_node(struct barrier *barrier, int64_t revision,
+	const char *node, barrier_done_fn *done, void *arg);
 /* done is not called any more. NULL is fine. */
 void barrier_forget(struct barrier_wait *wait);
 /* Call it when the result of `applied` or `members` may have changed. NULL is fine. */

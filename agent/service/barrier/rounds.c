@@ -9,6 +9,7 @@
 void rounds_init(struct rounds *r, usec_t timeout)
 {
 	r->timeout = timeout;
+	r->narrow = 0;
 	list_init(&r->waits);
 	list_init(&r->members);
 }
@@ -25,6 +26,18 @@ void rounds_done(struct rounds *r)
 void rounds_add(struct rounds *r, struct rounds_wait *wait)
 {
 	list_add_tail(&r->waits, &wait->link);
+}
+
+void rounds_reopen(struct rounds *r, int64_t revision)
+{
+	struct rounds_member *m;
+
+	list_foreach (m, &r->members, link) {
+		if (revision <= MAX(m->whole, 1))
+			continue;
+		m->confirmed = MIN(m->confirmed, revision - 1);
+		m->asked = MIN(m->asked, revision - 1);
+	}
 }
 
 static struct rounds_member *rounds_member(struct rounds *r, const char *name)
@@ -119,7 +132,8 @@ enum rounds_step rounds_next(
 	*ret = (struct rounds_action){.wake = USEC_NEVER};
 	list_foreach (wait, &r->waits, link) {
 		struct rounds_member *late = wait->local ? NULL : rounds_late(r, wait->revision);
-		bool complete = !late && applied >= wait->revision;
+		bool complete =
+			!late && MAX(applied, wait->narrow ? r->narrow : 0) >= wait->revision;
 		usec_t until = usec_add(wait->begun, r->timeout);
 
 		if (complete || now >= until) {

@@ -28,7 +28,8 @@ struct rounds_wait {
 	struct list link;
 	int64_t revision;
 	usec_t begun;
-	bool local; /* for this server's confluent only */
+	bool local;  /* for this server's confluent only */
+	bool narrow; /* it needs only some entries of the revision */
 };
 
 struct rounds_member {
@@ -36,6 +37,7 @@ struct rounds_member {
 	char name[NAME_MAX_LEN + 1];
 	bool active;
 	int64_t confirmed; /* the caller raises it for an answer through etcd */
+	int64_t whole;	   /* and this one, since such an answer is about all entries */
 	int64_t asked;	   /* revision of the open question; 0: none */
 	int64_t owed;	   /* revision of the last question, until one is confirmed; 0: none */
 	usec_t owed_since;
@@ -47,6 +49,7 @@ struct rounds_member {
 struct rounds {
 	struct list waits, members;
 	usec_t timeout;
+	int64_t narrow; /* set by the caller: this server's confluent satisfies narrow waits up to this revision */
 };
 
 enum rounds_step {
@@ -66,6 +69,8 @@ struct rounds_action {
 void rounds_init(struct rounds *r, usec_t timeout);
 void rounds_done(struct rounds *r);
 void rounds_add(struct rounds *r, struct rounds_wait *wait);
+/* Call it for a wait that is not local: questions that were asked before it began did not name its entries. */
+void rounds_reopen(struct rounds *r, int64_t revision);
 /* The active members, without this one. */
 void rounds_set_members(struct rounds *r, const char *const *names, unsigned n);
 void rounds_answered(struct rounds_member *member, bool confirmed, usec_t now);

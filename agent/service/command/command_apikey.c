@@ -75,8 +75,8 @@ static void apikey_on_written(struct command *cmd, int rc, const char *why, stru
 		apikey_reply(cmd, key->everywhere);
 	} else {
 		plan_outcome(plan, &outcome);
-		key->wait =
-			barrier_wait(*cmd->env->barrier, outcome.revision, apikey_on_barrier, cmd);
+		key->wait = barrier_wait_for_node(
+			*cmd->env->barrier, outcome.revision, key->node, apikey_on_barrier, cmd);
 	}
 }
 

@@ -30,7 +30,7 @@
 #include "model/db.h"
 
 #define SLICE	  (4 * USEC_PER_MSEC)
-#define CONGESTED ((size_t)1 << 20)
+#define CONGESTED ((size_t)64 << 10) /* what somebody waits for is queued behind this much */
 #define RETRY	  (100 * USEC_PER_MSEC)
 /* A confluent whose bridge is away keeps its consoles and makes offers from old data. After this long it is shut down; it
  * then waits for its leader before it does either. */
@@ -40,10 +40,20 @@
 struct sync {
 	struct list link;
 	struct follow *follow;
-	int64_t id, revision;
+	int64_t id, revision, ticket;
+	json *needs; /* NULL: everything */
 	bool everywhere;
 	usec_t expires; /* the bridge has given up by then */
 	struct barrier_wait *wait;
+};
+
+/* The entries that a question of the barrier has named. */
+struct demand {
+	struct list link;
+	int64_t revision;
+	int64_t ticket; /* 0: the cache lacks the revision, or the link is new */
+	json *needs;
+	usec_t expires; /* nobody waits any more by then */
 };
 
 bool follow_is(const struct follow *f, enum bridge_state state)
@@ -71,6 +81,7 @@ static void sync_free(struct sync *s)
 {
 	barrier_forget(s->wait);
 	list_del(&s->link);
+	json_free(s->needs);
 	free(s);
 }
 
@@ -85,6 +96,7 @@ static void sync_on_done(bool complete, void *arg)
 
 		json_set_i64(synced, "id", s->id);
 		json_set_i64(synced, "revision", s->revision);
+		json_set_i64(synced, "ticket", s->ticket);
 		follow_send(synced, s->follow);
 	} else {
 		loop_defer_schedule(s->follow->work);
@@ -102,6 +114,8 @@ static void follow_on_sync(struct follow *f, const json *message)
 	s->expires = loop_now(f->supply.loop) + SYNC_TIMEOUT;
 	list_add_tail(&f->syncs, &s->link);
 	s->everywhere = message_flag(message, "everywhere");
+	if (json_at(message, "needs"))
+		s->needs = json_clone(json_at(message, "needs"));
 }
 
 /* A copy that is still being loaded may lack a write that the last run has answered. */
@@ -114,17 +128,47 @@ static void follow_start_syncs(struct follow *f, const struct db *db)
 			continue;
 		if (!s->revision)
 			s->revision = db_revision(db);
+		if (s->needs && !s->ticket)
+			s->ticket = view_await(f->view, s->needs);
 		if (s->everywhere)
-			s->wait = barrier_wait(*f->config.barrier, s->revision, sync_on_done, s);
+			s->wait = barrier_wait(
+				*f->config.barrier, s->revision, s->needs, sync_on_done, s);
 		else
 			sync_on_done(true, s);
 	}
 }
 
+static void demand_free(struct demand *d)
+{
+	list_del(&d->link);
+	json_free(d->needs);
+	free(d);
+}
+
+static void follow_check_demands(struct follow *f, usec_t now)
+{
+	int64_t awaited = message_number(f->status, "awaited");
+	struct demand *d, *next;
+
+	list_foreach_safe (d, next, &f->demands, link) {
+		bool met = (d->ticket && d->ticket <= awaited) || d->revision <= follow_applied(f);
+
+		if (met || now >= d->expires) {
+			f->satisfied = met ? MAX(f->satisfied, d->revision) : 0;
+			demand_free(d);
+		} else if (!d->ticket && f->status && d->revision <= f->facts.cached) {
+			d->ticket = view_await(f->view, d->needs);
+		}
+	}
+}
+
 static void follow_unlink(struct follow *f)
 {
+	struct demand *d;
 	struct sync *s;
 
+	list_foreach (d, &f->demands, link)
+		d->ticket = 0;
 	while ((s = list_first(&f->syncs, struct sync, link)))
 		sync_free(s);
 	stream_free(TAKE(f->link));
@@ -183,7 +227,8 @@ static void follow_on_drained(void *arg)
 
 static void follow_link(struct follow *f, usec_t now)
 {
-	static const struct stream_limits limits = {.receive = CONGESTED, .send = (size_t)1 << 30};
+	static const struct stream_limits limits = {
+		.receive = (size_t)1 << 20, .send = (size_t)1 << 30};
 	static const struct stream_ops ops = {.readable = follow_on_readable,
 		.drained = follow_on_drained,
 		.closed = follow_on_closed};
@@ -270,6 +315,9 @@ static void follow_supply_view(struct follow *f, usec_t now)
 	f->facts.was_current &= now < f->facts.lease_end;
 	f->facts.stale_since = db && age.current ? 0 : usec_max(db ? now - age.age : 0, 1);
 	f->facts.cached = db ? db_revision(db) : 0;
+	if (db && f->facts.was_current)
+		follow_start_syncs(f, db);
+	follow_check_demands(f, now);
 	if (!db || !f->status)
 		return;
 	if (age.current && !uuid && !f->dropped)
@@ -290,8 +338,6 @@ static void follow_supply_view(struct follow *f, usec_t now)
 	}
 	follow_send_view(f, db, now + SLICE);
 	f->facts.was_current |= f->sent && age.current && follow_has_caught_up(f);
-	if (f->sent && f->facts.was_current)
-		follow_start_syncs(f, db);
 }
 
 /* Returns when it has to be called again. */
@@ -312,6 +358,8 @@ static usec_t follow_allow(struct follow *f, usec_t now)
 	f->facts.absent = follow_is(f, BRIDGE_ABSENT);
 	f->facts.revision = message_number(f->status, "revision");
 	f->facts.applied = message_number(f->status, "applied");
+	f->facts.needed = follow_needed(f);
+	f->facts.switched = follow_is(f, BRIDGE_FOLLOWING) && message_flag(f->status, "switched");
 	f->facts.silent_since = message_number(f->status, "silent");
 	f->facts.idle = follow_is(f, BRIDGE_FOLLOWING) ? !message_flag(f->status, "busy")
 						       : !follow_is(f, BRIDGE_WAITING);
@@ -412,13 +460,33 @@ int64_t follow_applied(const struct follow *f)
 	return f->shut_down && !f->shutdown ? INT64_MAX : permit_confirmed(&f->facts);
 }
 
-void follow_asked(struct follow *f, int64_t revision, bool patient)
+int64_t follow_needed(const struct follow *f)
 {
+	int64_t revision = f->satisfied;
+	const struct demand *d;
+
+	list_foreach (d, &f->demands, link)
+		revision = MIN(revision, d->revision - 1);
+	return revision;
+}
+
+void follow_asked(struct follow *f, int64_t revision, const json *needs, bool patient)
+{
+	usec_t now = loop_now(f->supply.loop);
+
 	if (f->shut_down)
 		f->promised = MAX(f->promised, revision);
 	if (revision <= follow_applied(f))
 		return;
-	permit_asked(&f->facts, revision, patient, loop_now(f->supply.loop));
+	if (needs) {
+		struct demand *d = xcalloc(1, sizeof(*d));
+
+		*d = (struct demand){.revision = revision,
+			.needs = json_clone(needs),
+			.expires = now + 2 * f->facts.ttl};
+		list_add_tail(&f->demands, &d->link);
+	}
+	permit_asked(&f->facts, revision, patient, now);
 	loop_defer_schedule(f->work);
 }
 
@@ -459,9 +527,12 @@ static void follow_drop_nodes(void *self)
 static void follow_free(void *self)
 {
 	struct follow *f = self;
+	struct demand *d;
 
 	*f->config.self = NULL;
 	follow_unlink(f);
+	while ((d = list_first(&f->demands, struct demand, link)))
+		demand_free(d);
 	program_conn_free(f->shutdown);
 	loop_defer_free(f->work);
 	loop_timer_free(f->timer);
@@ -486,6 +557,7 @@ struct supply follow_supply(const struct supply_config *supply, void *arg)
 		.chosen = follow_on_key_chosen,
 		.arg = f});
 	list_init(&f->syncs);
+	list_init(&f->demands);
 	f->starting = true;
 	f->facts.started = f->unlinked_at = f->since = loop_now(supply->loop);
 	f->facts.ttl = f->config.conf->member.ttl;

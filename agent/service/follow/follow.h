@@ -10,6 +10,7 @@
 #include <sys/types.h>
 
 #include "hardware/supply.h"
+#include "wire/json.h"
 
 struct barrier;
 struct conf;
@@ -34,8 +35,9 @@ struct follow_config {
 
 /* A supply_new_fn; arg is a struct follow_config, which is copied. */
 struct supply follow_supply(const struct supply_config *supply, void *arg);
-/* For barrier_config.applied and .asked. */
+/* For barrier_config.applied, .needed and .asked. */
 int64_t follow_applied(const struct follow *follow);
-void follow_asked(struct follow *follow, int64_t revision, bool patient);
+int64_t follow_needed(const struct follow *follow);
+void follow_asked(struct follow *follow, int64_t revision, const json *needs, bool patient);
 
 #endif

@@ -11,6 +11,7 @@
 #include "base/text.h"
 #include "bridge/message.h"
 #include "follow/view.h"
+#include "io/loop.h"
 #include "model/db.h"
 #include "noderange/noderange.h"
 
@@ -19,12 +20,17 @@
 #define WAIT_UNKNOWN (3 * USEC_PER_SEC)
 
 static usec_t follow_node_wait(
-	const struct follow *f, const struct db *db, const char *node, bool any_member)
+	struct follow *f, const struct db *db, const char *node, bool any_member)
 {
 	uint32_t number;
 
-	if (view_changed_at(f->view, db, node) > message_number(f->status, "applied"))
+	if (!view_has_arrived(f->view, db, node, f->status)) {
+		if (f->sent && view_awaits(f->view)) {
+			f->sent = false;
+			loop_defer_schedule(f->work);
+		}
 		return WAIT_KNOWN;
+	}
 	/* who has sent the request may know of a move that this copy lacks */
 	return any_member || (db_node_find(db, node, &number) &&
 				     db_managed_is(db, number, f->supply.member))
@@ -34,7 +40,7 @@ static usec_t follow_node_wait(
 
 usec_t follow_wait(void *self, const char *path)
 {
-	const struct follow *f = self;
+	struct follow *f = self;
 	const struct api_database *database = f->supply.database;
 	const char *range = text_after(path, "/noderange/"), *one = text_after(path, "/nodes/");
 	const char *text = range ? range : one;
@@ -53,7 +59,8 @@ usec_t follow_wait(void *self, const char *path)
 		return WAIT_KNOWN;
 	if (!f->facts.was_current)
 		return 0;
-	if (text && strstr(text, "/console/") && message_flag(f->status, "busy"))
+	if (text && strstr(text, "/console/") && message_flag(f->status, "busy") &&
+		!message_flag(f->status, "switched"))
 		return WAIT_UNKNOWN;
 	if (!range || noderange_expand(part, &names, NULL) < 0)
 		return follow_node_wait(f, db, range ? NULL : part, any_member || range);

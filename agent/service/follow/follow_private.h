@@ -24,7 +24,8 @@ struct follow {
 	json *status;	     /* of the bridge on this link; NULL: none yet */
 	struct view *view;
 	bool sent; /* the view is, or the bridge has a newer one */
-	struct list syncs;
+	struct list syncs, demands;
+	int64_t satisfied; /* the highest revision of a demand that confluent has met */
 	struct loop_defer *work;
 	struct loop_timer *timer;
 	usec_t retry_at, unlinked_at, ticked_at, since;

@@ -53,8 +53,8 @@ static void permit_account(struct permit_facts *f)
 {
 	usec_t took;
 
-	f->muted |= f->refused && f->revision > f->refused && f->idle;
-	took = awaited_confirm(&f->awaited, permit_confirmed(f), f->now);
+	f->muted |= f->refused && f->revision > f->refused && (f->idle || f->switched);
+	took = awaited_confirm(&f->awaited, MAX(permit_confirmed(f), f->needed), f->now);
 	awaited_confirm(&f->impatient, permit_confirmed(f), f->now);
 	if (took != USEC_NEVER)
 		f->slow = took <= PERMIT_PROMPT ? 0 : f->slow + took;

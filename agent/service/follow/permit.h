@@ -41,7 +41,9 @@ struct permit_facts {
 	int64_t cached;	    /* the revision of the copy */
 	/* As the bridge reports them; without one it is idle, and the rest is 0. */
 	int64_t revision, applied;
-	bool idle; /* confluent has its whole view, or serves nobody before it has */
+	int64_t needed; /* confluent has the entries that questions up to this revision have named */
+	bool switched;	/* it serves nodes only as allowed */
+	bool idle;	/* confluent has its whole view, or serves nobody before it has */
 	usec_t silent_since;
 	/* Kept by the functions below. */
 	struct permit_awaited awaited, impatient;

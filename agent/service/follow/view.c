@@ -24,6 +24,7 @@ struct view_node {
 	char *name; /* NULL: nothing */
 	uint64_t sum;
 	int64_t revision;
+	int64_t ticket; /* that covers it; 0: none does */
 };
 
 struct view {
@@ -32,13 +33,20 @@ struct view {
 	struct hash_key key;
 	struct view_node *nodes;
 	size_t n_nodes;
-	struct bitset pending, failed;
-	uint32_t next; /* where the search in `pending` goes on */
+	struct bitset pending;	    /* nodes that are not sent */
+	struct bitset urgent, pass; /* parts of them */
+	struct bitset failed;
+	uint32_t next_urgent; /* where the search in `urgent` goes on */
+	json *needs;	      /* of the next ticket; NULL: none is due */
+	int64_t ticket;
 	struct err trouble;
 	uint64_t sums[MIRROR_AREAS]; /* of the areas that are sent whole */
 	uint64_t accounts;	     /* their version */
 	bool begun, listing, alone, dropped;
+	bool hurries;			    /* the node that is being sent is urgent */
+	bool unconfirmed;		    /* something was sent since the last `complete` */
 	int64_t updated, complete, changed; /* revisions */
+	int64_t passing;		    /* the revision of the present pass; 0: there is none */
 };
 
 static void view_put(
@@ -51,9 +59,11 @@ static void view_put(
 		json_set_str(message, "name", name);
 		json_set_str(message, "entry", entry);
 	}
+	if (v->hurries)
+		json_set_bool(message, "urgent", true);
 	v->send(message, v->arg);
 	v->changed = v->updated;
-	v->complete = 0;
+	v->unconfirmed = true;
 }
 
 /* ---- nodes ---- */
@@ -166,6 +176,10 @@ static void view_send_node(struct view *v, const struct view_source *source, uin
 		v->nodes[v->n_nodes] = (struct view_node){0};
 	}
 	node = &v->nodes[number];
+	v->hurries = bitset_has(&v->urgent, number);
+	bitset_remove(&v->pending, number);
+	bitset_remove(&v->urgent, number);
+	bitset_remove(&v->pass, number);
 	bitset_remove(&v->failed, number);
 	if (!text_eq(node->name, name)) {
 		if (node->name && !db_node_find(db, node->name, &other))
@@ -182,8 +196,39 @@ static void view_send_node(struct view *v, const struct view_source *source, uin
 		view_put(v, "put", MIRROR_NODES, name, b.len ? b.data : NULL);
 		node->sum = sum;
 		node->revision = v->updated;
+		node->ticket = 0;
 	}
+	v->hurries = false;
 	buf_wipe(&b);
+}
+
+static void view_send_needed(struct view *v, const struct view_source *source, const char *name)
+{
+	uint32_t number;
+
+	if (db_node_find(source->db, name, &number)) {
+		if (bitset_has(&v->pending, number))
+			view_send_node(v, source, number);
+		v->nodes[number].ticket = v->ticket;
+		return;
+	}
+	bitset_foreach(number, &v->pending)
+	{
+		if (number < v->n_nodes && text_eq(v->nodes[number].name, name))
+			view_send_node(v, source, number);
+	}
+}
+
+static void view_send_await(struct view *v, const struct view_source *source)
+{
+	json *await = message_new("await");
+	const json *need;
+
+	json_set_i64(await, "ticket", ++v->ticket);
+	json_foreach(need, v->dropped ? NULL : v->needs)
+		view_send_needed(v, source, json_text(need));
+	json_set(await, "needs", TAKE(v->needs));
+	v->send(await, v->arg);
 }
 
 /* ---- the other areas ---- */
@@ -271,6 +316,8 @@ static void view_forget_nodes(struct view *v)
 		free(v->nodes[--v->n_nodes].name);
 	free(TAKE(v->nodes));
 	bitset_done(&v->pending);
+	bitset_done(&v->urgent);
+	bitset_done(&v->pass);
 	bitset_done(&v->failed);
 }
 
@@ -280,8 +327,10 @@ void view_update(struct view *v, const struct view_source *source)
 	bool anew = db_touched(source->db, &touched) || !v->begun ||
 		    v->alone != (source->alone != NULL) || v->dropped != source->dropped;
 	bool newer = v->updated != db_revision(source->db) || !bitset_empty(&touched);
+	uint64_t groups = v->sums[MIRROR_GROUPS];
 
 	v->updated = db_revision(source->db);
+	db_touched_urgently(source->db, &v->urgent);
 	if (anew) {
 		view_forget_nodes(v);
 		v->begun = v->listing = true;
@@ -291,37 +340,79 @@ void view_update(struct view *v, const struct view_source *source)
 	}
 	if (!v->dropped)
 		bitset_unite(&v->pending, anew ? db_nodes(source->db) : &touched);
+	bitset_intersect(&v->urgent, &v->pending);
 	view_send_members(v, source);
 	if (anew || newer)
 		view_send_groups(v, source->db);
 	if (anew || v->accounts != accounts_version(source->accounts))
 		view_send_accounts(v, source);
+	/* the bridge deletes a group after the next `complete`, so the nodes that have left it must come before that */
+	if (anew || groups != v->sums[MIRROR_GROUPS])
+		v->passing = 0;
 }
 
-bool view_send(struct view *v, const struct view_source *source)
+static void view_end_pass(struct view *v, const struct view_source *source)
 {
+	int64_t revision = v->passing;
 	json *complete;
 
-	for (unsigned i = 0; i < NODES_AT_ONCE; i++) {
-		if (!bitset_next(&v->pending, v->next, &v->next) &&
-			!bitset_next(&v->pending, 0, &v->next))
-			break;
-		bitset_remove(&v->pending, v->next);
-		view_send_node(v, source, v->next);
-	}
-	if (!bitset_empty(&v->pending))
-		return false;
+	v->passing = 0;
 	if (v->listing)
 		view_put(v, "end", MIRROR_NODES, NULL, NULL);
 	v->listing = false;
-	if (v->complete == v->updated)
-		return true;
-	v->complete = v->updated;
+	if (v->complete == revision && !v->unconfirmed)
+		return;
+	v->complete = revision;
+	v->unconfirmed = false;
 	complete = message_new("complete");
 	json_set_i64(complete, "revision", v->complete);
 	json_set_str(complete, "uuid", accounts_uuid(source->accounts, NULL));
 	v->send(complete, v->arg);
-	return true;
+}
+
+bool view_send(struct view *v, const struct view_source *source)
+{
+	uint32_t number = 0;
+
+	if (!v->passing) {
+		v->passing = v->updated;
+		bitset_copy(&v->pass, &v->pending);
+	}
+	/* until its end, a listing does not show which nodes are gone */
+	if (v->needs && !v->listing)
+		view_send_await(v, source);
+	for (unsigned i = 0; i < NODES_AT_ONCE; i++) {
+		if (bitset_next(&v->urgent, v->next_urgent, &v->next_urgent) ||
+			bitset_next(&v->urgent, 0, &v->next_urgent))
+			view_send_node(v, source, v->next_urgent);
+		else if (bitset_next(&v->pass, number, &number))
+			view_send_node(v, source, number);
+	}
+	/* urgent nodes do not stop the pass */
+	if (bitset_next(&v->pass, number, &number))
+		view_send_node(v, source, number);
+	if (bitset_empty(&v->pass))
+		view_end_pass(v, source);
+	return !v->passing && v->complete == v->updated && bitset_empty(&v->pending) && !v->needs;
+}
+
+int64_t view_await(struct view *v, const json *needs)
+{
+	const json *need;
+
+	if (!v->needs)
+		v->needs = json_new_array();
+	json_foreach(need, needs)
+	{
+		if (json_text(need))
+			json_add_str(v->needs, json_text(need));
+	}
+	return v->ticket + 1;
+}
+
+bool view_awaits(const struct view *v)
+{
+	return v->needs;
 }
 
 void view_retry(struct view *v)
@@ -334,22 +425,35 @@ const char *view_trouble(const struct view *v)
 	return bitset_empty(&v->failed) ? NULL : v->trouble.text;
 }
 
-int64_t view_changed_at(const struct view *v, const struct db *db, const char *node)
+bool view_has_arrived(struct view *v, const struct db *db, const char *node, const json *status)
 {
+	int64_t applied = message_number(status, "applied");
+	CLEANUP(json_freep) json *needs = NULL;
+	const struct view_node *sent;
 	uint32_t number;
 
-	if (v->complete != db_revision(db))
-		return INT64_MAX;
+	if (v->listing || v->updated != db_revision(db))
+		return false;
 	if (!node)
-		return v->changed;
-	return db_node_find(db, node, &number) && number < v->n_nodes ? v->nodes[number].revision
-								      : 0;
+		return bitset_empty(&v->pending) && v->changed <= applied;
+	if (!db_node_find(db, node, &number))
+		return true;
+	sent = number < v->n_nodes && !bitset_has(&v->pending, number) ? &v->nodes[number] : NULL;
+	if (sent && (sent->revision <= applied || sent->ticket))
+		return sent->revision <= applied ||
+		       sent->ticket <= message_number(status, "awaited");
+	needs = json_new_array();
+	json_add_str(needs, node);
+	view_await(v, needs);
+	return false;
 }
 
 struct view *view_new(void (*send)(json *message, void *arg), void *arg)
 {
 	struct view *v = xcalloc(1, sizeof(*v));
 
+	/* above the tickets that the bridge has had from former views */
+	v->ticket = (int64_t)clock_boot();
 	v->send = send;
 	v->arg = arg;
 	random_bytes(&v->key, sizeof(v->key));
@@ -361,5 +465,6 @@ void view_free(struct view *v)
 	if (!v)
 		return;
 	view_forget_nodes(v);
+	json_free(v->needs);
 	free(v);
 }

@@ -2,6 +2,9 @@
  * struct view: tells the bridge what confluent is to have, as the messages `begin`, `put`, `end` and `complete`
  * (bridge/message.h). Each node has evaluated values and its list of groups, and groups have no attributes: confluent
  * computes inheritance and expressions differently. A new view lists everything, and afterwards only what changes.
+ *
+ * Nodes are sent in passes. A pass has the nodes that had changed when it began, and ends with `complete` for that revision,
+ * however much is written meanwhile. Nodes that are awaited or urgent do not wait for their pass.
  */
 #ifndef FOLLOW_VIEW_H
 #define FOLLOW_VIEW_H
@@ -38,7 +41,12 @@ bool view_send(struct view *view, const struct view_source *source);
 void view_retry(struct view *view);
 /* Why a secret is missing in the view; NULL: none is. */
 const char *view_trouble(const struct view *view);
-/* The revision with which the node last changed, or anything if node is NULL. INT64_MAX: a change is not sent yet. */
-int64_t view_changed_at(const struct view *view, const struct db *db, const char *node);
+/* The next view_send() reports to the bridge that somebody waits for these entries (bridge/message.h). Returns the ticket. */
+int64_t view_await(struct view *view, const json *needs);
+/* True: a ticket has yet to be sent. */
+bool view_awaits(const struct view *view);
+/* True: by this status of the bridge, confluent has the last change of the node, or of anything if node is NULL. Otherwise
+ * the node is awaited from now on. */
+bool view_has_arrived(struct view *view, const struct db *db, const char *node, const json *status);
 
 #endif

@@ -24,6 +24,7 @@ static json *confluent;
 static usec_t now;
 static int64_t revision;
 static unsigned calls, drop;
+static void (*during_call)(void);
 
 static json *parse(const char *text)
 {
@@ -51,13 +52,15 @@ static void model_set(json *area, const char *name, const json *attributes)
 	}
 }
 
-static bool model_takes(const json *entries)
+static bool model_takes(const json *area, const json *entries, const json *create)
 {
 	const json *entry, *group;
+	bool creates = false;
 
+	json_as_bool(create, &creates);
 	json_foreach(entry, entries)
 	{
-		if (json_get(entry, POISON))
+		if (json_get(entry, POISON) || (!creates && !json_get(area, json_name(entry))))
 			return false;
 		json_foreach(group, json_get(entry, "groups"))
 		{
@@ -84,7 +87,8 @@ static void model_call(const json *call)
 		json_remove(area, json_text(first));
 	else if (json_text(first))
 		model_set(area, json_text(first), json_is_object(second) ? second : NULL);
-	json_foreach(at, strstr(function, "set_") && !model_takes(first) ? NULL : first)
+	json_foreach(
+		at, strstr(function, "set_") && !model_takes(area, first, second) ? NULL : first)
 	{
 		if (strstr(function, "set_"))
 			model_set(area, json_name(at), at);
@@ -117,6 +121,8 @@ static bool step(void)
 	if (!call)
 		return false;
 	calls++;
+	if (during_call)
+		during_call();
 	if (drop)
 		drop--;
 	else
@@ -166,6 +172,7 @@ static void setup(void)
 	m = mirror_new("mgt1", "sha512$00", &(struct hash_key){1, 2});
 	now = USEC_PER_SEC;
 	revision = drop = 0;
+	during_call = NULL;
 	put(MIRROR_MEMBERS, "mgt1", "{}");
 	put(MIRROR_MEMBERS, "mgt2", "{}");
 	put(MIRROR_GROUPS, "everything", "{}");
@@ -217,11 +224,11 @@ START_TEST(a_revision_is_applied_only_when_its_call_has_taken_effect)
 	put(MIRROR_NODES, "n1", "{" OWN "}");
 	drop = 1;
 	ck_assert(step());
-	ck_assert_int_lt(mirror_applied(m), revision);
+	ck_assert_int_lt(mirror_progress(m).applied, revision);
 	settle();
-	ck_assert_int_eq(mirror_applied(m), revision);
+	ck_assert_int_eq(mirror_progress(m).applied, revision);
 	ck_assert_str_eq(value("n1", "collective.manager"), "mgt1");
-	ck_assert(mirror_idle(m));
+	ck_assert(mirror_progress(m).idle);
 }
 END_TEST
 
@@ -236,7 +243,7 @@ START_TEST(a_node_is_compared_again_only_if_it_changes_during_its_call)
 	if (_i == 2)
 		mirror_allow(m, false, true);
 	mirror_done(m, true);
-	ck_assert_int_eq(mirror_idle(m), _i == 0);
+	ck_assert_int_eq(mirror_progress(m).idle, _i == 0);
 }
 END_TEST
 
@@ -255,7 +262,7 @@ START_TEST(a_node_that_is_refused_is_found_removed_and_named)
 	ck_assert_ptr_null(json_at(confluent, "nodes/n177"));
 	ck_assert_str_eq(value("n176", "collective.manager"), "mgt2");
 	ck_assert_str_eq(value("n299", "collective.manager"), "mgt2");
-	ck_assert_int_eq(mirror_applied(m), revision);
+	ck_assert_int_eq(mirror_progress(m).applied, revision);
 	put(MIRROR_NODES, "n177", "{" OTHER "}");
 	settle();
 	ck_assert_ptr_null(mirror_refused(m, &n));
@@ -331,14 +338,14 @@ START_TEST(a_change_does_not_wait_for_the_calls_after_a_load)
 	put_nodes(3 * MIRROR_CALL_MAX, "{" OTHER "}");
 	load(false);
 	ck_assert(step());
-	put(MIRROR_NODES, "n2999", "{" OTHER ",\"deployment.profile\":{\"value\":\"p\"}}");
-	ck_assert_int_lt(mirror_applied(m), revision);
+	put(MIRROR_NODES, "n299", "{" OTHER ",\"deployment.profile\":{\"value\":\"p\"}}");
+	ck_assert_int_lt(mirror_progress(m).applied, revision);
 	for (int i = 0; i < 2; i++)
 		ck_assert(step());
-	ck_assert_str_eq(value("n2999", "deployment.profile"), "p");
+	ck_assert_str_eq(value("n299", "deployment.profile"), "p");
 	ck_assert(step());
-	ck_assert_int_eq(mirror_applied(m), revision);
-	ck_assert(!mirror_idle(m));
+	ck_assert_int_eq(mirror_progress(m).applied, revision);
+	ck_assert(!mirror_progress(m).idle);
 }
 END_TEST
 
@@ -382,36 +389,291 @@ START_TEST(a_user_loses_an_attribute)
 }
 END_TEST
 
+/* ---- under a loop of writes ---- */
+
+#define BULK (4 * MIRROR_CALL_MAX)
+
+static const char *bulk_tail; /* further attributes of the nodes */
+
+static void put_bulk(void)
+{
+	CLEANUP(freep)
+	char *entry = xasprintf("{" OTHER ",\"location.row\":{\"value\":\"%lld\"}%s}",
+		(long long)revision, bulk_tail);
+
+	put_nodes(BULK, entry);
+}
+
+/* From now on all of these nodes change during each call. */
+static void begin_bulk(void)
+{
+	bulk_tail = "";
+	put_bulk();
+	put(MIRROR_NODES, "x", "{" OTHER "}");
+	settle();
+	put_bulk();
+	during_call = put_bulk;
+}
+
+static void steps(unsigned n)
+{
+	while (n-- > 0)
+		ck_assert(step());
+}
+
+static void await(const char *needs, int64_t ticket)
+{
+	CLEANUP(json_freep) json *names = parse(needs);
+
+	mirror_await(m, names, ticket);
+}
+
+START_TEST(each_revision_is_applied_although_all_nodes_keep_changing)
+{
+	begin_bulk();
+	for (int round = 0; round < 3; round++) {
+		int64_t written = revision;
+
+		steps(BULK / MIRROR_CALL_MAX);
+		ck_assert_int_ge(mirror_progress(m).applied, written);
+		ck_assert_int_lt(mirror_progress(m).applied, revision);
+	}
+}
+END_TEST
+
+START_TEST(an_attribute_is_cleared_although_another_one_keeps_changing)
+{
+	int64_t written;
+
+	bulk_tail = ",\"deployment.apiarmed\":{\"value\":\"once\"}";
+	put_bulk();
+	settle();
+	bulk_tail = "";
+	put_bulk();
+	written = revision;
+	during_call = put_bulk;
+	steps(3 * BULK / MIRROR_CALL_MAX);
+	ck_assert_int_ge(mirror_progress(m).applied, written);
+	ck_assert_ptr_null(value("n0", "deployment.apiarmed"));
+	ck_assert_ptr_null(value("n511", "deployment.apiarmed"));
+}
+END_TEST
+
+START_TEST(what_somebody_waits_for_is_in_the_next_call)
+{
+	begin_bulk();
+	steps(1);
+	if (_i == 0) {
+		put(MIRROR_NODES, "x", "{" OWN "}");
+	} else if (_i == 1) {
+		put(MIRROR_USERS, "alice", "{\"role\":\"Operator\"}");
+	} else {
+		put(MIRROR_NODES, "x", "{" OTHER "," IPMI "}");
+		if (_i == 2)
+			mirror_hurry(m, "x");
+		else
+			await("[\"x\"]", 7);
+	}
+	steps(1);
+	if (_i == 0)
+		ck_assert_str_eq(value("x", "collective.manager"), "mgt1");
+	else
+		ck_assert_ptr_nonnull(
+			json_at(confluent, _i == 1 ? "users/alice" : "nodes/x/console.method"));
+}
+END_TEST
+
+START_TEST(awaited_nodes_share_a_call_ahead_of_urgent_ones)
+{
+	CLEANUP(json_freep) json *call = NULL;
+
+	begin_bulk();
+	put_nodes(BULK, "{" OWN ",\"location.row\":{\"value\":\"a\"}}");
+	await("[\"n500\",\"gone\",7]", 7);
+	await("[\"n400\"]", 8);
+	ck_assert_int_eq(mirror_progress(m).awaited, 6);
+	call = mirror_next(m, now);
+	ck_assert_uint_eq(json_count(json_next(json_first(json_get(call, "args")))), 2);
+	mirror_done(m, true);
+	ck_assert_int_eq(mirror_progress(m).awaited, 8);
+}
+END_TEST
+
+START_TEST(a_ticket_waits_for_a_change_that_came_during_the_call)
+{
+	put(MIRROR_NODES, "n1", "{" OWN "}");
+	await("[\"n1\"]", 7);
+	json_free(mirror_next(m, now));
+	await("[\"n1\"]", 8);
+	put(MIRROR_NODES, "n1", "{" OWN "," IPMI "}");
+	await("[\"n1\"]", 9);
+	mirror_done(m, _i);
+	ck_assert_int_eq(mirror_progress(m).awaited, _i ? 8 : 6);
+	ck_assert_int_eq(mirror_progress(m).applied, revision - (_i ? 1 : 2));
+	json_free(mirror_next(m, now));
+	mirror_done(m, true);
+	ck_assert_int_eq(mirror_progress(m).awaited, 9);
+}
+END_TEST
+
+START_TEST(an_awaited_user_passes_the_others)
+{
+	put(MIRROR_USERS, "alice", "{\"role\":\"Operator\"}");
+	put(MIRROR_USERS, "bob", "{\"role\":\"Operator\",\"uid\":\"7\"}");
+	await("[\"users/bob\"]", 7);
+	steps(1);
+	ck_assert_int_eq(mirror_progress(m).awaited, 6);
+	steps(1);
+	ck_assert_int_eq(mirror_progress(m).awaited, 7);
+	ck_assert_ptr_null(json_at(confluent, "users/alice"));
+}
+END_TEST
+
+static void put_awaited_and_bulk(void)
+{
+	put_bulk();
+	await("[\"n0\",\"n1\"]", revision);
+	mirror_hurry(m, "n2");
+}
+
+START_TEST(every_queue_has_its_turn_while_somebody_always_waits)
+{
+	int64_t written;
+
+	put(MIRROR_GROUPS, "g", "{}");
+	put(MIRROR_NODES, "own", "{" OWN "," IPMI "}");
+	put(MIRROR_NODES, "member", "{\"groups\":[\"g\"]}");
+	begin_bulk();
+	during_call = put_awaited_and_bulk;
+	put(MIRROR_NODES, "member", "{\"groups\":[]}");
+	put(MIRROR_GROUPS, "g", NULL);
+	mirror_allow(m, false, true);
+	written = revision;
+	ck_assert(!mirror_progress(m).switched);
+	for (calls = 0; mirror_progress(m).applied < written; steps(1)) {
+		ck_assert_uint_lt(calls, 100);
+		if (json_first(json_at(confluent, "nodes/member/groups")))
+			ck_assert_ptr_nonnull(json_at(confluent, "nodegroups/g"));
+	}
+	ck_assert_ptr_null(json_at(confluent, "nodegroups/g"));
+	ck_assert_str_eq(value("own", "console.method"), "");
+	ck_assert(mirror_progress(m).switched);
+}
+END_TEST
+
+static void put_poison(void)
+{
+	CLEANUP(freep) char *entry = xasprintf("{\"" POISON "\":{\"value\":\"%u\"}}", calls);
+
+	put(MIRROR_NODES, "n0", entry);
+}
+
+START_TEST(a_refused_node_that_keeps_changing_holds_up_nothing)
+{
+	int64_t written;
+
+	put_poison();
+	put(MIRROR_NODES, "n1", "{" OWN "}");
+	written = revision;
+	during_call = put_poison;
+	steps(5);
+	ck_assert_int_ge(mirror_progress(m).applied, written);
+	ck_assert_str_eq(value("n1", "collective.manager"), "mgt1");
+}
+END_TEST
+
+START_TEST(a_node_is_shown_as_own_only_while_an_own_one_refers_to_it)
+{
+	const char *const ends[] = {
+		"{" OWN "}", "{" OTHER ",\"power.a.pdu\":{\"value\":\"pdu\"}}", NULL};
+
+	put(MIRROR_NODES, "pdu", "{" IPMI "}");
+	put_nodes(2, "{" OWN ",\"power.a.pdu\":{\"value\":\"pdu\"}}");
+	put(MIRROR_NODES, "n0", ends[_i]);
+	settle();
+	ck_assert(mirror_is_borrowed(m, "pdu"));
+	put(MIRROR_NODES, "n1", ends[_i]);
+	settle();
+	ck_assert(!mirror_is_borrowed(m, "pdu"));
+	ck_assert_ptr_null(value("pdu", "collective.manager"));
+	ck_assert_str_eq(value("pdu", "console.method"), "ipmi");
+}
+END_TEST
+
+static char *wanted[12];
+static int64_t changed_at[ARRAY_SIZE(wanted)];
+static struct hash_key seed;
+
+static unsigned roll(void)
+{
+	seed.k1++;
+	return (unsigned)hash_bytes(&seed, "", 0);
+}
+
+/* A change is awaited at once, with its revision as the ticket, or never. */
+static void put_random(void)
+{
+	unsigned r = roll(), node = r / 16 % ARRAY_SIZE(wanted);
+	CLEANUP(freep) char *name = xasprintf("n%u", node), *needs = xasprintf("[\"n%u\"]", node);
+
+	free(wanted[node]);
+	wanted[node] = r % 6 == 0 ? NULL
+				  : xasprintf("{%s," IPMI ",\"custom.k%u\":{\"value\":\"%lld\"}}",
+					    r & 256 ? OWN : OTHER, r % 5, (long long)revision);
+	put(MIRROR_NODES, name, wanted[node]);
+	changed_at[node] = r & 512 ? revision : -revision;
+	if (r & 512)
+		await(needs, revision);
+}
+
+/* Confluent has the last change of each node for which the mirror says so. */
+static void check_progress(void)
+{
+	struct mirror_progress progress = mirror_progress(m);
+
+	for (unsigned node = 0; node < ARRAY_SIZE(wanted); node++) {
+		CLEANUP(freep) char *name = xasprintf("n%u", node);
+		CLEANUP(json_freep) json *entry = wanted[node] ? parse(wanted[node]) : NULL;
+		int64_t at = changed_at[node];
+
+		if (llabs(at) > progress.applied && (at < 0 || at > progress.awaited))
+			continue;
+		for (char key[] = "custom.k0"; key[8] < '5'; key[8]++)
+			ck_assert_pstr_eq(
+				value(name, key), message_text(json_get(entry, key), "value"));
+	}
+}
+
 /* Changes, calls, dropped calls and loads in any order end with what the agent has said last. */
 START_TEST(random_histories_converge)
 {
-	char *wanted[12] = {0}, name[8];
-	const struct hash_key seed = {(uint64_t)_i, 0};
+	char name[8];
 
+	seed = (struct hash_key){(uint64_t)_i, 0};
+	memset(changed_at, 0, sizeof(changed_at));
 	for (unsigned round = 0; round < 400; round++) {
-		unsigned r = (unsigned)hash_bytes(&seed, &round, sizeof(round)),
-			 node = r / 16 % ARRAY_SIZE(wanted);
+		unsigned r = roll();
 
-		snprintf(name, sizeof(name), "n%u", node);
-		if (r % 16 < 6) {
-			free(wanted[node]);
-			wanted[node] = r % 16 == 0
-					       ? NULL
-					       : xasprintf("{%s," IPMI
-							   ",\"custom.k%u\":{\"value\":\"%u\"}}",
-							 r & 256 ? OWN : OTHER, r % 3, round);
-			put(MIRROR_NODES, name, wanted[node]);
+		if (r % 16 < 5) {
+			put_random();
 		} else if (r % 16 == 6) {
 			mirror_allow(m, r & 256, r & 512);
 		} else if (r % 16 == 7 && r % 5 == 0) {
 			load(r & 256);
+			/* a load without nodes leaves them missing for a while */
+			during_call = NULL;
+			if (r & 256)
+				settle();
 		} else {
 			drop = round % 50 == 0;
 			now += MIRROR_HANDOVER / 4;
+			during_call = r & 256 ? put_random : NULL;
 			step();
+			check_progress();
 		}
 	}
 	drop = 0;
+	during_call = NULL;
 	now += MIRROR_HANDOVER;
 	mirror_allow(m, true, true);
 	settle();
@@ -423,9 +685,9 @@ START_TEST(random_histories_converge)
 		has = member_of(json_get(confluent, "nodes"), name);
 		json_remove(has, MIRROR_MARK);
 		ck_assert_msg(entry ? json_equal(has, entry) : !has, "%s", name);
-		free(wanted[node]);
+		free(TAKE(wanted[node]));
 	}
-	ck_assert_int_eq(mirror_applied(m), revision);
+	ck_assert_int_eq(mirror_progress(m).applied, revision);
 }
 END_TEST
 
@@ -449,6 +711,15 @@ static Suite *make_suite(void)
 	tcase_add_test(tcase, a_node_that_went_between_two_loads_is_deleted_by_a_call);
 	tcase_add_test(tcase, a_member_keeps_its_address);
 	tcase_add_test(tcase, a_user_loses_an_attribute);
+	tcase_add_test(tcase, each_revision_is_applied_although_all_nodes_keep_changing);
+	tcase_add_test(tcase, an_attribute_is_cleared_although_another_one_keeps_changing);
+	tcase_add_loop_test(tcase, what_somebody_waits_for_is_in_the_next_call, 0, 4);
+	tcase_add_test(tcase, awaited_nodes_share_a_call_ahead_of_urgent_ones);
+	tcase_add_loop_test(tcase, a_ticket_waits_for_a_change_that_came_during_the_call, 0, 2);
+	tcase_add_test(tcase, an_awaited_user_passes_the_others);
+	tcase_add_test(tcase, every_queue_has_its_turn_while_somebody_always_waits);
+	tcase_add_test(tcase, a_refused_node_that_keeps_changing_holds_up_nothing);
+	tcase_add_loop_test(tcase, a_node_is_shown_as_own_only_while_an_own_one_refers_to_it, 0, 3);
 	tcase_add_loop_test(tcase, random_histories_converge, 0, 80 / SUITE_STEP);
 	suite_add_tcase(suite, tcase);
 	return suite;

@@ -126,6 +126,31 @@ START_TEST(calls_become_requests)
 		ck_assert_str_ne(err.text, "");
 	}
 	json_free(t.requests);
+	json_free(t.needs);
+	mirror_free(m);
+}
+END_TEST
+
+START_TEST(a_write_needs_only_what_it_changes)
+{
+	static const char *const writes[][3] = {
+		{"set_node_attributes", "{'a':{'type':'x'},'b':{'type':'y'}},false", "['a','b']"},
+		{"rename_nodes", "{'a':'b'}", "['b','a']"},
+		{"del_user", "'alice'", "['users/alice']"},
+		{"del_groups", "['g']", NULL},
+	};
+	struct mirror *m = loaded_mirror();
+	CLEANUP(json_freep)
+	json *call = parse(xasprintf(
+		"{'function':'_rpc_master_%s','args':[null,%s]}", writes[_i][0], writes[_i][1]));
+	CLEANUP(json_freep) json *want = writes[_i][2] ? parse(xstrdup(writes[_i][2])) : NULL;
+	struct translation t;
+	struct err err;
+
+	ck_assert_int_eq(translate(call, "mgt1", m, &t, &err), 0);
+	ck_assert(want ? json_equal(t.needs, want) : !t.needs);
+	json_free(t.requests);
+	json_free(t.needs);
 	mirror_free(m);
 }
 END_TEST
@@ -136,6 +161,7 @@ static Suite *make_suite(void)
 	TCase *tcase = tcase_create("translate");
 
 	tcase_add_loop_test(tcase, calls_become_requests, 0, ARRAY_SIZE(cases));
+	tcase_add_loop_test(tcase, a_write_needs_only_what_it_changes, 0, 4);
 	suite_add_tcase(suite, tcase);
 	return suite;
 }

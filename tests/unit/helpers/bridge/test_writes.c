@@ -148,6 +148,7 @@ static void call(const char *function, const char *args, struct err *err)
 	*err = (struct err){""};
 	json_foreach(request, t.requests) ask(request, err);
 	json_free(t.requests);
+	json_free(t.needs);
 }
 
 START_TEST(each_write_is_stored_with_the_meaning_that_confluent_gives_it)

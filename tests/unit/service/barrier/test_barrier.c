@@ -14,7 +14,9 @@
 
 static struct side {
 	struct barrier *barrier;
-	int64_t applied, asked;
+	int64_t applied, needed, asked;
+	json *needs; /* of the last question */
+	unsigned questions;
 	const char *other; /* NULL: no other member is active */
 } one, two;
 static unsigned ended;
@@ -31,10 +33,20 @@ static int64_t on_applied(void *arg)
 	return ((struct side *)arg)->applied;
 }
 
-static void on_asked(int64_t revision, bool patient, void *arg)
+static int64_t on_needed(void *arg)
 {
+	return ((struct side *)arg)->needed;
+}
+
+static void on_asked(int64_t revision, const json *needs, bool patient, void *arg)
+{
+	struct side *side = arg;
+
 	ck_assert(patient);
-	((struct side *)arg)->asked = revision;
+	side->asked = revision;
+	side->questions++;
+	json_free(side->needs);
+	side->needs = needs ? json_clone(needs) : NULL;
 }
 
 static int on_open(struct link_stream *stream, const char *member UNUSED, const json *subject,
@@ -74,6 +86,7 @@ static void start(struct side *side, unsigned member, const char *other, bool fo
 		.timeout = TTL,
 		.members = on_members,
 		.applied = follows ? on_applied : NULL,
+		.needed = on_needed,
 		.asked = on_asked,
 		.arg = side,
 	};
@@ -94,12 +107,14 @@ static void end(void)
 {
 	barrier_free(one.barrier);
 	barrier_free(two.barrier);
+	json_free(TAKE(one.needs));
+	json_free(TAKE(two.needs));
 	teardown();
 }
 
 static struct barrier_wait *wait_for_two(void)
 {
-	struct barrier_wait *wait = barrier_wait(one.barrier, 10, on_done, NULL);
+	struct barrier_wait *wait = barrier_wait(one.barrier, 10, NULL, on_done, NULL);
 
 	ck_assert_int_eq(one.asked, 10);
 	run_until(two_is_asked);
@@ -136,7 +151,7 @@ START_TEST(members_without_a_following_confluent_are_done)
 		serve_tls(&members[MGT2], false); /* release 0.1.0 */
 	if (_i == 2)
 		start(&two, MGT2, "mgt1", false);
-	barrier_wait(one.barrier, 10, on_done, NULL);
+	barrier_wait(one.barrier, 10, NULL, on_done, NULL);
 	assert_ends(true);
 }
 END_TEST
@@ -178,6 +193,76 @@ START_TEST(a_forgotten_wait_leaves_nothing_once_the_member_confirms)
 }
 END_TEST
 
+static bool two_is_asked_again(void)
+{
+	return two.questions == 2;
+}
+
+static void two_has_needs(int64_t revision)
+{
+	two.needed = revision;
+	barrier_changed(two.barrier);
+}
+
+START_TEST(a_wait_for_a_node_ends_before_confluent_has_the_rest)
+{
+	barrier_wait_for_node(one.barrier, 10, "n1", on_done, NULL);
+	run_until(two_is_asked);
+	ck_assert_str_eq(json_text(json_first(two.needs)), "n1");
+	two_has_needs(10);
+	assert_ends(true);
+}
+END_TEST
+
+START_TEST(a_wait_for_everything_does_not_end_with_some_nodes)
+{
+	barrier_wait_for_node(one.barrier, 9, "n1", on_done, NULL);
+	wait_for_two();
+	ck_assert_ptr_null(two.needs);
+	two_has_needs(10);
+	leap(TTL);
+	run_until(has_ended);
+	ck_assert(!completed);
+}
+END_TEST
+
+START_TEST(an_answer_does_not_count_for_a_node_that_the_question_lacked)
+{
+	barrier_wait_for_node(one.barrier, 10, "n1", on_done, NULL);
+	run_until(two_is_asked);
+	if (_i) {
+		two_has_needs(10);
+		assert_ends(true);
+	}
+	barrier_wait_for_node(one.barrier, 10, "n2", on_done, NULL);
+	two_has_needs(10);
+	run_until(two_is_asked_again);
+	ck_assert_str_eq(
+		json_text(_i ? json_first(two.needs) : json_next(json_first(two.needs))), "n2");
+}
+END_TEST
+
+static bool two_is_asked_once(void)
+{
+	return two.questions == 1;
+}
+
+START_TEST(many_nodes_take_several_questions)
+{
+	for (int i = 0; i < 150; i++)
+		barrier_wait_for_node(
+			one.barrier, 10 + i, "a-node-with-a-rather-long-name-0001", on_done, NULL);
+	run_until(two_is_asked_once);
+	ck_assert_int_eq(two.asked, 109);
+	ck_assert_uint_eq(json_count(two.needs), 100);
+	two_has_needs(two.asked);
+	run_until(two_is_asked_again);
+	ck_assert_uint_eq(ended, 100);
+	ck_assert_int_eq(two.asked, 159);
+	ck_assert_uint_eq(json_count(two.needs), 50);
+}
+END_TEST
+
 START_TEST(a_question_without_a_revision_is_refused)
 {
 	ask(&first, MGT1, "mgt2");
@@ -197,6 +282,10 @@ static Suite *make_suite(void)
 	tcase_add_test(t, it_ends_when_the_time_is_up);
 	tcase_add_test(t, it_ends_with_the_barrier);
 	tcase_add_test(t, a_forgotten_wait_leaves_nothing_once_the_member_confirms);
+	tcase_add_test(t, a_wait_for_a_node_ends_before_confluent_has_the_rest);
+	tcase_add_test(t, a_wait_for_everything_does_not_end_with_some_nodes);
+	tcase_add_loop_test(t, an_answer_does_not_count_for_a_node_that_the_question_lacked, 0, 2);
+	tcase_add_test(t, many_nodes_take_several_questions);
 	tcase_add_test(t, a_question_without_a_revision_is_refused);
 	suite_add_tcase(s, t);
 	return s;

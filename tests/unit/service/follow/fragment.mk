@@ -1,1 +1,2 @@
 UNIT_TESTS += %D%/test_permit
+UNIT_TESTS += %D%/test_view

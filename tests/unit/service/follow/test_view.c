@@ -1,0 +1,287 @@
+/*
+ * The messages that a view makes of a database, and their order.
+ */
+#include "config.h"
+#include "follow/view.h"
+
+#include <errno.h>
+#include <string.h>
+
+#include "accounts/accounts.h"
+#include "base/mem.h"
+#include "base/text.h"
+#include "bridge/message.h"
+#include "hardware/supply.h"
+#include "model/db.h"
+#include "tests/lib/suite.h"
+
+#define NODES 200
+
+static struct db *db;
+static struct view *view;
+static struct view_source source;
+static json *sent;
+static bool has_key;
+
+static int on_open(const char *key UNUSED, const char *text UNUSED, size_t len UNUSED, char **ret,
+	struct err *err, void *arg UNUSED)
+{
+	if (!has_key)
+		return err_set(err, -EKEYREJECTED, "the key is unknown");
+	*ret = xstrdup("opened");
+	return 0;
+}
+
+static void on_send(json *message, void *arg UNUSED)
+{
+	json_add(sent, message);
+}
+
+/* One revision. value NULL: deletes the key. */
+static void write_key(const char *key, const char *value)
+{
+	int64_t revision = db_revision(db) + 1;
+
+	if (value)
+		ck_assert_int_eq(
+			db_put(db, key, strlen(key), value, strlen(value), revision, NULL), 0);
+	else
+		db_delete(db, key, strlen(key));
+	db_set_revision(db, revision);
+}
+
+static void write_bulk(void)
+{
+	CLEANUP(freep) char *row = xasprintf("%lld", (long long)db_revision(db));
+
+	write_key("groups/everything/location.row", row);
+}
+
+/* One turn of the loop; `sent` has its messages. */
+static bool turn(void)
+{
+	json_free(sent);
+	sent = json_new_array();
+	view_update(view, &source);
+	return view_send(view, &source);
+}
+
+static void send_all(void)
+{
+	for (bool done = turn(); !done;)
+		done = view_send(view, &source);
+}
+
+/* Returns the first message with this operation and, unless it is NULL, name. */
+static const json *find(const char *op, const char *name)
+{
+	const json *message;
+
+	json_foreach(message, sent)
+	{
+		if (text_eq(message_text(message, "op"), op) &&
+			(!name || text_eq(message_text(message, "name"), name)))
+			return message;
+	}
+	return NULL;
+}
+
+static bool precedes(const json *first, const json *second)
+{
+	while (first && first != second)
+		first = json_next(first);
+	return first;
+}
+
+static int64_t await(const char *name)
+{
+	CLEANUP(json_freep) json *needs = json_new_array();
+
+	json_add_str(needs, name);
+	return view_await(view, needs);
+}
+
+static bool has_arrived(const char *node, int64_t applied, int64_t awaited)
+{
+	CLEANUP(json_freep) json *status = json_new_object();
+
+	json_set_i64(status, "applied", applied);
+	json_set_i64(status, "awaited", awaited);
+	return view_has_arrived(view, db, node, status);
+}
+
+static void setup(void)
+{
+	static const struct supply_config supply = {.open = on_open};
+
+	db = db_new(1);
+	source = (struct view_source){.db = db, .supply = &supply, .accounts = accounts_new()};
+	for (unsigned i = 0; i < NODES; i++) {
+		CLEANUP(freep) char *key = xasprintf("nodes/n%u/groups", i);
+
+		write_key(key, "");
+	}
+	has_key = false;
+	view = view_new(on_send, NULL);
+}
+
+static void teardown(void)
+{
+	view_free(view);
+	accounts_free(source.accounts);
+	db_free(db);
+	json_free(TAKE(sent));
+}
+
+START_TEST(it_lists_everything_and_then_only_changes)
+{
+	send_all();
+	ck_assert(precedes(find("put", "everything"), find("put", "n0")));
+	ck_assert(precedes(find("put", "n199"), find("complete", NULL)));
+	write_key("nodes/n7/location.u", "{n1 + 1}");
+	ck_assert(turn());
+	ck_assert_uint_eq(json_count(sent), 2);
+	ck_assert_str_eq(message_text(find("put", "n7"), "entry"),
+		"{\"groups\":[\"everything\"],\"location.u\":{\"value\":\"8\"}}");
+	ck_assert_int_eq(message_number(find("complete", NULL), "revision"), db_revision(db));
+	ck_assert(turn());
+	ck_assert_uint_eq(json_count(sent), 0);
+}
+END_TEST
+
+START_TEST(a_pass_ends_although_all_nodes_keep_changing)
+{
+	int64_t began;
+	size_t puts = 0;
+
+	if (_i)
+		send_all();
+	write_bulk();
+	began = db_revision(db);
+	for (unsigned turns = 0; !turn() && !find("complete", NULL); turns++) {
+		ck_assert_uint_lt(turns, NODES);
+		puts += json_count(sent);
+		write_bulk();
+	}
+	ck_assert_uint_ge(puts + json_count(sent), NODES);
+	ck_assert_int_eq(message_number(find("complete", NULL), "revision"), began);
+	send_all();
+	ck_assert_int_eq(message_number(find("complete", NULL), "revision"), db_revision(db));
+}
+END_TEST
+
+START_TEST(an_urgent_change_passes_bulk_changes)
+{
+	const char *const keys[] = {"nodes/n199/" DB_MANAGER, "nodes/n199/deployment.profile"};
+
+	send_all();
+	write_bulk();
+	write_key(keys[_i], "a");
+	ck_assert(!turn());
+	ck_assert_ptr_eq(find("put", "n199"), json_first(sent));
+	ck_assert(message_flag(find("put", "n199"), "urgent"));
+	ck_assert(!message_flag(find("put", "n0"), "urgent"));
+}
+END_TEST
+
+START_TEST(a_ticket_follows_the_changes_that_it_needs)
+{
+	int64_t ticket;
+
+	send_all();
+	write_bulk();
+	write_key("nodes/n198/groups", NULL);
+	ticket = await("n199");
+	ck_assert_int_eq(await("n198"), ticket);
+	ck_assert(!turn());
+	ck_assert(precedes(find("put", "n199"), find("await", NULL)));
+	ck_assert(precedes(find("put", "n198"), find("await", NULL)));
+	ck_assert_ptr_null(message_text(find("put", "n198"), "entry"));
+	ck_assert_int_eq(message_number(find("await", NULL), "ticket"), ticket);
+	ck_assert_uint_eq(json_count(json_get(find("await", NULL), "needs")), 2);
+	ck_assert_int_gt(await("n0"), ticket);
+}
+END_TEST
+
+START_TEST(a_ticket_waits_for_the_end_of_a_listing)
+{
+	await("gone");
+	send_all();
+	ck_assert(precedes(find("complete", NULL), find("await", NULL)));
+}
+END_TEST
+
+START_TEST(the_nodes_leave_a_group_before_the_next_complete)
+{
+	write_key("groups/g/noderange", "");
+	write_key("nodes/n0/groups", "g");
+	send_all();
+	write_bulk();
+	ck_assert(!turn());
+	write_key("nodes/n0/groups", "");
+	write_key("groups/g/noderange", NULL);
+	send_all();
+	ck_assert(precedes(find("put", "n0"), find("complete", NULL)));
+	ck_assert_int_eq(message_number(find("complete", NULL), "revision"), db_revision(db));
+}
+END_TEST
+
+START_TEST(a_request_waits_only_for_its_node)
+{
+	int64_t listed = db_revision(db), ticket;
+
+	send_all();
+	write_key("nodes/n1/location.u", "1");
+	ck_assert(!has_arrived("n0", listed, 0));
+	turn();
+	ck_assert(has_arrived("n0", listed, 0));
+	ck_assert(!has_arrived(NULL, listed, 0));
+	ck_assert(!view_awaits(view));
+	ck_assert(!has_arrived("n1", listed, 0));
+	ck_assert(view_awaits(view));
+	turn();
+	ticket = message_number(find("await", NULL), "ticket");
+	ck_assert(!has_arrived("n1", listed, ticket - 1));
+	ck_assert(!view_awaits(view));
+	ck_assert(has_arrived("n1", listed, ticket));
+	/* the bridge of release 0.3.0 knows no tickets */
+	ck_assert(has_arrived("n1", db_revision(db), 0));
+	write_key("nodes/n1/location.u", "2");
+	turn();
+	ck_assert(!has_arrived("n1", listed, ticket));
+}
+END_TEST
+
+START_TEST(a_secret_follows_when_it_can_be_opened)
+{
+	write_key("nodes/n1/secret.snmpcommunity", "sealed:1:AAAA");
+	send_all();
+	ck_assert_ptr_nonnull(strstr(view_trouble(view), "nodes/n1/secret.snmpcommunity"));
+	has_key = true;
+	view_retry(view);
+	ck_assert(turn());
+	ck_assert_ptr_nonnull(strstr(message_text(find("put", "n1"), "entry"), "opened"));
+	ck_assert_ptr_nonnull(find("complete", NULL));
+	ck_assert_ptr_null(view_trouble(view));
+}
+END_TEST
+
+static Suite *make_suite(void)
+{
+	Suite *suite = suite_create("follow/view");
+	TCase *tcase = tcase_create("view");
+
+	tcase_add_checked_fixture(tcase, setup, teardown);
+	tcase_add_test(tcase, it_lists_everything_and_then_only_changes);
+	tcase_add_loop_test(tcase, a_pass_ends_although_all_nodes_keep_changing, 0, 2);
+	tcase_add_loop_test(tcase, an_urgent_change_passes_bulk_changes, 0, 2);
+	tcase_add_test(tcase, a_ticket_follows_the_changes_that_it_needs);
+	tcase_add_test(tcase, a_ticket_waits_for_the_end_of_a_listing);
+	tcase_add_test(tcase, the_nodes_leave_a_group_before_the_next_complete);
+	tcase_add_test(tcase, a_request_waits_only_for_its_node);
+	tcase_add_test(tcase, a_secret_follows_when_it_can_be_opened);
+	suite_add_tcase(suite, tcase);
+	return suite;
+}
+
+SUITE_MAIN(make_suite)
