@@ -13,15 +13,18 @@
 
 #include "base/file.h"
 #include "base/mem.h"
+#include "base/owner.h"
 #include "base/text.h"
 #include "base/textfile.h"
 #include "identity/exchange.h"
 #include "identity/install.h"
 #include "trust/bundle.h"
 
-#define STAGING	 "moving"
-#define HOOKS	 "hooks.d"
-#define FILE_MAX ((size_t)2 << 30) /* the nodes from before a join may be a large backup */
+#define STAGING	   "moving"
+#define UNFINISHED "first-move" /* a folder that exists until the first move is complete */
+#define HOOKS	   "hooks.d"
+#define OPEN_FLAGS (O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_NOCTTY | O_CLOEXEC)
+#define FILE_MAX   ((size_t)2 << 30) /* the nodes from before a join may be a large backup */
 
 /* SHARED: confluent has a file of the same name. PRIVATE: only the agent has. */
 enum entry_kind { ENTRY_OTHER, ENTRY_SHARED, ENTRY_PRIVATE, ENTRY_HOOKS };
@@ -56,6 +59,8 @@ static const char *const committed_names[MOVE_KINDS] = {
 struct move {
 	enum move_kind kind;
 	const char *source, *to, *stage, *stamp;
+	int top, cfg;	      /* the source and its cfg/, held open; negative: missing */
+	bool first;	      /* only the first move takes hooks, and files of other users */
 	bool shared, private; /* which entries are taken */
 	bool roots_only;      /* they replace those of a member */
 	size_t count;
@@ -142,6 +147,11 @@ static bool relocate_is_linked(const char *from, const char *to)
 	       old.st_dev == new.st_dev &&old.st_ino == new.st_ino;
 }
 
+static bool relocate_is_first(const char *to)
+{
+	return !relocate_has(to, "cfg") || relocate_has(to, UNFINISHED);
+}
+
 bool relocate_wanted(const char *from)
 {
 	static const char *const signs[] = {"/opt/confluent/bin/confluent",
@@ -161,7 +171,7 @@ bool relocate_done(const char *from, const char *to)
 		if (relocate_has(to, committed_names[i]))
 			return false;
 	}
-	return relocate_has(to, "cfg") && !exchange_found(from) && !relocate_has_member(from);
+	return !relocate_is_first(to) && !exchange_found(from) && !relocate_has_roots_bundle(from);
 }
 
 static enum entry_kind relocate_kind(const char *name)
@@ -178,25 +188,74 @@ static int relocate_not_dots(const struct dirent *entry)
 	return !text_eq(entry->d_name, ".") && !text_eq(entry->d_name, "..");
 }
 
-/* Calls fn with the path below `folder` of each entry of folder/below; below is "" or ends with a slash. */
-static int relocate_each(struct move *m, const char *folder, const char *below,
-	int (*fn)(struct move *m, const char *name))
+/* Calls fn for each entry of the open folder, with its name after `below`, which is "" or ends with a slash. */
+static int relocate_each(struct move *m, int folder, const char *below,
+	int (*fn)(struct move *m, int folder, const char *name))
 {
-	CLEANUP(freep) char *path = file_join(folder, below);
 	struct dirent **list = NULL;
-	int rc = 0, n = scandir(path, &list, relocate_not_dots, alphasort);
+	int rc = 0,
+	    n = folder < 0 ? 0 : scandirat(folder, ".", &list, relocate_not_dots, alphasort);
 
 	if (n < 0)
-		return errno == ENOENT ? 0 : err_errno(m->err, -errno, "cannot read %s", path);
+		return err_errno(m->err, -errno, "cannot read %s/%s", m->source, below);
 	for (int i = 0; i < n; i++) {
 		CLEANUP(freep) char *name = xasprintf("%s%s", below, list[i]->d_name);
 
 		if (rc == 0)
-			rc = fn(m, name);
+			rc = fn(m, folder, name);
 		free(list[i]);
 	}
 	free(list);
 	return rc;
+}
+
+/* Returns a descriptor for the entry of the open folder; for a link, of the link itself. name: below the source. */
+static int relocate_open(const struct move *m, int folder, const char *name, struct stat *st)
+{
+	int fd = openat(folder, basename(name), OPEN_FLAGS);
+
+	if (fd < 0 && (errno == ELOOP || errno == ENXIO))
+		fd = openat(folder, basename(name), O_PATH | O_NOFOLLOW | O_CLOEXEC);
+	if (fd >= 0 && fstat(fd, st) == 0)
+		return fd;
+	closep(&fd);
+	return err_errno(m->err, -errno, "cannot read %s/%s", m->source, name);
+}
+
+/* The same, but follows a link if neither it nor its target can be changed by another user. */
+static int relocate_open_target(const struct move *m, int folder, const char *name, struct stat *st)
+{
+	CLEANUP(freep) char *path = NULL, *resolved = NULL;
+	char target[PATH_MAX] = "";
+	int fd = relocate_open(m, folder, name, st), rc;
+
+	if (fd < 0 || !S_ISLNK(st->st_mode))
+		return fd;
+	(void)!readlinkat(fd, "", target, sizeof(target) - 1);
+	close(fd);
+	/* of any other link the whole way is tested, the link included */
+	path = *target == '/' && st->st_uid == geteuid() ? xstrdup(target)
+							 : file_join(m->source, name);
+	rc = owner_check(path, " root ", &resolved, st, m->err);
+	if (rc < 0)
+		return err_wrap(m->err, rc, "replace the link %s/%s by a copy of its target",
+			m->source, name);
+	fd = open(resolved, OPEN_FLAGS);
+	return fd < 0 ? err_errno(m->err, -errno, "cannot read %s", resolved) : fd;
+}
+
+/* From here on, no path in the source is resolved again: confluent's user can replace any entry by a link at any time. */
+static void relocate_hold(struct move *m, const char *source, enum move_kind kind)
+{
+	struct stat st;
+
+	closep(&m->top);
+	closep(&m->cfg);
+	m->source = source;
+	m->kind = kind;
+	m->top = open(source,
+		O_RDONLY | O_DIRECTORY | O_CLOEXEC | (kind == MOVE_ARCHIVED ? O_NOFOLLOW : 0));
+	m->cfg = m->top < 0 ? -ENOENT : relocate_open_target(m, m->top, "cfg", &st);
 }
 
 static int relocate_sync(const char *folder, struct err *err)
@@ -211,10 +270,11 @@ static int relocate_sync(const char *folder, struct err *err)
 
 /* ---- step 1 ---- */
 
-static int relocate_copy_file(const char *from, const char *to, mode_t mode, struct err *err)
+static int relocate_copy_file(
+	int fd, const char *from, const char *to, mode_t mode, struct err *err)
 {
 	struct buf content = BUF_INIT(FILE_MAX);
-	int rc = file_read(from, &content, err);
+	int rc = file_read_fd(fd, from, &content, err);
 
 	if (rc == 0)
 		rc = file_replace(to, buf_cstr(&content), content.len, mode, err);
@@ -253,59 +313,62 @@ static char *relocate_hook_target(const struct move *m, const char *name, const 
 	return file_join(text_starts(rest, HOOKS "/") ? m->to : m->source, rest);
 }
 
-static int relocate_copy_link(
-	const struct move *m, const char *name, const char *from, const char *to)
+static int relocate_copy_link(const struct move *m, int fd, const char *name, const char *to)
 {
 	CLEANUP(freep) char *moved = NULL;
 	char target[PATH_MAX] = "";
 
-	if (readlink(from, target, sizeof(target) - 1) < 0)
-		return err_errno(m->err, -errno, "cannot read the link %s", from);
+	if (readlinkat(fd, "", target, sizeof(target) - 1) < 0)
+		return err_errno(m->err, -errno, "cannot read the link %s/%s", m->source, name);
 	if (text_starts(name, HOOKS))
 		moved = relocate_hook_target(m, name, target);
 	if (symlink(moved ? moved : target, to) < 0)
-		return err_errno(m->err, -errno, "cannot copy the link %s", from);
+		return err_errno(m->err, -errno, "cannot copy the link %s/%s", m->source, name);
 	return 0;
 }
 
 /* Hooks keep their owners: one that confluent's user could change must not become root's by the move. */
-static int relocate_copy(struct move *m, const char *name)
+static int relocate_copy(struct move *m, int folder, const char *name)
 {
 	CLEANUP(freep) char *from = file_join(m->source, name);
 	CLEANUP(freep) char *to = file_join(m->stage, name);
 	CLEANUP(freep) char *below = xasprintf("%s/", name);
-	struct stat st;
+	bool hook = text_starts(name, HOOKS);
+	struct stat st = {0};
+	CLEANUP(closep)
+	int fd = hook || m->roots_only ? relocate_open(m, folder, name, &st)
+				       : relocate_open_target(m, folder, name, &st);
 	int rc = 0;
 
-	if ((relocate_kind(name) == ENTRY_SHARED ? stat(from, &st) : lstat(from, &st)) < 0)
-		return err_errno(m->err, -errno, "cannot read %s", from);
+	if (fd < 0)
+		return fd;
+	if (m->roots_only && !hook && (st.st_uid != geteuid() || S_ISLNK(st.st_mode)))
+		return 0;
 	if (S_ISREG(st.st_mode)) {
-		rc = relocate_copy_file(from, to, st.st_mode & 0777, m->err);
+		rc = relocate_copy_file(fd, from, to, st.st_mode & 0777, m->err);
 	} else if (S_ISLNK(st.st_mode)) {
-		rc = relocate_copy_link(m, name, from, to);
+		rc = relocate_copy_link(m, fd, name, to);
 	} else if (S_ISDIR(st.st_mode)) {
 		rc = file_make_folder(to, st.st_mode & 0777, m->err);
 		if (rc == 0)
-			rc = relocate_each(m, m->source, below, relocate_copy);
+			rc = relocate_each(m, fd, below, relocate_copy);
 		if (rc == 0)
 			rc = relocate_sync(to, m->err);
 	} else {
 		return 0;
 	}
-	if (rc == 0 && text_starts(name, HOOKS) && lchown(to, st.st_uid, st.st_gid) < 0)
+	if (rc == 0 && hook && lchown(to, st.st_uid, st.st_gid) < 0)
 		rc = err_errno(m->err, -errno, "cannot set the owner of %s", to);
 	return rc;
 }
 
-static int relocate_stage_entry(struct move *m, const char *name)
+static int relocate_stage_entry(struct move *m, int folder, const char *name)
 {
 	enum entry_kind kind = relocate_kind(name);
 
-	if (m->roots_only && kind != ENTRY_HOOKS && !relocate_is_roots(m->source, name))
-		return 0;
 	if ((kind == ENTRY_SHARED && m->shared) || (kind == ENTRY_PRIVATE && m->private) ||
-		(kind == ENTRY_HOOKS && !relocate_has(m->to, HOOKS)))
-		return relocate_copy(m, name);
+		(kind == ENTRY_HOOKS && m->first && !relocate_has(m->to, HOOKS)))
+		return relocate_copy(m, folder, name);
 	return 0;
 }
 
@@ -321,10 +384,13 @@ static int relocate_stage(struct move *m)
 
 	m->stage = stage;
 	if (rc == 0)
-		rc = relocate_each(m, m->source, "", relocate_stage_entry);
+		rc = relocate_each(m, m->top, "", relocate_stage_entry);
 	if (rc == 0)
-		rc = relocate_each(m, m->source, "cfg/", relocate_stage_entry);
+		rc = relocate_each(m, m->cfg, "cfg/", relocate_stage_entry);
 	m->stage = NULL;
+	/* the bundle that was seen before the folders were held may have been behind a link */
+	if (rc == 0 && m->shared && m->roots_only && !relocate_has_member(stage))
+		return file_remove_folder(stage, m->err);
 	/* release 0.2.0 archived the agent's files when confluent ran on its own again */
 	if (rc == 0 && m->kind == MOVE_ARCHIVED)
 		rc = file_replace(marker, "", 0, 0600, m->err);
@@ -341,11 +407,13 @@ static int relocate_stage(struct move *m)
 
 /* ---- step 3 ---- */
 
-static bool relocate_same(const char *a, const char *b)
+static bool relocate_same(const struct move *m, int folder, const char *name, const char *copy)
 {
 	struct buf one = BUF_INIT(BUNDLE_TEXT_MAX), other = BUF_INIT(BUNDLE_TEXT_MAX);
-	bool same = file_read(a, &one, NULL) == 0 && file_read(b, &other, NULL) == 0 &&
-		    one.len == other.len && memcmp(buf_cstr(&one), buf_cstr(&other), one.len) == 0;
+	CLEANUP(closep) int fd = relocate_open_target(m, folder, name, &(struct stat){0});
+	bool same = fd >= 0 && file_read_fd(fd, name, &one, NULL) == 0 &&
+		    file_read(copy, &other, NULL) == 0 && one.len == other.len &&
+		    memcmp(buf_cstr(&one), buf_cstr(&other), one.len) == 0;
 
 	buf_wipe(&one);
 	buf_wipe(&other);
@@ -362,33 +430,36 @@ static int relocate_keep(const struct move *m, const char *path, const char *nam
 	return rc == 0 ? file_rename(path, kept, m->err) : rc;
 }
 
-static int relocate_place(struct move *m, const char *name)
+static int relocate_place(struct move *m, int staged, const char *name)
 {
-	CLEANUP(freep) char *original = file_join(m->source, name);
-	CLEANUP(freep) char *parent = file_join(m->source, text_starts(name, "cfg/") ? "cfg" : "");
+	int parent = text_starts(name, "cfg/") ? m->cfg : m->top;
 	CLEANUP(freep) char *copy = file_join(m->stage, name);
 	CLEANUP(freep) char *target = file_join(m->to, name);
 	enum entry_kind kind = relocate_kind(name);
 	int rc = 0;
 
-	if (text_eq(name, "cfg"))
-		return relocate_each(m, m->stage, "cfg/", relocate_place);
+	if (text_eq(name, "cfg")) {
+		CLEANUP(closep) int cfg = relocate_open(m, staged, name, &(struct stat){0});
+
+		return cfg < 0 ? cfg : relocate_each(m, cfg, "cfg/", relocate_place);
+	}
 	/* after a crash, confluent may have made a file of its own there */
-	if (kind != ENTRY_OTHER && (kind != ENTRY_SHARED || relocate_same(original, copy)))
-		rc = file_remove_folder(original, m->err);
-	if (rc == 0 && file_exists(parent))
-		rc = relocate_sync(parent, m->err);
-	if (rc == 0 && m->kind == MOVE_SUPERSEDED && kind != ENTRY_HOOKS) {
+	if (parent >= 0 && kind != ENTRY_OTHER &&
+		(kind != ENTRY_SHARED || relocate_same(m, parent, name, copy)))
+		rc = file_remove_at(parent, basename(name));
+	if (rc < 0 || (parent >= 0 && fsync(parent) < 0))
+		return err_errno(
+			m->err, rc < 0 ? rc : -errno, "cannot remove %s/%s", m->source, name);
+	if (m->kind == MOVE_SUPERSEDED && kind != ENTRY_HOOKS) {
 		err_set(m->warning, 0,
-			"a member's files in %s were not used, because root does not own them or "
-			"the bundle in %s is newer; they are now in %s/cfg/before-restore-%s. To "
-			"restore a backup, unpack it with 'tar --no-same-owner -C %s' and restart "
-			"the agent",
-			m->source, m->to, m->to, m->stamp, m->to);
+			"a member's files in %s were not used, because the bundle in %s is newer; "
+			"they are now in "
+			"%s/cfg/before-restore-%s",
+			m->source, m->to, m->to, m->stamp);
 		return relocate_keep(m, copy, name);
 	}
 	m->count++;
-	if (rc == 0 && kind != ENTRY_OTHER && relocate_has(m->to, name))
+	if (kind != ENTRY_OTHER && relocate_has(m->to, name))
 		rc = relocate_keep(m, target, name);
 	return rc == 0 ? file_rename(copy, target, m->err) : rc;
 }
@@ -396,19 +467,19 @@ static int relocate_place(struct move *m, const char *name)
 static int relocate_complete(struct move *m)
 {
 	CLEANUP(freep) char *stage = file_join(m->to, committed_names[m->kind]);
-	CLEANUP(freep) char *cfg = file_join(m->source, "cfg");
+	CLEANUP(closep) int staged = open(stage, OPEN_FLAGS);
 	struct stat st;
 	int rc = 0;
 
-	if (!file_exists(stage))
-		return 0;
+	if (staged < 0)
+		return errno == ENOENT ? 0 : err_errno(m->err, -errno, "cannot read %s", stage);
 	m->stage = stage;
 	if (relocate_has(m->to, "cfg"))
-		rc = relocate_each(m, stage, "", relocate_place);
+		rc = relocate_each(m, staged, "", relocate_place);
 	m->stage = NULL;
 	/* confluent does not start with a cfg/ of root's; this fails if it has files */
-	if (rc == 0 && stat(cfg, &st) == 0 && st.st_uid == geteuid())
-		rmdir(cfg);
+	if (rc == 0 && m->cfg >= 0 && fstat(m->cfg, &st) == 0 && st.st_uid == geteuid())
+		(void)unlinkat(m->top, "cfg", AT_REMOVEDIR);
 	return rc == 0 ? file_remove_folder(stage, m->err) : rc;
 }
 
@@ -421,8 +492,7 @@ static int relocate_recover(struct move *m, const char *from, const char *archiv
 	int rc = file_remove_folder(stage, m->err);
 
 	for (int kind = 0; kind < MOVE_KINDS && rc == 0; kind++) {
-		m->kind = (enum move_kind)kind;
-		m->source = kind == MOVE_ARCHIVED ? archive : from;
+		relocate_hold(m, kind == MOVE_ARCHIVED ? archive : from, (enum move_kind)kind);
 		rc = relocate_complete(m);
 	}
 	return rc;
@@ -432,10 +502,13 @@ static int relocate_take(struct move *m, const char *source, enum move_kind kind
 {
 	int rc;
 
-	m->source = source;
-	m->kind = kind;
+	relocate_hold(m, source, kind);
+	if (shared && m->top < 0)
+		return err_set(m->err, -EIO, "cannot open %s", source);
+	if (shared && m->cfg < 0 && m->cfg != -ENOENT)
+		return m->cfg;
 	m->shared = shared;
-	m->roots_only = kind != MOVE_SUPERSEDED && relocate_has_member(m->to);
+	m->roots_only = !m->first || (kind != MOVE_SUPERSEDED && relocate_has_member(m->to));
 	m->private = shared || (!relocate_has_member(m->to) && !relocate_is_linked(source, m->to));
 	if (!m->private && (relocate_has(m->to, HOOKS) || !relocate_has(source, HOOKS)))
 		return 0;
@@ -446,28 +519,56 @@ static int relocate_take(struct move *m, const char *source, enum move_kind kind
 static int relocate_take_archive(struct move *m, const char *from, const char *archive)
 {
 	CLEANUP(freep) char *rest = xasprintf("%s.%s", archive, m->stamp);
-	bool trusted = !relocate_has_member(m->to) || (relocate_is_roots(from, EXCHANGE_AGENT) &&
-							      relocate_has_roots_bundle(archive));
+	bool trusted =
+		(m->first && !relocate_has_member(m->to)) ||
+		(relocate_is_roots(from, EXCHANGE_AGENT) && relocate_has_roots_bundle(archive));
 	int rc = trusted ? relocate_take(m, archive, MOVE_ARCHIVED, true) : 0;
 
 	if (rc < 0 || rmdir(archive) == 0)
 		return rc;
 	if (!trusted)
 		err_set(m->warning, 0,
-			"%s was not used, because %s has a member's files and root does not own "
+			"%s was not used, because %s is in use and root does not own "
 			"that folder and a bundle in it; it is now %s",
 			archive, m->to, rest);
 	/* what is unknown is kept, under a name that means nothing to the next start */
 	return file_rename(archive, rest, m->err);
 }
 
+static int relocate_take_in_place(struct move *m, const char *from)
+{
+	bool linked = relocate_is_linked(from, m->to);
+	bool shared =
+		!linked && (relocate_has_member(from) || relocate_has(from, EXCHANGE_CONFLUENT));
+
+	if (!m->first && (linked || !relocate_has_roots_bundle(from))) {
+		if (!linked && relocate_has_member(from))
+			err_set(m->warning, 0,
+				"a member's files in %s were not used, because root does not own "
+				"them: remove them. To "
+				"restore a backup, unpack it with 'tar --no-same-owner -C %s' and "
+				"restart the agent",
+				from, m->to);
+		return 0;
+	}
+	if (shared && relocate_has_member(m->to) && !relocate_is_restored(from, m->to))
+		return relocate_take(m, from, MOVE_SUPERSEDED, true);
+	return relocate_take(m, from, MOVE_IN_PLACE, shared);
+}
+
 int relocate(
 	const char *from, const char *to, const char *stamp, struct err *warning, struct err *err)
 {
 	CLEANUP(freep) char *archive = file_join(from, EXCHANGE_AGENT);
-	struct move m = {.to = to, .stamp = stamp, .warning = warning, .err = err};
-	bool member, shared;
-	int rc = file_make_folder(to, 0700, err);
+	CLEANUP(freep) char *unfinished = file_join(to, UNFINISHED);
+	struct move m = {.to = to,
+		.stamp = stamp,
+		.top = -1,
+		.cfg = -1,
+		.first = relocate_is_first(to),
+		.warning = warning,
+		.err = err};
+	int rc = file_make_folder(m.first ? unfinished : to, 0700, err);
 
 	if (rc == 0 && chmod(to, 0700) < 0)
 		rc = err_errno(err, -errno, "cannot change the mode of %s", to);
@@ -479,16 +580,13 @@ int relocate(
 		rc = exchange_complete(from, err);
 	if (rc == 0 && file_exists(archive))
 		rc = relocate_take_archive(&m, from, archive);
-	if (rc < 0)
-		return rc;
-	member = relocate_has_member(to);
-	shared = !relocate_is_linked(from, to) &&
-		 (relocate_has_member(from) || relocate_has(from, EXCHANGE_CONFLUENT));
-	rc = relocate_take(&m, from,
-		shared && member && !relocate_is_restored(from, to) ? MOVE_SUPERSEDED
-								    : MOVE_IN_PLACE,
-		shared);
+	if (rc == 0)
+		rc = relocate_take_in_place(&m, from);
 	if (rc == 0)
 		rc = exchange_return(from, stamp, err);
+	if (rc == 0)
+		rc = file_remove_folder(unfinished, err);
+	closep(&m.top);
+	closep(&m.cfg);
 	return rc < 0 ? rc : m.count > 0;
 }

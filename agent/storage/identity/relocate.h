@@ -11,9 +11,10 @@
  *
  * After a crash before the commit the originals are unchanged; after it, the next call completes step 3.
  *
- * A backup may be unpacked in either folder. If both have a bundle, the one that was put there last is used, and the
- * other files are kept in cfg/before-restore-STAMP. Confluent's user can write to the old folder, so only files of
- * root's replace those of a member.
+ * Confluent's user can write to the old folder. So its entries are copied and removed by descriptors, no link of that user
+ * is followed, and the move is made once: afterwards only a backup whose bundle root owns is taken from there. If both
+ * folders have such a bundle, the one that was put there last is used, and the other files are kept in
+ * cfg/before-restore-STAMP.
  */
 #ifndef IDENTITY_RELOCATE_H
 #define IDENTITY_RELOCATE_H

@@ -26,6 +26,8 @@
 
 static int fuse = -1; /* counts down; the call that finds 0 ends the process, or fails */
 static bool fails;
+static void (*meanwhile)(void); /* called at one fsync() */
+static int meanwhile_in;
 
 static bool burn(void)
 {
@@ -61,12 +63,15 @@ int __wrap_renameat(int from_at, const char *from, int to_at, const char *to)
 
 int __wrap_unlinkat(int at, const char *path, int flags)
 {
-	return burn() ? -1 : __real_unlinkat(at, path, flags);
+	/* the move does not depend on the removal of an empty cfg/ */
+	return !(fails && text_eq(path, "cfg")) && burn() ? -1 : __real_unlinkat(at, path, flags);
 }
 
 /* The end of a process loses nothing that is not synced, and the test has thousands of these calls. */
 int __wrap_fsync(int fd UNUSED)
 {
+	if (meanwhile && meanwhile_in-- == 0)
+		meanwhile();
 	return burn() ? -1 : 0;
 }
 
@@ -424,7 +429,7 @@ START_TEST(only_files_of_roots_replace_those_of_a_member)
 		put("old/privkey.pem=their key");
 		put("old/cfg/collective=" BUNDLE "their");
 		ck_assert(give_away("old"));
-		expect_member_unchanged("before-restore-T. To restore a backup, unpack it with "
+		expect_member_unchanged("remove them. To restore a backup, unpack it with "
 					"'tar --no-same-owner");
 		put("old/privkey.pem=their key");
 		put("old/cfg/etcd=theirs");
@@ -477,6 +482,72 @@ START_TEST(links_of_hooks_lead_to_the_same_files)
 }
 END_TEST
 
+START_TEST(after_the_move_nothing_of_another_user_is_taken)
+{
+	static const char *const later[] = {
+		OURS("old", "their"), "old/cfg/etcd=e", "old/hooks.d/leader=h", NULL};
+
+	set_up((const char *const[]){STAYS, NULL});
+	move();
+	for (const char *const *entry = later; *entry; entry++)
+		put(*entry);
+	if (give_away("old")) {
+		move();
+		ck_assert(strstr(warning.text, "root does not own them"));
+		expect_only((const char *const[]){STAYS, OURS("old", "their"), "old/cfg/etcd=e",
+				    "old/hooks.d/leader=h", NULL},
+			"later", 0);
+	}
+	tear_down();
+}
+END_TEST
+
+START_TEST(only_links_of_roots_are_followed)
+{
+	CLEANUP(freep) char *target = NULL;
+	struct err err = {""};
+
+	set_up((const char *const[]){"old/cfg/collective=" BUNDLE, "pki/key=site key", NULL});
+	target = path_of("pki/key");
+	put_link("old/privkey.pem", target);
+	if (_i == 0) {
+		move();
+		ck_assert(has("new/privkey.pem=site key"));
+	} else if (give_away(_i == 1 ? "old/privkey.pem" : "pki")) {
+		ck_assert_int_eq(relocate(old, new, "T", NULL, &err), -EPERM);
+		ck_assert(
+			strstr(err.text, "replace the link") && has("old/cfg/collective=" BUNDLE));
+	}
+	ck_assert(has("pki/key=site key"));
+	tear_down();
+}
+END_TEST
+
+static void replace_cfg_by_link(void)
+{
+	CLEANUP(freep) char *cfg = path_of("old/cfg"), *renamed = path_of("old/renamed");
+
+	(void)__real_rename(cfg, renamed);
+	put_link("old/cfg", "../other");
+	meanwhile = NULL;
+}
+
+START_TEST(a_folder_that_becomes_a_link_leads_nowhere)
+{
+	for (int step = 0; !meanwhile; step++) {
+		set_up((const char *const[]){
+			OURS("old", "our"), "old/cfg/etcd=e", "other/etcd=foreign", NULL});
+		meanwhile = replace_cfg_by_link;
+		meanwhile_in = step;
+		move();
+		meanwhile_in = -1;
+		ck_assert_msg(has("other/etcd=foreign") && has("new/cfg/etcd=e"), "step %d", step);
+		tear_down();
+	}
+	meanwhile = NULL;
+}
+END_TEST
+
 static Suite *suite(void)
 {
 	Suite *s = suite_create("relocate");
@@ -495,6 +566,9 @@ static Suite *suite(void)
 	/* the states that release 0.2.0 has left */
 	tcase_add_loop_test(t, files_that_confluents_package_has_taken_move_once, 6, 13);
 	tcase_add_test(t, links_of_hooks_lead_to_the_same_files);
+	tcase_add_test(t, after_the_move_nothing_of_another_user_is_taken);
+	tcase_add_loop_test(t, only_links_of_roots_are_followed, 0, 3);
+	tcase_add_test(t, a_folder_that_becomes_a_link_leads_nowhere);
 	suite_add_tcase(s, t);
 	return s;
 }
