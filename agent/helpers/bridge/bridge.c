@@ -39,11 +39,11 @@ static const struct stream_limits agent_limits = {
 
 /* A confluent that is absent or loading serves no node before it has the latest view. One without a leader still makes
  * offers from old data. */
-static int64_t bridge_applied(const struct bridge *b)
+static int64_t bridge_applied(const struct bridge *b, int64_t given, int64_t received)
 {
 	if (b->sm.state == BRIDGE_FOLLOWING)
-		return mirror_applied(b->mirror);
-	return b->sm.state == BRIDGE_WAITING ? 0 : mirror_revision(b->mirror);
+		return given;
+	return b->sm.state == BRIDGE_WAITING ? 0 : received;
 }
 
 static bool bridge_consoles_closed(const struct bridge *b, usec_t now)
@@ -75,10 +75,13 @@ static void bridge_send_status(struct bridge *b, usec_t now)
 		json_set_str(status, "warning", warning);
 	}
 	json_set_i64(status, "revision", mirror_revision(b->mirror));
-	json_set_i64(status, "applied", bridge_applied(b));
+	json_set_i64(status, "applied",
+		bridge_applied(b, b->progress.applied, mirror_revision(b->mirror)));
+	json_set_i64(status, "awaited", bridge_applied(b, b->progress.awaited, b->progress.ticket));
 	if (now - silent_since >= USEC_PER_SEC)
 		json_set_i64(status, "silent", silent_since);
-	json_set_bool(status, "busy", !mirror_idle(b->mirror));
+	json_set_bool(status, "busy", !b->progress.idle);
+	json_set_bool(status, "switched", b->progress.switched);
 	json_set_i64(status, "closed", bridge_consoles_closed(b, now) ? b->allow.serial : 0);
 	if (json_print(status, &text) < 0 || text_eq(text.data, b->status))
 		return;
@@ -98,10 +101,11 @@ static void bridge_on_work(void *arg)
 	mirror_allow(b->mirror, lease && b->allow.consoles, lease && b->allow.serving);
 	if (b->follower)
 		follower_work(b->follower);
+	b->progress = mirror_progress(b->mirror);
 	commits_work(b);
 	if (b->allow.consoles || b->sm.state != BRIDGE_FOLLOWING)
 		b->quiet_since = 0;
-	else if (!b->quiet_since && mirror_idle(b->mirror))
+	else if (!b->quiet_since && b->progress.switched)
 		b->quiet_since = now;
 	if (b->agent)
 		bridge_send_status(b, now);
@@ -181,9 +185,15 @@ static int bridge_on_message(struct bridge *b, const json *message)
 
 	while (area < MIRROR_AREAS && !text_eq(message_text(message, "area"), mirror_areas[area]))
 		area++;
-	if (area < MIRROR_AREAS && text_eq(op, "put") && name)
-		return mirror_put(
-			b->mirror, area, name, message_text(message, "entry"), loop_now(b->loop));
+	if (area < MIRROR_AREAS && text_eq(op, "put") && name &&
+		mirror_put(b->mirror, area, name, message_text(message, "entry"),
+			loop_now(b->loop)) < 0)
+		return -EINVAL;
+	if (name && message_flag(message, "urgent"))
+		mirror_hurry(b->mirror, name);
+	if (text_eq(op, "await"))
+		mirror_await(
+			b->mirror, json_get(message, "needs"), message_number(message, "ticket"));
 	if (area < MIRROR_AREAS && text_eq(op, "begin"))
 		mirror_begin(b->mirror, area);
 	if (area < MIRROR_AREAS && text_eq(op, "end"))
@@ -191,8 +201,7 @@ static int bridge_on_message(struct bridge *b, const json *message)
 	if (text_eq(op, "complete"))
 		bridge_on_complete(b, message);
 	if (text_eq(op, "synced"))
-		commits_synced(
-			b, message_number(message, "id"), message_number(message, "revision"));
+		commits_synced(b, message);
 	if (text_eq(op, "ping"))
 		free(TAKE(b->status));
 	if (text_eq(op, "allow")) {

@@ -27,6 +27,7 @@ struct bridge {
 	/* From the agent's hello; all are NULL before the first one. */
 	char *member, *master_key, *identity, *fingerprint;
 	struct mirror *mirror;
+	struct mirror_progress progress; /* of the mirror, as of this turn of `work` */
 	char *uuid;
 	struct {
 		int64_t serial;
@@ -71,7 +72,7 @@ usec_t follower_silent_since(const struct follower *f);
 
 void commit_begin(struct bridge *b, const json *call);
 void commits_work(struct bridge *b);
-void commits_synced(struct bridge *b, int64_t id, int64_t revision);
+void commits_synced(struct bridge *b, const json *synced);
 /* The control link is a new one. */
 void commits_relinked(struct bridge *b);
 /* Confluent's connection has ended: its writes are completed, but not answered. */

@@ -177,6 +177,14 @@ static void commit_on_answer(const struct dialog_answer *answer, void *arg)
 	}
 }
 
+static bool commit_is_applied(const struct commit *c)
+{
+	const struct mirror_progress *progress = &c->b->progress;
+
+	return c->stage == APPLYING &&
+	       (progress->applied >= c->revision || (c->ticket && progress->awaited >= c->ticket));
+}
+
 static void commit_work(struct commit *c)
 {
 	struct bridge *b = c->b;
@@ -199,8 +207,7 @@ static void commit_work(struct commit *c)
 			json_set(sync, "needs", json_clone(c->translation.needs));
 		message_send(b->agent, sync, -1);
 	}
-	if (c->stage >= WRITTEN &&
-		(!c->xid || (c->stage == APPLYING && mirror_applied(b->mirror) >= c->revision)))
+	if (c->stage >= WRITTEN && (!c->xid || commit_is_applied(c)))
 		commit_end(c, NULL, NULL);
 	else if (c->stage >= WRITTEN && loop_now(b->loop) >= c->deadline)
 		commit_end(c, "Exception",
@@ -241,14 +248,15 @@ void commit_begin(struct bridge *b, const json *call)
 	b->n_commits++;
 }
 
-void commits_synced(struct bridge *b, int64_t id, int64_t revision)
+void commits_synced(struct bridge *b, const json *synced)
 {
 	struct commit *c;
 
 	list_foreach (c, &b->commits, link) {
-		if (c->stage == SYNCING && c->sync == id) {
+		if (c->stage == SYNCING && c->sync == message_number(synced, "id")) {
 			c->stage = APPLYING;
-			c->revision = revision;
+			c->revision = message_number(synced, "revision");
+			c->ticket = message_number(synced, "ticket");
 		}
 	}
 }

@@ -107,8 +107,6 @@ struct mirror_progress {
 };
 /* Walks the entries that are queued. */
 struct mirror_progress mirror_progress(const struct mirror *m);
-#define mirror_applied(m) (mirror_progress(m).applied)
-#define mirror_idle(m)	  (mirror_progress(m).idle)
 /* The name of something that confluent has refused, and how many there are; NULL: nothing. */
 const char *mirror_refused(const struct mirror *m, size_t *ret_count);
 /* The member that confluent means by this address; NULL: none. */

@@ -272,12 +272,13 @@ class StandInSite(World):
         servers = servers or self.servers
         self.marks += 1
         mark = f"mark{self.marks}"
-        wait_until(lambda: servers[0].agent.run(f"nodeattrib probe deployment.pendingprofile={mark}"), DEADLINE,
-                   "a write")
+        # a change of deployment.* would pass earlier ones
+        wait_until(lambda: servers[0].agent.run(f"nodeattrib probe deployment.pendingprofile=mark info.note={mark}"),
+                   DEADLINE, "a write")
         for server in servers:
             def serves(server=server):
                 server.revive(["confluent"])
-                return (server.state()["following"] and server.value("probe", "deployment.pendingprofile") == mark and
+                return (server.state()["following"] and server.value("probe", "info.note") == mark and
                         server.control("offer", "probe"))
             wait_until(serves, DEADLINE, f"{server} to serve", every=0.05)
 
