@@ -25,6 +25,8 @@
 #define REPLACED_FILE BRIDGE_MASTER_KEY_FILE ".replaced"
 /* hardware.folder may be on a file server that does not answer. */
 #define CHOICE_TIMEOUT (10 * USEC_PER_SEC)
+/* Decrypting the record after each change of the database would cost more than the change. */
+#define VERIFY_INTERVAL USEC_PER_SEC
 
 /* The worker's. It has copies of everything, because it may outlive the member. */
 struct choice {
@@ -42,6 +44,7 @@ struct master_key {
 	bool begun;
 	usec_t hold_until; /* a load waits for the choice */
 	char *key;	   /* the chosen one */
+	usec_t verified_until;
 };
 
 /* ---- the choice, on the worker thread ---- */
@@ -165,13 +168,18 @@ static void records_on_key(const struct store_kv *kv, void *arg)
 
 static void master_key_store(struct master_key *mk)
 {
+	usec_t now = loop_now(mk->config.loop);
 	struct records records = {.mk = mk};
 	CLEANUP(freep) char *sealed = NULL;
 
+	if (now < mk->verified_until)
+		return;
 	replica_each_below(member_replica(mk->config.member), mk->path, records_on_key, &records);
-	if (!text_eq(records.stored, mk->key) && publish_is_seen(mk->publish) &&
-		seal_value(mk->config.identity->bundle, mk->path, mk->key, strlen(mk->key), &sealed,
-			NULL) == 0)
+	if (text_eq(records.stored, mk->key))
+		mk->verified_until = now + VERIFY_INTERVAL;
+	else if (publish_is_seen(mk->publish) &&
+		 seal_value(mk->config.identity->bundle, mk->path, mk->key, strlen(mk->key),
+			 &sealed, NULL) == 0)
 		publish_set(mk->publish, sealed, false);
 	secret_free(records.stored);
 }
