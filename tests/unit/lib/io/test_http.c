@@ -402,6 +402,19 @@ START_TEST(a_pool_reuses_its_connection_and_shares_it_with_no_other)
 }
 END_TEST
 
+START_TEST(a_second_burst_needs_no_new_connection)
+{
+	enum { BURST = MAX_REPLIES / 2 };
+
+	for (int i = 0; i < 2 * BURST; i++) {
+		send_to(i, "/who", NULL);
+		if (i % BURST == BURST - 1)
+			run_until(BURST);
+	}
+	ck_assert_int_eq(server.accepted, BURST);
+}
+END_TEST
+
 START_TEST(forgotten_connections_are_not_used_again_but_finish_what_is_under_way)
 {
 	send_to(0, "/who", NULL);
@@ -492,6 +505,7 @@ static Suite *io_http_suite(void)
 	tcase_add_test(tc, a_post_is_answered_with_status_type_and_body);
 	tcase_add_test(tc, an_error_status_is_an_answer);
 	tcase_add_test(tc, a_pool_reuses_its_connection_and_shares_it_with_no_other);
+	tcase_add_test(tc, a_second_burst_needs_no_new_connection);
 	tcase_add_test(tc, forgotten_connections_are_not_used_again_but_finish_what_is_under_way);
 	tcase_add_test(tc, a_kept_connection_that_the_server_closed_is_replaced);
 	tcase_add_test(tc, a_stream_arrives_in_pieces_and_then_ends);
