@@ -17,6 +17,7 @@ import contextlib
 import ctypes
 import errno
 import itertools
+import json
 import os
 import random
 import resource
@@ -282,11 +283,13 @@ class Rollout:
         writer = threading.Thread(target=self.write, daemon=True)
         if self.scenario.writes:
             writer.start()
+        self.counts["transactions"] -= self.site.revision()
         self.spent.subtract(self.site.processor_times())
         began, own = time.monotonic(), time.process_time()
         asyncio.run(self.install(timeout))
         took, own = time.monotonic() - began, time.process_time() - own
         self.spent.update(self.site.processor_times())
+        self.counts["transactions"] += self.site.revision()
         self.ended.set()
         if self.scenario.writes:
             writer.join()
@@ -342,6 +345,12 @@ class Site:
 
     def processor_times(self):
         return sum((processor_times(server) for server in self.servers), collections.Counter())
+
+    def revision(self):
+        """etcd's; 0 in confluent's own mode."""
+        if not isinstance(self.servers[0], Member):
+            return 0
+        return int(json.loads(self.servers[0].collective("show", "-v", "--json"))["database"]["revision"])
 
     def wait_until_idle(self):
         def idle():
