@@ -86,6 +86,16 @@ const struct history_entry *plan_history(const struct plan *plan)
 	return plan->history;
 }
 
+void plan_set_deferrable(struct plan *plan)
+{
+	plan->deferrable = true;
+}
+
+bool plan_is_deferrable(const struct plan *plan)
+{
+	return plan->deferrable;
+}
+
 struct job *plan_add_job(struct plan *plan, const char *name)
 {
 	struct job *job;

@@ -134,6 +134,9 @@ struct plan *plan_new_empty(void);
 void plan_set_history(struct plan *plan, struct history_entry *entry,
 	void (*release)(struct history_entry *entry));
 const struct history_entry *plan_history(const struct plan *plan); /* NULL: none */
+/* The change is one of an installing node. It may wait a moment, to share a transaction with those of other nodes. */
+void plan_set_deferrable(struct plan *plan);
+bool plan_is_deferrable(const struct plan *plan);
 /* Wipes the secrets. No unit may be in flight. NULL is fine. */
 void plan_free(struct plan *plan);
 DEFINE_CLEANUP(struct plan *, plan_free)

@@ -128,6 +128,7 @@ struct plan *plan_new_apikey(const struct db *db, uint32_t node, const struct pl
 	struct plan_request *next = xcalloc(ARRAY_SIZE(attributes), sizeof(*next));
 	struct db_value value;
 
+	plan_set_deferrable(plan);
 	plan->requests = next;
 	plan->to = origins(db, node);
 	(void)plan_add_job(plan, db_node_name(db, node));

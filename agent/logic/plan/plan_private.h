@@ -210,6 +210,7 @@ struct plan {
 	struct history_entry *history; /* see plan_set_history() */
 	void (*release_history)(struct history_entry *entry);
 	struct plan_names notes;
+	bool deferrable;
 };
 
 struct plan *plan_alloc(const struct plan_kind *kind);

@@ -368,6 +368,9 @@ void resource_change(struct resource_request *request)
 	rc = write_make_plan(request, db, argument, &changes, &plan, &err);
 	if (rc == 0)
 		write_record(request, db, argument, plan);
+	if (rc == 0 &&
+		audit_is_report(api_request_peer(request->req), api_request_message(request->req)))
+		plan_set_deferrable(plan);
 	if (rc == -EAGAIN)
 		resource_again(request);
 	else if (rc < 0)

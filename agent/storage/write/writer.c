@@ -46,12 +46,33 @@ static struct writer_job *writer_next_job(struct writer *w, bool joins)
 	return NULL;
 }
 
+/* True: all plans that wait are to go on waiting, so that further ones can share their transaction. */
+static bool writer_gathers(const struct writer *w)
+{
+	const struct writer_job *job;
+
+	if (loop_now(w->config.loop) >= w->gather_until || w->n_waiting >= WRITER_BATCH_MAX)
+		return false;
+	list_foreach (job, &w->waiting, link) {
+		if (!plan_is_deferrable(job->plan))
+			return false;
+	}
+	return true;
+}
+
 static void writer_admit(struct writer *w)
 {
 	struct writer_job *job;
 	int64_t record_rev;
 	struct err why = {""};
 
+	if (list_empty(&w->waiting))
+		return;
+	if (writer_gathers(w)) {
+		loop_timer_at(w->turn, w->gather_until);
+		return;
+	}
+	w->gather_until = loop_now(w->config.loop) + WRITER_GATHER;
 	while ((job = list_first(&w->waiting, struct writer_job, link))) {
 		int rc = w->config.may_write(&record_rev, &why, w->config.arg);
 

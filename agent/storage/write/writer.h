@@ -29,7 +29,9 @@
  *
  * Plans take turns with one transaction each, and a plan has only a few under way, so a small plan does not wait for the
  * end of a large one. Plans for different nodes may share a transaction (writer_batch.c): many clients that change
- * one node each cost etcd little more than one client. The writer works at most 5 ms per turn of the loop.
+ * one node each cost etcd little more than one client. Deferrable plans (plan_set_deferrable()) begin in rounds,
+ * WRITER_GATHER apart, unless they fill a transaction or another plan comes. The writer works at most 5 ms per turn of the
+ * loop.
  */
 #ifndef WRITE_WRITER_H
 #define WRITE_WRITER_H
@@ -57,6 +59,8 @@ struct writer_job;
 #define WRITER_SLOTS	   8	/* transactions under way */
 #define WRITER_PLAN_SLOTS                                                                          \
 	3 /* of these, for one plan, so that the others need not wait long at etcd */
+/* An installer waits a second for its key, which takes two rounds. */
+#define WRITER_GATHER (60 * USEC_PER_MSEC)
 
 struct writer_config {
 	struct loop *loop;

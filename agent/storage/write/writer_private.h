@@ -80,7 +80,8 @@ struct writer {
 	struct list waiting;
 	size_t n_jobs, n_waiting;
 	struct loop_timer *turn;
-	uint64_t filling; /* number of the transaction that is being filled */
+	usec_t gather_until; /* deferrable plans wait until then */
+	uint64_t filling;    /* number of the transaction that is being filled */
 	struct writer_status counts;
 	bool freeing;
 };

@@ -197,6 +197,11 @@ const struct history_entry *plan_history(const struct plan *plan UNUSED)
 	return NULL;
 }
 
+bool plan_is_deferrable(const struct plan *plan)
+{
+	return plan->options.deferrable;
+}
+
 char *plan_noderange(const struct plan *plan UNUSED, size_t max UNUSED, size_t *ret_n UNUSED)
 {
 	ck_abort();

@@ -6,6 +6,7 @@
 
 #include "base/macros.h"
 #include "tests/unit/storage/write/test_write.h"
+#include "write/writer.h"
 
 #define SINGLES 20
 
@@ -38,6 +39,68 @@ START_TEST(plans_for_a_node_each_share_a_transaction)
 	}
 	ck_assert_uint_eq(rig.kv.txns, 1);
 	ck_assert_uint_eq(rig.kv.puts, SINGLES);
+	rig_end();
+}
+END_TEST
+
+/* Submits a deferrable plan for one node, and gives the writer a turn. */
+static void submit_deferrable(struct command *command, size_t number)
+{
+	char prefix[32];
+	const struct toy_options options = {
+		.prefix = prefix, .n = 1, .value = "v", .deferrable = true};
+
+	snprintf(prefix, sizeof(prefix), "n%zu", number);
+	rig_submit(command, &options);
+	fake_run_for(rig.loop, USEC_PER_MSEC / 10);
+}
+
+static size_t plans_waiting(void)
+{
+	struct writer_status status;
+
+	writer_status(rig.writer, &status);
+	return status.waiting;
+}
+
+static void wait_for_all(struct command *commands, size_t n)
+{
+	for (size_t i = 0; i < n; i++) {
+		if (!commands[i].done)
+			rig_wait(&commands[i]);
+		rig_rc(&commands[i], 0);
+	}
+}
+
+START_TEST(deferrable_plans_wait_for_each_other_but_the_first_does_not)
+{
+	struct command commands[SINGLES];
+
+	rig_begin();
+	for (size_t i = 0; i < SINGLES; i++) {
+		submit_deferrable(&commands[i], i);
+		ck_assert_uint_eq(plans_waiting(), i);
+	}
+	wait_for_all(commands, SINGLES);
+	ck_assert_uint_eq(rig.kv.txns, 2);
+	ck_assert_uint_eq(rig.kv.puts, SINGLES);
+	rig_end();
+}
+END_TEST
+
+START_TEST(a_command_does_not_wait_for_a_round_and_takes_deferrable_plans_along)
+{
+	const struct toy_options options = {.prefix = "c", .n = 1, .value = "v"};
+	struct command commands[3];
+
+	rig_begin();
+	submit_deferrable(&commands[0], 0);
+	submit_deferrable(&commands[1], 1);
+	rig_submit(&commands[2], &options);
+	fake_run_for(rig.loop, USEC_PER_MSEC / 10);
+	ck_assert_uint_eq(plans_waiting(), 0);
+	wait_for_all(commands, ARRAY_SIZE(commands));
+	ck_assert_uint_eq(rig.kv.txns, 2);
 	rig_end();
 }
 END_TEST
@@ -164,6 +227,8 @@ TCase *writer_shared_case(void)
 	TCase *tc = tcase_create("shared");
 
 	tcase_add_test(tc, plans_for_a_node_each_share_a_transaction);
+	tcase_add_test(tc, deferrable_plans_wait_for_each_other_but_the_first_does_not);
+	tcase_add_test(tc, a_command_does_not_wait_for_a_round_and_takes_deferrable_plans_along);
 	tcase_add_test(tc, plans_that_compare_more_than_their_node_share_none);
 	tcase_add_test(tc, plans_for_one_node_share_none);
 	tcase_add_test(tc, a_conflict_of_one_plan_does_not_block_the_others);

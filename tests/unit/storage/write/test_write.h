@@ -60,6 +60,7 @@ struct toy_options {
 	int64_t above;	 /* the numbers must be greater */
 	size_t compares; /* of each unit; 0: 1 */
 	bool dense;	 /* compares that the node has no keys, as dense until the first failure */
+	bool deferrable;
 	const char *beside; /* a missing key that is compared as well; NULL: none */
 };
 
