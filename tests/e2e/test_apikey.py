@@ -309,7 +309,8 @@ def test_a_member_that_is_out_of_reach_or_without_quorum(worlds, short_leases):
     one.run("nodedefine h1-h2 deployment.apiarmed=once")
     one.world.wire.between([one.host], [two.host], down=True)
     key = wait_until(lambda: ask(one, "h1", timeout=1), 60, "a key for a node that waits as long as the installer")
-    assert key == stored(one, "h1", "crypted.selfapikey") and "did not wait" in one.text
+    assert key == stored(one, "h1", "crypted.selfapikey")
+    assert one.world.etcd.get(one.world.key("barrier/mgt2"))
     one.world.cut_off(two)
     two.loses_quorum()
     assert_refused(two, "h2", "quorum")

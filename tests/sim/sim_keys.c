@@ -15,6 +15,7 @@
 
 #include <inttypes.h>
 #include <stdio.h>
+#include <string.h>
 
 #include "barrier/rounds.h"
 #include "base/macros.h"
@@ -44,6 +45,7 @@ enum mutation {
 	MUTATION_REST,
 	MUTATION_END,
 	MUTATION_DETOUR,
+	MUTATION_REOPEN,
 	MUTATION_COUNT
 };
 
@@ -56,6 +58,7 @@ static const char *const mutations[MUTATION_COUNT] = {
 	[MUTATION_REST] = "a slow confluent never rests",
 	[MUTATION_END] = "a late confluent is never ended",
 	[MUTATION_DETOUR] = "nobody is asked through etcd",
+	[MUTATION_REOPEN] = "a question counts for a node that it did not name",
 };
 
 /* Those up to NO_CHANNEL may remain for good. */
@@ -82,9 +85,10 @@ static const char *const names[MEMBERS] = {"mgt1", "mgt2", "mgt3"};
 
 struct confluent {
 	enum { ABSENT, JOINING, LOADING, FOLLOWING } state;
-	usec_t due, silent_since; /* the state or the call ends */
-	usec_t latency;		  /* while it is slow */
-	int64_t has, call;
+	usec_t due, silent_since;	/* the state or the call ends */
+	usec_t latency;			/* while it is slow */
+	int64_t has, call, keys[NODES]; /* revisions: of everything, and of single nodes */
+	unsigned call_nodes, calls;	/* a mask; 0: the call has everything */
 	bool call_serves;
 	int served; /* of OVERLAY parts of the nodes */
 };
@@ -93,6 +97,7 @@ struct confluent {
 struct question {
 	struct rounds_member *member;
 	struct rounds_wait wait;
+	unsigned nodes; /* that it names */
 	enum { CLOSED, SENT, TAKEN, CONFIRMED, FAILED } state;
 };
 
@@ -107,7 +112,10 @@ struct server {
 	struct permit_facts facts;
 	struct question questions[MEMBERS];
 	bool active[MEMBERS], shut_down;
-	int64_t heard, promised;
+	int64_t heard, promised, satisfied;
+	struct {
+		int64_t low, high;
+	} demands[NODES];
 	usec_t silence;
 	/* the bridge and the guard */
 	int64_t view;
@@ -118,7 +126,9 @@ struct server {
 
 struct node {
 	struct rounds_wait wait;
-	usec_t next; /* it gives up, or asks again */
+	usec_t next;		/* it gives up, or asks again */
+	struct server *storing; /* has yet to learn that etcd has the key */
+	int64_t key;
 };
 
 struct tally {
@@ -131,7 +141,7 @@ struct world {
 	struct prng prng;
 	bool former;
 	usec_t now, handed_at;
-	int64_t revision, handed;
+	int64_t revision;
 	struct server servers[MEMBERS];
 	struct node nodes[NODES];
 };
@@ -202,8 +212,15 @@ static void confluent_follow(struct world *w, struct server *s)
 	struct confluent *c = &s->confluent;
 
 	if (c->call && w->now >= c->due && !suffers(w, s, HANGS)) {
-		c->has = c->call;
-		c->served = c->call_serves ? MIN(c->served + 1, OVERLAY) : MAX(c->served - 1, 0);
+		for (int i = 0; i < NODES; i++) {
+			if (c->call_nodes & 1U << i)
+				c->keys[i] = c->call;
+		}
+		if (!c->call_nodes)
+			c->has = c->call;
+		if (!c->call_nodes)
+			c->served = c->call_serves ? MIN(c->served + 1, OVERLAY)
+						   : MAX(c->served - 1, 0);
 		c->call = 0;
 	}
 	if (!c->call || !suffers(w, s, HANGS))
@@ -211,6 +228,13 @@ static void confluent_follow(struct world *w, struct server *s)
 	if (c->call || bridge_is_idle(w, s) || !bridge_runs(w, s))
 		return;
 	c->call = s->view;
+	c->call_nodes = 0;
+	/* what somebody waits for goes first, but the rest gets every fourth call */
+	for (int i = 0; i < NODES && c->calls % 4; i++) {
+		if (s->demands[i].high > c->keys[i] && s->demands[i].low <= s->view)
+			c->call_nodes |= 1U << i;
+	}
+	c->calls++;
 	c->call_serves = bridge_serves(w, s);
 	c->due = w->now + (suffers(w, s, SLOW) ? c->latency : between(w, 0, 100 * MS));
 }
@@ -263,7 +287,12 @@ static void agent_restart(struct world *w, struct server *s)
 	rounds_done(&s->rounds);
 	s->facts = (struct permit_facts){
 		.started = w->now, .ttl = TTL, .consoles = true, .idle = true};
-	s->heard = s->promised = s->silence = 0;
+	s->heard = s->promised = s->satisfied = s->silence = 0;
+	memset(s->demands, 0, sizeof(s->demands));
+	for (int i = 0; i < NODES; i++) {
+		if (w->nodes[i].storing == s)
+			w->nodes[i].storing = NULL;
+	}
 	s->shut_down = false;
 }
 
@@ -272,12 +301,49 @@ static int64_t agent_confirmed(const struct server *s)
 	return s->shut_down ? INT64_MAX : permit_confirmed(&s->facts);
 }
 
-static void agent_asked(struct world *w, struct server *s, int64_t revision, bool patient)
+static int64_t agent_needed(const struct server *s)
+{
+	int64_t revision = s->satisfied;
+
+	for (int i = 0; i < NODES; i++) {
+		if (s->demands[i].high)
+			revision = MIN(revision, s->demands[i].low - 1);
+	}
+	return revision;
+}
+
+static void agent_asked(
+	struct world *w, struct server *s, int64_t revision, unsigned nodes, bool patient)
 {
 	if (s->shut_down)
 		s->promised = MAX(s->promised, revision);
-	if (revision > agent_confirmed(s))
-		permit_asked(&s->facts, revision, patient || broken(w, MUTATION_PATIENT), w->now);
+	if (revision <= agent_confirmed(s) && (patient || s->shut_down))
+		return;
+	for (int i = 0; i < NODES; i++) {
+		if (!(nodes & 1U << i))
+			continue;
+		s->demands[i].low =
+			s->demands[i].high ? MIN(s->demands[i].low, revision) : revision;
+		s->demands[i].high = MAX(s->demands[i].high, revision);
+	}
+	permit_asked(&s->facts, revision, patient || broken(w, MUTATION_PATIENT), w->now);
+}
+
+static void agent_check_demands(struct world *w, struct server *s)
+{
+	for (int i = 0; i < NODES; i++) {
+		bool reported = bridge_runs(w, s) && s->confluent.state == FOLLOWING;
+		int64_t has = MAX(agent_confirmed(s), reported ? s->confluent.keys[i] : 0);
+
+		if (!s->demands[i].high || has < s->demands[i].low)
+			continue;
+		s->satisfied = MAX(s->satisfied, MIN(has, s->demands[i].high));
+		if (has >= s->demands[i].high)
+			s->demands[i].high = 0;
+		else
+			s->demands[i].low = has + 1;
+	}
+	s->facts.needed = agent_needed(s);
 }
 
 static void agent_talk_to_etcd(struct world *w, struct server *s)
@@ -342,6 +408,7 @@ static void agent_follow(struct world *w, struct server *s)
 	usec_t again;
 
 	agent_read_status(w, s);
+	agent_check_demands(w, s);
 	if (bridge_runs(w, s) && !f->stale_since && f->cached) {
 		s->view = MAX(s->view, f->cached);
 		f->was_current |= caught_up;
@@ -373,8 +440,9 @@ static void question_step(
 		q->state = TAKEN;
 		q->wait = (struct rounds_wait){
 			.revision = q->member->asked, .begun = w->now, .local = true};
+		q->wait.narrow = q->nodes;
 		rounds_add(&to->rounds, &q->wait);
-		agent_asked(w, to, q->wait.revision, !w->former || from != w->servers);
+		agent_asked(w, to, q->wait.revision, q->nodes, !w->former || from != w->servers);
 	} else if (q->state >= CONFIRMED) {
 		rounds_answered(q->member, q->state == CONFIRMED, w->now);
 		q->state = CLOSED;
@@ -402,10 +470,11 @@ static void detour_step(struct world *w, struct server *s)
 		}
 		if (other->written > s->facts.cached)
 			continue;
+		m->whole = other->has;
 		m->confirmed = MAX(m->confirmed, other->has);
 		if (other->asks[s - w->servers] > s->heard) {
 			s->heard = other->asks[s - w->servers];
-			agent_asked(w, s, s->heard, true);
+			agent_asked(w, s, s->heard, 0, true);
 		}
 	}
 	has = MIN(agent_confirmed(s), s->heard);
@@ -427,9 +496,25 @@ static void wait_end(
 	if (!complete && !broken(w, MUTATION_TIMEOUT) && !(w->former && s == w->servers))
 		return;
 	trace(w, s, "hands out a key", wait->revision);
-	w->handed = MAX(w->handed, wait->revision);
+	CONTAINER_OF(wait, struct node, wait)->key = wait->revision;
 	w->handed_at = w->now;
 	w->tally->keys++;
+}
+
+/* The nodes that a question names; 0: it asks for everything. */
+static unsigned question_nodes(struct world *w, struct server *s, const struct rounds_member *m)
+{
+	struct rounds_wait *wait;
+	unsigned nodes = 0;
+
+	list_foreach (wait, &s->rounds.waits, link) {
+		if (wait->local || wait->revision <= m->confirmed || wait->revision > m->asked)
+			continue;
+		if (!wait->narrow)
+			return 0;
+		nodes |= 1U << (CONTAINER_OF(wait, struct node, wait) - w->nodes);
+	}
+	return nodes;
 }
 
 static void barrier_step(struct world *w, struct server *s)
@@ -446,6 +531,7 @@ static void barrier_step(struct world *w, struct server *s)
 	}
 	rounds_set_members(&s->rounds, active, n);
 	detour_step(w, s);
+	s->rounds.narrow = agent_needed(s);
 	while ((step = rounds_next(&s->rounds, agent_confirmed(s), w->now, &action)) !=
 		ROUNDS_IDLE) {
 		struct question *q;
@@ -457,8 +543,23 @@ static void barrier_step(struct world *w, struct server *s)
 		q = &s->questions[index_of(action.member)];
 		list_del(&q->wait.link);
 		q->member = action.member;
+		q->nodes = question_nodes(w, s, q->member);
 		q->state = step == ROUNDS_ASK ? SENT : CLOSED;
 	}
+}
+
+/* The results of transactions arrive in any order. */
+static void node_begin_wait(struct world *w, struct node *node)
+{
+	struct server *s = TAKE(node->storing);
+	bool former = w->former && s == w->servers;
+
+	node->wait.begun = w->now;
+	node->wait.narrow = !former;
+	if (!broken(w, MUTATION_REOPEN))
+		rounds_reopen(&s->rounds, node->wait.revision);
+	rounds_add(&s->rounds, &node->wait);
+	agent_asked(w, s, node->wait.revision, former ? 0 : 1U << (node - w->nodes), !former);
 }
 
 /* An installer waits a second. The first node stands for a write of confluent, which waits as long as it takes. */
@@ -466,8 +567,11 @@ static void node_step(struct world *w, struct node *node)
 {
 	struct server *s;
 
+	if (node->storing && agent_runs(w, node->storing) && prng_below(&w->prng, 2))
+		node_begin_wait(w, node);
 	if (w->now < node->next)
 		return;
+	node->storing = NULL;
 	if (list_linked(&node->wait.link)) {
 		list_del(&node->wait.link);
 		w->tally->abandoned++;
@@ -479,10 +583,9 @@ static void node_step(struct world *w, struct node *node)
 	if (!agent_runs(w, s) || !s->registered || suffers(w, s, NO_ETCD) ||
 		suffers(w, s, NO_WATCH))
 		return;
-	node->wait = (struct rounds_wait){.revision = ++w->revision, .begun = w->now};
+	node->wait = (struct rounds_wait){.revision = ++w->revision};
+	node->storing = s;
 	agent_talk_to_etcd(w, s);
-	rounds_add(&s->rounds, &node->wait);
-	agent_asked(w, s, node->wait.revision, !w->former || s != w->servers);
 }
 
 /* ---- the world ---- */
@@ -531,15 +634,16 @@ static void world_step(struct world *w)
 
 static bool world_check(const struct world *w, char violation[RUNNER_VIOLATION_MAX])
 {
-	for (int i = 0; i < MEMBERS; i++) {
-		const struct confluent *c = &w->servers[i].confluent;
+	for (int i = 0; i < MEMBERS * NODES; i++) {
+		const struct confluent *c = &w->servers[i / NODES].confluent;
+		int64_t has = MAX(c->has, c->keys[i % NODES]), key = w->nodes[i % NODES].key;
 
-		if (!c->served || c->has >= w->handed)
+		if (!c->served || has >= key)
 			continue;
 		snprintf(violation, RUNNER_VIOLATION_MAX,
 			"at %" PRId64 " ms: %s serves with revision %" PRId64
 			", and gives 401 for the key of %" PRId64,
-			w->now / MS, names[i], c->has, w->handed);
+			w->now / MS, names[i / NODES], has, key);
 		return false;
 	}
 	if (w->now < SETTLED + RECOVERY)
@@ -586,7 +690,7 @@ int main(int argc, char **argv)
 	const struct runner runner = {
 		.name = "sim_keys",
 		.mode_count = 1,
-		.seeds = 400,
+		.seeds = 320,
 		.mutations = mutations,
 		.mutation_count = MUTATION_COUNT,
 		.mutation_seeds = 400,

@@ -476,7 +476,8 @@ void follow_asked(struct follow *f, int64_t revision, const json *needs, bool pa
 
 	if (f->shut_down)
 		f->promised = MAX(f->promised, revision);
-	if (revision <= follow_applied(f))
+	/* confluent may lose its leader before the question is answered, and release 0.3.0 would not ask again in time */
+	if (revision <= follow_applied(f) && (patient || f->shut_down))
 		return;
 	if (needs) {
 		struct demand *d = xcalloc(1, sizeof(*d));

@@ -37,7 +37,6 @@ void permit_asked(struct permit_facts *f, int64_t revision, bool patient, usec_t
 
 int64_t permit_confirmed(const struct permit_facts *f)
 {
-	/* it serves a node again only by a call with the node's latest key */
 	return f->muted ? f->revision : f->applied;
 }
 
@@ -71,14 +70,20 @@ static void permit_account(struct permit_facts *f)
 bool permit_decide(struct permit_facts *f, struct permit *ret, usec_t *ret_again)
 {
 	bool valid = f->lease_end > f->now && f->was_current && !f->shuts_down;
+	bool may_serve;
 	usec_t behind = f->stale_since ? f->stale_since + f->ttl / 2 : USEC_NEVER;
 
 	permit_account(f);
 	if (f->cached < f->awaited.first)
 		behind = usec_min(behind, awaited_deadline(&f->awaited, f->ttl / 2));
+	may_serve = valid && f->now < behind && f->now >= f->rest_end;
+	if (may_serve && f->refused)
+		f->owed = f->cached;
 	*ret = (struct permit){.until = f->lease_end,
 		.consoles = valid && f->consoles,
-		.serving = valid && f->now < behind && f->now >= f->rest_end};
+		.serving = may_serve && f->applied >= f->owed};
+	if (ret->serving)
+		f->owed = 0;
 	*ret_again = f->now < behind ? behind : USEC_NEVER;
 	if (!f->said && !f->absent && !f->shuts_down && !(ret->consoles && ret->serving) &&
 		f->now < f->started + PERMIT_START) {
@@ -86,7 +91,7 @@ bool permit_decide(struct permit_facts *f, struct permit *ret, usec_t *ret_again
 		return false;
 	}
 	/* without a link the order reaches no bridge, and the next one may be another */
-	if (ret->serving || !f->revision)
+	if (may_serve || !f->revision)
 		f->refused = f->muted = 0;
 	else if (!f->refused)
 		f->refused = MAX(f->cached, f->revision);

@@ -50,6 +50,7 @@ struct permit_facts {
 	usec_t slow; /* the sum of the waits since the last prompt one */
 	usec_t rest_end;
 	int64_t refused; /* the bridge has an order not to serve once its view is beyond this revision; 0: there is none */
+	int64_t owed; /* it serves again only with this revision: keys were handed out without it */
 	bool restarted; /* confluent has started, and serves nobody until it has a leader */
 	bool muted;	/* confluent has carried it out */
 };

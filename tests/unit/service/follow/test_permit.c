@@ -137,8 +137,11 @@ START_TEST(a_confluent_that_stays_slow_rests_and_confirms_once_it_serves_nobody)
 	store_key(true);
 	ck_assert(!after(PERMIT_REST - S) && !permit.serving);
 	ck_assert_int_eq(permit_confirmed(&facts), facts.revision);
-	ck_assert(!after(S) && permit.serving);
+	ck_assert(!after(S) && !permit.serving);
 	ck_assert_int_eq(permit_confirmed(&facts), facts.applied);
+	facts.applied = facts.revision;
+	store_key(true);
+	ck_assert(!after(0) && permit.serving);
 }
 END_TEST
 
@@ -163,7 +166,9 @@ START_TEST(the_time_without_a_lease_is_not_held_against_confluent)
 	store_key(true);
 	facts.now += 10 * PERMIT_SLOW;
 	ck_assert(decide() && !permit_must_end(&facts, &again));
-	ck_assert(!after(S) && permit.serving);
+	ck_assert(!after(S));
+	facts.applied = facts.revision;
+	ck_assert(!after(0) && permit.serving);
 }
 END_TEST
 
