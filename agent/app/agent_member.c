@@ -249,9 +249,10 @@ int agent_start_member(struct agent *agent, bool adopt, struct err *err)
 		fill_member_envs(agent);
 		agent->parts.rekeyer = rekeyer_new(&agent->rekey_env);
 		agent->parts.executor = failover_executor_new(&agent->failover_env);
-		agent->parts.health = health_new(
-			agent->rt.loop, agent->parts.member, agent->rt.identity->bundle->own_etcd);
-		database_attach(agent->database, agent->parts.member, agent->rt.identity);
+		agent->parts.health = health_new(agent->rt.loop, agent->parts.member,
+			agent->rt.identity->bundle->own_etcd, agent->rt.conf->etcd.compact);
+		database_attach(agent->database, agent->parts.member, agent->rt.identity,
+			health_usage(agent->parts.health));
 		events_attach(agent->events, agent->parts.member);
 		start_guard(agent);
 		start_hardware(agent, adopt);

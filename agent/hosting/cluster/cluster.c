@@ -24,6 +24,7 @@
 #include "copy/replica.h"
 #include "core/voters.h"
 #include "etcd/health.h"
+#include "etcd/usage.h"
 #include "health/health.h"
 #include "identity/identity.h"
 #include "io/loop.h"
@@ -303,6 +304,7 @@ struct cluster *cluster_new(const struct cluster_config *config)
 		.identity = config->identity,
 		.member = config->member,
 		.health = health_table(config->health),
+		.space = etcd_usage_space(health_usage(config->health)),
 	};
 	const struct cluster_endpoints_config endpoints = {
 		.loop = config->loop,

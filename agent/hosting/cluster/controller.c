@@ -14,7 +14,6 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/text.h"
-#include "cluster/files.h"
 #include "cluster/hosts.h"
 #include "cluster/publish.h"
 #include "cluster/voter_history.h"
@@ -151,14 +150,10 @@ static void controller_restart(struct cluster_controller *c, size_t host)
 /* Nothing is to be changed: the databases may need care. */
 static void controller_take_care(struct cluster_controller *c)
 {
-	struct etcd_care_member care[ETCD_MEMBERS_MAX];
 	size_t n;
 	const struct etcd_seen *members = etcd_health_members(c->config.health, &n);
 
-	for (size_t i = 0; i < n; i++)
-		care[i] = (struct etcd_care_member){.listed = &members[i].listed,
-			.status = members[i].answers ? &members[i].status : NULL};
-	etcd_caretaker_look(c->caretaker, care, n);
+	etcd_caretaker_look(c->caretaker, members, n);
 }
 
 /* etcd refuses every change until that was taken care of. */
@@ -384,47 +379,25 @@ static void controller_stop(struct cluster_controller *c)
 
 /* ---- without a leader ---- */
 
-static bool controller_is_this(const struct cluster_controller *c, const char *name)
-{
-	return text_eq(name, member_name(c->config.member));
-}
-
-/* When etcd's database is full nobody can be elected, so nobody would ever end that. Each member cares for its own server's
- * etcd then. A leader whose agent was started again can't register either, but the others see it as the leader: it cares for
- * all. */
+/* When etcd's database is full nobody can be elected, so nobody would ever end that: each member cares for it then. A leader
+ * whose agent was started again can't register either, but the others see it as the leader, and leave that to it. */
 static bool controller_is_alone(const struct cluster_controller *c)
 {
 	const struct roster_member *leader = roster_leader_member(member_roster(c->config.member));
 
-	return member_quorum(c->config.member) && (!leader || controller_is_this(c, leader->name));
+	return member_quorum(c->config.member) &&
+	       (!leader || text_eq(leader->name, member_name(c->config.member)));
 }
 
 static void controller_on_looked_alone(const char *why, void *arg)
 {
 	struct cluster_controller *c = arg;
-	size_t n;
-	const struct etcd_seen *seen = etcd_health_members(c->config.health, &n);
 	struct coord_fence fence;
 
 	member_fence(c->config.member, &fence);
 	loop_timer_after(c->timer, fence.acting ? 0 : IDLE);
-	if (*why || fence.acting)
-		return;
-	if (!controller_is_full(c))
-		return;
-	if (roster_leader_member(member_roster(c->config.member))) {
+	if (!*why && !fence.acting && controller_is_full(c))
 		controller_take_care(c);
-		return;
-	}
-	cluster_hosts_read(&c->hosts, c->config.member, seen, n);
-	for (size_t i = 0; i < n; i++) {
-		const struct etcd_care_member own = {&seen[i].listed, &seen[i].status};
-		size_t host = cluster_hosts_of(&c->hosts, own.listed);
-
-		if (seen[i].answers && host != VOTERS_NOWHERE &&
-			controller_is_this(c, c->hosts.at[host].name))
-			etcd_caretaker_look(c->caretaker, &own, 1);
-	}
 }
 
 /* Another member has led in between, and may have changed everything. */
@@ -524,7 +497,7 @@ struct cluster_controller *cluster_controller_new(const struct cluster_controlle
 	c->config = *config;
 	c->record = publish_new(&record);
 	c->caretaker = etcd_caretaker_new(
-		member_etcd(config->member), config->conf->member.ttl, CLUSTER_QUOTA);
+		member_etcd(config->member), config->conf->member.ttl, config->space);
 	c->waits = report_new(config->loop, "etcd", 0);
 	c->timer = loop_timer_new(config->loop, "etcd members", controller_on_timer, c);
 	loop_timer_after(c->timer, 0);

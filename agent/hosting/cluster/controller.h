@@ -13,6 +13,7 @@
 struct cluster_controller;
 struct conf;
 struct etcd_health;
+struct etcd_space;
 struct identity;
 struct loop;
 struct member;
@@ -23,6 +24,7 @@ struct cluster_controller_config {
 	const struct identity *identity;
 	struct member *member;
 	struct etcd_health *health;
+	const struct etcd_space *space;
 };
 
 struct cluster_controller *cluster_controller_new(const struct cluster_controller_config *config);

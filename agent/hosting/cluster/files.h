@@ -18,9 +18,8 @@ struct writes;
 #define CLUSTER_REVOKED	       "revoked.crl"
 #define CLUSTER_CONFIG	       "etcd.json"
 #define CLUSTER_DATA	       "data"
-#define CLUSTER_QUOTA	       ((uint64_t)2 << 30) /* bytes of the database */
-#define CLUSTER_SNAPSHOT_COUNT 10000		   /* log entries between two snapshots of raft */
-#define CLUSTER_MARKER	       "cfg/etcd"	   /* in the configuration folder */
+#define CLUSTER_SNAPSHOT_COUNT 10000	  /* log entries between two snapshots of raft */
+#define CLUSTER_MARKER	       "cfg/etcd" /* in the configuration folder */
 
 /* All files that etcd reads. now: wall time. */
 int cluster_files(struct writes **ret, const struct conf *conf,

@@ -66,6 +66,8 @@ struct conf {
 		int peer_port;
 		int voters;
 		usec_t replace_after;
+		int quota; /* MiB */
+		bool compact;
 		char *supervisor; /* a socket */
 	} etcd;
 	struct {

@@ -6,6 +6,7 @@
 #include "base/text.h"
 #include "etcd/care.h"
 #include "etcd/health.h"
+#include "etcd/usage.h"
 #include "log/report.h"
 #include "member/member.h"
 
@@ -13,6 +14,7 @@
 
 struct health {
 	struct etcd_health *etcd;
+	struct etcd_usage *usage;
 	struct report *report;
 	bool own;
 	char *text; /* NULL: all answer */
@@ -85,7 +87,7 @@ static void health_on_judged(void *arg)
 	h->text = text;
 }
 
-struct health *health_new(struct loop *loop, struct member *member, bool own)
+struct health *health_new(struct loop *loop, struct member *member, bool own, bool compacts)
 {
 	struct health *h = xcalloc(1, sizeof(*h));
 	const struct etcd_health_config config = {.own = own, .judged = health_on_judged, .arg = h};
@@ -93,6 +95,7 @@ struct health *health_new(struct loop *loop, struct member *member, bool own)
 	h->own = own;
 	h->report = report_new(loop, "etcd", 0);
 	h->etcd = etcd_health_new(member_etcd(member), &config);
+	h->usage = etcd_usage_new(member_etcd(member), own || compacts);
 	return h;
 }
 
@@ -101,6 +104,7 @@ void health_free(struct health *h)
 	if (!h)
 		return;
 	etcd_health_free(h->etcd);
+	etcd_usage_free(h->usage);
 	report_free(h->report);
 	free(h->text);
 	free(h);
@@ -109,6 +113,11 @@ void health_free(struct health *h)
 struct etcd_health *health_table(const struct health *h)
 {
 	return h->etcd;
+}
+
+struct etcd_usage *health_usage(const struct health *h)
+{
+	return h->usage;
 }
 
 const char *health_etcd(const struct health *h)

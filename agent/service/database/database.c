@@ -13,6 +13,7 @@
 #include "base/mem.h"
 #include "copy/replica.h"
 #include "core/roster.h"
+#include "etcd/usage.h"
 #include "identity/identity.h"
 #include "io/clock.h"
 #include "io/loop.h"
@@ -51,6 +52,7 @@ struct database {
 	struct member *member;		 /* NULL: this server is no member */
 	struct writer *writer;		 /* NULL: likewise */
 	const struct identity *identity; /* likewise */
+	struct etcd_usage *usage;	 /* for the writer */
 	struct replica_listener listener;
 	struct accounts *accounts;
 	struct db *empty; /* NULL until it is read */
@@ -219,6 +221,14 @@ static int may_write(int64_t *record_rev, struct err *why, void *arg)
 	if (!member_settled(member) && (member_quorum(member) || member_starting(member)))
 		return -EAGAIN;
 	return -EHOSTDOWN;
+}
+
+static int database_admit(
+	const struct plan *plan, const struct plan_unit *unit, struct err *why, void *arg)
+{
+	struct database *d = arg;
+
+	return plan_unit_stores(plan, unit) ? etcd_usage_admit(d->usage, unit->bytes, why) : 0;
 }
 
 static const struct db *database_db(void *arg)
@@ -400,7 +410,8 @@ void database_free(struct database *d)
 	free(d);
 }
 
-void database_attach(struct database *d, struct member *member, const struct identity *identity)
+void database_attach(struct database *d, struct member *member, const struct identity *identity,
+	struct etcd_usage *usage)
 {
 	char run[32];
 	struct writer_config config = {
@@ -411,6 +422,7 @@ void database_attach(struct database *d, struct member *member, const struct ide
 		.prefix = member_prefix(member),
 		.run = run,
 		.may_write = may_write,
+		.admit = database_admit,
 		.db = database_db,
 		.node_index = database_node_index,
 		.progress = database_progress,
@@ -421,6 +433,7 @@ void database_attach(struct database *d, struct member *member, const struct ide
 	snprintf(run, sizeof(run), "%016" PRIx64, random_u64());
 	d->member = member;
 	d->identity = identity;
+	d->usage = usage;
 	accounts_attach(d->accounts, member_replica(member), identity);
 	d->writer = writer_new(&config);
 	d->current = false;

@@ -10,6 +10,7 @@
 
 struct accounts;
 struct database;
+struct etcd_usage;
 struct founder;
 struct identity;
 struct member;
@@ -32,8 +33,8 @@ struct database *database_new(const struct database_config *config);
 /* Ends open writes. NULL is fine. */
 void database_free(struct database *database);
 /* Call it when this server has become a member. */
-void database_attach(
-	struct database *database, struct member *member, const struct identity *identity);
+void database_attach(struct database *database, struct member *member,
+	const struct identity *identity, struct etcd_usage *usage);
 /* Call it before the member is freed: open writes end within the call. */
 void database_detach(struct database *database);
 /* Call it after any change of the member's state. NULL is fine. */

@@ -7,11 +7,10 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "cluster/cluster.h"
-#include "cluster/files.h"
 #include "cluster/snapshots.h"
 #include "conf/conf.h"
 #include "copy/replica.h"
-#include "etcd/health.h"
+#include "etcd/client.h"
 #include "etcd/usage.h"
 #include "hardware/hardware.h"
 #include "health/health.h"
@@ -30,14 +29,10 @@
 #include "status/local_files.h"
 #include "status/neighbours.h"
 
-#define USAGE_PERIOD (15 * USEC_PER_SEC)
-
 struct dependency_watch {
 	const struct status_env *env;
 	struct neighbours *neighbours;
 	struct local_files *files;
-	struct etcd_usage *usage; /* NULL: this member does not lead, or etcd is built in */
-	usec_t usage_due;
 	struct replica_listener listener;
 	int64_t pulse; /* its mod_revision */
 	/* 0: it is not so */
@@ -85,29 +80,14 @@ static void watch_writes(struct dependency_watch *w, struct gather *g)
 	g->facts.depends.write_error = etcd_write_error(member_etcd(g->member));
 }
 
-static void watch_quota(struct dependency_watch *w, struct gather *g)
+/* The agents shrink the file of the built-in etcd themselves, so only what is in use counts there. */
+static void watch_quota(const struct dependency_watch *w, struct gather *g)
 {
-	struct dependencies *d = &g->facts.depends;
-	usec_t now = loop_now(w->env->rt->loop);
-	size_t n;
-	const struct etcd_seen *seen = etcd_health_members(health_table(w->env->parts->health), &n);
+	const struct etcd_space *space = etcd_usage_space(health_usage(w->env->parts->health));
 
-	if (!member_leads(g->member)) {
-		etcd_usage_free(TAKE(w->usage));
-	} else if (w->env->rt->identity->bundle->own_etcd) {
-		d->etcd_quota = CLUSTER_QUOTA;
-		for (size_t i = 0; i < n; i++)
-			d->etcd_size = MAX(d->etcd_size, seen[i].answers ? seen[i].status.size : 0);
-	} else if (!w->usage) {
-		w->usage = etcd_usage_new(member_etcd(g->member));
-		w->usage_due = now + USAGE_PERIOD / 2;
-	} else {
-		etcd_usage_get(w->usage, &d->etcd_size, &d->etcd_quota);
-	}
-	if (w->usage && now >= w->usage_due) {
-		w->usage_due = now + USAGE_PERIOD;
-		etcd_usage_poll(w->usage);
-	}
+	g->facts.depends.etcd_quota = member_leads(g->member) ? space->quota : 0;
+	g->facts.depends.etcd_size =
+		w->env->rt->identity->bundle->own_etcd ? space->used : space->size;
 }
 
 static void watch_on_host(const struct store_kv *kv, void *arg)
@@ -217,7 +197,6 @@ void dependency_watch_free(struct dependency_watch *w)
 	if (!w)
 		return;
 	list_del(&w->listener.link);
-	etcd_usage_free(w->usage);
 	local_files_free(w->files);
 	neighbours_free(w->neighbours);
 	free(w);

@@ -12,7 +12,46 @@
 /* A slow disk. */
 #define BYTES_PER_SECOND (20 * MIB)
 #define LEAST_TIME	 (200 * USEC_PER_MSEC)
+#define LEAST_PAUSE	 (3 * USEC_PER_SEC)
 #define NOWHERE		 ((size_t)-1)
+
+bool etcd_care_is_reserved(const struct etcd_space *space, uint64_t written)
+{
+	return space->quota && space->used + written > space->quota / 5 * 4;
+}
+
+static bool care_is_too_large(uint64_t size, uint64_t quota)
+{
+	return size > quota / 10 * 9;
+}
+
+int64_t etcd_care_compact(struct etcd_compactor *c, const struct etcd_space *space, usec_t now)
+{
+	/* A member that lists all keys has to begin again if its revision is compacted meanwhile. */
+	usec_t listing = LEAST_PAUSE + (usec_t)(space->used / (BYTES_PER_SECOND / USEC_PER_SEC));
+	bool full = etcd_care_is_reserved(space, 0) || care_is_too_large(space->size, space->quota);
+	int64_t revision = 0;
+
+	if (!space->quota)
+		return 0;
+	if (space->compacted != c->compacted)
+		c->last = now;
+	c->compacted = space->compacted;
+	c->least = MIN(c->least, space->used);
+	/* The last eighth of the quota stays as history, so that watches can resume. */
+	if (space->used - c->least >= space->quota / 8) {
+		revision = c->mark;
+		c->mark = space->revision;
+		c->least = space->used;
+	}
+	/* It takes two steps, because etcd reports the pages that one has freed only after its next write. */
+	if (full && now - c->last >= listing)
+		revision = MIN(MAX(space->revision - 1, space->compacted + 1), space->revision);
+	if (revision <= space->compacted)
+		return 0;
+	c->last = now;
+	return revision;
+}
 
 bool etcd_care_is_full(const struct etcd_member_status *status)
 {
@@ -29,12 +68,14 @@ static bool care_has_alarm(const struct etcd_care_view *view)
 }
 
 /* Under an alarm every tenth counts. */
-static bool care_is_worth_it(const struct etcd_member_status *status, bool alarm)
+static bool care_is_worth_it(const struct etcd_care_member *m, uint64_t quota, bool alarm)
 {
+	const struct etcd_member_status *status = m->status;
 	uint64_t unused = status->size - MIN(status->used, status->size);
 
 	if (alarm)
-		return unused > status->size / 10;
+		return care_is_too_large(status->size, quota) &&
+		       (m->compacted || unused > status->size / 10);
 	return unused >= ETCD_CARE_UNUSED_MIN && unused >= status->size / 2;
 }
 
@@ -59,15 +100,17 @@ static bool care_enough_answer(const struct etcd_care_view *view, bool alarm)
 	return answering && (alarm || answering == view->n);
 }
 
-/* The first member that is worth it and does not lead, else the leader. */
+/* The first voter that is worth it and does not lead, else the leader. */
 static size_t care_choose(const struct etcd_care_view *view, bool alarm)
 {
 	size_t chosen = NOWHERE;
 
 	for (size_t i = 0; i < view->n; i++) {
-		if (!view->members[i].status || !care_is_worth_it(view->members[i].status, alarm))
+		const struct etcd_care_member *m = &view->members[i];
+
+		if (!m->status || m->listed->learner || !care_is_worth_it(m, view->quota, alarm))
 			continue;
-		if (!care_leads(&view->members[i]))
+		if (!care_leads(m))
 			return i;
 		chosen = i;
 	}
@@ -128,29 +171,42 @@ static void care_defragment(
 		care_for_leader(view, member, alarm, ret);
 }
 
-/* True: every database that answers is well below the quota. */
-static bool care_has_space(const struct etcd_care_view *view)
+/* Returns a member whose file is near the quota, a voter if there is one. */
+static size_t care_find_too_large(const struct etcd_care_view *view)
 {
+	size_t found = NOWHERE;
+
 	for (size_t i = 0; i < view->n; i++) {
-		if (view->members[i].status && view->members[i].status->size > view->quota / 10 * 9)
-			return false;
+		const struct etcd_care_member *m = &view->members[i];
+
+		if (m->status && care_is_too_large(m->status->size, view->quota) &&
+			(found == NOWHERE || !m->listed->learner))
+			found = i;
 	}
-	return true;
+	return found;
 }
 
 void etcd_care_decide(const struct etcd_care_view *view, struct etcd_care_step *ret)
 {
 	bool alarm = care_has_alarm(view);
 	usec_t pause = alarm ? ETCD_CARE_PAUSE_URGENT : ETCD_CARE_PAUSE;
-	size_t member;
+	size_t member = care_find_too_large(view);
 
 	*ret = (struct etcd_care_step){.kind = ETCD_CARE_NOTHING};
 	if (!care_enough_answer(view, alarm))
 		return;
-	if (alarm && care_has_space(view)) {
+	if (alarm && member == NOWHERE) {
 		ret->kind = ETCD_CARE_DISARM;
 		snprintf(ret->reason, sizeof(ret->reason),
 			"etcd has space again: its alarm is ended");
+		return;
+	}
+	if (alarm && view->members[member].listed->learner) {
+		ret->kind = ETCD_CARE_REMOVE;
+		ret->member = member;
+		snprintf(ret->reason, sizeof(ret->reason),
+			"etcd's database at %s is full: the learner gets a new one",
+			view->members[member].listed->name);
 		return;
 	}
 	member = care_choose(view, alarm);
@@ -165,9 +221,8 @@ const char *etcd_care_remedy(const char *errors)
 		       "the server whose data are wrong, stop collectived-etcd and remove the "
 		       "folder data in paths.etcd_dir; then run `collective etcdctl alarm disarm`";
 	if (strstr(errors, "NOSPACE"))
-		return "etcd's database is full, and etcd refuses changes (alarm NOSPACE): unused "
-		       "space is freed within the hour; if that is not enough, remove keys that "
-		       "are "
+		return "etcd's database is full, and etcd refuses changes (alarm NOSPACE): the "
+		       "agents are freeing unused space; if the alarm stays, remove keys that are "
 		       "not needed with `collective etcdctl del`, which works all the same";
 	return NULL;
 }

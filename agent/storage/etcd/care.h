@@ -1,6 +1,9 @@
 /*
- * Decides about the care for the database of the collective's own etcd: when a member is defragmented, and when an alarm
- * is ended. Pure. The collective's leader asks for one step, carries it out (caretaker.h), and looks at etcd again.
+ * Decides about the maintenance of etcd's database: when it is compacted, when ordinary writes are refused, when a member of
+ * the built-in etcd is defragmented, and when an alarm is disarmed. Pure; usage.h and caretaker.h carry it out.
+ *
+ * A compaction makes the pages of old values reusable, so the file stops growing. Only a defragmentation shrinks the file, and
+ * etcd raises the alarm NOSPACE by the size of the file.
  *
  * A member that is being defragmented copies its whole database and answers nothing meanwhile. That is harmless for one
  * that does not lead, as long as all others answer. etcd's leader renews the leases: it hands its leadership over first,
@@ -21,11 +24,34 @@
 #define ETCD_CARE_UNUSED_MIN ((uint64_t)64 << 20)
 /* Between two defragmentations; under an alarm the shorter one. */
 #define ETCD_CARE_PAUSE	       (10 * 60 * USEC_PER_SEC)
-#define ETCD_CARE_PAUSE_URGENT (60 * USEC_PER_SEC)
+#define ETCD_CARE_PAUSE_URGENT (2 * USEC_PER_SEC)
+
+/* What one etcd member reports; all 0: unknown. */
+struct etcd_space {
+	uint64_t size, used, quota; /* bytes */
+	int64_t revision, compacted;
+};
+
+/* The state of etcd_care_compact(); all 0 at first. */
+struct etcd_compactor {
+	uint64_t least;	   /* the lowest use since the mark was set */
+	int64_t mark;	   /* the revision for the next compaction */
+	int64_t compacted; /* as last reported */
+	usec_t last;	   /* the last compaction, by whomever */
+};
+
+/* True: ordinary writes must be refused, so that a fifth of the quota remains for leases, failovers and deletions. written:
+ * bytes that the report does not include yet. */
+bool etcd_care_is_reserved(const struct etcd_space *space, uint64_t written);
+/* Call it with each report. Returns the revision to compact to; 0: none. */
+int64_t etcd_care_compact(struct etcd_compactor *c, const struct etcd_space *space, usec_t now);
 
 struct etcd_care_member {
 	const struct etcd_member *listed;
 	const struct etcd_member_status *status; /* NULL: it does not answer */
+	/* etcd was compacted since the member's last defragmentation. Under an alarm `used` does not show that, because only
+	 * later writes update it. */
+	bool compacted;
 };
 
 struct etcd_care_view {
@@ -41,7 +67,8 @@ enum etcd_care_kind {
 	ETCD_CARE_NOTHING,
 	ETCD_CARE_DEFRAGMENT, /* member */
 	ETCD_CARE_HAND_OVER,  /* etcd's leadership, to member */
-	ETCD_CARE_DISARM,     /* the alarm NOSPACE: there is space again */
+	ETCD_CARE_REMOVE, /* member, a learner: etcd can't defragment one. The leader adds it again. */
+	ETCD_CARE_DISARM, /* the alarm NOSPACE: there is space again */
 };
 
 struct etcd_care_step {

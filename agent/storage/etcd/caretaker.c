@@ -8,16 +8,20 @@
 #include "base/text.h"
 #include "etcd/client_private.h"
 #include "etcd/cluster.h"
+#include "etcd/health.h"
 #include "io/loop.h"
 
 /* A request that times out ends nothing: etcd goes on with the defragmentation. */
 #define DEFRAGMENT_TIMEOUT(takes) (30 * USEC_PER_SEC + 5 * (takes))
+#define FAILURE_PAUSE		  (30 * USEC_PER_SEC)
 
 struct etcd_caretaker {
 	struct etcd *etcd;
 	usec_t ttl;
-	uint64_t quota;
-	usec_t last; /* see struct etcd_care_view */
+	const struct etcd_space *space;
+	int64_t defragmented
+		[ETCD_MEMBERS_MAX]; /* space->compacted at that time, by position in the list */
+	usec_t last;		    /* see struct etcd_care_view */
 	struct etcd_cluster_call *call;
 	char reason[sizeof(((struct etcd_care_step *)0)->reason)];
 };
@@ -27,8 +31,11 @@ static void caretaker_on_done(const struct etcd_cluster_result *result, void *ar
 	struct etcd_caretaker *caretaker = arg;
 
 	caretaker->call = NULL;
-	if (result->outcome != ETCD_OK)
-		log_warning("etcd", "%s", result->text);
+	if (result->outcome == ETCD_OK)
+		return;
+	log_warning("etcd", "%s", result->text);
+	caretaker->last = loop_now(caretaker->etcd->loop) + FAILURE_PAUSE;
+	memset(caretaker->defragmented, 0, sizeof(caretaker->defragmented));
 }
 
 static const char *leader_url(const struct etcd_care_member *members, size_t n)
@@ -44,41 +51,48 @@ static void caretaker_ask(struct etcd_caretaker *caretaker, const struct etcd_ca
 	const struct etcd_care_member *members, size_t n)
 {
 	const struct etcd_member *listed = members[step->member].listed;
-	struct etcd_cluster_request request = {.kind = ETCD_CLUSTER_DISARM};
+	struct etcd_cluster_request request = {.kind = ETCD_CLUSTER_DISARM, .id = listed->id};
 
 	switch (step->kind) {
 	case ETCD_CARE_NOTHING:
 		return;
 	case ETCD_CARE_DISARM:
 		break;
+	case ETCD_CARE_REMOVE:
+		request.kind = ETCD_CLUSTER_REMOVE;
+		break;
 	case ETCD_CARE_HAND_OVER:
 		request.kind = ETCD_CLUSTER_LEADER;
-		request.id = listed->id;
 		request.at = leader_url(members, n);
 		break;
 	case ETCD_CARE_DEFRAGMENT:
 		request.kind = ETCD_CLUSTER_DEFRAGMENT;
 		request.at = listed->client;
 		request.timeout = DEFRAGMENT_TIMEOUT(step->takes);
+		caretaker->defragmented[step->member] = caretaker->space->compacted;
 		caretaker->last = loop_now(caretaker->etcd->loop);
 		break;
 	}
 	caretaker->call = etcd_cluster_ask(caretaker->etcd, &request, caretaker_on_done, caretaker);
 }
 
-void etcd_caretaker_look(
-	struct etcd_caretaker *caretaker, const struct etcd_care_member *members, size_t n)
+void etcd_caretaker_look(struct etcd_caretaker *caretaker, const struct etcd_seen *seen, size_t n)
 {
+	struct etcd_care_member members[ETCD_MEMBERS_MAX];
 	const struct etcd_care_view view = {.members = members,
 		.n = n,
 		.now = loop_now(caretaker->etcd->loop),
 		.last = caretaker->last,
 		.ttl = caretaker->ttl,
-		.quota = caretaker->quota};
+		.quota = caretaker->space->quota};
 	struct etcd_care_step step;
 
-	if (caretaker->call)
+	if (caretaker->call || !view.quota || !n)
 		return;
+	for (size_t i = 0; i < n; i++)
+		members[i] = (struct etcd_care_member){.listed = &seen[i].listed,
+			.status = seen[i].answers ? &seen[i].status : NULL,
+			.compacted = caretaker->defragmented[i] != caretaker->space->compacted};
 	etcd_care_decide(&view, &step);
 	if (*step.reason && !text_eq(step.reason, caretaker->reason))
 		log_info("etcd", "%s", step.reason);
@@ -91,13 +105,14 @@ bool etcd_caretaker_busy(const struct etcd_caretaker *caretaker)
 	return caretaker->call != NULL;
 }
 
-struct etcd_caretaker *etcd_caretaker_new(struct etcd *etcd, usec_t ttl, uint64_t quota)
+struct etcd_caretaker *etcd_caretaker_new(
+	struct etcd *etcd, usec_t ttl, const struct etcd_space *space)
 {
 	struct etcd_caretaker *caretaker = xcalloc(1, sizeof(*caretaker));
 
 	caretaker->etcd = etcd;
 	caretaker->ttl = ttl;
-	caretaker->quota = quota;
+	caretaker->space = space;
 	return caretaker;
 }
 

@@ -1,5 +1,6 @@
 /*
- * struct etcd_caretaker: carries out what care.h decides, one step at a time. For the collective's leader.
+ * struct etcd_caretaker: carries out what care.h decides, one step at a time. For the collective's leader, and under
+ * an alarm for all members while none leads.
  *
  * A step that fails is logged, and decided about anew at the next look.
  */
@@ -15,14 +16,15 @@
 
 struct etcd;
 struct etcd_caretaker;
+struct etcd_seen;
 
-/* ttl: of the collective's leases; quota: of the database, in bytes. */
-struct etcd_caretaker *etcd_caretaker_new(struct etcd *etcd, usec_t ttl, uint64_t quota);
+/* ttl: of the collective's leases. space is read at each step. */
+struct etcd_caretaker *etcd_caretaker_new(
+	struct etcd *etcd, usec_t ttl, const struct etcd_space *space);
 /* Before the client; NULL is fine. A defragmentation that has begun goes on. */
 void etcd_caretaker_free(struct etcd_caretaker *caretaker);
 /* Call it after each look at etcd that leads to no change of its members. */
-void etcd_caretaker_look(
-	struct etcd_caretaker *caretaker, const struct etcd_care_member *members, size_t n);
+void etcd_caretaker_look(struct etcd_caretaker *caretaker, const struct etcd_seen *seen, size_t n);
 /* True: a step is under way. Do not change etcd's members or restart one meanwhile. */
 bool etcd_caretaker_busy(const struct etcd_caretaker *caretaker);
 

@@ -39,6 +39,7 @@ static const struct cluster_kind {
 		true, false},
 	[ETCD_CLUSTER_STATUS] = {"status", "/maintenance/status", false, true},
 	[ETCD_CLUSTER_DEFRAGMENT] = {"defragment", "/maintenance/defragment", true, true},
+	[ETCD_CLUSTER_COMPACT] = {"compact", "/kv/compaction", false, false},
 	[ETCD_CLUSTER_ALARMS] = {"alarms", "/maintenance/alarm", false, false},
 	[ETCD_CLUSTER_DISARM] = {"end alarms", "/maintenance/alarm", false, false},
 };
@@ -166,6 +167,7 @@ static int cluster_decode(
 		break;
 	case ETCD_CLUSTER_LEADER:
 	case ETCD_CLUSTER_DEFRAGMENT:
+	case ETCD_CLUSTER_COMPACT:
 		break;
 	}
 	return 0;

@@ -54,6 +54,7 @@ enum etcd_cluster_kind {
 	ETCD_CLUSTER_LEADER,	 /* hands etcd's leadership over to id; at: the present leader */
 	ETCD_CLUSTER_STATUS,	 /* of the member at `at`, answered without quorum */
 	ETCD_CLUSTER_DEFRAGMENT, /* the member at `at`, which answers nothing else meanwhile */
+	ETCD_CLUSTER_COMPACT,	 /* to the revision id */
 	ETCD_CLUSTER_ALARMS,
 	ETCD_CLUSTER_DISARM, /* ends the alarms of the kind NOSPACE; they return if there still is no space */
 };

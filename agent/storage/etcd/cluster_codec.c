@@ -46,6 +46,8 @@ int etcd_encode_cluster(struct buf *b, const struct etcd_cluster_request *reques
 		return encode_id(b, "ID", request->id);
 	case ETCD_CLUSTER_LEADER:
 		return encode_id(b, "targetID", request->id);
+	case ETCD_CLUSTER_COMPACT:
+		return encode_id(b, "revision", request->id);
 	case ETCD_CLUSTER_ALARMS:
 	case ETCD_CLUSTER_DISARM:
 		return buf_str(b, "{\"action\":\"GET\"}");

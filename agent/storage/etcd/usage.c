@@ -1,12 +1,19 @@
 #include "config.h"
 #include "etcd/usage.h"
 
+#include <errno.h>
+#include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/log.h"
 #include "base/mem.h"
 #include "etcd/client_private.h"
+#include "io/loop.h"
 
+#define PERIOD	    (15 * USEC_PER_SEC)
+#define SOON	    USEC_PER_SEC
+#define STEP_MIN    ((uint64_t)256 << 10)
 #define TIMEOUT	    (5 * USEC_PER_SEC)
 #define METRICS_MAX ((size_t)1 << 20)
 #define BYTES_MAX   1e15
@@ -14,7 +21,12 @@
 struct etcd_usage {
 	struct etcd *etcd;
 	struct http_request *request;
-	uint64_t size, quota;
+	struct etcd_cluster_call *compaction;
+	struct loop_timer *timer;
+	struct etcd_space space;
+	struct etcd_compactor compactor;
+	uint64_t written; /* bytes since the last request */
+	bool compacts;
 };
 
 /* line: from the line break before the metric's name to the blank after it. */
@@ -26,18 +38,46 @@ static uint64_t usage_metric(const char *metrics, const char *line)
 	return value > 0 && value < BYTES_MAX ? (uint64_t)value : 0;
 }
 
+static void usage_on_compacted(const struct etcd_cluster_result *result, void *arg)
+{
+	struct etcd_usage *u = arg;
+
+	u->compaction = NULL;
+	/* Another member may have been faster. */
+	if (result->outcome != ETCD_OK && result->error != ETCD_ERROR_COMPACTED)
+		log_warning("etcd", "%s", result->text);
+}
+
 static void usage_on_answer(const struct http_response *response, void *arg)
 {
 	struct etcd_usage *u = arg;
 	const char *metrics = response->rc == 0 && response->status == 200 ? response->body : "";
+	struct etcd_cluster_request request = {.kind = ETCD_CLUSTER_COMPACT};
 
 	u->request = NULL;
-	u->size = usage_metric(metrics, "\netcd_mvcc_db_total_size_in_bytes ");
-	u->quota = usage_metric(metrics, "\netcd_server_quota_backend_bytes ");
+	/* An etcd that is too busy to answer has no more space than before. */
+	if (response->rc == -ETIMEDOUT)
+		return;
+	u->space = (struct etcd_space){
+		.size = usage_metric(metrics, "\netcd_mvcc_db_total_size_in_bytes "),
+		.used = usage_metric(metrics, "\netcd_mvcc_db_total_size_in_use_in_bytes "),
+		.quota = usage_metric(metrics, "\netcd_server_quota_backend_bytes "),
+		.revision =
+			(int64_t)usage_metric(metrics, "\netcd_debugging_mvcc_current_revision "),
+		.compacted =
+			(int64_t)usage_metric(metrics, "\netcd_debugging_mvcc_compact_revision ")};
+	if (etcd_care_is_reserved(&u->space, u->written))
+		loop_timer_after(u->timer, SOON);
+	if (u->compacts && !u->compaction)
+		request.id = (uint64_t)etcd_care_compact(
+			&u->compactor, &u->space, loop_now(u->etcd->loop));
+	if (request.id)
+		u->compaction = etcd_cluster_ask(u->etcd, &request, usage_on_compacted, u);
 }
 
-void etcd_usage_poll(struct etcd_usage *u)
+static void usage_poll(void *arg)
 {
+	struct etcd_usage *u = arg;
 	const struct etcd *etcd = u->etcd;
 	const struct http_tls tls = {
 		.ca = etcd->ca, .certificate = etcd->certificate, .key = etcd->key};
@@ -53,28 +93,52 @@ void etcd_usage_poll(struct etcd_usage *u)
 		.arg = u,
 	};
 
-	if (!u->request && http_send(&u->request, etcd->http, &options, NULL) < 0)
-		u->size = u->quota = 0;
+	loop_timer_after(u->timer, PERIOD);
+	if (!u->request && http_send(&u->request, etcd->http, &options, NULL) == 0)
+		u->written = 0;
 }
 
-void etcd_usage_get(const struct etcd_usage *u, uint64_t *ret_size, uint64_t *ret_quota)
+const struct etcd_space *etcd_usage_space(const struct etcd_usage *u)
 {
-	*ret_size = u->size;
-	*ret_quota = u->quota;
+	return &u->space;
 }
 
-struct etcd_usage *etcd_usage_new(struct etcd *etcd)
+int etcd_usage_admit(struct etcd_usage *u, size_t bytes, struct err *err)
+{
+	bool reserved = etcd_care_is_reserved(&u->space, u->written);
+
+	if (!reserved)
+		u->written += bytes;
+	if (u->written >= MAX(u->space.quota / 64, STEP_MIN) || (reserved && u->written))
+		loop_timer_after(u->timer, 0);
+	if (!reserved)
+		return 0;
+	return err_set(err, -ENOSPC,
+		"etcd's database takes 80%% of its quota of %" PRIu64
+		" MiB, and the remaining space "
+		"is reserved for failovers: %s. If that is not enough, remove nodes or clear large "
+		"attributes, or raise the quota",
+		u->space.quota >> 20,
+		u->compacts ? "try again in a minute, when it has been compacted"
+			    : "compact it (collective etcdctl compact REVISION, or etcd.compact = "
+			      "true)");
+}
+
+struct etcd_usage *etcd_usage_new(struct etcd *etcd, bool compacts)
 {
 	struct etcd_usage *u = xcalloc(1, sizeof(*u));
 
 	u->etcd = etcd;
+	u->compacts = compacts;
+	u->timer = loop_timer_new(etcd->loop, "etcd usage", usage_poll, u);
+	loop_timer_after(u->timer, SOON);
 	return u;
 }
 
 void etcd_usage_free(struct etcd_usage *u)
 {
-	if (!u)
-		return;
 	http_cancel(u->request);
+	etcd_cluster_cancel(u->compaction);
+	loop_timer_free(u->timer);
 	free(u);
 }

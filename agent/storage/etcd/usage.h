@@ -1,21 +1,29 @@
 /*
- * struct etcd_usage: how much of its quota the database of an etcd takes. Before version 3.6 only /metrics has the quota. An
- * endpoint that does not offer it counts as unknown.
+ * struct etcd_usage: follows how much of its quota etcd's database takes, and compacts it as care.h decides. Each member does
+ * that, because a compaction needs neither a lease nor a leader, and does no harm if it is repeated.
+ *
+ * Before version 3.6 only /metrics has the quota. It is read every 15 s, every second while writes are refused, and whenever
+ * this member has written a 64th of the quota. If the endpoint does not offer it, nothing is compacted or refused.
  */
 #ifndef ETCD_USAGE_H
 #define ETCD_USAGE_H
 
-#include <stdint.h>
+#include <stdbool.h>
+#include <stddef.h>
+
+#include "base/err.h"
+#include "etcd/care.h"
 
 struct etcd;
 struct etcd_usage;
 
-struct etcd_usage *etcd_usage_new(struct etcd *etcd);
-/* Before the client; NULL is fine. */
+/* compacts: the collective may discard the history of the whole etcd. */
+struct etcd_usage *etcd_usage_new(struct etcd *etcd, bool compacts);
+/* Before the client. */
 void etcd_usage_free(struct etcd_usage *usage);
-/* Asks the current endpoint, unless a request is under way. */
-void etcd_usage_poll(struct etcd_usage *usage);
-/* Bytes, by the last answer; 0: unknown. */
-void etcd_usage_get(const struct etcd_usage *usage, uint64_t *ret_size, uint64_t *ret_quota);
+/* The last report; the pointer is valid as long as usage. */
+const struct etcd_space *etcd_usage_space(const struct etcd_usage *usage);
+/* Counts an ordinary write, or refuses it with -ENOSPC and a remedy. */
+int etcd_usage_admit(struct etcd_usage *usage, size_t bytes, struct err *err) MUST_CHECK;
 
 #endif

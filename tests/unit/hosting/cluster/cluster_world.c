@@ -8,6 +8,7 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "conf/conf.h"
+#include "etcd/care.h"
 #include "core/roster.h"
 #include "etcd/client.h"
 #include "etcd/health.h"
@@ -300,11 +301,13 @@ void world_depose(struct member *agent, bool gone)
 
 void world_lead(struct member *agent)
 {
+	static const struct etcd_space space = {.quota = (uint64_t)2 << 30};
 	const struct cluster_controller_config config = {.loop = world.loop,
 		.conf = world.conf,
 		.identity = &world.identity,
 		.member = agent,
-		.health = agent->health};
+		.health = agent->health,
+		.space = &space};
 	CLEANUP(freep) char *active = xasprintf(PREFIX "active/%s", agent->name);
 
 	agent->active_rev = kv_put(&world.kv, active, "{}");

@@ -1,5 +1,5 @@
 /*
- * When a member is defragmented, and which.
+ * When etcd is compacted, when writes are refused, and which member is defragmented.
  */
 #include "config.h"
 
@@ -16,7 +16,7 @@
 
 struct row {
 	const char *
-		members; /* v: voter, L: etcd's leader, l: learner, -: a voter that does not answer */
+		members; /* v: voter, c: one that was compacted, L: etcd's leader, l: learner, -: a voter that does not answer */
 	unsigned size[3], used[3]; /* MiB */
 	const char *errors;
 	usec_t last; /* ago; 0: never */
@@ -40,7 +40,11 @@ static const struct row rows[] = {
 	/* the only voter: if it takes a short time */
 	{"L", {200}, {20}, "", 0, ETCD_CARE_DEFRAGMENT, 0},
 	{"L", {900}, {200}, "", 0, ETCD_CARE_NOTHING, 0},
-	{"Ll", {900, 900}, {200, 200}, "", 0, ETCD_CARE_DEFRAGMENT, 1},
+	/* etcd defragments no learner; it is replaced if it alone keeps the alarm */
+	{"Ll", {200, 900}, {200, 200}, "", 0, ETCD_CARE_NOTHING, 0},
+	{"lL", {2100, 2100}, {200, 200}, "NOSPACE", 0, ETCD_CARE_DEFRAGMENT, 1},
+	{"Ll", {2100, 2100}, {2050, 2050}, "NOSPACE", 0, ETCD_CARE_NOTHING, 0},
+	{"Ll", {200, 2100}, {200, 2050}, "NOSPACE", 0, ETCD_CARE_REMOVE, 1},
 	{"Ll", {900, 200}, {200, 200}, "", 0, ETCD_CARE_NOTHING, 0},
 	/* a full database: sooner, and for less; then the alarm ends */
 	{"Lvv", {2100, 2100, 2100}, {1800, 1800, 1800}, "NOSPACE", ETCD_CARE_PAUSE_URGENT,
@@ -48,6 +52,9 @@ static const struct row rows[] = {
 	{"Lvv", {2100, 1800, 1800}, {1800, 1800, 1800}, "NOSPACE", 0, ETCD_CARE_HAND_OVER, 1},
 	{"Lvv", {1800, 1800, 1800}, {1800, 1800, 1800}, "NOSPACE", 0, ETCD_CARE_DISARM, 0},
 	{"Lvv", {2100, 2100, 2100}, {2050, 2050, 2050}, "NOSPACE", 0, ETCD_CARE_NOTHING, 0},
+	/* after a compaction the bytes in use are out of date */
+	{"Lvc", {2100, 2100, 2100}, {2050, 2050, 2050}, "NOSPACE", 0, ETCD_CARE_DEFRAGMENT, 2},
+	{"Lcv", {2100, 100, 100}, {2050, 100, 100}, "NOSPACE", 0, ETCD_CARE_NOTHING, 0},
 	/* it ends although one is off, or leases may end meanwhile */
 	{"Lv-", {2100, 2100, 2100}, {900, 900, 900}, "NOSPACE", 0, ETCD_CARE_DEFRAGMENT, 1},
 	{"L-v", {2100, 2100, 1800}, {900, 900, 1800}, "NOSPACE", 0, ETCD_CARE_HAND_OVER, 2},
@@ -77,13 +84,121 @@ START_TEST(care_follows_the_table)
 		status[i].size = row->size[i] * MIB;
 		status[i].used = row->used[i] * MIB;
 		snprintf(status[i].errors, sizeof(status[i].errors), "%s", row->errors);
-		members[i] = (struct etcd_care_member){
-			&listed[i], row->members[i] == '-' ? NULL : &status[i]};
+		members[i] = (struct etcd_care_member){&listed[i],
+			row->members[i] == '-' ? NULL : &status[i], row->members[i] == 'c'};
 	}
 	etcd_care_decide(&view, &step);
 	ck_assert_msg(step.kind == row->kind, "kind %d: %s", (int)step.kind, step.reason);
 	ck_assert_uint_eq(step.member, row->member);
 	ck_assert(step.kind == ETCD_CARE_NOTHING || *step.reason);
+}
+END_TEST
+
+/* An etcd in virtual time, in which each revision takes 1 MiB until it is compacted. */
+struct model {
+	struct etcd_space space;
+	struct etcd_compactor compactors[3];
+	uint64_t live;
+	usec_t now;
+	unsigned compactions, refused;
+	int64_t least_history;
+};
+
+static void model_run(struct model *m, unsigned seconds, unsigned writes_per_second)
+{
+	for (unsigned i = 0; i < seconds; i++) {
+		m->now += USEC_PER_SEC;
+		for (unsigned k = 0; k < writes_per_second; k++) {
+			if (etcd_care_is_reserved(&m->space, k * MIB))
+				m->refused++;
+			else
+				m->space.revision++;
+		}
+		for (size_t k = 0; k < ARRAY_SIZE(m->compactors); k++) {
+			int64_t to;
+
+			m->space.used =
+				m->live + (uint64_t)(m->space.revision - m->space.compacted) * MIB;
+			m->space.size = MAX(m->space.size, m->space.used);
+			/* one member writes; the others poll every 15 s */
+			if (k && i % 15 != 5 * k)
+				continue;
+			to = etcd_care_compact(&m->compactors[k], &m->space, m->now);
+			if (!to)
+				continue;
+			ck_assert(to > m->space.compacted && to <= m->space.revision);
+			m->space.compacted = to;
+			m->compactions++;
+			m->least_history = MIN(m->least_history, m->space.revision - to);
+		}
+	}
+}
+
+static struct model model_new(unsigned live_mib)
+{
+	return (struct model){.space = {.quota = 2048 * MIB},
+		.live = live_mib * MIB,
+		.now = NOW,
+		.least_history = INT64_MAX};
+}
+
+START_TEST(a_loop_of_writes_is_never_refused_and_leaves_history_for_watches)
+{
+	struct model m = model_new((unsigned)_i * 400);
+
+	model_run(&m, 3600, 30);
+	ck_assert_uint_eq(m.refused, 0);
+	ck_assert_uint_le(m.space.size, m.live + 640 * MIB);
+	ck_assert_int_ge(m.least_history, 256);
+}
+END_TEST
+
+START_TEST(a_quiet_database_is_left_alone)
+{
+	struct model m = model_new(1000);
+
+	model_run(&m, 200, 1);
+	model_run(&m, 3600, 0);
+	ck_assert_uint_eq(m.compactions, 0);
+}
+END_TEST
+
+START_TEST(a_full_database_is_compacted_at_once_and_to_the_end)
+{
+	struct model m = model_new(10);
+
+	m.space.revision = 2040;
+	model_run(&m, 1, 0);
+	ck_assert_int_eq(m.space.compacted, 2039);
+	model_run(&m, 10, 0);
+	ck_assert_int_eq(m.space.compacted, 2040);
+	model_run(&m, 600, 0);
+	ck_assert_uint_eq(m.compactions, 2);
+}
+END_TEST
+
+START_TEST(a_database_that_stays_full_refuses_writes_and_leaves_time_for_a_listing)
+{
+	struct model m = model_new(1700);
+
+	m.space.used = m.live;
+	for (int pulse = 0; pulse < 60; pulse++) {
+		m.space.revision++;
+		model_run(&m, 15, 1);
+	}
+	ck_assert_uint_eq(m.refused, 900);
+	ck_assert_uint_ge(m.compactions, 5);
+	ck_assert_uint_le(m.compactions, 900 / 85 + 1);
+}
+END_TEST
+
+START_TEST(an_unknown_quota_refuses_nothing)
+{
+	const struct etcd_space space = {.used = 100 * MIB, .revision = 9};
+	struct etcd_compactor compactor = {0};
+
+	ck_assert(!etcd_care_is_reserved(&space, MIB));
+	ck_assert_int_eq(etcd_care_compact(&compactor, &space, NOW), 0);
 }
 END_TEST
 
@@ -102,6 +217,12 @@ static Suite *suite(void)
 	TCase *t = tcase_create("care");
 
 	tcase_add_loop_test(t, care_follows_the_table, 0, ARRAY_SIZE(rows));
+	tcase_add_loop_test(
+		t, a_loop_of_writes_is_never_refused_and_leaves_history_for_watches, 0, 3);
+	tcase_add_test(t, a_quiet_database_is_left_alone);
+	tcase_add_test(t, a_full_database_is_compacted_at_once_and_to_the_end);
+	tcase_add_test(t, a_database_that_stays_full_refuses_writes_and_leaves_time_for_a_listing);
+	tcase_add_test(t, an_unknown_quota_refuses_nothing);
 	tcase_add_test(t, alarms_have_a_remedy);
 	suite_add_tcase(all, t);
 	return all;
