@@ -22,6 +22,7 @@
 #define KEEPALIVE    (5 * USEC_PER_SEC)
 #define ASK_TIMEOUT  (60 * USEC_PER_SEC)
 #define ASK_AGAIN    (100 * USEC_PER_MSEC)
+#define CALL_PAUSE   (40 * USEC_PER_MSEC)
 #define PROBES	     3
 #define DATABASE_MAX ((size_t)2 << 30)
 /* Then the next load has no nodes, which follow by calls. */
@@ -36,6 +37,8 @@ struct follower {
 	struct loop_timer *keepalive;
 	bool loaded;
 	enum { CALL_NONE, CALL_SENT, CALL_PROBED } call;
+	usec_t called_at; /* the end of the last call with a probe */
+	struct loop_timer *pause;
 	unsigned probes;
 	/* Requests at confluent's socket. `again` repeats one that has failed. */
 	struct dialog *dialog;
@@ -99,6 +102,7 @@ static void follower_on_probe(const struct dialog_answer *answer, void *arg)
 			answer->error);
 	mirror_done(mirror, applied);
 	f->call = CALL_NONE;
+	f->called_at = loop_now(f->b->loop);
 	loop_defer_schedule(f->b->work);
 }
 
@@ -152,18 +156,31 @@ static void follower_open_console(struct follower *f)
 
 /* ---- messages ---- */
 
+/* Calls pass answers, because a node's key must not wait behind the reports of hundreds of others. While confluent has writes
+ * under way, a pause follows each call: the answers get their turn, and the changes of that time share the next call. */
+static bool follower_may_call(struct follower *f, usec_t now)
+{
+	usec_t at = f->called_at + CALL_PAUSE;
+
+	if (f->b->sm.state != BRIDGE_FOLLOWING || f->call)
+		return false;
+	if (now >= at || (!f->b->n_commits && !json_first(f->b->answers)))
+		return true;
+	loop_timer_at(f->pause, at);
+	return false;
+}
+
 static json *follower_next(struct follower *f, usec_t now)
 {
 	const json *answer = json_first(f->b->answers);
 	json *message = NULL;
 
-	if (answer) {
-		message = json_clone(answer);
-		json_remove(f->b->answers, json_name(answer));
-	} else if (f->b->sm.state == BRIDGE_FOLLOWING && !f->call &&
-		   (message = mirror_next(f->b->mirror, now))) {
+	if (follower_may_call(f, now) && (message = mirror_next(f->b->mirror, now))) {
 		f->call = CALL_SENT;
 		f->probes = 0;
+	} else if (answer) {
+		message = json_clone(answer);
+		json_remove(f->b->answers, json_name(answer));
 	} else if (now >= f->sent_at + KEEPALIVE || !f->loaded) {
 		/* Always true: without it root would lose power and sensors on a member that is cut off. */
 		message = json_new_object();
@@ -238,7 +255,7 @@ static void follower_on_readable(struct buf *received, void *arg)
 		follower_end(f->b, err.text);
 }
 
-static void follower_on_drained(void *arg)
+static void follower_wake(void *arg)
 {
 	const struct follower *f = arg;
 
@@ -292,7 +309,7 @@ void follower_begin(struct bridge *b, struct stream *stream)
 	static const struct stream_limits limits = {
 		.receive = PACK_HEADER + PACK_MAX, .send = DATABASE_MAX};
 	static const struct stream_ops ops = {.readable = follower_on_readable,
-		.drained = follower_on_drained,
+		.drained = follower_wake,
 		.closed = follower_on_closed};
 	struct follower *f = b->follower = xcalloc(1, sizeof(*f));
 
@@ -301,6 +318,7 @@ void follower_begin(struct bridge *b, struct stream *stream)
 	f->dialog = dialog_new(b->loop, b->conf->hardware.socket, f);
 	f->again = loop_timer_new(b->loop, "probe", follower_ask, f);
 	f->keepalive = loop_timer_new(b->loop, "keepalive", follower_on_keepalive, f);
+	f->pause = loop_timer_new(b->loop, "pause", follower_wake, f);
 	stream_set_user(stream, &limits, &ops, f);
 	bridge_move(b, BRIDGE_LOADING,
 		b->failed_loads >= FAILED_LOADS_MAX ? "without nodes, since loads have failed"
@@ -322,6 +340,7 @@ void follower_end(struct bridge *b, const char *why)
 	dialog_free(f->dialog);
 	dialog_free(f->console);
 	loop_timer_free(f->again);
+	loop_timer_free(f->pause);
 	loop_timer_free(f->keepalive);
 	json_free(f->attributes);
 	free(f);
