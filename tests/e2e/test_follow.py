@@ -1,5 +1,6 @@
 """Confluent as a follower of its agent: what it gets, what it writes, and its requests for other members' nodes."""
 
+import contextlib
 import functools
 import hashlib
 import itertools
@@ -288,6 +289,19 @@ def test_a_user_made_on_one_member_runs_remote_commands_on_all(following, server
     assert all(state["usergroups"] == {"ops": {"role": "Operator"}} for state in replay("create user group"))
     assert all(state["usergroups"] == {"ops": {"role": "Monitor"}} for state in replay("set user group"))
     assert all(not state["usergroups"] for state in replay("delete user group"))
+
+
+def test_remote_commands_of_one_address_are_limited_and_no_session_ends(following, server):
+    assert server.control("replay", "create user", {}) is None
+    following.serving()
+    with contextlib.ExitStack() as crowd, server.log_in("alice", "first") as session:
+        with pytest.raises(OSError):
+            for waiting in range(200):
+                crowd.enter_context(server.connect())
+        assert waiting == 128
+        assert len(session.ask("retrieve", "/noderange/n1-n3/power/state")) == 3
+    wait_until(lambda: server.log_in("alice", "first"), DEADLINE, "a login after the crowd has left").close()
+    assert server.control("replay", "delete user", {}) is None
 
 
 # ---- other members' nodes ----
