@@ -302,6 +302,15 @@ bool plan_unit_stores(const struct plan *plan, const struct plan_unit *unit)
 	return false;
 }
 
+bool plan_is_bulk(const struct plan *plan, const struct db *db)
+{
+	uint32_t group;
+
+	return plan->n_jobs > PLAN_BULK ||
+	       (db && plan->about_group && db_group_find(db, plan->group, &group) &&
+		       bitset_count(db_group_members(db, group)) > PLAN_BULK);
+}
+
 void plan_progress(const struct plan *plan, size_t *ret_done, size_t *ret_all)
 {
 	*ret_done = plan->cursor - MIN(plan->in_flight, plan->cursor);

@@ -228,6 +228,9 @@ struct plan_outcome {
 	const char *why;  /* reason of the first failure; NULL: all were applied */
 };
 void plan_outcome(const struct plan *plan, struct plan_outcome *ret);
+/* True: it changes more than PLAN_BULK nodes, directly or through a group. db may be NULL. */
+bool plan_is_bulk(const struct plan *plan, const struct db *db);
+#define PLAN_BULK 16
 /* How many nodes and groups the plan has worked on, of those that it knows by now. Takes constant time. */
 void plan_progress(const struct plan *plan, size_t *ret_done, size_t *ret_all);
 /* An applied change. */

@@ -15,6 +15,8 @@
 #define WAIT	 (10 * USEC_PER_SEC)
 #define PATIENCE (20 * USEC_PER_SEC)
 #define CATCH_UP (10 * USEC_PER_SEC)
+/* A bulk plan that comes this long after the last one is no part of a loop. */
+#define BULK_PAUSE (10 * USEC_PER_SEC)
 
 void writer_turn_soon(struct writer *w)
 {
@@ -34,9 +36,14 @@ static bool writer_can_run(const struct writer_job *job)
 static struct writer_job *writer_next_job(struct writer *w, bool joins)
 {
 	struct writer_job *job;
+	size_t bulk = 0;
 
+	for (size_t i = 0; i < WRITER_SLOTS; i++)
+		bulk += w->batches[i].n_parts && w->batches[i].parts[0].job->bulk;
 	list_foreach (job, &w->jobs, link) {
 		if (!writer_can_run(job) || (joins && (job->failures || job->asked == w->filling)))
+			continue;
+		if (job->bulk && (joins || bulk == WRITER_SLOTS / 2))
 			continue;
 		list_del(&job->link);
 		list_add_tail(&w->jobs, &job->link);
@@ -58,6 +65,32 @@ static bool writer_gathers(const struct writer *w)
 			return false;
 	}
 	return true;
+}
+
+/* Moves held jobs to the other waiting ones, if they may begin or are to be refused. */
+static void writer_release_bulk(struct writer *w)
+{
+	const struct writer_config *config = &w->config;
+	struct writer_job *job;
+	int64_t record_rev;
+	struct err why;
+	size_t bulk = 0;
+	bool paced, refused;
+
+	if (list_empty(&w->held))
+		return;
+	list_foreach (job, &w->jobs, link)
+		bulk += job->bulk;
+	paced = config->caught_up && w->bulk_revision &&
+		loop_now(config->loop) < w->bulk_ended + BULK_PAUSE &&
+		!config->caught_up(w->bulk_revision, config->arg);
+	refused = config->may_write(&record_rev, &why, config->arg) < 0 ||
+		  w->n_waiting > WRITER_WAITING_MAX;
+	while ((job = list_first(&w->held, struct writer_job, link)) &&
+		(refused || (!paced && bulk++ < WRITER_PLANS_MAX / 4))) {
+		list_del(&job->link);
+		list_add_tail(&w->waiting, &job->link);
+	}
 }
 
 static void writer_admit(struct writer *w)
@@ -104,6 +137,7 @@ static void writer_on_turn(void *arg)
 	struct writer_job *job;
 	struct writer_batch *batch;
 
+	writer_release_bulk(w);
 	writer_admit(w);
 	while ((batch = writer_free_batch(w)) && (job = writer_next_job(w, false))) {
 		w->filling = job->asked = w->filling + 1;
@@ -149,6 +183,7 @@ struct writer *writer_new(const struct writer_config *config)
 	w->record_key = xasprintf("%s" KEY_MEMBERS "%s", w->prefix, name);
 	list_init(&w->jobs);
 	list_init(&w->waiting);
+	list_init(&w->held);
 	w->turn = loop_timer_new(config->loop, "writer", writer_on_turn, w);
 	for (size_t i = 0; i < WRITER_SLOTS; i++) {
 		CLEANUP(freep) char *key = xasprintf("%s" KEY_WRITES "%s/%zu", w->prefix, name, i);
@@ -169,7 +204,8 @@ void writer_free(struct writer *w)
 	w->freeing = true;
 	for (size_t i = 0; i < WRITER_SLOTS; i++)
 		writer_batch_lose(&w->batches[i], why);
-	while ((job = list_first(&w->waiting, struct writer_job, link)))
+	while ((job = list_first(&w->waiting, struct writer_job, link)) ||
+		(job = list_first(&w->held, struct writer_job, link)))
 		writer_job_refuse(job, why);
 	while ((job = list_first(&w->jobs, struct writer_job, link))) {
 		writer_job_stop(job, why);
@@ -189,7 +225,8 @@ struct writer_job *writer_submit(
 {
 	struct writer_job *job = writer_job_new(w, plan, done, arg);
 
-	list_add_tail(&w->waiting, &job->link);
+	job->bulk = plan_is_bulk(plan, w->config.db(w->config.arg));
+	list_add_tail(job->bulk ? &w->held : &w->waiting, &job->link);
 	w->n_waiting++;
 	writer_turn_soon(w);
 	return job;

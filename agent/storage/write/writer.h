@@ -32,10 +32,14 @@
  * one node each cost etcd little more than one client. Deferrable plans (plan_set_deferrable()) begin in rounds,
  * WRITER_GATHER apart, unless they fill a transaction or another plan comes. The writer works at most 5 ms per turn of the
  * loop.
+ *
+ * Bulk plans (plan_is_bulk()) together get half of the slots and a quarter of the plans under way. One that follows another
+ * begins only when the readers of the database have caught up with that one.
  */
 #ifndef WRITE_WRITER_H
 #define WRITE_WRITER_H
 
+#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 
@@ -83,6 +87,8 @@ struct writer_config {
 	uint64_t (*progress)(void *arg);
 	/* A transaction was applied at this revision. */
 	void (*applied)(int64_t revision, void *arg);
+	/* False: bulk plans wait for readers that lack this revision; call writer_moved() when that is over. May be NULL. */
+	bool (*caught_up)(int64_t revision, void *arg);
 	void *arg;
 	usec_t wait;	 /* how long a plan waits until this member may write; 0: 10 s */
 	usec_t patience; /* a plan is stopped after so long without success; 0: 20 s */

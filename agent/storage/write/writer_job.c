@@ -119,6 +119,10 @@ static void writer_job_end(struct writer_job *job, int rc, const char *why)
 	writer_done_fn *done = TAKE(job->done);
 	struct writer *w = job->writer;
 
+	if (job->bulk && job->applied) {
+		w->bulk_revision = MAX(w->bulk_revision, job->applied);
+		w->bulk_ended = loop_now(w->config.loop);
+	}
 	w->counts.done++;
 	if (rc < 0)
 		w->counts.errors++;

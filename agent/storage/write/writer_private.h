@@ -46,7 +46,7 @@ struct writer_batch {
 enum writer_phase { WRITER_WAITING, WRITER_WRITING, WRITER_CATCHING_UP };
 
 struct writer_job {
-	struct list link; /* writer->jobs or writer->waiting */
+	struct list link; /* writer->jobs, writer->waiting or writer->held */
 	struct writer *writer;
 	struct plan *plan;
 	enum writer_phase phase;
@@ -67,7 +67,7 @@ struct writer_job {
 	uint64_t asked; /* the last transaction (writer->filling) that it was asked to join */
 	char *trouble;	/* the last error from etcd */
 	bool blocked;	/* nothing to do until an event calls for it */
-	bool stopped;
+	bool stopped, bulk;
 	struct history_entry
 		*removals[WRITER_SLOTS]; /* what each slot has applied; NULL: not needed yet */
 };
@@ -78,6 +78,9 @@ struct writer {
 	struct writer_batch batches[WRITER_SLOTS];
 	struct list jobs;
 	struct list waiting;
+	struct list held;      /* bulk jobs; they count as waiting */
+	int64_t bulk_revision; /* of the last bulk job that has ended */
+	usec_t bulk_ended;
 	size_t n_jobs, n_waiting;
 	struct loop_timer *turn;
 	usec_t gather_until; /* deferrable plans wait until then */

@@ -197,6 +197,11 @@ const struct history_entry *plan_history(const struct plan *plan UNUSED)
 	return NULL;
 }
 
+bool plan_is_bulk(const struct plan *plan, const struct db *db UNUSED)
+{
+	return plan->options.n > PLAN_BULK;
+}
+
 bool plan_is_deferrable(const struct plan *plan)
 {
 	return plan->options.deferrable;

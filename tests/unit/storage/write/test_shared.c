@@ -222,6 +222,57 @@ START_TEST(a_key_between_the_nodes_of_a_range_only_delays_them)
 }
 END_TEST
 
+/* ---- bulk ---- */
+
+START_TEST(bulk_waits_for_the_readers_of_the_last_bulk_and_a_small_plan_does_not)
+{
+	struct command first, second, small;
+	int64_t written;
+
+	rig_begin();
+	rig.readers = 0;
+	rig_run(&first, "n", 20, "1");
+	written = rig.expected;
+	rig_submit(&second, &(struct toy_options){.prefix = "n", .n = 20, .value = "2"});
+	rig_run(&small, "k", 1, "key");
+	rig_run(&small, "k", 1, "another key");
+	rig_rc(&small, 0);
+	ck_assert_uint_eq(second.facts.applied, 0);
+	if (_i == 0)
+		rig.readers = written;
+	else if (_i == 1)
+		rig.may_not = -EHOSTDOWN;
+	else
+		writer_free(TAKE(rig.writer));
+	if (rig.writer)
+		rig_wait(&second);
+	ck_assert(second.done);
+	rig_rc(&second, _i ? -EHOSTDOWN : 0);
+	rig_end();
+}
+END_TEST
+
+START_TEST(a_small_plan_passes_a_crowd_of_bulk_plans)
+{
+	static struct command crowd[WRITER_PLANS_MAX + 2];
+	static char prefixes[ARRAY_SIZE(crowd)][8];
+	struct command small;
+
+	rig_begin();
+	for (size_t i = 0; i < ARRAY_SIZE(crowd); i++) {
+		snprintf(prefixes[i], sizeof(prefixes[i]), "b%zu-", i);
+		rig_submit(&crowd[i],
+			&(struct toy_options){.prefix = prefixes[i], .n = 17, .value = "v"});
+	}
+	rig_run(&small, "k", 1, "key");
+	rig_rc(&small, 0);
+	/* it was in the first transactions that were sent */
+	ck_assert_int_le(kv_get(&rig.kv, "/c/nodes/k0/a")->mod - kv_get(&rig.kv, RIG_RECORD)->mod,
+		2 * WRITER_SLOTS);
+	rig_end();
+}
+END_TEST
+
 TCase *writer_shared_case(void)
 {
 	TCase *tc = tcase_create("shared");
@@ -235,5 +286,8 @@ TCase *writer_shared_case(void)
 	tcase_add_test(tc, a_refused_shared_transaction_is_repeated_for_each_plan);
 	tcase_add_loop_test(tc, a_range_guards_each_of_its_nodes, 0, DENSE);
 	tcase_add_loop_test(tc, a_key_between_the_nodes_of_a_range_only_delays_them, 0, 2);
+	tcase_add_loop_test(
+		tc, bulk_waits_for_the_readers_of_the_last_bulk_and_a_small_plan_does_not, 0, 3);
+	tcase_add_test(tc, a_small_plan_passes_a_crowd_of_bulk_plans);
 	return tc;
 }

@@ -52,6 +52,11 @@ static void on_applied(int64_t revision, void *arg)
 	rig.expected = MAX(rig.expected, revision);
 }
 
+static bool caught_up(int64_t revision, void *arg UNUSED)
+{
+	return revision <= rig.readers;
+}
+
 static void make_writer(void)
 {
 	struct writer_config config = {
@@ -65,6 +70,7 @@ static void make_writer(void)
 		.db = get_db,
 		.progress = progress,
 		.applied = on_applied,
+		.caught_up = caught_up,
 		.wait = 700 * USEC_PER_MSEC,
 		.patience = 1200 * USEC_PER_MSEC,
 		.catch_up = 200 * USEC_PER_MSEC,
@@ -79,6 +85,7 @@ void rig_begin(void)
 	rig.may_not = 0;
 	rig.loads_until = 0;
 	rig.expected = 0;
+	rig.readers = INT64_MAX;
 	writer_world_begin(&rig.loop, &rig.http, &rig.etcd, &rig.kv);
 	ck_assert_int_eq(worker_new(&rig.worker, rig.loop, NULL), 0);
 	kv_put(&rig.kv, RIG_RECORD, "{}");

@@ -94,6 +94,7 @@ extern struct rig {
 	int may_not;	    /* returned by may_write() */
 	usec_t loads_until; /* progress() changes until then */
 	int64_t expected;
+	int64_t readers; /* the revision that they have */
 } rig;
 
 void rig_begin(void);
