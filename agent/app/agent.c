@@ -20,6 +20,7 @@
 #include "api/server.h"
 #include "app/agent_member.h"
 #include "app/agent_private.h"
+#include "app/agent_remote.h"
 #include "app/folder.h"
 #include "command/commands.h"
 #include "local/peering.h"
@@ -116,6 +117,7 @@ static void start_database(struct agent *agent)
 		.founder = agent->founder,
 		.trouble = agent_tell_trouble,
 		.changed = agent_on_database_changed,
+		.caught_up = agent_confluents_caught_up,
 		.arg = agent,
 	};
 

@@ -177,6 +177,13 @@ static void agent_on_end_program(void *arg)
 	guard_expire(agent->parts.guard);
 }
 
+static void agent_on_confluent_behind(bool behind, void *arg)
+{
+	const struct agent *agent = arg;
+
+	status_report(agent->status, FINDING_CONFLUENT_BEHIND, behind ? "" : NULL);
+}
+
 /* Requests for the hardware of nodes are served from now on. */
 static void start_hardware(struct agent *agent, bool joined)
 {
@@ -189,6 +196,9 @@ static void start_hardware(struct agent *agent, bool joined)
 		.joined = joined,
 		.database = agent->database,
 		.barrier = &agent->barrier,
+		.pace = &agent->pace,
+		.behind = agent_on_confluent_behind,
+		.arg = agent,
 		.bridge_pid = &agent->bridge_pid,
 		.self = &agent->follow,
 	};

@@ -43,6 +43,9 @@ struct agent {
 	struct shutdown *shutdown; /* NULL unless the server shuts down */
 	struct proxies *proxies;
 	struct barrier *barrier;
+	struct barrier *pace; /* slows down writers of bulk */
+	int64_t pacing,
+		paced;	  /* the revisions of its last wait, and of the last one that has ended */
 	pid_t bridge_pid; /* 0: no bridge is connected */
 	struct follow
 		*follow; /* belongs to parts.hardware; NULL, like the next: the program is fed */

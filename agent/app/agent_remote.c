@@ -27,6 +27,9 @@
 #include "remote/sockets.h"
 #include "remote/proxy.h"
 
+/* A confluent that hangs, or a member that is out of reach, delays a bulk write by no more than this. */
+#define PACE_TIMEOUT (3 * USEC_PER_SEC)
+
 /* ---- requests of other members ---- */
 
 static int agent_serve_hardware(struct agent *agent, struct link_stream *stream, const char *member,
@@ -52,6 +55,12 @@ static int agent_serve_barrier(struct agent *agent, struct link_stream *stream,
 	const char *member UNUSED, const json *subject, struct err *err)
 {
 	return barrier_accept(agent->barrier, stream, subject, err);
+}
+
+static int agent_serve_pace(struct agent *agent, struct link_stream *stream,
+	const char *member UNUSED, const json *subject, struct err *err)
+{
+	return barrier_accept(agent->pace, stream, subject, err);
 }
 
 static int agent_serve_ready(struct agent *agent, struct link_stream *stream,
@@ -86,6 +95,7 @@ static const struct {
 	{SERVICE_AGENT, agent_serve_client},
 	{SERVICE_CLUSTER, agent_serve_peer},
 	{SERVICE_BARRIER, agent_serve_barrier},
+	{SERVICE_PACE, agent_serve_pace},
 	{SERVICE_READY, agent_serve_ready},
 	{SERVICE_CHECK, agent_serve_check},
 	{SERVICE_CONFLUENT, agent_serve_confluent},
@@ -177,6 +187,34 @@ static void agent_on_asked(int64_t revision, const json *needs, bool patient, vo
 		follow_asked(agent->follow, revision, needs, patient);
 }
 
+static int64_t agent_get_progress(void *arg)
+{
+	const struct agent *agent = arg;
+
+	return agent->follow ? follow_progress(agent->follow) : INT64_MAX;
+}
+
+static void agent_on_paced(bool complete UNUSED, void *arg)
+{
+	struct agent *agent = arg;
+
+	agent->paced = agent->pacing;
+	database_changed(agent->database);
+}
+
+bool agent_confluents_caught_up(int64_t revision, void *arg)
+{
+	struct agent *agent = arg;
+
+	if (!agent->pace || revision <= agent->paced)
+		return true;
+	if (agent->pacing == agent->paced) {
+		agent->pacing = revision;
+		barrier_wait(agent->pace, revision, NULL, agent_on_paced, agent);
+	}
+	return false;
+}
+
 void agent_start_remote(struct agent *agent)
 {
 	const struct proxies_config proxies = {
@@ -204,8 +242,19 @@ void agent_start_remote(struct agent *agent)
 		.asked = agent_on_asked,
 		.arg = agent,
 	};
+	const struct barrier_config pace = {
+		.loop = agent->rt.loop,
+		.channel = agent->parts.channel,
+		.pacing = true,
+		.timeout = PACE_TIMEOUT,
+		.members = agent_list_other_active,
+		.applied = agent_get_progress,
+		.arg = agent,
+	};
 
 	agent->barrier = barrier_new(&barrier);
+	agent->pace = barrier_new(&pace);
+	agent->pacing = agent->paced = 0;
 	if (agent->follow)
 		agent->pipes = pipes_new(
 			agent->rt.loop, agent->rt.conf->hardware.bridge, agent->parts.channel);
@@ -281,4 +330,5 @@ void agent_stop_remote(struct agent *agent)
 	apikey_server_free(TAKE(agent->apikey));
 	pipes_free(TAKE(agent->pipes));
 	barrier_free(TAKE(agent->barrier));
+	barrier_free(TAKE(agent->pace));
 }

@@ -14,6 +14,8 @@ struct link_stream;
 /* For member_channel_config.open; arg: the agent. */
 int agent_on_channel_stream(struct link_stream *stream, const char *member, const json *subject,
 	struct err *err, void *arg);
+/* For database_config.caught_up; arg: the agent. */
+bool agent_confluents_caught_up(int64_t revision, void *arg);
 /* Creates the sockets. Call it when the channel is there. */
 void agent_start_remote(struct agent *agent);
 /* Creates the listener for member.port. */

@@ -260,6 +260,13 @@ static void database_on_applied(int64_t revision, void *arg)
 	member_expect(d->member, revision);
 }
 
+static bool database_caught_up(int64_t revision, void *arg)
+{
+	const struct database *d = arg;
+
+	return !d->config.caught_up || d->config.caught_up(revision, d->config.arg);
+}
+
 static void database_on_revision(int64_t revision, void *arg)
 {
 	struct database *d = arg;
@@ -427,6 +434,7 @@ void database_attach(struct database *d, struct member *member, const struct ide
 		.node_index = database_node_index,
 		.progress = database_progress,
 		.applied = database_on_applied,
+		.caught_up = database_caught_up,
 		.arg = d,
 	};
 

@@ -25,6 +25,8 @@ struct database_config {
 	const char *(*trouble)(void *arg);
 	/* Called when api_database.starting() may have become false, and after each change of the copy. */
 	void (*changed)(void *arg);
+	/* As writer_config.caught_up; call database_changed() when it becomes true. May be NULL. */
+	bool (*caught_up)(int64_t revision, void *arg);
 	void *arg;
 };
 

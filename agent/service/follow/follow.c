@@ -451,6 +451,7 @@ static void follow_on_work(void *arg)
 	follow_report(f, now);
 	program_set_loading(f->supply.program, follow_is(f, BRIDGE_LOADING));
 	barrier_changed(*f->config.barrier);
+	barrier_changed(*f->config.pace);
 	f->supply.fed(f->supply.arg);
 }
 
@@ -531,6 +532,8 @@ static void follow_free(void *self)
 	struct demand *d;
 
 	*f->config.self = NULL;
+	if (f->behind)
+		f->config.behind(false, f->config.arg);
 	follow_unlink(f);
 	while ((d = list_first(&f->demands, struct demand, link)))
 		demand_free(d);

@@ -28,7 +28,11 @@ struct follow_config {
 	const struct keyring *keyring;
 	bool joined; /* just now, so what confluent has loaded is from another collective */
 	struct database *database;
-	struct barrier *const *barrier; /* it is created later, and freed earlier */
+	struct barrier *const *barrier,
+		*const *pace; /* they are created later, and freed earlier */
+	/* Confluent has begun, or ceased, to get changes later than member.ttl. */
+	void (*behind)(bool behind, void *arg);
+	void *arg;
 	pid_t *bridge_pid;    /* is set to that of the bridge while it is connected, else to 0 */
 	struct follow **self; /* is set as long as the follow exists */
 };
@@ -39,5 +43,7 @@ struct supply follow_supply(const struct supply_config *supply, void *arg);
 int64_t follow_applied(const struct follow *follow);
 int64_t follow_needed(const struct follow *follow);
 void follow_asked(struct follow *follow, int64_t revision, const json *needs, bool patient);
+/* The revision that confluent has; INT64_MAX unless it follows, since a load brings it up to date at once. */
+int64_t follow_progress(const struct follow *follow);
 
 #endif

@@ -30,6 +30,9 @@ struct follow {
 	struct loop_timer *timer;
 	usec_t retry_at, unlinked_at, ticked_at, since;
 	usec_t stale_at; /* when the view was last seen not to be current */
+	int64_t sample;	 /* a revision whose way to confluent is timed */
+	usec_t sampled_at;
+	bool behind;
 	bool followed;	 /* confluent has, since this agent runs */
 	bool starting;	 /* see struct supply */
 	unsigned silent; /* ticks since the last status */

@@ -57,6 +57,27 @@ static bool follow_is_starting(const struct follow *f, usec_t now)
 	return !f->followed && now < f->facts.started + BOOT;
 }
 
+int64_t follow_progress(const struct follow *f)
+{
+	return follow_is(f, BRIDGE_FOLLOWING) ? message_number(f->status, "applied") : INT64_MAX;
+}
+
+/* Confluent is behind from when a sample is late until one arrives in time. */
+static void follow_time_sample(struct follow *f, usec_t now)
+{
+	bool arrived = follow_progress(f) >= f->sample;
+	bool late = f->sample && now >= f->sampled_at + f->facts.ttl;
+
+	if (arrived ? f->behind && !late : !f->behind && late) {
+		f->behind = late;
+		f->config.behind(late, f->config.arg);
+	}
+	if (arrived) {
+		f->sample = f->facts.cached;
+		f->sampled_at = now;
+	}
+}
+
 void follow_report(struct follow *f, usec_t now)
 {
 	const char *warning = message_text(f->status, "warning");
@@ -71,6 +92,7 @@ void follow_report(struct follow *f, usec_t now)
 		f->starting = !f->starting;
 		f->supply.troubled(f->supply.arg);
 	}
+	follow_time_sample(f, now);
 	follow_explain(f, now, &trouble);
 	if (!text_eq(trouble.text, f->trouble.text) && (f->status || *trouble.text)) {
 		f->trouble = trouble;

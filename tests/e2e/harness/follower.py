@@ -248,6 +248,10 @@ class Control:
         """The next call with this word in its arguments is acknowledged, and not applied."""
         self.link.to_drop = word
 
+    def slow_down(self, seconds):
+        """Each node of a call takes this long."""
+        self.link.cost = seconds
+
     def disconnect(self):
         self.link.disconnect()
 

@@ -77,6 +77,7 @@ class Link:
         self.txcount = self.loads = self.joins = 0
         self.quorum = True
         self.to_drop = None
+        self.cost = 0
         self.failures, self.open_writes = [], {}
         self.file = os.path.join(folder, "cfg.json")
         if os.path.exists(self.file):
@@ -237,6 +238,8 @@ class Link:
             self.open_writes.pop(message["xid"]).put(message)
 
     def call(self, function, args):
+        if function == "_rpc_set_node_attributes":
+            time.sleep(self.cost * len(args[1]))
         if self.to_drop and self.to_drop in repr(args):
             self.to_drop = None
             print("dropped", function, flush=True)
