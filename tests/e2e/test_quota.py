@@ -113,8 +113,13 @@ def test_f102_the_alarm_ends_by_itself_though_nobody_has_a_lease(own_site, etcd_
         member.start()
     site.settled(members)
     wait_until(lambda: members[0].run("nodedefine n1"), 60, "a write to work")
-    site.wait_voters(*{1: (1, 0), 2: (1, 1), 3: (3, 0)}[size])
-    wait_until(lambda: all(int(m.etcd.status()["dbSize"]) < QUOTA * 0.9 for m in members), 60, "all to have space")
+    site.wait_voters(*{1: (1, 0), 2: (1, 1), 3: (3, 0)}[size], deadline=400)
+    revision = site.etcd.revision()
+
+    def has_space(member) -> bool:
+        status = member.etcd.status()
+        return int(status["header"]["revision"]) >= revision and int(status["dbSize"]) < QUOTA * 0.9
+    wait_until(lambda: all(map(has_space, members)), 400, "all to have caught up, and to have space")
     wait_until(lambda: not site.etcd.alarms(), 60, "the alarm to end")
 
 

@@ -14,6 +14,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/text.h"
+#include "cluster/files.h"
 #include "cluster/hosts.h"
 #include "cluster/publish.h"
 #include "cluster/voter_history.h"
@@ -496,8 +497,8 @@ struct cluster_controller *cluster_controller_new(const struct cluster_controlle
 
 	c->config = *config;
 	c->record = publish_new(&record);
-	c->caretaker = etcd_caretaker_new(
-		member_etcd(config->member), config->conf->member.ttl, config->space);
+	c->caretaker = etcd_caretaker_new(member_etcd(config->member), config->conf->member.ttl,
+		config->space, CLUSTER_SNAPSHOT_COUNT);
 	c->waits = report_new(config->loop, "etcd", 0);
 	c->timer = loop_timer_new(config->loop, "etcd members", controller_on_timer, c);
 	loop_timer_after(c->timer, 0);

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "base/log.h"
+#include "base/macros.h"
 #include "base/mem.h"
 #include "base/text.h"
 #include "etcd/client_private.h"
@@ -22,15 +23,25 @@ struct etcd_caretaker {
 	int64_t defragmented
 		[ETCD_MEMBERS_MAX]; /* space->compacted at that time, by position in the list */
 	usec_t last;		    /* see struct etcd_care_view */
+	/* A new learner replays the log that has filled the former one, unless etcd has truncated it. So entries are added after
+	 * the alarm until it does; a list of the alarms is an entry that changes nothing. */
+	uint64_t log_size, padding;
+	bool disarming;
 	struct etcd_cluster_call *call;
 	char reason[sizeof(((struct etcd_care_step *)0)->reason)];
 };
 
 static void caretaker_on_done(const struct etcd_cluster_result *result, void *arg)
 {
+	static const struct etcd_cluster_request pad = {.kind = ETCD_CLUSTER_ALARMS};
 	struct etcd_caretaker *caretaker = arg;
 
 	caretaker->call = NULL;
+	if (result->outcome == ETCD_OK && caretaker->disarming && caretaker->padding) {
+		caretaker->padding--;
+		caretaker->call =
+			etcd_cluster_ask(caretaker->etcd, &pad, caretaker_on_done, caretaker);
+	}
 	if (result->outcome == ETCD_OK)
 		return;
 	log_warning("etcd", "%s", result->text);
@@ -53,6 +64,7 @@ static void caretaker_ask(struct etcd_caretaker *caretaker, const struct etcd_ca
 	const struct etcd_member *listed = members[step->member].listed;
 	struct etcd_cluster_request request = {.kind = ETCD_CLUSTER_DISARM, .id = listed->id};
 
+	caretaker->disarming = step->kind == ETCD_CARE_DISARM;
 	switch (step->kind) {
 	case ETCD_CARE_NOTHING:
 		return;
@@ -60,6 +72,9 @@ static void caretaker_ask(struct etcd_caretaker *caretaker, const struct etcd_ca
 		break;
 	case ETCD_CARE_REMOVE:
 		request.kind = ETCD_CLUSTER_REMOVE;
+		caretaker->padding =
+			caretaker->log_size -
+			MIN(members[step->member].status->raft_index, caretaker->log_size);
 		break;
 	case ETCD_CARE_HAND_OVER:
 		request.kind = ETCD_CLUSTER_LEADER;
@@ -106,13 +121,14 @@ bool etcd_caretaker_busy(const struct etcd_caretaker *caretaker)
 }
 
 struct etcd_caretaker *etcd_caretaker_new(
-	struct etcd *etcd, usec_t ttl, const struct etcd_space *space)
+	struct etcd *etcd, usec_t ttl, const struct etcd_space *space, uint64_t log_size)
 {
 	struct etcd_caretaker *caretaker = xcalloc(1, sizeof(*caretaker));
 
 	caretaker->etcd = etcd;
 	caretaker->ttl = ttl;
 	caretaker->space = space;
+	caretaker->log_size = log_size;
 	return caretaker;
 }
 
