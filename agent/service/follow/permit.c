@@ -57,6 +57,9 @@ static void permit_account(struct permit_facts *f)
 	awaited_confirm(&f->impatient, permit_confirmed(f), f->now);
 	if (took != USEC_NEVER)
 		f->slow = took <= PERMIT_PROMPT ? 0 : f->slow + took;
+	/* Time counts once, although the next wait has begun during this one. */
+	if (took != USEC_NEVER && f->awaited.since)
+		f->slow -= f->now - f->awaited.since;
 	/* The time does not count in which the agent itself is cut off or behind. */
 	if (f->lease_end <= f->now || (f->cached < f->awaited.first && f->awaited.since &&
 					      f->now > f->awaited.since + f->ttl))

@@ -145,6 +145,19 @@ START_TEST(a_confluent_that_stays_slow_rests_and_confirms_once_it_serves_nobody)
 }
 END_TEST
 
+START_TEST(waits_that_overlap_count_once)
+{
+	store_key(true);
+	for (usec_t time = S; time <= PERMIT_SLOW; time += S) {
+		ck_assert(permit.serving || time == S);
+		store_key(true);
+		facts.applied++;
+		ck_assert(!after(S));
+	}
+	ck_assert(!after(S) && !permit.serving);
+}
+END_TEST
+
 START_TEST(one_prompt_key_clears_the_account)
 {
 	for (int i = 0; i < 100; i++)
@@ -189,6 +202,7 @@ static Suite *make_suite(void)
 	tcase_add_test(tcase, one_prompt_key_clears_the_account);
 	tcase_add_test(tcase, a_confluent_that_does_not_get_to_rest_is_ended);
 	tcase_add_test(tcase, the_time_without_a_lease_is_not_held_against_confluent);
+	tcase_add_test(tcase, waits_that_overlap_count_once);
 	suite_add_tcase(suite, tcase);
 	return suite;
 }
