@@ -33,6 +33,10 @@
 #define SOON   (100 * USEC_PER_MSEC) /* while etcd waits for what other members say */
 #define PERIOD (5 * USEC_PER_SEC)
 #define PAUSE  (50 * USEC_PER_MSEC) /* between two looks, also while much changes */
+/* Each write to the database counts as a change, and a poll lists this server's addresses and derives keys. After so many
+ * polls without a rest, the pause is longer. */
+#define BUSY_POLLS 40
+#define BUSY_PAUSE (500 * USEC_PER_MSEC)
 
 struct cluster {
 	struct cluster_config config;
@@ -47,7 +51,8 @@ struct cluster {
 	int64_t members_rev;
 	unsigned active_hosts; /* a bit for each of `members` whose agent is active */
 	struct loop_timer *look;
-	usec_t looked_at;
+	usec_t looked_at, changed_at;
+	unsigned busy_polls; /* since nothing has changed for BUSY_PAUSE */
 	bool leads;
 	usec_t since; /* of reason and leads */
 	char reason[VOTERS_REASON_MAX];
@@ -142,6 +147,7 @@ static void cluster_on_look(void *arg)
 	cluster_list_for_health(c);
 	cluster_follow_hosts(c);
 	c->looked_at = loop_now(c->config.loop);
+	c->busy_polls++;
 	loop_timer_after(c->look, peers_have_answered(c->config.peers) ? PERIOD : SOON);
 	if (c->opening)
 		return;
@@ -159,8 +165,12 @@ static void cluster_on_look(void *arg)
 
 void cluster_changed(struct cluster *c)
 {
-	usec_t next = usec_max(c->looked_at + PAUSE, loop_now(c->config.loop));
+	usec_t now = loop_now(c->config.loop), next;
 
+	if (now - c->changed_at >= BUSY_PAUSE)
+		c->busy_polls = 0;
+	c->changed_at = now;
+	next = usec_max(c->looked_at + (c->busy_polls < BUSY_POLLS ? PAUSE : BUSY_PAUSE), now);
 	if (loop_timer_due(c->look) > next)
 		loop_timer_at(c->look, next);
 }
