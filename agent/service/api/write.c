@@ -17,7 +17,8 @@
 #include "io/loop.h"
 #include "model/db.h"
 
-/* For up to so many nodes the answer has the whole listing, for more only what was changed. */
+/* For up to so many nodes the answer has the whole listing, for more only what was changed. So has that to
+ * a node's report, which the bridge does not read. */
 #define LISTED_MAX 100
 
 void resource_write_free(struct resource_request *request)
@@ -274,7 +275,7 @@ static void write_on_written(int rc, const char *why, struct plan *plan, void *a
 	if (request->change == RESOURCE_SET_NODES && request->listing != RESOURCE_CURRENT &&
 		write_clears(request))
 		request->warnings = xcalloc(outcome.applied + 1, sizeof(*request->warnings));
-	if (!group && outcome.applied > LISTED_MAX)
+	if (!group && (outcome.applied > LISTED_MAX || plan_is_deferrable(plan)))
 		request->listing = RESOURCE_CHANGED;
 	for (size_t at = 0; !group && plan_next_result(plan, &at, &result); n++) {
 		names[n] = result.object;
