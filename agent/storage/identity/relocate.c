@@ -212,14 +212,16 @@ static int relocate_each(struct move *m, int folder, const char *below,
 /* Returns a descriptor for the entry of the open folder; for a link, of the link itself. name: below the source. */
 static int relocate_open(const struct move *m, int folder, const char *name, struct stat *st)
 {
-	int fd = openat(folder, basename(name), OPEN_FLAGS);
+	int fd = openat(folder, basename(name), OPEN_FLAGS), rc;
 
 	if (fd < 0 && (errno == ELOOP || errno == ENXIO))
 		fd = openat(folder, basename(name), O_PATH | O_NOFOLLOW | O_CLOEXEC);
 	if (fd >= 0 && fstat(fd, st) == 0)
 		return fd;
-	closep(&fd);
-	return err_errno(m->err, -errno, "cannot read %s/%s", m->source, name);
+	rc = err_errno(m->err, -errno, "cannot read %s/%s", m->source, name);
+	if (fd >= 0)
+		close(fd);
+	return rc;
 }
 
 /* The same, but follows a link if neither it nor its target can be changed by another user. */

@@ -137,7 +137,6 @@ START_TEST(a_configured_program_runs_only_after_the_test_of_ownership)
 	CLEANUP(freep) char *etcd = file_join(folder, "etcd"), *out = file_join(folder, "out");
 	CLEANUP(freep) char *ran = file_join(out, "ran");
 	struct installed_config config = {.program = etcd, .changed = on_changed};
-	struct installed *installed;
 
 	ck_assert_int_eq(
 		file_replace_unsynced(etcd, script, strlen(script), owners[_i].mode, NULL), 0);
@@ -145,6 +144,8 @@ START_TEST(a_configured_program_runs_only_after_the_test_of_ownership)
 	/* without root, or in a user namespace, there are no other users */
 	if (geteuid() == 0 && chown(etcd, owners[_i].owner, (gid_t)-1) == 0 &&
 		seteuid(owners[_i].user) == 0) {
+		struct installed *installed;
+
 		ck_assert_int_eq(loop_new(&config.loop, NULL), 0);
 		config.arg = config.loop;
 		installed = installed_new(&config);
