@@ -243,7 +243,9 @@ static int relocate_open_target(const struct move *m, int folder, const char *na
 		return err_wrap(m->err, rc, "replace the link %s/%s by a copy of its target",
 			m->source, name);
 	fd = open(resolved, OPEN_FLAGS);
-	return fd < 0 ? err_errno(m->err, -errno, "cannot read %s", resolved) : fd;
+	if (fd < 0)
+		return err_errno(m->err, -errno, "cannot read %s", resolved);
+	return fd;
 }
 
 /* From here on, no path in the source is resolved again: confluent's user can replace any entry by a link at any time. */
