@@ -43,7 +43,7 @@ def test_installers_and_own_writes_pass_the_loop_which_slows_down_and_is_a_findi
                                 False) is None
             state = slow.state()["nodes"]
             assert state["n1"]["info.note"] == {"value": "own"}
-            assert not all("location.row" in state[f"b{n}"] for n in range(1, NODES + 1)), "they have waited for the loop"
+            assert not all("location.row" in state[f"b{n}"] for n in range(1, NODES + 1)), "it has passed nothing"
             assert wait_finding(fast.agent, "confluent_behind")["member"] == "mgt2"
             assert len(rows) <= 1 + (time.monotonic() - began) / PACE
         finally:
