@@ -1,7 +1,7 @@
 /*
  * posix_spawn() can't tie a child to its parent, and before glibc 2.34 it can't close the other descriptors. fork() would
  * copy the page tables of the whole cache. So this uses vfork(): until execve() the child runs in the parent's memory, with
- * all signals blocked, and makes only system calls.
+ * all signals blocked, and neither allocates nor locks.
  *
  * A thread waits for the end of a child, because pidfd_open() needs Linux 5.3, and a handler for SIGCHLD would interrupt
  * every other thread.
@@ -23,6 +23,7 @@
 #include <unistd.h>
 
 #include "base/mem.h"
+#include "base/num.h"
 
 enum { GIVEN_MAX = 4 }; /* the program gets descriptors below this number only */
 
@@ -37,10 +38,10 @@ static int spawn_close_all_on_exec(void)
 	while (folder >= 0 && (len = syscall(SYS_getdents64, folder, piece, sizeof(piece))) > 0) {
 		for (long at = 0; at < len;) {
 			const struct dirent64 *entry = (const void *)(piece + at);
+			int64_t fd;
 
-			if (entry->d_name[0] != '.')
-				(void)fcntl(
-					(int)strtol(entry->d_name, NULL, 10), F_SETFD, FD_CLOEXEC);
+			if (num_i64_range(entry->d_name, 0, INT32_MAX, &fd) == 0)
+				(void)fcntl((int)fd, F_SETFD, FD_CLOEXEC);
 			at += entry->d_reclen;
 		}
 	}
