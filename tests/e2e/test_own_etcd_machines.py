@@ -183,7 +183,8 @@ def rpm(machine, platform):
 
 def etcd_versions(machine):
     """The minor versions of the voters, by the names of their servers."""
-    return re.findall(r", voter, version (\d+\.\d+)", machine.run("collective", "show", "-v", check=False))
+    shown = machine.run("collective", "show", "-v", check=False)
+    return [version for _, version in sorted(re.findall(r"(mgt\d): \S+, voter, version (\d+\.\d+)", shown))]
 
 
 def libcrypto(machine):
@@ -222,7 +223,7 @@ def test_the_release_is_installed_upgraded_and_removed(servers):
     # The snapshot of a rescue is restored by the bundled etcdutl.
     servers.switch_off("mgt2", "mgt3")
     wait_until(lambda: not works(mgt1), 60, "mgt1 to lose quorum")
-    mgt1.run("collective", "rescue", "--yes")
+    mgt1.run("collective", "rescue", "--yes", "--lost", "mgt2,mgt3")
     wait_until(lambda: mgt1.ask("nodedefine", "n3")[0] == 0, 120, "mgt1 to work alone")
 
     for machine in (mgt1, *servers.switch_on("mgt2", "mgt3")):

@@ -11,7 +11,7 @@ command -v readelf >/dev/null 2>&1 || skip "no readelf"
 checked=0
 [ $# -gt 0 ] || set -- collectived collective
 for program; do
-	[ -x "$program" ] || { found "$program is not built" && continue; }
+	[ -f "$program" ] || { found "$program is not built" && continue; }
 	checked=$((checked + 1))
 	readelf -hW "$program" | grep -q 'Type:.*DYN' || found "$program: not position independent"
 	readelf -lW "$program" | grep -q 'GNU_RELRO' || found "$program: relocations stay writable"
