@@ -21,6 +21,7 @@
 #include "check/check.h"
 #include "cluster/cluster.h"
 #include "conf/conf.h"
+#include "copy/replica.h"
 #include "events/events.h"
 #include "failover/executor.h"
 #include "bridge/enabled.h"
@@ -29,12 +30,15 @@
 #include "hardware/hardware.h"
 #include "identity/identity.h"
 #include "identity/keyring.h"
+#include "io/loop.h"
 #include "log/notify.h"
 #include "member/member.h"
 #include "record/history.h"
 #include "record/orders.h"
 #include "rekey/rekeyer.h"
 #include "status/status.h"
+
+#define IDLE_AFTER (15 * USEC_PER_SEC)
 
 int agent_reload_identity(struct agent *agent, struct err *err)
 {
@@ -75,12 +79,29 @@ static void agent_update_consoles(struct agent *agent)
 		hardware_set_consoles(agent->parts.hardware, false);
 }
 
+/* True: for a while nothing has happened but renewals of the lease. The timers of the built-in etcd and of the findings are
+ * enough then; a pass over their facts for each renewal would be a third of an idle agent's processor time. */
+static bool agent_is_idle(struct agent *agent)
+{
+	struct member *member = agent->parts.member;
+	usec_t now = loop_now(agent->rt.loop);
+
+	if (!member || !member_quorum(member) || !member_active(member) ||
+		replica_age(member_replica(member)) ||
+		replica_revision(member_replica(member)) != agent->revision) {
+		agent->revision = member ? replica_revision(member_replica(member)) : 0;
+		agent->news_at = now;
+	}
+	return now - agent->news_at > IDLE_AFTER;
+}
+
 /* Called after any change of the member's state. */
 static void agent_on_member_changed(void *arg)
 {
 	struct agent *agent = arg;
+	bool idle = agent_is_idle(agent);
 
-	if (agent->parts.member)
+	if (agent->parts.member && !idle)
 		notify_send("STATUS=%s, quorum: %s%s", member_state(agent->parts.member),
 			member_quorum(agent->parts.member) ? "yes" : "no",
 			member_leads(agent->parts.member) ? ", leader" : "");
@@ -92,7 +113,7 @@ static void agent_on_member_changed(void *arg)
 		failover_executor_changed(agent->parts.executor);
 	if (agent->parts.channel)
 		channel_members_changed(agent->parts.channel);
-	if (agent->parts.cluster)
+	if (agent->parts.cluster && !idle)
 		cluster_changed(agent->parts.cluster);
 	peering_update(agent->peering);
 	migrator_changed(agent->migration);
@@ -102,7 +123,8 @@ static void agent_on_member_changed(void *arg)
 		renewal_consider(agent->renewal);
 	database_changed(agent->database);
 	events_changed(agent->events);
-	status_changed(agent->status);
+	if (!idle)
+		status_changed(agent->status);
 	commands_changed(agent->commands);
 }
 

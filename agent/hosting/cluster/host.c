@@ -49,9 +49,10 @@ struct cluster_host {
 	enum voters_own doing;		    /* what the last operation was for */
 	usec_t failed_at;		    /* 0: it has succeeded */
 	usec_t quorum_at;		    /* this member last had quorum then, or was created */
-	bool unsure;			    /* see cluster_host_may_be_copy() */
-	bool unreachable;		    /* its address was missing at the last look */
-	usec_t left_at;			    /* it heard of its deletion then; 0: it has not */
+	bool had_quorum;
+	bool unsure;	  /* see cluster_host_may_be_copy() */
+	bool unreachable; /* its address was missing at the last look */
+	usec_t left_at;	  /* it heard of its deletion then; 0: it has not */
 	char trouble[ERR_TEXT_MAX];
 	struct err no_data; /* see cluster_host_lacks_data() */
 	/* cluster_host_move() */
@@ -371,8 +372,10 @@ void cluster_host_update(struct cluster_host *h, const struct etcd_members_recor
 	enum voters_own what;
 
 	h->members = *members;
-	if (quorum)
+	/* the last look may have been seconds before the loss */
+	if (quorum || h->had_quorum)
 		h->quorum_at = now;
+	h->had_quorum = quorum;
 	/* a new etcd stays at the first address that it gets */
 	if (h->address.resolving && !*h->address.text)
 		return;

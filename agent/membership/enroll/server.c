@@ -386,7 +386,11 @@ static void enroll_conn_on_hello(int events UNUSED, void *arg)
 	const struct redeems *redeems = &c->server->redeems;
 	enum sort_client client = sort_by_hello(c->fd, &c->seen);
 
-	if (client == SORT_AGENT) {
+	/* Members test this port with connections that end without a byte. */
+	if (client == SORT_AGENT && !c->seen) {
+		c->server->stats.accepted--;
+		enroll_conn_free(c);
+	} else if (client == SORT_AGENT || (client == SORT_REMOTE && !redeems->ops.other)) {
 		enroll_conn_begin_handshake(c);
 	} else if (client != SORT_UNDECIDED) {
 		c->server->stats.accepted--; /* it is no joiner */
@@ -428,13 +432,9 @@ static void enroll_server_on_accept(int fd, const char *peer UNUSED, void *arg)
 	loop_timer_at(c->deadline, usec_add(c->since, HANDSHAKE_DEADLINE));
 	list_add_tail(&s->conns, &c->link);
 	s->stats.connections++;
-	if (ops->other) {
-		c->hello = loop_io_new(s->loop, fd, LOOP_READ, enroll_conn_on_hello, c);
-		/* in a burst of remote commands, the next ones would push it out before the loop polls it */
-		enroll_conn_on_hello(LOOP_READ, c);
-	} else {
-		enroll_conn_begin_handshake(c);
-	}
+	c->hello = loop_io_new(s->loop, fd, LOOP_READ, enroll_conn_on_hello, c);
+	/* in a burst of remote commands, the next ones would push it out before the loop polls it */
+	enroll_conn_on_hello(LOOP_READ, c);
 }
 
 static size_t enroll_server_on_find_psk(const unsigned char *identity, size_t identity_len,

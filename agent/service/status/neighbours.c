@@ -27,10 +27,11 @@
 #define PERIOD	     (12 * USEC_PER_SEC)
 #define AGAIN	     (2 * USEC_PER_SEC)
 #define FAILURES_MIN 2
-/* A test costs both sides a handshake, which is most of what an idle agent does. Among more voting members than this, a round of
- * all others takes minutes anyway, and `collective check` tests all pairs at once. */
+/* Among more voting members than this, a round of all others takes minutes anyway, and `collective check` tests all pairs at
+ * once. */
 #define FEW_MEMBERS 5
 #define PERIOD_MANY (120 * USEC_PER_SEC)
+#define PERIOD_TLS  (120 * USEC_PER_SEC)
 
 struct target {
 	struct neighbours *all;
@@ -40,6 +41,9 @@ struct target {
 	unsigned failures; /* in a row */
 	struct err error;
 	char *command;
+	struct reach *reach; /* a plain connection that is being tested */
+	usec_t plain_until;
+	int64_t registered; /* the latest revision at which a tested member has become active */
 };
 
 struct neighbours {
@@ -48,7 +52,8 @@ struct neighbours {
 	struct target targets[PORTS];
 	usec_t asked;		     /* the next member, since 1970 */
 	struct neighbour_facts next; /* member NULL: it has not answered */
-	struct reach *reach;
+	usec_t clock_offset;	     /* of this server at the last test, from CLOCK_BOOTTIME */
+	int64_t options;	     /* a digest of its options then */
 	struct {
 		char member[NAME_MAX_LEN + 1];
 		char *address;
@@ -87,6 +92,7 @@ static usec_t target_pause(const struct target *t)
 
 static void target_end(struct target *t, const char *error)
 {
+	reach_free(TAKE(t->reach));
 	t->failures = error ? t->failures + 1 : 0;
 	loop_timer_after(t->timer, target_pause(t));
 	/* later errors of the same cause may differ in their words, and each text is a write to etcd */
@@ -203,11 +209,63 @@ static void neighbours_on_probed(int rc, const char *why, const json *hello, voi
 	struct neighbours *n = t->all;
 
 	target_end(t, rc < 0 ? why : NULL);
+	t->plain_until = loop_now(n->rt->loop) + PERIOD_TLS;
 	if (t != &n->targets[PORT_NEXT])
 		return;
 	n->next.member = t->member;
 	neighbours_compare_clock(n, hello);
 	neighbours_compare_options(n, json_get(hello, "options"));
+}
+
+static void neighbours_on_connected(
+	int rc, const char *why, const char *host UNUSED, int port UNUSED, void *arg)
+{
+	target_end(arg, rc < 0 ? why : NULL);
+}
+
+/* Two members would both report the same difference, so one of them does. */
+static bool neighbours_is_pair(const struct neighbours *n)
+{
+	return roster_list(member_roster(n->parts->member), ROSTER_ACTIVE, NULL, NULL, 0) <= 2;
+}
+
+/* True: clocks and options have to be compared with those of this next member now. If they change on a member of a ring, that
+ * one notices; the one of a pair that reports has to ask. */
+static bool neighbours_must_compare(struct neighbours *n, const char *next)
+{
+	usec_t offset = clock_wall() - clock_boot();
+	struct option_value option;
+	int64_t options = 0;
+	bool changed;
+
+	for (size_t i = 0; neighbours_option(n, i, &option); i++)
+		options = (options * 31 + option.value) % INT32_MAX;
+	changed = options != n->options || llabs(offset - n->clock_offset) > USEC_PER_SEC / 2;
+	n->options = options;
+	n->clock_offset = offset;
+	return changed || !n->next.member || n->next.option ||
+	       llabs(n->next.ahead) > USEC_PER_SEC ||
+	       (neighbours_is_pair(n) && strcmp(member_name(n->parts->member), next) < 0);
+}
+
+static int target_test(struct target *t, const struct roster_member *m, struct err *err)
+{
+	struct neighbours *n = t->all;
+	bool compare = t == &n->targets[PORT_NEXT] && neighbours_must_compare(n, m->name);
+	CLEANUP(freep)
+	char *address = reach_address(*m->active.value ? m->active.value : m->address, t->port);
+
+	if (m->active.mod_rev > t->registered) {
+		t->registered = m->active.mod_rev;
+		t->plain_until = 0;
+	}
+	/* Other releases count a plain connection as a joiner that was refused. */
+	if (compare || t->failures || loop_now(n->rt->loop) >= t->plain_until ||
+		!text_eq(m->version, PACKAGE_VERSION))
+		return channel_probe(n->parts->channel, m->name, neighbours_on_probed, t, err);
+	t->reach = reach_new(
+		n->rt->loop, (const char *const *)&address, 1, 1, neighbours_on_connected, t);
+	return 0;
 }
 
 static const struct roster_member *neighbours_choose(struct neighbours *n, const struct target *t)
@@ -238,7 +296,7 @@ static void neighbours_on_member_timer(void *arg)
 	target_set(t, m ? m->name : "", !m ? 0 : m->active.port ? m->active.port : m->port);
 	if (!m)
 		target_end(t, NULL);
-	else if (channel_probe(n->parts->channel, m->name, neighbours_on_probed, t, &err) < 0)
+	else if (target_test(t, m, &err) < 0)
 		target_end(t, err.text);
 }
 
@@ -273,7 +331,6 @@ static bool neighbours_runs_etcd(const struct neighbours *n, const char *name)
 
 static void neighbours_end_reach(struct neighbours *n)
 {
-	reach_free(TAKE(n->reach));
 	while (n->n_etcd)
 		free(n->etcd[--n->n_etcd].address);
 }
@@ -304,7 +361,7 @@ static void neighbours_add_url(struct neighbours *n, const char *member, const c
 
 static void neighbours_on_etcd_timer(void *arg)
 {
-	const struct target *t = arg;
+	struct target *t = arg;
 	struct neighbours *n = t->all;
 	const struct cluster *cluster = n->parts->cluster;
 	const struct etcd_members_record *members =
@@ -332,7 +389,7 @@ static void neighbours_on_etcd_timer(void *arg)
 					    port == t->port))
 			addresses[count++] = n->etcd[i].address;
 	}
-	n->reach = reach_new(n->rt->loop, addresses, count, count, neighbours_on_reached, n);
+	t->reach = reach_new(n->rt->loop, addresses, count, count, neighbours_on_reached, n);
 }
 
 /* ---- facts and life ---- */
@@ -350,10 +407,8 @@ void neighbours_facts(struct neighbours *n, struct dependencies *ret)
 			ret->ports[i] =
 				(struct port_facts){t->member, t->port, t->error.text, t->command};
 	}
-	/* two members would both report the same difference */
 	if (next && neighbours_active(n, next) &&
-		(roster_list(member_roster(n->parts->member), ROSTER_ACTIVE, NULL, NULL, 0) > 2 ||
-			strcmp(self, next) < 0))
+		(!neighbours_is_pair(n) || strcmp(self, next) < 0))
 		ret->neighbour = n->next;
 }
 
@@ -382,6 +437,7 @@ void neighbours_free(struct neighbours *n)
 	neighbours_end_reach(n);
 	for (size_t i = 0; i < PORTS; i++) {
 		channel_probe_cancel(n->parts->channel, &n->targets[i]);
+		reach_free(n->targets[i].reach);
 		loop_timer_free(n->targets[i].timer);
 		free(n->targets[i].command);
 	}

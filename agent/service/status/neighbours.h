@@ -5,6 +5,9 @@
  * somewhere in that ring. A second connection goes to all others in turn. A server of the built-in etcd also connects to the
  * ports of the other ones: etcd goes on with one of them closed, until the next server is lost.
  *
+ * A TLS handshake is most of what an idle agent would do, so a member that has answered one gets plain TCP connections for two
+ * minutes. A failure, a difference, its restart, and a change of this server's clock or options end that.
+ *
  * Nonvoting members need not reach each other, so each of them tests only the voting ones.
  *
  * A connection that fails is repeated soon, and reported when it has failed twice. Nothing is tested without quorum.

@@ -160,6 +160,8 @@ START_TEST(garbage_instead_of_a_handshake_ends_the_connection)
 	struct enroll_server_stats stats;
 	int fd[ARRAY_SIZE(garbage)];
 
+	/* Members test the port with a connection that has no byte, and that is no garbage. */
+	close(connect_to_server());
 	for (size_t i = 0; i < ARRAY_SIZE(garbage); i++) {
 		fd[i] = connect_to_server();
 		ck_assert_int_eq(send(fd[i], garbage[i].bytes, garbage[i].len, MSG_NOSIGNAL),
