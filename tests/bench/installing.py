@@ -7,6 +7,7 @@ repetitions are those of upstream's apiclient. There is no web server, whose TLS
 that is measured: requests go to confluent's HTTP port, and stay open as long as a proxy would keep them.
 
 With a limit on the nodes in flight, a node stays with one member. Otherwise each of its steps goes to the next member.
+One that pauses for want of a key leaves its place to the next. The *time* ends with the last node that finishes.
 A node is *wrong* if it has not finished, or if any confluent does not show it as installed and disarmed. Nodes whose
 request was under way at a killed member are counted apart."""
 
@@ -145,6 +146,7 @@ class Node:
     def __init__(self, number, rollout):
         self.name, self.address = f"n{number}", f"{SUBNET}.{number // 250}.{number % 250 + 1}"
         self.rollout, self.member, self.key = rollout, number % len(NAMES), None
+        self.out_of_flight = asyncio.Event()
         self.keys = itertools.cycle(random.sample(rollout.keys, 16))
 
     def next_member(self):
@@ -179,6 +181,7 @@ class Node:
                 self.next_member()
             if refusals >= KEY_REFUSALS:
                 return False
+            self.out_of_flight.set()
             await asyncio.sleep(pause)
 
     async def exchange(self, path, body):
@@ -233,7 +236,7 @@ class Node:
                 self.next_member()
             if not await self.request(*step):
                 return
-        self.rollout.finished.add(self.name)
+        self.rollout.finished[self.name] = time.monotonic()
 
 
 class Rollout:
@@ -242,7 +245,7 @@ class Rollout:
     def __init__(self, site, scenario, keys):
         self.site, self.scenario, self.keys = site, scenario, keys
         self.counts, self.slowest_key = collections.Counter(), 0.0
-        self.finished, self.interrupted = set(), set()
+        self.finished, self.interrupted = {}, set()
         self.killed, self.spent = None, collections.Counter()
         self.ended = threading.Event()
 
@@ -267,14 +270,19 @@ class Rollout:
                 self.ended.wait(1)
 
     async def install(self, timeout):
-        waiting = iter([Node(number, self) for number in range(1, self.site.nodes + 1)])
+        waiting, tasks = iter([Node(number, self) for number in range(1, self.site.nodes + 1)]), []
 
         async def one_after_another():
             for node in waiting:
-                await node.install()
+                tasks.append(asyncio.ensure_future(node.install()))
+                tasks[-1].add_done_callback(lambda _, done=node: done.out_of_flight.set())
+                await node.out_of_flight.wait()
+
+        async def everything():
+            await asyncio.gather(*(one_after_another() for _ in range(self.scenario.in_flight or self.site.nodes)))
+            await asyncio.gather(*tasks)
         with contextlib.suppress(asyncio.TimeoutError):
-            await asyncio.wait_for(asyncio.gather(
-                *(one_after_another() for _ in range(self.scenario.in_flight or self.site.nodes))), timeout)
+            await asyncio.wait_for(everything(), timeout)
 
     def measure(self, timeout):
         """Cells of a row."""
@@ -287,7 +295,7 @@ class Rollout:
         self.spent.subtract(self.site.processor_times())
         began, own = time.monotonic(), time.process_time()
         asyncio.run(self.install(timeout))
-        took, own = time.monotonic() - began, time.process_time() - own
+        took, own = max(self.finished.values(), default=time.monotonic()) - began, time.process_time() - own
         self.spent.update(self.site.processor_times())
         self.counts["transactions"] += self.site.revision()
         self.ended.set()
@@ -295,7 +303,7 @@ class Rollout:
             writer.join()
         alive = [server for number, server in enumerate(self.site.servers) if number != self.killed]
         self.site.wait_until_idle()
-        right = self.finished.intersection(*(installed(server, profile) for server in alive))
+        right = set(self.finished).intersection(*(installed(server, profile) for server in alive))
         excused = len(self.interrupted - right)
         print(f"{self.scenario.title}: {dict(self.counts)}; the nodes took {own:.1f} s of processor time",
               file=sys.stderr)
