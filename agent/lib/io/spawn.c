@@ -12,6 +12,7 @@
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <poll.h>
 #include <pthread.h>
 #include <signal.h>
 #include <stdlib.h>
@@ -24,6 +25,8 @@
 
 #include "base/mem.h"
 #include "base/num.h"
+
+#define EXEC_WAIT_MS 500
 
 enum { GIVEN_MAX = 4 }; /* the program gets descriptors below this number only */
 
@@ -125,8 +128,10 @@ int spawn_program(pid_t *ret, const struct spawn_options *options)
 	number = pid < 0 ? errno : 0;
 	spawn_close(&failure);
 	close(ends[1]);
-	/* A successful execve() closes the pipe. */
-	if (pid > 0 && read(ends[0], &number, sizeof(number)) > 0)
+	/* A successful execve() closes the pipe, but a fork() on another thread may have copied its end. */
+	if (pid > 0 &&
+		poll(&(struct pollfd){.fd = ends[0], .events = POLLIN}, 1, EXEC_WAIT_MS) > 0 &&
+		read(ends[0], &number, sizeof(number)) > 0)
 		(void)waitpid(pid, NULL, 0);
 	(void)pthread_sigmask(SIG_SETMASK, &before, NULL);
 	close(ends[0]);
