@@ -38,7 +38,7 @@
 #include "rekey/rekeyer.h"
 #include "status/status.h"
 
-#define IDLE_AFTER (15 * USEC_PER_SEC)
+#define IDLE_AFTER (10 * USEC_PER_SEC) /* less than the time between two pulses of the leader */
 
 int agent_reload_identity(struct agent *agent, struct err *err)
 {
@@ -85,14 +85,18 @@ static bool agent_is_idle(struct agent *agent)
 {
 	struct member *member = agent->parts.member;
 	usec_t now = loop_now(agent->rt.loop);
+	int64_t before = agent->revision;
 
+	agent->revision = member ? replica_revision(member_replica(member)) : 0;
+	/* A lone revision, such as a pulse, gets one pass. */
 	if (!member || !member_quorum(member) || !member_active(member) ||
 		replica_age(member_replica(member)) ||
-		replica_revision(member_replica(member)) != agent->revision) {
-		agent->revision = member ? replica_revision(member_replica(member)) : 0;
-		agent->news_at = now;
-	}
-	return now - agent->news_at > IDLE_AFTER;
+		(agent->revision != before &&
+			(agent->revision != before + 1 || now - agent->revision_at < IDLE_AFTER)))
+		agent->busy_at = now;
+	if (agent->revision != before)
+		agent->revision_at = now;
+	return agent->revision == before && now - agent->busy_at > IDLE_AFTER;
 }
 
 /* Called after any change of the member's state. */
