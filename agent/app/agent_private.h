@@ -15,8 +15,8 @@ struct agent {
 	bool config_named; /* on the command line, so the file has to exist */
 	struct runtime rt;
 	bool keeps_consoles; /* the agent stops, and its next run goes on with them */
-	int64_t revision;    /* of the cache, when the member last had news or no quorum */
-	usec_t news_at;
+	int64_t revision;    /* of the cache, for agent_is_idle() */
+	usec_t revision_at, busy_at;
 	struct state *state;
 	/* Writes what the member needs after a restart, such as its lease: that must not wait for the others. */
 	struct worker *state_worker;
