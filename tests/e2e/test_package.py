@@ -140,11 +140,16 @@ def test_the_rpm_is_installed_upgraded_and_removed(boot):
     install(machine, "rpm")
     assert machine.run("systemctl", "show", "-P", "MainPID", "collectived") != agent
     assert machine.run("cat", "/etc/confluent/collective.conf") == CONFIGURATION
+    machine.shell("mkdir -p /etc/firewalld/services /etc/firewalld/zones")
+    machine.write("/etc/firewalld/zones/public.xml", '<zone><service name="collective"/></zone>')
     machine.run("rpm", "-e", "collective")
+    assert machine.has("/etc/firewalld/services/collective.xml")
     assert machine.ask("systemctl", "is-active", "collectived", "collectived-hook.socket")[0] != 0
     for key in (*KEYS, "collective.conf.rpmsave"):
         assert machine.has("/etc/confluent/" + key), key
     assert machine.has("/var/lib/collectived/copy")
+    install(machine, "rpm")
+    assert machine.run("cat", "/etc/confluent/collective.conf") == CONFIGURATION
 
 
 # As much of confluent's packages as the agent meets.
