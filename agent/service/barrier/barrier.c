@@ -81,7 +81,6 @@ static json *question_needs(const struct barrier *b, struct rounds_member *membe
 
 		if (w->wait.local || revision <= member->confirmed || revision > member->asked)
 			continue;
-		lowest = MIN(lowest, revision);
 		json_foreach(need, w->needs) size += strlen(json_text(need)) + strlen("\"\",");
 		if (w->needs && size <= NEEDS_MAX) {
 			json_foreach(need, w->needs) json_add_str(needs, json_text(need));
@@ -90,6 +89,7 @@ static json *question_needs(const struct barrier *b, struct rounds_member *membe
 		} else {
 			return NULL;
 		}
+		lowest = MIN(lowest, revision);
 	}
 	return json_first(needs) ? TAKE(needs) : NULL;
 }

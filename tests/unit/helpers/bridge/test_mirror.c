@@ -28,9 +28,10 @@ static void (*during_call)(void);
 
 static json *parse(const char *text)
 {
-	json *tree;
+	json *tree = NULL;
 
-	ck_assert_msg(json_parse(text, strlen(text), &tree, NULL) == 0, "%s", text);
+	if (json_parse(text, strlen(text), &tree, NULL) < 0)
+		ck_abort_msg("%s", text);
 	return tree;
 }
 
@@ -139,7 +140,9 @@ static void settle(void)
 
 static void put(enum mirror_area area, const char *name, const char *entry)
 {
-	ck_assert_int_eq(mirror_put(m, area, name, entry, now), 0);
+	/* an assertion that holds costs Check a write, and this runs very often */
+	if (mirror_put(m, area, name, entry, now) < 0)
+		ck_abort_msg("%s", entry);
 	mirror_complete(m, ++revision);
 }
 
@@ -638,9 +641,13 @@ static void check_progress(void)
 
 		if (llabs(at) > progress.applied && (at < 0 || at > progress.awaited))
 			continue;
-		for (char key[] = "custom.k0"; key[8] < '5'; key[8]++)
-			ck_assert_pstr_eq(
-				value(name, key), message_text(json_get(entry, key), "value"));
+		for (char key[] = "custom.k0"; key[8] < '5'; key[8]++) {
+			const char *has = value(name, key),
+				   *wants = message_text(json_get(entry, key), "value");
+
+			if (has != wants && !text_eq(has, wants))
+				ck_abort_msg("%s: %s differs", name, key);
+		}
 	}
 }
 
