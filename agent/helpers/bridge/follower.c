@@ -22,7 +22,7 @@
 #define KEEPALIVE    (5 * USEC_PER_SEC)
 #define ASK_TIMEOUT  (60 * USEC_PER_SEC)
 #define ASK_AGAIN    (100 * USEC_PER_MSEC)
-#define CALL_PAUSE   (40 * USEC_PER_MSEC)
+#define CALL_PAUSE   (50 * USEC_PER_MSEC)
 #define PROBES	     3
 #define DATABASE_MAX ((size_t)2 << 30)
 /* Then the next load has no nodes, which follow by calls. */

@@ -64,7 +64,7 @@ struct writer_job;
 #define WRITER_PLAN_SLOTS                                                                          \
 	3 /* of these, for one plan, so that the others need not wait long at etcd */
 /* An installer waits a second for its key, which takes two rounds. */
-#define WRITER_GATHER (60 * USEC_PER_MSEC)
+#define WRITER_GATHER (100 * USEC_PER_MSEC)
 
 struct writer_config {
 	struct loop *loop;
