@@ -383,12 +383,15 @@ static int load_conf(struct agent *agent)
 
 static int agent_run_loop(struct agent *agent, struct err *err)
 {
-	int rc = logsink_open(agent->rt.conf->log.target, err);
+	const char *refused = agent->rt.conf->log.refused.text;
+	int rc = logsink_open(*refused ? "stderr" : agent->rt.conf->log.target, err);
 
 	log_set_level(NULL, agent->debug ? "debug" : agent->rt.conf->log.level);
 	if (rc < 0)
 		return rc;
 	logsink_use(rc);
+	if (*refused)
+		log_warning("conf", "logging to standard error: log.target %s", refused);
 	rc = start_parts(agent, err);
 	if (rc < 0)
 		return rc;

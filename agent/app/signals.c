@@ -152,7 +152,8 @@ static int reload_run(void *data, struct err *err)
 
 	if (rc < 0)
 		return err_set(err, rc, "the configuration is left as it was");
-	reload->log_fd = logsink_open(reload->log_target, &reload->log_err);
+	if (conf_check_owner(CONF_LOG_TARGET, reload->log_target, &reload->log_err) == 0)
+		reload->log_fd = logsink_open(reload->log_target, &reload->log_err);
 	return 0;
 }
 
@@ -223,7 +224,8 @@ static void reload_begin(struct signals *signals)
 	reload->signals = signals;
 	reload->path = xstrdup(agent->rt.config_path);
 	reload->must_exist = agent->config_named;
-	reload->log_target = xstrdup(agent->rt.conf->log.target);
+	reload->log_target =
+		xstrdup(*agent->rt.conf->log.refused.text ? "stderr" : agent->rt.conf->log.target);
 	reload->log_fd = -1;
 	signals->reload = worker_submit(
 		agent->rt.worker, reload_run, reload, reload_free, signals_on_reloaded, reload);

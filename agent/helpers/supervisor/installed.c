@@ -46,6 +46,7 @@ struct installed {
 	const struct candidate *chosen; /* NULL: none has a version */
 	char version[ETCD_VERSION_MAX]; /* its version when it was chosen */
 	struct err error;		/* "": the chosen one fits */
+	bool unknown;			/* only the supervisor may run the program */
 };
 
 /* ---- files ---- */
@@ -66,7 +67,7 @@ static bool installed_is_locked(const char *path)
 
 int installed_check_owner(const struct installed *installed, const char *path, struct err *err)
 {
-	const char *trusted = geteuid() == 0 ? " root " : "! confluent ";
+	const char *trusted = geteuid() == 0 ? " root " : OWNER_NOT_CONFLUENT;
 	struct stat file;
 	int rc = installed->config.program ? owner_check(path, trusted, NULL, &file, err) : 0;
 
@@ -267,7 +268,11 @@ static void installed_ask(struct installed *installed, struct candidate *c)
 
 	*c->version = '\0';
 	installed->asked = c;
-	c->again = installed_check_owner(installed, c->path, &c->error) < 0 ||
+	c->again = installed_check_owner(installed, c->path, &c->error) < 0;
+	installed->unknown =
+		c->again && installed->config.advisory &&
+		owner_check(c->path, OWNER_NOT_CONFLUENT, NULL, &(struct stat){0}, NULL) == 0;
+	c->again = c->again ||
 		   child_new(&installed->child, installed->config.loop, &options, &c->error) < 0;
 }
 
@@ -313,12 +318,12 @@ const char *installed_program(const struct installed *installed)
 
 const char *installed_version(const struct installed *installed)
 {
-	return installed->version;
+	return installed->unknown ? "unknown" : installed->version;
 }
 
 const char *installed_trouble(const struct installed *installed)
 {
-	return installed->error.text;
+	return installed->unknown ? "" : installed->error.text;
 }
 
 /* ---- life ---- */

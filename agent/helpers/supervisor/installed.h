@@ -20,6 +20,8 @@ struct installed_config {
 	struct loop *loop;
 	const char *program;	    /* etcd.program; NULL: those in the folders */
 	const char *const *folders; /* NULL-terminated; NULL: the system's */
+	/* The caller will not start etcd. A program that only etcd's user may run is then no error, and its version is "unknown". */
+	bool advisory;
 	void (*changed)(void *arg); /* from the loop, after each check */
 	void *arg;
 };

@@ -10,6 +10,9 @@
 
 #include "base/err.h"
 
+#define OWNER_ANY	    "!"
+#define OWNER_NOT_CONFLUENT "! confluent "
+
 /* trusted: names of further users and groups that may own and write, between blanks: " confluent ". After a '!', all but
  * these. Root's group is trusted then, too. NULL: none, and no name service is asked.
  * *ret is the path without links, new; ret may be NULL. -EPERM: the text names the remedy. -ENOLINK: the path leads to

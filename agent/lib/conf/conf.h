@@ -108,8 +108,9 @@ struct conf {
 		char *silence; /* ids of findings; NULL: none */
 	} status;
 	struct {
-		char *level;  /* as log_set_level() takes it */
-		char *target; /* "stderr" or a path */
+		char *level;	    /* as log_set_level() takes it */
+		char *target;	    /* "stderr" or a path */
+		struct err refused; /* why root must not open the target; "": it may */
 	} log;
 	unsigned line[CONF_OPTIONS]; /* of the option in the file; 0: it is not there */
 };

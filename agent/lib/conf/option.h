@@ -10,6 +10,7 @@
 #include <stdint.h>
 
 #include "base/err.h"
+#include "base/owner.h"
 #include "conf/conf.h"
 
 enum option_kind {

@@ -187,7 +187,7 @@ int conf_check_owner(enum conf_id id, const char *path, struct err *err)
 }
 
 void rules_check_owners(
-	const struct conf *conf, const char *file, bool all, struct conf_problems *problems)
+	struct conf *conf, const char *file, bool all, struct conf_problems *problems)
 {
 	const struct rules r = {.conf = conf, .file = file, .problems = problems};
 	CLEANUP(freep) char *real = realpath(file, NULL);
@@ -200,12 +200,18 @@ void rules_check_owners(
 		if (conf_options[id].tested_at_use && !all)
 			continue;
 		if (rules_check_owner(id, option_text(conf, &conf_options[id]), &st, &err) < 0)
-			rules_add_problem(&r, id, "is not safe for root: %s", err.text);
+			err_wrap(&err, 0, "is not safe for root");
 		/* whoever has chosen a free name in /tmp can create it after the test */
 		else if (!roots && S_ISDIR(st.st_mode) && st.st_mode & S_IWOTH)
-			rules_add_problem(&r, id,
+			err_set(&err, 0,
 				"can be created or filled by any user (expected a folder that only "
 				"root can write to)");
+		else
+			continue;
+		if (id == CONF_LOG_TARGET && !all)
+			err_set(&conf->log.refused, 0, "'%s' %s", conf->log.target, err.text);
+		else
+			rules_add_problem(&r, id, "%s", err.text);
 	}
 }
 

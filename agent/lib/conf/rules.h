@@ -18,7 +18,7 @@ void rules_check(const struct conf *conf, uint64_t refused, const char *file,
 void rules_check_files(const struct conf *conf, const char *file, struct conf_problems *problems);
 /* all: also the options that are tested when they are used. */
 void rules_check_owners(
-	const struct conf *conf, const char *file, bool all, struct conf_problems *problems);
+	struct conf *conf, const char *file, bool all, struct conf_problems *problems);
 /* Checks that groups exist, which may have to wait for a name service. */
 void rules_check_groups(const struct conf *conf, const char *file, struct conf_problems *problems);
 

@@ -334,6 +334,7 @@ static void join_find_etcd(struct command *cmd)
 	const struct installed_config config = {
 		.loop = cmd->env->rt->loop,
 		.program = cmd->env->rt->conf->etcd.program,
+		.advisory = true,
 		.changed = join_on_version,
 		.arg = cmd,
 	};

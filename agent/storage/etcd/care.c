@@ -29,7 +29,10 @@ int64_t etcd_care_compact(struct etcd_compactor *c, const struct etcd_space *spa
 {
 	/* A member that lists all keys has to begin again if its revision is compacted meanwhile. */
 	usec_t listing = LEAST_PAUSE + (usec_t)(space->used / (BYTES_PER_SECOND / USEC_PER_SEC));
-	bool full = etcd_care_is_reserved(space, 0) || care_is_too_large(space->size, space->quota);
+	bool reserved = etcd_care_is_reserved(space, 0);
+	/* A compaction does not shrink the file, so its size counts only when it has grown. */
+	bool full =
+		reserved || (care_is_too_large(space->size, space->quota) && space->size > c->size);
 	int64_t revision = 0;
 
 	if (!space->quota)
@@ -38,6 +41,7 @@ int64_t etcd_care_compact(struct etcd_compactor *c, const struct etcd_space *spa
 		c->last = now;
 	c->compacted = space->compacted;
 	c->least = MIN(c->least, space->used);
+	c->size = MIN(c->size, space->size);
 	/* The last eighth of the quota stays as history, so that watches can resume. */
 	if (space->used - c->least >= space->quota / 8) {
 		revision = c->mark;
@@ -45,8 +49,10 @@ int64_t etcd_care_compact(struct etcd_compactor *c, const struct etcd_space *spa
 		c->least = space->used;
 	}
 	/* It takes two steps, because etcd reports the pages that one has freed only after its next write. */
-	if (full && now - c->last >= listing)
+	if (full && now - c->last >= listing) {
 		revision = MIN(MAX(space->revision - 1, space->compacted + 1), space->revision);
+		c->size = reserved ? 0 : space->size;
+	}
 	if (revision <= space->compacted)
 		return 0;
 	c->last = now;

@@ -35,6 +35,7 @@ struct etcd_space {
 /* The state of etcd_care_compact(); all 0 at first. */
 struct etcd_compactor {
 	uint64_t least;	   /* the lowest use since the mark was set */
+	uint64_t size;	   /* of the file, at most as at the last compaction of all history */
 	int64_t mark;	   /* the revision for the next compaction */
 	int64_t compacted; /* as last reported */
 	usec_t last;	   /* the last compaction, by whomever */

@@ -25,7 +25,8 @@ struct etcd_usage {
 	struct loop_timer *timer;
 	struct etcd_space space;
 	struct etcd_compactor compactor;
-	uint64_t written; /* bytes since the last request */
+	uint64_t written; /* bytes that `space` does not include */
+	uint64_t asked;	  /* the part of them from before the open request */
 	bool compacts;
 };
 
@@ -58,6 +59,7 @@ static void usage_on_answer(const struct http_response *response, void *arg)
 	/* An etcd that is too busy to answer has no more space than before. */
 	if (response->rc == -ETIMEDOUT)
 		return;
+	u->written -= u->asked;
 	u->space = (struct etcd_space){
 		.size = usage_metric(metrics, "\netcd_mvcc_db_total_size_in_bytes "),
 		.used = usage_metric(metrics, "\netcd_mvcc_db_total_size_in_use_in_bytes "),
@@ -95,7 +97,7 @@ static void usage_poll(void *arg)
 
 	loop_timer_after(u->timer, PERIOD);
 	if (!u->request && http_send(&u->request, etcd->http, &options, NULL) == 0)
-		u->written = 0;
+		u->asked = u->written;
 }
 
 const struct etcd_space *etcd_usage_space(const struct etcd_usage *u)

@@ -114,12 +114,18 @@ static bool relocate_is_roots(const char *folder, const char *name)
 	return lstat(path, &st) == 0 && !S_ISLNK(st.st_mode) && st.st_uid == geteuid();
 }
 
-/* Confluent's user can write to its folder, and must not be able to replace a membership. */
+/* Confluent's user can write to its folder, and must not be able to replace a membership. A bundle is of no use
+ * without the other files of its member, so none of them may be another user's. */
 static bool relocate_has_roots_bundle(const char *folder)
 {
 	CLEANUP(freep) char *cfg = file_join(folder, "cfg");
 	struct stat st;
 
+	for (size_t i = 0; i < ARRAY_SIZE(entries); i++) {
+		if (entries[i].kind == ENTRY_SHARED && relocate_has(folder, entries[i].pattern) &&
+			!relocate_is_roots(folder, entries[i].pattern))
+			return false;
+	}
 	return lstat(cfg, &st) == 0 && S_ISDIR(st.st_mode) &&
 	       relocate_is_roots(folder, INSTALL_BUNDLE) &&
 	       relocate_is_bundle(folder, INSTALL_BUNDLE);
@@ -533,7 +539,7 @@ static int relocate_take_archive(struct move *m, const char *from, const char *a
 	if (!trusted)
 		err_set(m->warning, 0,
 			"%s was not used, because %s is in use and root does not own "
-			"that folder and a bundle in it; it is now %s",
+			"that folder and the files in it; it is now %s",
 			archive, m->to, rest);
 	/* what is unknown is kept, under a name that means nothing to the next start */
 	return file_rename(archive, rest, m->err);
@@ -549,7 +555,7 @@ static int relocate_take_in_place(struct move *m, const char *from)
 		if (!linked && relocate_has_member(from))
 			err_set(m->warning, 0,
 				"a member's files in %s were not used, because root does not own "
-				"them: remove them. To "
+				"them all: remove them. To "
 				"restore a backup, unpack it with 'tar --no-same-owner -C %s' and "
 				"restart the agent",
 				from, m->to);

@@ -121,13 +121,18 @@ static const struct {
 	uid_t user, owner;
 	mode_t mode;
 	const char *error;
+	bool advisory, unknown;
 } owners[] = {
-	{0, 0, 0755, ""},
-	{0, 0, 0757, "chmod go-w"},
-	{0, 12345, 0755, "belongs to user 12345"},
+	{0, 0, 0755, "", false, false},
+	{0, 0, 0757, "chmod go-w", false, false},
+	{0, 12345, 0755, "belongs to user 12345", false, false},
+	/* a join */
+	{0, 0, 0755, "", true, false},
+	{0, 12345, 0755, "", true, true},
+	{0, 12345, 0757, "belongs to user 12345", true, false},
 	/* etcd's user, and the files of a release archive */
-	{12346, 12345, 0755, ""},
-	{12346, 12345, 0757, "chmod go-w"},
+	{12346, 12345, 0755, "", false, false},
+	{12346, 12345, 0757, "chmod go-w", false, false},
 };
 
 START_TEST(a_configured_program_runs_only_after_the_test_of_ownership)
@@ -136,7 +141,9 @@ START_TEST(a_configured_program_runs_only_after_the_test_of_ownership)
 	char *folder = test_folder_new();
 	CLEANUP(freep) char *etcd = file_join(folder, "etcd"), *out = file_join(folder, "out");
 	CLEANUP(freep) char *ran = file_join(out, "ran");
-	struct installed_config config = {.program = etcd, .changed = on_changed};
+	struct installed_config config = {
+		.program = etcd, .advisory = owners[_i].advisory, .changed = on_changed};
+	bool runs = !*owners[_i].error && !owners[_i].unknown;
 
 	ck_assert_int_eq(
 		file_replace_unsynced(etcd, script, strlen(script), owners[_i].mode, NULL), 0);
@@ -152,8 +159,12 @@ START_TEST(a_configured_program_runs_only_after_the_test_of_ownership)
 		if (!installed_look(installed))
 			ck_assert_int_eq(loop_run(config.loop, NULL), 0);
 		ck_assert_ptr_nonnull(strstr(installed_trouble(installed), owners[_i].error));
-		ck_assert_str_eq(installed_program(installed), *owners[_i].error ? "" : etcd);
-		ck_assert(file_exists(ran) == !*owners[_i].error);
+		ck_assert_str_eq(installed_program(installed), runs ? etcd : "");
+		ck_assert(!*installed_trouble(installed) == !*owners[_i].error);
+		ck_assert_str_eq(installed_version(installed), runs		    ? "3.5.16"
+							       : owners[_i].unknown ? "unknown"
+										    : "");
+		ck_assert(file_exists(ran) == runs);
 		installed_free(installed);
 		loop_free(config.loop);
 		ck_assert_int_eq(seteuid(0), 0);

@@ -382,6 +382,31 @@ START_TEST(a_folder_of_another_user_is_refused)
 }
 END_TEST
 
+START_TEST(folders_of_a_third_user_work_as_before)
+{
+	static const char *const options[][2] = {{"paths", "etcd_dir"}, {"paths", "socket"},
+		{"hardware", "socket"}, {"hardware", "folder"}, {"hardware", "files"},
+		{"log", "target"}};
+	CLEANUP(freep) char *theirs = file_join(folder, "theirs");
+
+	ck_assert_int_eq(mkdir(theirs, 0755), 0);
+	if (geteuid() != 0 || chown(theirs, 12345, (gid_t)-1) < 0)
+		return;
+	for (size_t i = 0; i < ARRAY_SIZE(options); i++) {
+		CLEANUP(freep)
+		char *text =
+			xasprintf("%s: { %s = \"%s/x\"; };", options[i][0], options[i][1], theirs);
+		CLEANUP(freep) char *path = put("collective.conf", 0644, text);
+		CLEANUP(conf_freep) struct conf *read = NULL;
+		bool log = strcmp(options[i][0], "log") == 0;
+
+		ck_assert_msg(conf_load(&read, path, true, &problems) == 0, "%s", text);
+		ck_assert(log == (strstr(read->log.refused.text, "belongs to user 12345") != NULL));
+		ck_assert_int_eq(conf_check(path, true, &problems), log ? -EINVAL : 0);
+	}
+}
+END_TEST
+
 START_TEST(only_root_may_choose_a_free_name_in_tmp)
 {
 	CLEANUP(freep) char *text = xasprintf("hardware: { bridge = \"%s.sock\"; };", folder);
@@ -418,6 +443,7 @@ static Suite *conf_suite(void)
 	tcase_add_test(files, folders_are_checked);
 	tcase_add_test(files, each_path_gets_the_test_of_ownership);
 	tcase_add_test(files, a_folder_of_another_user_is_refused);
+	tcase_add_test(files, folders_of_a_third_user_work_as_before);
 	tcase_add_test(files, only_root_may_choose_a_free_name_in_tmp);
 	tcase_add_test(files, an_existing_socket_is_accepted);
 	tcase_add_test(files, check_also_looks_up_groups);

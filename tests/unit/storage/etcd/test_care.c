@@ -192,6 +192,23 @@ START_TEST(a_database_that_stays_full_refuses_writes_and_leaves_time_for_a_listi
 }
 END_TEST
 
+START_TEST(a_large_file_costs_the_history_once_until_it_grows)
+{
+	struct etcd_space space = {.size = 95 * MIB, .used = 60 * MIB, .quota = 100 * MIB};
+	struct etcd_compactor compactor = {0};
+
+	for (int poll = 0; poll < 20; poll++) {
+		int64_t to;
+
+		space.revision += 10;
+		space.size += poll == 10 ? MIB : 0;
+		to = etcd_care_compact(&compactor, &space, NOW + poll * 15 * USEC_PER_SEC);
+		ck_assert_int_eq(to, poll % 10 ? 0 : space.revision - 1);
+		space.compacted = MAX(space.compacted, to);
+	}
+}
+END_TEST
+
 START_TEST(an_unknown_quota_refuses_nothing)
 {
 	const struct etcd_space space = {.used = 100 * MIB, .revision = 9};
@@ -222,6 +239,7 @@ static Suite *suite(void)
 	tcase_add_test(t, a_quiet_database_is_left_alone);
 	tcase_add_test(t, a_full_database_is_compacted_at_once_and_to_the_end);
 	tcase_add_test(t, a_database_that_stays_full_refuses_writes_and_leaves_time_for_a_listing);
+	tcase_add_test(t, a_large_file_costs_the_history_once_until_it_grows);
 	tcase_add_test(t, an_unknown_quota_refuses_nothing);
 	tcase_add_test(t, alarms_have_a_remedy);
 	suite_add_tcase(all, t);

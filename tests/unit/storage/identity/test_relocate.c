@@ -435,8 +435,12 @@ START_TEST(only_files_of_roots_replace_those_of_a_member)
 		put("old/cfg/etcd=theirs");
 		ck_assert(give_away("old"));
 		put("old/cfg/collective=" BUNDLE "our");
-		expect_member_unchanged("");
-		ck_assert(!has("new/cfg/etcd=theirs"));
+		/* cp leaves the owner of a file that exists */
+		expect_member_unchanged("root does not own them all");
+		ck_assert(has("old/cfg/collective=" BUNDLE "our"));
+		put("old/privkey.pem=our key");
+		move();
+		ck_assert(!has("old/cfg/collective=" BUNDLE "our") && !has("new/cfg/etcd=theirs"));
 	}
 	tear_down();
 }
