@@ -144,8 +144,8 @@ START_TEST(a_write_needs_only_what_it_changes)
 	json *call = parse(xasprintf(
 		"{'function':'_rpc_master_%s','args':[null,%s]}", writes[_i][0], writes[_i][1]));
 	CLEANUP(json_freep) json *want = writes[_i][2] ? parse(xstrdup(writes[_i][2])) : NULL;
-	struct translation t;
-	struct err err;
+	struct translation t = {0};
+	struct err err = {""};
 
 	ck_assert_int_eq(translate(call, "mgt1", m, &t, &err), 0);
 	ck_assert(want ? json_equal(t.needs, want) : !t.needs);
