@@ -118,8 +118,10 @@ bool permit_must_end(struct permit_facts *f, usec_t *again)
 		return false;
 	}
 	/* the next order is due only if this one has had no effect */
-	f->slow = f->now < f->rest_end ? 0 : f->slow + f->now - f->awaited.since;
-	f->awaited.since = f->now;
+	if (f->awaited.since) {
+		f->slow = f->now < f->rest_end ? 0 : f->slow + f->now - f->awaited.since;
+		f->awaited.since = f->now;
+	}
 	f->impatient.since = f->impatient.since ? f->now : 0;
 	return true;
 }

@@ -121,6 +121,17 @@ START_TEST(a_second_awaited_revision_keeps_its_deadline)
 }
 END_TEST
 
+START_TEST(ending_confluent_for_an_older_member_begins_no_rest)
+{
+	store_key(false);
+	facts.needed = facts.revision;
+	ck_assert(!after(0));
+	ck_assert(after(3 * S));
+	store_key(true);
+	ck_assert(!after(S) && permit.serving);
+}
+END_TEST
+
 START_TEST(a_confluent_that_stays_slow_rests_and_confirms_once_it_serves_nobody)
 {
 	for (int i = 0; i < 14; i++)
@@ -199,6 +210,7 @@ static Suite *make_suite(void)
 	tcase_add_test(tcase, a_confluent_is_ended_only_if_it_hangs_while_others_wait);
 	tcase_add_test(tcase, a_second_awaited_revision_keeps_its_deadline);
 	tcase_add_test(tcase, a_confluent_that_stays_slow_rests_and_confirms_once_it_serves_nobody);
+	tcase_add_test(tcase, ending_confluent_for_an_older_member_begins_no_rest);
 	tcase_add_test(tcase, one_prompt_key_clears_the_account);
 	tcase_add_test(tcase, a_confluent_that_does_not_get_to_rest_is_ended);
 	tcase_add_test(tcase, the_time_without_a_lease_is_not_held_against_confluent);
