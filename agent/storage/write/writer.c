@@ -17,6 +17,7 @@
 #define CATCH_UP (10 * USEC_PER_SEC)
 /* A bulk plan that comes this long after the last one is no part of a loop. */
 #define BULK_PAUSE (10 * USEC_PER_SEC)
+#define TOO_MANY   "too many changes are waiting already: try again later"
 
 void writer_turn_soon(struct writer *w)
 {
@@ -76,21 +77,26 @@ static void writer_release_bulk(struct writer *w)
 	struct err why;
 	size_t bulk = 0;
 	bool paced, refused;
+	int rc;
 
 	if (list_empty(&w->held))
 		return;
 	list_foreach (job, &w->jobs, link)
 		bulk += job->bulk;
+	list_foreach (job, &w->waiting, link)
+		bulk += job->bulk;
 	paced = config->caught_up && w->bulk_revision &&
 		loop_now(config->loop) < w->bulk_ended + BULK_PAUSE &&
 		!config->caught_up(w->bulk_revision, config->arg);
-	refused = config->may_write(&record_rev, &why, config->arg) < 0 ||
-		  w->n_waiting > WRITER_WAITING_MAX;
+	rc = config->may_write(&record_rev, &why, config->arg);
+	refused = rc < 0 && rc != -EAGAIN;
 	while ((job = list_first(&w->held, struct writer_job, link)) &&
 		(refused || (!paced && bulk++ < WRITER_PLANS_MAX / 4))) {
 		list_del(&job->link);
 		list_add_tail(&w->waiting, &job->link);
 	}
+	while (w->n_waiting > WRITER_WAITING_MAX && !list_empty(&w->held))
+		writer_job_refuse(list_entry(w->held.prev, struct writer_job, link), TOO_MANY);
 }
 
 static void writer_admit(struct writer *w)
@@ -112,8 +118,8 @@ static void writer_admit(struct writer *w)
 		if (rc < 0 && rc != -EAGAIN)
 			writer_job_refuse(job, why.text);
 		else if (w->n_waiting > WRITER_WAITING_MAX)
-			writer_job_refuse(list_entry(w->waiting.prev, struct writer_job, link),
-				"too many changes are waiting already: try again later");
+			writer_job_refuse(
+				list_entry(w->waiting.prev, struct writer_job, link), TOO_MANY);
 		else if (rc == 0 && w->n_jobs < WRITER_PLANS_MAX)
 			writer_job_begin(job);
 		else

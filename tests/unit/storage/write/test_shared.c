@@ -252,6 +252,34 @@ START_TEST(bulk_waits_for_the_readers_of_the_last_bulk_and_a_small_plan_does_not
 }
 END_TEST
 
+/* The cache is stale for a moment, or too many plans wait. */
+START_TEST(bulk_that_waits_for_the_readers_stays_held)
+{
+	static struct command crowd[WRITER_WAITING_MAX + 1];
+	size_t n = _i ? ARRAY_SIZE(crowd) : 1;
+	struct command first, small;
+
+	rig_begin();
+	rig.readers = 0;
+	rig_run(&first, "n", 20, "1");
+	for (size_t i = 0; i < n; i++)
+		rig_submit(&crowd[i], &(struct toy_options){.prefix = "n", .n = 17, .value = "2"});
+	if (_i == 0) {
+		rig.may_not = -EAGAIN;
+		rig.asked = false;
+		fake_run_until(rig.loop, &rig.asked, "a turn of the writer");
+		rig.may_not = 0;
+	}
+	rig_run(&small, "k", 1, "key");
+	rig_rc(&small, 0);
+	rig_run(&small, "k", 1, "another key");
+	ck_assert(!crowd[0].done && crowd[0].facts.applied == 0);
+	if (_i)
+		rig_says(&crowd[n - 1], "too many changes");
+	rig_end();
+}
+END_TEST
+
 START_TEST(a_small_plan_passes_a_crowd_of_bulk_plans)
 {
 	static struct command crowd[WRITER_PLANS_MAX + 2];
@@ -288,6 +316,7 @@ TCase *writer_shared_case(void)
 	tcase_add_loop_test(tc, a_key_between_the_nodes_of_a_range_only_delays_them, 0, 2);
 	tcase_add_loop_test(
 		tc, bulk_waits_for_the_readers_of_the_last_bulk_and_a_small_plan_does_not, 0, 3);
+	tcase_add_loop_test(tc, bulk_that_waits_for_the_readers_stays_held, 0, 2);
 	tcase_add_test(tc, a_small_plan_passes_a_crowd_of_bulk_plans);
 	return tc;
 }

@@ -30,6 +30,7 @@ static void on_follow(void *arg)
 static int may_write(int64_t *record_rev, struct err *why, void *arg)
 {
 	(void)arg;
+	rig.asked = true;
 	*record_rev = kv_get(&rig.kv, RIG_RECORD)->mod;
 	return rig.may_not ? err_set(why, rig.may_not, "Collective does not have quorum") : 0;
 }

@@ -92,6 +92,7 @@ extern struct rig {
 	struct loop_timer *follow;
 	bool lagging;	    /* the copy does not follow */
 	int may_not;	    /* returned by may_write() */
+	bool asked;	    /* may_write() was called */
 	usec_t loads_until; /* progress() changes until then */
 	int64_t expected;
 	int64_t readers; /* the revision that they have */
