@@ -256,6 +256,46 @@ static json *call_from(struct mirror *m, enum mirror_queue queue)
 	return NULL;
 }
 
+/* Returns a group of the node that confluent has to get first, or NULL. text: of the node, or NULL. */
+static struct entry *missing_group(const struct mirror *m, const char *text)
+{
+	CLEANUP(json_wipep) json *node = entry_parse(text);
+	const json *name;
+
+	json_foreach(name, json_get(node, "groups"))
+	{
+		struct entry *e =
+			json_text(name) ? mirror_find(m, MIRROR_GROUPS, json_text(name)) : NULL;
+
+		if (e && list_linked(&e->queued) && e->owed.queue == QUEUE_BEFORE_NODES)
+			return e;
+	}
+	return NULL;
+}
+
+/* Awaited entries pass new groups in every other call, but not their own groups, which go first, nor members. */
+static json *call_before_nodes(struct mirror *m)
+{
+	struct list *queue = &m->queues[QUEUE_BEFORE_NODES];
+	struct entry *e, *group;
+	bool pass = !list_empty(queue) && !m->passed_groups;
+	json *call;
+
+	mirror_foreach(e, m, MIRROR_MEMBERS) pass &= !list_linked(&e->queued);
+	list_foreach (e, &m->queues[QUEUE_AWAITED], queued) {
+		if (!list_empty(queue) && ((group = missing_group(m, e->goal)) ||
+						  (group = missing_group(m, e->wanted)))) {
+			list_del(&group->queued);
+			list_add(queue, &group->queued);
+			pass = false;
+			break;
+		}
+	}
+	call = pass ? call_from(m, QUEUE_AWAITED) : NULL;
+	m->passed_groups = call;
+	return call ? call : call_from(m, QUEUE_BEFORE_NODES);
+}
+
 /* The queues from QUEUE_URGENT on take turns. */
 static json *call_in_turn(struct mirror *m)
 {
@@ -279,7 +319,7 @@ json *mirror_next(struct mirror *m, usec_t now)
 		e->console_at = 0;
 		mirror_touch_moved(m, e);
 	}
-	call = call_from(m, QUEUE_BEFORE_NODES);
+	call = call_before_nodes(m);
 	if (!call && m->passed++ == PASSES_MAX)
 		call = call_in_turn(m);
 	for (int q = QUEUE_AWAITED; q <= QUEUE_URGENT && !call; q++)

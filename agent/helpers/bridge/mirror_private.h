@@ -71,6 +71,7 @@ struct mirror {
 	size_t n_batch, batch_max;
 	uint64_t calls;
 	unsigned passed;	/* calls in a row that went ahead of the other queues */
+	bool passed_groups;	/* the last call went ahead of QUEUE_BEFORE_NODES */
 	enum mirror_queue turn; /* of those, the one that had the last call */
 	struct {
 		char *path;

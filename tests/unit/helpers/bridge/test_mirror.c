@@ -532,6 +532,34 @@ START_TEST(an_awaited_user_passes_the_others)
 }
 END_TEST
 
+static void put_awaited(void)
+{
+	CLEANUP(freep) char *entry = xasprintf("{\"location.row\":{\"value\":\"%u\"}}", calls);
+
+	put(MIRROR_NODES, "x", entry);
+	await("[\"x\"]", revision);
+}
+
+START_TEST(an_awaited_node_waits_only_for_its_own_groups)
+{
+	for (unsigned i = 0; i < 200; i++) {
+		CLEANUP(freep) char *name = xasprintf("g%u", i);
+
+		put(MIRROR_GROUPS, name, "{}");
+	}
+	put(MIRROR_NODES, "x", _i ? "{\"groups\":[\"g150\",\"g199\"]}" : "{" OWN "}");
+	await("[\"x\"]", 7);
+	steps(_i ? 3 : 1);
+	ck_assert_int_eq(mirror_progress(m).awaited, 7);
+	ck_assert_ptr_nonnull(json_at(confluent, "nodes/x"));
+	/* the groups keep their share */
+	put_awaited();
+	during_call = put_awaited;
+	steps(400);
+	ck_assert_uint_eq(json_count(json_get(confluent, "nodegroups")), 201);
+}
+END_TEST
+
 static void put_awaited_and_bulk(void)
 {
 	put_bulk();
@@ -724,6 +752,7 @@ static Suite *make_suite(void)
 	tcase_add_test(tcase, awaited_nodes_share_a_call_ahead_of_urgent_ones);
 	tcase_add_loop_test(tcase, a_ticket_waits_for_a_change_that_came_during_the_call, 0, 2);
 	tcase_add_test(tcase, an_awaited_user_passes_the_others);
+	tcase_add_loop_test(tcase, an_awaited_node_waits_only_for_its_own_groups, 0, 2);
 	tcase_add_test(tcase, every_queue_has_its_turn_while_somebody_always_waits);
 	tcase_add_test(tcase, a_refused_node_that_keeps_changing_holds_up_nothing);
 	tcase_add_loop_test(tcase, a_node_is_shown_as_own_only_while_an_own_one_refers_to_it, 0, 3);
