@@ -158,7 +158,10 @@ static void commit_on_answer(const struct dialog_answer *answer, void *arg)
 			"collective claim on one that is",
 			message_text(c->request, "collective/noderange"));
 	if (failed && loop_now(c->b->loop) < usec_min(c->deadline, c->b->allow.until)) {
-		c->unknown |= !c->probing && answer->rc != -ECONNREFUSED;
+		c->unknown |=
+			!c->probing &&
+			(answer->rc < 0 ? answer->rc != -ECONNREFUSED
+					: message_flag(json_first(answer->frames), "maybe_stored"));
 		loop_timer_after(c->retry, RETRY);
 	} else if (failed) {
 		commit_end(c, "Exception", why ? why : answer->error);

@@ -103,6 +103,8 @@ void resource_done(struct resource_request *request);
 struct api_request *resource_hand_over(struct resource_request *request);
 /* -ENOENT is 404, -EINVAL 400, -EACCES 403, -ENOSYS 501, anything else 500. */
 void resource_fail(struct resource_request *request, int rc, const char *text);
+/* Call it with the result of a write, before any reply: the bridge has to know a failure that is no refusal. */
+void resource_note_written(struct resource_request *request, int rc);
 
 /* The database, for this turn of the loop; NULL: the request has failed. The last frame of the answer will tell how
  * old the copy may be. */

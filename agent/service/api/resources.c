@@ -11,6 +11,7 @@
 #include <errno.h>
 #include <string.h>
 
+#include "api/audit.h"
 #include "api/resource_request.h"
 #include "base/mem.h"
 #include "base/text.h"
@@ -180,6 +181,19 @@ void resource_fail(struct resource_request *request, int rc, const char *text)
 		: rc == -ENOSYS ? 501
 				: 500,
 		text);
+}
+
+void resource_note_written(struct resource_request *request, int rc)
+{
+	struct api_request *req = request->req;
+	json *frame;
+
+	if ((rc != -EINPROGRESS && rc != -ETIMEDOUT) ||
+		!audit_is_confluent(api_request_peer(req), api_request_message(req)))
+		return;
+	frame = json_new_object();
+	json_set_bool(frame, "maybe_stored", true);
+	api_request_reply(req, frame);
 }
 
 static void resources_on_cancelled(void *arg)

@@ -121,6 +121,7 @@ static void users_on_written(int rc, const char *why, struct plan *plan, void *a
 	struct resource_request *request = arg;
 
 	request->write = NULL;
+	resource_note_written(request, rc);
 	trail_written(request->req, request->database, plan);
 	if (rc < 0) {
 		resource_fail(request, -EIO, why);

@@ -258,6 +258,7 @@ static void write_on_written(int rc, const char *why, struct plan *plan, void *a
 
 	request->write = NULL;
 	loop_doing(request->loop, request->doing);
+	resource_note_written(request, rc);
 	plan_outcome(plan, &outcome);
 	if (rc < 0)
 		/* the plan has a reason only if a part of it failed; else something other than the plan failed */

@@ -16,7 +16,8 @@
 #define NEW_USER(name, role) "create_user", "'" name "','" role "',null,null,null"
 
 static const struct {
-	/* A letter for each attempt: it can't connect, is lost, or its answer is lost. Further ones succeed. */
+	/* A letter for each attempt: it can't connect, is lost, its answer is lost, its outcome is unknown, the cache is
+	 * too late for it, or it is refused while another member creates the user. Further ones succeed. */
 	const char *faults;
 	const char *function, *args; /* ' stands for " */
 	const char *exception;	     /* NULL: it is stored */
@@ -31,6 +32,9 @@ static const struct {
 	{"a", NEW_USER("old", "Operator"), "ValueError"},
 	{"c", NEW_USER("new", "Emperor"), "ValueError"},
 	{"a", NEW_USER("new", "Emperor"), "ValueError"},
+	{"r", NEW_USER("new", "Operator"), "ValueError"},
+	{"u", "rename_nodes", "{'n1':'x'}", NULL, "x", "n1"},
+	{"t", "del_nodes", "['n1']", NULL, "n2", "n1"},
 	{"a", "del_nodes", "['n1']", NULL, "n2", "n1"},
 	{"l", "del_nodes", "['n1']", NULL, "n2", "n1"},
 	{"c", "del_nodes", "['x']", "ValueError"},
@@ -84,7 +88,12 @@ void __wrap_dialog_ask(struct dialog *dialog, json *request, usec_t timeout, dia
 	waiting = done;
 	if (fault == 'a')
 		done = lose_answer;
-	if (fault == 'c' || fault == 'l') {
+	if (fault == 'u' || fault == 't')
+		fake.doubt = fault == 'u' ? -EINPROGRESS : -ETIMEDOUT;
+	if (fault == 'r') {
+		answer.code = 500;
+		created = true;
+	} else if (fault == 'c' || fault == 'l') {
 		answer.rc = fault == 'c' ? -ECONNREFUSED : -ECONNRESET;
 	} else if (text_starts(message_text(request, "path"), "/users")) {
 		answer.code = users_answer(request);

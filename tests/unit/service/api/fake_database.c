@@ -51,9 +51,12 @@ void fake_finish_write(void *arg)
 	else
 		world_run(&fake.world, &fake.member, write->plan);
 	plan_outcome(write->plan, &outcome);
-	if (write->done)
+	if (write->done && fake.doubt)
+		write->done(fake.doubt, "not known", write->plan, write->arg);
+	else if (write->done)
 		write->done(outcome.why ? -EIO : 0, outcome.why ? outcome.why : "", write->plan,
 			write->arg);
+	fake.doubt = 0;
 	plan_free(write->plan);
 	loop_defer_free(write->defer);
 	free(write);

@@ -20,11 +20,12 @@ struct fake_database {
 	struct member member;
 	struct api_resources *resources;
 	struct api_age age;
-	const char *unreadable;	       /* why there is no database to read; NULL: there is one */
-	bool starting;		       /* api_database.starting() */
-	uint64_t to_load;	       /* api_database.progress() changes with so many calls */
-	const char *refusal;	       /* why nothing may be written; NULL: writing works */
-	bool hold;		       /* writes wait for fake_finish_write() */
+	const char *unreadable; /* why there is no database to read; NULL: there is one */
+	bool starting;		/* api_database.starting() */
+	uint64_t to_load;	/* api_database.progress() changes with so many calls */
+	const char *refusal;	/* why nothing may be written; NULL: writing works */
+	int doubt; /* the result of the next write, although it is applied; 0: the true one */
+	bool hold; /* writes wait for fake_finish_write() */
 	struct api_write *held;	       /* the write that waits */
 	int forgotten;		       /* calls of api_database.forget() */
 	bool standalone;	       /* the next change has a database made */
