@@ -10,6 +10,7 @@
 #include "base/mem.h"
 #include "etcd/caretaker.h"
 #include "etcd/cluster.h"
+#include "etcd/health.h"
 #include "etcd/dbfile.h"
 #include "etcd/sync.h"
 #include "tests/lib/suite.h"
@@ -356,15 +357,13 @@ static void compact(int64_t revision)
 /* What the leader does again and again. */
 static void look(struct etcd_caretaker *caretaker)
 {
-	struct etcd_member listed;
-	struct etcd_member_status status;
-	const struct etcd_care_member member = {&listed, &status};
+	struct etcd_seen seen = {.answers = true};
 
 	assert_ok(ASK(.kind = ETCD_CLUSTER_LIST));
-	listed = got.members[0];
-	assert_ok(ASK(.kind = ETCD_CLUSTER_STATUS, .at = listed.client));
-	status = got.status;
-	etcd_caretaker_look(caretaker, &member, 1);
+	seen.listed = got.members[0];
+	assert_ok(ASK(.kind = ETCD_CLUSTER_STATUS, .at = seen.listed.client));
+	seen.status = got.status;
+	etcd_caretaker_look(caretaker, &seen, 1);
 	for (int i = 0; i < 5000 && etcd_caretaker_busy(caretaker); i++)
 		fake_run_for(s.loop, USEC_PER_MSEC);
 	ck_assert(!etcd_caretaker_busy(caretaker));
@@ -373,6 +372,7 @@ static void look(struct etcd_caretaker *caretaker)
 START_TEST(a_full_database_is_repaired)
 {
 	CLEANUP(freep) char *value = xcalloc(1, 400000);
+	struct etcd_space space = {.quota = 4000000};
 	struct etcd_caretaker *caretaker;
 	int64_t revision = 0;
 
@@ -391,7 +391,8 @@ START_TEST(a_full_database_is_repaired)
 	/* etcd refuses what would not fit any more */
 	ck_assert_uint_gt(got.status.size + 2 * 400000, 4000000);
 	compact(revision);
-	caretaker = etcd_caretaker_new(s.etcd, 6 * USEC_PER_SEC, 4000000);
+	space.compacted = revision;
+	caretaker = etcd_caretaker_new(s.etcd, 6 * USEC_PER_SEC, &space, 0);
 	for (int i = 0; i < 20 && *got.status.errors; i++)
 		look(caretaker);
 	etcd_caretaker_free(caretaker);
