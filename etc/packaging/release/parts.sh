@@ -107,6 +107,7 @@ step_debian() {
 	done
 	package_whole "$(pinned etcd | cut -d' ' -f1)" || die "cannot fetch etcd: $folder/apt.log"
 	for deb in "$folder"/cache/archives/golang-*.deb; do
+		# shellcheck disable=SC2016 # a template of dpkg
 		dpkg-deb --show --showformat='${Package} ${Version}\n' "$deb" >>"$folder/versions"
 		package=$(tail -n 1 "$folder/versions" | cut -d' ' -f1)
 		dpkg-deb --fsys-tarfile "$deb" | tar -C "$folder/root" -xv | sed "s/\$/ $package/" >>"$folder/files"

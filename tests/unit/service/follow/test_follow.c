@@ -240,9 +240,11 @@ static void set_up(void)
 	static const struct feed_guard guard = {on_arm, ignore, ignore, on_end};
 	static const struct api_database database = {.read = on_read};
 	static const bool stopping = false;
+	static struct barrier *none;
 	struct follow_config config = {.conf = &conf,
 		.stopping = &stopping,
 		.barrier = &barrier,
+		.pace = &none,
 		.bridge_pid = &bridge_pid,
 		.self = &follow};
 
