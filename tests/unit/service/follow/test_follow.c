@@ -36,7 +36,7 @@ static struct net_listener *listener;
 static pid_t bridge_pid;
 
 static struct scene {
-	bool no_lease, armed;
+	bool no_lease, armed, behind;
 	unsigned ends, shutdowns, completed, failed;
 	/* the bridge */
 	struct stream *link;
@@ -195,6 +195,11 @@ static void on_done(bool complete, void *arg UNUSED)
 	t.failed += !complete;
 }
 
+static void on_behind(bool behind, void *arg UNUSED)
+{
+	t.behind = behind;
+}
+
 static void on_time(void *arg)
 {
 	loop_stop(arg);
@@ -245,6 +250,7 @@ static void set_up(void)
 		.stopping = &stopping,
 		.barrier = &barrier,
 		.pace = &none,
+		.behind = on_behind,
 		.bridge_pid = &bridge_pid,
 		.self = &follow};
 
@@ -307,6 +313,7 @@ START_TEST(a_write_is_synced_only_after_a_complete_barrier)
 	message_send(t.link, sync, -1);
 	pass(3 * TTL);
 	ck_assert_int_eq(t.synced, 0);
+	ck_assert(t.behind);
 	store();
 	t.applied = revision;
 	pass(2 * S);
