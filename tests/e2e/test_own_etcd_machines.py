@@ -193,7 +193,7 @@ def libcrypto(machine):
     return re.search(r"(/\S+)/libcrypto", maps).group(1)
 
 
-@pytest.mark.takes(120)
+@pytest.mark.takes(50)
 def test_the_release_is_installed_upgraded_and_removed(servers):
     mgt1, mgt2, mgt3 = machines = servers.switch_on("mgt1", "mgt2", "mgt3")
     for machine, platform in zip(machines, ("el8", "el8", "sles15")):
@@ -233,7 +233,7 @@ def test_the_release_is_installed_upgraded_and_removed(servers):
     assert mgt1.has("/etc/confluent/privkey.pem") and mgt1.run("ls", "/var/lib/collectived-etcd")
 
 
-@pytest.mark.takes(120)
+@pytest.mark.takes(50)
 def test_native_and_bundled_packages_replace_each_other(servers):
     """The machines have Debian's etcd 3.4, and the release brings 3.5."""
     mgt1, mgt2, mgt3 = machines = servers.switch_on("mgt1", "mgt2", "mgt3")
