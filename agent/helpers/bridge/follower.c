@@ -253,6 +253,9 @@ static void follower_on_readable(struct buf *received, void *arg)
 	} while (rc > 0);
 	if (rc < 0)
 		follower_end(f->b, err.text);
+	/* Confluent does not set TCP_NODELAY, so its receipt would wait 40 ms behind its own write. */
+	else if (f->unacknowledged || !json_first(f->b->answers))
+		stream_acknowledge(f->stream);
 }
 
 static void follower_wake(void *arg)

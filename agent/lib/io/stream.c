@@ -23,6 +23,8 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <netinet/in.h>
+#include <netinet/tcp.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/socket.h>
@@ -61,6 +63,7 @@ struct stream {
 	struct descriptors_queue passing; /* positions count as `position` does */
 	int read_want;			  /* the readiness that the next read waits for */
 	int write_want;			  /* the same for the next write, or for the handshake */
+	bool congested;			  /* the last flush has left bytes in the queue */
 	bool paused;
 	bool more;	     /* the last read stopped at WAKE_MAX */
 	bool readable_again; /* a pause has ended: call readable for the bytes that are left */
@@ -167,6 +170,7 @@ static void stream_flush(struct stream *s)
 	size_t total = 0;
 
 	s->write_want = LOOP_WRITE;
+	s->congested = true;
 	while (stream_queued(s) && total < WAKE_MAX) {
 		ssize_t n = stream_transmit(
 			s, s->out.data + s->sent, MIN(PIECE_MAX, stream_queued(s)), &s->why);
@@ -182,6 +186,7 @@ static void stream_flush(struct stream *s)
 		total += (size_t)n;
 	}
 	if (!stream_queued(s)) {
+		s->congested = false;
 		s->sent = 0;
 		buf_reset(&s->out);
 	}
@@ -243,7 +248,7 @@ static void stream_step_open(struct stream *s, int events)
 
 	if (s->finishing)
 		return;
-	if (stream_queued(s) && (events & s->write_want)) {
+	if (stream_queued(s) && (!s->congested || (events & s->write_want))) {
 		stream_flush(s);
 		if (s->state != OPEN) {
 			stream_read_last_message(s);
@@ -311,9 +316,10 @@ static void stream_watch(struct stream *s)
 	case OPEN:
 		if (stream_wants_bytes(s))
 			events |= s->read_want;
-		if (stream_queued(s))
+		if (s->congested)
 			events |= s->write_want;
-		if (stream_wants_bytes(s) && s->more)
+		/* Polling for room before each send would take more system calls than the send itself. */
+		if ((stream_queued(s) && !s->congested) || (stream_wants_bytes(s) && s->more))
 			loop_defer_schedule(s->kick);
 		break;
 	case HANDSHAKE:
@@ -519,6 +525,13 @@ void stream_send_now(struct stream *s)
 {
 	if (s->state == OPEN || s->state == FINISHING)
 		stream_flush(s);
+}
+
+void stream_acknowledge(struct stream *s)
+{
+	const int on = 1;
+
+	(void)setsockopt(s->fd, IPPROTO_TCP, TCP_QUICKACK, &on, sizeof(on));
 }
 
 void stream_set_user(struct stream *s, const struct stream_limits *limits,

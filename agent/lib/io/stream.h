@@ -78,6 +78,9 @@ void stream_finish(struct stream *s, usec_t grace);
 void stream_hang_up(struct stream *s, usec_t grace);
 /* Sends those of the queued bytes that the kernel takes at once, without the loop. `drained` may not follow. */
 void stream_send_now(struct stream *s);
+/* Makes TCP acknowledge the received bytes now, not with the next send or after 40 ms. A peer that uses Nagle's algorithm
+ * holds its next bytes back until then. */
+void stream_acknowledge(struct stream *s);
 /* As net_peer_text(). */
 const char *stream_peer(const struct stream *s);
 struct tls *stream_tls(struct stream *s);

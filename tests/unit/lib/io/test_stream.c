@@ -3,6 +3,8 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <netinet/in.h>
+#include <netinet/tcp.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/socket.h>
@@ -446,6 +448,40 @@ START_TEST(nothing_is_called_after_the_free)
 }
 END_TEST
 
+/* Replaces the stream by one over TCP, whose far end uses Nagle's algorithm. Returns the stream's descriptor. */
+static int connect_over_tcp(void)
+{
+	const struct stream_limits limits = {.receive = LIMIT, .send = LIMIT};
+	struct sockaddr_in at = {.sin_family = AF_INET, .sin_addr.s_addr = htonl(INADDR_LOOPBACK)};
+	socklen_t len = sizeof(at);
+	int fd, listener = socket(AF_INET, SOCK_STREAM, 0);
+
+	ck_assert_int_eq(bind(listener, (struct sockaddr *)&at, len), 0);
+	ck_assert_int_eq(listen(listener, 1), 0);
+	ck_assert_int_eq(getsockname(listener, (struct sockaddr *)&at, &len), 0);
+	close(other);
+	other = socket(AF_INET, SOCK_STREAM, 0);
+	ck_assert_int_eq(connect(other, (struct sockaddr *)&at, len), 0);
+	fd = accept(listener, NULL, NULL);
+	close(listener);
+	stream_free(side.stream);
+	ck_assert_int_eq(stream_new(&side.stream, loop, fd, NULL, &limits, &ops, &side, NULL), 0);
+	return fd;
+}
+
+START_TEST(acknowledging_ends_the_delay_of_acknowledgements)
+{
+	int fd = connect_over_tcp(), quick = 0;
+	socklen_t len = sizeof(quick);
+
+	/* The kernel enters this mode by itself when requests and answers alternate. */
+	ck_assert_int_eq(setsockopt(fd, IPPROTO_TCP, TCP_QUICKACK, &quick, len), 0);
+	stream_acknowledge(side.stream);
+	ck_assert_int_eq(getsockopt(fd, IPPROTO_TCP, TCP_QUICKACK, &quick, &len), 0);
+	ck_assert_int_eq(quick, 1);
+}
+END_TEST
+
 static Suite *io_stream_suite(void)
 {
 	Suite *suite = suite_create("io/stream");
@@ -465,6 +501,7 @@ static Suite *io_stream_suite(void)
 	tcase_add_test(tc, a_last_message_is_read_when_sending_fails);
 	tcase_add_loop_test(tc, a_stream_may_be_freed_in_any_callback, 0, 3);
 	tcase_add_test(tc, nothing_is_called_after_the_free);
+	tcase_add_test(tc, acknowledging_ends_the_delay_of_acknowledgements);
 	suite_add_tcase(suite, tc);
 	return suite;
 }
