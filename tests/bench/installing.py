@@ -9,7 +9,10 @@ that is measured: requests go to confluent's HTTP port, and stay open as long as
 With a limit on the nodes in flight, a node stays with one member. Otherwise each of its steps goes to the next member.
 One that pauses for want of a key leaves its place to the next. The *time* ends with the last node that finishes.
 A node is *wrong* if it has not finished, or if any confluent does not show it as installed and disarmed. Nodes whose
-request was under way at a killed member are counted apart."""
+request was under way at a killed member are counted apart.
+
+A key is handed out when every confluent has it, so none is faster than the *slowest empty request*: four times a second
+each confluent gets one that it refuses at once, without its database or its leader."""
 
 import argparse
 import asyncio
@@ -40,6 +43,7 @@ KEY_PAUSES = (2, 10)  # in turns, after all members were asked: the search for f
 KEY_REFUSALS = 4 * len(NAMES)  # in a row; a real node would go on for ever
 HTTP_TIMEOUT = 15
 PROXY_TIMEOUT = 60
+EMPTY_PAUSE = 0.25
 PARTS = ("agents", "bridges", "etcd", "confluent")
 
 
@@ -244,7 +248,7 @@ class Rollout:
 
     def __init__(self, site, scenario, keys):
         self.site, self.scenario, self.keys = site, scenario, keys
-        self.counts, self.slowest_key = collections.Counter(), 0.0
+        self.counts, self.slowest_key, self.slowest_empty = collections.Counter(), 0.0, 0.0
         self.finished, self.interrupted = {}, set()
         self.killed, self.spent = None, collections.Counter()
         self.ended = threading.Event()
@@ -269,6 +273,14 @@ class Rollout:
                 print(f"the loop of writes: {error}", file=sys.stderr)
                 self.ended.wait(1)
 
+    async def time_empty_requests(self, member):
+        node = Node(member, self)
+        while member != self.killed:
+            began = time.monotonic()
+            if await node.exchange("whoami", "") == 400:
+                self.slowest_empty = max(self.slowest_empty, time.monotonic() - began)
+            await asyncio.sleep(EMPTY_PAUSE)
+
     async def install(self, timeout):
         waiting, tasks = iter([Node(number, self) for number in range(1, self.site.nodes + 1)]), []
 
@@ -281,8 +293,11 @@ class Rollout:
         async def everything():
             await asyncio.gather(*(one_after_another() for _ in range(self.scenario.in_flight or self.site.nodes)))
             await asyncio.gather(*tasks)
+        timers = [asyncio.ensure_future(self.time_empty_requests(member)) for member in range(len(NAMES))]
         with contextlib.suppress(asyncio.TimeoutError):
             await asyncio.wait_for(everything(), timeout)
+        for timer in timers:
+            timer.cancel()
 
     def measure(self, timeout):
         """Cells of a row."""
@@ -308,8 +323,8 @@ class Rollout:
         print(f"{self.scenario.title}: {dict(self.counts)}; the nodes took {own:.1f} s of processor time",
               file=sys.stderr)
         return [duration(took), *(f"{self.spent[part]:.1f} s" if self.spent[part] else "" for part in PARTS),
-                f"{self.counts['key timeouts']:,}", duration(self.slowest_key), f"{self.counts['late']:,}",
-                f"{self.counts[401]:,}",
+                f"{self.counts['key timeouts']:,}", duration(self.slowest_key), duration(self.slowest_empty),
+                f"{self.counts['late']:,}", f"{self.counts[401]:,}",
                 f"{self.site.nodes - len(right) - excused:,}" + (f" (and {excused} apart)" if excused else "")]
 
 
@@ -415,7 +430,7 @@ def main():
         run("ip", "-n", name, "route", "add", f"{SUBNET}.0.0/16", "via", f"{NETWORK}.254")
     keys = make_keys(64)
     header(f"{args.nodes:,} nodes", "time", f"processor time of {PARTS[0]}", *PARTS[1:], "key requests timed out",
-           "slowest key", "other requests timed out", "401", "wrong nodes")
+           "slowest key", "slowest empty request", "other requests timed out", "401", "wrong nodes")
     if args.only != "own":
         measure("with the agent", Member, args, keys)
     if args.only != "agent":
