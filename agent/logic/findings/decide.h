@@ -20,5 +20,10 @@ void findings_add_own(
 	const struct facts *facts, enum finding_id id, struct findings *list, const char *detail);
 /* Adds a finding about no member in particular, unless n is 0. */
 void findings_add_count(struct findings *list, enum finding_id id, size_t n, const char *detail);
+/* Adds the finding `clock` about a member whose clock is so far ahead of that of the other one. */
+void findings_add_clock(struct findings *list, const char *member, const char *other, usec_t ahead,
+	const char *consequence);
+/* Replaces the remedy of the row, where the facts rule out the cause that it is for. */
+void finding_set_remedy(struct finding *finding, const char *fmt, ...) PRINTF_LIKE(2, 3);
 
 #endif

@@ -87,7 +87,11 @@ void decide_invalid_keys(const struct facts *f, enum finding_id id, struct findi
 	if (d->invalid_key)
 		detail = xasprintf("%s%s: %s", d->invalid_keys > 1 ? ", such as " : ": ",
 			d->invalid_key, d->invalid_why);
-	findings_add_count(list, id, d->invalid_keys, detail);
+	if (d->invalid_keys)
+		findings_add_named(list, id, NULL, d->invalid_keys, detail, d->invalid_key);
+	if (d->invalid_keys && !d->invalid_key)
+		finding_set_remedy(&list->at[list->n - 1],
+			"Correct or delete the keys that journalctl -u collectived names");
 }
 
 /* ---- other members ---- */
@@ -130,18 +134,29 @@ void decide_socket(const struct facts *f, enum finding_id id, struct findings *l
 	findings_add_own(f, id, list, f->depends.socket_taken);
 }
 
-void decide_clock(const struct facts *f, enum finding_id id, struct findings *list)
+void findings_add_clock(struct findings *list, const char *member, const char *other, usec_t ahead,
+	const char *consequence)
 {
-	const struct neighbour_facts *other = &f->depends.neighbour;
-	usec_t skew = llabs(other->ahead);
 	char duration[NUM_DURATION_MAX];
-	CLEANUP(freep) char *detail = NULL;
+	/* the measurement is a little too small */
+	CLEANUP(freep)
+	char *detail = xasprintf("%s %s that of %s%s",
+		num_format_duration(llabs(ahead) + USEC_PER_SEC / 2, duration),
+		ahead < 0 ? "behind" : "ahead of", other, consequence);
 
-	if (!longer(skew, CLOCK_SKEW_MAX))
-		return;
-	detail = xasprintf("%s %s that of %s", num_format_duration(skew, duration),
-		other->ahead > 0 ? "behind" : "ahead of", other->member);
-	findings_add_own(f, id, list, detail);
+	findings_add(list, FINDING_CLOCK, member, 0, detail)->minor =
+		llabs(ahead) < CLOCK_SKEW_FATAL;
+}
+
+void decide_clock(const struct facts *f, enum finding_id id UNUSED, struct findings *list)
+{
+	const struct dependencies *d = &f->depends;
+
+	if (!f->quorum && !f->removed && llabs(d->absent.ahead) >= CLOCK_SKEW_FATAL)
+		findings_add_clock(list, f->name, d->absent.member, -d->absent.ahead,
+			", so etcd's certificates are refused and it has no quorum");
+	else if (longer(llabs(d->neighbour.ahead), CLOCK_SKEW_MAX))
+		findings_add_clock(list, f->name, d->neighbour.member, -d->neighbour.ahead, "");
 }
 
 /* ---- disks and files ---- */
@@ -175,6 +190,9 @@ void decide_disk_hangs(const struct facts *f, enum finding_id id, struct finding
 void decide_files(const struct facts *f, enum finding_id id, struct findings *list)
 {
 	findings_add_own(f, id, list, f->depends.file_error);
+	if (f->depends.file_error && f->depends.file_remedy)
+		finding_set_remedy(
+			&list->at[list->n - 1], "On %s, %s", f->name, f->depends.file_remedy);
 }
 
 void decide_key_missing(const struct facts *f, enum finding_id id, struct findings *list)
@@ -239,7 +257,8 @@ void decide_etcd_certificate(const struct facts *f, enum finding_id id, struct f
 void decide_hook_failed(const struct facts *f, enum finding_id id, struct findings *list)
 {
 	if (f->depends.hooks_failed)
-		findings_add(list, id, f->name, f->depends.hooks_failed, f->depends.hook_error);
+		findings_add_named(list, id, f->name, f->depends.hooks_failed,
+			f->depends.hook_error, f->depends.hook_program);
 }
 
 void decide_hook_refused(const struct facts *f, enum finding_id id, struct findings *list)
@@ -294,10 +313,12 @@ void decide_config_restart(const struct facts *f, enum finding_id id, struct fin
 void decide_config_differs(const struct facts *f, enum finding_id id, struct findings *list)
 {
 	const struct neighbour_facts *other = &f->depends.neighbour;
+	bool restart = text_eq(other->option, "member.ttl") || text_eq(other->option, "etcd.quota");
 	CLEANUP(freep) char *detail = NULL;
 
-	if (other->option)
-		detail = xasprintf("%s = %lld, but %s has %lld", other->option,
-			(long long)other->here, other->member, (long long)other->there);
-	findings_add_own(f, id, list, detail);
+	if (!other->option)
+		return;
+	detail = xasprintf("%s = %lld, but %s has %lld", other->option, (long long)other->here,
+		other->member, (long long)other->there);
+	findings_add_named(list, id, f->name, 0, detail, restart ? "restart" : "reload");
 }

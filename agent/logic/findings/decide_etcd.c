@@ -15,8 +15,7 @@ void decide_etcd(const struct facts *f, enum finding_id id, struct findings *lis
 	finding = findings_add(list, id, NULL, 0, f->etcd.error);
 	if (f->etcd.alarm) {
 		finding->level = LEVEL_CRITICAL;
-		free(finding->remedy);
-		finding->remedy = xstrdup("See: collective etcdctl alarm list");
+		finding_set_remedy(finding, "See: collective etcdctl alarm list");
 	}
 	if (f->etcd.external) {
 		free(finding->command);
@@ -35,8 +34,11 @@ void decide_etcd_unable(const struct facts *f, enum finding_id id, struct findin
 void decide_etcd_server(const struct facts *f, enum finding_id id, struct findings *list)
 {
 	for (size_t i = 0; i < f->n_members; i++) {
-		if (f->members[i].etcd_error)
-			findings_add(list, id, f->members[i].name, 0, f->members[i].etcd_error);
+		const struct member_facts *m = &f->members[i];
+
+		if (m->etcd_error)
+			findings_add(list, id, m->name, 0, m->etcd_error)->minor =
+				m->etcd_state != ETCD_STATE_DOWN;
 	}
 }
 
@@ -64,7 +66,8 @@ void decide_snapshot(const struct facts *f, enum finding_id id, struct findings 
 	const char *why = f->etcd.snapshot_overdue;
 	CLEANUP(freep) char *detail = why && *why ? xasprintf(": %s", why) : NULL;
 
-	findings_add_count(list, id, why != NULL, detail);
+	if (why)
+		findings_add_named(list, id, NULL, 0, detail, f->leader ? f->leader : f->name);
 }
 
 void decide_clear_secrets(const struct facts *f, enum finding_id id, struct findings *list)

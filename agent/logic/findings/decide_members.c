@@ -5,6 +5,7 @@
 #include "findings/decide.h"
 
 #include "base/mem.h"
+#include "base/text.h"
 #include "findings/verdict.h"
 
 /* ---- this member ---- */
@@ -30,8 +31,7 @@ void decide_quorum(const struct facts *f, enum finding_id id, struct findings *l
 	if (!f->waits_for)
 		return;
 	/* the sentence says already what to start, or that it is starting */
-	free(finding->remedy);
-	finding->remedy = xstrdup("If it lasts, see the errors in collective show -v");
+	finding_set_remedy(finding, "If it lasts, see the errors in collective show -v");
 }
 
 void decide_trouble(const struct facts *f, enum finding_id id, struct findings *list)
@@ -94,6 +94,14 @@ void decide_offline(const struct facts *f, enum finding_id id, struct findings *
 		detail = xasprintf(
 			"%s%s", since ? since : "", m->shut_down ? ": it was shut down" : "");
 		findings_add(list, id, m->name, 0, *detail ? detail : NULL);
+		if (!f->quorum || !text_eq(m->name, f->depends.absent.member))
+			continue;
+		finding_set_remedy(&list->at[list->n - 1],
+			"Its agent runs; on %s: collective status", m->name);
+		/* it can't share that itself */
+		if (llabs(f->depends.absent.ahead) >= CLOCK_SKEW_FATAL)
+			findings_add_clock(list, m->name, f->name, f->depends.absent.ahead,
+				", so etcd's certificates are refused and it is offline");
 	}
 }
 

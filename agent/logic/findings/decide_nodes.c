@@ -6,41 +6,70 @@
 
 #include "base/mem.h"
 
+/* Continues a sentence about n nodes with one of them and its attributes. The caller frees the result. */
+static char *example_text(const char *before, size_t n, const struct node_example *e)
+{
+	if (!e->node)
+		return xstrdup(before);
+	return xasprintf("%s%s%s (collective.manager=%s%s%s%s)", before,
+		n == 1 ? ": " : ", such as ", e->node, e->manager,
+		e->no_member ? ", which is no member" : "",
+		e->candidates ? "; collective.managercandidates=" : "",
+		e->candidates ? e->candidates : "");
+}
+
 /* ---- nodes that can't be managed now ---- */
+
+static struct finding *nodes_add(struct findings *list, enum finding_id id, size_t n,
+	const char *before, const struct node_example *e)
+{
+	CLEANUP(freep) char *detail = example_text(before, n, e);
+	struct finding *finding =
+		n ? findings_add_named(list, id, NULL, n, detail, e->manager) : NULL;
+
+	/* there is no such member to start; remedies are public, so this one does not repeat the value */
+	if (finding && e->no_member)
+		finding_set_remedy(finding,
+			"Correct collective.manager of %s%s, or invite that server", e->node,
+			n == 1 ? "" : " and the others");
+	return finding;
+}
 
 void decide_orphaned(const struct facts *f, enum finding_id id, struct findings *list)
 {
-	findings_add_count(list, id, f->nodes.orphaned, NULL);
+	nodes_add(list, id, f->nodes.orphaned, "", &f->nodes.example.orphaned);
 }
 
 void decide_left_alone(const struct facts *f, enum finding_id id, struct findings *list)
 {
-	findings_add_count(list, id, f->nodes.left_alone, NULL);
+	nodes_add(list, id, f->nodes.left_alone, "", &f->nodes.example.left_alone);
 }
 
 void decide_stranded(const struct facts *f, enum finding_id id, struct findings *list)
 {
-	findings_add_count(list, id, f->nodes.stranded, NULL);
+	nodes_add(list, id, f->nodes.stranded, "", &f->nodes.example.stranded);
 }
 
 void decide_waiting(const struct facts *f, enum finding_id id, struct findings *list)
 {
+	const struct node_example *example = &f->nodes.example.waiting;
 	size_t n = f->nodes.waiting;
 	struct finding *finding;
 
 	if (n == 0)
 		return;
 	if (!f->paused) {
-		finding = findings_add(list, id, NULL, n,
-			n == 1 ? "waits for another one" : "wait for another one");
+		finding = nodes_add(list, id, n,
+			n == 1 ? "waits for another one" : "wait for another one", example);
 		finding->until = f->nodes.waiting_until;
 		return;
 	}
-	finding = findings_add(list, id, NULL, n, "automatic moves are paused");
+	finding = nodes_add(list, id, n, "automatic moves are paused", example);
 	finding->level = LEVEL_CRITICAL;
-	free(finding->remedy);
+	if (!example->no_member)
+		finding_set_remedy(finding, "Start %s, or: collective resume",
+			example->node ? example->manager : "the manager");
 	free(finding->command);
-	finding->remedy = xstrdup("Start the manager, or: collective resume");
 	finding->command = xstrdup("collective resume");
 }
 
@@ -51,12 +80,13 @@ void decide_unmanaged(const struct facts *f, enum finding_id id, struct findings
 
 	if (n && f->nodes.first_unmanaged)
 		detail = xasprintf("%s%s", n == 1 ? ": " : ", such as ", f->nodes.first_unmanaged);
-	findings_add_count(list, id, n, detail);
+	if (n)
+		findings_add_named(list, id, NULL, n, detail, f->nodes.first_unmanaged);
 }
 
 void decide_kept(const struct facts *f, enum finding_id id, struct findings *list)
 {
-	findings_add_count(list, id, f->nodes.kept, NULL);
+	nodes_add(list, id, f->nodes.kept, "", &f->nodes.example.kept);
 }
 
 /* ---- nodes that would not fail over ---- */
@@ -65,16 +95,17 @@ void decide_kept(const struct facts *f, enum finding_id id, struct findings *lis
 static void outlook_add(const struct facts *f, enum finding_id id, struct findings *list, size_t n,
 	const char *detail)
 {
-	/* only the command is about that member */
 	if (n && f->n_members > 1)
-		*findings_add(list, id, f->nodes.most_affected ? f->nodes.most_affected : f->name,
-			n, detail)
-			 ->member = '\0';
+		findings_add_named(list, id, NULL, n, detail,
+			f->nodes.most_affected ? f->nodes.most_affected : f->name);
 }
 
 void decide_no_other_candidate(const struct facts *f, enum finding_id id, struct findings *list)
 {
-	outlook_add(f, id, list, f->nodes.no_other, NULL);
+	CLEANUP(freep)
+	char *detail = example_text("", f->nodes.no_other, &f->nodes.example.no_other);
+
+	outlook_add(f, id, list, f->nodes.no_other, detail);
 }
 
 void decide_unusable_candidates(const struct facts *f, enum finding_id id, struct findings *list)
@@ -89,5 +120,8 @@ void decide_unknown_candidates(const struct facts *f, enum finding_id id, struct
 
 void decide_no_candidates(const struct facts *f, enum finding_id id, struct findings *list)
 {
-	outlook_add(f, id, list, f->nodes.no_candidates, NULL);
+	CLEANUP(freep)
+	char *detail = example_text("", f->nodes.no_candidates, &f->nodes.example.no_candidates);
+
+	outlook_add(f, id, list, f->nodes.no_candidates, detail);
 }

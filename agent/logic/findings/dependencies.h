@@ -27,10 +27,19 @@ enum { PORT_NEXT, PORT_OTHER, PORT_ETCD, PORTS };
 struct neighbour_facts {
 	const char *member;
 	usec_t ahead; /* its clock is, at least; negative: behind */
-	/* The first option of which the leader's value counts, and that differs. */
+	/* The first option that has to be the same on all members, and differs. */
 	const char *option;
 	int64_t here, there;
 };
+
+/* A member whose agent answers, although it is offline or this member has no quorum. */
+struct absent_facts {
+	const char *member;
+	usec_t ahead; /* as above */
+};
+
+/* From this difference of two clocks on, the built-in etcd refuses new certificates (trust/etcd_ca.c). */
+#define CLOCK_SKEW_FATAL (86400 * USEC_PER_SEC)
 
 struct disk_facts {
 	uint64_t size, free; /* bytes; size 0: unknown */
@@ -53,6 +62,7 @@ struct dependencies {
 	const char *listen_error;
 	const char *socket_taken; /* the path, if another program listens there */
 	struct neighbour_facts neighbour;
+	struct absent_facts absent;
 
 	const char *write_error; /* etcd has refused this member's last put */
 	/* For how long this member has had quorum and a leader, but has seen no pulse. */
@@ -64,8 +74,9 @@ struct dependencies {
 	const char *snapshot_error;
 
 	struct disk_facts disks[DISKS];
-	usec_t disk_wait;	/* for how long the present poll of the disks has been running */
-	const char *file_error; /* of a file that the next start needs */
+	usec_t disk_wait;	 /* for how long the present poll of the disks has been running */
+	const char *file_error;	 /* of a file that the next start needs */
+	const char *file_remedy; /* NULL: that of the row */
 	bool key_missing;
 	const char *prefix; /* of the keys in etcd */
 
@@ -74,7 +85,7 @@ struct dependencies {
 
 	const char *hook_refused;
 	size_t hooks_refused;
-	const char *hook_error;
+	const char *hook_error, *hook_program;
 	size_t hooks_failed;
 	usec_t hook_delay;
 

@@ -44,6 +44,12 @@ struct member_facts {
 	size_t etcd_slow_ms; /* of a write to its disk, if that is too slow */
 };
 
+/* One of the nodes that a finding counts, with its attributes. node NULL: none is known. */
+struct node_example {
+	const char *node, *manager, *candidates;
+	bool no_member; /* its manager is none */
+};
+
 struct node_facts {
 	bool known;
 	size_t all;
@@ -53,6 +59,10 @@ struct node_facts {
 	/* as in struct failover_executor_outlook */
 	size_t unmanaged, no_other, no_candidates, unusable, unknown;
 	const char *first_unmanaged, *why_unusable, *first_unknown, *most_affected;
+	struct {
+		struct node_example orphaned, left_alone, stranded, waiting, kept, no_other,
+			no_candidates;
+	} example;
 };
 
 struct etcd_facts {

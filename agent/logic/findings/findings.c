@@ -11,6 +11,7 @@
 #include "findings/decide.h"
 
 #define SEPARATORS ", "
+#define SHELL_SAFE "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789._-/@:+,="
 
 #define FINDING(name, id_, level_, scope_, function, ...)                                          \
 	{.id = id_,                                                                                \
@@ -42,7 +43,7 @@ enum finding_id finding_find(const char *id)
 /* ---- texts ---- */
 
 struct arguments {
-	const char *member, *n, *detail;
+	const char *member, *n, *detail, *name;
 };
 
 struct line {
@@ -81,6 +82,7 @@ static void line_add_field(
 {
 	const char *bar = memchr(word, '|', len);
 	const char *value = text_starts(word, "member}") ? a->member
+			    : text_starts(word, "name}") ? a->name
 			    : text_starts(word, "n}")	 ? a->n
 							 : a->detail;
 
@@ -113,8 +115,11 @@ static char *findings_expand(const char *pattern, const struct arguments *a)
 size_t finding_public_len(const char *id, const char *text)
 {
 	enum finding_id row = finding_find(id);
+	const char *values = strstr(text, " (collective.");
 
-	return row == FINDING_ROWS || finding_rows[row].quotes ? strcspn(text, ":") : strlen(text);
+	if (row == FINDING_ROWS || finding_rows[row].quotes)
+		return strcspn(text, ":");
+	return values ? (size_t)(values - text) : strlen(text);
 }
 
 /* ---- the list ---- */
@@ -134,12 +139,30 @@ static struct finding *findings_append(
 	return f;
 }
 
-struct finding *findings_add(
-	struct findings *list, enum finding_id id, const char *member, size_t n, const char *detail)
+/* Remedies are pasted into a shell. The caller frees the result. */
+static char *findings_quote(const char *name)
+{
+	struct line line = {.len = 0};
+
+	if (!name[strspn(name, SHELL_SAFE)])
+		return xstrdup(name);
+	for (; *name; name += *name == '\'') {
+		size_t len = strcspn(name, "'");
+
+		line_add(&line, name, len);
+		name += len;
+		line_add(&line, "'\\''", *name ? 4 : 0);
+	}
+	return xasprintf("'%s'", line.text);
+}
+
+struct finding *findings_add_named(struct findings *list, enum finding_id id, const char *member,
+	size_t n, const char *detail, const char *name)
 {
 	const struct finding_row *row = &finding_rows[id];
 	char number[24];
-	const struct arguments a = {member ? member : "", number, detail ? detail : ""};
+	CLEANUP(freep) char *word = findings_quote(name ? name : "NAME");
+	const struct arguments a = {member ? member : "", number, detail ? detail : "", word};
 	struct finding *f = findings_append(list, row->id, row->level, a.member);
 
 	snprintf(number, sizeof(number), "%zu", n);
@@ -147,6 +170,25 @@ struct finding *findings_add(
 	f->remedy = findings_expand(row->remedy, &a);
 	f->command = findings_expand(row->command ? row->command : "collective show -v", &a);
 	return f;
+}
+
+struct finding *findings_add(
+	struct findings *list, enum finding_id id, const char *member, size_t n, const char *detail)
+{
+	/* a detail that is a list begins with an example */
+	CLEANUP(freep) char *first = detail ? xstrndup(detail, strcspn(detail, ",")) : NULL;
+
+	return findings_add_named(list, id, member, n, detail, first);
+}
+
+void finding_set_remedy(struct finding *finding, const char *fmt, ...)
+{
+	va_list ap;
+
+	free(finding->remedy);
+	va_start(ap, fmt);
+	finding->remedy = xvasprintf(fmt, ap);
+	va_end(ap);
 }
 
 struct finding *findings_add_copy(struct findings *list, const char *id, enum finding_level level,
@@ -197,22 +239,66 @@ static int findings_compare(const void *x, const void *y)
 	return (a->order > b->order) - (a->order < b->order);
 }
 
+static void finding_done(struct finding *f)
+{
+	free(f->member);
+	free(f->text);
+	free(f->remedy);
+	free(f->command);
+}
+
+/* A finding whose function has raised its level reports more than a consequence, such as an alarm of etcd. */
+static bool finding_explains(
+	const struct finding_row *row, const char *member, const struct finding *f)
+{
+	bool listed = findings_is_silenced(row->explains_all, f->id) ||
+		      (text_eq(member, f->member) && findings_is_silenced(row->explains, f->id));
+
+	return listed && !f->silenced && f->level <= finding_rows[finding_find(f->id)].level;
+}
+
+/* A cause takes the level and the place of its consequences, so the verdict stays the same. */
+static void findings_drop_consequences(struct findings *list)
+{
+	CLEANUP(freep) bool *explained = xcalloc(list->n + 1, sizeof(*explained));
+	size_t kept = 0;
+
+	for (size_t i = 0; i < list->n; i++) {
+		struct finding *cause = &list->at[i];
+		enum finding_id row = finding_find(cause->id);
+
+		if (row == FINDING_ROWS || cause->silenced || cause->minor)
+			continue;
+		for (size_t k = 0; k < list->n; k++) {
+			if (!finding_explains(&finding_rows[row], cause->member, &list->at[k]))
+				continue;
+			explained[k] = true;
+			cause->level = MAX(cause->level, list->at[k].level);
+			cause->order = MIN(cause->order, list->at[k].order);
+		}
+	}
+	for (size_t i = 0; i < list->n; i++) {
+		if (explained[i])
+			finding_done(&list->at[i]);
+		else
+			list->at[kept++] = list->at[i];
+	}
+	list->n = kept;
+}
+
 void findings_finish(struct findings *list, const char *silence)
 {
 	for (size_t i = 0; i < list->n; i++)
 		list->at[i].silenced |= findings_is_silenced(silence, list->at[i].id);
+	findings_drop_consequences(list);
 	if (list->n)
 		qsort(list->at, list->n, sizeof(*list->at), findings_compare);
 }
 
 void findings_done(struct findings *list)
 {
-	for (size_t i = 0; i < list->n; i++) {
-		free(list->at[i].member);
-		free(list->at[i].text);
-		free(list->at[i].remedy);
-		free(list->at[i].command);
-	}
+	for (size_t i = 0; i < list->n; i++)
+		finding_done(&list->at[i]);
 	free(list->at);
 	*list = (struct findings){0};
 }
@@ -269,7 +355,7 @@ int findings_check_silence(const char *silence, struct err *why)
 
 int findings_print_markdown(struct buf *b)
 {
-	static const struct arguments a = {"MEMBER", "N", "…"};
+	static const struct arguments a = {"MEMBER", "N", "…", "NAME"};
 	int rc = buf_str(b, "| id | level | message, and cause | remedy |\n|---|---|---|---|\n");
 
 	for (size_t i = 0; i < FINDING_ROWS && rc == 0; i++) {

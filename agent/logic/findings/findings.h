@@ -36,6 +36,7 @@ struct finding {
 	char *text, *remedy, *command;
 	int64_t until; /* when it will end, in seconds since 1970; 0: not known */
 	bool silenced;
+	bool minor; /* it is too small to have the consequences that its row lists */
 	size_t order;
 };
 
@@ -56,6 +57,8 @@ struct finding_row {
 	const char *sentence, *remedy;
 	const char *cause;   /* for the manual, in Markdown */
 	const char *command; /* for `show`: it shows more or solves it; NULL: collective show -v */
+	/* The ids of its consequences: about the same member, and about any member or none. */
+	const char *explains, *explains_all;
 	bool quotes; /* after its first colon the sentence may have the value of an attribute */
 };
 
@@ -69,12 +72,16 @@ enum finding_id finding_find(const char *id);
 /* Adds a finding with the texts of its row; member and detail may be NULL. The result is valid until the next addition. */
 struct finding *findings_add(struct findings *list, enum finding_id id, const char *member,
 	size_t n, const char *detail);
+/* The same for a row with {name}. It is quoted for a shell if necessary. */
+struct finding *findings_add_named(struct findings *list, enum finding_id id, const char *member,
+	size_t n, const char *detail, const char *name);
 /* Adds one that another member has decided. Copies the strings, without what a terminal would not print. */
 struct finding *findings_add_copy(struct findings *list, const char *id, enum finding_level level,
 	const char *member, const char *text, const char *remedy, const char *command);
 /* Adds the findings of all rows of this scope. */
 void findings_decide(const struct facts *facts, enum finding_scope scope, struct findings *list);
-/* Marks those that status.silence names, and sorts: the worst first, silenced ones last. */
+/* Marks those that status.silence names, replaces consequences by their causes, and sorts: the worst first, silenced ones
+ * last. */
 void findings_finish(struct findings *list, const char *silence);
 void findings_done(struct findings *list);
 

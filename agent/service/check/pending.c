@@ -260,8 +260,11 @@ void pending_add_findings(const struct pending *p, struct findings *list)
 		CLEANUP(freep)
 		char *detail = xasprintf("%s%s%s", buf_cstr(&g->names),
 			g->n > NAMED_MAX ? ", and more" : "", g->reason);
+		/* a reason that has a profile begins with it: " (PROFILE on mgt1)" */
+		const char *reason = g->reason + strspn(g->reason, " (");
+		CLEANUP(freep) char *profile = xstrndup(reason, strcspn(reason, " )"));
 
-		findings_add(list, g->id, NULL, g->n, detail);
+		findings_add_named(list, g->id, NULL, g->n, detail, *profile ? profile : NULL);
 	}
 }
 

@@ -158,6 +158,8 @@ json *finding_to_json(const struct finding *finding)
 	json_set_str(row, "remedy", finding->remedy);
 	json_set_str(row, "command", finding->command);
 	json_set_bool(row, "silenced", finding->silenced);
+	if (finding->minor)
+		json_set_bool(row, "minor", true);
 	if (finding->until)
 		json_set_number(row, "until", finding->until);
 	return row;
@@ -176,6 +178,7 @@ static bool share_read_finding(
 {
 	const char *id, *level, *text, *remedy, *command;
 	CLEANUP(freep) char *dated = NULL;
+	struct finding *copy;
 	bool silenced;
 
 	if (json_str(row, "id", &id, NULL) < 0 || !name_valid(id) || strlen(id) >= FINDING_ID_MAX ||
@@ -186,8 +189,10 @@ static bool share_read_finding(
 		json_bool_or(row, "silenced", false, &silenced, NULL) < 0)
 		return false;
 	dated = xasprintf("%s%s", text, current ? "" : " (as last known)");
-	findings_add_copy(list, id, share_level(level), member, dated, remedy, command)->silenced =
-		silenced;
+	copy = findings_add_copy(list, id, share_level(level), member, dated, remedy, command);
+	copy->silenced = silenced;
+	/* what was last known explains nothing of the present */
+	copy->minor = !current || json_get(row, "minor");
 	return true;
 }
 

@@ -83,6 +83,103 @@ START_TEST(each_row_is_complete)
 }
 END_TEST
 
+/* Only a server without a collective can't know the names in its remedy. */
+START_TEST(no_remedy_has_a_placeholder_or_points_to_other_findings)
+{
+	static const char *const words[] = {"MEMBER", "NAME", "NODE", "SERVER", "KEY", "PROFILE",
+		"PROGRAM", "FILE", "PATH", "ADDRESS", "HOST", "PORT", "other finding", "<"};
+	const struct finding *f = findings_add(&list, (enum finding_id)_i, "mgt1", 2, "detail");
+
+	for (size_t i = 0; i < ARRAY_SIZE(words) && _i != FINDING_STANDALONE; i++)
+		ck_assert_msg(!strstr(f->remedy, words[i]) && !strstr(f->command, words[i]),
+			"%s has %s", f->id, words[i]);
+}
+END_TEST
+
+/* In a circle all of them would be left out. */
+START_TEST(consequences_are_rows_and_form_no_circle)
+{
+	const struct finding_row *row = &finding_rows[_i];
+	const char *const lists[] = {row->explains, row->explains_all};
+
+	for (size_t i = 0; i < ARRAY_SIZE(lists); i++) {
+		CLEANUP(freep) char *ids = xstrdup(lists[i] ? lists[i] : "");
+
+		for (char *rest = ids, *id; (id = strtok_r(rest, " ", &rest));) {
+			const struct finding_row *next = &finding_rows[finding_find(id)];
+
+			ck_assert_msg(finding_find(id) != FINDING_ROWS, "%s: %s", row->id, id);
+			ck_assert(!findings_is_silenced(next->explains, row->id));
+			ck_assert(!findings_is_silenced(next->explains_all, row->id));
+		}
+	}
+}
+END_TEST
+
+START_TEST(a_wrong_clock_replaces_its_consequences)
+{
+	const usec_t days = 3 * CLOCK_SKEW_FATAL;
+
+	facts.quorum = false;
+	facts.waits_for = "The built-in etcd is starting on the voters";
+	facts.etcd.snapshot_overdue = "";
+	facts.depends.absent = (struct absent_facts){"mgt2", -days};
+	expect_finding("clock", "critical", "the clock of mgt1 is 3d");
+	ck_assert(strstr(list.at[0].text, "ahead of that of mgt2, so etcd's"));
+	members[2].active = false;
+	facts.etcd.working = 2;
+	facts.depends.absent = (struct absent_facts){"mgt3", -days};
+	expect_finding("clock", "degraded", "the clock of mgt3 is 3d");
+	ck_assert(strstr(list.at[0].text, "behind that of mgt1"));
+	members[2].active = false;
+	facts.etcd.working = 2;
+	facts.depends.absent = (struct absent_facts){"mgt3", 90 * USEC_PER_SEC};
+	expect_finding("offline", "degraded", "mgt3 is offline");
+	ck_assert_str_eq(list.at[0].remedy, "Its agent runs; on mgt3: collective status");
+}
+END_TEST
+
+START_TEST(a_small_silenced_or_foreign_cause_explains_nothing)
+{
+	facts.etcd.snapshot_overdue = "";
+	facts.depends.neighbour =
+		(struct neighbour_facts){.member = "mgt2", .ahead = 90 * USEC_PER_SEC};
+	expect_verdict("degraded", "there are 2 warnings");
+	facts.depends.neighbour.ahead = 3 * CLOCK_SKEW_FATAL;
+	facts.silence = "clock";
+	expect_verdict("degraded", "no snapshot of the database was made for two days");
+	findings_done(&list);
+	findings_add(&list, FINDING_DISK, "mgt1", 0, "no space");
+	findings_add(&list, FINDING_DISK, "mgt2", 0, "no space");
+	findings_add(&list, FINDING_DISK_FULL, "mgt2", 0, "/var");
+	findings_finish(&list, NULL);
+	ck_assert_uint_eq(list.n, 2);
+	ck_assert_str_eq(list.at[0].member, "mgt1");
+	ck_assert_str_eq(list.at[1].id, "disk_full");
+}
+END_TEST
+
+START_TEST(findings_about_nodes_name_one_and_its_values)
+{
+	facts.nodes.left_alone = 1;
+	facts.nodes.example.left_alone = (struct node_example){"n1", "mtg2", NULL, true};
+	expect_finding("left_alone", "critical", "1 node has no candidates");
+	ck_assert_str_eq(list.at[0].text + finding_public_len("left_alone", list.at[0].text),
+		" (collective.manager=mtg2, which is no member)");
+	ck_assert_str_eq(
+		list.at[0].remedy, "Correct collective.manager of n1, or invite that server");
+	facts.nodes.waiting = 2;
+	facts.nodes.example.waiting = (struct node_example){"n1", "mgt2", "mgt1,mgt2", false};
+	expect_finding("waiting", "degraded",
+		"2 nodes have a manager that is gone, and wait for another one, such as n1 "
+		"(collective.manager=mgt2; collective.managercandidates=mgt1,mgt2)");
+	ck_assert(strstr(list.at[0].remedy, "collective drain mgt2"));
+	ck_assert(strstr(
+		findings_add_named(&list, FINDING_HOOK_FAILED, "mgt1", 1, "", "it's; x")->remedy,
+		"touch 'it'\\''s; x'"));
+}
+END_TEST
+
 START_TEST(what_may_quote_an_attribute_is_not_public)
 {
 	ck_assert_uint_eq(finding_public_len("hardware", "mgt1: n1: a value"), strlen("mgt1"));
@@ -313,6 +410,12 @@ static Suite *make_suite(void)
 
 	tcase_add_checked_fixture(t, setup, teardown);
 	tcase_add_loop_test(t, each_row_is_complete, 0, FINDING_ROWS);
+	tcase_add_loop_test(
+		t, no_remedy_has_a_placeholder_or_points_to_other_findings, 0, FINDING_ROWS);
+	tcase_add_loop_test(t, consequences_are_rows_and_form_no_circle, 0, FINDING_ROWS);
+	tcase_add_test(t, a_wrong_clock_replaces_its_consequences);
+	tcase_add_test(t, a_small_silenced_or_foreign_cause_explains_nothing);
+	tcase_add_test(t, findings_about_nodes_name_one_and_its_values);
 	tcase_add_test(t, what_may_quote_an_attribute_is_not_public);
 	tcase_add_test(t, healthy_sites_have_no_finding);
 	tcase_add_test(t, rows_about_this_member);
