@@ -109,7 +109,8 @@ def prepare(folder, confluent):
     run("sh", "-euc", INSTALL, "sh", tempfile.mkdtemp(dir=folder), confluent)
     hosts = {name: f"{NETWORK}.{number + 1}" for number, name in enumerate(NAMES)}
     write("/etc/hosts", "127.0.0.1 localhost\n" + "".join(f"{address} {name}\n" for name, address in hosts.items()))
-    run("ip", "link", "add", "switch", "up", "type", "bridge")
+    # A bridge without an address takes that of a port, and is unreachable for half a minute when that port leaves.
+    run("ip", "link", "add", "switch", "address", "02:00:00:00:00:01", "up", "type", "bridge")
     for name, address in hosts.items():
         plug(name, address)
 

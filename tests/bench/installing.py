@@ -156,6 +156,10 @@ class Node:
     def next_member(self):
         self.member = (self.member + 1) % len(NAMES)
 
+    def note_interruption(self):
+        if self.member == self.rollout.killed:
+            self.rollout.interrupted.add(self.name)
+
     async def handshake(self, hashed):
         with Connection((self.address, random.randrange(300, 1000)), KEY_TIMEOUT) as c:
             await c.connect(self.member, 13001)
@@ -166,7 +170,10 @@ class Node:
             if challenge[:1] != bytes([NONCE]):
                 return False
             c.socket.send(field(ECHO, challenge[2:34]) + field(HASH, hashed) + field(END))
-            return await c.read(2) == field(ACCEPTED)
+            try:
+                return await c.read(2) == field(ACCEPTED)
+            finally:
+                self.note_interruption()
 
     async def get_key(self):
         refusals = 0
@@ -217,10 +224,12 @@ class Node:
             if late and self.member == self.rollout.killed:
                 exchange.cancel()
                 if body:
-                    self.rollout.interrupted.add(self.name)
+                    self.note_interruption()
                     return True
                 continue
             status = await exchange
+            if status == 502:
+                self.note_interruption()
             counts["late"] += late
             counts[status] += 1
             if status == 401 and not await self.get_key():
