@@ -51,6 +51,7 @@ def idle(members: list[Server], what: str, seconds: float) -> None:
     """Rows for the server that needs most."""
     servers = [[detached.find(member.home, kind)[0].pid for kind in detached.KINDS] for member in members]
     if seconds:
+        time.sleep(seconds)  # connections of the joins and of the first snapshot stay open for a minute
         before = {pid: cpu_seconds(pid) for pids in servers for pid in pids}
         time.sleep(seconds)
         used = max(([(cpu_seconds(pid) - before[pid]) * 100 / seconds for pid in pids] for pids in servers), key=sum)
@@ -148,7 +149,7 @@ def in_confluent(folder: str, nodes: int, timeout: float) -> None:
 def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--nodes", type=int, default=10000, help="at least 80")
-    parser.add_argument("--idle", type=float, default=15, help="seconds; the longest period of an agent is 15")
+    parser.add_argument("--idle", type=float, default=70, help="seconds of rest, and then of measuring")
     parser.add_argument("--timeout", type=float, default=60, help="seconds for all commands of confluent together")
     parser.add_argument("--inside", metavar="FOLDER", help=argparse.SUPPRESS)
     args = parser.parse_args()
