@@ -4,10 +4,13 @@
 #include "config.h"
 #include "app/shutdown.h"
 
+#include <stdio.h>
+
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/text.h"
 #include "cluster/cluster.h"
+#include "cluster/links.h"
 #include "core/handover.h"
 #include "database/database.h"
 #include "etcd/cluster.h"
@@ -51,6 +54,7 @@ struct shutdown {
 	struct etcd_record_member self; /* id 0: this server is no voter */
 	struct voter others[ETCD_RECORD_MEMBERS_MAX];
 	unsigned n_others;
+	struct stopping_etcd etcd; /* the others in the same order */
 };
 
 /* ---- the built-in etcd ---- */
@@ -81,20 +85,31 @@ static void shutdown_poll_voters(struct shutdown *s)
 
 		if (members->at[i].learner || members->at[i].id == s->self.id)
 			continue;
+		snprintf(s->etcd.at[s->n_others].name, sizeof(s->etcd.at->name), "%s",
+			members->at[i].host);
 		s->n_others++;
 		voter->listed = members->at[i];
 		if (*voter->listed.client)
 			voter->call = etcd_cluster_ask(
 				member_etcd(s->parts->member), &request, shutdown_on_status, voter);
 	}
+	s->etcd.n = s->n_others;
+	links_read(s->parts->member, &s->etcd);
 }
 
-static bool shutdown_stays(const struct shutdown *s, const struct voter *voter)
+/* The other voters that have answered, do not shut down, and reach each other; bits for their indexes. */
+static uint32_t shutdown_staying(const struct shutdown *s)
 {
-	const struct roster_member *m =
-		roster_find(member_roster(s->parts->member), voter->listed.host);
+	struct stopping_etcd etcd = s->etcd;
 
-	return voter->status.leader && !(m && history_shutdown(s->parts->history, m));
+	for (unsigned i = 0; i < s->n_others; i++) {
+		const struct roster_member *m =
+			roster_find(member_roster(s->parts->member), etcd.at[i].name);
+
+		etcd.at[i].stops = !s->others[i].status.leader ||
+				   (m && history_shutdown(s->parts->history, m));
+	}
+	return stopping_connected(&etcd);
 }
 
 static void shutdown_on_transferred(const struct etcd_cluster_result *result, void *arg)
@@ -112,15 +127,12 @@ static void shutdown_transfer(struct shutdown *s)
 {
 	struct etcd_cluster_request request = {
 		.kind = ETCD_CLUSTER_LEADER, .at = s->self.client, .timeout = REQUEST_TIMEOUT};
-	const struct voter *best = &s->others[0];
+	const uint32_t staying = shutdown_staying(s);
+	const struct voter *best = &s->others[__builtin_ctz(staying)];
 
 	for (unsigned i = 1; i < s->n_others; i++) {
-		const struct voter *voter = &s->others[i];
-
-		if (!shutdown_stays(s, best) ||
-			(shutdown_stays(s, voter) &&
-				voter->status.raft_index > best->status.raft_index))
-			best = voter;
+		if (staying >> i & 1 && s->others[i].status.raft_index > best->status.raft_index)
+			best = &s->others[i];
 	}
 	log_info("shutdown", "transferring etcd's leadership to %s", best->listed.host);
 	request.id = best->listed.id;
@@ -215,9 +227,9 @@ static void shutdown_gather(const struct shutdown *s, struct handover_facts *ret
 				   guard_end_is_confirmed(s->parts->guard),
 		.writing = writes.plans || writes.waiting,
 		.voters = s->self.id ? s->n_others + 1 : 0,
+		.staying = (unsigned)__builtin_popcount(shutdown_staying(s)),
 	};
 	for (unsigned i = 0; i < s->n_others; i++) {
-		ret->staying += shutdown_stays(s, &s->others[i]);
 		ret->pending += s->others[i].call != NULL;
 		ret->leads_etcd |= s->others[i].status.leader == s->self.id;
 	}

@@ -16,6 +16,7 @@
 #include "base/text.h"
 #include "cluster/files.h"
 #include "cluster/hosts.h"
+#include "cluster/links.h"
 #include "cluster/publish.h"
 #include "cluster/voter_history.h"
 #include "conf/conf.h"
@@ -284,6 +285,30 @@ static void controller_tell(struct cluster_controller *c, const struct voters_st
 		report_change(c->waits, false, c->reason);
 }
 
+/* This member's polls do not show whether the other voters reach each other. */
+static void controller_check_links(struct cluster_controller *c, struct voters_step *step)
+{
+	struct etcd_members_record members = {0};
+	const struct etcd_seen *seen = etcd_health_members(c->config.health, &members.n);
+	struct err err = {""};
+
+	if ((step->kind != VOTERS_RESTART && step->kind != VOTERS_REMOVE) ||
+		step->host >= c->hosts.n)
+		return;
+	for (size_t i = 0; i < members.n; i++) {
+		size_t host = cluster_hosts_of(&c->hosts, &seen[i].listed);
+
+		members.at[i].learner = seen[i].listed.learner;
+		if (host != VOTERS_NOWHERE)
+			memcpy(members.at[i].host, c->hosts.at[host].name,
+				sizeof(members.at[i].host));
+	}
+	if (links_check(c->config.member, &members, c->hosts.at[step->host].name, &err) == 0)
+		return;
+	step->kind = VOTERS_NOTHING;
+	snprintf(step->reason, sizeof(step->reason), "waits, because %.200s", err.text);
+}
+
 static void controller_decide(struct cluster_controller *c)
 {
 	const struct conf *conf = c->config.conf;
@@ -320,6 +345,7 @@ static void controller_decide(struct cluster_controller *c)
 		return;
 	}
 	voters_decide(&view, &step);
+	controller_check_links(c, &step);
 	controller_tell(c, &step);
 	controller_execute(c, &step);
 }

@@ -42,8 +42,8 @@ struct handover_facts {
 	bool consoles_closed;
 	bool writing; /* a change of the database is under way */
 	bool leads_etcd;
-	/* Of the built-in etcd; all 0 unless this server is a voter. Other voters stay if they have answered and do not shut
-	 * down themselves; they are pending while they may still answer. */
+	/* Of the built-in etcd; all 0 unless this server is a voter. Other voters stay if they have answered, reach each other
+	 * and do not shut down themselves; they are pending while they may still answer. */
 	unsigned voters, staying, pending;
 };
 

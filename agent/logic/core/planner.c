@@ -285,6 +285,31 @@ enum planner_verdict planner_assign(
 
 /* ---- reading ---- */
 
+static bool planner_can_manage(const struct planner_member *m)
+{
+	return m->active && !m->shut_down && m->outage == OUTAGE_NONE;
+}
+
+unsigned planner_holders(
+	const struct planner *p, uint32_t manager, const struct bitset *candidates, unsigned max)
+{
+	const struct planner_member *own = planner_member(p, manager);
+	const bool needs_program = own->active && own->outage != OUTAGE_NONE;
+	unsigned n = planner_can_manage(own);
+	uint32_t m;
+
+	if (!candidates)
+		return n;
+	bitset_foreach(m, candidates)
+	{
+		if (n >= max || m >= p->n)
+			break;
+		n += m != manager && planner_can_manage(&p->members[m]) &&
+		     !(needs_program && p->members[m].no_program);
+	}
+	return n;
+}
+
 size_t planner_moves(const struct planner *p, const struct planner_move **ret)
 {
 	*ret = p->moves;

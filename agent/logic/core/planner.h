@@ -148,6 +148,10 @@ enum planner_verdict planner_assign(
  * moves are complete only then. max counts on the first call. */
 bool planner_balance(struct planner *p, size_t max);
 
+/* How many members can manage a node: its manager and its candidates, which may be NULL. Counts up to max. */
+unsigned planner_holders(
+	const struct planner *p, uint32_t manager, const struct bitset *candidates, unsigned max);
+
 /* The moves in the order of the decisions; valid as long as the planner. Returns how many there
  * are. */
 size_t planner_moves(const struct planner *p, const struct planner_move **ret);

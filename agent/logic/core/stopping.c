@@ -4,11 +4,127 @@
 #include <errno.h>
 #include <stdarg.h>
 #include <stdio.h>
+#include <string.h>
 
 #include "base/mem.h"
 #include "base/num.h"
+#include "base/text.h"
 
 #define NODES(n) (n), (n) == 1 ? "node" : "nodes"
+
+#define SIZE(set) ((unsigned)__builtin_popcount(set))
+
+/* ---- sets of voters ---- */
+
+bool stopping_has_name(const char *names, const char *name)
+{
+	for (size_t len; names && *names; names += len + (names[len] == ',')) {
+		len = strcspn(names, ",");
+		if (len == strlen(name) && memcmp(names, name, len) == 0)
+			return true;
+	}
+	return false;
+}
+
+void stopping_add_name(char **names, const char *name)
+{
+	char *before = *names;
+
+	if (stopping_has_name(before, name))
+		return;
+	*names = before ? xasprintf("%s,%s", before, name) : xstrdup(name);
+	free(before);
+}
+
+static uint32_t voters_named(const struct stopping_etcd *etcd, const char *names)
+{
+	uint32_t set = 0;
+
+	for (size_t i = 0; i < etcd->n; i++)
+		set |= stopping_has_name(names, etcd->at[i].name) ? 1u << i : 0;
+	return set;
+}
+
+static uint32_t voters_working(const struct stopping_etcd *etcd, bool stopped_too)
+{
+	uint32_t set = 0;
+
+	for (size_t i = 0; i < etcd->n; i++) {
+		const struct stopping_etcd_member *m = &etcd->at[i];
+
+		if (!m->learner && m->state == STOPPING_WORKS && (stopped_too || !m->stops))
+			set |= 1u << i;
+	}
+	return set;
+}
+
+static unsigned voters_needed(const struct stopping_etcd *etcd)
+{
+	unsigned voters = 0;
+
+	for (size_t i = 0; i < etcd->n; i++)
+		voters += !etcd->at[i].learner;
+	return voters / 2 + 1;
+}
+
+/* The largest subset without a broken link. A loss in one direction breaks it in both. link, which may be NULL, names one. */
+static uint32_t voters_connected(const struct stopping_etcd *etcd, uint32_t set, struct err *link)
+{
+	for (size_t i = 0; i < etcd->n; i++) {
+		uint32_t others = set & ~(1u << i), lost = etcd->at[i].unreached & others, with,
+			 without;
+
+		if (others == set || !lost)
+			continue;
+		err_set(link, 0, "%s does not reach %s", etcd->at[i].name,
+			etcd->at[__builtin_ctz(lost)].name);
+		with = voters_connected(etcd, set & ~lost, NULL);
+		without = voters_connected(etcd, others, NULL);
+		return SIZE(with) > SIZE(without) ? with : without;
+	}
+	return set;
+}
+
+void stopping_set_unreached(struct stopping_etcd *etcd, const char *member, const char *unreached)
+{
+	uint32_t own = voters_named(etcd, member);
+
+	if (own)
+		etcd->at[__builtin_ctz(own)].unreached |= voters_named(etcd, unreached);
+}
+
+void stopping_set_member(struct stopping_etcd *etcd, const struct stopping_member *member)
+{
+	stopping_set_unreached(etcd, member->name, member->unreached);
+	for (size_t i = 0; i < etcd->n && member->not_ready; i++) {
+		if (etcd->at[i].state == STOPPING_WORKS && text_eq(etcd->at[i].name, member->name))
+			etcd->at[i].state = STOPPING_NOT_READY;
+	}
+}
+
+bool stopping_is_cut_off(const struct stopping_etcd *etcd, const char *unreached)
+{
+	uint32_t now = voters_connected(etcd, voters_working(etcd, true), NULL);
+
+	return SIZE(now) >= voters_needed(etcd) && !(now & ~voters_named(etcd, unreached));
+}
+
+uint32_t stopping_connected(const struct stopping_etcd *etcd)
+{
+	return voters_connected(etcd, voters_working(etcd, false), NULL);
+}
+
+int stopping_check_links(const struct stopping_etcd *etcd, struct err *err)
+{
+	uint32_t left = voters_working(etcd, false);
+	unsigned needed = voters_needed(etcd);
+	struct err link = {""};
+
+	if (SIZE(left) < needed || SIZE(voters_connected(etcd, left, &link)) >= needed)
+		return 0;
+	return err_set(err, -EBUSY, "%u voters that reach each other are needed, but %s", needed,
+		link.text);
+}
 
 /* ---- quorum ---- */
 
@@ -59,11 +175,11 @@ int stopping_check_quorum(const struct stopping_etcd *etcd, struct err *err)
 {
 	const struct tally t = stopping_count(etcd);
 	const char *which = etcd->external ? " of the external etcd" : "";
-	unsigned needed = t.voters / 2 + 1;
+	unsigned needed = voters_needed(etcd);
 
 	/* some of its members may be out of reach by design, so the present quorum is the better evidence */
 	if (t.left >= needed || (etcd->external && !stopping_has_voter(etcd)))
-		return 0;
+		return stopping_check_links(etcd, err);
 	if (t.voters == 1 && !*t.lacking)
 		return err_set(err, -EBUSY, "%s is the only voter%s", t.last, which);
 	return err_set(err, -EBUSY, "%u of %u voters%s would be left, and %u %s needed%s%s%s",
@@ -98,6 +214,11 @@ static bool stays(const struct stopping_member *m)
 	return m->active && !m->stops && !m->not_ready;
 }
 
+static bool is_held(const struct stopping_member *m)
+{
+	return m->active && m->held > 0 && !m->draining;
+}
+
 static size_t count_moves(const struct stopping *s)
 {
 	size_t n = 0;
@@ -105,6 +226,23 @@ static size_t count_moves(const struct stopping *s)
 	for (size_t i = 0; i < s->n_members; i++)
 		n += s->members[i].gets;
 	return n;
+}
+
+/* -EBUSY: without these voters, a member that stays would reach none of the majority. */
+static int check_clients(const struct stopping *s, uint32_t gone, struct err *err)
+{
+	const struct stopping_etcd *etcd = &s->etcd;
+	uint32_t left = voters_connected(etcd, voters_working(etcd, false) & ~gone, NULL);
+
+	for (size_t i = 0; i < s->n_members; i++) {
+		const struct stopping_member *m = &s->members[i];
+
+		if (m->unreached && stays(m) && !(left & ~voters_named(etcd, m->unreached)) &&
+			!(gone & voters_named(etcd, m->name)) &&
+			!stopping_is_cut_off(etcd, m->unreached))
+			return err_set(err, -EBUSY, "%s does not reach %s", m->name, m->unreached);
+	}
+	return 0;
 }
 
 static void check_quorum(struct decision *d)
@@ -115,6 +253,8 @@ static void check_quorum(struct decision *d)
 		say(d, "unknown", "etcd has not listed its voters: try again");
 	else if (stopping_check_quorum(&d->s->etcd, &err) < 0)
 		say(d, "quorum", "quorum would be lost: %s", err.text);
+	else if (check_clients(d->s, 0, &err) < 0)
+		say(d, "quorum", "a member would lose its quorum: %s", err.text);
 }
 
 static void check_nodes(struct decision *d)
@@ -150,7 +290,7 @@ static void check_moves(struct decision *d)
 		if (m->gets && m->error)
 			say(d, "hardware", "%zu %s would go to %s, which can't drive hardware: %s",
 				NODES(m->gets), m->name, m->error);
-		if (m->stops && m->active && m->gives && m->held > 0 && !m->draining)
+		if (m->stops && m->gives && is_held(m))
 			say(d, "hold_down",
 				"%s failed a short time ago, so its nodes would not be moved for "
 				"%s "
@@ -234,4 +374,59 @@ bool stopping_decide(const struct stopping *s, stopping_report_fn *report, void 
 		explain_effect(&d);
 	explain_members(&d);
 	return !d.refused;
+}
+
+/* ---- any servers ---- */
+
+/* Tries each set of voters that is not larger than the result so far. The built-in etcd has few, and of an external one no
+ * links are known. */
+static void tolerance_try_links(const struct stopping *s, struct stopping_tolerance *t)
+{
+	const uint32_t all = voters_working(&s->etcd, false);
+
+	for (uint32_t gone = all; gone && !s->etcd.external; gone = (gone - 1) & all) {
+		struct err link = {""};
+
+		if (SIZE(gone) > t->servers)
+			continue;
+		if (SIZE(voters_connected(&s->etcd, all & ~gone, &link)) <
+				voters_needed(&s->etcd) ||
+			check_clients(s, gone, &link) < 0) {
+			t->servers = SIZE(gone) - 1;
+			t->link = link;
+		}
+	}
+}
+
+static void tolerance_try_nodes(const struct stopping *s, struct stopping_tolerance *t)
+{
+	t->all = t->servers;
+	if (!t->all || !s->weakest)
+		return;
+	if (s->holders <= t->all) {
+		t->all = MAX(s->holders, 1u) - 1;
+		err_set(&t->nodes, 0, "only %u member%s can manage %s", s->holders,
+			s->holders == 1 ? "" : "s", s->weakest);
+	}
+	for (size_t i = 0; i < s->n_members; i++) {
+		const struct stopping_member *m = &s->members[i];
+
+		if (!m->gives || !(s->paused || s->leaderless || is_held(m)))
+			continue;
+		t->all = 0;
+		err_set(&t->nodes, 0, "the nodes of %s would not be moved%s", m->name,
+			is_held(m) ? " until failover.hold_down has passed" : "");
+	}
+}
+
+void stopping_tolerance(const struct stopping *s, struct stopping_tolerance *ret)
+{
+	int spare = (int)SIZE(voters_working(&s->etcd, false)) - (int)voters_needed(&s->etcd);
+	int leaders = 0;
+
+	for (size_t i = 0; i < s->n_members; i++)
+		leaders += stays(&s->members[i]) && s->members[i].eligible;
+	*ret = (struct stopping_tolerance){.servers = (unsigned)MAX(0, MIN(spare, leaders - 1))};
+	tolerance_try_links(s, ret);
+	tolerance_try_nodes(s, ret);
 }

@@ -5,6 +5,11 @@
  * A voter counts only if its etcd is in sync and the agent on its server is ready: a server that is shutting down stops the
  * agent first. Learners do not count. A drained member may take nodes, as it does in a failover.
  *
+ * The voters that are left need a majority in which all reach each other: with less, an election depends on whose log is the
+ * longest. A member that stays has to reach one of them.
+ *
+ * A member that is absent for another reason is given with `not_ready`, and counts as gone in both decisions.
+ *
  * Pure: no I/O, no clock.
  */
 #ifndef CORE_STOPPING_H
@@ -12,6 +17,7 @@
 
 #include <stdbool.h>
 #include <stddef.h>
+#include <stdint.h>
 
 #include "base/err.h"
 #include "base/macros.h"
@@ -38,6 +44,7 @@ struct stopping_etcd {
 		bool learner;
 		bool stops; /* its server is one of those to be stopped */
 		enum stopping_state state;
+		uint32_t unreached; /* by its server; bits for the indexes in `at` */
 	} at[STOPPING_ETCD_MAX];
 };
 
@@ -46,6 +53,7 @@ struct stopping_member {
 	bool stops, active, eligible, draining;
 	const char *not_ready; /* why it counts as gone although it is active; NULL: it does not */
 	const char *error;     /* why it can't drive hardware; NULL: it can */
+	const char *unreached; /* servers whose etcd it does not reach, with commas; may be NULL */
 	size_t gives, gets;    /* nodes that would move because their manager is gone */
 	usec_t held;	       /* how long a hold-down would keep its nodes from moving */
 };
@@ -66,6 +74,17 @@ struct stopping {
 	size_t n_members;
 	/* Nodes that would have no working manager; see enum planner_verdict. */
 	struct stopping_nodes orphaned, fixed, stranded;
+	/* For stopping_tolerance(): the node that the fewest members can manage, and their number. NULL: no node has a manager. */
+	const char *weakest;
+	unsigned holders;
+};
+
+/* How many servers may be stopped, whichever they are. */
+struct stopping_tolerance {
+	unsigned servers; /* so that quorum holds and a member can lead */
+	unsigned all;	  /* so that every node has a manager, too */
+	struct err link;  /* a broken link that lowers `servers`; "": none */
+	struct err nodes; /* why `all` is less than `servers`; "": it is not */
 };
 
 /* id: of a reason against stopping; NULL: the text is a note on what would happen. */
@@ -74,6 +93,23 @@ typedef void stopping_report_fn(const char *id, const char *text, void *arg);
 /* Reports all reasons against it and returns false, or else reports notes and returns true. */
 bool stopping_decide(const struct stopping *s, stopping_report_fn *report, void *arg);
 
+/* stopping_decide() agrees to any set of ret->all members. No member has `stops`; `gives` are all its nodes. */
+void stopping_tolerance(const struct stopping *s, struct stopping_tolerance *ret);
+
+/* names: with commas; may be NULL. */
+bool stopping_has_name(const char *names, const char *name);
+/* Adds a name to a new string with commas, or to NULL, unless it is there. */
+void stopping_add_name(char **names, const char *name);
+/* Notes which voters the server of a member does not reach; `unreached` as in struct stopping_member. */
+void stopping_set_unreached(struct stopping_etcd *etcd, const char *member, const char *unreached);
+/* The same; and the voter on the server of a member that is not ready ceases to count. */
+void stopping_set_member(struct stopping_etcd *etcd, const struct stopping_member *member);
+/* True: a member with these broken links reaches no voter of the present majority. */
+bool stopping_is_cut_off(const struct stopping_etcd *etcd, const char *unreached);
+/* The most voters that work, stay and all reach each other; bits for the indexes in `at`. */
+uint32_t stopping_connected(const struct stopping_etcd *etcd);
+/* -EBUSY: enough voters would be left, but too few of them reach each other. */
+int stopping_check_links(const struct stopping_etcd *etcd, struct err *err) MUST_CHECK;
 /* -EBUSY: too few voters would be left; the text has the numbers. */
 int stopping_check_quorum(const struct stopping_etcd *etcd, struct err *err) MUST_CHECK;
 bool stopping_has_voter(const struct stopping_etcd *etcd);

@@ -72,6 +72,7 @@ struct failover_executor_outlook {
 	 * NULL: there is no such node. */
 	char *manager;
 	struct node_scan_gaps gaps;
+	unsigned usable;	  /* members that were active and could drive hardware */
 	uint64_t serial, changes; /* of members and database when the last scan began */
 };
 /* Valid until control returns to the loop. */

@@ -38,12 +38,16 @@ static void executor_outlook_take(struct failover_executor *ex, const struct nod
 	outlook->gaps = *node_scan_gaps(scan);
 	outlook->gaps.first_unmanaged = xstrdup_null(outlook->gaps.first_unmanaged);
 	outlook->gaps.first_unknown = xstrdup_null(outlook->gaps.first_unknown);
+	outlook->gaps.weakest = xstrdup_null(outlook->gaps.weakest);
+	outlook->usable = 0;
 	for (uint32_t i = 0; i < all; i++) {
+		const struct planner_member *m = planner_member(planner, i);
 		size_t n = planner_count(
 			planner, i, outlook->no_other ? PLANNER_NO_OTHER : PLANNER_NO_CANDIDATES);
 
+		outlook->usable += m->active && m->outage == OUTAGE_NONE;
 		if (n > most)
-			manager = planner_member(planner, i)->name;
+			manager = m->name;
 		most = MAX(most, n);
 	}
 	outlook->manager = xstrdup_null(manager);
@@ -87,6 +91,7 @@ void failover_executor_outlook_done(struct failover_executor *ex)
 {
 	free(TAKE(ex->outlook.manager));
 	free(TAKE(ex->outlook.why));
+	free(TAKE(ex->outlook.gaps.weakest));
 	free(TAKE(ex->outlook.gaps.first_unmanaged));
 	free(TAKE(ex->outlook.gaps.first_unknown));
 }

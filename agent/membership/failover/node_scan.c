@@ -8,6 +8,7 @@
 #include "failover/node_scan.h"
 
 #include <errno.h>
+#include <limits.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -85,6 +86,7 @@ static void node_scan_clear(struct node_scan *s)
 	s->named = (struct node_scan_named){BITSET_INIT, BITSET_INIT, 0};
 	free(s->gaps.first_unmanaged);
 	free(s->gaps.first_unknown);
+	free(s->gaps.weakest);
 	s->gaps = (struct node_scan_gaps){0};
 	s->db = NULL;
 }
@@ -335,11 +337,25 @@ static void node_scan_note_gaps(struct node_scan *s, const struct scan_node *nod
 		s->gaps.first_unmanaged = xstrdup(node->name);
 }
 
+static void node_scan_note_holders(
+	struct node_scan *s, const struct scan_node *node, const struct bitset *candidates)
+{
+	unsigned max = s->gaps.weakest ? s->gaps.holders : UINT_MAX;
+	unsigned n = planner_holders(s->planner, node->manager, candidates, max);
+
+	if (n >= max)
+		return;
+	s->gaps.holders = n;
+	free(s->gaps.weakest);
+	s->gaps.weakest = xstrdup(node->name);
+}
+
 static void node_scan_add_node(struct node_scan *s, uint32_t index)
 {
 	struct scan_node *node = &s->nodes[index];
 	bool fixed =
 		node->manager == PLANNER_NOBODY || (s->over_limit && node->manager >= s->n_real);
+	const struct bitset *candidates;
 
 	/* it was deleted meanwhile */
 	if (!bitset_has(db_nodes(s->db), node->number))
@@ -349,11 +365,13 @@ static void node_scan_add_node(struct node_scan *s, uint32_t index)
 		node_scan_note_gaps(s, node);
 	if (s->options.named)
 		node_scan_note_named(s, node);
+	candidates = fixed && !s->options.assign ? NULL : node_scan_candidates(s, node);
+	if (s->options.gaps && !fixed)
+		node_scan_note_holders(s, node, candidates);
 	if (s->options.assign)
-		node->verdict = planner_assign(s->planner, index, node_scan_candidates(s, node));
+		node->verdict = planner_assign(s->planner, index, candidates);
 	else
-		node->verdict = planner_add(s->planner, index, node->manager,
-			fixed ? NULL : node_scan_candidates(s, node));
+		node->verdict = planner_add(s->planner, index, node->manager, candidates);
 }
 
 /* ---- slices ---- */

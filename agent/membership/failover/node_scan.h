@@ -50,6 +50,8 @@ struct node_scan_gaps {
 	size_t unknown;	  /* nodes whose candidates have a name that nothing has */
 	char *first_unmanaged;
 	char *first_unknown; /* "mtg2, in n1" */
+	char *weakest;	     /* the node with a manager that the fewest members can manage */
+	unsigned holders;    /* their number */
 };
 
 /* Which members the scanned nodes have as candidates. */

@@ -15,6 +15,7 @@
 #include "base/text.h"
 #include "cluster/cluster.h"
 #include "cluster/files.h"
+#include "cluster/links.h"
 #include "command/command.h"
 #include "command/row_stream.h"
 #include "conf/conf.h"
@@ -106,6 +107,9 @@ int leaving_check(const struct command_env *env, struct err *err)
 	if (!env->parts->member || !env->parts->cluster)
 		return 0;
 	d = leaving_facts(env);
+	if (d.quorum && links_check(env->parts->member, cluster_members(env->parts->cluster),
+				d.etcd.server, err) < 0)
+		return -EBUSY;
 	return departure_check_join(&d, loop_now(env->rt->loop), err);
 }
 
@@ -120,6 +124,8 @@ int leaving_check_deletion(const struct command_env *env, const char *server,
 	etcd = leaving_etcd(env, server);
 	if (etcd.votes && etcd.keeper)
 		snprintf(ret_keeper, NAME_MAX_LEN + 1, "%s", etcd.keeper);
+	if (links_check(env->parts->member, cluster_members(env->parts->cluster), server, err) < 0)
+		return -EBUSY;
 	return departure_check_deletion(&etcd, err);
 }
 

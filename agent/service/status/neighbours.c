@@ -9,11 +9,13 @@
 #include "base/text.h"
 #include "channel/channel.h"
 #include "cluster/cluster.h"
+#include "cluster/links.h"
 #include "conf/conf.h"
 #include "copy/replica.h"
 #include "core/roster.h"
 #include "etcd/health.h"
 #include "findings/dependencies.h"
+#include "health/health.h"
 #include "identity/runtime.h"
 #include "io/clock.h"
 #include "io/loop.h"
@@ -54,11 +56,8 @@ struct neighbours {
 	struct neighbour_facts next; /* member NULL: it has not answered */
 	usec_t clock_offset;	     /* of this server at the last test, from CLOCK_BOOTTIME */
 	int64_t options;	     /* a digest of its options then */
-	struct {
-		char member[NAME_MAX_LEN + 1];
-		char *address;
-	} etcd[REACH_MAX];
-	size_t n_etcd;
+	struct links *links;	     /* a test that is under way */
+	char *unreached;	     /* the servers of etcd that have failed the last one */
 };
 
 static const struct roster_member *neighbours_active(const struct neighbours *n, const char *name)
@@ -329,67 +328,51 @@ static bool neighbours_runs_etcd(const struct neighbours *n, const char *name)
 	return search.runs;
 }
 
-static void neighbours_end_reach(struct neighbours *n)
-{
-	while (n->n_etcd)
-		free(n->etcd[--n->n_etcd].address);
-}
-
-static void neighbours_on_reached(int rc, const char *why, const char *host, int port, void *arg)
+static void neighbours_on_links(void *arg)
 {
 	struct neighbours *n = arg;
 	struct target *t = &n->targets[PORT_ETCD];
-	CLEANUP(freep) char *address = reach_address(host, port);
+	const struct links_failure *failure, *first = NULL;
 
-	for (size_t i = 0; i < n->n_etcd; i++) {
-		if (text_eq(n->etcd[i].address, address))
-			target_set(t, n->etcd[i].member, port);
+	free(TAKE(n->unreached));
+	for (size_t i = 0; (failure = links_failure(n->links, i)); i++) {
+		if (!neighbours_runs_etcd(n, failure->member))
+			continue;
+		first = first ? first : failure;
+		stopping_add_name(&n->unreached, failure->member);
 	}
-	target_end(t, rc < 0 ? why : NULL);
-	neighbours_end_reach(n);
-}
-
-static void neighbours_add_url(struct neighbours *n, const char *member, const char *url)
-{
-	const char *address = text_after(url, "https://");
-
-	if (!address || n->n_etcd == REACH_MAX || !etcd_health_may_ask(url, true))
-		return;
-	snprintf(n->etcd[n->n_etcd].member, sizeof(n->etcd->member), "%s", member);
-	n->etcd[n->n_etcd++].address = xstrdup(address);
+	if (first)
+		target_set(t, first->member, first->port);
+	target_end(t, first ? first->error.text : NULL);
+	links_free(TAKE(n->links));
 }
 
 static void neighbours_on_etcd_timer(void *arg)
 {
-	struct target *t = arg;
-	struct neighbours *n = t->all;
-	const struct cluster *cluster = n->parts->cluster;
-	const struct etcd_members_record *members =
-		cluster && cluster_etcd_runs(cluster) ? cluster_members(cluster) : NULL;
-	const char *addresses[REACH_MAX];
-	size_t count = 0;
+	struct neighbours *n = ((struct target *)arg)->all;
 
-	for (size_t i = 0; members && i < members->n; i++) {
-		const struct etcd_record_member *m = &members->at[i];
+	n->links = links_new(
+		n->rt->loop, n->parts->member, n->parts->cluster, false, neighbours_on_links, n);
+}
 
-		if (!*m->client || text_eq(m->host, member_name(n->parts->member)) ||
-			!neighbours_runs_etcd(n, m->host))
-			continue;
-		neighbours_add_url(n, m->host, m->peer);
-		if (!m->learner)
-			neighbours_add_url(n, m->host, m->client);
+char *neighbours_unreached(const struct neighbours *n)
+{
+	const struct etcd_dead *dead;
+	size_t count =
+		n->parts->cluster ? etcd_health_dead(health_table(n->parts->health), &dead) : 0;
+	char *names =
+		n->targets[PORT_ETCD].failures >= FAILURES_MIN ? xstrdup_null(n->unreached) : NULL;
+
+	for (size_t i = 0; i < count; i++) {
+		const struct etcd_members_record *members = cluster_members(n->parts->cluster);
+
+		for (size_t k = 0; k < members->n; k++) {
+			if (text_eq(members->at[k].client, dead[i].url) &&
+				neighbours_runs_etcd(n, members->at[k].host))
+				stopping_add_name(&names, members->at[k].host);
+		}
 	}
-	/* of several closed ports any may fail first, so one that has failed is tested alone until it works */
-	for (size_t i = 0; i < n->n_etcd; i++) {
-		CLEANUP(freep) char *host = NULL;
-		int port = 0;
-
-		if (!t->failures || (text_eq(n->etcd[i].member, t->member) &&
-					    text_host_port(n->etcd[i].address, &host, &port) == 0 &&
-					    port == t->port))
-			addresses[count++] = n->etcd[i].address;
-	}
-	t->reach = reach_new(n->rt->loop, addresses, count, count, neighbours_on_reached, n);
+	return names;
 }
 
 /* ---- facts and life ---- */
@@ -434,7 +417,8 @@ void neighbours_free(struct neighbours *n)
 {
 	if (!n)
 		return;
-	neighbours_end_reach(n);
+	links_free(n->links);
+	free(n->unreached);
 	for (size_t i = 0; i < PORTS; i++) {
 		channel_probe_cancel(n->parts->channel, &n->targets[i]);
 		reach_free(n->targets[i].reach);

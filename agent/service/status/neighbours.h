@@ -25,5 +25,7 @@ struct neighbours *neighbours_new(const struct runtime *rt, const struct member_
 void neighbours_free(struct neighbours *neighbours);
 /* Sets `ports` and `neighbour`. The strings are valid until control returns to the loop. */
 void neighbours_facts(struct neighbours *neighbours, struct dependencies *ret);
+/* The servers whose etcd should run, but fails these tests or the polls of etcd/health.h; with commas, new. NULL: none. */
+char *neighbours_unreached(const struct neighbours *neighbours);
 
 #endif

@@ -19,7 +19,7 @@
 
 #define TIMEOUT	     (5 * USEC_PER_SEC)
 #define READ_ATTEMPT (2 * USEC_PER_SEC)
-#define REQUEST_MAX  ((size_t)4096)
+#define REQUEST_MAX  ((size_t)4096 + ETCD_STATUS_PADDING)
 #define TEXT_MAX     1024
 #define ALARMS_TEXT  1024
 

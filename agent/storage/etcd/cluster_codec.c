@@ -52,6 +52,7 @@ int etcd_encode_cluster(struct buf *b, const struct etcd_cluster_request *reques
 	case ETCD_CLUSTER_DISARM:
 		return buf_str(b, "{\"action\":\"GET\"}");
 	case ETCD_CLUSTER_STATUS:
+		return buf_printf(b, "{%*s}", ETCD_STATUS_PADDING, "");
 	case ETCD_CLUSTER_DEFRAGMENT:
 		break;
 	}

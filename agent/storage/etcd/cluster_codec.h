@@ -18,6 +18,9 @@
 
 #define ETCD_ALARMS_MAX 32
 
+/* A request for the status is larger than a jumbo frame, so it fails on a path that passes only small packets. */
+#define ETCD_STATUS_PADDING 9216
+
 struct etcd_members {
 	struct etcd_header header;
 	struct etcd_member list[ETCD_MEMBERS_MAX];

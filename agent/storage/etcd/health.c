@@ -16,28 +16,43 @@
 #define TIMEOUT	     (3 * USEC_PER_SEC)
 #define POLL_TIMEOUT (2 * USEC_PER_SEC) /* the leader waits for it */
 #define URL_MAX	     256
-#define NEAR	     1000 /* entries of etcd's log that a member in sync may lack */
+#define NEAR	     1000		/* entries of etcd's log that a member in sync may lack */
+#define LAG_MAX	     (5 * USEC_PER_SEC) /* for how long it may lack one */
 
 /* ---- answers ---- */
 
-static void health_note_sync(struct etcd_health *h)
+/* True: a member that answers lacks entries. */
+static bool health_note_sync(struct etcd_health *h)
 {
+	usec_t now = loop_now(h->etcd->loop);
 	uint64_t newest = 0;
+	bool lacking = false;
 
 	for (size_t i = 0; i < h->n_members; i++)
 		newest = MAX(newest, h->seen[i].answers ? h->seen[i].status.raft_index : 0);
 	for (size_t i = 0; i < h->n_members; i++) {
 		struct etcd_seen *seen = &h->seen[i];
+		uint64_t applied = seen->status.raft_applied;
+		bool arrived = applied >= (seen->awaited_at ? MIN(seen->awaited, newest) : newest);
 
-		seen->in_sync = seen->answers && seen->status.raft_applied + NEAR >= newest;
+		if (seen->answers && (arrived || !seen->awaited_at)) {
+			seen->caught_up |= arrived;
+			seen->awaited = newest;
+			seen->awaited_at = now;
+		}
+		lacking |= seen->answers && applied < newest;
+		seen->in_sync = seen->answers && applied + NEAR >= newest &&
+				now - seen->awaited_at < LAG_MAX;
 		if (seen->in_sync)
-			seen->well_at = loop_now(h->etcd->loop);
+			seen->well_at = now;
 	}
+	return lacking;
 }
 
 /* Ends the round if all addresses have answered or failed. */
 static void health_end_round(struct etcd_health *h)
 {
+	usec_t pause = h->config.period;
 	bool soon = false;
 
 	for (size_t i = 0; i < h->n; i++) {
@@ -53,8 +68,9 @@ static void health_end_round(struct etcd_health *h)
 	 * id was requested */
 	for (size_t i = 0; i < h->n; i++)
 		soon |= h->addresses[i]->failures > 0 && h->addresses[i]->failures <= FAILURES_MIN;
-	loop_timer_after(h->timer, soon ? h->config.again : h->config.period);
-	health_note_sync(h);
+	if (health_note_sync(h))
+		pause = usec_min(pause, LAG_MAX);
+	loop_timer_after(h->timer, soon ? h->config.again : pause);
 	etcd_health_judge(h);
 	h->config.judged(h->config.arg);
 	if (h->done && !h->list)

@@ -10,7 +10,8 @@
  * makes no member dead.
  *
  * Built-in etcd. The list comes from the caller, or from etcd in a round that the leader begins. Each member is asked for its
- * status. Members come and go: a learner is never dead, and a member that was added has some minutes to start.
+ * status. Members come and go: a learner is never dead, and a member that was added has some minutes to start. A member is not
+ * in sync if it lacks many entries of etcd's log, or any that another one has had for 5 s.
  */
 #ifndef ETCD_HEALTH_H
 #define ETCD_HEALTH_H
@@ -32,6 +33,10 @@ struct etcd_seen {
 	struct etcd_member_status status; /* the last answer */
 	usec_t answered_at;		  /* 0: never, and status is all 0 */
 	usec_t answers_since, well_at, unstarted_at;
+	uint64_t
+		awaited; /* the newest entry of any member at awaited_at; it stays until this one has it */
+	usec_t awaited_at; /* 0: there was no round yet */
+	bool caught_up;	   /* it has had an awaited entry at least once */
 };
 
 struct etcd_dead {

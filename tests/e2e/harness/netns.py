@@ -224,11 +224,11 @@ class Rule:
 
     loss: the share of packets that is lost, 0 to 1. delay, jitter: seconds; a packet takes
     delay - jitter to delay + jitter, each its own time, so they overtake each other. down: all are
-    lost. flap: (seconds up, seconds down), again and again, up first."""
+    lost. flap: (seconds up, seconds down), again and again, up first. mtu: longer packets are lost."""
 
-    def __init__(self, loss=0.0, delay=0.0, jitter=0.0, down=False, flap=None):
+    def __init__(self, loss=0.0, delay=0.0, jitter=0.0, down=False, flap=None, mtu=MTU):
         self.loss, self.delay, self.jitter, self.down = loss, delay, jitter, down
-        self.flap, self.since = flap, time.monotonic()
+        self.flap, self.since, self.mtu = flap, time.monotonic(), mtu
 
     def is_down(self, now):
         if self.flap:
@@ -341,7 +341,7 @@ class Wire:
             rule = rules.get((source.number, target.number))
             if rule is None:
                 self._deliver(target, packet)
-            elif rule.is_down(now) or (rule.loss and self._random.random() < rule.loss):
+            elif rule.is_down(now) or len(packet) > rule.mtu or (rule.loss and self._random.random() < rule.loss):
                 self.lost += 1
             elif rule.delay or rule.jitter:
                 late = rule.delay + self._random.uniform(-rule.jitter, rule.jitter)

@@ -214,8 +214,8 @@ static bool answer_status(struct fake *fake UNUSED, struct fake_request *request
 		"{\"header\":{\"cluster_id\":\"100\",\"member_id\":\"%" PRIu64
 		"\",\"revision\":\"5\",\"raft_term\":\"2\"},\"version\":\"3.4.23\",\"leader\":"
 		"\"%" PRIu64
-		"\",\"raftIndex\":\"100\",\"raftAppliedIndex\":\"100\",\"isLearner\":%s}",
-		s->id, leading_member(), s->learner ? "true" : "false");
+		"\",\"raftIndex\":\"100\",\"raftAppliedIndex\":\"%u\",\"isLearner\":%s}",
+		s->id, leading_member(), 100 - s->lacks, s->learner ? "true" : "false");
 	return true;
 }
 

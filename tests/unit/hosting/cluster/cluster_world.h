@@ -34,7 +34,8 @@ struct server {
 	struct fake fake; /* its etcd, for questions about its status */
 	bool off;	  /* etcd does not run there */
 	/* its etcd member */
-	uint64_t id; /* 0: none */
+	unsigned lacks; /* entries of etcd's log */
+	uint64_t id;	/* 0: none */
 	bool learner, started;
 };
 

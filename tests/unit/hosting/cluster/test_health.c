@@ -133,6 +133,21 @@ START_TEST(the_leader_s_rounds_use_etcd_s_list_and_declare_nobody_dead_sooner)
 }
 END_TEST
 
+START_TEST(one_entry_that_does_not_arrive_is_not_in_sync)
+{
+	begin(3);
+	world.servers[2].lacks = 1;
+	world_run(SEC);
+	ck_assert(row(2)->in_sync && !row(2)->caught_up && row(1)->caught_up);
+	world_run(6 * SEC);
+	ck_assert(row(2)->answers && !row(2)->in_sync && row(1)->in_sync);
+	world.servers[2].lacks = 0;
+	world_run(6 * SEC);
+	ck_assert(row(2)->in_sync && row(2)->caught_up);
+	world_end();
+}
+END_TEST
+
 static Suite *suite(void)
 {
 	Suite *s = suite_create("the table of the built-in etcd's members");
@@ -142,6 +157,7 @@ static Suite *suite(void)
 	tcase_add_test(t, a_learner_is_never_dead_and_a_new_member_has_time_to_start);
 	tcase_add_test(t, another_member_at_the_address_is_no_answer);
 	tcase_add_test(t, the_leader_s_rounds_use_etcd_s_list_and_declare_nobody_dead_sooner);
+	tcase_add_test(t, one_entry_that_does_not_arrive_is_not_in_sync);
 	suite_add_tcase(s, t);
 	return s;
 }

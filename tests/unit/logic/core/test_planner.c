@@ -80,6 +80,22 @@ static const char *verdict(uint32_t node, uint32_t manager, const struct bitset 
 	return planner_verdict_name(planner_add(p, node, manager, set));
 }
 
+START_TEST(holders_are_the_manager_and_the_candidates_that_work)
+{
+	begin();
+	ck_assert_uint_eq(planner_holders(p, 0, NULL, 9), 1);
+	ck_assert_uint_eq(planner_holders(p, 0, set_of(0, 1, -1), 9), 1);
+	ck_assert_uint_eq(planner_holders(p, 0, set_of(2, -1), 9), 2);
+	ck_assert_uint_eq(planner_holders(p, 1, set_of(0, 1, 2, -1), 9), 2);
+	ck_assert_uint_eq(planner_holders(p, 1, set_of(0, 1, 2, -1), 1), 1);
+	trio[2].outage = OUTAGE_DOWN;
+	trio[0].no_program = true;
+	begin();
+	ck_assert_uint_eq(planner_holders(p, 0, set_of(2, -1), 9), 1);
+	ck_assert_uint_eq(planner_holders(p, 2, set_of(0, -1), 9), 0);
+}
+END_TEST
+
 START_TEST(nodes_of_a_member_that_is_there_stay)
 {
 	begin();
@@ -513,6 +529,7 @@ static Suite *planner_suite(void)
 	TCase *tc = tcase_create("rules");
 
 	tcase_add_checked_fixture(tc, setup, teardown);
+	tcase_add_test(tc, holders_are_the_manager_and_the_candidates_that_work);
 	tcase_add_test(tc, nodes_of_a_member_that_is_there_stay);
 	tcase_add_test(
 		tc, nodes_of_a_member_that_is_gone_go_to_the_candidate_with_the_fewest_nodes);

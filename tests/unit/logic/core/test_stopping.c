@@ -142,6 +142,114 @@ START_TEST(many_long_names_fit_into_the_text)
 }
 END_TEST
 
+/* Five servers and a sixth without etcd. */
+static const char *const names[] = {"a", "b", "c", "d", "e", "f"};
+
+static const struct {
+	unsigned voters;
+	const char *unreached[6];
+	const char *absent;
+	unsigned tolerated;
+	const char *yes, *no; /* sets of members */
+} networks[] = {
+	{3, {NULL}, "", 1, "af", "ab"},
+	{3, {[1] = "c"}, "", 0, "b", "a"},
+	{3, {[2] = "b"}, "", 0, "c", "a"},
+	{3, {[2] = "cc,x,c"}, "", 1, "a", "ab"},
+	{3, {NULL}, "c", 0, "f", "a"},
+	{3, {[5] = "b,c"}, "", 0, "b", "a"},
+	{3, {[5] = "b"}, "", 1, "a", "ac"},
+	{4, {NULL}, "", 1, "d", "ab"},
+	{4, {[0] = "b"}, "", 0, "a", "c"},
+	{5, {NULL}, "", 2, "ab", "abc"},
+	{5, {[1] = "c"}, "", 1, "ab", "ad"},
+	{5, {[0] = "b", [2] = "d"}, "", 0, "ac", "e"},
+	{5, {[0] = "b,c,d"}, "", 0, "ae", "e"},
+	{5, {[1] = "c"}, "e", 0, "b", "a"},
+	{5, {[5] = "a,b,c"}, "", 1, "def", "de"},
+};
+
+static void on_ignored(const char *id UNUSED, const char *text UNUSED, void *arg UNUSED)
+{
+}
+
+static void network_fill(
+	size_t row, const char *stops, struct stopping *s, struct stopping_member *m)
+{
+	*s = (struct stopping){
+		.quorum = true, .etcd.n = networks[row].voters, .members = m, .n_members = 6};
+	for (size_t i = 0; i < s->etcd.n; i++) {
+		*s->etcd.at[i].name = *names[i];
+		s->etcd.at[i].stops = strstr(stops, names[i]);
+	}
+	for (size_t i = 0; i < 6; i++) {
+		m[i] = (struct stopping_member){UP(names[i]), .stops = strstr(stops, names[i]),
+			.unreached = networks[row].unreached[i],
+			.not_ready = strstr(networks[row].absent, names[i]) ? "absent" : NULL};
+		stopping_set_member(&s->etcd, &m[i]);
+	}
+}
+
+static bool network_allows(size_t row, const char *stops)
+{
+	struct stopping_member members[6];
+	struct stopping s;
+
+	network_fill(row, stops, &s, members);
+	return stopping_decide(&s, on_ignored, NULL);
+}
+
+START_TEST(the_tolerance_is_one_less_than_the_smallest_set_that_is_refused)
+{
+	struct stopping_member members[6];
+	struct stopping_tolerance tolerance;
+	struct stopping s;
+	size_t smallest = 6;
+
+	ck_assert(network_allows(_i, networks[_i].yes));
+	ck_assert(!network_allows(_i, networks[_i].no));
+	for (unsigned set = 1; set < 64; set++) {
+		char stops[7] = "";
+
+		for (size_t i = 0, n = 0; i < 6; i++) {
+			if (set >> i & 1)
+				stops[n++] = *names[i];
+		}
+		if (!network_allows(_i, stops))
+			smallest = MIN(smallest, strlen(stops));
+	}
+	network_fill(_i, "", &s, members);
+	stopping_tolerance(&s, &tolerance);
+	ck_assert_uint_eq(tolerance.all, networks[_i].tolerated);
+	ck_assert_uint_eq(tolerance.all, smallest - 1);
+}
+END_TEST
+
+START_TEST(nodes_lower_the_tolerance)
+{
+	struct stopping_member members[6];
+	struct stopping_tolerance t;
+	struct stopping s;
+
+	network_fill(9, "", &s, members);
+	members[0].gives = 1;
+	s.weakest = "n1";
+	for (s.holders = 0; s.holders < 5; s.holders++) {
+		stopping_tolerance(&s, &t);
+		ck_assert_uint_eq(t.servers, 2);
+		ck_assert_uint_eq(t.all, s.holders < 2 ? 0 : s.holders == 2 ? 1 : 2);
+		ck_assert((t.all == 2) == !*t.nodes.text);
+	}
+	s.paused = true;
+	stopping_tolerance(&s, &t);
+	ck_assert_uint_eq(t.all, 0);
+	s.paused = false;
+	members[0].held = USEC_PER_SEC;
+	stopping_tolerance(&s, &t);
+	ck_assert(t.all == 0 && strstr(t.nodes.text, "failover.hold_down"));
+}
+END_TEST
+
 static Suite *stopping_suite(void)
 {
 	Suite *suite = suite_create("stopping");
@@ -149,6 +257,9 @@ static Suite *stopping_suite(void)
 
 	tcase_add_loop_test(t, each_obstacle_is_a_reason, 0, ARRAY_SIZE(cases));
 	tcase_add_test(t, many_long_names_fit_into_the_text);
+	tcase_add_loop_test(t, the_tolerance_is_one_less_than_the_smallest_set_that_is_refused, 0,
+		ARRAY_SIZE(networks));
+	tcase_add_test(t, nodes_lower_the_tolerance);
 	suite_add_tcase(suite, t);
 	return suite;
 }

@@ -1,0 +1,166 @@
+#include "config.h"
+#include "cluster/links.h"
+
+#include <errno.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "base/mem.h"
+#include "base/text.h"
+#include "cluster/cluster.h"
+#include "copy/replica.h"
+#include "core/roster.h"
+#include "etcd/health.h"
+#include "io/loop.h"
+#include "member/member.h"
+#include "member/reach.h"
+#include "model/keys.h"
+#include "wire/json.h"
+
+struct probe {
+	struct links *links;
+	struct reach *reach;
+	struct etcd_cluster_call *call;
+	struct links_failure result;
+};
+
+struct links {
+	struct probe at[2 * ETCD_RECORD_MEMBERS_MAX];
+	size_t n, pending;
+	struct loop_defer *end;
+};
+
+static void probe_end(struct probe *p, const char *error)
+{
+	if (error)
+		err_set(&p->result.error, 0, "%s", error);
+	if (--p->links->pending == 0)
+		loop_defer_schedule(p->links->end);
+}
+
+static void probe_on_reached(int rc, const char *why, const char *host UNUSED, int port, void *arg)
+{
+	struct probe *p = arg;
+
+	p->result.port = port;
+	probe_end(p, rc < 0 ? why : NULL);
+}
+
+static void probe_on_status(const struct etcd_cluster_result *result, void *arg)
+{
+	struct probe *p = arg;
+
+	p->call = NULL;
+	probe_end(p, result->outcome == ETCD_OK ? NULL : result->text);
+}
+
+/* client: it asks for the status. NULL: it only connects. */
+static void links_add(
+	struct links *l, struct loop *loop, struct etcd *client, const char *host, const char *url)
+{
+	const struct etcd_cluster_request request = {
+		.kind = ETCD_CLUSTER_STATUS, .at = url, .timeout = REACH_TIMEOUT};
+	const char *address = text_after(url, "https://");
+	struct probe *p = &l->at[l->n];
+
+	if (!address || !etcd_health_may_ask(url, true))
+		return;
+	l->pending = ++l->n;
+	p->links = l;
+	snprintf(p->result.member, sizeof(p->result.member), "%s", host);
+	if (client)
+		p->call = etcd_cluster_ask(client, &request, probe_on_status, p);
+	else
+		p->reach = reach_new(loop, &address, 1, 1, probe_on_reached, p);
+}
+
+struct links *links_new(struct loop *loop, struct member *member, const struct cluster *cluster,
+	bool thorough, void (*done)(void *arg), void *arg)
+{
+	struct links *l = xcalloc(1, sizeof(*l));
+
+	l->end = loop_defer_new(loop, done, arg);
+	for (size_t i = 0; cluster && i < cluster_members(cluster)->n; i++) {
+		const struct etcd_record_member *m = &cluster_members(cluster)->at[i];
+		const struct roster_member *host = roster_find(member_roster(member), m->host);
+
+		if (!*m->client || !host || !host->is_active ||
+			text_eq(m->host, member_name(member)))
+			continue;
+		if (cluster_etcd_runs(cluster))
+			links_add(l, loop, NULL, m->host, m->peer);
+		if (!m->learner && (thorough || cluster_etcd_runs(cluster)))
+			links_add(
+				l, loop, thorough ? member_etcd(member) : NULL, m->host, m->client);
+	}
+	if (!l->n)
+		loop_defer_schedule(l->end);
+	return l;
+}
+
+void links_free(struct links *l)
+{
+	if (!l)
+		return;
+	for (size_t i = 0; i < l->n; i++) {
+		reach_free(l->at[i].reach);
+		etcd_cluster_cancel(l->at[i].call);
+	}
+	loop_defer_free(l->end);
+	free(l);
+}
+
+const struct links_failure *links_failure(const struct links *l, size_t index)
+{
+	for (size_t i = 0; i < l->n; i++) {
+		if (*l->at[i].result.error.text && index-- == 0)
+			return &l->at[i].result;
+	}
+	return NULL;
+}
+
+char *links_unreached(const struct links *l)
+{
+	const struct links_failure *failure;
+	char *names = NULL;
+
+	for (size_t i = 0; (failure = links_failure(l, i)); i++)
+		stopping_add_name(&names, failure->member);
+	return names;
+}
+
+static void links_on_shared(const struct store_kv *kv, void *arg)
+{
+	size_t folder = strlen(KEY_STATUS);
+	CLEANUP(freep) char *name = xstrndup(kv->key + folder, kv->key_len - folder);
+	CLEANUP(json_freep) json *record = NULL;
+
+	if (json_parse(kv->value, kv->value_len, &record, NULL) == 0)
+		stopping_set_unreached(arg, name, json_text(json_at(record, "unreached")));
+}
+
+void links_read(struct member *member, struct stopping_etcd *etcd)
+{
+	replica_each_below(member_replica(member), KEY_STATUS, links_on_shared, etcd);
+}
+
+int links_check(struct member *member, const struct etcd_members_record *members,
+	const char *server, struct err *err)
+{
+	struct stopping_etcd etcd = {.n = members->n};
+
+	for (size_t i = 0; i < etcd.n; i++) {
+		const char *name = members->at[i].host;
+		const struct roster_member *host = roster_find(member_roster(member), name);
+
+		snprintf(etcd.at[i].name, sizeof(etcd.at[i].name), "%s", name);
+		etcd.at[i].learner = members->at[i].learner;
+		etcd.at[i].stops = text_eq(name, server);
+		etcd.at[i].state = host && host->is_active ? STOPPING_WORKS : STOPPING_OFFLINE;
+	}
+	links_read(member, &etcd);
+	if (!stopping_has_voter(&etcd) || stopping_check_links(&etcd, err) == 0)
+		return 0;
+	return err_wrap(
+		err, -EBUSY, "quorum would be lost without %s until the network is fixed", server);
+}
