@@ -113,3 +113,153 @@ tests:
             exp_annotations:
               summary: Half of all changes take longer than 2.5 s
               description: Check the disks of etcd and the network between its members.
+
+  - name: three planned reboots of ten minutes
+    interval: 1m
+    input_series:
+      - {series: 'up{job="collective", instance="a"}', values: 1x60}
+      - {series: 'collective_quorum{job="collective", instance="a"}', values: 1x60}
+      - {series: 'up{job="collective", instance="c"}', values: 1x4 0x9 1x4 0x9 1x4 0x9 1x15}
+      - {series: 'collective_info{job="collective", instance="c", name="mgt3"}', values: 1x4 stale _x9 1x4 stale _x9 1x4 stale _x9 1x15}
+      - {series: 'collective_member_draining{job="collective", instance="a", member="mgt3"}', values: 0x60}
+      - {series: 'collective_member_shut_down{job="collective", instance="a", member="mgt3"}', values: 0x4 1x9 0x4 1x9 0x4 1x9 0x15}
+      - {series: 'collective_member_active{job="collective", instance="a", member="mgt3"}', values: 1x4 0x9 1x4 0x9 1x4 0x9 1x15}
+      - {series: 'collective_member_recent_failures{job="collective", instance="a", member="mgt3"}', values: 0x60}
+      - {series: 'collective_finding{job="collective", instance="a", id="offline", member="mgt3", level="warning", silenced="false"}', values: _x5 1x9 stale _x4 1x9 stale _x4 1x9 stale}
+      - {series: 'collective_finding{job="collective", instance="a", id="no_other_candidate", member="mgt1", level="warning", silenced="false"}', values: _x5 1x9 stale}
+      - {series: 'collective_finding{job="collective", instance="a", id="etcd", level="warning", silenced="false"}', values: _x5 1x9 stale}
+    promql_expr_test:
+      - expr: group by (alertname) (max_over_time(ALERTS{alertstate="firing"}[2h]))
+        eval_time: 60m
+        exp_samples: []
+
+  - name: a drain that is forgotten
+    interval: 1m
+    input_series:
+      - {series: 'up{job="collective", instance="a"}', values: 1x60}
+      - {series: 'collective_quorum{job="collective", instance="a"}', values: 1x60}
+      - {series: 'collective_member_draining{job="collective", instance="a", member="mgt3"}', values: 0x4 1x55}
+      - {series: 'collective_member_shut_down{job="collective", instance="a", member="mgt3"}', values: 0x60}
+      - {series: 'collective_finding{job="collective", instance="a", id="draining", member="mgt3", level="warning", silenced="false"}', values: _x5 1x55}
+    promql_expr_test:
+      - expr: group by (alertname) (max_over_time(ALERTS{alertstate="firing"}[2h]))
+        eval_time: 35m
+        exp_samples: []
+      - expr: group by (alertname) (max_over_time(ALERTS{alertstate="firing"}[2h]))
+        eval_time: 45m
+        exp_samples:
+          - {labels: '{alertname="CollectiveDegraded"}', value: 1}
+
+  - name: a server that does not return from its reboot
+    interval: 1m
+    input_series:
+      - {series: 'up{job="collective", instance="a"}', values: 1x60}
+      - {series: 'collective_quorum{job="collective", instance="a"}', values: 1x60}
+      - {series: 'up{job="collective", instance="c"}', values: 1x4 0x55}
+      - {series: 'collective_info{job="collective", instance="c", name="mgt3"}', values: 1x4 stale}
+      - {series: 'collective_member_draining{job="collective", instance="a", member="mgt3"}', values: 0x60}
+      - {series: 'collective_member_shut_down{job="collective", instance="a", member="mgt3"}', values: 0x4 1x55}
+      - {series: 'collective_finding{job="collective", instance="a", id="offline", member="mgt3", level="warning", silenced="false"}', values: _x5 1x55}
+    promql_expr_test:
+      - expr: group by (alertname) (max_over_time(ALERTS{alertstate="firing"}[2h]))
+        eval_time: 33m
+        exp_samples: []
+      - expr: group by (alertname) (max_over_time(ALERTS{alertstate="firing"}[2h]))
+        eval_time: 45m
+        exp_samples:
+          - {labels: '{alertname="CollectiveAgentDown"}', value: 1}
+          - {labels: '{alertname="CollectiveDegraded"}', value: 1}
+
+  - name: maintenance hides no other member and nothing critical
+    interval: 1m
+    input_series:
+      - {series: 'up{job="collective", instance="a"}', values: 1x60}
+      - {series: 'collective_quorum{job="collective", instance="a"}', values: 1x60}
+      - {series: 'collective_member_draining{job="collective", instance="a", member="mgt3"}', values: 0x4 1x20}
+      - {series: 'collective_finding{job="collective", instance="a", id="offline", member="mgt2", level="warning", silenced="false"}', values: _x5 1x20}
+      - {series: 'collective_finding{job="collective", instance="a", id="orphaned", level="critical", silenced="false"}', values: _x5 1x20}
+    promql_expr_test:
+      - expr: group by (alertname) (max_over_time(ALERTS{alertstate="firing"}[2h]))
+        eval_time: 15m
+        exp_samples:
+          - {labels: '{alertname="CollectiveCritical"}', value: 1}
+          - {labels: '{alertname="CollectiveDegraded"}', value: 1}
+
+  - name: a rolling upgrade that is not finished
+    interval: 1m
+    input_series:
+      - {series: 'up{job="collective", instance="a"}', values: 1x60}
+      - {series: 'collective_quorum{job="collective", instance="a"}', values: 1x60}
+      - {series: 'collective_finding{job="collective", instance="a", id="versions", level="warning", silenced="false"}', values: _x5 1x55}
+    promql_expr_test:
+      - expr: group by (alertname) (max_over_time(ALERTS{alertstate="firing"}[2h]))
+        eval_time: 35m
+        exp_samples: []
+      - expr: group by (alertname) (max_over_time(ALERTS{alertstate="firing"}[2h]))
+        eval_time: 45m
+        exp_samples:
+          - {labels: '{alertname="CollectiveDegraded"}', value: 1}
+
+  - name: a member fails for one minute in three
+    interval: 1m
+    input_series:
+      - {series: 'up{job="collective", instance="a"}', values: 1x60}
+      - {series: 'collective_quorum{job="collective", instance="a"}', values: 1x60}
+      - {series: 'collective_member_recent_failures{job="collective", instance="a", member="mgt3"}', values: 0x1 1x2 2x2 3x2}
+    promql_expr_test:
+      - expr: group by (alertname) (max_over_time(ALERTS{alertstate="firing"}[2h]))
+        eval_time: 7m
+        exp_samples: []
+      - expr: group by (alertname) (max_over_time(ALERTS{alertstate="firing"}[2h]))
+        eval_time: 9m
+        exp_samples:
+          - {labels: '{alertname="CollectiveMemberFlapping"}', value: 1}
+
+  - name: a server keeps rebooting in order
+    interval: 1m
+    input_series:
+      - {series: 'up{job="collective", instance="a"}', values: 1x60}
+      - {series: 'collective_quorum{job="collective", instance="a"}', values: 1x60}
+      - {series: 'up{job="collective", instance="c"}', values: 1 1 0 1 1 0 1 1 0 1 1 0 1 1 0 1 1 0}
+      - {series: 'collective_info{job="collective", instance="c", name="mgt3"}', values: 1 1 stale 1 1 stale 1 1 stale 1 1 stale 1 1 stale 1 1 stale}
+      - {series: 'collective_member_active{job="collective", instance="a", member="mgt3"}', values: 1 1 0 1 1 0 1 1 0 1 1 0 1 1 0 1 1 0}
+      - {series: 'collective_member_draining{job="collective", instance="a", member="mgt3"}', values: 0x18}
+      - {series: 'collective_member_shut_down{job="collective", instance="a", member="mgt3"}', values: 0 0 1 0 0 1 0 0 1 0 0 1 0 0 1 0 0 1}
+    promql_expr_test:
+      - expr: group by (alertname) (max_over_time(ALERTS{alertstate="firing"}[2h]))
+        eval_time: 12m
+        exp_samples: []
+      - expr: group by (alertname) (max_over_time(ALERTS{alertstate="firing"}[2h]))
+        eval_time: 17m
+        exp_samples:
+          - {labels: '{alertname="CollectiveMemberFlapping"}', value: 1}
+
+  - name: quorum comes and goes
+    interval: 1m
+    input_series:
+      - {series: 'up{job="collective", instance="a"}', values: 1x20}
+      - {series: 'collective_quorum{job="collective", instance="a"}', values: 1x20}
+      - {series: 'collective_quorum{job="collective", instance="c"}', values: 1 1 0 1 1 0 1 1 0 1 1 0 1 1 0 1 1 0}
+    promql_expr_test:
+      - expr: group by (alertname) (max_over_time(ALERTS{alertstate="firing"}[2h]))
+        eval_time: 12m
+        exp_samples: []
+      - expr: group by (alertname) (max_over_time(ALERTS{alertstate="firing"}[2h]))
+        eval_time: 17m
+        exp_samples:
+          - {labels: '{alertname="CollectiveAgentFlapping"}', value: 1}
+
+  - name: a warning comes and goes
+    interval: 1m
+    input_series:
+      - {series: 'up{job="collective", instance="a"}', values: 1x60}
+      - {series: 'collective_quorum{job="collective", instance="a"}', values: 1x60}
+      - {series: 'collective_finding{job="collective", instance="a", id="member_port", member="mgt2", level="warning", silenced="false"}', values: 1 1 stale _ 1 1 stale _ 1 1 stale _ 1 1 stale _ 1 1 stale _ 1 1 stale _}
+    promql_expr_test:
+      - expr: group by (alertname) (max_over_time(ALERTS{alertstate="firing"}[2h]))
+        eval_time: 12m
+        exp_samples: []
+      - expr: group by (alertname) (max_over_time(ALERTS{alertstate="firing"}[2h]))
+        eval_time: 22m
+        exp_samples:
+          - {labels: '{alertname="CollectiveRecurringFinding"}', value: 1}

@@ -25,7 +25,8 @@
 /* All that members write; what is left out are the keys that a transfer leaves out. */
 static const char *const folders[] = {KEY_CHANGES, KEY_COLLECTIVE, KEY_DRAINS, KEY_EDITS,
 	KEY_GROUPS, KEY_HISTORY, KEY_MASTERKEYS, KEY_MEMBERS, KEY_NODEINDEX, KEY_NODES, KEY_PAUSE,
-	KEY_REBALANCE, KEY_REKEY, KEY_REMOVALS, KEY_USERGROUPS, KEY_USERS, KEY_UUID, KEY_WRITES};
+	KEY_PRESENCE, KEY_REBALANCE, KEY_REKEY, KEY_REMOVALS, KEY_USERGROUPS, KEY_USERS, KEY_UUID,
+	KEY_WRITES};
 
 struct migration_fence {
 	struct migration_fence_config config;

@@ -18,10 +18,13 @@
 #include "base/list.h"
 #include "base/mem.h"
 #include "io/loop.h"
+#include "io/net.h"
 
 #define BACKLOG	    128
 #define ACCEPTS_MAX 10 /* in one round of the loop */
 #define TICK	    USEC_PER_SEC
+/* HAProxy checks with OPTIONS by default. */
+#define READING (EVHTTP_REQ_GET | EVHTTP_REQ_HEAD | EVHTTP_REQ_OPTIONS)
 
 struct httpd {
 	struct loop *loop;
@@ -60,7 +63,7 @@ static void client_send(struct client *client, const struct httpd_answer *answer
 	evhttp_add_header(headers, "Content-Security-Policy", answer->policy);
 	evhttp_add_header(headers, "X-Content-Type-Options", "nosniff");
 	evhttp_add_header(headers, "Cache-Control", "no-store");
-	evhttp_add_header(headers, "Allow", "GET, HEAD");
+	evhttp_add_header(headers, "Allow", "GET, HEAD, OPTIONS");
 	evhttp_add_header(headers, "Connection", "close");
 	/* libevent would send a body for HEAD, too */
 	if (evhttp_request_get_command(request) != EVHTTP_REQ_HEAD &&
@@ -84,14 +87,14 @@ static void client_on_answer(void *arg)
 	int rc;
 
 	loop_doing(httpd->loop, "an HTTP request");
-	if (evhttp_request_get_command(client->request) & (EVHTTP_REQ_GET | EVHTTP_REQ_HEAD)) {
+	if (evhttp_request_get_command(client->request) & READING) {
 		const char *path =
 			evhttp_uri_get_path(evhttp_request_get_evhttp_uri(client->request));
 
 		rc = httpd->fn(path && *path ? path : "/", &answer, httpd->arg);
 	} else {
 		answer.status = HTTP_BADMETHOD;
-		rc = buf_str(&answer.body, "only GET and HEAD are allowed\n");
+		rc = buf_str(&answer.body, "only GET, HEAD and OPTIONS are allowed\n");
 	}
 	if (rc < 0) {
 		buf_done(&answer.body);
@@ -214,17 +217,19 @@ int httpd_new(struct httpd **ret, struct loop *loop, const char *where, httpd_an
 	void *arg, struct err *err)
 {
 	struct sockaddr_storage address;
-	int len = sizeof(address);
+	int fd, len = sizeof(address);
 	struct evconnlistener *listener;
 	struct httpd *httpd;
 
 	if (evutil_parse_sockaddr_port(where, (struct sockaddr *)&address, &len) < 0)
 		return err_set(err, -EINVAL, "not an IP address with a port");
-	listener = evconnlistener_new_bind(loop_base(loop), NULL, NULL,
-		LEV_OPT_CLOSE_ON_FREE | LEV_OPT_CLOSE_ON_EXEC | LEV_OPT_REUSEABLE, BACKLOG,
-		(struct sockaddr *)&address, len);
+	fd = net_tcp_socket(&address, (socklen_t)len);
+	if (fd < 0)
+		return err_set(err, fd, "%s", strerror(-fd));
+	listener = evconnlistener_new(loop_base(loop), NULL, NULL,
+		LEV_OPT_CLOSE_ON_FREE | LEV_OPT_CLOSE_ON_EXEC, BACKLOG, fd);
 	if (!listener)
-		return err_set(err, -errno, "%s", strerror(errno));
+		abort();
 	httpd = xcalloc(1, sizeof(*httpd));
 	*httpd = (struct httpd){.loop = loop, .listener = listener, .fn = fn, .arg = arg};
 	list_init(&httpd->accepted);
@@ -239,9 +244,8 @@ int httpd_new(struct httpd **ret, struct loop *loop, const char *where, httpd_an
 	evhttp_set_max_headers_size(httpd->http, HTTPD_HEADER_MAX);
 	evhttp_set_max_body_size(httpd->http, HTTPD_BODY_MAX);
 	/* for the others evhttp would answer 501, which reads like a fault of the server */
-	evhttp_set_allowed_methods(httpd->http, EVHTTP_REQ_GET | EVHTTP_REQ_HEAD | EVHTTP_REQ_POST |
-							EVHTTP_REQ_PUT | EVHTTP_REQ_DELETE |
-							EVHTTP_REQ_OPTIONS | EVHTTP_REQ_PATCH);
+	evhttp_set_allowed_methods(httpd->http,
+		READING | EVHTTP_REQ_POST | EVHTTP_REQ_PUT | EVHTTP_REQ_DELETE | EVHTTP_REQ_PATCH);
 	evhttp_set_bevcb(httpd->http, httpd_on_accept, httpd);
 	evhttp_set_gencb(httpd->http, httpd_on_request, httpd);
 	*ret = httpd;

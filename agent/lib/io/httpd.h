@@ -1,5 +1,6 @@
 /*
- * struct httpd: a read-only HTTP server on libevent's evhttp. It answers GET and HEAD, one request for each connection.
+ * struct httpd: a read-only HTTP server on libevent's evhttp. It answers GET, HEAD, and OPTIONS like GET; one request
+ * for each connection.
  *
  * Clients can't hold up the agent or each other:
  *  - Answers are made at the loop's low priority.

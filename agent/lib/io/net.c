@@ -337,28 +337,38 @@ static int tcp_address(struct sockaddr_storage *ret, socklen_t *ret_len, const c
 	return 0;
 }
 
+int net_tcp_socket(const struct sockaddr_storage *where, socklen_t len)
+{
+	const int on = 1, off = 0;
+	int rc, fd = socket(where->ss_family, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
+
+	if (fd < 0)
+		return -errno;
+	/* accepted connections inherit TCP_NODELAY */
+	if (setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &on, sizeof(on)) == 0 &&
+		setsockopt(fd, IPPROTO_TCP, TCP_NODELAY, &on, sizeof(on)) == 0 &&
+		(where->ss_family != AF_INET6 ||
+			setsockopt(fd, IPPROTO_IPV6, IPV6_V6ONLY, &off, sizeof(off)) == 0) &&
+		bind(fd, (const struct sockaddr *)where, len) == 0 && listen(fd, BACKLOG) == 0)
+		return fd;
+	rc = -errno;
+	close(fd);
+	return rc;
+}
+
 static int tcp_bind(
 	struct net_listener *l, const char *address, int port, int family, struct err *err)
 {
 	struct sockaddr_storage where = {0};
-	const int on = 1, off = 0;
 	socklen_t len = 0;
 	int rc = tcp_address(&where, &len, address, port, family, err);
 
 	if (rc < 0)
 		return rc;
-	l->fd = socket(where.ss_family, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
-	if (l->fd < 0)
-		return -errno;
-	/* accepted connections inherit TCP_NODELAY */
-	if (setsockopt(l->fd, SOL_SOCKET, SO_REUSEADDR, &on, sizeof(on)) < 0 ||
-		setsockopt(l->fd, IPPROTO_TCP, TCP_NODELAY, &on, sizeof(on)) < 0)
-		return -errno;
-	if (where.ss_family == AF_INET6 &&
-		setsockopt(l->fd, IPPROTO_IPV6, IPV6_V6ONLY, address ? &on : &off, sizeof(on)) < 0)
-		return -errno;
-	if (bind(l->fd, (struct sockaddr *)&where, len) < 0 || listen(l->fd, BACKLOG) < 0)
-		return -errno;
+	rc = net_tcp_socket(&where, len);
+	if (rc < 0)
+		return rc;
+	l->fd = rc;
 	l->port = net_own_port(l->fd);
 	return 0;
 }
@@ -373,12 +383,8 @@ int net_listen_tcp(struct net_listener **ret, struct loop *loop, const char *add
 	if (address && !*address)
 		address = NULL;
 	rc = tcp_bind(l, address, port, address ? AF_UNSPEC : AF_INET6, &own);
-	if (rc < 0 && !address && (rc == -EAFNOSUPPORT || rc == -EADDRNOTAVAIL)) {
-		if (l->fd >= 0)
-			close(l->fd);
-		l->fd = -1;
+	if (rc < 0 && !address && (rc == -EAFNOSUPPORT || rc == -EADDRNOTAVAIL))
 		rc = tcp_bind(l, NULL, port, AF_INET, &own);
-	}
 	if (rc < 0 && *own.text)
 		return err_set(err, rc, "%s", own.text);
 	if (rc < 0)

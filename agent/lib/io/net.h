@@ -5,6 +5,7 @@
 #define IO_NET_H
 
 #include <stdbool.h>
+#include <sys/socket.h>
 #include <sys/types.h>
 
 #include "base/err.h"
@@ -27,6 +28,8 @@ typedef void net_accept_fn(int fd, const char *peer, void *arg);
  * spinning. */
 int net_listen_tcp(struct net_listener **ret, struct loop *loop, const char *address, int port,
 	net_accept_fn *fn, void *arg, struct err *err) MUST_CHECK;
+/* Returns a listening socket, or a negative errno. :: includes IPv4, whatever net.ipv6.bindv6only says. */
+int net_tcp_socket(const struct sockaddr_storage *where, socklen_t len) MUST_CHECK;
 /* Replaces a stale socket file. -EADDRINUSE ("already running"): another agent serves the path.
  * -EBUSY: another program does, which a connection attempt finds out. The socket gets its final mode and group (gid
  * -1: unchanged) before anybody can connect; a missing folder is created with mode 0755.

@@ -32,6 +32,7 @@
 #define KEY_CHANGES   "changes/"
 #define KEY_REMOVALS  "removals/"
 #define KEY_EDITS     "edits/"
+#define KEY_PRESENCE  "presence/"
 
 #define KEY_REKEY	  "rekey/"
 #define KEY_REKEY_STATE	  KEY_REKEY "state"

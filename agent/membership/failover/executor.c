@@ -45,7 +45,7 @@
 #define SUMMARY_SHARE  20
 /* How long one turn of the loop may take. */
 #define SLICE (4 * USEC_PER_MSEC)
-/* How many entries of history one transaction may remove, and the delay after a failure. */
+/* How many entries of history one transaction may add or remove, and the delay after a failure. */
 #define PRUNE_MAX 100
 #define TRY_AGAIN (2 * USEC_PER_SEC)
 
@@ -188,7 +188,7 @@ static void executor_send_batch(struct failover_executor *ex, const struct failo
 	writer_slot_commit(slot->slot, txn, executor_on_batch, slot);
 }
 
-/* ---- shortening history ---- */
+/* ---- upkeep of the history: old entries, and members that went or returned ---- */
 
 static void executor_on_pruned(const struct etcd_result *result, void *arg)
 {
@@ -196,10 +196,13 @@ static void executor_on_pruned(const struct etcd_result *result, void *arg)
 	bool done = result->outcome == ETCD_OK;
 
 	ex->prune_call = NULL;
+	loop_timer_after(ex->timer, 0);
 	ex->pruned = done ? result->reply->header.revision : 0;
 	ex->prune_at = usec_add(loop_now(ex->env->loop), done ? 0 : TRY_AGAIN);
 	if (done)
 		member_expect(ex->env->member, ex->pruned);
+	else
+		ex->presence_changes = 0;
 }
 
 static void executor_prune(struct failover_executor *ex, const struct failover_view *view)
@@ -208,14 +211,19 @@ static void executor_prune(struct failover_executor *ex, const struct failover_v
 	const char *prefix = member_prefix(ex->env->member);
 	const char *writer = view->acting ? NULL : ex->env->identity->name;
 	CLEANUP(etcd_txn_freep) struct etcd_txn *txn = NULL;
+	size_t n = 0;
 
 	if (ex->prune_call || !view->live || view->revision < ex->pruned ||
-		loop_now(ex->env->loop) < ex->prune_at ||
-		!history_overflows(ex->env->history, writer))
+		loop_now(ex->env->loop) < ex->prune_at)
 		return;
 	txn = etcd_txn_new();
-	if (txn_fence(txn, ex->env->member, writer ? FENCE_MEMBER : FENCE_LEADER).may_write &&
-		history_prune(ex->env->history, writer, txn, prefix, PRUNE_MAX) > 0)
+	if (view->acting)
+		n = failover_executor_put_presence(ex, txn, PRUNE_MAX);
+	else
+		ex->presence_changes = 0;
+	if (history_overflows(ex->env->history, writer))
+		n += history_prune(ex->env->history, writer, txn, prefix, PRUNE_MAX - n);
+	if (n && txn_fence(txn, ex->env->member, writer ? FENCE_MEMBER : FENCE_LEADER).may_write)
 		ex->prune_call = etcd_commit(
 			member_etcd(ex->env->member), txn, &options, executor_on_pruned, ex);
 }

@@ -1,6 +1,6 @@
 /*
  * The reason of a failover for the history. The planner only knows that a manager is not active; earlier entries say
- * whether an administrator has caused that.
+ * whether an administrator has caused that. Also the entries about members that went and returned.
  */
 #include "config.h"
 #include "failover/executor_private.h"
@@ -9,7 +9,12 @@
 #include "base/mem.h"
 #include "core/roster.h"
 #include "failover/env.h"
+#include "io/loop.h"
 #include "member/member.h"
+#include "record/orders.h"
+
+/* A member that this agent has never seen active may be joining or starting; after this time it counts as offline. */
+#define UNSEEN_MAX (60 * USEC_PER_SEC)
 
 enum absence { ABSENCE_DELETED, ABSENCE_RESCUE, ABSENCE_SHUTDOWN, ABSENCE_OTHER };
 
@@ -114,4 +119,62 @@ char *failover_executor_why_gone(const struct failover_env *env, const struct ex
 		rc = buf_printf(&b, "; the nodes were assigned when %s", restore);
 	}
 	return xstrdup(rc < 0 ? "several members" : buf_cstr(&b));
+}
+
+const char *failover_executor_planned(const struct failover_env *env, const struct roster_member *m)
+{
+	if (history_shutdown(env->history, m))
+		return "it was shut down";
+	return orders_drain(env->orders, m->name) ? "its lease ended while it was drained" : NULL;
+}
+
+static void presence_put(
+	const struct failover_env *env, struct etcd_txn *txn, const struct roster_member *m)
+{
+	const char *planned = m->is_active ? NULL : failover_executor_planned(env, m);
+	struct history_spec spec = {
+		.kind = HISTORY_RETURNED, .by = member_name(env->member), .member = m->name};
+	struct history_entry *entry;
+
+	if (!m->is_active) {
+		spec.kind = HISTORY_OFFLINE;
+		spec.reason = planned ? planned : "its lease ended";
+	}
+	entry = history_entry_new(&spec);
+	entry->planned = planned != NULL;
+	history_put(txn, member_prefix(env->member), entry);
+	history_release(entry);
+}
+
+/* It compares states, not events, so a new leader adds what the former one could not. */
+size_t failover_executor_put_presence(
+	struct failover_executor *ex, struct etcd_txn *txn, size_t max)
+{
+	const struct roster *roster = member_roster(ex->env->member);
+	const struct roster_member *list[ROSTER_MAX];
+	size_t n = 0, members;
+	bool undecided = false;
+
+	if (ex->presence_changes == roster_changes(roster))
+		return 0;
+	members = roster_list(roster, 0, NULL, list, ROSTER_MAX);
+	for (size_t i = 0; members > 1 && i < MIN(members, (size_t)ROSTER_MAX) && n < max; i++) {
+		const struct roster_member *m = list[i];
+		bool offline;
+		int64_t recorded = history_presence(ex->env->history, m->name, &offline);
+		/* it went and returned while nobody could record that */
+		bool missed = m->is_active && m->was_seen && recorded < m->active.create_rev;
+
+		if (m->is_active != offline && !missed)
+			continue;
+		if (!m->is_active && !m->was_seen &&
+			loop_now(ex->env->loop) - m->since < UNSEEN_MAX) {
+			undecided = true;
+			continue;
+		}
+		presence_put(ex->env, txn, m);
+		n++;
+	}
+	ex->presence_changes = undecided || n == max ? 0 : roster_changes(roster);
+	return n;
 }

@@ -60,6 +60,12 @@ char *failover_executor_why_gone(
 /* The servers of all former managers were shut down. */
 bool failover_executor_all_shut_down(
 	const struct failover_env *env, const struct executor_tally *tally);
+/* Why an administrator intended that this member is absent, as a reason for the history; NULL: nobody did. */
+const char *failover_executor_planned(
+	const struct failover_env *env, const struct roster_member *m);
+/* Adds at most max entries for members whose going or return the history lacks, and returns their number. */
+size_t failover_executor_put_presence(
+	struct failover_executor *executor, struct etcd_txn *txn, size_t max);
 
 struct executor_slot {
 	struct failover_executor *executor;
@@ -111,7 +117,8 @@ struct failover_executor {
 	/* the order to rebalance as this member wrote it last; the copy may not have it yet */
 	int64_t order_mod, order_left;
 	struct etcd_call *order_call;
-	/* shortening history */
+	/* shortening history, and adding to it who went and returned */
+	uint64_t presence_changes; /* roster_changes() when nothing was left to add; 0: unknown */
 	struct etcd_call *prune_call;
 	int64_t pruned;
 	usec_t prune_at;

@@ -209,6 +209,20 @@ static void print_member_field(struct printer *p)
 	}
 }
 
+static void print_member_failures(struct printer *p)
+{
+	const json *member, *failed;
+
+	json_foreach(member, p->facts->failures ? members(p) : NULL)
+	{
+		const char *name = string_of(member, "name");
+		unsigned n = 0;
+
+		json_foreach(failed, p->facts->failures) n += text_eq(json_text(failed), name);
+		sample(p, "", LABELS("member", name), n);
+	}
+}
+
 static void print_member_etcd(struct printer *p)
 {
 	const json *member;
@@ -305,6 +319,11 @@ static const struct metric metrics[] = {
 		.help = "1 if the member is active, 0 if it is offline."},
 	{"member_draining", "gauge", print_member_field, .field = "draining",
 		.help = "1 if the member is drained."},
+	{"member_shut_down", "gauge", print_member_field, .field = "shut_down",
+		.help = "1 if the member's server was shut down in order, and is not back."},
+	{"member_recent_failures", "gauge", print_member_failures,
+		.help = "Times in the last hour that the member went offline without shutdown or "
+			"drain."},
 	{"member_etcd_in_sync", "gauge", print_member_etcd,
 		.help = "1 if the member's built-in etcd is in sync, 0 if it is behind or down."},
 	{"member_nodes", "gauge", print_member_field, .field = "nodes",
@@ -315,7 +334,8 @@ static const struct metric metrics[] = {
 	{"findings", "gauge", print_findings, .help = "Findings that are not silenced, by level."},
 	{"finding", "gauge", print_each_finding, .help = "1 for each present finding."},
 	{"failovers_total", "counter", print_count, FACT(failovers.count),
-		.help = "Failovers that this member has carried out as the leader."},
+		.help = "Failovers that this member has carried out as the leader, without planned "
+			"ones."},
 	{"failover_duration_seconds", "histogram", print_histogram, FACT(failovers),
 		.help = "Time from the end of a member's lease until its nodes had new managers."},
 	{"moved_nodes_total", "counter", print_count, FACT(moved_nodes),

@@ -15,6 +15,8 @@
 #define METRICS_TYPE "text/plain; version=0.0.4; charset=utf-8"
 
 struct metrics_facts {
+	const json
+		*failures; /* the name of a member, for each time that it failed in the last hour */
 	const json *status;	   /* status_json() */
 	uint64_t serving, leading; /* 0 or 1 */
 	struct histogram failovers, writes, relays;

@@ -30,6 +30,7 @@
 #include "write/writer.h"
 
 #define RETRY	     (2 * USEC_PER_SEC)
+#define RECENT	     (3600 * USEC_PER_SEC)
 #define PAGE_HISTORY 30 /* entries */
 /* A cache that is behind for a moment, as after a broken watch, takes no server out of a load balancer. */
 #define CACHE_AGE_MAX (5 * USEC_PER_SEC)
@@ -114,12 +115,28 @@ static void add_member_facts(const struct member_parts *parts, struct metrics_fa
 	}
 }
 
+static json *recent_failures(const struct history *history)
+{
+	json *names = json_new_array();
+	const struct history_entry *e;
+	usec_t now = clock_wall();
+
+	list_foreach (e, history_list(history), link) {
+		/* the leader's clock may be ahead */
+		if (e->kind == HISTORY_OFFLINE && !e->planned && e->at > now - RECENT &&
+			e->at < now + RECENT)
+			json_add(names, json_new_str(e->member));
+	}
+	return names;
+}
+
 static int answer_metrics(const struct web *web, struct httpd_answer *answer)
 {
 	CLEANUP(json_freep) json *status = status_json(web->config.status);
 	const struct cert *certificate = web->config.rt->identity->facts;
 	struct metrics_facts facts = {
 		.status = status, .serving = !web_obstacle(web), .leading = web_leads(web)};
+	CLEANUP(json_freep) json *failures = NULL;
 	struct writer_status writes;
 
 	database_writes(web->config.database, &writes);
@@ -131,6 +148,8 @@ static int answer_metrics(const struct web *web, struct httpd_answer *answer)
 	}
 	if (web->config.parts->member)
 		add_member_facts(web->config.parts, &facts);
+	if (web->config.parts->history)
+		facts.failures = failures = recent_failures(web->config.parts->history);
 	answer->type = METRICS_TYPE;
 	return metrics_print(&facts, &answer->body);
 }
@@ -144,12 +163,13 @@ static int answer_page(const struct web *web, struct httpd_answer *answer)
 	return buf_str(&answer->body, (const char *)web_page_html);
 }
 
-static void remove_attributes(json *status)
+/* list: the name of an array of findings. */
+static void remove_attributes(json *status, const char *list)
 {
 	json *findings = json_new_array();
 	const json *finding;
 
-	json_foreach(finding, json_get(status, "findings"))
+	json_foreach(finding, json_get(status, list))
 	{
 		const char *text = json_text(json_get(finding, "text"));
 		json *copy = json_add(findings, json_clone(finding));
@@ -164,8 +184,8 @@ static void remove_attributes(json *status)
 		if (strncmp(json_text(json_get(status, "summary")), text, kept + 1) == 0)
 			json_replace_str(status, "summary", cut);
 	}
-	json_remove(status, "findings");
-	json_set(status, "findings", findings);
+	json_remove(status, list);
+	json_set(status, list, findings);
 }
 
 /* The reason of a failover may end like the finding `outage`: with a colon and confluent's error. */
@@ -197,7 +217,9 @@ static int answer_status(const struct web *web, struct httpd_answer *answer)
 {
 	CLEANUP(json_freep) json *status = status_json(web->config.status);
 
-	remove_attributes(status);
+	remove_attributes(status, "findings");
+	if (json_get(status, "merged"))
+		remove_attributes(status, "merged");
 	json_set(status, "history", public_history(web->config.parts->history));
 	/* the browser's clock may differ */
 	json_set_seconds(status, "now", clock_wall());

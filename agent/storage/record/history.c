@@ -21,7 +21,8 @@
 #include "io/clock.h"
 #include "model/keys.h"
 
-static const char *const folders[] = {KEY_HISTORY, KEY_CHANGES, KEY_REMOVALS, KEY_EDITS};
+static const char *const folders[] = {
+	KEY_HISTORY, KEY_CHANGES, KEY_REMOVALS, KEY_EDITS, KEY_PRESENCE};
 #define FOLDERS ARRAY_SIZE(folders)
 
 struct moved {
@@ -29,6 +30,8 @@ struct moved {
 	usec_t at;
 	int64_t revision;
 	int64_t shutdown; /* revision of its last entry of that kind */
+	int64_t presence; /* likewise, of HISTORY_OFFLINE or HISTORY_RETURNED */
+	bool offline;
 };
 
 struct history {
@@ -210,22 +213,27 @@ static struct moved *history_add_moved(struct history *h, const char *name)
 	return &h->moved[i];
 }
 
-static void history_note_shutdown(struct history *h, const struct history_entry *e)
+static void history_note_member(struct history *h, const struct history_entry *e)
 {
 	struct moved *moved = history_find_moved(h, e->member);
 
 	if (!moved && name_valid(e->member))
 		moved = history_add_moved(h, e->member);
-	if (moved)
+	if (moved && e->kind == HISTORY_SHUTDOWN) {
 		moved->shutdown = MAX(moved->shutdown, e->revision);
-	h->shutdown_changes++;
+		h->shutdown_changes++;
+	} else if (moved && e->revision >= moved->presence) {
+		moved->presence = e->revision;
+		moved->offline = e->kind == HISTORY_OFFLINE;
+	}
 }
 
 /* at: when the moves happened; 0: the entry was noted before, and only its revision may have changed. */
 static void history_note_moved(struct history *h, const struct history_entry *e, usec_t at)
 {
-	if (e->kind == HISTORY_SHUTDOWN)
-		history_note_shutdown(h, e);
+	if (e->kind == HISTORY_SHUTDOWN || e->kind == HISTORY_OFFLINE ||
+		e->kind == HISTORY_RETURNED)
+		history_note_member(h, e);
 	for (size_t i = 0; e->kind == HISTORY_FAILOVER && !e->planned && i < e->n_counts; i++) {
 		const char *name = e->counts[i].from;
 		struct moved *moved = history_find_moved(h, name);
@@ -255,6 +263,14 @@ int64_t history_shutdown(const struct history *h, const struct roster_member *m)
 	return moved && registered && moved->shutdown > registered ? moved->shutdown : 0;
 }
 
+int64_t history_presence(const struct history *h, const char *member, bool *ret_offline)
+{
+	const struct moved *moved = history_find_moved(h, member);
+
+	*ret_offline = moved && moved->presence && moved->offline;
+	return moved ? moved->presence : 0;
+}
+
 uint64_t history_shutdown_changes(const struct history *h)
 {
 	return h->shutdown_changes;
@@ -278,7 +294,7 @@ void history_begin(struct history *h)
 		h->at[i]->listed = false;
 	/* a new etcd cluster may have lower revisions */
 	for (size_t i = 0; i < h->n_moved; i++)
-		h->moved[i].revision = h->moved[i].shutdown = 0;
+		h->moved[i].revision = h->moved[i].shutdown = h->moved[i].presence = 0;
 }
 
 void history_end(struct history *h)

@@ -4,7 +4,8 @@
  *
  * A key is FOLDER/<time>-<seq>: the UTC time as 20261122T075036.123456Z, and a part that no other
  * writer uses. The kind decides the folder: history/ has leaders, moves and orders, removals/ the
- * removals of nodes, edits/ what commands have changed in the database, and changes/ the rest. A release
+ * removals of nodes, edits/ what commands have changed in the database, presence/ when members went
+ * and returned, and changes/ the rest. A release
  * warns of unknown kinds in the folders that it knows, and ignores the other folders. Each folder keeps its latest HISTORY_MAX entries, so many entries of one
  * do not displace those of another. Entries are shown in the order of their revisions, because
  * clocks differ.
@@ -66,13 +67,15 @@ enum history_kind {
 	HISTORY_RESTORED,
 	HISTORY_ASSIGNED,
 	HISTORY_SHUTDOWN, /* written by the member itself, before it goes */
-	HISTORY_REMOVED,  /* nodes */
-	HISTORY_CHANGED,  /* nodes, groups or accounts, by one command */
+	HISTORY_OFFLINE,  /* written by the leader, like the next */
+	HISTORY_RETURNED,
+	HISTORY_REMOVED, /* nodes */
+	HISTORY_CHANGED, /* nodes, groups or accounts, by one command */
 };
 #define HISTORY_KINDS (HISTORY_CHANGED + 1)
 /* The name in etcd and in replies: "leader", "failover", "drain-ordered", … */
 const char *history_kind_name(enum history_kind kind);
-/* KEY_HISTORY, KEY_CHANGES, KEY_REMOVALS or KEY_EDITS. */
+/* KEY_HISTORY, KEY_CHANGES, KEY_REMOVALS, KEY_EDITS or KEY_PRESENCE. */
 const char *history_kind_folder(enum history_kind kind);
 
 /* The lists of HISTORY_CHANGED, with commas between their items. The item "..." stands for those that do not fit. */
@@ -115,8 +118,10 @@ struct history_entry {
 	struct history_entry *
 		with; /* of a removal that is to be written: its HISTORY_CHANGED, held; NULL: none */
 	int64_t began; /* of a restore: it has written nothing up to this revision */
-	bool planned; /* of a failover: all former managers were shut down, so no hold-down begins */
-	bool listed;  /* since history_begin() */
+	/* Of a failover: all former managers were shut down, so no hold-down begins. Of HISTORY_OFFLINE: the member was shut
+	 * down or drained. */
+	bool planned;
+	bool listed;	/* since history_begin() */
 	unsigned users; /* the history, and each history_hold() */
 };
 
@@ -148,6 +153,8 @@ usec_t history_moved_at(const struct history *history, const char *member, int64
 int64_t history_shutdown(const struct history *history, const struct roster_member *member);
 /* Grows whenever history_shutdown() may return something else for a member that has not changed. */
 uint64_t history_shutdown_changes(const struct history *history);
+/* The revision of the last entry about this member's going or return; 0: none. *ret_offline: it is about its going. */
+int64_t history_presence(const struct history *history, const char *member, bool *ret_offline);
 /* The latest entry of a kind; NULL: none. */
 const struct history_entry *history_last(const struct history *history, enum history_kind kind);
 /* The latest entry of a kind about this member; NULL: none. */

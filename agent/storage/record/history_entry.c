@@ -47,6 +47,8 @@ static const struct {
 	[HISTORY_RESTORED] = {"restored", KEY_CHANGES},
 	[HISTORY_ASSIGNED] = {"assigned", KEY_CHANGES},
 	[HISTORY_SHUTDOWN] = {"shutdown", KEY_CHANGES},
+	[HISTORY_OFFLINE] = {"offline", KEY_PRESENCE},
+	[HISTORY_RETURNED] = {"returned", KEY_PRESENCE},
 	[HISTORY_REMOVED] = {"removed", KEY_REMOVALS},
 	[HISTORY_CHANGED] = {"changed", KEY_EDITS},
 };

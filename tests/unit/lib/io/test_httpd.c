@@ -118,6 +118,8 @@ START_TEST(get_has_a_body_and_head_only_its_length)
 	ck_assert_ptr_nonnull(
 		strstr(answer_on(client("HEAD /a HTTP/1.0\r\n\r\n")), "Content-Length: 7\r\n"));
 	ck_assert_str_eq(body(), "");
+	ck_assert(text_starts(answer_on(client("OPTIONS /a HTTP/1.0\r\n\r\n")), "HTTP/1.0 200"));
+	ck_assert_str_eq(body(), "path /a");
 }
 END_TEST
 
