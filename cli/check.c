@@ -120,7 +120,7 @@ static void print_answer(FILE *out, const json *answer)
 	}
 	if (json_count(json_at(answer, "findings")))
 		fputc('\n', out);
-	json_foreach(it, json_at(answer, "findings"))
+	json_foreach(it, json_at(answer, json_at(answer, "merged") ? "merged" : "findings"))
 	{
 		output_line(out, "%-8s  %s. %s [%s]",
 			answer_flag(it, "silenced") ? "silenced" : answer_text(it, "level"),

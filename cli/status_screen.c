@@ -21,7 +21,7 @@
 
 enum { MEMBER, ADDRESS, STATE, ETCD, NODES, CONFLUENT, RELEASE, COLUMNS };
 /* Members are left out from the last of these. */
-enum rank { RANK_FAILED, RANK_UNUSUAL, RANK_LEADER, RANK_VOTER, RANK_OTHER, RANKS };
+enum rank { RANK_LEADER, RANK_FAILED, RANK_UNUSUAL, RANK_VOTER, RANK_OTHER, RANKS };
 
 struct row {
 	char cells[COLUMNS][TEXT_PRINTABLE_MAX];
@@ -289,9 +289,10 @@ static void print_finding(const struct printer *p, const json *finding, const ch
 static size_t list_findings(const struct printer *p, size_t room, bool print)
 {
 	size_t lines = 0, more = 0, silenced = 0;
+	bool merged = !p->screen->all && json_at(p->answer, "merged");
 	const json *it;
 
-	json_foreach(it, json_at(p->answer, "findings"))
+	json_foreach(it, json_at(p->answer, merged ? "merged" : "findings"))
 	{
 		CLEANUP(freep) char *text = finding_text(it);
 		size_t needs = lines_of(p, LEVEL_WIDTH + width_of(text));

@@ -4,6 +4,8 @@
 #include <stdio.h>
 
 #include "base/macros.h"
+#include "base/mem.h"
+#include "findings/merge.h"
 
 static int verdict_eligible(const struct facts *f, bool active)
 {
@@ -50,14 +52,20 @@ static void verdict_summarize(
 {
 	int tolerated = verdict_tolerated(f);
 	bool redundant = verdict_allowed(f) > 0, critical;
+	CLEANUP(findings_done) struct findings lines = {0};
+	size_t first = findings_merge(list, &lines);
+	const struct finding *merged = first < lines.n ? &lines.at[first] : NULL;
 
 	critical = serious && list->at[0].level == LEVEL_CRITICAL;
 	if (critical && !f->quorum && !f->removed)
 		snprintf(dst, size, "%s has no quorum", f->name);
+	else if (!critical && merged && !merged->silenced && merged->level == LEVEL_WARNING)
+		snprintf(dst, size, "%s%s", merged->text,
+			redundant && tolerated == 0 ? "; it can lose no further server" : "");
 	else if (!critical && redundant && tolerated == 0)
 		snprintf(dst, size, "it can lose no further server");
 	else if (critical || serious == 1)
-		snprintf(dst, size, "%s", list->at[0].text);
+		snprintf(dst, size, "%s", lines.at[0].text);
 	else if (serious)
 		snprintf(dst, size, "there are %zu warnings", serious);
 	else if (!redundant)

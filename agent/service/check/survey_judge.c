@@ -15,6 +15,7 @@
 #include "identity/identity.h"
 #include "io/loop.h"
 #include "member/member.h"
+#include "status/share.h"
 
 enum needs { NEEDS_NOTHING, NEEDS_CONFLUENT, NEEDS_FILES, NEEDS_SERVERS, NEEDS_PENDING };
 
@@ -245,5 +246,8 @@ json *survey_judge(const struct survey *s)
 		json_set_str(object, "remedy", f->remedy);
 		json_set_bool(object, "silenced", f->silenced && !finding_counts(f));
 	}
+	for (size_t i = 0; i < list.n; i++)
+		list.at[i].silenced &= !finding_counts(&list.at[i]);
+	findings_set_merged(answer, &list);
 	return answer;
 }

@@ -4,6 +4,7 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "conf/conf.h"
+#include "findings/merge.h"
 #include "findings/verdict.h"
 #include "identity/identity.h"
 #include "io/loop.h"
@@ -149,11 +150,24 @@ static void status_add_member(json *members, const struct facts *f, const struct
 		json_set_null(one, "since");
 	json_set_bool(one, "eligible", m->eligible);
 	json_set_bool(one, "draining", m->draining);
+	json_set_bool(one, "shut_down", m->shut_down);
 	json_set_str(one, "etcd_role", roles[m->etcd_role]);
 	json_set_str(one, "etcd_state", states[m->etcd_state]);
 	json_set_number(one, "nodes", (int64_t)m->nodes);
 	json_set_str(one, "confluent", m->confluent ? m->confluent : "");
 	json_set_str(one, "version", m->version);
+}
+
+void findings_set_merged(json *answer, const struct findings *list)
+{
+	CLEANUP(findings_done) struct findings lines = {0};
+	json *array;
+
+	if (findings_merge(list, &lines) == SIZE_MAX)
+		return;
+	array = json_set(answer, "merged", json_new_array());
+	for (size_t i = 0; i < lines.n; i++)
+		json_add(array, finding_to_json(&lines.at[i]));
 }
 
 json *status_json(struct status *s)
@@ -187,6 +201,7 @@ json *status_json(struct status *s)
 	array = json_set(answer, "findings", json_new_array());
 	for (size_t i = 0; i < list.n; i++)
 		json_add(array, finding_to_json(&list.at[i]));
+	findings_set_merged(answer, &list);
 	return answer;
 }
 
@@ -202,6 +217,7 @@ void status_add_attention(struct status *s, json *answer)
 		json_set_str(
 			json_add(attention, finding_to_json(&list.at[i])), "about", list.at[i].id);
 	json_set_str(answer, "health", verdict.health);
+	findings_set_merged(answer, &list);
 }
 
 char *status_unwritable(struct status *s)
