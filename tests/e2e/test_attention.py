@@ -38,7 +38,8 @@ def test_a_missing_second_candidate_is_told_before_the_manager_dies(world):
     mgt1.run("nodedefine n1-n3 collective.manager=mgt2 collective.managercandidates=mgt2,mgt3")
     mgt1.run("nodedefine n4 collective.manager=mgt1 collective.managercandidates=mgt1,mgt2")
     mgt3.kill()
-    text = "3 nodes can't fail over: their other candidates are offline or not set"
+    text = ("3 nodes can't fail over: their other candidates are offline or not set, such as n1 "
+            "(collective.manager=mgt2; collective.managercandidates=mgt2,mgt3)")
     wait_until(lambda: f"{text} (collective plan --without mgt2)\n" in mgt1.collective("show").err,
                20, "the missing candidate to be told")
     rc, line = check(mgt1)
@@ -56,10 +57,10 @@ def test_nodes_without_candidates_are_told_and_are_no_alarm(world):
     mgt1, _ = world.collective(2)
     mgt1.run("nodedefine n1 collective.manager=mgt1")
     wait_until(lambda: mgt1.collective("show").err ==
-               "1 node has a manager and no candidates: nobody would take it over "
+               "1 node has a manager and no candidates: nobody would take it over: n1 (collective.manager=mgt1) "
                "(collective plan --without mgt1)\n", 10, "it to be told")
     assert check(mgt1) == (0, "COLLECTIVE OK - 1 node has a manager and no candidates: "
-                              "nobody would take it over" + ONE_ETCD)
+                              "nobody would take it over: n1 (collective.manager=mgt1)" + ONE_ETCD)
 
 
 def test_candidates_that_can_not_be_used_are_an_alarm(world):
@@ -89,7 +90,8 @@ def test_nodes_that_wait_are_told_with_the_time(world):
     world.settled([mgt1, mgt2])
     mgt1.run("nodedefine n1 collective.manager=mgt2 collective.managercandidates=mgt1,mgt2")
     mgt2.kill()
-    wait_until(lambda: re.search(r"1 node has a manager that is gone, and waits for another one until "
+    wait_until(lambda: re.search(r"1 node has a manager that is gone, and waits for another one: n1 "
+                                 r"\(collective.manager=mgt2; collective.managercandidates=mgt1,mgt2\) until "
                                  r"\d{4}-\d\d-\d\d \d\d:\d\d:\d\d \S+ \(collective show -v\)\n",
                                  mgt1.collective("show").err), 20, "it to be told until when")
     assert check(mgt1)[0] == 1

@@ -170,8 +170,8 @@ def test_a_drained_member_is_the_last_resort(world):
     wait_until(lambda: world.managers() == {"n1": "mgt2", "n2": "mgt2"}, 10, "mgt3 to be empty")
     mgt2.kill()
     wait_until(lambda: world.managers() == {"n1": "mgt3", "n2": "mgt3"}, 20, "the last resort to be used")
-    wait_until(lambda: "2 nodes stay with a member that is being drained: no other candidate is active "
-               "(collective show -v)\n" in mgt1.collective("show").err, 10, "that to be told")
+    wait_until(lambda: "2 nodes stay with a member that is being drained: no other candidate is active, "
+               "such as n1 (collective.manager=mgt3; " in mgt1.collective("show").err, 10, "that to be told")
     mgt2.start()
     wait_until(lambda: world.managers() == {"n1": "mgt2", "n2": "mgt2"}, 20, "them to leave it again")
     world.settled([mgt1, mgt2, mgt3])
@@ -416,8 +416,8 @@ def test_a_reader_may_look_and_not_order(world):
 def test_nodes_that_nobody_will_take_over_are_told(trio):
     trio.define("a1-a2", "gone", None)
     wait_until(lambda: trio.ok("show").err == (
-        "2 nodes have no candidates, and a manager that is not active: nobody takes them over "
-        "(collective plan)\n"), 10, "them to be told")
+        "2 nodes have no candidates, and a manager that is not active: nobody takes them over, "
+        "such as a1 (collective.manager=gone, which is no member) (collective plan)\n"), 10, "them to be told")
     assert json.loads(trio.ok("show", "--json").out)["left_alone"] == 2
 
 

@@ -52,6 +52,8 @@ struct failover_executor_counts {
 	size_t kept;   /* nodes whose manager is drained, while no other candidate is available */
 	size_t stranded; /* nodes whose manager's program has failed, and that can't move; not in `fixed` */
 	size_t moved; /* nodes that this member has moved since it started */
+	/* One node of each kind, or NULL; valid until control returns to the loop. */
+	const char *one_orphaned, *one_alone, *one_waiting, *one_kept, *one_stranded;
 };
 /* The warning while there are more members than an agent can know (roster_over_limit()). */
 #define FAILOVER_OVER_LIMIT                                                                        \
@@ -71,6 +73,7 @@ struct failover_executor_outlook {
 	/* The manager with most of the nodes of no_other, or, if there are none, of no_candidates.
 	 * NULL: there is no such node. */
 	char *manager;
+	char *one_no_other, *one_no_candidates; /* NULL: there is no such node */
 	struct node_scan_gaps gaps;
 	unsigned usable;	  /* members that were active and could drive hardware */
 	uint64_t serial, changes; /* of members and database when the last scan began */

@@ -21,6 +21,13 @@
 /* On a busy server a scan takes long without working, and findings must not wait for minutes then. */
 #define PERIOD_MAX (10 * USEC_PER_SEC)
 
+static char *executor_outlook_example(const struct node_scan *scan, enum planner_verdict verdict)
+{
+	CLEANUP(freep) const char *const *names = NULL;
+
+	return node_scan_nodes(scan, verdict, PLANNER_NOBODY, &names) ? xstrdup(names[0]) : NULL;
+}
+
 static void executor_outlook_take(struct failover_executor *ex, const struct node_scan *scan)
 {
 	const struct planner *planner = node_scan_planner(scan);
@@ -34,6 +41,8 @@ static void executor_outlook_take(struct failover_executor *ex, const struct nod
 	outlook->no_other = planner_count(planner, all, PLANNER_NO_OTHER);
 	outlook->no_candidates = planner_count(planner, all, PLANNER_NO_CANDIDATES);
 	outlook->invalid = MIN(node_scan_invalid(scan, &why), outlook->no_candidates);
+	outlook->one_no_other = executor_outlook_example(scan, PLANNER_NO_OTHER);
+	outlook->one_no_candidates = executor_outlook_example(scan, PLANNER_NO_CANDIDATES);
 	outlook->why = xstrdup(why);
 	outlook->gaps = *node_scan_gaps(scan);
 	outlook->gaps.first_unmanaged = xstrdup_null(outlook->gaps.first_unmanaged);
@@ -91,6 +100,8 @@ void failover_executor_outlook_done(struct failover_executor *ex)
 {
 	free(TAKE(ex->outlook.manager));
 	free(TAKE(ex->outlook.why));
+	free(TAKE(ex->outlook.one_no_other));
+	free(TAKE(ex->outlook.one_no_candidates));
 	free(TAKE(ex->outlook.gaps.weakest));
 	free(TAKE(ex->outlook.gaps.first_unmanaged));
 	free(TAKE(ex->outlook.gaps.first_unknown));

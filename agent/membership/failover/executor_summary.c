@@ -57,6 +57,18 @@ static size_t summary_count(
 	return n && db ? MIN(n, db_managed_count(db, planner_member(planner, manager)->name)) : n;
 }
 
+/* The same, and sets *example to one of these nodes unless it has one. */
+static size_t summary_sample(const struct failover_executor *ex, uint32_t manager,
+	enum planner_verdict verdict, const char **example)
+{
+	CLEANUP(freep) const char *const *names = NULL;
+	size_t n = summary_count(ex, manager, verdict);
+
+	if (n && !*example && node_scan_nodes(ex->last, verdict, manager, &names))
+		*example = names[0];
+	return n;
+}
+
 void failover_executor_counts(
 	const struct failover_executor *ex, struct failover_executor_counts *ret)
 {
@@ -70,21 +82,25 @@ void failover_executor_counts(
 		summary_catch_up(ex, db);
 	planner = node_scan_planner(ex->last);
 	ret->due = planner_all_due(planner);
-	for (uint32_t i = 0; i < node_scan_members(ex->last); i++) {
-		size_t fixed = summary_count(ex, i, PLANNER_FIXED);
+	/* managers that are no members come last, and are the most useful examples */
+	for (uint32_t i = node_scan_members(ex->last); i-- > 0;) {
+		const struct planner_member *m = planner_member(planner, i);
+		const char **example = m->active ? &ret->one_kept : &ret->one_alone;
+		size_t fixed = summary_sample(ex, i, PLANNER_FIXED,
+			m->outage == OUTAGE_FAILED ? &ret->one_stranded : example);
 
-		ret->orphaned += summary_count(ex, i, PLANNER_ORPHANED);
-		ret->stranded += summary_count(ex, i, PLANNER_STRANDED);
-		if (planner_member(planner, i)->outage == OUTAGE_FAILED)
+		ret->orphaned += summary_sample(ex, i, PLANNER_ORPHANED, &ret->one_orphaned);
+		ret->stranded += summary_sample(ex, i, PLANNER_STRANDED, &ret->one_stranded);
+		if (m->outage == OUTAGE_FAILED)
 			ret->stranded += fixed;
 		else
 			ret->fixed += fixed;
-		ret->waiting += summary_count(ex, i, PLANNER_WAITS);
-		ret->kept += summary_count(ex, i, PLANNER_KEPT);
-		if (planner_member(planner, i)->active)
+		ret->waiting += summary_sample(ex, i, PLANNER_WAITS, &ret->one_waiting);
+		ret->kept += summary_sample(ex, i, PLANNER_KEPT, &ret->one_kept);
+		if (m->active)
 			continue;
 		ret->alone += fixed;
-		ret->moving += summary_count(ex, i, PLANNER_MOVES);
+		ret->moving += summary_sample(ex, i, PLANNER_MOVES, &ret->one_waiting);
 	}
 }
 

@@ -5,6 +5,7 @@
 #include "status/gather.h"
 
 #include "api/database.h"
+#include "base/mem.h"
 #include "copy/replica.h"
 #include "database/database.h"
 #include "failover/executor.h"
@@ -13,11 +14,46 @@
 #include "member/member.h"
 #include "model/db.h"
 
+#define VALUE_SHOWN 120
+
+/* NULL: it is not set. */
+static const char *gather_value(
+	struct gather *g, const struct db *db, uint32_t node, const char *name)
+{
+	CLEANUP(buf_done) struct buf text = BUF_INIT(ATTRIBUTE_VALUE_MAX);
+	struct db_value value;
+
+	if (!db_node_value(db, node, name, &value) ||
+		db_node_text(db, node, &value, &text, NULL) < 0 || !text.len)
+		return NULL;
+	return gather_keep(
+		g, xasprintf("%.*s%s", VALUE_SHOWN, text.data, text.len > VALUE_SHOWN ? "…" : ""));
+}
+
+static struct node_example gather_example(struct gather *g, const char *name)
+{
+	const struct db *db = replica_db(member_replica(g->member));
+	struct node_example e = {.node = name};
+	uint32_t node;
+
+	if (!name || !db_node_find(db, name, &node))
+		return (struct node_example){0};
+	e.manager = gather_value(g, db, node, "collective.manager");
+	e.candidates = gather_value(g, db, node, "collective.managercandidates");
+	e.no_member = e.manager && !gather_find(g, e.manager);
+	return e.manager ? e : (struct node_example){0};
+}
+
 static void gather_counts(struct gather *g, const struct failover_executor_counts *counts)
 {
 	struct node_facts *n = &g->facts.nodes;
 	usec_t now = loop_now(g->env->rt->loop);
 
+	n->example.orphaned = gather_example(g, counts->one_orphaned);
+	n->example.left_alone = gather_example(g, counts->one_alone);
+	n->example.stranded = gather_example(g, counts->one_stranded);
+	n->example.waiting = gather_example(g, counts->one_waiting);
+	n->example.kept = gather_example(g, counts->one_kept);
 	n->orphaned = counts->orphaned;
 	n->left_alone = counts->alone;
 	n->stranded = counts->stranded;
@@ -65,6 +101,10 @@ void gather_nodes(struct gather *g)
 		return;
 	gather_counts(g, &counts);
 	gather_outlook(&f->nodes, outlook);
+	f->nodes.example.no_other = gather_example(g, outlook->one_no_other);
+	/* nodes whose candidates are invalid have the same verdict, and a row of their own */
+	f->nodes.example.no_candidates =
+		gather_example(g, outlook->invalid ? NULL : outlook->one_no_candidates);
 	/* the scan may be older than the remedy */
 	f->nodes.unmanaged = MIN(f->nodes.unmanaged, db_managed_count(db, ""));
 }

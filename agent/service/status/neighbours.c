@@ -24,6 +24,7 @@
 #include "member/member.h"
 #include "member/reach.h"
 #include "model/keys.h"
+#include "peers/places.h"
 
 /* With two timeouts of 4 s a closed port is known within 22 s. */
 #define PERIOD	     (12 * USEC_PER_SEC)
@@ -58,6 +59,13 @@ struct neighbours {
 	int64_t options;	     /* a digest of its options then */
 	struct links *links;	     /* a test that is under way */
 	char *unreached;	     /* the servers of etcd that have failed the last one */
+	struct {
+		struct loop_timer *timer; /* not set while a probe runs */
+		places_name member;
+		unsigned turn;
+		usec_t asked, ahead;
+		bool answers;
+	} absent;
 };
 
 static const struct roster_member *neighbours_active(const struct neighbours *n, const char *name)
@@ -119,7 +127,7 @@ struct option_value {
 	int64_t value;
 };
 
-/* The options of which the leader's value counts. False: there is no such index. */
+/* The options that have to be the same on all members. False: there is no such index. */
 static bool neighbours_option(const struct neighbours *n, size_t i, struct option_value *ret)
 {
 	const struct conf *conf = n->rt->conf;
@@ -128,6 +136,8 @@ static bool neighbours_option(const struct neighbours *n, size_t i, struct optio
 		{"failover.delay", conf->failover.delay / USEC_PER_SEC},
 		{"failover.hold_down", conf->failover.hold_down / USEC_PER_SEC},
 		{"failover.start_delay", conf->failover.start_delay / USEC_PER_SEC},
+		{"member.ttl", conf->member.ttl / USEC_PER_SEC},
+		{"etcd.quota", conf->etcd.quota},
 		{"etcd.voters", conf->etcd.voters},
 		{"etcd.replace_after", conf->etcd.replace_after / USEC_PER_SEC},
 	};
@@ -165,15 +175,46 @@ static void neighbours_compare_options(struct neighbours *n, const json *options
 }
 
 /* The other clock was read between the question and now, so a slow answer can only hide a difference. */
-static void neighbours_compare_clock(struct neighbours *n, const json *hello)
+static void neighbours_compare_clock(usec_t *known, usec_t asked, const json *hello)
 {
 	usec_t now = clock_wall(), there, ahead = 0;
 
 	if (json_i64(hello, "time", &there, NULL) == 0 && there > 0)
-		ahead = there > now ? there - now : usec_min(there - n->asked, 0);
+		ahead = there > now ? there - now : usec_min(there - asked, 0);
 	/* the text of the finding stays as long as the difference is about the same */
-	if (llabs(ahead - n->next.ahead) > USEC_PER_SEC + llabs(ahead) / 20)
-		n->next.ahead = ahead;
+	if (llabs(ahead - *known) > USEC_PER_SEC + llabs(ahead) / 20)
+		*known = ahead;
+}
+
+static void neighbours_on_absent_probed(
+	int rc, const char *why UNUSED, const json *hello, void *arg)
+{
+	struct neighbours *n = arg;
+
+	n->absent.answers = rc == 0;
+	neighbours_compare_clock(&n->absent.ahead, n->absent.asked, hello);
+	loop_timer_after(n->absent.timer, 2 * AGAIN);
+}
+
+/* A wrong clock takes a member out of the ring, so offline members are asked in turn, and without quorum all are. */
+static void neighbours_on_absent_timer(void *arg)
+{
+	struct neighbours *n = arg;
+	bool quorum = member_quorum(n->parts->member);
+	CLEANUP(freep) places_name *names = xcalloc(ROSTER_MAX, sizeof(*names));
+	unsigned count =
+		n->parts->cluster ? places_members(n->parts->member, quorum, names, ROSTER_MAX) : 0;
+	const char *name;
+
+	if (!n->absent.answers || (!quorum && llabs(n->absent.ahead) < CLOCK_SKEW_FATAL))
+		n->absent.turn++;
+	name = count ? names[n->absent.turn % count] : "";
+	n->absent.answers &= text_eq(name, n->absent.member);
+	snprintf(n->absent.member, sizeof(n->absent.member), "%s", name);
+	n->absent.asked = clock_wall();
+	if (!count ||
+		channel_probe(n->parts->channel, name, neighbours_on_absent_probed, n, NULL) < 0)
+		loop_timer_after(n->absent.timer, PERIOD / 2);
 }
 
 /* ---- member.port ---- */
@@ -212,7 +253,7 @@ static void neighbours_on_probed(int rc, const char *why, const json *hello, voi
 	if (t != &n->targets[PORT_NEXT])
 		return;
 	n->next.member = t->member;
-	neighbours_compare_clock(n, hello);
+	neighbours_compare_clock(&n->next.ahead, n->asked, hello);
 	neighbours_compare_options(n, json_get(hello, "options"));
 }
 
@@ -393,6 +434,8 @@ void neighbours_facts(struct neighbours *n, struct dependencies *ret)
 	if (next && neighbours_active(n, next) &&
 		(!neighbours_is_pair(n) || strcmp(self, next) < 0))
 		ret->neighbour = n->next;
+	if (n->absent.answers)
+		ret->absent = (struct absent_facts){n->absent.member, n->absent.ahead};
 }
 
 struct neighbours *neighbours_new(const struct runtime *rt, const struct member_parts *parts)
@@ -409,6 +452,8 @@ struct neighbours *neighbours_new(const struct runtime *rt, const struct member_
 			i == PORT_ETCD ? neighbours_on_etcd_timer : neighbours_on_member_timer, t);
 		loop_timer_after(t->timer, PERIOD / 2 + (usec_t)i * USEC_PER_SEC);
 	}
+	n->absent.timer = loop_timer_new(rt->loop, "neighbours", neighbours_on_absent_timer, n);
+	loop_timer_after(n->absent.timer, AGAIN);
 	neighbours_announce(n);
 	return n;
 }
@@ -419,6 +464,8 @@ void neighbours_free(struct neighbours *n)
 		return;
 	links_free(n->links);
 	free(n->unreached);
+	channel_probe_cancel(n->parts->channel, n);
+	loop_timer_free(n->absent.timer);
 	for (size_t i = 0; i < PORTS; i++) {
 		channel_probe_cancel(n->parts->channel, &n->targets[i]);
 		reach_free(n->targets[i].reach);

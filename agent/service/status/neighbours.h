@@ -10,7 +10,7 @@
  *
  * Nonvoting members need not reach each other, so each of them tests only the voting ones.
  *
- * A connection that fails is repeated soon, and reported when it has failed twice. Nothing is tested without quorum.
+ * A connection that fails is repeated soon, and reported when it has failed twice. Without quorum only clocks are compared.
  */
 #ifndef STATUS_NEIGHBOURS_H
 #define STATUS_NEIGHBOURS_H
