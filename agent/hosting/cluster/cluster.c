@@ -152,7 +152,7 @@ static void cluster_on_look(void *arg)
 	if (c->opening)
 		return;
 	cluster_host_update(c->host, &c->members);
-	cluster_endpoints_update(c->endpoints, &c->members, cluster_host_endpoint_address(c->host));
+	cluster_endpoints_update(c->endpoints, &c->members, cluster_host_address(c->host));
 	cluster_controller_changed(c->controller);
 	snapshots_update(c->snapshots, &c->members);
 	revoked_sweep(c->revoked);
@@ -160,7 +160,7 @@ static void cluster_on_look(void *arg)
 		c->flush, supervisor_status(local_etcd_supervisor(c->config.local)), &c->members);
 	cluster_note_reason(c);
 	cluster_silent_look(c->silent, &c->members, member_quorum(c->config.member),
-		cluster_host_has_moved(c->host));
+		cluster_host_address(c->host)->moved);
 }
 
 void cluster_changed(struct cluster *c)
@@ -180,7 +180,7 @@ void cluster_changed(struct cluster *c)
 /* A private etcd is the only one, and listens where only this server reaches it. */
 static bool cluster_is_private(const struct cluster *c)
 {
-	const char *address = cluster_host_address(c->host);
+	const char *address = cluster_host_address(c->host)->text;
 
 	return c->members.n <= 1 && local_etcd_is_loopback(address) &&
 	       !text_eq(address, c->config.conf->member.address);
@@ -243,7 +243,7 @@ void cluster_state(const struct cluster *c, struct peers_state *ret)
 	struct local_etcd_facts facts;
 
 	local_etcd_facts(c->config.local, &facts);
-	ret->moved = cluster_host_has_moved(c->host);
+	ret->moved = cluster_host_address(c->host)->moved;
 	snprintf(ret->version, sizeof(ret->version), "%s",
 		*facts.process->running ? facts.process->running : facts.process->installed);
 	/* an etcd that can't be started with its data is no help for the others */
@@ -272,7 +272,7 @@ const struct snapshots *cluster_snapshots(const struct cluster *c)
 
 const char *cluster_address(const struct cluster *c)
 {
-	return cluster_host_next_address(c->host);
+	return cluster_host_address(c->host)->next;
 }
 
 const char *cluster_waits_for(const struct cluster *c)

@@ -24,9 +24,8 @@
 
 struct cluster_endpoints {
 	struct cluster_endpoints_config config;
-	char *using;  /* endpoints and keys that the client was made from */
-	char *former; /* where this server's etcd listened before the agent's start; NULL: nowhere */
-	usec_t made;  /* wall time; the client's certificate was made then */
+	char *using; /* endpoints and keys that the client was made from */
+	usec_t made; /* wall time; the client's certificate was made then */
 	struct worker_job *job;
 	bool unsaved;
 	bool failed; /* the bundle could not be written */
@@ -114,7 +113,7 @@ static void endpoints_use(struct cluster_endpoints *e)
 	e->made = now;
 }
 
-static bool endpoints_same(const struct bundle *bundle, const char *const *urls, size_t n)
+static bool endpoints_same(const struct bundle *bundle, char *const *urls, size_t n)
 {
 	for (size_t i = 0; i < n && i < bundle->endpoint_count; i++) {
 		if (!text_eq(bundle->endpoints[i], urls[i]))
@@ -123,111 +122,43 @@ static bool endpoints_same(const struct bundle *bundle, const char *const *urls,
 	return n == bundle->endpoint_count;
 }
 
-static void endpoints_set(struct cluster_endpoints *e, const char *const *urls, size_t n)
+static void endpoints_set(struct cluster_endpoints *e, char *const *urls, size_t n)
 {
 	struct bundle *bundle = e->config.identity->bundle;
-	char *copies[ETCD_RECORD_MEMBERS_MAX];
 
 	if (n == 0 || endpoints_same(bundle, urls, n))
 		return;
-	/* some of the texts may be the bundle's own */
-	for (size_t i = 0; i < n; i++)
-		copies[i] = xstrdup(urls[i]);
 	while (bundle->endpoint_count)
 		free(bundle->endpoints[--bundle->endpoint_count]);
-	for (size_t i = 0; i < n; i++) {
-		bundle_add_endpoint(bundle, copies[i]);
-		free(copies[i]);
-	}
+	for (size_t i = 0; i < n; i++)
+		bundle_add_endpoint(bundle, urls[i]);
 	log_info("etcd", "the database is on %zu server%s, %s first", n, n == 1 ? "" : "s",
 		bundle->endpoints[0]);
 	e->unsaved = true;
 }
 
-/* While etcd does not answer, the list is that of the copy. The bundle may have come from another member since, and
- * then it is later; so only the address of this server's own etcd, which may have changed while it was off, is taken.
- * After a power cut the list may be older than that address, or missing. */
-static size_t endpoints_moved(const struct cluster_endpoints *e,
-	const struct etcd_members_record *members, const char *own, const char **ret)
-{
-	const struct bundle *bundle = e->config.identity->bundle;
-	size_t n = MIN(bundle->endpoint_count, ETCD_RECORD_MEMBERS_MAX);
-
-	for (size_t i = 0; i < n; i++) {
-		ret[i] = text_eq(bundle->endpoints[i], e->former) ? own : bundle->endpoints[i];
-		for (size_t j = 0; j < members->n; j++) {
-			const struct etcd_record_member *m = &members->at[j];
-
-			if (text_eq(m->host, e->config.identity->name) &&
-				text_eq(m->client, ret[i]))
-				ret[i] = own;
-		}
-	}
-	return n;
-}
-
-/* A collective of one was private. Right after its etcd has moved for the first joiner, the list still has the loopback
- * address, at which the joiner would look on its own server. */
-static bool endpoints_can_reach(const char *url, const char *own)
-{
-	return !text_starts(url, "https://127.") || text_starts(own, "https://127.");
-}
-
-static size_t endpoints_listed(const struct cluster_endpoints *e,
-	const struct etcd_members_record *members, const char *own, const char **ret)
-{
-	const char *name = e->config.identity->name;
-	size_t n = 0;
-
-	for (size_t i = 0; i < members->n; i++) {
-		const struct etcd_record_member *m = &members->at[i];
-
-		if (!m->learner && *m->client && text_eq(m->host, name))
-			ret[n++] = own;
-	}
-	for (size_t i = 0; i < members->n; i++) {
-		const struct etcd_record_member *m = &members->at[i];
-
-		if (!m->learner && *m->client && !text_eq(m->host, name) &&
-			endpoints_can_reach(m->client, own))
-			ret[n++] = m->client;
-	}
-	return n;
-}
-
-/* etcd/members in the copy is older than the bundle. */
-static bool endpoints_are_later(const struct cluster_endpoints *e)
+static enum host_list_age endpoints_list_age(const struct cluster_endpoints *e)
 {
 	const struct replica *replica = member_replica(e->config.member);
+	bool current = replica_age(replica) == 0;
 
-	return member_view_age(e->config.member) == USEC_NEVER ||
-	       (replica_age(replica) > 0 &&
-		       e->config.identity->bundle->revision > replica_revision(replica));
+	if (member_view_age(e->config.member) == USEC_NEVER ||
+		(!current && e->config.identity->bundle->revision > replica_revision(replica)))
+		return HOST_LIST_OUTDATED;
+	return current || member_quorum(e->config.member) ? HOST_LIST_LIVE : HOST_LIST_CACHED;
 }
 
-/* The copy of a running member must keep the endpoint of the original, where it learns that it is a copy. */
-static bool endpoints_may_be_of_copy(const struct member *member)
-{
-	return member_refused(member) || member_starting(member) ||
-	       (member_quorum(member) && !member_settled(member));
-}
-
-void cluster_endpoints_update(
-	struct cluster_endpoints *e, const struct etcd_members_record *members, const char *address)
+void cluster_endpoints_update(struct cluster_endpoints *e,
+	const struct etcd_members_record *members, const struct host_address *address)
 {
 	const struct cluster_endpoints_config *c = &e->config;
-	/* the list may have its former address for a moment */
-	CLEANUP(freep) char *own = local_etcd_url(address, c->conf->etcd.client_port);
-	const char *urls[ETCD_RECORD_MEMBERS_MAX];
-	size_t n = endpoints_are_later(e) ? endpoints_moved(e, members, own, urls)
-					  : endpoints_listed(e, members, own, urls);
+	char *urls[ETCD_RECORD_MEMBERS_MAX];
+	size_t n = host_address_endpoints(
+		address, c->conf, c->identity, members, endpoints_list_age(e), urls);
 
-	if (*address && !endpoints_may_be_of_copy(c->member)) {
-		endpoints_set(e, urls, n);
-		/* another server may get that address later */
-		if (!text_eq(own, e->former))
-			free(TAKE(e->former));
-	}
+	endpoints_set(e, urls, n);
+	while (n)
+		free(urls[--n]);
 	endpoints_use(e);
 	if (places_update(c->identity->bundle, member_roster(c->member), c->identity->name))
 		e->unsaved = true;
@@ -237,22 +168,10 @@ void cluster_endpoints_update(
 void cluster_endpoints_move(struct cluster_endpoints *e, const char *address)
 {
 	CLEANUP(freep) char *own = local_etcd_url(address, e->config.conf->etcd.client_port);
-	const char *url = own;
 
-	endpoints_set(e, &url, 1);
+	endpoints_set(e, &own, 1);
 	endpoints_use(e);
 	endpoints_save(e);
-}
-
-static char *endpoints_former(const struct conf *conf)
-{
-	struct cluster_files_facts files;
-	struct host_address last;
-
-	cluster_files_read(&files, conf);
-	host_address_init(&last, files.setup);
-	cluster_files_facts_done(&files);
-	return *last.text ? local_etcd_url(last.text, conf->etcd.client_port) : NULL;
 }
 
 struct cluster_endpoints *cluster_endpoints_new(const struct cluster_endpoints_config *config)
@@ -261,7 +180,6 @@ struct cluster_endpoints *cluster_endpoints_new(const struct cluster_endpoints_c
 
 	e->config = *config;
 	e->using = endpoints_describe(e);
-	e->former = endpoints_former(config->conf);
 	e->made = clock_wall();
 	e->trouble = report_new(config->loop, "etcd", 0);
 	return e;
@@ -274,6 +192,5 @@ void cluster_endpoints_free(struct cluster_endpoints *e)
 	worker_forget(e->job);
 	report_free(e->trouble);
 	free(e->using);
-	free(e->former);
 	free(e);
 }

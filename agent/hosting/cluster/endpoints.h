@@ -9,6 +9,7 @@
 
 struct cluster_endpoints;
 struct conf;
+struct host_address;
 struct identity;
 struct loop;
 struct member;
@@ -27,9 +28,8 @@ struct cluster_endpoints_config {
 struct cluster_endpoints *cluster_endpoints_new(const struct cluster_endpoints_config *config);
 /* NULL is fine. */
 void cluster_endpoints_free(struct cluster_endpoints *endpoints);
-/* address: of this server's own etcd; "": the endpoints stay as they are. */
 void cluster_endpoints_update(struct cluster_endpoints *endpoints,
-	const struct etcd_members_record *members, const char *address);
+	const struct etcd_members_record *members, const struct host_address *address);
 /* For a moment at which the list in etcd can't be current: this server's etcd is the only one, and moves to address. */
 void cluster_endpoints_move(struct cluster_endpoints *endpoints, const char *address);
 

@@ -50,12 +50,11 @@ struct cluster_host {
 	usec_t failed_at;		    /* 0: it has succeeded */
 	usec_t quorum_at;		    /* this member last had quorum then, or was created */
 	bool had_quorum;
-	bool unsure;	  /* see cluster_host_may_be_copy() */
 	bool unreachable; /* its address was missing at the last look */
 	usec_t left_at;	  /* it heard of its deletion then; 0: it has not */
 	char trouble[ERR_TEXT_MAX];
 	struct err no_data; /* see cluster_host_lacks_data() */
-	/* cluster_host_move() */
+	/* cluster_host_open() */
 	bool moving; /* the present operation is the move */
 	void (*moved)(int rc, const char *why, void *arg);
 	void *moved_arg;
@@ -88,7 +87,9 @@ static void cluster_host_on_set_aside(int rc, const char *why, void *arg)
 	cluster_host_on_done(rc, why, h);
 }
 
-static struct host_setup_source cluster_host_source(const struct cluster_host *h)
+/* The certificate of a running etcd has to name the address at which it still listens. */
+static struct host_setup_source cluster_host_source(
+	const struct cluster_host *h, enum local_etcd_start start)
 {
 	const struct cluster_host_config *c = &h->config;
 
@@ -96,12 +97,12 @@ static struct host_setup_source cluster_host_source(const struct cluster_host *h
 		.identity = c->identity,
 		.replica = member_replica(c->member),
 		.members = &h->members,
-		.address = h->address.text};
+		.address = start == LOCAL_ETCD_FILES ? h->address.serving : h->address.text};
 }
 
 static void cluster_host_run(struct cluster_host *h, enum local_etcd_start start)
 {
-	const struct host_setup_source source = cluster_host_source(h);
+	const struct host_setup_source source = cluster_host_source(h, start);
 	struct local_etcd_setup setup;
 	struct err err = {""};
 	int rc;
@@ -156,10 +157,10 @@ static bool cluster_host_is_outdated(
 static void cluster_host_refresh_files(
 	struct cluster_host *h, const struct cluster_files_facts *files)
 {
-	const struct host_setup_source source = cluster_host_source(h);
+	const struct host_setup_source source = cluster_host_source(h, LOCAL_ETCD_FILES);
 
 	/* before the database is loaded nothing is known of the others */
-	if (!h->members.cluster_id)
+	if (!h->members.cluster_id || !*h->address.serving)
 		return;
 	host_setup_update(&h->setup, &source);
 	if (!text_eq(h->setup.from, files->from) || h->trial != files->trial ||
@@ -330,23 +331,39 @@ static void cluster_host_count_attempts(
 		   !(started && host_attempts_proven(&h->attempts, facts->process, now));
 }
 
-/* A server with a new address may be a copy of one that still runs, and two processes with one id could vote twice. So its
- * etcd waits until this agent has registered and read the list, or has found no quorum for a while. */
-static bool cluster_host_may_be_copy(
-	struct cluster_host *h, const struct local_etcd_facts *facts, bool current)
+static void cluster_host_decide_address(
+	struct cluster_host *h, const struct local_etcd_facts *etcd, bool current)
 {
-	const struct member *member = h->config.member;
-	const char *last = facts->data ? facts->files->setup : "";
-	const char *rest = text_after(last, h->address.next);
-	bool moved = cluster_host_has_moved(h) || (*last && !text_starts(rest ? rest : "", " "));
+	const struct cluster_host_config *c = &h->config;
+	const struct bundle *bundle = c->identity->bundle;
+	const char *configured = host_address_configured(c->conf);
+	enum supervisor_state state = etcd->process->state;
+	CLEANUP(freep) char *successor = address_lasting(h->address.text, true);
+	struct host_address_facts facts = {
+		.conf = c->conf,
+		.identity = c->identity,
+		.members = &h->members,
+		.configured = address_is_foreign(configured) ? NULL : configured,
+		.successor = successor,
+		.stored = etcd->data ? etcd->files->setup : "",
+		.failing = (state == SUPERVISOR_STARTING || state == SUPERVISOR_FAILED) &&
+			   *etcd->process->why,
+		.quorum = member_quorum(c->member),
+		.current = current,
+		.registered = member_active(c->member),
+		.refused = member_refused(c->member),
+		.starting = member_starting(c->member),
+		.removed = member_removed(c->member),
+		.now = loop_now(c->loop),
+		.quorum_at = h->quorum_at,
+	};
 
-	h->unsure = moved && (h->members.n > 1 || h->config.identity->bundle->member_count) &&
-		    !member_quorum(member) &&
-		    loop_now(h->config.loop) - h->quorum_at < HOST_ADDRESS_PATIENCE;
-	if (!moved || member_removed(member))
-		return false;
-	return h->unsure || member_refused(member) || member_starting(member) ||
-	       (member_quorum(member) && !(member_active(member) && current));
+	if (state != SUPERVISOR_UNKNOWN || *etcd->process->why)
+		facts.running = *etcd->run ? etcd->setup : "";
+	address_list_init(&facts.own, facts.configured, (const char *const *)bundle->endpoints,
+		bundle->endpoint_count);
+	host_address_decide(&h->address, &facts);
+	address_list_done(&facts.own);
 }
 
 /* Without quorum nobody replaces the data of this server's etcd, so the administrator has to know. */
@@ -379,13 +396,13 @@ void cluster_host_update(struct cluster_host *h, const struct etcd_members_recor
 	/* a new etcd stays at the first address that it gets */
 	if (h->address.resolving && !*h->address.text)
 		return;
-	host_address_update(&h->address, c->conf, c->identity, members, now);
-	if (h->address.here && h->unreachable && c->peers)
-		peers_begin_again(c->peers);
-	h->unreachable = !h->address.here;
 	local_etcd_facts(c->local, &facts);
 	/* the leader writes the first list only after the founding */
 	current = members->n > 0 && quorum && replica_age(member_replica(c->member)) == 0;
+	cluster_host_decide_address(h, &facts, current);
+	if (h->address.here && h->unreachable && c->peers)
+		peers_begin_again(c->peers);
+	h->unreachable = !h->address.here;
 	h->no_data.text[0] = '\0';
 	if (cluster_host_lacks_data(h, &facts))
 		err_set(&h->no_data, 0,
@@ -393,7 +410,7 @@ void cluster_host_update(struct cluster_host *h, const struct etcd_members_recor
 			"not mounted, mount it and restart collectived; if the data are lost: "
 			"collective rescue --snapshot",
 			c->conf->paths.etcd_dir);
-	if (cluster_host_may_be_copy(h, &facts, current)) {
+	if (h->address.held) {
 		if (member_refused(c->member) && facts.process->state != SUPERVISOR_STOPPED &&
 			!local_etcd_busy(c->local))
 			supervisor_stop(local_etcd_supervisor(c->local));
@@ -442,37 +459,9 @@ const char *cluster_host_no_data(const struct cluster_host *h)
 
 /* ---- moving ---- */
 
-const char *cluster_host_address(const struct cluster_host *h)
+const struct host_address *cluster_host_address(const struct cluster_host *h)
 {
-	return h->address.text;
-}
-
-const char *cluster_host_endpoint_address(const struct cluster_host *h)
-{
-	return h->unsure ? "" : h->address.text;
-}
-
-const char *cluster_host_next_address(const struct cluster_host *h)
-{
-	return h->address.next;
-}
-
-char *cluster_host_open_address(const struct cluster_host *h, const char *reached)
-{
-	return host_address_to_open(&h->address, h->config.conf, reached);
-}
-
-bool cluster_host_has_moved(const struct cluster_host *h)
-{
-	CLEANUP(freep) char *url = local_etcd_url(h->address.next, h->config.conf->etcd.peer_port);
-
-	for (size_t i = 0; i < h->members.n; i++) {
-		const struct etcd_record_member *m = &h->members.at[i];
-
-		if (text_eq(m->host, h->config.identity->name))
-			return !text_eq(m->peer, url);
-	}
-	return false;
+	return &h->address;
 }
 
 static void cluster_host_on_move(void *arg)
@@ -483,10 +472,10 @@ static void cluster_host_on_move(void *arg)
 	cluster_host_run(h, LOCAL_ETCD_DATA);
 }
 
-void cluster_host_move(struct cluster_host *h, const char *address,
+void cluster_host_open(struct cluster_host *h, const char *reached,
 	void (*done)(int rc, const char *why, void *arg), void *arg)
 {
-	snprintf(h->address.text, sizeof(h->address.text), "%s", address);
+	host_address_open(&h->address, h->config.conf, reached);
 	h->moved = done;
 	h->moved_arg = arg;
 	local_etcd_wait(h->config.local, cluster_host_on_move, h);

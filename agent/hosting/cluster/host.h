@@ -12,6 +12,7 @@
 
 struct cluster_host;
 struct conf;
+struct host_address;
 struct identity;
 struct local_etcd;
 struct loop;
@@ -38,18 +39,9 @@ void cluster_host_free(struct cluster_host *host);
 void cluster_host_update(struct cluster_host *host, const struct etcd_members_record *members);
 /* The error, with its remedy, if this server is the only voter and its data folder is empty; else "". */
 const char *cluster_host_no_data(const struct cluster_host *host);
-/* At which this server's etcd listens, or would listen. */
-const char *cluster_host_address(const struct cluster_host *host);
-/* The same, or "" while the former address has to be tried: this server may be a copy of one that still runs there. */
-const char *cluster_host_endpoint_address(const struct cluster_host *host);
-/* That of cluster_host_address(), or what takes its place if it does not return. */
-const char *cluster_host_next_address(const struct cluster_host *host);
-/* See host_address_to_open(). */
-char *cluster_host_open_address(const struct cluster_host *host, const char *reached);
-/* The others' etcd knows this server's at an address that it does not have any more. */
-bool cluster_host_has_moved(const struct cluster_host *host);
-/* Restarts etcd at another address. done is called once, from the loop; -ETIMEDOUT: it does not answer there yet. */
-void cluster_host_move(struct cluster_host *host, const char *address,
+const struct host_address *cluster_host_address(const struct cluster_host *host);
+/* Restarts etcd as host_address_open() decides. done is called once, from the loop; -ETIMEDOUT: it does not answer yet. */
+void cluster_host_open(struct cluster_host *host, const char *reached,
 	void (*done)(int rc, const char *why, void *arg), void *arg);
 /* That done is not called any more. */
 void cluster_host_forget(struct cluster_host *host);

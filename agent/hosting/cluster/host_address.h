@@ -1,5 +1,9 @@
 /*
- * At which address this server's etcd listens, and others reach it.
+ * The one owner of the address of this server's etcd. host_address_decide() and host_address_endpoints() are pure;
+ * cluster/host.h, cluster/endpoints.h and cluster/opening.h obey them.
+ *
+ * A change has one order: the address is wanted, the leader enters it in etcd's list, etcd is restarted there, and only
+ * then it becomes an endpoint. Without quorum etcd is restarted first.
  *
  * It stays where others know it as long as this server has the address. So a collective that nobody has joined yet stays
  * private, and the order of network interfaces makes no difference. An address that is missing may return, as an interface
@@ -14,6 +18,7 @@
 #include <stdbool.h>
 
 #include "base/usec.h"
+#include "identity/address.h"
 #include "record/etcd_records.h"
 
 struct addrinfo;
@@ -24,12 +29,32 @@ struct loop;
 
 #define HOST_ADDRESS_PATIENCE (20 * USEC_PER_SEC)
 
+struct host_address_facts {
+	const struct conf *conf;
+	const struct identity *identity;
+	const struct etcd_members_record *members; /* as the leader has listed them last */
+	const char *configured; /* member.address, if this server has it; else NULL */
+	struct address_list own;
+	const char *successor; /* of host_address.text, if that expires; else the same address */
+	const char *stored;    /* the setup in the files of etcd's data; "": there are none */
+	const char *running;   /* that of its process; "": none runs; NULL: not known yet */
+	bool failing;	       /* etcd can't be started */
+	bool quorum, current;  /* current: the list is */
+	bool registered, refused, starting, removed; /* this member */
+	usec_t now, quorum_at;
+};
+
 struct host_address {
-	char text[ETCD_RECORD_URL_MAX];
-	bool here; /* this server has it */
+	char text[ETCD_RECORD_URL_MAX]; /* where etcd is to listen */
+	char next[ETCD_RECORD_URL_MAX]; /* the same, or what replaces it if it does not return */
+	char serving
+		[ETCD_RECORD_URL_MAX]; /* where clients find it; "": the endpoints stay as they are */
+	bool here;		       /* this server has `text` */
 	bool guessed; /* it took the place of one that is missing, and the way to the others was not there */
-	char next
-		[ETCD_RECORD_URL_MAX]; /* the present one, which takes its place; the same text without any network */
+	bool moved;	/* etcd's list has another address than `next` */
+	bool held;	/* etcd must not run: this server may be a copy of one that still does */
+	bool published; /* the leader corrects the list by `text`, which so must not follow the list */
+	bool missed;	/* etcd runs here, and may be the one that this member does not find */
 	const struct addrinfo *named; /* of the name in member.address; NULL: none */
 	struct lookup *lookup;	      /* has `named` */
 	bool resolving;
@@ -48,11 +73,18 @@ void host_address_done(struct host_address *address);
 
 /* The address in the configuration; NULL: there is none, or a name. */
 const char *host_address_configured(const struct conf *conf);
-/* Where a private etcd is to listen for the first joiner, which has reached this server at that address; new. */
-char *host_address_to_open(
-	const struct host_address *address, const struct conf *conf, const char *reached);
-/* members: as the leader has listed them last. */
-void host_address_update(struct host_address *address, const struct conf *conf,
-	const struct identity *identity, const struct etcd_members_record *members, usec_t now);
+/* Moves a private etcd for the first joiner, which has reached this server at that address. */
+void host_address_open(struct host_address *address, const struct conf *conf, const char *reached);
+void host_address_decide(struct host_address *address, const struct host_address_facts *facts);
+
+enum host_list_age {
+	HOST_LIST_OUTDATED, /* the bundle is later; it may have come from another member */
+	HOST_LIST_CACHED,
+	HOST_LIST_LIVE, /* an endpoint of the bundle answers */
+};
+/* Fills ret with the endpoints that the bundle should have, which the caller frees. 0: it keeps its own. */
+size_t host_address_endpoints(const struct host_address *address, const struct conf *conf,
+	const struct identity *identity, const struct etcd_members_record *members,
+	enum host_list_age age, char *ret[ETCD_RECORD_MEMBERS_MAX]);
 
 #endif

@@ -48,6 +48,8 @@ void local_etcd_free(struct local_etcd *local);
 
 /* "https://ADDRESS:PORT", with brackets where they are needed; new. */
 char *local_etcd_url(const char *address, int port);
+/* The address in such a URL; new. NULL: it is none. */
+char *local_etcd_url_address(const char *url);
 bool local_etcd_is_loopback(const char *address);
 /* The address of the etcd of a collective that nobody has joined yet: only this server reaches it. */
 const char *local_etcd_private_address(const struct conf *conf);

@@ -20,6 +20,15 @@ char *local_etcd_url(const char *address, int port)
 	return xasprintf(strchr(address, ':') ? "https://[%s]:%d" : "https://%s:%d", address, port);
 }
 
+char *local_etcd_url_address(const char *url)
+{
+	const char *rest = text_after(url, "https://");
+	char *host = NULL;
+	int port;
+
+	return rest && text_host_port(rest, &host, &port) == 0 ? host : NULL;
+}
+
 bool local_etcd_is_loopback(const char *address)
 {
 	CLEANUP(freep) char *url = local_etcd_url(address, 1);

@@ -7,6 +7,7 @@
 #include "base/mem.h"
 #include "cluster/endpoints.h"
 #include "cluster/host.h"
+#include "cluster/host_address.h"
 #include "cluster/local.h"
 #include "conf/conf.h"
 #include "etcd/cluster.h"
@@ -18,7 +19,7 @@
 
 struct opening {
 	struct opening_config config;
-	char *address;
+	const char *address;	  /* the host's */
 	struct loop_timer *timer; /* for the next attempt to tell etcd its address */
 	struct etcd_cluster_call *call;
 	usec_t deadline;
@@ -67,9 +68,9 @@ struct opening *opening_new(const struct opening_config *config)
 	struct opening *o = xcalloc(1, sizeof(*o));
 
 	o->config = *config;
-	o->address = cluster_host_open_address(config->host, config->address);
+	o->address = cluster_host_address(config->host)->text;
 	o->timer = loop_timer_new(config->loop, "opening", opening_on_timer, o);
-	cluster_host_move(config->host, o->address, opening_on_moved, o);
+	cluster_host_open(config->host, config->address, opening_on_moved, o);
 	return o;
 }
 
@@ -80,6 +81,5 @@ void opening_free(struct opening *o)
 	cluster_host_forget(o->config.host);
 	etcd_cluster_cancel(o->call);
 	loop_timer_free(o->timer);
-	free(o->address);
 	free(o);
 }

@@ -71,6 +71,8 @@ int net_peer_credentials(int fd, struct net_peer *ret, struct err *err) MUST_CHE
 typedef void net_connect_fn(int fd, const char *why, void *arg);
 int net_connect_new(struct net_connect **ret, struct loop *loop, const char *host, int port,
 	usec_t timeout, net_connect_fn *done, void *arg, struct err *err) MUST_CHECK;
+/* The IPv4 addresses of a name are tried first. Call it right after net_connect_new(). */
+void net_connect_prefer_ipv4(struct net_connect *c);
 void net_connect_free(struct net_connect *c);
 
 /* The peer as people write it: "192.0.2.1:4711", "[2001:db8::1]:4711" or, on a unix socket, "uid 0

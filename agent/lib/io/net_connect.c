@@ -31,8 +31,10 @@ struct net_connect {
 	void *arg;
 	struct lookup *lookup;
 	bool resolved;
-	const struct addrinfo *next; /* the next address to try */
-	int fd;			     /* of the current attempt */
+	int first_family;	       /* 0: the resolver's order counts */
+	const struct addrinfo **order; /* the addresses to try */
+	size_t n, next;
+	int fd; /* of the current attempt */
 	struct loop_io *io;
 	struct loop_timer *timer;
 	int rc; /* of the last failed attempt */
@@ -120,21 +122,17 @@ static void net_connect_try_next(struct net_connect *c)
 {
 	usec_t now = loop_now(c->loop);
 
-	while (c->next && now < c->deadline) {
-		const struct addrinfo *address = c->next;
-		int left = 0;
+	while (c->next < c->n && now < c->deadline) {
+		usec_t left = (usec_t)(c->n - c->next);
 
-		for (const struct addrinfo *a = address; a; a = a->ai_next)
-			left++;
-		c->next = address->ai_next;
-		c->rc = net_connect_attempt(c, address);
+		c->rc = net_connect_attempt(c, c->order[c->next++]);
 		if (c->rc == 0) {
 			loop_timer_at(c->timer, now + (c->deadline - now) / left);
 			return;
 		}
 		net_connect_drop_attempt(c);
 	}
-	if (c->next || c->rc == -ETIMEDOUT)
+	if (c->next < c->n || c->rc == -ETIMEDOUT)
 		net_connect_fail_timeout(c);
 	else
 		net_connect_fail(c, c->rc, strerror(-c->rc));
@@ -167,7 +165,14 @@ static void net_connect_on_resolved(const struct addrinfo *found, const char *wh
 		net_connect_fail(c, -ENOENT, why);
 		return;
 	}
-	c->next = found;
+	for (int pass = 0; pass < 2; pass++) {
+		for (const struct addrinfo *a = found; a; a = a->ai_next) {
+			if ((a->ai_family == c->first_family) != (pass == 0))
+				continue;
+			c->order = xrealloc(c->order, c->n + 1, sizeof(const struct addrinfo *));
+			c->order[c->n++] = a;
+		}
+	}
 	net_connect_try_next(c);
 }
 
@@ -177,7 +182,7 @@ static void net_connect_on_timer(void *arg)
 
 	net_connect_drop_attempt(c);
 	c->rc = -ETIMEDOUT;
-	if (c->next)
+	if (c->next < c->n)
 		net_connect_try_next(c);
 	else
 		net_connect_fail_timeout(c);
@@ -206,6 +211,11 @@ int net_connect_new(struct net_connect **ret, struct loop *loop, const char *hos
 	return 0;
 }
 
+void net_connect_prefer_ipv4(struct net_connect *c)
+{
+	c->first_family = AF_INET;
+}
+
 void net_connect_free(struct net_connect *c)
 {
 	if (!c)
@@ -213,6 +223,7 @@ void net_connect_free(struct net_connect *c)
 	net_connect_drop_attempt(c);
 	loop_timer_free(c->timer);
 	lookup_free(c->lookup);
+	free(c->order);
 	free(c->host);
 	free(c);
 }

@@ -440,6 +440,8 @@ int enroll_client_new(struct enroll_client **ret, struct loop *loop,
 		enroll_client_free(c);
 		return rc;
 	}
+	/* the built-in etcd takes the addresses of this connection, and later servers may have no IPv6 */
+	net_connect_prefer_ipv4(c->connect);
 	c->deadline = loop_timer_new(loop, "join deadline", client_on_deadline, c);
 	loop_timer_after(c->deadline, c->timeout);
 	*ret = c;

@@ -297,14 +297,14 @@ static void joiner_on_reached(int rc, const char *why, const char *host, int por
 		j->inviters_firewall, j->config.conf, reach_inviter_port(j->server), port);
 	struct err cause = {""}, err = {""};
 	bool firewall = false, inviter = text_eq(host, j->target);
-	const char *there = inviter ? "; there: " : "; for example, run there: ";
+	const char *there = inviter ? "; there: " : "; for a firewall, for example, run there: ";
 
 	reach_free(TAKE(j->reach));
 	if (rc < 0 && j->untranslated)
 		err_set(&cause, rc, "%s is translated to %s, but " REACH_NO_NAT, j->target,
 			j->untranslated);
 	else if (rc < 0)
-		firewall = reach_explain(rc, inviter, j->inviters_firewall, "this server", &cause);
+		firewall = reach_explain_etcd(rc, host, inviter, j->inviters_firewall, &cause);
 	if (rc < 0) {
 		err_set(&err, rc,
 			"port %d of the collective's etcd can't be reached from here (%s): %s%s%s",
@@ -425,11 +425,12 @@ static const char *joiner_on_connected(int fd, void *arg)
 	struct joiner *j = arg;
 	const struct conf *conf = j->config.conf;
 	const int ports[] = {conf->member.port, conf->etcd.client_port, conf->etcd.peer_port};
+	CLEANUP(freep) char *source = net_own_address(fd);
 	const char *first = NULL;
 
 	free(j->source);
 	free(j->target);
-	j->source = net_own_address(fd);
+	j->source = address_lasting(source, false);
 	j->target = net_peer_address(fd);
 	if (!conf_own_etcd(conf))
 		return NULL;

@@ -196,6 +196,24 @@ bool reach_explain(int rc, bool there, const char *firewall, const char *from, s
 	return false;
 }
 
+bool reach_explain_etcd(
+	int rc, const char *host, bool inviter, const char *firewall, struct err *ret)
+{
+	struct err cause;
+	bool closed = reach_explain(rc, inviter, firewall, "this server", &cause);
+
+	if (inviter || rc == -ECONNREFUSED || rc == -EPERM)
+		*ret = cause;
+	else
+		err_set(ret, rc,
+			"etcd listens only at %s. Give this server an address with a route to it, "
+			"or move etcd: on one member after the other, set member.address in "
+			"collective.conf to an address that all servers reach, and restart "
+			"collectived",
+			host);
+	return closed;
+}
+
 /* Members pass an error on as text only, so it is parsed here, once. 0: no connection was tried. */
 static int reach_error_of(const char *why)
 {

@@ -40,6 +40,9 @@ void reach_doors_free(struct reach_doors *doors);
  * other server is known to be running at that address. firewall: its firewall_name(). True: its firewall may be the
  * cause, and the caller adds the command that opens it. */
 bool reach_explain(int rc, bool there, const char *firewall, const char *from, struct err *ret);
+/* The same for a joiner and the etcd at host. inviter: the joiner has just reached its inviter at that address. */
+bool reach_explain_etcd(
+	int rc, const char *host, bool inviter, const char *firewall, struct err *ret);
 /* Sets ret to a complete error for a port of the running member `to`, in fewer than max bytes if that is possible.
  * why: the error of net_connect_new(), which may have been passed on by another member. here: `to` is this server; of
  * another one the firewall is unknown, and its member.port is open. */

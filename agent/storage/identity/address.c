@@ -4,16 +4,159 @@
 #include <arpa/inet.h>
 #include <errno.h>
 #include <ifaddrs.h>
+#include <linux/rtnetlink.h>
 #include <net/if.h>
 #include <netdb.h>
 #include <netinet/in.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/ioctl.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
 #include "base/mem.h"
 #include "base/text.h"
+
+#define DUMP_PART_MAX 32768 /* the kernel sends no more at once */
+
+/* How long a server can be expected to have an address, the longest first. */
+enum tenure {
+	TENURE_PERMANENT,
+	TENURE_RENEWED,	 /* by DHCP or by router advertisements */
+	TENURE_FLOATING, /* configured as keepalived and Pacemaker do it */
+	TENURE_EXPIRING, /* temporary (RFC 8981), or deprecated */
+	TENURE_LINK,	 /* 169.254.0.0/16: the link to the BMC has the same one on every server */
+	TENURE_UNUSABLE, /* link-local IPv6, or it has not passed duplicate address detection */
+};
+
+struct local_address {
+	char text[INET6_ADDRSTRLEN];
+	unsigned char bytes[sizeof(struct in6_addr)];
+	struct ifaddrmsg info;
+	uint32_t created;
+	enum tenure tenure;
+};
+
+static bool is_host_prefix(const struct ifaddrmsg *info)
+{
+	return info->ifa_prefixlen == (info->ifa_family == AF_INET ? 32 : 128);
+}
+
+static enum tenure tenure_of(const struct local_address *a)
+{
+	unsigned flags = a->info.ifa_flags;
+	bool six = a->info.ifa_family == AF_INET6;
+
+	if ((flags & IFA_F_TENTATIVE) || (six && a->info.ifa_scope == RT_SCOPE_LINK))
+		return TENURE_UNUSABLE;
+	if (text_starts(a->text, "169.254."))
+		return TENURE_LINK;
+	/* IFA_F_TEMPORARY of IPv6 and IFA_F_SECONDARY of IPv4 are the same bit */
+	if (!(flags & IFA_F_PERMANENT) &&
+		(flags & (IFA_F_DEPRECATED | (six ? IFA_F_TEMPORARY : 0))))
+		return TENURE_EXPIRING;
+	if (flags & (IFA_F_SECONDARY | IFA_F_DEPRECATED | IFA_F_NODAD))
+		return TENURE_FLOATING;
+	if (!(flags & IFA_F_PERMANENT))
+		return TENURE_RENEWED;
+	return is_host_prefix(&a->info) ? TENURE_FLOATING : TENURE_PERMANENT;
+}
+
+static void local_address_parse(struct local_address *a, struct nlmsghdr *message)
+{
+	struct ifaddrmsg *info = NLMSG_DATA(message);
+	int len = (int)IFA_PAYLOAD(message);
+
+	*a = (struct local_address){.info = *info};
+	for (struct rtattr *at = IFA_RTA(info); RTA_OK(at, len); at = RTA_NEXT(at, len)) {
+		/* on a point-to-point link IFA_ADDRESS is that of the other end */
+		if (at->rta_type == IFA_LOCAL || (at->rta_type == IFA_ADDRESS && !*a->text)) {
+			memcpy(a->bytes, RTA_DATA(at), MIN(RTA_PAYLOAD(at), sizeof(a->bytes)));
+			inet_ntop(info->ifa_family, a->bytes, a->text, sizeof(a->text));
+		} else if (at->rta_type == IFA_CACHEINFO) {
+			a->created = ((const struct ifa_cacheinfo *)RTA_DATA(at))->cstamp;
+		}
+	}
+	a->tenure = tenure_of(a);
+}
+
+/* Loopback and interfaces that are down lead to no other server. */
+static bool interface_is_usable(int fd, unsigned index)
+{
+	struct ifreq request = {.ifr_ifindex = (int)index};
+
+	return ioctl(fd, SIOCGIFNAME, &request) == 0 && ioctl(fd, SIOCGIFFLAGS, &request) == 0 &&
+	       (request.ifr_flags & (IFF_UP | IFF_LOOPBACK)) == IFF_UP;
+}
+
+/* Reads the usable addresses from the kernel, because getifaddrs() omits their flags. The caller frees *ret. */
+static size_t local_addresses(struct local_address **ret)
+{
+	const struct {
+		struct nlmsghdr head;
+		struct ifaddrmsg info;
+	} request = {.head = {.nlmsg_len = sizeof(request),
+			     .nlmsg_type = RTM_GETADDR,
+			     .nlmsg_flags = NLM_F_REQUEST | NLM_F_DUMP}};
+	CLEANUP(freep) struct nlmsghdr *part = xmalloc(DUMP_PART_MAX);
+	int fd = socket(AF_NETLINK, SOCK_RAW | SOCK_CLOEXEC, NETLINK_ROUTE);
+	bool more = fd >= 0 && send(fd, &request, sizeof(request), 0) > 0;
+	ssize_t len;
+	size_t n = 0;
+
+	while (more && (len = recv(fd, part, DUMP_PART_MAX, MSG_DONTWAIT)) > 0) {
+		for (struct nlmsghdr *m = part; NLMSG_OK(m, (size_t)len); m = NLMSG_NEXT(m, len)) {
+			more = m->nlmsg_type == RTM_NEWADDR;
+			if (!more)
+				break;
+			*ret = xrealloc(*ret, n + 1, sizeof(**ret));
+			local_address_parse(*ret + n, m);
+			if (*(*ret)[n].text && (*ret)[n].tenure != TENURE_UNUSABLE &&
+				interface_is_usable(fd, (*ret)[n].info.ifa_index))
+				n++;
+		}
+	}
+	if (fd >= 0)
+		close(fd);
+	return n;
+}
+
+/* True: whoever reaches `of` can be expected to reach `a`. */
+static bool is_alternative(const struct local_address *a, const struct local_address *of)
+{
+	unsigned whole = a->info.ifa_prefixlen / 8, rest = a->info.ifa_prefixlen % 8;
+
+	if (a->info.ifa_family != of->info.ifa_family)
+		return false;
+	if (memcmp(a->bytes, of->bytes, whole) == 0 &&
+		(!rest || (a->bytes[whole] ^ of->bytes[whole]) >> (8 - rest) == 0))
+		return true;
+	/* it has no subnet, or one that is being renumbered */
+	return a->info.ifa_index == of->info.ifa_index && a->tenure < of->tenure &&
+	       (is_host_prefix(&of->info) || (of->info.ifa_flags & IFA_F_DEPRECATED));
+}
+
+char *address_lasting(const char *address, bool if_expiring)
+{
+	CLEANUP(freep) struct local_address *all = NULL;
+	size_t n = local_addresses(&all);
+	const struct local_address *given = NULL, *best;
+
+	for (size_t i = 0; i < n && !given; i++)
+		given = text_eq(all[i].text, address) ? &all[i] : NULL;
+	if (!given || (if_expiring && given->tenure != TENURE_EXPIRING))
+		return xstrdup(address);
+	best = given;
+	for (const struct local_address *a = all; a < all + n; a++) {
+		/* a floating address without any mark is added after the server's own */
+		bool older = a->tenure == best->tenure && a->tenure < TENURE_EXPIRING &&
+			     a->created < best->created;
+
+		if (is_alternative(a, given) && (a->tenure < best->tenure || older))
+			best = a;
+	}
+	return xstrdup(best->text);
+}
 
 /* False: it is no address, or one with a zone, which only this host understands. */
 static bool address_text(const struct sockaddr *sa, char ret[INET6_ADDRSTRLEN])
@@ -35,15 +178,7 @@ static void address_add(struct address_list *list, const char *address)
 		list->at[list->n++] = xstrdup(address);
 }
 
-static void add_sockaddr(struct address_list *list, const struct sockaddr *sa)
-{
-	char text[INET6_ADDRSTRLEN];
-
-	if (address_text(sa, text))
-		address_add(list, text);
-}
-
-/* Adds the address from which the kernel would route to the endpoint: the local address of a
+/* Begins the list with the address from which the kernel would route to the endpoint: the local address of a
  * connected UDP socket. other: not if the endpoint is on this host. */
 static void add_route_to(struct address_list *list, const char *endpoint, bool other)
 {
@@ -67,46 +202,17 @@ static void add_route_to(struct address_list *list, const char *endpoint, bool o
 	if (fd >= 0 && connect(fd, ai->ai_addr, ai->ai_addrlen) == 0 &&
 		getsockname(fd, (struct sockaddr *)&local, &len) == 0 &&
 		address_text((struct sockaddr *)&local, from) && !(other && text_eq(from, host)))
-		address_add(list, from);
+		list->at[list->n++] = other ? address_lasting(from, false) : xstrdup(from);
 	if (fd >= 0)
 		close(fd);
 	freeaddrinfo(ai);
 }
 
-static bool is_usable(const struct ifaddrs *ifa)
-{
-	const struct sockaddr_in6 *six;
-
-	if (!ifa->ifa_addr || !(ifa->ifa_flags & IFF_UP) || (ifa->ifa_flags & IFF_LOOPBACK))
-		return false;
-	if (ifa->ifa_addr->sa_family == AF_INET)
-		return true;
-	if (ifa->ifa_addr->sa_family != AF_INET6)
-		return false;
-	six = (const struct sockaddr_in6 *)(const void *)ifa->ifa_addr;
-	return !IN6_IS_ADDR_LINKLOCAL(&six->sin6_addr);
-}
-
-/* The link to a server's own BMC has such an address, and the same one on every server. */
-static bool is_link_local_v4(const struct sockaddr *sa)
-{
-	const struct sockaddr_in *four = (const struct sockaddr_in *)(const void *)sa;
-
-	return sa->sa_family == AF_INET && ntohl(four->sin_addr.s_addr) >> 16 == (169 << 8 | 254);
-}
-
-static void add_interfaces(struct address_list *list, const struct ifaddrs *all, bool link_local)
-{
-	for (const struct ifaddrs *ifa = all; ifa; ifa = ifa->ifa_next) {
-		if (is_usable(ifa) && is_link_local_v4(ifa->ifa_addr) == link_local)
-			add_sockaddr(list, ifa->ifa_addr);
-	}
-}
-
 void address_list_init(struct address_list *list, const char *configured,
 	const char *const *endpoints, size_t n_endpoints)
 {
-	struct ifaddrs *all = NULL;
+	CLEANUP(freep) struct local_address *all = NULL;
+	size_t n = local_addresses(&all);
 
 	memset(list, 0, sizeof(*list));
 	if (configured)
@@ -116,10 +222,11 @@ void address_list_init(struct address_list *list, const char *configured,
 	list->guessed = !list->n;
 	for (size_t i = 0; i < n_endpoints && !list->n; i++)
 		add_route_to(list, endpoints[i], false);
-	if (getifaddrs(&all) == 0) {
-		add_interfaces(list, all, false);
-		add_interfaces(list, all, true);
-		freeifaddrs(all);
+	for (enum tenure tenure = 0; tenure < TENURE_UNUSABLE; tenure++) {
+		for (size_t i = 0; i < n; i++) {
+			if (all[i].tenure == tenure)
+				address_add(list, all[i].text);
+		}
 	}
 	if (!list->n)
 		address_add(list, "127.0.0.1");

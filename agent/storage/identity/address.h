@@ -22,9 +22,10 @@ struct address_list {
  * exists:
  *
  * - `configured`, if not NULL
- * - the address from which this host reaches the first endpoint on another one that has a numeric address
+ * - the address from which this host reaches the first endpoint on another one that has a numeric address,
+ *   as address_lasting() replaces it
  * - that of an endpoint on this host
- * - the first address that is neither loopback nor link-local
+ * - the address that can be expected to last longest
  * - the loopback address
  *
  * The function makes no name lookups and sends no packets.
@@ -33,6 +34,9 @@ void address_list_init(struct address_list *list, const char *configured,
 	const char *const *endpoints, size_t n_endpoints);
 void address_list_done(struct address_list *list);
 
+/* Returns the address of this host in the same network that can be expected to last longest, or else `address`.
+ * if_expiring: only a temporary or deprecated one is replaced. The caller frees it. */
+char *address_lasting(const char *address, bool if_expiring);
 /* True: an interface has this address, also if the list is too short for it. */
 bool address_is_here(const char *address);
 /* True: no program can listen at this address here. False for NULL and for names. */

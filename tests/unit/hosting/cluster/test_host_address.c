@@ -14,6 +14,8 @@
 
 static const char *interfaces[4]; /* addresses of this server */
 static bool no_way;		  /* to the others */
+static bool current, failing;
+static const char *running; /* the setup of etcd's process */
 static struct conf *conf;
 static struct identity identity;
 static struct etcd_members_record members;
@@ -40,6 +42,11 @@ void address_list_done(struct address_list *list)
 		free(list->at[--list->n]);
 }
 
+char *address_lasting(const char *given, bool if_expiring UNUSED)
+{
+	return xstrdup(text_eq(given, "fd00::7e") ? "fd00::1" : given);
+}
+
 /* ---- a server ---- */
 
 static void set_up(void)
@@ -50,7 +57,8 @@ static void set_up(void)
 	host_address_init(&address, "");
 	memset(interfaces, 0, sizeof(interfaces));
 	interfaces[0] = "10.0.0.1";
-	no_way = false;
+	no_way = current = failing = false;
+	running = "";
 	now = USEC_PER_SEC;
 }
 
@@ -76,8 +84,42 @@ static void list(const char *name, const char *peer)
 
 static const char *update(void)
 {
-	host_address_update(&address, conf, &identity, &members, now);
+	CLEANUP(freep) char *successor = address_lasting(address.text, true);
+	const char *configured = host_address_configured(conf);
+	struct host_address_facts facts = {.conf = conf,
+		.identity = &identity,
+		.members = &members,
+		.configured = text_eq(configured, "10.9.9.9") ? NULL : configured,
+		.successor = successor,
+		.stored = "",
+		.running = running,
+		.failing = failing,
+		.quorum = current,
+		.current = current,
+		.registered = current,
+		.now = now};
+
+	address_list_init(&facts.own, facts.configured, NULL, 0);
+	host_address_decide(&address, &facts);
+	address_list_done(&facts.own);
 	return address.text;
+}
+
+/* The endpoints that the bundle gets, with a blank after each. */
+static const char *endpoints(enum host_list_age age)
+{
+	static char text[256];
+	char *urls[ETCD_RECORD_MEMBERS_MAX];
+	size_t n, len = 0;
+
+	update();
+	n = host_address_endpoints(&address, conf, &identity, &members, age, urls);
+	*text = '\0';
+	for (size_t i = 0; i < n; i++) {
+		len += (size_t)snprintf(text + len, sizeof(text) - len, "%s ", urls[i]);
+		free(urls[i]);
+	}
+	return text;
 }
 
 /* ---- tests ---- */
@@ -205,6 +247,74 @@ START_TEST(a_configured_address_counts_if_it_is_a_number)
 }
 END_TEST
 
+START_TEST(a_configured_address_that_the_server_lacks_moves_nothing)
+{
+	list("mgt1", "https://10.0.0.1:13003");
+	conf->member.address = xstrdup("10.9.9.9");
+	ck_assert_str_eq(update(), "10.0.0.1");
+}
+END_TEST
+
+START_TEST(an_address_that_expires_is_left_while_there_is_quorum)
+{
+	interfaces[0] = "fd00::1";
+	interfaces[1] = "fd00::7e";
+	list("mgt1", "https://[fd00::7e]:13003");
+	ck_assert_str_eq(update(), "fd00::7e");
+	ck_assert_str_eq(update(), "fd00::7e");
+	current = true;
+	ck_assert_str_eq(update(), "fd00::1");
+	ck_assert_str_eq(update(), "fd00::1");
+	host_address_open(&address, conf, "fd00::7e");
+	ck_assert_str_eq(address.text, "fd00::1");
+}
+END_TEST
+
+/* Otherwise the server and the leader could exchange their two addresses again and again. */
+START_TEST(a_published_address_does_not_follow_the_list)
+{
+	interfaces[1] = "10.0.1.1";
+	list("mgt1", "https://10.0.0.1:13003");
+	current = true;
+	ck_assert_str_eq(update(), "10.0.0.1");
+	members.n = 0;
+	list("mgt1", "https://10.0.1.1:13003");
+	ck_assert_str_eq(update(), "10.0.0.1");
+}
+END_TEST
+
+START_TEST(an_etcd_that_cannot_be_opened_is_private_again)
+{
+	set_endpoint("https://127.0.0.1:13002");
+	list("mgt1", "https://127.0.0.1:13003");
+	host_address_open(&address, conf, "10.0.0.1");
+	ck_assert_str_eq(update(), "10.0.0.1");
+	failing = true;
+	ck_assert_str_eq(update(), "127.0.0.1");
+	failing = false;
+	ck_assert_str_eq(update(), "127.0.0.1");
+}
+END_TEST
+
+START_TEST(a_member_follows_the_only_voter)
+{
+	set_endpoint("https://10.0.0.2:13002");
+	list("mgt2", "https://10.0.1.2:13003");
+	strcpy(members.at[0].client, "https://10.0.0.2:13002");
+	ck_assert_str_eq(
+		endpoints(HOST_LIST_LIVE), "https://10.0.0.2:13002 https://10.0.1.2:13002 ");
+	/* it has moved without quorum, and this member has its bundle */
+	set_endpoint("https://10.0.1.2:13002");
+	strcpy(members.at[0].peer, "https://10.0.0.2:13003");
+	ck_assert_str_eq(endpoints(HOST_LIST_OUTDATED), "https://10.0.1.2:13002 ");
+	ck_assert_str_eq(endpoints(HOST_LIST_LIVE), "");
+	ck_assert_str_eq(endpoints(HOST_LIST_CACHED), "https://10.0.0.2:13002 ");
+	/* what runs here is not known yet */
+	running = NULL;
+	ck_assert_str_eq(endpoints(HOST_LIST_CACHED), "");
+}
+END_TEST
+
 static Suite *suite(void)
 {
 	Suite *s = suite_create("cluster/host_address");
@@ -219,6 +329,11 @@ static Suite *suite(void)
 	tcase_add_test(t, without_a_network_the_address_stays);
 	tcase_add_test(t, a_new_server_waits_for_its_network);
 	tcase_add_test(t, a_configured_address_counts_if_it_is_a_number);
+	tcase_add_test(t, a_configured_address_that_the_server_lacks_moves_nothing);
+	tcase_add_test(t, an_address_that_expires_is_left_while_there_is_quorum);
+	tcase_add_test(t, a_published_address_does_not_follow_the_list);
+	tcase_add_test(t, an_etcd_that_cannot_be_opened_is_private_again);
+	tcase_add_test(t, a_member_follows_the_only_voter);
 	suite_add_tcase(s, t);
 	return s;
 }
