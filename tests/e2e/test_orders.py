@@ -15,7 +15,7 @@ WHEN = r"\d{4}-\d\d-\d\d \d\d:\d\d:\d\d"
 def history(member, *args):
     answer = member.collective("history", "--json", *args)
     assert answer.rc == 0, answer
-    return [e for e in json.loads(answer.out)["history"] if e["kind"] not in ("invited", "joined")]
+    return [e for e in json.loads(answer.out)["history"] if e["kind"] not in ("invited", "joined", "offline", "returned")]
 
 
 def leads(world, member):
@@ -112,10 +112,11 @@ def test_every_change_of_leader_is_in_history(world):
     world.etcd.delete(world.key("leader"))
     wait_until(lambda: len(history(mgt1)) == 5, 10, "the next election to be told")
     assert history(mgt1)[4]["reason"] == "somebody removed the key of mgt1"
-    lines = mgt1.collective("history", "-n", "2").out.splitlines()
-    assert re.fullmatch(rf"{WHEN}  rev +\d+  leader  mgt2 -> mgt1: the lease of mgt2 ended",
+    wait_until(lambda: mgt1.history("offline") == ["offline: mgt2 went offline: its lease ended"], 5, "the going of mgt2")
+    lines = mgt1.collective("history", "-n", "3").out.splitlines()
+    assert re.fullmatch(rf"{WHEN}  rev +\d+  leader   mgt2 -> mgt1: the lease of mgt2 ended",
                         lines[0]), lines
-    assert len(lines) == 2
+    assert len(lines) == 3
     assert mgt1.collective("history", "-n", "x").rc == 2
 
 

@@ -12,6 +12,7 @@ import subprocess
 import threading
 import urllib.error
 import urllib.parse
+import urllib.request
 
 import pytest
 
@@ -20,6 +21,7 @@ from harness.findings import wait_finding, wait_no_finding
 from harness.hardware import managed, with_programs
 from harness.ports import free_port
 from harness.process import Process
+from harness.released import use_released
 from harness.required import missing
 from harness.wait import wait_until
 
@@ -39,11 +41,11 @@ def url(agent, path="/"):
     return f"http://{agent.config['status']['listen']}{path}"
 
 
-def get(agent, path):
+def get(agent, path, method="GET"):
     """(status, body)"""
     agent.check_alive()
     try:
-        with DIRECT.open(url(agent, path), timeout=20) as answer:
+        with DIRECT.open(urllib.request.Request(url(agent, path), method=method), timeout=20) as answer:
             return answer.status, answer.read().decode()
     except urllib.error.HTTPError as error:
         return error.code, error.read().decode()
@@ -57,6 +59,7 @@ def listen(agent, address="127.0.0.1"):
 def wait_health(agent, status, body):
     def answered():
         assert get(agent, "/health") == (status, body + "\n")
+        assert get(agent, "/health", "OPTIONS")[0] == status
         return True
     wait_until(answered, 60, f"/health of {agent.title} to say: {body}")
 
@@ -172,6 +175,7 @@ def test_prometheus_scrapes_all_members(servers, tmp_path):
 
 def test_a_load_balancer_finds_the_members_that_can_serve(servers):
     assert [get(member, "/leader")[0] for member in servers] == [200, 503, 503]
+    assert [get(member, "/leader", "OPTIONS")[0] for member in servers] == [200, 503, 503]
     mgt3 = servers[2]
     assert mgt3.collective("drain", "mgt3").rc == 0
     wait_health(mgt3, 503, "this member is drained")
@@ -224,6 +228,43 @@ def test_the_error_of_confluent_in_a_failover_is_not_served(servers):
     served = get(mgt1, "/status.json")[1]
     assert "a-value" not in served
     assert "mgt2 can't drive hardware" in [entry["text"] for entry in json.loads(served)["history"]]
+
+
+@pytest.mark.takes(10)
+def test_only_failures_count_and_history_has_each_going(world):
+    """A member and a command of release 0.3.0 are not disturbed by the entries."""
+    mgt1, mgt2 = world.collective(2)
+    old = use_released(world.agent("mgt3", start=False), release="0.3.0").start()
+    assert old.join(mgt1, mgt1.invite("mgt3")).rc == 0
+    listen(mgt1)
+    expected = []
+
+    def goes_and_returns(go, reason, values):
+        mgt1.run("nodeattrib n1 collective.manager=mgt2")
+        go()
+        expected.append(f"offline: mgt2 went offline: {reason}")
+        wait_until(lambda: world.managers() == {"n1": "mgt1"}, 60, "the node to move")
+        wait_metrics(mgt1, values)
+        mgt2.start()
+        expected.append("returned: mgt2 is back")
+        wait_until(lambda: mgt1.history("offline", "returned") == expected, 60, f"the history to be {expected}")
+
+    def shut_down():
+        mgt2.process.expected_exit = True
+        mgt2.process.signal(signal.SIGUSR1)
+        mgt2.term()
+
+    def crash():
+        mgt2.kill()
+        world.end_lease(mgt2)
+
+    mgt1.run("nodedefine n1 collective.managercandidates=mgt1,mgt2")
+    failures, down = 'member_recent_failures{member="mgt2"}', 'member_shut_down{member="mgt2"}'
+    goes_and_returns(shut_down, "it was shut down", {"moved_nodes_total": 1, "failovers_total": 0, failures: 0, down: 1})
+    goes_and_returns(crash, "its lease ended", {"moved_nodes_total": 2, "failovers_total": 1, failures: 1, down: 0})
+    assert old.raw_show(True)["counters"]["odd_keys"] == 0 and old.history("failover")
+    mgt1.command = old.command
+    assert mgt1.history("offline", "returned")[2:] == ["offline: mgt2: its lease ended", "returned: mgt2"]
 
 
 def is_refused(port):
@@ -300,7 +341,8 @@ def test_the_page_follows_a_failover(own_site, short_leases, browser):
     wait_shown(browser, "#members li", "^mgt3 .* 600 nodes 50%")
     wait_shown(browser, "h1", "Collective is DEGRADED")
     wait_shown(browser, "#findings li", "^warning mgt1 is offline")
-    wait_shown(browser, "#history li", "^failover .*mgt2 200, mgt3 200 nodes")
+    wait_shown(browser, "#history li", "^failover .*400 nodes: mgt1 → mgt2, mgt3$")
+    assert "collective delete mgt1" in browser.texts(".remedy code")
     check_layouts(browser, "degraded")
     (leader,) = [member for member in (mgt2, mgt3) if get(member, "/leader")[0] == 200]
     found = wait_metrics(leader, {
@@ -315,7 +357,8 @@ def test_the_page_follows_a_failover(own_site, short_leases, browser):
     wait_shown(browser, "#history p", re.escape(MARKUP))
     assert browser.evaluate("document.querySelectorAll('img, main script, #history p *').length") == 0
     printed = " ".join(mgt2.collective("history").out.split())
-    assert all(sentence in printed for sentence in browser.texts("#history p")), printed
+    assert all(sentence in printed for sentence in browser.evaluate(
+        "[...document.querySelectorAll('#history li')].flatMap(e => e.title.split('\\n'))")), printed
     # a violation of the policy would be here
     assert browser.console() == []
     loaded = browser.evaluate("performance.getEntriesByType('resource').map(e => e.name)")
@@ -333,6 +376,7 @@ def test_the_page_follows_a_failover(own_site, short_leases, browser):
     mgt2.stop()
     wait_shown(browser, "#stale", "This page is stale: mgt2 ")
     assert browser.texts("h1") == ["Collective was CRITICAL"] and browser.evaluate("document.title").startswith("STALE")
+    assert url(mgt3) in browser.evaluate("[...document.querySelectorAll('#stale a')].map(a => a.href)")
     check_layouts(browser, "stale")
     mgt2.cont()
     wait_shown(browser, "#live", "^live$")
@@ -366,3 +410,34 @@ def test_the_page_has_room_for_sixty_members(world, browser):
         assert len(browser.texts("#members li")) == 60
         check_layouts(browser, "sixty")
         server.shutdown()
+
+
+@pytest.mark.slow
+@pytest.mark.takes(60)
+def test_thirty_members_of_which_eight_are_offline(world, browser):
+    members = world.collective(30)
+    mgt1, gone = members[0], members[22:]
+    mgt1.run("nodedefine n1-n800 collective.managercandidates=mgt[1:30]")
+    for i, member in enumerate(gone):
+        mgt1.run(f"nodeattrib n{100 * i + 1}-n{100 * i + 100} collective.manager={member.title}")
+    for member in members[:4]:
+        listen(member)
+    for member in gone:
+        member.kill()
+        world.end_lease(member)
+    line = "8 members are offline: " + ", ".join(member.title for member in gone)
+    wait_until(lambda: mgt1.ask("status")["summary"] == line, 60, "the headline")
+    wait_metrics(mgt1, {"moved_nodes_total": 800, 'findings{level="warning"}': 8})
+    assert [f["member"] for f in mgt1.ask("status")["findings"] if f["id"] == "offline"] == [m.title for m in gone]
+    screen = mgt1.collective("status").out
+    print(screen)
+    assert screen.count("\nwarning ") == 1 and f"\nwarning  {line}. " in screen and " leader " in screen
+
+    browser.open(url(mgt1))
+    wait_shown(browser, "#summary", f"^{line}$")
+    assert len(browser.texts("#findings li")) == 1
+    assert [text for text in browser.texts("#history p") if "→" in text] == ["800 nodes: 8 members → 22 members"]
+    check_layouts(browser, "thirty")
+    mgt1.kill()
+    wait_shown(browser, "#stale", "Other members: ?mgt2 ?mgt3 ?mgt4$")
+    check_layouts(browser, "thirty-stale")

@@ -28,6 +28,8 @@ static const struct {
 	{"restored", "a restore was run"},
 	{"assigned", "nodes without a manager were assigned"},
 	{"shutdown", "was shut down"},
+	{"offline", "went offline"},
+	{"returned", "is back"},
 	{"removed", "removed"},
 };
 
@@ -115,7 +117,7 @@ static void sentence_add_objects(struct buf *b, const json *entry)
 
 char *history_sentence(const json *entry)
 {
-	const char *phrase = sentence_phrase(sentence_field(entry, "kind"));
+	const char *kind = sentence_field(entry, "kind"), *phrase = sentence_phrase(kind);
 	const char *actor = sentence_field(entry, "actor");
 	const json *moves = json_at(entry, "moves");
 	CLEANUP(buf_done) struct buf b = BUF_INIT(SENTENCE_MAX);
@@ -135,7 +137,7 @@ char *history_sentence(const json *entry)
 		sentence_add(&b, " ", "", phrase);
 	/* the leader moves the nodes, whoever has ordered it; the reason names that user */
 	sentence_add(&b, " ", "by ", moves && *actor ? "leader" : actor);
-	if (*actor || (phrase && !text_eq(sentence_field(entry, "kind"), "shutdown")))
+	if (*actor || (phrase && !text_eq(kind, "shutdown") && !text_eq(kind, "offline") && !text_eq(kind, "returned")))
 		sentence_add(&b, " ", "on ", sentence_field(entry, "by"));
 	sentence_add(&b, ": ", "", sentence_field(entry, "reason"));
 	sentence_add(&b, ": ", "", sentence_field(entry, "what"));

@@ -89,7 +89,10 @@ static char *plural_text(const struct finding *f, size_t n, const char *names)
 		usable = *at == ' ' ? usable : 1;
 		at += len;
 	}
-	(void)!(*at ? buf_printf(&b, " (%s)%s", names, at) : buf_printf(&b, ": %s", names));
+	if (*at || finding_public_len(f->id, ":") == 0)
+		(void)!buf_printf(&b, " (%s)%s", names, at);
+	else
+		(void)!buf_printf(&b, ": %s", names);
 	return buf_take(&b);
 }
 

@@ -3,6 +3,7 @@
 
 #include <arpa/inet.h>
 #include <errno.h>
+#include <sched.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/resource.h>
@@ -145,6 +146,30 @@ START_TEST(other_requests_are_refused)
 }
 END_TEST
 
+START_TEST(the_wildcard_of_ipv6_includes_ipv4_whatever_the_default)
+{
+	int fd, only = 1;
+	socklen_t len = sizeof(only);
+	FILE *sysctl = NULL;
+
+	/* without a namespace, the default of this host is tested */
+	if (!getenv("CK_FORK") &&
+		(unshare(CLONE_NEWNET) == 0 || unshare(CLONE_NEWUSER | CLONE_NEWNET) == 0))
+		sysctl = fopen("/proc/sys/net/ipv6/bindv6only", "w");
+	if (sysctl)
+		ck_assert(fputs("1", sysctl) >= 0 && fclose(sysctl) == 0);
+	httpd_free(TAKE(httpd));
+	snprintf(where, sizeof(where), "[::]:%d", port);
+	fd = dup(0);
+	close(fd);
+	if (httpd_new(&httpd, loop, where, on_request, NULL, NULL) == -EAFNOSUPPORT)
+		return;
+	/* the listener has taken the lowest free descriptor */
+	ck_assert_int_eq(getsockopt(fd, IPPROTO_IPV6, IPV6_V6ONLY, &only, &len), 0);
+	ck_assert_int_eq(only, 0);
+}
+END_TEST
+
 START_TEST(a_connection_has_one_request)
 {
 	answer_on(client(GET GET));
@@ -248,6 +273,7 @@ static Suite *io_httpd_suite(void)
 	tcase_add_checked_fixture(tc, setup, teardown);
 	tcase_add_test(tc, get_has_a_body_and_head_only_its_length);
 	tcase_add_test(tc, other_requests_are_refused);
+	tcase_add_test(tc, the_wildcard_of_ipv6_includes_ipv4_whatever_the_default);
 	tcase_add_test(tc, a_connection_has_one_request);
 	tcase_add_test(tc, a_client_that_has_closed_its_side_gets_the_whole_answer);
 	tcase_add_test(tc, an_answer_that_does_not_fit_is_an_error);

@@ -12,6 +12,7 @@
 #include "core/planner.h"
 #include "core/roster.h"
 #include "etcd/codec.h"
+#include "core/roster.h"
 #include "io/loop.h"
 #include "model/db.h"
 #include "record/history.h"
@@ -101,6 +102,28 @@ START_TEST(history_has_the_reason_the_member_and_the_leadership)
 	ck_assert_uint_eq(e->counts[0].nodes, 3);
 	/* the entry was written together with the last node */
 	ck_assert_int_eq(e->revision, kv_get(&world.kv, PREFIX "nodes/n3/collective.manager")->mod);
+	world_end();
+}
+END_TEST
+
+START_TEST(a_new_leader_records_who_went_and_who_returns)
+{
+	world_begin();
+	roster_set_start(world.roster, 1);
+	world.unrecorded = world.following = true;
+	world_move();
+	world_active("mgt2", false);
+	world_active("mgt3", false);
+	world_active("mgt3", true);
+	world.following = false;
+	failover_executor_changed(world.executor);
+	WAIT(entries(HISTORY_OFFLINE) == 1 && entries(HISTORY_RETURNED) == 1);
+	ck_assert_str_eq(history_last(world.history, HISTORY_OFFLINE)->member, "mgt2");
+	ck_assert(!history_last(world.history, HISTORY_OFFLINE)->planned);
+	ck_assert_str_eq(history_last(world.history, HISTORY_RETURNED)->member, "mgt3");
+	world_active("mgt2", true);
+	WAIT(history_last_about(world.history, HISTORY_RETURNED, "mgt2"));
+	ck_assert_uint_eq(history_count(world.history), 3);
 	world_end();
 }
 END_TEST
@@ -427,6 +450,7 @@ TCase *failover_executor_case(void)
 	tcase_add_test(t, the_nodes_of_a_dead_member_get_new_managers);
 	tcase_add_test(t, blanks_around_a_manager_do_not_keep_its_nodes);
 	tcase_add_test(t, history_has_the_reason_the_member_and_the_leadership);
+	tcase_add_test(t, a_new_leader_records_who_went_and_who_returns);
 	tcase_add_test(t, a_follower_writes_nothing);
 	tcase_add_test(t, a_member_without_the_collective_key_moves_nothing);
 	tcase_add_test(t, a_leader_that_was_replaced_can_not_write);

@@ -41,6 +41,7 @@ extern struct world {
 	int64_t seen[KV_KEYS_MAX];
 	struct list listeners;
 	struct loop_timer *follow;
+	bool unrecorded; /* false: the history has each going and return already, so only moves are written */
 	bool lagging;	/* the copy does not follow etcd */
 	bool following; /* another member leads */
 	bool behind;	/* this member lacks the latest collective key */

@@ -241,12 +241,29 @@ void world_move(void)
 	failover_executor_changed(world.executor);
 }
 
+static void record_presence(const char *name, bool active)
+{
+	CLEANUP(freep) char *path = xasprintf("presence/%s", name);
+	CLEANUP(freep)
+	char *value = xasprintf(
+		"{\"kind\":\"%s\",\"member\":\"%s\"}", active ? "returned" : "offline", name);
+	const struct etcd_kv kv = {
+		.value = value, .value_len = strlen(value), .mod_revision = world.kv.fake.revision};
+	int rc;
+
+	ck_assert(history_key(world.history, path, &kv, false, 0, 0, &rc, NULL) && rc == 0);
+}
+
 static void hear(const char *name, bool active, usec_t when)
 {
 	struct key_info info = {.present = active, .mod_rev = ++world.kv.fake.revision, .lease = 5};
+	bool offline;
 
 	info.create_rev = info.mod_rev;
 	roster_update_active(world.roster, when, name, &info, 0);
+	(void)history_presence(world.history, name, &offline);
+	if (!world.unrecorded && offline == active)
+		record_presence(name, active);
 	if (world.executor)
 		failover_executor_changed(world.executor);
 }
