@@ -66,7 +66,7 @@ static int agent_serve_pace(struct agent *agent, struct link_stream *stream,
 static int agent_serve_ready(struct agent *agent, struct link_stream *stream,
 	const char *member UNUSED, const json *subject UNUSED, struct err *err)
 {
-	return readiness_accept(&agent->rt, &agent->parts, stream, err);
+	return readiness_accept(&agent->rt, &agent->parts, agent->status, stream, err);
 }
 
 static int agent_serve_check(struct agent *agent, struct link_stream *stream,

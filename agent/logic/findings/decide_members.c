@@ -44,6 +44,10 @@ void decide_unknown(const struct facts *f, enum finding_id id, struct findings *
 {
 	if (!f->quorum || f->removed)
 		return;
+	for (size_t i = 0; i < f->n_members; i++) {
+		if (f->members[i].behind && !(f->behind && text_eq(f->members[i].name, f->name)))
+			findings_add(list, id, f->members[i].name, 0, "the latest changes in etcd");
+	}
 	if (f->behind)
 		findings_add_own(f, id, list, "the latest changes in etcd");
 	else if (!f->nodes.known)
@@ -121,9 +125,12 @@ void decide_tolerance(const struct facts *f, enum finding_id id, struct findings
 	const struct etcd_facts *etcd = &f->etcd;
 	CLEANUP(freep) char *detail = NULL;
 
-	if (tolerated == TOLERATED_UNKNOWN || tolerated >= allowed || tolerance_is_explained(f))
+	if (tolerated == TOLERATED_UNKNOWN || (int)f->tolerance.servers >= allowed ||
+		tolerance_is_explained(f))
 		return;
-	if (etcd->working < etcd->voters)
+	if (*f->tolerance.link.text)
+		detail = xstrdup(f->tolerance.link.text);
+	else if (etcd->working < etcd->voters)
 		detail = xasprintf("%u of the %u voters of etcd %s down",
 			etcd->voters - etcd->working, etcd->voters,
 			etcd->voters - etcd->working == 1 ? "is" : "are");
@@ -131,7 +138,8 @@ void decide_tolerance(const struct facts *f, enum finding_id id, struct findings
 		detail = xasprintf(
 			"etcd has only %u voter%s", etcd->voters, etcd->voters == 1 ? "" : "s");
 	else
-		detail = xstrdup("too few active members are eligible to lead");
+		detail =
+			xstrdup("too few members that are eligible to lead are active and in sync");
 	findings_add_count(list, id, (size_t)allowed, detail);
 }
 

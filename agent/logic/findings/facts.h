@@ -9,6 +9,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "core/stopping.h"
 #include "findings/dependencies.h"
 
 enum etcd_role { ETCD_ROLE_NONE, ETCD_ROLE_LEARNER, ETCD_ROLE_VOTER, ETCD_ROLE_EXTERNAL };
@@ -40,6 +41,8 @@ struct member_facts {
 	bool outage_starting;	/* confluent starts, or works again */
 	enum etcd_role etcd_role;
 	enum etcd_state etcd_state;
+	const char *unreached; /* as in struct stopping_member */
+	bool behind;	       /* it has quorum, but gets no data from etcd */
 	const char *etcd_unable, *etcd_error;
 	size_t etcd_slow_ms; /* of a write to its disk, if that is too slow */
 };
@@ -83,6 +86,8 @@ struct own_facts {
 	const char *etcd_options, *saved_cache, *disk_error, *guard_error;
 	const char *confluent;	   /* its version */
 	const char *pyghmi, *site; /* as in struct member_facts */
+	const char *unreached;
+	bool behind;
 };
 
 struct facts {
@@ -105,6 +110,7 @@ struct facts {
 	size_t n_members;
 	struct node_facts nodes;
 	struct etcd_facts etcd;
+	struct stopping_tolerance tolerance;
 };
 
 #endif

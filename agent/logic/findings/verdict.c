@@ -7,18 +7,18 @@
 #include "base/mem.h"
 #include "findings/merge.h"
 
-static int verdict_eligible(const struct facts *f, bool active)
+static int verdict_eligible(const struct facts *f)
 {
 	int n = 0;
 
 	for (size_t i = 0; i < f->n_members; i++)
-		n += f->members[i].eligible && (!active || f->members[i].active);
+		n += f->members[i].eligible;
 	return n;
 }
 
 int verdict_allowed(const struct facts *f)
 {
-	int servers = verdict_eligible(f, false);
+	int servers = verdict_eligible(f);
 	int voters = f->etcd.external ? (int)f->etcd.voters : MIN(servers, (int)f->etcd.wanted);
 
 	return MAX(0, MIN((voters - 1) / 2, servers - 1));
@@ -26,20 +26,18 @@ int verdict_allowed(const struct facts *f)
 
 int verdict_tolerated(const struct facts *f)
 {
-	int spare = (int)f->etcd.working - (int)(f->etcd.voters / 2 + 1);
-
 	if (f->standalone)
 		return 0;
-	if (!f->quorum || !f->etcd.voters || f->etcd.unknown)
+	if (!f->quorum || !f->etcd.voters || f->etcd.unknown || !f->nodes.known)
 		return TOLERATED_UNKNOWN;
-	return MAX(0, MIN(spare, verdict_eligible(f, true) - 1));
+	return (int)f->tolerance.all;
 }
 
 static const char *verdict_why_not_redundant(const struct facts *f)
 {
 	if (f->n_members <= 1)
 		return "there is only one server";
-	if (verdict_eligible(f, false) <= 1)
+	if (verdict_eligible(f) <= 1)
 		return "only one member is eligible to lead";
 	if (f->etcd.external)
 		return "the external etcd has fewer than three members";
@@ -51,6 +49,7 @@ static void verdict_summarize(
 	const struct facts *f, const struct findings *list, size_t serious, char *dst, size_t size)
 {
 	int tolerated = verdict_tolerated(f);
+	const char *nodes = f->tolerance.nodes.text;
 	bool redundant = verdict_allowed(f) > 0, critical;
 	CLEANUP(findings_done) struct findings lines = {0};
 	size_t first = findings_merge(list, &lines);
@@ -62,7 +61,7 @@ static void verdict_summarize(
 	else if (!critical && merged && !merged->silenced && merged->level == LEVEL_WARNING)
 		snprintf(dst, size, "%s%s", merged->text,
 			redundant && tolerated == 0 ? "; it can lose no further server" : "");
-	else if (!critical && redundant && tolerated == 0)
+	else if (!critical && redundant && tolerated == 0 && !f->tolerance.servers)
 		snprintf(dst, size, "it can lose no further server");
 	else if (critical || serious == 1)
 		snprintf(dst, size, "%s", lines.at[0].text);
@@ -72,9 +71,11 @@ static void verdict_summarize(
 		snprintf(dst, size, "it is not redundant: %s", verdict_why_not_redundant(f));
 	else if (tolerated == TOLERATED_UNKNOWN)
 		snprintf(dst, size, "it is not known how many servers it can lose");
+	else if (tolerated == 0)
+		snprintf(dst, size, "it can lose no server%s%s", *nodes ? ": " : "", nodes);
 	else
-		snprintf(
-			dst, size, "it can lose %d server%s", tolerated, tolerated == 1 ? "" : "s");
+		snprintf(dst, size, "it can lose %d server%s%s%s", tolerated,
+			tolerated == 1 ? "" : "s", *nodes ? ": " : "", nodes);
 }
 
 void verdict_decide(const struct facts *f, const struct findings *list, struct verdict *ret)

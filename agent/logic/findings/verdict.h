@@ -16,9 +16,9 @@ struct verdict {
 	char summary[FINDING_TEXT_MAX];
 };
 
-/* How many servers may fail, whichever they are, so that etcd keeps its majority and a member can lead: when all work,
- * and now. */
+/* How many servers may fail, whichever they are, so that etcd keeps its majority and a member can lead, when all work. */
 int verdict_allowed(const struct facts *facts);
+/* How many may fail now, so that the nodes have managers, too. */
 int verdict_tolerated(const struct facts *facts);
 /* list: after findings_finish(). Silenced findings do not count. */
 void verdict_decide(const struct facts *facts, const struct findings *list, struct verdict *ret);

@@ -19,8 +19,6 @@
 #include "base/text.h"
 #include "command/readiness.h"
 #include "command/row_stream.h"
-#include "command/stop_voters.h"
-#include "conf/conf.h"
 #include "etcd/care.h"
 #include "etcd/health.h"
 #include "failover/executor.h"
@@ -32,11 +30,15 @@
 #include "member/registry.h"
 #include "record/orders.h"
 #include "status/status.h"
+#include "status/stop_voters.h"
 
 #define POLL_LIMIT (8 * USEC_PER_SEC)
 /* A member of an external etcd counts as dead after two rounds without an answer. */
 #define EXTERNAL_ROUNDS 2
 #define EXTERNAL_PAUSE	(20 * USEC_PER_MSEC)
+/* A voter of the built-in etcd has that long to catch up with the first round. */
+#define LAG_ROUNDS 10
+#define LAG_PAUSE  (200 * USEC_PER_MSEC)
 
 struct can_stop {
 	struct command *cmd;
@@ -47,6 +49,7 @@ struct can_stop {
 	size_t n_others;
 	struct etcd_health *table;
 	unsigned rounds; /* that the table still has to complete */
+	bool listed;	 /* the table has polled the built-in etcd */
 	struct err unknown, alarm;
 	struct node_scan *scan;
 	struct stopping facts;
@@ -65,6 +68,8 @@ static void can_stop_done(void *work)
 
 	can_stop_end_polls(w);
 	node_scan_free(w->scan);
+	for (size_t i = 0; i < w->n_others; i++)
+		free(w->others[i].unreached);
 	free(w->others);
 	free((char *)w->facts.orphaned.names);
 	free((char *)w->facts.fixed.names);
@@ -142,25 +147,15 @@ static json *can_stop_answer(struct can_stop *w)
 static struct stopping_member member_facts(const struct can_stop *w, const struct planner_member *m)
 {
 	const struct command_env *env = w->cmd->env;
-	const struct roster_member *known = roster_find(member_roster(env->parts->member), m->name);
-	const struct order *outage = orders_outage(env->parts->orders, m->name);
 	const struct readiness *r = readiness_of(w, m->name);
-	struct stopping_member facts = {
-		.name = m->name,
-		.stops = is_named(w, m->name),
-		.active = known && known->is_active,
-		.eligible = known && known->voting,
-		.draining = m->draining,
-		.error = outage ? outage->reason : NULL,
-	};
+	struct stopping_member facts = stop_voters_member(env->rt, env->parts, m->name);
 
+	facts.stops = is_named(w, m->name);
+	facts.unreached = r ? r->unreached : NULL;
 	if (r && *r->not_ready.text)
 		facts.not_ready = r->not_ready.text;
 	if (r && *r->error.text)
 		facts.error = r->error.text;
-	if (m->moved_at)
-		facts.held = m->moved_at + env->rt->conf->failover.hold_down -
-			     env->rt->conf->failover.delay - loop_now(env->rt->loop);
 	return facts;
 }
 
@@ -206,8 +201,10 @@ static void can_stop_on_scanned(int rc, const char *why, struct node_scan *scan,
 	planner = node_scan_planner(scan);
 	w->facts.n_members = node_scan_members(scan);
 	w->facts.members = members = xcalloc(w->facts.n_members + 1, sizeof(*members));
-	for (uint32_t i = 0; i < w->facts.n_members; i++)
+	for (uint32_t i = 0; i < w->facts.n_members; i++) {
 		members[i] = member_facts(w, planner_member(planner, i));
+		stopping_set_member(&w->facts.etcd, &members[i]);
+	}
 	for (size_t i = 0, n = planner_moves(planner, &moves); i < n; i++) {
 		if (!planner_member(planner, moves[i].from)->active) {
 			members[moves[i].from].gives++;
@@ -229,24 +226,28 @@ static void can_stop_take_polls(struct can_stop *w)
 	if (w->rounds)
 		err_set(&w->unknown, 0, "etcd's voters have not answered in time");
 	can_stop_end_polls(w);
+	for (size_t i = 0; i < w->n_others; i++)
+		stopping_set_unreached(etcd, w->others[i].name, w->others[i].unreached);
 	for (size_t i = 0; i < w->n_others; i++) {
+		if (stopping_is_cut_off(etcd, w->others[i].unreached))
+			err_set(&w->others[i].not_ready, 0, "it does not reach etcd on %.200s",
+				w->others[i].unreached);
 		if (*w->others[i].not_ready.text)
 			w->without[w->n_without++] = w->others[i].name;
 	}
-	for (size_t i = 0; i < etcd->n; i++) {
-		const struct readiness *r = readiness_of(w, etcd->at[i].name);
-
-		if (etcd->at[i].state == STOPPING_WORKS && r && *r->not_ready.text)
-			etcd->at[i].state = STOPPING_NOT_READY;
-	}
 }
 
-static void can_stop_take_alarm(struct can_stop *w)
+static void can_stop_take_table(struct can_stop *w)
 {
 	size_t n;
 	const struct etcd_seen *seen = etcd_health_members(w->table, &n);
 
+	stop_voters_gather(w->cmd->env->rt, w->cmd->env->parts, w->table, w->without, w->n_named,
+		&w->facts.etcd);
 	for (size_t i = 0; i < n; i++) {
+		if (seen[i].answers && !seen[i].caught_up &&
+			w->facts.etcd.at[i].state == STOPPING_WORKS)
+			w->facts.etcd.at[i].state = STOPPING_BEHIND;
 		if (etcd_care_remedy(seen[i].status.errors))
 			err_set(&w->alarm, 0, "etcd has an alarm (%s)", seen[i].status.errors);
 	}
@@ -260,12 +261,11 @@ static void can_stop_polled(struct command *cmd, bool late)
 
 	/* the table would go on polling while a member is awaited */
 	if (w->table && !pending) {
-		stop_voters_gather(cmd->env, w->table, w->without, w->n_named, &w->facts.etcd);
-		can_stop_take_alarm(w);
+		can_stop_take_table(w);
 		etcd_health_free(TAKE(w->table));
 	}
 	for (size_t i = 0; i < w->n_others; i++)
-		pending |= w->others[i].stream != NULL;
+		pending |= w->others[i].stream || w->others[i].links;
 	if (pending && !late)
 		return;
 	command_waited(cmd);
@@ -287,22 +287,38 @@ static void can_stop_on_answer(void *arg)
 	command_later(w->cmd, can_stop_step);
 }
 
+static bool can_stop_awaits_voter(const struct can_stop *w)
+{
+	size_t n;
+	const struct etcd_seen *seen = etcd_health_members(w->table, &n);
+
+	for (size_t i = 0; i < n; i++) {
+		if (seen[i].answers && !seen[i].caught_up && !seen[i].listed.learner)
+			return true;
+	}
+	return false;
+}
+
+static void can_stop_on_round(void *arg)
+{
+	struct can_stop *w = arg;
+	bool builtin = w->cmd->env->rt->identity->bundle->own_etcd;
+
+	if (!w->rounds || (builtin && !w->listed))
+		return;
+	w->rounds = builtin && !can_stop_awaits_voter(w) ? 0 : w->rounds - 1;
+	if (!w->rounds)
+		can_stop_on_answer(w);
+}
+
 static void can_stop_on_builtin_polled(const char *why, void *arg)
 {
 	struct can_stop *w = arg;
 
 	if (*why)
 		err_set(&w->unknown, 0, "%s", why);
-	w->rounds = 0;
-	can_stop_on_answer(w);
-}
-
-static void can_stop_on_round(void *arg)
-{
-	struct can_stop *w = arg;
-
-	if (w->rounds && !w->cmd->env->rt->identity->bundle->own_etcd && --w->rounds == 0)
-		can_stop_on_answer(w);
+	w->listed = true;
+	can_stop_on_round(w);
 }
 
 static void can_stop_poll(struct can_stop *w)
@@ -314,10 +330,9 @@ static void can_stop_poll(struct can_stop *w)
 	struct etcd_health_config config = {
 		.own = env->rt->identity->bundle->own_etcd, .judged = can_stop_on_round, .arg = w};
 
-	if (!config.own)
-		config.period = config.again = EXTERNAL_PAUSE;
+	config.period = config.again = config.own ? LAG_PAUSE : EXTERNAL_PAUSE;
 	w->table = etcd_health_new(member_etcd(env->parts->member), &config);
-	w->rounds = config.own ? 1 : EXTERNAL_ROUNDS;
+	w->rounds = config.own ? LAG_ROUNDS : EXTERNAL_ROUNDS;
 	if (config.own)
 		etcd_health_poll(w->table, can_stop_on_builtin_polled, w);
 	w->others = xcalloc(n + 1, sizeof(*w->others));

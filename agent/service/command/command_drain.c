@@ -27,7 +27,7 @@
 #include "command/await.h"
 #include "command/order_change.h"
 #include "command/row_stream.h"
-#include "command/stop_voters.h"
+#include "status/stop_voters.h"
 #include "core/planner.h"
 #include "core/roster.h"
 #include "failover/node_scan.h"
@@ -87,7 +87,7 @@ static void drain_warn_of_quorum(const struct drain *d, json *end)
 	const char *name = d->cmd->name;
 	struct err err = {""};
 
-	if (stop_voters_check(d->cmd->env, &name, 1, &err) == 0)
+	if (stop_voters_check(d->cmd->env->rt, d->cmd->env->parts, &name, 1, &err) == 0)
 		return;
 	err_wrap(&err, 0, "stopping %s would lose quorum", name);
 	json_add_str(json_set(end, "warnings", json_new_array()), err.text);

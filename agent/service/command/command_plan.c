@@ -20,7 +20,7 @@
 #include "base/name.h"
 #include "base/text.h"
 #include "command/row_stream.h"
-#include "command/stop_voters.h"
+#include "status/stop_voters.h"
 #include "core/planner.h"
 #include "core/roster.h"
 #include "failover/node_scan.h"
@@ -195,8 +195,8 @@ static int plan_check_quorum(struct plan_command *w)
 
 	if (!member_quorum(env->parts->member))
 		return err_set(&w->no_quorum, -EHOSTDOWN, "this member has no quorum");
-	if (stop_voters_check(env, (const char *const *)w->without, w->n_without, &w->no_quorum) <
-		0)
+	if (stop_voters_check(env->rt, env->parts, (const char *const *)w->without, w->n_without,
+		    &w->no_quorum) < 0)
 		return err_wrap(&w->no_quorum, -EBUSY, "quorum would be lost");
 	return 0;
 }

@@ -48,5 +48,4 @@ agent_libagent_a_SOURCES += \
 	%D%/show_etcd.c %D%/show_etcd.h \
 	%D%/show_managers.c %D%/show_managers.h \
 	%D%/snapshot_contents.c %D%/snapshot_contents.h \
-	%D%/snapshot_survey.c %D%/snapshot_survey.h \
-	%D%/stop_voters.c %D%/stop_voters.h
+	%D%/snapshot_survey.c %D%/snapshot_survey.h

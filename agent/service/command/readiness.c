@@ -4,13 +4,16 @@
 #include <errno.h>
 #include <string.h>
 
+#include "base/mem.h"
 #include "base/text.h"
 #include "channel/channel.h"
 #include "channel/subject.h"
+#include "cluster/links.h"
 #include "copy/replica.h"
 #include "hardware/hardware.h"
 #include "local/env.h"
 #include "member/member.h"
+#include "status/status.h"
 
 /* How release 0.2.0 refuses the stream; the channel carries a refusal only as text. */
 #define NO_SERVICE "has no service '" SERVICE_READY "'"
@@ -33,9 +36,12 @@ int readiness_check(const struct runtime *rt, const struct member_parts *parts, 
 static void readiness_on_readable(struct buf *received, void *arg)
 {
 	struct readiness *r = arg;
+	const char *error = buf_cstr(received);
 
-	if (r && !*r->error.text)
-		err_set(&r->error, 0, "%s", buf_cstr(received));
+	if (!*r->error.text)
+		err_set(&r->error, 0, "%s", error);
+	if (strlen(error) < received->len && !r->unreached)
+		r->unreached = xstrdup(error + strlen(error) + 1);
 	buf_reset(received);
 }
 
@@ -44,8 +50,6 @@ static void readiness_on_closed(int rc, const char *why, void *arg)
 	struct readiness *r = arg;
 	bool older = rc == -EPROTONOSUPPORT || (rc == -EREMOTEIO && strstr(why, NO_SERVICE));
 
-	if (!r)
-		return;
 	r->stream = NULL;
 	if (rc < 0 && !older)
 		err_set(&r->not_ready, rc, "%s", *why ? why : "it gave no reason");
@@ -56,18 +60,22 @@ static const struct link_stream_ops readiness_ops = {
 	.readable = readiness_on_readable, .closed = readiness_on_closed};
 
 int readiness_accept(const struct runtime *rt, const struct member_parts *parts,
-	struct link_stream *stream, struct err *err)
+	struct status *status, struct link_stream *stream, struct err *err)
 {
-	const char *error = hardware_error(parts->hardware);
 	int rc = readiness_check(rt, parts, err);
 
-	if (rc < 0)
-		return rc;
-	link_stream_take(stream, &readiness_ops, NULL);
-	if (error)
-		rc = link_stream_send(stream, error, strlen(error));
-	link_stream_finish(stream, rc < 0 ? error : NULL);
-	return 0;
+	if (rc == 0)
+		status_answer_links(status, stream, hardware_error(parts->hardware));
+	return rc;
+}
+
+static void readiness_on_links(void *arg)
+{
+	struct readiness *r = arg;
+
+	r->unreached = links_unreached(r->links);
+	links_free(TAKE(r->links));
+	r->done(r->arg);
 }
 
 void readiness_ask(struct readiness *r, const struct runtime *rt, const struct member_parts *parts)
@@ -78,6 +86,8 @@ void readiness_ask(struct readiness *r, const struct runtime *rt, const struct m
 	if (text_eq(r->name, member_name(parts->member))) {
 		if (readiness_check(rt, parts, &r->not_ready) == 0 && error)
 			err_set(&r->error, 0, "%s", error);
+		r->links = links_new(
+			rt->loop, parts->member, parts->cluster, true, readiness_on_links, r);
 		return;
 	}
 	json_set_str(subject, "service", SERVICE_READY);
@@ -88,6 +98,7 @@ void readiness_ask(struct readiness *r, const struct runtime *rt, const struct m
 
 void readiness_cancel(struct readiness *r)
 {
+	links_free(TAKE(r->links));
 	if (!r->stream)
 		return;
 	link_stream_free(TAKE(r->stream), "nobody waits any more");

@@ -11,6 +11,7 @@
 #include "conf/conf.h"
 #include "copy/replica.h"
 #include "etcd/client.h"
+#include "etcd/health.h"
 #include "etcd/usage.h"
 #include "hardware/hardware.h"
 #include "health/health.h"
@@ -29,6 +30,9 @@
 #include "status/local_files.h"
 #include "status/neighbours.h"
 
+/* Shorter than the period of the findings: it takes two of them in a row. */
+#define BEHIND_MIN (4 * USEC_PER_SEC)
+
 struct dependency_watch {
 	const struct status_env *env;
 	struct neighbours *neighbours;
@@ -36,7 +40,7 @@ struct dependency_watch {
 	struct replica_listener listener;
 	int64_t pulse; /* its mod_revision */
 	/* 0: it is not so */
-	usec_t no_pulse_since, etcd_error_since, hardware_error_since;
+	usec_t behind_since, no_pulse_since, etcd_error_since, hardware_error_since;
 	struct certificate_facts authority;
 	bool outdated; /* confluent's drop-in was, when it was last read */
 };
@@ -78,6 +82,32 @@ static void watch_writes(struct dependency_watch *w, struct gather *g)
 	g->facts.depends.pulse_age = watch_age(w, &w->no_pulse_since, expected);
 	/* sharing this finding is the write that ends it */
 	g->facts.depends.write_error = etcd_write_error(member_etcd(g->member));
+}
+
+/* Each write wakes all members, so one without etcd shares its links only if few are left. */
+static void watch_links(struct dependency_watch *w, struct gather *g)
+{
+	const struct cluster *cluster = w->env->parts->cluster;
+	const char *names = gather_keep(g, neighbours_unreached(w->neighbours));
+	struct own_facts *own = &g->facts.own;
+	unsigned voters = 0, reached = 0, lost = 0;
+
+	for (size_t i = 0; names && i < cluster_members(cluster)->n; i++) {
+		const struct etcd_record_member *m = &cluster_members(cluster)->at[i];
+
+		voters += !m->learner;
+		lost += !m->learner && stopping_has_name(names, m->host);
+		reached += !m->learner && !stopping_has_name(names, m->host) &&
+			   !text_eq(m->host, g->facts.name);
+	}
+	if (names && (cluster_etcd_runs(cluster) || 2 * lost > voters))
+		own->unreached = names;
+	own->behind =
+		g->facts.quorum && ((lost && !reached) || member_view_age(g->member) > BEHIND_MIN);
+	/* the last poll may be of an outage that is over */
+	if (own->behind && !w->behind_since)
+		etcd_health_refresh(health_table(w->env->parts->health));
+	own->behind = watch_age(w, &w->behind_since, own->behind) >= BEHIND_MIN;
 }
 
 /* The agents shrink the file of the built-in etcd themselves, so only what is in use counts there. */
@@ -168,6 +198,7 @@ void dependency_watch_gather(struct dependency_watch *w, struct gather *g)
 	neighbours_facts(w->neighbours, d);
 	local_files_facts(w->files, d);
 	watch_writes(w, g);
+	watch_links(w, g);
 	watch_quota(w, g);
 	watch_builtin_etcd(w, g);
 	watch_certificates(w, d);

@@ -2,7 +2,9 @@ agent_libagent_a_SOURCES += \
 	%D%/dependency_watch.c %D%/dependency_watch.h \
 	%D%/gather.c %D%/gather.h \
 	%D%/gather_etcd.c %D%/gather_members.c %D%/gather_nodes.c %D%/gather_own.c \
+	%D%/gather_tolerance.c \
 	%D%/local_files.c %D%/local_files.h \
 	%D%/neighbours.c %D%/neighbours.h \
 	%D%/share.c %D%/share.h \
-	%D%/status.c %D%/status.h
+	%D%/status.c %D%/status.h \
+	%D%/stop_voters.c %D%/stop_voters.h

@@ -30,5 +30,7 @@ void gather_own(struct gather *g);
 void gather_members(struct gather *g);
 void gather_nodes(struct gather *g);
 void gather_etcd(struct gather *g);
+/* After those, and after share_read(). */
+void gather_tolerance(struct gather *g);
 
 #endif

@@ -61,6 +61,8 @@ static void gather_member(struct gather *g, const struct roster_member *r, struc
 		.confluent = self ? g->facts.own.confluent : NULL,
 		.pyghmi = self ? g->facts.own.pyghmi : NULL,
 		.site = self ? g->facts.own.site : NULL,
+		.unreached = self ? g->facts.own.unreached : NULL,
+		.behind = self && g->facts.own.behind,
 		.active = r->is_active || (self && !g->facts.quorum),
 		.eligible = r->voting,
 		.draining = orders_drain(orders, r->name),

@@ -21,6 +21,8 @@
 /* The keys of all members together stay well below the limit of the cache (copy/other_keys.h). */
 #define VALUE_MAX   ((size_t)16 << 10)
 #define VERSION_MAX 40
+/* It has to fit into one packet. */
+#define BEHIND "{\"behind\":true,\"findings\":[]}"
 
 struct status_share {
 	struct loop *loop;
@@ -28,6 +30,7 @@ struct status_share {
 	char *path;
 	struct etcd_call *call;
 	int64_t written; /* the revision of the last write */
+	bool behind;	 /* the last write has said so */
 	usec_t paid_at;	 /* when the writes so far will have been one a period */
 };
 
@@ -37,7 +40,7 @@ struct status_share {
 static void share_encode(
 	const struct findings *own, const struct own_facts *facts, struct buf *value)
 {
-	for (size_t n = own->n; n || facts->confluent || facts->site; n--) {
+	for (size_t n = own->n; n || facts->confluent || facts->site || facts->unreached; n--) {
 		CLEANUP(json_freep) json *record = json_new_object();
 		json *list;
 
@@ -46,6 +49,8 @@ static void share_encode(
 			json_set_str(record, "pyghmi", facts->pyghmi);
 		if (facts->site)
 			json_set_str(record, "site", facts->site);
+		if (facts->unreached)
+			json_set_str(record, "unreached", facts->unreached);
 		list = json_set(record, "findings", json_new_array());
 		for (size_t i = 0; i < n; i++)
 			json_add(list, finding_to_json(&own->at[i]));
@@ -79,6 +84,7 @@ static void share_on_written(const struct etcd_result *result, void *arg)
 
 	share->call = NULL;
 	if (result->outcome != ETCD_OK) {
+		share->behind = false;
 		log_debug("agent", "%s can't be written: %s", share->path, result->text);
 		return;
 	}
@@ -94,7 +100,9 @@ static void share_write(struct status_share *share, const struct share_search *s
 	const struct buf *value = search->value;
 
 	txn_fence(txn, share->member, FENCE_MEMBER);
-	etcd_txn_if_mod(txn, key, ETCD_EQUAL, search->mod_revision);
+	/* a cache that is behind does not know the revision, and the next update corrects a late write */
+	if (!share->behind)
+		etcd_txn_if_mod(txn, key, ETCD_EQUAL, search->mod_revision);
 	if (value->len)
 		etcd_txn_put(txn, ETCD_THEN, key, value->data, value->len, search->lease);
 	else
@@ -113,16 +121,25 @@ void share_update(
 	struct coord_fence fence;
 
 	member_fence(share->member, &fence);
-	if (share->call || !fence.may_write || member_view_age(share->member) != 0 ||
-		replica_revision(replica) < share->written ||
+	share->behind &= facts->behind;
+	if (share->call || !fence.may_write || share->behind ||
 		share->paid_at > now + (WRITE_BURST - 1) * WRITE_PERIOD)
 		return;
-	share_encode(own, facts, &value);
+	if (facts->behind) {
+		if (buf_str(&value, BEHIND) < 0)
+			return;
+	} else if (member_view_age(share->member) == 0 &&
+		   replica_revision(replica) >= share->written) {
+		share_encode(own, facts, &value);
+	} else {
+		return;
+	}
 	search.lease = fence.lease;
 	replica_each_below(replica, share->path, share_on_own_key, &search);
 	if (search.same || (!value.len && !search.mod_revision))
 		return;
 	share->paid_at = usec_max(share->paid_at, now) + WRITE_PERIOD;
+	share->behind = facts->behind;
 	share_write(share, &search);
 }
 
@@ -228,6 +245,8 @@ static bool share_decode(
 	m->confluent = share_read_text(r, record, "confluent");
 	m->pyghmi = share_read_text(r, record, "pyghmi");
 	m->site = share_read_text(r, record, "site");
+	m->unreached = gather_keep(r->g, xstrdup_null(json_text(json_get(record, "unreached"))));
+	json_as_bool(json_get(record, "behind"), &m->behind);
 	json_foreach(row, rows) whole &=
 		share_read_finding(row, m->name, r->g->facts.quorum, r->list);
 	return whole;

@@ -2,8 +2,10 @@
  * struct status_share: keeps the key status/NAME, on this member's lease, equal to its own findings and confluent's version.
  * A member that has neither has no key, so a healthy one writes once at most.
  *
- *     {"confluent":"3.15.6","pyghmi":"1.6.2","site":"51c0…",
+ *     {"confluent":"3.15.6","pyghmi":"1.6.2","site":"51c0…","unreached":"mgt2,mgt3",
  *      "findings":[{"id","level","text","remedy","command","silenced"}]}
+ *
+ * A member that gets no data from etcd writes {"behind":true,"findings":[]}: small packets may still pass.
  *
  * The texts are in the key, so that a member can show the findings of a later release. A write that fails is repeated
  * by the next share_update().

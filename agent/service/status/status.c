@@ -1,8 +1,13 @@
 #include "config.h"
 #include "status/status.h"
 
+#include <string.h>
+
+#include "base/list.h"
 #include "base/mem.h"
 #include "base/text.h"
+#include "channel/link.h"
+#include "cluster/links.h"
 #include "conf/conf.h"
 #include "findings/merge.h"
 #include "findings/verdict.h"
@@ -28,6 +33,7 @@ struct status {
 	struct dependency_watch *watch;
 	struct loop_timer *timer;
 	usec_t decided_at;
+	struct list questions;
 };
 
 /* ---- deciding ---- */
@@ -66,6 +72,18 @@ static void status_without_member(struct gather *g)
 		.eligible = true};
 }
 
+/* NULL: etcd takes changes. */
+static const char *status_write_error(const struct findings *list)
+{
+	for (size_t i = 0; i < list->n; i++) {
+		enum finding_id id = finding_find(list->at[i].id);
+
+		if (id == FINDING_WRITES || id == FINDING_WRITE_REFUSED)
+			return list->at[i].text;
+	}
+	return NULL;
+}
+
 static void status_decide(
 	struct status *s, struct gather *g, struct findings *list, struct verdict *verdict)
 {
@@ -74,11 +92,14 @@ static void status_decide(
 		for (size_t i = 0; i < ARRAY_SIZE(subjects); i++)
 			subjects[i](g);
 		share_read(g, list);
+		gather_tolerance(g);
 	} else {
 		status_without_member(g);
 	}
 	findings_decide(&g->facts, SCOPE_ALL, list);
 	findings_finish(list, g->facts.silence);
+	if (g->facts.etcd.alarm || status_write_error(list))
+		g->facts.tolerance.all = 0;
 	verdict_decide(&g->facts, list, verdict);
 }
 
@@ -227,13 +248,61 @@ char *status_unwritable(struct status *s)
 	struct verdict verdict;
 
 	status_decide(s, &g, &list, &verdict);
-	for (size_t i = 0; i < list.n; i++) {
-		enum finding_id id = finding_find(list.at[i].id);
+	return xstrdup_null(status_write_error(&list));
+}
 
-		if (id == FINDING_WRITES || id == FINDING_WRITE_REFUSED)
-			return xstrdup(list.at[i].text);
-	}
-	return NULL;
+/* ---- questions of other members ---- */
+
+struct question {
+	struct list link;
+	struct link_stream *stream;
+	struct links *links;
+};
+
+static void question_free(struct question *q)
+{
+	list_del(&q->link);
+	if (q->stream)
+		link_stream_free(q->stream, "its agent is stopping");
+	links_free(q->links);
+	free(q);
+}
+
+static void question_on_readable(struct buf *received, void *arg UNUSED)
+{
+	buf_reset(received);
+}
+
+static void question_on_closed(int rc UNUSED, const char *why UNUSED, void *arg)
+{
+	((struct question *)arg)->stream = NULL;
+}
+
+static void question_on_links(void *arg)
+{
+	struct question *q = arg;
+	CLEANUP(freep) char *names = links_unreached(q->links);
+	CLEANUP(freep) char *answer = names ? xasprintf("%c%s", '\0', names) : NULL;
+
+	if (q->stream && (!answer || link_stream_send(q->stream, answer, strlen(names) + 1) == 0))
+		link_stream_finish(TAKE(q->stream), NULL);
+	question_free(q);
+}
+
+void status_answer_links(struct status *s, struct link_stream *stream, const char *error)
+{
+	static const struct link_stream_ops ops = {
+		.readable = question_on_readable, .closed = question_on_closed};
+	const struct member_parts *parts = s->env.parts;
+	struct question *q = xcalloc(1, sizeof(*q));
+
+	q->stream = stream;
+	q->links = links_new(
+		s->env.rt->loop, parts->member, parts->cluster, true, question_on_links, q);
+	list_add_tail(&s->questions, &q->link);
+	link_stream_take(stream, &ops, q);
+	if (error && link_stream_send(stream, error, strlen(error)) < 0)
+		link_stream_finish(TAKE(q->stream), error);
 }
 
 /* ---- life ---- */
@@ -243,12 +312,17 @@ struct status *status_new(const struct status_env *env)
 	struct status *s = xcalloc(1, sizeof(*s));
 
 	s->env = *env;
+	list_init(&s->questions);
 	s->timer = loop_timer_new(env->rt->loop, "findings", status_on_timer, s);
 	return s;
 }
 
 void status_detach(struct status *s)
 {
+	struct question *q;
+
+	while ((q = list_first(&s->questions, struct question, link)))
+		question_free(q);
 	share_free(TAKE(s->share));
 	dependency_watch_free(TAKE(s->watch));
 }

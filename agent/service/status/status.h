@@ -43,5 +43,8 @@ json *status_json(struct status *status);
 void status_add_attention(struct status *status, json *answer);
 /* The text of a finding that etcd takes no changes, even if it is silenced; new. NULL: there is none. */
 char *status_unwritable(struct status *status);
+/* Takes the stream of a member that asks whether this one is ready, and answers as command/readiness.h says. error may be NULL. */
+struct link_stream;
+void status_answer_links(struct status *status, struct link_stream *stream, const char *error);
 
 #endif

@@ -31,6 +31,14 @@ static void site(size_t servers, unsigned voters)
 		.n_members = servers,
 		.nodes = {.known = true},
 		.etcd = {.wanted = MAX(voters, 3u), .voters = voters, .working = voters}};
+	facts.tolerance.servers = facts.tolerance.all =
+		MIN((voters - 1) / 2, (unsigned)servers - 1);
+}
+
+static void lose_voter(void)
+{
+	facts.etcd.working--;
+	facts.tolerance.all = --facts.tolerance.servers;
 }
 
 static void setup(void)
@@ -252,6 +260,8 @@ START_TEST(what_is_not_known_is_not_ok)
 {
 	facts.nodes.known = false;
 	expect_finding("unknown", "degraded", "mgt1 does not know yet whether all nodes");
+	members[2].behind = true;
+	expect_finding("unknown", "degraded", "mgt3 does not know the latest changes");
 	facts.behind = true;
 	expect_finding("unknown", "degraded", "mgt1 does not know the latest changes");
 	facts.etcd.working = 2;
@@ -269,7 +279,7 @@ START_TEST(rows_about_members)
 	expect_finding("no_leader", "critical", "nobody leads");
 	members[2] = (struct member_facts){
 		.name = "mgt3", .eligible = true, .since = 1, .since_text = "09:14"};
-	facts.etcd.working = 2;
+	lose_voter();
 	expect_finding("offline", "degraded", "mgt3 is offline since 09:14");
 	ck_assert_str_eq(list.at[0].remedy, "Start it, or: collective delete mgt3");
 	ck_assert_str_eq(verdict.summary, "it can lose no further server");
@@ -296,10 +306,17 @@ START_TEST(rows_about_etcd)
 	expect_finding("tolerance", "degraded",
 		"the collective should survive the loss of 1 server, but etcd has only 1 voter");
 	site(5, 5);
-	facts.etcd.working = 4;
+	lose_voter();
 	ck_assert_int_eq(verdict_tolerated(&facts), 1);
 	expect_finding("tolerance", "degraded",
 		"the collective should survive the loss of 2 servers, but 1 of the 5 voters");
+	facts.tolerance = (struct stopping_tolerance){.link = {"mgt2 does not reach mgt3"}};
+	expect_finding("tolerance", "degraded",
+		"the collective should survive the loss of 1 server, but mgt2 does not reach mgt3");
+	facts.tolerance =
+		(struct stopping_tolerance){1, 0, .nodes = {"only 1 member can manage n1"}};
+	expect_verdict("ok", "it can lose no server: only 1 member can manage n1");
+	setup();
 	facts.etcd.error = "an alarm";
 	expect_finding("etcd", "degraded", "an alarm");
 	members[2].etcd_unable = "too old";
@@ -370,7 +387,7 @@ END_TEST
 START_TEST(silencing_offline_members_does_not_hide_a_lost_voter)
 {
 	members[2].active = false;
-	facts.etcd.working = 2;
+	lose_voter();
 	facts.silence = "offline";
 	expect_verdict("degraded", "it can lose no further server");
 	ck_assert_str_eq(list.at[0].id, "tolerance");

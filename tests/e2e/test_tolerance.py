@@ -1,0 +1,96 @@
+"""--can-stop and "it can lose N servers" hold with broken links, few candidates, and members that get no data."""
+
+import pytest
+
+from harness.findings import wait_finding
+from harness.wait import wait_until
+
+
+def wait_tolerated(member, servers, deadline=60):
+    def shown():
+        status = member.ask("status")
+        assert status["tolerated"] == servers, status
+        return status
+    return wait_until(shown, deadline, f"{member.title} to tolerate {servers}", every=0.3)
+
+
+def can_stop(member, names):
+    answer = member.collective("status", "--can-stop", names)
+    print(answer.out)
+    return answer
+
+
+def wait_yes(member, names):
+    wait_until(lambda: can_stop(member, names).rc == 0, 60, f"a yes for {names}", every=0.3)
+
+
+def etcd_state(member, name):
+    return {row["name"]: row["etcd_state"] for row in member.ask("status")["members"]}[name]
+
+
+def lead_etcd(member, members):
+    """Faults between the others then cause no election."""
+    wanted = member.etcd.status()["header"]["member_id"]
+    for other in members:
+        status = other.etcd.status()
+        if status["leader"] == status["header"]["member_id"] != wanted:
+            other.client([other.etcd.url]).call("/v3/maintenance/transfer-leadership", {"targetID": wanted})
+
+
+@pytest.mark.takes(60)
+def test_the_server_between_two_that_do_not_reach_each_other_must_stay(own_lab):
+    lab = own_lab()
+    mgt1, mgt2, mgt3 = members = lab.grown(3)
+    lead_etcd(mgt1, members)
+    wait_yes(mgt1, "mgt1")
+    wait_tolerated(mgt1, 1)
+    lab.wire.one_way([mgt2.host], [mgt3.host], down=True)
+    refused = can_stop(mgt1, "mgt1")
+    assert refused.rc == 1 and "2 voters that reach each other are needed, but mgt2 does not reach mgt3" in refused.out
+    wait_yes(mgt1, "mgt2")
+    assert wait_tolerated(mgt1, 0)["summary"] == "it can lose no further server"
+    assert "quorum would be lost" in mgt1.collective("plan", "--without", "mgt1").out
+    deleted = mgt2.collective("delete", "mgt1")
+    assert deleted.rc == 1, deleted
+    lab.wire.heal()
+    wait_tolerated(mgt1, 1)
+    wait_yes(mgt1, "mgt1")
+
+
+@pytest.mark.takes(50)
+def test_five_voters_lose_as_many_as_the_nodes_allow(own_site):
+    mgt1, *_, mgt5 = own_site(etcd={"voters": 5}).grown(5)
+    assert wait_tolerated(mgt5, 2)["summary"] == "it can lose 2 servers"
+    mgt1.run("nodedefine n1-n9 collective.manager=mgt1 collective.managercandidates=mgt1,mgt2")
+    assert wait_tolerated(mgt5, 1)["summary"] == "it can lose 1 server: only 2 members can manage n1"
+    assert can_stop(mgt5, "mgt1,mgt2").rc == 1
+    mgt1.run("nodeattrib n1-n9 collective.managercandidates=mgt2,mgt3")
+    wait_tolerated(mgt5, 2)
+    wait_yes(mgt5, "mgt1,mgt2")
+    mgt1.run("nodedefine fixed collective.manager=mgt4")
+    assert wait_tolerated(mgt5, 0)["summary"] == "it can lose no server: only 1 member can manage fixed"
+
+
+@pytest.mark.takes(70)
+@pytest.mark.parametrize("voter", [True, False])
+def test_a_member_that_gets_only_small_packets_is_not_in_sync(own_lab, voter):
+    lab = own_lab()
+    members = lab.grown(3 if voter else 4)
+    voters = lab.voters()[0]
+    mgt1, other = [member for member in members if member.title in voters][:2]
+    victim = [member for member in members if (member.title in voters) == voter][-1]
+    lead_etcd(mgt1, [member for member in members if member.title in voters])
+    wait_yes(mgt1, other.title)
+    lab.wire.between([victim.host], lab.wire.hosts, mtu=1500)
+    mgt1.run(f"nodedefine n1-n500 collective.manager={other.title} "
+             f"collective.managercandidates={other.title},{victim.title}")
+    assert can_stop(mgt1, other.title).rc == 1
+    if voter:
+        wait_until(lambda: etcd_state(mgt1, victim.title) != "in sync", 30, "the voter to be out of sync")
+    else:
+        wait_finding(mgt1, "unknown", about=victim.title, deadline=90)
+    assert wait_tolerated(mgt1, 0)["verdict"] != "ok"
+    print(mgt1.collective("status").out)
+    lab.wire.heal()
+    wait_tolerated(mgt1, 1, 120)
+    wait_yes(mgt1, other.title)
