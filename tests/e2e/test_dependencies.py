@@ -166,7 +166,7 @@ def test_ports_that_other_programs_have(world, tmp_path):
         mgt2.start(wait=False)
         assert "in use" in wait_finding(mgt1, "listen", "mgt2")["text"]
         wait_finding(mgt1, "socket", "mgt2")
-        assert f"port {mgt2.port}/tcp of mgt2" in wait_finding(mgt1, "member_port", "mgt1")["text"]
+        assert not findings(mgt1, "member_port"), "no firewall is the cause"
     wait_no_finding(mgt1)
 
 
@@ -186,7 +186,8 @@ def test_a_disk_fills_up(world, small_disk, tmp_path):
     disk.fill()
     wait_finding(mgt1, "disk_full")
     member.run("nodedefine n1-n200", "location.room=" + "x" * 1000)
-    assert "No space left" in wait_finding(mgt1, "disk")["text"]
+    wait_until(lambda: "No space left" in json.dumps(member.raw_show(True)["database"]), 30, "the cache to fail")
+    assert [row["id"] for row in findings(mgt1)] == ["disk_full"]
     disk.empty()
     wait_no_finding(mgt1)
 

@@ -285,13 +285,13 @@ def test_f87_a_snapshot_that_cant_be_written_is_told_and_tried_again(own_site, t
 
     def told():
         facts = leader.raw_show(True)
-        problems = [row["text"] for row in facts["attention"] if row["about"] == "snapshot"]
+        problems = [row["text"] for row in facts["attention"] if row["about"].startswith("snapshot")]
         return len(problems) == 1 and folder in problems[0] and folder in facts["etcd_snapshot"].get("error", "")
     wait_until(told, 30, "the problem to be told")
     os.remove(folder)
     clock.jump(40)
     wait_until(lambda: kept_twice(site) - first, 60, "another snapshot on two servers")
-    wait_until(lambda: not [row for row in members[0].raw_show()["attention"] if row["about"] == "snapshot"], 20,
+    wait_until(lambda: not [row for row in members[0].raw_show()["attention"] if "snapshot" in row["about"]], 20,
                "nothing to be wrong any more")
 
 

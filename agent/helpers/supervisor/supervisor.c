@@ -98,10 +98,10 @@ static bool supervisor_is_held(const struct supervisor *s)
 	return s->state == SUPERVISOR_FAILED || s->state == SUPERVISOR_REMOVED;
 }
 
-/* NULL: a program fits, or there is none at all. */
+/* NULL: a program fits, or there is none at all and no etcd runs. */
 static const char *supervisor_unfit(const struct supervisor *s)
 {
-	return *installed_version(s->installed) && !*installed_program(s->installed)
+	return (s->process || *installed_version(s->installed)) && !*installed_program(s->installed)
 		       ? installed_trouble(s->installed)
 		       : NULL;
 }

@@ -5,6 +5,7 @@
 #include <fcntl.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/stat.h>
 
 #include "base/file.h"
 #include "base/log.h"
@@ -21,11 +22,13 @@
 #include "identity/identity.h"
 #include "io/clock.h"
 #include "io/loop.h"
+#include "io/worker.h"
 #include "member/member.h"
 #include "record/rekey_records.h"
 
 #define START_DELAY (10 * USEC_PER_SEC)
 #define SETTLED	    (3 * USEC_PER_SEC)
+#define FILE_PERIOD (10 * USEC_PER_SEC)
 #define PAUSE_FIRST (10 * USEC_PER_SEC)
 #define PAUSE_MOST  (3600 * USEC_PER_SEC)
 /* A snapshot that only one server has is of no use once that server is gone. */
@@ -51,7 +54,10 @@ struct snapshots {
 	struct etcd_snapshot_record sent;
 	usec_t next, pause; /* after a failure */
 	unsigned turn; /* counts the failures: the next etcd member, or server, is asked then */
-	usec_t missing_since; /* 0: there is one */
+	usec_t missing_since;	     /* 0: there is one */
+	struct worker_job *checking; /* this server's file */
+	int64_t checked_rev;	     /* last_rev when that began */
+	usec_t next_check;
 	struct err trouble;
 };
 
@@ -68,9 +74,10 @@ static void snapshots_on_key(const struct store_kv *kv, void *arg)
 	if (kv->mod_revision == s->last_rev)
 		return;
 	s->last_rev = kv->mod_revision;
-	if (etcd_snapshot_decode(&s->last, kv->value, kv->value_len, &err) == 0)
+	if (etcd_snapshot_decode(&s->last, kv->value, kv->value_len, &err) < 0)
+		log_warning("etcd", "%s can't be used: %s", KEY_ETCD_SNAPSHOT, err.text);
+	else if (s->last.at) /* otherwise its file is gone */
 		return;
-	log_warning("etcd", "%s can't be used: %s", KEY_ETCD_SNAPSHOT, err.text);
 	s->last = (struct etcd_snapshot_record){.at = 0};
 }
 
@@ -199,6 +206,65 @@ static void snapshots_make(struct snapshots *s, const struct etcd_members_record
 		s->download = download_new(&config);
 }
 
+/* ---- files that have disappeared ---- */
+
+/* The leader makes another one, or its maker sends it again. */
+static void snapshots_withdraw(struct snapshots *s)
+{
+	s->made = s->last;
+	s->made.copy[0] = '\0';
+	if (!text_eq(s->last.by, member_name(s->config.member)))
+		return;
+	s->made.at = 0;
+	snprintf(s->made.copy, sizeof(s->made.copy), "%s", s->last.by);
+}
+
+struct snapshot_file {
+	uint64_t size;
+	char path[];
+};
+
+static int snapshots_stat(void *data, struct err *err)
+{
+	const struct snapshot_file *file = data;
+	struct stat st;
+
+	if (stat(file->path, &st) < 0 || (uint64_t)st.st_size < file->size)
+		return err_set(err, -ENOENT, "the snapshot %s is missing or truncated", file->path);
+	return 0;
+}
+
+static void snapshots_on_checked(int rc, const char *why, void *arg)
+{
+	struct snapshots *s = arg;
+
+	s->checking = NULL;
+	snapshots_read_key(s);
+	if (rc != -ENOENT || s->checked_rev != s->last_rev || *s->made.name)
+		return;
+	log_warning("etcd", "%s; it is replaced", why);
+	snapshots_withdraw(s);
+}
+
+static void snapshots_check_file(struct snapshots *s, usec_t now)
+{
+	const char *self = member_name(s->config.member);
+	CLEANUP(freep) char *path = NULL;
+	struct snapshot_file *file;
+
+	if (s->checking || now < s->next_check ||
+		(!text_eq(s->last.by, self) && !text_eq(s->last.copy, self)))
+		return;
+	path = xasprintf("%s/%s@%s", s->folder, s->last.by, s->last.name);
+	file = xmalloc(sizeof(*file) + strlen(path) + 1);
+	file->size = s->last.size;
+	memcpy(file->path, path, strlen(path) + 1);
+	s->checked_rev = s->last_rev;
+	s->next_check = now + FILE_PERIOD;
+	s->checking =
+		worker_submit(s->config.disk, snapshots_stat, file, free, snapshots_on_checked, s);
+}
+
 /* ---- the second server ---- */
 
 static void snapshots_on_sent(int rc, const char *why, void *arg)
@@ -261,10 +327,7 @@ static void snapshots_send(struct snapshots *s)
 			s->config.peers, s->to, s->last.name, fd, snapshots_on_sent, s);
 		return;
 	}
-	/* the leader makes another one */
-	s->made = s->last;
-	s->made.at = 0;
-	snprintf(s->made.copy, sizeof(s->made.copy), "%s", s->last.by);
+	snapshots_withdraw(s);
 	snapshots_failed(s, -errno, "a snapshot of etcd has disappeared", path);
 }
 
@@ -304,6 +367,7 @@ void snapshots_update(struct snapshots *s, const struct etcd_members_record *mem
 	if (!member_quorum(member) || replica_age(member_replica(member)) || !members->n ||
 		!snapshots_publish(s) || s->download || s->sending)
 		return;
+	snapshots_check_file(s, now);
 	due = snapshots_due(s);
 	/* an error ends when the work has become another member's */
 	if (due ? !member_leads(member)
@@ -364,6 +428,7 @@ void snapshots_free(struct snapshots *s)
 	if (!s)
 		return;
 	download_free(s->download);
+	worker_forget(s->checking);
 	peers_cancel(s->sending);
 	snapshot_keys_free(s->keys);
 	publish_free(s->record);

@@ -214,7 +214,7 @@ struct dependency_watch *dependency_watch_new(const struct status_env *env)
 
 	w->env = env;
 	w->neighbours = neighbours_new(env->rt, env->parts);
-	w->files = local_files_new(env->rt, env->hooks);
+	w->files = local_files_new(env);
 	w->outdated = true;
 	w->listener = (struct replica_listener){.fn = watch_on_revision, .arg = w};
 	replica_listen(member_replica(env->parts->member), &w->listener);

@@ -10,18 +10,22 @@
 #include "base/file.h"
 #include "base/mem.h"
 #include "base/text.h"
+#include "cluster/cluster.h"
 #include "conf/conf.h"
 #include "events/hooks.h"
 #include "events/hooks_find.h"
 #include "events/hooks_results.h"
 #include "findings/dependencies.h"
 #include "identity/identity.h"
-#include "identity/install.h"
 #include "identity/runtime.h"
 #include "io/loop.h"
 #include "io/worker.h"
+#include "member/member.h"
+#include "status/next_start.h"
+#include "status/status.h"
 
 #define PERIOD	  (10 * USEC_PER_SEC)
+#define AGAIN	  (2 * USEC_PER_SEC)
 #define CONFLUENT "/opt/confluent/bin/confluent"
 #define PEM_BEGIN "-----BEGIN CERTIFICATE-----"
 
@@ -35,9 +39,11 @@ struct poll {
 	struct hooks_failure
 		*failures; /* afterwards: those whose programs have not changed have no event */
 	size_t n_failures;
+	struct next_start start;
 	struct found {
 		struct disk_facts disks[DISKS];
-		struct err file_error, hook_refused;
+		struct next_start_errors start;
+		struct err hook_refused;
 		size_t hooks_refused;
 		bool confluent;
 	} found;
@@ -46,13 +52,14 @@ struct poll {
 
 struct local_files {
 	const struct runtime *rt;
+	const struct member_parts *parts;
 	struct hooks *hooks;
 	struct worker *worker; /* NULL: no thread could be made yet */
 	struct loop_timer *timer;
 	usec_t began; /* the poll; 0: none runs */
 	struct found found;
-	bool file_error_lasts; /* files are replaced in several steps */
-	char *pems[PEMS];      /* parsed only when they change */
+	bool start_error_lasts; /* files are replaced in several steps */
+	char *pems[PEMS];	/* parsed only when they change */
 	struct certificate_facts certificates[PEMS];
 };
 
@@ -83,18 +90,6 @@ static void poll_disks(struct poll *p)
 				p->found.disks[k].read_only == disk->read_only)
 				*disk = (struct disk_facts){0};
 		}
-	}
-}
-
-static void poll_identity(struct poll *p)
-{
-	static const char *const needed[] = {INSTALL_BUNDLE, INSTALL_KEY};
-
-	for (size_t i = 0; i < ARRAY_SIZE(needed) && !*p->found.file_error.text; i++) {
-		CLEANUP(freep) char *path = file_join(p->folders[DISK_CONFIG], needed[i]);
-
-		if (file_check_secret(path, &p->found.file_error) == -ENOENT)
-			err_set(&p->found.file_error, 0, "%s is missing", path);
 	}
 }
 
@@ -145,7 +140,7 @@ static int poll_run(void *data, struct err *err UNUSED)
 	struct poll *p = data;
 
 	poll_disks(p);
-	poll_identity(p);
+	next_start_check(&p->start, &p->found.start);
 	poll_hooks(p);
 	p->found.confluent = file_exists(CONFLUENT);
 	for (size_t i = 0; i < PEMS; i++) {
@@ -168,6 +163,7 @@ static void poll_free(void *data)
 			explicit_bzero(p->pems[i].data, p->pems[i].len);
 		buf_done(&p->pems[i]);
 	}
+	next_start_done(&p->start);
 	free(p->failures);
 	free(p);
 }
@@ -197,12 +193,14 @@ static void local_files_on_polled(int rc, const char *why UNUSED, void *arg)
 	struct local_files *f = p->files;
 	const struct bundle *bundle = f->rt->identity->bundle;
 	const char *bundled[PEMS] = {bundle->etcd_certificate, bundle->etcd_ca};
+	bool failed = *f->found.start.conf.text || *f->found.start.files.text;
+	bool fails = *p->found.start.conf.text || *p->found.start.files.text;
 
 	f->began = 0;
-	loop_timer_after(f->timer, PERIOD);
+	loop_timer_after(f->timer, fails && !failed ? AGAIN : PERIOD);
 	if (rc < 0)
 		return;
-	f->file_error_lasts = *f->found.file_error.text && *p->found.file_error.text;
+	f->start_error_lasts = failed && fails;
 	f->found = p->found;
 	for (size_t i = 0; i < p->n_failures; i++) {
 		if (p->failures[i].event)
@@ -234,6 +232,8 @@ static void local_files_on_timer(void *arg)
 	}
 	p = xcalloc(1, sizeof(*p));
 	p->files = f;
+	next_start_init(&p->start, f->rt, member_prefix(f->parts->member),
+		f->parts->cluster && cluster_etcd_runs(f->parts->cluster));
 	for (size_t i = 0; i < DISKS; i++)
 		p->folders[i] = xstrdup_null(local_files_folder(f, i));
 	for (size_t i = 0; i < PEMS; i++) {
@@ -256,7 +256,11 @@ void local_files_facts(const struct local_files *f, struct dependencies *ret)
 		ret->disks[i].folder = local_files_folder(f, i);
 	}
 	ret->disk_wait = f->began ? loop_now(f->rt->loop) - f->began : 0;
-	ret->file_error = f->file_error_lasts ? f->found.file_error.text : NULL;
+	if (f->start_error_lasts && *f->found.start.conf.text)
+		ret->reload_error = f->found.start.conf.text;
+	else if (f->start_error_lasts)
+		ret->file_error = f->found.start.files.text;
+	ret->file_remedy = f->found.start.remedy;
 	ret->certificates[CERTIFICATE_ETCD] = f->certificates[PEM_CLIENT];
 	ret->certificates[CERTIFICATE_ETCD_CA] = f->certificates[PEM_CA];
 	ret->confluent_unused = f->found.confluent;
@@ -264,16 +268,18 @@ void local_files_facts(const struct local_files *f, struct dependencies *ret)
 	ret->hook_refused = f->found.hooks_refused ? f->found.hook_refused.text : NULL;
 	ret->hooks_failed = failures->n;
 	ret->hook_error = failures->n ? failures->at[0].why.text : NULL;
+	ret->hook_program = failures->n ? failures->at[0].program : NULL;
 	ret->hook_delay = hooks_delay(f->hooks);
 }
 
-struct local_files *local_files_new(const struct runtime *rt, struct hooks *hooks)
+struct local_files *local_files_new(const struct status_env *env)
 {
 	struct local_files *f = xcalloc(1, sizeof(*f));
 
-	f->rt = rt;
-	f->hooks = hooks;
-	f->timer = loop_timer_new(rt->loop, "local files", local_files_on_timer, f);
+	f->rt = env->rt;
+	f->parts = env->parts;
+	f->hooks = env->hooks;
+	f->timer = loop_timer_new(f->rt->loop, "local files", local_files_on_timer, f);
 	loop_timer_after(f->timer, USEC_PER_SEC);
 	return f;
 }

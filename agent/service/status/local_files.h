@@ -8,11 +8,10 @@
 #define STATUS_LOCAL_FILES_H
 
 struct dependencies;
-struct hooks;
 struct local_files;
-struct runtime;
+struct status_env;
 
-struct local_files *local_files_new(const struct runtime *rt, struct hooks *hooks);
+struct local_files *local_files_new(const struct status_env *env);
 /* NULL is fine. */
 void local_files_free(struct local_files *files);
 /* Sets what the last poll has found. confluent_unused: confluent is installed. The strings are valid until control returns to

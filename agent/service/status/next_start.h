@@ -1,0 +1,36 @@
+/*
+ * struct next_start: whether the agent of a member and its etcd would start again with what is on the disk now. It loads the
+ * configuration and the identity with the functions of a start, and compares them with those in use.
+ *
+ * The supervisor checks the installed etcd itself. Files that a start writes again, such as certificates, are not checked.
+ */
+#ifndef STATUS_NEXT_START_H
+#define STATUS_NEXT_START_H
+
+#include "base/err.h"
+#include "base/name.h"
+#include "trust/privkey.h"
+
+struct runtime;
+
+/* Both errors are "" if it would start. */
+struct next_start_errors {
+	struct err conf, files;
+	const char *remedy; /* a constant, for `files`; NULL: restore the file */
+};
+
+struct next_start {
+	char *config_path, *collective, *prefix, *program;
+	bool config_named, runs_etcd;
+	char name[NAME_MAX_LEN + 1], key_hash[PRIVKEY_HASH_LEN + 1];
+	int ports[3];
+};
+
+/* Copies what is in use. */
+void next_start_init(
+	struct next_start *s, const struct runtime *rt, const char *prefix, bool runs_etcd);
+void next_start_done(struct next_start *s);
+/* Blocks on the disk and on the name service, and changes nothing. */
+void next_start_check(const struct next_start *s, struct next_start_errors *ret);
+
+#endif
