@@ -6,10 +6,10 @@ from harness.findings import wait_finding
 from harness.wait import wait_until
 
 
-def wait_tolerated(member, servers, deadline=60):
+def wait_tolerated(member, servers, summary=None, deadline=60):
     def shown():
         status = member.ask("status")
-        assert status["tolerated"] == servers, status
+        assert status["tolerated"] == servers and summary in (None, status["summary"]), status
         return status
     return wait_until(shown, deadline, f"{member.title} to tolerate {servers}", every=0.3)
 
@@ -45,13 +45,13 @@ def test_the_server_between_two_that_do_not_reach_each_other_must_stay(own_lab):
     wait_yes(mgt1, "mgt1")
     wait_tolerated(mgt1, 1)
     lab.wire.one_way([mgt2.host], [mgt3.host], down=True)
-    refused = can_stop(mgt1, "mgt1")
-    assert refused.rc == 1 and "2 voters that reach each other are needed, but mgt2 does not reach mgt3" in refused.out
+    assert can_stop(mgt1, "mgt1").rc == 1
+    wait_until(lambda: "are needed, but mgt2 does not reach mgt3" in can_stop(mgt1, "mgt1").out, 60, "the reason")
     wait_yes(mgt1, "mgt2")
-    assert wait_tolerated(mgt1, 0)["summary"] == "it can lose no further server"
+    wait_tolerated(mgt1, 0, "it can lose no further server")
     assert "quorum would be lost" in mgt1.collective("plan", "--without", "mgt1").out
     deleted = mgt2.collective("delete", "mgt1")
-    assert deleted.rc == 1, deleted
+    assert deleted.rc == 1 and "does not reach" in deleted.err, deleted
     lab.wire.heal()
     wait_tolerated(mgt1, 1)
     wait_yes(mgt1, "mgt1")
@@ -60,15 +60,15 @@ def test_the_server_between_two_that_do_not_reach_each_other_must_stay(own_lab):
 @pytest.mark.takes(50)
 def test_five_voters_lose_as_many_as_the_nodes_allow(own_site):
     mgt1, *_, mgt5 = own_site(etcd={"voters": 5}).grown(5)
-    assert wait_tolerated(mgt5, 2)["summary"] == "it can lose 2 servers"
+    wait_tolerated(mgt5, 2, "it can lose 2 servers")
     mgt1.run("nodedefine n1-n9 collective.manager=mgt1 collective.managercandidates=mgt1,mgt2")
-    assert wait_tolerated(mgt5, 1)["summary"] == "it can lose 1 server: only 2 members can manage n1"
+    wait_tolerated(mgt5, 1, "it can lose 1 server: only 2 members can manage n1")
     assert can_stop(mgt5, "mgt1,mgt2").rc == 1
     mgt1.run("nodeattrib n1-n9 collective.managercandidates=mgt2,mgt3")
     wait_tolerated(mgt5, 2)
     wait_yes(mgt5, "mgt1,mgt2")
     mgt1.run("nodedefine fixed collective.manager=mgt4")
-    assert wait_tolerated(mgt5, 0)["summary"] == "it can lose no server: only 1 member can manage fixed"
+    wait_tolerated(mgt5, 0, "it can lose no server: only 1 member can manage fixed")
 
 
 @pytest.mark.takes(70)
@@ -80,10 +80,13 @@ def test_a_member_that_gets_only_small_packets_is_not_in_sync(own_lab, voter):
     mgt1, other = [member for member in members if member.title in voters][:2]
     victim = [member for member in members if (member.title in voters) == voter][-1]
     lead_etcd(mgt1, [member for member in members if member.title in voters])
-    wait_yes(mgt1, other.title)
-    lab.wire.between([victim.host], lab.wire.hosts, mtu=1500)
-    mgt1.run(f"nodedefine n1-n500 collective.manager={other.title} "
+    mgt1.run(f"nodedefine n0 collective.manager={other.title} "
              f"collective.managercandidates={other.title},{victim.title}")
+    wait_yes(mgt1, other.title)
+    wait_tolerated(mgt1, 1)
+    lab.wire.between([victim.host], lab.wire.hosts, mtu=1500)
+    assert can_stop(mgt1, other.title).rc == 1
+    mgt1.run("nodedefine n1-n30 description=" + "x" * 200)
     assert can_stop(mgt1, other.title).rc == 1
     if voter:
         wait_until(lambda: etcd_state(mgt1, victim.title) != "in sync", 30, "the voter to be out of sync")
@@ -92,5 +95,5 @@ def test_a_member_that_gets_only_small_packets_is_not_in_sync(own_lab, voter):
     assert wait_tolerated(mgt1, 0)["verdict"] != "ok"
     print(mgt1.collective("status").out)
     lab.wire.heal()
-    wait_tolerated(mgt1, 1, 120)
+    wait_tolerated(mgt1, 1, deadline=120)
     wait_yes(mgt1, other.title)

@@ -138,8 +138,8 @@ void decide_tolerance(const struct facts *f, enum finding_id id, struct findings
 		detail = xasprintf(
 			"etcd has only %u voter%s", etcd->voters, etcd->voters == 1 ? "" : "s");
 	else
-		detail =
-			xstrdup("too few members that are eligible to lead are active and in sync");
+		detail = xstrdup("too few voters are in sync, or too few active members are "
+				 "eligible to lead");
 	findings_add_count(list, id, (size_t)allowed, detail);
 }
 
