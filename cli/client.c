@@ -115,6 +115,14 @@ static json *client_ask_working(const struct client *c, usec_t timeout)
 	return client_ask(c->socket, request, timeout, &answer, &err) < 0 ? NULL : answer;
 }
 
+/* The agent works on a request of this process. Release 0.3.0 does not say. */
+static bool client_is_served(const json *answer)
+{
+	bool yours = false;
+
+	return answer && json_bool(answer, "yours", &yours, NULL) == 0 && yours;
+}
+
 /* True: the agent says that it is still working on what a request with this timeout may be waiting for. */
 static bool client_agent_works(struct client *c)
 {
@@ -131,7 +139,8 @@ static bool client_agent_works(struct client *c)
 	if (json_bool(answer, "loading", &loading, NULL) < 0 ||
 		json_bool(answer, "writing", &writing, NULL) < 0)
 		return false;
-	return loading || (writing && c->timeout >= CLIENT_WRITE_TIMEOUT);
+	return loading || client_is_served(answer) ||
+	       (writing && c->timeout >= CLIENT_WRITE_TIMEOUT);
 }
 
 static void client_set_deadline(struct client *c, usec_t timeout)
@@ -147,7 +156,7 @@ static void client_show_progress(const struct client *c)
 	if (c->silent || !progress_tick())
 		return;
 	answer = c->greeted ? client_ask_working(c, PROGRESS_PERIOD) : NULL;
-	progress_working(answer, c->timeout >= CLIENT_WRITE_TIMEOUT);
+	progress_working(answer, c->timeout >= CLIENT_WRITE_TIMEOUT || client_is_served(answer));
 }
 
 /* Waits until the socket is ready for events, at most up to the deadline. */

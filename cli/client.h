@@ -1,6 +1,7 @@
 /*
  * The client side of the agent's socket. All calls block, and every wait has a timeout. One of CLIENT_ANSWER_TIMEOUT or more
- * begins again while the agent says that it is loading the database, CLIENT_WRITE_TIMEOUT also while it is writing.
+ * begins again while the agent says that it is loading the database or working on this request,
+ * CLIENT_WRITE_TIMEOUT also while it is writing for anybody.
  *
  * client_ask() and client_collect() connect, send one {"collective":request} and read the answer. A struct client
  * is a connection for any number of requests about nodes and groups (api/resources.h). Errors are complete

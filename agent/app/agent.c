@@ -181,6 +181,7 @@ static int start_foundation(struct agent *agent, struct err *err)
 
 	if (rc < 0)
 		return rc;
+	state_mirror_lease(agent->state, agent->rt.conf->paths.socket);
 	etcdconf_sweep(agent->rt.conf);
 	rc = start_identity(agent, err);
 	if (rc == 0)

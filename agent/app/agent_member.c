@@ -28,6 +28,7 @@
 #include "follow/follow.h"
 #include "guard/client.h"
 #include "hardware/hardware.h"
+#include "hardware/setup.h"
 #include "identity/identity.h"
 #include "identity/keyring.h"
 #include "io/loop.h"
@@ -272,6 +273,7 @@ int agent_start_member(struct agent *agent, bool adopt, struct err *err)
 		.disk = agent->rt.disk,
 		.address = agent->rt.address,
 		.adopt = adopt,
+		.has_helpers = bridge_enabled(agent->rt.conf) || setup_exists(agent->rt.conf),
 		.changed = agent_on_member_changed,
 		.arg = agent,
 	};

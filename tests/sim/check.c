@@ -57,6 +57,8 @@ void check_change(void *arg, int writer, const struct ekv *before, const struct 
 		(long long)after->mod_rev, after->key, after->present ? "=" : "is gone",
 		after->value, (unsigned long long)after->lease,
 		w->applying ? wire_describe(w->applying) : "by itself or by hand");
+	if (w->restarting && !after->present && strncmp(after->key, "active/", 7) == 0)
+		world_fail(w, "a restart has removed %s", after->key);
 	if (!w->applying || writer < 0)
 		return;
 	a = &w->agents[writer];
@@ -83,6 +85,32 @@ bool check_acting(const struct world *w, const struct agent *a)
 	return coord_acting(a->core, world_local(w, a));
 }
 
+/* A guard ends the consoles at the last deadline that it got, so the member has to be active until then. */
+static void check_promise(struct world *w, struct agent *a)
+{
+	usec_t end = a->core ? coord_lease_end(a->core, world_local(w, a)) : 0;
+	bool has_twin = w->agents[w->count - 1].twin && (a->twin || a == w->agents);
+
+	if (has_twin || w->now < usec_max(w->excused_until, a->unpromised_until)) {
+		a->promised = 0;
+		return;
+	}
+	if (end && own(w, "active", a)->present)
+		a->promised = usec_max(a->promised, world_true_time(w, a, end));
+	if (w->now < a->promised && !own(w, "active", a)->present)
+		world_fail(w, "%s is not active, but its guard has a later deadline", a->instance);
+}
+
+void check_ttls(struct world *w)
+{
+	for (const struct agent *a = w->agents; a < w->agents + w->count; a++) {
+		if (a->core &&
+			etcd_keepalive(w->etcd, w->now, own(w, "active", a)->lease) != a->ttl)
+			world_fail(
+				w, "the lease of %s has another TTL than configured", a->instance);
+	}
+}
+
 /* A member begins to act at a step, and ends between steps. So an overlap is seen at its first
  * step. */
 void check_step(struct world *w)
@@ -96,6 +124,8 @@ void check_step(struct world *w)
 		if (w->agents[i].frozen || (w->agents[i].copy && w->agents[i].core))
 			w->excused_until =
 				usec_max(w->excused_until, w->now + (SIM_TTL + 3) * USEC_PER_SEC);
+	for (i = 0; i < w->count; i++)
+		check_promise(w, &w->agents[i]);
 	if (w->now < w->excused_until)
 		return;
 	for (i = 0; i < w->count; i++) {

@@ -70,6 +70,17 @@ void fault_cut(struct world *w, int agent)
 	world_say(w, agent, "FAULT net %d", (int)a->net);
 }
 
+void fault_configure(struct world *w, int agent)
+{
+	w->agents[agent].ttl = world_random(w, SIM_TTL - 2, SIM_TTL);
+}
+
+/* The agent may be cut off or paused before it hears of it. */
+static void void_promises(struct world *w, int agent)
+{
+	w->agents[agent].unpromised_until = w->now + 25 * USEC_PER_SEC;
+}
+
 static void kill_it(struct world *w, int agent)
 {
 	struct agent *a = &w->agents[agent];
@@ -114,6 +125,7 @@ static void delete_member(struct world *w, int agent)
 		return;
 	key_of(w, key, "members", agent);
 	world_say(w, agent, "FAULT deleted from the registry");
+	void_promises(w, agent);
 	fault_delete(w, key);
 	w->agents[agent].rejoin = true;
 	world_schedule(w, w->now + seconds(w, 500, 8000), STEP_REJOIN, agent, NULL);
@@ -247,6 +259,7 @@ static void one_fault(struct world *w, int agent)
 		change_role(w, agent);
 		break;
 	case 13:
+		void_promises(w, agent);
 		key_of(w, key, "active", agent);
 		if (world_chance(w, 50))
 			fault_delete(w, key);
@@ -265,6 +278,7 @@ static void start_twin(struct world *w, int agent)
 {
 	if (w->tampering && world_chance(w, 40)) {
 		w->agents[agent].saved_lease = w->agents[0].saved_lease;
+		w->agents[agent].saved_ttl = w->agents[0].saved_ttl;
 		w->agents[agent].copy = true;
 	}
 	world_start(w, agent);

@@ -22,6 +22,7 @@ static const char *const mutations[MUTATION_COUNT] = {
 	[MUTATION_LEASES] = "the leader key is put without its lease",
 	[MUTATION_DEAF] = "requests that timed out are taken for applied",
 	[MUTATION_SENT] = "a lease is valid from the last copy of a keepalive, answered or not",
+	[MUTATION_PROMISE] = "a shorter lease is used while the guard has a later deadline",
 };
 
 /* Transitions that the tables allow and that no world has made. */

@@ -222,7 +222,8 @@ void wire_send(struct world *w, int agent, const struct action *action)
 		(unsigned long long)action->lease, (long long)action->leader_rev,
 		(long long)action->record_rev, (long long)action->active_rev);
 	if (action->kind == ACTION_SAVE_LEASE) {
-		r->reply.outcome = world_chance(w, 2) ? OUTCOME_ERROR : OUTCOME_OK;
+		r->reply.outcome =
+			!w->restarting && world_chance(w, 2) ? OUTCOME_ERROR : OUTCOME_OK;
 		world_schedule(
 			w, w->now + world_random(w, 0, 30 * USEC_PER_MSEC), STEP_REPLY, agent, r);
 		return;
@@ -357,7 +358,7 @@ static void get_stuck(struct world *w, struct request *r)
 		w->now < etcd_election_start(w->etcd) + OLD_LEADER_ACKS && world_chance(w, 50)) {
 		r->reply.outcome = OUTCOME_OK;
 		r->reply.lease = r->action.lease;
-		r->reply.ttl = SIM_TTL;
+		r->reply.ttl = etcd_keepalive(w->etcd, w->now, r->action.lease);
 		r->reply.raft_term = etcd_term(w->etcd);
 		r->reply.revision = etcd_revision(w->etcd);
 		world_schedule(w, w->now + world_random(w, 100, 3000), STEP_REPLY, r->agent, r);
@@ -418,8 +419,10 @@ void wire_reply(struct world *w, struct request *r)
 	struct reply *reply = &r->reply;
 	static const struct own_keys nothing;
 
-	if (r->action.kind == ACTION_SAVE_LEASE && reply->outcome == OUTCOME_OK)
+	if (r->action.kind == ACTION_SAVE_LEASE && reply->outcome == OUTCOME_OK) {
 		a->saved_lease = r->action.lease;
+		a->saved_ttl = a->ttl;
+	}
 	if (w->faulty && !is_write(r) && reply->outcome == OUTCOME_OK && reply->raft_term > 2 &&
 		coord_raft_term(a->core) >= reply->raft_term && world_chance(w, 2)) {
 		reply->raft_term--;

@@ -11,9 +11,11 @@
 #include <string.h>
 
 #include "base/mem.h"
+#include "core/membership.h"
 
-#define HEAL_TIME  ((SIM_TTL + 4) * USEC_PER_SEC)
-#define PEACE_TIME (20 * USEC_PER_SEC)
+#define HEAL_TIME    ((SIM_TTL + 4) * USEC_PER_SEC)
+#define PEACE_TIME   (20 * USEC_PER_SEC)
+#define RESTART_TIME (200 * USEC_PER_MSEC)
 
 usec_t world_random(struct world *w, usec_t from, usec_t to)
 {
@@ -185,8 +187,10 @@ static void drain(struct world *w, int agent)
 	if (coord_done(a->core)) {
 		world_say(w, agent, "ends");
 		world_kill(w, agent);
-		world_schedule(
-			w, w->now + world_random(w, 0, 4 * USEC_PER_SEC), STEP_START, agent, NULL);
+		world_schedule(w,
+			w->now +
+				world_random(w, 0, w->restarting ? RESTART_TIME : 4 * USEC_PER_SEC),
+			STEP_START, agent, NULL);
 		return;
 	}
 	wake = coord_wakeup(a->core);
@@ -215,7 +219,8 @@ void world_start(struct world *w, int agent)
 	struct coord_config config = {
 		.name = a->name,
 		.instance = a->instance,
-		.ttl = SIM_TTL,
+		.saved_ttl = a->saved_ttl,
+		.promised = w->mutation != MUTATION_PROMISE,
 		.saved_lease = a->saved_lease,
 		.seed = prng_next(&w->prng),
 		.pulse = 3 * USEC_PER_SEC,
@@ -225,6 +230,9 @@ void world_start(struct world *w, int agent)
 
 	if (a->core || a->down || (a->twin && !w->faulty))
 		return;
+	if (w->faulty && !w->part && world_chance(w, 40))
+		fault_configure(w, agent);
+	config.ttl = a->ttl;
 	a->run++;
 	memcpy(name, a->name, sizeof(name));
 	(void)snprintf(a->instance, sizeof(a->instance), "%s%s.%u", name, a->twin ? "twin" : "",
@@ -405,6 +413,7 @@ static void populate(struct world *w)
 		(void)snprintf(a->name, sizeof(a->name), "m%d", i + 1);
 		(void)snprintf(a->instance, sizeof(a->instance), "m%d.0", i + 1);
 		(void)snprintf(a->key, sizeof(a->key), "key%d", i + 1);
+		a->ttl = SIM_TTL;
 		a->voting = i < 2 || world_chance(w, 80);
 		fault_put_record(w, i, a->voting);
 	}
@@ -468,6 +477,39 @@ bool world_end(struct world *w, char *violation)
 	return ok;
 }
 
+/* Restarts one agent a few times with other TTLs, often in the middle of the change of its lease. */
+static void restart_in_peace(struct world *w)
+{
+	static const struct coord_event stop = {.kind = COORD_STOP};
+	int agent = (int)world_random(w, 0, 2);
+	char key[EKEY_MAX];
+
+	/* the disk may have failed to save the lease */
+	(void)snprintf(key, sizeof(key), "active/%s", w->agents[agent].name);
+	if (etcd_get(w->etcd, key)->lease != w->agents[agent].saved_lease)
+		return;
+	w->restarting = true;
+	for (int i = 0; i < 3; i++) {
+		fault_configure(w, agent);
+		if (world_chance(w, 50)) {
+			world_input(w, agent, &stop);
+		} else {
+			world_kill(w, agent);
+			world_start(w, agent);
+		}
+		while (!w->violation[0] &&
+			(!w->agents[agent].core || coord_membership(w->agents[agent].core)->state !=
+							   MEMBERSHIP_ACTIVE))
+			one_step(w);
+		world_run_until(w, w->now + world_random(w, 0,
+						    world_chance(w, 70) ? 50 * USEC_PER_MSEC
+									: 4 * USEC_PER_SEC));
+	}
+	world_run_until(w, w->now + HEAL_TIME);
+	check_healed(w);
+	check_ttls(w);
+}
+
 bool world_run(const struct world_options *options, char *violation)
 {
 	struct world *w = world_new(options);
@@ -482,5 +524,6 @@ bool world_run(const struct world_options *options, char *violation)
 	check_healed(w);
 	if (w->leaderships != leaderships)
 		world_fail(w, "leadership changed in peace");
+	restart_in_peace(w);
 	return world_end(w, violation);
 }

@@ -26,14 +26,15 @@
 
 enum mutation {
 	MUTATION_NONE,
-	MUTATION_MARGIN, /* agents take leases for valid for too long */
-	MUTATION_ACTING, /* a leader acts even if its lease is not valid */
-	MUTATION_FENCE,	 /* a leader's writes do not compare the leader key */
-	MUTATION_CREATE, /* campaigns do not compare that there is no leader key */
-	MUTATION_RECORD, /* writes do not compare the member's record */
-	MUTATION_LEASES, /* the leader key is put without its lease */
-	MUTATION_DEAF,	 /* a request that timed out is reported as applied */
-	MUTATION_SENT,	 /* a lease counts from the last copy of a keepalive */
+	MUTATION_MARGIN,  /* agents take leases for valid for too long */
+	MUTATION_ACTING,  /* a leader acts even if its lease is not valid */
+	MUTATION_FENCE,	  /* a leader's writes do not compare the leader key */
+	MUTATION_CREATE,  /* campaigns do not compare that there is no leader key */
+	MUTATION_RECORD,  /* writes do not compare the member's record */
+	MUTATION_LEASES,  /* the leader key is put without its lease */
+	MUTATION_DEAF,	  /* a request that timed out is reported as applied */
+	MUTATION_SENT,	  /* a lease counts from the last copy of a keepalive */
+	MUTATION_PROMISE, /* a shorter lease replaces the saved one at once */
 	MUTATION_COUNT
 };
 
@@ -53,7 +54,10 @@ struct agent {
 	bool paused, frozen;
 	usec_t paused_at, resumes_at;
 	enum net net;
-	int64_t saved_lease;
+	int64_t ttl; /* as configured: at most SIM_TTL */
+	int64_t saved_lease, saved_ttl;
+	usec_t promised; /* the latest coord_lease_end() of any run, which a guard may still have */
+	usec_t unpromised_until; /* an operator has removed its registration */
 	bool stopping, rejoin;
 	bool copy; /* it is a twin that runs on a copy of agent 0's files */
 	bool down; /* it is not started again */
@@ -136,8 +140,9 @@ struct world {
 	struct prng prng;
 	enum mutation mutation;
 	bool trace;
-	bool tampering; /* an operator changes leader keys and leases by hand */
-	bool faulty;	/* faults still happen */
+	bool tampering;	 /* an operator changes leader keys and leases by hand */
+	bool faulty;	 /* faults still happen */
+	bool restarting; /* agents are restarted quickly, so no active key may disappear */
 	usec_t now;
 	usec_t faults_end;
 	usec_t etcd_wake;
@@ -208,6 +213,8 @@ struct record_info view_record(const struct agent *a, const struct ekv *kv);
 
 void fault_inject(struct world *w);
 void fault_heal(struct world *w);
+/* Chooses member.ttl for the agent's next start. */
+void fault_configure(struct world *w, int agent);
 /* Cuts an agent off from etcd for a while. */
 void fault_cut(struct world *w, int agent);
 void fault_rejoin(struct world *w, int agent);
@@ -219,5 +226,7 @@ void check_change(void *arg, int writer, const struct ekv *before, const struct 
 bool check_acting(const struct world *w, const struct agent *a);
 void check_step(struct world *w);
 void check_healed(struct world *w);
+/* Each active key is on a lease with the configured TTL. */
+void check_ttls(struct world *w);
 
 #endif

@@ -92,7 +92,8 @@ static struct leader_view coord_leader_view(const struct coord *c)
 		.roster = c->roster,
 		.lease = (struct lease *)&c->lease,
 		.membership_known = c->membership.sm.state != MEMBERSHIP_WAITING,
-		.may_lead = membership_may_lead(&c->membership),
+		.may_lead = membership_may_lead(&c->membership) &&
+			    !lease_is_changing(&c->lease, c->now),
 		.registered = c->membership.sm.state == MEMBERSHIP_ACTIVE,
 		.abstains = c->abstains,
 	};
@@ -119,8 +120,8 @@ struct coord *coord_new(const struct coord_config *config, usec_t now)
 	c->read_term = config->saved_term;
 	c->roster = roster_new();
 	lease_init(&c->lease, config->ttl, config->saved_lease, &c->prng, now, coord_on_move, c);
-	if (config->old_lease)
-		lease_revoke(&c->lease, config->old_lease, now);
+	if (config->saved_lease && config->saved_ttl)
+		lease_inherit(&c->lease, config->saved_ttl, config->promised, now);
 	quorum_init(&c->quorum, now, coord_on_move, c);
 	membership_init(&c->membership, c->name, config->instance, config->saved_lease, &c->prng,
 		now, coord_on_move, c);
@@ -167,6 +168,8 @@ static void coord_step(struct coord *c)
 		v = coord_leader_view(c);
 		moved |= leader_step(&c->leader, c->now, &v);
 	}
+	lease_replace(&c->lease,
+		v.registered && leader_idle(&c->leader) && !leader_view_is_ours(&v), c->now);
 	if (leader_wants_read(&c->leader) != USEC_NEVER)
 		attempt_schedule(&c->confirm, c->now);
 }
@@ -313,9 +316,6 @@ void coord_input(struct coord *c, usec_t now, const struct coord_event *event)
 		break;
 	case COORD_STOP:
 		coord_on_stop(c);
-		break;
-	case COORD_CONFIG:
-		c->lease.ttl_wanted = event->ttl;
 		break;
 	}
 	coord_step(c);

@@ -50,9 +50,12 @@ struct coord_config {
 	const char *instance; /* unique to this run of the agent; "boot" of the active key */
 	int64_t ttl;	      /* seconds, at least 2 */
 	int64_t saved_lease;  /* from ACTION_SAVE_LEASE of the run before; 0: none */
-	int64_t old_lease; /* likewise, but with another TTL: it is revoked, and not used again */
-	uint64_t seed;	   /* random, for lease ids and jitter */
-	usec_t pulse;	   /* how often the leader writes its pulse; 0: every 15 s */
+	int64_t saved_ttl;    /* of that lease; 0: the same as ttl */
+	/* Other processes may still rely on a coord_lease_end() of the run before. A shorter lease then
+	 * replaces the saved one only when it would end after that instant. */
+	bool promised;
+	uint64_t seed; /* random, for lease ids and jitter */
+	usec_t pulse;  /* how often the leader writes its pulse; 0: every 15 s */
 	/* See coord_has_old_leases(). The raft term that the run before has saved; 0: none. */
 	uint64_t saved_term;
 };
@@ -80,8 +83,6 @@ enum coord_event_kind {
 	/* The agent ends: resign, but leave the lease and the active key to the next run. Go on
 	 * until coord_done(). */
 	COORD_STOP,
-	/* ttl: for the next lease. */
-	COORD_CONFIG,
 };
 
 struct coord_event {
@@ -91,7 +92,6 @@ struct coord_event {
 	struct record_info record;
 	struct key_info key;
 	const struct reply *reply;
-	int64_t ttl;
 };
 
 struct coord *coord_new(const struct coord_config *config, usec_t now);

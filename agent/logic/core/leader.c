@@ -99,6 +99,8 @@ static const char *leader_why_resign(
 		return "the agent ends";
 	if (leader_is_on_hold(l, now, v))
 		return "it was asked to resign";
+	if (lease_is_changing(v->lease, now))
+		return "member.ttl has changed";
 	return v->may_lead ? "this member is not eligible to lead"
 			   : "this member is not registered any more";
 }

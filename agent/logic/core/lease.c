@@ -19,6 +19,9 @@
 
 #include "base/macros.h"
 
+/* The time in which the owners of this member's other keys move them to a successor. */
+#define MOVE_GRACE (2 * USEC_PER_SEC)
+
 static const struct sm_state states[] = {
 	[LEASE_NONE] = {"none", "there is no lease, and none is requested",
 		{{"this member may register", LEASE_GRANTING}}},
@@ -71,6 +74,7 @@ void lease_init(struct lease *l, int64_t ttl, int64_t saved, struct prng *prng, 
 		.id = saved,
 		.to_save = saved,
 		.saved = saved,
+		.replace_at = USEC_NEVER,
 	};
 	sm_init(&l->sm, &lease_machine, saved ? LEASE_SUSPENDED : LEASE_NONE, now, observe, arg);
 	attempt_init(&l->grant);
@@ -81,11 +85,45 @@ void lease_init(struct lease *l, int64_t ttl, int64_t saved, struct prng *prng, 
 		attempt_schedule(&l->keepalive, now);
 }
 
-void lease_revoke(struct lease *l, int64_t id, usec_t now)
+static int64_t lease_id_plus(int64_t id, int64_t n)
+{
+	return (int64_t)(((uint64_t)id + (uint64_t)n) & INT64_MAX);
+}
+
+void lease_inherit(struct lease *l, int64_t ttl, bool promised, usec_t now)
+{
+	l->predecessor = lease_id_plus(l->id, -ttl);
+	l->ttl = MIN(ttl, l->ttl_wanted);
+	if (ttl != l->ttl_wanted)
+		l->replace_at = now + (promised ? (ttl - l->ttl) * USEC_PER_SEC : 0);
+}
+
+bool lease_is_changing(const struct lease *l, usec_t now)
+{
+	return now >= l->replace_at || l->former;
+}
+
+void lease_replace(struct lease *l, bool ready, usec_t now)
+{
+	if (ready && now >= l->replace_at && lease_valid(l, now))
+		attempt_schedule(&l->grant, now);
+	else if (l->sm.state != LEASE_GRANTING)
+		attempt_unschedule(&l->grant);
+}
+
+static void lease_revoke(struct lease *l, int64_t id, usec_t at)
 {
 	l->to_revoke = id;
-	l->revoke_deadline = now + 2 * l->ttl * USEC_PER_SEC;
-	attempt_schedule(&l->revoke, now);
+	l->revoke_deadline = at + 2 * l->ttl * USEC_PER_SEC;
+	attempt_schedule(&l->revoke, at);
+}
+
+void lease_moved(struct lease *l, usec_t now)
+{
+	if (l->former)
+		lease_revoke(l, l->former, now + MOVE_GRACE);
+	l->former = 0;
+	l->valid_until = usec_max(l->valid_until, l->next_until);
 }
 
 bool lease_valid(const struct lease *l, usec_t now)
@@ -93,9 +131,15 @@ bool lease_valid(const struct lease *l, usec_t now)
 	return l->sm.state == LEASE_HELD && now < l->valid_until;
 }
 
-bool lease_saved(const struct lease *l)
+static bool lease_saved(const struct lease *l)
 {
 	return l->saved == l->to_save || l->save_waived;
+}
+
+bool lease_takes_key(const struct lease *l, usec_t now)
+{
+	return lease_valid(l, now) && lease_saved(l) &&
+	       (!l->former || l->next_until >= l->valid_until);
 }
 
 void lease_want(struct lease *l, bool wanted)
@@ -115,8 +159,9 @@ static void lease_save(struct lease *l, int64_t id, usec_t now)
 
 static void lease_lose(struct lease *l, usec_t now, const char *reason)
 {
-	l->id = 0;
-	l->valid_until = 0;
+	l->id = l->former = 0;
+	l->valid_until = l->next_until = 0;
+	l->replace_at = USEC_NEVER;
 	attempt_unschedule(&l->keepalive);
 	sm_move(&l->sm, LEASE_LOST, now, "%s", reason);
 }
@@ -188,6 +233,8 @@ bool lease_step(struct lease *l, usec_t now)
 	case LEASE_HELD:
 		if (now < l->valid_until)
 			return false;
+		l->former = 0;
+		l->next_until = 0;
 		sm_move(&l->sm, LEASE_SUSPENDED, now,
 			"no keepalive was answered within the validity of the last one%s%s",
 			*l->sm.trouble ? "; " : "", l->sm.trouble);
@@ -202,8 +249,11 @@ bool lease_next(struct lease *l, usec_t now, uint64_t id, struct action *ret)
 {
 	if (attempt_next(&l->keepalive, now, id, ACTION_KEEPALIVE, l->id, ret)) {
 		l->sent_keepalive = l->id;
+		ret->ttl = l->ttl;
 	} else if (attempt_next(&l->grant, now, id, ACTION_GRANT, l->id, ret)) {
-		l->sent_grant = l->id;
+		if (l->sm.state != LEASE_GRANTING)
+			ret->lease = lease_id_plus(l->id, l->ttl_wanted);
+		l->sent_grant = ret->lease;
 		ret->ttl = l->ttl_wanted;
 	} else if (attempt_next(&l->save, now, id, ACTION_SAVE_LEASE, l->to_save, ret)) {
 		l->sent_save = l->to_save;
@@ -216,10 +266,10 @@ bool lease_next(struct lease *l, usec_t now, uint64_t id, struct action *ret)
 /* Etcd returned a TTL for this lease, in reply to a request that was sent at `sent`. */
 static void lease_renewed(struct lease *l, usec_t sent, int64_t ttl, usec_t now, const char *reason)
 {
-	usec_t until = sent + lease_validity(ttl);
+	usec_t *until = l->former ? &l->next_until : &l->valid_until;
 
-	l->ttl = ttl;
-	l->valid_until = usec_max(l->valid_until, until);
+	l->ttl = l->replace_at == USEC_NEVER ? ttl : MIN(ttl, l->ttl_wanted);
+	*until = usec_max(*until, sent + lease_validity(l->ttl));
 	attempt_schedule(&l->keepalive, usec_max(now, sent + lease_renewal_interval(l)));
 	if (now < l->valid_until) {
 		if (l->sm.state != LEASE_HELD)
@@ -234,8 +284,18 @@ static void lease_renewed(struct lease *l, usec_t sent, int64_t ttl, usec_t now,
 static void lease_on_grant(struct lease *l, usec_t now, const struct reply *reply)
 {
 	bool ours = l->sm.state == LEASE_GRANTING && l->sent_grant == l->id;
+	bool granted =
+		reply->outcome == OUTCOME_OK && reply->lease == l->sent_grant && reply->ttl > 0;
 
-	if (reply->outcome == OUTCOME_OK && reply->lease == l->sent_grant && reply->ttl > 0) {
+	if ((granted || reply->outcome == OUTCOME_EXISTS) && now >= l->replace_at && l->wanted &&
+		lease_valid(l, now)) {
+		l->former = l->id;
+		l->id = l->sent_grant;
+		l->replace_at = USEC_NEVER;
+		attempt_schedule(&l->keepalive, now);
+		lease_save(l, l->id, now);
+	}
+	if (granted) {
 		attempt_succeeded(&l->grant);
 		if (!ours)
 			return;

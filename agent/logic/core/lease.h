@@ -6,6 +6,11 @@
  * it, although it may still exist in etcd, and the next keepalive that returns a TTL makes it valid
  * again. Only an answer of etcd ends a lease, never a transport error.
  *
+ * The TTL of a lease is fixed. A saved lease with another TTL than the wanted one is used until its
+ * successor has been granted and the active key has moved there, so that key is never missing. Until
+ * then the shorter of the two TTLs counts. The id of the successor is the sum of the former id and
+ * the new TTL, so a run that was ended in between leaves nothing that the next one can't recognize.
+ *
  * Requests: GRANT, KEEPALIVE, REVOKE, SAVE_LEASE. The owner calls lease_step() until it returns
  * false, sends what lease_next() returns, and passes each reply to lease_reply().
  */
@@ -33,6 +38,10 @@ struct lease {
 	int64_t ttl; /* seconds, as etcd last returned it; ttl_wanted before the first reply */
 	usec_t valid_until; /* 0: it was never valid */
 	bool wanted;
+	usec_t replace_at;   /* when the successor may be requested; USEC_NEVER: none is needed */
+	int64_t former;	     /* has the active key until that moves to `id`; 0: no move */
+	usec_t next_until;   /* during a move: the validity of `id`; valid_until is the former's */
+	int64_t predecessor; /* of the saved lease, if that is a successor */
 	struct attempt grant;
 	struct attempt keepalive;
 	struct attempt save;
@@ -57,11 +66,18 @@ usec_t lease_validity(int64_t ttl);
  * it. */
 void lease_init(struct lease *l, int64_t ttl, int64_t saved, struct prng *prng, usec_t now,
 	sm_observe_fn *observe, void *arg);
-/* Revokes a lease that this member does not use any more, so that its keys disappear at once. */
-void lease_revoke(struct lease *l, int64_t id, usec_t now);
+/* Call it after lease_init() with the TTL of the saved lease. promised: see coord_config. */
+void lease_inherit(struct lease *l, int64_t ttl, bool promised, usec_t now);
+/* The lease is about to be replaced, so this member must not lead. */
+bool lease_is_changing(const struct lease *l, usec_t now);
+/* Requests the successor when that is due. ready: the member is registered, and has no leader key. */
+void lease_replace(struct lease *l, bool ready, usec_t now);
+/* The active key is on the present lease. */
+void lease_moved(struct lease *l, usec_t now);
 bool lease_valid(const struct lease *l, usec_t now);
-/* The id is on disk, or saving it has taken longer than the TTL. */
-bool lease_saved(const struct lease *l);
+/* The active key may be put on this lease: it is valid, outlasts what was promised under the former
+ * one, and its id is on disk, or saving that has taken longer than the TTL. */
+bool lease_takes_key(const struct lease *l, usec_t now);
 /* true: a lease is requested as soon as there is none. false: an outstanding grant is given up, but
  * a granted lease is kept. */
 void lease_want(struct lease *l, bool wanted);

@@ -104,12 +104,12 @@ static bool membership_is_own_key(
 
 /* The active key belongs to another agent, dead or alive, and must not be replaced. These may be
  * replaced at once: a key that this run has written under any lease, a key that the run before has
- * written under the lease that this run goes on with, and a key without a lease. */
+ * written under the lease that this run goes on with or under its predecessor, and a key without a lease. */
 static bool membership_is_blocked_by(
 	const struct membership *m, const struct lease *l, const struct roster_key *key)
 {
 	return key->present && key->lease != 0 && !text_eq(key->instance, m->instance) &&
-	       key->lease != l->id;
+	       key->lease != l->id && (m->registered_lease || key->lease != l->predecessor);
 }
 
 /* Another agent has registered under this agent's lease, and it is not the run before, from which
@@ -136,6 +136,14 @@ static void membership_refuse(
 	attempt_unschedule(&m->registration);
 	sm_move(&m->sm, MEMBERSHIP_REFUSED, now, "another agent named %s is active%s%s: %s",
 		m->name, key->value[0] ? " at " : "", key->value, why);
+}
+
+static void membership_register(struct membership *m, usec_t now, const struct lease *l)
+{
+	if (lease_takes_key(l, now))
+		attempt_schedule(&m->registration, now);
+	else
+		attempt_unschedule(&m->registration);
 }
 
 static bool membership_step_registering(
@@ -178,10 +186,7 @@ static bool membership_step_registering(
 			(long long)key->mod_rev);
 		return true;
 	}
-	if (lease_valid(l, now) && lease_saved(l))
-		attempt_schedule(&m->registration, now);
-	else
-		attempt_unschedule(&m->registration);
+	membership_register(m, now, l);
 	return false;
 }
 
@@ -190,8 +195,16 @@ static bool membership_step_active(
 {
 	const struct roster_key *key = membership_own_key(self);
 
-	if (membership_is_own_key(m, l, key))
+	if (membership_is_own_key(m, l, key)) {
+		attempt_unschedule(&m->registration);
+		m->registered_lease = l->id;
+		lease_moved(l, now);
 		return false;
+	}
+	if (l->former && key->lease == l->former && text_eq(key->instance, m->instance)) {
+		membership_register(m, now, l);
+		return false;
+	}
 	if (membership_was_copied(m, l, key)) {
 		lease_give_up(l, false, now, "another agent uses this lease");
 		membership_refuse(m, now, key, "it runs on a copy of this one's files");

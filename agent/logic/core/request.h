@@ -40,7 +40,7 @@
 #define REQUEST_TEXT_MAX 64
 
 enum action_kind {
-	/* Lease requests: `lease` is the id; GRANT also has `ttl`, in seconds. */
+	/* Lease requests: `lease` is the id; GRANT and KEEPALIVE also have `ttl`, in seconds. */
 	ACTION_GRANT,
 	ACTION_KEEPALIVE,
 	ACTION_REVOKE,

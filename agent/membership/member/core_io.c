@@ -434,7 +434,7 @@ static void core_io_save_lease(struct request *r)
 /* The timeouts are those that core/request.h describes. */
 static void core_io_keepalive(struct request *r)
 {
-	usec_t ttl = r->core_io->config.ttl;
+	usec_t ttl = r->action.ttl * USEC_PER_SEC;
 	const struct etcd_hedge_options options = {
 		.timeout = ttl / 2, .pause = ttl / 12, .pool = "lease"};
 

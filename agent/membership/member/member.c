@@ -160,13 +160,20 @@ static struct coord *make_coord(
 		.name = m->identity->name,
 		.instance = instance,
 		.ttl = config->conf->member.ttl / USEC_PER_SEC,
+		.saved_lease = lease.id,
+		.saved_ttl = lease.ttl,
+		.promised = config->has_helpers,
 		.seed = random_u64(),
 		.saved_term = state_old_leases(m->state)
 				      ? 0
 				      : cluster_identity_known(m->cluster)->raft_term,
 	};
 
-	*(lease.ttl == cc.ttl ? &cc.saved_lease : &cc.old_lease) = lease.id;
+	if (cc.promised && lease.ttl > cc.ttl)
+		log_info("lease",
+			"the shorter member.ttl applies in %" PRId64
+			" s: the guard may still have a deadline of the former one",
+			lease.ttl - cc.ttl);
 	return coord_new(&cc, loop_now(m->loop));
 }
 

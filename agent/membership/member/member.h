@@ -47,6 +47,7 @@ struct member_config {
 	struct worker *disk; /* reads and writes the copy of the database */
 	const char *address; /* of this member, published to the others */
 	bool adopt;	     /* accept etcd as it is now, and end a hold */
+	bool has_helpers;    /* a guard or a bridge may have the end of an earlier run's lease */
 	void (*changed)(void *arg);
 	void *arg;
 };

@@ -33,7 +33,7 @@ struct state_file {
 
 struct state {
 	char *folder;
-	struct state_file lease, etcd, hold, old_leases;
+	struct state_file lease, mirror, etcd, hold, old_leases;
 	bool has_old_leases; /* the file exists, or will when it has been written */
 	int lock, file_lock; /* descriptors; -1: none */
 	char boot_id[BOOT_ID_LEN + 1];
@@ -154,6 +154,7 @@ void state_close(struct state *state)
 		close(state->file_lock);
 	state_write_directly(state);
 	state_file_done(&state->lease);
+	state_file_done(&state->mirror);
 	state_file_done(&state->etcd);
 	state_file_done(&state->hold);
 	state_file_done(&state->old_leases);
@@ -195,8 +196,8 @@ static void state_write_free(void *data)
 
 static bool is_troubled(const struct state *state)
 {
-	return state->lease.trouble || state->etcd.trouble || state->hold.trouble ||
-	       state->old_leases.trouble;
+	return state->lease.trouble || state->mirror.trouble || state->etcd.trouble ||
+	       state->hold.trouble || state->old_leases.trouble;
 }
 
 static void on_state_written(int rc, const char *why, void *arg)
@@ -246,6 +247,24 @@ static bool state_load(const struct state_file *file, struct buf *b)
 	return rc == 0 && b->len && strlen(b->data) == b->len;
 }
 
+/* The name has the network namespace, which a copy in another container does not share. The folder may be confluent's. */
+void state_mirror_lease(struct state *state, const char *socket)
+{
+	CLEANUP(buf_done) struct buf b = BUF_INIT(STATE_MAX);
+	struct stat st = {0};
+
+	(void)!stat("/proc/self/ns/net", &st);
+	state->mirror = (struct state_file){.what = "the lease",
+		.path = xasprintf("%s.lease-%ju", socket, (uintmax_t)st.st_ino)};
+	CLEANUP(closep)
+	int fd = open(state->mirror.path, O_RDONLY | O_CLOEXEC | O_NOFOLLOW | O_NONBLOCK);
+	if (state_load(&state->lease, &b))
+		(void)!write_now(state->mirror.path, b.data, NULL);
+	else if (fd >= 0 && fstat(fd, &st) == 0 && st.st_uid == geteuid() &&
+		 file_read_fd(fd, state->mirror.path, &b, NULL) == 0)
+		(void)!write_now(state->lease.path, buf_cstr(&b), NULL);
+}
+
 void state_write_beside(struct state *state, struct loop *loop, struct worker *worker)
 {
 	state->worker = worker;
@@ -288,7 +307,7 @@ struct state_lease state_lease(
 	if (!read_fields(&state->lease, &b, fields, 5) || !text_eq(fields[0], state->boot_id) ||
 		!text_eq(fields[1], collective_id) || !text_eq(fields[2], name) ||
 		num_i64_range(fields[3], 1, INT64_MAX, &lease.id) < 0 ||
-		num_i64_range(fields[4], 1, INT64_MAX, &lease.ttl) < 0)
+		num_i64_range(fields[4], 1, INT32_MAX, &lease.ttl) < 0)
 		lease = (struct state_lease){0};
 	buf_done(&b);
 	return lease;
@@ -299,10 +318,11 @@ int state_save_lease(struct state *state, const char *collective_id, const char 
 {
 	CLEANUP(freep) char *text = NULL;
 
-	if (!lease->id)
-		return state_save(state, &state->lease, NULL, err);
-	text = xasprintf("%s %s %s %" PRId64 " %" PRId64 "\n", state->boot_id, collective_id, name,
-		lease->id, lease->ttl);
+	if (lease->id)
+		text = xasprintf("%s %s %s %" PRId64 " %" PRId64 "\n", state->boot_id,
+			collective_id, name, lease->id, lease->ttl);
+	if (state->mirror.path)
+		(void)!state_save(state, &state->mirror, text, NULL);
 	return state_save(state, &state->lease, text, err);
 }
 

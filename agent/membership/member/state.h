@@ -4,7 +4,7 @@
  * the etcd cluster that it follows (so that another cluster or a restored backup is noticed), and
  * the reason of a hold. A fourth exists just after etcd has returned with the old leases.
  *
- * The lease is valid for this boot of the machine and in this folder only; without a valid lease file the member gets
+ * The lease is valid for this boot of the machine and not in a copy of the folder; without a valid lease file the member gets
  * a new lease. Each file names its collective; the file of another collective is ignored.
  *
  * Nothing here is fsynced. After a power failure the lease is worthless anyway. An outdated etcd
@@ -37,6 +37,9 @@ struct state_etcd {
 /* Creates the folder if it is missing, and locks it. -EALREADY: another agent holds the lock. */
 int state_open(struct state **ret, const char *folder, struct err *err) MUST_CHECK;
 void state_close(struct state *state);
+/* Keeps the lease beside this socket, too, and takes it from there if the folder has none: the folder may have been
+ * removed or changed. Call it before state_write_beside(). */
+void state_mirror_lease(struct state *state, const char *socket);
 /* From now on the worker writes the files, so that the loop never waits for the disk. The save
  * functions below then always return 0; write errors are logged. */
 void state_write_beside(struct state *state, struct loop *loop, struct worker *worker);

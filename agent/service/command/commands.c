@@ -290,6 +290,19 @@ bool commands_holding(const struct commands *c, const struct command_hold *hold)
 	return false;
 }
 
+bool commands_serve_peer(const struct command *asking)
+{
+	const char *peer = api_request_peer(asking->req)->name;
+	struct command *cmd;
+
+	list_foreach (cmd, &asking->commands->list, link) {
+		if ((cmd->write || cmd->step || cmd->ready) &&
+			text_eq(api_request_peer(cmd->req)->name, peer))
+			return true;
+	}
+	return false;
+}
+
 struct restore **commands_upload(struct commands *c)
 {
 	return &c->restore;

@@ -112,14 +112,18 @@ static usec_t outage_watch_publish(struct outage_watch *watch, usec_t now)
 	const struct order *known = outage_watch_key(watch);
 	const struct order *none =
 		orders_no_program(watch->config.orders, member_name(watch->config.member));
+	const struct order *key = known ? known : none;
+	struct coord_fence fence;
 
-	if (watch->call || (outage_level_of(known) == watch->outage.level &&
+	member_fence(watch->config.member, &fence);
+	if (watch->call || ((!key || !fence.may_write || key->lease == fence.lease) &&
+				   outage_level_of(known) == watch->outage.level &&
 				   (!known || known->starting == watch->outage.starting) &&
 				   (none != NULL) == watch->no_program))
 		return USEC_NEVER;
 	if (now < watch->next_write)
 		return watch->next_write;
-	outage_watch_write(watch, known ? known : none, now);
+	outage_watch_write(watch, key, now);
 	return USEC_NEVER;
 }
 

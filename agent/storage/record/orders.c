@@ -96,7 +96,7 @@ int order_decode(struct order *ret, const char *path, const struct etcd_kv *kv, 
 {
 	const char *member = orders_member_of(path);
 	CLEANUP(json_freep) json *object = NULL;
-	struct order order = {.mod_revision = kv->mod_revision};
+	struct order order = {.mod_revision = kv->mod_revision, .lease = kv->lease};
 	int rc;
 
 	if (member)

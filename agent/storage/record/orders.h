@@ -40,6 +40,7 @@ struct orders;
 struct order {
 	struct list link;
 	int64_t mod_revision;	       /* 0: there is no such order */
+	int64_t lease;		       /* of an outage */
 	char member[NAME_MAX_LEN + 1]; /* that a drain or an outage concerns */
 	char by[NAME_MAX_LEN + 1];     /* the member on which it was given */
 	char actor[ORDERS_ACTOR_MAX];  /* "root", "uid 1000" */

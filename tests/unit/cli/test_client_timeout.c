@@ -21,8 +21,9 @@
 
 #define WORKING(writing, loading)                                                                  \
 	"{\"collective\":{\"writing\":" #writing ",\"loading\":" #loading "}}"
-#define IDLE WORKING(false, false)
-#define OLD  "{\"collective\":{\"error\":\"no operation\"}}"
+#define IDLE  WORKING(false, false)
+#define YOURS "{\"collective\":{\"writing\":true,\"loading\":false,\"yours\":true}}"
+#define OLD   "{\"collective\":{\"error\":\"no operation\"}}"
 
 static int request_fd = -1; /* -1: the request was not sent yet */
 static unsigned timeouts;
@@ -63,6 +64,8 @@ static const struct {
 	{CLIENT_READ_TIMEOUT, {WORKING(false, true), WORKING(false, true), IDLE}, 3},
 	/* the writes of others delay no read */
 	{CLIENT_READ_TIMEOUT, {WORKING(true, false), IDLE}, 1},
+	/* the first invitation gives all nodes a manager */
+	{CLIENT_ANSWER_TIMEOUT, {YOURS, YOURS, WORKING(true, false)}, 3},
 	/* release 0.2.0 has an hour for a restore */
 	{CLIENT_WRITE_TIMEOUT, {OLD, OLD, OLD, OLD, OLD, OLD, IDLE}, 6},
 	{CLIENT_READ_TIMEOUT, {OLD, IDLE}, 1},

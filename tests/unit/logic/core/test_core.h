@@ -38,7 +38,7 @@ struct rig {
 };
 
 void rig_start(struct rig *r, int64_t saved_lease);
-/* Only saved_lease and saved_term count. */
+/* Only what the run before has left counts. */
 void rig_start_with(struct rig *r, struct coord_config config);
 void rig_stop(struct rig *r);
 void rig_input(struct rig *r, const struct coord_event *event);

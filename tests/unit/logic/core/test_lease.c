@@ -355,23 +355,73 @@ START_TEST(a_saved_lease_that_has_ended_is_replaced)
 }
 END_TEST
 
-START_TEST(a_lease_with_another_ttl_is_revoked_at_the_start)
+/* Goes on until the member is active under the saved lease, which has this TTL. */
+static void restart_with(struct rig *r, int64_t ttl)
 {
-	struct coord_config config = {
-		.name = "me", .instance = "run2", .ttl = TTL, .old_lease = 4711, .seed = 42};
 	struct action action;
-	bool revoked = false;
-	struct coord *c = coord_new(&config, 0);
 
-	while (coord_next(c, 0, &action)) {
-		ck_assert(action.kind != ACTION_KEEPALIVE && action.kind != ACTION_SAVE_LEASE);
-		if (action.kind != ACTION_REVOKE)
-			continue;
-		ck_assert_int_eq(action.lease, 4711);
-		revoked = true;
-	}
-	ck_assert(revoked);
-	coord_free(c);
+	rig_start_with(
+		r, (struct coord_config){.saved_lease = 4711, .saved_ttl = ttl, .promised = true});
+	action = rig_take(r, ACTION_KEEPALIVE);
+	ck_assert_int_eq(action.ttl, MIN(ttl, TTL));
+	rig_ttl(r, &action, ttl);
+	rig_view(r, VIEW_REV, 1);
+	action = rig_take(r, ACTION_REGISTER);
+	ck_assert_int_eq(action.lease, 4711);
+	rig_answer(r, &action, OUTCOME_OK, ACTIVE_REV);
+	r->active = (struct key_info){.present = true,
+		.create_rev = ACTIVE_REV,
+		.mod_rev = ACTIVE_REV,
+		.lease = 4711,
+		.instance = "run2"};
+}
+
+START_TEST(a_lease_with_another_ttl_is_revoked_after_the_key_has_moved)
+{
+	struct action grant, action;
+	struct rig r;
+
+	restart_with(&r, TTL - 1);
+	grant = rig_take(&r, ACTION_GRANT);
+	ck_assert_int_eq(grant.ttl, TTL);
+	rig_answer(&r, &grant, OUTCOME_OK, ACTIVE_REV);
+	action = rig_take(&r, ACTION_KEEPALIVE);
+	rig_ttl(&r, &action, TTL);
+	action = rig_take(&r, ACTION_SAVE_LEASE);
+	rig_answer(&r, &action, OUTCOME_OK, 0);
+	action = rig_take(&r, ACTION_REGISTER);
+	ck_assert_int_eq(action.lease, grant.lease);
+	/* the key may still be on the shorter lease */
+	ck_assert_int_eq(coord_lease_end(r.core, r.now), r.now + lease_validity(TTL - 1));
+	ck_state(&r, "leader", "follower");
+	rig_answer(&r, &action, OUTCOME_OK, ACTIVE_REV + 1);
+	ck_assert_int_eq(coord_lease_end(r.core, r.now), r.now + VALIDITY);
+	ck_assert(!rig_has(&r, ACTION_REVOKE));
+	rig_pass(&r, MS(2000));
+	ck_assert_int_eq(rig_take(&r, ACTION_REVOKE).lease, 4711);
+	ck_assert_ptr_null(strstr(r.notes, "active -> "));
+	rig_stop(&r);
+}
+END_TEST
+
+START_TEST(a_shorter_lease_waits_for_the_deadline_of_the_run_before)
+{
+	struct action action;
+	struct rig r;
+
+	restart_with(&r, TTL + 20);
+	ck_assert_int_eq(coord_lease_end(r.core, r.now), r.now + VALIDITY);
+	rig_live(&r, MS(19900));
+	ck_assert(!rig_has(&r, ACTION_GRANT));
+	ck_state(&r, "leader", "campaigning");
+	action = rig_take(&r, ACTION_CAMPAIGN);
+	rig_answer(&r, &action, OUTCOME_OK, 1001);
+	rig_live(&r, MS(200));
+	ck_assert(!rig_has(&r, ACTION_GRANT));
+	action = rig_take(&r, ACTION_RESIGN);
+	rig_answer(&r, &action, OUTCOME_OK, 1002);
+	ck_assert_int_eq(rig_take(&r, ACTION_GRANT).ttl, TTL);
+	rig_stop(&r);
 }
 END_TEST
 
@@ -459,23 +509,6 @@ START_TEST(nothing_keeps_a_keepalive_waiting)
 }
 END_TEST
 
-START_TEST(a_new_ttl_counts_from_the_next_lease_on)
-{
-	struct coord_event event = {.kind = COORD_CONFIG, .ttl = 20};
-	struct action action;
-	struct rig r;
-
-	rig_start(&r, 0);
-	rig_register(&r, 0);
-	rig_input(&r, &event);
-	rig_pass(&r, MS(2300));
-	action = rig_take(&r, ACTION_KEEPALIVE);
-	rig_ttl(&r, &action, 0);
-	ck_assert_int_eq(rig_take(&r, ACTION_GRANT).ttl, 20);
-	rig_stop(&r);
-}
-END_TEST
-
 TCase *core_lease_case(void)
 {
 	TCase *tc = tcase_create("lease");
@@ -498,11 +531,11 @@ TCase *core_lease_case(void)
 	tcase_add_test(tc, a_grant_answered_with_another_id_is_no_grant);
 	tcase_add_test(tc, a_restart_asks_for_the_saved_lease_first);
 	tcase_add_test(tc, a_saved_lease_that_has_ended_is_replaced);
-	tcase_add_test(tc, a_lease_with_another_ttl_is_revoked_at_the_start);
+	tcase_add_test(tc, a_lease_with_another_ttl_is_revoked_after_the_key_has_moved);
+	tcase_add_test(tc, a_shorter_lease_waits_for_the_deadline_of_the_run_before);
 	tcase_add_test(tc, registration_waits_for_the_disk_but_not_for_ever);
 	tcase_add_test(tc, a_lease_that_can_not_be_saved_is_used_all_the_same);
 	tcase_add_test(tc, an_answer_from_the_past_does_not_lose_the_lease);
 	tcase_add_test(tc, nothing_keeps_a_keepalive_waiting);
-	tcase_add_test(tc, a_new_ttl_counts_from_the_next_lease_on);
 	return tc;
 }
