@@ -166,12 +166,16 @@ static void set_etcd(struct row *row, const json *member)
 static void fill_row(const struct printer *p, struct row *row, const json *member)
 {
 	const char *name = answer_shown(member, "name");
+	const char *address = answer_text(member, "address");
+	const char *etcd = answer_text(member, "etcd_address");
 	bool counted = json_number(member, "nodes", &row->nodes, NULL) == 0;
 	const json *finding;
 
 	row->rank = RANK_OTHER;
 	set_cell(row, MEMBER, xstrdup(name));
-	set_cell(row, ADDRESS, xstrdup(answer_text(member, "address")));
+	set_cell(row, ADDRESS,
+		*etcd && !text_eq(etcd, address) ? xasprintf("%s, etcd %s", address, etcd)
+						 : xstrdup(address));
 	set_state(p, row, member);
 	set_etcd(row, member);
 	set_cell(row, NODES, counted ? xasprintf("%.0f", row->nodes) : xstrdup(""));

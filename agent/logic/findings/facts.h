@@ -41,8 +41,9 @@ struct member_facts {
 	bool outage_starting;	/* confluent starts, or works again */
 	enum etcd_role etcd_role;
 	enum etcd_state etcd_state;
-	const char *unreached; /* as in struct stopping_member */
-	bool behind;	       /* it has quorum, but gets no data from etcd */
+	const char *unreached;	  /* as in struct stopping_member */
+	bool behind;		  /* it has quorum, but gets no data from etcd */
+	const char *etcd_address; /* at which its built-in etcd listens */
 	const char *etcd_unable, *etcd_error;
 	size_t etcd_slow_ms; /* of a write to its disk, if that is too slow */
 };

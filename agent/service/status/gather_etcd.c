@@ -10,6 +10,7 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "cluster/cluster.h"
+#include "cluster/local.h"
 #include "cluster/disk.h"
 #include "cluster/reach.h"
 #include "cluster/revoked.h"
@@ -122,6 +123,8 @@ static void gather_voters(struct gather *g, const struct etcd_members_record *me
 		if (m) {
 			m->etcd_role = one->learner ? ETCD_ROLE_LEARNER : ETCD_ROLE_VOTER;
 			m->etcd_state = state;
+			m->etcd_address = gather_keep(
+				g, local_etcd_url_address(*one->client ? one->client : one->peer));
 		}
 		if (one->learner)
 			continue;

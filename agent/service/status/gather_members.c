@@ -56,7 +56,7 @@ static void gather_member(struct gather *g, const struct roster_member *r, struc
 
 	*m = (struct member_facts){
 		.name = r->name,
-		.address = r->address,
+		.address = r->is_active && *r->active.value ? r->active.value : r->address,
 		.version = self ? PACKAGE_VERSION : r->version,
 		.confluent = self ? g->facts.own.confluent : NULL,
 		.pyghmi = self ? g->facts.own.pyghmi : NULL,

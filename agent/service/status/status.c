@@ -172,6 +172,7 @@ static void status_add_member(json *members, const struct facts *f, const struct
 	json_set_bool(one, "eligible", m->eligible);
 	json_set_bool(one, "draining", m->draining);
 	json_set_bool(one, "shut_down", m->shut_down);
+	json_set_str(one, "etcd_address", m->etcd_address ? m->etcd_address : "");
 	json_set_str(one, "etcd_role", roles[m->etcd_role]);
 	json_set_str(one, "etcd_state", states[m->etcd_state]);
 	json_set_number(one, "nodes", (int64_t)m->nodes);

@@ -249,6 +249,20 @@ START_TEST(names_and_the_option_need_each_other)
 }
 END_TEST
 
+START_TEST(the_address_of_etcd_is_shown_where_it_is_another_one)
+{
+	CLEANUP(json_freep) json *answer = json_new_object();
+	CLEANUP(freep) char *text = NULL;
+
+	json_set(answer, "members", json_new_array());
+	json_set_str(add_member(answer, 1, "leader", "in sync", 0), "etcd_address", "fd00::1");
+	json_set_str(add_member(answer, 2, "active", "in sync", 0), "etcd_address", "10.0.0.2");
+	text = screen_of(answer, (struct status_screen){0});
+	ck_assert_ptr_nonnull(strstr(text, "mgt1    10.0.0.1, etcd fd00::1  leader"));
+	ck_assert_ptr_nonnull(strstr(text, "mgt2    10.0.0.2                active"));
+}
+END_TEST
+
 static Suite *suite(void)
 {
 	Suite *s = suite_create("cli_status");
@@ -261,6 +275,7 @@ static Suite *suite(void)
 	tcase_add_loop_test(
 		t, the_command_sends_its_request_and_prints_the_answer, 0, ARRAY_SIZE(talks));
 	tcase_add_loop_test(t, names_and_the_option_need_each_other, 0, ARRAY_SIZE(wrong));
+	tcase_add_test(t, the_address_of_etcd_is_shown_where_it_is_another_one);
 	suite_add_tcase(s, t);
 	return s;
 }
