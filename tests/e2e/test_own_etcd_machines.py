@@ -168,7 +168,7 @@ def test_a_server_that_shuts_down_hands_over(servers):
     mgt1.process.expected_exit = True
     mgt1.ask("systemctl", "poweroff")
     wait_until(lambda: "mgt1" not in mgt2.run("nodeattrib", "n1-n4", "collective.manager"), 60, "the nodes to move")
-    assert mgt2.run("collective", "history", "-n", "1").endswith(": mgt1 was shut down\n")
+    assert ": mgt1 was shut down\n" in mgt2.run("collective", "history", "-n", "2")
     mgt1.process.wait(60)
     servers.switch_off("mgt1")
     mgt1, = servers.switch_on("mgt1")

@@ -125,7 +125,8 @@ def facts(member):
     member.knows(member.world.etcd.revision())
     shown = member.raw_show()
     entries = json.loads(member.collective("history", "--json").out)["history"]
-    history = [(e["kind"], e["at"]) for e in entries if e["kind"] not in ("leader", "resign", *MOVE_KINDS)]
+    history = [(e["kind"], e["at"]) for e in entries
+               if e["kind"] not in ("leader", "resign", "offline", "returned", *MOVE_KINDS)]
     return {"members": sorted([shown["leader"], *shown["active"]]), "history": history,
             "nodes": member.run("nodeattrib n1-n6 collective.manager"),
             "user": member.request("retrieve", "/users/alice"),

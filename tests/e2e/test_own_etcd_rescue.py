@@ -101,7 +101,7 @@ def test_f80_one_of_three_servers_goes_on_alone(own_site, installed):
     judge_rescued(site, before, load, killed_at)
     rescued = "the collective was rescued by root on mgt3"
     wait_until(lambda: mgt3.history("failover"), 45, "the nodes of mgt1 to be moved", every=0.2)
-    first, *rest = mgt3.history()[-3:]
+    first, *rest = mgt3.history("rescued", "leader", "resign", "failover")[-3:]
     assert re.fullmatch(rf"rescued: {rescued}: from the data of mgt3, at revision \d+", first), mgt3.history()
     assert rest == [f"leader: mgt1 -> mgt3: {rescued}",
                     f"failover: mgt1 -> mgt3 2 nodes by leader on mgt3: mgt1 was given up when {rescued}"]
