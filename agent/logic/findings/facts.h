@@ -26,6 +26,7 @@ enum etcd_state {
 
 struct member_facts {
 	const char *name, *address, *version, *confluent;
+	const char *listen;	   /* its status.listen */
 	const char *pyghmi, *site; /* its version; a checksum of the keys that nodes trust */
 	bool active;		   /* without quorum: as last known */
 	bool eligible;		   /* to lead, and to be a voter */
@@ -85,8 +86,8 @@ struct etcd_facts {
 struct own_facts {
 	const char *error; /* of the member */
 	const char *etcd_options, *saved_cache, *disk_error, *guard_error;
-	const char *confluent;	   /* its version */
-	const char *pyghmi, *site; /* as in struct member_facts */
+	const char *confluent;		    /* its version */
+	const char *listen, *pyghmi, *site; /* as in struct member_facts */
 	const char *unreached;
 	bool behind;
 };

@@ -59,6 +59,7 @@ static void gather_member(struct gather *g, const struct roster_member *r, struc
 		.address = r->is_active && *r->active.value ? r->active.value : r->address,
 		.version = self ? PACKAGE_VERSION : r->version,
 		.confluent = self ? g->facts.own.confluent : NULL,
+		.listen = self ? g->facts.own.listen : NULL,
 		.pyghmi = self ? g->facts.own.pyghmi : NULL,
 		.site = self ? g->facts.own.site : NULL,
 		.unreached = self ? g->facts.own.unreached : NULL,

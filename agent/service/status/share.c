@@ -9,6 +9,7 @@
 #include "base/text.h"
 #include "copy/replica.h"
 #include "etcd/txn.h"
+#include "findings/merge.h"
 #include "io/loop.h"
 #include "member/member.h"
 #include "member/txn_fence.h"
@@ -21,6 +22,7 @@
 /* The keys of all members together stay well below the limit of the cache (copy/other_keys.h). */
 #define VALUE_MAX   ((size_t)16 << 10)
 #define VERSION_MAX 40
+#define LISTEN_MAX  64
 /* It has to fit into one packet. */
 #define BEHIND "{\"behind\":true,\"findings\":[]}"
 
@@ -40,11 +42,14 @@ struct status_share {
 static void share_encode(
 	const struct findings *own, const struct own_facts *facts, struct buf *value)
 {
-	for (size_t n = own->n; n || facts->confluent || facts->site || facts->unreached; n--) {
+	for (size_t n = own->n;
+		n || facts->confluent || facts->listen || facts->site || facts->unreached; n--) {
 		CLEANUP(json_freep) json *record = json_new_object();
 		json *list;
 
 		json_set_str(record, "confluent", facts->confluent ? facts->confluent : "");
+		if (facts->listen)
+			json_set_str(record, "listen", facts->listen);
 		if (facts->pyghmi)
 			json_set_str(record, "pyghmi", facts->pyghmi);
 		if (facts->site)
@@ -182,6 +187,18 @@ json *finding_to_json(const struct finding *finding)
 	return row;
 }
 
+void findings_set_merged(json *answer, const struct findings *list)
+{
+	CLEANUP(findings_done) struct findings lines = {0};
+	json *array;
+
+	if (findings_merge(list, &lines) == SIZE_MAX)
+		return;
+	array = json_set(answer, "merged", json_new_array());
+	for (size_t i = 0; i < lines.n; i++)
+		json_add(array, finding_to_json(&lines.at[i]));
+}
+
 /* A level of a later release counts as a warning. */
 static enum finding_level share_level(const char *name)
 {
@@ -219,14 +236,14 @@ struct share_reading {
 };
 
 static const char *share_read_text(
-	const struct share_reading *r, const json *record, const char *name)
+	const struct share_reading *r, const json *record, const char *name, size_t max)
 {
 	const char *text = json_text(json_get(record, name));
 	char shown[TEXT_PRINTABLE_MAX];
 
 	if (!text)
 		return NULL;
-	text_printable(text, MIN(strlen(text), (size_t)VERSION_MAX), shown);
+	text_printable(text, MIN(strlen(text), max), shown);
 	return gather_keep(r->g, xstrdup(shown));
 }
 
@@ -242,9 +259,10 @@ static bool share_decode(
 		json_array(record, "findings", &rows, NULL) < 0 ||
 		json_str_or(record, "confluent", "", &confluent, NULL) < 0)
 		return false;
-	m->confluent = share_read_text(r, record, "confluent");
-	m->pyghmi = share_read_text(r, record, "pyghmi");
-	m->site = share_read_text(r, record, "site");
+	m->confluent = share_read_text(r, record, "confluent", VERSION_MAX);
+	m->listen = share_read_text(r, record, "listen", LISTEN_MAX);
+	m->pyghmi = share_read_text(r, record, "pyghmi", VERSION_MAX);
+	m->site = share_read_text(r, record, "site", VERSION_MAX);
 	m->unreached = gather_keep(r->g, xstrdup_null(json_text(json_get(record, "unreached"))));
 	json_as_bool(json_get(record, "behind"), &m->behind);
 	json_foreach(row, rows) whole &=

@@ -9,7 +9,6 @@
 #include "channel/link.h"
 #include "cluster/links.h"
 #include "conf/conf.h"
-#include "findings/merge.h"
 #include "findings/verdict.h"
 #include "identity/identity.h"
 #include "io/loop.h"
@@ -44,6 +43,7 @@ static void status_decide_own(struct status *s, struct gather *g, struct finding
 	g->facts.name = s->env.rt->identity->name;
 	g->facts.silence = s->env.rt->conf->status.silence;
 	g->facts.reported = (const char *const *)s->reported;
+	g->facts.own.listen = s->env.rt->conf->status.listen;
 	g->facts.own.pyghmi = s->pyghmi;
 	g->facts.own.site = s->site;
 	for (size_t i = 0; g->member && i < ARRAY_SIZE(own_subjects); i++)
@@ -173,23 +173,12 @@ static void status_add_member(json *members, const struct facts *f, const struct
 	json_set_bool(one, "draining", m->draining);
 	json_set_bool(one, "shut_down", m->shut_down);
 	json_set_str(one, "etcd_address", m->etcd_address ? m->etcd_address : "");
+	json_set_str(one, "listen", m->listen ? m->listen : "");
 	json_set_str(one, "etcd_role", roles[m->etcd_role]);
 	json_set_str(one, "etcd_state", states[m->etcd_state]);
 	json_set_number(one, "nodes", (int64_t)m->nodes);
 	json_set_str(one, "confluent", m->confluent ? m->confluent : "");
 	json_set_str(one, "version", m->version);
-}
-
-void findings_set_merged(json *answer, const struct findings *list)
-{
-	CLEANUP(findings_done) struct findings lines = {0};
-	json *array;
-
-	if (findings_merge(list, &lines) == SIZE_MAX)
-		return;
-	array = json_set(answer, "merged", json_new_array());
-	for (size_t i = 0; i < lines.n; i++)
-		json_add(array, finding_to_json(&lines.at[i]));
 }
 
 json *status_json(struct status *s)
