@@ -30,6 +30,7 @@
 #include "hardware/hardware.h"
 #include "hardware/setup.h"
 #include "identity/identity.h"
+#include "identity/install.h"
 #include "identity/keyring.h"
 #include "io/loop.h"
 #include "log/notify.h"
@@ -41,6 +42,12 @@
 
 #define IDLE_AFTER (10 * USEC_PER_SEC) /* less than the time between two pulses of the leader */
 
+static void agent_find_address(struct runtime *rt)
+{
+	free(rt->address);
+	rt->address = own_address_find(rt->conf, rt->identity, &rt->address_guessed);
+}
+
 int agent_reload_identity(struct agent *agent, struct err *err)
 {
 	const char *dir = agent->rt.conf->paths.config_dir;
@@ -49,6 +56,11 @@ int agent_reload_identity(struct agent *agent, struct err *err)
 	struct identity *fresh;
 	int rc = identity_load(&fresh, dir, agent->rt.conf->member.name, &warning, err);
 
+	/* only a member loads it a second time */
+	if (rc == 0 && agent->rt.identity && !fresh->bundle) {
+		identity_free(fresh);
+		return err_set(err, -ENOENT, "%s/" INSTALL_BUNDLE " is missing", dir);
+	}
 	if (rc < 0)
 		return rc;
 	if (warning)
@@ -58,8 +70,7 @@ int agent_reload_identity(struct agent *agent, struct err *err)
 	renewal_stop(agent->renewal);
 	identity_free(agent->rt.identity);
 	agent->rt.identity = fresh;
-	free(agent->rt.address);
-	agent->rt.address = own_address_find(agent->rt.conf, fresh, &agent->rt.address_guessed);
+	agent_find_address(&agent->rt);
 	return 0;
 }
 
@@ -347,7 +358,9 @@ int agent_restart_member(enum member_restart how, struct err *err, void *arg)
 	int rc;
 
 	agent_stop_member(agent);
-	rc = adopt ? 0 : agent_reload_identity(agent, err);
+	if (how == RESTART_ADDRESS)
+		agent_find_address(&agent->rt);
+	rc = adopt || how == RESTART_ADDRESS ? 0 : agent_reload_identity(agent, err);
 	if (rc < 0)
 		return rc;
 	/* a higher epoch is another etcd, to which the member would otherwise object */

@@ -76,7 +76,7 @@ static void address_watch_on_timer(void *arg)
 	watch->missing_since = 0;
 	before = xstrdup(env->rt->address);
 	/* everything that was told the former address begins anew; the lease goes on */
-	rc = env->restart(RESTART_RELOAD, &err, env->arg);
+	rc = env->restart(RESTART_ADDRESS, &err, env->arg);
 	log_info(
 		"agent", "this server is at %s now, and no longer at %s", env->rt->address, before);
 	if (rc < 0)
