@@ -46,7 +46,7 @@ def test_the_server_between_two_that_do_not_reach_each_other_must_stay(own_lab):
     wait_tolerated(mgt1, 1)
     lab.wire.one_way([mgt2.host], [mgt3.host], down=True)
     assert can_stop(mgt1, "mgt1").rc == 1
-    wait_until(lambda: "are needed, but mgt2 does not reach mgt3" in can_stop(mgt1, "mgt1").out, 60, "the reason")
+    wait_until(lambda: "2 voters that reach each other are needed" in can_stop(mgt1, "mgt1").out, 60, "the reason")
     wait_yes(mgt1, "mgt2")
     wait_tolerated(mgt1, 0, "it can lose no further server")
     assert "quorum would be lost" in mgt1.collective("plan", "--without", "mgt1").out
@@ -86,7 +86,7 @@ def test_a_member_that_gets_only_small_packets_is_not_in_sync(own_lab, voter):
     wait_tolerated(mgt1, 1)
     lab.wire.between([victim.host], lab.wire.hosts, mtu=1500)
     assert can_stop(mgt1, other.title).rc == 1
-    mgt1.run("nodedefine n1-n30 description=" + "x" * 200)
+    mgt1.run("nodedefine n1-n30 info.note=" + "x" * 200)
     assert can_stop(mgt1, other.title).rc == 1
     if voter:
         wait_until(lambda: etcd_state(mgt1, victim.title) != "in sync", 30, "the voter to be out of sync")
