@@ -117,8 +117,9 @@ def test_a_clock_is_three_days_off(own_site, tmp_path, days, words):
 
     def only_the_clock(member):
         rows = findings(member)
-        assert [(row["id"], row["member"]) for row in rows] == [("clock", "mgt3")], rows
-        assert "is 3d" in rows[0]["text"] and words in rows[0]["text"]
+        # while mgt3 has quorum, both of its neighbours differ from it
+        assert all(row["id"] == "clock" and "mgt3" in row["text"] for row in rows), rows
+        assert any(row["text"].startswith(f"the clock of mgt3 is 3d 0h {words}") for row in rows), rows
         return True
     for member in (mgt3, mgt1):
         wait_until(lambda m=member: only_the_clock(m), 40, f"{member.title} to report only the clock")

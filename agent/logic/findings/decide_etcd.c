@@ -13,6 +13,7 @@ void decide_etcd(const struct facts *f, enum finding_id id, struct findings *lis
 	if (!f->etcd.error || f->waits_for)
 		return;
 	finding = findings_add(list, id, NULL, 0, f->etcd.error);
+	finding->minor = f->etcd.working == f->etcd.voters || *f->tolerance.link.text;
 	if (f->etcd.alarm) {
 		finding->level = LEVEL_CRITICAL;
 		finding_set_remedy(finding, "See: collective etcdctl alarm list");

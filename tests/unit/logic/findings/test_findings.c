@@ -144,6 +144,9 @@ START_TEST(a_wrong_clock_replaces_its_consequences)
 	facts.depends.absent = (struct absent_facts){"mgt3", 90 * USEC_PER_SEC};
 	expect_finding("offline", "degraded", "mgt3 is offline");
 	ck_assert_str_eq(list.at[0].remedy, "Its agent runs; on mgt3: collective status");
+	members[1].behind = true;
+	facts.depends.neighbour = (struct neighbour_facts){.member = "mgt2", .ahead = -days};
+	expect_finding("clock", "degraded", "the clock of mgt1 is 3d 0h ahead of that of mgt2");
 }
 END_TEST
 
@@ -317,6 +320,9 @@ START_TEST(rows_about_etcd)
 		(struct stopping_tolerance){1, 0, .nodes = {"only 1 member can manage n1"}};
 	expect_verdict("ok", "it can lose no server: only 1 member can manage n1");
 	setup();
+	lose_voter();
+	facts.etcd.error = "mgt3 does not answer";
+	expect_finding("etcd", "degraded", "mgt3 does not answer");
 	facts.etcd.error = "an alarm";
 	expect_finding("etcd", "degraded", "an alarm");
 	members[2].etcd_unable = "too old";
