@@ -1,6 +1,7 @@
 #include "config.h"
 #include "app/agent_member.h"
 
+#include <errno.h>
 #include <stdlib.h>
 
 #include "api/resources.h"
