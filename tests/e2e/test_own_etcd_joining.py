@@ -3,6 +3,7 @@
 import json
 import os
 import re
+import signal
 import socket
 import subprocess
 import threading
@@ -443,3 +444,24 @@ def test_show_has_a_table_of_the_members_of_etcd(own_site):
     text = members[2].collective("show", "-v").out
     assert re.search(r"\n    mgt1: https://\S+, voter, version 3\.\S+, database \d+ kB, last seen .* ago\n", text), text
     assert "etcd_members" not in members[2].raw_show()
+
+
+@pytest.mark.takes(20)
+def test_a_join_outlasts_an_etcd_that_the_inviter_still_lists(own_site):
+    """So it is for a moment after a deletion, when etcd shrinks to one voter. Here the moment lasts until the
+    joiner has asked again."""
+    site = own_site()
+    mgt1, mgt2, _ = site.grown(3)
+    mgt4 = site.agent("mgt4")
+    token = mgt2.invite("mgt4")
+    supervisor, = detached.find(mgt2.home, detached.SUPERVISOR)
+    supervisor.stop()
+    try:
+        mgt2.etcd.process.signal(signal.SIGKILL)
+        wait_until(lambda: not mgt2.etcd.running, 30, "etcd on mgt2 to end")
+        joining = mgt4.spawn("join", mgt2.server, "-i", token)
+        wait_until(lambda: joining.poll() is not None or "asking again" in mgt4.text, 60, "the first attempt")
+    finally:
+        supervisor.cont()
+    assert joining.communicate(timeout=120) and joining.returncode == 0
+    wait_until(lambda: "mgt4" in mgt1.raw_show()["active"], 60, "mgt4 to be active")

@@ -49,6 +49,7 @@ enum client_state {
 };
 
 struct enroll_client {
+	bool ports; /* the refusal is ENROLL_PORTS */
 	struct loop *loop;
 	enroll_client_fn *done;
 	void *arg;
@@ -100,7 +101,8 @@ static void client_end(struct enroll_client *c, const struct enroll_result *resu
 
 static void PRINTF_LIKE(3, 4) client_fail(struct enroll_client *c, int rc, const char *fmt, ...)
 {
-	struct enroll_result result = {.rc = rc, .unreached = c->state == CLIENT_CONNECTING};
+	struct enroll_result result = {
+		.rc = rc, .unreached = c->state == CLIENT_CONNECTING, .ports = c->ports};
 	CLEANUP(freep) char *why = NULL;
 	va_list ap;
 
@@ -184,6 +186,7 @@ static void client_take_refusal(struct enroll_client *c, const struct enroll_ans
 		client_fail(c, -ENOTUNIQ, "%s", answer->text);
 		return;
 	case ENROLL_PORTS:
+		c->ports = true;
 		client_fail(c, -EPERM, "%s%s%s", answer->text,
 			c->remedy ? "; on this server: " : "", c->remedy ? c->remedy : "");
 		return;

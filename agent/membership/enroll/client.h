@@ -49,6 +49,7 @@ struct enroll_result {
 	int rc;
 	const char *why; /* if rc != 0: the complete message for the administrator */
 	bool unreached;	 /* if rc != 0: no connection was made */
+	bool ports;	 /* if rc != 0: the inviter does not reach a port of this server */
 	enum enroll_code
 		code; /* if rc == 0: ENROLL_OK, or ENROLL_REACH while nothing is registered yet */
 	/* ENROLL_REACH: the addresses that this server has to reach before it asks again, as "firewalld 10.0.0.1:13002

@@ -30,6 +30,7 @@
 #include "trust/token.h"
 
 #define LOOK_TIMEOUT (10 * USEC_PER_SEC)
+#define PROBE_PAUSE  USEC_PER_SEC
 #define LOOK_PAUSE   (300 * USEC_PER_MSEC)
 
 /* The files that the worker installs. It has its own copies of all texts, because it may outlive
@@ -64,7 +65,7 @@ struct joiner {
 	struct etcdconf *ec;
 	struct etcd *etcd;
 	struct etcd_call *call;
-	struct loop_timer *look;
+	struct loop_timer *look, *probe;
 	usec_t deadline;
 	bool made_certificate;
 	joiner_done_fn *done;
@@ -97,6 +98,7 @@ void joiner_free(struct joiner *j)
 	free(j->certificate);
 	address_list_done(&j->addresses);
 	loop_timer_free(j->look);
+	loop_timer_free(j->probe);
 	free(j);
 }
 
@@ -289,6 +291,37 @@ static int joiner_look_at_etcd(struct joiner *j, struct err *err)
 
 static int joiner_start_client(struct joiner *j, struct err *err);
 
+static void joiner_on_probe(void *arg)
+{
+	struct joiner *j = arg;
+	struct err err = {""};
+	int rc = joiner_start_client(j, &err);
+
+	if (rc < 0)
+		joiner_finish(j, rc, err.text, NULL);
+}
+
+/* After a deletion an etcd ends, on the inviter or on this server, and the inviter may still list it. So a closed port is
+ * an error only if it stays closed. False: the time for that is over. */
+static bool joiner_probe_again(struct joiner *j)
+{
+	usec_t now = loop_now(j->config.loop);
+
+	if (!j->probe) {
+		j->probe = loop_timer_new(j->config.loop, "join", joiner_on_probe, j);
+		j->deadline = now + LOOK_TIMEOUT;
+		log_info("join",
+			"a port is closed, perhaps because etcd's voters change: asking again");
+	}
+	if (now >= j->deadline)
+		return false;
+	enroll_client_free(TAKE(j->client));
+	for (size_t i = 0; i < ARRAY_SIZE(j->doors); i++)
+		reach_doors_free(TAKE(j->doors[i]));
+	loop_timer_after(j->probe, PROBE_PAUSE);
+	return true;
+}
+
 static void joiner_on_reached(int rc, const char *why, const char *host, int port, void *arg)
 {
 	struct joiner *j = arg;
@@ -300,6 +333,9 @@ static void joiner_on_reached(int rc, const char *why, const char *host, int por
 	const char *there = inviter ? "; there: " : "; for a firewall, for example, run there: ";
 
 	reach_free(TAKE(j->reach));
+	if (rc < 0 && !j->untranslated &&
+		(rc == -ECONNREFUSED || (!inviter && rc != -ENETUNREACH)) && joiner_probe_again(j))
+		return;
 	if (rc < 0 && j->untranslated)
 		err_set(&cause, rc, "%s is translated to %s, but " REACH_NO_NAT, j->target,
 			j->untranslated);
@@ -368,6 +404,8 @@ static void joiner_on_enrolled(const struct enroll_result *result, void *arg)
 		joiner_replace_key(j, result->why);
 		return;
 	}
+	if (result->ports && j->config.identity->bundle && joiner_probe_again(j))
+		return;
 	if (rc < 0 && result->unreached) {
 		reach_report_inviter(j->config.conf, j->server, rc, result->why, &err);
 		joiner_finish(j, rc, err.text, NULL);
