@@ -1,5 +1,6 @@
 """Names, address families and NAT, and the remedy for each way in which a connection fails."""
 
+import json
 import os
 import re
 import shutil
@@ -8,6 +9,7 @@ import subprocess
 
 import pytest
 
+from harness.own import table
 from harness.ports import free_port
 from harness.wait import wait_until
 from test_own_etcd_migrate import MovingSite
@@ -46,6 +48,14 @@ def add_network(servers, *patterns):
             at_once = ["nodad"] if ":" in pattern else []
             on(server, "ip", "address", "add", pattern.format(host.number), "dev", "second", *at_once)
         on(server, "ip", "link", "set", "second", "up")
+
+
+def use_privacy_extensions(server, device):
+    """The server gets its lasting IPv6 address and a new temporary one, as at each boot."""
+    on(server, "ip", "-6", "address", "flush", "dev", device, "scope", "global")
+    on(server, "sh", "-c", f"cd /proc/sys/net/ipv6/conf/{device} && echo 2 > use_tempaddr && echo 0 > accept_dad")
+    on(server, "ip", "address", "add", f"fd77::{server.host.number}/64", "dev", device, "mngtmpaddr")
+    wait_until(lambda: on(server, "ip", "address", "show", "temporary", "-tentative"), 10, "a temporary address")
 
 
 def pair(site):
@@ -100,19 +110,123 @@ def test_a_server_with_a_name_in_member_address_migrates_to_the_built_in_etcd(wo
     assert answer.rc == 0 and listens_at(mgt1) == "127.0.0.1", answer
 
 
-@pytest.mark.parametrize("name, used", [pytest.param("fd77::1", "fd77::", marks=pytest.mark.takes(30), id="both"),
-                                        pytest.param("fd77::99", "10.77.0.", id="dead IPv6")])
-def test_a_name_with_two_families_leads_to_the_one_that_works(own_lab, name, used):
+@pytest.mark.parametrize("four, used", [pytest.param("10.77.0.1", "10.77.0.", id="both"),
+                                        pytest.param("10.77.0.99", "fd77::", marks=pytest.mark.takes(30), id="dead IPv4")])
+def test_a_name_with_two_families_leads_to_the_one_that_works(own_lab, four, used):
     site = own_lab()
     servers = mgt1, mgt2 = pair(site)
     add_network(servers, "fd77::{}/64")
-    own_file(mgt2, "/etc/hosts", f"{name} mgt1\n{mgt1.host.ip} mgt1\n")
+    own_file(mgt2, "/etc/hosts", f"fd77::1 mgt1\n{four} mgt1\n")
     own_file(mgt2, "/etc/gai.conf", "precedence fd00::/8 50\nlabel fd00::/8 1\n")
     join(site, mgt1.start(), mgt2.start(), "mgt1")
     assert [listens_at(server) for server in servers] == [used + "1", used + "2"]
     for server in servers:
         wait_until(lambda s=server: listens_at(s) in site.etcd.get(site.key(f"active/{s.title}")).value, 40,
                    "the agent to be announced in the same network")
+
+
+def etcd_addresses(server):
+    return [member["etcd_address"] for member in json.loads(server.collective("status", "--json").out)["members"]]
+
+
+def move(site, server, address):
+    server.config["member"]["address"] = address
+    server.restart()
+    wait_until(lambda: any(address in url for m in site.etcd.call("/v3/cluster/member/list", {})["members"]
+                           for url in m.get("clientURLs", ())), 60, f"etcd to listen at {address}")
+
+
+@pytest.mark.takes(30)
+@pytest.mark.parametrize("size", [2, 3])
+def test_a_voter_takes_a_new_member_address_at_a_restart_of_its_agent(own_site, size):
+    site = own_site()
+    members = site.grown(size)
+    move(site, members[0], site.address(11))
+    site.settled(members)
+    site.wait_voters(*table(size))
+    for member in members:
+        member.run(f"nodedefine of-{member.title}")
+        assert "newer bundle" not in member.log[-1].text, "nobody has had to search for etcd"
+
+
+@pytest.mark.takes(40)
+def test_etcd_moves_to_the_network_that_a_further_server_has(own_lab):
+    """The only voter moves, and then the learner."""
+    site = own_lab()
+    servers = mgt1, mgt2 = pair(site)
+    add_network(servers, "fd77::{}/64")
+    join(site, mgt1.start(), mgt2.start(), "[fd77::1]")
+    wait_until(lambda: etcd_addresses(mgt2) == ["fd77::1", "fd77::2"], 30, "status to show etcd's addresses")
+    assert "fd77::1" in mgt2.collective("status").out
+    mgt3, token = site.agent("mgt3"), mgt1.invite("mgt3")
+    error = error_of(mgt3, mgt1.server, token)
+    assert "etcd listens only at fd77::1" in error and "set member.address" in error and "nft" not in error, error
+    for server in servers:
+        move(site, server, server.host.ip)
+        site.settled(servers)
+    assert "newer bundle" not in mgt1.log[-1].text + mgt2.log[-1].text, "nobody has had to search for etcd"
+    assert mgt3.join(mgt1, token).rc == 0
+    site.wait_voters(3)
+    wait_until(lambda: etcd_addresses(mgt3) == [f"10.77.0.{n}" for n in (1, 2, 3)], 30, "status to show the new addresses")
+
+
+@pytest.mark.parametrize("own, passing, options", [
+    pytest.param("fd77::{}/64", None, "", id="temporary"),
+    pytest.param("10.88.0.{}/24", "10.88.0.10{}/32", "", id="keepalived"),
+    pytest.param("10.88.0.{}/24", "10.88.0.10{}/24", "", id="pacemaker", marks=pytest.mark.slow),
+    pytest.param("fd77::{}/64", "fd77::10{}/64", "nodad", id="floating IPv6", marks=pytest.mark.slow),
+    pytest.param("fd77::{}/64", "fd78::{}/64", "nodad preferred_lft 0 valid_lft 600", id="deprecated", marks=pytest.mark.slow)])
+def test_etcd_takes_no_address_that_a_server_has_only_for_a_while(own_lab, own, passing, options):
+    site = own_lab()
+    servers = mgt1, mgt2 = pair(site)
+    add_network(servers, own)
+    lasting = [own.format(server.host.number).split("/")[0] for server in servers]
+    for server in servers:
+        if passing:
+            on(server, "ip", "address", "add", passing.format(server.host.number), "dev", "second", *options.split())
+        else:
+            use_privacy_extensions(server, "second")
+    reached = (passing or own).format(1).split("/")[0]
+    if passing and ":" not in passing:
+        on(mgt2, "ip", "route", "add", "10.88.0.0/25", "dev", "second", "src", "10.88.0.102")
+    join(site, mgt1.start(), mgt2.start(), f"[{reached}]" if ":" in reached else reached)
+    assert [listens_at(server) for server in servers] == lasting
+
+
+@pytest.mark.takes(40)
+def test_three_servers_with_privacy_extensions_return_after_a_power_cut(own_lab):
+    site = own_lab()
+    servers = mgt1, *others = [site.agent(f"mgt{n}", start=False, **({"name": "mgt1"} if n == 1 else {})) for n in (1, 2, 3)]
+    on(mgt1, "ip", "link", "add", "second", "up", "type", "bridge")
+    for server in others:
+        on(mgt1, "ip", "link", "add", server.title, "up", "master", "second", "type", "veth", "peer", "second", "netns",
+           f"/proc/{os.getpid()}/fd/{server.host.namespace}")
+        on(server, "ip", "link", "set", "second", "up")
+    for server in servers:
+        use_privacy_extensions(server, "second")
+        server.start()
+    for server in others:
+        assert server.collective("join", "[fd77::1]", "-i", mgt1.invite(server.title)).rc == 0
+    site.wait_voters(3)
+    site.saved(servers)
+    for server in servers:
+        server.power_off()
+        use_privacy_extensions(server, "second")
+    for server in servers:
+        server.power_on(wait=False)
+    site.wait_voters(3)
+    site.settled(servers)
+    assert [listens_at(server) for server in servers] == ["fd77::1", "fd77::2", "fd77::3"]
+
+
+@pytest.mark.takes(40)
+def test_a_member_whose_bundle_was_removed_survives_a_change_of_its_address(own_lab):
+    site = own_lab()
+    servers = _, mgt2 = site.grown(2)
+    os.remove(mgt2.path("cfg/collective"))
+    site.wire.readdress(mgt2.host)
+    wait_until(lambda: mgt2.host.ip in str(site.etcd.list(site.key("active/"))), 60, "the new address to be announced")
+    site.settled(servers)
 
 
 def test_an_address_that_etcd_cannot_use_is_refused_before_it_is_used(own_lab):
