@@ -3,6 +3,8 @@
 import os
 import shutil
 
+import pytest
+
 from harness.wait import wait_until
 
 
@@ -33,3 +35,21 @@ def test_a_new_ttl_or_state_folder_keeps_the_member_active(world):
     copy = shutil.copytree(member.state_dir, os.path.join(member.home, "copy"))
     for folder in (copy, os.path.join(member.home, "empty")):
         restart(world, members, member, "paths", "state_dir", folder)
+
+
+@pytest.mark.takes(20)
+@pytest.mark.parametrize("option, setting", [("client_port", "advertise-client-urls"),
+                                             ("peer_port", "initial-advertise-peer-urls")])
+def test_a_new_port_of_the_only_voter_keeps_the_members_active(own_site, option, setting):
+    site = own_site()
+    members = site.grown(2, ttl=8)
+    voter, first = members[0], members[0].etcd.process
+    voter.config["etcd"][option] = 14002
+    voter.restart()
+    wait_until(lambda: not first.running and voter.etcd.running, 60, "etcd to be restarted")
+    assert voter.etcd.config[setting].endswith(":14002")
+    for member in members:
+        wait_until(lambda m=member: m.on_nodes("nodegroupdefine", m.title).rc == 0, 60, f"{member.title} to write")
+    site.settled(members)
+    assert not [m.title for m in members if "lease: suspended -> lost" in m.text or "lease: held -> lost" in m.text]
+    assert "offline" not in voter.collective("history").out

@@ -19,6 +19,7 @@
 #include "io/worker.h"
 #include "log/report.h"
 #include "member/member.h"
+#include "model/keys.h"
 #include "trust/bundle.h"
 #include "trust/seal.h"
 
@@ -148,6 +149,36 @@ static enum host_list_age endpoints_list_age(const struct cluster_endpoints *e)
 	return current || member_quorum(e->config.member) ? HOST_LIST_LIVE : HOST_LIST_CACHED;
 }
 
+static void endpoints_on_host(const struct store_kv *kv, void *arg)
+{
+	struct etcd_host_record *host = arg;
+
+	/* the keys of longer names follow */
+	if (!host->client_port)
+		(void)!etcd_host_decode(host, kv->value, kv->value_len, NULL);
+}
+
+/* A voter with a new etcd.client_port listens at the former one until the leader restarts it. Members need both: without
+ * the only voter their leases would end. */
+static void endpoints_add_ports(const struct cluster_endpoints_config *c,
+	const struct etcd_record_member *m, char **urls, size_t *n)
+{
+	CLEANUP(freep) char *key = xasprintf(KEY_ETCD_HOSTS "%s", m->host);
+	CLEANUP(freep) char *address = local_etcd_url_address(m->client);
+	struct etcd_host_record host = {0};
+
+	if (text_eq(m->host, c->identity->name))
+		host.client_port = c->conf->etcd.client_port;
+	replica_each_below(member_replica(c->member), key, endpoints_on_host, &host);
+	if (m->learner || !*m->host || !address || !host.client_port)
+		return;
+	CLEANUP(freep) char *next = local_etcd_url(address, host.client_port);
+	if (!text_eq(next, m->client)) {
+		host_address_add_url(urls, n, m->client);
+		host_address_add_url(urls, n, next);
+	}
+}
+
 void cluster_endpoints_update(struct cluster_endpoints *e,
 	const struct etcd_members_record *members, const struct host_address *address)
 {
@@ -156,6 +187,8 @@ void cluster_endpoints_update(struct cluster_endpoints *e,
 	size_t n = host_address_endpoints(
 		address, c->conf, c->identity, members, endpoints_list_age(e), urls);
 
+	for (size_t i = 0; i < members->n && *address->serving; i++)
+		endpoints_add_ports(c, &members->at[i], urls, &n);
 	endpoints_set(e, urls, n);
 	while (n)
 		free(urls[--n]);

@@ -217,7 +217,7 @@ void host_address_decide(struct host_address *a, const struct host_address_facts
 
 /* ---- the endpoints ---- */
 
-static void endpoint_add(char **urls, size_t *n, const char *url)
+void host_address_add_url(char **urls, size_t *n, const char *url)
 {
 	for (size_t i = 0; i < *n; i++) {
 		if (text_eq(urls[i], url))
@@ -242,8 +242,8 @@ static void endpoint_add_voter(char **urls, size_t *n, const struct etcd_record_
 	moved = local_etcd_url(peer, port);
 	/* right after the first join the list may still have the private address */
 	if (!local_etcd_is_loopback(host) || local_etcd_is_loopback(peer))
-		endpoint_add(urls, n, m->client);
-	endpoint_add(urls, n, moved);
+		host_address_add_url(urls, n, m->client);
+	host_address_add_url(urls, n, moved);
 }
 
 size_t host_address_endpoints(const struct host_address *a, const struct conf *conf,
@@ -263,14 +263,15 @@ size_t host_address_endpoints(const struct host_address *a, const struct conf *c
 		for (size_t i = 0; i < bundle->endpoint_count; i++) {
 			const char *url = bundle->endpoints[i];
 
-			endpoint_add(ret, &n, entry && text_eq(url, entry->client) ? own : url);
+			host_address_add_url(
+				ret, &n, entry && text_eq(url, entry->client) ? own : url);
 		}
 		if (a->missed)
-			endpoint_add(ret, &n, own);
+			host_address_add_url(ret, &n, own);
 		return n;
 	}
 	if (votes)
-		endpoint_add(ret, &n, own);
+		host_address_add_url(ret, &n, own);
 	for (const struct etcd_record_member *m = members->at; m < members->at + members->n; m++) {
 		if (m != entry && !m->learner &&
 			(!text_starts(m->peer, "https://127.") ||

@@ -82,6 +82,8 @@ enum host_list_age {
 	HOST_LIST_CACHED,
 	HOST_LIST_LIVE, /* an endpoint of the bundle answers */
 };
+/* Appends a copy, unless the URL is there already, or ETCD_RECORD_MEMBERS_MAX are. */
+void host_address_add_url(char **urls, size_t *n, const char *url);
 /* Fills ret with the endpoints that the bundle should have, which the caller frees. 0: it keeps its own. */
 size_t host_address_endpoints(const struct host_address *address, const struct conf *conf,
 	const struct identity *identity, const struct etcd_members_record *members,
