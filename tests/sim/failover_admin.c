@@ -188,6 +188,7 @@ static void flap(struct fworld *f)
 		f->w->now + world_random(f->w, 50, 2000) * USEC_PER_MSEC, f->w->faults_end);
 	world_schedule(f->w, a->resumes_at, STEP_RESUME, agent, NULL);
 	(void)snprintf(key, sizeof(key), "active/%s", a->name);
+	fault_void_promises(f->w, (int)(a - f->w->agents));
 	delete (f, key);
 }
 

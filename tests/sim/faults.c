@@ -76,7 +76,7 @@ void fault_configure(struct world *w, int agent)
 }
 
 /* The agent may be cut off or paused before it hears of it. */
-static void void_promises(struct world *w, int agent)
+void fault_void_promises(struct world *w, int agent)
 {
 	w->agents[agent].unpromised_until = w->now + 25 * USEC_PER_SEC;
 }
@@ -125,7 +125,7 @@ static void delete_member(struct world *w, int agent)
 		return;
 	key_of(w, key, "members", agent);
 	world_say(w, agent, "FAULT deleted from the registry");
-	void_promises(w, agent);
+	fault_void_promises(w, agent);
 	fault_delete(w, key);
 	w->agents[agent].rejoin = true;
 	world_schedule(w, w->now + seconds(w, 500, 8000), STEP_REJOIN, agent, NULL);
@@ -259,7 +259,7 @@ static void one_fault(struct world *w, int agent)
 		change_role(w, agent);
 		break;
 	case 13:
-		void_promises(w, agent);
+		fault_void_promises(w, agent);
 		key_of(w, key, "active", agent);
 		if (world_chance(w, 50))
 			fault_delete(w, key);

@@ -215,6 +215,8 @@ void fault_inject(struct world *w);
 void fault_heal(struct world *w);
 /* Chooses member.ttl for the agent's next start. */
 void fault_configure(struct world *w, int agent);
+/* An operator removes the registration of the agent. */
+void fault_void_promises(struct world *w, int agent);
 /* Cuts an agent off from etcd for a while. */
 void fault_cut(struct world *w, int agent);
 void fault_rejoin(struct world *w, int agent);
