@@ -38,6 +38,10 @@ static void check_active_put(
 {
 	int i;
 
+	/* the model tells a TTL only by a renewal, which makes no difference in peace */
+	if (w->restarting && before->lease != after->lease &&
+		w->now + etcd_keepalive(w->etcd, w->now, after->lease) * USEC_PER_SEC < a->promised)
+		world_fail(w, "%s took a lease that ends before its guard's deadline", a->instance);
 	for (i = 0; before->present && i < w->count; i++) {
 		const struct agent *other = &w->agents[i];
 
