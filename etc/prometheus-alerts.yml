@@ -115,7 +115,7 @@ groups:
           description: collective status has the details and the remedy while it lasts.
 
       - alert: CollectiveFrequentFailovers
-        expr: round(sum by (job) (increase(collective_failovers_total[1h]))) >= 3
+        expr: round(sum by (job) (increase(collective_unplanned_failovers_total[1h]))) >= 3
         labels:
           severity: warning
         annotations:

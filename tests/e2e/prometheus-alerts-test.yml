@@ -14,7 +14,7 @@ tests:
       - {series: 'collective_finding{job="collective-new", instance="n", id="standalone", level="notice", silenced="false"}', values: 1x30}
       - {series: 'collective_finding{job="collective", instance="a", id="paused", level="warning", silenced="true"}', values: 1x30}
       - {series: 'collective_finding{job="collective", instance="a", id="cache", level="notice", silenced="false"}', values: 1x30}
-      - {series: 'collective_failovers_total{job="collective", instance="a"}', values: 0x10 1x20}
+      - {series: 'collective_unplanned_failovers_total{job="collective", instance="a"}', values: 0x10 1x20}
       - {series: 'collective_write_duration_seconds_bucket{job="collective", instance="a", le="2.5"}', values: 0+9x30}
       - {series: 'collective_write_duration_seconds_bucket{job="collective", instance="a", le="5"}', values: 0+10x30}
       - {series: 'collective_write_duration_seconds_bucket{job="collective", instance="a", le="+Inf"}', values: 0+10x30}
@@ -92,8 +92,8 @@ tests:
   - name: failovers by two leaders, and slow writes
     interval: 1m
     input_series:
-      - {series: 'collective_failovers_total{job="collective", instance="a"}', values: 0x10 1x10 2x10}
-      - {series: 'collective_failovers_total{job="collective", instance="b"}', values: 0x25 1x6}
+      - {series: 'collective_unplanned_failovers_total{job="collective", instance="a"}', values: 0x10 1x10 2x10}
+      - {series: 'collective_unplanned_failovers_total{job="collective", instance="b"}', values: 0x25 1x6}
       - {series: 'collective_write_duration_seconds_bucket{job="collective", instance="a", le="2.5"}', values: 0+1x30}
       - {series: 'collective_write_duration_seconds_bucket{job="collective", instance="a", le="5"}', values: 0+10x30}
       - {series: 'collective_write_duration_seconds_bucket{job="collective", instance="a", le="+Inf"}', values: 0+10x30}

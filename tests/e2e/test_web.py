@@ -261,8 +261,9 @@ def test_only_failures_count_and_history_has_each_going(world):
     mgt1.run("nodedefine n1 collective.managercandidates=mgt1,mgt2")
     failures, down = 'member_recent_failures{member="mgt2"}', 'member_shut_down{member="mgt2"}'
     goes_and_returns(shut_down, "it was shut down",
-                     {"moved_nodes_total": 1, "failovers_total": 0, failures: 0, down: 1})
-    goes_and_returns(crash, "its lease ended", {"moved_nodes_total": 2, "failovers_total": 1, failures: 1, down: 0})
+                     {"failovers_total": 1, "unplanned_failovers_total": 0, failures: 0, down: 1})
+    goes_and_returns(crash, "its lease ended",
+                     {"failovers_total": 2, "unplanned_failovers_total": 1, failures: 1, down: 0})
     assert old.raw_show(True)["counters"]["odd_keys"] == 0 and old.history("failover")
     mgt1.command = old.command
     assert mgt1.history("offline", "returned")[2:] == ["offline: mgt2: its lease ended", "returned: mgt2"]

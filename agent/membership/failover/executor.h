@@ -34,7 +34,8 @@ void failover_executor_changed(struct failover_executor *executor);
 struct failover_executor_totals {
 	/* One for each manager that has lost nodes because it, or its program, had failed. */
 	struct histogram failovers;
-	size_t moved; /* nodes, for any cause */
+	size_t unplanned; /* those of them that no shutdown, drain or deletion has caused */
+	size_t moved;	  /* nodes, for any cause */
 };
 const struct failover_executor_totals *failover_executor_totals(
 	const struct failover_executor *executor);

@@ -55,9 +55,9 @@ static void executor_count_failover(struct failover_executor *ex, const char *fr
 	const struct roster_member *manager = roster_find(member_roster(ex->env->member), from);
 	usec_t began = manager && !manager->is_active ? manager->since : ex->plan.began;
 
-	/* a deletion, shutdown or drain is no failure */
+	histogram_add(&ex->totals.failovers, loop_now(ex->env->loop) - began);
 	if (manager && manager->present && !failover_executor_planned(ex->env, manager))
-		histogram_add(&ex->totals.failovers, loop_now(ex->env->loop) - began);
+		ex->totals.unplanned++;
 }
 
 const struct failover_executor_totals *failover_executor_totals(const struct failover_executor *ex)

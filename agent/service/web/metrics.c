@@ -334,8 +334,9 @@ static const struct metric metrics[] = {
 	{"findings", "gauge", print_findings, .help = "Findings that are not silenced, by level."},
 	{"finding", "gauge", print_each_finding, .help = "1 for each present finding."},
 	{"failovers_total", "counter", print_count, FACT(failovers.count),
-		.help = "Failovers that this member has carried out as the leader, without planned "
-			"ones."},
+		.help = "Failovers that this member has carried out as the leader."},
+	{"unplanned_failovers_total", "counter", print_count, FACT(unplanned_failovers),
+		.help = "Those of them that no shutdown, drain or deletion has caused."},
 	{"failover_duration_seconds", "histogram", print_histogram, FACT(failovers),
 		.help = "Time from the end of a member's lease until its nodes had new managers."},
 	{"moved_nodes_total", "counter", print_count, FACT(moved_nodes),

@@ -15,12 +15,12 @@
 #define METRICS_TYPE "text/plain; version=0.0.4; charset=utf-8"
 
 struct metrics_facts {
-	const json
-		*failures; /* the name of a member, for each time that it failed in the last hour */
+	/* The name of a member, for each time that it failed in the last hour. */
+	const json *failures;
 	const json *status;	   /* status_json() */
 	uint64_t serving, leading; /* 0 or 1 */
 	struct histogram failovers, writes, relays;
-	uint64_t moved_nodes, failed_writes, failed_relays;
+	uint64_t unplanned_failovers, moved_nodes, failed_writes, failed_relays;
 	usec_t certificate_start, certificate_end, snapshot; /* wall clock; 0: there is none */
 };
 

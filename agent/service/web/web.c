@@ -102,6 +102,7 @@ static void add_member_facts(const struct member_parts *parts, struct metrics_fa
 	const struct relay_totals *relays = hardware_relay_totals(parts->hardware);
 
 	facts->failovers = moves->failovers;
+	facts->unplanned_failovers = moves->unplanned;
 	facts->moved_nodes = moves->moved;
 	facts->relays = relays->durations;
 	facts->failed_relays = relays->failed;
@@ -149,7 +150,8 @@ static int answer_metrics(const struct web *web, struct httpd_answer *answer)
 	if (web->config.parts->member)
 		add_member_facts(web->config.parts, &facts);
 	if (web->config.parts->history)
-		facts.failures = failures = recent_failures(web->config.parts->history);
+		failures = recent_failures(web->config.parts->history);
+	facts.failures = failures;
 	answer->type = METRICS_TYPE;
 	return metrics_print(&facts, &answer->body);
 }

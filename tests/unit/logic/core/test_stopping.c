@@ -245,6 +245,7 @@ START_TEST(nodes_lower_the_tolerance)
 	ck_assert_uint_eq(t.all, 0);
 	s.paused = false;
 	members[0].held = USEC_PER_SEC;
+	s.members = members;
 	stopping_tolerance(&s, &t);
 	ck_assert(t.all == 0 && strstr(t.nodes.text, "failover.hold_down"));
 }
