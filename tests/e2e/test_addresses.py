@@ -175,7 +175,8 @@ def test_etcd_moves_to_the_network_that_a_further_server_has(own_lab):
     pytest.param("10.88.0.{}/24", "10.88.0.10{}/32", "", id="keepalived"),
     pytest.param("10.88.0.{}/24", "10.88.0.10{}/24", "", id="pacemaker", marks=pytest.mark.slow),
     pytest.param("fd77::{}/64", "fd77::10{}/64", "nodad", id="floating IPv6", marks=pytest.mark.slow),
-    pytest.param("fd77::{}/64", "fd78::{}/64", "nodad preferred_lft 0 valid_lft 600", id="deprecated", marks=pytest.mark.slow)])
+    pytest.param("fd77::{}/64", "fd78::{}/64", "nodad preferred_lft 0 valid_lft 600", id="deprecated",
+                 marks=pytest.mark.slow)])
 def test_etcd_takes_no_address_that_a_server_has_only_for_a_while(own_lab, own, passing, options):
     site = own_lab()
     servers = mgt1, mgt2 = pair(site)

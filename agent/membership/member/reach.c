@@ -206,11 +206,11 @@ bool reach_explain_etcd(
 		*ret = cause;
 	else
 		err_set(ret, rc,
-			"etcd listens only at %s. Give this server an address with a route to it, "
-			"or move etcd: on one member after the other, set member.address in "
-			"collective.conf to an address that all servers reach, and restart "
-			"collectived",
-			host);
+			"%s. etcd listens only at %s: if this server has no route to it, add one, "
+			"or "
+			"set member.address on one member after the other to an address that all "
+			"servers reach, and restart collectived there",
+			cause.text, host);
 	return closed;
 }
 

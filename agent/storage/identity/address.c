@@ -128,6 +128,9 @@ static bool is_alternative(const struct local_address *a, const struct local_add
 
 	if (a->info.ifa_family != of->info.ifa_family)
 		return false;
+	/* the subnet of one interface may contain that of another */
+	if (a->info.ifa_index != of->info.ifa_index && !is_host_prefix(&of->info))
+		return false;
 	if (memcmp(a->bytes, of->bytes, whole) == 0 &&
 		(!rest || (a->bytes[whole] ^ of->bytes[whole]) >> (8 - rest) == 0))
 		return true;
@@ -149,10 +152,11 @@ char *address_lasting(const char *address, bool if_expiring)
 	best = given;
 	for (const struct local_address *a = all; a < all + n; a++) {
 		/* a floating address without any mark is added after the server's own */
-		bool older = a->tenure == best->tenure && a->tenure < TENURE_EXPIRING &&
-			     a->created < best->created;
+		bool alike = MAX(a->tenure, best->tenure) <= TENURE_RENEWED ||
+			     (a->tenure == TENURE_FLOATING && best->tenure == TENURE_FLOATING);
 
-		if (is_alternative(a, given) && (a->tenure < best->tenure || older))
+		if (is_alternative(a, given) &&
+			(alike ? a->created < best->created : a->tenure < best->tenure))
 			best = a;
 	}
 	return xstrdup(best->text);
@@ -222,6 +226,11 @@ void address_list_init(struct address_list *list, const char *configured,
 	list->guessed = !list->n;
 	for (size_t i = 0; i < n_endpoints && !list->n; i++)
 		add_route_to(list, endpoints[i], false);
+	/* Interfaces keep their order: a bridge for containers has a permanent address, but leads to no other server. */
+	for (size_t i = 0; i < n && !list->n; i++) {
+		if (all[i].tenure < TENURE_EXPIRING)
+			list->at[list->n++] = address_lasting(all[i].text, false);
+	}
 	for (enum tenure tenure = 0; tenure < TENURE_UNUSABLE; tenure++) {
 		for (size_t i = 0; i < n; i++) {
 			if (all[i].tenure == tenure)

@@ -25,7 +25,7 @@ struct address_list {
  * - the address from which this host reaches the first endpoint on another one that has a numeric address,
  *   as address_lasting() replaces it
  * - that of an endpoint on this host
- * - the address that can be expected to last longest
+ * - the first one that can be expected to last, in the order of the interfaces
  * - the loopback address
  *
  * The function makes no name lookups and sends no packets.
