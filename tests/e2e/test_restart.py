@@ -35,6 +35,10 @@ def test_a_new_ttl_or_state_folder_keeps_the_member_active(world):
     copy = shutil.copytree(member.state_dir, os.path.join(member.home, "copy"))
     for folder in (copy, os.path.join(member.home, "empty")):
         restart(world, members, member, "paths", "state_dir", folder)
+    # the copy then has a lease that has ended
+    restart(world, members, member, "member", "ttl", 50)
+    os.utime(os.path.join(copy, "lease"), (0, 0))
+    restart(world, members, member, "paths", "state_dir", copy)
 
 
 @pytest.mark.takes(20)

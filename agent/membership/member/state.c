@@ -251,18 +251,20 @@ static bool state_load(const struct state_file *file, struct buf *b)
 void state_mirror_lease(struct state *state, const char *socket)
 {
 	CLEANUP(buf_done) struct buf b = BUF_INIT(STATE_MAX);
-	struct stat st = {0};
+	struct stat st = {0}, own;
 
 	(void)!stat("/proc/self/ns/net", &st);
 	state->mirror = (struct state_file){.what = "the lease",
 		.path = xasprintf("%s.lease-%ju", socket, (uintmax_t)st.st_ino)};
 	CLEANUP(closep)
 	int fd = open(state->mirror.path, O_RDONLY | O_CLOEXEC | O_NOFOLLOW | O_NONBLOCK);
-	if (state_load(&state->lease, &b))
-		(void)!write_now(state->mirror.path, b.data, NULL);
-	else if (fd >= 0 && fstat(fd, &st) == 0 && st.st_uid == geteuid() &&
-		 file_read_fd(fd, state->mirror.path, &b, NULL) == 0)
+	/* A state folder that was in use before has an older lease; after a downgrade the mirror has. */
+	if (fd >= 0 && fstat(fd, &st) == 0 && st.st_uid == geteuid() &&
+		(stat(state->lease.path, &own) < 0 || own.st_mtime < st.st_mtime) &&
+		file_read_fd(fd, state->mirror.path, &b, NULL) == 0)
 		(void)!write_now(state->lease.path, buf_cstr(&b), NULL);
+	else if (state_load(&state->lease, &b))
+		(void)!write_now(state->mirror.path, b.data, NULL);
 }
 
 void state_write_beside(struct state *state, struct loop *loop, struct worker *worker)
