@@ -137,7 +137,8 @@ char *history_sentence(const json *entry)
 		sentence_add(&b, " ", "", phrase);
 	/* the leader moves the nodes, whoever has ordered it; the reason names that user */
 	sentence_add(&b, " ", "by ", moves && *actor ? "leader" : actor);
-	if (*actor || (phrase && !text_eq(kind, "shutdown") && !text_eq(kind, "offline") && !text_eq(kind, "returned")))
+	if (*actor || (phrase && !text_eq(kind, "shutdown") && !text_eq(kind, "offline") &&
+			      !text_eq(kind, "returned")))
 		sentence_add(&b, " ", "on ", sentence_field(entry, "by"));
 	sentence_add(&b, ": ", "", sentence_field(entry, "reason"));
 	sentence_add(&b, ": ", "", sentence_field(entry, "what"));

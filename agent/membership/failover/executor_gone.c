@@ -128,15 +128,15 @@ const char *failover_executor_planned(const struct failover_env *env, const stru
 	return orders_drain(env->orders, m->name) ? "its lease ended while it was drained" : NULL;
 }
 
-static void presence_put(
-	const struct failover_env *env, struct etcd_txn *txn, const struct roster_member *m)
+static void presence_put(const struct failover_env *env, struct etcd_txn *txn,
+	const struct roster_member *m, bool returned)
 {
 	const char *planned = m->is_active ? NULL : failover_executor_planned(env, m);
 	struct history_spec spec = {
 		.kind = HISTORY_RETURNED, .by = member_name(env->member), .member = m->name};
 	struct history_entry *entry;
 
-	if (!m->is_active) {
+	if (!returned) {
 		spec.kind = HISTORY_OFFLINE;
 		spec.reason = planned ? planned : "its lease ended";
 	}
@@ -162,7 +162,7 @@ size_t failover_executor_put_presence(
 		const struct roster_member *m = list[i];
 		bool offline;
 		int64_t recorded = history_presence(ex->env->history, m->name, &offline);
-		/* it went and returned while nobody could record that */
+		/* It went and returned while nobody could record that; its return follows in the next transaction. */
 		bool missed = m->is_active && m->was_seen && recorded < m->active.create_rev;
 
 		if (m->is_active != offline && !missed)
@@ -172,7 +172,8 @@ size_t failover_executor_put_presence(
 			undecided = true;
 			continue;
 		}
-		presence_put(ex->env, txn, m);
+		presence_put(ex->env, txn, m, offline);
+		undecided |= m->is_active && !offline;
 		n++;
 	}
 	ex->presence_changes = undecided || n == max ? 0 : roster_changes(roster);
