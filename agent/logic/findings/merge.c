@@ -109,8 +109,8 @@ static struct finding *add_merged(
 			"Start them, or delete each, as in: collective delete %s", *members);
 	} else {
 		text = equal ? plural_text(f, n, names)
-			     : xasprintf("%zu members (%s) have findings such as: %s", n, names,
-				       f->text);
+			     : xasprintf("%zu members (%s) have similar findings; for example, %s",
+				       n, names, f->text);
 		remedy = xasprintf("%s%s", f->remedy,
 			strstr(f->remedy, f->member) ? "; likewise for the others" : "");
 	}

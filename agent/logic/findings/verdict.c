@@ -58,7 +58,8 @@ static void verdict_summarize(
 	critical = serious && list->at[0].level == LEVEL_CRITICAL;
 	if (critical && !f->quorum && !f->removed)
 		snprintf(dst, size, "%s has no quorum", f->name);
-	else if (!critical && merged && !merged->silenced && merged->level == LEVEL_WARNING)
+	else if (!critical && merged && !merged->silenced && merged->level == LEVEL_WARNING &&
+		 (first == 0 || finding_find(merged->id) == FINDING_OFFLINE))
 		snprintf(dst, size, "%s%s", merged->text,
 			redundant && tolerated == 0 ? "; it can lose no further server" : "");
 	else if (!critical && redundant && tolerated == 0 && !f->tolerance.servers)

@@ -102,8 +102,10 @@ static void watch_links(struct dependency_watch *w, struct gather *g)
 	}
 	if (names && (cluster_etcd_runs(cluster) || 2 * lost > voters))
 		own->unreached = names;
-	own->behind =
-		g->facts.quorum && ((lost && !reached) || member_view_age(g->member) > BEHIND_MIN);
+	/* If the voters accept connections but answer no poll, only small packets pass. A closed port has a finding of its own. */
+	own->behind = g->facts.quorum &&
+		      ((lost && !reached && !g->facts.depends.ports[PORT_ETCD].member) ||
+			      member_view_age(g->member) > BEHIND_MIN);
 	/* the last poll may be of an outage that is over */
 	if (own->behind && !w->behind_since)
 		etcd_health_refresh(health_table(w->env->parts->health));

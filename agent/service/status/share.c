@@ -32,7 +32,7 @@ struct status_share {
 	char *path;
 	struct etcd_call *call;
 	int64_t written; /* the revision of the last write */
-	bool behind;	 /* the last write has said so */
+	int64_t behind;	 /* the lease of the last write, if that has said "behind"; else 0 */
 	usec_t paid_at;	 /* when the writes so far will have been one a period */
 };
 
@@ -89,7 +89,7 @@ static void share_on_written(const struct etcd_result *result, void *arg)
 
 	share->call = NULL;
 	if (result->outcome != ETCD_OK) {
-		share->behind = false;
+		share->behind = 0;
 		log_debug("agent", "%s can't be written: %s", share->path, result->text);
 		return;
 	}
@@ -126,7 +126,8 @@ void share_update(
 	struct coord_fence fence;
 
 	member_fence(share->member, &fence);
-	share->behind &= facts->behind;
+	if (!facts->behind || share->behind != fence.lease)
+		share->behind = 0;
 	if (share->call || !fence.may_write || share->behind ||
 		share->paid_at > now + (WRITE_BURST - 1) * WRITE_PERIOD)
 		return;
@@ -144,7 +145,7 @@ void share_update(
 	if (search.same || (!value.len && !search.mod_revision))
 		return;
 	share->paid_at = usec_max(share->paid_at, now) + WRITE_PERIOD;
-	share->behind = facts->behind;
+	share->behind = facts->behind ? fence.lease : 0;
 	share_write(share, &search);
 }
 
