@@ -110,8 +110,9 @@ def test_a_server_with_a_name_in_member_address_migrates_to_the_built_in_etcd(wo
     assert answer.rc == 0 and listens_at(mgt1) == "127.0.0.1", answer
 
 
-@pytest.mark.parametrize("four, used", [pytest.param("10.77.0.1", "10.77.0.", id="both"),
-                                        pytest.param("10.77.0.99", "fd77::", marks=pytest.mark.takes(30), id="dead IPv4")])
+@pytest.mark.parametrize("four, used", [
+    pytest.param("10.77.0.1", "10.77.0.", id="both"),
+    pytest.param("10.77.0.99", "fd77::", id="no IPv4", marks=pytest.mark.takes(30))])
 def test_a_name_with_two_families_leads_to_the_one_that_works(own_lab, four, used):
     site = own_lab()
     servers = mgt1, mgt2 = pair(site)
@@ -167,7 +168,7 @@ def test_etcd_moves_to_the_network_that_a_further_server_has(own_lab):
     assert "newer bundle" not in mgt1.log[-1].text + mgt2.log[-1].text, "nobody has had to search for etcd"
     assert mgt3.join(mgt1, token).rc == 0
     site.wait_voters(3)
-    wait_until(lambda: etcd_addresses(mgt3) == [f"10.77.0.{n}" for n in (1, 2, 3)], 30, "status to show the new addresses")
+    wait_until(lambda: etcd_addresses(mgt3) == [f"10.77.0.{n}" for n in (1, 2, 3)], 30, "the new addresses")
 
 
 @pytest.mark.parametrize("own, passing, options", [
@@ -197,7 +198,7 @@ def test_etcd_takes_no_address_that_a_server_has_only_for_a_while(own_lab, own, 
 @pytest.mark.takes(40)
 def test_three_servers_with_privacy_extensions_return_after_a_power_cut(own_lab):
     site = own_lab()
-    servers = mgt1, *others = [site.agent(f"mgt{n}", start=False, **({"name": "mgt1"} if n == 1 else {})) for n in (1, 2, 3)]
+    servers = mgt1, *others = [*pair(site), site.agent("mgt3", start=False)]
     on(mgt1, "ip", "link", "add", "second", "up", "type", "bridge")
     for server in others:
         on(mgt1, "ip", "link", "add", server.title, "up", "master", "second", "type", "veth", "peer", "second", "netns",

@@ -62,13 +62,21 @@ static enum tenure tenure_of(const struct local_address *a)
 	return is_host_prefix(&a->info) ? TENURE_FLOATING : TENURE_PERMANENT;
 }
 
+/* The kernel's macros IFA_RTA, RTA_NEXT and NLMSG_NEXT cast in a way that -Wcast-align rejects. */
+static void *netlink_skip(void *at, size_t size, int *left)
+{
+	*left -= (int)NLMSG_ALIGN(size);
+	return (char *)at + NLMSG_ALIGN(size);
+}
+
 static void local_address_parse(struct local_address *a, struct nlmsghdr *message)
 {
 	struct ifaddrmsg *info = NLMSG_DATA(message);
-	int len = (int)IFA_PAYLOAD(message);
+	int len = (int)NLMSG_PAYLOAD(message, 0);
+	struct rtattr *at = netlink_skip(info, sizeof(*info), &len);
 
 	*a = (struct local_address){.info = *info};
-	for (struct rtattr *at = IFA_RTA(info); RTA_OK(at, len); at = RTA_NEXT(at, len)) {
+	for (; RTA_OK(at, len); at = netlink_skip(at, at->rta_len, &len)) {
 		/* on a point-to-point link IFA_ADDRESS is that of the other end */
 		if (at->rta_type == IFA_LOCAL || (at->rta_type == IFA_ADDRESS && !*a->text)) {
 			memcpy(a->bytes, RTA_DATA(at), MIN(RTA_PAYLOAD(at), sizeof(a->bytes)));
@@ -101,11 +109,12 @@ static size_t local_addresses(struct local_address **ret)
 	CLEANUP(freep) struct nlmsghdr *part = xmalloc(DUMP_PART_MAX);
 	int fd = socket(AF_NETLINK, SOCK_RAW | SOCK_CLOEXEC, NETLINK_ROUTE);
 	bool more = fd >= 0 && send(fd, &request, sizeof(request), 0) > 0;
-	ssize_t len;
+	int len;
 	size_t n = 0;
 
-	while (more && (len = recv(fd, part, DUMP_PART_MAX, MSG_DONTWAIT)) > 0) {
-		for (struct nlmsghdr *m = part; NLMSG_OK(m, (size_t)len); m = NLMSG_NEXT(m, len)) {
+	while (more && (len = (int)recv(fd, part, DUMP_PART_MAX, MSG_DONTWAIT)) > 0) {
+		for (struct nlmsghdr *m = part; NLMSG_OK(m, (size_t)len);
+			m = netlink_skip(m, m->nlmsg_len, &len)) {
 			more = m->nlmsg_type == RTM_NEWADDR;
 			if (!more)
 				break;

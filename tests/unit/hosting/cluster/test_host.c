@@ -650,7 +650,9 @@ static void start_agent(enum crash crash)
 	if (crash >= POWER_CUT) {
 		stop_process();
 		take_old_bundle(world.move->opened ? PRIVATE : OLD);
-		members = crash == CACHE_LOST ? (struct etcd_members_record){0} : world.cache;
+		members = world.cache;
+		if (crash == CACHE_LOST)
+			memset(&members, 0, sizeof(members));
 	}
 	cluster_host_free(host);
 	host = cluster_host_new(&config);
