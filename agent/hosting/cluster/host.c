@@ -338,6 +338,8 @@ static void cluster_host_decide_address(
 	const struct bundle *bundle = c->identity->bundle;
 	const char *configured = host_address_configured(c->conf);
 	enum supervisor_state state = etcd->process->state;
+	CLEANUP(freep) char *owner = cluster_files_owner(bundle);
+	bool foreign = etcd->data && *etcd->files->owner && !text_eq(etcd->files->owner, owner);
 	CLEANUP(freep) char *successor = address_lasting(h->address.text, true);
 	struct host_address_facts facts = {
 		.conf = c->conf,
@@ -358,7 +360,8 @@ static void cluster_host_decide_address(
 		.quorum_at = h->quorum_at,
 	};
 
-	if (state != SUPERVISOR_UNKNOWN || *etcd->process->why)
+	/* an etcd of another epoch is no endpoint for this bundle */
+	if (!foreign && (state != SUPERVISOR_UNKNOWN || *etcd->process->why))
 		facts.running = *etcd->run ? etcd->setup : "";
 	address_list_init(&facts.own, facts.configured, (const char *const *)bundle->endpoints,
 		bundle->endpoint_count);

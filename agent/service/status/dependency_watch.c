@@ -88,7 +88,8 @@ static void watch_writes(struct dependency_watch *w, struct gather *g)
 static void watch_links(struct dependency_watch *w, struct gather *g)
 {
 	const struct cluster *cluster = w->env->parts->cluster;
-	const char *names = gather_keep(g, neighbours_unreached(w->neighbours));
+	/* there is no cluster during a rescue */
+	const char *names = cluster ? gather_keep(g, neighbours_unreached(w->neighbours)) : NULL;
 	struct own_facts *own = &g->facts.own;
 	unsigned voters = 0, reached = 0, lost = 0;
 
