@@ -117,13 +117,13 @@ START_TEST(a_new_leader_records_who_went_and_who_returns)
 	world_active("mgt3", true);
 	world.following = false;
 	failover_executor_changed(world.executor);
-	WAIT(entries(HISTORY_OFFLINE) == 1 && entries(HISTORY_RETURNED) == 1);
-	ck_assert_str_eq(history_last(world.history, HISTORY_OFFLINE)->member, "mgt2");
-	ck_assert(!history_last(world.history, HISTORY_OFFLINE)->planned);
+	WAIT(entries(HISTORY_OFFLINE) == 2 && entries(HISTORY_RETURNED) == 1);
+	ck_assert(!history_last_about(world.history, HISTORY_OFFLINE, "mgt2")->planned);
+	ck_assert_ptr_nonnull(history_last_about(world.history, HISTORY_OFFLINE, "mgt3"));
 	ck_assert_str_eq(history_last(world.history, HISTORY_RETURNED)->member, "mgt3");
 	world_active("mgt2", true);
 	WAIT(history_last_about(world.history, HISTORY_RETURNED, "mgt2"));
-	ck_assert_uint_eq(history_count(world.history), 3);
+	ck_assert_uint_eq(history_count(world.history), 4);
 	world_end();
 }
 END_TEST
