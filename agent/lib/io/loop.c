@@ -26,6 +26,7 @@
 
 #define NOT_IN_HEAP	   ((size_t)-1)
 #define LOW_PRIORITY_SHARE (10 * USEC_PER_MSEC) /* of each round, for low_priority */
+#define CPU_RESOLUTION	   USEC_PER_MSEC	/* of loop_stall.working */
 #define STALL_LOGGED	   (10 * USEC_PER_MSEC) /* longer callbacks are logged at level debug */
 
 struct loop {
@@ -42,7 +43,8 @@ struct loop {
 	struct list low_priority; /* scheduled at low priority, for any round */
 	bool stopped;
 	struct loop_stall stall;
-	usec_t cpu;	   /* processor time when the last callback ended */
+	usec_t cpu;	   /* processor time when it was last read */
+	usec_t unread;	   /* the duration of the callbacks since then */
 	const char *doing; /* loop_doing(); NULL: not called */
 };
 
@@ -84,12 +86,19 @@ struct loop_signal {
 /* Keeps the longest time. `what` is static. */
 static void loop_stall_note(struct loop *loop, usec_t start, const char *what)
 {
-	usec_t end = clock_boot(), cpu = clock_thread();
-	usec_t took = end - start, working = usec_min(cpu - loop->cpu, took);
+	usec_t end = clock_boot(), took = end - start, working = took;
 	const char *doing = TAKE(loop->doing);
 
-	/* the loop sleeps between callbacks, so no processor time passes between two of them */
-	loop->cpu = cpu;
+	/* The loop sleeps between callbacks, so no processor time passes between two of them. Reading that time is a system
+	 * call, which short callbacks share. */
+	loop->unread += took;
+	if (loop->unread >= CPU_RESOLUTION) {
+		usec_t cpu = clock_thread();
+
+		working = usec_min(cpu - loop->cpu, took);
+		loop->cpu = cpu;
+		loop->unread = 0;
+	}
 	what = doing ? doing : what;
 	if (took >= STALL_LOGGED)
 		log_debug("loop", "busy for %.1f ms, %.1f ms of it working, with %s",

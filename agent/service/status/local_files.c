@@ -56,7 +56,8 @@ struct local_files {
 	struct hooks *hooks;
 	struct worker *worker; /* NULL: no thread could be made yet */
 	struct loop_timer *timer;
-	usec_t began; /* the poll; 0: none runs */
+	struct next_start_cache start_cache; /* empty during a poll */
+	usec_t began;			     /* the poll; 0: none runs */
 	struct found found;
 	bool start_error_lasts; /* files are replaced in several steps */
 	char *pems[PEMS];	/* parsed only when they change */
@@ -200,6 +201,8 @@ static void local_files_on_polled(int rc, const char *why UNUSED, void *arg)
 	loop_timer_after(f->timer, fails && !failed ? AGAIN : PERIOD);
 	if (rc < 0)
 		return;
+	f->start_cache = p->start.cache;
+	p->start.cache = (struct next_start_cache){0};
 	f->start_error_lasts = failed && fails;
 	f->found = p->found;
 	for (size_t i = 0; i < p->n_failures; i++) {
@@ -234,6 +237,8 @@ static void local_files_on_timer(void *arg)
 	p->files = f;
 	next_start_init(&p->start, f->rt, member_prefix(f->parts->member),
 		f->parts->cluster && cluster_etcd_runs(f->parts->cluster));
+	p->start.cache = f->start_cache;
+	f->start_cache = (struct next_start_cache){0};
 	for (size_t i = 0; i < DISKS; i++)
 		p->folders[i] = xstrdup_null(local_files_folder(f, i));
 	for (size_t i = 0; i < PEMS; i++) {
@@ -290,6 +295,7 @@ void local_files_free(struct local_files *f)
 		return;
 	worker_abandon(f->worker);
 	loop_timer_free(f->timer);
+	next_start_cache_done(&f->start_cache);
 	for (size_t i = 0; i < PEMS; i++)
 		secret_free(f->pems[i]);
 	free(f);

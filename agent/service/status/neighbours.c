@@ -34,7 +34,7 @@
  * once. */
 #define FEW_MEMBERS 5
 #define PERIOD_MANY (120 * USEC_PER_SEC)
-#define PERIOD_TLS  (120 * USEC_PER_SEC)
+#define PERIOD_TLS  (300 * USEC_PER_SEC)
 
 struct target {
 	struct neighbours *all;

@@ -129,11 +129,44 @@ static void check_etcd_data(const char *folder, struct next_start_errors *e)
 	free(roots[0]);
 }
 
-void next_start_check(const struct next_start *s, struct next_start_errors *e)
+static char *identity_stamp(const struct conf *conf)
+{
+	static const char *const files[] = {
+		"cfg", INSTALL_NAME, INSTALL_KEY, INSTALL_CERTIFICATE, INSTALL_BUNDLE};
+	char host[256] = "";
+	char *stamp;
+
+	gethostname(host, sizeof(host) - 1);
+	stamp = xasprintf("%s %s", host, conf->member.name ? conf->member.name : "");
+	for (size_t i = 0; i < ARRAY_SIZE(files); i++) {
+		CLEANUP(freep) char *path = file_join(conf->paths.config_dir, files[i]);
+		CLEANUP(freep) char *before = stamp;
+		struct stat st = {0};
+
+		(void)!stat(path, &st);
+		stamp = xasprintf("%s %ju/%jd.%ld", before, (uintmax_t)st.st_ino,
+			(intmax_t)st.st_ctim.tv_sec, st.st_ctim.tv_nsec);
+	}
+	return stamp;
+}
+
+static int load_identity(struct next_start_cache *cache, const struct conf *conf, struct err *err)
+{
+	CLEANUP(freep) char *stamp = identity_stamp(conf);
+	CLEANUP(freep) char *warning = NULL;
+
+	if (cache->identity && text_eq(stamp, cache->stamp))
+		return 0;
+	next_start_cache_done(cache);
+	cache->stamp = TAKE(stamp);
+	return identity_load(
+		&cache->identity, conf->paths.config_dir, conf->member.name, &warning, err);
+}
+
+void next_start_check(struct next_start *s, struct next_start_errors *e)
 {
 	CLEANUP(conf_freep) struct conf *conf = NULL;
-	CLEANUP(identity_freep) struct identity *id = NULL;
-	CLEANUP(freep) char *warning = NULL;
+	const struct identity *id;
 	struct conf_problems problems;
 
 	*e = (struct next_start_errors){.remedy = NULL};
@@ -141,9 +174,10 @@ void next_start_check(const struct next_start *s, struct next_start_errors *e)
 		err_set(&e->conf, 0, "%s", problems.at[0].text);
 		return;
 	}
-	if (identity_load(&id, conf->paths.config_dir, conf->member.name, &warning, &e->files) <
-			0 ||
-		check_identity(s, conf, id, e) < 0 ||
+	if (load_identity(&s->cache, conf, &e->files) < 0)
+		return;
+	id = s->cache.identity;
+	if (check_identity(s, conf, id, e) < 0 ||
 		check_port(s, "member.port", conf->member.port, &e->conf) < 0)
 		return;
 	if (!id->bundle->own_etcd)
@@ -169,8 +203,15 @@ void next_start_init(
 	memcpy(s->key_hash, rt->identity->key_hash, sizeof(s->key_hash));
 }
 
+void next_start_cache_done(struct next_start_cache *cache)
+{
+	identity_free(TAKE(cache->identity));
+	free(TAKE(cache->stamp));
+}
+
 void next_start_done(struct next_start *s)
 {
+	next_start_cache_done(&s->cache);
 	free(s->config_path);
 	free(s->collective);
 	free(s->prefix);

@@ -11,6 +11,7 @@
 #include "base/name.h"
 #include "trust/privkey.h"
 
+struct identity;
 struct runtime;
 
 /* Both errors are "" if it would start. */
@@ -19,7 +20,14 @@ struct next_start_errors {
 	const char *remedy; /* a constant, for `files`; NULL: restore the file */
 };
 
+/* The identity that the last check has loaded. Parsing its keys each time would be a fifth of an idle agent's work. */
+struct next_start_cache {
+	struct identity *identity;
+	char *stamp; /* changes with the files */
+};
+
 struct next_start {
+	struct next_start_cache cache; /* the caller may move it from one check to the next */
 	char *config_path, *collective, *prefix, *program;
 	bool config_named, runs_etcd;
 	char name[NAME_MAX_LEN + 1], key_hash[PRIVKEY_HASH_LEN + 1];
@@ -30,7 +38,8 @@ struct next_start {
 void next_start_init(
 	struct next_start *s, const struct runtime *rt, const char *prefix, bool runs_etcd);
 void next_start_done(struct next_start *s);
-/* Blocks on the disk and on the name service, and changes nothing. */
-void next_start_check(const struct next_start *s, struct next_start_errors *ret);
+void next_start_cache_done(struct next_start_cache *cache);
+/* Blocks on the disk and on the name service, and changes no file. */
+void next_start_check(struct next_start *s, struct next_start_errors *ret);
 
 #endif
