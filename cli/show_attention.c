@@ -12,13 +12,6 @@ enum { CHECK_OK, CHECK_WARNING, CHECK_CRITICAL };
 /* Of the findings with one id, such as offline members, the line for monitoring has only so many. */
 #define SAME_MAX 3
 
-static bool is_set(const json *object, const char *name)
-{
-	bool value;
-
-	return json_bool(object, name, &value, NULL) == 0 && value;
-}
-
 /* True: `show` mentions this problem elsewhere in its output, or it is the usual state while members start, join or are
  * upgraded. */
 static bool is_shown_elsewhere(const json *row)
@@ -27,7 +20,7 @@ static bool is_shown_elsewhere(const json *row)
 		"no_leader", "unknown", "tolerance", "unreported"};
 
 	for (size_t i = 0; i < ARRAY_SIZE(shown); i++) {
-		if (text_eq(answer_text(row, json_at(row, "about") ? "about" : "id"), shown[i]))
+		if (text_eq(answer_text(row, "about"), shown[i]))
 			return true;
 	}
 	return false;
@@ -38,10 +31,8 @@ static bool is_the_note(const json *row, const json *answer)
 {
 	const char *member = answer_text(row, "member");
 
-	if (!*member)
-		return text_eq(answer_text(row, "about"), "trouble");
-	return text_eq(answer_text(row, "id"), "trouble") &&
-	       text_eq(member, answer_text(answer, "name"));
+	return text_eq(answer_text(row, "about"), "trouble") &&
+	       (!*member || text_eq(member, answer_text(answer, "name")));
 }
 
 static void print_until(FILE *out, const json *row)
@@ -80,9 +71,9 @@ void show_attention_notes(FILE *err, const json *answer)
 {
 	const json *row;
 
-	json_foreach(row, json_at(answer, json_at(answer, "merged") ? "merged" : "attention"))
+	json_foreach(row, json_at(answer, "attention"))
 	{
-		if (is_set(row, "silenced") || is_shown_elsewhere(row) || is_the_note(row, answer))
+		if (is_shown_elsewhere(row) || is_the_note(row, answer))
 			continue;
 		output_print(err, answer_text(row, "text"));
 		print_until(err, row);
@@ -100,6 +91,13 @@ static void print_plain(FILE *out, const char *text)
 			*c = ' ';
 	}
 	output_print(out, plain);
+}
+
+static bool is_set(const json *object, const char *name)
+{
+	bool value;
+
+	return json_bool(object, name, &value, NULL) == 0 && value;
 }
 
 static void print_members(FILE *out, const json *answer)

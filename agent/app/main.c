@@ -10,6 +10,8 @@
 #include <string.h>
 #include <unistd.h>
 
+#include <openssl/crypto.h>
+
 #include "app/agent.h"
 #include "app/folder.h"
 #include "app/states.h"
@@ -179,6 +181,8 @@ int main(int argc, char **argv)
 	bool test = false;
 	int value;
 
+	/* An abandoned worker may still use OpenSSL while the process exits. */
+	OPENSSL_init_crypto(OPENSSL_INIT_NO_ATEXIT, NULL);
 	conf_set_silence_check(findings_check_silence);
 	for (size_t i = 0; i < ARRAY_SIZE(options); i++)
 		longs[i] = (struct option){.name = options[i].name,
