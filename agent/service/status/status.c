@@ -228,7 +228,6 @@ void status_add_attention(struct status *s, json *answer)
 		json_set_str(
 			json_add(attention, finding_to_json(&list.at[i])), "about", list.at[i].id);
 	json_set_str(answer, "health", verdict.health);
-	findings_set_merged(answer, &list);
 }
 
 char *status_unwritable(struct status *s)
