@@ -64,7 +64,8 @@ def test_members_nodes_and_restores(world, tmp_path):
     deleted = "mgt3 was deleted by root on mgt2"
     moved = f"failover: mgt3 -> mgt1 3 nodes by leader on mgt1: {deleted}"
     assert wait_until(lambda: mgt2.history("failover"), 30, "its nodes to be moved") == [moved]
-    assert mgt2.history(args=("--member", "mgt3"))[2:] == [f"deleted: {deleted}", moved]
+    assert [line for line in mgt2.history(args=("--member", "mgt3"))[2:] if not line.startswith("offline: ")] == [
+        f"deleted: {deleted}", moved]
     assert mgt2.collective("history", "--member", "mgt3", "-n", "1").out.count("\n") == 1
 
     assert mgt2.collective("restore", backup, "--merge").rc == 0

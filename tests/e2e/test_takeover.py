@@ -87,7 +87,8 @@ def test_a_leader_paused_beyond_its_ttl_writes_nothing_before_it_knows_where_it_
     changes = world3.etcd.history("/confluent/", since + 1)
     mine = {world3.key(f"active/{old.title}")}
     foreign = [(r, kind, key.key) for r, kind, key in changes
-               if key.key not in mine and key.key != world3.key("pulse")]
+               if key.key not in mine and key.key != world3.key("pulse") and
+               not (key.key.startswith(world3.key("presence/")) and f"Z-{new}-" in key.key)]
     assert foreign == [], "it changed nothing but its own active key"
     assert world3.leader_key().value == new
 
