@@ -167,3 +167,10 @@ def test_nothing_on_the_loop_asks_for_names_or_waits_for_a_disk(world, host):
     assert mgt3.collective("adopt").rc == 1
     world.settled(members)
     assert host.seen() == []
+
+
+def test_a_slow_worker_can_use_openssl_while_the_agent_exits(world, host):
+    (member,) = world.collective(1)
+    host.env["SLOW_HOST_EXIT"] = "1"
+    start_on(host, member)
+    assert member.term() == 0

@@ -5,6 +5,7 @@
  *     SLOW_HOST_NAMES   while this file exists, look-ups of users, groups and host names hang
  *     SLOW_HOST_DISK    while this file exists, fsync() hangs
  *     SLOW_HOST_WITNESS a line is added to this file for each such call on the thread of the loop
+ *     SLOW_HOST_EXIT    if set, the process aborts at its exit unless OpenSSL still works
  *
  * The thread of the loop is the first one of the process, from its first epoll_wait() on. Look-ups
  * of numeric addresses do not count.
@@ -16,6 +17,7 @@
 #include <poll.h>
 #include <pwd.h>
 #include <stdbool.h>
+#include <stdint.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -142,4 +144,16 @@ int rename(const char *from, const char *to)
 		return REAL(rename)(from, to);
 	asked("rename", "SLOW_HOST_DISK");
 	return REAL(rename)(from, to);
+}
+
+/* ---- the exit ---- */
+
+/* Runs after the handlers of atexit(), like a thread that nobody has waited for. */
+__attribute__((destructor)) static void use_openssl_late(void)
+{
+	int (*init)(uint64_t, const void *) =
+		(__typeof__(init))(uintptr_t)dlsym(RTLD_DEFAULT, "OPENSSL_init_crypto");
+
+	if (getenv("SLOW_HOST_EXIT") && init && !init(0, NULL))
+		abort();
 }
