@@ -4,6 +4,11 @@
  * if it has one. Members of JSON objects are
  * sorted and indented by four blanks, as in backups of confluentdbutil.
  *
+ * `dump --config` writes only DUMP_CONFIG, in the format of main.json. Its name is the mark: releases before 0.4.0 find
+ * no main.json and refuse the folder, where they would otherwise delete all secrets. It has the attributes for which
+ * attribute_is_config() holds, id.index only where an expression may use it, no "nodes" in groups, and of users and user
+ * groups only "role". A restore keeps everything else.
+ *
  * Each file is written under a temporary name, synced, and renamed. main.json is renamed last: if it exists, the
  * other files are from the same backup or from a newer one. Only the owner can read the files.
  */
@@ -19,6 +24,7 @@
 #include "wire/json.h"
 
 #define DUMP_MAIN	"main.json"
+#define DUMP_CONFIG	"collective-config.json"
 #define DUMP_KEYS	"keys.json"
 #define DUMP_COLLECTIVE "collective.json"
 #define DUMP_GLOBALS	"globals.json"

@@ -17,10 +17,12 @@
 #define NODESECRET "custom.nodesecret."
 
 /* The values of the column `where` in the table. */
-#define WHERE_NODE  .on_node = true
-#define WHERE_GROUP .on_group = true
-#define WHERE_BOTH  .on_node = true, .on_group = true
-#define WHERE_NAMED .on_node = true, .on_group = true, .named = true
+#define WHERE_NODE    .on_node = true
+#define WHERE_GROUP   .on_group = true
+#define WHERE_BOTH    .on_node = true, .on_group = true
+#define WHERE_NAMED   .on_node = true, .on_group = true, .named = true
+#define WHERE_STATE   WHERE_BOTH, .state = true
+#define WHERE_LEARNED WHERE_BOTH, .learned = true
 
 #define ATTRIBUTE(NAME, KIND, WHERE, EXPRESSION, VALUES, ACCEPTED, ACTS_AS, HELP)                  \
 	{.name = (NAME),                                                                           \
@@ -198,6 +200,20 @@ const struct attribute *attribute_at(size_t i)
 bool attribute_hidden(const struct attribute *attribute)
 {
 	return attribute->kind == ATTRIBUTE_SECRET || attribute->kind == ATTRIBUTE_HASH;
+}
+
+bool attribute_is_state(const char *name)
+{
+	const struct attribute *row = attribute_find(name);
+
+	return row && row->state;
+}
+
+bool attribute_is_config(const char *name)
+{
+	const struct attribute *row = attribute_find(name);
+
+	return !row || !(row->state || row->learned || attribute_hidden(row));
 }
 
 bool attribute_truth(const char *value)

@@ -46,6 +46,7 @@ struct attribute {
 	bool on_node, on_group;
 	bool expression;     /* may have {fields} */
 	bool named;	     /* allows a name within: net.eth0.switch */
+	bool state, learned; /* see attributes.def */
 	const char *acts_as; /* the value that an unset attribute acts as; NULL: none */
 	const char *help;
 };
@@ -66,6 +67,10 @@ bool attribute_name_valid(const char *name);
 char *attribute_hidden_meant(const char *name);
 /* Is its value never shown? */
 bool attribute_hidden(const struct attribute *attribute);
+/* True for collective.manager and for what deployments write. */
+bool attribute_is_state(const char *name);
+/* False for what `dump --config` leaves out and its restore keeps: state, secrets, hashes and learned fingerprints. */
+bool attribute_is_config(const char *name);
 /* True: the value names another node, which confluent needs to work on this one: its enclosure manager, PDU or switch. */
 bool attribute_refers_to_node(const char *name);
 /* The value of a boolean attribute that is set to this word. The words are upstream's, in any case of letters. */
