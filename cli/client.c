@@ -45,7 +45,7 @@ struct client {
 	size_t at;
 };
 
-static usec_t client_now(void)
+usec_t client_now(void)
 {
 	struct timespec ts;
 

@@ -20,6 +20,9 @@
 #define CLIENT_CONNECT_TIMEOUT (2 * USEC_PER_SEC)
 #define CLIENT_ANSWER_TIMEOUT  (30 * USEC_PER_SEC)
 
+/* The clock of all timeouts. */
+usec_t client_now(void);
+
 /* Takes request. *ret_answer: the object inside {"collective":…}, new. If the agent has refused the request, this
  * function succeeds and the answer has a member "error". Fails if there is no answer: -ENOENT (the agent does not
  * run), -EACCES, -ETIMEDOUT and others. */

@@ -3,6 +3,7 @@
 
 #include <errno.h>
 #include <inttypes.h>
+#include <poll.h>
 #include <time.h>
 #include <unistd.h>
 
@@ -36,6 +37,35 @@ int command_failed(struct call *call, const char *text)
 	return CLI_FAILED;
 }
 
+int command_deadline(struct call *call, const char *needs, usec_t fallback, usec_t *ret)
+{
+	const char *given = call_option(call, "timeout");
+
+	if (given && !call_option(call, needs)) {
+		output_line(
+			call->err, "collective: %s: --timeout needs --%s", call->verb->name, needs);
+		return CLI_USAGE;
+	}
+	if (given && num_duration(given, &fallback) < 0) {
+		output_line(call->err,
+			"collective: --timeout: '%s' is not a time such as 90, 30s or 15m", given);
+		return CLI_USAGE;
+	}
+	*ret = usec_add(client_now(), fallback);
+	return CLI_OK;
+}
+
+bool command_asks_again(int rc, usec_t deadline)
+{
+	usec_t left = deadline - client_now();
+
+	if (left <= 0 || (rc < 0 && rc != -ENOENT && rc != -ECONNREFUSED && rc != -ECONNRESET &&
+				 rc != -ETIMEDOUT && rc != -EAGAIN))
+		return false;
+	poll(NULL, 0, (int)(usec_min(left, USEC_PER_SEC) / USEC_PER_MSEC) + 1);
+	return true;
+}
+
 /* ---- answers ---- */
 
 const char *answer_text(const json *answer, const char *name)
@@ -50,6 +80,13 @@ const char *answer_shown(const json *answer, const char *name)
 	const char *text = json_text(json_at(answer, name));
 
 	return text ? text : "?";
+}
+
+bool answer_is_set(const json *answer, const char *name)
+{
+	bool flag;
+
+	return json_bool(answer, name, &flag, NULL) == 0 && flag;
 }
 
 int answer_needs(struct call *call, const json *answer, const char *name, const char **ret)
@@ -301,6 +338,9 @@ const char *client_remedy(const char *text)
 			" (the group in api.read_group may only read)"},
 		{"Collective does not have quorum", " (no majority of etcd's voters answers: "
 						    "collective status shows which are down)"},
+		{"'drain_stop' is not an operation of the collective",
+			" (the running collectived is older than this command: restart "
+			"collectived)"},
 		{"'assign' is not an operation of the collective",
 			" (the running collectived is older than this command: restart "
 			"collectived, or use "

@@ -49,6 +49,15 @@ char *on_socket(const char *socket, const char *member);
 /* The members in the arguments, each of which may also be a list: "mgt2,mgt3". A new array. */
 json *command_member_list(const struct call *call);
 
+/* Prints an answer of `can_stop`. verb: "can" or "cannot". */
+void can_stop_print(FILE *out, const json *answer, const char *verb);
+/* *ret: when --timeout ends, or else the fallback, by client_now(). CLI_USAGE: it is invalid, or given without the option
+ * `needs`, and that was printed. */
+int command_deadline(struct call *call, const char *needs, usec_t fallback, usec_t *ret);
+/* For a command that polls, after a request with the result rc. True: it has paused, and is to ask again. False: the deadline
+ * has passed, or the error is not that of an agent which is starting or busy. */
+bool command_asks_again(int rc, usec_t deadline);
+
 /* A new request {"operation":operation}. */
 json *command_request(const char *operation);
 /* Sends a request; takes it. CLI_OK: *ret_answer is the answer, new. CLI_FAILED: the error was printed, also one that
@@ -72,6 +81,8 @@ struct output *command_output(const struct call *call, FILE *out);
 const char *answer_text(const json *answer, const char *name);
 /* The same, but "?" if there is none. */
 const char *answer_shown(const json *answer, const char *name);
+/* A boolean in an answer; false if there is none. */
+bool answer_is_set(const json *answer, const char *name);
 /* For a text that must be there. CLI_FAILED: it is not, and an error was printed. */
 int answer_needs(struct call *call, const json *answer, const char *name, const char **ret);
 /* Prints how old an answer is, then `end`. stale: the answer's member "stale"; NULL: it is current, and nothing is

@@ -24,16 +24,25 @@ static int rows_on_answer(const json *frame, void *arg)
 	return c->on_frame(frame, c->arg);
 }
 
+int rows_answer(struct call *call, json *request, usec_t timeout, client_frame_fn *on_frame,
+	void *arg, json **ret_end, struct err *err)
+{
+	struct rows_collect c = {.on_frame = on_frame, .arg = arg};
+	int rc = command_collect(call, request, timeout, rows_on_answer, &c, err);
+
+	*ret_end = c.end;
+	return rc;
+}
+
 int rows_ask(struct call *call, json *request, usec_t timeout, client_frame_fn *on_frame, void *arg,
 	json **ret_end)
 {
-	struct rows_collect c = {.on_frame = on_frame, .arg = arg};
 	struct err err = {""};
 
-	if (command_collect(call, request, timeout, rows_on_answer, &c, &err) < 0)
+	if (rows_answer(call, request, timeout, on_frame, arg, ret_end, &err) < 0)
 		return command_failed(call, err.text);
-	answer_print_age(call->err, json_at(c.end, "stale"), "; for details run collective show\n");
-	*ret_end = c.end;
+	answer_print_age(
+		call->err, json_at(*ret_end, "stale"), "; for details run collective show\n");
 	return CLI_OK;
 }
 

@@ -64,13 +64,6 @@ static void print_coloured(const struct printer *p, const char *colour, const ch
 		fputs("\033[0m", p->out);
 }
 
-static bool is_set(const json *object, const char *name)
-{
-	bool flag;
-
-	return json_bool(object, name, &flag, NULL) == 0 && flag;
-}
-
 /* ---- the verdict ---- */
 
 /* Returns the number of lines. */
@@ -124,10 +117,11 @@ static char *offline_for(const json *member, double now)
 static void set_state(const struct printer *p, struct row *row, const json *member)
 {
 	const char *state = answer_shown(member, "state");
-	bool offline = text_eq(state, "offline"), draining = is_set(member, "draining");
+	bool offline = text_eq(state, "offline"), draining = answer_is_set(member, "draining");
 	CLEANUP(freep) char *age = offline ? offline_for(member, p->screen->now) : xstrdup("");
+	const char *drain = answer_is_set(member, "stop") ? ", holds stop" : ", draining";
 
-	set_cell(row, STATE, xasprintf("%s%s%s", state, age, draining ? ", draining" : ""));
+	set_cell(row, STATE, xasprintf("%s%s%s", state, age, draining ? drain : ""));
 	row->active = text_eq(state, "active") || text_eq(state, "leader");
 	if (offline) {
 		row->colours[STATE] = RED;
@@ -183,7 +177,8 @@ static void fill_row(const struct printer *p, struct row *row, const json *membe
 	set_cell(row, RELEASE, xstrdup(answer_text(member, "version")));
 	json_foreach(finding, json_at(p->answer, "findings"))
 	{
-		if (text_eq(answer_text(finding, "member"), name) && !is_set(finding, "silenced"))
+		if (text_eq(answer_text(finding, "member"), name) &&
+			!answer_is_set(finding, "silenced"))
 			row->rank = MIN(row->rank, RANK_UNUSUAL);
 	}
 }
@@ -278,7 +273,7 @@ static char *finding_text(const json *finding)
 static void print_finding(const struct printer *p, const json *finding, const char *text)
 {
 	const char *level =
-		is_set(finding, "silenced") ? "silenced" : answer_shown(finding, "level");
+		answer_is_set(finding, "silenced") ? "silenced" : answer_shown(finding, "level");
 
 	print_coloured(p,
 		text_eq(level, "critical")  ? RED
@@ -302,7 +297,7 @@ static size_t list_findings(const struct printer *p, size_t room, bool print)
 		size_t needs = lines_of(p, LEVEL_WIDTH + width_of(text));
 		bool ends = !json_next(it) && !silenced; /* no line of counts would follow */
 
-		if (is_set(it, "silenced") && !p->screen->all) {
+		if (answer_is_set(it, "silenced") && !p->screen->all) {
 			silenced++;
 		} else if (more || (lines && lines + needs + !ends > room)) {
 			more++;

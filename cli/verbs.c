@@ -14,6 +14,11 @@ const struct verb verbs[] = {
 				{0, "can-stop", .among = true,
 					.help = "Check whether the MEMBERs can be stopped together: exit status 0 if quorum would hold "
 		"and every node would keep a manager"},
+				{0, "wait", .help = "Wait until the verdict is OK and all voters are in sync"},
+				{0, "timeout", OPTION_VALUE, "TIME",
+					.help = "With --wait: fail after this time (default 5m)"},
+				{0, "ignore", OPTION_VALUE, "FINDINGS",
+					.help = "With --wait: do not wait for these findings, such as paused,draining"},
 				{'a', "all",
 					.help = "Show all members and findings, even if they do not fit on "
 						"the screen or are silenced"},
@@ -252,6 +257,10 @@ const struct verb verbs[] = {
 				{0, "force",
 					.help = "Drain it even if some nodes have no other active "
 						"candidate; those stay"},
+				{0, "stop",
+					.help = "Only if MEMBER can be stopped; it then counts as gone until undrain"},
+				{0, "timeout", OPTION_VALUE, "TIME",
+					.help = "With --stop: wait that long for its turn (default 0)"},
 				{0, "no-wait", .help = "Do not wait until the nodes are moved"},
 				{0, "json", .help = "Print one line of JSON"},
 			},

@@ -142,6 +142,7 @@ static struct tally stopping_count(const struct stopping_etcd *etcd)
 		[STOPPING_RESTARTS] = "is being restarted",
 		[STOPPING_OFFLINE] = "is offline",
 		[STOPPING_NOT_READY] = "is not ready",
+		[STOPPING_HOLDS_STOP] = "holds a stop",
 		[STOPPING_UNKNOWN] = "is in an unknown state",
 	};
 	struct tally t = {0};
@@ -211,7 +212,7 @@ static void PRINTF_LIKE(3, 4) say(struct decision *d, const char *id, const char
 
 static bool stays(const struct stopping_member *m)
 {
-	return m->active && !m->stops && !m->not_ready;
+	return m->active && !m->stops && !m->not_ready && !m->holds_stop;
 }
 
 static bool is_held(const struct stopping_member *m)
@@ -261,6 +262,13 @@ static void check_nodes(struct decision *d)
 {
 	const struct stopping *s = d->s;
 
+	for (size_t i = 0; i < s->n_members && s->drains; i++) {
+		const struct stopping_member *m = &s->members[i];
+
+		if (m->gets && m->draining)
+			say(d, "drained", "%zu %s could only go to %s, which is drained",
+				NODES(m->gets), m->name);
+	}
 	if (s->orphaned.n)
 		say(d, "orphaned",
 			"%zu %s would have no manager, because no other candidate is available: %s",
@@ -290,7 +298,7 @@ static void check_moves(struct decision *d)
 		if (m->gets && m->error)
 			say(d, "hardware", "%zu %s would go to %s, which can't drive hardware: %s",
 				NODES(m->gets), m->name, m->error);
-		if (m->stops && m->gives && is_held(m))
+		if (m->stops && m->gives && is_held(m) && !s->drains)
 			say(d, "hold_down",
 				"%s failed a short time ago, so its nodes would not be moved for "
 				"%s "
@@ -302,6 +310,8 @@ static void check_moves(struct decision *d)
 			"%zu %s would not be moved, because automatic moves are paused: run "
 			"collective resume",
 			NODES(moves));
+	else if (s->drains && s->paused)
+		say(d, "paused", "automatic moves are paused: run collective resume");
 	if (!anybody)
 		say(d, "no_member", "no active member would be left");
 	else if (moves && !leader)
@@ -320,9 +330,15 @@ static void explain_members(struct decision *d)
 	for (size_t i = 0; i < d->s->n_members; i++) {
 		const struct stopping_member *m = &d->s->members[i];
 
-		if (m->not_ready)
+		if (m->holds_stop)
+			say(d, d->refused && !m->stops ? "not_ready" : NULL,
+				"%s holds a stop, and counts as gone until collective undrain %s",
+				m->name, m->name);
+		else if (m->not_ready)
 			say(d, d->refused ? "not_ready" : NULL, "%s is not ready: %s", m->name,
 				m->not_ready);
+		if (m->draining && !m->holds_stop && !m->stops)
+			say(d, NULL, "%s is drained, but holds no stop", m->name);
 	}
 }
 
@@ -368,7 +384,8 @@ bool stopping_decide(const struct stopping *s, stopping_report_fn *report, void 
 		say(&d, "writes", "no node could be moved, and no member could return: %s",
 			s->unwritable);
 	check_quorum(&d);
-	check_nodes(&d);
+	if (!s->force)
+		check_nodes(&d);
 	check_moves(&d);
 	if (!d.refused)
 		explain_effect(&d);

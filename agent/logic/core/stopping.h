@@ -8,7 +8,8 @@
  * The voters that are left need a majority in which all reach each other: with less, an election depends on whose log is the
  * longest. A member that stays has to reach one of them.
  *
- * A member that is absent for another reason is given with `not_ready`, and counts as gone in both decisions.
+ * A member that is absent for another reason is given with `not_ready`, and counts as gone in both decisions. So does
+ * one that holds a stop: it was allowed to stop, and may do so at any moment.
  *
  * Pure: no I/O, no clock.
  */
@@ -33,6 +34,7 @@ enum stopping_state {
 	STOPPING_RESTARTS, /* the leader has ordered a restart */
 	STOPPING_OFFLINE,  /* the member on its server is */
 	STOPPING_NOT_READY,
+	STOPPING_HOLDS_STOP,
 	STOPPING_UNKNOWN,
 };
 
@@ -50,7 +52,7 @@ struct stopping_etcd {
 
 struct stopping_member {
 	const char *name;
-	bool stops, active, eligible, draining;
+	bool stops, active, eligible, draining, holds_stop;
 	const char *not_ready; /* why it counts as gone although it is active; NULL: it does not */
 	const char *error;     /* why it can't drive hardware; NULL: it can */
 	const char *unreached; /* servers whose etcd it does not reach, with commas; may be NULL */
@@ -69,6 +71,8 @@ struct stopping {
 	const char *unwritable; /* why etcd takes no changes; NULL: it does */
 	bool paused;
 	bool leaderless; /* nobody leads now */
+	bool drains;	 /* the nodes are to be moved by a drain, before the stop */
+	bool force;	 /* nodes that it can't move are no reason against it */
 	struct stopping_etcd etcd;
 	const struct stopping_member *members;
 	size_t n_members;

@@ -5,6 +5,7 @@
 #include "findings/decide.h"
 
 #include "base/mem.h"
+#include "base/num.h"
 #include "base/text.h"
 #include "findings/verdict.h"
 
@@ -109,13 +110,16 @@ void decide_offline(const struct facts *f, enum finding_id id, struct findings *
 	}
 }
 
-/* True: the finding `offline` names the cause, and has the remedy. */
+/* True: the finding `offline` or `draining` names the cause, and has the remedy. */
 static bool tolerance_is_explained(const struct facts *f)
 {
 	bool offline = false;
 
-	for (size_t i = 0; i < f->n_members; i++)
+	for (size_t i = 0; i < f->n_members; i++) {
+		if (f->members[i].holds_stop && f->members[i].eligible)
+			return true;
 		offline |= !f->members[i].active && f->members[i].eligible;
+	}
 	return offline && !findings_is_silenced(f->silence, finding_rows[FINDING_OFFLINE].id);
 }
 
@@ -157,8 +161,15 @@ void decide_etcd_learner(const struct facts *f, enum finding_id id, struct findi
 void decide_draining(const struct facts *f, enum finding_id id, struct findings *list)
 {
 	for (size_t i = 0; i < f->n_members; i++) {
-		if (f->members[i].draining)
-			findings_add(list, id, f->members[i].name, 0, NULL);
+		const struct member_facts *m = &f->members[i];
+		CLEANUP(freep) char *stop = NULL;
+		char at[NUM_UTC_MAX];
+
+		if (m->holds_stop)
+			stop = xasprintf(", and has held a stop since %s",
+				m->stop_at ? num_format_utc(m->stop_at, at) : "an unknown time");
+		if (m->draining)
+			findings_add(list, id, m->name, 0, stop);
 	}
 }
 

@@ -30,7 +30,8 @@ struct member_facts {
 	const char *pyghmi, *site; /* its version; a checksum of the keys that nodes trust */
 	bool active;		   /* without quorum: as last known */
 	bool eligible;		   /* to lead, and to be a voter */
-	bool draining;
+	bool draining, holds_stop;
+	usec_t stop_at;		/* since when it holds the stop, on the wall clock; 0: not known */
 	bool shut_down;		/* it has said so before it went */
 	int64_t since;		/* when `active` changed, in seconds since 1970; 0: not known */
 	const char *since_text; /* of one that is offline: "09:14" */

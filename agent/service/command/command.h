@@ -89,6 +89,7 @@ struct command {
 	 * member. */
 	void *work;
 	void (*work_done)(void *work);
+	bool outdated;	       /* command_order(): nothing was written, because etcd had changed */
 	bool writes;	       /* command_when_writable() */
 	bool waited;	       /* see command_awaits_current() */
 	bool endless;	       /* it waits for others, so it is ended when the agent stops */
@@ -143,9 +144,13 @@ command_fn command_hardware, command_apikey;
 command_fn command_claim, command_nodes, command_candidates;
 command_fn command_rescue;
 command_fn command_migrate, command_etcd_access;
-command_fn command_can_stop;
+command_fn command_can_stop, command_drain_stop;
 command_fn command_plan, command_drain, command_undrain, command_rebalance, command_assign;
 
+/* Decides as `can_stop` does whether the member cmd->name may be drained and then stopped, and calls decided with the answer,
+ * which it takes; or the command fails. force: as for `drain`. */
+void command_decide_stop(
+	struct command *cmd, bool force, void (*decided)(struct command *cmd, json *answer));
 /* For commands.c, which frees an upload that no command holds. NULL is fine. */
 void restore_free(struct restore *restore);
 /* Ends a `watch` with an event "end" that has this reason. */

@@ -6,7 +6,7 @@
  *
  * A script asks right after it has stopped or started another server, so nothing that the agent remembers is recent enough.
  * The command polls etcd's members with a table of its own, and asks the other members (command/readiness.h). Then it scans
- * the nodes as `plan` does, without the members that are to stop and those that are not ready.
+ * the nodes as `plan` does, without the members that are to stop and those that are not ready or hold a stop.
  */
 #include "config.h"
 #include "command/command.h"
@@ -42,6 +42,7 @@
 
 struct can_stop {
 	struct command *cmd;
+	void (*decided)(struct command *cmd, json *answer);
 	const char *without
 		[2 * ROSTER_MAX]; /* the n_named members to stop, then those that are not ready */
 	size_t n_named, n_without;
@@ -62,9 +63,9 @@ static void can_stop_end_polls(struct can_stop *w)
 	etcd_health_free(TAKE(w->table));
 }
 
-static void can_stop_done(void *work)
+static void can_stop_free(void *held)
 {
-	struct can_stop *w = work;
+	struct can_stop *w = held;
 
 	can_stop_end_polls(w);
 	node_scan_free(w->scan);
@@ -74,6 +75,21 @@ static void can_stop_done(void *work)
 	free((char *)w->facts.orphaned.names);
 	free((char *)w->facts.fixed.names);
 	free((char *)w->facts.stranded.names);
+	free(w);
+}
+
+static struct can_stop *can_stop_new(
+	struct command *cmd, void (*decided)(struct command *cmd, json *answer))
+{
+	static const struct command_hold hold = {
+		.release = can_stop_free, .ends_with_member = true};
+	struct can_stop *w = xcalloc(1, sizeof(*w));
+
+	w->cmd = cmd;
+	w->decided = decided;
+	cmd->ends_with_client = true;
+	command_hold(cmd, &hold, w);
+	return w;
 }
 
 static bool is_named(const struct can_stop *w, const char *name)
@@ -122,7 +138,8 @@ static void can_stop_on_report(const char *id, const char *text, void *arg)
 	json_set_str(row, "text", valid);
 }
 
-static json *can_stop_answer(struct can_stop *w)
+/* Frees w. */
+static void can_stop_answer(struct can_stop *w)
 {
 	struct lists lists = {json_new_array(), json_new_array()};
 	json *answer = json_new_object(), *names;
@@ -139,7 +156,9 @@ static json *can_stop_answer(struct can_stop *w)
 		json_add_str(names, w->without[i]);
 	json_set(answer, "reasons", lists.reasons);
 	json_set(answer, "notes", lists.notes);
-	return answer;
+	w->cmd->held = NULL;
+	w->decided(w->cmd, answer);
+	can_stop_free(w);
 }
 
 /* ---- nodes ---- */
@@ -214,7 +233,7 @@ static void can_stop_on_scanned(int rc, const char *why, struct node_scan *scan,
 	nodes_facts(scan, PLANNER_ORPHANED, &w->facts.orphaned);
 	nodes_facts(scan, PLANNER_FIXED, &w->facts.fixed);
 	nodes_facts(scan, PLANNER_STRANDED, &w->facts.stranded);
-	command_reply(w->cmd, can_stop_answer(w));
+	can_stop_answer(w);
 }
 
 /* ---- polls ---- */
@@ -255,7 +274,7 @@ static void can_stop_take_table(struct can_stop *w)
 
 static void can_stop_polled(struct command *cmd, bool late)
 {
-	struct can_stop *w = cmd->work;
+	struct can_stop *w = cmd->held;
 	struct node_scan_options options = {.without = w->without, .at_once = true};
 	bool pending = w->rounds > 0;
 
@@ -276,7 +295,7 @@ static void can_stop_polled(struct command *cmd, bool late)
 
 static void can_stop_step(struct command *cmd)
 {
-	if (cmd->ready)
+	if (cmd->ready == can_stop_polled)
 		can_stop_polled(cmd, false);
 }
 
@@ -343,7 +362,10 @@ static void can_stop_poll(struct can_stop *w)
 			continue;
 		*r = (struct readiness){.done = can_stop_on_answer, .arg = w};
 		memcpy(r->name, active[i]->name, sizeof(r->name));
-		readiness_ask(r, env->rt, env->parts);
+		if (orders_stop(env->parts->orders, r->name))
+			err_set(&r->not_ready, 0, "it held a stop a moment ago");
+		else
+			readiness_ask(r, env->rt, env->parts);
 		w->n_others++;
 	}
 	command_wait(w->cmd, can_stop_polled, POLL_LIMIT);
@@ -353,7 +375,7 @@ static void can_stop_poll(struct can_stop *w)
 
 static void can_stop_go(struct command *cmd)
 {
-	struct can_stop *w = cmd->work;
+	struct can_stop *w = cmd->held;
 	const struct member_parts *parts = cmd->env->parts;
 	const struct roster *roster = member_roster(parts->member);
 	struct err err = {""};
@@ -377,7 +399,7 @@ static void can_stop_go(struct command *cmd)
 	else if (roster_over_limit(roster))
 		err_set(&w->unknown, 0, FAILOVER_OVER_LIMIT);
 	if (*w->unknown.text)
-		command_reply(cmd, can_stop_answer(w));
+		can_stop_answer(w);
 	else
 		can_stop_poll(w);
 }
@@ -402,13 +424,23 @@ static int can_stop_parse(const json *message, struct can_stop *w, struct err *e
 	return 0;
 }
 
+void command_decide_stop(
+	struct command *cmd, bool force, void (*decided)(struct command *cmd, json *answer))
+{
+	struct can_stop *w = can_stop_new(cmd, decided);
+
+	w->without[0] = cmd->name;
+	w->n_named = w->n_without = 1;
+	w->facts.drains = true;
+	w->facts.force = force;
+	can_stop_go(cmd);
+}
+
 void command_can_stop(struct command *cmd, const json *message)
 {
-	struct can_stop *w = command_work(cmd, sizeof(*w), can_stop_done);
+	struct can_stop *w = can_stop_new(cmd, command_reply);
 	struct err err = {""};
 
-	w->cmd = cmd;
-	cmd->ends_with_client = true;
 	if (can_stop_parse(message, w, &err) < 0)
 		command_fail(cmd, err.text);
 	else

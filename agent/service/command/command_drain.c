@@ -4,10 +4,15 @@
  *
  *     {"operation":"drain","member":NAME,"reason":TEXT,"force":BOOL,"wait":BOOL}
  *     {"progress":{"left":N,"all":N}} … {"end":{"status":TEXT,"moved":N,"stay":N,"warnings":[TEXT]}}
+ *     {"operation":"drain_stop",…}                   the same with "can_stop":true; or {"end":ANSWER OF can_stop}
  *     {"operation":"undrain","member":NAME}          {"status":TEXT}
  *
  * The happy path: a scan finds another candidate for every node. The order is written to etcd, and the leader moves
  * the nodes in batches. The command ends when the member has no nodes any more.
+ *
+ * drain_stop has the decision of can_stop in place of the scan, and its order is a stop: later decisions count the member as
+ * gone. If the transaction finds that another one was faster, the decision is made again. It is an operation of its own,
+ * because an older agent would ignore a further field, and drain the member without asking.
  *
  * Failures: if a node has no other candidate, the order is refused, unless it is forced; such nodes stay with the
  * member then. Once the order is in etcd, only undrain takes it back. A client that goes away, a lost quorum, or a
@@ -30,6 +35,7 @@
 #include "status/stop_voters.h"
 #include "core/planner.h"
 #include "core/roster.h"
+#include "etcd/sync.h"
 #include "failover/node_scan.h"
 #include "member/member.h"
 #include "member/registry.h"
@@ -46,7 +52,8 @@ struct drain {
 	struct await await;
 	char *reason;
 	char *before; /* order_text() of an earlier order for the same drain; NULL: there was none */
-	bool force, wait;
+	bool force, wait, stop;
+	int64_t decided_at; /* as in struct order_change_spec */
 	usec_t scanned_at;
 	bool counted; /* `all` is known */
 	int64_t all;  /* nodes that the member had before the order */
@@ -68,6 +75,15 @@ static const struct order *drain_order_of(const struct drain *d)
 }
 
 /* ---- ending the command ---- */
+
+/* Answers drain_stop with a no; takes the answer. */
+static void drain_refuse_stop(struct command *cmd, json *answer)
+{
+	json *frame = json_new_object();
+
+	json_set(frame, "end", answer);
+	command_reply(cmd, frame);
+}
 
 /* Ends the waiting with an error; the order stays in force. */
 static void drain_stop_waiting(struct drain *d, const char *why)
@@ -104,7 +120,10 @@ static void drain_finish(struct drain *d, const char *status, int64_t moved, int
 	json_set_str(end, "status", known ? known : status);
 	json_set_number(end, "moved", moved);
 	json_set_number(end, "stay", stay);
-	drain_warn_of_quorum(d, end);
+	if (d->stop)
+		json_set_bool(end, "can_stop", true);
+	else
+		drain_warn_of_quorum(d, end);
 	command_reply(d->cmd, frame);
 }
 
@@ -197,7 +216,7 @@ static void drain_on_stuck_scanned(
 		n = stuck_nodes(d, place, ARRAY_SIZE(verdicts), &names);
 		if (n > 0 && planner_count(planner, place, PLANNER_WAITS) == 0 &&
 			planner_count(planner, place, PLANNER_MOVES) == 0 && drain_order_of(d) &&
-			drain_order_of(d)->force) {
+			(drain_order_of(d)->stop ? d->force : drain_order_of(d)->force)) {
 			drain_finish_rest(d, n, names);
 			return;
 		}
@@ -261,12 +280,20 @@ static void drain_count_all(struct drain *d)
 	d->counted = true;
 }
 
+static void drain_go(struct command *cmd);
+
 /* The order is in this member's copy. */
 static void drain_ordered(struct command *cmd)
 {
 	struct drain *d = cmd->work;
 	CLEANUP(freep) char *status = NULL;
 
+	if (cmd->outdated) {
+		cmd->outdated = d->counted = false;
+		free(TAKE(d->before));
+		drain_go(cmd);
+		return;
+	}
 	drain_count_all(d);
 	if (d->wait) {
 		await_begin(&d->await, cmd, drain_check, d, d->all);
@@ -286,6 +313,8 @@ static void drain_give_order(struct drain *d)
 	struct order_change_spec spec = {
 		.path = path,
 		.order = &order,
+		.decided_at = d->decided_at,
+		.confirms = d->before != NULL,
 		.kind = HISTORY_DRAIN_ORDERED,
 		.member = d->cmd->name,
 	};
@@ -301,7 +330,9 @@ static void drain_give_order(struct drain *d)
 		return;
 	}
 	snprintf(order.member, sizeof(order.member), "%s", d->cmd->name);
-	order.force = d->force;
+	/* a member of release 0.3.0 would replace an order that is not forced, and drop the stop */
+	order.force = d->force || d->stop;
+	order.stop = d->stop;
 	command_order(d->cmd, &spec, drain_ordered);
 }
 
@@ -332,6 +363,22 @@ static void drain_on_scanned(int rc, const char *why, struct node_scan *scan, vo
 	drain_give_order(d);
 }
 
+/* A member that holds its stop already needs a new yes, too: another server may have failed since. */
+static void drain_on_decided(struct command *cmd, json *answer)
+{
+	struct drain *d = cmd->work;
+	const struct order *held = orders_stop(cmd->env->parts->orders, cmd->name);
+	bool yes;
+
+	if (json_bool(answer, "can_stop", &yes, NULL) < 0 || !yes) {
+		drain_refuse_stop(cmd, answer);
+		return;
+	}
+	json_free(answer);
+	d->before = held ? order_text(held) : NULL;
+	drain_give_order(d);
+}
+
 static int drain_check_allowed(const struct command *cmd, struct err *err)
 {
 	const struct command_env *env = cmd->env;
@@ -354,8 +401,15 @@ static void drain_go(struct command *cmd)
 {
 	struct drain *d = cmd->work;
 	const struct node_scan_options options = {.drain = cmd->name, .at_once = true};
+	struct etcd_sync_status sync;
 	struct err err = {""};
 
+	if (d->stop) {
+		member_sync_status(cmd->env->parts->member, &sync);
+		d->decided_at = MAX(sync.revision, 1);
+		command_decide_stop(cmd, d->force, drain_on_decided);
+		return;
+	}
 	if (drain_check_allowed(cmd, &err) < 0) {
 		command_fail(cmd, err.text);
 		return;
@@ -380,7 +434,7 @@ static int drain_parse(const json *message, struct drain *d, struct err *err)
 	return rc;
 }
 
-void command_drain(struct command *cmd, const json *message)
+static void drain_begin(struct command *cmd, const json *message, bool stop)
 {
 	struct err err = {""};
 	struct drain *d;
@@ -389,10 +443,21 @@ void command_drain(struct command *cmd, const json *message)
 		return;
 	d = command_work(cmd, sizeof(*d), drain_done);
 	d->cmd = cmd;
+	d->stop = stop;
 	if (drain_parse(message, d, &err) < 0)
 		command_fail(cmd, err.text);
 	else
 		command_when_writable(cmd, drain_go);
+}
+
+void command_drain(struct command *cmd, const json *message)
+{
+	drain_begin(cmd, message, false);
+}
+
+void command_drain_stop(struct command *cmd, const json *message)
+{
+	drain_begin(cmd, message, true);
 }
 
 /* ---- undrain ---- */

@@ -131,7 +131,8 @@ static void orders_on_changed(int rc, const char *why, int64_t revision, void *a
 	struct command *cmd = arg;
 
 	cmd->held = NULL;
-	if (!command_applied(cmd, rc, why, "that was done", "collective history"))
+	cmd->outdated = rc == -ESTALE;
+	if (!cmd->outdated && !command_applied(cmd, rc, why, "that was done", "collective history"))
 		return;
 	cmd->revision = revision;
 	command_wait(cmd, orders_copied_ready, COPY_LIMIT);

@@ -409,6 +409,7 @@ static const struct operation {
 	{"plan", READER, command_plan},
 	{"can_stop", READER | ALONE, command_can_stop},
 	{"drain", 0, command_drain},
+	{"drain_stop", 0, command_drain_stop},
 	{"undrain", 0, command_undrain},
 	/* it refuses readers itself, unless it is a dry run */
 	{"rebalance", READER, command_rebalance},

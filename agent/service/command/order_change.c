@@ -27,6 +27,8 @@ struct order_change {
 	struct history_entry entry;
 	char *own_key, *order_key, *entry_key;
 	int64_t rev; /* mod_revision of the order, 0: it does not exist; -1: not read yet */
+	int64_t decided_at;
+	bool confirms;
 	order_change_fn *done;
 	void *arg;
 };
@@ -47,6 +49,21 @@ void order_change_free(struct order_change *oc)
 	free(oc);
 }
 
+/* Deletions are not noticed. That of an order only frees a member, and that of an active key is a failure, which might as well
+ * happen a moment later. Nodes are left out for the same reason, and because they may be written all the time. */
+static void order_change_guard_stop(const struct order_change *oc, struct etcd_txn *txn)
+{
+	static const char *const paths[] = {
+		KEY_DRAINS, KEY_PAUSE, KEY_OUTAGES, KEY_MEMBERS, KEY_ACTIVE, KEY_ETCD_MEMBERS};
+
+	for (size_t i = 0; i < ARRAY_SIZE(paths); i++) {
+		CLEANUP(freep)
+		char *prefix = xasprintf("%s%s", member_prefix(oc->env->parts->member), paths[i]);
+
+		etcd_txn_if_unchanged(txn, prefix, oc->decided_at);
+	}
+}
+
 /* The first transaction expects that a new order does not exist yet. For a deletion it compares with a revision that no
  * key has (-1), so it only reads. */
 static struct etcd_txn *order_change_build(void *arg)
@@ -55,16 +72,21 @@ static struct etcd_txn *order_change_build(void *arg)
 	struct etcd_txn *txn = etcd_txn_new();
 
 	txn_fence(txn, oc->env->parts->member, FENCE_MEMBER);
-	etcd_txn_if_mod(txn, oc->order_key, ETCD_EQUAL, oc->rev);
+	if (oc->decided_at)
+		order_change_guard_stop(oc, txn);
+	else
+		etcd_txn_if_mod(txn, oc->order_key, ETCD_EQUAL, oc->rev);
 	etcd_txn_if_create(txn, oc->entry_key, ETCD_EQUAL, 0);
+	etcd_txn_get(txn, ETCD_ELSE, oc->own_key);
+	etcd_txn_get(txn, ETCD_ELSE, oc->order_key);
+	etcd_txn_get(txn, ETCD_ELSE, oc->entry_key);
+	if (oc->confirms)
+		return txn;
 	if (oc->value)
 		etcd_txn_put(txn, ETCD_THEN, oc->order_key, oc->value, strlen(oc->value), 0);
 	else
 		etcd_txn_delete(txn, ETCD_THEN, oc->order_key);
 	history_put(txn, member_prefix(oc->env->parts->member), &oc->entry);
-	etcd_txn_get(txn, ETCD_ELSE, oc->own_key);
-	etcd_txn_get(txn, ETCD_ELSE, oc->order_key);
-	etcd_txn_get(txn, ETCD_ELSE, oc->entry_key);
 	return txn;
 }
 
@@ -89,6 +111,7 @@ static int order_change_verdict(const struct etcd_reply *reply, struct err *err,
 	const struct identity *id = oc->env->rt->identity;
 	const struct etcd_kv *kv[3];
 	struct view_member own;
+	struct order there;
 
 	if (reply->n_ops != 3)
 		return err_set(err, -EPROTO, "etcd's answer can't be parsed");
@@ -103,6 +126,10 @@ static int order_change_verdict(const struct etcd_reply *reply, struct err *err,
 			id->name);
 	if (oc->value && kv[1] && oc->exists)
 		return order_change_exists(oc, kv[1], err);
+	if (oc->decided_at ||
+		(oc->value && kv[1] && order_decode(&there, oc->path, kv[1], NULL) == 0 &&
+			there.stop))
+		return err_set(err, -ESTALE, "the collective has changed meanwhile");
 	if (!oc->value && !kv[1])
 		return err_set(err, -ENOENT, "%s", oc->missing);
 	oc->rev = kv[1] ? kv[1]->mod_revision : 0;
@@ -125,7 +152,9 @@ static void order_change_on_change(int rc, const char *why, int64_t revision, vo
 	oc->change = NULL;
 	if (rc < 0)
 		err_set(&text, rc, "%s", why);
-	if (rc == 0) {
+	if (rc == 0 && oc->confirms) {
+		revision = oc->decided_at;
+	} else if (rc == 0) {
 		log_change(&oc->entry);
 		member_expect(oc->env->parts->member, revision);
 	}
@@ -171,6 +200,8 @@ int order_change_new(struct order_change **ret, const struct command_env *env,
 	oc->order_key = xasprintf("%s%s", prefix, spec->path);
 	oc->entry_key = xasprintf("%s%s", prefix, oc->entry.key);
 	oc->rev = oc->value ? 0 : -1;
+	oc->decided_at = spec->decided_at;
+	oc->confirms = spec->confirms;
 	oc->done = done;
 	oc->arg = arg;
 	oc->change = change_new(

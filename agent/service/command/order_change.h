@@ -32,6 +32,10 @@ struct order_change_spec {
 	const char *exists;
 	/* The error if there is no order to delete. */
 	const char *missing;
+	/* Of a stop: the revision of the cache before it was decided. The change fails with -ESTALE if members, voters or
+	 * orders were written since. 0: it is no stop, and fails so if it would replace one. */
+	int64_t decided_at;
+	bool confirms; /* the stop exists: only decided_at is compared, and nothing is written */
 	/* For the entry of history. */
 	enum history_kind kind;
 	const char *actor;  /* command_order() sets it */
@@ -52,7 +56,8 @@ int order_change_new(struct order_change **ret, const struct command_env *env,
 void order_change_free(struct order_change *change);
 
 /* Makes the change as a step of a command (command/command.h), after command_when_registered(). Calls `then` when the
- * local copy has the change; if the change fails, the command fails. */
+ * local copy has the change; if the change fails, the command fails. After -ESTALE it sets cmd->outdated instead, and
+ * calls `then` when the cache has what was written meanwhile. */
 void command_order(struct command *cmd, const struct order_change_spec *spec,
 	void (*then)(struct command *cmd));
 

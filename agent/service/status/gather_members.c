@@ -52,6 +52,7 @@ static void gather_member(struct gather *g, const struct roster_member *r, struc
 	const struct orders *orders = g->env->parts->orders;
 	const struct roster_member *twin = roster_find_twin(member_roster(g->member), r);
 	const struct order *outage = orders_outage(orders, r->name);
+	const struct order *stop = orders_stop(orders, r->name);
 	bool self = text_eq(r->name, g->facts.name);
 
 	*m = (struct member_facts){
@@ -67,6 +68,8 @@ static void gather_member(struct gather *g, const struct roster_member *r, struc
 		.active = r->is_active || (self && !g->facts.quorum),
 		.eligible = r->voting,
 		.draining = orders_drain(orders, r->name),
+		.holds_stop = stop,
+		.stop_at = stop ? stop->at : 0,
 		.shut_down = history_shutdown(g->env->parts->history, r) != 0,
 		.twin = twin && gather_by_name(r, twin) < 0 ? twin->name : NULL,
 		.outage = outage ? outage->reason : NULL,

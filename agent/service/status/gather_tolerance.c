@@ -39,7 +39,7 @@ void gather_tolerance(struct gather *g)
 		members[i].unreached = m->unreached;
 		members[i].not_ready = m->behind ? "it gets no data" : NULL;
 		stopping_set_member(&s.etcd, &members[i]);
-		usable += m->active && !m->behind && !m->outage;
+		usable += m->active && !m->behind && !m->outage && !m->holds_stop;
 	}
 	/* any member that has dropped out since the scan may be a candidate */
 	s.holders = outlook->gaps.holders -

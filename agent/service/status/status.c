@@ -171,6 +171,9 @@ static void status_add_member(json *members, const struct facts *f, const struct
 		json_set_null(one, "since");
 	json_set_bool(one, "eligible", m->eligible);
 	json_set_bool(one, "draining", m->draining);
+	json_set_bool(one, "stop", m->holds_stop);
+	if (m->stop_at)
+		json_set_number(one, "stop_since", m->stop_at / USEC_PER_SEC);
 	json_set_bool(one, "shut_down", m->shut_down);
 	json_set_str(one, "etcd_address", m->etcd_address ? m->etcd_address : "");
 	json_set_str(one, "listen", m->listen ? m->listen : "");

@@ -139,6 +139,8 @@ static void gather(const struct runtime *rt, const struct member_parts *parts,
 				  : state_last_known(table, &seen[i], host);
 		for (size_t k = 0; host && k < n; k++)
 			m->stops |= text_eq(names[k], host->name);
+		if (host && !m->stops && orders_stop(parts->orders, host->name))
+			m->state = STOPPING_HOLDS_STOP;
 	}
 }
 
@@ -173,6 +175,7 @@ struct stopping_member stop_voters_member(
 		.active = known && known->is_active,
 		.eligible = known && known->voting,
 		.draining = orders_drain(parts->orders, name),
+		.holds_stop = orders_stop(parts->orders, name),
 		.error = outage ? outage->reason : NULL,
 		.held = moved_at ? moved_at + hold - loop_now(rt->loop) : 0,
 	};

@@ -70,6 +70,8 @@ static int orders_decode_fields(struct order *ret, const json *object, struct er
 	if (rc == 0)
 		rc = json_bool_or(object, "force", false, &ret->force, err);
 	if (rc == 0)
+		rc = json_bool_or(object, "stop", false, &ret->stop, err);
+	if (rc == 0)
 		rc = json_bool_or(object, "failed", false, &ret->failed, err);
 	if (rc == 0)
 		rc = json_bool_or(object, "starting", false, &ret->starting, err);
@@ -132,6 +134,8 @@ static json *orders_to_json(const struct order *order)
 	orders_set_text(object, "reason", order->reason);
 	if (order->force)
 		json_set_bool(object, "force", true);
+	if (order->stop)
+		json_set_bool(object, "stop", true);
 	if (order->failed)
 		json_set_bool(object, "failed", true);
 	if (order->starting)
@@ -332,6 +336,13 @@ const struct order *orders_rebalance(const struct orders *o)
 const struct order *orders_drain(const struct orders *o, const char *member)
 {
 	return orders_find(&o->drains, member);
+}
+
+const struct order *orders_stop(const struct orders *o, const char *member)
+{
+	const struct order *order = orders_drain(o, member);
+
+	return order && order->stop ? order : NULL;
 }
 
 const struct list *orders_drains(const struct orders *o)

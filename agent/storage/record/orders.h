@@ -3,7 +3,8 @@
  * (docs/keyspace.md). An order is in force as long as its key exists:
  *
  *     pause            no automatic moves                      {"by","actor","at","reason"}
- *     drains/<member>  move its nodes away, and give it none   {"by","actor","at","reason","force"}
+ *     drains/<member>  move its nodes away, and give it none   {"by","actor","at","reason","force",
+ *                      "stop": its server may be stopped        "stop"}
  *     rebalance        distribute all nodes evenly; the leader {"by","actor","at","id","max","left"}
  *                      counts the moves, then removes it
  *
@@ -46,7 +47,7 @@ struct order {
 	char actor[ORDERS_ACTOR_MAX];  /* "root", "uid 1000" */
 	char reason[ORDERS_REASON_MAX + 1];
 	usec_t at; /* wall clock */
-	bool force;
+	bool force, stop;
 	bool failed, starting, no_program; /* outage */
 	/* rebalance */
 	char id[ORDERS_ID_MAX];
@@ -75,6 +76,8 @@ uint64_t orders_serial(const struct orders *orders);
 const struct order *orders_pause(const struct orders *orders);	   /* NULL: not paused */
 const struct order *orders_rebalance(const struct orders *orders); /* NULL: none is under way */
 const struct order *orders_drain(const struct orders *orders, const char *member);
+/* The drain of a member that holds a stop (collective drain --stop); NULL: it holds none. */
+const struct order *orders_stop(const struct orders *orders, const char *member);
 const struct list *orders_drains(const struct orders *orders); /* struct order, in natural order */
 const struct order *orders_outage(const struct orders *orders, const char *member);
 const struct order *orders_no_program(const struct orders *orders, const char *member);
