@@ -1,5 +1,6 @@
 /*
- * collective dump: writes a backup of all nodes and groups, as of one revision, to files in a folder.
+ * collective dump: writes a backup of all nodes and groups, as of one revision, to files in a folder. With
+ * --config it writes only what administrators have set.
  */
 #include "config.h"
 #include "cli/commands.h"
@@ -18,8 +19,10 @@
 #include "cli/dump_files.h"
 #include "cli/progress.h"
 #include "cli/rows.h"
+#include "expression/attribute.h"
 
 #define PAUSE_MAX (60 * USEC_PER_SEC)
+#define INDEX	  "id.index"
 
 struct dump_state {
 	struct dump_files *files;
@@ -28,6 +31,8 @@ struct dump_state {
 	json *end;
 	json *parts;  /* the attributes of the next entry; NULL: it has them itself */
 	size_t nodes; /* received so far */
+	bool config;
+	bool groups_use_index; /* in an expression; the agent sends the groups first */
 };
 
 static void dump_state_done(struct dump_state *d)
@@ -39,12 +44,39 @@ static void dump_state_done(struct dump_state *d)
 	json_free(d->parts);
 }
 
+/* Returns what administrators have set in the entry; the caller frees it. The number of a node depends on the order in
+ * which nodes were defined, so it is kept only where a value may be computed from it. */
+static json *dump_config_entry(struct dump_state *d, const char *kind, const json *entry)
+{
+	json *config = json_new_object();
+	bool account = text_starts(kind, "user"), uses_index = d->groups_use_index;
+	const json *it;
+
+	json_foreach(it, entry)
+	{
+		const char *expression = json_text(json_get(it, "expression"));
+
+		if (account ? !text_eq(json_name(it), "role") : !attribute_is_config(json_name(it)))
+			continue;
+		json_set(config, json_name(it), json_clone(it));
+		if (expression && strstr(expression, INDEX))
+			uses_index = true;
+	}
+	if (text_eq(kind, "group"))
+		d->groups_use_index = uses_index;
+	if (!uses_index)
+		json_remove(config, INDEX);
+	return config;
+}
+
 static void dump_add(struct dump_state *d, const char *kind, const char *name, const json *entry)
 {
 	CLEANUP(json_wipep) json *exported = NULL;
 
 	if (d->export && entry)
 		entry = exported = dump_export_entry(d->export, kind, name, entry);
+	else if (d->config && entry)
+		entry = exported = dump_config_entry(d, kind, entry);
 	if (text_eq(kind, "node"))
 		dump_files_node(d->files, name, entry);
 	else if (text_eq(kind, "group"))
@@ -84,8 +116,18 @@ static int dump_on_frame(const json *frame, void *arg)
 static bool may_overwrite(struct call *call, const char *folder, struct err *err)
 {
 	static const char *const names[] = {DUMP_MAIN, DUMP_KEYS};
+	bool config = call_option(call, "config") != NULL;
+	CLEANUP(freep) char *other = file_join(folder, config ? DUMP_MAIN : DUMP_CONFIG);
 
-	for (size_t i = 0; i < ARRAY_SIZE(names) && !call_option(call, "force"); i++) {
+	/* Secrets must not get into a repository, and a restore must not have to choose between two dumps. */
+	if (file_exists(other)) {
+		err_set(err, -EEXIST,
+			"%s already exists: a backup and a dump with --config can't share a "
+			"folder; choose another one",
+			other);
+		return false;
+	}
+	for (size_t i = 0; i < ARRAY_SIZE(names) && !config && !call_option(call, "force"); i++) {
 		CLEANUP(freep) char *path = file_join(folder, names[i]);
 
 		if (file_exists(path)) {
@@ -106,7 +148,8 @@ static const char *choose_keys(struct call *call, struct err *err)
 	static const struct {
 		const char *option, *keys;
 	} ways[] = {{"password-file", "password"}, {"unprotected", "unencrypted"},
-		{"skipkeys", "none"}, {"redact", "none"}, {"for-confluent", "confluent"}};
+		{"skipkeys", "none"}, {"redact", "none"}, {"for-confluent", "confluent"},
+		{"config", "none"}};
 	const char *keys = NULL;
 	unsigned n = 0;
 
@@ -116,7 +159,11 @@ static const char *choose_keys(struct call *call, struct err *err)
 		keys = ways[i].keys;
 		n++;
 	}
-	if (n > 1)
+	if (n > 1 && call_option(call, "config"))
+		err_set(err, -EINVAL,
+			"--config writes neither secrets nor keys, so it takes no option about "
+			"them");
+	else if (n > 1)
 		err_set(err, -EINVAL,
 			"--password-file, --unprotected, --skipkeys, --redact and --for-confluent "
 			"exclude each other");
@@ -140,7 +187,8 @@ static json *dump_make_request(struct call *call, struct err *err)
 	if (!keys || (text_eq(keys, "password") && backup_password(call, true, &password, err) < 0))
 		return NULL;
 	request = command_request("dump");
-	json_set_bool(request, "redact", call_option(call, "redact") != NULL);
+	json_set_bool(
+		request, "redact", call_option(call, "redact") || call_option(call, "config"));
 	json_set_str(request, "keys", keys);
 	json_set_bool(request, "without_quorum", call_option(call, "without-quorum") != NULL);
 	if (password)
@@ -191,10 +239,13 @@ static int dump_print(struct call *call, struct dump_state *d, const char *folde
 int dump_to(struct call *call, const char *folder, json *request)
 {
 	CLEANUP(dump_state_done)
-	struct dump_state d = {.files = dump_files_new()};
+	struct dump_state d = {
+		.files = dump_files_new(), .config = call_option(call, "config") != NULL};
 	struct err err = {""};
 	int rc;
 
+	if (d.config)
+		dump_files_config(d.files);
 	if (call_option(call, "for-confluent"))
 		d.export = dump_export_new(DUMP_EXPORT_ATTRIBUTES);
 	json_set_bool(request, "parts", true);

@@ -13,7 +13,8 @@
 #include "base/mem.h"
 #include "base/text.h"
 
-#define SMALL_MAX ((size_t)16 << 20)
+#define SMALL_MAX	((size_t)16 << 20)
+#define ATTRIBUTE_DEPTH 3 /* in main.json */
 
 /* ---- printing ---- */
 
@@ -29,10 +30,10 @@ static int by_member_name(const void *a, const void *b)
 	return strcmp(json_name(*member_a), json_name(*member_b));
 }
 
-static int dump_files_print(struct buf *b, const json *value, unsigned depth);
+static int dump_files_print(struct buf *b, const json *value, unsigned depth, bool compact);
 
 /* Prints the members of an object sorted by name, or the elements of a list in their order. */
-static int dump_files_print_children(struct buf *b, const json *value, unsigned depth)
+static int dump_files_print_children(struct buf *b, const json *value, unsigned depth, bool compact)
 {
 	bool object = json_is_object(value);
 	size_t n = json_count(value), i = 0;
@@ -54,7 +55,7 @@ static int dump_files_print_children(struct buf *b, const json *value, unsigned 
 		if (rc == 0 && object)
 			rc = buf_str(b, ": ");
 		if (rc == 0)
-			rc = dump_files_print(b, children[i], depth + 1);
+			rc = dump_files_print(b, children[i], depth + 1, compact);
 		json_free(name);
 	}
 	if (rc == 0 && n > 0)
@@ -62,13 +63,15 @@ static int dump_files_print_children(struct buf *b, const json *value, unsigned 
 	return rc == 0 ? buf_str(b, object ? "}" : "]") : rc;
 }
 
-/* JSON that was parsed is never deeper than the limit. */
-static int dump_files_print(struct buf *b, const json *value, unsigned depth)
+/* JSON that was parsed is never deeper than the limit. compact: prints each attribute on one line. */
+static int dump_files_print(struct buf *b, const json *value, unsigned depth, bool compact)
 {
 	if (depth > JSON_DEPTH_MAX)
 		return -EMSGSIZE;
+	if (compact && depth == ATTRIBUTE_DEPTH)
+		return json_print(value, b);
 	if (json_is_object(value) || json_is_array(value))
-		return dump_files_print_children(b, value, depth);
+		return dump_files_print_children(b, value, depth, compact);
 	return json_print(value, b);
 }
 
@@ -94,6 +97,7 @@ struct dump_files {
 	struct entries nodes, groups;
 	json *users, *usergroups;
 	json *globals;	 /* NULL: none */
+	bool config;	 /* only DUMP_CONFIG is written */
 	bool incomplete; /* a node could not be printed */
 };
 
@@ -121,6 +125,11 @@ struct dump_files *dump_files_new(void)
 	f->users = json_new_object();
 	f->usergroups = json_new_object();
 	return f;
+}
+
+void dump_files_config(struct dump_files *f)
+{
+	f->config = true;
 }
 
 void dump_files_free(struct dump_files *f)
@@ -170,7 +179,7 @@ void dump_files_node(struct dump_files *f, const char *name, const json *entry)
 		if (json_text(it))
 			e->groups[e->n_groups++] = xstrdup(json_text(it));
 	}
-	if (dump_files_print(&text, entry, 2) == 0)
+	if (dump_files_print(&text, entry, 2, f->config) == 0)
 		e->text = buf_take(&text);
 	else
 		f->incomplete = true;
@@ -271,7 +280,8 @@ static void dump_files_add_members(struct dump_files *f)
 
 /* ---- the files ---- */
 
-static int print_objects(struct buf *b, const char *title, const struct entries *entries)
+static int print_objects(
+	struct buf *b, const char *title, const struct entries *entries, bool compact)
 {
 	int rc = buf_printf(b, "\n    \"%s\": {", title);
 
@@ -281,7 +291,8 @@ static int print_objects(struct buf *b, const char *title, const struct entries 
 		/* names have no characters that JSON must escape */
 		rc = buf_printf(b, "%s\n        \"%s\": ", i ? "," : "", e->name);
 		if (rc == 0)
-			rc = e->text ? buf_str(b, e->text) : dump_files_print(b, e->group, 2);
+			rc = e->text ? buf_str(b, e->text)
+				     : dump_files_print(b, e->group, 2, compact);
 	}
 	if (rc == 0 && entries->n > 0)
 		rc = dump_files_indent(b, 1);
@@ -293,17 +304,17 @@ static int print_main(struct buf *b, const struct dump_files *f)
 	int rc = buf_str(b, "{");
 
 	if (rc == 0)
-		rc = print_objects(b, "nodegroups", &f->groups);
+		rc = print_objects(b, "nodegroups", &f->groups, f->config);
 	if (rc == 0)
-		rc = print_objects(b, "nodes", &f->nodes);
+		rc = print_objects(b, "nodes", &f->nodes, f->config);
 	if (rc == 0)
 		rc = buf_str(b, "\n    \"usergroups\": ");
 	if (rc == 0)
-		rc = dump_files_print(b, f->usergroups, 1);
+		rc = dump_files_print(b, f->usergroups, 1, f->config);
 	if (rc == 0)
 		rc = buf_str(b, ",\n    \"users\": ");
 	if (rc == 0)
-		rc = dump_files_print(b, f->users, 1);
+		rc = dump_files_print(b, f->users, 1, f->config);
 	return rc == 0 ? buf_str(b, "\n}\n") : rc;
 }
 
@@ -316,7 +327,7 @@ static int write_small(const char *folder, const char *name, const json *value, 
 
 	if (!value)
 		return file_remove(path, err);
-	rc = dump_files_print(&b, value, 0);
+	rc = dump_files_print(&b, value, 0, false);
 	if (rc == 0)
 		rc = buf_str(&b, "\n");
 	if (rc < 0)
@@ -366,15 +377,20 @@ int dump_files_write(struct dump_files *f, const char *folder, const json *membe
 	const json *keys, struct err *err)
 {
 	CLEANUP(buf_done) struct buf main_text = BUF_INIT(DUMP_MAIN_MAX);
+	CLEANUP(freep) char *path = file_join(folder, f->config ? DUMP_CONFIG : DUMP_MAIN);
 	int rc;
 
 	dump_files_merge(&f->nodes);
 	dump_files_merge(&f->groups);
-	dump_files_add_members(f);
+	if (!f->config)
+		dump_files_add_members(f);
 	rc = f->incomplete ? -EMSGSIZE : print_main(&main_text, f);
 	if (rc < 0)
-		return err_errno(err, rc, "cannot write %s/" DUMP_MAIN, folder);
+		return err_errno(err, rc, "cannot write %s", path);
 	rc = file_make_folder(folder, 0700, err);
-	return rc == 0 ? dump_files_write_all(&main_text, folder, members, keys, f->globals, err)
-		       : rc;
+	if (rc < 0)
+		return rc;
+	if (f->config)
+		return file_replace(path, main_text.data, main_text.len, 0600, err);
+	return dump_files_write_all(&main_text, folder, members, keys, f->globals, err);
 }

@@ -16,7 +16,7 @@
 #include "base/macros.h"
 #include "wire/json.h"
 
-#define VERB_OPTIONS_MAX 8
+#define VERB_OPTIONS_MAX 12
 #define VERB_COMMON	 2	    /* options of all verbs: --socket and --help */
 #define VERB_ANY	 0x7fffffff /* for verb.max: any number of arguments */
 

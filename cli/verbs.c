@@ -370,6 +370,9 @@ const struct verb verbs[] = {
 						"this collective can restore them"},
 				{'r', "redact", .help = "Leave secrets and hashes out"},
 				{0, "for-confluent", .help = "Write a backup for confluentdbutil restore, with its key in clear"},
+				{0, "config",
+					.help = "Write only what administrators have set, for version control: no secrets, "
+						"managers or deployment state"},
 				{0, "without-quorum",
 					.help = "Without quorum, back up this member's cache"},
 				{0, "force", .help = "Overwrite an existing backup in DIR"},

@@ -295,6 +295,31 @@ START_TEST(the_manual_page_is_made_from_the_table)
 }
 END_TEST
 
+static const struct {
+	const char *name;
+	bool state, config;
+} origins[] = {
+	{"collective.manager", true, false},
+	{"collective.managercandidates", false, true},
+	{"deployment.pendingprofile", true, false},
+	{"deployment.lock", true, false},
+	{"deployment.encryptboot", false, true},
+	{"crypted.selfapikey", true, false},
+	{"crypted.rootpassword", false, false},
+	{"custom.NodeSecret.x", false, false},
+	{"pubkeys.ssh", false, false},
+	{"pubkeys.addpolicy", false, true},
+	{"net.eth0.hwaddr", false, true},
+	{"of.a.newer.version", false, true},
+};
+
+START_TEST(state_and_secrets_are_no_configuration)
+{
+	ck_assert_int_eq(attribute_is_state(origins[_i].name), origins[_i].state);
+	ck_assert_int_eq(attribute_is_config(origins[_i].name), origins[_i].config);
+}
+END_TEST
+
 static Suite *attribute_suite(void)
 {
 	Suite *suite = suite_create("attribute");
@@ -308,6 +333,7 @@ static Suite *attribute_suite(void)
 	tcase_add_test(tcase, a_value_has_a_greatest_length);
 	tcase_add_test(tcase, some_words_mean_true);
 	tcase_add_loop_test(tcase, patterns_match_whole_names, 0, ARRAY_SIZE(patterns));
+	tcase_add_loop_test(tcase, state_and_secrets_are_no_configuration, 0, ARRAY_SIZE(origins));
 	tcase_add_test(tcase, no_pattern_takes_long);
 	tcase_add_test(tcase, the_manual_page_is_made_from_the_table);
 	suite_add_tcase(suite, tcase);
