@@ -29,6 +29,7 @@ struct changer {
 	const struct assignments *a;
 	unsigned round;
 	bool clears;
+	bool exact;	   /* the answer has only the attributes that were written */
 	struct buf *lines; /* kept for later, by index of the assignment */
 	unsigned long n;   /* objects that were printed with --json */
 	size_t n_objects;  /* nodes or groups that answered with a list of warnings */
@@ -146,7 +147,14 @@ static void change_print_warnings(struct changer *c)
 /* Prints the new values of the attributes that this round has changed. */
 static void change_add_object(struct changer *c, const char *name, const json *attributes)
 {
-	for (size_t i = 0; i < c->a->n; i++) {
+	const json *written;
+
+	json_foreach(written, c->exact ? attributes : NULL)
+	{
+		if (!text_eq(json_name(written), "_warnings"))
+			print_change_json(c, name, json_name(written), written);
+	}
+	for (size_t i = 0; !c->exact && i < c->a->n; i++) {
 		const struct assignment *one = &c->a->list[i];
 		const json *value = json_get(attributes, one->name);
 
@@ -166,6 +174,8 @@ static int change_on_frame(const json *frame, void *arg)
 	char *front;
 
 	if (session_error(c->s, frame, "Error: ", true))
+		return 0;
+	if (json_bool(frame, "exact", &c->exact, NULL) == 0)
 		return 0;
 	if (c->target.group) {
 		add_warnings(c, c->target.name, json_get(frame, "_warnings"));

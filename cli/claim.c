@@ -82,11 +82,14 @@ int run_claim(struct call *call)
 	CLEANUP(json_freep) json *end = NULL;
 	struct claim_state c = {.call = call};
 	json *request = command_request("claim");
+	int64_t claimed = 0;
 	int rc;
 
 	json_set_str(request, "noderange", call->args[0]);
 	rows_begin(&c.rows, call, "claims");
 	rc = rows_ask(call, request, CLIENT_WRITE_TIMEOUT, claim_on_frame, &c, &end);
+	if (json_i64(end, "claimed", &claimed, NULL) == 0)
+		json_set_bool(end, "changed", claimed > 0);
 	rows_end(&c.rows, end);
 	return rc == CLI_OK && c.failed ? CLI_FAILED : rc;
 }

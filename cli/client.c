@@ -38,7 +38,7 @@ struct client {
 	bool streams; /* the timeout is for each wait, not for the whole answer */
 	int version;  /* of the protocol, in the greeting */
 	bool any_version;
-	bool greeted;
+	bool greeted, exact;
 	bool silent;	     /* it shows no progress */
 	unsigned extensions; /* see OLD_EXTENSIONS */
 	struct buf in;
@@ -521,6 +521,11 @@ void client_free(struct client *c)
 	free(c);
 }
 
+void client_set_exact(struct client *c, bool exact)
+{
+	c->exact = exact;
+}
+
 int client_request(struct client *c, const char *operation, const char *path, json *parameters,
 	client_frame_fn *on_frame, void *arg, json **ret_done, struct err *err)
 {
@@ -532,6 +537,8 @@ int client_request(struct client *c, const char *operation, const char *path, js
 	json_set_str(request, "path", path);
 	if (parameters)
 		json_set(request, "parameters", parameters);
+	if (c->exact && !reads)
+		json_set_bool(request, "exact", true);
 	client_set_deadline(c, reads ? CLIENT_READ_TIMEOUT : CLIENT_WRITE_TIMEOUT);
 	progress_begin();
 	rc = client_send_message(c, request, err);

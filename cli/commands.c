@@ -89,6 +89,13 @@ bool answer_is_set(const json *answer, const char *name)
 	return json_bool(answer, name, &flag, NULL) == 0 && flag;
 }
 
+bool answer_changed(const json *answer)
+{
+	bool changed;
+
+	return json_bool(answer, "changed", &changed, NULL) < 0 || changed;
+}
+
 int answer_needs(struct call *call, const json *answer, const char *name, const char **ret)
 {
 	struct err err = {""};
@@ -160,10 +167,18 @@ struct output *command_output(const struct call *call, FILE *out)
 	return w;
 }
 
+static json *command_add_options(const struct call *call, json *request)
+{
+	if (call_option(call, "if-needed"))
+		json_set_bool(request, "if_needed", true);
+	return request;
+}
+
 int command_answer(
 	struct call *call, json *request, usec_t timeout, json **ret_answer, struct err *err)
 {
-	int rc = client_ask(call->socket, request, timeout, ret_answer, err);
+	int rc = client_ask(
+		call->socket, command_add_options(call, request), timeout, ret_answer, err);
 
 	if (rc == 0)
 		command_check_paused(call, call->err, *ret_answer);
@@ -198,7 +213,8 @@ int command_collect(struct call *call, json *request, usec_t timeout, client_fra
 {
 	struct collect c = {.call = call, .on_frame = on_frame, .arg = arg, .err = err};
 
-	return client_collect(call->socket, request, timeout, collect_on_frame, &c, err);
+	return client_collect(call->socket, command_add_options(call, request), timeout,
+		collect_on_frame, &c, err);
 }
 
 void command_print_warnings(struct call *call, const json *answer)
@@ -242,6 +258,8 @@ int command_print_status(struct call *call, const json *answer)
 	if (call_option(call, "json")) {
 		w = command_output(call, call->out);
 		output_text(w, "status", NULL, status);
+		output_copy_text(w, answer, "backup", NULL);
+		output_flag(w, "changed", NULL, answer_changed(answer));
 		output_free(w);
 	} else {
 		output_line(call->out, "%s", status);

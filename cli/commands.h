@@ -63,8 +63,8 @@ json *command_request(const char *operation);
 /* Sends a request; takes it. CLI_OK: *ret_answer is the answer, new. CLI_FAILED: the error was printed, also one that
  * the agent has answered. Prints the answer's warnings. */
 int command_ask(struct call *call, json *request, usec_t timeout, json **ret_answer);
-/* client_ask() and client_collect(), with command_check_paused() for the first object of the answer. They print no
- * errors. If the agent refuses the request, command_collect() returns -EREMOTEIO and its error. */
+/* client_ask() and client_collect(), with --if-needed, and command_check_paused() for the first object of the answer.
+ * They print no errors. If the agent refuses the request, command_collect() returns -EREMOTEIO and its error. */
 int command_answer(struct call *call, json *request, usec_t timeout, json **ret_answer,
 	struct err *err) MUST_CHECK;
 int command_collect(struct call *call, json *request, usec_t timeout, client_frame_fn *on_frame,
@@ -83,13 +83,15 @@ const char *answer_text(const json *answer, const char *name);
 const char *answer_shown(const json *answer, const char *name);
 /* A boolean in an answer; false if there is none. */
 bool answer_is_set(const json *answer, const char *name);
+/* Of a successful change: false only if the agent says so, which one of release 0.3.0 never does. */
+bool answer_changed(const json *answer);
 /* For a text that must be there. CLI_FAILED: it is not, and an error was printed. */
 int answer_needs(struct call *call, const json *answer, const char *name, const char **ret);
 /* Prints how old an answer is, then `end`. stale: the answer's member "stale"; NULL: it is current, and nothing is
  * printed. */
 void answer_print_age(FILE *err, const json *stale, const char *end);
 
-/* Prints the "status" of an answer. */
+/* Prints the "status" of the answer to a change, and with --json "changed". */
 int command_print_status(struct call *call, const json *answer);
 /* Sends a request and prints the "status" of the answer. */
 int command_status(struct call *call, json *request);

@@ -9,12 +9,15 @@
 #include "cli/progress.h"
 #include "cli/rows.h"
 
-static int drain_print(struct call *call, const json *end)
+static int drain_print(struct call *call, json *end)
 {
 	struct rows rows;
 
 	command_print_warnings(call, end);
 	if (call_option(call, "json")) {
+		/* a stop that is refused has no status */
+		if (!json_at(end, "changed"))
+			json_set_bool(end, "changed", json_at(end, "status") != NULL);
 		rows_begin(&rows, call, NULL);
 		rows_end(&rows, end);
 		return CLI_OK;

@@ -92,7 +92,7 @@ static bool hardware_confirmed(struct call *call)
 }
 
 static int hardware_print_status(struct call *call, const struct hardware_action *actions,
-	unsigned steps, const char *status, const struct hardware_import *import)
+	unsigned steps, const char *status, const struct hardware_import *import, bool changed)
 {
 	struct output *w = command_output(call, call->out);
 
@@ -100,6 +100,7 @@ static int hardware_print_status(struct call *call, const struct hardware_action
 	hardware_write_steps(w, actions, steps);
 	if (import && import->answer)
 		hardware_import_write(import, w);
+	output_flag(w, "changed", NULL, changed);
 	output_free(w);
 	if (!call_option(call, "json"))
 		output_line(call->out, "%s", status);
@@ -285,6 +286,8 @@ static int enable_carry_out(
 	CLEANUP(hardware_import_done) struct hardware_import import = {NULL};
 	const char *status = "confluent drives the hardware of this member's nodes";
 	const char *told = hardware_plan_why_fed(&state->facts);
+	/* see enable_note_feeding() */
+	bool changed = told && state->facts.dropin == DROPIN_FED;
 	struct err err = {""};
 
 	if (enable_first_phase(call, state, steps, &err) < 0 ||
@@ -299,6 +302,7 @@ static int enable_carry_out(
 		if (enable_import(&import, state) != CLI_OK || enable_note_import(state, &err) < 0)
 			return enable_failed(call, &err);
 		enable_forget_saved();
+		changed |= !state->facts.dump || hardware_import_added(&import);
 	}
 	if (hardware_run_steps(hardware_enable_actions, steps & ~FIRST_PHASE, call, state, &err) <
 		0)
@@ -309,7 +313,9 @@ static int enable_carry_out(
 			 "(collective invite) or join one (collective join), then repeat this "
 			 "command to import "
 			 "them";
-	return hardware_print_status(call, hardware_enable_actions, steps, status, &import);
+	changed |= (steps & ~(STEP_IMPORT | STEP_NO_IMPORT | STEP_LATER)) != 0;
+	return hardware_print_status(
+		call, hardware_enable_actions, steps, status, &import, changed);
 }
 
 static int enable_run(struct call *call, struct hardware_state *state, unsigned steps)
@@ -342,7 +348,7 @@ static int enable_run(struct call *call, struct hardware_state *state, unsigned 
 			"nothing was stopped or changed: correct that, and repeat the command");
 	if (dry_run)
 		return hardware_print_status(
-			call, hardware_enable_actions, steps, "nothing was changed", &trial);
+			call, hardware_enable_actions, steps, "nothing was changed", &trial, false);
 	/* it has the secrets beside their key, and the question may never be answered */
 	hardware_forget_dump();
 	if (asks && !hardware_confirmed(call))
@@ -357,8 +363,17 @@ static int hardware_enable(struct call *call)
 	unsigned steps = 0;
 	int status;
 
-	if (hardware_state_read(call, call->count > 1 ? call->args[1] : NULL, &state, &err) < 0 ||
-		hardware_plan_enable(&state.facts, &steps, &err) < 0)
+	if (hardware_state_read(call, call->count > 1 ? call->args[1] : NULL, &state, &err) < 0)
+		return command_failed(call, err.text);
+	/* confluent follows only after the import, and nodes that were deleted since must not return */
+	if (call_option(call, "if-needed") && state.facts.dump &&
+		state.facts.dropin == DROPIN_FOLLOWER) {
+		output_line(call->err, "confluent follows already, so %s is not imported",
+			call->args[1]);
+		state.facts.dump = false;
+		call->count = 1;
+	}
+	if (hardware_plan_enable(&state.facts, &steps, &err) < 0)
 		return command_failed(call, err.text);
 	hardware_forget_dump();
 	status = enable_run(call, &state, steps);
@@ -382,11 +397,12 @@ static int hardware_disable(struct call *call)
 		return hardware_print_status(call, actions, 0,
 			"confluent is not connected to the collective on this server: nothing to "
 			"do",
-			NULL);
+			NULL, false);
 	if (!call_option(call, "json"))
 		hardware_print_plan(call, actions, steps, disable_notes, NULL);
 	if (call_option(call, "dry-run"))
-		return hardware_print_status(call, actions, steps, "nothing was changed", NULL);
+		return hardware_print_status(
+			call, actions, steps, "nothing was changed", NULL, false);
 	if (!hardware_confirmed(call))
 		return CLI_FAILED;
 	hardware_forget_dump();
@@ -398,7 +414,7 @@ static int hardware_disable(struct call *call)
 	return hardware_print_status(call, actions, steps,
 		steps & STEP_START ? "confluent runs on its own again, with its former database"
 				   : "confluent is stopped: it was not running before",
-		NULL);
+		NULL, true);
 }
 
 /* ---- show ---- */
@@ -472,6 +488,7 @@ static int hardware_show(struct call *call)
 int run_gencert(struct call *call)
 {
 	CLEANUP(hardware_state_done) struct hardware_state state = {.folder = NULL};
+	CLEANUP(json_freep) json *answer = json_new_object();
 	struct err err = {""};
 
 	if (geteuid() != 0 || !file_exists(HARDWARE_PROGRAMS) ||
@@ -481,8 +498,9 @@ int run_gencert(struct call *call)
 		return run_plain(call);
 	if (hardware_folder_certificate(&state.confluent, &err) < 0)
 		return command_failed(call, err.text);
-	output_line(call->out, "Made a certificate for confluent, which runs on its own here");
-	return CLI_OK;
+	json_set_str(
+		answer, "status", "Made a certificate for confluent, which runs on its own here");
+	return command_print_status(call, answer);
 }
 
 int run_hardware(struct call *call)

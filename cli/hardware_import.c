@@ -52,6 +52,17 @@ static int64_t import_count(const json *answer, const char *path)
 	return n;
 }
 
+static int64_t import_count_all(const json *answer)
+{
+	return import_count(answer, "nodes") + import_count(answer, "groups") +
+	       import_count(answer, "users") + import_count(answer, "usergroups");
+}
+
+bool hardware_import_added(const struct hardware_import *import)
+{
+	return import_count_all(import->answer) > 0;
+}
+
 /* Asks what is still missing. */
 static int import_verify(struct hardware_import *import, struct restore_upload *upload)
 {
@@ -65,7 +76,7 @@ static int import_verify(struct hardware_import *import, struct restore_upload *
 	if (status != CLI_OK)
 		return status;
 	accounts = import_count(left, "users") + import_count(left, "usergroups");
-	if (import_count(left, "nodes") + import_count(left, "groups") + accounts == 0)
+	if (import_count_all(left) == 0)
 		return CLI_OK;
 	err_set(&err, 0,
 		"%lld nodes, %lld groups and %lld users or user groups were not imported, or were "

@@ -31,6 +31,8 @@ struct hardware_import {
 
 /* Waits until this member may write, unless it is offline. CLI_FAILED: the error was printed; the same import may be repeated. */
 int hardware_import(struct hardware_import *import);
+/* True: a node, group, user or user group was missing in the collective. */
+bool hardware_import_added(const struct hardware_import *import);
 void hardware_import_done(struct hardware_import *import);
 /* Writes the numbers, and what differs. */
 void hardware_import_write(const struct hardware_import *import, struct output *w);

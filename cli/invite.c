@@ -100,7 +100,7 @@ static int invite_create(struct call *call)
 {
 	CLEANUP(json_wipep) json *answer = NULL;
 	json *request = command_request("invite");
-	const char *token;
+	const char *token = NULL;
 	struct err err = {""};
 	int rc;
 
@@ -116,9 +116,19 @@ static int invite_create(struct call *call)
 		return rc;
 	if (json_at(answer, "certificate"))
 		fprintf(call->err, "Certificate generated successfully\n");
-	if (answer_needs(call, answer, "invitation", &token) != CLI_OK)
+	if (answer_changed(answer) && answer_needs(call, answer, "invitation", &token) != CLI_OK)
 		return CLI_FAILED;
-	output_line(call->out, "%s", token);
+	if (call_option(call, "json")) {
+		struct output *w = command_output(call, call->out);
+
+		output_text(w, "token", NULL, token);
+		output_flag(w, "changed", NULL, token != NULL);
+		output_free(w);
+	} else if (token) {
+		output_line(call->out, "%s", token);
+	} else {
+		output_line(call->err, "%s", answer_shown(answer, "status"));
+	}
 	return CLI_OK;
 }
 

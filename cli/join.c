@@ -38,14 +38,20 @@ static char *join_read_line(FILE *in)
 	return token;
 }
 
+/* With --json a script reads standard output, so other text goes to standard error. */
+static FILE *join_text_out(const struct call *call)
+{
+	return call_option(call, "json") ? call->err : call->out;
+}
+
 static char *join_ask(struct call *call)
 {
 	char *token = NULL;
 
 	while (!token || !*token) {
 		secret_free(token);
-		fprintf(call->out, "Paste the invitation here: ");
-		fflush(call->out);
+		fprintf(join_text_out(call), "Paste the invitation here: ");
+		fflush(join_text_out(call));
 		token = join_read_line(call->in);
 		if (!token)
 			break;
@@ -64,11 +70,13 @@ static char *read_token_file(const char *path, struct err *err)
 	return token;
 }
 
+/* NULL: err says why. With --if-needed the token may be "", and is not asked for. */
 static char *get_token(struct call *call, struct err *err)
 {
 	const char *given = call_option(call, "i");
 	const char *path = call_option(call, "token-file");
-	char *token;
+	bool optional = call_option(call, "if-needed");
+	char *token = NULL;
 
 	if (given && path) {
 		err_set(err, -1, "-i and --token-file exclude each other");
@@ -80,15 +88,15 @@ static char *get_token(struct call *call, struct err *err)
 		token = join_read_line(call->in);
 	else if (given)
 		token = join_trim(given);
-	else
+	else if (!optional)
 		token = join_ask(call);
-	if ((!token || !*token) && !err->text[0])
+	if ((!token || !*token) && !optional && !err->text[0])
 		err_set(err, -1, "no invitation was given (collective invite NAME prints one)");
 	if (err->text[0]) {
 		secret_free(token);
 		return NULL;
 	}
-	return token;
+	return token ? token : xstrdup("");
 }
 
 struct join {
@@ -118,7 +126,8 @@ static int join_ask_agent(
 
 	json_set_bool(request, "progress", true);
 	json_set_str(request, "server", call->args[0]);
-	json_set_str(request, "invitation", token);
+	if (*token)
+		json_set_str(request, "invitation", token);
 	if (call_option(call, "discard"))
 		json_set_bool(request, "discard", true);
 	if (backup)
@@ -135,11 +144,16 @@ static int join_ask_agent(
 static int join_back_up(struct call *call, const char *folder)
 {
 	json *request = command_request("dump");
+	FILE *out = call->out;
+	int rc;
 
 	json_set_bool(request, "redact", false);
 	json_set_str(request, "keys", "unencrypted");
 	json_set_bool(request, "without_quorum", true);
-	return dump_to(call, folder, request);
+	call->out = join_text_out(call);
+	rc = dump_to(call, folder, request);
+	call->out = out;
+	return rc;
 }
 
 int run_join(struct call *call)
@@ -147,7 +161,6 @@ int run_join(struct call *call)
 	CLEANUP(json_freep) json *answer = NULL;
 	CLEANUP(secret_freep) char *token = NULL;
 	CLEANUP(freep) char *backup = NULL;
-	const char *status;
 	struct err err = {""};
 	int rc;
 
@@ -165,10 +178,11 @@ int run_join(struct call *call)
 	}
 	if (rc != CLI_OK)
 		return rc;
-	if (answer_needs(call, answer, "status", &status) != CLI_OK)
-		return CLI_FAILED;
 	if (json_at(answer, "certificate"))
-		fprintf(call->out, "Certificate generated successfully\n");
-	output_line(call->out, "%s", status);
-	return CLI_OK;
+		fprintf(join_text_out(call), "Certificate generated successfully\n");
+	if (!answer_changed(answer) && !call_option(call, "json"))
+		fprintf(call->err, "This server has joined already: nothing was changed\n");
+	if (backup)
+		json_set_str(answer, "backup", backup);
+	return command_print_status(call, answer);
 }

@@ -81,12 +81,23 @@ static int nodes_on_report(const json *frame, void *arg)
 
 	session_warn(l->s, frame);
 	session_error(l->s, frame, "", false);
+	l->updated |= json_get(frame, "updated") != NULL;
 	if (!name)
 		return 0;
 	shown = xasprintf("%s: %s", name, l->key);
 	listing_add(l, name, shown);
 	free(shown);
 	return 0;
+}
+
+/* Ends the listing of a change. bracket: closes it in JSON. */
+static void nodes_end_change(struct listing *l, char bracket)
+{
+	if (l->s->json)
+		fprintf(l->s->call->out, "%c,\"changed\":%s}\n", bracket,
+			l->n || l->updated ? "true" : "false");
+	else
+		listing_end(l);
 }
 
 /* The attributes after the first argument, new; NULL: an error was printed. */
@@ -143,7 +154,7 @@ int run_nodedefine(struct call *call)
 	if (attributes) {
 		listing_begin(&l, &s, "created");
 		define_object(&l, "/noderange/", call->args[0], attributes);
-		listing_end(&l);
+		nodes_end_change(&l, ']');
 	}
 	return session_done(&s);
 }
@@ -183,7 +194,7 @@ int run_nodegroupdefine(struct call *call)
 		listing_begin(&l, &s, "created");
 		for (size_t i = 0; i < groups.n; i++)
 			define_object(&l, "/nodegroups/", groups.at[i], attributes);
-		listing_end(&l);
+		nodes_end_change(&l, ']');
 	}
 	return session_done(&s);
 }
@@ -199,7 +210,7 @@ int run_nodegroupremove(struct call *call)
 		listing_begin(&l, &s, "deleted");
 		for (size_t i = 0; i < groups.n; i++)
 			remove_group(&l, groups.at[i]);
-		listing_end(&l);
+		nodes_end_change(&l, ']');
 	}
 	return session_done(&s);
 }
@@ -216,7 +227,7 @@ int run_noderemove(struct call *call)
 	if (path) {
 		listing_begin(&l, &s, "deleted");
 		session_request(&s, "delete", path, NULL, nodes_on_report, &l);
-		listing_end(&l);
+		nodes_end_change(&l, ']');
 	}
 	return session_done(&s);
 }
@@ -285,10 +296,7 @@ static int rename_objects(struct call *call, const char *root, client_frame_fn *
 		if (s.json)
 			fputs("{\"renamed\":{", call->out);
 		session_request(&s, "update", path, parameters, on_frame, &l);
-		if (s.json)
-			fputs("}}\n", call->out);
-		else
-			listing_end(&l);
+		nodes_end_change(&l, '}');
 	}
 	return session_done(&s);
 }

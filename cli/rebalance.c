@@ -70,6 +70,7 @@ int run_rebalance(struct call *call)
 	CLEANUP(json_freep) json *end = NULL;
 	struct rebalance_state b = {.call = call};
 	json *request = rebalance_make_request(call);
+	int64_t moved = 0;
 	int rc;
 
 	if (!request)
@@ -77,6 +78,8 @@ int run_rebalance(struct call *call)
 	rows_begin(&b.rows, call, "moves");
 	rc = rows_ask(call, request, CLIENT_READ_TIMEOUT, rebalance_on_frame, &b, &end);
 	progress_order_end();
+	if (json_i64(end, "moved", &moved, NULL) == 0)
+		json_set_bool(end, "changed", moved > 0 && !call_option(call, "dry-run"));
 	rows_end(&b.rows, end);
 	if (rc == CLI_OK && !b.rows.on)
 		output_line(call->out, "%s", answer_shown(end, "status"));

@@ -392,6 +392,7 @@ static int rescue_carry_out(struct call *call, json *lost, int64_t revision)
 		return CLI_FAILED;
 	if (!call_option(call, "json"))
 		return command_print_status(call, answer);
+	json_set_bool(answer, "changed", true);
 	output_print_json(call->out, answer);
 	fputc('\n', call->out);
 	return CLI_OK;
@@ -462,6 +463,7 @@ int run_rescue(struct call *call)
 	if (rescue_ask(call, request, &answer) != CLI_OK)
 		return CLI_FAILED;
 	if (call_option(call, "json") && !call_option(call, "yes")) {
+		json_set_bool(answer, "changed", false);
 		output_print_json(call->out, answer);
 		fputc('\n', call->out);
 		return CLI_OK;

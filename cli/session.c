@@ -88,6 +88,7 @@ bool session_request(struct session *s, const char *operation, const char *path,
 	int rc = s->client ? 0 : client_open(s->call->socket, &s->client, &err);
 
 	if (rc == 0) {
+		client_set_exact(s->client, s->json);
 		rc = client_request(
 			s->client, operation, path, TAKE(parameters), on_frame, arg, &done, &err);
 		if (done && text_eq(operation, "retrieve") && !s->age_printed) {

@@ -55,6 +55,7 @@ struct listing {
 	const char *key;       /* in JSON */
 	const char *separator; /* between entries of the text; NULL: a line each */
 	unsigned long n;
+	bool updated; /* something was changed that is not listed */
 };
 
 void listing_begin(struct listing *l, struct session *s, const char *key);

@@ -373,9 +373,10 @@ def test_a_join_says_what_it_waits_for(world):
 def test_a_member_that_joins_elsewhere_says_what_it_waits_for(own_site):
     site = own_site()
     mgt1, mgt2 = site.grown(2)
+    token = mgt1.invite("other")
     mgt1.power_off()
     mgt2.loses_quorum()
-    with mgt2.spawn("join", mgt1.server, "-i", "never read") as command:
+    with mgt2.spawn("join", mgt1.server, "-i", token) as command:
         line = command.stderr.readline()
         command.kill()
     assert line == "Waiting for the present collective to regain its quorum, or to count as lost (at most 65 s)\n"

@@ -164,7 +164,7 @@ def test_confluent_and_the_agent_share_a_server(server):
     server.protocol(HOME, "update", "/nodes/n2/attributes/current", {"location.u": "9"})
     server.protocol(HOME, "create", "/nodes", {"name": "n3"})
     answer = json.loads(server.run("collective", "hardware", "enable", "--yes", "--json"))
-    assert answer["imported"] == {"nodes": 1, "groups": 0}
+    assert answer["imported"] == {"nodes": 1, "groups": 0} and answer["changed"] is True
     assert answer["differences"] == ["node n2: location.u"]
     assert server.run("nodelist") == "n1\nn2\nn3\n"
     assert server.run("nodeattrib", "n2", "location.u") == "n2: location.u: 2\n"

@@ -112,6 +112,8 @@ def test_confluent_follows_and_returns(server):
 
     assert hardware(server, "enable", "--yes")["imported"] == {"nodes": 2, "groups": 0, "users": 1, "usergroups": 0}
     expect_following(server)
+    for folder in ([], ["/root/removed-dump"]):
+        assert hardware(server, "enable", "--if-needed", *folder)["changed"] is False
     assert UUID in str(server.protocol(HOME, "retrieve", "/uuid"))
     assert server.run("cat", "/etc/confluent/cfg/myname") == "mgt1"
     assert "[http]\nbindport = 4006\n" in server.run("cat", "/etc/confluent/service.cfg")

@@ -230,10 +230,10 @@ def test_json_holds_the_same_facts(clean, mgt1):
     def asked(line):
         return json.loads("\n".join(mgt1.lines(line)))
 
-    assert asked("nodegroupdefine --json rack1") == {"created": ["rack1"]}
+    assert asked("nodegroupdefine --json rack1") == {"created": ["rack1"], "changed": True}
     assert asked("nodegroupattrib --json rack1 location.rack=7") == {
         "changed": [{"group": "rack1", "attribute": "location.rack", "value": "7"}]}
-    assert asked("nodedefine --json n1-n2 groups=rack1") == {"created": ["n1", "n2"]}
+    assert asked("nodedefine --json n1-n2 groups=rack1") == {"created": ["n1", "n2"], "changed": True}
     assert asked("nodelist --json rack1") == {"nodes": ["n1", "n2"]}
     assert asked("nodegrouplist --json") == {"groups": ["everything", "rack1"]}
     assert asked("nodeattrib --json n1 location.u={n1}") == {
@@ -249,8 +249,8 @@ def test_json_holds_the_same_facts(clean, mgt1):
                "location.rack": {"value": "7", "inheritedfrom": "rack1"}}}}
     assert asked("nodegroupattrib --json rack1") == {"groups": {
         "rack1": {"location.rack": {"value": "7"}, "nodes": ["n1", "n2"]}}}
-    assert asked("noderename --json n1 m1") == {"renamed": {"n1": "m1"}}
-    assert asked("noderemove --json m1,n2") == {"deleted": ["m1", "n2"]}
+    assert asked("noderename --json n1 m1") == {"renamed": {"n1": "m1"}, "changed": True}
+    assert asked("noderemove --json m1,n2") == {"deleted": ["m1", "n2"], "changed": True}
 
 
 def test_a_pattern_finds_names_that_only_some_nodes_have(clean, mgt1):

@@ -187,4 +187,4 @@ def test_a_blank_reason_is_none(world):
     order = json.loads(world.etcd.get(world.key("pause")).value)
     assert not order.get("reason"), order
     answer = mgt1.collective("resume", "--json")
-    assert (answer.rc, json.loads(answer.out)) == (0, {"status": "Automatic moves are resumed"})
+    assert (answer.rc, json.loads(answer.out)) == (0, {"status": "Automatic moves are resumed", "changed": True})

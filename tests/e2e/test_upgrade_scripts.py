@@ -53,7 +53,7 @@ nodeattrib n1 console.method=telnet
 nodeattrib n1 bmc=10.0.0.1
 nodeattrib n1 bmc
 nodeattrib n1 secret.ipmikg=abc
-nodeattrib n1 secret.ipmikg=abc --json
+nodeattrib n1 secret.ipmikg=abcd --json
 nodeattrib n1 groups=rack1
 nodeattrib n1 groups,=compute
 nodeattrib n1 groups^=rack1
@@ -199,7 +199,8 @@ class Version:
             answer = got.rc, got.out, got.err
         else:
             answer = run_command(program, *args, socket=self.agent.socket, command=self.agent.command)
-        return answer[0], plain(self.agent, answer[1]), plain(self.agent, answer[2])
+        out = re.sub(r',"changed":(true|false)', "", answer[1])  # an addition
+        return answer[0], plain(self.agent, out), plain(self.agent, answer[2])
 
     def request(self, request):
         with self.agent.session(timeout=20) as session:

@@ -1,5 +1,6 @@
 #include "config.h"
 #include "base/log.h"
+#include "base/log_level.h"
 
 #include <errno.h>
 #include <stdarg.h>
@@ -71,13 +72,24 @@ int log_set_level(const char *module, const char *level)
 	return 0;
 }
 
-static bool log_passes(enum log_level level, const char *module)
+static enum log_level log_level_of(const char *module)
 {
 	for (size_t i = 0; i < logger.n_modules; i++) {
 		if (text_eq(logger.modules[i].name, module))
-			return level <= logger.modules[i].level;
+			return logger.modules[i].level;
 	}
-	return level <= logger.level;
+	return logger.level;
+}
+
+bool log_has_level(const char *module, const char *level)
+{
+	bool all = !module || text_eq(module, "all");
+
+	for (size_t i = 0; all && i < logger.n_modules; i++) {
+		if (logger.modules[i].level != logger.level)
+			return false;
+	}
+	return text_eq(level, level_names[all ? logger.level : log_level_of(module)]);
 }
 
 void log_line(enum log_level level, const char *module, const char *fmt, ...)
@@ -86,7 +98,7 @@ void log_line(enum log_level level, const char *module, const char *fmt, ...)
 	char text[LOG_LINE_MAX];
 	va_list ap;
 
-	if (!log_passes(level, module) && !text_eq(module, LOG_AUDIT))
+	if (level > log_level_of(module) && !text_eq(module, LOG_AUDIT))
 		return;
 	va_start(ap, fmt);
 	vsnprintf(text, sizeof(text), fmt, ap);

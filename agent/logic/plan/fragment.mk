@@ -8,6 +8,7 @@ agent_libagent_a_SOURCES += \
 	%D%/plan_apikey.c %D%/plan_apikey.h \
 	%D%/plan_change.c \
 	%D%/plan_claim.c \
+	%D%/plan_effect.c %D%/plan_effect.h \
 	%D%/plan_node_delete.c \
 	%D%/plan_group.c \
 	%D%/plan_group_delete.c \

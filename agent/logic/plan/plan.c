@@ -36,6 +36,7 @@ void plan_free(struct plan *plan)
 		return;
 	for (size_t i = 0; i < plan->n_jobs; i++) {
 		plan_names_done(&plan->jobs[i].warnings);
+		plan_names_done(&plan->jobs[i].written);
 		free(plan->jobs[i].object);
 		free(plan->jobs[i].to);
 	}
@@ -159,7 +160,7 @@ static int plan_make_unit(
 
 	unit->job = (size_t)(job - plan->jobs);
 	unit->view.object = job->object;
-	job->more = false;
+	job->more = job->creates = false;
 	plan_names_done(&job->warnings);
 	rc = plan->kind->work(plan, db, job, unit, err);
 	if (rc == WORK_UNIT)
@@ -205,6 +206,9 @@ enum plan_step plan_next(struct plan *plan, const struct db *db, struct plan_uni
 					   : LOOKS_MAX / (1 + (unsigned)plan->n_requests / 4);
 	struct job *job;
 
+	/* decrypting a secret takes much longer than comparing a value */
+	if (plan->same_secret)
+		looks = 1 + looks / 64;
 	for (unsigned looked = 0;;) {
 		if (plan->ended)
 			return plan->in_flight ? PLAN_WAIT : PLAN_DONE;
@@ -245,6 +249,8 @@ void plan_applied(struct plan *plan, struct plan_unit *view, int64_t revision)
 	struct job *job = plan_take_back(plan, view, &unit);
 
 	plan->revision = MAX(plan->revision, revision);
+	if (plan->tracks)
+		plan_note_written(plan, job, view);
 	if (unit->fails)
 		plan_fail(plan, job, unit->fails);
 	else if (job->more && plan->ended)

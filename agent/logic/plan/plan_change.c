@@ -292,8 +292,11 @@ int plan_request_value(struct plan_request *request, const char *name,
 	return 0;
 }
 
-bool plan_value_same(const struct plan_value *value, const struct db_value *own)
+bool plan_value_same(const struct plan *plan, const char *key, const struct plan_value *value,
+	const struct db_value *own)
 {
+	if (value->protection == PLAN_SEAL && plan->same_secret)
+		return plan->same_secret(key, own, value->raw, value->len, plan->same_secret_arg);
 	if (own->kind == DB_PLAIN)
 		return value->plain && value->plain_len == own->len &&
 		       memcmp(value->plain, own->text, own->len) == 0;

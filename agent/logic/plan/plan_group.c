@@ -103,7 +103,7 @@ static int plan_group_set_one(struct plan *plan, const struct db *db, uint32_t g
 	there = db_raw(db, key, &revision);
 	if (value->clear ? !there
 			 : there && db_group_own(db, group, request->name, &own) &&
-				   plan_value_same(value, &own))
+				   plan_value_same(plan, key, value, &own))
 		return 0;
 	unit_compare(unit, PLAN_MOD, key, revision);
 	if (value->clear)
@@ -171,6 +171,7 @@ static int plan_group_work(
 				plan->group);
 		return plan_group_set(plan, db, job, group, unit, err);
 	}
+	job->creates = plan->create;
 	if (plan->create)
 		return plan_group_create(plan, db, unit, err);
 	return err_set(err, -EINVAL, "%s group does not exist", plan->group);

@@ -132,7 +132,8 @@ static int plan_node_set_one(struct node_change *s, const char *name)
 	rc = plan_node_check_lock(s, name);
 	if (rc < 0)
 		return rc;
-	if (there && db_node_own(s->db, s->node, name, &own) && plan_value_same(value, &own))
+	if (there && db_node_own(s->db, s->node, name, &own) &&
+		plan_value_same(s->plan, key, value, &own))
 		return 0;
 	if (s->request->how == PLAN_UNSET && db_node_value(s->db, s->node, name, &own))
 		return 0;
@@ -217,6 +218,7 @@ static int plan_node_create(struct node_change *s)
 	char number[32];
 	int rc;
 
+	s->job->creates = true;
 	plan_compare_none(s->db, unit_key(s->unit, KEY_NODES, name, ""), s->unit);
 	s->unit->view.compares[0].dense = plan_node_is_dense(plan, s->job);
 	rc = plan_node_groups(s->db, name, plan_find_request(plan, "groups"), s->unit, s->err);

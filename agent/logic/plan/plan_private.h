@@ -13,6 +13,7 @@
 
 #include "noderange/noderange.h"
 #include "plan/plan.h"
+#include "plan/plan_effect.h"
 
 /* The text in a group's `noderange` key while the group is being given a noderange
  * (plan_group.c). */
@@ -73,7 +74,8 @@ int plan_request_value(struct plan_request *request, const char *name,
 /* False: the request is a pattern, or changes `groups`, `nodes` or `noderange`. */
 bool plan_request_has_value(const struct plan_request *request);
 /* True when the object already has this value. */
-bool plan_value_same(const struct plan_value *value, const struct db_value *own);
+bool plan_value_same(const struct plan *plan, const char *key, const struct plan_value *value,
+	const struct db_value *own);
 
 /* ---- units ---- */
 
@@ -128,14 +130,15 @@ struct job {
 	int64_t number;	    /* index of its new number (id.index); -1: needs none */
 	int64_t not_before; /* try again only when the database has this revision */
 	size_t next_retry;  /* in the queue of struct plan */
-	struct plan_names warnings;
-	uint8_t state;	    /* enum job_state */
+	struct plan_names warnings, written; /* written: see plan_track() */
+	uint8_t state;			     /* enum job_state */
 	uint8_t membership; /* enum membership_change: of the node in plan->group */
 	uint8_t stage;
-	bool more;   /* the job needs another unit when the database has the present one */
-	bool group;  /* the object is a group */
-	bool step;   /* part of a change of a group; not reported by itself */
-	bool strict; /* it is an error if somebody else has made the membership change already */
+	bool more;    /* the job needs another unit when the database has the present one */
+	bool group;   /* the object is a group */
+	bool creates; /* its latest unit creates the object */
+	bool step;    /* part of a change of a group; not reported by itself */
+	bool strict;  /* it is an error if somebody else has made the membership change already */
 };
 
 /* Results of plan_kind.work, besides negative errors: the unit is filled, or there is nothing to
@@ -211,7 +214,13 @@ struct plan {
 	void (*release_history)(struct history_entry *entry);
 	struct plan_names notes;
 	bool deferrable;
+	bool tracks; /* plan_track() */
+	plan_same_secret_fn *same_secret;
+	void *same_secret_arg;
 };
+
+/* Notes the attributes that an applied unit has written. */
+void plan_note_written(struct plan *plan, struct job *job, const struct plan_unit *unit);
 
 struct plan *plan_alloc(const struct plan_kind *kind);
 /* Functions that make a plan in pieces begin with plan_resume(), which returns the incomplete plan

@@ -5,6 +5,8 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/buf.h"
+#include "base/file.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/num.h"
@@ -32,11 +34,13 @@
 #define LOOK_TIMEOUT (10 * USEC_PER_SEC)
 #define PROBE_PAUSE  USEC_PER_SEC
 #define LOOK_PAUSE   (300 * USEC_PER_MSEC)
+/* In the state folder: the digests of the token and of the server of the last join, one a line. */
+#define JOINED_FILE "joined"
 
 /* The files that the worker installs. It has its own copies of all texts, because it may outlive
  * the joiner. */
 struct installation {
-	char *config_dir, *certificate, *bundle, *key, *backup;
+	char *config_dir, *certificate, *bundle, *key, *backup, *joined_path, *joined;
 	char name[NAME_MAX_LEN + 1];
 	char stamp[NUM_STAMP_MAX];
 };
@@ -133,6 +137,25 @@ static const struct identity *joiner_identity(const struct joiner *j)
 	return j->fresh.key ? &j->fresh : j->config.identity;
 }
 
+/* Returns a line of JOINED_FILE, which matches only as long as the server is in that collective. The caller frees it. */
+static char *joiner_digest(const struct bundle *bundle, const char *text)
+{
+	CLEANUP(secret_freep) char *both = xasprintf("%s %s", bundle->id, text);
+	char digest[KDF_SHA256_LEN + 1];
+
+	return kdf_sha256_hex(both, strlen(both), digest, NULL) < 0 ? NULL
+								    : xasprintf("%s\n", digest);
+}
+
+bool joiner_has_used(const struct conf *conf, const struct identity *identity, const char *text)
+{
+	CLEANUP(freep) char *path = file_join(conf->paths.state_dir, JOINED_FILE);
+	CLEANUP(freep) char *line = joiner_digest(identity->bundle, text);
+	CLEANUP(buf_done) struct buf b = BUF_INIT(4 * KDF_SHA256_LEN);
+
+	return line && file_read(path, &b, NULL) == 0 && strstr(buf_cstr(&b), line);
+}
+
 static int run_installation(void *data, struct err *err)
 {
 	struct installation *in = data;
@@ -140,8 +163,12 @@ static int run_installation(void *data, struct err *err)
 		.name = in->name,
 		.bundle = in->bundle,
 		.key = in->key};
+	int rc = install_commit(in->config_dir, &install, in->stamp, &in->backup, err);
 
-	return install_commit(in->config_dir, &install, in->stamp, &in->backup, err);
+	/* without this file a repeated join only takes longer */
+	if (rc == 0 && in->joined)
+		(void)!file_replace(in->joined_path, in->joined, strlen(in->joined), 0600, NULL);
+	return rc;
 }
 
 static void drop_installation(void *data)
@@ -153,6 +180,8 @@ static void drop_installation(void *data)
 	secret_free(in->bundle);
 	secret_free(in->key);
 	free(in->backup);
+	free(in->joined_path);
+	free(in->joined);
 	free(in);
 }
 
@@ -166,6 +195,8 @@ static void joiner_on_installed(int rc, const char *why, void *arg)
 
 static void joiner_put_in_place(struct joiner *j)
 {
+	CLEANUP(freep) char *token = joiner_digest(j->bundle, j->token);
+	CLEANUP(freep) char *server = joiner_digest(j->bundle, j->server);
 	struct installation *in = xcalloc(1, sizeof(*in));
 	struct err err = {""};
 	int rc = j->fresh.key ? privkey_pem(j->fresh.key, &in->key, &err) : 0;
@@ -177,6 +208,8 @@ static void joiner_put_in_place(struct joiner *j)
 	}
 	num_format_stamp(clock_wall(), in->stamp);
 	in->config_dir = xstrdup(j->config.conf->paths.config_dir);
+	in->joined_path = file_join(j->config.conf->paths.state_dir, JOINED_FILE);
+	in->joined = token && server ? xasprintf("%s%s", token, server) : NULL;
 	in->certificate = TAKE(j->certificate);
 	in->bundle = TAKE(j->bundle_text);
 	memcpy(in->name, j->name, sizeof(in->name));
@@ -437,20 +470,20 @@ static void joiner_on_enrolled(const struct enroll_result *result, void *arg)
 		joiner_finish(j, rc, err.text, NULL);
 }
 
-static int joiner_check_token(struct joiner *j, struct err *err)
+int joiner_check_token(
+	const struct conf *conf, const char *text, char ret_name[NAME_MAX_LEN + 1], struct err *err)
 {
-	const char *configured = j->config.conf->member.name;
+	const char *configured = conf->member.name;
 	struct token token;
-	int rc = token_parse(j->token, &token, err);
+	int rc = token_parse(text, &token, err);
 
 	if (rc == 0) {
-		memcpy(j->name, token.name, sizeof(j->name));
-		memcpy(j->fresh.name, token.name, sizeof(j->fresh.name));
-		if (configured && !text_eq(configured, j->name))
+		memcpy(ret_name, token.name, sizeof(token.name));
+		if (configured && !text_eq(configured, ret_name))
 			rc = err_set(err, -EINVAL,
 				"the invitation is for %s, but collective.conf says member.name = "
 				"\"%s\": ask for an invitation of that name, or change member.name",
-				j->name, configured);
+				ret_name, configured);
 	}
 	token_wipe(&token);
 	return rc;
@@ -552,7 +585,8 @@ int joiner_new(struct joiner **ret, const struct joiner_config *config, joiner_d
 	j->done = done;
 	j->arg = arg;
 	address_list_init(&j->addresses, config->conf->member.address, NULL, 0);
-	rc = joiner_check_token(j, err);
+	rc = joiner_check_token(config->conf, j->token, j->name, err);
+	memcpy(j->fresh.name, j->name, sizeof(j->fresh.name));
 	if (rc == 0)
 		rc = identity_load_key(
 			&j->fresh, config->conf->paths.config_dir, INSTALL_NEW_KEY, err);

@@ -19,6 +19,7 @@
 #include <stdbool.h>
 
 #include "base/err.h"
+#include "base/name.h"
 
 struct conf;
 struct http;
@@ -52,7 +53,14 @@ struct joiner_result {
 };
 typedef void joiner_done_fn(const struct joiner_result *result, void *arg);
 
-/* Fails at once when the token is malformed or names another server than member.name. Otherwise
+/* Returns the name that the token is for. Fails if it is malformed or names another server than member.name. */
+int joiner_check_token(const struct conf *conf, const char *text, char ret_name[NAME_MAX_LEN + 1],
+	struct err *err) MUST_CHECK;
+/* True: text is the token or the server with which this server has joined its present collective. False also if that
+ * is not known, because the state folder was removed, or the join was one of release 0.3.0. */
+bool joiner_has_used(const struct conf *conf, const struct identity *identity, const char *text);
+
+/* Fails at once as joiner_check_token() does. Otherwise
  * done is called once, from the loop. With rc 0 the files are installed, and the caller must load
  * the identity again. */
 int joiner_new(struct joiner **ret, const struct joiner_config *config, joiner_done_fn *done,

@@ -95,6 +95,10 @@ struct resource_request {
 	size_t n_changed;
 	char **new_names; /* of renamed nodes or groups, parallel to names; NULL: nothing is renamed */
 	json **warnings; /* parallel to names; NULL: none are answered */
+	struct resource_effect {
+		json *attributes; /* that were written; NULL: nothing was */
+		bool created;
+	} * effects; /* parallel to names; NULL: the client has not asked for an exact answer */
 };
 
 /* ---- ending a request: both free it ---- */

@@ -16,6 +16,7 @@
 #include "base/text.h"
 #include "io/loop.h"
 #include "model/db.h"
+#include "plan/plan_effect.h"
 
 /* For up to so many nodes the answer has the whole listing, for more only what was changed. So has that to
  * a node's report, which the bridge does not read. */
@@ -33,6 +34,9 @@ void resource_write_free(struct resource_request *request)
 	for (size_t i = 0; request->warnings && i < request->n_names; i++)
 		json_free(request->warnings[i]);
 	free(request->warnings);
+	for (size_t i = 0; request->effects && i < request->n_names; i++)
+		json_free(request->effects[i].attributes);
+	free(request->effects);
 }
 
 /* ---- the outcome, which is copied because the plan is freed before the answer is sent ---- */
@@ -56,6 +60,30 @@ static void write_copy_notes(struct resource_request *request, const struct plan
 	if (!request->warnings[0])
 		request->warnings[0] = json_new_array();
 	write_add_texts(request->warnings[0], notes, n_notes);
+}
+
+static bool write_is_exact(const struct resource_request *request)
+{
+	bool exact;
+
+	return json_bool(api_request_message(request->req), "exact", &exact, NULL) == 0 && exact;
+}
+
+/* Announces an exact answer, so that the client can distinguish it from that of an agent which ignores the flag. */
+static void write_copy_effects(struct resource_request *request, const struct plan *plan, size_t n)
+{
+	json *frame = json_new_object();
+	struct plan_effect effect;
+
+	request->effects = xcalloc(n + 1, sizeof(*request->effects));
+	for (size_t i = 0, at = 0; i < n && plan_next_effect(plan, &at, &effect); i++) {
+		request->effects[i].created = effect.created;
+		if (effect.changed)
+			request->effects[i].attributes =
+				json_new_texts(effect.attributes, effect.n);
+	}
+	json_set_bool(frame, "exact", true);
+	resource_reply(request, frame);
 }
 
 /* ---- answers about one node or group ---- */
@@ -186,6 +214,27 @@ static const struct change_kind {
 	[RESOURCE_RENAME_GROUP] = {answer_group_renamed, false, "rename", NO_NEW_NAME},
 };
 
+/* The answer for one node or group, without what the request has found as it should be. */
+static void answer_exact(struct resource_request *request, const struct db *db, const char *name)
+{
+	const struct resource_effect *effect = &request->effects[request->at];
+	resource_emit_fn *answer = kinds[request->change].answer;
+	const json *it;
+
+	if (answer == answer_changed) {
+		reply_warnings(request, name);
+		json_foreach(it, effect->attributes)
+			resource_emit_attribute(request, db, name, json_text(it));
+	} else if (answer == answer_created ? effect->created : effect->attributes != NULL) {
+		answer(request, db, name);
+	} else {
+		json *value = json_new_object();
+
+		json_set_str(value, effect->attributes ? "updated" : "unchanged", name);
+		reply_report(request, value);
+	}
+}
+
 /* argument: the text of change_kind.argument. */
 static int write_make_plan(const struct resource_request *request, const struct db *db,
 	const char *argument, const struct resource_changes *changes, struct plan **ret,
@@ -288,7 +337,10 @@ static void write_on_written(int rc, const char *why, struct plan *plan, void *a
 		}
 	}
 	write_copy_notes(request, plan, n);
-	resource_stream(request, names, n, kinds[request->change].answer);
+	if (write_is_exact(request))
+		write_copy_effects(request, plan, n);
+	resource_stream(
+		request, names, n, request->effects ? answer_exact : kinds[request->change].answer);
 }
 
 static bool write_parse(struct resource_request *request, struct resource_changes *changes)
@@ -373,6 +425,8 @@ void resource_change(struct resource_request *request)
 	if (rc == 0 &&
 		audit_is_report(api_request_peer(request->req), api_request_message(request->req)))
 		plan_set_deferrable(plan);
+	if (rc == 0 && write_is_exact(request))
+		plan_track(plan);
 	if (rc == -EAGAIN)
 		resource_again(request);
 	else if (rc < 0)

@@ -90,6 +90,7 @@ struct command {
 	void *work;
 	void (*work_done)(void *work);
 	bool outdated;	       /* command_order(): nothing was written, because etcd had changed */
+	bool if_needed;	       /* it is no error if the result is there already */
 	bool writes;	       /* command_when_writable() */
 	bool waited;	       /* see command_awaits_current() */
 	bool endless;	       /* it waits for others, so it is ended when the agent stops */
@@ -126,6 +127,8 @@ void command_when_written(struct command *cmd, command_step_fn *go);
 /* These end the command and free it. reply is taken. */
 void command_reply(struct command *cmd, json *reply);
 void command_status(struct command *cmd, const char *status);
+/* A status with "changed":false. Clients take any other success of a change for one that has changed something. */
+void command_unchanged(struct command *cmd, const char *status);
 void command_fail(struct command *cmd, const char *why);
 /* Evaluates the result rc and why of a change. True: it was applied, and the command continues. False: the command
  * has failed with why. If the outcome is not known (-EINPROGRESS), the error says so and names a command that shows

@@ -120,6 +120,8 @@ static void drain_finish(struct drain *d, const char *status, int64_t moved, int
 	json_set_str(end, "status", known ? known : status);
 	json_set_number(end, "moved", moved);
 	json_set_number(end, "stay", stay);
+	if (d->before)
+		json_set_bool(end, "changed", false);
 	if (d->stop)
 		json_set_bool(end, "can_stop", true);
 	else
@@ -379,6 +381,11 @@ static void drain_on_decided(struct command *cmd, json *answer)
 	drain_give_order(d);
 }
 
+static bool drain_is_ordered(const struct drain *d)
+{
+	return drain_order_of(d) && (drain_order_of(d)->force || !d->force);
+}
+
 static int drain_check_allowed(const struct command *cmd, struct err *err)
 {
 	const struct command_env *env = cmd->env;
@@ -390,7 +397,7 @@ static int drain_check_allowed(const struct command *cmd, struct err *err)
 		return registry_no_quorum(err);
 	if (!m || !m->present || !m->valid)
 		return registry_unknown(err, cmd->name);
-	if (!pause)
+	if (!pause || (cmd->if_needed && drain_is_ordered(cmd->work)))
 		return 0;
 	by = order_text(pause);
 	return err_set(err, -EPERM, "automatic moves are paused%s%s (collective resume first)",
@@ -415,7 +422,7 @@ static void drain_go(struct command *cmd)
 		return;
 	}
 	cmd->ends_with_client = true;
-	if (drain_order_of(d) && (drain_order_of(d)->force || !d->force)) {
+	if (drain_is_ordered(d)) {
 		d->before = order_text(drain_order_of(d));
 		drain_ordered(cmd);
 	} else {
@@ -485,6 +492,8 @@ static void undrain_go(struct command *cmd)
 		.member = cmd->name,
 	};
 
+	/* a mistyped name must not pass for a member that is not drained */
+	cmd->if_needed &= m && m->valid;
 	command_order(cmd, &spec, undrain_ordered);
 }
 

@@ -102,11 +102,24 @@ static void invite_written(struct command *cmd)
 		invite_recorded);
 }
 
+/* An open invitation does not count: its token is not kept, so a script that has lost it needs another one. */
+static bool invite_is_needless(const struct command *cmd)
+{
+	const struct member *member = cmd->env->parts->member;
+	const struct roster_member *m = roster_find(member_roster(member), cmd->name);
+	const struct invite *invite = cmd->state;
+
+	return member_quorum(member) && m && m->valid && m->voting != invite->nonvoting;
+}
+
 static void invite_finish(struct command *cmd)
 {
+	CLEANUP(freep) char *status = xasprintf("%s is a member already", cmd->name);
 	struct err err = {""};
 
-	if (invite_add(cmd, &err) < 0)
+	if (cmd->if_needed && invite_is_needless(cmd))
+		command_unchanged(cmd, status);
+	else if (invite_add(cmd, &err) < 0)
 		command_fail(cmd, err.text);
 	else
 		command_when_written(cmd, invite_written);
@@ -161,7 +174,7 @@ static int invite_parse(
 	int rc;
 
 	rc = invite_parse_name(message, ret->name, err);
-	if (rc == 0 && text_eq(ret->name, env->rt->identity->name))
+	if (rc == 0 && !ret->if_needed && text_eq(ret->name, env->rt->identity->name))
 		rc = err_set(err, -EINVAL, "%s is this server's own name", ret->name);
 	if (rc == 0)
 		rc = json_str_or(message, "role", NULL, &role, err);
@@ -201,6 +214,8 @@ void command_invite(struct command *cmd, const json *message)
 	if (invite_parse(cmd->env, message, cmd, &err) < 0 ||
 		invite_check_address(cmd->env->rt, &err) < 0)
 		command_fail(cmd, err.text);
+	else if (text_eq(cmd->name, cmd->env->rt->identity->name))
+		command_unchanged(cmd, "This server needs no invitation from itself");
 	else if (cmd->env->parts->member)
 		command_when_registered(cmd, invite_begin);
 	else

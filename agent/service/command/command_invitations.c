@@ -62,6 +62,10 @@ void command_revoke(struct command *cmd, const json *message)
 		return;
 	rc = invitations_revoke(join_listener_invitations(cmd->env->parts->join_listener), name,
 		clock_wall(), &err);
+	if (cmd->if_needed && rc == -ENOENT) {
+		command_unchanged(cmd, err.text);
+		return;
+	}
 	if (rc < 0 && rc != -EALREADY) {
 		command_fail(cmd, err.text);
 		return;

@@ -8,6 +8,7 @@
 #include <errno.h>
 #include <stdio.h>
 #include <string.h>
+#include <strings.h>
 #include <unistd.h>
 
 #include "command/env.h"
@@ -34,6 +35,7 @@
 #define SILENT_WAIT  (2 * USEC_PER_SEC) /* a longer one is reported */
 
 struct join {
+	const char *server, *token; /* of the message; token NULL: if_needed, and none was given */
 	struct installed *etcd; /* the etcd that is installed on this server; NULL: not needed */
 	bool made_certificate;
 	bool claimed;		   /* the other voters may count this server as leaving */
@@ -238,22 +240,20 @@ static void join_begin(struct command *cmd)
 		.worker = env->rt->worker,
 		.conf = env->rt->conf,
 		.identity = env->rt->identity,
+		.server = join_of(cmd)->server,
+		.token = join_of(cmd)->token,
 		.etcd_version = join_of(cmd)->etcd ? installed_version(join_of(cmd)->etcd) : "",
 		.active = env->parts->member && member_active(env->parts->member),
 		.waits = join_waits,
 		.installing = join_on_installing,
 	};
 	struct joiner *joiner = NULL;
-	const json *message = TAKE(cmd->message);
 	struct err err = {""};
 	int rc = 0;
 
+	cmd->message = NULL;
 	if (commands_busy(cmd->commands))
 		rc = err_set(&err, -EBUSY, COMMANDS_BUSY);
-	if (rc == 0)
-		rc = json_str(message, "server", &config.server, &err);
-	if (rc == 0)
-		rc = json_str(message, "invitation", &config.token, &err);
 	if (rc == 0)
 		rc = joiner_new(&joiner, &config, join_on_joined, cmd, &err);
 	if (rc < 0)
@@ -401,12 +401,82 @@ static void join_waits_to_leave(struct command *cmd)
 	join_waits(what, cmd);
 }
 
+/* ---- a join that was done before ---- */
+
+static bool join_is_host_of(const char *longer, const char *name)
+{
+	return strncasecmp(longer, name, strlen(name)) == 0 && longer[strlen(name)] == '.';
+}
+
+/* True: the server is a member that passes the filter. A token may be for a collective in another domain that has the
+ * same host names, so with one the name has to be exact. */
+static bool join_knows_server(const struct command *cmd, unsigned filter)
+{
+	const struct roster_member *all[ROSTER_MAX];
+	unsigned n =
+		roster_list(member_roster(cmd->env->parts->member), filter, NULL, all, ROSTER_MAX);
+	CLEANUP(freep) char *host = NULL;
+	int port = 0;
+
+	if (text_host_port(join_of(cmd)->server, &host, &port) < 0)
+		return false;
+	for (unsigned i = 0; i < MIN(n, ROSTER_MAX); i++) {
+		const struct roster_member *m = all[i];
+
+		if (port && port != (m->active.port ? m->active.port : m->port))
+			continue;
+		if (text_eq(host, m->address) || text_eq(host, m->active.value) ||
+			strcasecmp(host, m->name) == 0)
+			return true;
+		if (!join_of(cmd)->token &&
+			(join_is_host_of(host, m->name) || join_is_host_of(m->name, host)))
+			return true;
+	}
+	return false;
+}
+
+/* A member may redeem a new token of its own collective, for another role or key: only if_needed rules that out. */
+static bool join_is_done(const struct command *cmd)
+{
+	const struct runtime *rt = cmd->env->rt;
+	const struct member *member = cmd->env->parts->member;
+	const struct join *join = join_of(cmd);
+
+	if (!member || rt->identity->bundle->alone || member_removed(member) ||
+		member_refused(member))
+		return false;
+	if (!join->token)
+		return join_knows_server(cmd, 0) ||
+		       joiner_has_used(rt->conf, rt->identity, join->server);
+	if (joiner_has_used(rt->conf, rt->identity, join->token))
+		return !member_held(member);
+	/* without quorum, the server may have been reinstalled and have founded another collective */
+	return cmd->if_needed && text_eq(cmd->name, member_name(member)) && member_quorum(member) &&
+	       join_knows_server(cmd, ROSTER_ACTIVE);
+}
+
 static void join_free(struct command *cmd, bool late)
 {
 	/* the copy of a running member leaves nothing: the original stays */
 	bool leaves = cmd->env->parts->member && !member_refused(cmd->env->parts->member);
+	char shown[TEXT_PRINTABLE_MAX];
 	struct err err = {""};
 
+	if (join_is_done(cmd)) {
+		/* it may have been deleted while the agent was stopped */
+		if (late || !member_starting(cmd->env->parts->member))
+			command_unchanged(cmd, "Success");
+		return;
+	}
+	if (!join_of(cmd)->token) {
+		err_set(&err, 0,
+			"no invitation was given, and this server is not known to be in the "
+			"collective of %s (there, collective invite %s prints one)",
+			text_printable(join_of(cmd)->server, strlen(join_of(cmd)->server), shown),
+			cmd->env->rt->identity->name);
+		join_failed(cmd, err.text);
+		return;
+	}
 	if (leaves && !late && leaving_takes_time(cmd->env, join_waited(cmd))) {
 		join_waits_to_leave(cmd);
 		return;
@@ -421,9 +491,20 @@ static void join_free(struct command *cmd, bool late)
 
 void command_join(struct command *cmd, const json *message)
 {
+	struct join *join = cmd->state = xcalloc(1, sizeof(*join));
+	struct err err = {""};
 	bool progress = false;
+	int rc = json_str(message, "server", &join->server, &err);
 
-	cmd->state = xcalloc(1, sizeof(struct join));
+	if (rc == 0)
+		rc = cmd->if_needed ? json_str_or(message, "invitation", NULL, &join->token, &err)
+				    : json_str(message, "invitation", &join->token, &err);
+	if (rc == 0 && join->token)
+		rc = joiner_check_token(cmd->env->rt->conf, join->token, cmd->name, &err);
+	if (rc < 0) {
+		join_failed(cmd, err.text);
+		return;
+	}
 	if (json_bool_or(message, "progress", false, &progress, NULL) == 0 && progress)
 		join_of(cmd)->report =
 			loop_timer_new(cmd->env->rt->loop, "join", join_on_report, cmd);

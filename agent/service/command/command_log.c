@@ -9,6 +9,7 @@
 
 #include "base/buf.h"
 #include "base/log.h"
+#include "base/log_level.h"
 #include "base/mem.h"
 #include "base/text.h"
 
@@ -40,13 +41,14 @@ static int check_module(const char *module, struct err *err)
 	return -ENOENT;
 }
 
-static int set_level(const char *module, const char *level, struct err *err)
+static int set_level(const char *module, const char *level, bool *ret_same, struct err *err)
 {
 	char shown[TEXT_PRINTABLE_MAX];
 	int rc = check_module(module, err);
 
 	if (rc < 0)
 		return rc;
+	*ret_same = log_has_level(module, level);
 	rc = log_set_level(module, level);
 	if (rc == -EINVAL)
 		return err_set(err, rc, "'%s' is not a level (error, warning, info or debug)",
@@ -61,14 +63,18 @@ void command_log(struct command *cmd, const json *message)
 	CLEANUP(freep) char *status = NULL;
 	const char *module;
 	const char *level;
+	bool same = false;
 	struct err err = {""};
 
 	if (json_str(message, "level", &level, &err) < 0 ||
 		json_str_or(message, "module", NULL, &module, &err) < 0 ||
-		set_level(module, level, &err) < 0) {
+		set_level(module, level, &same, &err) < 0) {
 		command_fail(cmd, err.text);
 		return;
 	}
 	status = xasprintf("Log level of %s is %s", module ? module : "all modules", level);
-	command_status(cmd, status);
+	if (same)
+		command_unchanged(cmd, status);
+	else
+		command_status(cmd, status);
 }

@@ -154,6 +154,10 @@ static void delete_on_deleted(int rc, const char *why, int64_t revision, void *a
 	json *reply;
 
 	cmd->held = NULL;
+	if (cmd->if_needed && rc == -ENOENT) {
+		command_unchanged(cmd, why);
+		return;
+	}
 	if (!command_applied(cmd, rc, why, what, "collective show"))
 		return;
 	log_info("registry", "%s was deleted by command (revision %lld)", cmd->name,

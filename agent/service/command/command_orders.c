@@ -131,6 +131,10 @@ static void orders_on_changed(int rc, const char *why, int64_t revision, void *a
 	struct command *cmd = arg;
 
 	cmd->held = NULL;
+	if (cmd->if_needed && (rc == -EEXIST || rc == -ENOENT)) {
+		command_unchanged(cmd, why);
+		return;
+	}
 	cmd->outdated = rc == -ESTALE;
 	if (!cmd->outdated && !command_applied(cmd, rc, why, "that was done", "collective history"))
 		return;

@@ -129,7 +129,7 @@ static void seal_end(struct seal *seal)
 			seal->sealed, PLURAL(seal->sealed));
 		command_status(seal->cmd, text);
 	} else {
-		command_status(seal->cmd, "No secret is in clear in etcd");
+		command_unchanged(seal->cmd, "No secret is in clear in etcd");
 	}
 }
 

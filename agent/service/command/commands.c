@@ -206,6 +206,14 @@ void command_status(struct command *cmd, const char *status)
 	command_reply(cmd, command_status_json(status));
 }
 
+void command_unchanged(struct command *cmd, const char *status)
+{
+	json *reply = command_status_json(status);
+
+	json_set_bool(reply, "changed", false);
+	command_reply(cmd, reply);
+}
+
 void command_fail(struct command *cmd, const char *why)
 {
 	struct api_request *req = cmd->req;
@@ -489,6 +497,8 @@ static void on_collective(
 	if (!o) {
 		err_set(&err, 0, "'%s' is not an operation of the collective",
 			text_printable(operation, strlen(operation), shown));
+		command_fail(cmd, err.text);
+	} else if (json_bool_or(message, "if_needed", false, &cmd->if_needed, &err) < 0) {
 		command_fail(cmd, err.text);
 	} else if (!(o->flags & READER) && c->env->rt->stopping) {
 		command_fail(cmd, COMMANDS_STOPPING);

@@ -6,6 +6,8 @@
 #include <stdio.h>
 #include <string.h>
 
+#include <openssl/crypto.h>
+
 #include "accounts/accounts_change.h"
 #include "member/founder.h"
 #include "base/list.h"
@@ -21,6 +23,8 @@
 #include "model/db.h"
 #include "model/keys.h"
 #include "plan/plan.h"
+#include "plan/plan_effect.h"
+#include "trust/seal.h"
 #include "write/writer.h"
 #include "identity/runtime.h"
 
@@ -324,6 +328,19 @@ static void database_check_members(const struct database *d, struct plan *plan)
 		plan_check_members(plan, db, names, n);
 }
 
+static bool database_same_secret(
+	const char *key, const struct db_value *stored, const char *value, size_t len, void *arg)
+{
+	const struct database *d = arg;
+	CLEANUP(secret_freep) char *clear = NULL;
+	size_t n;
+
+	return d->identity &&
+	       seal_open(d->identity->bundle, key, stored->text, stored->len, &clear, &n, NULL) ==
+		       0 &&
+	       n == len && CRYPTO_memcmp(clear, value, len) == 0;
+}
+
 static struct api_write *database_write(
 	struct plan *plan, api_written_fn *done, void *done_arg, void *arg)
 {
@@ -335,6 +352,7 @@ static struct api_write *database_write(
 	list_add_tail(&d->writes, &write->link);
 	if (d->writer) {
 		database_check_members(d, plan);
+		plan_compare_secrets(plan, database_same_secret, d);
 		write->job = writer_submit(d->writer, plan, database_on_written, write);
 	} else {
 		write->plan = plan;

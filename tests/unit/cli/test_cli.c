@@ -519,6 +519,25 @@ START_TEST(show_as_json_is_complete)
 }
 END_TEST
 
+static bool has_option(const struct verb *verb, const char *name)
+{
+	for (size_t i = 0; i < VERB_OPTIONS_MAX; i++)
+		if (verb->options[i].name && strcmp(verb->options[i].name, name) == 0)
+			return true;
+	return false;
+}
+
+START_TEST(every_command_has_json_unless_it_runs_another_program)
+{
+	const struct verb *const tables[] = {verbs, programs};
+
+	for (size_t i = 0; i < ARRAY_SIZE(tables); i++)
+		for (const struct verb *v = tables[i]; v->name; v++)
+			ck_assert_msg(
+				has_option(v, "json") != (v->runs || v->passes), "%s", v->name);
+}
+END_TEST
+
 static Suite *suite(void)
 {
 	Suite *s = suite_create("cli");
@@ -529,6 +548,7 @@ static Suite *suite(void)
 	tcase_add_loop_test(t, wrong_arguments_are_named, 0, ARRAY_SIZE(bad_lines));
 	tcase_add_loop_test(t, an_invitation_does_not_stay_in_argv, 0, ARRAY_SIZE(secret_lines));
 	tcase_add_test(t, a_dash_is_an_argument);
+	tcase_add_test(t, every_command_has_json_unless_it_runs_another_program);
 	tcase_add_test(t, the_nearest_verb_is_the_hint);
 	tcase_add_loop_test(t, the_program_answers_without_an_agent, 0, ARRAY_SIZE(runs));
 	tcase_add_test(t, the_manual_lists_the_verbs_of_the_table);

@@ -135,7 +135,7 @@ static const struct {
 	{"drain mgt2 --force --no-wait --json",
 		ASK("drain", ",\"member\":\"mgt2\",\"force\":true,\"wait\":false"),
 		SAY("{\"end\":{\"status\":\"s\",\"moved\":0}}"), CLI_OK,
-		"{\"status\":\"s\",\"moved\":0}\n", ""},
+		"{\"status\":\"s\",\"moved\":0,\"changed\":true}\n", ""},
 	{"drain mgt2", ASK("drain", ",\"member\":\"mgt2\",\"force\":false,\"wait\":true"),
 		LINE("{\"progress\":{\"left\":40,\"all\":63}}") REFUSED("nothing moves"),
 		CLI_FAILED, "", "nothing moves\n"},
@@ -146,7 +146,8 @@ static const struct {
 		SAY("{\"status\":\"mgt2 may be chosen again; nothing moves back by itself\"}"),
 		CLI_OK, "mgt2 may be chosen again; nothing moves back by itself\n", ""},
 	{"undrain mgt2 --json", ASK("undrain", ",\"member\":\"mgt2\""),
-		SAY("{\"status\":\"done\"}"), CLI_OK, "{\"status\":\"done\"}\n", ""},
+		SAY("{\"status\":\"done\"}"), CLI_OK, "{\"status\":\"done\",\"changed\":true}\n",
+		""},
 	{"undrain mgt2", ASK("undrain", ",\"member\":\"mgt2\""),
 		SAY("{\"status\":\"done\",\"paused\":{\"by\":\"mgt1\",\"actor\":\"root\",\"at\":"
 		    "1795333836.25,\"reason\":\"a\\tb\"}}"),
@@ -160,9 +161,12 @@ static const struct {
 		"", "no\n"},
 	{"pause --reason r --json", ASK("pause", ",\"reason\":\"r\""),
 		SAY("{\"status\":\"paused\",\"paused\":{\"by\":\"m\"}}"), CLI_OK,
-		"{\"paused\":{\"by\":\"m\"},\"status\":\"paused\"}\n", ""},
+		"{\"paused\":{\"by\":\"m\"},\"status\":\"paused\",\"changed\":true}\n", ""},
 	{"resume --json", ASK("resume", ""), SAY("{\"status\":\"go on\"}"), CLI_OK,
-		"{\"status\":\"go on\"}\n", ""},
+		"{\"status\":\"go on\",\"changed\":true}\n", ""},
+	{"resume --if-needed --json", ASK("resume", ",\"if_needed\":true"),
+		SAY("{\"status\":\"not paused\",\"changed\":false}"), CLI_OK,
+		"{\"status\":\"not paused\",\"changed\":false}\n", ""},
 	{"resume --json", ASK("resume", ""), SAY("{\"status\":3}"), CLI_FAILED, "",
 		"unexpected answer from collectived: 'status': expected a string, found a "
 		"number\n"},
@@ -175,7 +179,8 @@ static const struct {
 	{"rebalance --json", ASK("rebalance", ",\"dry_run\":false"),
 		LINE("{\"progress\":{\"left\":1,\"all\":1}}")
 			SAY("{\"end\":{\"status\":\"1 node moved\",\"moved\":1}}"),
-		CLI_OK, "{\"moves\":[],\"status\":\"1 node moved\",\"moved\":1}\n", ""},
+		CLI_OK, "{\"moves\":[],\"status\":\"1 node moved\",\"moved\":1,\"changed\":true}\n",
+		""},
 };
 
 START_TEST(each_verb_sends_its_request_and_prints_the_answer)

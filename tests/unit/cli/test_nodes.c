@@ -18,6 +18,10 @@
 	"{\"operation\":\"update\",\"path\":\"" path "\",\"parameters\":" parameters "}"
 #define CREATE(path, parameters)                                                                   \
 	"{\"operation\":\"create\",\"path\":\"" path "\",\"parameters\":" parameters "}"
+/* A change with --json. rest: what follows the path. */
+#define EXACT(operation, path, rest)                                                               \
+	"{\"operation\":\"" operation "\",\"path\":\"" path "\"" rest ",\"exact\":true}"
+#define WITH(parameters) ",\"parameters\":" parameters
 #define NODE(node, rest) "{\"databynode\":{\"" node "\":{" rest "}}}\n"
 #define ERROR(code, text)                                                                          \
 	"{\"errorcode\":" code ",\"error\":\"" text "\",\"detail\":\"{\\\"error\\\": "             \
@@ -201,7 +205,8 @@ static const struct talk changing[] = {
 		0, "n1: ********\nn1: secret.x: ********\n",
 		"Enter value for secret.x: Confirm value for secret.x: Values did not match.\n"
 		"Enter value for secret.x: Confirm value for secret.x: "},
-	{"nodeattrib --json n1 a=1", "", UPDATE("/noderange/n1/attributes/all", "{\"a\":\"1\"}"),
+	{"nodeattrib --json n1 a=1", "",
+		EXACT("update", "/noderange/n1/attributes/all", WITH("{\"a\":\"1\"}")),
 		{NODE("n1", "\"a\":{\"value\":\"1\"},\"b\":{\"value\":\"2\"}") DONE}, 0,
 		"{\"changed\":[{\"node\":\"n1\",\"attribute\":\"a\",\"value\":\"1\"}]}\n", ""},
 	{"nodeattrib -m 2 n1-n3 a=1", "y\n",
@@ -247,7 +252,7 @@ static const struct talk changing[] = {
 	{"nodegroupattrib -c rack1 a", "",
 		UPDATE("/nodegroups/rack1/attributes/all", "{\"a\":null}"), {DONE}, 0, "", ""},
 	{"nodegroupattrib --json rack1 a=1", "",
-		UPDATE("/nodegroups/rack1/attributes/all", "{\"a\":\"1\"}"),
+		EXACT("update", "/nodegroups/rack1/attributes/all", WITH("{\"a\":\"1\"}")),
 		{"{\"a\":{\"value\":\"1\"}}\n" DONE}, 0,
 		"{\"changed\":[{\"group\":\"rack1\",\"attribute\":\"a\",\"value\":\"1\"}]}\n", ""},
 	{"nodedefine n1-n2 groups=rack1,compute location.u={n1}", "",
@@ -255,8 +260,9 @@ static const struct talk changing[] = {
 				      "u\":\"{n1}\"}"),
 		{"{\"created\":\"n1\"}\n{\"created\":\"n2\"}\n" DONE}, 0,
 		"n1: created\nn2: created\n", ""},
-	{"nodedefine n1 --json", "", CREATE("/noderange/", "{\"name\":\"n1\"}"),
-		{"{\"created\":\"n1\"}\n" DONE}, 0, "{\"created\":[\"n1\"]}\n", ""},
+	{"nodedefine n1 --json", "", EXACT("create", "/noderange/", WITH("{\"name\":\"n1\"}")),
+		{"{\"created\":\"n1\"}\n" DONE}, 0, "{\"created\":[\"n1\"],\"changed\":true}\n",
+		""},
 	{"nodedefine n1 a=1", "", CREATE("/noderange/", "{\"name\":\"n1\",\"a\":\"1\"}"),
 		{ERROR("400", "bad") DONE}, 1, "", "bad\n"},
 	{"nodegroupdefine rack1,compute a=1", "",
@@ -273,10 +279,10 @@ static const struct talk changing[] = {
 		{"{\"deleted\":\"n1\"}\n{\"deleted\":\"n2\"}\n" DONE}, 0,
 		"n1: deleted\nn2: deleted\n", ""},
 	{"noderemove -m 1 n1-n2 --json", "y\n",
-		RETRIEVE("/noderange/n1-n2/nodes/") DELETE("/noderange/n1-n2"),
+		RETRIEVE("/noderange/n1-n2/nodes/") EXACT("delete", "/noderange/n1-n2", ""),
 		{"{\"item\":{\"href\":\"n1/\"}}\n{\"item\":{\"href\":\"n2/\"}}\n" DONE,
 			"{\"deleted\":\"n1\"}\n{\"deleted\":\"n2\"}\n" DONE},
-		0, "{\"deleted\":[\"n1\",\"n2\"]}\n",
+		0, "{\"deleted\":[\"n1\",\"n2\"],\"changed\":true}\n",
 		"Command is about to affect 2 nodes, continue (y/n)? "},
 	{"nodegroupremove a,b", "", DELETE("/nodegroups/a") DELETE("/nodegroups/b"),
 		{"{\"deleted\":\"a\"}\n" DONE, "{\"deleted\":\"b\"}\n" DONE}, 0,
@@ -287,9 +293,9 @@ static const struct talk changing[] = {
 				NODE("n2", "\"rename\":{\"value\":\"m2\"}") DONE},
 		0, "n1: m1\nn2: m2\n", ""},
 	{"noderename n1 m1 --json", "",
-		UPDATE("/noderange/n1/attributes/rename", "{\"rename\":\"m1\"}"),
+		EXACT("update", "/noderange/n1/attributes/rename", WITH("{\"rename\":\"m1\"}")),
 		{NODE("n1", "\"rename\":{\"value\":\"m1\"}") DONE}, 0,
-		"{\"renamed\":{\"n1\":\"m1\"}}\n", ""},
+		"{\"renamed\":{\"n1\":\"m1\"},\"changed\":true}\n", ""},
 	{"noderename n1 n2", "", UPDATE("/noderange/n1/attributes/rename", "{\"rename\":\"n2\"}"),
 		{ERROR("400", "conflict") DONE}, 144, "", "Error: conflict\n"},
 	{"nodegrouprename g1 g2", "",
