@@ -53,10 +53,8 @@ for name, content in files.items():
 """
 
 
-@pytest.fixture(name="server")
-def make_server(machine):
-    """A confluent of its own, which has the nodes n1 and n2 and a user, and the package beside it."""
-    machine.furnish()
+def make_follower(machine):
+    """Lets the machine's confluent follow an agent from its next start on."""
     folder = os.path.dirname(harness.__file__)
     for path in glob.glob(f"{folder}/follower*.py") + glob.glob(f"{folder}/../recorded/*.json"):
         with open(path, encoding="utf-8") as f:
@@ -68,7 +66,13 @@ def make_server(machine):
     machine.shell("chown -R confluent /etc/confluent; rm /etc/confluent/privkey.pem;"
                   "sed -i 's|^ExecStart=.*|ExecStart=/opt/confluent/bin/confluent|' "
                   "/etc/systemd/system/confluent.service; systemctl daemon-reload")
-    machine.install()
+    return machine
+
+
+@pytest.fixture(name="server")
+def make_server(machine):
+    """A confluent of its own, which has the nodes n1 and n2 and a user, and the package beside it."""
+    make_follower(machine.furnish()).install()
     return machine
 
 
