@@ -9,7 +9,7 @@ dist_doc_DATA += docs/setup.md docs/etcd.md docs/nodes.md docs/managers.md docs/
 	docs/operation.md docs/trouble.md docs/compatibility.md docs/confluent.md docs/keyspace.md docs/protocol.md \
 	docs/states.md docs/decisions.md docs/dependencies.md docs/faults.md docs/figures.md docs/source.md \
 	docs/architecture.md docs/findings.md docs/switching.md docs/deployment.md
-dist_doc_DATA += docs/users.md docs/monitoring.md docs/status-page.png docs/NEWS
+dist_doc_DATA += docs/automation.md docs/users.md docs/monitoring.md docs/status-page.png docs/NEWS
 
 # The agent prints the tables in docs/states.md and docs/findings.md; tests/lint/docs.sh reports outdated ones.
 .PHONY: regen-docs

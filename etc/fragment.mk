@@ -20,7 +20,7 @@ AM_INSTALLCHECK_STD_OPTIONS_EXEMPT = $(dist_hooks_SCRIPTS)
 doc_DATA = etc/collective.conf
 # `collective hardware enable` puts one of them into place.
 dist_pkgdata_DATA = etc/confluent.service.conf etc/confluent-follower.service.conf
-dist_pkgdata_DATA += etc/prometheus-alerts.yml
+dist_pkgdata_DATA += etc/prometheus-alerts.yml etc/playbook.yml
 systemdsystemunit_DATA = etc/collectived.service etc/collectived-etcd.service etc/collectived-etcd.socket \
 	etc/collectived-etcd.timer etc/collectived-guard.service etc/collectived-hook@.service \
 	etc/collectived-hook.socket etc/collectived-bridge.service

@@ -8,7 +8,7 @@ mkdir -p "$2"
 folder=$(cd "$2" && pwd)
 
 packages="systemd-sysv dbus iproute2 procps rpm sudo jq curl etcd-server etcd-client conserver-server conserver-client
-	ipmitool openipmi prometheus python3 python3-msgpack openssl tcsh man-db"
+	ipmitool openipmi prometheus python3 python3-msgpack openssl tcsh man-db openssh-server python3-apt"
 
 rm -f "$build"/collective_*.deb "$build"/collective-*.rpm "$folder"/collective*
 make -C "$build" --no-print-directory deb >"$folder/deb.log" 2>&1 || {
@@ -35,7 +35,8 @@ if [ "$(cat "$folder/root.of" 2>/dev/null)" != "$include" ]; then
 	for service in "$folder"/root/etc/systemd/system/multi-user.target.wants/*.service; do
 		[ ! -L "$service" ] || rm "$service"
 	done
-	rm -f "$folder"/root/etc/rc?.d/S??openipmi "$folder/root/etc/hostname" "$folder/root/etc/resolv.conf"
+	rm -f "$folder"/root/etc/rc?.d/S??openipmi "$folder"/root/etc/rc?.d/S??ssh \
+		"$folder/root/etc/hostname" "$folder/root/etc/resolv.conf"
 	: >"$folder/root/etc/machine-id"
 	printf '127.0.0.1 localhost\n10.77.0.1 mgt1\n10.77.0.2 mgt2\n10.77.0.3 mgt3\n' >"$folder/root/etc/hosts"
 	echo "$include" >"$folder/root.of"

@@ -1,0 +1,155 @@
+# An example for Ansible: makes a collective of the servers in the inventory's group `collective`. Confluent must be
+# installed on them, and ports 13001 to 13003 open. Their names in the inventory become the names of the members.
+#
+#     ansible-playbook -i INVENTORY playbook.yml -e package=PATH_OF_THE_DEB_OR_RPM
+#
+# A second run changes nothing. docs/automation.md says more.
+---
+- name: Install, enable and join
+  hosts: collective
+  become: true
+  any_errors_fatal: true
+  vars:
+    copied: /root/{{ package | basename }}
+    # A reinstalled first server must join the others, not invite them.
+    inviter: "{{ groups.collective_members | default(groups.collective) | first }}"
+  tasks:
+    - name: Copy the package
+      ansible.builtin.copy:
+        src: "{{ package }}"
+        dest: "{{ copied }}"
+        mode: "0644"
+
+    # An upgrade restarts the agent, so the servers take turns.
+    - name: Install the deb
+      ansible.builtin.apt:
+        deb: "{{ copied }}"
+      when: package.endswith('.deb')
+      throttle: 1
+      register: deb
+
+    - name: Install the RPM
+      ansible.builtin.dnf:
+        name: "{{ copied }}"
+        disable_gpg_check: true
+      when: package.endswith('.rpm')
+      throttle: 1
+      register: rpm
+
+    # The package needs no reboot: it stands for your updates of the system. A reboot removes the file.
+    - name: Ask for a reboot
+      ansible.builtin.file:
+        path: /run/reboot-required
+        state: touch
+        mode: "0644"
+      when: deb is changed or rpm is changed
+
+    - name: Start the agent
+      ansible.builtin.systemd:
+        name: collectived
+        enabled: true
+        state: started
+
+    # This comes before the join, because the agent waits while confluent runs on its own.
+    - name: Let confluent follow the agent
+      ansible.builtin.command: /usr/bin/collective hardware enable --yes --if-needed --json
+      register: enabled
+      changed_when: enabled.rc == 0 and (enabled.stdout | from_json).changed
+      throttle: 1
+
+    - name: Ask whether the server is a member
+      ansible.builtin.command: /usr/bin/collective show --json
+      register: shown
+      check_mode: false
+      changed_when: false
+      failed_when: false
+
+    - name: Group the members
+      ansible.builtin.group_by:
+        key: collective_members
+      when: shown.rc == 0 and 'leader' in shown.stdout | from_json
+      changed_when: false
+
+    # The token is a secret. no_log also hides errors, so the rescue prints them.
+    - name: Add the other servers
+      when: inventory_hostname != inviter
+      block:
+        - name: Invite
+          ansible.builtin.command: /usr/bin/collective invite {{ inventory_hostname }} --if-needed --json
+          delegate_to: "{{ inviter }}"
+          register: invited
+          changed_when: invited.rc == 0 and (invited.stdout | from_json).changed
+          throttle: 1
+          no_log: true
+
+        - name: Join
+          ansible.builtin.command:
+            cmd: /usr/bin/collective join {{ inviter }} -i - --if-needed --json
+            stdin: "{{ (invited.stdout | from_json).token | default('\n', true) }}"
+          when: invited is not skipped
+          register: joined
+          changed_when: joined.rc == 0 and (joined.stdout | from_json).changed
+          throttle: 1
+          no_log: true
+      rescue:
+        - name: Report the error
+          ansible.builtin.fail:
+            msg: "{{ ansible_failed_result.stderr | default(ansible_failed_result.msg) }}"
+
+- name: Reboot in turn
+  hosts: collective
+  become: true
+  gather_facts: false
+  serial: 1
+  vars:
+    reason: reboot by Ansible
+  tasks:
+    - name: Check whether a reboot is due
+      ansible.builtin.stat:
+        path: /run/reboot-required
+      register: due
+
+    - name: Wait until the collective can spare the server, and move its nodes
+      ansible.builtin.command: /usr/bin/collective drain {{ inventory_hostname }} --stop --timeout 10m --reason '{{ reason }}'
+      when: due.stat.exists
+      changed_when: true
+
+    - name: Reboot
+      ansible.builtin.reboot:
+        reboot_timeout: 1800
+      when: due.stat.exists
+
+    - name: Wait for quorum
+      ansible.builtin.command: /usr/bin/collective show --json
+      register: shown
+      until: shown.rc == 0 and (shown.stdout | from_json).quorum | default(false)
+      retries: 150
+      delay: 2
+      check_mode: false
+      changed_when: false
+
+    # The reason finds the drain of an interrupted run, too, and leaves those of administrators alone.
+    - name: Let the server take nodes again
+      ansible.builtin.command: /usr/bin/collective undrain {{ inventory_hostname }} --if-needed --json
+      when: >-
+        due.stat.exists or reason in (shown.stdout | from_json).drains | default([])
+        | selectattr('member', '==', inventory_hostname) | map(attribute='reason', default='')
+      register: undrained
+      changed_when: undrained.rc == 0 and (undrained.stdout | from_json).changed
+
+    - name: Wait until all is well
+      ansible.builtin.command: /usr/bin/collective status --wait --timeout 10m
+      when: undrained is changed
+      changed_when: false
+
+- name: Spread the nodes
+  hosts: collective
+  become: true
+  gather_facts: false
+  tasks:
+    - name: Rebalance after reboots
+      ansible.builtin.command: /usr/bin/collective rebalance --json
+      run_once: true
+      when: ansible_play_hosts | map('extract', hostvars, 'undrained') | select('changed') | list
+      register: rebalanced
+      changed_when: rebalanced.rc == 0 and (rebalanced.stdout | from_json).changed
