@@ -134,6 +134,23 @@ char *ask_hidden_twice(
 	}
 }
 
+bool ask_continue(struct call *call, FILE *out)
+{
+	char answer[8] = "";
+
+	if (call_option(call, "yes"))
+		return true;
+	fputs("Continue (y/n)? ", out);
+	fflush(out);
+	if (fgets(answer, sizeof(answer), call->in) && strchr("yY", answer[0]) &&
+		strchr("\r\n", answer[1]))
+		return true;
+	fputs("Aborting at user request: nothing was changed (--yes continues without a "
+	      "question)\n",
+		call->err);
+	return false;
+}
+
 bool ask_possible(struct call *call)
 {
 	int fd = fileno(call->in);

@@ -13,6 +13,8 @@ char *ask_hidden(struct call *call, const char *question);
 /* Asks twice, until both answers are the same; after others it prints differ. */
 char *ask_hidden_twice(
 	struct call *call, const char *question, const char *again, const char *differ);
+/* Asks on `out` whether to continue, unless --yes was given. False: the user has declined, which was printed. */
+bool ask_continue(struct call *call, FILE *out);
 /* True: standard input is a terminal. */
 bool ask_possible(struct call *call);
 

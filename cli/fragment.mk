@@ -43,6 +43,7 @@ cli_libcli_a_SOURCES = \
 	cli/restore.c \
 	cli/restore_files.c cli/restore_files.h \
 	cli/restore_parse.c cli/restore_parse.h \
+	cli/restore_preview.c cli/restore_preview.h \
 	cli/restore_repair.c cli/restore_repair.h \
 	cli/restore_upload.c cli/restore_upload.h \
 	cli/rows.c cli/rows.h \

@@ -12,6 +12,7 @@
 #include "base/file.h"
 #include "base/mem.h"
 #include "base/text.h"
+#include "cli/ask.h"
 #include "cli/hardware_import.h"
 #include "cli/hardware_read.h"
 #include "cli/hardware_server.h"
@@ -76,19 +77,7 @@ static void hardware_write_steps(
 /* With --json a script reads standard output, so the question goes to standard error. */
 static bool hardware_confirmed(struct call *call)
 {
-	FILE *out = call_option(call, "json") ? call->err : call->out;
-	char answer[8] = "";
-
-	if (call_option(call, "yes"))
-		return true;
-	fputs("Continue (y/n)? ", out);
-	fflush(out);
-	if (fgets(answer, sizeof(answer), call->in) && strchr("yY", answer[0]) &&
-		strchr("\r\n", answer[1]))
-		return true;
-	output_line(call->err, "Aborting at user request: nothing was changed (--yes continues "
-			       "without a question)");
-	return false;
+	return ask_continue(call, call_option(call, "json") ? call->err : call->out);
 }
 
 static int hardware_print_status(struct call *call, const struct hardware_action *actions,

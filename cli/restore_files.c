@@ -120,21 +120,26 @@ static void restore_files_repair(struct restore_files *f, const char *folder)
 
 int restore_files_read(struct restore_files *ret, const char *folder, struct err *err)
 {
+	bool config = has_file(folder, DUMP_CONFIG);
+	const char *name = config ? DUMP_CONFIG : DUMP_MAIN;
 	int rc;
 
-	*ret = (struct restore_files){NULL};
-	rc = restore_files_read_json(folder, DUMP_MAIN, DUMP_MAIN_MAX, &ret->main, err);
-	if (rc == 0 && has_file(folder, DUMP_KEYS))
+	*ret = (struct restore_files){.config = config};
+	if (config && has_file(folder, DUMP_MAIN))
+		return err_set(err, -EINVAL,
+			"%s has both " DUMP_MAIN " and " DUMP_CONFIG ": move one of them away",
+			folder);
+	rc = restore_files_read_json(folder, name, DUMP_MAIN_MAX, &ret->main, err);
+	if (rc == 0 && !config && has_file(folder, DUMP_KEYS))
 		rc = restore_files_read_json(folder, DUMP_KEYS, KEYS_MAX, &ret->keys, err);
 	if (rc == 0 && !json_at(ret->main, "nodes") && !json_at(ret->main, "nodegroups"))
 		rc = err_set(err, -EINVAL,
-			"%s/" DUMP_MAIN " is not a backup: it has neither nodes nor nodegroups",
-			folder);
+			"%s/%s is not a backup: it has neither nodes nor nodegroups", folder, name);
 	if (rc == 0 && has_file(folder, DUMP_GLOBALS))
 		rc = restore_files_read_json(folder, DUMP_GLOBALS, SMALL_MAX, &ret->globals, err);
 	if (restore_files_read_json(folder, DUMP_COLLECTIVE, SMALL_MAX, &ret->members, NULL) < 0)
 		json_free(TAKE(ret->members));
-	ret->of_confluent = is_of_confluent(ret);
+	ret->of_confluent = !config && is_of_confluent(ret);
 	if (rc == 0 && ret->of_confluent)
 		restore_files_repair(ret, folder);
 	if (rc == 0)

@@ -20,6 +20,7 @@ struct restore_files {
 	json *members;	   /* NULL: there is no collective.json that can be read */
 	json *notes;	   /* about what was repaired; NULL: the backup is not confluent's */
 	bool of_confluent; /* confluentdbutil has written the backup */
+	bool config;	   /* it is from dump --config */
 	/* Sorted by name (strcmp()). */
 	const json **nodes, **groups, **users, **usergroups;
 	size_t n_nodes, n_groups, n_users, n_usergroups;

@@ -83,6 +83,7 @@ void restore_upload_done(struct restore_upload *u)
 	secret_free(TAKE(u->password));
 	json_wipe(TAKE(u->objects));
 	json_wipe(TAKE(u->requests));
+	json_free(TAKE(u->changes));
 	free(TAKE(u->session));
 }
 
@@ -122,6 +123,31 @@ static json *upload_step(const struct restore_upload *u, const char *name)
 	return request;
 }
 
+static json *upload_mode(const struct restore_upload *u)
+{
+	json *mode;
+
+	if (!u->preview && !u->keep_managers && !u->only && !u->deletes && !u->files->config)
+		return json_new_str(u->mode);
+	mode = json_new_object();
+	json_set_str(mode, "name", u->mode);
+	json_set_bool(mode, "preview", u->preview);
+	json_set_bool(mode, "keep_managers", u->keep_managers);
+	json_set_bool(mode, "config", u->files->config);
+	json_set_str(mode, "only", u->only);
+	if (u->deletes)
+		json_set(mode, "deletes", json_clone(u->deletes));
+	return mode;
+}
+
+static int upload_refused(struct restore_upload *u, const char *error)
+{
+	u->older = text_starts(error, "'mode': expected");
+	if (text_starts(error, "'step' must be"))
+		error = "an older collectived runs, which can't restore a snapshot: restart it";
+	return u->older ? CLI_FAILED : command_failed(u->call, error);
+}
+
 /* The first request; NULL: the error was printed. */
 static json *upload_first_step(struct restore_upload *u, const char *name)
 {
@@ -130,7 +156,7 @@ static json *upload_first_step(struct restore_upload *u, const char *name)
 
 	free(TAKE(u->session));
 	request = upload_step(u, name);
-	json_set_str(request, "mode", u->mode);
+	json_set(request, "mode", upload_mode(u));
 	json_set_bool(request, "without_secrets", u->without_secrets);
 	if (json_at(u->files->globals, DUMP_UUID))
 		json_set(request, "uuid", json_clone(json_at(u->files->globals, DUMP_UUID)));
@@ -149,7 +175,7 @@ static int upload_begin(struct restore_upload *u)
 	CLEANUP(json_freep) json *answer = NULL;
 	json *request = upload_first_step(u, "begin");
 	const char *session;
-	int rc;
+	struct err err = {""};
 
 	if (!request)
 		return CLI_FAILED;
@@ -160,9 +186,10 @@ static int upload_begin(struct restore_upload *u)
 		u->accounts = true;
 		return CLI_OK;
 	}
-	rc = command_ask(u->call, request, CLIENT_ANSWER_TIMEOUT, &answer);
-	if (rc != CLI_OK)
-		return rc;
+	if (command_answer(u->call, request, CLIENT_ANSWER_TIMEOUT, &answer, &err) < 0)
+		return command_failed(u->call, err.text);
+	if (json_text(json_at(answer, "error")))
+		return upload_refused(u, answer_text(answer, "error"));
 	if (answer_needs(u->call, answer, "session", &session) != CLI_OK)
 		return CLI_FAILED;
 	u->session = xstrdup(session);
@@ -369,9 +396,15 @@ void restore_print_list(struct call *call, const json *answer, const char *name)
 
 static int upload_on_frame(const json *frame, void *arg)
 {
-	if (json_at(frame, "progress"))
+	struct restore_upload *u = arg;
+	const json *it;
+
+	if (!u->changes)
+		u->changes = json_new_array();
+	json_foreach(it, json_at(frame, "changes")) json_add(u->changes, json_clone(it));
+	if (json_at(frame, "progress") || json_at(frame, "changes"))
 		return 0;
-	*(json **)arg = json_clone(frame);
+	u->answer = json_clone(frame);
 	return 1;
 }
 
@@ -388,9 +421,10 @@ static int upload_commit(struct restore_upload *u, json *request, int fd, json *
 		rc = server_agent_try("--try-restore", u->requests, &answer, &err);
 	} else {
 		rc = client_collect_with(u->call->socket, request, fd, CLIENT_WRITE_TIMEOUT,
-			upload_on_frame, &answer, &err);
+			upload_on_frame, u, &err);
+		answer = TAKE(u->answer);
 	}
-	if (rc == -ETIMEDOUT || rc == -ECONNRESET || (rc < 0 && u->session))
+	if (!u->preview && (rc == -ETIMEDOUT || rc == -ECONNRESET || (rc < 0 && u->session)))
 		err_wrap(&err, 0, "it is not known what was restored");
 	if (rc < 0)
 		return command_failed(u->call, err.text);
@@ -401,9 +435,7 @@ static int upload_commit(struct restore_upload *u, json *request, int fd, json *
 		return CLI_OK;
 	}
 	restore_print_list(u->call, answer, "problems");
-	if (text_starts(text, "'step' must be"))
-		text = "an older collectived runs, which can't restore a snapshot: restart it";
-	return command_failed(u->call, text);
+	return upload_refused(u, text);
 }
 
 int restore_upload_snapshot(struct restore_upload *u, const char *name, int fd, json **ret_answer)

@@ -89,7 +89,7 @@ static void snapshot_print_row(FILE *out, const json *row, int width)
 	static const char *const lists[][2] = {{"servers", ""}, {"truncated", " (truncated)"}};
 	char shown_age[NUM_DURATION_MAX] = "unknown", shown_size[SIZE_SHOWN_MAX];
 	const char *separator = "  ";
-	double age = -1, size = 0;
+	double age = -1, size = 0, nodes;
 	const json *it;
 
 	(void)!json_number(row, "size", &size, NULL);
@@ -97,6 +97,10 @@ static void snapshot_print_row(FILE *out, const json *row, int width)
 		format_duration(age, shown_age);
 	output_printf(out, "%-*s  %8s  %9s", width, answer_text(row, "name"),
 		age == 0 ? "0s" : shown_age, format_size(size, shown_size));
+	if (json_number(row, "nodes", &nodes, NULL) == 0)
+		fprintf(out, "  %6.0f", nodes);
+	else
+		fprintf(out, "  %6s", "?");
 	for (size_t i = 0; i < ARRAY_SIZE(lists); i++) {
 		json_foreach(it, json_at(row, lists[i][0]))
 		{
@@ -117,7 +121,7 @@ static void snapshot_print(FILE *out, const json *answer)
 		output_line(out, "Made the snapshot %s", answer_shown(answer, "made"));
 	json_foreach(it, rows) width = MAX(width, (int)strlen(answer_text(it, "name")));
 	if (json_count(rows))
-		fprintf(out, "%-*s  %8s  %9s  SERVERS\n", width, "SNAPSHOT", "AGE", "SIZE");
+		fprintf(out, "%-*s  %8s  %9s   NODES  SERVERS\n", width, "SNAPSHOT", "AGE", "SIZE");
 	else
 		fputs("No snapshot was found: collective snapshot makes one\n", out);
 	json_foreach(it, rows) snapshot_print_row(out, it, width);
@@ -132,6 +136,7 @@ int run_snapshot(struct call *call)
 	if (rows_ask(call, snapshot_request(call, call_option(call, "list") != NULL),
 		    CLIENT_WRITE_TIMEOUT, snapshot_on_progress, NULL, &answer) != CLI_OK)
 		return CLI_FAILED;
+	json_set_bool(answer, "changed", json_at(answer, "made") != NULL);
 	rows_begin(&rows, call, NULL);
 	rows_end(&rows, answer);
 	if (!rows.on)

@@ -83,7 +83,7 @@ def test_everything_comes_back(own_site, etcd_kind, tmp_path):
     before = content(member, tmp_path)
     answer = collective(member, "snapshot")
     name = answer.out.split("\n")[0].removeprefix("Made the snapshot ")
-    assert answer.out.split("\n")[1].split() == ["SNAPSHOT", "AGE", "SIZE", "SERVERS"], answer
+    assert answer.out.split("\n")[1].split() == ["SNAPSHOT", "AGE", "SIZE", "NODES", "SERVERS"], answer
     assert answer.err.startswith("Warning: only this server has the snapshot"), answer
     lose_all(member)
     for i in range(4):
@@ -210,6 +210,7 @@ def test_the_list_shows_what_the_servers_have(own_site):
     lose_all(third)
     answer = collective(third, "restore", name)
     assert (answer.out, answer.err) == (RESTORED, "mgt1 has the snapshot, and restores it\n")
+    assert third.run("nodelist") == "n1\nn2\nn3\n" and row_of(third, name)["nodes"] == 3
 
     old = time.strftime("mgt2@%Y%m%d-%H%M%S-r5", time.gmtime(time.time() - 3 * 86400))
     shutil.copy(first.etcd_path("snapshots", name), first.etcd_path("snapshots", old))

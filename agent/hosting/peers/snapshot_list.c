@@ -4,16 +4,28 @@
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <stdio.h>
 #include <string.h>
 #include <sys/stat.h>
+#include <sys/xattr.h>
 #include <time.h>
 #include <unistd.h>
 
+#include "base/file.h"
 #include "base/mem.h"
 #include "base/num.h"
 #include "base/text.h"
+#include "etcd/dbfile.h"
+#include "io/clock.h"
 #include "io/worker.h"
+#include "model/db.h"
+#include "model/keys.h"
 #include "peers/snapshot_file.h"
+
+/* Counting reads the whole file, so the result is cached in this extended attribute, after the file's time and size. */
+#define COUNT_ATTRIBUTE "user.collective.nodes"
+#define COUNT_LIMIT                                                                                \
+	(2 * USEC_PER_SEC) /* a listing begins no count after that: another member waits for it */
 
 struct file {
 	char *name;
@@ -138,6 +150,49 @@ void snapshot_list_prune(int folder, const char *made, usec_t now)
 
 /* ---- on the worker ---- */
 
+/* A node exists while its key `groups` does. The built-in etcd holds one collective, so the prefix does not matter. */
+static int count_on_event(const struct etcd_event *event, void *db, struct err *err UNUSED)
+{
+	const char *key = strstr(event->kv.key, "/" KEY_NODES);
+
+	if (!key++ || !text_eq(strrchr(key, '/'), "/groups"))
+		return 0;
+	if (event->deleted)
+		db_delete(db, key, strlen(key));
+	else
+		(void)db_put(db, key, strlen(key), "", 0, 1, NULL);
+	return 0;
+}
+
+static void listing_add_count(json *row, const char *folder, const char *name, usec_t until)
+{
+	CLEANUP(freep) char *path = file_join(folder, name);
+	CLEANUP(db_freep) struct db *db = db_new(random_u64());
+	char stamp[48], cached[80] = "";
+	int fd = open(path, O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC);
+	struct err err;
+	struct stat st;
+	int64_t nodes;
+
+	if (fd < 0)
+		return;
+	if (fstat(fd, &st) == 0) {
+		snprintf(stamp, sizeof(stamp), "%lld %lld ", (long long)st.st_mtime,
+			(long long)st.st_size);
+		if (fgetxattr(fd, COUNT_ATTRIBUTE, cached, sizeof(cached) - 1) > 0 &&
+			text_starts(cached, stamp) &&
+			num_i64_range(cached + strlen(stamp), 0, UINT32_MAX, &nodes) == 0) {
+			json_set_number(row, "nodes", nodes);
+		} else if (clock_boot() < until &&
+			   etcd_dbfile_each(fd, count_on_event, db, &err) == 0) {
+			json_set_number(row, "nodes", (int64_t)db_node_count(db));
+			snprintf(cached, sizeof(cached), "%s%zu", stamp, db_node_count(db));
+			(void)fsetxattr(fd, COUNT_ATTRIBUTE, cached, strlen(cached), 0);
+		}
+	}
+	close(fd);
+}
+
 struct listing {
 	char *folder;
 	json *files;
@@ -149,6 +204,7 @@ static int listing_run(void *data, struct err *err)
 {
 	CLEANUP(files_done) struct files files = {NULL};
 	struct listing *l = data;
+	usec_t until = clock_boot() + COUNT_LIMIT;
 	int rc = files_read(&files, AT_FDCWD, l->folder);
 
 	if (rc == -ELOOP || rc == -ENOTDIR)
@@ -163,6 +219,7 @@ static int listing_run(void *data, struct err *err)
 		json_set_str(one, "name",
 			text_printable(files.at[i].name, strlen(files.at[i].name), shown));
 		json_set_i64(one, "size", files.at[i].size);
+		listing_add_count(one, l->folder, files.at[i].name, until);
 	}
 	return 0;
 }

@@ -41,7 +41,8 @@ bool snapshot_name_parse(const char *file, struct snapshot_name *ret);
  * are kept, and as many of the manual ones that are older than SNAPSHOT_MANUAL_AGE. Blocks on the disk. */
 void snapshot_list_prune(int folder, const char *made, usec_t now);
 
-/* files: [{"name":FILE,"size":BYTES},…], the newest SNAPSHOT_LIST_MAX; valid during the call, and NULL if rc < 0. */
+/* files: [{"name":FILE,"size":BYTES,"nodes":N},…], the newest SNAPSHOT_LIST_MAX; valid during the call, and NULL if rc < 0.
+ * "nodes" is missing if the file is damaged, or there was no time to count them. */
 typedef void snapshot_list_fn(int rc, const char *why, const json *files, void *arg);
 /* Reads the folder on the worker. A missing one has no files. The result is for worker_forget(). */
 struct worker_job *snapshot_list_read(

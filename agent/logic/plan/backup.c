@@ -15,6 +15,7 @@
 #include "base/text.h"
 #include "expression/expression.h"
 #include "model/db.h"
+#include "noderange/noderange_progress.h"
 #include "plan/backup_private.h"
 
 #define INDEX	  "id.index"
@@ -26,6 +27,13 @@ struct backup *backup_new(enum backup_mode mode)
 
 	backup->mode = mode;
 	return backup;
+}
+
+void backup_set_options(
+	struct backup *backup, const struct backup_options *options, const char *only)
+{
+	backup->options = *options;
+	backup->only = xstrdup_null(only);
 }
 
 void backup_take_verbatim(struct backup *backup)
@@ -46,17 +54,19 @@ static void backup_value_done(struct backup_value *value)
 	free(value->text);
 }
 
+void backup_object_done(struct backup_object *object)
+{
+	for (size_t i = 0; i < object->n; i++)
+		backup_value_done(&object->values[i]);
+	free(object->values);
+	free(object->name);
+	plan_names_done(&object->groups);
+}
+
 static void backup_objects_done(struct backup_objects *objects)
 {
-	for (size_t i = 0; i < objects->n; i++) {
-		struct backup_object *object = &objects->at[i];
-
-		for (size_t j = 0; j < object->n; j++)
-			backup_value_done(&object->values[j]);
-		free(object->values);
-		free(object->name);
-		plan_names_done(&object->groups);
-	}
+	for (size_t i = 0; i < objects->n; i++)
+		backup_object_done(&objects->at[i]);
 	free(objects->at);
 }
 
@@ -72,6 +82,9 @@ void backup_free(struct backup *backup)
 	plan_names_done(&backup->gone_groups);
 	plan_names_done(&backup->differences);
 	plan_names_done(&backup->notes);
+	db_free(backup->loaded);
+	noderange_progress_free(backup->progress);
+	free(backup->only);
 	free(backup->numbers);
 	free(backup->about);
 	free(backup);
@@ -127,6 +140,11 @@ void backup_note(struct backup *backup, const char *fmt, ...)
 	}
 	plan_names_add(&backup->notes,
 		backup->notes.n < BACKUP_NOTES_MAX ? note : "further notes are not listed");
+}
+
+const char *backup_refusal(const struct backup *backup)
+{
+	return backup->refusal.text;
 }
 
 size_t backup_problem_count(const struct backup *backup)
@@ -471,6 +489,30 @@ const struct backup_value *backup_find_value(const struct backup_object *object,
 	return object->n ? bsearch(&key, object->values, object->n, sizeof(key),
 				   backup_compare_values)
 			 : NULL;
+}
+
+bool backup_deletes(const struct backup *backup, const struct backup_object *object, bool node,
+	const char *name)
+{
+	if (backup_find_value(object, name) || text_eq(name, node ? "groups" : "noderange") ||
+		(node && text_eq(name, INDEX)))
+		return false;
+	if (backup->options.keep_state && attribute_is_state(name))
+		return false;
+	return !backup->options.config || attribute_is_config(name);
+}
+
+char *backup_group_list(const struct backup_object *object)
+{
+	CLEANUP(buf_done) struct buf text = BUF_INIT(2 * ATTRIBUTE_VALUE_MAX);
+	size_t n = object->groups.n;
+
+	if (n > 0 && text_eq(object->groups.at[n - 1], DB_EVERYTHING))
+		n--;
+	/* backup_join() has limited the length */
+	for (size_t i = 0; i < n; i++)
+		(void)!buf_printf(&text, "%s%s", i ? "," : "", object->groups.at[i]);
+	return xstrdup(buf_cstr(&text));
 }
 
 size_t backup_notes(const struct backup *backup, const char *const **ret)

@@ -14,7 +14,8 @@
  * the collective gives them.
  *
  * A node gets its number from the backup, unless another node that stays in the database has that
- * number. Then it gets a new number, higher than all in the backup.
+ * number. Then it keeps its present number if that is free in the backup, or else gets a new one,
+ * higher than all in the backup.
  *
  * Pure functions. Secrets are wiped with the backup.
  */
@@ -42,7 +43,27 @@ enum backup_mode {
 	BACKUP_ADD,	   /* add objects that the database does not have, and change no others */
 };
 
+/* The changes of a whole object; any other is "ATTRIBUTE: OLD -> NEW". */
+#define BACKUP_CREATED "created"
+#define BACKUP_DELETED "deleted"
+
+/* Not for BACKUP_ADD. The state is what attribute_is_state() names. */
+struct backup_options {
+	bool keep_state; /* the state of existing objects stays, whatever the backup has */
+	bool config;	 /* only attributes for which attribute_is_config() holds are deleted */
+	/* backup_check() calls it for each change that a restore would make, never with a hidden value. May be NULL. */
+	void (*preview)(const char *kind, const char *name, const char *change, void *arg);
+	void *arg;
+};
+
 struct backup *backup_new(enum backup_mode mode);
+/* only: a noderange, or NULL. The backup is reduced to the nodes that it selects there, and to those of their groups
+ * that the database lacks. */
+void backup_set_options(
+	struct backup *backup, const struct backup_options *options, const char *only);
+/* Calls backup_options.preview, if there is one. */
+void backup_report(
+	const struct backup *backup, const char *kind, const char *name, const char *text);
 void backup_free(struct backup *backup); /* NULL is fine */
 DEFINE_CLEANUP(struct backup *, backup_free)
 
@@ -86,6 +107,8 @@ int backup_check_mode(enum backup_mode mode, const struct db *db, struct err *er
  * database. */
 bool backup_check(struct backup *backup, const struct db *db);
 
+/* Why `only` selects nothing; "": it does, or there is none. */
+const char *backup_refusal(const struct backup *backup);
 size_t backup_problem_count(const struct backup *backup);
 void backup_each_problem(
 	const struct backup *backup, void (*fn)(const char *text, void *arg), void *arg);

@@ -17,8 +17,7 @@
 #include "model/db.h"
 #include "plan/backup_private.h"
 
-#define LOOKS_MAX 256
-#define INDEX	  "id.index"
+#define INDEX "id.index"
 
 static bool backup_on_any_value(const char *name, const struct db_value *value, void *arg)
 {
@@ -51,6 +50,13 @@ int backup_check_mode(enum backup_mode mode, const struct db *db, struct err *er
 		attributes && nodes + others == 0 ? ", and attributes of the group " DB_EVERYTHING
 						    ","
 						  : "");
+}
+
+/* For an object that exists. One that does not has no state to keep, and gets that of the backup. */
+static void backup_keep_state(const struct backup *backup, struct backup_object *object)
+{
+	for (size_t i = 0; i < object->n && backup->options.keep_state; i++)
+		object->values[i].keep |= attribute_is_state(object->values[i].name);
 }
 
 /* ---- groups ---- */
@@ -89,6 +95,7 @@ static void backup_check_group(struct backup *backup, const struct db *db, size_
 		return;
 	if (!db_group_find(db, object->name, &group))
 		return;
+	backup_keep_state(backup, object);
 	if (plan_group_check(db, group, &err) < 0)
 		backup_blame(backup, false, object->name, "%s", err.text);
 	else if (object->dynamic)
@@ -214,7 +221,19 @@ static struct backup_object *backup_number_owner(const struct backup *backup, in
 	return found ? &backup->nodes.at[found->node] : NULL;
 }
 
-/* Checks the number of a node in the database. */
+bool backup_keeps_number(const struct backup *backup, const struct db *db,
+	const struct backup_object *object, uint32_t node)
+{
+	struct db_value own;
+	int64_t number;
+
+	if (object->fresh < 0 || !db_node_own(db, node, INDEX, &own))
+		return false;
+	return !object->renumber ||
+	       (num_i64(own.text, &number) == 0 && !backup_number_owner(backup, number));
+}
+
+/* Checks a node of the database. */
 static void backup_check_other(struct backup *backup, const struct db *db, uint32_t node)
 {
 	const char *name = db_node_name(db, node);
@@ -222,6 +241,8 @@ static void backup_check_other(struct backup *backup, const struct db *db, uint3
 	struct db_value value;
 	int64_t number;
 
+	if (object)
+		backup_keep_state(backup, object);
 	if (!object && backup->mode == BACKUP_REPLACE) {
 		plan_names_add(&backup->gone_nodes, name);
 		return;
@@ -270,11 +291,10 @@ static bool backup_check_others(struct backup *backup, const struct db *db)
 		backup->at = 0;
 		plan_names_done(&backup->gone_nodes);
 	}
-	for (unsigned i = 0; i < LOOKS_MAX; i++) {
+	for (unsigned i = 0; i < BACKUP_SLICE; i++) {
 		if (!bitset_next(db_nodes(db), (uint32_t)backup->at, &node)) {
 			backup_find_gone_groups(backup, db);
 			backup_give_numbers(backup);
-			backup->phase = BACKUP_CHECKED;
 			return false;
 		}
 		backup_check_other(backup, db, node);
@@ -285,41 +305,48 @@ static bool backup_check_others(struct backup *backup, const struct db *db)
 
 /* ---- the whole backup ---- */
 
-static void backup_check_some(struct backup *backup, const struct db *db,
+static bool backup_check_some(struct backup *backup, const struct db *db,
 	const struct backup_objects *objects,
 	void (*check)(struct backup *backup, const struct db *db, size_t i))
 {
-	for (unsigned i = 0; i < LOOKS_MAX && backup->at < objects->n; i++)
+	for (unsigned i = 0; i < BACKUP_SLICE && backup->at < objects->n; i++)
 		check(backup, db, backup->at++);
-	if (backup->at == objects->n) {
-		backup->phase++;
-		backup->at = 0;
-	}
+	return backup->at < objects->n;
 }
 
-bool backup_check(struct backup *backup, const struct db *db)
+/* False: the phase is complete. */
+static bool backup_check_phase(struct backup *backup, const struct db *db)
 {
 	switch (backup->phase) {
 	case BACKUP_FILLING:
 		backup_end_object(backup);
 		free(TAKE(backup->about));
 		backup->numbers = xcalloc(backup->nodes.n + 1, sizeof(*backup->numbers));
-		backup->phase = BACKUP_GROUPS;
-		return true;
+		break;
+	case BACKUP_SELECTING:
+		return backup->only && backup_select(backup, db);
 	case BACKUP_GROUPS:
-		backup_check_some(backup, db, &backup->groups, backup_check_group);
-		return true;
+		return backup_check_some(backup, db, &backup->groups, backup_check_group);
 	case BACKUP_NODES:
-		backup_check_some(backup, db, &backup->nodes, backup_check_node);
-		return true;
+		return backup_check_some(backup, db, &backup->nodes, backup_check_node);
 	case BACKUP_NUMBERS:
 		backup_check_numbers(backup);
-		backup->phase = BACKUP_OTHERS;
-		return true;
+		break;
 	case BACKUP_OTHERS:
 		return backup_check_others(backup, db);
+	case BACKUP_PREVIEW:
+		return backup->options.preview && !backup->n_problems && backup_preview(backup, db);
 	case BACKUP_CHECKED:
 		break;
 	}
 	return false;
+}
+
+bool backup_check(struct backup *backup, const struct db *db)
+{
+	if (backup->phase != BACKUP_CHECKED && !backup_check_phase(backup, db)) {
+		backup->phase++;
+		backup->at = 0;
+	}
+	return backup->phase != BACKUP_CHECKED;
 }

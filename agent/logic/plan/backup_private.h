@@ -11,6 +11,8 @@
 #include "plan/backup.h"
 #include "plan/plan_private.h"
 
+#define BACKUP_SLICE 256 /* objects in one call of backup_check() */
+
 struct backup_value {
 	const struct attribute *attribute;
 	char *name; /* the attribute's own, or new */
@@ -31,6 +33,7 @@ struct backup_object {
 	bool renumber;		  /* another node has its number in the database */
 	bool dynamic;		  /* a group with a noderange */
 	bool existing;		  /* BACKUP_ADD: the database has it, and it stays as it is */
+	bool selected;		  /* by backup_select() */
 	/* If it needs several units: */
 	bool begun;	   /* one was applied */
 	size_t done, next; /* values that are written, and that will be after the present unit */
@@ -43,10 +46,12 @@ struct backup_objects {
 
 enum backup_phase {
 	BACKUP_FILLING,
+	BACKUP_SELECTING,
 	BACKUP_GROUPS,
 	BACKUP_NODES,
 	BACKUP_NUMBERS,
 	BACKUP_OTHERS,
+	BACKUP_PREVIEW,
 	BACKUP_CHECKED,
 };
 
@@ -57,6 +62,7 @@ struct backup_number {
 
 struct backup {
 	enum backup_mode mode;
+	struct backup_options options;
 	struct backup_objects groups, nodes;
 	struct backup_object *present; /* is being filled; NULL: none, or it has a problem */
 	bool of_node, verbatim;
@@ -74,6 +80,11 @@ struct backup {
 	size_t n_numbers;
 	struct plan_names gone_nodes, gone_groups;
 	size_t n_fresh;
+	/* backup_select(): */
+	char *only;
+	struct db *loaded;
+	struct noderange_progress *progress;
+	struct err refusal;
 	/* BACKUP_ADD: */
 	size_t n_existing_nodes, n_existing_groups;
 	struct plan_names differences;
@@ -90,6 +101,18 @@ bool backup_has_text(const struct db *db, bool node, uint32_t number, const char
  * differs. */
 bool backup_look_up(
 	struct backup *backup, const struct db *db, struct backup_object *object, bool node);
+/* Steps of backup_check(). False: the step is complete. */
+bool backup_select(struct backup *backup, const struct db *db);
+bool backup_preview(struct backup *backup, const struct db *db);
+/* True: a restore deletes this attribute of the existing object. */
+bool backup_deletes(const struct backup *backup, const struct backup_object *object, bool node,
+	const char *name);
+/* True: the existing node does not get its number from the backup, and needs no new one. */
+bool backup_keeps_number(const struct backup *backup, const struct db *db,
+	const struct backup_object *object, uint32_t node);
+/* The groups of a node as etcd has them, new; "" for a group. */
+char *backup_group_list(const struct backup_object *object);
+void backup_object_done(struct backup_object *object);
 /* The present object is complete. */
 void backup_end_object(struct backup *backup);
 /* Notes a problem of the object with this name. */

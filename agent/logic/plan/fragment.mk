@@ -2,7 +2,9 @@ agent_libagent_a_SOURCES += \
 	%D%/backup.c %D%/backup.h \
 	%D%/backup_check.c \
 	%D%/backup_existing.c \
+	%D%/backup_preview.c \
 	%D%/backup_private.h \
+	%D%/backup_select.c \
 	%D%/move.c %D%/move.h \
 	%D%/plan.c %D%/plan.h \
 	%D%/plan_apikey.c %D%/plan_apikey.h \

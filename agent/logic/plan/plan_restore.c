@@ -48,7 +48,7 @@ static void restore_put(struct restoring *r, const char *name, const char *text,
 {
 	const char *key = unit_key(r->unit, r->folder, r->object->name, name);
 
-	if (!r->exists || protection != PLAN_CLEAR_TEXT ||
+	if (!r->exists || protection == PLAN_SEAL || protection == PLAN_HASH ||
 		!backup_has_text(r->db, r->node, r->number, name, text, len))
 		r->changes = true;
 	unit_put(r->unit, key, text, len, protection, protection == PLAN_RESEAL ? key : NULL);
@@ -63,9 +63,7 @@ static void plan_restore_clear(
 	(void)revision;
 	(void)usable;
 	/* a key with a NUL can't be deleted by name, and stays */
-	if (strlen(key) != len || backup_find_value(r->object, name) ||
-		text_eq(name, r->node ? "groups" : "noderange") ||
-		(r->node && text_eq(name, INDEX)))
+	if (strlen(key) != len || !backup_deletes(r->plan->backup, r->object, r->node, name))
 		return;
 	r->changes = true;
 	if (unit_has_room(r->unit, key, 0, PLAN_CLEAR_TEXT))
@@ -156,16 +154,13 @@ static void restore_put_index(struct restoring *r)
 {
 	const struct backup_object *object = r->object;
 	int64_t number = object->index;
-	struct db_value own;
 	char text[32];
 	int len;
 
-	if (object->fresh >= 0) {
-		/* an existing node keeps its number */
-		if (r->exists && !object->renumber && db_node_own(r->db, r->number, INDEX, &own))
-			return;
+	if (r->exists && backup_keeps_number(r->plan->backup, r->db, object, r->number))
+		return;
+	if (object->fresh >= 0)
 		number = r->plan->first_number + object->fresh;
-	}
 	len = snprintf(text, sizeof(text), "%" PRId64, number);
 	restore_put(r, INDEX, unit_copy(r->unit, text, (size_t)len), (size_t)len, PLAN_CLEAR_TEXT);
 }

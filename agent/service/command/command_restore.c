@@ -12,6 +12,11 @@
  *                                    or {"error":TEXT,"problems":[TEXT,…],"more":N}
  *
  *     {…,"step":"snapshot",…as begin…,"name":NAME | "file":PASSED,"prefix":TEXT|null}   as commit
+ *     {…,"step":"await","revision":TEXT}                        {"status":"current"}
+ *
+ * "mode" may be {"name":…,"preview":false,"only":NODERANGE,"keep_managers":false,"config":false,"deletes":N}. An agent
+ * before 0.4.0 refuses that, whereas it would ignore further members of the request, and restore everything. A preview is a
+ * dry run that sends {"changes":[{"kind":…,"name":…,"change":…},…]} before its answer.
  *
  * The happy path: `begin` unlocks the keys on the worker thread. Each `add` parses and checks some objects.
  * `commit` checks everything against the database, in slices of a few milliseconds. If there is no problem at all,
@@ -32,6 +37,7 @@
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 
 #include "command/env.h"
 #include "base/log.h"
@@ -56,7 +62,10 @@
 #include "plan/backup.h"
 #include "plan/plan.h"
 
-#define IDLE_LIMIT (120 * USEC_PER_SEC)
+#define IDLE_LIMIT    (120 * USEC_PER_SEC)
+#define AWAIT_LIMIT   (60 * USEC_PER_SEC)
+#define AWAIT_POLL    (10 * USEC_PER_MSEC)
+#define CHANGES_BYTES ((size_t)256 << 10) /* a frame is sent when it has that many */
 
 /* The work of the worker thread: unlocking the keys. */
 struct unlocking {
@@ -70,6 +79,10 @@ struct restore {
 	char session[40];
 	enum backup_mode mode;
 	bool dry_run;
+	bool changed;	  /* a node, group or account was written */
+	uint64_t deletes; /* the most objects that may be deleted */
+	json *changes;	  /* of a preview, not sent yet; NULL: none */
+	size_t changes_bytes;
 	json *answer; /* what the checks have found; NULL before them */
 	struct restore_accounts *accounts;
 	struct plan *write_accounts; /* NULL: there are none, or it was written already */
@@ -104,6 +117,7 @@ void restore_free(struct restore *r)
 	plan_free(r->write_accounts);
 	restore_accounts_free(r->accounts);
 	json_free(r->answer);
+	json_free(r->changes);
 	if (r->entry)
 		history_release(r->entry);
 	for (size_t i = 0; i < r->counts.deleted_groups; i++)
@@ -119,6 +133,34 @@ static void restore_release(void *held)
 
 static const struct command_hold restore_hold = {.release = restore_release};
 
+/* ---- the preview ---- */
+
+static void restore_send_changes(struct restore *r)
+{
+	json *frame = json_new_object();
+
+	json_set(frame, "changes", TAKE(r->changes));
+	r->changes_bytes = 0;
+	api_request_reply(r->cmd->req, frame);
+}
+
+static void restore_on_change(const char *kind, const char *name, const char *change, void *arg)
+{
+	struct restore *r = arg;
+	json *row;
+
+	/* those of an upload have to wait for its commit */
+	if (r->changes_bytes > CHANGES_BYTES && r->cmd)
+		restore_send_changes(r);
+	if (!r->changes)
+		r->changes = json_new_array();
+	row = json_add(r->changes, json_new_object());
+	json_set_str(row, "kind", kind);
+	json_set_str(row, "name", name);
+	json_set_str(row, "change", change);
+	r->changes_bytes += strlen(name) + strlen(change) + 64;
+}
+
 /* ---- begin ---- */
 
 static void restore_on_idle(void *arg)
@@ -130,7 +172,10 @@ static void restore_check(struct command *cmd);
 
 static void restore_on_snapshot_read(struct command *cmd)
 {
-	cmd->ends_with_client = cmd->endless = false;
+	const struct restore *r = cmd->held;
+
+	cmd->ends_with_client = r->dry_run;
+	cmd->endless = false;
 	command_later(cmd, restore_check);
 }
 
@@ -224,6 +269,31 @@ static int restore_unlock(struct restore *r, const json *message, bool *ret_begu
 	return 0;
 }
 
+static int restore_read_options(struct restore *r, const json *mode, struct err *err)
+{
+	struct backup_options options = {.arg = r};
+	const json *object = json_is_object(mode) ? mode : NULL;
+	const char *only;
+	bool preview;
+
+	if (json_bool_or(object, "preview", false, &preview, err) < 0 ||
+		json_bool_or(object, "keep_managers", false, &options.keep_state, err) < 0 ||
+		json_bool_or(object, "config", false, &options.config, err) < 0 ||
+		json_u64_or(object, "deletes", UINT64_MAX, &r->deletes, err) < 0 ||
+		json_str_or(object, "only", NULL, &only, err) < 0)
+		return -EINVAL;
+	if ((only && r->mode != BACKUP_MERGE) || (object && r->mode == BACKUP_ADD))
+		return err_set(err, -EINVAL,
+			"'only' needs the mode \"merge\", and \"add\" has no options");
+	if (preview)
+		options.preview = restore_on_change;
+	r->dry_run |= preview;
+	r->reader.only_nodes = only != NULL;
+	r->reader.config = options.config;
+	backup_set_options(r->backup, &options, only);
+	return 0;
+}
+
 static void restore_begin(struct command *cmd)
 {
 	const json *message = TAKE(cmd->message);
@@ -267,10 +337,12 @@ static void restore_begin(struct command *cmd)
 		backup_take_verbatim(r->backup);
 	r->reader = (struct restore_reader){.backup = r->backup, .without_secrets = without};
 	r->accounts = restore_accounts_new(database_accounts(env->database), &r->reader, mode);
-	if (uuid)
-		restore_accounts_uuid(r->accounts, uuid);
 	r->idle = loop_timer_new(env->rt->loop, "restore", restore_on_idle, r);
-	rc = restore_unlock(r, message, &begun, &err);
+	rc = restore_read_options(r, json_at(message, "mode"), &err);
+	if (rc == 0 && uuid)
+		restore_accounts_uuid(r->accounts, uuid);
+	if (rc == 0)
+		rc = restore_unlock(r, message, &begun, &err);
 	if (rc < 0)
 		command_fail(cmd, err.text);
 	else if (!begun)
@@ -307,7 +379,8 @@ static void restore_add(struct command *cmd, const json *message)
 
 	if (!kind)
 		return;
-	r->reader.db = r->mode == BACKUP_ADD ? command_current_db(r->env, &age, &err) : NULL;
+	r->reader.db = r->mode == BACKUP_ADD ? command_current_db(r->env, &age, &err)
+					     : command_db(cmd, NULL);
 	if (r->mode == BACKUP_ADD && !r->reader.db) {
 		command_fail(cmd, err.text);
 		return;
@@ -346,8 +419,14 @@ static void restore_succeed(struct command *cmd)
 	CLEANUP(freep) char *nodes = restore_report_status(r->mode, r->dry_run, &r->counts);
 	CLEANUP(freep) char *accounts = restore_accounts_describe(r->accounts, r->dry_run);
 	CLEANUP(freep) char *status = xasprintf("%s%s", nodes, accounts);
+	const struct db *db = command_db(cmd, NULL);
 	json *reply = TAKE(r->answer);
 
+	if (r->changes)
+		restore_send_changes(r);
+	if (db)
+		json_set_i64(reply, "revision", db_revision(db));
+	json_set_bool(reply, "changed", r->changed);
 	if (!r->dry_run)
 		log_info("restore", "%s", status);
 	json_set_str(reply, "status", status);
@@ -392,6 +471,7 @@ static void restore_on_written(struct command *cmd, int rc, const char *why, str
 	CLEANUP(freep) char *text = NULL;
 
 	plan_outcome(plan, &outcome);
+	r->changed |= outcome.revision != 0;
 	if (rc == 0) {
 		restore_write_next(cmd);
 		return;
@@ -467,6 +547,10 @@ static void restore_on_checked(struct restore *r, const struct db *db)
 		command_reply(r->cmd, restore_report_problems(r->backup));
 		return;
 	}
+	if (*backup_refusal(r->backup)) {
+		command_fail(r->cmd, backup_refusal(r->backup));
+		return;
+	}
 	/* nodes may have been created since `begin` */
 	if (backup_check_mode(r->mode, db, &err) < 0) {
 		command_fail(r->cmd, err.text);
@@ -476,6 +560,14 @@ static void restore_on_checked(struct restore *r, const struct db *db)
 	r->write_accounts = restore_accounts_plan(r->accounts);
 	restore_copy_gone_groups(r);
 	r->counts.deleted_nodes = backup_gone_nodes(r->backup, &names);
+	if (r->counts.deleted_nodes + r->counts.deleted_groups +
+			restore_accounts_deleted(r->accounts) >
+		r->deletes) {
+		command_fail(r->cmd,
+			"more would be deleted than was confirmed, because the collective "
+			"has changed meanwhile: nothing was written, repeat the command");
+		return;
+	}
 	if (r->dry_run) {
 		r->counts.nodes =
 			backup_node_count(r->backup) - backup_existing_count(r->backup, true);
@@ -506,7 +598,7 @@ static void restore_check(struct command *cmd)
 	const struct db *db = command_current_db(r->env, &age, &err);
 	usec_t until = loop_now(r->env->rt->loop) + COMMAND_SLICE;
 
-	if (command_awaits_current(cmd, restore_check))
+	if (command_congested(cmd, restore_check) || command_awaits_current(cmd, restore_check))
 		return;
 	if (!db) {
 		command_fail(r->cmd, err.text);
@@ -530,9 +622,39 @@ static void restore_commit(struct command *cmd, const json *message)
 	*commands_upload(cmd->commands) = NULL;
 	loop_timer_at(r->idle, USEC_NEVER);
 	r->cmd = cmd;
+	cmd->ends_with_client = r->dry_run;
 	restore_entry_check_keys(&r->reader);
 	command_hold(cmd, &restore_hold, r);
 	command_later(cmd, restore_check);
+}
+
+/* ---- await ---- */
+
+/* Another member may have restored the snapshot, and confluent gets a change later than its agent. */
+static void restore_on_poll(struct command *cmd, bool late UNUSED)
+{
+	const struct db *db = command_db(cmd, NULL);
+
+	if (db && db_revision(db) >= cmd->revision &&
+		database_caught_up(cmd->revision, cmd->env->database))
+		command_status(cmd, "current");
+	else if (loop_now(cmd->env->rt->loop) >= *(usec_t *)cmd->work)
+		command_fail(cmd, "it has not got the changes in time (collective status)");
+	else
+		loop_timer_after(cmd->deadline, AWAIT_POLL);
+}
+
+static void restore_await(struct command *cmd, const json *message)
+{
+	usec_t *until = command_work(cmd, sizeof(*until), NULL);
+	struct err err = {""};
+
+	*until = loop_now(cmd->env->rt->loop) + AWAIT_LIMIT;
+	cmd->ends_with_client = cmd->endless = true;
+	if (json_i64(message, "revision", &cmd->revision, &err) < 0)
+		command_fail(cmd, err.text);
+	else
+		command_wait(cmd, restore_on_poll, AWAIT_POLL);
 }
 
 void command_restore(struct command *cmd, const json *message)
@@ -548,7 +670,9 @@ void command_restore(struct command *cmd, const json *message)
 		restore_add(cmd, message);
 	else if (text_eq(step, "commit"))
 		restore_commit(cmd, message);
+	else if (text_eq(step, "await"))
+		restore_await(cmd, message);
 	else
-		command_fail(
-			cmd, "'step' must be \"begin\", \"add\" or \"commit\", or \"snapshot\"");
+		command_fail(cmd, "'step' must be \"begin\", \"add\" or \"commit\", \"snapshot\" "
+				  "or \"await\"");
 }

@@ -67,6 +67,58 @@ static void note_existing(struct restore_accounts *r, enum account_kind kind, co
 		json_add_str(r->differences, text);
 }
 
+/* For the preview. Any attribute but the role may be a credential, so no other value is shown. */
+static void report_account(struct restore_accounts *r, enum account_kind kind, const char *name,
+	const json *attributes, bool keeps_password)
+{
+	CLEANUP(json_wipep) json *here = NULL;
+	CLEANUP(json_wipep) json *merged = NULL;
+	const json *it;
+	int64_t revision;
+
+	if (accounts_get(r->accounts, kind, name, &here, &revision, NULL) < 0 ||
+		account_merge(&merged, attributes, NULL, NULL, NULL) < 0) {
+		backup_report(r->reader->backup, account_noun(kind), name, BACKUP_CREATED);
+		return;
+	}
+	json_foreach(it, here)
+	{
+		if (!json_get(merged, json_name(it)))
+			json_set_bool(merged, json_name(it), false);
+	}
+	json_foreach(it, merged)
+	{
+		const json *old = json_get(here, json_name(it));
+		bool password = text_eq(json_name(it), ACCOUNT_HASH);
+		CLEANUP(freep) char *text = NULL;
+
+		if (json_equal(old, it) || text_eq(json_name(it), "id") ||
+			(password && keeps_password))
+			continue;
+		if (text_eq(json_name(it), "role") && json_text(old) && json_text(it))
+			text = xasprintf("role: %s -> %s", json_text(old), json_text(it));
+		else
+			text = xasprintf("%s: changed", password ? "password" : json_name(it));
+		backup_report(r->reader->backup, account_noun(kind), name, text);
+	}
+}
+
+static void add_present_attributes(
+	struct restore_accounts *r, enum account_kind kind, const char *name, json *attributes)
+{
+	CLEANUP(json_wipep) json *here = NULL;
+	const json *it;
+	int64_t revision;
+
+	(void)!accounts_get(r->accounts, kind, name, &here, &revision, NULL);
+	json_foreach(it, here)
+	{
+		if (!text_eq(json_name(it), "role") && !text_eq(json_name(it), ACCOUNT_HASH) &&
+			!json_get(attributes, json_name(it)))
+			json_set(attributes, json_name(it), json_clone(it));
+	}
+}
+
 /* Copies the attribute into `kept` if a record can have it beside those that are there. */
 static void keep_attribute(
 	struct restore_accounts *r, const char *about, json *kept, const json *it)
@@ -140,6 +192,10 @@ static int read_account(struct restore_accounts *r, enum account_kind kind, cons
 		r->reader->left_out++;
 		action = ACCOUNT_REPLACE_BUT_PASSWORD;
 	}
+	if (r->reader->config && !json_get(attributes, ACCOUNT_HASH)) {
+		add_present_attributes(r, kind, name, attributes);
+		action = ACCOUNT_REPLACE_BUT_PASSWORD;
+	}
 	if (backup_is_verbatim(r->reader->backup)) {
 		CLEANUP(json_wipep) json *all = TAKE(attributes);
 
@@ -149,6 +205,8 @@ static int read_account(struct restore_accounts *r, enum account_kind kind, cons
 	}
 	rc = accounts_change_add(r->change, kind, name,
 		r->mode == BACKUP_ADD ? ACCOUNT_ADD : action, attributes, err);
+	if (rc > 0)
+		report_account(r, kind, name, attributes, action != ACCOUNT_REPLACE);
 	if (rc == 0 && r->mode == BACKUP_ADD)
 		note_existing(r, kind, name, attributes);
 	else if (rc >= 0)
@@ -171,7 +229,7 @@ void restore_accounts_read(
 {
 	struct err err = {""};
 
-	if (read_account(r, kind, name, entry, &err) < 0)
+	if (!r->reader->only_nodes && read_account(r, kind, name, entry, &err) < 0)
 		account_problem(r, kind, name, err.text);
 }
 
@@ -183,6 +241,8 @@ void restore_accounts_read_sealed(
 	CLEANUP(json_wipep) json *entry = NULL;
 	size_t len;
 
+	if (r->reader->only_nodes)
+		return;
 	if (restore_keys_open(r->reader->keys, key, text, &clear, &len, NULL) == 0 &&
 		json_parse(clear, len, &entry, NULL) == 0) {
 		restore_accounts_read(r, kind, name, entry);
@@ -203,8 +263,17 @@ void restore_accounts_uuid(struct restore_accounts *r, const char *uuid)
 	bool replace = r->mode == BACKUP_INTO_EMPTY || r->mode == BACKUP_REPLACE;
 	const char *here = accounts_uuid(r->accounts, NULL);
 	struct err err = {""};
+	int rc;
 
-	if (accounts_change_uuid(r->change, uuid, replace, &err) < 0) {
+	if (r->reader->only_nodes)
+		return;
+	rc = accounts_change_uuid(r->change, uuid, replace, &err);
+	if (rc > 0) {
+		CLEANUP(freep) char *text = xasprintf("%s -> %s", here ? here : "(unset)", uuid);
+
+		backup_report(r->reader->backup, "UUID", "of the site", text);
+	}
+	if (rc < 0) {
 		if (backup_is_verbatim(r->reader->backup))
 			backup_note(r->reader->backup, "confluent_uuid is left out: %s", err.text);
 		else
@@ -224,9 +293,12 @@ static void delete_others(struct restore_accounts *r, enum account_kind kind)
 
 	json_foreach(it, names)
 	{
-		if (!accounts_change_has(r->change, kind, json_text(it)))
-			r->deleted += accounts_change_add(r->change, kind, json_text(it),
-					      ACCOUNT_DELETE, NULL, NULL) > 0;
+		if (accounts_change_has(r->change, kind, json_text(it)) ||
+			accounts_change_add(
+				r->change, kind, json_text(it), ACCOUNT_DELETE, NULL, NULL) <= 0)
+			continue;
+		r->deleted++;
+		backup_report(r->reader->backup, account_noun(kind), json_text(it), BACKUP_DELETED);
 	}
 }
 
@@ -239,6 +311,11 @@ struct plan *restore_accounts_plan(struct restore_accounts *r)
 		delete_others(r, ACCOUNT_GROUP);
 	}
 	return any || r->has_uuid ? accounts_change_plan(TAKE(r->change)) : NULL;
+}
+
+size_t restore_accounts_deleted(const struct restore_accounts *r)
+{
+	return r->deleted;
 }
 
 void restore_accounts_answer(

@@ -26,6 +26,8 @@ void restore_accounts_uuid(struct restore_accounts *r, const char *uuid);
 /* Call it once, after all were read. NULL: there is nothing to write. BACKUP_REPLACE deletes the other accounts only
  * if the backup has any: one of release 0.2.0 has none, whatever the collective had. */
 struct plan *restore_accounts_plan(struct restore_accounts *r);
+/* The number of users and user groups that this plan deletes. */
+size_t restore_accounts_deleted(const struct restore_accounts *r);
 /* Adds "users", "usergroups" and "other_uuid" to the answer. existing, differences: its parts in mode "add", else NULL. */
 void restore_accounts_answer(
 	const struct restore_accounts *r, json *answer, json *existing, json *differences);

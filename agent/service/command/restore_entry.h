@@ -26,11 +26,13 @@ struct restore_reader {
 	struct backup *backup;
 	const struct restore_keys *keys; /* NULL: the backup has none */
 	const struct bundle *bundle;	 /* of this collective */
-	/* BACKUP_ADD: a secret that the object has here already is taken as it is here, so that it counts as the same.
+	/* A secret that the object has here already is taken as it is here, so that it counts as the same.
 	 * NULL: all secrets are sealed anew. */
 	const struct db *db;
 	bool without_secrets;	 /* leaves out secrets and hashes that can't be restored */
 	size_t left_out;	 /* their number */
+	bool only_nodes;	 /* users, user groups and the UUID are ignored */
+	bool config;		 /* users keep what the backup lacks, but for their role */
 	size_t opened, unopened; /* secrets that confluent's keys have decrypted, and not */
 };
 

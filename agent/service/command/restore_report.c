@@ -16,7 +16,9 @@ static const char *const modes[] = {[BACKUP_INTO_EMPTY] = "empty",
 int restore_read_mode(const json *message, enum backup_mode *ret, struct err *err)
 {
 	const char *text;
-	int rc = json_str_or(message, "mode", "empty", &text, err);
+	int rc = json_str_or(message,
+		json_is_object(json_at(message, "mode")) ? "mode/name" : "mode", "empty", &text,
+		err);
 
 	for (size_t i = 0; rc == 0 && i < ARRAY_SIZE(modes); i++) {
 		if (text_eq(text, modes[i])) {

@@ -125,6 +125,7 @@ static void snapshot_on_feed(void *arg)
 		return;
 	}
 	s->reader->bundle = env->rt->identity->bundle;
+	s->reader->db = command_db(s->cmd, NULL);
 	for (; s->at < c->n && loop_now(env->rt->loop) < until; s->at++) {
 		bool node = s->at >= c->n_groups;
 		size_t bytes = 0;

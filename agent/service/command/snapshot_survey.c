@@ -28,7 +28,7 @@ struct asked {
 struct replica_file {
 	char *name;
 	const char *member;
-	int64_t size;
+	int64_t size, nodes;	     /* -1: not known */
 	struct snapshot_name parsed; /* at -1: the name has no time */
 };
 
@@ -45,7 +45,8 @@ struct snapshot_survey {
 void snapshot_survey_add(
 	struct snapshot_survey *s, const char *member, const char *file, int64_t size)
 {
-	struct replica_file one = {.name = xstrdup(file), .member = member, .size = size};
+	struct replica_file one = {
+		.name = xstrdup(file), .member = member, .size = size, .nodes = -1};
 
 	if (!snapshot_name_parse(file, &one.parsed))
 		one.parsed = (struct snapshot_name){.at = -1};
@@ -70,9 +71,10 @@ static void asked_on_files(int rc, const char *why, const json *files, void *arg
 		asked->error = xasprintf("it does not answer (%s)", why);
 	json_foreach(it, files)
 	{
-		if (json_str(it, "name", &name, NULL) == 0 &&
-			json_i64(it, "size", &size, NULL) == 0)
-			snapshot_survey_add(s, asked->name, name, size);
+		if (json_str(it, "name", &name, NULL) < 0 || json_i64(it, "size", &size, NULL) < 0)
+			continue;
+		snapshot_survey_add(s, asked->name, name, size);
+		(void)!json_i64(it, "nodes", &s->files[s->n_files - 1].nodes, NULL);
 	}
 	if (--s->waiting == 0)
 		s->done(s->cmd);
@@ -156,10 +158,12 @@ static void survey_write_one(json *row, const struct replica_file *files, size_t
 {
 	const struct snapshot_name *parsed = &files->parsed;
 	json *servers, *truncated;
-	int64_t size = 0;
+	int64_t size = 0, nodes = -1;
 
-	for (size_t i = 0; i < n; i++)
+	for (size_t i = 0; i < n; i++) {
 		size = MAX(size, files[i].size);
+		nodes = MAX(nodes, files[i].nodes);
+	}
 	json_set_str(row, "name", files->name);
 	if (parsed->at >= 0) {
 		json_set_number(row, "at", parsed->at / USEC_PER_SEC);
@@ -169,6 +173,8 @@ static void survey_write_one(json *row, const struct replica_file *files, size_t
 	}
 	json_set_bool(row, "manual", parsed->manual);
 	json_set(row, "size", json_new_number((double)size));
+	if (nodes >= 0)
+		json_set(row, "nodes", json_new_number((double)nodes));
 	servers = json_set(row, "servers", json_new_array());
 	truncated = json_set(row, "truncated", json_new_array());
 	for (size_t i = 0; i < n; i++) {

@@ -264,7 +264,7 @@ static void database_on_applied(int64_t revision, void *arg)
 	member_expect(d->member, revision);
 }
 
-static bool database_caught_up(int64_t revision, void *arg)
+bool database_caught_up(int64_t revision, void *arg)
 {
 	const struct database *d = arg;
 

@@ -45,6 +45,8 @@ void database_changed(struct database *database);
 void database_set_finishing(struct database *database, bool finishing);
 
 const struct api_database *database_api(const struct database *database);
+/* database_config.caught_up; arg is the database. */
+bool database_caught_up(int64_t revision, void *arg);
 /* Users, user groups and the UUID of the site (accounts/accounts.h); it lives as long as the database. */
 struct accounts *database_accounts(const struct database *database);
 /* Starts storing a random UUID of the site unless there is one, or that is under way. `changed` is called when it is there.
