@@ -23,10 +23,9 @@ struct etcd_caretaker {
 	int64_t defragmented
 		[ETCD_MEMBERS_MAX]; /* space->compacted at that time, by position in the list */
 	usec_t last;		    /* see struct etcd_care_view */
-	/* A new learner replays the log that has filled the former one, unless etcd has truncated it. So entries are added after
-	 * the alarm until it does; a list of the alarms is an entry that changes nothing. */
+	/* A new member replays the log that has filled the database, unless etcd has truncated it. So the agent that ends the
+	 * alarm adds entries until it does; a list of the alarms is an entry that changes nothing. */
 	uint64_t log_size, padding;
-	bool disarming;
 	struct etcd_cluster_call *call;
 	char reason[sizeof(((struct etcd_care_step *)0)->reason)];
 };
@@ -37,7 +36,7 @@ static void caretaker_on_done(const struct etcd_cluster_result *result, void *ar
 	struct etcd_caretaker *caretaker = arg;
 
 	caretaker->call = NULL;
-	if (result->outcome == ETCD_OK && caretaker->disarming && caretaker->padding) {
+	if (result->outcome == ETCD_OK && caretaker->padding) {
 		caretaker->padding--;
 		caretaker->call =
 			etcd_cluster_ask(caretaker->etcd, &pad, caretaker_on_done, caretaker);
@@ -64,17 +63,20 @@ static void caretaker_ask(struct etcd_caretaker *caretaker, const struct etcd_ca
 	const struct etcd_member *listed = members[step->member].listed;
 	struct etcd_cluster_request request = {.kind = ETCD_CLUSTER_DISARM, .id = listed->id};
 
-	caretaker->disarming = step->kind == ETCD_CARE_DISARM;
+	caretaker->padding = 0;
 	switch (step->kind) {
 	case ETCD_CARE_NOTHING:
 		return;
 	case ETCD_CARE_DISARM:
+		for (size_t i = 0; i < n; i++) {
+			if (members[i].status &&
+				members[i].status->raft_index < caretaker->log_size)
+				caretaker->padding =
+					caretaker->log_size - members[i].status->raft_index;
+		}
 		break;
 	case ETCD_CARE_REMOVE:
 		request.kind = ETCD_CLUSTER_REMOVE;
-		caretaker->padding =
-			caretaker->log_size -
-			MIN(members[step->member].status->raft_index, caretaker->log_size);
 		break;
 	case ETCD_CARE_HAND_OVER:
 		request.kind = ETCD_CLUSTER_LEADER;
