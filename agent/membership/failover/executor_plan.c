@@ -60,6 +60,16 @@ static void executor_count_failover(struct failover_executor *ex, const char *fr
 		ex->totals.unplanned++;
 }
 
+static void executor_note_failover(struct failover_executor_plan *plan, const char *from)
+{
+	for (size_t i = 0; i < plan->n_failed; i++) {
+		if (text_eq(plan->failed[i], from))
+			return;
+	}
+	if (plan->n_failed < HISTORY_FROM_TO_MAX)
+		snprintf(plan->failed[plan->n_failed++], sizeof(*plan->failed), "%s", from);
+}
+
 const struct failover_executor_totals *failover_executor_totals(const struct failover_executor *ex)
 {
 	return &ex->totals;
@@ -69,6 +79,7 @@ const struct failover_executor_totals *failover_executor_totals(const struct fai
 void failover_executor_plan_log(struct failover_executor *ex)
 {
 	double took = (double)(loop_now(ex->env->loop) - ex->plan.began) / (double)USEC_PER_SEC;
+	struct coord_fence fence;
 
 	for (int c = 0; c < EXECUTOR_CAUSES; c++) {
 		struct executor_tally *tally = &ex->plan.tally[c];
@@ -81,7 +92,7 @@ void failover_executor_plan_log(struct failover_executor *ex)
 			if (failover_executor_tally_repeats(tally, i))
 				continue;
 			if (c == PLANNER_GONE || c == PLANNER_OUTAGE)
-				executor_count_failover(ex, tally->at[i].from);
+				executor_note_failover(&ex->plan, tally->at[i].from);
 			text = executor_moves_text(tally, tally->at[i].from);
 			log_info("failover", "%s%s%s, in %.1f s",
 				c == PLANNER_GONE ? "" : planner_cause_name((enum planner_cause)c),
@@ -89,6 +100,9 @@ void failover_executor_plan_log(struct failover_executor *ex)
 		}
 		tally->n = tally->nodes = 0;
 	}
+	member_fence(ex->env->member, &fence);
+	while (ex->plan.n_failed && (ex->plan.done == ex->plan.moves || !fence.acting))
+		executor_count_failover(ex, ex->plan.failed[--ex->plan.n_failed]);
 }
 
 static void executor_plan_start(struct failover_executor *ex, size_t moves)

@@ -87,6 +87,9 @@ struct failover_executor_plan {
 	char batch[48]; /* marks its entries of history */
 	bool exact;	/* a transaction has failed: compare each key by itself */
 	struct executor_tally tally[EXECUTOR_CAUSES]; /* of entries that have ended */
+	/* The managers whose failover is counted when its last node has moved, which may take several plans. */
+	char failed[HISTORY_FROM_TO_MAX][NAME_MAX_LEN + 1];
+	size_t n_failed;
 };
 
 struct failover_executor {

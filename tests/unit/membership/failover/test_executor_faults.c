@@ -115,6 +115,31 @@ static void pause_moves(struct kv *kv, void *arg)
 	kv_put(kv, PREFIX "pause", "{}");
 }
 
+static void pause_after_one_batch(struct kv *kv, void *arg)
+{
+	(void)arg;
+	kv->before = pause_moves;
+}
+
+START_TEST(a_failover_of_two_plans_counts_once)
+{
+	world_begin();
+	world_nodes(1, 300, "", "mgt2", "mgt3");
+	world_move();
+	wait_state("watching");
+	world.kv.before = pause_after_one_batch;
+	world_active("mgt2", false);
+	wait_state("paused");
+	ck_assert_uint_gt(managed_by("mgt3"), 0);
+	ck_assert_uint_gt(managed_by("mgt2"), 0);
+	kv_delete(&world.kv, PREFIX "pause");
+	WAIT(managed_by("mgt3") == 300);
+	wait_state("watching");
+	ck_assert_uint_eq(failover_executor_totals(world.executor)->failovers.count, 1);
+	world_end();
+}
+END_TEST
+
 START_TEST(a_pause_ordered_meanwhile_counts)
 {
 	world_begin();
@@ -371,6 +396,7 @@ TCase *failover_executor_fault_case(void)
 	tcase_add_test(t, a_manager_set_by_hand_meanwhile_stays);
 	tcase_add_test(t, candidates_changed_meanwhile_count);
 	tcase_add_test(t, a_pause_ordered_meanwhile_counts);
+	tcase_add_test(t, a_failover_of_two_plans_counts_once);
 	tcase_add_test(t, a_drain_withdrawn_meanwhile_moves_nothing_more);
 	tcase_add_test(t, a_member_drained_meanwhile_gets_no_nodes);
 	tcase_add_test(t, own_candidates_set_meanwhile_count);
