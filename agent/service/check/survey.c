@@ -111,11 +111,16 @@ static void question_ask(struct surveyed *m, const json *question)
 /* Begins a round of n questions, and returns the question; new. Takes folders. */
 static json *survey_begin_round(struct survey *s, size_t n, json *folders)
 {
+	const struct member *member = s->check->env.parts->member;
 	json *question = json_new_object();
+	usec_t timeout = s->seconds * USEC_PER_SEC + MARGIN;
 
+	/* A forwarder that does not reach the member passes the question on only after its own timeout. */
+	if (member && roster_is_nonvoting(member_roster(member), member_name(member)))
+		timeout += CHANNEL_TIMEOUT;
 	s->round++;
 	s->open = n;
-	loop_timer_after(s->timer, s->seconds * USEC_PER_SEC + MARGIN);
+	loop_timer_after(s->timer, timeout);
 	json_set_str(question, "service", SERVICE_CHECK);
 	json_set_number(question, "seconds", s->seconds);
 	json_set_bool(question, "full", s->round == 1);
