@@ -7,7 +7,7 @@ import pytest
 
 from harness.checker import judge
 from harness.clock import Clock
-from harness.load import Load, judge_clusters
+from harness.load import GAP, TIMEOUT, Load, judge_clusters
 from harness.own import table
 from harness.wait import holds_for, wait_until
 
@@ -179,7 +179,8 @@ def test_f62_etcd_grows_to_five_and_back_while_nodes_are_defined(own_lab):
         load.members.remove(leaving)
         delete(site, leaving, members)
     load.goes_on()
-    load.judge()
+    # two servers are lost at once, and a write may time out at each
+    load.judge(gap=GAP + TIMEOUT)
 
 
 @pytest.mark.takes(50)

@@ -12,7 +12,7 @@ static const struct ekv *own(const struct world *w, const char *folder, const st
 {
 	char key[EKEY_MAX];
 
-	(void)snprintf(key, sizeof(key), "%s/%s", folder, a->name);
+	(void)snprintf(key, sizeof(key), "%s/%.64s", folder, a->name);
 	return etcd_get(w->etcd, key);
 }
 

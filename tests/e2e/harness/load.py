@@ -21,6 +21,7 @@ DIRECT = "/load/"
 PAUSE = 0.2
 # Seconds without an acknowledged write while a majority of etcd runs: an election, and one write that times out in it.
 GAP = 10
+TIMEOUT = 5  # of a write at an agent
 
 
 class Writer(threading.Thread):
@@ -78,7 +79,7 @@ class Load:
         running = [m for m in self.members if m.running and not m.process.stopped]
         if not running:
             raise Refused("no agent runs")
-        frames = running[number % len(running)].request("create", "/noderange/", {"name": f"load{number}"}, 5)
+        frames = running[number % len(running)].request("create", "/noderange/", {"name": f"load{number}"}, TIMEOUT)
         for frame in frames:
             if "errorcode" in frame:
                 raise Refused(str(frame))
