@@ -120,6 +120,7 @@ const struct verb verbs[] = {
 		.max = 2,
 		.help = "Set the log level of the agent, or of one of its modules",
 		.details = "LEVEL is error, warning, info or debug",
+		.options = {{0, "json", .help = "Print one line of JSON"}},
 		.run = run_log,
 	},
 	{
@@ -142,7 +143,8 @@ const struct verb verbs[] = {
 					.help = "List the invitations that this member has issued"},
 				{0, "revoke", OPTION_VALUE, "NAME", .instead = true,
 					.help = "Revoke the invitation of NAME"},
-				{0, "json", .help = "With --list: print one line of JSON"},
+				{0, "if-needed", .help = "Print no invitation if NAME is a member already"},
+				{0, "json", .help = "Print one line of JSON"},
 			},
 		.run = run_invite,
 	},
@@ -164,6 +166,8 @@ const struct verb verbs[] = {
 					.help = "Read the invitation from FILE"},
 				{0, "discard",
 					.help = "Join even if this server has its own nodes; they are backed up first"},
+				{0, "if-needed", .help = "Succeed at once, also without an invitation, if this server is in the collective of SERVER already"},
+				{0, "json", .help = "Print one line of JSON"},
 			},
 		.run = run_join,
 	},
@@ -183,6 +187,7 @@ const struct verb verbs[] = {
 				{0, "feed",
 					.help = "Give confluent only this member's nodes: no deployment, "
 						"discovery or web interface"},
+				{0, "if-needed", .help = "If confluent follows the agent already, do not import DIR again"},
 				{0, "without-secrets",
 					.help = "Leave out secrets and hashes that can't be read"},
 				{'p', "password-file", OPTION_VALUE, "FILE",
@@ -198,6 +203,11 @@ const struct verb verbs[] = {
 		.min = 1,
 		.max = 1,
 		.help = "Remove an offline member from the collective",
+		.options =
+			{
+				{0, "if-needed", .help = "Succeed if NAME is no member"},
+				{0, "json", .help = "Print one line of JSON"},
+			},
 		.run = run_plain,
 	},
 	{
@@ -205,6 +215,7 @@ const struct verb verbs[] = {
 		.group = GROUP_MEMBERS,
 		.args = "",
 		.help = "Hand the leadership over to another member",
+		.options = {{0, "json", .help = "Print one line of JSON"}},
 		.run = run_plain,
 	},
 	{
@@ -215,7 +226,7 @@ const struct verb verbs[] = {
 		.options =
 			{
 				{0, "status", .help = "Show the progress of the last change"},
-				{0, "json", .help = "With --status: print one line of JSON"},
+				{0, "json", .help = "Print one line of JSON"},
 			},
 		.run = run_rekey,
 	},
@@ -225,6 +236,7 @@ const struct verb verbs[] = {
 		.args = "",
 		.help = "Make a new certificate for this server",
 		.details = "Outside a collective it makes a new key, too",
+		.options = {{0, "json", .help = "Print one line of JSON"}},
 		.run = run_gencert,
 	},
 	{
@@ -262,6 +274,7 @@ const struct verb verbs[] = {
 				{0, "timeout", OPTION_VALUE, "TIME",
 					.help = "With --stop: wait that long for its turn (default 0)"},
 				{0, "no-wait", .help = "Do not wait until the nodes are moved"},
+				{0, "if-needed", .help = "Succeed if MEMBER is drained already, also while moves are paused"},
 				{0, "json", .help = "Print one line of JSON"},
 			},
 		.run = run_drain,
@@ -274,7 +287,11 @@ const struct verb verbs[] = {
 		.max = 1,
 		.help = "Let a drained member get nodes again",
 		.details = "No node moves back automatically",
-		.options = {{0, "json", .help = "Print one line of JSON"}},
+		.options =
+			{
+				{0, "if-needed", .help = "Succeed if MEMBER is not drained"},
+				{0, "json", .help = "Print one line of JSON"},
+			},
 		.run = run_plain,
 	},
 	{
@@ -317,6 +334,7 @@ const struct verb verbs[] = {
 				{0, "reason", OPTION_VALUE, "TEXT",
 					.help = "The reason, which every command shows while moves "
 						"are paused"},
+				{0, "if-needed", .help = "Succeed if moves are paused already"},
 				{0, "json", .help = "Print one line of JSON"},
 			},
 		.run = run_pause,
@@ -326,7 +344,11 @@ const struct verb verbs[] = {
 		.group = GROUP_MANAGERS,
 		.args = "",
 		.help = "Allow automatic moves of nodes again",
-		.options = {{0, "json", .help = "Print one line of JSON"}},
+		.options =
+			{
+				{0, "if-needed", .help = "Succeed if moves are not paused"},
+				{0, "json", .help = "Print one line of JSON"},
+			},
 		.run = run_plain,
 	},
 	{
@@ -453,6 +475,7 @@ const struct verb verbs[] = {
 		.group = GROUP_REPAIR,
 		.args = "",
 		.help = "Accept an etcd that was restored or replaced on purpose",
+		.options = {{0, "json", .help = "Print one line of JSON"}},
 		.run = run_plain,
 	},
 	{
@@ -464,6 +487,7 @@ const struct verb verbs[] = {
 		.help = "Move the database to the built-in or an external etcd",
 		.details = "\"external\" uses the etcd in this server's collective.conf; \"stop\" cancels a "
 		"migration that is in progress",
+		.options = {{0, "json", .help = "Print one line of JSON"}},
 		.run = run_migrate,
 	},
 	{
