@@ -44,8 +44,7 @@ bool plan_next_effect(const struct plan *plan, size_t *at, struct plan_effect *r
 	if (!plan_next_result(plan, at, &result))
 		return false;
 	job = &plan->jobs[plan->about_group ? 0 : *at - 1];
-	*ret = (struct plan_effect){.changed = job->written.n > 0,
-		.created = job->creates,
+	*ret = (struct plan_effect){.created = job->creates,
 		.attributes = (const char *const *)job->written.at,
 		.n = job->written.n};
 	return true;

@@ -7,9 +7,9 @@
 #include "plan/plan.h"
 
 struct plan_effect {
-	bool changed, created;
+	bool created;
 	const char *const *attributes; /* that a change of attributes has written or cleared */
-	size_t n;
+	size_t n;		       /* 0: nothing was changed */
 };
 
 /* True: the encrypted value that the key has is this secret. */

@@ -78,9 +78,8 @@ static void write_copy_effects(struct resource_request *request, const struct pl
 	request->effects = xcalloc(n + 1, sizeof(*request->effects));
 	for (size_t i = 0, at = 0; i < n && plan_next_effect(plan, &at, &effect); i++) {
 		request->effects[i].created = effect.created;
-		if (effect.changed)
-			request->effects[i].attributes =
-				json_new_texts(effect.attributes, effect.n);
+		request->effects[i].attributes = effect.n ? json_new_array() : NULL;
+		write_add_texts(request->effects[i].attributes, effect.attributes, effect.n);
 	}
 	json_set_bool(frame, "exact", true);
 	resource_reply(request, frame);

@@ -457,23 +457,27 @@ static bool join_is_done(const struct command *cmd)
 
 static void join_free(struct command *cmd, bool late)
 {
+	const struct member *member = cmd->env->parts->member;
 	/* the copy of a running member leaves nothing: the original stays */
-	bool leaves = cmd->env->parts->member && !member_refused(cmd->env->parts->member);
+	bool leaves = member && !member_refused(member), done = join_is_done(cmd);
 	char shown[TEXT_PRINTABLE_MAX];
 	struct err err = {""};
 
-	if (join_is_done(cmd)) {
-		/* it may have been deleted while the agent was stopped */
-		if (late || !member_starting(cmd->env->parts->member))
-			command_unchanged(cmd, "Success");
+	/* it may have been deleted while the agent was stopped */
+	if (leaves && !late && (done || cmd->if_needed) &&
+		(member_starting(member) || (member_quorum(member) && !member_settled(member)))) {
+		join_waits("this server to become active", cmd);
+		return;
+	}
+	if (done) {
+		command_unchanged(cmd, "Success");
 		return;
 	}
 	if (!join_of(cmd)->token) {
 		err_set(&err, 0,
 			"no invitation was given, and this server is not known to be in the "
-			"collective of %s (there, collective invite %s prints one)",
-			text_printable(join_of(cmd)->server, strlen(join_of(cmd)->server), shown),
-			cmd->env->rt->identity->name);
+			"collective of %s (there, collective invite NAME prints one)",
+			text_printable(join_of(cmd)->server, strlen(join_of(cmd)->server), shown));
 		join_failed(cmd, err.text);
 		return;
 	}
