@@ -47,11 +47,12 @@ static int restore_print(const struct restore_upload *upload, const json *answer
 	CLEANUP(json_freep)
 	json *result = upload->preview ? restore_preview(upload->changes) : json_new_object();
 	bool drift = json_count(json_at(result, "changes")) > 0;
-	bool changed = true; /* an older agent does not say it, and writes all secrets again */
-	const char *status;
+	bool changed =
+		!upload->preview; /* an older agent does not say it, and writes all secrets again */
+	const char *status = NULL;
 	int64_t left_out = 0;
 
-	if (answer_needs(call, answer, "status", &status) != CLI_OK)
+	if (!upload->preview && answer_needs(call, answer, "status", &status) != CLI_OK)
 		return CLI_FAILED;
 	restore_print_notes(call, answer);
 	if (json_text(json_at(answer, "other_uuid")))
@@ -239,7 +240,7 @@ int run_restore(struct call *call)
 		upload.mode = "merge";
 	upload.without_secrets = call_option(call, "without-secrets") != NULL;
 	upload.keep_managers = call_option(call, "keep-managers") != NULL;
-	upload.preview = call_option(call, "dry-run") != NULL;
+	upload.dry_run = upload.preview = call_option(call, "dry-run") != NULL;
 	if (source == SOURCE_DUMP && restore_check_files(call, &files) != CLI_OK)
 		return CLI_FAILED;
 	if (source == SOURCE_LISTED)

@@ -188,6 +188,12 @@ static int upload_begin(struct restore_upload *u)
 	}
 	if (command_answer(u->call, request, CLIENT_ANSWER_TIMEOUT, &answer, &err) < 0)
 		return command_failed(u->call, err.text);
+	/* a dry run makes no database, so on a new server it is compared with an empty one */
+	if (u->dry_run && u->preview &&
+		text_starts(answer_text(answer, "error"), "Collective mode not enabled")) {
+		u->offline = true;
+		return upload_begin(u);
+	}
 	if (json_text(json_at(answer, "error")))
 		return upload_refused(u, answer_text(answer, "error"));
 	if (answer_needs(u->call, answer, "session", &session) != CLI_OK)
@@ -419,6 +425,8 @@ static int upload_commit(struct restore_upload *u, json *request, int fd, json *
 	if (u->offline) {
 		json_add(u->requests, request);
 		rc = server_agent_try("--try-restore", u->requests, &answer, &err);
+		if (u->preview && json_at(answer, "changes"))
+			u->changes = json_clone(json_at(answer, "changes"));
 	} else {
 		rc = client_collect_with(u->call->socket, request, fd, CLIENT_WRITE_TIMEOUT,
 			upload_on_frame, u, &err);

@@ -62,8 +62,10 @@ def changed(member, *args):
 
 
 def test_a_dry_run_shows_what_the_restore_then_does(mgt1, backup):
+    audited = mgt1.text.count("audit: collective restore")
     assert collective(mgt1, "restore", backup, "--replace", "--dry-run").out == NOTHING
     assert changed(mgt1, backup, "--replace") is False
+    assert mgt1.text.count("audit: collective restore") == audited + 1
     mgt1.run("nodeattrib n17-n20 bmc={node}-bmc")
     mgt1.run("noderemove gpu9")
     assert collective(mgt1, "restore", backup, "--merge", "--dry-run", rc=DRIFT).out == (
@@ -157,6 +159,35 @@ def test_a_dump_of_the_configuration(mgt1, tmp_path):
         "Would change 1 node; change 1 user; nothing was written\n")
     assert [changed(mgt1, folder, "--replace") for _ in range(2)] == [True, False]
     assert collective(mgt1, "restore", whole, "--replace", "--dry-run").out == NOTHING
+
+
+def test_a_dry_run_of_many_nodes(mgt1, tmp_path):
+    mgt1.run("nodedefine m1-m2000 custom.long=" + "a" * 500)
+    folder = dump(mgt1, tmp_path, "--skipkeys")
+    mgt1.run("nodeattrib m1-m2000 custom.long=" + "b" * 500)
+    assert collective(mgt1, "restore", folder, "--only", "m1-m2000,-m7", "--dry-run", rc=DRIFT).out == (
+        f"m[1:6,8:2000]: custom.long: {'b' * 500} -> {'a' * 500}\nWould change 1999 nodes; nothing was written\n")
+
+
+def test_a_member_that_is_behind_is_awaited(world):
+    first, second = world.collective(2)
+    second.network("delay", 0.5)
+    session = first.ask("restore", step="begin", mode="replace")["session"]
+    first.ask("restore", step="add", session=session, kind="node", objects=[{"name": "last", "entry": {}}])
+    revision = first.ask("restore", step="commit", session=session)["revision"]
+    assert second.ask("restore", step="await", revision=revision) == {"status": "current"}
+    assert second.run("nodelist") == "last\n"
+
+
+def test_a_dry_run_on_a_new_server_makes_no_database(own_site, mgt1, tmp_path):
+    folder = dump(mgt1, tmp_path, "--unprotected")
+    new = own_site().agent("new", name="new")
+    assert collective(new, "restore", folder, "--dry-run", rc=DRIFT).out == (
+        "group ends,rack[1:2]: created\ngpu9,n[1:20]: created\nuser alice: created\n"
+        "Would create 21 nodes; create 3 groups; create 1 user; nothing was written\n")
+    assert "matches no node" in collective(new, "restore", folder, "--dry-run", "--only", "location.u=9", rc=1).err
+    assert not os.path.exists(new.path("cfg/collective"))
+    assert finish(*at_terminal(new, folder, "--replace"), b"restored 21 nodes") == (0, False)
 
 
 def at_terminal(member, *args):

@@ -267,6 +267,7 @@ def test_confluent_has_the_users_of_the_agents_after_a_change_of_the_key_and_a_r
     ask(mgt1, "update", "/users/alice", password="two", role="op")
     expect("Operator", "two", "one{n1}")
     collective(mgt1, "restore", folder, "--replace")
+    assert {"role": {"value": "Administrator"}} in site.servers[0].ask("retrieve", "/users/alice")
     expect("Administrator", "one{n1}", "two")
     for server in site.servers:
         # Confluent 3 hashes it in Latin-1.

@@ -47,7 +47,7 @@ enum backup_mode {
 #define BACKUP_CREATED "created"
 #define BACKUP_DELETED "deleted"
 
-/* Not for BACKUP_ADD. The state is what attribute_is_state() names. */
+/* With BACKUP_ADD only for an empty database. The state is what attribute_is_state() names. */
 struct backup_options {
 	bool keep_state; /* the state of existing objects stays, whatever the backup has */
 	bool config;	 /* only attributes for which attribute_is_config() holds are deleted */

@@ -10,7 +10,6 @@
 #include <string.h>
 
 #include "base/mem.h"
-#include "base/text.h"
 #include "model/keys.h"
 #include "noderange/noderange_progress.h"
 #include "plan/backup_private.h"
@@ -70,7 +69,6 @@ bool backup_select(struct backup *backup, const struct db *db)
 	CLEANUP(bitset_done) struct bitset nodes = BITSET_INIT;
 	size_t groups = backup->groups.n, all = groups + backup->nodes.n;
 	struct noderange_source source;
-	char shown[TEXT_PRINTABLE_MAX];
 	struct err why = {""};
 	uint32_t node;
 	int rc;
@@ -93,11 +91,13 @@ bool backup_select(struct backup *backup, const struct db *db)
 	rc = noderange_evaluate(&source, backup->only, &nodes, &why);
 	if (rc == -EAGAIN)
 		return true;
-	if (bitset_empty(&nodes))
-		err_set(&backup->refusal, 0, "--only '%s' %s the backup%s%s; nothing was written",
-			text_printable(backup->only, strlen(backup->only), shown),
-			rc < 0 ? "can't be evaluated in" : "matches no node of", rc < 0 ? ": " : "",
+	if (rc < 0)
+		err_set(&backup->refusal, rc,
+			"--only can't be evaluated in the backup: %s; nothing was written",
 			why.text);
+	else if (bitset_empty(&nodes))
+		err_set(&backup->refusal, 0,
+			"--only matches no node of the backup; nothing was written");
 	bitset_foreach(node, &nodes)
 	{
 		select_node(backup, db,

@@ -240,7 +240,7 @@ static bool audit_is_change(const struct envelope *e, bool failed)
 	if (text_eq(e->operation, "secret"))
 		return audit_has_flag(e, "seal");
 	/* A restore is logged when it begins. */
-	if (text_eq(step, "add") || text_eq(step, "commit"))
+	if (text_eq(step, "add") || text_eq(step, "commit") || text_eq(step, "await"))
 		return failed;
 	return !audit_is_among(e->operation, unlogged) && !audit_has_flag(e, "dry_run") &&
 	       !audit_has_flag(e, "query") && !audit_has_flag(e, "list");

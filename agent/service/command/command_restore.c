@@ -147,17 +147,13 @@ static void restore_send_changes(struct restore *r)
 static void restore_on_change(const char *kind, const char *name, const char *change, void *arg)
 {
 	struct restore *r = arg;
-	json *row;
 
 	/* those of an upload have to wait for its commit */
 	if (r->changes_bytes > CHANGES_BYTES && r->cmd)
 		restore_send_changes(r);
 	if (!r->changes)
 		r->changes = json_new_array();
-	row = json_add(r->changes, json_new_object());
-	json_set_str(row, "kind", kind);
-	json_set_str(row, "name", name);
-	json_set_str(row, "change", change);
+	json_add(r->changes, restore_report_change(kind, name, change));
 	r->changes_bytes += strlen(name) + strlen(change) + 64;
 }
 

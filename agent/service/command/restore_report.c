@@ -63,6 +63,16 @@ char *restore_report_status(enum backup_mode mode, bool dry_run, const struct re
 		PLURAL(n->deleted_nodes), n->deleted_groups, PLURAL(n->deleted_groups));
 }
 
+json *restore_report_change(const char *kind, const char *name, const char *change)
+{
+	json *row = json_new_object();
+
+	json_set_str(row, "kind", kind);
+	json_set_str(row, "name", name);
+	json_set_str(row, "change", change);
+	return row;
+}
+
 json *restore_report_problems(const struct backup *backup)
 {
 	size_t n = backup_problem_count(backup);

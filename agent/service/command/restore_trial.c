@@ -34,6 +34,12 @@ static void restore_trial_add(
 	}
 }
 
+static void restore_trial_on_change(
+	const char *kind, const char *name, const char *change, void *rows)
+{
+	json_add(rows, restore_report_change(kind, name, change));
+}
+
 static json *restore_trial_check(const json *requests, struct restore_reader *reader)
 {
 	CLEANUP(db_freep) struct db *db = db_new(random_u64());
@@ -42,8 +48,14 @@ static json *restore_trial_check(const json *requests, struct restore_reader *re
 	struct restore_accounts *accounts = restore_accounts_new(none, reader, BACKUP_ADD);
 	const struct backup *backup = reader->backup;
 	const json *it;
+	const char *only = json_text(json_at(json_first(requests), "mode/only"));
+	CLEANUP(json_freep) json *rows = json_new_array();
+	const struct backup_options options = {.preview = restore_trial_on_change, .arg = rows};
 	json *answer;
 
+	reader->only_nodes = only != NULL;
+	if (json_at(json_first(requests), "mode/preview"))
+		backup_set_options(reader->backup, &options, only);
 	if (uuid)
 		restore_accounts_uuid(accounts, uuid);
 	json_foreach(it, requests) restore_trial_add(reader, accounts, it);
@@ -52,8 +64,12 @@ static json *restore_trial_check(const json *requests, struct restore_reader *re
 		;
 	if (backup_problem_count(backup) > 0) {
 		answer = restore_report_problems(backup);
+	} else if (*backup_refusal(backup)) {
+		answer = json_new_object();
+		json_set_str(answer, "error", backup_refusal(backup));
 	} else {
 		answer = restore_report_findings(backup, BACKUP_ADD, accounts);
+		json_set(answer, "changes", TAKE(rows));
 		json_set_number(answer, "nodes",
 			(int64_t)(backup_node_count(backup) - backup_existing_count(backup, true)));
 		json_set_number(answer, "groups",

@@ -224,7 +224,7 @@ START_TEST(replacing_deletes_objects_that_are_not_in_the_backup)
 }
 END_TEST
 
-START_TEST(restoring_twice_writes_only_secrets_again)
+START_TEST(restoring_twice_writes_nothing)
 {
 	WORLD(w, m);
 	CLEANUP(freep) char *before = NULL;
@@ -237,8 +237,34 @@ START_TEST(restoring_twice_writes_only_secrets_again)
 	restore(&w, &m, furnished(BACKUP_MERGE));
 	after = world_below(&w, "");
 	ck_assert_str_eq(before, after);
-	/* a secret can't be compared: n1 */
-	ck_assert_int_eq(w.revision, revision + 1);
+	ck_assert_int_eq(w.revision, revision);
+}
+END_TEST
+
+static void print_change(const char *kind, const char *name, const char *change, void *arg)
+{
+	ck_assert_int_eq(buf_printf(arg, "%s %s: %s\n", kind, name, change), 0);
+}
+
+START_TEST(only_takes_the_nodes_of_a_noderange_and_their_missing_groups)
+{
+	CLEANUP(buf_done) struct buf text = BUF_INIT(4096);
+	const struct backup_options options = {.preview = print_change, .arg = &text};
+	struct backup *b = furnished(BACKUP_MERGE);
+	WORLD(w, m);
+
+	make_nodes(&w, &m, "n2", NULL);
+	set_node(&w, &m, "n2", "info.note", PLAN_TYPED, "now");
+	backup_set_options(b, &options, "dyn@id.index=7");
+	restore(&w, &m, b);
+	ck_assert_str_eq(buf_cstr(&text), "group rack1: created\n"
+					  "node n2: groups: \"\" -> everything,rack1\n"
+					  "node n2: id.index: 1 -> 7\n"
+					  "node n2: crypted.rootpassword: (unset) -> ********\n"
+					  "node n2: info.note: now -> (unset)\n");
+	assert_key(&w, "groups/rack1/location.rack", "7");
+	assert_key(&w, "groups/everything/ntp.servers", NULL);
+	assert_key(&w, "nodes/n1/groups", NULL);
 }
 END_TEST
 
@@ -523,7 +549,8 @@ static Suite *backup_suite(void)
 	tcase_add_test(tc, an_ordinary_restore_needs_an_empty_database);
 	tcase_add_test(tc, merging_keeps_objects_that_are_not_in_the_backup);
 	tcase_add_test(tc, replacing_deletes_objects_that_are_not_in_the_backup);
-	tcase_add_test(tc, restoring_twice_writes_only_secrets_again);
+	tcase_add_test(tc, restoring_twice_writes_nothing);
+	tcase_add_test(tc, only_takes_the_nodes_of_a_noderange_and_their_missing_groups);
 	tcase_add_test(tc, an_unknown_value_stays_as_it_is);
 	tcase_add_test(tc, a_group_can_get_and_lose_a_noderange_by_a_restore);
 	tcase_add_test(tc, all_problems_are_reported);
