@@ -117,18 +117,33 @@ def test_a_server_is_invited_joins_and_is_deleted_twice(pair):
     twice(mgt1, "invite", "--revoke", "guest", "--if-needed")
 
 
-@pytest.mark.takes(15)
+@pytest.mark.takes(12)
 def test_a_voter_is_answered_without_waiting_to_leave(own_site):
     site = own_site()
     mgt1, mgt2 = site.grown(2)
     mgt3 = site.agent("mgt3")
     token = mgt1.invite("mgt3")
     assert mgt3.join(mgt1, token).rc == 0
+    site.wait_voters(3)
     mgt3.term()
     mgt3.start()
+    wait_until(mgt3.is_active, 30, "mgt3 to be back")
     # a wait of more than two seconds would be reported on standard error
     answer = mgt3.join(mgt1, token)
     assert (answer.rc, answer.out, answer.err) == (
         0, "Success\n", "This server has joined already: nothing was changed\n")
     answer = mgt2.join(mgt1, token[1:])
     assert answer.rc == 1 and answer.err.startswith("Invalid token format"), answer
+
+
+@pytest.mark.takes(25)
+@pytest.mark.usefixtures("short_leases")
+def test_a_voter_that_was_deleted_while_it_was_off_has_to_join_again(own_site):
+    site = own_site()
+    mgt1, _, mgt3 = site.grown(3)
+    mgt3.power_off()
+    wait_until(lambda: mgt1.collective("delete", "mgt3").rc == 0, 60, "mgt3 to be deleted", every=0.5)
+    site.wait_voters(1, 1)
+    mgt3.power_on()
+    answer = mgt3.collective("join", mgt1.server, "--if-needed")
+    assert answer.rc == 1 and "no invitation was given" in answer.err, answer

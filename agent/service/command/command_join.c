@@ -455,17 +455,26 @@ static bool join_is_done(const struct command *cmd)
 	       join_knows_server(cmd, ROSTER_ACTIVE);
 }
 
-static void join_free(struct command *cmd, bool late)
+/* After a start, neither etcd nor the other members may have reported yet that this server was deleted meanwhile. */
+static bool join_may_be_deleted(const struct command *cmd)
 {
 	const struct member *member = cmd->env->parts->member;
+
+	if (member_settled(member))
+		return false;
+	return member_starting(member) || member_quorum(member) ||
+	       (!member_quorum_at(member) && leaving_takes_time(cmd->env, join_waited(cmd)));
+}
+
+static void join_free(struct command *cmd, bool late)
+{
 	/* the copy of a running member leaves nothing: the original stays */
-	bool leaves = member && !member_refused(member), done = join_is_done(cmd);
+	bool leaves = cmd->env->parts->member && !member_refused(cmd->env->parts->member);
+	bool done = join_is_done(cmd);
 	char shown[TEXT_PRINTABLE_MAX];
 	struct err err = {""};
 
-	/* it may have been deleted while the agent was stopped */
-	if (leaves && !late && (done || cmd->if_needed) &&
-		(member_starting(member) || (member_quorum(member) && !member_settled(member)))) {
+	if (leaves && !late && (done || cmd->if_needed) && join_may_be_deleted(cmd)) {
 		join_waits("this server to become active", cmd);
 		return;
 	}
