@@ -27,15 +27,13 @@ static void managers_print_one(struct call *call, const json *row)
 	const char *nodes = answer_text(row, "noderange");
 	const char *state = json_text(json_at(row, "state"));
 	bool nobody = text_eq(state, "nobody");
-	bool draining = false;
 	int64_t n = 0;
 
 	(void)!json_i64(row, "nodes", &n, NULL);
-	(void)!json_bool(row, "draining", &draining, NULL);
 	output_print(call->out, nobody ? "nobody" : name ? name : "?");
 	if (state && !text_eq(state, "online") && !nobody)
 		output_printf(call->out, " (%s)", text_eq(state, "unknown") ? "no member" : state);
-	if (draining)
+	if (answer_is_set(row, "draining"))
 		fputs(" (draining)", call->out);
 	if (n < 1)
 		fputs(": no nodes\n", call->out);

@@ -93,13 +93,6 @@ static void print_plain(FILE *out, const char *text)
 	output_print(out, plain);
 }
 
-static bool is_set(const json *object, const char *name)
-{
-	bool value;
-
-	return json_bool(object, name, &value, NULL) == 0 && value;
-}
-
 static void print_members(FILE *out, const json *answer)
 {
 	const char *leader = answer_text(answer, "leader");
@@ -123,7 +116,7 @@ static size_t print_findings(FILE *out, const json *rows)
 	{
 		const json *next = json_next(row);
 
-		if (is_set(row, "silenced")) {
+		if (answer_is_set(row, "silenced")) {
 			silenced++;
 			continue;
 		}
@@ -133,7 +126,7 @@ static size_t print_findings(FILE *out, const json *rows)
 			print_until(out, row);
 			separator = "; ";
 		}
-		if (json_at(next, "id") && !is_set(next, "silenced") &&
+		if (json_at(next, "id") && !answer_is_set(next, "silenced") &&
 			text_eq(answer_text(next, "id"), answer_text(row, "id")))
 			continue;
 		if (same > SAME_MAX)
@@ -150,7 +143,8 @@ static void print_answer(FILE *out, const json *answer, int status)
 
 	if (silenced == json_count(rows))
 		print_members(out, answer);
-	if (status == CHECK_OK && json_at(answer, "redundant") && !is_set(answer, "redundant")) {
+	if (status == CHECK_OK && json_at(answer, "redundant") &&
+		!answer_is_set(answer, "redundant")) {
 		fputs("; ", out);
 		print_plain(out, answer_text(answer, "summary"));
 	}

@@ -35,9 +35,8 @@ static void write_manager(struct output *w, const json *row)
 	const char *state = json_text(json_at(row, "state"));
 	CLEANUP(freep) char *count = xasprintf("%.0f %s", n, node_word(n));
 	CLEANUP(freep) char *shown = NULL;
-	bool draining = false;
+	bool draining = answer_is_set(row, "draining");
 
-	(void)!json_bool(row, "draining", &draining, NULL);
 	shown = xasprintf("%s%s", state ? state : "", draining ? ", draining" : "");
 	output_object(w, NULL, NULL);
 	output_text(w, "name", "", json_text(json_at(row, "name")));

@@ -51,10 +51,8 @@ static void print_leader(FILE *out, const json *frame)
 
 static void watch_print_member(FILE *out, const json *frame)
 {
-	bool active = false, gone = false;
+	bool active = answer_is_set(frame, "active"), gone = answer_is_set(frame, "gone");
 
-	(void)!json_bool(frame, "active", &active, NULL);
-	(void)!json_bool(frame, "gone", &gone, NULL);
 	output_line(out, "%s is %s", answer_text(frame, "name"),
 		gone	 ? "no member any more"
 		: active ? "online"
@@ -66,10 +64,9 @@ static void print_manager(FILE *out, const json *frame)
 	const char *from = answer_text(frame, "from");
 	const char *to = answer_text(frame, "to");
 	double count = 0;
-	bool gone = false;
+	bool gone = answer_is_set(frame, "gone");
 
 	(void)!json_number(frame, "count", &count, NULL);
-	(void)!json_bool(frame, "gone", &gone, NULL);
 	output_line(out, "%s (%.0f node%s): %s%s%s", answer_text(frame, "noderange"), count,
 		count == 1 ? "" : "s", from, *from ? " -> " : "",
 		*to    ? to

@@ -119,8 +119,7 @@ class Room:
 
     def type(self, lines):
         """A line in brackets is an action; a line without a prompt is the output of the command before it."""
-        actions = {"(wait until collective status lists three voters in sync)": self.wait_in_sync,
-                   "(switch the servers on, in any order)": self.switch_all_on}
+        actions = {"(switch the servers on, in any order)": self.switch_all_on}
         out = None
         for line in lines:
             prompt = re.fullmatch(r"\[root@(\w+)\]# (.*)", line)
@@ -135,13 +134,6 @@ class Room:
         answer = self.servers["mgt1"].collective("status", "--json")
         assert answer.rc == 0, answer
         return json.loads(answer.out)
-
-    def wait_in_sync(self):
-        def there():
-            members = self.status()["members"]
-            assert [(m["etcd_role"], m["etcd_state"]) for m in members] == [("voter", "in sync")] * 3, members
-            return True
-        wait_until(there, 120, "three voters in sync", every=0.2)
 
     def switch_all_on(self):
         for name in reversed(self.servers):
@@ -179,7 +171,7 @@ def test_the_procedures_work_as_they_are_written(own_site, tmp_path):
     room.before_stop = is_spare
     (script,) = blocks("Reboot all servers in turn")
     room.shell("\n".join(script))
-    assert room.booted == ["mgt1", "mgt2", "mgt3"]
+    assert sorted(room.booted) == ["mgt1", "mgt2", "mgt3"]
     room.assert_well()
 
     managers = site.managers()

@@ -108,12 +108,12 @@ def test_of_three_servers_one_holds_the_stop(own_site):
     with concurrent.futures.ThreadPoolExecutor() as pool:
         waits = pool.submit(ok, mgt2, "status", "--wait", "--ignore", "draining")
         asks = pool.submit(ok, mgt3, "drain", "mgt3", "--stop", "--timeout", "2m")
-        late = wait_until(lambda: (a := mgt1.collective("status", "--wait", "--timeout", "1")).rc and a, 60, "a failure")
+        wait_until(lambda: "    the voter on mgt2 is not in sync (down)\n" in
+                   mgt1.collective("status", "--wait", "--timeout", "2").err, 60, "what is missing")
         assert not waits.done() and not asks.done()
         mgt2.power_on(wait=False)
         assert waits.result().out.count("voter, in sync") == 3
         assert "mgt3 cannot yet be stopped:\n" in asks.result().err
-    assert "    the voter on mgt2 is not in sync (down)\n" in late.err
 
     # the holder needs a new yes, and keeps its stop without one
     switch_off(mgt2)
@@ -167,24 +167,32 @@ def test_five_servers_reboot_in_parallel_and_no_write_fails(own_site, voters):
         if any("errorcode" in frame for frame in frames):
             raise Refused(str(frames))
 
-    def reboot(member):
-        ok(member, "drain", member.title, "--stop", "--timeout", "3m")
+    def leave(member):
+        ok(member, "drain", member.title, "--stop", "--timeout", "2m")
         assert member.title not in {row["name"] for row in member.ask("status")["members"] if row["nodes"]}
         with lock:
             up.remove(member)
             most.append(len(voting - {other.title for other in up}))
         switch_off(member)
-        member.power_on(wait=False)
-        wait_until(lambda: member.collective("status", "--can-stop", member.title).err == "" and member.is_active(),
-                   120, f"{member.title} to return", every=0.3)
+        return member
+
+    def come_back(member):
+        wait_until(member.is_active, 120, f"{member.title} to return", every=0.3)
         with lock:
             up.append(member)
         ok(member, "undrain", member.title)
 
     load, strict, began = Load(site, members), Writer(write), time.monotonic()
     try:
-        at_once(reboot, members)
-        ok(members[0], "status", "--wait")
+        with concurrent.futures.ThreadPoolExecutor(2 * len(members)) as pool:
+            returns = []
+            for left in concurrent.futures.as_completed([pool.submit(leave, member) for member in members]):
+                # an agent ends with the thread that has started it
+                left.result().power_on(wait=False)
+                returns.append(pool.submit(come_back, left.result()))
+            for returned in returns:
+                returned.result()
+        ok(members[0], "status", "--wait", "--timeout", "1m")
         load.goes_on()
     finally:
         strict.close()

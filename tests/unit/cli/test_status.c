@@ -189,6 +189,12 @@ END_TEST
 #define STATUS	    SAY("{\"operation\":\"status\"}")
 #define CAN_STOP(n) SAY("{\"operation\":\"can_stop\",\"members\":[" n "]}")
 #define OLD(name)   SAY("{\"error\":\"'" name "' is not an operation of the collective\"}")
+#define NOTICES                                                                                    \
+	"{\"verdict\":\"ok\",\"findings\":[{\"level\":\"notice\"},{\"level\":\"warning\","         \
+	"\"silenced\":true}]}"
+#define BEHIND                                                                                     \
+	"{\"verdict\":\"ok\",\"members\":[{\"name\":\"a\",\"etcd_role\":\"voter\",\"etcd_state\":" \
+	"\"behind\"}]}"
 #define OLDER                                                                                      \
 	"the running collectived is older than this command: run systemctl restart collectived, "  \
 	"or use "
@@ -206,6 +212,11 @@ static const struct {
 		"Collective is OK\n\n?        ?\n", ""},
 	{"status", STATUS, SAY("{}"), CLI_FAILED, "",
 		"unexpected answer from collectived: 'verdict' is missing\n"},
+	{"status --wait", STATUS, OLD("status"), CLI_FAILED, "", OLDER "collective show\n"},
+	{"status --wait --json", STATUS, SAY(NOTICES), CLI_OK, NOTICES "\n", ""},
+	{"status --wait --timeout 0 --json", STATUS, SAY(BEHIND), CLI_FAILED, BEHIND "\n",
+		"Timed out while waiting for the collective:\n    the voter on a is not in sync "
+		"(behind)\n"},
 	{"status", STATUS, OLD("status"), CLI_FAILED, "", OLDER "collective show\n"},
 	{"status --can-stop a", CAN_STOP("\"a\""), OLD("can_stop"), CLI_FAILED, "",
 		OLDER "collective plan --without MEMBER\n"},
@@ -236,7 +247,9 @@ START_TEST(the_command_sends_its_request_and_prints_the_answer)
 }
 END_TEST
 
-static const char *const wrong[] = {"status mgt1", "status --can-stop", "status --can-stop ,"};
+static const char *const wrong[] = {"status mgt1", "status --can-stop", "status --can-stop ,",
+	"status --timeout 5", "status --ignore paused", "status --wait --timeout soon",
+	"status --wait --ignore pause", "status --wait --can-stop a", "drain a --timeout 5"};
 
 START_TEST(names_and_the_option_need_each_other)
 {

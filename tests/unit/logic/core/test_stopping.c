@@ -95,6 +95,24 @@ static const struct {
 		"no_member not_ready ", "c is not ready: it is stopping"},
 	{{HEALTHY}, {{UP("a"), .stops = true}, {UP("b")}, {UP("d"), .not_ready = "it is stopping"}},
 		"", "d is not ready"},
+	/* stops that others hold, and drain --stop */
+	{{THREE(STOPS("a"), IS("b", WORKS), IS("c", HOLDS_STOP))},
+		{{UP("a"), .stops = true}, {UP("b")},
+			{UP("c"), .draining = true, .holds_stop = true}},
+		"quorum not_ready ", "(c holds a stop)"},
+	{{HEALTHY}, {{UP("a"), .stops = true}, {UP("d"), .holds_stop = true}},
+		"no_member not_ready ", "until collective undrain d"},
+	{{HEALTHY}, {{UP("a"), .stops = true}, {UP("b"), .draining = true}}, "", "b is drained"},
+	{{HEALTHY, .drains = true, .paused = true}, .reasons = "paused ", "collective resume"},
+	{{HEALTHY, .drains = true},
+		{{UP("a"), .stops = true, .gives = 2}, {UP("b"), .gets = 2, .draining = true}},
+		"drained ", "2 nodes could only go to b"},
+	{{HEALTHY, .drains = true},
+		{{UP("a"), .stops = true, .gives = 1, .held = USEC_PER_SEC}, {UP("b"), .gets = 1}},
+		"", "1 node would move"},
+	{{THREE(STOPS("a"), IS("b", WORKS), IS("c", DOWN)), .drains = true, .force = true,
+		 .orphaned = {1, "n1"}},
+		.reasons = "quorum ", "(c is down)"},
 };
 
 struct heard {
