@@ -168,7 +168,6 @@ static void listing_add_count(json *row, const char *folder, const char *name, u
 {
 	CLEANUP(freep) char *path = file_join(folder, name);
 	CLEANUP(db_freep) struct db *db = db_new(random_u64());
-	char stamp[48], cached[80] = "";
 	int fd = open(path, O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC);
 	struct err err;
 	struct stat st;
@@ -177,6 +176,8 @@ static void listing_add_count(json *row, const char *folder, const char *name, u
 	if (fd < 0)
 		return;
 	if (fstat(fd, &st) == 0) {
+		char stamp[48], cached[80] = "";
+
 		snprintf(stamp, sizeof(stamp), "%lld %lld ", (long long)st.st_mtime,
 			(long long)st.st_size);
 		if (fgetxattr(fd, COUNT_ATTRIBUTE, cached, sizeof(cached) - 1) > 0 &&

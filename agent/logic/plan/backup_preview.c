@@ -46,15 +46,17 @@ static void preview_value(const struct comparison *c, const char *name, const ch
 	bool hidden = !attribute || attribute_hidden(attribute);
 	CLEANUP(buf_done) struct buf from = BUF_INIT(2 * ATTRIBUTE_VALUE_MAX);
 	CLEANUP(freep) char *text = NULL;
+	const char *old = NULL;
 	struct db_value own;
 	bool found = c->node ? db_node_own(c->db, c->number, name, &own)
 			     : db_group_own(c->db, c->number, name, &own);
 
-	found = found && plan_raw_text(name, &own, &from) == 0;
-	if (found && text_eq(buf_cstr(&from), to))
+	if (found && plan_raw_text(name, &own, &from) == 0)
+		old = buf_cstr(&from);
+	if (old && text_eq(old, to))
 		return;
-	text = xasprintf("%s: %s -> %s", name,
-		found || to ? preview_shown(found ? buf_cstr(&from) : NULL, hidden) : "(invalid)",
+	/* a key without a value that is deleted is one that the database could not use */
+	text = xasprintf("%s: %s -> %s", name, old || to ? preview_shown(old, hidden) : "(invalid)",
 		preview_shown(to, hidden));
 	backup_report(c->backup, c->node ? "node" : "group", c->object->name, text);
 }
@@ -66,8 +68,9 @@ static void preview_on_key(
 	const char *name = key + c->prefix_len;
 	char shown[TEXT_PRINTABLE_MAX];
 
-	if (strlen(key) == len && backup_deletes(c->backup, c->object, c->node, name))
-		preview_value(c, usable ? name : text_printable(name, strlen(name), shown), NULL);
+	if (strlen(key) != len || !backup_deletes(c->backup, c->object, c->node, name))
+		return;
+	preview_value(c, usable ? name : text_printable(name, strlen(name), shown), NULL);
 }
 
 static void preview_object(
