@@ -74,8 +74,11 @@
     - name: Add the other servers
       when: inventory_hostname != inviter
       block:
+        # A reinstalled server needs a token although the others still know its name.
         - name: Invite
-          ansible.builtin.command: /usr/bin/collective invite {{ inventory_hostname }} --if-needed --json
+          ansible.builtin.command: >-
+            /usr/bin/collective invite {{ inventory_hostname }} --json
+            {{ '--if-needed' if 'collective_members' in group_names else '' }}
           delegate_to: "{{ inviter }}"
           register: invited
           changed_when: invited.rc == 0 and (invited.stdout | from_json).changed
@@ -96,13 +99,22 @@
           ansible.builtin.fail:
             msg: "{{ ansible_failed_result.stderr | default(ansible_failed_result.msg) }}"
 
+    # It would keep the other servers from their turns. Drains of administrators have other reasons, and stay.
+    - name: End the drain of an interrupted run
+      ansible.builtin.command: /usr/bin/collective undrain {{ inventory_hostname }}
+      when:
+        - "'collective_members' in group_names"
+        - (shown.stdout | from_json).drains | default([]) | selectattr('member', '==', inventory_hostname)
+          | map(attribute='reason', default='') | list == ['playbook']
+      changed_when: true
+
 - name: Reboot in turn
   hosts: collective
   become: true
   gather_facts: false
   serial: 1
   vars:
-    reason: reboot by Ansible
+    time_limit: 10m
   tasks:
     - name: Check whether a reboot is due
       ansible.builtin.stat:
@@ -110,7 +122,8 @@
       register: due
 
     - name: Wait until the collective can spare the server, and move its nodes
-      ansible.builtin.command: /usr/bin/collective drain {{ inventory_hostname }} --stop --timeout 10m --reason '{{ reason }}'
+      ansible.builtin.command: >-
+        /usr/bin/collective drain {{ inventory_hostname }} --stop --timeout {{ time_limit }} --reason playbook
       when: due.stat.exists
       changed_when: true
 
@@ -119,27 +132,18 @@
         reboot_timeout: 1800
       when: due.stat.exists
 
-    - name: Wait for quorum
-      ansible.builtin.command: /usr/bin/collective show --json
-      register: shown
-      until: shown.rc == 0 and (shown.stdout | from_json).quorum | default(false)
-      retries: 150
-      delay: 2
-      check_mode: false
-      changed_when: false
-
-    # The reason finds the drain of an interrupted run, too, and leaves those of administrators alone.
     - name: Let the server take nodes again
       ansible.builtin.command: /usr/bin/collective undrain {{ inventory_hostname }} --if-needed --json
-      when: >-
-        due.stat.exists or reason in (shown.stdout | from_json).drains | default([])
-        | selectattr('member', '==', inventory_hostname) | map(attribute='reason', default='')
+      when: due.stat.exists
       register: undrained
       changed_when: undrained.rc == 0 and (undrained.stdout | from_json).changed
+      until: undrained.rc == 0
+      retries: 150
+      delay: 2
 
     - name: Wait until all is well
-      ansible.builtin.command: /usr/bin/collective status --wait --timeout 10m
-      when: undrained is changed
+      ansible.builtin.command: /usr/bin/collective status --wait --timeout {{ time_limit }}
+      when: due.stat.exists
       changed_when: false
 
 - name: Spread the nodes
