@@ -142,3 +142,13 @@ def test_an_edited_file_makes_a_new_site(mgt1, tmp_path):
     collective(mgt1, "restore", str(tmp_path))
     dump(mgt1, tmp_path)
     assert load(tmp_path, FILE) == content
+
+
+def test_nobody_becomes_an_administrator_unnoticed(mgt1, tmp_path):
+    content = json.loads(dump(mgt1, tmp_path))
+    save(tmp_path, content | {"users": {"alice": {"Role": "Monitor"}}}, FILE)
+    assert "user alice: it has no role" in collective(mgt1, "restore", str(tmp_path), "--merge", rc=1).err
+    save(tmp_path, content | {"users": {}, "usergroups": {}}, FILE)
+    assert "user alice: deleted" in collective(mgt1, "restore", str(tmp_path), "--replace", "--dry-run", rc=3).out
+    assert "deleted 2 others" in collective(mgt1, "restore", str(tmp_path), "--replace").out
+    assert stored(mgt1)["users"] == stored(mgt1)["usergroups"] == {}

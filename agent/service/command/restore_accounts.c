@@ -178,6 +178,10 @@ static int read_account(struct restore_accounts *r, enum account_kind kind, cons
 	if (!json_is_object(entry))
 		return err_set(err, -EINVAL, "expected an object with its attributes, found %s",
 			json_type_name(entry));
+	/* The file is edited by hand, and the default would be Administrator. */
+	if (r->reader->config && !json_get(entry, "role"))
+		return err_set(
+			err, -EINVAL, "it has no role: add one, such as \"role\": \"Monitor\"");
 	json_foreach(it, entry)
 	{
 		if (!text_eq(json_name(it), ACCOUNT_HASH) ||
@@ -306,11 +310,11 @@ struct plan *restore_accounts_plan(struct restore_accounts *r)
 {
 	bool any = r->restored[ACCOUNT_USER] || r->restored[ACCOUNT_GROUP];
 
-	if (any && !r->left_out && r->mode == BACKUP_REPLACE) {
+	if ((any || r->reader->config) && !r->left_out && r->mode == BACKUP_REPLACE) {
 		delete_others(r, ACCOUNT_USER);
 		delete_others(r, ACCOUNT_GROUP);
 	}
-	return any || r->has_uuid ? accounts_change_plan(TAKE(r->change)) : NULL;
+	return any || r->deleted || r->has_uuid ? accounts_change_plan(TAKE(r->change)) : NULL;
 }
 
 size_t restore_accounts_deleted(const struct restore_accounts *r)
@@ -342,7 +346,7 @@ char *restore_accounts_describe(const struct restore_accounts *r, bool dry_run)
 				? xasprintf(", deleted %zu other%s", r->deleted, PLURAL(r->deleted))
 				: xstrdup("");
 
-	if (!users && !groups)
+	if (!users && !groups && !r->deleted)
 		return xstrdup("");
 	return xasprintf("; %s%s %zu user%s and %zu user group%s%s", dry_run ? "would have " : "",
 		r->mode == BACKUP_ADD ? "added" : "restored", users, PLURAL(users), groups,
