@@ -97,7 +97,7 @@
       rescue:
         - name: Report the error
           ansible.builtin.fail:
-            msg: "{{ ansible_failed_result.stderr | default(ansible_failed_result.msg) }}"
+            msg: "{{ ansible_failed_result.stderr | default(ansible_failed_result.msg, true) }}"
 
     # It would keep the other servers from their turns. Drains of administrators have other reasons, and stay.
     - name: End the drain of an interrupted run
