@@ -3,7 +3,8 @@ ACLOCAL_AMFLAGS = -I m4
 # An #include names folder and file, not the wing: "base/err.h".
 WING_CPPFLAGS = -I$(top_srcdir)/agent/lib -I$(top_srcdir)/agent/logic -I$(top_srcdir)/agent/helpers \
 	-I$(top_srcdir)/agent/storage -I$(top_srcdir)/agent/membership -I$(top_srcdir)/agent/hosting \
-	-I$(top_srcdir)/agent/service -I$(top_srcdir)/agent
+	-I$(top_srcdir)/agent/access -I$(top_srcdir)/agent/confluent -I$(top_srcdir)/agent/monitoring \
+	-I$(top_srcdir)/agent/operations -I$(top_srcdir)/agent
 AM_CPPFLAGS = $(WING_CPPFLAGS) -I$(top_srcdir) -D_GNU_SOURCE \
 	-DSYSCONFDIR='"$(sysconfdir)"' -DLOCALSTATEDIR='"$(localstatedir)"' -DRUNDIR='"/run"' \
 	-DPKGDATADIR='"$(pkgdatadir)"' -DSBINDIR='"$(sbindir)"' \

@@ -37,18 +37,22 @@ include agent/hosting/cluster/fragment.mk
 include agent/hosting/rescue/fragment.mk
 include agent/hosting/migration/fragment.mk
 include agent/hosting/local/fragment.mk
-include agent/service/api/fragment.mk
-include agent/service/hardware/fragment.mk
-include agent/service/remote/fragment.mk
-include agent/service/database/fragment.mk
-include agent/service/accounts/fragment.mk
-include agent/service/barrier/fragment.mk
-include agent/service/apikey/fragment.mk
-include agent/service/follow/fragment.mk
-include agent/service/status/fragment.mk
-include agent/service/check/fragment.mk
-include agent/service/web/fragment.mk
-include agent/service/command/fragment.mk
+include agent/access/api/fragment.mk
+include agent/access/database/fragment.mk
+include agent/access/accounts/fragment.mk
+include agent/access/remote/fragment.mk
+include agent/confluent/hardware/fragment.mk
+include agent/confluent/follow/fragment.mk
+include agent/confluent/barrier/fragment.mk
+include agent/confluent/apikey/fragment.mk
+include agent/monitoring/status/fragment.mk
+include agent/monitoring/check/fragment.mk
+include agent/monitoring/web/fragment.mk
+include agent/operations/command/fragment.mk
+include agent/operations/members/fragment.mk
+include agent/operations/managers/fragment.mk
+include agent/operations/backup/fragment.mk
+include agent/operations/inspect/fragment.mk
 include agent/app/fragment.mk
 
 AGENT_LIBS = agent/libagent.a $(CURL_LIBS) $(CJSON_LIBS) $(SSL_LIBS) $(CRYPTO_LIBS) $(CRYPT_LIBS) \

@@ -1,69 +1,13 @@
 # The commands; all but main() is in a library, for the unit tests.
 noinst_LIBRARIES += cli/libcli.a
-cli_libcli_a_SOURCES = \
-	cli/ask.c cli/ask.h \
-	cli/assign.c cli/assign.h \
-	cli/attributes.c \
-	cli/backup.c cli/backup.h \
-	cli/change.c \
-	cli/check.c \
-	cli/claim.c \
-	cli/client.c cli/client.h \
-	cli/commands.c cli/commands.h \
-	cli/drain.c \
-	cli/dump.c \
-	cli/dump_export.c cli/dump_export.h \
-	cli/dump_files.c cli/dump_files.h \
-	cli/etcdctl.c \
-	cli/hardware.c \
-	cli/hardware_folder.c cli/hardware_folder.h \
-	cli/hardware_import.c cli/hardware_import.h \
-	cli/hardware_plan.c cli/hardware_plan.h \
-	cli/hardware_read.c cli/hardware_read.h \
-	cli/hardware_server.c cli/hardware_server.h \
-	cli/hardware_settings.c cli/hardware_settings.h \
-	cli/hardware_state.c cli/hardware_state.h \
-	cli/hardware_steps.c cli/hardware_steps.h \
-	cli/help.c \
-	cli/history.c \
-	cli/invite.c \
-	cli/join.c \
-	cli/managers.c \
-	cli/migrate.c \
-	cli/selection.c cli/selection.h \
-	cli/nodeattrib.c \
-	cli/nodes.c \
-	cli/on.c \
-	cli/peer.c cli/peer.h \
-	cli/plan.c \
-	cli/programs.c cli/programs.h \
-	cli/progress.c cli/progress.h \
-	cli/rebalance.c \
-	cli/rescue.c \
-	cli/restore.c \
-	cli/restore_files.c cli/restore_files.h \
-	cli/restore_parse.c cli/restore_parse.h \
-	cli/restore_preview.c cli/restore_preview.h \
-	cli/restore_repair.c cli/restore_repair.h \
-	cli/restore_upload.c cli/restore_upload.h \
-	cli/rows.c cli/rows.h \
-	cli/secret.c \
-	cli/session.c cli/session.h \
-	cli/show.c \
-	cli/show_attention.c cli/show_attention.h \
-	cli/show_managers.c cli/show_managers.h \
-	cli/show_hooks.c cli/show_hooks.h \
-	cli/snapshot.c cli/snapshot.h \
-	cli/status.c \
-	cli/status_screen.c cli/status_screen.h \
-	cli/target.c cli/target.h \
-	cli/this_host.c cli/this_host.h \
-	cli/typed.c cli/typed.h \
-	cli/value.c cli/value.h \
-	cli/verb.c cli/verb.h \
-	cli/verbs.c \
-	cli/watch.c \
-	cli/output.c cli/output.h
+cli_libcli_a_SOURCES = cli/verbs.c
+include cli/frame/fragment.mk
+include cli/nodes/fragment.mk
+include cli/members/fragment.mk
+include cli/managers/fragment.mk
+include cli/backup/fragment.mk
+include cli/status/fragment.mk
+include cli/enable/fragment.mk
 
 bin_PROGRAMS += collective
 collective_SOURCES = cli/main.c

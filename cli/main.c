@@ -1,5 +1,5 @@
 /*
- * The administrator's commands: collective, nodeattrib and others are one program with several names (cli/verb.h). A
+ * The administrator's commands: collective, nodeattrib and others are one program with several names (cli/frame/verb.h). A
  * command sends requests to the agent on this host, through its socket, and prints the answers.
  */
 #include "config.h"
@@ -12,8 +12,8 @@
 #include <sys/resource.h>
 #include <unistd.h>
 
-#include "cli/progress.h"
-#include "cli/verb.h"
+#include "cli/frame/progress.h"
+#include "cli/frame/verb.h"
 
 /* Long answers are printed line by line, so a large buffer saves system calls. */
 #define OUTPUT_BUFFER ((size_t)64 << 10)

@@ -1,5 +1,5 @@
 #include "config.h"
-#include "cli/commands.h"
+#include "cli/frame/commands.h"
 
 /* In the order of --help and of the manual page: by group, and the most used first. */
 const struct verb verbs[] = {

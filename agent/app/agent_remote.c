@@ -17,7 +17,7 @@
 #include "conf/conf.h"
 #include "core/roster.h"
 #include "database/database.h"
-#include "command/readiness.h"
+#include "members/readiness.h"
 #include "follow/follow.h"
 #include "follow/pipes.h"
 #include "hardware/hardware.h"

@@ -6,10 +6,10 @@
 #include <stdlib.h>
 #include <unistd.h>
 
+#include "backup/restore_trial.h"
 #include "base/file.h"
 #include "base/mem.h"
 #include "base/text.h"
-#include "command/restore_trial.h"
 #include "conf/conf.h"
 #include "identity/identity.h"
 #include "io/loop.h"

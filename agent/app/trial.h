@@ -8,7 +8,7 @@
 
 struct conf;
 
-/* `collectived --try-restore`: reads the list of the requests of one restore (command/command_restore.c), and prints
+/* `collectived --try-restore`: reads the list of the requests of one restore (backup/command_restore.c), and prints
  * the answer of a collective without nodes to a dry run. */
 int trial_restore(const struct conf *conf);
 

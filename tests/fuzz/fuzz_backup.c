@@ -10,7 +10,7 @@
 #include "base/macros.h"
 #include "base/mem.h"
 #include "base/text.h"
-#include "command/restore_entry.h"
+#include "backup/restore_entry.h"
 #include "model/db.h"
 #include "plan/backup.h"
 #include "plan/plan.h"

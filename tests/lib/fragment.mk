@@ -14,9 +14,9 @@ tests_lib_libtest_a_SOURCES = \
 	tests/lib/etcd_kv.c tests/lib/etcd_kv.h \
 	tests/lib/fixture.c tests/lib/fixture.h \
 	tests/lib/names.c tests/lib/names.h \
-	tests/unit/service/api/api_client.c tests/unit/service/api/api_client.h \
-	tests/unit/service/api/api_fixture.c tests/unit/service/api/api_fixture.h \
-	tests/unit/service/api/fake_database.c tests/unit/service/api/fake_database.h \
+	tests/unit/access/api/api_client.c tests/unit/access/api/api_client.h \
+	tests/unit/access/api/api_fixture.c tests/unit/access/api/api_fixture.h \
+	tests/unit/access/api/fake_database.c tests/unit/access/api/fake_database.h \
 	tests/unit/cli/cli_agent.c tests/unit/cli/cli_agent.h \
 	tests/unit/membership/enroll/enroll_world.c tests/unit/membership/enroll/enroll_world.h \
 	tests/unit/storage/etcd/dbfile_help.c tests/unit/storage/etcd/dbfile_help.h \

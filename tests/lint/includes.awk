@@ -5,7 +5,7 @@
 function locate(path,    part, n) {
 	n = split(path, part, "/")
 	wing = folder = ""
-	if (n == 2 && part[1] == "cli")
+	if (n <= 3 && part[1] == "cli")
 		wing = folder = "cli"
 	else if (n == 3 && part[2] == "app")
 		wing = folder = "app"
@@ -14,6 +14,8 @@ function locate(path,    part, n) {
 		folder = part[3]
 	}
 	module = folder "/" substr(part[n], 1, length(part[n]) - 2)
+	if (wing == "cli")
+		module = substr(path, 1, length(path) - 2)
 }
 
 function may_include(target) {
@@ -73,8 +75,8 @@ FNR == 1 { locate(FILENAME) }
 }
 
 END {
-	if (rows != 8)
-		print ARGV[1] ": the table has " rows + 0 " wings up to app/, not 8"
+	if (rows != 11)
+		print ARGV[1] ": the table has " rows + 0 " wings up to app/, not 11"
 	for (i = 2; i < ARGC; i++)
 		exists[ARGV[i]] = 1
 	for (i = 2; i < ARGC; i++) {

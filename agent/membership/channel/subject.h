@@ -17,7 +17,7 @@
 #define SERVICE_CLUSTER	  "cluster"   /* the collective's own etcd (peers/peers.h) */
 #define SERVICE_BARRIER	  "barrier"   /* the revision that confluent has (barrier/barrier.h) */
 #define SERVICE_PACE	  "pace"      /* the same, asked by a writer of bulk */
-#define SERVICE_READY	  "ready"     /* whether the member could take over (command/readiness.h) */
+#define SERVICE_READY	  "ready"     /* whether the member could take over (members/readiness.h) */
 #define SERVICE_CHECK	  "check"     /* its part in `collective check` (check/check.h) */
 #define SERVICE_CONFLUENT "confluent" /* a confluent that follows the agent (follow/pipes.h) */
 #define SERVICE_FORWARD	  "forward"   /* a stream for a third member (channel/forward.h) */

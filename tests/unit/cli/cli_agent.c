@@ -12,7 +12,7 @@
 
 #include "base/buf.h"
 #include "base/mem.h"
-#include "cli/verb.h"
+#include "cli/frame/verb.h"
 #include "wire/frame.h"
 
 #define ARGV_MAX 16

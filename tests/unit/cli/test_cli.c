@@ -7,7 +7,7 @@
 #include "base/buf.h"
 #include "base/file.h"
 #include "base/mem.h"
-#include "cli/commands.h"
+#include "cli/frame/commands.h"
 #include "tests/lib/suite.h"
 
 /* A stream that writes to a new text. */

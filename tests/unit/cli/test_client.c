@@ -10,8 +10,8 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "cli/client.h"
-#include "cli/verb.h"
+#include "cli/frame/client.h"
+#include "cli/frame/verb.h"
 #include "tests/unit/cli/cli_agent.h"
 
 static const struct {

@@ -3,7 +3,7 @@
  * the operation `working`. Each long wait for the answer times out at once.
  */
 #include "config.h"
-#include "cli/client.h"
+#include "cli/frame/client.h"
 
 #include <errno.h>
 #include <poll.h>

@@ -7,7 +7,7 @@
 #include <string.h>
 
 #include "base/mem.h"
-#include "cli/verb.h"
+#include "cli/frame/verb.h"
 #include "tests/unit/cli/cli_agent.h"
 
 #define ASK(operation, rest) "{\"collective\":{\"operation\":\"" operation "\"" rest "}}"

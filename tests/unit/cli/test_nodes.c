@@ -6,7 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "cli/verb.h"
+#include "cli/frame/verb.h"
 #include "tests/unit/cli/cli_agent.h"
 
 #define RETRIEVE(path) "{\"operation\":\"retrieve\",\"path\":\"" path "\"}"

@@ -10,10 +10,10 @@
 
 #include "base/buf.h"
 #include "base/mem.h"
-#include "cli/assign.h"
-#include "cli/commands.h"
-#include "cli/selection.h"
-#include "cli/value.h"
+#include "cli/frame/commands.h"
+#include "cli/frame/value.h"
+#include "cli/nodes/assign.h"
+#include "cli/nodes/selection.h"
 #include "tests/lib/suite.h"
 
 static json *parsed(const char *text)

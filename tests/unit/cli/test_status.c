@@ -7,8 +7,8 @@
 #include <string.h>
 
 #include "base/mem.h"
-#include "cli/status_screen.h"
-#include "cli/verb.h"
+#include "cli/frame/verb.h"
+#include "cli/status/status_screen.h"
 #include "tests/unit/cli/cli_agent.h"
 
 #define NOW 1000000

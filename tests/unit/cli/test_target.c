@@ -9,8 +9,8 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "cli/typed.h"
-#include "cli/verb.h"
+#include "cli/frame/verb.h"
+#include "cli/nodes/typed.h"
 #include "tests/lib/suite.h"
 
 START_TEST(an_abbreviated_option_must_be_unambiguous)

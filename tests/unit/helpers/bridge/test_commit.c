@@ -11,7 +11,7 @@
 #include "conf/conf.h"
 #include "model/db.h"
 #include "tests/lib/test_clock.h"
-#include "tests/unit/service/api/fake_database.h"
+#include "tests/unit/access/api/fake_database.h"
 
 #define NEW_USER(name, role) "create_user", "'" name "','" role "',null,null,null"
 

@@ -21,8 +21,8 @@
 #include "tests/lib/fixture.h"
 #include "tests/lib/suite.h"
 #include "tests/lib/test_clock.h"
+#include "tests/unit/access/api/api_client.h"
 #include "tests/unit/lib/io/io_cert.h"
-#include "tests/unit/service/api/api_client.h"
 #include "wire/frame.h"
 
 #define CLIENTS_MAX 1100

@@ -8,7 +8,7 @@
 #include "bridge/pack.h"
 #include "bridge/translate.h"
 #include "expression/attribute.h"
-#include "tests/unit/service/api/fake_database.h"
+#include "tests/unit/access/api/fake_database.h"
 #include "wire/frame.h"
 
 /* In the table ' stands for ", ~ for the byte 0xff and ^ for NUL. */

@@ -1,0 +1,50 @@
+/*
+ * struct status: answers whether all is well. It gathers the facts (status/gather.h), has findings/findings.def decide,
+ * and adds the findings that other members have shared (status/share.h). All of that comes from memory, so it works
+ * without quorum, and on a server that is no member. It outlives the member.
+ */
+#ifndef STATUS_STATUS_H
+#define STATUS_STATUS_H
+
+#include "findings/findings.h"
+#include "local/env.h"
+#include "wire/json.h"
+
+struct status;
+
+struct status_env {
+	const struct runtime *rt;
+	const struct member_parts *parts;
+	struct database *database;
+	struct hooks *hooks;
+	struct builtin_etcd *etcd;
+	/* These are created later. */
+	struct api_server *const *api;
+	struct renewal *const *renewal;
+};
+
+/* Copies env. */
+struct status *status_new(const struct status_env *env);
+/* NULL is fine. */
+void status_free(struct status *status);
+/* Call it before the member is freed. */
+void status_detach(struct status *status);
+/* This member's own findings may have changed. They are decided every few seconds anyway. */
+void status_changed(struct status *status);
+
+/* Raises the finding of a row with findings_reported, until the next call for it. Copies detail; NULL: it is over. */
+void status_report(struct status *status, enum finding_id id, const char *detail);
+/* What is compared with the other members, as in struct member_facts. Copies both; NULL: not known. */
+void status_set_installation(struct status *status, const char *pyghmi, const char *site);
+
+/* The answer of the operation `status` (docs/protocol.md); new. */
+json *status_json(struct status *status);
+/* Adds "attention" and "health" to an answer of `show`. */
+void status_add_attention(struct status *status, json *answer);
+/* The text of a finding that etcd takes no changes, even if it is silenced; new. NULL: there is none. */
+char *status_unwritable(struct status *status);
+/* Takes the stream of a member that asks whether this one is ready, and answers as members/readiness.h says. error may be NULL. */
+struct link_stream;
+void status_answer_links(struct status *status, struct link_stream *stream, const char *error);
+
+#endif

@@ -1,0 +1,526 @@
+/*
+ * dump: sends all nodes and groups as JSON, and the keys that open their secrets. `collective dump` writes the
+ * files of a backup from that.
+ *
+ *     {"operation":"dump","redact":false,"keys":"password"|"unencrypted"|"confluent"|"none","password":TEXT,
+ *      "without_quorum":false,"parts":false}
+ *     {"begin":{"revision":R,"members":{…},"keys":{…}|null}}
+ *     {"group":NAME,"entry":{…}} {"node":NAME,"entry":{…}}    replaces an earlier entry of the same name
+ *     {"group":NAME,"entry":null} {"node":NAME,"entry":null}  deletes an earlier entry
+ *     {"part":{…}}                                            with "parts": attributes of the next entry, if it is large
+ *     {"usergroup":NAME,"entry":{…}} {"user":NAME,"entry":{…}}
+ *     {"end":{"revision":R,"odd":N,"uuid":TEXT|null}}
+ *
+ * The happy path: the keys are encrypted with the password, on the worker thread. Then all objects are sent, in
+ * slices of a few milliseconds and as fast as the client reads. The database may change meanwhile. So all objects
+ * are compared with what was sent, and those that have changed are sent again, until a pass has found the revision
+ * unchanged. What the client has then is the database at one revision.
+ *
+ * Failures: the command fails if the member has no quorum, or if its copy is not current and stops catching
+ * up. "without_quorum" sends the copy as it is in the first case: when etcd is lost for good, nothing
+ * else is left. The command also fails if the collective key is changed meanwhile, because the client already has the
+ * old keys.
+ */
+#include "config.h"
+#include "command/command.h"
+
+#include <errno.h>
+#include <inttypes.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "accounts/accounts.h"
+#include "api/server.h"
+#include "command/env.h"
+#include "base/bitset.h"
+#include "base/log.h"
+#include "base/mem.h"
+#include "base/num.h"
+#include "base/text.h"
+#include "backup/dump_confluent.h"
+#include "backup/dump_entry.h"
+#include "backup/dump_options.h"
+#include "command/row_stream.h"
+#include "copy/replica.h"
+#include "database/database.h"
+#include "identity/identity.h"
+#include "io/loop.h"
+#include "io/worker.h"
+#include "member/member.h"
+#include "member/registry.h"
+#include "model/db.h"
+#include "trust/keyset.h"
+
+/* The first pass takes as long as the nodes and the client need. The dump fails after this time and so many more. */
+#define TIME_LIMIT   (120 * USEC_PER_SEC)
+#define PASSES_LEAST 10
+/* The longest entry in one frame: JSON may take twice as many bytes. */
+#define ENTRY_MAX ((size_t)7 << 20)
+
+/* A node or group as it was last sent. */
+struct sent {
+	char *name;	      /* NULL: nothing was sent under this number */
+	uint64_t fingerprint; /* of its keys and their revisions */
+};
+
+/* By the numbers that the database gives to objects. */
+struct sent_list {
+	struct sent *at;
+	size_t n;
+};
+
+/* The work of the worker thread: encrypting the keys. */
+struct locking {
+	struct keyset *keys;
+	char *password; /* NULL: unencrypted; secret */
+	char *text;	/* secret where there is no password */
+};
+
+struct dump {
+	struct command *cmd;
+	struct dump_options options;
+	bool old; /* the copy is sent although it can't be current */
+	struct worker_job *job;
+	struct locking *locking;
+	struct dump_confluent *confluent; /* NULL: the backup is for a collective */
+	char key_id[SEAL_KEY_ID_LEN + 1];
+	struct sent_list groups, nodes;
+	struct bitset group_set;   /* the numbers of all groups in group_db at group_revision */
+	const struct db *group_db; /* to compare only: it may have been freed */
+	int64_t group_revision;
+	bool in_nodes;	       /* this pass has reached the nodes; false: it is at the groups */
+	uint32_t at;	       /* the next number */
+	int64_t pass_revision; /* when this pass began */
+	unsigned passes;       /* that have ended */
+	usec_t deadline;       /* set by the first of them */
+	json *large;	       /* an entry that is being sent in parts; NULL: none */
+	const char *large_name;
+	const json *part; /* the next one */
+};
+
+static void dump_list_done(struct sent_list *list)
+{
+	for (size_t i = 0; i < list->n; i++)
+		free(list->at[i].name);
+	free(list->at);
+}
+
+static void dump_done(void *work)
+{
+	struct dump *dump = work;
+
+	worker_forget(dump->job);
+	json_free(dump->large);
+	dump_confluent_free(dump->confluent);
+	dump_list_done(&dump->groups);
+	dump_list_done(&dump->nodes);
+	bitset_done(&dump->group_set);
+}
+
+/* ---- checks ---- */
+
+/* command_current_db() with an error for backups, or the copy as it is. */
+static const struct db *dump_db(const struct dump *dump, struct err *err)
+{
+	char shown[NUM_DURATION_MAX];
+	const struct db *db;
+	usec_t age;
+
+	if (dump->old)
+		return command_db(dump->cmd, err);
+	db = command_current_db(dump->cmd->env, &age, err);
+	if (age > 0)
+		err_set(err, -EAGAIN,
+			"this member's cache of the database is not current%s%s: a backup could "
+			"differ from etcd; try again, or on another member",
+			age == USEC_NEVER ? "" : ", it is as it was before ",
+			age == USEC_NEVER ? "" : num_format_duration(age, shown));
+	return db;
+}
+
+/* ---- one object ---- */
+
+static struct sent *sent_at(struct sent_list *list, uint32_t number)
+{
+	if (number >= list->n) {
+		size_t n = (size_t)number + number / 2 + 64;
+
+		list->at = xrealloc(list->at, n, sizeof(*list->at));
+		memset(list->at + list->n, 0, (n - list->n) * sizeof(*list->at));
+		list->n = n;
+	}
+	return &list->at[number];
+}
+
+static void dump_send(struct dump *dump, bool node, const char *name, json *entry)
+{
+	json *frame = json_new_object();
+
+	json_set_str(frame, node ? "node" : "group", name);
+	if (entry)
+		json_set(frame, "entry", entry);
+	else
+		json_set_null(frame, "entry");
+	api_request_reply(dump->cmd->req, frame);
+}
+
+/* Sends the next attribute of the large entry, and after the last one its name. */
+static void dump_send_part(struct dump *dump)
+{
+	json *frame;
+
+	if (!dump->part) {
+		dump_send(dump, dump->in_nodes, dump->large_name, json_new_object());
+		json_free(TAKE(dump->large));
+		return;
+	}
+	frame = json_new_object();
+	json_set(json_set(frame, "part", json_new_object()), json_name(dump->part),
+		json_clone(dump->part));
+	api_request_reply(dump->cmd->req, frame);
+	dump->part = json_next(dump->part);
+}
+
+/* Sends the object of this number, if it has changed since it was sent. If the number belonged to another object that
+ * does not exist any more, sends its deletion. */
+static int dump_object(
+	struct dump *dump, const struct db *db, uint32_t number, bool exists, struct err *err)
+{
+	bool node = dump->in_nodes;
+	struct sent *sent = sent_at(node ? &dump->nodes : &dump->groups, number);
+	const char *name = !exists ? NULL
+			   : node  ? db_node_name(db, number)
+				   : db_group_name(db, number);
+	uint64_t fingerprint = exists ? dump_entry_fingerprint(db, node, name, number) : 0;
+	size_t bytes;
+	uint32_t other;
+	json *entry;
+
+	if (exists && sent->name && sent->fingerprint == fingerprint && text_eq(sent->name, name))
+		return 0;
+	if (sent->name && !text_eq(sent->name, name) &&
+		!(node ? db_node_find(db, sent->name, &other)
+		       : db_group_find(db, sent->name, &other)))
+		dump_send(dump, node, sent->name, NULL);
+	free(TAKE(sent->name));
+	if (!exists)
+		return 0;
+	entry = node ? dump_entry_node(db, number, dump->options.redact, &bytes)
+		     : dump_entry_group(db, number, dump->options.redact, &bytes);
+	if (bytes > ENTRY_MAX && !dump->options.parts) {
+		json_free(entry);
+		return err_set(err, -EMSGSIZE,
+			"%s %s holds more than the %zu MiB that this client can take",
+			node ? "node" : "group", name, ENTRY_MAX >> 20);
+	}
+	if (dump->confluent &&
+		dump_confluent_convert(dump->confluent, node, name, &entry, err) < 0) {
+		json_free(entry);
+		return -EIO;
+	}
+	sent->name = xstrdup(name);
+	sent->fingerprint = fingerprint;
+	if (bytes > ENTRY_MAX) {
+		dump->large = entry;
+		dump->large_name = sent->name;
+		dump->part = json_first(entry);
+	} else {
+		dump_send(dump, node, name, entry);
+	}
+	return 0;
+}
+
+/* The next number that an object has, or had when it was sent. False: there is none. */
+static bool dump_next_number(
+	const struct dump *dump, const struct db *db, uint32_t *ret, bool *ret_exists)
+{
+	const struct sent_list *list = dump->in_nodes ? &dump->nodes : &dump->groups;
+	const struct bitset *existing = dump->in_nodes ? db_nodes(db) : &dump->group_set;
+	uint32_t next = 0;
+
+	*ret_exists = bitset_next(existing, dump->at, &next);
+	for (uint32_t i = dump->at; i < list->n && !(*ret_exists && i >= next); i++) {
+		if (list->at[i].name) {
+			*ret_exists = false;
+			next = i;
+			break;
+		}
+	}
+	*ret = next;
+	return *ret_exists || (next < list->n && next >= dump->at && list->at[next].name);
+}
+
+/* ---- slices ---- */
+
+/* They are few, and sent at once, when the nodes are known to be of the same revision. */
+static void dump_accounts(const struct dump *dump, const json *view, enum account_kind kind)
+{
+	const json *it;
+
+	json_foreach(it, json_get(view, account_area(kind)))
+	{
+		json *frame = json_new_object(), *entry;
+
+		json_set_str(frame, account_noun(kind), json_name(it));
+		entry = json_set(frame, "entry", json_clone(it));
+		if (dump->options.redact && json_get(entry, ACCOUNT_HASH))
+			json_replace_str(entry, ACCOUNT_HASH, DUMP_REDACTED);
+		api_request_reply(dump->cmd->req, frame);
+	}
+}
+
+static void dump_finish(struct dump *dump, const struct db *db)
+{
+	struct command *cmd = dump->cmd;
+	json *frame = json_new_object();
+	json *end = json_set(frame, "end", json_new_object());
+	size_t unreadable;
+	CLEANUP(json_wipep)
+	json *view = accounts_view(database_accounts(cmd->env->database), &unreadable);
+
+	dump_accounts(dump, view, ACCOUNT_GROUP);
+	dump_accounts(dump, view, ACCOUNT_USER);
+	json_set_i64(end, "revision", db_revision(db));
+	json_set_number(end, "odd", (int64_t)(db_invalid(db) + unreadable));
+	json_set_str(end, "uuid", json_text(json_get(view, "uuid")));
+	command_stale(cmd, end);
+	command_reply(cmd, frame);
+}
+
+/* False: the collective key is not the one whose keys were sent. */
+static bool dump_check_key(const struct dump *dump, struct err *err)
+{
+	char id[SEAL_KEY_ID_LEN + 1];
+
+	if (seal_key_id(dump->cmd->env->rt->identity->bundle->key, id, err) < 0)
+		return false;
+	if (text_eq(id, dump->key_id))
+		return true;
+	err_set(err, -EAGAIN, "the collective key was changed meanwhile: try again");
+	return false;
+}
+
+static void dump_find_groups(struct dump *dump, const struct db *db)
+{
+	CLEANUP(freep) uint32_t *groups = NULL;
+	size_t n;
+
+	if (dump->group_db == db && dump->group_revision == db_revision(db))
+		return;
+	dump->group_db = db;
+	dump->group_revision = db_revision(db);
+	bitset_reset(&dump->group_set);
+	n = db_groups_sorted(db, &groups);
+	for (size_t i = 0; i < n; i++)
+		bitset_add(&dump->group_set, groups[i]);
+}
+
+/* Call it after the last group and after the last node. True: the database has not changed during this pass. */
+static bool dump_pass_ended(struct dump *dump, const struct db *db)
+{
+	if (!dump->in_nodes) {
+		dump->in_nodes = true;
+		dump->at = 0;
+		return false;
+	}
+	if (db_revision(db) == dump->pass_revision)
+		return true;
+	if (dump->passes++ == 0)
+		dump->deadline = loop_now(dump->cmd->env->rt->loop) + TIME_LIMIT;
+	dump->pass_revision = db_revision(db);
+	dump->in_nodes = false;
+	dump->at = 0;
+	return false;
+}
+
+static void dump_step(struct command *cmd);
+
+/* 0: everything was sent. -EAGAIN: it continues later. */
+static int dump_slice(struct dump *dump, const struct db *db, struct err *err)
+{
+	struct loop *loop = dump->cmd->env->rt->loop;
+	usec_t until = loop_now(loop) + COMMAND_SLICE;
+
+	dump_find_groups(dump, db);
+	while (loop_now(loop) < until) {
+		uint32_t number;
+		bool exists;
+		int rc;
+
+		if (command_congested(dump->cmd, dump_step))
+			return -EAGAIN;
+		if (dump->large) {
+			dump_send_part(dump);
+			continue;
+		}
+		if (!dump_next_number(dump, db, &number, &exists)) {
+			if (dump_pass_ended(dump, db))
+				return 0;
+			continue;
+		}
+		rc = dump_object(dump, db, number, exists, err);
+		if (rc < 0)
+			return rc;
+		dump->at = number + 1;
+	}
+	command_later(dump->cmd, dump_step);
+	return -EAGAIN;
+}
+
+static void dump_step(struct command *cmd)
+{
+	struct dump *dump = cmd->work;
+	struct err err = {""};
+	const struct db *db = dump_db(dump, &err);
+	int rc = -EIO;
+
+	if (!dump->old && command_awaits_current(cmd, dump_step))
+		return;
+	if (db && dump_check_key(dump, &err)) {
+		rc = dump_slice(dump, db, &err);
+		if (rc == -EAGAIN && dump->passes > PASSES_LEAST &&
+			loop_now(cmd->env->rt->loop) > dump->deadline)
+			rc = err_set(&err, -ETIMEDOUT,
+				"the database changes faster than it can be read: try again when "
+				"it is less busy");
+	}
+	if (rc == 0)
+		dump_finish(dump, db);
+	else if (rc != -EAGAIN)
+		command_fail(cmd, err.text);
+}
+
+/* ---- the beginning ---- */
+
+/* cryptkey NULL: the backup has no keys. */
+static void dump_begin(struct dump *dump, const char *cryptkey)
+{
+	const struct command_env *env = dump->cmd->env;
+	struct err err = {""};
+	const struct db *db = dump_db(dump, &err);
+	json *frame, *head, *keys;
+
+	if (!db || !dump_check_key(dump, &err)) {
+		command_fail(dump->cmd, err.text);
+		return;
+	}
+	frame = json_new_object();
+	head = json_set(frame, "begin", json_new_object());
+	json_set_i64(head, "revision", db_revision(db));
+	json_set(head, "members",
+		dump_entry_members(member_replica(env->parts->member), env->rt->identity->bundle));
+	if (cryptkey) {
+		keys = json_set(head, "keys", json_new_object());
+		if (!dump->confluent)
+			json_set_str(keys, "collective", env->rt->identity->bundle->id);
+		json_set_str(keys, "cryptkey", cryptkey);
+	} else {
+		json_set_null(head, "keys");
+	}
+	api_request_reply(dump->cmd->req, frame);
+	dump->pass_revision = db_revision(db);
+	command_later(dump->cmd, dump_step);
+}
+
+static int dump_lock_run(void *data, struct err *err)
+{
+	struct locking *locking = data;
+
+	return keyset_lock(locking->keys, locking->password, &locking->text, err);
+}
+
+static void dump_lock_drop(void *data)
+{
+	struct locking *locking = data;
+
+	keyset_free(locking->keys);
+	secret_free(locking->password);
+	secret_free(locking->text);
+	free(locking);
+}
+
+static void dump_on_locked(int rc, const char *why, void *arg)
+{
+	struct dump *dump = arg;
+
+	dump->job = NULL;
+	if (rc < 0)
+		command_fail(dump->cmd, why);
+	else
+		dump_begin(dump, dump->locking->text);
+}
+
+static int dump_lock_keys(struct dump *dump, const char *password, struct err *err)
+{
+	const struct command_env *env = dump->cmd->env;
+	struct locking *locking = xcalloc(1, sizeof(*locking));
+	int rc = keyset_of_bundle(env->rt->identity->bundle, &locking->keys, err);
+
+	if (rc < 0) {
+		dump_lock_drop(locking);
+		return rc;
+	}
+	locking->password = xstrdup_null(password);
+	dump->locking = locking;
+	dump->job = worker_submit(
+		env->rt->worker, dump_lock_run, locking, dump_lock_drop, dump_on_locked, dump);
+	return 0;
+}
+
+/* ---- the command ---- */
+
+static void dump_go(struct command *cmd)
+{
+	const struct command_env *env = cmd->env;
+	struct dump *dump = cmd->work;
+	const struct dump_options *options = &dump->options;
+	struct err err = {""};
+	int rc;
+
+	dump->old =
+		options->without_quorum && env->parts->member && !member_quorum(env->parts->member);
+	if (!dump_db(dump, &err)) {
+		command_fail(cmd, err.text);
+		return;
+	}
+	if (!options->redact && member_removed(env->parts->member)) {
+		err_set(&err, -EKEYREVOKED,
+			"no secrets are given out here (--redact leaves them out): %s",
+			member_removed(env->parts->member));
+		command_fail(cmd, err.text);
+		return;
+	}
+	log_info("dump", "a backup is being read by %s, %s", api_request_peer(cmd->req)->name,
+		options->redact			     ? "without secrets"
+		: text_eq(options->keys, "none")     ? "without the keys of its secrets"
+		: text_eq(options->keys, "password") ? "with the keys of its secrets, locked"
+						     : "with the keys of its secrets in clear");
+	rc = seal_key_id(env->rt->identity->bundle->key, dump->key_id, &err);
+	if (rc == 0 && text_eq(options->keys, "confluent"))
+		rc = dump_confluent_new(&dump->confluent, env->rt, &err);
+	else if (rc == 0 && !text_eq(options->keys, "none"))
+		rc = dump_lock_keys(dump, options->password, &err);
+	if (rc < 0)
+		command_fail(cmd, err.text);
+	else if (!dump->job)
+		dump_begin(dump, dump->confluent ? dump_confluent_key(dump->confluent) : NULL);
+}
+
+/* Other operations answer from an old copy and say so; a backup waits for a current one. */
+static void dump_readable(struct command *cmd)
+{
+	command_when_current(cmd, dump_go);
+}
+
+void command_dump(struct command *cmd, const json *message)
+{
+	struct dump *dump = command_work(cmd, sizeof(*dump), dump_done);
+	struct err err = {""};
+
+	dump->cmd = cmd;
+	cmd->ends_with_client = true;
+	if (dump_options_parse(message, &dump->options, &err) < 0)
+		command_fail(cmd, err.text);
+	else
+		command_when_readable(cmd, dump_readable);
+}

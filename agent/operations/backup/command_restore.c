@@ -1,0 +1,674 @@
+/*
+ * restore: puts the nodes and groups of a backup into the database. `collective restore` reads the files and sends
+ * them in several requests, because the size of a request is limited.
+ *
+ *     {"operation":"restore","step":"begin","mode":"empty"|"merge"|"replace"|"add","without_secrets":false,
+ *      "dry_run":false,"confluent":false,"keys":{…}|null,"password":TEXT|null,"uuid":TEXT|null}
+ *                                                               {"session":TEXT,"accounts":true}
+ *     {…,"step":"add","session":TEXT,"kind":"group"|"node"|"user"|"usergroup",
+ *      "objects":[{"name":NAME,"entry":{…}},…]}    with "continued":true, more of the object before it
+ *                                                               {"status":"more"}
+ *     {…,"step":"commit","session":TEXT}                        {"status":TEXT,"left_out":N,…}
+ *                                    or {"error":TEXT,"problems":[TEXT,…],"more":N}
+ *
+ *     {…,"step":"snapshot",…as begin…,"name":NAME | "file":PASSED,"prefix":TEXT|null}   as commit
+ *     {…,"step":"await","revision":TEXT}                        {"status":"current"}
+ *
+ * "mode" may be {"name":…,"preview":false,"only":NODERANGE,"keep_managers":false,"config":false,"deletes":N}. An agent
+ * before 0.4.0 refuses that, whereas it would ignore further members of the request, and restore everything. A preview is a
+ * dry run that sends {"changes":[{"kind":…,"name":…,"change":…},…]} before its answer.
+ *
+ * The happy path: `begin` unlocks the keys on the worker thread. Each `add` parses and checks some objects.
+ * `commit` checks everything against the database, in slices of a few milliseconds. If there is no problem at all,
+ * it writes the backup, its users and its UUID, and then, in mode "replace", deletes the nodes and groups that are not in it.
+ * `snapshot` does all of that in one request, with the contents of a snapshot of etcd (backup/restore_snapshot.h).
+ *
+ * With mode "add" the answer also has "existing":{"nodes":N,"groups":N}, the objects that were there before, and
+ * "differences":[TEXT,…], "more":N, those of them that differ from the backup. With dry_run nothing is written, and
+ * the counts are what would be.
+ *
+ * Failures: a new `begin` replaces an upload that another client has not committed yet. An upload that gets no
+ * request for 2 minutes is dropped. A commit continues when its client goes away; the log shows the result.
+ */
+#include "config.h"
+#include "command/command.h"
+
+#include <errno.h>
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "command/env.h"
+#include "base/log.h"
+#include "base/mem.h"
+#include "base/text.h"
+#include "command/order_change.h"
+#include "backup/restore_accounts.h"
+#include "backup/restore_entry.h"
+#include "backup/restore_keys.h"
+#include "backup/restore_report.h"
+#include "backup/restore_snapshot.h"
+#include "command/row_stream.h"
+#include "copy/replica.h"
+#include "database/database.h"
+#include "identity/identity.h"
+#include "io/clock.h"
+#include "io/loop.h"
+#include "io/worker.h"
+#include "member/member.h"
+#include "member/registry.h"
+#include "model/db.h"
+#include "plan/backup.h"
+#include "plan/plan.h"
+
+#define IDLE_LIMIT    (120 * USEC_PER_SEC)
+#define AWAIT_LIMIT   (60 * USEC_PER_SEC)
+#define AWAIT_POLL    (10 * USEC_PER_MSEC)
+#define CHANGES_BYTES ((size_t)256 << 10) /* a frame is sent when it has that many */
+
+/* The work of the worker thread: unlocking the keys. */
+struct unlocking {
+	struct restore_keys *keys;
+};
+
+struct restore {
+	const struct command_env *env;
+	struct restore **slot; /* commands_upload() */
+	struct command *cmd;   /* the `begin` or `commit` that is being carried out; NULL: none */
+	char session[40];
+	enum backup_mode mode;
+	bool dry_run;
+	bool changed;	  /* a node, group or account was written */
+	uint64_t deletes; /* the most objects that may be deleted */
+	json *changes;	  /* of a preview, not sent yet; NULL: none */
+	size_t changes_bytes;
+	json *answer; /* what the checks have found; NULL before them */
+	struct restore_accounts *accounts;
+	struct plan *write_accounts; /* NULL: there are none, or it was written already */
+	struct restore_reader reader;
+	struct restore_keys *keys; /* NULL: the backup has none */
+	struct backup *backup;	   /* NULL: the plan has taken it */
+	struct worker_job *job;
+	struct unlocking *unlocking;
+	struct loop_timer *idle;
+	const json *snapshot_request; /* NULL: the client uploads the backup */
+	struct restore_snapshot *snapshot;
+	/* commit */
+	struct plan *delete_nodes; /* NULL: there are none to delete, or it was written already */
+	char **delete_groups;
+	size_t at;
+	struct restore_counts counts;
+	struct history_entry *entry; /* NULL: nothing was written yet */
+};
+
+void restore_free(struct restore *r)
+{
+	if (!r)
+		return;
+	if (*r->slot == r)
+		*r->slot = NULL;
+	worker_forget(r->job);
+	restore_snapshot_free(r->snapshot);
+	loop_timer_free(r->idle);
+	plan_free(r->delete_nodes);
+	backup_free(r->backup);
+	restore_keys_free(r->keys);
+	plan_free(r->write_accounts);
+	restore_accounts_free(r->accounts);
+	json_free(r->answer);
+	json_free(r->changes);
+	if (r->entry)
+		history_release(r->entry);
+	for (size_t i = 0; i < r->counts.deleted_groups; i++)
+		free(r->delete_groups[i]);
+	free(r->delete_groups);
+	free(r);
+}
+
+static void restore_release(void *held)
+{
+	restore_free(held);
+}
+
+static const struct command_hold restore_hold = {.release = restore_release};
+
+/* ---- the preview ---- */
+
+static void restore_send_changes(struct restore *r)
+{
+	json *frame = json_new_object();
+
+	json_set(frame, "changes", TAKE(r->changes));
+	r->changes_bytes = 0;
+	api_request_reply(r->cmd->req, frame);
+}
+
+static void restore_on_change(const char *kind, const char *name, const char *change, void *arg)
+{
+	struct restore *r = arg;
+
+	/* those of an upload have to wait for its commit */
+	if (r->changes_bytes > CHANGES_BYTES && r->cmd)
+		restore_send_changes(r);
+	if (!r->changes)
+		r->changes = json_new_array();
+	json_add(r->changes, restore_report_change(kind, name, change));
+	r->changes_bytes += strlen(name) + strlen(change) + 64;
+}
+
+/* ---- begin ---- */
+
+static void restore_on_idle(void *arg)
+{
+	restore_free(arg);
+}
+
+static void restore_check(struct command *cmd);
+
+static void restore_on_snapshot_read(struct command *cmd)
+{
+	const struct restore *r = cmd->held;
+
+	cmd->ends_with_client = r->dry_run;
+	cmd->endless = false;
+	command_later(cmd, restore_check);
+}
+
+static void restore_read_snapshot(struct restore *r)
+{
+	struct err err = {""};
+
+	r->cmd->ends_with_client = r->cmd->endless = true;
+	if (restore_snapshot_new(&r->snapshot, r->cmd, r->snapshot_request, &r->reader, r->accounts,
+		    restore_on_snapshot_read, &err) < 0)
+		command_fail(r->cmd, err.text);
+}
+
+/* The upload may begin: makes it the agent's, and ends the `begin`. */
+static void restore_begun(struct restore *r)
+{
+	struct command *cmd = r->cmd;
+	json *reply;
+
+	if (!r->env->parts->member) {
+		command_fail(cmd, COMMANDS_MEMBERSHIP_CHANGED);
+		return;
+	}
+	r->reader.keys = r->keys;
+	if (r->snapshot_request) {
+		restore_read_snapshot(r);
+		return;
+	}
+	reply = json_new_object();
+	cmd->held = r->cmd = NULL;
+	restore_free(*r->slot);
+	*r->slot = r;
+	loop_timer_after(r->idle, IDLE_LIMIT);
+	json_set_str(reply, "session", r->session);
+	json_set_bool(reply, "accounts", true);
+	command_reply(cmd, reply);
+}
+
+static int restore_unlock_run(void *data, struct err *err)
+{
+	struct unlocking *u = data;
+
+	return restore_keys_unlock(u->keys, err);
+}
+
+static void restore_unlock_drop(void *data)
+{
+	struct unlocking *u = data;
+
+	restore_keys_free(u->keys);
+	free(u);
+}
+
+static void restore_on_unlocked(int rc, const char *why, void *arg)
+{
+	struct restore *r = arg;
+	CLEANUP(freep) char *text = NULL;
+
+	r->job = NULL;
+	if (rc == 0) {
+		r->keys = TAKE(r->unlocking->keys);
+		restore_begun(r);
+	} else if (rc == -EINVAL && r->reader.without_secrets) {
+		/* keys in an unknown form are not needed, because all secrets are left out */
+		restore_begun(r);
+	} else {
+		text = xasprintf("%s (--without-secrets restores the rest)", why);
+		command_fail(r->cmd, text);
+	}
+}
+
+/* *ret_begun false: the backup has no keys. */
+static int restore_unlock(struct restore *r, const json *message, bool *ret_begun, struct err *err)
+{
+	const json *object = json_at(message, "keys");
+	const char *password = NULL;
+	struct restore_keys *keys;
+	int rc = json_str_or(message, "password", NULL, &password, err);
+
+	*ret_begun = false;
+	if (rc < 0 || !object)
+		return rc;
+	rc = restore_keys_new(&keys, object, password, err);
+	if (rc < 0)
+		return rc;
+	r->unlocking = xcalloc(1, sizeof(*r->unlocking));
+	r->unlocking->keys = keys;
+	r->job = worker_submit(r->env->rt->worker, restore_unlock_run, r->unlocking,
+		restore_unlock_drop, restore_on_unlocked, r);
+	*ret_begun = true;
+	return 0;
+}
+
+static int restore_read_options(struct restore *r, const json *mode, struct err *err)
+{
+	struct backup_options options = {.arg = r};
+	const json *object = json_is_object(mode) ? mode : NULL;
+	const char *only;
+	bool preview;
+
+	if (json_bool_or(object, "preview", false, &preview, err) < 0 ||
+		json_bool_or(object, "keep_managers", false, &options.keep_state, err) < 0 ||
+		json_bool_or(object, "config", false, &options.config, err) < 0 ||
+		json_u64_or(object, "deletes", UINT64_MAX, &r->deletes, err) < 0 ||
+		json_str_or(object, "only", NULL, &only, err) < 0)
+		return -EINVAL;
+	if ((only && r->mode != BACKUP_MERGE) || (object && r->mode == BACKUP_ADD))
+		return err_set(err, -EINVAL,
+			"'only' needs the mode \"merge\", and \"add\" has no options");
+	if (preview)
+		options.preview = restore_on_change;
+	r->dry_run |= preview;
+	r->reader.only_nodes = only != NULL;
+	r->reader.config = options.config;
+	backup_set_options(r->backup, &options, only);
+	return 0;
+}
+
+static void restore_begin(struct command *cmd)
+{
+	const json *message = TAKE(cmd->message);
+	const struct command_env *env = cmd->env;
+	struct restore *r;
+	struct err err = {""};
+	usec_t age;
+	const struct db *db = command_current_db(env, &age, &err);
+	enum backup_mode mode = BACKUP_INTO_EMPTY;
+	bool without, dry_run, confluent, begun;
+	const char *uuid = NULL;
+	int rc = db ? restore_read_mode(message, &mode, &err) : -EAGAIN;
+
+	if (rc == 0)
+		rc = json_bool_or(message, "without_secrets", false, &without, &err);
+	if (rc == 0)
+		rc = json_bool_or(message, "dry_run", false, &dry_run, &err);
+	if (rc == 0)
+		rc = json_bool_or(message, "confluent", false, &confluent, &err);
+	if (rc == 0)
+		rc = json_str_or(message, "uuid", NULL, &uuid, &err);
+	if (rc == 0)
+		rc = backup_check_mode(mode, db, &err);
+	if (rc < 0) {
+		command_fail(cmd, err.text);
+		return;
+	}
+	r = xcalloc(1, sizeof(*r));
+	command_hold(cmd, &restore_hold, r);
+	r->env = env;
+	r->slot = commands_upload(cmd->commands);
+	r->cmd = cmd;
+	r->mode = mode;
+	r->dry_run = dry_run;
+	r->snapshot_request =
+		text_eq(json_text(json_get(message, "step")), "snapshot") ? message : NULL;
+	snprintf(r->session, sizeof(r->session), "%016" PRIx64 "%016" PRIx64, random_u64(),
+		random_u64());
+	r->backup = backup_new(mode);
+	if (confluent)
+		backup_take_verbatim(r->backup);
+	r->reader = (struct restore_reader){.backup = r->backup, .without_secrets = without};
+	r->accounts = restore_accounts_new(database_accounts(env->database), &r->reader, mode);
+	r->idle = loop_timer_new(env->rt->loop, "restore", restore_on_idle, r);
+	rc = restore_read_options(r, json_at(message, "mode"), &err);
+	if (rc == 0 && uuid)
+		restore_accounts_uuid(r->accounts, uuid);
+	if (rc == 0)
+		rc = restore_unlock(r, message, &begun, &err);
+	if (rc < 0)
+		command_fail(cmd, err.text);
+	else if (!begun)
+		restore_begun(r);
+}
+
+/* ---- add ---- */
+
+/* The upload that the message names; NULL: there is none, and the command has failed. */
+static struct restore *restore_find_session(struct command *cmd, const json *message)
+{
+	struct restore *upload = *commands_upload(cmd->commands);
+	const char *session = command_argument(cmd, message, "session");
+
+	if (!session)
+		return NULL;
+	if (upload && text_eq(upload->session, session))
+		return upload;
+	command_fail(cmd,
+		"this restore is not under way any more: it was idle for too long, another one was "
+		"begun, or the agent was restarted; nothing was written");
+	return NULL;
+}
+
+static void restore_add(struct command *cmd, const json *message)
+{
+	struct restore *r = restore_find_session(cmd, message);
+	const char *kind = r ? command_argument(cmd, message, "kind") : NULL;
+	const json *objects, *it;
+	const char *name;
+	struct err err = {""};
+	bool account = text_eq(kind, "user") || text_eq(kind, "usergroup");
+	usec_t age;
+
+	if (!kind)
+		return;
+	r->reader.db = r->mode == BACKUP_ADD ? command_current_db(r->env, &age, &err)
+					     : command_db(cmd, NULL);
+	if (r->mode == BACKUP_ADD && !r->reader.db) {
+		command_fail(cmd, err.text);
+		return;
+	}
+	objects = json_get(message, "objects");
+	if (!json_is_array(objects) ||
+		(!account && !text_eq(kind, "node") && !text_eq(kind, "group"))) {
+		command_fail(cmd, "'objects' must be a list, of \"node\" or \"group\", or of "
+				  "\"user\" or \"usergroup\"");
+		return;
+	}
+	r->reader.bundle = cmd->env->rt->identity->bundle;
+	json_foreach(it, objects)
+	{
+		if (json_str(it, "name", &name, &err) < 0) {
+			command_fail(cmd, err.text);
+			return;
+		}
+		if (account)
+			restore_accounts_read(r->accounts,
+				text_eq(kind, "user") ? ACCOUNT_USER : ACCOUNT_GROUP, name,
+				json_get(it, "entry"));
+		else
+			restore_entry_read(&r->reader, text_eq(kind, "node"), name,
+				json_get(it, "entry"), json_at(it, "continued") != NULL);
+	}
+	loop_timer_after(r->idle, IDLE_LIMIT);
+	command_status(cmd, "more");
+}
+
+/* ---- commit ---- */
+
+static void restore_succeed(struct command *cmd)
+{
+	struct restore *r = cmd->held;
+	CLEANUP(freep) char *nodes = restore_report_status(r->mode, r->dry_run, &r->counts);
+	CLEANUP(freep) char *accounts = restore_accounts_describe(r->accounts, r->dry_run);
+	CLEANUP(freep) char *status = xasprintf("%s%s", nodes, accounts);
+	const struct db *db = command_db(cmd, NULL);
+	json *reply = TAKE(r->answer);
+
+	if (r->changes)
+		restore_send_changes(r);
+	if (db)
+		json_set_i64(reply, "revision", db_revision(db));
+	json_set_bool(reply, "changed", r->changed);
+	if (!r->dry_run)
+		log_info("restore", "%s", status);
+	json_set_str(reply, "status", status);
+	json_set_number(reply, "nodes", (int64_t)r->counts.nodes);
+	json_set_number(reply, "groups", (int64_t)r->counts.groups);
+	json_set_number(reply, "left_out", (int64_t)r->reader.left_out);
+	command_reply(r->cmd, reply);
+}
+
+static void restore_set_outcome(struct restore *r, const char *outcome)
+{
+	free(r->entry->reason);
+	r->entry->reason =
+		restore_report_reason(restore_snapshot_name(r->snapshot), r->mode, outcome);
+}
+
+/* Until restore_record() replaces it, each transaction writes the entry of a restore that is not complete. */
+static void restore_write(struct restore *r, struct plan *plan, command_written_fn *written)
+{
+	if (!plan_history(plan)) {
+		history_hold(r->entry);
+		plan_set_history(plan, r->entry, history_release);
+	}
+	command_write(r->cmd, plan, written);
+}
+
+static void restore_record(struct restore *r)
+{
+	CLEANUP(freep) char *status = restore_report_status(r->mode, false, &r->counts);
+
+	restore_set_outcome(r, status);
+	command_record(r->cmd, TAKE(r->entry), restore_succeed);
+}
+
+static void restore_write_next(struct command *cmd);
+
+static void restore_on_written(struct command *cmd, int rc, const char *why, struct plan *plan)
+{
+	struct restore *r = cmd->held;
+	struct plan_outcome outcome;
+	CLEANUP(freep) char *report = NULL;
+	CLEANUP(freep) char *text = NULL;
+
+	plan_outcome(plan, &outcome);
+	r->changed |= outcome.revision != 0;
+	if (rc == 0) {
+		restore_write_next(cmd);
+		return;
+	}
+	/* without a reason in the plan, all of it was written, and something after that failed */
+	report = outcome.why ? plan_report(plan) : xstrdup(why);
+	text = xasprintf("%s%s", report,
+		r->mode != BACKUP_REPLACE ? ""
+		: r->delete_nodes	  ? "; nothing was deleted"
+					  : "; some of what the backup lacks was not deleted");
+	log_warning("restore", "not everything was restored: %s", text);
+	command_fail(r->cmd, text);
+}
+
+static void restore_on_backup_written(
+	struct command *cmd, int rc, const char *why, struct plan *plan)
+{
+	struct restore *r = cmd->held;
+
+	plan_restored(plan, &r->counts.nodes, &r->counts.groups);
+	restore_on_written(cmd, rc, why, plan);
+}
+
+/* Call it when the backup is in etcd, and after each deletion: makes the next one, or ends the command. */
+static void restore_write_next(struct command *cmd)
+{
+	struct restore *r = cmd->held;
+	struct err err = {""};
+	const struct db *db;
+	struct plan *plan;
+	usec_t age;
+
+	if (r->write_accounts) {
+		restore_write(r, TAKE(r->write_accounts), restore_on_written);
+		return;
+	}
+	if (r->delete_nodes) {
+		restore_write(r, TAKE(r->delete_nodes), restore_on_written);
+		return;
+	}
+	if (r->at == r->counts.deleted_groups) {
+		restore_record(r);
+		return;
+	}
+	if (command_awaits_current(cmd, restore_write_next))
+		return;
+	db = command_current_db(r->env, &age, &err);
+	if (!db || plan_new_group_delete(&plan, db, NULL, r->delete_groups[r->at++], &err) < 0) {
+		err_wrap(&err, 0, "some of what the backup lacks was not deleted");
+		command_fail(r->cmd, err.text);
+		return;
+	}
+	restore_write(r, plan, restore_on_written);
+}
+
+/* The plan will take the backup, so the names of the groups to be deleted are copied. */
+static void restore_copy_gone_groups(struct restore *r)
+{
+	const char *const *names;
+
+	r->counts.deleted_groups = backup_gone_groups(r->backup, &names);
+	r->delete_groups = xcalloc(r->counts.deleted_groups + 1, sizeof(*r->delete_groups));
+	for (size_t i = 0; i < r->counts.deleted_groups; i++)
+		r->delete_groups[i] = xstrdup(names[i]);
+}
+
+static void restore_on_checked(struct restore *r, const struct db *db)
+{
+	const char *const *names;
+	struct err err = {""};
+
+	if (backup_problem_count(r->backup) > 0) {
+		command_reply(r->cmd, restore_report_problems(r->backup));
+		return;
+	}
+	if (*backup_refusal(r->backup)) {
+		command_fail(r->cmd, backup_refusal(r->backup));
+		return;
+	}
+	/* nodes may have been created since `begin` */
+	if (backup_check_mode(r->mode, db, &err) < 0) {
+		command_fail(r->cmd, err.text);
+		return;
+	}
+	r->answer = restore_report_findings(r->backup, r->mode, r->accounts);
+	r->write_accounts = restore_accounts_plan(r->accounts);
+	restore_copy_gone_groups(r);
+	r->counts.deleted_nodes = backup_gone_nodes(r->backup, &names);
+	if (r->counts.deleted_nodes + r->counts.deleted_groups +
+			restore_accounts_deleted(r->accounts) >
+		r->deletes) {
+		command_fail(r->cmd,
+			"more would be deleted than was confirmed, because the collective "
+			"has changed meanwhile: nothing was written, repeat the command");
+		return;
+	}
+	if (r->dry_run) {
+		r->counts.nodes =
+			backup_node_count(r->backup) - backup_existing_count(r->backup, true);
+		r->counts.groups =
+			backup_group_count(r->backup) - backup_existing_count(r->backup, false);
+		restore_succeed(r->cmd);
+		return;
+	}
+	r->entry = command_entry(r->cmd, HISTORY_RESTORED, NULL, NULL);
+	r->entry->began = db_revision(db);
+	restore_set_outcome(r, "not completed");
+	if (r->counts.deleted_nodes) {
+		r->delete_nodes = plan_new_node_delete_names(names, r->counts.deleted_nodes);
+		plan_set_history(r->delete_nodes,
+			command_entry(r->cmd, HISTORY_REMOVED, NULL, "restore --replace"),
+			history_release);
+	}
+	log_info("restore", "%zu nodes and %zu groups are being restored",
+		backup_node_count(r->backup), backup_group_count(r->backup));
+	restore_write(r, plan_new_restore(TAKE(r->backup)), restore_on_backup_written);
+}
+
+static void restore_check(struct command *cmd)
+{
+	struct restore *r = cmd->held;
+	struct err err = {""};
+	usec_t age;
+	const struct db *db = command_current_db(r->env, &age, &err);
+	usec_t until = loop_now(r->env->rt->loop) + COMMAND_SLICE;
+
+	if (command_congested(cmd, restore_check) || command_awaits_current(cmd, restore_check))
+		return;
+	if (!db) {
+		command_fail(r->cmd, err.text);
+		return;
+	}
+	while (backup_check(r->backup, db)) {
+		if (loop_now(r->env->rt->loop) >= until) {
+			command_later(cmd, restore_check);
+			return;
+		}
+	}
+	restore_on_checked(r, db);
+}
+
+static void restore_commit(struct command *cmd, const json *message)
+{
+	struct restore *r = restore_find_session(cmd, message);
+
+	if (!r)
+		return;
+	*commands_upload(cmd->commands) = NULL;
+	loop_timer_at(r->idle, USEC_NEVER);
+	r->cmd = cmd;
+	cmd->ends_with_client = r->dry_run;
+	restore_entry_check_keys(&r->reader);
+	command_hold(cmd, &restore_hold, r);
+	command_later(cmd, restore_check);
+}
+
+/* ---- await ---- */
+
+/* Another member may have restored the snapshot, and confluent gets a change later than its agent. */
+static void restore_on_poll(struct command *cmd, bool late UNUSED)
+{
+	const struct db *db = command_db(cmd, NULL);
+
+	if (db && db_revision(db) >= cmd->revision &&
+		database_caught_up(cmd->revision, cmd->env->database))
+		command_status(cmd, "current");
+	else if (loop_now(cmd->env->rt->loop) >= *(usec_t *)cmd->work)
+		command_fail(cmd, "it has not got the changes in time (collective status)");
+	else
+		loop_timer_after(cmd->deadline, AWAIT_POLL);
+}
+
+static void restore_await(struct command *cmd, const json *message)
+{
+	usec_t *until = command_work(cmd, sizeof(*until), NULL);
+	struct err err = {""};
+
+	*until = loop_now(cmd->env->rt->loop) + AWAIT_LIMIT;
+	cmd->ends_with_client = cmd->endless = true;
+	if (json_i64(message, "revision", &cmd->revision, &err) < 0)
+		command_fail(cmd, err.text);
+	else
+		command_wait(cmd, restore_on_poll, AWAIT_POLL);
+}
+
+void command_restore(struct command *cmd, const json *message)
+{
+	const char *step = command_argument(cmd, message, "step");
+
+	if (!step)
+		return;
+	cmd->message = message;
+	if (text_eq(step, "begin") || text_eq(step, "snapshot"))
+		command_when_current(cmd, restore_begin);
+	else if (text_eq(step, "add"))
+		restore_add(cmd, message);
+	else if (text_eq(step, "commit"))
+		restore_commit(cmd, message);
+	else if (text_eq(step, "await"))
+		restore_await(cmd, message);
+	else
+		command_fail(cmd, "'step' must be \"begin\", \"add\" or \"commit\", \"snapshot\" "
+				  "or \"await\"");
+}

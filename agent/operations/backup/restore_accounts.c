@@ -1,0 +1,354 @@
+#include "config.h"
+#include "backup/restore_accounts.h"
+
+#include <errno.h>
+#include <string.h>
+
+#include "accounts/accounts_change.h"
+#include "backup/restore_keys.h"
+#include "base/mem.h"
+#include "base/text.h"
+#include "command/command.h"
+
+struct restore_accounts {
+	const struct accounts *accounts;
+	struct restore_reader *reader;
+	enum backup_mode mode;
+	struct accounts_change *change; /* NULL: the plan has it */
+	bool has_uuid;
+	bool left_out;			 /* an account could not be decrypted */
+	char *other_uuid;		 /* of the collective, if it stays and differs */
+	size_t restored[2], existing[2]; /* by kind */
+	size_t deleted;
+	json *differences;
+};
+
+struct restore_accounts *restore_accounts_new(
+	const struct accounts *accounts, struct restore_reader *reader, enum backup_mode mode)
+{
+	struct restore_accounts *r = xcalloc(1, sizeof(*r));
+
+	*r = (struct restore_accounts){.accounts = accounts,
+		.reader = reader,
+		.mode = mode,
+		.change = accounts_change_new(accounts),
+		.differences = json_new_array()};
+	if (mode == BACKUP_REPLACE)
+		accounts_change_replaces_all(r->change);
+	return r;
+}
+
+void restore_accounts_free(struct restore_accounts *r)
+{
+	if (!r)
+		return;
+	accounts_change_free(r->change);
+	json_free(r->differences);
+	free(r->other_uuid);
+	free(r);
+}
+
+static void note_existing(struct restore_accounts *r, enum account_kind kind, const char *name,
+	const json *attributes)
+{
+	CLEANUP(json_wipep) json *here = NULL;
+	CLEANUP(json_wipep) json *merged = NULL;
+	CLEANUP(freep) char *text = NULL;
+	int64_t revision;
+
+	r->existing[kind]++;
+	if (accounts_get(r->accounts, kind, name, &here, &revision, NULL) == 0 &&
+		account_merge(&merged, attributes, NULL, NULL, NULL) == 0 &&
+		account_is_part_of(merged, here))
+		return;
+	text = xasprintf(
+		"%s %s: its role, password or other attributes differ", account_noun(kind), name);
+	if (json_count(r->differences) < BACKUP_PROBLEMS_MAX)
+		json_add_str(r->differences, text);
+}
+
+/* For the preview. Any attribute but the role may be a credential, so no other value is shown. */
+static void report_account(struct restore_accounts *r, enum account_kind kind, const char *name,
+	const json *attributes, bool keeps_password)
+{
+	CLEANUP(json_wipep) json *here = NULL;
+	CLEANUP(json_wipep) json *merged = NULL;
+	const json *it;
+	int64_t revision;
+
+	if (accounts_get(r->accounts, kind, name, &here, &revision, NULL) < 0 ||
+		account_merge(&merged, attributes, NULL, NULL, NULL) < 0) {
+		backup_report(r->reader->backup, account_noun(kind), name, BACKUP_CREATED);
+		return;
+	}
+	json_foreach(it, here)
+	{
+		if (!json_get(merged, json_name(it)))
+			json_set_bool(merged, json_name(it), false);
+	}
+	json_foreach(it, merged)
+	{
+		const json *old = json_get(here, json_name(it));
+		bool password = text_eq(json_name(it), ACCOUNT_HASH);
+		CLEANUP(freep) char *text = NULL;
+
+		if (json_equal(old, it) || text_eq(json_name(it), "id") ||
+			(password && keeps_password))
+			continue;
+		if (text_eq(json_name(it), "role") && json_text(old) && json_text(it))
+			text = xasprintf("role: %s -> %s", json_text(old), json_text(it));
+		else
+			text = xasprintf("%s: changed", password ? "password" : json_name(it));
+		backup_report(r->reader->backup, account_noun(kind), name, text);
+	}
+}
+
+static void add_present_attributes(
+	struct restore_accounts *r, enum account_kind kind, const char *name, json *attributes)
+{
+	CLEANUP(json_wipep) json *here = NULL;
+	const json *it;
+	int64_t revision;
+
+	(void)!accounts_get(r->accounts, kind, name, &here, &revision, NULL);
+	json_foreach(it, here)
+	{
+		if (!text_eq(json_name(it), "role") && !text_eq(json_name(it), ACCOUNT_HASH) &&
+			!json_get(attributes, json_name(it)))
+			json_set(attributes, json_name(it), json_clone(it));
+	}
+}
+
+/* Copies the attribute into `kept` if a record can have it beside those that are there. */
+static void keep_attribute(
+	struct restore_accounts *r, const char *about, json *kept, const json *it)
+{
+	CLEANUP(json_wipep) json *record = NULL;
+	struct err err = {""};
+	char shown[TEXT_PRINTABLE_MAX];
+
+	if (!it || json_get(kept, json_name(it)))
+		return;
+	json_set(kept, json_name(it), json_clone(it));
+	if (account_merge(&record, kept, NULL, NULL, &err) == 0)
+		return;
+	json_remove(kept, json_name(it));
+	backup_note(r->reader->backup, "%s: %s is left out (%s)", about,
+		text_printable(json_name(it), strlen(json_name(it)), shown), err.text);
+}
+
+/* Returns the attributes that a record can have, and notes the others. NULL: the account is left out. */
+static json *repair_account(struct restore_accounts *r, enum account_kind kind, const char *name,
+	const json *attributes)
+{
+	char shown[TEXT_PRINTABLE_MAX];
+	CLEANUP(freep)
+	char *about =
+		xasprintf("%s %s", account_noun(kind), text_printable(name, strlen(name), shown));
+	const json *role = json_get(attributes, "role"), *it;
+	struct err err = {""};
+	json *kept;
+
+	if (account_check_name(kind, name, &err) < 0) {
+		backup_note(r->reader->backup, "%s: it is left out (%s)", about, err.text);
+		return NULL;
+	}
+	kept = json_new_object();
+	/* these two first, so that other attributes can't take their room */
+	keep_attribute(r, about, kept, role);
+	/* without the member it would be an Administrator */
+	if (role && !json_get(kept, "role"))
+		json_set_null(kept, "role");
+	if (role && !json_text(json_get(kept, "role")))
+		backup_note(r->reader->backup,
+			"%s: it has no role, which allows nothing: give it one", about);
+	keep_attribute(r, about, kept, json_get(attributes, ACCOUNT_HASH));
+	json_foreach(it, attributes) keep_attribute(r, about, kept, it);
+	return kept;
+}
+
+static int read_account(struct restore_accounts *r, enum account_kind kind, const char *name,
+	const json *entry, struct err *err)
+{
+	CLEANUP(json_wipep) json *attributes = json_new_object();
+	enum account_action action = ACCOUNT_REPLACE;
+	const json *it;
+	int rc;
+
+	if (!json_is_object(entry))
+		return err_set(err, -EINVAL, "expected an object with its attributes, found %s",
+			json_type_name(entry));
+	/* The file is edited by hand, and the default would be Administrator. */
+	if (r->reader->config && !json_get(entry, "role"))
+		return err_set(
+			err, -EINVAL, "it has no role: add one, such as \"role\": \"Monitor\"");
+	json_foreach(it, entry)
+	{
+		if (!text_eq(json_name(it), ACCOUNT_HASH) ||
+			!text_eq(json_text(it), ACCOUNT_REDACTED)) {
+			json_set(attributes, json_name(it), json_clone(it));
+			continue;
+		}
+		if (!r->reader->without_secrets)
+			return err_set(err, -EINVAL,
+				"the password was redacted (--without-secrets leaves such values "
+				"out)");
+		r->reader->left_out++;
+		action = ACCOUNT_REPLACE_BUT_PASSWORD;
+	}
+	if (r->reader->config && !json_get(attributes, ACCOUNT_HASH)) {
+		add_present_attributes(r, kind, name, attributes);
+		action = ACCOUNT_REPLACE_BUT_PASSWORD;
+	}
+	if (backup_is_verbatim(r->reader->backup)) {
+		CLEANUP(json_wipep) json *all = TAKE(attributes);
+
+		attributes = repair_account(r, kind, name, all);
+		if (!attributes)
+			return 0;
+	}
+	rc = accounts_change_add(r->change, kind, name,
+		r->mode == BACKUP_ADD ? ACCOUNT_ADD : action, attributes, err);
+	if (rc > 0)
+		report_account(r, kind, name, attributes, action != ACCOUNT_REPLACE);
+	if (rc == 0 && r->mode == BACKUP_ADD)
+		note_existing(r, kind, name, attributes);
+	else if (rc >= 0)
+		r->restored[kind]++;
+	return rc;
+}
+
+static void account_problem(
+	struct restore_accounts *r, enum account_kind kind, const char *name, const char *why)
+{
+	char shown[TEXT_PRINTABLE_MAX];
+
+	backup_add_problem(
+		r->reader->backup, xasprintf("%s %s: %s", account_noun(kind),
+					   text_printable(name, strlen(name), shown), why));
+}
+
+void restore_accounts_read(
+	struct restore_accounts *r, enum account_kind kind, const char *name, const json *entry)
+{
+	struct err err = {""};
+
+	if (!r->reader->only_nodes && read_account(r, kind, name, entry, &err) < 0)
+		account_problem(r, kind, name, err.text);
+}
+
+void restore_accounts_read_sealed(
+	struct restore_accounts *r, enum account_kind kind, const char *name, const char *text)
+{
+	CLEANUP(freep) char *key = accounts_key(kind, name);
+	CLEANUP(secret_freep) char *clear = NULL;
+	CLEANUP(json_wipep) json *entry = NULL;
+	size_t len;
+
+	if (r->reader->only_nodes)
+		return;
+	if (restore_keys_open(r->reader->keys, key, text, &clear, &len, NULL) == 0 &&
+		json_parse(clear, len, &entry, NULL) == 0) {
+		restore_accounts_read(r, kind, name, entry);
+	} else if (r->reader->without_secrets) {
+		if (!r->left_out)
+			backup_note(r->reader->backup,
+				"users and user groups that can't be "
+				"decrypted are left out, and none is deleted");
+		r->left_out = true;
+	} else {
+		account_problem(
+			r, kind, name, "it can't be decrypted (--without-secrets leaves it out)");
+	}
+}
+
+void restore_accounts_uuid(struct restore_accounts *r, const char *uuid)
+{
+	bool replace = r->mode == BACKUP_INTO_EMPTY || r->mode == BACKUP_REPLACE;
+	const char *here = accounts_uuid(r->accounts, NULL);
+	struct err err = {""};
+	int rc;
+
+	if (r->reader->only_nodes)
+		return;
+	rc = accounts_change_uuid(r->change, uuid, replace, &err);
+	if (rc > 0) {
+		CLEANUP(freep) char *text = xasprintf("%s -> %s", here ? here : "(unset)", uuid);
+
+		backup_report(r->reader->backup, "UUID", "of the site", text);
+	}
+	if (rc < 0) {
+		if (backup_is_verbatim(r->reader->backup))
+			backup_note(r->reader->backup, "confluent_uuid is left out: %s", err.text);
+		else
+			backup_add_problem(
+				r->reader->backup, xasprintf("confluent_uuid: %s", err.text));
+		return;
+	}
+	r->has_uuid = true;
+	if (here && !replace && !text_eq(here, uuid))
+		r->other_uuid = xstrdup(here);
+}
+
+static void delete_others(struct restore_accounts *r, enum account_kind kind)
+{
+	CLEANUP(json_freep) json *names = accounts_names(r->accounts, kind);
+	const json *it;
+
+	json_foreach(it, names)
+	{
+		if (accounts_change_has(r->change, kind, json_text(it)) ||
+			accounts_change_add(
+				r->change, kind, json_text(it), ACCOUNT_DELETE, NULL, NULL) <= 0)
+			continue;
+		r->deleted++;
+		backup_report(r->reader->backup, account_noun(kind), json_text(it), BACKUP_DELETED);
+	}
+}
+
+struct plan *restore_accounts_plan(struct restore_accounts *r)
+{
+	bool any = r->restored[ACCOUNT_USER] || r->restored[ACCOUNT_GROUP];
+
+	if ((any || r->reader->config) && !r->left_out && r->mode == BACKUP_REPLACE) {
+		delete_others(r, ACCOUNT_USER);
+		delete_others(r, ACCOUNT_GROUP);
+	}
+	return any || r->deleted || r->has_uuid ? accounts_change_plan(TAKE(r->change)) : NULL;
+}
+
+size_t restore_accounts_deleted(const struct restore_accounts *r)
+{
+	return r->deleted;
+}
+
+void restore_accounts_answer(
+	const struct restore_accounts *r, json *answer, json *existing, json *differences)
+{
+	const json *it;
+
+	for (enum account_kind kind = ACCOUNT_USER; kind <= ACCOUNT_GROUP; kind++) {
+		json_set_number(answer, account_area(kind), (int64_t)r->restored[kind]);
+		if (existing)
+			json_set_number(existing, account_area(kind), (int64_t)r->existing[kind]);
+	}
+	/* there are some in mode "add" only */
+	json_foreach(it, r->differences) json_add_str(differences, json_text(it));
+	if (r->other_uuid)
+		json_set_str(answer, "other_uuid", r->other_uuid);
+}
+
+char *restore_accounts_describe(const struct restore_accounts *r, bool dry_run)
+{
+	size_t users = r->restored[ACCOUNT_USER], groups = r->restored[ACCOUNT_GROUP];
+	CLEANUP(freep)
+	char *deleted = r->deleted
+				? xasprintf(", deleted %zu other%s", r->deleted, PLURAL(r->deleted))
+				: xstrdup("");
+
+	if (!users && !groups && !r->deleted)
+		return xstrdup("");
+	return xasprintf("; %s%s %zu user%s and %zu user group%s%s", dry_run ? "would have " : "",
+		r->mode == BACKUP_ADD ? "added" : "restored", users, PLURAL(users), groups,
+		PLURAL(groups), deleted);
+}

@@ -1,0 +1,317 @@
+#include "config.h"
+#include "backup/restore_entry.h"
+
+#include <errno.h>
+#include <inttypes.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "backup/dump_entry.h"
+#include "backup/restore_keys.h"
+#include "base/mem.h"
+#include "base/text.h"
+#include "expression/attribute.h"
+#include "model/db.h"
+#include "model/keys.h"
+#include "plan/backup.h"
+#include "trust/hashed.h"
+#include "trust/seal.h"
+
+/* In backups of confluentdbutil: the attributes that the node's expressions use. */
+#define EXPRESSION_KEYS "_expressionkeys"
+#define WITHOUT		"(--without-secrets leaves such values out)"
+
+struct entry_reader {
+	struct restore_reader *reader;
+	bool node;
+	const char *name;
+};
+
+static void restore_entry_missing(
+	const struct entry_reader *r, const char *attribute, const char *why)
+{
+	if (r->reader->without_secrets) {
+		r->reader->left_out++;
+		backup_value(r->reader->backup, attribute, BACKUP_KEEP, "", 0);
+	} else {
+		backup_problem(r->reader->backup, "%s: %s " WITHOUT, attribute, why);
+	}
+}
+
+static void restore_entry_note(
+	const struct entry_reader *r, const char *attribute, const char *text)
+{
+	backup_note(r->reader->backup, "%s %s: %s %s", r->node ? "node" : "group", r->name,
+		attribute, text);
+}
+
+static bool has_keys_of_confluent(const struct entry_reader *r)
+{
+	return r->reader->keys && restore_keys_of_confluent(r->reader->keys);
+}
+
+static int open_value(const struct entry_reader *r, const char *key, const char *text, char **ret,
+	size_t *ret_len, struct err *err)
+{
+	const struct restore_reader *reader = r->reader;
+	size_t len = strlen(text);
+
+	if (reader->keys)
+		return restore_keys_open(reader->keys, key, text, ret, ret_len, err);
+	if (!seal_is_sealed(text, len))
+		return err_set(err, -EINVAL,
+			"the secret is not in the form that this program writes: to decrypt one of "
+			"confluentdbutil's, put its keys.json beside main.json");
+	return seal_open(reader->bundle, key, text, len, ret, ret_len, err);
+}
+
+/* The sealed text of this secret in the database; NULL: it has another value there, or none. */
+static const char *restore_entry_same_secret(const struct entry_reader *r, const char *attribute,
+	const char *key, const char *clear, size_t len)
+{
+	const struct db *db = r->reader->db;
+	const char *name = attribute_unalias(attribute);
+	struct db_value own;
+	uint32_t number;
+	char *here = NULL;
+	size_t here_len = 0;
+	bool same;
+
+	if (!db ||
+		!(r->node ? db_node_find(db, r->name, &number) &&
+					db_node_own(db, number, name, &own)
+			  : db_group_find(db, r->name, &number) &&
+					db_group_own(db, number, name, &own)) ||
+		seal_open(r->reader->bundle, key, own.text, own.len, &here, &here_len, NULL) < 0)
+		return NULL;
+	same = here_len == len && mem_equal_const(here, clear, len);
+	mem_wipe(here, here_len);
+	free(here);
+	return same ? own.text : NULL;
+}
+
+/* Adds a secret to the backup, sealed with this collective's key. A secret from confluentdbutil is added in clear: no
+ * member has checked it yet, so it is checked like a new value, and the writer seals it. */
+static void restore_entry_add_secret(const struct entry_reader *r, const char *attribute,
+	const char *key, const char *clear, size_t len)
+{
+	const char *same = restore_entry_same_secret(r, attribute, key, clear, len);
+	CLEANUP(freep) char *sealed = NULL;
+	struct err err = {""};
+	bool usable = attribute_check_text(clear, len, NULL) == 0;
+
+	if (!usable && has_keys_of_confluent(r))
+		restore_entry_note(r, attribute,
+			"is stored, but confluent won't get it: it has control characters, or is "
+			"not "
+			"text; set it again");
+	if (same)
+		backup_value(r->reader->backup, attribute, BACKUP_SEALED, same, strlen(same));
+	else if (usable && has_keys_of_confluent(r))
+		backup_value(r->reader->backup, attribute, BACKUP_VALUE, clear, len);
+	else if (seal_value(r->reader->bundle, key, clear, len, &sealed, &err) < 0)
+		backup_problem(r->reader->backup, "%s: %s", attribute, err.text);
+	else
+		backup_value(r->reader->backup, attribute, BACKUP_SEALED, sealed, strlen(sealed));
+}
+
+static void read_secret(const struct entry_reader *r, const char *attribute, const char *text)
+{
+	CLEANUP(freep)
+	char *key = xasprintf(
+		"%s%s/%s", r->node ? KEY_NODES : KEY_GROUPS, r->name, attribute_unalias(attribute));
+	char *clear = NULL;
+	struct err err = {""};
+	size_t len;
+	int rc;
+
+	if (text_eq(text, DUMP_REDACTED)) {
+		restore_entry_missing(r, attribute, "the secret was redacted");
+		return;
+	}
+	if (!*text) {
+		backup_value(r->reader->backup, attribute, BACKUP_VALUE, "", 0);
+		return;
+	}
+	rc = open_value(r, key, text, &clear, &len, &err);
+	if (rc < 0 && has_keys_of_confluent(r)) {
+		restore_entry_note(
+			r, attribute, "is left out: it can't be decrypted; set it again");
+		r->reader->unopened++;
+		r->reader->left_out++;
+		backup_value(r->reader->backup, attribute, BACKUP_KEEP, "", 0);
+		return;
+	}
+	if (rc < 0) {
+		restore_entry_missing(r, attribute, err.text);
+		return;
+	}
+	r->reader->opened++;
+	restore_entry_add_secret(r, attribute, key, clear, len);
+	mem_wipe(clear, len);
+	free(clear);
+}
+
+static void read_hash(const struct entry_reader *r, const char *attribute, const char *text)
+{
+	if (text_eq(text, DUMP_REDACTED))
+		restore_entry_missing(r, attribute, "the hash was redacted");
+	else if (*text && !backup_is_verbatim(r->reader->backup) && !attribute_is_hash(text))
+		restore_entry_missing(
+			r, attribute, "the hashvalue is not a hash of a known format");
+	else
+		backup_value(r->reader->backup, attribute, BACKUP_HASH, text, strlen(text));
+}
+
+static void read_plain(const struct entry_reader *r, const char *attribute, const json *item)
+{
+	struct backup *backup = r->reader->backup;
+	const json *value = json_get(item, "value");
+	const char *text = json_text(value);
+	char number[32];
+	int64_t n;
+	bool truth;
+
+	if (text) {
+		backup_value(backup, attribute, BACKUP_VALUE, text, strlen(text));
+	} else if (json_i64(item, "value", &n, NULL) == 0) {
+		snprintf(number, sizeof(number), "%" PRId64, n);
+		backup_value(backup, attribute, BACKUP_VALUE, number, strlen(number));
+	} else if (json_bool(item, "value", &truth, NULL) == 0) {
+		text = truth ? "true" : "false";
+		backup_value(backup, attribute, BACKUP_VALUE, text, strlen(text));
+	} else if (!json_is_null(value)) {
+		backup_problem(backup, "%s: its value is %s, not a string", attribute,
+			json_type_name(value));
+	}
+}
+
+/* *ret: the text that item has under this name; NULL: none. False: it is not a text, which is a problem. */
+static bool text_member(const struct entry_reader *r, const char *attribute, const json *item,
+	const char *name, const char **ret)
+{
+	struct err err = {""};
+
+	*ret = NULL;
+	if (json_str_or(item, name, NULL, ret, &err) == 0)
+		return true;
+	backup_problem(r->reader->backup, "%s: %s", attribute, err.text);
+	return false;
+}
+
+static bool restore_entry_is_hash(const char *name)
+{
+	const struct attribute *attribute = attribute_find(attribute_unalias(name));
+
+	return attribute && attribute->kind == ATTRIBUTE_HASH;
+}
+
+/* Release 0.1.0 did not treat names like custom.NodeSecret.x as secrets, so they may hold expressions. A secret
+ * can't, and a backup does not have the expression's value for each node. */
+static void read_expression(const struct entry_reader *r, const char *attribute, const char *text)
+{
+	CLEANUP(freep) char *meant = attribute_hidden_meant(attribute);
+
+	if (meant)
+		restore_entry_missing(
+			r, attribute, "it is a secret, and its value an expression: set it again");
+	else
+		backup_value(r->reader->backup, attribute, BACKUP_EXPRESSION, text, strlen(text));
+}
+
+static void read_attribute(const struct entry_reader *r, const char *attribute, const json *item)
+{
+	struct backup *backup = r->reader->backup;
+	const char *hash, *grub_hash, *crypt, *expression;
+
+	if (text_eq(json_text(item), DUMP_REDACTED)) {
+		restore_entry_missing(r, attribute, "the secret was redacted");
+		return;
+	}
+	if (!json_is_object(item)) {
+		backup_problem(backup, "%s: expected an object with its value, found %s", attribute,
+			json_type_name(item));
+		return;
+	}
+	if (!text_member(r, attribute, item, "hashvalue", &hash) ||
+		!text_member(r, attribute, item, "grubhashvalue", &grub_hash) ||
+		!text_member(r, attribute, item, "cryptvalue", &crypt) ||
+		!text_member(r, attribute, item, "expression", &expression))
+		return;
+	if (grub_hash && hashed_for_grub(attribute))
+		read_hash(r, attribute, grub_hash);
+	else if (hash)
+		read_hash(r, attribute, hash);
+	else if (crypt)
+		read_secret(r, attribute, crypt);
+	else if (expression)
+		read_expression(r, attribute, expression);
+	else if (json_get(item, "value"))
+		read_plain(r, attribute, item);
+	else if (json_count(item) > 0)
+		backup_problem(backup, "%s: it has neither value nor expression", attribute);
+	else if (restore_entry_is_hash(attribute))
+		/* an empty hash was set on purpose, to override the hash of a group */
+		read_hash(r, attribute, "");
+}
+
+static void read_groups(const struct entry_reader *r, const json *list)
+{
+	const json *it;
+
+	if (!json_is_array(list)) {
+		backup_problem(r->reader->backup, "groups: expected a list, found %s",
+			json_type_name(list));
+		return;
+	}
+	json_foreach(it, list)
+	{
+		if (json_text(it))
+			backup_join(r->reader->backup, json_text(it));
+		else
+			backup_problem(r->reader->backup, "groups: expected a name, found %s",
+				json_type_name(it));
+	}
+}
+
+void restore_entry_read(struct restore_reader *reader, bool node, const char *name,
+	const json *entry, bool continued)
+{
+	struct entry_reader r = {.reader = reader, .node = node, .name = name};
+	const json *it;
+
+	if (!continued &&
+		!(node ? backup_node(reader->backup, name) : backup_group(reader->backup, name)))
+		return;
+	if (!json_is_object(entry)) {
+		backup_problem(reader->backup, "expected an object with its attributes, found %s",
+			json_type_name(entry));
+		return;
+	}
+	json_foreach(it, entry)
+	{
+		const char *attribute = json_name(it);
+		char shown[TEXT_PRINTABLE_MAX];
+
+		if (text_eq(attribute, node ? "groups" : "nodes")) {
+			if (node)
+				read_groups(&r, it);
+		} else if (text_eq(attribute, EXPRESSION_KEYS)) {
+			continue;
+		} else if (!attribute_name_valid(attribute)) {
+			backup_problem(reader->backup, "there is no attribute %s",
+				text_printable(attribute, strlen(attribute), shown));
+		} else {
+			read_attribute(&r, attribute, it);
+		}
+	}
+}
+
+void restore_entry_check_keys(const struct restore_reader *reader)
+{
+	if (reader->unopened > 0 && reader->opened == 0 && !reader->without_secrets)
+		backup_add_problem(reader->backup,
+			xstrdup("the secrets can't be decrypted with the keys of keys.json: they "
+				"are "
+				"of another confluent, or the file was changed " WITHOUT));
+}

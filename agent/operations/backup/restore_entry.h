@@ -1,0 +1,46 @@
+/*
+ * Reads a node or group from the main.json of a backup (backup/dump_entry.h) into a struct backup. Errors become
+ * problems of the backup.
+ *
+ * Secrets are decrypted with the keys of the backup, or with those of this collective if the backup has none, and are
+ * sealed for this collective at once. A secret that can't be decrypted, or that was redacted, is a problem, unless
+ * without_secrets is set. Confluent keeps secrets of a former master key, which it can't decrypt itself: these get a note.
+ *
+ * Backups of confluentdbutil are accepted, too. They differ in three points: a redacted attribute is a text instead
+ * of an object; a hash may have a second form, for GRUB; `_expressionkeys` is an index, which is ignored.
+ */
+#ifndef COMMAND_RESTORE_ENTRY_H
+#define COMMAND_RESTORE_ENTRY_H
+
+#include <stdbool.h>
+#include <stddef.h>
+
+#include "wire/json.h"
+
+struct backup;
+struct bundle;
+struct db;
+struct restore_keys;
+
+struct restore_reader {
+	struct backup *backup;
+	const struct restore_keys *keys; /* NULL: the backup has none */
+	const struct bundle *bundle;	 /* of this collective */
+	/* A secret that the object has here already is taken as it is here, so that it counts as the same.
+	 * NULL: all secrets are sealed anew. */
+	const struct db *db;
+	bool without_secrets;	 /* leaves out secrets and hashes that can't be restored */
+	size_t left_out;	 /* their number */
+	bool only_nodes;	 /* users, user groups and the UUID are ignored */
+	bool config;		 /* users keep what the backup lacks, but for their role */
+	size_t opened, unopened; /* secrets that confluent's keys have decrypted, and not */
+};
+
+/* node: true for a node, false for a group. The `nodes` of a group are ignored, because the nodes have `groups`.
+ * continued: the entry has further attributes of the object before it. */
+void restore_entry_read(struct restore_reader *reader, bool node, const char *name,
+	const json *entry, bool continued);
+/* Call it after the last entry. Keys that decrypt none of the secrets are those of another backup: that is a problem. */
+void restore_entry_check_keys(const struct restore_reader *reader);
+
+#endif

@@ -1,0 +1,416 @@
+/*
+ * rebalance: has nodes moved once, among their candidates, so that the members have equally many.
+ *
+ *     {"operation":"rebalance","dry_run":BOOL,"max_moves":N}
+ *     {"moves":[{"node","from","to","from_nodes":N,"to_nodes":N,"why":TEXT},…]} …
+ *     {"progress":{"left":N,"all":N}} … {"end":{"status":TEXT,"moved":N,"dry_run":BOOL,"warnings":[TEXT,…]}}
+ *
+ * The happy path: a scan finds the moves, and they are sent with a reason for each. Then the order is written to
+ * etcd. The leader moves the nodes, counts the order down, and deletes it; each batch of moves is an entry in
+ * history.
+ *
+ * The moves that are sent are this member's plan. The leader makes its own, a moment later. If the client goes away,
+ * the order stays in force.
+ *
+ * assign (rebalance --unmanaged) has the same parameters and answers, with "from":"". It gives a manager to the nodes
+ * that have candidates and no manager, and moves no others. This member writes its plan itself, like claims: a node
+ * that has got a manager meanwhile keeps it. It is an operation of its own, because older agents ignore unknown
+ * parameters, and would rebalance.
+ */
+#include "config.h"
+#include "command/command.h"
+
+#include <errno.h>
+#include <inttypes.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "api/server.h"
+#include "command/env.h"
+#include "base/log.h"
+#include "base/mem.h"
+#include "base/text.h"
+#include "command/await.h"
+#include "command/order_change.h"
+#include "managers/rebalance_notes.h"
+#include "command/row_stream.h"
+#include "core/planner.h"
+#include "failover/node_scan.h"
+#include "io/clock.h"
+#include "member/member.h"
+#include "member/registry.h"
+#include "model/keys.h"
+#include "plan/plan.h"
+#include "record/history.h"
+#include "record/orders.h"
+
+#define MOVES_MAX 1000000000
+/* Nodes that are assigned between two reports of the progress. */
+#define ASSIGN_BATCH 2000
+
+struct rebalance {
+	struct command *cmd;
+	struct node_scan *scan;
+	struct await await;
+	const struct planner_move *moves; /* of the scan, also those with other causes */
+	size_t n_moves, at;
+	int64_t n; /* moves that balance */
+	bool dry_run;
+	int64_t max;
+	char id[ORDERS_ID_MAX];
+	json *warnings;
+
+	bool assign;
+	int64_t tried, assigned; /* nodes */
+	char *failure;		 /* why the first node was not assigned */
+};
+
+static void rebalance_done(void *work)
+{
+	struct rebalance *r = work;
+
+	node_scan_free(r->scan);
+	await_done(&r->await);
+	json_free(r->warnings);
+	free(r->failure);
+}
+
+static void rebalance_finish(struct rebalance *r, char *status, int64_t moves)
+{
+	json *end, *frame = command_end(r->cmd, &end);
+
+	json_set_str(end, "status", status);
+	json_set_number(end, "moved", moves);
+	json_set_bool(end, "dry_run", r->dry_run);
+	if (json_count(r->warnings))
+		json_set(end, "warnings", TAKE(r->warnings));
+	free(status);
+	command_reply(r->cmd, frame);
+}
+
+/* This command's order; NULL: the leader has completed it. */
+static const struct order *rebalance_order_of(const struct rebalance *r)
+{
+	const struct order *order = orders_rebalance(r->cmd->env->parts->orders);
+
+	return order && text_eq(order->id, r->id) ? order : NULL;
+}
+
+/* ---- waiting ---- */
+
+/* The number of moves since the order: all of them belong to it, because there is only one rebalancing at a time. */
+static int64_t rebalance_moved(const struct rebalance *r)
+{
+	const struct history_entry *entry;
+	int64_t n = 0;
+
+	list_foreach (entry, history_list(r->cmd->env->parts->history), link) {
+		if (entry->kind != HISTORY_REBALANCE || entry->revision <= r->cmd->revision)
+			continue;
+		for (size_t i = 0; i < entry->n_counts; i++)
+			n += (int64_t)entry->counts[i].nodes;
+	}
+	return n;
+}
+
+static void rebalance_check(void *arg)
+{
+	struct rebalance *r = arg;
+	const struct order *order = rebalance_order_of(r);
+	CLEANUP(freep) char *text = NULL;
+	struct err err = {""};
+	int64_t n = rebalance_moved(r);
+
+	if (!order) {
+		rebalance_finish(r, xasprintf("%" PRId64 " node%s moved", n, n == 1 ? "" : "s"), n);
+		return;
+	}
+	if (await_continue(&r->await, MAX(r->await.all - n, 0), &err) == 0)
+		return;
+	text = xasprintf("%s: the rebalancing remains in effect, %" PRId64 " node%s moved so far",
+		err.text, n, n == 1 ? " was" : "s were");
+	command_fail(r->cmd, text);
+}
+
+/* Called when this member's copy has the order, or the leader has completed it already. */
+static void rebalance_ordered(struct command *cmd)
+{
+	struct rebalance *r = cmd->work;
+
+	await_begin(&r->await, cmd, rebalance_check, r, r->n);
+}
+
+static void rebalance_give_order(struct rebalance *r)
+{
+	struct order order;
+	const struct order_change_spec spec = {
+		.path = KEY_REBALANCE,
+		.order = &order,
+		.exists = "a rebalancing is under way already",
+		.kind = HISTORY_REBALANCE_ORDERED,
+	};
+	struct err err = {""};
+
+	if (command_order_begin(r->cmd, NULL, &order, &err) < 0) {
+		command_fail(r->cmd, err.text);
+		return;
+	}
+	snprintf(order.id, sizeof(order.id), "%s", r->id);
+	order.max = order.left = r->max;
+	command_order(r->cmd, &spec, rebalance_ordered);
+}
+
+/* ---- assigning ---- */
+
+static void assign_next(struct command *cmd);
+
+static bool assign_on_result(
+	const char *node UNUSED, enum plan_claim what, const char *detail, void *arg)
+{
+	struct rebalance *r = arg;
+
+	r->assigned += what == PLAN_CLAIMED || what == PLAN_CLAIM_OWN;
+	if (what != PLAN_CLAIM_FAILED && what != PLAN_CLAIM_NO_CANDIDATE)
+		return true;
+	if (!r->failure)
+		r->failure = xstrdup(
+			what == PLAN_CLAIM_FAILED ? detail : "candidates were changed meanwhile");
+	return true;
+}
+
+static void assign_finish(struct command *cmd)
+{
+	struct rebalance *r = cmd->work;
+	CLEANUP(freep) char *text = NULL;
+
+	if (!r->failure) {
+		rebalance_finish(r,
+			xasprintf("%" PRId64 " node%s got a manager", r->assigned,
+				PLURAL(r->assigned)),
+			r->assigned);
+		return;
+	}
+	text = xasprintf("%s; %" PRId64 " of %" PRId64 " nodes are known to have got a manager: "
+			 "repeat collective rebalance --unmanaged",
+		r->failure, r->assigned, r->n);
+	command_fail(cmd, text);
+}
+
+/* A node that fails does not hold up the others, but a batch that fails as a whole ends the command. */
+static void assign_on_written(
+	struct command *cmd, int rc UNUSED, const char *why UNUSED, struct plan *plan)
+{
+	struct rebalance *r = cmd->work;
+	CLEANUP(freep) char *count = NULL;
+	struct plan_outcome outcome;
+
+	plan_outcome(plan, &outcome);
+	if (outcome.unknown && !r->failure)
+		r->failure = xstrdup_null(outcome.why);
+	plan_each_claim(plan, assign_on_result, r);
+	if (r->tried < r->n && (outcome.applied || !r->failure)) {
+		command_later(cmd, assign_next);
+		return;
+	}
+	if (r->assigned == 0) {
+		assign_finish(cmd);
+		return;
+	}
+	count = xasprintf("%" PRId64 " node%s", r->assigned, PLURAL(r->assigned));
+	log_info("claim", "%s got a manager by command", count);
+	command_record(cmd, command_entry(cmd, HISTORY_ASSIGNED, NULL, count), assign_finish);
+}
+
+static void assign_next(struct command *cmd)
+{
+	struct rebalance *r = cmd->work;
+	uint32_t n_members = node_scan_real_members(r->scan);
+	const char *members[ROSTER_MAX];
+	json *frame = json_new_object();
+	json *progress = json_set(frame, "progress", json_new_object());
+	struct plan *plan;
+
+	json_set_number(progress, "left", r->n - r->tried);
+	json_set_number(progress, "all", r->n);
+	api_request_reply(cmd->req, frame);
+	for (uint32_t i = 0; i < n_members; i++)
+		members[i] = planner_member(node_scan_planner(r->scan), i)->name;
+	plan = plan_new_assignment(members, n_members);
+	for (int64_t end = MIN(r->n, r->tried + ASSIGN_BATCH); r->tried < end; r->tried++) {
+		const struct planner_move *move = &r->moves[r->tried];
+
+		plan_add_assignment(plan, node_scan_node_name(r->scan, move->node), move->to);
+	}
+	command_write(cmd, plan, assign_on_written);
+}
+
+static void assign_moves_end(struct rebalance *r)
+{
+	if (r->n == 0) {
+		rebalance_finish(r,
+			xstrdup("nothing to assign: no node without a manager has an active "
+				"candidate"),
+			0);
+	} else if (r->dry_run) {
+		rebalance_finish(r,
+			xasprintf("%" PRId64 " node%s would get a manager", r->n, PLURAL(r->n)),
+			r->n);
+	} else {
+		r->cmd->ends_with_client = false;
+		assign_next(r->cmd);
+	}
+}
+
+/* ---- the plan ---- */
+
+static int rebalance_move_row(json **ret, struct err *err UNUSED, void *arg)
+{
+	struct rebalance *r = arg;
+	const struct planner *planner = node_scan_planner(r->scan);
+	const struct planner_move *move = &r->moves[r->at];
+	CLEANUP(freep) char *why = NULL;
+	const char *from, *to;
+
+	if (r->at == r->n_moves || r->n == r->max)
+		return 0;
+	r->at++;
+	if (move->cause != PLANNER_BALANCED)
+		return -EAGAIN;
+	from = r->assign ? "" : planner_member(planner, move->from)->name;
+	to = planner_member(planner, move->to)->name;
+	if (r->assign)
+		why = xasprintf("%s has %zu node%s", to, move->to_nodes, PLURAL(move->to_nodes));
+	else
+		why = xasprintf("%s has %zu node%s, %s has %zu", from, move->from_nodes,
+			PLURAL(move->from_nodes), to, move->to_nodes);
+	*ret = json_new_object();
+	json_set_str(*ret, "node", node_scan_node_name(r->scan, move->node));
+	json_set_str(*ret, "from", from);
+	json_set_str(*ret, "to", to);
+	json_set_number(*ret, "from_nodes", (int64_t)move->from_nodes);
+	json_set_number(*ret, "to_nodes", (int64_t)move->to_nodes);
+	json_set_str(*ret, "why", why);
+	r->n++;
+	return 1;
+}
+
+static void rebalance_moves_end(void *arg)
+{
+	struct rebalance *r = arg;
+
+	r->warnings = rebalance_notes(r->scan, r->assign, (size_t)r->max);
+	if (r->assign) {
+		assign_moves_end(r);
+		return;
+	}
+	node_scan_free(TAKE(r->scan));
+	if (r->n == 0) {
+		rebalance_finish(r,
+			xstrdup("nothing to move: the nodes are spread as evenly as their "
+				"candidates allow"),
+			0);
+		return;
+	}
+	if (r->dry_run) {
+		rebalance_finish(r,
+			xasprintf("%" PRId64 " node%s would move", r->n, r->n == 1 ? "" : "s"),
+			r->n);
+		return;
+	}
+	rebalance_give_order(r);
+}
+
+static void rebalance_on_scanned(int rc, const char *why, struct node_scan *scan, void *arg)
+{
+	static const struct row_stream_ops ops = {
+		"moves", "rebalance", rebalance_move_row, rebalance_moves_end};
+	struct rebalance *r = arg;
+
+	if (rc < 0) {
+		command_fail(r->cmd, why);
+		return;
+	}
+	r->n_moves = planner_moves(node_scan_planner(scan), &r->moves);
+	command_rows(r->cmd, &ops);
+}
+
+/* ---- the command ---- */
+
+static int rebalance_check_allowed(const struct command_env *env, struct err *err)
+{
+	const struct order *pause = orders_pause(env->parts->orders);
+	const struct order *other = orders_rebalance(env->parts->orders);
+	CLEANUP(freep) char *by = NULL;
+
+	if (!member_quorum(env->parts->member))
+		return registry_no_quorum(err);
+	if (!pause && !other)
+		return 0;
+	by = order_text(pause ? pause : other);
+	if (pause)
+		return err_set(err, -EPERM,
+			"automatic moves are paused%s%s (collective resume first)", *by ? " " : "",
+			by);
+	return err_set(err, -EBUSY, "a rebalancing is under way already%s%s", *by ? " " : "", by);
+}
+
+static void rebalance_go(struct command *cmd)
+{
+	struct rebalance *r = cmd->work;
+	const struct node_scan_options options = {
+		.at_once = true,
+		.every_node = true,
+		.balance = !r->assign,
+		.assign = r->assign,
+		.named = true,
+		.max_moves = (size_t)r->max,
+	};
+	struct err err = {""};
+
+	if (!r->dry_run && rebalance_check_allowed(cmd->env, &err) < 0) {
+		command_fail(cmd, err.text);
+		return;
+	}
+	cmd->ends_with_client = true;
+	r->scan = node_scan_new(cmd->env->failover_env, &options, rebalance_on_scanned, r);
+}
+
+static int rebalance_parse(const json *message, struct rebalance *r, struct err *err)
+{
+	int rc = json_bool_or(message, "dry_run", false, &r->dry_run, err);
+
+	if (rc == 0)
+		rc = json_i64_or(message, "max_moves", MOVES_MAX, &r->max, err);
+	if (rc == 0 && (r->max < 1 || r->max > MOVES_MAX))
+		rc = err_set(err, -ERANGE, "'max_moves' must be between 1 and %d", MOVES_MAX);
+	return rc;
+}
+
+static void rebalance_begin(struct command *cmd, const json *message, bool assign)
+{
+	struct rebalance *r = command_work(cmd, sizeof(*r), rebalance_done);
+	struct err err = {""};
+
+	r->cmd = cmd;
+	r->assign = assign;
+	snprintf(r->id, sizeof(r->id), "%016" PRIx64, random_u64());
+	if (rebalance_parse(message, r, &err) < 0)
+		command_fail(cmd, err.text);
+	else if (r->dry_run)
+		command_when_readable(cmd, rebalance_go);
+	else if (api_request_peer(cmd->req)->access == API_FULL)
+		command_when_writable(cmd, rebalance_go);
+	else
+		command_fail(
+			cmd, "only root may rebalance; with --dry-run you see what it would do");
+}
+
+void command_rebalance(struct command *cmd, const json *message)
+{
+	rebalance_begin(cmd, message, false);
+}
+
+void command_assign(struct command *cmd, const json *message)
+{
+	rebalance_begin(cmd, message, true);
+}

@@ -1,0 +1,448 @@
+/*
+ * can_stop: whether some members may be stopped together (core/stopping.h). Changes nothing.
+ *
+ *     {"operation":"can_stop","members":[NAME,…]}
+ *     {"can_stop":BOOL,"members":[NAME,…],"reasons":[{"id":WORD,"text":TEXT},…],"notes":[TEXT,…]}
+ *
+ * A script asks right after it has stopped or started another server, so nothing that the agent remembers is recent enough.
+ * The command polls etcd's members with a table of its own, and asks the other members (members/readiness.h). Then it scans
+ * the nodes as `plan` does, without the members that are to stop and those that are not ready or hold a stop.
+ */
+#include "config.h"
+#include "command/command.h"
+
+#include <errno.h>
+#include <string.h>
+
+#include "command/env.h"
+#include "base/mem.h"
+#include "base/text.h"
+#include "members/readiness.h"
+#include "command/row_stream.h"
+#include "etcd/care.h"
+#include "etcd/health.h"
+#include "failover/executor.h"
+#include "failover/node_scan.h"
+#include "identity/identity.h"
+#include "io/loop.h"
+#include "member/member.h"
+#include "member/moving.h"
+#include "member/registry.h"
+#include "record/orders.h"
+#include "status/status.h"
+#include "status/stop_voters.h"
+
+#define POLL_LIMIT (8 * USEC_PER_SEC)
+/* A member of an external etcd counts as dead after two rounds without an answer. */
+#define EXTERNAL_ROUNDS 2
+#define EXTERNAL_PAUSE	(20 * USEC_PER_MSEC)
+/* A voter of the built-in etcd has that long to catch up with the first round. */
+#define LAG_ROUNDS 10
+#define LAG_PAUSE  (200 * USEC_PER_MSEC)
+
+struct can_stop {
+	struct command *cmd;
+	void (*decided)(struct command *cmd, json *answer);
+	const char *without
+		[2 * ROSTER_MAX]; /* the n_named members to stop, then those that are not ready */
+	size_t n_named, n_without;
+	struct readiness *others; /* the active members that are to stay */
+	size_t n_others;
+	struct etcd_health *table;
+	unsigned rounds; /* that the table still has to complete */
+	bool listed;	 /* the table has polled the built-in etcd */
+	struct err unknown, alarm;
+	struct node_scan *scan;
+	struct stopping facts;
+};
+
+static void can_stop_end_polls(struct can_stop *w)
+{
+	for (size_t i = 0; i < w->n_others; i++)
+		readiness_cancel(&w->others[i]);
+	etcd_health_free(TAKE(w->table));
+}
+
+static void can_stop_free(void *held)
+{
+	struct can_stop *w = held;
+
+	can_stop_end_polls(w);
+	node_scan_free(w->scan);
+	for (size_t i = 0; i < w->n_others; i++)
+		free(w->others[i].unreached);
+	free(w->others);
+	free((char *)w->facts.orphaned.names);
+	free((char *)w->facts.fixed.names);
+	free((char *)w->facts.stranded.names);
+	free(w);
+}
+
+static struct can_stop *can_stop_new(
+	struct command *cmd, void (*decided)(struct command *cmd, json *answer))
+{
+	static const struct command_hold hold = {
+		.release = can_stop_free, .ends_with_member = true};
+	struct can_stop *w = xcalloc(1, sizeof(*w));
+
+	w->cmd = cmd;
+	w->decided = decided;
+	cmd->ends_with_client = true;
+	command_hold(cmd, &hold, w);
+	return w;
+}
+
+static bool is_named(const struct can_stop *w, const char *name)
+{
+	for (size_t i = 0; i < w->n_named; i++) {
+		if (text_eq(w->without[i], name))
+			return true;
+	}
+	return false;
+}
+
+/* NULL: it was not asked. */
+static const struct readiness *readiness_of(const struct can_stop *w, const char *name)
+{
+	for (size_t i = 0; i < w->n_others; i++) {
+		if (text_eq(w->others[i].name, name))
+			return &w->others[i];
+	}
+	return NULL;
+}
+
+/* ---- the answer ---- */
+
+struct lists {
+	json *reasons, *notes;
+};
+
+static void can_stop_on_report(const char *id, const char *text, void *arg)
+{
+	const struct lists *lists = arg;
+	CLEANUP(freep) char *valid = xstrdup(text);
+	json *row;
+
+	/* it may quote another member, and an answer must be UTF-8 */
+	for (size_t at = 0, left = strlen(valid), len; at < left; at += len ? len : 1) {
+		len = text_char_len(valid + at, left - at);
+		if (!len)
+			valid[at] = '?';
+	}
+	if (!id) {
+		json_add_str(lists->notes, valid);
+		return;
+	}
+	row = json_add(lists->reasons, json_new_object());
+	json_set_str(row, "id", id);
+	json_set_str(row, "text", valid);
+}
+
+/* Frees w. */
+static void can_stop_answer(struct can_stop *w)
+{
+	struct lists lists = {json_new_array(), json_new_array()};
+	json *answer = json_new_object(), *names;
+	CLEANUP(freep) char *finding = status_unwritable(w->cmd->env->status);
+
+	w->facts.unwritable = *w->alarm.text ? w->alarm.text : finding;
+	w->facts.leaderless = !roster_leader_member(member_roster(w->cmd->env->parts->member));
+	w->facts.quorum = member_quorum(w->cmd->env->parts->member);
+	w->facts.paused = orders_pause(w->cmd->env->parts->orders) != NULL;
+	w->facts.unknown = *w->unknown.text ? w->unknown.text : NULL;
+	json_set_bool(answer, "can_stop", stopping_decide(&w->facts, can_stop_on_report, &lists));
+	names = json_set(answer, "members", json_new_array());
+	for (size_t i = 0; i < w->n_named; i++)
+		json_add_str(names, w->without[i]);
+	json_set(answer, "reasons", lists.reasons);
+	json_set(answer, "notes", lists.notes);
+	w->cmd->held = NULL;
+	w->decided(w->cmd, answer);
+	can_stop_free(w);
+}
+
+/* ---- nodes ---- */
+
+static struct stopping_member member_facts(const struct can_stop *w, const struct planner_member *m)
+{
+	const struct command_env *env = w->cmd->env;
+	const struct readiness *r = readiness_of(w, m->name);
+	struct stopping_member facts = stop_voters_member(env->rt, env->parts, m->name);
+
+	facts.stops = is_named(w, m->name);
+	facts.unreached = r ? r->unreached : NULL;
+	if (r && *r->not_ready.text)
+		facts.not_ready = r->not_ready.text;
+	if (r && *r->error.text)
+		facts.error = r->error.text;
+	return facts;
+}
+
+/* ret->names is new. Nodes that stay with a drained member are left out. */
+static void nodes_facts(
+	const struct node_scan *scan, enum planner_verdict verdict, struct stopping_nodes *ret)
+{
+	const struct planner *planner = node_scan_planner(scan);
+	char *text = NULL;
+
+	for (uint32_t i = 0; i < node_scan_members(scan); i++) {
+		const struct planner_member *m = planner_member(planner, i);
+		size_t n = planner_count(planner, i, verdict);
+		const char *const *names;
+
+		if (!n || (m->active && m->outage != OUTAGE_FAILED))
+			continue;
+		if (!text) {
+			n = node_scan_nodes(scan, verdict, i, &names);
+			text = row_names_text(names, n);
+			free((void *)names);
+		} else if (!strstr(text, ",...")) {
+			CLEANUP(freep) char *first = text;
+
+			text = xasprintf("%s,...", first);
+		}
+		ret->n += n;
+	}
+	ret->names = text;
+}
+
+static void can_stop_on_scanned(int rc, const char *why, struct node_scan *scan, void *arg)
+{
+	struct can_stop *w = arg;
+	CLEANUP(freep) struct stopping_member *members = NULL;
+	const struct planner *planner;
+	const struct planner_move *moves;
+
+	if (rc < 0) {
+		command_fail(w->cmd, why);
+		return;
+	}
+	planner = node_scan_planner(scan);
+	w->facts.n_members = node_scan_members(scan);
+	w->facts.members = members = xcalloc(w->facts.n_members + 1, sizeof(*members));
+	for (uint32_t i = 0; i < w->facts.n_members; i++) {
+		members[i] = member_facts(w, planner_member(planner, i));
+		stopping_set_member(&w->facts.etcd, &members[i]);
+	}
+	for (size_t i = 0, n = planner_moves(planner, &moves); i < n; i++) {
+		if (!planner_member(planner, moves[i].from)->active) {
+			members[moves[i].from].gives++;
+			members[moves[i].to].gets++;
+		}
+	}
+	nodes_facts(scan, PLANNER_ORPHANED, &w->facts.orphaned);
+	nodes_facts(scan, PLANNER_FIXED, &w->facts.fixed);
+	nodes_facts(scan, PLANNER_STRANDED, &w->facts.stranded);
+	can_stop_answer(w);
+}
+
+/* ---- polls ---- */
+
+static void can_stop_take_polls(struct can_stop *w)
+{
+	struct stopping_etcd *etcd = &w->facts.etcd;
+
+	if (w->rounds)
+		err_set(&w->unknown, 0, "etcd's voters have not answered in time");
+	can_stop_end_polls(w);
+	for (size_t i = 0; i < w->n_others; i++)
+		stopping_set_unreached(etcd, w->others[i].name, w->others[i].unreached);
+	for (size_t i = 0; i < w->n_others; i++) {
+		if (stopping_is_cut_off(etcd, w->others[i].unreached))
+			err_set(&w->others[i].not_ready, 0, "it does not reach etcd on %.200s",
+				w->others[i].unreached);
+		if (*w->others[i].not_ready.text)
+			w->without[w->n_without++] = w->others[i].name;
+	}
+}
+
+static void can_stop_take_table(struct can_stop *w)
+{
+	size_t n;
+	const struct etcd_seen *seen = etcd_health_members(w->table, &n);
+
+	stop_voters_gather(w->cmd->env->rt, w->cmd->env->parts, w->table, w->without, w->n_named,
+		&w->facts.etcd);
+	for (size_t i = 0; i < n; i++) {
+		if (seen[i].answers && !seen[i].caught_up &&
+			w->facts.etcd.at[i].state == STOPPING_WORKS)
+			w->facts.etcd.at[i].state = STOPPING_BEHIND;
+		if (etcd_care_remedy(seen[i].status.errors))
+			err_set(&w->alarm, 0, "etcd has an alarm (%s)", seen[i].status.errors);
+	}
+}
+
+static void can_stop_polled(struct command *cmd, bool late)
+{
+	struct can_stop *w = cmd->held;
+	struct node_scan_options options = {.without = w->without, .at_once = true};
+	bool pending = w->rounds > 0;
+
+	/* the table would go on polling while a member is awaited */
+	if (w->table && !pending) {
+		can_stop_take_table(w);
+		etcd_health_free(TAKE(w->table));
+	}
+	for (size_t i = 0; i < w->n_others; i++)
+		pending |= w->others[i].stream || w->others[i].links;
+	if (pending && !late)
+		return;
+	command_waited(cmd);
+	can_stop_take_polls(w);
+	options.n_without = w->n_without;
+	w->scan = node_scan_new(cmd->env->failover_env, &options, can_stop_on_scanned, w);
+}
+
+static void can_stop_step(struct command *cmd)
+{
+	if (cmd->ready == can_stop_polled)
+		can_stop_polled(cmd, false);
+}
+
+static void can_stop_on_answer(void *arg)
+{
+	const struct can_stop *w = arg;
+
+	command_later(w->cmd, can_stop_step);
+}
+
+static bool can_stop_awaits_voter(const struct can_stop *w)
+{
+	size_t n;
+	const struct etcd_seen *seen = etcd_health_members(w->table, &n);
+
+	for (size_t i = 0; i < n; i++) {
+		if (seen[i].answers && !seen[i].caught_up && !seen[i].listed.learner)
+			return true;
+	}
+	return false;
+}
+
+static void can_stop_on_round(void *arg)
+{
+	struct can_stop *w = arg;
+	bool builtin = w->cmd->env->rt->identity->bundle->own_etcd;
+
+	if (!w->rounds || (builtin && !w->listed))
+		return;
+	w->rounds = builtin && !can_stop_awaits_voter(w) ? 0 : w->rounds - 1;
+	if (!w->rounds)
+		can_stop_on_answer(w);
+}
+
+static void can_stop_on_builtin_polled(const char *why, void *arg)
+{
+	struct can_stop *w = arg;
+
+	if (*why)
+		err_set(&w->unknown, 0, "%s", why);
+	w->listed = true;
+	can_stop_on_round(w);
+}
+
+static void can_stop_poll(struct can_stop *w)
+{
+	const struct command_env *env = w->cmd->env;
+	const struct roster_member *active[ROSTER_MAX];
+	unsigned n = roster_list(
+		member_roster(env->parts->member), ROSTER_ACTIVE, NULL, active, ROSTER_MAX);
+	struct etcd_health_config config = {
+		.own = env->rt->identity->bundle->own_etcd, .judged = can_stop_on_round, .arg = w};
+
+	config.period = config.again = config.own ? LAG_PAUSE : EXTERNAL_PAUSE;
+	w->table = etcd_health_new(member_etcd(env->parts->member), &config);
+	w->rounds = config.own ? LAG_ROUNDS : EXTERNAL_ROUNDS;
+	if (config.own)
+		etcd_health_poll(w->table, can_stop_on_builtin_polled, w);
+	w->others = xcalloc(n + 1, sizeof(*w->others));
+	for (unsigned i = 0; i < MIN(n, ROSTER_MAX); i++) {
+		struct readiness *r = &w->others[w->n_others];
+
+		if (is_named(w, active[i]->name))
+			continue;
+		*r = (struct readiness){.done = can_stop_on_answer, .arg = w};
+		memcpy(r->name, active[i]->name, sizeof(r->name));
+		if (orders_stop(env->parts->orders, r->name))
+			err_set(&r->not_ready, 0, "it held a stop a moment ago");
+		else
+			readiness_ask(r, env->rt, env->parts);
+		w->n_others++;
+	}
+	command_wait(w->cmd, can_stop_polled, POLL_LIMIT);
+}
+
+/* ---- the command ---- */
+
+static void can_stop_go(struct command *cmd)
+{
+	struct can_stop *w = cmd->held;
+	const struct member_parts *parts = cmd->env->parts;
+	const struct roster *roster = member_roster(parts->member);
+	struct err err = {""};
+
+	for (size_t i = 0; i < w->n_named && member_quorum(parts->member); i++) {
+		const struct roster_member *m = roster_find(roster, w->without[i]);
+
+		if (!m || !m->present || !m->valid) {
+			registry_unknown(&err, w->without[i]);
+			command_fail(cmd, err.text);
+			return;
+		}
+	}
+	if (readiness_check(cmd->env->rt, parts, &err) < 0)
+		err_set(&w->unknown, 0, "%s is not ready: %s", member_name(parts->member),
+			err.text);
+	else if (moving_record(member_moving(parts->member), NULL))
+		err_set(&w->unknown, 0, "the collective is migrating to another etcd");
+	else if (cmd->env->rt->identity->bundle->own_etcd && !parts->cluster)
+		err_set(&w->unknown, 0, "a rescue is under way");
+	else if (roster_over_limit(roster))
+		err_set(&w->unknown, 0, FAILOVER_OVER_LIMIT);
+	if (*w->unknown.text)
+		can_stop_answer(w);
+	else
+		can_stop_poll(w);
+}
+
+static int can_stop_parse(const json *message, struct can_stop *w, struct err *err)
+{
+	const json *list = json_get(message, "members"), *it;
+
+	if (!json_is_array(list) || json_count(list) == 0 || json_count(list) > ROSTER_MAX)
+		return err_set(
+			err, -EINVAL, "'members' must be a list of 1 to %d names", ROSTER_MAX);
+	json_foreach(it, list)
+	{
+		if (!json_text(it))
+			return err_set(err, -EINVAL, "'members' must be a list of strings");
+		if (name_check(json_text(it), err) < 0)
+			return -EINVAL;
+		if (!is_named(w, json_text(it)))
+			w->without[w->n_named++] = json_text(it);
+	}
+	w->n_without = w->n_named;
+	return 0;
+}
+
+void command_decide_stop(
+	struct command *cmd, bool force, void (*decided)(struct command *cmd, json *answer))
+{
+	struct can_stop *w = can_stop_new(cmd, decided);
+
+	w->without[0] = cmd->name;
+	w->n_named = w->n_without = 1;
+	w->facts.drains = true;
+	w->facts.force = force;
+	can_stop_go(cmd);
+}
+
+void command_can_stop(struct command *cmd, const json *message)
+{
+	struct can_stop *w = can_stop_new(cmd, command_reply);
+	struct err err = {""};
+
+	if (can_stop_parse(message, w, &err) < 0)
+		command_fail(cmd, err.text);
+	else
+		command_when_readable(cmd, can_stop_go);
+}

@@ -1,0 +1,296 @@
+/*
+ * gencert: makes a new key and certificate for this server. adopt: accepts another etcd than before. delete:
+ * removes a member from the collective. resign: gives up the leadership. etcd_access: what etcdctl needs.
+ */
+#include "config.h"
+#include "command/command.h"
+
+#include <errno.h>
+#include <stdio.h>
+
+#include "command/env.h"
+#include "join/join_listener.h"
+#include "base/log.h"
+#include "base/mem.h"
+#include "base/text.h"
+#include "command/commands.h"
+#include "members/deletion_notes.h"
+#include "members/leaving.h"
+#include "command/order_change.h"
+#include "command/row_stream.h"
+#include "conf/conf.h"
+#include "identity/address.h"
+#include "identity/certmaker.h"
+#include "identity/identity.h"
+#include "io/clock.h"
+#include "io/loop.h"
+#include "member/etcd_access.h"
+#include "member/member.h"
+#include "member/registry.h"
+#include "record/orders.h"
+
+#define RESIGN_LIMIT (5 * USEC_PER_SEC)
+/* for a leader to look at etcd, and to tell the others */
+#define COPY_LIMIT (10 * USEC_PER_SEC)
+
+static void gencert_on_made(int rc, const char *why, void *arg)
+{
+	struct command *cmd = arg;
+	const struct command_env *env = cmd->env;
+
+	cmd->held = NULL;
+	if (rc < 0) {
+		command_fail(cmd, why);
+		return;
+	}
+	log_info("certificate", "made by command, serial %s", env->rt->identity->facts->serial);
+	if (env->parts->join_listener)
+		join_listener_certificate_changed(env->parts->join_listener);
+	command_status(cmd, "Certificate generated successfully");
+}
+
+static void gencert_release(void *held)
+{
+	certmaker_free(held);
+}
+
+static const struct command_hold gencert_hold = {.release = gencert_release, .exclusive = true};
+
+void command_gencert(struct command *cmd, const json *message UNUSED)
+{
+	const struct command_env *env = cmd->env;
+	struct certmaker_config config = {
+		.worker = env->rt->worker,
+		.identity = env->rt->identity,
+		.config_dir = env->rt->conf->paths.config_dir,
+		.new_key = true,
+		.now = clock_wall(),
+	};
+	struct address_list addresses;
+
+	if (commands_busy(cmd->commands)) {
+		command_fail(cmd, COMMANDS_BUSY);
+		return;
+	}
+	address_list_init(&addresses, env->rt->address, NULL, 0);
+	config.addresses = (const char *const *)addresses.at;
+	config.address_count = addresses.n;
+	command_hold(cmd, &gencert_hold, certmaker_new(&config, gencert_on_made, cmd));
+	address_list_done(&addresses);
+}
+
+/* Restarts the member, which loads the invitation store again; so the store must be on disk before. */
+static void adopt_go(struct command *cmd)
+{
+	const struct command_env *env = cmd->env;
+	struct err err = {""};
+
+	if (env->rt->stopping) {
+		/* the member is handing its leadership on, and must not be replaced now */
+		command_fail(
+			cmd, "collectived is stopping; run collective adopt again when it is back");
+		return;
+	}
+	if (invitations_settle(join_listener_invitations(env->parts->join_listener), &cmd->disk))
+		return;
+	log_warning("member", "etcd as it is now was accepted by command");
+	if (env->restart(RESTART_ADOPT, &err, env->arg) < 0)
+		command_fail(cmd, err.text);
+	else
+		command_status(cmd, "Accepted etcd as it is now");
+}
+
+void command_adopt(struct command *cmd, const json *message UNUSED)
+{
+	const struct member *member = cmd->env->parts->member;
+
+	if (!member_held(member) && (!member_foreign(member) || member_quorum(member)))
+		command_fail(cmd, "there is nothing to adopt: etcd is the one it was");
+	else if (commands_busy(cmd->commands))
+		command_fail(cmd, COMMANDS_BUSY);
+	else
+		command_when_written(cmd, adopt_go);
+}
+
+void command_etcd_access(struct command *cmd, const json *message UNUSED)
+{
+	const struct runtime *rt = cmd->env->rt;
+	struct member *member = cmd->env->parts->member;
+	struct err err = {""};
+	json *access;
+
+	if (member && member_removed(member))
+		command_fail(cmd, member_removed(member));
+	else if (etcd_access(&access, rt->conf, rt->identity, member ? member_etcd(member) : NULL,
+			 &err) < 0)
+		command_fail(cmd, err.text);
+	else
+		command_reply(cmd, access);
+}
+
+/* ---- delete ---- */
+
+struct deletion {
+	struct deletion_notes *notes;
+	json *warnings;
+	char keeper[NAME_MAX_LEN + 1]; /* see leaving_check_deletion() */
+};
+
+static void deletion_done(void *work)
+{
+	struct deletion *d = work;
+
+	deletion_notes_free(d->notes);
+	json_free(d->warnings);
+}
+
+static void delete_on_deleted(int rc, const char *why, int64_t revision, void *arg)
+{
+	struct command *cmd = arg;
+	CLEANUP(freep) char *what = xasprintf("%s was deleted", cmd->name);
+	CLEANUP(freep) char *status = NULL;
+	CLEANUP(freep) char *keeps = NULL;
+	struct deletion *d = cmd->work;
+	json *reply;
+
+	cmd->held = NULL;
+	if (cmd->if_needed && rc == -ENOENT) {
+		command_unchanged(cmd, why);
+		return;
+	}
+	if (!command_applied(cmd, rc, why, what, "collective show"))
+		return;
+	log_info("registry", "%s was deleted by command (revision %lld)", cmd->name,
+		(long long)revision);
+	status = xasprintf("Successfully deleted %s", cmd->name);
+	if (orders_drain(cmd->env->parts->orders, cmd->name)) {
+		CLEANUP(freep)
+		char *drain = xasprintf("the drain of %s remains in effect, also if it joins "
+					"again; collective undrain %s ends it",
+			cmd->name, cmd->name);
+
+		json_add_str(d->warnings, drain);
+	}
+	keeps = xasprintf("%s's disks still hold the collective key: wipe them, or "
+			  "%srun collective rekey",
+		cmd->name,
+		cmd->env->rt->identity->bundle->own_etcd
+			? ""
+			: "change the password or certificate of the etcd user, then ");
+	json_add_str(d->warnings, keeps);
+	reply = command_status_json(status);
+	json_set(reply, "warnings", TAKE(d->warnings));
+	command_reply(cmd, reply);
+}
+
+static void delete_release(void *held)
+{
+	registry_cancel(held);
+}
+
+static const struct command_hold delete_hold = {
+	.release = delete_release, .ends_with_member = true};
+
+static void deletion_step(struct command *cmd)
+{
+	char actor[HISTORY_WHO_MAX];
+	struct deletion *d = cmd->work;
+	const struct command_env *env = cmd->env;
+	usec_t until = loop_now(env->rt->loop) + COMMAND_SLICE;
+	const struct db *db = command_db(cmd, NULL);
+
+	while (db && !deletion_notes_step(d->notes, db, d->warnings)) {
+		if (loop_now(env->rt->loop) < until)
+			continue;
+		command_later(cmd, deletion_step);
+		return;
+	}
+	command_hold(cmd, &delete_hold,
+		registry_delete(env->rt->loop, env->parts->member, env->rt->identity, cmd->name,
+			d->keeper, command_actor(cmd, actor), delete_on_deleted, cmd));
+}
+
+static void delete_ready(struct command *cmd, bool late)
+{
+	CLEANUP(freep) char *needed = leaving_still_needed(cmd->env, cmd->name);
+	struct deletion *d = cmd->work;
+	const char *names[ROSTER_MAX];
+	struct err err = {""};
+	int rc = leaving_check_deletion(cmd->env, cmd->name, d->keeper, &err);
+
+	if (rc < 0 && !late)
+		return;
+	command_waited(cmd);
+	if (rc < 0) {
+		command_fail(cmd, err.text);
+		return;
+	}
+	if (needed)
+		json_add_str(d->warnings, needed);
+	d->notes = deletion_notes_new(cmd->name, names, command_members(cmd, names));
+	command_later(cmd, deletion_step);
+}
+
+/* A leader that is new has yet to tell that another server has the database, too. */
+static void delete_go(struct command *cmd)
+{
+	command_wait(cmd, delete_ready, COPY_LIMIT);
+}
+
+void command_delete(struct command *cmd, const json *message)
+{
+	struct deletion *d;
+
+	if (!command_member_argument(cmd, message))
+		return;
+	d = command_work(cmd, sizeof(*d), deletion_done);
+	d->warnings = json_new_array();
+	command_when_registered(cmd, delete_go);
+}
+
+/* ---- resign ---- */
+
+static void resign_ready(struct command *cmd, bool late)
+{
+	const struct roster_member *leader;
+	CLEANUP(freep) char *status = NULL;
+
+	if (!cmd->env->parts->member) {
+		command_fail(cmd, COMMANDS_NOT_ENABLED);
+		return;
+	}
+	leader = roster_leader_member(member_roster(cmd->env->parts->member));
+	if (leader && !text_eq(leader->name, cmd->env->rt->identity->name)) {
+		status = xasprintf("Leadership went to %s", leader->name);
+		command_status(cmd, status);
+	} else if (late && member_leads(cmd->env->parts->member)) {
+		command_fail(
+			cmd, "no other active member is eligible to lead, so this one leads again");
+	} else if (late) {
+		command_fail(cmd, "resigned, but nobody leads yet: see collective show");
+	}
+}
+
+static bool resign_others_may_lead(const struct command_env *env)
+{
+	const struct roster *roster = member_roster(env->parts->member);
+
+	return roster_list(
+		       roster, ROSTER_ACTIVE | ROSTER_VOTING | ROSTER_NO_LEADER, NULL, NULL, 0) > 0;
+}
+
+void command_resign(struct command *cmd, const json *message UNUSED)
+{
+	const struct command_env *env = cmd->env;
+	struct err err = {""};
+
+	if (!member_quorum(env->parts->member))
+		registry_no_quorum(&err);
+	else if (member_leads(env->parts->member) && !resign_others_may_lead(env))
+		err_set(&err, -EPERM, "no other active member is eligible to lead");
+	else if (member_resign(env->parts->member, &err) == 0) {
+		command_wait(cmd, resign_ready, RESIGN_LIMIT);
+		return;
+	}
+	command_fail(cmd, err.text);
+}

@@ -1,0 +1,279 @@
+/*
+ * collective dump: writes a backup of all nodes and groups, as of one revision, to files in a folder. With
+ * --config it writes only what administrators have set.
+ */
+#include "config.h"
+#include "cli/frame/commands.h"
+
+#include <errno.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/file.h"
+#include "base/mem.h"
+#include "base/text.h"
+#include "cli/backup/backup.h"
+#include "cli/backup/dump_export.h"
+#include "cli/backup/dump_files.h"
+#include "cli/frame/ask.h"
+#include "cli/frame/client.h"
+#include "cli/frame/progress.h"
+#include "cli/frame/rows.h"
+#include "expression/attribute.h"
+
+#define PAUSE_MAX (60 * USEC_PER_SEC)
+#define INDEX	  "id.index"
+
+struct dump_state {
+	struct dump_files *files;
+	struct dump_export *export; /* NULL: the backup is for a collective */
+	json *begin;		    /* the first frame; it may have keys in clear */
+	json *end;
+	json *parts;  /* the attributes of the next entry; NULL: it has them itself */
+	size_t nodes; /* received so far */
+	bool config;
+	bool groups_use_index; /* in an expression; the agent sends the groups first */
+};
+
+static void dump_state_done(struct dump_state *d)
+{
+	dump_files_free(d->files);
+	dump_export_free(d->export);
+	json_wipe(d->begin);
+	json_free(d->end);
+	json_free(d->parts);
+}
+
+/* Returns what administrators have set in the entry; the caller frees it. The number of a node depends on the order in
+ * which nodes were defined, so it is kept only where a value may be computed from it. */
+static json *dump_config_entry(struct dump_state *d, const char *kind, const json *entry)
+{
+	json *config = json_new_object();
+	bool account = text_starts(kind, "user"), uses_index = d->groups_use_index;
+	const json *it;
+
+	json_foreach(it, entry)
+	{
+		const char *expression = json_text(json_get(it, "expression"));
+
+		if (account ? !text_eq(json_name(it), "role") : !attribute_is_config(json_name(it)))
+			continue;
+		json_set(config, json_name(it), json_clone(it));
+		if (expression && strstr(expression, INDEX))
+			uses_index = true;
+	}
+	if (text_eq(kind, "group"))
+		d->groups_use_index = uses_index;
+	if (!uses_index)
+		json_remove(config, INDEX);
+	return config;
+}
+
+static void dump_add(struct dump_state *d, const char *kind, const char *name, const json *entry)
+{
+	CLEANUP(json_wipep) json *exported = NULL;
+
+	if (d->export && entry)
+		entry = exported = dump_export_entry(d->export, kind, name, entry);
+	else if (d->config && entry)
+		entry = exported = dump_config_entry(d, kind, entry);
+	if (text_eq(kind, "node"))
+		dump_files_node(d->files, name, entry);
+	else if (text_eq(kind, "group"))
+		dump_files_group(d->files, name, entry);
+	else
+		dump_files_account(d->files, text_eq(kind, "user"), name, entry);
+}
+
+static int dump_on_frame(const json *frame, void *arg)
+{
+	static const char *const kinds[] = {"node", "group", "user", "usergroup"};
+	struct dump_state *d = arg;
+	const json *entry = d->parts ? d->parts : json_at(frame, "entry");
+	const json *part = json_first(json_at(frame, "part"));
+	const char *name;
+
+	if (part && json_name(part)) {
+		if (!d->parts)
+			d->parts = json_new_object();
+		json_set(d->parts, json_name(part), json_clone(part));
+		return 0;
+	}
+	if (json_at(frame, "node"))
+		progress_report("%zu nodes read", ++d->nodes);
+	for (size_t i = 0; i < ARRAY_SIZE(kinds); i++) {
+		if (json_str(frame, kinds[i], &name, NULL) == 0)
+			dump_add(d, kinds[i], name, entry);
+	}
+	if (json_at(frame, "begin") && !d->begin)
+		d->begin = json_clone(json_at(frame, "begin"));
+	json_free(TAKE(d->parts));
+	return 0;
+}
+
+/* ---- the request ---- */
+
+static bool may_overwrite(struct call *call, const char *folder, struct err *err)
+{
+	static const char *const names[] = {DUMP_MAIN, DUMP_KEYS};
+	bool config = call_option(call, "config") != NULL;
+	CLEANUP(freep) char *other = file_join(folder, config ? DUMP_MAIN : DUMP_CONFIG);
+
+	/* Secrets must not get into a repository, and a restore must not have to choose between two dumps. */
+	if (file_exists(other)) {
+		err_set(err, -EEXIST,
+			"%s already exists: a backup and a dump with --config can't share a "
+			"folder; choose another one",
+			other);
+		return false;
+	}
+	for (size_t i = 0; i < ARRAY_SIZE(names) && !config && !call_option(call, "force"); i++) {
+		CLEANUP(freep) char *path = file_join(folder, names[i]);
+
+		if (file_exists(path)) {
+			err_set(err, -EEXIST,
+				"%s already exists: choose another folder, or use --force to "
+				"overwrite the backup",
+				path);
+			return false;
+		}
+	}
+	return true;
+}
+
+/* The "keys" of the request: how the backup keeps the keys of its secrets. NULL and err: the options don't say it,
+ * and nobody can be asked for a password. */
+static const char *choose_keys(struct call *call, struct err *err)
+{
+	static const struct {
+		const char *option, *keys;
+	} ways[] = {{"password-file", "password"}, {"unprotected", "unencrypted"},
+		{"skipkeys", "none"}, {"redact", "none"}, {"for-confluent", "confluent"},
+		{"config", "none"}};
+	const char *keys = NULL;
+	unsigned n = 0;
+
+	for (size_t i = 0; i < ARRAY_SIZE(ways); i++) {
+		if (!call_option(call, ways[i].option))
+			continue;
+		keys = ways[i].keys;
+		n++;
+	}
+	if (n > 1 && call_option(call, "config"))
+		err_set(err, -EINVAL,
+			"--config writes neither secrets nor keys, so it takes no option about "
+			"them");
+	else if (n > 1)
+		err_set(err, -EINVAL,
+			"--password-file, --unprotected, --skipkeys, --redact and --for-confluent "
+			"exclude each other");
+	else if (n == 0 && !ask_possible(call))
+		err_set(err, -EINVAL,
+			"choose how to store the secrets: --password-file FILE encrypts their "
+			"keys, --unprotected writes the keys in clear, --skipkeys leaves the keys "
+			"out, --redact leaves the secrets out");
+	else
+		return n ? keys : "password";
+	return NULL;
+}
+
+/* NULL: err says why. The request may have a password. */
+static json *dump_make_request(struct call *call, struct err *err)
+{
+	CLEANUP(secret_freep) char *password = NULL;
+	const char *keys = choose_keys(call, err);
+	json *request;
+
+	if (!keys || (text_eq(keys, "password") && backup_password(call, true, &password, err) < 0))
+		return NULL;
+	request = command_request("dump");
+	json_set_bool(
+		request, "redact", call_option(call, "redact") || call_option(call, "config"));
+	json_set_str(request, "keys", keys);
+	json_set_bool(request, "without_quorum", call_option(call, "without-quorum") != NULL);
+	if (password)
+		json_set_str(request, "password", password);
+	return request;
+}
+
+/* ---- the result ---- */
+
+static void dump_print_notes(struct call *call, const struct dump_state *d)
+{
+	int64_t invalid = 0;
+
+	if (json_i64(d->end, "odd", &invalid, NULL) == 0 && invalid > 0)
+		fprintf(call->err,
+			"%lld key%s in etcd can't be used, so the backup of %s is incomplete (see "
+			"collective show -v; for secrets stored in clear, run collective secret "
+			"seal and back up again)\n",
+			(long long)invalid, invalid == 1 ? "" : "s", invalid == 1 ? "it" : "them");
+	if (d->export)
+		dump_export_print_notes(d->export, call->err);
+	if (call_option(call, "unprotected") || call_option(call, "for-confluent"))
+		fprintf(call->err, "%s decrypts all secrets of this backup: store it separately\n",
+			DUMP_KEYS);
+}
+
+static int dump_print(struct call *call, struct dump_state *d, const char *folder)
+{
+	size_t nodes, groups;
+	const char *revision = answer_text(d->end, "revision");
+	struct output *w;
+
+	dump_files_count(d->files, &nodes, &groups);
+	dump_print_notes(call, d);
+	if (call_option(call, "json")) {
+		w = command_output(call, call->out);
+		output_number(w, "nodes", (double)nodes, NULL, NULL);
+		output_number(w, "groups", (double)groups, NULL, NULL);
+		output_text(w, "revision", NULL, revision);
+		output_free(w);
+		return CLI_OK;
+	}
+	output_line(call->out, "dumped %zu node%s and %zu group%s as of revision %s to %s", nodes,
+		nodes == 1 ? "" : "s", groups, groups == 1 ? "" : "s", revision, folder);
+	return CLI_OK;
+}
+
+int dump_to(struct call *call, const char *folder, json *request)
+{
+	CLEANUP(dump_state_done)
+	struct dump_state d = {
+		.files = dump_files_new(), .config = call_option(call, "config") != NULL};
+	struct err err = {""};
+	int rc;
+
+	if (d.config)
+		dump_files_config(d.files);
+	if (call_option(call, "for-confluent"))
+		d.export = dump_export_new(DUMP_EXPORT_ATTRIBUTES);
+	json_set_bool(request, "parts", true);
+	if (rows_ask(call, request, PAUSE_MAX, dump_on_frame, &d, &d.end) != CLI_OK)
+		return CLI_FAILED;
+	if (!d.begin || !json_is_object(json_at(d.begin, "members")))
+		return command_failed(call, "unexpected answer from collectived");
+	dump_files_uuid(d.files, json_text(json_at(d.end, "uuid")));
+	if (d.export)
+		dump_files_next_index(d.files, dump_export_next_index(d.export));
+	progress_report("Writing the files");
+	/* confluentdbutil would take the members for those of its own collective mode */
+	rc = dump_files_write(d.files, folder, d.export ? NULL : json_at(d.begin, "members"),
+		json_at(d.begin, "keys"), &err);
+	progress_end();
+	return rc < 0 ? command_failed(call, err.text) : dump_print(call, &d, folder);
+}
+
+int run_dump(struct call *call)
+{
+	const char *folder = call->args[0];
+	struct err err = {""};
+	json *request;
+
+	if (!may_overwrite(call, folder, &err))
+		return command_failed(call, err.text);
+	request = dump_make_request(call, &err);
+	if (!request)
+		return command_failed(call, err.text);
+	return dump_to(call, folder, request);
+}

@@ -1,0 +1,253 @@
+/*
+ * collective restore: reads the files of a dump and sends them to the agent, or has the agent read a snapshot of etcd.
+ */
+#include "config.h"
+#include "cli/frame/commands.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "base/mem.h"
+#include "base/text.h"
+#include "cli/backup/restore_files.h"
+#include "cli/backup/restore_preview.h"
+#include "cli/backup/restore_upload.h"
+#include "cli/backup/snapshot.h"
+#include "cli/frame/ask.h"
+#include "cli/frame/client.h"
+#include "cli/frame/rows.h"
+#include "plan/backup.h"
+
+#define EXIT_DRIFT 3 /* --dry-run has found changes */
+
+enum source { SOURCE_DUMP, SOURCE_FILE, SOURCE_LISTED };
+
+static void restore_print_changes(FILE *out, const json *preview, bool only_deletions)
+{
+	const json *it;
+
+	json_foreach(it, json_at(preview, "changes"))
+	{
+		const char *kind = answer_text(it, "kind"), *change = answer_text(it, "change");
+
+		if (only_deletions && !text_eq(change, BACKUP_DELETED))
+			continue;
+		if (!text_eq(kind, "node"))
+			output_printf(out, "%s ", kind);
+		output_line(out, "%s: %s", answer_text(it, "names"), change);
+	}
+}
+
+static int restore_print(const struct restore_upload *upload, const json *answer)
+{
+	struct call *call = upload->call;
+	CLEANUP(json_freep)
+	json *result = upload->preview ? restore_preview(upload->changes) : json_new_object();
+	bool drift = json_count(json_at(result, "changes")) > 0;
+	bool changed =
+		!upload->preview; /* an older agent does not say it, and writes all secrets again */
+	const char *status = NULL;
+	int64_t left_out = 0;
+
+	if (!upload->preview && answer_needs(call, answer, "status", &status) != CLI_OK)
+		return CLI_FAILED;
+	restore_print_notes(call, answer);
+	if (json_text(json_at(answer, "other_uuid")))
+		output_line(call->err,
+			"the site keeps its UUID %s, not that of the backup (to change it: "
+			"confetty set /uuid uuid=UUID)",
+			json_text(json_at(answer, "other_uuid")));
+	if (json_i64(answer, "left_out", &left_out, NULL) == 0 && left_out > 0)
+		fprintf(call->err, "%lld secret%s and hashes were left out\n", (long long)left_out,
+			left_out == 1 ? "" : "s");
+	if (call_option(call, "json")) {
+		struct rows rows;
+
+		(void)!json_bool(answer, "changed", &changed, NULL);
+		if (!upload->preview)
+			json_set_str(result, "status", status);
+		json_set_number(result, "left_out", left_out);
+		json_set_bool(result, "changed", changed);
+		rows_begin(&rows, call, NULL);
+		rows_end(&rows, result);
+	} else if (upload->preview) {
+		restore_print_changes(call->out, result, false);
+		output_line(call->out, "%s; nothing was written", answer_text(result, "status"));
+	} else {
+		output_line(call->out, "%s", status);
+	}
+	return drift ? EXIT_DRIFT : CLI_OK;
+}
+
+static int restore_file(struct restore_upload *upload, const char *path, json **ret_answer)
+{
+	int fd = open(path, O_RDONLY | O_NONBLOCK | O_CLOEXEC), status;
+	struct err err;
+
+	if (fd < 0) {
+		err_errno(&err, -errno, "cannot open %s", path);
+		return command_failed(upload->call, err.text);
+	}
+	status = restore_upload_snapshot(upload, path, fd, ret_answer);
+	close(fd);
+	return status;
+}
+
+static int restore_send(
+	struct restore_upload *upload, enum source source, const char *name, json **ret_answer)
+{
+	if (source == SOURCE_DUMP)
+		return restore_upload(upload, ret_answer);
+	if (source == SOURCE_FILE)
+		return restore_file(upload, name, ret_answer);
+	return restore_upload_snapshot(upload, name, -1, ret_answer);
+}
+
+/* Ansible leaves a terminal on standard input and reads the output itself: nobody would see a question. */
+static FILE *restore_terminal(struct call *call)
+{
+	FILE *out = isatty(fileno(call->err)) ? call->err : call->out;
+
+	return ask_possible(call) && isatty(fileno(out)) ? out : NULL;
+}
+
+/* Asks if the restore would delete anything. *ret_preview stays NULL with an older agent. */
+static int restore_confirm(
+	struct restore_upload *upload, enum source source, const char *name, json **ret_preview)
+{
+	FILE *terminal = restore_terminal(upload->call);
+	CLEANUP(json_freep) json *answer = NULL;
+	int64_t deletes;
+	int status;
+
+	upload->preview = true;
+	status = restore_send(upload, source, name, &answer);
+	upload->preview = false;
+	if (status != CLI_OK && !upload->older)
+		return status;
+	if (status == CLI_OK) {
+		*ret_preview = restore_preview(upload->changes);
+		if (json_i64(*ret_preview, "deletes", &deletes, NULL) == 0 && deletes == 0)
+			return CLI_OK;
+		restore_print_notes(upload->call, answer);
+		restore_print_changes(terminal, *ret_preview, true);
+	}
+	output_line(terminal, "%s",
+		status == CLI_OK ? answer_text(*ret_preview, "status")
+				 : "Would delete all that the backup lacks; an older collectived "
+				   "runs, which can't list it");
+	upload->older = false;
+	return ask_continue(upload->call, terminal) ? CLI_OK : CLI_FAILED;
+}
+
+static int restore_run(
+	struct restore_upload *upload, enum source source, const char *name, json **ret_answer)
+{
+	struct call *call = upload->call;
+	CLEANUP(json_freep) json *preview = NULL;
+	int status = CLI_OK;
+
+	if (call_option(call, "replace") && !upload->preview && !call_option(call, "yes") &&
+		restore_terminal(call))
+		status = restore_confirm(upload, source, name, &preview);
+	upload->deletes = json_at(preview, "deletes");
+	if (status == CLI_OK)
+		status = restore_send(upload, source, name, ret_answer);
+	upload->deletes = NULL;
+	if (upload->older)
+		return command_failed(call,
+			"an older collectived runs, which knows neither --dry-run, --only, "
+			"--keep-managers nor a dump of --config: nothing was written; "
+			"upgrade and restart it");
+	return status;
+}
+
+/* Any member can restore, so the request goes to one that has the file. */
+static int restore_listed(struct restore_upload *upload, const char *name, json **ret_answer)
+{
+	struct call *call = upload->call;
+	const char *own = call->socket;
+	CLEANUP(freep) char *file = NULL;
+	CLEANUP(freep) char *server = NULL;
+	CLEANUP(freep) char *socket = NULL;
+	int status = snapshot_find(call, name, &file, &server);
+
+	if (status != CLI_OK)
+		return status;
+	if (server) {
+		output_line(call->err, "%s has the snapshot, and %s it", server,
+			upload->preview ? "reads" : "restores");
+		call->socket = socket = on_socket(own, server);
+	}
+	status = restore_run(upload, SOURCE_LISTED, file, ret_answer);
+	call->socket = own;
+	return status;
+}
+
+/* Waits until this member shows the result. An older agent names no revision, or does not know the step. */
+static int restore_await(struct call *call, const char *revision)
+{
+	CLEANUP(json_freep) json *answer = NULL;
+	json *request = command_request("restore");
+	struct err err = {""};
+
+	json_set_str(request, "step", "await");
+	json_set_str(request, "revision", revision);
+	if (command_answer(call, request, CLIENT_WRITE_TIMEOUT, &answer, &err) == 0)
+		err_set(&err, 0, "%s", answer_text(answer, "error"));
+	if (!*err.text || text_starts(err.text, "'step' must be"))
+		return CLI_OK;
+	err_wrap(&err, 0, "the restore is complete, but this member may not show it yet");
+	return command_failed(call, err.text);
+}
+
+static enum source restore_source(const char *word)
+{
+	struct stat st;
+
+	if (stat(word, &st) == 0)
+		return S_ISDIR(st.st_mode) ? SOURCE_DUMP : SOURCE_FILE;
+	return strchr(word, '/') ? SOURCE_FILE : SOURCE_LISTED;
+}
+
+int run_restore(struct call *call)
+{
+	CLEANUP(restore_files_done) struct restore_files files = {NULL};
+	CLEANUP(restore_upload_done)
+	struct restore_upload upload = {
+		.call = call, .files = &files, .mode = "empty", .only = call_option(call, "only")};
+	CLEANUP(json_freep) json *answer = NULL;
+	const char *word = call->args[0], *keys = call_option(call, "keys");
+	enum source source = restore_source(word);
+	struct err err = {""};
+	int status;
+
+	if (call_option(call, "merge") && call_option(call, "replace"))
+		return command_failed(call, "--merge and --replace exclude each other");
+	if (upload.only && call_option(call, "replace"))
+		return command_failed(call, "--only deletes nothing, and excludes --replace");
+	if (source == SOURCE_DUMP && call_option(call, "prefix"))
+		return command_failed(call, "--prefix is for a snapshot, not for a dump");
+	if ((source == SOURCE_DUMP && restore_files_read(&files, word, &err) < 0) ||
+		(keys && restore_files_read_keys(&files, keys, &err) < 0))
+		return command_failed(call, err.text);
+	if (call_option(call, "replace"))
+		upload.mode = "replace";
+	else if (call_option(call, "merge") || upload.only)
+		upload.mode = "merge";
+	upload.without_secrets = call_option(call, "without-secrets") != NULL;
+	upload.keep_managers = call_option(call, "keep-managers") != NULL;
+	upload.dry_run = upload.preview = call_option(call, "dry-run") != NULL;
+	if (source == SOURCE_DUMP && restore_check_files(call, &files) != CLI_OK)
+		return CLI_FAILED;
+	if (source == SOURCE_LISTED)
+		status = restore_listed(&upload, word, &answer);
+	else
+		status = restore_run(&upload, source, word, &answer);
+	if (status == CLI_OK && !upload.preview && json_at(answer, "revision"))
+		status = restore_await(call, answer_text(answer, "revision"));
+	return status == CLI_OK ? restore_print(&upload, answer) : status;
+}

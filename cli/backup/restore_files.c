@@ -1,0 +1,290 @@
+#include "config.h"
+#include "cli/backup/restore_files.h"
+
+#include <errno.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+
+#include "base/buf.h"
+#include "base/file.h"
+#include "base/mem.h"
+#include "base/text.h"
+#include "base/textfile.h"
+#include "cli/backup/dump_files.h"
+#include "cli/backup/restore_parse.h"
+#include "cli/backup/restore_repair.h"
+
+#define KEYS_MAX   ((size_t)512 << 10)
+#define BUNDLE	   "collective-bundle "
+#define SMALL_MAX  ((size_t)1 << 20)
+#define EVERYTHING "everything"
+
+static int restore_files_by_name(const void *a, const void *b)
+{
+	const json *const *member_a = a, *const *member_b = b;
+
+	return strcmp(json_name(*member_a), json_name(*member_b));
+}
+
+/* The folder may be from somebody else: reading from a pipe there could block for ever. */
+static int check_regular(const char *path, struct err *err)
+{
+	struct stat st;
+
+	if (stat(path, &st) < 0)
+		return err_errno(err, -errno, "cannot open %s", path);
+	return S_ISREG(st.st_mode) ? 0 : err_set(err, -EINVAL, "%s is not a file", path);
+}
+
+/* The path of NAME.json, or that of NAME.yaml if the folder has only this. The caller frees it. */
+static char *restore_files_path(const char *folder, const char *name)
+{
+	CLEANUP(freep) char *path = file_join(folder, name);
+	CLEANUP(freep)
+	char *yaml = xasprintf("%.*syaml", (int)(strlen(path) - strlen("json")), path);
+
+	return !file_exists(path) && file_exists(yaml) ? TAKE(yaml) : TAKE(path);
+}
+
+static int restore_files_read_json(
+	const char *folder, const char *name, size_t max, json **ret, struct err *err)
+{
+	CLEANUP(freep) char *path = restore_files_path(folder, name);
+	struct buf b = BUF_INIT(max);
+	int rc = check_regular(path, err);
+
+	if (rc == 0)
+		rc = textfile_read(path, &b, err);
+	if (rc == 0) {
+		rc = text_eq(strrchr(path, '.'), ".yaml") ? restore_parse_yaml(&b, ret, err)
+							  : restore_parse_json(&b, ret, err);
+		if (rc < 0)
+			err_wrap(err, rc, "%s", path);
+	}
+	buf_wipe(&b);
+	if (rc == 0 && !json_is_object(*ret))
+		rc = err_set(err, -EINVAL, "%s: expected an object, found %s", path,
+			json_type_name(*ret));
+	return rc;
+}
+
+/* The members of one part of main.json, sorted; none if the part is missing. */
+static int sort_part(
+	const json *main, const char *name, const json ***ret, size_t *ret_n, struct err *err)
+{
+	const json *part = json_at(main, name), *it;
+	size_t n = json_count(part), i = 0;
+
+	if (part && !json_is_object(part))
+		return err_set(err, -EINVAL, DUMP_MAIN ": '%s': expected an object, found %s", name,
+			json_type_name(part));
+	*ret = xcalloc(n + 1, sizeof(**ret));
+	*ret_n = n;
+	json_foreach(it, part)(*ret)[i++] = it;
+	if (n > 1)
+		qsort(*ret, n, sizeof(**ret), restore_files_by_name);
+	return 0;
+}
+
+static bool has_file(const char *folder, const char *name)
+{
+	CLEANUP(freep) char *path = restore_files_path(folder, name);
+
+	return file_exists(path);
+}
+
+/* Without keys the members tell: only `collective dump` writes their ports. */
+static bool is_of_confluent(const struct restore_files *f)
+{
+	if (f->keys)
+		return !json_at(f->keys, "collective");
+	return f->globals && !json_at(json_first(f->members), "port");
+}
+
+static void restore_files_repair(struct restore_files *f, const char *folder)
+{
+	CLEANUP(json_wipep) json *dump = TAKE(f->main);
+	CLEANUP(freep) char *tenants = file_join(folder, "tenants");
+	bool autosense = true;
+
+	f->notes = json_new_array();
+	f->main = restore_repair(dump, f->notes);
+	if (file_exists(tenants))
+		json_add_str(f->notes, "the tenants are left out: the collective has none");
+	if (json_as_bool(json_get(f->globals, "discovery.autosense"), &autosense) && !autosense)
+		json_add_str(f->notes,
+			"discovery.autosense is left out: each confluent has its own; to turn it "
+			"off, run 'confetty set /discovery/autosense enabled=false' there");
+}
+
+int restore_files_read(struct restore_files *ret, const char *folder, struct err *err)
+{
+	bool config = has_file(folder, DUMP_CONFIG);
+	const char *name = config ? DUMP_CONFIG : DUMP_MAIN;
+	int rc;
+
+	*ret = (struct restore_files){.config = config};
+	if (config && has_file(folder, DUMP_MAIN))
+		return err_set(err, -EINVAL,
+			"%s has both " DUMP_MAIN " and " DUMP_CONFIG ": move one of them away",
+			folder);
+	rc = restore_files_read_json(folder, name, DUMP_MAIN_MAX, &ret->main, err);
+	if (rc == 0 && !config && has_file(folder, DUMP_KEYS))
+		rc = restore_files_read_json(folder, DUMP_KEYS, KEYS_MAX, &ret->keys, err);
+	if (rc == 0 && !json_at(ret->main, "nodes") && !json_at(ret->main, "nodegroups"))
+		rc = err_set(err, -EINVAL,
+			"%s/%s is not a backup: it has neither nodes nor nodegroups", folder, name);
+	if (rc == 0 && has_file(folder, DUMP_GLOBALS))
+		rc = restore_files_read_json(folder, DUMP_GLOBALS, SMALL_MAX, &ret->globals, err);
+	if (restore_files_read_json(folder, DUMP_COLLECTIVE, SMALL_MAX, &ret->members, NULL) < 0)
+		json_free(TAKE(ret->members));
+	ret->of_confluent = !config && is_of_confluent(ret);
+	if (rc == 0 && ret->of_confluent)
+		restore_files_repair(ret, folder);
+	if (rc == 0)
+		rc = sort_part(ret->main, "users", &ret->users, &ret->n_users, err);
+	if (rc == 0)
+		rc = sort_part(ret->main, "usergroups", &ret->usergroups, &ret->n_usergroups, err);
+	if (rc == 0)
+		rc = sort_part(ret->main, "nodes", &ret->nodes, &ret->n_nodes, err);
+	if (rc == 0)
+		rc = sort_part(ret->main, "nodegroups", &ret->groups, &ret->n_groups, err);
+	return rc;
+}
+
+/* The agent takes a bundle only as it writes it: without the blanks and empty lines that pasting adds. */
+static json *restore_files_bundle(const char *text)
+{
+	CLEANUP(buf_wipe) struct buf lines = BUF_INIT(KEYS_MAX + 1);
+	json *keys = json_new_object();
+
+	while (*text) {
+		size_t all = strcspn(text, "\n"), len = all;
+		const char *line = text_trim(text, &len);
+
+		if (len)
+			(void)!buf_printf(&lines, "%.*s\n", (int)len, line);
+		text += all + (text[all] == '\n');
+	}
+	json_set_str(keys, "bundle", buf_cstr(&lines));
+	return keys;
+}
+
+int restore_files_read_keys(struct restore_files *f, const char *path, struct err *err)
+{
+	CLEANUP(buf_wipe) struct buf b = BUF_INIT(KEYS_MAX);
+	int rc = textfile_read(path, &b, err);
+	size_t len = b.len;
+	const char *text;
+
+	if (rc == 0)
+		rc = textfile_check(&b, path, err);
+	if (rc < 0)
+		return rc;
+	json_wipe(TAKE(f->keys));
+	text = text_trim(buf_cstr(&b), &len);
+	if (text_starts(text, BUNDLE))
+		f->keys = restore_files_bundle(text);
+	else if (*text == '{' && json_parse(buf_cstr(&b), b.len, &f->keys, err) < 0)
+		return err_wrap(err, -EINVAL, "%s", path);
+	else if (text_starts(text, "cryptkey:") && restore_parse_yaml(&b, &f->keys, err) < 0)
+		return err_wrap(err, -EINVAL, "%s", path);
+	if (!f->keys || restore_files_keys(f) == RESTORE_NOT_KEYS)
+		return err_set(err, -EINVAL,
+			"%s has no keys: --keys takes a member's cfg/collective or "
+			"cfg/snapshot-keys.json, or the " DUMP_KEYS " of a dump",
+			path);
+	return 0;
+}
+
+void restore_files_done(struct restore_files *f)
+{
+	free(f->nodes);
+	free(f->groups);
+	free(f->users);
+	free(f->usergroups);
+	json_free(f->globals);
+	json_free(f->members);
+	json_free(f->notes);
+	json_wipe(f->main);
+	json_wipe(f->keys);
+}
+
+enum restore_keys restore_files_keys(const struct restore_files *f)
+{
+	const char *text;
+
+	if (!f->keys)
+		return RESTORE_NO_KEYS;
+	if (json_at(f->keys, "bundle"))
+		return RESTORE_OPEN;
+	if (json_str(f->keys, "cryptkey", &text, NULL) < 0)
+		return RESTORE_NOT_KEYS;
+	return text_starts(text, "*unencrypted:") ? RESTORE_OPEN : RESTORE_LOCKED;
+}
+
+/* ---- the nodes of each group ---- */
+
+static int restore_files_compare_name(const void *name, const void *object)
+{
+	return strcmp(name, json_name(*(const json *const *)object));
+}
+
+/* True: the node exists, and has the group in its "groups". */
+static bool restore_files_has_group(
+	const struct restore_files *f, const char *node, const char *group)
+{
+	const json *const *found =
+		bsearch(node, f->nodes, f->n_nodes, sizeof(*f->nodes), restore_files_compare_name);
+	const json *it;
+
+	json_foreach(it, found ? json_get(*found, "groups") : NULL)
+	{
+		if (text_eq(json_text(it), group))
+			return true;
+	}
+	return false;
+}
+
+size_t restore_files_check(
+	const struct restore_files *f, void (*fn)(const char *text, void *arg), void *arg)
+{
+	size_t problems = 0;
+	const json *it;
+
+	for (size_t i = 0; i < f->n_groups; i++) {
+		const char *name = json_name(f->groups[i]);
+
+		if (text_eq(name, EVERYTHING))
+			continue;
+		json_foreach(it, json_get(f->groups[i], "nodes"))
+		{
+			const char *node = json_text(it);
+			CLEANUP(freep) char *text = NULL;
+
+			if (node && restore_files_has_group(f, node, name))
+				continue;
+			text = xasprintf("group %s: it lists node %s, which does not list it in "
+					 "its groups",
+				name, node ? node : "(no name)");
+			fn(text, arg);
+			problems++;
+		}
+	}
+	return problems;
+}
+
+void restore_files_each_ignored(const struct restore_files *f,
+	void (*fn)(const char *name, size_t entries, void *arg), void *arg)
+{
+	const json *it;
+
+	json_foreach(it, f->main)
+	{
+		if (!text_eq(json_name(it), "nodes") && !text_eq(json_name(it), "nodegroups") &&
+			!text_eq(json_name(it), "users") && !text_eq(json_name(it), "usergroups") &&
+			json_count(it) > 0)
+			fn(json_name(it), json_count(it), arg);
+	}
+}

@@ -1,0 +1,46 @@
+/*
+ * struct restore_files: reads the files of a backup, written by `collective dump` (cli/backup/dump_files.h) or by
+ * confluentdbutil. It checks only the form of the files, and whether "nodes" of groups and "groups" of nodes agree;
+ * the agent checks the rest. A backup of confluentdbutil may be in YAML, and is repaired (cli/backup/restore_repair.h).
+ */
+#ifndef CLI_RESTORE_FILES_H
+#define CLI_RESTORE_FILES_H
+
+#include <stdbool.h>
+#include <stddef.h>
+
+#include "base/err.h"
+#include "base/macros.h"
+#include "wire/json.h"
+
+struct restore_files {
+	json *main;
+	json *keys;	   /* NULL: there is no keys.json */
+	json *globals;	   /* NULL: there is no globals.json */
+	json *members;	   /* NULL: there is no collective.json that can be read */
+	json *notes;	   /* about what was repaired; NULL: the backup is not confluent's */
+	bool of_confluent; /* confluentdbutil has written the backup */
+	bool config;	   /* it is from dump --config */
+	/* Sorted by name (strcmp()). */
+	const json **nodes, **groups, **users, **usergroups;
+	size_t n_nodes, n_groups, n_users, n_usergroups;
+};
+
+int restore_files_read(struct restore_files *ret, const char *folder, struct err *err) MUST_CHECK;
+/* Replaces the keys by those in a keys.json or a bundle elsewhere. */
+int restore_files_read_keys(struct restore_files *f, const char *path, struct err *err) MUST_CHECK;
+/* Wipes the secrets. */
+void restore_files_done(struct restore_files *f);
+
+/* RESTORE_OPEN: the keys are in clear. RESTORE_LOCKED: they are protected by a password. RESTORE_NOT_KEYS:
+ * keys.json has something else. */
+enum restore_keys { RESTORE_NO_KEYS, RESTORE_OPEN, RESTORE_LOCKED, RESTORE_NOT_KEYS };
+enum restore_keys restore_files_keys(const struct restore_files *f);
+/* Calls fn for each node that a group lists but that does not list the group itself. Returns their number. */
+size_t restore_files_check(
+	const struct restore_files *f, void (*fn)(const char *text, void *arg), void *arg);
+/* Calls fn for each part of the backup that this program does not have. */
+void restore_files_each_ignored(const struct restore_files *f,
+	void (*fn)(const char *name, size_t entries, void *arg), void *arg);
+
+#endif

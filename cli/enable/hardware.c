@@ -1,0 +1,511 @@
+/*
+ * collective hardware: lets confluent on this server drive the hardware of the nodes that this member manages, and gives
+ * it its former place back.
+ */
+#include "config.h"
+#include "cli/frame/commands.h"
+
+#include <errno.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "base/file.h"
+#include "base/mem.h"
+#include "base/text.h"
+#include "cli/backup/restore_files.h"
+#include "cli/enable/hardware_import.h"
+#include "cli/enable/hardware_read.h"
+#include "cli/enable/hardware_server.h"
+#include "cli/enable/hardware_state.h"
+#include "cli/enable/hardware_steps.h"
+#include "cli/frame/ask.h"
+
+#define FIRST_PHASE                                                                                \
+	(STEP_READ | STEP_DROPIN | STEP_STOP | STEP_STOP_AGENT | STEP_FILES | STEP_UNFOLLOW |      \
+		STEP_GUARD | STEP_START | STEP_START_AGENT | STEP_NO_IMPORT)
+
+static const char *const fed_notes[] = {
+	"In fed mode, confluent does not:",
+	"    deploy operating systems (nodedeploy, osdeploy, network boot)",
+	"    add nodes that it discovers",
+	"    serve its web interface, video consoles, and clients on other servers",
+	"    read its service.cfg",
+	NULL,
+};
+
+static const char *const no_notes[] = {NULL};
+
+static const char *const disable_notes[] = {
+	"Changes since 'hardware enable' stay in the collective; confluent gets its former nodes "
+	"back.",
+	"If a node is in both databases, two programs open its console: remove it from one of "
+	"them.",
+	NULL,
+};
+
+/* ---- the plan ---- */
+
+static void hardware_print_plan(struct call *call, const struct hardware_action *actions,
+	unsigned steps, const char *const notes[], const struct hardware_read *read)
+{
+	fputs("This will:\n", call->out);
+	for (const struct hardware_action *a = actions; a->name; a++) {
+		if (!(steps & a->step))
+			continue;
+		output_printf(call->out, "    %s", a->text);
+		if (a->step == STEP_READ && read)
+			fprintf(call->out, " (%zu node%s, %zu group%s)", read->nodes,
+				read->nodes == 1 ? "" : "s", read->groups,
+				read->groups == 1 ? "" : "s");
+		fputc('\n', call->out);
+	}
+	for (size_t i = 0; notes[i]; i++)
+		fprintf(call->out, "%s\n", notes[i]);
+}
+
+static void hardware_write_steps(
+	struct output *w, const struct hardware_action *actions, unsigned steps)
+{
+	output_list(w, "steps", NULL);
+	for (const struct hardware_action *a = actions; a->name; a++) {
+		if (steps & a->step)
+			output_entry(w, a->name, "");
+	}
+	output_end(w);
+}
+
+/* With --json a script reads standard output, so the question goes to standard error. */
+static bool hardware_confirmed(struct call *call)
+{
+	return ask_continue(call, call_option(call, "json") ? call->err : call->out);
+}
+
+static int hardware_print_status(struct call *call, const struct hardware_action *actions,
+	unsigned steps, const char *status, const struct hardware_import *import, bool changed)
+{
+	struct output *w = command_output(call, call->out);
+
+	output_text(w, "status", NULL, status);
+	hardware_write_steps(w, actions, steps);
+	if (import && import->answer)
+		hardware_import_write(import, w);
+	output_flag(w, "changed", NULL, changed);
+	output_free(w);
+	if (!call_option(call, "json"))
+		output_line(call->out, "%s", status);
+	return CLI_OK;
+}
+
+/* ---- enable ---- */
+
+/* Puts confluent's database into HARDWARE_DUMP, and counts its nodes. Without confluentdbutil it is read at the socket,
+ * and it is an error if there are secrets. */
+static int enable_read(struct call *call, const struct hardware_state *state,
+	struct hardware_read *ret, struct err *err)
+{
+	CLEANUP(restore_files_done) struct restore_files files = {NULL};
+	int rc = state->tool ? hardware_make_dump(state, err)
+			     : hardware_read(call->socket, HARDWARE_DUMP, ret, err);
+
+	if (rc == 0 && state->tool) {
+		rc = hardware_folder_read_dump(&state->confluent, HARDWARE_DUMP, &files, err);
+		*ret = (struct hardware_read){.nodes = files.n_nodes, .groups = files.n_groups};
+	}
+	if (rc < 0 || ret->secrets == 0 || call_option(call, "without-secrets"))
+		return rc;
+	return err_set(err, -ENODATA,
+		"confluent has %zu secret%s, such as passwords of BMCs, which can only be imported "
+		"from "
+		"a dump: run 'confluentdbutil -u dump DIR', then 'collective hardware enable DIR', "
+		"and "
+		"remove DIR. --without-secrets leaves them out",
+		ret->secrets, ret->secrets == 1 ? "" : "s");
+}
+
+static void enable_forget_saved(void)
+{
+	static const char *const files[] = {"main.json", "collective.json"};
+
+	for (size_t i = 0; i < ARRAY_SIZE(files); i++) {
+		CLEANUP(freep) char *path = file_join(HARDWARE_SAVED, files[i]);
+
+		unlink(path);
+	}
+	rmdir(HARDWARE_SAVED);
+}
+
+static void enable_prepare_import(
+	struct hardware_import *import, struct call *call, const struct hardware_state *state)
+{
+	const char *dump = state->facts.dump ? call->args[1] : NULL;
+
+	*import = (struct hardware_import){
+		.call = call,
+		.folder = dump ? dump : HARDWARE_SAVED,
+		.member = state->member,
+		/* what was saved has no list of members */
+		.of_collective = !dump && !state->tool && !state->facts.archived &&
+				 hardware_folder_has(&state->confluent, "collective"),
+		/* what was saved never has any, and the user knows it */
+		.without_secrets = !dump || call_option(call, "without-secrets"),
+	};
+}
+
+static void enable_print_plan(struct call *call, const struct hardware_facts *f, unsigned steps,
+	const struct hardware_read *read)
+{
+	bool fed = steps & STEP_START && hardware_plan_why_fed(f);
+
+	if (!call_option(call, "json"))
+		hardware_print_plan(
+			call, hardware_enable_actions, steps, fed ? fed_notes : no_notes, read);
+}
+
+/* Imports confluent's own database. What a named dump of confluentdbutil has takes its place. */
+static int enable_import_own(struct hardware_import *import, const struct hardware_state *state)
+{
+	CLEANUP(hardware_import_done) struct hardware_import own = *import;
+	CLEANUP(freep) char *globals = file_join(import->folder, "globals.json");
+	struct err err = {""};
+	int status;
+
+	own.answer = NULL;
+	own.folder = HARDWARE_DUMP;
+	own.dumped_by = &state->confluent;
+	/* the keys are the right ones, so what they can't decrypt is lost to confluent, too */
+	own.without_secrets = true;
+	/* an earlier release has imported the nodes, and some may have been deleted since */
+	own.without_nodes = !hardware_plan_imports_nodes(&state->facts);
+	if (state->facts.dump && file_exists(globals))
+		return CLI_OK;
+	if (!file_exists(HARDWARE_DUMP) && hardware_make_dump(state, &err) < 0)
+		return command_failed(import->call, err.text);
+	status = hardware_import(&own);
+	if (!import->answer)
+		import->answer = TAKE(own.answer);
+	return status;
+}
+
+static bool enable_imports_own(const struct hardware_state *state)
+{
+	const struct hardware_facts *f = &state->facts;
+
+	return state->tool && f->database && !f->archived &&
+	       (hardware_plan_imports_nodes(f) || hardware_plan_imports_users(f));
+}
+
+static int enable_note_import(const struct hardware_state *state, struct err *err)
+{
+	CLEANUP(freep) char *note = file_join(state->folder, HARDWARE_IMPORTED);
+	int rc = server_set_import_pending(&server_paths, false, err);
+
+	return rc == 0 && enable_imports_own(state) ? file_replace(note, "", 0, 0600, err) : rc;
+}
+
+static int enable_import(struct hardware_import *import, const struct hardware_state *state)
+{
+	const struct hardware_facts *f = &state->facts;
+	bool own = enable_imports_own(state);
+	int status = f->dump || (f->saved && !own) ? hardware_import(import) : CLI_OK;
+
+	return status == CLI_OK && own ? enable_import_own(import, state) : status;
+}
+
+/* Does the import as a dry run, and checks the other steps. read: what HARDWARE_DUMP has; NULL: there is none. */
+static int enable_try(struct hardware_import *import, const struct hardware_state *state,
+	unsigned steps, const struct hardware_read *read)
+{
+	const struct hardware_facts *f = &state->facts;
+	CLEANUP(freep) char *bundle = file_join(state->folder, "cfg/collective");
+	int status = CLI_OK;
+
+	import->dry_run = true;
+	/* the first request to a standalone agent would found a collective */
+	import->offline = !state->member || !f->member;
+	import->bundle = import->offline && f->member ? bundle : NULL;
+	if (read && !state->tool) {
+		import->folder = HARDWARE_DUMP;
+		status = hardware_import(import);
+	} else if (steps & (STEP_IMPORT | STEP_LATER) && (read || f->dump || f->moved)) {
+		status = enable_import(import, state);
+	}
+	import->bundle = NULL;
+	if (state->tool && steps & STEP_KEY && !file_exists(HARDWARE_DUMP) &&
+		hardware_folder_has(&state->confluent, "globals") &&
+		hardware_make_dump(state, NULL) < 0)
+		hardware_forget_dump();
+	return hardware_check_steps(steps, import->call, state) == CLI_OK ? status : CLI_FAILED;
+}
+
+static int enable_failed(struct call *call, const struct err *err)
+{
+	if (*err->text)
+		output_line(call->err, "%s%s", err->text, client_remedy(err->text));
+	return command_failed(call,
+		"repeat 'collective hardware enable' to continue, or return to the former "
+		"state with 'collective hardware disable'");
+}
+
+/* Afterwards the agent answers, confluent has greeted, and its folder has only its own files: the state is read anew. */
+static int enable_first_phase(
+	struct call *call, struct hardware_state *state, unsigned steps, struct err *err)
+{
+	int rc = hardware_run_steps(hardware_enable_actions, steps & FIRST_PHASE, call, state, err);
+
+	if (rc < 0 || !(steps & FIRST_PHASE))
+		return rc;
+	hardware_state_done(state);
+	return hardware_state_read(call, call->count > 1 ? call->args[1] : NULL, state, err);
+}
+
+static int enable_note_feeding(const struct hardware_facts *f, struct err *err)
+{
+	int rc;
+
+	if (f->dropin != DROPIN_FED || !hardware_plan_why_fed(f))
+		return 0;
+	rc = server_write_dropin(&server_paths, DROPIN_FED_ONLY, f->ran, err);
+	return rc == 0 ? server_do(SYSTEMCTL("daemon-reload"), err) : rc;
+}
+
+/* noted: enable_try() has printed the notes of the import. */
+static int enable_carry_out(
+	struct call *call, struct hardware_state *state, unsigned steps, bool noted)
+{
+	CLEANUP(hardware_import_done) struct hardware_import import = {NULL};
+	const char *status = "confluent drives the hardware of this member's nodes";
+	const char *told = hardware_plan_why_fed(&state->facts);
+	/* see enable_note_feeding() */
+	bool changed = told && state->facts.dropin == DROPIN_FED;
+	struct err err = {""};
+
+	if (enable_first_phase(call, state, steps, &err) < 0 ||
+		enable_note_feeding(&state->facts, &err) < 0)
+		return enable_failed(call, &err);
+	if (!told && hardware_plan_why_fed(&state->facts))
+		output_line(call->err, "%s", hardware_plan_why_fed(&state->facts));
+	steps = (steps & FIRST_PHASE) | hardware_plan_rest(&state->facts);
+	if (steps & STEP_IMPORT) {
+		enable_prepare_import(&import, call, state);
+		import.noted = noted;
+		if (enable_import(&import, state) != CLI_OK || enable_note_import(state, &err) < 0)
+			return enable_failed(call, &err);
+		enable_forget_saved();
+		changed |= !state->facts.dump || hardware_import_added(&import);
+	}
+	if (hardware_run_steps(hardware_enable_actions, steps & ~FIRST_PHASE, call, state, &err) <
+		0)
+		return enable_failed(call, &err);
+	if (steps & STEP_LATER)
+		status = "confluent waits for nodes, because this server is not in a collective "
+			 "yet: found one "
+			 "(collective invite) or join one (collective join), then repeat this "
+			 "command to import "
+			 "them";
+	changed |= (steps & ~(STEP_IMPORT | STEP_NO_IMPORT | STEP_LATER)) != 0;
+	return hardware_print_status(
+		call, hardware_enable_actions, steps, status, &import, changed);
+}
+
+static int enable_run(struct call *call, struct hardware_state *state, unsigned steps)
+{
+	CLEANUP(hardware_import_done) struct hardware_import trial;
+	const struct hardware_facts *f = &state->facts;
+	bool dry_run = call_option(call, "dry-run") != NULL;
+	bool asks = steps & (STEP_START | STEP_IMPORT | STEP_FOLLOW);
+	struct hardware_read count = {0};
+	const struct hardware_read *read = NULL;
+	struct err err = {""};
+
+	enable_prepare_import(&trial, call, state);
+	if (steps & STEP_READ && enable_read(call, state, &count, &err) == 0)
+		read = &count;
+	else if (steps & STEP_READ && (f->moved || f->at_home))
+		return command_failed(call, err.text);
+	else if (steps & STEP_READ) /* confluentdbutil fails on the agent's files */
+		output_line(call->err, "the import can't be tried before the agent's files have "
+				       "left confluent's folder: systemctl restart collectived");
+	if (hardware_plan_why_fed(f))
+		output_line(call->err, "%s", hardware_plan_why_fed(f));
+	if (dry_run || asks)
+		enable_print_plan(call, f, steps, read);
+	fflush(call->out);
+	if (!read)
+		hardware_forget_dump();
+	if (steps && enable_try(&trial, state, steps, read) != CLI_OK)
+		return command_failed(call,
+			"nothing was stopped or changed: correct that, and repeat the command");
+	if (dry_run)
+		return hardware_print_status(
+			call, hardware_enable_actions, steps, "nothing was changed", &trial, false);
+	/* it has the secrets beside their key, and the question may never be answered */
+	hardware_forget_dump();
+	if (asks && !hardware_confirmed(call))
+		return CLI_FAILED;
+	return enable_carry_out(call, state, steps, !trial.offline || (trial.answer && !f->member));
+}
+
+static int hardware_enable(struct call *call)
+{
+	CLEANUP(hardware_state_done) struct hardware_state state;
+	struct err err = {""};
+	unsigned steps = 0;
+	int status;
+
+	if (hardware_state_read(call, call->count > 1 ? call->args[1] : NULL, &state, &err) < 0)
+		return command_failed(call, err.text);
+	/* confluent follows only after the import, and nodes that were deleted since must not return */
+	if (call_option(call, "if-needed") && state.facts.dump &&
+		state.facts.dropin == DROPIN_FOLLOWER) {
+		output_line(call->err, "confluent follows already, so %s is not imported",
+			call->args[1]);
+		state.facts.dump = false;
+		call->count = 1;
+	}
+	if (hardware_plan_enable(&state.facts, &steps, &err) < 0)
+		return command_failed(call, err.text);
+	hardware_forget_dump();
+	status = enable_run(call, &state, steps);
+	hardware_forget_dump();
+	return status;
+}
+
+/* ---- disable ---- */
+
+static int hardware_disable(struct call *call)
+{
+	CLEANUP(hardware_state_done) struct hardware_state state;
+	const struct hardware_action *actions = hardware_disable_actions;
+	struct err err = {""};
+	unsigned steps = 0;
+
+	if (hardware_state_read(call, NULL, &state, &err) < 0 ||
+		hardware_plan_disable(&state.facts, &steps, &err) < 0)
+		return command_failed(call, err.text);
+	if (!steps)
+		return hardware_print_status(call, actions, 0,
+			"confluent is not connected to the collective on this server: nothing to "
+			"do",
+			NULL, false);
+	if (!call_option(call, "json"))
+		hardware_print_plan(call, actions, steps, disable_notes, NULL);
+	if (call_option(call, "dry-run"))
+		return hardware_print_status(
+			call, actions, steps, "nothing was changed", NULL, false);
+	if (!hardware_confirmed(call))
+		return CLI_FAILED;
+	hardware_forget_dump();
+	if (hardware_run_steps(actions, steps, call, &state, &err) < 0 ||
+		server_remove_dropin(&server_paths, &err) < 0) {
+		output_line(call->err, "%s", err.text);
+		return command_failed(call, "repeat 'collective hardware disable' to continue");
+	}
+	return hardware_print_status(call, actions, steps,
+		steps & STEP_START ? "confluent runs on its own again, with its former database"
+				   : "confluent is stopped: it was not running before",
+		NULL, true);
+}
+
+/* ---- show ---- */
+
+static const char *hardware_shown_state(const struct hardware_facts *f)
+{
+	if (f->behind)
+		return "works for the collective";
+	if (f->at_home)
+		return "works on its own (collective hardware enable)";
+	if (f->dropin != DROPIN_NONE && f->dropin != DROPIN_LEAVING)
+		return f->unit == UNIT_RUNNING ? "does not answer"
+					       : "does not run (systemctl start confluent)";
+	return f->unit == UNIT_MISSING ? "not installed"
+				       : "not enabled (collective hardware enable)";
+}
+
+static void hardware_show_mode(struct output *w, const struct hardware_facts *f)
+{
+	bool follows = f->agent && f->member ? f->leads : f->key;
+	const char *fed = hardware_plan_why_fed(f);
+
+	if (!f->behind && (f->dropin == DROPIN_NONE || f->dropin == DROPIN_LEAVING))
+		return;
+	if (follows) {
+		output_text_as(w, "mode", "Mode", "following", "follows the agent");
+		output_text_as(w, "bridge", "Bridge", f->bridge ? "running" : "stopped",
+			f->bridge ? "running"
+				  : "does not run (systemctl start collectived-bridge)");
+		return;
+	}
+	if (!f->systemd || f->elsewhere || (!fed && f->dropin == DROPIN_FED_ONLY))
+		fed = "fed";
+	output_text_as(w, "mode", "Mode", "fed",
+		fed ? fed
+		    : "fed: 'collective hardware enable' adds deployment, discovery and the web "
+		      "interface");
+}
+
+static int hardware_show(struct call *call)
+{
+	CLEANUP(hardware_state_done) struct hardware_state state;
+	struct hardware_read fed = {0};
+	struct err err = {""};
+	struct output *w;
+
+	if (hardware_state_read(call, NULL, &state, &err) < 0)
+		output_line(call->err, "%s", err.text);
+	if (!state.facts.root)
+		return command_failed(call, "only root may query confluent");
+	w = command_output(call, call->out);
+	output_text(w, "confluent", "Confluent", hardware_shown_state(&state.facts));
+	output_flag(w, "answers", NULL, state.facts.behind);
+	hardware_show_mode(w, &state.facts);
+	output_text(w, "version", "Version", state.version);
+	output_text(w, "socket", "Socket", state.socket);
+	if (state.facts.behind && hardware_read_names(state.socket, &fed.nodes, &err) == 0)
+		output_number(w, "fed", (double)fed.nodes, "Nodes it has", NULL);
+	if (state.has_managed)
+		output_number(w, "managed", (double)state.managed, "Nodes of this member", NULL);
+	output_text_as(w, "guard", state.facts.dropin == DROPIN_NONE ? NULL : "Guard",
+		state.facts.guard ? "running" : "stopped",
+		state.facts.guard ? "running" : "does not run: consoles stay closed");
+	if (state.facts.saved)
+		output_text(w, "saved", "Nodes to be imported", HARDWARE_SAVED);
+	output_free(w);
+	return CLI_OK;
+}
+
+/* `osdeploy initialize` runs `collective gencert` if confluent has no certificate, and may find this program. */
+int run_gencert(struct call *call)
+{
+	CLEANUP(hardware_state_done) struct hardware_state state = {.folder = NULL};
+	CLEANUP(json_freep) json *answer = json_new_object();
+	struct err err = {""};
+
+	if (geteuid() != 0 || !file_exists(HARDWARE_PROGRAMS) ||
+		!server_is_confluent(call->socket) ||
+		hardware_state_read(call, NULL, &state, NULL) < 0 || !state.confluent.path ||
+		hardware_folder_has_certificate(&state.confluent))
+		return run_plain(call);
+	if (hardware_folder_certificate(&state.confluent, &err) < 0)
+		return command_failed(call, err.text);
+	json_set_str(
+		answer, "status", "Made a certificate for confluent, which runs on its own here");
+	return command_print_status(call, answer);
+}
+
+int run_hardware(struct call *call)
+{
+	static const struct {
+		const char *name;
+		int max;
+		int (*run)(struct call *call);
+	} forms[] = {{"show", 1, hardware_show}, {"enable", 2, hardware_enable},
+		{"disable", 1, hardware_disable}};
+
+	for (size_t i = 0; i < ARRAY_SIZE(forms); i++) {
+		if (text_eq(call->args[0], forms[i].name) && call->count <= forms[i].max)
+			return forms[i].run(call);
+	}
+	fprintf(call->err,
+		"collective: hardware: expected \"show\", \"enable [DIR]\" or \"disable\"\n");
+	return CLI_USAGE;
+}

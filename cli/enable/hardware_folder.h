@@ -1,0 +1,55 @@
+/*
+ * struct hardware_folder: confluent's folder, as `collective hardware` changes it for a confluent that follows the agent.
+ *
+ * The first load replaces confluent's database, so cfg/ is archived before, and put back by `disable`. All changes are
+ * made as confluent's user: confluent refuses to start with files of root's, and root must not follow links that this
+ * user has made. Confluent must not use the folder meanwhile. Each function completes an interrupted call of itself.
+ */
+#ifndef CLI_HARDWARE_FOLDER_H
+#define CLI_HARDWARE_FOLDER_H
+
+#include <stdbool.h>
+
+#include "base/err.h"
+#include "base/macros.h"
+#include "cli/enable/hardware_server.h"
+
+#define HARDWARE_ARCHIVE "cfg.before-collective"
+/* Has the list of members that the archive had, if confluent was in its own collective mode. */
+#define HARDWARE_FORMER_MEMBERS "cfg.former-members"
+
+struct restore_files;
+
+struct hardware_folder {
+	char *path;
+	struct server_user user;
+	int port; /* at which confluent is to listen */
+};
+
+/* True: a name in cfg/ begins with the prefix. Python's dbm adds an ending, or makes several files. */
+bool hardware_folder_has(const struct hardware_folder *f, const char *prefix);
+bool hardware_folder_archived(const struct hardware_folder *f);
+bool hardware_folder_has_certificate(const struct hardware_folder *f);
+/* True: service.cfg has lines of hardware_folder_prepare(). */
+bool hardware_folder_edited(const struct hardware_folder *f);
+/* True: hardware_folder_prepare() has nothing to do, apart from the name. */
+bool hardware_folder_prepared(const struct hardware_folder *f);
+
+/* Runs confluentdbutil. `to` is replaced by a folder that only confluent's user can enter. */
+int hardware_folder_dump(const struct hardware_folder *f, const char *tool, const char *to,
+	struct err *err) MUST_CHECK;
+/* Both act as confluent's user, who may have put links there. f NULL: it is a backup of root's choice, and root reads it. */
+int hardware_folder_read_dump(const struct hardware_folder *f, const char *path,
+	struct restore_files *ret, struct err *err) MUST_CHECK;
+int hardware_folder_remove_dump(const char *path, struct err *err) MUST_CHECK;
+/* Makes confluent's key and certificate, unless it has both. */
+int hardware_folder_certificate(const struct hardware_folder *f, struct err *err) MUST_CHECK;
+/* Changes nothing. An error: hardware_folder_prepare() would fail. */
+int hardware_folder_check(const struct hardware_folder *f, struct err *err) MUST_CHECK;
+/* Archives cfg/, of which only the master key and the UUID stay; writes the name, the certificate and service.cfg. */
+int hardware_folder_prepare(
+	const struct hardware_folder *f, const char *name, struct err *err) MUST_CHECK;
+/* Puts the archive back, for a confluent outside any collective, and undoes the changes of service.cfg. */
+int hardware_folder_restore(const struct hardware_folder *f, struct err *err) MUST_CHECK;
+
+#endif

@@ -1,0 +1,225 @@
+#include "config.h"
+#include "cli/enable/hardware_import.h"
+
+#include <time.h>
+
+#include "base/mem.h"
+#include "base/text.h"
+#include "base/usec.h"
+#include "cli/backup/dump_files.h"
+#include "cli/backup/restore_files.h"
+#include "cli/backup/restore_upload.h"
+#include "cli/enable/hardware_folder.h"
+#include "cli/frame/commands.h"
+
+#define WRITABLE_LIMIT 30 /* seconds */
+
+/* True: the member has quorum, and its copy of the database is current. */
+static bool import_is_writable(struct call *call, struct err *err)
+{
+	CLEANUP(json_freep) json *answer = NULL;
+	bool writable = false;
+
+	return client_ask(call->socket, command_request("hardware"), CLIENT_ANSWER_TIMEOUT, &answer,
+		       err) == 0 &&
+	       json_bool(answer, "writable", &writable, NULL) == 0 && writable;
+}
+
+/* An agent that has just started needs some seconds until it may write. */
+static int import_wait_until_writable(struct call *call)
+{
+	static const struct timespec second = {.tv_sec = 1};
+	struct err err = {""};
+
+	for (int i = 0; i < WRITABLE_LIMIT; i++) {
+		if (i > 0)
+			nanosleep(&second, NULL);
+		err_clear(&err);
+		if (import_is_writable(call, &err))
+			return CLI_OK;
+	}
+	return command_failed(
+		call, *err.text ? err.text
+				: "this member has no quorum, so nothing can be imported yet "
+				  "(collective show -v): repeat the command later");
+}
+
+static int64_t import_count(const json *answer, const char *path)
+{
+	int64_t n = 0;
+
+	(void)!json_i64(answer, path, &n, NULL);
+	return n;
+}
+
+static int64_t import_count_all(const json *answer)
+{
+	return import_count(answer, "nodes") + import_count(answer, "groups") +
+	       import_count(answer, "users") + import_count(answer, "usergroups");
+}
+
+bool hardware_import_added(const struct hardware_import *import)
+{
+	return import_count_all(import->answer) > 0;
+}
+
+/* Asks what is still missing. */
+static int import_verify(struct hardware_import *import, struct restore_upload *upload)
+{
+	CLEANUP(json_freep) json *left = NULL;
+	struct err err;
+	int64_t accounts;
+	int status;
+
+	upload->dry_run = true;
+	status = restore_upload(upload, &left);
+	if (status != CLI_OK)
+		return status;
+	accounts = import_count(left, "users") + import_count(left, "usergroups");
+	if (import_count_all(left) == 0)
+		return CLI_OK;
+	err_set(&err, 0,
+		"%lld nodes, %lld groups and %lld users or user groups were not imported, or were "
+		"deleted meanwhile: repeat the command",
+		(long long)import_count(left, "nodes"), (long long)import_count(left, "groups"),
+		(long long)accounts);
+	return command_failed(import->call, err.text);
+}
+
+static int import_on_uuid(const json *frame, void *arg)
+{
+	char **uuid = arg;
+
+	if (!*uuid)
+		*uuid = xstrdup_null(json_text(json_at(frame, "uuid/value")));
+	return 0;
+}
+
+/* All members of a confluent collective have the same database, with one UUID. An import writes that last. */
+static bool import_was_done_elsewhere(struct call *call, const struct restore_files *files)
+{
+	CLEANUP(freep) char *uuid = NULL;
+	CLEANUP(json_freep) json *done = NULL;
+	struct client *client = NULL;
+
+	if (client_open(call->socket, &client, NULL) == 0)
+		(void)!client_request(
+			client, "retrieve", "/uuid", NULL, import_on_uuid, &uuid, &done, NULL);
+	client_free(client);
+	return uuid && text_eq(uuid, json_text(json_at(files->globals, DUMP_UUID)));
+}
+
+static void import_warn(const struct hardware_import *import, size_t unmanaged)
+{
+	const char *uuid = json_text(json_at(import->answer, "other_uuid"));
+
+	if (!import->noted)
+		restore_print_notes(import->call, import->answer);
+	if (unmanaged && !import->dry_run)
+		output_line(import->call->err,
+			"%zu node%s no manager, because "
+			"collective.managercandidates does not name %s: when "
+			"the candidates have joined, run 'collective rebalance --unmanaged'",
+			unmanaged, unmanaged == 1 ? " gets" : "s get", import->member);
+	if (uuid && !import->noted)
+		output_line(import->call->err,
+			"warning: this confluent had another UUID than the collective, which keeps "
+			"%s. "
+			"That matters only if this server has deployed nodes, because their boot "
+			"images "
+			"have the former one: write the collective's to "
+			"/var/lib/confluent/public/site/confluent_uuid, then run 'osdeploy "
+			"initialize -t' "
+			"and 'osdeploy updateboot PROFILE'",
+			uuid);
+}
+
+int hardware_import(struct hardware_import *import)
+{
+	CLEANUP(restore_files_done) struct restore_files files = {NULL};
+	CLEANUP(restore_upload_done)
+	struct restore_upload upload = {.call = import->call,
+		.files = &files,
+		.mode = "add",
+		.without_secrets = import->without_secrets,
+		.dry_run = import->dry_run,
+		.offline = import->offline};
+	struct err err = {""};
+	bool standalone;
+	int status;
+
+	if (hardware_folder_read_dump(import->dumped_by, import->folder, &files, &err) < 0)
+		return command_failed(import->call, err.text);
+	if (import->without_nodes)
+		files.n_nodes = files.n_groups = 0;
+	if (!files.keys && !files.of_confluent && import->bundle)
+		(void)!restore_files_read_keys(&files, import->bundle, NULL);
+	/* in a collective, a node without a manager is driven by nobody, and that is meant */
+	standalone = !import->of_collective && json_count(files.members) < 2;
+	upload.manager = standalone ? import->member : NULL;
+	status = import->noted ? CLI_OK : restore_check_files(import->call, &files);
+	if (status == CLI_OK && !import->offline)
+		status = import_wait_until_writable(import->call);
+	if (status != CLI_OK)
+		return status;
+	upload.may_refuse = !standalone && import->dumped_by && !import->offline &&
+			    import_was_done_elsewhere(import->call, &files);
+	status = restore_upload(&upload, &import->answer);
+	if (status != CLI_OK)
+		return status;
+	if (json_at(import->answer, "problems")) {
+		json_free(TAKE(import->answer));
+		if (!import->noted)
+			output_line(import->call->err,
+				"this confluent's database is not imported: the collective has a "
+				"corrected copy of it already");
+		return CLI_OK;
+	}
+	import_warn(import, upload.unmanaged);
+	return import->dry_run ? CLI_OK : import_verify(import, &upload);
+}
+
+void hardware_import_done(struct hardware_import *import)
+{
+	json_free(TAKE(import->answer));
+}
+
+static void import_write_counts(const struct hardware_import *import, struct output *w,
+	const char *key, const char *label, bool existing)
+{
+	int64_t users = import_count(import->answer, existing ? "existing/users" : "users");
+	int64_t usergroups =
+		import_count(import->answer, existing ? "existing/usergroups" : "usergroups");
+
+	output_object(w, key, label);
+	output_number(w, "nodes",
+		(double)import_count(import->answer, existing ? "existing/nodes" : "nodes"),
+		"Nodes", NULL);
+	output_number(w, "groups",
+		(double)import_count(import->answer, existing ? "existing/groups" : "groups"),
+		"Groups", NULL);
+	if (users + usergroups > 0) {
+		output_number(w, "users", (double)users, "Users", NULL);
+		output_number(w, "usergroups", (double)usergroups, "User groups", NULL);
+	}
+	output_end(w);
+}
+
+void hardware_import_write(const struct hardware_import *import, struct output *w)
+{
+	int64_t more = import_count(import->answer, "more");
+	const json *it;
+
+	import_write_counts(import, w, import->dry_run ? "missing" : "imported",
+		import->dry_run ? "To be imported" : "Imported", false);
+	import_write_counts(import, w, "existing", "In the collective before", true);
+	output_list(w, "differences", "With other values there, and left as they are");
+	json_foreach(it, json_at(import->answer, "differences"))
+	{
+		if (json_text(it))
+			output_entry(w, json_text(it), "");
+	}
+	output_end(w);
+	if (more > 0)
+		output_number(w, "more_differences", (double)more, "Not listed of these", NULL);
+}

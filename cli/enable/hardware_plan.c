@@ -1,0 +1,169 @@
+#include "config.h"
+#include "cli/enable/hardware_plan.h"
+
+#include <errno.h>
+
+/* True: confluent uses its folder as a server of its own, or will at its next start. */
+static bool plan_is_first(const struct hardware_facts *f)
+{
+	return f->dropin == DROPIN_NONE || f->dropin == DROPIN_LEAVING;
+}
+
+static bool plan_has_followed(const struct hardware_facts *f)
+{
+	return f->key || f->archived || f->edited || f->bridge;
+}
+
+static int plan_check_server(const struct hardware_facts *f, struct err *err)
+{
+	if (!f->root)
+		return err_set(err, -EPERM, "only root may change how confluent runs");
+	if (!f->systemd)
+		return err_set(err, -ENOSYS,
+			"this server does not run systemd: start confluent with folders of its own "
+			"in place of "
+			"/run/confluent and /etc/confluent, and set hardware.socket in "
+			"collective.conf");
+	if (f->shared)
+		return err_set(err, -EINVAL,
+			"paths.config_dir in collective.conf names confluent's folder: remove that "
+			"option, and the agent moves its files to a folder of its own");
+	return 0;
+}
+
+static int plan_check_confluent(const struct hardware_facts *f, struct err *err)
+{
+	if (f->unit == UNIT_MISSING)
+		return err_set(err, -ENOENT,
+			"confluent is not installed here (systemd has no confluent.service): "
+			"install it, or "
+			"set hardware.socket in collective.conf for another program that speaks "
+			"its protocol");
+	if (f->unit == UNIT_MASKED)
+		return err_set(
+			err, -EACCES, "confluent.service is masked: systemctl unmask confluent");
+	if (f->elsewhere)
+		return err_set(err, -EINVAL,
+			"hardware.socket in collective.conf names another program: remove that "
+			"option and restart "
+			"collectived first");
+	if (f->no_tool && plan_is_first(f) && f->database && !f->at_home && !f->dump && !f->saved &&
+		!f->imported)
+		return err_set(err, -ESRCH,
+			"confluent has a database here but does not answer, so its nodes can't be "
+			"read: "
+			"systemctl start confluent, or name the folder of a dump (confluentdbutil "
+			"dump)");
+	return 0;
+}
+
+const char *hardware_plan_why_fed(const struct hardware_facts *f)
+{
+	if (f->feed)
+		return "confluent is fed, as --feed asks";
+	if (f->other_version)
+		return "confluent is fed, because it speaks another version of its protocol than "
+		       "v4";
+	if (f->other_port)
+		return "confluent is fed, because it can follow only an agent whose member.port is "
+		       "13001";
+	if (f->no_tool && !f->key)
+		return "confluent is fed, because there is no confluentdbutil to read its master "
+		       "key";
+	return NULL;
+}
+
+/* Beside an archive, cfg/ has only what the collective has given to confluent. */
+static bool plan_reads(const struct hardware_facts *f)
+{
+	return plan_is_first(f) && !f->archived && !f->dump && !f->imported &&
+	       (f->at_home || (f->database && !f->no_tool));
+}
+
+bool hardware_plan_imports_nodes(const struct hardware_facts *f)
+{
+	return !f->dump && (plan_reads(f) || f->pending || f->saved);
+}
+
+bool hardware_plan_imports_users(const struct hardware_facts *f)
+{
+	return !hardware_plan_why_fed(f) && !f->key && !f->archived && !f->imported && f->database;
+}
+
+unsigned hardware_plan_rest(const struct hardware_facts *f)
+{
+	unsigned steps = 0;
+
+	if (f->dump || hardware_plan_imports_nodes(f) || hardware_plan_imports_users(f))
+		steps = f->waits && !f->member ? STEP_LATER : STEP_IMPORT;
+	if (steps == STEP_LATER || hardware_plan_why_fed(f))
+		return steps;
+	if (!f->key)
+		steps |= STEP_KEY;
+	if (!f->key || !f->prepared || f->dropin != DROPIN_FOLLOWER || !f->behind)
+		steps |= STEP_FOLLOW | STEP_LOAD;
+	if (!f->bridge)
+		steps |= STEP_BRIDGE;
+	if (f->member && (!f->leads || !f->loaded))
+		steps |= STEP_LOAD;
+	return steps;
+}
+
+int hardware_plan_enable(const struct hardware_facts *f, unsigned *ret_steps, struct err *err)
+{
+	bool fed = hardware_plan_why_fed(f) != NULL;
+	bool imported = !fed && f->key && !f->pending && !plan_is_first(f);
+	unsigned steps = f->guard ? 0 : STEP_GUARD;
+	int rc = plan_check_server(f, err);
+
+	if (rc == 0)
+		rc = plan_check_confluent(f, err);
+	if (rc < 0)
+		return rc;
+	if (plan_reads(f))
+		steps |= STEP_READ;
+	if (f->imported && f->database && !f->archived && !f->dump &&
+		(plan_is_first(f) || (!fed && !f->key)))
+		steps |= STEP_NO_IMPORT;
+	if (!f->moved || f->withdrawn)
+		steps |= STEP_STOP_AGENT | STEP_FILES;
+	if (fed && plan_has_followed(f))
+		steps |= STEP_STOP_AGENT | STEP_UNFOLLOW;
+	if (steps & STEP_UNFOLLOW ||
+		(!imported &&
+			(!f->behind || (f->dropin != DROPIN_FED && f->dropin != DROPIN_FED_ONLY))))
+		steps |= STEP_DROPIN | STEP_STOP | STEP_START;
+	if (steps & STEP_STOP_AGENT || !f->agent)
+		steps |= STEP_START_AGENT;
+	*ret_steps = steps | hardware_plan_rest(f);
+	return 0;
+}
+
+bool hardware_plan_returns(const struct hardware_facts *f)
+{
+	return (f->ran || f->at_home) && f->unit != UNIT_MISSING && f->unit != UNIT_MASKED;
+}
+
+int hardware_plan_disable(const struct hardware_facts *f, unsigned *ret_steps, struct err *err)
+{
+	bool returns = hardware_plan_returns(f);
+	unsigned steps = STEP_UNGUARD | STEP_DROPIN;
+	int rc = plan_check_server(f, err);
+
+	*ret_steps = 0;
+	if (rc < 0 || (f->dropin == DROPIN_NONE && !plan_has_followed(f)))
+		return rc;
+	if (plan_has_followed(f))
+		steps |= STEP_STOP_AGENT | STEP_UNFOLLOW;
+	if (f->unit == UNIT_RUNNING && (!f->at_home || steps & STEP_UNFOLLOW))
+		steps |= STEP_STOP;
+	/* confluent on its own needs the member's port, and opens the consoles of its nodes */
+	if (!f->moved || (returns && !f->withdrawn))
+		steps |= STEP_STOP_AGENT | STEP_FILES;
+	if (returns && (!f->at_home || steps & STEP_STOP))
+		steps |= STEP_START;
+	if (steps & STEP_STOP_AGENT || !f->agent)
+		steps |= STEP_START_AGENT;
+	*ret_steps = steps;
+	return 0;
+}

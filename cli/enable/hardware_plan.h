@@ -1,0 +1,101 @@
+/*
+ * What `collective hardware enable` and `disable` have to do, as pure functions of what was found on this server.
+ *
+ * `enable` has three phases. First confluent is fed: it runs with a folder in memory, and its own files are not in use.
+ * Then its database is imported. Only then it becomes a follower, because its first load replaces that database.
+ *
+ * A step is left out if its result is there already, so a command that was interrupted is completed by repeating it.
+ */
+#ifndef CLI_HARDWARE_PLAN_H
+#define CLI_HARDWARE_PLAN_H
+
+#include <stdbool.h>
+
+#include "base/err.h"
+#include "base/macros.h"
+
+/* The state of confluent.service. */
+enum hardware_unit { UNIT_MISSING, UNIT_MASKED, UNIT_STOPPED, UNIT_RUNNING };
+
+/* FED: as release 0.2.0 wrote it. FED_ONLY: the same, with a note that confluent is not to follow.
+ * OTHER: of another release, or edited. LEAVING: a `disable` has removed it, but did not finish. */
+enum hardware_dropin {
+	DROPIN_NONE,
+	DROPIN_OTHER,
+	DROPIN_FED,
+	DROPIN_FED_ONLY,
+	DROPIN_FOLLOWER,
+	DROPIN_LEAVING
+};
+
+struct hardware_facts {
+	bool root, systemd;
+	enum hardware_unit unit;
+	enum hardware_dropin dropin;
+	bool ran; /* confluent was running on its own when the drop-in was written, or had nodes */
+	bool at_home;	    /* confluent answers at the socket of the commands */
+	bool behind;	    /* a program answers at the socket that the agent expects it at */
+	bool agent;	    /* the agent answers */
+	bool guard, bridge; /* these run */
+	bool elsewhere; /* the agent expects the program at another socket than the drop-in gives it */
+	/* The agent and its folder. */
+	bool shared;	/* paths.config_dir is another name of confluent's folder */
+	bool moved;	/* its files have left confluent's folder */
+	bool withdrawn; /* `disable` has suspended the membership */
+	bool member;	/* its files make this server a member */
+	bool key;	/* it has confluent's master key, which is written after the import */
+	bool leads;	/* it says that confluent is to follow it */
+	bool waits; /* it says: there is no place for nodes before somebody founds or joins a collective */
+	/* Confluent's folder (cli/enable/hardware_folder.h). */
+	bool database; /* cfg/ has one */
+	bool archived, edited, prepared;
+	bool loaded; /* cfg/ has a list of members */
+	/* Why confluent can't follow. */
+	bool feed;	    /* the command asks for feeding */
+	bool no_tool;	    /* there is no confluentdbutil */
+	bool other_port;    /* member.port is not the one that confluent connects to */
+	bool other_version; /* of the protocol, in confluent's greeting */
+	/* What can be imported. */
+	bool imported; /* confluent's database was, with its users: what was deleted since must not return */
+	bool pending; /* an earlier attempt has left confluent's nodes in its database */
+	bool saved;   /* nodes that an earlier attempt has read at confluent's socket */
+	bool dump;    /* the folder that the command names */
+};
+
+enum hardware_step {
+	STEP_READ = 1 << 0,	   /* take note of confluent's nodes for the import */
+	STEP_DROPIN = 1 << 1,	   /* write or remove the drop-in */
+	STEP_STOP = 1 << 2,	   /* stop confluent */
+	STEP_UNGUARD = 1 << 3,	   /* disable the guard */
+	STEP_STOP_AGENT = 1 << 4,  /* because its files change */
+	STEP_FILES = 1 << 5,	   /* move the agent's files; suspend or resume the membership */
+	STEP_START = 1 << 6,	   /* start confluent, and wait until it answers */
+	STEP_START_AGENT = 1 << 7, /* and wait until it answers, unless confluent has its socket */
+	STEP_GUARD = 1 << 8,	   /* enable the guard */
+	STEP_IMPORT = 1 << 9,	   /* import, and check that everything has arrived */
+	STEP_LATER = 1 << 10,	   /* the import has to wait until this server is a member */
+	STEP_KEY = 1 << 11,	   /* give the agent confluent's master key */
+	STEP_FOLLOW =
+		1 << 12, /* stop confluent, prepare its folder, write the follower's drop-in */
+	STEP_BRIDGE = 1 << 13,	  /* enable the bridge */
+	STEP_LOAD = 1 << 14,	  /* start confluent, and wait until it has the database */
+	STEP_UNFOLLOW = 1 << 15,  /* undo the last four */
+	STEP_NO_IMPORT = 1 << 16, /* say that the database is not imported again */
+};
+
+/* The sentence that says why confluent is fed; NULL: it is to follow. */
+const char *hardware_plan_why_fed(const struct hardware_facts *f);
+/* True: confluent's own database is to be imported, with its nodes or only with its users and its UUID. */
+bool hardware_plan_imports_nodes(const struct hardware_facts *f);
+bool hardware_plan_imports_users(const struct hardware_facts *f);
+/* The steps of the second and third phase. An agent that does not run yet is not known to wait. */
+unsigned hardware_plan_rest(const struct hardware_facts *f);
+/* True: `disable` lets confluent run on its own. */
+bool hardware_plan_returns(const struct hardware_facts *f);
+/* Set *ret_steps, 0 if there is nothing to do. An error says why it can't be done, and what to do. */
+int hardware_plan_enable(
+	const struct hardware_facts *f, unsigned *ret_steps, struct err *err) MUST_CHECK;
+int hardware_plan_disable(
+	const struct hardware_facts *f, unsigned *ret_steps, struct err *err) MUST_CHECK;
+
+#endif

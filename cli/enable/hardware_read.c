@@ -1,0 +1,208 @@
+#include "config.h"
+#include "cli/enable/hardware_read.h"
+
+#include <errno.h>
+#include <stdint.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/buf.h"
+#include "base/mem.h"
+#include "base/name.h"
+#include "base/text.h"
+#include "cli/backup/dump_files.h"
+#include "cli/frame/client.h"
+
+/* Confluent answers nobody else while it works on a request. */
+#define BATCH	 250
+#define REDACTED "*REDACTED*"
+
+struct reading {
+	struct client *client;
+	struct dump_files *files;
+	size_t secrets;
+	/* of the present request */
+	char **names;
+	size_t n_names;
+	json *objects; /* by name of node */
+	json *group;
+	struct err *err;
+};
+
+static int reading_refused(const struct reading *r, const json *frame)
+{
+	const char *text = json_text(json_at(frame, "error"));
+
+	return err_set(r->err, -EPROTO, "confluent refuses to list its nodes: %s",
+		text ? text : "without a reason");
+}
+
+static int reading_request(struct reading *r, const char *path, client_frame_fn *on_frame)
+{
+	CLEANUP(json_freep) json *done = NULL;
+
+	return client_request(r->client, "retrieve", path, NULL, on_frame, r, &done, r->err);
+}
+
+/* ---- names ---- */
+
+static int reading_on_name(const json *frame, void *arg)
+{
+	struct reading *r = arg;
+	const char *href = json_text(json_at(frame, "item/href"));
+	char *name;
+
+	if (!href)
+		return reading_refused(r, frame);
+	name = xstrndup(href, strcspn(href, "/"));
+	r->names = xgrow(r->names, r->n_names, sizeof(*r->names));
+	r->names[r->n_names++] = name;
+	return name_object_check(name, "node or group", r->err) < 0
+		       ? err_wrap(r->err, -EINVAL,
+				 "confluent has a name that can't be imported: rename it there")
+		       : 0;
+}
+
+static void reading_forget_names(struct reading *r)
+{
+	for (size_t i = 0; i < r->n_names; i++)
+		free(r->names[i]);
+	free(TAKE(r->names));
+	r->n_names = 0;
+}
+
+/* ---- attributes ---- */
+
+/* Adds an attribute in the form that a backup has; inherited ones are left out. */
+static void reading_add(struct reading *r, json *object, const json *item)
+{
+	const char *name = json_name(item), *expression = json_text(json_at(item, "expression"));
+	const json *value = json_at(item, "value");
+	bool set = false;
+
+	if (json_is_array(item)) {
+		if (text_eq(name, "groups"))
+			json_set(object, name, json_clone(item));
+	} else if (json_at(item, "inheritedfrom")) {
+		return;
+	} else if (json_bool(item, "isset", &set, NULL) == 0) {
+		if (set)
+			json_set_str(object, name, REDACTED);
+		r->secrets += set;
+	} else if (expression) {
+		json_set_str(json_set(object, name, json_new_object()), "expression", expression);
+	} else if (value) {
+		json_set(json_set(object, name, json_new_object()), "value", json_clone(value));
+	}
+}
+
+static int reading_on_node(const json *frame, void *arg)
+{
+	struct reading *r = arg;
+	const json *nodes = json_at(frame, "databynode"), *node, *item;
+
+	if (!nodes)
+		return reading_refused(r, frame);
+	json_foreach(node, nodes)
+	{
+		json *object = (json *)(uintptr_t)json_get(r->objects, json_name(node));
+
+		if (!object)
+			object = json_set(r->objects, json_name(node), json_new_object());
+		if (json_get(node, "errorcode"))
+			return reading_refused(r, node);
+		json_foreach(item, node) reading_add(r, object, item);
+	}
+	return 0;
+}
+
+static int reading_on_group(const json *frame, void *arg)
+{
+	struct reading *r = arg;
+	const json *item;
+
+	if (json_get(frame, "errorcode"))
+		return reading_refused(r, frame);
+	json_foreach(item, frame) reading_add(r, r->group, item);
+	return 0;
+}
+
+static int reading_groups(struct reading *r)
+{
+	int rc = reading_request(r, "/nodegroups/", reading_on_name);
+
+	for (size_t i = 0; i < r->n_names && rc == 0; i++) {
+		CLEANUP(freep)
+		char *path = xasprintf("/nodegroups/%s/attributes/current", r->names[i]);
+
+		r->group = json_new_object();
+		rc = reading_request(r, path, reading_on_group);
+		if (rc == 0)
+			dump_files_group(r->files, r->names[i], r->group);
+		json_free(TAKE(r->group));
+	}
+	reading_forget_names(r);
+	return rc;
+}
+
+static int reading_some_nodes(struct reading *r, size_t from, size_t to)
+{
+	CLEANUP(buf_done) struct buf path = BUF_INIT(BATCH * (size_t)(NAME_OBJECT_MAX + 1) + 64);
+	const json *node;
+	int rc = buf_str(&path, "/noderange/");
+
+	for (size_t i = from; i < to && rc == 0; i++)
+		rc = buf_printf(&path, "%s%s", i > from ? "," : "", r->names[i]);
+	if (rc == 0)
+		rc = buf_str(&path, "/attributes/current");
+	r->objects = json_new_object();
+	if (rc == 0)
+		rc = reading_request(r, buf_cstr(&path), reading_on_node);
+	if (rc == 0)
+		json_foreach(node, r->objects) dump_files_node(r->files, json_name(node), node);
+	json_free(TAKE(r->objects));
+	return rc;
+}
+
+static int reading_nodes(struct reading *r)
+{
+	int rc = reading_request(r, "/nodes/", reading_on_name);
+
+	for (size_t i = 0; i < r->n_names && rc == 0; i += BATCH)
+		rc = reading_some_nodes(r, i, MIN(i + BATCH, r->n_names));
+	reading_forget_names(r);
+	return rc;
+}
+
+int hardware_read(
+	const char *socket, const char *folder, struct hardware_read *ret, struct err *err)
+{
+	CLEANUP(json_freep) json *members = json_new_object();
+	struct reading r = {.files = dump_files_new(), .err = err};
+	int rc = client_open_confluent(socket, &r.client, err);
+
+	if (rc == 0)
+		rc = reading_groups(&r);
+	if (rc == 0)
+		rc = reading_nodes(&r);
+	ret->secrets = r.secrets;
+	dump_files_count(r.files, &ret->nodes, &ret->groups);
+	if (rc == 0 && folder)
+		rc = dump_files_write(r.files, folder, members, NULL, err);
+	client_free(r.client);
+	dump_files_free(r.files);
+	return rc;
+}
+
+int hardware_read_names(const char *socket, size_t *ret_nodes, struct err *err)
+{
+	struct reading r = {.err = err};
+	int rc = client_open_confluent(socket, &r.client, err);
+
+	if (rc == 0)
+		rc = reading_request(&r, "/nodes/", reading_on_name);
+	*ret_nodes = r.n_names;
+	reading_forget_names(&r);
+	client_free(r.client);
+	return rc;
+}

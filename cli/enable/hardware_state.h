@@ -1,0 +1,48 @@
+/*
+ * struct hardware_state: what `collective hardware` finds on this server, as far as it needs no decision.
+ */
+#ifndef CLI_HARDWARE_STATE_H
+#define CLI_HARDWARE_STATE_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "base/err.h"
+#include "base/macros.h"
+#include "cli/enable/hardware_folder.h"
+#include "cli/enable/hardware_plan.h"
+#include "cli/frame/verb.h"
+
+/* For nodes that were read at confluent's socket and wait for an import, and for the dump of confluentdbutil, which is
+ * in memory because it has the secrets beside their key. */
+#define HARDWARE_SAVED	  LOCALSTATEDIR "/lib/collectived/from-confluent"
+#define HARDWARE_DUMP	  RUNDIR "/collective-dump"
+#define HARDWARE_PROGRAMS "/opt/confluent/bin"
+/* In the agent's folder: bridge/enabled.h and identity/install.h of the agent. */
+#define HARDWARE_MASTER_KEY "confluent-master.key"
+#define HARDWARE_STANDALONE "confluent-standalone"
+/* There, too. Each says that confluent's database was imported. */
+#define HARDWARE_FORMER_KEY HARDWARE_MASTER_KEY ".disabled"
+#define HARDWARE_IMPORTED   "confluent-imported"
+
+struct hardware_state {
+	struct hardware_facts facts;
+	struct hardware_folder confluent;
+	char *folder;	  /* the agent's, once its files have moved */
+	char *tool;	  /* confluentdbutil; NULL: there is none */
+	char *socket;	  /* where the agent expects the program that drives the hardware */
+	char *version;	  /* of that program; NULL: it does not answer, or does not tell */
+	char *member;	  /* the name of this member; NULL: the agent does not answer, or is none */
+	int64_t managed;  /* nodes that this member manages, as the agent says */
+	bool has_managed; /* the agent has said it */
+};
+
+/* dump: the folder that the command names, or NULL. After an error the facts of the sockets are
+ * still set. Call hardware_state_done() in any case. */
+int hardware_state_read(struct call *call, const char *dump, struct hardware_state *ret,
+	struct err *err) MUST_CHECK;
+void hardware_state_done(struct hardware_state *state);
+/* Asks only the agent, and sets `member`, `managed` and the facts that it tells. */
+void hardware_state_ask_agent(struct call *call, struct hardware_state *state);
+
+#endif

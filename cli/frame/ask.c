@@ -1,0 +1,159 @@
+#include "config.h"
+#include "cli/frame/ask.h"
+
+#include <errno.h>
+#include <poll.h>
+#include <signal.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <termios.h>
+#include <unistd.h>
+
+#include "base/buf.h"
+#include "base/macros.h"
+#include "base/mem.h"
+
+#define LINE_MAX_BYTES ((size_t)1 << 20)
+
+static char *ask_read_line(FILE *in)
+{
+	char *line = NULL;
+	size_t cap = 0;
+	ssize_t len = getline(&line, &cap, in);
+
+	if (len < 0) {
+		free(line);
+		return NULL;
+	}
+	while (len && (line[len - 1] == '\n' || line[len - 1] == '\r'))
+		line[--len] = '\0';
+	return line;
+}
+
+/* Switches the terminal's echo off. A signal that ends the program must not leave it off: such signals are blocked,
+ * and delivered only while read_hidden() waits, which then returns, so that the settings can be restored first. */
+struct hidden_input {
+	int fd;
+	struct termios before;
+	sigset_t mask;
+	struct sigaction actions[4]; /* by index in end_signals */
+};
+
+static const int end_signals[] = {SIGINT, SIGQUIT, SIGTERM, SIGHUP};
+
+static void on_signal(int number UNUSED)
+{
+}
+
+/* False: in is no terminal. */
+static bool hidden_input_begin(struct hidden_input *q, FILE *in)
+{
+	const struct sigaction interrupt = {.sa_handler = on_signal};
+	struct termios now;
+	sigset_t held;
+
+	q->fd = fileno(in);
+	if (q->fd < 0 || !isatty(q->fd) || tcgetattr(q->fd, &q->before) < 0)
+		return false;
+	sigemptyset(&held);
+	for (size_t i = 0; i < ARRAY_SIZE(end_signals); i++)
+		sigaddset(&held, end_signals[i]);
+	sigprocmask(SIG_BLOCK, &held, &q->mask);
+	for (size_t i = 0; i < ARRAY_SIZE(end_signals); i++)
+		sigaction(end_signals[i], &interrupt, &q->actions[i]);
+	now = q->before;
+	now.c_lflag &= ~(tcflag_t)ECHO;
+	tcsetattr(q->fd, TCSAFLUSH, &now);
+	return true;
+}
+
+static void hidden_input_end(struct hidden_input *q)
+{
+	tcsetattr(q->fd, TCSADRAIN, &q->before);
+	/* a signal that came after the line was complete is delivered here, while it is still ignored */
+	sigprocmask(SIG_SETMASK, &q->mask, NULL);
+	for (size_t i = 0; i < ARRAY_SIZE(end_signals); i++)
+		sigaction(end_signals[i], &q->actions[i], NULL);
+}
+
+/* Reads one line. A terminal returns one line at a time, so nothing of the next one is lost. NULL: the input has
+ * ended, or a signal has come. */
+static char *read_hidden(const struct hidden_input *q)
+{
+	struct buf line = BUF_INIT(LINE_MAX_BYTES);
+	char *text = NULL;
+	ssize_t n;
+
+	for (;;) {
+		struct pollfd wait = {.fd = q->fd, .events = POLLIN};
+		char *to = buf_reserve(&line, 4096);
+
+		if (!to || ppoll(&wait, 1, NULL, &q->mask) < 0)
+			break;
+		n = read(q->fd, to, 4096);
+		if (n <= 0)
+			break;
+		line.len += (size_t)n;
+		line.data[line.len] = '\0';
+		if (line.data[line.len - 1] == '\n') {
+			text = xstrndup(line.data, strcspn(line.data, "\r\n"));
+			break;
+		}
+	}
+	buf_wipe(&line);
+	return text;
+}
+
+char *ask_hidden(struct call *call, const char *question)
+{
+	struct hidden_input input;
+	bool hidden = hidden_input_begin(&input, call->in);
+	char *line;
+
+	fputs(question, call->err);
+	fflush(call->err);
+	if (!hidden)
+		return ask_read_line(call->in);
+	line = read_hidden(&input);
+	hidden_input_end(&input);
+	fputc('\n', call->err);
+	return line;
+}
+
+char *ask_hidden_twice(
+	struct call *call, const char *question, const char *again, const char *differ)
+{
+	for (;;) {
+		CLEANUP(secret_freep) char *first = ask_hidden(call, question);
+		CLEANUP(secret_freep) char *second = first ? ask_hidden(call, again) : NULL;
+
+		if (!second || strcmp(first, second) == 0)
+			return TAKE(second);
+		fputs(differ, call->err);
+	}
+}
+
+bool ask_continue(struct call *call, FILE *out)
+{
+	char answer[8] = "";
+
+	if (call_option(call, "yes"))
+		return true;
+	fputs("Continue (y/n)? ", out);
+	fflush(out);
+	if (fgets(answer, sizeof(answer), call->in) && strchr("yY", answer[0]) &&
+		strchr("\r\n", answer[1]))
+		return true;
+	fputs("Aborting at user request: nothing was changed (--yes continues without a "
+	      "question)\n",
+		call->err);
+	return false;
+}
+
+bool ask_possible(struct call *call)
+{
+	int fd = fileno(call->in);
+
+	return fd >= 0 && isatty(fd);
+}

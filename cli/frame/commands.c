@@ -1,0 +1,372 @@
+#include "config.h"
+#include "cli/frame/commands.h"
+
+#include <errno.h>
+#include <inttypes.h>
+#include <poll.h>
+#include <time.h>
+#include <unistd.h>
+
+#include "base/num.h"
+#include "base/text.h"
+#include "cli/frame/client.h"
+
+json *command_request(const char *operation)
+{
+	json *request = json_new_object();
+
+	json_set_str(request, "operation", operation);
+	return request;
+}
+
+int command_exec(struct call *call, char *const words[])
+{
+	struct err err = {""};
+	int rc;
+
+	fflush(call->out);
+	execvp(words[0], words);
+	rc = err_errno(&err, -errno, "cannot run %s", words[0]);
+	command_failed(call, err.text);
+	return rc == -ENOENT ? CLI_NOT_FOUND : CLI_CANNOT_RUN;
+}
+
+int command_failed(struct call *call, const char *text)
+{
+	output_line(call->err, "%s%s", text, client_remedy(text));
+	return CLI_FAILED;
+}
+
+int command_deadline(struct call *call, const char *needs, usec_t fallback, usec_t *ret)
+{
+	const char *given = call_option(call, "timeout");
+
+	if (given && !call_option(call, needs)) {
+		output_line(
+			call->err, "collective: %s: --timeout needs --%s", call->verb->name, needs);
+		return CLI_USAGE;
+	}
+	if (given && num_duration(given, &fallback) < 0) {
+		output_line(call->err,
+			"collective: --timeout: '%s' is not a time such as 90, 30s or 15m", given);
+		return CLI_USAGE;
+	}
+	*ret = usec_add(client_now(), fallback);
+	return CLI_OK;
+}
+
+bool command_asks_again(int rc, usec_t deadline)
+{
+	usec_t left = deadline - client_now();
+
+	if (left <= 0 || (rc < 0 && rc != -ENOENT && rc != -ECONNREFUSED && rc != -ECONNRESET &&
+				 rc != -ETIMEDOUT && rc != -EAGAIN))
+		return false;
+	poll(NULL, 0, (int)(usec_min(left, USEC_PER_SEC) / USEC_PER_MSEC) + 1);
+	return true;
+}
+
+/* ---- answers ---- */
+
+const char *answer_text(const json *answer, const char *name)
+{
+	const char *text = json_text(json_at(answer, name));
+
+	return text ? text : "";
+}
+
+const char *answer_shown(const json *answer, const char *name)
+{
+	const char *text = json_text(json_at(answer, name));
+
+	return text ? text : "?";
+}
+
+bool answer_is_set(const json *answer, const char *name)
+{
+	bool flag;
+
+	return json_bool(answer, name, &flag, NULL) == 0 && flag;
+}
+
+bool answer_changed(const json *answer)
+{
+	bool changed;
+
+	return json_bool(answer, "changed", &changed, NULL) < 0 || changed;
+}
+
+int answer_needs(struct call *call, const json *answer, const char *name, const char **ret)
+{
+	struct err err = {""};
+
+	if (json_str(answer, name, ret, &err) == 0)
+		return CLI_OK;
+	err_wrap(&err, 0, "unexpected answer from collectived");
+	return command_failed(call, err.text);
+}
+
+void answer_print_age(FILE *err, const json *stale, const char *end)
+{
+	char shown[NUM_DURATION_MAX];
+	int64_t revision;
+	double age;
+
+	if (!stale)
+		return;
+	fputs("Showing cached data", err);
+	if (json_number(stale, "age", &age, NULL) == 0)
+		fprintf(err, " from %s ago", format_duration(age, shown));
+	if (json_i64(stale, "revision", &revision, NULL) == 0)
+		fprintf(err, " (revision %" PRId64 ")", revision);
+	fputs(end, err);
+}
+
+void command_print_order(FILE *err, const json *order)
+{
+	static const char *const words[][2] = {{"actor", " by "}, {"by", " on "}, {"reason", ": "}};
+	char shown[DATE_MAX] = "";
+	double at;
+
+	if (json_number(order, "at", &at, NULL) == 0)
+		format_date(at, true, shown);
+	fprintf(err, " (%s%s", *shown ? "since " : "by an administrator", shown);
+	for (size_t i = 0; i < ARRAY_SIZE(words); i++) {
+		if (*answer_text(order, words[i][0]))
+			output_printf(err, "%s%s", words[i][1], answer_text(order, words[i][0]));
+	}
+	fputc(')', err);
+}
+
+void command_check_paused(struct call *call, FILE *err, const json *answer)
+{
+	const json *paused = json_at(answer, "paused");
+
+	json_free(call->paused);
+	call->paused = json_is_object(paused) ? json_clone(paused) : NULL;
+	if (call->paused && !call->paused_printed) {
+		fputs("Automatic moves are paused", err);
+		command_print_order(err, call->paused);
+		fputc('\n', err);
+		call->paused_printed = true;
+	}
+}
+
+struct output *command_output(const struct call *call, FILE *out)
+{
+	struct output *w = output_new(out, call_option(call, "json"));
+
+	if (!call->paused)
+		return w;
+	output_object(w, "paused", NULL);
+	output_copy_number(w, call->paused, "at", NULL);
+	output_copy_text(w, call->paused, "by", NULL);
+	output_copy_text(w, call->paused, "actor", NULL);
+	output_copy_text(w, call->paused, "reason", NULL);
+	output_end(w);
+	return w;
+}
+
+static json *command_add_options(const struct call *call, json *request)
+{
+	if (call_option(call, "if-needed"))
+		json_set_bool(request, "if_needed", true);
+	return request;
+}
+
+int command_answer(
+	struct call *call, json *request, usec_t timeout, json **ret_answer, struct err *err)
+{
+	int rc = client_ask(
+		call->socket, command_add_options(call, request), timeout, ret_answer, err);
+
+	if (rc == 0)
+		command_check_paused(call, call->err, *ret_answer);
+	return rc;
+}
+
+struct collect {
+	struct call *call;
+	bool begun; /* the first object has arrived */
+	client_frame_fn *on_frame;
+	void *arg;
+	struct err *err;
+};
+
+static int collect_on_frame(const json *frame, void *arg)
+{
+	struct collect *c = arg;
+	const json *error = json_get(frame, "error");
+
+	if (!c->begun)
+		command_check_paused(c->call, c->call->err, frame);
+	c->begun = true;
+	if (error)
+		return err_set(c->err, -EREMOTEIO, "%s",
+			json_text(error) ? json_text(error)
+					 : "the request was refused, without a reason");
+	return c->on_frame(frame, c->arg);
+}
+
+int command_collect(struct call *call, json *request, usec_t timeout, client_frame_fn *on_frame,
+	void *arg, struct err *err)
+{
+	struct collect c = {.call = call, .on_frame = on_frame, .arg = arg, .err = err};
+
+	return client_collect(call->socket, command_add_options(call, request), timeout,
+		collect_on_frame, &c, err);
+}
+
+void command_print_warnings(struct call *call, const json *answer)
+{
+	const json *it;
+
+	json_foreach(it, json_at(answer, "warnings"))
+	{
+		if (json_text(it))
+			output_line(call->err, "Warning: %s", json_text(it));
+	}
+}
+
+int command_ask(struct call *call, json *request, usec_t timeout, json **ret_answer)
+{
+	CLEANUP(json_freep) json *answer = NULL;
+	const char *text;
+	struct err err = {""};
+
+	if (command_answer(call, request, timeout, &answer, &err) < 0)
+		return command_failed(call, err.text);
+	if (json_str(answer, "error", &text, NULL) == 0)
+		return command_failed(call, text);
+	command_print_warnings(call, answer);
+	*ret_answer = TAKE(answer);
+	return CLI_OK;
+}
+
+int command_status(struct call *call, json *request)
+{
+	return command_status_within(call, request, CLIENT_ANSWER_TIMEOUT);
+}
+
+int command_print_status(struct call *call, const json *answer)
+{
+	const char *status;
+	struct output *w;
+
+	if (answer_needs(call, answer, "status", &status) != CLI_OK)
+		return CLI_FAILED;
+	if (call_option(call, "json")) {
+		w = command_output(call, call->out);
+		output_text(w, "status", NULL, status);
+		output_copy_text(w, answer, "backup", NULL);
+		output_flag(w, "changed", NULL, answer_changed(answer));
+		output_free(w);
+	} else {
+		output_line(call->out, "%s", status);
+	}
+	return CLI_OK;
+}
+
+int command_status_within(struct call *call, json *request, usec_t timeout)
+{
+	CLEANUP(json_freep) json *answer = NULL;
+	int rc = command_ask(call, request, timeout, &answer);
+
+	return rc == CLI_OK ? command_print_status(call, answer) : rc;
+}
+
+int run_plain(struct call *call)
+{
+	json *request = command_request(call->verb->name);
+
+	if (call->count)
+		json_set_str(request, "member", call->args[0]);
+	return command_status(call, request);
+}
+
+int run_pause(struct call *call)
+{
+	json *request = command_request("pause");
+	const char *reason = call_option(call, "reason");
+
+	if (reason)
+		json_set_str(request, "reason", reason);
+	/* the status or the error says that moves are paused, so that need not be printed again */
+	call->paused_printed = true;
+	return command_status(call, request);
+}
+
+int run_log(struct call *call)
+{
+	json *request = command_request("log");
+
+	json_set_str(request, "module", call->count > 1 ? call->args[0] : NULL);
+	json_set_str(request, "level", call->args[call->count - 1]);
+	return command_status(call, request);
+}
+
+const char *format_date(double seconds, bool zone, char *dst)
+{
+	struct tm tm;
+	size_t len;
+	time_t t;
+
+	*dst = '\0';
+	if (!(seconds >= 0 && seconds <= 1e11))
+		return dst;
+	t = (time_t)seconds;
+	if (!localtime_r(&t, &tm))
+		return dst;
+	len = strftime(dst, DATE_MAX, "%Y-%m-%d %H:%M:%S", &tm);
+	if (len && zone)
+		strftime(dst + len, DATE_MAX - len, " %z", &tm);
+	return dst;
+}
+
+const char *format_size(double bytes, char *dst)
+{
+	if (bytes < 1e6)
+		snprintf(dst, SIZE_SHOWN_MAX, "%.0f kB", bytes / 1e3);
+	else
+		snprintf(dst, SIZE_SHOWN_MAX, "%.1f MB", bytes / 1e6);
+	return dst;
+}
+
+const char *format_duration(double seconds, char *dst)
+{
+	/* the number may come from another server, whose clock may be wrong */
+	if (!(seconds > 0))
+		seconds = 0;
+	/* release 0.2 sends the largest number for an age that it does not know */
+	if (seconds > 1e10) {
+		snprintf(dst, NUM_DURATION_MAX, "an unknown time");
+		return dst;
+	}
+	return num_format_duration((usec_t)(seconds * (double)USEC_PER_SEC), dst);
+}
+
+const char *client_remedy(const char *text)
+{
+	static const struct {
+		const char *text, *remedy;
+	} remedies[] = {
+		{"Forbidden", " (your role does not allow it; the group in api.read_group may only "
+			      "read)"},
+		{"collective management commands may only be used by root",
+			" (the group in api.read_group may only read)"},
+		{"Collective does not have quorum", " (no majority of etcd's voters answers: "
+						    "collective status shows which are down)"},
+		{"'drain_stop' is not an operation of the collective",
+			" (the running collectived is older than this command: restart "
+			"collectived)"},
+		{"'assign' is not an operation of the collective",
+			" (the running collectived is older than this command: restart "
+			"collectived, or use "
+			"collective claim)"},
+	};
+
+	for (size_t i = 0; i < ARRAY_SIZE(remedies); i++)
+		if (text_eq(text, remedies[i].text))
+			return remedies[i].remedy;
+	return "";
+}

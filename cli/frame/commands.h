@@ -1,0 +1,129 @@
+/*
+ * The functions that the table in verbs.c refers to, and what they share. Each function run_…() returns the exit
+ * status.
+ */
+#ifndef CLI_COMMANDS_H
+#define CLI_COMMANDS_H
+
+#include "base/usec.h"
+#include "cli/frame/client.h"
+#include "cli/frame/output.h"
+#include "cli/frame/verb.h"
+#include "wire/json.h"
+
+/* Writes a backup of all nodes and groups to the folder and prints what is in it; takes the request "dump". */
+int dump_to(struct call *call, const char *folder, json *request);
+
+/* For a verb whose name is that of the operation, whose argument, if any, is a member, and whose answer is a status. */
+int run_plain(struct call *call);
+int run_gencert(struct call *call);
+int run_show(struct call *call);
+int run_status(struct call *call);
+int run_check(struct call *call);
+int run_watch(struct call *call);
+int run_invite(struct call *call);
+int run_join(struct call *call);
+int run_log(struct call *call);
+int run_secret(struct call *call);
+int run_rekey(struct call *call);
+int run_rescue(struct call *call);
+int run_dump(struct call *call);
+int run_restore(struct call *call);
+int run_snapshot(struct call *call);
+int run_migrate(struct call *call);
+int run_pause(struct call *call);
+int run_history(struct call *call);
+int run_claim(struct call *call);
+int run_nodes(struct call *call);
+int run_candidates(struct call *call);
+int run_plan(struct call *call);
+int run_drain(struct call *call);
+int run_rebalance(struct call *call);
+int run_on(struct call *call);
+int run_etcdctl(struct call *call);
+int run_hardware(struct call *call);
+
+/* The socket that leads from the agent at `socket` to that of the member; new. */
+char *on_socket(const char *socket, const char *member);
+
+/* The members in the arguments, each of which may also be a list: "mgt2,mgt3". A new array. */
+json *command_member_list(const struct call *call);
+
+/* Prints an answer of `can_stop`. verb: "can" or "cannot". */
+void can_stop_print(FILE *out, const json *answer, const char *verb);
+/* *ret: when --timeout ends, or else the fallback, by client_now(). CLI_USAGE: it is invalid, or given without the option
+ * `needs`, and that was printed. */
+int command_deadline(struct call *call, const char *needs, usec_t fallback, usec_t *ret);
+/* For a command that polls, after a request with the result rc. True: it has paused, and is to ask again. False: the deadline
+ * has passed, or the error is not that of an agent which is starting or busy. */
+bool command_asks_again(int rc, usec_t deadline);
+
+/* A new request {"operation":operation}. */
+json *command_request(const char *operation);
+/* Sends a request; takes it. CLI_OK: *ret_answer is the answer, new. CLI_FAILED: the error was printed, also one that
+ * the agent has answered. Prints the answer's warnings. */
+int command_ask(struct call *call, json *request, usec_t timeout, json **ret_answer);
+/* client_ask() and client_collect(), with --if-needed, and command_check_paused() for the first object of the answer.
+ * They print no errors. If the agent refuses the request, command_collect() returns -EREMOTEIO and its error. */
+int command_answer(struct call *call, json *request, usec_t timeout, json **ret_answer,
+	struct err *err) MUST_CHECK;
+int command_collect(struct call *call, json *request, usec_t timeout, client_frame_fn *on_frame,
+	void *arg, struct err *err) MUST_CHECK;
+/* Every answer says if automatic moves are paused. Call this for each answer that was not read with one of the
+ * functions above: it prints that once, and keeps it for command_output(). */
+void command_check_paused(struct call *call, FILE *err, const json *answer);
+/* Prints who gave an order: " (since … by root on mgt1: reason)", as far as "at", "by", "actor" and "reason" are
+ * there. */
+void command_print_order(FILE *err, const json *order);
+/* The command's output: as JSON with --json, else as text. */
+struct output *command_output(const struct call *call, FILE *out);
+/* A text in an answer; "": there is none. */
+const char *answer_text(const json *answer, const char *name);
+/* The same, but "?" if there is none. */
+const char *answer_shown(const json *answer, const char *name);
+/* A boolean in an answer; false if there is none. */
+bool answer_is_set(const json *answer, const char *name);
+/* Of a successful change: false only if the agent says so, which one of release 0.3.0 never does. */
+bool answer_changed(const json *answer);
+/* For a text that must be there. CLI_FAILED: it is not, and an error was printed. */
+int answer_needs(struct call *call, const json *answer, const char *name, const char **ret);
+/* Prints how old an answer is, then `end`. stale: the answer's member "stale"; NULL: it is current, and nothing is
+ * printed. */
+void answer_print_age(FILE *err, const json *stale, const char *end);
+
+/* Prints the "status" of the answer to a change, and with --json "changed". */
+int command_print_status(struct call *call, const json *answer);
+/* Sends a request and prints the "status" of the answer. */
+int command_status(struct call *call, json *request);
+int command_status_within(struct call *call, json *request, usec_t timeout);
+/* Replaces this process by the program words[0]. If that fails, it prints why and returns the exit status. */
+int command_exec(struct call *call, char *const words[]);
+/* Prints an error with its remedy. Returns CLI_FAILED. */
+int command_failed(struct call *call, const char *text);
+void command_print_warnings(struct call *call, const json *answer);
+
+/* Write the answers to "show", "rekey" and "invitations". now: seconds since 1970. Unknown members of an answer are
+ * ignored. */
+void show_write(struct output *w, const json *answer, double now);
+void rekey_write(struct output *w, const json *answer, double now);
+void invitations_write(struct output *w, const json *answer, double now);
+/* Prints what the user must know about an answer to "show": that it is old, and problems. */
+void show_notes(FILE *err, const json *answer);
+/* Prints the entries of an answer to "history", one a line. */
+void history_write(FILE *out, const json *list);
+
+/* "2026-11-22 07:50:36" in local time; zone: with " +0000" appended. "": the number is no time. dst has DATE_MAX
+ * bytes. */
+#define DATE_MAX 64
+const char *format_date(double seconds, bool zone, char *dst);
+/* "2h 3m"; a negative or very large number is limited. dst has NUM_DURATION_MAX bytes. */
+const char *format_duration(double seconds, char *dst);
+/* "20 kB" or "20.5 MB", as etcd's own tools print it. dst has SIZE_SHOWN_MAX bytes. */
+#define SIZE_SHOWN_MAX 32
+const char *format_size(double bytes, char *dst);
+
+/* A hint to print after an error of the agent, or "". The agent does not add it itself, because programs recognize
+ * some errors by upstream's exact words. */
+const char *client_remedy(const char *error);
+
+#endif

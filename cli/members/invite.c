@@ -1,0 +1,142 @@
+/*
+ * collective invite: creates, lists and revokes invitations. Only the token is written to standard output, so that
+ * "ssh mgt2 collective join mgt1 -i $(collective invite mgt2)" works.
+ */
+#include "config.h"
+#include "cli/frame/commands.h"
+
+#include <string.h>
+#include <time.h>
+
+#include "base/mem.h"
+#include "base/num.h"
+#include "base/text.h"
+#include "cli/frame/client.h"
+
+/* The longest life of an invitation that the agent accepts. */
+#define TTL_MAX (30 * 86400 * USEC_PER_SEC)
+
+static void write_times(struct output *w, const json *row, bool pending, double now)
+{
+	char shown[NUM_DURATION_MAX];
+	double seconds;
+	char *when;
+
+	if (json_number(row, "created", &seconds, NULL) == 0) {
+		when = xasprintf("%s ago", format_duration(now - seconds, shown));
+		output_number(w, "created", seconds, "given", when);
+		free(when);
+	}
+	if (json_number(row, "expires", &seconds, NULL) == 0)
+		output_number(w, "expires", seconds, pending ? "expires in" : NULL,
+			format_duration(seconds - now, shown));
+}
+
+void invitations_write(struct output *w, const json *answer, double now)
+{
+	const json *row;
+
+	output_list(w, "invitations", "Invitations");
+	json_foreach(row, json_at(answer, "invitations"))
+	{
+		const char *role = json_text(json_at(row, "role"));
+		const char *state = json_text(json_at(row, "state"));
+		const char *used_by = json_text(json_at(row, "used_by"));
+
+		output_object(w, NULL, NULL);
+		output_text(w, "name", "", json_text(json_at(row, "name")));
+		output_text(w, "state", "", state);
+		output_text(w, "role", "", role);
+		write_times(w, row, text_eq(state, "pending"), now);
+		if (used_by)
+			output_text(w, "used_by", "by", used_by);
+		output_end(w);
+	}
+	output_end(w);
+}
+
+static int invite_list(struct call *call)
+{
+	CLEANUP(json_freep) json *answer = NULL;
+	struct output *w;
+	bool as_json = call_option(call, "json");
+	int rc = command_ask(call, command_request("invitations"), CLIENT_ANSWER_TIMEOUT, &answer);
+
+	if (rc != CLI_OK)
+		return rc;
+	if (!as_json && !json_count(json_at(answer, "invitations")))
+		fprintf(call->out, "No invitations\n");
+	w = command_output(call, call->out);
+	invitations_write(w, answer, (double)time(NULL));
+	output_free(w);
+	return CLI_OK;
+}
+
+static int invite_revoke(struct call *call, const char *name)
+{
+	json *request = command_request("revoke");
+
+	json_set_str(request, "name", name);
+	return command_status(call, request);
+}
+
+/* Adds "ttl", in seconds. text: the value of --ttl, or NULL. */
+static int add_ttl(json *request, const char *text, struct err *err)
+{
+	char shown[TEXT_PRINTABLE_MAX];
+	usec_t ttl;
+
+	if (!text)
+		return 0;
+	if (num_duration(text, &ttl) < 0 || ttl < USEC_PER_SEC || ttl > TTL_MAX)
+		return err_set(err, -1,
+			"--ttl: '%s' is not a duration between 1s and 30d (such as 30m, 12h, 7d)",
+			text_printable(text, strlen(text), shown));
+	json_set_number(request, "ttl", ttl / USEC_PER_SEC);
+	return 0;
+}
+
+static int invite_create(struct call *call)
+{
+	CLEANUP(json_wipep) json *answer = NULL;
+	json *request = command_request("invite");
+	const char *token = NULL;
+	struct err err = {""};
+	int rc;
+
+	json_set_str(request, "name", call->args[0]);
+	json_set_str(request, "role", call_option(call, "n") ? "nonvoting" : NULL);
+	if (add_ttl(request, call_option(call, "ttl"), &err) < 0) {
+		json_free(request);
+		fprintf(call->err, "collective: %s\n", err.text);
+		return CLI_USAGE;
+	}
+	rc = command_ask(call, request, CLIENT_ANSWER_TIMEOUT, &answer);
+	if (rc != CLI_OK)
+		return rc;
+	if (json_at(answer, "certificate"))
+		fprintf(call->err, "Certificate generated successfully\n");
+	if (answer_changed(answer) && answer_needs(call, answer, "invitation", &token) != CLI_OK)
+		return CLI_FAILED;
+	if (call_option(call, "json")) {
+		struct output *w = command_output(call, call->out);
+
+		output_text(w, "token", NULL, token);
+		output_flag(w, "changed", NULL, token != NULL);
+		output_free(w);
+	} else if (token) {
+		output_line(call->out, "%s", token);
+	} else {
+		output_line(call->err, "%s", answer_shown(answer, "status"));
+	}
+	return CLI_OK;
+}
+
+int run_invite(struct call *call)
+{
+	if (call_option(call, "list"))
+		return invite_list(call);
+	if (call_option(call, "revoke"))
+		return invite_revoke(call, call_option(call, "revoke"));
+	return invite_create(call);
+}

@@ -1,0 +1,188 @@
+/*
+ * collective join: reads the invitation and waits until the agent has redeemed it. The invitation is a secret: all
+ * copies of it are wiped, and the one in argv was already wiped when the options were parsed (verb_option.secret).
+ */
+#include "config.h"
+#include "cli/frame/commands.h"
+
+#include <string.h>
+
+#include "base/buf.h"
+#include "base/mem.h"
+#include "base/text.h"
+#include "base/textfile.h"
+#include "cli/frame/client.h"
+
+#define JOIN_TIMEOUT (120 * USEC_PER_SEC)
+/* Much longer than any token. */
+#define TOKEN_MAX 8192
+
+/* The token without the blanks and line ends around it, new. */
+static char *join_trim(const char *text)
+{
+	size_t len = strlen(text);
+
+	text = text_trim(text, &len);
+	return xstrndup(text, len);
+}
+
+/* Reads one line; NULL: the file has ended. */
+static char *join_read_line(FILE *in)
+{
+	char line[TOKEN_MAX];
+	char *token = NULL;
+
+	if (fgets(line, sizeof(line), in))
+		token = join_trim(line);
+	mem_wipe(line, sizeof(line));
+	return token;
+}
+
+/* With --json a script reads standard output, so other text goes to standard error. */
+static FILE *join_text_out(const struct call *call)
+{
+	return call_option(call, "json") ? call->err : call->out;
+}
+
+static char *join_ask(struct call *call)
+{
+	char *token = NULL;
+
+	while (!token || !*token) {
+		secret_free(token);
+		fprintf(join_text_out(call), "Paste the invitation here: ");
+		fflush(join_text_out(call));
+		token = join_read_line(call->in);
+		if (!token)
+			break;
+	}
+	return token;
+}
+
+static char *read_token_file(const char *path, struct err *err)
+{
+	struct buf b = BUF_INIT(TOKEN_MAX);
+	char *token = NULL;
+
+	if (textfile_read(path, &b, err) == 0)
+		token = join_trim(buf_cstr(&b));
+	buf_wipe(&b);
+	return token;
+}
+
+/* NULL: err says why. With --if-needed the token may be "", and is not asked for. */
+static char *get_token(struct call *call, struct err *err)
+{
+	const char *given = call_option(call, "i");
+	const char *path = call_option(call, "token-file");
+	bool optional = call_option(call, "if-needed");
+	char *token = NULL;
+
+	if (given && path) {
+		err_set(err, -1, "-i and --token-file exclude each other");
+		return NULL;
+	}
+	if (path)
+		token = read_token_file(path, err);
+	else if (text_eq(given, "-"))
+		token = join_read_line(call->in);
+	else if (given)
+		token = join_trim(given);
+	else if (!optional)
+		token = join_ask(call);
+	if ((!token || !*token) && !optional && !err->text[0])
+		err_set(err, -1, "no invitation was given (collective invite NAME prints one)");
+	if (err->text[0]) {
+		secret_free(token);
+		return NULL;
+	}
+	return token ? token : xstrdup("");
+}
+
+struct join {
+	struct call *call;
+	json *answer; /* the last frame */
+};
+
+static int join_on_frame(const json *frame, void *arg)
+{
+	struct join *join = arg;
+
+	if (json_at(frame, "waiting")) {
+		output_line(join->call->err, "Waiting for %s", answer_shown(frame, "waiting"));
+		return 0;
+	}
+	join->answer = json_clone(frame);
+	return 1;
+}
+
+/* backup: where the nodes of this server were written to; NULL: not yet. */
+static int join_ask_agent(
+	struct call *call, const char *token, const char *backup, json **ret_answer)
+{
+	json *request = command_request("join");
+	struct join join = {.call = call};
+	struct err err = {""};
+
+	json_set_bool(request, "progress", true);
+	json_set_str(request, "server", call->args[0]);
+	if (*token)
+		json_set_str(request, "invitation", token);
+	if (call_option(call, "discard"))
+		json_set_bool(request, "discard", true);
+	if (backup)
+		json_set_str(request, "backup", backup);
+	if (command_collect(call, request, JOIN_TIMEOUT, join_on_frame, &join, &err) < 0)
+		return command_failed(call, err.text);
+	command_print_warnings(call, join.answer);
+	*ret_answer = join.answer;
+	return CLI_OK;
+}
+
+/* The keys of the secrets are in the backup, too: only root can read its folder. A server whose collective is lost has
+ * nothing newer than its copy. */
+static int join_back_up(struct call *call, const char *folder)
+{
+	json *request = command_request("dump");
+	FILE *out = call->out;
+	int rc;
+
+	json_set_bool(request, "redact", false);
+	json_set_str(request, "keys", "unencrypted");
+	json_set_bool(request, "without_quorum", true);
+	call->out = join_text_out(call);
+	rc = dump_to(call, folder, request);
+	call->out = out;
+	return rc;
+}
+
+int run_join(struct call *call)
+{
+	CLEANUP(json_freep) json *answer = NULL;
+	CLEANUP(secret_freep) char *token = NULL;
+	CLEANUP(freep) char *backup = NULL;
+	struct err err = {""};
+	int rc;
+
+	token = get_token(call, &err);
+	if (!token)
+		return command_failed(call, err.text);
+	rc = join_ask_agent(call, token, NULL, &answer);
+	/* this server has nodes of its own */
+	if (rc == CLI_OK && json_text(json_at(answer, "backup"))) {
+		backup = xstrdup(json_text(json_at(answer, "backup")));
+		json_free(TAKE(answer));
+		rc = join_back_up(call, backup);
+		if (rc == CLI_OK)
+			rc = join_ask_agent(call, token, backup, &answer);
+	}
+	if (rc != CLI_OK)
+		return rc;
+	if (json_at(answer, "certificate"))
+		fprintf(join_text_out(call), "Certificate generated successfully\n");
+	if (!answer_changed(answer) && !call_option(call, "json"))
+		fprintf(call->err, "This server has joined already: nothing was changed\n");
+	if (backup)
+		json_set_str(answer, "backup", backup);
+	return command_print_status(call, answer);
+}

@@ -1,0 +1,179 @@
+/*
+ * collective check: prints the members, the result of each test, the paths that differ, and the findings.
+ */
+#include "config.h"
+#include "cli/frame/commands.h"
+
+#include <errno.h>
+#include <string.h>
+
+#include "base/num.h"
+#include "base/text.h"
+
+#define SECONDS	    8
+#define SECONDS_MIN 5
+#define SECONDS_MAX 600
+/* Further ones are only in the JSON. */
+#define PATHS_SHOWN 40
+
+enum { CHECK_NOT_RUN = 3 };
+
+static int64_t answer_count(const json *answer, const char *name)
+{
+	int64_t n;
+
+	return json_i64(answer, name, &n, NULL) == 0 ? n : 0;
+}
+
+static bool answer_flag(const json *answer, const char *name)
+{
+	bool value = false;
+
+	return json_as_bool(json_get(answer, name), &value) && value;
+}
+
+static const char *or_dash(const json *member, const char *name)
+{
+	return *answer_text(member, name) ? answer_text(member, name) : "-";
+}
+
+static void print_members(FILE *out, const json *members)
+{
+	int name = (int)strlen("MEMBER"), confluent = (int)strlen("CONFLUENT");
+	const json *it;
+
+	json_foreach(it, members)
+	{
+		name = MAX(name, (int)strnlen(answer_text(it, "name"), 64));
+		confluent = MAX(confluent, (int)strnlen(answer_text(it, "confluent"), 64));
+	}
+	output_line(out, "%-*s  CHECKED  %-*s  PYGHMI", name, "MEMBER", confluent, "CONFLUENT");
+	json_foreach(it, members)
+	{
+		output_line(out, "%-*s  %-7s  %-*s  %s", name, answer_text(it, "name"),
+			answer_flag(it, "checked") ? "yes" : "NO", confluent,
+			or_dash(it, "confluent"), or_dash(it, "pyghmi"));
+	}
+}
+
+static void print_names(FILE *out, const char *before, const json *names)
+{
+	const json *it;
+
+	json_foreach(it, names)
+	{
+		output_printf(out, "%s%s", before, json_text(it) ? json_text(it) : "?");
+		before = ", ";
+	}
+}
+
+static void print_difference(FILE *out, const json *difference)
+{
+	const json *versions = json_at(difference, "versions"), *it;
+	bool several = json_count(versions) > 1;
+
+	output_printf(out, "    %s:", answer_text(difference, "path"));
+	json_foreach(it, several ? versions : NULL)
+	{
+		print_names(
+			out, it == json_first(versions) ? " one version on " : "; another on ", it);
+	}
+	print_names(
+		out, several ? "; missing on " : " missing on ", json_at(difference, "missing"));
+	fputc('\n', out);
+}
+
+static void print_differences(FILE *out, const json *answer)
+{
+	int64_t left = answer_count(answer, "differing"), shown = 0;
+	const json *it;
+
+	json_foreach(it, json_at(answer, "differences"))
+	{
+		if (shown++ == PATHS_SHOWN)
+			break;
+		print_difference(out, it);
+		left--;
+	}
+	if (left > 0)
+		fprintf(out, "    and %lld more; --json lists up to 200\n", (long long)left);
+}
+
+static void print_answer(FILE *out, const json *answer)
+{
+	int64_t problems = answer_count(answer, "problems");
+	const json *it;
+
+	if (answer_flag(answer, "ok"))
+		fputs("Check is OK\n\n", out);
+	else
+		fprintf(out, "Check has found %lld problem%s\n\n", (long long)problems,
+			problems == 1 ? "" : "s");
+	print_members(out, json_at(answer, "members"));
+	fputc('\n', out);
+	json_foreach(it, json_at(answer, "tests"))
+	{
+		const char *result = answer_text(it, "result"), *reason = answer_text(it, "reason");
+
+		output_line(out, "%-8s  %s%s%s%s", text_eq(result, "failed") ? "FAILED" : result,
+			answer_text(it, "title"), *reason ? " (" : "", reason, *reason ? ")" : "");
+	}
+	if (json_count(json_at(answer, "findings")))
+		fputc('\n', out);
+	json_foreach(it, json_at(answer, json_at(answer, "merged") ? "merged" : "findings"))
+	{
+		output_line(out, "%-8s  %s. %s [%s]",
+			answer_flag(it, "silenced") ? "silenced" : answer_text(it, "level"),
+			answer_text(it, "text"), answer_text(it, "remedy"), answer_text(it, "id"));
+		if (text_eq(answer_text(it, "id"), "files_differ"))
+			print_differences(out, answer);
+	}
+}
+
+static int check_ask(struct call *call, int64_t seconds, json **ret, struct err *err)
+{
+	json *request = command_request("check");
+	const char *error;
+	int rc;
+
+	json_set_number(request, "timeout", seconds);
+	rc = command_answer(call, request,
+		(usec_t)(3 * seconds) * USEC_PER_SEC + CLIENT_ANSWER_TIMEOUT, ret, err);
+	if (rc < 0)
+		return rc;
+	error = json_text(json_at(*ret, "error"));
+	if (error && strstr(error, "is not an operation"))
+		return err_set(err, -EOPNOTSUPP,
+			"the running collectived is too old for collective check: upgrade it, and "
+			"run systemctl restart collectived");
+	if (error || !json_is_array(json_at(*ret, "tests")))
+		return err_set(err, -EREMOTEIO, "%s",
+			error ? error : "unexpected answer from collectived");
+	return 0;
+}
+
+int run_check(struct call *call)
+{
+	CLEANUP(json_freep) json *answer = NULL;
+	const char *timeout = call_option(call, "timeout");
+	int64_t seconds = SECONDS;
+	struct err err = {""};
+
+	if (timeout && num_i64_range(timeout, SECONDS_MIN, SECONDS_MAX, &seconds) < 0) {
+		char shown[TEXT_PRINTABLE_MAX];
+
+		fprintf(call->err,
+			"collective: --timeout: '%s' is not a number between %d and %d\n",
+			text_printable(timeout, strlen(timeout), shown), SECONDS_MIN, SECONDS_MAX);
+		return CLI_USAGE;
+	}
+	if (check_ask(call, seconds, &answer, &err) < 0) {
+		command_failed(call, err.text);
+		return CHECK_NOT_RUN;
+	}
+	if (!call_option(call, "json"))
+		print_answer(call->out, answer);
+	else if (output_print_json(call->out, answer))
+		fputc('\n', call->out);
+	return answer_flag(answer, "ok") ? CLI_OK : CLI_FAILED;
+}

@@ -1,0 +1,226 @@
+/*
+ * collective history: prints one line for each entry, the oldest first. It applies the filters itself, so they also work
+ * with agents of earlier releases. With --changes the agent does, because a noderange needs the database.
+ *
+ *     2026-11-22 07:50:36  rev  812  leader    mgt1 -> mgt2: the lease of mgt1 ended
+ *     2026-11-22 07:50:37  rev 9812  failover  mgt2 -> mgt1 32, mgt3 31 nodes by leader on mgt1: mgt2 is gone
+ */
+#include "config.h"
+#include "cli/frame/commands.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "base/buf.h"
+#include "base/mem.h"
+#include "base/name.h"
+#include "base/num.h"
+#include "base/text.h"
+#include "cli/frame/client.h"
+#include "noderange/noderange.h"
+#include "wire/frame.h"
+#include "wire/history_sentence.h"
+
+#define LATEST	   50
+#define LATEST_MAX 1000000
+
+struct history_state {
+	json *list;
+	json *stale;
+	bool complete;
+	const char *member, *node; /* filters; NULL: none */
+};
+
+static void history_state_done(struct history_state *l)
+{
+	json_free(l->list);
+	json_free(l->stale);
+}
+
+/* True: the member has written the entry, or is named in it. */
+static bool history_has_member(const json *entry, const char *member)
+{
+	static const char *const fields[] = {"by", "via", "member", "from", "to"};
+	const json *it;
+
+	for (size_t i = 0; i < ARRAY_SIZE(fields); i++) {
+		if (text_eq(answer_text(entry, fields[i]), member))
+			return true;
+	}
+	json_foreach(it, json_at(entry, "moves"))
+	{
+		if (text_eq(answer_text(it, "from"), member) ||
+			text_eq(answer_text(it, "to"), member))
+			return true;
+	}
+	return false;
+}
+
+/* True: the noderange of the entry has the node, or leaves out names and so may have it. */
+static bool history_has_node(const json *entry, const char *node)
+{
+	const char *range = answer_text(entry, "noderange"), *at = strstr(range, node);
+	struct noderange_names names = {.n = 0};
+	bool found = strstr(range, ",...,") != NULL;
+
+	/* a name such as n1-n3 would be expanded */
+	for (; at && !found; at = strstr(at + 1, node))
+		found = (at == range || at[-1] == ',') && !text_is_digit(*node) &&
+			strchr(",", at[strlen(node)]);
+	if (found || !*range || noderange_expand(range, &names, NULL) < 0)
+		return found;
+	for (size_t i = 0; i < names.n && !found; i++)
+		found = text_eq(names.at[i], node);
+	noderange_names_done(&names);
+	return found;
+}
+
+/* Keeps the latest max entries; 0: all. */
+static void history_keep_latest(struct history_state *l, size_t max)
+{
+	CLEANUP(json_freep) json *all = l->list;
+	size_t left = json_count(all);
+	const json *it;
+
+	l->list = json_new_array();
+	json_foreach(it, all)
+	{
+		if (!max || left-- <= max)
+			json_add(l->list, json_clone(it));
+	}
+}
+
+static int history_on_frame(const json *frame, void *arg)
+{
+	struct history_state *l = arg;
+	const json *it;
+
+	json_foreach(it, json_at(frame, "history"))
+	{
+		if ((!l->member || history_has_member(it, l->member)) &&
+			(!l->node || history_has_node(it, l->node)))
+			json_add(l->list, json_clone(it));
+	}
+	if (json_at(frame, "more"))
+		return 0;
+	if (json_at(frame, "stale"))
+		l->stale = json_clone(json_at(frame, "stale"));
+	l->complete = json_is_array(json_at(frame, "history"));
+	return 1;
+}
+
+/* The width of a column. The agent sends these texts in ASCII, so their length is their width. */
+static int column_width(const json *list, const char *name)
+{
+	size_t width = 0;
+	const json *it;
+
+	json_foreach(it, list) width = MAX(width, strlen(answer_text(it, name)));
+	return (int)MIN(width, 64);
+}
+
+static void print_padded(FILE *out, const char *text, int width, bool right)
+{
+	int pad = width - (int)MIN(strlen(text), 64);
+
+	if (right)
+		fprintf(out, "%*s", MAX(pad, 0), "");
+	output_print(out, text);
+	if (!right)
+		fprintf(out, "%*s", MAX(pad, 0), "");
+}
+
+static void print_entry(FILE *out, const json *entry, int revision, int kind)
+{
+	CLEANUP(freep) char *sentence = history_sentence(entry);
+	char shown[DATE_MAX];
+	double at;
+
+	if (json_number(entry, "at", &at, NULL) < 0 || !*format_date(at, false, shown))
+		snprintf(shown, sizeof(shown), "%-19s", "-");
+	fprintf(out, "%s  rev ", shown);
+	print_padded(out, answer_text(entry, "revision"), revision, true);
+	fputs("  ", out);
+	print_padded(out, answer_text(entry, "kind"), kind, false);
+	fputs("  ", out);
+	output_print(out, sentence);
+	fputc('\n', out);
+}
+
+void history_write(FILE *out, const json *list)
+{
+	int revision = column_width(list, "revision");
+	int kind = column_width(list, "kind");
+	const json *it;
+
+	json_foreach(it, list) print_entry(out, it, revision, kind);
+}
+
+static int history_print(struct call *call, struct history_state *l)
+{
+	CLEANUP(json_freep) json *object = NULL;
+
+	answer_print_age(call->err, l->stale, "\n");
+	if (!call_option(call, "json")) {
+		history_write(call->out, l->list);
+		return CLI_OK;
+	}
+	/* the entries as the agent has sent them */
+	object = json_new_object();
+	if (call->paused)
+		json_set(object, "paused", json_clone(call->paused));
+	if (l->stale)
+		json_set(object, "stale", TAKE(l->stale));
+	json_set(object, "history", TAKE(l->list));
+	if (!output_print_json(call->out, object))
+		return command_failed(call, "the history is too long: use -n");
+	fputc('\n', call->out);
+	return CLI_OK;
+}
+
+int run_history(struct call *call)
+{
+	CLEANUP(history_state_done) struct history_state l = {.list = json_new_array()};
+	const char *latest = call_option(call, "n");
+	bool changes = call_option(call, "changes");
+	char shown[TEXT_PRINTABLE_MAX];
+	struct err err = {""};
+	json *request;
+	int64_t max = LATEST;
+
+	if (latest && num_i64_range(latest, 0, LATEST_MAX, &max) < 0) {
+		fprintf(call->err, "collective: -n: '%s' is not a number between 0 and %d\n",
+			text_printable(latest, strlen(latest), shown), LATEST_MAX);
+		return CLI_USAGE;
+	}
+	l.member = call_option(call, "member");
+	l.node = call_option(call, "node");
+	if (l.member && name_check(l.member, &err) < 0) {
+		fprintf(call->err, "collective: --member: %s\n", err.text);
+		return CLI_USAGE;
+	}
+	if (l.node && name_object_check(l.node, "node", &err) < 0) {
+		fprintf(call->err, "collective: --node: %s\n", err.text);
+		return CLI_USAGE;
+	}
+	if (call->count && (!changes || l.node)) {
+		fprintf(call->err, "collective: history: '%s' needs --changes, without --node\n",
+			text_printable(call->args[0], strlen(call->args[0]), shown));
+		return CLI_USAGE;
+	}
+	request = command_request(changes ? "changes" : "history");
+	if (changes) {
+		json_set_str(request, "noderange", call->count ? call->args[0] : l.node);
+		json_set_str(request, "member", l.member);
+		l.member = l.node = NULL;
+	}
+	json_set_number(request, "max", l.member || l.node ? 0 : max);
+	if (command_collect(call, request, CLIENT_ANSWER_TIMEOUT, history_on_frame, &l, &err) < 0)
+		return command_failed(call, err.text);
+	if (!l.complete)
+		return command_failed(call, "unexpected answer from collectived");
+	if (l.member || l.node)
+		history_keep_latest(&l, (size_t)max);
+	return history_print(call, &l);
+}

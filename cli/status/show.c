@@ -1,0 +1,502 @@
+/*
+ * collective show. Without options its output is upstream's, word for word: the leader has a line of its own and is
+ * not among the active members, offline members are last, and empty lists are left out.
+ */
+#include "config.h"
+#include "cli/frame/commands.h"
+
+#include <string.h>
+#include <time.h>
+#include <unistd.h>
+
+#include "base/mem.h"
+#include "base/num.h"
+#include "base/text.h"
+#include "cli/frame/client.h"
+#include "cli/status/show_attention.h"
+#include "cli/status/show_hooks.h"
+#include "cli/status/show_managers.h"
+
+/* Upstream prints this error as a normal answer, with exit status 0. */
+#define NOT_ENABLED "Collective mode not enabled on this system"
+
+/* Monitoring programs wait some 10 s for a plugin. */
+#define CHECK_TIMEOUT (8 * USEC_PER_SEC)
+#define WATCH_DEFAULT "2"
+#define WATCH_MIN     (100 * USEC_PER_MSEC)
+#define WATCH_MAX     (86400 * USEC_PER_SEC)
+
+static const char *show_text_at(const json *object, const char *path)
+{
+	return json_text(json_at(object, path));
+}
+
+static bool is_nonvoting(const json *answer, const char *name)
+{
+	const json *it;
+
+	json_foreach(it, json_at(answer, "nonvoting"))
+	{
+		if (text_eq(json_text(it), name))
+			return true;
+	}
+	return false;
+}
+
+static void write_leader(struct output *w, const json *answer)
+{
+	const char *leader = show_text_at(answer, "leader");
+	char *shown;
+
+	if (!leader || !*leader) {
+		output_text_as(w, "leader", "Leader", "", "unknown");
+		return;
+	}
+	shown = xasprintf("%s%s", leader, is_nonvoting(answer, leader) ? " (non-voting)" : "");
+	output_text_as(w, "leader", "Leader", leader, shown);
+	free(shown);
+}
+
+static void write_members(struct output *w, const json *answer, const char *key, const char *label)
+{
+	const json *it;
+
+	if (!json_is_array(json_at(answer, key)))
+		return;
+	output_list(w, key, label);
+	json_foreach(it, json_at(answer, key))
+	{
+		const char *name = json_text(it);
+
+		if (name)
+			output_entry(w, name, is_nonvoting(answer, name) ? " (nonvoting)" : "");
+	}
+	output_end(w);
+}
+
+static void write_age(struct output *w, const json *row, const char *key, const char *label)
+{
+	char shown[NUM_DURATION_MAX];
+	double seconds;
+
+	if (json_number(row, key, &seconds, NULL) == 0)
+		output_number(w, key, seconds, label, format_duration(seconds, shown));
+	else if (json_get(row, key))
+		output_text(w, key, NULL, NULL);
+}
+
+static void write_date(struct output *w, const json *row, const char *key, const char *label)
+{
+	char shown[DATE_MAX];
+	double seconds;
+
+	if (json_number(row, key, &seconds, NULL) == 0 && *format_date(seconds, true, shown))
+		output_number(w, key, seconds, label, shown);
+}
+
+static void write_machines(struct output *w, const json *answer, double now)
+{
+	char shown[NUM_DURATION_MAX];
+	const json *row;
+
+	output_list(w, "machines", "State machines");
+	json_foreach(row, json_at(answer, "machines"))
+	{
+		double since;
+
+		output_object(w, NULL, NULL);
+		output_copy_text(w, row, "machine", "");
+		output_copy_text(w, row, "state", "");
+		if (json_number(row, "since", &since, NULL) == 0)
+			output_number(
+				w, "since", since, "for", format_duration(now - since, shown));
+		output_copy_text(w, row, "reason", "");
+		write_age(w, row, "next", "next in");
+		output_end(w);
+	}
+	output_end(w);
+}
+
+/* The last error at an endpoint, and how long ago it was. */
+static void write_last_error(struct output *w, const json *row)
+{
+	const char *error = answer_text(row, "error");
+	char shown[NUM_DURATION_MAX];
+	char *ago;
+	double age;
+
+	if (!*error)
+		return;
+	output_text(w, "error", "last error", error);
+	if (json_number(row, "age", &age, NULL) < 0)
+		return;
+	ago = xasprintf("%s ago", format_duration(age, shown));
+	output_number(w, "age", age, "seen", ago);
+	free(ago);
+}
+
+static void write_etcd(struct output *w, const json *answer)
+{
+	const json *row;
+
+	output_list(w, "etcd", "etcd endpoints");
+	json_foreach(row, json_at(answer, "etcd"))
+	{
+		output_object(w, NULL, NULL);
+		output_copy_text(w, row, "endpoint", "");
+		output_copy_text(w, row, "state", "");
+		if (*answer_text(row, "version"))
+			output_copy_text(w, row, "version", "version");
+		write_last_error(w, row);
+		/* only the JSON output has these */
+		output_copy_flag(w, row, "current", NULL);
+		output_copy_text(w, row, "revision", NULL);
+		output_copy_text(w, row, "raft_term", NULL);
+		output_copy_text(w, row, "requests", NULL);
+		output_copy_text(w, row, "failures", NULL);
+		output_end(w);
+	}
+	output_end(w);
+}
+
+static void write_size(struct output *w, const json *row)
+{
+	char shown[SIZE_SHOWN_MAX];
+	double size;
+
+	if (json_number(row, "size", &size, NULL) == 0)
+		output_number(w, "size", size, "database", format_size(size, shown));
+}
+
+static void write_seen(struct output *w, const json *row)
+{
+	char shown[NUM_DURATION_MAX];
+	CLEANUP(freep) char *ago = NULL;
+	double seconds;
+
+	if (json_number(row, "seen", &seconds, NULL) < 0)
+		return;
+	ago = xasprintf("%s ago", format_duration(seconds, shown));
+	output_number(w, "seen", seconds, "last seen", ago);
+}
+
+static void write_role(struct output *w, const json *row)
+{
+	const char *role = json_text(json_at(row, "role"));
+	CLEANUP(freep) char *shown = NULL;
+	bool answers;
+
+	if (!role)
+		return;
+	if (json_bool(row, "answers", &answers, NULL) == 0 && !answers)
+		shown = xasprintf(
+			"%s, %s", role, json_at(row, "seen") ? "DOWN" : "has not answered");
+	output_text_as(w, "role", "", role, shown ? shown : role);
+}
+
+/* The collective's own etcd. */
+static void write_etcd_members(struct output *w, const json *answer)
+{
+	const json *row;
+
+	output_list(w, "etcd_members", "etcd members");
+	json_foreach(row, json_at(answer, "etcd_members"))
+	{
+		output_object(w, NULL, NULL);
+		output_copy_text(w, row, "name", "");
+		output_copy_text(w, row, "url", "");
+		write_role(w, row);
+		output_copy_text(w, row, "version", "version");
+		write_size(w, row);
+		write_seen(w, row);
+		output_copy_flag(w, row, "answers", NULL);
+		output_copy_text(w, row, "errors", *answer_text(row, "errors") ? "alarm" : NULL);
+		output_end(w);
+	}
+	output_end(w);
+}
+
+/* The last snapshot of the collective's own etcd. */
+static void write_etcd_snapshot(struct output *w, const json *snapshot)
+{
+	output_object(w, "etcd_snapshot", "Last snapshot of etcd");
+	write_date(w, snapshot, "at", "Made at");
+	output_copy_text(w, snapshot, "by", "Made by");
+	output_copy_text(w, snapshot, "copy", *answer_text(snapshot, "copy") ? "Copy on" : NULL);
+	output_copy_text(w, snapshot, "file", NULL);
+	output_copy_text(w, snapshot, "revision", "Revision");
+	output_copy_text(w, snapshot, "size", NULL);
+	output_copy_text(
+		w, snapshot, "error", *answer_text(snapshot, "error") ? "Last error" : NULL);
+	output_end(w);
+}
+
+static void write_certificate(struct output *w, const json *certificate)
+{
+	output_object(w, "certificate", "Certificate");
+	output_copy_text(w, certificate, "subject", "Subject");
+	output_copy_text(w, certificate, "serial", "Serial");
+	write_date(w, certificate, "not_after", "Valid until");
+	write_date(w, certificate, "renew_at", "Renewed from");
+	output_end(w);
+}
+
+/* Facts without a label are only in the JSON output. */
+static void write_database(struct output *w, const json *database)
+{
+	output_object(w, "database", "Database");
+	output_copy_text(w, database, "revision", "Revision");
+	write_age(w, database, "age", "Age");
+	output_copy_number(w, database, "keys", "Keys of nodes and groups");
+	output_copy_number(w, database, "other_keys", "Other keys");
+	output_copy_number(w, database, "odd_keys", "Keys that can't be used");
+	output_copy_number(w, database, "listed", NULL);
+	output_copy_number(w, database, "changes", NULL);
+	output_copy_number(w, database, "loaded", NULL);
+	output_copy_number(w, database, "load_time", NULL);
+	output_copy_number(w, database, "commits", NULL);
+	output_copy_number(w, database, "waiting", NULL);
+	output_copy_text(w, database, "copy", "Copy on disk");
+	output_copy_text(w, database, "copy_revision", "Its revision");
+	output_copy_text(w, database, "copy_error",
+		*answer_text(database, "copy_error") ? "Its last error" : NULL);
+	output_end(w);
+}
+
+static void write_channel(struct output *w, const json *channel)
+{
+	output_object(w, "channel", "Connections between members");
+	output_copy_number(w, channel, "made", "Made here");
+	output_copy_number(w, channel, "accepted", "Made by others");
+	output_copy_number(w, channel, "streams", "Requests on them");
+	output_copy_text(w, channel, "error", *answer_text(channel, "error") ? "Last error" : NULL);
+	write_age(w, channel, "age", "Its age");
+	output_end(w);
+}
+
+static void write_counters(struct output *w, const json *counters)
+{
+	const json *it;
+
+	output_object(w, "counters", "Counters");
+	json_foreach(it, counters) output_copy_number(w, counters, json_name(it), json_name(it));
+	output_end(w);
+}
+
+static void write_loop(struct output *w, const json *loop)
+{
+	static const char *const rows[][2] = {
+		{"longest_stall_ms", "Longest stall"}, {"working_ms", "Of that working"}};
+
+	output_object(w, "loop", "Event loop");
+	for (size_t i = 0; i < ARRAY_SIZE(rows); i++) {
+		char *shown;
+		double ms;
+
+		if (json_number(loop, rows[i][0], &ms, NULL) < 0)
+			continue;
+		shown = xasprintf("%.1f ms", ms);
+		output_number(w, rows[i][0], ms, rows[i][1], shown);
+		free(shown);
+	}
+	output_copy_text(w, loop, "what", "Caused by");
+	output_end(w);
+}
+
+void show_write(struct output *w, const json *answer, double now)
+{
+	bool verbose = json_at(answer, "machines");
+	output_copy_flag(w, answer, "quorum", "Quorum");
+	write_leader(w, answer);
+	write_members(w, answer, "active", "Active collective members");
+	write_members(w, answer, "offline", "Offline collective members");
+	write_members(w, answer, "nonvoting", NULL);
+	output_copy_text(w, answer, "name", verbose ? "Member" : NULL);
+	output_copy_text(w, answer, "state", verbose ? "State" : NULL);
+	if (json_is_object(json_at(answer, "stale"))) {
+		output_object(w, "stale", NULL);
+		write_age(w, json_at(answer, "stale"), "age", NULL);
+		output_copy_text(w, json_at(answer, "stale"), "revision", NULL);
+		output_end(w);
+	}
+	output_copy_text(w, answer, "note", NULL);
+	output_copy_text(w, answer, "error", NULL);
+	output_copy_text(w, answer, "cluster", NULL);
+	show_managers_write(w, answer);
+	show_attention_write(w, answer);
+	if (verbose)
+		write_machines(w, answer, now);
+	if (json_at(answer, "etcd"))
+		write_etcd(w, answer);
+	if (json_at(answer, "etcd_members"))
+		write_etcd_members(w, answer);
+	if (json_is_object(json_at(answer, "etcd_snapshot")))
+		write_etcd_snapshot(w, json_at(answer, "etcd_snapshot"));
+	if (json_is_object(json_at(answer, "certificate")))
+		write_certificate(w, json_at(answer, "certificate"));
+	if (json_is_object(json_at(answer, "database")))
+		write_database(w, json_at(answer, "database"));
+	if (json_is_object(json_at(answer, "channel")))
+		write_channel(w, json_at(answer, "channel"));
+	show_hooks(w, json_at(answer, "hooks"));
+	if (json_is_object(json_at(answer, "counters")))
+		write_counters(w, json_at(answer, "counters"));
+	if (json_is_object(json_at(answer, "loop")))
+		write_loop(w, json_at(answer, "loop"));
+}
+
+void show_notes(FILE *err, const json *answer)
+{
+	const char *note = show_text_at(answer, "note");
+
+	answer_print_age(err, json_at(answer, "stale"), note ? ": " : "\n");
+	if (note)
+		output_line(err, "%s", note);
+	show_managers_notes(err, answer);
+	show_attention_notes(err, answer);
+}
+
+static json *show_request(const struct call *call)
+{
+	json *request = command_request("show");
+
+	json_set_bool(request, "verbose", call_option(call, "v") != NULL);
+	return request;
+}
+
+/* Asks the agent once and prints the answer. CLI_OK also if this server is no member. */
+static int show_once(struct call *call, FILE *out, FILE *err)
+{
+	CLEANUP(json_freep) json *answer = NULL;
+	bool as_json = call_option(call, "json");
+	struct err text = {""};
+	const char *error = NULL;
+	bool known;
+	struct output *w;
+
+	if (client_ask(call->socket, show_request(call), CLIENT_ANSWER_TIMEOUT, &answer, &text) < 0)
+		error = text.text;
+	else
+		error = show_text_at(answer, "error");
+	/* printed every time, because show_watch() compares the notes with the last ones */
+	call->paused_printed = false;
+	command_check_paused(call, err, answer);
+	known = answer && json_at(answer, "active");
+	if (error && !known && strcmp(error, NOT_ENABLED) != 0) {
+		output_line(err, "%s", error);
+		return CLI_FAILED;
+	}
+	if (error && !known && !as_json) {
+		fprintf(out, NOT_ENABLED "\n");
+		return CLI_OK;
+	}
+	w = command_output(call, out);
+	if (error && !known)
+		output_text(w, "error", NULL, error);
+	else
+		show_write(w, answer, (double)time(NULL));
+	output_free(w);
+	if (error && known) {
+		/* this server was deleted from the collective: shows what it knew, but fails */
+		output_line(err, "%s", error);
+		return CLI_FAILED;
+	}
+	if (!error)
+		show_notes(err, answer);
+	return CLI_OK;
+}
+
+/* --check: prints one line for monitoring. */
+static int show_check(struct call *call)
+{
+	CLEANUP(json_freep) json *answer = NULL;
+	struct err err = {""};
+	const char *error;
+	int rc = client_ask(call->socket, command_request("status"), CHECK_TIMEOUT, &answer, &err);
+
+	/* the package may have been upgraded under an agent of release 0.2.0 */
+	if (rc >= 0 && !show_text_at(answer, "health")) {
+		json_free(TAKE(answer));
+		rc = client_ask(call->socket, show_request(call), CHECK_TIMEOUT, &answer, &err);
+	}
+	error = rc < 0 ? err.text : show_text_at(answer, "error");
+	if (!error && !show_text_at(answer, "health"))
+		error = "the running collectived is older than this command: restart collectived";
+	return show_attention_check(call->out, answer, error);
+}
+
+/* show_once() into two new texts, so that only changes are printed. */
+static char *show_to_text(struct call *call, char **ret_notes)
+{
+	char *shown = NULL;
+	size_t shown_len, notes_len;
+	FILE *out = open_memstream(&shown, &shown_len);
+	FILE *err = open_memstream(ret_notes, &notes_len);
+
+	if (!out || !err)
+		abort();
+	show_once(call, out, err);
+	fclose(out);
+	fclose(err);
+	return shown;
+}
+
+static int show_watch(struct call *call, usec_t every)
+{
+	struct timespec pause = {every / USEC_PER_SEC, every % USEC_PER_SEC * 1000};
+	bool terminal = !call_option(call, "json") && isatty(fileno(call->out));
+	char *last = xstrdup("");
+	char *last_notes = xstrdup("");
+	bool first = true;
+
+	while (!ferror(call->out)) {
+		char *notes = NULL;
+		char *shown = show_to_text(call, &notes);
+
+		if (strcmp(shown, last) != 0 || strcmp(notes, last_notes) != 0) {
+			if (terminal)
+				fputs("\033[H\033[J", call->out);
+			else if (!first && !call_option(call, "json"))
+				fputc('\n', call->out);
+			fputs(shown, call->out);
+			fflush(call->out);
+			fputs(notes, call->err);
+			first = false;
+		}
+		free(last);
+		free(last_notes);
+		last = shown;
+		last_notes = notes;
+		nanosleep(&pause, NULL);
+	}
+	free(last);
+	free(last_notes);
+	return CLI_FAILED;
+}
+
+int run_show(struct call *call)
+{
+	const char *watch = call_option(call, "watch");
+	char shown[TEXT_PRINTABLE_MAX];
+	usec_t every;
+
+	if (call_option(call, "check") &&
+		(watch || call_option(call, "json") || call_option(call, "v"))) {
+		fputs("collective: show: --check can't be combined with other options\n",
+			call->err);
+		return CLI_USAGE;
+	}
+	if (call_option(call, "check"))
+		return show_check(call);
+	if (!watch)
+		return show_once(call, call->out, call->err);
+	if (num_duration(*watch ? watch : WATCH_DEFAULT, &every) < 0 || every < WATCH_MIN ||
+		every > WATCH_MAX) {
+		fprintf(call->err,
+			"collective: --watch: '%s' is not a duration between 100ms and 1d (such as "
+			"2s)\n",
+			text_printable(watch, strlen(watch), shown));
+		return CLI_USAGE;
+	}
+	return show_watch(call, every);
+}

@@ -1,0 +1,202 @@
+/*
+ * collective status: the screen (cli/status/status_screen.h), with --wait once all is well; or with --can-stop whether members may
+ * be stopped.
+ */
+#include "config.h"
+#include "cli/frame/commands.h"
+
+#include <errno.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/ioctl.h>
+#include <time.h>
+#include <unistd.h>
+
+#include "base/text.h"
+#include "cli/status/status_screen.h"
+#include "findings/findings.h"
+
+/* The agent answers from memory. */
+#define STATUS_TIMEOUT (5 * USEC_PER_SEC)
+#define WAIT_TIMEOUT   (300 * USEC_PER_SEC)
+/* How older agents refuse an operation that they lack. */
+#define NO_OPERATION "is not an operation of the collective"
+
+/* As command_answer(), but an error in the answer is -EREMOTEIO. instead: a command that older agents have. */
+static int status_ask(struct call *call, json *request, usec_t timeout, const char *instead,
+	json **ret, struct err *err)
+{
+	const char *error;
+	int rc;
+
+	/* the answer names a pause itself, if it matters */
+	call->paused_printed = true;
+	rc = command_answer(call, request, timeout, ret, err);
+	if (rc < 0)
+		return rc;
+	error = json_text(json_at(*ret, "error"));
+	if (error && strstr(error, NO_OPERATION))
+		return err_set(err, -EREMOTEIO,
+			"the running collectived is older than this command: run systemctl restart "
+			"collectived, or use %s",
+			instead);
+	return error ? err_set(err, -EREMOTEIO, "%s", error) : 0;
+}
+
+static void status_print_json(FILE *out, const json *answer)
+{
+	if (output_print_json(out, answer))
+		fputc('\n', out);
+}
+
+void can_stop_print(FILE *out, const json *answer, const char *verb)
+{
+	const char *separator = "";
+	const json *it;
+
+	json_foreach(it, json_at(answer, "members"))
+	{
+		output_printf(out, "%s%s", separator, json_text(it) ? json_text(it) : "?");
+		separator = ", ";
+	}
+	fprintf(out, " %s be stopped%s:\n", verb,
+		json_count(json_at(answer, "members")) > 1 ? " together" : "");
+	json_foreach(it, json_at(answer, "reasons"))
+		output_line(out, "    %s", answer_shown(it, "text"));
+	json_foreach(it, json_at(answer, "notes"))
+		output_line(out, "    %s", json_text(it) ? json_text(it) : "?");
+}
+
+static int status_can_stop(struct call *call)
+{
+	CLEANUP(json_freep) json *members = command_member_list(call);
+	CLEANUP(json_freep) json *answer = NULL;
+	struct err err = {""};
+	json *request;
+	bool yes;
+
+	if (json_count(members) == 0) {
+		fputs("collective: status: --can-stop needs the name of a member\n", call->err);
+		return CLI_USAGE;
+	}
+	request = command_request("can_stop");
+	json_set(request, "members", TAKE(members));
+	if (status_ask(call, request, CLIENT_ANSWER_TIMEOUT, "collective plan --without MEMBER",
+		    &answer, &err) < 0)
+		return command_failed(call, err.text);
+	if (json_bool(answer, "can_stop", &yes, &err) < 0) {
+		err_wrap(&err, 0, "unexpected answer from collectived");
+		return command_failed(call, err.text);
+	}
+	if (call_option(call, "json"))
+		status_print_json(call->out, answer);
+	else
+		can_stop_print(call->out, answer, yes ? "can" : "cannot");
+	return yes ? CLI_OK : CLI_FAILED;
+}
+
+static struct status_screen status_screen_of(const struct call *call)
+{
+	struct status_screen screen = {.rows = 24,
+		.columns = 80,
+		.all = call_option(call, "all"),
+		.now = (double)time(NULL)};
+	const char *no_color = getenv("NO_COLOR");
+	struct winsize size;
+
+	if (!isatty(fileno(call->out)))
+		return screen;
+	screen.colour = !(no_color && *no_color) && !text_eq(getenv("TERM"), "dumb");
+	if (ioctl(fileno(call->out), TIOCGWINSZ, &size) == 0 && size.ws_row && size.ws_col) {
+		screen.rows = MAX(screen.rows, size.ws_row);
+		screen.columns = size.ws_col;
+	}
+	return screen;
+}
+
+/* Counts what --wait still waits for, and prints it unless out is NULL. ignored: the ids of findings. */
+static size_t status_missing(FILE *out, const json *answer, const char *ignored)
+{
+	const json *it;
+	size_t n = 0;
+
+	json_foreach(it, json_at(answer, "findings"))
+	{
+		if (answer_is_set(it, "silenced") || text_eq(answer_text(it, "level"), "notice") ||
+			findings_is_silenced(ignored, answer_text(it, "id")))
+			continue;
+		n++;
+		if (out)
+			output_line(out, "    %s", answer_shown(it, "text"));
+	}
+	json_foreach(it, json_at(answer, "members"))
+	{
+		if (!text_eq(answer_text(it, "etcd_role"), "voter") ||
+			text_eq(answer_text(it, "etcd_state"), "in sync"))
+			continue;
+		n++;
+		if (out)
+			output_line(out, "    the voter on %s is not in sync (%s)",
+				answer_shown(it, "name"), answer_shown(it, "etcd_state"));
+	}
+	return n;
+}
+
+/* Asks until nothing is missing or the deadline has passed. *ret: the last answer. */
+static int status_poll(struct call *call, usec_t deadline, json **ret, struct err *err)
+{
+	const char *ignored = call_option(call, "ignore");
+	int rc;
+
+	do {
+		json_free(TAKE(*ret));
+		rc = status_ask(call, command_request("status"), STATUS_TIMEOUT, "collective show",
+			ret, err);
+	} while ((rc < 0 || status_missing(NULL, *ret, ignored)) &&
+		 command_asks_again(rc, deadline));
+	return rc;
+}
+
+int run_status(struct call *call)
+{
+	CLEANUP(json_freep) json *answer = NULL;
+	struct status_screen screen;
+	const char *verdict, *ignored = call_option(call, "ignore");
+	const bool waits = call_option(call, "wait");
+	struct err err = {""};
+	usec_t deadline;
+
+	if (command_deadline(call, "wait", waits ? WAIT_TIMEOUT : 0, &deadline) != CLI_OK)
+		return CLI_USAGE;
+	if (waits && call_option(call, "can-stop"))
+		err_set(&err, 0,
+			"to wait until a member can be stopped, use collective drain MEMBER --stop "
+			"--timeout TIME");
+	else if (ignored && !waits)
+		err_set(&err, 0, "--ignore needs --wait");
+	else if (ignored && findings_check_silence(ignored, &err) < 0)
+		err_wrap(&err, 0, "--ignore");
+	else if (call->count && !call_option(call, "can-stop"))
+		err_set(&err, 0, "names of members need --can-stop");
+	if (*err.text) {
+		output_line(call->err, "collective: status: %s", err.text);
+		return CLI_USAGE;
+	}
+	if (call_option(call, "can-stop"))
+		return status_can_stop(call);
+	if (status_poll(call, deadline, &answer, &err) < 0)
+		return command_failed(call, err.text);
+	if (answer_needs(call, answer, "verdict", &verdict) != CLI_OK)
+		return CLI_FAILED;
+	screen = status_screen_of(call);
+	if (call_option(call, "json"))
+		status_print_json(call->out, answer);
+	else
+		status_screen_print(call->out, answer, &screen);
+	if (!waits || !status_missing(NULL, answer, ignored))
+		return CLI_OK;
+	fflush(call->out);
+	fputs("Timed out while waiting for the collective:\n", call->err);
+	status_missing(call->err, answer, ignored);
+	return CLI_FAILED;
+}
