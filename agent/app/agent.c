@@ -10,7 +10,6 @@
 
 #include <errno.h>
 #include <stdio.h>
-#include <string.h>
 #include <sys/prctl.h>
 #include <sys/resource.h>
 #include <sys/stat.h>
@@ -37,7 +36,6 @@
 #include "base/log.h"
 #include "status/status.h"
 #include "base/mem.h"
-#include "base/text.h"
 #include "check/check.h"
 #include "cluster/cluster.h"
 #include "conf/conf.h"

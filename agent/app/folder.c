@@ -6,7 +6,6 @@
 
 #include "base/file.h"
 #include "base/log.h"
-#include "base/mem.h"
 #include "base/num.h"
 #include "base/text.h"
 #include "conf/conf.h"

@@ -16,7 +16,6 @@
 #include "cli/backup/dump_export.h"
 #include "cli/backup/dump_files.h"
 #include "cli/frame/ask.h"
-#include "cli/frame/client.h"
 #include "cli/frame/progress.h"
 #include "cli/frame/rows.h"
 #include "expression/attribute.h"

@@ -7,7 +7,6 @@
 
 #include <yaml.h>
 
-#include "base/mem.h"
 #include "base/text.h"
 
 #define ESCAPE_LEN 6 /* \uXXXX */

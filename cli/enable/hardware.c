@@ -6,7 +6,6 @@
 #include "cli/frame/commands.h"
 
 #include <errno.h>
-#include <string.h>
 #include <unistd.h>
 
 #include "base/file.h"

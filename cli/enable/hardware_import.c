@@ -5,7 +5,6 @@
 
 #include "base/mem.h"
 #include "base/text.h"
-#include "base/usec.h"
 #include "cli/backup/dump_files.h"
 #include "cli/backup/restore_files.h"
 #include "cli/backup/restore_upload.h"

@@ -8,7 +8,6 @@
 #include "base/b64.h"
 #include "base/file.h"
 #include "base/mem.h"
-#include "base/text.h"
 #include "cli/backup/restore_files.h"
 #include "cli/backup/restore_upload.h"
 #include "cli/enable/hardware_read.h"

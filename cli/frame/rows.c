@@ -1,10 +1,6 @@
 #include "config.h"
 #include "cli/frame/rows.h"
 
-#include "base/buf.h"
-#include "base/mem.h"
-#include "base/num.h"
-#include "base/text.h"
 #include "cli/frame/commands.h"
 #include "wire/frame.h"
 

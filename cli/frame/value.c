@@ -1,7 +1,6 @@
 #include "config.h"
 #include "cli/frame/value.h"
 
-#include <errno.h>
 #include <string.h>
 
 #include <cjson/cJSON.h>

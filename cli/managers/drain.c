@@ -4,7 +4,6 @@
 #include "config.h"
 #include "cli/frame/commands.h"
 
-#include "base/mem.h"
 #include "cli/frame/client.h"
 #include "cli/frame/progress.h"
 #include "cli/frame/rows.h"

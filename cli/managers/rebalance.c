@@ -7,7 +7,6 @@
 
 #include <string.h>
 
-#include "base/mem.h"
 #include "base/num.h"
 #include "base/text.h"
 #include "cli/frame/client.h"

@@ -11,7 +11,6 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "base/textfile.h"
-#include "cli/frame/client.h"
 
 #define JOIN_TIMEOUT (120 * USEC_PER_SEC)
 /* Much longer than any token. */

@@ -4,9 +4,6 @@
 #include "config.h"
 #include "cli/frame/commands.h"
 
-#include <errno.h>
-
-#include "base/mem.h"
 #include "base/text.h"
 #include "cli/frame/client.h"
 

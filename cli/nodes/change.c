@@ -7,9 +7,6 @@
 #include "config.h"
 #include "cli/nodes/programs.h"
 
-#include <errno.h>
-#include <string.h>
-
 #include "base/buf.h"
 #include "base/mem.h"
 #include "base/text.h"

@@ -7,12 +7,10 @@
 #include <errno.h>
 #include <string.h>
 
-#include "base/buf.h"
 #include "base/mem.h"
 #include "base/text.h"
 #include "cli/frame/output.h"
 #include "cli/frame/session.h"
-#include "cli/frame/value.h"
 #include "cli/nodes/assign.h"
 #include "cli/nodes/target.h"
 

@@ -5,14 +5,12 @@
 #include "config.h"
 #include "cli/frame/commands.h"
 
-#include <string.h>
 #include <time.h>
 
 #include "base/mem.h"
 #include "base/num.h"
 #include "base/text.h"
 #include "cli/frame/client.h"
-#include "cli/frame/rows.h"
 
 /* Sealing takes two round trips for every few values, so tens of thousands of secrets take minutes. */
 

@@ -4,7 +4,6 @@
 #include <stdbool.h>
 
 #include "base/mem.h"
-#include "base/text.h"
 #include "cli/frame/commands.h"
 
 static double number_at(const json *object, const char *path)

@@ -11,11 +11,9 @@
 #include <string.h>
 #include <time.h>
 
-#include "base/buf.h"
 #include "base/mem.h"
 #include "base/num.h"
 #include "base/text.h"
-#include "cli/frame/client.h"
 
 #define RETRY_LIMIT  (60 * USEC_PER_SEC)
 #define RETRY_PERIOD (250 * USEC_PER_MSEC)

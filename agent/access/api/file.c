@@ -1,7 +1,6 @@
 #include "config.h"
 #include "api/file.h"
 
-#include <errno.h>
 #include <string.h>
 
 #include "api/conn.h"

@@ -20,7 +20,6 @@
 #include "model/db.h"
 #include "noderange/noderange.h"
 #include "noderange/noderange_progress.h"
-#include "wire/envelope.h"
 
 struct api_resources {
 	struct loop *loop;

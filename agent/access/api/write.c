@@ -9,7 +9,6 @@
 #include "api/resource_request.h"
 
 #include <errno.h>
-#include <string.h>
 
 #include "api/audit.h"
 #include "base/mem.h"

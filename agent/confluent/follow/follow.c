@@ -14,7 +14,6 @@
 #include "bridge/message.h"
 #include "conf/conf.h"
 #include "core/roster.h"
-#include "core/sm.h"
 #include "database/database.h"
 #include "follow/follow_private.h"
 #include "follow/hello.h"

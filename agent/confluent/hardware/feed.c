@@ -8,7 +8,6 @@
 #include "api/database.h"
 #include "base/buf.h"
 #include "base/mem.h"
-#include "base/name.h"
 #include "base/text.h"
 #include "core/sm.h"
 #include "hardware/feed_exchange.h"

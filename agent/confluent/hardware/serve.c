@@ -7,7 +7,6 @@
 
 #include "api/audit.h"
 #include "base/mem.h"
-#include "channel/link.h"
 #include "channel/subject.h"
 #include "hardware/files.h"
 #include "hardware/tunnel.h"

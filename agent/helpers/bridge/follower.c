@@ -8,8 +8,6 @@
 #include "config.h"
 #include "bridge/bridge_private.h"
 
-#include <errno.h>
-
 #include "base/mem.h"
 #include "base/text.h"
 #include "bridge/dialog.h"

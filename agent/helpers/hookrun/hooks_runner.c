@@ -20,7 +20,6 @@
 
 #include "base/err.h"
 #include "base/mem.h"
-#include "base/text.h"
 #include "io/clock.h"
 #include "io/net.h"
 #include "io/spawn.h"

@@ -16,7 +16,6 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "io/child.h"
-#include "io/loop.h"
 #include "io/worker.h"
 #include "supervisor/installed.h"
 #include "wire/json.h"

@@ -1,7 +1,6 @@
 #include "config.h"
 #include "supervisor/server.h"
 
-#include <errno.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>

@@ -22,7 +22,6 @@
 #include "base/file.h"
 #include "base/log.h"
 #include "base/mem.h"
-#include "base/num.h"
 #include "base/text.h"
 #include "base/writes.h"
 #include "conf/conf.h"

@@ -1,12 +1,9 @@
 #include "config.h"
 #include "cluster/endpoints.h"
 
-#include <string.h>
-
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/text.h"
-#include "base/writes.h"
 #include "cluster/files.h"
 #include "cluster/host_address.h"
 #include "cluster/local.h"
@@ -15,7 +12,6 @@
 #include "copy/replica.h"
 #include "identity/identity.h"
 #include "io/clock.h"
-#include "io/loop.h"
 #include "io/worker.h"
 #include "log/report.h"
 #include "member/member.h"

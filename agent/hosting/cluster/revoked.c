@@ -9,7 +9,6 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "copy/replica.h"
-#include "core/coord.h"
 #include "etcd/txn.h"
 #include "identity/identity.h"
 #include "io/loop.h"

@@ -24,7 +24,6 @@
 #include "io/loop.h"
 #include "io/worker.h"
 #include "member/member.h"
-#include "record/rekey_records.h"
 
 #define START_DELAY (10 * USEC_PER_SEC)
 #define SETTLED	    (3 * USEC_PER_SEC)

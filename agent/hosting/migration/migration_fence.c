@@ -7,7 +7,6 @@
 
 #include "base/mem.h"
 #include "base/text.h"
-#include "core/coord.h"
 #include "core/roster.h"
 #include "etcd/client.h"
 #include "member/member.h"

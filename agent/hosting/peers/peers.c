@@ -8,7 +8,6 @@
 #include "peers/peers.h"
 
 #include <errno.h>
-#include <stdio.h>
 #include <string.h>
 
 #include "base/log.h"

@@ -2,7 +2,6 @@
 #include "peers/peers_private.h"
 
 #include <errno.h>
-#include <stdio.h>
 #include <string.h>
 #include <unistd.h>
 

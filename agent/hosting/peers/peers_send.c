@@ -9,7 +9,6 @@
 #include <string.h>
 #include <sys/stat.h>
 
-#include "base/mem.h"
 #include "peers/snapshot_file.h"
 #include "io/descriptors.h"
 

@@ -11,7 +11,6 @@
 #include "member/member.h"
 #include "model/keys.h"
 #include "record/etcd_records.h"
-#include "record/records.h"
 #include "trust/bundle.h"
 
 /* ---- the list in the bundle ---- */

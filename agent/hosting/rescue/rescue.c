@@ -23,7 +23,6 @@
 #include "rescue/source_check.h"
 #include "cluster/revoked.h"
 #include "conf/conf.h"
-#include "copy/replica.h"
 #include "identity/address.h"
 #include "identity/identity.h"
 #include "io/loop.h"

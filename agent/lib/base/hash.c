@@ -1,8 +1,6 @@
 #include "config.h"
 #include "base/hash.h"
 
-#include <string.h>
-
 static uint64_t rotate_left(uint64_t x, unsigned by)
 {
 	return x << by | x >> (64 - by);

@@ -19,7 +19,6 @@
 #include <string.h>
 
 #include "base/buf.h"
-#include "base/mem.h"
 #include "base/num.h"
 #include "base/text.h"
 #include "conf/problem.h"

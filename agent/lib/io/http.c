@@ -26,7 +26,6 @@
 #include "base/buf.h"
 #include "base/list.h"
 #include "base/mem.h"
-#include "base/text.h"
 #include "io/http_error.h"
 #include "io/http_hosts.h"
 #include "io/http_pool.h"

@@ -6,7 +6,6 @@
 #include "config.h"
 #include "io/http_hosts.h"
 
-#include <errno.h>
 #include <netdb.h>
 #include <stdlib.h>
 #include <string.h>

@@ -16,7 +16,6 @@
 
 #include "base/b64.h"
 #include "base/mem.h"
-#include "base/text.h"
 #include "trust/issue.h"
 #include "trust/ossl.h"
 #include "trust/seal.h"

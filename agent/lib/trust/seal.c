@@ -15,7 +15,6 @@
 #include "base/b64.h"
 #include "base/buf.h"
 #include "base/mem.h"
-#include "base/text.h"
 #include "trust/bundle.h"
 #include "trust/ossl.h"
 

@@ -18,7 +18,6 @@
 #include <assert.h>
 #include <stdio.h>
 
-#include "base/macros.h"
 #include "base/mem.h"
 #include "base/num.h"
 #include "core/leader.h"

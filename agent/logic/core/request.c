@@ -5,8 +5,6 @@
 
 #include "core/request.h"
 
-#include "base/macros.h"
-
 static const char *const names[ACTION_COUNT] = {
 	[ACTION_GRANT] = "grant",
 	[ACTION_KEEPALIVE] = "keepalive",

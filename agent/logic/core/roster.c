@@ -10,7 +10,6 @@
 
 #include "core/roster.h"
 
-#include <assert.h>
 #include <stdlib.h>
 #include <string.h>
 

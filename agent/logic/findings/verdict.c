@@ -4,7 +4,6 @@
 #include <stdio.h>
 
 #include "base/macros.h"
-#include "base/mem.h"
 #include "findings/merge.h"
 
 static int verdict_eligible(const struct facts *f)

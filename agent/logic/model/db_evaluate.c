@@ -11,7 +11,6 @@
 #include <errno.h>
 #include <string.h>
 
-#include "base/mem.h"
 #include "base/text.h"
 #include "expression/expression.h"
 

@@ -9,7 +9,6 @@
 #include "plan/backup.h"
 
 #include <errno.h>
-#include <string.h>
 
 #include "base/mem.h"
 #include "base/num.h"

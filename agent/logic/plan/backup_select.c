@@ -3,7 +3,6 @@
  * of the noderange need a database, so the backup is loaded into one, some hundred objects per call.
  */
 #include "config.h"
-#include "plan/backup.h"
 
 #include <errno.h>
 #include <inttypes.h>

@@ -10,7 +10,6 @@
 #include <errno.h>
 #include <string.h>
 
-#include "base/mem.h"
 #include "base/text.h"
 #include "expression/expression.h"
 #include "model/keys.h"

@@ -6,11 +6,9 @@
 #include "config.h"
 
 #include <errno.h>
-#include <string.h>
 
 #include "base/mem.h"
 #include "base/name.h"
-#include "base/text.h"
 #include "model/keys.h"
 #include "plan/plan_private.h"
 

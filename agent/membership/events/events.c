@@ -16,7 +16,6 @@
 #include <string.h>
 
 #include "base/mem.h"
-#include "base/text.h"
 #include "core/roster.h"
 #include "events/events_private.h"
 #include "io/clock.h"

@@ -4,8 +4,6 @@
 #include "config.h"
 #include "events/events_private.h"
 
-#include <string.h>
-
 #include "base/mem.h"
 #include "base/text.h"
 #include "io/clock.h"

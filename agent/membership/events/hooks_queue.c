@@ -6,7 +6,6 @@
 #include "events/hooks_queue.h"
 
 #include <inttypes.h>
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -16,7 +15,6 @@
 #include "conf/conf.h"
 #include "events/event.h"
 #include "events/events.h"
-#include "events/hooks.h"
 #include "events/hooks_find.h"
 #include "events/hooks_job.h"
 #include "hookrun/hooks_runner.h"

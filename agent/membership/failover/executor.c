@@ -21,7 +21,6 @@
 #include "base/hash.h"
 #include "base/log.h"
 #include "base/mem.h"
-#include "base/text.h"
 #include "conf/conf.h"
 #include "copy/replica.h"
 #include "core/roster.h"

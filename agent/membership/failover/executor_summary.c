@@ -9,7 +9,6 @@
 #include "base/buf.h"
 #include "base/mem.h"
 #include "base/name.h"
-#include "base/text.h"
 #include "copy/replica.h"
 #include "core/roster.h"
 #include "failover/node_scan.h"

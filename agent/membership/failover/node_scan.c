@@ -9,8 +9,6 @@
 
 #include <errno.h>
 #include <limits.h>
-#include <stdio.h>
-#include <string.h>
 
 #include "failover/env.h"
 #include "base/bitset.h"

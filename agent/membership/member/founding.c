@@ -29,7 +29,6 @@
 #include "identity/certmaker.h"
 #include "identity/identity.h"
 #include "io/clock.h"
-#include "io/loop.h"
 #include "io/net.h"
 #include "io/worker.h"
 #include "member/etcdconf.h"

@@ -14,7 +14,6 @@
 #include "conf/conf.h"
 #include "enroll/client.h"
 #include "enroll/message.h"
-#include "enroll/server.h"
 #include "etcd/client.h"
 #include "identity/address.h"
 #include "identity/certmaker.h"

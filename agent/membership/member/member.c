@@ -13,11 +13,9 @@
 #include <errno.h>
 #include <inttypes.h>
 #include <stdio.h>
-#include <string.h>
 
 #include "base/log.h"
 #include "base/mem.h"
-#include "base/text.h"
 #include "conf/conf.h"
 #include "copy/replica.h"
 #include "identity/identity.h"

@@ -9,7 +9,6 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "core/roster.h"
-#include "io/loop.h"
 #include "log/report.h"
 
 struct known {

@@ -4,8 +4,6 @@
 #include "config.h"
 #include "check/survey_private.h"
 
-#include <string.h>
-
 #include "base/mem.h"
 #include "base/text.h"
 #include "check/differences.h"

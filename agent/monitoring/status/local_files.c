@@ -1,7 +1,6 @@
 #include "config.h"
 #include "status/local_files.h"
 
-#include <errno.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <sys/statvfs.h>

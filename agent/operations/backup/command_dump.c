@@ -41,13 +41,11 @@
 #include "backup/dump_entry.h"
 #include "backup/dump_options.h"
 #include "command/row_stream.h"
-#include "copy/replica.h"
 #include "database/database.h"
 #include "identity/identity.h"
 #include "io/loop.h"
 #include "io/worker.h"
 #include "member/member.h"
-#include "member/registry.h"
 #include "model/db.h"
 #include "trust/keyset.h"
 

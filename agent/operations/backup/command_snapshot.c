@@ -17,13 +17,11 @@
 
 #include <errno.h>
 #include <fcntl.h>
-#include <string.h>
 
 #include "backup/snapshot_survey.h"
 #include "base/file.h"
 #include "base/log.h"
 #include "base/mem.h"
-#include "base/text.h"
 #include "cluster/cluster.h"
 #include "cluster/download.h"
 #include "cluster/snapshots.h"

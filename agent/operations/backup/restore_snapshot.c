@@ -12,7 +12,6 @@
 #include "backup/restore_accounts.h"
 #include "backup/restore_keys.h"
 #include "backup/snapshot_contents.h"
-#include "base/file.h"
 #include "base/mem.h"
 #include "base/text.h"
 #include "cluster/snapshot_keys.h"

@@ -17,7 +17,6 @@
 #include "enroll/invitations.h"
 #include "identity/identity.h"
 #include "io/loop.h"
-#include "member/member.h"
 #include "member/registry.h"
 #include "record/orders.h"
 

@@ -6,7 +6,6 @@
 #include "command/env.h"
 #include "database/database.h"
 #include "base/log.h"
-#include "base/mem.h"
 #include "cluster/cluster.h"
 #include "command/row_stream.h"
 #include "conf/conf.h"

@@ -17,7 +17,6 @@
 
 #include "api/server.h"
 #include "command/env.h"
-#include "base/mem.h"
 #include "base/text.h"
 #include "command/leave_alone.h"
 #include "command/row_stream.h"

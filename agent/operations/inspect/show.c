@@ -5,8 +5,6 @@
  */
 #include "config.h"
 
-#include <stdio.h>
-
 #include "api/server.h"
 #include "channel/channel.h"
 #include "command/command.h"
@@ -15,7 +13,6 @@
 #include "join/join_listener.h"
 #include "base/mem.h"
 #include "base/text.h"
-#include "base/num.h"
 #include "cluster/cluster.h"
 #include "inspect/show_etcd.h"
 #include "inspect/show_managers.h"

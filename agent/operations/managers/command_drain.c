@@ -28,7 +28,6 @@
 #include "command/env.h"
 #include "base/log.h"
 #include "base/mem.h"
-#include "base/text.h"
 #include "command/await.h"
 #include "command/order_change.h"
 #include "command/row_stream.h"

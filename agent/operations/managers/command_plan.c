@@ -13,12 +13,10 @@
 #include "command/command.h"
 
 #include <errno.h>
-#include <string.h>
 
 #include "command/env.h"
 #include "base/mem.h"
 #include "base/name.h"
-#include "base/text.h"
 #include "command/row_stream.h"
 #include "status/stop_voters.h"
 #include "core/planner.h"

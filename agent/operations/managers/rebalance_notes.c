@@ -2,7 +2,6 @@
 #include "managers/rebalance_notes.h"
 
 #include "base/mem.h"
-#include "command/command.h"
 #include "command/row_stream.h"
 #include "core/planner.h"
 #include "failover/node_scan.h"

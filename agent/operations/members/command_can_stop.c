@@ -24,7 +24,6 @@
 #include "failover/executor.h"
 #include "failover/node_scan.h"
 #include "identity/identity.h"
-#include "io/loop.h"
 #include "member/member.h"
 #include "member/moving.h"
 #include "member/registry.h"

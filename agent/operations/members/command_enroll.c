@@ -6,7 +6,6 @@
 #include "command/command.h"
 
 #include <errno.h>
-#include <stdio.h>
 #include <string.h>
 
 #include "command/env.h"
@@ -15,7 +14,6 @@
 #include "base/mem.h"
 #include "base/num.h"
 #include "base/text.h"
-#include "command/commands.h"
 #include "command/leave_alone.h"
 #include "command/order_change.h"
 #include "conf/conf.h"

@@ -6,7 +6,6 @@
 #include "command/command.h"
 
 #include <errno.h>
-#include <stdio.h>
 #include <string.h>
 #include <strings.h>
 #include <unistd.h>
@@ -20,7 +19,6 @@
 #include "cluster/versions.h"
 #include "command/commands.h"
 #include "members/leaving.h"
-#include "command/row_stream.h"
 #include "conf/conf.h"
 #include "core/roster.h"
 #include "etcd/client.h"

@@ -6,7 +6,6 @@
 #include "command/command.h"
 
 #include <errno.h>
-#include <stdio.h>
 
 #include "command/env.h"
 #include "join/join_listener.h"

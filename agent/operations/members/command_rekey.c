@@ -8,7 +8,6 @@
 #include "config.h"
 #include "command/command.h"
 
-#include <errno.h>
 #include <stdio.h>
 
 #include "command/env.h"
@@ -19,7 +18,6 @@
 #include "command/order_change.h"
 #include "conf/conf.h"
 #include "identity/keyring.h"
-#include "member/member.h"
 #include "member/registry.h"
 #include "rekey/rekey_begin.h"
 #include "rekey/rekeyer.h"

@@ -18,7 +18,6 @@
 
 #include "base/log.h"
 #include "base/mem.h"
-#include "base/text.h"
 #include "etcd/client_private.h"
 #include "io/loop.h"
 

@@ -4,7 +4,6 @@
 #include <string.h>
 
 #include "base/log.h"
-#include "base/macros.h"
 #include "base/mem.h"
 #include "base/text.h"
 #include "etcd/client_private.h"

@@ -5,7 +5,6 @@
 #include "config.h"
 #include "etcd/cluster.h"
 
-#include <errno.h>
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>

@@ -10,7 +10,6 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "base/b64.h"
 #include "base/mem.h"
 #include "base/text.h"
 #include "etcd/codec_json.h"

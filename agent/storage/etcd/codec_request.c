@@ -6,7 +6,6 @@
 #include "config.h"
 #include "etcd/codec.h"
 
-#include <errno.h>
 #include <inttypes.h>
 #include <string.h>
 

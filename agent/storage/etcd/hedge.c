@@ -7,7 +7,6 @@
 
 #include <stdlib.h>
 
-#include "base/macros.h"
 #include "base/mem.h"
 #include "etcd/client_private.h"
 #include "io/loop.h"

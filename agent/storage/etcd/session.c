@@ -14,9 +14,7 @@
 #include <string.h>
 
 #include "base/mem.h"
-#include "base/num.h"
 #include "base/text.h"
-#include "io/loop.h"
 
 #define STEP_TIMEOUT USEC_PER_SEC
 #define LOGIN_TIMEOUT                                                                              \

@@ -8,11 +8,9 @@
 #include "config.h"
 #include "etcd/sync.h"
 
-#include <errno.h>
 #include <string.h>
 
 #include "base/mem.h"
-#include "base/text.h"
 #include "etcd/client_private.h"
 #include "etcd/sync_core.h"
 #include "etcd/watch.h"

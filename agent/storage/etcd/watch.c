@@ -15,7 +15,6 @@
 #include <string.h>
 
 #include "base/mem.h"
-#include "base/num.h"
 #include "etcd/batch.h"
 #include "etcd/client_private.h"
 #include "etcd/frames.h"

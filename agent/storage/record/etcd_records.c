@@ -8,9 +8,7 @@
 #include <string.h>
 
 #include "base/buf.h"
-#include "base/mem.h"
 #include "base/num.h"
-#include "base/text.h"
 #include "record/field.h"
 #include "wire/json.h"
 

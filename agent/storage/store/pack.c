@@ -2,7 +2,6 @@
 #include "store/pack.h"
 
 #include <errno.h>
-#include <stdio.h>
 #include <string.h>
 
 #include "base/hash.h"

@@ -9,7 +9,6 @@
 #include "base/mem.h"
 #include "base/num.h"
 #include "base/usec.h"
-#include "etcd/client.h"
 #include "etcd/txn.h"
 #include "model/db.h"
 #include "model/keys.h"

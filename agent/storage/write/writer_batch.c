@@ -14,7 +14,6 @@
 
 #include <string.h>
 
-#include "base/mem.h"
 #include "base/text.h"
 #include "model/keys.h"
 #include "plan/plan.h"

@@ -2,7 +2,6 @@
 #include "write/writer_slot.h"
 
 #include <inttypes.h>
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
