@@ -32,7 +32,7 @@ profile_DATA = etc/profile/zz-collective.sh etc/profile/zz-collective.csh
 
 # With confluent, zz-collective.sh puts this hierarchy first. A link would break where a package compresses the pages.
 firstmandir = $(pkgdatadir)/man/man1
-firstman_DATA = docs/collective.1
+firstman_DATA = docs/man/collective.1
 # firewalld reads /usr/lib and /etc, but not /usr/local.
 firewallddir = $(if $(filter /usr,$(prefix)),/usr/lib,$(sysconfdir))/firewalld/services
 

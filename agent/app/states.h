@@ -1,5 +1,5 @@
 /*
- * Prints the state machines of core/ from the tables that they run by, for docs/states.md and collectived(8).
+ * Prints the state machines of core/ from the tables that they run by, for docs/reference/states.md and collectived(8).
  */
 #ifndef APP_STATES_H
 #define APP_STATES_H

@@ -29,7 +29,7 @@ void selection_expect(struct selection *selection, const char *object);
 bool selection_wanted(struct selection *selection, const char *object, const char *attribute);
 /* Call it after the answer: prints which words matched nothing, as upstream does. True: there were none. */
 bool selection_complete(struct selection *selection, FILE *err);
-/* Parameters that make the agent send fewer attributes: {"attributes":[…]}, see docs/protocol.md. The agent's
+/* Parameters that make the agent send fewer attributes: {"attributes":[…]}, see docs/reference/protocol.md. The agent's
  * matching is slightly different, so the answer must still be filtered with selection_wanted(). id.index is always
  * included: every node has it, so nodes without a selected attribute appear in the answer, too. NULL: the words
  * can't be sent, and the agent sends everything. */

@@ -1,4 +1,4 @@
-"""Runs the benchmarks of docs/figures.md one after the other, and prints their tables below a heading each, row by row.
+"""Runs the benchmarks of figures.md one after the other, and prints their tables below a heading each, row by row.
 A benchmark that fails or exceeds its time gets a line that begins with FAILED; the others still run, and the exit
 status is 1. `make bench` sets COLLECTIVED, COLLECTIVE, ETCD and CONFLUENT in the environment."""
 

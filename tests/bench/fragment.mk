@@ -16,7 +16,7 @@ BENCH_TARGETS = bench-define bench-shutdown bench-failover bench-nodes bench-har
 	bench-installing bench-commands bench-growth bench-own-etcd bench-writes
 .PHONY: bench bench-db bench-noderange $(BENCH_TARGETS)
 
-# All tables of docs/figures.md, written to bench.md. As root, CONFLUENT=/opt/confluent adds those with a real confluent.
+# All tables of docs/reference/figures.md, written to bench.md. As root, CONFLUENT=/opt/confluent adds those with a real confluent.
 bench: collectived collective
 	$(BENCH_RUN) $(srcdir)/tests/bench/figures.py --output bench.md $(BENCH_FLAGS); \
 		status=$$?; cat bench.md; exit $$status

@@ -72,7 +72,7 @@ def test_the_built_in_etcd_from_any_member_and_without_quorum(own_site, etcd_kin
     assert ctl(mgt4, *put) == "OK\n"
     wait_until(lambda: mgt2.run("nodeattrib n1 collective.manager") == "n1: collective.manager: mgt3\n", 10,
                "the change")
-    for get in documented("keyspace.md", "(?:get|lease list)"):
+    for get in documented("reference/keyspace.md", "(?:get|lease list)"):
         assert ctl(mgt2, *get)
     assert ctl(mgt1, "put", "/other", stdin="from stdin") == "OK\n"
     assert ctl(mgt3, "get", "--print-value-only", "--", "/other") == "from stdin\n"
@@ -99,7 +99,7 @@ def test_an_external_etcd_with_certificates_and_a_user(site, etcd_of_kind, ctl, 
     assert denied.rc == 1 and "permission denied" in denied.err, denied
     assert "app" in ctl(mgt2, "--user", "root", "user", "list", ETCDCTL_PASSWORD="rootpw")
     assert "app" in ctl(mgt2, "user", "list", "--user=root:rootpw")
-    for line in documented("etcd.md", "--user root (?:defrag|alarm|member list)"):
+    for line in documented("reference/etcd.md", "--user root (?:defrag|alarm|member list)"):
         ctl(mgt2, *line, ETCDCTL_PASSWORD="rootpw")
 
     words = ["-w", "json", "put", "", "a b", "-s", "--help", "--config", "--", "*"]

@@ -52,7 +52,7 @@ class Times:
 
     def within(self, bar):
         """Whether all was done by then; or soon after the lease's end, where etcd ended it late, or writes slowly on
-        a machine that is busy, which is not the agents' doing. What is usual is measured (docs/figures.md)."""
+        a machine that is busy, which is not the agents' doing. What is usual is measured (figures.md)."""
         return self.done <= max(bar, self.gone + max(2, 2 * self.written))
 
     def __str__(self):

@@ -263,14 +263,14 @@ def test_the_hook_of_the_manual_keeps_a_list_of_the_nodes(world):
 
 
 def test_the_manual_pages_of_the_commands_for_nodes_show_what_they_print(mgt1):
-    assert run_page(mgt1, "docs/nodedefine.8", "EXAMPLES") == 2
-    assert run_page(mgt1, "docs/noderename.8", "EXAMPLES") == 1
+    assert run_page(mgt1, "docs/man/nodedefine.8", "EXAMPLES") == 2
+    assert run_page(mgt1, "docs/man/noderename.8", "EXAMPLES") == 1
     mgt1.run("nodegroupremove rack1")
-    assert run_page(mgt1, "docs/nodegroupdefine.8", "EXAMPLES") == 2
+    assert run_page(mgt1, "docs/man/nodegroupdefine.8", "EXAMPLES") == 2
     mgt1.run("noderemove r1u1,r1u2")
     mgt1.run("nodedefine n1,n3 groups=rack1 collective.manager=mgt1")
     mgt1.run("nodedefine n2 groups=rack1")
-    assert run_page(mgt1, "docs/nodelist.8", "EXAMPLES") == 2
+    assert run_page(mgt1, "docs/man/nodelist.8", "EXAMPLES") == 2
     mgt1.run("nodedefine n9 groups=compute")
     mgt1.run("noderemove n3")
-    assert run_page(mgt1, "docs/nodegroupattrib.8", "EXAMPLES") == 3
+    assert run_page(mgt1, "docs/man/nodegroupattrib.8", "EXAMPLES") == 3

@@ -15,21 +15,21 @@ trap 'rm -rf "$scratch"' EXIT
 
 "$build/collectived" --dump-states=markdown >"$scratch/states" ||
 	found "collectived --dump-states=markdown failed"
-sed -n '/^<!-- BEGIN STATES -->$/,/^<!-- END STATES -->$/{/^<!-- /d;p;}' docs/states.md \
+sed -n '/^<!-- BEGIN STATES -->$/,/^<!-- END STATES -->$/{/^<!-- /d;p;}' docs/reference/states.md \
 	>"$scratch/states.md"
 diff -u "$scratch/states.md" "$scratch/states" >&2 ||
-	found "docs/states.md is not what the agent prints: make regen-docs"
+	found "docs/reference/states.md is not what the agent prints: make regen-docs"
 
 "$build/collectived" --dump-findings >"$scratch/findings" || found "collectived --dump-findings failed"
-sed '1,/^<!-- BEGIN FINDINGS -->$/d' docs/findings.md | diff -u - "$scratch/findings" >&2 ||
-	found "docs/findings.md is not what the agent prints: make regen-docs"
+sed '1,/^<!-- BEGIN FINDINGS -->$/d' docs/reference/findings.md | diff -u - "$scratch/findings" >&2 ||
+	found "docs/reference/findings.md is not what the agent prints: make regen-docs"
 
 "$build/collectived" --help | grep -oE -- '--[a-z-]+' | sort -u >"$scratch/options"
 [ -s "$scratch/options" ] || found "collectived --help names no option"
-sed -n '/^\.Sh OPTIONS$/,/^\.El$/{s/^\.It.*Fl -\([a-z-]*\).*/--\1/p;}' docs/collectived.8 | sort -u \
+sed -n '/^\.Sh OPTIONS$/,/^\.El$/{s/^\.It.*Fl -\([a-z-]*\).*/--\1/p;}' docs/man/collectived.8 | sort -u \
 	>"$scratch/options.8"
 diff -u "$scratch/options.8" "$scratch/options" >&2 ||
-	found "the options in docs/collectived.8 are not those of collectived --help"
+	found "the options in docs/man/collectived.8 are not those of collectived --help"
 
 # The fragments that link to the headings of a page, as GitHub forms them.
 fragments() {
@@ -39,7 +39,7 @@ fragments() {
 # A command is what stands behind "collective " in a code span or behind a prompt.
 "$build/collective" --help | sed -n 's/^  \([a-z][a-z]*\).*/\1/p' | sort -u >"$scratch/verbs"
 [ -s "$scratch/verbs" ] || found "collective --help names no command"
-for text in README.md docs/*.md; do
+for text in README.md docs/*.md docs/*/*.md; do
 	grep -oE '(`|]# )collective [a-z]+' "$text" | sed 's/.* //' | sort -u >"$scratch/used"
 	count_in "$text: no such command" <<END
 $(comm -23 "$scratch/used" "$scratch/verbs")
@@ -97,11 +97,11 @@ done
 				print "$file: collective $verb $_\n" for grep { !$options{$verb}{$_} } @used;
 			}
 		}
-	}' README.md docs/*.md docs/*.[1-8] $(product_files) $(find agent -name '*.def') \
+	}' README.md docs/*.md docs/*/*.md docs/man/*.[1-8] $(product_files) $(find agent -name '*.def') \
 	<"$scratch/words" >"$scratch/unknown" || found "perl failed"
 [ ! -e "$scratch/unknown" ] || count_in "no such command or option" <"$scratch/unknown"
 
-grep -rhoE 'docs/[a-z]+\.md' agent cli etc tests | sort -u |
+grep -rhoE 'docs/[a-z/]+\.md' agent cli etc tests | sort -u |
 	while IFS= read -r page; do
 		[ -e "$page" ] || echo "$page"
 	done >"$scratch/pages"

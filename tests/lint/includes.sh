@@ -1,5 +1,5 @@
 #!/bin/sh
-# The wings are as the table in docs/architecture.md has them (includes.awk); neither the folders of a wing nor the
+# The wings are as the table in architecture.md has them (includes.awk); neither the folders of a wing nor the
 # files of app/ form a cycle; struct agent is private to app/; logic/ names no library and does no I/O.
 set -u
 cd "${top_srcdir:-.}" || exit 99
@@ -10,7 +10,7 @@ trap 'rm -rf "$scratch"' EXIT
 
 : >"$scratch/edges"
 # shellcheck disable=SC2046
-awk -v edges="$scratch/edges" -f tests/lint/includes.awk docs/architecture.md $(product_files) \
+awk -v edges="$scratch/edges" -f tests/lint/includes.awk docs/internals/architecture.md $(product_files) \
 	>"$scratch/findings" || found "includes.awk failed"
 count_in includes <"$scratch/findings"
 tsort "$scratch/edges" >/dev/null || found "these include each other in a cycle"

@@ -6,7 +6,7 @@ cd "${top_srcdir:-.}" || exit 99
 . tests/lint/lib.sh
 command -v mandoc >/dev/null 2>&1 || skip "no mandoc: the manual pages are not checked"
 
-for page in docs/*.[1-8]; do
+for page in docs/man/*.[1-8]; do
 	[ -e "$page" ] || continue
 	count_in "$page" <<END
 $(mandoc -Tlint -Wwarning "$page" 2>&1)

@@ -1,6 +1,6 @@
 /*
  * struct program: the program on this server that drives the hardware of the nodes which this member manages. That is
- * confluent, or another one that speaks the same protocol (docs/protocol.md) at the socket of the option
+ * confluent, or another one that speaks the same protocol (docs/reference/protocol.md) at the socket of the option
  * hardware.socket.
  *
  * struct program_conn is a connection to it. It takes frames at once, and delivers the program's frames as they come.

@@ -83,7 +83,7 @@ void commits_free(struct bridge *b);
 void splice_streams(struct bridge *b, struct stream *one, struct stream *other);
 /* Joins a member's stream with a new connection to confluent's own port, as its leader and without its greeting. */
 void splice_member(struct bridge *b, struct stream *stream);
-/* Takes the connection of a remote command, before its TLS handshake. docs/protocol.md has the limits. */
+/* Takes the connection of a remote command, before its TLS handshake. docs/reference/protocol.md has the limits. */
 void splice_remote(struct bridge *b, int fd);
 void splices_free(struct bridge *b);
 

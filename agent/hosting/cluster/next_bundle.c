@@ -58,7 +58,7 @@ int next_bundle_external(
 	int rc = conf_own_etcd(conf) ? err_set(err, -ENOENT,
 					       "collective.conf on this server names no etcd: add "
 					       "etcd.endpoints, and what else it "
-					       "needs (docs/etcd.md)")
+					       "needs (docs/reference/etcd.md)")
 				     : etcdconf_check_reachable(conf, err);
 
 	if (rc == 0)

@@ -264,7 +264,8 @@ int migrator_begin(struct migrator *m, bool own, const char *actor, const struct
 	if (env->rt->identity->bundle->own_etcd == own)
 		return err_set(err, -EALREADY, "%s",
 			own ? "the collective uses the built-in etcd already"
-			    : "the collective uses an external etcd already: docs/etcd.md "
+			    : "the collective uses an external etcd already: "
+			      "docs/reference/etcd.md "
 			      "describes how to change its addresses");
 	if (migrator_runs(m))
 		return err_set(err, -EBUSY,

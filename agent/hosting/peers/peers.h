@@ -8,7 +8,7 @@
  *
  * Every question names the epoch of the member that asks. Who hears of a higher one asks back. Members with quorum look for
  * those that are registered but not active, so servers that come back after a rescue learn that their etcd was given up,
- * also if it answers them (docs/decisions.md).
+ * also if it answers them (docs/internals/decisions.md).
  *
  * All callbacks come from the loop.
  */

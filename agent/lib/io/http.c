@@ -12,7 +12,7 @@
  *   `draining` postpone the release until the callback has returned.
  * - libcurl sends a request a second time when a connection that it had kept turns out to be dead.
  *   That is harmless, because every write is conditional on the revision that it is based on
- *   (docs/decisions.md, rule R1).
+ *   (docs/internals/decisions.md, rule R1).
  */
 #include "config.h"
 #include "io/http.h"

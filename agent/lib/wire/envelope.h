@@ -1,6 +1,6 @@
 /*
  * The contents of the frames: the greeting, requests and replies, word for word as upstream's tools
- * expect them (docs/protocol.md).
+ * expect them (docs/reference/protocol.md).
  *
  *     S text  Confluent -- v4 --
  *     S json  {"authpassed":1}

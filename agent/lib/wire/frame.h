@@ -5,7 +5,7 @@
  *     bits 30..24  type: 0 text, 1 JSON, 2 file descriptor
  *     bits 23..0   length of the body; 0 ends the session
  *
- * Upstream's own tools use these frames (docs/protocol.md). A request has at most FRAME_REQUEST_MAX
+ * Upstream's own tools use these frames (docs/reference/protocol.md). A request has at most FRAME_REQUEST_MAX
  * bytes, a frame of an answer at most FRAME_BODY_MAX: longer answers take several frames.
  */
 #ifndef WIRE_FRAME_H

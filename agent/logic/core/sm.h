@@ -2,7 +2,7 @@
  * State machines as tables.
  *
  * A machine is a constant table: each state has a name, a sentence of help, and the states that may
- * follow it, each with the reason for that transition. docs/states.md, the manual and the diagrams
+ * follow it, each with the reason for that transition. docs/reference/states.md, the manual and the diagrams
  * are printed from these tables. sm_move() is the only function that changes a state, and aborts on
  * a transition that the table does not have, so documents and code cannot contradict each other.
  *

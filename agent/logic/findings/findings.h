@@ -94,7 +94,7 @@ bool findings_is_silenced(const char *silence, const char *id);
 /* -EINVAL: why continues a sentence that begins with the value. */
 int findings_check_silence(const char *silence, struct err *why);
 
-/* Appends the table for docs/findings.md. */
+/* Appends the table for docs/reference/findings.md. */
 int findings_print_markdown(struct buf *b) MUST_CHECK;
 
 #endif

@@ -1,5 +1,5 @@
 /*
- * The names of the keys in etcd, relative to the prefix; docs/keyspace.md describes their values.
+ * The names of the keys in etcd, relative to the prefix; docs/reference/keyspace.md describes their values.
  * A name that ends with a slash is a folder. A new name may also belong in the lists of
  * migration/migration_fence.c, migration/transfer.c and copy/other_keys.c.
  */

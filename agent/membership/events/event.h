@@ -39,7 +39,7 @@ struct event {
  * event_drop(). */
 struct event *event_copy(const struct event *event);
 void event_drop(struct event *event); /* NULL is fine */
-/* The event as clients get it over the socket (docs/protocol.md); new. */
+/* The event as clients get it over the socket (docs/reference/protocol.md); new. */
 json *event_to_json(const struct event *event);
 
 #endif

@@ -1,6 +1,6 @@
 /*
  * What another program needs to use the etcd of this server's collective: for `collective etcdctl`. The agent answers
- * with it (operation etcd_access in docs/protocol.md), and `collectived --print-etcd-access` prints it while no agent
+ * with it (operation etcd_access in protocol.md), and `collectived --print-etcd-access` prints it while no agent
  * runs. It has secrets. etcd itself is not asked, so it needs no quorum.
  */
 #ifndef MEMBER_ETCD_ACCESS_H

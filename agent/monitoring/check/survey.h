@@ -13,7 +13,7 @@
 struct check;
 struct survey;
 
-/* Takes the answer of the operation `check` (docs/protocol.md), and may free the survey. */
+/* Takes the answer of the operation `check` (docs/reference/protocol.md), and may free the survey. */
 typedef void survey_done_fn(json *answer, void *arg);
 
 /* seconds: how long a member may take for one answer. done is called once, from the loop, after three times that at most. */

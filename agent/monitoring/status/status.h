@@ -37,7 +37,7 @@ void status_report(struct status *status, enum finding_id id, const char *detail
 /* What is compared with the other members, as in struct member_facts. Copies both; NULL: not known. */
 void status_set_installation(struct status *status, const char *pyghmi, const char *site);
 
-/* The answer of the operation `status` (docs/protocol.md); new. */
+/* The answer of the operation `status` (docs/reference/protocol.md); new. */
 json *status_json(struct status *status);
 /* Adds "attention" and "health" to an answer of `show`. */
 void status_add_attention(struct status *status, json *answer);

@@ -239,7 +239,7 @@ static void rescue_add_snapshots(json *answer, const struct inquiry *inquiry)
 	}
 }
 
-/* See docs/protocol.md. */
+/* See docs/reference/protocol.md. */
 static void rescue_add_survey(json *answer, const struct survey *survey)
 {
 	const struct survey_source newest = survey_newest(survey);

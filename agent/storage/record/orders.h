@@ -1,6 +1,6 @@
 /*
  * struct orders: the administrators' orders for automatic moves, as stored in etcd
- * (docs/keyspace.md). An order is in force as long as its key exists:
+ * (docs/reference/keyspace.md). An order is in force as long as its key exists:
  *
  *     pause            no automatic moves                      {"by","actor","at","reason"}
  *     drains/<member>  move its nodes away, and give it none   {"by","actor","at","reason","force",

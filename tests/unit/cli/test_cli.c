@@ -265,9 +265,10 @@ START_TEST(the_manual_lists_the_verbs_of_the_table)
 
 	verb_mdoc(f);
 	fclose(f);
-	ck_assert_msg(file_read(TOP_SRCDIR "/docs/collective.1", &page, &err) == 0, "%s", err.text);
+	ck_assert_msg(
+		file_read(TOP_SRCDIR "/docs/man/collective.1", &page, &err) == 0, "%s", err.text);
 	ck_assert_msg(strstr(buf_cstr(&page), list),
-		"docs/collective.1 lacks the list that collective --mdoc prints:\n%s", list);
+		"docs/man/collective.1 lacks the list that collective --mdoc prints:\n%s", list);
 	buf_done(&page);
 	free(list);
 }
@@ -280,7 +281,7 @@ static const char *const program_pages[] = {"nodeattrib", "nodegroupattrib", "no
 START_TEST(each_program_has_a_page_made_from_its_row)
 {
 	const struct verb *program = program_find(program_pages[_i]);
-	char *path = xasprintf(TOP_SRCDIR "/docs/%s.8", program_pages[_i]);
+	char *path = xasprintf(TOP_SRCDIR "/docs/man/%s.8", program_pages[_i]);
 	struct buf page = BUF_INIT(1 << 20);
 	struct err err = {""};
 	char *text = NULL, *options;

@@ -8,6 +8,6 @@ regen-conf: %D%/conf_print
 	%D%/conf_print sample | $(SED) -e 's,"/etc/,"@'sysconfdir'@/,; s,"/var/,"@'localstatedir'@/,' > $(srcdir)/etc/collective.conf.in
 	%D%/conf_print mdoc > options.mdoc
 	$(SED) -e '/BEGIN OPTIONS/r options.mdoc' -e '/BEGIN OPTIONS/,/END OPTIONS/{/OPTIONS$$/!d;}' \
-		$(srcdir)/docs/collective.conf.5 > collective.conf.5
-	cp collective.conf.5 $(srcdir)/docs/collective.conf.5
+		$(srcdir)/docs/man/collective.conf.5 > collective.conf.5
+	cp collective.conf.5 $(srcdir)/docs/man/collective.conf.5
 	rm -f options.mdoc collective.conf.5

@@ -191,7 +191,7 @@ END_TEST
 START_TEST(the_manual_page_is_made_from_the_table)
 {
 	size_t len;
-	CLEANUP(freep) char *page = golden_read(TOP_SRCDIR "/docs/collective.conf.5", &len);
+	CLEANUP(freep) char *page = golden_read(TOP_SRCDIR "/docs/man/collective.conf.5", &len);
 	CLEANUP(freep) char *want = golden_printed(conf_mdoc);
 	const char *begin = strstr(page, ".\\\" BEGIN OPTIONS");
 	const char *end = strstr(page, ".\\\" END OPTIONS");
@@ -200,7 +200,7 @@ START_TEST(the_manual_page_is_made_from_the_table)
 	ck_assert(begin && end);
 	begin = strchr(begin, '\n') + 1;
 	have = xstrndup(begin, (size_t)(end - begin));
-	ck_assert_msg(text_eq(have, want), "docs/collective.conf.5 is old: make regen-conf");
+	ck_assert_msg(text_eq(have, want), "docs/man/collective.conf.5 is old: make regen-conf");
 }
 END_TEST
 

@@ -8,6 +8,6 @@ regen-attributes: %D%/attribute_print
 	%D%/attribute_print > attributes.mdoc
 	$(SED) -e '/BEGIN ATTRIBUTES/r attributes.mdoc' \
 		-e '/BEGIN ATTRIBUTES/,/END ATTRIBUTES/{/ATTRIBUTES$$/!d;}' \
-		$(srcdir)/docs/nodeattributes.5 > nodeattributes.5
-	cp nodeattributes.5 $(srcdir)/docs/nodeattributes.5
+		$(srcdir)/docs/man/nodeattributes.5 > nodeattributes.5
+	cp nodeattributes.5 $(srcdir)/docs/man/nodeattributes.5
 	rm -f attributes.mdoc nodeattributes.5

@@ -263,7 +263,7 @@ END_TEST
 static char *read_page(void)
 {
 	CLEANUP(buf_done) struct buf page = BUF_INIT(1 << 20);
-	FILE *file = fopen(TOP_SRCDIR "/docs/nodeattributes.5", "re");
+	FILE *file = fopen(TOP_SRCDIR "/docs/man/nodeattributes.5", "re");
 	char block[4096];
 	size_t n;
 
@@ -290,7 +290,7 @@ START_TEST(the_manual_page_is_made_from_the_table)
 	begin = strchr(begin, '\n') + 1;
 	have = xstrndup(begin, (size_t)(end - begin));
 	ck_assert_msg(
-		strcmp(have, want) == 0, "docs/nodeattributes.5 is old: make regen-attributes");
+		strcmp(have, want) == 0, "docs/man/nodeattributes.5 is old: make regen-attributes");
 	free(want);
 }
 END_TEST

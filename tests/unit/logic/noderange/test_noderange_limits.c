@@ -1,6 +1,6 @@
 /*
  * The limits of noderanges: texts that are too large, nested too deeply or too costly, and groups that
- * refer to themselves, each with its message. Also the examples of docs/noderange.5.
+ * refer to themselves, each with its message. Also the examples of docs/man/noderange.5.
  */
 #include "config.h"
 
@@ -367,7 +367,7 @@ END_TEST
 
 START_TEST(the_examples_of_the_manual_are_true)
 {
-	FILE *page = fopen(TOP_SRCDIR "/docs/noderange.5", "re");
+	FILE *page = fopen(TOP_SRCDIR "/docs/man/noderange.5", "re");
 	bool within = false;
 	unsigned examples = 0;
 	char line[256];
