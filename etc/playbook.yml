@@ -70,6 +70,21 @@
       when: shown.rc == 0 and 'leader' in shown.stdout | from_json
       changed_when: false
 
+    - name: Ask for the name of the inviting server
+      ansible.builtin.command: /usr/bin/collective status --json
+      when: inventory_hostname == inviter
+      register: own
+      check_mode: false
+      changed_when: false
+      failed_when: false
+
+    # The others get their names with the invitation.
+    - name: Compare it with the inventory
+      ansible.builtin.assert:
+        that: (own.stdout | from_json).name == inventory_hostname
+        fail_msg: Set member.name to "{{ inventory_hostname }}" in /etc/confluent/collective.conf
+      when: inventory_hostname == inviter and '"name"' in own.stdout
+
     # The token is a secret. no_log also hides errors, so the rescue prints them.
     - name: Add the other servers
       when: inventory_hostname != inviter
@@ -116,6 +131,14 @@
   vars:
     time_limit: 10m
   tasks:
+    # The undrain below would end an administrator's drain, too.
+    - name: Leave out a server that an administrator has drained
+      ansible.builtin.meta: end_host
+      when:
+        - "'collective_members' in group_names"
+        - (shown.stdout | from_json).drains | default([]) | selectattr('member', '==', inventory_hostname)
+          | map(attribute='reason', default='') | reject('==', 'playbook') | list
+
     - name: Check whether a reboot is due
       ansible.builtin.stat:
         path: /run/reboot-required
@@ -154,6 +177,6 @@
     - name: Rebalance after reboots
       ansible.builtin.command: /usr/bin/collective rebalance --json
       run_once: true
-      when: ansible_play_hosts | map('extract', hostvars, 'undrained') | select('changed') | list
+      when: ansible_play_hosts | map('extract', hostvars, 'undrained') | select('defined') | select('changed') | list
       register: rebalanced
       changed_when: rebalanced.rc == 0 and (rebalanced.stdout | from_json).changed

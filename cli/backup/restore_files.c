@@ -135,6 +135,10 @@ int restore_files_read(struct restore_files *ret, const char *folder, struct err
 	if (rc == 0 && !json_at(ret->main, "nodes") && !json_at(ret->main, "nodegroups"))
 		rc = err_set(err, -EINVAL,
 			"%s/%s is not a backup: it has neither nodes nor nodegroups", folder, name);
+	/* the file is edited by hand, and a misspelt key would delete all nodes */
+	if (rc == 0 && config && !json_at(ret->main, "nodes"))
+		rc = err_set(err, -EINVAL, "%s/%s lacks \"nodes\"; for none, write \"nodes\": {}",
+			folder, name);
 	if (rc == 0 && has_file(folder, DUMP_GLOBALS))
 		rc = restore_files_read_json(folder, DUMP_GLOBALS, SMALL_MAX, &ret->globals, err);
 	if (restore_files_read_json(folder, DUMP_COLLECTIVE, SMALL_MAX, &ret->members, NULL) < 0)

@@ -48,6 +48,23 @@ def all_know(site, members):
         member.knows(revision)
 
 
+@pytest.mark.takes(30)
+def test_a_server_that_fails_during_the_moves_turns_the_yes_into_a_no(own_site):
+    site = own_site()
+    mgt1, mgt2, mgt3 = members = site.grown(3)
+    mgt1.run("nodegroupdefine rack collective.manager=mgt2 collective.managercandidates=mgt1,mgt2")
+    mgt1.run("nodedefine n1-n10000 groups=rack")
+    for member in members:
+        member.knows(site.etcd.revision())
+    ok(mgt2, "status", "--wait")
+    with concurrent.futures.ThreadPoolExecutor() as pool:
+        against = pool.submit(stop, mgt2, "mgt2")
+        wait_until(lambda: holders(site), 60, "the stop to be written", every=0.01)
+        mgt3.power_off()
+        assert {"quorum", "unfinished"} & set(against.result())
+    assert holders(site) == {"mgt2"}
+
+
 @pytest.mark.takes(18)
 def test_of_three_servers_one_holds_the_stop(own_site):
     site = own_site()

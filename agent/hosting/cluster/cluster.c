@@ -313,6 +313,7 @@ struct cluster *cluster_new(const struct cluster_config *config)
 		.conf = config->conf,
 		.identity = config->identity,
 		.member = config->member,
+		.orders = config->orders,
 		.health = health_table(config->health),
 		.space = etcd_usage_space(health_usage(config->health)),
 	};

@@ -29,6 +29,7 @@ struct identity;
 struct local_etcd;
 struct loop;
 struct member;
+struct orders;
 struct peers;
 struct peers_state;
 struct sm_info;
@@ -41,6 +42,7 @@ struct cluster_config {
 	const struct conf *conf;
 	struct identity *identity;
 	struct member *member;
+	const struct orders *orders;
 	struct health *health;
 	struct peers *peers;
 	struct local_etcd *local;

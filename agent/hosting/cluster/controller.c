@@ -31,6 +31,7 @@
 #include "member/member.h"
 #include "model/keys.h"
 #include "record/etcd_records.h"
+#include "record/orders.h"
 
 #define BUSY	   USEC_PER_SEC /* between two looks that were caused by changes */
 #define IDLE	   (5 * USEC_PER_SEC)
@@ -332,6 +333,8 @@ static void controller_decide(struct cluster_controller *c)
 	c->hosts.epoch = c->config.identity->bundle->epoch;
 	cluster_hosts_read(&c->hosts, c->config.member, seen, view.n_members);
 	view.n_hosts = c->hosts.n;
+	for (size_t i = 0; i < c->hosts.n && c->config.orders; i++)
+		c->hosts.at[i].stops = orders_stop(c->config.orders, c->hosts.at[i].name);
 	controller_fill_members(c, members);
 	controller_forgive(c, members, view.n_members);
 	controller_check_restart(c);

@@ -17,12 +17,14 @@ struct etcd_space;
 struct identity;
 struct loop;
 struct member;
+struct orders;
 
 struct cluster_controller_config {
 	struct loop *loop;
 	const struct conf *conf;
 	const struct identity *identity;
 	struct member *member;
+	const struct orders *orders;
 	struct etcd_health *health;
 	const struct etcd_space *space;
 };

@@ -278,6 +278,7 @@ void builtin_etcd_run(struct builtin_etcd *e)
 		.conf = env->rt->conf,
 		.identity = env->rt->identity,
 		.member = env->parts->member,
+		.orders = env->parts->orders,
 		.health = env->parts->health,
 		.peers = env->parts->peers,
 		.local = e->local,

@@ -357,6 +357,14 @@ static bool voters_restart_one(struct voters_picture *p)
 	other = voters_unsettled(p, m);
 	if (other)
 		return voters_wait_for_other(p, other, voters_name_of(p, m), "is restarted");
+	for (size_t i = 0; i < p->view->n_members && !m->learner; i++) {
+		other = &p->view->members[i];
+		if (other != m && !other->learner && other->host != VOTERS_NOWHERE &&
+			p->view->hosts[other->host].stops)
+			return voters_wait_for(p,
+				"waits for the stop of %s to end before etcd on %s is restarted",
+				voters_name_of(p, other), voters_name_of(p, m));
+	}
 	if (m->leads && p->voters > 1)
 		return voters_hand_over(p, m, "to be restarted");
 	return voters_take(p, VOTERS_RESTART, next,

@@ -51,6 +51,7 @@ struct voters_host {
 	bool able;
 	uint64_t lost; /* the etcd member whose data this server has lost; 0: none */
 	bool restart;  /* its etcd is to be restarted */
+	bool stops;    /* it holds a stop, so its server may go down at any moment */
 	/* When `failed` was set in a step that removed its learner. 0: never, or a learner of it
 	 * was in sync since. */
 	usec_t failed_at;

@@ -116,7 +116,8 @@ static bool tolerance_is_explained(const struct facts *f)
 	bool offline = false;
 
 	for (size_t i = 0; i < f->n_members; i++) {
-		if (f->members[i].holds_stop && f->members[i].eligible)
+		if (f->members[i].holds_stop && f->members[i].eligible &&
+			!findings_is_silenced(f->silence, finding_rows[FINDING_DRAINING].id))
 			return true;
 		offline |= !f->members[i].active && f->members[i].eligible;
 	}

@@ -197,6 +197,12 @@ static void restore_begun(struct restore *r)
 		restore_read_snapshot(r);
 		return;
 	}
+	/* a scheduled check for drift must not end a restore */
+	if (r->dry_run && *r->slot && !(*r->slot)->dry_run) {
+		command_fail(cmd,
+			"a restore is being uploaded to this member; repeat the dry run later");
+		return;
+	}
 	reply = json_new_object();
 	cmd->held = r->cmd = NULL;
 	restore_free(*r->slot);

@@ -12,7 +12,8 @@
  *
  * drain_stop has the decision of can_stop in place of the scan, and its order is a stop: later decisions count the member as
  * gone. If the transaction finds that another one was faster, the decision is made again. It is an operation of its own,
- * because an older agent would ignore a further field, and drain the member without asking.
+ * because an older agent would ignore a further field, and drain the member without asking. Moves take time, in which another
+ * server may fail, so the decision is made once more after them.
  *
  * Failures: if a node has no other candidate, the order is refused, unless it is forced; such nodes stay with the
  * member then. Once the order is in etcd, only undrain takes it back. A client that goes away, a lost quorum, or a
@@ -51,6 +52,7 @@ struct drain {
 	struct await await;
 	char *reason;
 	char *before; /* order_text() of an earlier order for the same drain; NULL: there was none */
+	json *granted; /* the answer to a stop, while it is decided once more */
 	bool force, wait, stop;
 	int64_t decided_at; /* as in struct order_change_spec */
 	usec_t scanned_at;
@@ -66,6 +68,7 @@ static void drain_done(void *work)
 	await_done(&d->await);
 	free(d->reason);
 	free(d->before);
+	json_free(d->granted);
 }
 
 static const struct order *drain_order_of(const struct drain *d)
@@ -84,6 +87,34 @@ static void drain_refuse_stop(struct command *cmd, json *answer)
 	command_reply(cmd, frame);
 }
 
+/* A no after the order was written. Unlike an error, it lets the client ask again. */
+static void drain_revoke_yes(struct drain *d, const char *text)
+{
+	json *answer = json_new_object(), *reason = json_new_object();
+
+	json_add_str(json_set(answer, "members", json_new_array()), d->cmd->name);
+	json_set_bool(answer, "can_stop", false);
+	json_set_bool(answer, "changed", !d->before);
+	json_set_str(reason, "id", "unfinished");
+	json_set_str(reason, "text", text);
+	json_add(json_set(answer, "reasons", json_new_array()), reason);
+	drain_refuse_stop(d->cmd, answer);
+}
+
+static void drain_on_confirmed(struct command *cmd, json *answer)
+{
+	struct drain *d = cmd->work;
+	bool yes;
+
+	if (json_bool(answer, "can_stop", &yes, NULL) < 0 || !yes) {
+		json_set_bool(answer, "changed", !d->before);
+		drain_refuse_stop(cmd, answer);
+		return;
+	}
+	json_free(answer);
+	command_reply(cmd, TAKE(d->granted));
+}
+
 /* Ends the waiting with an error; the order stays in force. */
 static void drain_stop_waiting(struct drain *d, const char *why)
 {
@@ -93,7 +124,10 @@ static void drain_stop_waiting(struct drain *d, const char *why)
 	text = xasprintf("%s: the drain of %s remains in effect, %lld node%s left (collective "
 			 "undrain %s ends it)",
 		why, d->cmd->name, (long long)left, left == 1 ? " is" : "s are", d->cmd->name);
-	command_fail(d->cmd, text);
+	if (d->stop)
+		drain_revoke_yes(d, text);
+	else
+		command_fail(d->cmd, text);
 }
 
 /* A drain is often followed by a shutdown. */
@@ -125,7 +159,13 @@ static void drain_finish(struct drain *d, const char *status, int64_t moved, int
 		json_set_bool(end, "can_stop", true);
 	else
 		drain_warn_of_quorum(d, end);
-	command_reply(d->cmd, frame);
+	if (!d->stop || moved == 0) {
+		command_reply(d->cmd, frame);
+		return;
+	}
+	d->granted = frame;
+	await_done(&d->await);
+	command_decide_stop(d->cmd, d->force, drain_on_confirmed);
 }
 
 static void drain_finish_all(struct drain *d)
@@ -211,7 +251,7 @@ static void drain_on_stuck_scanned(
 	uint32_t place;
 	size_t n;
 
-	place = rc == 0 ? node_scan_member(scan, d->cmd->name) : PLANNER_NOBODY;
+	place = rc == 0 && !d->granted ? node_scan_member(scan, d->cmd->name) : PLANNER_NOBODY;
 	if (place != PLANNER_NOBODY) {
 		planner = node_scan_planner(scan);
 		n = stuck_nodes(d, place, ARRAY_SIZE(verdicts), &names);

@@ -11,6 +11,7 @@
  *     l  its data are lost        m  its address has changed      r  its etcd is to be restarted
  *     s  it is not in sync        n  connected just now           o  it has never started
  *     f  its learner has failed   F  the same, long ago           +  its etcd is newer than another
+ *     h  it holds a stop
  */
 #include "config.h"
 
@@ -45,6 +46,7 @@ static void parse_word(struct scene *s, const char *word)
 		.able = !strchr(flags, 'u'),
 		.lost = strchr(flags, 'l') ? (uint64_t)word[0] : 0,
 		.restart = strchr(flags, 'r'),
+		.stops = strchr(flags, 'h'),
 		.newer = strchr(flags, '+'),
 	};
 	if (strchr(flags, 'f'))
@@ -238,6 +240,8 @@ static const struct {
 	{"aV*r bLr", "restart b"},
 	{"aV*r bL=", "restart a"},
 	{"aV*r bVr cVr", "restart b"},
+	{"aV* bVr cVh", "nothing", "waits for the stop of c to end before etcd on b is restarted"},
+	{"aV* bVrh cV", "restart b"},
 	{"aV*r bV- cVr", "nothing", "waits for etcd on b before etcd on c is restarted"},
 	{"aV*r bVn cVr", "nothing"},
 	{"aV*r bV-r cVr", "restart b"},
