@@ -1,4 +1,3 @@
-#include "config.h"
 #include "follow/follow.h"
 
 #include <errno.h>
@@ -11,13 +10,16 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/text.h"
+#include "bridge/bridge.h"
 #include "bridge/message.h"
 #include "conf/conf.h"
+#include "config.h"
 #include "core/roster.h"
+#include "core/sm.h"
 #include "database/database.h"
-#include "follow/follow_private.h"
 #include "follow/hello.h"
 #include "follow/master_key.h"
+#include "follow/permit.h"
 #include "follow/view.h"
 #include "hardware/program.h"
 #include "identity/keyring.h"
@@ -27,6 +29,45 @@
 #include "log/report.h"
 #include "member/member.h"
 #include "model/db.h"
+#include "noderange/noderange.h"
+#include "wire/json.h"
+
+#define TICK USEC_PER_SEC
+
+struct follow {
+	struct follow_config config;
+	struct supply_config supply;
+	json *hello;
+	struct master_key *master_key;
+	struct stream *link; /* NULL: not connected */
+	json *status;	     /* of the bridge on this link; NULL: none yet */
+	struct view *view;
+	bool sent; /* the view is, or the bridge has a newer one */
+	struct list syncs, demands;
+	int64_t satisfied; /* the highest revision of a demand that confluent has met */
+	struct loop_defer *work;
+	struct loop_timer *timer;
+	usec_t retry_at, unlinked_at, ticked_at, since;
+	usec_t stale_at; /* when the view was last seen not to be current */
+	int64_t sample;	 /* a revision whose way to confluent is timed */
+	usec_t sampled_at;
+	bool behind;
+	bool followed;	 /* confluent has, since this agent runs */
+	bool starting;	 /* see struct supply */
+	unsigned silent; /* ticks since the last status */
+	struct program_conn *shutdown;
+	bool shut_down; /* since the link was lost */
+
+	bool consoles, armed, dropped;
+	struct permit_facts facts;
+	struct permit permit; /* as sent last */
+	int64_t serial;	      /* of that; it changes with `consoles`, and at a shutdown */
+	bool allowed;	      /* it was sent on this link */
+	int64_t promised; /* the highest revision that was confirmed because confluent was shut down */
+
+	struct err unlinked, trouble, warning;
+	struct report *report, *warnings;
+};
 
 #define SLICE	  (4 * USEC_PER_MSEC)
 #define CONGESTED ((size_t)64 << 10) /* what somebody waits for is queued behind this much */
@@ -55,14 +96,228 @@ struct demand {
 	usec_t expires; /* nobody waits any more by then */
 };
 
-bool follow_is(const struct follow *f, enum bridge_state state)
+/* ---- holding requests back ---- */
+
+/*
+ * A request for confluent waits until confluent has what the agent knows of its nodes.
+ */
+
+/* How long a request waits for a change that is on its way to confluent, and for one that may be. */
+#define WAIT_KNOWN   (10 * USEC_PER_SEC)
+#define WAIT_UNKNOWN (3 * USEC_PER_SEC)
+
+static usec_t follow_node_wait(
+	struct follow *f, const struct db *db, const char *node, bool any_member)
+{
+	uint32_t number;
+
+	if (!view_has_arrived(f->view, db, node, f->status)) {
+		if (f->sent && view_awaits(f->view)) {
+			f->sent = false;
+			loop_defer_schedule(f->work);
+		}
+		return WAIT_KNOWN;
+	}
+	/* who has sent the request may know of a move that this copy lacks */
+	return any_member || (db_node_find(db, node, &number) &&
+				     db_managed_is(db, number, f->supply.member))
+		       ? 0
+		       : WAIT_UNKNOWN;
+}
+
+/* True: the bridge has reported this state. */
+static bool follow_is(const struct follow *f, enum bridge_state state)
 {
 	return text_eq(message_text(f->status, "state"), bridge_machine.states[state].name);
 }
 
-const struct db *follow_read(const struct follow *f, struct api_age *age)
+static const struct db *follow_read(const struct follow *f, struct api_age *age)
 {
 	return f->supply.database->read(age, NULL, f->supply.database->arg);
+}
+
+/* For struct supply. */
+static usec_t follow_wait(void *self, const char *path)
+{
+	struct follow *f = self;
+	const struct api_database *database = f->supply.database;
+	const char *range = text_after(path, "/noderange/"), *one = text_after(path, "/nodes/");
+	const char *text = range ? range : one;
+	CLEANUP(freep) char *part = text ? xstrndup(text, strcspn(text, "/")) : NULL;
+	bool any_member = !text || strstr(text, "/deployment/") || strstr(text, "/layout") ||
+			  (database->alone && database->alone(database->arg));
+	struct noderange_names names;
+	struct api_age age;
+	const struct db *db = follow_read(f, &age);
+	usec_t wait = 0;
+
+	/* without confluent or the bridge, an error comes sooner */
+	if (!db || !f->link || follow_is(f, BRIDGE_ABSENT) || follow_is(f, BRIDGE_FOREIGN))
+		return 0;
+	if (!follow_is(f, BRIDGE_FOLLOWING))
+		return WAIT_KNOWN;
+	if (!f->facts.was_current)
+		return 0;
+	if (text && strstr(text, "/console/") && message_flag(f->status, "busy") &&
+		!message_flag(f->status, "switched"))
+		return WAIT_UNKNOWN;
+	if (!range || noderange_expand(part, &names, NULL) < 0)
+		return follow_node_wait(f, db, range ? NULL : part, any_member || range);
+	for (size_t i = 0; i < names.n && wait < WAIT_KNOWN; i++)
+		wait = usec_max(wait, follow_node_wait(f, db, names.at[i], any_member));
+	noderange_names_done(&names);
+	return wait;
+}
+
+/* ---- the status ---- */
+
+/*
+ * The state of a confluent that follows, for the log, for `show -v` and for the decision whether it is out of service.
+ */
+
+/* On a server that boots, the bridge and confluent may appear this much later than the agent. */
+#define BOOT (30 * USEC_PER_SEC)
+#define SLOW                                                                                       \
+	"confluent takes the keys of nodes too slowly, and serves no nodes that boot for 2 "       \
+	"minutes"
+
+static void follow_explain(const struct follow *f, usec_t now, struct err *ret)
+{
+	const char *trouble = message_text(f->status, "trouble");
+	const char *reason = message_text(f->status, "reason");
+
+	if (!f->status && now >= f->unlinked_at + TICK)
+		*ret = f->unlinked;
+	else if (follow_is(f, BRIDGE_ABSENT))
+		err_set(ret, 0, "confluent is not running; see: systemctl status %s",
+			f->config.conf->hardware.unit);
+	else if (follow_is(f, BRIDGE_FOREIGN))
+		err_set(ret, 0,
+			"this confluent can't follow the agent (%s); repeat collective hardware "
+			"enable, so that the agent sends it the nodes",
+			reason ? reason : "");
+	else if (trouble && *trouble)
+		err_set(ret, 0, "confluent does not follow the agent: %s", trouble);
+	else if (f->status && !follow_is(f, BRIDGE_FOLLOWING))
+		err_set(ret, 0, "confluent has not loaded the database yet");
+}
+
+/* Each step of a start has its time limit, so that one that hangs is reported as a failure. */
+static bool follow_is_starting(const struct follow *f, usec_t now)
+{
+	const char *trouble = message_text(f->status, "trouble");
+
+	if ((trouble && *trouble) || follow_is(f, BRIDGE_FOREIGN))
+		return false;
+	if (follow_is(f, BRIDGE_WAITING))
+		return now < usec_max(f->since, f->stale_at) + BOOT;
+	if (follow_is(f, BRIDGE_LOADING))
+		return now < f->since + PROGRAM_LOAD;
+	/* until it has answered the first probe */
+	if (follow_is(f, BRIDGE_FOLLOWING))
+		return now < f->since + PROGRAM_SILENCE;
+	return !f->followed && now < f->facts.started + BOOT;
+}
+
+int64_t follow_progress(const struct follow *f)
+{
+	return follow_is(f, BRIDGE_FOLLOWING) ? message_number(f->status, "applied") : INT64_MAX;
+}
+
+/* Confluent is behind from when a sample is late until one arrives in time. */
+static void follow_time_sample(struct follow *f, usec_t now)
+{
+	bool arrived = follow_progress(f) >= f->sample;
+	bool late = f->sample && now >= f->sampled_at + f->facts.ttl;
+
+	if (arrived ? f->behind && !late : !f->behind && late) {
+		f->behind = late;
+		f->config.behind(late, f->config.arg);
+	}
+	if (arrived) {
+		f->sample = f->facts.cached;
+		f->sampled_at = now;
+	}
+}
+
+/* Logs what has changed, and tells struct hardware. */
+static void follow_report(struct follow *f, usec_t now)
+{
+	const char *warning = message_text(f->status, "warning");
+	bool usual = follow_is(f, BRIDGE_LOADING) || follow_is(f, BRIDGE_WAITING);
+	struct err trouble = {""};
+
+	if (!f->facts.was_current)
+		f->stale_at = now;
+	if (follow_is(f, BRIDGE_FOLLOWING))
+		f->followed = true;
+	if (f->starting != follow_is_starting(f, now)) {
+		f->starting = !f->starting;
+		f->supply.troubled(f->supply.arg);
+	}
+	follow_time_sample(f, now);
+	follow_explain(f, now, &trouble);
+	if (!text_eq(trouble.text, f->trouble.text) && (f->status || *trouble.text)) {
+		f->trouble = trouble;
+		report_change(f->report, *trouble.text && !usual,
+			*trouble.text ? trouble.text : "confluent follows the agent");
+		f->supply.troubled(f->supply.arg);
+	}
+	if (!warning && now < f->facts.rest_end)
+		warning = SLOW;
+	if (!warning && f->view)
+		warning = view_trouble(f->view);
+	if (!text_eq(warning ? warning : "", f->warning.text)) {
+		err_set(&f->warning, 0, "%s", warning ? warning : "");
+		report_change(f->warnings, warning,
+			warning ? warning : "confluent has the whole database again");
+	}
+}
+
+static void follow_info(void *self, struct sm_info *ret)
+{
+	const struct follow *f = self;
+	const char *state = message_text(f->status, "state");
+	const char *reason = message_text(f->status, "reason");
+
+	if (follow_is(f, BRIDGE_FOLLOWING) && f->facts.now < f->facts.rest_end)
+		reason = SLOW;
+	else if (follow_is(f, BRIDGE_FOLLOWING) && !f->permit.serving)
+		reason = "it serves no nodes that boot, because this member has no quorum or is "
+			 "behind";
+	else if (follow_is(f, BRIDGE_FOLLOWING) && !f->permit.consoles)
+		reason = "without consoles";
+	*ret = (struct sm_info){
+		.machine = bridge_machine.name,
+		.state = state ? state : "unreachable",
+		.reason = reason ? reason : "there is no connection to the bridge",
+		.trouble = *f->trouble.text ? f->trouble.text : f->warning.text,
+		.since = f->since,
+		.next_wakeup = loop_timer_due(f->timer),
+	};
+}
+
+static bool follow_starting(void *self)
+{
+	const struct follow *f = self;
+
+	return f->starting;
+}
+
+static const char *follow_warning(void *self)
+{
+	const struct follow *f = self;
+
+	return *f->warning.text ? f->warning.text : NULL;
+}
+
+static const char *follow_trouble(void *self)
+{
+	const struct follow *f = self;
+
+	if (*f->trouble.text)
+		return f->trouble.text;
+	return f->status ? NULL : "the bridge has not answered yet";
 }
 
 /* ---- the link ---- */

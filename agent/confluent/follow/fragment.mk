@@ -1,6 +1,5 @@
 agent_libagent_a_SOURCES += \
 	%D%/follow.c %D%/follow.h \
-	%D%/follow_hold.c %D%/follow_private.h %D%/follow_status.c \
 	%D%/hello.c %D%/hello.h \
 	%D%/master_key.c %D%/master_key.h \
 	%D%/permit.c %D%/permit.h \

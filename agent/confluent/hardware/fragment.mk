@@ -11,8 +11,6 @@ agent_libagent_a_SOURCES += \
 	%D%/lines.c %D%/lines.h \
 	%D%/outage_watch.c %D%/outage_watch.h \
 	%D%/program.c %D%/program.h \
-	%D%/program_console.c %D%/program_private.h %D%/program_probe.c \
-	%D%/program_user.c \
 	%D%/relay.c %D%/relay.h \
 	%D%/serve.c %D%/serve.h \
 	%D%/session.c %D%/session.h \

@@ -7,26 +7,83 @@
  * these are tried again, until PROGRAM_START after the program was first missed. So a program that is not running delays
  * the first requests only. A busy program answers EAGAIN, because its queue of connections is short.
  */
-#include "config.h"
 #include "hardware/program.h"
 
 #include <errno.h>
 #include <fcntl.h>
 #include <libgen.h>
+#include <pwd.h>
 #include <string.h>
+#include <sys/fsuid.h>
+#include <sys/prctl.h>
+#include <sys/syscall.h>
+#include <unistd.h>
 
 #include "base/buf.h"
 #include "base/file.h"
 #include "base/list.h"
+#include "base/log.h"
 #include "base/mem.h"
 #include "base/text.h"
-#include "hardware/program_private.h"
+#include "config.h"
 #include "io/descriptors.h"
 #include "io/loop.h"
 #include "io/net.h"
 #include "io/stream.h"
 #include "io/worker.h"
 #include "wire/envelope.h"
+#include "wire/json.h"
+
+#define PROBE_PERIOD (5 * USEC_PER_SEC)
+struct program_session;
+
+enum program_state { CONNECTING, GREETING, OPEN };
+
+struct program {
+	struct loop *loop;
+	char *socket;
+	struct worker *worker; /* connects as users; NULL: not needed so far */
+	struct list conns;     /* without the probe */
+	struct loop_timer *timer;
+	struct program_conn *probe; /* NULL: none is under way */
+	unsigned silent; /* periods since its last frame: the time alone would also count while
+				     * this process is stopped itself */
+	bool seen;	 /* it has answered since this agent runs */
+	usec_t missed;	 /* since when it is missing; USEC_NEVER: it is not */
+	bool loading;	 /* see program_set_loading() */
+	struct program_observer observer;
+	struct err error; /* see program_error() */
+	char version[TEXT_PRINTABLE_MAX];
+	program_wait_fn *wait;
+	void *wait_arg;
+	program_console_fn *console;
+	void *console_arg;
+};
+
+struct program_conn {
+	struct list link;
+	struct program *program;
+	struct program_client client;
+	struct program_ops ops;
+	void *arg;
+	enum program_state state;
+	struct stream *stream;	/* NULL: CONNECTING */
+	struct worker_job *job; /* is connecting as the user; NULL: none */
+	struct list early;
+	size_t early_bytes;
+	char *held;		  /* the path of the request that is held back; NULL: none is */
+	struct loop_timer *hold;  /* until when */
+	struct loop_timer *timer; /* tries to connect again, or reports the failure */
+	struct program_session *session; /* NULL: none was started */
+	usec_t since;
+	unsigned greetings;
+	bool paused;
+	bool failed;
+	int rc;
+	struct err why;
+	bool busy;  /* its callback is being called */
+	bool freed; /* in that callback */
+};
 
 #define RETRY (50 * USEC_PER_MSEC)
 /* The longest frame, and room for others beside it. */
@@ -43,7 +100,80 @@ struct program_early {
 	char body[];
 };
 
-void program_conn_fail(struct program_conn *c, int rc, const char *why)
+/* ---- sessions ---- */
+
+/*
+ * Connections that start a session. A start is logged when the program has the node: the relay repeats it ten times a second
+ * until then.
+ *
+ * A console is refused, or ended, when another member manages its node. Without quorum a new one is refused. One that is
+ * open, or that nodeconsole opens again, stays, so that it goes on by itself later, and its user is told why it is silent.
+ *
+ * Confluent is made to close a console by an empty console.method, as during a handover, and then reports the attribute as
+ * not configured. That report is passed on only if it is true of the database.
+ */
+
+/* Confluent clears the screen when it loses a console. */
+#define NOTICE_DELAY USEC_PER_SEC
+/* A handover takes less. */
+#define CLOSED_DELAY (3 * USEC_PER_SEC)
+
+#define NO_QUORUM "no quorum: consoles are closed until it is back (collective show)"
+#define CLOSED	  "the node's manager has closed its consoles for now (collective status)"
+#define NO_METHOD "[The console.method attribute for this node is not configured"
+#define ELSEWHERE "another member manages the node"
+
+struct program_session {
+	char *path;
+	char *node; /* NULL: it is no console */
+	bool started;
+	bool silent;	/* for lack of quorum */
+	bool connected; /* confluent is, to the node */
+	struct loop_timer *notice;
+};
+
+static enum program_console session_judge(const struct program *program, const char *node)
+{
+	return node && program->console ? program->console(node, program->console_arg)
+					: PROGRAM_CONSOLE_HERE;
+}
+
+/* NODE of /nodes/NODE/console/…; NULL for any other path. */
+static char *session_console_node(const char *path)
+{
+	const char *node = text_after(path, "/nodes/");
+	size_t len;
+
+	if (!node)
+		node = text_after(path, "/noderange/");
+	len = node ? strcspn(node, "/") : 0;
+	return len && text_starts(node + len, "/console/") ? xstrndup(node, len) : NULL;
+}
+
+/* Gives the frame to the connection's user. False: the connection was freed, or has failed. */
+static bool program_conn_pass(struct program_conn *c, const struct frame *frame)
+{
+	c->busy = true;
+	c->ops.frame(frame, c->arg);
+	c->busy = false;
+	if (!c->freed)
+		return !c->failed;
+	free(c);
+	return false;
+}
+
+static void session_on_notice(void *arg)
+{
+	struct program_conn *c = arg;
+	const char *text = c->session->silent ? "\r\n[" NO_QUORUM "]\r\n" : "\r\n[" CLOSED "]\r\n";
+	const struct frame frame = {.type = FRAME_TEXT, .body = text, .len = strlen(text)};
+
+	if (!c->failed)
+		program_conn_pass(c, &frame);
+}
+
+/* `closed` is called from the loop. */
+static void program_conn_fail(struct program_conn *c, int rc, const char *why)
 {
 	if (c->failed)
 		return;
@@ -52,6 +182,432 @@ void program_conn_fail(struct program_conn *c, int rc, const char *why)
 	err_set(&c->why, rc, "%s", why);
 	loop_timer_after(c->timer, 0);
 }
+
+static void session_update(struct program_conn *c)
+{
+	struct program_session *session = c->session;
+	enum program_console console = session_judge(c->program, session->node);
+	bool silent = console == PROGRAM_CONSOLE_NO_QUORUM;
+
+	if (console == PROGRAM_CONSOLE_ELSEWHERE)
+		program_conn_fail(c, -EREMOTE, ELSEWHERE);
+	if (!session->started || silent == session->silent)
+		return;
+	session->silent = silent;
+	loop_timer_at(
+		session->notice, silent ? loop_now(c->program->loop) + NOTICE_DELAY : USEC_NEVER);
+}
+
+/* NULL is fine */
+static void program_session_free(struct program_session *session)
+{
+	if (!session)
+		return;
+	loop_timer_free(session->notice);
+	free(session->path);
+	free(session->node);
+	free(session);
+}
+
+/* Before a `start` is sent. */
+static MUST_CHECK int program_session_start(
+	struct program_conn *c, const struct envelope *e, struct err *err)
+{
+	CLEANUP(freep) char *node = session_console_node(e->path);
+	enum program_console console = session_judge(c->program, node);
+
+	if (console == PROGRAM_CONSOLE_ELSEWHERE)
+		return err_set(err, -EREMOTE, ELSEWHERE);
+	if (console == PROGRAM_CONSOLE_NO_QUORUM && !json_get(e->body, "skipreplay"))
+		return err_set(err, -EAGAIN, NO_QUORUM);
+	program_session_free(c->session);
+	c->session = xcalloc(1, sizeof(*c->session));
+	c->session->path = xstrdup(e->path);
+	c->session->node = TAKE(node);
+	c->session->notice = loop_timer_new(c->program->loop, "console", session_on_notice, c);
+	return 0;
+}
+
+/* With each frame of the program. */
+static void program_session_answered(struct program_conn *c, const struct frame *frame)
+{
+	CLEANUP(json_freep) json *answer = NULL;
+	int64_t code = 0;
+
+	if (!c->session || c->session->started)
+		return;
+	if (frame->type == FRAME_JSON && json_parse(frame->body, frame->len, &answer, NULL) == 0)
+		(void)!json_i64(answer, "errorcode", &code, NULL);
+	c->session->started = true;
+	if (code)
+		program_session_free(TAKE(c->session));
+	else
+		session_update(c);
+}
+
+static bool session_reports_no_method(const struct frame *frame)
+{
+	/* while confluent has no leader, the report is empty */
+	static const char empty[] = "\033[1;1H[]";
+
+	return memmem(frame->body, frame->len, NO_METHOD, strlen(NO_METHOD)) ||
+	       memmem(frame->body, frame->len, empty, strlen(empty));
+}
+
+/* True: the frame would mislead the user of the console. */
+static bool program_session_hides(struct program_conn *c, const struct frame *frame)
+{
+	struct program_session *session = c->session;
+	CLEANUP(json_freep) json *message = NULL;
+	const char *state;
+
+	if (!session || !session->node)
+		return false;
+	if (frame->type == FRAME_JSON) {
+		if (json_parse(frame->body, frame->len, &message, NULL) < 0 ||
+			json_str(message, "connectstate", &state, NULL) < 0)
+			return false;
+		session->connected = text_eq(state, "connected");
+		if (!session->silent && !text_eq(state, "unconnected"))
+			loop_timer_at(session->notice, USEC_NEVER);
+		return text_eq(json_text(json_get(message, "error")), "misconfigured") &&
+		       session_judge(c->program, session->node) != PROGRAM_CONSOLE_NO_METHOD;
+	}
+	/* a node may print these words, too */
+	if (session->connected || !session_reports_no_method(frame) ||
+		session_judge(c->program, session->node) == PROGRAM_CONSOLE_NO_METHOD)
+		return false;
+	if (!session->silent)
+		loop_timer_after(session->notice, CLOSED_DELAY);
+	return true;
+}
+
+void program_judge_consoles(struct program *program, program_console_fn *console, void *arg)
+{
+	program->console = console;
+	program->console_arg = arg;
+}
+
+void program_consoles_changed(struct program *program)
+{
+	struct program_conn *c;
+
+	list_foreach (c, &program->conns, link) {
+		if (c->session)
+			session_update(c);
+	}
+}
+
+/* ---- connecting as a user ---- */
+
+/*
+ * Connects to confluent as the client's user. Confluent takes the user from SO_PEERCRED, which has the effective uid of
+ * the thread that has called connect(). A worker thread changes its own for that call, so the other threads keep their
+ * credentials, and the main thread its PR_SET_PDEATHSIG.
+ */
+
+/* An earlier confluent opens a named file for everybody. */
+#define CHECKS_ACCESS "3.15.6"
+
+struct attempt {
+	struct program_conn *conn; /* for the loop only */
+	char *user;
+	char *socket;
+	int fd;
+};
+
+/* The C library's function would change all threads. */
+static long thread_set_euid(uid_t uid)
+{
+#ifdef SYS_setresuid32
+	return syscall(SYS_setresuid32, -1L, (long)uid, -1L);
+#else
+	return syscall(SYS_setresuid, -1L, (long)uid, -1L);
+#endif
+}
+
+/* -EPERM: it can't be done as this user. */
+static int attempt_run(void *data, struct err *err)
+{
+	struct attempt *a = data;
+	struct passwd entry, *found = NULL;
+	char space[16384];
+	uid_t own = geteuid();
+	int dumpable = prctl(PR_GET_DUMPABLE);
+
+	if (getpwnam_r(a->user, &entry, space, sizeof(space), &found) != 0)
+		return err_set(err, -EPERM, "the name service there fails");
+	if (!found || entry.pw_uid == 0)
+		return err_set(err, -EPERM, "you have no account there");
+	if (thread_set_euid(entry.pw_uid) < 0)
+		return err_set(err, -EPERM, "collectived there lacks CAP_SETUID or setresuid()");
+	/* the socket may be closed to the user */
+	(void)setfsuid(own);
+	a->fd = net_connect_unix(a->socket, err);
+	if (thread_set_euid(own) < 0)
+		abort();
+	/* each change of a uid has set this to fs.suid_dumpable, for the whole process */
+	(void)prctl(PR_SET_DUMPABLE, dumpable == 1);
+	return a->fd < 0 ? a->fd : 0;
+}
+
+static void attempt_free(void *data)
+{
+	struct attempt *a = data;
+
+	descriptor_close(a->fd);
+	free(a->user);
+	free(a->socket);
+	free(a);
+}
+
+static void program_conn_connected(struct program_conn *c, int rc, struct err *err);
+
+/* Connects again as the agent if the client's identity allows that, and fails otherwise. */
+static void program_user_give_up(struct program_conn *c, const char *why)
+{
+	struct err err = {""};
+
+	worker_forget(TAKE(c->job));
+	if (c->client.identity == API_AS_USER) {
+		err_set(&err, 0, PROGRAM_NOT_AS_USER " - %s", why);
+		program_conn_fail(c, -EACCES, err.text);
+		return;
+	}
+	stream_free(TAKE(c->stream));
+	c->client.identity = API_AS_AGENT;
+	c->state = CONNECTING;
+	c->greetings = 0;
+	loop_timer_after(c->timer, 0);
+}
+
+static void attempt_on_done(int rc, const char *why, void *arg)
+{
+	struct attempt *a = arg;
+	struct program_conn *c = a->conn;
+	struct err err = {""};
+
+	c->job = NULL;
+	if (c->failed)
+		return;
+	loop_timer_at(c->timer, USEC_NEVER);
+	if (rc == -EPERM) {
+		program_user_give_up(c, why);
+	} else if (rc < 0) {
+		program_conn_connected(c, err_set(&err, rc, "%s", why), &err);
+	} else {
+		program_conn_connected(c, a->fd, &err);
+		a->fd = -1;
+	}
+}
+
+static void program_user_connect(struct program_conn *c)
+{
+	struct program *program = c->program;
+	struct err err = {""};
+	struct attempt *a;
+
+	if (!program->observer.follows) {
+		program_user_give_up(
+			c, "the program there is no confluent that follows collectived");
+	} else if (c->client.identity == API_AS_USER &&
+		   strverscmp(program->version, CHECKS_ACCESS) < 0) {
+		program_user_give_up(
+			c, "confluent there is starting, or older than " CHECKS_ACCESS);
+	} else if (!program->worker && worker_new(&program->worker, program->loop, &err) < 0) {
+		program_user_give_up(c, err.text);
+	} else {
+		a = xcalloc(1, sizeof(*a));
+		*a = (struct attempt){c, xstrdup(c->client.user), xstrdup(program->socket), -1};
+		c->job = worker_submit(
+			program->worker, attempt_run, a, attempt_free, attempt_on_done, a);
+		loop_timer_after(c->timer, PROGRAM_SILENCE);
+	}
+}
+
+/* ---- probing ---- */
+
+/*
+ * The program is probed through a connection like any other, so that a program that accepts connections but answers
+ * nothing is noticed, too.
+ */
+
+/* ---- whether the program works ---- */
+
+/* "": the program has answered. */
+static void program_set_error(struct program *program, const char *error)
+{
+	if (text_eq(program->error.text, error))
+		return;
+	err_set(&program->error, 0, "%s", error);
+	if (program->observer.changed)
+		program->observer.changed(program->observer.arg);
+}
+
+const char *program_error(const struct program *program)
+{
+	return *program->error.text ? program->error.text : NULL;
+}
+
+/* Adds what the administrator can do about it. */
+static void program_add_remedy(const struct program *program, struct err *error)
+{
+	const char *unit = program->observer.unit;
+	const struct err what = *error;
+
+	if (unit && *unit != '/')
+		err_set(error, 0, "%s; see 'systemctl status %s' on that server", what.text, unit);
+}
+
+void program_observe(struct program *program, const struct program_observer *observer)
+{
+	program->observer = *observer;
+	if (observer->probes)
+		loop_timer_after(program->timer, 0);
+}
+
+/* ---- probes ---- */
+
+static void program_on_probe_frame(const struct frame *frame, void *arg)
+{
+	struct program *program = arg;
+	CLEANUP(json_freep) json *answer = NULL;
+	const char *version;
+
+	if (frame->type == FRAME_JSON && frame->len <= ERR_TEXT_MAX &&
+		json_parse(frame->body, frame->len, &answer, NULL) == 0 &&
+		json_str(answer, "version/value", &version, NULL) == 0)
+		text_printable(version, strlen(version), program->version);
+	program_conn_free(TAKE(program->probe));
+}
+
+const char *program_version(const struct program *program)
+{
+	return *program->version && !program_error(program) ? program->version : NULL;
+}
+
+static void program_on_probe_closed(int rc, const char *why, void *arg)
+{
+	struct program *program = arg;
+
+	/* the other connections notice that themselves; a program that is not there is not silent */
+	(void)why;
+	if (rc == -ENOPKG || rc == -ENOENT || rc == -ECONNREFUSED)
+		program->silent = 0;
+	program_conn_free(TAKE(program->probe));
+}
+
+static void program_conn_on_timer(void *arg)
+{
+	struct program_conn *c = arg;
+	struct err err = {""};
+
+	if (c->failed)
+		c->ops.closed(c->rc, c->why.text, c->arg);
+	else if (c->job)
+		program_user_give_up(c, "the name service there does not answer");
+	else if (c->client.identity != API_AS_AGENT)
+		program_user_connect(c);
+	else
+		program_conn_connected(c, net_connect_unix(c->program->socket, &err), &err);
+}
+
+/* A connection that is not among program.conns. */
+static struct program_conn *program_conn_make(
+	struct program *program, const struct program_ops *ops, void *arg)
+{
+	struct program_conn *c = xcalloc(1, sizeof(*c));
+
+	c->program = program;
+	c->ops = *ops;
+	c->arg = arg;
+	c->since = loop_now(program->loop);
+	list_init(&c->early);
+	list_init(&c->link);
+	c->timer = loop_timer_new(program->loop, "hardware", program_conn_on_timer, c);
+	loop_timer_after(c->timer, 0);
+	return c;
+}
+
+static void program_probe(struct program *program)
+{
+	static const char plain[] = "{\"operation\":\"retrieve\",\"path\":\"/version\"}";
+	/* Confluent gives the same answer, but keeps paths with /health/ out of its audit log. Another program may answer
+	 * with an error, which shows as well that it works. */
+	static const char quiet[] = "{\"operation\":\"retrieve\",\"path\":\"/version/health/\"}";
+	const char *request = program_version(program) ? quiet : plain;
+	static const struct program_ops ops = {
+		.frame = program_on_probe_frame, .closed = program_on_probe_closed};
+
+	program->probe = program_conn_make(program, &ops, program);
+	/* It needs no nodes, and program_release() would not find it. */
+	program->probe->client.feeds = true;
+	if (program_conn_send(program->probe, FRAME_JSON, request, strlen(request), NULL) < 0)
+		program_conn_free(TAKE(program->probe));
+}
+
+void program_probe_now(struct program *program)
+{
+	if (!program->probe)
+		program_probe(program);
+}
+
+static void program_on_timer(void *arg)
+{
+	struct program *program = arg;
+	const usec_t limit = program->loading ? PROGRAM_LOAD : PROGRAM_SILENCE;
+	struct err error = {"the program for hardware does not answer any more"};
+	struct program_conn *c;
+
+	if (list_empty(&program->conns) && !program->observer.probes)
+		return;
+	if (++program->silent > limit / PROBE_PERIOD) {
+		program->silent = 0;
+		program_conn_free(TAKE(program->probe));
+		log_warning("hardware", "%s has not answered for %llu s", program->socket,
+			(unsigned long long)(limit / USEC_PER_SEC));
+		program_add_remedy(program, &error);
+		program_set_error(program, error.text);
+		list_foreach (c, &program->conns, link)
+			program_conn_fail(c, -ETIMEDOUT, error.text);
+	}
+	program_probe_now(program);
+	loop_timer_after(program->timer, PROBE_PERIOD);
+}
+
+void program_set_loading(struct program *program, bool loading)
+{
+	if (program->loading != loading)
+		program->silent = 0;
+	program->loading = loading;
+}
+
+struct program *program_new(struct loop *loop, const char *socket)
+{
+	struct program *program = xcalloc(1, sizeof(*program));
+
+	program->loop = loop;
+	program->socket = xstrdup(socket);
+	program->missed = USEC_NEVER;
+	err_set(&program->error, 0, "the program for hardware has not answered yet");
+	list_init(&program->conns);
+	program->timer = loop_timer_new(loop, "hardware program", program_on_timer, program);
+	return program;
+}
+
+void program_free(struct program *program)
+{
+	if (!program)
+		return;
+	program_conn_free(program->probe);
+	loop_timer_free(program->timer);
+	if (program->worker)
+		worker_abandon(program->worker);
+	free(program->socket);
+	free(program);
+}
+
+/* ---- connections ---- */
 
 /* A connection that ends later says nothing about the program as such. */
 static void program_conn_fail_to_open(struct program_conn *c, int rc, const char *why)
@@ -218,17 +774,6 @@ static int program_conn_greeted(struct program_conn *c, const struct frame *fram
 	return rc < 0 ? err_set(err, rc, "the program for hardware takes no requests") : 0;
 }
 
-bool program_conn_pass(struct program_conn *c, const struct frame *frame)
-{
-	c->busy = true;
-	c->ops.frame(frame, c->arg);
-	c->busy = false;
-	if (!c->freed)
-		return !c->failed;
-	free(c);
-	return false;
-}
-
 /* The reason to give instead of this frame; NULL: the frame is right. */
 static const char *program_conn_true_error(const struct program_conn *c, const struct frame *frame)
 {
@@ -342,7 +887,8 @@ static bool program_conn_refused(struct program_conn *c, int *ret_rc, struct err
 	return true;
 }
 
-void program_conn_connected(struct program_conn *c, int rc, struct err *err)
+/* The end of an attempt to connect: a descriptor, or a negative errno with its text. */
+static void program_conn_connected(struct program_conn *c, int rc, struct err *err)
 {
 	static const struct stream_limits limits = {
 		.receive = FRAME_HEADER + (size_t)FRAME_BODY_MAX, .send = QUEUE_MAX};
@@ -365,37 +911,6 @@ void program_conn_connected(struct program_conn *c, int rc, struct err *err)
 		program_conn_fail_to_open(c, rc, err->text);
 	else
 		c->state = GREETING;
-}
-
-static void program_conn_on_timer(void *arg)
-{
-	struct program_conn *c = arg;
-	struct err err = {""};
-
-	if (c->failed)
-		c->ops.closed(c->rc, c->why.text, c->arg);
-	else if (c->job)
-		program_user_give_up(c, "the name service there does not answer");
-	else if (c->client.identity != API_AS_AGENT)
-		program_user_connect(c);
-	else
-		program_conn_connected(c, net_connect_unix(c->program->socket, &err), &err);
-}
-
-struct program_conn *program_conn_make(
-	struct program *program, const struct program_ops *ops, void *arg)
-{
-	struct program_conn *c = xcalloc(1, sizeof(*c));
-
-	c->program = program;
-	c->ops = *ops;
-	c->arg = arg;
-	c->since = loop_now(program->loop);
-	list_init(&c->early);
-	list_init(&c->link);
-	c->timer = loop_timer_new(program->loop, "hardware", program_conn_on_timer, c);
-	loop_timer_after(c->timer, 0);
-	return c;
 }
 
 struct program_conn *program_conn_new(struct program *program, const struct program_client *client,

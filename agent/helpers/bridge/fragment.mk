@@ -10,9 +10,6 @@ agent_libagent_a_SOURCES += \
 	%D%/invite.c \
 	%D%/message.c %D%/message.h \
 	%D%/mirror.c %D%/mirror.h \
-	%D%/mirror_calls.c \
-	%D%/mirror_private.h \
-	%D%/mirror_view.c \
 	%D%/pack.c %D%/pack.h \
 	%D%/peer.c %D%/peer.h \
 	%D%/splice.c \

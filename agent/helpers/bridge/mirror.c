@@ -1,27 +1,111 @@
-#include "config.h"
 #include "bridge/mirror.h"
 
 #include <errno.h>
+#include <inttypes.h>
+#include <stdio.h>
 #include <string.h>
 
+#include "base/list.h"
 #include "base/mem.h"
 #include "base/text.h"
 #include "bridge/message.h"
-#include "bridge/mirror_private.h"
+#include "config.h"
 #include "expression/attribute.h"
 #include "model/db.h"
+#include "model/db_table.h"
+
+enum mirror_queue {
+	QUEUE_BEFORE_NODES, /* members and groups: a node can only join a group that exists */
+	QUEUE_AWAITED,
+	QUEUE_URGENT, /* accounts, and nodes that move or are deployed */
+	QUEUE_NODES,
+	QUEUE_AFTER_NODES, /* a group can only go, or become dynamic, when its nodes have left */
+	QUEUE_OVERLAY,	   /* nodes of which only this member's additions change; they may be all */
+	QUEUES
+};
+
+/* Why an entry is queued. */
+struct debt {
+	enum mirror_queue queue;
+	int64_t since; /* confluent has the entry as of this revision; INT64_MAX: as of the last one */
+	int64_t ticket; /* the first one that waits for it; INT64_MAX: none does */
+	bool switches;	/* consoles or serving */
+};
+#define DEBT_NONE ((struct debt){QUEUES, INT64_MAX, INT64_MAX, false})
+
+/* Entries are kept as texts, which take a fifth of the memory of trees. */
+struct entry {
+	struct table_link link;
+	enum mirror_area area;
+	char *wanted;  /* from the agent; NULL: it does not exist */
+	char *given;   /* to confluent; NULL: it does not have it */
+	char *sent;    /* what `given` becomes if the call that is under way is applied */
+	bool sent_all; /* that call gives it the rest of its view */
+	bool begun;    /* calls are giving it its view */
+	char *goal;    /* that view, if it has changed since and takes further calls */
+	unsigned listing;
+	struct list queued; /* wanted and given may differ */
+	struct debt owed;   /* while it is queued */
+	struct debt later;  /* while `begun`: the part of it that those calls leave */
+	int64_t after;	    /* in QUEUE_AFTER_NODES: the revision at which it was added */
+	unsigned failures;  /* of calls for this entry alone */
+	unsigned number;    /* of a member; it makes its address */
+	/* nodes */
+	bool own;
+	unsigned referred; /* by so many attributes of this member's nodes */
+	bool gained;	   /* its console has to be opened */
+	struct list step;  /* in `handovers` or `consoles` */
+	usec_t console_at; /* end of its handover; 0: there is none */
+	char name[];
+};
+
+struct mirror {
+	char *member, *fingerprint;
+	struct hash_key key;
+	struct table tables[MIRROR_AREAS];
+	unsigned listings[MIRROR_AREAS];
+	struct list queues[QUEUES], handovers, consoles;
+	int64_t revision, ticket;
+	bool complete; /* nothing was put since mirror_complete() */
+	bool allow_consoles, allow_serving;
+	json *attributes; /* NULL: not known yet */
+	bool members_as_nodes;
+	size_t refused;
+	/* the call that is under way */
+	struct entry *batch[MIRROR_CALL_MAX];
+	size_t n_batch, batch_max;
+	uint64_t calls;
+	unsigned passed;	/* calls in a row that went ahead of the other queues */
+	bool passed_groups;	/* the last call went ahead of QUEUE_BEFORE_NODES */
+	enum mirror_queue turn; /* of those, the one that had the last call */
+	struct {
+		char *path;
+		char *attribute; /* NULL: the probe is about the entry itself */
+		char *value;	 /* NULL: any */
+		bool present;
+	} probe;
+};
+
+#define MIRROR_CONSOLE "console.method"
+/* After so many failures an entry is left alone until it changes. */
+#define FAILURES_MAX 3
+#define mirror_foreach(e, m, area)                                                                 \
+	for ((e) = mirror_each(m, area, NULL); (e); (e) = mirror_each(m, area, e))
 
 const char *const mirror_areas[MIRROR_AREAS] = {
 	"members", "nodegroups", "nodes", "usergroups", "users"};
 
-json *entry_parse(const char *text)
+/* ---- texts ---- */
+
+/* Between an entry's text and its tree; NULL for NULL. */
+static json *entry_parse(const char *text)
 {
 	json *entry;
 
 	return text && json_parse(text, strlen(text), &entry, NULL) == 0 ? entry : NULL;
 }
 
-char *entry_print(const json *entry)
+static char *entry_print(const json *entry)
 {
 	struct buf b = BUF_INIT(2 * MESSAGE_MAX);
 	char *text = entry && json_print(entry, &b) == 0 ? xstrdup(b.data) : NULL;
@@ -30,7 +114,7 @@ char *entry_print(const json *entry)
 	return text;
 }
 
-bool mirror_has_console(const json *node)
+static bool mirror_has_console(const json *node)
 {
 	const char *method = message_text(node, MIRROR_CONSOLE "/value");
 
@@ -39,7 +123,7 @@ bool mirror_has_console(const json *node)
 
 /* ---- entries ---- */
 
-struct entry *mirror_find(const struct mirror *m, enum mirror_area area, const char *name)
+static struct entry *mirror_find(const struct mirror *m, enum mirror_area area, const char *name)
 {
 	struct table_link *link =
 		table_first(&m->tables[area], hash_bytes(&m->key, name, strlen(name)));
@@ -49,7 +133,8 @@ struct entry *mirror_find(const struct mirror *m, enum mirror_area area, const c
 	return link ? table_entry(link, struct entry, link) : NULL;
 }
 
-struct entry *mirror_each(const struct mirror *m, enum mirror_area area, const struct entry *last)
+static struct entry *mirror_each(
+	const struct mirror *m, enum mirror_area area, const struct entry *last)
 {
 	struct table_link *link = table_each(&m->tables[area], last ? &last->link : NULL);
 
@@ -117,7 +202,10 @@ static void entry_owe(struct mirror *m, struct entry *e, struct debt debt)
 	list_add_tail(&m->queues[e->owed.queue], &e->queued);
 }
 
-void mirror_touch(struct mirror *m, struct entry *e)
+static json *mirror_view(const struct mirror *m, const struct entry *e, bool loading);
+
+/* Queues the entry for a comparison. */
+static void mirror_touch(struct mirror *m, struct entry *e)
 {
 	/* otherwise a value that keeps changing would put off the clearing of another one for ever */
 	if (e->begun && !e->sent_all && !e->goal && e->area != MIRROR_GROUPS) {
@@ -128,24 +216,29 @@ void mirror_touch(struct mirror *m, struct entry *e)
 	entry_owe(m, e, (struct debt){entry_queue(e), m->revision, INT64_MAX, false});
 }
 
-void mirror_touch_moved(struct mirror *m, struct entry *e)
+/* The same for a node whose console is opened or closed, because it has another manager. */
+static void mirror_touch_moved(struct mirror *m, struct entry *e)
 {
 	entry_owe(m, e, (struct debt){QUEUE_URGENT, m->revision, INT64_MAX, true});
 }
 
-void mirror_restart(struct entry *e)
+/* The next call for the entry begins anew, with its present view. */
+static void mirror_restart(struct entry *e)
 {
 	e->begun = e->sent_all = false;
 	secret_free(TAKE(e->goal));
 }
 
-void mirror_touch_overlay(struct mirror *m, struct entry *e)
+/* The same for a node whose data have not changed. */
+static void mirror_touch_overlay(struct mirror *m, struct entry *e)
 {
 	mirror_restart(e);
 	entry_owe(m, e, (struct debt){QUEUE_OVERLAY, INT64_MAX, INT64_MAX, true});
 }
 
-void mirror_settle(struct mirror *m, struct entry *e)
+/* Its calls are over. Takes it from its queue, and queues it again if it has changed meanwhile. Frees it if nobody has it any
+ * more. */
+static void mirror_settle(struct mirror *m, struct entry *e)
 {
 	bool changed = e->begun && e->later.queue != QUEUES;
 
@@ -422,7 +515,7 @@ struct mirror *mirror_new(const char *member, const char *fingerprint, const str
 	return m;
 }
 
-void mirror_forget_call(struct mirror *m)
+static void mirror_forget_call(struct mirror *m)
 {
 	for (size_t i = 0; i < m->n_batch; i++)
 		secret_free(TAKE(m->batch[i]->sent));
@@ -447,4 +540,571 @@ void mirror_free(struct mirror *m)
 	free(m->member);
 	free(m->fingerprint);
 	free(m);
+}
+
+/* ---- from entries to calls ---- */
+
+/*
+ * The calls that bring an entry from what it has been given to its view. Each call does one step, and the entry stays in
+ * its queue until the two are equal.
+ */
+
+/* So many calls in a row may go ahead of the other queues. */
+#define PASSES_MAX 3
+
+/* Setting comes before clearing: a member that serves again has the new values before it makes offers. */
+enum step { STEP_NONE, STEP_DELETE, STEP_CREATE, STEP_SET, STEP_CLEAR };
+
+static const char *const functions[MIRROR_AREAS][STEP_CLEAR + 1] = {
+	[MIRROR_MEMBERS] = {NULL, "_true_del_collective_member", NULL,
+		"_true_add_collective_member"},
+	[MIRROR_GROUPS] = {NULL, "_rpc_del_groups", NULL, "_rpc_set_group_attributes",
+		"_rpc_clear_group_attributes"},
+	[MIRROR_NODES] = {NULL, "_rpc_del_nodes", NULL, "_rpc_set_node_attributes",
+		"_rpc_clear_node_attributes"},
+	[MIRROR_USERGROUPS] = {NULL, "_rpc_del_usergroup", "_rpc_create_usergroup",
+		"_rpc_set_usergroup"},
+	[MIRROR_USERS] = {NULL, "_rpc_del_user", "_rpc_create_user", "_rpc_set_user"},
+};
+
+struct change {
+	enum step step;
+	json *what;  /* the attributes to set, or an array of the names to clear */
+	json *after; /* what confluent has then; NULL: nothing */
+	bool last;   /* no further step follows */
+};
+
+static void change_done(struct change *c)
+{
+	json_wipe(c->what);
+	json_wipe(c->after);
+}
+
+static bool gets_site_role(const json *given, const json *view)
+{
+	const char *role = message_text(view, "role");
+
+	return !text_eq(role, message_text(given, "role")) && !text_eq(role, "Administrator") &&
+	       !text_eq(role, "Operator") && !text_eq(role, "Monitor") && !text_eq(role, "Stub");
+}
+
+static struct change change_of(const struct mirror *m, const struct entry *e)
+{
+	CLEANUP(json_wipep) json *view = e->goal ? entry_parse(e->goal) : mirror_view(m, e, false);
+	CLEANUP(json_wipep) json *given = entry_parse(e->given);
+	CLEANUP(json_wipep) json *set = json_new_object();
+	CLEANUP(json_freep) json *clear = json_new_array();
+	const json *at;
+
+	if (e->failures >= FAILURES_MAX || (!view && !given))
+		return (struct change){STEP_NONE};
+	/* before the last attempt, so that a node whose changes confluent refuses is missing and not out of date */
+	if (!view || (given && e->area == MIRROR_NODES && e->failures == FAILURES_MAX - 1))
+		return (struct change){.step = STEP_DELETE};
+	/* Confluent may not know a role of the site. It would then keep the former one, and the probe would pass. */
+	if (given && functions[e->area][STEP_CREATE] && gets_site_role(given, view))
+		return (struct change){.step = STEP_DELETE};
+	if (!given && functions[e->area][STEP_CREATE]) {
+		json_set_str(set, "role", message_text(view, "role"));
+		return (struct change){STEP_CREATE, json_clone(set), json_clone(set)};
+	}
+	json_foreach(at, view)
+	{
+		if (!json_equal(at, json_get(given, json_name(at))))
+			json_set(set, json_name(at), json_clone(at));
+	}
+	json_foreach(at, given)
+	{
+		if (!json_get(view, json_name(at)))
+			json_add_str(clear, json_name(at));
+	}
+	if (!given || json_first(set)) {
+		json_foreach(at, clear)
+			json_set(view, json_text(at), json_clone(json_get(given, json_text(at))));
+		return (struct change){STEP_SET, TAKE(set), TAKE(view), !json_first(clear)};
+	}
+	if (!json_first(clear))
+		return (struct change){STEP_NONE};
+	/* a user loses an attribute by being created again */
+	return functions[e->area][STEP_CLEAR]
+		       ? (struct change){STEP_CLEAR, TAKE(clear), TAKE(view), true}
+		       : (struct change){.step = STEP_DELETE};
+}
+
+/* ---- probes ---- */
+
+static void probe_set(struct mirror *m, const struct entry *e, struct change *c)
+{
+	bool attributes = e->area == MIRROR_NODES || e->area == MIRROR_GROUPS;
+
+	/* an imported account may have a name that no path can have */
+	if (e->area == MIRROR_MEMBERS || strchr(e->name, '/'))
+		return;
+	/* Confluent ignores the noderange before /nodes/, and keeps paths with /health/ out of its audit log. */
+	m->probe.path = xasprintf("%s/%s/%s%s", e->area == MIRROR_NODES ? "/noderange/health" : "",
+		mirror_areas[e->area], e->name, attributes ? "/attributes/current" : "");
+	m->probe.present = c->step != STEP_DELETE && c->step != STEP_CLEAR;
+	if (c->step == STEP_CLEAR)
+		m->probe.attribute = xstrdup(json_text(json_first(c->what)));
+	if (c->step == STEP_SET && e->area == MIRROR_NODES) {
+		m->probe.attribute = xstrdup(MIRROR_MARK);
+		m->probe.value = xasprintf("%" PRIu64, ++m->calls);
+		json_set_str(
+			json_set(c->what, MIRROR_MARK, json_new_object()), "value", m->probe.value);
+	}
+}
+
+const char *mirror_probe(const struct mirror *m)
+{
+	return m->probe.path;
+}
+
+bool mirror_probe_passes(const struct mirror *m, bool found, const json *frames)
+{
+	const json *frame, *attribute = NULL;
+
+	if (!m->probe.attribute || !found)
+		return !m->probe.attribute && found == m->probe.present;
+	json_foreach(frame, frames) attribute =
+		attribute ? attribute : json_get(frame, m->probe.attribute);
+	if (m->probe.present)
+		return text_eq(message_text(attribute, "value"), m->probe.value);
+	return !json_at(attribute, "value") && !message_flag(attribute, "isset");
+}
+
+/* ---- calls ---- */
+
+static void call_add(struct mirror *m, struct entry *e, struct change *c, json *subjects)
+{
+	e->sent = entry_print(c->after);
+	e->sent_all = c->last;
+	if (!e->begun)
+		e->later = DEBT_NONE;
+	e->begun = true;
+	m->batch[m->n_batch++] = e;
+	if (json_is_object(subjects))
+		json_set(subjects, e->name, TAKE(c->what));
+	else if (subjects)
+		json_add_str(subjects, e->name);
+}
+
+/* Adds the nodes behind the first one that need the same step. */
+static void call_add_more(struct mirror *m, const struct change *first, json *subjects)
+{
+	struct entry *e, *next;
+	size_t seen = 0;
+
+	list_foreach_safe (e, next, &m->queues[m->batch[0]->owed.queue], queued) {
+		CLEANUP(change_done) struct change c = {STEP_NONE};
+
+		if (seen++ == m->batch_max)
+			return;
+		if (e == m->batch[0] || e->area != MIRROR_NODES)
+			continue;
+		c = change_of(m, e);
+		if (c.step == STEP_NONE)
+			mirror_settle(m, e);
+		else if (c.step == first->step && e->failures == 0 &&
+			 (c.step != STEP_CLEAR || json_equal(c.what, first->what)))
+			call_add(m, e, &c, subjects);
+	}
+}
+
+static void call_for_object(struct mirror *m, struct entry *e, struct change *c, json *args)
+{
+	bool create = e->area != MIRROR_NODES || e->failures > 0;
+	json *subjects;
+
+	json_add(args, json_new_null()); /* the tenant */
+	subjects = json_add(args, c->step == STEP_SET ? json_new_object() : json_new_array());
+	call_add(m, e, c, subjects);
+	if (e->area == MIRROR_NODES && e->failures == 0)
+		call_add_more(m, c, subjects);
+	/* leave to create nodes makes confluent parse each name, which takes longer than all the rest */
+	for (size_t i = 0; i < m->n_batch; i++)
+		create |= !m->batch[i]->given;
+	if (c->step != STEP_DELETE)
+		json_add(args, c->step == STEP_SET ? json_new_bool(create) : TAKE(c->what));
+}
+
+static void call_for_account(struct mirror *m, struct entry *e, struct change *c, json *args)
+{
+	json_add(args, json_new_null());
+	json_add_str(args, e->name);
+	if (c->step != STEP_DELETE)
+		json_add(args, json_clone(c->step == STEP_SET ? c->what : json_first(c->what)));
+	call_add(m, e, c, NULL);
+}
+
+static void call_for_member(struct mirror *m, struct entry *e, struct change *c, json *args)
+{
+	json_add_str(args, e->name);
+	if (c->step == STEP_SET) {
+		json_add_str(args, message_text(c->after, "address"));
+		json_add_str(args, message_text(c->after, "fingerprint"));
+		json_add(args, json_new_bool(true)); /* write it to disk */
+		json_add_str(args, message_text(c->after, "role"));
+	}
+	call_add(m, e, c, NULL);
+}
+
+static json *call_new(struct mirror *m, struct entry *e, struct change *c)
+{
+	json *call = json_new_object(), *args;
+
+	json_set_str(call, "function", functions[e->area][c->step]);
+	args = json_set(call, "args", json_new_array());
+	probe_set(m, e, c);
+	if (e->area == MIRROR_MEMBERS)
+		call_for_member(m, e, c, args);
+	else if (e->area == MIRROR_NODES || e->area == MIRROR_GROUPS)
+		call_for_object(m, e, c, args);
+	else
+		call_for_account(m, e, c, args);
+	return call;
+}
+
+/* True: confluent has all changes of nodes that came with this change of a group, or before it. */
+static bool nodes_have_left(const struct mirror *m, const struct entry *group)
+{
+	for (int q = QUEUE_AWAITED; q <= QUEUE_NODES; q++) {
+		const struct entry *e;
+
+		list_foreach (e, &m->queues[q], queued) {
+			if (e->owed.since <= group->after)
+				return false;
+		}
+	}
+	return m->complete || m->revision > group->after;
+}
+
+static json *call_from(struct mirror *m, enum mirror_queue queue)
+{
+	struct entry *e;
+
+	while ((e = list_first(&m->queues[queue], struct entry, queued)) &&
+		(queue != QUEUE_AFTER_NODES || nodes_have_left(m, e))) {
+		CLEANUP(change_done) struct change c = change_of(m, e);
+
+		if (c.step != STEP_NONE)
+			return call_new(m, e, &c);
+		mirror_settle(m, e);
+	}
+	return NULL;
+}
+
+/* Returns a group of the node that confluent has to get first, or NULL. text: of the node, or NULL. */
+static struct entry *missing_group(const struct mirror *m, const char *text)
+{
+	CLEANUP(json_wipep) json *node = entry_parse(text);
+	const json *name;
+
+	json_foreach(name, json_get(node, "groups"))
+	{
+		struct entry *e =
+			json_text(name) ? mirror_find(m, MIRROR_GROUPS, json_text(name)) : NULL;
+
+		if (e && list_linked(&e->queued) && e->owed.queue == QUEUE_BEFORE_NODES)
+			return e;
+	}
+	return NULL;
+}
+
+/* Awaited entries pass new groups in every other call, but not their own groups, which go first, nor members. */
+static json *call_before_nodes(struct mirror *m)
+{
+	struct list *queue = &m->queues[QUEUE_BEFORE_NODES];
+	struct entry *e, *group;
+	bool pass = !list_empty(queue) && !m->passed_groups;
+	json *call;
+
+	mirror_foreach(e, m, MIRROR_MEMBERS) pass &= !list_linked(&e->queued);
+	list_foreach (e, &m->queues[QUEUE_AWAITED], queued) {
+		if (!list_empty(queue) && ((group = missing_group(m, e->goal)) ||
+						  (group = missing_group(m, e->wanted)))) {
+			list_del(&group->queued);
+			list_add(queue, &group->queued);
+			pass = false;
+			break;
+		}
+	}
+	call = pass ? call_from(m, QUEUE_AWAITED) : NULL;
+	m->passed_groups = call;
+	return call ? call : call_from(m, QUEUE_BEFORE_NODES);
+}
+
+/* The queues from QUEUE_URGENT on take turns. */
+static json *call_in_turn(struct mirror *m)
+{
+	json *call = NULL;
+
+	m->passed = 0;
+	for (int i = QUEUE_URGENT; i < QUEUES && !call; i++) {
+		m->turn = m->turn + 1 < QUEUES ? MAX(m->turn + 1, QUEUE_URGENT) : QUEUE_URGENT;
+		call = call_from(m, m->turn);
+	}
+	return call;
+}
+
+json *mirror_next(struct mirror *m, usec_t now)
+{
+	struct entry *e;
+	json *call;
+
+	while ((e = list_first(&m->handovers, struct entry, step)) && e->console_at <= now) {
+		list_del(&e->step);
+		e->console_at = 0;
+		mirror_touch_moved(m, e);
+	}
+	call = call_before_nodes(m);
+	if (!call && m->passed++ == PASSES_MAX)
+		call = call_in_turn(m);
+	for (int q = QUEUE_AWAITED; q <= QUEUE_URGENT && !call; q++)
+		call = call_from(m, q);
+	return call ? call : call_in_turn(m);
+}
+
+static void call_applied(struct mirror *m, struct entry *e)
+{
+	CLEANUP(json_wipep) json *node = e->gained && !e->console_at ? entry_parse(e->sent) : NULL;
+	const char *logging = message_text(node, "console.logging/value");
+
+	secret_free(e->given);
+	e->given = TAKE(e->sent);
+	if (e->given && e->failures < FAILURES_MAX)
+		e->failures = 0;
+	/* comparing it once more would double the cost of a failover */
+	if (e->sent_all)
+		mirror_settle(m, e);
+	if (!mirror_has_console(node))
+		return;
+	e->gained = false;
+	/* with these values a console is open only while somebody uses it */
+	if (!text_eq(logging, "none") && !text_eq(logging, "interactive"))
+		list_add_tail(&m->consoles, &e->step);
+}
+
+static void call_failed(struct mirror *m, struct entry *e)
+{
+	if (m->n_batch == 1)
+		e->failures++;
+	if (e->failures == FAILURES_MAX && e->begun && e->later.queue != QUEUES) {
+		/* what was refused is out of date; the next attempt waits for its turn */
+		e->failures = 1;
+		mirror_settle(m, e);
+		return;
+	}
+	m->refused += e->failures == FAILURES_MAX;
+	mirror_restart(e);
+}
+
+void mirror_done(struct mirror *m, bool applied)
+{
+	for (size_t i = 0; i < m->n_batch; i++) {
+		if (applied)
+			call_applied(m, m->batch[i]);
+		else
+			call_failed(m, m->batch[i]);
+	}
+	m->batch_max = applied ? MIN(2 * m->batch_max, MIRROR_CALL_MAX) : MAX(m->n_batch / 2, 1);
+	mirror_forget_call(m);
+}
+
+/* ---- views ---- */
+
+/*
+ * What confluent is to have of an entry, and the database for a load.
+ */
+
+#define API_KEY "crypted.selfapikey"
+
+/* Confluent names its attributes only when it has a leader, and refuses a whole load for one that it does not know. These
+ * are unknown to 3.15, so they follow by calls. */
+static const char *const recent_attributes[] = {"deployment.state_last_updated",
+	"deployment.storage", "net.extra_settings", "pubkeys.tls_lifetime"};
+
+static bool view_takes(const struct mirror *m, const char *attribute, bool loading)
+{
+	const char *first = strchr(attribute, '.'), *last = strrchr(attribute, '.');
+	char plain[ATTRIBUTE_NAME_MAX + 1];
+
+	if (text_eq(attribute, "groups") || text_starts(attribute, "custom."))
+		return !text_eq(attribute, MIRROR_MARK);
+	/* net.eth0.switch is net.switch */
+	if (text_starts(attribute, "net.") || text_starts(attribute, "power.")) {
+		snprintf(plain, sizeof(plain), "%.*s%s", (int)(first - attribute), attribute, last);
+		attribute = plain;
+	}
+	for (size_t i = 0; loading && i < ARRAY_SIZE(recent_attributes); i++) {
+		if (text_eq(attribute, recent_attributes[i]))
+			return false;
+	}
+	return !m->attributes || json_get(m->attributes, attribute);
+}
+
+static json *view_replace(json *node, const char *attribute)
+{
+	json_remove(node, attribute);
+	return json_set(node, attribute, json_new_object());
+}
+
+char *mirror_stored_name(const struct mirror *m, const char *attribute)
+{
+	if (attribute_find(attribute) || !attribute_name_valid(attribute) ||
+		text_starts(attribute, "crypted.") || !m->attributes ||
+		!view_takes(m, attribute, false))
+		return xstrdup(attribute);
+	return xasprintf(
+		"custom.%s%s", text_starts(attribute, "secret.") ? "nodesecret." : "", attribute);
+}
+
+/* Reverses mirror_stored_name(): adds the item under confluent's name. False: it has no other name. */
+static bool view_add_original(const struct mirror *m, json *node, const json *item)
+{
+	const char *name = text_after(json_name(item), "custom.nodesecret.");
+	const char *value = message_text(item, "value");
+	CLEANUP(freep) char *stored = NULL;
+
+	if (!name)
+		name = text_after(json_name(item), "custom.");
+	stored = name ? mirror_stored_name(m, name) : NULL;
+	if (!text_eq(stored, json_name(item)))
+		return false;
+	/* confluent refuses a string for a boolean attribute */
+	if (!text_starts(name, "secret.") && (text_eq(value, "True") || text_eq(value, "False")))
+		json_set_bool(view_replace(node, name), "value", attribute_truth(value));
+	else
+		json_set(node, name, json_clone(item));
+	return true;
+}
+
+static json *view_node(const struct mirror *m, const struct entry *e, bool loading)
+{
+	const struct entry *member = mirror_find(m, MIRROR_MEMBERS, e->name);
+	bool placeholder = m->members_as_nodes && member && member->wanted;
+	json *node = entry_parse(
+		e->wanted || !placeholder ? e->wanted : "{\"groups\":[\"" DB_EVERYTHING "\"]}");
+	const char *manager = message_text(node, DB_MANAGER "/value");
+	bool unmanaged = !manager || !*manager;
+	bool console = !e->own || (m->allow_consoles && !loading && !e->console_at);
+
+	if (!node)
+		return NULL;
+	for (const json *at = json_first(node), *next; at; at = next) {
+		next = json_next(at);
+		if (!view_takes(m, json_name(at), loading) ||
+			(!loading && view_add_original(m, node, at)))
+			json_remove(node, json_name(at));
+	}
+	/* a follower fails every request that involves a node without a manager, such as the PDU of an own node */
+	if (unmanaged && (e->referred || loading))
+		json_set_str(view_replace(node, DB_MANAGER), "value", e->referred ? m->member : "");
+	if (mirror_has_console(node) && (!console || (unmanaged && e->referred)))
+		json_set_str(view_replace(node, MIRROR_CONSOLE), "value", "");
+	if (loading || !m->allow_serving) {
+		/* a noderange that is valid in every version, and does not have this member */
+		json_set_str(view_replace(node, DB_CANDIDATES), "value",
+			text_eq(e->name, m->member) ? MIRROR_LEADER : e->name);
+		/* the check of a key fails with an exception if the hash is no text */
+		json_set_bool(view_replace(node, API_KEY), "hashvalue", true);
+	}
+	return node;
+}
+
+static json *view_member(const struct mirror *m, const struct entry *e)
+{
+	CLEANUP(freep)
+	char *address = xasprintf("127.13.%u.%u", 1 + e->number / 250 % 250, 1 + e->number % 250);
+	json *member = json_new_object();
+
+	json_set_str(member, "address", address);
+	json_set_str(member, "fingerprint", m->fingerprint);
+	json_set_str(member, "role", "nonvoting");
+	return member;
+}
+
+/* What confluent is to have now; NULL: nothing. The caller wipes it. */
+static json *mirror_view(const struct mirror *m, const struct entry *e, bool loading)
+{
+	if (e->area == MIRROR_NODES)
+		return view_node(m, e, loading);
+	if (e->area == MIRROR_MEMBERS)
+		return e->wanted && !text_eq(e->name, MIRROR_LEADER) ? view_member(m, e) : NULL;
+	return entry_parse(e->wanted);
+}
+
+const char *mirror_member_at(const struct mirror *m, const char *address)
+{
+	const struct entry *e;
+
+	mirror_foreach(e, m, MIRROR_MEMBERS)
+	{
+		CLEANUP(json_freep) json *member = mirror_view(m, e, false);
+
+		if (text_eq(message_text(member, "address"), address))
+			return e->name;
+	}
+	return NULL;
+}
+
+json *mirror_members(const struct mirror *m)
+{
+	json *members = json_new_object();
+	json *leader = json_set(members, MIRROR_LEADER, json_new_object());
+	const struct entry *e;
+
+	json_set_str(leader, "address", MIRROR_LEADER_ADDRESS);
+	json_set_str(leader, "fingerprint", m->fingerprint);
+	mirror_foreach(e, m, MIRROR_MEMBERS)
+	{
+		json *member = mirror_view(m, e, true);
+
+		if (member)
+			json_set(members, e->name, member);
+	}
+	return members;
+}
+
+/* Sets what the entry has been given, and adds it to the database. */
+static void view_load_entry(struct mirror *m, struct entry *e, json *area, bool empty)
+{
+	bool needed = e->area == MIRROR_MEMBERS ||
+		      (e->area == MIRROR_GROUPS && text_eq(e->name, DB_EVERYTHING));
+	/* a load drops attributes of users, and fails for a name that is no noderange */
+	bool account = e->area == MIRROR_USERS || e->area == MIRROR_USERGROUPS;
+	CLEANUP(json_wipep)
+	json *view = account || (empty && !needed) ? NULL : mirror_view(m, e, true);
+	bool gone;
+
+	if (view && area)
+		json_set(area, e->name, json_clone(view));
+	/* A load tells open consoles nothing. A call that sets the manager once more makes them look at their node. */
+	if (view && e->area == MIRROR_NODES)
+		view_replace(view, DB_MANAGER);
+	/* Nor does it end the console of a node that is gone: that one counts as given, to be deleted by a call. */
+	gone = e->area == MIRROR_NODES && e->given && !e->wanted && !view;
+	secret_free(e->given);
+	e->given = gone ? xstrdup("{}") : entry_print(view);
+	e->failures = 0;
+	list_del(&e->queued);
+	mirror_restart(e);
+	(view && e->area == MIRROR_NODES ? mirror_touch_overlay : mirror_touch)(m, e);
+}
+
+int mirror_load(struct mirror *m, bool empty, struct buf *b)
+{
+	CLEANUP(json_wipep) json *database = json_new_object();
+
+	mirror_forget_call(m);
+	m->refused = 0;
+	m->batch_max = MIRROR_CALL_MAX;
+	for (int i = 0; i < MIRROR_AREAS; i++) {
+		json *area = i == MIRROR_MEMBERS
+				     ? NULL
+				     : json_set(database, mirror_areas[i], json_new_object());
+		struct entry *e;
+
+		mirror_foreach(e, m, i) view_load_entry(m, e, area, empty);
+	}
+	return json_print(database, b);
 }

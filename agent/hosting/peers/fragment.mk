@@ -1,11 +1,6 @@
 agent_libagent_a_SOURCES += \
 	%D%/bundle_order.c %D%/bundle_order.h \
 	%D%/peers.c %D%/peers.h \
-	%D%/peers_call.c \
-	%D%/peers_private.h \
-	%D%/peers_receive.c \
-	%D%/peers_send.c \
-	%D%/peers_serve.c \
 	%D%/peers_state.c %D%/peers_state.h \
 	%D%/places.c %D%/places.h \
 	%D%/sources.c %D%/sources.h \

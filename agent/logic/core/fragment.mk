@@ -1,6 +1,5 @@
 agent_libagent_a_SOURCES += \
 	%D%/attempt.c %D%/attempt.h \
-	%D%/balance.c \
 	%D%/coord.c %D%/coord.h \
 	%D%/copy.h \
 	%D%/departure.c %D%/departure.h \
@@ -15,7 +14,6 @@ agent_libagent_a_SOURCES += \
 	%D%/membership.c %D%/membership.h \
 	%D%/outage.c %D%/outage.h \
 	%D%/planner.c %D%/planner.h \
-	%D%/planner_private.h \
 	%D%/prng.h \
 	%D%/quorum.c %D%/quorum.h \
 	%D%/rekey.c %D%/rekey.h \

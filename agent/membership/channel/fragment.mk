@@ -1,6 +1,6 @@
 agent_libagent_a_SOURCES += \
 	%D%/channel.c %D%/channel.h \
 	%D%/forward.c %D%/forward.h \
-	%D%/link.c %D%/link.h %D%/link_private.h %D%/link_stream.c \
+	%D%/link.c %D%/link.h \
 	%D%/message.c %D%/message.h \
 	%D%/subject.c %D%/subject.h

@@ -1,9 +1,6 @@
 agent_libagent_a_SOURCES += \
 	%D%/event.c %D%/event.h \
 	%D%/events.c %D%/events.h \
-	%D%/events_private.h \
-	%D%/events_registry.c \
-	%D%/events_snapshot.c \
 	%D%/hooks.c %D%/hooks.h \
 	%D%/hooks_find.c %D%/hooks_find.h \
 	%D%/hooks_job.c %D%/hooks_job.h \

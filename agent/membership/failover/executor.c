@@ -1,7 +1,7 @@
 /*
- * Every change of the membership, the orders or the database leads to failover_executor_update():
+ * Every change of the membership, the orders or the database leads to executor_update():
  * the state machine (core/failover.h) gets the present view and returns actions. For a plan a scan
- * is started; a batch of moves becomes a transaction (executor_txn.c) in a slot, which applies it
+ * is started; a batch of moves becomes a transaction in a slot, which applies it
  * at most once and finds out its outcome (write/writer_slot.h).
  *
  * Members that do not lead scan as well, but seldom, so that every member can tell which nodes have
@@ -10,22 +10,32 @@
  * When this member may not write any more, slots that still wait for an outcome give up. The state
  * machine treats that as unknown, and plans again later.
  */
-#include "config.h"
 #include "failover/executor.h"
 
 #include <inttypes.h>
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
 #include <stdio.h>
 #include <string.h>
 
-#include "failover/env.h"
+#include "base/bitset.h"
+#include "base/buf.h"
 #include "base/hash.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "base/name.h"
+#include "base/text.h"
+#include "base/usec.h"
 #include "conf/conf.h"
+#include "config.h"
 #include "copy/replica.h"
+#include "core/failover.h"
+#include "core/planner.h"
 #include "core/roster.h"
+#include "etcd/client.h"
 #include "etcd/txn.h"
-#include "failover/executor_private.h"
+#include "failover/env.h"
 #include "failover/node_scan.h"
 #include "identity/identity.h"
 #include "identity/keyring.h"
@@ -36,7 +46,105 @@
 #include "member/txn_fence.h"
 #include "model/db.h"
 #include "model/keys.h"
+#include "noderange/natsort.h"
+#include "plan/move.h"
+#include "plan/plan.h"
+#include "record/history.h"
 #include "record/orders.h"
+#include "write/writer_slot.h"
+
+#define EXECUTOR_CAUSES (PLANNER_BALANCED + 1)
+
+/* How many nodes moved, by old and new manager. */
+struct executor_tally {
+	struct history_count at[HISTORY_FROM_TO_MAX];
+	size_t n;
+	size_t nodes; /* in all */
+};
+
+/* An earlier pair has the same old manager. */
+static inline bool executor_tally_repeats(const struct executor_tally *tally, size_t i)
+{
+	for (size_t j = 0; j < i; j++) {
+		if (text_eq(tally->at[i].from, tally->at[j].from))
+			return true;
+	}
+	return false;
+}
+
+/* An entry of history. While a plan is being carried out, each transaction of a slot rewrites its
+ * entry with the new counts. The entry is part of the transaction, so what it says has happened. */
+struct executor_entry {
+	char key[HISTORY_KEY_MAX]; /* "": the next transaction creates a new entry */
+	usec_t at;
+	struct executor_tally tally;
+	int64_t assigned; /* the latest revision at which one of the nodes got its manager or candidates */
+};
+
+struct executor_slot {
+	struct failover_executor *executor;
+	unsigned index;
+	struct writer_slot *slot;
+	bool busy;
+	/* By enum planner_cause: the entries in etcd, and as the transaction under way writes
+	 * them. */
+	struct executor_entry written[EXECUTOR_CAUSES], sent[EXECUTOR_CAUSES];
+	size_t moves; /* in the transaction under way */
+	int64_t left; /* how many moves the order to rebalance has left after this transaction; -1: it does not touch the order */
+};
+
+/* The plan that is being carried out. */
+struct failover_executor_plan {
+	uint64_t number;
+	size_t moves, done;
+	usec_t began;
+	char batch[48]; /* marks its entries of history */
+	bool exact;	/* a transaction has failed: compare each key by itself */
+	struct executor_tally tally[EXECUTOR_CAUSES]; /* of entries that have ended */
+	/* The managers whose failover is counted when its last node has moved, which may take several plans. */
+	char failed[HISTORY_FROM_TO_MAX][NAME_MAX_LEN + 1];
+	size_t n_failed;
+};
+
+struct failover_executor {
+	const struct failover_env *env;
+	struct failover *core;
+	struct loop_timer *timer;
+	struct replica_listener listener;
+	struct executor_slot slots[FAILOVER_SLOTS];
+	char run[32];
+	uint64_t serial, serial_hash;
+	uint64_t members_hash,
+		members_changes; /* the part of the members in it, and when it was made */
+	struct failover_executor_plan plan;
+	struct failover_executor_totals totals;
+
+	struct node_scan *scan;		    /* under way: for a plan, or only for the summary */
+	uint64_t scan_serial, scan_changes; /* serial and db_changes() when the latest one began */
+	bool steady;			    /* that has ended, and no manager has to lose a node */
+	struct node_scan *last; /* the last complete one: of the plan's moves, and of the summary */
+	usec_t scanned_at;
+	bool summary_due;
+
+	/* the outlook */
+	struct node_scan *outlook_scan;
+	usec_t outlook_next; /* when the next scan may begin */
+	struct failover_executor_outlook outlook;
+
+	/* the order to rebalance as this member wrote it last; the copy may not have it yet */
+	int64_t order_mod, order_left;
+	struct etcd_call *order_call;
+	/* shortening history, and adding to it who went and returned */
+	uint64_t presence_changes; /* roster_changes() when nothing was left to add; 0: unknown */
+	struct etcd_call *prune_call;
+	int64_t pruned;
+	usec_t prune_at;
+	/* as they are in the log */
+	size_t logged_orphans;
+	size_t logged_invalid;	/* nodes whose candidates can't be used */
+	bool logged_over_limit; /* roster_over_limit() */
+	struct report *orphans_report, *invalid_report, *over_limit_report;
+};
 
 /* How often a member that makes no plans scans the nodes: at most once in this period, and for no
  * more than this share of the time. */
@@ -46,7 +154,1158 @@
 #define SLICE (4 * USEC_PER_MSEC)
 /* How many entries of history one transaction may add or remove, and the delay after a failure. */
 #define PRUNE_MAX 100
+/* The delay after a failed call, such as the removal of an order to rebalance. */
 #define TRY_AGAIN (2 * USEC_PER_SEC)
+
+/* ---- why a manager is gone ---- */
+
+/*
+ * The reason of a failover for the history. The planner only knows that a manager is not active; earlier entries say
+ * whether an administrator has caused that. Also the entries about members that went and returned.
+ */
+
+/* A member that this agent has never seen active may be joining or starting; after this time it counts as offline. */
+#define UNSEEN_MAX (60 * USEC_PER_SEC)
+
+enum absence { ABSENCE_DELETED, ABSENCE_RESCUE, ABSENCE_SHUTDOWN, ABSENCE_OTHER };
+
+struct causes {
+	const struct failover_env *env;
+	const struct history_entry *rescue, *restore; /* the latest; NULL: none */
+	unsigned leaders;			      /* since the rescue */
+};
+
+static void causes_find(struct causes *c)
+{
+	const struct history_entry *e;
+
+	list_foreach (e, history_list(c->env->history), link) {
+		if (e->kind == HISTORY_RESCUED) {
+			c->rescue = e;
+			c->leaders = 0;
+		} else if (e->kind == HISTORY_RESTORED) {
+			c->restore = e;
+		}
+		c->leaders += e->kind == HISTORY_LEADER;
+	}
+}
+
+/* *ret: the entry of the deletion. */
+static enum absence causes_absence(
+	const struct causes *c, const char *name, const struct history_entry **ret)
+{
+	const struct roster_member *m = roster_find(member_roster(c->env->member), name);
+
+	if (!m || !m->present) {
+		*ret = history_last_about(c->env->history, HISTORY_DELETED, name);
+		return *ret ? ABSENCE_DELETED : ABSENCE_OTHER;
+	}
+	/* without a revision, only the first leader since the rescue knows that it has not returned */
+	if (c->rescue && m->written_rev < c->rescue->revision &&
+		(m->written_rev || c->leaders <= 1))
+		return ABSENCE_RESCUE;
+	return history_shutdown(c->env->history, m) ? ABSENCE_SHUTDOWN : ABSENCE_OTHER;
+}
+
+static const char *causes_separator(const struct buf *b)
+{
+	return b->len ? "; " : "";
+}
+
+/* Adds the part about the managers with this kind of absence, if there are any. */
+static int causes_add(const struct causes *c, const struct executor_tally *tally,
+	enum absence absence, struct buf *b)
+{
+	CLEANUP(freep) char *cause = NULL;
+	size_t n = 0;
+	int rc = 0;
+
+	for (size_t i = 0; i < tally->n && rc == 0; i++) {
+		const struct history_entry *deleted = NULL;
+		CLEANUP(freep) char *deletion = NULL;
+
+		if (executor_tally_repeats(tally, i) ||
+			causes_absence(c, tally->at[i].from, &deleted) != absence)
+			continue;
+		deletion = deleted ? history_cause(deleted) : NULL;
+		rc = buf_printf(b, "%s%s", n++ && !deletion ? ", " : causes_separator(b),
+			deletion ? deletion : tally->at[i].from);
+	}
+	if (rc < 0 || !n || absence == ABSENCE_DELETED)
+		return rc;
+	if (absence == ABSENCE_OTHER)
+		return buf_printf(b, " %s gone", n == 1 ? "is" : "are");
+	if (absence == ABSENCE_SHUTDOWN)
+		return buf_printf(b, " %s shut down", n == 1 ? "was" : "were");
+	cause = history_cause(c->rescue);
+	return buf_printf(b, " %s given up when %s", n == 1 ? "was" : "were", cause);
+}
+
+/* The servers of all former managers were shut down. */
+static bool executor_all_shut_down(
+	const struct failover_env *env, const struct executor_tally *tally)
+{
+	for (size_t i = 0; i < tally->n; i++) {
+		const struct roster_member *m =
+			roster_find(member_roster(env->member), tally->at[i].from);
+
+		if (!m || !history_shutdown(env->history, m))
+			return false;
+	}
+	return true;
+}
+
+/* Why the managers of the nodes in an entry are gone, new. */
+static char *executor_why_gone(const struct failover_env *env, const struct executor_entry *entry)
+{
+	CLEANUP(buf_done) struct buf b = BUF_INIT(HISTORY_REASON_MAX);
+	CLEANUP(freep) char *restore = NULL;
+	struct causes c = {.env = env};
+	int rc = 0;
+
+	causes_find(&c);
+	for (int absence = ABSENCE_DELETED; absence <= ABSENCE_OTHER && rc == 0; absence++)
+		rc = causes_add(&c, &entry->tally, (enum absence)absence, &b);
+	if (rc == 0 && c.restore && entry->assigned > c.restore->began &&
+		entry->assigned <= c.restore->revision) {
+		restore = history_cause(c.restore);
+		rc = buf_printf(&b, "; the nodes were assigned when %s", restore);
+	}
+	return xstrdup(rc < 0 ? "several members" : buf_cstr(&b));
+}
+
+/* Why an administrator intended that this member is absent, as a reason for the history; NULL: nobody did. */
+static const char *executor_planned(const struct failover_env *env, const struct roster_member *m)
+{
+	if (history_shutdown(env->history, m))
+		return "it was shut down";
+	return orders_drain(env->orders, m->name) ? "its lease ended while it was drained" : NULL;
+}
+
+static void presence_put(const struct failover_env *env, struct etcd_txn *txn,
+	const struct roster_member *m, bool returned)
+{
+	const char *planned = m->is_active ? NULL : executor_planned(env, m);
+	struct history_spec spec = {
+		.kind = HISTORY_RETURNED, .by = member_name(env->member), .member = m->name};
+	struct history_entry *entry;
+
+	if (!returned) {
+		spec.kind = HISTORY_OFFLINE;
+		spec.reason = planned ? planned : "its lease ended";
+	}
+	entry = history_entry_new(&spec);
+	entry->planned = planned != NULL;
+	history_put(txn, member_prefix(env->member), entry);
+	history_release(entry);
+}
+
+/* Adds at most max entries for members whose going or return the history lacks, and returns their number.
+ * It compares states, not events, so a new leader adds what the former one could not. */
+static size_t executor_put_presence(struct failover_executor *ex, struct etcd_txn *txn, size_t max)
+{
+	const struct roster *roster = member_roster(ex->env->member);
+	const struct roster_member *list[ROSTER_MAX];
+	size_t n = 0, members;
+	bool undecided = false;
+
+	if (ex->presence_changes == roster_changes(roster))
+		return 0;
+	members = roster_list(roster, 0, NULL, list, ROSTER_MAX);
+	for (size_t i = 0; members > 1 && i < MIN(members, (size_t)ROSTER_MAX) && n < max; i++) {
+		const struct roster_member *m = list[i];
+		bool offline;
+		int64_t recorded = history_presence(ex->env->history, m->name, &offline);
+		/* It went and returned while nobody could record that; its return follows in the next transaction. */
+		bool missed = m->is_active && m->was_seen && recorded < m->active.create_rev;
+
+		if (m->is_active != offline && !missed)
+			continue;
+		if (!m->is_active && !m->was_seen &&
+			loop_now(ex->env->loop) - m->since < UNSEEN_MAX) {
+			undecided = true;
+			continue;
+		}
+		presence_put(ex->env, txn, m, offline);
+		undecided |= m->is_active && !offline;
+		n++;
+	}
+	ex->presence_changes = undecided || n == max ? 0 : roster_changes(roster);
+	return n;
+}
+
+/* ---- the outlook ---- */
+
+/*
+ * Counts the nodes that would be left without a manager if theirs failed, while there is time to do
+ * something about it.
+ *
+ * That takes a scan of every node. So it is made only after changes of nodes or members, gives way
+ * to all other work, and takes about a thirtieth of the time while they last.
+ */
+
+#define PERIOD USEC_PER_SEC
+#define SHARE  30
+/* On a busy server a scan takes long without working, and findings must not wait for minutes then. */
+#define PERIOD_MAX (10 * USEC_PER_SEC)
+
+static char *executor_outlook_example(const struct node_scan *scan, enum planner_verdict verdict)
+{
+	CLEANUP(freep) const char *const *names = NULL;
+
+	return node_scan_nodes(scan, verdict, PLANNER_NOBODY, &names) ? xstrdup(names[0]) : NULL;
+}
+
+static void executor_outlook_done(struct failover_executor *ex)
+{
+	free(TAKE(ex->outlook.manager));
+	free(TAKE(ex->outlook.why));
+	free(TAKE(ex->outlook.one_no_other));
+	free(TAKE(ex->outlook.one_no_candidates));
+	free(TAKE(ex->outlook.gaps.weakest));
+	free(TAKE(ex->outlook.gaps.first_unmanaged));
+	free(TAKE(ex->outlook.gaps.first_unknown));
+}
+
+static void executor_outlook_take(struct failover_executor *ex, const struct node_scan *scan)
+{
+	const struct planner *planner = node_scan_planner(scan);
+	struct failover_executor_outlook *outlook = &ex->outlook;
+	uint32_t all = node_scan_members(scan);
+	const char *manager = NULL, *why;
+	size_t most = 0;
+
+	executor_outlook_done(ex);
+	outlook->known = true;
+	outlook->no_other = planner_count(planner, all, PLANNER_NO_OTHER);
+	outlook->no_candidates = planner_count(planner, all, PLANNER_NO_CANDIDATES);
+	outlook->invalid = MIN(node_scan_invalid(scan, &why), outlook->no_candidates);
+	outlook->one_no_other = executor_outlook_example(scan, PLANNER_NO_OTHER);
+	outlook->one_no_candidates = executor_outlook_example(scan, PLANNER_NO_CANDIDATES);
+	outlook->why = xstrdup(why);
+	outlook->gaps = *node_scan_gaps(scan);
+	outlook->gaps.first_unmanaged = xstrdup_null(outlook->gaps.first_unmanaged);
+	outlook->gaps.first_unknown = xstrdup_null(outlook->gaps.first_unknown);
+	outlook->gaps.weakest = xstrdup_null(outlook->gaps.weakest);
+	outlook->usable = 0;
+	for (uint32_t i = 0; i < all; i++) {
+		const struct planner_member *m = planner_member(planner, i);
+		size_t n = planner_count(
+			planner, i, outlook->no_other ? PLANNER_NO_OTHER : PLANNER_NO_CANDIDATES);
+
+		outlook->usable += m->active && m->outage == OUTAGE_NONE;
+		if (n > most)
+			manager = m->name;
+		most = MAX(most, n);
+	}
+	outlook->manager = xstrdup_null(manager);
+}
+
+static void executor_update(struct failover_executor *ex);
+
+static void executor_outlook_on_scanned(
+	int rc, const char *why UNUSED, struct node_scan *scan, void *arg)
+{
+	struct failover_executor *ex = arg;
+	usec_t pause = usec_max(PERIOD, node_scan_took(scan) * SHARE);
+
+	ex->outlook_scan = NULL;
+	ex->outlook_next = usec_add(loop_now(ex->env->loop), usec_min(pause, PERIOD_MAX));
+	if (rc == 0)
+		executor_outlook_take(ex, scan);
+	else
+		ex->outlook.serial = 0;
+	node_scan_free(scan);
+	executor_update(ex);
+}
+
+/* Starts a scan if one is due. Returns when to call it again. */
+static usec_t executor_outlook_update(struct failover_executor *ex)
+{
+	const struct node_scan_options options = {.every_node = true, .gaps = true};
+	struct member *member = ex->env->member;
+	const struct db *db = replica_db(member_replica(member));
+
+	if (ex->outlook_scan || !db || !roster_complete(member_roster(member)))
+		return USEC_NEVER;
+	if (ex->outlook.serial == ex->serial && ex->outlook.changes == db_changes(db))
+		return USEC_NEVER;
+	if (loop_now(ex->env->loop) < ex->outlook_next)
+		return ex->outlook_next;
+	ex->outlook.serial = ex->serial;
+	ex->outlook.changes = db_changes(db);
+	ex->outlook_scan = node_scan_new(ex->env, &options, executor_outlook_on_scanned, ex);
+	return USEC_NEVER;
+}
+
+const struct failover_executor_outlook *failover_executor_outlook(
+	const struct failover_executor *ex)
+{
+	return &ex->outlook;
+}
+
+/* ---- the summary ---- */
+
+/*
+ * What the last scan has shown, for `show` and for the log: how many nodes can't be managed, for
+ * each manager and in total, and some of their names.
+ */
+
+#define ORPHANS_MAX   100 /* how many names are shown */
+#define OTHERS_MAX    100 /* how many managers that are no members are shown */
+#define CATCH_UP_TIME (4 * USEC_PER_MSEC)
+
+/* An answer waits no longer than this for the latest changes: clients that ask again and again must
+ * not hold up the loop. */
+static void summary_catch_up(const struct failover_executor *ex, const struct db *db)
+{
+	const struct loop *loop = ex->env->loop;
+
+	(void)node_scan_catch_up(db, loop, loop_now(loop) + CATCH_UP_TIME);
+}
+
+/* True: the manager, or its program, was gone at the last scan, and is back. */
+static bool summary_has_recovered(
+	const struct failover_executor *ex, const struct planner_member *m)
+{
+	const struct roster_member *now = roster_find(member_roster(ex->env->member), m->name);
+
+	return (!m->active || m->outage == OUTAGE_FAILED) && now && now->is_active &&
+	       !orders_outage(ex->env->orders, m->name);
+}
+
+/* How many of the manager's nodes had that verdict, without those that have left it since. The next
+ * scan may be seconds away, so a manager that is back has none. */
+static size_t summary_count(
+	const struct failover_executor *ex, uint32_t manager, enum planner_verdict verdict)
+{
+	const struct planner *planner = node_scan_planner(ex->last);
+	const struct db *db = replica_db(member_replica(ex->env->member));
+	size_t n = planner_count(planner, manager, verdict);
+
+	if (n && summary_has_recovered(ex, planner_member(planner, manager)))
+		return 0;
+	return n && db ? MIN(n, db_managed_count(db, planner_member(planner, manager)->name)) : n;
+}
+
+/* The same, and sets *example to one of these nodes unless it has one. */
+static size_t summary_sample(const struct failover_executor *ex, uint32_t manager,
+	enum planner_verdict verdict, const char **example)
+{
+	CLEANUP(freep) const char *const *names = NULL;
+	size_t n = summary_count(ex, manager, verdict);
+
+	if (n && !*example && node_scan_nodes(ex->last, verdict, manager, &names))
+		*example = names[0];
+	return n;
+}
+
+void failover_executor_counts(
+	const struct failover_executor *ex, struct failover_executor_counts *ret)
+{
+	const struct db *db = replica_db(member_replica(ex->env->member));
+	const struct planner *planner;
+
+	*ret = (struct failover_executor_counts){.known = ex->last, .moved = ex->totals.moved};
+	if (!ex->last)
+		return;
+	if (db)
+		summary_catch_up(ex, db);
+	planner = node_scan_planner(ex->last);
+	ret->due = planner_all_due(planner);
+	/* managers that are no members come last, and are the most useful examples */
+	for (uint32_t i = node_scan_members(ex->last); i-- > 0;) {
+		const struct planner_member *m = planner_member(planner, i);
+		const char **example = m->active ? &ret->one_kept : &ret->one_alone;
+		size_t fixed = summary_sample(ex, i, PLANNER_FIXED,
+			m->outage == OUTAGE_FAILED ? &ret->one_stranded : example);
+
+		ret->orphaned += summary_sample(ex, i, PLANNER_ORPHANED, &ret->one_orphaned);
+		ret->stranded += summary_sample(ex, i, PLANNER_STRANDED, &ret->one_stranded);
+		if (m->outage == OUTAGE_FAILED)
+			ret->stranded += fixed;
+		else
+			ret->fixed += fixed;
+		ret->waiting += summary_sample(ex, i, PLANNER_WAITS, &ret->one_waiting);
+		ret->kept += summary_sample(ex, i, PLANNER_KEPT, &ret->one_kept);
+		if (m->active)
+			continue;
+		ret->alone += fixed;
+		ret->moving += summary_sample(ex, i, PLANNER_MOVES, &ret->one_waiting);
+	}
+}
+
+/* ---- for the log ---- */
+
+static void summary_log_orphans(struct failover_executor *ex)
+{
+	CLEANUP(freep) const char *const *names = NULL;
+	CLEANUP(freep) char *text = NULL;
+	struct buf list = BUF_INIT(512);
+	size_t n = node_scan_nodes(ex->last, PLANNER_ORPHANED, PLANNER_NOBODY, &names);
+	int rc = 0;
+
+	if (n == ex->logged_orphans)
+		return;
+	for (size_t i = 0; i < n && rc == 0; i++)
+		rc = buf_printf(&list, "%s%s", i ? ", " : "", names[i]);
+	if (n == 0)
+		text = xstrdup("no node is orphaned any more");
+	else
+		text = xasprintf(
+			"%zu %s orphaned, neither the manager nor any candidate is active: %s%s", n,
+			n == 1 ? "node is" : "nodes are", buf_cstr(&list), rc < 0 ? ", …" : "");
+	buf_done(&list);
+	report_change(ex->orphans_report, n > 0, text);
+	ex->logged_orphans = n;
+}
+
+static void summary_log_invalid(struct failover_executor *ex)
+{
+	CLEANUP(freep) char *text = NULL;
+	const char *first;
+	size_t n = node_scan_invalid(ex->last, &first);
+
+	if (n == ex->logged_invalid)
+		return;
+	ex->logged_invalid = n;
+	text = n == 0 ? xstrdup("all candidates can be used again")
+		      : xasprintf("%s%s", first,
+				n == 1 ? "" : " (and others, whose candidates can't be used)");
+	report_change(ex->invalid_report, n > 0, text);
+}
+
+/* Logs what is new in the last scan; for the leader. */
+static void executor_summary_log(struct failover_executor *ex)
+{
+	summary_log_orphans(ex);
+	summary_log_invalid(ex);
+}
+
+/* ---- for `show` ---- */
+
+static void summary_row_to_json(
+	const struct failover_executor *ex, const struct db *db, json *list, const char *name)
+{
+	const struct failover_env *env = ex->env;
+	const struct roster_member *member = roster_find(member_roster(env->member), name);
+	bool is_member = member && member->valid;
+	uint32_t i = ex->last ? node_scan_member(ex->last, name) : PLANNER_NOBODY;
+	json *one = json_add(list, json_new_object());
+
+	json_set_str(one, "name", name);
+	json_set_number(one, "nodes", (int64_t)db_managed_count(db, name));
+	json_set_str(one, "state",
+		!is_member	    ? "no member"
+		: member->is_active ? "online"
+				    : "offline");
+	json_set_bool(one, "draining", is_member && orders_drain(env->orders, name));
+	if (i == PLANNER_NOBODY)
+		return;
+	json_set_number(one, "orphaned", (int64_t)summary_count(ex, i, PLANNER_ORPHANED));
+	json_set_number(one, "without_candidates", (int64_t)summary_count(ex, i, PLANNER_FIXED));
+	json_set_number(one, "waiting", (int64_t)summary_count(ex, i, PLANNER_WAITS));
+	json_set_number(one, "kept", (int64_t)summary_count(ex, i, PLANNER_KEPT));
+}
+
+static int summary_by_name(const struct roster_member *a, const struct roster_member *b)
+{
+	return natsort_compare(a->name, b->name);
+}
+
+/* Adds the managers of nodes that are no members, and the orphans. */
+static void summary_scan_to_json(
+	const struct failover_executor *ex, const struct db *db, json *managers, json *orphans)
+{
+	const struct roster *roster = member_roster(ex->env->member);
+	CLEANUP(freep) const char *const *names = NULL;
+	size_t n = node_scan_nodes(ex->last, PLANNER_ORPHANED, PLANNER_NOBODY, &names);
+	unsigned others = 0;
+
+	for (uint32_t i = 0; i < node_scan_members(ex->last) && others < OTHERS_MAX; i++) {
+		const char *name = planner_member(node_scan_planner(ex->last), i)->name;
+		const struct roster_member *member = roster_find(roster, name);
+
+		if ((member && member->valid) || !name_valid(name) || !db_managed_count(db, name))
+			continue;
+		summary_row_to_json(ex, db, managers, name);
+		others++;
+	}
+	for (size_t i = 0; i < MIN(n, (size_t)ORPHANS_MAX); i++)
+		json_add_str(orphans, names[i]);
+}
+
+void failover_executor_to_json(const struct failover_executor *ex, json *answer)
+{
+	const struct db *db = replica_db(member_replica(ex->env->member));
+	CLEANUP(freep) const struct roster_member **list = xcalloc(ROSTER_MAX, sizeof(*list));
+	unsigned n =
+		roster_list(member_roster(ex->env->member), 0, summary_by_name, list, ROSTER_MAX);
+	json *managers, *orphans, *moving;
+	size_t done, all;
+
+	if (!db)
+		return;
+	summary_catch_up(ex, db);
+	managers = json_set(answer, "managers", json_new_array());
+	for (unsigned i = 0; i < MIN(n, (unsigned)ROSTER_MAX); i++)
+		summary_row_to_json(ex, db, managers, list[i]->name);
+	json_set_number(answer, "without_manager", (int64_t)db_managed_count(db, ""));
+	failover_progress(ex->core, &done, &all);
+	moving = json_set(answer, "moving", json_new_object());
+	json_set_number(moving, "done", (int64_t)done);
+	json_set_number(moving, "all", (int64_t)all);
+	json_set_number(moving, "moved", (int64_t)ex->totals.moved);
+	orphans = json_set(answer, "orphans", json_new_array());
+	if (ex->last)
+		summary_scan_to_json(ex, db, managers, orphans);
+}
+
+/* ---- transactions ---- */
+
+/*
+ * The transaction of a batch of moves.
+ *
+ * It compares: that this member leads; that moves are not paused; for each node, everything that
+ * its manager and its candidates depend on (plan/move.h), as the copy has it in this turn of the
+ * loop; whether the new manager is drained; and the drain, the outage or the order to rebalance that
+ * the move is made for. So once an order is given or withdrawn, no move can contradict it. Moves that the
+ * copy no longer calls for are left out.
+ *
+ * It puts the manager of each node, and the entry of history that counts these nodes.
+ */
+
+/* How long it may take to build a transaction. */
+#define TXN_SLICE (5 * USEC_PER_MSEC)
+/* The compares of one node, with an order about each of both members. */
+#define NODE_COMPARES_MAX (MOVE_COMPARES_MAX + 2)
+/* What a transaction has besides its moves: the parts of the slot, the order, and an entry of
+ * history for each cause. */
+#define MORE_COMPARES (WRITER_SLOT_COMPARES + 1)
+#define MORE_OPS      (WRITER_SLOT_OPS + 1 + EXECUTOR_CAUSES)
+#define MORE_BYTES    (WRITER_SLOT_BYTES + ((size_t)64 << 10))
+
+/* The name of a manager for history; a text that is no valid name is not quoted. */
+static const char *executor_manager_label(const char *name)
+{
+	return name_valid(name) ? name : "(no member)";
+}
+
+/* ---- compares ---- */
+
+/* The compares that the transaction has, then those that the next node would add. */
+struct compares {
+	const char *prefix;
+	struct etcd_txn *txn;
+	struct {
+		char *key;
+		enum plan_compare_kind kind;
+		int64_t revision;
+		bool all; /* of every key that begins with this one */
+	} at[ETCD_TXN_OPS_MAX + NODE_COMPARES_MAX];
+	size_t n_old, n; /* the first n_old are in the transaction */
+	size_t bytes;	 /* of the new ones */
+};
+
+static void compares_add(const struct plan_compare *compare, void *arg)
+{
+	struct compares *g = arg;
+
+	for (size_t i = 0; i < g->n; i++) {
+		if (g->at[i].kind == compare->kind && text_eq(g->at[i].key, compare->key))
+			return;
+	}
+	g->at[g->n].key = xstrdup(compare->key);
+	g->at[g->n].kind = compare->kind;
+	g->at[g->n].revision = compare->revision;
+	g->at[g->n++].all = false;
+	g->bytes += strlen(g->prefix) + strlen(compare->key);
+}
+
+/* Compares that the order about the member is as the copy has it; NULL: there is none. */
+static void compares_add_order(
+	struct compares *g, const char *folder, const char *member, const struct order *order)
+{
+	CLEANUP(freep) char *key = xasprintf("%s%s", folder, member);
+	const struct plan_compare compare = {
+		.kind = PLAN_MOD, .key = key, .revision = order ? order->mod_revision : 0};
+
+	compares_add(&compare, g);
+}
+
+static void compares_drop_new(struct compares *g)
+{
+	while (g->n > g->n_old)
+		free(g->at[--g->n].key);
+	g->bytes = 0;
+}
+
+/* Compares are most of etcd's work for a move. The key of the node's candidates begins with the
+ * name of its manager's key. Where the node has no candidates of its own, one compare of all keys
+ * with that beginning says as much as two. It would fail if there were a third key with that
+ * beginning (the agent writes none), so after a failure each key is compared by itself. */
+static void compares_merge_own(struct compares *g, const char *node)
+{
+	CLEANUP(freep) char *manager = xasprintf(KEY_NODES "%s/" DB_MANAGER, node);
+	CLEANUP(freep)
+	char *candidates = xasprintf(KEY_NODES "%s/" DB_CANDIDATES, node);
+	size_t first = g->n, second = g->n;
+
+	for (size_t i = g->n_old; i < g->n; i++) {
+		if (g->at[i].kind == PLAN_MOD && text_eq(g->at[i].key, manager))
+			first = i;
+		if (g->at[i].kind == PLAN_MOD && g->at[i].revision == 0 &&
+			text_eq(g->at[i].key, candidates))
+			second = i;
+	}
+	if (first == g->n || second == g->n)
+		return;
+	g->at[first].all = true;
+	free(g->at[second].key);
+	g->at[second] = g->at[--g->n];
+}
+
+static void compares_commit_new(struct compares *g)
+{
+	for (; g->n_old < g->n; g->n_old++) {
+		CLEANUP(freep) char *key = xasprintf("%s%s", g->prefix, g->at[g->n_old].key);
+		int64_t revision = g->at[g->n_old].revision;
+
+		if (g->at[g->n_old].kind == PLAN_EXISTS)
+			etcd_txn_if_create(g->txn, key, ETCD_GREATER, 0);
+		else if (g->at[g->n_old].all)
+			etcd_txn_if_all_mod(g->txn, key, revision);
+		else
+			etcd_txn_if_mod(g->txn, key, ETCD_EQUAL, revision);
+	}
+	g->bytes = 0;
+}
+
+/* ---- whether a move is still called for ---- */
+
+static const char *executor_member_name(const struct failover_executor *ex, uint32_t member)
+{
+	return planner_member(node_scan_planner(ex->last), member)->name;
+}
+
+/* *ret: the number of the node in the database. */
+static bool executor_still_wanted(const struct failover_executor *ex, const struct db *db,
+	const struct planner_move *move, uint32_t *ret)
+{
+	const struct orders *orders = ex->env->orders;
+	const struct planner_member *to = planner_member(node_scan_planner(ex->last), move->to);
+	const char *from = executor_member_name(ex, move->from);
+	const struct order *outage = orders_outage(orders, from);
+
+	/* a drained member is the last resort, so only a plan that knew of the drain may have
+	 * chosen it */
+	return db_node_find(db, node_scan_node_name(ex->last, move->node), ret) &&
+	       to->draining == (orders_drain(orders, to->name) != NULL) &&
+	       (move->cause != PLANNER_DRAINED || orders_drain(orders, from)) &&
+	       (move->cause != PLANNER_OUTAGE || (outage && outage->failed)) &&
+	       db_managed_is(db, *ret, from) &&
+	       node_scan_is_candidate(ex->last, db, *ret, move->to);
+}
+
+/* ---- building the transaction ---- */
+
+enum add_result { ADDED, SKIPPED, FULL };
+
+static bool executor_tally_add(
+	struct executor_tally *tally, const char *from, const char *to, size_t nodes)
+{
+	struct history_count *pair = tally->at;
+
+	while (pair < &tally->at[tally->n] && !(text_eq(pair->from, from) && text_eq(pair->to, to)))
+		pair++;
+	if (pair == &tally->at[HISTORY_FROM_TO_MAX])
+		return false;
+	if (pair == &tally->at[tally->n]) {
+		tally->n++;
+		pair->nodes = 0;
+		snprintf(pair->from, sizeof(pair->from), "%s", from);
+		snprintf(pair->to, sizeof(pair->to), "%s", to);
+	}
+	pair->nodes += nodes;
+	tally->nodes += nodes;
+	return true;
+}
+
+static enum add_result executor_txn_add_move(struct failover_executor *ex,
+	struct executor_slot *slot, struct compares *g, const struct db *db,
+	const struct planner_move *move)
+{
+	const char *from = executor_member_name(ex, move->from);
+	const char *to = executor_member_name(ex, move->to);
+	const char *name = node_scan_node_name(ex->last, move->node);
+	const struct orders *orders = ex->env->orders;
+	CLEANUP(freep) char *key = NULL;
+	struct err err = {""};
+	int64_t assigned = slot->sent[move->cause].assigned;
+	uint32_t node;
+	size_t bytes;
+
+	if (!executor_still_wanted(ex, db, move, &node))
+		return SKIPPED;
+	if (move_compares(db, node, compares_add, g, &err) < 0) {
+		log_debug("failover", "%s is left where it is: %s", name, err.text);
+		compares_drop_new(g);
+		return SKIPPED;
+	}
+	for (size_t i = g->n_old; i < g->n; i++)
+		assigned = MAX(assigned, g->at[i].revision);
+	compares_add_order(g, KEY_DRAINS, to, orders_drain(orders, to));
+	if (move->cause == PLANNER_DRAINED)
+		compares_add_order(g, KEY_DRAINS, from, orders_drain(orders, from));
+	if (move->cause == PLANNER_OUTAGE)
+		compares_add_order(g, KEY_OUTAGES, from, orders_outage(orders, from));
+	if (!ex->plan.exact)
+		compares_merge_own(g, name);
+	key = xasprintf("%s" KEY_NODES "%s/" DB_MANAGER, g->prefix, name);
+	bytes = g->bytes + strlen(key) + strlen(to) + MORE_BYTES;
+	if (!etcd_txn_fits(g->txn, g->n - g->n_old + MORE_COMPARES, 1 + MORE_OPS, bytes) ||
+		!executor_tally_add(
+			&slot->sent[move->cause].tally, executor_manager_label(from), to, 1)) {
+		compares_drop_new(g);
+		return FULL;
+	}
+	slot->sent[move->cause].assigned = assigned;
+	compares_commit_new(g);
+	etcd_txn_put(g->txn, ETCD_THEN, key, to, strlen(to), 0);
+	return ADDED;
+}
+
+static char *executor_reason_of(const struct failover_executor *ex,
+	const struct executor_tally *tally, enum planner_cause cause)
+{
+	const struct order *order = orders_rebalance(ex->env->orders);
+	struct buf b = BUF_INIT(HISTORY_REASON_MAX);
+	size_t n = 0;
+	int rc = 0;
+
+	if (cause == PLANNER_BALANCED)
+		return xasprintf("ordered by %s on %s", order ? order->actor : "somebody",
+			order ? order->by : "a member");
+	for (size_t i = 0; i < tally->n && rc == 0; i++) {
+		if (!executor_tally_repeats(tally, i))
+			rc = buf_printf(&b, "%s%s", n++ ? ", " : "", tally->at[i].from);
+	}
+	if (rc == 0 && cause == PLANNER_OUTAGE) {
+		const struct order *outage = orders_outage(ex->env->orders, tally->at[0].from);
+
+		rc = buf_printf(&b, " can't drive hardware");
+		if (rc == 0 && n == 1 && outage && *outage->reason)
+			rc = buf_printf(&b, ": %s", outage->reason);
+	} else if (rc == 0)
+		rc = buf_printf(&b, " %s being drained", n == 1 ? "is" : "are");
+	if (rc == 0 && cause == PLANNER_DRAINED && n == 1) {
+		const struct order *drain = orders_drain(ex->env->orders, tally->at[0].from);
+
+		if (drain && *drain->actor && *drain->by)
+			rc = buf_printf(&b, " (ordered by %s on %s)", drain->actor, drain->by);
+		if (rc == 0 && drain && *drain->reason)
+			rc = buf_printf(&b, ": %.100s", drain->reason);
+	}
+	return rc < 0 ? xstrdup("several members") : buf_take(&b);
+}
+
+/* Who ordered the moves; "several": more than one person did. */
+static const char *executor_actor_of(const struct failover_executor *ex,
+	const struct executor_tally *tally, enum planner_cause cause)
+{
+	const struct order *order = orders_rebalance(ex->env->orders);
+	const char *actor = NULL;
+
+	for (size_t i = 0; cause != PLANNER_GONE && cause != PLANNER_OUTAGE && i < tally->n; i++) {
+		const char *one;
+
+		if (cause == PLANNER_DRAINED)
+			order = orders_drain(ex->env->orders, tally->at[i].from);
+		one = order && *order->actor ? order->actor : "leader";
+		if (actor && !text_eq(actor, one))
+			return "several";
+		actor = one;
+	}
+	return actor ? actor : "leader";
+}
+
+static void executor_txn_put_entry(const struct failover_executor *ex, struct executor_slot *slot,
+	struct etcd_txn *txn, enum planner_cause cause, int64_t fence)
+{
+	static const enum history_kind kinds[EXECUTOR_CAUSES] = {
+		[PLANNER_GONE] = HISTORY_FAILOVER,
+		[PLANNER_DRAINED] = HISTORY_DRAIN,
+		[PLANNER_OUTAGE] = HISTORY_FAILOVER,
+		[PLANNER_BALANCED] = HISTORY_REBALANCE,
+	};
+	struct executor_entry *sent = &slot->sent[cause];
+	CLEANUP(freep)
+	char *reason = cause == PLANNER_GONE ? executor_why_gone(ex->env, sent)
+					     : executor_reason_of(ex, &sent->tally, cause);
+	struct history_entry entry = {
+		.kind = kinds[cause],
+		.fence = fence,
+		.reason = reason,
+		.counts = sent->tally.at,
+		.n_counts = sent->tally.n,
+		.planned = cause == PLANNER_GONE && executor_all_shut_down(ex->env, &sent->tally),
+	};
+
+	if (!*sent->key) {
+		sent->at = clock_wall();
+		history_make_key(sent->key, sent->at, ex->env->identity->name);
+	}
+	entry.at = sent->at;
+	snprintf(entry.key, sizeof(entry.key), "%s", sent->key);
+	snprintf(entry.by, sizeof(entry.by), "%s", ex->env->identity->name);
+	snprintf(
+		entry.actor, sizeof(entry.actor), "%s", executor_actor_of(ex, &sent->tally, cause));
+	snprintf(entry.batch, sizeof(entry.batch), "%s", ex->plan.batch);
+	history_put(txn, member_prefix(ex->env->member), &entry);
+}
+
+static size_t executor_moves_in_txn(const struct executor_slot *slot, enum planner_cause cause)
+{
+	return slot->sent[cause].tally.nodes - slot->written[cause].tally.nodes;
+}
+
+/* The revision of the order to rebalance, and how many moves it has left. False: there is no order,
+ * or no move left. */
+static bool executor_order(const struct failover_executor *ex, int64_t *ret_mod, int64_t *ret_left)
+{
+	const struct order *order = orders_rebalance(ex->env->orders);
+
+	if (!order)
+		return false;
+	*ret_mod = MAX(order->mod_revision, ex->order_mod);
+	*ret_left = ex->order_mod > order->mod_revision ? ex->order_left : order->left;
+	return *ret_left > 0;
+}
+
+/* Counts the order down by the moves in this transaction, and deletes it with the last one. */
+static void executor_put_order(
+	const struct failover_executor *ex, struct executor_slot *slot, struct etcd_txn *txn)
+{
+	CLEANUP(freep)
+	char *key = xasprintf("%s" KEY_REBALANCE, member_prefix(ex->env->member));
+	CLEANUP(freep) char *value = NULL;
+	struct order order = *orders_rebalance(ex->env->orders);
+	int64_t mod = 0, left = 0;
+
+	(void)executor_order(ex, &mod, &left);
+	etcd_txn_if_mod(txn, key, ETCD_EQUAL, mod);
+	slot->left = order.left =
+		MAX(0, left - (int64_t)executor_moves_in_txn(slot, PLANNER_BALANCED));
+	value = order_encode(&order);
+	if (slot->left == 0)
+		etcd_txn_delete(txn, ETCD_THEN, key);
+	else
+		etcd_txn_put(txn, ETCD_THEN, key, value, strlen(value), 0);
+}
+
+/* Ends the slot's entry of history: adds its counts to the plan's, and begins a new entry. */
+static void executor_entry_end(struct executor_slot *slot, enum planner_cause cause)
+{
+	struct executor_entry *entry = &slot->written[cause];
+	const struct executor_tally *tally = &entry->tally;
+
+	/* the log leaves out what does not fit */
+	for (size_t i = 0; i < tally->n; i++)
+		(void)executor_tally_add(&slot->executor->plan.tally[cause], tally->at[i].from,
+			tally->at[i].to, tally->at[i].nodes);
+	*entry->key = '\0';
+	entry->tally.n = entry->tally.nodes = 0;
+	entry->assigned = 0;
+}
+
+static void executor_begin_entries(struct executor_slot *slot)
+{
+	for (int i = 0; i < EXECUTOR_CAUSES; i++) {
+		if (slot->written[i].tally.n >= HISTORY_FROM_TO_MAX / 2)
+			executor_entry_end(slot, (enum planner_cause)i);
+		slot->sent[i] = slot->written[i];
+	}
+	slot->moves = 0;
+	slot->left = -1;
+}
+
+/* A transaction with the first *ret_n of these moves, as many as fit. Moves that are no longer
+ * called for are skipped, and count as done. NULL: no move was left, or this member does not
+ * lead. */
+static struct etcd_txn *executor_txn(struct failover_executor *ex, struct executor_slot *slot,
+	const struct planner_move *moves, size_t n, size_t *ret_n)
+{
+	const struct db *db = replica_db(member_replica(ex->env->member));
+	struct compares *g = xcalloc(1, sizeof(*g));
+	struct etcd_txn *txn = etcd_txn_new();
+	const struct coord_fence fence = txn_fence(txn, ex->env->member, FENCE_LEADER);
+	int64_t mod = 0, left = 0;
+	bool order = executor_order(ex, &mod, &left);
+	usec_t since = loop_now(ex->env->loop);
+	CLEANUP(freep) char *pause = NULL;
+
+	executor_begin_entries(slot);
+	g->prefix = member_prefix(ex->env->member);
+	g->txn = txn;
+	pause = xasprintf("%s" KEY_PAUSE, g->prefix);
+	etcd_txn_if_mod(txn, pause, ETCD_EQUAL, 0);
+	*ret_n = 0;
+	/* moves that do not fit into the time go into the next transaction */
+	while (fence.acting && db && *ret_n < n &&
+		(*ret_n == 0 || loop_now(ex->env->loop) - since < TXN_SLICE)) {
+		const struct planner_move *move = &moves[*ret_n];
+		enum add_result result = SKIPPED;
+
+		if (move->cause == PLANNER_BALANCED && order && left > 0)
+			left--;
+		else if (move->cause == PLANNER_BALANCED)
+			order = false;
+		if (move->cause != PLANNER_BALANCED || order)
+			result = executor_txn_add_move(ex, slot, g, db, move);
+		if (result == FULL)
+			break;
+		slot->moves += result == ADDED;
+		++*ret_n;
+	}
+	g->n_old = 0;
+	compares_drop_new(g);
+	free(g);
+	if (slot->moves == 0) {
+		etcd_txn_free(txn);
+		return NULL;
+	}
+	for (size_t i = 0; i < EXECUTOR_CAUSES; i++) {
+		if (executor_moves_in_txn(slot, (enum planner_cause)i))
+			executor_txn_put_entry(
+				ex, slot, txn, (enum planner_cause)i, fence.leader_rev);
+	}
+	if (executor_moves_in_txn(slot, PLANNER_BALANCED))
+		executor_put_order(ex, slot, txn);
+	return txn;
+}
+
+/* Call it with the transaction's outcome, before the slot is used again. */
+static void executor_txn_ended(struct executor_slot *slot, enum failover_end end, int64_t revision)
+{
+	struct failover_executor *ex = slot->executor;
+
+	for (int i = 0; i < EXECUTOR_CAUSES; i++) {
+		if (end == FAILOVER_APPLIED)
+			slot->written[i] = slot->sent[i];
+		/* nobody knows whether that entry was written, so the next transaction begins its
+		 * own */
+		if (end == FAILOVER_UNKNOWN)
+			executor_entry_end(slot, (enum planner_cause)i);
+	}
+	if (end == FAILOVER_CONFLICT)
+		ex->plan.exact = true;
+	if (end != FAILOVER_APPLIED)
+		return;
+	if (slot->left >= 0) {
+		ex->order_mod = revision;
+		ex->order_left = slot->left;
+	}
+	ex->totals.moved += slot->moves;
+	ex->plan.done += slot->moves;
+}
+
+/* ---- plans ---- */
+
+/*
+ * Scans, and plans for the state machine. A scan says which nodes have to move. Where none has to,
+ * and there is an order to rebalance, it evens out the number of nodes. The result of each plan is
+ * logged.
+ */
+
+/* "63 nodes of mgt2: 32 to mgt1, 31 to mgt3"; new. */
+static char *executor_moves_text(const struct executor_tally *tally, const char *from)
+{
+	struct buf b = BUF_INIT(4096);
+	size_t nodes = 0, n = 0;
+	int rc;
+
+	for (size_t i = 0; i < tally->n; i++) {
+		if (text_eq(tally->at[i].from, from))
+			nodes += tally->at[i].nodes;
+	}
+	rc = buf_printf(&b, "%zu %s of %s:", nodes, nodes == 1 ? "node" : "nodes", from);
+	for (size_t i = 0; i < tally->n && rc == 0; i++) {
+		const struct history_count *pair = &tally->at[i];
+
+		if (text_eq(pair->from, from))
+			rc = buf_printf(&b, "%s %zu to %s", n++ ? "," : "", pair->nodes, pair->to);
+	}
+	return buf_take(&b);
+}
+
+/* A failover lasts from the end of the manager's lease; if the manager is active, from the plan. */
+static void executor_count_failover(struct failover_executor *ex, const char *from)
+{
+	const struct roster_member *manager = roster_find(member_roster(ex->env->member), from);
+	usec_t began = manager && !manager->is_active ? manager->since : ex->plan.began;
+
+	histogram_add(&ex->totals.failovers, loop_now(ex->env->loop) - began);
+	if (manager && manager->present && !executor_planned(ex->env, manager))
+		ex->totals.unplanned++;
+}
+
+static void executor_note_failover(struct failover_executor_plan *plan, const char *from)
+{
+	for (size_t i = 0; i < plan->n_failed; i++) {
+		if (text_eq(plan->failed[i], from))
+			return;
+	}
+	if (plan->n_failed < HISTORY_FROM_TO_MAX)
+		snprintf(plan->failed[plan->n_failed++], sizeof(*plan->failed), "%s", from);
+}
+
+const struct failover_executor_totals *failover_executor_totals(const struct failover_executor *ex)
+{
+	return &ex->totals;
+}
+
+/* Logs the moves that are not in the log yet, one line for each manager that has lost nodes. Call it when no transaction
+ * is under way. */
+static void executor_plan_log(struct failover_executor *ex)
+{
+	double took = (double)(loop_now(ex->env->loop) - ex->plan.began) / (double)USEC_PER_SEC;
+	struct coord_fence fence;
+
+	for (int c = 0; c < EXECUTOR_CAUSES; c++) {
+		struct executor_tally *tally = &ex->plan.tally[c];
+
+		for (unsigned i = 0; i < FAILOVER_SLOTS; i++)
+			executor_entry_end(&ex->slots[i], (enum planner_cause)c);
+		for (size_t i = 0; i < tally->n; i++) {
+			CLEANUP(freep) char *text = NULL;
+
+			if (executor_tally_repeats(tally, i))
+				continue;
+			if (c == PLANNER_GONE || c == PLANNER_OUTAGE)
+				executor_note_failover(&ex->plan, tally->at[i].from);
+			text = executor_moves_text(tally, tally->at[i].from);
+			log_info("failover", "%s%s%s, in %.1f s",
+				c == PLANNER_GONE ? "" : planner_cause_name((enum planner_cause)c),
+				c == PLANNER_GONE ? "" : ": ", text, took);
+		}
+		tally->n = tally->nodes = 0;
+	}
+	member_fence(ex->env->member, &fence);
+	while (ex->plan.n_failed && (ex->plan.done == ex->plan.moves || !fence.acting))
+		executor_count_failover(ex, ex->plan.failed[--ex->plan.n_failed]);
+}
+
+static void executor_plan_start(struct failover_executor *ex, size_t moves)
+{
+	/* false: this continues a plan whose moves are in the log already */
+	bool fresh = ex->plan.done == ex->plan.moves;
+
+	ex->plan.exact = ex->plan.exact && !fresh;
+	ex->plan.number++;
+	ex->plan.moves = moves;
+	ex->plan.done = 0;
+	ex->plan.began = loop_now(ex->env->loop);
+	snprintf(ex->plan.batch, sizeof(ex->plan.batch), "%s-%" PRIu64, ex->run, ex->plan.number);
+	if (moves && fresh)
+		log_info("failover", "%zu %s to be moved", moves,
+			moves == 1 ? "node is" : "nodes are");
+}
+
+/* ---- an order to rebalance ---- */
+
+static void executor_on_order_removed(const struct etcd_result *result, void *arg)
+{
+	struct failover_executor *ex = arg;
+
+	ex->order_call = NULL;
+	if (result->outcome == ETCD_OK) {
+		log_info("failover", "rebalancing is done");
+		member_expect(ex->env->member, result->reply->header.revision);
+	} else {
+		log_debug("failover", "the order to rebalance can't be removed: %s", result->text);
+	}
+}
+
+/* If the request arrives twice, the second one fails: the revision that it compares does not occur
+ * again. */
+static void executor_remove_order(struct failover_executor *ex, const struct order *order)
+{
+	static const struct etcd_call_options options = {.pool = "mover"};
+	CLEANUP(etcd_txn_freep) struct etcd_txn *txn = etcd_txn_new();
+	CLEANUP(freep)
+	char *key = xasprintf("%s" KEY_REBALANCE, member_prefix(ex->env->member));
+
+	if (ex->order_call || !txn_fence(txn, ex->env->member, FENCE_LEADER).acting)
+		return;
+	etcd_txn_if_mod(txn, key, ETCD_EQUAL, order->mod_revision);
+	etcd_txn_delete(txn, ETCD_THEN, key);
+	ex->order_call = etcd_commit(
+		member_etcd(ex->env->member), txn, &options, executor_on_order_removed, ex);
+}
+
+/* ---- scans ---- */
+
+/* Gives the state machine the moves of the last scan, if it waits for a plan. */
+static void executor_give_plan(struct failover_executor *ex)
+{
+	const struct planner *planner = node_scan_planner(ex->last);
+	const struct order *order = orders_rebalance(ex->env->orders);
+	usec_t now = loop_now(ex->env->loop);
+	struct failover_plan plan = {
+		.wakeup = planner_wakeup(planner),
+		.revision = node_scan_revision(ex->last),
+		.serial = ex->scan_serial,
+	};
+
+	plan.n = planner_moves(planner, &plan.moves);
+	plan.one_slot = plan.n && plan.moves[0].cause == PLANNER_BALANCED;
+	/* an order that still exists is to be removed, which may fail */
+	if (order)
+		plan.wakeup = usec_min(plan.wakeup, usec_add(now, TRY_AGAIN));
+	if (!failover_planned(ex->core, now, &plan))
+		return;
+	executor_plan_start(ex, plan.n);
+	executor_summary_log(ex);
+	if (order && !plan.n)
+		executor_remove_order(ex, order);
+}
+
+static void executor_on_scanned(int rc, const char *why, struct node_scan *scan, void *arg)
+{
+	struct failover_executor *ex = arg;
+
+	ex->scan = NULL;
+	if (rc == 0) {
+		node_scan_free(ex->last);
+		ex->last = scan;
+		ex->steady = node_scan_count(scan) == 0;
+		ex->scanned_at = loop_now(ex->env->loop);
+		executor_give_plan(ex);
+	} else {
+		log_debug("failover", "no scan: %s", why);
+		node_scan_free(scan);
+		(void)failover_planned(ex->core, loop_now(ex->env->loop), NULL);
+	}
+	executor_update(ex);
+}
+
+/* Starts a scan for a plan, which ends with failover_planned(), or only for the summary. */
+static void executor_scan(struct failover_executor *ex, bool for_plan)
+{
+	const struct db *db = replica_db(member_replica(ex->env->member));
+	struct node_scan_options options = {.urgent = for_plan};
+	int64_t mod, left;
+
+	if (for_plan && executor_order(ex, &mod, &left)) {
+		options.balance = true;
+		options.max_moves = (size_t)left;
+	}
+	node_scan_free(ex->scan);
+	ex->scan_serial = ex->serial;
+	ex->scan_changes = db ? db_changes(db) : 0;
+	ex->summary_due = ex->steady = false;
+	ex->scan = node_scan_new(ex->env, &options, executor_on_scanned, ex);
+}
 
 /* ---- the view ---- */
 
@@ -151,7 +1410,7 @@ static void executor_on_batch(enum writer_end end, int64_t revision, const char 
 	struct failover_executor *ex = slot->executor;
 
 	slot->busy = false;
-	failover_executor_txn_ended(slot, ends[end], revision);
+	executor_txn_ended(slot, ends[end], revision);
 	if (revision)
 		member_expect(ex->env->member, revision);
 	if (end != WRITER_APPLIED)
@@ -162,14 +1421,14 @@ static void executor_on_batch(enum writer_end end, int64_t revision, const char 
 			*why ? ": " : "", why);
 	failover_batch_ended(
 		ex->core, loop_now(ex->env->loop), slot->index, ends[end], revision, why);
-	failover_executor_update(ex);
+	executor_update(ex);
 }
 
 static void executor_send_batch(struct failover_executor *ex, const struct failover_action *action)
 {
 	struct executor_slot *slot = &ex->slots[action->slot];
 	size_t n = 0;
-	struct etcd_txn *txn = failover_executor_txn(ex, slot, action->moves, action->n, &n);
+	struct etcd_txn *txn = executor_txn(ex, slot, action->moves, action->n, &n);
 	usec_t now = loop_now(ex->env->loop);
 
 	loop_doing(ex->env->loop, "moves");
@@ -217,7 +1476,7 @@ static void executor_prune(struct failover_executor *ex, const struct failover_v
 		return;
 	txn = etcd_txn_new();
 	if (view->acting)
-		n = failover_executor_put_presence(ex, txn, PRUNE_MAX);
+		n = executor_put_presence(ex, txn, PRUNE_MAX);
 	else
 		ex->presence_changes = 0;
 	if (history_overflows(ex->env->history, writer))
@@ -250,7 +1509,7 @@ static usec_t executor_scan_for_summary(
 		return USEC_NEVER;
 	if (ex->last && loop_now(ex->env->loop) < next)
 		return next;
-	failover_executor_scan(ex, false);
+	executor_scan(ex, false);
 	return USEC_NEVER;
 }
 
@@ -261,8 +1520,8 @@ static void executor_carry_out_action(
 {
 	switch (action->kind) {
 	case FAILOVER_PLAN:
-		failover_executor_plan_log(ex);
-		failover_executor_scan(ex, true);
+		executor_plan_log(ex);
+		executor_scan(ex, true);
 		return;
 	case FAILOVER_BATCH:
 		executor_send_batch(ex, action);
@@ -281,7 +1540,8 @@ static void executor_log_over_limit(struct failover_executor *ex)
 		over_limit ? FAILOVER_OVER_LIMIT : "all members are known again");
 }
 
-void failover_executor_update(struct failover_executor *ex)
+/* Gives the state machine the present view, and carries out its actions. */
+static void executor_update(struct failover_executor *ex)
 {
 	struct failover_action action;
 	struct failover_view view;
@@ -299,16 +1559,16 @@ void failover_executor_update(struct failover_executor *ex)
 	}
 	failover_progress(ex->core, &done, &all);
 	if (done == all)
-		failover_executor_plan_log(ex);
+		executor_plan_log(ex);
 	executor_prune(ex, &view);
 	wakeup = late ? now : failover_wakeup(ex->core);
 	wakeup = usec_min(wakeup, executor_scan_for_summary(ex, &view));
-	loop_timer_at(ex->timer, usec_min(wakeup, failover_executor_outlook_update(ex)));
+	loop_timer_at(ex->timer, usec_min(wakeup, executor_outlook_update(ex)));
 }
 
 static void executor_on_timer(void *arg)
 {
-	failover_executor_update(arg);
+	executor_update(arg);
 }
 
 static void executor_on_revision(int64_t revision, void *arg)
@@ -319,7 +1579,7 @@ static void executor_on_revision(int64_t revision, void *arg)
 	ex->summary_due = true;
 	if (!executor_is_steady(ex))
 		failover_nodes_changed(ex->core);
-	failover_executor_update(ex);
+	executor_update(ex);
 }
 
 static void executor_on_moved(void *arg, const struct sm *sm, int from)
@@ -332,7 +1592,7 @@ static void executor_on_moved(void *arg, const struct sm *sm, int from)
 void failover_executor_changed(struct failover_executor *ex)
 {
 	ex->summary_due = true;
-	failover_executor_update(ex);
+	executor_update(ex);
 }
 
 /* ---- start and end ---- */
@@ -383,7 +1643,7 @@ void failover_executor_free(struct failover_executor *ex)
 		writer_slot_free(ex->slots[i].slot);
 	etcd_cancel(ex->order_call);
 	etcd_cancel(ex->prune_call);
-	failover_executor_outlook_done(ex);
+	executor_outlook_done(ex);
 	failover_free(ex->core);
 	report_free(ex->orphans_report);
 	report_free(ex->invalid_report);

@@ -10,8 +10,6 @@ agent_libagent_a_SOURCES += \
 	%D%/member.c %D%/member.h \
 	%D%/member_channel.c %D%/member_channel.h \
 	%D%/member_log.c %D%/member_log.h \
-	%D%/member_private.h \
-	%D%/member_status.c \
 	%D%/moving.c %D%/moving.h \
 	%D%/own_etcd.h \
 	%D%/reach.c %D%/reach.h \

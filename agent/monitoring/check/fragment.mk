@@ -3,8 +3,7 @@ agent_libagent_a_SOURCES += \
 	%D%/check.c %D%/check.h %D%/check_private.h \
 	%D%/connections.c %D%/connections.h \
 	%D%/differences.c %D%/differences.h \
-	%D%/inspect.c %D%/inspect.h %D%/inspect_private.h \
-	%D%/inspect_keys.c %D%/inspect_ports.c %D%/inspect_site.c %D%/inspect_tree.c \
+	%D%/inspect.c %D%/inspect.h \
 	%D%/inspector.c %D%/inspector.h \
 	%D%/pending.c %D%/pending.h \
-	%D%/survey.c %D%/survey.h %D%/survey_judge.c %D%/survey_private.h
+	%D%/survey.c %D%/survey.h

@@ -1,31 +1,78 @@
-#include "config.h"
 #include "check/inspect.h"
 
+#include <arpa/inet.h>
+#include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <fnmatch.h>
 #include <glob.h>
 #include <inttypes.h>
+#include <poll.h>
 #include <signal.h>
+#include <stdbool.h>
+#include <stdint.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/mman.h>
 #include <sys/prctl.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "base/buf.h"
 #include "base/file.h"
 #include "base/hash.h"
 #include "base/mem.h"
+#include "base/num.h"
 #include "base/text.h"
-#include "check/inspect_private.h"
+#include "base/usec.h"
+#include "bridge/enabled.h"
 #include "conf/conf.h"
+#include "config.h"
+#include "follow/ssh_key.h"
+#include "identity/address.h"
 #include "io/clock.h"
+#include "io/http.h"
+#include "io/loop.h"
+#include "wire/json.h"
+
+#define SITE	      "public/site"
+#define SITE_FILE_MAX ((size_t)1 << 20)
+
+struct inspection {
+	const json *order;
+	const char *name, *files, *etc;
+	usec_t until; /* long work ends then, so that there is a report */
+	json *report, *problems;
+};
+
+DEFINE_CLEANUP(DIR *, closedir)
 
 #define ORDER_MAX   ((size_t)1 << 20)
 #define REPORT_MAX  ((size_t)16 << 20)
 #define PROBLEM_MAX 240
 #define MORE	    ", and more"
 
-void inspect_problem(struct inspection *in, const char *problem, const char *fmt, ...)
+/* ---- keys ---- */
+
+/*
+ * What `osdeploy initialize` makes on each member: keys in confluent's own folder, and their public halves in public/site.
+ */
+
+#define KEY_MAX ((size_t)64 << 10)
+
+static const struct published {
+	const char *own, *folder, *suffix;
+	bool optional;
+} published[] = {
+	/* a site may put a certificate authority of its own there instead */
+	{"tls/cacert.pem", "tls", "pem", true},
+	{"ssh/ca.pub", "ssh", "ca", false},
+	{"ssh/automation.pub", "ssh", "automationpubkey", true},
+};
+
+/* Adds an item to the list of that problem, which keeps the first few. */
+static PRINTF_LIKE(3, 4) void inspect_problem(
+	struct inspection *in, const char *problem, const char *fmt, ...)
 {
 	const char *before = json_text(json_get(in->problems, problem));
 	CLEANUP(freep) char *item = NULL;
@@ -65,7 +112,8 @@ static int read_all(int fd, struct buf *b)
 	return n < 0 ? -errno : 0;
 }
 
-int inspect_read(struct buf *b, const char *fmt, ...)
+/* Replaces the contents of b by those of a regular file. */
+static PRINTF_LIKE(2, 3) int inspect_read(struct buf *b, const char *fmt, ...)
 {
 	CLEANUP(freep) char *path = NULL;
 	struct stat st;
@@ -84,7 +132,24 @@ int inspect_read(struct buf *b, const char *fmt, ...)
 	return rc;
 }
 
-const char *inspect_next(DIR *folder)
+static void keys_compare(struct inspection *in, const struct published *p)
+{
+	CLEANUP(buf_done) struct buf own = BUF_INIT(KEY_MAX);
+	CLEANUP(buf_done) struct buf public = BUF_INIT(KEY_MAX);
+	CLEANUP(freep) char *name = xasprintf(SITE "/%s/%s.%s", p->folder, in->name, p->suffix);
+	int own_rc = inspect_read(&own, "%s/%s", in->etc, p->own);
+	int rc = inspect_read(&public, "%s/%s", in->files, name);
+
+	if (own_rc == -ENOENT && !p->optional)
+		inspect_problem(in, "initialize", "%s/%s", in->etc, p->own);
+	else if (rc == -ENOENT && own_rc != -ENOENT)
+		inspect_problem(in, "initialize", "%s", name);
+	else if (rc == 0 && own_rc == 0 && !text_eq(buf_cstr(&own), buf_cstr(&public)))
+		inspect_problem(in, "published", "%s", name);
+}
+
+/* The next name in a folder; NULL at its end, and for a NULL folder. */
+static const char *inspect_next(DIR *folder)
 {
 	const struct dirent *entry;
 
@@ -97,17 +162,663 @@ const char *inspect_next(DIR *folder)
 	return entry ? entry->d_name : NULL;
 }
 
-uint64_t inspect_checksum(uint64_t seed, const void *data, size_t len)
+static bool keys_have_authority(const struct inspection *in)
+{
+	CLEANUP(freep) char *path = file_join(in->files, SITE "/tls");
+	CLEANUP(closedirp) DIR *dir = opendir(path);
+	const char *name;
+
+	while ((name = inspect_next(dir))) {
+		if (text_eq(strrchr(name, '.'), ".pem"))
+			return true;
+	}
+	return false;
+}
+
+static uint64_t inspect_checksum(uint64_t seed, const void *data, size_t len)
 {
 	return hash_bytes(&(struct hash_key){.k0 = seed}, data, len);
 }
 
-void inspect_set_checksum(json *object, const char *name, const char *prefix, uint64_t checksum)
+static void inspect_set_checksum(
+	json *object, const char *name, const char *prefix, uint64_t checksum)
 {
 	CLEANUP(freep) char *text = xasprintf("%s%016" PRIx64, prefix, checksum);
 
 	json_set_str(object, name, text);
 }
+
+/* Opening a key takes a tenth of a second, so the report names what has opened, for the next order. */
+static void keys_open(struct inspection *in, const char *name, json *opened)
+{
+	CLEANUP(buf_wipe) struct buf key = BUF_INIT(KEY_MAX);
+	CLEANUP(buf_wipe) struct buf master = BUF_INIT(KEY_MAX);
+	CLEANUP(freep) char *path = xasprintf("%s/ssh/%s", in->etc, name);
+	const char *keys = json_text(json_get(in->order, "keys"));
+	struct stat file, folder;
+	int rc = inspect_read(&key, "%s", path);
+
+	if (rc == -ENOENT && text_eq(name, "ca"))
+		inspect_problem(in, "initialize", "%s", path);
+	if (rc == -ENOENT || stat(path, &file) < 0 || stat(in->etc, &folder) < 0)
+		return;
+	if (file.st_uid != folder.st_uid || (file.st_mode & 0477) != 0400) {
+		inspect_problem(in, "ssh_mode", "%s", path);
+		return;
+	}
+	/* only a confluent that follows the agent has a lasting master key */
+	if (!keys || inspect_read(&master, "%s/" BRIDGE_MASTER_KEY_FILE, keys) < 0)
+		return;
+	inspect_set_checksum(opened, name, "",
+		inspect_checksum(inspect_checksum(0, buf_cstr(&master), master.len), buf_cstr(&key),
+			key.len));
+	if (json_equal(json_get(opened, name), json_get(json_get(in->order, "opened"), name)))
+		return;
+	rc = ssh_key_open(path, buf_cstr(&master));
+	if (rc == -EKEYREJECTED)
+		inspect_problem(in, "ssh_key", "%s", path);
+	else if (rc < 0)
+		inspect_problem(in, "unreadable", "%s: " SSH_KEYGEN ": %s", path, strerror(-rc));
+	if (rc < 0)
+		json_remove(opened, name);
+}
+
+static void inspect_keys(struct inspection *in)
+{
+	json *opened = json_set(in->report, "opened", json_new_object());
+
+	if (json_get(in->problems, "unreadable"))
+		return;
+	if (!json_at(in->report, "uuid"))
+		inspect_problem(in, "initialize", SITE "/confluent_uuid");
+	keys_open(in, "ca", opened);
+	keys_open(in, "automation", opened);
+	for (size_t i = 0; i < ARRAY_SIZE(published); i++)
+		keys_compare(in, &published[i]);
+	if (!json_get(in->problems, "initialize") && !keys_have_authority(in))
+		inspect_problem(in, "initialize", SITE "/tls/%s.pem", in->name);
+}
+
+/* ---- ports ---- */
+
+/*
+ * Asks this server's own web server and TFTP server what a node asks them, and sees whether confluent listens.
+ */
+
+#define WEB_TIMEOUT  (3 * USEC_PER_SEC)
+#define WEB_UUID     "/confluent-public/site/confluent_uuid"
+#define WEB_API	     "/confluent-api/"
+#define TFTP_PORT    69
+#define TFTP_FILE    "confluent/x86_64/ipxe.efi"
+#define TFTP_WAIT_MS 1500
+#define TABLE_MAX    ((size_t)16 << 20)
+
+enum { TFTP_DATA = 3 };
+
+/* ---- UDP ---- */
+
+/* A line of the kernel's table begins with "  7: 00000000:0043 00000000:0000". */
+static bool udp_listens(int port)
+{
+	CLEANUP(buf_done) struct buf table = BUF_INIT(TABLE_MAX);
+	CLEANUP(freep) char *wanted = xasprintf(":%04X 00000000", (unsigned)port);
+
+	return (inspect_read(&table, "/proc/net/udp") == 0 && strstr(buf_cstr(&table), wanted)) ||
+	       (inspect_read(&table, "/proc/net/udp6") == 0 && strstr(buf_cstr(&table), wanted));
+}
+
+/* NULL: one of the addresses sends the file. */
+static const char *tftp_ask(int fd, const struct address_list *addresses)
+{
+	static const char request[] = "\0\1" TFTP_FILE "\0octet", enough[] = "\0\5\0\0only a test";
+	struct sockaddr_in peer = {.sin_family = AF_INET, .sin_port = htons(TFTP_PORT)};
+	struct pollfd wait = {.fd = fd, .events = POLLIN};
+	const char *why = "there is no answer";
+	socklen_t len = sizeof(peer);
+	unsigned asked = 0;
+	char answer[4];
+
+	for (size_t i = 0; i < addresses->n; i++) {
+		if (inet_pton(AF_INET, addresses->at[i], &peer.sin_addr) == 1)
+			asked += sendto(fd, request, sizeof(request), 0, (struct sockaddr *)&peer,
+					 len) > 0;
+	}
+	if (!asked)
+		return NULL;
+	for (; asked && poll(&wait, 1, TFTP_WAIT_MS) > 0; asked--) {
+		if (recvfrom(fd, answer, sizeof(answer), 0, (struct sockaddr *)&peer, &len) < 2)
+			continue;
+		if (answer[1] == TFTP_DATA) {
+			(void)sendto(fd, enough, sizeof(enough), 0, (struct sockaddr *)&peer, len);
+			return NULL;
+		}
+		why = "the server refuses " TFTP_FILE;
+	}
+	return why;
+}
+
+static void ports_try_udp(struct inspection *in, const struct address_list *addresses)
+{
+	static const int confluent[] = {67, 1900, 4011};
+	int fd = socket(AF_INET, SOCK_DGRAM | SOCK_CLOEXEC, 0);
+	const char *why = "nothing listens at UDP port 69";
+
+	for (size_t i = 0; i < ARRAY_SIZE(confluent); i++) {
+		if (!udp_listens(confluent[i]))
+			inspect_problem(in, "ports", "%d", confluent[i]);
+	}
+	if (udp_listens(TFTP_PORT))
+		why = fd < 0 ? "cannot open a socket" : tftp_ask(fd, addresses);
+	if (why)
+		inspect_problem(in, "tftp", "%s", why);
+	if (fd >= 0)
+		close(fd);
+}
+
+/* ---- the web server ---- */
+
+struct web {
+	struct inspection *in;
+	struct loop *loop;
+	struct http *http;
+	struct http_tls tls;
+	unsigned open;
+	bool reached;
+	struct err unreached; /* the error at the first address */
+};
+
+struct web_request {
+	struct web *web;
+	const char *address, *path;
+};
+
+static void web_judge(const struct web_request *r, const struct http_response *response)
+{
+	struct inspection *in = r->web->in;
+	bool api = text_eq(r->path, WEB_API);
+	const char *before = json_text(json_get(in->problems, "web"));
+
+	if (before && strstr(before, r->path))
+		return;
+	if (response->status != (api ? 401 : 200))
+		inspect_problem(in, "web", "%s gives status %d", r->path, response->status);
+	else if (!api && !text_starts(response->body, json_text(json_at(in->report, "uuid"))))
+		inspect_problem(in, "web", "%s is another file", r->path);
+}
+
+/* A web server need not listen at every address, but where it does, its certificate has to fit. */
+static void web_on_done(const struct http_response *response, void *arg)
+{
+	CLEANUP(freep) struct web_request *r = arg;
+	struct web *w = r->web;
+
+	if (response->status)
+		web_judge(r, response);
+	else if (response->rc == -EPROTO && text_eq(r->path, WEB_UUID))
+		inspect_problem(w->in, "certificate", "%s", r->address);
+	else if (response->rc != -EPROTO && response->sent)
+		inspect_problem(w->in, "web", "%s: %s", r->path, response->why);
+	else if (!*w->unreached.text)
+		err_set(&w->unreached, 0, "%s", response->why);
+	w->reached |= response->status || response->sent || response->rc == -EPROTO;
+	if (--w->open == 0)
+		loop_stop(w->loop);
+}
+
+static void web_ask(struct web *w, const char *address, const char *path)
+{
+	bool six = strchr(address, ':');
+	CLEANUP(freep)
+	char *url = xasprintf("https://%s%s%s%s", six ? "[" : "", address, six ? "]" : "", path);
+	struct web_request *r = xmemdup(&(struct web_request){w, address, path}, sizeof(*r));
+	const struct http_options options = {.url = url,
+		.timeout = WEB_TIMEOUT,
+		.connect_timeout = WEB_TIMEOUT,
+		.max_body = SITE_FILE_MAX,
+		.tls = &w->tls,
+		.on_done = web_on_done,
+		.arg = r};
+	struct http_request *request;
+
+	if (http_send(&request, w->http, &options, &w->unreached) == 0)
+		w->open++;
+	else
+		free(r);
+}
+
+/* Writes the authorities that nodes trust to fd. False: there are none. */
+static bool web_write_authorities(const struct inspection *in, int fd)
+{
+	CLEANUP(freep) char *path = file_join(in->files, SITE "/tls");
+	CLEANUP(buf_done) struct buf pem = BUF_INIT(SITE_FILE_MAX);
+	CLEANUP(closedirp) DIR *dir = opendir(path);
+	const char *name;
+	bool any = false;
+
+	while ((name = inspect_next(dir))) {
+		if (text_eq(strrchr(name, '.'), ".pem") &&
+			inspect_read(&pem, "%s/%s", path, name) == 0)
+			any |= dprintf(fd, "%s\n", buf_cstr(&pem)) > 1;
+	}
+	return any;
+}
+
+static void ports_try_web(struct inspection *in, const struct address_list *addresses)
+{
+	int fd = memfd_create("authorities", MFD_CLOEXEC);
+	CLEANUP(freep) char *authorities = xasprintf("/proc/self/fd/%d", fd);
+	struct web w = {.in = in, .tls.ca = authorities};
+
+	if (fd < 0)
+		err_errno(&w.unreached, -errno, "cannot test it");
+	else if (!web_write_authorities(in, fd))
+		w.reached = true; /* the problem "initialize" says that */
+	else if (loop_new(&w.loop, &w.unreached) == 0 &&
+		 http_new(&w.http, w.loop, &w.unreached) == 0) {
+		for (size_t i = 0; i < addresses->n; i++) {
+			/* confluent leaves the link to the server's own BMC out of the certificate */
+			if (text_starts(addresses->at[i], "169.254."))
+				continue;
+			web_ask(&w, addresses->at[i], WEB_UUID);
+			web_ask(&w, addresses->at[i], WEB_API);
+		}
+	}
+	if ((w.open && loop_run(w.loop, &w.unreached) < 0) || (!w.reached && *w.unreached.text))
+		inspect_problem(in, "web", "%s", w.unreached.text);
+	if (w.http)
+		http_free(w.http);
+	if (w.loop)
+		loop_free(w.loop);
+	if (fd >= 0)
+		close(fd);
+}
+
+static void inspect_ports(struct inspection *in)
+{
+	struct address_list addresses;
+
+	address_list_init(&addresses, NULL, NULL, 0);
+	ports_try_udp(in, &addresses);
+	ports_try_web(in, &addresses);
+	address_list_done(&addresses);
+}
+
+/* ---- the site ---- */
+
+/*
+ * public/site has what nodes trust: the UUID of the site, and the certificates and keys of all members. Nodes get it as
+ * the archive initramfs.cpio, of which each profile's boot.img has a copy.
+ */
+
+#define ARCHIVE	    "initramfs.cpio"
+#define ARCHIVE_MAX ((size_t)32 << 20)
+/* The format "newc": a magic number, then 13 fields of 8 hexadecimal digits. */
+#define CPIO_MAGIC	  "070701"
+#define CPIO_HEADER	  110
+#define CPIO_FILE_SIZE_AT 54
+#define CPIO_NAME_SIZE_AT 94
+#define PROFILES_MAX	  4096
+
+struct site {
+	struct inspection *in;
+	struct buf archive;
+	bool packed; /* the archive was read */
+	uint64_t checksum;
+};
+
+static bool cpio_field(const char *at, uint64_t *ret)
+{
+	char digits[9] = "";
+
+	for (int i = 0; i < 8; i++)
+		digits[i] = text_lower(at[i]);
+	return num_hex(digits, ret) == 0;
+}
+
+static bool cpio_has(const struct buf *archive, const char *name, const struct buf *contents)
+{
+	uint64_t at = 0, size, name_size;
+
+	while (at + CPIO_HEADER <= archive->len) {
+		const char *header = archive->data + at;
+
+		if (!text_starts(header, CPIO_MAGIC) ||
+			!cpio_field(header + CPIO_FILE_SIZE_AT, &size) ||
+			!cpio_field(header + CPIO_NAME_SIZE_AT, &name_size))
+			return false;
+		at = (at + CPIO_HEADER + name_size + 3) / 4 * 4;
+		if (at + size > archive->len)
+			return false;
+		if (text_eq(header + CPIO_HEADER, name))
+			return size == contents->len &&
+			       memcmp(archive->data + at, buf_cstr(contents), size) == 0;
+		at = (at + size + 3) / 4 * 4;
+	}
+	return false;
+}
+
+/* Replaces the contents of b. The archive has a link as the text of its target. */
+static int site_read(const struct site *s, const char *name, struct buf *b)
+{
+	CLEANUP(freep) char *path = xasprintf("%s/" SITE "/%s", s->in->files, name);
+	char target[4096];
+	ssize_t len = readlink(path, target, sizeof(target));
+
+	buf_reset(b);
+	return len >= 0 ? buf_add(b, target, (size_t)len) : inspect_read(b, "%s", path);
+}
+
+static void site_add_file(struct site *s, const char *name)
+{
+	CLEANUP(buf_done) struct buf b = BUF_INIT(SITE_FILE_MAX);
+	int rc = site_read(s, name, &b);
+
+	if (rc < 0 && rc != -ENOENT)
+		inspect_problem(s->in, "unreadable", SITE "/%s: %s", name, strerror(-rc));
+	if (rc < 0)
+		return;
+	s->checksum +=
+		inspect_checksum(inspect_checksum(0, name, strlen(name)), buf_cstr(&b), b.len);
+	if (s->packed && !cpio_has(&s->archive, name, &b))
+		inspect_problem(s->in, "archive", "%s", name);
+}
+
+static void site_add_folder(struct site *s, const char *folder)
+{
+	CLEANUP(freep) char *path = xasprintf("%s/" SITE "/%s", s->in->files, folder);
+	CLEANUP(closedirp) DIR *dir = opendir(path);
+	const char *name;
+
+	while ((name = inspect_next(dir))) {
+		CLEANUP(freep) char *file = file_join(folder, name);
+
+		site_add_file(s, file);
+	}
+}
+
+static bool profile_has(DIR *profiles, const char *profile, const char *file, struct stat *ret)
+{
+	CLEANUP(freep) char *path = file_join(profile, file);
+
+	return fstatat(dirfd(profiles), path, ret, 0) == 0;
+}
+
+/* Returns the number of profiles. */
+static unsigned site_add_profiles(struct inspection *in)
+{
+	CLEANUP(freep) char *path = file_join(in->files, "public/os");
+	CLEANUP(closedirp) DIR *dir = opendir(path);
+	json *ipxe = json_set(in->report, "ipxe", json_new_array());
+	json *images = json_set(in->report, "image", json_new_array());
+	char shown[TEXT_PRINTABLE_MAX];
+	struct stat image, archive;
+	const char *name;
+	unsigned n = 0;
+
+	for (; n < PROFILES_MAX && (name = inspect_next(dir)); n++) {
+		text_printable(name, strlen(name), shown);
+		if (profile_has(dir, name, "boot.ipxe", &image))
+			json_add_str(ipxe, shown);
+		if (!profile_has(dir, name, "boot.img", &image))
+			continue;
+		json_add_str(images, shown);
+		/* site.cpio is a link to the archive, in the profiles that use it */
+		if (profile_has(dir, name, "boot/initramfs/site.cpio", &archive) &&
+			image.st_mtime < archive.st_mtime)
+			inspect_problem(in, "images", "%s", name);
+	}
+	return n;
+}
+
+static void inspect_site(struct inspection *in)
+{
+	CLEANUP(buf_done) struct buf uuid = BUF_INIT(SITE_FILE_MAX);
+	struct site s = {.in = in, .archive = BUF_INIT(ARCHIVE_MAX)};
+	int rc = inspect_read(&uuid, "%s/" SITE "/confluent_uuid", in->files);
+	char shown[TEXT_PRINTABLE_MAX];
+	size_t len = uuid.len;
+	const char *text = text_trim(buf_cstr(&uuid), &len);
+
+	json_set_bool(in->report, "folder", file_exists(in->files));
+	json_set_bool(in->report, "deploys", site_add_profiles(in) > 0 || rc == 0);
+	if (rc < 0 && rc != -ENOENT)
+		inspect_problem(in, "unreadable", SITE "/confluent_uuid: %s", strerror(-rc));
+	if (rc < 0)
+		return;
+	json_set_str(in->report, "uuid", text_printable(text, len, shown));
+	rc = inspect_read(&s.archive, "%s/" SITE "/" ARCHIVE, in->files);
+	s.packed = rc == 0 || rc == -ENOENT;
+	if (!s.packed)
+		inspect_problem(in, "unreadable", SITE "/" ARCHIVE ": %s", strerror(-rc));
+	site_add_file(&s, "confluent_uuid");
+	site_add_folder(&s, "ssh");
+	site_add_folder(&s, "tls");
+	inspect_set_checksum(in->report, "site", "", s.checksum);
+	buf_done(&s.archive);
+}
+
+/* ---- checksums ---- */
+
+/*
+ * Checksums of files and folders. That of a folder is the sum over its entries, so their order does not count; nor do
+ * times and owners. The walk begins at the top and goes only where a wanted folder is, so a path from another member is
+ * compared, but never opened.
+ */
+
+/* A larger file is read in SAMPLES places, which include its beginning and its end. */
+#define WHOLE_MAX  ((off_t)1 << 20)
+#define SAMPLES	   16
+#define SAMPLE	   4096
+#define PATH_LIMIT 2048
+#define DEPTH_MAX  64
+
+/* Members need not agree on these: the home folder of the user confluent, and what one member makes for one request. */
+static const char *const ignored[] = {".*", "lost+found", "client_assets", "private/identity_*"};
+/* A distribution has gigabytes of these, and their names have their versions: only the size counts. */
+static const char *const packages[] = {".rpm", ".deb", ".udeb"};
+
+struct walk {
+	struct inspection *in;
+	const json *wanted;
+	json *listings;
+	int64_t entries; /* that may still be listed */
+	struct buf path;
+	unsigned depth;
+	bool late;
+};
+
+static int walk_folder(struct walk *w, int fd, bool needed, uint64_t *ret);
+
+static int path_add(struct buf *path, const char *name)
+{
+	int rc = path->len ? buf_str(path, "/") : 0;
+
+	for (size_t left = strlen(name), len; left && rc == 0; name += len, left -= len) {
+		len = text_char_len(name, left);
+		if (len && *name != '%' && text_char_printable(name, len)) {
+			rc = buf_add(path, name, len);
+		} else {
+			rc = buf_printf(path, "%%%02X", (unsigned char)*name);
+			len = 1;
+		}
+	}
+	return rc < 0 ? -ENAMETOOLONG : 0;
+}
+
+static bool walk_ignores(const struct walk *w)
+{
+	for (size_t i = 0; i < ARRAY_SIZE(ignored) && w->depth <= 2; i++) {
+		if (fnmatch(ignored[i], buf_cstr(&w->path), FNM_PATHNAME) == 0)
+			return true;
+	}
+	return false;
+}
+
+/* True: this folder is wanted or, with `below`, one below it. */
+static bool walk_wants(const struct walk *w, bool below)
+{
+	const json *it;
+
+	json_foreach(it, w->wanted)
+	{
+		const char *rest =
+			json_text(it) ? text_after(json_text(it), buf_cstr(&w->path)) : NULL;
+
+		if (rest && (!*rest || (below && *rest == '/')))
+			return true;
+	}
+	return false;
+}
+
+static int checksum_range(int fd, off_t at, size_t len, uint64_t *checksum)
+{
+	static char piece[WHOLE_MAX];
+	size_t done = 0;
+	ssize_t n = 0;
+
+	while (done < len && (n = pread(fd, piece + done, len - done, at + (off_t)done)) > 0)
+		done += (size_t)n;
+	*checksum = inspect_checksum(*checksum, piece, done);
+	return n < 0 ? -errno : 0;
+}
+
+static int checksum_file(int folder, const char *name, off_t size, uint64_t *ret)
+{
+	int fd, rc = 0;
+
+	*ret = (uint64_t)size;
+	for (size_t i = 0; i < ARRAY_SIZE(packages); i++) {
+		if (text_eq(strrchr(name, '.'), packages[i]))
+			return 0;
+	}
+	fd = openat(folder, name, O_RDONLY | O_NONBLOCK | O_NOFOLLOW | O_CLOEXEC);
+	if (fd < 0)
+		return -errno;
+	if (size <= WHOLE_MAX) {
+		rc = checksum_range(fd, 0, (size_t)size, ret);
+	} else {
+		(void)posix_fadvise(fd, 0, 0, POSIX_FADV_RANDOM);
+		for (off_t i = 0; i < SAMPLES && rc == 0; i++)
+			rc = checksum_range(fd,
+				i ? (size - SAMPLE) - (size - SAMPLE) / (SAMPLES - 1) * (i - 1) : 0,
+				SAMPLE, ret);
+	}
+	close(fd);
+	return rc;
+}
+
+/* Sets the letter and the checksum of the entry at w->path. needed: else it only leads to a wanted folder. */
+static int walk_entry(
+	struct walk *w, int folder, const char *name, bool needed, char *letter, uint64_t *ret)
+{
+	char target[4096];
+	struct stat st;
+	ssize_t len;
+
+	/* a folder at the top may be a link to another disk */
+	if (!(w->depth == 1 && fstatat(folder, name, &st, 0) == 0 && S_ISDIR(st.st_mode)) &&
+		fstatat(folder, name, &st, AT_SYMLINK_NOFOLLOW) < 0)
+		return -errno;
+	if (S_ISDIR(st.st_mode)) {
+		int fd = openat(folder, name, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+
+		*letter = 'd';
+		return fd < 0 ? -errno : walk_folder(w, fd, needed, ret);
+	}
+	*letter = S_ISREG(st.st_mode) ? 'f' : S_ISLNK(st.st_mode) ? 'l' : 'o';
+	if (*letter == 'f')
+		return checksum_file(folder, name, st.st_size, ret);
+	len = *letter == 'l' ? readlinkat(folder, name, target, sizeof(target)) : 0;
+	if (len < 0)
+		return -errno;
+	*ret = len ? inspect_checksum(0, target, (size_t)len) : 0;
+	return 0;
+}
+
+/* Returns the entry's part in the checksum of its folder. listing may be NULL. */
+static uint64_t walk_add(struct walk *w, int folder, const char *name, bool needed, json *listing)
+{
+	size_t parent = w->path.len;
+	char letter[2] = "";
+	uint64_t checksum = 0;
+	int rc = path_add(&w->path, name);
+
+	if (rc == 0 && (walk_ignores(w) || (!needed && !walk_wants(w, true))))
+		rc = -ENOENT;
+	if (rc == 0)
+		rc = walk_entry(w, folder, name, needed, letter, &checksum);
+	/* it may exist only for the ignored folders in it */
+	if (rc == 0 && checksum == 0 && text_eq(buf_cstr(&w->path), "private"))
+		rc = -ENOENT;
+	if (rc < 0 && rc != -ENOENT)
+		inspect_problem(w->in, rc == -EACCES ? "denied" : "unreadable", "%s: %s",
+			buf_cstr(&w->path), strerror(-rc));
+	if (listing && rc != -ENOENT && w->path.len > parent && w->entries-- > 0) {
+		const char *shown = w->path.data + parent + (parent > 0);
+
+		if (rc < 0)
+			json_set_str(listing, shown, INSPECT_UNREADABLE);
+		else
+			inspect_set_checksum(listing, shown, letter, checksum);
+	}
+	buf_cut(&w->path, parent);
+	if (rc == -ENOENT)
+		return 0;
+	return inspect_checksum(rc < 0 ? 0 : checksum + (uint64_t)*letter, name, strlen(name));
+}
+
+/* Takes fd. */
+static int walk_folder(struct walk *w, int fd, bool needed, uint64_t *ret)
+{
+	CLEANUP(closedirp) DIR *dir = w->depth < DEPTH_MAX ? fdopendir(fd) : NULL;
+	CLEANUP(json_freep) json *listing = walk_wants(w, false) ? json_new_object() : NULL;
+	const char *name;
+	int rc;
+
+	if (!dir) {
+		close(fd);
+		return -ELOOP;
+	}
+	*ret = 0;
+	w->depth++;
+	while ((name = inspect_next(dir)) && !(w->late = clock_boot() > w->in->until))
+		*ret += walk_add(w, fd, name, needed || listing, listing);
+	rc = name ? 0 : -errno;
+	w->depth--;
+	if (listing && rc == 0 && w->entries >= 0)
+		json_set(w->listings, buf_cstr(&w->path), TAKE(listing));
+	else if (listing)
+		w->entries += (int64_t)json_count(listing) - MIN(w->entries, 0);
+	return rc;
+}
+
+static void inspect_tree(struct inspection *in)
+{
+	CLEANUP(json_freep) json *listings = json_new_object();
+	struct walk w = {.in = in,
+		.wanted = json_at(in->order, "folders"),
+		.listings = listings,
+		.path = BUF_INIT(PATH_LIMIT)};
+	int fd = open(in->files, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+	uint64_t checksum;
+	int rc = fd < 0 ? -errno : 0;
+
+	if (json_i64(in->order, "entries", &w.entries, NULL) < 0)
+		w.entries = 0;
+	if (rc == 0)
+		rc = walk_folder(&w, fd, false, &checksum);
+	if (rc == -ENOENT)
+		json_set(listings, "", json_new_object());
+	else if (rc < 0 && !json_get(in->problems, "unreadable"))
+		inspect_problem(in, "unreadable", "%s", strerror(-rc));
+	if (w.late)
+		inspect_problem(in, "late", "there is too much to read");
+	else
+		json_set(in->report, "listings", TAKE(listings));
+	buf_done(&w.path);
+}
+
+/* ---- the report ---- */
 
 /* Confluent 4 brings its own pyghmi, so its version stands for both. The folders are in Python's order. */
 static void inspect_pyghmi(struct inspection *in)

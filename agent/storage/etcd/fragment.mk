@@ -15,8 +15,6 @@ agent_libagent_a_SOURCES += \
 	%D%/frames.c %D%/frames.h \
 	%D%/guard.c %D%/guard.h \
 	%D%/health.c %D%/health.h \
-	%D%/health_judge.c \
-	%D%/health_private.h \
 	%D%/hedge.c %D%/hedge.h \
 	%D%/reconfigure.c \
 	%D%/session.c \

@@ -1,4 +1,3 @@
-#include "config.h"
 #include "etcd/health.h"
 
 #include <errno.h>
@@ -7,9 +6,58 @@
 
 #include "base/mem.h"
 #include "base/text.h"
-#include "etcd/health_private.h"
+#include "config.h"
+#include "etcd/client_private.h"
 #include "io/loop.h"
 #include "wire/json.h"
+
+#define URLS_MAX 4 /* of one member */
+/* The former and the present endpoints, and the addresses of the last list and of the next one. */
+#define ADDRESSES_MAX (2 * ETCD_ENDPOINTS_MAX + 2 * ETCD_MEMBERS_MAX * URLS_MAX)
+#define FAILURES_MIN  2 /* in a row */
+
+/* An address that is polled. Endpoints come first, in their order. */
+struct address {
+	struct etcd_health *health;
+	struct endpoint *endpoint; /* NULL: it is none */
+	char *url;
+	struct http_request *request;	/* for the version */
+	struct etcd_cluster_call *call; /* for the status */
+	unsigned failures;		/* in a row, and at least `again` apart */
+	usec_t failed_at;		/* of the last one that was counted */
+	char *why;			/* of the last one */
+};
+
+/* A member of etcd's list. */
+struct listed {
+	struct etcd_seen *seen;
+	struct address *at[URLS_MAX];
+	size_t n;
+	bool unknown; /* it has addresses that cannot be asked from here */
+	usec_t since; /* when it was listed first */
+};
+
+struct etcd_health {
+	struct etcd *etcd;
+	struct etcd_health_config config;
+	struct loop_timer *timer;
+	bool asking; /* a round is under way */
+	struct http_request *listing;
+	struct address *addresses[ADDRESSES_MAX];
+	size_t n;
+	size_t n_endpoints;
+	unsigned changes; /* etcd->changes when the endpoints were taken */
+	struct listed members[ETCD_MEMBERS_MAX];
+	struct etcd_seen seen[ETCD_MEMBERS_MAX];
+	size_t n_members;
+	/* etcd_health_poll() */
+	struct etcd_cluster_call *list;
+	uint64_t cluster_id;
+	etcd_health_fn *done;
+	void *arg;
+	struct etcd_dead dead[ETCD_ENDPOINTS_MAX + ETCD_MEMBERS_MAX];
+	size_t n_dead;
+};
 
 #define PERIOD	     (15 * USEC_PER_SEC)
 #define AGAIN	     (3 * USEC_PER_SEC)
@@ -18,6 +66,136 @@
 #define URL_MAX	     256
 #define NEAR	     1000		/* entries of etcd's log that a member in sync may lack */
 #define LAG_MAX	     (5 * USEC_PER_SEC) /* for how long it may lack one */
+
+/* ---- judging ---- */
+
+/*
+ * Which rows of the table count as dead. A member of an external etcd may be an endpoint under an address that its list does
+ * not have.
+ */
+
+#define START_MAX (3 * 60 * USEC_PER_SEC) /* of a new member of the built-in etcd */
+
+static bool etcd_health_has_address(const struct listed *m, const struct address *a)
+{
+	for (size_t i = 0; i < m->n; i++) {
+		if (m->at[i] == a)
+			return true;
+	}
+	return false;
+}
+
+static bool address_answers(const struct address *a)
+{
+	return a->failures < FAILURES_MIN;
+}
+
+/* True if the endpoint is that member: its address is listed there, or its answers have that id. */
+static bool endpoint_is_member(const struct etcd_health *h, size_t endpoint, const struct listed *m)
+{
+	return etcd_health_has_address(m, h->addresses[endpoint]) ||
+	       (m->seen->listed.id &&
+		       h->addresses[endpoint]->endpoint->header.member_id == m->seen->listed.id);
+}
+
+/* True if the endpoint may be any member: no list has its address, and no answer has shown its
+ * id. */
+static bool endpoint_may_be_any(const struct etcd_health *h, size_t endpoint)
+{
+	if (h->addresses[endpoint]->endpoint->header.member_id)
+		return false;
+	for (size_t i = 0; i < h->n_members; i++) {
+		if (etcd_health_has_address(&h->members[i], h->addresses[endpoint]))
+			return false;
+	}
+	return true;
+}
+
+static bool member_is_silent(const struct listed *m)
+{
+	for (size_t i = 0; i < m->n; i++) {
+		if (address_answers(m->at[i]))
+			return false;
+	}
+	return !m->unknown;
+}
+
+/* If that depends on which member an endpoint is, the endpoint is asked, and the next round
+ * decides. */
+static bool member_is_dead(const struct etcd_health *h, const struct listed *m)
+{
+	bool dead = member_is_silent(m);
+
+	for (size_t i = 0; i < h->n_endpoints && dead; i++) {
+		if (!address_answers(h->addresses[i]))
+			continue;
+		if (endpoint_may_be_any(h, i))
+			etcd_session_wait(h->addresses[i]->endpoint, NULL);
+		dead = !endpoint_may_be_any(h, i) && !endpoint_is_member(h, i, m);
+	}
+	return dead;
+}
+
+/* True: this is how members of the built-in etcd begin. */
+static bool member_is_new(const struct etcd_health *h, const struct listed *m)
+{
+	bool starts = !m->n && !m->unknown && loop_now(h->etcd->loop) - m->since < START_MAX;
+
+	return h->config.own && (m->seen->listed.learner || starts);
+}
+
+static void etcd_health_forget_dead(struct etcd_health *h)
+{
+	for (size_t i = 0; i < h->n_dead; i++) {
+		free(h->dead[i].name);
+		free(h->dead[i].url);
+		free(h->dead[i].why);
+	}
+	h->n_dead = 0;
+}
+
+static void health_add_dead(
+	struct etcd_health *h, const char *name, const char *url, const char *why)
+{
+	h->dead[h->n_dead++] = (struct etcd_dead){xstrdup(name), xstrdup(url), xstrdup(why)};
+}
+
+/* Reports a dead member. True: it is one of the endpoints. */
+static bool health_report_member(struct etcd_health *h, const struct listed *m, bool reported[])
+{
+	bool found = false;
+
+	health_add_dead(h, m->seen->listed.name, m->n ? m->at[0]->url : "",
+		m->n ? m->at[0]->why : "it was added and has not started yet");
+	for (size_t i = 0; i < h->n_endpoints; i++) {
+		found |= endpoint_is_member(h, i, m);
+		reported[i] |= endpoint_is_member(h, i, m);
+	}
+	return found;
+}
+
+/* Fills `dead`. */
+static void etcd_health_judge(struct etcd_health *h)
+{
+	bool reported[ETCD_ENDPOINTS_MAX] = {false};
+	size_t elsewhere = 0; /* dead members that may be endpoints under other addresses */
+
+	etcd_health_forget_dead(h);
+	for (size_t i = 0; i < h->n_members; i++) {
+		if (!member_is_new(h, &h->members[i]) && member_is_dead(h, &h->members[i]))
+			elsewhere += !health_report_member(h, &h->members[i], reported);
+	}
+	for (size_t i = 0; i < h->n_endpoints; i++) {
+		const struct address *a = h->addresses[i];
+
+		if (address_answers(a) || reported[i])
+			continue;
+		if (endpoint_may_be_any(h, i) && elsewhere > 0)
+			elsewhere--;
+		else
+			health_add_dead(h, "", a->url, a->why);
+	}
+}
 
 /* ---- answers ---- */
 

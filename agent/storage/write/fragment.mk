@@ -3,8 +3,5 @@ agent_libagent_a_SOURCES += \
 	%D%/numbers.c %D%/numbers.h \
 	%D%/value_encoder.c %D%/value_encoder.h \
 	%D%/writer.c %D%/writer.h \
-	%D%/writer_batch.c \
-	%D%/writer_job.c \
-	%D%/writer_private.h \
 	%D%/writer_slot.c %D%/writer_slot.h \
 	%D%/writer_unit.c %D%/writer_unit.h

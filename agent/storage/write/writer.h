@@ -28,7 +28,7 @@
  * busy etcd may well miss a keepalive.
  *
  * Plans take turns with one transaction each, and a plan has only a few under way, so a small plan does not wait for the
- * end of a large one. Plans for different nodes may share a transaction (writer_batch.c): many clients that change
+ * end of a large one. Plans for different nodes may share a transaction: many clients that change
  * one node each cost etcd little more than one client. Deferrable plans (plan_set_deferrable()) begin in rounds,
  * WRITER_GATHER apart, unless they fill a transaction or another plan comes. The writer works at most 5 ms per turn of the
  * loop.

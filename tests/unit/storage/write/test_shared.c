@@ -1,4 +1,4 @@
-/* Transactions that several plans share (write/writer_batch.c). */
+/* Transactions that several plans share (write/writer.c). */
 #include "config.h"
 
 #include <errno.h>
