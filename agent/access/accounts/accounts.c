@@ -87,21 +87,12 @@ static void accounts_each(const struct accounts *accounts, const char *beginning
 
 /* ---- one key ---- */
 
-static void accounts_on_candidate(const struct store_kv *kv, void *arg)
-{
-	struct store_kv *wanted = arg;
-
-	if (kv->key_len == wanted->key_len)
-		*wanted = *kv;
-}
-
 /* Its mod_revision is 0 if there is none. */
 static struct store_kv accounts_find(const struct accounts *accounts, const char *key)
 {
-	struct store_kv kv = {.key = key, .key_len = strlen(key), .value = ""};
+	const struct store_kv *kv = accounts->replica ? replica_get(accounts->replica, key) : NULL;
 
-	accounts_each(accounts, key, accounts_on_candidate, &kv);
-	return kv;
+	return kv ? *kv : (struct store_kv){.value = ""};
 }
 
 int accounts_get(const struct accounts *accounts, enum account_kind kind, const char *name,

@@ -242,19 +242,11 @@ static const struct db *database_db(void *arg)
 	return replica_db(member_replica(d->member));
 }
 
-static void database_on_index_key(const struct store_kv *kv, void *arg)
-{
-	if (kv->key_len == strlen(KEY_NODEINDEX))
-		*(const struct store_kv **)arg = kv;
-}
-
 static const struct store_kv *database_node_index(void *arg)
 {
 	struct database *d = arg;
-	const struct store_kv *kv = NULL;
 
-	replica_each_below(member_replica(d->member), KEY_NODEINDEX, database_on_index_key, &kv);
-	return kv;
+	return replica_get(member_replica(d->member), KEY_NODEINDEX);
 }
 
 static void database_on_applied(int64_t revision, void *arg)

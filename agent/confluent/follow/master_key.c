@@ -169,12 +169,14 @@ static void records_on_key(const struct store_kv *kv, void *arg)
 static void master_key_store(struct master_key *mk)
 {
 	usec_t now = loop_now(mk->config.loop);
+	const struct store_kv *kv = replica_get(member_replica(mk->config.member), mk->path);
 	struct records records = {.mk = mk};
 	CLEANUP(freep) char *sealed = NULL;
 
 	if (now < mk->verified_until)
 		return;
-	replica_each_below(member_replica(mk->config.member), mk->path, records_on_key, &records);
+	if (kv)
+		records_on_key(kv, &records);
 	if (text_eq(records.stored, mk->key))
 		mk->verified_until = now + VERIFY_INTERVAL;
 	else if (publish_is_seen(mk->publish) &&

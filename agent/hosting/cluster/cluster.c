@@ -61,25 +61,18 @@ struct cluster {
 
 /* ---- looking at what there is ---- */
 
-static void cluster_on_members(const struct store_kv *kv, void *arg)
-{
-	struct cluster *c = arg;
-	struct err err = {""};
-
-	if (kv->key_len != strlen(KEY_ETCD_MEMBERS) || kv->mod_revision == c->members_rev)
-		return;
-	c->members_rev = kv->mod_revision;
-	if (etcd_members_decode(&c->listed, kv->value, kv->value_len, &err) < 0)
-		log_warning("etcd", "%s can't be used: %s", KEY_ETCD_MEMBERS, err.text);
-}
-
 /* After a rescue the restored key still lists the members of the former etcd. */
 static void cluster_read_members(struct cluster *c)
 {
+	const struct store_kv *kv = replica_get(member_replica(c->config.member), KEY_ETCD_MEMBERS);
 	struct etcd_status etcd;
+	struct err err = {""};
 
-	replica_each_below(
-		member_replica(c->config.member), KEY_ETCD_MEMBERS, cluster_on_members, c);
+	if (kv && kv->mod_revision != c->members_rev) {
+		c->members_rev = kv->mod_revision;
+		if (etcd_members_decode(&c->listed, kv->value, kv->value_len, &err) < 0)
+			log_warning("etcd", "%s can't be used: %s", KEY_ETCD_MEMBERS, err.text);
+	}
 	etcd_status(member_etcd(c->config.member), &etcd);
 	if (c->listed.n && c->listed.cluster_id == etcd.cluster_id)
 		c->members = c->listed;

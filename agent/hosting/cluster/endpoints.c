@@ -145,15 +145,6 @@ static enum host_list_age endpoints_list_age(const struct cluster_endpoints *e)
 	return current || member_quorum(e->config.member) ? HOST_LIST_LIVE : HOST_LIST_CACHED;
 }
 
-static void endpoints_on_host(const struct store_kv *kv, void *arg)
-{
-	struct etcd_host_record *host = arg;
-
-	/* the keys of longer names follow */
-	if (!host->client_port)
-		(void)!etcd_host_decode(host, kv->value, kv->value_len, NULL);
-}
-
 /* A voter with a new etcd.client_port listens at the former one until the leader restarts it. Members need both: without
  * the only voter their leases would end. */
 static void endpoints_add_ports(const struct cluster_endpoints_config *c,
@@ -161,11 +152,13 @@ static void endpoints_add_ports(const struct cluster_endpoints_config *c,
 {
 	CLEANUP(freep) char *key = xasprintf(KEY_ETCD_HOSTS "%s", m->host);
 	CLEANUP(freep) char *address = local_etcd_url_address(m->client);
+	const struct store_kv *kv = replica_get(member_replica(c->member), key);
 	struct etcd_host_record host = {0};
 
 	if (text_eq(m->host, c->identity->name))
 		host.client_port = c->conf->etcd.client_port;
-	replica_each_below(member_replica(c->member), key, endpoints_on_host, &host);
+	if (kv && !host.client_port)
+		(void)!etcd_host_decode(&host, kv->value, kv->value_len, NULL);
 	if (m->learner || !*m->host || !address || !host.client_port)
 		return;
 	CLEANUP(freep) char *next = local_etcd_url(address, host.client_port);

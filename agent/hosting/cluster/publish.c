@@ -26,25 +26,6 @@ struct publish {
 	struct change *change;
 };
 
-struct publish_search {
-	const char *path, *value;
-	int64_t mod;
-	char *found; /* NULL: there is no such key */
-	bool same;
-};
-
-static void publish_on_key(const struct store_kv *kv, void *arg)
-{
-	struct publish_search *search = arg;
-	size_t len = strlen(search->value);
-
-	if (kv->key_len != strlen(search->path))
-		return;
-	search->mod = kv->mod_revision;
-	search->found = xstrndup(kv->value, kv->value_len);
-	search->same = kv->value_len == len && memcmp(kv->value, search->value, len) == 0;
-}
-
 static struct etcd_txn *publish_build(void *arg)
 {
 	const struct publish *p = arg;
@@ -99,14 +80,13 @@ bool publish_is_seen(const struct publish *p)
 
 bool publish_set(struct publish *p, const char *value, bool always)
 {
-	struct publish_search search = {.path = p->path, .value = value};
 	struct member *member = p->config.member;
-	CLEANUP(freep) char *found = NULL;
+	const struct store_kv *kv = replica_get(member_replica(member), p->path);
+	bool same = kv && kv->value_len == strlen(value) &&
+		    memcmp(kv->value, value, kv->value_len) == 0;
 	struct coord_fence fence;
 
-	replica_each_below(member_replica(member), p->path, publish_on_key, &search);
-	found = search.found;
-	if (!always && (search.same || (!publish_is_seen(p) && text_eq(p->value, value))))
+	if (!always && (same || (!publish_is_seen(p) && text_eq(p->value, value))))
 		return true;
 	member_fence(member, &fence);
 	if (p->change || !fence.may_write || (p->config.leader && !fence.acting))
@@ -114,10 +94,11 @@ bool publish_set(struct publish *p, const char *value, bool always)
 	free(p->value);
 	p->value = xstrdup(value);
 	p->lease = p->config.leased ? fence.lease : 0;
-	p->known = publish_is_seen(p) ? search.mod : p->written;
+	p->known = p->written;
 	if (publish_is_seen(p)) {
+		p->known = kv ? kv->mod_revision : 0;
 		free(p->former);
-		p->former = TAKE(found);
+		p->former = kv ? xstrndup(kv->value, kv->value_len) : NULL;
 	}
 	p->change = change_new(p->config.loop, member_etcd(member), PUBLISH_TIMEOUT, &ops, p);
 	return false;

@@ -43,7 +43,6 @@ struct snapshots {
 	struct publish *record;
 	struct etcd_snapshot_record last; /* as the key says */
 	int64_t last_rev;		  /* its mod_revision */
-	bool there;			  /* the key, when it was last looked for */
 	int64_t key_rev;		  /* when the collective key was changed; 0: never */
 	usec_t key_seen;		  /* since when that is known */
 	struct etcd_snapshot_record made; /* to be written to the key; name "": nothing is */
@@ -62,14 +61,10 @@ struct snapshots {
 
 /* ---- what there is ---- */
 
-static void snapshots_on_key(const struct store_kv *kv, void *arg)
+static void snapshots_take_record(struct snapshots *s, const struct store_kv *kv)
 {
-	struct snapshots *s = arg;
 	struct err err = {""};
 
-	if (kv->key_len != strlen(KEY_ETCD_SNAPSHOT))
-		return;
-	s->there = true;
 	if (kv->mod_revision == s->last_rev)
 		return;
 	s->last_rev = kv->mod_revision;
@@ -80,24 +75,19 @@ static void snapshots_on_key(const struct store_kv *kv, void *arg)
 	s->last = (struct etcd_snapshot_record){.at = 0};
 }
 
-static void snapshots_on_rekey(const struct store_kv *kv, void *arg)
-{
-	struct snapshots *s = arg;
-
-	if (kv->key_len != strlen(KEY_REKEY_STATE) || kv->mod_revision == s->key_rev)
-		return;
-	s->key_rev = kv->mod_revision;
-	s->key_seen = loop_now(s->config.loop);
-}
-
 static void snapshots_read_key(struct snapshots *s)
 {
-	replica_each_below(
-		member_replica(s->config.member), KEY_REKEY_STATE, snapshots_on_rekey, s);
-	s->there = false;
-	replica_each_below(
-		member_replica(s->config.member), KEY_ETCD_SNAPSHOT, snapshots_on_key, s);
-	if (!s->there) {
+	const struct replica *replica = member_replica(s->config.member);
+	const struct store_kv *rekey = replica_get(replica, KEY_REKEY_STATE);
+	const struct store_kv *record = replica_get(replica, KEY_ETCD_SNAPSHOT);
+
+	if (rekey && rekey->mod_revision != s->key_rev) {
+		s->key_rev = rekey->mod_revision;
+		s->key_seen = loop_now(s->config.loop);
+	}
+	if (record) {
+		snapshots_take_record(s, record);
+	} else {
 		s->last = (struct etcd_snapshot_record){.at = 0};
 		s->last_rev = 0;
 	}

@@ -290,15 +290,6 @@ static void preload_key(const struct store_kv *kv, void *arg)
 	watch_dispatch_preload(s->dispatch, kv->key, kv->value, kv->value_len);
 }
 
-static void find_own_record(const struct store_kv *kv, void *arg)
-{
-	struct watch_session *s = arg;
-	const char *key = s->own_key + strlen(s->config.dispatch.prefix);
-
-	s->listed_own |= kv->key_len == strlen(key) && memcmp(kv->key, key, kv->key_len) == 0 &&
-			 has_own_key(s, kv->value, kv->value_len);
-}
-
 static void watch_session_on_loaded(const char *failure, void *arg)
 {
 	struct watch_session *s = arg;
@@ -327,10 +318,13 @@ static void watch_session_on_loaded(const char *failure, void *arg)
 		log_info("store", "the cache on disk may belong to another etcd cluster: all keys "
 				  "are read again");
 	if (sync.known_revision) {
+		const struct store_kv *own =
+			replica_get(s->replica, s->own_key + strlen(s->config.dispatch.prefix));
+
 		cluster_identity_applied(s->config.cluster, sync.known_revision);
 		/* Version 0.1 updated its copy even after the member had been deleted, so the
 		 * deletion may be in the copy already, and no event will report it. */
-		replica_each_other(s->replica, find_own_record, s);
+		s->listed_own |= own && has_own_key(s, own->value, own->value_len);
 		if (!s->listed_own)
 			watch_session_on_own_deleted(s);
 	}

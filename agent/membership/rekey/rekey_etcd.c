@@ -21,23 +21,7 @@ struct look {
 	bool all_needed; /* the active members alone have no majority of etcd's voters */
 };
 
-static bool rekey_etcd_name_is(const struct store_kv *kv, const char *name)
-{
-	const size_t skip = strlen(KEY_ETCD_HOSTS);
-
-	return kv->key_len == skip + strlen(name) &&
-	       memcmp(kv->key + skip, name, strlen(name)) == 0;
-}
-
 /* ---- the voters ---- */
-
-static void rekey_etcd_on_members(const struct store_kv *kv, void *arg)
-{
-	struct look *look = arg;
-
-	if (etcd_members_decode(&look->etcd, kv->value, kv->value_len, NULL) < 0)
-		look->etcd.n = 0;
-}
 
 static bool rekey_etcd_votes(const struct look *look, const char *name)
 {
@@ -77,39 +61,36 @@ static bool rekey_etcd_trusts(
 	return trusts;
 }
 
-static void rekey_etcd_on_host(const struct store_kv *kv, void *arg)
+static void rekey_etcd_read_host(
+	const struct look *look, const struct replica *replica, struct rekey_member *m)
 {
-	struct look *look = arg;
+	CLEANUP(freep) char *path = xasprintf(KEY_ETCD_HOSTS "%s", m->name);
+	const struct store_kv *kv = replica_get(replica, path);
 	struct etcd_host_record record;
 	bool others;
 
-	if (etcd_host_decode(&record, kv->value, kv->value_len, NULL) < 0)
+	if (!kv || etcd_host_decode(&record, kv->value, kv->value_len, NULL) < 0)
 		return;
-	for (size_t i = 0; i < look->n; i++) {
-		struct rekey_member *m = &look->members[i];
-
-		if (!rekey_etcd_name_is(kv, m->name))
-			continue;
-		if (!m->active && !(look->all_needed && rekey_etcd_votes(look, m->name)))
-			return;
-		m->etcd_refuses =
-			*record.running && !rekey_etcd_trusts(&record, look->key, &others);
-		m->old_certificate = !text_eq(record.issued, look->key);
+	if (!m->active && !(look->all_needed && rekey_etcd_votes(look, m->name)))
 		return;
-	}
+	m->etcd_refuses = *record.running && !rekey_etcd_trusts(&record, look->key, &others);
+	m->old_certificate = !text_eq(record.issued, look->key);
 }
 
 void rekey_etcd_look(
 	const struct rekey_env *env, const char *key, struct rekey_member *members, size_t n)
 {
 	const struct replica *replica = member_replica(env->member);
+	const struct store_kv *kv = replica_get(replica, KEY_ETCD_MEMBERS);
 	struct look look = {.key = key, .members = members, .n = n};
 
 	if (!env->rt->identity->bundle->own_etcd)
 		return;
-	replica_each_below(replica, KEY_ETCD_MEMBERS, rekey_etcd_on_members, &look);
+	if (kv && etcd_members_decode(&look.etcd, kv->value, kv->value_len, NULL) < 0)
+		look.etcd.n = 0;
 	rekey_etcd_count(&look);
-	replica_each_below(replica, KEY_ETCD_HOSTS, rekey_etcd_on_host, &look);
+	for (size_t i = 0; i < n; i++)
+		rekey_etcd_read_host(&look, replica, &members[i]);
 }
 
 /* ---- after the change ---- */

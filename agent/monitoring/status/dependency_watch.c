@@ -56,21 +56,15 @@ static usec_t watch_age(const struct dependency_watch *w, usec_t *since, bool ho
 
 /* ---- etcd ---- */
 
-static void watch_on_pulse(const struct store_kv *kv, void *arg)
-{
-	struct dependency_watch *w = arg;
-
-	if (kv->key_len != strlen(KEY_PULSE) || kv->mod_revision == w->pulse)
-		return;
-	w->pulse = kv->mod_revision;
-	w->no_pulse_since = loop_now(w->env->rt->loop);
-}
-
 static void watch_on_revision(int64_t revision UNUSED, void *arg)
 {
 	struct dependency_watch *w = arg;
+	const struct store_kv *kv = replica_get(member_replica(w->env->parts->member), KEY_PULSE);
 
-	replica_each_below(member_replica(w->env->parts->member), KEY_PULSE, watch_on_pulse, w);
+	if (!kv || kv->mod_revision == w->pulse)
+		return;
+	w->pulse = kv->mod_revision;
+	w->no_pulse_since = loop_now(w->env->rt->loop);
 }
 
 /* A member that can't write can't share that either, so each one watches the pulse itself. */
@@ -123,28 +117,20 @@ static void watch_quota(const struct dependency_watch *w, struct gather *g)
 		w->env->rt->identity->bundle->own_etcd ? space->used : space->size;
 }
 
-static void watch_on_host(const struct store_kv *kv, void *arg)
-{
-	struct gather *g = arg;
-	struct etcd_host_record host;
-
-	if (kv->key_len == strlen(KEY_ETCD_HOSTS) + strlen(g->facts.name) &&
-		etcd_host_decode(&host, kv->value, kv->value_len, NULL) == 0 &&
-		(*host.trouble || text_eq(host.unable, g->facts.depends.etcd_error)))
-		g->facts.depends.etcd_error = NULL;
-}
-
 static void watch_builtin_etcd(struct dependency_watch *w, struct gather *g)
 {
 	const struct cluster *cluster = w->env->parts->cluster;
 	struct dependencies *d = &g->facts.depends;
 	CLEANUP(freep) char *key = xasprintf(KEY_ETCD_HOSTS "%s", g->facts.name);
+	const struct store_kv *kv = replica_get(member_replica(g->member), key);
+	struct etcd_host_record host;
 
 	/* without quorum, and with an error in the server's record, the rows of that record report it */
 	d->etcd_error =
 		cluster && g->facts.quorum ? gather_nonempty(cluster_trouble(cluster)) : NULL;
-	if (d->etcd_error)
-		replica_each_below(member_replica(g->member), key, watch_on_host, g);
+	if (d->etcd_error && kv && etcd_host_decode(&host, kv->value, kv->value_len, NULL) == 0 &&
+		(*host.trouble || text_eq(host.unable, d->etcd_error)))
+		d->etcd_error = NULL;
 	d->etcd_error_age = watch_age(w, &w->etcd_error_since, d->etcd_error);
 	if (cluster && snapshots_failing(cluster_snapshots(cluster)))
 		d->snapshot_error = snapshots_trouble(cluster_snapshots(cluster));

@@ -342,31 +342,16 @@ static void neighbours_on_member_timer(void *arg)
 
 /* ---- the ports of the built-in etcd ---- */
 
-struct host_search {
-	const char *key;
-	bool runs;
-};
-
-static void neighbours_on_host(const struct store_kv *kv, void *arg)
-{
-	struct host_search *search = arg;
-	struct etcd_host_record host;
-
-	if (kv->key_len == strlen(search->key) &&
-		etcd_host_decode(&host, kv->value, kv->value_len, NULL) == 0)
-		search->runs = *host.running && !*host.trouble;
-}
-
 /* An etcd that does not run is another finding. */
 static bool neighbours_runs_etcd(const struct neighbours *n, const char *name)
 {
 	CLEANUP(freep) char *key = xasprintf(KEY_ETCD_HOSTS "%s", name);
-	struct host_search search = {.key = key};
+	const struct store_kv *kv = replica_get(member_replica(n->parts->member), key);
+	struct etcd_host_record host;
 
-	if (neighbours_active(n, name))
-		replica_each_below(
-			member_replica(n->parts->member), key, neighbours_on_host, &search);
-	return search.runs;
+	return kv && neighbours_active(n, name) &&
+	       etcd_host_decode(&host, kv->value, kv->value_len, NULL) == 0 && *host.running &&
+	       !*host.trouble;
 }
 
 static void neighbours_on_links(void *arg)

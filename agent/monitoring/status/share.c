@@ -64,25 +64,6 @@ static void share_encode(
 	}
 }
 
-struct share_search {
-	const char *path;
-	const struct buf *value;
-	int64_t lease, mod_revision;
-	bool same;
-};
-
-static void share_on_own_key(const struct store_kv *kv, void *arg)
-{
-	struct share_search *search = arg;
-
-	if (kv->key_len != strlen(search->path))
-		return;
-	search->mod_revision = kv->mod_revision;
-	search->same = kv->value_len && kv->value_len == search->value->len &&
-		       kv->lease == search->lease &&
-		       memcmp(kv->value, search->value->data, kv->value_len) == 0;
-}
-
 static void share_on_written(const struct etcd_result *result, void *arg)
 {
 	struct status_share *share = arg;
@@ -97,19 +78,19 @@ static void share_on_written(const struct etcd_result *result, void *arg)
 }
 
 /* The compare keeps a request that arrives late from undoing a later one. */
-static void share_write(struct status_share *share, const struct share_search *search)
+static void share_write(
+	struct status_share *share, const struct buf *value, int64_t lease, int64_t mod_revision)
 {
 	static const struct etcd_call_options options = {.pool = "mover"};
 	CLEANUP(etcd_txn_freep) struct etcd_txn *txn = etcd_txn_new();
 	CLEANUP(freep) char *key = xasprintf("%s%s", member_prefix(share->member), share->path);
-	const struct buf *value = search->value;
 
 	txn_fence(txn, share->member, FENCE_MEMBER);
 	/* a cache that is behind does not know the revision, and the next update corrects a late write */
 	if (!share->behind)
-		etcd_txn_if_mod(txn, key, ETCD_EQUAL, search->mod_revision);
+		etcd_txn_if_mod(txn, key, ETCD_EQUAL, mod_revision);
 	if (value->len)
-		etcd_txn_put(txn, ETCD_THEN, key, value->data, value->len, search->lease);
+		etcd_txn_put(txn, ETCD_THEN, key, value->data, value->len, lease);
 	else
 		etcd_txn_delete(txn, ETCD_THEN, key);
 	share->call =
@@ -121,7 +102,7 @@ void share_update(
 {
 	const struct replica *replica = member_replica(share->member);
 	CLEANUP(buf_done) struct buf value = BUF_INIT(VALUE_MAX);
-	struct share_search search = {.path = share->path, .value = &value};
+	const struct store_kv *kv = replica_get(replica, share->path);
 	usec_t now = loop_now(share->loop);
 	struct coord_fence fence;
 
@@ -140,13 +121,14 @@ void share_update(
 	} else {
 		return;
 	}
-	search.lease = fence.lease;
-	replica_each_below(replica, share->path, share_on_own_key, &search);
-	if (search.same || (!value.len && !search.mod_revision))
+	if (!kv && !value.len)
+		return;
+	if (kv && value.len && kv->value_len == value.len && kv->lease == fence.lease &&
+		memcmp(kv->value, value.data, value.len) == 0)
 		return;
 	share->paid_at = usec_max(share->paid_at, now) + WRITE_PERIOD;
 	share->behind = facts->behind ? fence.lease : 0;
-	share_write(share, &search);
+	share_write(share, &value, fence.lease, kv ? kv->mod_revision : 0);
 }
 
 struct status_share *share_new(struct loop *loop, struct member *member)

@@ -164,12 +164,13 @@ void other_keys_delete(struct other_keys *others, const char *key, size_t key_le
 		other_keys_take_out(others, place);
 }
 
-int64_t other_keys_mod(const struct other_keys *others, const char *key, size_t key_len)
+const struct store_kv *other_keys_get(
+	const struct other_keys *others, const char *key, size_t key_len)
 {
 	bool there;
 	size_t place = other_keys_find(others, key, key_len, &there);
 
-	return there ? others->at[place]->kv.mod_revision : 0;
+	return there ? &others->at[place]->kv : NULL;
 }
 
 size_t other_keys_count(const struct other_keys *others)

@@ -27,8 +27,9 @@ void other_keys_free(struct other_keys *others);
 /* Adds the key or replaces its value; copies kv. False: past the limit, and an earlier value is gone as well. */
 bool other_keys_put(struct other_keys *others, const struct store_kv *kv);
 void other_keys_delete(struct other_keys *others, const char *key, size_t key_len);
-/* Returns the key's mod_revision, or 0 if the key is not kept. */
-int64_t other_keys_mod(const struct other_keys *others, const char *key, size_t key_len);
+/* NULL: the key is not kept. */
+const struct store_kv *other_keys_get(
+	const struct other_keys *others, const char *key, size_t key_len);
 size_t other_keys_count(const struct other_keys *others);
 /* False once a key of the registry was past the limit. */
 bool other_keys_whole(const struct other_keys *others);

@@ -446,6 +446,11 @@ void replica_listen(struct replica *r, struct replica_listener *listener)
 	list_add_tail(&r->listeners, &listener->link);
 }
 
+const struct store_kv *replica_get(const struct replica *r, const char *key)
+{
+	return r->live ? other_keys_get(r->live->others, key, strlen(key)) : NULL;
+}
+
 void replica_each_below(const struct replica *r, const char *folder,
 	void (*fn)(const struct store_kv *kv, void *arg), void *arg)
 {

@@ -94,6 +94,8 @@ struct replica_listener {
 };
 void replica_listen(struct replica *replica, struct replica_listener *listener);
 
+/* Returns one key outside nodes/ and groups/, which is valid in the present turn of the loop; NULL: there is none. */
+const struct store_kv *replica_get(const struct replica *replica, const char *key);
 /* Call fn for each key outside nodes/ and groups/ that was kept (copy/other_keys.h), in order; the first only for those
  * that begin with `folder`. */
 void replica_each_below(const struct replica *replica, const char *folder,

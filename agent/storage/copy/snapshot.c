@@ -58,8 +58,11 @@ int64_t snapshot_mod(const struct snapshot *snapshot, const char *key, size_t ke
 {
 	int64_t mod;
 
-	if (!db_is_ours(key, key_len))
-		return other_keys_mod(snapshot->others, key, key_len);
+	if (!db_is_ours(key, key_len)) {
+		const struct store_kv *kv = other_keys_get(snapshot->others, key, key_len);
+
+		return kv ? kv->mod_revision : 0;
+	}
 	/* a key with a NUL inside would be taken for a shorter one */
 	return strlen(key) == key_len && db_raw(snapshot->db, key, &mod) ? mod : 0;
 }

@@ -104,6 +104,25 @@ void replica_status(const struct replica *replica, struct replica_status *ret)
 	*ret = (struct replica_status){.stored = m->copy_unsaved ? 0 : m->revision};
 }
 
+const struct store_kv *replica_get(const struct replica *replica UNUSED, const char *key)
+{
+	static struct store_kv found[ARRAY_SIZE(world.kv.keys)];
+
+	for (size_t i = 0; i < world.kv.n; i++) {
+		const struct kv_key *k = &world.kv.keys[i];
+
+		if (!k->mod || !text_eq(k->key + strlen(PREFIX), key))
+			continue;
+		found[i] = (struct store_kv){.key = k->key + strlen(PREFIX),
+			.key_len = strlen(key),
+			.value = k->value,
+			.value_len = strlen(k->value),
+			.mod_revision = k->mod};
+		return &found[i];
+	}
+	return NULL;
+}
+
 void replica_each_below(const struct replica *replica UNUSED, const char *folder,
 	void (*fn)(const struct store_kv *kv, void *arg), void *arg)
 {
