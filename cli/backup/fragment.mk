@@ -1,12 +1,9 @@
 cli_libcli_a_SOURCES += \
 	%D%/backup.c %D%/backup.h \
 	%D%/dump.c \
-	%D%/dump_export.c %D%/dump_export.h \
 	%D%/dump_files.c %D%/dump_files.h \
 	%D%/restore.c \
 	%D%/restore_files.c %D%/restore_files.h \
-	%D%/restore_parse.c %D%/restore_parse.h \
-	%D%/restore_preview.c %D%/restore_preview.h \
 	%D%/restore_repair.c %D%/restore_repair.h \
 	%D%/restore_upload.c %D%/restore_upload.h \
 	%D%/snapshot.c %D%/snapshot.h

@@ -2,9 +2,8 @@
  * collective show. Without options its output is upstream's, word for word: the leader has a line of its own and is
  * not among the active members, offline members are last, and empty lists are left out.
  */
-#include "config.h"
-#include "cli/frame/commands.h"
-
+#include <stdbool.h>
+#include <stdio.h>
 #include <string.h>
 #include <time.h>
 #include <unistd.h>
@@ -13,9 +12,11 @@
 #include "base/num.h"
 #include "base/text.h"
 #include "cli/frame/client.h"
+#include "cli/frame/commands.h"
+#include "cli/frame/output.h"
 #include "cli/status/show_attention.h"
-#include "cli/status/show_hooks.h"
-#include "cli/status/show_managers.h"
+#include "config.h"
+#include "wire/json.h"
 
 /* Upstream prints this error as a normal answer, with exit status 0. */
 #define NOT_ENABLED "Collective mode not enabled on this system"
@@ -25,6 +26,222 @@
 #define WATCH_DEFAULT "2"
 #define WATCH_MIN     (100 * USEC_PER_MSEC)
 #define WATCH_MAX     (86400 * USEC_PER_SEC)
+
+/* ---- hooks ---- */
+
+/*
+ * The part of `collective show -v` about hooks.
+ */
+
+static void write_at(struct output *w, const json *row)
+{
+	char shown[DATE_MAX];
+	double at;
+
+	if (json_number(row, "at", &at, NULL) == 0 && *format_date(at, false, shown))
+		output_number(w, "at", at, "", shown);
+}
+
+/* The error without the name of the program, which the text output has already. */
+static const char *without_program(const json *row, const char *error)
+{
+	const char *program = answer_text(row, "program");
+	size_t len = strlen(program);
+
+	return len && strncmp(error, program, len) == 0 && error[len] == ' ' ? error + len + 1
+									     : error;
+}
+
+static void write_run(struct output *w, const json *row)
+{
+	const char *error = answer_text(row, "error");
+	const char *output = answer_text(row, "output");
+	CLEANUP(freep) char *said = text_on_one_line(output);
+	char shown[NUM_DURATION_MAX];
+	double value;
+
+	output_object(w, NULL, NULL);
+	output_text(w, "event", "", answer_text(row, "event"));
+	output_text(w, "program", "", answer_text(row, "program"));
+	write_at(w, row);
+	if (json_number(row, "took", &value, NULL) == 0)
+		output_number(w, "took", value, "took", format_duration(value, shown));
+	output_copy_number(w, row, "status", NULL);
+	output_text_as(w, "error", *error ? "failed" : "", error,
+		*error ? without_program(row, error) : "ok");
+	output_text_as(w, "output", *output ? "said" : NULL, output, said);
+	output_end(w);
+}
+
+static void write_refused(struct output *w, const json *row)
+{
+	output_object(w, NULL, NULL);
+	output_text(w, "event", "", answer_text(row, "event"));
+	/* the error comes last, because it ends with a command to type */
+	write_at(w, row);
+	output_text(w, "error", "", answer_text(row, "error"));
+	output_end(w);
+}
+
+/* hooks: the answer's "hooks"; if it is no object, nothing is written. */
+static void show_hooks(struct output *w, const json *hooks)
+{
+	const char *running = json_text(json_get(hooks, "running"));
+	const json *row;
+	double value;
+
+	if (!json_is_object(hooks))
+		return;
+	output_object(w, "hooks", "Hooks");
+	output_text_as(w, "running", "Running", running, running ? running : "none");
+	output_copy_number(w, hooks, "waiting", "Events waiting");
+	if (json_number(hooks, "dropped", &value, NULL) == 0)
+		output_number(w, "dropped", value, value > 0 ? "Events left out" : NULL, NULL);
+	output_list(w, "refused", "Not run");
+	json_foreach(row, json_get(hooks, "refused")) write_refused(w, row);
+	output_end(w);
+	output_list(w, "last", "Last runs");
+	json_foreach(row, json_get(hooks, "last")) write_run(w, row);
+	output_end(w);
+	output_end(w);
+}
+
+/* ---- managers ---- */
+
+/*
+ * The part of `collective show` about the managers of nodes.
+ */
+
+static double number_at(const json *object, const char *path)
+{
+	double value = 0;
+
+	return json_number(object, path, &value, NULL) == 0 ? value : 0;
+}
+
+static const char *node_word(double n)
+{
+	return n >= 1 && n < 2 ? "node" : "nodes";
+}
+
+/* Writes a count; the text output leaves it out if it is 0. */
+static void write_count(struct output *w, const json *row, const char *key, const char *label)
+{
+	double value = number_at(row, key);
+
+	if (json_get(row, key))
+		output_number(w, key, value, value >= 1 ? label : NULL, NULL);
+}
+
+/* Writes "mgt1: 32 nodes, online". */
+static void write_manager(struct output *w, const json *row)
+{
+	double n = number_at(row, "nodes");
+	const char *state = json_text(json_at(row, "state"));
+	CLEANUP(freep) char *count = xasprintf("%.0f %s", n, node_word(n));
+	CLEANUP(freep) char *shown = NULL;
+	bool draining = answer_is_set(row, "draining");
+
+	shown = xasprintf("%s%s", state ? state : "", draining ? ", draining" : "");
+	output_object(w, NULL, NULL);
+	output_text(w, "name", "", json_text(json_at(row, "name")));
+	output_number(w, "nodes", n, "", count);
+	output_text_as(w, "state", "", state, shown);
+	output_flag(w, "draining", NULL, draining);
+	write_count(w, row, "orphaned", "orphaned");
+	write_count(w, row, "without_candidates", "without candidates");
+	write_count(w, row, "waiting", "waiting");
+	write_count(w, row, "kept", "kept");
+	output_end(w);
+}
+
+static void write_names(struct output *w, const json *answer, const char *key, const char *label)
+{
+	const json *it;
+
+	if (!json_is_array(json_at(answer, key)))
+		return;
+	output_list(w, key, label);
+	json_foreach(it, json_at(answer, key))
+	{
+		if (json_text(it))
+			output_entry(w, json_text(it), "");
+	}
+	output_end(w);
+}
+
+/* For the JSON output only; the text output has notes (show_managers_notes()). */
+static void write_drains(struct output *w, const json *answer)
+{
+	const json *row;
+
+	if (!json_is_array(json_at(answer, "drains")))
+		return;
+	output_list(w, "drains", NULL);
+	json_foreach(row, json_at(answer, "drains"))
+	{
+		output_object(w, NULL, NULL);
+		output_copy_text(w, row, "member", NULL);
+		output_copy_text(w, row, "by", NULL);
+		output_copy_text(w, row, "actor", NULL);
+		output_copy_text(w, row, "reason", NULL);
+		output_copy_number(w, row, "at", NULL);
+		output_end(w);
+	}
+	output_end(w);
+}
+
+/* The text output has this part only with -v. */
+static void show_managers_write(struct output *w, const json *answer)
+{
+	bool verbose = json_at(answer, "managers");
+	const json *row;
+
+	write_names(w, answer, "draining", verbose ? "Members being drained" : NULL);
+	write_drains(w, answer);
+	write_count(w, answer, "left_alone", NULL);
+	if (json_get(answer, "orphaned"))
+		output_number(w, "orphaned", number_at(answer, "orphaned"),
+			verbose ? "Orphaned nodes" : NULL, NULL);
+	if (!verbose)
+		return;
+	output_list(w, "managers", "Managers");
+	json_foreach(row, json_at(answer, "managers")) write_manager(w, row);
+	output_end(w);
+	write_names(w, answer, "orphans", "Orphans");
+	write_count(w, answer, "without_manager", "Nodes without a manager");
+	output_object(w, "moving", NULL);
+	write_count(w, json_at(answer, "moving"), "done", NULL);
+	write_count(w, json_at(answer, "moving"), "all", NULL);
+	write_count(w, json_at(answer, "moving"), "moved", NULL);
+	output_end(w);
+}
+
+/* A reminder: a drained member gets no nodes until undrain. */
+static void note_drain(FILE *err, const json *order)
+{
+	const char *member = answer_text(order, "member");
+
+	if (!*member)
+		return;
+	output_printf(err, "%s is being drained", member);
+	command_print_order(err, order);
+	output_line(err, "; collective undrain %s ends that", member);
+}
+
+/* Prints which members are being drained, one a line. */
+static void show_managers_notes(FILE *err, const json *answer)
+{
+	const json *it;
+
+	json_foreach(it, json_at(answer, "drains")) note_drain(err, it);
+	if (json_get(answer, "repeat_enable"))
+		fputs("confluent on this server was set up by version 0.2.0: repeat 'collective "
+		      "hardware enable' to get deployment, discovery and the web interface\n",
+			err);
+}
+
+/* ---- members, and the whole answer ---- */
 
 static const char *show_text_at(const json *object, const char *path)
 {

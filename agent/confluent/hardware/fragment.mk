@@ -3,7 +3,6 @@ agent_libagent_a_SOURCES += \
 	%D%/feed.c %D%/feed.h \
 	%D%/feed_answer.c \
 	%D%/feed_exchange.c %D%/feed_exchange.h \
-	%D%/feed_keep.c %D%/feed_keep.h \
 	%D%/feed_nodes.c %D%/feed_nodes.h \
 	%D%/feed_values.c %D%/feed_values.h \
 	%D%/files.c %D%/files.h \

@@ -3,7 +3,6 @@ agent_libagent_a_SOURCES += \
 	%D%/data_version.c %D%/data_version.h \
 	%D%/ending.c %D%/ending.h \
 	%D%/environment.c %D%/environment.h \
-	%D%/etcd_folder.c %D%/etcd_folder.h \
 	%D%/folder.c %D%/folder.h \
 	%D%/installed.c %D%/installed.h \
 	%D%/launch.c %D%/launch.h \

@@ -8,7 +8,6 @@
  *  - etcd can't write its output, because the supervisor is stopped: etcd waits.
  *  - The disk is full: `wanted` can't be written. The agent is told, and etcd is started nevertheless.
  */
-#include "config.h"
 #include "supervisor/supervisor.h"
 
 #include <errno.h>
@@ -19,26 +18,29 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "base/buf.h"
 #include "base/file.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/text.h"
 #include "base/writes.h"
 #include "conf/conf.h"
+#include "config.h"
+#include "core/etcd_version.h"
 #include "io/loop.h"
 #include "io/worker.h"
 #include "log/logsink.h"
 #include "log/notify.h"
 #include "supervisor/data_version.h"
 #include "supervisor/ending.h"
-#include "supervisor/etcd_folder.h"
+#include "supervisor/etcdlog.h"
 #include "supervisor/folder.h"
 #include "supervisor/installed.h"
 #include "supervisor/launch.h"
-#include "supervisor/etcdlog.h"
 #include "supervisor/process.h"
 #include "supervisor/restorer.h"
 #include "supervisor/server.h"
+#include "wire/json.h"
 
 #define IDLE_MAX       (10 * USEC_PER_SEC)
 #define AGENT_PATIENCE (10 * USEC_PER_SEC)
@@ -76,6 +78,63 @@ struct supervisor {
 	struct etcd_versions versions; /* that a program has to fit */
 	usec_t pause;		       /* as it was before the last start; 0: none */
 };
+
+/* ---- etcd's folder ---- */
+
+/*
+ * What the supervisor reads in paths.etcd_dir before it starts etcd. The agent adds members to etcd.json
+ * that etcd ignores; etcd itself reports a file that is missing or malformed.
+ */
+
+#define ETCD_JSON_MAX ((size_t)64 << 10)
+#define SETUP_MAX     1000
+
+/* NULL: it can't be read. */
+static json *etcd_folder_read_config(const char *path)
+{
+	CLEANUP(buf_done) struct buf text = BUF_INIT(ETCD_JSON_MAX);
+	json *config = NULL;
+
+	if (file_read(path, &text, NULL) < 0 ||
+		json_parse(buf_cstr(&text), text.len, &config, NULL) < 0)
+		return NULL;
+	return config;
+}
+
+/* "collective-setup", by which the agent knows whether a process has its present configuration. New; NULL: there is none. */
+static char *etcd_folder_setup(const char *etcd_json)
+{
+	CLEANUP(json_freep) json *config = etcd_folder_read_config(etcd_json);
+	const char *setup = json_text(json_get(config, "collective-setup"));
+
+	return setup && strlen(setup) <= SETUP_MAX ? xstrdup(setup) : NULL;
+}
+
+/* Updates what a program has to fit. running: etcd has been running since the last call. */
+static void etcd_folder_versions(const char *folder, bool running, struct etcd_versions *versions)
+{
+	CLEANUP(freep) char *etcd_json = file_join(folder, "etcd.json");
+	CLEANUP(freep) char *database = file_join(folder, "data/member/snap/db");
+	CLEANUP(freep) char *wal = file_join(folder, "data/member/wal");
+	CLEANUP(json_freep) json *config = etcd_folder_read_config(etcd_json);
+	const struct etcd_versions before = *versions;
+	const json *one;
+
+	*versions = (struct etcd_versions){.old_log = false};
+	json_foreach(one, json_get(config, "collective-versions"))
+	{
+		if (json_text(one))
+			etcd_versions_add(versions, json_text(one));
+	}
+	/* a running etcd may have reused a page while it was read */
+	if (file_exists(wal) && !data_version_read(database, versions->data) && running)
+		memcpy(versions->data, before.data, sizeof(versions->data));
+	if (!text_starts(versions->data, ETCD_VERSION_NEW_LOG "."))
+		return;
+	/* a cluster of this version adds no old entries, so the log is not read again and again */
+	if (!running || before.old_log || !text_eq(before.data, versions->data))
+		versions->old_log = data_version_has_old_log(wal);
+}
 
 static void supervisor_step(struct supervisor *s);
 

@@ -4,9 +4,9 @@
  * lead. One that has left may be carried out later than the first step of the next leader. That does no harm: etcd itself
  * checks each change against its present members, and the next round finds what has become of them.
  */
-#include "config.h"
 #include "cluster/controller.h"
 
+#include <stdint.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -18,8 +18,8 @@
 #include "cluster/hosts.h"
 #include "cluster/links.h"
 #include "cluster/publish.h"
-#include "cluster/voter_history.h"
 #include "conf/conf.h"
+#include "config.h"
 #include "copy/replica.h"
 #include "core/coord.h"
 #include "core/voters.h"
@@ -31,6 +31,7 @@
 #include "member/member.h"
 #include "model/keys.h"
 #include "record/etcd_records.h"
+#include "record/history.h"
 #include "record/orders.h"
 
 #define BUSY	   USEC_PER_SEC /* between two looks that were caused by changes */
@@ -41,6 +42,14 @@
 #define RETURNING (15 * USEC_PER_SEC)
 /* A refusal is normal while a learner is catching up, or a new connection is some seconds old. */
 #define REFUSED (20 * USEC_PER_SEC)
+
+/* The last removal that this leader has requested. */
+struct voter_removal {
+	uint64_t id; /* 0: none */
+	char name[NAME_MAX_LEN +
+		  1]; /* in etcd's list; etcd/members has none for a server that was deleted */
+	char why[VOTERS_REASON_MAX];
+};
 
 struct cluster_controller {
 	struct cluster_controller_config config;
@@ -64,6 +73,79 @@ struct cluster_controller {
 	struct voter_removal removal;
 	struct report *waits;
 };
+
+/* ---- history ---- */
+
+/*
+ * The entries of history for changes of etcd's members. etcd changes its members outside transactions, so the entries
+ * are written with the next value of etcd/members, for what distinguishes it from the former one. A change is thus
+ * recorded once, also if the leader that made it has died.
+ */
+
+static void voter_removal_set(
+	struct voter_removal *ret, uint64_t id, const char *name, const struct voters_step *step)
+{
+	/* "removes etcd on mgt3: WHY" */
+	const char *why = strstr(step->reason, ": ");
+
+	ret->id = id;
+	snprintf(ret->name, sizeof(ret->name), "%.*s", NAME_MAX_LEN, name);
+	snprintf(ret->why, sizeof(ret->why), "%s", why ? why + 2 : "");
+}
+
+static const struct etcd_record_member *voter_history_find(
+	const struct etcd_members_record *record, uint64_t id)
+{
+	for (size_t i = 0; i < record->n; i++) {
+		if (record->at[i].id == id)
+			return &record->at[i];
+	}
+	return NULL;
+}
+
+/* removal: that of this member of etcd; NULL: none is known. */
+static void voter_history_put(struct etcd_txn *txn, const struct member *member,
+	enum history_kind kind, const struct etcd_record_member *m,
+	const struct voter_removal *removal)
+{
+	struct history_spec spec = {.kind = kind,
+		.by = member_name(member),
+		.actor = "leader",
+		.member = *m->host || !removal ? m->host : removal->name,
+		.reason = removal ? removal->why : NULL};
+
+	if (!*spec.member)
+		spec.member = m->peer;
+	history_add(txn, member_prefix(member), &spec);
+}
+
+/* former, next: values of etcd/members. Adds nothing if one is invalid, or if they are of different clusters. */
+static void voter_history_add(struct etcd_txn *txn, const struct member *member, const char *former,
+	const char *next, const struct voter_removal *removal)
+{
+	struct etcd_members_record was, is;
+
+	if (etcd_members_decode(&was, former, strlen(former), NULL) < 0 ||
+		etcd_members_decode(&is, next, strlen(next), NULL) < 0 ||
+		was.cluster_id != is.cluster_id)
+		return;
+	for (size_t i = 0; i < was.n; i++) {
+		const struct etcd_record_member *m = &was.at[i];
+
+		if (!voter_history_find(&is, m->id))
+			voter_history_put(txn, member,
+				m->learner ? HISTORY_LEARNER_REMOVED : HISTORY_VOTER_REMOVED, m,
+				m->id == removal->id ? removal : NULL);
+	}
+	for (size_t i = 0; i < is.n; i++) {
+		const struct etcd_record_member *m = &is.at[i];
+		const struct etcd_record_member *before = voter_history_find(&was, m->id);
+
+		if (!before || (before->learner && !m->learner))
+			voter_history_put(txn, member,
+				m->learner ? HISTORY_LEARNER_ADDED : HISTORY_VOTER_ADDED, m, NULL);
+	}
+}
 
 /* ---- etcd/members ---- */
 

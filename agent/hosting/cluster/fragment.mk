@@ -23,10 +23,8 @@ agent_libagent_a_SOURCES += \
 	%D%/opening.c %D%/opening.h \
 	%D%/publish.c %D%/publish.h \
 	%D%/reach.c %D%/reach.h \
-	%D%/rescued.c %D%/rescued.h \
 	%D%/revoked.c %D%/revoked.h \
 	%D%/silent.c %D%/silent.h \
 	%D%/snapshot_keys.c %D%/snapshot_keys.h \
 	%D%/snapshots.c %D%/snapshots.h \
-	%D%/versions.c %D%/versions.h \
-	%D%/voter_history.c %D%/voter_history.h
+	%D%/versions.c %D%/versions.h

@@ -2,7 +2,7 @@
  * struct local_etcd: the etcd on this server that is part of the collective's own cluster: its files in paths.etcd_dir,
  * and its process, which the supervisor keeps running (supervisor/client.h).
  *
- * Whether this server has such an etcd, and as what, is decided elsewhere: in member/founding.h for the first one, in
+ * Whether this server has such an etcd, and as what, is decided elsewhere: in member/founder.h for the first one, in
  * cluster/host.h for all others.
  *
  * The marker cfg/etcd says which etcd member this server is. It is not in etcd's own folder: a server whose data are lost

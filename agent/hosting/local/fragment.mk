@@ -1,10 +1,8 @@
 agent_libagent_a_SOURCES += \
 	%D%/address_watch.c %D%/address_watch.h \
 	%D%/builtin_etcd.c %D%/builtin_etcd.h \
-	%D%/builtin_etcd_private.h %D%/builtin_etcd_rescue.c %D%/builtin_etcd_states.c \
+	%D%/builtin_etcd_states.c \
 	%D%/env.h \
-	%D%/migration_check.c %D%/migration_check.h \
-	%D%/migration_reach.c %D%/migration_reach.h \
 	%D%/migrator.c %D%/migrator.h \
 	%D%/own_address.c %D%/own_address.h \
 	%D%/peering.c %D%/peering.h \

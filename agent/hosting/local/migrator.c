@@ -1,33 +1,38 @@
-#include "config.h"
 #include "local/migrator.h"
 
 #include <errno.h>
 #include <stdio.h>
 #include <string.h>
 
-#include "local/env.h"
-#include "local/own_address.h"
-#include "local/builtin_etcd.h"
-#include "local/peering.h"
-#include "local/migration_check.h"
-#include "local/migration_reach.h"
+#include "base/err.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/text.h"
 #include "cluster/local.h"
-#include "migration/migration.h"
 #include "cluster/next_bundle.h"
 #include "conf/conf.h"
+#include "config.h"
+#include "copy/replica.h"
 #include "core/roster.h"
 #include "etcd/client.h"
 #include "identity/identity.h"
+#include "identity/keyring.h"
 #include "io/loop.h"
 #include "io/worker.h"
+#include "local/builtin_etcd.h"
+#include "local/env.h"
+#include "local/own_address.h"
+#include "local/peering.h"
 #include "member/member.h"
 #include "member/moving.h"
+#include "member/reach.h"
 #include "member/registry.h"
+#include "migration/migration.h"
 #include "model/keys.h"
+#include "peers/peers.h"
+#include "record/etcd_records.h"
 #include "record/history.h"
+#include "record/orders.h"
 #include "trust/seal.h"
 
 #define LOOK_PERIOD  USEC_PER_SEC
@@ -58,6 +63,201 @@ struct migrator {
 	bool leftover;		/* this server has data of an etcd that is not the collective's */
 	bool discards;		/* also names that request: a start may be queued behind it */
 };
+
+/* ---- whether the collective may move ---- */
+
+/*
+ * Whether the collective may move to another etcd now (local/migrator.h).
+ */
+
+/* "mgt2, mgt3"; "": none. */
+static void migration_list_old(const struct local_env *env, char *ret, size_t size)
+{
+	const struct roster *roster = member_roster(env->parts->member);
+	const struct roster_member *members[ROSTER_MAX];
+	unsigned n = MIN(roster_list(roster, 0, NULL, members, ROSTER_MAX), ROSTER_MAX);
+	size_t len = 0;
+
+	*ret = '\0';
+	for (unsigned i = 0; i < n && len < size; i++) {
+		if (text_starts(members[i]->version, "0.1."))
+			len += (size_t)snprintf(
+				ret + len, size - len, "%s%s", len ? ", " : "", members[i]->name);
+	}
+}
+
+/* -EPERM: a member could not follow. -EBUSY: something else is under way that takes long. The texts have the remedy. */
+static int MUST_CHECK migration_check(const struct local_env *env, struct err *err)
+{
+	const struct rekey_change *change = keyring_change(env->parts->keyring, NULL);
+	char old[512];
+
+	migration_list_old(env, old, sizeof(old));
+	if (*old)
+		return err_set(err, -EPERM,
+			"release 0.1 can't switch to another etcd, and runs on %s: upgrade it "
+			"there and start collectived, or delete the member",
+			old);
+	if (keyring_behind(env->parts->keyring) || (change && change->stage != REKEY_DONE))
+		return err_set(err, -EBUSY,
+			"the collective key is being changed (collective rekey --status): try "
+			"again "
+			"afterwards");
+	if (orders_rebalance(env->parts->orders))
+		return err_set(err, -EBUSY, "nodes are being rebalanced: try again afterwards");
+	if (env->restoring(env->arg))
+		return err_set(err, -EBUSY, "a backup is being restored: try again afterwards");
+	return 0;
+}
+
+struct stray_search {
+	const struct local_env *env;
+	char configured[NEXT_BUNDLE_CONFIGURED_MAX]; /* in this server's collective.conf */
+	char names[512];
+};
+
+static void migration_on_host(const struct store_kv *kv, void *arg)
+{
+	struct stray_search *search = arg;
+	const struct local_env *env = search->env;
+	const size_t skip = strlen(KEY_ETCD_HOSTS);
+	CLEANUP(freep) char *name = xstrndup(kv->key + skip, kv->key_len - skip);
+	const struct roster_member *member = roster_find(member_roster(env->parts->member), name);
+	struct etcd_host_record host;
+	size_t len = strlen(search->names);
+
+	if (!member || !member->valid || text_eq(name, env->rt->identity->name) ||
+		etcd_host_decode(&host, kv->value, kv->value_len, NULL) < 0 || !*host.configured ||
+		text_eq(host.configured, search->configured))
+		return;
+	snprintf(search->names + len, sizeof(search->names) - len, "%s%s", len ? ", " : "", name);
+}
+
+/* conf: names the etcd to which the collective is to move. -EPERM: other members have another one in their collective.conf,
+ * which has no effect now, but would have after the move. */
+static int MUST_CHECK migration_check_conf(
+	const struct local_env *env, const struct conf *conf, struct err *err)
+{
+	struct stray_search search = {.env = env};
+
+	next_bundle_configured(conf, search.configured);
+	replica_each_below(
+		member_replica(env->parts->member), KEY_ETCD_HOSTS, migration_on_host, &search);
+	if (!*search.names)
+		return 0;
+	return err_set(err, -EPERM,
+		"collective.conf names another etcd on %s: remove etcd.endpoints and what belongs "
+		"to "
+		"it there, and restart collectived",
+		search.names);
+}
+
+/* ---- whether the members reach the new etcd ---- */
+
+/*
+ * struct migration_reach: asks the active members whether they reach the etcd that this server has started, before the
+ * collective moves there. A firewall that nobody has changed yet would cut them off.
+ */
+
+struct question {
+	struct migration_reach *reach;
+	struct peers_call *call;
+	char name[NAME_MAX_LEN + 1];
+};
+
+struct migration_reach {
+	const struct local_env *env;
+	struct question *questions;
+	size_t n, left;
+	struct err why; /* the first failure */
+	struct loop_defer *end;
+	void (*done)(int rc, const char *why, void *arg);
+	void *arg;
+};
+
+static void migration_reach_on_end(void *arg)
+{
+	struct migration_reach *r = arg;
+
+	r->done(*r->why.text ? -EHOSTUNREACH : 0, r->why.text, r->arg);
+}
+
+static void migration_reach_fail(const struct question *question, int rc, const char *why)
+{
+	struct migration_reach *r = question->reach;
+	int port = r->env->rt->conf->etcd.client_port;
+	const char *own = r->env->rt->identity->name;
+
+	if (rc == -EREMOTEIO)
+		reach_report(r->env->rt->conf, question->name, own, true, port, why, ERR_TEXT_MAX,
+			&r->why);
+	else
+		err_set(&r->why, rc,
+			"%s can't be asked whether it reaches port %d/tcp of %s, which it will "
+			"need: %s",
+			question->name, port, own, why);
+}
+
+static void migration_reach_on_answer(int rc, const char *why, void *arg)
+{
+	struct question *question = arg;
+	struct migration_reach *r = question->reach;
+
+	question->call = NULL;
+	if (rc < 0 && !*r->why.text)
+		migration_reach_fail(question, rc, why);
+	if (--r->left == 0)
+		loop_defer_schedule(r->end);
+}
+
+/* done is called once, from the loop; free it then. -EHOSTUNREACH: a member does not reach it, or can't be asked. */
+static struct migration_reach *migration_reach_new(const struct local_env *env,
+	struct peering *peering, void (*done)(int rc, const char *why, void *arg), void *arg)
+{
+	struct migration_reach *r = xcalloc(1, sizeof(*r));
+	const struct roster_member *members[ROSTER_MAX];
+	unsigned n = MIN(roster_list(member_roster(env->parts->member), ROSTER_ACTIVE, NULL,
+				 members, ROSTER_MAX),
+		ROSTER_MAX);
+
+	r->env = env;
+	r->done = done;
+	r->arg = arg;
+	r->end = loop_defer_new(env->rt->loop, migration_reach_on_end, r);
+	r->questions = xcalloc(n + 1, sizeof(*r->questions));
+	peering_need(peering);
+	for (unsigned i = 0; i < n; i++) {
+		struct question *question = &r->questions[r->n];
+
+		if (text_eq(members[i]->name, env->rt->identity->name))
+			continue;
+		r->n++;
+		question->reach = r;
+		memcpy(question->name, members[i]->name, sizeof(question->name));
+	}
+	r->left = r->n;
+	for (size_t i = 0; i < r->n; i++)
+		r->questions[i].call = peers_ask_reach(env->parts->peers, r->questions[i].name,
+			env->rt->address, env->rt->conf->etcd.client_port,
+			migration_reach_on_answer, &r->questions[i]);
+	if (!r->n)
+		loop_defer_schedule(r->end);
+	return r;
+}
+
+/* NULL is fine. */
+static void migration_reach_free(struct migration_reach *r)
+{
+	if (!r)
+		return;
+	for (size_t i = 0; i < r->n; i++)
+		peers_cancel(r->questions[i].call);
+	loop_defer_free(r->end);
+	free(r->questions);
+	free(r);
+}
+
+/* ---- the order ---- */
 
 static bool migrator_runs(const struct migrator *m)
 {

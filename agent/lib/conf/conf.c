@@ -7,13 +7,14 @@
  * Problems name the option and its value. The value of an unknown option is never shown, because it may be a
  * password.
  */
-#include "config.h"
 #include "conf/conf.h"
 
 #include <errno.h>
 #include <libconfig.h>
+#include <stdbool.h>
 #include <stdint.h>
 #include <string.h>
+#include <strings.h>
 
 #include "base/buf.h"
 #include "base/err.h"
@@ -25,7 +26,7 @@
 #include "conf/problem.h"
 #include "conf/rules.h"
 #include "conf/scan.h"
-#include "conf/syntax.h"
+#include "config.h"
 
 const char conf_default_path[] = SYSCONFDIR "/confluent/collective.conf";
 
@@ -38,6 +39,105 @@ struct reader {
 	uint64_t refused; /* options with a wrong value, one bit for each enum conf_id */
 	bool marked;	  /* names in the tree may have marks, see scan_mark_names() */
 };
+
+/* ---- syntax errors ---- */
+
+/*
+ * Explains syntax errors. libconfig's own messages are two words long, and differ between versions.
+ *
+ * The most common syntax error is a value without quotes, so the line of the error is searched for one. libconfig
+ * has no error codes; its errors can only be told apart by their texts.
+ */
+
+#define DIGITS	   "0123456789"
+#define NAME_CHARS DIGITS "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ-_*"
+#define BLANKS	   " \t\v\f"
+
+/* True: the error is a name that is there twice. */
+static bool syntax_is_twice(const config_t *tree)
+{
+	return strstr(config_error_text(tree), "duplicate") != NULL;
+}
+
+static bool syntax_is_word(const char *p, size_t len, const char *word)
+{
+	return len == strlen(word) && strncasecmp(p, word, len) == 0;
+}
+
+/* True: libconfig accepts the value at p, or at least its beginning. */
+static bool is_value(const char *p)
+{
+	size_t len = strcspn(p, BLANKS ";,}#");
+	size_t sign = *p == '+' || *p == '-';
+	size_t hex = strncasecmp(p, "0x", 2) == 0 ? 2 : 0;
+	size_t number = strspn(p + sign + hex, hex ? DIGITS "abcdefABCDEF" : DIGITS) + sign + hex;
+
+	if (!len || strchr("\"[({/", *p))
+		return *p != '/' || p[1] == '/' || p[1] == '*';
+	number += strspn(p + number, "L");
+	return number == len || syntax_is_word(p, len, "true") || syntax_is_word(p, len, "false");
+}
+
+/* The name of the first setting in the line without a valid value, new; NULL: all are valid. */
+static char *name_without_value(const char *line)
+{
+	const char *p = line;
+
+	while (*p && *p != '#') {
+		size_t len = strspn(p, NAME_CHARS);
+		const char *sign = p + len + strspn(p + len, BLANKS);
+
+		if (*p == '"') {
+			p += 1 + strcspn(p + 1, "\"");
+			p += *p ? 1 : 0;
+		} else if (len && *sign && strchr("=:", *sign)) {
+			const char *value = sign + 1 + strspn(sign + 1, BLANKS);
+
+			if (!is_value(value))
+				return xstrndup(p, len);
+			p = value;
+		} else {
+			p += len ? len : 1;
+		}
+	}
+	return NULL;
+}
+
+/* Adds a problem for the error of parsing text into tree. Values are not shown, because one may be a password. */
+static void syntax_explain(
+	const config_t *tree, const char *text, const char *file, struct conf_problems *problems)
+{
+	unsigned number = (unsigned)config_error_line(tree);
+	const char *start = scan_line(text, number);
+	CLEANUP(freep) char *line = xstrndup(start, strcspn(start, "\n"));
+	CLEANUP(freep) char *name = name_without_value(line);
+	const struct conf_option *option = name ? option_find(NULL, name) : NULL;
+	char expected[OPTION_EXPECTED_MAX];
+
+	if (syntax_is_twice(tree))
+		problem_add(problems, file, number, "a name appears twice (expected once)");
+	else if (strstr(config_error_text(tree), "array"))
+		problem_add(problems, file, number,
+			"the values of a list are of different types (expected strings only)");
+	else if (option && option->kind != OPTION_TEXT && option->kind != OPTION_CHOICE &&
+		 option->kind != OPTION_URLS)
+		problem_add(problems, file, number,
+			"%.63s: the value is neither a number nor in quotes (expected %s)", name,
+			option_expected(option, expected));
+	else if (name)
+		problem_add(problems, file, number,
+			"%.63s: the value is neither a number nor in quotes (expected %.63s = "
+			"\"TEXT\")",
+			name, name);
+	else if (line[strspn(line, BLANKS)] == '[')
+		problem_add(problems, file, number,
+			"a section in brackets (expected SECTION: { OPTION = VALUE; ... };)");
+	else
+		problem_add(problems, file, number,
+			"syntax error (expected SECTION: { OPTION = VALUE; ... };)");
+}
+
+/* ---- reading ---- */
 
 static const char *plain_name(const struct reader *r, const config_setting_t *s)
 {

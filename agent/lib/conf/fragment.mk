@@ -6,5 +6,4 @@ agent_libagent_a_SOURCES += \
 	%D%/problem.c %D%/problem.h \
 	%D%/rules.c %D%/rules.h \
 	%D%/scan.c %D%/scan.h \
-	%D%/syntax.c %D%/syntax.h \
 	%D%/value.c %D%/value.h

@@ -8,7 +8,6 @@ agent_libagent_a_SOURCES += \
 	%D%/http_error.c %D%/http_error.h \
 	%D%/http_hosts.c %D%/http_hosts.h \
 	%D%/http_pool.c %D%/http_pool.h \
-	%D%/http_setup.c %D%/http_setup.h \
 	%D%/httpd.c %D%/httpd.h \
 	%D%/lookup.c %D%/lookup.h \
 	%D%/loop.c %D%/loop.h \

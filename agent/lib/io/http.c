@@ -14,7 +14,6 @@
  *   That is harmless, because every write is conditional on the revision that it is based on
  *   (docs/internals/decisions.md, rule R1).
  */
-#include "config.h"
 #include "io/http.h"
 
 #include <arpa/inet.h>
@@ -24,12 +23,15 @@
 #include <string.h>
 
 #include "base/buf.h"
+#include "base/err.h"
 #include "base/list.h"
 #include "base/mem.h"
+#include "base/text.h"
+#include "base/usec.h"
+#include "config.h"
 #include "io/http_error.h"
 #include "io/http_hosts.h"
 #include "io/http_pool.h"
-#include "io/http_setup.h"
 #include "io/loop.h"
 
 #define DEFAULT_CONNECT_TIMEOUT (10 * USEC_PER_SEC)
@@ -46,6 +48,12 @@ struct http {
 	struct list turn;     /* those of `ready` that are delivered in this round */
 	bool draining;
 	bool freed;
+};
+
+struct http_url {
+	char *endpoint; /* "https://host:port", as the URL has it */
+	char *host;
+	int port;
 };
 
 struct http_request {
@@ -82,6 +90,138 @@ struct http_request {
 	void (*on_done)(const struct http_response *response, void *arg);
 	void *arg;
 };
+
+/* ---- libcurl's options ---- */
+
+/*
+ * Sets the options of a libcurl handle from struct http_options.
+ *
+ * Only options that every libcurl from 7.76 on knows are required. Nothing is taken from the
+ * environment, and no proxy is used.
+ */
+
+/* Not a folder, so libcurl finds no certificates in it. */
+#define NO_FOLDER "/dev/null"
+
+/* -EINVAL: not an http:// or https:// URL, or one with a user in it. */
+static int MUST_CHECK http_url_read(struct http_url *ret, const char *url, struct err *err)
+{
+	const char *rest = text_after(url, "http://");
+	CLEANUP(freep) char *address = NULL;
+	bool tls = !rest;
+
+	if (tls)
+		rest = text_after(url, "https://");
+	if (rest) {
+		address = xstrndup(rest, strcspn(rest, "/?#"));
+		ret->port = tls ? 443 : 80;
+		if (!strchr(address, '@') && text_host_port(address, &ret->host, &ret->port) == 0) {
+			ret->endpoint = xstrndup(url, (size_t)(rest - url) + strlen(address));
+			return 0;
+		}
+	}
+	return err_set(err, -EINVAL,
+		"'%s' is not a URL (expected http://host:port/... or https://host:port/... "
+		"without a user)",
+		url);
+}
+
+static void http_url_done(struct http_url *url)
+{
+	free(url->endpoint);
+	free(url->host);
+}
+
+static int set_headers(struct curl_slist **ret, const char *const *headers)
+{
+	/* Without this header libcurl waits for "100 Continue" before it sends a large body. */
+	static const char no_expect[] = "Expect:";
+
+	*ret = curl_slist_append(NULL, no_expect);
+	for (; *ret && headers && *headers; headers++) {
+		struct curl_slist *longer = curl_slist_append(*ret, *headers);
+
+		if (!longer)
+			return -ENOMEM;
+		*ret = longer;
+	}
+	return *ret ? 0 : -ENOMEM;
+}
+
+#define SET(option, value)                                                                         \
+	do {                                                                                       \
+		if (curl_easy_setopt(easy, option, value) != CURLE_OK)                             \
+			return err_set(err, -EINVAL, "libcurl does not take %s", #option);         \
+	} while (0)
+
+static int set_tls(CURL *easy, const struct http_tls *tls, struct err *err)
+{
+	SET(CURLOPT_SSL_VERIFYPEER, 1L);
+	SET(CURLOPT_SSL_VERIFYHOST, 2L);
+	SET(CURLOPT_SSLVERSION, (long)CURL_SSLVERSION_TLSv1_2);
+	if (tls && tls->ca) {
+		/* libcurl trusts the certificates in its built-in folder besides those in the file.
+		 * NULL stands for no folder in most versions, but for the built-in one from 8.21
+		 * on. */
+		SET(CURLOPT_CAINFO, tls->ca);
+		SET(CURLOPT_CAPATH, NO_FOLDER);
+#if LIBCURL_VERSION_NUM >= 0x075700
+		/* A private CA is read again for each connection, so that a changed file takes
+		 * effect; the system's long list is kept for a day. Older versions do not know the
+		 * option and keep nothing. */
+		(void)curl_easy_setopt(easy, CURLOPT_CA_CACHE_TIMEOUT, 0L);
+#endif
+	}
+	if (tls && tls->certificate)
+		SET(CURLOPT_SSLCERT, tls->certificate);
+	if (tls && tls->key)
+		SET(CURLOPT_SSLKEY, tls->key);
+	return 0;
+}
+
+/* Sets all options except the timeouts, the addresses and the destination of the answer. Copies
+ * the options; *ret_headers must outlive the transfer and belongs to the caller, also after a
+ * failure. */
+static int MUST_CHECK http_setup(CURL *easy, const struct http_options *options,
+	struct curl_slist **ret_headers, struct err *err)
+{
+	if (set_headers(ret_headers, options->headers) < 0)
+		return err_set(err, -ENOMEM, "no memory for the headers");
+	SET(CURLOPT_HTTPHEADER, *ret_headers);
+	SET(CURLOPT_URL, options->url);
+	SET(CURLOPT_HTTP_VERSION, (long)CURL_HTTP_VERSION_1_1);
+	SET(CURLOPT_NOSIGNAL, 1L);
+	SET(CURLOPT_PROXY, "");
+	SET(CURLOPT_FOLLOWLOCATION, 0L);
+	SET(CURLOPT_FRESH_CONNECT, options->once ? 1L : 0L);
+	if (options->body) {
+		SET(CURLOPT_POST, 1L);
+		SET(CURLOPT_POSTFIELDSIZE_LARGE, (curl_off_t)options->body_len);
+		SET(CURLOPT_COPYPOSTFIELDS, options->body);
+	}
+	return set_tls(easy, options->tls, err);
+}
+
+/* Rounded up, because 0 would mean "no timeout". */
+static long in_ms(usec_t time)
+{
+	usec_t ms = usec_add(time, USEC_PER_MSEC - 1) / USEC_PER_MSEC;
+
+	return (long)usec_min(ms, INT32_MAX);
+}
+
+/* Sets the timeouts. 0: none, so pass at least 1 when the time is already over. */
+static int MUST_CHECK http_setup_times(
+	CURL *easy, usec_t timeout, usec_t connect_timeout, struct err *err)
+{
+	SET(CURLOPT_TIMEOUT_MS, in_ms(timeout));
+	SET(CURLOPT_CONNECTTIMEOUT_MS, in_ms(connect_timeout));
+	return 0;
+}
+
+#undef SET
+
+/* ---- requests ---- */
 
 static void request_destroy(struct http_request *r)
 {

@@ -22,6 +22,4 @@ agent_libagent_a_SOURCES += \
 	%D%/sm.c %D%/sm.h \
 	%D%/stopping.c %D%/stopping.h \
 	%D%/voters.c %D%/voters.h \
-	%D%/voters_own.c \
-	%D%/voters_picture.c \
-	%D%/voters_private.h
+	%D%/voters_own.c

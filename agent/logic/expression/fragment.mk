@@ -6,5 +6,4 @@ agent_libagent_a_SOURCES += \
 	%D%/expression_format.c %D%/expression_format.h \
 	%D%/expression_int.c %D%/expression_int.h \
 	%D%/expression_text.c %D%/expression_text.h \
-	%D%/expression_token.c %D%/expression_token.h \
 	%D%/expression_value.c %D%/expression_value.h

@@ -11,7 +11,6 @@ agent_libagent_a_SOURCES += \
 	%D%/noderange_list.c %D%/noderange_list.h \
 	%D%/noderange_names.c \
 	%D%/noderange_progress.c %D%/noderange_progress.h \
-	%D%/noderange_range.c %D%/noderange_range.h \
 	%D%/noderange_space.c %D%/noderange_space.h \
 	%D%/noderange_walk.c %D%/noderange_walk.h \
 	%D%/regex.c %D%/regex.h

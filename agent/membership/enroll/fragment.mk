@@ -1,9 +1,7 @@
 agent_libagent_a_SOURCES += \
 	%D%/client.c %D%/client.h \
 	%D%/hello.c %D%/hello.h \
-	%D%/invitation_clock.c %D%/invitation_clock.h \
 	%D%/invitation_file.c %D%/invitation_file.h \
-	%D%/invitation_store.c %D%/invitation_store.h \
 	%D%/invitations.c %D%/invitations.h \
 	%D%/message.c %D%/message.h \
 	%D%/redeem.c %D%/redeem.h \

@@ -32,7 +32,7 @@ struct invitation_entry {
 	bool voting;
 	enum invitation_state state;
 	usec_t created, expires, ended, asked;
-	/* Not in the file; see enroll/invitation_clock.h. 0: the clock does not say so now. */
+	/* Not in the file; see enroll/invitations.c. 0: the clock does not say so now. */
 	usec_t early;  /* when the clock was first seen to be before `created` */
 	usec_t lapsed; /* when the invitation was first seen expired while it still had its key */
 	unsigned char identity[INVITATION_IDENTITY_LEN];

@@ -1,5 +1,5 @@
 /*
- * The state changes of invitations; enroll/invitation_store.h writes them to disk.
+ * The state changes of invitations, and the store that writes them to disk.
  *
  * A lookup that finds an invitation expired notes that in all copies of the entries, but does not
  * write the file: otherwise any stranger's handshake could cause a write. The next change or
@@ -8,20 +8,43 @@
  * A damaged file fails the load. Starting without invitations instead would forget which ones were
  * used, so the administrator must decide.
  */
-#include "config.h"
 #include "enroll/invitations.h"
 
 #include <errno.h>
+#include <stdbool.h>
+#include <stdint.h>
 #include <stdio.h>
 #include <string.h>
 
 #include "base/buf.h"
 #include "base/file.h"
+#include "base/list.h"
 #include "base/mem.h"
 #include "base/num.h"
-#include "enroll/invitation_clock.h"
+#include "base/usec.h"
+#include "base/writes.h"
+#include "config.h"
 #include "enroll/invitation_file.h"
-#include "enroll/invitation_store.h"
+#include "io/worker.h"
+
+/* A copy of all entries. */
+struct invitation_set {
+	struct invitation_entry *entries;
+	size_t count;
+};
+
+struct invitation_store {
+	char *path;
+	struct worker *worker;
+	struct invitation_set current, committed, in_flight;
+	struct worker_job *job;	    /* the write under way; NULL: none */
+	uint64_t changes;	    /* number of the last change */
+	uint64_t written;	    /* number of the last change that is on disk or undone */
+	uint64_t changes_in_flight; /* number of the last change in the write under way */
+	struct list waits;	    /* struct invitations_wait */
+	bool dirty;		    /* `current` has changes without a number, such as an expiry */
+	bool held;		    /* see invitations_hold() */
+};
 
 struct invitations {
 	struct invitation_store store;
@@ -34,6 +57,220 @@ static const char *const state_names[] = {
 	[INVITATION_REVOKED] = "revoked",
 	[INVITATION_EXPIRED] = "expired",
 };
+
+/* ---- expiry ---- */
+
+/*
+ * When an invitation expires, on a server whose clock may be wrong after it was started. A
+ * permanent change of an invitation therefore waits until the clock has agreed with it for an hour:
+ * by then a wrong clock has been corrected. Pure functions.
+ */
+
+#define DOUBT	 (3600 * USEC_PER_SEC)
+#define SLIGHTLY (300 * USEC_PER_SEC) /* ordinary corrections of a clock are smaller */
+
+/* True when a condition has held for long enough. *since: when it was first seen to hold; 0:
+ * never. */
+static bool is_certain(usec_t *since, usec_t now)
+{
+	if (!*since || now < *since)
+		*since = now;
+	return now - *since >= DOUBT;
+}
+
+/* Corrects an invitation that was made while the clock was ahead: its whole time to live then
+ * counts from now. Returns true when the entry was changed. */
+static bool invitation_clock_set_back(struct invitation_entry *e, usec_t now)
+{
+	if (e->created <= usec_add(now, SLIGHTLY)) {
+		e->early = 0;
+		return false;
+	}
+	if (!is_certain(&e->early, now))
+		return false;
+	e->early = 0;
+	e->expires = usec_add(now, e->expires - e->created);
+	e->created = now;
+	return true;
+}
+
+/* True when the invitation has expired for good. Notes in e->lapsed when it was first seen
+ * expired. */
+static bool invitation_clock_is_over(struct invitation_entry *e, usec_t now)
+{
+	if (now < e->expires) {
+		e->lapsed = 0;
+		return false;
+	}
+	return is_certain(&e->lapsed, now);
+}
+
+/* ---- the store ---- */
+
+/*
+ * struct invitation_store: keeps the invitations of enroll/invitations.h in memory and on disk.
+ * That header defines what a caller can rely on.
+ *
+ * There are up to three copies of the entries. Changes and lookups use `current`; `committed` is
+ * what the file holds; while a write is under way, `in_flight` is what it writes. A successful
+ * write makes `in_flight` the committed copy. A failed write resets `current` to `committed`, so
+ * that memory and file agree on who may redeem an invitation. Changes are numbered, so that one
+ * write serves every caller that waits for a change in it.
+ *
+ * A write may fail after its rename: then the file is newer than the memory. That is safe, because
+ * the file then has an invitation that is bound or ended, or one whose token was never given out;
+ * the next write corrects it.
+ */
+
+/* Copies the set to new memory, with room for one more entry. To add an entry, copy the set and
+ * free the old one: realloc() would leave copies of keys in freed memory. */
+static struct invitation_set invitation_set_copy(const struct invitation_set *set)
+{
+	struct invitation_set copy = {
+		xcalloc(set->count + 1, sizeof(struct invitation_entry)), set->count};
+
+	if (set->count)
+		memcpy(copy.entries, set->entries, set->count * sizeof(struct invitation_entry));
+	return copy;
+}
+
+/* Wipes and frees the entries. */
+static void invitation_set_done(struct invitation_set *set)
+{
+	invitation_file_free(set->entries, set->count);
+	*set = (struct invitation_set){0};
+}
+
+static void invitation_store_init(
+	struct invitation_store *store, const char *path, struct worker *worker)
+{
+	*store = (struct invitation_store){.path = xstrdup(path), .worker = worker};
+	list_init(&store->waits);
+}
+
+static void invitation_store_done(struct invitation_store *store)
+{
+	struct invitations_wait *wait, *tmp;
+
+	worker_forget(store->job);
+	list_foreach_safe (wait, tmp, &store->waits, link)
+		list_del(&wait->link);
+	invitation_set_done(&store->current);
+	invitation_set_done(&store->committed);
+	invitation_set_done(&store->in_flight);
+	free(store->path);
+}
+
+/* Call after `current` was read from the file. */
+static void invitation_store_loaded(struct invitation_store *store)
+{
+	store->committed = invitation_set_copy(&store->current);
+}
+
+static struct writes *make_writes(const struct invitation_store *store)
+{
+	struct buf b = BUF_INIT(INVITATION_FILE_TEXT_MAX);
+	struct writes *writes;
+	struct err err;
+	int rc;
+
+	/* allocate all at once: a growing buf would leave copies of keys in freed memory */
+	buf_reserve(&b, (store->current.count + 2) * INVITATION_FILE_LINE_MAX);
+	rc = invitation_file_encode(store->current.entries, store->current.count, &b, &err);
+	if (rc < 0) {
+		writes = writes_failed(rc, err.text);
+	} else {
+		writes = writes_new();
+		writes_replace(writes, store->path, b.data, b.len, 0600);
+	}
+	buf_wipe(&b);
+	return writes;
+}
+
+static void invitation_store_undo(struct invitation_store *store)
+{
+	invitation_set_done(&store->in_flight);
+	invitation_set_done(&store->current);
+	store->current = invitation_set_copy(&store->committed);
+	store->written = store->changes;
+	store->dirty = true; /* the file may be newer than the memory */
+}
+
+/* Calls those whose changes are on disk or undone. Each call may remove other waiters, and may free
+ * the store: the waiters to be called are therefore moved to a list of their own, and `store` is
+ * not used after the first call. */
+static void invitation_store_notify(struct invitation_store *store, int rc, const char *why)
+{
+	struct invitations_wait *wait, *tmp;
+	struct list ready;
+
+	list_init(&ready);
+	list_foreach_safe (wait, tmp, &store->waits, link) {
+		if (wait->until > store->written)
+			continue;
+		list_del(&wait->link);
+		list_add_tail(&ready, &wait->link);
+	}
+	while ((wait = list_first(&ready, struct invitations_wait, link))) {
+		list_del(&wait->link);
+		wait->done(wait, rc, why);
+	}
+}
+
+static void invitation_store_write(struct invitation_store *store);
+
+static void invitation_store_on_written(int rc, const char *why, void *arg)
+{
+	struct invitation_store *store = arg;
+
+	store->job = NULL;
+	if (rc < 0) {
+		invitation_store_undo(store);
+	} else {
+		invitation_set_done(&store->committed);
+		store->committed = store->in_flight;
+		store->in_flight = (struct invitation_set){0};
+		store->written = store->changes_in_flight;
+	}
+	invitation_store_write(store);
+	invitation_store_notify(store, rc, why);
+}
+
+static void invitation_store_write(struct invitation_store *store)
+{
+	if (store->job || store->held || store->changes == store->written)
+		return;
+	store->in_flight = invitation_set_copy(&store->current);
+	store->changes_in_flight = store->changes;
+	store->dirty = false;
+	store->job =
+		worker_write(store->worker, make_writes(store), invitation_store_on_written, store);
+}
+
+/* Call after a change of `current`: writes it to disk. */
+static void invitation_store_changed(struct invitation_store *store)
+{
+	store->changes++;
+	invitation_store_write(store);
+}
+
+/* These carry out invitations_settle() and invitations_hold(). */
+static bool invitation_store_settle(struct invitation_store *store, struct invitations_wait *wait)
+{
+	if (store->changes == store->written)
+		return false;
+	wait->until = store->changes;
+	list_add_tail(&store->waits, &wait->link);
+	return true;
+}
+
+static void invitation_store_hold(struct invitation_store *store, bool hold)
+{
+	store->held = hold;
+	invitation_store_write(store);
+}
+
+/* ---- changes of state ---- */
 
 const char *invitation_state_name(enum invitation_state state)
 {

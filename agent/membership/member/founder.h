@@ -1,5 +1,5 @@
 /*
- * struct founder: founds a collective on a standalone server (member/founding.h), for the first invitation or for the
+ * struct founder: founds a collective on a standalone server, for the first invitation or for the
  * first change of a node or a group. Those who ask while a founding is under way wait for it, so several requests at the
  * same time found once.
  */

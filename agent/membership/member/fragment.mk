@@ -5,7 +5,6 @@ agent_libagent_a_SOURCES += \
 	%D%/etcdconf.c %D%/etcdconf.h \
 	%D%/firewall.c %D%/firewall.h \
 	%D%/founder.c %D%/founder.h \
-	%D%/founding.c %D%/founding.h \
 	%D%/joiner.c %D%/joiner.h \
 	%D%/member.c %D%/member.h \
 	%D%/member_channel.c %D%/member_channel.h \

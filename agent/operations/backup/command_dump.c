@@ -21,33 +21,43 @@
  * else is left. The command also fails if the collective key is changed meanwhile, because the client already has the
  * old keys.
  */
-#include "config.h"
-#include "command/command.h"
-
 #include <errno.h>
 #include <inttypes.h>
+#include <stdbool.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "accounts/accounts.h"
 #include "api/server.h"
-#include "command/env.h"
+#include "backup/dump_entry.h"
+#include "base/b64.h"
 #include "base/bitset.h"
+#include "base/err.h"
+#include "base/file.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/num.h"
 #include "base/text.h"
-#include "backup/dump_confluent.h"
-#include "backup/dump_entry.h"
-#include "backup/dump_options.h"
+#include "bridge/enabled.h"
+#include "command/command.h"
+#include "command/env.h"
 #include "command/row_stream.h"
+#include "conf/conf.h"
+#include "config.h"
 #include "database/database.h"
 #include "identity/identity.h"
+#include "identity/runtime.h"
+#include "io/clock.h"
 #include "io/loop.h"
 #include "io/worker.h"
 #include "member/member.h"
 #include "model/db.h"
+#include "model/keys.h"
+#include "trust/confluent_keys.h"
+#include "trust/hashed.h"
 #include "trust/keyset.h"
+#include "trust/seal.h"
+#include "wire/json.h"
 
 /* The first pass takes as long as the nodes and the client need. The dump fails after this time and so many more. */
 #define TIME_LIMIT   (120 * USEC_PER_SEC)
@@ -74,6 +84,12 @@ struct locking {
 	char *text;	/* secret where there is no password */
 };
 
+/* The texts point into the message. */
+struct dump_options {
+	bool redact, without_quorum, parts;
+	const char *keys, *password;
+};
+
 struct dump {
 	struct command *cmd;
 	struct dump_options options;
@@ -95,6 +111,167 @@ struct dump {
 	const char *large_name;
 	const json *part; /* the next one */
 };
+
+/* ---- arguments ---- */
+
+/*
+ * The arguments of the operation `dump`.
+ */
+
+static int MUST_CHECK dump_options_parse(
+	const json *message, struct dump_options *ret, struct err *err)
+{
+	int rc = json_bool_or(message, "redact", false, &ret->redact, err);
+
+	if (rc == 0)
+		rc = json_bool_or(message, "without_quorum", false, &ret->without_quorum, err);
+	if (rc == 0)
+		rc = json_bool_or(message, "parts", false, &ret->parts, err);
+	if (rc == 0)
+		rc = json_str_or(message, "keys", "none", &ret->keys, err);
+	if (rc == 0)
+		rc = json_str_or(message, "password", NULL, &ret->password, err);
+	if (rc < 0)
+		return rc;
+	if (!text_eq(ret->keys, "none") && !text_eq(ret->keys, "unencrypted") &&
+		!text_eq(ret->keys, "password") && !text_eq(ret->keys, "confluent"))
+		return err_set(err, -EINVAL,
+			"'keys' must be \"password\", \"unencrypted\" or \"none\", or "
+			"\"confluent\"");
+	if (text_eq(ret->keys, "password") != (ret->password != NULL))
+		return err_set(err, -EINVAL, "'password' goes with \"keys\":\"password\"");
+	if (ret->redact && !text_eq(ret->keys, "none"))
+		return err_set(err, -EINVAL, "a redacted dump has no keys");
+	return 0;
+}
+
+/* ---- confluent's format ---- */
+
+/*
+ * struct dump_confluent: turns the entries of a backup into those that `confluentdbutil restore` reads.
+ *
+ * That command replaces confluent's master key with the one of the backup. The master key is the passphrase of the
+ * SSH CA, so the secrets are encrypted with that of this server's confluent if the agent has it, else with a new one.
+ */
+
+#define KEY_FILE_MAX 256
+
+struct dump_confluent {
+	const struct runtime *rt;
+	char *text;
+	struct confluent_keys *keys;
+};
+
+/* In base64; new. */
+static int master_key(const struct conf *conf, char **ret, struct err *err)
+{
+	CLEANUP(freep) char *path = file_join(conf->paths.config_dir, BRIDGE_MASTER_KEY_FILE);
+	CLEANUP(buf_wipe) struct buf file = BUF_INIT(KEY_FILE_MAX);
+	unsigned char key[KDF_KEY_LEN];
+	int rc = file_read(path, &file, err);
+	size_t len = file.len;
+	const char *line = text_trim(buf_cstr(&file), &len);
+
+	if (rc == 0)
+		*ret = xstrndup(line, len);
+	if (rc != -ENOENT)
+		return rc;
+	random_bytes(key, sizeof(key));
+	*ret = b64_encode(key, sizeof(key));
+	mem_wipe(key, sizeof(key));
+	return 0;
+}
+
+/* NULL is fine */
+static void dump_confluent_free(struct dump_confluent *d)
+{
+	if (!d)
+		return;
+	secret_free(d->text);
+	confluent_keys_free(d->keys);
+	free(d);
+}
+
+/* rt must outlive it. */
+static int MUST_CHECK dump_confluent_new(
+	struct dump_confluent **ret, const struct runtime *rt, struct err *err)
+{
+	CLEANUP(secret_freep) char *key = NULL;
+	struct dump_confluent *d;
+	int rc = master_key(rt->conf, &key, err);
+
+	if (rc < 0)
+		return rc;
+	d = xcalloc(1, sizeof(*d));
+	d->rt = rt;
+	d->text = xasprintf("*unencrypted:%s", key);
+	rc = confluent_keys_unlock(d->text, NULL, NULL, &d->keys, NULL);
+	if (rc < 0) {
+		dump_confluent_free(d);
+		return err_set(err, rc, "%s/" BRIDGE_MASTER_KEY_FILE " holds no key in base64",
+			rt->conf->paths.config_dir);
+	}
+	*ret = d;
+	return 0;
+}
+
+/* The "cryptkey" of keys.json; secret. */
+static const char *dump_confluent_key(const struct dump_confluent *d)
+{
+	return d->text;
+}
+
+static int convert_secret(
+	const struct dump_confluent *d, const char *key, json *item, struct err *err)
+{
+	const char *sealed = json_text(json_get(item, "cryptvalue"));
+	CLEANUP(secret_freep) char *clear = NULL;
+	CLEANUP(freep) char *text = NULL;
+	size_t len = 0;
+	int rc = *sealed ? seal_open(d->rt->identity->bundle, key, sealed, strlen(sealed), &clear,
+				   &len, err)
+			 : 0;
+
+	if (rc == 0)
+		rc = confluent_keys_seal(d->keys, clear ? clear : "", len, &text, err);
+	if (rc < 0)
+		return err_wrap(err, rc, "%s (set it again, or clear it)", key);
+	json_replace_str(item, "cryptvalue", text);
+	return 0;
+}
+
+/* Replaces *entry, which is that of a node or group (backup/dump_entry.h). On an error it stays. */
+static int MUST_CHECK dump_confluent_convert(
+	const struct dump_confluent *d, bool node, const char *name, json **entry, struct err *err)
+{
+	CLEANUP(json_freep) json *converted = json_new_object();
+	const json *it;
+
+	json_foreach(it, *entry)
+	{
+		const char *attribute = json_name(it), *hash = json_text(json_get(it, "hashvalue"));
+		bool empty = hash && !*hash;
+		json *item =
+			json_set(converted, attribute, empty ? json_new_object() : json_clone(it));
+
+		if (hash && !empty && hashed_for_grub(attribute))
+			json_set_str(item, "grubhashvalue", hash);
+		if (json_get(it, "cryptvalue")) {
+			CLEANUP(freep)
+			char *key = xasprintf(
+				"%s%s/%s", node ? KEY_NODES : KEY_GROUPS, name, attribute);
+			int rc = convert_secret(d, key, item, err);
+
+			if (rc < 0)
+				return rc;
+		}
+	}
+	json_free(*entry);
+	*entry = TAKE(converted);
+	return 0;
+}
+
+/* ---- the dump ---- */
 
 static void dump_list_done(struct sent_list *list)
 {

@@ -2,14 +2,11 @@ agent_libagent_a_SOURCES += \
 	%D%/command_dump.c \
 	%D%/command_restore.c \
 	%D%/command_snapshot.c \
-	%D%/dump_confluent.c %D%/dump_confluent.h \
 	%D%/dump_entry.c %D%/dump_entry.h \
-	%D%/dump_options.c %D%/dump_options.h \
 	%D%/restore_accounts.c %D%/restore_accounts.h \
 	%D%/restore_entry.c %D%/restore_entry.h \
 	%D%/restore_keys.c %D%/restore_keys.h \
 	%D%/restore_report.c %D%/restore_report.h \
 	%D%/restore_snapshot.c %D%/restore_snapshot.h \
 	%D%/restore_trial.c %D%/restore_trial.h \
-	%D%/snapshot_contents.c %D%/snapshot_contents.h \
-	%D%/snapshot_survey.c %D%/snapshot_survey.h
+	%D%/snapshot_contents.c %D%/snapshot_contents.h

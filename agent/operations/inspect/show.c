@@ -3,32 +3,141 @@
  * etcd does not. "verbose" adds the state machines, etcd's endpoints, the certificate, the database, hooks, counters and the
  * loop.
  */
-#include "config.h"
+#include <stdbool.h>
 
 #include "api/server.h"
-#include "channel/channel.h"
-#include "command/command.h"
-#include "command/env.h"
-#include "database/database.h"
-#include "join/join_listener.h"
 #include "base/mem.h"
 #include "base/text.h"
+#include "channel/channel.h"
 #include "cluster/cluster.h"
-#include "inspect/show_etcd.h"
-#include "inspect/show_managers.h"
+#include "cluster/snapshots.h"
+#include "command/command.h"
+#include "command/env.h"
+#include "config.h"
 #include "copy/replica.h"
+#include "core/roster.h"
+#include "database/database.h"
+#include "etcd/health.h"
 #include "events/hooks.h"
 #include "failover/executor.h"
 #include "hardware/hardware.h"
+#include "health/health.h"
 #include "identity/identity.h"
 #include "io/clock.h"
 #include "io/loop.h"
+#include "join/join_listener.h"
 #include "local/builtin_etcd.h"
 #include "member/member.h"
 #include "noderange/natsort.h"
+#include "record/etcd_records.h"
+#include "record/orders.h"
 #include "rekey/rekeyer.h"
 #include "status/status.h"
+#include "wire/json.h"
 #include "write/writer.h"
+
+/* ---- the built-in etcd ---- */
+
+/*
+ * The part of an answer to "show" that is about the collective's own etcd.
+ */
+
+static void show_etcd_add(
+	json *list, const struct etcd_record_member *member, const struct command_env *env)
+{
+	json *one = json_add(list, json_new_object());
+	const struct roster_member *host =
+		roster_find(member_roster(env->parts->member), member->host);
+	size_t n, i = 0;
+	const struct etcd_seen *seen = etcd_health_members(health_table(env->parts->health), &n);
+
+	while (i < n && seen[i].listed.id != member->id)
+		i++;
+	json_set_str(one, "name", member->host);
+	json_set_str(one, "url", *member->client ? member->client : member->peer);
+	json_set_str(one, "role", member->learner ? "learner" : "voter");
+	/* etcd goes on without its agent, but only a later answer shows that */
+	json_set_bool(one, "answers",
+		i < n && seen[i].answers &&
+			(!host || host->is_active || seen[i].answered_at > host->since));
+	if (i == n || !seen[i].answered_at)
+		return;
+	json_set_str(one, "version", seen[i].status.version);
+	json_set_number(one, "size", (int64_t)seen[i].status.size);
+	json_set_str(one, "errors", seen[i].status.errors);
+	json_set_number(
+		one, "seen", (loop_now(env->rt->loop) - seen[i].answered_at) / USEC_PER_SEC);
+}
+
+static void show_etcd_snapshot(const struct command_env *env, json *answer)
+{
+	const struct snapshots *snapshots =
+		env->parts->cluster ? cluster_snapshots(env->parts->cluster) : NULL;
+	const struct etcd_snapshot_record *last;
+	json *one;
+
+	if (!snapshots)
+		return;
+	last = snapshots_last(snapshots);
+	one = json_set(answer, "etcd_snapshot", json_new_object());
+	if (*last->name) {
+		json_set_number(one, "at", last->at);
+		json_set_str(one, "file", last->name);
+		json_set_str(one, "by", last->by);
+		json_set_str(one, "copy", last->copy);
+		json_set_i64(one, "revision", last->revision);
+		json_set_u64(one, "size", last->size);
+	}
+	json_set_str(one, "error", snapshots_trouble(snapshots));
+}
+
+/* Adds "etcd_members". Adds nothing if an etcd is configured. */
+static void show_etcd(const struct command_env *env, json *answer)
+{
+	const struct etcd_members_record *members =
+		env->parts->cluster ? cluster_members(env->parts->cluster) : NULL;
+	json *list;
+
+	if (!env->rt->identity->bundle->own_etcd)
+		return;
+	list = json_set(answer, "etcd_members", json_new_array());
+	for (size_t i = 0; members && i < members->n; i++)
+		show_etcd_add(list, &members->at[i], env);
+	show_etcd_snapshot(env, answer);
+}
+
+/* ---- managers ---- */
+
+/*
+ * The part of `collective show` about the managers of nodes.
+ */
+
+/* Adds to answer: "draining" and "drains", and "orphaned" and "left_alone" once the nodes were counted. verbose: also
+ * failover_executor_to_json(). */
+static void show_managers(const struct command_env *env, json *answer, bool verbose)
+{
+	json *draining = json_set(answer, "draining", json_new_array());
+	json *drains = json_set(answer, "drains", json_new_array());
+	struct failover_executor_counts counts;
+	const struct order *order;
+
+	list_foreach (order, orders_drains(env->parts->orders), link) {
+		json_add_str(draining, order->member);
+		json_add(drains, order_to_json(order));
+	}
+	failover_executor_counts(env->parts->executor, &counts);
+	if (counts.known) {
+		json_set_number(answer, "orphaned", (int64_t)counts.orphaned);
+		json_set_number(answer, "left_alone", (int64_t)counts.alone);
+	}
+	if (hardware_is_outdated(env->parts->hardware))
+		json_set_bool(answer, "repeat_enable", true);
+	if (!verbose)
+		return;
+	failover_executor_to_json(env->parts->executor, answer);
+}
+
+/* ---- members, and the whole answer ---- */
 
 static int show_by_name(const struct roster_member *a, const struct roster_member *b)
 {

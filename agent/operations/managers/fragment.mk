@@ -5,5 +5,4 @@ agent_libagent_a_SOURCES += \
 	%D%/command_nodes.c \
 	%D%/command_orders.c \
 	%D%/command_plan.c \
-	%D%/command_rebalance.c \
-	%D%/rebalance_notes.c %D%/rebalance_notes.h
+	%D%/command_rebalance.c

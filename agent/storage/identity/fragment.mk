@@ -1,7 +1,6 @@
 agent_libagent_a_SOURCES += \
 	%D%/address.c %D%/address.h \
 	%D%/certmaker.c %D%/certmaker.h \
-	%D%/exchange.c %D%/exchange.h \
 	%D%/identity.c %D%/identity.h \
 	%D%/install.c %D%/install.h \
 	%D%/keyring.c %D%/keyring.h \

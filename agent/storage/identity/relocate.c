@@ -1,4 +1,3 @@
-#include "config.h"
 #include "identity/relocate.h"
 
 #include <dirent.h>
@@ -6,16 +5,19 @@
 #include <fcntl.h>
 #include <fnmatch.h>
 #include <limits.h>
+#include <stdbool.h>
+#include <stdio.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "base/err.h"
 #include "base/file.h"
 #include "base/mem.h"
 #include "base/owner.h"
 #include "base/text.h"
 #include "base/textfile.h"
-#include "identity/exchange.h"
+#include "config.h"
 #include "identity/install.h"
 #include "trust/bundle.h"
 
@@ -65,6 +67,132 @@ struct move {
 	size_t count;
 	struct err *warning, *err;
 };
+
+/* ---- what release 0.2.0 has left ---- */
+
+/*
+ * What `collective hardware` of release 0.2.0 has left in confluent's folder. It exchanged cfg/, privkey.pem and
+ * srvcert.pem between confluent and the agent: those in use were in place, the others in aside-confluent or
+ * aside-collective. identity/relocate.h ends that.
+ *
+ * All changes are renames. If one of these functions is interrupted, exchange_complete() completes it.
+ *
+ * An exchange has two phases:
+ *
+ * 1. The files in place are moved to aside-X.part, which is then renamed to aside-X.
+ * 2. aside-Y is renamed to aside-Y.back, its files are moved in place, and the folder is removed.
+ */
+
+#define EXCHANGE_CONFLUENT "aside-confluent"
+#define EXCHANGE_AGENT	   "aside-collective"
+
+static const char *const archives[] = {EXCHANGE_CONFLUENT, EXCHANGE_AGENT};
+static const char *const endings[] = {"", ".part", ".back"};
+
+/* True: the folder has archived files, or an interrupted exchange. */
+static bool exchange_found(const char *folder)
+{
+	for (size_t i = 0; i < ARRAY_SIZE(archives); i++) {
+		for (size_t k = 0; k < ARRAY_SIZE(endings); k++) {
+			CLEANUP(freep)
+			char *path = xasprintf("%s/%s%s", folder, archives[i], endings[k]);
+
+			if (file_exists(path))
+				return true;
+		}
+	}
+	return false;
+}
+
+/* Renames to NAME.STAMP what has the name of an archive and is no folder, and says so in `warning`. */
+static int MUST_CHECK exchange_refuse_links(
+	const char *folder, const char *stamp, struct err *warning, struct err *err)
+{
+	int rc = 0;
+
+	for (size_t i = 0; i < ARRAY_SIZE(archives); i++) {
+		for (size_t k = 0; k < ARRAY_SIZE(endings) && rc == 0; k++) {
+			CLEANUP(freep)
+			char *path = xasprintf("%s/%s%s", folder, archives[i], endings[k]);
+			CLEANUP(freep) char *kept = xasprintf("%s.%s", path, stamp);
+			struct stat st;
+
+			if (lstat(path, &st) < 0 || S_ISDIR(st.st_mode))
+				continue;
+			rc = file_rename(path, kept, err);
+			err_set(warning, 0,
+				"%s is a link or a file, where release 0.2.0 made a folder: it was "
+				"not used, and is now %s",
+				path, kept);
+		}
+	}
+	return rc;
+}
+
+/* The archive is held open: confluent's user can replace it by a link at any time. */
+static int exchange_move(const char *folder, const char *archive, bool back, struct err *err)
+{
+	static const char *const shared[] = {INSTALL_KEY, INSTALL_CERTIFICATE, "cfg"};
+	int fd = open(archive, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC), rc = 0;
+
+	if (fd < 0)
+		return err_errno(err, -errno, "cannot open %s", archive);
+	for (size_t i = 0; i < ARRAY_SIZE(shared) && rc == 0; i++) {
+		CLEANUP(freep) char *path = file_join(folder, shared[i]);
+
+		rc = back ? renameat(fd, shared[i], AT_FDCWD, path)
+			  : renameat(AT_FDCWD, path, fd, shared[i]);
+		if (rc < 0)
+			rc = errno == ENOENT ? 0
+					     : err_errno(err, -errno, "cannot move %s %s %s", path,
+						       back ? "back from" : "to", archive);
+	}
+	if (rc == 0 && fsync(fd) < 0)
+		rc = err_errno(err, -errno, "cannot sync %s", archive);
+	close(fd);
+	return rc;
+}
+
+/* Afterwards all files of a program are in one place. */
+static int MUST_CHECK exchange_complete(const char *folder, struct err *err)
+{
+	int rc = 0;
+
+	for (size_t i = 0; i < ARRAY_SIZE(archives) && rc == 0; i++) {
+		CLEANUP(freep) char *archive = file_join(folder, archives[i]);
+		CLEANUP(freep) char *back = xasprintf("%s.back", archive);
+		CLEANUP(freep) char *part = xasprintf("%s.part", archive);
+
+		if (file_exists(back)) {
+			rc = exchange_move(folder, back, true, err);
+			if (rc == 0 && rmdir(back) < 0)
+				rc = err_errno(err, -errno, "cannot remove %s", back);
+		} else if (file_exists(part)) {
+			rc = exchange_move(folder, part, false, err);
+			if (rc == 0)
+				rc = file_rename(part, archive, err);
+		}
+	}
+	return rc;
+}
+
+/* Puts confluent's archived files in place, if there are any. A cfg/ that is still there is kept as cfg.STAMP. */
+static int MUST_CHECK exchange_return(const char *folder, const char *stamp, struct err *err)
+{
+	CLEANUP(freep) char *archive = file_join(folder, EXCHANGE_CONFLUENT);
+	CLEANUP(freep) char *back = xasprintf("%s.back", archive);
+	CLEANUP(freep) char *cfg = file_join(folder, "cfg");
+	CLEANUP(freep) char *kept = xasprintf("%s.%s", cfg, stamp);
+	int rc;
+
+	if (!file_exists(archive))
+		return 0;
+	/* confluent's tools may have written into the agent's cfg/ */
+	rc = file_rename(cfg, kept, err);
+	if (rc == 0)
+		rc = file_rename(archive, back, err);
+	return rc == 0 ? exchange_complete(folder, err) : rc;
+}
 
 /* ---- what is there ---- */
 

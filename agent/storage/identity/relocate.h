@@ -1,7 +1,7 @@
 /*
  * Moves the agent's files out of confluent's folder, into a folder that only root can enter. Confluent has a
  * privkey.pem, srvcert.pem, cfg/myname and cfg/collective of its own: files of these names are the agent's only beside
- * a bundle, or where release 0.2.0 has archived confluent's (identity/exchange.h).
+ * a bundle, or where release 0.2.0 has archived confluent's.
  *
  * The folders may be on different mounts, so the files are copied:
  *

@@ -238,7 +238,7 @@ START_TEST(changes_by_hand_are_undone)
 }
 END_TEST
 
-/* Takes what was found into the database, as feed_keep.c does. */
+/* Takes what was found into the database, as feed.c does. */
 static size_t keep(struct rig *r)
 {
 	struct feed_found *found;
