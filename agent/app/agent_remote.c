@@ -113,7 +113,7 @@ int agent_on_channel_stream(struct link_stream *stream, const char *member, cons
 			return services[i].open(arg, stream, member, subject, err);
 	}
 	return rc < 0 ? rc
-		      : err_set(err, -EOPNOTSUPP, "collectived %s has no service '%s'",
+		      : err_set(err, -EOPNOTSUPP, "collectived %s " LINK_NO_SERVICE " '%s'",
 				PACKAGE_VERSION, text_printable(service, strlen(service), shown));
 }
 

@@ -19,9 +19,7 @@
 #include "member/member.h"
 #include "model/keys.h"
 
-/* How an older release refuses the stream; the channel carries a refusal only as text. */
-#define NO_SERVICE "has no service '"
-#define NEEDS_MAX  3800 /* bytes; they have to fit into the subject of a stream */
+#define NEEDS_MAX 3800 /* bytes; they have to fit into the subject of a stream */
 
 struct barrier {
 	struct barrier_config config;
@@ -48,17 +46,13 @@ struct question {
 	struct link_stream *stream;
 };
 
-static void discard(struct buf *received, void *arg UNUSED)
-{
-	buf_reset(received);
-}
-
 /* ---- questions to other members ---- */
 
-static void question_on_closed(int rc, const char *why, void *arg)
+static void question_on_answer(
+	int rc, const char *why UNUSED, const struct buf *answer UNUSED, void *arg)
 {
 	struct question *q = arg;
-	bool older = rc == -EPROTONOSUPPORT || (rc == -EREMOTEIO && strstr(why, NO_SERVICE));
+	bool older = rc == -EPROTONOSUPPORT;
 
 	q->member->question = NULL;
 	rounds_answered(q->member, rc == 0 || older, loop_now(q->barrier->config.loop));
@@ -96,12 +90,9 @@ static json *question_needs(const struct barrier *b, struct rounds_member *membe
 
 static void question_ask(struct barrier *b, struct rounds_member *member)
 {
-	static const struct link_stream_ops ops = {
-		.readable = discard, .closed = question_on_closed};
 	CLEANUP(json_freep) json *subject = json_new_object();
 	struct question *q = xcalloc(1, sizeof(*q));
 	json *needs = question_needs(b, member);
-	struct err err = {""};
 	int rc;
 
 	*q = (struct question){.barrier = b, .member = member};
@@ -111,9 +102,10 @@ static void question_ask(struct barrier *b, struct rounds_member *member)
 	json_set_bool(subject, "patient", true);
 	if (needs)
 		json_set(subject, "needs", needs);
-	rc = channel_open(&q->stream, b->config.channel, member->name, subject, &ops, q, &err);
+	rc = channel_ask(&q->stream, b->config.channel, member->name, subject, LINK_WINDOW,
+		question_on_answer, q, NULL);
 	if (rc < 0)
-		question_on_closed(rc, err.text, q);
+		question_on_answer(rc, "", NULL, q);
 }
 
 static void question_cancel(struct rounds_member *member)
@@ -301,7 +293,7 @@ static void answer_on_closed(int rc UNUSED, const char *why UNUSED, void *arg)
 int barrier_accept(
 	struct barrier *barrier, struct link_stream *stream, const json *subject, struct err *err)
 {
-	static const struct link_stream_ops ops = {.readable = discard, .closed = answer_on_closed};
+	static const struct link_stream_ops ops = {.closed = answer_on_closed};
 	const json *needs = json_get(subject, "needs");
 	struct barrier_wait *wait;
 	int64_t revision;

@@ -71,7 +71,7 @@ struct peers_call {
 	bool by_name;
 	struct link_stream *stream;
 	struct loop_timer *patience;
-	struct buf answer;
+	const struct buf *answer; /* during `end` with rc 0 */
 	int rc; /* why it could not even begin, or the address failed; 0: neither */
 	struct err why;
 	/* The call has ended, and is freed afterwards. rc 0: `answer` is complete. */
@@ -130,7 +130,6 @@ static void peers_call_free(struct peers_call *call, const char *why)
 	loop_timer_free(call->patience);
 	net_listener_free(call->listener);
 	snapshot_reader_free(call->reader);
-	buf_wipe(&call->answer);
 	json_free(call->subject);
 	free(call->member);
 	free(call);
@@ -147,16 +146,6 @@ static void peers_call_end(struct peers_call *call, int rc, const char *why)
 	peers_call_free(call, NULL);
 }
 
-static void peers_call_on_readable(struct buf *received, void *arg)
-{
-	struct peers_call *call = arg;
-	int rc = buf_add(&call->answer, received->data, received->len);
-
-	buf_reset(received);
-	if (rc < 0)
-		peers_call_end(call, rc, "the answer is too long");
-}
-
 static void peers_call_on_drained(void *arg)
 {
 	struct peers_call *call = arg;
@@ -165,28 +154,28 @@ static void peers_call_on_drained(void *arg)
 		call->drained(call);
 }
 
-static void peers_call_on_closed(int rc, const char *why, void *arg);
+static void peers_call_on_answer(int rc, const char *why, const struct buf *answer, void *arg);
 
 static const struct link_stream_ops peers_call_ops = {
-	.readable = peers_call_on_readable,
 	.drained = peers_call_on_drained,
-	.closed = peers_call_on_closed,
+	.answered = peers_call_on_answer,
+	.answer_max = BUNDLE_TEXT_MAX,
 };
 
-static void peers_call_on_closed(int rc, const char *why, void *arg)
+static void peers_call_on_answer(int rc, const char *why, const struct buf *answer, void *arg)
 {
 	struct peers_call *call = arg;
-	bool there = rc == 0 || rc == -EREMOTEIO || rc == -ECONNABORTED;
+	bool there = rc == 0 || rc == -EREMOTEIO || rc == -ECONNABORTED || rc == -EFBIG;
 	const struct err first = call->why;
 
 	call->stream = NULL;
 	if (there || !call->by_name) {
+		call->answer = answer;
 		peers_call_end(call, rc, why);
 	} else if (call->rc < 0) {
 		peers_call_end(call, call->rc, first.text);
 	} else {
 		call->rc = err_set(&call->why, rc, "%s", why);
-		buf_reset(&call->answer);
 		if (channel_open_with(&call->stream, call->peers->config.channel, call->member,
 			    CHANNEL_BY_NAME | CHANNEL_RARE, call->subject, &peers_call_ops, call,
 			    NULL) < 0)
@@ -236,7 +225,6 @@ static struct peers_call *peers_call_new(struct peers *peers, struct list *list,
 	call->end = end;
 	call->patience =
 		loop_timer_new(peers->config.loop, "question", peers_call_on_patience, call);
-	buf_init(&call->answer, BUNDLE_TEXT_MAX);
 	list_add_tail(list, &call->link);
 	loop_timer_after(call->patience, PEERS_PATIENCE);
 	rc = address ? channel_dial(&call->stream, channel, address, port, subject, &peers_call_ops,
@@ -268,7 +256,7 @@ static void peers_on_state(struct peers_call *call, int rc, const char *why)
 	struct err err = {""};
 
 	if (rc == 0 && (rc = peers_state_decode(
-				&state, buf_cstr(&call->answer), call->answer.len, &err)) < 0) {
+				&state, buf_cstr(call->answer), call->answer->len, &err)) < 0) {
 		err_wrap(&err, rc, "its answer is not a member's state");
 		why = err.text;
 	}
@@ -299,7 +287,7 @@ static void peers_on_snapshots(struct peers_call *call, int rc, const char *why)
 		      "--snapshot "
 		      "lists them there)";
 	} else if (rc == 0 &&
-		   (json_parse(buf_cstr(&call->answer), call->answer.len, &files, NULL) < 0 ||
+		   (json_parse(buf_cstr(call->answer), call->answer->len, &files, NULL) < 0 ||
 			   !json_is_array(files))) {
 		rc = -EREMOTEIO;
 		why = "its answer is not a list of snapshots";
@@ -409,13 +397,13 @@ static void peers_on_bundle(struct peers_call *call, int rc, const char *why)
 	bool needed = false;
 
 	peers_note_refusal(peers, call->member, rc, why);
-	if (rc < 0 || !call->answer.len)
+	if (rc < 0 || !call->answer->len)
 		return;
-	rc = peers_check_bundle(peers, &call->answer, &needed, &err);
+	rc = peers_check_bundle(peers, call->answer, &needed, &err);
 	if (rc < 0)
 		log_warning("etcd", "the bundle of %s can't be used: %s", call->member, err.text);
 	else if (needed)
-		peers->config.bundle(buf_cstr(&call->answer), call->member, peers->config.arg);
+		peers->config.bundle(buf_cstr(call->answer), call->member, peers->config.arg);
 }
 
 /* ---- questions ---- */
@@ -836,19 +824,14 @@ static void peers_served_on_patience(void *arg)
 	peers_served_end(arg, "it took too long");
 }
 
-static void peers_on_more_asked(struct buf *received, void *arg UNUSED)
-{
-	buf_reset(received);
-}
+static const struct link_stream_ops served_ops = {.closed = peers_served_on_closed};
 
 /* Answers at once. */
 static void peers_answer(struct link_stream *stream, const char *data, size_t len)
 {
-	static const struct link_stream_ops ops = {
-		.readable = peers_on_more_asked, .closed = peers_served_on_closed};
 	int rc;
 
-	link_stream_take(stream, &ops, NULL);
+	link_stream_take(stream, &served_ops, NULL);
 	rc = len ? link_stream_send(stream, data, len) : 0;
 	link_stream_finish(stream, rc < 0 ? "the answer can't be sent" : NULL);
 }
@@ -962,8 +945,6 @@ static void peers_on_sources(int rc, const char *why UNUSED, const struct peers_
 static int peers_serve_state(struct peers *peers, struct link_stream *stream, const char *member,
 	const json *subject UNUSED, struct err *err UNUSED)
 {
-	static const struct link_stream_ops ops = {
-		.readable = peers_on_more_asked, .closed = peers_served_on_closed};
 	const struct peers_state state = peers_state_in_memory(peers);
 	struct peers_served *served = peers_served_new(peers, stream, member);
 	CLEANUP(freep) char *etcd_dir = xstrdup(peers->snapshots);
@@ -971,7 +952,7 @@ static int peers_serve_state(struct peers *peers, struct link_stream *stream, co
 	served->disk_timeout = loop_timer_new(
 		peers->config.loop, "state from the disk", peers_on_disk_busy, served);
 	loop_timer_after(served->disk_timeout, DISK_TIMEOUT);
-	link_stream_take(stream, &ops, served);
+	link_stream_take(stream, &served_ops, served);
 	served->sources = sources_read(
 		peers->config.disk, dirname(etcd_dir), &state, peers_on_sources, served);
 	return 0;
@@ -987,8 +968,6 @@ static void peers_on_reached(int fd, const char *why, void *arg)
 static int peers_serve_reach(struct peers *peers, struct link_stream *stream, const char *member,
 	const json *subject, struct err *err)
 {
-	static const struct link_stream_ops ops = {
-		.readable = peers_on_more_asked, .closed = peers_served_on_closed};
 	char shown[TEXT_PRINTABLE_MAX];
 	struct peers_served *served;
 	const char *address;
@@ -1011,7 +990,7 @@ static int peers_serve_reach(struct peers *peers, struct link_stream *stream, co
 	if (rc < 0)
 		peers_served_free(served);
 	else
-		link_stream_take(stream, &ops, served);
+		link_stream_take(stream, &served_ops, served);
 	return rc;
 }
 
@@ -1042,11 +1021,9 @@ static void peers_on_listed(int rc, const char *why, const json *files, void *ar
 static int peers_serve_snapshots(struct peers *peers, struct link_stream *stream,
 	const char *member, const json *subject UNUSED, struct err *err UNUSED)
 {
-	static const struct link_stream_ops ops = {
-		.readable = peers_on_more_asked, .closed = peers_served_on_closed};
 	struct peers_served *served = peers_served_new(peers, stream, member);
 
-	link_stream_take(stream, &ops, served);
+	link_stream_take(stream, &served_ops, served);
 	served->listing =
 		snapshot_list_read(peers->config.disk, peers->snapshots, peers_on_listed, served);
 	return 0;

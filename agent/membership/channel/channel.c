@@ -443,6 +443,14 @@ int channel_open(struct link_stream **ret, struct channel *channel, const char *
 	return channel_open_with(ret, channel, member, 0, subject, ops, arg, err);
 }
 
+int channel_ask(struct link_stream **ret, struct channel *channel, const char *member,
+	const json *subject, size_t max, link_answer_fn *done, void *arg, struct err *err)
+{
+	const struct link_stream_ops ops = {.answered = done, .answer_max = max};
+
+	return channel_open(ret, channel, member, subject, &ops, arg, err);
+}
+
 bool channel_is_connecting(const struct channel *channel, const char *member)
 {
 	const struct peer *peer;

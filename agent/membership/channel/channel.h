@@ -93,6 +93,11 @@ int channel_open(struct link_stream **ret, struct channel *channel, const char *
 	const json *subject, const struct link_stream_ops *ops, void *arg,
 	struct err *err) MUST_CHECK;
 
+/* As channel_open(), for a question that is answered with up to max bytes. link_stream_free() cancels it. */
+int channel_ask(struct link_stream **ret, struct channel *channel, const char *member,
+	const json *subject, size_t max, link_answer_fn *done, void *arg,
+	struct err *err) MUST_CHECK;
+
 enum channel_flag {
 	/* At the address that the host's resolver has for the member's name: the registry may have a former one. */
 	CHANNEL_BY_NAME = 1,

@@ -74,7 +74,8 @@ struct link_stream {
 	struct link_stream_ops ops;
 	void *arg;
 	struct buf in;
-	struct buf out; /* the bytes from out.data + sent on are still to be sent */
+	struct buf answer; /* for ops.answered */
+	struct buf out;	   /* the bytes from out.data + sent on are still to be sent */
 	size_t sent;
 	size_t credit;	 /* bytes that the other side still takes */
 	size_t consumed; /* bytes consumed here that the other side was not told about */
@@ -144,6 +145,7 @@ static void link_stream_release(struct link_stream *s)
 	list_del(&s->turn);
 	link->count--;
 	buf_wipe(&s->in);
+	buf_wipe(&s->answer);
 	buf_wipe(&s->out);
 	json_free(s->offered);
 	free(s->subject);
@@ -316,12 +318,31 @@ static void link_stream_offer(struct link_stream *s)
 		link_stream_free(s, why.text);
 }
 
+static void link_stream_end_question(struct link_stream *s, int rc, const char *why)
+{
+	link_answer_fn *answered = s->ops.answered;
+	struct buf answer = s->answer;
+	void *arg = s->arg;
+
+	buf_init(&s->answer, 0);
+	link_stream_free(s, why);
+	if (rc == -EREMOTEIO && strstr(why, LINK_NO_SERVICE " '"))
+		rc = -EPROTONOSUPPORT;
+	answered(rc, why, &answer, arg);
+	buf_wipe(&answer);
+}
+
 static void link_stream_deliver(struct link_stream *s)
 {
 	const struct link *link = s->link;
 	size_t before = s->in.len;
 
-	s->ops.readable(&s->in, s->arg);
+	if (s->ops.readable)
+		s->ops.readable(&s->in, s->arg);
+	else if (s->ops.answered && buf_add(&s->answer, s->in.data, s->in.len) < 0)
+		link_stream_end_question(s, -EFBIG, "the answer is too long");
+	else
+		buf_reset(&s->in);
 	if (!link->current)
 		return;
 	link_stream_count_consumed(s, before - s->in.len);
@@ -333,7 +354,10 @@ static void link_stream_close(struct link_stream *s, int rc, const char *why)
 {
 	const struct link *link = s->link;
 
-	s->ops.closed(rc, why, s->arg);
+	if (s->ops.answered)
+		link_stream_end_question(s, rc, why);
+	else
+		s->ops.closed(rc, why, s->arg);
 	if (link->current)
 		link_stream_release(s);
 }
@@ -411,6 +435,7 @@ void link_stream_take(struct link_stream *stream, const struct link_stream_ops *
 {
 	stream->ops = *ops;
 	stream->arg = arg;
+	stream->answer.max = ops->answer_max;
 }
 
 size_t link_stream_queued(const struct link_stream *stream)

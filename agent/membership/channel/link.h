@@ -29,19 +29,30 @@
 #define LINK_STREAMS_MAX  1024
 #define LINK_SILENCE	  (5 * USEC_PER_SEC)
 
+/* Part of the refusal of a stream for an unknown service, in all releases. A refusal is passed on only as text. */
+#define LINK_NO_SERVICE "has no service"
+
 struct link;
 struct link_stream;
 struct loop;
 struct stream;
 
+/* As `closed` below, with the bytes that have arrived; the stream must not be used any more. -EPROTONOSUPPORT: the
+ * release of the other side lacks the service. -EFBIG: the answer is too long. */
+typedef void link_answer_fn(int rc, const char *why, const struct buf *answer, void *arg);
+
 struct link_stream_ops {
-	/* Consume all bytes, or pause the stream: it is called again for what is left after the pause. */
+	/* Consume all bytes, or pause the stream: it is called again for what is left after the pause.
+	 * NULL: the bytes are dropped. */
 	void (*readable)(struct buf *received, void *arg);
 	void (*drained)(void *arg); /* everything was sent; may be NULL */
 	/* Called once; the stream is freed afterwards, if not in the call. rc 0: the other side has finished.
 	 * -EREMOTEIO: it says why it has ended the stream. Otherwise the connection has ended; -ECONNABORTED: the other
 	 * side says why. */
 	void (*closed)(int rc, const char *why, void *arg);
+	/* For a question, in place of `readable` and `closed`. */
+	link_answer_fn *answered;
+	size_t answer_max;
 };
 
 struct link_ops {

@@ -156,11 +156,6 @@ static void stream_on_report(const json *report, void *arg)
 	link_stream_finish(arg, sent ? NULL : "the report is too long");
 }
 
-static void stream_on_readable(struct buf *received, void *arg UNUSED)
-{
-	buf_reset(received);
-}
-
 static void stream_on_closed(int rc UNUSED, const char *why UNUSED, void *arg)
 {
 	check_answer_cancel(arg);
@@ -169,8 +164,7 @@ static void stream_on_closed(int rc UNUSED, const char *why UNUSED, void *arg)
 int check_accept(
 	struct check *check, struct link_stream *stream, const json *subject, struct err *err)
 {
-	static const struct link_stream_ops ops = {
-		.readable = stream_on_readable, .closed = stream_on_closed};
+	static const struct link_stream_ops ops = {.closed = stream_on_closed};
 	struct check_answer *a;
 	int rc = check_answer(&a, check, subject, stream_on_report, NULL, err);
 

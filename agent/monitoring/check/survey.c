@@ -32,7 +32,6 @@ struct surveyed {
 	/* the open question */
 	struct link_stream *stream;
 	struct check_answer *answer;
-	struct buf received;
 	size_t variant;
 };
 
@@ -57,8 +56,6 @@ struct survey {
 /* The entries that all members together may list in one round, and the least for one of them. */
 #define ROUND_ENTRIES 60000
 #define ENTRIES_MIN   200
-/* How release 0.2.0 refuses the stream; the channel carries a refusal only as text. */
-#define NO_SERVICE "has no service '" SERVICE_CHECK "'"
 
 /* ---- findings ---- */
 
@@ -309,7 +306,6 @@ static void question_cancel(struct surveyed *m)
 	if (m->stream)
 		link_stream_free(TAKE(m->stream), "nobody waits any more");
 	check_answer_cancel(TAKE(m->answer));
-	buf_done(&m->received);
 }
 
 /* Takes the report; NULL: see why. */
@@ -337,27 +333,19 @@ static void question_on_answer(const json *report, void *arg)
 	question_end(m, json_clone(report), NULL);
 }
 
-static void question_on_readable(struct buf *received, void *arg)
-{
-	struct surveyed *m = arg;
-	int rc = buf_add(&m->received, buf_cstr(received), received->len);
-
-	buf_reset(received);
-	if (rc < 0)
-		question_end(m, NULL, "its report is too long");
-}
-
-static void question_on_closed(int rc, const char *why, void *arg)
+static void question_on_report(int rc, const char *why, const struct buf *answer, void *arg)
 {
 	struct surveyed *m = arg;
 	CLEANUP(json_freep) json *report = NULL;
 
 	m->stream = NULL;
-	if (rc == -EPROTONOSUPPORT || (rc == -EREMOTEIO && strstr(why, NO_SERVICE)))
+	if (rc == -EPROTONOSUPPORT)
 		question_end(m, NULL, "its collectived is too old for collective check");
+	else if (rc == -EFBIG)
+		question_end(m, NULL, "its report is too long");
 	else if (rc < 0)
 		question_end(m, NULL, why);
-	else if (json_parse(buf_cstr(&m->received), m->received.len, &report, NULL) < 0 ||
+	else if (json_parse(buf_cstr(answer), answer->len, &report, NULL) < 0 ||
 		 !json_is_object(json_get(report, "problems")))
 		question_end(m, NULL, "its answer is not a report");
 	else
@@ -366,8 +354,6 @@ static void question_on_closed(int rc, const char *why, void *arg)
 
 static void question_ask(struct surveyed *m, const json *question)
 {
-	static const struct link_stream_ops ops = {
-		.readable = question_on_readable, .closed = question_on_closed};
 	struct check *check = m->survey->check;
 	struct err err = {""};
 	int rc;
@@ -375,8 +361,8 @@ static void question_ask(struct surveyed *m, const json *question)
 	if (text_eq(m->name, check->env.rt->identity->name))
 		rc = check_answer(&m->answer, check, question, question_on_answer, m, &err);
 	else
-		rc = channel_open(
-			&m->stream, check->env.parts->channel, m->name, question, &ops, m, &err);
+		rc = channel_ask(&m->stream, check->env.parts->channel, m->name, question,
+			CHECK_REPORT_MAX, question_on_report, m, &err);
 	if (rc < 0)
 		question_end(m, NULL, err.text);
 }
@@ -486,8 +472,7 @@ static void survey_add_member(struct survey *s, const char *name, bool active)
 {
 	struct surveyed *m = &s->members[s->n++];
 
-	*m = (struct surveyed){
-		.survey = s, .active = active, .received = BUF_INIT(CHECK_REPORT_MAX)};
+	*m = (struct surveyed){.survey = s, .active = active};
 	snprintf(m->name, sizeof(m->name), "%s", name);
 }
 

@@ -260,11 +260,6 @@ static void question_free(struct question *q)
 	free(q);
 }
 
-static void question_on_readable(struct buf *received, void *arg UNUSED)
-{
-	buf_reset(received);
-}
-
 static void question_on_closed(int rc UNUSED, const char *why UNUSED, void *arg)
 {
 	((struct question *)arg)->stream = NULL;
@@ -283,8 +278,7 @@ static void question_on_links(void *arg)
 
 void status_answer_links(struct status *s, struct link_stream *stream, const char *error)
 {
-	static const struct link_stream_ops ops = {
-		.readable = question_on_readable, .closed = question_on_closed};
+	static const struct link_stream_ops ops = {.closed = question_on_closed};
 	const struct member_parts *parts = s->env.parts;
 	struct question *q = xcalloc(1, sizeof(*q));
 

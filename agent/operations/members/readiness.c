@@ -15,9 +15,6 @@
 #include "member/member.h"
 #include "status/status.h"
 
-/* How release 0.2.0 refuses the stream; the channel carries a refusal only as text. */
-#define NO_SERVICE "has no service '" SERVICE_READY "'"
-
 int readiness_check(const struct runtime *rt, const struct member_parts *parts, struct err *err)
 {
 	const struct replica *replica = member_replica(parts->member);
@@ -33,31 +30,19 @@ int readiness_check(const struct runtime *rt, const struct member_parts *parts, 
 	return 0;
 }
 
-static void readiness_on_readable(struct buf *received, void *arg)
+static void readiness_on_answer(int rc, const char *why, const struct buf *answer, void *arg)
 {
 	struct readiness *r = arg;
-	const char *error = buf_cstr(received);
-
-	if (!*r->error.text)
-		err_set(&r->error, 0, "%s", error);
-	if (strlen(error) < received->len && !r->unreached)
-		r->unreached = xstrdup(error + strlen(error) + 1);
-	buf_reset(received);
-}
-
-static void readiness_on_closed(int rc, const char *why, void *arg)
-{
-	struct readiness *r = arg;
-	bool older = rc == -EPROTONOSUPPORT || (rc == -EREMOTEIO && strstr(why, NO_SERVICE));
+	const char *error = buf_cstr(answer);
 
 	r->stream = NULL;
-	if (rc < 0 && !older)
+	err_set(&r->error, 0, "%s", error);
+	if (strlen(error) < answer->len)
+		r->unreached = xstrdup(error + strlen(error) + 1);
+	if (rc < 0 && rc != -EPROTONOSUPPORT)
 		err_set(&r->not_ready, rc, "%s", *why ? why : "it gave no reason");
 	r->done(r->arg);
 }
-
-static const struct link_stream_ops readiness_ops = {
-	.readable = readiness_on_readable, .closed = readiness_on_closed};
 
 int readiness_accept(const struct runtime *rt, const struct member_parts *parts,
 	struct status *status, struct link_stream *stream, struct err *err)
@@ -91,8 +76,8 @@ void readiness_ask(struct readiness *r, const struct runtime *rt, const struct m
 		return;
 	}
 	json_set_str(subject, "service", SERVICE_READY);
-	if (channel_open(&r->stream, parts->channel, r->name, subject, &readiness_ops, r,
-		    &r->not_ready) < 0)
+	if (channel_ask(&r->stream, parts->channel, r->name, subject, LINK_WINDOW,
+		    readiness_on_answer, r, &r->not_ready) < 0)
 		r->stream = NULL;
 }
 
