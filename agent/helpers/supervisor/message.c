@@ -8,6 +8,7 @@
 #include "base/buf.h"
 #include "base/text.h"
 #include "io/stream.h"
+#include "wire/fields.h"
 #include "wire/frame.h"
 
 static const char *const orders[SUPERVISOR_ORDERS] = {
@@ -74,6 +75,28 @@ int supervisor_order_read(const json *message, struct supervisor_order *ret, str
 
 /* ---- replies ---- */
 
+/* A status as its JSON has it. */
+struct sent_status {
+	struct supervisor_status s;
+	const char *state;
+};
+
+static const struct field status_fields[] = {
+	FIELD(struct sent_status, s.unfit, "unfit", FIELD_POINTER, FIELD_SPARSE),
+	FIELD(struct sent_status, s.old_log, "old_log", FIELD_BOOL, FIELD_OPTIONAL),
+	FIELD(struct sent_status, state, "state", FIELD_POINTER, FIELD_REQUIRED),
+	FIELD(struct sent_status, s.why, "why", FIELD_POINTER, FIELD_OPTIONAL),
+	FIELD(struct sent_status, s.pid, "pid", FIELD_INT, FIELD_OPTIONAL),
+	FIELD(struct sent_status, s.since, "since", FIELD_I64, FIELD_OPTIONAL),
+	FIELD(struct sent_status, s.running, "running", FIELD_POINTER, FIELD_OPTIONAL),
+	FIELD(struct sent_status, s.installed, "installed", FIELD_POINTER, FIELD_OPTIONAL),
+	FIELD(struct sent_status, s.output, "output", FIELD_POINTER, FIELD_OPTIONAL),
+	FIELD(struct sent_status, s.setup, "setup", FIELD_POINTER, FIELD_OPTIONAL),
+	FIELD(struct sent_status, s.damaged, "damaged", FIELD_BOOL, FIELD_OPTIONAL),
+	FIELD(struct sent_status, s.data, "data", FIELD_BOOL, FIELD_OPTIONAL),
+	{NULL},
+};
+
 json *supervisor_answer_new(const struct supervisor_answer *answer)
 {
 	json *message = json_new_object();
@@ -92,22 +115,11 @@ json *supervisor_status_new(const struct supervisor_status *status)
 	json *message = json_new_object();
 	json *inner = json_set(message, "status", json_new_object());
 	json *programs = json_set(inner, "programs", json_new_array());
+	const struct sent_status sent = {*status, states[status->state]};
 
 	for (size_t i = 0; i < status->programs.n; i++)
 		json_add_str(programs, status->programs.at[i]);
-	if (status->unfit)
-		json_set_str(inner, "unfit", status->unfit);
-	json_set_bool(inner, "old_log", status->old_log);
-	json_set_str(inner, "state", states[status->state]);
-	json_set_str(inner, "why", status->why);
-	json_set_number(inner, "pid", status->pid);
-	json_set_i64(inner, "since", status->since);
-	json_set_str(inner, "running", status->running);
-	json_set_str(inner, "installed", status->installed);
-	json_set_str(inner, "output", status->output);
-	json_set_str(inner, "setup", status->setup);
-	json_set_bool(inner, "damaged", status->damaged);
-	json_set_bool(inner, "data", status->data);
+	fields_write(inner, status_fields, &sent);
 	json_set_str(inner, "supervisor", PACKAGE_VERSION);
 	return message;
 }
@@ -147,40 +159,19 @@ static void supervisor_programs_read(const json *list, struct etcd_programs *ret
 static int supervisor_status_read(
 	const json *inner, struct supervisor_status *status, struct err *err)
 {
-	const char *state;
-	int64_t pid = 0;
-	int rc = json_str(inner, "state", &state, err);
+	struct sent_status sent = {
+		.s = {.why = "", .running = "", .installed = "", .output = "", .setup = ""}};
+	int rc = fields_read(inner, status_fields, &sent, err);
 
-	if (rc == 0)
-		rc = json_str_or(inner, "why", "", &status->why, err);
-	if (rc == 0)
-		rc = json_i64_or(inner, "pid", 0, &pid, err);
-	if (rc == 0)
-		rc = json_i64_or(inner, "since", 0, &status->since, err);
-	if (rc == 0)
-		rc = json_str_or(inner, "running", "", &status->running, err);
-	if (rc == 0)
-		rc = json_str_or(inner, "installed", "", &status->installed, err);
-	if (rc == 0)
-		rc = json_str_or(inner, "output", "", &status->output, err);
-	if (rc == 0)
-		rc = json_str_or(inner, "setup", "", &status->setup, err);
-	if (rc == 0)
-		rc = json_bool_or(inner, "damaged", false, &status->damaged, err);
-	if (rc == 0)
-		rc = json_bool_or(inner, "data", false, &status->data, err);
-	if (rc == 0)
-		rc = json_str_or(inner, "unfit", NULL, &status->unfit, err);
-	if (rc == 0)
-		rc = json_bool_or(inner, "old_log", false, &status->old_log, err);
 	if (rc < 0)
 		return rc;
+	*status = sent.s;
 	supervisor_programs_read(json_get(inner, "programs"), &status->programs);
-	status->pid = pid > 0 && pid <= INT32_MAX ? (pid_t)pid : 0;
+	status->pid = MAX(status->pid, 0);
 	/* etcd reports this only in its output, which supervisors of all versions pass on */
 	status->port_in_use = strstr(status->why, "address already in use") != NULL;
 	status->state = SUPERVISOR_STATES;
-	while (--status->state > SUPERVISOR_UNKNOWN && !text_eq(state, states[status->state]))
+	while (--status->state > SUPERVISOR_UNKNOWN && !text_eq(sent.state, states[status->state]))
 		;
 	return 0;
 }

@@ -2,7 +2,6 @@
 #include "rescue/rescue_plan.h"
 
 #include <errno.h>
-#include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -15,9 +14,8 @@
 #include "cluster/files.h"
 #include "identity/install.h"
 #include "io/clock.h"
-#include "record/field.h"
 #include "trust/bundle.h"
-#include "wire/json.h"
+#include "wire/fields.h"
 
 #define PLAN_MAX 4096
 /* Two survivors that can't reach each other may both be rescued: then their epochs differ, and one of them wins. */
@@ -89,36 +87,34 @@ int rescue_plan_load(struct rescue_plan *ret, const char *config_dir, const stru
 	return rc < 0 ? err_wrap(err, rc, "remove %s, and run collective rescue again", path) : 0;
 }
 
+/* For writing only: rescue_plan_parse() has one error for all values that are out of range. */
+static const struct field plan_fields[] = {
+	FIELD(struct rescue_plan, collective, "collective", FIELD_STRING, FIELD_REQUIRED),
+	FIELD(struct rescue_plan, from, "from", FIELD_INT, FIELD_REQUIRED),
+	FIELD(struct rescue_plan, epoch, "epoch", FIELD_INT, FIELD_REQUIRED),
+	FIELD(struct rescue_plan, address, "address", FIELD_STRING, FIELD_REQUIRED),
+	FIELD(struct rescue_plan, file, "file", FIELD_STRING, FIELD_REQUIRED),
+	FIELD(struct rescue_plan, checked, "checked", FIELD_BOOL, FIELD_REQUIRED),
+	FIELD(struct rescue_plan, revision, "revision", FIELD_I64, FIELD_OPTIONAL),
+	FIELD(struct rescue_plan, aside, "aside", FIELD_STRING, FIELD_REQUIRED),
+	FIELD(struct rescue_plan, actor, "actor", FIELD_STRING, FIELD_OPTIONAL),
+	FIELD(struct rescue_plan, cluster_id, "cluster", FIELD_ETCD_ID, FIELD_OPTIONAL),
+	FIELD(struct rescue_plan, id, "member", FIELD_ETCD_ID, FIELD_OPTIONAL),
+	{NULL},
+};
+
 void rescue_plan_write(
 	struct writes *writes, const struct rescue_plan *plan, const char *config_dir)
 {
 	CLEANUP(freep) char *path = file_join(config_dir, INSTALL_RESCUE);
-	CLEANUP(json_freep) json *object = NULL;
-	CLEANUP(buf_done) struct buf b = BUF_INIT(PLAN_MAX);
-	char id[17];
+	CLEANUP(freep) char *text = NULL;
 
 	if (!plan) {
 		writes_remove(writes, path);
 		return;
 	}
-	object = json_new_object();
-	json_set_str(object, "collective", plan->collective);
-	json_set_number(object, "from", plan->from);
-	json_set_number(object, "epoch", plan->epoch);
-	json_set_str(object, "address", plan->address);
-	json_set_str(object, "file", plan->file);
-	json_set_bool(object, "checked", plan->checked);
-	json_set_i64(object, "revision", plan->revision);
-	json_set_str(object, "aside", plan->aside);
-	json_set_str(object, "actor", plan->actor);
-	snprintf(id, sizeof(id), "%" PRIx64, plan->cluster_id);
-	json_set_str(object, "cluster", id);
-	snprintf(id, sizeof(id), "%" PRIx64, plan->id);
-	json_set_str(object, "member", id);
-	/* the lengths of all texts are limited, so it fits */
-	if (json_print(object, &b) < 0)
-		abort();
-	writes_replace(writes, path, b.data, b.len, 0600);
+	text = fields_encode(plan_fields, plan, PLAN_MAX);
+	writes_replace(writes, path, text, strlen(text), 0600);
 }
 
 void rescue_plan_begin(struct rescue_plan *plan, const struct bundle *bundle, const char *owner,

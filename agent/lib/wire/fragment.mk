@@ -1,5 +1,6 @@
 agent_libagent_a_SOURCES += \
 	%D%/envelope.c %D%/envelope.h \
+	%D%/fields.c %D%/fields.h \
 	%D%/frame.c %D%/frame.h \
 	%D%/history_sentence.c %D%/history_sentence.h \
 	%D%/json.c %D%/json.h \

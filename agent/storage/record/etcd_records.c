@@ -2,73 +2,26 @@
 #include "record/etcd_records.h"
 
 #include <errno.h>
-#include <inttypes.h>
-#include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
-#include "base/buf.h"
-#include "base/num.h"
-#include "record/field.h"
-#include "wire/json.h"
+#include "wire/fields.h"
 
 #define ETCD_RECORD_MAX ((size_t)65536) /* bytes of a value */
 
-static char *etcd_records_print(json *object)
-{
-	struct buf b = BUF_INIT(ETCD_RECORD_MAX);
-
-	/* the lengths of all texts are limited, so the record fits */
-	if (json_print(object, &b) < 0)
-		abort();
-	json_free(object);
-	return buf_take(&b);
-}
-
-static int etcd_records_parse(const char *value, size_t len, json **ret, struct err *err)
-{
-	if (len > ETCD_RECORD_MAX)
-		return err_set(
-			err, -EINVAL, "the record is larger than %zu bytes", ETCD_RECORD_MAX);
-	return json_parse(value, len, ret, err);
-}
-
-/* ---- ids, in hexadecimal as etcdctl prints them ---- */
-
-static void etcd_records_set_id(json *object, const char *name, uint64_t id)
-{
-	char text[20];
-
-	snprintf(text, sizeof(text), "%" PRIx64, id);
-	json_set_str(object, name, text);
-}
-
-static int etcd_records_id(const json *object, const char *name, uint64_t *ret, struct err *err)
-{
-	const char *text;
-	int rc = json_str(object, name, &text, err);
-
-	if (rc < 0)
-		return rc;
-	if (num_hex(text, ret) < 0)
-		return err_set(err, -EINVAL, "'%s' is not an etcd id", name);
-	return 0;
-}
-
 /* ---- ids of collective keys ---- */
 
-static void etcd_records_set_keys(
-	json *object, const char *name, const etcd_record_key keys[ETCD_RECORD_KEYS_MAX])
+static void keys_write(json *object, const char *name, const void *value)
 {
+	const etcd_record_key *keys = (const etcd_record_key *)value;
 	json *list = json_set(object, name, json_new_array());
 
 	for (size_t i = 0; i < ETCD_RECORD_KEYS_MAX && *keys[i]; i++)
 		json_add_str(list, keys[i]);
 }
 
-static int etcd_records_keys(const json *object, const char *name,
-	etcd_record_key ret[ETCD_RECORD_KEYS_MAX], struct err *err)
+static int keys_read(const json *object, const char *name, void *value, struct err *err)
 {
+	etcd_record_key *ret = value;
 	const json *list, *it;
 	size_t n = 0;
 	int rc = json_array(object, name, &list, err);
@@ -88,45 +41,37 @@ static int etcd_records_keys(const json *object, const char *name,
 
 /* ---- etcd/members ---- */
 
+static const struct field cluster_fields[] = {
+	FIELD(struct etcd_members_record, cluster_id, "cluster", FIELD_ETCD_ID, FIELD_REQUIRED),
+	{NULL},
+};
+
+static const struct field member_fields[] = {
+	FIELD(struct etcd_record_member, id, "id", FIELD_ETCD_ID, FIELD_REQUIRED),
+	FIELD(struct etcd_record_member, host, "name", FIELD_NAME, FIELD_OPTIONAL),
+	FIELD(struct etcd_record_member, peer, "peer", FIELD_STRING, FIELD_REQUIRED),
+	FIELD(struct etcd_record_member, client, "client", FIELD_STRING, FIELD_OPTIONAL),
+	FIELD(struct etcd_record_member, learner, "learner", FIELD_BOOL, FIELD_OPTIONAL),
+	{NULL},
+};
+
+static const struct field restart_fields[] = {
+	FIELD(struct etcd_members_record, restart, "name", FIELD_NAME, FIELD_OPTIONAL),
+	FIELD(struct etcd_members_record, run, "run", FIELD_STRING, FIELD_OPTIONAL),
+	{NULL},
+};
+
 char *etcd_members_encode(const struct etcd_members_record *record)
 {
-	json *object = json_new_object();
-	json *members, *restart;
+	json *object = fields_write(json_new_object(), cluster_fields, record);
+	json *members = json_set(object, "members", json_new_array());
 
-	etcd_records_set_id(object, "cluster", record->cluster_id);
-	members = json_set(object, "members", json_new_array());
-	for (size_t i = 0; i < record->n; i++) {
-		const struct etcd_record_member *m = &record->at[i];
-		json *one = json_add(members, json_new_object());
-
-		etcd_records_set_id(one, "id", m->id);
-		json_set_str(one, "name", m->host);
-		json_set_str(one, "peer", m->peer);
-		json_set_str(one, "client", m->client);
-		json_set_bool(one, "learner", m->learner);
-	}
-	if (*record->restart) {
-		restart = json_set(object, "restart", json_new_object());
-		json_set_str(restart, "name", record->restart);
-		json_set_str(restart, "run", record->run);
-	}
-	return etcd_records_print(object);
-}
-
-static int etcd_members_decode_one(
-	struct etcd_record_member *ret, const json *object, struct err *err)
-{
-	int rc = etcd_records_id(object, "id", &ret->id, err);
-
-	if (rc == 0)
-		rc = field_name(object, "name", ret->host, sizeof(ret->host), err);
-	if (rc == 0)
-		rc = field_required(object, "peer", ret->peer, sizeof(ret->peer), err);
-	if (rc == 0)
-		rc = field_text(object, "client", ret->client, sizeof(ret->client), err);
-	if (rc == 0)
-		rc = json_bool_or(object, "learner", false, &ret->learner, err);
-	return rc;
+	for (size_t i = 0; i < record->n; i++)
+		json_add(members, fields_write(json_new_object(), member_fields, &record->at[i]));
+	if (*record->restart)
+		json_set(
+			object, "restart", fields_write(json_new_object(), restart_fields, record));
+	return fields_print(object, ETCD_RECORD_MAX);
 }
 
 int etcd_members_decode(
@@ -134,11 +79,11 @@ int etcd_members_decode(
 {
 	CLEANUP(json_freep) json *object = NULL;
 	struct etcd_members_record r = {0};
-	const json *members, *restart, *it;
-	int rc = etcd_records_parse(value, len, &object, err);
+	const json *members, *it;
+	int rc = fields_parse(value, len, ETCD_RECORD_MAX, &object, err);
 
 	if (rc == 0)
-		rc = etcd_records_id(object, "cluster", &r.cluster_id, err);
+		rc = fields_read(object, cluster_fields, &r, err);
 	if (rc == 0)
 		rc = json_array(object, "members", &members, err);
 	if (rc < 0)
@@ -148,16 +93,11 @@ int etcd_members_decode(
 			ETCD_RECORD_MEMBERS_MAX);
 	json_foreach(it, members)
 	{
-		rc = etcd_members_decode_one(&r.at[r.n++], it, err);
+		rc = fields_read(it, member_fields, &r.at[r.n++], err);
 		if (rc < 0)
 			return rc;
 	}
-	restart = json_at(object, "restart");
-	if (restart) {
-		rc = field_name(restart, "name", r.restart, sizeof(r.restart), err);
-		if (rc == 0)
-			rc = field_text(restart, "run", r.run, sizeof(r.run), err);
-	}
+	rc = fields_read(json_at(object, "restart"), restart_fields, &r, err);
 	if (rc == 0)
 		*ret = r;
 	return rc;
@@ -165,146 +105,81 @@ int etcd_members_decode(
 
 /* ---- etcd/hosts/NAME ---- */
 
+static const struct field etcd_host_fields[] = {
+	FIELD(struct etcd_host_record, address, "address", FIELD_STRING, FIELD_REQUIRED),
+	FIELD(struct etcd_host_record, client_port, "client", FIELD_PORT, FIELD_REQUIRED),
+	FIELD(struct etcd_host_record, peer_port, "peer", FIELD_PORT, FIELD_REQUIRED),
+	FIELD(struct etcd_host_record, installed, "installed", FIELD_STRING, FIELD_OPTIONAL),
+	FIELD(struct etcd_host_record, running, "running", FIELD_STRING, FIELD_OPTIONAL),
+	FIELD(struct etcd_host_record, run, "run", FIELD_STRING, FIELD_OPTIONAL),
+	FIELD(struct etcd_host_record, trust, "trust", FIELD_CUSTOM, FIELD_REQUIRED, keys_read,
+		keys_write),
+	FIELD(struct etcd_host_record, issued, "issued", FIELD_STRING, FIELD_OPTIONAL),
+	FIELD(struct etcd_host_record, restart, "restart", FIELD_BOOL, FIELD_OPTIONAL),
+	FIELD(struct etcd_host_record, lost, "lost", FIELD_ETCD_ID, FIELD_SPARSE),
+	FIELD(struct etcd_host_record, configured, "configured", FIELD_STRING, FIELD_SPARSE),
+	FIELD(struct etcd_host_record, unable, "unable", FIELD_STRING, FIELD_OPTIONAL),
+	FIELD(struct etcd_host_record, trouble, "trouble", FIELD_STRING, FIELD_SPARSE),
+	FIELD(struct etcd_host_record, disk_ms, "disk_ms", FIELD_COUNT, FIELD_OPTIONAL),
+	FIELD(struct etcd_host_record, epoch, "epoch", FIELD_COUNT, FIELD_OPTIONAL),
+	{NULL},
+};
+
 char *etcd_host_encode(const struct etcd_host_record *record)
 {
-	json *object = json_new_object();
-
-	json_set_str(object, "address", record->address);
-	json_set_number(object, "client", record->client_port);
-	json_set_number(object, "peer", record->peer_port);
-	json_set_str(object, "installed", record->installed);
-	json_set_str(object, "running", record->running);
-	json_set_str(object, "run", record->run);
-	etcd_records_set_keys(object, "trust", record->trust);
-	json_set_str(object, "issued", record->issued);
-	json_set_bool(object, "restart", record->restart);
-	if (record->lost)
-		etcd_records_set_id(object, "lost", record->lost);
-	if (*record->configured)
-		json_set_str(object, "configured", record->configured);
-	json_set_str(object, "unable", record->unable);
-	if (*record->trouble)
-		json_set_str(object, "trouble", record->trouble);
-	json_set_number(object, "disk_ms", record->disk_ms);
-	json_set_number(object, "epoch", record->epoch);
-	return etcd_records_print(object);
-}
-
-static int etcd_host_decode_port(const json *object, const char *name, int *ret, struct err *err)
-{
-	int64_t port;
-	int rc = json_i64(object, name, &port, err);
-
-	if (rc < 0)
-		return rc;
-	if (port < 1 || port > 65535)
-		return err_set(err, -EINVAL, "'%s' is not a port", name);
-	*ret = (int)port;
-	return 0;
+	return fields_encode(etcd_host_fields, record, ETCD_RECORD_MAX);
 }
 
 int etcd_host_decode(struct etcd_host_record *ret, const char *value, size_t len, struct err *err)
 {
-	CLEANUP(json_freep) json *object = NULL;
-	struct etcd_host_record r = {0};
-	int rc = etcd_records_parse(value, len, &object, err);
-
-	if (rc == 0)
-		rc = field_required(object, "address", r.address, sizeof(r.address), err);
-	if (rc == 0)
-		rc = etcd_host_decode_port(object, "client", &r.client_port, err);
-	if (rc == 0)
-		rc = etcd_host_decode_port(object, "peer", &r.peer_port, err);
-	if (rc == 0)
-		rc = field_text(object, "installed", r.installed, sizeof(r.installed), err);
-	if (rc == 0)
-		rc = field_text(object, "running", r.running, sizeof(r.running), err);
-	if (rc == 0)
-		rc = field_text(object, "run", r.run, sizeof(r.run), err);
-	if (rc == 0)
-		rc = etcd_records_keys(object, "trust", r.trust, err);
-	if (rc == 0)
-		rc = field_text(object, "issued", r.issued, sizeof(r.issued), err);
-	if (rc == 0)
-		rc = json_bool_or(object, "restart", false, &r.restart, err);
-	if (rc == 0 && json_at(object, "lost"))
-		rc = etcd_records_id(object, "lost", &r.lost, err);
-	if (rc == 0)
-		rc = field_text(object, "configured", r.configured, sizeof(r.configured), err);
-	if (rc == 0)
-		rc = field_text(object, "unable", r.unable, sizeof(r.unable), err);
-	if (rc == 0)
-		rc = field_text(object, "trouble", r.trouble, sizeof(r.trouble), err);
-	if (rc == 0)
-		rc = field_count(object, "disk_ms", &r.disk_ms, err);
-	if (rc == 0)
-		rc = field_count(object, "epoch", &r.epoch, err);
-	if (rc == 0)
-		*ret = r;
-	return rc;
+	return fields_decode(etcd_host_fields, ret, sizeof(*ret), value, len, ETCD_RECORD_MAX, err);
 }
 
 /* ---- etcd/revoked/HASH ---- */
 
+static const struct field etcd_revoked_fields[] = {
+	FIELD(struct etcd_revoked_record, name, "name", FIELD_NAME, FIELD_OPTIONAL),
+	FIELD(struct etcd_revoked_record, keys, "keys", FIELD_CUSTOM, FIELD_REQUIRED, keys_read,
+		keys_write),
+	{NULL},
+};
+
 char *etcd_revoked_encode(const struct etcd_revoked_record *record)
 {
-	json *object = json_new_object();
-
-	json_set_str(object, "name", record->name);
-	etcd_records_set_keys(object, "keys", record->keys);
-	return etcd_records_print(object);
+	return fields_encode(etcd_revoked_fields, record, ETCD_RECORD_MAX);
 }
 
 int etcd_revoked_decode(
 	struct etcd_revoked_record *ret, const char *value, size_t len, struct err *err)
 {
-	CLEANUP(json_freep) json *object = NULL;
-	struct etcd_revoked_record r = {.name = ""};
-	int rc = etcd_records_parse(value, len, &object, err);
-
-	if (rc == 0)
-		rc = field_name(object, "name", r.name, sizeof(r.name), err);
-	if (rc == 0)
-		rc = etcd_records_keys(object, "keys", r.keys, err);
-	if (rc == 0)
-		*ret = r;
-	return rc;
+	return fields_decode(
+		etcd_revoked_fields, ret, sizeof(*ret), value, len, ETCD_RECORD_MAX, err);
 }
 
 /* ---- etcd/snapshot ---- */
 
+static const struct field etcd_snapshot_fields[] = {
+	FIELD(struct etcd_snapshot_record, name, "name", FIELD_NAME, FIELD_OPTIONAL),
+	FIELD(struct etcd_snapshot_record, by, "by", FIELD_NAME, FIELD_OPTIONAL),
+	FIELD(struct etcd_snapshot_record, copy, "copy", FIELD_NAME, FIELD_OPTIONAL),
+	FIELD(struct etcd_snapshot_record, at, "at", FIELD_NUMBER, FIELD_REQUIRED),
+	FIELD(struct etcd_snapshot_record, revision, "revision", FIELD_I64, FIELD_REQUIRED),
+	FIELD(struct etcd_snapshot_record, size, "size", FIELD_U64, FIELD_REQUIRED),
+	{NULL},
+};
+
 char *etcd_snapshot_encode(const struct etcd_snapshot_record *record)
 {
-	json *object = json_new_object();
-
-	json_set_str(object, "name", record->name);
-	json_set_str(object, "by", record->by);
-	json_set_str(object, "copy", record->copy);
-	json_set_number(object, "at", record->at);
-	json_set_i64(object, "revision", record->revision);
-	json_set_u64(object, "size", record->size);
-	return etcd_records_print(object);
+	return fields_encode(etcd_snapshot_fields, record, ETCD_RECORD_MAX);
 }
 
 int etcd_snapshot_decode(
 	struct etcd_snapshot_record *ret, const char *value, size_t len, struct err *err)
 {
-	CLEANUP(json_freep) json *object = NULL;
 	struct etcd_snapshot_record r = {.at = 0};
-	int rc = etcd_records_parse(value, len, &object, err);
+	int rc = fields_decode(
+		etcd_snapshot_fields, &r, sizeof(r), value, len, ETCD_RECORD_MAX, err);
 
-	if (rc == 0)
-		rc = field_name(object, "name", r.name, sizeof(r.name), err);
-	if (rc == 0)
-		rc = field_name(object, "by", r.by, sizeof(r.by), err);
-	if (rc == 0)
-		rc = field_name(object, "copy", r.copy, sizeof(r.copy), err);
-	if (rc == 0)
-		rc = json_i64(object, "at", &r.at, err);
-	if (rc == 0)
-		rc = json_i64(object, "revision", &r.revision, err);
-	if (rc == 0)
-		rc = json_u64(object, "size", &r.size, err);
 	if (rc == 0 && (!*r.name || !*r.by))
 		rc = err_set(err, -EINVAL, "'name' or 'by' is missing");
 	if (rc == 0)
@@ -314,41 +189,30 @@ int etcd_snapshot_decode(
 
 /* ---- etcd/rescued ---- */
 
+static const struct field etcd_rescued_fields[] = {
+	FIELD(struct etcd_rescued_record, cluster_id, "cluster", FIELD_ETCD_ID, FIELD_REQUIRED),
+	FIELD(struct etcd_rescued_record, revision, "revision", FIELD_I64, FIELD_REQUIRED),
+	FIELD(struct etcd_rescued_record, epoch, "epoch", FIELD_COUNT, FIELD_OPTIONAL),
+	FIELD(struct etcd_rescued_record, at, "at", FIELD_TIME, FIELD_SPARSE),
+	FIELD(struct etcd_rescued_record, actor, "actor", FIELD_STRING, FIELD_OPTIONAL),
+	FIELD(struct etcd_rescued_record, file, "file", FIELD_STRING, FIELD_OPTIONAL),
+	{NULL},
+};
+
 char *etcd_rescued_encode(const struct etcd_rescued_record *record)
 {
-	json *object = json_new_object();
+	json *object = fields_write(json_new_object(), etcd_rescued_fields, record);
 
-	etcd_records_set_id(object, "cluster", record->cluster_id);
-	json_set_i64(object, "revision", record->revision);
-	json_set_number(object, "epoch", record->epoch);
-	if (record->at) {
-		json_set_seconds(object, "at", record->at);
-		json_set_str(object, "actor", record->actor);
-		json_set_str(object, "file", record->file);
+	if (!record->at) {
+		json_remove(object, "actor");
+		json_remove(object, "file");
 	}
-	return etcd_records_print(object);
+	return fields_print(object, ETCD_RECORD_MAX);
 }
 
 int etcd_rescued_decode(
 	struct etcd_rescued_record *ret, const char *value, size_t len, struct err *err)
 {
-	CLEANUP(json_freep) json *object = NULL;
-	struct etcd_rescued_record r = {.epoch = 0};
-	int rc = etcd_records_parse(value, len, &object, err);
-
-	if (rc == 0)
-		rc = etcd_records_id(object, "cluster", &r.cluster_id, err);
-	if (rc == 0)
-		rc = json_i64(object, "revision", &r.revision, err);
-	if (rc == 0)
-		rc = field_count(object, "epoch", &r.epoch, err);
-	if (rc == 0)
-		rc = field_time(object, "at", &r.at, err);
-	if (rc == 0)
-		rc = field_text(object, "actor", r.actor, sizeof(r.actor), err);
-	if (rc == 0)
-		rc = field_text(object, "file", r.file, sizeof(r.file), err);
-	if (rc == 0)
-		*ret = r;
-	return rc;
+	return fields_decode(
+		etcd_rescued_fields, ret, sizeof(*ret), value, len, ETCD_RECORD_MAX, err);
 }

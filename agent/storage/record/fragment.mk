@@ -1,7 +1,6 @@
 agent_libagent_a_SOURCES += \
 	%D%/change_filter.c %D%/change_filter.h \
 	%D%/etcd_records.c %D%/etcd_records.h \
-	%D%/field.c %D%/field.h \
 	%D%/history.c %D%/history.h \
 	%D%/history_entry.c \
 	%D%/history_reader.c \

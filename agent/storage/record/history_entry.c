@@ -14,7 +14,7 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "model/keys.h"
-#include "record/field.h"
+#include "wire/fields.h"
 #include "wire/history_sentence.h"
 
 /* Bytes of a value; enough if every character of every text is escaped. */
@@ -167,8 +167,7 @@ static json *history_entry_to_json(const struct history_entry *e, bool ascii)
 
 static char *history_entry_print(const struct history_entry *e, bool ascii)
 {
-	CLEANUP(json_freep) json *object = history_entry_to_json(e, ascii);
-	struct buf b = BUF_INIT(VALUE_MAX);
+	json *object = history_entry_to_json(e, ascii);
 
 	history_entry_set_ascii(object, "origin", e->origin);
 	history_entry_set_ascii(object, "batch", e->batch);
@@ -177,10 +176,7 @@ static char *history_entry_print(const struct history_entry *e, bool ascii)
 	if (e->began)
 		json_set_i64(object, "began", e->began);
 	history_entry_set_moves(object, e);
-	/* the lengths of all texts are limited, so the value fits */
-	if (json_print(object, &b) < 0)
-		abort();
-	return buf_take(&b);
+	return fields_print(object, VALUE_MAX);
 }
 
 char *history_encode(const struct history_entry *e)
@@ -222,6 +218,22 @@ char *history_cause(const struct history_entry *entry)
 }
 
 /* ---- decoding ---- */
+
+/* For reading only: the encoder has to clean the strings. */
+static const struct field entry_fields[] = {
+	FIELD(struct history_entry, at, "at", FIELD_TIME, FIELD_OPTIONAL),
+	FIELD(struct history_entry, by, "by", FIELD_STRING, FIELD_OPTIONAL),
+	FIELD(struct history_entry, actor, "actor", FIELD_STRING, FIELD_OPTIONAL),
+	FIELD(struct history_entry, origin, "origin", FIELD_STRING, FIELD_OPTIONAL),
+	FIELD(struct history_entry, member, "member", FIELD_STRING, FIELD_OPTIONAL),
+	FIELD(struct history_entry, from, "from", FIELD_STRING, FIELD_OPTIONAL),
+	FIELD(struct history_entry, to, "to", FIELD_STRING, FIELD_OPTIONAL),
+	FIELD(struct history_entry, batch, "batch", FIELD_STRING, FIELD_OPTIONAL),
+	FIELD(struct history_entry, fence, "fence", FIELD_COUNT64, FIELD_OPTIONAL),
+	FIELD(struct history_entry, began, "began", FIELD_COUNT64, FIELD_OPTIONAL),
+	FIELD(struct history_entry, planned, "planned", FIELD_BOOL, FIELD_OPTIONAL),
+	{NULL},
+};
 
 static int history_entry_decode_kind(const json *object, enum history_kind *ret, struct err *err)
 {
@@ -330,27 +342,7 @@ static int history_entry_decode_fields(const json *object, struct history_entry 
 	int rc = history_entry_decode_kind(object, &e->kind, err);
 
 	if (rc == 0)
-		rc = field_time(object, "at", &e->at, err);
-	if (rc == 0)
-		rc = field_text(object, "by", e->by, sizeof(e->by), err);
-	if (rc == 0)
-		rc = field_text(object, "actor", e->actor, sizeof(e->actor), err);
-	if (rc == 0)
-		rc = field_text(object, "origin", e->origin, sizeof(e->origin), err);
-	if (rc == 0)
-		rc = field_text(object, "member", e->member, sizeof(e->member), err);
-	if (rc == 0)
-		rc = field_text(object, "from", e->from, sizeof(e->from), err);
-	if (rc == 0)
-		rc = field_text(object, "to", e->to, sizeof(e->to), err);
-	if (rc == 0)
-		rc = field_text(object, "batch", e->batch, sizeof(e->batch), err);
-	if (rc == 0)
-		rc = field_count(object, "fence", &e->fence, err);
-	if (rc == 0)
-		rc = field_count(object, "began", &e->began, err);
-	if (rc == 0)
-		rc = json_bool_or(object, "planned", false, &e->planned, err);
+		rc = fields_read(object, entry_fields, e, err);
 	if (rc == 0 && e->kind == HISTORY_REMOVED)
 		rc = history_entry_decode_removal(object, e, err);
 	if (rc == 0 && e->kind == HISTORY_CHANGED)

@@ -15,7 +15,7 @@
 #include "etcd/codec.h"
 #include "model/keys.h"
 #include "noderange/natsort.h"
-#include "record/field.h"
+#include "wire/fields.h"
 
 #define VALUE_MAX 8192 /* bytes of a value */
 
@@ -56,34 +56,22 @@ void orders_free(struct orders *o)
 
 /* ---- the value of a key ---- */
 
-static int orders_decode_fields(struct order *ret, const json *object, struct err *err)
-{
-	int rc = field_name(object, "by", ret->by, sizeof(ret->by), err);
-
-	if (rc == 0)
-		rc = field_text(object, "actor", ret->actor, sizeof(ret->actor), err);
-	if (rc == 0)
-		rc = field_text(object, "reason", ret->reason, sizeof(ret->reason), err);
-	if (rc == 0)
-		rc = field_time(object, "at", &ret->at, err);
-	if (rc == 0)
-		rc = json_bool_or(object, "force", false, &ret->force, err);
-	if (rc == 0)
-		rc = json_bool_or(object, "stop", false, &ret->stop, err);
-	if (rc == 0)
-		rc = json_bool_or(object, "failed", false, &ret->failed, err);
-	if (rc == 0)
-		rc = json_bool_or(object, "starting", false, &ret->starting, err);
-	if (rc == 0)
-		rc = json_bool_or(object, "no_program", false, &ret->no_program, err);
-	if (rc == 0)
-		rc = field_text(object, "id", ret->id, sizeof(ret->id), err);
-	if (rc == 0)
-		rc = field_count(object, "max", &ret->max, err);
-	if (rc == 0)
-		rc = field_count(object, "left", &ret->left, err);
-	return rc;
-}
+/* The member is left out, because the key names it. */
+static const struct field order_fields[] = {
+	FIELD(struct order, by, "by", FIELD_NAME, FIELD_SPARSE),
+	FIELD(struct order, actor, "actor", FIELD_STRING, FIELD_SPARSE),
+	FIELD(struct order, at, "at", FIELD_TIME, FIELD_SPARSE),
+	FIELD(struct order, reason, "reason", FIELD_STRING, FIELD_SPARSE),
+	FIELD(struct order, force, "force", FIELD_BOOL, FIELD_SPARSE),
+	FIELD(struct order, stop, "stop", FIELD_BOOL, FIELD_SPARSE),
+	FIELD(struct order, failed, "failed", FIELD_BOOL, FIELD_SPARSE),
+	FIELD(struct order, starting, "starting", FIELD_BOOL, FIELD_SPARSE),
+	FIELD(struct order, no_program, "no_program", FIELD_BOOL, FIELD_SPARSE),
+	FIELD(struct order, id, "id", FIELD_STRING, FIELD_SPARSE),
+	FIELD(struct order, max, "max", FIELD_COUNT64, FIELD_SPARSE),
+	FIELD(struct order, left, "left", FIELD_COUNT64, FIELD_SPARSE),
+	{NULL},
+};
 
 /* The member that a key is about; NULL: it is about none. */
 static const char *orders_member_of(const char *path)
@@ -109,62 +97,24 @@ int order_decode(struct order *ret, const char *path, const struct etcd_kv *kv, 
 	if (rc == 0 && !json_is_object(object))
 		rc = err_set(err, -EINVAL, "the value is not an object");
 	if (rc == 0)
-		rc = orders_decode_fields(&order, object, err);
+		rc = fields_read(object, order_fields, &order, err);
 	if (rc == 0)
 		*ret = order;
 	return rc < 0 ? -EINVAL : 0;
 }
 
-static void orders_set_text(json *object, const char *name, const char *text)
-{
-	if (*text)
-		json_set_str(object, name, text);
-}
-
-/* Leaves out the member, which the key names. */
-static json *orders_to_json(const struct order *order)
-{
-	json *object = json_new_object();
-
-	orders_set_text(object, "by", order->by);
-	orders_set_text(object, "actor", order->actor);
-	if (order->at)
-		json_set_seconds(object, "at", order->at);
-	orders_set_text(object, "reason", order->reason);
-	if (order->force)
-		json_set_bool(object, "force", true);
-	if (order->stop)
-		json_set_bool(object, "stop", true);
-	if (order->failed)
-		json_set_bool(object, "failed", true);
-	if (order->starting)
-		json_set_bool(object, "starting", true);
-	if (order->no_program)
-		json_set_bool(object, "no_program", true);
-	orders_set_text(object, "id", order->id);
-	if (order->max)
-		json_set_i64(object, "max", order->max);
-	if (order->left)
-		json_set_i64(object, "left", order->left);
-	return object;
-}
-
 char *order_encode(const struct order *order)
 {
-	CLEANUP(json_freep) json *object = orders_to_json(order);
-	struct buf b = BUF_INIT(VALUE_MAX);
-
 	/* the value fits even if every character of the longest texts is escaped */
-	if (json_print(object, &b) < 0)
-		abort();
-	return buf_take(&b);
+	return fields_encode(order_fields, order, VALUE_MAX);
 }
 
 json *order_to_json(const struct order *order)
 {
-	json *object = orders_to_json(order);
+	json *object = fields_write(json_new_object(), order_fields, order);
 
-	orders_set_text(object, "member", order->member);
+	if (*order->member)
+		json_set_str(object, "member", order->member);
 	return object;
 }
 

@@ -9,13 +9,30 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "model/keys.h"
-#include "record/field.h"
 #include "record/signing.h"
-#include "wire/json.h"
+#include "wire/fields.h"
 
 #define COLLECTIVE_FORMAT 1
 
 static const char *const roles[] = {"voting", "nonvoting"};
+
+/* A registry record as its JSON has it. */
+struct stored_member {
+	struct member_record r;
+	const char *role;
+};
+
+static const struct field stored_member_fields[] = {
+	FIELD(struct stored_member, r.name, "name", FIELD_STRING, FIELD_REQUIRED),
+	FIELD(struct stored_member, r.address, "address", FIELD_STRING, FIELD_REQUIRED),
+	FIELD(struct stored_member, r.port, "port", FIELD_INT, FIELD_REQUIRED),
+	FIELD(struct stored_member, role, "role", FIELD_POINTER, FIELD_REQUIRED),
+	FIELD(struct stored_member, r.key, "key", FIELD_STRING, FIELD_REQUIRED),
+	FIELD(struct stored_member, r.joined, "joined", FIELD_SECONDS, FIELD_REQUIRED),
+	FIELD(struct stored_member, r.invited_by, "invited_by", FIELD_STRING, FIELD_REQUIRED),
+	FIELD(struct stored_member, r.version, "version", FIELD_STRING, FIELD_REQUIRED),
+	{NULL},
+};
 
 /* The fields of a registry record that its code covers, as texts. */
 struct member_fields {
@@ -43,21 +60,7 @@ static size_t member_record_fields(struct member_fields *f, const struct member_
 
 int record_parse(const char *value, size_t len, json **ret, struct err *err)
 {
-	if (len > RECORD_VALUE_MAX)
-		return err_set(
-			err, -EINVAL, "the record is larger than %d bytes", RECORD_VALUE_MAX);
-	return json_parse(value, len, ret, err);
-}
-
-static char *records_print(json *object)
-{
-	struct buf b = BUF_INIT(RECORD_VALUE_MAX);
-
-	/* the lengths of all texts are limited, so the record fits */
-	if (json_print(object, &b) < 0)
-		abort();
-	json_free(object);
-	return buf_take(&b);
+	return fields_parse(value, len, RECORD_VALUE_MAX, ret, err);
 }
 
 int member_record_encode(const struct member_record *record, const struct bundle *bundle,
@@ -66,6 +69,7 @@ int member_record_encode(const struct member_record *record, const struct bundle
 	CLEANUP(freep) char *path = xasprintf(KEY_MEMBERS "%s", record->name);
 	char under[SEAL_KEY_ID_LEN + 1];
 	char mac[RECORD_MAC_LEN + 1];
+	const struct stored_member stored = {*record, roles[record->nonvoting]};
 	struct member_fields f;
 	size_t n = member_record_fields(&f, record);
 	json *object;
@@ -74,20 +78,12 @@ int member_record_encode(const struct member_record *record, const struct bundle
 	rc = signing_make(bundle, 0, path, f.field, n, under, mac, err);
 	if (rc < 0)
 		return rc;
-	object = json_new_object();
-	json_set_str(object, "name", record->name);
-	json_set_str(object, "address", record->address);
-	json_set_number(object, "port", record->port);
-	json_set_str(object, "role", roles[record->nonvoting]);
-	json_set_str(object, "key", record->key);
-	json_set_number(object, "joined", record->joined / USEC_PER_SEC);
-	json_set_str(object, "invited_by", record->invited_by);
-	json_set_str(object, "version", record->version);
+	object = fields_write(json_new_object(), stored_member_fields, &stored);
 	if (*record->public_key)
 		json_set_str(object, "public", record->public_key);
 	json_set_str(object, "under", under);
 	json_set_str(object, "mac", mac);
-	*ret_json = records_print(object);
+	*ret_json = fields_print(object, RECORD_VALUE_MAX);
 	return 0;
 }
 
@@ -105,49 +101,19 @@ static void records_get_public(
 	memcpy(dst, text, strlen(text) + 1);
 }
 
-static int records_get_seconds(const json *object, const char *name, usec_t *ret, struct err *err)
-{
-	int64_t seconds;
-	int rc = json_i64(object, name, &seconds, err);
-
-	if (rc < 0)
-		return rc;
-	if (seconds < 0 || seconds > USEC_NEVER / USEC_PER_SEC)
-		return err_set(err, -EINVAL, "'%s' is not a time", name);
-	*ret = seconds * USEC_PER_SEC;
-	return 0;
-}
-
 static int member_record_decode_fields(struct member_record *r, const json *object, struct err *err)
 {
-	const char *role;
-	int64_t port;
-	int rc;
+	struct stored_member stored = {.role = NULL};
+	int rc = fields_read(object, stored_member_fields, &stored, err);
 
-	rc = field_required(object, "name", r->name, sizeof(r->name), err);
-	if (rc == 0)
-		rc = field_required(object, "address", r->address, sizeof(r->address), err);
-	if (rc == 0)
-		rc = json_i64(object, "port", &port, err);
-	if (rc == 0 && (port < 0 || port > 65535))
-		rc = err_set(err, -EINVAL, "'port' is out of range");
-	if (rc == 0)
-		rc = json_str(object, "role", &role, err);
-	if (rc == 0 && !text_eq(role, roles[0]) && !text_eq(role, roles[1]))
-		rc = err_set(err, -EINVAL, "'role' is neither voting nor nonvoting");
-	if (rc == 0)
-		rc = field_required(object, "key", r->key, sizeof(r->key), err);
-	if (rc == 0)
-		rc = records_get_seconds(object, "joined", &r->joined, err);
-	if (rc == 0)
-		rc = field_required(
-			object, "invited_by", r->invited_by, sizeof(r->invited_by), err);
-	if (rc == 0)
-		rc = field_required(object, "version", r->version, sizeof(r->version), err);
 	if (rc < 0)
 		return rc;
-	r->port = (int)port;
-	r->nonvoting = text_eq(role, roles[1]);
+	if (stored.r.port < 0 || stored.r.port > 65535)
+		return err_set(err, -EINVAL, "'port' is out of range");
+	if (!text_eq(stored.role, roles[0]) && !text_eq(stored.role, roles[1]))
+		return err_set(err, -EINVAL, "'role' is neither voting nor nonvoting");
+	*r = stored.r;
+	r->nonvoting = text_eq(stored.role, roles[1]);
 	return 0;
 }
 
@@ -185,45 +151,48 @@ int member_record_decode(struct member_record *ret, const char *name, const char
 	return 0;
 }
 
+static const struct field active_fields[] = {
+	FIELD(struct active_record, address, "address", FIELD_STRING, FIELD_REQUIRED),
+	FIELD(struct active_record, port, "port", FIELD_INT, FIELD_OPTIONAL),
+	FIELD(struct active_record, version, "version", FIELD_STRING, FIELD_REQUIRED),
+	FIELD(struct active_record, boot, "boot", FIELD_STRING, FIELD_REQUIRED),
+	FIELD(struct active_record, since, "since", FIELD_SECONDS, FIELD_REQUIRED),
+	{NULL},
+};
+
 char *active_record_encode(const struct active_record *record)
 {
-	json *object = json_new_object();
+	json *object = fields_write(json_new_object(), active_fields, record);
 
-	json_set_str(object, "address", record->address);
-	json_set_number(object, "port", record->port);
-	json_set_str(object, "version", record->version);
-	json_set_str(object, "boot", record->boot);
-	json_set_number(object, "since", record->since / USEC_PER_SEC);
 	if (*record->public_key)
 		json_set_str(object, "public", record->public_key);
-	return records_print(object);
+	return fields_print(object, RECORD_VALUE_MAX);
 }
 
 int active_record_decode(struct active_record *ret, const char *value, size_t len, struct err *err)
 {
 	CLEANUP(json_freep) json *object = NULL;
 	struct active_record r = {0};
-	int64_t port;
-	int rc;
+	int rc = record_parse(value, len, &object, err);
 
-	rc = record_parse(value, len, &object, err);
 	if (rc == 0)
-		rc = field_required(object, "address", r.address, sizeof(r.address), err);
-	if (rc == 0)
-		rc = field_required(object, "version", r.version, sizeof(r.version), err);
-	if (rc == 0)
-		rc = field_required(object, "boot", r.boot, sizeof(r.boot), err);
-	if (rc == 0)
-		rc = records_get_seconds(object, "since", &r.since, err);
-	if (rc == 0)
-		rc = json_i64_or(object, "port", 0, &port, err);
+		rc = fields_read(object, active_fields, &r, err);
 	if (rc < 0)
 		return rc;
-	r.port = port > 0 && port <= 65535 ? (int)port : 0;
+	if (r.port < 0 || r.port > 65535)
+		r.port = 0;
 	records_get_public(object, NULL, r.public_key);
 	*ret = r;
 	return 0;
 }
+
+/* For reading only: the encoder puts "format" between them. */
+static const struct field collective_fields[] = {
+	FIELD(struct collective_record, id, "id", FIELD_STRING, FIELD_REQUIRED),
+	FIELD(struct collective_record, by, "by", FIELD_STRING, FIELD_REQUIRED),
+	FIELD(struct collective_record, founded, "founded", FIELD_SECONDS, FIELD_REQUIRED),
+	{NULL},
+};
 
 char *collective_record_encode(const struct collective_record *record)
 {
@@ -233,7 +202,7 @@ char *collective_record_encode(const struct collective_record *record)
 	json_set_number(object, "format", COLLECTIVE_FORMAT);
 	json_set_number(object, "founded", record->founded / USEC_PER_SEC);
 	json_set_str(object, "by", record->by);
-	return records_print(object);
+	return fields_print(object, RECORD_VALUE_MAX);
 }
 
 int collective_record_decode(
@@ -253,11 +222,7 @@ int collective_record_decode(
 			", this agent knows %d: upgrade this member",
 			format, COLLECTIVE_FORMAT);
 	if (rc == 0)
-		rc = field_required(object, "id", r.id, sizeof(r.id), err);
-	if (rc == 0)
-		rc = field_required(object, "by", r.by, sizeof(r.by), err);
-	if (rc == 0)
-		rc = records_get_seconds(object, "founded", &r.founded, err);
+		rc = fields_read(object, collective_fields, &r, err);
 	if (rc == 0 && !bundle_id_valid(r.id))
 		rc = err_set(err, -EINVAL, "'id' is not the id of a collective");
 	if (rc == 0)

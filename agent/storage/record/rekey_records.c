@@ -1,7 +1,3 @@
-/*
- * A record is described by an array of struct row, from which its JSON and its authentication code
- * are made.
- */
 #include "config.h"
 #include "record/rekey_records.h"
 
@@ -14,10 +10,9 @@
 #include "base/num.h"
 #include "base/text.h"
 #include "model/keys.h"
-#include "record/field.h"
 #include "record/records.h"
 #include "record/signing.h"
-#include "wire/json.h"
+#include "wire/fields.h"
 
 #define FIELDS_MAX 8
 #define AT_MAX	   24
@@ -28,22 +23,47 @@ static const char *const stages[] = {
 	[REKEY_DONE] = "done",
 };
 
-/* A member of a record. */
-struct row {
-	const char *name;
-	char *text;
-	size_t size;
+/* A change as its JSON has it. */
+struct stored_change {
+	struct rekey_change r;
+	char stage[16];
+	char at[AT_MAX];
+};
+
+/* All fields are strings, because the authentication code is made from the same tables. */
+static const struct field change_fields[] = {
+	FIELD(struct stored_change, r.key, "key", FIELD_STRING, FIELD_REQUIRED),
+	FIELD(struct stored_change, r.from, "from", FIELD_STRING, FIELD_REQUIRED),
+	FIELD(struct stored_change, stage, "stage", FIELD_STRING, FIELD_REQUIRED),
+	FIELD(struct stored_change, r.by, "by", FIELD_STRING, FIELD_REQUIRED),
+	FIELD(struct stored_change, at, "at", FIELD_STRING, FIELD_REQUIRED),
+	{NULL},
+};
+
+static const struct field wrapped_fields[] = {
+	FIELD(struct rekey_item, key, "key", FIELD_STRING, FIELD_REQUIRED),
+	FIELD(struct rekey_item, receiver, "for", FIELD_STRING, FIELD_REQUIRED),
+	FIELD(struct rekey_item, wrapped, "wrapped", FIELD_STRING, FIELD_REQUIRED),
+	{NULL},
+};
+
+static const struct field held_fields[] = {
+	FIELD(struct rekey_item, key, "key", FIELD_STRING, FIELD_REQUIRED),
+	FIELD(struct rekey_item, receiver, "for", FIELD_STRING, FIELD_REQUIRED),
+	{NULL},
 };
 
 static size_t rekey_records_fields(
-	const struct row *rows, size_t n, struct record_field fields[FIELDS_MAX])
+	const struct field *rows, const char *record, struct record_field fields[FIELDS_MAX])
 {
-	for (size_t i = 0; i < n; i++)
-		fields[i] = (struct record_field){rows[i].name, rows[i].text};
+	size_t n;
+
+	for (n = 0; rows[n].name; n++)
+		fields[n] = (struct record_field){rows[n].name, record + rows[n].offset};
 	return n;
 }
 
-static int rekey_records_encode(const struct row *rows, size_t n, const char *under,
+static int rekey_records_encode(const struct field *rows, const void *record, const char *under,
 	const char *path, const struct bundle *bundle, char **ret, struct err *err)
 {
 	struct buf out = BUF_INIT(RECORD_VALUE_MAX);
@@ -56,13 +76,11 @@ static int rekey_records_encode(const struct row *rows, size_t n, const char *un
 
 	if (!signing_find(bundle, under, &which))
 		return err_set(err, -ENOKEY, "the collective key %s is not there", under);
-	rc = signing_make(
-		bundle, which, path, fields, rekey_records_fields(rows, n, fields), id, mac, err);
+	rc = signing_make(bundle, which, path, fields, rekey_records_fields(rows, record, fields),
+		id, mac, err);
 	if (rc < 0)
 		return rc;
-	object = json_new_object();
-	for (size_t i = 0; i < n; i++)
-		json_set_str(object, rows[i].name, rows[i].text);
+	object = fields_write(json_new_object(), rows, record);
 	json_set_str(object, "under", id);
 	json_set_str(object, "mac", mac);
 	rc = json_print(object, &out);
@@ -75,7 +93,7 @@ static int rekey_records_encode(const struct row *rows, size_t n, const char *un
 	return 0;
 }
 
-static int rekey_records_decode(const struct row *rows, size_t n, const char *path,
+static int rekey_records_decode(const struct field *rows, void *record, const char *path,
 	const char *value, size_t len, const struct bundle *bundle,
 	char ret_under[SEAL_KEY_ID_LEN + 1], struct err *err)
 {
@@ -86,16 +104,16 @@ static int rekey_records_decode(const struct row *rows, size_t n, const char *pa
 	int rc;
 
 	rc = record_parse(value, len, &object, err);
-	for (size_t i = 0; rc == 0 && i < n; i++)
-		rc = field_required(object, rows[i].name, rows[i].text, rows[i].size, err);
+	if (rc == 0)
+		rc = fields_read(object, rows, record, err);
 	if (rc == 0)
 		rc = json_str(object, "under", &under, err);
 	if (rc == 0)
 		rc = json_str(object, "mac", &mac, err);
 	if (rc < 0)
 		return rc;
-	return signing_check(bundle, path, fields, rekey_records_fields(rows, n, fields), under,
-		mac, ret_under, err);
+	return signing_check(bundle, path, fields, rekey_records_fields(rows, record, fields),
+		under, mac, ret_under, err);
 }
 
 static int rekey_records_check_id(const char *what, const char *id, struct err *err)
@@ -118,23 +136,14 @@ static const char *rekey_records_signer(const struct rekey_change *record)
 	return record->stage == REKEY_DISTRIBUTE ? record->from : record->key;
 }
 
-#define ROW(name, text)                                                                            \
-	{                                                                                          \
-		name, text, sizeof(text)                                                           \
-	}
-
 int rekey_change_encode(const struct rekey_change *record, const struct bundle *bundle,
 	char **ret_json, struct err *err)
 {
-	struct rekey_change r = *record;
-	char stage[16];
-	char at[AT_MAX];
-	const struct row rows[] = {ROW("key", r.key), ROW("from", r.from), ROW("stage", stage),
-		ROW("by", r.by), ROW("at", at)};
+	struct stored_change s = {.r = *record};
 
-	snprintf(stage, sizeof(stage), "%s", stages[record->stage]);
-	snprintf(at, sizeof(at), "%" PRId64, record->at / USEC_PER_SEC);
-	return rekey_records_encode(rows, ARRAY_SIZE(rows), rekey_records_signer(record),
+	snprintf(s.stage, sizeof(s.stage), "%s", stages[record->stage]);
+	snprintf(s.at, sizeof(s.at), "%" PRId64, record->at / USEC_PER_SEC);
+	return rekey_records_encode(change_fields, &s, rekey_records_signer(record),
 		KEY_REKEY_STATE, bundle, ret_json, err);
 }
 
@@ -152,62 +161,49 @@ static int rekey_records_stage(const char *name, enum rekey_stage *ret, struct e
 int rekey_change_decode(struct rekey_change *ret, const char *value, size_t len,
 	const struct bundle *bundle, struct err *err)
 {
-	struct rekey_change r = {.stage = REKEY_NONE};
-	char stage[16];
-	char at[AT_MAX];
-	const struct row rows[] = {ROW("key", r.key), ROW("from", r.from), ROW("stage", stage),
-		ROW("by", r.by), ROW("at", at)};
+	struct stored_change s = {.r.stage = REKEY_NONE};
 	int64_t seconds;
 	int rc = rekey_records_decode(
-		rows, ARRAY_SIZE(rows), KEY_REKEY_STATE, value, len, bundle, r.under, err);
+		change_fields, &s, KEY_REKEY_STATE, value, len, bundle, s.r.under, err);
 
 	if (rc == 0)
-		rc = rekey_records_stage(stage, &r.stage, err);
+		rc = rekey_records_stage(s.stage, &s.r.stage, err);
 	if (rc == 0)
-		rc = rekey_records_check_id("key", r.key, err);
+		rc = rekey_records_check_id("key", s.r.key, err);
 	if (rc == 0)
-		rc = rekey_records_check_id("from", r.from, err);
-	if (rc == 0 && num_i64_range(at, 0, USEC_NEVER / USEC_PER_SEC, &seconds) < 0)
+		rc = rekey_records_check_id("from", s.r.from, err);
+	if (rc == 0 && num_i64_range(s.at, 0, USEC_NEVER / USEC_PER_SEC, &seconds) < 0)
 		rc = err_set(err, -EINVAL, "'at' is not a time");
 	if (rc == 0)
-		rc = rekey_records_check_under(r.under, rekey_records_signer(&r), err);
+		rc = rekey_records_check_under(s.r.under, rekey_records_signer(&s.r), err);
 	if (rc < 0)
 		return rc;
-	r.at = seconds * USEC_PER_SEC;
-	*ret = r;
+	s.r.at = seconds * USEC_PER_SEC;
+	*ret = s.r;
 	return 0;
-}
-
-/* The number of rows: a "held" record has no "wrapped". */
-static size_t rekey_item_rows(const char *path)
-{
-	return text_starts(path, KEY_REKEY_HELD) ? 2 : 3;
 }
 
 int rekey_item_encode(const struct rekey_item *record, const char *path,
 	const struct bundle *bundle, char **ret_json, struct err *err)
 {
-	struct rekey_item r = *record;
-	const struct row rows[] = {
-		ROW("key", r.key), ROW("for", r.receiver), ROW("wrapped", r.wrapped)};
-	const char *signer = text_starts(path, KEY_REKEY_HELD) ? r.key : r.under;
-
+	if (text_starts(path, KEY_REKEY_HELD))
+		return rekey_records_encode(
+			held_fields, record, record->key, path, bundle, ret_json, err);
 	return rekey_records_encode(
-		rows, rekey_item_rows(path), signer, path, bundle, ret_json, err);
+		wrapped_fields, record, record->under, path, bundle, ret_json, err);
 }
 
 int rekey_item_decode(struct rekey_item *ret, const char *path, const char *value, size_t len,
 	const struct bundle *bundle, struct err *err)
 {
 	struct rekey_item r = {""};
-	const struct row rows[] = {
-		ROW("key", r.key), ROW("for", r.receiver), ROW("wrapped", r.wrapped)};
+	bool held = text_starts(path, KEY_REKEY_HELD);
 	int rc = rekey_records_decode(
-		rows, rekey_item_rows(path), path, value, len, bundle, r.under, err);
+		held ? held_fields : wrapped_fields, &r, path, value, len, bundle, r.under, err);
 
 	if (rc == 0)
 		rc = rekey_records_check_id("key", r.key, err);
-	if (rc == 0 && text_starts(path, KEY_REKEY_HELD))
+	if (rc == 0 && held)
 		rc = rekey_records_check_under(r.under, r.key, err);
 	if (rc == 0)
 		*ret = r;
