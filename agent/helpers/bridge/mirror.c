@@ -1,3 +1,4 @@
+#include "config.h"
 #include "bridge/mirror.h"
 
 #include <errno.h>
@@ -9,7 +10,6 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "bridge/message.h"
-#include "config.h"
 #include "expression/attribute.h"
 #include "model/db.h"
 #include "model/db_table.h"

@@ -8,6 +8,7 @@
  *  - etcd can't write its output, because the supervisor is stopped: etcd waits.
  *  - The disk is full: `wanted` can't be written. The agent is told, and etcd is started nevertheless.
  */
+#include "config.h"
 #include "supervisor/supervisor.h"
 
 #include <errno.h>
@@ -25,7 +26,6 @@
 #include "base/text.h"
 #include "base/writes.h"
 #include "conf/conf.h"
-#include "config.h"
 #include "core/etcd_version.h"
 #include "io/loop.h"
 #include "io/worker.h"

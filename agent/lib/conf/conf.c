@@ -7,6 +7,7 @@
  * Problems name the option and its value. The value of an unknown option is never shown, because it may be a
  * password.
  */
+#include "config.h"
 #include "conf/conf.h"
 
 #include <errno.h>
@@ -26,7 +27,6 @@
 #include "conf/problem.h"
 #include "conf/rules.h"
 #include "conf/scan.h"
-#include "config.h"
 
 const char conf_default_path[] = SYSCONFDIR "/confluent/collective.conf";
 

@@ -14,6 +14,7 @@
  *   That is harmless, because every write is conditional on the revision that it is based on
  *   (docs/internals/decisions.md, rule R1).
  */
+#include "config.h"
 #include "io/http.h"
 
 #include <arpa/inet.h>
@@ -28,7 +29,6 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "base/usec.h"
-#include "config.h"
 #include "io/http_error.h"
 #include "io/http_hosts.h"
 #include "io/http_pool.h"

@@ -2,13 +2,13 @@
  * Decides about one node at a time, with the loads after the moves so far. Nothing can fail. A
  * manager whose index is no member's is the caller's mistake and aborts the program.
  */
+#include "config.h"
 #include "core/planner.h"
 
 #include <assert.h>
 #include <string.h>
 
 #include "base/mem.h"
-#include "config.h"
 
 struct balance;
 

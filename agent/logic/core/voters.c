@@ -5,6 +5,7 @@
  * Why removals come first: etcd accepts no new member while a voter is down, so a voter that is lost
  * has to go before another can take its place.
  */
+#include "config.h"
 #include "core/voters.h"
 
 #include <stdarg.h>
@@ -12,7 +13,6 @@
 
 #include "base/macros.h"
 #include "base/text.h"
-#include "config.h"
 
 struct voters_picture {
 	const struct voters_view *view;

@@ -2,6 +2,7 @@
  * A recursive parser that evaluates while it reads, at most DEPTH_MAX levels deep. The first error from the left is
  * reported. Errors that begin with a capital letter have upstream's words, which administrators know and search for.
  */
+#include "config.h"
 #include "expression/expression_field.h"
 
 #include <errno.h>
@@ -11,7 +12,6 @@
 
 #include "base/buf.h"
 #include "base/text.h"
-#include "config.h"
 #include "expression/expression_int.h"
 #include "expression/expression_text.h"
 

@@ -3,11 +3,12 @@
  * range (a-b, a:b, a..b, a+N); within brackets it is a number, a range of numbers, or a text. The first name that is none
  * of these ends the evaluation with an error that quotes it.
  */
+#include "config.h"
+
 #include <string.h>
 
 #include "base/mem.h"
 #include "base/text.h"
-#include "config.h"
 #include "noderange/noderange.h"
 #include "noderange/noderange_eval.h"
 #include "noderange/noderange_walk.h"

@@ -16,6 +16,7 @@
  * - It does not read: the queues of its streams fill up, and link_stream_send() refuses.
  * - The link is freed in a callback: `busy` postpones the release.
  */
+#include "config.h"
 #include "channel/link.h"
 
 #include <assert.h>
@@ -26,7 +27,6 @@
 #include "base/list.h"
 #include "base/mem.h"
 #include "channel/message.h"
-#include "config.h"
 #include "io/loop.h"
 #include "io/stream.h"
 

@@ -8,6 +8,7 @@
  * A damaged file fails the load. Starting without invitations instead would forget which ones were
  * used, so the administrator must decide.
  */
+#include "config.h"
 #include "enroll/invitations.h"
 
 #include <errno.h>
@@ -23,7 +24,6 @@
 #include "base/num.h"
 #include "base/usec.h"
 #include "base/writes.h"
-#include "config.h"
 #include "enroll/invitation_file.h"
 #include "io/worker.h"
 

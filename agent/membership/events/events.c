@@ -8,6 +8,7 @@
  *
  * When the managers take longer than PATIENCE, leader and members no longer wait for them.
  */
+#include "config.h"
 #include "events/events.h"
 
 #include <inttypes.h>
@@ -18,7 +19,6 @@
 #include "base/mem.h"
 #include "base/name.h"
 #include "base/text.h"
-#include "config.h"
 #include "copy/replica.h"
 #include "core/roster.h"
 #include "events/manager_changes.h"

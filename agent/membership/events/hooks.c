@@ -8,6 +8,7 @@
  * A program that fails, hangs or writes without end harms only its own run. The result is logged
  * and kept for `show -v`.
  */
+#include "config.h"
 #include "events/hooks.h"
 
 #include <inttypes.h>
@@ -27,7 +28,6 @@
 #include "base/text.h"
 #include "base/usec.h"
 #include "conf/conf.h"
-#include "config.h"
 #include "events/event.h"
 #include "events/events.h"
 #include "events/hooks_find.h"

@@ -1,3 +1,4 @@
+#include "config.h"
 #include "join/join_listener.h"
 
 #include <errno.h>
@@ -12,7 +13,6 @@
 #include "base/text.h"
 #include "channel/channel.h"
 #include "conf/conf.h"
-#include "config.h"
 #include "core/roster.h"
 #include "enroll/invitations.h"
 #include "enroll/message.h"

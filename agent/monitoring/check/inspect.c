@@ -1,3 +1,4 @@
+#include "config.h"
 #include "check/inspect.h"
 
 #include <arpa/inet.h>
@@ -27,7 +28,6 @@
 #include "base/usec.h"
 #include "bridge/enabled.h"
 #include "conf/conf.h"
-#include "config.h"
 #include "follow/ssh_key.h"
 #include "identity/address.h"
 #include "io/clock.h"

@@ -1,3 +1,4 @@
+#include "config.h"
 #include "check/survey.h"
 
 #include <errno.h>
@@ -13,7 +14,6 @@
 #include "check/differences.h"
 #include "check/pending.h"
 #include "conf/conf.h"
-#include "config.h"
 #include "core/roster.h"
 #include "database/database.h"
 #include "identity/identity.h"

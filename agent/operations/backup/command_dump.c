@@ -21,6 +21,8 @@
  * else is left. The command also fails if the collective key is changed meanwhile, because the client already has the
  * old keys.
  */
+#include "config.h"
+
 #include <errno.h>
 #include <inttypes.h>
 #include <stdbool.h>
@@ -43,7 +45,6 @@
 #include "command/env.h"
 #include "command/row_stream.h"
 #include "conf/conf.h"
-#include "config.h"
 #include "database/database.h"
 #include "identity/identity.h"
 #include "identity/runtime.h"

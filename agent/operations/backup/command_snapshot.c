@@ -12,6 +12,8 @@
  * Failures: after a voter or a receiver has failed, the next one is tried. A snapshot that only this server has is a
  * success with a warning.
  */
+#include "config.h"
+
 #include <errno.h>
 #include <fcntl.h>
 #include <string.h>
@@ -27,7 +29,6 @@
 #include "command/env.h"
 #include "command/row_stream.h"
 #include "conf/conf.h"
-#include "config.h"
 #include "copy/replica.h"
 #include "core/roster.h"
 #include "identity/identity.h"

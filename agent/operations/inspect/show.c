@@ -3,6 +3,8 @@
  * etcd does not. "verbose" adds the state machines, etcd's endpoints, the certificate, the database, hooks, counters and the
  * loop.
  */
+#include "config.h"
+
 #include <stdbool.h>
 
 #include "api/server.h"
@@ -13,7 +15,6 @@
 #include "cluster/snapshots.h"
 #include "command/command.h"
 #include "command/env.h"
-#include "config.h"
 #include "copy/replica.h"
 #include "core/roster.h"
 #include "database/database.h"

@@ -17,6 +17,8 @@
  * that has got a manager meanwhile keeps it. It is an operation of its own, because older agents ignore unknown
  * parameters, and would rebalance.
  */
+#include "config.h"
+
 #include <errno.h>
 #include <inttypes.h>
 #include <stdbool.h>
@@ -32,7 +34,6 @@
 #include "command/env.h"
 #include "command/order_change.h"
 #include "command/row_stream.h"
-#include "config.h"
 #include "core/planner.h"
 #include "failover/node_scan.h"
 #include "io/clock.h"
