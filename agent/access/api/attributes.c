@@ -309,16 +309,13 @@ static void attributes_emit_lock(
 	struct resource_request *request, const struct db *db, const char *name)
 {
 	struct db_value value = {.text = ""};
-	json *object = json_new_object();
 	uint32_t node;
 
-	if (!db_node_find(db, name, &node)) {
-		json_free(object);
+	if (!db_node_find(db, name, &node))
 		return;
-	}
 	db_node_value(db, node, "deployment.lock", &value);
-	json_set_str(object, "value", *value.text ? value.text : "unlocked");
-	resource_reply_about(request, name, "lock", object);
+	resource_reply_about(request, name, "lock",
+		resource_pair("value", *value.text ? value.text : "unlocked"));
 }
 
 void resource_read_lock(struct resource_request *request)

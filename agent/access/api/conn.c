@@ -105,6 +105,12 @@ void conn_forward(struct api_conn *conn, const struct frame *frame)
 		conn_send_frame(conn, &b, frame_put(&b, frame->type, frame->body, frame->len));
 }
 
+static void conn_send_error(struct api_conn *conn, int code, const char *text)
+{
+	conn_send(conn, envelope_new_error(code, text));
+	conn_send(conn, envelope_new_done());
+}
+
 static void conn_greet(struct api_conn *conn)
 {
 	struct buf b = BUF_INIT(64);
@@ -119,8 +125,7 @@ static void conn_bad_request(struct api_conn *conn, const char *why)
 	struct err text;
 
 	err_set(&text, 0, "%s%s%s", "Bad Request", why ? " - " : "", why ? why : "");
-	conn_send(conn, envelope_new_error(400, text.text));
-	conn_send(conn, envelope_new_done());
+	conn_send_error(conn, 400, text.text);
 }
 
 /* Refuses what the client sent, and ends the connection: what follows can't be parsed, or would be too much. */
@@ -132,8 +137,7 @@ static void conn_refuse(struct api_conn *conn, int code, const char *why)
 		return;
 	log_debug("api", "%s refused: %s", stream_peer(conn->stream), why);
 	err_set(&text, 0, "%s%s", code == 400 ? "Bad Request - " : "", why);
-	conn_send(conn, envelope_new_error(code, text.text));
-	conn_send(conn, envelope_new_done());
+	conn_send_error(conn, code, text.text);
 	conn_finish(conn);
 }
 
@@ -145,12 +149,10 @@ static void conn_refuse_without_access(struct api_conn *conn, const struct envel
 		conn_finish(conn);
 		return;
 	}
-	if (e->kind == ENVELOPE_LOGIN) {
+	if (e->kind == ENVELOPE_LOGIN)
 		conn_send(conn, envelope_new_authpassed(false));
-	} else {
-		conn_send(conn, envelope_new_error(403, "Forbidden"));
-		conn_send(conn, envelope_new_done());
-	}
+	else
+		conn_send_error(conn, 403, "Forbidden");
 	if (--conn->tries == 0)
 		conn_finish(conn);
 }
@@ -260,8 +262,7 @@ static bool conn_check_in_console(struct api_conn *conn, const json *message)
 		return true;
 	if (code == 403)
 		audit_forbidden(conn->server, &conn->peer, message);
-	conn_send(conn, envelope_new_error(code, err.text));
-	conn_send(conn, envelope_new_done());
+	conn_send_error(conn, code, err.text);
 	return false;
 }
 
@@ -279,6 +280,28 @@ static void conn_serve_collective(struct api_conn *conn, const struct envelope *
 		server->handlers.collective(conn->current, e->operation, e->body, server->arg);
 }
 
+/* The server answers the path /version itself. False: it is another one, for api_handlers.resource. */
+static bool conn_serve_version(struct api_request *req, const char *operation, const char *path)
+{
+	char shown[TEXT_PRINTABLE_MAX];
+	struct err text;
+	json *value;
+
+	if (!text_eq(path, "/version") && !text_eq(path, "/version/"))
+		return false;
+	if (!text_eq(operation, "retrieve")) {
+		err_set(&text, 0, "Bad Request - operation '%s' is not possible here",
+			text_printable(operation, strlen(operation), shown));
+		api_request_error(req, 400, text.text);
+		return true;
+	}
+	value = json_new_object();
+	json_set_str(json_set(value, "version", json_new_object()), "value", PACKAGE_VERSION);
+	api_request_reply(req, value);
+	api_request_done(req);
+	return true;
+}
+
 static void conn_serve_resource(struct api_conn *conn, const struct envelope *e)
 {
 	struct api_server *server = conn->server;
@@ -292,7 +315,7 @@ static void conn_serve_resource(struct api_conn *conn, const struct envelope *e)
 		api_request_error(conn->current, code, err.text);
 	else if (server->draining)
 		api_request_error(conn->current, 500, "collectived is stopping");
-	else if (root_serve(conn->current, e->operation, e->path))
+	else if (conn_serve_version(conn->current, e->operation, e->path))
 		return;
 	else if (!server->handlers.resource)
 		api_request_error(conn->current, 404, "Target not found");
@@ -462,8 +485,8 @@ static void conn_on_drained(void *arg)
 {
 	struct api_conn *conn = arg;
 
-	if (conn->current)
-		request_drained(conn->current);
+	if (conn->current && conn->current->hooks.drained)
+		conn->current->hooks.drained(conn->current->hooks_arg);
 	loop_defer_schedule(conn->pump);
 }
 

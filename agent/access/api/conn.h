@@ -3,7 +3,6 @@
  *
  * server.c accepts connections, decides what each peer may do, and enforces the limits. conn.c turns
  * bytes into requests, one after another. file.c keeps the files that a client passes. request.c implements what handlers call (api/server.h).
- * root.c serves the paths that need no database.
  */
 #ifndef API_CONN_H
 #define API_CONN_H
@@ -113,10 +112,5 @@ void request_new(struct api_conn *conn, const struct envelope *e, json *message)
 void request_resume_later(struct api_request *req, const char *why);
 /* The client is gone: detaches the request from its connection and tells the handler. */
 void request_cancel(struct api_request *req);
-/* The client has read what was queued: tells the handler. */
-void request_drained(struct api_request *req);
-
-/* Answers a path that needs no database; false: it is none of these, and nothing was answered. */
-bool root_serve(struct api_request *req, const char *operation, const char *path);
 
 #endif

@@ -107,7 +107,6 @@ void resource_abbreviate(struct resource_request *request)
 	const struct db *db = resource_db(request);
 	struct noderange_source source;
 	size_t n = 0, n_groups;
-	json *frame;
 
 	if (!db)
 		return;
@@ -120,8 +119,6 @@ void resource_abbreviate(struct resource_request *request)
 	source = db_noderange_source(db);
 	n_groups = db_noderange_groups(db, &groups);
 	text = noderange_abbreviate(&source, names, n, groups, n_groups);
-	frame = json_new_object();
-	json_set_str(frame, "noderange", text);
-	resource_reply(request, frame);
+	api_request_reply(request->req, resource_pair("noderange", text));
 	resource_done(request);
 }

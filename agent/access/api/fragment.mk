@@ -13,9 +13,7 @@ agent_libagent_a_SOURCES += \
 	%D%/resource_request.h \
 	%D%/resources.c %D%/resources.h \
 	%D%/resume.c \
-	%D%/root.c \
 	%D%/server.c %D%/server.h \
-	%D%/starting.c \
 	%D%/stream.c \
 	%D%/trail.c \
 	%D%/users.c \

@@ -115,7 +115,7 @@ static void hardware_list(
 {
 	for (size_t i = 0; i < n; i++) {
 		if (deploys || !table[i].deploys)
-			resource_reply(request, envelope_new_item(table[i].name));
+			api_request_reply(request->req, envelope_new_item(table[i].name));
 	}
 }
 
@@ -242,16 +242,15 @@ static bool hardware_is_missing(const struct resource_request *request, struct e
 }
 
 static void hardware_emit_refusal(
-	struct resource_request *request, const struct db *db, const char *name)
+	struct resource_request *request, const struct db *db UNUSED, const char *name)
 {
 	json *frame = json_new_object();
 	json *about =
 		json_set(json_set(frame, "databynode", json_new_object()), name, json_new_object());
 
-	(void)db;
 	json_set_number(about, "errorcode", NOT_IMPLEMENTED);
 	json_set_str(about, "error", request->refusal.text);
-	resource_reply(request, frame);
+	api_request_reply(request->req, frame);
 }
 
 /* Refuses the request for each of the nodes. */

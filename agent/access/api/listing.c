@@ -9,12 +9,12 @@
 #include "model/db.h"
 #include "wire/envelope.h"
 
-static void emit_item(struct resource_request *request, const struct db *db, const char *name)
+static void emit_item(
+	struct resource_request *request, const struct db *db UNUSED, const char *name)
 {
 	CLEANUP(freep) char *href = xasprintf("%s/", name);
 
-	(void)db;
-	resource_reply(request, envelope_new_item(href));
+	api_request_reply(request->req, envelope_new_item(href));
 }
 
 /* All nodes, or those of a noderange. */
@@ -48,7 +48,7 @@ void resource_list_groups(struct resource_request *request)
 void resource_list_items(struct resource_request *request)
 {
 	for (const char *const *item = request->items; *item; item++)
-		resource_reply(request, envelope_new_item(*item));
+		api_request_reply(request->req, envelope_new_item(*item));
 	resource_reply_hardware_items(request);
 	resource_done(request);
 }

@@ -379,11 +379,10 @@ int logins_authorize(struct logins *l, const struct api_peer *peer, const char *
 
 /* ---- the module ---- */
 
-static void logins_on_polled(const char *error, void *arg)
+static void logins_on_polled(const char *error UNUSED, void *arg)
 {
 	struct logins *l = arg;
 
-	(void)error;
 	l->polling = NULL;
 	loop_timer_after(l->poll, POLL);
 }

@@ -37,12 +37,6 @@ void request_cancel(struct api_request *req)
 		req->hooks.cancelled(req->hooks_arg);
 }
 
-void request_drained(struct api_request *req)
-{
-	if (req->hooks.drained)
-		req->hooks.drained(req->hooks_arg);
-}
-
 const struct api_peer *api_request_peer(const struct api_request *req)
 {
 	return &req->peer;

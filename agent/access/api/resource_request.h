@@ -113,8 +113,8 @@ void resource_note_written(struct resource_request *request, int rc);
 /* The database, for this turn of the loop; NULL: the request has failed. The last frame of the answer will tell how
  * old the copy may be. */
 const struct db *resource_db(struct resource_request *request);
-/* Sends one frame; takes value. */
-void resource_reply(struct resource_request *request, json *value);
+/* Returns the new object {name: text}. */
+json *resource_pair(const char *name, const char *text);
 /* Sends {name: value}, or {"databynode":{node:{name: value}}} for a noderange; takes value. */
 void resource_reply_about(
 	struct resource_request *request, const char *node, const char *name, json *value);
@@ -124,14 +124,7 @@ void resource_reply_about(
 bool resource_nodes(struct resource_request *request, const struct db *db, struct bitset *ret);
 /* Has the row's function called again, from its beginning, in a later turn of the loop. */
 void resource_again(struct resource_request *request);
-
-/* ---- starting.c ---- */
-
 bool resource_database_is_starting(const struct api_database *database);
-/* Sets wait_timer. */
-void resource_set_timeout(struct resource_request *request);
-/* Call it when wait_timer has fired. True: the database is still being loaded, and the timer is set again. */
-bool resource_waits_on(struct resource_request *request);
 
 /* ---- stream.c ---- */
 

@@ -21,6 +21,9 @@
 #include "noderange/noderange.h"
 #include "noderange/noderange_progress.h"
 
+#define WAIT_MAX                                                                                   \
+	(10 * USEC_PER_SEC) /* without progress of the database of an agent that is starting */
+
 struct api_resources {
 	struct loop *loop;
 	const struct api_database *database;
@@ -223,9 +226,12 @@ const struct db *resource_db(struct resource_request *request)
 	return db;
 }
 
-void resource_reply(struct resource_request *request, json *value)
+json *resource_pair(const char *name, const char *text)
 {
-	api_request_reply(request->req, value);
+	json *object = json_new_object();
+
+	json_set_str(object, name, text);
+	return object;
 }
 
 void resource_reply_about(
@@ -238,7 +244,7 @@ void resource_reply_about(
 		inner = json_set(
 			json_set(frame, "databynode", json_new_object()), node, json_new_object());
 	json_set(inner, name, value);
-	resource_reply(request, frame);
+	api_request_reply(request->req, frame);
 }
 
 static void resources_on_again(void *arg)
@@ -449,6 +455,19 @@ static void resources_dispatch(struct resource_request *request)
 
 /* ---- waiting for the database ---- */
 
+bool resource_database_is_starting(const struct api_database *database)
+{
+	return database->starting && database->starting(database->arg);
+}
+
+static void resources_set_timeout(struct resource_request *request)
+{
+	const struct api_database *d = request->database;
+
+	request->loaded = d->progress(d->arg);
+	loop_timer_after(request->wait_timer, d->wait_max ? d->wait_max : WAIT_MAX);
+}
+
 static void resources_on_begin(void *arg)
 {
 	struct resource_request *request = arg;
@@ -457,10 +476,16 @@ static void resources_on_begin(void *arg)
 	resources_dispatch(request);
 }
 
+/* A request waits as long as the cache of the database grows. */
 static void resources_on_timeout(void *arg)
 {
-	if (!resource_waits_on(arg))
-		resources_on_begin(arg);
+	struct resource_request *request = arg;
+	const struct api_database *d = request->database;
+
+	if (resource_database_is_starting(d) && d->progress(d->arg) != request->loaded)
+		resources_set_timeout(request);
+	else
+		resources_on_begin(request);
 }
 
 static void resources_wait(struct resource_request *request)
@@ -469,7 +494,7 @@ static void resources_wait(struct resource_request *request)
 	request->begin = loop_low_priority_new(request->loop, resources_on_begin, request);
 	request->wait_timer =
 		loop_timer_new(request->loop, "request", resources_on_timeout, request);
-	resource_set_timeout(request);
+	resources_set_timeout(request);
 }
 
 /* The list of what there is needs no database. */

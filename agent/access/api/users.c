@@ -40,20 +40,12 @@ static void users_fail(struct resource_request *request, int rc, const struct er
 	resource_fail(request, rc, text);
 }
 
-static void users_reply_value(struct resource_request *request, const char *name, const char *text)
-{
-	json *value = json_new_object();
-
-	json_set_str(value, "value", text);
-	resource_reply_about(request, "", name, value);
-}
-
 /* ---- reading ---- */
 
-static void users_emit_item(struct resource_request *request, const struct db *db, const char *name)
+static void users_emit_item(
+	struct resource_request *request, const struct db *db UNUSED, const char *name)
 {
-	(void)db;
-	resource_reply(request, envelope_new_item(name));
+	api_request_reply(request->req, envelope_new_item(name));
 }
 
 static void users_list(struct resource_request *request)
@@ -93,7 +85,8 @@ void resource_read_account(struct resource_request *request)
 		json_set_bool(password, "isset", json_get(record, ACCOUNT_HASH) != NULL);
 		resource_reply_about(request, "", "password", password);
 	}
-	users_reply_value(request, "role", json_text(json_get(record, "role")));
+	resource_reply_about(
+		request, "", "role", resource_pair("value", json_text(json_get(record, "role"))));
 	resource_done(request);
 }
 
@@ -110,7 +103,7 @@ void resource_read_uuid(struct resource_request *request)
 			"gives it one)");
 		return;
 	}
-	users_reply_value(request, "uuid", uuid);
+	resource_reply_about(request, "", "uuid", resource_pair("value", uuid));
 	resource_done(request);
 }
 

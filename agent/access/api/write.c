@@ -81,7 +81,7 @@ static void write_copy_effects(struct resource_request *request, const struct pl
 		write_add_texts(request->effects[i].attributes, effect.attributes, effect.n);
 	}
 	json_set_bool(frame, "exact", true);
-	resource_reply(request, frame);
+	api_request_reply(request->req, frame);
 }
 
 /* ---- answers about one node or group ---- */
@@ -98,7 +98,7 @@ static void reply_report(struct resource_request *request, json *report)
 {
 	if (request->warnings && request->warnings[request->at])
 		json_set(report, "_warnings", TAKE(request->warnings[request->at]));
-	resource_reply(request, report);
+	api_request_reply(request->req, report);
 }
 
 /* True: a changed attribute does not appear in the listing, so the answer adds it. RESOURCE_CURRENT lists neither
@@ -140,50 +140,38 @@ static void answer_changed(
 	}
 }
 
-static void answer_lock(struct resource_request *request, const struct db *db, const char *name)
+static void answer_lock(
+	struct resource_request *request, const struct db *db UNUSED, const char *name)
 {
-	json *value = json_new_object();
-
-	(void)db;
-	json_set_str(value, "value", json_text(json_get(request->parameters, "lock")));
-	resource_reply_about(request, name, "lock", value);
+	resource_reply_about(request, name, "lock",
+		resource_pair("value", json_text(json_get(request->parameters, "lock"))));
 }
 
-static void answer_created(struct resource_request *request, const struct db *db, const char *name)
+static void answer_created(
+	struct resource_request *request, const struct db *db UNUSED, const char *name)
 {
-	json *value = json_new_object();
-
-	(void)db;
-	json_set_str(value, "created", name);
-	reply_report(request, value);
+	reply_report(request, resource_pair("created", name));
 }
 
-static void answer_deleted(struct resource_request *request, const struct db *db, const char *name)
+static void answer_deleted(
+	struct resource_request *request, const struct db *db UNUSED, const char *name)
 {
-	json *value = json_new_object();
-
-	(void)db;
-	json_set_str(value, "deleted", name);
-	reply_report(request, value);
+	reply_report(request, resource_pair("deleted", name));
 }
 
-static void answer_renamed(struct resource_request *request, const struct db *db, const char *name)
+static void answer_renamed(
+	struct resource_request *request, const struct db *db UNUSED, const char *name)
 {
-	json *value = json_new_object();
-
-	(void)db;
-	json_set_str(value, "value", request->new_names[request->at]);
 	reply_warnings(request, name);
-	resource_reply_about(request, name, "rename", value);
+	resource_reply_about(
+		request, name, "rename", resource_pair("value", request->new_names[request->at]));
 }
 
 static void answer_group_renamed(
-	struct resource_request *request, const struct db *db, const char *name)
+	struct resource_request *request, const struct db *db UNUSED, const char *name)
 {
-	json *value = json_new_object();
+	json *value = resource_pair("oldname", name);
 
-	(void)db;
-	json_set_str(value, "oldname", name);
 	json_set_str(value, "newname", request->new_names[request->at]);
 	reply_report(request, value);
 }
@@ -226,10 +214,8 @@ static void answer_exact(struct resource_request *request, const struct db *db, 
 	} else if (answer == answer_created ? effect->created : effect->attributes != NULL) {
 		answer(request, db, name);
 	} else {
-		json *value = json_new_object();
-
-		json_set_str(value, effect->attributes ? "updated" : "unchanged", name);
-		reply_report(request, value);
+		reply_report(
+			request, resource_pair(effect->attributes ? "updated" : "unchanged", name));
 	}
 }
 

@@ -145,25 +145,21 @@ static uint64_t database_progress(void *arg)
 	return d->member ? replica_progress(member_replica(d->member)) : 0;
 }
 
-static void database_notify(struct database *d)
+static void database_notify(void *arg)
 {
+	struct database *d = arg;
+
 	database_note_current(d);
 	d->config.changed(d->config.arg);
-}
-
-static void database_on_grace(void *arg)
-{
-	database_notify(arg);
 }
 
 /* ---- the first change on a standalone server ---- */
 
 static void database_on_founded(
-	struct founder_wait *wait, int rc, const char *why, bool made_certificate)
+	struct founder_wait *wait, int rc, const char *why, bool made_certificate UNUSED)
 {
 	struct api_founding *founding = CONTAINER_OF(wait, struct api_founding, wait);
 
-	(void)made_certificate;
 	founding->done(rc, why, founding->arg);
 	free(founding);
 }
@@ -182,9 +178,8 @@ static struct api_founding *database_found(api_founded_fn *done, void *done_arg,
 	return founding;
 }
 
-static void database_forget_founding(struct api_founding *founding, void *arg)
+static void database_forget_founding(struct api_founding *founding, void *arg UNUSED)
 {
-	(void)arg;
 	founder_leave(&founding->wait);
 	free(founding);
 }
@@ -263,11 +258,10 @@ bool database_caught_up(int64_t revision, void *arg)
 	return !d->config.caught_up || d->config.caught_up(revision, d->config.arg);
 }
 
-static void database_on_revision(int64_t revision, void *arg)
+static void database_on_revision(int64_t revision UNUSED, void *arg)
 {
 	struct database *d = arg;
 
-	(void)revision;
 	writer_moved(d->writer);
 	database_notify(d);
 }
@@ -353,9 +347,8 @@ static struct api_write *database_write(
 	return write;
 }
 
-static void database_forget_write(struct api_write *write, void *arg)
+static void database_forget_write(struct api_write *write, void *arg UNUSED)
 {
-	(void)arg;
 	if (write->job)
 		writer_forget(write->job);
 	database_write_free(write);
@@ -363,11 +356,10 @@ static void database_forget_write(struct api_write *write, void *arg)
 
 /* ---- the UUID of the site ---- */
 
-static void database_on_uuid_written(int rc, const char *why, struct plan *plan, void *arg)
+static void database_on_uuid_written(int rc, const char *why, struct plan *plan UNUSED, void *arg)
 {
 	struct database *d = arg;
 
-	(void)plan;
 	d->storing_uuid = false;
 	if (rc < 0)
 		log_debug("database", "the UUID of the site is not stored yet: %s", why);
@@ -410,7 +402,7 @@ struct database *database_new(const struct database_config *config)
 	list_init(&d->listener.link);
 	list_init(&d->writes);
 	d->refuse = loop_defer_new(config->rt->loop, database_on_refuse, d);
-	d->grace = loop_timer_new(config->rt->loop, "database", database_on_grace, d);
+	d->grace = loop_timer_new(config->rt->loop, "database", database_notify, d);
 	return d;
 }
 

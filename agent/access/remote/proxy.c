@@ -203,12 +203,10 @@ static void proxy_on_local_drained(void *arg)
 		link_stream_pause(t->remote, false);
 }
 
-static void proxy_on_local_closed(int rc, const char *why, void *arg)
+static void proxy_on_local_closed(int rc UNUSED, const char *why UNUSED, void *arg)
 {
 	struct proxy *t = arg;
 
-	(void)rc;
-	(void)why;
 	if (t->remote)
 		link_stream_finish(TAKE(t->remote), NULL);
 	proxy_free(t, NULL);

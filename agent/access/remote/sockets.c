@@ -108,12 +108,11 @@ static void member_socket_free(struct member_socket *s)
 	free(s);
 }
 
-static void member_socket_on_accept(int fd, const char *who, void *arg)
+static void member_socket_on_accept(int fd, const char *who UNUSED, void *arg)
 {
 	const struct member_socket *s = arg;
 	const struct member_sockets_config *config = &s->owner->config;
 
-	(void)who;
 	config->connected(fd, s->member, config->arg);
 }
 

@@ -73,18 +73,13 @@ static int backend_keep(struct backend *b, enum frame_type type, const void *bod
 
 /* ---- files to another member ---- */
 
-static void backend_fail(struct backend *b, int rc, const char *why)
-{
-	b->ops.closed(rc, why, b->arg);
-}
-
 static void backend_on_piece(const void *data, size_t len, void *arg)
 {
 	struct backend *b = arg;
 	int rc = tunnel_send(b->tunnel, FRAME_TEXT, data, len);
 
 	if (rc < 0)
-		backend_fail(b, rc, "the connection has ended");
+		b->ops.closed(rc, "the connection has ended", b->arg);
 	else if (tunnel_queued(b->tunnel) <= TUNNEL_CONGESTED)
 		file_reader_next(b->reader);
 }
@@ -115,7 +110,7 @@ static void backend_on_file_end(int rc, const char *why, uint64_t size, void *ar
 	char text[64];
 
 	if (rc < 0) {
-		backend_fail(b, -EBADF, why);
+		b->ops.closed(-EBADF, why, b->arg);
 		return;
 	}
 	file_reader_free(TAKE(b->reader));
@@ -124,7 +119,7 @@ static void backend_on_file_end(int rc, const char *why, uint64_t size, void *ar
 	if (rc == 0)
 		rc = backend_send_waiting(b, &err);
 	if (rc < 0)
-		backend_fail(b, rc, *err.text ? err.text : "the connection has ended");
+		b->ops.closed(rc, *err.text ? err.text : "the connection has ended", b->arg);
 }
 
 static int backend_begin_file(struct backend *b, int fd, const char *name, const void *announcement,
@@ -162,14 +157,16 @@ static void backend_on_frame(const struct frame *frame, void *arg)
 
 static void backend_on_closed(int rc, const char *why, void *arg)
 {
-	backend_fail(arg, rc, why);
+	struct backend *b = arg;
+
+	b->ops.closed(rc, why, b->arg);
 }
 
 static void backend_on_refused(void *arg)
 {
 	struct backend *b = arg;
 
-	backend_fail(b, b->rc, b->why.text);
+	b->ops.closed(b->rc, b->why.text, b->arg);
 }
 
 static void backend_open_tunnel(struct backend *b, const struct backend_env *env,

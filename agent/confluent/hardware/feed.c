@@ -36,17 +36,11 @@
 
 enum feed_consoles { FEED_UNDECIDED, FEED_OFF, FEED_ON };
 
-struct feed_keep {
-	const struct api_database *database;
-	struct report *report;
-	struct list writes;
-	unsigned n;
-};
-
 struct feed {
 	struct supply_config config;
 	struct feed_exchange x;
-	struct feed_keep keep;
+	struct list writes; /* of what the program has found */
+	unsigned n_writes;
 	struct list requests; /* under way, in the order of their answers */
 	struct program_conn *conn;
 	struct program_conn *closing; /* has asked the program to shut down */
@@ -75,7 +69,7 @@ struct feed {
 /* ---- keeping what the program has found ---- */
 
 /*
- * struct feed_keep: writes what the program on this server has found, such as the keys of devices that it has pinned, into the
+ * Writes what the program on this server has found, such as the keys of devices that it has pinned, into the
  * database. A value that somebody has set there is never replaced.
  */
 
@@ -83,7 +77,7 @@ struct feed {
 
 struct feed_write {
 	struct list link;
-	struct feed_keep *keep;
+	struct feed *feed;
 	struct feed_found *found;
 	struct api_write *write;
 };
@@ -91,33 +85,31 @@ struct feed_write {
 static void feed_write_free(struct feed_write *w)
 {
 	list_del(&w->link);
-	w->keep->n--;
+	w->feed->n_writes--;
 	feed_found_free(w->found);
 	free(w);
 }
 
-static void feed_keep_note(
-	const struct feed_keep *keep, const struct feed_found *found, const char *why)
+static void feed_keep_note(const struct feed *feed, const struct feed_found *found, const char *why)
 {
 	struct err text = {""};
 
 	err_set(&text, 0, "%s of %s was found by the program for hardware, and is %s%s",
 		found->name, found->node, why ? "not in the database yet: " : "in the database now",
 		why ? why : "");
-	report_change(keep->report, why, text.text);
+	report_change(feed->notes, why, text.text);
 }
 
-static void feed_on_written(int rc, const char *why, struct plan *plan, void *arg)
+static void feed_on_written(int rc, const char *why, struct plan *plan UNUSED, void *arg)
 {
 	struct feed_write *w = arg;
 
-	(void)plan;
-	feed_keep_note(w->keep, w->found, rc < 0 ? why : NULL);
+	feed_keep_note(w->feed, w->found, rc < 0 ? why : NULL);
 	feed_write_free(w);
 }
 
 /* Takes `found`. */
-static void feed_keep_write(struct feed_keep *keep, const struct db *db, struct feed_found *found)
+static void feed_keep_write(struct feed *feed, const struct db *db, struct feed_found *found)
 {
 	const struct plan_change change = {
 		.name = found->name, .how = PLAN_UNSET, .value = found->text};
@@ -131,49 +123,32 @@ static void feed_keep_write(struct feed_keep *keep, const struct db *db, struct 
 	int rc = needed ? plan_new_node_set(&plan, db, NULL, found->node, &change, 1, &err) : 0;
 
 	if (rc < 0)
-		feed_keep_note(keep, found, err.text);
+		feed_keep_note(feed, found, err.text);
 	if (!needed || rc < 0) {
 		feed_found_free(found);
 		return;
 	}
 	w = xcalloc(1, sizeof(*w));
-	w->keep = keep;
+	w->feed = feed;
 	w->found = found;
-	list_add_tail(&keep->writes, &w->link);
-	keep->n++;
-	w->write = keep->database->write(plan, feed_on_written, w, keep->database->arg);
+	list_add_tail(&feed->writes, &w->link);
+	feed->n_writes++;
+	w->write =
+		feed->config.database->write(plan, feed_on_written, w, feed->config.database->arg);
 }
 
 /* Takes what was found. What can't be written now will be found again. */
-static void feed_keep_take(struct feed_keep *keep, struct feed_exchange *x)
+static void feed_keep_take(struct feed *feed)
 {
 	struct api_age age;
-	const struct db *db = keep->database->read(&age, NULL, keep->database->arg);
+	const struct db *db = feed->config.database->read(&age, NULL, feed->config.database->arg);
 	struct feed_found *found;
 
-	while ((found = feed_exchange_found(x))) {
-		if (db && age.current && keep->n < WRITES_MAX)
-			feed_keep_write(keep, db, found);
+	while ((found = feed_exchange_found(&feed->x))) {
+		if (db && age.current && feed->n_writes < WRITES_MAX)
+			feed_keep_write(feed, db, found);
 		else
 			feed_found_free(found);
-	}
-}
-
-/* Both must outlive it. */
-static void feed_keep_init(
-	struct feed_keep *keep, const struct api_database *database, struct report *report)
-{
-	*keep = (struct feed_keep){.database = database, .report = report};
-	list_init(&keep->writes);
-}
-
-static void feed_keep_done(struct feed_keep *keep)
-{
-	struct feed_write *w;
-
-	while ((w = list_first(&keep->writes, struct feed_write, link))) {
-		keep->database->forget(w->write, keep->database->arg);
-		feed_write_free(w);
 	}
 }
 
@@ -432,7 +407,7 @@ static void feed_on_work(void *arg)
 					  : feed_end_consoles(feed);
 	if (feed->conn && ready)
 		feed_exchange_work(feed, &source, until);
-	feed_keep_take(&feed->keep, &feed->x);
+	feed_keep_take(feed);
 	if (feed->x.news) {
 		feed->x.news = false;
 		config->fed(config->arg);
@@ -558,9 +533,13 @@ static void feed_on_note(bool bad, const char *text, void *arg)
 static void feed_free(void *self)
 {
 	struct feed *feed = self;
+	struct feed_write *w;
 
 	feed_disconnect(feed);
-	feed_keep_done(&feed->keep);
+	while ((w = list_first(&feed->writes, struct feed_write, link))) {
+		feed->config.database->forget(w->write, feed->config.database->arg);
+		feed_write_free(w);
+	}
 	feed_exchange_done(&feed->x);
 	loop_defer_free(feed->work);
 	loop_timer_free(feed->timer);
@@ -570,12 +549,11 @@ static void feed_free(void *self)
 	free(feed);
 }
 
-struct supply feed_new(const struct supply_config *config, void *arg)
+struct supply feed_new(const struct supply_config *config, void *arg UNUSED)
 {
 	struct feed *feed = xcalloc(1, sizeof(*feed));
 	struct hash_key key;
 
-	(void)arg;
 	random_bytes(&key, sizeof(key));
 	feed->config = *config;
 	feed->delay = RETRY_MIN;
@@ -584,7 +562,7 @@ struct supply feed_new(const struct supply_config *config, void *arg)
 	feed_exchange_init(&feed->x, config->member, &key);
 	feed->x.note = feed_on_note;
 	feed->x.arg = feed;
-	feed_keep_init(&feed->keep, config->database, feed->notes);
+	list_init(&feed->writes);
 	list_init(&feed->requests);
 	feed->work = loop_low_priority_new(config->loop, feed_on_work, feed);
 	feed->timer = loop_timer_new(config->loop, "feeding", feed_changed, feed);

@@ -95,7 +95,7 @@ struct feed_value *feed_values_find(const struct feed_values *values, const char
 }
 
 /* 0 and FEED_ABSENT have other meanings. */
-uint64_t feed_hash(const struct feed_names *names, const char *text)
+static uint64_t feed_hash(const struct feed_names *names, const char *text)
 {
 	uint64_t hash = hash_bytes(&names->key, text, strlen(text));
 

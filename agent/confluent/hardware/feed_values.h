@@ -68,7 +68,6 @@ void feed_values_remove(
 	struct feed_values *values, struct feed_names *names, struct feed_value *value);
 void feed_values_forget(struct feed_values *values);
 void feed_values_done(struct feed_values *values, struct feed_names *names);
-uint64_t feed_hash(const struct feed_names *names, const char *text);
 
 /* ---- from the database ---- */
 

@@ -486,12 +486,11 @@ const char *program_version(const struct program *program)
 	return *program->version && !program_error(program) ? program->version : NULL;
 }
 
-static void program_on_probe_closed(int rc, const char *why, void *arg)
+static void program_on_probe_closed(int rc, const char *why UNUSED, void *arg)
 {
 	struct program *program = arg;
 
 	/* the other connections notice that themselves; a program that is not there is not silent */
-	(void)why;
 	if (rc == -ENOPKG || rc == -ENOENT || rc == -ECONNREFUSED)
 		program->silent = 0;
 	program_conn_free(TAKE(program->probe));

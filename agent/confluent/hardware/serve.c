@@ -50,17 +50,13 @@ static void served_free(struct served *s, const char *why)
 /* ---- passed files ---- */
 
 /* The tunnel is paused as long as the program or the disk has too much to do. */
-static void served_balance(struct served *s)
+static void served_balance(void *arg)
 {
+	struct served *s = arg;
 	bool busy = program_conn_queued(s->conn) > TUNNEL_CONGESTED ||
 		    (s->file && file_writer_queued(s->file) > FILE_QUEUE);
 
 	tunnel_pause(s->tunnel, busy || s->file_arrived);
-}
-
-static void served_on_file_drained(void *arg)
-{
-	served_balance(arg);
 }
 
 static void served_on_file(int fd, const char *why, void *arg)
@@ -85,7 +81,7 @@ static void served_on_file(int fd, const char *why, void *arg)
 static int served_begin_file(struct served *s, const struct frame *frame, struct err *err)
 {
 	static const struct file_writer_ops ops = {
-		.drained = served_on_file_drained, .end = served_on_file};
+		.drained = served_balance, .end = served_on_file};
 	struct serve *serve = s->serve;
 	int rc;
 
@@ -157,10 +153,8 @@ static void served_on_tunnel_drained(void *arg)
 	program_conn_pause(s->conn, false);
 }
 
-static void served_on_tunnel_closed(int rc, const char *why, void *arg)
+static void served_on_tunnel_closed(int rc UNUSED, const char *why UNUSED, void *arg)
 {
-	(void)rc;
-	(void)why;
 	served_free(arg, NULL);
 }
 
@@ -176,16 +170,10 @@ static void served_on_answer(const struct frame *frame, void *arg)
 		program_conn_pause(s->conn, true);
 }
 
-static void served_on_program_drained(void *arg)
-{
-	served_balance(arg);
-}
-
-static void served_on_program_closed(int rc, const char *why, void *arg)
+static void served_on_program_closed(int rc UNUSED, const char *why, void *arg)
 {
 	struct served *s = arg;
 
-	(void)rc;
 	/* the last frames of the program may still be queued */
 	tunnel_finish(TAKE(s->tunnel), why);
 	served_free(s, NULL);
@@ -215,7 +203,7 @@ int serve_open(struct serve *serve, struct link_stream *stream, const char *memb
 	};
 	static const struct program_ops program_ops = {
 		.frame = served_on_answer,
-		.drained = served_on_program_drained,
+		.drained = served_balance,
 		.closed = served_on_program_closed,
 	};
 	struct program_client client = {0};

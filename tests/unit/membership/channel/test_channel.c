@@ -426,6 +426,63 @@ START_TEST(a_slow_reader_of_a_forwarded_stream_pauses_the_sender)
 }
 END_TEST
 
+/* The answer spans several windows. */
+#define ANSWER_LEN (3 * LINK_WINDOW)
+
+static const struct question {
+	size_t max;
+	const char *refusal;
+	int rc;
+	const char *why;
+} questions[] = {
+	{ANSWER_LEN, NULL, 0, ""},
+	{ANSWER_LEN - 1, NULL, -EFBIG, "the answer is too long"},
+	{ANSWER_LEN, "it has no quorum", -EREMOTEIO, "it has no quorum"},
+	{ANSWER_LEN, "collectived 0.2.0 has no service 'ready'", -EPROTONOSUPPORT,
+		"collectived 0.2.0 has no service 'ready'"},
+};
+
+static int on_question(struct link_stream *stream, const char *member UNUSED,
+	const json *subject UNUSED, struct err *err, void *arg)
+{
+	static const char answer[ANSWER_LEN];
+	const struct question *q = arg;
+
+	if (q->refusal)
+		return err_set(err, -EAGAIN, "%s", q->refusal);
+	link_stream_take(stream, &(struct link_stream_ops){0}, NULL);
+	ck_assert_int_eq(link_stream_send(stream, answer, sizeof(answer)), 0);
+	link_stream_finish(stream, NULL);
+	return 0;
+}
+
+static void on_answer(int rc, const char *why, const struct buf *answer, void *arg UNUSED)
+{
+	first.closed++;
+	first.rc = err_set(&first.why, rc, "%s", why);
+	if (rc == 0)
+		ck_assert_uint_eq(answer->len, ANSWER_LEN);
+}
+
+START_TEST(a_question_ends_once_with_its_answer_or_a_code)
+{
+	CLEANUP(json_freep) json *subject = json_new_object();
+	struct question q = questions[_i];
+
+	members[MGT2].open = on_question;
+	members[MGT2].arg = &q;
+	ck_assert_int_eq(channel_ask(&first.stream, members[MGT1].channel, "mgt2", subject, q.max,
+				 on_answer, NULL, NULL),
+		0);
+	run_until(first_is_over);
+	leap(CHANNEL_IDLE / 2);
+	ck_assert_int_eq(first.closed, 1);
+	ck_assert_int_eq(first.rc, q.rc);
+	ck_assert_str_eq(first.why.text, q.why);
+	ck_assert_uint_eq(status_of(MGT1).streams, 0);
+}
+END_TEST
+
 static Suite *make_suite(void)
 {
 	Suite *s = suite_create("channel/channel");
@@ -456,6 +513,8 @@ static Suite *make_suite(void)
 	tcase_add_test(t, streams_turn_to_the_next_forwarder);
 	tcase_add_loop_test(t, without_quorum_and_forwarders_the_connection_is_direct, 0, 2);
 	tcase_add_test(t, a_slow_reader_of_a_forwarded_stream_pauses_the_sender);
+	tcase_add_loop_test(
+		t, a_question_ends_once_with_its_answer_or_a_code, 0, ARRAY_SIZE(questions));
 	suite_add_tcase(s, t);
 	return s;
 }

@@ -270,6 +270,22 @@ static void count_other(const struct store_kv *other, void *arg)
 	others++;
 }
 
+START_TEST(a_key_is_found_only_by_its_whole_name)
+{
+	load();
+	ck_assert_ptr_null(replica_get(replica, "members/a"));
+	list_two_nodes(10);
+	event(PREFIX "members/b10", "long", 11);
+	replica_batch(replica, 11);
+	ck_assert_str_eq(replica_get(replica, "members/a")->value, "{}");
+	ck_assert_int_eq(replica_get(replica, "members/b10")->mod_revision, 11);
+	ck_assert_ptr_null(replica_get(replica, "members/b1"));
+	event(PREFIX "members/a", NULL, 12);
+	replica_batch(replica, 12);
+	ck_assert_ptr_null(replica_get(replica, "members/a"));
+}
+END_TEST
+
 START_TEST(a_restart_loads_the_last_state)
 {
 	const struct store_mark *mark;
@@ -462,6 +478,7 @@ static Suite *replica_suite(void)
 	tcase_add_checked_fixture(t, setup, teardown);
 	tcase_add_test(t, a_listing_replaces_the_snapshot_as_a_whole);
 	tcase_add_test(t, changes_are_applied_when_their_revision_is_complete);
+	tcase_add_test(t, a_key_is_found_only_by_its_whole_name);
 	tcase_add_test(t, a_restart_loads_the_last_state);
 	tcase_add_test(t, a_load_that_is_given_up_is_freed_beside_the_loop);
 	tcase_add_test(t, an_end_while_a_file_is_written_keeps_the_old_one);
