@@ -434,9 +434,9 @@ static json *dump_make_request(struct call *call, struct err *err)
 
 static void dump_print_notes(struct call *call, const struct dump_state *d)
 {
-	int64_t invalid = 0;
+	int64_t invalid = answer_count(d->end, "odd");
 
-	if (json_i64(d->end, "odd", &invalid, NULL) == 0 && invalid > 0)
+	if (invalid > 0)
 		fprintf(call->err,
 			"%lld key%s in etcd can't be used, so the backup of %s is incomplete (see "
 			"collective show -v; for secrets stored in clear, run collective secret "

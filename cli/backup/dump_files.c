@@ -12,6 +12,7 @@
 #include "base/file.h"
 #include "base/mem.h"
 #include "base/text.h"
+#include "cli/frame/commands.h"
 
 #define SMALL_MAX	((size_t)16 << 20)
 #define ATTRIBUTE_DEPTH 3 /* in main.json */
@@ -23,28 +24,17 @@ static int dump_files_indent(struct buf *b, unsigned depth)
 	return buf_printf(b, "\n%*s", (int)(4 * depth), "");
 }
 
-static int by_member_name(const void *a, const void *b)
-{
-	const json *const *member_a = a, *const *member_b = b;
-
-	return strcmp(json_name(*member_a), json_name(*member_b));
-}
-
 static int dump_files_print(struct buf *b, const json *value, unsigned depth, bool compact);
 
 /* Prints the members of an object sorted by name, or the elements of a list in their order. */
 static int dump_files_print_children(struct buf *b, const json *value, unsigned depth, bool compact)
 {
 	bool object = json_is_object(value);
-	size_t n = json_count(value), i = 0;
-	CLEANUP(freep) const json **children = xcalloc(n + 1, sizeof(*children));
-	const json *it;
+	size_t n;
+	CLEANUP(freep) const json **children = answer_sorted(value, &n);
 	int rc = buf_str(b, object ? "{" : "[");
 
-	json_foreach(it, value) children[i++] = it;
-	if (object)
-		qsort(children, n, sizeof(*children), by_member_name);
-	for (i = 0; i < n && rc == 0; i++) {
+	for (size_t i = 0; i < n && rc == 0; i++) {
 		json *name = object ? json_new_str(json_name(children[i])) : NULL;
 
 		rc = i ? buf_str(b, ",") : 0;
@@ -89,7 +79,7 @@ struct entry {
 
 struct entries {
 	struct entry *at;
-	size_t n, cap;
+	size_t n;
 	bool sorted;
 };
 
@@ -148,10 +138,7 @@ static struct entry *dump_files_add(struct entries *entries, const char *name)
 {
 	struct entry *e;
 
-	if (entries->n == entries->cap) {
-		entries->cap = entries->cap ? 2 * entries->cap : 256;
-		entries->at = xrealloc(entries->at, entries->cap, sizeof(*entries->at));
-	}
+	entries->at = xgrow(entries->at, entries->n, sizeof(*entries->at));
 	e = &entries->at[entries->n];
 	*e = (struct entry){.name = xstrdup(name), .order = entries->n++};
 	entries->sorted = false;

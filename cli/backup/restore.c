@@ -157,7 +157,7 @@ static int restore_print(const struct restore_upload *upload, const json *answer
 	bool changed =
 		!upload->preview; /* an older agent does not say it, and writes all secrets again */
 	const char *status = NULL;
-	int64_t left_out = 0;
+	int64_t left_out = answer_count(answer, "left_out");
 
 	if (!upload->preview && answer_needs(call, answer, "status", &status) != CLI_OK)
 		return CLI_FAILED;
@@ -167,7 +167,7 @@ static int restore_print(const struct restore_upload *upload, const json *answer
 			"the site keeps its UUID %s, not that of the backup (to change it: "
 			"confetty set /uuid uuid=UUID)",
 			json_text(json_at(answer, "other_uuid")));
-	if (json_i64(answer, "left_out", &left_out, NULL) == 0 && left_out > 0)
+	if (left_out > 0)
 		fprintf(call->err, "%lld secret%s and hashes were left out\n", (long long)left_out,
 			left_out == 1 ? "" : "s");
 	if (call_option(call, "json")) {

@@ -13,6 +13,7 @@
 #include "cli/backup/dump_files.h"
 #include "cli/backup/restore_files.h"
 #include "cli/backup/restore_repair.h"
+#include "cli/frame/commands.h"
 #include "config.h"
 #include "wire/json.h"
 
@@ -173,13 +174,6 @@ static int MUST_CHECK restore_parse_yaml(const struct buf *text, json **ret, str
 
 /* ---- the files ---- */
 
-static int restore_files_by_name(const void *a, const void *b)
-{
-	const json *const *member_a = a, *const *member_b = b;
-
-	return strcmp(json_name(*member_a), json_name(*member_b));
-}
-
 /* The folder may be from somebody else: reading from a pipe there could block for ever. */
 static int check_regular(const char *path, struct err *err)
 {
@@ -226,17 +220,12 @@ static int restore_files_read_json(
 static int sort_part(
 	const json *main, const char *name, const json ***ret, size_t *ret_n, struct err *err)
 {
-	const json *part = json_at(main, name), *it;
-	size_t n = json_count(part), i = 0;
+	const json *part = json_at(main, name);
 
 	if (part && !json_is_object(part))
 		return err_set(err, -EINVAL, DUMP_MAIN ": '%s': expected an object, found %s", name,
 			json_type_name(part));
-	*ret = xcalloc(n + 1, sizeof(**ret));
-	*ret_n = n;
-	json_foreach(it, part)(*ret)[i++] = it;
-	if (n > 1)
-		qsort(*ret, n, sizeof(**ret), restore_files_by_name);
+	*ret = answer_sorted(part, ret_n);
 	return 0;
 }
 

@@ -58,12 +58,11 @@ int restore_check_files(struct call *call, const struct restore_files *files)
 {
 	struct checking c = {.call = call};
 	size_t n = restore_files_check(files, upload_on_problem, &c);
-	const json *it;
 
 	if (n > PROBLEMS_MAX)
 		fprintf(call->err, "and %zu more\n", n - PROBLEMS_MAX);
 	restore_files_each_ignored(files, upload_on_ignored, &c);
-	json_foreach(it, files->notes) output_line(call->err, "%s", json_text(it));
+	output_print_lines(call->err, "", files->notes, "");
 	if (n == 0)
 		return CLI_OK;
 	if (files->of_confluent) {
@@ -377,26 +376,15 @@ static int upload_add_accounts(struct restore_upload *u)
 
 void restore_print_notes(struct call *call, const json *answer)
 {
-	const json *it;
-
-	json_foreach(it, json_at(answer, "notes"))
-	{
-		if (json_text(it))
-			output_line(call->err, "%s", json_text(it));
-	}
+	output_print_lines(call->err, "", json_at(answer, "notes"), "");
 }
 
 void restore_print_list(struct call *call, const json *answer, const char *name)
 {
-	const json *it;
-	int64_t more = 0;
+	int64_t more = answer_count(answer, "more");
 
-	json_foreach(it, json_at(answer, name))
-	{
-		if (json_text(it))
-			output_line(call->err, "%s", json_text(it));
-	}
-	if (json_i64(answer, "more", &more, NULL) == 0 && more > 0)
+	output_print_lines(call->err, "", json_at(answer, name), "");
+	if (more > 0)
 		fprintf(call->err, "and %lld more\n", (long long)more);
 }
 

@@ -233,7 +233,7 @@ static int enable_try(struct hardware_import *import, const struct hardware_stat
 		hardware_folder_has(&state->confluent, "globals") &&
 		hardware_make_dump(state, NULL) < 0)
 		hardware_forget_dump();
-	return hardware_check_steps(steps, import->call, state) == CLI_OK ? status : CLI_FAILED;
+	return hardware_check_steps(steps, state) == CLI_OK ? status : CLI_FAILED;
 }
 
 static int enable_failed(struct call *call, const struct err *err)
@@ -249,7 +249,7 @@ static int enable_failed(struct call *call, const struct err *err)
 static int enable_first_phase(
 	struct call *call, struct hardware_state *state, unsigned steps, struct err *err)
 {
-	int rc = hardware_run_steps(hardware_enable_actions, steps & FIRST_PHASE, call, state, err);
+	int rc = hardware_run_steps(hardware_enable_actions, steps & FIRST_PHASE, state, err);
 
 	if (rc < 0 || !(steps & FIRST_PHASE))
 		return rc;
@@ -292,8 +292,7 @@ static int enable_carry_out(
 		enable_forget_saved();
 		changed |= !state->facts.dump || hardware_import_added(&import);
 	}
-	if (hardware_run_steps(hardware_enable_actions, steps & ~FIRST_PHASE, call, state, &err) <
-		0)
+	if (hardware_run_steps(hardware_enable_actions, steps & ~FIRST_PHASE, state, &err) < 0)
 		return enable_failed(call, &err);
 	if (steps & STEP_LATER)
 		status = "confluent waits for nodes, because this server is not in a collective "
@@ -394,7 +393,7 @@ static int hardware_disable(struct call *call)
 	if (!hardware_confirmed(call))
 		return CLI_FAILED;
 	hardware_forget_dump();
-	if (hardware_run_steps(actions, steps, call, &state, &err) < 0 ||
+	if (hardware_run_steps(actions, steps, &state, &err) < 0 ||
 		server_remove_dropin(&server_paths, &err) < 0) {
 		output_line(call->err, "%s", err.text);
 		return command_failed(call, "repeat 'collective hardware disable' to continue");
@@ -504,7 +503,5 @@ int run_hardware(struct call *call)
 		if (text_eq(call->args[0], forms[i].name) && call->count <= forms[i].max)
 			return forms[i].run(call);
 	}
-	fprintf(call->err,
-		"collective: hardware: expected \"show\", \"enable [DIR]\" or \"disable\"\n");
-	return CLI_USAGE;
+	return command_usage(call, "hardware: expected \"show\", \"enable [DIR]\" or \"disable\"");
 }

@@ -17,11 +17,10 @@
 static bool import_is_writable(struct call *call, struct err *err)
 {
 	CLEANUP(json_freep) json *answer = NULL;
-	bool writable = false;
 
 	return client_ask(call->socket, command_request("hardware"), CLIENT_ANSWER_TIMEOUT, &answer,
 		       err) == 0 &&
-	       json_bool(answer, "writable", &writable, NULL) == 0 && writable;
+	       answer_is_set(answer, "writable");
 }
 
 /* An agent that has just started needs some seconds until it may write. */
@@ -43,18 +42,10 @@ static int import_wait_until_writable(struct call *call)
 				  "(collective show -v): repeat the command later");
 }
 
-static int64_t import_count(const json *answer, const char *path)
-{
-	int64_t n = 0;
-
-	(void)!json_i64(answer, path, &n, NULL);
-	return n;
-}
-
 static int64_t import_count_all(const json *answer)
 {
-	return import_count(answer, "nodes") + import_count(answer, "groups") +
-	       import_count(answer, "users") + import_count(answer, "usergroups");
+	return answer_count(answer, "nodes") + answer_count(answer, "groups") +
+	       answer_count(answer, "users") + answer_count(answer, "usergroups");
 }
 
 bool hardware_import_added(const struct hardware_import *import)
@@ -74,13 +65,13 @@ static int import_verify(struct hardware_import *import, struct restore_upload *
 	status = restore_upload(upload, &left);
 	if (status != CLI_OK)
 		return status;
-	accounts = import_count(left, "users") + import_count(left, "usergroups");
+	accounts = answer_count(left, "users") + answer_count(left, "usergroups");
 	if (import_count_all(left) == 0)
 		return CLI_OK;
 	err_set(&err, 0,
 		"%lld nodes, %lld groups and %lld users or user groups were not imported, or were "
 		"deleted meanwhile: repeat the command",
-		(long long)import_count(left, "nodes"), (long long)import_count(left, "groups"),
+		(long long)answer_count(left, "nodes"), (long long)answer_count(left, "groups"),
 		(long long)accounts);
 	return command_failed(import->call, err.text);
 }
@@ -183,20 +174,15 @@ void hardware_import_done(struct hardware_import *import)
 	json_free(TAKE(import->answer));
 }
 
-static void import_write_counts(const struct hardware_import *import, struct output *w,
-	const char *key, const char *label, bool existing)
+static void import_write_counts(
+	struct output *w, const char *key, const char *label, const json *counts)
 {
-	int64_t users = import_count(import->answer, existing ? "existing/users" : "users");
-	int64_t usergroups =
-		import_count(import->answer, existing ? "existing/usergroups" : "usergroups");
+	int64_t users = answer_count(counts, "users"),
+		usergroups = answer_count(counts, "usergroups");
 
 	output_object(w, key, label);
-	output_number(w, "nodes",
-		(double)import_count(import->answer, existing ? "existing/nodes" : "nodes"),
-		"Nodes", NULL);
-	output_number(w, "groups",
-		(double)import_count(import->answer, existing ? "existing/groups" : "groups"),
-		"Groups", NULL);
+	output_number(w, "nodes", (double)answer_count(counts, "nodes"), "Nodes", NULL);
+	output_number(w, "groups", (double)answer_count(counts, "groups"), "Groups", NULL);
 	if (users + usergroups > 0) {
 		output_number(w, "users", (double)users, "Users", NULL);
 		output_number(w, "usergroups", (double)usergroups, "User groups", NULL);
@@ -206,19 +192,14 @@ static void import_write_counts(const struct hardware_import *import, struct out
 
 void hardware_import_write(const struct hardware_import *import, struct output *w)
 {
-	int64_t more = import_count(import->answer, "more");
-	const json *it;
+	int64_t more = answer_count(import->answer, "more");
 
-	import_write_counts(import, w, import->dry_run ? "missing" : "imported",
-		import->dry_run ? "To be imported" : "Imported", false);
-	import_write_counts(import, w, "existing", "In the collective before", true);
-	output_list(w, "differences", "With other values there, and left as they are");
-	json_foreach(it, json_at(import->answer, "differences"))
-	{
-		if (json_text(it))
-			output_entry(w, json_text(it), "");
-	}
-	output_end(w);
+	import_write_counts(w, import->dry_run ? "missing" : "imported",
+		import->dry_run ? "To be imported" : "Imported", import->answer);
+	import_write_counts(
+		w, "existing", "In the collective before", json_at(import->answer, "existing"));
+	output_entries(w, "differences", "With other values there, and left as they are",
+		json_at(import->answer, "differences"));
 	if (more > 0)
 		output_number(w, "more_differences", (double)more, "Not listed of these", NULL);
 }

@@ -26,15 +26,15 @@ void hardware_state_done(struct hardware_state *state)
 	free(TAKE(state->member));
 }
 
-void hardware_state_ask_agent(struct call *call, struct hardware_state *state)
+void hardware_state_ask_agent(struct hardware_state *state)
 {
 	CLEANUP(json_freep) json *answer = NULL;
 	struct hardware_facts *f = &state->facts;
 	const char *socket, *member;
 
 	free(TAKE(state->member));
-	f->agent = client_ask(call->socket, command_request("hardware"), CLIENT_ANSWER_TIMEOUT,
-			   &answer, NULL) == 0;
+	f->agent = client_ask(state->call->socket, command_request("hardware"),
+			   CLIENT_ANSWER_TIMEOUT, &answer, NULL) == 0;
 	/* an agent of an earlier release has no such operation */
 	if (json_str(answer, "socket", &socket, NULL) == 0) {
 		free(state->socket);
@@ -136,7 +136,7 @@ int hardware_state_read(
 	bool home_other = false, behind_other = false;
 	int rc = 0;
 
-	*ret = (struct hardware_state){.socket = xstrdup(DEFAULT_SOCKET)};
+	*ret = (struct hardware_state){.call = call, .socket = xstrdup(DEFAULT_SOCKET)};
 	f->root = geteuid() == 0;
 	f->systemd = file_exists(RUNDIR "/systemd/system");
 	f->dump = dump != NULL;
@@ -151,7 +151,7 @@ int hardware_state_read(
 	f->dropin = server_dropin(&server_paths, &f->ran);
 	f->at_home = server_ask(call->socket, NULL, &home_other) == SERVER_IS_CONFLUENT;
 	if (!f->at_home)
-		hardware_state_ask_agent(call, ret);
+		hardware_state_ask_agent(ret);
 	f->elsewhere = !text_eq(ret->socket, DEFAULT_SOCKET);
 	f->behind = server_ask(ret->socket, &ret->version, &behind_other) != SERVER_NOBODY;
 	f->other_version = home_other || behind_other;

@@ -26,6 +26,7 @@
 #define HARDWARE_IMPORTED   "confluent-imported"
 
 struct hardware_state {
+	struct call *call;
 	struct hardware_facts facts;
 	struct hardware_folder confluent;
 	char *folder;	  /* the agent's, once its files have moved */
@@ -43,6 +44,6 @@ int hardware_state_read(struct call *call, const char *dump, struct hardware_sta
 	struct err *err) MUST_CHECK;
 void hardware_state_done(struct hardware_state *state);
 /* Asks only the agent, and sets `member`, `managed` and the facts that it tells. */
-void hardware_state_ask_agent(struct call *call, struct hardware_state *state);
+void hardware_state_ask_agent(struct hardware_state *state);
 
 #endif

@@ -48,35 +48,30 @@ static int steps_wait(
 /* ---- enable: feeding ---- */
 
 /* A dump is made later, when confluent does not use its database any more. */
-static int step_read(struct call *call, struct hardware_state *state, struct err *err)
+static int step_read(struct hardware_state *state, struct err *err)
 {
 	struct hardware_read read;
 
 	return state->tool ? server_set_import_pending(&server_paths, true, err)
-			   : hardware_read(call->socket, HARDWARE_SAVED, &read, err);
+			   : hardware_read(state->call->socket, HARDWARE_SAVED, &read, err);
 }
 
-static int step_write_dropin(struct call *call, struct hardware_state *state, struct err *err)
+static int step_write_dropin(struct hardware_state *state, struct err *err)
 {
 	const struct hardware_facts *f = &state->facts;
 	bool first = f->dropin == DROPIN_NONE || f->dropin == DROPIN_LEAVING;
 	bool own = f->at_home || (f->database && !f->archived);
 
-	(void)call;
 	return server_write_dropin(&server_paths, DROPIN_FED, f->ran || (first && own), err);
 }
 
-static int step_stop(struct call *call, struct hardware_state *state, struct err *err)
+static int step_stop(struct hardware_state *state UNUSED, struct err *err)
 {
-	(void)call;
-	(void)state;
 	return server_do(SYSTEMCTL("stop", SERVER_CONFLUENT), err);
 }
 
-static int step_stop_agent(struct call *call, struct hardware_state *state, struct err *err)
+static int step_stop_agent(struct hardware_state *state UNUSED, struct err *err)
 {
-	(void)call;
-	(void)state;
 	return server_do(SYSTEMCTL("stop", SERVER_AGENT), err);
 }
 
@@ -90,21 +85,19 @@ static int steps_set_files(const struct hardware_state *state, bool withdrawn, s
 	return withdrawn ? file_replace(marker, "", 0, 0600, err) : file_remove(marker, err);
 }
 
-static int step_take_files(struct call *call, struct hardware_state *state, struct err *err)
+static int step_take_files(struct hardware_state *state, struct err *err)
 {
-	(void)call;
 	return steps_set_files(state, false, err);
 }
 
 /* The master key is renamed before the archive returns: with it the agent would have confluent load again. */
-static int step_unfollow(struct call *call, struct hardware_state *state, struct err *err)
+static int step_unfollow(struct hardware_state *state, struct err *err)
 {
 	CLEANUP(freep) char *key = file_join(state->folder, HARDWARE_MASTER_KEY);
 	CLEANUP(freep) char *former = file_join(state->folder, HARDWARE_FORMER_KEY);
 	enum hardware_unit unit;
 	int rc = server_unit(SERVER_BRIDGE, &unit, err);
 
-	(void)call;
 	if (rc == 0 && unit != UNIT_MISSING)
 		rc = server_do(SYSTEMCTL("disable", "--now", SERVER_BRIDGE), err);
 	if (rc == 0)
@@ -112,36 +105,35 @@ static int step_unfollow(struct call *call, struct hardware_state *state, struct
 	return rc == 0 ? hardware_folder_restore(&state->confluent, err) : rc;
 }
 
-static int step_start_behind(struct call *call, struct hardware_state *state, struct err *err)
+static int step_start_behind(struct hardware_state *state, struct err *err)
 {
 	int rc = server_do(SYSTEMCTL("daemon-reload"), err);
 
-	(void)call;
 	if (rc == 0)
 		rc = server_do(SYSTEMCTL("start", SERVER_CONFLUENT), err);
 	return rc == 0 ? steps_wait(SERVER_CONFLUENT, state->socket, SERVER_NOBODY, err) : rc;
 }
 
 /* Restarts it: while it runs it may take some time until it looks for its socket again. */
-static int step_start_agent(struct call *call, struct hardware_state *state, struct err *err)
+static int step_start_agent(struct hardware_state *state, struct err *err)
 {
 	int rc = server_do(SYSTEMCTL("restart", SERVER_AGENT), err);
 
 	if (rc == 0)
-		rc = steps_wait(SERVER_AGENT, call->socket, SERVER_IS_OTHER, err);
+		rc = steps_wait(SERVER_AGENT, state->call->socket, SERVER_IS_OTHER, err);
 	if (rc == 0)
-		hardware_state_ask_agent(call, state);
+		hardware_state_ask_agent(state);
 	return rc;
 }
 
-static int step_guard(struct call *call, struct hardware_state *state, struct err *err)
+static int step_guard(struct hardware_state *state, struct err *err)
 {
 	enum hardware_unit unit;
 	int rc = server_unit(SERVER_GUARD, &unit, err);
 
-	(void)state;
 	if (rc == 0 && unit == UNIT_MISSING)
-		output_line(call->err, SERVER_GUARD " is not installed: consoles stay closed");
+		output_line(
+			state->call->err, SERVER_GUARD " is not installed: consoles stay closed");
 	if (rc < 0 || unit == UNIT_MISSING)
 		return rc;
 	return server_do(SYSTEMCTL("enable", "--now", SERVER_GUARD), err);
@@ -179,7 +171,7 @@ static char *steps_read_key(const struct hardware_folder *by, const char *folder
 }
 
 /* A confluent without a master key takes that of the named dump; else confluentdbutil makes one. */
-static int step_key(struct call *call, struct hardware_state *state, struct err *err)
+static int step_key(struct hardware_state *state, struct err *err)
 {
 	CLEANUP(freep) char *path = file_join(state->folder, HARDWARE_MASTER_KEY);
 	CLEANUP(secret_freep) char *line = NULL;
@@ -187,7 +179,7 @@ static int step_key(struct call *call, struct hardware_state *state, struct err 
 
 	if (state->facts.dump && !state->facts.archived &&
 		!hardware_folder_has(&state->confluent, "globals"))
-		line = steps_read_key(NULL, call->args[1]);
+		line = steps_read_key(NULL, state->call->args[1]);
 	if (!line && !file_exists(HARDWARE_DUMP))
 		rc = hardware_make_dump(state, err);
 	if (rc < 0)
@@ -200,9 +192,9 @@ static int step_key(struct call *call, struct hardware_state *state, struct err 
 	return file_replace(path, line, strlen(line), 0600, err);
 }
 
-static int step_follow(struct call *call, struct hardware_state *state, struct err *err)
+static int step_follow(struct hardware_state *state, struct err *err)
 {
-	int rc = step_stop(call, state, err);
+	int rc = step_stop(state, err);
 
 	if (rc == 0)
 		rc = hardware_folder_prepare(&state->confluent, state->member, err);
@@ -210,10 +202,8 @@ static int step_follow(struct call *call, struct hardware_state *state, struct e
 		       : rc;
 }
 
-static int step_bridge(struct call *call, struct hardware_state *state, struct err *err)
+static int step_bridge(struct hardware_state *state UNUSED, struct err *err)
 {
-	(void)call;
-	(void)state;
 	return server_do(SYSTEMCTL("enable", "--now", SERVER_BRIDGE), err);
 }
 
@@ -233,14 +223,14 @@ static int steps_wait_for_load(const struct hardware_state *state, struct err *e
 		LOAD_LIMIT);
 }
 
-static int step_load(struct call *call, struct hardware_state *state, struct err *err)
+static int step_load(struct hardware_state *state, struct err *err)
 {
 	CLEANUP(freep) char *bundle = file_join(state->folder, "cfg/collective");
 	/* the agent reads the mode when the member starts */
-	int rc = state->facts.leads ? 0 : step_start_agent(call, state, err);
+	int rc = state->facts.leads ? 0 : step_start_agent(state, err);
 
 	if (rc == 0)
-		rc = step_start_behind(call, state, err);
+		rc = step_start_behind(state, err);
 	if (rc == 0)
 		server_ask(state->socket, NULL, &state->facts.other_version);
 	if (rc == 0 && state->facts.other_version)
@@ -328,7 +318,7 @@ static int steps_check_here(unsigned steps, const struct hardware_state *state, 
 	return rc;
 }
 
-int hardware_check_steps(unsigned steps, struct call *call, const struct hardware_state *state)
+int hardware_check_steps(unsigned steps, const struct hardware_state *state)
 {
 	CLEANUP(restore_files_done) struct restore_files files = {NULL};
 	CLEANUP(json_freep) json *input = json_new_object();
@@ -345,24 +335,22 @@ int hardware_check_steps(unsigned steps, struct call *call, const struct hardwar
 	if (steps & STEP_FOLLOW && !state->facts.edited)
 		json_set_bool(input, "follows", true);
 	if (server_agent_try("--try-server", input, &answer, &err) < 0)
-		return command_failed(call, err.text);
+		return command_failed(state->call, err.text);
 	json_foreach(it, json_at(answer, "warnings"))
-		output_line(call->err, "warning: %s", json_text(it));
-	restore_print_list(call, answer, "problems");
+		output_line(state->call->err, "warning: %s", json_text(it));
+	restore_print_list(state->call, answer, "problems");
 	if (steps_check_here(steps, state, &err) < 0)
-		return command_failed(call, err.text);
+		return command_failed(state->call, err.text);
 	return json_count(json_at(answer, "problems")) > 0 ? CLI_FAILED : CLI_OK;
 }
 
 /* ---- disable ---- */
 
-static int step_unguard(struct call *call, struct hardware_state *state, struct err *err)
+static int step_unguard(struct hardware_state *state UNUSED, struct err *err)
 {
 	enum hardware_unit unit;
 	int rc = server_unit(SERVER_GUARD, &unit, err);
 
-	(void)call;
-	(void)state;
 	if (rc < 0 || unit == UNIT_MISSING)
 		return rc;
 	rc = server_do(SYSTEMCTL("disable", "--now", SERVER_GUARD), err);
@@ -372,34 +360,29 @@ static int step_unguard(struct call *call, struct hardware_state *state, struct 
 						      : rc;
 }
 
-static int step_return_files(struct call *call, struct hardware_state *state, struct err *err)
+static int step_return_files(struct hardware_state *state, struct err *err)
 {
-	(void)call;
 	return steps_set_files(state, hardware_plan_returns(&state->facts), err);
 }
 
-static int step_remove_dropin(struct call *call, struct hardware_state *state, struct err *err)
+static int step_remove_dropin(struct hardware_state *state UNUSED, struct err *err)
 {
 	int rc = server_retire_dropin(&server_paths, err);
 
-	(void)call;
-	(void)state;
 	return rc == 0 ? server_do(SYSTEMCTL("daemon-reload"), err) : rc;
 }
 
-static int step_start_alone(struct call *call, struct hardware_state *state, struct err *err)
+static int step_start_alone(struct hardware_state *state, struct err *err)
 {
 	int rc = server_do(SYSTEMCTL("start", SERVER_CONFLUENT), err);
 
-	(void)state;
-	return rc == 0 ? steps_wait(SERVER_CONFLUENT, call->socket, SERVER_IS_CONFLUENT, err) : rc;
+	return rc == 0 ? steps_wait(SERVER_CONFLUENT, state->call->socket, SERVER_IS_CONFLUENT, err)
+		       : rc;
 }
 
 /* It waits if confluent has its socket. */
-static int step_return_agent(struct call *call, struct hardware_state *state, struct err *err)
+static int step_return_agent(struct hardware_state *state UNUSED, struct err *err)
 {
-	(void)call;
-	(void)state;
 	return server_do(SYSTEMCTL("start", SERVER_AGENT), err);
 }
 
@@ -419,14 +402,14 @@ const struct hardware_action hardware_disable_actions[] = {
 	{.name = NULL},
 };
 
-int hardware_run_steps(const struct hardware_action *actions, unsigned steps, struct call *call,
+int hardware_run_steps(const struct hardware_action *actions, unsigned steps,
 	struct hardware_state *state, struct err *err)
 {
 	int rc = 0;
 
 	for (const struct hardware_action *a = actions; a->name && rc == 0; a++) {
 		if (steps & a->step && a->run)
-			rc = a->run(call, state, err);
+			rc = a->run(state, err);
 	}
 	return rc;
 }

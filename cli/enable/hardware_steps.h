@@ -11,10 +11,9 @@
 
 struct hardware_action {
 	enum hardware_step step;
-	const char *name; /* for programs */
-	const char *text; /* what it does */
-	int (*run)(struct call *call, struct hardware_state *state,
-		struct err *err); /* NULL: the caller does it */
+	const char *name;					   /* for programs */
+	const char *text;					   /* what it does */
+	int (*run)(struct hardware_state *state, struct err *err); /* NULL: the caller does it */
 };
 
 /* In the order in which they are carried out; the last one has no name. */
@@ -27,9 +26,9 @@ void hardware_forget_dump(void);
 
 /* Changes nothing, and prints what would make these steps of `enable` fail, apart from the import. It uses the dump in
  * HARDWARE_DUMP, if there is one. Returns CLI_OK or CLI_FAILED. */
-int hardware_check_steps(unsigned steps, struct call *call, const struct hardware_state *state);
+int hardware_check_steps(unsigned steps, const struct hardware_state *state);
 /* Carries out those of the steps that have a function. */
-int hardware_run_steps(const struct hardware_action *actions, unsigned steps, struct call *call,
+int hardware_run_steps(const struct hardware_action *actions, unsigned steps,
 	struct hardware_state *state, struct err *err) MUST_CHECK;
 
 #endif

@@ -134,16 +134,21 @@ char *ask_hidden_twice(
 	}
 }
 
-bool ask_continue(struct call *call, FILE *out)
+bool ask_is_yes(struct call *call, FILE *out)
 {
 	char answer[8] = "";
 
+	fflush(out);
+	return fgets(answer, sizeof(answer), call->in) && strchr("yY", answer[0]) &&
+	       strchr("\r\n", answer[1]);
+}
+
+bool ask_continue(struct call *call, FILE *out)
+{
 	if (call_option(call, "yes"))
 		return true;
 	fputs("Continue (y/n)? ", out);
-	fflush(out);
-	if (fgets(answer, sizeof(answer), call->in) && strchr("yY", answer[0]) &&
-		strchr("\r\n", answer[1]))
+	if (ask_is_yes(call, out))
 		return true;
 	fputs("Aborting at user request: nothing was changed (--yes continues without a "
 	      "question)\n",

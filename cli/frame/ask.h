@@ -15,6 +15,8 @@ char *ask_hidden_twice(
 	struct call *call, const char *question, const char *again, const char *differ);
 /* Asks on `out` whether to continue, unless --yes was given. False: the user has declined, which was printed. */
 bool ask_continue(struct call *call, FILE *out);
+/* Reads the answer to the question that was printed to out. */
+bool ask_is_yes(struct call *call, FILE *out);
 /* True: standard input is a terminal. */
 bool ask_possible(struct call *call);
 

@@ -4,9 +4,13 @@
 #include <errno.h>
 #include <inttypes.h>
 #include <poll.h>
+#include <stdarg.h>
+#include <stdlib.h>
+#include <string.h>
 #include <time.h>
 #include <unistd.h>
 
+#include "base/mem.h"
 #include "base/num.h"
 #include "base/text.h"
 #include "cli/frame/client.h"
@@ -37,30 +41,53 @@ int command_failed(struct call *call, const char *text)
 	return CLI_FAILED;
 }
 
+int command_usage(struct call *call, const char *fmt, ...)
+{
+	CLEANUP(freep) char *text = NULL;
+	va_list ap;
+
+	va_start(ap, fmt);
+	text = xvasprintf(fmt, ap);
+	va_end(ap);
+	output_line(call->err, "collective: %s", text);
+	return CLI_USAGE;
+}
+
+int command_number(
+	struct call *call, const char *label, const char *text, int min, int max, int64_t *ret)
+{
+	char shown[TEXT_PRINTABLE_MAX];
+
+	if (!text || num_i64_range(text, min, max, ret) == 0)
+		return CLI_OK;
+	return command_usage(call, "%s: '%s' is not a number between %d and %d", label,
+		text_printable(text, strlen(text), shown), min, max);
+}
+
 int command_deadline(struct call *call, const char *needs, usec_t fallback, usec_t *ret)
 {
 	const char *given = call_option(call, "timeout");
 
-	if (given && !call_option(call, needs)) {
-		output_line(
-			call->err, "collective: %s: --timeout needs --%s", call->verb->name, needs);
-		return CLI_USAGE;
-	}
-	if (given && num_duration(given, &fallback) < 0) {
-		output_line(call->err,
-			"collective: --timeout: '%s' is not a time such as 90, 30s or 15m", given);
-		return CLI_USAGE;
-	}
+	if (given && !call_option(call, needs))
+		return command_usage(call, "%s: --timeout needs --%s", call->verb->name, needs);
+	if (given && num_duration(given, &fallback) < 0)
+		return command_usage(
+			call, "--timeout: '%s' is not a time such as 90, 30s or 15m", given);
 	*ret = usec_add(client_now(), fallback);
 	return CLI_OK;
+}
+
+bool command_is_temporary(int rc)
+{
+	return rc >= 0 || rc == -ENOENT || rc == -ECONNREFUSED || rc == -ECONNRESET ||
+	       rc == -ETIMEDOUT || rc == -EAGAIN;
 }
 
 bool command_asks_again(int rc, usec_t deadline)
 {
 	usec_t left = deadline - client_now();
 
-	if (left <= 0 || (rc < 0 && rc != -ENOENT && rc != -ECONNREFUSED && rc != -ECONNRESET &&
-				 rc != -ETIMEDOUT && rc != -EAGAIN))
+	if (left <= 0 || !command_is_temporary(rc))
 		return false;
 	poll(NULL, 0, (int)(usec_min(left, USEC_PER_SEC) / USEC_PER_MSEC) + 1);
 	return true;
@@ -80,6 +107,13 @@ const char *answer_shown(const json *answer, const char *name)
 	const char *text = json_text(json_at(answer, name));
 
 	return text ? text : "?";
+}
+
+int64_t answer_count(const json *answer, const char *name)
+{
+	int64_t n;
+
+	return json_i64(answer, name, &n, NULL) == 0 ? n : 0;
 }
 
 bool answer_is_set(const json *answer, const char *name)
@@ -104,6 +138,23 @@ int answer_needs(struct call *call, const json *answer, const char *name, const 
 		return CLI_OK;
 	err_wrap(&err, 0, "unexpected answer from collectived");
 	return command_failed(call, err.text);
+}
+
+static int compare_names(const void *a, const void *b)
+{
+	return strcmp(json_name(*(const json *const *)a), json_name(*(const json *const *)b));
+}
+
+const json **answer_sorted(const json *object, size_t *ret_n)
+{
+	const json **list = xcalloc(json_count(object) + 1, sizeof(*list));
+	const json *child;
+
+	*ret_n = 0;
+	json_foreach(child, object) list[(*ret_n)++] = child;
+	if (json_is_object(object))
+		qsort(list, *ret_n, sizeof(*list), compare_names);
+	return list;
 }
 
 void answer_print_age(FILE *err, const json *stale, const char *end)
@@ -190,6 +241,7 @@ struct collect {
 	bool begun; /* the first object has arrived */
 	client_frame_fn *on_frame;
 	void *arg;
+	json **last;
 	struct err *err;
 };
 
@@ -197,6 +249,7 @@ static int collect_on_frame(const json *frame, void *arg)
 {
 	struct collect *c = arg;
 	const json *error = json_get(frame, "error");
+	int rc;
 
 	if (!c->begun)
 		command_check_paused(c->call, c->call->err, frame);
@@ -205,13 +258,17 @@ static int collect_on_frame(const json *frame, void *arg)
 		return err_set(c->err, -EREMOTEIO, "%s",
 			json_text(error) ? json_text(error)
 					 : "the request was refused, without a reason");
-	return c->on_frame(frame, c->arg);
+	rc = c->on_frame(frame, c->arg);
+	if (rc == 1 && c->last)
+		*c->last = json_clone(frame);
+	return rc;
 }
 
 int command_collect(struct call *call, json *request, usec_t timeout, client_frame_fn *on_frame,
-	void *arg, struct err *err)
+	void *arg, json **ret_last, struct err *err)
 {
-	struct collect c = {.call = call, .on_frame = on_frame, .arg = arg, .err = err};
+	struct collect c = {
+		.call = call, .on_frame = on_frame, .arg = arg, .last = ret_last, .err = err};
 
 	return client_collect(call->socket, command_add_options(call, request), timeout,
 		collect_on_frame, &c, err);
@@ -219,13 +276,7 @@ int command_collect(struct call *call, json *request, usec_t timeout, client_fra
 
 void command_print_warnings(struct call *call, const json *answer)
 {
-	const json *it;
-
-	json_foreach(it, json_at(answer, "warnings"))
-	{
-		if (json_text(it))
-			output_line(call->err, "Warning: %s", json_text(it));
-	}
+	output_print_lines(call->err, "Warning: ", json_at(answer, "warnings"), "");
 }
 
 int command_ask(struct call *call, json *request, usec_t timeout, json **ret_answer)
@@ -343,6 +394,14 @@ const char *format_duration(double seconds, char *dst)
 		return dst;
 	}
 	return num_format_duration((usec_t)(seconds * (double)USEC_PER_SEC), dst);
+}
+
+void write_ago(struct output *w, const char *key, double value, const char *label, double age)
+{
+	char shown[NUM_DURATION_MAX];
+	CLEANUP(freep) char *ago = xasprintf("%s ago", format_duration(age, shown));
+
+	output_number(w, key, value, label, ago);
 }
 
 const char *client_remedy(const char *text)

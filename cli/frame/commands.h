@@ -54,9 +54,14 @@ void can_stop_print(FILE *out, const json *answer, const char *verb);
 /* *ret: when --timeout ends, or else the fallback, by client_now(). CLI_USAGE: it is invalid, or given without the option
  * `needs`, and that was printed. */
 int command_deadline(struct call *call, const char *needs, usec_t fallback, usec_t *ret);
+/* True: rc is 0, or the error of an agent which is starting or busy. */
+bool command_is_temporary(int rc);
 /* For a command that polls, after a request with the result rc. True: it has paused, and is to ask again. False: the deadline
- * has passed, or the error is not that of an agent which is starting or busy. */
+ * has passed, or the error is not temporary. */
 bool command_asks_again(int rc, usec_t deadline);
+
+/* The members of an object, sorted by name, or the elements of an array. The caller frees the list. */
+const json **answer_sorted(const json *object, size_t *ret_n);
 
 /* A new request {"operation":operation}. */
 json *command_request(const char *operation);
@@ -67,8 +72,9 @@ int command_ask(struct call *call, json *request, usec_t timeout, json **ret_ans
  * They print no errors. If the agent refuses the request, command_collect() returns -EREMOTEIO and its error. */
 int command_answer(struct call *call, json *request, usec_t timeout, json **ret_answer,
 	struct err *err) MUST_CHECK;
+/* *ret_last, unless that is NULL: a copy of the frame for which on_frame has returned 1. The caller frees it. */
 int command_collect(struct call *call, json *request, usec_t timeout, client_frame_fn *on_frame,
-	void *arg, struct err *err) MUST_CHECK;
+	void *arg, json **ret_last, struct err *err) MUST_CHECK;
 /* Every answer says if automatic moves are paused. Call this for each answer that was not read with one of the
  * functions above: it prints that once, and keeps it for command_output(). */
 void command_check_paused(struct call *call, FILE *err, const json *answer);
@@ -81,6 +87,8 @@ struct output *command_output(const struct call *call, FILE *out);
 const char *answer_text(const json *answer, const char *name);
 /* The same, but "?" if there is none. */
 const char *answer_shown(const json *answer, const char *name);
+/* An integer in an answer; 0 if there is none. */
+int64_t answer_count(const json *answer, const char *name);
 /* A boolean in an answer; false if there is none. */
 bool answer_is_set(const json *answer, const char *name);
 /* Of a successful change: false only if the agent says so, which one of release 0.3.0 never does. */
@@ -100,6 +108,11 @@ int command_status_within(struct call *call, json *request, usec_t timeout);
 int command_exec(struct call *call, char *const words[]);
 /* Prints an error with its remedy. Returns CLI_FAILED. */
 int command_failed(struct call *call, const char *text);
+/* Prints "collective: " and the error of a command line. Returns CLI_USAGE. */
+int command_usage(struct call *call, const char *fmt, ...) PRINTF_LIKE(2, 3);
+/* Parses the value of an option, which errors call `label`. text NULL: *ret stays. CLI_USAGE: the error was printed. */
+int command_number(
+	struct call *call, const char *label, const char *text, int min, int max, int64_t *ret);
 void command_print_warnings(struct call *call, const json *answer);
 
 /* Write the answers to "show", "rekey" and "invitations". now: seconds since 1970. Unknown members of an answer are
@@ -118,6 +131,8 @@ void history_write(FILE *out, const json *list);
 const char *format_date(double seconds, bool zone, char *dst);
 /* "2h 3m"; a negative or very large number is limited. dst has NUM_DURATION_MAX bytes. */
 const char *format_duration(double seconds, char *dst);
+/* Writes the fact `key`, which the text output shows as "2h 3m ago" for this age. */
+void write_ago(struct output *w, const char *key, double value, const char *label, double age);
 /* "20 kB" or "20.5 MB", as etcd's own tools print it. dst has SIZE_SHOWN_MAX bytes. */
 #define SIZE_SHOWN_MAX 32
 const char *format_size(double bytes, char *dst);

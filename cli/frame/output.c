@@ -76,6 +76,28 @@ void output_line(FILE *out, const char *fmt, ...)
 	fputc('\n', out);
 }
 
+void output_print_lines(FILE *out, const char *before, const json *array, const char *after)
+{
+	const json *it;
+
+	json_foreach(it, array)
+	{
+		if (json_text(it))
+			output_line(out, "%s%s%s", before, json_text(it), after);
+	}
+}
+
+void output_print_names(FILE *out, const char *before, const json *array, const char *separator)
+{
+	const json *it;
+
+	json_foreach(it, array)
+	{
+		output_printf(out, "%s%s", before, json_text(it) ? json_text(it) : "?");
+		before = separator;
+	}
+}
+
 /* ---- text output ---- */
 
 static bool output_hides(const struct output *w)
@@ -212,6 +234,19 @@ void output_end(struct output *w)
 	w->depth--;
 }
 
+void output_entries(struct output *w, const char *key, const char *label, const json *array)
+{
+	const json *it;
+
+	output_list(w, key, label);
+	json_foreach(it, array)
+	{
+		if (json_text(it))
+			output_entry(w, json_text(it), "");
+	}
+	output_end(w);
+}
+
 struct output *output_new(FILE *out, bool as_json)
 {
 	struct output *w = xcalloc(1, sizeof(*w));
@@ -223,8 +258,8 @@ struct output *output_new(FILE *out, bool as_json)
 
 void output_free(struct output *w)
 {
-	if (w->at->json && output_print_json(w->out, w->at->json))
-		fputc('\n', w->out);
+	if (w->at->json)
+		output_json_line(w->out, w->at->json);
 	json_free(w->at->json);
 	free(w);
 }
@@ -267,6 +302,14 @@ bool output_print_json(FILE *out, const json *value)
 		fwrite(b.data, 1, b.len, out);
 	buf_wipe(&b);
 	return fits;
+}
+
+bool output_json_line(FILE *out, const json *value)
+{
+	if (!output_print_json(out, value))
+		return false;
+	fputc('\n', out);
+	return true;
 }
 
 void output_print_string(FILE *out, const char *text)

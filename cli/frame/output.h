@@ -38,6 +38,8 @@ void output_flag(struct output *w, const char *key, const char *label, bool valu
 void output_number(
 	struct output *w, const char *key, double value, const char *label, const char *shown);
 void output_entry(struct output *w, const char *value, const char *suffix);
+/* A list of the strings in the array. */
+void output_entries(struct output *w, const char *key, const char *label, const json *array);
 void output_list(struct output *w, const char *key, const char *label);
 /* Inside a list, key is NULL. */
 void output_object(struct output *w, const char *key, const char *label);
@@ -54,8 +56,14 @@ void output_printf(FILE *out, const char *fmt, ...) PRINTF_LIKE(2, 3);
 /* The same, and ends the line. */
 void output_line(FILE *out, const char *fmt, ...) PRINTF_LIKE(2, 3);
 
+/* Prints a line for each string in the array. */
+void output_print_lines(FILE *out, const char *before, const json *array, const char *after);
+/* Prints the strings in the array, `before` ahead of the first and the separator between them. */
+void output_print_names(FILE *out, const char *before, const json *array, const char *separator);
 /* Prints JSON. False: it is longer than any answer, and nothing was printed. */
 bool output_print_json(FILE *out, const json *value);
+/* The same, and ends the line. */
+bool output_json_line(FILE *out, const json *value);
 /* Prints a text as a JSON string. */
 void output_print_string(FILE *out, const char *text);
 

@@ -24,7 +24,7 @@ int rows_answer(struct call *call, json *request, usec_t timeout, client_frame_f
 	void *arg, json **ret_end, struct err *err)
 {
 	struct rows_collect c = {.on_frame = on_frame, .arg = arg};
-	int rc = command_collect(call, request, timeout, rows_on_answer, &c, err);
+	int rc = command_collect(call, request, timeout, rows_on_answer, &c, NULL, err);
 
 	*ret_end = c.end;
 	return rc;

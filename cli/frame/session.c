@@ -9,6 +9,7 @@
 #include "base/mem.h"
 #include "base/num.h"
 #include "base/text.h"
+#include "cli/frame/ask.h"
 #include "cli/frame/commands.h"
 #include "cli/frame/value.h"
 #include "wire/frame.h"
@@ -20,8 +21,7 @@ void session_init(struct session *s, struct call *call)
 
 int session_done(struct session *s)
 {
-	client_free(s->client);
-	s->client = NULL;
+	client_free(TAKE(s->client));
 	return s->status;
 }
 
@@ -78,6 +78,13 @@ bool session_error(struct session *s, const json *frame, const char *prefix, boo
 	fprintf(s->call->err, "%s\n", client_remedy(text));
 	s->status = coded ? exit_status(frame) : CLI_FAILED;
 	return true;
+}
+
+bool session_node_error(struct session *s, const json *node, bool coded)
+{
+	CLEANUP(freep) char *prefix = xasprintf("%s: Error: ", json_name(node));
+
+	return session_error(s, node, prefix, coded);
 }
 
 bool session_request(struct session *s, const char *operation, const char *path, json *parameters,
@@ -142,7 +149,6 @@ static int count_node(const json *frame, void *arg)
 static bool confirm_change(struct session *s, const struct counter *c)
 {
 	FILE *out = s->json ? s->call->err : s->call->out;
-	char answer[8] = "";
 
 	if (c->n == 1) {
 		fputs("Command is about to affect node ", out);
@@ -151,9 +157,7 @@ static bool confirm_change(struct session *s, const struct counter *c)
 		fprintf(out, "Command is about to affect %" PRId64 " nodes", c->n);
 	}
 	fputs(", continue (y/n)? ", out);
-	fflush(out);
-	return fgets(answer, sizeof(answer), s->call->in) && strchr("yY", answer[0]) &&
-	       strchr("\r\n", answer[1]);
+	return ask_is_yes(s->call, out);
 }
 
 bool session_may_change(struct session *s, const char *noderange)

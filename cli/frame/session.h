@@ -33,6 +33,8 @@ bool session_request(struct session *s, const char *operation, const char *path,
 /* True: the frame is an error. It is printed, after the prefix, and sets the exit status to CLI_FAILED or, with
  * coded, to the last byte of the error's code, as upstream's tools do. */
 bool session_error(struct session *s, const json *frame, const char *prefix, bool coded);
+/* The same for a member of "databynode", with the name of the node as prefix. */
+bool session_node_error(struct session *s, const json *node, bool coded);
 /* Prints an error and sets the exit status to code. */
 void session_fail(struct session *s, int code, const char *text);
 /* Prints the frame's "_warnings", one a line. */

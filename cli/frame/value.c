@@ -45,11 +45,6 @@ int value_add_text(struct buf *out, const char *text)
 	return rc == 0 ? buf_add(out, run, (size_t)(text - run)) : rc;
 }
 
-static int add_number(struct buf *out, const json *value)
-{
-	return json_print(value, out);
-}
-
 /* The code point of a UTF-8 character of 2 or 3 bytes. */
 static unsigned code_point(const char *s, size_t len)
 {
@@ -97,7 +92,7 @@ static int value_add_plain(struct buf *out, const json *value)
 	if (cJSON_IsString(value))
 		return value_add_text(out, value->valuestring);
 	if (cJSON_IsNumber(value))
-		return add_number(out, value);
+		return json_print(value, out);
 	if (cJSON_IsBool(value))
 		return buf_str(out, cJSON_IsTrue(value) ? "True" : "False");
 	return buf_str(out, "None");

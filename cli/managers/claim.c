@@ -46,8 +46,6 @@ static void claim_print(struct claim_state *c, const json *row)
 {
 	const struct result *result = find_result(row);
 	FILE *out = result->ours ? c->call->out : c->call->err;
-	const char *node = json_text(json_at(row, "node"));
-	const char *detail = result->detail ? json_text(json_at(row, result->detail)) : NULL;
 
 	if (!result->ours)
 		c->failed = true;
@@ -56,11 +54,8 @@ static void claim_print(struct claim_state *c, const json *row)
 	/* keeps the order of lines if standard output and standard error are the same file */
 	if (out == c->call->err)
 		fflush(c->call->out);
-	output_line(out, "%s: %s%s%s%s", node ? node : "?", answer_text(row, "member"),
-		result->before,
-		!result->detail ? ""
-		: detail	? detail
-				: "?",
+	output_line(out, "%s: %s%s%s%s", answer_shown(row, "node"), answer_text(row, "member"),
+		result->before, result->detail ? answer_shown(row, result->detail) : "",
 		result->after);
 }
 

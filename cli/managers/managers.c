@@ -23,14 +23,12 @@ struct managers_output {
 
 static void managers_print_one(struct call *call, const json *row)
 {
-	const char *name = json_text(json_at(row, "name"));
 	const char *nodes = answer_text(row, "noderange");
 	const char *state = json_text(json_at(row, "state"));
 	bool nobody = text_eq(state, "nobody");
-	int64_t n = 0;
+	int64_t n = answer_count(row, "nodes");
 
-	(void)!json_i64(row, "nodes", &n, NULL);
-	output_print(call->out, nobody ? "nobody" : name ? name : "?");
+	output_print(call->out, nobody ? "nobody" : answer_shown(row, "name"));
 	if (state && !text_eq(state, "online") && !nobody)
 		output_printf(call->out, " (%s)", text_eq(state, "unknown") ? "no member" : state);
 	if (answer_is_set(row, "draining"))
@@ -71,13 +69,9 @@ int run_nodes(struct call *call)
 	int rc;
 
 	/* in a request, "" means nodes without a manager; on a command line, it is the unset variable of a script */
-	if (call->count && !*call->args[0]) {
-		fputs("collective: nodes: the name of the member is empty (--unmanaged lists the "
-		      "nodes without "
-		      "a manager)\n",
-			call->err);
-		return CLI_USAGE;
-	}
+	if (call->count && !*call->args[0])
+		return command_usage(call, "nodes: the name of the member is empty (--unmanaged "
+					   "lists the nodes without a manager)");
 	request = command_request("nodes");
 	if (call->count)
 		json_set_str(request, "member", call->args[0]);
@@ -115,19 +109,13 @@ static void managers_print_candidates(struct managers_output *t, const json *row
 	const char *node = json_text(json_at(row, "node"));
 	const char *error = json_text(json_at(row, "error"));
 	FILE *out = error ? t->call->err : t->call->out;
-	const char *separator = " ";
-	const json *it;
 
 	if (error)
 		t->failed = true;
 	if (t->rows.on || !node)
 		return;
 	output_printf(out, "%s:%s%s", node, error ? " " : "", error ? error : "");
-	json_foreach(it, json_at(row, "candidates"))
-	{
-		output_printf(out, "%s%s", separator, json_text(it) ? json_text(it) : "?");
-		separator = ",";
-	}
+	output_print_names(out, " ", json_at(row, "candidates"), ",");
 	fputc('\n', out);
 	managers_warn_unknown(t, node, row);
 }

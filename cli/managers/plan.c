@@ -17,18 +17,10 @@ struct plan_state {
 	json *moves, *left; /* rows of the answer; there are only a few */
 };
 
-static int64_t plan_number(const json *row, const char *key)
-{
-	int64_t n = 0;
-
-	(void)!json_i64(row, key, &n, NULL);
-	return n;
-}
-
 /* Prints "mgt2 (63 nodes): 32 to mgt1, 31 to mgt3". */
 static void plan_print_move(FILE *out, const json *row)
 {
-	int64_t nodes = plan_number(row, "nodes");
+	int64_t nodes = answer_count(row, "nodes");
 	const char *separator = "";
 	const json *it;
 
@@ -36,7 +28,7 @@ static void plan_print_move(FILE *out, const json *row)
 		nodes == 1 ? "" : "s", json_get(row, "outage") ? ", can't drive hardware" : "");
 	json_foreach(it, json_at(row, "to"))
 	{
-		output_printf(out, "%s%" PRId64 " to %s", separator, plan_number(it, "nodes"),
+		output_printf(out, "%s%" PRId64 " to %s", separator, answer_count(it, "nodes"),
 			answer_shown(it, "member"));
 		separator = ", ";
 	}
@@ -66,7 +58,7 @@ static void plan_print_left(FILE *out, const json *row)
 	};
 	const char *verdict = json_text(json_at(row, "verdict"));
 	const char *front = "not moved", *why = verdict ? verdict : "?";
-	int64_t n = plan_number(row, "nodes");
+	int64_t n = answer_count(row, "nodes");
 
 	for (size_t i = 0; i < ARRAY_SIZE(words); i++) {
 		if (text_eq(words[i].verdict, verdict)) {
@@ -85,11 +77,11 @@ static void plan_print_members(FILE *out, const json *end)
 
 	json_foreach(it, json_at(end, "members"))
 	{
-		int64_t then = plan_number(it, "then");
+		int64_t then = answer_count(it, "then");
 
 		output_line(out, "then %s has %" PRId64 " node%s (now %" PRId64 ")",
 			answer_shown(it, "name"), then, then == 1 ? "" : "s",
-			plan_number(it, "nodes"));
+			answer_count(it, "nodes"));
 	}
 }
 
@@ -97,7 +89,7 @@ static void plan_print_members(FILE *out, const json *end)
 static void plan_print_invalid(FILE *err, const json *end)
 {
 	const char *first = json_text(json_at(end, "first_odd"));
-	int64_t n = plan_number(end, "odd");
+	int64_t n = answer_count(end, "odd");
 
 	if (n >= 1 && first)
 		output_line(err,
@@ -169,8 +161,7 @@ int run_plan(struct call *call)
 	int rc;
 
 	if (call_option(call, "without") && json_count(without) == 0) {
-		fputs("collective: plan: --without needs the name of a member\n", call->err);
-		rc = CLI_USAGE;
+		rc = command_usage(call, "plan: --without needs the name of a member");
 		json_free(without);
 	} else {
 		request = command_request("plan");

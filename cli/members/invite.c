@@ -20,13 +20,9 @@ static void write_times(struct output *w, const json *row, bool pending, double 
 {
 	char shown[NUM_DURATION_MAX];
 	double seconds;
-	char *when;
 
-	if (json_number(row, "created", &seconds, NULL) == 0) {
-		when = xasprintf("%s ago", format_duration(now - seconds, shown));
-		output_number(w, "created", seconds, "given", when);
-		free(when);
-	}
+	if (json_number(row, "created", &seconds, NULL) == 0)
+		write_ago(w, "created", seconds, "given", now - seconds);
 	if (json_number(row, "expires", &seconds, NULL) == 0)
 		output_number(w, "expires", seconds, pending ? "expires in" : NULL,
 			format_duration(seconds - now, shown));
@@ -80,37 +76,24 @@ static int invite_revoke(struct call *call, const char *name)
 	return command_status(call, request);
 }
 
-/* Adds "ttl", in seconds. text: the value of --ttl, or NULL. */
-static int add_ttl(json *request, const char *text, struct err *err)
-{
-	char shown[TEXT_PRINTABLE_MAX];
-	usec_t ttl;
-
-	if (!text)
-		return 0;
-	if (num_duration(text, &ttl) < 0 || ttl < USEC_PER_SEC || ttl > TTL_MAX)
-		return err_set(err, -1,
-			"--ttl: '%s' is not a duration between 1s and 30d (such as 30m, 12h, 7d)",
-			text_printable(text, strlen(text), shown));
-	json_set_number(request, "ttl", ttl / USEC_PER_SEC);
-	return 0;
-}
-
 static int invite_create(struct call *call)
 {
 	CLEANUP(json_wipep) json *answer = NULL;
-	json *request = command_request("invite");
-	const char *token = NULL;
-	struct err err = {""};
+	const char *token = NULL, *text = call_option(call, "ttl");
+	char shown[TEXT_PRINTABLE_MAX];
+	usec_t ttl = 0;
+	json *request;
 	int rc;
 
+	if (text && (num_duration(text, &ttl) < 0 || ttl < USEC_PER_SEC || ttl > TTL_MAX))
+		return command_usage(call,
+			"--ttl: '%s' is not a duration between 1s and 30d (such as 30m, 12h, 7d)",
+			text_printable(text, strlen(text), shown));
+	request = command_request("invite");
 	json_set_str(request, "name", call->args[0]);
 	json_set_str(request, "role", call_option(call, "n") ? "nonvoting" : NULL);
-	if (add_ttl(request, call_option(call, "ttl"), &err) < 0) {
-		json_free(request);
-		fprintf(call->err, "collective: %s\n", err.text);
-		return CLI_USAGE;
-	}
+	if (text)
+		json_set_number(request, "ttl", ttl / USEC_PER_SEC);
 	rc = command_ask(call, request, CLIENT_ANSWER_TIMEOUT, &answer);
 	if (rc != CLI_OK)
 		return rc;

@@ -98,21 +98,12 @@ static char *get_token(struct call *call, struct err *err)
 	return token ? token : xstrdup("");
 }
 
-struct join {
-	struct call *call;
-	json *answer; /* the last frame */
-};
-
-static int join_on_frame(const json *frame, void *arg)
+static int join_on_frame(const json *frame, void *err)
 {
-	struct join *join = arg;
-
-	if (json_at(frame, "waiting")) {
-		output_line(join->call->err, "Waiting for %s", answer_shown(frame, "waiting"));
-		return 0;
-	}
-	join->answer = json_clone(frame);
-	return 1;
+	if (!json_at(frame, "waiting"))
+		return 1;
+	output_line(err, "Waiting for %s", answer_shown(frame, "waiting"));
+	return 0;
 }
 
 /* backup: where the nodes of this server were written to; NULL: not yet. */
@@ -120,7 +111,6 @@ static int join_ask_agent(
 	struct call *call, const char *token, const char *backup, json **ret_answer)
 {
 	json *request = command_request("join");
-	struct join join = {.call = call};
 	struct err err = {""};
 
 	json_set_bool(request, "progress", true);
@@ -131,10 +121,10 @@ static int join_ask_agent(
 		json_set_bool(request, "discard", true);
 	if (backup)
 		json_set_str(request, "backup", backup);
-	if (command_collect(call, request, JOIN_TIMEOUT, join_on_frame, &join, &err) < 0)
+	if (command_collect(
+		    call, request, JOIN_TIMEOUT, join_on_frame, call->err, ret_answer, &err) < 0)
 		return command_failed(call, err.text);
-	command_print_warnings(call, join.answer);
-	*ret_answer = join.answer;
+	command_print_warnings(call, *ret_answer);
 	return CLI_OK;
 }
 

@@ -23,22 +23,15 @@
 struct asking {
 	struct call *call;
 	char *doing; /* as last printed */
-	json *answer;
 };
 
 static int rescue_on_frame(const json *frame, void *arg)
 {
 	struct asking *a = arg;
 	const char *doing = answer_text(json_at(frame, "progress"), "doing");
-	const json *it;
 
 	if (!json_at(frame, "progress")) {
-		json_foreach(it, json_at(frame, "warnings"))
-		{
-			if (json_text(it))
-				output_line(a->call->err, "Warning: %s", json_text(it));
-		}
-		a->answer = json_clone(frame);
+		command_print_warnings(a->call, frame);
 		return 1;
 	}
 	if (!text_eq(doing, a->doing)) {
@@ -58,23 +51,16 @@ static int rescue_ask(struct call *call, json *request, json **ret_answer)
 	int rc;
 
 	json_set_bool(request, "progress", true);
-	rc = command_collect(call, request, CLIENT_WRITE_TIMEOUT, rescue_on_frame, &a, &err);
+	rc = command_collect(
+		call, request, CLIENT_WRITE_TIMEOUT, rescue_on_frame, &a, ret_answer, &err);
 	free(a.doing);
-	*ret_answer = a.answer;
 	return rc < 0 ? command_failed(call, err.text) : CLI_OK;
 }
 
-static bool rescue_flag(const json *object, const char *name, bool fallback)
+/* An agent that does not send "verified" has no unverified revisions. */
+static bool rescue_is_verified(const json *row)
 {
-	return json_bool_or(object, name, fallback, &fallback, NULL) == 0 && fallback;
-}
-
-/* 0: there is none. */
-static int64_t rescue_revision(const json *object, const char *name)
-{
-	int64_t revision = 0;
-
-	return json_i64(object, name, &revision, NULL) == 0 ? revision : 0;
+	return !json_at(row, "verified") || answer_is_set(row, "verified");
 }
 
 /* ---- the snapshots ---- */
@@ -89,17 +75,17 @@ static void rescue_print_snapshot(FILE *out, const json *row)
 	char shown[NUM_DURATION_MAX];
 	CLEANUP(freep) char *age = NULL;
 	double at = 0, size = 0, now = (double)time(NULL);
-	const char *contents = !json_at(row, "revision") ? "" /* an agent of release 0.2.0 */
-			       : rescue_revision(row, "revision") ? ", revision "
-								  : ", empty or damaged";
+	const char *contents = !json_at(row, "revision")       ? "" /* an agent of release 0.2.0 */
+			       : answer_count(row, "revision") ? ", revision "
+							       : ", empty or damaged";
 
 	if (json_number(row, "at", &at, NULL) == 0 && at <= now)
 		age = xasprintf("%s old", format_duration(MAX(now - at, 1), shown));
 	(void)!json_number(row, "size", &size, NULL);
 	output_line(out, "    %-44s %12s, %.1f MB%s%s%s",
 		rescue_short_name(answer_text(row, "file")), age ? age : "age unknown", size / 1e6,
-		contents, rescue_revision(row, "revision") ? answer_text(row, "revision") : "",
-		rescue_flag(row, "former", false) ? " of another etcd cluster" : "");
+		contents, answer_count(row, "revision") ? answer_text(row, "revision") : "",
+		answer_is_set(row, "former") ? " of another etcd cluster" : "");
 }
 
 static int rescue_list(struct call *call)
@@ -112,8 +98,7 @@ static int rescue_list(struct call *call)
 	if (rescue_ask(call, request, &answer) != CLI_OK)
 		return CLI_FAILED;
 	if (call_option(call, "json")) {
-		output_print_json(call->out, answer);
-		fputc('\n', call->out);
+		output_json_line(call->out, answer);
 		return CLI_OK;
 	}
 	if (json_count(json_at(answer, "snapshots")) == 0) {
@@ -150,17 +135,17 @@ static void rescue_print_member(FILE *out, const json *row, bool own)
 	char shown[NUM_DURATION_MAX];
 	CLEANUP(freep) char *quorum = NULL;
 	const char *refusal = answer_text(row, "refusal");
-	bool data = rescue_flag(row, "data", false);
-	int64_t revision = data ? rescue_revision(row, "revision") : 0;
+	bool data = answer_is_set(row, "data");
+	int64_t revision = data ? answer_count(row, "revision") : 0;
 	double age;
 
-	if (!rescue_flag(row, "answers", false)) {
+	if (!answer_is_set(row, "answers")) {
 		output_line(out, "    %-16s %-8s %s%s", answer_text(row, "name"),
 			answer_text(row, "role"),
 			*refusal ? "refuses to answer: " : "does not answer", refusal);
 		return;
 	}
-	if (rescue_flag(row, "disk_busy", false) && !rescue_flag(row, "verified", true)) {
+	if (answer_is_set(row, "disk_busy") && !rescue_is_verified(row)) {
 		output_line(out, "    %-16s %-8s answers, but has not read its disk yet",
 			answer_text(row, "name"), answer_text(row, "role"));
 		return;
@@ -170,15 +155,15 @@ static void rescue_print_member(FILE *out, const json *row, bool own)
 			 : xstrdup("has had no quorum since its start");
 	output_line(out, "    %-16s %-8s %s%s, %s%s", answer_text(row, "name"),
 		answer_text(row, "role"),
-		!data				     ? "has no database"
-		: rescue_flag(row, "verified", true) ? "has the database up to revision "
-						     : "reports the unverified revision ",
+		!data			  ? "has no database"
+		: rescue_is_verified(row) ? "has the database up to revision "
+					  : "reports the unverified revision ",
 		data ? answer_text(row, "revision") : "", quorum, own ? " (this server)" : "");
-	if (rescue_revision(row, "file_revision") > revision)
+	if (answer_count(row, "file_revision") > revision)
 		output_line(out, DETAIL "has %s up to revision %s",
 			rescue_short_name(answer_text(row, "file")),
 			answer_text(row, "file_revision"));
-	if (rescue_revision(row, "cache") > revision)
+	if (answer_count(row, "cache") > revision)
 		output_line(out, DETAIL "has changes up to revision %s in its cache",
 			answer_text(row, "cache"));
 }
@@ -190,13 +175,13 @@ static void rescue_print_members(struct call *call, const json *answer)
 	bool own = true;
 
 	output_line(call->out, "etcd, the database of the collective, %s.",
-		rescue_flag(answer, "moved", false) && !json_count(json_at(answer, "lost"))
+		answer_is_set(answer, "moved") && !json_count(json_at(answer, "lost"))
 			? "cannot reach its voters: their addresses have changed"
 			: "has lost the majority of its voters");
 	fputc('\n', call->out);
 	json_foreach(row, json_at(answer, "members"))
 	{
-		if (own || rescue_flag(row, "data", false) || *answer_text(row, "role") ||
+		if (own || answer_is_set(row, "data") || *answer_text(row, "role") ||
 			json_at(row, "file") || json_at(row, "disk_busy"))
 			rescue_print_member(call->out, row, own);
 		else
@@ -233,7 +218,7 @@ static int64_t rescue_chosen(const struct call *call, const json *answer)
 	const json *row = call->count ? rescue_find(answer, call->args[0])
 				      : json_first(json_at(answer, "members"));
 
-	return rescue_flag(row, "former", false) ? 0 : rescue_revision(row, "revision");
+	return answer_is_set(row, "former") ? 0 : answer_count(row, "revision");
 }
 
 /* Where there are newer data than the chosen ones, and how to use them; new. NULL: there are none. */
@@ -243,7 +228,7 @@ static char *rescue_advice(const struct call *call, const json *answer)
 	const char *file = rescue_short_name(answer_text(answer, "newest_file"));
 	const char *unverified = answer_text(answer, "unverified");
 	const char *than = call->count ? "this snapshot" : "this server's database";
-	int64_t newest = rescue_revision(answer, "newest_revision");
+	int64_t newest = answer_count(answer, "newest_revision");
 
 	if (newest > rescue_chosen(call, answer) || (*better && !call->count))
 		return xasprintf("%s has newer data than %s: run the command %s%s%s",
@@ -253,7 +238,7 @@ static char *rescue_advice(const struct call *call, const json *answer)
 			: call->count ? ", without --snapshot"
 				      : "",
 			file);
-	if (*unverified && rescue_flag(answer, "disk_busy", false))
+	if (*unverified && answer_is_set(answer, "disk_busy"))
 		return xasprintf("%s may have newer data than %s, but its disk is busy: wait, and "
 				 "run the command again",
 			unverified, than);
@@ -274,7 +259,7 @@ static void rescue_print_caches(const struct call *call, const json *answer)
 	{
 		const char *name = answer_text(row, "name");
 
-		if (rescue_revision(row, "cache") > rescue_chosen(call, answer))
+		if (answer_count(row, "cache") > rescue_chosen(call, answer))
 			output_line(call->out,
 				"The cache of %s has later changes. It is saved there, and "
 				"collective show explains how "
@@ -315,7 +300,7 @@ static void rescue_print_plan(struct call *call, const json *answer, const char 
 	rescue_print_caches(call, answer);
 	if (*lost) {
 		output_line(call->out, "Given up: %s", lost);
-		if (rescue_flag(answer, "moved", false))
+		if (answer_is_set(answer, "moved"))
 			fputs("  * If only their addresses have changed, like this server's, "
 			      "update DNS or\n"
 			      "    /etc/hosts first: then none is given up.\n",
@@ -393,8 +378,7 @@ static int rescue_carry_out(struct call *call, json *lost, int64_t revision)
 	if (!call_option(call, "json"))
 		return command_print_status(call, answer);
 	json_set_bool(answer, "changed", true);
-	output_print_json(call->out, answer);
-	fputc('\n', call->out);
+	output_json_line(call->out, answer);
 	return CLI_OK;
 }
 
@@ -452,10 +436,8 @@ int run_rescue(struct call *call)
 	bool snapshot = call_option(call, "snapshot"), data = false;
 	json *request, *names;
 
-	if (call->count && !snapshot) {
-		output_line(call->err, "collective: rescue: a FILE needs --snapshot before it");
-		return CLI_USAGE;
-	}
+	if (call->count && !snapshot)
+		return command_usage(call, "rescue: a FILE needs --snapshot before it");
 	if (snapshot && !call->count)
 		return rescue_list(call);
 	request = command_request("rescue");
@@ -464,14 +446,13 @@ int run_rescue(struct call *call)
 		return CLI_FAILED;
 	if (call_option(call, "json") && !call_option(call, "yes")) {
 		json_set_bool(answer, "changed", false);
-		output_print_json(call->out, answer);
-		fputc('\n', call->out);
+		output_json_line(call->out, answer);
 		return CLI_OK;
 	}
 	if (json_at(answer, "rescuing"))
 		return rescue_go_on(call, answer_text(answer, "waits"));
 	lost = rescue_lost(answer);
-	data = rescue_flag(json_first(json_at(answer, "members")), "data", false);
+	data = answer_is_set(json_first(json_at(answer, "members")), "data");
 	if (call_option(call, "yes") && rescue_check_yes(call, answer, lost, data) != CLI_OK)
 		return CLI_FAILED;
 	if (!call_option(call, "json"))

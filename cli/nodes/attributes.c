@@ -11,6 +11,7 @@
 #include "base/buf.h"
 #include "base/mem.h"
 #include "base/text.h"
+#include "cli/frame/commands.h"
 #include "cli/frame/output.h"
 #include "cli/frame/session.h"
 #include "cli/frame/value.h"
@@ -27,23 +28,6 @@ struct reader {
 	char *open;	 /* the node or group whose object is open; NULL: none */
 	bool some, more; /* an object was written; an attribute was written into the open one */
 };
-
-static int attributes_by_name(const void *a, const void *b)
-{
-	return strcmp(json_name(*(json *const *)a), json_name(*(json *const *)b));
-}
-
-/* The members of an object, sorted by name; the list is new. */
-static const json **sorted_members(const json *object, size_t *ret_n)
-{
-	const json **list = xcalloc(json_count(object) + 1, sizeof(*list));
-	const json *child;
-
-	*ret_n = 0;
-	json_foreach(child, object) list[(*ret_n)++] = child;
-	qsort(list, *ret_n, sizeof(*list), attributes_by_name);
-	return list;
-}
 
 static void close_object(struct reader *r)
 {
@@ -104,33 +88,26 @@ static int write_attribute(struct reader *r, const char *object, const json *val
 static int write_node(struct reader *r, const json *node)
 {
 	size_t n;
-	const json **list;
-	char *front;
+	CLEANUP(freep) const json **list = NULL;
 	int rc = 0;
 
 	selection_expect(r->selection, json_name(node));
-	if (json_get(node, "error")) {
-		front = xasprintf("%s: Error: ", json_name(node));
-		session_error(r->s, node, front, false);
-		free(front);
+	if (session_node_error(r->s, node, false))
 		return 0;
-	}
-	list = sorted_members(node, &n);
+	list = answer_sorted(node, &n);
 	for (size_t i = 0; rc == 0 && i < n; i++)
 		rc = write_attribute(r, json_name(node), list[i]);
-	free(list);
 	return rc;
 }
 
 static int write_nodes(struct reader *r, const json *nodes)
 {
 	size_t n;
-	const json **list = sorted_members(nodes, &n);
+	CLEANUP(freep) const json **list = answer_sorted(nodes, &n);
 	int rc = 0;
 
 	for (size_t i = 0; rc == 0 && i < n; i++)
 		rc = write_node(r, list[i]);
-	free(list);
 	return rc;
 }
 

@@ -104,8 +104,7 @@ static void add_warnings(struct changer *c, const char *object, const json *warn
 	{
 		struct warning *w = find_warning(c, json_text(one) ? json_text(one) : "");
 
-		if ((w->n & (w->n - 1)) == 0)
-			w->objects = xrealloc(w->objects, w->n ? 2 * w->n : 1, sizeof(*w->objects));
+		w->objects = xgrow(w->objects, w->n, sizeof(*w->objects));
 		w->objects[w->n++] = xstrdup(object);
 	}
 }
@@ -168,7 +167,6 @@ static int change_on_frame(const json *frame, void *arg)
 {
 	struct changer *c = arg;
 	const json *node;
-	char *front;
 
 	if (session_error(c->s, frame, "Error: ", true))
 		return 0;
@@ -180,12 +178,10 @@ static int change_on_frame(const json *frame, void *arg)
 	}
 	json_foreach(node, json_get(frame, "databynode"))
 	{
-		front = xasprintf("%s: Error: ", json_name(node));
-		if (!session_error(c->s, node, front, true)) {
+		if (!session_node_error(c->s, node, true)) {
 			add_warnings(c, json_name(node), json_get(node, "_warnings"));
 			change_add_object(c, json_name(node), node);
 		}
-		free(front);
 	}
 	return 0;
 }

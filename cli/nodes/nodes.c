@@ -36,8 +36,7 @@ static void nodes_list(struct session *s, const char *path, const char *key, con
 	struct listing l;
 
 	listing_begin(&l, s, key);
-	if (separator)
-		l.separator = separator;
+	l.separator = separator;
 	if (path)
 		session_request(s, "retrieve", path, NULL, nodes_on_item, &l);
 	listing_end(&l);
@@ -256,12 +255,10 @@ static int nodes_on_renamed(const json *frame, void *arg)
 	json_foreach(node, json_get(frame, "databynode"))
 	{
 		const char *to = json_text(json_at(node, "rename/value"));
-		char *front = xasprintf("%s: Error: ", json_name(node));
 
 		session_warn(l->s, node);
-		if (!session_error(l->s, node, front, true) && to)
+		if (!session_node_error(l->s, node, true) && to)
 			list_renamed(l, json_name(node), to);
-		free(front);
 	}
 	return 0;
 }

@@ -32,11 +32,8 @@ int run_secret(struct call *call)
 
 	if (text_eq(call->args[0], "seal") && call->count == 1)
 		return seal_secrets(call);
-	if (!text_eq(call->args[0], "get") || call->count != 3) {
-		fprintf(call->err,
-			"collective: secret: expected \"get NODE ATTRIBUTE\" or \"seal\"\n");
-		return CLI_USAGE;
-	}
+	if (!text_eq(call->args[0], "get") || call->count != 3)
+		return command_usage(call, "secret: expected \"get NODE ATTRIBUTE\" or \"seal\"");
 	request = command_request("secret");
 	json_set_str(request, "node", call->args[1]);
 	json_set_str(request, "attribute", call->args[2]);
@@ -60,9 +57,7 @@ int run_secret(struct call *call)
 
 void rekey_write(struct output *w, const json *answer, double now)
 {
-	char shown[NUM_DURATION_MAX];
 	const json *it;
-	char *when;
 	double at;
 
 	output_copy_text(w, answer, "stage", "Stage");
@@ -70,15 +65,9 @@ void rekey_write(struct output *w, const json *answer, double now)
 	output_copy_text(w, answer, "from", "Changed from");
 	output_copy_text(w, answer, "to", "Changed to");
 	output_copy_text(w, answer, "by", "Begun by");
-	if (json_number(answer, "at", &at, NULL) == 0) {
-		when = xasprintf("%s ago", format_duration(now - at, shown));
-		output_number(w, "at", at, "Begun", when);
-		free(when);
-	}
-	output_list(w, "waiting", "Waiting for");
-	json_foreach(it, json_at(answer, "waiting")) if (json_text(it))
-		output_entry(w, json_text(it), "");
-	output_end(w);
+	if (json_number(answer, "at", &at, NULL) == 0)
+		write_ago(w, "at", at, "Begun", now - at);
+	output_entries(w, "waiting", "Waiting for", json_at(answer, "waiting"));
 	output_list(w, "members", "Members");
 	json_foreach(it, json_at(answer, "members"))
 	{

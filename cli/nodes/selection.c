@@ -30,7 +30,7 @@ struct selection {
 	/* In the order of the answer. One that comes back after others has several entries, until
 	 * selection_complete(). */
 	struct object *objects;
-	size_t n, cap;
+	size_t n;
 };
 
 static const char *const aliases[][2] = {
@@ -95,11 +95,7 @@ static struct object *selection_find(struct selection *selection, const char *ob
 {
 	if (selection->n && strcmp(selection->objects[selection->n - 1].name, object) == 0)
 		return &selection->objects[selection->n - 1];
-	if (selection->n == selection->cap) {
-		selection->cap = 2 * selection->cap + 64;
-		selection->objects =
-			xrealloc(selection->objects, selection->cap, sizeof(*selection->objects));
-	}
+	selection->objects = xgrow(selection->objects, selection->n, sizeof(*selection->objects));
 	selection->objects[selection->n] = (struct object){.name = xstrdup(object)};
 	return &selection->objects[selection->n++];
 }

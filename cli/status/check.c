@@ -18,20 +18,6 @@
 
 enum { CHECK_NOT_RUN = 3 };
 
-static int64_t answer_count(const json *answer, const char *name)
-{
-	int64_t n;
-
-	return json_i64(answer, name, &n, NULL) == 0 ? n : 0;
-}
-
-static bool answer_flag(const json *answer, const char *name)
-{
-	bool value = false;
-
-	return json_as_bool(json_get(answer, name), &value) && value;
-}
-
 static const char *or_dash(const json *member, const char *name)
 {
 	return *answer_text(member, name) ? answer_text(member, name) : "-";
@@ -51,19 +37,8 @@ static void print_members(FILE *out, const json *members)
 	json_foreach(it, members)
 	{
 		output_line(out, "%-*s  %-7s  %-*s  %s", name, answer_text(it, "name"),
-			answer_flag(it, "checked") ? "yes" : "NO", confluent,
+			answer_is_set(it, "checked") ? "yes" : "NO", confluent,
 			or_dash(it, "confluent"), or_dash(it, "pyghmi"));
-	}
-}
-
-static void print_names(FILE *out, const char *before, const json *names)
-{
-	const json *it;
-
-	json_foreach(it, names)
-	{
-		output_printf(out, "%s%s", before, json_text(it) ? json_text(it) : "?");
-		before = ", ";
 	}
 }
 
@@ -75,11 +50,12 @@ static void print_difference(FILE *out, const json *difference)
 	output_printf(out, "    %s:", answer_text(difference, "path"));
 	json_foreach(it, several ? versions : NULL)
 	{
-		print_names(
-			out, it == json_first(versions) ? " one version on " : "; another on ", it);
+		output_print_names(out,
+			it == json_first(versions) ? " one version on " : "; another on ", it,
+			", ");
 	}
-	print_names(
-		out, several ? "; missing on " : " missing on ", json_at(difference, "missing"));
+	output_print_names(out, several ? "; missing on " : " missing on ",
+		json_at(difference, "missing"), ", ");
 	fputc('\n', out);
 }
 
@@ -104,7 +80,7 @@ static void print_answer(FILE *out, const json *answer)
 	int64_t problems = answer_count(answer, "problems");
 	const json *it;
 
-	if (answer_flag(answer, "ok"))
+	if (answer_is_set(answer, "ok"))
 		fputs("Check is OK\n\n", out);
 	else
 		fprintf(out, "Check has found %lld problem%s\n\n", (long long)problems,
@@ -123,7 +99,7 @@ static void print_answer(FILE *out, const json *answer)
 	json_foreach(it, json_at(answer, json_at(answer, "merged") ? "merged" : "findings"))
 	{
 		output_line(out, "%-8s  %s. %s [%s]",
-			answer_flag(it, "silenced") ? "silenced" : answer_text(it, "level"),
+			answer_is_set(it, "silenced") ? "silenced" : answer_text(it, "level"),
 			answer_text(it, "text"), answer_text(it, "remedy"), answer_text(it, "id"));
 		if (text_eq(answer_text(it, "id"), "files_differ"))
 			print_differences(out, answer);
@@ -159,21 +135,16 @@ int run_check(struct call *call)
 	int64_t seconds = SECONDS;
 	struct err err = {""};
 
-	if (timeout && num_i64_range(timeout, SECONDS_MIN, SECONDS_MAX, &seconds) < 0) {
-		char shown[TEXT_PRINTABLE_MAX];
-
-		fprintf(call->err,
-			"collective: --timeout: '%s' is not a number between %d and %d\n",
-			text_printable(timeout, strlen(timeout), shown), SECONDS_MIN, SECONDS_MAX);
+	if (command_number(call, "--timeout", timeout, SECONDS_MIN, SECONDS_MAX, &seconds) !=
+		CLI_OK)
 		return CLI_USAGE;
-	}
 	if (check_ask(call, seconds, &answer, &err) < 0) {
 		command_failed(call, err.text);
 		return CHECK_NOT_RUN;
 	}
 	if (!call_option(call, "json"))
 		print_answer(call->out, answer);
-	else if (output_print_json(call->out, answer))
-		fputc('\n', call->out);
-	return answer_flag(answer, "ok") ? CLI_OK : CLI_FAILED;
+	else
+		output_json_line(call->out, answer);
+	return answer_is_set(answer, "ok") ? CLI_OK : CLI_FAILED;
 }

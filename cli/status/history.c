@@ -119,17 +119,6 @@ static int column_width(const json *list, const char *name)
 	return (int)MIN(width, 64);
 }
 
-static void print_padded(FILE *out, const char *text, int width, bool right)
-{
-	int pad = width - (int)MIN(strlen(text), 64);
-
-	if (right)
-		fprintf(out, "%*s", MAX(pad, 0), "");
-	output_print(out, text);
-	if (!right)
-		fprintf(out, "%*s", MAX(pad, 0), "");
-}
-
 static void print_entry(FILE *out, const json *entry, int revision, int kind)
 {
 	CLEANUP(freep) char *sentence = history_sentence(entry);
@@ -138,13 +127,8 @@ static void print_entry(FILE *out, const json *entry, int revision, int kind)
 
 	if (json_number(entry, "at", &at, NULL) < 0 || !*format_date(at, false, shown))
 		snprintf(shown, sizeof(shown), "%-19s", "-");
-	fprintf(out, "%s  rev ", shown);
-	print_padded(out, answer_text(entry, "revision"), revision, true);
-	fputs("  ", out);
-	print_padded(out, answer_text(entry, "kind"), kind, false);
-	fputs("  ", out);
-	output_print(out, sentence);
-	fputc('\n', out);
+	output_line(out, "%s  rev %*s  %-*s  %s", shown, revision, answer_text(entry, "revision"),
+		kind, answer_text(entry, "kind"), sentence);
 }
 
 void history_write(FILE *out, const json *list)
@@ -172,42 +156,31 @@ static int history_print(struct call *call, struct history_state *l)
 	if (l->stale)
 		json_set(object, "stale", TAKE(l->stale));
 	json_set(object, "history", TAKE(l->list));
-	if (!output_print_json(call->out, object))
+	if (!output_json_line(call->out, object))
 		return command_failed(call, "the history is too long: use -n");
-	fputc('\n', call->out);
 	return CLI_OK;
 }
 
 int run_history(struct call *call)
 {
 	CLEANUP(history_state_done) struct history_state l = {.list = json_new_array()};
-	const char *latest = call_option(call, "n");
 	bool changes = call_option(call, "changes");
 	char shown[TEXT_PRINTABLE_MAX];
 	struct err err = {""};
 	json *request;
 	int64_t max = LATEST;
 
-	if (latest && num_i64_range(latest, 0, LATEST_MAX, &max) < 0) {
-		fprintf(call->err, "collective: -n: '%s' is not a number between 0 and %d\n",
-			text_printable(latest, strlen(latest), shown), LATEST_MAX);
+	if (command_number(call, "-n", call_option(call, "n"), 0, LATEST_MAX, &max) != CLI_OK)
 		return CLI_USAGE;
-	}
 	l.member = call_option(call, "member");
 	l.node = call_option(call, "node");
-	if (l.member && name_check(l.member, &err) < 0) {
-		fprintf(call->err, "collective: --member: %s\n", err.text);
-		return CLI_USAGE;
-	}
-	if (l.node && name_object_check(l.node, "node", &err) < 0) {
-		fprintf(call->err, "collective: --node: %s\n", err.text);
-		return CLI_USAGE;
-	}
-	if (call->count && (!changes || l.node)) {
-		fprintf(call->err, "collective: history: '%s' needs --changes, without --node\n",
+	if (l.member && name_check(l.member, &err) < 0)
+		return command_usage(call, "--member: %s", err.text);
+	if (l.node && name_object_check(l.node, "node", &err) < 0)
+		return command_usage(call, "--node: %s", err.text);
+	if (call->count && (!changes || l.node))
+		return command_usage(call, "history: '%s' needs --changes, without --node",
 			text_printable(call->args[0], strlen(call->args[0]), shown));
-		return CLI_USAGE;
-	}
 	request = command_request(changes ? "changes" : "history");
 	if (changes) {
 		json_set_str(request, "noderange", call->count ? call->args[0] : l.node);
@@ -215,7 +188,8 @@ int run_history(struct call *call)
 		l.member = l.node = NULL;
 	}
 	json_set_number(request, "max", l.member || l.node ? 0 : max);
-	if (command_collect(call, request, CLIENT_ANSWER_TIMEOUT, history_on_frame, &l, &err) < 0)
+	if (command_collect(
+		    call, request, CLIENT_ANSWER_TIMEOUT, history_on_frame, &l, NULL, &err) < 0)
 		return command_failed(call, err.text);
 	if (!l.complete)
 		return command_failed(call, "unexpected answer from collectived");

@@ -84,15 +84,12 @@ static void write_refused(struct output *w, const json *row)
 }
 
 /* hooks: the answer's "hooks"; if it is no object, nothing is written. */
-static void show_hooks(struct output *w, const json *hooks)
+static void write_hooks(struct output *w, const json *hooks)
 {
 	const char *running = json_text(json_get(hooks, "running"));
 	const json *row;
 	double value;
 
-	if (!json_is_object(hooks))
-		return;
-	output_object(w, "hooks", "Hooks");
 	output_text_as(w, "running", "Running", running, running ? running : "none");
 	output_copy_number(w, hooks, "waiting", "Events waiting");
 	if (json_number(hooks, "dropped", &value, NULL) == 0)
@@ -102,7 +99,6 @@ static void show_hooks(struct output *w, const json *hooks)
 	output_end(w);
 	output_list(w, "last", "Last runs");
 	json_foreach(row, json_get(hooks, "last")) write_run(w, row);
-	output_end(w);
 	output_end(w);
 }
 
@@ -119,11 +115,6 @@ static double number_at(const json *object, const char *path)
 	return json_number(object, path, &value, NULL) == 0 ? value : 0;
 }
 
-static const char *node_word(double n)
-{
-	return n >= 1 && n < 2 ? "node" : "nodes";
-}
-
 /* Writes a count; the text output leaves it out if it is 0. */
 static void write_count(struct output *w, const json *row, const char *key, const char *label)
 {
@@ -138,7 +129,7 @@ static void write_manager(struct output *w, const json *row)
 {
 	double n = number_at(row, "nodes");
 	const char *state = json_text(json_at(row, "state"));
-	CLEANUP(freep) char *count = xasprintf("%.0f %s", n, node_word(n));
+	CLEANUP(freep) char *count = xasprintf("%.0f node%s", n, n >= 1 && n < 2 ? "" : "s");
 	CLEANUP(freep) char *shown = NULL;
 	bool draining = answer_is_set(row, "draining");
 
@@ -152,21 +143,6 @@ static void write_manager(struct output *w, const json *row)
 	write_count(w, row, "without_candidates", "without candidates");
 	write_count(w, row, "waiting", "waiting");
 	write_count(w, row, "kept", "kept");
-	output_end(w);
-}
-
-static void write_names(struct output *w, const json *answer, const char *key, const char *label)
-{
-	const json *it;
-
-	if (!json_is_array(json_at(answer, key)))
-		return;
-	output_list(w, key, label);
-	json_foreach(it, json_at(answer, key))
-	{
-		if (json_text(it))
-			output_entry(w, json_text(it), "");
-	}
 	output_end(w);
 }
 
@@ -197,7 +173,9 @@ static void show_managers_write(struct output *w, const json *answer)
 	bool verbose = json_at(answer, "managers");
 	const json *row;
 
-	write_names(w, answer, "draining", verbose ? "Members being drained" : NULL);
+	if (json_is_array(json_at(answer, "draining")))
+		output_entries(w, "draining", verbose ? "Members being drained" : NULL,
+			json_at(answer, "draining"));
 	write_drains(w, answer);
 	write_count(w, answer, "left_alone", NULL);
 	if (json_get(answer, "orphaned"))
@@ -208,7 +186,8 @@ static void show_managers_write(struct output *w, const json *answer)
 	output_list(w, "managers", "Managers");
 	json_foreach(row, json_at(answer, "managers")) write_manager(w, row);
 	output_end(w);
-	write_names(w, answer, "orphans", "Orphans");
+	if (json_is_array(json_at(answer, "orphans")))
+		output_entries(w, "orphans", "Orphans", json_at(answer, "orphans"));
 	write_count(w, answer, "without_manager", "Nodes without a manager");
 	output_object(w, "moving", NULL);
 	write_count(w, json_at(answer, "moving"), "done", NULL);
@@ -262,16 +241,12 @@ static bool is_nonvoting(const json *answer, const char *name)
 
 static void write_leader(struct output *w, const json *answer)
 {
-	const char *leader = show_text_at(answer, "leader");
-	char *shown;
+	const char *leader = answer_text(answer, "leader");
+	CLEANUP(freep)
+	char *shown =
+		xasprintf("%s%s", leader, is_nonvoting(answer, leader) ? " (non-voting)" : "");
 
-	if (!leader || !*leader) {
-		output_text_as(w, "leader", "Leader", "", "unknown");
-		return;
-	}
-	shown = xasprintf("%s%s", leader, is_nonvoting(answer, leader) ? " (non-voting)" : "");
-	output_text_as(w, "leader", "Leader", leader, shown);
-	free(shown);
+	output_text_as(w, "leader", "Leader", leader, *leader ? shown : "unknown");
 }
 
 static void write_members(struct output *w, const json *answer, const char *key, const char *label)
@@ -338,18 +313,13 @@ static void write_machines(struct output *w, const json *answer, double now)
 static void write_last_error(struct output *w, const json *row)
 {
 	const char *error = answer_text(row, "error");
-	char shown[NUM_DURATION_MAX];
-	char *ago;
 	double age;
 
 	if (!*error)
 		return;
 	output_text(w, "error", "last error", error);
-	if (json_number(row, "age", &age, NULL) < 0)
-		return;
-	ago = xasprintf("%s ago", format_duration(age, shown));
-	output_number(w, "age", age, "seen", ago);
-	free(ago);
+	if (json_number(row, "age", &age, NULL) == 0)
+		write_ago(w, "age", age, "seen", age);
 }
 
 static void write_etcd(struct output *w, const json *answer)
@@ -376,27 +346,6 @@ static void write_etcd(struct output *w, const json *answer)
 	output_end(w);
 }
 
-static void write_size(struct output *w, const json *row)
-{
-	char shown[SIZE_SHOWN_MAX];
-	double size;
-
-	if (json_number(row, "size", &size, NULL) == 0)
-		output_number(w, "size", size, "database", format_size(size, shown));
-}
-
-static void write_seen(struct output *w, const json *row)
-{
-	char shown[NUM_DURATION_MAX];
-	CLEANUP(freep) char *ago = NULL;
-	double seconds;
-
-	if (json_number(row, "seen", &seconds, NULL) < 0)
-		return;
-	ago = xasprintf("%s ago", format_duration(seconds, shown));
-	output_number(w, "seen", seconds, "last seen", ago);
-}
-
 static void write_role(struct output *w, const json *row)
 {
 	const char *role = json_text(json_at(row, "role"));
@@ -419,13 +368,18 @@ static void write_etcd_members(struct output *w, const json *answer)
 	output_list(w, "etcd_members", "etcd members");
 	json_foreach(row, json_at(answer, "etcd_members"))
 	{
+		char shown[SIZE_SHOWN_MAX];
+		double size, seen;
+
 		output_object(w, NULL, NULL);
 		output_copy_text(w, row, "name", "");
 		output_copy_text(w, row, "url", "");
 		write_role(w, row);
 		output_copy_text(w, row, "version", "version");
-		write_size(w, row);
-		write_seen(w, row);
+		if (json_number(row, "size", &size, NULL) == 0)
+			output_number(w, "size", size, "database", format_size(size, shown));
+		if (json_number(row, "seen", &seen, NULL) == 0)
+			write_ago(w, "seen", seen, "last seen", seen);
 		output_copy_flag(w, row, "answers", NULL);
 		output_copy_text(w, row, "errors", *answer_text(row, "errors") ? "alarm" : NULL);
 		output_end(w);
@@ -436,7 +390,6 @@ static void write_etcd_members(struct output *w, const json *answer)
 /* The last snapshot of the collective's own etcd. */
 static void write_etcd_snapshot(struct output *w, const json *snapshot)
 {
-	output_object(w, "etcd_snapshot", "Last snapshot of etcd");
 	write_date(w, snapshot, "at", "Made at");
 	output_copy_text(w, snapshot, "by", "Made by");
 	output_copy_text(w, snapshot, "copy", *answer_text(snapshot, "copy") ? "Copy on" : NULL);
@@ -445,23 +398,19 @@ static void write_etcd_snapshot(struct output *w, const json *snapshot)
 	output_copy_text(w, snapshot, "size", NULL);
 	output_copy_text(
 		w, snapshot, "error", *answer_text(snapshot, "error") ? "Last error" : NULL);
-	output_end(w);
 }
 
 static void write_certificate(struct output *w, const json *certificate)
 {
-	output_object(w, "certificate", "Certificate");
 	output_copy_text(w, certificate, "subject", "Subject");
 	output_copy_text(w, certificate, "serial", "Serial");
 	write_date(w, certificate, "not_after", "Valid until");
 	write_date(w, certificate, "renew_at", "Renewed from");
-	output_end(w);
 }
 
 /* Facts without a label are only in the JSON output. */
 static void write_database(struct output *w, const json *database)
 {
-	output_object(w, "database", "Database");
 	output_copy_text(w, database, "revision", "Revision");
 	write_age(w, database, "age", "Age");
 	output_copy_number(w, database, "keys", "Keys of nodes and groups");
@@ -477,27 +426,22 @@ static void write_database(struct output *w, const json *database)
 	output_copy_text(w, database, "copy_revision", "Its revision");
 	output_copy_text(w, database, "copy_error",
 		*answer_text(database, "copy_error") ? "Its last error" : NULL);
-	output_end(w);
 }
 
 static void write_channel(struct output *w, const json *channel)
 {
-	output_object(w, "channel", "Connections between members");
 	output_copy_number(w, channel, "made", "Made here");
 	output_copy_number(w, channel, "accepted", "Made by others");
 	output_copy_number(w, channel, "streams", "Requests on them");
 	output_copy_text(w, channel, "error", *answer_text(channel, "error") ? "Last error" : NULL);
 	write_age(w, channel, "age", "Its age");
-	output_end(w);
 }
 
 static void write_counters(struct output *w, const json *counters)
 {
 	const json *it;
 
-	output_object(w, "counters", "Counters");
 	json_foreach(it, counters) output_copy_number(w, counters, json_name(it), json_name(it));
-	output_end(w);
 }
 
 static void write_loop(struct output *w, const json *loop)
@@ -505,7 +449,6 @@ static void write_loop(struct output *w, const json *loop)
 	static const char *const rows[][2] = {
 		{"longest_stall_ms", "Longest stall"}, {"working_ms", "Of that working"}};
 
-	output_object(w, "loop", "Event loop");
 	for (size_t i = 0; i < ARRAY_SIZE(rows); i++) {
 		char *shown;
 		double ms;
@@ -517,11 +460,22 @@ static void write_loop(struct output *w, const json *loop)
 		free(shown);
 	}
 	output_copy_text(w, loop, "what", "Caused by");
-	output_end(w);
 }
 
 void show_write(struct output *w, const json *answer, double now)
 {
+	static const struct {
+		const char *key, *label;
+		void (*write)(struct output *w, const json *object);
+	} sections[] = {
+		{"etcd_snapshot", "Last snapshot of etcd", write_etcd_snapshot},
+		{"certificate", "Certificate", write_certificate},
+		{"database", "Database", write_database},
+		{"channel", "Connections between members", write_channel},
+		{"hooks", "Hooks", write_hooks},
+		{"counters", "Counters", write_counters},
+		{"loop", "Event loop", write_loop},
+	};
 	bool verbose = json_at(answer, "machines");
 	output_copy_flag(w, answer, "quorum", "Quorum");
 	write_leader(w, answer);
@@ -547,19 +501,15 @@ void show_write(struct output *w, const json *answer, double now)
 		write_etcd(w, answer);
 	if (json_at(answer, "etcd_members"))
 		write_etcd_members(w, answer);
-	if (json_is_object(json_at(answer, "etcd_snapshot")))
-		write_etcd_snapshot(w, json_at(answer, "etcd_snapshot"));
-	if (json_is_object(json_at(answer, "certificate")))
-		write_certificate(w, json_at(answer, "certificate"));
-	if (json_is_object(json_at(answer, "database")))
-		write_database(w, json_at(answer, "database"));
-	if (json_is_object(json_at(answer, "channel")))
-		write_channel(w, json_at(answer, "channel"));
-	show_hooks(w, json_at(answer, "hooks"));
-	if (json_is_object(json_at(answer, "counters")))
-		write_counters(w, json_at(answer, "counters"));
-	if (json_is_object(json_at(answer, "loop")))
-		write_loop(w, json_at(answer, "loop"));
+	for (size_t i = 0; i < ARRAY_SIZE(sections); i++) {
+		const json *object = json_at(answer, sections[i].key);
+
+		if (!json_is_object(object))
+			continue;
+		output_object(w, sections[i].key, sections[i].label);
+		sections[i].write(w, object);
+		output_end(w);
+	}
 }
 
 void show_notes(FILE *err, const json *answer)
@@ -698,22 +648,17 @@ int run_show(struct call *call)
 	usec_t every;
 
 	if (call_option(call, "check") &&
-		(watch || call_option(call, "json") || call_option(call, "v"))) {
-		fputs("collective: show: --check can't be combined with other options\n",
-			call->err);
-		return CLI_USAGE;
-	}
+		(watch || call_option(call, "json") || call_option(call, "v")))
+		return command_usage(call, "show: --check can't be combined with other options");
 	if (call_option(call, "check"))
 		return show_check(call);
 	if (!watch)
 		return show_once(call, call->out, call->err);
 	if (num_duration(*watch ? watch : WATCH_DEFAULT, &every) < 0 || every < WATCH_MIN ||
-		every > WATCH_MAX) {
-		fprintf(call->err,
-			"collective: --watch: '%s' is not a duration between 100ms and 1d (such as "
-			"2s)\n",
+		every > WATCH_MAX)
+		return command_usage(call,
+			"--watch: '%s' is not a duration between 100ms and 1d (such as "
+			"2s)",
 			text_printable(watch, strlen(watch), shown));
-		return CLI_USAGE;
-	}
 	return show_watch(call, every);
 }

@@ -43,22 +43,11 @@ static int status_ask(struct call *call, json *request, usec_t timeout, const ch
 	return error ? err_set(err, -EREMOTEIO, "%s", error) : 0;
 }
 
-static void status_print_json(FILE *out, const json *answer)
-{
-	if (output_print_json(out, answer))
-		fputc('\n', out);
-}
-
 void can_stop_print(FILE *out, const json *answer, const char *verb)
 {
-	const char *separator = "";
 	const json *it;
 
-	json_foreach(it, json_at(answer, "members"))
-	{
-		output_printf(out, "%s%s", separator, json_text(it) ? json_text(it) : "?");
-		separator = ", ";
-	}
+	output_print_names(out, "", json_at(answer, "members"), ", ");
 	fprintf(out, " %s be stopped%s:\n", verb,
 		json_count(json_at(answer, "members")) > 1 ? " together" : "");
 	json_foreach(it, json_at(answer, "reasons"))
@@ -75,10 +64,8 @@ static int status_can_stop(struct call *call)
 	json *request;
 	bool yes;
 
-	if (json_count(members) == 0) {
-		fputs("collective: status: --can-stop needs the name of a member\n", call->err);
-		return CLI_USAGE;
-	}
+	if (json_count(members) == 0)
+		return command_usage(call, "status: --can-stop needs the name of a member");
 	request = command_request("can_stop");
 	json_set(request, "members", TAKE(members));
 	if (status_ask(call, request, CLIENT_ANSWER_TIMEOUT, "collective plan --without MEMBER",
@@ -89,7 +76,7 @@ static int status_can_stop(struct call *call)
 		return command_failed(call, err.text);
 	}
 	if (call_option(call, "json"))
-		status_print_json(call->out, answer);
+		output_json_line(call->out, answer);
 	else
 		can_stop_print(call->out, answer, yes ? "can" : "cannot");
 	return yes ? CLI_OK : CLI_FAILED;
@@ -178,10 +165,8 @@ int run_status(struct call *call)
 		err_wrap(&err, 0, "--ignore");
 	else if (call->count && !call_option(call, "can-stop"))
 		err_set(&err, 0, "names of members need --can-stop");
-	if (*err.text) {
-		output_line(call->err, "collective: status: %s", err.text);
-		return CLI_USAGE;
-	}
+	if (*err.text)
+		return command_usage(call, "status: %s", err.text);
 	if (call_option(call, "can-stop"))
 		return status_can_stop(call);
 	if (status_poll(call, deadline, &answer, &err) < 0)
@@ -190,7 +175,7 @@ int run_status(struct call *call)
 		return CLI_FAILED;
 	screen = status_screen_of(call);
 	if (call_option(call, "json"))
-		status_print_json(call->out, answer);
+		output_json_line(call->out, answer);
 	else
 		status_screen_print(call->out, answer, &screen);
 	if (!waits || !status_missing(NULL, answer, ignored))

@@ -76,7 +76,6 @@ static void watch_print_text(const struct watch_state *w, const char *event, con
 {
 	FILE *out = w->call->out;
 	char shown[DATE_MAX] = "";
-	bool quorum = false;
 	double time;
 
 	if (text_eq(event, "ready"))
@@ -87,8 +86,7 @@ static void watch_print_text(const struct watch_state *w, const char *event, con
 	if (text_eq(event, "leader")) {
 		print_leader(out, frame);
 	} else if (text_eq(event, "quorum")) {
-		(void)!json_bool(frame, "quorum", &quorum, NULL);
-		fputs(quorum ? "quorum is there\n" : "quorum lost\n", out);
+		fputs(answer_is_set(frame, "quorum") ? "quorum is there\n" : "quorum lost\n", out);
 	} else if (text_eq(event, "member")) {
 		watch_print_member(out, frame);
 	} else if (text_eq(event, "manager")) {
@@ -125,8 +123,7 @@ static int watch_on_frame(const json *frame, void *arg)
 	const char *event = answer_text(frame, "event");
 	w->connected = true;
 	if (w->json) {
-		output_print_json(w->call->out, frame);
-		fputc('\n', w->call->out);
+		output_json_line(w->call->out, frame);
 	} else if (is_about_the_stream(event)) {
 		watch_note(w,
 			text_eq(event, "waiting")  ? "Waiting"
@@ -168,13 +165,6 @@ static json *watch_make_request(const struct watch_state *w)
 	return request;
 }
 
-/* True: the error may be because the agent is being restarted. */
-static bool is_temporary(int rc)
-{
-	return rc == 0 || rc == -ENOENT || rc == -ECONNREFUSED || rc == -ECONNRESET ||
-	       rc == -ETIMEDOUT || rc == -EAGAIN;
-}
-
 static int watch_follow(struct watch_state *w)
 {
 	static const struct timespec pause = {.tv_nsec = RETRY_PERIOD * 1000};
@@ -189,10 +179,10 @@ static int watch_follow(struct watch_state *w)
 		w->connected = w->ended = false;
 		w->snapshot = !w->has_since;
 		rc = command_collect(
-			w->call, watch_make_request(w), USEC_NEVER, watch_on_frame, w, &err);
+			w->call, watch_make_request(w), USEC_NEVER, watch_on_frame, w, NULL, &err);
 		if (rc == -EPIPE)
 			return CLI_FAILED;
-		if (!(ever || w->connected) || !is_temporary(rc))
+		if (!(ever || w->connected) || !command_is_temporary(rc))
 			return command_failed(w->call, err.text);
 		if (w->connected) {
 			if (!w->ended)
@@ -215,11 +205,9 @@ int run_watch(struct call *call)
 	char shown[TEXT_PRINTABLE_MAX];
 	int status;
 
-	if (since && num_i64_range(since, 0, INT64_MAX, &w.since) < 0) {
-		fprintf(call->err, "collective: --since: '%s' is not a revision (such as 812)\n",
+	if (since && num_i64_range(since, 0, INT64_MAX, &w.since) < 0)
+		return command_usage(call, "--since: '%s' is not a revision (such as 812)",
 			text_printable(since, strlen(since), shown));
-		return CLI_USAGE;
-	}
 	w.has_since = since != NULL;
 	status = watch_follow(&w);
 	free(w.run);
