@@ -2,6 +2,8 @@
  * collective dump: writes a backup of all nodes and groups, as of one revision, to files in a folder. With
  * --config it writes only what administrators have set.
  */
+#include "config.h"
+
 #include <errno.h>
 #include <stdint.h>
 #include <stdio.h>
@@ -18,7 +20,6 @@
 #include "cli/frame/output.h"
 #include "cli/frame/progress.h"
 #include "cli/frame/rows.h"
-#include "config.h"
 #include "expression/attribute.h"
 #include "expression/expression.h"
 #include "noderange/noderange.h"

@@ -1,6 +1,8 @@
 /*
  * collective restore: reads the files of a dump and sends them to the agent, or has the agent read a snapshot of etcd.
  */
+#include "config.h"
+
 #include <errno.h>
 #include <fcntl.h>
 #include <string.h>
@@ -16,7 +18,6 @@
 #include "cli/frame/client.h"
 #include "cli/frame/commands.h"
 #include "cli/frame/rows.h"
-#include "config.h"
 #include "noderange/noderange.h"
 #include "plan/backup.h"
 #include "wire/json.h"

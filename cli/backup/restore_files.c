@@ -1,3 +1,6 @@
+#include "config.h"
+#include "cli/backup/restore_files.h"
+
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
@@ -11,10 +14,8 @@
 #include "base/text.h"
 #include "base/textfile.h"
 #include "cli/backup/dump_files.h"
-#include "cli/backup/restore_files.h"
 #include "cli/backup/restore_repair.h"
 #include "cli/frame/commands.h"
-#include "config.h"
 #include "wire/json.h"
 
 #define KEYS_MAX   ((size_t)512 << 10)

@@ -2,6 +2,8 @@
  * collective show. Without options its output is upstream's, word for word: the leader has a line of its own and is
  * not among the active members, offline members are last, and empty lists are left out.
  */
+#include "config.h"
+
 #include <stdbool.h>
 #include <stdio.h>
 #include <string.h>
@@ -15,7 +17,6 @@
 #include "cli/frame/commands.h"
 #include "cli/frame/output.h"
 #include "cli/status/show_attention.h"
-#include "config.h"
 #include "wire/json.h"
 
 /* Upstream prints this error as a normal answer, with exit status 0. */

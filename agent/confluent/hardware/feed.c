@@ -1,3 +1,4 @@
+#include "config.h"
 #include "hardware/feed.h"
 
 #include <errno.h>
@@ -10,7 +11,6 @@
 #include "base/list.h"
 #include "base/mem.h"
 #include "base/text.h"
-#include "config.h"
 #include "core/sm.h"
 #include "hardware/feed_exchange.h"
 #include "hardware/program.h"

@@ -7,6 +7,7 @@
  * these are tried again, until PROGRAM_START after the program was first missed. So a program that is not running delays
  * the first requests only. A busy program answers EAGAIN, because its queue of connections is short.
  */
+#include "config.h"
 #include "hardware/program.h"
 
 #include <errno.h>
@@ -25,7 +26,6 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/text.h"
-#include "config.h"
 #include "io/descriptors.h"
 #include "io/loop.h"
 #include "io/net.h"

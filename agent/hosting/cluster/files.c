@@ -318,7 +318,7 @@ int cluster_marker_load(struct cluster_marker *ret, const char *config_dir, stru
 		rc = marker_id(object, "cluster", &m.cluster_id, &why);
 	if (rc == 0)
 		rc = marker_id(object, "member", &m.id, &why);
-	/* etcd's list and the data say the same in nearly all cases (core/voters_own.c), and it is written again */
+	/* etcd's list and the data say the same in nearly all cases (core/voters.c), and it is written again */
 	if (rc < 0)
 		log_warning("etcd", "%s can't be parsed, and is ignored: %s", path, why.text);
 	else

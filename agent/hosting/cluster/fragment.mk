@@ -15,7 +15,7 @@ agent_libagent_a_SOURCES += \
 	%D%/host_setup.c %D%/host_setup.h \
 	%D%/host_trouble.c %D%/host_trouble.h \
 	%D%/hosts.c %D%/hosts.h \
-	%D%/links.c %D%/links.h %D%/links_shared.c \
+	%D%/links.c %D%/links.h \
 	%D%/local.c %D%/local.h \
 	%D%/local_setup.c \
 	%D%/log_flush.c %D%/log_flush.h \

@@ -5,10 +5,8 @@ agent_libagent_a_SOURCES += \
 	%D%/departure.c %D%/departure.h \
 	%D%/etcd_version.c %D%/etcd_version.h \
 	%D%/failover.c %D%/failover.h \
-	%D%/failover_states.c \
 	%D%/handover.c %D%/handover.h \
 	%D%/leader.c %D%/leader.h \
-	%D%/leader_states.c \
 	%D%/leader_view.c %D%/leader_view.h \
 	%D%/lease.c %D%/lease.h \
 	%D%/membership.c %D%/membership.h \
@@ -21,5 +19,4 @@ agent_libagent_a_SOURCES += \
 	%D%/roster.c %D%/roster.h \
 	%D%/sm.c %D%/sm.h \
 	%D%/stopping.c %D%/stopping.h \
-	%D%/voters.c %D%/voters.h \
-	%D%/voters_own.c
+	%D%/voters.c %D%/voters.h

@@ -27,10 +27,10 @@ struct planner {
 	usec_t wakeup, all_due;
 
 	struct planner_node *staying;
-	size_t n_staying, staying_room;
+	size_t n_staying;
 
 	struct planner_move *moves;
-	size_t n_moves, moves_room;
+	size_t n_moves;
 	struct balance *balance; /* NULL until planner_balance() */
 };
 
@@ -210,10 +210,7 @@ static uint32_t balance_emptiest(struct planner *p, uint32_t from, uint32_t *ret
 
 static void planner_append(struct planner *p, const struct planner_move *move)
 {
-	if (p->n_moves == p->moves_room) {
-		p->moves_room = MAX(p->moves_room * 2, (size_t)64);
-		p->moves = xrealloc(p->moves, p->moves_room, sizeof(*p->moves));
-	}
+	p->moves = xgrow(p->moves, p->n_moves, sizeof(*p->moves));
 	p->moves[p->n_moves++] = *move;
 }
 
@@ -385,10 +382,7 @@ static enum planner_verdict planner_judge_staying(
 static void planner_keep_staying(
 	struct planner *p, uint32_t node, uint32_t manager, const struct bitset *candidates)
 {
-	if (p->n_staying == p->staying_room) {
-		p->staying_room = MAX(p->staying_room * 2, (size_t)64);
-		p->staying = xrealloc(p->staying, p->staying_room, sizeof(*p->staying));
-	}
+	p->staying = xgrow(p->staying, p->n_staying, sizeof(*p->staying));
 	p->staying[p->n_staying++] = (struct planner_node){node, manager, candidates};
 }
 

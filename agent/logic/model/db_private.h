@@ -1,12 +1,9 @@
 /*
  * Shared by the files of struct db:
  *
- *     db.c            puts and deletes: from keys to objects and items
- *     db_invalid.c    keys that can't be used
- *     db_object.c     nodes and groups, their membership; interned names and texts
+ *     db.c            puts and deletes: from keys to nodes, groups, items and invalid keys
  *     db_read.c       nodes and groups for readers, natural order
- *     db_value.c      values of attributes: own, inherited, all of them
- *     db_evaluate.c   evaluation of expressions
+ *     db_value.c      values of attributes: own, inherited, all of them; expressions
  *     db_noderange.c  the database as a source of noderanges
  *     db_managed.c    the index by collective.manager
  *
@@ -175,56 +172,22 @@ static inline struct db_group *db_group_at(const struct db *db, uint32_t group)
 	return db_group_of(db->groups.at[group]);
 }
 
-/* ---- db_object.c ---- */
+/* ---- db.c ---- */
 
 uint64_t db_hash(const struct db *db, const char *text, size_t len);
 /* NULL: no item has that name. */
 struct db_name *db_name_find(const struct db *db, const char *name);
-/* Adds a use; NULL: there is no such attribute. */
-struct db_name *db_name_use(struct db *db, const char *name);
-void db_name_drop(struct db *db, struct db_name *name);
-struct db_text *db_text_use(struct db *db, const char *text, size_t len);
-void db_text_drop(struct db *db, struct db_text *text);
 
 struct db_item *db_item_find(const struct db_object *object, const struct db_name *name);
-/* The item of that name; where there was none, a new one with name NULL, to be filled by the
- * caller. */
-struct db_item *db_item_add(struct db *db, struct db_object *object, const struct db_name *name);
-void db_item_remove(struct db *db, struct db_object *object, struct db_item *item);
 
 /* The node or group, existing or not; NULL: no key has its name. */
 struct db_object *db_object_find(const struct db *db, bool of_group, const char *name, size_t len);
-struct db_node *db_node_get(struct db *db, const char *name, size_t len); /* allocated if missing */
-struct db_group *db_group_get(struct db *db, const char *name, size_t len); /* likewise */
-void db_node_free(struct db_node *node);
-void db_group_free(struct db_group *group);
-/* Frees the object if it does not exist and no key or node refers to it any more. */
-void db_node_free_if_unused(struct db *db, struct db_node *node);
-void db_group_free_if_unused(struct db *db, struct db_group *group);
-
-/* Sets the node's list of groups; NULL: its `groups` key is gone. *why becomes a new text where a
- * name in the list is no group name. */
-void db_node_set_groups(struct db *db, struct db_node *node, const char *list, char **why);
-/* Sets the group's noderange; NULL: its `noderange` key is gone. */
-void db_group_set_noderange(struct db *db, struct db_group *group, const char *noderange);
-
-/* ---- db_invalid.c ---- */
-
-struct db_invalid *db_invalid_find(const struct db *db, const char *key, size_t len);
-/* Takes ownership of why. */
-void db_invalid_set(
-	struct db *db, const char *key, size_t len, int64_t mod_revision, bool has_item, char *why);
-void db_invalid_drop(struct db *db, struct db_invalid *invalid);
-void db_invalid_free(struct db_invalid *invalid);
 
 /* ---- db_value.c ---- */
 
 /* As db_node_value(), for an interned name. */
 bool db_value_of(const struct db *db, const struct db_node *node, const struct db_name *name,
 	struct db_value *ret);
-
-/* ---- db_evaluate.c ---- */
-
 /* As db_node_evaluate(); *ret_work is the part of DB_EVALUATION_WORK that it took. */
 int db_evaluate_counted(const struct db *db, uint32_t node, const char *expression, struct buf *out,
 	size_t *ret_work, struct err *err) MUST_CHECK;

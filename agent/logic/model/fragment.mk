@@ -1,11 +1,8 @@
 agent_libagent_a_SOURCES += \
 	%D%/candidates.c %D%/candidates.h \
 	%D%/db.c %D%/db.h \
-	%D%/db_evaluate.c \
-	%D%/db_invalid.c \
 	%D%/db_managed.c \
 	%D%/db_noderange.c \
-	%D%/db_object.c \
 	%D%/db_private.h \
 	%D%/db_read.c \
 	%D%/db_table.c %D%/db_table.h \

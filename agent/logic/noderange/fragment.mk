@@ -9,7 +9,6 @@ agent_libagent_a_SOURCES += \
 	%D%/noderange_fold.c \
 	%D%/noderange_lex.c %D%/noderange_lex.h \
 	%D%/noderange_list.c %D%/noderange_list.h \
-	%D%/noderange_names.c \
 	%D%/noderange_progress.c %D%/noderange_progress.h \
 	%D%/noderange_space.c %D%/noderange_space.h \
 	%D%/noderange_walk.c %D%/noderange_walk.h \

@@ -105,7 +105,9 @@ static void compress_add(struct buf *out, struct row *row, const struct noderang
 	compress_begin(row, cut);
 }
 
-void noderange_put_compressed(struct buf *out, const char *const *names, size_t n)
+/* Appends sorted names (natsort.h) as upstream abbreviates them: neighbours share one bracket, products of brackets
+ * are not used. */
+static void noderange_put_compressed(struct buf *out, const char *const *names, size_t n)
 {
 	struct row row = {.numbers = xcalloc(n + 1, sizeof(*row.numbers))};
 	struct noderange_cut cut;

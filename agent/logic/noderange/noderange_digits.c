@@ -39,7 +39,8 @@ bool noderange_digits_padded(uint64_t number)
 	return width > 1 && (number & VALUE_MASK) < power_of_ten(width - 1);
 }
 
-bool noderange_digits_follow(uint64_t a, uint64_t b)
+/* Does b come right after a in a range? */
+static bool noderange_digits_follow(uint64_t a, uint64_t b)
 {
 	unsigned width = noderange_digits_width(a);
 	uint64_t value = (a & VALUE_MASK) + 1;

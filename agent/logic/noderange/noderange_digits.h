@@ -30,8 +30,6 @@ void noderange_cut(struct noderange_cut *ret, const char *name);
 unsigned noderange_digits_width(uint64_t number);
 /* Does the number have leading zeros? */
 bool noderange_digits_padded(uint64_t number);
-/* Does b come right after a in a range? */
-bool noderange_digits_follow(uint64_t a, uint64_t b);
 /* The text between number i - 1 and number i (or an end of the name). */
 const char *noderange_cut_text(const struct noderange_cut *cut, size_t i, size_t *ret_len);
 
@@ -47,9 +45,5 @@ void noderange_put_numbers(
 	struct buf *out, const uint64_t *numbers, const uint32_t *which, size_t n, bool steps);
 /* The most bytes that a list of these names can take. */
 size_t noderange_put_max(const char *const *names, size_t n);
-
-/* Appends sorted names (natsort.h) as upstream abbreviates them: neighbours share one bracket, products of brackets
- * are not used. */
-void noderange_put_compressed(struct buf *out, const char *const *names, size_t n);
 
 #endif

@@ -63,9 +63,6 @@ bool noderange_is_filter(const struct noderange_text *in, const struct noderange
 int noderange_check_filter(
 	const struct noderange_text *in, const struct noderange_token *token, struct err *err);
 
-/* Evaluates [from, end) of the text as a noderange of its own, and adds the result to ret. */
-int noderange_eval_part(struct noderange_eval *eval, const struct noderange_text *in, size_t from,
-	size_t end, struct bitset *ret, struct err *err);
 /* Adds the members of a group to ret. Returns 1, or 0 if there is no such group. */
 int noderange_eval_group(struct noderange_eval *eval, const struct noderange_text *in, size_t at,
 	const char *name, struct bitset *ret, struct err *err);

@@ -1,25 +1,112 @@
 /*
- * Fills a backup. Each value is checked as if a command had set it, and converted to the form that
- * etcd holds.
+ * A backup is filled, checked against the database, and restored by a plan. While it is filled, each value is checked
+ * as if a command had set it, and converted to the form that etcd holds.
  */
 #include "config.h"
 #include "plan/backup.h"
 
 #include <errno.h>
+#include <inttypes.h>
 #include <stdarg.h>
+#include <stdint.h>
+#include <stdio.h>
 #include <string.h>
 
 #include "base/mem.h"
 #include "base/name.h"
 #include "base/num.h"
 #include "base/text.h"
+#include "expression/attribute.h"
 #include "expression/expression.h"
 #include "model/db.h"
+#include "model/keys.h"
 #include "noderange/noderange_progress.h"
-#include "plan/backup_private.h"
+#include "plan/plan_private.h"
+
+#define BACKUP_SLICE 256 /* objects in one call of backup_check() */
+
+struct backup_value {
+	const struct attribute *attribute;
+	char *name; /* the attribute's own, or new */
+	char *text; /* for etcd, before it is sealed or hashed */
+	size_t len;
+	enum plan_protection protection;
+	bool keep;	/* an existing value stays; see BACKUP_KEEP */
+	bool respelled; /* the backup has another spelling of the name */
+};
+
+struct backup_object {
+	char *name;
+	struct backup_value *values; /* sorted by name when the next object begins */
+	size_t n;
+	struct plan_names groups; /* of a node */
+	int64_t index;		  /* id.index; 0: none */
+	int64_t fresh;		  /* index of its new number, if it needs one */
+	bool renumber;		  /* another node has its number in the database */
+	bool dynamic;		  /* a group with a noderange */
+	bool existing;		  /* BACKUP_ADD: the database has it, and it stays as it is */
+	bool selected;		  /* by backup_select() */
+	/* If it needs several units: */
+	bool begun;	   /* one was applied */
+	size_t done, next; /* values that are written, and that will be after the present unit */
+};
+
+struct backup_objects {
+	struct backup_object *at;
+	size_t n;
+};
+
+enum backup_phase {
+	BACKUP_FILLING,
+	BACKUP_SELECTING,
+	BACKUP_GROUPS,
+	BACKUP_NODES,
+	BACKUP_NUMBERS,
+	BACKUP_OTHERS,
+	BACKUP_PREVIEW,
+	BACKUP_CHECKED,
+};
+
+struct backup_number {
+	int64_t number;
+	size_t node;
+};
+
+struct backup {
+	enum backup_mode mode;
+	struct backup_options options;
+	struct backup_objects groups, nodes;
+	struct backup_object *present; /* is being filled; NULL: none, or it has a problem */
+	bool of_node, verbatim;
+	size_t list_len; /* of the present node's groups, with commas */
+	char *about;	 /* "node n1", for problems */
+	uint64_t bytes;
+	char *problems[BACKUP_PROBLEMS_MAX];
+	size_t n_problems;
+	struct plan_names notes;
+	/* checking */
+	enum backup_phase phase;
+	size_t at;
+	const void *seen; /* database to which `at` applies; only compared, never read */
+	struct backup_number *numbers;
+	size_t n_numbers;
+	struct plan_names gone_nodes, gone_groups;
+	size_t n_fresh;
+	/* backup_select(): */
+	char *only;
+	struct db *loaded;
+	struct noderange_progress *progress;
+	struct err refusal;
+	/* BACKUP_ADD: */
+	size_t n_existing_nodes, n_existing_groups;
+	struct plan_names differences;
+	size_t n_differences;
+};
 
 #define INDEX	  "id.index"
 #define INDEX_MAX INT64_C(1000000000000)
+
+/* ---- filling ---- */
 
 struct backup *backup_new(enum backup_mode mode)
 {
@@ -54,7 +141,7 @@ static void backup_value_done(struct backup_value *value)
 	free(value->text);
 }
 
-void backup_object_done(struct backup_object *object)
+static void backup_object_done(struct backup_object *object)
 {
 	for (size_t i = 0; i < object->n; i++)
 		backup_value_done(&object->values[i]);
@@ -113,7 +200,9 @@ void backup_problem(struct backup *backup, const char *fmt, ...)
 		backup, backup->about ? xasprintf("%s: %s", backup->about, text) : TAKE(text));
 }
 
-void backup_blame(struct backup *backup, bool node, const char *name, const char *fmt, ...)
+/* Notes a problem of the object with this name. */
+static PRINTF_LIKE(4, 5) void backup_blame(
+	struct backup *backup, bool node, const char *name, const char *fmt, ...)
 {
 	CLEANUP(freep) char *text = NULL;
 	va_list ap;
@@ -190,7 +279,8 @@ static void backup_drop_respelled(struct backup_object *object)
 	}
 }
 
-void backup_end_object(struct backup *backup)
+/* The present object is complete. */
+static void backup_end_object(struct backup *backup)
 {
 	struct backup_object *object = TAKE(backup->present);
 
@@ -251,10 +341,7 @@ static bool backup_begin(
 	if (!backup_grow(backup, strlen(name)))
 		return false;
 	backup->list_len = 0;
-	if (objects->n == objects->cap) {
-		objects->cap = objects->cap ? 2 * objects->cap : 64;
-		objects->at = xrealloc(objects->at, objects->cap, sizeof(*objects->at));
-	}
+	objects->at = xgrow(objects->at, objects->n, sizeof(*objects->at));
 	backup->present = &objects->at[objects->n++];
 	*backup->present = (struct backup_object){.name = xstrdup(name), .fresh = -1};
 	return true;
@@ -298,10 +385,7 @@ static void backup_keep(struct backup *backup, const struct attribute *attribute
 
 	if (!backup_grow(backup, len))
 		return;
-	if (object->n == object->cap) {
-		object->cap = object->cap ? 2 * object->cap : 8;
-		object->values = xrealloc(object->values, object->cap, sizeof(*object->values));
-	}
+	object->values = xgrow(object->values, object->n, sizeof(*object->values));
 	object->values[object->n++] = (struct backup_value){
 		.attribute = attribute,
 		.name = text_eq(name, attribute->name) ? (char *)attribute->name : xstrdup(name),
@@ -473,7 +557,8 @@ static int backup_compare_objects(const void *a, const void *b)
 	return strcmp(object_a->name, object_b->name);
 }
 
-struct backup_object *backup_find(const struct backup_objects *objects, const char *name)
+/* NULL: not in the backup. */
+static struct backup_object *backup_find(const struct backup_objects *objects, const char *name)
 {
 	const struct backup_object key = {.name = (char *)name};
 
@@ -482,7 +567,8 @@ struct backup_object *backup_find(const struct backup_objects *objects, const ch
 		       : NULL;
 }
 
-const struct backup_value *backup_find_value(const struct backup_object *object, const char *name)
+static const struct backup_value *backup_find_value(
+	const struct backup_object *object, const char *name)
 {
 	const struct backup_value key = {.name = (char *)name};
 
@@ -491,8 +577,9 @@ const struct backup_value *backup_find_value(const struct backup_object *object,
 			 : NULL;
 }
 
-bool backup_deletes(const struct backup *backup, const struct backup_object *object, bool node,
-	const char *name)
+/* True: a restore deletes this attribute of the existing object. */
+static bool backup_deletes(const struct backup *backup, const struct backup_object *object,
+	bool node, const char *name)
 {
 	if (backup_find_value(object, name) || text_eq(name, node ? "groups" : "noderange") ||
 		(node && text_eq(name, INDEX)))
@@ -502,7 +589,8 @@ bool backup_deletes(const struct backup *backup, const struct backup_object *obj
 	return !backup->options.config || attribute_is_config(name);
 }
 
-char *backup_group_list(const struct backup_object *object)
+/* The groups of a node as etcd has them, new; "" for a group. */
+static char *backup_group_list(const struct backup_object *object)
 {
 	CLEANUP(buf_done) struct buf text = BUF_INIT(2 * ATTRIBUTE_VALUE_MAX);
 	size_t n = object->groups.n;
@@ -541,4 +629,1026 @@ size_t backup_gone_groups(const struct backup *backup, const char *const **ret)
 {
 	*ret = (const char *const *)backup->gone_groups.at;
 	return backup->gone_groups.n;
+}
+
+/* ---- objects that exist already ---- */
+
+/*
+ * BACKUP_ADD: finds the objects that the database has already, and notes how they differ from the backup.
+ */
+
+#define NAMED_MAX 5 /* attributes in the text about one object */
+
+struct difference {
+	struct buf names;
+	size_t n;
+};
+
+static void difference_add(struct difference *d, const char *name)
+{
+	if (d->n++ < NAMED_MAX)
+		(void)!buf_printf(&d->names, "%s%s", d->n > 1 ? ", " : "", name);
+}
+
+/* True: the node or group has exactly this text under the name in etcd. */
+static bool backup_has_text(const struct db *db, bool node, uint32_t number, const char *name,
+	const char *text, size_t len)
+{
+	CLEANUP(buf_done) struct buf raw = BUF_INIT(2 * ATTRIBUTE_VALUE_MAX);
+	struct db_value own;
+	bool found =
+		node ? db_node_own(db, number, name, &own) : db_group_own(db, number, name, &own);
+
+	return found && plan_raw_text(name, &own, &raw) == 0 && raw.len == len &&
+	       memcmp(buf_cstr(&raw), text, len) == 0;
+}
+
+static void existing_compare_values(const struct backup_object *object, const struct db *db,
+	bool node, uint32_t number, struct difference *d)
+{
+	for (size_t i = 0; i < object->n; i++) {
+		const struct backup_value *value = &object->values[i];
+
+		/* the manager changes without an administrator */
+		if (!value->keep && !text_eq(value->name, DB_MANAGER) &&
+			!backup_has_text(db, node, number, value->name, value->text, value->len))
+			difference_add(d, value->name);
+	}
+}
+
+static bool existing_is_in(const struct db *db, uint32_t node, const char *group)
+{
+	uint32_t number;
+
+	return text_eq(group, DB_EVERYTHING) ||
+	       (db_group_find(db, group, &number) &&
+		       bitset_has(db_group_members(db, number), node));
+}
+
+static void existing_compare_groups(const struct backup_object *object, const struct db *db,
+	uint32_t node, struct difference *d)
+{
+	for (size_t i = 0; i < object->groups.n; i++) {
+		if (existing_is_in(db, node, object->groups.at[i]))
+			continue;
+		difference_add(d, "groups");
+		return;
+	}
+}
+
+static bool existing_on_value(const char *name, const struct db_value *value, void *arg)
+{
+	(void)name;
+	(void)value;
+	*(bool *)arg = true;
+	return false;
+}
+
+/* The group of all nodes always exists. It can be given attributes as long as it has none, and no nodes that
+ * would inherit them. */
+static bool existing_group(const struct db *db, const struct backup_object *object, uint32_t *ret)
+{
+	bool attributes = false;
+
+	if (!db_group_find(db, object->name, ret))
+		return false;
+	if (!text_eq(object->name, DB_EVERYTHING) || object->n == 0 || db_node_count(db) > 0)
+		return true;
+	db_group_each(db, *ret, existing_on_value, &attributes);
+	return attributes;
+}
+
+static void existing_note(struct backup *backup, const struct backup_object *object, bool node,
+	const struct difference *d)
+{
+	if (backup->n_differences++ >= BACKUP_PROBLEMS_MAX)
+		return;
+	if (d->n > NAMED_MAX)
+		plan_names_addf(&backup->differences, "%s %s: %s and %zu more",
+			node ? "node" : "group", object->name, buf_cstr(&d->names),
+			d->n - NAMED_MAX);
+	else
+		plan_names_addf(&backup->differences, "%s %s: %s", node ? "node" : "group",
+			object->name, buf_cstr(&d->names));
+}
+
+/* True: the mode is BACKUP_ADD, and the database has the object already. Marks it, and notes how it
+ * differs. */
+static bool backup_look_up(
+	struct backup *backup, const struct db *db, struct backup_object *object, bool node)
+{
+	struct difference d = {.names = BUF_INIT(NAMED_MAX * (size_t)(ATTRIBUTE_NAME_MAX + 2))};
+	uint32_t number;
+
+	if (backup->mode != BACKUP_ADD || !(node ? db_node_find(db, object->name, &number)
+						 : existing_group(db, object, &number)))
+		return false;
+	object->existing = true;
+	if (node)
+		backup->n_existing_nodes++;
+	else
+		backup->n_existing_groups++;
+	existing_compare_values(object, db, node, number, &d);
+	if (node)
+		existing_compare_groups(object, db, number, &d);
+	if (d.n > 0)
+		existing_note(backup, object, node, &d);
+	buf_done(&d.names);
+	return true;
+}
+
+size_t backup_existing_count(const struct backup *backup, bool node)
+{
+	return node ? backup->n_existing_nodes : backup->n_existing_groups;
+}
+
+size_t backup_each_difference(
+	const struct backup *backup, void (*fn)(const char *text, void *arg), void *arg)
+{
+	for (size_t i = 0; i < backup->differences.n; i++)
+		fn(backup->differences.at[i], arg);
+	return backup->n_differences;
+}
+
+/* ---- the preview ---- */
+
+/*
+ * backup_options.preview: reports what the plan would change, some hundred objects per call.
+ */
+
+struct comparison {
+	const struct backup *backup;
+	const struct db *db;
+	const struct backup_object *object;
+	bool node;
+	uint32_t number;
+	size_t prefix_len;
+};
+
+void backup_report(
+	const struct backup *backup, const char *kind, const char *name, const char *text)
+{
+	if (backup->options.preview)
+		backup->options.preview(kind, name, text, backup->options.arg);
+}
+
+static const char *preview_shown(const char *text, bool hidden)
+{
+	if (!text)
+		return "(unset)";
+	if (!*text)
+		return "\"\"";
+	return hidden ? "********" : text;
+}
+
+/* Reports the attribute if its text in etcd would change. to NULL: it would be deleted. */
+static void preview_value(const struct comparison *c, const char *name, const char *to)
+{
+	const struct attribute *attribute = attribute_find(name);
+	bool hidden = !attribute || attribute_hidden(attribute);
+	CLEANUP(buf_done) struct buf from = BUF_INIT(2 * ATTRIBUTE_VALUE_MAX);
+	CLEANUP(freep) char *text = NULL;
+	const char *old = NULL;
+	struct db_value own;
+	bool found = c->node ? db_node_own(c->db, c->number, name, &own)
+			     : db_group_own(c->db, c->number, name, &own);
+
+	if (found && plan_raw_text(name, &own, &from) == 0)
+		old = buf_cstr(&from);
+	if (old && text_eq(old, to))
+		return;
+	/* a key without a value that is deleted is one that the database could not use */
+	text = xasprintf("%s: %s -> %s", name, old || to ? preview_shown(old, hidden) : "(invalid)",
+		preview_shown(to, hidden));
+	backup_report(c->backup, c->node ? "node" : "group", c->object->name, text);
+}
+
+static void preview_on_key(
+	const char *key, size_t len, int64_t revision UNUSED, bool usable, void *arg)
+{
+	const struct comparison *c = arg;
+	const char *name = key + c->prefix_len;
+	char shown[TEXT_PRINTABLE_MAX];
+
+	if (strlen(key) != len || !backup_deletes(c->backup, c->object, c->node, name))
+		return;
+	preview_value(c, usable ? name : text_printable(name, strlen(name), shown), NULL);
+}
+
+static int backup_compare_numbers(const void *a, const void *b)
+{
+	const struct backup_number *number_a = a, *number_b = b;
+
+	return number_a->number < number_b->number   ? -1
+	       : number_a->number > number_b->number ? 1
+						     : 0;
+}
+
+/* The node that has this number in the backup; NULL: none. */
+static struct backup_object *backup_number_owner(const struct backup *backup, int64_t number)
+{
+	const struct backup_number key = {.number = number};
+	const struct backup_number *found = bsearch(
+		&key, backup->numbers, backup->n_numbers, sizeof(key), backup_compare_numbers);
+
+	return found ? &backup->nodes.at[found->node] : NULL;
+}
+
+/* True: the existing node does not get its number from the backup, and needs no new one. */
+static bool backup_keeps_number(const struct backup *backup, const struct db *db,
+	const struct backup_object *object, uint32_t node)
+{
+	struct db_value own;
+	int64_t number;
+
+	if (object->fresh < 0 || !db_node_own(db, node, INDEX, &own))
+		return false;
+	return !object->renumber ||
+	       (num_i64(own.text, &number) == 0 && !backup_number_owner(backup, number));
+}
+
+static void preview_object(
+	const struct backup *backup, const struct db *db, struct backup_object *object, bool node)
+{
+	CLEANUP(freep)
+	char *prefix = xasprintf("%s%s/", node ? KEY_NODES : KEY_GROUPS, object->name);
+	CLEANUP(freep) char *groups = backup_group_list(object);
+	CLEANUP(freep) char *index = xasprintf("%" PRId64, object->index);
+	struct comparison c = {backup, db, object, node, 0, strlen(prefix)};
+
+	if (!(node ? db_node_find(db, object->name, &c.number)
+		   : db_group_find(db, object->name, &c.number))) {
+		backup_report(backup, node ? "node" : "group", object->name, BACKUP_CREATED);
+		return;
+	}
+	if (node)
+		preview_value(&c, "groups", groups);
+	else if (!object->dynamic && *db_group_noderange(db, c.number))
+		preview_value(&c, "noderange", NULL);
+	if (node && !backup_keeps_number(backup, db, object, c.number))
+		preview_value(&c, INDEX, object->fresh < 0 ? index : "(a new number)");
+	for (size_t i = 0; i < object->n; i++) {
+		if (!object->values[i].keep)
+			preview_value(&c, object->values[i].name, object->values[i].text);
+	}
+	db_each_key(db, prefix, preview_on_key, &c);
+}
+
+static bool backup_preview(struct backup *backup, const struct db *db)
+{
+	size_t groups = backup->groups.n, nodes = groups + backup->nodes.n;
+	size_t all = nodes + backup->gone_nodes.n;
+
+	for (size_t end = MIN(backup->at + BACKUP_SLICE, all); backup->at < end; backup->at++) {
+		size_t i = backup->at;
+
+		if (i < groups)
+			preview_object(backup, db, &backup->groups.at[i], false);
+		else if (i < nodes)
+			preview_object(backup, db, &backup->nodes.at[i - groups], true);
+		else
+			backup_report(
+				backup, "node", backup->gone_nodes.at[i - nodes], BACKUP_DELETED);
+	}
+	if (backup->at < all)
+		return true;
+	for (size_t i = 0; i < backup->gone_groups.n; i++)
+		backup_report(backup, "group", backup->gone_groups.at[i], BACKUP_DELETED);
+	return false;
+}
+
+/* ---- selecting ---- */
+
+/*
+ * backup_options.only: evaluates a noderange in the backup, and drops what is not to be restored. Groups and filters
+ * of the noderange need a database, so the backup is loaded into one, some hundred objects per call.
+ */
+
+static void select_put(struct db *db, const char *prefix, const char *name, const char *text)
+{
+	CLEANUP(freep) char *key = xasprintf("%s%s", prefix, name);
+
+	/* a value that is invalid matches no filter, as in the database */
+	(void)db_put(db, key, strlen(key), text, strlen(text), 1, NULL);
+}
+
+static void select_load(struct db *db, const struct backup_object *object, bool node)
+{
+	CLEANUP(freep)
+	char *prefix = xasprintf("%s%s/", node ? KEY_NODES : KEY_GROUPS, object->name);
+	CLEANUP(freep) char *groups = backup_group_list(object);
+	CLEANUP(freep) char *index = xasprintf("%" PRId64, object->index);
+
+	select_put(db, prefix, node ? "groups" : "noderange", groups);
+	if (object->index)
+		select_put(db, prefix, "id.index", index);
+	for (size_t i = 0; i < object->n; i++) {
+		if (!object->values[i].keep && object->values[i].protection == PLAN_CLEAR_TEXT)
+			select_put(db, prefix, object->values[i].name, object->values[i].text);
+	}
+}
+
+/* Other nodes may inherit from a group that exists, so only a missing one is restored. */
+static void select_node(struct backup *backup, const struct db *db, struct backup_object *node)
+{
+	node->selected = true;
+	for (size_t i = 0; i < node->groups.n; i++) {
+		struct backup_object *group = backup_find(&backup->groups, node->groups.at[i]);
+		uint32_t number;
+
+		if (group && !db_group_find(db, group->name, &number))
+			group->selected = true;
+	}
+}
+
+static void select_drop_others(struct backup_objects *objects)
+{
+	size_t n = 0;
+
+	for (size_t i = 0; i < objects->n; i++) {
+		if (objects->at[i].selected)
+			objects->at[n++] = objects->at[i];
+		else
+			backup_object_done(&objects->at[i]);
+	}
+	objects->n = n;
+}
+
+/* Steps of backup_check(). False: the step is complete. */
+static bool backup_select(struct backup *backup, const struct db *db)
+{
+	CLEANUP(bitset_done) struct bitset nodes = BITSET_INIT;
+	size_t groups = backup->groups.n, all = groups + backup->nodes.n;
+	struct noderange_source source;
+	struct err why = {""};
+	uint32_t node;
+	int rc;
+
+	if (!backup->loaded) {
+		backup->loaded = db_new(backup->bytes);
+		backup->progress = noderange_progress_new();
+	}
+	for (size_t end = MIN(backup->at + BACKUP_SLICE, all); backup->at < end; backup->at++) {
+		if (backup->at < groups)
+			select_load(backup->loaded, &backup->groups.at[backup->at], false);
+		else
+			select_load(backup->loaded, &backup->nodes.at[backup->at - groups], true);
+	}
+	if (backup->at < all)
+		return true;
+	source = db_noderange_source(backup->loaded);
+	source.complete = true;
+	source.progress = backup->progress;
+	rc = noderange_evaluate(&source, backup->only, &nodes, &why);
+	if (rc == -EAGAIN)
+		return true;
+	if (rc < 0)
+		err_set(&backup->refusal, rc,
+			"--only can't be evaluated in the backup: %s; nothing was written",
+			why.text);
+	else if (bitset_empty(&nodes))
+		err_set(&backup->refusal, 0,
+			"--only matches no node of the backup; nothing was written");
+	bitset_foreach(node, &nodes)
+	{
+		select_node(backup, db,
+			backup_find(&backup->nodes, db_node_name(backup->loaded, node)));
+	}
+	select_drop_others(&backup->groups);
+	select_drop_others(&backup->nodes);
+	return false;
+}
+
+/* ---- checks ---- */
+
+/*
+ * Checks a backup in itself and against the database, some hundred objects per call: first the
+ * groups, then the nodes, the numbers, and the other objects in the database.
+ *
+ * The database may change between two calls, and afterwards. The plan therefore checks again; this
+ * check exists to report problems before anything is written.
+ */
+
+static bool backup_on_any_value(const char *name, const struct db_value *value, void *arg)
+{
+	(void)name;
+	(void)value;
+	*(bool *)arg = true;
+	return false;
+}
+
+int backup_check_mode(enum backup_mode mode, const struct db *db, struct err *err)
+{
+	CLEANUP(freep) uint32_t *groups = NULL;
+	size_t nodes = db_node_count(db), n = db_groups_sorted(db, &groups), others = n;
+	bool attributes = false;
+
+	if (mode != BACKUP_INTO_EMPTY)
+		return 0;
+	for (size_t i = 0; i < n; i++) {
+		if (!text_eq(db_group_name(db, groups[i]), DB_EVERYTHING))
+			continue;
+		others--;
+		db_group_each(db, groups[i], backup_on_any_value, &attributes);
+	}
+	if (nodes == 0 && others == 0 && !attributes)
+		return 0;
+	return err_set(err, -EEXIST,
+		"the collective has %zu node%s and %zu group%s%s already: --merge overwrites "
+		"what is in the backup; --replace also deletes the rest",
+		nodes, nodes == 1 ? "" : "s", others, others == 1 ? "" : "s",
+		attributes && nodes + others == 0 ? ", and attributes of the group " DB_EVERYTHING
+						    ","
+						  : "");
+}
+
+/* For an object that exists. One that does not has no state to keep, and gets that of the backup. */
+static void backup_keep_state(const struct backup *backup, struct backup_object *object)
+{
+	for (size_t i = 0; i < object->n && backup->options.keep_state; i++)
+		object->values[i].keep |= attribute_is_state(object->values[i].name);
+}
+
+/* ---- groups ---- */
+
+/* A group that gets a noderange must have no members. Nodes in the backup leave it before, so only
+ * others are a problem. */
+static void backup_check_members(struct backup *backup, const struct db *db,
+	const struct backup_object *object, uint32_t group)
+{
+	const struct bitset *members = db_group_members(db, group);
+	uint32_t node;
+
+	if (backup->mode == BACKUP_REPLACE)
+		return;
+	bitset_foreach(node, members)
+	{
+		const char *name = db_node_name(db, node);
+
+		if (backup_find(&backup->nodes, name))
+			continue;
+		backup_blame(backup, false, object->name,
+			"it has a noderange in the backup, and here nodes that are not in the "
+			"backup, such as %s",
+			name);
+		return;
+	}
+}
+
+static void backup_check_group(struct backup *backup, const struct db *db, size_t i)
+{
+	struct backup_object *object = &backup->groups.at[i];
+	struct err err = {""};
+	uint32_t group;
+
+	if (backup_look_up(backup, db, object, false))
+		return;
+	if (!db_group_find(db, object->name, &group))
+		return;
+	backup_keep_state(backup, object);
+	if (plan_group_check(db, group, &err) < 0)
+		backup_blame(backup, false, object->name, "%s", err.text);
+	else if (object->dynamic)
+		backup_check_members(backup, db, object, group);
+}
+
+/* ---- nodes ---- */
+
+static int backup_check_join(
+	const struct backup *backup, const struct db *db, const char *name, struct err *err)
+{
+	const struct backup_object *group = backup_find(&backup->groups, name);
+	bool keeps = backup->mode == BACKUP_MERGE || backup->mode == BACKUP_ADD;
+	uint32_t number;
+
+	if (group && group->existing)
+		group = NULL;
+	if (text_eq(name, DB_EVERYTHING) || (group && !group->dynamic))
+		return 0;
+	if (group)
+		return err_set(err, -EINVAL,
+			"it lists group %s, whose nodes are determined by its noderange alone",
+			name);
+	if (keeps && db_group_find(db, name, &number))
+		return plan_group_check_join(db, name, &number, err);
+	return err_set(err, -EINVAL, "there is no group %s in the backup%s", name,
+		keeps ? ", nor here" : "");
+}
+
+/* Removes the groups that the node can't join, and those that it has joined already. */
+static void backup_repair_groups(
+	struct backup *backup, const struct db *db, struct backup_object *object)
+{
+	struct plan_names kept = {0};
+	bool twice = plan_names_twice(&object->groups) != NULL;
+
+	for (size_t i = 0; i < object->groups.n; i++) {
+		const char *name = object->groups.at[i];
+		struct err err = {""};
+		size_t same = twice ? 0 : kept.n;
+
+		while (same < kept.n && !text_eq(kept.at[same], name))
+			same++;
+		if (same < kept.n)
+			backup_note(backup,
+				"node %s: it lists group %s twice; the first place counts",
+				object->name, name);
+		else if (backup_check_join(backup, db, name, &err) < 0)
+			backup_note(backup, "node %s: %s; it is left out of that group",
+				object->name, err.text);
+		else
+			plan_names_add(&kept, name);
+	}
+	plan_names_done(&object->groups);
+	object->groups = kept;
+}
+
+static void backup_check_node(struct backup *backup, const struct db *db, size_t i)
+{
+	struct backup_object *object = &backup->nodes.at[i];
+	const char *twice;
+
+	if (backup->verbatim)
+		backup_repair_groups(backup, db, object);
+	if (backup_look_up(backup, db, object, true))
+		return;
+	for (size_t j = 0; j < object->groups.n; j++) {
+		struct err err = {""};
+
+		if (backup_check_join(backup, db, object->groups.at[j], &err) < 0)
+			backup_blame(backup, true, object->name, "%s", err.text);
+	}
+	twice = plan_names_twice(&object->groups);
+	if (twice)
+		backup_blame(backup, true, object->name, "it is in group %s twice", twice);
+	if (object->index > 0)
+		backup->numbers[backup->n_numbers++] =
+			(struct backup_number){.number = object->index, .node = i};
+}
+
+/* ---- numbers ---- */
+
+static void backup_check_numbers(struct backup *backup)
+{
+	const struct backup_number *numbers = backup->numbers;
+
+	qsort(backup->numbers, backup->n_numbers, sizeof(*numbers), backup_compare_numbers);
+	for (size_t i = 1; i < backup->n_numbers; i++) {
+		struct backup_object *object = &backup->nodes.at[numbers[i].node];
+		const char *other = backup->nodes.at[numbers[i - 1].node].name;
+
+		if (numbers[i - 1].number != numbers[i].number)
+			continue;
+		object->renumber = backup->verbatim;
+		if (backup->verbatim)
+			backup_note(backup,
+				"node %s: its " INDEX
+				" %lld is that of %s, too, and it gets a new one",
+				object->name, (long long)numbers[i].number, other);
+		else
+			backup_blame(backup, true, object->name,
+				"its " INDEX " %lld is that of %s, too",
+				(long long)numbers[i].number, other);
+	}
+}
+
+/* Checks a node of the database. */
+static void backup_check_other(struct backup *backup, const struct db *db, uint32_t node)
+{
+	const char *name = db_node_name(db, node);
+	struct backup_object *object = backup_find(&backup->nodes, name), *other = NULL;
+	struct db_value value;
+	int64_t number;
+
+	if (object)
+		backup_keep_state(backup, object);
+	if (!object && backup->mode == BACKUP_REPLACE) {
+		plan_names_add(&backup->gone_nodes, name);
+		return;
+	}
+	if (db_node_own(db, node, INDEX, &value) && num_i64(value.text, &number) == 0)
+		other = backup_number_owner(backup, number);
+	if (!other)
+		return;
+	/* a node that stays keeps its number, so the backup's node with that number needs another
+	 * one */
+	if (!object || object->existing)
+		other->renumber = true;
+	else if (object->index == 0)
+		object->renumber = true;
+}
+
+static void backup_give_numbers(struct backup *backup)
+{
+	for (size_t i = 0; i < backup->nodes.n; i++) {
+		struct backup_object *object = &backup->nodes.at[i];
+
+		if (!object->existing && (object->index == 0 || object->renumber))
+			object->fresh = (int64_t)backup->n_fresh++;
+	}
+}
+
+static void backup_find_gone_groups(struct backup *backup, const struct db *db)
+{
+	CLEANUP(freep) uint32_t *groups = NULL;
+	size_t n = db_groups_sorted(db, &groups);
+
+	for (size_t i = 0; i < n && backup->mode == BACKUP_REPLACE; i++) {
+		const char *name = db_group_name(db, groups[i]);
+
+		if (!text_eq(name, DB_EVERYTHING) && !backup_find(&backup->groups, name))
+			plan_names_add(&backup->gone_groups, name);
+	}
+}
+
+static bool backup_check_others(struct backup *backup, const struct db *db)
+{
+	uint32_t node;
+
+	if (backup->seen != db) {
+		backup->seen = db;
+		backup->at = 0;
+		plan_names_done(&backup->gone_nodes);
+	}
+	for (unsigned i = 0; i < BACKUP_SLICE; i++) {
+		if (!bitset_next(db_nodes(db), (uint32_t)backup->at, &node)) {
+			backup_find_gone_groups(backup, db);
+			backup_give_numbers(backup);
+			return false;
+		}
+		backup_check_other(backup, db, node);
+		backup->at = (size_t)node + 1;
+	}
+	return true;
+}
+
+/* ---- the whole backup ---- */
+
+static bool backup_check_some(struct backup *backup, const struct db *db,
+	const struct backup_objects *objects,
+	void (*check)(struct backup *backup, const struct db *db, size_t i))
+{
+	for (unsigned i = 0; i < BACKUP_SLICE && backup->at < objects->n; i++)
+		check(backup, db, backup->at++);
+	return backup->at < objects->n;
+}
+
+/* False: the phase is complete. */
+static bool backup_check_phase(struct backup *backup, const struct db *db)
+{
+	switch (backup->phase) {
+	case BACKUP_FILLING:
+		backup_end_object(backup);
+		free(TAKE(backup->about));
+		backup->numbers = xcalloc(backup->nodes.n + 1, sizeof(*backup->numbers));
+		break;
+	case BACKUP_SELECTING:
+		return backup->only && backup_select(backup, db);
+	case BACKUP_GROUPS:
+		return backup_check_some(backup, db, &backup->groups, backup_check_group);
+	case BACKUP_NODES:
+		return backup_check_some(backup, db, &backup->nodes, backup_check_node);
+	case BACKUP_NUMBERS:
+		backup_check_numbers(backup);
+		break;
+	case BACKUP_OTHERS:
+		return backup_check_others(backup, db);
+	case BACKUP_PREVIEW:
+		return backup->options.preview && !backup->n_problems && backup_preview(backup, db);
+	case BACKUP_CHECKED:
+		break;
+	}
+	return false;
+}
+
+bool backup_check(struct backup *backup, const struct db *db)
+{
+	if (backup->phase != BACKUP_CHECKED && !backup_check_phase(backup, db)) {
+		backup->phase++;
+		backup->at = 0;
+	}
+	return backup->phase != BACKUP_CHECKED;
+}
+
+/* ---- restoring ---- */
+
+/*
+ * Restores a backup, with one unit per node and group. A unit replaces the whole object, or changes
+ * nothing. Stages:
+ *
+ * 1. groups without a noderange, so that nodes can join them
+ * 2. nodes, which also leave the groups that they are not in according to the backup
+ * 3. groups with a noderange, which have no members any more
+ *
+ * An existing object has one condition: nothing was written below its name since the unit was made.
+ * A new object must not exist; when restoring into an empty collective, all objects are new.
+ *
+ * Commands can give an object more than one transaction holds. It gets several units then, one in each
+ * round of its stage: the first one creates it, and each continues where the one before it has ended.
+ */
+
+#define STAGES 3
+
+/* The state while the unit of one object is made. */
+struct restoring {
+	struct plan *plan;
+	const struct db *db;
+	struct backup_object *object;
+	const char *folder, *prefix;
+	struct unit *unit;
+	uint32_t number; /* in the database, if it exists */
+	bool exists, node;
+	bool changes; /* the object differs from the backup */
+	bool more;    /* the unit does not hold everything */
+};
+
+/* ---- existing objects ---- */
+
+static void restore_put(struct restoring *r, const char *name, const char *text, size_t len,
+	enum plan_protection protection)
+{
+	const char *key = unit_key(r->unit, r->folder, r->object->name, name);
+
+	if (!r->exists || protection == PLAN_SEAL || protection == PLAN_HASH ||
+		!backup_has_text(r->db, r->node, r->number, name, text, len))
+		r->changes = true;
+	unit_put(r->unit, key, text, len, protection, protection == PLAN_RESEAL ? key : NULL);
+}
+
+static void plan_restore_clear(
+	const char *key, size_t len, int64_t revision, bool usable, void *arg)
+{
+	struct restoring *r = arg;
+	const char *name = key + strlen(r->prefix);
+
+	(void)revision;
+	(void)usable;
+	/* a key with a NUL can't be deleted by name, and stays */
+	if (strlen(key) != len || !backup_deletes(r->plan->backup, r->object, r->node, name))
+		return;
+	r->changes = true;
+	if (unit_has_room(r->unit, key, 0, PLAN_CLEAR_TEXT))
+		unit_delete(r->unit, unit_copy(r->unit, key, len));
+	else
+		r->more = true;
+}
+
+static void restore_compare(struct restoring *r)
+{
+	if (r->exists)
+		unit_compare(r->unit, PLAN_UNCHANGED, r->prefix, db_revision(r->db));
+	else
+		plan_compare_none(r->db, r->prefix, r->unit);
+}
+
+/* Deletes the attributes that are not in the backup, and then writes the others, as far as there is room. */
+static void restore_put_values(struct restoring *r)
+{
+	struct backup_object *object = r->object;
+
+	if (r->exists)
+		db_each_key(r->db, r->prefix, plan_restore_clear, r);
+	for (object->next = object->done; object->next < object->n; object->next++) {
+		const struct backup_value *value = &object->values[object->next];
+		const char *key = unit_key(r->unit, r->folder, object->name, value->name);
+
+		if (value->keep)
+			continue;
+		if (!unit_has_room(r->unit, key, value->len, value->protection)) {
+			r->more = true;
+			return;
+		}
+		restore_put(r, value->name, value->text, value->len, value->protection);
+	}
+}
+
+static int restore_check_new(const struct restoring *r, struct err *err)
+{
+	enum backup_mode mode = r->plan->backup->mode;
+	const char *kind = r->node ? "node" : "group";
+
+	if (r->object->begun && !r->exists)
+		return err_set(err, -ENOENT, "%s %s was deleted by somebody else meanwhile", kind,
+			r->object->name);
+	if (r->object->begun || !r->exists || (mode != BACKUP_INTO_EMPTY && mode != BACKUP_ADD) ||
+		(!r->node && text_eq(r->object->name, DB_EVERYTHING)))
+		return 0;
+	return err_set(err, -EEXIST, "%s %s was created by somebody else meanwhile", kind,
+		r->object->name);
+}
+
+/* ---- nodes ---- */
+
+/* Each group that the node joins needs a condition, so it joins PLAN_LIST_MAX at most in one unit. */
+static int restore_put_groups(struct restoring *r, struct err *err)
+{
+	CLEANUP(buf_done) struct buf text = BUF_INIT(ATTRIBUTE_VALUE_MAX);
+	const struct plan_names *groups = &r->object->groups;
+	size_t n = groups->n, joined = 0;
+	int rc = buf_str(&text, "");
+
+	if (n > 0 && text_eq(groups->at[n - 1], DB_EVERYTHING))
+		n--;
+	for (size_t i = 0; i < n; i++) {
+		uint32_t group;
+
+		rc = plan_group_check_join(r->db, groups->at[i], &group, err);
+		if (rc < 0)
+			return rc;
+		if (!r->exists || !bitset_has(db_group_members(r->db, group), r->number)) {
+			if (joined++ >= PLAN_LIST_MAX) {
+				r->more = true;
+				continue;
+			}
+			plan_compare_group(r->db, groups->at[i], r->unit);
+		}
+		rc = buf_printf(&text, "%s%s", text.len ? "," : "", groups->at[i]);
+		if (rc < 0)
+			return err_set(err, -EINVAL, "it would be in too many groups");
+	}
+	restore_put(r, "groups", unit_copy(r->unit, buf_cstr(&text), text.len), text.len,
+		PLAN_CLEAR_TEXT);
+	return 0;
+}
+
+static void restore_put_index(struct restoring *r)
+{
+	const struct backup_object *object = r->object;
+	int64_t number = object->index;
+	char text[32];
+	int len;
+
+	if (r->exists && backup_keeps_number(r->plan->backup, r->db, object, r->number))
+		return;
+	if (object->fresh >= 0)
+		number = r->plan->first_number + object->fresh;
+	len = snprintf(text, sizeof(text), "%" PRId64, number);
+	restore_put(r, INDEX, unit_copy(r->unit, text, (size_t)len), (size_t)len, PLAN_CLEAR_TEXT);
+}
+
+static int restore_node(struct restoring *r, struct err *err)
+{
+	int rc;
+
+	r->exists = db_node_find(r->db, r->object->name, &r->number);
+	rc = restore_check_new(r, err);
+	if (rc < 0)
+		return rc;
+	restore_compare(r);
+	if (r->exists)
+		unit_compare(r->unit, PLAN_EXISTS,
+			unit_key(r->unit, KEY_NODES, r->object->name, "groups"), 0);
+	rc = restore_put_groups(r, err);
+	if (rc < 0)
+		return rc;
+	restore_put_index(r);
+	restore_put_values(r);
+	return 0;
+}
+
+/* ---- groups ---- */
+
+/* An error if the group has members. Nodes that the restore is going to delete do not count. */
+static int plan_restore_check_bare(const struct restoring *r, struct err *err)
+{
+	if (!r->object->dynamic || !r->exists || r->plan->backup->mode == BACKUP_REPLACE ||
+		bitset_empty(db_group_members(r->db, r->number)))
+		return 0;
+	return err_set(err, -EINVAL, "group %s has nodes, and can't be given a noderange",
+		r->object->name);
+}
+
+static int restore_group(struct restoring *r, struct err *err)
+{
+	int rc = 0;
+
+	r->exists = db_group_find(r->db, r->object->name, &r->number);
+	if (r->exists)
+		rc = plan_group_check(r->db, r->number, err);
+	if (rc == 0)
+		rc = restore_check_new(r, err);
+	if (rc == 0)
+		rc = plan_restore_check_bare(r, err);
+	if (rc < 0)
+		return rc;
+	restore_compare(r);
+	if (r->exists)
+		plan_compare_group(r->db, r->object->name, r->unit);
+	if (!r->object->dynamic && !text_eq(r->object->name, DB_EVERYTHING))
+		restore_put(r, "noderange", "", 0, PLAN_CLEAR_TEXT);
+	restore_put_values(r);
+	return 0;
+}
+
+/* ---- the plan ---- */
+
+static int plan_restore_work(
+	struct plan *plan, const struct db *db, struct job *job, struct unit *unit, struct err *err)
+{
+	struct backup *backup = plan->backup;
+	struct backup_objects *objects = job->group ? &backup->groups : &backup->nodes;
+	struct restoring r = {.plan = plan,
+		.db = db,
+		.object = &objects->at[job->number],
+		.folder = job->group ? KEY_GROUPS : KEY_NODES,
+		.unit = unit,
+		.node = !job->group};
+	int rc;
+
+	r.prefix = unit_key(unit, r.folder, r.object->name, "");
+	rc = r.node ? restore_node(&r, err) : restore_group(&r, err);
+	if (rc < 0)
+		return rc;
+	job->more = r.more;
+	return r.changes ? WORK_UNIT : WORK_NOTHING;
+}
+
+/* Begins another round for the objects that are not complete. False: there are none. */
+static bool plan_restore_continue(struct plan *plan)
+{
+	bool any = false;
+
+	for (size_t i = 0; i < plan->n_jobs; i++) {
+		const struct job *job = &plan->jobs[i];
+		struct backup_object *object;
+
+		if (job->state != JOB_WAITING)
+			continue;
+		object = &(job->group ? &plan->backup->groups : &plan->backup->nodes)
+				  ->at[job->number];
+		object->begun = true;
+		object->done = object->next;
+		plan_redo(plan, i, plan->revision);
+		any = true;
+	}
+	return any;
+}
+
+static bool plan_restore_advance(struct plan *plan, const struct db *db)
+{
+	(void)db;
+	if (plan_restore_continue(plan))
+		return true;
+	if (plan->stage == STAGES)
+		return false;
+	plan->stage++;
+	return true;
+}
+
+static const struct plan_kind restoring = {
+	.done = "restored", .work = plan_restore_work, .advance = plan_restore_advance};
+
+static void plan_restore_add_groups(struct plan *plan, const struct backup *backup, bool dynamic)
+{
+	for (size_t i = 0; i < backup->groups.n; i++) {
+		struct job *job;
+
+		if (backup->groups.at[i].dynamic != dynamic || backup->groups.at[i].existing)
+			continue;
+		job = plan_add_job(plan, backup->groups.at[i].name);
+		job->number = (int64_t)i;
+		job->group = true;
+		job->stage = dynamic ? 3 : 1;
+	}
+}
+
+struct plan *plan_new_restore(struct backup *backup)
+{
+	struct plan *plan = plan_alloc(&restoring);
+
+	plan->backup = backup;
+	plan_restore_add_groups(plan, backup, false);
+	for (size_t i = 0; i < backup->nodes.n; i++) {
+		struct job *job;
+
+		if (backup->nodes.at[i].existing)
+			continue;
+		job = plan_add_job(plan, backup->nodes.at[i].name);
+		job->number = (int64_t)i;
+		job->stage = 2;
+	}
+	plan_restore_add_groups(plan, backup, true);
+	plan->numbers = backup->n_fresh;
+	if (backup->n_numbers > 0) {
+		/* request at least one number, so that the numbers in the backup are marked as
+		 * used */
+		plan->numbers = MAX(plan->numbers, (size_t)1);
+		plan->numbers_above = backup->numbers[backup->n_numbers - 1].number;
+	}
+	return plan;
+}
+
+void plan_restored(const struct plan *plan, size_t *ret_nodes, size_t *ret_groups)
+{
+	*ret_nodes = *ret_groups = 0;
+	for (size_t i = 0; i < plan->n_jobs; i++) {
+		const struct job *job = &plan->jobs[i];
+
+		if (job->state != JOB_APPLIED)
+			continue;
+		if (job->group)
+			(*ret_groups)++;
+		else
+			(*ret_nodes)++;
+	}
 }

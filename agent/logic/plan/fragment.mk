@@ -1,31 +1,20 @@
 agent_libagent_a_SOURCES += \
 	%D%/backup.c %D%/backup.h \
-	%D%/backup_check.c \
-	%D%/backup_existing.c \
-	%D%/backup_preview.c \
-	%D%/backup_private.h \
-	%D%/backup_select.c \
 	%D%/move.c %D%/move.h \
 	%D%/plan.c %D%/plan.h \
 	%D%/plan_apikey.c %D%/plan_apikey.h \
 	%D%/plan_change.c \
 	%D%/plan_claim.c \
 	%D%/plan_effect.c %D%/plan_effect.h \
-	%D%/plan_node_delete.c \
 	%D%/plan_group.c \
-	%D%/plan_group_delete.c \
-	%D%/plan_make.c \
 	%D%/plan_node_groups.c \
 	%D%/plan_copy.c \
 	%D%/plan_mentions.c %D%/plan_mentions.h \
 	%D%/plan_names.c \
 	%D%/plan_node.c \
-	%D%/plan_note_members.c \
 	%D%/plan_notes.c \
 	%D%/plan_private.h \
 	%D%/plan_record.c %D%/plan_record.h \
 	%D%/plan_objects.h \
-	%D%/plan_report.c \
-	%D%/plan_restore.c \
 	%D%/plan_seal.c \
 	%D%/plan_unit.c

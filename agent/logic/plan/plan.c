@@ -12,9 +12,13 @@
 #include <errno.h>
 #include <string.h>
 
+#include "base/buf.h"
 #include "base/mem.h"
 #include "base/text.h"
+#include "noderange/noderange.h"
+#include "noderange/noderange_progress.h"
 #include "plan/backup.h"
+#include "plan/plan_objects.h"
 #include "plan/plan_private.h"
 #include "plan/plan_record.h"
 
@@ -101,10 +105,7 @@ struct job *plan_add_job(struct plan *plan, const char *name)
 {
 	struct job *job;
 
-	if (plan->n_jobs == plan->cap_jobs) {
-		plan->cap_jobs = plan->cap_jobs ? 2 * plan->cap_jobs : 8;
-		plan->jobs = xrealloc(plan->jobs, plan->cap_jobs, sizeof(*plan->jobs));
-	}
+	plan->jobs = xgrow(plan->jobs, plan->n_jobs, sizeof(*plan->jobs));
 	job = &plan->jobs[plan->n_jobs++];
 	*job = (struct job){.object = xstrdup(name), .number = -1, .stage = 1};
 	return job;
@@ -336,4 +337,352 @@ int64_t plan_numbers_above(const struct plan *plan)
 void plan_give_numbers(struct plan *plan, int64_t first)
 {
 	plan->first_number = first;
+}
+
+/* ---- making a plan ---- */
+
+/*
+ * Makes a plan of a request: adds a job for each node and checks the changes. Steps that look at
+ * each job are divided into pieces if there are many jobs.
+ */
+
+/* The number of nodes that one piece may look at; this takes some milliseconds. */
+#define PIECE 16384
+
+struct plan_pieces *plan_pieces_new(void)
+{
+	struct plan_pieces *pieces = xcalloc(1, sizeof(*pieces));
+
+	pieces->noderange = noderange_progress_new();
+	return pieces;
+}
+
+void plan_pieces_free(struct plan_pieces *pieces)
+{
+	if (!pieces)
+		return;
+	noderange_progress_free(pieces->noderange);
+	plan_free(pieces->plan);
+	free(pieces);
+}
+
+struct plan *plan_resume(struct plan_pieces *pieces)
+{
+	return pieces ? TAKE(pieces->plan) : NULL;
+}
+
+size_t plan_piece_of(const struct plan *plan, size_t n, size_t cost)
+{
+	return MIN(n, plan->made + PIECE / cost);
+}
+
+size_t plan_piece_end(const struct plan *plan, size_t cost)
+{
+	return plan_piece_of(plan, plan->n_jobs, cost);
+}
+
+int plan_make(struct plan **ret, struct plan *plan, const struct db *db, struct plan_pieces *pieces,
+	struct err *err)
+{
+	while (*plan->make) {
+		int rc = (*plan->make)(plan, db, err);
+
+		if (rc < 0 && rc != -EAGAIN) {
+			plan_free(plan);
+			return rc;
+		}
+		if (rc == 0) {
+			plan->make++;
+			plan->made = plan->n_found = 0;
+			plan_names_done(&plan->names);
+		}
+		if (pieces && (rc == -EAGAIN || plan->n_jobs > PIECE / 4)) {
+			pieces->plan = plan;
+			return -EAGAIN;
+		}
+	}
+	*ret = plan;
+	return 0;
+}
+
+/* ---- jobs and changes ---- */
+
+int plan_bad(struct err *err)
+{
+	struct err inner;
+
+	if (!err)
+		return -EINVAL;
+	inner = *err;
+	return err_set(err, -EINVAL, "Bad Request - %s", inner.text);
+}
+
+struct plan_request *plan_find_request(struct plan *plan, const char *name)
+{
+	for (size_t i = 0; i < plan->n_requests; i++) {
+		if (text_eq(plan->requests[i].name, name))
+			return &plan->requests[i];
+	}
+	return NULL;
+}
+
+static void plan_note_unlisted(struct plan *plan, const struct plan_request *request)
+{
+	CLEANUP(freep) char *note = NULL;
+
+	if (!request->attribute || request->n == 0 || !request->values[0]->plain)
+		return;
+	note = attribute_note(request->attribute, request->name, request->values[0]->plain);
+	if (note)
+		plan_names_add(&plan->notes, note);
+}
+
+int plan_add_requests(struct plan *plan, const struct plan_change *changes, size_t n,
+	const char *first, struct err *err)
+{
+	bool patterns = first && !plan->create;
+
+	if (n > PLAN_CHANGES_MAX)
+		return err_set(err, -EINVAL,
+			"%zu attributes in one request, at most %d are accepted", n,
+			PLAN_CHANGES_MAX);
+	plan->requests = xcalloc(MAX(n, (size_t)1), sizeof(*plan->requests));
+	for (size_t i = 0; i < n; i++) {
+		int rc;
+
+		if (plan_find_request(plan, attribute_unalias(changes[i].name)))
+			return err_set(err, -EINVAL, "%s is in the request twice", changes[i].name);
+		rc = plan_request_init(&plan->requests[plan->n_requests++], &changes[i], !first,
+			first, patterns, err);
+		if (rc < 0)
+			return rc;
+		plan_note_unlisted(plan, &plan->requests[i]);
+	}
+	return 0;
+}
+
+int plan_add_nodes(struct plan *plan, const struct db *db, struct plan_pieces *pieces,
+	const char *noderange, struct err *err)
+{
+	struct noderange_source source = db_noderange_source(db);
+	CLEANUP(bitset_done) struct bitset nodes = BITSET_INIT;
+	CLEANUP(freep) uint32_t *sorted = NULL;
+	struct err inner = {""};
+	size_t n;
+	int rc;
+
+	source.complete = true;
+	source.progress = pieces ? pieces->noderange : NULL;
+	rc = noderange_evaluate(&source, noderange, &nodes, &inner);
+	if (rc == -EAGAIN)
+		return rc;
+	if (rc < 0)
+		return err_set(
+			err, -ENOENT, "Target not found - Invalid Noderange: %s", inner.text);
+	n = db_sorted(db, &nodes, &sorted);
+	if (n > PLAN_OBJECTS_MAX)
+		return err_set(err, -EINVAL,
+			"Bad Request - %zu nodes in one request, at most %zu are accepted", n,
+			PLAN_OBJECTS_MAX);
+	for (size_t i = 0; i < n; i++)
+		(void)plan_add_job(plan, db_node_name(db, sorted[i]));
+	return 0;
+}
+
+/* ---- the outcome ---- */
+
+#define REPORT_MAX ((size_t)64 << 10)
+/* The greatest length of a list of names. A longer one is cut; the numbers before it still say how
+ * many there are. */
+#define LIST_MAX ((size_t)2 << 10)
+
+void plan_outcome(const struct plan *plan, struct plan_outcome *ret)
+{
+	*ret = (struct plan_outcome){.revision = plan->revision, .why = plan->why};
+	for (size_t i = 0; i < plan->n_jobs; i++) {
+		const struct job *job = &plan->jobs[i];
+
+		if (job->step)
+			continue;
+		ret->wanted++;
+		ret->applied += job->state == JOB_APPLIED;
+		ret->unknown += job->state == JOB_UNKNOWN;
+	}
+}
+
+bool plan_next_result(const struct plan *plan, size_t *at, struct plan_result *ret)
+{
+	while (*at < plan->n_jobs) {
+		const struct job *job = &plan->jobs[(*at)++];
+
+		if (job->step || job->state != JOB_APPLIED)
+			continue;
+		*ret = (struct plan_result){.object = job->object,
+			.new_name = job->to,
+			.warnings = (const char *const *)job->warnings.at,
+			.n_warnings = job->warnings.n};
+		return true;
+	}
+	return false;
+}
+
+/* Returns the names of the jobs in a state, and their number; the caller frees the text. */
+static char *plan_report_names(
+	const struct plan *plan, bool group, enum job_state state, size_t *ret_n)
+{
+	CLEANUP(freep) const char **names = xcalloc(plan->n_jobs + 1, sizeof(*names));
+	char *text;
+	size_t n = 0, len;
+
+	for (size_t i = 0; i < plan->n_jobs; i++) {
+		const struct job *job = &plan->jobs[i];
+
+		if (!job->step && job->group == group && job->state == state)
+			names[n++] = job->object;
+	}
+	*ret_n = n;
+	text = noderange_fold(names, n);
+	len = strlen(text);
+	if (len > LIST_MAX) {
+		while (len > LIST_MAX || text[len] != ',')
+			len--;
+		memcpy(text + len, ",...", sizeof(",..."));
+	}
+	return text;
+}
+
+/* Ends the text after the last whole item within max bytes. */
+static void plan_report_cut(char *text, size_t max)
+{
+	size_t end = 0;
+	bool bracket = false;
+
+	for (size_t i = 0; i <= max; i++) {
+		if (!text[i])
+			return;
+		if (text[i] == '[' || text[i] == ']')
+			bracket = text[i] == '[';
+		else if (text[i] == ',' && !bracket)
+			end = i;
+	}
+	text[end] = '\0';
+}
+
+char *plan_fold(const char *const *names, size_t all, size_t max)
+{
+	size_t n = MIN(all, (size_t)PLAN_FOLDED_MAX);
+	CLEANUP(freep) char *text = noderange_fold(names, n);
+	const char *last;
+
+	if (n == all && strlen(text) <= max)
+		return TAKE(text);
+	last = names[all - 1];
+	max -= strlen(",...,") + strlen(last);
+	/* a single bracket may be too long */
+	for (plan_report_cut(text, max); !*text && n > 1; plan_report_cut(text, max)) {
+		n = MIN(n / 2, max / 2);
+		free(text);
+		text = noderange_fold(names, n);
+	}
+	return xasprintf("%s,...,%s", text, last);
+}
+
+char *plan_noderange(const struct plan *plan, size_t max, size_t *ret_n)
+{
+	CLEANUP(freep) const char **names = xcalloc(plan->n_jobs + 1, sizeof(*names));
+
+	*ret_n = plan->n_jobs;
+	for (size_t i = 0; i < plan->n_jobs; i++)
+		names[i] = plan->jobs[i].object;
+	return plan_fold(names, plan->n_jobs, max);
+}
+
+bool plan_next_node(const struct plan *plan, size_t *at, const char **ret, const char **ret_new)
+{
+	while (*at < plan->n_jobs && (plan->jobs[*at].group || plan->jobs[*at].state == JOB_FAILED))
+		++*at;
+	if (*at == plan->n_jobs || plan->records)
+		return false;
+	*ret = plan->jobs[*at].object;
+	*ret_new = plan->jobs[(*at)++].to;
+	return true;
+}
+
+/* Adds the outcome for the groups or for the nodes of the plan. */
+static int plan_report_add(const struct plan *plan, bool group, struct buf *b)
+{
+	const char *noun = plan->records ? "key" : group ? "group" : "node";
+	const char *done =
+		group == plan->about_group || plan->backup ? plan->kind->done : "changed";
+	size_t applied, failed, unknown;
+	CLEANUP(freep) char *these = plan_report_names(plan, group, JOB_APPLIED, &applied);
+	CLEANUP(freep) char *those = plan_report_names(plan, group, JOB_FAILED, &failed);
+	CLEANUP(freep) char *others = plan_report_names(plan, group, JOB_UNKNOWN, &unknown);
+	size_t wanted = applied + failed + unknown;
+	int rc;
+
+	if (wanted == 0)
+		return 0;
+	rc = buf_str(b, b->len ? "; " : "");
+	if (rc == 0 && applied == wanted)
+		rc = buf_printf(b, "%zu %s%s %s %s (%s)", applied, noun, applied == 1 ? "" : "s",
+			applied == 1 ? "was" : "were", done, these);
+	else if (rc == 0)
+		rc = buf_printf(b, "%zu of %zu %s%s %s %s%s%s%s", applied, wanted, noun,
+			wanted == 1 ? "" : "s", applied == 1 ? "was" : "were", done,
+			applied ? " (" : "", these, applied ? ")" : "");
+	if (rc == 0 && failed)
+		rc = buf_printf(b, "; %s %s not", those, failed == 1 ? "was" : "were");
+	if (rc == 0 && unknown)
+		rc = buf_printf(b, "; of %s it is not known", others);
+	return rc;
+}
+
+char *plan_report(const struct plan *plan)
+{
+	CLEANUP(buf_done) struct buf b = BUF_INIT(REPORT_MAX);
+	int rc = plan_report_add(plan, plan->about_group, &b);
+
+	if (rc == 0)
+		rc = plan_report_add(plan, !plan->about_group, &b);
+	if (rc == 0 && b.len == 0)
+		rc = buf_str(&b, "there was nothing to do");
+	if (rc == 0 && plan->why)
+		rc = buf_printf(&b, ": %s", plan->why);
+	if (rc == 0 && plan->why && plan->remedy)
+		rc = buf_printf(&b, " (%s)", plan->remedy);
+	(void)rc; /* on an error the text is cut, which is better than none */
+	return xstrdup(buf_cstr(&b));
+}
+
+static int plan_report_by_bytes(const void *a, const void *b)
+{
+	const char *const *name_a = a, *const *name_b = b;
+
+	return strcmp(*name_a, *name_b);
+}
+
+size_t plan_changed_names(const struct plan *plan, char ***ret)
+{
+	size_t n = 0, room = 0, unique = 0;
+	char **names;
+
+	for (size_t i = 0; i < plan->n_requests; i++)
+		room += plan->requests[i].n + 1;
+	names = xcalloc(room + 1, sizeof(*names));
+	for (size_t i = 0; i < plan->n_requests; i++) {
+		const struct plan_request *request = &plan->requests[i];
+
+		if (request->attribute)
+			names[n++] = request->name;
+		for (size_t j = 0; j < request->n && !request->attribute; j++)
+			names[n++] = request->values[j]->name;
+	}
+	qsort(names, n, sizeof(*names), plan_report_by_bytes);
+	for (size_t i = 0; i < n; i++) {
+		if (i == 0 || !text_eq(names[unique - 1], names[i]))
+			names[unique++] = xstrdup(names[i]);
+	}
+	*ret = names;
+	return unique;
 }

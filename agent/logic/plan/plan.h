@@ -55,10 +55,6 @@ struct plan_change {
 	bool of_confluent; /* confluent has checked it by its own rules: any word and any scheme of a hash is accepted */
 };
 
-/* True: PLAN_HASHED accepts it. It has a form of crypt(5) that is still secure, such as "$6$salt$86 characters", or
- * GRUB's form of PBKDF2. */
-bool plan_is_hash(const char *text);
-
 #define PLAN_CHANGES_MAX 1024		   /* attributes in one request */
 #define PLAN_LIST_MAX	 100		   /* groups in one change */
 #define PLAN_OBJECTS_MAX ((size_t)1 << 18) /* nodes in one request */

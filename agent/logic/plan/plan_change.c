@@ -123,7 +123,9 @@ static bool has_only(const char *text, const char *accepted)
 	return text[strspn(text, accepted)] == '\0';
 }
 
-bool plan_is_hash(const char *text)
+/* True: PLAN_HASHED accepts it. It has a form of crypt(5) that is still secure, such as "$6$salt$86 characters", or
+ * GRUB's form of PBKDF2. */
+static bool plan_is_hash(const char *text)
 {
 	static const char alphabet[] =
 		"./0123456789ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz$=";
@@ -279,11 +281,7 @@ int plan_request_value(struct plan_request *request, const char *name,
 		if (rc < 0)
 			return rc;
 	}
-	if (request->n == request->cap) {
-		request->cap = request->cap ? 2 * request->cap : 1;
-		request->values =
-			xrealloc(request->values, request->cap, sizeof(struct plan_value *));
-	}
+	request->values = xgrow(request->values, request->n, sizeof(struct plan_value *));
 	memmove(request->values + at + 1, request->values + at,
 		(request->n - at) * sizeof(struct plan_value *));
 	request->n++;

@@ -13,10 +13,7 @@
 
 void plan_names_add(struct plan_names *names, const char *name)
 {
-	if (names->n == names->cap) {
-		names->cap = names->cap ? 2 * names->cap : 4;
-		names->at = xrealloc(names->at, names->cap, sizeof(char *));
-	}
+	names->at = xgrow(names->at, names->n, sizeof(char *));
 	names->at[names->n++] = xstrdup(name);
 }
 
@@ -36,7 +33,7 @@ void plan_names_done(struct plan_names *names)
 	for (size_t i = 0; i < names->n; i++)
 		free(names->at[i]);
 	free(names->at);
-	*names = (struct plan_names){NULL, 0, 0};
+	*names = (struct plan_names){0};
 }
 
 void plan_names_split(struct plan_names *names, const char *list)

@@ -23,7 +23,7 @@
 
 struct plan_names {
 	char **at;
-	size_t n, cap;
+	size_t n;
 };
 void plan_names_add(struct plan_names *names, const char *name);
 void plan_names_addf(struct plan_names *names, const char *fmt, ...) PRINTF_LIKE(2, 3);
@@ -55,7 +55,7 @@ struct plan_request {
 	const struct attribute *attribute; /* NULL: name is a pattern */
 	struct plan_value *
 		*values; /* sorted by name; of a pattern: those that were needed so far */
-	size_t n, cap;
+	size_t n;
 	struct plan_names list; /* of `groups`, and of `nodes` as a list of names */
 	struct bitset *nodes;	/* of `nodes` as a noderange */
 	int64_t revision;	/* plan_seal.c: at which the value was read */
@@ -84,7 +84,6 @@ struct chunk;
 struct unit {
 	struct plan_unit view; /* first */
 	size_t job;
-	size_t cap_compares, cap_ops;
 	struct chunk *texts;
 	char *fails; /* the job fails for this reason after the unit; NULL: it does not */
 };
@@ -180,7 +179,7 @@ struct plan {
 	struct plan_names names;      /* names that the present step has found */
 	size_t n_found;		      /* their number, if not all names are kept */
 	struct job *jobs;
-	size_t n_jobs, cap_jobs;
+	size_t n_jobs;
 	size_t cursor; /* index of the first job that was not tried yet */
 	/* Queue of the jobs to be tried again, linked by job.next_retry: index + 1; 0: none. */
 	size_t first_retry, last_retry;
@@ -289,9 +288,6 @@ int plan_node_groups(const struct db *db, const char *name, const struct plan_re
  * plan_node_groups(). */
 int plan_change_membership(struct plan *plan, const struct db *db, struct job *job,
 	struct unit *unit, struct err *err);
-/* An error if another group is being renamed to this one, which must then stay until that is
- * complete. */
-int plan_group_check_target(const struct db *db, const char *name, struct err *err);
 /* Gives a new node the groups of another node. */
 int plan_copy_groups(
 	const struct db *db, const char *from, const char *to, struct unit *unit, struct err *err);

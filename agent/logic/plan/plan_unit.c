@@ -81,11 +81,7 @@ void unit_compare(struct unit *unit, enum plan_compare_kind kind, const char *ke
 {
 	struct plan_unit *view = &unit->view;
 
-	if (view->n_compares == unit->cap_compares) {
-		unit->cap_compares = unit->cap_compares ? 2 * unit->cap_compares : 4;
-		view->compares =
-			xrealloc(view->compares, unit->cap_compares, sizeof(*view->compares));
-	}
+	view->compares = xgrow(view->compares, view->n_compares, sizeof(*view->compares));
 	view->compares[view->n_compares++] =
 		(struct plan_compare){.kind = kind, .key = key, .revision = revision};
 	view->bytes += 2 * strlen(key) + ENTRY_BYTES;
@@ -110,10 +106,7 @@ static void plan_unit_add(struct unit *unit, const struct plan_op *op)
 		view->bytes += unit_op_bytes(op);
 		return;
 	}
-	if (view->n_ops == unit->cap_ops) {
-		unit->cap_ops = unit->cap_ops ? 2 * unit->cap_ops : 4;
-		view->ops = xrealloc(view->ops, unit->cap_ops, sizeof(*view->ops));
-	}
+	view->ops = xgrow(view->ops, view->n_ops, sizeof(*view->ops));
 	view->ops[view->n_ops++] = *op;
 	view->bytes += unit_op_bytes(op);
 }

@@ -43,7 +43,7 @@ struct manager_changes {
 	struct report **reports; /* by node number; NULL: no manager was reported */
 	size_t n_reports;
 	struct report **displaced;
-	size_t n_displaced, displaced_room;
+	size_t n_displaced;
 	size_t n_gone;	       /* the first of the displaced: their nodes were looked up in vain */
 	struct bitset pending; /* node numbers to be compared */
 	struct bitset changed; /* node numbers whose manager is not the reported one */
@@ -136,10 +136,7 @@ static void report_place(struct manager_changes *c, uint32_t number, struct repo
 
 static void report_displace(struct manager_changes *c, uint32_t number)
 {
-	if (c->n_displaced == c->displaced_room) {
-		c->displaced_room = MAX(c->displaced_room * 2, (size_t)64);
-		c->displaced = xrealloc(c->displaced, c->displaced_room, sizeof(struct report *));
-	}
+	c->displaced = xgrow(c->displaced, c->n_displaced, sizeof(struct report *));
 	c->displaced[c->n_displaced++] = TAKE(c->reports[number]);
 }
 

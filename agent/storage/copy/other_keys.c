@@ -21,7 +21,7 @@ struct share {
 
 struct other_keys {
 	struct other **at; /* sorted */
-	size_t n, cap;
+	size_t n;
 	struct share registry, rest;
 };
 
@@ -116,10 +116,7 @@ static struct other *other_keys_make(const struct store_kv *kv, struct share *sh
 
 static void other_keys_insert(struct other_keys *others, size_t place, struct other *other)
 {
-	if (others->n == others->cap) {
-		others->cap = others->cap ? 2 * others->cap : 64;
-		others->at = xrealloc(others->at, others->cap, sizeof(*others->at));
-	}
+	others->at = xgrow(others->at, others->n, sizeof(*others->at));
 	memmove(&others->at[place + 1], &others->at[place],
 		(others->n - place) * sizeof(*others->at));
 	others->at[place] = other;

@@ -8,23 +8,267 @@
 
 #include <errno.h>
 #include <inttypes.h>
+#include <stdatomic.h>
+#include <stdbool.h>
+#include <stdint.h>
 #include <string.h>
 
+#include "base/buf.h"
 #include "base/log.h"
+#include "base/macros.h"
 #include "base/mem.h"
 #include "base/num.h"
 #include "base/text.h"
+#include "copy/invalid_keys.h"
 #include "copy/replica_disk.h"
-#include "copy/replica_invalid.h"
-#include "copy/replica_load.h"
+#include "copy/saved_cache.h"
 #include "copy/snapshot.h"
 #include "io/clock.h"
 #include "io/loop.h"
+#include "io/worker.h"
+#include "model/db.h"
 #include "store/pack.h"
+#include "store/store.h"
 
 /* In bytes and in events. */
 #define BATCH_MAX	 ((size_t)64 << 20)
 #define BATCH_EVENTS_MAX 20000
+
+/* ---- logging invalid keys ---- */
+
+/*
+ * struct replica_invalid: logs the keys of the database that are invalid. Each key is logged once until it changes
+ * (copy/invalid_keys.h), REPLICA_INVALID_BURST keys a minute at most; the number of the others is logged, too.
+ */
+
+#define REPLICA_INVALID_BURST 10
+
+#define PERIOD (60 * USEC_PER_SEC)
+
+struct replica_invalid {
+	struct loop *loop;
+	struct invalid_keys *keys;
+	const struct db *db; /* in replica_invalid_log() */
+	usec_t until;	     /* end of the present period */
+	unsigned logged;     /* in it */
+	size_t left_out;     /* new keys that were not logged */
+	size_t not_kept;     /* keys that `keys` had no room for, the last time */
+};
+
+static struct replica_invalid *replica_invalid_new(struct loop *loop)
+{
+	struct replica_invalid *invalid = xcalloc(1, sizeof(*invalid));
+
+	invalid->loop = loop;
+	invalid->keys = invalid_keys_new();
+	return invalid;
+}
+
+static void replica_invalid_free(struct replica_invalid *invalid)
+{
+	if (!invalid)
+		return;
+	invalid_keys_free(invalid->keys);
+	free(invalid);
+}
+
+/* With more keys than can be remembered, those that were are kept: searching all of them for each key takes too long. */
+static bool replica_invalid_is_full(const struct replica_invalid *invalid)
+{
+	return db_invalid(invalid->db) > INVALID_KEYS_MAX &&
+	       invalid_keys_count(invalid->keys) == INVALID_KEYS_MAX;
+}
+
+static void replica_invalid_on_key(const char *key, const char *why, void *arg)
+{
+	struct replica_invalid *invalid = arg;
+	int64_t mod_revision = 0;
+
+	if (replica_invalid_is_full(invalid))
+		return;
+	(void)db_raw(invalid->db, key, &mod_revision);
+	if (!invalid_keys_add(invalid->keys, key, mod_revision))
+		return;
+	if (invalid->logged >= REPLICA_INVALID_BURST) {
+		invalid->left_out++;
+		return;
+	}
+	invalid->logged++;
+	log_warning("database", "%s: %s", key, why);
+}
+
+/* Call it when db is new, and after a batch that has made a key invalid. */
+static void replica_invalid_log(struct replica_invalid *invalid, const struct db *db)
+{
+	size_t not_kept;
+
+	if (loop_now(invalid->loop) >= invalid->until) {
+		invalid->until = loop_now(invalid->loop) + PERIOD;
+		invalid->logged = 0;
+	}
+	invalid->db = db;
+	/* a batch may follow every few milliseconds, each with invalid keys */
+	if (!replica_invalid_is_full(invalid)) {
+		invalid_keys_begin(invalid->keys);
+		db_each_invalid(db, replica_invalid_on_key, invalid);
+	}
+	if (!replica_invalid_is_full(invalid))
+		invalid_keys_end(invalid->keys);
+	not_kept = db_invalid(db) - MIN(db_invalid(db), invalid_keys_count(invalid->keys));
+	if ((invalid->left_out || not_kept > invalid->not_kept) &&
+		invalid->logged <= REPLICA_INVALID_BURST) {
+		invalid->logged++;
+		log_warning("database",
+			"%zu keys in all can't be used; %zu of them were not named here",
+			db_invalid(db), invalid->left_out + not_kept);
+		invalid->left_out = 0;
+	}
+	invalid->not_kept = not_kept;
+}
+
+/* ---- loading from disk ---- */
+
+/*
+ * struct replica_load: reads the copy on disk once, at the start, and makes a snapshot of it.
+ *
+ * All of the work is done on the disk worker. The result is given out only if the whole file was found to be what
+ * was written. Reading that makes no progress for a minute is stopped: the disk hangs, and etcd is the faster source.
+ */
+
+/* The receiver takes the snapshot and the frames. */
+struct replica_loaded {
+	struct store_mark mark;
+	struct snapshot *snapshot;
+	struct last_change last;
+	struct buf frames; /* all keys as 'P' frames (store/pack.h) */
+};
+
+/* rc: 0, -ETIMEDOUT, or an error of store_load(); why is its text. Free the load then. */
+typedef void replica_load_fn(int rc, const char *why, struct replica_loaded *loaded, void *arg);
+
+#define LOAD_TIMEOUT (60 * USEC_PER_SEC)
+
+/* What the thread works on. It outlives a struct replica_load that is freed early. */
+struct load_job {
+	struct replica_load *load; /* for the loop only */
+	char *folder, *collective_id;
+	atomic_bool stop; /* set by the loop */
+	atomic_size_t keys;
+	struct replica_loaded loaded;
+};
+
+struct replica_load {
+	replica_load_fn *done;
+	void *arg;
+	struct load_job *data;
+	struct worker_job *job;
+	struct loop_timer *timeout;
+	size_t keys; /* when the timeout last began */
+};
+
+/* ---- on the disk worker ---- */
+
+static int replica_load_kv(const struct store_kv *kv, void *arg)
+{
+	struct load_job *job = arg;
+
+	if (atomic_load(&job->stop))
+		return -ECANCELED;
+	last_change_add(&job->loaded.last, kv);
+	atomic_fetch_add(&job->keys, 1);
+	if (snapshot_put(job->loaded.snapshot, kv) == -ENOSPC)
+		return 0;
+	return store_pack_put(&job->loaded.frames, kv);
+}
+
+static int replica_load_run(void *data, struct err *err)
+{
+	struct load_job *job = data;
+	int rc;
+
+	job->loaded.snapshot = snapshot_new();
+	rc = store_load(
+		job->folder, job->collective_id, replica_load_kv, job, &job->loaded.mark, err);
+	if (rc < 0) /* freed here, because that would keep the loop busy */
+		snapshot_free(TAKE(job->loaded.snapshot));
+	return rc;
+}
+
+/* ---- on the loop ---- */
+
+static void replica_load_drop(void *data)
+{
+	struct load_job *job = data;
+
+	snapshot_free(job->loaded.snapshot);
+	buf_done(&job->loaded.frames);
+	free(job->folder);
+	free(job->collective_id);
+	free(job);
+}
+
+static void replica_load_on_done(int rc, const char *why, void *arg)
+{
+	struct load_job *job = arg;
+	struct replica_load *load = job->load;
+
+	load->job = NULL;
+	load->done(rc, why, &job->loaded, load->arg);
+}
+
+/* How many keys were read so far. */
+static size_t replica_load_keys(const struct replica_load *load)
+{
+	return atomic_load(&load->data->keys);
+}
+
+static void replica_load_on_timeout(void *arg)
+{
+	struct replica_load *load = arg;
+
+	if (load->keys == replica_load_keys(load)) {
+		load->done(-ETIMEDOUT, "reading it made no progress for a minute", NULL, load->arg);
+		return;
+	}
+	load->keys = replica_load_keys(load);
+	loop_timer_after(load->timeout, LOAD_TIMEOUT);
+}
+
+/* done is called once, on the loop. */
+static struct replica_load *replica_load_new(struct loop *loop, struct worker *disk,
+	const char *folder, const char *collective_id, replica_load_fn *done, void *arg)
+{
+	struct replica_load *load = xcalloc(1, sizeof(*load));
+	struct load_job *job = xcalloc(1, sizeof(*job));
+
+	load->done = done;
+	load->arg = arg;
+	load->timeout = loop_timer_new(loop, "copy", replica_load_on_timeout, load);
+	loop_timer_after(load->timeout, LOAD_TIMEOUT);
+	job->load = load;
+	job->folder = xstrdup(folder);
+	job->collective_id = xstrdup(collective_id);
+	buf_init(&job->loaded.frames, SIZE_MAX / 2);
+	load->data = job;
+	load->job = worker_submit(
+		disk, replica_load_run, job, replica_load_drop, replica_load_on_done, job);
+	return load;
+}
+
+/* Stops reading; done is not called any more. NULL is fine. */
+static void replica_load_free(struct replica_load *load)
+{
+	if (!load)
+		return;
+	/* the worker keeps the data until the job has ended on the loop */
+	if (load->job)
+		atomic_store(&load->data->stop, true);
+	worker_forget(load->job);
+	loop_timer_free(load->timeout);
+	free(load);
+}
+
+/* ---- the replica ---- */
 
 struct replica {
 	struct replica_config config;

@@ -1,3 +1,4 @@
+#include "config.h"
 #include "etcd/health.h"
 
 #include <errno.h>
@@ -6,7 +7,6 @@
 
 #include "base/mem.h"
 #include "base/text.h"
-#include "config.h"
 #include "etcd/client_private.h"
 #include "io/loop.h"
 #include "wire/json.h"

@@ -27,7 +27,7 @@ struct sum {
 	const struct history_entry *newest;
 	usec_t at;		      /* of the earliest one */
 	struct history_count *counts; /* NULL: those of the newest one */
-	size_t n, room;
+	size_t n;
 	int64_t nodes; /* of a removal */
 };
 
@@ -124,10 +124,7 @@ static void history_reader_add_count(struct sum *sum, const struct history_count
 	}
 	if (sum->n == SUM_MAX)
 		return;
-	if (sum->n == sum->room) {
-		sum->room = MAX(2 * sum->room, (size_t)16);
-		sum->counts = xrealloc(sum->counts, sum->room, sizeof(*sum->counts));
-	}
+	sum->counts = xgrow(sum->counts, sum->n, sizeof(*sum->counts));
 	sum->counts[sum->n++] = *count;
 }
 
