@@ -99,7 +99,7 @@ static void start_founder(struct agent *agent)
 {
 	const struct founder_config config = {
 		.rt = &agent->rt,
-		.etcd = &agent->own_etcd,
+		.etcd = agent->own_etcd,
 		.busy = agent_is_busy,
 		.founded = agent_on_founded,
 		.arg = agent,
@@ -207,15 +207,16 @@ static void start_local(struct agent *agent)
 {
 	agent->local_env = (struct local_env){
 		.rt = &agent->rt,
-		.parts = &agent->parts,
+		.peers = &agent->parts.peers,
+		.cluster = &agent->parts.cluster,
 		.restart = agent_restart_member,
 		.busy = agent_is_busy,
 		.restoring = agent_is_restoring,
 		.arg = agent,
 	};
-	agent->etcd = builtin_etcd_new(&agent->local_env, &agent->parts.cluster);
+	agent->etcd = builtin_etcd_new(&agent->local_env);
 	agent->own_etcd = builtin_etcd_operations(agent->etcd);
-	agent->peering = peering_new(&agent->local_env, agent->etcd, &agent->parts.peers);
+	agent->peering = peering_new(&agent->local_env, agent->etcd);
 	agent->migration = migrator_new(&agent->local_env, agent->etcd, agent->peering);
 }
 
@@ -227,8 +228,8 @@ static void start_status(struct agent *agent)
 		.database = agent->database,
 		.hooks = agent->hooks,
 		.etcd = agent->etcd,
-		.api = &agent->api,
-		.renewal = &agent->renewal,
+		.api = agent->api,
+		.renewal = agent->renewal,
 	};
 
 	agent->status = status_new(&env);
@@ -265,7 +266,6 @@ static void fill_command_env(struct agent *agent)
 		.parts = &agent->parts,
 		.failover_env = &agent->failover_env,
 		.rekey_env = &agent->rekey_env,
-		.barrier = &agent->barrier,
 		.api = agent->api,
 		.resources = agent->resources,
 		.founder = agent->founder,
@@ -297,8 +297,6 @@ static int start_parts(struct agent *agent, struct err *err)
 	start_database(agent);
 	agent->events = events_new(agent->rt.loop);
 	agent->hooks = hooks_new(&agent->rt, agent->events);
-	start_status(agent);
-	start_check(agent);
 	agent->resources = api_resources_new(agent->rt.loop, database_api(agent->database));
 	rc = read_group_new(&agent->read_group, agent->rt.loop, agent->rt.conf, agent_on_read_group,
 		agent, err);
@@ -312,10 +310,12 @@ static int start_parts(struct agent *agent, struct err *err)
 		&agent->api, agent->rt.loop, &options, &commands_handlers, agent->commands, err);
 	if (rc < 0)
 		return rc;
+	start_renewal(agent);
+	start_status(agent);
+	start_check(agent);
 	fill_command_env(agent);
 	agent->socket_watch =
 		socket_watch_new(agent->rt.loop, agent->api, options.path, &agent->rt.stopping);
-	start_renewal(agent);
 	agent->address_watch = address_watch_new(&agent->local_env, agent->etcd, agent->peering);
 	start_web(agent);
 	agent->signals = signals_new(agent);
@@ -330,14 +330,14 @@ static void stop_parts(struct agent *agent)
 	signals_free(TAKE(agent->signals));
 	web_free(TAKE(agent->web));
 	address_watch_free(TAKE(agent->address_watch));
+	check_free(TAKE(agent->check));
+	status_free(TAKE(agent->status));
 	renewal_free(TAKE(agent->renewal));
 	socket_watch_free(TAKE(agent->socket_watch));
 	api_server_free(TAKE(agent->api));
 	logins_free(TAKE(agent->logins));
 	read_group_free(TAKE(agent->read_group));
 	api_resources_free(TAKE(agent->resources));
-	check_free(TAKE(agent->check));
-	status_free(TAKE(agent->status));
 	hooks_free(TAKE(agent->hooks));
 	events_free(TAKE(agent->events));
 	database_free(TAKE(agent->database));

@@ -156,12 +156,12 @@ bool agent_is_busy(void *arg)
 /* Call it after the member was created or freed. */
 static void fill_member_envs(struct agent *agent)
 {
+	agent->local_env.member = agent->parts.member;
+	agent->local_env.keyring = agent->parts.keyring;
+	agent->local_env.orders = agent->parts.orders;
 	agent->failover_env = (struct failover_env){
-		.loop = agent->rt.loop,
-		.conf = agent->rt.conf,
-		.stopping = &agent->rt.stopping,
+		.rt = &agent->rt,
 		.member = agent->parts.member,
-		.identity = agent->rt.identity,
 		.keyring = agent->parts.keyring,
 		.orders = agent->parts.orders,
 		.history = agent->parts.history,
@@ -227,31 +227,26 @@ static void agent_on_confluent_behind(bool behind, void *arg)
 static void start_hardware(struct agent *agent, bool joined)
 {
 	struct follow_config follow = {
-		.conf = agent->rt.conf,
+		.rt = &agent->rt,
 		.stopping = &agent->keeps_consoles,
 		.member = agent->parts.member,
-		.identity = agent->rt.identity,
 		.keyring = agent->parts.keyring,
 		.joined = joined,
 		.database = agent->database,
-		.barrier = &agent->barrier,
-		.pace = &agent->pace,
+		.barrier = agent->parts.barrier,
+		.pace = agent->pace,
 		.behind = agent_on_confluent_behind,
 		.arg = agent,
 		.bridge_pid = &agent->bridge_pid,
-		.self = &agent->follow,
 	};
-	struct hardware_config config = {
-		.loop = agent->rt.loop,
-		.conf = agent->rt.conf,
-		.name = agent->rt.identity->name,
+	const struct hardware_config config = {
+		.rt = &agent->rt,
+		.channel = agent->parts.channel,
 		.database = database_api(agent->database),
-		.identity = agent->rt.identity,
 		.guard = &agent->feed_guard,
 		.member = agent->parts.member,
 		.orders = agent->parts.orders,
 		.guard_client = agent->parts.guard,
-		.disk = agent->rt.disk,
 		.supply_new = bridge_enabled(agent->rt.conf) ? follow_supply : NULL,
 		.supply_arg = &follow,
 	};
@@ -262,28 +257,16 @@ static void start_hardware(struct agent *agent, bool joined)
 		.end = agent_on_end_program,
 		.arg = agent};
 
-	agent->channel_config = (struct member_channel_config){
-		.loop = agent->rt.loop,
-		.identity = agent->rt.identity,
-		.member = agent->parts.member,
-		.open = agent_on_channel_stream,
-		.arg = agent,
-	};
-	agent->parts.channel = config.channel = member_channel_new(&agent->channel_config);
 	agent->parts.hardware = hardware_new(&config);
+	agent->follow = hardware_follower(agent->parts.hardware);
 	api_resources_set_hardware(agent->resources, hardware_api(agent->parts.hardware));
 }
 
 int agent_start_member(struct agent *agent, bool adopt, struct err *err)
 {
 	struct member_config config = {
-		.loop = agent->rt.loop,
-		.http = agent->rt.http,
-		.conf = agent->rt.conf,
-		.identity = agent->rt.identity,
+		.rt = &agent->rt,
 		.state = agent->state,
-		.disk = agent->rt.disk,
-		.address = agent->rt.address,
 		.adopt = adopt,
 		.has_helpers = bridge_enabled(agent->rt.conf) || setup_exists(agent->rt.conf),
 		.changed = agent_on_member_changed,
@@ -299,12 +282,14 @@ int agent_start_member(struct agent *agent, bool adopt, struct err *err)
 		fill_member_envs(agent);
 		agent->parts.rekeyer = rekeyer_new(&agent->rekey_env);
 		agent->parts.executor = failover_executor_new(&agent->failover_env);
-		agent->parts.health = health_new(agent->rt.loop, agent->parts.member,
-			agent->rt.identity->bundle->own_etcd, agent->rt.conf->etcd.compact);
+		agent->parts.health = agent->local_env.health =
+			health_new(agent->rt.loop, agent->parts.member,
+				agent->rt.identity->bundle->own_etcd, agent->rt.conf->etcd.compact);
 		database_attach(agent->database, agent->parts.member, agent->rt.identity,
 			health_usage(agent->parts.health));
 		events_attach(agent->events, agent->parts.member);
 		start_guard(agent);
+		agent_start_channel(agent);
 		start_hardware(agent, adopt);
 		agent_start_remote(agent);
 		check_attach(agent->check);
@@ -335,15 +320,19 @@ void agent_stop_member(struct agent *agent)
 		api_resources_set_hardware(agent->resources, NULL);
 	check_detach(agent->check);
 	agent_stop_remote(agent);
+	agent->follow = NULL;
 	hardware_free(TAKE(agent->parts.hardware));
 	guard_client_free(TAKE(agent->parts.guard));
+	agent->local_env.channel = NULL;
 	channel_free(TAKE(agent->parts.channel));
 	events_detach(agent->events);
 	if (agent->database)
 		database_detach(agent->database);
+	agent->local_env.health = NULL;
 	health_free(TAKE(agent->parts.health));
 	failover_executor_free(TAKE(agent->parts.executor));
 	rekeyer_free(TAKE(agent->parts.rekeyer));
+	agent->local_env.member = NULL;
 	member_free(TAKE(agent->parts.member));
 	history_free(TAKE(agent->parts.history));
 	orders_free(TAKE(agent->parts.orders));

@@ -44,7 +44,6 @@ struct agent {
 	struct member_parts parts;
 	struct shutdown *shutdown; /* NULL unless the server shuts down */
 	struct proxies *proxies;
-	struct barrier *barrier;
 	struct barrier *pace; /* slows down writers of bulk */
 	int64_t pacing,
 		paced;	  /* the revisions of its last wait, and of the last one that has ended */

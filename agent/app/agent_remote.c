@@ -54,7 +54,7 @@ static int agent_serve_peer(struct agent *agent, struct link_stream *stream, con
 static int agent_serve_barrier(struct agent *agent, struct link_stream *stream,
 	const char *member UNUSED, const json *subject, struct err *err)
 {
-	return barrier_accept(agent->barrier, stream, subject, err);
+	return barrier_accept(agent->parts.barrier, stream, subject, err);
 }
 
 static int agent_serve_pace(struct agent *agent, struct link_stream *stream,
@@ -101,8 +101,8 @@ static const struct {
 	{SERVICE_CONFLUENT, agent_serve_confluent},
 };
 
-int agent_on_channel_stream(struct link_stream *stream, const char *member, const json *subject,
-	struct err *err, void *arg)
+static int agent_on_channel_stream(struct link_stream *stream, const char *member,
+	const json *subject, struct err *err, void *arg)
 {
 	char shown[TEXT_PRINTABLE_MAX];
 	const char *service;
@@ -215,6 +215,41 @@ bool agent_confluents_caught_up(int64_t revision, void *arg)
 	return false;
 }
 
+void agent_start_channel(struct agent *agent)
+{
+	struct barrier_config barrier = {
+		.loop = agent->rt.loop,
+		.member = agent->parts.member,
+		.timeout = agent->rt.conf->member.ttl,
+		.members = agent_list_other_active,
+		.applied = agent_get_applied,
+		.needed = agent_get_needed,
+		.asked = agent_on_asked,
+		.arg = agent,
+	};
+	struct barrier_config pace = {
+		.loop = agent->rt.loop,
+		.pacing = true,
+		.timeout = PACE_TIMEOUT,
+		.members = agent_list_other_active,
+		.applied = agent_get_progress,
+		.arg = agent,
+	};
+
+	agent->channel_config = (struct member_channel_config){
+		.rt = &agent->rt,
+		.member = agent->parts.member,
+		.open = agent_on_channel_stream,
+		.arg = agent,
+	};
+	agent->parts.channel = agent->local_env.channel =
+		member_channel_new(&agent->channel_config);
+	barrier.channel = pace.channel = agent->parts.channel;
+	agent->parts.barrier = barrier_new(&barrier);
+	agent->pace = barrier_new(&pace);
+	agent->pacing = agent->paced = 0;
+}
+
 void agent_start_remote(struct agent *agent)
 {
 	const struct proxies_config proxies = {
@@ -231,30 +266,7 @@ void agent_start_remote(struct agent *agent)
 		.connected = agent_on_member_socket,
 		.arg = agent,
 	};
-	const struct barrier_config barrier = {
-		.loop = agent->rt.loop,
-		.channel = agent->parts.channel,
-		.member = agent->parts.member,
-		.timeout = agent->rt.conf->member.ttl,
-		.members = agent_list_other_active,
-		.applied = agent_get_applied,
-		.needed = agent_get_needed,
-		.asked = agent_on_asked,
-		.arg = agent,
-	};
-	const struct barrier_config pace = {
-		.loop = agent->rt.loop,
-		.channel = agent->parts.channel,
-		.pacing = true,
-		.timeout = PACE_TIMEOUT,
-		.members = agent_list_other_active,
-		.applied = agent_get_progress,
-		.arg = agent,
-	};
 
-	agent->barrier = barrier_new(&barrier);
-	agent->pace = barrier_new(&pace);
-	agent->pacing = agent->paced = 0;
 	if (agent->follow)
 		agent->pipes = pipes_new(
 			agent->rt.loop, agent->rt.conf->hardware.bridge, agent->parts.channel);
@@ -278,10 +290,9 @@ static void agent_on_node(int fd, void *arg)
 {
 	struct agent *agent = arg;
 	const struct apikey_config config = {
-		.loop = agent->rt.loop,
+		.rt = &agent->rt,
 		.database = database_api(agent->database),
-		.identity = agent->rt.identity,
-		.barrier = agent->barrier,
+		.barrier = agent->parts.barrier,
 		.obstacle = agent_write_obstacle,
 		.arg = agent,
 	};
@@ -329,6 +340,6 @@ void agent_stop_remote(struct agent *agent)
 	proxies_free(TAKE(agent->proxies));
 	apikey_server_free(TAKE(agent->apikey));
 	pipes_free(TAKE(agent->pipes));
-	barrier_free(TAKE(agent->barrier));
+	barrier_free(TAKE(agent->parts.barrier));
 	barrier_free(TAKE(agent->pace));
 }

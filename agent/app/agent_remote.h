@@ -5,18 +5,18 @@
 #ifndef APP_AGENT_REMOTE_H
 #define APP_AGENT_REMOTE_H
 
+#include <stdbool.h>
+#include <stdint.h>
+
 #include "base/err.h"
-#include "wire/json.h"
 
 struct agent;
-struct link_stream;
 
-/* For member_channel_config.open; arg: the agent. */
-int agent_on_channel_stream(struct link_stream *stream, const char *member, const json *subject,
-	struct err *err, void *arg);
 /* For database_config.caught_up; arg: the agent. */
 bool agent_confluents_caught_up(int64_t revision, void *arg);
-/* Creates the sockets. Call it when the channel is there. */
+/* Creates the channel, and the barriers that use it. */
+void agent_start_channel(struct agent *agent);
+/* Creates the sockets. Call it when the channel and the hardware are there. */
 void agent_start_remote(struct agent *agent);
 /* Creates the listener for member.port. */
 int agent_open_port(struct agent *agent, struct err *err) MUST_CHECK;

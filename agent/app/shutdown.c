@@ -17,11 +17,11 @@
 #include "guard/client.h"
 #include "hardware/hardware.h"
 #include "io/loop.h"
-#include "local/env.h"
 #include "member/member.h"
 #include "member/txn_fence.h"
 #include "model/keys.h"
 #include "record/history.h"
+#include "status/parts.h"
 #include "write/writer.h"
 
 #define POLL		(5 * USEC_PER_MSEC)

@@ -95,7 +95,7 @@ static void conn_log(struct conn *c, struct log_limit *limit, const char *what, 
 	const char *name = *c->handshake.name ? c->handshake.name : "a node";
 	char shown[TEXT_PRINTABLE_MAX];
 	unsigned left_out = 0;
-	bool pass = log_limit_pass(limit, loop_now(c->server->config.loop), &left_out);
+	bool pass = log_limit_pass(limit, loop_now(c->server->config.rt->loop), &left_out);
 	CLEANUP(freep)
 	char *others = pass && left_out
 			       ? xasprintf(" (%u others since the last such line)", left_out)
@@ -140,7 +140,7 @@ static void conn_on_rolled_back(int rc, const char *why, struct plan *plan UNUSE
 	struct conn *c = arg;
 
 	c->write = NULL;
-	if (rc < 0 && loop_now(c->server->config.loop) < c->deadline) {
+	if (rc < 0 && loop_now(c->server->config.rt->loop) < c->deadline) {
 		loop_timer_after(c->timer, ROLLBACK_RETRY);
 		return;
 	}
@@ -165,7 +165,7 @@ static void conn_roll_back(struct conn *c, const char *why)
 	}
 	conn_log(c, &c->server->rollbacks, "did not get its API key, and is armed again", why);
 	c->state = CONN_ROLLBACK;
-	c->deadline = loop_now(c->server->config.loop) + ROLLBACK_TIMEOUT;
+	c->deadline = loop_now(c->server->config.rt->loop) + ROLLBACK_TIMEOUT;
 	loop_io_free(TAKE(c->io));
 	loop_timer_at(c->timer, USEC_NEVER);
 	(void)shutdown(c->fd, SHUT_RDWR);
@@ -296,7 +296,7 @@ static int conn_facts(const struct conn *c, struct rules_facts *ret, struct err 
 
 	if (obstacle)
 		return err_set(err, -EHOSTDOWN, "%s", obstacle);
-	*ret = (struct rules_facts){.bundle = config->identity->bundle, .wall = clock_wall()};
+	*ret = (struct rules_facts){.bundle = config->rt->identity->bundle, .wall = clock_wall()};
 	ret->db = config->database->read(&age, err, config->database->arg);
 	if (!ret->db)
 		return -EAGAIN;
@@ -304,10 +304,10 @@ static int conn_facts(const struct conn *c, struct rules_facts *ret, struct err 
 		return err_set(err, -EAGAIN, "this member's cache of the database is not current");
 	if (!conn_is_waiting(c) || !subnet_parse_address(c->peer, &ret->peer))
 		return err_set(err, -ENOTCONN, "it has closed the connection");
-	if (loop_now(config->loop) >= s->local_expires) {
+	if (loop_now(config->rt->loop) >= s->local_expires) {
 		free(s->local);
 		s->n_local = subnet_list_local(&s->local);
-		s->local_expires = loop_now(config->loop) + NETWORKS_CACHE;
+		s->local_expires = loop_now(config->rt->loop) + NETWORKS_CACHE;
 	}
 	ret->local = s->local;
 	ret->n_local = s->n_local;
@@ -430,7 +430,7 @@ static bool server_make_room(struct apikey_server *s, const char *peer, unsigned
 
 void apikey_server_accept(struct apikey_server *server, int fd)
 {
-	struct loop *loop = server->config.loop;
+	struct loop *loop = server->config.rt->loop;
 	struct conn *c = xcalloc(1, sizeof(*c));
 
 	c->server = server;

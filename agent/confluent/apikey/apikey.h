@@ -16,17 +16,16 @@
 #ifndef APIKEY_APIKEY_H
 #define APIKEY_APIKEY_H
 
+#include "identity/runtime.h"
+
 struct api_database;
 struct apikey_server;
 struct barrier;
-struct identity;
-struct loop;
 
 /* Everything must outlive the server. */
 struct apikey_config {
-	struct loop *loop;
+	const struct runtime *rt;
 	const struct api_database *database;
-	const struct identity *identity;
 	struct barrier *barrier;
 	/* Why this member may not write now; NULL: it may. */
 	const char *(*obstacle)(void *arg);

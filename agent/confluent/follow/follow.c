@@ -1,3 +1,4 @@
+#include "config.h"
 #include "follow/follow.h"
 
 #include <errno.h>
@@ -13,7 +14,6 @@
 #include "bridge/bridge.h"
 #include "bridge/message.h"
 #include "conf/conf.h"
-#include "config.h"
 #include "core/roster.h"
 #include "core/sm.h"
 #include "database/database.h"
@@ -190,7 +190,7 @@ static void follow_explain(const struct follow *f, usec_t now, struct err *ret)
 		*ret = f->unlinked;
 	else if (follow_is(f, BRIDGE_ABSENT))
 		err_set(ret, 0, "confluent is not running; see: systemctl status %s",
-			f->config.conf->hardware.unit);
+			f->config.rt->conf->hardware.unit);
 	else if (follow_is(f, BRIDGE_FOREIGN))
 		err_set(ret, 0,
 			"this confluent can't follow the agent (%s); repeat collective hardware "
@@ -386,7 +386,7 @@ static void follow_start_syncs(struct follow *f, const struct db *db)
 			s->ticket = view_await(f->view, s->needs);
 		if (s->everywhere)
 			s->wait = barrier_wait(
-				*f->config.barrier, s->revision, s->needs, sync_on_done, s);
+				f->config.barrier, s->revision, s->needs, sync_on_done, s);
 		else
 			sync_on_done(true, s);
 	}
@@ -486,7 +486,7 @@ static void follow_link(struct follow *f, usec_t now)
 	static const struct stream_ops ops = {.readable = follow_on_readable,
 		.drained = follow_on_drained,
 		.closed = follow_on_closed};
-	const struct conf *conf = f->config.conf;
+	const struct conf *conf = f->config.rt->conf;
 	struct net_peer bridge;
 	int fd;
 
@@ -704,8 +704,8 @@ static void follow_on_work(void *arg)
 	loop_timer_at(f->timer, next);
 	follow_report(f, now);
 	program_set_loading(f->supply.program, follow_is(f, BRIDGE_LOADING));
-	barrier_changed(*f->config.barrier);
-	barrier_changed(*f->config.pace);
+	barrier_changed(f->config.barrier);
+	barrier_changed(f->config.pace);
 	f->supply.fed(f->supply.arg);
 }
 
@@ -785,7 +785,6 @@ static void follow_free(void *self)
 	struct follow *f = self;
 	struct demand *d;
 
-	*f->config.self = NULL;
 	if (f->behind)
 		f->config.behind(false, f->config.arg);
 	follow_unlink(f);
@@ -807,18 +806,15 @@ struct supply follow_supply(const struct supply_config *supply, void *arg)
 
 	f->config = *(const struct follow_config *)arg;
 	f->supply = *supply;
-	*f->config.self = f;
-	f->master_key = master_key_new(&(struct master_key_config){.loop = supply->loop,
-		.conf = f->config.conf,
+	f->master_key = master_key_new(&(struct master_key_config){.rt = f->config.rt,
 		.member = f->config.member,
-		.identity = f->config.identity,
 		.chosen = follow_on_key_chosen,
 		.arg = f});
 	list_init(&f->syncs);
 	list_init(&f->demands);
 	f->starting = true;
 	f->facts.started = f->unlinked_at = f->since = loop_now(supply->loop);
-	f->facts.ttl = f->config.conf->member.ttl;
+	f->facts.ttl = f->config.rt->conf->member.ttl;
 	f->report = report_new(supply->loop, "hardware", 0);
 	f->warnings = report_new(supply->loop, "hardware", 0);
 	f->work = loop_low_priority_new(supply->loop, follow_on_work, f);

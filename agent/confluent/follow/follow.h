@@ -10,34 +10,30 @@
 #include <sys/types.h>
 
 #include "hardware/supply.h"
+#include "identity/runtime.h"
 #include "wire/json.h"
 
 struct barrier;
-struct conf;
 struct database;
 struct follow;
-struct identity;
 struct keyring;
 struct member;
 
 struct follow_config {
-	const struct conf *conf;
+	const struct runtime *rt;
 	const bool *stopping; /* the agent is, and its next run goes on with the consoles */
 	struct member *member;
-	const struct identity *identity;
 	const struct keyring *keyring;
 	bool joined; /* just now, so what confluent has loaded is from another collective */
 	struct database *database;
-	struct barrier *const *barrier,
-		*const *pace; /* they are created later, and freed earlier */
+	struct barrier *barrier, *pace; /* used from the loop only, so they may be freed first */
 	/* Confluent has begun, or ceased, to get changes later than member.ttl. */
 	void (*behind)(bool behind, void *arg);
 	void *arg;
-	pid_t *bridge_pid;    /* is set to that of the bridge while it is connected, else to 0 */
-	struct follow **self; /* is set as long as the follow exists */
+	pid_t *bridge_pid; /* is set to that of the bridge while it is connected, else to 0 */
 };
 
-/* A supply_new_fn; arg is a struct follow_config, which is copied. */
+/* A supply_new_fn; arg is a struct follow_config, which is copied. The `self` of the result is the struct follow. */
 struct supply follow_supply(const struct supply_config *supply, void *arg);
 /* For barrier_config.applied, .needed and .asked. */
 int64_t follow_applied(const struct follow *follow);

@@ -154,8 +154,8 @@ static void records_on_key(const struct store_kv *kv, void *arg)
 	const char *added;
 	size_t len;
 
-	if (seal_open(r->mk->config.identity->bundle, kv->key, kv->value, kv->value_len, &key, &len,
-		    NULL) < 0)
+	if (seal_open(r->mk->config.rt->identity->bundle, kv->key, kv->value, kv->value_len, &key,
+		    &len, NULL) < 0)
 		return;
 	added = r->choice ? choice_add(r->choice, key) : NULL;
 	if (!r->oldest || kv->create_revision < r->oldest_revision) {
@@ -168,7 +168,7 @@ static void records_on_key(const struct store_kv *kv, void *arg)
 
 static void master_key_store(struct master_key *mk)
 {
-	usec_t now = loop_now(mk->config.loop);
+	usec_t now = loop_now(mk->config.rt->loop);
 	const struct store_kv *kv = replica_get(member_replica(mk->config.member), mk->path);
 	struct records records = {.mk = mk};
 	CLEANUP(freep) char *sealed = NULL;
@@ -180,7 +180,7 @@ static void master_key_store(struct master_key *mk)
 	if (text_eq(records.stored, mk->key))
 		mk->verified_until = now + VERIFY_INTERVAL;
 	else if (publish_is_seen(mk->publish) &&
-		 seal_value(mk->config.identity->bundle, mk->path, mk->key, strlen(mk->key),
+		 seal_value(mk->config.rt->identity->bundle, mk->path, mk->key, strlen(mk->key),
 			 &sealed, NULL) == 0)
 		publish_set(mk->publish, sealed, false);
 	secret_free(records.stored);
@@ -215,8 +215,8 @@ static void master_key_choose(struct master_key *mk, const char *own, bool in_us
 	struct choice *c = xcalloc(1, sizeof(*c));
 	struct records records = {.mk = mk, .choice = c};
 
-	c->folder = xstrdup(mk->config.conf->paths.config_dir);
-	c->confluent = xstrdup(mk->config.conf->hardware.folder);
+	c->folder = xstrdup(mk->config.rt->conf->paths.config_dir);
+	c->confluent = xstrdup(mk->config.rt->conf->hardware.folder);
 	c->keys = json_new_array();
 	c->key = c->own = choice_add(c, own);
 	replica_each_below(
@@ -227,7 +227,7 @@ static void master_key_choose(struct master_key *mk, const char *own, bool in_us
 		c->key = records.oldest;
 	secret_free(records.stored);
 	mk->begun = true;
-	mk->hold_until = in_use ? 0 : loop_now(mk->config.loop) + CHOICE_TIMEOUT;
+	mk->hold_until = in_use ? 0 : loop_now(mk->config.rt->loop) + CHOICE_TIMEOUT;
 	mk->choice = c;
 	worker_submit(mk->worker, choice_run, c, choice_free, master_key_on_chosen, mk);
 }
@@ -235,11 +235,11 @@ static void master_key_choose(struct master_key *mk, const char *own, bool in_us
 bool master_key_poll(struct master_key *mk, const char *own, bool in_use)
 {
 	/* without a thread the next call tries again */
-	if (!mk->begun && worker_new(&mk->worker, mk->config.loop, NULL) == 0)
+	if (!mk->begun && worker_new(&mk->worker, mk->config.rt->loop, NULL) == 0)
 		master_key_choose(mk, own, in_use);
 	if (mk->key)
 		master_key_store(mk);
-	return mk->choice && loop_now(mk->config.loop) < mk->hold_until;
+	return mk->choice && loop_now(mk->config.rt->loop) < mk->hold_until;
 }
 
 struct master_key *master_key_new(const struct master_key_config *config)
@@ -247,9 +247,9 @@ struct master_key *master_key_new(const struct master_key_config *config)
 	struct master_key *mk = xcalloc(1, sizeof(*mk));
 
 	mk->config = *config;
-	mk->path = xasprintf(KEY_MASTERKEYS "%s", config->identity->name);
+	mk->path = xasprintf(KEY_MASTERKEYS "%s", config->rt->identity->name);
 	mk->publish = publish_new(&(struct publish_config){
-		.loop = config->loop, .member = config->member, .path = mk->path});
+		.loop = config->rt->loop, .member = config->member, .path = mk->path});
 	return mk;
 }
 

@@ -14,17 +14,14 @@
 
 #include <stdbool.h>
 
-struct conf;
-struct identity;
-struct loop;
+#include "identity/runtime.h"
+
 struct master_key;
 struct member;
 
 struct master_key_config {
-	struct loop *loop;
-	const struct conf *conf;
+	const struct runtime *rt;
 	struct member *member;
-	const struct identity *identity;
 	/* The choice was made. replaced: the file has another key now. */
 	void (*chosen)(bool replaced, void *arg);
 	void *arg;

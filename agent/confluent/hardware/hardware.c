@@ -83,8 +83,9 @@ static enum program_console hardware_on_console(const char *node, void *arg)
 	const struct hardware *hardware = arg;
 	char manager[NAME_MAX_LEN + 1];
 
-	if (hardware->config.supply_new && (!hardware_on_manager(node, manager, arg) ||
-						   !text_eq(manager, hardware->config.name)))
+	if (hardware->config.supply_new &&
+		(!hardware_on_manager(node, manager, arg) ||
+			!text_eq(manager, hardware->config.rt->identity->name)))
 		return PROGRAM_CONSOLE_ELSEWHERE;
 	if (hardware->closed && !member_quorum(hardware->config.member))
 		return PROGRAM_CONSOLE_NO_QUORUM;
@@ -105,7 +106,7 @@ static int hardware_open_secret(
 	const char *key, const char *text, size_t len, char **ret, struct err *err, void *arg)
 {
 	struct hardware *hardware = arg;
-	const struct bundle *bundle = hardware->config.identity->bundle;
+	const struct bundle *bundle = hardware->config.rt->identity->bundle;
 	size_t ret_len;
 
 	if (!hardware->keys && keyset_of_bundle(bundle, &hardware->keys, NULL) == 0)
@@ -141,9 +142,9 @@ static void hardware_start_supply(struct hardware *hardware)
 {
 	supply_new_fn *make = hardware->config.supply_new ? hardware->config.supply_new : feed_new;
 	const struct supply_config config = {
-		.loop = hardware->config.loop,
+		.loop = hardware->config.rt->loop,
 		.program = hardware->program,
-		.member = hardware->config.name,
+		.member = hardware->config.rt->identity->name,
 		.database = hardware->config.database,
 		.guard = hardware->config.guard,
 		.open = hardware_open_secret,
@@ -154,6 +155,11 @@ static void hardware_start_supply(struct hardware *hardware)
 
 	hardware->supply = make(&config, hardware->config.supply_arg);
 	program_hold(hardware->program, hardware_on_wait, hardware);
+}
+
+void *hardware_follower(const struct hardware *hardware)
+{
+	return hardware->config.supply_new ? hardware->supply.self : NULL;
 }
 
 bool hardware_is_followed(const struct hardware *hardware)
@@ -229,7 +235,7 @@ const char *hardware_version(const struct hardware *hardware)
 
 bool hardware_is_outdated(const struct hardware *hardware)
 {
-	return !hardware->config.supply_new && setup_is_outdated(hardware->config.conf);
+	return !hardware->config.supply_new && setup_is_outdated(hardware->config.rt->conf);
 }
 
 /* ---- outages ---- */
@@ -238,7 +244,7 @@ static bool hardware_on_is_set_up(void *arg)
 {
 	struct hardware *hardware = arg;
 
-	hardware->set_up = hardware->config.supply_new || setup_exists(hardware->config.conf);
+	hardware->set_up = hardware->config.supply_new || setup_exists(hardware->config.rt->conf);
 	outage_watch_changed(hardware->outage);
 	return hardware->set_up;
 }
@@ -267,7 +273,7 @@ static bool hardware_on_inspect(const char **ret_error, bool *ret_starting, void
 	if (*ret_error)
 		return hardware->set_up;
 	if (!hardware->set_up)
-		setup_remember(hardware->config.conf, hardware->config.disk);
+		setup_remember(hardware->config.rt->conf, hardware->config.rt->disk);
 	hardware->set_up = true;
 	*ret_error = trouble;
 	return true;
@@ -286,8 +292,7 @@ static void hardware_watch_outages(struct hardware *hardware)
 {
 	const struct hardware_config *config = &hardware->config;
 	const struct outage_watch_config watch = {
-		.loop = config->loop,
-		.conf = config->conf,
+		.rt = config->rt,
 		.member = config->member,
 		.orders = config->orders,
 		.guard = config->guard_client,
@@ -300,7 +305,7 @@ static void hardware_watch_outages(struct hardware *hardware)
 		.changed = hardware_on_troubled,
 		.no_leader = hardware_on_no_leader,
 		.arg = hardware,
-		.unit = config->conf->hardware.unit,
+		.unit = config->rt->conf->hardware.unit,
 		.follows = config->supply_new != NULL,
 		/* feeding keeps a connection open */
 		.probes = config->supply_new != NULL,
@@ -317,8 +322,10 @@ struct hardware *hardware_new(const struct hardware_config *config)
 {
 	struct hardware *hardware = xcalloc(1, sizeof(*hardware));
 	struct relay_config relay = {
-		.backend = {.loop = config->loop, .name = config->name, .channel = config->channel},
-		.patience = usec_add(config->conf->member.ttl, TAKEOVER_MAX),
+		.backend = {.loop = config->rt->loop,
+			.name = config->rt->identity->name,
+			.channel = config->channel},
+		.patience = usec_add(config->rt->conf->member.ttl, TAKEOVER_MAX),
 		.follows = config->supply_new != NULL,
 		.manager = hardware_on_manager,
 		.quorum = hardware_on_quorum,
@@ -326,11 +333,11 @@ struct hardware *hardware_new(const struct hardware_config *config)
 	};
 
 	hardware->config = *config;
-	hardware->drop_keys = loop_defer_new(config->loop, hardware_on_drop_keys, hardware);
-	hardware->program = program_new(config->loop, config->conf->hardware.socket);
+	hardware->drop_keys = loop_defer_new(config->rt->loop, hardware_on_drop_keys, hardware);
+	hardware->program = program_new(config->rt->loop, config->rt->conf->hardware.socket);
 	program_judge_consoles(hardware->program, hardware_on_console, hardware);
-	serve_init(
-		&hardware->serve, config->loop, hardware->program, config->conf->paths.state_dir);
+	serve_init(&hardware->serve, config->rt->loop, hardware->program,
+		config->rt->conf->paths.state_dir);
 	relay.backend.program = hardware->program;
 	hardware->relay = relay_new(&relay);
 	hardware_watch_outages(hardware);

@@ -10,38 +10,31 @@
 
 #include "base/err.h"
 #include "hardware/supply.h"
+#include "identity/runtime.h"
 #include "wire/json.h"
 
 struct api_database;
 struct api_hardware;
 struct channel;
-struct conf;
 struct guard_client;
 struct hardware;
-struct identity;
 struct link_stream;
-struct loop;
 struct member;
 struct orders;
 struct relay_totals;
 struct sm_info;
-struct worker;
 
 struct hardware_config {
-	struct loop *loop;
-	const struct conf *conf;
-	const char *name; /* of this member */
+	const struct runtime *rt;
 	struct channel *channel;
 	const struct api_database *database;
-	const struct identity *identity; /* opens secrets */
-	const struct feed_guard *guard;	 /* NULL: consoles need none */
+	const struct feed_guard *guard; /* NULL: consoles need none */
 	supply_new_fn
 		*supply_new; /* for a confluent that follows this agent; NULL: the program is fed */
 	void *supply_arg;
 	struct member *member;
 	const struct orders *orders;
 	struct guard_client *guard_client; /* behind `guard` */
-	struct worker *disk;
 };
 
 /* Everything must outlive it. */
@@ -52,6 +45,8 @@ const struct api_hardware *hardware_api(const struct hardware *hardware);
 const struct relay_totals *hardware_relay_totals(const struct hardware *hardware);
 /* True: the program is a confluent that follows this agent. False: it is fed. */
 bool hardware_is_followed(const struct hardware *hardware);
+/* The `self` of the supply that supply_new has created; NULL: the program is fed. */
+void *hardware_follower(const struct hardware *hardware);
 /* Call it after each change of the database, or of its age. */
 void hardware_changed(struct hardware *hardware);
 /* Call it after each change of the member, its orders or the guard. */

@@ -71,7 +71,7 @@ static void outage_watch_on_written(const struct etcd_result *result, void *arg)
 	struct outage_watch *watch = arg;
 
 	watch->call = NULL;
-	watch->next_write = loop_now(watch->config.loop) + WRITE_PAUSE;
+	watch->next_write = loop_now(watch->config.rt->loop) + WRITE_PAUSE;
 	if (result->outcome != ETCD_OK)
 		log_debug("hardware", "the outage can't be written: %s", result->text);
 	loop_defer_schedule(watch->work);
@@ -173,7 +173,7 @@ static void outage_watch_on_work(void *arg)
 	struct outage_watch *watch = arg;
 	const struct outage_watch_config *config = &watch->config;
 	const struct outage before = watch->outage;
-	const usec_t now = loop_now(config->loop);
+	const usec_t now = loop_now(config->rt->loop);
 	const char *error = NULL;
 	bool starting = false;
 	const bool set_up = config->inspect(&error, &starting, config->arg);
@@ -183,7 +183,7 @@ static void outage_watch_on_work(void *arg)
 		.starting = starting,
 		.consoles_ended = guard_has_ended(config->guard),
 		.paused = orders_pause(config->orders) != NULL,
-		.delay = config->conf->hardware.delay,
+		.delay = config->rt->conf->hardware.delay,
 	};
 	struct coord_fence fence;
 	bool current;
@@ -225,9 +225,9 @@ struct outage_watch *outage_watch_new(const struct outage_watch_config *config)
 	struct outage_watch *watch = xcalloc(1, sizeof(*watch));
 
 	watch->config = *config;
-	watch->work = loop_defer_new(config->loop, outage_watch_on_work, watch);
+	watch->work = loop_defer_new(config->rt->loop, outage_watch_on_work, watch);
 	watch->timer =
-		loop_timer_new(config->loop, "hardware, outage", outage_watch_on_work, watch);
+		loop_timer_new(config->rt->loop, "hardware, outage", outage_watch_on_work, watch);
 	loop_defer_schedule(watch->work);
 	return watch;
 }

@@ -8,16 +8,15 @@
 
 #include <stdbool.h>
 
-struct conf;
+#include "identity/runtime.h"
+
 struct guard_client;
-struct loop;
 struct member;
 struct orders;
 struct outage_watch;
 
 struct outage_watch_config {
-	struct loop *loop;
-	const struct conf *conf;
+	const struct runtime *rt;
 	struct member *member;
 	const struct orders *orders;
 	struct guard_client *guard;

@@ -127,7 +127,7 @@ static void cluster_note_reason(struct cluster *c)
 		leads ? "" : " manages the voters and learners");
 	if (c->since && c->leads == leads && text_eq(c->reason, reason))
 		return;
-	c->since = loop_now(c->config.loop);
+	c->since = loop_now(c->config.rt->loop);
 	c->leads = leads;
 	memcpy(c->reason, reason, sizeof(reason));
 }
@@ -139,7 +139,7 @@ static void cluster_on_look(void *arg)
 	cluster_read_members(c);
 	cluster_list_for_health(c);
 	cluster_follow_hosts(c);
-	c->looked_at = loop_now(c->config.loop);
+	c->looked_at = loop_now(c->config.rt->loop);
 	c->busy_polls++;
 	loop_timer_after(c->look, peers_have_answered(c->config.peers) ? PERIOD : SOON);
 	if (c->opening)
@@ -158,7 +158,7 @@ static void cluster_on_look(void *arg)
 
 void cluster_changed(struct cluster *c)
 {
-	usec_t now = loop_now(c->config.loop), next;
+	usec_t now = loop_now(c->config.rt->loop), next;
 
 	if (now - c->changed_at >= BUSY_PAUSE)
 		c->busy_polls = 0;
@@ -176,16 +176,15 @@ static bool cluster_is_private(const struct cluster *c)
 	const char *address = cluster_host_address(c->host)->text;
 
 	return c->members.n <= 1 && local_etcd_is_loopback(address) &&
-	       !text_eq(address, c->config.conf->member.address);
+	       !text_eq(address, c->config.rt->conf->member.address);
 }
 
 int cluster_open(
 	struct cluster *c, const char *address, cluster_done_fn *done, void *arg, struct err *err)
 {
-	const char *configured = host_address_configured(c->config.conf);
+	const char *configured = host_address_configured(c->config.rt->conf);
 	const struct opening_config config = {
-		.loop = c->config.loop,
-		.conf = c->config.conf,
+		.rt = c->config.rt,
 		.member = c->config.member,
 		.local = c->config.local,
 		.host = c->host,
@@ -291,59 +290,40 @@ struct cluster *cluster_new(const struct cluster_config *config)
 {
 	struct cluster *c = xcalloc(1, sizeof(*c));
 	const struct cluster_host_config host = {
-		.loop = config->loop,
-		.conf = config->conf,
-		.identity = config->identity,
+		.rt = config->rt,
 		.member = config->member,
 		.local = config->local,
 		.peers = config->peers,
-		.disk = config->disk,
 		.changed = cluster_on_changed,
 		.arg = c,
 	};
 	const struct cluster_controller_config controller = {
-		.loop = config->loop,
-		.conf = config->conf,
-		.identity = config->identity,
+		.rt = config->rt,
 		.member = config->member,
 		.orders = config->orders,
 		.health = health_table(config->health),
 		.space = etcd_usage_space(health_usage(config->health)),
 	};
 	const struct cluster_endpoints_config endpoints = {
-		.loop = config->loop,
-		.worker = config->worker,
-		.conf = config->conf,
-		.identity = config->identity,
+		.rt = config->rt,
 		.member = config->member,
 		.busy = config->busy,
 		.arg = config->arg,
 	};
-	const struct cluster_silent_config silent = {.loop = config->loop,
-		.name = config->identity->name,
+	const struct cluster_silent_config silent = {.loop = config->rt->loop,
+		.name = config->rt->identity->name,
 		.changed = cluster_on_changed,
 		.arg = c};
-	const struct snapshots_config snapshots = {
-		.identity = config->identity,
-		.loop = config->loop,
-		.disk = config->disk,
-		.conf = config->conf,
-		.member = config->member,
-		.peers = config->peers,
-	};
-
-	const struct revoked_config revoked = {
-		.loop = config->loop, .member = config->member, .identity = config->identity};
 
 	c->config = *config;
 	c->host = cluster_host_new(&host);
 	c->controller = cluster_controller_new(&controller);
 	c->endpoints = cluster_endpoints_new(&endpoints);
 	c->silent = cluster_silent_new(&silent);
-	c->snapshots = snapshots_new(&snapshots);
-	c->revoked = revoked_new(&revoked);
+	c->snapshots = snapshots_new(config->rt, config->member, config->peers);
+	c->revoked = revoked_new(config->rt, config->member);
 	c->flush = log_flush_new(config->member);
-	c->look = loop_timer_new(config->loop, "built-in etcd", cluster_on_look, c);
+	c->look = loop_timer_new(config->rt->loop, "built-in etcd", cluster_on_look, c);
 	loop_timer_after(c->look, 0);
 	return c;
 }

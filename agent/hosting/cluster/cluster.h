@@ -20,27 +20,21 @@
 #include <stdbool.h>
 
 #include "base/err.h"
+#include "identity/runtime.h"
 #include "record/etcd_records.h"
 
 struct cluster;
-struct conf;
 struct health;
-struct identity;
 struct local_etcd;
-struct loop;
 struct member;
 struct orders;
 struct peers;
 struct peers_state;
 struct sm_info;
 struct snapshots;
-struct worker;
 
 struct cluster_config {
-	struct loop *loop;
-	struct worker *worker, *disk; /* disk: for large files */
-	const struct conf *conf;
-	struct identity *identity;
+	const struct runtime *rt;
 	struct member *member;
 	const struct orders *orders;
 	struct health *health;

@@ -4,6 +4,7 @@
  * lead. One that has left may be carried out later than the first step of the next leader. That does no harm: etcd itself
  * checks each change against its present members, and the next round finds what has become of them.
  */
+#include "config.h"
 #include "cluster/controller.h"
 
 #include <stdint.h>
@@ -19,7 +20,6 @@
 #include "cluster/links.h"
 #include "cluster/publish.h"
 #include "conf/conf.h"
-#include "config.h"
 #include "copy/replica.h"
 #include "core/coord.h"
 #include "core/voters.h"
@@ -179,7 +179,7 @@ static bool controller_publish(struct cluster_controller *c, bool always)
 
 static void controller_note_refusal(struct cluster_controller *c, const char *why)
 {
-	usec_t now = loop_now(c->config.loop);
+	usec_t now = loop_now(c->config.rt->loop);
 
 	log_debug("etcd", "%s: %s", c->reason, why);
 	if (!c->refused_since)
@@ -274,7 +274,7 @@ static void controller_ask(
 
 static void controller_execute(struct cluster_controller *c, const struct voters_step *step)
 {
-	usec_t now = loop_now(c->config.loop);
+	usec_t now = loop_now(c->config.rt->loop);
 
 	if (step->failed && step->host != VOTERS_NOWHERE)
 		cluster_hosts_give_up(&c->hosts, step->host, now);
@@ -394,10 +394,10 @@ static void controller_check_links(struct cluster_controller *c, struct voters_s
 
 static void controller_decide(struct cluster_controller *c)
 {
-	const struct conf *conf = c->config.conf;
+	const struct conf *conf = c->config.rt->conf;
 	struct voters_member members[ETCD_MEMBERS_MAX];
 	struct voters_view view = {
-		.now = loop_now(c->config.loop),
+		.now = loop_now(c->config.rt->loop),
 		.wanted = (unsigned)conf->etcd.voters,
 		.replace_after = conf->etcd.replace_after,
 		.hosts = c->hosts.at,
@@ -412,7 +412,7 @@ static void controller_decide(struct cluster_controller *c)
 		return;
 	}
 	c->fresh &= !c->wrote;
-	c->hosts.epoch = c->config.identity->bundle->epoch;
+	c->hosts.epoch = c->config.rt->identity->bundle->epoch;
 	cluster_hosts_read(&c->hosts, c->config.member, seen, view.n_members);
 	view.n_hosts = c->hosts.n;
 	for (size_t i = 0; i < c->hosts.n && c->config.orders; i++)
@@ -527,7 +527,7 @@ static void controller_begin_term(struct cluster_controller *c, int64_t term)
 static void controller_on_timer(void *arg)
 {
 	struct cluster_controller *c = arg;
-	usec_t now = loop_now(c->config.loop);
+	usec_t now = loop_now(c->config.rt->loop);
 	struct coord_fence fence;
 
 	member_fence(c->config.member, &fence);
@@ -552,7 +552,7 @@ static void controller_on_timer(void *arg)
 
 void cluster_controller_changed(struct cluster_controller *c)
 {
-	usec_t next = usec_max(c->looked_at + BUSY, loop_now(c->config.loop));
+	usec_t next = usec_max(c->looked_at + BUSY, loop_now(c->config.rt->loop));
 	bool rests = !c->step && !etcd_health_busy(c->config.health) &&
 		     loop_timer_due(c->timer) == USEC_NEVER;
 	struct coord_fence fence;
@@ -598,7 +598,7 @@ static void controller_on_extend(
 struct cluster_controller *cluster_controller_new(const struct cluster_controller_config *config)
 {
 	struct cluster_controller *c = xcalloc(1, sizeof(*c));
-	const struct publish_config record = {.loop = config->loop,
+	const struct publish_config record = {.loop = config->rt->loop,
 		.member = config->member,
 		.path = KEY_ETCD_MEMBERS,
 		.leader = true,
@@ -608,10 +608,10 @@ struct cluster_controller *cluster_controller_new(const struct cluster_controlle
 
 	c->config = *config;
 	c->record = publish_new(&record);
-	c->caretaker = etcd_caretaker_new(member_etcd(config->member), config->conf->member.ttl,
+	c->caretaker = etcd_caretaker_new(member_etcd(config->member), config->rt->conf->member.ttl,
 		config->space, CLUSTER_SNAPSHOT_COUNT);
-	c->waits = report_new(config->loop, "etcd", 0);
-	c->timer = loop_timer_new(config->loop, "etcd members", controller_on_timer, c);
+	c->waits = report_new(config->rt->loop, "etcd", 0);
+	c->timer = loop_timer_new(config->rt->loop, "etcd members", controller_on_timer, c);
 	loop_timer_after(c->timer, 0);
 	return c;
 }

@@ -9,20 +9,16 @@
 #define CLUSTER_CONTROLLER_H
 
 #include "base/usec.h"
+#include "identity/runtime.h"
 
 struct cluster_controller;
-struct conf;
 struct etcd_health;
 struct etcd_space;
-struct identity;
-struct loop;
 struct member;
 struct orders;
 
 struct cluster_controller_config {
-	struct loop *loop;
-	const struct conf *conf;
-	const struct identity *identity;
+	const struct runtime *rt;
 	struct member *member;
 	const struct orders *orders;
 	struct etcd_health *health;

@@ -63,19 +63,19 @@ static void endpoints_save(struct cluster_endpoints *e)
 	e->unsaved = false;
 	/* tells other members which of two bundles is the later one */
 	if (member_view_age(c->member) != USEC_NEVER)
-		c->identity->bundle->revision = replica_revision(member_replica(c->member));
-	rc = identity_bundle_save(c->identity, c->conf->paths.config_dir, &writes, &err);
+		c->rt->identity->bundle->revision = replica_revision(member_replica(c->member));
+	rc = identity_bundle_save(c->rt->identity, c->rt->conf->paths.config_dir, &writes, &err);
 	if (rc < 0)
 		endpoints_report(e, rc, err.text);
 	else
-		e->job = worker_write(c->worker, writes, endpoints_on_saved, e);
+		e->job = worker_write(c->rt->worker, writes, endpoints_on_saved, e);
 }
 
 /* Everything that the client is made from, as a text to compare. */
 static char *endpoints_describe(const struct cluster_endpoints *e)
 {
-	const struct bundle *bundle = e->config.identity->bundle;
-	CLEANUP(freep) char *setup = local_etcd_setup_text(e->config.conf, bundle, "");
+	const struct bundle *bundle = e->config.rt->identity->bundle;
+	CLEANUP(freep) char *setup = local_etcd_setup_text(e->config.rt->conf, bundle, "");
 	char issuer[SEAL_KEY_ID_LEN + 1] = "";
 	char *text;
 
@@ -98,7 +98,7 @@ static void endpoints_use(struct cluster_endpoints *e)
 
 	if (text_eq(wanted, e->using) && !cluster_certificate_is_old(e->made, now))
 		return;
-	if (member_reconfigure(c->member, c->conf, &err) < 0) {
+	if (member_reconfigure(c->member, c->rt->conf, &err) < 0) {
 		CLEANUP(freep)
 		char *text = xasprintf("the present endpoints of etcd can't be used: %s", err.text);
 
@@ -121,7 +121,7 @@ static bool endpoints_same(const struct bundle *bundle, char *const *urls, size_
 
 static void endpoints_set(struct cluster_endpoints *e, char *const *urls, size_t n)
 {
-	struct bundle *bundle = e->config.identity->bundle;
+	struct bundle *bundle = e->config.rt->identity->bundle;
 
 	if (n == 0 || endpoints_same(bundle, urls, n))
 		return;
@@ -140,7 +140,7 @@ static enum host_list_age endpoints_list_age(const struct cluster_endpoints *e)
 	bool current = replica_age(replica) == 0;
 
 	if (member_view_age(e->config.member) == USEC_NEVER ||
-		(!current && e->config.identity->bundle->revision > replica_revision(replica)))
+		(!current && e->config.rt->identity->bundle->revision > replica_revision(replica)))
 		return HOST_LIST_OUTDATED;
 	return current || member_quorum(e->config.member) ? HOST_LIST_LIVE : HOST_LIST_CACHED;
 }
@@ -155,8 +155,8 @@ static void endpoints_add_ports(const struct cluster_endpoints_config *c,
 	const struct store_kv *kv = replica_get(member_replica(c->member), key);
 	struct etcd_host_record host = {0};
 
-	if (text_eq(m->host, c->identity->name))
-		host.client_port = c->conf->etcd.client_port;
+	if (text_eq(m->host, c->rt->identity->name))
+		host.client_port = c->rt->conf->etcd.client_port;
 	if (kv && !host.client_port)
 		(void)!etcd_host_decode(&host, kv->value, kv->value_len, NULL);
 	if (m->learner || !*m->host || !address || !host.client_port)
@@ -174,7 +174,7 @@ void cluster_endpoints_update(struct cluster_endpoints *e,
 	const struct cluster_endpoints_config *c = &e->config;
 	char *urls[ETCD_RECORD_MEMBERS_MAX];
 	size_t n = host_address_endpoints(
-		address, c->conf, c->identity, members, endpoints_list_age(e), urls);
+		address, c->rt->conf, c->rt->identity, members, endpoints_list_age(e), urls);
 
 	for (size_t i = 0; i < members->n && *address->serving; i++)
 		endpoints_add_ports(c, &members->at[i], urls, &n);
@@ -182,14 +182,14 @@ void cluster_endpoints_update(struct cluster_endpoints *e,
 	while (n)
 		free(urls[--n]);
 	endpoints_use(e);
-	if (places_update(c->identity->bundle, member_roster(c->member), c->identity->name))
+	if (places_update(c->rt->identity->bundle, member_roster(c->member), c->rt->identity->name))
 		e->unsaved = true;
 	endpoints_save(e);
 }
 
 void cluster_endpoints_move(struct cluster_endpoints *e, const char *address)
 {
-	CLEANUP(freep) char *own = local_etcd_url(address, e->config.conf->etcd.client_port);
+	CLEANUP(freep) char *own = local_etcd_url(address, e->config.rt->conf->etcd.client_port);
 
 	endpoints_set(e, &own, 1);
 	endpoints_use(e);
@@ -203,7 +203,7 @@ struct cluster_endpoints *cluster_endpoints_new(const struct cluster_endpoints_c
 	e->config = *config;
 	e->using = endpoints_describe(e);
 	e->made = clock_wall();
-	e->trouble = report_new(config->loop, "etcd", 0);
+	e->trouble = report_new(config->rt->loop, "etcd", 0);
 	return e;
 }
 

@@ -5,21 +5,15 @@
 #ifndef CLUSTER_ENDPOINTS_H
 #define CLUSTER_ENDPOINTS_H
 
+#include "identity/runtime.h"
 #include "record/etcd_records.h"
 
 struct cluster_endpoints;
-struct conf;
 struct host_address;
-struct identity;
-struct loop;
 struct member;
-struct worker;
 
 struct cluster_endpoints_config {
-	struct loop *loop;
-	struct worker *worker; /* writes the bundle */
-	const struct conf *conf;
-	struct identity *identity;
+	const struct runtime *rt;
 	struct member *member;
 	bool (*busy)(void *arg); /* a command is about to replace the identity's files */
 	void *arg;

@@ -42,8 +42,8 @@ static void first_etcd_run(struct first_etcd *f)
 	const struct local_etcd_setup setup = {
 		.from = "",
 		.bundle = c->bundle,
-		.name = c->identity->name,
-		.key_hash = c->identity->key_hash,
+		.name = c->rt->identity->name,
+		.key_hash = c->rt->identity->key_hash,
 		.address = address,
 	};
 	struct local_etcd_facts facts;

@@ -5,15 +5,14 @@
 #ifndef CLUSTER_FIRST_H
 #define CLUSTER_FIRST_H
 
+#include "identity/runtime.h"
+
 struct bundle;
-struct conf;
 struct first_etcd;
-struct identity;
 struct local_etcd;
 
 struct first_etcd_config {
-	const struct conf *conf;
-	const struct identity *identity;
+	const struct runtime *rt;
 	struct local_etcd *local;
 	const struct bundle *bundle; /* of the new collective; must outlive the object */
 	/* Called once, from the loop, when etcd takes writes or can't be started. Free the object then.

@@ -67,7 +67,7 @@ static void cluster_host_on_done(int rc, const char *why, void *arg)
 	/* an etcd that runs and does not answer waits for others, see cluster/silent.h */
 	bool failed = rc < 0 && rc != -ETIMEDOUT, moving = h->moving;
 
-	h->failed_at = rc < 0 ? loop_now(h->config.loop) : 0;
+	h->failed_at = rc < 0 ? loop_now(h->config.rt->loop) : 0;
 	if (failed && !text_eq(h->trouble, why))
 		log_error("etcd", "etcd on this server: %s", why);
 	snprintf(h->trouble, sizeof(h->trouble), "%s", failed ? why : "");
@@ -82,7 +82,7 @@ static void cluster_host_on_set_aside(int rc, const char *why, void *arg)
 	struct cluster_host *h = arg;
 
 	if (rc == 0)
-		aside_sweep(h->config.disk, h->config.conf->paths.etcd_dir);
+		aside_sweep(h->config.rt->disk, h->config.rt->conf->paths.etcd_dir);
 	cluster_host_on_done(rc, why, h);
 }
 
@@ -92,8 +92,8 @@ static struct host_setup_source cluster_host_source(
 {
 	const struct cluster_host_config *c = &h->config;
 
-	return (struct host_setup_source){.conf = c->conf,
-		.identity = c->identity,
+	return (struct host_setup_source){.conf = c->rt->conf,
+		.identity = c->rt->identity,
 		.replica = member_replica(c->member),
 		.members = &h->members,
 		.address = start == LOCAL_ETCD_FILES ? h->address.serving : h->address.text};
@@ -135,7 +135,7 @@ static void cluster_host_set_aside(struct cluster_host *h)
 /* The leader has chosen this server's etcd as the one to be restarted now. */
 static bool cluster_host_is_chosen(const struct cluster_host *h, const char *run)
 {
-	return text_eq(h->members.restart, h->config.identity->name) &&
+	return text_eq(h->members.restart, h->config.rt->identity->name) &&
 	       text_eq(h->members.run, run);
 }
 
@@ -146,9 +146,9 @@ static bool cluster_host_is_outdated(
 {
 	const struct cluster_host_config *c = &h->config;
 	CLEANUP(freep)
-	char *wanted = local_etcd_setup_text(c->conf, c->identity->bundle, h->address.text);
+	char *wanted = local_etcd_setup_text(c->rt->conf, c->rt->identity->bundle, h->address.text);
 
-	return loop_now(c->loop) - h->quorum_at >= OUTDATED_PATIENCE &&
+	return loop_now(c->rt->loop) - h->quorum_at >= OUTDATED_PATIENCE &&
 	       !text_eq(facts->setup, wanted);
 }
 
@@ -237,7 +237,7 @@ static void cluster_host_act(struct cluster_host *h, enum voters_own what,
  * server can't read the list any more. */
 static bool cluster_host_may_leave(struct cluster_host *h, const struct supervisor_status *process)
 {
-	usec_t now = loop_now(h->config.loop);
+	usec_t now = loop_now(h->config.rt->loop);
 
 	if (!h->left_at)
 		h->left_at = now;
@@ -250,7 +250,7 @@ static uint64_t cluster_host_own_id(const struct cluster_host *h, uint64_t marke
 	for (size_t i = 0; i < h->members.n; i++) {
 		const struct etcd_record_member *m = &h->members.at[i];
 
-		if (m->id == marker && *m->host && !text_eq(m->host, h->config.identity->name))
+		if (m->id == marker && *m->host && !text_eq(m->host, h->config.rt->identity->name))
 			return 0;
 	}
 	return marker;
@@ -260,7 +260,7 @@ static enum voters_own cluster_host_decide(
 	struct cluster_host *h, const struct local_etcd_facts *facts, bool current)
 {
 	const struct cluster_host_config *c = &h->config;
-	CLEANUP(freep) char *url = local_etcd_url(h->address.text, c->conf->etcd.peer_port);
+	CLEANUP(freep) char *url = local_etcd_url(h->address.text, c->rt->conf->etcd.peer_port);
 	struct voters_member list[ETCD_RECORD_MEMBERS_MAX];
 	const struct voters_own_view view = {
 		.members = list,
@@ -312,7 +312,7 @@ static bool cluster_host_may_act(
 	if (local_etcd_busy(h->config.local) || process->state == SUPERVISOR_UNKNOWN)
 		return false;
 	return !h->failed_at || what != h->doing ||
-	       loop_now(h->config.loop) - h->failed_at >= (late ? RETRY_FAILED : RETRY);
+	       loop_now(h->config.rt->loop) - h->failed_at >= (late ? RETRY_FAILED : RETRY);
 }
 
 static void cluster_host_count_attempts(
@@ -323,7 +323,7 @@ static void cluster_host_count_attempts(
 	if (h->members.n)
 		host_attempts_update(&h->attempts, lost ? 0 : h->id, facts->process, now);
 	if (!paused && *h->attempts.paused)
-		log_warning("etcd", "%s: %s", h->config.identity->name, h->attempts.paused);
+		log_warning("etcd", "%s: %s", h->config.rt->identity->name, h->attempts.paused);
 	for (size_t i = 0; i < h->members.n; i++)
 		started |= h->members.at[i].id == h->id && *h->members.at[i].client;
 	h->trial = facts->files->trial &&
@@ -334,15 +334,15 @@ static void cluster_host_decide_address(
 	struct cluster_host *h, const struct local_etcd_facts *etcd, bool current)
 {
 	const struct cluster_host_config *c = &h->config;
-	const struct bundle *bundle = c->identity->bundle;
-	const char *configured = host_address_configured(c->conf);
+	const struct bundle *bundle = c->rt->identity->bundle;
+	const char *configured = host_address_configured(c->rt->conf);
 	enum supervisor_state state = etcd->process->state;
 	CLEANUP(freep) char *owner = cluster_files_owner(bundle);
 	bool foreign = etcd->data && *etcd->files->owner && !text_eq(etcd->files->owner, owner);
 	CLEANUP(freep) char *successor = address_lasting(h->address.text, true);
 	struct host_address_facts facts = {
-		.conf = c->conf,
-		.identity = c->identity,
+		.conf = c->rt->conf,
+		.identity = c->rt->identity,
 		.members = &h->members,
 		.configured = address_is_foreign(configured) ? NULL : configured,
 		.successor = successor,
@@ -355,7 +355,7 @@ static void cluster_host_decide_address(
 		.refused = member_refused(c->member),
 		.starting = member_starting(c->member),
 		.removed = member_removed(c->member),
-		.now = loop_now(c->loop),
+		.now = loop_now(c->rt->loop),
 		.quorum_at = h->quorum_at,
 	};
 
@@ -373,8 +373,8 @@ static bool cluster_host_lacks_data(
 	const struct cluster_host *h, const struct local_etcd_facts *facts)
 {
 	const struct cluster_host_config *c = &h->config;
-	const struct bundle *bundle = c->identity->bundle;
-	CLEANUP(freep) char *url = local_etcd_url(h->address.text, c->conf->etcd.client_port);
+	const struct bundle *bundle = c->rt->identity->bundle;
+	CLEANUP(freep) char *url = local_etcd_url(h->address.text, c->rt->conf->etcd.client_port);
 
 	return !facts->data && !*facts->run && !member_quorum(c->member) &&
 	       !member_removed(c->member) && bundle->endpoint_count == 1 &&
@@ -384,9 +384,9 @@ static bool cluster_host_lacks_data(
 void cluster_host_update(struct cluster_host *h, const struct etcd_members_record *members)
 {
 	const struct cluster_host_config *c = &h->config;
-	CLEANUP(freep) char *owner = cluster_files_owner(c->identity->bundle);
+	CLEANUP(freep) char *owner = cluster_files_owner(c->rt->identity->bundle);
 	bool quorum = member_quorum(c->member), current;
-	usec_t now = loop_now(c->loop);
+	usec_t now = loop_now(c->rt->loop);
 	struct local_etcd_facts facts;
 	enum voters_own what;
 
@@ -411,7 +411,7 @@ void cluster_host_update(struct cluster_host *h, const struct etcd_members_recor
 			"etcd has no data: %s/" CLUSTER_DATA " is empty or missing. If its disk is "
 			"not mounted, mount it and restart collectived; if the data are lost: "
 			"collective rescue --snapshot",
-			c->conf->paths.etcd_dir);
+			c->rt->conf->paths.etcd_dir);
 	if (h->address.held) {
 		if (member_refused(c->member) && facts.process->state != SUPERVISOR_STOPPED &&
 			!local_etcd_busy(c->local))
@@ -439,7 +439,7 @@ void cluster_host_update(struct cluster_host *h, const struct etcd_members_recor
 		return;
 	h->doing = what;
 	if (facts.data && !quorum &&
-		cluster_files_are_later(facts.files->owner, c->identity->bundle)) {
+		cluster_files_are_later(facts.files->owner, c->rt->identity->bundle)) {
 		snprintf(h->trouble, sizeof(h->trouble),
 			"the data of etcd on this server are newer than its cfg/collective, which "
 			"is from a backup: start another member, or restore a newer backup");
@@ -477,7 +477,7 @@ static void cluster_host_on_move(void *arg)
 void cluster_host_open(struct cluster_host *h, const char *reached,
 	void (*done)(int rc, const char *why, void *arg), void *arg)
 {
-	host_address_open(&h->address, h->config.conf, reached);
+	host_address_open(&h->address, h->config.rt->conf, reached);
 	h->moved = done;
 	h->moved_arg = arg;
 	local_etcd_wait(h->config.local, cluster_host_on_move, h);
@@ -505,25 +505,23 @@ struct cluster_host *cluster_host_new(const struct cluster_host_config *config)
 {
 	struct cluster_host *h = xcalloc(1, sizeof(*h));
 	const struct host_record_config record = {
-		.loop = config->loop,
-		.conf = config->conf,
-		.identity = config->identity,
+		.rt = config->rt,
 		.member = config->member,
 		.peers = config->peers,
-		.disk = config->disk,
 		.changed = config->changed,
 		.arg = config->arg,
 	};
-	CLEANUP(freep) char *owner = cluster_files_owner(config->identity->bundle);
+	CLEANUP(freep) char *owner = cluster_files_owner(config->rt->identity->bundle);
 	struct local_etcd_facts facts;
 
 	h->config = *config;
 	local_etcd_facts(config->local, &facts);
 	host_address_init(&h->address,
 		facts.data && text_eq(facts.files->owner, owner) ? facts.files->setup : "");
-	host_address_resolve(&h->address, config->loop, config->conf, config->changed, config->arg);
+	host_address_resolve(
+		&h->address, config->rt->loop, config->rt->conf, config->changed, config->arg);
 	h->record = host_record_new(&record);
-	h->quorum_at = loop_now(config->loop);
+	h->quorum_at = loop_now(config->rt->loop);
 	/* the leader has to know which etcd is installed here */
 	supervisor_look(local_etcd_supervisor(config->local));
 	return h;

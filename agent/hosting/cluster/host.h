@@ -8,26 +8,20 @@
 
 #include <stdbool.h>
 
+#include "identity/runtime.h"
 #include "record/etcd_records.h"
 
 struct cluster_host;
-struct conf;
 struct host_address;
-struct identity;
 struct local_etcd;
-struct loop;
 struct member;
 struct peers;
-struct worker;
 
 struct cluster_host_config {
-	struct loop *loop;
-	const struct conf *conf;
-	const struct identity *identity;
+	const struct runtime *rt;
 	struct member *member;
 	struct local_etcd *local;
 	struct peers *peers;	    /* NULL: there are none to ask */
-	struct worker *disk;	    /* for what takes longer than a small file */
 	void (*changed)(void *arg); /* call cluster_host_update() */
 	void *arg;
 };

@@ -1,3 +1,4 @@
+#include "config.h"
 #include "cluster/host_record.h"
 
 #include <errno.h>
@@ -17,7 +18,6 @@
 #include "cluster/publish.h"
 #include "cluster/reach.h"
 #include "conf/conf.h"
-#include "config.h"
 #include "core/roster.h"
 #include "identity/identity.h"
 #include "io/loop.h"
@@ -131,24 +131,23 @@ static void rescued_on_timer(void *arg)
 }
 
 /* NULL: the present etcd is not from a rescue of this server. Otherwise it tries until the key is written. */
-static struct rescued *rescued_new(struct loop *loop, const struct conf *conf,
-	const struct identity *identity, struct member *member)
+static struct rescued *rescued_new(const struct runtime *rt, struct member *member)
 {
-	CLEANUP(freep) char *path = file_join(conf->paths.state_dir, ETCD_RESCUED_FILE);
+	CLEANUP(freep) char *path = file_join(rt->conf->paths.state_dir, ETCD_RESCUED_FILE);
 	CLEANUP(buf_done) struct buf text = BUF_INIT(FILE_MAX);
 	struct etcd_rescued_record record;
 	struct rescued *r;
 
 	if (file_read(path, &text, NULL) < 0 ||
 		etcd_rescued_decode(&record, buf_cstr(&text), text.len, NULL) < 0 ||
-		record.epoch != identity->bundle->epoch)
+		record.epoch != rt->identity->bundle->epoch)
 		return NULL;
 	r = xcalloc(1, sizeof(*r));
-	r->loop = loop;
+	r->loop = rt->loop;
 	r->member = member;
 	r->record = record;
 	r->key = xasprintf("%s" KEY_ETCD_RESCUED, member_prefix(member));
-	r->timer = loop_timer_new(loop, "rescued", rescued_on_timer, r);
+	r->timer = loop_timer_new(rt->loop, "rescued", rescued_on_timer, r);
 	loop_timer_after(r->timer, 0);
 	return r;
 }
@@ -169,9 +168,9 @@ static void rescued_free(struct rescued *r)
 static void host_record_test_disk(struct host_record *r, const struct host_record_view *view)
 {
 	const struct disk_speed_config disk = {
-		.loop = r->config.loop,
-		.worker = r->config.disk,
-		.folder = r->config.conf->paths.etcd_dir,
+		.loop = r->config.rt->loop,
+		.worker = r->config.rt->disk,
+		.folder = r->config.rt->conf->paths.etcd_dir,
 		.changed = r->config.changed,
 		.arg = r->config.arg,
 	};
@@ -212,8 +211,8 @@ static bool host_record_restart(const struct host_record *r, const struct host_r
 {
 	const struct supervisor_status *process = view->facts->process;
 	CLEANUP(freep)
-	char *wanted =
-		local_etcd_setup_text(r->config.conf, r->config.identity->bundle, view->address);
+	char *wanted = local_etcd_setup_text(
+		r->config.rt->conf, r->config.rt->identity->bundle, view->address);
 
 	if (!*process->running || !*process->installed ||
 		etcd_version_is_older(process->installed, process->running))
@@ -228,7 +227,7 @@ static void host_record_add_issuer(
 {
 	if (*facts->process->running)
 		host_setup_issuer(facts->files->from, ret);
-	else if (seal_key_id(r->config.identity->bundle->key, ret, NULL) < 0)
+	else if (seal_key_id(r->config.rt->identity->bundle->key, ret, NULL) < 0)
 		*ret = '\0';
 }
 
@@ -258,7 +257,7 @@ static const char *host_record_error(
 /* True: the key says so already. */
 static bool host_record_publish(struct host_record *r, const struct host_record_view *view)
 {
-	const struct conf *conf = r->config.conf;
+	const struct conf *conf = r->config.rt->conf;
 	const struct supervisor_status *process = view->facts->process;
 	CLEANUP(freep) char *value = NULL;
 	struct err unfit = {""};
@@ -267,7 +266,7 @@ static bool host_record_publish(struct host_record *r, const struct host_record_
 		.client_port = conf->etcd.client_port,
 		.peer_port = conf->etcd.peer_port,
 		.disk_ms = disk_speed_ms(r->disk),
-		.epoch = r->config.identity->bundle->epoch,
+		.epoch = r->config.rt->identity->bundle->epoch,
 		/* the leader removes the member then, and counts on this server for the next one */
 		.lost = cluster_reach_is_known(r->reach) ? view->lost : 0,
 		.restart = !*unfit.text && host_record_restart(r, view),
@@ -300,10 +299,10 @@ static void host_record_test_reach(struct host_record *r, const struct host_reco
 		const struct etcd_record_member *m = &view->members->at[i];
 		const struct roster_member *host = roster_find(member_roster(c->member), m->host);
 
-		if (host && host->is_active && !text_eq(m->host, c->identity->name))
+		if (host && host->is_active && !text_eq(m->host, c->rt->identity->name))
 			others.at[others.n++] = *m;
 	}
-	cluster_reach_test(r->reach, &others, view->address, c->conf->etcd.peer_port);
+	cluster_reach_test(r->reach, &others, view->address, c->rt->conf->etcd.peer_port);
 }
 
 void host_record_update(struct host_record *r, const struct host_record_view *view)
@@ -317,7 +316,7 @@ void host_record_update(struct host_record *r, const struct host_record_view *vi
 	if (!view->members->n || view->facts->process->state == SUPERVISOR_UNKNOWN)
 		return;
 	host_record_test_disk(r, view);
-	host_trouble_update(&r->trouble, view->facts->process, loop_now(r->config.loop));
+	host_trouble_update(&r->trouble, view->facts->process, loop_now(r->config.rt->loop));
 	published = host_record_publish(r, view);
 	/* the others connect only to addresses that they know */
 	if (host_record_is_new(view) && published)
@@ -329,21 +328,21 @@ void host_record_update(struct host_record *r, const struct host_record_view *vi
 struct host_record *host_record_new(const struct host_record_config *config)
 {
 	struct host_record *r = xcalloc(1, sizeof(*r));
-	CLEANUP(freep) char *path = xasprintf("%s%s", KEY_ETCD_HOSTS, config->identity->name);
+	CLEANUP(freep) char *path = xasprintf("%s%s", KEY_ETCD_HOSTS, config->rt->identity->name);
 	const struct publish_config publish = {
-		.loop = config->loop, .member = config->member, .path = path};
+		.loop = config->rt->loop, .member = config->member, .path = path};
 	const struct cluster_reach_config reach = {
-		.loop = config->loop,
-		.conf = config->conf,
+		.loop = config->rt->loop,
+		.conf = config->rt->conf,
 		.peers = config->peers,
-		.name = config->identity->name,
+		.name = config->rt->identity->name,
 		.changed = config->changed,
 		.arg = config->arg,
 	};
 
 	r->config = *config;
 	r->publish = publish_new(&publish);
-	r->rescued = rescued_new(config->loop, config->conf, config->identity, config->member);
+	r->rescued = rescued_new(config->rt, config->member);
 	r->reach = cluster_reach_new(&reach);
 	return r;
 }

@@ -8,23 +8,17 @@
 #include <stdint.h>
 
 #include "cluster/local.h"
+#include "identity/runtime.h"
 #include "record/etcd_records.h"
 
-struct conf;
 struct host_record;
-struct identity;
-struct loop;
 struct member;
 struct peers;
-struct worker;
 
 struct host_record_config {
-	struct loop *loop;
-	const struct conf *conf;
-	const struct identity *identity;
+	const struct runtime *rt;
 	struct member *member;
 	struct peers *peers;
-	struct worker *disk;	    /* measures how fast the disk is */
 	void (*changed)(void *arg); /* call host_record_update() */
 	void *arg;
 };

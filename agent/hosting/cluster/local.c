@@ -183,9 +183,9 @@ static void local_etcd_on_status(const struct etcd_cluster_result *result, void 
 		marker.id, marker.cluster_id);
 	l->marking = marker;
 	writes = writes_new();
-	cluster_marker_write(writes, &marker, l->config.conf->paths.config_dir);
+	cluster_marker_write(writes, &marker, l->config.rt->conf->paths.config_dir);
 	l->step = LOCAL_MARKING;
-	l->job = worker_write(l->config.worker, writes, local_etcd_on_marked, l);
+	l->job = worker_write(l->config.rt->worker, writes, local_etcd_on_marked, l);
 }
 
 static void local_etcd_ask(struct local_etcd *l)
@@ -207,7 +207,7 @@ static void local_etcd_on_poll(void *arg)
 	else if (process->state == SUPERVISOR_RUNNING && process->unfit &&
 		 !local_etcd_is_started(l))
 		local_etcd_finish(l, -EPROTONOSUPPORT, process->unfit);
-	else if (loop_now(l->config.loop) >= l->deadline)
+	else if (loop_now(l->config.rt->loop) >= l->deadline)
 		local_etcd_finish(l, -ETIMEDOUT,
 			*process->why ? process->why : "etcd on this server does not answer yet");
 	else if (local_etcd_is_started(l))
@@ -218,14 +218,14 @@ static void local_etcd_on_poll(void *arg)
 
 static int local_etcd_connect(struct local_etcd *l, struct err *err)
 {
-	const char *dir = l->config.conf->paths.etcd_dir;
+	const char *dir = l->config.rt->conf->paths.etcd_dir;
 	CLEANUP(freep) char *ca = file_join(dir, CLUSTER_CA);
 	CLEANUP(freep) char *pair = file_join(dir, CLUSTER_PAIR);
 	const char *url = l->url;
 	const struct etcd_config config = {
 		.endpoints = &url, .n_endpoints = 1, .ca = ca, .certificate = pair, .key = pair};
 
-	return etcd_new(&l->client, l->config.loop, l->config.http, &config, err);
+	return etcd_new(&l->client, l->config.rt->loop, l->config.rt->http, &config, err);
 }
 
 static void local_etcd_on_written(int rc, const char *why, void *arg)
@@ -259,7 +259,7 @@ int local_etcd_run(struct local_etcd *l, const struct local_etcd_setup *setup,
 	enum local_etcd_start start, usec_t timeout, local_etcd_done_fn *done, void *arg,
 	struct err *err)
 {
-	const struct conf *conf = l->config.conf;
+	const struct conf *conf = l->config.rt->conf;
 	usec_t now = clock_wall();
 	struct writes *writes;
 	int rc;
@@ -285,12 +285,12 @@ int local_etcd_run(struct local_etcd *l, const struct local_etcd_setup *setup,
 		.trial = setup->trial};
 	free(l->url);
 	l->url = local_etcd_url(setup->address, conf->etcd.client_port);
-	l->deadline = usec_add(loop_now(l->config.loop), timeout);
+	l->deadline = usec_add(loop_now(l->config.rt->loop), timeout);
 	l->start = start;
 	l->step = LOCAL_WRITING;
 	l->done = done;
 	l->arg = arg;
-	l->job = worker_write(l->config.worker, writes, local_etcd_on_written, l);
+	l->job = worker_write(l->config.rt->worker, writes, local_etcd_on_written, l);
 	return 0;
 }
 
@@ -298,7 +298,7 @@ int local_etcd_run(struct local_etcd *l, const struct local_etcd_setup *setup,
 
 static char *local_etcd_path(const struct local_etcd *l, const char *name)
 {
-	return file_join(l->config.conf->paths.etcd_dir, name);
+	return file_join(l->config.rt->conf->paths.etcd_dir, name);
 }
 
 char *local_etcd_aside_name(void)
@@ -319,12 +319,12 @@ static void local_etcd_rename(struct local_etcd *l)
 	struct writes *writes = writes_new();
 
 	l->marking = (struct cluster_marker){0};
-	cluster_marker_write(writes, &l->marking, l->config.conf->paths.config_dir);
+	cluster_marker_write(writes, &l->marking, l->config.rt->conf->paths.config_dir);
 	writes_rename(writes, data, aside);
 	if (file_exists(data))
 		log_info("etcd", "this server's former data of etcd are kept in %s", aside);
 	l->step = LOCAL_RENAMING;
-	l->job = worker_write(l->config.worker, writes, local_etcd_on_marked, l);
+	l->job = worker_write(l->config.rt->worker, writes, local_etcd_on_marked, l);
 }
 
 int local_etcd_set_aside(struct local_etcd *l, local_etcd_done_fn *done, void *arg, struct err *err)
@@ -342,7 +342,7 @@ int local_etcd_set_aside_as(struct local_etcd *l, const char *name, local_etcd_d
 	l->done = done;
 	l->arg = arg;
 	l->step = LOCAL_STOPPING;
-	l->deadline = usec_add(loop_now(l->config.loop), STOP_TIMEOUT);
+	l->deadline = usec_add(loop_now(l->config.rt->loop), STOP_TIMEOUT);
 	supervisor_stop(l->supervisor);
 	loop_timer_after(l->poll, 0);
 	return 0;
@@ -351,7 +351,7 @@ int local_etcd_set_aside_as(struct local_etcd *l, const char *name, local_etcd_d
 void local_etcd_mark(struct local_etcd *l, struct writes *writes, uint64_t cluster_id, uint64_t id)
 {
 	l->marker = (struct cluster_marker){.cluster_id = cluster_id, .id = id};
-	cluster_marker_write(writes, &l->marker, l->config.conf->paths.config_dir);
+	cluster_marker_write(writes, &l->marker, l->config.rt->conf->paths.config_dir);
 }
 
 static void local_etcd_on_stopping(struct local_etcd *l)
@@ -365,7 +365,7 @@ static void local_etcd_on_stopping(struct local_etcd *l)
 		local_etcd_finish(l, 0, "");
 	else if (process->state == SUPERVISOR_UNKNOWN && *process->why)
 		local_etcd_finish(l, -EHOSTDOWN, process->why);
-	else if (loop_now(l->config.loop) >= l->deadline)
+	else if (loop_now(l->config.rt->loop) >= l->deadline)
 		local_etcd_finish(l, -ETIMEDOUT, "etcd on this server does not stop");
 	else
 		loop_timer_after(l->poll, POLL_PERIOD);
@@ -424,22 +424,22 @@ int local_etcd_new(struct local_etcd **ret, const struct local_etcd_config *conf
 {
 	struct local_etcd *l = xcalloc(1, sizeof(*l));
 	const struct supervisor_client_config supervisor = {
-		.loop = config->loop,
-		.conf = config->conf,
-		.config_path = config->config_path,
+		.loop = config->rt->loop,
+		.conf = config->rt->conf,
+		.config_path = config->rt->config_path,
 		.changed = local_etcd_on_process,
 		.arg = l,
 	};
-	int rc = cluster_marker_load(&l->marker, config->conf->paths.config_dir, err);
+	int rc = cluster_marker_load(&l->marker, config->rt->conf->paths.config_dir, err);
 
 	if (rc < 0) {
 		free(l);
 		return rc;
 	}
 	l->config = *config;
-	cluster_files_read(&l->files, config->conf);
-	l->poll = loop_timer_new(config->loop, "built-in etcd", local_etcd_on_timer, l);
-	l->idle = loop_defer_new(config->loop, local_etcd_on_idle, l);
+	cluster_files_read(&l->files, config->rt->conf);
+	l->poll = loop_timer_new(config->rt->loop, "built-in etcd", local_etcd_on_timer, l);
+	l->idle = loop_defer_new(config->rt->loop, local_etcd_on_idle, l);
 	l->supervisor = supervisor_client_new(&supervisor);
 	*ret = l;
 	return 0;

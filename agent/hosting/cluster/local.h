@@ -18,25 +18,17 @@
 #include "base/err.h"
 #include "base/usec.h"
 #include "etcd/cluster.h"
+#include "identity/runtime.h"
 #include "record/etcd_records.h"
 #include "supervisor/client.h"
 
 struct bundle;
 struct cluster_files_facts;
-struct conf;
-struct http;
-struct identity;
 struct local_etcd;
-struct loop;
-struct worker;
 struct writes;
 
 struct local_etcd_config {
-	struct loop *loop;
-	struct http *http;
-	struct worker *worker;	    /* writes the files */
-	const struct conf *conf;    /* must outlive the object */
-	const char *config_path;    /* that it was read from */
+	const struct runtime *rt;
 	void (*changed)(void *arg); /* the process has started or ended */
 	void *arg;
 };

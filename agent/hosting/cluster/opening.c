@@ -32,7 +32,7 @@ static void opening_on_updated(const struct etcd_cluster_result *result, void *a
 	o->call = NULL;
 	if (result->outcome == ETCD_OK)
 		o->config.done(0, "", o->config.arg);
-	else if (loop_now(o->config.loop) >= o->deadline)
+	else if (loop_now(o->config.rt->loop) >= o->deadline)
 		o->config.done(-EIO, result->text, o->config.arg);
 	else
 		loop_timer_after(o->timer, OPENING_PAUSE);
@@ -41,7 +41,7 @@ static void opening_on_updated(const struct etcd_cluster_result *result, void *a
 static void opening_on_timer(void *arg)
 {
 	struct opening *o = arg;
-	CLEANUP(freep) char *url = local_etcd_url(o->address, o->config.conf->etcd.peer_port);
+	CLEANUP(freep) char *url = local_etcd_url(o->address, o->config.rt->conf->etcd.peer_port);
 	struct etcd_cluster_request request = {.kind = ETCD_CLUSTER_UPDATE, .url = url};
 	struct local_etcd_facts facts;
 
@@ -59,7 +59,7 @@ static void opening_on_moved(int rc, const char *why, void *arg)
 		return;
 	}
 	cluster_endpoints_move(o->config.endpoints, o->address);
-	o->deadline = usec_add(loop_now(o->config.loop), OPENING_TIMEOUT);
+	o->deadline = usec_add(loop_now(o->config.rt->loop), OPENING_TIMEOUT);
 	loop_timer_after(o->timer, 0);
 }
 
@@ -69,7 +69,7 @@ struct opening *opening_new(const struct opening_config *config)
 
 	o->config = *config;
 	o->address = cluster_host_address(config->host)->text;
-	o->timer = loop_timer_new(config->loop, "opening", opening_on_timer, o);
+	o->timer = loop_timer_new(config->rt->loop, "opening", opening_on_timer, o);
 	cluster_host_open(config->host, config->address, opening_on_moved, o);
 	return o;
 }

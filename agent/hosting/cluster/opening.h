@@ -5,17 +5,16 @@
 #ifndef CLUSTER_OPENING_H
 #define CLUSTER_OPENING_H
 
+#include "identity/runtime.h"
+
 struct cluster_endpoints;
 struct cluster_host;
-struct conf;
 struct local_etcd;
-struct loop;
 struct member;
 struct opening;
 
 struct opening_config {
-	struct loop *loop;
-	const struct conf *conf;
+	const struct runtime *rt;
 	struct member *member;
 	struct local_etcd *local;
 	struct cluster_host *host;

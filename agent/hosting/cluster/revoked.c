@@ -89,7 +89,8 @@ size_t revoked_count(const struct replica *replica)
 /* ---- sweeping ---- */
 
 struct revoked {
-	struct revoked_config config;
+	const struct runtime *rt;
+	struct member *member;
 	usec_t due;
 	struct change *change;
 	/* What is being deleted. */
@@ -125,7 +126,7 @@ static void revoked_on_host(const struct store_kv *kv, void *arg)
 
 static void revoked_find_trusted(struct revoked *r)
 {
-	const struct bundle *bundle = r->config.identity->bundle;
+	const struct bundle *bundle = r->rt->identity->bundle;
 	etcd_record_key key;
 
 	r->n_trusted = 0;
@@ -133,7 +134,7 @@ static void revoked_find_trusted(struct revoked *r)
 		if (seal_key_id(bundle_key_at(bundle, i), key, NULL) == 0)
 			revoked_trust(r, key);
 	}
-	replica_each_below(member_replica(r->config.member), KEY_ETCD_HOSTS, revoked_on_host, r);
+	replica_each_below(member_replica(r->member), KEY_ETCD_HOSTS, revoked_on_host, r);
 }
 
 /* An entry without keys, or with a value that is not understood, stays. */
@@ -173,10 +174,10 @@ static struct etcd_txn *revoked_build(void *arg)
 	struct revoked *r = arg;
 	struct etcd_txn *txn = etcd_txn_new();
 
-	txn_fence(txn, r->config.member, FENCE_LEADER);
+	txn_fence(txn, r->member, FENCE_LEADER);
 	for (size_t i = 0; i < r->n; i++) {
 		CLEANUP(freep)
-		char *key = xasprintf("%s%s", member_prefix(r->config.member), r->at[i].path);
+		char *key = xasprintf("%s%s", member_prefix(r->member), r->at[i].path);
 
 		etcd_txn_if_mod(txn, key, ETCD_EQUAL, r->at[i].mod);
 		etcd_txn_delete(txn, ETCD_THEN, key);
@@ -203,7 +204,7 @@ static void revoked_on_deleted(int rc, const char *why, int64_t revision, void *
 			"%zu deleted member%s had certificates that nobody trusts any more: etcd "
 			"need not refuse %s one by one",
 			r->n, r->n == 1 ? "" : "s", r->n == 1 ? "it" : "them");
-		member_expect(r->config.member, revision);
+		member_expect(r->member, revision);
 	}
 	revoked_forget(r);
 }
@@ -212,8 +213,8 @@ void revoked_sweep(struct revoked *r)
 {
 	static const struct change_ops ops = {
 		.build = revoked_build, .verdict = revoked_verdict, .done = revoked_on_deleted};
-	struct member *member = r->config.member;
-	usec_t now = loop_now(r->config.loop);
+	struct member *member = r->member;
+	usec_t now = loop_now(r->rt->loop);
 
 	if (r->change || now < r->due || !member_leads(member) ||
 		replica_age(member_replica(member)))
@@ -222,14 +223,15 @@ void revoked_sweep(struct revoked *r)
 	revoked_find_trusted(r);
 	replica_each_below(member_replica(member), KEY_ETCD_REVOKED, revoked_on_candidate, r);
 	if (r->n)
-		r->change = change_new(r->config.loop, member_etcd(member), SWEEP_TIMEOUT, &ops, r);
+		r->change = change_new(r->rt->loop, member_etcd(member), SWEEP_TIMEOUT, &ops, r);
 }
 
-struct revoked *revoked_new(const struct revoked_config *config)
+struct revoked *revoked_new(const struct runtime *rt, struct member *member)
 {
 	struct revoked *r = xcalloc(1, sizeof(*r));
 
-	r->config = *config;
+	r->rt = rt;
+	r->member = member;
 	return r;
 }
 

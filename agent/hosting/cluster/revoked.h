@@ -10,8 +10,8 @@
 
 #include <stddef.h>
 
-struct identity;
-struct loop;
+#include "identity/runtime.h"
+
 struct member;
 struct replica;
 struct revoked;
@@ -31,13 +31,7 @@ void revoked_done(struct revoked_list *list);
 
 size_t revoked_count(const struct replica *replica);
 
-struct revoked_config {
-	struct loop *loop;
-	struct member *member;
-	const struct identity *identity;
-};
-
-struct revoked *revoked_new(const struct revoked_config *config);
+struct revoked *revoked_new(const struct runtime *rt, struct member *member);
 /* NULL is fine. */
 void revoked_free(struct revoked *revoked);
 /* Call it again and again. It does something now and then, and only on the leader. */

@@ -37,7 +37,9 @@
 #define CLOCKS_DIFFER (3600 * USEC_PER_SEC)
 
 struct snapshots {
-	struct snapshots_config config;
+	const struct runtime *rt;
+	struct member *member;
+	struct peers *peers;
 	char *folder;
 	struct snapshot_keys *keys;
 	struct publish *record;
@@ -77,13 +79,13 @@ static void snapshots_take_record(struct snapshots *s, const struct store_kv *kv
 
 static void snapshots_read_key(struct snapshots *s)
 {
-	const struct replica *replica = member_replica(s->config.member);
+	const struct replica *replica = member_replica(s->member);
 	const struct store_kv *rekey = replica_get(replica, KEY_REKEY_STATE);
 	const struct store_kv *record = replica_get(replica, KEY_ETCD_SNAPSHOT);
 
 	if (rekey && rekey->mod_revision != s->key_rev) {
 		s->key_rev = rekey->mod_revision;
-		s->key_seen = loop_now(s->config.loop);
+		s->key_seen = loop_now(s->rt->loop);
 	}
 	if (record) {
 		snapshots_take_record(s, record);
@@ -94,7 +96,7 @@ static void snapshots_read_key(struct snapshots *s)
 	if (*s->last.name)
 		s->missing_since = 0;
 	else if (!s->missing_since)
-		s->missing_since = loop_now(s->config.loop);
+		s->missing_since = loop_now(s->rt->loop);
 }
 
 static usec_t snapshots_age(const struct snapshots *s)
@@ -104,7 +106,7 @@ static usec_t snapshots_age(const struct snapshots *s)
 
 static bool snapshots_is_active(const struct snapshots *s, const char *name)
 {
-	const struct roster_member *member = roster_find(member_roster(s->config.member), name);
+	const struct roster_member *member = roster_find(member_roster(s->member), name);
 
 	return member && member->is_active;
 }
@@ -116,7 +118,7 @@ static bool snapshots_due(const struct snapshots *s)
 	if (!*s->last.name || age >= SNAPSHOTS_PERIOD || age < -CLOCKS_DIFFER)
 		return true;
 	/* no member can read the records of an earlier one any more */
-	if (s->last.revision < s->key_rev && loop_now(s->config.loop) - s->key_seen > KEY_SETTLED)
+	if (s->last.revision < s->key_rev && loop_now(s->rt->loop) - s->key_seen > KEY_SETTLED)
 		return true;
 	return !*s->last.copy && age > ALONE_MAX && !snapshots_is_active(s, s->last.by);
 }
@@ -132,7 +134,7 @@ static void snapshots_failed(struct snapshots *s, int rc, const char *what, cons
 		log_warning("etcd", "%s; it is tried again", text.text);
 	s->trouble = text;
 	s->turn++;
-	s->next = loop_now(s->config.loop) + s->pause;
+	s->next = loop_now(s->rt->loop) + s->pause;
 	s->pause = usec_min(2 * s->pause, PAUSE_MOST);
 }
 
@@ -180,12 +182,12 @@ size_t snapshots_voters(const struct etcd_members_record *members, const char *f
 static void snapshots_make(struct snapshots *s, const struct etcd_members_record *members)
 {
 	const char *urls[ETCD_RECORD_MEMBERS_MAX];
-	size_t n = snapshots_voters(members, member_name(s->config.member), urls);
+	size_t n = snapshots_voters(members, member_name(s->member), urls);
 	const struct download_config config = {
-		.etcd = member_etcd(s->config.member),
-		.disk = s->config.disk,
+		.etcd = member_etcd(s->member),
+		.disk = s->rt->disk,
 		.folder = s->folder,
-		.by = member_name(s->config.member),
+		.by = member_name(s->member),
 		.url = n ? urls[s->turn % n] : NULL,
 		.done = snapshots_on_made,
 		.arg = s,
@@ -202,7 +204,7 @@ static void snapshots_withdraw(struct snapshots *s)
 {
 	s->made = s->last;
 	s->made.copy[0] = '\0';
-	if (!text_eq(s->last.by, member_name(s->config.member)))
+	if (!text_eq(s->last.by, member_name(s->member)))
 		return;
 	s->made.at = 0;
 	snprintf(s->made.copy, sizeof(s->made.copy), "%s", s->last.by);
@@ -237,7 +239,7 @@ static void snapshots_on_checked(int rc, const char *why, void *arg)
 
 static void snapshots_check_file(struct snapshots *s, usec_t now)
 {
-	const char *self = member_name(s->config.member);
+	const char *self = member_name(s->member);
 	CLEANUP(freep) char *path = NULL;
 	struct snapshot_file *file;
 
@@ -251,7 +253,7 @@ static void snapshots_check_file(struct snapshots *s, usec_t now)
 	s->checked_rev = s->last_rev;
 	s->next_check = now + FILE_PERIOD;
 	s->checking =
-		worker_submit(s->config.disk, snapshots_stat, file, free, snapshots_on_checked, s);
+		worker_submit(s->rt->disk, snapshots_stat, file, free, snapshots_on_checked, s);
 }
 
 /* ---- the second server ---- */
@@ -286,11 +288,11 @@ static bool snapshots_choose_server(struct snapshots *s)
 {
 	CLEANUP(freep) const struct roster_member **all = xcalloc(ROSTER_MAX, sizeof(*all));
 	unsigned n = roster_list(
-		member_roster(s->config.member), ROSTER_ACTIVE, snapshots_by_name, all, ROSTER_MAX);
+		member_roster(s->member), ROSTER_ACTIVE, snapshots_by_name, all, ROSTER_MAX);
 	unsigned others = 0;
 
 	for (unsigned i = 0; i < n; i++) {
-		if (!text_eq(all[i]->name, member_name(s->config.member)))
+		if (!text_eq(all[i]->name, member_name(s->member)))
 			all[others++] = all[i];
 	}
 	if (!others)
@@ -313,7 +315,7 @@ static void snapshots_send(struct snapshots *s)
 	if (fd >= 0) {
 		s->sent = s->last;
 		s->sending = peers_send_snapshot(
-			s->config.peers, s->to, s->last.name, fd, snapshots_on_sent, s);
+			s->peers, s->to, s->last.name, fd, snapshots_on_sent, s);
 		return;
 	}
 	snapshots_withdraw(s);
@@ -328,7 +330,7 @@ static void snapshots_on_published(void *arg)
 	struct snapshots *s = arg;
 
 	s->made.name[0] = '\0';
-	s->next = usec_max(s->next, loop_now(s->config.loop) + SETTLED);
+	s->next = usec_max(s->next, loop_now(s->rt->loop) + SETTLED);
 }
 
 /* True: the key has what it should have. */
@@ -347,11 +349,11 @@ static bool snapshots_publish(struct snapshots *s)
 
 void snapshots_update(struct snapshots *s, const struct etcd_members_record *members)
 {
-	struct member *member = s->config.member;
-	usec_t now = loop_now(s->config.loop);
+	struct member *member = s->member;
+	usec_t now = loop_now(s->rt->loop);
 	bool due;
 
-	snapshot_keys_update(s->keys, s->config.conf->paths.config_dir, s->config.identity->bundle);
+	snapshot_keys_update(s->keys, s->rt->conf->paths.config_dir, s->rt->identity->bundle);
 	snapshots_read_key(s);
 	if (!member_quorum(member) || replica_age(member_replica(member)) || !members->n ||
 		!snapshots_publish(s) || s->download || s->sending)
@@ -389,25 +391,28 @@ bool snapshots_overdue(const struct snapshots *s)
 {
 	if (*s->last.name)
 		return snapshots_age(s) > SNAPSHOTS_OVERDUE;
-	return s->missing_since && loop_now(s->config.loop) - s->missing_since > SNAPSHOTS_OVERDUE;
+	return s->missing_since && loop_now(s->rt->loop) - s->missing_since > SNAPSHOTS_OVERDUE;
 }
 
 /* ---- life ---- */
 
-struct snapshots *snapshots_new(const struct snapshots_config *config)
+struct snapshots *snapshots_new(
+	const struct runtime *rt, struct member *member, struct peers *peers)
 {
 	struct snapshots *s = xcalloc(1, sizeof(*s));
-	const struct publish_config record = {.loop = config->loop,
-		.member = config->member,
+	const struct publish_config record = {.loop = rt->loop,
+		.member = member,
 		.path = KEY_ETCD_SNAPSHOT,
 		.written = snapshots_on_published,
 		.arg = s};
 
-	s->config = *config;
-	s->folder = file_join(config->conf->paths.etcd_dir, SNAPSHOTS_FOLDER);
-	s->keys = snapshot_keys_new(config->loop, config->disk);
+	s->rt = rt;
+	s->member = member;
+	s->peers = peers;
+	s->folder = file_join(rt->conf->paths.etcd_dir, SNAPSHOTS_FOLDER);
+	s->keys = snapshot_keys_new(rt->loop, rt->disk);
 	s->record = publish_new(&record);
-	s->next = loop_now(config->loop) + START_DELAY;
+	s->next = loop_now(rt->loop) + START_DELAY;
 	s->pause = PAUSE_FIRST;
 	return s;
 }

@@ -11,30 +11,19 @@
 #include <stdbool.h>
 
 #include "base/usec.h"
+#include "identity/runtime.h"
 #include "record/etcd_records.h"
 
 #define SNAPSHOTS_PERIOD  (86400 * USEC_PER_SEC)
 #define SNAPSHOTS_OVERDUE (2 * SNAPSHOTS_PERIOD)
 #define SNAPSHOTS_FOLDER  "snapshots" /* in paths.etcd_dir */
 
-struct conf;
-struct identity;
-struct loop;
 struct member;
 struct peers;
 struct snapshots;
-struct worker;
 
-struct snapshots_config {
-	struct loop *loop;
-	struct worker *disk;
-	const struct conf *conf;
-	const struct identity *identity;
-	struct member *member;
-	struct peers *peers;
-};
-
-struct snapshots *snapshots_new(const struct snapshots_config *config);
+struct snapshots *snapshots_new(
+	const struct runtime *rt, struct member *member, struct peers *peers);
 /* Before the peers and the member. NULL is fine. */
 void snapshots_free(struct snapshots *snapshots);
 /* The members of etcd, and which of them is on this server, which is asked first; call it now and then. */

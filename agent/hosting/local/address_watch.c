@@ -66,10 +66,9 @@ static void address_watch_on_timer(void *arg)
 	int rc;
 
 	loop_timer_after(watch->timer, PERIOD);
-	if (!env->parts->member || env->rt->conf->member.address ||
-		!env->rt->identity->bundle->own_etcd || env->rt->stopping ||
-		peering_writes_bundle(watch->peering) || builtin_etcd_is_rescuing(watch->etcd) ||
-		env->busy(env->arg))
+	if (!env->member || env->rt->conf->member.address || !env->rt->identity->bundle->own_etcd ||
+		env->rt->stopping || peering_writes_bundle(watch->peering) ||
+		builtin_etcd_is_rescuing(watch->etcd) || env->busy(env->arg))
 		return;
 	if (!address_watch_look(watch))
 		return;

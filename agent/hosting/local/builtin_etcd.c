@@ -1,3 +1,4 @@
+#include "config.h"
 #include "local/builtin_etcd.h"
 
 #include <errno.h>
@@ -13,7 +14,6 @@
 #include "cluster/first.h"
 #include "cluster/local.h"
 #include "conf/conf.h"
-#include "config.h"
 #include "identity/identity.h"
 #include "io/loop.h"
 #include "local/env.h"
@@ -46,7 +46,6 @@ struct builtin_etcd {
 	struct builtin_request *current; /* NULL: nobody waits for what is being done */
 	struct loop_defer *next;	 /* begins the first one of the queue */
 	struct local_etcd *local;	 /* NULL: not needed yet */
-	struct cluster **cluster;	 /* RUNNING, OPENING */
 	struct first_etcd *first;	 /* STARTING */
 	/* RESCUING */
 	struct rescue *rescue;
@@ -83,9 +82,9 @@ static void builtin_etcd_move(struct builtin_etcd *e, enum builtin_etcd_state to
 	if (builtin_etcd_is(e, BUILTIN_ETCD_DISCARDING))
 		local_etcd_forget(e->local);
 	if (to != BUILTIN_ETCD_RUNNING && to != BUILTIN_ETCD_OPENING)
-		cluster_free(TAKE(*e->cluster));
+		cluster_free(TAKE(*e->env->cluster));
 	else if (builtin_etcd_is(e, BUILTIN_ETCD_OPENING))
-		cluster_end_opening(*e->cluster);
+		cluster_end_opening(*e->env->cluster);
 	sm_move(&e->sm, (int)to, loop_now(e->env->rt->loop), "%s", sm_edge_reason(&e->sm, (int)to));
 	loop_defer_schedule(e->next);
 }
@@ -94,19 +93,15 @@ static void builtin_etcd_on_changed(void *arg)
 {
 	const struct builtin_etcd *e = arg;
 
-	if (*e->cluster)
-		cluster_changed(*e->cluster);
+	if (*e->env->cluster)
+		cluster_changed(*e->env->cluster);
 }
 
 static int builtin_etcd_open_local(struct builtin_etcd *e, struct err *err)
 {
 	const struct local_env *env = e->env;
 	const struct local_etcd_config config = {
-		.loop = env->rt->loop,
-		.http = env->rt->http,
-		.worker = env->rt->worker,
-		.conf = env->rt->conf,
-		.config_path = env->rt->config_path,
+		.rt = env->rt,
 		.changed = builtin_etcd_on_changed,
 		.arg = e,
 	};
@@ -182,8 +177,7 @@ static void builtin_etcd_on_started(int rc, const char *why, void *arg)
 static void builtin_etcd_begin_start(struct builtin_etcd *e, const struct bundle *bundle)
 {
 	const struct first_etcd_config config = {
-		.conf = e->env->rt->conf,
-		.identity = e->env->rt->identity,
+		.rt = e->env->rt,
 		.local = e->local,
 		.bundle = bundle,
 		.done = builtin_etcd_on_started,
@@ -225,7 +219,7 @@ static int builtin_etcd_begin(
 	if (r->kind == REQUEST_OPEN ? !builtin_etcd_is(e, BUILTIN_ETCD_RUNNING) : !unused)
 		return err_set(err, -EBUSY, "%s", builtin_etcd_machine.states[e->sm.state].help);
 	if (r->kind == REQUEST_OPEN) {
-		rc = cluster_open(*e->cluster, r->address, builtin_etcd_on_opened, e, err);
+		rc = cluster_open(*e->env->cluster, r->address, builtin_etcd_on_opened, e, err);
 		if (rc > 0)
 			builtin_etcd_move(e, BUILTIN_ETCD_OPENING);
 		return rc;
@@ -314,27 +308,23 @@ static void builtin_etcd_run(struct builtin_etcd *e)
 {
 	const struct local_env *env = e->env;
 	const struct cluster_config config = {
-		.loop = env->rt->loop,
-		.worker = env->rt->worker,
-		.disk = env->rt->disk,
-		.conf = env->rt->conf,
-		.identity = env->rt->identity,
-		.member = env->parts->member,
-		.orders = env->parts->orders,
-		.health = env->parts->health,
-		.peers = env->parts->peers,
+		.rt = env->rt,
+		.member = env->member,
+		.orders = env->orders,
+		.health = env->health,
+		.peers = *env->peers,
 		.local = e->local,
 		.busy = env->busy,
 		.arg = env->arg,
 	};
 
 	builtin_etcd_move(e, BUILTIN_ETCD_RUNNING);
-	*e->cluster = cluster_new(&config);
+	*e->env->cluster = cluster_new(&config);
 }
 
 void builtin_etcd_give_up(struct builtin_etcd *e)
 {
-	if (!*e->cluster && !e->rescue)
+	if (!*e->env->cluster && !e->rescue)
 		return;
 	builtin_etcd_finish(e, BUILTIN_ETCD_GIVEN_UP, -ESTALE,
 		"another server was rescued meanwhile, and this one joins its etcd");
@@ -391,12 +381,11 @@ const struct own_etcd *builtin_etcd_operations(const struct builtin_etcd *e)
 	return &e->operations;
 }
 
-struct builtin_etcd *builtin_etcd_new(const struct local_env *env, struct cluster **cluster)
+struct builtin_etcd *builtin_etcd_new(const struct local_env *env)
 {
 	struct builtin_etcd *e = xcalloc(1, sizeof(*e));
 
 	e->env = env;
-	e->cluster = cluster;
 	e->operations = (struct own_etcd){.start = builtin_etcd_start,
 		.open = builtin_etcd_open,
 		.cancel = builtin_etcd_cancel,
@@ -446,8 +435,8 @@ static bool builtin_etcd_has_waited(struct builtin_etcd *e)
 		return now - e->sm.since >= NETWORK_TIMEOUT;
 	if (!e->online_at) {
 		e->online_at = now;
-		if (env->parts->peers)
-			peers_begin_again(env->parts->peers);
+		if (*env->peers)
+			peers_begin_again(*env->peers);
 	}
 	return now - e->online_at >= RESUME_TIMEOUT;
 }
@@ -456,9 +445,9 @@ static bool builtin_etcd_may_rescue(void *arg)
 {
 	struct builtin_etcd *e = arg;
 
-	if (e->resumes && !member_quorum(e->env->parts->member) && !builtin_etcd_has_waited(e))
+	if (e->resumes && !member_quorum(e->env->member) && !builtin_etcd_has_waited(e))
 		return false;
-	return !e->env->parts->peers || peers_have_answered(e->env->parts->peers);
+	return !*e->env->peers || peers_have_answered(*e->env->peers);
 }
 
 static const char *builtin_etcd_find_obstacle(const char *own, void *arg)
@@ -516,8 +505,8 @@ static const char *builtin_etcd_address(const struct builtin_etcd *e)
 	const struct local_env *env = e->env;
 	const struct bundle *bundle = env->rt->identity->bundle;
 
-	if (*e->cluster)
-		return cluster_address(*e->cluster);
+	if (*e->env->cluster)
+		return cluster_address(*e->env->cluster);
 	return bundle->endpoint_count == 1 && text_starts(bundle->endpoints[0], "https://127.")
 		       ? local_etcd_private_address(env->rt->conf)
 		       : env->rt->address;
@@ -539,12 +528,8 @@ static void builtin_etcd_begin_rescue(struct builtin_etcd *e, const char *file, 
 {
 	const struct local_env *env = e->env;
 	const struct rescue_config config = {
-		.loop = env->rt->loop,
-		.worker = env->rt->worker,
-		.disk = env->rt->disk,
-		.conf = env->rt->conf,
-		.identity = env->rt->identity,
-		.member = env->parts->member,
+		.rt = env->rt,
+		.member = env->member,
 		.local = e->local,
 		.address = builtin_etcd_rescue_address,
 		.file = file,
@@ -575,14 +560,14 @@ void builtin_etcd_describe(const struct builtin_etcd *e, struct peers_state *ret
 
 	/* during a rescue the data folder has the data of another cluster */
 	ret->stale = true;
-	if (!*e->cluster)
+	if (!*e->env->cluster)
 		return;
-	cluster_state(*e->cluster, ret);
+	cluster_state(*e->env->cluster, ret);
 	local_etcd_facts(e->local, &facts);
 	ret->stale = *facts.files->owner &&
 		     (!text_starts(facts.files->owner, bundle->id) ||
 			     cluster_files_epoch(facts.files->owner, bundle) < bundle->epoch);
-	members = cluster_members(*e->cluster);
+	members = cluster_members(*e->env->cluster);
 	for (size_t i = 0; i < members->n; i++)
 		ret->ids[ret->n_ids++] = members->at[i].id;
 	if (facts.id && !ret->stale)

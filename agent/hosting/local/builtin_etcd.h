@@ -15,7 +15,6 @@
 #include "member/own_etcd.h"
 
 struct local_env;
-struct cluster;
 struct peers_state;
 
 enum builtin_etcd_state {
@@ -31,8 +30,8 @@ enum builtin_etcd_state {
 
 extern const struct sm_machine builtin_etcd_machine;
 
-/* It keeps its cluster in *cluster, which is NULL unless it is running or opening. */
-struct builtin_etcd *builtin_etcd_new(const struct local_env *env, struct cluster **cluster);
+/* It keeps its cluster in *env->cluster, which is NULL unless it is running or opening. */
+struct builtin_etcd *builtin_etcd_new(const struct local_env *env);
 /* etcd goes on. NULL is fine. */
 void builtin_etcd_free(struct builtin_etcd *etcd);
 const struct sm *builtin_etcd_state(const struct builtin_etcd *etcd);

@@ -9,23 +9,6 @@
 #include "base/err.h"
 #include "identity/runtime.h"
 
-/* The modules that run only on a member. All are NULL while the server is standalone. */
-struct member_parts {
-	struct member *member;
-	struct keyring *keyring;
-	struct rekeyer *rekeyer;
-	struct orders *orders;
-	struct history *history;
-	struct failover_executor *executor;
-	struct health *health;
-	struct channel *channel;
-	struct hardware *hardware;
-	struct guard_client *guard;
-	struct join_listener *join_listener;
-	struct peers *peers;	 /* usually NULL with an external etcd */
-	struct cluster *cluster; /* NULL with an external etcd, and during a rescue */
-};
-
 enum member_restart {
 	RESTART_RELOAD, /* load the identity again */
 	RESTART_FOLLOW, /* the same, and accept another etcd if the bundle's epoch has changed */
@@ -34,12 +17,20 @@ enum member_restart {
 	RESTART_ADOPT, /* keep the identity, and accept etcd as it is now */
 };
 
-/* Frees and creates all member_parts; commands that use them fail. After an error the member is stopped. */
+/* Frees and creates all modules of the member; commands that use them fail. After an error the member is stopped. */
 typedef int member_restart_fn(enum member_restart how, struct err *err, void *arg);
 
 struct local_env {
 	const struct runtime *rt;
-	const struct member_parts *parts;
+	/* NULL while the server is standalone. */
+	struct member *member;
+	const struct keyring *keyring;
+	const struct orders *orders;
+	struct health *health;
+	struct channel *channel;
+	/* Where local/peering.h and local/builtin_etcd.h keep what they create for the member. */
+	struct peers **peers;
+	struct cluster **cluster;
 	member_restart_fn *restart;
 	bool (*busy)(void *arg);      /* a command is about to replace the identity */
 	bool (*restoring)(void *arg); /* a backup is being uploaded */

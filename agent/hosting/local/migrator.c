@@ -1,3 +1,4 @@
+#include "config.h"
 #include "local/migrator.h"
 
 #include <errno.h>
@@ -11,7 +12,6 @@
 #include "cluster/local.h"
 #include "cluster/next_bundle.h"
 #include "conf/conf.h"
-#include "config.h"
 #include "copy/replica.h"
 #include "core/roster.h"
 #include "etcd/client.h"
@@ -73,7 +73,7 @@ struct migrator {
 /* "mgt2, mgt3"; "": none. */
 static void migration_list_old(const struct local_env *env, char *ret, size_t size)
 {
-	const struct roster *roster = member_roster(env->parts->member);
+	const struct roster *roster = member_roster(env->member);
 	const struct roster_member *members[ROSTER_MAX];
 	unsigned n = MIN(roster_list(roster, 0, NULL, members, ROSTER_MAX), ROSTER_MAX);
 	size_t len = 0;
@@ -89,7 +89,7 @@ static void migration_list_old(const struct local_env *env, char *ret, size_t si
 /* -EPERM: a member could not follow. -EBUSY: something else is under way that takes long. The texts have the remedy. */
 static int MUST_CHECK migration_check(const struct local_env *env, struct err *err)
 {
-	const struct rekey_change *change = keyring_change(env->parts->keyring, NULL);
+	const struct rekey_change *change = keyring_change(env->keyring, NULL);
 	char old[512];
 
 	migration_list_old(env, old, sizeof(old));
@@ -98,12 +98,12 @@ static int MUST_CHECK migration_check(const struct local_env *env, struct err *e
 			"release 0.1 can't switch to another etcd, and runs on %s: upgrade it "
 			"there and start collectived, or delete the member",
 			old);
-	if (keyring_behind(env->parts->keyring) || (change && change->stage != REKEY_DONE))
+	if (keyring_behind(env->keyring) || (change && change->stage != REKEY_DONE))
 		return err_set(err, -EBUSY,
 			"the collective key is being changed (collective rekey --status): try "
 			"again "
 			"afterwards");
-	if (orders_rebalance(env->parts->orders))
+	if (orders_rebalance(env->orders))
 		return err_set(err, -EBUSY, "nodes are being rebalanced: try again afterwards");
 	if (env->restoring(env->arg))
 		return err_set(err, -EBUSY, "a backup is being restored: try again afterwards");
@@ -122,7 +122,7 @@ static void migration_on_host(const struct store_kv *kv, void *arg)
 	const struct local_env *env = search->env;
 	const size_t skip = strlen(KEY_ETCD_HOSTS);
 	CLEANUP(freep) char *name = xstrndup(kv->key + skip, kv->key_len - skip);
-	const struct roster_member *member = roster_find(member_roster(env->parts->member), name);
+	const struct roster_member *member = roster_find(member_roster(env->member), name);
 	struct etcd_host_record host;
 	size_t len = strlen(search->names);
 
@@ -141,8 +141,7 @@ static int MUST_CHECK migration_check_conf(
 	struct stray_search search = {.env = env};
 
 	next_bundle_configured(conf, search.configured);
-	replica_each_below(
-		member_replica(env->parts->member), KEY_ETCD_HOSTS, migration_on_host, &search);
+	replica_each_below(member_replica(env->member), KEY_ETCD_HOSTS, migration_on_host, &search);
 	if (!*search.names)
 		return 0;
 	return err_set(err, -EPERM,
@@ -216,8 +215,8 @@ static struct migration_reach *migration_reach_new(const struct local_env *env,
 {
 	struct migration_reach *r = xcalloc(1, sizeof(*r));
 	const struct roster_member *members[ROSTER_MAX];
-	unsigned n = MIN(roster_list(member_roster(env->parts->member), ROSTER_ACTIVE, NULL,
-				 members, ROSTER_MAX),
+	unsigned n = MIN(
+		roster_list(member_roster(env->member), ROSTER_ACTIVE, NULL, members, ROSTER_MAX),
 		ROSTER_MAX);
 
 	r->env = env;
@@ -237,7 +236,7 @@ static struct migration_reach *migration_reach_new(const struct local_env *env,
 	}
 	r->left = r->n;
 	for (size_t i = 0; i < r->n; i++)
-		r->questions[i].call = peers_ask_reach(env->parts->peers, r->questions[i].name,
+		r->questions[i].call = peers_ask_reach(*env->peers, r->questions[i].name,
 			env->rt->address, env->rt->conf->etcd.client_port,
 			migration_reach_on_answer, &r->questions[i]);
 	if (!r->n)
@@ -278,7 +277,7 @@ static void migrator_end(struct migrator *m, int rc, const char *why)
 	if (rc < 0 && rc != -ECANCELED)
 		log_warning("etcd", "the migration to another etcd has failed: %s", text.text);
 	/* its key or its etcd may be left */
-	if (m->env->parts->member)
+	if (m->env->member)
 		loop_timer_after(m->timer, 0);
 	if (ops)
 		ops->done(rc, text.text, m->arg);
@@ -334,11 +333,9 @@ static void migrator_run(struct migrator *m)
 {
 	const struct local_env *env = m->env;
 	const struct migration_config config = {
-		.loop = env->rt->loop,
-		.http = env->rt->http,
+		.rt = env->rt,
 		.conf = m->conf ? m->conf : env->rt->conf,
-		.identity = env->rt->identity,
-		.member = env->parts->member,
+		.member = env->member,
 		.actor = m->actor,
 		.bundle = m->next,
 		.check = migrator_check,
@@ -386,7 +383,7 @@ static int migrator_begin_own(struct migrator *m, struct err *err)
 	CLEANUP(freep)
 	char *url = local_etcd_url(address, env->rt->conf->etcd.client_port);
 	int rc = next_bundle_own(
-		&m->next, env->rt->identity->bundle, url, member_prefix(env->parts->member), err);
+		&m->next, env->rt->identity->bundle, url, member_prefix(env->member), err);
 
 	if (rc < 0)
 		return rc;
@@ -455,7 +452,7 @@ int migrator_begin(struct migrator *m, bool own, const char *actor, const struct
 	void *arg, struct err *err)
 {
 	const struct local_env *env = m->env;
-	int rc = registry_may_write(env->parts->member, err);
+	int rc = registry_may_write(env->member, err);
 
 	if (rc == 0)
 		rc = migrator_check(err, m);
@@ -567,7 +564,7 @@ static void migrator_on_removed(const struct etcd_result *result, void *arg)
 /* The agent was killed and has its lease again, or the migration could not release the key. */
 static void migrator_remove_key(struct migrator *m, int64_t create)
 {
-	struct member *member = m->env->parts->member;
+	struct member *member = m->env->member;
 	CLEANUP(freep) char *key = xasprintf("%s" KEY_ETCD_MIGRATION, member_prefix(member));
 	CLEANUP(etcd_txn_freep) struct etcd_txn *txn = etcd_txn_new();
 
@@ -592,12 +589,11 @@ static void migrator_on_discarded(int rc, const char *why, void *arg)
 static void migrator_discard(struct migrator *m)
 {
 	const struct local_env *env = m->env;
-	const struct roster *roster = member_roster(env->parts->member);
+	const struct roster *roster = member_roster(env->member);
 	bool all = roster_complete(roster) && !roster_list(roster, ROSTER_OFFLINE, NULL, NULL, 0);
 
 	/* an old view may not show that the collective has moved to the etcd on this server */
-	if (m->discards || !member_quorum(env->parts->member) ||
-		member_view_age(env->parts->member) > 0)
+	if (m->discards || !member_quorum(env->member) || member_view_age(env->member) > 0)
 		return;
 	if (!all && loop_now(env->rt->loop) - m->attached_at < FOLLOW_LIMIT) {
 		loop_timer_after(m->timer, LOOK_PERIOD);
@@ -614,8 +610,8 @@ static void migrator_check_moved(struct migrator *m)
 {
 	const struct local_env *env = m->env;
 
-	if (env->rt->identity->bundle->epoch >= m->epoch && member_quorum(env->parts->member) &&
-		member_settled(env->parts->member))
+	if (env->rt->identity->bundle->epoch >= m->epoch && member_quorum(env->member) &&
+		member_settled(env->member))
 		migrator_end(m, 0, "");
 	else if (loop_now(env->rt->loop) >= m->follow_by)
 		migrator_end(m, -EINPROGRESS,
@@ -640,12 +636,12 @@ void migrator_changed(struct migrator *m)
 	const char *moved;
 	int64_t create;
 
-	if (!env->parts->member || env->rt->stopping)
+	if (!env->member || env->rt->stopping)
 		return;
 	if (m->epoch)
 		migrator_check_moved(m);
-	moved = moving_moved(member_moving(env->parts->member));
-	record = moving_record(member_moving(env->parts->member), &create);
+	moved = moving_moved(member_moving(env->member));
+	record = moving_record(member_moving(env->member), &create);
 	/* the watch may show it before the migration has got its answer */
 	if (m->migration) {
 		if (!moved)

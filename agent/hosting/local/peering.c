@@ -28,7 +28,6 @@
 struct peering {
 	const struct local_env *env;
 	struct builtin_etcd *etcd;
-	struct peers **peers;
 	usec_t peers_until;		 /* they are needed until then */
 	usec_t silent_since;		 /* etcd does not answer; 0: it does */
 	struct worker_job *bundle_write; /* a later bundle is being written; NULL: none */
@@ -40,7 +39,7 @@ static unsigned peering_list_peers(bool offline, places_name *ret, unsigned max,
 {
 	struct peering *p = arg;
 
-	return places_members(p->env->parts->member, offline, ret, max);
+	return places_members(p->env->member, offline, ret, max);
 }
 
 /* Before etcd has answered, the copy may be from a time before this bundle, or from another etcd. */
@@ -48,9 +47,9 @@ static int64_t peering_bundle_revision(void *arg)
 {
 	struct peering *p = arg;
 
-	return member_view_age(p->env->parts->member) == USEC_NEVER
+	return member_view_age(p->env->member) == USEC_NEVER
 		       ? 0
-		       : replica_revision(member_replica(p->env->parts->member));
+		       : replica_revision(member_replica(p->env->member));
 }
 
 static bool peering_knows_place(const char *address, int port, void *arg)
@@ -60,9 +59,9 @@ static bool peering_knows_place(const char *address, int port, void *arg)
 	const struct conf *conf = p->env->rt->conf;
 
 	/* a member may have started its etcd just now, for a move of the collective */
-	return places_known(p->env->parts->member, address, port) ||
+	return places_known(p->env->member, address, port) ||
 	       ((port == conf->etcd.client_port || port == conf->etcd.peer_port) &&
-		       places_is_member(p->env->parts->member, address));
+		       places_is_member(p->env->member, address));
 }
 
 static void peering_note_write(const struct store_kv *kv, void *arg)
@@ -77,8 +76,8 @@ void peering_state(struct peers_state *ret, void *arg)
 	struct peering *p = arg;
 
 	replica_each_below(
-		member_replica(p->env->parts->member), KEY_WRITES, peering_note_write, &ret->cache);
-	ret->quorum_age = member_view_age(p->env->parts->member);
+		member_replica(p->env->member), KEY_WRITES, peering_note_write, &ret->cache);
+	ret->quorum_age = member_view_age(p->env->member);
 	builtin_etcd_describe(p->etcd, ret);
 }
 
@@ -121,7 +120,7 @@ static bool peering_use_later_endpoints(struct peering *p, struct bundle *later)
 	char **endpoints = own->endpoints;
 	size_t count = own->endpoint_count;
 
-	if (!p->env->parts->cluster || later->epoch != own->epoch || !later->own_etcd ||
+	if (!*p->env->cluster || later->epoch != own->epoch || !later->own_etcd ||
 		!bundle_same_keys(later, own))
 		return false;
 	own->endpoints = later->endpoints;
@@ -129,7 +128,7 @@ static bool peering_use_later_endpoints(struct peering *p, struct bundle *later)
 	own->revision = later->revision;
 	later->endpoints = endpoints;
 	later->endpoint_count = count;
-	cluster_changed(p->env->parts->cluster);
+	cluster_changed(*p->env->cluster);
 	return true;
 }
 
@@ -171,11 +170,10 @@ static void peering_on_deleted(const char *why, void *arg)
 {
 	struct peering *p = arg;
 
-	if (!p->env->parts->member || member_quorum(p->env->parts->member) ||
-		member_removed(p->env->parts->member))
+	if (!p->env->member || member_quorum(p->env->member) || member_removed(p->env->member))
 		return;
 	log_warning("member", "%s", why);
-	member_leave(p->env->parts->member);
+	member_leave(p->env->member);
 }
 
 /* ---- life ---- */
@@ -184,11 +182,8 @@ static void peering_make_peers(struct peering *p)
 {
 	CLEANUP(freep) char *snapshots = file_join(p->env->rt->conf->paths.etcd_dir, "snapshots");
 	const struct peers_config config = {
-		.loop = p->env->rt->loop,
-		.disk = p->env->rt->disk,
-		.identity = p->env->rt->identity,
-		.channel = p->env->parts->channel,
-		.address = p->env->rt->address,
+		.rt = p->env->rt,
+		.channel = p->env->channel,
 		.port = p->env->rt->conf->member.port,
 		.snapshots = snapshots,
 		.members = peering_list_peers,
@@ -200,7 +195,7 @@ static void peering_make_peers(struct peering *p)
 		.arg = p,
 	};
 
-	*p->peers = peers_new(&config);
+	*p->env->peers = peers_new(&config);
 }
 
 static bool peering_needs_peers(struct peering *p)
@@ -220,19 +215,19 @@ void peering_start(struct peering *p)
 void peering_need(struct peering *p)
 {
 	p->peers_until = loop_now(p->env->rt->loop) + NEEDED_FOR;
-	if (!*p->peers)
+	if (!*p->env->peers)
 		peering_make_peers(p);
 }
 
 void peering_stop(struct peering *p)
 {
 	worker_forget(TAKE(p->bundle_write));
-	peers_free(TAKE(*p->peers));
+	peers_free(TAKE(*p->env->peers));
 }
 
 void peering_update(struct peering *p)
 {
-	const struct member *member = p->env->parts->member;
+	const struct member *member = p->env->member;
 	usec_t now = loop_now(p->env->rt->loop);
 	bool silent;
 
@@ -241,13 +236,13 @@ void peering_update(struct peering *p)
 	silent = !member_starting(member) && !member_quorum(member) && !member_removed(member);
 	p->silent_since = !silent ? 0 : p->silent_since ? p->silent_since : now;
 	if (!peering_needs_peers(p)) {
-		if (*p->peers && !silent && now >= p->peers_until)
-			peers_free(TAKE(*p->peers));
-		else if (!*p->peers && silent && now - p->silent_since >= LONG_SILENCE)
+		if (*p->env->peers && !silent && now >= p->peers_until)
+			peers_free(TAKE(*p->env->peers));
+		else if (!*p->env->peers && silent && now - p->silent_since >= LONG_SILENCE)
 			peering_make_peers(p);
 	}
-	if (*p->peers)
-		peers_search(*p->peers, silent);
+	if (*p->env->peers)
+		peers_search(*p->env->peers, silent);
 }
 
 bool peering_writes_bundle(const struct peering *p)
@@ -260,14 +255,12 @@ usec_t peering_silent_since(const struct peering *p)
 	return p->silent_since;
 }
 
-struct peering *peering_new(
-	const struct local_env *env, struct builtin_etcd *etcd, struct peers **peers)
+struct peering *peering_new(const struct local_env *env, struct builtin_etcd *etcd)
 {
 	struct peering *p = xcalloc(1, sizeof(*p));
 
 	p->env = env;
 	p->etcd = etcd;
-	p->peers = peers;
 	return p;
 }
 

@@ -12,12 +12,10 @@
 struct builtin_etcd;
 struct local_env;
 struct peering;
-struct peers;
 struct peers_state;
 
-/* Sets *peers whenever it creates or frees them. */
-struct peering *peering_new(
-	const struct local_env *env, struct builtin_etcd *etcd, struct peers **peers);
+/* Sets *env->peers whenever it creates or frees them. */
+struct peering *peering_new(const struct local_env *env, struct builtin_etcd *etcd);
 /* Call peering_stop() first. NULL is fine. */
 void peering_free(struct peering *p);
 

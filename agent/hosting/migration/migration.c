@@ -136,8 +136,8 @@ static int migration_seal(struct migration *m, struct err *err)
 	int rc = bundle_encode(m->config.bundle, &text, err);
 
 	return rc < 0 ? rc
-		      : seal_value(m->config.identity->bundle, KEY_ETCD_MOVED, text, strlen(text),
-				&m->sealed, err);
+		      : seal_value(m->config.rt->identity->bundle, KEY_ETCD_MOVED, text,
+				strlen(text), &m->sealed, err);
 }
 
 static void migration_leave(struct migration *m)
@@ -287,7 +287,7 @@ int migration_new(struct migration **ret, const struct migration_config *config,
 {
 	struct migration *m = xcalloc(1, sizeof(*m));
 	const struct migration_fence_config fence = {
-		.loop = config->loop,
+		.loop = config->rt->loop,
 		.member = config->member,
 		.id = m->id,
 		.own = config->bundle->own_etcd,
@@ -295,10 +295,8 @@ int migration_new(struct migration **ret, const struct migration_config *config,
 		.arg = m,
 	};
 	const struct migration_target_config target = {
-		.loop = config->loop,
-		.http = config->http,
+		.rt = config->rt,
 		.conf = config->conf,
-		.identity = config->identity,
 		.bundle = config->bundle,
 		.id = m->id,
 		.done = migration_on_target,
@@ -317,7 +315,7 @@ int migration_new(struct migration **ret, const struct migration_config *config,
 	m->entry = history_entry_new(&spec);
 	snprintf(m->id, sizeof(m->id), "%016" PRIx64, random_u64());
 	m->fence = migration_fence_new(&fence);
-	m->begin = loop_defer_new(config->loop, migration_on_begin, m);
+	m->begin = loop_defer_new(config->rt->loop, migration_on_begin, m);
 	rc = migration_target_new(&m->target, &target, err);
 	if (rc < 0) {
 		migration_free(m);

@@ -22,23 +22,18 @@
 
 #include "base/err.h"
 #include "base/usec.h"
+#include "identity/runtime.h"
 
 #define MIGRATION_UNKNOWN                                                                          \
 	"it is not known whether the collective has moved: collective show -v lists its etcd"
 
 struct bundle;
-struct conf;
-struct http;
-struct identity;
-struct loop;
 struct member;
 struct migration;
 
 struct migration_config {
-	struct loop *loop;
-	struct http *http;
+	const struct runtime *rt;
 	const struct conf *conf; /* with the options for the new etcd, as far as they count */
-	const struct identity *identity; /* of this member */
 	struct member *member;
 	const char *actor;	     /* for the history */
 	const struct bundle *bundle; /* for the new etcd, which runs */

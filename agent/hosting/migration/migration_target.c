@@ -68,7 +68,7 @@ static struct etcd_txn *target_build_prepare(void *arg)
 static int target_judge(const struct etcd_reply *reply, struct err *err, void *arg)
 {
 	struct migration_target *t = arg;
-	const struct bundle *present = t->config.identity->bundle;
+	const struct bundle *present = t->config.rt->identity->bundle;
 	const struct etcd_kv *kv = reply->n_ops && reply->ops[0].n_kvs ? reply->ops[0].kvs : NULL;
 	struct migration_origin there = {.id = ""};
 
@@ -119,7 +119,7 @@ void migration_target_prepare(struct migration_target *t)
 		.build = target_build_prepare, .verdict = target_judge, .done = target_on_prepared};
 
 	t->unsure = true;
-	t->change = change_new(t->config.loop, t->etcd, PREPARE_TIMEOUT, &ops, t);
+	t->change = change_new(t->config.rt->loop, t->etcd, PREPARE_TIMEOUT, &ops, t);
 }
 
 /* ---- the entry of history ---- */
@@ -164,7 +164,7 @@ void migration_target_record(struct migration_target *t, const struct history_en
 		.done = target_on_recorded};
 
 	t->entry = entry;
-	t->change = change_new(t->config.loop, t->etcd, PREPARE_TIMEOUT, &ops, t);
+	t->change = change_new(t->config.rt->loop, t->etcd, PREPARE_TIMEOUT, &ops, t);
 }
 
 /* ---- clearing ---- */
@@ -206,7 +206,7 @@ void migration_target_clear(struct migration_target *t, usec_t allowance)
 
 	change_free(TAKE(t->change));
 	if (t->mine || t->unsure)
-		t->change = change_new(t->config.loop, t->etcd,
+		t->change = change_new(t->config.rt->loop, t->etcd,
 			t->mine ? CLEAR_TIMEOUT + allowance : CHECK_TIMEOUT, &ops, t);
 	else
 		t->config.done(0, "", t->config.arg);
@@ -235,7 +235,7 @@ static int target_connect(struct migration_target *t, struct err *err)
 	CLEANUP(freep) char *readable = NULL;
 	struct migration_origin origin = {.epoch = c->bundle->epoch};
 	struct etcd_config config;
-	int rc = etcdconf_make(&t->ec, c->conf, c->bundle, c->identity, err);
+	int rc = etcdconf_make(&t->ec, c->conf, c->bundle, c->rt->identity, err);
 
 	if (rc < 0)
 		return rc;
@@ -246,7 +246,7 @@ static int target_connect(struct migration_target *t, struct err *err)
 	readable = xasprintf("%s" KEY_COLLECTIVE, t->ec->prefix);
 	config = etcdconf_client(t->ec);
 	config.identity_key = readable;
-	return etcd_new(&t->etcd, c->loop, c->http, &config, err);
+	return etcd_new(&t->etcd, c->rt->loop, c->rt->http, &config, err);
 }
 
 int migration_target_new(struct migration_target **ret,

@@ -9,24 +9,18 @@
 
 #include "base/err.h"
 #include "base/usec.h"
+#include "identity/runtime.h"
 #include "migration/transfer.h"
 
 struct bundle;
-struct conf;
 struct history_entry;
-struct http;
-struct identity;
-struct loop;
 struct migration_target;
 
 struct migration_target_config {
-	struct loop *loop;
-	struct http *http;
-	const struct conf *conf;	 /* with the options for this etcd, as far as they count */
-	const struct identity *identity; /* of this member */
-	const struct bundle
-		*bundle; /* for this etcd; must outlive the target, like the two before */
-	const char *id;	 /* random, of this migration */
+	const struct runtime *rt;
+	const struct conf *conf;     /* with the options for this etcd, as far as they count */
+	const struct bundle *bundle; /* for this etcd; must outlive the target, like conf */
+	const char *id;		     /* random, of this migration */
 	void (*done)(int rc, const char *why, void *arg);
 	void *arg;
 };

@@ -1,6 +1,7 @@
 /*
  * What members ask each other without etcd: a later bundle, their state, a test of a port, and snapshots.
  */
+#include "config.h"
 #include "peers/peers.h"
 
 #include <errno.h>
@@ -18,7 +19,6 @@
 #include "channel/channel.h"
 #include "channel/link.h"
 #include "channel/subject.h"
-#include "config.h"
 #include "core/prng.h"
 #include "identity/identity.h"
 #include "io/clock.h"
@@ -224,7 +224,7 @@ static struct peers_call *peers_call_new(struct peers *peers, struct list *list,
 	call->subject = subject;
 	call->end = end;
 	call->patience =
-		loop_timer_new(peers->config.loop, "question", peers_call_on_patience, call);
+		loop_timer_new(peers->config.rt->loop, "question", peers_call_on_patience, call);
 	list_add_tail(list, &call->link);
 	loop_timer_after(call->patience, PEERS_PATIENCE);
 	rc = address ? channel_dial(&call->stream, channel, address, port, subject, &peers_call_ops,
@@ -323,8 +323,8 @@ struct peers_call *peers_ask_reach(struct peers *peers, const char *member, cons
 	json_set_str(subject, "address", address);
 	json_set_number(subject, "port", port);
 	/* fails if something listens there, or if the address is another server's: both are fine */
-	if (net_listen_tcp(&listener, peers->config.loop, address, port, peers_on_test_connection,
-		    NULL, NULL) < 0)
+	if (net_listen_tcp(&listener, peers->config.rt->loop, address, port,
+		    peers_on_test_connection, NULL, NULL) < 0)
 		listener = NULL;
 	call = peers_call_new(peers, &peers->calls, member, NULL, 0, subject, peers_call_report);
 	call->listener = listener;
@@ -344,7 +344,7 @@ struct peers_call *peers_ask_reach(struct peers *peers, const char *member, cons
 
 static const struct bundle *own_bundle(const struct peers *peers)
 {
-	return peers->config.identity->bundle;
+	return peers->config.rt->identity->bundle;
 }
 
 /* Of the database, with which the own bundle agrees. */
@@ -372,7 +372,7 @@ static bool peers_needs(const struct peers *peers, const struct bundle *bundle)
 	const struct bundle *own = own_bundle(peers);
 
 	return bundle->epoch > own->epoch ||
-	       (peers->searching && loop_now(peers->config.loop) >= peers->search_at &&
+	       (peers->searching && loop_now(peers->config.rt->loop) >= peers->search_at &&
 		       bundle_is_later(bundle, own, peers_revision(peers)));
 }
 
@@ -429,8 +429,8 @@ static void peers_question(struct peers *peers, const char *member, const char *
 	subject = peers_subject(PEERS_BUNDLE);
 	json_set_number(subject, "epoch", own_bundle(peers)->epoch);
 	json_set_i64(subject, "revision", peers_revision(peers));
-	if (peers->config.address) {
-		json_set_str(subject, "address", peers->config.address);
+	if (peers->config.rt->address) {
+		json_set_str(subject, "address", peers->config.rt->address);
 		json_set_number(subject, "port", peers->config.port);
 	}
 	call = peers_call_new(
@@ -535,13 +535,13 @@ static void peers_on_timer(void *arg)
 
 	if (!peers->started) {
 		peers->started = true;
-		peers->started_at = loop_now(peers->config.loop);
+		peers->started_at = loop_now(peers->config.rt->loop);
 		for (unsigned i = 0; i < FIRST_QUESTIONS; i++)
 			peers_ask_next(peers, false);
 		peers_wait(peers, SEARCH_FIRST);
 		return;
 	}
-	if (peers->searching && loop_now(peers->config.loop) < peers->search_at) {
+	if (peers->searching && loop_now(peers->config.rt->loop) < peers->search_at) {
 		loop_timer_at(peers->timer,
 			peers->search_at + (usec_t)prng_below(&peers->random, SEARCH_FIRST));
 		return;
@@ -561,7 +561,7 @@ void peers_search(struct peers *peers, bool wanted)
 		return;
 	peers->searching = wanted;
 	peers->pause = SEARCH_FIRST;
-	peers->search_at = loop_now(peers->config.loop) + SEARCH_DELAY;
+	peers->search_at = loop_now(peers->config.rt->loop) + SEARCH_DELAY;
 	if (peers->started)
 		peers_wait(peers, wanted ? SEARCH_FIRST : LOOK_PAUSE);
 }
@@ -570,7 +570,7 @@ bool peers_have_answered(const struct peers *peers)
 {
 	return peers->started &&
 	       (list_empty(&peers->questions) ||
-		       loop_now(peers->config.loop) >= peers->started_at + ANSWER_PATIENCE);
+		       loop_now(peers->config.rt->loop) >= peers->started_at + ANSWER_PATIENCE);
 }
 
 void peers_begin_again(struct peers *peers)
@@ -590,7 +590,7 @@ struct peers *peers_new(const struct peers_config *config)
 	list_init(&peers->questions);
 	list_init(&peers->calls);
 	list_init(&peers->served);
-	peers->timer = loop_timer_new(config->loop, "later bundle", peers_on_timer, peers);
+	peers->timer = loop_timer_new(config->rt->loop, "later bundle", peers_on_timer, peers);
 	peers_wait(peers, FIRST_DELAY);
 	return peers;
 }
@@ -705,7 +705,7 @@ static MUST_CHECK int peers_receive(
 	static const struct link_stream_ops ops = {
 		.readable = peers_on_arrived, .closed = peers_served_on_closed};
 	struct snapshot_writer_config config = {
-		.worker = served->peers->config.disk,
+		.worker = served->peers->config.rt->disk,
 		.folder = served->peers->snapshots,
 		.from = served->member,
 		.ready = peers_on_written,
@@ -726,7 +726,7 @@ static MUST_CHECK int peers_receive(
 			(unsigned long long)(SNAPSHOT_MAX >> 30), (long long)size);
 	if (peers_is_receiving(served->peers, served->member))
 		return err_set(err, -EBUSY, "%s is receiving another snapshot of %s",
-			served->peers->config.identity->name, served->member);
+			served->peers->config.rt->identity->name, served->member);
 	config.size = served->left = (uint64_t)size;
 	link_stream_take(served->stream, &ops, served);
 	served->writer = snapshot_writer_new(&config);
@@ -806,7 +806,7 @@ struct peers_call *peers_send_snapshot(struct peers *peers, const char *member, 
 		return call;
 	}
 	call->reader =
-		snapshot_reader_new(peers->config.disk, fd, (uint64_t)st.st_size, &ops, call);
+		snapshot_reader_new(peers->config.rt->disk, fd, (uint64_t)st.st_size, &ops, call);
 	call->drained = peers_on_piece_sent;
 	snapshot_reader_next(call->reader);
 	peers_call_extend(call, PEERS_DISK_PATIENCE);
@@ -842,7 +842,7 @@ static void peers_answer(struct link_stream *stream, const char *data, size_t le
 static int peers_encode_bundle(
 	const struct peers *peers, int64_t revision, char **ret, struct err *err)
 {
-	struct bundle copy = *peers->config.identity->bundle;
+	struct bundle copy = *peers->config.rt->identity->bundle;
 	int rc;
 
 	copy.revision = revision;
@@ -865,7 +865,7 @@ static void peers_ask_back(struct peers *peers, const json *subject)
 static int peers_serve_bundle(struct peers *peers, struct link_stream *stream, const char *member,
 	const json *subject, struct err *err)
 {
-	const struct bundle *own = peers->config.identity->bundle;
+	const struct bundle *own = peers->config.rt->identity->bundle;
 	CLEANUP(secret_freep) char *text = NULL;
 	int64_t epoch = 0, theirs = 0, mine = peers_revision(peers);
 	int rc = json_i64(subject, "epoch", &epoch, err);
@@ -896,7 +896,7 @@ static struct peers_served *peers_served_new(
 	served->stream = stream;
 	snprintf(served->member, sizeof(served->member), "%s", member);
 	served->patience = loop_timer_new(
-		peers->config.loop, "request of a member", peers_served_on_patience, served);
+		peers->config.rt->loop, "request of a member", peers_served_on_patience, served);
 	loop_timer_after(served->patience, PEERS_PATIENCE);
 	list_add_tail(&peers->served, &served->link);
 	return served;
@@ -904,7 +904,7 @@ static struct peers_served *peers_served_new(
 
 static struct peers_state peers_state_in_memory(const struct peers *peers)
 {
-	const struct identity *identity = peers->config.identity;
+	const struct identity *identity = peers->config.rt->identity;
 	struct peers_state state = {.epoch = identity->bundle->epoch, .quorum_age = USEC_NEVER};
 
 	snprintf(state.name, sizeof(state.name), "%s", identity->name);
@@ -950,11 +950,11 @@ static int peers_serve_state(struct peers *peers, struct link_stream *stream, co
 	CLEANUP(freep) char *etcd_dir = xstrdup(peers->snapshots);
 
 	served->disk_timeout = loop_timer_new(
-		peers->config.loop, "state from the disk", peers_on_disk_busy, served);
+		peers->config.rt->loop, "state from the disk", peers_on_disk_busy, served);
 	loop_timer_after(served->disk_timeout, DISK_TIMEOUT);
 	link_stream_take(stream, &served_ops, served);
 	served->sources = sources_read(
-		peers->config.disk, dirname(etcd_dir), &state, peers_on_sources, served);
+		peers->config.rt->disk, dirname(etcd_dir), &state, peers_on_sources, served);
 	return 0;
 }
 
@@ -982,10 +982,10 @@ static int peers_serve_reach(struct peers *peers, struct link_stream *stream, co
 		!peers->config.known(address, (int)port, peers->config.arg))
 		return err_set(err, -EACCES,
 			"%s knows no member with port %lld at '%s', and tries no others",
-			peers->config.identity->name, (long long)port,
+			peers->config.rt->identity->name, (long long)port,
 			text_printable(address, strlen(address), shown));
 	served = peers_served_new(peers, stream, member);
-	rc = net_connect_new(&served->connect, peers->config.loop, address, (int)port,
+	rc = net_connect_new(&served->connect, peers->config.rt->loop, address, (int)port,
 		CONNECT_PATIENCE, peers_on_reached, served, err);
 	if (rc < 0)
 		peers_served_free(served);
@@ -1024,8 +1024,8 @@ static int peers_serve_snapshots(struct peers *peers, struct link_stream *stream
 	struct peers_served *served = peers_served_new(peers, stream, member);
 
 	link_stream_take(stream, &served_ops, served);
-	served->listing =
-		snapshot_list_read(peers->config.disk, peers->snapshots, peers_on_listed, served);
+	served->listing = snapshot_list_read(
+		peers->config.rt->disk, peers->snapshots, peers_on_listed, served);
 	return 0;
 }
 
@@ -1069,7 +1069,7 @@ int peers_accept(struct peers *peers, struct link_stream *stream, const char *me
 		return err_set(err, -EACCES, "%s may only read", client);
 	if (peers_count_served(peers) >= SERVED_MAX)
 		return err_set(err, -EBUSY, "%s has %d requests of members to answer already",
-			peers->config.identity->name, SERVED_MAX);
+			peers->config.rt->identity->name, SERVED_MAX);
 	for (size_t i = 0; i < ARRAY_SIZE(questions); i++) {
 		if (text_eq(ask, questions[i].ask))
 			return questions[i].serve(peers, stream, member, subject, err);

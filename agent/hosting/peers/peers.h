@@ -21,6 +21,7 @@
 #include "base/err.h"
 #include "base/name.h"
 #include "base/usec.h"
+#include "identity/runtime.h"
 #include "peers/places.h"
 #include "peers/snapshot_list.h"
 #include "wire/json.h"
@@ -30,12 +31,9 @@
 #define PEERS_IDS_MAX	  17  /* etcd's members, and this server's if it is not listed */
 
 struct channel;
-struct identity;
 struct link_stream;
-struct loop;
 struct peers;
 struct peers_call;
-struct worker;
 
 /* The data that a member has; for `collective rescue`. */
 struct peers_state {
@@ -64,11 +62,8 @@ struct peers_state {
 };
 
 struct peers_config {
-	struct loop *loop;
-	struct worker *disk; /* must outlive it, as must the identity and the channel */
-	const struct identity *identity;
+	const struct runtime *rt;
 	struct channel *channel;
-	const char *address; /* at which others reach this member; must outlive it. NULL: unknown */
 	int port;
 	const char *snapshots; /* the folder for those of other members */
 	/* As places_members(). */

@@ -80,13 +80,13 @@ static void rescue_retry(struct rescue *r, const char *what, const char *why)
 
 static char *rescue_path(const struct rescue *r, const char *name)
 {
-	return file_join(r->config.conf->paths.etcd_dir, name);
+	return file_join(r->config.rt->conf->paths.etcd_dir, name);
 }
 
 /* restored: the new data are in place. */
 static const char *rescue_find_obstacle(const struct rescue *r, bool restored)
 {
-	CLEANUP(freep) char *url = local_etcd_url(r->address, r->config.conf->etcd.client_port);
+	CLEANUP(freep) char *url = local_etcd_url(r->address, r->config.rt->conf->etcd.client_port);
 
 	return r->config.obstacle(restored ? url : NULL, r->config.arg);
 }
@@ -95,10 +95,10 @@ static void rescue_check(
 	struct rescue *r, const char *file, int64_t revision, source_check_fn *done)
 {
 	const struct source_check_config config = {
-		.worker = r->config.disk,
-		.identity = r->config.identity,
+		.worker = r->config.rt->disk,
+		.identity = r->config.rt->identity,
 		.prefix = member_prefix(r->config.member),
-		.folder = r->config.conf->paths.etcd_dir,
+		.folder = r->config.rt->conf->paths.etcd_dir,
 		.file = file,
 		.revision = revision,
 		.done = done,
@@ -137,8 +137,8 @@ static void rescue_put_back(struct rescue *r)
 	}
 	if (r->plan.id)
 		local_etcd_mark(r->config.local, writes, r->plan.cluster_id, r->plan.id);
-	rescue_plan_write(writes, NULL, r->config.conf->paths.config_dir);
-	r->job = worker_write(r->config.worker, writes, rescue_on_undone, r);
+	rescue_plan_write(writes, NULL, r->config.rt->conf->paths.config_dir);
+	r->job = worker_write(r->config.rt->worker, writes, rescue_on_undone, r);
 }
 
 /* ---- etcd's files ---- */
@@ -150,8 +150,8 @@ static int rescue_run(struct rescue *r, const struct bundle *bundle, enum local_
 	const struct local_etcd_setup setup = {
 		.from = "",
 		.bundle = bundle,
-		.name = c->identity->name,
-		.key_hash = c->identity->key_hash,
+		.name = c->rt->identity->name,
+		.key_hash = c->rt->identity->key_hash,
 		.address = r->address,
 		.revoked = (const char *const *)r->revoked.at,
 		.n_revoked = r->revoked.n,
@@ -187,7 +187,7 @@ static void rescue_write_former_files(struct rescue *r)
 {
 	struct err err = {""};
 	int rc = rescue_run(
-		r, r->config.identity->bundle, LOCAL_ETCD_FILES, rescue_on_former_files, &err);
+		r, r->config.rt->identity->bundle, LOCAL_ETCD_FILES, rescue_on_former_files, &err);
 
 	if (rc < 0)
 		rescue_on_former_files(rc, err.text, r);
@@ -231,7 +231,7 @@ static void rescue_on_committed(int rc, const char *why, void *arg)
 
 	r->job = NULL;
 	/* after a late failure the bundle is in place, and the next start would use it */
-	if (rc == 0 || rescue_plan_is_committed(&r->plan, r->config.conf->paths.config_dir))
+	if (rc == 0 || rescue_plan_is_committed(&r->plan, r->config.rt->conf->paths.config_dir))
 		rescue_end(r, 0, "");
 	else
 		rescue_wait(r,
@@ -241,14 +241,15 @@ static void rescue_on_committed(int rc, const char *why, void *arg)
 
 static void rescue_commit(struct rescue *r)
 {
-	struct writes *writes = rescue_plan_commit(r->bundle, r->config.conf->paths.config_dir);
+	struct writes *writes = rescue_plan_commit(r->bundle, r->config.rt->conf->paths.config_dir);
 	const struct etcd_rescued_record rescued = rescue_plan_outcome(&r->plan, r->source_id);
-	CLEANUP(freep) char *path = file_join(r->config.conf->paths.state_dir, ETCD_RESCUED_FILE);
+	CLEANUP(freep)
+	char *path = file_join(r->config.rt->conf->paths.state_dir, ETCD_RESCUED_FILE);
 	CLEANUP(freep) char *text = etcd_rescued_encode(&rescued);
 
 	/* last, because a failure only costs the entry of history, and makes members save more caches */
 	writes_replace(writes, path, text, strlen(text), 0600);
-	r->job = worker_write(r->config.worker, writes, rescue_on_committed, r);
+	r->job = worker_write(r->config.rt->worker, writes, rescue_on_committed, r);
 }
 
 static void rescue_on_started(int rc, const char *why, void *arg)
@@ -348,7 +349,7 @@ static bool rescue_has_leftovers(const struct rescue *r, const char *owner)
 
 	return file_exists(aside) ||
 	       (r->follows && !text_starts(r->plan.file, r->plan.aside) &&
-		       cluster_files_are_later(owner, r->config.identity->bundle));
+		       cluster_files_are_later(owner, r->config.rt->identity->bundle));
 }
 
 static void rescue_go_on(struct rescue *r)
@@ -408,16 +409,16 @@ static void rescue_on_timer(void *arg)
 static void rescue_on_planned(int rc, const char *why, void *arg)
 {
 	struct rescue *r = arg;
-	CLEANUP(freep) char *url = local_etcd_url(r->address, r->config.conf->etcd.client_port);
+	CLEANUP(freep) char *url = local_etcd_url(r->address, r->config.rt->conf->etcd.client_port);
 	struct err err = {""};
 
 	r->job = NULL;
 	/* a write that failed at its last step has left a plan, which the next start would carry out */
-	if (rc < 0 && !rescue_plan_is_written(&r->plan, r->config.conf->paths.config_dir,
-			      r->config.identity->bundle))
+	if (rc < 0 && !rescue_plan_is_written(&r->plan, r->config.rt->conf->paths.config_dir,
+			      r->config.rt->identity->bundle))
 		rescue_end(r, rc, why);
-	else if (rescue_plan_bundle(&r->bundle, &r->plan, r->config.identity->bundle, url, &err) <
-		 0)
+	else if (rescue_plan_bundle(
+			 &r->bundle, &r->plan, r->config.rt->identity->bundle, url, &err) < 0)
 		rescue_undo(r, -EINVAL, err.text);
 	else
 		rescue_go_on(r);
@@ -445,8 +446,8 @@ static void rescue_on_checked(int rc, const char *why, const struct source_facts
 		"etcd is replaced by command: a new one begins with %s at revision %" PRId64,
 		r->plan.file, r->plan.revision);
 	writes = writes_new();
-	rescue_plan_write(writes, &r->plan, r->config.conf->paths.config_dir);
-	r->job = worker_write(r->config.worker, writes, rescue_on_planned, r);
+	rescue_plan_write(writes, &r->plan, r->config.rt->conf->paths.config_dir);
+	r->job = worker_write(r->config.rt->worker, writes, rescue_on_planned, r);
 }
 
 /* ---- life ---- */
@@ -462,7 +463,8 @@ static void rescue_on_begin(void *arg)
 
 	r->address = c->address(c->arg);
 	revoked_read(&r->revoked, member_replica(c->member));
-	if (rescue_plan_load(&r->plan, c->conf->paths.config_dir, c->identity->bundle, &err) < 0) {
+	if (rescue_plan_load(
+		    &r->plan, c->rt->conf->paths.config_dir, c->rt->identity->bundle, &err) < 0) {
 		rescue_end(r, -EINVAL, err.text);
 		return;
 	}
@@ -478,7 +480,7 @@ static void rescue_on_begin(void *arg)
 		return;
 	}
 	local_etcd_facts(c->local, &facts);
-	rescue_plan_begin(&r->plan, c->identity->bundle, facts.files->owner, r->address);
+	rescue_plan_begin(&r->plan, c->rt->identity->bundle, facts.files->owner, r->address);
 	former = rescue_path(r, r->plan.aside);
 	if (!*r->plan.aside || !file_exists(former)) {
 		snprintf(r->plan.aside, sizeof(r->plan.aside), "%s", aside);
@@ -518,8 +520,8 @@ struct rescue *rescue_new(const struct rescue_config *config)
 	r->config = *config;
 	r->file = config->file ? xstrdup(config->file) : NULL;
 	rescue_say(r, "waiting for the other members to report a newer etcd, if there is one");
-	r->timer = loop_timer_new(config->loop, "rescue", rescue_on_timer, r);
-	r->first = loop_timer_new(config->loop, "rescue", rescue_on_first, r);
+	r->timer = loop_timer_new(config->rt->loop, "rescue", rescue_on_timer, r);
+	r->first = loop_timer_new(config->rt->loop, "rescue", rescue_on_first, r);
 	loop_timer_after(r->first, 0);
 	return r;
 }

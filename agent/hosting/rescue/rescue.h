@@ -20,21 +20,15 @@
 #include <stdbool.h>
 
 #include "base/err.h"
+#include "identity/runtime.h"
 
 struct bundle;
-struct conf;
-struct identity;
 struct local_etcd;
-struct loop;
 struct member;
 struct rescue;
-struct worker;
 
 struct rescue_config {
-	struct loop *loop;
-	struct worker *worker, *disk;
-	const struct conf *conf;
-	const struct identity *identity;
+	const struct runtime *rt;
 	struct member *member;	  /* its prefix and its cache are used */
 	struct local_etcd *local; /* nobody else may use it meanwhile */
 	/* At which the new etcd listens, new; that of a plan counts before. */

@@ -5,22 +5,16 @@
 #ifndef FAILOVER_ENV_H
 #define FAILOVER_ENV_H
 
-#include <stdbool.h>
+#include "identity/runtime.h"
 
-struct conf;
 struct history;
-struct identity;
 struct keyring;
-struct loop;
 struct member;
 struct orders;
 
 struct failover_env {
-	struct loop *loop;
-	const struct conf *conf;
-	const bool *stopping; /* the agent is about to end: no new moves */
+	const struct runtime *rt;
 	struct member *member;
-	const struct identity *identity;
 	const struct keyring *keyring;
 	const struct orders *orders;
 	const struct history *history;

@@ -10,6 +10,7 @@
  * When this member may not write any more, slots that still wait for an outcome give up. The state
  * machine treats that as unknown, and plans again later.
  */
+#include "config.h"
 #include "failover/executor.h"
 
 #include <inttypes.h>
@@ -28,7 +29,6 @@
 #include "base/text.h"
 #include "base/usec.h"
 #include "conf/conf.h"
-#include "config.h"
 #include "copy/replica.h"
 #include "core/failover.h"
 #include "core/planner.h"
@@ -322,7 +322,7 @@ static size_t executor_put_presence(struct failover_executor *ex, struct etcd_tx
 		if (m->is_active != offline && !missed)
 			continue;
 		if (!m->is_active && !m->was_seen &&
-			loop_now(ex->env->loop) - m->since < UNSEEN_MAX) {
+			loop_now(ex->env->rt->loop) - m->since < UNSEEN_MAX) {
 			undecided = true;
 			continue;
 		}
@@ -410,7 +410,7 @@ static void executor_outlook_on_scanned(
 	usec_t pause = usec_max(PERIOD, node_scan_took(scan) * SHARE);
 
 	ex->outlook_scan = NULL;
-	ex->outlook_next = usec_add(loop_now(ex->env->loop), usec_min(pause, PERIOD_MAX));
+	ex->outlook_next = usec_add(loop_now(ex->env->rt->loop), usec_min(pause, PERIOD_MAX));
 	if (rc == 0)
 		executor_outlook_take(ex, scan);
 	else
@@ -430,7 +430,7 @@ static usec_t executor_outlook_update(struct failover_executor *ex)
 		return USEC_NEVER;
 	if (ex->outlook.serial == ex->serial && ex->outlook.changes == db_changes(db))
 		return USEC_NEVER;
-	if (loop_now(ex->env->loop) < ex->outlook_next)
+	if (loop_now(ex->env->rt->loop) < ex->outlook_next)
 		return ex->outlook_next;
 	ex->outlook.serial = ex->serial;
 	ex->outlook.changes = db_changes(db);
@@ -459,7 +459,7 @@ const struct failover_executor_outlook *failover_executor_outlook(
  * not hold up the loop. */
 static void summary_catch_up(const struct failover_executor *ex, const struct db *db)
 {
-	const struct loop *loop = ex->env->loop;
+	const struct loop *loop = ex->env->rt->loop;
 
 	(void)node_scan_catch_up(db, loop, loop_now(loop) + CATCH_UP_TIME);
 }
@@ -953,11 +953,11 @@ static void executor_txn_put_entry(const struct failover_executor *ex, struct ex
 
 	if (!*sent->key) {
 		sent->at = clock_wall();
-		history_make_key(sent->key, sent->at, ex->env->identity->name);
+		history_make_key(sent->key, sent->at, ex->env->rt->identity->name);
 	}
 	entry.at = sent->at;
 	snprintf(entry.key, sizeof(entry.key), "%s", sent->key);
-	snprintf(entry.by, sizeof(entry.by), "%s", ex->env->identity->name);
+	snprintf(entry.by, sizeof(entry.by), "%s", ex->env->rt->identity->name);
 	snprintf(
 		entry.actor, sizeof(entry.actor), "%s", executor_actor_of(ex, &sent->tally, cause));
 	snprintf(entry.batch, sizeof(entry.batch), "%s", ex->plan.batch);
@@ -1041,7 +1041,7 @@ static struct etcd_txn *executor_txn(struct failover_executor *ex, struct execut
 	const struct coord_fence fence = txn_fence(txn, ex->env->member, FENCE_LEADER);
 	int64_t mod = 0, left = 0;
 	bool order = executor_order(ex, &mod, &left);
-	usec_t since = loop_now(ex->env->loop);
+	usec_t since = loop_now(ex->env->rt->loop);
 	CLEANUP(freep) char *pause = NULL;
 
 	executor_begin_entries(slot);
@@ -1052,7 +1052,7 @@ static struct etcd_txn *executor_txn(struct failover_executor *ex, struct execut
 	*ret_n = 0;
 	/* moves that do not fit into the time go into the next transaction */
 	while (fence.acting && db && *ret_n < n &&
-		(*ret_n == 0 || loop_now(ex->env->loop) - since < TXN_SLICE)) {
+		(*ret_n == 0 || loop_now(ex->env->rt->loop) - since < TXN_SLICE)) {
 		const struct planner_move *move = &moves[*ret_n];
 		enum add_result result = SKIPPED;
 
@@ -1144,7 +1144,7 @@ static void executor_count_failover(struct failover_executor *ex, const char *fr
 	const struct roster_member *manager = roster_find(member_roster(ex->env->member), from);
 	usec_t began = manager && !manager->is_active ? manager->since : ex->plan.began;
 
-	histogram_add(&ex->totals.failovers, loop_now(ex->env->loop) - began);
+	histogram_add(&ex->totals.failovers, loop_now(ex->env->rt->loop) - began);
 	if (manager && manager->present && !executor_planned(ex->env, manager))
 		ex->totals.unplanned++;
 }
@@ -1168,7 +1168,7 @@ const struct failover_executor_totals *failover_executor_totals(const struct fai
  * is under way. */
 static void executor_plan_log(struct failover_executor *ex)
 {
-	double took = (double)(loop_now(ex->env->loop) - ex->plan.began) / (double)USEC_PER_SEC;
+	double took = (double)(loop_now(ex->env->rt->loop) - ex->plan.began) / (double)USEC_PER_SEC;
 	struct coord_fence fence;
 
 	for (int c = 0; c < EXECUTOR_CAUSES; c++) {
@@ -1204,7 +1204,7 @@ static void executor_plan_start(struct failover_executor *ex, size_t moves)
 	ex->plan.number++;
 	ex->plan.moves = moves;
 	ex->plan.done = 0;
-	ex->plan.began = loop_now(ex->env->loop);
+	ex->plan.began = loop_now(ex->env->rt->loop);
 	snprintf(ex->plan.batch, sizeof(ex->plan.batch), "%s-%" PRIu64, ex->run, ex->plan.number);
 	if (moves && fresh)
 		log_info("failover", "%zu %s to be moved", moves,
@@ -1250,7 +1250,7 @@ static void executor_give_plan(struct failover_executor *ex)
 {
 	const struct planner *planner = node_scan_planner(ex->last);
 	const struct order *order = orders_rebalance(ex->env->orders);
-	usec_t now = loop_now(ex->env->loop);
+	usec_t now = loop_now(ex->env->rt->loop);
 	struct failover_plan plan = {
 		.wakeup = planner_wakeup(planner),
 		.revision = node_scan_revision(ex->last),
@@ -1279,12 +1279,12 @@ static void executor_on_scanned(int rc, const char *why, struct node_scan *scan,
 		node_scan_free(ex->last);
 		ex->last = scan;
 		ex->steady = node_scan_count(scan) == 0;
-		ex->scanned_at = loop_now(ex->env->loop);
+		ex->scanned_at = loop_now(ex->env->rt->loop);
 		executor_give_plan(ex);
 	} else {
 		log_debug("failover", "no scan: %s", why);
 		node_scan_free(scan);
-		(void)failover_planned(ex->core, loop_now(ex->env->loop), NULL);
+		(void)failover_planned(ex->core, loop_now(ex->env->rt->loop), NULL);
 	}
 	executor_update(ex);
 }
@@ -1351,8 +1351,8 @@ static uint64_t executor_facts(struct failover_executor *ex)
 	const struct roster *roster = member_roster(env->member);
 	const struct order *order = orders_rebalance(env->orders);
 	const struct db *db = executor_db(ex);
-	const int64_t settings[] = {roster_over_limit(roster), env->conf->failover.delay,
-		env->conf->failover.hold_down, env->conf->failover.start_delay};
+	const int64_t settings[] = {roster_over_limit(roster), env->rt->conf->failover.delay,
+		env->rt->conf->failover.hold_down, env->rt->conf->failover.start_delay};
 	struct hash_key sum = {1, executor_members_hash(ex)};
 
 	executor_mix(&sum, settings, sizeof(settings));
@@ -1380,7 +1380,7 @@ static void executor_make_view(struct failover_executor *ex, struct failover_vie
 	}
 	member_fence(env->member, &fence);
 	*view = (struct failover_view){
-		.acting = fence.acting && !*env->stopping,
+		.acting = fence.acting && !env->rt->stopping,
 		.live = executor_db(ex) && member_view_age(env->member) == 0 &&
 			replica_age(replica) == 0 && roster_complete(member_roster(env->member)) &&
 			!keyring_behind(env->keyring),
@@ -1420,7 +1420,7 @@ static void executor_on_batch(enum writer_end end, int64_t revision, const char 
 						: "outcome unknown",
 			*why ? ": " : "", why);
 	failover_batch_ended(
-		ex->core, loop_now(ex->env->loop), slot->index, ends[end], revision, why);
+		ex->core, loop_now(ex->env->rt->loop), slot->index, ends[end], revision, why);
 	executor_update(ex);
 }
 
@@ -1429,9 +1429,9 @@ static void executor_send_batch(struct failover_executor *ex, const struct failo
 	struct executor_slot *slot = &ex->slots[action->slot];
 	size_t n = 0;
 	struct etcd_txn *txn = executor_txn(ex, slot, action->moves, action->n, &n);
-	usec_t now = loop_now(ex->env->loop);
+	usec_t now = loop_now(ex->env->rt->loop);
 
-	loop_doing(ex->env->loop, "moves");
+	loop_doing(ex->env->rt->loop, "moves");
 	failover_batch_sent(ex->core, now, action->slot, n);
 	if (!txn) {
 		/* the database has changed since the plan was made: none of these moves is called
@@ -1456,7 +1456,7 @@ static void executor_on_pruned(const struct etcd_result *result, void *arg)
 	ex->prune_call = NULL;
 	loop_timer_after(ex->timer, 0);
 	ex->pruned = done ? result->reply->header.revision : 0;
-	ex->prune_at = usec_add(loop_now(ex->env->loop), done ? 0 : TRY_AGAIN);
+	ex->prune_at = usec_add(loop_now(ex->env->rt->loop), done ? 0 : TRY_AGAIN);
 	if (done)
 		member_expect(ex->env->member, ex->pruned);
 	else
@@ -1467,12 +1467,12 @@ static void executor_prune(struct failover_executor *ex, const struct failover_v
 {
 	static const struct etcd_call_options options = {.pool = "mover"};
 	const char *prefix = member_prefix(ex->env->member);
-	const char *writer = view->acting ? NULL : ex->env->identity->name;
+	const char *writer = view->acting ? NULL : ex->env->rt->identity->name;
 	CLEANUP(etcd_txn_freep) struct etcd_txn *txn = NULL;
 	size_t n = 0;
 
 	if (ex->prune_call || !view->live || view->revision < ex->pruned ||
-		loop_now(ex->env->loop) < ex->prune_at)
+		loop_now(ex->env->rt->loop) < ex->prune_at)
 		return;
 	txn = etcd_txn_new();
 	if (view->acting)
@@ -1507,7 +1507,7 @@ static usec_t executor_scan_for_summary(
 
 	if (plans || !ex->summary_due || ex->scan || !executor_db(ex) || executor_is_steady(ex))
 		return USEC_NEVER;
-	if (ex->last && loop_now(ex->env->loop) < next)
+	if (ex->last && loop_now(ex->env->rt->loop) < next)
 		return next;
 	executor_scan(ex, false);
 	return USEC_NEVER;
@@ -1545,7 +1545,7 @@ static void executor_update(struct failover_executor *ex)
 {
 	struct failover_action action;
 	struct failover_view view;
-	usec_t now = loop_now(ex->env->loop);
+	usec_t now = loop_now(ex->env->rt->loop);
 	usec_t wakeup;
 	size_t done, all;
 	bool late = false;
@@ -1553,9 +1553,9 @@ static void executor_update(struct failover_executor *ex)
 	executor_log_over_limit(ex);
 	executor_make_view(ex, &view);
 	failover_set_view(ex->core, now, &view);
-	while (!late && failover_next(ex->core, loop_now(ex->env->loop), &action)) {
+	while (!late && failover_next(ex->core, loop_now(ex->env->rt->loop), &action)) {
 		executor_carry_out_action(ex, &action);
-		late = loop_now(ex->env->loop) - now > SLICE;
+		late = loop_now(ex->env->rt->loop) - now > SLICE;
 	}
 	failover_progress(ex->core, &done, &all);
 	if (done == all)
@@ -1604,12 +1604,12 @@ static void executor_start_slots(struct failover_executor *ex)
 	for (unsigned i = 0; i < FAILOVER_SLOTS; i++) {
 		CLEANUP(freep)
 		char *key = xasprintf("%s" KEY_WRITES "%s/m%u", member_prefix(member),
-			ex->env->identity->name, i);
+			ex->env->rt->identity->name, i);
 
 		ex->slots[i].executor = ex;
 		ex->slots[i].index = i;
 		ex->slots[i].slot =
-			writer_slot_new(ex->env->loop, member_etcd(member), key, ex->run);
+			writer_slot_new(ex->env->rt->loop, member_etcd(member), key, ex->run);
 	}
 }
 
@@ -1619,11 +1619,11 @@ struct failover_executor *failover_executor_new(const struct failover_env *env)
 
 	ex->env = env;
 	snprintf(ex->run, sizeof(ex->run), "%016" PRIx64, random_u64());
-	ex->orphans_report = report_new(env->loop, "failover", 0);
-	ex->invalid_report = report_new(env->loop, "failover", 0);
-	ex->over_limit_report = report_new(env->loop, "failover", 0);
-	ex->timer = loop_timer_new(env->loop, "failover", executor_on_timer, ex);
-	ex->core = failover_new(random_u64(), loop_now(env->loop), executor_on_moved, ex);
+	ex->orphans_report = report_new(env->rt->loop, "failover", 0);
+	ex->invalid_report = report_new(env->rt->loop, "failover", 0);
+	ex->over_limit_report = report_new(env->rt->loop, "failover", 0);
+	ex->timer = loop_timer_new(env->rt->loop, "failover", executor_on_timer, ex);
+	ex->core = failover_new(random_u64(), loop_now(env->rt->loop), executor_on_moved, ex);
 	executor_start_slots(ex);
 	ex->listener = (struct replica_listener){.fn = executor_on_revision, .arg = ex};
 	list_init(&ex->listener.link);

@@ -91,7 +91,7 @@ static void node_scan_clear(struct node_scan *s)
 
 static void node_scan_finish(struct node_scan *s, int rc, const char *why)
 {
-	s->took = loop_now(s->env->loop) - s->began;
+	s->took = loop_now(s->env->rt->loop) - s->began;
 	candidates_free(TAKE(s->candidates));
 	s->done(rc, why, s, s->arg);
 }
@@ -243,8 +243,8 @@ static void node_scan_list_nodes(struct node_scan *s)
 
 static int node_scan_begin(struct node_scan *s, struct err *err)
 {
-	const struct conf *conf = s->env->conf;
-	struct planner_config config = {.now = loop_now(s->env->loop)};
+	const struct conf *conf = s->env->rt->conf;
+	struct planner_config config = {.now = loop_now(s->env->rt->loop)};
 	int rc;
 
 	s->revision = db_revision(s->db);
@@ -402,18 +402,18 @@ static void node_scan_on_slice(void *arg)
 	struct node_scan *s = arg;
 	const struct failover_env *env = s->env;
 	const struct db *db = env->member ? replica_db(member_replica(env->member)) : NULL;
-	usec_t since = loop_now(env->loop);
+	usec_t since = loop_now(env->rt->loop);
 	struct err err = {""};
 	int rc;
 
-	loop_doing(env->loop, "survey");
+	loop_doing(env->rt->loop, "survey");
 	if (!db || !roster_complete(member_roster(env->member))) {
 		node_scan_finish(s, -ENODATA, "the database is not loaded yet");
 		return;
 	}
 	if (s->db && s->db != db)
 		node_scan_clear(s);
-	if (!s->db && node_scan_catch_up(db, env->loop, since + SLICE)) {
+	if (!s->db && node_scan_catch_up(db, env->rt->loop, since + SLICE)) {
 		s->db = db;
 		rc = node_scan_begin(s, &err);
 		if (rc < 0) {
@@ -421,7 +421,7 @@ static void node_scan_on_slice(void *arg)
 			return;
 		}
 	} else if (s->db) {
-		while (loop_now(env->loop) - since < SLICE) {
+		while (loop_now(env->rt->loop) - since < SLICE) {
 			if (node_scan_step(s)) {
 				node_scan_finish(s, 0, "");
 				return;
@@ -444,9 +444,9 @@ struct node_scan *node_scan_new(const struct failover_env *env,
 	s->options.max_moves = options->max_moves ? options->max_moves : SIZE_MAX;
 	s->done = done;
 	s->arg = arg;
-	s->began = loop_now(env->loop);
-	s->slice = options->urgent ? loop_defer_new(env->loop, node_scan_on_slice, s)
-				   : loop_low_priority_new(env->loop, node_scan_on_slice, s);
+	s->began = loop_now(env->rt->loop);
+	s->slice = options->urgent ? loop_defer_new(env->rt->loop, node_scan_on_slice, s)
+				   : loop_low_priority_new(env->rt->loop, node_scan_on_slice, s);
 	loop_defer_schedule(s->slice);
 	return s;
 }

@@ -56,8 +56,8 @@ struct core_io *core_io_new(const struct core_io_config *config, core_io_reply_f
 	c->config = *config;
 	c->active_value = xstrdup(config->active_value);
 	c->leader_key = xasprintf("%s" KEY_LEADER, prefix);
-	c->active_key = xasprintf("%s" KEY_ACTIVE "%s", prefix, config->identity->name);
-	c->member_key = xasprintf("%s" KEY_MEMBERS "%s", prefix, config->identity->name);
+	c->active_key = xasprintf("%s" KEY_ACTIVE "%s", prefix, config->rt->identity->name);
+	c->member_key = xasprintf("%s" KEY_MEMBERS "%s", prefix, config->rt->identity->name);
 	c->pulse_key = xasprintf("%s" KEY_PULSE, prefix);
 	c->fn = fn;
 	c->arg = arg;
@@ -193,7 +193,7 @@ static bool awaits_new_key(const struct core_io *c, const struct view_member *me
 static bool core_io_parse_own(const struct core_io *c, const struct etcd_reply *answer,
 	struct view_leader *leader, struct view_active *active, struct view_member *member)
 {
-	const struct identity *id = c->config.identity;
+	const struct identity *id = c->config.rt->identity;
 	const struct etcd_op_reply *ops;
 
 	if (answer->n_ops < 3)
@@ -278,8 +278,8 @@ static void core_io_put(struct etcd_txn *txn, const char *key, const char *value
 static void core_io_put_entry(struct core_io *c, struct etcd_txn *txn, struct history_entry *entry)
 {
 	entry->at = clock_wall();
-	snprintf(entry->by, sizeof(entry->by), "%s", c->config.identity->name);
-	history_make_key(entry->key, entry->at, c->config.identity->name);
+	snprintf(entry->by, sizeof(entry->by), "%s", c->config.rt->identity->name);
+	history_make_key(entry->key, entry->at, c->config.rt->identity->name);
 	history_put(txn, member_prefix(c->config.member), entry);
 	history_entry_done(entry);
 }
@@ -334,7 +334,7 @@ static void put_leader_entry(struct core_io *c, struct etcd_txn *txn)
 	const struct history_entry *replaced = replaced_etcd(c, from);
 
 	snprintf(entry.from, sizeof(entry.from), "%s", from);
-	snprintf(entry.to, sizeof(entry.to), "%s", c->config.identity->name);
+	snprintf(entry.to, sizeof(entry.to), "%s", c->config.rt->identity->name);
 	if (!*from)
 		entry.reason = xstrdup("nobody led yet");
 	else if (replaced)
@@ -343,7 +343,7 @@ static void put_leader_entry(struct core_io *c, struct etcd_txn *txn)
 		entry.reason = xasprintf("%s resigned", from);
 	else if (!has_leaders_lease(c, from))
 		entry.reason = xasprintf("the lease of %s ended", from);
-	else if (text_eq(from, c->config.identity->name) || has_history(c))
+	else if (text_eq(from, c->config.rt->identity->name) || has_history(c))
 		entry.reason = xasprintf("somebody removed the key of %s", from);
 	else /* the former leader may have resigned, or its lease may have ended */
 		entry.reason = xasprintf("the key of %s was gone", from);
@@ -354,7 +354,7 @@ static void put_resign_entry(struct core_io *c, struct etcd_txn *txn, const stru
 {
 	struct history_entry entry = {.kind = HISTORY_RESIGN, .fence = a->leader_rev};
 
-	snprintf(entry.from, sizeof(entry.from), "%s", c->config.identity->name);
+	snprintf(entry.from, sizeof(entry.from), "%s", c->config.rt->identity->name);
 	core_io_put_entry(c, txn, &entry);
 }
 
@@ -378,7 +378,7 @@ static struct etcd_txn *core_io_build(struct core_io *c, const struct action *a)
 		etcd_txn_if_mod(txn, c->member_key, ETCD_EQUAL, a->record_rev);
 		etcd_txn_if_mod(txn, c->active_key, ETCD_EQUAL, a->active_rev);
 		etcd_txn_if_lease(txn, c->active_key, ETCD_EQUAL, a->lease);
-		core_io_put(txn, c->leader_key, c->config.identity->name, a->lease);
+		core_io_put(txn, c->leader_key, c->config.rt->identity->name, a->lease);
 		put_leader_entry(c, txn);
 		break;
 	case ACTION_RESIGN:
@@ -392,7 +392,7 @@ static struct etcd_txn *core_io_build(struct core_io *c, const struct action *a)
 		etcd_txn_if_create(txn, c->leader_key, ETCD_EQUAL, a->leader_rev);
 		etcd_txn_if_mod(txn, c->member_key, ETCD_EQUAL, a->record_rev);
 		etcd_txn_if_mod(txn, c->active_key, ETCD_EQUAL, a->active_rev);
-		core_io_put(txn, c->leader_key, c->config.identity->name, a->lease);
+		core_io_put(txn, c->leader_key, c->config.rt->identity->name, a->lease);
 		break;
 	case ACTION_CLEAR:
 		etcd_txn_if_mod(txn, c->leader_key, ETCD_EQUAL, a->leader_rev);
@@ -400,9 +400,9 @@ static struct etcd_txn *core_io_build(struct core_io *c, const struct action *a)
 		etcd_txn_delete(txn, ETCD_THEN, c->leader_key);
 		break;
 	case ACTION_PULSE:
-		txn_fence_at(txn, member_prefix(c->config.member), c->config.identity->name, &fence,
-			FENCE_LEADER);
-		core_io_put(txn, c->pulse_key, c->config.identity->name, 0);
+		txn_fence_at(txn, member_prefix(c->config.member), c->config.rt->identity->name,
+			&fence, FENCE_LEADER);
+		core_io_put(txn, c->pulse_key, c->config.rt->identity->name, 0);
 		break;
 	case ACTION_CONFIRM:
 		core_io_read_own(c, txn, ETCD_THEN);
@@ -417,7 +417,7 @@ static struct etcd_txn *core_io_build(struct core_io *c, const struct action *a)
 static void core_io_save_lease(struct request *r)
 {
 	struct core_io *c = r->core_io;
-	const struct identity *id = c->config.identity;
+	const struct identity *id = c->config.rt->identity;
 	const struct state_lease lease = {
 		.id = r->action.lease, .ttl = c->config.ttl / USEC_PER_SEC};
 	struct err err = {""};
@@ -427,7 +427,7 @@ static void core_io_save_lease(struct request *r)
 		log_warning("lease", "the lease can't be kept for a restart: %s", err.text);
 	r->reply = (struct reply){
 		.id = r->action.id, .outcome = rc < 0 ? OUTCOME_ERROR : OUTCOME_OK, .text = ""};
-	r->local = loop_defer_new(c->config.loop, core_io_on_local, r);
+	r->local = loop_defer_new(c->config.rt->loop, core_io_on_local, r);
 	loop_defer_schedule(r->local);
 }
 

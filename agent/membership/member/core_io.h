@@ -11,22 +11,20 @@
 
 #include "base/usec.h"
 #include "core/request.h"
+#include "identity/runtime.h"
 
 struct core_io;
 struct etcd;
 struct history;
-struct identity;
 struct keyring;
-struct loop;
 struct member;
 struct roster;
 struct state;
 
 struct core_io_config {
-	struct loop *loop;
+	const struct runtime *rt;
 	struct etcd *etcd;
 	struct state *state;
-	const struct identity *identity;
 	const struct keyring *keyring;
 	const struct history *history; /* the previous leader, for new entries */
 	const struct roster *roster;

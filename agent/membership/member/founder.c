@@ -1,3 +1,4 @@
+#include "config.h"
 #include "member/founder.h"
 
 #include <errno.h>
@@ -14,7 +15,6 @@
 #include "base/num.h"
 #include "base/text.h"
 #include "conf/conf.h"
-#include "config.h"
 #include "etcd/client.h"
 #include "identity/address.h"
 #include "identity/certmaker.h"
@@ -65,11 +65,7 @@ struct founder {
  */
 
 struct founding_config {
-	struct loop *loop;
-	struct http *http;
-	struct worker *worker;
-	const struct conf *conf;
-	struct identity *identity;   /* without a bundle; has one after success */
+	const struct runtime *rt;    /* its identity has no bundle, and has one after success */
 	const struct own_etcd *etcd; /* used if no etcd is configured */
 	bool alone;		     /* see struct bundle; likewise */
 };
@@ -160,7 +156,7 @@ static int founding_verdict(const struct etcd_reply *reply, struct err *err, voi
 		"member run collective invite %s there and join here; if that collective is gone "
 		"for good, remove it with: collective etcdctl del --prefix %s",
 		prefix, there.by, num_format_duration(clock_wall() - there.founded, age),
-		f->config.identity->name, prefix);
+		f->config.rt->identity->name, prefix);
 }
 
 static void founding_finish(struct founding *f, int rc, const char *why)
@@ -178,9 +174,9 @@ static void founding_finish(struct founding *f, int rc, const char *why)
 static void founding_make_certificate(struct founding *f, certmaker_done_fn *done)
 {
 	const struct certmaker_config config = {
-		.worker = f->config.worker,
-		.identity = f->config.identity,
-		.config_dir = f->config.conf->paths.config_dir,
+		.worker = f->config.rt->worker,
+		.identity = f->config.rt->identity,
+		.config_dir = f->config.rt->conf->paths.config_dir,
 		.addresses = (const char *const *)f->addresses.at,
 		.address_count = f->addresses.n,
 		.now = clock_wall(),
@@ -192,7 +188,7 @@ static void founding_make_certificate(struct founding *f, certmaker_done_fn *don
 static void founding_on_issued(int rc, const char *why, void *arg)
 {
 	struct founding *f = arg;
-	const struct identity *id = f->config.identity;
+	const struct identity *id = f->config.rt->identity;
 
 	f->maker = NULL;
 	if (rc == 0)
@@ -210,7 +206,7 @@ static void founding_on_committed(int rc, const char *why, void *arg)
 		founding_finish(f, rc, why);
 		return;
 	}
-	identity_founded(f->config.identity, TAKE(f->bundle));
+	identity_founded(f->config.rt->identity, TAKE(f->bundle));
 	founding_make_certificate(f, founding_on_issued);
 }
 
@@ -218,13 +214,13 @@ static void founding_put_in_place(struct founding *f)
 {
 	struct writes *writes;
 	struct err err = {""};
-	int rc = identity_founding_commit(
-		f->config.identity, f->config.conf->paths.config_dir, f->bundle, &writes, &err);
+	int rc = identity_founding_commit(f->config.rt->identity,
+		f->config.rt->conf->paths.config_dir, f->bundle, &writes, &err);
 
 	if (rc < 0)
 		founding_finish(f, rc, err.text);
 	else
-		f->job = worker_write(f->config.worker, writes, founding_on_committed, f);
+		f->job = worker_write(f->config.rt->worker, writes, founding_on_committed, f);
 }
 
 static void founding_on_change(int rc, const char *why, int64_t revision, void *arg)
@@ -264,8 +260,8 @@ static const struct change_ops ops = {
 
 static int founding_make_values(struct founding *f, struct err *err)
 {
-	const struct identity *id = f->config.identity;
-	struct member_record record = {.port = f->config.conf->member.port};
+	const struct identity *id = f->config.rt->identity;
+	struct member_record record = {.port = f->config.rt->conf->member.port};
 	struct collective_record collective = {.founded = clock_wall()};
 
 	f->collective_key = xasprintf("%s" KEY_COLLECTIVE, f->ec->prefix);
@@ -300,7 +296,7 @@ static char *founding_endpoint(const struct conf *conf)
 
 static int founding_fill_bundle(struct founding *f, struct err *err)
 {
-	const struct conf *conf = f->config.conf;
+	const struct conf *conf = f->config.rt->conf;
 
 	if (conf_own_etcd(conf)) {
 		CLEANUP(freep) char *endpoint = founding_endpoint(conf);
@@ -322,7 +318,7 @@ static int founding_check_port(
 {
 	struct net_listener *listener;
 	int rc = net_listen_tcp(
-		&listener, f->config.loop, host, port, founding_on_accept, NULL, err);
+		&listener, f->config.rt->loop, host, port, founding_on_accept, NULL, err);
 
 	if (rc == 0)
 		net_listener_free(listener);
@@ -338,7 +334,7 @@ static int founding_check_port(
 /* Call it only while this server's etcd does not run, which would be taken for another program. */
 static int founding_check_ports(const struct founding *f, struct err *err)
 {
-	const struct conf *conf = f->config.conf;
+	const struct conf *conf = f->config.rt->conf;
 	CLEANUP(freep) char *url = founding_endpoint(conf);
 	CLEANUP(freep) char *host = NULL;
 	int port, rc = text_host_port(text_after(url, "https://"), &host, &port);
@@ -353,7 +349,7 @@ static int founding_check_ports(const struct founding *f, struct err *err)
 /* That of a collective whose bundle was removed may still run. It is ended before the new one starts. */
 static bool founding_has_etcd(const struct founding *f)
 {
-	CLEANUP(freep) char *wanted = file_join(f->config.conf->paths.etcd_dir, "wanted");
+	CLEANUP(freep) char *wanted = file_join(f->config.rt->conf->paths.etcd_dir, "wanted");
 
 	return file_exists(wanted);
 }
@@ -364,7 +360,7 @@ static bool founding_has_etcd(const struct founding *f)
 static int founding_make_bundle(struct founding *f, struct err *err)
 {
 	CLEANUP(bundle_freep) struct bundle *before = NULL;
-	int rc = identity_founding_load(f->config.conf->paths.config_dir, &before, err);
+	int rc = identity_founding_load(f->config.rt->conf->paths.config_dir, &before, err);
 
 	if (rc < 0)
 		return rc;
@@ -375,7 +371,7 @@ static int founding_make_bundle(struct founding *f, struct err *err)
 		f->bundle->ca_certificate = TAKE(before->ca_certificate);
 		memcpy(f->bundle->key, before->key, sizeof(before->key));
 	} else {
-		if (conf_own_etcd(f->config.conf) && !founding_has_etcd(f))
+		if (conf_own_etcd(f->config.rt->conf) && !founding_has_etcd(f))
 			rc = founding_check_ports(f, err);
 		if (rc == 0)
 			rc = bundle_found(&f->bundle, clock_wall(), err);
@@ -385,21 +381,21 @@ static int founding_make_bundle(struct founding *f, struct err *err)
 
 static int founding_ask_etcd(struct founding *f, struct err *err)
 {
-	const struct conf *conf = f->config.conf;
+	const struct conf *conf = f->config.rt->conf;
 	struct etcd_config ec;
 	int rc;
 
 	rc = etcdconf_make(
-		&f->ec, conf, f->bundle->own_etcd ? f->bundle : NULL, f->config.identity, err);
+		&f->ec, conf, f->bundle->own_etcd ? f->bundle : NULL, f->config.rt->identity, err);
 	if (rc == 0)
 		rc = founding_make_values(f, err);
 	if (rc < 0)
 		return rc;
 	ec = etcdconf_client(f->ec);
 	ec.identity_key = f->collective_key;
-	rc = etcd_new(&f->etcd, f->config.loop, f->config.http, &ec, err);
+	rc = etcd_new(&f->etcd, f->config.rt->loop, f->config.rt->http, &ec, err);
 	if (rc == 0)
-		f->change = change_new(f->config.loop, f->etcd, FOUNDING_TIMEOUT, &ops, f);
+		f->change = change_new(f->config.rt->loop, f->etcd, FOUNDING_TIMEOUT, &ops, f);
 	return rc;
 }
 
@@ -441,9 +437,9 @@ static int founding_save_bundle(struct founding *f, struct err *err)
 
 	if (rc == 0)
 		rc = identity_founding_save(
-			f->config.conf->paths.config_dir, f->bundle, &writes, err);
+			f->config.rt->conf->paths.config_dir, f->bundle, &writes, err);
 	if (rc == 0)
-		f->job = worker_write(f->config.worker, writes, founding_on_saved, f);
+		f->job = worker_write(f->config.rt->worker, writes, founding_on_saved, f);
 	return rc;
 }
 
@@ -467,8 +463,8 @@ static void founding_on_made(int rc, const char *why, void *arg)
 static int MUST_CHECK founding_new(struct founding **ret, const struct founding_config *config,
 	founding_done_fn *done, void *arg, struct err *err)
 {
-	const struct conf *conf = config->conf;
-	const struct identity *id = config->identity;
+	const struct conf *conf = config->rt->conf;
+	const struct identity *id = config->rt->identity;
 	struct founding *f = xcalloc(1, sizeof(*f));
 	bool own;
 	int rc;
@@ -584,12 +580,8 @@ static void founder_on_begin(void *arg)
 {
 	struct founder *f = arg;
 	struct founding_config config = {
-		.loop = f->config.rt->loop,
-		.http = f->config.rt->http,
-		.worker = f->config.rt->worker,
-		.conf = f->config.rt->conf,
-		.identity = f->config.rt->identity,
-		.etcd = *f->config.etcd,
+		.rt = f->config.rt,
+		.etcd = f->config.etcd,
 		.alone = f->by_change,
 	};
 	struct err err = {""};

@@ -20,7 +20,7 @@ struct runtime;
 
 struct founder_config {
 	const struct runtime *rt;
-	const struct own_etcd *const *etcd;
+	const struct own_etcd *etcd;
 	/* True: a command is about to replace the identity. */
 	bool (*busy)(void *arg);
 	/* The identity has the bundle of the new collective: this server is to become its member. */

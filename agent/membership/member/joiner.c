@@ -133,7 +133,7 @@ static void joiner_waits(const struct joiner *j, const char *what)
 /* Has the key with which this server joins. */
 static const struct identity *joiner_identity(const struct joiner *j)
 {
-	return j->fresh.key ? &j->fresh : j->config.identity;
+	return j->fresh.key ? &j->fresh : j->config.rt->identity;
 }
 
 /* Returns a line of JOINED_FILE, which matches only as long as the server is in that collective. The caller frees it. */
@@ -206,16 +206,16 @@ static void joiner_put_in_place(struct joiner *j)
 		return;
 	}
 	num_format_stamp(clock_wall(), in->stamp);
-	in->config_dir = xstrdup(j->config.conf->paths.config_dir);
-	in->joined_path = file_join(j->config.conf->paths.state_dir, JOINED_FILE);
+	in->config_dir = xstrdup(j->config.rt->conf->paths.config_dir);
+	in->joined_path = file_join(j->config.rt->conf->paths.state_dir, JOINED_FILE);
 	in->joined = token && server ? xasprintf("%s%s", token, server) : NULL;
 	in->certificate = TAKE(j->certificate);
 	in->bundle = TAKE(j->bundle_text);
 	memcpy(in->name, j->name, sizeof(in->name));
 	j->installation = in;
 	j->config.installing(j->arg);
-	j->job = worker_submit(
-		j->config.worker, run_installation, in, drop_installation, joiner_on_installed, j);
+	j->job = worker_submit(j->config.rt->worker, run_installation, in, drop_installation,
+		joiner_on_installed, j);
 }
 
 bool joiner_installs(const struct joiner *j)
@@ -255,7 +255,7 @@ static void joiner_explain_etcd(const struct joiner *j, const char *why, int rc,
 {
 	CLEANUP(freep)
 	char *remedy = firewall_command(
-		j->inviters_firewall, j->config.conf, reach_inviter_port(j->server), 0);
+		j->inviters_firewall, j->config.rt->conf, reach_inviter_port(j->server), 0);
 	bool own = j->bundle->own_etcd;
 
 	err_set(err, rc, "etcd can't be reached from here: %s%s%s", why,
@@ -280,7 +280,7 @@ static void joiner_on_looked(const struct etcd_result *result, void *arg)
 		joiner_put_in_place(j);
 		return;
 	}
-	if (loop_now(j->config.loop) >= j->deadline) {
+	if (loop_now(j->config.rt->loop) >= j->deadline) {
 		joiner_finish(j, rc, err.text, NULL);
 		return;
 	}
@@ -301,17 +301,17 @@ static void joiner_on_look(void *arg)
 
 static int joiner_look_at_etcd(struct joiner *j, struct err *err)
 {
-	struct loop *loop = j->config.loop;
+	struct loop *loop = j->config.rt->loop;
 	struct etcd_config config;
 	int rc;
 
 	rc = bundle_parse(&j->bundle, j->bundle_text, strlen(j->bundle_text), err);
 	if (rc == 0)
-		rc = etcdconf_make(&j->ec, j->config.conf, j->bundle, joiner_identity(j), err);
+		rc = etcdconf_make(&j->ec, j->config.rt->conf, j->bundle, joiner_identity(j), err);
 	if (rc < 0)
 		return rc;
 	config = etcdconf_client(j->ec);
-	rc = etcd_new(&j->etcd, loop, j->config.http, &config, err);
+	rc = etcd_new(&j->etcd, loop, j->config.rt->http, &config, err);
 	if (rc < 0)
 		return rc;
 	joiner_waits(j, "etcd to show the record of this server");
@@ -337,10 +337,10 @@ static void joiner_on_probe(void *arg)
  * an error only if it stays closed. False: the time for that is over. */
 static bool joiner_probe_again(struct joiner *j)
 {
-	usec_t now = loop_now(j->config.loop);
+	usec_t now = loop_now(j->config.rt->loop);
 
 	if (!j->probe) {
-		j->probe = loop_timer_new(j->config.loop, "join", joiner_on_probe, j);
+		j->probe = loop_timer_new(j->config.rt->loop, "join", joiner_on_probe, j);
 		j->deadline = now + LOOK_TIMEOUT;
 		log_info("join",
 			"a port is closed, perhaps because etcd's voters change: asking again");
@@ -359,7 +359,7 @@ static void joiner_on_reached(int rc, const char *why, const char *host, int por
 	struct joiner *j = arg;
 	CLEANUP(freep)
 	char *command = firewall_command(
-		j->inviters_firewall, j->config.conf, reach_inviter_port(j->server), port);
+		j->inviters_firewall, j->config.rt->conf, reach_inviter_port(j->server), port);
 	struct err cause = {""}, err = {""};
 	bool firewall = false, inviter = text_eq(host, j->target);
 	const char *there = inviter ? "; there: " : "; for a firewall, for example, run there: ";
@@ -400,7 +400,7 @@ static void joiner_reach(struct joiner *j, const char *text)
 		addresses[n++] = word;
 	joiner_waits(j, "connections to the ports of etcd");
 	/* both ports of the inviter, or the majority of the servers that keep the database */
-	j->reach = reach_new(j->config.loop, addresses, n, n / 2 + 1, joiner_on_reached, j);
+	j->reach = reach_new(j->config.rt->loop, addresses, n, n / 2 + 1, joiner_on_reached, j);
 }
 
 static void joiner_on_key_written(int rc, const char *why, void *arg)
@@ -421,8 +421,8 @@ static void joiner_replace_key(struct joiner *j, const char *refusal)
 {
 	j->refusal = xstrdup(refusal);
 	enroll_client_free(TAKE(j->client));
-	j->job = worker_write(j->config.worker,
-		identity_make_key(&j->fresh, j->config.conf->paths.config_dir, INSTALL_NEW_KEY),
+	j->job = worker_write(j->config.rt->worker,
+		identity_make_key(&j->fresh, j->config.rt->conf->paths.config_dir, INSTALL_NEW_KEY),
 		joiner_on_key_written, j);
 }
 
@@ -436,10 +436,10 @@ static void joiner_on_enrolled(const struct enroll_result *result, void *arg)
 		joiner_replace_key(j, result->why);
 		return;
 	}
-	if (result->ports && j->config.identity->bundle && joiner_probe_again(j))
+	if (result->ports && j->config.rt->identity->bundle && joiner_probe_again(j))
 		return;
 	if (rc < 0 && result->unreached) {
-		reach_report_inviter(j->config.conf, j->server, rc, result->why, &err);
+		reach_report_inviter(j->config.rt->conf, j->server, rc, result->why, &err);
 		joiner_finish(j, rc, err.text, NULL);
 		return;
 	}
@@ -493,7 +493,7 @@ int joiner_check_token(
 static const char *joiner_on_connected(int fd, void *arg)
 {
 	struct joiner *j = arg;
-	const struct conf *conf = j->config.conf;
+	const struct conf *conf = j->config.rt->conf;
 	const int ports[] = {conf->member.port, conf->etcd.client_port, conf->etcd.peer_port};
 	CLEANUP(freep) char *source = net_own_address(fd);
 	const char *first = NULL;
@@ -507,14 +507,14 @@ static const char *joiner_on_connected(int fd, void *arg)
 	if (!conf->member.address && !reach_is_loopback(j->source) && !strchr(j->source, '%'))
 		first = j->source;
 	for (size_t i = 0; i < (first ? 1 : j->addresses.n) && !j->doors[i]; i++)
-		j->doors[i] = reach_doors_new(j->config.loop, first ? first : j->addresses.at[i],
-			ports, ARRAY_SIZE(ports));
+		j->doors[i] = reach_doors_new(j->config.rt->loop,
+			first ? first : j->addresses.at[i], ports, ARRAY_SIZE(ports));
 	return first;
 }
 
 static int joiner_start_client(struct joiner *j, struct err *err)
 {
-	const struct conf *conf = j->config.conf;
+	const struct conf *conf = j->config.rt->conf;
 	CLEANUP(freep) char *remedy = firewall_command(firewall_name(), conf, conf->member.port, 0);
 	CLEANUP(freep) char *what = xasprintf("an answer from %s", j->server);
 	struct enroll_etcd etcd = {.client_port = conf->etcd.client_port,
@@ -538,7 +538,8 @@ static int joiner_start_client(struct joiner *j, struct err *err)
 
 	snprintf(etcd.version, sizeof(etcd.version), "%s", j->config.etcd_version);
 	joiner_waits(j, what);
-	return enroll_client_new(&j->client, j->config.loop, &options, joiner_on_enrolled, j, err);
+	return enroll_client_new(
+		&j->client, j->config.rt->loop, &options, joiner_on_enrolled, j, err);
 }
 
 static void joiner_on_certificate(int rc, const char *why, void *arg)
@@ -559,9 +560,9 @@ static void joiner_on_certificate(int rc, const char *why, void *arg)
 static void joiner_make_certificate(struct joiner *j)
 {
 	const struct certmaker_config config = {
-		.worker = j->config.worker,
-		.identity = j->config.identity,
-		.config_dir = j->config.conf->paths.config_dir,
+		.worker = j->config.rt->worker,
+		.identity = j->config.rt->identity,
+		.config_dir = j->config.rt->conf->paths.config_dir,
 		.addresses = (const char *const *)j->addresses.at,
 		.address_count = j->addresses.n,
 		.now = clock_wall(),
@@ -573,7 +574,7 @@ static void joiner_make_certificate(struct joiner *j)
 int joiner_new(struct joiner **ret, const struct joiner_config *config, joiner_done_fn *done,
 	void *arg, struct err *err)
 {
-	const struct identity *id = config->identity;
+	const struct identity *id = config->rt->identity;
 	struct joiner *j = xcalloc(1, sizeof(*j));
 	int rc;
 
@@ -583,12 +584,12 @@ int joiner_new(struct joiner **ret, const struct joiner_config *config, joiner_d
 	j->config.server = j->config.token = NULL;
 	j->done = done;
 	j->arg = arg;
-	address_list_init(&j->addresses, config->conf->member.address, NULL, 0);
-	rc = joiner_check_token(config->conf, j->token, j->name, err);
+	address_list_init(&j->addresses, config->rt->conf->member.address, NULL, 0);
+	rc = joiner_check_token(config->rt->conf, j->token, j->name, err);
 	memcpy(j->fresh.name, j->name, sizeof(j->fresh.name));
 	if (rc == 0)
 		rc = identity_load_key(
-			&j->fresh, config->conf->paths.config_dir, INSTALL_NEW_KEY, err);
+			&j->fresh, config->rt->conf->paths.config_dir, INSTALL_NEW_KEY, err);
 	if (rc == 0 && id->key && id->certificate)
 		rc = joiner_start_client(j, err);
 	else if (rc == 0)

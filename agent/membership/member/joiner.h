@@ -20,20 +20,12 @@
 
 #include "base/err.h"
 #include "base/name.h"
+#include "identity/runtime.h"
 
-struct conf;
-struct http;
-struct identity;
 struct joiner;
-struct loop;
-struct worker;
 
 struct joiner_config {
-	struct loop *loop;
-	struct http *http;
-	const struct conf *conf;
-	struct identity *identity; /* gets a key and certificate if it has none */
-	struct worker *worker;
+	const struct runtime *rt; /* its identity gets a key and certificate if it has none */
 	const char *server;
 	const char *token;
 	const char *etcd_version; /* of the etcd that is installed here; "": none */

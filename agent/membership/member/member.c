@@ -7,6 +7,7 @@
  * The core handles every failure of etcd but one, a rollback of etcd's data: then the member is on
  * hold, see member.h.
  */
+#include "config.h"
 #include "member/member.h"
 
 #include <errno.h>
@@ -17,7 +18,6 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "conf/conf.h"
-#include "config.h"
 #include "copy/replica.h"
 #include "core/membership.h"
 #include "identity/identity.h"
@@ -361,7 +361,7 @@ static struct coord *make_coord(
 	struct coord_config cc = {
 		.name = m->identity->name,
 		.instance = instance,
-		.ttl = config->conf->member.ttl / USEC_PER_SEC,
+		.ttl = config->rt->conf->member.ttl / USEC_PER_SEC,
 		.saved_lease = lease.id,
 		.saved_ttl = lease.ttl,
 		.promised = config->has_helpers,
@@ -382,21 +382,21 @@ static struct coord *make_coord(
 static struct core_io *make_core_io(
 	struct member *m, const struct member_config *config, const char *instance)
 {
-	struct active_record active = {.since = clock_wall(), .port = config->conf->member.port};
+	struct active_record active = {
+		.since = clock_wall(), .port = config->rt->conf->member.port};
 	CLEANUP(freep) char *value = NULL;
 	struct core_io_config cc = {
-		.loop = m->loop,
+		.rt = config->rt,
 		.etcd = m->etcd,
 		.state = m->state,
-		.identity = m->identity,
 		.keyring = config->keyring,
 		.history = config->history,
 		.roster = coord_roster(m->coord),
 		.member = m,
-		.ttl = config->conf->member.ttl,
+		.ttl = config->rt->conf->member.ttl,
 	};
 
-	snprintf(active.address, sizeof(active.address), "%s", config->address);
+	snprintf(active.address, sizeof(active.address), "%s", config->rt->address);
 	snprintf(active.version, sizeof(active.version), "%s", PACKAGE_VERSION);
 	snprintf(active.boot, sizeof(active.boot), "%s", instance);
 	identity_public(m->identity, active.public_key);
@@ -414,10 +414,10 @@ static int make_etcd(struct member *m, const struct member_config *config, struc
 	ec.cluster_id = cluster_identity_known(m->cluster)->cluster_id;
 	ec.raft_term = cluster_identity_known(m->cluster)->raft_term;
 	ec.identity_key = identity_key;
-	ec.connect_timeout = config->conf->member.ttl / 6;
+	ec.connect_timeout = config->rt->conf->member.ttl / 6;
 	ec.notice = member_on_notice;
 	ec.arg = m;
-	rc = etcd_new(&m->etcd, m->loop, config->http, &ec, err);
+	rc = etcd_new(&m->etcd, m->loop, config->rt->http, &ec, err);
 	if (rc == 0)
 		cluster_identity_attach(m->cluster, m->etcd, identity_key);
 	return rc;
@@ -435,17 +435,16 @@ static void member_on_stopping(void *arg)
 static struct watch_session *make_session(struct member *m, const struct member_config *config)
 {
 	const struct watch_session_config fc = {
-		.loop = m->loop,
+		.rt = config->rt,
 		.etcd = m->etcd,
 		.cluster = m->cluster,
 		.coord = m->coord,
-		.disk = config->disk,
 		.dispatch = {.identity = m->identity,
 			.keyring = config->keyring,
 			.orders = config->orders,
 			.history = config->history,
 			.prefix = m->ec->prefix},
-		.state_dir = config->conf->paths.state_dir,
+		.state_dir = config->rt->conf->paths.state_dir,
 		.adopt = config->adopt,
 		.input = member_input,
 		.moved = member_on_moved,
@@ -459,22 +458,22 @@ static struct watch_session *make_session(struct member *m, const struct member_
 static int connect_etcd(struct member *m, const struct member_config *config, struct err *err)
 {
 	const struct cluster_identity_config cluster = {
-		.loop = config->loop,
+		.loop = config->rt->loop,
 		.state = config->state,
-		.collective_id = config->identity->bundle->id,
-		.epoch = config->identity->bundle->epoch,
+		.collective_id = config->rt->identity->bundle->id,
+		.epoch = config->rt->identity->bundle->epoch,
 		.adopt = config->adopt,
 		.held = member_on_held,
 		.old_leases = member_has_old_leases,
 		.arg = m,
 	};
-	const char *trouble = etcdconf_trouble(config->conf, m->identity->bundle);
+	const char *trouble = etcdconf_trouble(config->rt->conf, m->identity->bundle);
 	int rc = cluster_identity_new(&m->cluster, &cluster, err);
 
 	if (trouble)
 		log_warning("member", "%s", trouble);
 	if (rc == 0)
-		rc = etcdconf_make(&m->ec, config->conf, m->identity->bundle, m->identity, err);
+		rc = etcdconf_make(&m->ec, config->rt->conf, m->identity->bundle, m->identity, err);
 	return rc == 0 ? make_etcd(m, config, err) : rc;
 }
 
@@ -484,8 +483,8 @@ int member_new(struct member **ret, const struct member_config *config, struct e
 	char instance[64];
 	int rc;
 
-	m->loop = config->loop;
-	m->identity = config->identity;
+	m->loop = config->rt->loop;
+	m->identity = config->rt->identity;
 	m->state = config->state;
 	m->changed = config->changed;
 	m->arg = config->arg;

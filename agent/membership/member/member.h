@@ -21,33 +21,24 @@
 #include "core/coord.h"
 #include "etcd/client.h"
 #include "etcd/sync.h"
+#include "identity/runtime.h"
 
-struct conf;
 struct history;
-struct http;
-struct identity;
 struct keyring;
-struct loop;
 struct member;
 struct moving;
 struct orders;
 struct replica;
 struct state;
-struct worker;
 
 struct member_config {
-	struct loop *loop;
-	struct http *http;
-	const struct conf *conf;	 /* needed during member_new() only */
-	const struct identity *identity; /* must have a bundle */
-	struct keyring *keyring; /* must outlive the member, like orders, history and state */
+	const struct runtime *rt; /* its identity must have a bundle */
+	struct keyring *keyring;  /* must outlive the member, like orders, history and state */
 	struct orders *orders;
 	struct history *history;
 	struct state *state;
-	struct worker *disk; /* reads and writes the copy of the database */
-	const char *address; /* of this member, published to the others */
-	bool adopt;	     /* accept etcd as it is now, and end a hold */
-	bool has_helpers;    /* a guard or a bridge may have the end of an earlier run's lease */
+	bool adopt;	  /* accept etcd as it is now, and end a hold */
+	bool has_helpers; /* a guard or a bridge may have the end of an earlier run's lease */
 	void (*changed)(void *arg);
 	void *arg;
 };

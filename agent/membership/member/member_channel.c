@@ -76,7 +76,7 @@ static bool on_find(const char *name, const char *key, struct channel_member *re
 	const struct member_channel_config *config = arg;
 	const struct roster *roster = member_roster(config->member);
 	struct copy_search search = {
-		.bundle = config->identity->bundle, .name = name, .key = key, .ret = ret};
+		.bundle = config->rt->identity->bundle, .name = name, .key = key, .ret = ret};
 	const struct roster_member *found;
 
 	/* etcd has not answered since the start: the last known registry is on disk */
@@ -144,9 +144,9 @@ static int on_trust(const char *certificate, struct err *err, void *arg)
 
 	if (rc < 0)
 		return rc;
-	if (text_eq(cert->hash, config->identity->key_hash))
+	if (text_eq(cert->hash, config->rt->identity->key_hash))
 		return err_set(err, -ELOOP, "this is the address of this server itself");
-	return cert_check_issuer(certificate, config->identity->bundle->ca_certificate, err);
+	return cert_check_issuer(certificate, config->rt->identity->bundle->ca_certificate, err);
 }
 
 static int on_open(struct link_stream *stream, const char *member, const json *subject,
@@ -161,21 +161,21 @@ static int on_identify(const char **ret_certificate, char **ret_key, struct err 
 {
 	const struct member_channel_config *config = arg;
 
-	*ret_certificate = config->identity->certificate;
+	*ret_certificate = config->rt->identity->certificate;
 	if (!*ret_certificate)
 		return err_set(err, -ENOENT,
 			"this server has no certificate to show: run collective gencert");
-	return privkey_pem(config->identity->key, ret_key, err);
+	return privkey_pem(config->rt->identity->key, ret_key, err);
 }
 
 struct channel *member_channel_new(const struct member_channel_config *config)
 {
 	const struct channel_config channel_config = {
-		.loop = config->loop,
-		.name = config->identity->name,
+		.loop = config->rt->loop,
+		.name = config->rt->identity->name,
 		.version = PACKAGE_VERSION,
-		.collective = config->identity->bundle->id,
-		.epoch = config->identity->bundle->epoch,
+		.collective = config->rt->identity->bundle->id,
+		.epoch = config->rt->identity->bundle->epoch,
 		.ops = {.find = on_find,
 			.forwarders = on_forwarders,
 			.has_registry = on_has_registry,

@@ -6,14 +6,12 @@
 #define MEMBER_MEMBER_CHANNEL_H
 
 #include "channel/channel.h"
+#include "identity/runtime.h"
 
-struct identity;
-struct loop;
 struct member;
 
 struct member_channel_config {
-	struct loop *loop;
-	const struct identity *identity;
+	const struct runtime *rt;
 	struct member *member;
 	/* As channel_ops.open. */
 	int (*open)(struct link_stream *stream, const char *member, const json *subject,

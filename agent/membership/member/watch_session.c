@@ -65,7 +65,7 @@ static void watch_session_on_own_deleted(struct watch_session *s)
 {
 	if (is_deleted(s))
 		return;
-	s->deleted_at = loop_now(s->config.loop);
+	s->deleted_at = loop_now(s->config.rt->loop);
 	log_warning(
 		"sync", "this member's record is gone from the registry: nothing more is followed");
 }
@@ -328,7 +328,7 @@ static void watch_session_on_loaded(const char *failure, void *arg)
 		if (!s->listed_own)
 			watch_session_on_own_deleted(s);
 	}
-	s->sync = etcd_sync_new(s->config.etcd, s->config.loop, &sync, &sync_ops, s);
+	s->sync = etcd_sync_new(s->config.etcd, s->config.rt->loop, &sync, &sync_ops, s);
 }
 
 static void watch_session_on_list_again(const char *reason, void *arg)
@@ -377,7 +377,7 @@ static usec_t current_at(const struct watch_session *s, const struct etcd_sync_s
 
 usec_t watch_session_age(const struct watch_session *s)
 {
-	usec_t now = loop_now(s->config.loop);
+	usec_t now = loop_now(s->config.rt->loop);
 	usec_t frozen_at = usec_min(s->deleted_at, cluster_identity_held_at(s->config.cluster));
 	struct etcd_sync_status sync;
 
@@ -409,8 +409,8 @@ struct watch_session *watch_session_new(const struct watch_session_config *confi
 	struct watch_session *s = xcalloc(1, sizeof(*s));
 	CLEANUP(freep) char *folder = file_join(config->state_dir, COPY_FOLDER);
 	const struct replica_config replica = {
-		.loop = config->loop,
-		.disk = config->disk,
+		.loop = config->rt->loop,
+		.disk = config->rt->disk,
 		.folder = folder,
 		.prefix = config->dispatch.prefix,
 		.collective_id = id->bundle->id,
@@ -425,9 +425,9 @@ struct watch_session *watch_session_new(const struct watch_session_config *confi
 
 	s->config = *config;
 	s->own_key = xasprintf("%s" KEY_MEMBERS "%s", config->dispatch.prefix, id->name);
-	s->began = loop_now(config->loop);
+	s->began = loop_now(config->rt->loop);
 	s->deleted_at = USEC_NEVER;
-	s->report = report_new(config->loop, "sync", 0);
+	s->report = report_new(config->rt->loop, "sync", 0);
 	s->dispatch = watch_dispatch_new(&config->dispatch, config->input, config->arg);
 	s->replica = replica_new(&replica);
 	replica_load(s->replica);

@@ -27,21 +27,19 @@
 
 #include "base/usec.h"
 #include "etcd/sync.h"
+#include "identity/runtime.h"
 #include "member/watch_dispatch.h"
 
 struct cluster_identity;
 struct etcd;
 struct watch_session;
-struct loop;
 struct replica;
-struct worker;
 
 struct watch_session_config {
-	struct loop *loop;
+	const struct runtime *rt;
 	struct etcd *etcd;
 	struct cluster_identity *cluster;
 	const struct coord *coord;
-	struct worker *disk; /* reads and writes the copy, and does nothing else */
 	struct watch_dispatch_config dispatch;
 	const char *state_dir; /* the copy is in a folder below it */
 	bool adopt;	       /* accept etcd as it is now, even if the copy contradicts it */

@@ -13,7 +13,8 @@
 #define CHECK_CHECK_H
 
 #include "base/usec.h"
-#include "local/env.h"
+#include "identity/runtime.h"
+#include "status/parts.h"
 #include "wire/json.h"
 
 #define CHECK_PERIOD (12 * USEC_PER_SEC)

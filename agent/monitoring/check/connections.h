@@ -8,10 +8,11 @@
 #define CHECK_CONNECTIONS_H
 
 #include "base/usec.h"
-#include "local/env.h"
+#include "status/parts.h"
 #include "wire/json.h"
 
 struct connections;
+struct loop;
 
 /* unreached: {MEMBER:WHY}, valid during the call, which may free the run. */
 typedef void connections_done_fn(const json *unreached, void *arg);

@@ -141,7 +141,7 @@ static void watch_builtin_etcd(struct dependency_watch *w, struct gather *g)
 static void watch_certificates(const struct dependency_watch *w, struct dependencies *d)
 {
 	const struct cert *own = w->env->rt->identity->facts;
-	struct renewal *renewal = *w->env->renewal;
+	struct renewal *renewal = w->env->renewal;
 
 	d->certificates[CERTIFICATE_CA] = w->authority;
 	d->renewal_error = renewal_error(renewal);
@@ -181,7 +181,7 @@ void dependency_watch_gather(struct dependency_watch *w, struct gather *g)
 	d->key_missing = keyring_behind(parts->keyring);
 	d->listen_error = join_listener_error(parts->join_listener);
 	d->socket_taken =
-		api_server_listens(*w->env->api) || rt->stopping ? NULL : rt->conf->paths.socket;
+		api_server_listens(w->env->api) || rt->stopping ? NULL : rt->conf->paths.socket;
 	d->reload_error = gather_nonempty(rt->reload_error.text);
 	d->needs_restart = gather_nonempty(rt->needs_restart.text);
 	neighbours_facts(w->neighbours, d);

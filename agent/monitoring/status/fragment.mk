@@ -6,6 +6,7 @@ agent_libagent_a_SOURCES += \
 	%D%/local_files.c %D%/local_files.h \
 	%D%/neighbours.c %D%/neighbours.h \
 	%D%/next_start.c %D%/next_start.h \
+	%D%/parts.h \
 	%D%/share.c %D%/share.h \
 	%D%/status.c %D%/status.h \
 	%D%/stop_voters.c %D%/stop_voters.h

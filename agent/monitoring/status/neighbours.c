@@ -19,12 +19,12 @@
 #include "identity/runtime.h"
 #include "io/clock.h"
 #include "io/loop.h"
-#include "local/env.h"
 #include "member/firewall.h"
 #include "member/member.h"
 #include "member/reach.h"
 #include "model/keys.h"
 #include "peers/places.h"
+#include "status/parts.h"
 
 /* With two timeouts of 4 s a closed port is known within 22 s. */
 #define PERIOD	     (12 * USEC_PER_SEC)

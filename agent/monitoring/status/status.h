@@ -7,7 +7,8 @@
 #define STATUS_STATUS_H
 
 #include "findings/findings.h"
-#include "local/env.h"
+#include "identity/runtime.h"
+#include "status/parts.h"
 #include "wire/json.h"
 
 struct status;
@@ -18,9 +19,8 @@ struct status_env {
 	struct database *database;
 	struct hooks *hooks;
 	struct builtin_etcd *etcd;
-	/* These are created later. */
-	struct api_server *const *api;
-	struct renewal *const *renewal;
+	struct api_server *api;
+	struct renewal *renewal;
 };
 
 /* Copies env. */

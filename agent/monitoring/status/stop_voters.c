@@ -5,7 +5,6 @@
 #include <string.h>
 #include <strings.h>
 
-#include "local/env.h"
 #include "base/mem.h"
 #include "base/text.h"
 #include "cluster/cluster.h"
@@ -15,10 +14,12 @@
 #include "etcd/health.h"
 #include "health/health.h"
 #include "identity/identity.h"
+#include "identity/runtime.h"
 #include "io/loop.h"
 #include "member/member.h"
 #include "record/history.h"
 #include "record/orders.h"
+#include "status/parts.h"
 
 _Static_assert(STOPPING_ETCD_MAX >= ETCD_MEMBERS_MAX, "room for all of etcd's members");
 

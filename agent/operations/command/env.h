@@ -5,6 +5,7 @@
 #define COMMAND_ENV_H
 
 #include "local/env.h"
+#include "status/parts.h"
 
 struct command_env {
 	const struct runtime *rt;
@@ -22,7 +23,6 @@ struct command_env {
 	struct peering *peering;
 	struct status *status;
 	struct check *check;
-	struct barrier *const *barrier; /* it exists only on a member */
 	member_restart_fn *restart;
 	void *arg;
 };

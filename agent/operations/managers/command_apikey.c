@@ -71,12 +71,12 @@ static void apikey_on_written(struct command *cmd, int rc, const char *why, stru
 
 	if (rc < 0) {
 		command_fail(cmd, why);
-	} else if (key->everywhere || !*cmd->env->barrier) {
+	} else if (key->everywhere || !cmd->env->parts->barrier) {
 		apikey_reply(cmd, key->everywhere);
 	} else {
 		plan_outcome(plan, &outcome);
-		key->wait = barrier_wait_for_node(
-			*cmd->env->barrier, outcome.revision, key->node, apikey_on_barrier, cmd);
+		key->wait = barrier_wait_for_node(cmd->env->parts->barrier, outcome.revision,
+			key->node, apikey_on_barrier, cmd);
 	}
 }
 

@@ -233,11 +233,7 @@ static void join_begin(struct command *cmd)
 {
 	const struct command_env *env = cmd->env;
 	struct joiner_config config = {
-		.loop = env->rt->loop,
-		.http = env->rt->http,
-		.worker = env->rt->worker,
-		.conf = env->rt->conf,
-		.identity = env->rt->identity,
+		.rt = env->rt,
 		.server = join_of(cmd)->server,
 		.token = join_of(cmd)->token,
 		.etcd_version = join_of(cmd)->etcd ? installed_version(join_of(cmd)->etcd) : "",

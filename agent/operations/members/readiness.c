@@ -11,8 +11,9 @@
 #include "cluster/links.h"
 #include "copy/replica.h"
 #include "hardware/hardware.h"
-#include "local/env.h"
+#include "identity/runtime.h"
 #include "member/member.h"
+#include "status/parts.h"
 #include "status/status.h"
 
 int readiness_check(const struct runtime *rt, const struct member_parts *parts, struct err *err)

@@ -245,14 +245,9 @@ static void set_up(void)
 	static const struct feed_guard guard = {on_arm, ignore, ignore, on_end};
 	static const struct api_database database = {.read = on_read};
 	static const bool stopping = false;
-	static struct barrier *none;
-	struct follow_config config = {.conf = &conf,
-		.stopping = &stopping,
-		.barrier = &barrier,
-		.pace = &none,
-		.behind = on_behind,
-		.bridge_pid = &bridge_pid,
-		.self = &follow};
+	static struct runtime rt = {.conf = &conf};
+	struct follow_config config = {
+		.rt = &rt, .stopping = &stopping, .behind = on_behind, .bridge_pid = &bridge_pid};
 
 	t = (struct scene){0};
 	fake_start(&client);
@@ -273,6 +268,12 @@ static void set_up(void)
 	ck_assert_int_eq(net_listen_unix_own(&listener, api.loop, conf.hardware.bridge, 0600,
 				 bridge_on_accept, NULL, NULL),
 		0);
+	barrier = barrier_new(&(struct barrier_config){.loop = api.loop,
+		.timeout = TTL,
+		.members = on_members,
+		.applied = on_applied,
+		.asked = on_asked});
+	config.barrier = barrier;
 	supply = follow_supply(&(struct supply_config){.loop = api.loop,
 				       .member = "mgt1",
 				       .database = &database,
@@ -281,11 +282,7 @@ static void set_up(void)
 				       .fed = ignore,
 				       .troubled = ignore},
 		&config);
-	barrier = barrier_new(&(struct barrier_config){.loop = api.loop,
-		.timeout = TTL,
-		.members = on_members,
-		.applied = on_applied,
-		.asked = on_asked});
+	follow = supply.self;
 	pass(PERMIT_START + S);
 	ck_assert(t.serving && !t.armed);
 }

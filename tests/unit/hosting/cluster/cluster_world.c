@@ -302,12 +302,8 @@ void world_depose(struct member *agent, bool gone)
 void world_lead(struct member *agent)
 {
 	static const struct etcd_space space = {.quota = (uint64_t)2 << 30};
-	const struct cluster_controller_config config = {.loop = world.loop,
-		.conf = world.conf,
-		.identity = &world.identity,
-		.member = agent,
-		.health = agent->health,
-		.space = &space};
+	const struct cluster_controller_config config = {
+		.rt = &world.rt, .member = agent, .health = agent->health, .space = &space};
 	CLEANUP(freep) char *active = xasprintf(PREFIX "active/%s", agent->name);
 
 	agent->active_rev = kv_put(&world.kv, active, "{}");
@@ -415,6 +411,8 @@ void world_begin(int servers, int voters)
 	world.kv.fake.script = answer_cluster;
 	ck_assert_int_eq(etcd_new(&world.etcd, world.loop, world.http, &config, NULL), 0);
 	world.conf = conf_new();
+	world.rt = (struct runtime){
+		.loop = world.loop, .conf = world.conf, .identity = &world.identity};
 	world.conf->etcd.replace_after = 60 * USEC_PER_SEC;
 	world.identity.bundle = test_bundle_new();
 	world.roster = roster_new();

@@ -12,6 +12,7 @@
 
 #include "cluster/controller.h"
 #include "identity/identity.h"
+#include "identity/runtime.h"
 #include "record/etcd_records.h"
 #include "tests/lib/etcd_kv.h"
 #include "tests/lib/suite.h"
@@ -45,6 +46,7 @@ struct cluster_world {
 	struct etcd *etcd;
 	struct conf *conf;
 	struct identity identity;
+	struct runtime rt;
 	struct kv kv;
 	struct roster *roster;
 	struct server servers[SERVERS];

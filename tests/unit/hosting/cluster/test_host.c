@@ -44,6 +44,7 @@ static struct conf *conf;
 static struct identity identity;
 static struct etcd_members_record members;
 static struct loop *loop;
+static struct runtime rt;
 static struct loop_timer *end;
 static struct cluster_host *host;
 
@@ -279,7 +280,7 @@ static void run_etcd(void)
 static void set_up(void)
 {
 	static char nothing[] = "";
-	struct cluster_host_config config = {.changed = on_changed, .identity = &identity};
+	const struct cluster_host_config config = {.rt = &rt, .changed = on_changed};
 
 	test_clock_leaps = true;
 	process = (struct supervisor_status){.state = SUPERVISOR_STOPPED,
@@ -300,8 +301,7 @@ static void set_up(void)
 	members = (struct etcd_members_record){.cluster_id = 0xc1};
 	ck_assert_int_eq(loop_new(&loop, NULL), 0);
 	end = loop_timer_new(loop, "test", on_end, loop);
-	config.loop = loop;
-	config.conf = conf;
+	rt = (struct runtime){.loop = loop, .conf = conf, .identity = &identity};
 	host = cluster_host_new(&config);
 	list(0x2f, "mgt2", "https://10.0.0.2:13003", false, true);
 }
@@ -644,8 +644,7 @@ static void stop_process(void)
 
 static void start_agent(enum crash crash)
 {
-	const struct cluster_host_config config = {
-		.loop = loop, .conf = conf, .changed = on_changed, .identity = &identity};
+	const struct cluster_host_config config = {.rt = &rt, .changed = on_changed};
 
 	if (crash >= POWER_CUT) {
 		stop_process();

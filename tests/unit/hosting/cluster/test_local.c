@@ -162,9 +162,10 @@ static void on_done(int rc, const char *why, void *arg UNUSED)
 
 static void open_local(void)
 {
-	const struct local_etcd_config config = {
-		.loop = loop, .worker = worker, .conf = conf, .changed = on_changed};
+	static struct runtime rt;
+	const struct local_etcd_config config = {.rt = &rt, .changed = on_changed};
 
+	rt = (struct runtime){.loop = loop, .worker = worker, .conf = conf};
 	ck_assert_int_eq(local_etcd_new(&local, &config, NULL), 0);
 }
 

@@ -14,11 +14,8 @@ static struct revoked *revoked;
 
 static void set_up(void)
 {
-	struct revoked_config config = {.member = &world.agents[0], .identity = &world.identity};
-
 	world_begin(2, 1);
-	config.loop = world.loop;
-	revoked = revoked_new(&config);
+	revoked = revoked_new(&world.rt, &world.agents[0]);
 }
 
 static void tear_down(void)

@@ -26,7 +26,8 @@ static struct world {
 	struct bundle bundle;
 	struct identity identity;
 	struct runtime rt;
-	struct member_parts parts;
+	struct peers *peers;
+	struct cluster *cluster;
 	struct builtin_etcd *etcd;
 	struct caller {
 		unsigned answers;
@@ -135,7 +136,7 @@ char *cluster_files_owner(const struct bundle *bundle UNUSED)
 
 struct cluster *cluster_new(const struct cluster_config *config UNUSED)
 {
-	ck_assert(!w.parts.cluster && !w.rescue.done);
+	ck_assert(!w.cluster && !w.rescue.done);
 	return xcalloc(1, 1);
 }
 
@@ -176,7 +177,7 @@ const char *cluster_address(const struct cluster *cluster UNUSED)
 
 struct rescue *rescue_new(const struct rescue_config *config)
 {
-	ck_assert(!w.parts.cluster && !w.rescue.done);
+	ck_assert(!w.cluster && !w.rescue.done);
 	note(config->file ? config->file : "rescue");
 	w.rescue = *config;
 	return xcalloc(1, 1);
@@ -247,7 +248,8 @@ static int restart(enum member_restart how UNUSED, struct err *err, void *arg UN
 
 static void set_up(void)
 {
-	static const struct local_env env = {.rt = &w.rt, .parts = &w.parts, .restart = restart};
+	static const struct local_env env = {
+		.rt = &w.rt, .peers = &w.peers, .cluster = &w.cluster, .restart = restart};
 	static char url[] = "https://10.0.0.1:13002", dir[] = "/nonexistent",
 		    address[] = "10.0.0.1";
 	static char *endpoints[] = {url};
@@ -258,13 +260,13 @@ static void set_up(void)
 		.rt = {.conf = &w.conf, .identity = &w.identity, .address = address}};
 	test_clock_leaps = true;
 	ck_assert_int_eq(loop_new(&w.rt.loop, NULL), 0);
-	w.etcd = builtin_etcd_new(&env, &w.parts.cluster);
+	w.etcd = builtin_etcd_new(&env);
 }
 
 static void tear_down(void)
 {
 	builtin_etcd_free(w.etcd);
-	ck_assert(!w.parts.cluster && !w.rescue.done && !w.ready && !w.operation.done);
+	ck_assert(!w.cluster && !w.rescue.done && !w.ready && !w.operation.done);
 	loop_free(w.rt.loop);
 }
 
@@ -320,7 +322,7 @@ START_TEST(a_founding_starts_etcd_and_the_member_takes_over)
 	GOT(w.a, 0);
 	attach(true);
 	STATE("running");
-	ck_assert(w.parts.cluster);
+	ck_assert(w.cluster);
 }
 END_TEST
 
@@ -359,7 +361,7 @@ START_TEST(an_etcd_that_is_given_up_completes_the_opening)
 	GOT(w.a, -ESTALE);
 	GOT(w.b, -EBUSY);
 	ck_assert_str_eq(w.did, "a stop");
-	ck_assert(!w.parts.cluster);
+	ck_assert(!w.cluster);
 	builtin_etcd_go_on(w.etcd);
 	builtin_etcd_open(w.etcd, "c", on_done, &w.c);
 	run();

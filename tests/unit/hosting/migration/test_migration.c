@@ -54,6 +54,7 @@ static struct {
 	struct etcd *etcd;
 	struct conf *conf;
 	struct identity identity;
+	struct runtime rt;
 	struct bundle *next;
 	struct roster *roster;
 	struct migration *migration;
@@ -290,10 +291,8 @@ static void on_done(int rc, const char *why, void *arg UNUSED)
 
 static void begin(void)
 {
-	const struct migration_config config = {.loop = w.loop,
-		.http = w.http,
+	const struct migration_config config = {.rt = &w.rt,
 		.conf = w.conf,
-		.identity = &w.identity,
 		.bundle = w.next,
 		.check = on_check,
 		.progress = on_progress,
@@ -301,6 +300,7 @@ static void begin(void)
 
 	migration_free(TAKE(w.migration));
 	w.ended = w.decisive = false;
+	w.rt = (struct runtime){.loop = w.loop, .http = w.http, .identity = &w.identity};
 	ck_assert_int_eq(migration_new(&w.migration, &config, NULL), 0);
 }
 

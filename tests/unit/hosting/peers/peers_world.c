@@ -143,9 +143,7 @@ void peers_begin(unsigned member)
 	struct node *node = &nodes[member];
 	CLEANUP(freep) char *snapshots = file_join(node->folder, "snapshots");
 	const struct peers_config config = {
-		.loop = loop,
-		.disk = disk,
-		.identity = &node->identity,
+		.rt = &node->rt,
 		.channel = members[member].channel,
 		.snapshots = snapshots,
 		.members = on_members,
@@ -157,6 +155,7 @@ void peers_begin(unsigned member)
 		.arg = node,
 	};
 
+	node->rt = (struct runtime){.loop = loop, .disk = disk, .identity = &node->identity};
 	node->peers = peers_new(&config);
 }
 

@@ -11,6 +11,7 @@
 
 struct node {
 	struct identity identity;
+	struct runtime rt;
 	struct peers *peers;
 	int64_t revision;
 	bool knows_nobody;	    /* it has no registry */

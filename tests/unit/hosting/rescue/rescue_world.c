@@ -32,6 +32,7 @@
 
 struct world w;
 static char *folder;
+static struct runtime rt;
 static struct local_etcd *local;
 static struct loop_timer *limit;
 
@@ -286,11 +287,7 @@ static void on_waits(const char *why, void *arg UNUSED)
 
 void world_begin(const char *file)
 {
-	const struct rescue_config config = {.loop = w.loop,
-		.worker = w.worker,
-		.disk = w.worker,
-		.conf = w.conf,
-		.identity = &w.identity,
+	const struct rescue_config config = {.rt = &rt,
 		.local = local,
 		.address = on_address,
 		.file = file,
@@ -330,10 +327,14 @@ void world_run(usec_t time)
 
 static void power_on(void)
 {
-	struct local_etcd_config config = {.loop = w.loop, .conf = w.conf, .changed = on_nothing};
+	const struct local_etcd_config config = {.rt = &rt, .changed = on_nothing};
 
 	ck_assert_int_eq(worker_new(&w.worker, w.loop, NULL), 0);
-	config.worker = w.worker;
+	rt = (struct runtime){.loop = w.loop,
+		.worker = w.worker,
+		.disk = w.worker,
+		.conf = w.conf,
+		.identity = &w.identity};
 	ck_assert_int_eq(local_etcd_new(&local, &config, NULL), 0);
 }
 

@@ -27,12 +27,12 @@ extern struct world {
 	struct http *http;
 	struct etcd *etcd;
 	struct kv kv;
+	struct runtime rt;
 	struct failover_env env;
 	struct conf *conf;
 	struct orders *orders;
 	struct history *history;
 	struct failover_executor *executor;
-	bool stopping;
 	struct identity identity;
 	struct roster *roster;
 	struct db *db;
