@@ -29,7 +29,8 @@ PROGRAMS = {
     # the servers of a test have ports of their own
     "collective": '[ "$1" != join ] || { to=$(cat "$SERVERS/$2/address"); shift 2; set -- join "$to" "$@"; }\n'
                   f'exec {COMMAND} -s "$SERVER/socket" "$@"',
-    "nodegroupattrib": f'exec bash -c \'exec -a nodegroupattrib "$0" "$@"\' {COMMAND} --socket "$SERVER/socket" "$@"',
+    **{name: f'exec bash -c \'exec -a {name} "$0" "$@"\' {COMMAND} --socket "$SERVER/socket" "$@"'
+       for name in ("nodedefine", "nodegroupattrib", "nodegroupdefine")},
 }
 
 
@@ -43,7 +44,7 @@ def blocks(heading):
 class Room:
     """The servers, and a shell that reaches them by name."""
 
-    def __init__(self, site, folder):
+    def __init__(self, site, folder, servers):
         self.site, self.folder = site, folder
         self.servers = {}
         self.booted = []  # names, in the order of their reboots
@@ -52,7 +53,7 @@ class Room:
         for name, text in PROGRAMS.items():
             (folder / "bin" / name).write_text(f"#!/bin/sh\n{text}\n")
             (folder / "bin" / name).chmod(0o755)
-        for server in site.grown(3):
+        for server in servers:
             self.place(server.title, server)
 
     def place(self, name, server):
@@ -94,6 +95,7 @@ class Room:
 
     def shell(self, script, server=""):
         """Its standard output."""
+        script = script.replace("/usr/bin/collective", "collective")
         env = dict(os.environ, PATH=f"{self.folder}/bin:{os.environ['PATH']}", SERVERS=str(self.folder),
                    SERVER=str(self.folder / server))
         out, err = self.folder / "out", self.folder / "err"
@@ -158,7 +160,7 @@ class Room:
 def test_the_procedures_work_as_they_are_written(own_site, tmp_path):
     # mgt3 is lost right after the start of the site, and then again
     site = own_site(failover={"start_delay": 1, "hold_down": 1})
-    room = Room(site, tmp_path)
+    room = Room(site, tmp_path, site.grown(3))
     mgt1 = room.servers["mgt1"]
     mgt1.run("nodegroupdefine compute collective.managercandidates=mgt1,mgt2,mgt3")
     mgt1.run(f"nodedefine n1-n{NODES} groups=compute")

@@ -106,7 +106,7 @@ def test_the_metrics_follow_the_conventions_and_are_documented(servers):
     text = get(servers[1], "/metrics")[1]
     promtool("check", "metrics", stdin=text)
     served = [(name, kind, words) for name, words, kind in re.findall(r"# HELP (\w+) (.*)\n# TYPE \w+ (\w+)", text)]
-    with open(os.path.join(HERE, "../../docs/monitoring.md"), encoding="utf-8") as f:
+    with open(os.path.join(HERE, "../../docs/reference/metrics.md"), encoding="utf-8") as f:
         assert re.findall(r"^\| `(collective_\w+)[^|]*` \| (\w+) \| (.*) \|$", f.read(), re.M) == served
     with open(RULES, encoding="utf-8") as f:
         assert set(re.findall(r"collective_\w+", f.read())) <= set(re.findall(r"collective_\w+", text))

@@ -6,7 +6,7 @@
  * node that may have to move, in natural order, and decides at once. Then read the moves. To even
  * out, add all nodes that have candidates, and call planner_balance().
  *
- * The rules, which docs/managers.md explains to administrators:
+ * The rules, which docs/reference/failover.md explains to administrators:
  *  - A node moves because its manager is gone (not active, for `delay` at least) or being drained,
  *    never because another member would suit it better. Only planner_balance() does that, when an
  *    administrator asks for it.

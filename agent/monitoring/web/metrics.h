@@ -1,5 +1,5 @@
 /*
- * The metrics in Prometheus's text format, made from one table. docs/monitoring.md lists them; a test compares both.
+ * The metrics in Prometheus's text format, made from one table. metrics.md lists them; a test compares both.
  * A value that is not known has no sample.
  */
 #ifndef WEB_METRICS_H

@@ -60,7 +60,8 @@ SSH = """#!/usr/bin/python3
 import json, socket, sys
 with socket.socket(socket.AF_UNIX) as test:
     test.connect("/run/ssh.sock")
-    test.sendall(json.dumps([sys.argv[1], " ".join(sys.argv[2:])]).encode() + b"\\n")
+    stdin = sys.stdin.read() if sys.argv[-1] == "-" else ""
+    test.sendall(json.dumps([sys.argv[1], " ".join(sys.argv[2:]), stdin]).encode() + b"\\n")
     status, out, err = json.loads(test.makefile().read())
 sys.stdout.write(out)
 sys.stderr.write(err)
@@ -115,7 +116,7 @@ class Server(Machine):
         return out
 
     def install_agent(self):
-        """As docs/setup.md has it for a build from source, but the build may have another prefix than /usr."""
+        """As platforms.md has it for a build from source, but the build may have another prefix than /usr."""
         self.shell("cd /srv/built; find . ! -type d | tar -c -T - | tar -x -C /\n"
                    "[ -e /usr/bin/collective ] || ln -s /$(find * -path '*/bin/collective' -type f) /usr/bin\n"
                    "systemd-sysusers; systemd-tmpfiles --create collective.conf\n"
@@ -148,8 +149,8 @@ class Room:
 
         class Ssh(socketserver.StreamRequestHandler):
             def handle(self):
-                name, line = json.loads(self.rfile.readline())
-                self.wfile.write(json.dumps(servers[name].ask("sh", "-c", line)).encode())
+                name, line, stdin = json.loads(self.rfile.readline())
+                self.wfile.write(json.dumps(servers[name].ask("sh", "-c", line, stdin=stdin)).encode())
         self.ssh = socketserver.ThreadingUnixStreamServer(f"{self.folder}/ssh.sock", Ssh)
         spawn(self.ssh.serve_forever)
 
