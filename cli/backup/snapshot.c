@@ -12,11 +12,6 @@
 #include "cli/frame/commands.h"
 #include "cli/frame/rows.h"
 
-static int snapshot_on_progress(const json *frame UNUSED, void *arg UNUSED)
-{
-	return 0;
-}
-
 static json *snapshot_request(struct call *call, bool list)
 {
 	json *request = command_request("snapshot");
@@ -134,7 +129,7 @@ int run_snapshot(struct call *call)
 	struct rows rows;
 
 	if (rows_ask(call, snapshot_request(call, call_option(call, "list") != NULL),
-		    CLIENT_WRITE_TIMEOUT, snapshot_on_progress, NULL, &answer) != CLI_OK)
+		    CLIENT_WRITE_TIMEOUT, NULL, NULL, &answer) != CLI_OK)
 		return CLI_FAILED;
 	json_set_bool(answer, "changed", json_at(answer, "made") != NULL);
 	rows_begin(&rows, call, NULL);

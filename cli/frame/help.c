@@ -250,7 +250,7 @@ void program_mdoc(const struct verb *program, FILE *out)
 	mdoc_options(program, out);
 }
 
-static void help_words(const struct verb *verb, FILE *out)
+void program_words(const struct verb *verb, FILE *out)
 {
 	const struct verb_option *o;
 
@@ -267,10 +267,5 @@ static void help_words(const struct verb *verb, FILE *out)
 void verb_words(FILE *out)
 {
 	for (const struct verb *v = verbs; v->name; v++)
-		help_words(v, out);
-}
-
-void program_words(const struct verb *program, FILE *out)
-{
-	help_words(program, out);
+		program_words(v, out);
 }

@@ -17,7 +17,7 @@ static int rows_on_answer(const json *frame, void *arg)
 		c->end = json_clone(json_at(frame, "end"));
 		return 1;
 	}
-	return c->on_frame(frame, c->arg);
+	return c->on_frame ? c->on_frame(frame, c->arg) : 0;
 }
 
 int rows_answer(struct call *call, json *request, usec_t timeout, client_frame_fn *on_frame,

@@ -12,7 +12,7 @@
 #include "cli/frame/verb.h"
 #include "wire/json.h"
 
-/* Sends a request; takes it. Calls on_frame, which must return 0, for each frame but the last. *ret_end: the object
+/* Sends a request; takes it. Calls on_frame, which must return 0 and may be NULL, for each frame but the last. *ret_end: the object
  * inside "end", new. Prints a note if the answer is old. CLI_FAILED: the error was printed. timeout is for each
  * frame. */
 int rows_ask(struct call *call, json *request, usec_t timeout, client_frame_fn *on_frame, void *arg,

@@ -16,6 +16,7 @@
 #include "base/mem.h"
 #include "base/name.h"
 #include "base/text.h"
+#include "cli/frame/commands.h"
 #include "cli/frame/this_host.h"
 #include "cli/nodes/target.h"
 #include "cli/status/show_attention.h"
@@ -225,11 +226,9 @@ int verb_parse(const struct verb *verb, int argc, char **argv, struct call *ret,
 
 void call_done(struct call *call)
 {
-	secret_free(call->secret);
-	call->secret = NULL;
+	secret_free(TAKE(call->secret));
 	free(TAKE(call->target));
-	json_free(call->paused);
-	call->paused = NULL;
+	json_free(TAKE(call->paused));
 }
 
 static const struct verb *verb_find_in(const struct verb *table, const char *name)
@@ -261,24 +260,16 @@ const struct verb *verb_nearest(const char *name)
 	return found;
 }
 
-static int verb_usage(FILE *err, const char *name, const char *text)
-{
-	fprintf(err, "%s: %s\n", name, text);
-	return CLI_USAGE;
-}
-
-static int verb_unknown(const char *name, FILE *err)
+static int verb_unknown(struct call *call, const char *name)
 {
 	char shown[TEXT_PRINTABLE_MAX];
 	const struct verb *near = verb_nearest(name);
-	struct err text;
 
 	text_printable(name, strlen(name), shown);
 	if (near)
-		err_set(&text, 0, "unknown command '%s', did you mean '%s'?", shown, near->name);
-	else
-		err_set(&text, 0, "unknown command '%s' (collective --help lists them)", shown);
-	return verb_usage(err, "collective", text.text);
+		return command_usage(
+			call, "unknown command '%s', did you mean '%s'?", shown, near->name);
+	return command_usage(call, "unknown command '%s' (collective --help lists them)", shown);
 }
 
 /* Handles --version, --help and the options that the build uses. program NULL: of `collective`. True: word was one of
@@ -330,7 +321,8 @@ static int run_verb(
 		verb_help(verb, call->out);
 		rc = CLI_OK;
 	} else if (rc < 0) {
-		verb_usage(call->err, verb->program ? verb->name : "collective", text.text);
+		fprintf(call->err, "%s: %s\n", verb->program ? verb->name : "collective",
+			text.text);
 		/* the exit status of upstream's programs */
 		rc = rc == -ERANGE && verb->program ? CLI_FAILED : CLI_USAGE;
 	} else if (verb_prepare(call, host, &text) < 0 && text_eq(verb->name, "show") &&
@@ -338,21 +330,14 @@ static int run_verb(
 		/* monitoring reads one line of standard output */
 		rc = show_attention_check(call->out, NULL, text.text);
 	} else if (*text.text) {
-		verb_usage(call->err, verb->program ? verb->name : "collective", text.text);
+		fprintf(call->err, "%s: %s\n", verb->program ? verb->name : "collective",
+			text.text);
 		rc = CLI_FAILED;
 	} else {
 		rc = verb->run(call);
 	}
 	call_done(call);
 	return rc;
-}
-
-static int run_program(
-	const struct verb *program, int argc, char **argv, const char *host, struct call *call)
-{
-	if (argc == 2 && run_global_option(argv[1], program, call->out))
-		return CLI_OK;
-	return run_verb(program, argc - 1, argv + 1, host, call);
 }
 
 static int run_collective(int argc, char **argv, const char *host, struct call *call)
@@ -365,8 +350,7 @@ static int run_collective(int argc, char **argv, const char *host, struct call *
 		at += 2;
 	}
 	if (at < argc && (text_eq(argv[at], "-s") || text_eq(argv[at], "--socket")))
-		return verb_usage(
-			call->err, "collective", "-s needs the path of the agent's socket");
+		return command_usage(call, "-s needs the path of the agent's socket");
 	if (at >= argc) {
 		verb_help_all(call->err);
 		return CLI_USAGE;
@@ -375,7 +359,7 @@ static int run_collective(int argc, char **argv, const char *host, struct call *
 		return CLI_OK;
 	verb = verb_find(argv[at]);
 	if (!verb)
-		return verb_unknown(argv[at], call->err);
+		return verb_unknown(call, argv[at]);
 	return run_verb(verb, argc - at - 1, argv + at + 1, host, call);
 }
 
@@ -389,6 +373,9 @@ int cli_run(int argc, char **argv, const char *host, FILE *in, FILE *out, FILE *
 		call.socket = host;
 	else if (!host || !*host || is_this_host(host))
 		call.socket = RUNDIR "/confluent/api.sock";
-	return program ? run_program(program, argc, argv, host, &call)
-		       : run_collective(argc, argv, host, &call);
+	if (!program)
+		return run_collective(argc, argv, host, &call);
+	if (argc == 2 && run_global_option(argv[1], program, out))
+		return CLI_OK;
+	return run_verb(program, argc - 1, argv + 1, host, &call);
 }

@@ -68,14 +68,6 @@ static int invite_list(struct call *call)
 	return CLI_OK;
 }
 
-static int invite_revoke(struct call *call, const char *name)
-{
-	json *request = command_request("revoke");
-
-	json_set_str(request, "name", name);
-	return command_status(call, request);
-}
-
 static int invite_create(struct call *call)
 {
 	CLEANUP(json_wipep) json *answer = NULL;
@@ -117,9 +109,13 @@ static int invite_create(struct call *call)
 
 int run_invite(struct call *call)
 {
+	json *request;
+
 	if (call_option(call, "list"))
 		return invite_list(call);
-	if (call_option(call, "revoke"))
-		return invite_revoke(call, call_option(call, "revoke"));
-	return invite_create(call);
+	if (!call_option(call, "revoke"))
+		return invite_create(call);
+	request = command_request("revoke");
+	json_set_str(request, "name", call_option(call, "revoke"));
+	return command_status(call, request);
 }

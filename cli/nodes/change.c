@@ -186,10 +186,14 @@ static int change_on_frame(const json *frame, void *arg)
 	return 0;
 }
 
-static bool change_object(struct changer *c, const char *path)
+/* One target: a noderange, or a group. */
+static bool change_one(struct changer *c)
 {
+	CLEANUP(freep)
+	char *path = session_path(c->s, c->target.group ? "/nodegroups/" : "/noderange/",
+		c->target.name, "/attributes/all");
 	bool last = false;
-	bool reached = true;
+	bool reached = path != NULL;
 
 	for (c->round = 0; !last && reached && !c->s->status; c->round++) {
 		json *parameters = assign_parameters(c->a, c->round, &last);
@@ -200,16 +204,6 @@ static bool change_object(struct changer *c, const char *path)
 				change_flush(c, i);
 	}
 	return reached && !c->s->status;
-}
-
-/* One target: a noderange, or a group. */
-static bool change_one(struct changer *c)
-{
-	CLEANUP(freep)
-	char *path = session_path(c->s, c->target.group ? "/nodegroups/" : "/noderange/",
-		c->target.name, "/attributes/all");
-
-	return path && change_object(c, path);
 }
 
 static int change_on_checked(const json *frame, void *arg)

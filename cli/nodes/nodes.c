@@ -19,7 +19,7 @@ static int nodes_on_item(const json *frame, void *arg)
 {
 	struct listing *l = arg;
 	const char *href = json_text(json_at(frame, "item/href"));
-	char *name;
+	CLEANUP(freep) char *name = NULL;
 
 	if (ferror(l->s->call->out))
 		return -EPIPE;
@@ -27,7 +27,6 @@ static int nodes_on_item(const json *frame, void *arg)
 		return 0;
 	name = xstrndup(href, strcspn(href, "/"));
 	listing_add(l, name, name);
-	free(name);
 	return 0;
 }
 
@@ -74,7 +73,7 @@ static int nodes_on_report(const json *frame, void *arg)
 {
 	struct listing *l = arg;
 	const char *name = json_text(json_get(frame, l->key));
-	char *shown;
+	CLEANUP(freep) char *shown = NULL;
 
 	session_warn(l->s, frame);
 	session_error(l->s, frame, "", false);
@@ -83,7 +82,6 @@ static int nodes_on_report(const json *frame, void *arg)
 		return 0;
 	shown = xasprintf("%s: %s", name, l->key);
 	listing_add(l, name, shown);
-	free(shown);
 	return 0;
 }
 
@@ -232,7 +230,7 @@ int run_noderemove(struct call *call)
 static void list_renamed(struct listing *l, const char *from, const char *to)
 {
 	FILE *out = l->s->call->out;
-	char *shown;
+	CLEANUP(freep) char *shown = NULL;
 
 	if (l->s->json) {
 		fputs(l->n++ ? "," : "", out);
@@ -243,7 +241,6 @@ static void list_renamed(struct listing *l, const char *from, const char *to)
 	}
 	shown = xasprintf("%s: %s", from, to);
 	listing_add(l, from, shown);
-	free(shown);
 }
 
 static int nodes_on_renamed(const json *frame, void *arg)
