@@ -53,11 +53,11 @@ include tests/lint/fragment.mk
 include tests/e2e/fragment.mk
 include tests/bench/fragment.mk
 
-# For a build with sanitizers, in which the mutations of the simulation take minutes.
+# For a build with sanitizers, in which the mutations of the simulation take minutes. The lints are in check-lints.
 .PHONY: check-sanitized
 check-sanitized:
 	$(MAKE) $(AM_MAKEFLAGS) check \
-		TESTS='$(filter-out tests/sim/mutations.sh,$(TESTS))'
+		TESTS='$(filter-out $(lint_tests) tests/sim/mutations.sh,$(TESTS))'
 
 # The same without the programs that take 20 s of processor time or more under sanitizers. What they test also has
 # end-to-end tests in the default check.
@@ -66,7 +66,7 @@ LONG_UNIT_TESTS = %/test_backup_keys %/store/test_damage %/test_migration %/test
 .PHONY: check-sanitized-short
 check-sanitized-short:
 	$(MAKE) $(AM_MAKEFLAGS) check \
-		TESTS='$(filter-out tests/sim/mutations.sh $(LONG_UNIT_TESTS),$(TESTS))'
+		TESTS='$(filter-out $(lint_tests) tests/sim/mutations.sh $(LONG_UNIT_TESTS),$(TESTS))'
 
 # For an answer in two minutes: the unit tests and the lints, not what is simulated or replayed.
 .PHONY: check-quick

@@ -3,6 +3,7 @@ file share what `shared_site` makes, and `pair` and `trio`; they leave it as the
 
 import collections
 import os
+import shutil
 import signal
 import sys
 
@@ -10,7 +11,11 @@ import pytest
 
 sys.path.insert(0, os.path.dirname(__file__))
 
-from harness import admission  # noqa: E402
+# Each worker imports all tests. Without byte code that takes it several seconds, and none may be written beside them.
+if os.environ.get("E2E_BYTECODE"):
+    sys.pycache_prefix, sys.dont_write_bytecode = os.environ["E2E_BYTECODE"], False
+
+from harness import admission, wait  # noqa: E402
 from harness.agent import AGENT, COMMAND  # noqa: E402
 from harness.confluent import CONFLUENT, Confluent, System, version  # noqa: E402
 from harness.etcd import etcd_binary, etcd_version  # noqa: E402
@@ -63,8 +68,20 @@ def pytest_runtest_protocol(item):
         yield
 
 
+@pytest.hookimpl(tryfirst=True)
+def pytest_runtest_setup(item):
+    wait.back_off = not item.get_closest_marker("timing")
+    for mark in item.iter_markers("needs"):
+        for name in mark.args:
+            if not (os.geteuid() == 0 if name == "root" else shutil.which(name)):
+                missing(f"this test needs {name}")
+
+
 def pytest_itemcollected(item):
-    """Marks what the quick check leaves out, besides the tests that say so themselves."""
+    """Marks the tests that share a site, and those that the default check leaves out although they do not say so."""
+    # pylint: disable=protected-access
+    if any(d.scope == "module" for ds in item._fixtureinfo.name2fixturedefs.values() for d in ds):
+        item.add_marker(pytest.mark.shared)
     takes = item.get_closest_marker("takes")
     long = takes and takes.args[0] >= SLOW_SECONDS and not item.get_closest_marker("essential")
     if long or item.get_closest_marker("timing"):
@@ -92,8 +109,7 @@ def pytest_collection_modifyitems(config, items):
     takes = collections.Counter()
     pieces = {}
     for item in items:
-        # pylint: disable=protected-access
-        shared = any(d.scope == "module" for ds in item._fixtureinfo.name2fixturedefs.values() for d in ds)
+        shared = item.get_closest_marker("shared")
         piece = item.path.stem if shared else item.nodeid
         if shared:
             item.add_marker(pytest.mark.xdist_group(piece))

@@ -178,7 +178,7 @@ def test_history_names_the_member_where_the_command_was_typed(servers):
     assert audited(mgt2, "/d1") == ["delete /nodes/d1, asked by root (uid 0 on mgt1)"]
 
 
-@pytest.mark.skipif(os.getuid() != 0, reason="needs root to be somebody else")
+@pytest.mark.needs("root")
 def test_refusals_are_logged_but_cannot_fill_the_disk(servers):
     mgt1 = servers[0]
 

@@ -171,7 +171,7 @@ def test_ports_that_other_programs_have(world, tmp_path):
 
 
 @pytest.mark.slow
-@pytest.mark.skipif(os.getuid() != 0, reason="a small file system needs root")
+@pytest.mark.needs("root")
 def test_a_disk_fills_up(world, small_disk, tmp_path):
     clock = Clock(tmp_path)
     member = world.agent("mgt1", start=False, name="mgt1", ttl=300)
@@ -199,7 +199,7 @@ def test_a_disk_fills_up(world, small_disk, tmp_path):
 
 
 @pytest.mark.slow
-@pytest.mark.skipif(os.getuid() != 0, reason="a file system on /opt needs root")
+@pytest.mark.needs("root")
 def test_confluent_is_installed_and_then_works(world, small_disk, tmp_path):
     clock = Clock(tmp_path)
     member = world.agent("mgt1", start=False, name="mgt1", ttl=300)
@@ -281,7 +281,7 @@ def nft(server, *words):
 
 
 @pytest.mark.takes(60)
-@pytest.mark.skipif(not shutil.which("nft"), reason="nftables is not installed")
+@pytest.mark.needs("nft")
 def test_faults_around_the_built_in_etcd_in_real_time(own_lab):
     """The firewall lets established connections pass, so everything goes on for now."""
     site = own_lab()

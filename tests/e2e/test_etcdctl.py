@@ -126,7 +126,7 @@ def test_a_single_server_before_its_first_node_and_with_the_agent_stopped(own_si
     assert answer.returncode == 127 and "etcd-client" in answer.stderr, answer
 
 
-@pytest.mark.skipif(os.getuid() != 0, reason="another user can't be tried")
+@pytest.mark.needs("root")
 def test_who_may_only_read_gets_no_credentials(site):
     world = site(auth=True)
     mgt1 = world.agent("mgt1", start=False)

@@ -10,6 +10,7 @@ import pytest
 
 from harness.etcd import SMALL
 from harness.fleet import ROOM
+from harness.required import missing
 from harness.wait import holds_for, wait_until
 
 
@@ -128,7 +129,7 @@ def test_f14_an_etcd_whose_disk_is_slow_demotes_nobody(world3, fleet):
     """F14: each fdatasync of etcd's leader takes 0.3 s longer. It is slow, and no node moves; a
     failover takes place all the same."""
     if not shutil.which("strace"):
-        pytest.skip("no strace to make system calls slow with")
+        missing("no strace to make system calls slow with")
     members = world3.collective(3, ttl=6)
     nodes = fleet(world3, members)
     etcd = world3.cluster.wait_leader()

@@ -9,13 +9,14 @@ import pytest
 
 from harness.echo import echo
 from harness.netns import Wire, why_not
+from harness.required import missing
 from harness.wait import wait_until
 
 
 @pytest.fixture
 def wire():
     if why_not():
-        pytest.skip(why_not())
+        missing(why_not())
     made = Wire()
     yield made
     made.close()

@@ -10,7 +10,7 @@ from harness.following import DEADLINE, Site
 from harness.installer import STEPS, Installer, arm, meanwhile, together
 from harness.wait import wait_until
 
-pytestmark = pytest.mark.confluent
+pytestmark = [pytest.mark.confluent, pytest.mark.essential]
 
 TTL = 5
 BRIEFLY = 1  # seconds for which a node waits for a server that may hang, as the real one does for its key
@@ -102,7 +102,6 @@ def carry_out(node, step, servers):
     wait_until(lambda: any(node.step(step, server) for server in servers), DEADLINE, f"{step} of {node.name}")
 
 
-@pytest.mark.slow
 @pytest.mark.takes(20)
 @pytest.mark.parametrize("fault", FAULTS)
 def test_no_node_is_stuck_or_installed_twice(following, fault):
@@ -147,7 +146,6 @@ def test_no_node_is_stuck_or_installed_twice(following, fault):
     following.run(f"noderemove {prefix}[0:{len(STEPS) - 1}]")
 
 
-@pytest.mark.slow
 @pytest.mark.takes(10)
 def test_a_confluent_that_has_hung_gives_no_401_to_a_request_that_has_waited(following):
     first, victim, _ = following.servers
@@ -165,7 +163,6 @@ def test_a_confluent_that_has_hung_gives_no_401_to_a_request_that_has_waited(fol
     following.run("noderemove waiting")
 
 
-@pytest.mark.slow
 @pytest.mark.takes(15)
 def test_nodes_stay_armed_while_a_confluent_that_serves_lacks_their_keys(following):
     """Without its guard, the member can't end the confluent."""

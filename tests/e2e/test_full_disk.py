@@ -10,11 +10,11 @@ import subprocess
 import pytest
 
 from harness.load import Load
+from harness.required import missing
 from harness.standin import StandIn
 from harness.wait import wait_until
 
-pytestmark = pytest.mark.skipif(os.getuid() != 0 or not shutil.which("nsenter"),
-                                reason="a small file system needs root and util-linux")
+pytestmark = pytest.mark.needs("root", "nsenter")
 
 SIZE = 24 << 20
 ETCD_SIZE = 160 << 20  # two files of its log, and some room
@@ -31,7 +31,7 @@ class SmallDisk:
             stdin=subprocess.PIPE, stdout=subprocess.PIPE)
         if self.holder.stdout.readline() != b"mounted\n":
             self.holder.communicate()
-            pytest.skip("no file system can be mounted here")
+            missing("no file system can be mounted here")
         member.enter = ["nsenter", "-m", "-t", str(self.holder.pid)]
         self.folder = f"/proc/{self.holder.pid}/root{folder}"
         self.filler = os.path.join(self.folder, "filler")
@@ -260,7 +260,7 @@ def test_f91_a_single_server_with_a_full_disk_says_why_nothing_can_be_changed(et
 @pytest.mark.takes(40)
 def test_f92_a_slow_disk_is_named_by_all_members(own_site):
     if not shutil.which("strace"):
-        pytest.skip("no strace to make system calls slow with")
+        missing("no strace to make system calls slow with")
     site = own_site()
     mgt1, token = site.found()
     mgt2 = site.agent("mgt2")

@@ -5,6 +5,7 @@ import time
 
 import pytest
 
+from harness.required import missing
 from harness.wait import wait_until
 
 
@@ -194,7 +195,7 @@ def test_a_program_that_others_may_write_is_not_run(world, what):
             os.rename(path, os.path.join(open_folder, "leader"))
             os.symlink(os.path.join(open_folder, "leader"), path)
     if what == "owner" and os.geteuid() != 0:
-        pytest.skip("only root gives files away")
+        missing("only root gives files away")
     mgt1, hooks = member_with_hooks(world, fill)
     wait_until(lambda: "hooks: leader: not run: " in mgt1.text, 10, "the refusal to be logged")
     mgt1.collective("resign")

@@ -9,6 +9,7 @@ import time
 
 import pytest
 
+from harness.required import missing
 from harness.wait import wait_until
 from harness.wire import Session
 
@@ -55,7 +56,7 @@ while time.monotonic() < end:
 @pytest.mark.usefixtures("short_leases")
 def test_strangers_that_send_much_do_not_hold_the_agent_up(world):
     if os.getuid() != 0:
-        pytest.skip("becoming somebody else needs root")
+        missing("becoming somebody else needs root")
     mgt1, _ = world.found()
     for folder in (world.folder, mgt1.home):
         os.chmod(folder, 0o755)

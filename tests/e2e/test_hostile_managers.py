@@ -195,7 +195,7 @@ def test_programs_are_given_nothing_that_a_shell_may_take_for_more_than_a_name(w
     assert masks and not any(int(mask, 16) & ~(3 << 31) for mask in masks), text
 
 
-@pytest.mark.skipif(os.getuid() != 0, reason="another user can't be tried")
+@pytest.mark.needs("root")
 def test_readers_that_watch_leave_room_for_root(world):
     mgt1, _ = world.found()
     mgt1.config["api"] = {"read_group": "nogroup"}

@@ -8,6 +8,7 @@ import subprocess
 import pytest
 
 from harness.agent import COMMAND, run_command
+from harness.required import missing
 from harness.wait import wait_until
 from harness.wire import Session
 
@@ -140,7 +141,7 @@ def test_a_list_may_be_longer_than_a_command_line(clean, mgt1, pair, tmp_path):
 def test_the_shell_does_not_choose_other_nodes(clean, mgt1, pair, tmp_path, shell):
     """dn[22-23] is dn2 to a shell where there is a file of that name."""
     if not shutil.which(shell):
-        pytest.skip(f"no {shell}")
+        missing(f"no {shell}")
     mgt1("nodedefine dn2,dn22,dn23", "dn2: created\ndn22: created\ndn23: created\n")
     (tmp_path / "dn2").touch()
     (tmp_path / "bin").mkdir()

@@ -90,7 +90,7 @@ def test_a_change_names_who_asked_for_it_and_where(servers):
         f"update /nodes/n2/power/state (state=off), asked by root (uid 0 pid {os.getpid()} on mgt1)", 5)
 
 
-@pytest.mark.skipif(os.getuid() != 0, reason="another user can't be tried")
+@pytest.mark.needs("root")
 @pytest.mark.parametrize("other", ["mgt1", "mgt2"])
 def test_a_reader_stays_a_reader(servers, other):
     def ask():

@@ -158,7 +158,7 @@ def test_members_without_a_program_get_no_nodes_from_an_outage(world, servers):
                "all keys to be deleted")
 
 
-@pytest.mark.parametrize("lost", ["confluent", pytest.param("bridge", marks=pytest.mark.slow)])
+@pytest.mark.parametrize("lost", ["confluent", "bridge"])
 @pytest.mark.takes(20)
 @pytest.mark.confluent
 def test_a_member_whose_confluent_does_not_follow_any_more_gives_up_its_nodes(worlds, lost):

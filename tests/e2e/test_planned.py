@@ -394,7 +394,7 @@ def asked_by_reader(member, message):
     return as_reader(ask)
 
 
-@pytest.mark.skipif(os.getuid() != 0, reason="another user can't be tried")
+@pytest.mark.needs("root")
 def test_a_reader_may_look_and_not_order(world):
     (one,) = world.collective(1)
     one.config["api"] = {"read_group": "nogroup"}

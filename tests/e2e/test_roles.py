@@ -19,7 +19,7 @@ from harness.following import DEADLINE, Site, make_certificate
 from harness.wait import wait_until
 from harness.wire import TEXT, Session
 
-pytestmark = [pytest.mark.confluent, pytest.mark.skipif(os.getuid() != 0, reason="another user can't be tried")]
+pytestmark = [pytest.mark.confluent, pytest.mark.needs("root")]
 
 RULES = """
 allowedbyrole:

@@ -15,6 +15,7 @@ import pytest
 from harness.agent import COMMAND
 from harness.ports import free_port
 from harness.process import Process
+from harness.required import missing
 from harness.serial import CONTROLLER, CONTROLLER_COMMANDS, Serial
 from harness.terminal import on_terminal, read_until
 from harness.wait import wait_until
@@ -48,10 +49,10 @@ scrape_configs:
 
 
 def needs(**packages):
-    missing = [package for program, package in packages.items()
-               if not shutil.which(program, path=os.environ["PATH"] + ":/usr/sbin")]
-    if missing:
-        pytest.skip("not installed: " + " ".join(missing))
+    absent = [package for program, package in packages.items()
+              if not shutil.which(program, path=os.environ["PATH"] + ":/usr/sbin")]
+    if absent:
+        missing("not installed: " + " ".join(absent))
     if os.path.exists(SETTINGS):
         pytest.skip(f"{SETTINGS} would count for the hooks of the tests, too")
 
@@ -150,7 +151,7 @@ def test_consoles_are_where_their_nodes_are_managed(world, run):
     needs(conserver="conserver-server", console="conserver-client", ipmi_sim="openipmi", ipmitool="ipmitool",
           jq="jq")
     if os.geteuid() != 0:
-        pytest.skip("open-console reads secrets: only root may")
+        missing("open-console reads secrets: only root may")
     if not subprocess.run(["pgrep", "-f", "^/usr/sbin/conserver -d"], capture_output=True, check=False).returncode:
         pytest.skip("this host has a conserver, whose pid file each other one would overwrite")
     mgt1, mgt2 = world.collective(2)

@@ -5,12 +5,17 @@ import os
 import pytest
 
 from harness.reader import as_reader
+from harness.required import missing
 from harness.wait import holds_for, wait_until
 from harness.wire import Session
 
 SLOW_HOST = os.environ.get("SLOW_HOST")
 
-pytestmark = pytest.mark.skipif(not SLOW_HOST, reason="`make check-e2e` builds what is preloaded")
+
+@pytest.fixture(autouse=True)
+def preloaded():
+    if not SLOW_HOST:
+        missing("`make check-e2e` builds what is preloaded")
 
 
 class Host:
@@ -82,7 +87,7 @@ def test_a_start_does_not_wait_for_the_name_service(world, host):
     assert "the name service" not in "\n".join(t for _, t in mgt1.process.lines[since:])
 
 
-@pytest.mark.skipif(os.getuid() != 0, reason="another user can't be tried")
+@pytest.mark.needs("root")
 def test_a_reader_needs_no_name_service(world, host):
     world.options["api"] = {"read_group": "nogroup"}
     (mgt1,) = world.collective(1)

@@ -172,7 +172,7 @@ def open_to_all(world, agent):
         os.chmod(folder, 0o711)
 
 
-@pytest.mark.skipif(os.getuid() != 0, reason="needs root to be somebody else")
+@pytest.mark.needs("root")
 @pytest.mark.parametrize("uid", [65534, 54321])
 def test_strangers_may_do_nothing_and_break_nothing(trio, uid):
     open_to_all(trio[0].world, trio[0])

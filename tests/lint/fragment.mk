@@ -7,6 +7,10 @@ lint_tests = \
 TESTS += $(lint_tests)
 EXTRA_DIST += $(lint_tests) tests/lint/lib.sh tests/lint/strip.awk tests/lint/includes.awk tests/lint/exempt.txt
 
+.PHONY: check-lints
+check-lints:
+	$(MAKE) $(AM_MAKEFLAGS) check check_LIBRARIES= check_PROGRAMS= TESTS='$(lint_tests)'
+
 # A release lists its files, so that a lint can tell them from what a build leaves beside them.
 dist-hook:
 	find $(distdir)/tests -name __pycache__ -prune -exec rm -rf {} +

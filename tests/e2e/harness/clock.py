@@ -4,7 +4,7 @@ import mmap
 import os
 import struct
 
-import pytest
+from .required import missing
 
 PRELOADED = os.environ.get("CLOCK_JUMP")
 
@@ -14,7 +14,7 @@ class Clock:
 
     def __init__(self, folder):
         if not PRELOADED:
-            pytest.skip("`make check-e2e` builds what is preloaded")
+            missing("`make check-e2e` builds what is preloaded")
         path = os.path.join(folder, "clock")
         with open(path, "w+b") as f:
             f.write(bytes(16))

@@ -11,8 +11,6 @@ import ssl
 import struct
 import subprocess
 
-import pytest
-
 from .confluent import CONFLUENT
 from .follower_link import spawn
 from .following import DEADLINE, RealServer, Server
@@ -253,7 +251,7 @@ class DeadMount:
         try:
             self.fd = os.open("/dev/fuse", os.O_RDWR | os.O_NONBLOCK)
         except OSError as error:
-            pytest.skip(f"/dev/fuse: {error.strerror}")
+            missing(f"/dev/fuse: {error.strerror}")
         self.server, self.path = server, path
         server.shell(f'mount -i -t fuse -o fd={self.fd},rootmode=40000,user_id={owner},group_id=0 dead "$1"', path,
                      pass_fds=[self.fd])

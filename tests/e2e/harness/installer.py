@@ -4,11 +4,10 @@ import concurrent.futures
 import contextlib
 import os
 
-import pytest
-
 from .follower import crypt
 from .following import DEADLINE
 from .node_key import Handshake, Refused
+from .required import missing
 
 STEPS = ("offer", "search", "key", "deploycfg", "staged", "complete")
 
@@ -33,7 +32,7 @@ def meanwhile(function, *args):
 def arm(site, noderange, *attributes, servers=None):
     """Defines nodes as `nodedeploy -n tiny` leaves them, and waits until the confluents have them."""
     if os.geteuid() != 0:
-        pytest.skip("nodes connect from a port that only root may use")
+        missing("nodes connect from a port that only root may use")
     site.run(f"nodedefine {noderange} deployment.apiarmed=once deployment.pendingprofile=tiny", *attributes)
     site.identify(noderange)
     site.serving(servers)

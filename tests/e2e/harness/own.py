@@ -16,8 +16,6 @@ import shutil
 import time
 import types
 
-import pytest
-
 from . import detached
 from .agent import SANITIZER_REPORT, Agent
 from .etcd import etcd_binary
@@ -349,7 +347,7 @@ class OwnLab(OwnSite):
     def __init__(self, seed=1, **kwargs):
         reason = why_not()
         if reason:
-            pytest.skip(reason)
+            missing(reason)
         self.wire = Wire(seed)
         super().__init__(**kwargs)
 

@@ -7,17 +7,24 @@ import time
 # exception is a fault of the test, or of the product (agent.Died), and ends the wait.
 NOT_YET = (AssertionError, OSError, subprocess.TimeoutExpired)
 
+# Each poll costs the test, an agent or etcd processor time. With `back_off`, which is for tests that measure no time, a
+# long wait polls less often: it ends later by a twentieth at most, and by no more than LONGEST_INTERVAL.
+back_off = False
+INTERVAL, LONGEST_INTERVAL = 0.02, 0.1  # seconds
+
 
 class Timeout(AssertionError):
     """A condition did not come true in time; the text names it and what was seen last."""
 
 
-def wait_until(condition, deadline, what, every=0.02):
+def wait_until(condition, deadline, what, every=None):
     """Calls condition() until it returns something true, which is returned.
 
     deadline: seconds from now. what: the condition in words, for the failure's text. An exception
-    of condition() (NOT_YET) counts as "not yet" and is shown if the time runs out."""
-    end = time.monotonic() + deadline
+    of condition() (NOT_YET) counts as "not yet" and is shown if the time runs out. every: a fixed
+    interval between two calls."""
+    began = time.monotonic()
+    end = began + deadline
     last = None
     while True:
         try:
@@ -28,7 +35,8 @@ def wait_until(condition, deadline, what, every=0.02):
             last = error
         if time.monotonic() >= end:
             raise Timeout(f"waited {deadline:g} s in vain for: {what}; last seen: {last!r}")
-        time.sleep(every)
+        longer = min((time.monotonic() - began) / 20, LONGEST_INTERVAL) if back_off else 0
+        time.sleep(max(INTERVAL, longer) if every is None else every)
 
 
 def holds_for(condition, seconds, what, every=0.05):

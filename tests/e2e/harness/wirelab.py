@@ -6,12 +6,11 @@ etcd by ways that no fault of the wire touches, and the agents by their sockets.
 
 import os
 
-import pytest
-
 from .agent import Agent
 from .etcd import Etcd
 from .netns import Wire, why_not
 from .ports import release
+from .required import missing
 from .world import World
 
 CLIENT_PORT, PEER_PORT, AGENT_PORT = 2379, 2380, 13001
@@ -48,7 +47,7 @@ class Lab(World):
     def __init__(self, etcds=3, together=False, seed=1, **cluster):
         reason = why_not()
         if reason:
-            pytest.skip(reason)
+            missing(reason)
         self.wire = Wire(seed)
         self.together = together
         try:
