@@ -1,6 +1,6 @@
 /*
-  * start_parts() creates the parts of an agent; each gets what it needs from the parts before it. Then the loop runs until
- * SIGTERM or SIGINT (app/signals.c), and stop_parts() frees the parts in the opposite order.
+ * start_parts() creates the parts of an agent; each gets what it needs from the parts before it. Then the loop runs until
+ * SIGTERM or SIGINT, and stop_parts() frees the parts in the opposite order.
  *
  * If a part can't be started, the agent logs one sentence that says what is wrong and what to do, and exits with
  * status 1.
@@ -9,7 +9,12 @@
 #include "app/agent.h"
 
 #include <errno.h>
+#include <signal.h>
+#include <stdbool.h>
+#include <stdint.h>
 #include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
 #include <sys/prctl.h>
 #include <sys/resource.h>
 #include <sys/stat.h>
@@ -17,41 +22,1063 @@
 #include "api/logins.h"
 #include "api/resources.h"
 #include "api/server.h"
-#include "app/agent_member.h"
-#include "app/agent_private.h"
-#include "app/agent_remote.h"
+#include "apikey/apikey.h"
 #include "app/folder.h"
-#include "command/commands.h"
-#include "local/peering.h"
-#include "local/address_watch.h"
-#include "local/builtin_etcd.h"
-#include "local/migrator.h"
-#include "database/database.h"
-#include "member/founder.h"
-#include "join/join_listener.h"
 #include "app/read_group.h"
-#include "member/renewal.h"
-#include "app/signals.h"
+#include "app/shutdown.h"
 #include "app/socket_watch.h"
+#include "barrier/barrier.h"
+#include "base/err.h"
 #include "base/log.h"
-#include "status/status.h"
 #include "base/mem.h"
+#include "base/text.h"
+#include "bridge/enabled.h"
+#include "channel/subject.h"
 #include "check/check.h"
 #include "cluster/cluster.h"
+#include "command/commands.h"
+#include "command/env.h"
 #include "conf/conf.h"
+#include "copy/replica.h"
+#include "core/handover.h"
+#include "core/roster.h"
+#include "database/database.h"
 #include "events/events.h"
 #include "events/hooks.h"
+#include "failover/env.h"
+#include "failover/executor.h"
+#include "follow/follow.h"
+#include "follow/pipes.h"
+#include "guard/client.h"
+#include "hardware/feed.h"
 #include "hardware/hardware.h"
+#include "hardware/setup.h"
+#include "health/health.h"
 #include "identity/identity.h"
 #include "identity/install.h"
+#include "identity/keyring.h"
 #include "io/http.h"
 #include "io/loop.h"
 #include "io/worker.h"
+#include "join/join_listener.h"
+#include "local/address_watch.h"
+#include "local/builtin_etcd.h"
+#include "local/env.h"
+#include "local/migrator.h"
+#include "local/own_address.h"
+#include "local/peering.h"
 #include "log/logsink.h"
 #include "log/notify.h"
 #include "member/etcdconf.h"
+#include "member/founder.h"
+#include "member/member.h"
+#include "member/member_channel.h"
+#include "member/renewal.h"
 #include "member/state.h"
+#include "members/readiness.h"
+#include "peers/peers.h"
+#include "record/history.h"
+#include "record/orders.h"
+#include "rekey/env.h"
+#include "rekey/rekeyer.h"
+#include "remote/proxy.h"
+#include "remote/sockets.h"
+#include "status/status.h"
 #include "web/web.h"
+
+struct agent {
+	bool debug;
+	bool config_named; /* on the command line, so the file has to exist */
+	struct runtime rt;
+	bool keeps_consoles; /* the agent stops, and its next run goes on with them */
+	int64_t revision;    /* of the cache, for agent_is_idle() */
+	usec_t revision_at, busy_at;
+	struct state *state;
+	/* Writes what the member needs after a restart, such as its lease: that must not wait for the others. */
+	struct worker *state_worker;
+	struct api_server *api;
+	struct read_group *read_group;
+	struct logins *logins;
+	struct socket_watch *socket_watch;
+	struct commands *commands;
+	struct api_resources *resources;
+	struct builtin_etcd *etcd;	 /* the collective's own */
+	const struct own_etcd *own_etcd; /* its operations for founding and joining */
+	struct migrator *migration;
+	struct peering *peering;
+	struct founder *founder;
+	struct database *database;
+	struct renewal *renewal;
+	struct address_watch *address_watch;
+	struct signals *signals;
+	struct events *events;
+	struct hooks *hooks;
+	struct status *status;
+	struct web *web;
+	struct check *check;
+	/* The parts of a member. All are NULL while the server is standalone. */
+	struct member_parts parts;
+	struct shutdown *shutdown; /* NULL unless the server shuts down */
+	struct proxies *proxies;
+	struct barrier *pace; /* slows down writers of bulk */
+	int64_t pacing,
+		paced;	  /* the revisions of its last wait, and of the last one that has ended */
+	pid_t bridge_pid; /* 0: no bridge is connected */
+	struct follow
+		*follow; /* belongs to parts.hardware; NULL, like the next: the program is fed */
+	struct pipes *pipes;
+	struct apikey_server *apikey;
+	struct member_sockets *member_sockets;
+	/* The arguments of modules that keep pointers to them. */
+	struct local_env local_env;
+	struct command_env command_env;
+	struct failover_env failover_env;
+	struct rekey_env rekey_env;
+	struct member_channel_config channel_config;
+	struct feed_guard feed_guard;
+};
+
+/* ---- what other servers and nodes reach ---- */
+
+/*
+ * What members ask of each other over the channel. A stream that another member has opened goes to the service that it
+ * names. Tools on this server reach the agents of the other members through sockets (remote/sockets.h).
+ */
+
+/* A confluent that hangs, or a member that is out of reach, delays a bulk write by no more than this. */
+#define PACE_TIMEOUT (3 * USEC_PER_SEC)
+
+/* ---- requests of other members ---- */
+
+static int agent_serve_hardware(struct agent *agent, struct link_stream *stream, const char *member,
+	const json *subject, struct err *err)
+{
+	return hardware_open(agent->parts.hardware, stream, member, subject, err);
+}
+
+static int agent_serve_client(struct agent *agent, struct link_stream *stream, const char *member,
+	const json *subject, struct err *err)
+{
+	return proxies_accept(agent->proxies, stream, member, subject, err);
+}
+
+static int agent_serve_peer(struct agent *agent, struct link_stream *stream, const char *member,
+	const json *subject, struct err *err)
+{
+	peering_need(agent->peering);
+	return peers_accept(agent->parts.peers, stream, member, subject, err);
+}
+
+static int agent_serve_barrier(struct agent *agent, struct link_stream *stream,
+	const char *member UNUSED, const json *subject, struct err *err)
+{
+	return barrier_accept(agent->parts.barrier, stream, subject, err);
+}
+
+static int agent_serve_pace(struct agent *agent, struct link_stream *stream,
+	const char *member UNUSED, const json *subject, struct err *err)
+{
+	return barrier_accept(agent->pace, stream, subject, err);
+}
+
+static int agent_serve_ready(struct agent *agent, struct link_stream *stream,
+	const char *member UNUSED, const json *subject UNUSED, struct err *err)
+{
+	return readiness_accept(&agent->rt, &agent->parts, agent->status, stream, err);
+}
+
+static int agent_serve_check(struct agent *agent, struct link_stream *stream,
+	const char *member UNUSED, const json *subject, struct err *err)
+{
+	return check_accept(agent->check, stream, subject, err);
+}
+
+static int agent_serve_confluent(struct agent *agent, struct link_stream *stream,
+	const char *member UNUSED, const json *subject UNUSED, struct err *err)
+{
+	if (!agent->pipes)
+		return err_set(err, -EOPNOTSUPP,
+			"the confluent of %s does not follow its agent; run collective hardware "
+			"enable there",
+			agent->rt.identity->name);
+	return pipes_accept(agent->pipes, stream, err);
+}
+
+static const struct {
+	const char *name;
+	int (*open)(struct agent *agent, struct link_stream *stream, const char *member,
+		const json *subject, struct err *err);
+} services[] = {
+	{SERVICE_HARDWARE, agent_serve_hardware},
+	{SERVICE_AGENT, agent_serve_client},
+	{SERVICE_CLUSTER, agent_serve_peer},
+	{SERVICE_BARRIER, agent_serve_barrier},
+	{SERVICE_PACE, agent_serve_pace},
+	{SERVICE_READY, agent_serve_ready},
+	{SERVICE_CHECK, agent_serve_check},
+	{SERVICE_CONFLUENT, agent_serve_confluent},
+};
+
+static int agent_on_channel_stream(struct link_stream *stream, const char *member,
+	const json *subject, struct err *err, void *arg)
+{
+	char shown[TEXT_PRINTABLE_MAX];
+	const char *service;
+	int rc = json_str(subject, "service", &service, err);
+
+	for (size_t i = 0; i < ARRAY_SIZE(services) && rc == 0; i++) {
+		if (text_eq(service, services[i].name))
+			return services[i].open(arg, stream, member, subject, err);
+	}
+	return rc < 0 ? rc
+		      : err_set(err, -EOPNOTSUPP, "collectived %s " LINK_NO_SERVICE " '%s'",
+				PACKAGE_VERSION, text_printable(service, strlen(service), shown));
+}
+
+/* ---- requests to other members ---- */
+
+static unsigned agent_list_members(const char **ret, unsigned max, void *arg)
+{
+	const struct agent *agent = arg;
+	const struct roster_member *members[ROSTER_MAX];
+	unsigned n =
+		MIN(roster_list(member_roster(agent->parts.member), 0, NULL, members, ROSTER_MAX),
+			MIN(ROSTER_MAX, max));
+
+	for (unsigned i = 0; i < n; i++)
+		ret[i] = members[i]->name;
+	return n;
+}
+
+static uint64_t agent_count_member_changes(void *arg)
+{
+	const struct agent *agent = arg;
+
+	return roster_changes(member_roster(agent->parts.member));
+}
+
+static unsigned agent_list_other_active(const char **ret, unsigned max, void *arg)
+{
+	const struct agent *agent = arg;
+	const struct roster_member *members[ROSTER_MAX];
+	unsigned all = roster_list(
+		member_roster(agent->parts.member), ROSTER_ACTIVE, NULL, members, ROSTER_MAX);
+	unsigned n = 0;
+
+	for (unsigned i = 0; i < MIN(all, ROSTER_MAX) && n < max; i++) {
+		/* no confluent follows these releases, so it does not matter if they can't be reached */
+		if (text_starts(members[i]->version, "0.1.") ||
+			text_starts(members[i]->version, "0.2."))
+			continue;
+		if (!text_eq(members[i]->name, member_name(agent->parts.member)))
+			ret[n++] = members[i]->name;
+	}
+	return n;
+}
+
+static void agent_on_member_socket(int fd, const char *member, void *arg)
+{
+	const struct agent *agent = arg;
+
+	proxies_connect(agent->proxies, fd, member);
+}
+
+static int64_t agent_get_applied(void *arg)
+{
+	const struct agent *agent = arg;
+
+	return agent->follow ? follow_applied(agent->follow) : INT64_MAX;
+}
+
+static int64_t agent_get_needed(void *arg)
+{
+	const struct agent *agent = arg;
+
+	return agent->follow ? follow_needed(agent->follow) : 0;
+}
+
+static void agent_on_asked(int64_t revision, const json *needs, bool patient, void *arg)
+{
+	struct agent *agent = arg;
+
+	if (agent->follow)
+		follow_asked(agent->follow, revision, needs, patient);
+}
+
+static int64_t agent_get_progress(void *arg)
+{
+	const struct agent *agent = arg;
+
+	return agent->follow ? follow_progress(agent->follow) : INT64_MAX;
+}
+
+static void agent_on_paced(bool complete UNUSED, void *arg)
+{
+	struct agent *agent = arg;
+
+	agent->paced = agent->pacing;
+	database_changed(agent->database);
+}
+
+/* For database_config.caught_up; arg: the agent. */
+static bool agent_confluents_caught_up(int64_t revision, void *arg)
+{
+	struct agent *agent = arg;
+
+	if (!agent->pace || revision <= agent->paced)
+		return true;
+	if (agent->pacing == agent->paced) {
+		agent->pacing = revision;
+		barrier_wait(agent->pace, revision, NULL, agent_on_paced, agent);
+	}
+	return false;
+}
+
+/* Creates the channel, and the barriers that use it. */
+static void agent_start_channel(struct agent *agent)
+{
+	struct barrier_config barrier = {
+		.loop = agent->rt.loop,
+		.member = agent->parts.member,
+		.timeout = agent->rt.conf->member.ttl,
+		.members = agent_list_other_active,
+		.applied = agent_get_applied,
+		.needed = agent_get_needed,
+		.asked = agent_on_asked,
+		.arg = agent,
+	};
+	struct barrier_config pace = {
+		.loop = agent->rt.loop,
+		.pacing = true,
+		.timeout = PACE_TIMEOUT,
+		.members = agent_list_other_active,
+		.applied = agent_get_progress,
+		.arg = agent,
+	};
+
+	agent->channel_config = (struct member_channel_config){
+		.rt = &agent->rt,
+		.member = agent->parts.member,
+		.open = agent_on_channel_stream,
+		.arg = agent,
+	};
+	agent->parts.channel = agent->local_env.channel =
+		member_channel_new(&agent->channel_config);
+	barrier.channel = pace.channel = agent->parts.channel;
+	agent->parts.barrier = barrier_new(&barrier);
+	agent->pace = barrier_new(&pace);
+	agent->pacing = agent->paced = 0;
+}
+
+/* Creates the sockets. Call it when the channel and the hardware are there. */
+static void agent_start_remote(struct agent *agent)
+{
+	const struct proxies_config proxies = {
+		.loop = agent->rt.loop,
+		.name = agent->rt.identity->name,
+		.channel = agent->parts.channel,
+		.api = agent->api,
+	};
+	const struct member_sockets_config sockets = {
+		.loop = agent->rt.loop,
+		.socket = agent->rt.conf->paths.socket,
+		.members = agent_list_members,
+		.changes = agent_count_member_changes,
+		.connected = agent_on_member_socket,
+		.arg = agent,
+	};
+
+	if (agent->follow)
+		agent->pipes = pipes_new(
+			agent->rt.loop, agent->rt.conf->hardware.bridge, agent->parts.channel);
+	agent->proxies = proxies_new(&proxies);
+	agent->member_sockets = member_sockets_new(&sockets);
+	peering_start(agent->peering);
+}
+
+static const char *agent_write_obstacle(void *arg)
+{
+	const struct agent *agent = arg;
+	struct coord_fence fence;
+
+	member_fence(agent->parts.member, &fence);
+	if (fence.may_write)
+		return NULL;
+	return fence.why_not ? fence.why_not : "this member may not write";
+}
+
+static void agent_on_node(int fd, void *arg)
+{
+	struct agent *agent = arg;
+	const struct apikey_config config = {
+		.rt = &agent->rt,
+		.database = database_api(agent->database),
+		.barrier = agent->parts.barrier,
+		.obstacle = agent_write_obstacle,
+		.arg = agent,
+	};
+
+	if (!agent->apikey)
+		agent->apikey = apikey_server_new(&config);
+	apikey_server_accept(agent->apikey, fd);
+}
+
+static void agent_on_confluent(int fd, bool remote, void *arg)
+{
+	struct agent *agent = arg;
+
+	pipes_hand_over(agent->pipes, fd, remote);
+}
+
+/* Creates the listener for member.port. */
+static int agent_open_port(struct agent *agent, struct err *err)
+{
+	const struct join_listener_config config = {
+		.rt = &agent->rt,
+		.member = agent->parts.member,
+		.history = agent->parts.history,
+		.etcd = agent->own_etcd,
+		.channel = agent->parts.channel,
+		.shared = agent->follow,
+		.confluent = agent_on_confluent,
+		.node = agent_on_node,
+		.arg = agent,
+	};
+	struct err why = {""};
+	int rc = join_listener_new(&agent->parts.join_listener, &config, err);
+
+	/* without a listener the member works, but no server can join through it */
+	if (rc == 0 && (config.shared || !agent->rt.identity->bundle->alone) &&
+		join_listener_open(agent->parts.join_listener, &why) < 0)
+		log_warning("enroll", "%s", why.text);
+	return rc;
+}
+
+/* Call it before the channel is freed. */
+static void agent_stop_remote(struct agent *agent)
+{
+	if (agent->peering)
+		peering_stop(agent->peering);
+	member_sockets_free(TAKE(agent->member_sockets));
+	proxies_free(TAKE(agent->proxies));
+	apikey_server_free(TAKE(agent->apikey));
+	pipes_free(TAKE(agent->pipes));
+	barrier_free(TAKE(agent->parts.barrier));
+	barrier_free(TAKE(agent->pace));
+}
+
+/* ---- the parts of a member ---- */
+
+/*
+ * Starts and stops the parts that exist only while this server is a member of a collective.
+ */
+
+#define IDLE_AFTER (10 * USEC_PER_SEC) /* less than the time between two pulses of the leader */
+
+static void agent_find_address(struct runtime *rt)
+{
+	free(rt->address);
+	rt->address = own_address_find(rt->conf, rt->identity, &rt->address_guessed);
+}
+
+/* Call it after the files of the identity have changed, and with the member stopped. */
+static int agent_reload_identity(struct agent *agent, struct err *err)
+{
+	const char *dir = agent->rt.conf->paths.config_dir;
+	CLEANUP(freep) char *warning = NULL;
+	struct err why = {""};
+	struct identity *fresh;
+	int rc = identity_load(&fresh, dir, agent->rt.conf->member.name, &warning, err);
+
+	/* only a member loads it a second time */
+	if (rc == 0 && agent->rt.identity && !fresh->bundle) {
+		identity_free(fresh);
+		return err_set(err, -ENOENT, "%s/" INSTALL_BUNDLE " is missing", dir);
+	}
+	if (rc < 0)
+		return rc;
+	if (warning)
+		log_warning("certificate", "%s", warning);
+	if (identity_may_replace(fresh, &why) < 0)
+		log_info("agent", "%s", why.text);
+	renewal_stop(agent->renewal);
+	identity_free(agent->rt.identity);
+	agent->rt.identity = fresh;
+	agent_find_address(&agent->rt);
+	return 0;
+}
+
+/* Another member may open the consoles of this one's nodes as soon as its lease has ended. */
+static void agent_update_consoles(struct agent *agent)
+{
+	const struct member *member = agent->parts.member;
+	struct coord_fence fence;
+
+	if (member_removed(member))
+		hardware_drop_nodes(agent->parts.hardware);
+	member_fence(member, &fence);
+	hardware_member_changed(agent->parts.hardware);
+	if (fence.may_write || fence.moving)
+		hardware_set_consoles(agent->parts.hardware, !guard_lost(agent->parts.guard));
+	else if (fence.why_not && !member_starting(member) &&
+		 (!member_quorum(member) || member_settled(member)))
+		hardware_set_consoles(agent->parts.hardware, false);
+}
+
+/* True: for a while nothing has happened but renewals of the lease. The timers of the built-in etcd and of the findings are
+ * enough then; a pass over their facts for each renewal would be a third of an idle agent's processor time. */
+static bool agent_is_idle(struct agent *agent)
+{
+	struct member *member = agent->parts.member;
+	usec_t now = loop_now(agent->rt.loop);
+	int64_t before = agent->revision;
+
+	agent->revision = member ? replica_revision(member_replica(member)) : 0;
+	/* A lone revision, such as a pulse, gets one pass. */
+	if (!member || !member_quorum(member) || !member_active(member) ||
+		replica_age(member_replica(member)) ||
+		(agent->revision != before &&
+			(agent->revision != before + 1 || now - agent->revision_at < IDLE_AFTER)))
+		agent->busy_at = now;
+	if (agent->revision != before)
+		agent->revision_at = now;
+	return agent->revision == before && now - agent->busy_at > IDLE_AFTER;
+}
+
+/* Called after any change of the member's state. */
+static void agent_on_member_changed(void *arg)
+{
+	struct agent *agent = arg;
+	bool idle = agent_is_idle(agent);
+
+	if (agent->parts.member && !idle)
+		notify_send("STATUS=%s, quorum: %s%s", member_state(agent->parts.member),
+			member_quorum(agent->parts.member) ? "yes" : "no",
+			member_leads(agent->parts.member) ? ", leader" : "");
+	if (agent->parts.guard)
+		guard_extend(agent->parts.guard, member_lease_end(agent->parts.member));
+	if (agent->parts.rekeyer)
+		rekeyer_changed(agent->parts.rekeyer);
+	if (agent->parts.executor)
+		failover_executor_changed(agent->parts.executor);
+	if (agent->parts.channel)
+		channel_members_changed(agent->parts.channel);
+	if (agent->parts.cluster && !idle)
+		cluster_changed(agent->parts.cluster);
+	peering_update(agent->peering);
+	migrator_changed(agent->migration);
+	if (agent->parts.hardware)
+		agent_update_consoles(agent);
+	if (agent->parts.member && agent->renewal && !agent->rt.identity->certificate)
+		renewal_consider(agent->renewal);
+	database_changed(agent->database);
+	events_changed(agent->events);
+	if (!idle)
+		status_changed(agent->status);
+	commands_changed(agent->commands);
+}
+
+/* True: a command is about to replace this server's identity, so nothing else may change it now. agent is a void *
+ * because this is a callback of several parts. */
+static bool agent_is_busy(void *arg)
+{
+	const struct agent *agent = arg;
+
+	/* a write of the present bundle would overwrite the later one */
+	return commands_busy(agent->commands) || peering_writes_bundle(agent->peering);
+}
+
+/* Call it after the member was created or freed. */
+static void fill_member_envs(struct agent *agent)
+{
+	agent->local_env.member = agent->parts.member;
+	agent->local_env.keyring = agent->parts.keyring;
+	agent->local_env.orders = agent->parts.orders;
+	agent->failover_env = (struct failover_env){
+		.rt = &agent->rt,
+		.member = agent->parts.member,
+		.keyring = agent->parts.keyring,
+		.orders = agent->parts.orders,
+		.history = agent->parts.history,
+	};
+	agent->rekey_env = (struct rekey_env){
+		.rt = &agent->rt,
+		.keyring = agent->parts.keyring,
+		.member = agent->parts.member,
+		.busy = agent_is_busy,
+		.arg = agent,
+	};
+}
+
+static void start_guard(struct agent *agent)
+{
+	const struct guard_client_config config = {
+		.loop = agent->rt.loop,
+		.socket = agent->rt.conf->hardware.guard,
+		.unit = agent->rt.conf->hardware.unit,
+		.changed = agent_on_member_changed,
+		.arg = agent,
+	};
+
+	agent->parts.guard = guard_client_new(&config);
+}
+
+static bool agent_on_arm_guard(void *arg)
+{
+	struct agent *agent = arg;
+
+	return guard_arm(agent->parts.guard, member_lease_end(agent->parts.member));
+}
+
+static void agent_on_disarm_guard(void *arg)
+{
+	struct agent *agent = arg;
+
+	guard_disarm(agent->parts.guard);
+}
+
+static void agent_on_withdraw_deadline(void *arg)
+{
+	struct agent *agent = arg;
+
+	guard_withdraw(agent->parts.guard);
+}
+
+static void agent_on_end_program(void *arg)
+{
+	struct agent *agent = arg;
+
+	guard_expire(agent->parts.guard);
+}
+
+static void agent_on_confluent_behind(bool behind, void *arg)
+{
+	const struct agent *agent = arg;
+
+	status_report(agent->status, FINDING_CONFLUENT_BEHIND, behind ? "" : NULL);
+}
+
+/* Requests for the hardware of nodes are served from now on. */
+static void start_hardware(struct agent *agent, bool joined)
+{
+	struct follow_config follow = {
+		.rt = &agent->rt,
+		.stopping = &agent->keeps_consoles,
+		.member = agent->parts.member,
+		.keyring = agent->parts.keyring,
+		.joined = joined,
+		.database = agent->database,
+		.barrier = agent->parts.barrier,
+		.pace = agent->pace,
+		.behind = agent_on_confluent_behind,
+		.arg = agent,
+		.bridge_pid = &agent->bridge_pid,
+	};
+	const struct hardware_config config = {
+		.rt = &agent->rt,
+		.channel = agent->parts.channel,
+		.database = database_api(agent->database),
+		.guard = &agent->feed_guard,
+		.member = agent->parts.member,
+		.orders = agent->parts.orders,
+		.guard_client = agent->parts.guard,
+		.supply_new = bridge_enabled(agent->rt.conf) ? follow_supply : NULL,
+		.supply_arg = &follow,
+	};
+
+	agent->feed_guard = (struct feed_guard){.arm = agent_on_arm_guard,
+		.disarm = agent_on_disarm_guard,
+		.withdraw = agent_on_withdraw_deadline,
+		.end = agent_on_end_program,
+		.arg = agent};
+
+	agent->parts.hardware = hardware_new(&config);
+	agent->follow = hardware_follower(agent->parts.hardware);
+	api_resources_set_hardware(agent->resources, hardware_api(agent->parts.hardware));
+}
+
+/* Frees the parts of a member. Commands that use them end with an error. */
+static void agent_stop_member(struct agent *agent)
+{
+	shutdown_free(TAKE(agent->shutdown));
+	if (agent->commands)
+		commands_drop(agent->commands, "the membership has changed meanwhile");
+	if (agent->status)
+		status_detach(agent->status);
+	join_listener_free(TAKE(agent->parts.join_listener));
+	if (agent->migration)
+		migrator_detach(agent->migration);
+	if (agent->etcd)
+		builtin_etcd_detach(agent->etcd);
+	if (agent->resources)
+		api_resources_set_hardware(agent->resources, NULL);
+	check_detach(agent->check);
+	agent_stop_remote(agent);
+	agent->follow = NULL;
+	hardware_free(TAKE(agent->parts.hardware));
+	guard_client_free(TAKE(agent->parts.guard));
+	agent->local_env.channel = NULL;
+	channel_free(TAKE(agent->parts.channel));
+	events_detach(agent->events);
+	if (agent->database)
+		database_detach(agent->database);
+	agent->local_env.health = NULL;
+	health_free(TAKE(agent->parts.health));
+	failover_executor_free(TAKE(agent->parts.executor));
+	rekeyer_free(TAKE(agent->parts.rekeyer));
+	agent->local_env.member = NULL;
+	member_free(TAKE(agent->parts.member));
+	history_free(TAKE(agent->parts.history));
+	orders_free(TAKE(agent->parts.orders));
+	keyring_free(TAKE(agent->parts.keyring));
+	fill_member_envs(agent);
+}
+
+/* Makes this server a member again, with the bundle that its identity has. adopt: accept etcd as it is now, even if
+ * it is not the one that was followed before. */
+static int agent_start_member(struct agent *agent, bool adopt, struct err *err)
+{
+	struct member_config config = {
+		.rt = &agent->rt,
+		.state = agent->state,
+		.adopt = adopt,
+		.has_helpers = bridge_enabled(agent->rt.conf) || setup_exists(agent->rt.conf),
+		.changed = agent_on_member_changed,
+		.arg = agent,
+	};
+	int rc;
+
+	agent->parts.keyring = config.keyring = keyring_new(agent->rt.identity);
+	agent->parts.orders = config.orders = orders_new();
+	agent->parts.history = config.history = history_new();
+	rc = member_new(&agent->parts.member, &config, err);
+	if (rc == 0) {
+		fill_member_envs(agent);
+		agent->parts.rekeyer = rekeyer_new(&agent->rekey_env);
+		agent->parts.executor = failover_executor_new(&agent->failover_env);
+		agent->parts.health = agent->local_env.health =
+			health_new(agent->rt.loop, agent->parts.member,
+				agent->rt.identity->bundle->own_etcd, agent->rt.conf->etcd.compact);
+		database_attach(agent->database, agent->parts.member, agent->rt.identity,
+			health_usage(agent->parts.health));
+		events_attach(agent->events, agent->parts.member);
+		start_guard(agent);
+		agent_start_channel(agent);
+		start_hardware(agent, adopt);
+		agent_start_remote(agent);
+		check_attach(agent->check);
+		rc = builtin_etcd_attach(agent->etcd, err);
+	}
+	if (rc == 0) {
+		migrator_attach(agent->migration);
+		rc = agent_open_port(agent, err);
+	}
+	if (rc < 0)
+		agent_stop_member(agent);
+	return rc;
+}
+
+/* Its argument is the agent. */
+static int agent_restart_member(enum member_restart how, struct err *err, void *arg)
+{
+	struct agent *agent = arg;
+	unsigned epoch = how == RESTART_FOLLOW ? agent->rt.identity->bundle->epoch : 0;
+	bool adopt = how == RESTART_ADOPT;
+	int rc;
+
+	agent_stop_member(agent);
+	if (how == RESTART_ADDRESS)
+		agent_find_address(&agent->rt);
+	rc = adopt || how == RESTART_ADDRESS ? 0 : agent_reload_identity(agent, err);
+	if (rc < 0)
+		return rc;
+	/* a higher epoch is another etcd, to which the member would otherwise object */
+	if (how == RESTART_FOLLOW)
+		adopt = agent->rt.identity->bundle->epoch != epoch;
+	return agent_start_member(agent, adopt || how == RESTART_JOINED, err);
+}
+
+/* ---- signals ---- */
+
+/*
+ * struct signals: stops the agent on SIGTERM and SIGINT, and reads the configuration again on SIGHUP. Before it
+ * stops, the agent hands its leadership on and answers open requests; a second signal stops it at once. Also
+ * answers the watchdog of the service manager.
+ */
+
+/* The longest time that a stopping agent waits for open requests to be answered. */
+#define ANSWERS_MAX (3 * USEC_PER_SEC)
+#define LOOK_AGAIN  (10 * USEC_PER_MSEC)
+/* The next agent needs so much of the lease to go on with it. Otherwise nodes move, and consoles end. */
+#define NEXT_AGENT (2 * USEC_PER_SEC)
+
+struct signals {
+	struct agent *agent;
+	struct loop_signal *term, *interrupt, *hangup, *shutdown;
+	struct loop_timer *watchdog;
+	struct loop_timer *end;
+	usec_t end_by;
+	bool term_follows;	   /* a service manager sends its SIGTERM after SIGUSR1 */
+	struct worker_job *reload; /* NULL: the configuration is not being read */
+	bool reload_again;	   /* it may have changed since, and is read once more */
+};
+
+/* Ends the loop once all requests are answered, or at end_by. */
+static void signals_on_end(void *arg)
+{
+	struct signals *signals = arg;
+	struct agent *agent = signals->agent;
+
+	if (api_server_idle(agent->api) || loop_now(agent->rt.loop) >= signals->end_by)
+		loop_stop(agent->rt.loop);
+	else
+		loop_timer_after(signals->end, LOOK_AGAIN);
+}
+
+static void signals_on_stopped(void *arg)
+{
+	struct agent *agent = arg;
+
+	signals_on_end(agent->signals);
+}
+
+/* Until when open requests may be answered. */
+static usec_t signals_latest_end(const struct agent *agent)
+{
+	usec_t now = loop_now(agent->rt.loop), end = usec_add(now, ANSWERS_MAX);
+	usec_t lease = agent->parts.member ? member_lease_end(agent->parts.member) : 0;
+
+	return lease ? usec_max(now, usec_min(end, lease - NEXT_AGENT)) : end;
+}
+
+static bool signals_may_hand_over(const struct agent *agent)
+{
+	struct coord_fence fence;
+
+	if (!agent->parts.member)
+		return false;
+	member_fence(agent->parts.member, &fence);
+	if (!fence.may_write)
+		log_info("shutdown", "no handover, the lease is left to expire: %s",
+			fence.why_not ? fence.why_not : "this member is not registered");
+	return fence.may_write;
+}
+
+/* SIGUSR1 says that the server shuts down. After the other signals the agent may be back in a moment. */
+static void signals_on_terminate(int signo, void *arg)
+{
+	struct signals *signals = arg;
+	struct agent *agent = signals->agent;
+	const bool shuts_down = signo == SIGUSR1;
+	bool hands_over;
+
+	if (agent->rt.stopping) {
+		if (signo == SIGTERM && signals->term_follows)
+			signals->term_follows = false;
+		else if (!shuts_down)
+			loop_stop(agent->rt.loop);
+		return;
+	}
+	agent->rt.stopping = true;
+	signals->term_follows = shuts_down;
+	log_info("agent", "stopping (%s)", shuts_down ? "the server shuts down" : strsignal(signo));
+	notify_send("STOPPING=1");
+	hands_over = shuts_down && signals_may_hand_over(agent);
+	agent->keeps_consoles = !hands_over;
+	/* a join that was completed now would replace the member that is being stopped */
+	commands_stop(agent->commands);
+	api_server_drain(agent->api);
+	database_set_finishing(agent->database, hands_over);
+	signals->end_by = hands_over ? loop_now(agent->rt.loop) + HANDOVER_MAX + ANSWERS_MAX
+				     : signals_latest_end(agent);
+	/* also when signals_on_stopped() is never called, because the member was replaced meanwhile */
+	loop_timer_at(signals->end, signals->end_by);
+	if (hands_over)
+		agent->shutdown = shutdown_new(
+			agent->rt.loop, &agent->parts, agent->database, signals_on_stopped, agent);
+	else if (agent->parts.member)
+		member_stop(agent->parts.member, signals_on_stopped, agent);
+	else
+		loop_stop(agent->rt.loop);
+}
+
+static void log_difference(
+	const char *option, const char *was, const char *is, bool at_once, void *arg)
+{
+	struct agent *agent = arg;
+	const struct err before = agent->rt.needs_restart;
+
+	if (!at_once)
+		err_set(&agent->rt.needs_restart, 0, "%s%s%s", before.text,
+			*before.text ? ", " : "", option);
+	log_info("conf", "%s: %s -> %s%s", option, was, is,
+		at_once ? "" : " (needs a restart of collectived)");
+}
+
+/* A reload of the configuration: the worker thread reads all files, the loop takes the result over. */
+struct reload {
+	struct signals *signals; /* not for the worker thread */
+	char *path;
+	bool must_exist;
+	char *log_target; /* it can't change, but its file is opened again, as after a rotation */
+	struct conf *fresh;
+	struct conf_problems problems;
+	int log_fd;
+	struct err log_err;
+};
+
+static int reload_run(void *data, struct err *err)
+{
+	struct reload *reload = data;
+	int rc = conf_load(&reload->fresh, reload->path, reload->must_exist, &reload->problems);
+
+	if (rc < 0)
+		return err_set(err, rc, "the configuration is left as it was");
+	if (conf_check_owner(CONF_LOG_TARGET, reload->log_target, &reload->log_err) == 0)
+		reload->log_fd = logsink_open(reload->log_target, &reload->log_err);
+	return 0;
+}
+
+static void reload_free(void *data)
+{
+	struct reload *reload = data;
+
+	logsink_discard(reload->log_fd);
+	conf_free(reload->fresh);
+	free(reload->path);
+	free(reload->log_target);
+	free(reload);
+}
+
+static void apply_configuration(struct agent *agent, struct reload *reload)
+{
+	err_clear(&agent->rt.needs_restart);
+	if (!conf_diff(agent->rt.conf, reload->fresh, log_difference, agent))
+		log_info("conf", "reloaded, nothing has changed");
+	conf_take_at_once(agent->rt.conf, reload->fresh);
+	if (reload->log_fd < 0)
+		log_error("conf", "%s", reload->log_err.text);
+	else
+		logsink_use(reload->log_fd);
+	reload->log_fd = -1;
+	log_set_level(NULL, agent->debug ? "debug" : agent->rt.conf->log.level);
+	read_group_reload(agent->read_group);
+	web_reload(agent->web);
+	http_forget_connections(agent->rt.http);
+	renewal_check(agent->renewal);
+	if (agent->parts.executor)
+		failover_executor_changed(agent->parts.executor);
+}
+
+static void reload_begin(struct signals *signals);
+
+static void signals_on_reloaded(int rc, const char *why, void *arg)
+{
+	struct reload *reload = arg;
+	struct signals *signals = reload->signals;
+
+	signals->reload = NULL;
+	if (signals->reload_again) {
+		reload_begin(signals);
+		return;
+	}
+	for (size_t i = 0; i < reload->problems.n; i++)
+		log_error("conf", "%s", reload->problems.at[i].text);
+	if (rc < 0) {
+		log_error("conf", "%s", why);
+		err_set(&signals->agent->rt.reload_error, rc, "%s",
+			reload->problems.n ? reload->problems.at[0].text : why);
+		return;
+	}
+	err_clear(&signals->agent->rt.reload_error);
+	apply_configuration(signals->agent, reload);
+}
+
+static void reload_begin(struct signals *signals)
+{
+	const struct agent *agent = signals->agent;
+	struct reload *reload;
+
+	signals->reload_again = signals->reload != NULL;
+	if (signals->reload)
+		return;
+	reload = xcalloc(1, sizeof(*reload));
+	reload->signals = signals;
+	reload->path = xstrdup(agent->rt.config_path);
+	reload->must_exist = agent->config_named;
+	reload->log_target =
+		xstrdup(*agent->rt.conf->log.refused.text ? "stderr" : agent->rt.conf->log.target);
+	reload->log_fd = -1;
+	signals->reload = worker_submit(
+		agent->rt.worker, reload_run, reload, reload_free, signals_on_reloaded, reload);
+}
+
+static void signals_on_hangup(int signo UNUSED, void *arg)
+{
+	reload_begin(arg);
+}
+
+static void signals_on_watchdog(void *arg)
+{
+	struct signals *signals = arg;
+
+	notify_send("WATCHDOG=1");
+	loop_timer_after(signals->watchdog, notify_watchdog_period());
+}
+
+static void hold_signals(int how)
+{
+	sigset_t set;
+
+	sigemptyset(&set);
+	sigaddset(&set, SIGTERM);
+	sigaddset(&set, SIGINT);
+	sigaddset(&set, SIGHUP);
+	sigaddset(&set, SIGUSR1);
+	sigprocmask(how, &set, NULL);
+}
+
+/* Call it first of all: blocks the signals, so that one that arrives early is not lost and does not kill the
+ * agent. */
+static void signals_hold(void)
+{
+	hold_signals(SIG_BLOCK);
+}
+
+/* Call it when the agent has its loop, commands and socket: handles the signals, also those that were blocked. */
+static struct signals *signals_new(struct agent *agent)
+{
+	struct signals *s = xcalloc(1, sizeof(*s));
+
+	s->agent = agent;
+	s->term = loop_signal_new(agent->rt.loop, SIGTERM, signals_on_terminate, s);
+	s->interrupt = loop_signal_new(agent->rt.loop, SIGINT, signals_on_terminate, s);
+	s->hangup = loop_signal_new(agent->rt.loop, SIGHUP, signals_on_hangup, s);
+	s->shutdown = loop_signal_new(agent->rt.loop, SIGUSR1, signals_on_terminate, s);
+	s->end = loop_timer_new(agent->rt.loop, "end", signals_on_end, s);
+	s->watchdog = loop_timer_new(agent->rt.loop, "watchdog", signals_on_watchdog, s);
+	if (notify_watchdog_period() != USEC_NEVER)
+		loop_timer_after(s->watchdog, 0);
+	hold_signals(SIG_UNBLOCK);
+	return s;
+}
+
+/* NULL is fine */
+static void signals_free(struct signals *s)
+{
+	if (!s)
+		return;
+	/* another SIGTERM must not kill the agent while it frees its parts */
+	hold_signals(SIG_BLOCK);
+	loop_signal_free(s->term);
+	loop_signal_free(s->interrupt);
+	loop_signal_free(s->hangup);
+	loop_signal_free(s->shutdown);
+	loop_timer_free(s->watchdog);
+	loop_timer_free(s->end);
+	worker_forget(s->reload);
+	free(s);
+}
 
 /* ---- the parts ---- */
 

@@ -118,12 +118,9 @@ void command_print_warnings(struct call *call, const json *answer);
 /* Write the answers to "show", "rekey" and "invitations". now: seconds since 1970. Unknown members of an answer are
  * ignored. */
 void show_write(struct output *w, const json *answer, double now);
-void rekey_write(struct output *w, const json *answer, double now);
 void invitations_write(struct output *w, const json *answer, double now);
 /* Prints what the user must know about an answer to "show": that it is old, and problems. */
 void show_notes(FILE *err, const json *answer);
-/* Prints the entries of an answer to "history", one a line. */
-void history_write(FILE *out, const json *list);
 
 /* "2026-11-22 07:50:36" in local time; zone: with " +0000" appended. "": the number is no time. dst has DATE_MAX
  * bytes. */

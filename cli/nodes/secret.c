@@ -3,7 +3,6 @@
  * changes the collective key.
  */
 #include "config.h"
-#include "cli/frame/commands.h"
 
 #include <time.h>
 
@@ -11,6 +10,7 @@
 #include "base/num.h"
 #include "base/text.h"
 #include "cli/frame/client.h"
+#include "cli/frame/commands.h"
 
 /* Sealing takes two round trips for every few values, so tens of thousands of secrets take minutes. */
 
@@ -55,7 +55,7 @@ int run_secret(struct call *call)
 	return CLI_OK;
 }
 
-void rekey_write(struct output *w, const json *answer, double now)
+static void rekey_write(struct output *w, const json *answer, double now)
 {
 	const json *it;
 	double at;

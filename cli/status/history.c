@@ -6,7 +6,6 @@
  *     2026-11-22 07:50:37  rev 9812  failover  mgt2 -> mgt1 32, mgt3 31 nodes by leader on mgt1: mgt2 is gone
  */
 #include "config.h"
-#include "cli/frame/commands.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -17,6 +16,7 @@
 #include "base/num.h"
 #include "base/text.h"
 #include "cli/frame/client.h"
+#include "cli/frame/commands.h"
 #include "noderange/noderange.h"
 #include "wire/frame.h"
 #include "wire/history_sentence.h"
@@ -131,7 +131,8 @@ static void print_entry(FILE *out, const json *entry, int revision, int kind)
 		kind, answer_text(entry, "kind"), sentence);
 }
 
-void history_write(FILE *out, const json *list)
+/* Prints the entries of an answer to "history", one a line. */
+static void history_write(FILE *out, const json *list)
 {
 	int revision = column_width(list, "revision");
 	int kind = column_width(list, "kind");

@@ -1,7 +1,6 @@
 agent_libagent_a_SOURCES += \
 	%D%/bridge.c %D%/bridge.h \
 	%D%/bridge_private.h \
-	%D%/bridge_states.c \
 	%D%/commit.c \
 	%D%/dialog.c %D%/dialog.h \
 	%D%/enabled.c %D%/enabled.h \

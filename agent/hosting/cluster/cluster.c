@@ -5,30 +5,34 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/err.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/text.h"
 #include "cluster/controller.h"
 #include "cluster/endpoints.h"
+#include "cluster/files.h"
 #include "cluster/host.h"
 #include "cluster/host_address.h"
 #include "cluster/local.h"
-#include "cluster/log_flush.h"
-#include "cluster/opening.h"
-#include "model/keys.h"
-#include "peers/peers.h"
 #include "cluster/revoked.h"
 #include "cluster/silent.h"
 #include "cluster/snapshots.h"
 #include "conf/conf.h"
 #include "copy/replica.h"
 #include "core/voters.h"
+#include "etcd/cluster.h"
 #include "etcd/health.h"
 #include "etcd/usage.h"
 #include "health/health.h"
 #include "identity/identity.h"
+#include "identity/runtime.h"
 #include "io/loop.h"
 #include "member/member.h"
+#include "model/keys.h"
+#include "peers/peers.h"
+#include "record/etcd_records.h"
+#include "supervisor/status.h"
 
 #define SOON   (100 * USEC_PER_MSEC) /* while etcd waits for what other members say */
 #define PERIOD (5 * USEC_PER_SEC)
@@ -37,6 +41,176 @@
  * polls without a rest, the pause is longer. */
 #define BUSY_POLLS 40
 #define BUSY_PAUSE (500 * USEC_PER_MSEC)
+
+/* ---- flushing etcd's log ---- */
+
+/*
+ * struct log_flush: prepares this server's etcd 3.6 for an upgrade.
+ *
+ * At its start etcd replays its log from the last raft snapshot on, and 3.7 panics at entries that 3.5 wrote. etcd makes such a
+ * snapshot only after CLUSTER_SNAPSHOT_COUNT entries, which takes an idle collective months, and has no command for it. So
+ * while the supervisor finds such entries, this module lists etcd's alarms again and again: each request adds an entry to the
+ * log, and changes no data. The leader then also drops the beginning of its log, which it would send to a new member.
+ */
+
+/* For one process, in case that it makes no snapshot. */
+#define REQUESTS_MAX (2 * CLUSTER_SNAPSHOT_COUNT)
+
+struct log_flush {
+	struct member *member;
+	struct etcd_cluster_call *call;
+	char url[ETCD_RECORD_URL_MAX];
+	size_t turn;  /* among etcd's members; a learner refuses the request */
+	usec_t since; /* start of the process that `answered` counts for */
+	unsigned answered;
+};
+
+static void log_flush_ask(struct log_flush *f);
+
+static void log_flush_on_answer(const struct etcd_cluster_result *result, void *arg)
+{
+	struct log_flush *f = arg;
+
+	f->call = NULL;
+	if (result->outcome == ETCD_OK && ++f->answered < REQUESTS_MAX)
+		log_flush_ask(f);
+}
+
+static void log_flush_ask(struct log_flush *f)
+{
+	const struct etcd_cluster_request request = {.kind = ETCD_CLUSTER_ALARMS, .at = f->url};
+
+	f->call = etcd_cluster_ask(member_etcd(f->member), &request, log_flush_on_answer, f);
+}
+
+/* Call it after each change of the process, and now and then: it goes on after an error. */
+static void log_flush_update(struct log_flush *f, const struct supervisor_status *process,
+	const struct etcd_members_record *members)
+{
+	if (process->state != SUPERVISOR_RUNNING || !process->old_log || !members->n) {
+		etcd_cluster_cancel(TAKE(f->call));
+		return;
+	}
+	if (f->since != process->since) {
+		log_info("etcd", "etcd's log has entries that the next version of etcd can't read: "
+				 "they are being replaced by a snapshot");
+		f->since = process->since;
+		f->answered = 0;
+	}
+	if (f->call || f->answered >= REQUESTS_MAX)
+		return;
+	memcpy(f->url, members->at[f->turn++ % members->n].client, sizeof(f->url));
+	log_flush_ask(f);
+}
+
+static struct log_flush *log_flush_new(struct member *member)
+{
+	struct log_flush *f = xcalloc(1, sizeof(*f));
+
+	f->member = member;
+	return f;
+}
+
+/* Before the member. NULL is fine. */
+static void log_flush_free(struct log_flush *f)
+{
+	if (!f)
+		return;
+	etcd_cluster_cancel(f->call);
+	free(f);
+}
+
+/* ---- opening etcd to other servers ---- */
+
+/*
+ * struct opening: moves the etcd of a collective that has only one server from its private address to the one at which
+ * the first joiner has reached the server. Etcd is restarted for that, which takes about a second.
+ */
+
+struct opening_config {
+	const struct runtime *rt;
+	struct member *member;
+	struct local_etcd *local;
+	struct cluster_host *host;
+	struct cluster_endpoints *endpoints;
+	const char *address;
+	/* Called once, from the loop. Free the opening then. */
+	void (*done)(int rc, const char *why, void *arg);
+	void *arg;
+};
+
+#define OPENING_TIMEOUT (8 * USEC_PER_SEC) /* until etcd has noted its new address */
+#define OPENING_PAUSE	(100 * USEC_PER_MSEC)
+
+struct opening {
+	struct opening_config config;
+	const char *address;	  /* the host's */
+	struct loop_timer *timer; /* for the next attempt to tell etcd its address */
+	struct etcd_cluster_call *call;
+	usec_t deadline;
+};
+
+static void opening_on_updated(const struct etcd_cluster_result *result, void *arg)
+{
+	struct opening *o = arg;
+
+	o->call = NULL;
+	if (result->outcome == ETCD_OK)
+		o->config.done(0, "", o->config.arg);
+	else if (loop_now(o->config.rt->loop) >= o->deadline)
+		o->config.done(-EIO, result->text, o->config.arg);
+	else
+		loop_timer_after(o->timer, OPENING_PAUSE);
+}
+
+static void opening_on_timer(void *arg)
+{
+	struct opening *o = arg;
+	CLEANUP(freep) char *url = local_etcd_url(o->address, o->config.rt->conf->etcd.peer_port);
+	struct etcd_cluster_request request = {.kind = ETCD_CLUSTER_UPDATE, .url = url};
+	struct local_etcd_facts facts;
+
+	local_etcd_facts(o->config.local, &facts);
+	request.id = facts.id;
+	o->call = etcd_cluster_ask(member_etcd(o->config.member), &request, opening_on_updated, o);
+}
+
+static void opening_on_moved(int rc, const char *why, void *arg)
+{
+	struct opening *o = arg;
+
+	if (rc < 0) {
+		o->config.done(rc, why, o->config.arg);
+		return;
+	}
+	cluster_endpoints_move(o->config.endpoints, o->address);
+	o->deadline = usec_add(loop_now(o->config.rt->loop), OPENING_TIMEOUT);
+	loop_timer_after(o->timer, 0);
+}
+
+static struct opening *opening_new(const struct opening_config *config)
+{
+	struct opening *o = xcalloc(1, sizeof(*o));
+
+	o->config = *config;
+	o->address = cluster_host_address(config->host)->text;
+	o->timer = loop_timer_new(config->rt->loop, "opening", opening_on_timer, o);
+	cluster_host_open(config->host, config->address, opening_on_moved, o);
+	return o;
+}
+
+/* NULL is fine. */
+static void opening_free(struct opening *o)
+{
+	if (!o)
+		return;
+	cluster_host_forget(o->config.host);
+	etcd_cluster_cancel(o->call);
+	loop_timer_free(o->timer);
+	free(o);
+}
+
+/* ---- the cluster ---- */
 
 struct cluster {
 	struct cluster_config config;

@@ -1,6 +1,6 @@
 /*
  * The one owner of the address of this server's etcd. host_address_decide() and host_address_endpoints() are pure;
- * cluster/host.h, cluster/endpoints.h and cluster/opening.h obey them.
+ * cluster/host.h, cluster/endpoints.h and cluster/cluster.c obey them.
  *
  * A change has one order: the address is wanted, the leader enters it in etcd's list, etcd is restarted there, and only
  * then it becomes an endpoint. Without quorum etcd is restarted first.

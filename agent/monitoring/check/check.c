@@ -1,17 +1,39 @@
 #include "config.h"
 #include "check/check.h"
 
+#include <errno.h>
+#include <stdio.h>
+#include <string.h>
+
 #include "accounts/accounts.h"
+#include "base/list.h"
 #include "base/mem.h"
 #include "base/text.h"
-#include "check/check_private.h"
+#include "base/usec.h"
+#include "channel/channel.h"
 #include "check/inspector.h"
 #include "conf/conf.h"
+#include "core/roster.h"
 #include "database/database.h"
+#include "findings/findings.h"
 #include "hardware/hardware.h"
 #include "identity/identity.h"
 #include "io/loop.h"
+#include "member/member.h"
+#include "status/parts.h"
 #include "status/status.h"
+#include "wire/json.h"
+
+struct check {
+	struct check_env env;
+	struct inspector *questions, *periodic;
+	struct list answers;
+	unsigned n_answers;
+	struct connections *connections; /* NULL: no run is under way */
+	struct loop_timer *timer;
+	struct inspector_request *request; /* of periodic */
+	json *opened;			   /* see check/inspect.h */
+};
 
 /* The problems of a report (check/inspect.h). Rows of the scope OWN are also reported without a survey. */
 static const struct {
@@ -72,7 +94,8 @@ static bool check_has_confluent(const struct check *check)
 	       (check->env.parts->hardware && hardware_is_set_up(check->env.parts->hardware));
 }
 
-json *check_order(const struct check *check)
+/* A new order for `collectived --inspect`. */
+static json *check_order(const struct check *check)
 {
 	const struct conf *conf = check->env.rt->conf;
 	json *order = json_new_object();
@@ -153,6 +176,11 @@ struct check *check_new(const struct check_env *env)
 	return check;
 }
 
+const struct check_env *check_env(const struct check *check)
+{
+	return &check->env;
+}
+
 void check_free(struct check *check)
 {
 	if (!check)
@@ -163,4 +191,301 @@ void check_free(struct check *check)
 	loop_timer_free(check->timer);
 	json_free(check->opened);
 	free(check);
+}
+
+/* ---- connections to the other members ---- */
+
+/*
+ * struct connections: tries a new connection from this member to each other one.
+ *
+ * A member accepts few connections from one other member, and few handshakes at a time. So there is one run for all who
+ * ask, it tries some members at a time, and each member begins with those that follow it.
+ */
+
+/* unreached: {MEMBER:WHY}, valid during the call, which may free the run. */
+typedef void connections_done_fn(const json *unreached, void *arg);
+
+#define AT_ONCE 16
+
+struct attempt {
+	struct connections *run;
+	char member[NAME_MAX_LEN + 1];
+};
+
+struct connections {
+	struct loop *loop;
+	struct channel *channel;
+	struct loop_defer *step;
+	usec_t until; /* no attempt begins later */
+	struct attempt *attempts;
+	unsigned n, next, open;
+	json *unreached;
+	connections_done_fn *done;
+	void *arg;
+};
+
+static void attempt_on_done(int rc, const char *why, const json *hello UNUSED, void *arg)
+{
+	struct attempt *a = arg;
+
+	/* release 0.1.0 does not know the channel, but has answered */
+	if (rc < 0 && rc != -EPROTONOSUPPORT)
+		json_set_str(a->run->unreached, a->member, why);
+	a->run->open--;
+	loop_defer_schedule(a->run->step);
+}
+
+static void connections_on_step(void *arg)
+{
+	struct connections *c = arg;
+
+	while (c->next < c->n && c->open < AT_ONCE) {
+		struct attempt *a = &c->attempts[c->next++];
+		struct err err = {"there was no time to try; use --timeout"};
+
+		if (loop_now(c->loop) <= c->until &&
+			channel_probe(c->channel, a->member, attempt_on_done, a, &err) == 0)
+			c->open++;
+		else
+			json_set_str(c->unreached, a->member, err.text);
+	}
+	if (!c->open)
+		c->done(c->unreached, c->arg);
+}
+
+static int member_compare(const struct roster_member *a, const struct roster_member *b)
+{
+	return strcmp(a->name, b->name);
+}
+
+/* done is called once, from the loop. A member that is not tried within the time counts as not reached. */
+static struct connections *connections_new(struct loop *loop, const struct member_parts *parts,
+	usec_t time, connections_done_fn *done, void *arg)
+{
+	const struct roster_member *all[ROSTER_MAX];
+	const struct roster *roster = member_roster(parts->member);
+	const char *self = member_name(parts->member);
+	/* nonvoting members need not reach each other */
+	unsigned n = roster_list(roster, roster_is_nonvoting(roster, self) ? ROSTER_VOTING : 0,
+		member_compare, all, ROSTER_MAX);
+	struct connections *c = xcalloc(1, sizeof(*c));
+	unsigned first = 0;
+
+	if (n > ROSTER_MAX)
+		n = ROSTER_MAX;
+	*c = (struct connections){.loop = loop,
+		.channel = parts->channel,
+		.step = loop_defer_new(loop, connections_on_step, c),
+		.until = loop_now(loop) + time,
+		.attempts = xcalloc(n + 1, sizeof(*c->attempts)),
+		.unreached = json_new_object(),
+		.done = done,
+		.arg = arg};
+	while (first < n && strcmp(all[first]->name, self) < 0)
+		first++;
+	for (unsigned i = 0; i < n; i++) {
+		const char *name = all[(first + i) % n]->name;
+
+		if (strcmp(name, self) == 0)
+			continue;
+		c->attempts[c->n].run = c;
+		snprintf(c->attempts[c->n++].member, sizeof(c->attempts->member), "%s", name);
+	}
+	loop_defer_schedule(c->step);
+	return c;
+}
+
+/* Before the channel. NULL is fine. */
+static void connections_free(struct connections *c)
+{
+	if (!c)
+		return;
+	for (unsigned i = 0; i < c->next && c->open; i++)
+		channel_probe_cancel(c->channel, &c->attempts[i]);
+	loop_defer_free(c->step);
+	json_free(c->unreached);
+	free(c->attempts);
+	free(c);
+}
+
+/* ---- answering a question ---- */
+
+/*
+ * struct check_answer: the inspection of this server and, beside it, a new connection to each other member.
+ */
+
+#define ANSWERS_MAX 64
+#define ENTRIES_MAX 20000
+
+struct check_answer {
+	struct list link;
+	struct check *check;
+	struct inspector_request *request;
+	json *report;
+	json *unreached; /* NULL: the question is not "full" */
+	bool connecting;
+	struct link_stream *stream; /* NULL: this member has asked */
+	check_answer_fn *done;
+	void *arg;
+};
+
+void check_answer_cancel(struct check_answer *a)
+{
+	if (!a)
+		return;
+	a->check->n_answers--;
+	list_del(&a->link);
+	inspector_cancel(a->request);
+	json_free(a->report);
+	json_free(a->unreached);
+	free(a);
+}
+
+static void answer_continue(struct check_answer *a)
+{
+	const struct check_env *env = &a->check->env;
+	CLEANUP(json_freep) json *report = NULL;
+	check_answer_fn *done = a->done;
+	void *arg = a->stream ? a->stream : a->arg;
+
+	if (a->request || a->connecting)
+		return;
+	report = TAKE(a->report);
+	json_remove(report, "opened");
+	if (a->unreached) {
+		json_set(report, "unreached", TAKE(a->unreached));
+		json_set_str(report, "version", PACKAGE_VERSION);
+		json_set_str(report, "confluent",
+			env->parts->hardware ? hardware_version(env->parts->hardware) : NULL);
+		json_set_bool(report, "followed",
+			env->parts->hardware && hardware_is_followed(env->parts->hardware));
+		json_set_str(report, "silence", env->rt->conf->status.silence);
+	}
+	check_answer_cancel(a);
+	done(report, arg);
+}
+
+static void answer_on_report(const json *report, void *arg)
+{
+	struct check_answer *a = arg;
+
+	a->request = NULL;
+	a->report = json_clone(report);
+	answer_continue(a);
+}
+
+static struct check_answer *answer_find_connecting(struct check *check)
+{
+	struct check_answer *a;
+
+	list_foreach (a, &check->answers, link) {
+		if (a->connecting)
+			return a;
+	}
+	return NULL;
+}
+
+static void answers_on_connections(const json *unreached, void *arg)
+{
+	struct check *check = arg;
+	struct check_answer *a;
+
+	while ((a = answer_find_connecting(check))) {
+		a->connecting = false;
+		a->unreached = json_clone(unreached);
+		answer_continue(a);
+	}
+	connections_free(TAKE(check->connections));
+}
+
+/* The last attempt may end a second after the time, which the survey allows for. */
+static void answer_connect(struct check_answer *a, usec_t time)
+{
+	struct check *check = a->check;
+
+	a->connecting = check->env.parts->channel != NULL;
+	if (!a->connecting)
+		a->unreached = json_new_object();
+	else if (!check->connections)
+		check->connections = connections_new(check->env.rt->loop, check->env.parts,
+			time + USEC_PER_SEC - CHANNEL_TIMEOUT, answers_on_connections, check);
+}
+
+int check_answer(struct check_answer **ret, struct check *check, const json *question,
+	check_answer_fn *done, void *arg, struct err *err)
+{
+	bool full = report_flag(question, "full");
+	int64_t seconds, entries;
+	const json *folders;
+	struct check_answer *a;
+	json *order;
+	int rc = json_i64(question, "seconds", &seconds, err);
+
+	if (rc == 0)
+		rc = json_i64(question, "entries", &entries, err);
+	if (rc == 0)
+		rc = json_array(question, "folders", &folders, err);
+	if (rc < 0)
+		return rc;
+	if (check->n_answers >= ANSWERS_MAX)
+		return err_set(err, -EBUSY, "too many checks are running there");
+	order = check_order(check);
+	json_set_bool(order, "full", full);
+	json_set(order, "folders", json_clone(folders));
+	json_set_number(order, "entries", MAX(0, MIN(entries, ENTRIES_MAX)));
+	seconds = MAX(CHECK_SECONDS_MIN, MIN(seconds, CHECK_SECONDS_MAX));
+	*ret = a = xcalloc(1, sizeof(*a));
+	*a = (struct check_answer){.check = check, .done = done, .arg = arg};
+	list_add_tail(&check->answers, &a->link);
+	check->n_answers++;
+	a->request = inspector_ask(
+		check->questions, order, (usec_t)seconds * USEC_PER_SEC, answer_on_report, a);
+	if (full)
+		answer_connect(a, (usec_t)seconds * USEC_PER_SEC);
+	return 0;
+}
+
+/* ---- questions of other members ---- */
+
+static void stream_on_report(const json *report, void *arg)
+{
+	CLEANUP(buf_done) struct buf b = BUF_INIT(CHECK_REPORT_MAX);
+	bool sent = json_print(report, &b) == 0 && link_stream_send(arg, b.data, b.len) == 0;
+
+	link_stream_finish(arg, sent ? NULL : "the report is too long");
+}
+
+static void stream_on_closed(int rc UNUSED, const char *why UNUSED, void *arg)
+{
+	check_answer_cancel(arg);
+}
+
+int check_accept(
+	struct check *check, struct link_stream *stream, const json *subject, struct err *err)
+{
+	static const struct link_stream_ops ops = {.closed = stream_on_closed};
+	struct check_answer *a;
+	int rc = check_answer(&a, check, subject, stream_on_report, NULL, err);
+
+	if (rc < 0)
+		return rc;
+	a->stream = stream;
+	link_stream_take(stream, &ops, a);
+	return 0;
+}
+
+void check_detach(struct check *check)
+{
+	struct check_answer *a, *tmp;
+
+	if (!check)
+		return;
+	loop_timer_at(check->timer, USEC_NEVER);
+	connections_free(TAKE(check->connections));
+	list_foreach_safe (a, tmp, &check->answers, link) {
+		if (a->stream) {
+			link_stream_free(a->stream, "its agent is stopping or restarting");
+			check_answer_cancel(a);
+		}
+	}
 }

@@ -13,6 +13,7 @@
 #define CHECK_CHECK_H
 
 #include "base/usec.h"
+#include "findings/findings.h"
 #include "identity/runtime.h"
 #include "status/parts.h"
 #include "wire/json.h"
@@ -22,6 +23,7 @@
 #define CHECK_SECONDS_MIN 5
 #define CHECK_SECONDS	  8
 #define CHECK_SECONDS_MAX 600
+#define CHECK_REPORT_MAX  ((size_t)8 << 20)
 
 struct check;
 struct check_answer;
@@ -40,6 +42,7 @@ struct check_env {
 struct check *check_new(const struct check_env *env);
 /* Free the surveys first. NULL is fine. */
 void check_free(struct check *check);
+const struct check_env *check_env(const struct check *check);
 /* Call them when the member has started, and before its channel is freed. */
 void check_attach(struct check *check);
 void check_detach(struct check *check);
@@ -54,5 +57,14 @@ void check_answer_cancel(struct check_answer *answer);
 /* Takes the question of another member; as channel_ops.open. */
 int check_accept(struct check *check, struct link_stream *stream, const json *subject,
 	struct err *err) MUST_CHECK;
+
+/* For each row that a member's report decides, stores its detail, or NULL. deploys: the site does. The details are valid
+ * as long as the report. */
+void check_judge(
+	const struct check *check, const json *report, bool deploys, const char *ret[FINDING_ROWS]);
+
+bool report_flag(const json *report, const char *name);
+/* NULL: there is none. */
+const char *report_text(const json *report, const char *path);
 
 #endif

@@ -1,7 +1,5 @@
 agent_libagent_a_SOURCES += \
-	%D%/answer.c \
-	%D%/check.c %D%/check.h %D%/check_private.h \
-	%D%/connections.c %D%/connections.h \
+	%D%/check.c %D%/check.h \
 	%D%/differences.c %D%/differences.h \
 	%D%/inspect.c %D%/inspect.h \
 	%D%/inspector.c %D%/inspector.h \

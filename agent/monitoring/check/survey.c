@@ -10,7 +10,7 @@
 #include "base/text.h"
 #include "channel/channel.h"
 #include "channel/subject.h"
-#include "check/check_private.h"
+#include "check/check.h"
 #include "check/differences.h"
 #include "check/pending.h"
 #include "conf/conf.h"
@@ -107,7 +107,7 @@ static void judge_connections(
 	const struct survey *s, const struct surveyed *m, struct findings *list)
 {
 	CLEANUP(buf_done) struct buf detail = BUF_INIT(512);
-	const struct member *member = s->check->env.parts->member;
+	const struct member *member = check_env(s->check)->parts->member;
 	bool nonvoting = member && roster_is_nonvoting(member_roster(member), m->name);
 	const char *why = NULL;
 	const json *it;
@@ -170,7 +170,7 @@ static void judge_versions(const struct survey *s, struct findings *list)
 
 static void judge_all(const struct survey *s, struct findings *list)
 {
-	const struct check_env *env = &s->check->env;
+	const struct check_env *env = check_env(s->check);
 	const struct member *member = env->parts->member;
 	const char *self = env->rt->identity->name;
 
@@ -270,7 +270,7 @@ static json *survey_judge(const struct survey *s)
 		problems += finding_counts(&list.at[i]);
 	json_set_bool(answer, "ok", problems == 0);
 	json_set_number(answer, "problems", (int64_t)problems);
-	json_set_seconds(answer, "seconds", loop_now(s->check->env.rt->loop) - s->begun);
+	json_set_seconds(answer, "seconds", loop_now(check_env(s->check)->rt->loop) - s->begun);
 	json_set_bool(answer, "deploys", s->deploys);
 	json_set_number(answer, "pending", (int64_t)pending_count(s->pending));
 	array = json_set(answer, "members", json_new_array());
@@ -358,10 +358,10 @@ static void question_ask(struct surveyed *m, const json *question)
 	struct err err = {""};
 	int rc;
 
-	if (text_eq(m->name, check->env.rt->identity->name))
+	if (text_eq(m->name, check_env(check)->rt->identity->name))
 		rc = check_answer(&m->answer, check, question, question_on_answer, m, &err);
 	else
-		rc = channel_ask(&m->stream, check->env.parts->channel, m->name, question,
+		rc = channel_ask(&m->stream, check_env(check)->parts->channel, m->name, question,
 			CHECK_REPORT_MAX, question_on_report, m, &err);
 	if (rc < 0)
 		question_end(m, NULL, err.text);
@@ -372,7 +372,7 @@ static void question_ask(struct surveyed *m, const json *question)
 /* Begins a round of n questions, and returns the question; new. Takes folders. */
 static json *survey_begin_round(struct survey *s, size_t n, json *folders)
 {
-	const struct member *member = s->check->env.parts->member;
+	const struct member *member = check_env(s->check)->parts->member;
 	json *question = json_new_object();
 	usec_t timeout = s->seconds * USEC_PER_SEC + MARGIN;
 
@@ -427,7 +427,7 @@ static void survey_take_reports(struct survey *s)
 static void survey_on_timer(void *arg)
 {
 	struct survey *s = arg;
-	struct loop *loop = s->check->env.rt->loop;
+	struct loop *loop = check_env(s->check)->rt->loop;
 	json *folders;
 
 	for (size_t i = 0; i < s->n; i++) {
@@ -448,7 +448,7 @@ static void survey_on_timer(void *arg)
 static void survey_on_slice(void *arg)
 {
 	struct survey *s = arg;
-	const struct check_env *env = &s->check->env;
+	const struct check_env *env = check_env(s->check);
 	const struct api_database *d = database_api(env->database);
 	struct err why = {""};
 	struct api_age age;
@@ -478,8 +478,8 @@ static void survey_add_member(struct survey *s, const char *name, bool active)
 
 static void survey_add_members(struct survey *s)
 {
-	const struct member *member = s->check->env.parts->member;
-	const char *self = s->check->env.rt->identity->name;
+	const struct member *member = check_env(s->check)->parts->member;
+	const char *self = check_env(s->check)->rt->identity->name;
 	const struct roster_member *all[ROSTER_MAX];
 	unsigned n = member ? roster_list(member_roster(member), 0, NULL, all, ROSTER_MAX) : 0;
 
@@ -496,7 +496,7 @@ static void survey_add_members(struct survey *s)
 
 struct survey *survey_new(struct check *check, unsigned seconds, survey_done_fn *done, void *arg)
 {
-	struct loop *loop = check->env.rt->loop;
+	struct loop *loop = check_env(check)->rt->loop;
 	struct survey *s = xcalloc(1, sizeof(*s));
 	CLEANUP(json_freep) json *question = NULL;
 	json *top = json_new_array();

@@ -52,7 +52,9 @@ static void client_notify(struct endpoint *endpoint, enum etcd_notice_kind kind,
 	etcd->notice(&notice, etcd->arg);
 }
 
-void etcd_endpoint_notify(struct endpoint *endpoint, enum etcd_notice_kind kind, const char *text)
+/* Calls the notice function with the text, prefixed with the endpoint's URL. */
+static void etcd_endpoint_notify(
+	struct endpoint *endpoint, enum etcd_notice_kind kind, const char *text)
 {
 	client_notify(endpoint, kind, 0, 0, "%s", text);
 }
@@ -317,7 +319,8 @@ static int client_check_url(const char *url, struct err *err)
 		text_printable(url, strlen(url), shown));
 }
 
-int etcd_check_endpoints(const struct etcd_config *config, struct err *err)
+/* -EINVAL: the text names the endpoint that is not a URL. */
+static int etcd_check_endpoints(const struct etcd_config *config, struct err *err)
 {
 	int rc = 0;
 
@@ -329,7 +332,7 @@ int etcd_check_endpoints(const struct etcd_config *config, struct err *err)
 	return rc;
 }
 
-bool etcd_endpoint_is_at(const struct endpoint *endpoint, const char *url)
+static bool etcd_endpoint_is_at(const struct endpoint *endpoint, const char *url)
 {
 	const char *rest = text_after(url, endpoint->url);
 
@@ -379,7 +382,8 @@ static struct endpoint *endpoint_return(struct etcd *etcd, const char *url)
 	return NULL;
 }
 
-void etcd_endpoint_add(struct etcd *etcd, size_t index, const char *url)
+/* Makes the URL the endpoint number `index`: a new one, or a former one that returns. */
+static void etcd_endpoint_add(struct etcd *etcd, size_t index, const char *url)
 {
 	struct endpoint *endpoint = endpoint_return(etcd, url);
 
@@ -391,6 +395,77 @@ void etcd_endpoint_add(struct etcd *etcd, size_t index, const char *url)
 		endpoint->slot++;
 	etcd->slots[endpoint->slot] = true;
 	etcd->endpoints[index] = endpoint;
+}
+
+static bool is_listed(const struct etcd_config *config, const struct endpoint *endpoint)
+{
+	for (size_t i = 0; i < config->n_endpoints; i++) {
+		if (etcd_endpoint_is_at(endpoint, config->endpoints[i]))
+			return true;
+	}
+	return false;
+}
+
+static void endpoint_leave(struct endpoint *endpoint)
+{
+	struct etcd *etcd = endpoint->etcd;
+	struct etcd_listener *listener;
+
+	if (endpoint->state == ENDPOINT_BAD || endpoint->state == ENDPOINT_FOREIGN)
+		etcd_endpoint_notify(endpoint, ETCD_NOTICE_GOOD, "is no longer an endpoint");
+	endpoint->index = ENDPOINT_FORMER;
+	etcd->slots[endpoint->slot] = false;
+	list_add_tail(&etcd->former, &endpoint->link);
+	/* watches leave it as they leave one that has failed */
+	list_foreach (listener, &etcd->listeners, link)
+		listener->fn(ETCD_NOTICE_BAD, endpoint, listener->arg);
+}
+
+/* Takes the endpoint with that URL out of the list. NULL: there is none. */
+static struct endpoint *take_endpoint(struct endpoint **list, size_t n, const char *url)
+{
+	for (size_t i = 0; i < n; i++) {
+		if (list[i] && etcd_endpoint_is_at(list[i], url))
+			return TAKE(list[i]);
+	}
+	return NULL;
+}
+
+static bool is_repeated(const struct etcd *etcd, const char *url)
+{
+	for (size_t i = 0; i < etcd->n; i++) {
+		if (etcd_endpoint_is_at(etcd->endpoints[i], url))
+			return true;
+	}
+	return false;
+}
+
+/* The endpoints that config names, each once. Those that are in use already keep their state. */
+static void etcd_take_endpoints(struct etcd *etcd, const struct etcd_config *config)
+{
+	struct endpoint *before[ETCD_ENDPOINTS_MAX] = {NULL};
+	size_t n = etcd->n;
+
+	memcpy(before, etcd->endpoints, n * sizeof(*before));
+	for (size_t i = 0; i < n; i++) {
+		if (!is_listed(config, before[i]))
+			endpoint_leave(TAKE(before[i]));
+	}
+	etcd->n = 0;
+	for (size_t i = 0; i < config->n_endpoints; i++) {
+		struct endpoint *same;
+
+		if (is_repeated(etcd, config->endpoints[i]))
+			continue;
+		same = take_endpoint(before, n, config->endpoints[i]);
+		if (same) {
+			same->index = etcd->n;
+			etcd->endpoints[etcd->n] = same;
+		} else {
+			etcd_endpoint_add(etcd, etcd->n, config->endpoints[i]);
+		}
+		etcd->n++;
+	}
 }
 
 int etcd_new(struct etcd **ret, struct loop *loop, struct http *http,
@@ -497,4 +572,63 @@ void etcd_note_put(struct etcd *etcd, const struct etcd_result *result)
 const char *etcd_write_error(const struct etcd *etcd)
 {
 	return *etcd->write_error.text ? etcd->write_error.text : NULL;
+}
+
+/* ---- other endpoints and credentials ---- */
+
+/*
+ * Changes the endpoints of a running client. An endpoint that is left out becomes a former one:
+ * requests under way there end by themselves, and everything else leaves it.
+ */
+
+static bool text_replace(char **text, const char *with)
+{
+	if (text_eq(*text, with))
+		return false;
+	free(*text);
+	*text = xstrdup_null(with);
+	return true;
+}
+
+/* Open connections stay with the requests that use them. */
+static void reconfigure_files(struct etcd *etcd, const struct etcd_config *config)
+{
+	bool changed = text_replace(&etcd->ca, config->ca);
+
+	changed |= text_replace(&etcd->certificate, config->certificate);
+	changed |= text_replace(&etcd->key, config->key);
+	if (!changed)
+		return;
+	etcd->files++;
+	http_forget_connections(etcd->http);
+}
+
+/* The endpoint for the next calls: the present one if it stays, else one that works. */
+static size_t choose_current(const struct etcd *etcd, const struct endpoint *present)
+{
+	if (etcd_endpoint_listed(present) && present->state != ENDPOINT_BAD)
+		return present->index;
+	for (size_t i = 0; i < etcd->n; i++) {
+		if (etcd->endpoints[i]->state == ENDPOINT_GOOD)
+			return i;
+	}
+	return 0;
+}
+
+int etcd_reconfigure(struct etcd *etcd, const struct etcd_config *config, struct err *err)
+{
+	const struct endpoint *present = etcd->endpoints[etcd->current];
+	int rc = etcd_check_endpoints(config, err);
+
+	if (rc < 0)
+		return rc;
+	reconfigure_files(etcd, config);
+	etcd_take_endpoints(etcd, config);
+	etcd->changes++;
+	etcd->current = choose_current(etcd, present);
+	etcd_calls_restart(etcd);
+	loop_defer_schedule(etcd->left);
+	/* earlier endpoints come first, once they have answered */
+	loop_timer_after(etcd->recheck, 0);
+	return 0;
 }

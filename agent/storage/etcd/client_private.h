@@ -103,16 +103,9 @@ struct etcd_waiter {
 /* Takes the result of each put and each grant of a lease: a full etcd still deletes. */
 void etcd_note_put(struct etcd *etcd, const struct etcd_result *result);
 
-/* -EINVAL: the text names the endpoint that is not a URL. */
-int etcd_check_endpoints(const struct etcd_config *config, struct err *err) MUST_CHECK;
-bool etcd_endpoint_is_at(const struct endpoint *endpoint, const char *url);
-/* Makes the URL the endpoint number `index`: a new one, or a former one that returns. */
-void etcd_endpoint_add(struct etcd *etcd, size_t index, const char *url);
 /* One that is not in the list, such as any member's client URL. */
 struct endpoint *etcd_endpoint_new(struct etcd *etcd, const char *url);
 void etcd_endpoint_free(struct endpoint *endpoint);
-/* Calls the notice function with the text, prefixed with the endpoint's URL. */
-void etcd_endpoint_notify(struct endpoint *endpoint, enum etcd_notice_kind kind, const char *text);
 /* False: calls must leave it. */
 static inline bool etcd_endpoint_listed(const struct endpoint *endpoint)
 {
@@ -155,11 +148,6 @@ bool etcd_http_outdated(
 	const struct etcd *etcd, const struct http_response *response, unsigned files);
 /* Returns false for a response with status 200; otherwise sets the error. */
 bool etcd_http_failed(const struct http_response *response, struct etcd_error *ret);
-
-/* ---- reconfigure.c ---- */
-
-/* The endpoints that config names, each once. Those that are in use already keep their state. */
-void etcd_take_endpoints(struct etcd *etcd, const struct etcd_config *config);
 
 /* ---- session.c ---- */
 

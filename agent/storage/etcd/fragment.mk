@@ -16,7 +16,6 @@ agent_libagent_a_SOURCES += \
 	%D%/guard.c %D%/guard.h \
 	%D%/health.c %D%/health.h \
 	%D%/hedge.c %D%/hedge.h \
-	%D%/reconfigure.c \
 	%D%/session.c \
 	%D%/snapshot.c \
 	%D%/sync.c %D%/sync.h \
