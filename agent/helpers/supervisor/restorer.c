@@ -6,10 +6,8 @@
 #include "supervisor/restorer.h"
 
 #include <errno.h>
-#include <fcntl.h>
 #include <stdio.h>
 #include <string.h>
-#include <unistd.h>
 
 #include "base/buf.h"
 #include "base/file.h"
@@ -84,16 +82,10 @@ static int restorer_install(void *data, struct err *err)
 	const struct restorer_job *job = data;
 	CLEANUP(freep)
 	char *folder = xstrndup(job->data, (size_t)(strrchr(job->data, '/') - job->data));
-	int rc = 0, fd;
 
 	if (rename(job->temporary, job->data) < 0)
 		return err_errno(err, -errno, "cannot rename %s to %s", job->temporary, job->data);
-	fd = open(folder, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-	if (fd < 0 || fsync(fd) < 0)
-		rc = err_errno(err, -errno, "cannot sync %s", folder);
-	if (fd >= 0)
-		close(fd);
-	return rc;
+	return file_sync_folder(folder, err);
 }
 
 /* What there is may fill the disk, on which the former etcd has to go on. */

@@ -1,18 +1,16 @@
 #include "config.h"
 #include "peers/peers_state.h"
 
-#include <assert.h>
 #include <errno.h>
 #include <stdio.h>
 #include <string.h>
 
 #include "base/text.h"
+#include "wire/fields.h"
 
 char *peers_state_encode(const struct peers_state *state)
 {
-	CLEANUP(json_freep) json *value = json_new_object();
-	struct buf text = BUF_INIT(PEERS_STATE_MAX);
-	int rc;
+	json *value = json_new_object();
 
 	json_set_str(value, "name", state->name);
 	json_set_str(value, "version", state->version);
@@ -34,9 +32,7 @@ char *peers_state_encode(const struct peers_state *state)
 		json_set_i64(disk, "fileRevision", state->file_revision);
 		json_set_bool(disk, "fileIsPresent", state->file_is_present);
 	}
-	rc = json_print(value, &text);
-	assert(rc == 0);
-	return buf_take(&text);
+	return fields_print(value, PEERS_STATE_MAX);
 }
 
 static int read_numbers(struct peers_state *ret, const json *value, struct err *err)

@@ -81,12 +81,18 @@ static char *folder_of(const char *path)
 	return slash ? xstrndup(path, (size_t)MAX(slash - path, 1)) : xstrdup(".");
 }
 
+int file_sync_folder(const char *path, struct err *err)
+{
+	CLEANUP(closep) int fd = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+
+	return fd < 0 || fsync(fd) < 0 ? err_errno(err, -errno, "cannot sync %s", path) : 0;
+}
+
 static int sync_folder_of(const char *path)
 {
 	CLEANUP(freep) char *folder = folder_of(path);
-	CLEANUP(closep) int fd = open(folder, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
 
-	return fd < 0 || fsync(fd) < 0 ? -errno : 0;
+	return file_sync_folder(folder, NULL);
 }
 
 static int give_to_owner_of_folder(int fd, const char *path)

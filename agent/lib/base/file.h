@@ -34,6 +34,8 @@ int file_replace_for_folder(
 	const char *path, const void *data, size_t len, mode_t mode, struct err *err) MUST_CHECK;
 /* Renames a file or a folder beside itself, and syncs the folder that it is in. A missing one is fine. */
 int file_rename(const char *from, const char *to, struct err *err) MUST_CHECK;
+/* Makes the changes of the entries of a folder durable. */
+int file_sync_folder(const char *path, struct err *err) MUST_CHECK;
 /* Removes the file and syncs the folder. A missing file is fine. */
 int file_remove(const char *path, struct err *err) MUST_CHECK;
 /* Removes the folder with all that is in it. A missing one is fine. */

@@ -17,7 +17,7 @@ void etcd_batch_init(struct etcd_batch *batch, int64_t applied)
 	*batch = (struct etcd_batch){.applied = applied, .last = applied};
 }
 
-static void batch_drop_held(struct etcd_batch *batch)
+void etcd_batch_done(struct etcd_batch *batch)
 {
 	for (size_t i = 0; i < batch->n_held; i++)
 		etcd_watch_message_done(&batch->held[i].message);
@@ -25,11 +25,6 @@ static void batch_drop_held(struct etcd_batch *batch)
 	batch->held = NULL;
 	batch->n_held = 0;
 	batch->held_bytes = 0;
-}
-
-void etcd_batch_done(struct etcd_batch *batch)
-{
-	batch_drop_held(batch);
 }
 
 static void batch_deliver(struct etcd_batch *batch, const struct etcd_watch_message *message,
@@ -45,7 +40,7 @@ static void batch_deliver_held(struct etcd_batch *batch, etcd_batch_fn *fn, void
 	for (size_t i = 0; i < batch->n_held; i++)
 		batch_deliver(batch, &batch->held[i].message, batch->held[i].from,
 			batch->held[i].message.n_events, fn, arg);
-	batch_drop_held(batch);
+	etcd_batch_done(batch);
 }
 
 static int check_order(

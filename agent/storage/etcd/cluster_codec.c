@@ -67,15 +67,6 @@ int etcd_encode_disarm(struct buf *b, const struct etcd_alarm *alarm)
 
 /* ---- answers ---- */
 
-static int decode_object(json **ret, const char *body, size_t len, struct err *err)
-{
-	if (json_parse(body, len, ret, err) < 0)
-		return err_wrap(err, -EPROTO, "the answer");
-	if (!json_is_object(*ret))
-		return err_set(err, -EPROTO, "the answer is not a JSON object");
-	return 0;
-}
-
 /* Printable ASCII without blanks, quotes and backslashes. */
 static int decode_word(char *ret, size_t size, const json *value, const char *name, struct err *err)
 {
@@ -158,7 +149,7 @@ int etcd_decode_members(struct etcd_members *ret, const char *body, size_t len, 
 	struct etcd_members members = {.n = 0};
 	const json *list;
 
-	if (decode_object(&root, body, len, err) < 0 ||
+	if (etcd_json_parse(&root, body, len, err) < 0 ||
 		etcd_json_header(&members.header, root, err) < 0 ||
 		etcd_json_array(root, "members", &list, err) < 0 ||
 		decode_list(&members, list, err) < 0 ||
@@ -206,7 +197,8 @@ int etcd_decode_status(
 	struct etcd_member_status status = {.id = 0};
 	struct etcd_header header;
 
-	if (decode_object(&root, body, len, err) < 0 || etcd_json_header(&header, root, err) < 0 ||
+	if (etcd_json_parse(&root, body, len, err) < 0 ||
+		etcd_json_header(&header, root, err) < 0 ||
 		decode_word(status.version, sizeof(status.version), json_at(root, "version"),
 			"version", err) < 0 ||
 		json_u64_or(root, "leader", 0, &status.leader, err) < 0 ||
@@ -241,7 +233,7 @@ int etcd_decode_alarms(struct etcd_alarms *ret, const char *body, size_t len, st
 	const json *list;
 	const json *item;
 
-	if (decode_object(&root, body, len, err) < 0 ||
+	if (etcd_json_parse(&root, body, len, err) < 0 ||
 		etcd_json_array(root, "alarms", &list, err) < 0)
 		return -EPROTO;
 	json_foreach(item, list)
@@ -269,7 +261,7 @@ int etcd_decode_snapshot(
 	uint64_t remaining;
 
 	buf_reset(blob);
-	if (decode_object(&root, line, len, err) < 0)
+	if (etcd_json_parse(&root, line, len, err) < 0)
 		return -EPROTO;
 	if (!json_is_object(json_get(root, "result")))
 		return err_set(err, -EREMOTEIO, "'result' is missing");

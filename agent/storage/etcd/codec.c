@@ -24,6 +24,15 @@ void etcd_reply_done(struct etcd_reply *reply)
 	*reply = (struct etcd_reply){0};
 }
 
+int etcd_json_parse(json **ret, const char *body, size_t len, struct err *err)
+{
+	if (json_parse(body, len, ret, err) < 0)
+		return err_wrap(err, -EPROTO, "the answer");
+	if (!json_is_object(*ret))
+		return err_set(err, -EPROTO, "the answer is not a JSON object");
+	return 0;
+}
+
 int etcd_json_header(struct etcd_header *ret, const json *object, struct err *err)
 {
 	int rc = 0;
@@ -65,7 +74,8 @@ static int decode_bytes(const json *object, const char *name, struct buf *arena,
 	return 0;
 }
 
-int etcd_json_kv(struct etcd_kv *ret, const json *object, struct buf *arena, struct err *err)
+/* Copies the bytes into the arena, which must have room for them. */
+static int decode_kv(struct etcd_kv *ret, const json *object, struct buf *arena, struct err *err)
 {
 	int rc = decode_bytes(object, "key", arena, &ret->key, &ret->key_len, err);
 
@@ -98,7 +108,7 @@ int etcd_json_array(const json *object, const char *name, const json **ret, stru
 }
 
 /* Makes room for everything that a body of len bytes can contain, so that nothing moves later. */
-void etcd_arena_init(struct buf *arena, size_t len)
+static void arena_init(struct buf *arena, size_t len)
 {
 	buf_init(arena, len + 1);
 	buf_reserve(arena, len + 1);
@@ -120,11 +130,9 @@ static void decoder_done(struct decoder *d)
 
 static int decoder_init(struct decoder *d, const char *body, size_t len, struct err *err)
 {
-	if (json_parse(body, len, &d->root, err) < 0)
-		return err_wrap(err, -EPROTO, "the answer");
-	if (!json_is_object(d->root))
-		return err_set(err, -EPROTO, "the answer is not a JSON object");
-	etcd_arena_init(&d->arena, len);
+	if (etcd_json_parse(&d->root, body, len, err) < 0)
+		return -EPROTO;
+	arena_init(&d->arena, len);
 	return 0;
 }
 
@@ -146,7 +154,7 @@ static int decode_kvs(struct decoder *d, const json *array, const struct etcd_kv
 
 	json_foreach(item, array)
 	{
-		if (etcd_json_kv(&first[n], item, &d->arena, err) < 0)
+		if (decode_kv(&first[n], item, &d->arena, err) < 0)
 			return err_wrap(err, -EPROTO, "kvs[%zu]", n);
 		n++;
 	}
@@ -344,7 +352,7 @@ static int decode_events(
 
 		if (json_str_or(item, "type", "PUT", &type, err) < 0 ||
 			json_object(item, "kv", &kv, err) < 0 ||
-			etcd_json_kv(&event->kv, kv, arena, err) < 0)
+			decode_kv(&event->kv, kv, arena, err) < 0)
 			return err_wrap(err, -EPROTO, "events[%zu]", message->n_events);
 		event->deleted = text_eq(type, "DELETE");
 		if (!event->deleted && !text_eq(type, "PUT"))
@@ -391,7 +399,7 @@ int etcd_decode_watch(struct etcd_watch_message *ret, const char *line, size_t l
 	} else if (!json_is_object(json_get(root, "result"))) {
 		return err_set(err, -EPROTO, "a message of the watch: 'result' is missing");
 	} else {
-		etcd_arena_init(&arena, len);
+		arena_init(&arena, len);
 		if (decode_watch_result(&message, json_get(root, "result"), &arena, err) < 0)
 			return err_wrap(err, -EPROTO, "a message of the watch");
 	}

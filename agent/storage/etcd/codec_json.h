@@ -7,14 +7,12 @@
 #include "etcd/codec.h"
 #include "wire/json.h"
 
+/* The caller frees *ret, also after an error. */
+int etcd_json_parse(json **ret, const char *body, size_t len, struct err *err) MUST_CHECK;
 int etcd_json_header(struct etcd_header *ret, const json *object, struct err *err) MUST_CHECK;
-/* Copies the bytes into the arena, which must have room for them. */
-int etcd_json_kv(
-	struct etcd_kv *ret, const json *object, struct buf *arena, struct err *err) MUST_CHECK;
 /* NULL: the array is absent. */
 int etcd_json_array(
 	const json *object, const char *name, const json **ret, struct err *err) MUST_CHECK;
-void etcd_arena_init(struct buf *arena, size_t len);
 /* "rpc error: code = PermissionDenied desc = etcdserver: permission denied" */
 void etcd_error_from_reason(struct etcd_error *ret, const char *reason);
 

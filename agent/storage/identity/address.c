@@ -13,6 +13,7 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
+#include "base/file.h"
 #include "base/mem.h"
 #include "base/text.h"
 
@@ -106,7 +107,7 @@ static size_t local_addresses(struct local_address **ret)
 			     .nlmsg_type = RTM_GETADDR,
 			     .nlmsg_flags = NLM_F_REQUEST | NLM_F_DUMP}};
 	CLEANUP(freep) struct nlmsghdr *part = xmalloc(DUMP_PART_MAX);
-	int fd = socket(AF_NETLINK, SOCK_RAW | SOCK_CLOEXEC, NETLINK_ROUTE);
+	CLEANUP(closep) int fd = socket(AF_NETLINK, SOCK_RAW | SOCK_CLOEXEC, NETLINK_ROUTE);
 	bool more = fd >= 0 && send(fd, &request, sizeof(request), 0) > 0;
 	int len;
 	size_t n = 0;
@@ -124,8 +125,6 @@ static size_t local_addresses(struct local_address **ret)
 				n++;
 		}
 	}
-	if (fd >= 0)
-		close(fd);
 	return n;
 }
 
@@ -203,7 +202,7 @@ static void add_route_to(struct address_list *list, const char *endpoint, bool o
 	socklen_t len = sizeof(local);
 	const char *rest = strstr(endpoint, "://");
 	int port = 2379;
-	int fd;
+	CLEANUP(closep) int fd = -1;
 
 	if (!rest)
 		return;
@@ -215,8 +214,6 @@ static void add_route_to(struct address_list *list, const char *endpoint, bool o
 		getsockname(fd, (struct sockaddr *)&local, &len) == 0 &&
 		address_text((struct sockaddr *)&local, from) && !(other && text_eq(from, host)))
 		list->at[list->n++] = other ? address_lasting(from, false) : xstrdup(from);
-	if (fd >= 0)
-		close(fd);
 	freeaddrinfo(ai);
 }
 
@@ -278,15 +275,14 @@ bool address_is_foreign(const char *address)
 {
 	const struct addrinfo hints = {.ai_flags = AI_NUMERICHOST, .ai_socktype = SOCK_DGRAM};
 	struct addrinfo *ai = NULL;
-	int fd, number = 0;
+	CLEANUP(closep) int fd = -1;
+	int number = 0;
 
 	if (!address || getaddrinfo(address, NULL, &hints, &ai) != 0)
 		return false;
 	fd = socket(ai->ai_family, SOCK_DGRAM | SOCK_CLOEXEC, 0);
 	if (fd < 0 || bind(fd, ai->ai_addr, ai->ai_addrlen) < 0)
 		number = errno;
-	if (fd >= 0)
-		close(fd);
 	freeaddrinfo(ai);
 	/* EINVAL: it is link-local, and so needs an interface */
 	return number == EADDRNOTAVAIL || number == EAFNOSUPPORT || number == EINVAL;

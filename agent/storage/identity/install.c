@@ -3,7 +3,6 @@
 
 #include <dirent.h>
 #include <errno.h>
-#include <fcntl.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/stat.h>
@@ -33,18 +32,6 @@ static const struct {
 	{NULL, INSTALL_RESCUE, 0600},
 	{NULL, INSTALL_SNAPSHOT_KEYS, 0600},
 };
-
-static int install_sync_folder(const char *path, struct err *err)
-{
-	int fd = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-	int rc = 0;
-
-	if (fd < 0 || fsync(fd) < 0)
-		rc = err_errno(err, -errno, "cannot sync %s", path);
-	if (fd >= 0)
-		close(fd);
-	return rc;
-}
 
 static int remove_folder(const char *path, struct err *err)
 {
@@ -114,7 +101,7 @@ static int keep_old(const char *config_dir, const char *backup, struct err *err)
 			return err_errno(err, -errno, "cannot keep %s as %s", from, to);
 		kept = true;
 	}
-	return kept ? install_sync_folder(backup, err) : 0;
+	return kept ? file_sync_folder(backup, err) : 0;
 }
 
 static int install_put_in_place(const char *config_dir, const char *decided, struct err *err)
@@ -162,9 +149,9 @@ static int roll_forward(const char *config_dir, char **ret_backup, struct err *e
 		backup = backup_of(config_dir, buf_cstr(&stamp));
 		rc = install_put_in_place(config_dir, decided, err);
 		if (rc == 0)
-			rc = install_sync_folder(config_dir, err);
+			rc = file_sync_folder(config_dir, err);
 		if (rc == 0)
-			rc = install_sync_folder(cfg, err);
+			rc = file_sync_folder(cfg, err);
 		/* without the stamp, drop_undecided() can't mistake the backup for that of an
 		 * uncommitted join */
 		if (rc == 0)
@@ -241,7 +228,7 @@ int install_commit(const char *config_dir, const struct install *install, const 
 		(void)!drop_undecided(config_dir, &ignored);
 		return rc;
 	}
-	rc = install_sync_folder(cfg, err);
+	rc = file_sync_folder(cfg, err);
 	if (rc == 0)
 		rc = roll_forward(config_dir, ret_backup, err);
 	return rc;

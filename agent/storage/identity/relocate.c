@@ -395,16 +395,6 @@ static void relocate_hold(struct move *m, const char *source, enum move_kind kin
 	m->cfg = m->top < 0 ? -ENOENT : relocate_open_target(m, m->top, "cfg", &st);
 }
 
-static int relocate_sync(const char *folder, struct err *err)
-{
-	int fd = open(folder, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-	int rc = fd < 0 || fsync(fd) < 0 ? err_errno(err, -errno, "cannot sync %s", folder) : 0;
-
-	if (fd >= 0)
-		close(fd);
-	return rc;
-}
-
 /* ---- step 1 ---- */
 
 static int relocate_copy_file(
@@ -490,7 +480,7 @@ static int relocate_copy(struct move *m, int folder, const char *name)
 		if (rc == 0)
 			rc = relocate_each(m, fd, below, relocate_copy);
 		if (rc == 0)
-			rc = relocate_sync(to, m->err);
+			rc = file_sync_folder(to, m->err);
 	} else {
 		return 0;
 	}
@@ -532,14 +522,14 @@ static int relocate_stage(struct move *m)
 	if (rc == 0 && m->kind == MOVE_ARCHIVED)
 		rc = file_replace(marker, "", 0, 0600, m->err);
 	if (rc == 0)
-		rc = relocate_sync(staged_cfg, m->err);
+		rc = file_sync_folder(staged_cfg, m->err);
 	if (rc == 0)
-		rc = relocate_sync(stage, m->err);
+		rc = file_sync_folder(stage, m->err);
 	if (rc == 0)
 		rc = file_rename(stage, committed, m->err);
 	if (rc == 0)
 		rc = file_make_folder(cfg, 0700, m->err);
-	return rc == 0 ? relocate_sync(m->to, m->err) : rc;
+	return rc == 0 ? file_sync_folder(m->to, m->err) : rc;
 }
 
 /* ---- step 3 ---- */

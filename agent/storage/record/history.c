@@ -39,7 +39,6 @@ struct history {
 	struct history_entry **at; /* by key */
 	size_t n, in_folder[FOLDERS];
 	bool listing;
-	uint64_t serial;
 	struct moved moved[ROSTER_MAX]; /* by name */
 	size_t n_moved;
 	uint64_t shutdown_changes;
@@ -137,7 +136,6 @@ static void history_drop(struct history *h, size_t i)
 	history_forget(h, h->at[i]);
 	h->n--;
 	memmove(h->at + i, h->at + i + 1, (h->n - i) * sizeof(*h->at));
-	h->serial++;
 }
 
 static void history_insert(struct history *h, struct history_entry *entry)
@@ -152,7 +150,6 @@ static void history_insert(struct history *h, struct history_entry *entry)
 	memmove(h->at + i + 1, h->at + i, (h->n - i) * sizeof(*h->at));
 	h->at[i] = entry;
 	h->n++;
-	h->serial++;
 	while (before->prev != &h->by_revision &&
 		list_entry(before->prev, struct history_entry, link)->revision > entry->revision)
 		before = before->prev;
@@ -303,12 +300,10 @@ void history_end(struct history *h)
 
 	h->listing = false;
 	for (size_t i = 0; i < h->n; i++) {
-		if (h->at[i]->listed) {
+		if (h->at[i]->listed)
 			h->at[n++] = h->at[i];
-			continue;
-		}
-		history_forget(h, h->at[i]);
-		h->serial++;
+		else
+			history_forget(h, h->at[i]);
 	}
 	h->n = n;
 }
@@ -362,11 +357,6 @@ bool history_key(struct history *h, const char *path, const struct etcd_kv *kv, 
 	if (history_has_at(h, i, path))
 		history_drop(h, i);
 	return true;
-}
-
-uint64_t history_serial(const struct history *h)
-{
-	return h->serial;
 }
 
 /* ---- reading ---- */

@@ -135,8 +135,6 @@ void history_end(struct history *history);
 /* now: CLOCK_BOOTTIME, wall: CLOCK_REALTIME, of this machine. */
 bool history_key(struct history *history, const char *path, const struct etcd_kv *kv, bool deleted,
 	usec_t now, usec_t wall, int *ret_rc, struct err *err) MUST_CHECK;
-/* Changes with each entry that is added or removed. */
-uint64_t history_serial(const struct history *history);
 
 /* ---- reading ---- */
 size_t history_count(const struct history *history);

@@ -22,7 +22,6 @@
 struct orders {
 	/* Of struct order, in natural order of the members; the first two have one at most. */
 	struct list pause, rebalance, drains, outages;
-	uint64_t serial;
 };
 
 struct orders *orders_new(void)
@@ -33,13 +32,11 @@ struct orders *orders_new(void)
 	list_init(&o->rebalance);
 	list_init(&o->drains);
 	list_init(&o->outages);
-	o->serial = 1;
 	return o;
 }
 
-static void orders_drop(struct orders *o, struct order *order)
+static void orders_drop(struct order *order)
 {
-	o->serial++;
 	list_del(&order->link);
 	free(order);
 }
@@ -157,22 +154,22 @@ void orders_begin(struct orders *o)
 	orders_unlist(&o->outages);
 }
 
-static void orders_drop_unlisted(struct orders *o, struct list *list)
+static void orders_drop_unlisted(struct list *list)
 {
 	struct order *order, *tmp;
 
 	list_foreach_safe (order, tmp, list, link) {
 		if (!order->listed)
-			orders_drop(o, order);
+			orders_drop(order);
 	}
 }
 
 void orders_end(struct orders *o)
 {
-	orders_drop_unlisted(o, &o->pause);
-	orders_drop_unlisted(o, &o->rebalance);
-	orders_drop_unlisted(o, &o->drains);
-	orders_drop_unlisted(o, &o->outages);
+	orders_drop_unlisted(&o->pause);
+	orders_drop_unlisted(&o->rebalance);
+	orders_drop_unlisted(&o->drains);
+	orders_drop_unlisted(&o->outages);
 }
 
 static struct order *orders_find(const struct list *list, const char *member)
@@ -187,7 +184,7 @@ static struct order *orders_find(const struct list *list, const char *member)
 }
 
 /* Adds the order at its place in natural order. */
-static void orders_add(struct orders *o, struct list *list, const struct order *new)
+static void orders_add(struct list *list, const struct order *new)
 {
 	struct list *before = list;
 	struct order *order;
@@ -201,7 +198,6 @@ static void orders_add(struct orders *o, struct list *list, const struct order *
 	order = xmemdup(new, sizeof(*new));
 	order->listed = true;
 	list_add_tail(before, &order->link);
-	o->serial++;
 }
 
 static size_t orders_count(const struct list *list)
@@ -214,8 +210,8 @@ static size_t orders_count(const struct list *list)
 	return n;
 }
 
-static int orders_put(struct orders *o, struct list *list, const char *member, const char *path,
-	const struct etcd_kv *kv, struct err *err)
+static int orders_put(const struct orders *o, struct list *list, const char *member,
+	const char *path, const struct etcd_kv *kv, struct err *err)
 {
 	struct order *known = orders_find(list, member);
 	struct order order;
@@ -234,9 +230,9 @@ static int orders_put(struct orders *o, struct list *list, const char *member, c
 		return rc;
 	}
 	if (known)
-		orders_drop(o, known);
+		orders_drop(known);
 	if (rc == 0 || list != &o->rebalance)
-		orders_add(o, list, &order);
+		orders_add(list, &order);
 	return rc;
 }
 
@@ -261,13 +257,8 @@ bool orders_key(struct orders *o, const char *path, const struct etcd_kv *kv, bo
 	if (!deleted)
 		*ret_rc = orders_put(o, list, member, path, kv, err);
 	else if (known)
-		orders_drop(o, known);
+		orders_drop(known);
 	return true;
-}
-
-uint64_t orders_serial(const struct orders *o)
-{
-	return o->serial;
 }
 
 /* ---- reading ---- */

@@ -69,8 +69,6 @@ void orders_end(struct orders *orders);
  * set. */
 bool orders_key(struct orders *orders, const char *path, const struct etcd_kv *kv, bool deleted,
 	int *ret_rc, struct err *err) MUST_CHECK;
-/* Changes with each change of an order. */
-uint64_t orders_serial(const struct orders *orders);
 
 /* ---- reading ---- */
 const struct order *orders_pause(const struct orders *orders);	   /* NULL: not paused */

@@ -6,7 +6,6 @@
 #include "store/store.h"
 
 #include <errno.h>
-#include <fcntl.h>
 #include <lmdb.h>
 #include <stdio.h>
 #include <string.h>
@@ -174,16 +173,6 @@ int store_begin(struct store **ret, const char *folder, struct err *err)
 	return 0;
 }
 
-static int store_sync_folder(const struct store *store, struct err *err)
-{
-	int fd = open(store->folder, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-	int rc = fd < 0 || fsync(fd) < 0 ? -errno : 0;
-
-	if (fd >= 0)
-		close(fd);
-	return rc < 0 ? err_errno(err, rc, "cannot sync the folder %s", store->folder) : 0;
-}
-
 /* Replaces the published file. */
 static int store_publish(struct store *store, struct err *err)
 {
@@ -201,7 +190,8 @@ static int store_publish(struct store *store, struct err *err)
 	free(store->path);
 	store->path = TAKE(path);
 	store->published = true;
-	return store_sync_folder(store, err);
+	rc = file_sync_folder(store->folder, NULL);
+	return rc < 0 ? err_errno(err, rc, "cannot sync the folder %s", store->folder) : 0;
 }
 
 int store_apply(struct store *store, const void *changes, size_t len, const struct store_mark *mark,

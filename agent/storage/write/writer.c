@@ -768,11 +768,6 @@ static void writer_job_begin(struct writer_job *job)
 	writer_job_set_deadline(job);
 }
 
-static void writer_job_on_encoded(void *arg)
-{
-	writer_job_unblock(arg);
-}
-
 static struct writer_job *writer_job_new(
 	struct writer *w, struct plan *plan, writer_done_fn *done, void *arg)
 {
@@ -786,7 +781,7 @@ static struct writer_job *writer_job_new(
 	job->submitted = loop_now(config->loop);
 	job->limit = WRITER_BATCH_MAX;
 	job->encoder =
-		value_encoder_new(config->worker, config->identity, writer_job_on_encoded, job);
+		value_encoder_new(config->worker, config->identity, writer_job_on_resume, job);
 	job->deadline =
 		loop_timer_new(config->loop, "writer deadline", writer_job_on_deadline, job);
 	job->resume = loop_timer_new(config->loop, "writer pause", writer_job_on_resume, job);

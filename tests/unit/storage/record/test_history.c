@@ -296,24 +296,20 @@ END_TEST
 
 START_TEST(a_listing_takes_away_what_it_does_not_have)
 {
-	uint64_t serial;
-
 	begin();
 	put("history/1", "{\"kind\":\"leader\",\"to\":\"a\"}", 10);
 	put("history/2", "{\"kind\":\"leader\",\"to\":\"b\"}", 11);
-	serial = history_serial(h);
 	history_begin(h);
 	put("history/1", "{\"kind\":\"leader\",\"to\":\"a\"}", 10);
 	put("history/2", "{\"kind\":\"leader\",\"to\":\"b\"}", 11);
 	history_end(h);
-	ck_assert_uint_eq(history_serial(h), serial);
+	ck_assert_uint_eq(history_count(h), 2);
 	history_begin(h);
 	put("history/2", "{\"kind\":\"leader\",\"to\":\"b\"}", 11);
 	ck_assert_uint_eq(history_count(h), 2);
 	history_end(h);
 	ck_assert_uint_eq(history_count(h), 1);
 	ck_assert_str_eq(list_first(history_list(h), struct history_entry, link)->to, "b");
-	ck_assert_uint_ne(history_serial(h), serial);
 	finish();
 }
 END_TEST

@@ -57,16 +57,13 @@ static void drop(const char *path)
 
 START_TEST(a_pause_comes_and_goes)
 {
-	uint64_t serial;
 	CLEANUP(freep) char *text = NULL;
 
 	begin();
-	serial = orders_serial(orders);
 	ck_assert_ptr_null(orders_pause(orders));
 	ck_assert_int_eq(put("pause", "{\"by\":\"mgt1\",\"actor\":\"root\",\"at\":1795333836.25,"
 				      "\"reason\":\"why not\",\"later\":[1]}"),
 		0);
-	ck_assert_uint_ne(orders_serial(orders), serial);
 	text = order_text(orders_pause(orders));
 	ck_assert_str_eq(text, "by root on mgt1 at 2026-11-22 07:50:36 UTC: why not");
 	ck_assert_int_eq(orders_pause(orders)->mod_revision, rev);
@@ -217,19 +214,16 @@ END_TEST
 
 START_TEST(a_listing_takes_away_what_it_does_not_have_at_its_end)
 {
-	uint64_t serial;
-
 	begin();
 	ck_assert_int_eq(put_at("pause", "{}", 5), 0);
 	ck_assert_int_eq(put_at("drains/mgt1", "{}", 6), 0);
 	ck_assert_int_eq(put_at("drains/mgt2", "{}", 7), 0);
-	serial = orders_serial(orders);
 	orders_begin(orders);
 	ck_assert_int_eq(put_at("pause", "{}", 5), 0);
 	ck_assert_int_eq(put_at("drains/mgt1", "{}", 6), 0);
 	ck_assert_int_eq(put_at("drains/mgt2", "{}", 7), 0);
 	orders_end(orders);
-	ck_assert_uint_eq(orders_serial(orders), serial);
+	ck_assert(orders_pause(orders) && orders_drain(orders, "mgt1"));
 	orders_begin(orders);
 	ck_assert_int_eq(put_at("drains/mgt2", "{}", 7), 0);
 	ck_assert_ptr_nonnull(orders_pause(orders));
@@ -237,7 +231,6 @@ START_TEST(a_listing_takes_away_what_it_does_not_have_at_its_end)
 	ck_assert_ptr_null(orders_pause(orders));
 	ck_assert_ptr_null(orders_drain(orders, "mgt1"));
 	ck_assert_ptr_nonnull(orders_drain(orders, "mgt2"));
-	ck_assert_uint_ne(orders_serial(orders), serial);
 	finish();
 }
 END_TEST
