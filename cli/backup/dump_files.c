@@ -2,7 +2,6 @@
 #include "cli/backup/dump_files.h"
 
 #include <errno.h>
-#include <fcntl.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -325,16 +324,6 @@ static int write_small(const char *folder, const char *name, const json *value, 
 	return rc;
 }
 
-static int dump_files_sync_folder(const char *folder)
-{
-	int fd = open(folder, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-	int rc = fd >= 0 && fsync(fd) == 0 ? 0 : -errno;
-
-	if (fd >= 0)
-		close(fd);
-	return rc;
-}
-
 /* main.json is the largest file and the most likely to fail, so it is written first; it is renamed last. */
 static int dump_files_write_all(const struct buf *main_text, const char *folder,
 	const json *members, const json *keys, const json *globals, struct err *err)
@@ -356,8 +345,7 @@ static int dump_files_write_all(const struct buf *main_text, const char *folder,
 		unlink(aside);
 		return rc;
 	}
-	rc = dump_files_sync_folder(folder);
-	return rc < 0 ? err_errno(err, rc, "cannot sync %s", folder) : 0;
+	return file_sync_folder(folder, err);
 }
 
 int dump_files_write(struct dump_files *f, const char *folder, const json *members,
