@@ -40,7 +40,7 @@ def wait_for_screen(ask, wanted, confluent):
     wait_until(is_shown, 60, "the status that the README shows", every=0.5)
 
 
-@pytest.mark.takes(18)
+@pytest.mark.takes(20)
 @pytest.mark.essential
 @pytest.mark.usefixtures("short_leases")
 def test_the_readme_works_as_typed_without_confluent(own_site, tmp_path):
@@ -105,11 +105,13 @@ def test_each_snippet_of_configuration_works_in_the_packaged_file(tmp_path):
     for name in ("etcd-password", "etcd-password2"):
         (tmp_path / name).write_text("secret\n")
         (tmp_path / name).chmod(0o600)
+    for name in ("etc", "lib", "etcd"):
+        (tmp_path / name).mkdir(0o700)
     found = list(snippets())
     assert len(found) >= 11, found
     for page, text, snippet in found:
         if "The whole file" in text:
-            conf = snippet
+            conf = snippet.replace("/srv/mgt2/", f"{tmp_path}/")
         else:
             sections = re.findall(r"section\s+(?:`|\.Ic )(\w+)", text)
             assert sections, f"{page} does not say into which section this goes: {snippet}"

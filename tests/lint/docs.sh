@@ -1,6 +1,7 @@
 #!/bin/sh
 # The documents match the programs: states.md and findings.md are what the agent prints, collectived(8) has the agent's
 # options, every command, option and source file that is named exists, and every link has a target, headings included.
+# The guide stays short, and leaves former releases to compatibility.md.
 set -u
 build=$(cd "${top_builddir:-.}" && pwd) || exit 99
 cd "${top_srcdir:-.}" || exit 99
@@ -106,4 +107,9 @@ grep -rhoE 'docs/[a-z/]+\.md' agent cli etc tests | sort -u |
 		[ -e "$page" ] || echo "$page"
 	done >"$scratch/pages"
 count_in "named in the source: no such page" <"$scratch/pages"
+
+words=$(cat README.md docs/*.md | wc -w)
+[ "$words" -le 15000 ] || found "README and guide have $words words, more than 15,000: move details to docs/reference"
+grep -nE '(^|[^.0-9])0\.[1-3]\.0' README.md docs/*.md >"$scratch/releases"
+count_in "a former release in the guide" <"$scratch/releases"
 finish
