@@ -1,3 +1,4 @@
+#include "config.h"
 #include "identity/relocate.h"
 
 #include <dirent.h>
@@ -17,7 +18,6 @@
 #include "base/owner.h"
 #include "base/text.h"
 #include "base/textfile.h"
-#include "config.h"
 #include "identity/install.h"
 #include "trust/bundle.h"
 

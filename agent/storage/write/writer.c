@@ -1,3 +1,4 @@
+#include "config.h"
 #include "write/writer.h"
 
 #include <errno.h>
@@ -12,7 +13,6 @@
 #include "base/macros.h"
 #include "base/mem.h"
 #include "base/text.h"
-#include "config.h"
 #include "etcd/txn.h"
 #include "identity/identity.h"
 #include "io/clock.h"
