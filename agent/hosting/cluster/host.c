@@ -504,13 +504,6 @@ const char *cluster_host_trouble(const struct cluster_host *h)
 struct cluster_host *cluster_host_new(const struct cluster_host_config *config)
 {
 	struct cluster_host *h = xcalloc(1, sizeof(*h));
-	const struct host_record_config record = {
-		.rt = config->rt,
-		.member = config->member,
-		.peers = config->peers,
-		.changed = config->changed,
-		.arg = config->arg,
-	};
 	CLEANUP(freep) char *owner = cluster_files_owner(config->rt->identity->bundle);
 	struct local_etcd_facts facts;
 
@@ -520,7 +513,7 @@ struct cluster_host *cluster_host_new(const struct cluster_host_config *config)
 		facts.data && text_eq(facts.files->owner, owner) ? facts.files->setup : "");
 	host_address_resolve(
 		&h->address, config->rt->loop, config->rt->conf, config->changed, config->arg);
-	h->record = host_record_new(&record);
+	h->record = host_record_new(config);
 	h->quorum_at = loop_now(config->rt->loop);
 	/* the leader has to know which etcd is installed here */
 	supervisor_look(local_etcd_supervisor(config->local));

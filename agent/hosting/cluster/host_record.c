@@ -12,6 +12,7 @@
 #include "base/text.h"
 #include "cluster/disk_speed.h"
 #include "cluster/files.h"
+#include "cluster/host.h"
 #include "cluster/host_setup.h"
 #include "cluster/host_trouble.h"
 #include "cluster/next_bundle.h"
@@ -29,7 +30,7 @@
 #include "write/change.h"
 
 struct host_record {
-	struct host_record_config config;
+	struct cluster_host_config config;
 	struct publish *publish;
 	struct rescued *rescued; /* NULL: the present etcd is not from a rescue of this server */
 	struct cluster_reach *reach;
@@ -292,7 +293,7 @@ static bool host_record_publish(struct host_record *r, const struct host_record_
 /* A voter that is off says nothing about firewalls. */
 static void host_record_test_reach(struct host_record *r, const struct host_record_view *view)
 {
-	const struct host_record_config *c = &r->config;
+	const struct cluster_host_config *c = &r->config;
 	struct etcd_members_record others = {.n = 0};
 
 	for (size_t i = 0; i < view->members->n; i++) {
@@ -325,7 +326,7 @@ void host_record_update(struct host_record *r, const struct host_record_view *vi
 
 /* ---- life ---- */
 
-struct host_record *host_record_new(const struct host_record_config *config)
+struct host_record *host_record_new(const struct cluster_host_config *config)
 {
 	struct host_record *r = xcalloc(1, sizeof(*r));
 	CLEANUP(freep) char *path = xasprintf("%s%s", KEY_ETCD_HOSTS, config->rt->identity->name);

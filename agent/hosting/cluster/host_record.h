@@ -8,22 +8,13 @@
 #include <stdint.h>
 
 #include "cluster/local.h"
-#include "identity/runtime.h"
 #include "record/etcd_records.h"
 
+struct cluster_host_config;
 struct host_record;
-struct member;
-struct peers;
 
-struct host_record_config {
-	const struct runtime *rt;
-	struct member *member;
-	struct peers *peers;
-	void (*changed)(void *arg); /* call host_record_update() */
-	void *arg;
-};
-
-struct host_record *host_record_new(const struct host_record_config *config);
+/* Copies config. Its `changed` asks for host_record_update(). */
+struct host_record *host_record_new(const struct cluster_host_config *config);
 /* NULL is fine. */
 void host_record_free(struct host_record *record);
 

@@ -9,7 +9,6 @@
 
 struct bundle;
 struct conf;
-struct identity;
 
 /* An etcd of the collective's own, which begins on this server, at url. prefix: of the keys, as now. */
 int next_bundle_own(struct bundle **ret, const struct bundle *present, const char *url,

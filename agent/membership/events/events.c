@@ -303,7 +303,7 @@ struct events_snapshot {
 	uint64_t seq;
 	usec_t wall;
 	struct event **at;
-	size_t n, room;
+	size_t n;
 };
 
 /* Calls fn with events for these changes: one for adjacent changes between the same managers, with
@@ -342,10 +342,7 @@ static void events_snapshot_add(struct event *event, void *arg)
 	event->seq = snapshot->seq;
 	event->revision = snapshot->revision;
 	event->wall = snapshot->wall;
-	if (snapshot->n == snapshot->room) {
-		snapshot->room = MAX(snapshot->room * 2, (size_t)16);
-		snapshot->at = xrealloc(snapshot->at, snapshot->room, sizeof(struct event *));
-	}
+	snapshot->at = xgrow(snapshot->at, snapshot->n, sizeof(struct event *));
 	snapshot->at[snapshot->n++] = event_copy(event);
 }
 

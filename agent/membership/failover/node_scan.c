@@ -49,7 +49,7 @@ struct node_scan {
 	int64_t revision;
 	struct planner_member *members;
 	const char **names; /* of the members, for the candidates */
-	uint32_t n, n_real, room;
+	uint32_t n, n_real;
 	bool over_limit; /* the roster does not have all members */
 	struct planner *planner;
 	struct candidates *candidates;
@@ -71,7 +71,7 @@ static void node_scan_clear(struct node_scan *s)
 		free((char *)s->names[i]);
 	free(TAKE(s->members));
 	free(TAKE(s->names));
-	s->n = s->n_real = s->room = 0;
+	s->n = s->n_real = 0;
 	planner_free(TAKE(s->planner));
 	candidates_free(TAKE(s->candidates));
 	for (size_t i = 0; i < s->n_nodes; i++)
@@ -112,11 +112,8 @@ static bool is_taken_for_gone(const struct node_scan *s, const char *name)
 
 static struct planner_member *node_scan_add_member(struct node_scan *s, const char *name)
 {
-	if (s->n == s->room) {
-		s->room = MAX(s->room * 2, 16u);
-		s->members = xrealloc(s->members, s->room, sizeof(*s->members));
-		s->names = xrealloc(s->names, s->room, sizeof(*s->names));
-	}
+	s->members = xgrow(s->members, s->n, sizeof(*s->members));
+	s->names = xgrow(s->names, s->n, sizeof(*s->names));
 	s->names[s->n] = xstrdup(name);
 	s->members[s->n] = (struct planner_member){.name = s->names[s->n]};
 	return &s->members[s->n++];

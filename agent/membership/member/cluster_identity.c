@@ -7,6 +7,8 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "etcd/client.h"
+#include "identity/identity.h"
+#include "identity/runtime.h"
 #include "io/loop.h"
 #include "log/report.h"
 #include "member/state.h"
@@ -144,14 +146,14 @@ void cluster_identity_save(struct cluster_identity *cluster)
 int cluster_identity_new(struct cluster_identity **ret,
 	const struct cluster_identity_config *config, struct err *err)
 {
+	const struct bundle *bundle = config->rt->identity->bundle;
 	struct cluster_identity *cluster = xcalloc(1, sizeof(*cluster));
 	int rc = 0;
 
-	cluster->loop = config->loop;
+	cluster->loop = config->rt->loop;
 	cluster->state = config->state;
-	cluster->collective_id = config->epoch
-					 ? xasprintf("%s-%u", config->collective_id, config->epoch)
-					 : xstrdup(config->collective_id);
+	cluster->collective_id =
+		bundle->epoch ? xasprintf("%s-%u", bundle->id, bundle->epoch) : xstrdup(bundle->id);
 	cluster->held = config->held;
 	cluster->old_leases = config->old_leases;
 	cluster->arg = config->arg;

@@ -25,15 +25,14 @@
 struct cluster_identity;
 struct etcd;
 struct etcd_notice;
-struct loop;
+struct runtime;
 struct state;
 struct state_etcd;
 
 struct cluster_identity_config {
-	struct loop *loop;
+	/* What was remembered of the etcd of another collective or epoch does not apply. */
+	const struct runtime *rt;
 	struct state *state;
-	const char *collective_id;
-	unsigned epoch; /* of the bundle: what was remembered of another etcd does not apply */
 	bool adopt; /* the administrator accepts etcd as it is now: forget what was remembered */
 	void (*held)(void *arg); /* the member was put on hold; from the loop */
 	/* Saved with the raft term, see state_old_leases(). */

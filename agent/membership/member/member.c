@@ -444,7 +444,6 @@ static struct watch_session *make_session(struct member *m, const struct member_
 			.orders = config->orders,
 			.history = config->history,
 			.prefix = m->ec->prefix},
-		.state_dir = config->rt->conf->paths.state_dir,
 		.adopt = config->adopt,
 		.input = member_input,
 		.moved = member_on_moved,
@@ -458,10 +457,8 @@ static struct watch_session *make_session(struct member *m, const struct member_
 static int connect_etcd(struct member *m, const struct member_config *config, struct err *err)
 {
 	const struct cluster_identity_config cluster = {
-		.loop = config->rt->loop,
+		.rt = config->rt,
 		.state = config->state,
-		.collective_id = config->rt->identity->bundle->id,
-		.epoch = config->rt->identity->bundle->epoch,
 		.adopt = config->adopt,
 		.held = member_on_held,
 		.old_leases = member_has_old_leases,

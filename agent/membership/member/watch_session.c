@@ -7,6 +7,7 @@
 #include "base/file.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "conf/conf.h"
 #include "copy/replica.h"
 #include "etcd/client.h"
 #include "identity/identity.h"
@@ -407,7 +408,7 @@ struct watch_session *watch_session_new(const struct watch_session_config *confi
 {
 	const struct identity *id = config->dispatch.identity;
 	struct watch_session *s = xcalloc(1, sizeof(*s));
-	CLEANUP(freep) char *folder = file_join(config->state_dir, COPY_FOLDER);
+	CLEANUP(freep) char *folder = file_join(config->rt->conf->paths.state_dir, COPY_FOLDER);
 	const struct replica_config replica = {
 		.loop = config->rt->loop,
 		.disk = config->rt->disk,

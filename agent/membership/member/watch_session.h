@@ -41,15 +41,14 @@ struct watch_session_config {
 	struct cluster_identity *cluster;
 	const struct coord *coord;
 	struct watch_dispatch_config dispatch;
-	const char *state_dir; /* the copy is in a folder below it */
-	bool adopt;	       /* accept etcd as it is now, even if the copy contradicts it */
+	bool adopt; /* accept etcd as it is now, even if the copy contradicts it */
 	watch_dispatch_event_fn *input; /* takes each event for the core */
 	void (*moved)(void *arg);	/* the events of a view or a revision are complete */
 	void (*lost)(void *arg);	/* the snapshot may be out of date */
 	void *arg;
 };
 
-/* Starts at once. What config points to must outlive the session, except state_dir. */
+/* Starts at once. What config points to must outlive the session. */
 struct watch_session *watch_session_new(const struct watch_session_config *config);
 /* Call before the etcd client and the cluster_identity are freed. NULL is fine. */
 void watch_session_free(struct watch_session *session);

@@ -204,7 +204,7 @@ bool address_is_foreign(const char *address UNUSED)
 	return false;
 }
 
-struct host_record *host_record_new(const struct host_record_config *config UNUSED)
+struct host_record *host_record_new(const struct cluster_host_config *config UNUSED)
 {
 	return NULL;
 }
