@@ -218,11 +218,6 @@ static void joiner_put_in_place(struct joiner *j)
 		joiner_on_installed, j);
 }
 
-bool joiner_installs(const struct joiner *j)
-{
-	return j->installation != NULL;
-}
-
 /* Checks that etcd holds the collective of the bundle, with this member's record. */
 static int joiner_judge(struct joiner *j, const struct etcd_reply *reply, struct err *err)
 {

@@ -57,8 +57,6 @@ bool joiner_has_used(const struct conf *conf, const struct identity *identity, c
  * the identity again. */
 int joiner_new(struct joiner **ret, const struct joiner_config *config, joiner_done_fn *done,
 	void *arg, struct err *err) MUST_CHECK;
-/* True after config.installing was called. */
-bool joiner_installs(const struct joiner *j);
 /* Ends the join; done is not called any more. An installation that has begun is completed all the
  * same. NULL is fine. */
 void joiner_free(struct joiner *j);

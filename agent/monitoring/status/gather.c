@@ -33,5 +33,6 @@ void gather_done(struct gather *g)
 	for (size_t i = 0; i < g->n_kept; i++)
 		free(g->kept[i]);
 	free(g->kept);
+	findings_done(&g->findings);
 	free(g->facts.members);
 }

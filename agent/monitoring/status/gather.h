@@ -1,16 +1,19 @@
 /*
- * Inside status/: struct gather collects the facts for one evaluation. Each subject has a file, and a function that
- * status.c lists.
+ * struct gather is one evaluation, valid for this turn of the loop: facts, findings and verdict.
+ * Each subject has a file, and a function that status.c calls.
  */
 #ifndef STATUS_GATHER_H
 #define STATUS_GATHER_H
 
+#include "findings/verdict.h"
 #include "status/status.h"
 
 struct gather {
 	const struct status_env *env;
 	struct member *member; /* not NULL for the functions below */
 	struct facts facts;
+	struct findings findings;
+	struct verdict verdict;
 	char **kept;
 	size_t n_kept;
 };

@@ -9,7 +9,6 @@
 #include "channel/link.h"
 #include "cluster/links.h"
 #include "conf/conf.h"
-#include "findings/verdict.h"
 #include "identity/identity.h"
 #include "io/loop.h"
 #include "status/dependency_watch.h"
@@ -19,10 +18,6 @@
 /* How often this member decides its own findings: at least, and at most. */
 #define PERIOD	 (5 * USEC_PER_SEC)
 #define INTERVAL (500 * USEC_PER_MSEC)
-
-/* The subjects: for the rows of the scope OWN, and, after those, for the others. */
-static void (*const own_subjects[])(struct gather *g) = {gather_own};
-static void (*const subjects[])(struct gather *g) = {gather_members, gather_nodes, gather_etcd};
 
 struct status {
 	struct status_env env;
@@ -37,7 +32,7 @@ struct status {
 
 /* ---- deciding ---- */
 
-static void status_decide_own(struct status *s, struct gather *g, struct findings *list)
+static void status_decide_own(struct status *s, struct gather *g)
 {
 	*g = (struct gather){.env = &s->env, .member = s->env.parts->member};
 	g->facts.name = s->env.rt->identity->name;
@@ -46,13 +41,13 @@ static void status_decide_own(struct status *s, struct gather *g, struct finding
 	g->facts.own.listen = s->env.rt->conf->status.listen;
 	g->facts.own.pyghmi = s->pyghmi;
 	g->facts.own.site = s->site;
-	for (size_t i = 0; g->member && i < ARRAY_SIZE(own_subjects); i++)
-		own_subjects[i](g);
-	if (g->member && !s->watch)
-		s->watch = dependency_watch_new(&s->env);
-	if (g->member)
+	if (g->member) {
+		gather_own(g);
+		if (!s->watch)
+			s->watch = dependency_watch_new(&s->env);
 		dependency_watch_gather(s->watch, g);
-	findings_decide(&g->facts, SCOPE_OWN, list);
+	}
+	findings_decide(&g->facts, SCOPE_OWN, &g->findings);
 }
 
 static void status_without_member(struct gather *g)
@@ -84,13 +79,15 @@ static const char *status_write_error(const struct findings *list)
 	return NULL;
 }
 
-static void status_decide(
-	struct status *s, struct gather *g, struct findings *list, struct verdict *verdict)
+void status_decide(struct status *s, struct gather *g)
 {
-	status_decide_own(s, g, list);
+	struct findings *list = &g->findings;
+
+	status_decide_own(s, g);
 	if (g->member) {
-		for (size_t i = 0; i < ARRAY_SIZE(subjects); i++)
-			subjects[i](g);
+		gather_members(g);
+		gather_nodes(g);
+		gather_etcd(g);
 		share_read(g, list);
 		gather_tolerance(g);
 	} else {
@@ -100,13 +97,12 @@ static void status_decide(
 	findings_finish(list, g->facts.silence);
 	if (g->facts.etcd.alarm || status_write_error(list))
 		g->facts.tolerance.all = 0;
-	verdict_decide(&g->facts, list, verdict);
+	verdict_decide(&g->facts, list, &g->verdict);
 }
 
 static void status_on_timer(void *arg)
 {
 	struct status *s = arg;
-	CLEANUP(findings_done) struct findings own = {0};
 	CLEANUP(gather_done) struct gather g = {0};
 
 	s->decided_at = loop_now(s->env.rt->loop);
@@ -115,9 +111,9 @@ static void status_on_timer(void *arg)
 	loop_timer_after(s->timer, PERIOD);
 	if (!s->share)
 		s->share = share_new(s->env.rt->loop, s->env.parts->member);
-	status_decide_own(s, &g, &own);
-	findings_finish(&own, g.facts.silence);
-	share_update(s->share, &own, &g.facts.own);
+	status_decide_own(s, &g);
+	findings_finish(&g.findings, g.facts.silence);
+	share_update(s->share, &g.findings, &g.facts.own);
 }
 
 void status_changed(struct status *s)
@@ -147,7 +143,9 @@ void status_set_installation(struct status *s, const char *pyghmi, const char *s
 
 /* ---- answers ---- */
 
-static const char *status_member_state(const struct facts *f, const struct member_facts *m)
+const char *const status_etcd_roles[] = {"none", "learner", "voter", "external"};
+
+const char *status_member_state(const struct facts *f, const struct member_facts *m)
 {
 	if (!m->active)
 		return "offline";
@@ -158,7 +156,6 @@ static const char *status_member_state(const struct facts *f, const struct membe
 
 static void status_add_member(json *members, const struct facts *f, const struct member_facts *m)
 {
-	static const char *const roles[] = {"none", "learner", "voter", "external"};
 	static const char *const states[] = {"", "unknown", "down", "behind", "in sync"};
 	json *one = json_add(members, json_new_object());
 
@@ -177,7 +174,7 @@ static void status_add_member(json *members, const struct facts *f, const struct
 	json_set_bool(one, "shut_down", m->shut_down);
 	json_set_str(one, "etcd_address", m->etcd_address ? m->etcd_address : "");
 	json_set_str(one, "listen", m->listen ? m->listen : "");
-	json_set_str(one, "etcd_role", roles[m->etcd_role]);
+	json_set_str(one, "etcd_role", status_etcd_roles[m->etcd_role]);
 	json_set_str(one, "etcd_state", states[m->etcd_state]);
 	json_set_number(one, "nodes", (int64_t)m->nodes);
 	json_set_str(one, "confluent", m->confluent ? m->confluent : "");
@@ -186,17 +183,15 @@ static void status_add_member(json *members, const struct facts *f, const struct
 
 json *status_json(struct status *s)
 {
-	CLEANUP(findings_done) struct findings list = {0};
 	CLEANUP(gather_done) struct gather g = {0};
 	const struct facts *f = &g.facts;
 	json *answer = json_new_object(), *array;
-	struct verdict verdict;
 
-	status_decide(s, &g, &list, &verdict);
+	status_decide(s, &g);
 	json_set_str(answer, "name", f->name);
-	json_set_str(answer, "verdict", verdict.name);
-	json_set_str(answer, "summary", verdict.summary);
-	json_set_str(answer, "health", verdict.health);
+	json_set_str(answer, "verdict", g.verdict.name);
+	json_set_str(answer, "summary", g.verdict.summary);
+	json_set_str(answer, "health", g.verdict.health);
 	json_set_bool(answer, "standalone", f->standalone);
 	json_set_bool(answer, "quorum", f->quorum);
 	json_set_str(answer, "leader", f->leader ? f->leader : "");
@@ -213,34 +208,30 @@ json *status_json(struct status *s)
 	for (size_t i = 0; i < f->n_members; i++)
 		status_add_member(array, f, &f->members[i]);
 	array = json_set(answer, "findings", json_new_array());
-	for (size_t i = 0; i < list.n; i++)
-		json_add(array, finding_to_json(&list.at[i]));
-	findings_set_merged(answer, &list);
+	for (size_t i = 0; i < g.findings.n; i++)
+		json_add(array, finding_to_json(&g.findings.at[i]));
+	findings_set_merged(answer, &g.findings);
 	return answer;
 }
 
 void status_add_attention(struct status *s, json *answer)
 {
-	CLEANUP(findings_done) struct findings list = {0};
 	CLEANUP(gather_done) struct gather g = {0};
 	json *attention = json_set(answer, "attention", json_new_array());
-	struct verdict verdict;
 
-	status_decide(s, &g, &list, &verdict);
-	for (size_t i = 0; i < list.n && !list.at[i].silenced; i++)
-		json_set_str(
-			json_add(attention, finding_to_json(&list.at[i])), "about", list.at[i].id);
-	json_set_str(answer, "health", verdict.health);
+	status_decide(s, &g);
+	for (size_t i = 0; i < g.findings.n && !g.findings.at[i].silenced; i++)
+		json_set_str(json_add(attention, finding_to_json(&g.findings.at[i])), "about",
+			g.findings.at[i].id);
+	json_set_str(answer, "health", g.verdict.health);
 }
 
 char *status_unwritable(struct status *s)
 {
-	CLEANUP(findings_done) struct findings list = {0};
 	CLEANUP(gather_done) struct gather g = {0};
-	struct verdict verdict;
 
-	status_decide(s, &g, &list, &verdict);
-	return xstrdup_null(status_write_error(&list));
+	status_decide(s, &g);
+	return xstrdup_null(status_write_error(&g.findings));
 }
 
 /* ---- questions of other members ---- */

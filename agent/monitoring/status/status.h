@@ -11,6 +11,7 @@
 #include "status/parts.h"
 #include "wire/json.h"
 
+struct gather;
 struct status;
 
 struct status_env {
@@ -37,6 +38,11 @@ void status_report(struct status *status, enum finding_id id, const char *detail
 /* What is compared with the other members, as in struct member_facts. Copies both; NULL: not known. */
 void status_set_installation(struct status *status, const char *pyghmi, const char *site);
 
+/* Evaluates everything. The caller frees *ret with gather_done(). */
+void status_decide(struct status *status, struct gather *ret);
+extern const char *const status_etcd_roles[]; /* by enum etcd_role */
+/* "leader", "active", "offline" or "unknown". */
+const char *status_member_state(const struct facts *facts, const struct member_facts *member);
 /* The answer of the operation `status` (docs/reference/protocol.md); new. */
 json *status_json(struct status *status);
 /* Adds "attention" and "health" to an answer of `show`. */

@@ -7,6 +7,7 @@
 
 #include "base/mem.h"
 #include "base/text.h"
+#include "status/gather.h"
 
 #define PREFIX "collective_"
 /* Names and values by turns. */
@@ -14,6 +15,8 @@
 
 struct printer {
 	const struct metrics_facts *facts;
+	const struct facts *status;
+	const struct findings *findings;
 	const struct metric *metric;
 	struct buf *out;
 	int rc; /* the first error */
@@ -23,9 +26,9 @@ struct metric {
 	const char *name, *type;
 	void (*print)(struct printer *p);
 	const char *help;
-	/* Where print() finds the value: */
-	const char *field; /* of the status, or of each member in it */
-	size_t offset;	   /* in struct metrics_facts */
+	/* In place of print(): it is called for each member. */
+	void (*each)(struct printer *p, const struct member_facts *m);
+	size_t offset; /* of the value, in the struct that print() reads */
 };
 
 /* ---- the format ---- */
@@ -76,9 +79,9 @@ static void sample(struct printer *p, const char *suffix, const char *const *lab
 
 /* ---- values from the facts ---- */
 
-static const void *fact(const struct printer *p)
+static const void *field(const struct printer *p, const void *object)
 {
-	return (const char *)p->facts + p->metric->offset;
+	return (const char *)object + p->metric->offset;
 }
 
 static double seconds(usec_t t)
@@ -88,12 +91,12 @@ static double seconds(usec_t t)
 
 static void print_count(struct printer *p)
 {
-	sample(p, "", NULL, (double)*(const uint64_t *)fact(p));
+	sample(p, "", NULL, (double)*(const uint64_t *)field(p, p->facts));
 }
 
 static void print_time(struct printer *p)
 {
-	const usec_t *at = fact(p);
+	const usec_t *at = field(p, p->facts);
 
 	if (*at)
 		sample(p, "", NULL, seconds(*at));
@@ -101,7 +104,7 @@ static void print_time(struct printer *p)
 
 static void print_histogram(struct printer *p)
 {
-	const struct histogram *h = fact(p);
+	const struct histogram *h = field(p, p->facts);
 
 	for (size_t i = 0; i < HISTOGRAM_BUCKETS; i++) {
 		char bound[32];
@@ -116,34 +119,27 @@ static void print_histogram(struct printer *p)
 
 /* ---- values from the status ---- */
 
-static const char *string_of(const json *object, const char *field)
+static void print_quorum(struct printer *p)
 {
-	const char *text = json_text(json_get(object, field));
-
-	return text ? text : "";
+	sample(p, "", NULL, p->status->quorum);
 }
 
-/* A truth value counts as 0 or 1; null has no sample. */
-static void sample_json(struct printer *p, const char *const *labels, const json *value)
+static void print_tolerated(struct printer *p)
 {
-	double number;
-	bool flag;
-
-	if (json_as_bool(value, &flag))
-		sample(p, "", labels, flag);
-	else if (json_as_number(value, &number))
-		sample(p, "", labels, number);
+	if (verdict_tolerated(p->status) != TOLERATED_UNKNOWN)
+		sample(p, "", NULL, verdict_tolerated(p->status));
 }
 
-static void print_field(struct printer *p)
+static void print_nodes(struct printer *p)
 {
-	sample_json(p, NULL, json_get(p->facts->status, p->metric->field));
+	sample(p, "", NULL, (double)*(const size_t *)field(p, &p->status->nodes));
 }
 
 static void print_info(struct printer *p)
 {
 	sample(p, "",
-		LABELS("name", string_of(p->facts->status, "name"), "version", PACKAGE_VERSION), 1);
+		LABELS("name", p->status->name ? p->status->name : "", "version", PACKAGE_VERSION),
+		1);
 }
 
 static void print_verdict(struct printer *p)
@@ -152,25 +148,20 @@ static void print_verdict(struct printer *p)
 
 	for (size_t i = 0; i < ARRAY_SIZE(verdicts); i++)
 		sample(p, "", LABELS("verdict", verdicts[i]),
-			text_eq(string_of(p->facts->status, "verdict"), verdicts[i]));
+			text_eq(p->facts->status->verdict.name, verdicts[i]));
 }
 
 static void print_has_leader(struct printer *p)
 {
-	sample(p, "", NULL, *string_of(p->facts->status, "leader") != '\0');
-}
-
-static const json *members(const struct printer *p)
-{
-	return json_get(p->facts->status, "members");
+	sample(p, "", NULL, p->status->leader && *p->status->leader);
 }
 
 /* The leader is an active member, too. */
-static const char *member_activity(const json *member)
+static bool member_is(const struct printer *p, const struct member_facts *m, const char *state)
 {
-	const char *state = string_of(member, "state");
+	const char *is = status_member_state(p->status, m);
 
-	return text_eq(state, "leader") ? "active" : state;
+	return text_eq(text_eq(is, "leader") ? "active" : is, state);
 }
 
 static void print_members(struct printer *p)
@@ -178,85 +169,55 @@ static void print_members(struct printer *p)
 	static const char *const states[] = {"active", "offline", "unknown"};
 
 	for (size_t i = 0; i < ARRAY_SIZE(states); i++) {
-		const json *member;
 		unsigned n = 0;
 
-		json_foreach(member, members(p)) n += text_eq(member_activity(member), states[i]);
+		for (size_t k = 0; k < p->status->n_members; k++)
+			n += member_is(p, &p->status->members[k], states[i]);
 		sample(p, "", LABELS("state", states[i]), n);
 	}
 }
 
-static void print_member_active(struct printer *p)
+static void print_member_active(struct printer *p, const struct member_facts *m)
 {
-	const json *member;
-
-	json_foreach(member, members(p))
-	{
-		if (!text_eq(member_activity(member), "unknown"))
-			sample(p, "", LABELS("member", string_of(member, "name")),
-				text_eq(member_activity(member), "active"));
-	}
+	if (!member_is(p, m, "unknown"))
+		sample(p, "", LABELS("member", m->name), member_is(p, m, "active"));
 }
 
-static void print_member_field(struct printer *p)
+static void print_member_flag(struct printer *p, const struct member_facts *m)
 {
-	const json *member;
-
-	json_foreach(member, members(p))
-	{
-		sample_json(p, LABELS("member", string_of(member, "name")),
-			json_get(member, p->metric->field));
-	}
+	sample(p, "", LABELS("member", m->name), *(const bool *)field(p, m));
 }
 
-static void print_member_failures(struct printer *p)
+static void print_member_nodes(struct printer *p, const struct member_facts *m)
 {
-	const json *member, *failed;
-
-	json_foreach(member, p->facts->failures ? members(p) : NULL)
-	{
-		const char *name = string_of(member, "name");
-		unsigned n = 0;
-
-		json_foreach(failed, p->facts->failures) n += text_eq(json_text(failed), name);
-		sample(p, "", LABELS("member", name), n);
-	}
+	sample(p, "", LABELS("member", m->name), (double)m->nodes);
 }
 
-static void print_member_etcd(struct printer *p)
+static void print_member_failures(struct printer *p, const struct member_facts *m)
 {
-	const json *member;
+	const json *failed;
+	unsigned n = 0;
 
-	json_foreach(member, members(p))
-	{
-		const char *state = string_of(member, "etcd_state");
-
-		if (*state && !text_eq(state, "unknown"))
-			sample(p, "",
-				LABELS("member", string_of(member, "name"), "role",
-					string_of(member, "etcd_role")),
-				text_eq(state, "in sync"));
-	}
+	json_foreach(failed, p->facts->failures) n += text_eq(json_text(failed), m->name);
+	if (p->facts->failures)
+		sample(p, "", LABELS("member", m->name), n);
 }
 
-static bool is_silenced(const json *finding)
+static void print_member_etcd(struct printer *p, const struct member_facts *m)
 {
-	bool silenced;
-
-	return json_as_bool(json_get(finding, "silenced"), &silenced) && silenced;
+	if (m->etcd_state != ETCD_STATE_NONE && m->etcd_state != ETCD_STATE_UNKNOWN)
+		sample(p, "", LABELS("member", m->name, "role", status_etcd_roles[m->etcd_role]),
+			m->etcd_state == ETCD_STATE_IN_SYNC);
 }
 
 static void print_findings(struct printer *p)
 {
-	static const char *const levels[] = {"notice", "warning", "critical"};
-
-	for (size_t i = 0; i < ARRAY_SIZE(levels); i++) {
-		const json *finding;
+	for (enum finding_level level = LEVEL_NOTICE; level < FINDING_LEVELS; level++) {
 		unsigned n = 0;
 
-		json_foreach(finding, json_get(p->facts->status, "findings")) n +=
-			!is_silenced(finding) && text_eq(string_of(finding, "level"), levels[i]);
-		sample(p, "", LABELS("level", levels[i]), n);
+		for (size_t i = 0; i < p->findings->n; i++)
+			n += !p->findings->at[i].silenced && p->findings->at[i].level == level;
+		sample(p, "", LABELS("level", finding_level_name(level)), n);
 	}
 }
 
@@ -277,15 +238,14 @@ static int compare_labels(const void *a, const void *b)
 /* Findings may differ in their sentences alone, and Prometheus refuses two samples with the same labels. */
 static void print_each_finding(struct printer *p)
 {
-	const json *findings = json_get(p->facts->status, "findings"), *finding;
-	CLEANUP(freep) struct finding_labels *all = xcalloc(json_count(findings) + 1, sizeof(*all));
-	size_t n = 0;
+	size_t n = p->findings->n;
+	CLEANUP(freep) struct finding_labels *all = xcalloc(n + 1, sizeof(*all));
 
-	json_foreach(finding, findings)
-	{
-		all[n++] = (struct finding_labels){string_of(finding, "id"),
-			string_of(finding, "level"), string_of(finding, "member"),
-			is_silenced(finding) ? "true" : "false"};
+	for (size_t i = 0; i < n; i++) {
+		const struct finding *f = &p->findings->at[i];
+
+		all[i] = (struct finding_labels){f->id, finding_level_name(f->level), f->member,
+			f->silenced ? "true" : "false"};
 	}
 	qsort(all, n, sizeof(*all), compare_labels);
 	for (size_t i = 0; i < n; i++) {
@@ -299,37 +259,39 @@ static void print_each_finding(struct printer *p)
 
 /* ---- the table ---- */
 
-#define FACT(name) .offset = offsetof(struct metrics_facts, name)
+#define FACT(name)   .offset = offsetof(struct metrics_facts, name)
+#define NODES(name)  .offset = offsetof(struct node_facts, name)
+#define MEMBER(name) .offset = offsetof(struct member_facts, name)
 
 static const struct metric metrics[] = {
 	{"info", "gauge", print_info,
 		.help = "Always 1; the labels are this agent's name and version."},
 	{"verdict", "gauge", print_verdict,
 		.help = "1 for the present verdict: ok, degraded or critical."},
-	{"quorum", "gauge", print_field, .field = "quorum", .help = "1 if this member has quorum."},
+	{"quorum", "gauge", print_quorum, .help = "1 if this member has quorum."},
 	{"serving", "gauge", print_count, FACT(serving), .help = "1 if /health answers 200."},
 	{"has_leader", "gauge", print_has_leader, .help = "1 if this member knows a leader."},
 	{"is_leader", "gauge", print_count, FACT(leading),
 		.help = "1 if this member is the leader."},
-	{"tolerated_failures", "gauge", print_field, .field = "tolerated",
+	{"tolerated_failures", "gauge", print_tolerated,
 		.help = "Further servers that the collective can lose."},
 	{"members", "gauge", print_members,
 		.help = "Members by state: active, offline or unknown."},
-	{"member_active", "gauge", print_member_active,
+	{"member_active", "gauge", .each = print_member_active,
 		.help = "1 if the member is active, 0 if it is offline."},
-	{"member_draining", "gauge", print_member_field, .field = "draining",
+	{"member_draining", "gauge", .each = print_member_flag, MEMBER(draining),
 		.help = "1 if the member is drained."},
-	{"member_shut_down", "gauge", print_member_field, .field = "shut_down",
+	{"member_shut_down", "gauge", .each = print_member_flag, MEMBER(shut_down),
 		.help = "1 if the member's server was shut down in order, and is not back."},
-	{"member_recent_failures", "gauge", print_member_failures,
+	{"member_recent_failures", "gauge", .each = print_member_failures,
 		.help = "Times in the last hour that the member went offline without shutdown or "
 			"drain."},
-	{"member_etcd_in_sync", "gauge", print_member_etcd,
+	{"member_etcd_in_sync", "gauge", .each = print_member_etcd,
 		.help = "1 if the member's built-in etcd is in sync, 0 if it is behind or down."},
-	{"member_nodes", "gauge", print_member_field, .field = "nodes",
+	{"member_nodes", "gauge", .each = print_member_nodes,
 		.help = "Nodes that have the member as their manager."},
-	{"nodes", "gauge", print_field, .field = "nodes", .help = "Nodes in the database."},
-	{"unmanaged_nodes", "gauge", print_field, .field = "unmanaged",
+	{"nodes", "gauge", print_nodes, NODES(all), .help = "Nodes in the database."},
+	{"unmanaged_nodes", "gauge", print_nodes, NODES(unmanaged),
 		.help = "Nodes that have candidates or a BMC, but no manager."},
 	{"findings", "gauge", print_findings, .help = "Findings that are not silenced, by level."},
 	{"finding", "gauge", print_each_finding, .help = "1 for each present finding."},
@@ -360,13 +322,19 @@ static const struct metric metrics[] = {
 
 int metrics_print(const struct metrics_facts *facts, struct buf *out)
 {
-	struct printer p = {.facts = facts, .out = out};
+	struct printer p = {.facts = facts,
+		.status = &facts->status->facts,
+		.findings = &facts->status->findings,
+		.out = out};
 
 	for (size_t i = 0; i < ARRAY_SIZE(metrics) && p.rc == 0; i++) {
 		p.metric = &metrics[i];
 		p.rc = buf_printf(out, "# HELP " PREFIX "%s %s\n# TYPE " PREFIX "%s %s\n",
 			p.metric->name, p.metric->help, p.metric->name, p.metric->type);
-		p.metric->print(&p);
+		if (p.metric->print)
+			p.metric->print(&p);
+		for (size_t k = 0; p.metric->each && k < p.status->n_members; k++)
+			p.metric->each(&p, &p.status->members[k]);
 	}
 	return p.rc;
 }

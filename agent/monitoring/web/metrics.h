@@ -14,11 +14,13 @@
 
 #define METRICS_TYPE "text/plain; version=0.0.4; charset=utf-8"
 
+struct gather;
+
 struct metrics_facts {
 	/* The name of a member, for each time that it failed in the last hour. */
 	const json *failures;
-	const json *status;	   /* status_json() */
-	uint64_t serving, leading; /* 0 or 1 */
+	const struct gather *status; /* status_decide() */
+	uint64_t serving, leading;   /* 0 or 1 */
 	struct histogram failovers, writes, relays;
 	uint64_t unplanned_failovers, moved_nodes, failed_writes, failed_relays;
 	usec_t certificate_start, certificate_end, snapshot; /* wall clock; 0: there is none */

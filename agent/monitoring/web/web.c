@@ -23,6 +23,7 @@
 #include "member/member.h"
 #include "record/history.h"
 #include "record/orders.h"
+#include "status/gather.h"
 #include "status/parts.h"
 #include "status/status.h"
 #include "web/metrics.h"
@@ -134,13 +135,14 @@ static json *recent_failures(const struct history *history)
 
 static int answer_metrics(const struct web *web, struct httpd_answer *answer)
 {
-	CLEANUP(json_freep) json *status = status_json(web->config.status);
+	CLEANUP(gather_done) struct gather status = {0};
 	const struct cert *certificate = web->config.rt->identity->facts;
 	struct metrics_facts facts = {
-		.status = status, .serving = !web_obstacle(web), .leading = web_leads(web)};
+		.status = &status, .serving = !web_obstacle(web), .leading = web_leads(web)};
 	CLEANUP(json_freep) json *failures = NULL;
 	struct writer_status writes;
 
+	status_decide(web->config.status, &status);
 	database_writes(web->config.database, &writes);
 	facts.writes = writes.durations;
 	facts.failed_writes = writes.errors;

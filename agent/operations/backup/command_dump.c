@@ -574,14 +574,13 @@ static void dump_begin(struct dump *dump, const char *cryptkey)
 	const struct command_env *env = dump->cmd->env;
 	struct err err = {""};
 	const struct db *db = dump_db(dump, &err);
-	json *frame, *head, *keys;
+	json *head, *keys;
 
 	if (!db || !dump_check_key(dump, &err)) {
 		command_fail(dump->cmd, err.text);
 		return;
 	}
-	frame = json_new_object();
-	head = json_set(frame, "begin", json_new_object());
+	head = json_new_object();
 	json_set_i64(head, "revision", db_revision(db));
 	json_set(head, "members",
 		dump_entry_members(member_replica(env->parts->member), env->rt->identity->bundle));
@@ -593,7 +592,7 @@ static void dump_begin(struct dump *dump, const char *cryptkey)
 	} else {
 		json_set_null(head, "keys");
 	}
-	api_request_reply(dump->cmd->req, frame);
+	command_send(dump->cmd, "begin", head);
 	dump->pass_revision = db_revision(db);
 	command_later(dump->cmd, dump_step);
 }
@@ -660,10 +659,8 @@ static void dump_go(struct command *cmd)
 		return;
 	}
 	if (!options->redact && member_removed(env->parts->member)) {
-		err_set(&err, -EKEYREVOKED,
-			"no secrets are given out here (--redact leaves them out): %s",
+		command_failf(cmd, "no secrets are given out here (--redact leaves them out): %s",
 			member_removed(env->parts->member));
-		command_fail(cmd, err.text);
 		return;
 	}
 	log_info("dump", "a backup is being read by %s, %s", api_request_peer(cmd->req)->name,

@@ -99,10 +99,10 @@ struct restore {
 	struct history_entry *entry; /* NULL: nothing was written yet */
 };
 
-void restore_free(struct restore *r)
+static void restore_done(void *work)
 {
-	if (!r)
-		return;
+	struct restore *r = work;
+
 	if (*r->slot == r)
 		*r->slot = NULL;
 	worker_forget(r->job);
@@ -120,25 +120,29 @@ void restore_free(struct restore *r)
 	for (size_t i = 0; i < r->counts.deleted_groups; i++)
 		free(r->delete_groups[i]);
 	free(r->delete_groups);
+}
+
+void restore_free(struct restore *r)
+{
+	if (r)
+		restore_done(r);
 	free(r);
 }
 
-static void restore_release(void *held)
+/* An upload is the work of one command after the other, and checks the membership itself at each step. */
+static void restore_attach(struct restore *r, struct command *cmd)
 {
-	restore_free(held);
+	r->cmd = cmd;
+	cmd->work = r;
+	cmd->work_done = restore_done;
 }
-
-static const struct command_hold restore_hold = {.release = restore_release};
 
 /* ---- the preview ---- */
 
 static void restore_send_changes(struct restore *r)
 {
-	json *frame = json_new_object();
-
-	json_set(frame, "changes", TAKE(r->changes));
 	r->changes_bytes = 0;
-	api_request_reply(r->cmd->req, frame);
+	command_send(r->cmd, "changes", TAKE(r->changes));
 }
 
 static void restore_on_change(const char *kind, const char *name, const char *change, void *arg)
@@ -165,7 +169,7 @@ static void restore_check(struct command *cmd);
 
 static void restore_on_snapshot_read(struct command *cmd)
 {
-	const struct restore *r = cmd->held;
+	const struct restore *r = cmd->work;
 
 	cmd->ends_with_client = r->dry_run;
 	cmd->endless = false;
@@ -204,7 +208,7 @@ static void restore_begun(struct restore *r)
 		return;
 	}
 	reply = json_new_object();
-	cmd->held = r->cmd = NULL;
+	cmd->work = r->cmd = NULL;
 	restore_free(*r->slot);
 	*r->slot = r;
 	loop_timer_after(r->idle, IDLE_LIMIT);
@@ -231,7 +235,6 @@ static void restore_unlock_drop(void *data)
 static void restore_on_unlocked(int rc, const char *why, void *arg)
 {
 	struct restore *r = arg;
-	CLEANUP(freep) char *text = NULL;
 
 	r->job = NULL;
 	if (rc == 0) {
@@ -241,8 +244,7 @@ static void restore_on_unlocked(int rc, const char *why, void *arg)
 		/* keys in an unknown form are not needed, because all secrets are left out */
 		restore_begun(r);
 	} else {
-		text = xasprintf("%s (--without-secrets restores the rest)", why);
-		command_fail(r->cmd, text);
+		command_failf(r->cmd, "%s (--without-secrets restores the rest)", why);
 	}
 }
 
@@ -295,7 +297,7 @@ static int restore_read_options(struct restore *r, const json *mode, struct err 
 
 static void restore_begin(struct command *cmd)
 {
-	const json *message = TAKE(cmd->message);
+	const json *message = cmd->message;
 	const struct command_env *env = cmd->env;
 	struct restore *r;
 	struct err err = {""};
@@ -316,15 +318,12 @@ static void restore_begin(struct command *cmd)
 		rc = json_str_or(message, "uuid", NULL, &uuid, &err);
 	if (rc == 0)
 		rc = backup_check_mode(mode, db, &err);
-	if (rc < 0) {
-		command_fail(cmd, err.text);
+	if (command_refused(cmd, rc, err.text))
 		return;
-	}
 	r = xcalloc(1, sizeof(*r));
-	command_hold(cmd, &restore_hold, r);
+	restore_attach(r, cmd);
 	r->env = env;
 	r->slot = commands_upload(cmd->commands);
-	r->cmd = cmd;
 	r->mode = mode;
 	r->dry_run = dry_run;
 	r->snapshot_request =
@@ -414,7 +413,7 @@ static void restore_add(struct command *cmd, const json *message)
 
 static void restore_succeed(struct command *cmd)
 {
-	struct restore *r = cmd->held;
+	struct restore *r = cmd->work;
 	CLEANUP(freep) char *nodes = restore_report_status(r->mode, r->dry_run, &r->counts);
 	CLEANUP(freep) char *accounts = restore_accounts_describe(r->accounts, r->dry_run);
 	CLEANUP(freep) char *status = xasprintf("%s%s", nodes, accounts);
@@ -464,7 +463,7 @@ static void restore_write_next(struct command *cmd);
 
 static void restore_on_written(struct command *cmd, int rc, const char *why, struct plan *plan)
 {
-	struct restore *r = cmd->held;
+	struct restore *r = cmd->work;
 	struct plan_outcome outcome;
 	CLEANUP(freep) char *report = NULL;
 	CLEANUP(freep) char *text = NULL;
@@ -488,7 +487,7 @@ static void restore_on_written(struct command *cmd, int rc, const char *why, str
 static void restore_on_backup_written(
 	struct command *cmd, int rc, const char *why, struct plan *plan)
 {
-	struct restore *r = cmd->held;
+	struct restore *r = cmd->work;
 
 	plan_restored(plan, &r->counts.nodes, &r->counts.groups);
 	restore_on_written(cmd, rc, why, plan);
@@ -497,7 +496,7 @@ static void restore_on_backup_written(
 /* Call it when the backup is in etcd, and after each deletion: makes the next one, or ends the command. */
 static void restore_write_next(struct command *cmd)
 {
-	struct restore *r = cmd->held;
+	struct restore *r = cmd->work;
 	struct err err = {""};
 	const struct db *db;
 	struct plan *plan;
@@ -591,7 +590,7 @@ static void restore_on_checked(struct restore *r, const struct db *db)
 
 static void restore_check(struct command *cmd)
 {
-	struct restore *r = cmd->held;
+	struct restore *r = cmd->work;
 	struct err err = {""};
 	usec_t age;
 	const struct db *db = command_current_db(r->env, &age, &err);
@@ -620,10 +619,9 @@ static void restore_commit(struct command *cmd, const json *message)
 		return;
 	*commands_upload(cmd->commands) = NULL;
 	loop_timer_at(r->idle, USEC_NEVER);
-	r->cmd = cmd;
 	cmd->ends_with_client = r->dry_run;
 	restore_entry_check_keys(&r->reader);
-	command_hold(cmd, &restore_hold, r);
+	restore_attach(r, cmd);
 	command_later(cmd, restore_check);
 }
 
@@ -662,7 +660,6 @@ void command_restore(struct command *cmd, const json *message)
 
 	if (!step)
 		return;
-	cmd->message = message;
 	if (text_eq(step, "begin") || text_eq(step, "snapshot"))
 		command_when_current(cmd, restore_begin);
 	else if (text_eq(step, "add"))

@@ -51,6 +51,7 @@ struct snapshot_order {
 	struct etcd_snapshot_record made;
 	char *file; /* NULL: none was made */
 	struct snapshot_survey *survey;
+	struct download *download;
 	struct peers_call *sending;
 	struct err error; /* of the first voter, or of the last receiver */
 };
@@ -262,6 +263,7 @@ static void order_done(void *work)
 {
 	struct snapshot_order *o = work;
 
+	download_free(o->download);
 	loop_timer_free(o->progress);
 	peers_cancel(o->sending);
 	snapshot_survey_free(o->survey);
@@ -273,7 +275,7 @@ static void order_done(void *work)
 static void order_on_progress(void *arg)
 {
 	struct snapshot_order *o = arg;
-	uint64_t bytes = o->cmd->held ? download_bytes(o->cmd->held) : o->reported;
+	uint64_t bytes = o->download ? download_bytes(o->download) : o->reported;
 
 	if (o->sending || bytes != o->reported)
 		command_progress(o->cmd, "bytes", (int64_t)bytes);
@@ -342,13 +344,6 @@ static void order_send(struct command *cmd)
 
 /* ---- making it ---- */
 
-static void order_release_download(void *held)
-{
-	download_free(held);
-}
-
-static const struct command_hold download_hold = {.release = order_release_download};
-
 static void order_make(struct snapshot_order *o);
 
 static void order_on_made(
@@ -360,7 +355,8 @@ static void order_on_made(
 		o->made = *made;
 	else if (!*o->error.text)
 		err_set(&o->error, rc, "no snapshot was made: %s", why);
-	download_free(TAKE(o->cmd->held));
+	download_free(TAKE(o->download));
+	o->cmd->downloads = false;
 	if (rc < 0) {
 		o->turn++;
 		order_make(o);
@@ -400,7 +396,8 @@ static void order_make(struct snapshot_order *o)
 		return;
 	}
 	config.url = urls[o->turn];
-	command_hold(o->cmd, &download_hold, download_new(&config));
+	o->download = download_new(&config);
+	o->cmd->downloads = true;
 }
 
 /* ---- the command ---- */
@@ -429,7 +426,7 @@ static void order_go(struct command *cmd)
 		command_fail(cmd, err.text);
 	} else if (o->list) {
 		o->survey = snapshot_survey_new(cmd, order_answer);
-	} else if (commands_holding(cmd->commands, &download_hold)) {
+	} else if (commands_downloading(cmd->commands)) {
 		command_fail(cmd, "another command is making a snapshot on this server: try again "
 				  "when it has ended");
 	} else {

@@ -188,13 +188,10 @@ static void snapshot_on_read(int rc, const char *why, void *arg)
 		s->reader->keys = s->keys = restore_keys_of_keyset(TAKE(r->keys));
 	rc = rc < 0 ? err_set(&err, rc, "%s", why) : snapshot_check_keys(s, r->file.own, &err);
 	if (rc < 0) {
-		CLEANUP(freep)
-		char *text = xasprintf("%s was not restored: %s%s", s->name, err.text,
+		command_failf(s->cmd, "%s was not restored: %s%s", s->name, err.text,
 			rc == -EBADMSG
 				? "; name an intact, uncompressed snapshot, or the folder of a dump"
 				: "");
-
-		command_fail(s->cmd, text);
 		return;
 	}
 	snapshot_add_notes(s, r);

@@ -38,19 +38,22 @@ void await_begin(struct await *a, struct command *cmd, loop_fn *check, void *arg
 	cmd->endless = true;
 }
 
+void await_report(struct command *cmd, int64_t left, int64_t all)
+{
+	json *progress = json_new_object();
+
+	json_set_number(progress, "left", left);
+	json_set_number(progress, "all", all);
+	command_send(cmd, "progress", progress);
+}
+
 static void await_send_progress(struct await *a, usec_t now)
 {
-	json *frame, *progress;
-
 	if (now - a->sent_at < (a->left == a->sent ? UNCHANGED_PERIOD : PROGRESS_PERIOD))
 		return;
 	a->sent = a->left;
 	a->sent_at = now;
-	frame = json_new_object();
-	progress = json_set(frame, "progress", json_new_object());
-	json_set_number(progress, "left", a->left);
-	json_set_number(progress, "all", a->all);
-	api_request_reply(a->cmd->req, frame);
+	await_report(a->cmd, a->left, a->all);
 }
 
 static int await_stalled(const struct command_env *env, struct err *err)

@@ -23,9 +23,11 @@
 
 struct command_env;
 struct api_request;
+struct can_stop;
 struct commands;
 struct loop_defer;
 struct loop_timer;
+struct order_change;
 struct restore;
 struct row_stream_ops;
 
@@ -46,62 +48,53 @@ typedef void command_fn(struct command *cmd, const json *message);
 /* See api_written_fn. */
 typedef void command_written_fn(struct command *cmd, int rc, const char *why, struct plan *plan);
 
-/* How a command behaves while it holds an object, such as a pending request to a module. */
-struct command_hold {
-	void (*release)(void *held); /* the command ends first */
-	bool exclusive;		     /* commands_busy() is true */
-	bool ends_with_member;	     /* the command fails when the membership changes */
-	bool watches; /* it counts in commands_watchers(), and watcher_end() ends it when the agent stops */
-	/* True: the command ends if the client goes away now. May be NULL. */
-	bool (*interruptible)(void *held);
-	/* If set, the command fails with this error when the agent stops. */
-	const char *(*stop_error)(void *held);
-};
-
 struct command {
 	struct list link;
 	struct commands *commands;
 	const struct command_env *env;
 	struct api_request *req;
-	struct loop_timer *deadline;
-	void (*ready)(
-		struct command *cmd, bool late); /* see command_wait(); NULL: it does not wait */
-	command_fn *begin;			 /* restore: when the server has a database */
-	command_step_fn *go;			 /* the next step after command_when_…() */
-	struct loop_defer *later;		 /* command_later() */
-	command_step_fn *step;			 /* that it calls; NULL: none */
-	const struct row_stream_ops *rows;	 /* command_rows() */
-	void *held;				 /* see command_hold(); NULL: nothing */
-	const struct command_hold *hold;
-	struct founder_wait founding; /* linked while it waits */
-	const json *message;	      /* join, restore: until they have begun */
-	struct api_write *write;      /* command_write(); NULL: no plan is being written */
-	command_written_fn *written;
-	struct invitations_wait disk; /* command_when_written() */
-	char name[NAME_MAX_LEN +
-		  1];	  /* of the member that the command is about; rekey: of the key */
-	int64_t revision; /* command_order(): the local copy must have it before the next step */
-	uint64_t loaded;  /* replica_progress() when a wait for the copy last began */
-	/* Private to the operation, and freed with the command. Unlike work, it outlasts a change of the membership. */
-	void *state;
-	command_step_fn *cleanup; /* called before state is freed; NULL: none */
-	/* The data of one operation, freed with the command. A command with data ends when this server ceases to be a
-	 * member. */
+	const json *message;	     /* of the request */
+	bool if_needed;		     /* it is no error if the result is there already */
+	char name[NAME_MAX_LEN + 1]; /* of the member that it is about; rekey: of the key */
+
+	/* The data of the operation, which owns all that the operation has begun: see command_work(). */
 	void *work;
 	void (*work_done)(void *work);
-	bool outdated;	       /* command_order(): nothing was written, because etcd had changed */
-	bool if_needed;	       /* it is no error if the result is there already */
-	bool writes;	       /* command_when_writable() */
-	bool waited;	       /* see command_awaits_current() */
-	bool endless;	       /* it waits for others, so it is ended when the agent stops */
-	bool ends_with_client; /* it ends when the client goes away */
+
+	/* What ends it early, and what it excludes. An operation changes these as it proceeds. */
+	bool ends_with_client;	/* the client goes away */
+	bool ends_with_member;	/* the membership changes; that also ends every wait */
+	bool endless;		/* the agent stops, because it waits for others */
+	const char *stop_error; /* its error then */
+	bool exclusive;		/* commands_busy() is true */
+	bool downloads;		/* commands_downloading() is true */
+	bool watches;		/* it counts in commands_watchers(), and ends with watcher_end() */
+
+	/* The steps that operations share. */
+	command_fn *begin;			       /* restore: when the server has a database */
+	struct founder_wait founding;		       /* linked while it waits */
+	command_step_fn *go;			       /* the next step after command_when_…() */
+	void (*ready)(struct command *cmd, bool late); /* command_wait() */
+	struct loop_timer *deadline;
+	uint64_t loaded;	      /* replica_progress() when a wait for the copy last began */
+	bool writes;		      /* command_when_writable() */
+	bool waited;		      /* see command_awaits_current() */
+	struct invitations_wait disk; /* command_when_written() */
+	struct loop_defer *later;     /* command_later() */
+	command_step_fn *step;	      /* that it calls; NULL: none */
+	const struct row_stream_ops *rows; /* command_rows() */
+	struct api_write *write;	   /* command_write() */
+	command_written_fn *written;
+	struct can_stop *decision;  /* command_decide_stop() */
+	struct order_change *order; /* command_order() */
+	int64_t revision;	    /* the local copy must have it before the next step */
+	bool outdated;		    /* nothing was written, because etcd had changed */
 };
 
 struct command *command_new(struct commands *c, struct api_request *req);
-/* Sets work to size zeroed bytes, and returns it. work_done frees what it has at the end; NULL: nothing. */
+/* Sets work to size zeroed bytes, once, and returns it. work_done frees what it has at the end; NULL: nothing. Sets
+ * ends_with_member, because the data of most operations refers to the member. */
 void *command_work(struct command *cmd, size_t size, void (*work_done)(void *work));
-/* The command owns the object until the operation sets cmd->held to NULL. One at a time. */
-void command_hold(struct command *cmd, const struct command_hold *hold, void *object);
 /* Calls step once from the loop, after the work of others. */
 void command_later(struct command *cmd, command_step_fn *step);
 /* True: the client reads slowly, so nothing more is to be sent now; step is called when it has read all replies. */
@@ -126,10 +119,13 @@ void command_when_written(struct command *cmd, command_step_fn *go);
 
 /* These end the command and free it. reply is taken. */
 void command_reply(struct command *cmd, json *reply);
-void command_status(struct command *cmd, const char *status);
+void command_status(struct command *cmd, const char *fmt, ...) PRINTF_LIKE(2, 3);
 /* A status with "changed":false. Clients take any other success of a change for one that has changed something. */
 void command_unchanged(struct command *cmd, const char *status);
 void command_fail(struct command *cmd, const char *why);
+void command_failf(struct command *cmd, const char *fmt, ...) PRINTF_LIKE(2, 3);
+/* True: rc is an error, and the command has failed with why. */
+bool command_refused(struct command *cmd, int rc, const char *why);
 /* Evaluates the result rc and why of a change. True: it was applied, and the command continues. False: the command
  * has failed with why. If the outcome is not known (-EINPROGRESS), the error says so and names a command that shows
  * it: for example, what is "mgt2 was deleted" and shown_by "collective show". */
@@ -139,7 +135,7 @@ bool command_applied(
 /* The operations. */
 command_fn command_invite, command_join, command_invitations, command_revoke, command_log;
 command_fn command_secret, command_rekey;
-command_fn command_dump, command_restore, command_snapshot, command_working;
+command_fn command_dump, command_restore, command_snapshot;
 command_fn command_gencert, command_adopt, command_delete, command_resign;
 command_fn command_pause, command_resume, command_history, command_changes;
 command_fn command_show, command_show_status, command_watch, command_check;
@@ -154,14 +150,17 @@ command_fn command_plan, command_drain, command_undrain, command_rebalance, comm
  * which it takes; or the command fails. force: as for `drain`. */
 void command_decide_stop(
 	struct command *cmd, bool force, void (*decided)(struct command *cmd, json *answer));
-/* For commands.c, which frees an upload that no command holds. NULL is fine. */
+/* NULL is fine. */
+void can_stop_free(struct can_stop *decision);
+
+/* For commands.c, which frees an upload that no command owns. NULL is fine. */
 void restore_free(struct restore *restore);
 /* Ends a `watch` with an event "end" that has this reason. */
 void watcher_end(struct command *cmd, const char *reason);
 /* Where the backup that is being uploaded is kept between commands; it holds NULL if there is none. */
 struct restore **commands_upload(struct commands *c);
-/* True: a command holds an object of this kind. */
-bool commands_holding(const struct commands *c, const struct command_hold *hold);
+/* True: a command is fetching a snapshot from etcd. */
+bool commands_downloading(const struct commands *c);
 /* The number of open `watch` commands whose clients have this access. */
 unsigned commands_watchers(const struct commands *c, enum api_access access);
 
@@ -170,6 +169,13 @@ const char *command_argument(struct command *cmd, const json *message, const cha
 /* Sets cmd->name to the message's "member", which need not exist. False: it is no name, and the command has failed. */
 bool command_member_argument(struct command *cmd, const json *message);
 
+/* Why the etcd of a single server does not run, or else `other`. Such a server knows no quorum, and must not look like
+ * one that has no database. */
+const char *command_alone_error(const struct command *cmd, const char *other);
+/* Sends {name:value} ahead of the answer. Takes value. */
+void command_send(struct command *cmd, const char *name, json *value);
+/* Adds a formatted string to an array, such as the warnings of an answer. */
+void command_note(json *array, const char *fmt, ...) PRINTF_LIKE(2, 3);
 /* {"status":status}, new. */
 json *command_status_json(const char *status);
 /* The end of "node" or "nodes". */

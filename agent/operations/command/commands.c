@@ -2,23 +2,28 @@
 #include "command/commands.h"
 
 #include <errno.h>
+#include <stdarg.h>
 #include <stdio.h>
 #include <string.h>
 
 #include "api/resources.h"
+#include "cluster/cluster.h"
 #include "command/env.h"
+#include "command/order_change.h"
+#include "command/row_stream.h"
 #include "local/builtin_etcd.h"
 #include "database/database.h"
 #include "join/join_listener.h"
 #include "base/mem.h"
 #include "base/text.h"
 #include "command/command.h"
-#include "command/leave_alone.h"
 #include "enroll/invitations.h"
 #include "identity/identity.h"
 #include "io/loop.h"
+#include "member/member.h"
 #include "member/registry.h"
 #include "record/orders.h"
+#include "write/writer.h"
 
 struct commands {
 	const struct command_env *env;
@@ -27,19 +32,6 @@ struct commands {
 };
 
 /* ---- struct command ---- */
-
-void command_hold(struct command *cmd, const struct command_hold *hold, void *object)
-{
-	cmd->hold = hold;
-	cmd->held = object;
-}
-
-static const struct command_hold *hold_of(const struct command *cmd)
-{
-	static const struct command_hold nothing;
-
-	return cmd->held ? cmd->hold : &nothing;
-}
 
 static void command_free(struct command *cmd)
 {
@@ -51,15 +43,12 @@ static void command_free(struct command *cmd)
 	}
 	loop_defer_free(cmd->later);
 	founder_leave(&cmd->founding);
-	if (cmd->held)
-		cmd->hold->release(cmd->held);
-	if (cmd->work_done)
+	order_change_free(cmd->order);
+	can_stop_free(cmd->decision);
+	if (cmd->work && cmd->work_done)
 		cmd->work_done(cmd->work);
 	free(cmd->work);
 	invitations_leave(&cmd->disk);
-	if (cmd->cleanup)
-		cmd->cleanup(cmd);
-	free(cmd->state);
 	loop_timer_free(cmd->deadline);
 	free(cmd);
 }
@@ -67,9 +56,8 @@ static void command_free(struct command *cmd)
 static void commands_on_cancelled(void *arg)
 {
 	struct command *cmd = arg;
-	const struct command_hold *hold = hold_of(cmd);
 
-	if (cmd->ends_with_client || (hold->interruptible && hold->interruptible(cmd->held)))
+	if (cmd->ends_with_client)
 		command_fail(cmd, "interrupted");
 }
 
@@ -99,6 +87,7 @@ struct command *command_new(struct commands *c, struct api_request *req)
 	cmd->commands = c;
 	cmd->env = c->env;
 	cmd->req = req;
+	cmd->stop_error = COMMANDS_STOPPING;
 	cmd->later = loop_low_priority_new(c->env->rt->loop, commands_on_later, cmd);
 	list_add_tail(&c->list, &cmd->link);
 	api_request_watch(req, &hooks, cmd);
@@ -109,6 +98,7 @@ void *command_work(struct command *cmd, size_t size, void (*work_done)(void *wor
 {
 	cmd->work = xcalloc(1, size);
 	cmd->work_done = work_done;
+	cmd->ends_with_member = true;
 	return cmd->work;
 }
 
@@ -190,6 +180,25 @@ json *command_status_json(const char *status)
 	return reply;
 }
 
+void command_note(json *array, const char *fmt, ...)
+{
+	CLEANUP(freep) char *text = NULL;
+	va_list ap;
+
+	va_start(ap, fmt);
+	text = xvasprintf(fmt, ap);
+	va_end(ap);
+	json_add_str(array, text);
+}
+
+void command_send(struct command *cmd, const char *name, json *value)
+{
+	json *frame = json_new_object();
+
+	json_set(frame, name, value);
+	api_request_reply(cmd->req, frame);
+}
+
 void command_reply(struct command *cmd, json *reply)
 {
 	struct api_request *req = cmd->req;
@@ -199,9 +208,15 @@ void command_reply(struct command *cmd, json *reply)
 	api_request_done(req);
 }
 
-void command_status(struct command *cmd, const char *status)
+void command_status(struct command *cmd, const char *fmt, ...)
 {
-	command_reply(cmd, command_status_json(status));
+	CLEANUP(freep) char *text = NULL;
+	va_list ap;
+
+	va_start(ap, fmt);
+	text = xvasprintf(fmt, ap);
+	va_end(ap);
+	command_reply(cmd, command_status_json(text));
 }
 
 void command_unchanged(struct command *cmd, const char *status)
@@ -222,15 +237,40 @@ void command_fail(struct command *cmd, const char *why)
 	api_request_error(req, 500, text.text);
 }
 
+void command_failf(struct command *cmd, const char *fmt, ...)
+{
+	CLEANUP(freep) char *text = NULL;
+	va_list ap;
+
+	va_start(ap, fmt);
+	text = xvasprintf(fmt, ap);
+	va_end(ap);
+	command_fail(cmd, text);
+}
+
+bool command_refused(struct command *cmd, int rc, const char *why)
+{
+	if (rc < 0)
+		command_fail(cmd, why);
+	return rc < 0;
+}
+
+const char *command_alone_error(const struct command *cmd, const char *other)
+{
+	const struct cluster *cluster = cmd->env->parts->cluster;
+
+	return cluster && !member_quorum(cmd->env->parts->member) && *cluster_trouble(cluster)
+		       ? cluster_trouble(cluster)
+		       : other;
+}
+
 bool command_applied(
 	struct command *cmd, int rc, const char *why, const char *what, const char *shown_by)
 {
-	CLEANUP(freep) char *text = NULL;
-
 	if (rc == -EINPROGRESS)
-		text = xasprintf("it is not known whether %s (%s): see %s", what, why, shown_by);
-	if (rc < 0)
-		command_fail(cmd, text ? text : why);
+		command_failf(cmd, "it is not known whether %s (%s): see %s", what, why, shown_by);
+	else if (rc < 0)
+		command_fail(cmd, why);
 	return rc >= 0;
 }
 
@@ -249,18 +289,10 @@ void commands_drop(struct commands *c, const char *why)
 	struct command *cmd, *tmp;
 
 	list_foreach_safe (cmd, tmp, &c->list, link) {
-		if (hold_of(cmd)->ends_with_member || cmd->ready || cmd->work ||
-			list_linked(&cmd->disk.link))
+		if (cmd->ends_with_member || cmd->ready || list_linked(&cmd->disk.link))
 			command_fail(cmd, why);
 	}
 	restore_free(c->restore);
-}
-
-static const char *stop_reason(const struct command *cmd)
-{
-	const struct command_hold *hold = hold_of(cmd);
-
-	return hold->stop_error ? hold->stop_error(cmd->held) : COMMANDS_STOPPING;
 }
 
 void commands_stop(struct commands *c)
@@ -268,9 +300,9 @@ void commands_stop(struct commands *c)
 	struct command *cmd, *tmp;
 
 	list_foreach_safe (cmd, tmp, &c->list, link) {
-		if (hold_of(cmd)->stop_error || cmd->endless)
-			command_fail(cmd, stop_reason(cmd));
-		else if (hold_of(cmd)->watches)
+		if (cmd->endless)
+			command_fail(cmd, cmd->stop_error);
+		else if (cmd->watches)
 			watcher_end(cmd, COMMANDS_STOPPING);
 	}
 }
@@ -281,22 +313,23 @@ unsigned commands_watchers(const struct commands *c, enum api_access access)
 	unsigned n = 0;
 
 	list_foreach (cmd, &c->list, link)
-		n += hold_of(cmd)->watches && api_request_peer(cmd->req)->access == access;
+		n += cmd->watches && api_request_peer(cmd->req)->access == access;
 	return n;
 }
 
-bool commands_holding(const struct commands *c, const struct command_hold *hold)
+bool commands_downloading(const struct commands *c)
 {
 	struct command *cmd;
 
 	list_foreach (cmd, &c->list, link) {
-		if (hold_of(cmd) == hold)
+		if (cmd->downloads)
 			return true;
 	}
 	return false;
 }
 
-bool commands_serve_peer(const struct command *asking)
+/* Another command of the same client process writes, computes, or is in a wait that has a limit. */
+static bool commands_serve_peer(const struct command *asking)
 {
 	const char *peer = api_request_peer(asking->req)->name;
 	struct command *cmd;
@@ -307,6 +340,26 @@ bool commands_serve_peer(const struct command *asking)
 			return true;
 	}
 	return false;
+}
+
+/*
+ * working: tells a client whose request has had no answer for long whether the agent is still at work. The agent itself
+ * ends a request when that work makes no progress.
+ *
+ *     {"operation":"working"}    {"writing":true,"loading":false,"yours":true,"done":4200,"all":10000}
+ */
+static void command_working(struct command *cmd, const json *message UNUSED)
+{
+	json *answer = json_new_object();
+	struct writer_status writes;
+
+	database_writes(cmd->env->database, &writes);
+	json_set_bool(answer, "writing", writes.plans + writes.waiting > 0);
+	json_set_bool(answer, "loading", commands_await_copy(cmd->env));
+	json_set_bool(answer, "yours", commands_serve_peer(cmd));
+	json_set_number(answer, "done", (int64_t)writes.objects_done);
+	json_set_number(answer, "all", (int64_t)writes.objects);
+	command_reply(cmd, answer);
 }
 
 struct restore **commands_upload(struct commands *c)
@@ -324,7 +377,7 @@ bool commands_busy(const struct commands *c)
 	struct command *cmd;
 
 	list_foreach (cmd, &c->list, link) {
-		if (hold_of(cmd)->exclusive)
+		if (cmd->exclusive)
 			return true;
 	}
 	return founder_is_busy(c->env->founder) || builtin_etcd_is_rescuing(c->env->etcd);
@@ -448,7 +501,7 @@ static bool is_readable(const char *operation)
 
 static void commands_begin(struct command *cmd)
 {
-	cmd->begin(cmd, TAKE(cmd->message));
+	cmd->begin(cmd, cmd->message);
 }
 
 static void commands_on_registered(struct command *cmd)
@@ -477,7 +530,6 @@ static bool operation_founds(const struct operation *o, struct command *cmd, con
 		json_bool_or(message, "dry_run", false, &dry_run, NULL) < 0 || dry_run)
 		return false;
 	cmd->begin = o->fn;
-	cmd->message = message;
 	cmd->founding.done = commands_on_founded;
 	founder_ask(founder, true, &cmd->founding);
 	return true;
@@ -492,10 +544,10 @@ static void on_collective(
 	char shown[TEXT_PRINTABLE_MAX];
 	struct err err = {""};
 
+	cmd->message = message;
 	if (!o) {
-		err_set(&err, 0, "'%s' is not an operation of the collective",
+		command_failf(cmd, "'%s' is not an operation of the collective",
 			text_printable(operation, strlen(operation), shown));
-		command_fail(cmd, err.text);
 	} else if (json_bool_or(message, "if_needed", false, &cmd->if_needed, &err) < 0) {
 		command_fail(cmd, err.text);
 	} else if (!(o->flags & READER) && c->env->rt->stopping) {
@@ -552,7 +604,7 @@ void commands_free(struct commands *c)
 	if (!c)
 		return;
 	list_foreach_safe (cmd, tmp, &c->list, link)
-		command_fail(cmd, stop_reason(cmd));
+		command_fail(cmd, cmd->stop_error);
 	restore_free(c->restore);
 	free(c);
 }

@@ -10,7 +10,6 @@
 #include "api/server.h"
 
 struct command_env;
-struct command;
 struct commands;
 
 /* Their argument is the struct commands. */
@@ -21,8 +20,6 @@ struct commands *commands_new(const struct command_env *env);
 void commands_free(struct commands *c);
 /* Call it after any change of the member's state: commands that wait for one check again. */
 void commands_changed(struct commands *c);
-/* Another command of the same client process writes, computes, or is in a wait that has a limit. */
-bool commands_serve_peer(const struct command *asking);
 /* Call it before the member is freed: ends the commands that use it, with the error `why`. */
 void commands_drop(struct commands *c, const char *why);
 /* Call it once the runtime is stopping: ends joins and commands that wait for others. */

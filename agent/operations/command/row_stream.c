@@ -34,7 +34,7 @@ static void row_stream_step(struct command *cmd)
 	struct loop *loop = cmd->env->rt->loop;
 	usec_t until = loop_now(loop) + COMMAND_SLICE;
 	struct err err = {""};
-	json *frame, *rows = NULL, *row;
+	json *rows = NULL, *row;
 	size_t n = 0;
 	int rc;
 
@@ -49,11 +49,8 @@ static void row_stream_step(struct command *cmd)
 			n++;
 		}
 	} while ((rc == 1 || rc == -EAGAIN) && n < FRAME_ROWS_MAX && loop_now(loop) < until);
-	if (rows) {
-		frame = json_new_object();
-		json_set(frame, ops->key, rows);
-		api_request_reply(cmd->req, frame);
-	}
+	if (rows)
+		command_send(cmd, ops->key, rows);
 	if (rc == 1 || rc == -EAGAIN) {
 		command_later(cmd, row_stream_step);
 		return;

@@ -32,10 +32,8 @@ void command_check(struct command *cmd, const json *message)
 	if (rc == 0 && (seconds < CHECK_SECONDS_MIN || seconds > CHECK_SECONDS_MAX))
 		rc = err_set(&err, -ERANGE, "'timeout' is not between %d and %d", CHECK_SECONDS_MIN,
 			CHECK_SECONDS_MAX);
-	if (rc < 0) {
-		command_fail(cmd, err.text);
+	if (command_refused(cmd, rc, err.text))
 		return;
-	}
 	cmd->endless = cmd->ends_with_client = true;
 	survey = command_work(cmd, sizeof(*survey), check_done);
 	*survey = survey_new(cmd->env->check, (unsigned)seconds, check_on_answer, cmd);

@@ -18,7 +18,6 @@
 #include "api/server.h"
 #include "command/env.h"
 #include "base/text.h"
-#include "command/leave_alone.h"
 #include "command/row_stream.h"
 #include "etcd/sync.h"
 #include "identity/identity.h"

@@ -76,5 +76,5 @@ void command_log(struct command *cmd, const json *message)
 	if (same)
 		command_unchanged(cmd, status);
 	else
-		command_status(cmd, status);
+		command_status(cmd, "%s", status);
 }

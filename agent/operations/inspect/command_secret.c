@@ -85,7 +85,7 @@ struct seal {
 	struct command *cmd;
 	struct etcd_call *call;
 	char **keys; /* below the prefix */
-	size_t n, at, room;
+	size_t n, at;
 	size_t sealed, failed;
 	char *why; /* the first error */
 };
@@ -105,29 +105,23 @@ static void seal_add_key(const char *key, void *arg)
 {
 	struct seal *seal = arg;
 
-	if (seal->n == seal->room) {
-		seal->room = 2 * seal->room + 16;
-		seal->keys = xrealloc(seal->keys, seal->room, sizeof(*seal->keys));
-	}
+	seal->keys = xgrow(seal->keys, seal->n, sizeof(*seal->keys));
 	seal->keys[seal->n++] = xstrdup(key);
 }
 
 static void seal_end(struct seal *seal)
 {
-	CLEANUP(freep) char *text = NULL;
-
 	if (seal->sealed > 0)
 		log_warning("secret", "%zu secret%s that %s in etcd in clear sealed by command",
 			seal->sealed, PLURAL(seal->sealed), seal->sealed == 1 ? "was" : "were");
 	if (seal->failed > 0) {
-		text = xasprintf("%zu secret%s sealed, %zu still in clear in etcd: %s",
+		command_failf(seal->cmd, "%zu secret%s sealed, %zu still in clear in etcd: %s",
 			seal->sealed, PLURAL(seal->sealed), seal->failed, seal->why);
-		command_fail(seal->cmd, text);
 	} else if (seal->sealed > 0) {
-		text = xasprintf("Sealed %zu secret%s. They could be read in etcd, and still can "
-				 "in its history and backups: change them",
+		command_status(seal->cmd,
+			"Sealed %zu secret%s. They could be read in etcd, and still can "
+			"in its history and backups: change them",
 			seal->sealed, PLURAL(seal->sealed));
-		command_status(seal->cmd, text);
 	} else {
 		command_unchanged(seal->cmd, "No secret is in clear in etcd");
 	}

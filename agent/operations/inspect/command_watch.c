@@ -43,18 +43,16 @@ struct watcher {
 	/* The arguments. */
 	bool has_since;
 	int64_t since;
-	char *run; /* NULL: not given */
+	const char *run; /* in the message; NULL: not given */
 	uint64_t since_seq;
 };
 
-static void watcher_free(void *held)
+static void watcher_done(void *work)
 {
-	struct watcher *w = held;
+	struct watcher *w = work;
 
 	events_unlisten(&w->listener);
 	events_snapshot_put(w->snapshot);
-	free(w->run);
-	free(w);
 }
 
 static json *watch_frame_new(const char *event, const char *reason)
@@ -164,7 +162,7 @@ static bool watch_send_next(struct watcher *w)
 
 static void watch_step(struct command *cmd)
 {
-	struct watcher *w = cmd->held;
+	struct watcher *w = cmd->work;
 	struct loop *loop = cmd->env->rt->loop;
 	usec_t until = loop_now(loop) + COMMAND_SLICE;
 
@@ -204,7 +202,6 @@ static void watch_on_ended(void *arg)
 
 static int watch_parse(struct watcher *w, const json *message, struct err *err)
 {
-	const char *run;
 	int rc = json_i64(message, "since", &w->since, err);
 
 	w->has_since = rc == 0;
@@ -214,11 +211,9 @@ static int watch_parse(struct watcher *w, const json *message, struct err *err)
 		return rc;
 	if (w->since < 0)
 		return err_set(err, -ERANGE, "'since': a revision is not negative");
-	rc = json_str_or(message, "run", NULL, &run, err);
+	rc = json_str_or(message, "run", NULL, &w->run, err);
 	if (rc == 0)
 		rc = json_u64_or(message, "seq", 0, &w->since_seq, err);
-	if (rc == 0)
-		w->run = xstrdup_null(run);
 	return rc;
 }
 
@@ -241,7 +236,6 @@ static bool watch_too_many(const struct command *cmd)
 
 void command_watch(struct command *cmd, const json *message)
 {
-	static const struct command_hold hold = {.release = watcher_free, .watches = true};
 	struct events *events = cmd->env->events;
 	struct watcher *w;
 	struct err err = {""};
@@ -255,8 +249,9 @@ void command_watch(struct command *cmd, const json *message)
 			cmd, "too many others are watching (64; 32 who may only read): end one");
 		return;
 	}
-	w = xcalloc(1, sizeof(*w));
-	command_hold(cmd, &hold, w);
+	w = command_work(cmd, sizeof(*w), watcher_done);
+	cmd->watches = true;
+	cmd->ends_with_member = false; /* see watch_on_ended() */
 	w->cmd = cmd;
 	w->listener = (struct events_listener){
 		.fn = watch_on_event, .begun = watch_on_begun, .ended = watch_on_ended, .arg = cmd};

@@ -301,10 +301,7 @@ static void add_database(json *answer, const struct command_env *env)
 
 	replica_status(replica, &status);
 	json_set_i64(one, "revision", replica_revision(replica));
-	if (age == USEC_NEVER)
-		json_set_null(one, "age");
-	else
-		json_set_seconds(one, "age", age);
+	json_set_seconds(one, "age", age);
 	json_set_number(one, "keys", (int64_t)status.keys);
 	json_set_number(one, "other_keys", (int64_t)status.others);
 	json_set_number(one, "odd_keys", (int64_t)status.invalid);

@@ -26,7 +26,7 @@
 #define TIMEOUT (10 * USEC_PER_SEC)
 
 struct apikey {
-	char *node, *hash;
+	const char *node, *hash; /* in the message */
 	usec_t deadline;
 	struct barrier_wait *wait;
 	bool everywhere; /* all confluents have the hash */
@@ -37,8 +37,6 @@ static void apikey_done(void *work)
 	struct apikey *key = work;
 
 	barrier_forget(key->wait);
-	free(key->node);
-	free(key->hash);
 }
 
 static void apikey_reply(struct command *cmd, bool stored)
@@ -111,8 +109,8 @@ void command_apikey(struct command *cmd, const json *message)
 	if (!hash)
 		return;
 	key = command_work(cmd, sizeof(*key), apikey_done);
-	key->node = xstrdup(node);
-	key->hash = xstrdup(hash);
+	key->node = node;
+	key->hash = hash;
 	key->deadline = loop_now(cmd->env->rt->loop) + TIMEOUT;
 	command_when_current(cmd, apikey_write);
 }

@@ -51,11 +51,11 @@ struct claim_row {
 
 struct claim {
 	struct command *cmd;
-	char *noderange;
+	const char *noderange; /* in the message */
 	struct plan_pieces
 		*pieces; /* evaluating the noderange may take several turns of the loop */
 	struct claim_row *rows;
-	size_t n, room, at;
+	size_t n, at;
 	size_t counts[ARRAY_SIZE(results)];
 };
 
@@ -68,7 +68,6 @@ static void claim_done(void *work)
 		free(claim->rows[i].detail);
 	}
 	free(claim->rows);
-	free(claim->noderange);
 	plan_pieces_free(claim->pieces);
 }
 
@@ -113,10 +112,7 @@ static bool claim_add_row(const char *node, enum plan_claim what, const char *de
 {
 	struct claim *claim = arg;
 
-	if (claim->n == claim->room) {
-		claim->room = claim->room * 2 + 64;
-		claim->rows = xrealloc(claim->rows, claim->room, sizeof(*claim->rows));
-	}
+	claim->rows = xgrow(claim->rows, claim->n, sizeof(*claim->rows));
 	claim->rows[claim->n++] = (struct claim_row){xstrdup(node), xstrdup_null(detail), what};
 	claim->counts[what]++;
 	return true;
@@ -156,24 +152,18 @@ static int claim_make_plan(const struct claim *claim, struct plan **ret, struct 
 		command_members(claim->cmd, names), err);
 }
 
-static void claim_submit(struct command *cmd, struct plan *plan)
-{
-	trail_add(cmd->req, plan, &(struct trail_change){.verb = "claimed"});
-	command_write(cmd, plan, claim_on_written);
-}
-
 static void claim_write(struct command *cmd)
 {
 	struct plan *plan = NULL;
 	struct err err = {""};
 	int rc = claim_make_plan(cmd->work, &plan, &err);
 
-	if (rc == -EAGAIN)
+	if (rc == -EAGAIN) {
 		command_later(cmd, claim_write);
-	else if (rc < 0)
-		command_fail(cmd, err.text);
-	else
-		claim_submit(cmd, plan);
+	} else if (!command_refused(cmd, rc, err.text)) {
+		trail_add(cmd->req, plan, &(struct trail_change){.verb = "claimed"});
+		command_write(cmd, plan, claim_on_written);
+	}
 }
 
 void command_claim(struct command *cmd, const json *message)
@@ -185,7 +175,7 @@ void command_claim(struct command *cmd, const json *message)
 		return;
 	claim = command_work(cmd, sizeof(*claim), claim_done);
 	claim->cmd = cmd;
-	claim->noderange = xstrdup(noderange);
+	claim->noderange = noderange;
 	claim->pieces = plan_pieces_new();
 	command_when_writable(cmd, claim_write);
 }

@@ -381,23 +381,20 @@ static void drain_on_scanned(int rc, const char *why, struct node_scan *scan, vo
 {
 	struct drain *d = arg;
 	CLEANUP(freep) char *stuck = NULL;
-	CLEANUP(freep) char *text = NULL;
 	const char *invalid;
 	size_t n, n_invalid;
 
-	if (rc < 0) {
-		command_fail(d->cmd, why);
+	if (command_refused(d->cmd, rc, why))
 		return;
-	}
 	n = stuck_text(d, node_scan_member(scan, d->cmd->name), &stuck);
 	if (n > 0 && !d->force) {
 		n_invalid = node_scan_invalid(scan, &invalid);
-		text = xasprintf("%zu node%s can't be moved: %s%s%s (--force drains "
-				 "the rest, and %s with %s)",
+		command_failf(d->cmd,
+			"%zu node%s can't be moved: %s%s%s (--force drains "
+			"the rest, and %s with %s)",
 			n, PLURAL(n), stuck,
 			n_invalid ? "; what can't be used counts as none: " : "", invalid,
 			n == 1 ? "it stays" : "they stay", d->cmd->name);
-		command_fail(d->cmd, text);
 		return;
 	}
 	node_scan_free(TAKE(d->scan));
@@ -510,10 +507,7 @@ void command_drain_stop(struct command *cmd, const json *message)
 
 static void undrain_ordered(struct command *cmd)
 {
-	CLEANUP(freep)
-	char *status = xasprintf("%s may be chosen again; nothing moves back by itself", cmd->name);
-
-	command_status(cmd, status);
+	command_status(cmd, "%s may be chosen again; nothing moves back by itself", cmd->name);
 }
 
 static void undrain_go(struct command *cmd)

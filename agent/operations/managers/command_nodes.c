@@ -59,10 +59,11 @@ struct manager {
 
 struct nodes {
 	struct command *cmd;
-	bool copied;  /* managers is filled */
-	char *wanted; /* the manager whose nodes are listed, "": none; NULL: lists all managers */
+	bool copied; /* managers is filled */
+	/* The manager whose nodes are listed, "": none; NULL: lists all managers. */
+	const char *wanted;
 	struct manager *managers;
-	size_t n, room, at, at_node;
+	size_t n, at, at_node;
 	struct row_abbreviation abbreviation;
 };
 
@@ -76,7 +77,6 @@ static void nodes_done(void *work)
 	}
 	free(w->managers);
 	free(w->abbreviation.text);
-	free(w->wanted);
 }
 
 static void add_manager(
@@ -86,10 +86,7 @@ static void add_manager(
 	size_t n = nodes ? db_sorted(db, nodes, &sorted) : 0;
 	struct manager *manager;
 
-	if (w->n == w->room) {
-		w->room = w->room * 2 + 16;
-		w->managers = xrealloc(w->managers, w->room, sizeof(*w->managers));
-	}
+	w->managers = xgrow(w->managers, w->n, sizeof(*w->managers));
 	manager = &w->managers[w->n++];
 	manager->name = xstrdup(name);
 	row_names_of_nodes(&manager->nodes, db, sorted, n);
@@ -240,13 +237,11 @@ void command_nodes(struct command *cmd, const json *message)
 		rc = json_bool_or(message, "unmanaged", false, &unmanaged, &err);
 	if (rc == 0 && unmanaged && name)
 		rc = err_set(&err, -EINVAL, "'member' and 'unmanaged' exclude each other");
-	if (rc < 0) {
-		command_fail(cmd, err.text);
+	if (command_refused(cmd, rc, err.text))
 		return;
-	}
 	w = command_work(cmd, sizeof(*w), nodes_done);
 	w->cmd = cmd;
-	w->wanted = xstrdup_null(unmanaged ? "" : name);
+	w->wanted = unmanaged ? "" : name;
 	command_when_readable(cmd, nodes_go);
 }
 
@@ -254,7 +249,7 @@ void command_nodes(struct command *cmd, const json *message)
 
 struct node_candidates {
 	struct command *cmd;
-	char *noderange;
+	const char *noderange;		     /* in the message */
 	struct noderange_progress *progress; /* evaluating it may take several turns of the loop */
 	struct row_names nodes, members;
 	size_t at;
@@ -275,7 +270,6 @@ static void node_candidates_done(void *work)
 	row_names_done(&w->nodes);
 	row_names_done(&w->members);
 	buf_done(&w->unknown);
-	free(w->noderange);
 }
 
 /* Copies the names of all members, in natural order. */
@@ -431,7 +425,7 @@ void command_candidates(struct command *cmd, const json *message)
 		return;
 	w = command_work(cmd, sizeof(*w), node_candidates_done);
 	w->cmd = cmd;
-	w->noderange = xstrdup(noderange);
+	w->noderange = noderange;
 	w->progress = noderange_progress_new();
 	buf_init(&w->unknown, ATTRIBUTE_VALUE_MAX);
 	command_when_readable(cmd, candidates_go);

@@ -130,7 +130,7 @@ static void orders_on_changed(int rc, const char *why, int64_t revision, void *a
 {
 	struct command *cmd = arg;
 
-	cmd->held = NULL;
+	cmd->order = NULL;
 	if (cmd->if_needed && (rc == -EEXIST || rc == -ENOENT)) {
 		command_unchanged(cmd, why);
 		return;
@@ -142,31 +142,21 @@ static void orders_on_changed(int rc, const char *why, int64_t revision, void *a
 	command_wait(cmd, orders_copied_ready, COPY_LIMIT);
 }
 
-static void order_release(void *held)
-{
-	order_change_free(held);
-}
-
-static const struct command_hold order_hold = {.release = order_release, .ends_with_member = true};
-
 void command_order(struct command *cmd, const struct order_change_spec *spec,
 	void (*then)(struct command *cmd))
 {
 	struct order_change_spec with_actor = *spec;
 	char actor[HISTORY_WHO_MAX];
-	struct order_change *change;
 	struct err err = {""};
 
 	with_actor.actor = command_actor(cmd, actor);
+	cmd->go = then;
+	cmd->ends_with_member = true;
 	if (!cmd->env->parts->member)
-		err_set(&err, -ENOENT, COMMANDS_MEMBERSHIP_CHANGED);
-	else if (order_change_new(&change, cmd->env, &with_actor, orders_on_changed, cmd, &err) ==
-		 0) {
-		command_hold(cmd, &order_hold, change);
-		cmd->go = then;
-		return;
-	}
-	command_fail(cmd, err.text);
+		command_fail(cmd, COMMANDS_MEMBERSHIP_CHANGED);
+	else if (order_change_new(
+			 &cmd->order, cmd->env, &with_actor, orders_on_changed, cmd, &err) < 0)
+		command_fail(cmd, err.text);
 }
 
 /* ---- pause and resume ---- */
@@ -178,7 +168,7 @@ static void orders_paused(struct command *cmd)
 
 static void pause_go(struct command *cmd)
 {
-	const char *reason = cmd->state;
+	const char *reason = *(char **)cmd->work;
 	struct order order;
 	struct order_change_spec spec = {
 		.path = KEY_PAUSE,
@@ -198,11 +188,9 @@ static void pause_go(struct command *cmd)
 void command_pause(struct command *cmd, const json *message)
 {
 	struct err err = {""};
-	char *reason = NULL;
-	int rc = command_reason(message, &reason, &err);
+	char **reason = command_work(cmd, sizeof(*reason), freep);
 
-	cmd->state = reason;
-	if (rc < 0)
+	if (command_reason(message, reason, &err) < 0)
 		command_fail(cmd, err.text);
 	else
 		command_when_registered(cmd, pause_go);

@@ -35,7 +35,7 @@ struct pair {
 struct plan_command {
 	struct command *cmd;
 	struct node_scan *scan;
-	char **without;
+	const char *without[ROSTER_MAX]; /* in the message */
 	size_t n_without;
 	struct err no_quorum; /* "": quorum would hold, as far as is known */
 	struct pair *pairs;   /* one for each move, sorted */
@@ -51,9 +51,6 @@ static void plan_command_done(void *work)
 	struct plan_command *w = work;
 
 	node_scan_free(w->scan);
-	for (size_t i = 0; i < w->n_without; i++)
-		free(w->without[i]);
-	free(w->without);
 	free(w->pairs);
 	free((void *)w->names);
 	free(w->abbreviation.text);
@@ -193,8 +190,7 @@ static int plan_check_quorum(struct plan_command *w)
 
 	if (!member_quorum(env->parts->member))
 		return err_set(&w->no_quorum, -EHOSTDOWN, "this member has no quorum");
-	if (stop_voters_check(env->rt, env->parts, (const char *const *)w->without, w->n_without,
-		    &w->no_quorum) < 0)
+	if (stop_voters_check(env->rt, env->parts, w->without, w->n_without, &w->no_quorum) < 0)
 		return err_wrap(&w->no_quorum, -EBUSY, "quorum would be lost");
 	return 0;
 }
@@ -223,7 +219,7 @@ static void plan_go(struct command *cmd)
 {
 	struct plan_command *w = cmd->work;
 	struct node_scan_options options = {
-		.without = (const char *const *)w->without,
+		.without = w->without,
 		.n_without = w->n_without,
 		.at_once = true,
 	};
@@ -240,14 +236,13 @@ static int plan_parse(const json *message, struct plan_command *w, struct err *e
 		return err_set(err, -EINVAL, "'without' must be a list of members' names");
 	if (json_count(list) > ROSTER_MAX)
 		return err_set(err, -E2BIG, "'without' has more than %d members", ROSTER_MAX);
-	w->without = xcalloc(json_count(list) + 1, sizeof(*w->without));
 	json_foreach(it, list)
 	{
 		if (!json_text(it) || name_check(json_text(it), err) < 0)
 			return json_text(it) ? -EINVAL
 					     : err_set(err, -EINVAL,
 						       "'without' must be a list of strings");
-		w->without[w->n_without++] = xstrdup(json_text(it));
+		w->without[w->n_without++] = json_text(it);
 	}
 	return 0;
 }

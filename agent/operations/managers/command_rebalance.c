@@ -137,12 +137,6 @@ static enum empty_reason notes_reason(const struct notes *notes, uint32_t member
 	return bitset_has(&named->by_unmanaged, member) ? EMPTY_NAMED_BY_UNMANAGED : EMPTY_UNNAMED;
 }
 
-static void notes_add(struct notes *notes, char *text)
-{
-	json_add_str(notes->list, text);
-	free(text);
-}
-
 static void notes_empty_members(struct notes *notes)
 {
 	uint32_t n_members = node_scan_real_members(notes->scan);
@@ -160,8 +154,8 @@ static void notes_empty_members(struct notes *notes)
 		if (n == 0)
 			continue;
 		some = row_names_text(names, n);
-		notes_add(notes, xasprintf("%s stay%s without nodes: %s", some, n == 1 ? "s" : "",
-					 reasons[reason][n > 1]));
+		command_note(notes->list, "%s stay%s without nodes: %s", some, n == 1 ? "s" : "",
+			reasons[reason][n > 1]);
 	}
 }
 
@@ -172,8 +166,8 @@ static void notes_unassigned(struct notes *notes, enum planner_verdict verdict, 
 	CLEANUP(freep) char *some = row_names_text(names, n);
 
 	if (n)
-		notes_add(notes, xasprintf("%zu node%s without a manager (%s): %s", n,
-					 n == 1 ? " stays" : "s stay", some, why));
+		command_note(notes->list, "%zu node%s without a manager (%s): %s", n,
+			n == 1 ? " stays" : "s stay", some, why);
 	free((void *)names);
 }
 
@@ -190,8 +184,8 @@ static void notes_assignment(struct notes *notes, size_t max)
 	if (n)
 		notes_empty_members(notes);
 	if (notes->limited)
-		notes_add(notes, xasprintf("%zu node%s without a manager: --max-moves was reached",
-					 n - max, n - max == 1 ? " stays" : "s stay"));
+		command_note(notes->list, "%zu node%s without a manager: --max-moves was reached",
+			n - max, n - max == 1 ? " stays" : "s stay");
 	notes_unassigned(notes, PLANNER_ORPHANED, "no candidate is an active member");
 	no_candidates =
 		node_scan_invalid(notes->scan, &invalid)
@@ -216,10 +210,10 @@ static void notes_balance(struct notes *notes, size_t max)
 	if (nodes)
 		notes_empty_members(notes);
 	if (unmanaged)
-		notes_add(notes,
-			xasprintf("%zu node%s candidates but no manager; run: collective rebalance "
-				  "--unmanaged",
-				unmanaged, unmanaged == 1 ? " has" : "s have"));
+		command_note(notes->list,
+			"%zu node%s candidates but no manager; run: collective rebalance "
+			"--unmanaged",
+			unmanaged, unmanaged == 1 ? " has" : "s have");
 }
 
 /* A new list of strings. scan: is complete, and has the option `named`, and `assign` or else `balance`. max: the
@@ -290,7 +284,6 @@ static void rebalance_check(void *arg)
 {
 	struct rebalance *r = arg;
 	const struct order *order = rebalance_order_of(r);
-	CLEANUP(freep) char *text = NULL;
 	struct err err = {""};
 	int64_t n = rebalance_moved(r);
 
@@ -300,9 +293,9 @@ static void rebalance_check(void *arg)
 	}
 	if (await_continue(&r->await, MAX(r->await.all - n, 0), &err) == 0)
 		return;
-	text = xasprintf("%s: the rebalancing remains in effect, %" PRId64 " node%s moved so far",
-		err.text, n, n == 1 ? " was" : "s were");
-	command_fail(r->cmd, text);
+	command_failf(r->cmd,
+		"%s: the rebalancing remains in effect, %" PRId64 " node%s moved so far", err.text,
+		n, n == 1 ? " was" : "s were");
 }
 
 /* Called when this member's copy has the order, or the leader has completed it already. */
@@ -354,7 +347,6 @@ static bool assign_on_result(
 static void assign_finish(struct command *cmd)
 {
 	struct rebalance *r = cmd->work;
-	CLEANUP(freep) char *text = NULL;
 
 	if (!r->failure) {
 		rebalance_finish(r,
@@ -363,10 +355,10 @@ static void assign_finish(struct command *cmd)
 			r->assigned);
 		return;
 	}
-	text = xasprintf("%s; %" PRId64 " of %" PRId64 " nodes are known to have got a manager: "
-			 "repeat collective rebalance --unmanaged",
+	command_failf(cmd,
+		"%s; %" PRId64 " of %" PRId64 " nodes are known to have got a manager: "
+		"repeat collective rebalance --unmanaged",
 		r->failure, r->assigned, r->n);
-	command_fail(cmd, text);
 }
 
 /* A node that fails does not hold up the others, but a batch that fails as a whole ends the command. */
@@ -399,13 +391,9 @@ static void assign_next(struct command *cmd)
 	struct rebalance *r = cmd->work;
 	uint32_t n_members = node_scan_real_members(r->scan);
 	const char *members[ROSTER_MAX];
-	json *frame = json_new_object();
-	json *progress = json_set(frame, "progress", json_new_object());
 	struct plan *plan;
 
-	json_set_number(progress, "left", r->n - r->tried);
-	json_set_number(progress, "all", r->n);
-	api_request_reply(cmd->req, frame);
+	await_report(cmd, r->n - r->tried, r->n);
 	for (uint32_t i = 0; i < n_members; i++)
 		members[i] = planner_member(node_scan_planner(r->scan), i)->name;
 	plan = plan_new_assignment(members, n_members);
@@ -499,10 +487,8 @@ static void rebalance_on_scanned(int rc, const char *why, struct node_scan *scan
 		"moves", "rebalance", rebalance_move_row, rebalance_moves_end};
 	struct rebalance *r = arg;
 
-	if (rc < 0) {
-		command_fail(r->cmd, why);
+	if (command_refused(r->cmd, rc, why))
 		return;
-	}
 	r->n_moves = planner_moves(node_scan_planner(scan), &r->moves);
 	command_rows(r->cmd, &ops);
 }

@@ -62,10 +62,10 @@ static void can_stop_end_polls(struct can_stop *w)
 	etcd_health_free(TAKE(w->table));
 }
 
-static void can_stop_free(void *held)
+void can_stop_free(struct can_stop *w)
 {
-	struct can_stop *w = held;
-
+	if (!w)
+		return;
 	can_stop_end_polls(w);
 	node_scan_free(w->scan);
 	for (size_t i = 0; i < w->n_others; i++)
@@ -80,14 +80,12 @@ static void can_stop_free(void *held)
 static struct can_stop *can_stop_new(
 	struct command *cmd, void (*decided)(struct command *cmd, json *answer))
 {
-	static const struct command_hold hold = {
-		.release = can_stop_free, .ends_with_member = true};
 	struct can_stop *w = xcalloc(1, sizeof(*w));
 
 	w->cmd = cmd;
 	w->decided = decided;
-	cmd->ends_with_client = true;
-	command_hold(cmd, &hold, w);
+	cmd->ends_with_client = cmd->ends_with_member = true;
+	cmd->decision = w;
 	return w;
 }
 
@@ -155,7 +153,7 @@ static void can_stop_answer(struct can_stop *w)
 		json_add_str(names, w->without[i]);
 	json_set(answer, "reasons", lists.reasons);
 	json_set(answer, "notes", lists.notes);
-	w->cmd->held = NULL;
+	w->cmd->decision = NULL;
 	w->decided(w->cmd, answer);
 	can_stop_free(w);
 }
@@ -212,10 +210,8 @@ static void can_stop_on_scanned(int rc, const char *why, struct node_scan *scan,
 	const struct planner *planner;
 	const struct planner_move *moves;
 
-	if (rc < 0) {
-		command_fail(w->cmd, why);
+	if (command_refused(w->cmd, rc, why))
 		return;
-	}
 	planner = node_scan_planner(scan);
 	w->facts.n_members = node_scan_members(scan);
 	w->facts.members = members = xcalloc(w->facts.n_members + 1, sizeof(*members));
@@ -273,7 +269,7 @@ static void can_stop_take_table(struct can_stop *w)
 
 static void can_stop_polled(struct command *cmd, bool late)
 {
-	struct can_stop *w = cmd->held;
+	struct can_stop *w = cmd->decision;
 	struct node_scan_options options = {.without = w->without, .at_once = true};
 	bool pending = w->rounds > 0;
 
@@ -374,7 +370,7 @@ static void can_stop_poll(struct can_stop *w)
 
 static void can_stop_go(struct command *cmd)
 {
-	struct can_stop *w = cmd->held;
+	struct can_stop *w = cmd->decision;
 	const struct member_parts *parts = cmd->env->parts;
 	const struct roster *roster = member_roster(parts->member);
 	struct err err = {""};

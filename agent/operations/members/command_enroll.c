@@ -9,12 +9,14 @@
 #include <string.h>
 
 #include "command/env.h"
+#include "command/row_stream.h"
+#include "database/database.h"
+#include "io/worker.h"
 #include "join/join_listener.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/num.h"
 #include "base/text.h"
-#include "command/leave_alone.h"
 #include "command/order_change.h"
 #include "conf/conf.h"
 #include "enroll/invitations.h"
@@ -23,6 +25,8 @@
 #include "io/clock.h"
 #include "member/member.h"
 #include "member/registry.h"
+#include "model/db.h"
+#include "plan/plan.h"
 #include "trust/token.h"
 
 #define TTL_DEFAULT 86400	 /* seconds */
@@ -32,12 +36,16 @@ struct invite {
 	char *token; /* secret */
 	usec_t ttl;
 	bool nonvoting, made_certificate;
+	struct plan_pieces *pieces; /* claiming the nodes may take several turns of the loop */
+	struct worker_job *job;	    /* writes the bundle */
 };
 
-static void invite_cleanup(struct command *cmd)
+static void invite_done(void *work)
 {
-	struct invite *invite = cmd->state;
+	struct invite *invite = work;
 
+	plan_pieces_free(invite->pieces);
+	worker_forget(invite->job);
 	secret_free(invite->token);
 }
 
@@ -59,7 +67,7 @@ static int invite_check(const struct command_env *env, const char *name, struct 
 static int invite_add(struct command *cmd, struct err *err)
 {
 	const struct command_env *env = cmd->env;
-	struct invite *invite = cmd->state;
+	struct invite *invite = cmd->work;
 	struct token_psk psk;
 	int rc;
 
@@ -78,7 +86,7 @@ static int invite_add(struct command *cmd, struct err *err)
 
 static void invite_recorded(struct command *cmd)
 {
-	const struct invite *invite = cmd->state;
+	const struct invite *invite = cmd->work;
 	char ttl[NUM_DURATION_MAX];
 	json *reply = json_new_object();
 
@@ -92,7 +100,7 @@ static void invite_recorded(struct command *cmd)
 
 static void invite_written(struct command *cmd)
 {
-	const struct invite *invite = cmd->state;
+	const struct invite *invite = cmd->work;
 
 	command_record(cmd,
 		command_entry(cmd, HISTORY_INVITED, cmd->name,
@@ -105,7 +113,7 @@ static bool invite_is_needless(const struct command *cmd)
 {
 	const struct member *member = cmd->env->parts->member;
 	const struct roster_member *m = roster_find(member_roster(member), cmd->name);
-	const struct invite *invite = cmd->state;
+	const struct invite *invite = cmd->work;
 
 	return member_quorum(member) && m && m->valid && m->voting != invite->nonvoting;
 }
@@ -123,16 +131,106 @@ static void invite_finish(struct command *cmd)
 		command_when_written(cmd, invite_written);
 }
 
+static void invite_on_saved(int rc, const char *why, void *arg)
+{
+	struct command *cmd = arg;
+	struct invite *invite = cmd->work;
+	const struct command_env *env = cmd->env;
+
+	invite->job = NULL;
+	if (rc < 0) {
+		env->rt->identity->bundle->alone = true;
+		command_fail(cmd, why);
+		return;
+	}
+	log_info("collective", "%s is shown as a collective from now on", env->rt->identity->name);
+	database_changed(env->database);
+	invite_finish(cmd);
+}
+
+static void invite_save(struct command *cmd)
+{
+	struct invite *invite = cmd->work;
+	const struct command_env *env = cmd->env;
+	struct identity *id = env->rt->identity;
+	struct writes *writes;
+	struct err err = {""};
+
+	id->bundle->alone = false;
+	if (identity_bundle_save(id, env->rt->conf->paths.config_dir, &writes, &err) < 0) {
+		id->bundle->alone = true;
+		command_fail(cmd, err.text);
+		return;
+	}
+	invite->job = worker_write(env->rt->worker, writes, invite_on_saved, cmd);
+}
+
+static void invite_on_claimed(struct command *cmd, int rc, const char *why, struct plan *plan)
+{
+	struct plan_outcome outcome;
+
+	plan_outcome(plan, &outcome);
+	/* A node that has another manager, or candidates without this server, stays as it is. But if nothing can be written,
+	 * others would stay without a manager for good. */
+	if (rc < 0 &&
+		(outcome.unknown > 0 || registry_may_write(cmd->env->parts->member, NULL) < 0)) {
+		command_fail(cmd, why);
+		return;
+	}
+	if (outcome.applied > 0)
+		log_info("collective", "%zu node%s got this server as manager", outcome.applied,
+			PLURAL(outcome.applied));
+	invite_save(cmd);
+}
+
+static void invite_claim(struct command *cmd)
+{
+	struct invite *invite = cmd->work;
+	const char *names[ROSTER_MAX];
+	struct err err = {""};
+	const struct db *db = command_db(cmd, &err);
+	struct plan *plan;
+	int rc;
+
+	if (!db || registry_may_write(cmd->env->parts->member, &err) < 0) {
+		command_fail(cmd, command_alone_error(cmd, err.text));
+		return;
+	}
+	if (bitset_count(db_nodes(db)) == 0) {
+		invite_save(cmd);
+		return;
+	}
+	rc = plan_new_claim(&plan, db, invite->pieces, DB_EVERYTHING,
+		member_name(cmd->env->parts->member), names, command_members(cmd, names), &err);
+	if (rc == -EAGAIN)
+		command_later(cmd, invite_claim);
+	else if (rc < 0)
+		command_fail(cmd, err.text);
+	else
+		command_write(cmd, plan, invite_on_claimed);
+}
+
+/* Before the first invitation, a server that was standalone to its users (bundle.alone) has managed all nodes, whatever their
+ * collective.manager says. So nodes without a manager get this server as theirs, before the collective shows itself: their
+ * consoles go on. */
 static void invite_begin(struct command *cmd)
 {
-	command_leave_alone(cmd, invite_finish);
+	struct invite *invite = cmd->work;
+
+	if (!cmd->env->rt->identity->bundle->alone) {
+		invite_finish(cmd);
+		return;
+	}
+	cmd->ends_with_member = true;
+	invite->pieces = plan_pieces_new();
+	command_when_writable(cmd, invite_claim);
 }
 
 static void invite_on_founded(
 	struct founder_wait *wait, int rc, const char *why, bool made_certificate)
 {
 	struct command *cmd = CONTAINER_OF(wait, struct command, founding);
-	struct invite *invite = cmd->state;
+	struct invite *invite = cmd->work;
 
 	invite->made_certificate = made_certificate;
 	if (rc < 0)
@@ -166,7 +264,7 @@ static int invite_parse_name(const json *message, char ret[NAME_MAX_LEN + 1], st
 static int invite_parse(
 	const struct command_env *env, const json *message, struct command *ret, struct err *err)
 {
-	struct invite *invite = ret->state;
+	struct invite *invite = ret->work;
 	const char *role;
 	int64_t ttl;
 	int rc;
@@ -206,8 +304,8 @@ void command_invite(struct command *cmd, const json *message)
 {
 	struct err err = {""};
 
-	cmd->state = xcalloc(1, sizeof(struct invite));
-	cmd->cleanup = invite_cleanup;
+	command_work(cmd, sizeof(struct invite), invite_done);
+	cmd->ends_with_member = false;
 	cmd->founding.done = invite_on_founded;
 	if (invite_parse(cmd->env, message, cmd, &err) < 0 ||
 		invite_check_address(cmd->env->rt, &err) < 0)

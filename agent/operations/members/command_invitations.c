@@ -6,6 +6,7 @@
 
 #include <errno.h>
 #include <stdio.h>
+#include <string.h>
 
 #include "command/env.h"
 #include "join/join_listener.h"
@@ -40,16 +41,14 @@ void command_invitations(struct command *cmd, const json *message UNUSED)
 
 static void revoke_written(struct command *cmd)
 {
-	const char *error = cmd->state;
-	CLEANUP(freep) char *status = NULL;
+	const struct err *error = cmd->work;
 
 	if (error) {
-		command_fail(cmd, error);
+		command_fail(cmd, error->text);
 		return;
 	}
 	log_info("enroll", "the invitation of %s was revoked", cmd->name);
-	status = xasprintf("Revoked the invitation of %s", cmd->name);
-	command_status(cmd, status);
+	command_status(cmd, "Revoked the invitation of %s", cmd->name);
 }
 
 void command_revoke(struct command *cmd, const json *message)
@@ -73,6 +72,7 @@ void command_revoke(struct command *cmd, const json *message)
 	/* for an invitation that was used already this is an error, but its key was deleted, which must be on disk,
 	 * too */
 	snprintf(cmd->name, sizeof(cmd->name), "%s", name);
-	cmd->state = rc < 0 ? xstrdup(err.text) : NULL;
+	if (rc < 0)
+		memcpy(command_work(cmd, sizeof(err), NULL), &err, sizeof(err));
 	command_when_written(cmd, revoke_written);
 }

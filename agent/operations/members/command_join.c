@@ -33,6 +33,10 @@
 #define SILENT_WAIT  (2 * USEC_PER_SEC) /* a longer one is reported */
 
 struct join {
+	struct command *cmd;
+	struct leaving_claim *claim;
+	struct joiner *joiner;
+	bool begun;		    /* join_begin() was called */
 	const char *server, *token; /* of the message; token NULL: if_needed, and none was given */
 	struct installed *etcd; /* the etcd that is installed on this server; NULL: not needed */
 	bool made_certificate;
@@ -45,25 +49,27 @@ struct join {
 
 static struct join *join_of(const struct command *cmd)
 {
-	return cmd->state;
+	return cmd->work;
 }
 
-static void join_cleanup(struct command *cmd)
+static void join_done(void *work)
 {
-	if (join_of(cmd)->claimed && !join_of(cmd)->installs)
-		leaving_withdraw(cmd->env);
-	installed_free(join_of(cmd)->etcd);
-	free(join_of(cmd)->new_key);
-	loop_timer_free(join_of(cmd)->report);
+	struct join *join = work;
+
+	leaving_claim_free(join->claim);
+	joiner_free(join->joiner);
+	if (join->claimed && !join->installs)
+		leaving_withdraw(join->cmd->env);
+	installed_free(join->etcd);
+	free(join->new_key);
+	loop_timer_free(join->report);
 }
 
 static void join_on_report(void *arg)
 {
 	struct command *cmd = arg;
-	json *frame = json_new_object();
 
-	json_set_str(frame, "waiting", join_of(cmd)->waiting.text);
-	api_request_reply(cmd->req, frame);
+	command_send(cmd, "waiting", json_new_str(join_of(cmd)->waiting.text));
 }
 
 static void join_waits(const char *what, void *arg)
@@ -91,17 +97,15 @@ static void join_failed(struct command *cmd, const char *why)
 static void join_warn_of_name(const struct command *cmd, json *warnings)
 {
 	const char *name = cmd->env->rt->identity->name;
-	CLEANUP(freep) char *text = NULL;
 	char host[256] = "";
 
 	gethostname(host, sizeof(host) - 1);
 	host[strcspn(host, ".")] = '\0';
 	if (text_eq(host, name) || (text_starts(name, host) && name[strlen(host)] == '.'))
 		return;
-	text = xasprintf(
+	command_note(warnings,
 		"this server (host name %s) joined as %s, for whom the invitation was made", host,
 		name);
-	json_add_str(warnings, text);
 }
 
 /* Of the collective's etcd. An endpoint's version is known before the servers have published theirs. */
@@ -127,7 +131,6 @@ static void join_warn_of_etcd(const struct command *cmd, json *warnings)
 	const struct roster_member *own =
 		member ? roster_find(member_roster(member), member_name(member)) : NULL;
 	struct installed *etcd = join_of(cmd)->etcd;
-	CLEANUP(freep) char *text = NULL;
 	struct etcd_versions versions;
 
 	if (!member || !cmd->env->rt->identity->bundle->own_etcd || (own && !own->voting))
@@ -136,9 +139,8 @@ static void join_warn_of_etcd(const struct command *cmd, json *warnings)
 	installed_require(etcd, &versions);
 	if (!*installed_trouble(etcd))
 		return;
-	text = xasprintf("%s can't keep the database of the collective: %s", member_name(member),
-		installed_trouble(etcd));
-	json_add_str(warnings, text);
+	command_note(warnings, "%s can't keep the database of the collective: %s",
+		member_name(member), installed_trouble(etcd));
 }
 
 static void join_ready(struct command *cmd, bool late)
@@ -169,7 +171,9 @@ static void join_on_joined(const struct joiner_result *result, void *arg)
 	struct err err = {""};
 	int rc;
 
-	cmd->held = NULL;
+	join_of(cmd)->joiner = NULL;
+	cmd->exclusive = cmd->endless = cmd->ends_with_client = false;
+	cmd->stop_error = COMMANDS_STOPPING;
 	join_of(cmd)->made_certificate |= result->made_certificate;
 	if (result->rc < 0) {
 		join_of(cmd)->installs = false;
@@ -201,33 +205,11 @@ static void join_on_installing(void *arg)
 	struct command *cmd = arg;
 
 	join_of(cmd)->installs = true;
+	cmd->ends_with_client = false;
+	cmd->stop_error = COMMANDS_STOPPING
+		"; the join is completed all the same: start it again and see collective show";
 	join_listener_hold(cmd->env->parts->join_listener, true);
 }
-
-static void join_release(void *held)
-{
-	joiner_free(held);
-}
-
-static bool join_interruptible(void *held)
-{
-	return !joiner_installs(held);
-}
-
-static const char *join_stop_error(void *held)
-{
-	if (!joiner_installs(held))
-		return COMMANDS_STOPPING;
-	return COMMANDS_STOPPING
-		"; the join is completed all the same: start it again and see collective show";
-}
-
-static const struct command_hold join_hold = {
-	.release = join_release,
-	.exclusive = true,
-	.interruptible = join_interruptible,
-	.stop_error = join_stop_error,
-};
 
 static void join_begin(struct command *cmd)
 {
@@ -241,19 +223,18 @@ static void join_begin(struct command *cmd)
 		.waits = join_waits,
 		.installing = join_on_installing,
 	};
-	struct joiner *joiner = NULL;
 	struct err err = {""};
 	int rc = 0;
 
-	cmd->message = NULL;
+	join_of(cmd)->begun = true;
 	if (commands_busy(cmd->commands))
 		rc = err_set(&err, -EBUSY, COMMANDS_BUSY);
 	if (rc == 0)
-		rc = joiner_new(&joiner, &config, join_on_joined, cmd, &err);
+		rc = joiner_new(&join_of(cmd)->joiner, &config, join_on_joined, cmd, &err);
 	if (rc < 0)
 		join_failed(cmd, err.text);
 	else
-		command_hold(cmd, &join_hold, joiner);
+		cmd->exclusive = cmd->endless = cmd->ends_with_client = true;
 }
 
 static void join_on_version(void *arg)
@@ -261,7 +242,7 @@ static void join_on_version(void *arg)
 	struct command *cmd = arg;
 
 	/* it is also called later, when another etcd is installed */
-	if (cmd->message)
+	if (!join_of(cmd)->begun)
 		join_begin(cmd);
 }
 
@@ -342,8 +323,9 @@ static void join_find_etcd(struct command *cmd)
 static void join_on_claimed(int rc, const char *why, void *arg)
 {
 	struct command *cmd = arg;
-	struct leaving_claim *claim = TAKE(cmd->held);
+	struct leaving_claim *claim = TAKE(join_of(cmd)->claim);
 
+	cmd->exclusive = cmd->ends_with_member = false;
 	if (rc < 0)
 		join_failed(cmd, why);
 	else
@@ -351,26 +333,18 @@ static void join_on_claimed(int rc, const char *why, void *arg)
 	leaving_claim_free(claim);
 }
 
-static void join_release_claim(void *held)
-{
-	leaving_claim_free(held);
-}
-
 static void join_claim(struct command *cmd, bool leaves)
 {
-	static const struct command_hold hold = {
-		.release = join_release_claim, .exclusive = true, .ends_with_member = true};
-	struct leaving_claim *claim;
+	struct join *join = join_of(cmd);
 
 	/* a second join must not withdraw the claim of the first one */
 	if (commands_busy(cmd->commands)) {
 		join_failed(cmd, COMMANDS_BUSY);
 		return;
 	}
-	claim = leaves ? leaving_claim_new(cmd->env, join_on_claimed, cmd) : NULL;
-	join_of(cmd)->claimed = claim;
-	if (claim)
-		command_hold(cmd, &hold, claim);
+	join->claim = leaves ? leaving_claim_new(cmd->env, join_on_claimed, cmd) : NULL;
+	if (join->claim)
+		join->claimed = cmd->exclusive = cmd->ends_with_member = true;
 	else
 		join_find_etcd(cmd);
 }
@@ -498,7 +472,7 @@ static void join_free(struct command *cmd, bool late)
 
 void command_join(struct command *cmd, const json *message)
 {
-	struct join *join = cmd->state = xcalloc(1, sizeof(*join));
+	struct join *join = command_work(cmd, sizeof(*join), join_done);
 	struct err err = {""};
 	bool progress = false;
 	int rc = json_str(message, "server", &join->server, &err);
@@ -515,8 +489,8 @@ void command_join(struct command *cmd, const json *message)
 	if (json_bool_or(message, "progress", false, &progress, NULL) == 0 && progress)
 		join_of(cmd)->report =
 			loop_timer_new(cmd->env->rt->loop, "join", join_on_report, cmd);
-	cmd->cleanup = join_cleanup;
-	cmd->message = message;
+	join->cmd = cmd;
+	cmd->ends_with_member = false;
 	cmd->ends_with_client = cmd->endless = true;
 	command_wait(cmd, join_free, LEAVING_LIMIT);
 }

@@ -37,7 +37,8 @@ static void gencert_on_made(int rc, const char *why, void *arg)
 	struct command *cmd = arg;
 	const struct command_env *env = cmd->env;
 
-	cmd->held = NULL;
+	*(struct certmaker **)cmd->work = NULL;
+	cmd->exclusive = false;
 	if (rc < 0) {
 		command_fail(cmd, why);
 		return;
@@ -48,12 +49,10 @@ static void gencert_on_made(int rc, const char *why, void *arg)
 	command_status(cmd, "Certificate generated successfully");
 }
 
-static void gencert_release(void *held)
+static void gencert_done(void *work)
 {
-	certmaker_free(held);
+	certmaker_free(*(struct certmaker **)work);
 }
-
-static const struct command_hold gencert_hold = {.release = gencert_release, .exclusive = true};
 
 void command_gencert(struct command *cmd, const json *message UNUSED)
 {
@@ -65,6 +64,7 @@ void command_gencert(struct command *cmd, const json *message UNUSED)
 		.new_key = true,
 		.now = clock_wall(),
 	};
+	struct certmaker **maker = command_work(cmd, sizeof(*maker), gencert_done);
 	struct address_list addresses;
 
 	if (commands_busy(cmd->commands)) {
@@ -74,7 +74,9 @@ void command_gencert(struct command *cmd, const json *message UNUSED)
 	address_list_init(&addresses, env->rt->address, NULL, 0);
 	config.addresses = (const char *const *)addresses.at;
 	config.address_count = addresses.n;
-	command_hold(cmd, &gencert_hold, certmaker_new(&config, gencert_on_made, cmd));
+	cmd->ends_with_member = false;
+	cmd->exclusive = true;
+	*maker = certmaker_new(&config, gencert_on_made, cmd);
 	address_list_done(&addresses);
 }
 
@@ -131,6 +133,7 @@ void command_etcd_access(struct command *cmd, const json *message UNUSED)
 
 struct deletion {
 	struct deletion_notes *notes;
+	struct registry_job *job;
 	json *warnings;
 	char keeper[NAME_MAX_LEN + 1]; /* see leaving_check_deletion() */
 };
@@ -139,6 +142,7 @@ static void deletion_done(void *work)
 {
 	struct deletion *d = work;
 
+	registry_cancel(d->job);
 	deletion_notes_free(d->notes);
 	json_free(d->warnings);
 }
@@ -148,11 +152,10 @@ static void delete_on_deleted(int rc, const char *why, int64_t revision, void *a
 	struct command *cmd = arg;
 	CLEANUP(freep) char *what = xasprintf("%s was deleted", cmd->name);
 	CLEANUP(freep) char *status = NULL;
-	CLEANUP(freep) char *keeps = NULL;
 	struct deletion *d = cmd->work;
 	json *reply;
 
-	cmd->held = NULL;
+	d->job = NULL;
 	if (cmd->if_needed && rc == -ENOENT) {
 		command_unchanged(cmd, why);
 		return;
@@ -162,33 +165,22 @@ static void delete_on_deleted(int rc, const char *why, int64_t revision, void *a
 	log_info("registry", "%s was deleted by command (revision %lld)", cmd->name,
 		(long long)revision);
 	status = xasprintf("Successfully deleted %s", cmd->name);
-	if (orders_drain(cmd->env->parts->orders, cmd->name)) {
-		CLEANUP(freep)
-		char *drain = xasprintf("the drain of %s remains in effect, also if it joins "
-					"again; collective undrain %s ends it",
+	if (orders_drain(cmd->env->parts->orders, cmd->name))
+		command_note(d->warnings,
+			"the drain of %s remains in effect, also if it joins "
+			"again; collective undrain %s ends it",
 			cmd->name, cmd->name);
-
-		json_add_str(d->warnings, drain);
-	}
-	keeps = xasprintf("%s's disks still hold the collective key: wipe them, or "
-			  "%srun collective rekey",
+	command_note(d->warnings,
+		"%s's disks still hold the collective key: wipe them, or "
+		"%srun collective rekey",
 		cmd->name,
 		cmd->env->rt->identity->bundle->own_etcd
 			? ""
 			: "change the password or certificate of the etcd user, then ");
-	json_add_str(d->warnings, keeps);
 	reply = command_status_json(status);
 	json_set(reply, "warnings", TAKE(d->warnings));
 	command_reply(cmd, reply);
 }
-
-static void delete_release(void *held)
-{
-	registry_cancel(held);
-}
-
-static const struct command_hold delete_hold = {
-	.release = delete_release, .ends_with_member = true};
 
 static void deletion_step(struct command *cmd)
 {
@@ -204,9 +196,8 @@ static void deletion_step(struct command *cmd)
 		command_later(cmd, deletion_step);
 		return;
 	}
-	command_hold(cmd, &delete_hold,
-		registry_delete(env->rt->loop, env->parts->member, env->rt->identity, cmd->name,
-			d->keeper, command_actor(cmd, actor), delete_on_deleted, cmd));
+	d->job = registry_delete(env->rt->loop, env->parts->member, env->rt->identity, cmd->name,
+		d->keeper, command_actor(cmd, actor), delete_on_deleted, cmd);
 }
 
 static void delete_ready(struct command *cmd, bool late)
@@ -220,10 +211,8 @@ static void delete_ready(struct command *cmd, bool late)
 	if (rc < 0 && !late)
 		return;
 	command_waited(cmd);
-	if (rc < 0) {
-		command_fail(cmd, err.text);
+	if (command_refused(cmd, rc, err.text))
 		return;
-	}
 	if (needed)
 		json_add_str(d->warnings, needed);
 	d->notes = deletion_notes_new(cmd->name, names, command_members(cmd, names));
@@ -252,22 +241,19 @@ void command_delete(struct command *cmd, const json *message)
 static void resign_ready(struct command *cmd, bool late)
 {
 	const struct roster_member *leader;
-	CLEANUP(freep) char *status = NULL;
 
 	if (!cmd->env->parts->member) {
 		command_fail(cmd, COMMANDS_NOT_ENABLED);
 		return;
 	}
 	leader = roster_leader_member(member_roster(cmd->env->parts->member));
-	if (leader && !text_eq(leader->name, cmd->env->rt->identity->name)) {
-		status = xasprintf("Leadership went to %s", leader->name);
-		command_status(cmd, status);
-	} else if (late && member_leads(cmd->env->parts->member)) {
+	if (leader && !text_eq(leader->name, cmd->env->rt->identity->name))
+		command_status(cmd, "Leadership went to %s", leader->name);
+	else if (late && member_leads(cmd->env->parts->member))
 		command_fail(
 			cmd, "no other active member is eligible to lead, so this one leads again");
-	} else if (late) {
+	else if (late)
 		command_fail(cmd, "resigned, but nobody leads yet: see collective show");
-	}
 }
 
 static bool resign_others_may_lead(const struct command_env *env)

@@ -38,13 +38,11 @@
 
 static void migrate_on_progress(const char *doing, size_t keys, void *arg)
 {
-	struct command *cmd = arg;
-	json *frame = json_new_object();
-	json *progress = json_set(frame, "progress", json_new_object());
+	json *progress = json_new_object();
 
 	json_set_str(progress, "doing", doing);
 	json_set_number(progress, "keys", (int64_t)keys);
-	api_request_reply(cmd->req, frame);
+	command_send(arg, "progress", progress);
 }
 
 static void migrate_send_offline(struct command *cmd)
@@ -52,38 +50,35 @@ static void migrate_send_offline(struct command *cmd)
 	const struct roster_member *members[ROSTER_MAX];
 	unsigned n = roster_list(
 		member_roster(cmd->env->parts->member), ROSTER_OFFLINE, NULL, members, ROSTER_MAX);
-	json *frame = json_new_object();
-	json *names = json_set(frame, "offline", json_new_array());
+	json *names = json_new_array();
 
 	for (unsigned i = 0; i < MIN(n, ROSTER_MAX); i++)
 		json_add_str(names, members[i]->name);
-	api_request_reply(cmd->req, frame);
+	command_send(cmd, "offline", names);
 }
 
 static void migrate_on_done(int rc, const char *why, void *arg)
 {
 	struct command *cmd = arg;
 	const struct identity *identity = cmd->env->rt->identity;
-	CLEANUP(freep) char *text = NULL;
 
-	cmd->cleanup = NULL;
-	if (rc == -EINPROGRESS) {
+	cmd->work_done = NULL;
+	if (rc == -EINPROGRESS)
 		command_fail(cmd, why);
-	} else if (rc < 0) {
-		text = xasprintf("%s; the collective goes on with its present etcd", why);
-		command_fail(cmd, text);
-	} else if (identity->bundle->own_etcd) {
-		text = xasprintf("The collective uses the built-in etcd now, which begins on %s",
+	else if (rc < 0)
+		command_failf(cmd, "%s; the collective goes on with its present etcd", why);
+	else if (identity->bundle->own_etcd)
+		command_status(cmd, "The collective uses the built-in etcd now, which begins on %s",
 			identity->name);
-		command_status(cmd, text);
-	} else {
+	else
 		command_status(
 			cmd, "The collective has moved to the external etcd in collective.conf");
-	}
 }
 
-static void migrate_cleanup(struct command *cmd)
+static void migrate_done(void *work)
 {
+	const struct command *cmd = *(struct command **)work;
+
 	migrator_give_up(cmd->env->migration, cmd);
 }
 
@@ -99,7 +94,8 @@ static void migrate_begin(struct command *cmd, bool own)
 		command_fail(cmd, err.text);
 		return;
 	}
-	cmd->cleanup = migrate_cleanup;
+	*(struct command **)command_work(cmd, sizeof(struct command *), migrate_done) = cmd;
+	cmd->ends_with_member = false;
 	cmd->ends_with_client = cmd->endless = true;
 	migrate_send_offline(cmd);
 }
@@ -214,7 +210,6 @@ void command_migrate(struct command *cmd, const json *message)
 {
 	const char *to = command_argument(cmd, message, "to");
 	char shown[TEXT_PRINTABLE_MAX];
-	struct err err = {""};
 
 	if (!to)
 		return;
@@ -224,7 +219,6 @@ void command_migrate(struct command *cmd, const json *message)
 			return;
 		}
 	}
-	err_set(&err, 0, "'%s' is neither builtin nor external nor stop",
+	command_failf(cmd, "'%s' is neither builtin nor external nor stop",
 		text_printable(to, strlen(to), shown));
-	command_fail(cmd, err.text);
 }

@@ -27,16 +27,14 @@
 static void rekey_finish(struct command *cmd, char *status, bool complete)
 {
 	json *reply = command_status_json(status);
-	CLEANUP(freep)
-	char *backups = xasprintf(
+
+	json_set_str(reply, "key", cmd->name);
+	command_note(json_set(reply, "warnings", json_new_array()),
 		"earlier backups have the former key. %s the four files of each member again "
 		"(privkey.pem, srvcert.pem, cfg/myname and cfg/collective, here in %s), and make a "
 		"new backup of the database",
 		complete ? "Save" : "When the change is complete, save",
 		cmd->env->rt->conf->paths.config_dir);
-
-	json_set_str(reply, "key", cmd->name);
-	json_add_str(json_set(reply, "warnings", json_new_array()), backups);
 	free(status);
 	command_reply(cmd, reply);
 }
@@ -68,7 +66,7 @@ static void rekey_on_begun(int rc, const char *why, const char *key, void *arg)
 {
 	struct command *cmd = arg;
 
-	cmd->held = NULL;
+	*(struct rekey_begin **)cmd->work = NULL;
 	if (!command_applied(cmd, rc, why, "the change of the collective key has begun",
 		    "collective rekey --status"))
 		return;
@@ -77,24 +75,22 @@ static void rekey_on_begun(int rc, const char *why, const char *key, void *arg)
 	command_wait(cmd, rekey_ready, DONE_LIMIT);
 }
 
-static void rekey_release(void *held)
+static void rekey_work_done(void *work)
 {
-	rekey_begin_free(held);
+	rekey_begin_free(*(struct rekey_begin **)work);
 }
-
-static const struct command_hold rekey_hold = {.release = rekey_release, .ends_with_member = true};
 
 static void rekey_go(struct command *cmd)
 {
+	struct rekey_begin **begin = command_work(cmd, sizeof(*begin), rekey_work_done);
 	char actor[HISTORY_WHO_MAX];
 	struct err err = {""};
 
 	if (registry_may_write(cmd->env->parts->member, &err) < 0)
 		command_fail(cmd, err.text);
 	else
-		command_hold(cmd, &rekey_hold,
-			rekey_begin_new(cmd->env->rekey_env, command_actor(cmd, actor),
-				rekey_on_begun, cmd));
+		*begin = rekey_begin_new(
+			cmd->env->rekey_env, command_actor(cmd, actor), rekey_on_begun, cmd);
 }
 
 void command_rekey(struct command *cmd, const json *message)

@@ -39,8 +39,10 @@
 #define PROGRESS_PERIOD (500 * USEC_PER_MSEC)
 #define PROGRESS_REPEAT (5 * USEC_PER_SEC) /* so that the client knows that the agent lives */
 
-/* The command's state, which outlasts the restart of the member. */
+/* The command's work, which outlasts the restart of the member. */
 struct order {
+	struct command *cmd;
+	struct inquiry *inquiry; /* while there is one, the command ends with the member */
 	bool query, list;
 	char *file;
 	const json *lost; /* as the administrator has named them */
@@ -51,21 +53,12 @@ struct order {
 	bool begun;
 };
 
-/* The command's work, which ends with the member. */
-struct asking {
-	struct inquiry *inquiry;
-};
-
-static void asking_done(void *work)
+static void rescue_done(void *work)
 {
-	inquiry_free(((struct asking *)work)->inquiry);
-}
+	struct order *order = work;
 
-static void rescue_cleanup(struct command *cmd)
-{
-	struct order *order = cmd->state;
-
-	builtin_etcd_cancel(cmd->env->etcd, cmd);
+	inquiry_free(order->inquiry);
+	builtin_etcd_cancel(order->cmd->env->etcd, order->cmd);
 	loop_timer_free(order->progress);
 	free(order->doing);
 	free(order->file);
@@ -75,12 +68,11 @@ static void rescue_cleanup(struct command *cmd)
 
 static char *rescue_doing(const struct command *cmd)
 {
-	const struct order *order = cmd->state;
-	const struct asking *asking = cmd->work;
+	const struct order *order = cmd->work;
 	const char *step = builtin_etcd_rescue_step(cmd->env->etcd);
 
-	if (asking)
-		return inquiry_step(asking->inquiry);
+	if (order->inquiry)
+		return inquiry_step(order->inquiry);
 	if (!order->begun)
 		return xstrdup("reading this server's cache and the version of etcd");
 	return xstrdup(step ? step : "reading the database from the new etcd");
@@ -89,7 +81,7 @@ static char *rescue_doing(const struct command *cmd)
 static void rescue_on_progress(void *arg)
 {
 	struct command *cmd = arg;
-	struct order *order = cmd->state;
+	struct order *order = cmd->work;
 	CLEANUP(freep) char *doing = rescue_doing(cmd);
 	usec_t now = loop_now(cmd->env->rt->loop);
 	json *frame;
@@ -151,7 +143,6 @@ static void rescue_ready(struct command *cmd, bool late)
 static void rescue_on_done(int rc, const char *why, void *arg)
 {
 	struct command *cmd = arg;
-	struct err err = {""};
 
 	if (rc == -ECANCELED)
 		return;
@@ -159,17 +150,16 @@ static void rescue_on_done(int rc, const char *why, void *arg)
 		command_wait(cmd, rescue_ready, QUORUM_LIMIT);
 		return;
 	}
-	err_set(&err, rc, "%s%s", why,
+	command_failf(cmd, "%s%s", why,
 		rc == -EINPROGRESS ? ". The agent keeps trying; to start over, run this command "
 				     "with another snapshot"
 		: rc == -ESHUTDOWN ? "; a rescue that has begun goes on at the next start"
 				   : "");
-	command_fail(cmd, err.text);
 }
 
 static void rescue_begin(struct command *cmd)
 {
-	struct order *order = cmd->state;
+	struct order *order = cmd->work;
 	const struct api_peer *peer = api_request_peer(cmd->req);
 	char actor[HISTORY_WHO_MAX];
 	struct err err = {""};
@@ -213,10 +203,7 @@ static void rescue_add_member(json *list, const struct survey *survey, const str
 		json_set_str(row, "file", state->file);
 		json_set_i64(row, "file_revision", state->file_revision);
 	}
-	if (state->quorum_age == USEC_NEVER)
-		json_set_null(row, "quorum_age");
-	else
-		json_set_seconds(row, "quorum_age", state->quorum_age);
+	json_set_seconds(row, "quorum_age", state->quorum_age);
 }
 
 static void rescue_add_snapshots(json *answer, const struct inquiry *inquiry)
@@ -288,8 +275,8 @@ static int rescue_check_promise(
 static void rescue_on_inquiry(int rc, const char *why, void *arg)
 {
 	struct command *cmd = arg;
-	const struct order *order = cmd->state;
-	const struct inquiry *inquiry = ((struct asking *)cmd->work)->inquiry;
+	struct order *order = cmd->work;
+	const struct inquiry *inquiry = order->inquiry;
 	const struct survey *survey = inquiry_survey(inquiry);
 	struct err err = {""};
 	json *answer;
@@ -309,8 +296,8 @@ static void rescue_on_inquiry(int rc, const char *why, void *arg)
 		command_fail(cmd, err.text);
 	} else {
 		/* the membership is started again, and the command does not end with it */
-		TAKE(cmd->work_done)(cmd->work);
-		free(TAKE(cmd->work));
+		inquiry_free(TAKE(order->inquiry));
+		cmd->ends_with_member = false;
 		rescue_begin(cmd);
 	}
 }
@@ -320,8 +307,7 @@ static void rescue_on_inquiry(int rc, const char *why, void *arg)
 static void rescue_ask(struct command *cmd)
 {
 	const struct command_env *env = cmd->env;
-	const struct order *order = cmd->state;
-	struct asking *asking = command_work(cmd, sizeof(*asking), asking_done);
+	struct order *order = cmd->work;
 	struct peers_state own = {.epoch = env->rt->identity->bundle->epoch};
 	const struct inquiry_config config = {
 		.rt = env->rt,
@@ -334,7 +320,8 @@ static void rescue_ask(struct command *cmd)
 	};
 
 	peering_state(&own, env->peering);
-	asking->inquiry = inquiry_new(&config);
+	cmd->ends_with_member = true;
+	order->inquiry = inquiry_new(&config);
 }
 
 /* An agent that has just started reads its cache, which lists etcd's members, and asks for the version of etcd. A
@@ -389,7 +376,7 @@ static char *rescue_file(const struct command_env *env, const char *given, struc
 
 static int rescue_parse(struct command *cmd, const json *message, struct err *err)
 {
-	struct order *order = cmd->state;
+	struct order *order = cmd->work;
 	const char *file = NULL;
 	bool progress = false;
 	int rc = json_bool_or(message, "query", false, &order->query, err);
@@ -434,11 +421,12 @@ static int rescue_may(const struct command_env *env, struct err *err)
 
 void command_rescue(struct command *cmd, const json *message)
 {
-	struct order *order = cmd->state = xcalloc(1, sizeof(*order));
+	struct order *order = command_work(cmd, sizeof(*order), rescue_done);
 	const struct command_env *env = cmd->env;
 	struct err err = {""};
 
-	cmd->cleanup = rescue_cleanup;
+	order->cmd = cmd;
+	cmd->ends_with_member = false;
 	if (rescue_parse(cmd, message, &err) < 0 || (!order->list && rescue_may(env, &err) < 0)) {
 		command_fail(cmd, err.text);
 	} else if (order->list) {

@@ -208,12 +208,6 @@ static void deletion_check_group(struct deletion_notes *d, const char *name)
 
 /* ---- the sentences ---- */
 
-static void note_add(json *list, char *text)
-{
-	json_add_str(list, text);
-	free(text);
-}
-
 /* Those of the nodes that exist, in natural order; nodes may be NULL. */
 static void names_of_nodes(struct row_names *ret, const struct db *db, const struct bitset *nodes)
 {
@@ -238,8 +232,8 @@ static void note_role(const struct deletion_notes *d, json *list, const struct b
 	if (!names.n)
 		return;
 	some = row_names_text(names.at, names.n);
-	note_add(list, xasprintf("%s was the %s of %zu node%s (%s): %s", d->member, role, names.n,
-			       PLURAL(names.n), some, effect));
+	command_note(list, "%s was the %s of %zu node%s (%s): %s", d->member, role, names.n,
+		PLURAL(names.n), some, effect);
 }
 
 /* The quote that a shell needs around a noderange. */
@@ -276,9 +270,8 @@ static void note_nodes(const struct deletion_notes *d, json *list)
 	if (!names.n)
 		return;
 	command = naming_command(d, &d->found.nodes, "nodeattrib", &names, "NODES");
-	note_add(list,
-		xasprintf("%zu node%s still name%s %s as a candidate. " UNLESS "run: %s", names.n,
-			PLURAL(names.n), names.n == 1 ? "s" : "", d->member, command));
+	command_note(list, "%zu node%s still name%s %s as a candidate. " UNLESS "run: %s", names.n,
+		PLURAL(names.n), names.n == 1 ? "s" : "", d->member, command);
 }
 
 static void note_groups(const struct deletion_notes *d, json *list)
@@ -292,10 +285,11 @@ static void note_groups(const struct deletion_notes *d, json *list)
 	if (names.n) {
 		some = row_names_text(names.at, names.n);
 		command = naming_command(d, &d->found.groups, "nodegroupattrib", &names, "GROUPS");
-		note_add(list, xasprintf("the group%s %s still name%s %s as a candidate, for %zu "
-					 "node%s. " UNLESS "run: %s",
-				       PLURAL(names.n), some, names.n == 1 ? "s" : "", d->member,
-				       nodes, PLURAL(nodes), command));
+		command_note(list,
+			"the group%s %s still name%s %s as a candidate, for %zu "
+			"node%s. " UNLESS "run: %s",
+			PLURAL(names.n), some, names.n == 1 ? "s" : "", d->member, nodes,
+			PLURAL(nodes), command);
 	}
 	row_names_done(&names);
 }
@@ -311,11 +305,11 @@ static void note_through(const struct deletion_notes *d, json *list)
 	names_of_groups(&names, d->db, &d->found.through);
 	if (names.n) {
 		some = row_names_text(names.at, names.n);
-		note_add(list,
-			xasprintf("%s is still a candidate of %zu node%s, as a part of the "
-				  "group%s %s. " UNLESS "remove it from there%s%s",
-				d->member, nodes, PLURAL(nodes), PLURAL(names.n), some,
-				is_node ? ", or run: noderemove " : "", is_node ? d->member : ""));
+		command_note(list,
+			"%s is still a candidate of %zu node%s, as a part of the "
+			"group%s %s. " UNLESS "remove it from there%s%s",
+			d->member, nodes, PLURAL(nodes), PLURAL(names.n), some,
+			is_node ? ", or run: noderemove " : "", is_node ? d->member : "");
 	}
 	row_names_done(&names);
 }
