@@ -5,6 +5,7 @@
 
 #include "base/mem.h"
 #include "base/text.h"
+#include "cluster/cluster.h"
 #include "copy/replica.h"
 #include "core/coord.h"
 #include "io/lookup.h"
@@ -109,6 +110,17 @@ void replica_each_below(const struct replica *replica UNUSED, const char *folder
 		if (k->mod && text_starts(path, folder))
 			fn(&kv, arg);
 	}
+}
+
+/* The controller uses only that part of cluster/links.h which reads the database. */
+const struct etcd_members_record *cluster_members(const struct cluster *cluster UNUSED)
+{
+	abort();
+}
+
+bool cluster_etcd_runs(const struct cluster *cluster UNUSED)
+{
+	abort();
 }
 
 /* ---- the replaced look-up of names, which takes a thread ---- */
