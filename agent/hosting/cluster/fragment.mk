@@ -17,6 +17,7 @@ agent_libagent_a_SOURCES += \
 	%D%/hosts.c %D%/hosts.h \
 	%D%/links.c %D%/links.h \
 	%D%/local.c %D%/local.h \
+	%D%/local_setup.c \
 	%D%/next_bundle.c %D%/next_bundle.h \
 	%D%/publish.c %D%/publish.h \
 	%D%/reach.c %D%/reach.h \
