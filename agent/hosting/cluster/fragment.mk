@@ -16,6 +16,7 @@ agent_libagent_a_SOURCES += \
 	%D%/host_trouble.c %D%/host_trouble.h \
 	%D%/hosts.c %D%/hosts.h \
 	%D%/links.c %D%/links.h \
+	%D%/links_shared.c \
 	%D%/local.c %D%/local.h \
 	%D%/local_setup.c \
 	%D%/next_bundle.c %D%/next_bundle.h \
