@@ -473,14 +473,12 @@ static int dump_print(struct call *call, struct dump_state *d, const char *folde
 
 int dump_to(struct call *call, const char *folder, json *request)
 {
+	bool config = call_option(call, "config");
 	CLEANUP(dump_state_done)
-	struct dump_state d = {
-		.files = dump_files_new(), .config = call_option(call, "config") != NULL};
+	struct dump_state d = {.files = dump_files_new(config), .config = config};
 	struct err err = {""};
 	int rc;
 
-	if (d.config)
-		dump_files_config(d.files);
 	if (call_option(call, "for-confluent"))
 		d.export = dump_export_new(DUMP_EXPORT_ATTRIBUTES);
 	json_set_bool(request, "parts", true);

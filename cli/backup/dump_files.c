@@ -107,18 +107,14 @@ static void entries_done(struct entries *entries)
 	free(entries->at);
 }
 
-struct dump_files *dump_files_new(void)
+struct dump_files *dump_files_new(bool config)
 {
 	struct dump_files *f = xcalloc(1, sizeof(*f));
 
+	f->config = config;
 	f->users = json_new_object();
 	f->usergroups = json_new_object();
 	return f;
-}
-
-void dump_files_config(struct dump_files *f)
-{
-	f->config = true;
 }
 
 void dump_files_free(struct dump_files *f)

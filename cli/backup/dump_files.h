@@ -34,10 +34,9 @@
 
 struct dump_files;
 
-struct dump_files *dump_files_new(void);
+/* config: DUMP_CONFIG is written in place of a backup; the caller reduces the entries. */
+struct dump_files *dump_files_new(bool config);
 void dump_files_free(struct dump_files *f);
-/* Call it first to write DUMP_CONFIG in place of a backup. The caller reduces the entries. */
-void dump_files_config(struct dump_files *f);
 
 /* Add a node or group; entry is copied. A later entry replaces an earlier one of the same name; NULL deletes it. */
 void dump_files_node(struct dump_files *f, const char *name, const json *entry);

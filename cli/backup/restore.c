@@ -162,7 +162,7 @@ static int restore_print(const struct restore_upload *upload, const json *answer
 
 	if (!upload->preview && answer_needs(call, answer, "status", &status) != CLI_OK)
 		return CLI_FAILED;
-	restore_print_notes(call, answer);
+	output_print_lines(call->err, "", json_at(answer, "notes"), "");
 	if (json_text(json_at(answer, "other_uuid")))
 		output_line(call->err,
 			"the site keeps its UUID %s, not that of the backup (to change it: "
@@ -240,7 +240,7 @@ static int restore_confirm(
 		*ret_preview = restore_preview(upload->changes);
 		if (json_i64(*ret_preview, "deletes", &deletes, NULL) == 0 && deletes == 0)
 			return CLI_OK;
-		restore_print_notes(upload->call, answer);
+		output_print_lines(upload->call->err, "", json_at(answer, "notes"), "");
 		restore_print_changes(terminal, *ret_preview, true);
 	}
 	output_line(terminal, "%s",

@@ -16,12 +16,14 @@
 #include "cli/backup/dump_files.h"
 #include "cli/backup/restore_repair.h"
 #include "cli/frame/commands.h"
+#include "cli/frame/output.h"
 #include "wire/json.h"
 
-#define KEYS_MAX   ((size_t)512 << 10)
-#define BUNDLE	   "collective-bundle "
-#define SMALL_MAX  ((size_t)1 << 20)
-#define EVERYTHING "everything"
+#define KEYS_MAX     ((size_t)512 << 10)
+#define BUNDLE	     "collective-bundle "
+#define SMALL_MAX    ((size_t)1 << 20)
+#define PROBLEMS_MAX 100
+#define EVERYTHING   "everything"
 
 /* ---- parsing ---- */
 
@@ -394,8 +396,7 @@ static bool restore_files_has_group(
 	return false;
 }
 
-size_t restore_files_check(
-	const struct restore_files *f, void (*fn)(const char *text, void *arg), void *arg)
+size_t restore_files_check(const struct restore_files *f, FILE *err)
 {
 	size_t problems = 0;
 	const json *it;
@@ -408,30 +409,28 @@ size_t restore_files_check(
 		json_foreach(it, json_get(f->groups[i], "nodes"))
 		{
 			const char *node = json_text(it);
-			CLEANUP(freep) char *text = NULL;
 
 			if (node && restore_files_has_group(f, node, name))
 				continue;
-			text = xasprintf("group %s: it lists node %s, which does not list it in "
-					 "its groups",
-				name, node ? node : "(no name)");
-			fn(text, arg);
-			problems++;
+			if (problems++ < PROBLEMS_MAX)
+				output_line(err,
+					"group %s: it lists node %s, which does not list it in "
+					"its groups",
+					name, node ? node : "(no name)");
 		}
 	}
-	return problems;
-}
-
-void restore_files_each_ignored(const struct restore_files *f,
-	void (*fn)(const char *name, size_t entries, void *arg), void *arg)
-{
-	const json *it;
-
+	if (problems > PROBLEMS_MAX)
+		fprintf(err, "and %zu more\n", problems - PROBLEMS_MAX);
 	json_foreach(it, f->main)
 	{
-		if (!text_eq(json_name(it), "nodes") && !text_eq(json_name(it), "nodegroups") &&
-			!text_eq(json_name(it), "users") && !text_eq(json_name(it), "usergroups") &&
-			json_count(it) > 0)
-			fn(json_name(it), json_count(it), arg);
+		const char *name = json_name(it);
+		size_t n = json_count(it);
+
+		if (n > 0 && !text_eq(name, "nodes") && !text_eq(name, "nodegroups") &&
+			!text_eq(name, "users") && !text_eq(name, "usergroups"))
+			output_line(err,
+				"%s: %zu entr%s not restored, the collective does not store %s",
+				name, n, n == 1 ? "y is" : "ies are", n == 1 ? "it" : "them");
 	}
+	return problems;
 }

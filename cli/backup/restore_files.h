@@ -8,6 +8,7 @@
 
 #include <stdbool.h>
 #include <stddef.h>
+#include <stdio.h>
 
 #include "base/err.h"
 #include "base/macros.h"
@@ -36,11 +37,8 @@ void restore_files_done(struct restore_files *f);
  * keys.json has something else. */
 enum restore_keys { RESTORE_NO_KEYS, RESTORE_OPEN, RESTORE_LOCKED, RESTORE_NOT_KEYS };
 enum restore_keys restore_files_keys(const struct restore_files *f);
-/* Calls fn for each node that a group lists but that does not list the group itself. Returns their number. */
-size_t restore_files_check(
-	const struct restore_files *f, void (*fn)(const char *text, void *arg), void *arg);
-/* Calls fn for each part of the backup that this program does not have. */
-void restore_files_each_ignored(const struct restore_files *f,
-	void (*fn)(const char *name, size_t entries, void *arg), void *arg);
+/* Prints the nodes that a group lists but that do not list the group themselves, and the parts of the backup that are not
+ * restored. Returns the number of those nodes. */
+size_t restore_files_check(const struct restore_files *f, FILE *err);
 
 #endif

@@ -29,39 +29,13 @@
 #define MANAGER	     "collective.manager"
 #define CANDIDATES   "collective.managercandidates"
 #define EVERYTHING   "everything"
-#define PROBLEMS_MAX 100
 
 /* ---- the files ---- */
 
-struct checking {
-	struct call *call;
-	size_t problems;
-};
-
-static void upload_on_problem(const char *text, void *arg)
-{
-	struct checking *c = arg;
-
-	if (c->problems++ < PROBLEMS_MAX)
-		output_line(c->call->err, "%s", text);
-}
-
-static void upload_on_ignored(const char *name, size_t entries, void *arg)
-{
-	struct checking *c = arg;
-
-	output_line(c->call->err, "%s: %zu entr%s not restored, the collective does not store %s",
-		name, entries, entries == 1 ? "y is" : "ies are", entries == 1 ? "it" : "them");
-}
-
 int restore_check_files(struct call *call, const struct restore_files *files)
 {
-	struct checking c = {.call = call};
-	size_t n = restore_files_check(files, upload_on_problem, &c);
+	size_t n = restore_files_check(files, call->err);
 
-	if (n > PROBLEMS_MAX)
-		fprintf(call->err, "and %zu more\n", n - PROBLEMS_MAX);
-	restore_files_each_ignored(files, upload_on_ignored, &c);
 	output_print_lines(call->err, "", files->notes, "");
 	if (n == 0)
 		return CLI_OK;
@@ -374,11 +348,6 @@ static int upload_add_accounts(struct restore_upload *u)
 
 /* ---- commit ---- */
 
-void restore_print_notes(struct call *call, const json *answer)
-{
-	output_print_lines(call->err, "", json_at(answer, "notes"), "");
-}
-
 void restore_print_list(struct call *call, const json *answer, const char *name)
 {
 	int64_t more = answer_count(answer, "more");
@@ -416,7 +385,7 @@ static int upload_commit(struct restore_upload *u, json *request, int fd, json *
 		if (u->preview && json_at(answer, "changes"))
 			u->changes = json_clone(json_at(answer, "changes"));
 	} else {
-		rc = client_collect_with(u->call->socket, request, fd, CLIENT_WRITE_TIMEOUT,
+		rc = client_collect(u->call->socket, request, fd, CLIENT_WRITE_TIMEOUT,
 			upload_on_frame, u, &err);
 		answer = TAKE(u->answer);
 	}

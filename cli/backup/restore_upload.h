@@ -52,7 +52,5 @@ int restore_upload_snapshot(struct restore_upload *u, const char *name, int fd, 
 void restore_upload_done(struct restore_upload *u);
 /* Prints a list of texts in the answer, which has at most the first ones, and the number of others in "more". */
 void restore_print_list(struct call *call, const json *answer, const char *name);
-/* Prints the notes of the answer about unusual values that were restored. */
-void restore_print_notes(struct call *call, const json *answer);
 
 #endif

@@ -104,7 +104,7 @@ static void import_warn(const struct hardware_import *import, size_t unmanaged)
 	const char *uuid = json_text(json_at(import->answer, "other_uuid"));
 
 	if (!import->noted)
-		restore_print_notes(import->call, import->answer);
+		output_print_lines(import->call->err, "", json_at(import->answer, "notes"), "");
 	if (unmanaged && !import->dry_run)
 		output_line(import->call->err,
 			"%zu node%s no manager, because "

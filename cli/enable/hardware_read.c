@@ -178,7 +178,7 @@ int hardware_read(
 	const char *socket, const char *folder, struct hardware_read *ret, struct err *err)
 {
 	CLEANUP(json_freep) json *members = json_new_object();
-	struct reading r = {.files = dump_files_new(), .err = err};
+	struct reading r = {.files = dump_files_new(false), .err = err};
 	int rc = client_open_confluent(socket, &r.client, err);
 
 	if (rc == 0)

@@ -171,14 +171,9 @@ static int server_run_agent(
 	return rc;
 }
 
-int server_agent_with(const char *option, const char *config, json **ret, struct err *err)
+int server_agent(const char *option, const char *config, json **ret, struct err *err)
 {
 	return server_run_agent(option, config, -1, ret, err);
-}
-
-int server_agent(const char *option, json **ret, struct err *err)
-{
-	return server_run_agent(option, NULL, -1, ret, err);
 }
 
 /* The input may have secrets, so its file is in memory and has no name. */

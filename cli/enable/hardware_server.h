@@ -33,12 +33,10 @@ struct server_user {
 
 /* The path of a program in `folder` or else in PATH, new; NULL: there is none. */
 char *server_find(const char *name, const char *folder);
-/* Runs collectived with one option. *ret, unless it is NULL: the JSON that it has printed, new; else
+/* Runs collectived with one option and a configuration file, or NULL for the default one.
+ * *ret, unless it is NULL: the JSON that it has printed, new; else
  * what it has printed is passed on. */
-int server_agent(const char *option, json **ret, struct err *err) MUST_CHECK;
-/* The same with a configuration file; NULL: the default one. */
-int server_agent_with(
-	const char *option, const char *config, json **ret, struct err *err) MUST_CHECK;
+int server_agent(const char *option, const char *config, json **ret, struct err *err) MUST_CHECK;
 /* The same with an option that reads JSON from standard input (app/trial.h of the agent). */
 int server_agent_try(const char *option, const json *input, json **ret, struct err *err) MUST_CHECK;
 /* Runs a command and waits for it. The error has what it has printed. */

@@ -69,7 +69,7 @@ static int state_read_setup(struct hardware_state *state, struct err *err)
 	struct hardware_facts *f = &state->facts;
 	const char *folder, *confluent, *socket;
 	int64_t member_port, port;
-	int rc = server_agent("--print-setup", &setup, err);
+	int rc = server_agent("--print-setup", NULL, &setup, err);
 
 	if (rc < 0)
 		return rc;

@@ -78,7 +78,7 @@ static int step_stop_agent(struct hardware_state *state UNUSED, struct err *err)
 static int steps_set_files(const struct hardware_state *state, bool withdrawn, struct err *err)
 {
 	CLEANUP(freep) char *marker = file_join(state->folder, HARDWARE_STANDALONE);
-	int rc = state->facts.moved ? 0 : server_agent("--move-files", NULL, err);
+	int rc = state->facts.moved ? 0 : server_agent("--move-files", NULL, NULL, err);
 
 	if (rc < 0)
 		return rc;

@@ -435,13 +435,7 @@ int client_ask(
 	return rc;
 }
 
-int client_collect(const char *socket, json *request, usec_t timeout, client_frame_fn *on_frame,
-	void *arg, struct err *err)
-{
-	return client_collect_with(socket, request, -1, timeout, on_frame, arg, err);
-}
-
-int client_collect_with(const char *socket, json *request, int fd, usec_t timeout,
+int client_collect(const char *socket, json *request, int fd, usec_t timeout,
 	client_frame_fn *on_frame, void *arg, struct err *err)
 {
 	struct client c;

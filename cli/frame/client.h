@@ -35,12 +35,9 @@ typedef int client_frame_fn(const json *frame, void *arg);
 
 /* client_ask() for an answer of several objects. Calls on_frame for each object, an "error" included, until it
  * returns 1 (the answer is complete; this function returns 0) or a negative error. timeout is for each object;
- * USEC_NEVER: wait for events as long as it takes. */
-int client_collect(const char *socket, json *request, usec_t timeout, client_frame_fn *on_frame,
-	void *arg, struct err *err) MUST_CHECK;
-
-/* The same, and passes the open file fd, which the request names as its "file"; -1: none. */
-int client_collect_with(const char *socket, json *request, int fd, usec_t timeout,
+ * USEC_NEVER: wait for events as long as it takes. fd: an open file to pass, which the request names as its "file";
+ * -1: none. */
+int client_collect(const char *socket, json *request, int fd, usec_t timeout,
 	client_frame_fn *on_frame, void *arg, struct err *err) MUST_CHECK;
 
 /* The longest pause in an answer. To a large change the agent answers only when all of it is in etcd. */

@@ -270,7 +270,7 @@ int command_collect(struct call *call, json *request, usec_t timeout, client_fra
 	struct collect c = {
 		.call = call, .on_frame = on_frame, .arg = arg, .last = ret_last, .err = err};
 
-	return client_collect(call->socket, command_add_options(call, request), timeout,
+	return client_collect(call->socket, command_add_options(call, request), -1, timeout,
 		collect_on_frame, &c, err);
 }
 

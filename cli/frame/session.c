@@ -14,9 +14,9 @@
 #include "cli/frame/value.h"
 #include "wire/frame.h"
 
-void session_init(struct session *s, struct call *call)
+struct session session_of(struct call *call)
 {
-	*s = (struct session){.call = call, .json = call_option(call, "json") != NULL};
+	return (struct session){.call = call, .json = call_option(call, "json") != NULL};
 }
 
 int session_done(struct session *s)

@@ -22,7 +22,7 @@ struct session {
 	bool age_printed; /* a note that answers are old was printed */
 };
 
-void session_init(struct session *s, struct call *call);
+struct session session_of(struct call *call);
 /* Returns the exit status. */
 int session_done(struct session *s);
 

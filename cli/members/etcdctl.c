@@ -34,7 +34,7 @@
 static int etcdctl_read(const struct call *call, json **ret, struct err *err)
 {
 	const char *config = call_option(call, "config");
-	int rc = server_agent_with("--print-etcd-access", config, ret, err);
+	int rc = server_agent("--print-etcd-access", config, ret, err);
 
 	if (rc == 0 && !config && !text_eq(answer_text(*ret, "socket"), call->socket))
 		json_wipe(TAKE(*ret));

@@ -163,10 +163,9 @@ static int nodeattrib_run(struct call *call, bool group)
 	struct target target = {.group = group, .name = call->count ? call->args[0] : ""};
 	CLEANUP(group_names_done) struct group_names groups = {NULL, 0};
 	struct err err = {""};
-	struct session s;
+	struct session s = session_of(call);
 	enum action action;
 
-	session_init(&s, call);
 	action = choose_action(&s);
 	if (group && action != ACTION_WRONG &&
 		(target_groups(target.name, &groups, &err) < 0 ||

@@ -44,9 +44,8 @@ static void nodes_list(struct session *s, const char *path, const char *key, con
 int run_nodelist(struct call *call)
 {
 	CLEANUP(freep) char *path = NULL;
-	struct session s;
+	struct session s = session_of(call);
 
-	session_init(&s, call);
 	if (call->count > 1) {
 		const struct target target = {.name = call->args[0]};
 
@@ -61,9 +60,8 @@ int run_nodelist(struct call *call)
 
 int run_nodegrouplist(struct call *call)
 {
-	struct session s;
+	struct session s = session_of(call);
 
-	session_init(&s, call);
 	nodes_list(&s, "/nodegroups/", "groups", NULL);
 	return session_done(&s);
 }
@@ -142,9 +140,8 @@ int run_nodedefine(struct call *call)
 {
 	CLEANUP(json_wipep) json *attributes = NULL;
 	struct listing l;
-	struct session s;
+	struct session s = session_of(call);
 
-	session_init(&s, call);
 	attributes = parse_attributes(&s);
 	if (attributes) {
 		listing_begin(&l, &s, "created");
@@ -181,9 +178,8 @@ int run_nodegroupdefine(struct call *call)
 	CLEANUP(json_wipep) json *attributes = NULL;
 	CLEANUP(group_names_done) struct group_names groups = {NULL, 0};
 	struct listing l;
-	struct session s;
+	struct session s = session_of(call);
 
-	session_init(&s, call);
 	attributes = parse_attributes(&s);
 	if (attributes && parse_groups(&s, &groups)) {
 		listing_begin(&l, &s, "created");
@@ -198,9 +194,8 @@ int run_nodegroupremove(struct call *call)
 {
 	CLEANUP(group_names_done) struct group_names groups = {NULL, 0};
 	struct listing l;
-	struct session s;
+	struct session s = session_of(call);
 
-	session_init(&s, call);
 	if (parse_groups(&s, &groups)) {
 		listing_begin(&l, &s, "deleted");
 		for (size_t i = 0; i < groups.n; i++)
@@ -214,9 +209,8 @@ int run_noderemove(struct call *call)
 {
 	CLEANUP(freep) char *path = NULL;
 	struct listing l;
-	struct session s;
+	struct session s = session_of(call);
 
-	session_init(&s, call);
 	if (session_may_change(&s, call->args[0]))
 		path = session_path(&s, "/noderange/", call->args[0], "");
 	if (path) {
@@ -276,10 +270,9 @@ static int rename_objects(struct call *call, const char *root, client_frame_fn *
 {
 	CLEANUP(freep) char *path = NULL;
 	struct listing l;
-	struct session s;
+	struct session s = session_of(call);
 	json *parameters;
 
-	session_init(&s, call);
 	path = session_path(&s, root, call->args[0], "/attributes/rename");
 	if (path) {
 		parameters = json_new_object();

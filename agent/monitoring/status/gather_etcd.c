@@ -138,13 +138,10 @@ static bool gather_only_offline(const struct gather *g, const struct etcd_member
 {
 	const struct etcd_health *health = health_table(g->env->parts->health);
 	const struct etcd_dead *dead;
-	size_t n, offline = 0;
-	const struct etcd_seen *seen = etcd_health_members(health, &n);
+	size_t offline = 0;
 
-	for (size_t i = 0; i < n; i++) {
-		if (etcd_care_remedy(seen[i].status.errors))
-			return false;
-	}
+	if (g->facts.etcd.alarm)
+		return false;
 	for (size_t i = 0; i < members->n; i++) {
 		const struct member_facts *m = gather_find(g, members->at[i].host);
 

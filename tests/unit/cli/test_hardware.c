@@ -483,7 +483,7 @@ START_TEST(a_running_confluent_is_read_into_a_backup)
 	ck_assert_uint_eq(read.groups, 1);
 	ck_assert_uint_eq(read.secrets, 1);
 	ck_assert_msg(restore_files_read(&files, saved, &err) == 0, "%s", err.text);
-	ck_assert_uint_eq(restore_files_check(&files, NULL, NULL), 0);
+	ck_assert_uint_eq(restore_files_check(&files, stderr), 0);
 	ck_assert_uint_eq(json_count(files.nodes[0]), 3);
 	ck_assert_int_eq(
 		json_str(json_get(files.nodes[0], "location.u"), "expression", &text, &err), 0);
