@@ -1302,8 +1302,6 @@ static void fill_command_env(struct agent *agent)
 		.etcd = agent->etcd,
 		.migration = agent->migration,
 		.peering = agent->peering,
-		.status = agent->status,
-		.check = agent->check,
 		.restart = agent_restart_member,
 		.arg = agent,
 	};
@@ -1337,10 +1335,13 @@ static int start_parts(struct agent *agent, struct err *err)
 		&agent->api, agent->rt.loop, &options, &commands_handlers, agent->commands, err);
 	if (rc < 0)
 		return rc;
+	/* A certificate that is due is renewed at once, and the renewal asks commands_busy() first. */
+	fill_command_env(agent);
 	start_renewal(agent);
 	start_status(agent);
 	start_check(agent);
-	fill_command_env(agent);
+	agent->command_env.status = agent->status;
+	agent->command_env.check = agent->check;
 	agent->socket_watch =
 		socket_watch_new(agent->rt.loop, agent->api, options.path, &agent->rt.stopping);
 	agent->address_watch = address_watch_new(&agent->local_env, agent->etcd, agent->peering);
