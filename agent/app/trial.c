@@ -151,8 +151,7 @@ static void trial_builtin_etcd(struct trial *t, const json *members, const char 
 		trial_listen(t, NULL, t->conf->etcd.client_port, "etcd.client_port");
 		trial_listen(t, NULL, t->conf->etcd.peer_port, "etcd.peer_port");
 	}
-	json_foreach(it, members)
-	{
+	json_foreach (it, members) {
 		const char *address = json_text(json_get(it, "address"));
 
 		if (address && trial_is_voter(it) && !text_eq(json_name(it), name) &&

@@ -142,8 +142,7 @@ static json *export_groups(struct dump_export *e, const char *name, const json *
 	json *list = json_new_array();
 	const json *it;
 
-	json_foreach(it, groups)
-	{
+	json_foreach (it, groups) {
 		if (!ONE_OF(json_text(it), "expression", "cryptvalue"))
 			json_add(list, json_clone(it));
 		else
@@ -167,8 +166,7 @@ static json *export_object(
 	/* the nodes have their groups, and a list here could have one of those words */
 	if (text_eq(kind, "group") && !json_get(entry, "noderange"))
 		json_set(exported, "nodes", json_new_array());
-	json_foreach(it, entry)
-	{
+	json_foreach (it, entry) {
 		const char *why = json_is_array(it) ? NULL : export_refusal(e, it);
 
 		if (why)
@@ -222,8 +220,7 @@ static json *export_account(
 		return NULL;
 	}
 	exported = json_new_object();
-	json_foreach(it, entry)
-	{
+	json_foreach (it, entry) {
 		if (text_eq(json_name(it), "role"))
 			json_set_str(exported, "role", export_role(e, kind, name, role));
 		else if (text_eq(kind, "user") && ONE_OF(json_name(it), "id", "displayname",
@@ -256,13 +253,13 @@ static void dump_export_print_notes(const struct dump_export *e, FILE *out)
 {
 	const json *note, *it;
 
-	json_foreach(note, e->notes)
-	{
+	json_foreach (note, e->notes) {
 		CLEANUP(freep) const char **names = xcalloc(json_count(note), sizeof(*names));
 		CLEANUP(freep) char *range = NULL;
 		size_t n = 0;
 
-		json_foreach(it, note) names[n++] = json_text(it);
+		json_foreach (it, note)
+			names[n++] = json_text(it);
 		range = noderange_fold(names, n);
 		output_line(out, "%s %s", json_name(note), range);
 	}
@@ -287,8 +284,7 @@ static json *dump_config_entry(struct dump_state *d, const char *kind, const jso
 	bool account = text_starts(kind, "user"), uses_index = d->groups_use_index;
 	const json *it;
 
-	json_foreach(it, entry)
-	{
+	json_foreach (it, entry) {
 		const char *expression = json_text(json_get(it, "expression"));
 
 		if (account ? !text_eq(json_name(it), "role") : !attribute_is_config(json_name(it)))

@@ -156,8 +156,7 @@ void dump_files_node(struct dump_files *f, const char *name, const json *entry)
 	if (!json_is_object(entry))
 		return;
 	e->groups = xcalloc(json_count(list) + 1, sizeof(char *));
-	json_foreach(it, list)
-	{
+	json_foreach (it, list) {
 		if (json_text(it))
 			e->groups[e->n_groups++] = xstrdup(json_text(it));
 	}

@@ -109,8 +109,7 @@ static json *restore_preview(const json *rows)
 	const json *it;
 	size_t n = 0;
 
-	json_foreach(it, rows)
-	{
+	json_foreach (it, rows) {
 		struct change *c = &all[n++];
 
 		*c = (struct change){answer_text(it, "kind"), answer_text(it, "name"),
@@ -137,8 +136,7 @@ static void restore_print_changes(FILE *out, const json *preview, bool only_dele
 {
 	const json *it;
 
-	json_foreach(it, json_at(preview, "changes"))
-	{
+	json_foreach (it, json_at(preview, "changes")) {
 		const char *kind = answer_text(it, "kind"), *change = answer_text(it, "change");
 
 		if (only_deletions && !text_eq(change, BACKUP_DELETED))

@@ -388,8 +388,7 @@ static bool restore_files_has_group(
 		bsearch(node, f->nodes, f->n_nodes, sizeof(*f->nodes), restore_files_compare_name);
 	const json *it;
 
-	json_foreach(it, found ? json_get(*found, "groups") : NULL)
-	{
+	json_foreach (it, found ? json_get(*found, "groups") : NULL) {
 		if (text_eq(json_text(it), group))
 			return true;
 	}
@@ -406,8 +405,7 @@ size_t restore_files_check(const struct restore_files *f, FILE *err)
 
 		if (text_eq(name, EVERYTHING))
 			continue;
-		json_foreach(it, json_get(f->groups[i], "nodes"))
-		{
+		json_foreach (it, json_get(f->groups[i], "nodes")) {
 			const char *node = json_text(it);
 
 			if (node && restore_files_has_group(f, node, name))
@@ -421,8 +419,7 @@ size_t restore_files_check(const struct restore_files *f, FILE *err)
 	}
 	if (problems > PROBLEMS_MAX)
 		fprintf(err, "and %zu more\n", problems - PROBLEMS_MAX);
-	json_foreach(it, f->main)
-	{
+	json_foreach (it, f->main) {
 		const char *name = json_name(it);
 		size_t n = json_count(it);
 

@@ -81,8 +81,7 @@ static json *repair_object_names(struct repair *r, const json *objects, bool nod
 	json *names = json_new_object();
 
 	r->node = node;
-	json_foreach(r->object, json_is_object(objects) ? objects : NULL)
-	{
+	json_foreach (r->object, json_is_object(objects) ? objects : NULL) {
 		CLEANUP(freep) char *name = NULL;
 		char stem[STEM_MAX + 1];
 
@@ -112,8 +111,7 @@ static json *repair_list(const json *list, const json *names)
 	json *repaired = json_new_array();
 	const json *it;
 
-	json_foreach(it, list)
-	{
+	json_foreach (it, list) {
 		if (json_text(it))
 			json_add_str(repaired, repair_renamed(names, json_text(it)));
 	}
@@ -172,8 +170,7 @@ static const json *repair_inherited(const struct repair *r, const char *name)
 {
 	const json *it, *item = NULL;
 
-	json_foreach(it, json_get(r->object, "groups"))
-	{
+	json_foreach (it, json_get(r->object, "groups")) {
 		if (!item && json_text(it))
 			item = json_get(json_get(r->groups, json_text(it)), name);
 	}
@@ -281,8 +278,7 @@ static void repair_check_everything(const struct repair *r)
 {
 	const json *everything = json_get(r->groups, DB_EVERYTHING), *it;
 
-	json_foreach(it, json_get(r->object, "groups"))
-	{
+	json_foreach (it, json_get(r->object, "groups")) {
 		if (text_eq(json_text(it), DB_EVERYTHING))
 			return;
 	}
@@ -297,8 +293,7 @@ static json *repair_object(const struct repair *r)
 	json *entry = json_new_object();
 	const json *it;
 
-	json_foreach(it, r->object)
-	{
+	json_foreach (it, r->object) {
 		const char *name = json_name(it);
 
 		if (text_eq(name, list))
@@ -318,8 +313,7 @@ static json *repair_objects(struct repair *r, const json *objects, bool node)
 	json *repaired = json_new_object();
 
 	r->node = node;
-	json_foreach(r->object, objects)
-	{
+	json_foreach (r->object, objects) {
 		json_set(repaired, repair_renamed(names, json_name(r->object)),
 			json_is_object(r->object) ? repair_object(r) : json_clone(r->object));
 	}
@@ -334,8 +328,7 @@ json *restore_repair(const json *dump, json *notes)
 
 	r.group_names = repair_object_names(&r, r.groups, false);
 	r.node_names = repair_object_names(&r, json_get(dump, "nodes"), true);
-	json_foreach(part, dump)
-	{
+	json_foreach (part, dump) {
 		bool nodes = text_eq(json_name(part), "nodes");
 
 		if (json_is_object(part) && (nodes || part == r.groups))

@@ -204,8 +204,7 @@ static const char *upload_value(const struct restore_upload *u, const json *node
 	const json *item = json_get(node, name);
 	const char *text;
 
-	json_foreach(it, json_get(node, "groups"))
-	{
+	json_foreach (it, json_get(node, "groups")) {
 		if (!item && json_text(it))
 			item = json_get(json_get(groups, json_text(it)), name);
 	}
@@ -238,8 +237,7 @@ static json *upload_make_entry(struct restore_upload *u, const json *object, boo
 
 	if (!node && json_get(object, "nodes")) {
 		entry = json_new_object();
-		json_foreach(it, object)
-		{
+		json_foreach (it, object) {
 			if (!text_eq(json_name(it), "nodes"))
 				json_set(entry, json_name(it), json_clone(it));
 		}
@@ -364,7 +362,8 @@ static int upload_on_frame(const json *frame, void *arg)
 
 	if (!u->changes)
 		u->changes = json_new_array();
-	json_foreach(it, json_at(frame, "changes")) json_add(u->changes, json_clone(it));
+	json_foreach (it, json_at(frame, "changes"))
+		json_add(u->changes, json_clone(it));
 	if (json_at(frame, "progress") || json_at(frame, "changes"))
 		return 0;
 	u->answer = json_clone(frame);

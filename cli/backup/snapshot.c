@@ -27,8 +27,7 @@ static void snapshot_print_unknown(FILE *out, const json *answer)
 {
 	const json *it;
 
-	json_foreach(it, json_at(answer, "unknown"))
-	{
+	json_foreach (it, json_at(answer, "unknown")) {
 		output_line(out, "The snapshots on %s are not known: %s", answer_shown(it, "name"),
 			answer_shown(it, "error"));
 	}
@@ -67,8 +66,7 @@ int snapshot_find(struct call *call, const char *name, char **ret_file, char **r
 			name);
 		return command_failed(call, err.text);
 	}
-	json_foreach(it, json_at(row, "servers"))
-	{
+	json_foreach (it, json_at(row, "servers")) {
 		if (text_eq(json_text(it), answer_text(answer, "name")))
 			server = NULL;
 	}
@@ -97,8 +95,7 @@ static void snapshot_print_row(FILE *out, const json *row, int width)
 	else
 		fprintf(out, "  %6s", "?");
 	for (size_t i = 0; i < ARRAY_SIZE(lists); i++) {
-		json_foreach(it, json_at(row, lists[i][0]))
-		{
+		json_foreach (it, json_at(row, lists[i][0])) {
 			output_printf(out, "%s%s%s", separator, json_text(it) ? json_text(it) : "?",
 				lists[i][1]);
 			separator = ", ";
@@ -114,12 +111,14 @@ static void snapshot_print(FILE *out, const json *answer)
 
 	if (json_at(answer, "made"))
 		output_line(out, "Made the snapshot %s", answer_shown(answer, "made"));
-	json_foreach(it, rows) width = MAX(width, (int)strlen(answer_text(it, "name")));
+	json_foreach (it, rows)
+		width = MAX(width, (int)strlen(answer_text(it, "name")));
 	if (json_count(rows))
 		fprintf(out, "%-*s  %8s  %9s   NODES  SERVERS\n", width, "SNAPSHOT", "AGE", "SIZE");
 	else
 		fputs("No snapshot was found: collective snapshot makes one\n", out);
-	json_foreach(it, rows) snapshot_print_row(out, it, width);
+	json_foreach (it, rows)
+		snapshot_print_row(out, it, width);
 	snapshot_print_unknown(out, answer);
 }
 

@@ -103,15 +103,15 @@ static int reading_on_node(const json *frame, void *arg)
 
 	if (!nodes)
 		return reading_refused(r, frame);
-	json_foreach(node, nodes)
-	{
+	json_foreach (node, nodes) {
 		json *object = (json *)(uintptr_t)json_get(r->objects, json_name(node));
 
 		if (!object)
 			object = json_set(r->objects, json_name(node), json_new_object());
 		if (json_get(node, "errorcode"))
 			return reading_refused(r, node);
-		json_foreach(item, node) reading_add(r, object, item);
+		json_foreach (item, node)
+			reading_add(r, object, item);
 	}
 	return 0;
 }
@@ -123,7 +123,8 @@ static int reading_on_group(const json *frame, void *arg)
 
 	if (json_get(frame, "errorcode"))
 		return reading_refused(r, frame);
-	json_foreach(item, frame) reading_add(r, r->group, item);
+	json_foreach (item, frame)
+		reading_add(r, r->group, item);
 	return 0;
 }
 
@@ -159,7 +160,8 @@ static int reading_some_nodes(struct reading *r, size_t from, size_t to)
 	if (rc == 0)
 		rc = reading_request(r, buf_cstr(&path), reading_on_node);
 	if (rc == 0)
-		json_foreach(node, r->objects) dump_files_node(r->files, json_name(node), node);
+		json_foreach (node, r->objects)
+			dump_files_node(r->files, json_name(node), node);
 	json_free(TAKE(r->objects));
 	return rc;
 }

@@ -336,7 +336,7 @@ int hardware_check_steps(unsigned steps, const struct hardware_state *state)
 		json_set_bool(input, "follows", true);
 	if (server_agent_try("--try-server", input, &answer, &err) < 0)
 		return command_failed(state->call, err.text);
-	json_foreach(it, json_at(answer, "warnings"))
+	json_foreach (it, json_at(answer, "warnings"))
 		output_line(state->call->err, "warning: %s", json_text(it));
 	restore_print_list(state->call, answer, "problems");
 	if (steps_check_here(steps, state, &err) < 0)

@@ -151,7 +151,8 @@ const json **answer_sorted(const json *object, size_t *ret_n)
 	const json *child;
 
 	*ret_n = 0;
-	json_foreach(child, object) list[(*ret_n)++] = child;
+	json_foreach (child, object)
+		list[(*ret_n)++] = child;
 	if (json_is_object(object))
 		qsort(list, *ret_n, sizeof(*list), compare_names);
 	return list;

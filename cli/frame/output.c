@@ -80,8 +80,7 @@ void output_print_lines(FILE *out, const char *before, const json *array, const 
 {
 	const json *it;
 
-	json_foreach(it, array)
-	{
+	json_foreach (it, array) {
 		if (json_text(it))
 			output_line(out, "%s%s%s", before, json_text(it), after);
 	}
@@ -91,8 +90,7 @@ void output_print_names(FILE *out, const char *before, const json *array, const 
 {
 	const json *it;
 
-	json_foreach(it, array)
-	{
+	json_foreach (it, array) {
 		output_printf(out, "%s%s", before, json_text(it) ? json_text(it) : "?");
 		before = separator;
 	}
@@ -239,8 +237,7 @@ void output_entries(struct output *w, const char *key, const char *label, const 
 	const json *it;
 
 	output_list(w, key, label);
-	json_foreach(it, array)
-	{
+	json_foreach (it, array) {
 		if (json_text(it))
 			output_entry(w, json_text(it), "");
 	}

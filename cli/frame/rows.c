@@ -78,7 +78,8 @@ void rows_end(struct rows *rows, const json *end)
 	if (!rows->on)
 		return;
 	fputs(rows->listed ? "]" : "{", rows->call->out);
-	json_foreach(it, end) rows_print_member(rows, json_name(it), it);
+	json_foreach (it, end)
+		rows_print_member(rows, json_name(it), it);
 	if (rows->call->paused)
 		rows_print_member(rows, "paused", rows->call->paused);
 	fputs("}\n", rows->call->out);

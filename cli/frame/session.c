@@ -45,8 +45,7 @@ void session_warn(struct session *s, const json *frame)
 {
 	const json *one;
 
-	json_foreach(one, json_get(frame, "_warnings"))
-	{
+	json_foreach (one, json_get(frame, "_warnings")) {
 		fflush(s->call->out);
 		fputs("Warning: ", s->call->err);
 		session_print(s->call->err, json_text(one) ? json_text(one) : "");

@@ -111,8 +111,7 @@ static int add_repr(struct buf *out, const json *value, int depth)
 	if (depth == DEPTH_MAX)
 		return buf_str(out, "...");
 	rc = buf_str(out, object ? "{" : "[");
-	json_foreach(child, value)
-	{
+	json_foreach (child, value) {
 		if (rc == 0 && child != json_first(value))
 			rc = buf_str(out, ", ");
 		if (rc == 0 && object)
@@ -147,8 +146,7 @@ static int add_joined(struct buf *out, const json *value)
 
 	if (!object && !json_is_array(value))
 		return value_add_plain(out, value);
-	json_foreach(child, value)
-	{
+	json_foreach (child, value) {
 		if (rc == 0 && child != json_first(value))
 			rc = buf_str(out, ",");
 		if (rc == 0 && object)

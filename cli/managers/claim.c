@@ -64,8 +64,7 @@ static int claim_on_frame(const json *frame, void *arg)
 	struct claim_state *c = arg;
 	const json *row;
 
-	json_foreach(row, json_at(frame, "claims"))
-	{
+	json_foreach (row, json_at(frame, "claims")) {
 		claim_print(c, row);
 		rows_add(&c->rows, row);
 	}

@@ -45,14 +45,12 @@ static int managers_on_nodes(const json *frame, void *arg)
 	struct managers_output *t = arg;
 	const json *row;
 
-	json_foreach(row, json_at(frame, "managers"))
-	{
+	json_foreach (row, json_at(frame, "managers")) {
 		rows_add(&t->rows, row);
 		if (!t->rows.on)
 			managers_print_one(t->call, row);
 	}
-	json_foreach(row, json_at(frame, "nodes"))
-	{
+	json_foreach (row, json_at(frame, "nodes")) {
 		rows_add(&t->rows, row);
 		if (!t->rows.on && json_text(row))
 			output_line(t->call->out, "%s", json_text(row));
@@ -125,8 +123,7 @@ static int managers_on_candidates(const json *frame, void *arg)
 	struct managers_output *t = arg;
 	const json *row;
 
-	json_foreach(row, json_at(frame, "candidates"))
-	{
+	json_foreach (row, json_at(frame, "candidates")) {
 		rows_add(&t->rows, row);
 		managers_print_candidates(t, row);
 	}

@@ -26,8 +26,7 @@ static void plan_print_move(FILE *out, const json *row)
 
 	output_printf(out, "%s (%" PRId64 " node%s%s): ", answer_shown(row, "member"), nodes,
 		nodes == 1 ? "" : "s", json_get(row, "outage") ? ", can't drive hardware" : "");
-	json_foreach(it, json_at(row, "to"))
-	{
+	json_foreach (it, json_at(row, "to")) {
 		output_printf(out, "%s%" PRId64 " to %s", separator, answer_count(it, "nodes"),
 			answer_shown(it, "member"));
 		separator = ", ";
@@ -75,8 +74,7 @@ static void plan_print_members(FILE *out, const json *end)
 {
 	const json *it;
 
-	json_foreach(it, json_at(end, "members"))
-	{
+	json_foreach (it, json_at(end, "members")) {
 		int64_t then = answer_count(it, "then");
 
 		output_line(out, "then %s has %" PRId64 " node%s (now %" PRId64 ")",
@@ -104,8 +102,10 @@ static void plan_print(const struct plan_state *p, const json *end)
 
 	if (*answer_text(end, "no_quorum"))
 		output_line(out, "%s", answer_text(end, "no_quorum"));
-	json_foreach(row, p->moves) plan_print_move(out, row);
-	json_foreach(row, p->left) plan_print_left(out, row);
+	json_foreach (row, p->moves)
+		plan_print_move(out, row);
+	json_foreach (row, p->left)
+		plan_print_left(out, row);
 	if (json_count(p->moves) > 0)
 		plan_print_members(out, end);
 	else
@@ -119,9 +119,11 @@ static void plan_print_json(struct plan_state *p, const json *end)
 	const json *it;
 
 	json_set(more, "left", TAKE(p->left));
-	json_foreach(it, end) json_set(more, json_name(it), json_clone(it));
+	json_foreach (it, end)
+		json_set(more, json_name(it), json_clone(it));
 	rows_begin(&rows, p->call, "moves");
-	json_foreach(it, p->moves) rows_add(&rows, it);
+	json_foreach (it, p->moves)
+		rows_add(&rows, it);
 	rows_end(&rows, more);
 	json_free(more);
 }
@@ -131,8 +133,10 @@ static int plan_on_frame(const json *frame, void *arg)
 	struct plan_state *p = arg;
 	const json *row;
 
-	json_foreach(row, json_at(frame, "moves")) json_add(p->moves, json_clone(row));
-	json_foreach(row, json_at(frame, "left")) json_add(p->left, json_clone(row));
+	json_foreach (row, json_at(frame, "moves"))
+		json_add(p->moves, json_clone(row));
+	json_foreach (row, json_at(frame, "left"))
+		json_add(p->left, json_clone(row));
 	return 0;
 }
 

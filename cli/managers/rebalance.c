@@ -28,8 +28,7 @@ static int rebalance_on_frame(const json *frame, void *arg)
 	struct rows *rows = arg;
 	const json *row;
 
-	json_foreach(row, json_at(frame, "moves"))
-	{
+	json_foreach (row, json_at(frame, "moves")) {
 		rows_add(rows, row);
 		if (!rows->on)
 			rebalance_print_move(rows->call->out, row);

@@ -104,8 +104,7 @@ static void etcdctl_set_endpoints(const struct call *call, const json *access)
 
 	if (etcdctl_given(call, "--endpoints"))
 		return;
-	json_foreach(url, json_at(access, "endpoints"))
-	{
+	json_foreach (url, json_at(access, "endpoints")) {
 		if (json_text(url) && !(one && urls.len))
 			(void)!buf_printf(&urls, "%s%s", urls.len ? "," : "", json_text(url));
 	}

@@ -33,8 +33,7 @@ void invitations_write(struct output *w, const json *answer, double now)
 	const json *row;
 
 	output_list(w, "invitations", "Invitations");
-	json_foreach(row, json_at(answer, "invitations"))
-	{
+	json_foreach (row, json_at(answer, "invitations")) {
 		const char *role = json_text(json_at(row, "role"));
 		const char *state = json_text(json_at(row, "state"));
 		const char *used_by = json_text(json_at(row, "used_by"));

@@ -106,7 +106,8 @@ static int rescue_list(struct call *call)
 		return CLI_OK;
 	}
 	output_line(call->out, "Snapshots and archived data on this server:");
-	json_foreach(row, json_at(answer, "snapshots")) rescue_print_snapshot(call->out, row);
+	json_foreach (row, json_at(answer, "snapshots"))
+		rescue_print_snapshot(call->out, row);
 	return CLI_OK;
 }
 
@@ -115,8 +116,7 @@ static const json *rescue_find(const json *answer, const char *file)
 {
 	const json *row;
 
-	json_foreach(row, json_at(answer, "snapshots"))
-	{
+	json_foreach (row, json_at(answer, "snapshots")) {
 		const char *listed = answer_text(row, "file");
 
 		/* it may be given with the whole path */
@@ -179,8 +179,7 @@ static void rescue_print_members(struct call *call, const json *answer)
 			? "cannot reach its voters: their addresses have changed"
 			: "has lost the majority of its voters");
 	fputc('\n', call->out);
-	json_foreach(row, json_at(answer, "members"))
-	{
+	json_foreach (row, json_at(answer, "members")) {
 		if (own || answer_is_set(row, "data") || *answer_text(row, "role") ||
 			json_at(row, "file") || json_at(row, "disk_busy"))
 			rescue_print_member(call->out, row, own);
@@ -200,8 +199,7 @@ static char *rescue_lost(const json *answer)
 	char *names = xstrdup("");
 	const json *it;
 
-	json_foreach(it, json_at(answer, "lost"))
-	{
+	json_foreach (it, json_at(answer, "lost")) {
 		char *before = names;
 
 		if (!json_text(it))
@@ -255,8 +253,7 @@ static void rescue_print_caches(const struct call *call, const json *answer)
 {
 	const json *row;
 
-	json_foreach(row, json_at(answer, "members"))
-	{
+	json_foreach (row, json_at(answer, "members")) {
 		const char *name = answer_text(row, "name");
 
 		if (answer_count(row, "cache") > rescue_chosen(call, answer))

@@ -123,7 +123,9 @@ static int attributes_on_frame(const json *frame, void *arg)
 		return 0;
 	if (!r->target.group)
 		return write_nodes(r, json_get(frame, "databynode"));
-	json_foreach(child, frame) if (rc == 0) rc = write_attribute(r, r->target.name, child);
+	json_foreach (child, frame)
+		if (rc == 0)
+			rc = write_attribute(r, r->target.name, child);
 	return rc;
 }
 

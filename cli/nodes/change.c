@@ -76,7 +76,8 @@ static void print_change_json(
 	json_set_str(fact, c->target.group ? "group" : "node", object);
 	json_set_str(fact, "attribute", name);
 	if (json_is_object(value))
-		json_foreach(child, value) json_set(fact, json_name(child), json_clone(child));
+		json_foreach (child, value)
+			json_set(fact, json_name(child), json_clone(child));
 	else
 		json_set(fact, "value", json_clone(value));
 	fputs(c->n++ ? "," : "", c->s->call->out);
@@ -100,8 +101,7 @@ static void add_warnings(struct changer *c, const char *object, const json *warn
 
 	/* if attributes are cleared, every node answers with a list of warnings, even an empty one */
 	c->n_objects += warnings != NULL;
-	json_foreach(one, warnings)
-	{
+	json_foreach (one, warnings) {
 		struct warning *w = find_warning(c, json_text(one) ? json_text(one) : "");
 
 		w->objects = xgrow(w->objects, w->n, sizeof(*w->objects));
@@ -145,8 +145,7 @@ static void change_add_object(struct changer *c, const char *name, const json *a
 {
 	const json *written;
 
-	json_foreach(written, c->exact ? attributes : NULL)
-	{
+	json_foreach (written, c->exact ? attributes : NULL) {
 		if (!text_eq(json_name(written), "_warnings"))
 			print_change_json(c, name, json_name(written), written);
 	}
@@ -176,8 +175,7 @@ static int change_on_frame(const json *frame, void *arg)
 		add_warnings(c, c->target.name, json_get(frame, "_warnings"));
 		change_add_object(c, c->target.name, frame);
 	}
-	json_foreach(node, json_get(frame, "databynode"))
-	{
+	json_foreach (node, json_get(frame, "databynode")) {
 		if (!session_node_error(c->s, node, true)) {
 			add_warnings(c, json_name(node), json_get(node, "_warnings"));
 			change_add_object(c, json_name(node), node);

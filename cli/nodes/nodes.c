@@ -132,7 +132,8 @@ static void define_object(
 	const json *one;
 
 	json_set_str(parameters, "name", name);
-	json_foreach(one, attributes) json_set(parameters, json_name(one), json_clone(one));
+	json_foreach (one, attributes)
+		json_set(parameters, json_name(one), json_clone(one));
 	session_request(l->s, "create", path, parameters, nodes_on_report, l);
 }
 
@@ -243,8 +244,7 @@ static int nodes_on_renamed(const json *frame, void *arg)
 	const json *node;
 
 	session_error(l->s, frame, "Error: ", true);
-	json_foreach(node, json_get(frame, "databynode"))
-	{
+	json_foreach (node, json_get(frame, "databynode")) {
 		const char *to = json_text(json_at(node, "rename/value"));
 
 		session_warn(l->s, node);

@@ -69,8 +69,7 @@ static void rekey_write(struct output *w, const json *answer, double now)
 		write_ago(w, "at", at, "Begun", now - at);
 	output_entries(w, "waiting", "Waiting for", json_at(answer, "waiting"));
 	output_list(w, "members", "Members");
-	json_foreach(it, json_at(answer, "members"))
-	{
+	json_foreach (it, json_at(answer, "members")) {
 		output_object(w, NULL, NULL);
 		output_text(w, "name", "", json_text(json_at(it, "name")));
 		output_copy_flag(w, it, "active", "active");

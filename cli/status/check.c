@@ -28,14 +28,12 @@ static void print_members(FILE *out, const json *members)
 	int name = (int)strlen("MEMBER"), confluent = (int)strlen("CONFLUENT");
 	const json *it;
 
-	json_foreach(it, members)
-	{
+	json_foreach (it, members) {
 		name = MAX(name, (int)strnlen(answer_text(it, "name"), 64));
 		confluent = MAX(confluent, (int)strnlen(answer_text(it, "confluent"), 64));
 	}
 	output_line(out, "%-*s  CHECKED  %-*s  PYGHMI", name, "MEMBER", confluent, "CONFLUENT");
-	json_foreach(it, members)
-	{
+	json_foreach (it, members) {
 		output_line(out, "%-*s  %-7s  %-*s  %s", name, answer_text(it, "name"),
 			answer_is_set(it, "checked") ? "yes" : "NO", confluent,
 			or_dash(it, "confluent"), or_dash(it, "pyghmi"));
@@ -48,8 +46,7 @@ static void print_difference(FILE *out, const json *difference)
 	bool several = json_count(versions) > 1;
 
 	output_printf(out, "    %s:", answer_text(difference, "path"));
-	json_foreach(it, several ? versions : NULL)
-	{
+	json_foreach (it, several ? versions : NULL) {
 		output_print_names(out,
 			it == json_first(versions) ? " one version on " : "; another on ", it,
 			", ");
@@ -64,8 +61,7 @@ static void print_differences(FILE *out, const json *answer)
 	int64_t left = answer_count(answer, "differing"), shown = 0;
 	const json *it;
 
-	json_foreach(it, json_at(answer, "differences"))
-	{
+	json_foreach (it, json_at(answer, "differences")) {
 		if (shown++ == PATHS_SHOWN)
 			break;
 		print_difference(out, it);
@@ -87,8 +83,7 @@ static void print_answer(FILE *out, const json *answer)
 			problems == 1 ? "" : "s");
 	print_members(out, json_at(answer, "members"));
 	fputc('\n', out);
-	json_foreach(it, json_at(answer, "tests"))
-	{
+	json_foreach (it, json_at(answer, "tests")) {
 		const char *result = answer_text(it, "result"), *reason = answer_text(it, "reason");
 
 		output_line(out, "%-8s  %s%s%s%s", text_eq(result, "failed") ? "FAILED" : result,
@@ -96,8 +91,7 @@ static void print_answer(FILE *out, const json *answer)
 	}
 	if (json_count(json_at(answer, "findings")))
 		fputc('\n', out);
-	json_foreach(it, json_at(answer, json_at(answer, "merged") ? "merged" : "findings"))
-	{
+	json_foreach (it, json_at(answer, json_at(answer, "merged") ? "merged" : "findings")) {
 		output_line(out, "%-8s  %s. %s [%s]",
 			answer_is_set(it, "silenced") ? "silenced" : answer_text(it, "level"),
 			answer_text(it, "text"), answer_text(it, "remedy"), answer_text(it, "id"));

@@ -47,8 +47,7 @@ static bool history_has_member(const json *entry, const char *member)
 		if (text_eq(answer_text(entry, fields[i]), member))
 			return true;
 	}
-	json_foreach(it, json_at(entry, "moves"))
-	{
+	json_foreach (it, json_at(entry, "moves")) {
 		if (text_eq(answer_text(it, "from"), member) ||
 			text_eq(answer_text(it, "to"), member))
 			return true;
@@ -83,8 +82,7 @@ static void history_keep_latest(struct history_state *l, size_t max)
 	const json *it;
 
 	l->list = json_new_array();
-	json_foreach(it, all)
-	{
+	json_foreach (it, all) {
 		if (!max || left-- <= max)
 			json_add(l->list, json_clone(it));
 	}
@@ -95,8 +93,7 @@ static int history_on_frame(const json *frame, void *arg)
 	struct history_state *l = arg;
 	const json *it;
 
-	json_foreach(it, json_at(frame, "history"))
-	{
+	json_foreach (it, json_at(frame, "history")) {
 		if ((!l->member || history_has_member(it, l->member)) &&
 			(!l->node || history_has_node(it, l->node)))
 			json_add(l->list, json_clone(it));
@@ -115,7 +112,8 @@ static int column_width(const json *list, const char *name)
 	size_t width = 0;
 	const json *it;
 
-	json_foreach(it, list) width = MAX(width, strlen(answer_text(it, name)));
+	json_foreach (it, list)
+		width = MAX(width, strlen(answer_text(it, name)));
 	return (int)MIN(width, 64);
 }
 
@@ -138,7 +136,8 @@ static void history_write(FILE *out, const json *list)
 	int kind = column_width(list, "kind");
 	const json *it;
 
-	json_foreach(it, list) print_entry(out, it, revision, kind);
+	json_foreach (it, list)
+		print_entry(out, it, revision, kind);
 }
 
 static int history_print(struct call *call, struct history_state *l)

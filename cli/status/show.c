@@ -96,10 +96,12 @@ static void write_hooks(struct output *w, const json *hooks)
 	if (json_number(hooks, "dropped", &value, NULL) == 0)
 		output_number(w, "dropped", value, value > 0 ? "Events left out" : NULL, NULL);
 	output_list(w, "refused", "Not run");
-	json_foreach(row, json_get(hooks, "refused")) write_refused(w, row);
+	json_foreach (row, json_get(hooks, "refused"))
+		write_refused(w, row);
 	output_end(w);
 	output_list(w, "last", "Last runs");
-	json_foreach(row, json_get(hooks, "last")) write_run(w, row);
+	json_foreach (row, json_get(hooks, "last"))
+		write_run(w, row);
 	output_end(w);
 }
 
@@ -155,8 +157,7 @@ static void write_drains(struct output *w, const json *answer)
 	if (!json_is_array(json_at(answer, "drains")))
 		return;
 	output_list(w, "drains", NULL);
-	json_foreach(row, json_at(answer, "drains"))
-	{
+	json_foreach (row, json_at(answer, "drains")) {
 		output_object(w, NULL, NULL);
 		output_copy_text(w, row, "member", NULL);
 		output_copy_text(w, row, "by", NULL);
@@ -185,7 +186,8 @@ static void show_managers_write(struct output *w, const json *answer)
 	if (!verbose)
 		return;
 	output_list(w, "managers", "Managers");
-	json_foreach(row, json_at(answer, "managers")) write_manager(w, row);
+	json_foreach (row, json_at(answer, "managers"))
+		write_manager(w, row);
 	output_end(w);
 	if (json_is_array(json_at(answer, "orphans")))
 		output_entries(w, "orphans", "Orphans", json_at(answer, "orphans"));
@@ -214,7 +216,8 @@ static void show_managers_notes(FILE *err, const json *answer)
 {
 	const json *it;
 
-	json_foreach(it, json_at(answer, "drains")) note_drain(err, it);
+	json_foreach (it, json_at(answer, "drains"))
+		note_drain(err, it);
 	if (json_get(answer, "repeat_enable"))
 		fputs("confluent on this server was set up by version 0.2.0: repeat 'collective "
 		      "hardware enable' to get deployment, discovery and the web interface\n",
@@ -232,8 +235,7 @@ static bool is_nonvoting(const json *answer, const char *name)
 {
 	const json *it;
 
-	json_foreach(it, json_at(answer, "nonvoting"))
-	{
+	json_foreach (it, json_at(answer, "nonvoting")) {
 		if (text_eq(json_text(it), name))
 			return true;
 	}
@@ -257,8 +259,7 @@ static void write_members(struct output *w, const json *answer, const char *key,
 	if (!json_is_array(json_at(answer, key)))
 		return;
 	output_list(w, key, label);
-	json_foreach(it, json_at(answer, key))
-	{
+	json_foreach (it, json_at(answer, key)) {
 		const char *name = json_text(it);
 
 		if (name)
@@ -293,8 +294,7 @@ static void write_machines(struct output *w, const json *answer, double now)
 	const json *row;
 
 	output_list(w, "machines", "State machines");
-	json_foreach(row, json_at(answer, "machines"))
-	{
+	json_foreach (row, json_at(answer, "machines")) {
 		double since;
 
 		output_object(w, NULL, NULL);
@@ -328,8 +328,7 @@ static void write_etcd(struct output *w, const json *answer)
 	const json *row;
 
 	output_list(w, "etcd", "etcd endpoints");
-	json_foreach(row, json_at(answer, "etcd"))
-	{
+	json_foreach (row, json_at(answer, "etcd")) {
 		output_object(w, NULL, NULL);
 		output_copy_text(w, row, "endpoint", "");
 		output_copy_text(w, row, "state", "");
@@ -367,8 +366,7 @@ static void write_etcd_members(struct output *w, const json *answer)
 	const json *row;
 
 	output_list(w, "etcd_members", "etcd members");
-	json_foreach(row, json_at(answer, "etcd_members"))
-	{
+	json_foreach (row, json_at(answer, "etcd_members")) {
 		char shown[SIZE_SHOWN_MAX];
 		double size, seen;
 
@@ -442,7 +440,8 @@ static void write_counters(struct output *w, const json *counters)
 {
 	const json *it;
 
-	json_foreach(it, counters) output_copy_number(w, counters, json_name(it), json_name(it));
+	json_foreach (it, counters)
+		output_copy_number(w, counters, json_name(it), json_name(it));
 }
 
 static void write_loop(struct output *w, const json *loop)

@@ -52,8 +52,7 @@ void show_attention_write(struct output *w, const json *answer)
 		return;
 	output_text(w, "health", NULL, answer_text(answer, "health"));
 	output_list(w, "attention", NULL);
-	json_foreach(row, json_at(answer, "attention"))
-	{
+	json_foreach (row, json_at(answer, "attention")) {
 		output_object(w, NULL, NULL);
 		output_text(w, "about", NULL, answer_text(row, "about"));
 		output_text(w, "level", NULL, answer_text(row, "level"));
@@ -71,8 +70,7 @@ void show_attention_notes(FILE *err, const json *answer)
 {
 	const json *row;
 
-	json_foreach(row, json_at(answer, "attention"))
-	{
+	json_foreach (row, json_at(answer, "attention")) {
 		if (is_shown_elsewhere(row) || is_the_note(row, answer))
 			continue;
 		output_print(err, answer_text(row, "text"));
@@ -99,8 +97,8 @@ static void print_members(FILE *out, const json *answer)
 	size_t n = json_count(json_at(answer, "active")) + (*leader != '\0');
 	const json *member;
 
-	json_foreach(member, json_at(answer, "members")) n +=
-		text_eq(answer_text(member, "state"), "active");
+	json_foreach (member, json_at(answer, "members"))
+		n += text_eq(answer_text(member, "state"), "active");
 	print_plain(out, *leader ? leader : "nobody");
 	fprintf(out, " leads, %zu member%s active", n, n == 1 ? " is" : "s are");
 }
@@ -112,8 +110,7 @@ static size_t print_findings(FILE *out, const json *rows)
 	size_t same = 0, silenced = 0;
 	const json *row;
 
-	json_foreach(row, rows)
-	{
+	json_foreach (row, rows) {
 		const json *next = json_next(row);
 
 		if (answer_is_set(row, "silenced")) {

@@ -50,9 +50,9 @@ void can_stop_print(FILE *out, const json *answer, const char *verb)
 	output_print_names(out, "", json_at(answer, "members"), ", ");
 	fprintf(out, " %s be stopped%s:\n", verb,
 		json_count(json_at(answer, "members")) > 1 ? " together" : "");
-	json_foreach(it, json_at(answer, "reasons"))
+	json_foreach (it, json_at(answer, "reasons"))
 		output_line(out, "    %s", answer_shown(it, "text"));
-	json_foreach(it, json_at(answer, "notes"))
+	json_foreach (it, json_at(answer, "notes"))
 		output_line(out, "    %s", json_text(it) ? json_text(it) : "?");
 }
 
@@ -107,8 +107,7 @@ static size_t status_missing(FILE *out, const json *answer, const char *ignored)
 	const json *it;
 	size_t n = 0;
 
-	json_foreach(it, json_at(answer, "findings"))
-	{
+	json_foreach (it, json_at(answer, "findings")) {
 		if (answer_is_set(it, "silenced") || text_eq(answer_text(it, "level"), "notice") ||
 			findings_is_silenced(ignored, answer_text(it, "id")))
 			continue;
@@ -116,8 +115,7 @@ static size_t status_missing(FILE *out, const json *answer, const char *ignored)
 		if (out)
 			output_line(out, "    %s", answer_shown(it, "text"));
 	}
-	json_foreach(it, json_at(answer, "members"))
-	{
+	json_foreach (it, json_at(answer, "members")) {
 		if (!text_eq(answer_text(it, "etcd_role"), "voter") ||
 			text_eq(answer_text(it, "etcd_state"), "in sync"))
 			continue;

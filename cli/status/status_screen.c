@@ -175,8 +175,7 @@ static void fill_row(const struct printer *p, struct row *row, const json *membe
 	set_cell(row, NODES, counted ? xasprintf("%.0f", row->nodes) : xstrdup(""));
 	set_cell(row, CONFLUENT, xstrdup(answer_text(member, "confluent")));
 	set_cell(row, RELEASE, xstrdup(answer_text(member, "version")));
-	json_foreach(finding, json_at(p->answer, "findings"))
-	{
+	json_foreach (finding, json_at(p->answer, "findings")) {
 		if (text_eq(answer_text(finding, "member"), name) &&
 			!answer_is_set(finding, "silenced"))
 			row->rank = MIN(row->rank, RANK_UNUSUAL);
@@ -227,7 +226,8 @@ static struct table make_table(const struct printer *p)
 	struct table t = {.rows = xcalloc(json_count(members) + 1, sizeof(*t.rows)), .n = 1};
 	size_t width = 0;
 
-	json_foreach(it, members) fill_row(p, &t.rows[t.n++], it);
+	json_foreach (it, members)
+		fill_row(p, &t.rows[t.n++], it);
 	for (int c = 0; c < COLUMNS; c++) {
 		set_cell(t.rows, c, xstrdup(headings[c]));
 		t.rows->colours[c] = BOLD;
@@ -291,8 +291,7 @@ static size_t list_findings(const struct printer *p, size_t room, bool print)
 	bool merged = !p->screen->all && json_at(p->answer, "merged");
 	const json *it;
 
-	json_foreach(it, json_at(p->answer, merged ? "merged" : "findings"))
-	{
+	json_foreach (it, json_at(p->answer, merged ? "merged" : "findings")) {
 		CLEANUP(freep) char *text = finding_text(it);
 		size_t needs = lines_of(p, LEVEL_WIDTH + width_of(text));
 		bool ends = !json_next(it) && !silenced; /* no line of counts would follow */

@@ -122,8 +122,7 @@ static void read_all(const struct db *db, const char *name)
 	for (unsigned round = 0; round < ROUNDS; round++) {
 		double begin = now();
 
-		bitset_foreach(node, db_nodes(db))
-		{
+		bitset_foreach (node, db_nodes(db)) {
 			struct db_value value;
 
 			if (db_node_value(db, node, name, &value))
@@ -176,7 +175,8 @@ static void read_everything(const struct db *db)
 		double begin = now();
 
 		count = 0;
-		bitset_foreach(node, db_nodes(db)) db_node_each(db, node, count_one, &count);
+		bitset_foreach (node, db_nodes(db))
+			db_node_each(db, node, count_one, &count);
 		best = MIN(best, now() - begin);
 	}
 	printf("all attributes of all nodes (%zu)%*s %8.2f ms\n", count, 8, "", best);

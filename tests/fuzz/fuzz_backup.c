@@ -55,7 +55,8 @@ static void read_part(struct restore_reader *reader, const json *part, bool node
 	const json *it;
 
 	if (n > 0) {
-		json_foreach(it, part) sorted[i++] = it;
+		json_foreach (it, part)
+			sorted[i++] = it;
 		qsort(sorted, n, sizeof(*sorted), by_name);
 	}
 	for (i = 0; i < n; i++)

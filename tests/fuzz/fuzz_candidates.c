@@ -129,7 +129,8 @@ static void check(struct db *db, const char *text, bool all_nodes)
 	} else {
 		uint32_t it;
 
-		bitset_foreach(it, &set) require(it < N);
+		bitset_foreach (it, &set)
+			require(it < N);
 		check_unknown(db, buf_cstr(&unknown));
 		if (all_nodes)
 			check_nodes(db, text, &set, unknown.len == 0);

@@ -87,8 +87,9 @@ static void ask(const struct db *db, const char *text)
 	uint32_t node;
 
 	db_managed_by(db, text);
-	bitset_foreach(node, db_nodes(db)) if (db_node_evaluate(db, node, text, &out, NULL) < 0)
-		require(out.len == 0);
+	bitset_foreach (node, db_nodes(db))
+		if (db_node_evaluate(db, node, text, &out, NULL) < 0)
+			require(out.len == 0);
 }
 
 static void feed(struct db *db, const char *line, size_t len, int64_t revision)

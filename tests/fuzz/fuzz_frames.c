@@ -34,8 +34,7 @@ static void read_numbers(const json *value)
 	uint64_t u;
 	bool b;
 
-	json_foreach(it, value)
-	{
+	json_foreach (it, value) {
 		const char *name = json_name(it);
 
 		if (name && !strchr(name, '/')) {

@@ -27,8 +27,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 		return 0;
 	}
 	names = roles_of_site(roles);
-	json_foreach(it, names)
-	{
+	json_foreach (it, names) {
 		require(json_text(it));
 		(void)roles_allow(roles, json_text(it), "update", PATH);
 		(void)roles_deny(roles, json_text(it), "update", PATH);

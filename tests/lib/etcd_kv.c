@@ -239,12 +239,12 @@ static bool apply(struct kv *kv, const char *body, struct buf *out)
 	int64_t revision;
 
 	ck_assert_int_eq(json_parse(body, strlen(body), &root, NULL), 0);
-	json_foreach(it, json_get(root, "compare")) held = held && compare_holds(kv, it);
+	json_foreach (it, json_get(root, "compare"))
+		held = held && compare_holds(kv, it);
 	revision = kv->fake.revision + (held ? 1 : 0);
 	if (held)
 		kv->most_ops = MAX(kv->most_ops, json_count(json_get(root, "success")));
-	json_foreach(it, json_get(root, held ? "success" : "failure"))
-	{
+	json_foreach (it, json_get(root, held ? "success" : "failure")) {
 		if (ops.len)
 			ck_assert_int_eq(buf_str(&ops, ","), 0);
 		apply_op(kv, it, revision, &ops);

@@ -151,13 +151,11 @@ int account_merge_at_site(json **ret, const json *base, const json *changes, con
 	buf_cut(&text, 0);
 	if (id)
 		json_set_str(record, "id", id);
-	json_foreach(it, base)
-	{
+	json_foreach (it, base) {
 		if (rc == 0 && !json_get(changes, json_name(it)))
 			rc = account_set(record, it, err);
 	}
-	json_foreach(it, changes)
-	{
+	json_foreach (it, changes) {
 		const char *typed = json_text(it) ? json_text(it) : "";
 
 		if (rc == 0 && text_eq(json_name(it), "role") && !json_get(record, "role"))
@@ -189,8 +187,7 @@ bool account_is_part_of(const json *part, const json *whole)
 {
 	const json *it;
 
-	json_foreach(it, part)
-	{
+	json_foreach (it, part) {
 		CLEANUP(buf_wipe) struct buf one = BUF_INIT(ACCOUNT_BYTES_MAX);
 		CLEANUP(buf_wipe) struct buf two = BUF_INIT(ACCOUNT_BYTES_MAX);
 		const json *other = json_get(whole, json_name(it));

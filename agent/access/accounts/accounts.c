@@ -153,8 +153,7 @@ static size_t accounts_add_area(const struct accounts *accounts, enum account_ki
 	size_t unreadable = 0;
 	const json *it;
 
-	json_foreach(it, names)
-	{
+	json_foreach (it, names) {
 		json *record;
 		int64_t revision;
 

@@ -152,8 +152,7 @@ static void change_count(struct accounts_change *change)
 	change->counted = true;
 	change->n_accounts = unreadable + json_count(users) +
 			     json_count(json_get(view, account_area(ACCOUNT_GROUP)));
-	json_foreach(it, users)
-	{
+	json_foreach (it, users) {
 		if (json_i64(it, "id", &id, NULL) == 0)
 			(void)change_take_id(change, id);
 	}

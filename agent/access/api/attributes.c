@@ -155,8 +155,7 @@ static bool attributes_read_wanted(struct resource_request *request)
 	const json *it;
 
 	request->n_wanted = 0;
-	json_foreach(it, list)
-	{
+	json_foreach (it, list) {
 		const char *text = json_text(it);
 
 		if (!text || strlen(text) > ATTRIBUTE_NAME_MAX ||
@@ -176,7 +175,8 @@ static void attributes_reply(struct attributes_output *out, const char *name, js
 {
 	const json *it;
 
-	json_foreach(it, value) out->bytes += json_text(it) ? strlen(json_text(it)) : 0;
+	json_foreach (it, value)
+		out->bytes += json_text(it) ? strlen(json_text(it)) : 0;
 	out->bytes += strlen(out->object) + strlen(name);
 	resource_reply_about(out->request, out->object, name, value);
 }

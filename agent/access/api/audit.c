@@ -95,8 +95,7 @@ bool audit_is_report(const struct api_peer *peer, const json *message)
 	if (!audit_is_confluent(peer, message) || !path || text_starts(path, "/nodegroups") ||
 		!text_eq(json_text(json_get(message, "operation")), "update"))
 		return false;
-	json_foreach(it, json_get(message, "parameters"))
-	{
+	json_foreach (it, json_get(message, "parameters")) {
 		enum report one = audit_report_of(it);
 
 		/* The end of a deployment turns autolock into locked. */
@@ -306,8 +305,7 @@ static bool audit_may_quote(const struct envelope *e)
 
 	if (e->kind != ENVELOPE_REQUEST)
 		return false;
-	json_foreach(it, e->body)
-	{
+	json_foreach (it, e->body) {
 		const char *text = json_text(json_is_object(it) ? json_first(it) : it);
 
 		if ((!json_is_null(it) && !audit_is_among(json_name(it), shown)) ||

@@ -40,8 +40,7 @@ static int change_parse_list(
 	const json *it;
 	int rc = 0;
 
-	json_foreach(it, list)
-	{
+	json_foreach (it, list) {
 		const char *entry = json_text(it);
 
 		if (!entry || !*entry || strchr(entry, ','))
@@ -185,8 +184,7 @@ int resource_changes_parse(const json *parameters, struct resource_changes *ret,
 			n, PLAN_CHANGES_MAX);
 	ret->at = xcalloc(n + 1, sizeof(*ret->at));
 	ret->pool = xcalloc(n + 1, sizeof(*ret->pool));
-	json_foreach(it, parameters)
-	{
+	json_foreach (it, parameters) {
 		struct plan_change *change = &ret->at[ret->n];
 
 		if (text_eq(json_name(it), "name"))

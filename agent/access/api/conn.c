@@ -217,7 +217,8 @@ static bool message_is_ambiguous(const json *message)
 	for (size_t i = 0; i < ARRAY_SIZE(names); i++) {
 		unsigned n = 0;
 
-		json_foreach(it, message) n += text_eq(json_name(it), names[i]);
+		json_foreach (it, message)
+			n += text_eq(json_name(it), names[i]);
 		if (n > 1)
 			return true;
 	}
@@ -253,8 +254,7 @@ static bool conn_check_in_console(struct api_conn *conn, const json *message)
 			return false;
 		code = conn_check_role(conn, &e, &err);
 	}
-	json_foreach(it, json_get(message, "parameters"))
-	{
+	json_foreach (it, json_get(message, "parameters")) {
 		if (api_parameter_names_file(it))
 			code = 403;
 	}

@@ -87,8 +87,7 @@ static const char **abbreviate_names(const json *nodes, char **ret_pool, size_t 
 		if (*name)
 			names[n++] = name;
 	}
-	json_foreach(it, nodes)
-	{
+	json_foreach (it, nodes) {
 		if (!json_text(it)) {
 			free(names);
 			return NULL;

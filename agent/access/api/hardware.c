@@ -195,8 +195,7 @@ static enum api_identity hardware_identity(const struct resource_request *reques
 	/* there it is the name for an upload */
 	if (!hardware_is_by_role(request) || text_eq(request->parts[0], "staging"))
 		return identity;
-	json_foreach(it, request->parameters)
-	{
+	json_foreach (it, request->parameters) {
 		const char *name = it == expression ? file : json_text(it);
 		enum api_identity needed = hardware_file_identity(request, name ? name : "");
 
@@ -414,9 +413,11 @@ static void hardware_hand_over(struct resource_request *request, const struct db
 	if (here)
 		alone = server->name;
 	/* brings the index up to date for these nodes, before any of its texts is used */
-	bitset_foreach(node, nodes)(void) db_managed_is(db, node, "");
-	bitset_foreach(node, nodes) all[n++] = (struct managed){
-		alone ? alone : hardware_member_for(request, db, node), db_node_name(db, node)};
+	bitset_foreach (node, nodes)
+		(void)db_managed_is(db, node, "");
+	bitset_foreach (node, nodes)
+		all[n++] = (struct managed){alone ? alone : hardware_member_for(request, db, node),
+			db_node_name(db, node)};
 	rc = hardware_expand_files(request, db, all, n, &err);
 	if (rc < 0) {
 		resource_fail(request, -EINVAL, err.text);

@@ -119,8 +119,7 @@ static struct trail *trail_new(
 	t->first = history_entry_new(&spec);
 	t->only_clears = !change->verb;
 	trail_note(t, HISTORY_WHAT, change->verb);
-	json_foreach(it, change->parameters)
-	{
+	json_foreach (it, change->parameters) {
 		CLEANUP(freep) char *text = audit_parameter(it);
 
 		t->only_clears &= json_is_null(it);

@@ -56,7 +56,8 @@ static void users_list(struct resource_request *request)
 	const json *it;
 	size_t n = 0;
 
-	json_foreach(it, list) names[n++] = json_text(it);
+	json_foreach (it, list)
+		names[n++] = json_text(it);
 	resource_stream(request, names, n, users_emit_item);
 }
 
@@ -166,8 +167,7 @@ static void users_change(struct resource_request *request, const char *hash)
 	const json *it;
 	int rc;
 
-	json_foreach(it, request->parameters)
-	{
+	json_foreach (it, request->parameters) {
 		if (text_eq(json_name(it), "password") && users_kind(request) == ACCOUNT_USER)
 			json_set_str(attributes, ACCOUNT_HASH, hash);
 		else

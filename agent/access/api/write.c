@@ -209,7 +209,7 @@ static void answer_exact(struct resource_request *request, const struct db *db, 
 
 	if (answer == answer_changed) {
 		reply_warnings(request, name);
-		json_foreach(it, effect->attributes)
+		json_foreach (it, effect->attributes)
 			resource_emit_attribute(request, db, name, json_text(it));
 	} else if (answer == answer_created ? effect->created : effect->attributes != NULL) {
 		answer(request, db, name);
@@ -261,8 +261,7 @@ static bool write_clears(const struct resource_request *request)
 {
 	const json *it;
 
-	json_foreach(it, request->parameters)
-	{
+	json_foreach (it, request->parameters) {
 		if (json_is_null(it))
 			return true;
 	}
@@ -374,8 +373,8 @@ static void write_record(const struct resource_request *request, const struct db
 		db_group_find(db, change.name, &group) &&
 		!(json_count(change.parameters) == 1 && json_get(change.parameters, "nodes"))) {
 		members = xcalloc(bitset_count(db_group_members(db, group)) + 1, sizeof(*members));
-		bitset_foreach(node, db_group_members(db, group)) members[change.n_members++] =
-			db_node_name(db, node);
+		bitset_foreach (node, db_group_members(db, group))
+			members[change.n_members++] = db_node_name(db, node);
 		change.members = members;
 	}
 	trail_add(request->req, plan, &change);

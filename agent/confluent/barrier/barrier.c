@@ -75,9 +75,11 @@ static json *question_needs(const struct barrier *b, struct rounds_member *membe
 
 		if (w->wait.local || revision <= member->confirmed || revision > member->asked)
 			continue;
-		json_foreach(need, w->needs) size += strlen(json_text(need)) + strlen("\"\",");
+		json_foreach (need, w->needs)
+			size += strlen(json_text(need)) + strlen("\"\",");
 		if (w->needs && size <= NEEDS_MAX) {
-			json_foreach(need, w->needs) json_add_str(needs, json_text(need));
+			json_foreach (need, w->needs)
+				json_add_str(needs, json_text(need));
 		} else if (w->needs && revision > lowest) {
 			member->asked = revision - 1;
 		} else {

@@ -54,8 +54,7 @@ static const char *choice_add(struct choice *c, const char *key)
 {
 	const json *it;
 
-	json_foreach(it, c->keys)
-	{
+	json_foreach (it, c->keys) {
 		if (text_eq(json_text(it), key))
 			return json_text(it);
 	}
@@ -107,8 +106,7 @@ static int choice_run(void *data, struct err *err)
 
 	if (hello_read_key(&replaced, c->folder, REPLACED_FILE, NULL) == 0)
 		choice_add(c, replaced);
-	json_foreach(it, c->keys)
-	{
+	json_foreach (it, c->keys) {
 		rc = choice_try(c, json_text(it), &all, err);
 		if (rc < 0)
 			return rc;

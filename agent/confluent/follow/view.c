@@ -212,8 +212,7 @@ static void view_send_needed(struct view *v, const struct view_source *source, c
 		v->nodes[number].ticket = v->ticket;
 		return;
 	}
-	bitset_foreach(number, &v->pending)
-	{
+	bitset_foreach (number, &v->pending) {
 		if (number < v->n_nodes && text_eq(v->nodes[number].name, name))
 			view_send_node(v, source, number);
 	}
@@ -225,7 +224,7 @@ static void view_send_await(struct view *v, const struct view_source *source)
 	const json *need;
 
 	json_set_i64(await, "ticket", ++v->ticket);
-	json_foreach(need, v->dropped ? NULL : v->needs)
+	json_foreach (need, v->dropped ? NULL : v->needs)
 		view_send_needed(v, source, json_text(need));
 	json_set(await, "needs", TAKE(v->needs));
 	v->send(await, v->arg);
@@ -243,8 +242,7 @@ static void view_send_area(struct view *v, enum mirror_area area, const json *en
 
 		v->sums[area] = sum;
 		view_put(v, "begin", area, NULL, NULL);
-		json_foreach(at, entries)
-		{
+		json_foreach (at, entries) {
 			buf_reset(&b);
 			if (json_print(at, &b) == 0)
 				view_put(v, "put", area, json_name(at), b.data);
@@ -285,8 +283,7 @@ static void view_replace_null_roles(const json *accounts)
 {
 	const json *account;
 
-	json_foreach(account, accounts)
-	{
+	json_foreach (account, accounts) {
 		if (json_at(account, "role"))
 			continue;
 		json_remove((json *)account, "role");
@@ -402,8 +399,7 @@ int64_t view_await(struct view *v, const json *needs)
 
 	if (!v->needs)
 		v->needs = json_new_array();
-	json_foreach(need, needs)
-	{
+	json_foreach (need, needs) {
 		if (json_text(need))
 			json_add_str(v->needs, json_text(need));
 	}

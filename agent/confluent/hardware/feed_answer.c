@@ -90,8 +90,7 @@ static void feed_on_attributes(
 {
 	const json *it;
 
-	json_foreach(it, attributes)
-	{
+	json_foreach (it, attributes) {
 		CLEANUP(secret_freep) char *text = NULL;
 		const char *name = json_name(it);
 		bool hidden;
@@ -128,8 +127,7 @@ static void feed_on_read(struct feed_exchange *x, struct feed_request *request, 
 			feed_on_attributes(x, &request->read[0], frame);
 		return;
 	}
-	json_foreach(it, nodes)
-	{
+	json_foreach (it, nodes) {
 		struct feed_values *read = feed_request_values(request, json_name(it));
 
 		if (read && !feed_request_is_refused(request, it))

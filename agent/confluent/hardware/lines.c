@@ -98,8 +98,7 @@ static int line_send_files(
 	/* a user who may only read must not fill the disk of another member */
 	if (text_eq(json_text(json_get(message, "operation")), "retrieve"))
 		return 0;
-	json_foreach(parameter, json_at(message, "parameters"))
-	{
+	json_foreach (parameter, json_at(message, "parameters")) {
 		const char *name = json_text(parameter);
 		const struct api_file *file = name ? api_request_file(req, name) : NULL;
 

@@ -158,8 +158,7 @@ static void relay_part_note(struct relay_part *part, const json *nodes)
 	const struct api_hardware_part *spec = part->spec;
 	const json *node;
 
-	json_foreach(node, nodes)
-	{
+	json_foreach (node, nodes) {
 		const char *name = json_name(node);
 		char **found =
 			bsearch(&name, spec->nodes, spec->n, sizeof(*spec->nodes), compare_names);

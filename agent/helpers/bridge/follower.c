@@ -61,8 +61,7 @@ static void follower_on_attributes(const struct dialog_answer *answer, void *arg
 		return;
 	}
 	f->attributes = json_new_object();
-	json_foreach(frame, answer->frames)
-	{
+	json_foreach (frame, answer->frames) {
 		if (json_is_object(frame) && json_first(frame))
 			json_set_null(f->attributes, json_name(json_first(frame)));
 	}

@@ -50,8 +50,7 @@ static void invite_on_survey(const struct dialog_answer *answer, void *arg)
 	struct bridge *b = arg;
 	const json *frame;
 
-	json_foreach(frame, answer->frames)
-	{
+	json_foreach (frame, answer->frames) {
 		const char *href = message_text(frame, "item/href");
 		CLEANUP(freep) char *node = href ? xstrndup(href, strcspn(href, "/")) : NULL;
 

@@ -275,8 +275,7 @@ static void mirror_count_references(struct mirror *m, const json *node, int step
 {
 	const json *attribute;
 
-	json_foreach(attribute, node)
-	{
+	json_foreach (attribute, node) {
 		const char *name = message_text(attribute, "value");
 		struct entry *other;
 
@@ -375,8 +374,7 @@ void mirror_await(struct mirror *m, const json *needs, int64_t ticket)
 	const json *need;
 
 	m->ticket = ticket;
-	json_foreach(need, needs)
-	{
+	json_foreach (need, needs) {
 		const char *name = json_text(need) ? json_text(need) : "";
 		const char *user = text_after(name, "users/"),
 			   *group = text_after(name, "usergroups/");
@@ -608,18 +606,16 @@ static struct change change_of(const struct mirror *m, const struct entry *e)
 		json_set_str(set, "role", message_text(view, "role"));
 		return (struct change){STEP_CREATE, json_clone(set), json_clone(set)};
 	}
-	json_foreach(at, view)
-	{
+	json_foreach (at, view) {
 		if (!json_equal(at, json_get(given, json_name(at))))
 			json_set(set, json_name(at), json_clone(at));
 	}
-	json_foreach(at, given)
-	{
+	json_foreach (at, given) {
 		if (!json_get(view, json_name(at)))
 			json_add_str(clear, json_name(at));
 	}
 	if (!given || json_first(set)) {
-		json_foreach(at, clear)
+		json_foreach (at, clear)
 			json_set(view, json_text(at), json_clone(json_get(given, json_text(at))));
 		return (struct change){STEP_SET, TAKE(set), TAKE(view), !json_first(clear)};
 	}
@@ -665,8 +661,8 @@ bool mirror_probe_passes(const struct mirror *m, bool found, const json *frames)
 
 	if (!m->probe.attribute || !found)
 		return !m->probe.attribute && found == m->probe.present;
-	json_foreach(frame, frames) attribute =
-		attribute ? attribute : json_get(frame, m->probe.attribute);
+	json_foreach (frame, frames)
+		attribute = attribute ? attribute : json_get(frame, m->probe.attribute);
 	if (m->probe.present)
 		return text_eq(message_text(attribute, "value"), m->probe.value);
 	return !json_at(attribute, "value") && !message_flag(attribute, "isset");
@@ -799,8 +795,7 @@ static struct entry *missing_group(const struct mirror *m, const char *text)
 	CLEANUP(json_wipep) json *node = entry_parse(text);
 	const json *name;
 
-	json_foreach(name, json_get(node, "groups"))
-	{
+	json_foreach (name, json_get(node, "groups")) {
 		struct entry *e =
 			json_text(name) ? mirror_find(m, MIRROR_GROUPS, json_text(name)) : NULL;
 

@@ -63,8 +63,7 @@ static int pack_value(msgpack_packer *p, const json *value)
 	if (json_is_object(value) ? msgpack_pack_map(p, json_count(value))
 				  : msgpack_pack_array(p, json_count(value)))
 		return 1;
-	json_foreach(child, value)
-	{
+	json_foreach (child, value) {
 		if ((json_is_object(value) && pack_text(p, json_name(child))) ||
 			pack_value(p, child))
 			return 1;

@@ -217,8 +217,7 @@ static json *work_parameters(struct work *w, const json *attributes, bool claim)
 	json *parameters = json_new_object();
 	const json *at;
 
-	json_foreach(at, attributes)
-	{
+	json_foreach (at, attributes) {
 		CLEANUP(freep) char *name = stored_name(w, json_name(at));
 		const struct attribute *row = name ? attribute_find(name) : NULL;
 
@@ -302,8 +301,7 @@ static int clear_one(struct work *w, const char *object)
 	const json *at;
 	int rc = work_check_name(w, object);
 
-	json_foreach(at, w->args[1])
-	{
+	json_foreach (at, w->args[1]) {
 		CLEANUP(freep) char *name = json_text(at) ? stored_name(w, json_text(at)) : NULL;
 
 		if (!json_text(at))
@@ -381,8 +379,7 @@ static json *account_parameters(const json *attributes)
 	double number;
 	bool truth;
 
-	json_foreach(at, json_is_object(attributes) ? attributes : NULL)
-	{
+	json_foreach (at, json_is_object(attributes) ? attributes : NULL) {
 		bool scalar = json_as_number(at, &number) || json_as_bool(at, &truth);
 
 		json_set(parameters, json_name(at), scalar ? value_text("", at) : json_clone(at));

@@ -155,8 +155,7 @@ static char *etcdlog_add_details(const json *line, char *text)
 	const char *separator = " (";
 	const json *one;
 
-	json_foreach(one, line)
-	{
+	json_foreach (one, line) {
 		const char *value = json_text(one), *name = json_name(one);
 		bool told = !value || !*value;
 		char *before = text;

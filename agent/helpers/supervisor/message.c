@@ -149,8 +149,7 @@ static void supervisor_programs_read(const json *list, struct etcd_programs *ret
 	const json *one;
 
 	ret->n = 0;
-	json_foreach(one, list)
-	{
+	json_foreach (one, list) {
 		if (json_text(one) && ret->n < ETCD_PROGRAMS_MAX)
 			snprintf(ret->at[ret->n++], sizeof(ret->at[0]), "%s", json_text(one));
 	}

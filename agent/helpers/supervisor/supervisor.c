@@ -121,8 +121,7 @@ static void etcd_folder_versions(const char *folder, bool running, struct etcd_v
 	const json *one;
 
 	*versions = (struct etcd_versions){.old_log = false};
-	json_foreach(one, json_get(config, "collective-versions"))
-	{
+	json_foreach (one, json_get(config, "collective-versions")) {
 		if (json_text(one))
 			etcd_versions_add(versions, json_text(one));
 	}

@@ -137,8 +137,7 @@ static bool check_can_catch_up(const struct check *c)
 {
 	const json *it;
 
-	json_foreach(it, c->wrapped)
-	{
+	json_foreach (it, c->wrapped) {
 		CLEANUP(json_freep) json *record = NULL;
 		const char *under;
 		size_t which;

@@ -144,8 +144,7 @@ int survey_check_lost(const struct survey *s, const json *named, struct err *err
 		if (!survivor_is_lost(&s->at[i]))
 			continue;
 		lost++;
-		json_foreach(it, named)
-		{
+		json_foreach (it, named) {
 			if (text_eq(json_text(it), s->at[i].name)) {
 				found++;
 				break;

@@ -71,8 +71,7 @@ static void sentence_add_moves(struct buf *b, const json *moves)
 	double nodes = 0;
 	const json *it;
 
-	json_foreach(it, moves)
-	{
+	json_foreach (it, moves) {
 		const char *from = sentence_field(it, "from");
 
 		if (text_eq(from, last))

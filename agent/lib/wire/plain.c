@@ -13,8 +13,7 @@ int plain_print(const json *value, struct buf *b)
 		return buf_str(b, truth ? "True" : "False");
 	if (!json_is_array(value))
 		return json_is_null(value) ? 0 : json_print(value, b);
-	json_foreach(it, value)
-	{
+	json_foreach (it, value) {
 		if (rc == 0 && it != json_first(value))
 			rc = buf_str(b, ",");
 		if (rc == 0)

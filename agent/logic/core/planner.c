@@ -349,8 +349,7 @@ static uint32_t planner_choose(
 	uint32_t best = PLANNER_NOBODY, m;
 	int best_rank = 0;
 
-	bitset_foreach(m, candidates)
-	{
+	bitset_foreach (m, candidates) {
 		int rank = m < p->n && !(needs_program && p->members[m].no_program)
 				   ? planner_rank(p, &p->members[m])
 				   : 0;
@@ -371,8 +370,7 @@ static enum planner_verdict planner_judge_staying(
 
 	if (!candidates)
 		return PLANNER_NO_CANDIDATES;
-	bitset_foreach(m, candidates)
-	{
+	bitset_foreach (m, candidates) {
 		if (m < p->n && m != manager && p->members[m].active)
 			return PLANNER_STAYS;
 	}
@@ -522,8 +520,7 @@ unsigned planner_holders(
 
 	if (!candidates)
 		return n;
-	bitset_foreach(m, candidates)
-	{
+	bitset_foreach (m, candidates) {
 		if (n >= max || m >= p->n)
 			break;
 		n += m != manager && planner_can_manage(&p->members[m]) &&

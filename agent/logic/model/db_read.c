@@ -32,8 +32,7 @@ static size_t db_order_added(const struct db *db, const struct db_order *order, 
 	size_t n = 0;
 	uint32_t it;
 
-	bitset_foreach(it, &order->changed)
-	{
+	bitset_foreach (it, &order->changed) {
 		if (bitset_has(&db->all, it))
 			added[n++] = db->nodes.at[it]->name;
 	}
@@ -151,8 +150,7 @@ size_t db_sorted(const struct db *db, const struct bitset *set, uint32_t **ret)
 		}
 		return n;
 	}
-	bitset_foreach(it, set)
-	{
+	bitset_foreach (it, set) {
 		if (bitset_has(&db->all, it))
 			sorted[n++] = order->ranks[it];
 	}

@@ -69,7 +69,8 @@ static void page_list(struct noderange_eval *eval, const struct paging *paging, 
 	const char **names = xcalloc(n + 1, sizeof(*names));
 	uint32_t it;
 
-	bitset_foreach(it, set) names[k++] = noderange_list_name(eval->list, it);
+	bitset_foreach (it, set)
+		names[k++] = noderange_list_name(eval->list, it);
 	natsort_sort(names, n);
 	bitset_reset(set);
 	for (size_t i = MIN(paging->skip, n); i < n && i - paging->skip < paging->limit; i++) {
@@ -343,8 +344,7 @@ int noderange_eval_list(struct noderange_eval *eval, const struct noderange_text
 	uint32_t it;
 	int r = noderange_eval_part(&inner, in, from, end, &set, err);
 
-	bitset_foreach(it, &set)
-	{
+	bitset_foreach (it, &set) {
 		const char *name = noderange_list_name(&list, it);
 
 		if (r == 0 && noderange_list_append(ret, name, strlen(name)) < 0)
@@ -413,7 +413,8 @@ int noderange_expand(const char *text, struct noderange_names *ret, struct err *
 		r = noderange_eval_part(&eval, &in, 0, in.len, &set, err);
 	if (r == 0) {
 		ret->at = xcalloc(bitset_count(&set) + 1, sizeof(*ret->at));
-		bitset_foreach(it, &set) ret->at[n++] = list.pool + list.at[it];
+		bitset_foreach (it, &set)
+			ret->at[n++] = list.pool + list.at[it];
 		ret->n = n;
 		ret->pool = TAKE(list.pool);
 	}

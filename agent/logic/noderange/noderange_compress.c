@@ -176,14 +176,15 @@ uint32_t *noderange_sorted_nodes(const struct noderange_source *source, const st
 	uint32_t it, most = 0;
 	size_t n = 0;
 
-	bitset_foreach(it, set) most = MAX(most, ranks[it]);
+	bitset_foreach (it, set)
+		most = MAX(most, ranks[it]);
 	by_rank = xcalloc((size_t)most + 1, sizeof(*by_rank));
-	bitset_foreach(it, set)
-	{
+	bitset_foreach (it, set) {
 		by_rank[ranks[it]] = it;
 		bitset_add(&ranked, ranks[it]);
 	}
-	bitset_foreach(it, &ranked) sorted[n++] = by_rank[it];
+	bitset_foreach (it, &ranked)
+		sorted[n++] = by_rank[it];
 	return sorted;
 }
 

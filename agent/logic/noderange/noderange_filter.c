@@ -213,8 +213,7 @@ static int filter_test_nodes(struct noderange_eval *eval, struct filter *filter,
 	if (rc < 0)
 		return rc;
 	tested->valid = true;
-	bitset_foreach(node, nodes)
-	{
+	bitset_foreach (node, nodes) {
 		bool passed = filter_test(filter, eval->source, node);
 
 		if (filter->too_many)

@@ -1009,8 +1009,7 @@ static bool backup_select(struct backup *backup, const struct db *db)
 	else if (bitset_empty(&nodes))
 		err_set(&backup->refusal, 0,
 			"--only matches no node of the backup; nothing was written");
-	bitset_foreach(node, &nodes)
-	{
+	bitset_foreach (node, &nodes) {
 		select_node(backup, db,
 			backup_find(&backup->nodes, db_node_name(backup->loaded, node)));
 	}
@@ -1081,8 +1080,7 @@ static void backup_check_members(struct backup *backup, const struct db *db,
 
 	if (backup->mode == BACKUP_REPLACE)
 		return;
-	bitset_foreach(node, members)
-	{
+	bitset_foreach (node, members) {
 		const char *name = db_node_name(db, node);
 
 		if (backup_find(&backup->nodes, name))

@@ -309,8 +309,7 @@ static const char *find_candidates_naming(struct plan_mentions *left)
 		if (plan_mentions_by_group(left, groups[i]))
 			return db_group_name(left->db, groups[i]);
 	}
-	bitset_foreach(node, db_nodes(left->db))
-	{
+	bitset_foreach (node, db_nodes(left->db)) {
 		if (looked++ == NODES_MAX)
 			break;
 		if (plan_mentions_by_node(left, node))

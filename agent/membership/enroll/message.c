@@ -144,8 +144,7 @@ static int get_addresses(const json *msg, struct enroll_request *ret, struct err
 
 	if (json_array(msg, "addresses", &list, err) < 0)
 		return -EBADMSG;
-	json_foreach(it, list)
-	{
+	json_foreach (it, list) {
 		const char *s = json_text(it);
 
 		if (ret->address_count == ENROLL_ADDRESSES_MAX)

@@ -266,8 +266,7 @@ bool manager_changes_report(struct manager_changes *c, const struct db *db, size
 	const uint32_t *ranks = all ? db_ranks(db) : NULL;
 	uint32_t it;
 
-	bitset_foreach(it, &c->changed)
-	{
+	bitset_foreach (it, &c->changed) {
 		if (n == max)
 			break;
 		list[n++] = (struct manager_change){

@@ -218,7 +218,8 @@ static bool node_scan_on_manager(const char *manager, const struct bitset *nodes
 	if (s->options.assign ? *manager : !wanted)
 		return true;
 	bitset_unite(&listing->wanted, nodes);
-	bitset_foreach(it, nodes) listing->managers[it] = index;
+	bitset_foreach (it, nodes)
+		listing->managers[it] = index;
 	return true;
 }
 

@@ -39,7 +39,8 @@ static void add_members(json *list, const struct variant *v)
 {
 	const json *it;
 
-	json_foreach(it, v->members) json_add_str(list, json_text(it));
+	json_foreach (it, v->members)
+		json_add_str(list, json_text(it));
 }
 
 /* values has the entry of each variant; "": it is missing there; NULL: that is not known. */
@@ -122,8 +123,7 @@ static void differences_merge(struct differences *d, const char *folder, const c
 	size_t n = 0;
 
 	for (size_t i = 0; i < d->n; i++) {
-		json_foreach(it, has[i] ? json_get(d->variants[i].listings, folder) : NULL)
-		{
+		json_foreach (it, has[i] ? json_get(d->variants[i].listings, folder) : NULL) {
 			entries = xgrow(entries, n, sizeof(*entries));
 			entries[n++] = (struct entry){json_name(it), json_text(it), i};
 		}
@@ -149,8 +149,7 @@ static void differences_compare(struct differences *d, const json *folder, bool 
 	const json *it;
 	size_t i = 0;
 
-	json_foreach(it, json_get(folder, "entries"))
-	{
+	json_foreach (it, json_get(folder, "entries")) {
 		if (*json_text(it)) {
 			values[i] = json_text(it);
 			has[i] = "";
@@ -180,14 +179,14 @@ json *differences_next(struct differences *d, bool last)
 			has[i] = "";
 		differences_merge(d, "", has);
 	}
-	json_foreach(it, round) differences_compare(d, it, true);
+	json_foreach (it, round)
+		differences_compare(d, it, true);
 	for (size_t i = 0; i < d->n; i++)
 		differences_set(d, i, NULL);
 	later = d->later;
 	d->later = json_new_array();
 	d->round = json_new_array();
-	json_foreach(it, later)
-	{
+	json_foreach (it, later) {
 		size_t len = strlen(path_of(it)) + 4;
 
 		if (last || d->count >= DIFFERENCES_MAX || len > ROUND_BYTES) {

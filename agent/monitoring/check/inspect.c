@@ -659,8 +659,7 @@ static bool walk_wants(const struct walk *w, bool below)
 {
 	const json *it;
 
-	json_foreach(it, w->wanted)
-	{
+	json_foreach (it, w->wanted) {
 		const char *rest =
 			json_text(it) ? text_after(json_text(it), buf_cstr(&w->path)) : NULL;
 

@@ -142,8 +142,7 @@ static bool report_lists(const json *report, const char *list, const char *profi
 {
 	const json *it;
 
-	json_foreach(it, json_get(report, list))
-	{
+	json_foreach (it, json_get(report, list)) {
 		if (text_eq(json_text(it), profile))
 			return true;
 	}

@@ -112,8 +112,7 @@ static void judge_connections(
 	const char *why = NULL;
 	const json *it;
 
-	json_foreach(it, json_get(m->report, "unreached"))
-	{
+	json_foreach (it, json_get(m->report, "unreached")) {
 		const struct surveyed *other = json_name(it) ? survey_find(s, json_name(it)) : NULL;
 
 		if (!other || !other->report)

@@ -248,8 +248,8 @@ static bool share_decode(
 	m->site = share_read_text(r, record, "site", VERSION_MAX);
 	m->unreached = gather_keep(r->g, xstrdup_null(json_text(json_get(record, "unreached"))));
 	json_as_bool(json_get(record, "behind"), &m->behind);
-	json_foreach(row, rows) whole &=
-		share_read_finding(row, m->name, r->g->facts.quorum, r->list);
+	json_foreach (row, rows)
+		whole &= share_read_finding(row, m->name, r->g->facts.quorum, r->list);
 	return whole;
 }
 

@@ -198,7 +198,8 @@ static void print_member_failures(struct printer *p, const struct member_facts *
 	const json *failed;
 	unsigned n = 0;
 
-	json_foreach(failed, p->facts->failures) n += text_eq(json_text(failed), m->name);
+	json_foreach (failed, p->facts->failures)
+		n += text_eq(json_text(failed), m->name);
 	if (p->facts->failures)
 		sample(p, "", LABELS("member", m->name), n);
 }

@@ -174,8 +174,7 @@ static void remove_attributes(json *status, const char *list)
 	json *findings = json_new_array();
 	const json *finding;
 
-	json_foreach(finding, json_get(status, list))
-	{
+	json_foreach (finding, json_get(status, list)) {
 		const char *text = json_text(json_get(finding, "text"));
 		json *copy = json_add(findings, json_clone(finding));
 		size_t kept = finding_public_len(json_text(json_get(finding, "id")), text);
@@ -200,8 +199,7 @@ static json *public_history(const struct history *history)
 	json *entries = json_new_array();
 	const json *entry;
 
-	json_foreach(entry, latest)
-	{
+	json_foreach (entry, latest) {
 		const char *reason = json_text(json_get(entry, "reason"));
 		json *copy = json_add(entries, json_clone(entry));
 		CLEANUP(freep) char *cut = NULL;

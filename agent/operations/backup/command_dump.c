@@ -248,8 +248,7 @@ static int MUST_CHECK dump_confluent_convert(
 	CLEANUP(json_freep) json *converted = json_new_object();
 	const json *it;
 
-	json_foreach(it, *entry)
-	{
+	json_foreach (it, *entry) {
 		const char *attribute = json_name(it), *hash = json_text(json_get(it, "hashvalue"));
 		bool empty = hash && !*hash;
 		json *item =
@@ -433,8 +432,7 @@ static void dump_accounts(const struct dump *dump, const json *view, enum accoun
 {
 	const json *it;
 
-	json_foreach(it, json_get(view, account_area(kind)))
-	{
+	json_foreach (it, json_get(view, account_area(kind))) {
 		json *frame = json_new_object(), *entry;
 
 		json_set_str(frame, account_noun(kind), json_name(it));

@@ -391,8 +391,7 @@ static void restore_add(struct command *cmd, const json *message)
 		return;
 	}
 	r->reader.bundle = cmd->env->rt->identity->bundle;
-	json_foreach(it, objects)
-	{
+	json_foreach (it, objects) {
 		if (json_str(it, "name", &name, &err) < 0) {
 			command_fail(cmd, err.text);
 			return;

@@ -115,8 +115,7 @@ static void asked_on_files(int rc, const char *why, const json *files, void *arg
 		asked->error = xstrdup(why);
 	else if (rc < 0)
 		asked->error = xasprintf("it does not answer (%s)", why);
-	json_foreach(it, files)
-	{
+	json_foreach (it, files) {
 		if (json_str(it, "name", &name, NULL) < 0 || json_i64(it, "size", &size, NULL) < 0)
 			continue;
 		snapshot_survey_add(s, asked->name, name, size);

@@ -81,13 +81,11 @@ static void report_account(struct restore_accounts *r, enum account_kind kind, c
 		backup_report(r->reader->backup, account_noun(kind), name, BACKUP_CREATED);
 		return;
 	}
-	json_foreach(it, here)
-	{
+	json_foreach (it, here) {
 		if (!json_get(merged, json_name(it)))
 			json_set_bool(merged, json_name(it), false);
 	}
-	json_foreach(it, merged)
-	{
+	json_foreach (it, merged) {
 		const json *old = json_get(here, json_name(it));
 		bool password = text_eq(json_name(it), ACCOUNT_HASH);
 		CLEANUP(freep) char *text = NULL;
@@ -111,8 +109,7 @@ static void add_present_attributes(
 	int64_t revision;
 
 	(void)!accounts_get(r->accounts, kind, name, &here, &revision, NULL);
-	json_foreach(it, here)
-	{
+	json_foreach (it, here) {
 		if (!text_eq(json_name(it), "role") && !text_eq(json_name(it), ACCOUNT_HASH) &&
 			!json_get(attributes, json_name(it)))
 			json_set(attributes, json_name(it), json_clone(it));
@@ -163,7 +160,8 @@ static json *repair_account(struct restore_accounts *r, enum account_kind kind, 
 		backup_note(r->reader->backup,
 			"%s: it has no role, which allows nothing: give it one", about);
 	keep_attribute(r, about, kept, json_get(attributes, ACCOUNT_HASH));
-	json_foreach(it, attributes) keep_attribute(r, about, kept, it);
+	json_foreach (it, attributes)
+		keep_attribute(r, about, kept, it);
 	return kept;
 }
 
@@ -182,8 +180,7 @@ static int read_account(struct restore_accounts *r, enum account_kind kind, cons
 	if (r->reader->config && !json_get(entry, "role"))
 		return err_set(
 			err, -EINVAL, "it has no role: add one, such as \"role\": \"Monitor\"");
-	json_foreach(it, entry)
-	{
+	json_foreach (it, entry) {
 		if (!text_eq(json_name(it), ACCOUNT_HASH) ||
 			!text_eq(json_text(it), ACCOUNT_REDACTED)) {
 			json_set(attributes, json_name(it), json_clone(it));
@@ -295,8 +292,7 @@ static void delete_others(struct restore_accounts *r, enum account_kind kind)
 	CLEANUP(json_freep) json *names = accounts_names(r->accounts, kind);
 	const json *it;
 
-	json_foreach(it, names)
-	{
+	json_foreach (it, names) {
 		if (accounts_change_has(r->change, kind, json_text(it)) ||
 			accounts_change_add(
 				r->change, kind, json_text(it), ACCOUNT_DELETE, NULL, NULL) <= 0)
@@ -333,7 +329,8 @@ void restore_accounts_answer(
 			json_set_number(existing, account_area(kind), (int64_t)r->existing[kind]);
 	}
 	/* there are some in mode "add" only */
-	json_foreach(it, r->differences) json_add_str(differences, json_text(it));
+	json_foreach (it, r->differences)
+		json_add_str(differences, json_text(it));
 	if (r->other_uuid)
 		json_set_str(answer, "other_uuid", r->other_uuid);
 }

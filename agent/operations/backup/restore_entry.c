@@ -264,8 +264,7 @@ static void read_groups(const struct entry_reader *r, const json *list)
 			json_type_name(list));
 		return;
 	}
-	json_foreach(it, list)
-	{
+	json_foreach (it, list) {
 		if (json_text(it))
 			backup_join(r->reader->backup, json_text(it));
 		else
@@ -288,8 +287,7 @@ void restore_entry_read(struct restore_reader *reader, bool node, const char *na
 			json_type_name(entry));
 		return;
 	}
-	json_foreach(it, entry)
-	{
+	json_foreach (it, entry) {
 		const char *attribute = json_name(it);
 		char shown[TEXT_PRINTABLE_MAX];
 

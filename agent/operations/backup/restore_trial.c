@@ -18,8 +18,7 @@ static void restore_trial_add(
 	const char *kind = json_text(json_at(request, "kind"));
 	const json *it;
 
-	json_foreach(it, json_at(request, "objects"))
-	{
+	json_foreach (it, json_at(request, "objects")) {
 		const char *name = json_text(json_at(it, "name"));
 
 		if (!name)
@@ -58,7 +57,8 @@ static json *restore_trial_check(const json *requests, struct restore_reader *re
 		backup_set_options(reader->backup, &options, only);
 	if (uuid)
 		restore_accounts_uuid(accounts, uuid);
-	json_foreach(it, requests) restore_trial_add(reader, accounts, it);
+	json_foreach (it, requests)
+		restore_trial_add(reader, accounts, it);
 	restore_entry_check_keys(reader);
 	while (backup_check(reader->backup, db))
 		;

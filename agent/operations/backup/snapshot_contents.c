@@ -239,8 +239,7 @@ static void contents_index(struct snapshot_contents *c)
 			(struct snapshot_object){db_group_name(c->db, groups[i]), groups[i]};
 		db_group_each(c->db, groups[i], contents_on_value, c);
 	}
-	bitset_foreach(node, db_nodes(c->db))
-	{
+	bitset_foreach (node, db_nodes(c->db)) {
 		c->objects[c->n++] = (struct snapshot_object){db_node_name(c->db, node), node};
 		db_node_each(c->db, node, contents_on_value, c);
 	}

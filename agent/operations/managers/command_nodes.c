@@ -316,8 +316,7 @@ static void add_candidates(struct node_candidates *w, json *row, const struct bi
 	json *available = json_set(row, "available", json_new_array());
 	uint32_t i;
 
-	bitset_foreach(i, set)
-	{
+	bitset_foreach (i, set) {
 		const char *name = w->members.at[i];
 		const struct roster_member *m = valid_member(env, name);
 

@@ -236,8 +236,7 @@ static int plan_parse(const json *message, struct plan_command *w, struct err *e
 		return err_set(err, -EINVAL, "'without' must be a list of members' names");
 	if (json_count(list) > ROSTER_MAX)
 		return err_set(err, -E2BIG, "'without' has more than %d members", ROSTER_MAX);
-	json_foreach(it, list)
-	{
+	json_foreach (it, list) {
 		if (!json_text(it) || name_check(json_text(it), err) < 0)
 			return json_text(it) ? -EINVAL
 					     : err_set(err, -EINVAL,

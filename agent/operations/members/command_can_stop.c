@@ -406,8 +406,7 @@ static int can_stop_parse(const json *message, struct can_stop *w, struct err *e
 	if (!json_is_array(list) || json_count(list) == 0 || json_count(list) > ROSTER_MAX)
 		return err_set(
 			err, -EINVAL, "'members' must be a list of 1 to %d names", ROSTER_MAX);
-	json_foreach(it, list)
-	{
+	json_foreach (it, list) {
 		if (!json_text(it))
 			return err_set(err, -EINVAL, "'members' must be a list of strings");
 		if (name_check(json_text(it), err) < 0)

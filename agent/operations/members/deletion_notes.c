@@ -255,7 +255,8 @@ static char *naming_command(const struct deletion_notes *d, const struct naming 
 	size_t n = 0;
 	uint32_t it;
 
-	bitset_foreach(it, &naming->others) names[n++] = d->members.at[it];
+	bitset_foreach (it, &naming->others)
+		names[n++] = d->members.at[it];
 	others = n && !naming->differ ? noderange_fold(names, n) : xstrdup("MEMBERS");
 	return xasprintf("%s %s%s%s " DB_CANDIDATES "=%s%s%s", program, quote_for(objects), objects,
 		quote_for(objects), quote_for(others), others, quote_for(others));

@@ -124,8 +124,7 @@ static int decode_list(struct etcd_members *ret, const json *list, struct err *e
 {
 	const json *item;
 
-	json_foreach(item, list)
-	{
+	json_foreach (item, list) {
 		struct etcd_member *member = &ret->list[ret->n];
 
 		if (ret->n == ETCD_MEMBERS_MAX)
@@ -181,8 +180,7 @@ static int decode_errors(struct etcd_member_status *ret, const json *root, struc
 
 	if (etcd_json_array(root, "errors", &errors, err) < 0)
 		return -EPROTO;
-	json_foreach(item, errors)
-	{
+	json_foreach (item, errors) {
 		if (!json_text(item))
 			return err_set(err, -EPROTO, "'errors': expected strings");
 		add_error(ret->errors, sizeof(ret->errors), json_text(item));
@@ -236,8 +234,7 @@ int etcd_decode_alarms(struct etcd_alarms *ret, const char *body, size_t len, st
 	if (etcd_json_parse(&root, body, len, err) < 0 ||
 		etcd_json_array(root, "alarms", &list, err) < 0)
 		return -EPROTO;
-	json_foreach(item, list)
-	{
+	json_foreach (item, list) {
 		struct etcd_alarm *alarm = &alarms.list[alarms.n];
 
 		if (alarms.n == ETCD_ALARMS_MAX)

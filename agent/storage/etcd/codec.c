@@ -152,8 +152,7 @@ static int decode_kvs(struct decoder *d, const json *array, const struct etcd_kv
 	const json *item;
 	size_t n = 0;
 
-	json_foreach(item, array)
-	{
+	json_foreach (item, array) {
 		if (decode_kv(&first[n], item, &d->arena, err) < 0)
 			return err_wrap(err, -EPROTO, "kvs[%zu]", n);
 		n++;
@@ -225,11 +224,11 @@ int etcd_decode_txn(struct etcd_reply *ret, const char *body, size_t len, struct
 		json_bool_or(d.root, "succeeded", false, &d.reply.succeeded, err) < 0 ||
 		etcd_json_array(d.root, "responses", &array, err) < 0)
 		return -EPROTO;
-	json_foreach(item, array) kvs += json_count(json_at(item, "response_range/kvs"));
+	json_foreach (item, array)
+		kvs += json_count(json_at(item, "response_range/kvs"));
 	d.reply.pool = xcalloc(kvs, sizeof(*d.reply.pool));
 	d.reply.ops = xcalloc(json_count(array), sizeof(*d.reply.ops));
-	json_foreach(item, array)
-	{
+	json_foreach (item, array) {
 		if (decode_op(&d, item, &d.reply.ops[d.reply.n_ops], err) < 0)
 			return err_wrap(err, -EPROTO, "responses[%zu]", d.reply.n_ops);
 		d.reply.n_ops++;
@@ -344,8 +343,7 @@ static int decode_events(
 	const json *item;
 
 	message->events = xcalloc(json_count(array), sizeof(*message->events));
-	json_foreach(item, array)
-	{
+	json_foreach (item, array) {
 		struct etcd_event *event = &message->events[message->n_events];
 		const char *type;
 		const json *kv;

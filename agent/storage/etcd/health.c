@@ -554,8 +554,7 @@ static void health_read_list(struct etcd_health *h, const json *list)
 	const json *rows[ETCD_MEMBERS_MAX], *it;
 	size_t n = 0;
 
-	json_foreach(it, list)
-	{
+	json_foreach (it, list) {
 		const char *name = json_text(json_at(it, "name"));
 		const char *url = json_text(json_first(json_at(it, "clientURLs")));
 		char shown[TEXT_PRINTABLE_MAX];
@@ -572,7 +571,7 @@ static void health_read_list(struct etcd_health *h, const json *list)
 	}
 	health_take_members(h, members, n);
 	for (size_t i = 0; i < n; i++) {
-		json_foreach(it, json_at(rows[i], "clientURLs"))
+		json_foreach (it, json_at(rows[i], "clientURLs"))
 			health_add_url(h, &h->members[i], json_text(it) ? json_text(it) : "");
 	}
 	health_remove_unused(h);

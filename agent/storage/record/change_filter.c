@@ -63,7 +63,8 @@ int change_filter_select(
 	if (rc < 0)
 		return rc == -EAGAIN ? rc : err_wrap(err, rc, "Invalid Noderange");
 	f->by_name = true;
-	bitset_foreach(node, &nodes) filter_add(f, db_node_name(db, node));
+	bitset_foreach (node, &nodes)
+		filter_add(f, db_node_name(db, node));
 	filter_add_former(noderange, &former);
 	/* Only the expansion applies exclusions to former nodes, but it refuses filters and patterns. */
 	if (noderange_expand(noderange, &named, NULL) < 0)

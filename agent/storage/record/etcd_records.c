@@ -28,8 +28,7 @@ static int keys_read(const json *object, const char *name, void *value, struct e
 
 	if (rc < 0)
 		return rc;
-	json_foreach(it, list)
-	{
+	json_foreach (it, list) {
 		const char *text = json_text(it);
 
 		if (!text || !*text || n == ETCD_RECORD_KEYS_MAX || strlen(text) >= sizeof(*ret))
@@ -91,8 +90,7 @@ int etcd_members_decode(
 	if (json_count(members) > ETCD_RECORD_MEMBERS_MAX)
 		return err_set(err, -EINVAL, "'members' has more than %d members",
 			ETCD_RECORD_MEMBERS_MAX);
-	json_foreach(it, members)
-	{
+	json_foreach (it, members) {
 		rc = fields_read(it, member_fields, &r.at[r.n++], err);
 		if (rc < 0)
 			return rc;

@@ -327,8 +327,7 @@ static int history_entry_decode_moves(const json *object, struct history_entry *
 		return err_set(
 			err, -EINVAL, "'moves' has more than %d entries", HISTORY_FROM_TO_MAX);
 	e->counts = xcalloc(n, sizeof(*e->counts));
-	json_foreach(it, moves)
-	{
+	json_foreach (it, moves) {
 		rc = history_entry_decode_move(it, &e->counts[e->n_counts], err);
 		if (rc < 0)
 			return rc;

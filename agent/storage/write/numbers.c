@@ -44,8 +44,7 @@ static int64_t numbers_after_highest(const struct db *db)
 
 	if (!nodes)
 		return 1;
-	bitset_foreach(node, nodes)
-	{
+	bitset_foreach (node, nodes) {
 		struct db_value value;
 		int64_t number;
 

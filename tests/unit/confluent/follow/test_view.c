@@ -77,8 +77,7 @@ static const json *find(const char *op, const char *name)
 {
 	const json *message;
 
-	json_foreach(message, sent)
-	{
+	json_foreach (message, sent) {
 		if (text_eq(message_text(message, "op"), op) &&
 			(!name || text_eq(message_text(message, "name"), name)))
 			return message;

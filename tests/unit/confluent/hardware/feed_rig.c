@@ -147,8 +147,7 @@ static void model_apply(struct rig *r, struct feed_request *request, const char 
 	struct model_node *node = model_get(r, name);
 	const json *it;
 
-	json_foreach(it, parameters)
-	{
+	json_foreach (it, parameters) {
 		const json *value = json_is_object(it) ? json_get(it, "value") : it;
 		CLEANUP(freep) char *text = xstrdup_null(json_text(value));
 		int64_t number;

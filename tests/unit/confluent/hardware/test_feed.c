@@ -371,8 +371,7 @@ static bool is_fed(const struct rig *r, uint32_t number)
 
 	if (db_managed_is(r->db, number, "mgt1"))
 		return true;
-	bitset_foreach(it, db_nodes(r->db))
-	{
+	bitset_foreach (it, db_nodes(r->db)) {
 		struct db_value value;
 
 		if (db_managed_is(r->db, it, "mgt1") &&
@@ -390,8 +389,7 @@ static void assert_equal(struct rig *r)
 	size_t n = 0;
 	uint32_t it;
 
-	bitset_foreach(it, db_nodes(r->db))
-	{
+	bitset_foreach (it, db_nodes(r->db)) {
 		const char *name = db_node_name(r->db, it);
 		struct db_value value;
 

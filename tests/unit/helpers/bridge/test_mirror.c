@@ -46,8 +46,7 @@ static void model_set(json *area, const char *name, const json *attributes)
 					   : json_set(area, name, json_new_object());
 	const json *at;
 
-	json_foreach(at, attributes)
-	{
+	json_foreach (at, attributes) {
 		json_remove(entry, json_name(at));
 		json_set(entry, json_name(at), json_clone(at));
 	}
@@ -59,12 +58,10 @@ static bool model_takes(const json *area, const json *entries, const json *creat
 	bool creates = false;
 
 	json_as_bool(create, &creates);
-	json_foreach(entry, entries)
-	{
+	json_foreach (entry, entries) {
 		if (json_get(entry, POISON) || (!creates && !json_get(area, json_name(entry))))
 			return false;
-		json_foreach(group, json_get(entry, "groups"))
-		{
+		json_foreach (group, json_get(entry, "groups")) {
 			if (!json_get(json_get(confluent, "nodegroups"), json_text(group)))
 				return false;
 		}
@@ -88,14 +85,13 @@ static void model_call(const json *call)
 		json_remove(area, json_text(first));
 	else if (json_text(first))
 		model_set(area, json_text(first), json_is_object(second) ? second : NULL);
-	json_foreach(
-		at, strstr(function, "set_") && !model_takes(area, first, second) ? NULL : first)
-	{
+	json_foreach (
+		at, strstr(function, "set_") && !model_takes(area, first, second) ? NULL : first) {
 		if (strstr(function, "set_"))
 			model_set(area, json_name(at), at);
 		if (strstr(function, "del_"))
 			json_remove(area, json_text(at));
-		json_foreach(name, strstr(function, "clear_") ? second : NULL)
+		json_foreach (name, strstr(function, "clear_") ? second : NULL)
 			json_remove(member_of(area, json_text(at)), json_text(name));
 	}
 }
@@ -110,7 +106,7 @@ static bool model_probe(const char *probe)
 	char *where = xstrndup(path + 1, tail ? (size_t)(tail - path - 1) : strlen(path));
 	const json *entry = json_at(confluent, where), *at;
 
-	json_foreach(at, entry)
+	json_foreach (at, entry)
 		json_set(json_add(frames, json_new_object()), json_name(at), json_clone(at));
 	return mirror_probe_passes(m, entry, frames);
 }

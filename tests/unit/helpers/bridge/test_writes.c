@@ -146,7 +146,8 @@ static void call(const char *function, const char *args, struct err *err)
 	if (translate(received, "mgt1", mirror, &t, err) < 0)
 		return;
 	*err = (struct err){""};
-	json_foreach(request, t.requests) ask(request, err);
+	json_foreach (request, t.requests)
+		ask(request, err);
 	json_free(t.requests);
 	json_free(t.needs);
 }

@@ -30,7 +30,8 @@ START_TEST(a_bitset_is_a_set)
 	bitset_add(&a, 1000);
 	ck_assert_uint_eq(bitset_count(&a), 4);
 	ck_assert(bitset_has(&a, 63) && !bitset_has(&a, 62) && !bitset_has(&a, BITSET_MAX - 1));
-	bitset_foreach(it, &a) sum += it;
+	bitset_foreach (it, &a)
+		sum += it;
 	ck_assert_uint_eq(sum, 1127);
 	bitset_remove(&a, 1000);
 	bitset_remove(&a, 5000);

@@ -38,8 +38,7 @@ static const char *set_text(const struct bitset *set)
 	uint32_t it;
 
 	text[0] = '\0';
-	bitset_foreach(it, set)
-	{
+	bitset_foreach (it, set) {
 		size_t len = strlen(text);
 
 		ck_assert_uint_lt(it, N);

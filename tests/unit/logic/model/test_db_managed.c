@@ -102,7 +102,8 @@ static bool count_one_each(const char *manager, const struct bitset *nodes, void
 
 	ck_assert(*manager);
 	seen->managers++;
-	bitset_foreach(node, nodes) seen->nodes++;
+	bitset_foreach (node, nodes)
+		seen->nodes++;
 	return true;
 }
 
@@ -182,8 +183,7 @@ static const char *changed(const struct db *db)
 	db_managed_catch_up(db, SIZE_MAX);
 	db_managed_changed(db, &set);
 	text[0] = '\0';
-	bitset_foreach(it, &set)
-	{
+	bitset_foreach (it, &set) {
 		size_t len = strlen(text);
 		bool there = bitset_has(db_nodes(db), it);
 

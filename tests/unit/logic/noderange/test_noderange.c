@@ -152,7 +152,8 @@ static char *evaluate(struct world *where, const char *text)
 	if (noderange_evaluate(&source, text, &set, &err) < 0)
 		return xasprintf("ERROR:%s", err.text);
 	names = xcalloc(bitset_count(&set) + 1, sizeof(*names));
-	bitset_foreach(it, &set) names[n++] = source.name(source.arg, it);
+	bitset_foreach (it, &set)
+		names[n++] = source.name(source.arg, it);
 	outcome = join(names, n);
 	free(names);
 	return outcome;

@@ -175,7 +175,8 @@ static void shown(const struct bitset *set, struct model *ret)
 	uint32_t it;
 
 	*ret = (struct model){{false}};
-	bitset_foreach(it, set) ret->has[it] = true;
+	bitset_foreach (it, set)
+		ret->has[it] = true;
 }
 
 START_TEST(operators_are_those_of_sets)

@@ -185,7 +185,8 @@ static char *evaluate_for(bool complete, const char *text)
 	if (noderange_evaluate(&source, text, &set, &err) < 0)
 		return xstrdup(err.text);
 	ck_assert_uint_le(bitset_count(&set), ARRAY_SIZE(names));
-	bitset_foreach(it, &set) names[n++] = source.name(source.arg, it);
+	bitset_foreach (it, &set)
+		names[n++] = source.name(source.arg, it);
 	natsort_sort(names, n);
 	for (size_t i = 0; i < n; i++)
 		ck_assert_int_eq(buf_printf(&out, "%s%s", i ? "," : "", names[i]), 0);

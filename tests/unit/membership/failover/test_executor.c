@@ -423,8 +423,7 @@ START_TEST(the_summary_adds_up)
 	ck_assert_uint_eq(json_count(json_at(answer, "orphans")), 2);
 	ck_assert_int_eq(json_number(answer, "without_manager", &n, NULL), 0);
 	ck_assert_double_eq(n, 1);
-	json_foreach(row, json_at(answer, "managers"))
-	{
+	json_foreach (row, json_at(answer, "managers")) {
 		const char *name = json_text(json_at(row, "name"));
 
 		ck_assert_int_eq(json_number(row, "nodes", &n, NULL), 0);

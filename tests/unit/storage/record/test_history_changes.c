@@ -65,7 +65,7 @@ static void assert_latest(size_t max, const char *field, const char *expected)
 	CLEANUP(buf_done) struct buf b = BUF_INIT(4096);
 	const json *it;
 
-	json_foreach(it, list)
+	json_foreach (it, list)
 		ck_assert_int_eq(buf_printf(&b, "%s|", json_text(json_get(it, field))), 0);
 	ck_assert_str_eq(buf_cstr(&b), expected);
 }
