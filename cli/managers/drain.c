@@ -40,7 +40,7 @@ int run_drain(struct call *call)
 {
 	CLEANUP(json_freep) json *end = NULL;
 	struct err err = {""};
-	bool refused, reported = false;
+	bool refused, reported = false, changed = false;
 	usec_t deadline;
 	int rc;
 
@@ -55,12 +55,19 @@ int run_drain(struct call *call)
 		if (refused && !reported && client_now() < deadline)
 			can_stop_print(call->err, end, "cannot yet");
 		reported |= refused;
+		/* a no may come after the order was written, and the next request then finds it */
+		changed |= refused && answer_is_set(end, "changed");
 	} while ((rc < 0 || refused) && command_asks_again(rc, deadline));
 	if (rc < 0)
 		return command_failed(call, err.text);
 	answer_print_age(call->err, json_at(end, "stale"), "; for details run collective show\n");
 	if (refused)
 		can_stop_print(call->err, end, "cannot");
+	if (refused && changed)
+		output_line(
+			call->err, "It stays drained until: collective undrain %s", call->args[0]);
+	if (changed)
+		json_set_bool(end, "changed", true);
 	if (!refused || call_option(call, "json"))
 		rc = drain_print(call, end);
 	return refused ? CLI_FAILED : rc;
