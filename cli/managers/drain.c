@@ -66,8 +66,10 @@ int run_drain(struct call *call)
 	if (refused && changed)
 		output_line(
 			call->err, "It stays drained until: collective undrain %s", call->args[0]);
-	if (changed)
+	if (changed) {
+		json_remove(end, "changed");
 		json_set_bool(end, "changed", true);
+	}
 	if (!refused || call_option(call, "json"))
 		rc = drain_print(call, end);
 	return refused ? CLI_FAILED : rc;

@@ -58,10 +58,13 @@ def test_a_server_that_fails_during_the_moves_turns_the_yes_into_a_no(own_site):
         member.knows(site.etcd.revision())
     ok(mgt2, "status", "--wait")
     with concurrent.futures.ThreadPoolExecutor() as pool:
-        against = pool.submit(stop, mgt2, "mgt2")
+        asked = pool.submit(mgt2.collective, "drain", "mgt2", "--stop", "--json", timeout=200)
         wait_until(lambda: holders(site), 60, "the stop to be written", every=0.01)
         mgt3.power_off()
-        assert {"quorum", "unfinished"} & set(against.result())
+        answer = asked.result()
+    facts = json.loads(answer.out)
+    assert (answer.rc, facts["can_stop"], facts["changed"], answer.out.count('"changed"')) == (1, False, True, 1)
+    assert answer.err.endswith("It stays drained until: collective undrain mgt2\n")
     assert holders(site) == {"mgt2"}
 
 
