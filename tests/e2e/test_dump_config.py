@@ -52,7 +52,7 @@ OTHER = ("collective.manager=mgt2 deployment.pendingprofile=a deployment.stagedp
 
 
 @pytest.fixture(name="mgt1")
-def make_site(members):  # noqa: F811
+def make_site(members):  # noqa: F811 (a fixture)
     mgt1 = members[0]
     mgt1.run("nodegroupdefine rack1 collective.managercandidates=mgt1,mgt2 bmc={node}-bmc bmcpass=secret")
     mgt1.run("nodegroupdefine odd noderange=n1")
@@ -74,7 +74,7 @@ def use(mgt1):
     ask(mgt1, "update", "/users/alice", password="two", authenticators={"id": "AAAA"})
 
 
-def test_only_administrators_change_the_file(members, mgt1, tmp_path):  # noqa: F811
+def test_only_administrators_change_the_file(members, mgt1, tmp_path):  # noqa: F811 (a fixture)
     (tmp_path / "README").write_text("ours")
     assert dump(mgt1, tmp_path) == EXPECTED
     use(mgt1)
@@ -111,8 +111,8 @@ def test_the_last_release_refuses_it(mgt1, tmp_path):
     """It would delete the secrets, because the file has none."""
     dump(mgt1, tmp_path)
     _, command = released.require("0.3.0")
-    done = subprocess.run([command, "-s", mgt1.socket, "restore", tmp_path, "--replace"], capture_output=True, text=True,
-                          check=False)
+    done = subprocess.run([command, "-s", mgt1.socket, "restore", tmp_path, "--replace"], capture_output=True,
+                          text=True, check=False)
     assert done.returncode == 1 and "main.json: No such file" in done.stderr, done
 
 

@@ -164,11 +164,13 @@ void decide_draining(const struct facts *f, enum finding_id id, struct findings 
 	for (size_t i = 0; i < f->n_members; i++) {
 		const struct member_facts *m = &f->members[i];
 		CLEANUP(freep) char *stop = NULL;
-		char at[NUM_UTC_MAX];
 
-		if (m->holds_stop)
+		if (m->holds_stop) {
+			char at[NUM_UTC_MAX];
+
 			stop = xasprintf(", and has held a stop since %s",
 				m->stop_at ? num_format_utc(m->stop_at, at) : "an unknown time");
+		}
 		if (m->draining)
 			findings_add(list, id, m->name, 0, stop);
 	}
