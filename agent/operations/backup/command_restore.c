@@ -304,7 +304,7 @@ static void restore_begin(struct command *cmd)
 	usec_t age;
 	const struct db *db = command_current_db(env, &age, &err);
 	enum backup_mode mode = BACKUP_INTO_EMPTY;
-	bool without, dry_run, confluent, begun;
+	bool without, dry_run, confluent, begun = false;
 	const char *uuid = NULL;
 	int rc = db ? restore_read_mode(message, &mode, &err) : -EAGAIN;
 
