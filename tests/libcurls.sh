@@ -11,7 +11,7 @@ build=$(cd "$2" && pwd)
 . "$top/etc/packaging/suites.sh"
 
 TESTS="lib/io/test_http lib/io/test_https storage/etcd/test_client storage/etcd/test_watch"
-SOURCES="http http_error http_hosts http_pool http_setup"
+SOURCES="http http_error http_hosts http_pool"
 triplet=$(gcc -print-multiarch)
 
 # fetch PACKAGE SUITE...: the package of the first suite, with what it needs from any of them, and its
