@@ -45,6 +45,7 @@ def test_a_further_member_costs_the_same_and_has_no_supervisor_until_it_is_neede
     assert requests < 3.5 and size < 2000
 
     # the leader still learns which servers can run etcd
+    wait_until(lambda: all(site.etcd.get(site.key(f"etcd/hosts/{m.title}")) for m in further), 60, "their records")
     assert all(record(site, member)["installed"] for member in further)
     for member in further[:-1]:
         member.use_programs(member.state_dir)
