@@ -9,7 +9,7 @@ import time
 import pytest
 
 from harness import detached, released
-from harness.load import Load, Refused, Writer
+from harness.load import GAP, TIMEOUT, Load, Refused, Writer
 from harness.wait import wait_until
 
 
@@ -219,5 +219,6 @@ def test_five_servers_reboot_in_parallel_and_no_write_fails(own_site, voters):
         load.stop()
     site.seen(f"{len(strict.kept)} writes in {time.monotonic() - began:.0f} s; voters off at a time: {most}")
     assert strict.kept and strict.last_error is None and max(most) <= voters // 2
-    load.judge()
+    # unlike the strict one, this writer also asks servers that are starting, and may time out at two in a row
+    load.judge(gap=GAP + TIMEOUT)
     assert not holders(site)
