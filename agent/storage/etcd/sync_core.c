@@ -235,6 +235,8 @@ static void sync_core_on_page(
 		core->keys = 0;
 	}
 	core->keys += input->keys;
+	if (now - input->sent_at < ETCD_SYNC_PAGE_QUICK)
+		core->page = MIN(2 * core->page, core->page_max);
 	if (input->more) {
 		sync_core_act(core, ETCD_SYNC_DO_LIST, core->listing, core->page);
 		return;
@@ -259,8 +261,8 @@ static void sync_core_on_page_failed(
 	/* the pages listed so far remain valid, unless their revision was compacted */
 	if (input->failure == ETCD_SYNC_VOID)
 		core->listing = 0;
-	else if (core->page > ETCD_SYNC_PAGE_LEAST)
-		core->page = MAX(core->page / 2, ETCD_SYNC_PAGE_LEAST);
+	else
+		core->page = MAX(core->page / 4, 1);
 	sync_core_wait(core, now, true, input->reason);
 }
 

@@ -50,10 +50,10 @@
 
 #include "base/usec.h"
 
-/* Keys per page; so many are decoded and applied in about 13 ms. After a failure, which may have
- * been a timeout, pages are half as long, but not below the minimum for that reason. */
+/* Keys per page; so many are decoded and applied in about 13 ms. A failure may have been a timeout,
+ * caused by large values, so it divides the length by 4. A page that arrives quickly doubles it. */
 #define ETCD_SYNC_PAGE	     2500
-#define ETCD_SYNC_PAGE_LEAST 500
+#define ETCD_SYNC_PAGE_QUICK (250 * USEC_PER_MSEC)
 #define ETCD_SYNC_SILENCE    (30 * USEC_PER_SEC)
 /* Time in which the watch must deliver a change that is known to exist. */
 #define ETCD_SYNC_ECHO (5 * USEC_PER_SEC)

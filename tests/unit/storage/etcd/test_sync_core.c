@@ -190,7 +190,7 @@ START_TEST(watches_that_bring_nothing_are_followed_by_a_listing)
 }
 END_TEST
 
-START_TEST(pages_that_fail_become_shorter)
+START_TEST(pages_become_shorter_after_a_failure_and_longer_when_they_are_quick)
 {
 	struct etcd_sync_action action;
 	int64_t limit = ETCD_SYNC_PAGE;
@@ -203,12 +203,20 @@ START_TEST(pages_that_fail_become_shorter)
 		now = etcd_sync_core_wakeup(&core);
 		INPUT(.kind = ETCD_SYNC_TICK);
 		ck_assert(etcd_sync_core_next(&core, &action));
-		limit = MAX(limit / 2, ETCD_SYNC_PAGE_LEAST);
+		limit = MAX(limit / 4, 1);
 		ck_assert_int_eq(action.limit, limit);
 		/* the pages listed so far remain valid */
 		INPUT(.kind = ETCD_SYNC_PAGE_DONE, .revision = 10, .more = true);
 		ASSERT_ACTIONS("list 10");
 	}
+	ck_assert_int_eq(limit, 1);
+	for (int i = 0; i < 14; i++) {
+		INPUT(.kind = ETCD_SYNC_PAGE_DONE, .revision = 10, .more = true, .sent_at = now);
+		ck_assert(etcd_sync_core_next(&core, &action));
+		limit = MIN(2 * limit, ETCD_SYNC_PAGE);
+		ck_assert_int_eq(action.limit, limit);
+	}
+	ck_assert_int_eq(limit, ETCD_SYNC_PAGE);
 }
 END_TEST
 
@@ -369,7 +377,7 @@ static Suite *suite(void)
 	tcase_add_test(t, another_history_is_reported_and_listed);
 	tcase_add_loop_test(t, a_watch_too_far_behind_is_replaced_by_a_listing, 0, 4);
 	tcase_add_test(t, watches_that_bring_nothing_are_followed_by_a_listing);
-	tcase_add_test(t, pages_that_fail_become_shorter);
+	tcase_add_test(t, pages_become_shorter_after_a_failure_and_longer_when_they_are_quick);
 	tcase_add_test(t, a_silent_watch_is_checked);
 	tcase_add_test(t, a_check_that_fails_makes_the_snapshot_doubtful);
 	tcase_add_test(t, an_event_alone_does_not_prove_a_resumption);
