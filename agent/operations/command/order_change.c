@@ -24,7 +24,7 @@ struct order_change {
 	struct change *change;
 	char *path, *value; /* value NULL: delete */
 	char *exists, *missing;
-	struct history_entry entry;
+	struct history_entry *entry;
 	char *own_key, *order_key, *entry_key;
 	int64_t rev; /* mod_revision of the order, 0: it does not exist; -1: not read yet */
 	int64_t decided_at;
@@ -38,7 +38,7 @@ void order_change_free(struct order_change *oc)
 	if (!oc)
 		return;
 	change_free(oc->change);
-	history_entry_done(&oc->entry);
+	history_release(oc->entry);
 	free(oc->path);
 	free(oc->value);
 	free(oc->exists);
@@ -86,7 +86,7 @@ static struct etcd_txn *order_change_build(void *arg)
 		etcd_txn_put(txn, ETCD_THEN, oc->order_key, oc->value, strlen(oc->value), 0);
 	else
 		etcd_txn_delete(txn, ETCD_THEN, oc->order_key);
-	history_put(txn, member_prefix(oc->env->parts->member), &oc->entry);
+	history_put(txn, member_prefix(oc->env->parts->member), oc->entry);
 	return txn;
 }
 
@@ -155,7 +155,7 @@ static void order_change_on_change(int rc, const char *why, int64_t revision, vo
 	if (rc == 0 && oc->confirms) {
 		revision = oc->decided_at;
 	} else if (rc == 0) {
-		log_change(&oc->entry);
+		log_change(oc->entry);
 		member_expect(oc->env->parts->member, revision);
 	}
 	order_change_free(oc);
@@ -166,24 +166,15 @@ static const struct change_ops ops = {.build = order_change_build,
 	.verdict = order_change_verdict,
 	.done = order_change_on_change};
 
-static void fill_entry(struct order_change *oc, const struct order_change_spec *spec)
-{
-	struct history_entry *e = &oc->entry;
-	const char *name = oc->env->rt->identity->name;
-
-	e->kind = spec->kind;
-	e->at = clock_wall();
-	snprintf(e->by, sizeof(e->by), "%s", name);
-	history_set_actor(e, spec->actor);
-	snprintf(e->member, sizeof(e->member), "%s", spec->member ? spec->member : "");
-	e->reason = xstrdup_null(spec->reason);
-	history_make_key(e->key, e->at, name);
-}
-
 int order_change_new(struct order_change **ret, const struct command_env *env,
 	const struct order_change_spec *spec, order_change_fn *done, void *arg, struct err *err)
 {
 	const char *prefix = member_prefix(env->parts->member);
+	const struct history_spec entry = {.kind = spec->kind,
+		.by = env->rt->identity->name,
+		.actor = spec->actor,
+		.member = spec->member,
+		.reason = spec->reason};
 	struct order_change *oc;
 	int rc = registry_may_write(env->parts->member, err);
 
@@ -195,10 +186,10 @@ int order_change_new(struct order_change **ret, const struct command_env *env,
 	oc->value = spec->order ? order_encode(spec->order) : NULL;
 	oc->exists = xstrdup_null(spec->exists);
 	oc->missing = xstrdup(spec->missing ? spec->missing : "there is none");
-	fill_entry(oc, spec);
+	oc->entry = history_entry_new(&entry);
 	oc->own_key = xasprintf("%s" KEY_MEMBERS "%s", prefix, env->rt->identity->name);
 	oc->order_key = xasprintf("%s%s", prefix, spec->path);
-	oc->entry_key = xasprintf("%s%s", prefix, oc->entry.key);
+	oc->entry_key = xasprintf("%s%s", prefix, oc->entry->key);
 	oc->rev = oc->value ? 0 : -1;
 	oc->decided_at = spec->decided_at;
 	oc->confirms = spec->confirms;

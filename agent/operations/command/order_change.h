@@ -25,8 +25,8 @@ struct command;
 struct order_change;
 
 struct order_change_spec {
-	const char *path;	   /* KEY_PAUSE, "drains/mgt2", KEY_REBALANCE */
-	const struct order *order; /* to write; NULL: delete the order */
+	const char *path;    /* KEY_PAUSE, "drains/mgt2", KEY_REBALANCE */
+	struct order *order; /* to write; NULL: delete the order */
 	/* The error if the order exists, for example "automatic moves are paused already"; the user who gave it is
 	 * added. NULL: an existing order is replaced. */
 	const char *exists;
@@ -57,7 +57,8 @@ void order_change_free(struct order_change *change);
 
 /* Makes the change as a step of a command (command/command.h), after command_when_registered(). Calls `then` when the
  * local copy has the change; if the change fails, the command fails. After -ESTALE it sets cmd->outdated instead, and
- * calls `then` when the cache has what was written meanwhile. */
+ * calls `then` when the cache has what was written meanwhile.
+ * It fills in by, actor, at and reason of the order. A reason that is too long, or has several lines, fails the command. */
 void command_order(struct command *cmd, const struct order_change_spec *spec,
 	void (*then)(struct command *cmd));
 
@@ -72,8 +73,5 @@ void command_record(
 	struct command *cmd, struct history_entry *entry, void (*then)(struct command *cmd));
 /* *ret: the "reason" in the message, new; NULL: there is none, or it is blank. */
 int command_reason(const json *message, char **ret, struct err *err) MUST_CHECK;
-/* Fills in by, actor, at and reason of *ret. reason may be NULL. -EINVAL: it is too long, or has several lines. */
-int command_order_begin(const struct command *cmd, const char *reason, struct order *ret,
-	struct err *err) MUST_CHECK;
 
 #endif

@@ -56,7 +56,7 @@ static void row_stream_step(struct command *cmd)
 		return;
 	}
 	if (rc == 0)
-		ops->end(cmd->work);
+		ops->end(cmd);
 	else
 		command_fail(cmd, err.text);
 }
@@ -225,10 +225,10 @@ bool command_awaits_current(struct command *cmd, command_step_fn *step)
 
 void command_progress(struct command *cmd, const char *name, int64_t number)
 {
-	json *frame = json_new_object();
+	json *progress = json_new_object();
 
-	json_set_number(json_set(frame, "progress", json_new_object()), name, number);
-	api_request_reply(cmd->req, frame);
+	json_set_number(progress, name, number);
+	command_send(cmd, "progress", progress);
 }
 
 void command_stale(const struct command *cmd, json *object)
@@ -294,21 +294,16 @@ void row_names_done(struct row_names *names)
 
 bool row_names_abbreviate(struct row_abbreviation *a, const char *const *names, size_t n)
 {
-	size_t step = MIN(n - a->at, STEP_NAMES), len;
-	char *piece = noderange_fold(names + a->at, step);
+	size_t step = MIN(n - a->at, STEP_NAMES);
+	CLEANUP(freep) char *piece = noderange_fold(names + a->at, step);
+	size_t len = strlen(piece);
 
-	a->at += step;
-	if (!a->text) {
-		a->text = piece;
-		a->len = strlen(piece);
-		return a->at == n;
-	}
-	len = strlen(piece);
 	a->text = xrealloc(a->text, a->len + len + 2, 1);
-	a->text[a->len++] = ',';
+	if (a->at > 0)
+		a->text[a->len++] = ',';
 	memcpy(a->text + a->len, piece, len + 1);
 	a->len += len;
-	free(piece);
+	a->at += step;
 	return a->at == n;
 }
 

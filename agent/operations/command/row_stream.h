@@ -31,10 +31,10 @@ struct row_stream_ops {
 	 * take more than a few milliseconds. */
 	int (*row)(json **ret, struct err *err, void *work);
 	/* Called after the last row: ends the command, or continues it. */
-	void (*end)(void *work);
+	void (*end)(struct command *cmd);
 };
 
-/* Begins to send rows, from the loop. The functions of ops get cmd->work. May be called again after ops->end(), for
+/* Begins to send rows, from the loop. ops->row() gets cmd->work. May be called again after ops->end(), for
  * rows under another key. */
 void command_rows(struct command *cmd, const struct row_stream_ops *ops);
 

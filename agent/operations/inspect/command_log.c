@@ -22,7 +22,7 @@ static const char *const log_modules[] = {"accounts", "agent", "api", "apikey", 
 
 static int check_module(const char *module, struct err *err)
 {
-	struct buf list = BUF_INIT(1024);
+	CLEANUP(buf_done) struct buf list = BUF_INIT(1024);
 	char shown[TEXT_PRINTABLE_MAX];
 
 	if (!module || text_eq(module, "all"))
@@ -30,15 +30,10 @@ static int check_module(const char *module, struct err *err)
 	for (size_t i = 0; i < ARRAY_SIZE(log_modules); i++) {
 		if (text_eq(module, log_modules[i]))
 			return 0;
+		(void)!buf_printf(&list, ", %s", log_modules[i]);
 	}
-	for (size_t i = 0; i < ARRAY_SIZE(log_modules); i++) {
-		if (buf_printf(&list, ", %s", log_modules[i]) < 0)
-			break;
-	}
-	err_set(err, -ENOENT, "'%s' is not a module (expected all%s)",
+	return err_set(err, -ENOENT, "'%s' is not a module (expected all%s)",
 		text_printable(module, strlen(module), shown), buf_cstr(&list));
-	buf_done(&list);
-	return -ENOENT;
 }
 
 static int set_level(const char *module, const char *level, bool *ret_same, struct err *err)

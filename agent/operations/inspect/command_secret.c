@@ -197,33 +197,21 @@ static void seal_go(struct command *cmd)
 	seal_next(seal);
 }
 
-static void seal_begin(struct command *cmd)
-{
-	struct seal *seal = command_work(cmd, sizeof(*seal), seal_done);
-
-	seal->cmd = cmd;
-	command_when_writable(cmd, seal_go);
-}
-
 /* ---- reading ---- */
-
-/* The arguments; they point into the message. */
-struct secret {
-	const char *node, *name;
-};
 
 static void secret_go(struct command *cmd)
 {
-	const struct secret *secret = cmd->work;
+	const char *node = json_text(json_at(cmd->message, "node"));
+	const char *name = json_text(json_at(cmd->message, "attribute"));
 	CLEANUP(secret_freep) char *clear = NULL;
 	struct err err = {""};
 	json *reply;
 
-	if (secret_open(cmd, secret->node, secret->name, &clear, &err) < 0) {
+	if (secret_open(cmd, node, name, &clear, &err) < 0) {
 		command_fail(cmd, err.text);
 		return;
 	}
-	log_info("secret", "%s of %s was read by %s", attribute_unalias(secret->name), secret->node,
+	log_info("secret", "%s of %s was read by %s", attribute_unalias(name), node,
 		api_request_peer(cmd->req)->name);
 	reply = json_new_object();
 	json_set_str(reply, "value", clear);
@@ -233,24 +221,18 @@ static void secret_go(struct command *cmd)
 
 void command_secret(struct command *cmd, const json *message)
 {
-	const char *node, *name;
-	struct secret *secret;
 	struct err err = {""};
-	bool seal;
+	bool seals;
 
-	if (json_bool_or(message, "seal", false, &seal, &err) < 0) {
+	if (json_bool_or(message, "seal", false, &seals, &err) < 0) {
 		command_fail(cmd, err.text);
-		return;
+	} else if (seals) {
+		struct seal *seal = command_work(cmd, sizeof(*seal), seal_done);
+
+		seal->cmd = cmd;
+		command_when_writable(cmd, seal_go);
+	} else if (command_argument(cmd, message, "node") &&
+		   command_argument(cmd, message, "attribute")) {
+		command_when_readable(cmd, secret_go);
 	}
-	if (seal) {
-		seal_begin(cmd);
-		return;
-	}
-	node = command_argument(cmd, message, "node");
-	name = node ? command_argument(cmd, message, "attribute") : NULL;
-	if (!name)
-		return;
-	secret = command_work(cmd, sizeof(*secret), NULL);
-	*secret = (struct secret){.node = node, .name = name};
-	command_when_readable(cmd, secret_go);
 }

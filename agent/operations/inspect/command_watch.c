@@ -80,11 +80,9 @@ void watcher_end(struct command *cmd, const char *reason)
 /* why: events were missed, for this reason; NULL: the client has asked for the state. */
 static void watch_begin_snapshot(struct watcher *w, const char *why)
 {
-	struct events *events = w->cmd->env->events;
-
 	if (why)
 		watch_send(w, watch_frame_new("resync", why));
-	w->snapshot = events_snapshot_get(events);
+	w->snapshot = events_snapshot_get(w->cmd->env->events);
 	w->at = 0;
 	w->seq = w->ready_at = events_snapshot_seq(w->snapshot);
 	w->ready = false;

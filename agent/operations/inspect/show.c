@@ -39,10 +39,6 @@
 
 /* ---- the built-in etcd ---- */
 
-/*
- * The part of an answer to "show" that is about the collective's own etcd.
- */
-
 static void show_etcd_add(
 	json *list, const struct etcd_record_member *member, const struct command_env *env)
 {
@@ -109,10 +105,6 @@ static void show_etcd(const struct command_env *env, json *answer)
 
 /* ---- managers ---- */
 
-/*
- * The part of `collective show` about the managers of nodes.
- */
-
 /* Adds to answer: "draining" and "drains", and "orphaned" and "left_alone" once the nodes were counted. verbose: also
  * failover_executor_to_json(). */
 static void show_managers(const struct command_env *env, json *answer, bool verbose)
@@ -133,9 +125,8 @@ static void show_managers(const struct command_env *env, json *answer, bool verb
 	}
 	if (hardware_is_outdated(env->parts->hardware))
 		json_set_bool(answer, "repeat_enable", true);
-	if (!verbose)
-		return;
-	failover_executor_to_json(env->parts->executor, answer);
+	if (verbose)
+		failover_executor_to_json(env->parts->executor, answer);
 }
 
 /* ---- members, and the whole answer ---- */
@@ -165,6 +156,7 @@ static void add_stale(json *answer, const struct command_env *env, bool quorum)
 {
 	usec_t age = member_view_age(env->parts->member);
 	const char *trouble = member_trouble(env->parts->member);
+	CLEANUP(freep) char *note = NULL;
 	struct etcd_sync_status sync;
 	json *stale;
 
@@ -187,16 +179,14 @@ static void add_stale(json *answer, const struct command_env *env, bool quorum)
 	if (!quorum && env->parts->cluster && *cluster_waits_for(env->parts->cluster)) {
 		const char *own = cluster_trouble(env->parts->cluster);
 		const char *waits = cluster_waits_for(env->parts->cluster);
-		CLEANUP(freep)
-		char *text = !*own || text_eq(own, waits) ? xstrdup(waits)
-							  : xasprintf("%s. Here: %s", waits, own);
 
-		json_set_str(answer, "note", text);
-		return;
+		note = !*own || text_eq(own, waits) ? xstrdup(waits)
+						    : xasprintf("%s. Here: %s", waits, own);
+	} else if (known) {
+		note = xstrdup(trouble);
+	} else {
+		note = xasprintf("%s: %s", quorum ? "No data yet" : "No quorum", trouble);
 	}
-	CLEANUP(freep)
-	char *note = known ? xstrdup(trouble)
-			   : xasprintf("%s: %s", quorum ? "No data yet" : "No quorum", trouble);
 	json_set_str(answer, "note", note);
 }
 

@@ -95,10 +95,9 @@ static int claim_next_row(json **ret, struct err *err UNUSED, void *arg)
 	return 1;
 }
 
-static void claim_end(void *arg)
+static void claim_end(struct command *cmd)
 {
-	struct claim *claim = arg;
-	struct command *cmd = claim->cmd;
+	const struct claim *claim = cmd->work;
 	json *end, *frame = command_end(cmd, &end);
 
 	json_set_number(end, "nodes", (int64_t)claim->n);

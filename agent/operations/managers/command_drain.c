@@ -76,6 +76,9 @@ static const struct order *drain_order_of(const struct drain *d)
 	return orders_drain(d->cmd->env->parts->orders, d->cmd->name);
 }
 
+static void drain_go(struct command *cmd);
+static void drain_on_decided(struct command *cmd, json *answer);
+
 /* ---- ending the command ---- */
 
 /* Answers drain_stop with a no; takes the answer. */
@@ -99,20 +102,6 @@ static void drain_revoke_yes(struct drain *d, const char *text)
 	json_set_str(reason, "text", text);
 	json_add(json_set(answer, "reasons", json_new_array()), reason);
 	drain_refuse_stop(d->cmd, answer);
-}
-
-static void drain_on_confirmed(struct command *cmd, json *answer)
-{
-	struct drain *d = cmd->work;
-	bool yes;
-
-	if (json_bool(answer, "can_stop", &yes, NULL) < 0 || !yes) {
-		json_set_bool(answer, "changed", !d->before);
-		drain_refuse_stop(cmd, answer);
-		return;
-	}
-	json_free(answer);
-	command_reply(cmd, TAKE(d->granted));
 }
 
 /* Ends the waiting with an error; the order stays in force. */
@@ -165,7 +154,7 @@ static void drain_finish(struct drain *d, const char *status, int64_t moved, int
 	}
 	d->granted = frame;
 	await_done(&d->await);
-	command_decide_stop(d->cmd, d->force, drain_on_confirmed);
+	command_decide_stop(d->cmd, d->force, drain_on_decided);
 }
 
 static void drain_finish_all(struct drain *d)
@@ -213,14 +202,12 @@ static size_t stuck_nodes(
 static size_t stuck_text(const struct drain *d, uint32_t place, char **ret)
 {
 	CLEANUP(freep) const char **names = NULL;
-	CLEANUP(freep) char *kept = NULL;
-	CLEANUP(freep) char *fixed = NULL;
-	size_t n = stuck_nodes(d, place, ARRAY_SIZE(verdicts), &names);
 	CLEANUP(freep) const char **first = NULL;
+	size_t n = stuck_nodes(d, place, ARRAY_SIZE(verdicts), &names);
 	size_t n_kept = stuck_nodes(d, place, ARRAY_SIZE(verdicts) - 1, &first);
+	CLEANUP(freep) char *kept = row_names_text(names, n_kept);
+	CLEANUP(freep) char *fixed = row_names_text(names + n_kept, n - n_kept);
 
-	kept = row_names_text(names, n_kept);
-	fixed = row_names_text(names + n_kept, n - n_kept);
 	*ret = xasprintf("%s%s%s%s%s", n_kept ? "no other candidate is active for " : "",
 		n_kept ? kept : "", n_kept && n > n_kept ? "; " : "", n > n_kept ? fixed : "",
 		n > n_kept ? " has no candidates" : "");
@@ -310,8 +297,7 @@ static void drain_check(void *arg)
  * already. */
 static void drain_count_all(struct drain *d)
 {
-	struct err err = {""};
-	const struct db *db = command_db(d->cmd, &err);
+	const struct db *db = command_db(d->cmd, NULL);
 	const struct loop *loop = d->cmd->env->rt->loop;
 
 	if (!db || d->counted)
@@ -320,8 +306,6 @@ static void drain_count_all(struct drain *d)
 	d->all = (int64_t)db_managed_count(db, d->cmd->name);
 	d->counted = true;
 }
-
-static void drain_go(struct command *cmd);
 
 /* The order is in this member's copy. */
 static void drain_ordered(struct command *cmd)
@@ -350,7 +334,8 @@ static void drain_ordered(struct command *cmd)
 static void drain_give_order(struct drain *d)
 {
 	CLEANUP(freep) char *path = xasprintf(KEY_DRAINS "%s", d->cmd->name);
-	struct order order;
+	/* a member of release 0.3.0 would replace an order that is not forced, and drop the stop */
+	struct order order = {.force = d->force || d->stop, .stop = d->stop};
 	struct order_change_spec spec = {
 		.path = path,
 		.order = &order,
@@ -359,21 +344,13 @@ static void drain_give_order(struct drain *d)
 		.kind = HISTORY_DRAIN_ORDERED,
 		.member = d->cmd->name,
 	};
-	struct err err = {""};
 
 	/* this order replaces one that was not forced: keeps its reason */
 	if (!d->reason && drain_order_of(d) && *drain_order_of(d)->reason)
 		d->reason = xstrdup(drain_order_of(d)->reason);
 	spec.reason = d->reason;
 	drain_count_all(d);
-	if (command_order_begin(d->cmd, d->reason, &order, &err) < 0) {
-		command_fail(d->cmd, err.text);
-		return;
-	}
 	snprintf(order.member, sizeof(order.member), "%s", d->cmd->name);
-	/* a member of release 0.3.0 would replace an order that is not forced, and drop the stop */
-	order.force = d->force || d->stop;
-	order.stop = d->stop;
 	command_order(d->cmd, &spec, drain_ordered);
 }
 
@@ -401,7 +378,8 @@ static void drain_on_scanned(int rc, const char *why, struct node_scan *scan, vo
 	drain_give_order(d);
 }
 
-/* A member that holds its stop already needs a new yes, too: another server may have failed since. */
+/* Called before the order, and again after the moves (d->granted).
+ * A member that holds its stop already needs a new yes, too: another server may have failed since. */
 static void drain_on_decided(struct command *cmd, json *answer)
 {
 	struct drain *d = cmd->work;
@@ -409,10 +387,16 @@ static void drain_on_decided(struct command *cmd, json *answer)
 	bool yes;
 
 	if (json_bool(answer, "can_stop", &yes, NULL) < 0 || !yes) {
+		if (d->granted)
+			json_set_bool(answer, "changed", !d->before);
 		drain_refuse_stop(cmd, answer);
 		return;
 	}
 	json_free(answer);
+	if (d->granted) {
+		command_reply(cmd, TAKE(d->granted));
+		return;
+	}
 	d->before = held ? order_text(held) : NULL;
 	drain_give_order(d);
 }
@@ -466,17 +450,6 @@ static void drain_go(struct command *cmd)
 	}
 }
 
-static int drain_parse(const json *message, struct drain *d, struct err *err)
-{
-	int rc = command_reason(message, &d->reason, err);
-
-	if (rc == 0)
-		rc = json_bool_or(message, "force", false, &d->force, err);
-	if (rc == 0)
-		rc = json_bool_or(message, "wait", true, &d->wait, err);
-	return rc;
-}
-
 static void drain_begin(struct command *cmd, const json *message, bool stop)
 {
 	struct err err = {""};
@@ -487,7 +460,9 @@ static void drain_begin(struct command *cmd, const json *message, bool stop)
 	d = command_work(cmd, sizeof(*d), drain_done);
 	d->cmd = cmd;
 	d->stop = stop;
-	if (drain_parse(message, d, &err) < 0)
+	if (command_reason(message, &d->reason, &err) < 0 ||
+		json_bool_or(message, "force", false, &d->force, &err) < 0 ||
+		json_bool_or(message, "wait", true, &d->wait, &err) < 0)
 		command_fail(cmd, err.text);
 	else
 		command_when_writable(cmd, drain_go);

@@ -59,7 +59,8 @@ struct manager {
 
 struct nodes {
 	struct command *cmd;
-	bool copied; /* managers is filled */
+	const struct db *db; /* valid only while managers is being filled */
+	bool copied;	     /* managers is filled */
 	/* The manager whose nodes are listed, "": none; NULL: lists all managers. */
 	const char *wanted;
 	struct manager *managers;
@@ -79,31 +80,25 @@ static void nodes_done(void *work)
 	free(w->abbreviation.text);
 }
 
-static void add_manager(
-	struct nodes *w, const struct db *db, const char *name, const struct bitset *nodes)
+static void add_manager(struct nodes *w, const char *name, const struct bitset *nodes)
 {
 	CLEANUP(freep) uint32_t *sorted = NULL;
-	size_t n = nodes ? db_sorted(db, nodes, &sorted) : 0;
+	size_t n = nodes ? db_sorted(w->db, nodes, &sorted) : 0;
 	struct manager *manager;
 
 	w->managers = xgrow(w->managers, w->n, sizeof(*w->managers));
 	manager = &w->managers[w->n++];
 	manager->name = xstrdup(name);
-	row_names_of_nodes(&manager->nodes, db, sorted, n);
+	row_names_of_nodes(&manager->nodes, w->db, sorted, n);
 }
-
-struct other_managers {
-	struct nodes *w;
-	const struct db *db;
-};
 
 /* Adds a manager that is no member, "" included. */
 static bool add_other_manager(const char *name, const struct bitset *nodes, void *arg)
 {
-	struct other_managers *others = arg;
+	struct nodes *w = arg;
 
-	if (!bitset_empty(nodes) && !valid_member(others->w->cmd->env, name))
-		add_manager(others->w, others->db, name, nodes);
+	if (!bitset_empty(nodes) && !valid_member(w->cmd->env, name))
+		add_manager(w, name, nodes);
 	return true;
 }
 
@@ -117,50 +112,45 @@ static int compare_managers(const void *a, const void *b)
 	return natsort_compare(x, y);
 }
 
-static void copy_all_managers(struct nodes *w, const struct db *db)
+static void copy_all_managers(struct nodes *w)
 {
 	const char *names[ROSTER_MAX];
 	size_t n = command_members(w->cmd, names);
-	struct other_managers others = {w, db};
 
 	for (size_t i = 0; i < n; i++)
-		add_manager(w, db, names[i], db_managed_by(db, names[i]));
-	db_managed_each(db, add_other_manager, &others);
+		add_manager(w, names[i], db_managed_by(w->db, names[i]));
+	db_managed_each(w->db, add_other_manager, w);
 	qsort(w->managers, w->n, sizeof(*w->managers), compare_managers);
 }
 
-static int copy_managers(struct nodes *w, const struct db *db, struct err *err)
+static int copy_wanted_manager(struct nodes *w, struct err *err)
 {
+	const struct bitset *nodes = db_managed_by(w->db, w->wanted);
 	char shown[TEXT_PRINTABLE_MAX];
-	const struct bitset *nodes;
 
-	if (!w->wanted) {
-		copy_all_managers(w, db);
-		return 0;
-	}
-	nodes = db_managed_by(db, w->wanted);
 	if (*w->wanted && bitset_empty(nodes) && members_are_known(w->cmd->env) &&
 		!valid_member(w->cmd->env, w->wanted))
 		return err_set(err, -ENOENT,
 			"%s is neither a member of the collective nor a node's manager",
 			text_printable(w->wanted, strlen(w->wanted), shown));
-	add_manager(w, db, w->wanted, nodes);
+	add_manager(w, w->wanted, nodes);
 	return 0;
 }
 
 /* Copies all that will be sent, so that it is of one revision. -EAGAIN: call the row function again. */
 static int nodes_begin(struct nodes *w, struct err *err)
 {
-	const struct db *db = command_db(w->cmd, err);
-	int rc;
-
-	if (!db)
+	w->db = command_db(w->cmd, err);
+	if (!w->db)
 		return -ENOENT;
-	if (!db_managed_catch_up(db, CATCH_UP))
+	if (!db_managed_catch_up(w->db, CATCH_UP))
 		return -EAGAIN;
-	rc = copy_managers(w, db, err);
-	w->copied = rc == 0;
-	return rc < 0 ? rc : -EAGAIN;
+	if (!w->wanted)
+		copy_all_managers(w);
+	else if (copy_wanted_manager(w, err) < 0)
+		return -ENOENT;
+	w->copied = true;
+	return -EAGAIN;
 }
 
 static int manager_row(json **ret, struct err *err, void *arg)
@@ -208,12 +198,11 @@ static int node_row(json **ret, struct err *err, void *arg)
 	return 1;
 }
 
-static void nodes_end(void *arg)
+static void nodes_end(struct command *cmd)
 {
-	struct nodes *w = arg;
-	json *end, *frame = command_end(w->cmd, &end);
+	json *end;
 
-	command_reply(w->cmd, frame);
+	command_reply(cmd, command_end(cmd, &end));
 }
 
 static void nodes_go(struct command *cmd)
@@ -364,13 +353,13 @@ static int candidates_row(json **ret, struct err *err, void *arg)
 	return 1;
 }
 
-static void candidates_end(void *arg)
+static void candidates_end(struct command *cmd)
 {
-	struct node_candidates *w = arg;
-	json *end, *frame = command_end(w->cmd, &end);
+	const struct node_candidates *w = cmd->work;
+	json *end, *frame = command_end(cmd, &end);
 
 	json_set_number(end, "nodes", (int64_t)w->nodes.n);
-	command_reply(w->cmd, frame);
+	command_reply(cmd, frame);
 }
 
 /* Copies the names of the noderange's nodes. The error is worded as upstream words it. */

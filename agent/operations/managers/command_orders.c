@@ -95,20 +95,16 @@ static int check_reason(const char *reason, struct err *err)
 	return 0;
 }
 
-int command_order_begin(
-	const struct command *cmd, const char *reason, struct order *ret, struct err *err)
+/* Fills in who gives the order, when and why. reason may be NULL. */
+static void sign_order(const struct command *cmd, const char *reason, struct order *order)
 {
 	const struct api_peer *peer = api_request_peer(cmd->req);
-	int rc = reason ? check_reason(reason, err) : 0;
 
-	if (rc < 0)
-		return rc;
-	*ret = (struct order){.at = clock_wall()};
-	snprintf(ret->by, sizeof(ret->by), "%s",
+	order->at = clock_wall();
+	snprintf(order->by, sizeof(order->by), "%s",
 		*peer->origin ? peer->origin : cmd->env->rt->identity->name);
-	snprintf(ret->actor, sizeof(ret->actor), "%.*s", ORDERS_ACTOR_MAX - 1, peer->user);
-	snprintf(ret->reason, sizeof(ret->reason), "%s", reason ? reason : "");
-	return 0;
+	snprintf(order->actor, sizeof(order->actor), "%.*s", ORDERS_ACTOR_MAX - 1, peer->user);
+	snprintf(order->reason, sizeof(order->reason), "%s", reason ? reason : "");
 }
 
 static void orders_copied_ready(struct command *cmd, bool late)
@@ -149,6 +145,12 @@ void command_order(struct command *cmd, const struct order_change_spec *spec,
 	char actor[HISTORY_WHO_MAX];
 	struct err err = {""};
 
+	if (spec->reason && check_reason(spec->reason, &err) < 0) {
+		command_fail(cmd, err.text);
+		return;
+	}
+	if (spec->order)
+		sign_order(cmd, spec->reason, spec->order);
 	with_actor.actor = command_actor(cmd, actor);
 	cmd->go = then;
 	cmd->ends_with_member = true;
@@ -168,21 +170,16 @@ static void orders_paused(struct command *cmd)
 
 static void pause_go(struct command *cmd)
 {
-	const char *reason = *(char **)cmd->work;
-	struct order order;
-	struct order_change_spec spec = {
+	struct order order = {0};
+	const struct order_change_spec spec = {
 		.path = KEY_PAUSE,
 		.order = &order,
 		.exists = "automatic moves are paused already",
 		.kind = HISTORY_PAUSED,
-		.reason = reason,
+		.reason = *(char **)cmd->work,
 	};
-	struct err err = {""};
 
-	if (command_order_begin(cmd, reason, &order, &err) < 0)
-		command_fail(cmd, err.text);
-	else
-		command_order(cmd, &spec, orders_paused);
+	command_order(cmd, &spec, orders_paused);
 }
 
 void command_pause(struct command *cmd, const json *message)

@@ -140,21 +140,19 @@ static int left_row(json **ret, struct err *err UNUSED, void *arg)
 	}
 	free(w->abbreviation.text);
 	w->abbreviation = (struct row_abbreviation){NULL};
-	free((void *)w->names);
-	w->names = NULL;
+	free((void *)TAKE(w->names));
 	w->verdict++;
 	return w->n_names > 0 ? 1 : -EAGAIN;
 }
 
-static void left_end(void *arg)
+static void left_end(struct command *cmd)
 {
-	struct plan_command *w = arg;
+	const struct plan_command *w = cmd->work;
 	const struct planner *planner = node_scan_planner(w->scan);
-	json *end, *frame = command_end(w->cmd, &end), *members, *row;
+	json *end, *frame = command_end(cmd, &end), *members, *row;
 	const char *invalid;
-	size_t n_invalid;
+	size_t n_invalid = node_scan_invalid(w->scan, &invalid);
 
-	n_invalid = node_scan_invalid(w->scan, &invalid);
 	json_set_number(end, "moved", (int64_t)w->n_pairs);
 	if (*w->no_quorum.text)
 		json_set_str(end, "no_quorum", w->no_quorum.text);
@@ -171,15 +169,14 @@ static void left_end(void *arg)
 			(int64_t)(*w->no_quorum.text ? planner_member(planner, i)->nodes
 						     : planner_load(planner, i)));
 	}
-	command_reply(w->cmd, frame);
+	command_reply(cmd, frame);
 }
 
-static void plan_moves_end(void *arg)
+static void plan_moves_end(struct command *cmd)
 {
 	static const struct row_stream_ops ops = {"left", "plan", left_row, left_end};
-	struct plan_command *w = arg;
 
-	command_rows(w->cmd, &ops);
+	command_rows(cmd, &ops);
 }
 
 /* ---- the command ---- */
@@ -208,7 +205,7 @@ static void plan_on_scanned(int rc, const char *why, struct node_scan *scan UNUS
 		return;
 	}
 	if (plan_check_quorum(w) < 0) {
-		left_end(w);
+		left_end(w->cmd);
 		return;
 	}
 	plan_copy_moves(w);
@@ -237,10 +234,10 @@ static int plan_parse(const json *message, struct plan_command *w, struct err *e
 	if (json_count(list) > ROSTER_MAX)
 		return err_set(err, -E2BIG, "'without' has more than %d members", ROSTER_MAX);
 	json_foreach (it, list) {
-		if (!json_text(it) || name_check(json_text(it), err) < 0)
-			return json_text(it) ? -EINVAL
-					     : err_set(err, -EINVAL,
-						       "'without' must be a list of strings");
+		if (!json_text(it))
+			return err_set(err, -EINVAL, "'without' must be a list of strings");
+		if (name_check(json_text(it), err) < 0)
+			return -EINVAL;
 		w->without[w->n_without++] = json_text(it);
 	}
 	return 0;

@@ -242,7 +242,7 @@ static void rebalance_done(void *work)
 	free(r->failure);
 }
 
-static void rebalance_finish(struct rebalance *r, char *status, int64_t moves)
+static void rebalance_finish(struct rebalance *r, int64_t moves, const char *status)
 {
 	json *end, *frame = command_end(r->cmd, &end);
 
@@ -251,8 +251,16 @@ static void rebalance_finish(struct rebalance *r, char *status, int64_t moves)
 	json_set_bool(end, "dry_run", r->dry_run);
 	if (json_count(r->warnings))
 		json_set(end, "warnings", TAKE(r->warnings));
-	free(status);
 	command_reply(r->cmd, frame);
+}
+
+/* The status is "3 nodes " and what has happened to them. */
+static void rebalance_finish_count(struct rebalance *r, int64_t moves, const char *what)
+{
+	CLEANUP(freep)
+	char *status = xasprintf("%" PRId64 " node%s %s", moves, PLURAL(moves), what);
+
+	rebalance_finish(r, moves, status);
 }
 
 /* This command's order; NULL: the leader has completed it. */
@@ -287,15 +295,12 @@ static void rebalance_check(void *arg)
 	struct err err = {""};
 	int64_t n = rebalance_moved(r);
 
-	if (!order) {
-		rebalance_finish(r, xasprintf("%" PRId64 " node%s moved", n, n == 1 ? "" : "s"), n);
-		return;
-	}
-	if (await_continue(&r->await, MAX(r->await.all - n, 0), &err) == 0)
-		return;
-	command_failf(r->cmd,
-		"%s: the rebalancing remains in effect, %" PRId64 " node%s moved so far", err.text,
-		n, n == 1 ? " was" : "s were");
+	if (!order)
+		rebalance_finish_count(r, n, "moved");
+	else if (await_continue(&r->await, MAX(r->await.all - n, 0), &err) < 0)
+		command_failf(r->cmd,
+			"%s: the rebalancing remains in effect, %" PRId64 " node%s moved so far",
+			err.text, n, n == 1 ? " was" : "s were");
 }
 
 /* Called when this member's copy has the order, or the leader has completed it already. */
@@ -308,21 +313,15 @@ static void rebalance_ordered(struct command *cmd)
 
 static void rebalance_give_order(struct rebalance *r)
 {
-	struct order order;
+	struct order order = {.max = r->max, .left = r->max};
 	const struct order_change_spec spec = {
 		.path = KEY_REBALANCE,
 		.order = &order,
 		.exists = "a rebalancing is under way already",
 		.kind = HISTORY_REBALANCE_ORDERED,
 	};
-	struct err err = {""};
 
-	if (command_order_begin(r->cmd, NULL, &order, &err) < 0) {
-		command_fail(r->cmd, err.text);
-		return;
-	}
 	snprintf(order.id, sizeof(order.id), "%s", r->id);
-	order.max = order.left = r->max;
 	command_order(r->cmd, &spec, rebalance_ordered);
 }
 
@@ -336,9 +335,7 @@ static bool assign_on_result(
 	struct rebalance *r = arg;
 
 	r->assigned += what == PLAN_CLAIMED || what == PLAN_CLAIM_OWN;
-	if (what != PLAN_CLAIM_FAILED && what != PLAN_CLAIM_NO_CANDIDATE)
-		return true;
-	if (!r->failure)
+	if (!r->failure && (what == PLAN_CLAIM_FAILED || what == PLAN_CLAIM_NO_CANDIDATE))
 		r->failure = xstrdup(
 			what == PLAN_CLAIM_FAILED ? detail : "candidates were changed meanwhile");
 	return true;
@@ -349,10 +346,7 @@ static void assign_finish(struct command *cmd)
 	struct rebalance *r = cmd->work;
 
 	if (!r->failure) {
-		rebalance_finish(r,
-			xasprintf("%" PRId64 " node%s got a manager", r->assigned,
-				PLURAL(r->assigned)),
-			r->assigned);
+		rebalance_finish_count(r, r->assigned, "got a manager");
 		return;
 	}
 	command_failf(cmd,
@@ -405,23 +399,6 @@ static void assign_next(struct command *cmd)
 	command_write(cmd, plan, assign_on_written);
 }
 
-static void assign_moves_end(struct rebalance *r)
-{
-	if (r->n == 0) {
-		rebalance_finish(r,
-			xstrdup("nothing to assign: no node without a manager has an active "
-				"candidate"),
-			0);
-	} else if (r->dry_run) {
-		rebalance_finish(r,
-			xasprintf("%" PRId64 " node%s would get a manager", r->n, PLURAL(r->n)),
-			r->n);
-	} else {
-		r->cmd->ends_with_client = false;
-		assign_next(r->cmd);
-	}
-}
-
 /* ---- the plan ---- */
 
 static int rebalance_move_row(json **ret, struct err *err UNUSED, void *arg)
@@ -455,30 +432,27 @@ static int rebalance_move_row(json **ret, struct err *err UNUSED, void *arg)
 	return 1;
 }
 
-static void rebalance_moves_end(void *arg)
+static void rebalance_moves_end(struct command *cmd)
 {
-	struct rebalance *r = arg;
+	struct rebalance *r = cmd->work;
 
 	r->warnings = rebalance_notes(r->scan, r->assign, (size_t)r->max);
-	if (r->assign) {
-		assign_moves_end(r);
-		return;
+	if (r->n == 0 && r->assign) {
+		rebalance_finish(r, 0,
+			"nothing to assign: no node without a manager has an active candidate");
+	} else if (r->n == 0) {
+		rebalance_finish(r, 0,
+			"nothing to move: the nodes are spread as evenly as their candidates "
+			"allow");
+	} else if (r->dry_run) {
+		rebalance_finish_count(r, r->n, r->assign ? "would get a manager" : "would move");
+	} else if (r->assign) {
+		cmd->ends_with_client = false;
+		assign_next(cmd);
+	} else {
+		node_scan_free(TAKE(r->scan));
+		rebalance_give_order(r);
 	}
-	node_scan_free(TAKE(r->scan));
-	if (r->n == 0) {
-		rebalance_finish(r,
-			xstrdup("nothing to move: the nodes are spread as evenly as their "
-				"candidates allow"),
-			0);
-		return;
-	}
-	if (r->dry_run) {
-		rebalance_finish(r,
-			xasprintf("%" PRId64 " node%s would move", r->n, r->n == 1 ? "" : "s"),
-			r->n);
-		return;
-	}
-	rebalance_give_order(r);
 }
 
 static void rebalance_on_scanned(int rc, const char *why, struct node_scan *scan, void *arg)

@@ -159,7 +159,7 @@ static void change(const struct order_change_spec *spec)
 
 static void pause_moves(void)
 {
-	const struct order order = {.by = "mgt1", .actor = "root", .at = 1795333836000000};
+	struct order order = {.by = "mgt1", .actor = "root", .at = 1795333836000000};
 	const struct order_change_spec spec = {.path = "pause",
 		.order = &order,
 		.exists = "paused already",
@@ -228,7 +228,7 @@ END_TEST
 
 START_TEST(an_order_can_replace_another)
 {
-	const struct order order = {.by = "mgt1", .id = "r2", .max = 5, .left = 5};
+	struct order order = {.by = "mgt1", .id = "r2", .max = 5, .left = 5};
 	const struct order_change_spec spec = {.path = "rebalance",
 		.order = &order,
 		.kind = HISTORY_REBALANCE_ORDERED,
