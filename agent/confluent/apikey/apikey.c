@@ -90,6 +90,13 @@ static void conn_free(struct conn *c)
 	free(c);
 }
 
+static void conn_write(struct conn *c, struct plan *plan, api_written_fn *written)
+{
+	const struct api_database *database = c->server->config.database;
+
+	c->write = database->write(plan, written, c, database->arg);
+}
+
 static void conn_log(struct conn *c, struct log_limit *limit, const char *what, const char *why)
 {
 	const char *name = *c->handshake.name ? c->handshake.name : "a node";
@@ -149,14 +156,6 @@ static void conn_on_rolled_back(int rc, const char *why, struct plan *plan UNUSE
 	conn_free(c);
 }
 
-static void conn_submit_rollback(struct conn *c)
-{
-	const struct api_database *database = c->server->config.database;
-
-	c->write = database->write(
-		plan_apikey_copy(c->rollback), conn_on_rolled_back, c, database->arg);
-}
-
 static void conn_roll_back(struct conn *c, const char *why)
 {
 	if (!c->rollback) {
@@ -169,7 +168,7 @@ static void conn_roll_back(struct conn *c, const char *why)
 	loop_io_free(TAKE(c->io));
 	loop_timer_at(c->timer, USEC_NEVER);
 	(void)shutdown(c->fd, SHUT_RDWR);
-	conn_submit_rollback(c);
+	conn_write(c, plan_apikey_copy(c->rollback), conn_on_rolled_back);
 }
 
 static void conn_answer(struct conn *c)
@@ -220,7 +219,6 @@ static void conn_on_disarmed(int rc UNUSED, const char *why, struct plan *plan, 
 
 static void conn_disarm(struct conn *c, const struct db *db, const struct rules_result *result)
 {
-	const struct api_database *database = c->server->config.database;
 	struct db_value hash;
 
 	if (!db_node_own(db, result->node, APIKEY_HASH, &hash) ||
@@ -231,8 +229,7 @@ static void conn_disarm(struct conn *c, const struct db *db, const struct rules_
 	} else {
 		c->state = CONN_DISARMING;
 		c->rollback = plan_new_apikey_rollback(db, result->node, &result->change);
-		c->write = database->write(plan_new_apikey(db, result->node, &result->change),
-			conn_on_disarmed, c, database->arg);
+		conn_write(c, plan_new_apikey(db, result->node, &result->change), conn_on_disarmed);
 	}
 }
 
@@ -266,13 +263,11 @@ static void conn_on_stored(int rc, const char *why, struct plan *plan, void *arg
 
 static void conn_store(struct conn *c, const struct db *db, uint32_t node)
 {
-	const struct api_database *database = c->server->config.database;
 	const struct plan_apikey change = {.hash = c->handshake.hash};
 
 	c->state = CONN_STORING;
 	loop_timer_at(c->timer, USEC_NEVER); /* the writer and the barrier have deadlines */
-	c->write = database->write(
-		plan_new_apikey(db, node, &change), conn_on_stored, c, database->arg);
+	conn_write(c, plan_new_apikey(db, node, &change), conn_on_stored);
 }
 
 static void conn_challenge(struct conn *c)
@@ -405,7 +400,7 @@ static void conn_on_timer(void *arg)
 	if (c->state == CONN_RECHECK)
 		conn_decide(c);
 	else if (c->state == CONN_ROLLBACK)
-		conn_submit_rollback(c);
+		conn_write(c, plan_apikey_copy(c->rollback), conn_on_rolled_back);
 	else
 		conn_lose(c, "it did not complete the handshake in time", false);
 }

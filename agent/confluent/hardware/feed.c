@@ -310,17 +310,14 @@ static bool feed_decide(struct feed *feed)
 
 static int feed_send(struct feed *feed, struct feed_request *request, struct err *err)
 {
-	struct buf text = BUF_INIT(FRAME_REQUEST_MAX);
+	CLEANUP(buf_wipe) struct buf text = BUF_INIT(FRAME_REQUEST_MAX);
 	int rc = json_print(request->message, &text);
 
 	json_wipe(TAKE(request->message));
 	list_add_tail(&feed->requests, &request->link);
-	if (rc == 0)
-		rc = program_conn_send(feed->conn, FRAME_JSON, text.data, text.len, err);
-	else
-		err_set(err, rc, "a node has too many attributes");
-	buf_wipe(&text);
-	return rc;
+	if (rc < 0)
+		return err_set(err, rc, "a node has too many attributes");
+	return program_conn_send(feed->conn, FRAME_JSON, text.data, text.len, err);
 }
 
 static void feed_exchange_work(struct feed *feed, const struct feed_source *source, usec_t until)

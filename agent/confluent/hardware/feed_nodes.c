@@ -33,7 +33,7 @@ void feed_nodes_done(struct feed_nodes *nodes)
 
 	while ((link = table_take(&nodes->by_name)))
 		feed_node_free(nodes, table_entry(link, struct feed_node, by_name));
-	feed_names_done(&nodes->names);
+	table_done(&nodes->names.table);
 	bitset_done(&nodes->touched);
 	bitset_done(&nodes->others);
 	free(nodes->at);

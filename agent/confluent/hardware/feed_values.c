@@ -52,11 +52,6 @@ static void feed_name_drop(struct feed_names *names, struct feed_name *name)
 	free(name);
 }
 
-void feed_names_done(struct feed_names *names)
-{
-	table_done(&names->table);
-}
-
 /* ---- lists of values ---- */
 
 const char *feed_value_name(const struct feed_value *value)
@@ -264,7 +259,7 @@ void feed_values_wanted(struct feed_values *ret, struct feed_names *names,
 	char mark[17];
 
 	*ret = (struct feed_values){0};
-	err_set(err, 0, "%s", "");
+	err_clear(err);
 	db_node_each(source->db, node, feed_reading_on_value, &r);
 	buf_done(&r.text);
 	snprintf(mark, sizeof(mark), "%016" PRIx64, r.sum.k0);
@@ -281,15 +276,13 @@ struct feed_references {
 static bool feed_references_on_value(const char *name, const struct db_value *value, void *arg)
 {
 	struct feed_references *r = arg;
-	struct buf text = BUF_INIT(ATTRIBUTE_VALUE_MAX);
+	CLEANUP(buf_done) struct buf text = BUF_INIT(ATTRIBUTE_VALUE_MAX);
 
-	if (!attribute_refers_to_node(name))
-		return true;
-	if (db_node_text(r->db, r->node, value, &text, NULL) == 0 &&
+	if (attribute_refers_to_node(name) &&
+		db_node_text(r->db, r->node, value, &text, NULL) == 0 &&
 		name_object_valid(buf_cstr(&text)) &&
 		!text_eq(buf_cstr(&text), db_node_name(r->db, r->node)))
 		r->fn(buf_cstr(&text), r->arg);
-	buf_done(&text);
 	return true;
 }
 

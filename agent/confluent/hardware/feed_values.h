@@ -32,13 +32,11 @@ struct db;
 /* feed_value.shown: the program does not have the value, although it was sent. */
 #define FEED_ABSENT UINT64_C(1)
 
-/* Names of attributes, which the values of all nodes share. */
+/* Names of attributes, which the values of all nodes share. Free all values before the table. */
 struct feed_names {
 	struct table table;
 	struct hash_key key; /* random; also for hashes of values */
 };
-/* Free all values first. */
-void feed_names_done(struct feed_names *names);
 
 struct feed_value {
 	struct feed_name *name;

@@ -154,7 +154,6 @@ static void hardware_start_supply(struct hardware *hardware)
 	};
 
 	hardware->supply = make(&config, hardware->config.supply_arg);
-	program_hold(hardware->program, hardware_on_wait, hardware);
 }
 
 void *hardware_follower(const struct hardware *hardware)
@@ -300,20 +299,9 @@ static void hardware_watch_outages(struct hardware *hardware)
 		.suspend = hardware_on_suspend,
 		.arg = hardware,
 	};
-	const struct program_observer observer = {
-		.is_set_up = hardware_on_is_set_up,
-		.changed = hardware_on_troubled,
-		.no_leader = hardware_on_no_leader,
-		.arg = hardware,
-		.unit = config->rt->conf->hardware.unit,
-		.follows = config->supply_new != NULL,
-		/* feeding keeps a connection open */
-		.probes = config->supply_new != NULL,
-	};
 
 	hardware->outage = outage_watch_new(&watch);
 	hardware_on_is_set_up(hardware);
-	program_observe(hardware->program, &observer);
 }
 
 /* ---- life ---- */
@@ -331,16 +319,26 @@ struct hardware *hardware_new(const struct hardware_config *config)
 		.quorum = hardware_on_quorum,
 		.arg = hardware,
 	};
+	const struct program_observer observer = {
+		.is_set_up = hardware_on_is_set_up,
+		.changed = hardware_on_troubled,
+		.no_leader = hardware_on_no_leader,
+		.wait = hardware_on_wait,
+		.console = hardware_on_console,
+		.arg = hardware,
+		.unit = config->rt->conf->hardware.unit,
+		.follows = config->supply_new != NULL,
+	};
 
 	hardware->config = *config;
 	hardware->drop_keys = loop_defer_new(config->rt->loop, hardware_on_drop_keys, hardware);
 	hardware->program = program_new(config->rt->loop, config->rt->conf->hardware.socket);
-	program_judge_consoles(hardware->program, hardware_on_console, hardware);
 	serve_init(&hardware->serve, config->rt->loop, hardware->program,
 		config->rt->conf->paths.state_dir);
 	relay.backend.program = hardware->program;
 	hardware->relay = relay_new(&relay);
 	hardware_watch_outages(hardware);
+	program_observe(hardware->program, &observer);
 	hardware_start_supply(hardware);
 	return hardware;
 }

@@ -112,7 +112,7 @@ int line_send(struct line *line, const struct api_request *req,
 	const struct api_hardware_part *part, struct err *err)
 {
 	CLEANUP(json_wipep) json *message = json_clone(api_request_message(req));
-	struct buf text = BUF_INIT(FRAME_REQUEST_MAX);
+	CLEANUP(buf_wipe) struct buf text = BUF_INIT(FRAME_REQUEST_MAX);
 	int rc;
 
 	if (part->path)
@@ -121,13 +121,9 @@ int line_send(struct line *line, const struct api_request *req,
 		json_replace_str((json *)json_get(message, "parameters"), "filename", part->file);
 	rc = json_print(message, &text);
 	if (rc < 0)
-		err_set(err, rc, "the request is too long");
-	else
-		rc = line_send_files(line, req, message, err);
-	if (rc == 0)
-		rc = backend_send(line->backend, FRAME_JSON, text.data, text.len, err);
-	buf_wipe(&text);
-	return rc;
+		return err_set(err, rc, "the request is too long");
+	rc = line_send_files(line, req, message, err);
+	return rc < 0 ? rc : backend_send(line->backend, FRAME_JSON, text.data, text.len, err);
 }
 
 void line_explain(const struct line *line, int rc, const char *why, struct err *ret)

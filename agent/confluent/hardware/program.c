@@ -35,7 +35,6 @@
 #include "wire/json.h"
 
 #define PROBE_PERIOD (5 * USEC_PER_SEC)
-struct program_session;
 
 enum program_state { CONNECTING, GREETING, OPEN };
 
@@ -54,10 +53,6 @@ struct program {
 	struct program_observer observer;
 	struct err error; /* see program_error() */
 	char version[TEXT_PRINTABLE_MAX];
-	program_wait_fn *wait;
-	void *wait_arg;
-	program_console_fn *console;
-	void *console_arg;
 };
 
 struct program_conn {
@@ -124,7 +119,6 @@ struct program_early {
 #define ELSEWHERE "another member manages the node"
 
 struct program_session {
-	char *path;
 	char *node; /* NULL: it is no console */
 	bool started;
 	bool silent;	/* for lack of quorum */
@@ -134,8 +128,9 @@ struct program_session {
 
 static enum program_console session_judge(const struct program *program, const char *node)
 {
-	return node && program->console ? program->console(node, program->console_arg)
-					: PROGRAM_CONSOLE_HERE;
+	if (!node || !program->observer.console)
+		return PROGRAM_CONSOLE_HERE;
+	return program->observer.console(node, program->observer.arg);
 }
 
 /* NODE of /nodes/NODE/console/…; NULL for any other path. */
@@ -204,7 +199,6 @@ static void program_session_free(struct program_session *session)
 	if (!session)
 		return;
 	loop_timer_free(session->notice);
-	free(session->path);
 	free(session->node);
 	free(session);
 }
@@ -222,7 +216,6 @@ static MUST_CHECK int program_session_start(
 		return err_set(err, -EAGAIN, NO_QUORUM);
 	program_session_free(c->session);
 	c->session = xcalloc(1, sizeof(*c->session));
-	c->session->path = xstrdup(e->path);
 	c->session->node = TAKE(node);
 	c->session->notice = loop_timer_new(c->program->loop, "console", session_on_notice, c);
 	return 0;
@@ -280,12 +273,6 @@ static bool program_session_hides(struct program_conn *c, const struct frame *fr
 	if (!session->silent)
 		loop_timer_after(session->notice, CLOSED_DELAY);
 	return true;
-}
-
-void program_judge_consoles(struct program *program, program_console_fn *console, void *arg)
-{
-	program->console = console;
-	program->console_arg = arg;
 }
 
 void program_consoles_changed(struct program *program)
@@ -432,8 +419,6 @@ static void program_user_connect(struct program_conn *c)
  * nothing is noticed, too.
  */
 
-/* ---- whether the program works ---- */
-
 /* "": the program has answered. */
 static void program_set_error(struct program *program, const char *error)
 {
@@ -462,11 +447,9 @@ static void program_add_remedy(const struct program *program, struct err *error)
 void program_observe(struct program *program, const struct program_observer *observer)
 {
 	program->observer = *observer;
-	if (observer->probes)
+	if (observer->follows)
 		loop_timer_after(program->timer, 0);
 }
-
-/* ---- probes ---- */
 
 static void program_on_probe_frame(const struct frame *frame, void *arg)
 {
@@ -558,7 +541,7 @@ static void program_on_timer(void *arg)
 	struct err error = {"the program for hardware does not answer any more"};
 	struct program_conn *c;
 
-	if (list_empty(&program->conns) && !program->observer.probes)
+	if (list_empty(&program->conns) && !program->observer.follows)
 		return;
 	if (++program->silent > limit / PROBE_PERIOD) {
 		program->silent = 0;
@@ -622,18 +605,15 @@ static void program_conn_fail_to_open(struct program_conn *c, int rc, const char
 static int program_conn_write(
 	struct program_conn *c, enum frame_type type, const void *body, size_t len, int fd)
 {
-	struct buf frame = BUF_INIT(FRAME_HEADER + (size_t)FRAME_BODY_MAX);
+	CLEANUP(buf_wipe) struct buf frame = BUF_INIT(FRAME_HEADER + (size_t)FRAME_BODY_MAX);
 	int rc = frame_put(&frame, type, body, len);
 
-	if (rc == 0 && fd < 0)
-		rc = stream_send(c->stream, frame.data, frame.len);
 	/* confluent reads the header without looking for a descriptor, and would lose it */
-	if (rc == 0 && fd >= 0)
-		rc = stream_send(c->stream, frame.data, FRAME_HEADER);
+	if (rc == 0)
+		rc = stream_send(c->stream, frame.data, fd < 0 ? frame.len : FRAME_HEADER);
 	if (rc == 0 && fd >= 0)
 		rc = stream_send_descriptor(
 			c->stream, frame.data + FRAME_HEADER, frame.len - FRAME_HEADER, fd);
-	buf_wipe(&frame);
 	return rc;
 }
 
@@ -710,20 +690,14 @@ static void program_conn_release(void *arg)
 
 static void program_conn_hold(struct program_conn *c, const char *path)
 {
-	const struct program *program = c->program;
-	usec_t wait = program->wait && !c->held ? program->wait(path, program->wait_arg) : 0;
+	const struct program_observer *observer = &c->program->observer;
+	usec_t wait = observer->wait && !c->held ? observer->wait(path, observer->arg) : 0;
 
 	if (wait == 0)
 		return;
 	c->held = xstrdup(path);
-	c->hold = loop_timer_new(program->loop, "hardware, held back", program_conn_release, c);
+	c->hold = loop_timer_new(c->program->loop, "hardware, held back", program_conn_release, c);
 	loop_timer_after(c->hold, wait);
-}
-
-void program_hold(struct program *program, program_wait_fn *wait, void *arg)
-{
-	program->wait = wait;
-	program->wait_arg = arg;
 }
 
 void program_release(struct program *program)
@@ -731,7 +705,7 @@ void program_release(struct program *program)
 	struct program_conn *c;
 
 	list_foreach (c, &program->conns, link) {
-		if (c->held && program->wait(c->held, program->wait_arg) == 0)
+		if (c->held && program->observer.wait(c->held, program->observer.arg) == 0)
 			program_conn_release(c);
 	}
 }
@@ -918,7 +892,7 @@ struct program_conn *program_conn_new(struct program *program, const struct prog
 	struct program_conn *c = program_conn_make(program, ops, arg);
 
 	c->client = *client;
-	if (list_empty(&program->conns) && !program->observer.probes) {
+	if (list_empty(&program->conns) && !program->observer.follows) {
 		program->silent = 0;
 		loop_timer_after(program->timer, PROBE_PERIOD);
 	}

@@ -55,6 +55,14 @@ struct program_ops {
 struct program *program_new(struct loop *loop, const char *socket);
 /* Free the connections first. NULL is fine. */
 void program_free(struct program *program);
+
+enum program_console {
+	PROGRAM_CONSOLE_HERE,
+	PROGRAM_CONSOLE_NO_METHOD, /* here, but the node has no console.method */
+	PROGRAM_CONSOLE_NO_QUORUM,
+	PROGRAM_CONSOLE_ELSEWHERE, /* the program has the node, but another member manages it */
+};
+
 struct program_observer {
 	/* Whether a program is meant to be at the socket; asked when none is found there. */
 	bool (*is_set_up)(void *arg);
@@ -62,10 +70,16 @@ struct program_observer {
 	void (*changed)(void *arg);
 	/* Why a confluent that follows has no leader, which it reports as a lack of quorum; NULL: it has one. */
 	const char *(*no_leader)(void *arg);
+	/* How long a request with this path should wait for nodes that the program does not have yet; 0: it need not.
+	 * Requests are held back accordingly, with all that follows on their connection. */
+	usec_t (*wait)(const char *path, void *arg);
+	/* Consoles are refused, ended or explained to their users accordingly. */
+	enum program_console (*console)(const char *node, void *arg);
 	void *arg;
 	const char *unit; /* hardware.unit, for messages */
-	bool follows;	  /* it is a confluent that follows, and so has the users */
-	bool probes;	  /* the program is probed also while it has no connections */
+	/* It is a confluent that follows, and so has the users. It is probed also while it has no connections; feeding
+	 * keeps one open. */
+	bool follows;
 };
 /* Copies observer. */
 void program_observe(struct program *program, const struct program_observer *observer);
@@ -77,22 +91,8 @@ const char *program_version(const struct program *program);
 void program_probe_now(struct program *program);
 /* A confluent answers nobody while it loads its database: requests then wait for up to PROGRAM_LOAD. */
 void program_set_loading(struct program *program, bool loading);
-/* How long a request with this path should wait for nodes that the program does not have yet; 0: it need not. */
-typedef usec_t program_wait_fn(const char *path, void *arg);
-/* Requests are held back accordingly, with all that follows on their connection. */
-void program_hold(struct program *program, program_wait_fn *wait, void *arg);
 /* Asks again for the requests that are held back. */
 void program_release(struct program *program);
-
-enum program_console {
-	PROGRAM_CONSOLE_HERE,
-	PROGRAM_CONSOLE_NO_METHOD, /* here, but the node has no console.method */
-	PROGRAM_CONSOLE_NO_QUORUM,
-	PROGRAM_CONSOLE_ELSEWHERE, /* the program has the node, but another member manages it */
-};
-typedef enum program_console program_console_fn(const char *node, void *arg);
-/* Consoles are refused, ended or explained to their users accordingly. */
-void program_judge_consoles(struct program *program, program_console_fn *console, void *arg);
 /* Asks again for the consoles that are open. */
 void program_consoles_changed(struct program *program);
 

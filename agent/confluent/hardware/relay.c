@@ -128,7 +128,7 @@ static bool relay_part_refuse(struct relay_part *part)
 static void relay_part_fail(struct relay_part *part, const char *text)
 {
 	struct relay_request *r = part->request;
-	CLEANUP(json_freep) json *error = NULL;
+	CLEANUP(json_freep) json *error = json_new_object();
 	struct buf refusal = BUF_INIT(8 * ERR_TEXT_MAX);
 
 	r->failed = true;
@@ -137,7 +137,6 @@ static void relay_part_fail(struct relay_part *part, const char *text)
 		relay_part_end(part);
 		return;
 	}
-	error = json_new_object();
 	json_set_number(error, "errorcode", UNAVAILABLE);
 	json_set_str(error, "error", text);
 	if (json_print(error, &refusal) < 0)

@@ -24,8 +24,6 @@ struct tunnel {
 	bool freed; /* in that callback */
 };
 
-static const struct link_stream_ops stream_ops;
-
 /* ---- receiving ---- */
 
 /* False: the tunnel was freed. */
@@ -102,13 +100,10 @@ size_t tunnel_queued(const struct tunnel *t)
 
 int tunnel_send(struct tunnel *t, enum frame_type type, const void *body, size_t len)
 {
-	struct buf frame = BUF_INIT(FRAME_HEADER + (size_t)FRAME_BODY_MAX);
+	CLEANUP(buf_wipe) struct buf frame = BUF_INIT(FRAME_HEADER + (size_t)FRAME_BODY_MAX);
 	int rc = t->stream ? frame_put(&frame, type, body, len) : -EPIPE;
 
-	if (rc == 0)
-		rc = link_stream_send(t->stream, frame.data, frame.len);
-	buf_wipe(&frame);
-	return rc;
+	return rc == 0 ? link_stream_send(t->stream, frame.data, frame.len) : rc;
 }
 
 static void tunnel_on_drained(void *arg)

@@ -144,7 +144,7 @@ START_TEST(the_probe_is_not_held_back_like_a_request)
 	usec_t begin = loop_now(loop);
 
 	fake_program_listen();
-	program_hold(program, on_wait, NULL);
+	program_observe(program, &(struct program_observer){.wait = on_wait});
 	program_probe_now(program);
 	client_expect(fake_program_accept(), "{\"operation\":\"retrieve\",\"path\":\"/version\"}");
 	ck_assert_int_lt(loop_now(loop) - begin, USEC_PER_SEC);

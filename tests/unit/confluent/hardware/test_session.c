@@ -133,7 +133,7 @@ static enum program_console on_console(const char *node, void *arg UNUSED)
 static void judge(enum program_console console)
 {
 	verdict = console;
-	program_judge_consoles(rig.program, on_console, NULL);
+	program_observe(rig.program, &(struct program_observer){.console = on_console});
 	program_consoles_changed(rig.program);
 }
 
