@@ -32,8 +32,6 @@ static const char *const fed_notes[] = {
 	NULL,
 };
 
-static const char *const no_notes[] = {NULL};
-
 static const char *const disable_notes[] = {
 	"Changes since 'hardware enable' stay in the collective; confluent gets its former nodes "
 	"back.",
@@ -47,6 +45,8 @@ static const char *const disable_notes[] = {
 static void hardware_print_plan(struct call *call, const struct hardware_action *actions,
 	unsigned steps, const char *const notes[], const struct hardware_read *read)
 {
+	if (call_option(call, "json"))
+		return;
 	fputs("This will:\n", call->out);
 	for (const struct hardware_action *a = actions; a->name; a++) {
 		if (!(steps & a->step))
@@ -58,25 +58,8 @@ static void hardware_print_plan(struct call *call, const struct hardware_action 
 				read->groups == 1 ? "" : "s");
 		fputc('\n', call->out);
 	}
-	for (size_t i = 0; notes[i]; i++)
+	for (size_t i = 0; notes && notes[i]; i++)
 		fprintf(call->out, "%s\n", notes[i]);
-}
-
-static void hardware_write_steps(
-	struct output *w, const struct hardware_action *actions, unsigned steps)
-{
-	output_list(w, "steps", NULL);
-	for (const struct hardware_action *a = actions; a->name; a++) {
-		if (steps & a->step)
-			output_entry(w, a->name, "");
-	}
-	output_end(w);
-}
-
-/* With --json a script reads standard output, so the question goes to standard error. */
-static bool hardware_confirmed(struct call *call)
-{
-	return ask_continue(call, call_option(call, "json") ? call->err : call->out);
 }
 
 static int hardware_print_status(struct call *call, const struct hardware_action *actions,
@@ -85,7 +68,12 @@ static int hardware_print_status(struct call *call, const struct hardware_action
 	struct output *w = command_output(call, call->out);
 
 	output_text(w, "status", NULL, status);
-	hardware_write_steps(w, actions, steps);
+	output_list(w, "steps", NULL);
+	for (const struct hardware_action *a = actions; a->name; a++) {
+		if (steps & a->step)
+			output_entry(w, a->name, "");
+	}
+	output_end(w);
 	if (import && import->answer)
 		hardware_import_write(import, w);
 	output_flag(w, "changed", NULL, changed);
@@ -148,16 +136,6 @@ static void enable_prepare_import(
 		/* what was saved never has any, and the user knows it */
 		.without_secrets = !dump || call_option(call, "without-secrets"),
 	};
-}
-
-static void enable_print_plan(struct call *call, const struct hardware_facts *f, unsigned steps,
-	const struct hardware_read *read)
-{
-	bool fed = steps & STEP_START && hardware_plan_why_fed(f);
-
-	if (!call_option(call, "json"))
-		hardware_print_plan(
-			call, hardware_enable_actions, steps, fed ? fed_notes : no_notes, read);
 }
 
 /* Imports confluent's own database. What a named dump of confluentdbutil has takes its place. */
@@ -311,6 +289,7 @@ static int enable_run(struct call *call, struct hardware_state *state, unsigned 
 	const struct hardware_facts *f = &state->facts;
 	bool dry_run = call_option(call, "dry-run") != NULL;
 	bool asks = steps & (STEP_START | STEP_IMPORT | STEP_FOLLOW);
+	bool fed = steps & STEP_START && hardware_plan_why_fed(f);
 	struct hardware_read count = {0};
 	const struct hardware_read *read = NULL;
 	struct err err = {""};
@@ -326,7 +305,8 @@ static int enable_run(struct call *call, struct hardware_state *state, unsigned 
 	if (hardware_plan_why_fed(f))
 		output_line(call->err, "%s", hardware_plan_why_fed(f));
 	if (dry_run || asks)
-		enable_print_plan(call, f, steps, read);
+		hardware_print_plan(
+			call, hardware_enable_actions, steps, fed ? fed_notes : NULL, read);
 	fflush(call->out);
 	if (!read)
 		hardware_forget_dump();
@@ -338,7 +318,7 @@ static int enable_run(struct call *call, struct hardware_state *state, unsigned 
 			call, hardware_enable_actions, steps, "nothing was changed", &trial, false);
 	/* it has the secrets beside their key, and the question may never be answered */
 	hardware_forget_dump();
-	if (asks && !hardware_confirmed(call))
+	if (asks && !ask_continue(call, command_text_out(call)))
 		return CLI_FAILED;
 	return enable_carry_out(call, state, steps, !trial.offline || (trial.answer && !f->member));
 }
@@ -385,12 +365,11 @@ static int hardware_disable(struct call *call)
 			"confluent is not connected to the collective on this server: nothing to "
 			"do",
 			NULL, false);
-	if (!call_option(call, "json"))
-		hardware_print_plan(call, actions, steps, disable_notes, NULL);
+	hardware_print_plan(call, actions, steps, disable_notes, NULL);
 	if (call_option(call, "dry-run"))
 		return hardware_print_status(
 			call, actions, steps, "nothing was changed", NULL, false);
-	if (!hardware_confirmed(call))
+	if (!ask_continue(call, command_text_out(call)))
 		return CLI_FAILED;
 	hardware_forget_dump();
 	if (hardware_run_steps(actions, steps, &state, &err) < 0 ||

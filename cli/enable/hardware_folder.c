@@ -156,13 +156,10 @@ static int folder_as_user(const struct hardware_folder *f,
 
 static int folder_copy(const char *from, const char *to, struct err *err)
 {
-	struct buf content = BUF_INIT(GLOBALS_MAX);
+	CLEANUP(buf_wipe) struct buf content = BUF_INIT(GLOBALS_MAX);
 	int rc = file_read(from, &content, err);
 
-	if (rc == 0)
-		rc = file_replace(to, buf_cstr(&content), content.len, 0600, err);
-	buf_wipe(&content);
-	return rc;
+	return rc == 0 ? file_replace(to, buf_cstr(&content), content.len, 0600, err) : rc;
 }
 
 /* Makes cfg/ if it is missing, with the master key of the archive: confluent's tools may ask for it before the load. */

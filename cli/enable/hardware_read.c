@@ -57,10 +57,10 @@ static int reading_on_name(const json *frame, void *arg)
 	name = xstrndup(href, strcspn(href, "/"));
 	r->names = xgrow(r->names, r->n_names, sizeof(*r->names));
 	r->names[r->n_names++] = name;
-	return name_object_check(name, "node or group", r->err) < 0
-		       ? err_wrap(r->err, -EINVAL,
-				 "confluent has a name that can't be imported: rename it there")
-		       : 0;
+	if (name_object_check(name, "node or group", r->err) == 0)
+		return 0;
+	return err_wrap(
+		r->err, -EINVAL, "confluent has a name that can't be imported: rename it there");
 }
 
 static void reading_forget_names(struct reading *r)

@@ -157,17 +157,16 @@ void hardware_forget_dump(void)
 static char *steps_read_key(const struct hardware_folder *by, const char *folder)
 {
 	CLEANUP(restore_files_done) struct restore_files files = {NULL};
-	struct buf key = BUF_INIT(2 * MASTER_KEY_LEN);
-	const char *text = NULL;
-	char *line = NULL;
+	CLEANUP(buf_wipe) struct buf key = BUF_INIT(2 * MASTER_KEY_LEN);
+	const char *text;
 
-	if (hardware_folder_read_dump(by, folder, &files, NULL) == 0 && files.of_confluent &&
-		restore_files_keys(&files) == RESTORE_OPEN)
-		text = strchr(json_text(json_at(files.keys, "cryptkey")), ':') + 1;
-	if (text && b64_decode(text, strlen(text), &key) == 0 && key.len == MASTER_KEY_LEN)
-		line = xasprintf("%s\n", text);
-	buf_wipe(&key);
-	return line;
+	if (hardware_folder_read_dump(by, folder, &files, NULL) != 0 || !files.of_confluent ||
+		restore_files_keys(&files) != RESTORE_OPEN)
+		return NULL;
+	text = strchr(json_text(json_at(files.keys, "cryptkey")), ':') + 1;
+	if (b64_decode(text, strlen(text), &key) != 0 || key.len != MASTER_KEY_LEN)
+		return NULL;
+	return xasprintf("%s\n", text);
 }
 
 /* A confluent without a master key takes that of the named dump; else confluentdbutil makes one. */

@@ -81,28 +81,22 @@ static void hidden_input_end(struct hidden_input *q)
  * ended, or a signal has come. */
 static char *read_hidden(const struct hidden_input *q)
 {
-	struct buf line = BUF_INIT(LINE_MAX_BYTES);
-	char *text = NULL;
-	ssize_t n;
+	CLEANUP(buf_wipe) struct buf line = BUF_INIT(LINE_MAX_BYTES);
 
-	for (;;) {
+	do {
 		struct pollfd wait = {.fd = q->fd, .events = POLLIN};
 		char *to = buf_reserve(&line, 4096);
+		ssize_t n;
 
 		if (!to || ppoll(&wait, 1, NULL, &q->mask) < 0)
-			break;
+			return NULL;
 		n = read(q->fd, to, 4096);
 		if (n <= 0)
-			break;
+			return NULL;
 		line.len += (size_t)n;
 		line.data[line.len] = '\0';
-		if (line.data[line.len - 1] == '\n') {
-			text = xstrndup(line.data, strcspn(line.data, "\r\n"));
-			break;
-		}
-	}
-	buf_wipe(&line);
-	return text;
+	} while (line.data[line.len - 1] != '\n');
+	return xstrndup(line.data, strcspn(line.data, "\r\n"));
 }
 
 char *ask_hidden(struct call *call, const char *question)

@@ -5,6 +5,7 @@
 #include <inttypes.h>
 #include <poll.h>
 #include <stdbool.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/socket.h>
@@ -14,15 +15,16 @@
 #include <unistd.h>
 
 #include "base/buf.h"
+#include "base/file.h"
 #include "base/mem.h"
 #include "base/num.h"
 #include "base/text.h"
-#include "cli/frame/peer.h"
 #include "cli/frame/progress.h"
 #include "wire/envelope.h"
 #include "wire/frame.h"
 
 #define READ_STEP	((size_t)64 << 10)
+#define UNIT		"/confluent.service"
 #define WORKING		"working"
 #define WORKING_TIMEOUT (CLIENT_ANSWER_TIMEOUT / 2) /* so short that it is not extended itself */
 #define OLD_EXTENSIONS	5 /* so a write gets an hour from an agent that does not know `working` */
@@ -50,6 +52,33 @@ usec_t client_now(void)
 
 	clock_gettime(CLOCK_BOOTTIME, &ts);
 	return ts.tv_sec * USEC_PER_SEC + ts.tv_nsec / 1000;
+}
+
+bool peer_cgroup_is_confluents(const char *text)
+{
+	for (const char *at = strstr(text, UNIT); at; at = strstr(at + 1, UNIT)) {
+		char next = at[strlen(UNIT)];
+
+		/* a group below it belongs to it, too */
+		if (next == '\0' || next == '\n' || next == '/')
+			return true;
+	}
+	return false;
+}
+
+/* Confluent and the agent speak the same protocol, and either may have the socket of the commands. False also if it
+ * can't be found out which one listens. */
+static bool peer_is_confluent(int fd)
+{
+	CLEANUP(buf_done) struct buf text = BUF_INIT(16384);
+	struct ucred credentials = {0};
+	socklen_t len = sizeof(credentials);
+	char path[64];
+
+	if (getsockopt(fd, SOL_SOCKET, SO_PEERCRED, &credentials, &len) < 0 || credentials.pid <= 0)
+		return false;
+	snprintf(path, sizeof(path), "/proc/%d/cgroup", (int)credentials.pid);
+	return file_read(path, &text, NULL) == 0 && peer_cgroup_is_confluents(buf_cstr(&text));
 }
 
 static int client_connect_error(const char *path, int rc, struct err *err)
@@ -234,12 +263,7 @@ static int client_receive_some(struct client *c, struct err *err)
 	return 0;
 }
 
-static void client_drop_frame(struct client *c, const struct frame *frame)
-{
-	c->at += FRAME_HEADER + frame->len;
-}
-
-/* Returns the next frame; it is valid until the caller calls client_drop_frame(). */
+/* Returns the next frame; it is valid until the next call. */
 static int client_receive_frame(struct client *c, struct frame *ret, struct err *err)
 {
 	for (;;) {
@@ -249,8 +273,10 @@ static int client_receive_frame(struct client *c, struct frame *ret, struct err 
 		};
 		int rc = frame_get(&rest, FRAME_BODY_MAX, ret, err);
 
-		if (rc > 0)
+		if (rc > 0) {
+			c->at += FRAME_HEADER + ret->len;
 			return 0;
+		}
 		if (rc == -ESHUTDOWN)
 			return client_closed_early(err);
 		if (rc == 0)
@@ -273,7 +299,6 @@ static int client_receive_json(struct client *c, json **ret, struct err *err)
 		rc = json_parse(frame.body, frame.len, ret, err);
 	else
 		rc = err_set(err, -EPROTO, "a frame of type %d", (int)frame.type);
-	client_drop_frame(c, &frame);
 	if (rc < 0)
 		err_wrap(err, rc, "unexpected answer from the program at %s", c->socket);
 	return rc;
@@ -293,7 +318,6 @@ static int client_read_greeting(struct client *c, const char *denied, struct err
 	c->version = envelope_banner_version(frame.body, frame.len);
 	if (!c->any_version || c->version < 0)
 		rc = envelope_check_banner(frame.body, frame.len, err);
-	client_drop_frame(c, &frame);
 	if (rc < 0)
 		return err_wrap(err, rc, "the program at %s is not collectived", c->socket);
 	rc = client_receive_json(c, &message, err);
@@ -332,19 +356,17 @@ static int client_read_collective(struct client *c, json **ret, struct err *err)
 static int client_send_message(struct client *c, json *message, struct err *err)
 {
 	CLEANUP(json_wipep) json *check = NULL;
-	struct buf out = BUF_INIT(FRAME_HEADER + FRAME_REQUEST_MAX);
+	CLEANUP(buf_wipe) struct buf out = BUF_INIT(FRAME_HEADER + FRAME_REQUEST_MAX);
 	int rc = frame_put_json(&out, message);
 
 	json_wipe(message);
 	if (rc < 0)
-		rc = err_set(err, rc, "the request is longer than the %zu KiB that an agent takes",
+		return err_set(err, rc,
+			"the request is longer than the %zu KiB that an agent takes",
 			FRAME_REQUEST_MAX >> 10);
-	else if (json_parse(out.data + FRAME_HEADER, out.len - FRAME_HEADER, &check, NULL) < 0)
-		rc = err_set(err, -EINVAL, "the arguments are not valid UTF-8 text");
-	else
-		rc = client_send_all(c, &out, err);
-	buf_wipe(&out);
-	return rc;
+	if (json_parse(out.data + FRAME_HEADER, out.len - FRAME_HEADER, &check, NULL) < 0)
+		return err_set(err, -EINVAL, "the arguments are not valid UTF-8 text");
+	return client_send_all(c, &out, err);
 }
 
 static void client_init(struct client *c, const char *socket)

@@ -219,6 +219,32 @@ struct output *command_output(const struct call *call, FILE *out)
 	return w;
 }
 
+FILE *command_text_out(const struct call *call)
+{
+	return call_option(call, "json") ? call->err : call->out;
+}
+
+void command_add_names(json *array, const char *text, const char *separators)
+{
+	while (*text) {
+		size_t len = strcspn(text, separators);
+		CLEANUP(freep) char *name = xstrndup(text, len);
+
+		if (len)
+			json_add_str(array, name);
+		text += len + (text[len] != '\0');
+	}
+}
+
+json *command_member_list(const struct call *call)
+{
+	json *list = json_new_array();
+
+	for (int i = 0; i < call->count; i++)
+		command_add_names(list, call->args[i], ",");
+	return list;
+}
+
 static json *command_add_options(const struct call *call, json *request)
 {
 	if (call_option(call, "if-needed"))

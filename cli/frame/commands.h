@@ -46,6 +46,8 @@ int run_hardware(struct call *call);
 /* The socket that leads from the agent at `socket` to that of the member; new. */
 char *on_socket(const char *socket, const char *member);
 
+/* Adds the names in a text like "mgt1,mgt2" to the array. */
+void command_add_names(json *array, const char *text, const char *separators);
 /* The members in the arguments, each of which may also be a list: "mgt2,mgt3". A new array. */
 json *command_member_list(const struct call *call);
 
@@ -83,6 +85,8 @@ void command_check_paused(struct call *call, FILE *err, const json *answer);
 void command_print_order(FILE *err, const json *order);
 /* The command's output: as JSON with --json, else as text. */
 struct output *command_output(const struct call *call, FILE *out);
+/* Where questions and other text go. With --json a script reads standard output, so that is standard error. */
+FILE *command_text_out(const struct call *call);
 /* A text in an answer; "": there is none. */
 const char *answer_text(const json *answer, const char *name);
 /* The same, but "?" if there is none. */

@@ -4,7 +4,6 @@ cli_libcli_a_SOURCES += \
 	%D%/commands.c %D%/commands.h \
 	%D%/help.c \
 	%D%/output.c %D%/output.h \
-	%D%/peer.c %D%/peer.h \
 	%D%/progress.c %D%/progress.h \
 	%D%/rows.c %D%/rows.h \
 	%D%/session.c %D%/session.h \

@@ -1,7 +1,6 @@
 #include "config.h"
 #include "cli/frame/output.h"
 
-#include <cjson/cJSON.h>
 #include <stdarg.h>
 #include <stdlib.h>
 #include <string.h>
@@ -174,8 +173,7 @@ void output_number(
 	char text[32];
 
 	if (w->at->json) {
-		if (!cJSON_AddNumberToObject(w->at[w->depth].json, key, value))
-			abort();
+		json_set(w->at[w->depth].json, key, json_new_number(value));
 		return;
 	}
 	snprintf(text, sizeof(text), "%.15g", value);
@@ -240,6 +238,20 @@ void output_entries(struct output *w, const char *key, const char *label, const 
 	json_foreach (it, array) {
 		if (json_text(it))
 			output_entry(w, json_text(it), "");
+	}
+	output_end(w);
+}
+
+void output_rows(struct output *w, const char *key, const char *label, const json *array,
+	void (*write_row)(struct output *w, const json *row))
+{
+	const json *row;
+
+	output_list(w, key, label);
+	json_foreach (row, array) {
+		output_object(w, NULL, NULL);
+		write_row(w, row);
+		output_end(w);
 	}
 	output_end(w);
 }

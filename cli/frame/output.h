@@ -40,6 +40,9 @@ void output_number(
 void output_entry(struct output *w, const char *value, const char *suffix);
 /* A list of the strings in the array. */
 void output_entries(struct output *w, const char *key, const char *label, const json *array);
+/* A list with an object for each element of the array; write_row writes its facts. */
+void output_rows(struct output *w, const char *key, const char *label, const json *array,
+	void (*write_row)(struct output *w, const json *row));
 void output_list(struct output *w, const char *key, const char *label);
 /* Inside a list, key is NULL. */
 void output_object(struct output *w, const char *key, const char *label);

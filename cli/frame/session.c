@@ -144,10 +144,9 @@ static int count_node(const json *frame, void *arg)
 	return 0;
 }
 
-/* With --json a script reads standard output, so the question goes to standard error. */
 static bool confirm_change(struct session *s, const struct counter *c)
 {
-	FILE *out = s->json ? s->call->err : s->call->out;
+	FILE *out = command_text_out(s->call);
 
 	if (c->n == 1) {
 		fputs("Command is about to affect node ", out);
@@ -165,7 +164,7 @@ bool session_may_change(struct session *s, const char *noderange)
 	struct counter c = {.s = s};
 	struct err err;
 	int64_t max = 0;
-	char *path;
+	CLEANUP(freep) char *path = NULL;
 	bool may;
 
 	if (!limit)
@@ -183,7 +182,6 @@ bool session_may_change(struct session *s, const char *noderange)
 		may = false;
 	}
 	free(c.first);
-	free(path);
 	return may;
 }
 

@@ -45,6 +45,15 @@ int value_add_text(struct buf *out, const char *text)
 	return rc == 0 ? buf_add(out, run, (size_t)(text - run)) : rc;
 }
 
+static int add_between(struct buf *out, const char *before, const char *text, const char *after)
+{
+	int rc = buf_str(out, before);
+
+	if (rc == 0)
+		rc = value_add_text(out, text);
+	return rc == 0 ? buf_str(out, after) : rc;
+}
+
 /* The code point of a UTF-8 character of 2 or 3 bytes. */
 static unsigned code_point(const char *s, size_t len)
 {
@@ -150,9 +159,7 @@ static int add_joined(struct buf *out, const json *value)
 		if (rc == 0 && child != json_first(value))
 			rc = buf_str(out, ",");
 		if (rc == 0 && object)
-			rc = value_add_text(out, json_name(child));
-		if (rc == 0 && object)
-			rc = buf_str(out, "=");
+			rc = add_between(out, "", json_name(child), "=");
 		if (rc == 0)
 			rc = child->child ? add_repr(out, child, 0) : value_add_plain(out, child);
 	}
@@ -163,26 +170,14 @@ static int add_heading(struct buf *out, const char *object, const char *attribut
 {
 	int rc = value_add_text(out, object);
 
-	if (rc == 0)
-		rc = buf_add(out, ": ", 2);
-	if (rc == 0)
-		rc = value_add_text(out, attribute);
-	return rc == 0 ? buf_add(out, ":", 1) : rc;
+	return rc == 0 ? add_between(out, ": ", attribute, ":") : rc;
 }
 
-/* A blank and the value, to follow a heading. */
-static int add_after_heading(struct buf *out, const json *value)
+static int add_after(struct buf *out, const char *before, const json *value)
 {
-	int rc = buf_add(out, " ", 1);
+	int rc = buf_str(out, before);
 
 	return rc == 0 ? add_joined(out, value) : rc;
-}
-
-static int add_broken(struct buf *out, const json *broken)
-{
-	int rc = buf_str(out, " *ERROR* BROKEN EXPRESSION:");
-
-	return rc == 0 ? add_after_heading(out, broken) : rc;
 }
 
 /* Checks for "value", "isset" and "broken" in the same order as upstream. */
@@ -192,12 +187,12 @@ static int add_value(struct buf *out, const json *value, const json *broken)
 	const json *isset = json_get(value, "isset");
 
 	if (plain)
-		return cJSON_IsNull(plain) ? 0 : add_after_heading(out, plain);
+		return cJSON_IsNull(plain) ? 0 : add_after(out, " ", plain);
 	if (isset)
 		return cJSON_IsTrue(isset) ? buf_str(out, " " HIDDEN) : 0;
 	if (broken)
-		return add_broken(out, broken);
-	return add_after_heading(out, value);
+		return add_after(out, " *ERROR* BROKEN EXPRESSION: ", broken);
+	return add_after(out, " ", value);
 }
 
 /* Removes blanks at the end, but nothing before the position `from`. */
@@ -217,17 +212,9 @@ static int add_blame(struct buf *out, const json *value)
 		return 0;
 	rc = buf_str(out, " (");
 	if (rc == 0 && group)
-		rc = buf_str(out, "inherited from group ");
-	if (rc == 0 && group)
-		rc = value_add_text(out, group);
-	if (rc == 0 && group && expression)
-		rc = buf_str(out, ", ");
+		rc = add_between(out, "inherited from group ", group, expression ? ", " : "");
 	if (rc == 0 && expression)
-		rc = buf_str(out, "derived from expression \"");
-	if (rc == 0 && expression)
-		rc = value_add_text(out, expression);
-	if (rc == 0 && expression)
-		rc = buf_str(out, "\"");
+		rc = add_between(out, "derived from expression \"", expression, "\"");
 	return rc == 0 ? buf_str(out, ")") : rc;
 }
 
@@ -255,15 +242,10 @@ int value_add_group_line(
 	int rc = add_heading(out, group, attribute);
 
 	if (rc == 0 && expression && !broken && !json_get(value, "value") &&
-		!json_get(value, "isset")) {
-		rc = buf_str(out, "  (will derive from expression ");
-		if (rc == 0)
-			rc = value_add_text(out, expression);
-		if (rc == 0)
-			rc = buf_str(out, ")");
-	} else if (rc == 0) {
+		!json_get(value, "isset"))
+		rc = add_between(out, "  (will derive from expression ", expression, ")");
+	else if (rc == 0)
 		rc = add_value(out, value, broken);
-	}
 	return rc == 0 ? buf_add(out, "\n", 1) : rc;
 }
 

@@ -62,7 +62,7 @@ static int option_find(const struct verb *verb, const char *name, size_t len)
 /* option_find() for an abbreviated name; -EINVAL: it is ambiguous. */
 static int option_complete(const struct verb *verb, const char *name, size_t len, struct err *err)
 {
-	struct buf names = BUF_INIT(ERR_TEXT_MAX / 2);
+	CLEANUP(buf_done) struct buf names = BUF_INIT(ERR_TEXT_MAX / 2);
 	unsigned n = 0;
 	int found = -ENOENT;
 
@@ -77,7 +77,6 @@ static int option_complete(const struct verb *verb, const char *name, size_t len
 	if (n > 1)
 		found = err_set(err, -EINVAL, "option '--%.*s' may be %s", (int)len, name,
 			buf_cstr(&names));
-	buf_done(&names);
 	return found;
 }
 
@@ -314,6 +313,7 @@ static int verb_prepare(struct call *call, const char *host, struct err *err)
 static int run_verb(
 	const struct verb *verb, int argc, char **argv, const char *host, struct call *call)
 {
+	const char *program = verb->program ? verb->name : "collective";
 	struct err text = {""};
 	int rc = verb_parse(verb, argc, argv, call, &text);
 
@@ -321,8 +321,7 @@ static int run_verb(
 		verb_help(verb, call->out);
 		rc = CLI_OK;
 	} else if (rc < 0) {
-		fprintf(call->err, "%s: %s\n", verb->program ? verb->name : "collective",
-			text.text);
+		fprintf(call->err, "%s: %s\n", program, text.text);
 		/* the exit status of upstream's programs */
 		rc = rc == -ERANGE && verb->program ? CLI_FAILED : CLI_USAGE;
 	} else if (verb_prepare(call, host, &text) < 0 && text_eq(verb->name, "show") &&
@@ -330,8 +329,7 @@ static int run_verb(
 		/* monitoring reads one line of standard output */
 		rc = show_attention_check(call->out, NULL, text.text);
 	} else if (*text.text) {
-		fprintf(call->err, "%s: %s\n", verb->program ? verb->name : "collective",
-			text.text);
+		fprintf(call->err, "%s: %s\n", program, text.text);
 		rc = CLI_FAILED;
 	} else {
 		rc = verb->run(call);

@@ -10,7 +10,6 @@
 #include "cli/frame/rows.h"
 
 struct claim_state {
-	struct call *call;
 	struct rows rows;
 	bool failed; /* a node is not managed by this member now */
 };
@@ -45,15 +44,15 @@ static const struct result *find_result(const json *row)
 static void claim_print(struct claim_state *c, const json *row)
 {
 	const struct result *result = find_result(row);
-	FILE *out = result->ours ? c->call->out : c->call->err;
+	FILE *out = result->ours ? c->rows.call->out : c->rows.call->err;
 
 	if (!result->ours)
 		c->failed = true;
 	if (c->rows.on)
 		return;
 	/* keeps the order of lines if standard output and standard error are the same file */
-	if (out == c->call->err)
-		fflush(c->call->out);
+	if (out == c->rows.call->err)
+		fflush(c->rows.call->out);
 	output_line(out, "%s: %s%s%s%s", answer_shown(row, "node"), answer_text(row, "member"),
 		result->before, result->detail ? answer_shown(row, result->detail) : "",
 		result->after);
@@ -74,7 +73,7 @@ static int claim_on_frame(const json *frame, void *arg)
 int run_claim(struct call *call)
 {
 	CLEANUP(json_freep) json *end = NULL;
-	struct claim_state c = {.call = call};
+	struct claim_state c = {.failed = false};
 	json *request = command_request("claim");
 	int64_t claimed = 0;
 	int rc;

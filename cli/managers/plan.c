@@ -13,7 +13,6 @@
 #include "cli/frame/rows.h"
 
 struct plan_state {
-	struct call *call;
 	json *moves, *left; /* rows of the answer; there are only a few */
 };
 
@@ -95,9 +94,8 @@ static void plan_print_invalid(FILE *err, const json *end)
 			n == 1 ? "" : "s", first);
 }
 
-static void plan_print(const struct plan_state *p, const json *end)
+static void plan_print(FILE *out, const struct plan_state *p, const json *end)
 {
-	FILE *out = p->call->out;
 	const json *row;
 
 	if (*answer_text(end, "no_quorum"))
@@ -112,20 +110,19 @@ static void plan_print(const struct plan_state *p, const json *end)
 		fputs("nothing would be moved\n", out);
 }
 
-static void plan_print_json(struct plan_state *p, const json *end)
+static void plan_print_json(struct call *call, const struct plan_state *p, const json *end)
 {
+	CLEANUP(json_freep) json *more = json_new_object();
 	struct rows rows;
-	json *more = json_new_object();
 	const json *it;
 
-	json_set(more, "left", TAKE(p->left));
+	json_set(more, "left", json_clone(p->left));
 	json_foreach (it, end)
 		json_set(more, json_name(it), json_clone(it));
-	rows_begin(&rows, p->call, "moves");
+	rows_begin(&rows, call, "moves");
 	json_foreach (it, p->moves)
 		rows_add(&rows, it);
 	rows_end(&rows, more);
-	json_free(more);
 }
 
 static int plan_on_frame(const json *frame, void *arg)
@@ -140,45 +137,25 @@ static int plan_on_frame(const json *frame, void *arg)
 	return 0;
 }
 
-json *command_member_list(const struct call *call)
-{
-	json *list = json_new_array();
-
-	for (int i = 0; i < call->count; i++) {
-		for (const char *at = call->args[i]; *at;) {
-			size_t len = strcspn(at, ",");
-			CLEANUP(freep) char *name = xstrndup(at, len);
-
-			if (len)
-				json_add_str(list, name);
-			at += len + (at[len] == ',');
-		}
-	}
-	return list;
-}
-
 int run_plan(struct call *call)
 {
+	CLEANUP(json_freep) json *without = command_member_list(call);
+	CLEANUP(json_freep) json *moves = json_new_array();
+	CLEANUP(json_freep) json *left = json_new_array();
 	CLEANUP(json_freep) json *end = NULL;
-	struct plan_state p = {call, json_new_array(), json_new_array()};
-	json *request, *without = command_member_list(call);
-	int rc;
+	struct plan_state p = {moves, left};
+	json *request;
 
-	if (call_option(call, "without") && json_count(without) == 0) {
-		rc = command_usage(call, "plan: --without needs the name of a member");
-		json_free(without);
-	} else {
-		request = command_request("plan");
-		json_set(request, "without", without);
-		rc = rows_ask(call, request, CLIENT_READ_TIMEOUT, plan_on_frame, &p, &end);
-		if (rc == CLI_OK)
-			plan_print_invalid(call->err, end);
-		if (rc == CLI_OK && call_option(call, "json"))
-			plan_print_json(&p, end);
-		else if (rc == CLI_OK)
-			plan_print(&p, end);
-	}
-	json_free(p.moves);
-	json_free(p.left);
-	return rc;
+	if (call_option(call, "without") && json_count(without) == 0)
+		return command_usage(call, "plan: --without needs the name of a member");
+	request = command_request("plan");
+	json_set(request, "without", TAKE(without));
+	if (rows_ask(call, request, CLIENT_READ_TIMEOUT, plan_on_frame, &p, &end) != CLI_OK)
+		return CLI_FAILED;
+	plan_print_invalid(call->err, end);
+	if (call_option(call, "json"))
+		plan_print_json(call, &p, end);
+	else
+		plan_print(call->out, &p, end);
+	return CLI_OK;
 }

@@ -183,8 +183,7 @@ int run_etcdctl(struct call *call)
 	CLEANUP(json_wipep) json *access = NULL;
 	CLEANUP(freep) char *program = NULL;
 	struct err err = {""};
-	char **words;
-	int status;
+	CLEANUP(freep) char **words = NULL;
 
 	if (etcdctl_access(call, &access, &err) < 0)
 		return command_failed(call, err.text);
@@ -204,7 +203,5 @@ int run_etcdctl(struct call *call)
 	words = xcalloc((size_t)call->count + 2, sizeof(*words));
 	words[0] = program;
 	memcpy(words + 1, call->args, (size_t)call->count * sizeof(*words));
-	status = command_exec(call, words);
-	free(words);
-	return status;
+	return command_exec(call, words);
 }

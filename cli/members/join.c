@@ -37,36 +37,24 @@ static char *join_read_line(FILE *in)
 	return token;
 }
 
-/* With --json a script reads standard output, so other text goes to standard error. */
-static FILE *join_text_out(const struct call *call)
-{
-	return call_option(call, "json") ? call->err : call->out;
-}
-
 static char *join_ask(struct call *call)
 {
 	char *token = NULL;
 
-	while (!token || !*token) {
+	do {
 		secret_free(token);
-		fprintf(join_text_out(call), "Paste the invitation here: ");
-		fflush(join_text_out(call));
+		fprintf(command_text_out(call), "Paste the invitation here: ");
+		fflush(command_text_out(call));
 		token = join_read_line(call->in);
-		if (!token)
-			break;
-	}
+	} while (token && !*token);
 	return token;
 }
 
 static char *read_token_file(const char *path, struct err *err)
 {
-	struct buf b = BUF_INIT(TOKEN_MAX);
-	char *token = NULL;
+	CLEANUP(buf_wipe) struct buf b = BUF_INIT(TOKEN_MAX);
 
-	if (textfile_read(path, &b, err) == 0)
-		token = join_trim(buf_cstr(&b));
-	buf_wipe(&b);
-	return token;
+	return textfile_read(path, &b, err) == 0 ? join_trim(buf_cstr(&b)) : NULL;
 }
 
 /* NULL: err says why. With --if-needed the token may be "", and is not asked for. */
@@ -139,7 +127,7 @@ static int join_back_up(struct call *call, const char *folder)
 	json_set_bool(request, "redact", false);
 	json_set_str(request, "keys", "unencrypted");
 	json_set_bool(request, "without_quorum", true);
-	call->out = join_text_out(call);
+	call->out = command_text_out(call);
 	rc = dump_to(call, folder, request);
 	call->out = out;
 	return rc;
@@ -148,12 +136,11 @@ static int join_back_up(struct call *call, const char *folder)
 int run_join(struct call *call)
 {
 	CLEANUP(json_freep) json *answer = NULL;
-	CLEANUP(secret_freep) char *token = NULL;
 	CLEANUP(freep) char *backup = NULL;
 	struct err err = {""};
+	CLEANUP(secret_freep) char *token = get_token(call, &err);
 	int rc;
 
-	token = get_token(call, &err);
 	if (!token)
 		return command_failed(call, err.text);
 	rc = join_ask_agent(call, token, NULL, &answer);
@@ -168,7 +155,7 @@ int run_join(struct call *call)
 	if (rc != CLI_OK)
 		return rc;
 	if (json_at(answer, "certificate"))
-		fprintf(join_text_out(call), "Certificate generated successfully\n");
+		fprintf(command_text_out(call), "Certificate generated successfully\n");
 	if (!answer_changed(answer) && !call_option(call, "json"))
 		fprintf(call->err, "This server has joined already: nothing was changed\n");
 	if (backup)

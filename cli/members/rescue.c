@@ -314,22 +314,6 @@ static void rescue_print_plan(struct call *call, const json *answer, const char 
 
 /* ---- the confirmation ---- */
 
-/* Adds the names in a text like "mgt1, mgt2". */
-static json *rescue_names(const char *text)
-{
-	json *names = json_new_array();
-
-	while (*text) {
-		size_t len = strcspn(text, ", \t\r\n");
-		CLEANUP(freep) char *name = xstrndup(text, len);
-
-		if (len)
-			json_add_str(names, name);
-		text += len + (text[len] != '\0');
-	}
-	return names;
-}
-
 /* Returns the names that are given up, new; NULL: the user does not want to go on. */
 static json *rescue_confirm(struct call *call, const char *lost)
 {
@@ -338,6 +322,7 @@ static json *rescue_confirm(struct call *call, const char *lost)
 	char line[ANSWER_MAX] = "";
 	size_t len;
 	const char *typed;
+	json *names;
 
 	if (!call_option(call, "yes")) {
 		if (words)
@@ -357,7 +342,10 @@ static json *rescue_confirm(struct call *call, const char *lost)
 			return NULL;
 		}
 	}
-	return rescue_names(words ? line : named ? named : "");
+	names = json_new_array();
+	if (words || named)
+		command_add_names(names, words ? line : named, ", \t\r\n");
+	return names;
 }
 
 static int rescue_carry_out(struct call *call, json *lost, int64_t revision)
@@ -412,18 +400,15 @@ static int rescue_without_data(struct call *call, const json *answer)
 /* It goes on by itself, or begins anew with another snapshot. */
 static int rescue_go_on(struct call *call, const char *waits)
 {
-	json *names = NULL;
-	if (call->count) {
-		FILE *out = call_option(call, "json") ? call->err : call->out;
+	FILE *out = command_text_out(call);
+	json *names;
 
-		output_line(
-			out, "A rescue of this server is under way%s%s", *waits ? ": " : "", waits);
-		output_line(out, "It will restart from this snapshot:\n    %s\n", call->args[0]);
-		names = rescue_confirm(call, "");
-		if (!names)
-			return CLI_FAILED;
-	}
-	return rescue_carry_out(call, names ? names : json_new_array(), 0);
+	if (!call->count)
+		return rescue_carry_out(call, json_new_array(), 0);
+	output_line(out, "A rescue of this server is under way%s%s", *waits ? ": " : "", waits);
+	output_line(out, "It will restart from this snapshot:\n    %s\n", call->args[0]);
+	names = rescue_confirm(call, "");
+	return names ? rescue_carry_out(call, names, 0) : CLI_FAILED;
 }
 
 int run_rescue(struct call *call)

@@ -117,27 +117,23 @@ static int column_width(const json *list, const char *name)
 	return (int)MIN(width, 64);
 }
 
-static void print_entry(FILE *out, const json *entry, int revision, int kind)
-{
-	CLEANUP(freep) char *sentence = history_sentence(entry);
-	char shown[DATE_MAX];
-	double at;
-
-	if (json_number(entry, "at", &at, NULL) < 0 || !*format_date(at, false, shown))
-		snprintf(shown, sizeof(shown), "%-19s", "-");
-	output_line(out, "%s  rev %*s  %-*s  %s", shown, revision, answer_text(entry, "revision"),
-		kind, answer_text(entry, "kind"), sentence);
-}
-
 /* Prints the entries of an answer to "history", one a line. */
 static void history_write(FILE *out, const json *list)
 {
 	int revision = column_width(list, "revision");
 	int kind = column_width(list, "kind");
-	const json *it;
+	const json *entry;
 
-	json_foreach (it, list)
-		print_entry(out, it, revision, kind);
+	json_foreach (entry, list) {
+		CLEANUP(freep) char *sentence = history_sentence(entry);
+		char shown[DATE_MAX];
+		double at;
+
+		if (json_number(entry, "at", &at, NULL) < 0 || !*format_date(at, false, shown))
+			snprintf(shown, sizeof(shown), "%-19s", "-");
+		output_line(out, "%s  rev %*s  %-*s  %s", shown, revision,
+			answer_text(entry, "revision"), kind, answer_text(entry, "kind"), sentence);
+	}
 }
 
 static int history_print(struct call *call, struct history_state *l)

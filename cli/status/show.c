@@ -28,20 +28,17 @@
 #define WATCH_MIN     (100 * USEC_PER_MSEC)
 #define WATCH_MAX     (86400 * USEC_PER_SEC)
 
-/* ---- hooks ---- */
-
-/*
- * The part of `collective show -v` about hooks.
- */
-
-static void write_at(struct output *w, const json *row)
+static void write_date(
+	struct output *w, const json *row, const char *key, const char *label, bool zone)
 {
 	char shown[DATE_MAX];
-	double at;
+	double seconds;
 
-	if (json_number(row, "at", &at, NULL) == 0 && *format_date(at, false, shown))
-		output_number(w, "at", at, "", shown);
+	if (json_number(row, key, &seconds, NULL) == 0 && *format_date(seconds, zone, shown))
+		output_number(w, key, seconds, label, shown);
 }
+
+/* ---- hooks ---- */
 
 /* The error without the name of the program, which the text output has already. */
 static const char *without_program(const json *row, const char *error)
@@ -61,55 +58,40 @@ static void write_run(struct output *w, const json *row)
 	char shown[NUM_DURATION_MAX];
 	double value;
 
-	output_object(w, NULL, NULL);
 	output_text(w, "event", "", answer_text(row, "event"));
 	output_text(w, "program", "", answer_text(row, "program"));
-	write_at(w, row);
+	write_date(w, row, "at", "", false);
 	if (json_number(row, "took", &value, NULL) == 0)
 		output_number(w, "took", value, "took", format_duration(value, shown));
 	output_copy_number(w, row, "status", NULL);
 	output_text_as(w, "error", *error ? "failed" : "", error,
 		*error ? without_program(row, error) : "ok");
 	output_text_as(w, "output", *output ? "said" : NULL, output, said);
-	output_end(w);
 }
 
 static void write_refused(struct output *w, const json *row)
 {
-	output_object(w, NULL, NULL);
 	output_text(w, "event", "", answer_text(row, "event"));
 	/* the error comes last, because it ends with a command to type */
-	write_at(w, row);
+	write_date(w, row, "at", "", false);
 	output_text(w, "error", "", answer_text(row, "error"));
-	output_end(w);
 }
 
 /* hooks: the answer's "hooks"; if it is no object, nothing is written. */
 static void write_hooks(struct output *w, const json *hooks)
 {
 	const char *running = json_text(json_get(hooks, "running"));
-	const json *row;
 	double value;
 
 	output_text_as(w, "running", "Running", running, running ? running : "none");
 	output_copy_number(w, hooks, "waiting", "Events waiting");
 	if (json_number(hooks, "dropped", &value, NULL) == 0)
 		output_number(w, "dropped", value, value > 0 ? "Events left out" : NULL, NULL);
-	output_list(w, "refused", "Not run");
-	json_foreach (row, json_get(hooks, "refused"))
-		write_refused(w, row);
-	output_end(w);
-	output_list(w, "last", "Last runs");
-	json_foreach (row, json_get(hooks, "last"))
-		write_run(w, row);
-	output_end(w);
+	output_rows(w, "refused", "Not run", json_get(hooks, "refused"), write_refused);
+	output_rows(w, "last", "Last runs", json_get(hooks, "last"), write_run);
 }
 
 /* ---- managers ---- */
-
-/*
- * The part of `collective show` about the managers of nodes.
- */
 
 static double number_at(const json *object, const char *path)
 {
@@ -137,7 +119,6 @@ static void write_manager(struct output *w, const json *row)
 	bool draining = answer_is_set(row, "draining");
 
 	shown = xasprintf("%s%s", state ? state : "", draining ? ", draining" : "");
-	output_object(w, NULL, NULL);
 	output_text(w, "name", "", json_text(json_at(row, "name")));
 	output_number(w, "nodes", n, "", count);
 	output_text_as(w, "state", "", state, shown);
@@ -146,49 +127,35 @@ static void write_manager(struct output *w, const json *row)
 	write_count(w, row, "without_candidates", "without candidates");
 	write_count(w, row, "waiting", "waiting");
 	write_count(w, row, "kept", "kept");
-	output_end(w);
 }
 
 /* For the JSON output only; the text output has notes (show_managers_notes()). */
-static void write_drains(struct output *w, const json *answer)
+static void write_drain(struct output *w, const json *row)
 {
-	const json *row;
-
-	if (!json_is_array(json_at(answer, "drains")))
-		return;
-	output_list(w, "drains", NULL);
-	json_foreach (row, json_at(answer, "drains")) {
-		output_object(w, NULL, NULL);
-		output_copy_text(w, row, "member", NULL);
-		output_copy_text(w, row, "by", NULL);
-		output_copy_text(w, row, "actor", NULL);
-		output_copy_text(w, row, "reason", NULL);
-		output_copy_number(w, row, "at", NULL);
-		output_end(w);
-	}
-	output_end(w);
+	output_copy_text(w, row, "member", NULL);
+	output_copy_text(w, row, "by", NULL);
+	output_copy_text(w, row, "actor", NULL);
+	output_copy_text(w, row, "reason", NULL);
+	output_copy_number(w, row, "at", NULL);
 }
 
 /* The text output has this part only with -v. */
 static void show_managers_write(struct output *w, const json *answer)
 {
 	bool verbose = json_at(answer, "managers");
-	const json *row;
 
 	if (json_is_array(json_at(answer, "draining")))
 		output_entries(w, "draining", verbose ? "Members being drained" : NULL,
 			json_at(answer, "draining"));
-	write_drains(w, answer);
+	if (json_is_array(json_at(answer, "drains")))
+		output_rows(w, "drains", NULL, json_at(answer, "drains"), write_drain);
 	write_count(w, answer, "left_alone", NULL);
 	if (json_get(answer, "orphaned"))
 		output_number(w, "orphaned", number_at(answer, "orphaned"),
 			verbose ? "Orphaned nodes" : NULL, NULL);
 	if (!verbose)
 		return;
-	output_list(w, "managers", "Managers");
-	json_foreach (row, json_at(answer, "managers"))
-		write_manager(w, row);
-	output_end(w);
+	output_rows(w, "managers", "Managers", json_at(answer, "managers"), write_manager);
 	if (json_is_array(json_at(answer, "orphans")))
 		output_entries(w, "orphans", "Orphans", json_at(answer, "orphans"));
 	write_count(w, answer, "without_manager", "Nodes without a manager");
@@ -225,11 +192,6 @@ static void show_managers_notes(FILE *err, const json *answer)
 }
 
 /* ---- members, and the whole answer ---- */
-
-static const char *show_text_at(const json *object, const char *path)
-{
-	return json_text(json_at(object, path));
-}
 
 static bool is_nonvoting(const json *answer, const char *name)
 {
@@ -279,15 +241,6 @@ static void write_age(struct output *w, const json *row, const char *key, const 
 		output_text(w, key, NULL, NULL);
 }
 
-static void write_date(struct output *w, const json *row, const char *key, const char *label)
-{
-	char shown[DATE_MAX];
-	double seconds;
-
-	if (json_number(row, key, &seconds, NULL) == 0 && *format_date(seconds, true, shown))
-		output_number(w, key, seconds, label, shown);
-}
-
 static void write_machines(struct output *w, const json *answer, double now)
 {
 	char shown[NUM_DURATION_MAX];
@@ -323,27 +276,19 @@ static void write_last_error(struct output *w, const json *row)
 		write_ago(w, "age", age, "seen", age);
 }
 
-static void write_etcd(struct output *w, const json *answer)
+static void write_endpoint(struct output *w, const json *row)
 {
-	const json *row;
-
-	output_list(w, "etcd", "etcd endpoints");
-	json_foreach (row, json_at(answer, "etcd")) {
-		output_object(w, NULL, NULL);
-		output_copy_text(w, row, "endpoint", "");
-		output_copy_text(w, row, "state", "");
-		if (*answer_text(row, "version"))
-			output_copy_text(w, row, "version", "version");
-		write_last_error(w, row);
-		/* only the JSON output has these */
-		output_copy_flag(w, row, "current", NULL);
-		output_copy_text(w, row, "revision", NULL);
-		output_copy_text(w, row, "raft_term", NULL);
-		output_copy_text(w, row, "requests", NULL);
-		output_copy_text(w, row, "failures", NULL);
-		output_end(w);
-	}
-	output_end(w);
+	output_copy_text(w, row, "endpoint", "");
+	output_copy_text(w, row, "state", "");
+	if (*answer_text(row, "version"))
+		output_copy_text(w, row, "version", "version");
+	write_last_error(w, row);
+	/* only the JSON output has these */
+	output_copy_flag(w, row, "current", NULL);
+	output_copy_text(w, row, "revision", NULL);
+	output_copy_text(w, row, "raft_term", NULL);
+	output_copy_text(w, row, "requests", NULL);
+	output_copy_text(w, row, "failures", NULL);
 }
 
 static void write_role(struct output *w, const json *row)
@@ -360,36 +305,28 @@ static void write_role(struct output *w, const json *row)
 	output_text_as(w, "role", "", role, shown ? shown : role);
 }
 
-/* The collective's own etcd. */
-static void write_etcd_members(struct output *w, const json *answer)
+/* A member of the built-in etcd. */
+static void write_etcd_member(struct output *w, const json *row)
 {
-	const json *row;
+	char shown[SIZE_SHOWN_MAX];
+	double size, seen;
 
-	output_list(w, "etcd_members", "etcd members");
-	json_foreach (row, json_at(answer, "etcd_members")) {
-		char shown[SIZE_SHOWN_MAX];
-		double size, seen;
-
-		output_object(w, NULL, NULL);
-		output_copy_text(w, row, "name", "");
-		output_copy_text(w, row, "url", "");
-		write_role(w, row);
-		output_copy_text(w, row, "version", "version");
-		if (json_number(row, "size", &size, NULL) == 0)
-			output_number(w, "size", size, "database", format_size(size, shown));
-		if (json_number(row, "seen", &seen, NULL) == 0)
-			write_ago(w, "seen", seen, "last seen", seen);
-		output_copy_flag(w, row, "answers", NULL);
-		output_copy_text(w, row, "errors", *answer_text(row, "errors") ? "alarm" : NULL);
-		output_end(w);
-	}
-	output_end(w);
+	output_copy_text(w, row, "name", "");
+	output_copy_text(w, row, "url", "");
+	write_role(w, row);
+	output_copy_text(w, row, "version", "version");
+	if (json_number(row, "size", &size, NULL) == 0)
+		output_number(w, "size", size, "database", format_size(size, shown));
+	if (json_number(row, "seen", &seen, NULL) == 0)
+		write_ago(w, "seen", seen, "last seen", seen);
+	output_copy_flag(w, row, "answers", NULL);
+	output_copy_text(w, row, "errors", *answer_text(row, "errors") ? "alarm" : NULL);
 }
 
 /* The last snapshot of the collective's own etcd. */
 static void write_etcd_snapshot(struct output *w, const json *snapshot)
 {
-	write_date(w, snapshot, "at", "Made at");
+	write_date(w, snapshot, "at", "Made at", true);
 	output_copy_text(w, snapshot, "by", "Made by");
 	output_copy_text(w, snapshot, "copy", *answer_text(snapshot, "copy") ? "Copy on" : NULL);
 	output_copy_text(w, snapshot, "file", NULL);
@@ -403,8 +340,8 @@ static void write_certificate(struct output *w, const json *certificate)
 {
 	output_copy_text(w, certificate, "subject", "Subject");
 	output_copy_text(w, certificate, "serial", "Serial");
-	write_date(w, certificate, "not_after", "Valid until");
-	write_date(w, certificate, "renew_at", "Renewed from");
+	write_date(w, certificate, "not_after", "Valid until", true);
+	write_date(w, certificate, "renew_at", "Renewed from", true);
 }
 
 /* Facts without a label are only in the JSON output. */
@@ -498,9 +435,10 @@ void show_write(struct output *w, const json *answer, double now)
 	if (verbose)
 		write_machines(w, answer, now);
 	if (json_at(answer, "etcd"))
-		write_etcd(w, answer);
+		output_rows(w, "etcd", "etcd endpoints", json_at(answer, "etcd"), write_endpoint);
 	if (json_at(answer, "etcd_members"))
-		write_etcd_members(w, answer);
+		output_rows(w, "etcd_members", "etcd members", json_at(answer, "etcd_members"),
+			write_etcd_member);
 	for (size_t i = 0; i < ARRAY_SIZE(sections); i++) {
 		const json *object = json_at(answer, sections[i].key);
 
@@ -514,7 +452,7 @@ void show_write(struct output *w, const json *answer, double now)
 
 void show_notes(FILE *err, const json *answer)
 {
-	const char *note = show_text_at(answer, "note");
+	const char *note = json_text(json_at(answer, "note"));
 
 	answer_print_age(err, json_at(answer, "stale"), note ? ": " : "\n");
 	if (note)
@@ -544,7 +482,7 @@ static int show_once(struct call *call, FILE *out, FILE *err)
 	if (client_ask(call->socket, show_request(call), CLIENT_ANSWER_TIMEOUT, &answer, &text) < 0)
 		error = text.text;
 	else
-		error = show_text_at(answer, "error");
+		error = json_text(json_at(answer, "error"));
 	/* printed every time, because show_watch() compares the notes with the last ones */
 	call->paused_printed = false;
 	command_check_paused(call, err, answer);
@@ -582,12 +520,12 @@ static int show_check(struct call *call)
 	int rc = client_ask(call->socket, command_request("status"), CHECK_TIMEOUT, &answer, &err);
 
 	/* the package may have been upgraded under an agent of release 0.2.0 */
-	if (rc >= 0 && !show_text_at(answer, "health")) {
+	if (rc >= 0 && !json_text(json_at(answer, "health"))) {
 		json_free(TAKE(answer));
 		rc = client_ask(call->socket, show_request(call), CHECK_TIMEOUT, &answer, &err);
 	}
-	error = rc < 0 ? err.text : show_text_at(answer, "error");
-	if (!error && !show_text_at(answer, "health"))
+	error = rc < 0 ? err.text : json_text(json_at(answer, "error"));
+	if (!error && !json_text(json_at(answer, "health")))
 		error = "the running collectived is older than this command: restart collectived";
 	return show_attention_check(call->out, answer, error);
 }
@@ -612,8 +550,8 @@ static int show_watch(struct call *call, usec_t every)
 {
 	struct timespec pause = {every / USEC_PER_SEC, every % USEC_PER_SEC * 1000};
 	bool terminal = !call_option(call, "json") && isatty(fileno(call->out));
-	char *last = xstrdup("");
-	char *last_notes = xstrdup("");
+	CLEANUP(freep) char *last = xstrdup("");
+	CLEANUP(freep) char *last_notes = xstrdup("");
 	bool first = true;
 
 	while (!ferror(call->out)) {
@@ -636,8 +574,6 @@ static int show_watch(struct call *call, usec_t every)
 		last_notes = notes;
 		nanosleep(&pause, NULL);
 	}
-	free(last);
-	free(last_notes);
 	return CLI_FAILED;
 }
 

@@ -44,26 +44,23 @@ static void print_until(FILE *out, const json *row)
 		fprintf(out, " until %s", shown);
 }
 
+static void write_finding(struct output *w, const json *row)
+{
+	output_text(w, "about", NULL, answer_text(row, "about"));
+	output_text(w, "level", NULL, answer_text(row, "level"));
+	output_text(w, "text", NULL, answer_text(row, "text"));
+	output_text(w, "command", NULL, answer_text(row, "command"));
+	output_copy_text(w, row, "member", NULL);
+	output_copy_text(w, row, "remedy", NULL);
+	output_copy_number(w, row, "until", NULL);
+}
+
 void show_attention_write(struct output *w, const json *answer)
 {
-	const json *row;
-
 	if (!json_is_array(json_at(answer, "attention")))
 		return;
 	output_text(w, "health", NULL, answer_text(answer, "health"));
-	output_list(w, "attention", NULL);
-	json_foreach (row, json_at(answer, "attention")) {
-		output_object(w, NULL, NULL);
-		output_text(w, "about", NULL, answer_text(row, "about"));
-		output_text(w, "level", NULL, answer_text(row, "level"));
-		output_text(w, "text", NULL, answer_text(row, "text"));
-		output_text(w, "command", NULL, answer_text(row, "command"));
-		output_copy_text(w, row, "member", NULL);
-		output_copy_text(w, row, "remedy", NULL);
-		output_copy_number(w, row, "until", NULL);
-		output_end(w);
-	}
-	output_end(w);
+	output_rows(w, "attention", NULL, json_at(answer, "attention"), write_finding);
 }
 
 void show_attention_notes(FILE *err, const json *answer)

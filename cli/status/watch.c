@@ -83,17 +83,16 @@ static void watch_print_text(const struct watch_state *w, const char *event, con
 	if (json_number(frame, "time", &time, NULL) == 0)
 		format_date(time, false, shown);
 	output_printf(out, "%s rev %s: ", shown, answer_text(frame, "revision"));
-	if (text_eq(event, "leader")) {
+	if (text_eq(event, "leader"))
 		print_leader(out, frame);
-	} else if (text_eq(event, "quorum")) {
+	else if (text_eq(event, "quorum"))
 		fputs(answer_is_set(frame, "quorum") ? "quorum is there\n" : "quorum lost\n", out);
-	} else if (text_eq(event, "member")) {
+	else if (text_eq(event, "member"))
 		watch_print_member(out, frame);
-	} else if (text_eq(event, "manager")) {
+	else if (text_eq(event, "manager"))
 		print_manager(out, frame);
-	} else {
+	else
 		output_line(out, "%s", event);
-	}
 }
 
 /* ---- frames ---- */

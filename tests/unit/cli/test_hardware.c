@@ -17,7 +17,7 @@
 #include "cli/enable/hardware_read.h"
 #include "cli/enable/hardware_server.h"
 #include "cli/enable/hardware_settings.h"
-#include "cli/frame/peer.h"
+#include "cli/frame/client.h"
 #include "cli/frame/verb.h"
 #include "tests/lib/fixture.h"
 #include "tests/unit/cli/cli_agent.h"
