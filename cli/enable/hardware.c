@@ -102,10 +102,8 @@ static int enable_read(struct call *call, const struct hardware_state *state,
 		return rc;
 	return err_set(err, -ENODATA,
 		"confluent has %zu secret%s, such as passwords of BMCs, which can only be imported "
-		"from "
-		"a dump: run 'confluentdbutil -u dump DIR', then 'collective hardware enable DIR', "
-		"and "
-		"remove DIR. --without-secrets leaves them out",
+		"from a dump: run 'confluentdbutil -u dump DIR', then 'collective hardware enable "
+		"DIR', and remove DIR. --without-secrets leaves them out",
 		ret->secrets, ret->secrets == 1 ? "" : "s");
 }
 
@@ -274,10 +272,8 @@ static int enable_carry_out(
 		return enable_failed(call, &err);
 	if (steps & STEP_LATER)
 		status = "confluent waits for nodes, because this server is not in a collective "
-			 "yet: found one "
-			 "(collective invite) or join one (collective join), then repeat this "
-			 "command to import "
-			 "them";
+			 "yet: found one (collective invite) or join one (collective join), then "
+			 "repeat this command to import them";
 	changed |= (steps & ~(STEP_IMPORT | STEP_NO_IMPORT | STEP_LATER)) != 0;
 	return hardware_print_status(
 		call, hardware_enable_actions, steps, status, &import, changed);

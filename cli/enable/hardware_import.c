@@ -114,13 +114,10 @@ static void import_warn(const struct hardware_import *import, size_t unmanaged)
 	if (uuid && !import->noted)
 		output_line(import->call->err,
 			"warning: this confluent had another UUID than the collective, which keeps "
-			"%s. "
-			"That matters only if this server has deployed nodes, because their boot "
-			"images "
-			"have the former one: write the collective's to "
+			"%s. That matters only if this server has deployed nodes, because their "
+			"boot images have the former one: write the collective's to "
 			"/var/lib/confluent/public/site/confluent_uuid, then run 'osdeploy "
-			"initialize -t' "
-			"and 'osdeploy updateboot PROFILE'",
+			"initialize -t' and 'osdeploy updateboot PROFILE'",
 			uuid);
 }
 

@@ -21,8 +21,7 @@ static int plan_check_server(const struct hardware_facts *f, struct err *err)
 	if (!f->systemd)
 		return err_set(err, -ENOSYS,
 			"this server does not run systemd: start confluent with folders of its own "
-			"in place of "
-			"/run/confluent and /etc/confluent, and set hardware.socket in "
+			"in place of /run/confluent and /etc/confluent, and set hardware.socket in "
 			"collective.conf");
 	if (f->shared)
 		return err_set(err, -EINVAL,
@@ -36,24 +35,21 @@ static int plan_check_confluent(const struct hardware_facts *f, struct err *err)
 	if (f->unit == UNIT_MISSING)
 		return err_set(err, -ENOENT,
 			"confluent is not installed here (systemd has no confluent.service): "
-			"install it, or "
-			"set hardware.socket in collective.conf for another program that speaks "
-			"its protocol");
+			"install it, or set hardware.socket in collective.conf for another program "
+			"that speaks its protocol");
 	if (f->unit == UNIT_MASKED)
 		return err_set(
 			err, -EACCES, "confluent.service is masked: systemctl unmask confluent");
 	if (f->elsewhere)
 		return err_set(err, -EINVAL,
 			"hardware.socket in collective.conf names another program: remove that "
-			"option and restart "
-			"collectived first");
+			"option and restart collectived first");
 	if (f->no_tool && plan_is_first(f) && f->database && !f->at_home && !f->dump && !f->saved &&
 		!f->imported)
 		return err_set(err, -ESRCH,
 			"confluent has a database here but does not answer, so its nodes can't be "
-			"read: "
-			"systemctl start confluent, or name the folder of a dump (confluentdbutil "
-			"dump)");
+			"read: systemctl start confluent, or name the folder of a dump "
+			"(confluentdbutil dump)");
 	return 0;
 }
 

@@ -430,8 +430,7 @@ static int client_send_collective(struct client *c, const char *socket, json *re
 	if (rc == 0 && peer_is_confluent(c->fd))
 		rc = err_set(err, -ECONNREFUSED,
 			"confluent answers at %s, and not the agent: 'collective hardware enable' "
-			"lets both "
-			"work on this server",
+			"lets both work on this server",
 			socket);
 	client_set_deadline(c, timeout);
 	if (rc == 0)
@@ -496,8 +495,7 @@ static int client_open_as(
 	if (rc == 0)
 		rc = client_read_greeting(c,
 			"permission denied: run this command as root, as a user with a role, or as "
-			"a "
-			"member of the group in api.read_group",
+			"a member of the group in api.read_group",
 			err);
 	progress_end();
 	c->streams = true;

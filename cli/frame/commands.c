@@ -447,8 +447,7 @@ const char *client_remedy(const char *text)
 			"collectived)"},
 		{"'assign' is not an operation of the collective",
 			" (the running collectived is older than this command: restart "
-			"collectived, or use "
-			"collective claim)"},
+			"collectived, or use collective claim)"},
 	};
 
 	for (size_t i = 0; i < ARRAY_SIZE(remedies); i++)

@@ -49,8 +49,7 @@ static int on_unknown(struct call *call, const char *folder)
 	if (!dir) {
 		err_set(&err, 0,
 			"the agent has no sockets for members (%s): it is not running, or this "
-			"server is not in "
-			"a collective",
+			"server is not in a collective",
 			folder);
 		return command_failed(call, err.text);
 	}

@@ -259,15 +259,13 @@ static void rescue_print_caches(const struct call *call, const json *answer)
 		if (answer_count(row, "cache") > rescue_chosen(call, answer))
 			output_line(call->out,
 				"The cache of %s has later changes. It is saved there, and "
-				"collective show explains how "
-				"to restore them.",
+				"collective show explains how to restore them.",
 				name);
 		else if (json_at(row, "verified") && !json_at(row, "cache") &&
 			 !json_at(row, "disk_busy"))
 			output_line(call->out,
 				"%s runs release 0.2.0, which does not save its cache. To keep "
-				"that, "
-				"first run there: collective dump --without-quorum FOLDER",
+				"that, first run there: collective dump --without-quorum FOLDER",
 				name);
 	}
 }

@@ -196,8 +196,7 @@ static void master_key_on_chosen(int rc, const char *why, void *arg)
 	else
 		log_warning("hardware",
 			"confluent keeps its master key, which is not stored in the collective: "
-			"%s; "
-			"correct that, and restart collectived",
+			"%s; correct that, and restart collectived",
 			why);
 	if (replaced)
 		log_info("hardware",

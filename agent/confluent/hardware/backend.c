@@ -249,8 +249,7 @@ int backend_send_file(struct backend *b, const struct api_file *file, struct err
 	if (!file->read_only)
 		return err_set(err, -EBADF,
 			"%s can't be written by the program of another member: run the command on "
-			"the "
-			"server of the node's manager",
+			"the server of the node's manager",
 			file->name);
 	if (b->reader)
 		rc = backend_keep(b, FRAME_FD, file->announcement, len, file);
