@@ -5,9 +5,7 @@
 #include "cli/frame/commands.h"
 
 #include <inttypes.h>
-#include <string.h>
 
-#include "base/mem.h"
 #include "base/text.h"
 #include "cli/frame/client.h"
 #include "cli/frame/rows.h"

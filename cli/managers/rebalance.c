@@ -5,9 +5,6 @@
 #include "config.h"
 #include "cli/frame/commands.h"
 
-#include <string.h>
-
-#include "base/num.h"
 #include "base/text.h"
 #include "cli/frame/client.h"
 #include "cli/frame/progress.h"

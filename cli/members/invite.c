@@ -8,7 +8,6 @@
 #include <string.h>
 #include <time.h>
 
-#include "base/mem.h"
 #include "base/num.h"
 #include "base/text.h"
 #include "cli/frame/client.h"

@@ -7,7 +7,6 @@
 #include <errno.h>
 #include <string.h>
 
-#include "base/num.h"
 #include "base/text.h"
 
 #define SECONDS	    8

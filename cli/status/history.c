@@ -13,7 +13,6 @@
 
 #include "base/mem.h"
 #include "base/name.h"
-#include "base/num.h"
 #include "base/text.h"
 #include "cli/frame/client.h"
 #include "cli/frame/commands.h"

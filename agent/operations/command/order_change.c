@@ -9,7 +9,6 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "identity/identity.h"
-#include "io/clock.h"
 #include "member/member.h"
 #include "member/registry.h"
 #include "member/txn_fence.h"

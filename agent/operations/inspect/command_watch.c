@@ -22,7 +22,6 @@
 
 #include "api/server.h"
 #include "command/env.h"
-#include "base/mem.h"
 #include "base/text.h"
 #include "events/events.h"
 #include "io/loop.h"

@@ -11,7 +11,6 @@
 #include "command/command.h"
 
 #include "barrier/barrier.h"
-#include "base/mem.h"
 #include "base/text.h"
 #include "command/env.h"
 #include "command/row_stream.h"

@@ -17,7 +17,6 @@
 #include "command/command.h"
 
 #include <errno.h>
-#include <string.h>
 
 #include "api/audit.h"
 #include "command/env.h"
