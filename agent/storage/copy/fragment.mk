@@ -3,5 +3,4 @@ agent_libagent_a_SOURCES += \
 	%D%/other_keys.c %D%/other_keys.h \
 	%D%/replica.c %D%/replica.h \
 	%D%/replica_disk.c %D%/replica_disk.h \
-	%D%/saved_cache.c %D%/saved_cache.h \
-	%D%/snapshot.c %D%/snapshot.h
+	%D%/saved_cache.c %D%/saved_cache.h

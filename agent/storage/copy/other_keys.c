@@ -114,15 +114,6 @@ static struct other *other_keys_make(const struct store_kv *kv, struct share *sh
 	return other;
 }
 
-static void other_keys_insert(struct other_keys *others, size_t place, struct other *other)
-{
-	others->at = xgrow(others->at, others->n, sizeof(*others->at));
-	memmove(&others->at[place + 1], &others->at[place],
-		(others->n - place) * sizeof(*others->at));
-	others->at[place] = other;
-	others->n++;
-}
-
 static void other_keys_take_out(struct other_keys *others, size_t place)
 {
 	struct other *other = others->at[place];
@@ -148,7 +139,11 @@ bool other_keys_put(struct other_keys *others, const struct store_kv *kv)
 		share->passed = true;
 		return false;
 	}
-	other_keys_insert(others, place, other_keys_make(kv, share));
+	others->at = xgrow(others->at, others->n, sizeof(*others->at));
+	memmove(&others->at[place + 1], &others->at[place],
+		(others->n - place) * sizeof(*others->at));
+	others->at[place] = other_keys_make(kv, share);
+	others->n++;
 	return true;
 }
 

@@ -20,9 +20,9 @@
 #include "base/num.h"
 #include "base/text.h"
 #include "copy/invalid_keys.h"
+#include "copy/other_keys.h"
 #include "copy/replica_disk.h"
 #include "copy/saved_cache.h"
-#include "copy/snapshot.h"
 #include "io/clock.h"
 #include "io/loop.h"
 #include "io/worker.h"
@@ -33,6 +33,87 @@
 /* In bytes and in events. */
 #define BATCH_MAX	 ((size_t)64 << 20)
 #define BATCH_EVENTS_MAX 20000
+
+/* ---- the keys in memory ---- */
+
+/* All keys below the prefix at one revision: nodes and groups as a struct db, the others unparsed. It may be built and
+ * freed on any thread, by one at a time. */
+struct snapshot {
+	struct db *db;
+	struct other_keys *others;
+};
+
+static struct snapshot *snapshot_new(void)
+{
+	struct snapshot *snapshot = xcalloc(1, sizeof(*snapshot));
+
+	snapshot->db = db_new(random_u64());
+	snapshot->others = other_keys_new();
+	return snapshot;
+}
+
+/* NULL is fine. Freeing a large snapshot blocks the loop for too long: use snapshot_free_on() there. */
+static void snapshot_free(struct snapshot *snapshot)
+{
+	if (!snapshot)
+		return;
+	db_free(snapshot->db);
+	other_keys_free(snapshot->others);
+	free(snapshot);
+}
+
+static int snapshot_run_free(void *data, struct err *err UNUSED)
+{
+	struct snapshot *snapshot = data;
+
+	db_free(TAKE(snapshot->db));
+	other_keys_free(TAKE(snapshot->others));
+	return 0;
+}
+
+static void snapshot_drop(void *data)
+{
+	snapshot_free(data);
+}
+
+/* Frees the snapshot on the worker's thread. NULL is fine. */
+static void snapshot_free_on(struct worker *worker, struct snapshot *snapshot)
+{
+	if (snapshot)
+		worker_submit_last(worker, snapshot_run_free, snapshot, snapshot_drop);
+}
+
+/* Copies kv, whose key is relative to the prefix. -EINVAL: the key or value is invalid, and the db counts it (see
+ * db_put()). -ENOSPC: past the limits of copy/other_keys.h, not kept. */
+static int snapshot_put(struct snapshot *snapshot, const struct store_kv *kv)
+{
+	if (db_is_ours(kv->key, kv->key_len))
+		return db_put(snapshot->db, kv->key, kv->key_len, kv->value, kv->value_len,
+			kv->mod_revision, NULL);
+	return other_keys_put(snapshot->others, kv) ? 0 : -ENOSPC;
+}
+
+/* Returns the key's mod_revision, or 0 if the key does not exist or was not kept. key must be NUL-terminated. */
+static int64_t snapshot_mod(const struct snapshot *snapshot, const char *key, size_t key_len)
+{
+	int64_t mod;
+
+	if (!db_is_ours(key, key_len)) {
+		const struct store_kv *kv = other_keys_get(snapshot->others, key, key_len);
+
+		return kv ? kv->mod_revision : 0;
+	}
+	/* a key with a NUL inside would be taken for a shorter one */
+	return strlen(key) == key_len && db_raw(snapshot->db, key, &mod) ? mod : 0;
+}
+
+static void snapshot_delete(struct snapshot *snapshot, const char *key, size_t key_len)
+{
+	if (db_is_ours(key, key_len))
+		db_delete(snapshot->db, key, key_len);
+	else
+		other_keys_delete(snapshot->others, key, key_len);
+}
 
 /* ---- logging invalid keys ---- */
 
@@ -46,7 +127,6 @@
 #define PERIOD (60 * USEC_PER_SEC)
 
 struct replica_invalid {
-	struct loop *loop;
 	struct invalid_keys *keys;
 	const struct db *db; /* in replica_invalid_log() */
 	usec_t until;	     /* end of the present period */
@@ -54,23 +134,6 @@ struct replica_invalid {
 	size_t left_out;     /* new keys that were not logged */
 	size_t not_kept;     /* keys that `keys` had no room for, the last time */
 };
-
-static struct replica_invalid *replica_invalid_new(struct loop *loop)
-{
-	struct replica_invalid *invalid = xcalloc(1, sizeof(*invalid));
-
-	invalid->loop = loop;
-	invalid->keys = invalid_keys_new();
-	return invalid;
-}
-
-static void replica_invalid_free(struct replica_invalid *invalid)
-{
-	if (!invalid)
-		return;
-	invalid_keys_free(invalid->keys);
-	free(invalid);
-}
 
 /* With more keys than can be remembered, those that were are kept: searching all of them for each key takes too long. */
 static bool replica_invalid_is_full(const struct replica_invalid *invalid)
@@ -98,12 +161,12 @@ static void replica_invalid_on_key(const char *key, const char *why, void *arg)
 }
 
 /* Call it when db is new, and after a batch that has made a key invalid. */
-static void replica_invalid_log(struct replica_invalid *invalid, const struct db *db)
+static void replica_invalid_log(struct replica_invalid *invalid, const struct db *db, usec_t now)
 {
 	size_t not_kept;
 
-	if (loop_now(invalid->loop) >= invalid->until) {
-		invalid->until = loop_now(invalid->loop) + PERIOD;
+	if (now >= invalid->until) {
+		invalid->until = now + PERIOD;
 		invalid->logged = 0;
 	}
 	invalid->db = db;
@@ -129,44 +192,24 @@ static void replica_invalid_log(struct replica_invalid *invalid, const struct db
 /* ---- loading from disk ---- */
 
 /*
- * struct replica_load: reads the copy on disk once, at the start, and makes a snapshot of it.
+ * The copy on disk is read once, at the start, and becomes a snapshot.
  *
  * All of the work is done on the disk worker. The result is given out only if the whole file was found to be what
  * was written. Reading that makes no progress for a minute is stopped: the disk hangs, and etcd is the faster source.
  */
 
-/* The receiver takes the snapshot and the frames. */
-struct replica_loaded {
+#define LOAD_TIMEOUT (60 * USEC_PER_SEC)
+
+/* What the thread works on. The worker keeps it until the job has ended on the loop, even if the replica is freed. */
+struct load_job {
+	char *folder, *collective_id;
+	atomic_bool stop;   /* set by the loop */
+	atomic_size_t keys; /* read so far */
 	struct store_mark mark;
 	struct snapshot *snapshot;
 	struct last_change last;
 	struct buf frames; /* all keys as 'P' frames (store/pack.h) */
 };
-
-/* rc: 0, -ETIMEDOUT, or an error of store_load(); why is its text. Free the load then. */
-typedef void replica_load_fn(int rc, const char *why, struct replica_loaded *loaded, void *arg);
-
-#define LOAD_TIMEOUT (60 * USEC_PER_SEC)
-
-/* What the thread works on. It outlives a struct replica_load that is freed early. */
-struct load_job {
-	struct replica_load *load; /* for the loop only */
-	char *folder, *collective_id;
-	atomic_bool stop; /* set by the loop */
-	atomic_size_t keys;
-	struct replica_loaded loaded;
-};
-
-struct replica_load {
-	replica_load_fn *done;
-	void *arg;
-	struct load_job *data;
-	struct worker_job *job;
-	struct loop_timer *timeout;
-	size_t keys; /* when the timeout last began */
-};
-
-/* ---- on the disk worker ---- */
 
 static int replica_load_kv(const struct store_kv *kv, void *arg)
 {
@@ -174,11 +217,11 @@ static int replica_load_kv(const struct store_kv *kv, void *arg)
 
 	if (atomic_load(&job->stop))
 		return -ECANCELED;
-	last_change_add(&job->loaded.last, kv);
+	last_change_add(&job->last, kv);
 	atomic_fetch_add(&job->keys, 1);
-	if (snapshot_put(job->loaded.snapshot, kv) == -ENOSPC)
+	if (snapshot_put(job->snapshot, kv) == -ENOSPC)
 		return 0;
-	return store_pack_put(&job->loaded.frames, kv);
+	return store_pack_put(&job->frames, kv);
 }
 
 static int replica_load_run(void *data, struct err *err)
@@ -186,86 +229,22 @@ static int replica_load_run(void *data, struct err *err)
 	struct load_job *job = data;
 	int rc;
 
-	job->loaded.snapshot = snapshot_new();
-	rc = store_load(
-		job->folder, job->collective_id, replica_load_kv, job, &job->loaded.mark, err);
+	job->snapshot = snapshot_new();
+	rc = store_load(job->folder, job->collective_id, replica_load_kv, job, &job->mark, err);
 	if (rc < 0) /* freed here, because that would keep the loop busy */
-		snapshot_free(TAKE(job->loaded.snapshot));
+		snapshot_free(TAKE(job->snapshot));
 	return rc;
 }
-
-/* ---- on the loop ---- */
 
 static void replica_load_drop(void *data)
 {
 	struct load_job *job = data;
 
-	snapshot_free(job->loaded.snapshot);
-	buf_done(&job->loaded.frames);
+	snapshot_free(job->snapshot);
+	buf_done(&job->frames);
 	free(job->folder);
 	free(job->collective_id);
 	free(job);
-}
-
-static void replica_load_on_done(int rc, const char *why, void *arg)
-{
-	struct load_job *job = arg;
-	struct replica_load *load = job->load;
-
-	load->job = NULL;
-	load->done(rc, why, &job->loaded, load->arg);
-}
-
-/* How many keys were read so far. */
-static size_t replica_load_keys(const struct replica_load *load)
-{
-	return atomic_load(&load->data->keys);
-}
-
-static void replica_load_on_timeout(void *arg)
-{
-	struct replica_load *load = arg;
-
-	if (load->keys == replica_load_keys(load)) {
-		load->done(-ETIMEDOUT, "reading it made no progress for a minute", NULL, load->arg);
-		return;
-	}
-	load->keys = replica_load_keys(load);
-	loop_timer_after(load->timeout, LOAD_TIMEOUT);
-}
-
-/* done is called once, on the loop. */
-static struct replica_load *replica_load_new(struct loop *loop, struct worker *disk,
-	const char *folder, const char *collective_id, replica_load_fn *done, void *arg)
-{
-	struct replica_load *load = xcalloc(1, sizeof(*load));
-	struct load_job *job = xcalloc(1, sizeof(*job));
-
-	load->done = done;
-	load->arg = arg;
-	load->timeout = loop_timer_new(loop, "copy", replica_load_on_timeout, load);
-	loop_timer_after(load->timeout, LOAD_TIMEOUT);
-	job->load = load;
-	job->folder = xstrdup(folder);
-	job->collective_id = xstrdup(collective_id);
-	buf_init(&job->loaded.frames, SIZE_MAX / 2);
-	load->data = job;
-	load->job = worker_submit(
-		disk, replica_load_run, job, replica_load_drop, replica_load_on_done, job);
-	return load;
-}
-
-/* Stops reading; done is not called any more. NULL is fine. */
-static void replica_load_free(struct replica_load *load)
-{
-	if (!load)
-		return;
-	/* the worker keeps the data until the job has ended on the loop */
-	if (load->job)
-		atomic_store(&load->data->stop, true);
-	worker_forget(load->job);
-	loop_timer_free(load->timeout);
-	free(load);
 }
 
 /* ---- the replica ---- */
@@ -285,9 +264,12 @@ struct replica {
 	size_t batch_newest_at; /* where the events of that revision begin */
 	bool batch_too_large;
 
-	struct replica_load *load;
+	struct load_job *load; /* NULL: the copy on disk is not being read */
+	struct worker_job *load_job;
+	struct loop_timer *load_timeout;
+	size_t load_keys; /* load->keys when the timeout last began */
 	struct replica_disk *disk;
-	struct replica_invalid *invalid;
+	struct replica_invalid invalid;
 	struct list listeners;
 	bool loaded;
 	struct store_mark mark;	 /* of the loaded copy */
@@ -328,7 +310,7 @@ static void replica_replace(struct replica *r, struct snapshot *snapshot, int64_
 	snapshot_free_on(r->config.disk, r->live);
 	r->live = snapshot;
 	r->revision = revision;
-	replica_invalid_log(r->invalid, snapshot->db);
+	replica_invalid_log(&r->invalid, snapshot->db, loop_now(r->config.loop));
 }
 
 /* Describes the present state for the copy on disk. */
@@ -389,22 +371,52 @@ char *replica_saved(const struct replica *r)
 
 /* ---- loading ---- */
 
-static void replica_on_loaded(int rc, const char *why, struct replica_loaded *loaded, void *arg)
+static void replica_stop_loading(struct replica *r)
+{
+	if (!r->load)
+		return;
+	r->progress += atomic_load(&r->load->keys);
+	atomic_store(&r->load->stop, true);
+	r->load = NULL;
+	worker_forget(TAKE(r->load_job));
+	loop_timer_free(TAKE(r->load_timeout));
+}
+
+static void replica_load_failed(struct replica *r, int rc, const char *why)
+{
+	replica_stop_loading(r);
+	if (rc != -ENOENT)
+		log_warning("store", "the cache in %s is not used, all keys are read from etcd: %s",
+			r->folder, why);
+	r->config.loaded(why, r->config.arg);
+}
+
+static void replica_on_load_timeout(void *arg)
 {
 	struct replica *r = arg;
+	size_t keys = atomic_load(&r->load->keys);
+
+	if (keys == r->load_keys) {
+		replica_load_failed(r, -ETIMEDOUT, "reading it made no progress for a minute");
+		return;
+	}
+	r->load_keys = keys;
+	loop_timer_after(r->load_timeout, LOAD_TIMEOUT);
+}
+
+static void replica_on_loaded(int rc, const char *why, void *arg)
+{
+	struct replica *r = arg;
+	struct load_job *loaded = r->load;
 	usec_t now = loop_now(r->config.loop);
 	char took[NUM_DURATION_MAX];
 
-	r->progress += replica_load_keys(r->load);
-	replica_load_free(TAKE(r->load));
+	r->load_job = NULL;
 	if (rc < 0) {
-		if (rc != -ENOENT)
-			log_warning("store",
-				"the cache in %s is not used, all keys are read from etcd: %s",
-				r->folder, why);
-		r->config.loaded(why, r->config.arg);
+		replica_load_failed(r, rc, why);
 		return;
 	}
+	replica_stop_loading(r);
 	r->loaded = true;
 	r->mark = loaded->mark;
 	r->last = loaded->last;
@@ -429,13 +441,19 @@ static void replica_on_loaded(int rc, const char *why, struct replica_loaded *lo
 void replica_load(struct replica *r)
 {
 	r->loaded_at = loop_now(r->config.loop);
-	r->load = replica_load_new(
-		r->config.loop, r->config.disk, r->folder, r->collective_id, replica_on_loaded, r);
+	r->load_timeout = loop_timer_new(r->config.loop, "copy", replica_on_load_timeout, r);
+	loop_timer_after(r->load_timeout, LOAD_TIMEOUT);
+	r->load = xcalloc(1, sizeof(*r->load));
+	r->load->folder = xstrdup(r->folder);
+	r->load->collective_id = xstrdup(r->collective_id);
+	buf_init(&r->load->frames, SIZE_MAX / 2);
+	r->load_job = worker_submit(
+		r->config.disk, replica_load_run, r->load, replica_load_drop, replica_on_loaded, r);
 }
 
 uint64_t replica_progress(const struct replica *r)
 {
-	return r->progress + (r->load ? replica_load_keys(r->load) : 0);
+	return r->progress + (r->load ? atomic_load(&r->load->keys) : 0);
 }
 
 /* ---- a listing ---- */
@@ -589,7 +607,7 @@ void replica_batch(struct replica *r, int64_t revision)
 	r->revision = revision;
 	db_set_revision(r->live->db, revision);
 	if (invalid)
-		replica_invalid_log(r->invalid, r->live->db);
+		replica_invalid_log(&r->invalid, r->live->db, loop_now(r->config.loop));
 	mark = replica_make_mark(r);
 	replica_disk_change(r->disk, buf_cstr(&r->batch), r->batch.len, &mark);
 	replica_drop_batch(r);
@@ -608,14 +626,6 @@ void replica_batch_before(struct replica *r, int64_t revision)
 struct replica *replica_new(const struct replica_config *config)
 {
 	struct replica *r = xcalloc(1, sizeof(*r));
-	const struct replica_disk_config disk = {
-		.loop = config->loop,
-		.disk = config->disk,
-		.folder = config->folder,
-		.retry = config->disk_retry,
-		.list_again = config->list_again,
-		.arg = config->arg,
-	};
 
 	r->config = *config;
 	r->folder = xstrdup(config->folder);
@@ -623,8 +633,8 @@ struct replica *replica_new(const struct replica_config *config)
 	r->prefix_len = strlen(r->prefix);
 	r->collective_id = xstrdup(config->collective_id);
 	buf_init(&r->batch, BATCH_MAX);
-	r->disk = replica_disk_new(&disk);
-	r->invalid = replica_invalid_new(config->loop);
+	r->disk = replica_disk_new(config);
+	r->invalid.keys = invalid_keys_new();
 	list_init(&r->listeners);
 	return r;
 }
@@ -637,12 +647,12 @@ void replica_free(struct replica *r)
 		return;
 	while ((listener = list_first(&r->listeners, struct replica_listener, link)))
 		list_del(&listener->link);
-	replica_load_free(r->load);
+	replica_stop_loading(r);
 	replica_disk_free(r->disk);
 	snapshot_free_on(r->config.disk, TAKE(r->next));
 	replica_drop_batch(r);
 	snapshot_free_on(r->config.disk, r->live);
-	replica_invalid_free(r->invalid);
+	invalid_keys_free(r->invalid.keys);
 	free(r->saved);
 	free(r->folder);
 	free(r->prefix);

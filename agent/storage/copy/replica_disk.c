@@ -57,7 +57,7 @@ struct job {
 };
 
 struct replica_disk {
-	struct replica_disk_config config;
+	struct replica_config config;
 	struct copy_file *file;
 	enum state state;
 	struct worker_job *job; /* under way */
@@ -305,12 +305,12 @@ static void replica_disk_on_timer(void *arg)
 
 /* ---- life ---- */
 
-struct replica_disk *replica_disk_new(const struct replica_disk_config *config)
+struct replica_disk *replica_disk_new(const struct replica_config *config)
 {
 	struct replica_disk *disk = xcalloc(1, sizeof(*disk));
 
 	disk->config = *config;
-	disk->retry = disk->pause = config->retry ? config->retry : RETRY;
+	disk->retry = disk->pause = config->disk_retry ? config->disk_retry : RETRY;
 	disk->file = xcalloc(1, sizeof(*disk->file));
 	disk->file->refs = 1;
 	disk->file->folder = xstrdup(config->folder);

@@ -15,28 +15,16 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "base/usec.h"
 #include "store/store.h"
 
 struct buf;
-struct loop;
+struct replica_config;
 struct replica_disk;
 struct replica_status;
-struct worker;
 
 #define REPLICA_DISK_WAITING_MAX ((size_t)64 << 20)
 
-struct replica_disk_config {
-	struct loop *loop;
-	struct worker *disk;
-	const char *folder; /* is copied */
-	usec_t retry;	    /* 0: a minute */
-	/* A new file with all keys is needed. */
-	void (*list_again)(const char *reason, void *arg);
-	void *arg;
-};
-
-struct replica_disk *replica_disk_new(const struct replica_disk_config *config);
+struct replica_disk *replica_disk_new(const struct replica_config *config);
 /* Waiting changes are still committed, in the background. NULL is fine. */
 void replica_disk_free(struct replica_disk *disk);
 
