@@ -1,5 +1,4 @@
 agent_libagent_a_SOURCES += \
 	%D%/pack.c %D%/pack.h \
-	%D%/private.h \
 	%D%/read.c \
 	%D%/store.c %D%/store.h

@@ -24,7 +24,6 @@
 #include "base/file.h"
 #include "base/mem.h"
 #include "store/pack.h"
-#include "store/private.h"
 
 #define TRIAL_CPU_SECONDS 120 /* ends a loop over damaged pages */
 

@@ -15,7 +15,6 @@
 #include "base/file.h"
 #include "base/mem.h"
 #include "store/pack.h"
-#include "store/private.h"
 
 /* Address space, not memory: twice the largest database that is advisable for etcd. */
 #define MAP_SIZE ((size_t)MIN(SIZE_MAX / 4, UINT64_C(16) << 30))
