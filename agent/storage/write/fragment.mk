@@ -3,5 +3,4 @@ agent_libagent_a_SOURCES += \
 	%D%/numbers.c %D%/numbers.h \
 	%D%/value_encoder.c %D%/value_encoder.h \
 	%D%/writer.c %D%/writer.h \
-	%D%/writer_slot.c %D%/writer_slot.h \
-	%D%/writer_unit.c %D%/writer_unit.h
+	%D%/writer_slot.c %D%/writer_slot.h

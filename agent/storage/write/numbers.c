@@ -95,14 +95,13 @@ static int numbers_verdict(const struct etcd_reply *reply, struct err *err, void
 	return CHANGE_AT_ONCE;
 }
 
-static void numbers_on_done(int rc, const char *why, int64_t revision, void *arg)
+static void numbers_on_done(int rc, const char *why, int64_t revision UNUSED, void *arg)
 {
 	struct numbers *n = arg;
 	numbers_done_fn *done = n->done;
 	void *done_arg = n->arg;
 	int64_t first = n->first;
 
-	(void)revision;
 	n->change = NULL;
 	numbers_cancel(n);
 	done(rc, why, first, done_arg);

@@ -8,7 +8,6 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "identity/identity.h"
-#include "identity/keyring.h"
 #include "io/worker.h"
 #include "plan/plan.h"
 #include "trust/hashed.h"
@@ -96,6 +95,7 @@ static void value_encoder_hash_drop(void *data)
 	if (!hash->encoder)
 		value_encoder_hash_free(hash);
 }
+
 static struct hash *value_encoder_hash_find(
 	const struct value_encoder *encoder, const char *attribute, const char *value)
 {
@@ -182,20 +182,4 @@ int value_encoder_value(
 	}
 	rc = seal_value(encoder->identity->bundle, op->key, op->value, op->len, ret, err);
 	return rc < 0 ? err_wrap(err, rc, "the secret at %s", op->key) : 0;
-}
-
-size_t value_encoder_guard(const struct value_encoder *encoder, const char *prefix,
-	const struct plan_unit *unit, struct etcd_txn *txn)
-{
-	for (size_t i = 0; i < unit->n_ops; i++) {
-		const struct plan_op *op = &unit->ops[i];
-
-		if (op->kind != PLAN_PUT ||
-			(op->protection != PLAN_SEAL && op->protection != PLAN_RESEAL))
-			continue;
-		if (txn)
-			keyring_guard(encoder->identity, prefix, txn);
-		return 1;
-	}
-	return 0;
 }

@@ -9,14 +9,10 @@
 #ifndef WRITE_VALUE_ENCODER_H
 #define WRITE_VALUE_ENCODER_H
 
-#include <stddef.h>
-
 #include "base/err.h"
 
-struct etcd_txn;
 struct identity;
 struct plan_op;
-struct plan_unit;
 struct value_encoder;
 struct worker;
 
@@ -30,10 +26,5 @@ void value_encoder_free(struct value_encoder *encoder);
  * computed, call again after `ready`. Other errors: the text names the attribute. */
 int value_encoder_value(struct value_encoder *encoder, const struct plan_op *op, char **ret,
 	struct err *err) MUST_CHECK;
-
-/* If the unit has sealed values, adds the compare that refuses them once the collective key has changed
- * (identity/keyring.h). Returns the number of compares, 0 or 1. txn NULL: only counts. */
-size_t value_encoder_guard(const struct value_encoder *encoder, const char *prefix,
-	const struct plan_unit *unit, struct etcd_txn *txn);
 
 #endif

@@ -15,6 +15,7 @@
 #include "base/text.h"
 #include "etcd/txn.h"
 #include "identity/identity.h"
+#include "identity/keyring.h"
 #include "io/clock.h"
 #include "io/loop.h"
 #include "model/db.h"
@@ -24,7 +25,6 @@
 #include "write/numbers.h"
 #include "write/value_encoder.h"
 #include "write/writer_slot.h"
-#include "write/writer_unit.h"
 
 /* Units in a transaction. etcd needs some milliseconds for so many, and other clients wait meanwhile. */
 #define WRITER_BATCH_MAX 64
@@ -43,10 +43,11 @@ struct writer_batch {
 	struct plan_unit *units[WRITER_BATCH_MAX];
 	size_t n;
 	struct writer_part parts[WRITER_BATCH_MAX];
-	size_t n_parts;	      /* 0: the batch is free */
-	struct etcd_txn *txn; /* until it is sent */
-	struct writer_shared shared;
-	bool closed; /* other jobs can't join */
+	size_t n_parts;			  /* 0: the batch is free */
+	struct etcd_txn *txn;		  /* until it is sent */
+	const struct plan_unit *previous; /* the last unit in txn; NULL: none */
+	const char *first, *last;	  /* a range that txn does not compare yet; NULL: none */
+	bool closed;			  /* other jobs can't join */
 };
 
 enum writer_phase { WRITER_WAITING, WRITER_WRITING, WRITER_CATCHING_UP };
@@ -80,7 +81,7 @@ struct writer_job {
 
 struct writer {
 	struct writer_config config;
-	char *prefix, *run, *record_key;
+	char *prefix, *record_key;
 	struct writer_batch batches[WRITER_SLOTS];
 	struct list jobs;
 	struct list waiting;
@@ -102,6 +103,205 @@ struct writer {
 /* A bulk plan that comes this long after the last one is no part of a loop. */
 #define BULK_PAUSE (10 * USEC_PER_SEC)
 #define TOO_MANY   "too many changes are waiting already: try again later"
+
+/* ---- units as compares and operations ---- */
+
+/* An entry of history without moves, with its key. */
+#define ENTRY_BYTES ((size_t)24 << 10)
+/* Compares or operations of a unit that fit into an ordinary transaction beside those of the writer. */
+#define NARROW_MAX 112
+_Static_assert(PLAN_UNIT_OPS_MAX + ETCD_TXN_OPS_MAX - NARROW_MAX <= ETCD_TXN_WIDE_MAX,
+	"a unit has to fit into a transaction");
+
+static bool writer_unit_is_wide(const struct plan_unit *unit)
+{
+	return MAX(unit->n_compares, unit->n_ops) > NARROW_MAX;
+}
+
+static bool writer_unit_is_sealed(const struct plan_unit *unit)
+{
+	for (size_t i = 0; i < unit->n_ops; i++) {
+		const struct plan_op *op = &unit->ops[i];
+
+		if (op->kind == PLAN_PUT &&
+			(op->protection == PLAN_SEAL || op->protection == PLAN_RESEAL))
+			return true;
+	}
+	return false;
+}
+
+static void writer_unit_add_compare(
+	struct etcd_txn *txn, const char *prefix, const struct plan_compare *compare)
+{
+	CLEANUP(freep) char *key = xasprintf("%s%s", prefix, compare->key);
+
+	switch (compare->kind) {
+	case PLAN_MOD:
+		etcd_txn_if_mod(txn, key, ETCD_EQUAL, compare->revision);
+		break;
+	case PLAN_EXISTS:
+		etcd_txn_if_create(txn, key, ETCD_GREATER, 0);
+		break;
+	case PLAN_NONE:
+		etcd_txn_if_empty(txn, key);
+		break;
+	case PLAN_UNCHANGED:
+		etcd_txn_if_unchanged(txn, key, compare->revision);
+		break;
+	}
+}
+
+/* True: a is "nodes/n17/" and b is "nodes/n18/". */
+static bool writer_unit_follows(const char *a, const char *b)
+{
+	size_t len = strlen(a);
+
+	return len >= 2 && strlen(b) == len && memcmp(a, b, len - 2) == 0 &&
+	       (unsigned char)b[len - 2] == (unsigned char)a[len - 2] + 1;
+}
+
+static bool writer_unit_has_compare(
+	const struct plan_unit *unit, const struct plan_compare *compare)
+{
+	for (size_t i = 0; unit && i < unit->n_compares; i++) {
+		const struct plan_compare *other = &unit->compares[i];
+
+		if (other->kind == compare->kind && other->revision == compare->revision &&
+			strcmp(other->key, compare->key) == 0)
+			return true;
+	}
+	return false;
+}
+
+static void writer_batch_end_range(struct writer_batch *batch)
+{
+	CLEANUP(freep) char *first = NULL;
+	CLEANUP(freep) char *last = NULL;
+
+	if (!batch->first)
+		return;
+	first = xasprintf("%s%s", batch->writer->prefix, TAKE(batch->first));
+	last = xasprintf("%s%s", batch->writer->prefix, TAKE(batch->last));
+	etcd_txn_if_empty_range(batch->txn, first, last);
+}
+
+/* A compare that the previous unit has is not repeated, and dense neighbours (plan/plan.h) get one compare of their
+ * range. */
+static void writer_batch_add_compares(struct writer_batch *batch, const struct plan_unit *unit)
+{
+	for (size_t i = 0; i < unit->n_compares; i++) {
+		const struct plan_compare *compare = &unit->compares[i];
+
+		if (compare->kind == PLAN_NONE && compare->dense) {
+			if (!batch->first || !writer_unit_follows(batch->last, compare->key)) {
+				writer_batch_end_range(batch);
+				batch->first = compare->key;
+			}
+			batch->last = compare->key;
+		} else if (!writer_unit_has_compare(batch->previous, compare)) {
+			writer_unit_add_compare(batch->txn, batch->writer->prefix, compare);
+		}
+	}
+	batch->previous = unit;
+}
+
+static void writer_unit_add_op(
+	struct etcd_txn *txn, const char *prefix, const struct plan_op *op, const char *encoded)
+{
+	CLEANUP(freep) char *key = xasprintf("%s%s", prefix, op->key);
+
+	switch (op->kind) {
+	case PLAN_PUT:
+		if (encoded)
+			etcd_txn_put(txn, ETCD_THEN, key, encoded, strlen(encoded), 0);
+		else
+			etcd_txn_put(txn, ETCD_THEN, key, op->value, op->len, 0);
+		break;
+	case PLAN_DELETE:
+		etcd_txn_delete(txn, ETCD_THEN, key);
+		break;
+	case PLAN_DELETE_PREFIX:
+		etcd_txn_delete_prefix(txn, ETCD_THEN, key);
+		break;
+	}
+}
+
+static void writer_unit_free_values(char **values, size_t n)
+{
+	for (size_t i = 0; i < n; i++)
+		free(values[i]);
+	free(values);
+}
+
+/* Returns the encoded values, NULL where a value is written as it is, and the size of all keys and values of the
+ * operations, without the prefix. */
+static int writer_unit_encode(struct value_encoder *encoder, const struct plan_unit *unit,
+	char ***ret, size_t *bytes, struct err *err)
+{
+	char **values = xcalloc(unit->n_ops + 1, sizeof(*values));
+
+	*bytes = 0;
+	for (size_t i = 0; i < unit->n_ops; i++) {
+		const struct plan_op *op = &unit->ops[i];
+		int rc = op->kind == PLAN_PUT ? value_encoder_value(encoder, op, &values[i], err)
+					      : 0;
+
+		if (rc < 0) {
+			writer_unit_free_values(values, i);
+			return rc;
+		}
+		*bytes += strlen(op->key) + (values[i] ? strlen(values[i]) : op->len);
+	}
+	*ret = values;
+	return 0;
+}
+
+/* Adds all of the unit or nothing. -EAGAIN: a hash is being computed, call again after the encoder's `ready`. -E2BIG:
+ * it does not fit beside what the transaction has already and what a slot adds. Other errors: the unit can't be
+ * written. history: leaves room for so many entries of history. */
+static int writer_batch_add(struct writer_batch *batch, struct value_encoder *encoder,
+	const struct plan_unit *unit, size_t history, struct err *err)
+{
+	const char *prefix = batch->writer->prefix;
+	bool sealed = writer_unit_is_sealed(unit);
+	char **values;
+	size_t bytes;
+	int rc;
+
+	/* etcd answers nobody else while it applies a transaction, so none is larger than it has to be */
+	if (batch->previous && writer_unit_is_wide(batch->previous))
+		return err_set(err, -E2BIG, "%s: the transaction is full", unit->object);
+	rc = writer_unit_encode(encoder, unit, &values, &bytes, err);
+	if (rc < 0)
+		return rc;
+	/* every key is sent with its prefix, and a range has two */
+	bytes += WRITER_SLOT_BYTES + unit->n_ops * strlen(prefix);
+	for (size_t i = 0; i < unit->n_compares; i++)
+		bytes += 2 * (strlen(prefix) + strlen(unit->compares[i].key));
+	for (size_t i = 0; i < unit->n_ops; i++) {
+		if (unit->ops[i].kind == PLAN_DELETE_PREFIX)
+			bytes += strlen(prefix) + strlen(unit->ops[i].key);
+	}
+	if (writer_unit_is_wide(unit))
+		etcd_txn_widen(batch->txn);
+	if (batch->first)
+		bytes += 2 * (strlen(prefix) + strlen(batch->first));
+	if (!etcd_txn_fits(batch->txn,
+		    unit->n_compares + (batch->first != NULL) + WRITER_SLOT_COMPARES + sealed,
+		    unit->n_ops + WRITER_SLOT_OPS + history, bytes + history * ENTRY_BYTES)) {
+		writer_unit_free_values(values, unit->n_ops);
+		return err_set(err, -E2BIG, "%s: this changes more at once than etcd accepts",
+			unit->object);
+	}
+	/* etcd refuses sealed values once the collective key has changed */
+	if (sealed)
+		keyring_guard(batch->writer->config.identity, prefix, batch->txn);
+	writer_batch_add_compares(batch, unit);
+	for (size_t i = 0; i < unit->n_ops; i++)
+		writer_unit_add_op(batch->txn, prefix, &unit->ops[i], values[i]);
+	writer_unit_free_values(values, unit->n_ops);
+	return 0;
+}
 
 /* ---- batches ---- */
 
@@ -208,13 +408,12 @@ static void writer_batch_on_end(enum writer_end end, int64_t revision, const cha
 /* Commits the transaction, unless it is empty. */
 static void writer_batch_send(struct writer_batch *batch)
 {
-	struct etcd_txn *txn = TAKE(batch->txn);
-
-	writer_unit_finish(txn, batch->writer->prefix, &batch->shared);
+	writer_batch_end_range(batch);
+	batch->previous = NULL;
 	if (batch->n_parts > 0)
-		writer_slot_commit(batch->slot, txn, writer_batch_on_end, batch);
+		writer_slot_commit(batch->slot, TAKE(batch->txn), writer_batch_on_end, batch);
 	else
-		etcd_txn_free(txn);
+		etcd_txn_free(TAKE(batch->txn));
 }
 
 /* Gives the transaction up if all of its jobs were stopped. */
@@ -226,15 +425,6 @@ static void writer_batch_stop(struct writer_batch *batch)
 	}
 	if (batch->n_parts > 0)
 		writer_slot_give_up(batch->slot);
-}
-
-/* For the end of the writer: reports to the jobs what is known of the transaction. */
-static void writer_batch_lose(struct writer_batch *batch, const char *why)
-{
-	if (batch->n_parts > 0)
-		writer_batch_over(batch,
-			writer_slot_in_doubt(batch->slot) ? WRITER_UNKNOWN : WRITER_REFUSED, 0,
-			why);
 }
 
 /* ---- jobs ---- */
@@ -388,12 +578,10 @@ static void writer_job_finish(struct writer_job *job, bool late)
 
 static bool writer_job_caught_up(const struct writer_job *job)
 {
-	const struct writer_config *config = &job->writer->config;
-	const struct db *db = config->db(config->arg);
 	struct plan_outcome outcome;
 
 	plan_outcome(job->plan, &outcome);
-	return outcome.revision == 0 || (db && db_revision(db) >= outcome.revision);
+	return writer_job_copy_revision(job) >= outcome.revision;
 }
 
 static void writer_job_catch_up(struct writer_job *job)
@@ -407,12 +595,6 @@ static void writer_job_catch_up(struct writer_job *job)
 }
 
 /* ---- stopping ---- */
-
-static void writer_job_lose_held(struct writer_job *job, const char *why)
-{
-	if (job->held)
-		plan_not_applied(job->plan, TAKE(job->held), PLAN_REFUSED, why);
-}
 
 /* True: a job that is writing waits after this error of may_write(), until its deadline. */
 static bool writer_job_may_wait(const struct writer_job *job, int rc)
@@ -432,7 +614,8 @@ static void writer_job_stop(struct writer_job *job, const char *why)
 		return;
 	job->stopped = true;
 	loop_timer_at(job->resume, USEC_NEVER);
-	writer_job_lose_held(job, why);
+	if (job->held)
+		plan_not_applied(job->plan, TAKE(job->held), PLAN_REFUSED, why);
 	plan_stop(job->plan, why);
 	writer_job_end_reserving(job);
 	for (size_t i = 0; i < WRITER_SLOTS; i++) {
@@ -470,7 +653,6 @@ static void writer_job_on_deadline(void *arg)
 	const struct writer_config *config = &job->writer->config;
 	int64_t record_rev;
 	struct err err = {""}, why = {""};
-	int seconds;
 
 	if (writer_job_copy_advances(job)) {
 		writer_job_set_deadline(job);
@@ -484,12 +666,10 @@ static void writer_job_on_deadline(void *arg)
 			writer_job_set_deadline(job);
 		return;
 	case WRITER_WRITING:
-		seconds = (int)(config->patience / USEC_PER_SEC);
-		if (config->may_write(&record_rev, &why, config->arg) < 0)
-			err_set(&err, 0, "given up after %d s: %s", seconds, why.text);
-		else
-			err_set(&err, 0, "given up after %d s: %s", seconds,
-				writer_job_trouble(job));
+		if (config->may_write(&record_rev, &why, config->arg) >= 0)
+			err_set(&why, 0, "%s", writer_job_trouble(job));
+		err_set(&err, 0, "given up after %d s: %s", (int)(config->patience / USEC_PER_SEC),
+			why.text);
 		writer_job_stop(job, err.text);
 		return;
 	case WRITER_CATCHING_UP:
@@ -598,8 +778,7 @@ static enum plan_step writer_job_fill(
 			job->held = unit;
 			return PLAN_UNIT;
 		}
-		rc = writer_unit_add(batch->txn, job->writer->prefix, &batch->shared, job->encoder,
-			unit, entries, &err);
+		rc = writer_batch_add(batch, job->encoder, unit, entries, &err);
 		if (rc == 0) {
 			batch->units[batch->n++] = unit;
 			ret->n++;
@@ -737,22 +916,7 @@ static void writer_job_step(struct writer_job *job, struct writer_batch *batch)
 	}
 }
 
-/* ---- for the turns ---- */
-
-/* Call it when the copy of the database has changed. May end and free the job. */
-static void writer_job_moved(struct writer_job *job)
-{
-	if (job->phase != WRITER_CATCHING_UP)
-		writer_job_unblock(job);
-	else if (writer_job_caught_up(job))
-		writer_job_finish(job, false);
-}
-
-/* Ends and frees a stopped job that has no transaction under way. */
-static void writer_job_cut(struct writer_job *job)
-{
-	writer_job_finish(job, !writer_job_caught_up(job));
-}
+/* ---- turns ---- */
 
 /* Moves the job from writer->waiting to writer->jobs. */
 static void writer_job_begin(struct writer_job *job)
@@ -767,29 +931,6 @@ static void writer_job_begin(struct writer_job *job)
 	job->began = loop_now(w->config.loop);
 	writer_job_set_deadline(job);
 }
-
-static struct writer_job *writer_job_new(
-	struct writer *w, struct plan *plan, writer_done_fn *done, void *arg)
-{
-	struct writer_job *job = xcalloc(1, sizeof(*job));
-	const struct writer_config *config = &w->config;
-
-	job->writer = w;
-	job->plan = plan;
-	job->done = done;
-	job->arg = arg;
-	job->submitted = loop_now(config->loop);
-	job->limit = WRITER_BATCH_MAX;
-	job->encoder =
-		value_encoder_new(config->worker, config->identity, writer_job_on_resume, job);
-	job->deadline =
-		loop_timer_new(config->loop, "writer deadline", writer_job_on_deadline, job);
-	job->resume = loop_timer_new(config->loop, "writer pause", writer_job_on_resume, job);
-	writer_job_set_deadline(job);
-	return job;
-}
-
-/* ---- turns ---- */
 
 static bool writer_can_run(const struct writer_job *job)
 {
@@ -933,7 +1074,10 @@ void writer_moved(struct writer *w)
 	list_foreach_safe (job, tmp, &w->jobs, link) {
 		if (rc < 0 && job->phase == WRITER_WRITING && !writer_job_may_wait(job, rc))
 			writer_job_stop(job, why.text);
-		writer_job_moved(job);
+		if (job->phase != WRITER_CATCHING_UP)
+			writer_job_unblock(job);
+		else if (writer_job_caught_up(job))
+			writer_job_finish(job, false);
 	}
 	writer_turn_soon(w);
 }
@@ -950,7 +1094,6 @@ struct writer *writer_new(const struct writer_config *config)
 	w->config.patience = config->patience ? config->patience : PATIENCE;
 	w->config.catch_up = config->catch_up ? config->catch_up : CATCH_UP;
 	w->prefix = xstrdup(config->prefix);
-	w->run = xstrdup(config->run);
 	w->record_key = xasprintf("%s" KEY_MEMBERS "%s", w->prefix, name);
 	list_init(&w->jobs);
 	list_init(&w->waiting);
@@ -960,7 +1103,7 @@ struct writer *writer_new(const struct writer_config *config)
 		CLEANUP(freep) char *key = xasprintf("%s" KEY_WRITES "%s/%zu", w->prefix, name, i);
 
 		w->batches[i].writer = w;
-		w->batches[i].slot = writer_slot_new(config->loop, config->etcd, key, w->run);
+		w->batches[i].slot = writer_slot_new(config->loop, config->etcd, key, config->run);
 	}
 	return w;
 }
@@ -973,20 +1116,25 @@ void writer_free(struct writer *w)
 	if (!w)
 		return;
 	w->freeing = true;
-	for (size_t i = 0; i < WRITER_SLOTS; i++)
-		writer_batch_lose(&w->batches[i], why);
+	/* the jobs get what is known of their transactions */
+	for (size_t i = 0; i < WRITER_SLOTS; i++) {
+		bool doubt = writer_slot_in_doubt(w->batches[i].slot);
+
+		if (w->batches[i].n_parts > 0)
+			writer_batch_over(
+				&w->batches[i], doubt ? WRITER_UNKNOWN : WRITER_REFUSED, 0, why);
+	}
 	while ((job = list_first(&w->waiting, struct writer_job, link)) ||
 		(job = list_first(&w->held, struct writer_job, link)))
 		writer_job_refuse(job, why);
 	while ((job = list_first(&w->jobs, struct writer_job, link))) {
 		writer_job_stop(job, why);
-		writer_job_cut(job);
+		writer_job_finish(job, !writer_job_caught_up(job));
 	}
 	for (size_t i = 0; i < WRITER_SLOTS; i++)
 		writer_slot_free(w->batches[i].slot);
 	loop_timer_free(w->turn);
 	free(w->prefix);
-	free(w->run);
 	free(w->record_key);
 	free(w);
 }
@@ -994,9 +1142,22 @@ void writer_free(struct writer *w)
 struct writer_job *writer_submit(
 	struct writer *w, struct plan *plan, writer_done_fn *done, void *arg)
 {
-	struct writer_job *job = writer_job_new(w, plan, done, arg);
+	struct writer_job *job = xcalloc(1, sizeof(*job));
+	const struct writer_config *config = &w->config;
 
-	job->bulk = plan_is_bulk(plan, w->config.db(w->config.arg));
+	job->writer = w;
+	job->plan = plan;
+	job->done = done;
+	job->arg = arg;
+	job->submitted = loop_now(config->loop);
+	job->limit = WRITER_BATCH_MAX;
+	job->encoder =
+		value_encoder_new(config->worker, config->identity, writer_job_on_resume, job);
+	job->deadline =
+		loop_timer_new(config->loop, "writer deadline", writer_job_on_deadline, job);
+	job->resume = loop_timer_new(config->loop, "writer pause", writer_job_on_resume, job);
+	writer_job_set_deadline(job);
+	job->bulk = plan_is_bulk(plan, config->db(config->arg));
 	list_add_tail(job->bulk ? &w->held : &w->waiting, &job->link);
 	w->n_waiting++;
 	writer_turn_soon(w);

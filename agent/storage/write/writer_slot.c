@@ -46,22 +46,6 @@ struct writer_slot {
 	void *arg;
 };
 
-static void writer_slot_on_again(void *arg);
-
-struct writer_slot *writer_slot_new(
-	struct loop *loop, struct etcd *etcd, const char *key, const char *run)
-{
-	struct writer_slot *slot = xcalloc(1, sizeof(*slot));
-
-	slot->loop = loop;
-	slot->etcd = etcd;
-	slot->key = xstrdup(key);
-	slot->run = xstrdup(run);
-	slot->mod = -1;
-	slot->again = loop_timer_new(loop, "writer slot", writer_slot_on_again, slot);
-	return slot;
-}
-
 static void writer_slot_clear(struct writer_slot *slot)
 {
 	etcd_txn_free(TAKE(slot->txn));
@@ -192,7 +176,7 @@ static void writer_slot_closed(struct writer_slot *slot, const struct etcd_resul
 	} else if (result->outcome == ETCD_UNKNOWN || etcd_error_passing(result->error)) {
 		writer_slot_retry(slot);
 	} else {
-		writer_slot_finish(slot, slot->doubt ? WRITER_UNKNOWN : WRITER_REFUSED, 0);
+		writer_slot_end_now(slot);
 	}
 }
 
@@ -303,6 +287,20 @@ static void writer_slot_on_again(void *arg)
 	case STEP_NONE:
 		return;
 	}
+}
+
+struct writer_slot *writer_slot_new(
+	struct loop *loop, struct etcd *etcd, const char *key, const char *run)
+{
+	struct writer_slot *slot = xcalloc(1, sizeof(*slot));
+
+	slot->loop = loop;
+	slot->etcd = etcd;
+	slot->key = xstrdup(key);
+	slot->run = xstrdup(run);
+	slot->mod = -1;
+	slot->again = loop_timer_new(loop, "writer slot", writer_slot_on_again, slot);
+	return slot;
 }
 
 void writer_slot_commit(
