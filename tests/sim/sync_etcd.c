@@ -376,6 +376,6 @@ void sync_progress(struct sync_world *w, bool faulty)
 		send_events(w);
 	if (w->expected_by <= w->now)
 		sync_end_watch(w, ETCD_SYNC_TRANSIENT);
-	if (etcd_sync_core_wakeup(&w->sync) <= w->now)
+	if (w->sync.wake_at <= w->now)
 		sync_input(w, &(struct etcd_sync_input){.kind = ETCD_SYNC_TICK});
 }

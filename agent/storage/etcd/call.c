@@ -94,8 +94,6 @@ struct etcd_call {
 	const struct endpoint *said_by; /* the endpoint that reported it; NULL: none did */
 };
 
-static void call_step(void *arg);
-
 const char *etcd_outcome_name(enum etcd_outcome outcome)
 {
 	static const char *const names[] = {
@@ -109,8 +107,10 @@ const char *etcd_outcome_name(enum etcd_outcome outcome)
 	return names[outcome];
 }
 
-static void call_release(struct etcd_call *call)
+void etcd_cancel(struct etcd_call *call)
 {
+	if (!call)
+		return;
 	list_del(&call->link);
 	call->etcd->n_calls--;
 	list_del(&call->waiter.link);
@@ -120,6 +120,16 @@ static void call_release(struct etcd_call *call)
 	buf_done(&call->body);
 	free(call->pool);
 	free(call);
+}
+
+/* Takes the result of each put and each grant of a lease: a full etcd still deletes. */
+static void call_note_put(struct etcd *etcd, const struct etcd_result *result)
+{
+	if (result->error == ETCD_ERROR_NONE)
+		err_clear(&etcd->write_error);
+	else if (result->error == ETCD_ERROR_NOSPACE || result->error == ETCD_ERROR_PERMISSION ||
+		 result->error == ETCD_ERROR_CORRUPT)
+		err_set(&etcd->write_error, 0, "%s", result->text);
 }
 
 /* The only exit. The call is freed before its caller hears of the end. */
@@ -152,8 +162,8 @@ static void call_finish(
 		call->sent_at ? (loop_now(call->etcd->loop) - call->sent_at) / USEC_PER_MSEC : 0,
 		*text ? ": " : "", text);
 	if (call->puts)
-		etcd_note_put(call->etcd, &result);
-	call_release(call);
+		call_note_put(call->etcd, &result);
+	etcd_cancel(call);
 	done(&result, arg);
 }
 
@@ -161,12 +171,6 @@ static void call_finish(
 static void call_fail(struct etcd_call *call, bool definite)
 {
 	call_finish(call, definite ? ETCD_REFUSED : ETCD_UNKNOWN, NULL);
-}
-
-static void call_pause(struct etcd_call *call, usec_t at)
-{
-	call->paused_until = at;
-	loop_timer_at(call->timer, usec_min(at, call->deadline));
 }
 
 /* True: this member of etcd is the wrong one to ask, which says nothing about the others. It is a
@@ -381,7 +385,9 @@ static void call_step(void *arg)
 	}
 	if (!call->endpoint && call->tried) {
 		call->tried = 0;
-		call_pause(call, usec_add(now, ROUND_PAUSE << MIN(call->rounds, ROUND_DOUBLINGS)));
+		call->paused_until =
+			usec_add(now, ROUND_PAUSE << MIN(call->rounds, ROUND_DOUBLINGS));
+		loop_timer_at(call->timer, usec_min(call->paused_until, call->deadline));
 		call->rounds++;
 		return;
 	}
@@ -522,12 +528,6 @@ void etcd_calls_restart(struct etcd *etcd)
 	}
 }
 
-void etcd_cancel(struct etcd_call *call)
-{
-	if (call)
-		call_release(call);
-}
-
 void etcd_calls_abort(struct etcd *etcd)
 {
 	struct list present = LIST_INIT(present);
@@ -538,12 +538,10 @@ void etcd_calls_abort(struct etcd *etcd)
 		list_add_tail(&present, &call->link);
 	}
 	while ((call = list_first(&present, struct etcd_call, link))) {
-		bool sent = call->request != NULL;
-
 		etcd_error_set(&call->error, ETCD_ERROR_TRANSPORT, "the agent is stopping");
-		call_fail(call, !sent && !call->maybe);
+		call_fail(call, !call->request && !call->maybe);
 	}
 	/* calls that a callback has just started were never sent */
 	while ((call = list_first(&etcd->calls, struct etcd_call, link)))
-		call_release(call);
+		etcd_cancel(call);
 }

@@ -35,16 +35,15 @@ static void caretaker_on_done(const struct etcd_cluster_result *result, void *ar
 	struct etcd_caretaker *caretaker = arg;
 
 	caretaker->call = NULL;
-	if (result->outcome == ETCD_OK && caretaker->padding) {
+	if (result->outcome != ETCD_OK) {
+		log_warning("etcd", "%s", result->text);
+		caretaker->last = loop_now(caretaker->etcd->loop) + FAILURE_PAUSE;
+		memset(caretaker->defragmented, 0, sizeof(caretaker->defragmented));
+	} else if (caretaker->padding) {
 		caretaker->padding--;
 		caretaker->call =
 			etcd_cluster_ask(caretaker->etcd, &pad, caretaker_on_done, caretaker);
 	}
-	if (result->outcome == ETCD_OK)
-		return;
-	log_warning("etcd", "%s", result->text);
-	caretaker->last = loop_now(caretaker->etcd->loop) + FAILURE_PAUSE;
-	memset(caretaker->defragmented, 0, sizeof(caretaker->defragmented));
 }
 
 static const char *leader_url(const struct etcd_care_member *members, size_t n)

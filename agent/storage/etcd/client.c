@@ -22,11 +22,9 @@
 #define FAST	(250 * USEC_PER_MSEC)
 #define URL_MAX 512
 
-static void client_notify(struct endpoint *endpoint, enum etcd_notice_kind kind, int64_t from,
-	int64_t to, const char *fmt, ...) PRINTF_LIKE(5, 6);
-
-static void client_notify(struct endpoint *endpoint, enum etcd_notice_kind kind, int64_t from,
-	int64_t to, const char *fmt, ...)
+/* Calls the notice function with the text, prefixed with the endpoint's URL. */
+static void PRINTF_LIKE(5, 6) client_notify(struct endpoint *endpoint, enum etcd_notice_kind kind,
+	int64_t from, int64_t to, const char *fmt, ...)
 {
 	struct etcd *etcd = endpoint->etcd;
 	struct etcd_notice notice = {.kind = kind, .from = from, .to = to};
@@ -50,13 +48,6 @@ static void client_notify(struct endpoint *endpoint, enum etcd_notice_kind kind,
 	notice.endpoint = endpoint->slot;
 	notice.text = whole;
 	etcd->notice(&notice, etcd->arg);
-}
-
-/* Calls the notice function with the text, prefixed with the endpoint's URL. */
-static void etcd_endpoint_notify(
-	struct endpoint *endpoint, enum etcd_notice_kind kind, const char *text)
-{
-	client_notify(endpoint, kind, 0, 0, "%s", text);
 }
 
 void etcd_error_set(struct etcd_error *error, enum etcd_error_kind kind, const char *fmt, ...)
@@ -99,7 +90,7 @@ void etcd_endpoint_failed(struct endpoint *endpoint, const struct etcd_error *er
 
 	endpoint->failures++;
 	endpoint->error = *error;
-	endpoint->error_at = endpoint->failed_at = loop_now(etcd->loop);
+	endpoint->failed_at = loop_now(etcd->loop);
 	if (endpoint->state != ENDPOINT_FOREIGN)
 		endpoint->state = ENDPOINT_BAD;
 	if (loop_timer_due(etcd->recheck) == USEC_NEVER)
@@ -358,7 +349,8 @@ void etcd_endpoint_free(struct endpoint *endpoint)
 {
 	if (!endpoint)
 		return;
-	etcd_session_done(endpoint);
+	http_cancel(endpoint->request);
+	secret_free(endpoint->token);
 	free(endpoint->url);
 	free(endpoint);
 }
@@ -412,7 +404,7 @@ static void endpoint_leave(struct endpoint *endpoint)
 	struct etcd_listener *listener;
 
 	if (endpoint->state == ENDPOINT_BAD || endpoint->state == ENDPOINT_FOREIGN)
-		etcd_endpoint_notify(endpoint, ETCD_NOTICE_GOOD, "is no longer an endpoint");
+		client_notify(endpoint, ETCD_NOTICE_GOOD, 0, 0, "is no longer an endpoint");
 	endpoint->index = ENDPOINT_FORMER;
 	etcd->slots[endpoint->slot] = false;
 	list_add_tail(&etcd->former, &endpoint->link);
@@ -421,23 +413,14 @@ static void endpoint_leave(struct endpoint *endpoint)
 		listener->fn(ETCD_NOTICE_BAD, endpoint, listener->arg);
 }
 
-/* Takes the endpoint with that URL out of the list. NULL: there is none. */
-static struct endpoint *take_endpoint(struct endpoint **list, size_t n, const char *url)
+/* Returns the endpoint with that URL, or NULL. The list may have gaps. */
+static struct endpoint *find_endpoint(struct endpoint *const *list, size_t n, const char *url)
 {
 	for (size_t i = 0; i < n; i++) {
 		if (list[i] && etcd_endpoint_is_at(list[i], url))
-			return TAKE(list[i]);
+			return list[i];
 	}
 	return NULL;
-}
-
-static bool is_repeated(const struct etcd *etcd, const char *url)
-{
-	for (size_t i = 0; i < etcd->n; i++) {
-		if (etcd_endpoint_is_at(etcd->endpoints[i], url))
-			return true;
-	}
-	return false;
 }
 
 /* The endpoints that config names, each once. Those that are in use already keep their state. */
@@ -455,9 +438,9 @@ static void etcd_take_endpoints(struct etcd *etcd, const struct etcd_config *con
 	for (size_t i = 0; i < config->n_endpoints; i++) {
 		struct endpoint *same;
 
-		if (is_repeated(etcd, config->endpoints[i]))
+		if (find_endpoint(etcd->endpoints, etcd->n, config->endpoints[i]))
 			continue;
-		same = take_endpoint(before, n, config->endpoints[i]);
+		same = find_endpoint(before, n, config->endpoints[i]);
 		if (same) {
 			same->index = etcd->n;
 			etcd->endpoints[etcd->n] = same;
@@ -551,22 +534,13 @@ void etcd_status(const struct etcd *etcd, struct etcd_status *ret)
 			.current = i == etcd->current,
 			.version = endpoint->version,
 			.error = endpoint->error.text,
-			.error_at = endpoint->error_at,
+			.error_at = endpoint->failed_at,
 			.raft_term = endpoint->header.raft_term,
 			.revision = endpoint->header.revision,
 			.requests = endpoint->requests,
 			.failures = endpoint->failures,
 		};
 	}
-}
-
-void etcd_note_put(struct etcd *etcd, const struct etcd_result *result)
-{
-	if (result->error == ETCD_ERROR_NONE)
-		err_clear(&etcd->write_error);
-	else if (result->error == ETCD_ERROR_NOSPACE || result->error == ETCD_ERROR_PERMISSION ||
-		 result->error == ETCD_ERROR_CORRUPT)
-		err_set(&etcd->write_error, 0, "%s", result->text);
 }
 
 const char *etcd_write_error(const struct etcd *etcd)

@@ -32,7 +32,6 @@ struct endpoint {
 	usec_t failed_at;
 	usec_t asked_at;	 /* start of a recheck that is not answered yet; 0: none */
 	struct etcd_error error; /* the last one */
-	usec_t error_at;
 
 	enum endpoint_step step;      /* the next or current step towards being ready */
 	struct http_request *request; /* of the current step; NULL: none */
@@ -100,9 +99,6 @@ struct etcd_waiter {
 
 /* ---- client.c ---- */
 
-/* Takes the result of each put and each grant of a lease: a full etcd still deletes. */
-void etcd_note_put(struct etcd *etcd, const struct etcd_result *result);
-
 /* One that is not in the list, such as any member's client URL. */
 struct endpoint *etcd_endpoint_new(struct etcd *etcd, const char *url);
 void etcd_endpoint_free(struct endpoint *endpoint);
@@ -166,7 +162,6 @@ void etcd_session_token_refused(struct endpoint *endpoint);
 void etcd_session_broken(struct endpoint *endpoint);
 /* Ends the waits at a former endpoint. */
 void etcd_session_leave(struct endpoint *endpoint);
-void etcd_session_done(struct endpoint *endpoint);
 
 /* ---- call.c ---- */
 

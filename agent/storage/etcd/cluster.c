@@ -158,7 +158,6 @@ static int cluster_decode(
 	case ETCD_CLUSTER_STATUS:
 		return etcd_decode_status(&call->status, response->body, response->len, err);
 	case ETCD_CLUSTER_ALARMS:
-		return etcd_decode_alarms(&call->alarms, response->body, response->len, err);
 	case ETCD_CLUSTER_DISARM:
 		if (!call->disarming)
 			return etcd_decode_alarms(

@@ -121,7 +121,7 @@ enum etcd_error_kind {
 	ETCD_ERROR_STALE,	/* the answer has a lower raft term than an earlier one */
 	ETCD_ERROR_FOREIGN,	/* belongs to another cluster */
 	ETCD_ERROR_ANSWER_TOO_LARGE, /* above our limit */
-	ETCD_ERROR_REFUSED,	     /* any other definite refusal: a bad request */
+	ETCD_ERROR_REFUSED,	     /* any other definite refusal: a bad request; stays the last */
 };
 
 struct etcd_error {

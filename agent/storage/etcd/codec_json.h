@@ -13,7 +13,5 @@ int etcd_json_header(struct etcd_header *ret, const json *object, struct err *er
 /* NULL: the array is absent. */
 int etcd_json_array(
 	const json *object, const char *name, const json **ret, struct err *err) MUST_CHECK;
-/* "rpc error: code = PermissionDenied desc = etcdserver: permission denied" */
-void etcd_error_from_reason(struct etcd_error *ret, const char *reason);
 
 #endif

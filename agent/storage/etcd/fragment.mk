@@ -8,7 +8,6 @@ agent_libagent_a_SOURCES += \
 	%D%/cluster.c %D%/cluster.h \
 	%D%/cluster_codec.c %D%/cluster_codec.h \
 	%D%/codec.c %D%/codec.h \
-	%D%/codec_error.c \
 	%D%/codec_json.h \
 	%D%/codec_request.c \
 	%D%/dbfile.c %D%/dbfile.h \

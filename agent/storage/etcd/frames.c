@@ -177,11 +177,6 @@ int etcd_frames_next(struct etcd_frames *frames, const char **ret, size_t *ret_l
 	return 0;
 }
 
-bool etcd_frames_more(const struct etcd_frames *frames)
-{
-	return frames->more;
-}
-
 size_t etcd_frames_rest(const struct etcd_frames *frames)
 {
 	return frames->buf.len - frames->start;

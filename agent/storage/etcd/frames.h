@@ -37,7 +37,7 @@ struct etcd_frames {
 	size_t list;	     /* where the elements of the list begin */
 	struct buf head;     /* beginning of the current message up to the list's bracket */
 	struct buf part;     /* the part that was returned last */
-	bool more;	     /* more parts of the message follow */
+	bool more;	     /* the last message returned is a part, and more parts follow */
 };
 
 /* part_len: longer messages are returned in parts of about that length; 0: never. */
@@ -51,8 +51,6 @@ int etcd_frames_add(
  * error the stream cannot be used any more. */
 int etcd_frames_next(
 	struct etcd_frames *frames, const char **ret, size_t *ret_len, struct err *err) MUST_CHECK;
-/* True: the last message returned is a part, and more parts follow. */
-bool etcd_frames_more(const struct etcd_frames *frames);
 /* Length of the incomplete message. */
 size_t etcd_frames_rest(const struct etcd_frames *frames);
 

@@ -364,23 +364,20 @@ static void health_ask_all(struct etcd_health *h, usec_t timeout)
 
 /* ---- the rows ---- */
 
-static struct address *health_add_address(struct etcd_health *h, const char *url)
-{
-	struct address *a = xcalloc(1, sizeof(*a));
-
-	a->health = h;
-	a->url = xstrdup(url);
-	h->addresses[h->n++] = a;
-	return a;
-}
-
+/* Adds the address if it is new. */
 static struct address *health_find_address(struct etcd_health *h, const char *url)
 {
+	struct address *a;
+
 	for (size_t i = 0; i < h->n; i++) {
 		if (text_eq(h->addresses[i]->url, url))
 			return h->addresses[i];
 	}
-	return health_add_address(h, url);
+	a = xcalloc(1, sizeof(*a));
+	a->health = h;
+	a->url = xstrdup(url);
+	h->addresses[h->n++] = a;
+	return a;
 }
 
 static void address_free(struct address *a)

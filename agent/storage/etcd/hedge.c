@@ -42,18 +42,25 @@ void etcd_hedge_cancel(struct etcd_hedge *hedge)
 	free(hedge);
 }
 
+/* Returns the bit set of the endpoints at which one of the first n attempts is under way. */
+static unsigned hedge_endpoints(const struct etcd_hedge *hedge, size_t n)
+{
+	unsigned bits = 0;
+
+	for (size_t i = 0; i < n; i++) {
+		if (hedge->attempts[i].call)
+			bits |= etcd_call_endpoint(hedge->attempts[i].call);
+	}
+	return bits;
+}
+
 /* Checks the endpoints that were silent for a pause while another one answered. A cancelled attempt
  * cannot show any more that its endpoint has failed, and others, such as a watch, need to know. */
 static void hedge_check_silent(const struct etcd_hedge *hedge)
 {
 	struct etcd *etcd = hedge->etcd;
-	unsigned silent = 0;
+	unsigned silent = hedge_endpoints(hedge, hedge->begun - 1) & ~(1U << etcd->current);
 
-	for (size_t i = 0; i + 1 < hedge->begun; i++) {
-		if (hedge->attempts[i].call)
-			silent |= etcd_call_endpoint(hedge->attempts[i].call);
-	}
-	silent &= ~(1U << etcd->current);
 	for (size_t i = 0; i < etcd->n; i++) {
 		if (silent & 1U << i)
 			etcd_session_check(etcd->endpoints[i]);
@@ -86,31 +93,20 @@ static void hedge_on_attempt(const struct etcd_result *result, void *arg)
 		hedge_finish(hedge, result);
 }
 
-/* Bit set of the endpoints with attempts under way; 0 if they are all endpoints, so that one can be
- * chosen. */
-static unsigned hedge_taken(const struct etcd_hedge *hedge)
-{
-	unsigned bits = 0;
-
-	for (size_t i = 0; i < hedge->begun; i++) {
-		if (hedge->attempts[i].call)
-			bits |= etcd_call_endpoint(hedge->attempts[i].call);
-	}
-	return bits == (1U << hedge->etcd->n) - 1 ? 0 : bits;
-}
-
 static void hedge_begin(void *arg)
 {
 	struct etcd_hedge *hedge = arg;
 	usec_t now = loop_now(hedge->etcd->loop);
 	struct attempt *attempt = &hedge->attempts[hedge->begun];
+	unsigned taken = hedge_endpoints(hedge, hedge->begun);
 	struct etcd_call_options options = {
 		.timeout = hedge->deadline - now,
 		.attempt = hedge->deadline - now,
 		.retry = ETCD_RETRY_NEVER,
 		.pool = hedge->pool,
 		.hedged = true,
-		.avoid = hedge_taken(hedge),
+		/* if all endpoints are taken, any of them may be chosen */
+		.avoid = taken == (1U << hedge->etcd->n) - 1 ? 0 : taken,
 	};
 
 	if (now >= hedge->deadline)

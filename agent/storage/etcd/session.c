@@ -280,15 +280,9 @@ void etcd_session_check(struct endpoint *endpoint)
 	etcd_session_wait(endpoint, NULL);
 }
 
-static void session_forget_token(struct endpoint *endpoint)
-{
-	secret_free(endpoint->token);
-	endpoint->token = NULL;
-}
-
 void etcd_session_token_refused(struct endpoint *endpoint)
 {
-	session_forget_token(endpoint);
+	secret_free(TAKE(endpoint->token));
 	endpoint->auth_off = false;
 }
 
@@ -298,17 +292,11 @@ void etcd_session_broken(struct endpoint *endpoint)
 	*endpoint->version = '\0';
 	endpoint->auth_off = false;
 	if (++endpoint->breaks >= BREAKS_OF_A_BAD_TOKEN)
-		session_forget_token(endpoint);
+		secret_free(TAKE(endpoint->token));
 }
 
 void etcd_session_leave(struct endpoint *endpoint)
 {
 	http_cancel(TAKE(endpoint->request));
 	session_end_waits(endpoint, -ECANCELED);
-}
-
-void etcd_session_done(struct endpoint *endpoint)
-{
-	http_cancel(TAKE(endpoint->request));
-	session_forget_token(endpoint);
 }

@@ -2,7 +2,8 @@
  * A stream of JSON lines, each with a piece of the database in base64; the last piece is a checksum. Only one line is in
  * memory at a time. snapshot_end() is the only exit.
  *
- * The owner may free the snapshot in its callbacks: `busy` postpones the release until the last of them has returned.
+ * The owner may free the snapshot in its callbacks: while data is delivered, `busy` postpones the release. Elsewhere
+ * nothing follows snapshot_end().
  */
 #include "config.h"
 #include "etcd/cluster.h"
@@ -55,18 +56,6 @@ static void snapshot_release(struct etcd_snapshot *snapshot)
 	buf_done(&snapshot->head);
 	etcd_endpoint_free(snapshot->at);
 	free(snapshot);
-}
-
-static void snapshot_enter(struct etcd_snapshot *snapshot)
-{
-	snapshot->busy++;
-}
-
-static void snapshot_leave(struct etcd_snapshot *snapshot)
-{
-	snapshot->busy--;
-	if (snapshot->freed && !snapshot->busy)
-		snapshot_release(snapshot);
 }
 
 static void snapshot_stop(struct etcd_snapshot *snapshot)
@@ -154,7 +143,7 @@ static int snapshot_on_data(const char *data, size_t len, void *arg)
 		return 0;
 	loop_doing(snapshot->etcd->loop, "etcd snapshot");
 	loop_timer_after(snapshot->silence, SILENCE_MAX);
-	snapshot_enter(snapshot);
+	snapshot->busy++;
 	rc = etcd_frames_add(&snapshot->frames, data, len, &err);
 	while (rc >= 0 && !snapshot->ended) {
 		rc = etcd_frames_next(&snapshot->frames, &line, &line_len, &err);
@@ -166,40 +155,32 @@ static int snapshot_on_data(const char *data, size_t len, void *arg)
 		snapshot->not_a_stream = true;
 	else if (rc < 0)
 		snapshot_end(snapshot, rc, err.text);
-	snapshot_leave(snapshot);
+	snapshot->busy--;
+	if (snapshot->freed && !snapshot->busy)
+		snapshot_release(snapshot);
 	return 0;
 }
 
 static void snapshot_on_done(const struct http_response *response, void *arg)
 {
 	struct etcd_snapshot *snapshot = arg;
-	const struct http_response whole = {
-		.rc = response->rc,
-		.why = response->why,
-		.status = response->status,
-		.body = buf_cstr(&snapshot->head),
-		.len = snapshot->head.len,
-	};
+	struct http_response whole = *response;
 	struct etcd_error error;
 
 	snapshot->request = NULL;
-	snapshot_enter(snapshot);
+	whole.body = buf_cstr(&snapshot->head);
+	whole.len = snapshot->head.len;
 	if (etcd_http_failed(&whole, &error))
 		snapshot_end(snapshot, response->rc < 0 ? response->rc : -EIO, error.text);
 	else if (!snapshot->size || snapshot->received != snapshot->size + CHECKSUM_SIZE)
 		snapshot_end(snapshot, -EPROTO, "etcd ended it before everything had arrived");
 	else
 		snapshot_end(snapshot, 0, "");
-	snapshot_leave(snapshot);
 }
 
 static void snapshot_on_silence(void *arg)
 {
-	struct etcd_snapshot *snapshot = arg;
-
-	snapshot_enter(snapshot);
-	snapshot_end(snapshot, -ETIMEDOUT, "no data for 30 s");
-	snapshot_leave(snapshot);
+	snapshot_end(arg, -ETIMEDOUT, "no data for 30 s");
 }
 
 static void snapshot_on_begin(void *arg)
@@ -219,7 +200,6 @@ static void snapshot_on_begin(void *arg)
 	struct err err = {""};
 	int rc = -EINVAL;
 
-	snapshot_enter(snapshot);
 	if (!snapshot->at)
 		err_set(&err, rc, "this is not an allowed URL for etcd");
 	else
@@ -228,7 +208,6 @@ static void snapshot_on_begin(void *arg)
 		snapshot_end(snapshot, rc, err.text);
 	else
 		loop_timer_after(snapshot->silence, SILENCE_MAX);
-	snapshot_leave(snapshot);
 }
 
 struct etcd_snapshot *etcd_snapshot_new(

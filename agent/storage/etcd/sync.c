@@ -121,17 +121,12 @@ static void sync_note_change(struct etcd_sync *sync, const struct etcd_kv *kv, b
 	sync->last_mod = deleted ? 0 : kv->mod_revision;
 }
 
-static void sync_forget_change(struct etcd_sync *sync)
-{
-	buf_reset(&sync->last_key);
-	sync->last_change = sync->last_mod = 0;
-}
-
 /* Delivers a page. True: there are more. */
 static bool sync_take_page(struct etcd_sync *sync, const struct etcd_reply *reply)
 {
 	if (!sync->core.listing) {
-		sync_forget_change(sync);
+		buf_reset(&sync->last_key);
+		sync->last_change = sync->last_mod = 0;
 		sync->ops.begin(reply->header.revision, sync->arg);
 	}
 	for (size_t i = 0; i < reply->n_kvs && !sync->freed; i++) {
@@ -250,11 +245,11 @@ static void sync_on_rollback(void *arg)
 	etcd_sync_again(arg, "etcd went back to an earlier state");
 }
 
-static void sync_on_notice(enum etcd_notice_kind kind, const struct endpoint *endpoint, void *arg)
+static void sync_on_notice(
+	enum etcd_notice_kind kind, const struct endpoint *endpoint UNUSED, void *arg)
 {
 	struct etcd_sync *sync = arg;
 
-	(void)endpoint;
 	/* called while an answer is judged, when calls must not be cancelled */
 	if (kind == ETCD_NOTICE_REVISION_BACK || kind == ETCD_NOTICE_TERM_BACK)
 		loop_defer_schedule(sync->setback);
@@ -316,14 +311,6 @@ static void sync_do_compare(struct etcd_sync *sync, const struct etcd_sync_actio
 	sync->check = etcd_commit(sync->etcd, txn, &options, sync_on_compare, sync);
 }
 
-/* Reported like a batch without events. */
-static void sync_do_skip(struct etcd_sync *sync, const struct etcd_sync_action *action)
-{
-	if (sync->watch)
-		etcd_watch_skip(sync->watch, action->revision);
-	sync->ops.batch(action->revision, sync->arg);
-}
-
 static void sync_carry_out(struct etcd_sync *sync, const struct etcd_sync_action *action)
 {
 	switch (action->kind) {
@@ -343,7 +330,10 @@ static void sync_carry_out(struct etcd_sync *sync, const struct etcd_sync_action
 		sync_do_compare(sync, action);
 		break;
 	case ETCD_SYNC_DO_SKIP:
-		sync_do_skip(sync, action);
+		if (sync->watch)
+			etcd_watch_skip(sync->watch, action->revision);
+		/* reported like a batch without events */
+		sync->ops.batch(action->revision, sync->arg);
 		break;
 	case ETCD_SYNC_DO_EXPECT:
 		if (sync->watch)
@@ -381,7 +371,7 @@ static void sync_drain(struct etcd_sync *sync)
 	 * exists */
 	if (sync->watch)
 		etcd_watch_hold(sync->watch, sync->core.probe);
-	loop_timer_at(sync->timer, etcd_sync_core_wakeup(&sync->core));
+	loop_timer_at(sync->timer, sync->core.wake_at);
 }
 
 struct etcd_sync *etcd_sync_new(struct etcd *etcd, struct loop *loop,
@@ -426,10 +416,16 @@ void etcd_sync_again(struct etcd_sync *sync, const char *reason)
 
 void etcd_sync_status(const struct etcd_sync *sync, struct etcd_sync_status *ret)
 {
+	static const char *const states[] = {
+		[ETCD_SYNC_LISTING] = "listing",
+		[ETCD_SYNC_OPENING] = "opening",
+		[ETCD_SYNC_LIVE] = "live",
+		[ETCD_SYNC_WAITING] = "waiting",
+	};
 	const struct etcd_sync_core *core = &sync->core;
 
 	*ret = (struct etcd_sync_status){
-		.state = etcd_sync_state_name(core->state),
+		.state = states[core->state],
 		.reason = core->reason,
 		.since = core->since,
 		.next = core->wake_at,

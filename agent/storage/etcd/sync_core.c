@@ -13,18 +13,6 @@
 /* A watch that lasted so long counts as a success: the next pause is short again. */
 #define LONG_ENOUGH (5 * USEC_PER_SEC)
 
-const char *etcd_sync_state_name(enum etcd_sync_state state)
-{
-	static const char *const names[] = {
-		[ETCD_SYNC_LISTING] = "listing",
-		[ETCD_SYNC_OPENING] = "opening",
-		[ETCD_SYNC_LIVE] = "live",
-		[ETCD_SYNC_WAITING] = "waiting",
-	};
-
-	return names[state];
-}
-
 static void sync_core_act(struct etcd_sync_core *core, enum etcd_sync_action_kind kind,
 	int64_t revision, int64_t limit)
 {
@@ -65,10 +53,7 @@ static void sync_core_expect(struct etcd_sync_core *core, int64_t revision)
 		sync_core_delivery_time(core);
 }
 
-static void sync_core_move(struct etcd_sync_core *core, usec_t now, enum etcd_sync_state state,
-	const char *fmt, ...) PRINTF_LIKE(4, 5);
-
-static void sync_core_move(
+static void PRINTF_LIKE(4, 5) sync_core_move(
 	struct etcd_sync_core *core, usec_t now, enum etcd_sync_state state, const char *fmt, ...)
 {
 	va_list ap;
@@ -431,26 +416,23 @@ static void sync_core_on_check_failed(
 
 static void sync_core_on_tick(struct etcd_sync_core *core, usec_t now)
 {
+	char reason[ETCD_SYNC_REASON_MAX]; /* a copy, because a change of state overwrites it */
+
 	if (now < core->wake_at)
 		return;
+	snprintf(reason, sizeof(reason), "%s", core->reason);
 	core->wake_at = USEC_NEVER;
 	if (core->state == ETCD_SYNC_LIVE && sync_core_catching_up(core)) {
 		sync_core_compare(core);
 	} else if (core->state == ETCD_SYNC_LIVE) {
 		sync_core_check(core);
 	} else if (core->state == ETCD_SYNC_WAITING && !core->list_next) {
-		char text[ETCD_SYNC_REASON_MAX];
-
-		snprintf(text, sizeof(text), "%s", core->reason);
-		sync_core_watch(core, now, true, text);
+		sync_core_watch(core, now, true, reason);
 	} else if (core->state == ETCD_SYNC_WAITING && core->listing) {
 		sync_core_move(core, now, ETCD_SYNC_LISTING, "goes on");
 		sync_core_act(core, ETCD_SYNC_DO_LIST, core->listing, core->page);
 	} else if (core->state == ETCD_SYNC_WAITING) {
-		char text[ETCD_SYNC_REASON_MAX];
-
-		snprintf(text, sizeof(text), "%s", core->reason);
-		sync_core_list(core, now, text);
+		sync_core_list(core, now, reason);
 	}
 }
 
@@ -493,9 +475,4 @@ void etcd_sync_core_input(
 		sync_core_list_again(core, now, input->reason);
 		break;
 	}
-}
-
-usec_t etcd_sync_core_wakeup(const struct etcd_sync_core *core)
-{
-	return core->wake_at;
 }

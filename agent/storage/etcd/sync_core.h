@@ -154,7 +154,7 @@ struct etcd_sync_core {
 	int64_t wanted; /* the revision that makes the snapshot current; ETCD_SYNC_UNKNOWN */
 	usec_t quiet;	/* pause before the next compare */
 	usec_t silence;
-	usec_t wake_at;
+	usec_t wake_at; /* when an ETCD_SYNC_TICK is due, or USEC_NEVER */
 	usec_t current_at;
 	unsigned attempts; /* failures in a row */
 	unsigned listings, resumptions;
@@ -170,8 +170,5 @@ void etcd_sync_core_input(
 	struct etcd_sync_core *core, usec_t now, const struct etcd_sync_input *input);
 /* Takes the next action. Call it after each input until it returns false. */
 bool etcd_sync_core_next(struct etcd_sync_core *core, struct etcd_sync_action *ret);
-/* When an ETCD_SYNC_TICK is due, or USEC_NEVER. */
-usec_t etcd_sync_core_wakeup(const struct etcd_sync_core *core);
-const char *etcd_sync_state_name(enum etcd_sync_state state);
 
 #endif

@@ -88,7 +88,6 @@ static void txn_note(struct etcd_txn *txn, int rc)
 static bool txn_admit(struct etcd_txn *txn, struct part *part, const char *key, size_t bytes)
 {
 	size_t room = ETCD_TXN_BYTES_MAX - txn->bytes;
-	size_t cost;
 
 	if (!*key)
 		txn_note(txn, -EINVAL);
@@ -98,8 +97,7 @@ static bool txn_admit(struct etcd_txn *txn, struct part *part, const char *key, 
 		txn_note(txn, -EMSGSIZE);
 	if (txn->rc < 0)
 		return false;
-	cost = bytes + strlen(key) + ENTRY_BYTES;
-	txn->bytes += cost;
+	txn->bytes += bytes + strlen(key) + ENTRY_BYTES;
 	if (part->n > 0)
 		txn_note(txn, buf_str(&part->json, ","));
 	part->last = part->json.len;

@@ -114,6 +114,7 @@ void etcd_watch_free(struct etcd_watch *watch)
 		watch_release(watch);
 }
 
+/* The watch may be gone afterwards, unless the caller has used watch_enter(). */
 static void watch_end(
 	struct etcd_watch *watch, enum etcd_watch_end why, const struct etcd_error *error)
 {
@@ -128,32 +129,31 @@ static void watch_end(
 	snprintf(text, sizeof(text), "%s%swatch: %s", named ? watch->endpoint->url : "",
 		named ? ": " : "", error->text);
 	watch_stop(watch);
+	watch_enter(watch);
 	if (watch->ready && error->kind == ETCD_ERROR_TOKEN)
 		etcd_session_token_refused(watch->endpoint);
 	else if (watch->ready && (why == ETCD_WATCH_FAILED || why == ETCD_WATCH_SILENT))
 		etcd_endpoint_failed(watch->endpoint, error);
 	watch->ops.ended(why, text, watch->arg);
+	watch_leave(watch);
 }
 
-static enum etcd_watch_end watch_end_of(enum etcd_error_kind kind)
+static void watch_end_with_error(struct etcd_watch *watch, const struct etcd_error *error)
 {
-	switch (kind) {
+	switch (error->kind) {
 	case ETCD_ERROR_COMPACTED:
-		return ETCD_WATCH_COMPACTED;
+		watch_end(watch, ETCD_WATCH_COMPACTED, error);
+		break;
 	case ETCD_ERROR_PERMISSION:
 	case ETCD_ERROR_LOGIN:
 	case ETCD_ERROR_CERTIFICATE_NAME:
 	case ETCD_ERROR_FOREIGN:
 	case ETCD_ERROR_REFUSED:
-		return ETCD_WATCH_REFUSED;
+		watch_end(watch, ETCD_WATCH_REFUSED, error);
+		break;
 	default:
-		return ETCD_WATCH_FAILED;
+		watch_end(watch, ETCD_WATCH_FAILED, error);
 	}
-}
-
-static void watch_end_with_error(struct etcd_watch *watch, const struct etcd_error *error)
-{
-	watch_end(watch, watch_end_of(error->kind), error);
 }
 
 static void watch_end_transport(struct etcd_watch *watch, enum etcd_watch_end why, const char *text)
@@ -180,7 +180,6 @@ static void watch_on_timer(void *arg)
 	struct etcd_watch *watch = arg;
 	char text[128];
 
-	watch_enter(watch);
 	if (!watch->created && watch->request) {
 		watch_end_transport(watch, ETCD_WATCH_FAILED, "not created in time");
 	} else {
@@ -189,7 +188,6 @@ static void watch_on_timer(void *arg)
 			watch->first.revision);
 		watch_end_transport(watch, ETCD_WATCH_SILENT, text);
 	}
-	watch_leave(watch);
 }
 
 void etcd_watch_expect(struct etcd_watch *watch, int64_t revision, usec_t within)
@@ -258,9 +256,7 @@ static void watch_on_endpoint_failed(void *arg)
 			"given up, the endpoint has failed: %s", watch->endpoint->error.text);
 	else
 		etcd_error_set(&error, ETCD_ERROR_TRANSPORT, "goes on at another endpoint");
-	watch_enter(watch);
 	watch_end_with_error(watch, &error);
-	watch_leave(watch);
 }
 
 static void watch_on_notice(enum etcd_notice_kind kind, const struct endpoint *endpoint, void *arg)
@@ -375,7 +371,7 @@ static void watch_take_messages(struct etcd_watch *watch, int rc, struct err *er
 			break;
 		if (rc > 0)
 			rc = etcd_decode_watch(&message, line, len, err);
-		message.fragment |= etcd_frames_more(&watch->frames);
+		message.fragment |= watch->frames.more;
 		if (rc == 0)
 			watch_take_message(watch, &message, len);
 		etcd_watch_message_done(&message);
@@ -430,17 +426,12 @@ void etcd_watch_hold(struct etcd_watch *watch, bool how)
 static void watch_on_done(const struct http_response *response, void *arg)
 {
 	struct etcd_watch *watch = arg;
-	const struct http_response whole = {
-		.rc = response->rc,
-		.why = response->why,
-		.status = response->status,
-		.body = buf_cstr(&watch->head),
-		.len = watch->head.len,
-	};
+	struct http_response whole = *response;
 	struct etcd_error error;
 
 	watch->request = NULL;
-	watch_enter(watch);
+	whole.body = buf_cstr(&watch->head);
+	whole.len = watch->head.len;
 	if (!etcd_http_failed(&whole, &error))
 		etcd_error_set(&error, ETCD_ERROR_TRANSPORT,
 			watch->not_a_stream ? "the answer is not a stream of JSON objects"
@@ -451,7 +442,6 @@ static void watch_on_done(const struct http_response *response, void *arg)
 		watch_end(watch, ETCD_WATCH_MOVED, &error);
 	else
 		watch_end_with_error(watch, &error);
-	watch_leave(watch);
 }
 
 /* ---- start ---- */
@@ -492,19 +482,16 @@ static void watch_on_ready(int rc, void *arg)
 	struct etcd_watch *watch = arg;
 
 	watch->ready = rc == 0;
-	watch_enter(watch);
 	if (rc == 0)
 		watch_open_stream(watch);
 	else
 		watch_end_with_error(watch, &watch->endpoint->error);
-	watch_leave(watch);
 }
 
 static void watch_on_start(void *arg)
 {
 	struct etcd_watch *watch = arg;
 
-	watch_enter(watch);
 	watch->endpoint = etcd_pick(watch->etcd, 0);
 	if (!watch->endpoint) {
 		watch->endpoint = watch->etcd->endpoints[0];
@@ -512,7 +499,6 @@ static void watch_on_start(void *arg)
 	} else {
 		etcd_session_wait(watch->endpoint, &watch->waiter);
 	}
-	watch_leave(watch);
 }
 
 struct etcd_watch *etcd_watch_new(struct etcd *etcd, const char *prefix, int64_t start_revision,

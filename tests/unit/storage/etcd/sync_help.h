@@ -61,8 +61,8 @@ static inline void become_live(void)
 /* Advances the time to the next wake-up. */
 static inline void sleep_on(void)
 {
-	ck_assert(etcd_sync_core_wakeup(&core) != USEC_NEVER);
-	now = etcd_sync_core_wakeup(&core);
+	ck_assert(core.wake_at != USEC_NEVER);
+	now = core.wake_at;
 	INPUT(.kind = ETCD_SYNC_TICK);
 }
 

@@ -103,7 +103,7 @@ START_TEST(a_long_message_comes_in_parts)
 				ck_assert_uint_lt(seen, ARRAY_SIZE(parts));
 				ck_assert_uint_eq(len, strlen(parts[seen].text));
 				ck_assert_int_eq(memcmp(part, parts[seen].text, len), 0);
-				ck_assert(etcd_frames_more(&frames) == parts[seen].more);
+				ck_assert(frames.more == parts[seen].more);
 				seen++;
 			}
 		}

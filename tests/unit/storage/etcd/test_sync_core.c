@@ -92,7 +92,7 @@ START_TEST(a_watch_that_ends_is_resumed_and_checked)
 	INPUT(.kind = ETCD_SYNC_APPLIED, .revision = 20);
 	ASSERT_ACTIONS("LIVE 20");
 	ck_assert_str_eq(core.reason, "caught up");
-	ck_assert(etcd_sync_core_wakeup(&core) == now + 30 * SEC);
+	ck_assert(core.wake_at == now + 30 * SEC);
 }
 END_TEST
 
@@ -200,7 +200,7 @@ START_TEST(pages_become_shorter_after_a_failure_and_longer_when_they_are_quick)
 	for (int i = 0; i < 6; i++) {
 		INPUT(.kind = ETCD_SYNC_PAGE_FAILED, .reason = "timed out");
 		actions();
-		now = etcd_sync_core_wakeup(&core);
+		now = core.wake_at;
 		INPUT(.kind = ETCD_SYNC_TICK);
 		ck_assert(etcd_sync_core_next(&core, &action));
 		limit = MAX(limit / 4, 1);
@@ -223,13 +223,13 @@ END_TEST
 START_TEST(a_silent_watch_is_checked)
 {
 	become_live();
-	ck_assert(etcd_sync_core_wakeup(&core) == now + 30 * SEC);
+	ck_assert(core.wake_at == now + 30 * SEC);
 	now += 20 * SEC;
 	INPUT(.kind = ETCD_SYNC_APPLIED, .revision = 11);
-	ck_assert(etcd_sync_core_wakeup(&core) == now + 30 * SEC);
+	ck_assert(core.wake_at == now + 30 * SEC);
 	sleep_on();
 	ASSERT_ACTIONS("check 0");
-	ck_assert(etcd_sync_core_wakeup(&core) == USEC_NEVER);
+	ck_assert(core.wake_at == USEC_NEVER);
 	INPUT(.kind = ETCD_SYNC_CHECKED, .revision = 90, .pulse = 11, .sent_at = now - 5);
 	ASSERT_ACTIONS("");
 	ck_assert(core.current_at == now - 5);
@@ -312,7 +312,7 @@ START_TEST(pauses_grow_to_two_seconds_and_shrink_after_a_good_time)
 		usec_t pause;
 
 		INPUT(.kind = ETCD_SYNC_ENDED, .failure = ETCD_SYNC_TRANSIENT, .reason = "cut");
-		pause = etcd_sync_core_wakeup(&core) - now;
+		pause = core.wake_at - now;
 		ck_assert(pause >= SEC / 20 && pause <= 2 * SEC);
 		if (i == 0)
 			ck_assert(pause <= SEC / 10);
@@ -324,7 +324,7 @@ START_TEST(pauses_grow_to_two_seconds_and_shrink_after_a_good_time)
 	INPUT(.kind = ETCD_SYNC_CREATED, .revision = 10);
 	now += 6 * SEC;
 	INPUT(.kind = ETCD_SYNC_ENDED, .failure = ETCD_SYNC_TRANSIENT, .reason = "cut");
-	ck_assert(etcd_sync_core_wakeup(&core) - now <= SEC / 10);
+	ck_assert(core.wake_at - now <= SEC / 10);
 }
 END_TEST
 

@@ -45,18 +45,18 @@ START_TEST(changes_of_others_are_told_from_a_backlog_by_a_compare)
 
 	catch_up();
 	/* longer, because more may have to arrive */
-	ck_assert(etcd_sync_core_wakeup(&core) == now + quiet);
+	ck_assert(core.wake_at == now + quiet);
 	now += ETCD_SYNC_QUIET / 2;
 	INPUT(.kind = ETCD_SYNC_APPLIED, .revision = 13);
-	ck_assert(etcd_sync_core_wakeup(&core) == now + quiet);
+	ck_assert(core.wake_at == now + quiet);
 	sleep_on();
 	ASSERT_ACTIONS("compare 13");
-	ck_assert(etcd_sync_core_wakeup(&core) == USEC_NEVER);
+	ck_assert(core.wake_at == USEC_NEVER);
 	/* other clients write all the time */
 	INPUT(.kind = ETCD_SYNC_COMPARED, .revision = 90, .same = true, .sent_at = now - 3);
 	ASSERT_ACTIONS("skip 90, LIVE 90");
 	ck_assert(core.current_at == now - 3);
-	ck_assert(etcd_sync_core_wakeup(&core) == now + 30 * SEC);
+	ck_assert(core.wake_at == now + 30 * SEC);
 	INPUT(.kind = ETCD_SYNC_APPLIED, .revision = 91);
 	ASSERT_ACTIONS("");
 	ck_assert_int_eq(core.applied, 91);
@@ -71,11 +71,11 @@ START_TEST(a_failed_compare_makes_the_watch_deliver)
 	INPUT(.kind = ETCD_SYNC_COMPARED, .revision = 25);
 	ASSERT_ACTIONS("expect 11");
 	/* no further compare before an event arrives; the revision to reach is unchanged */
-	ck_assert(etcd_sync_core_wakeup(&core) > now + ETCD_SYNC_ECHO);
+	ck_assert(core.wake_at > now + ETCD_SYNC_ECHO);
 	ck_assert_int_eq(core.wanted, 20);
 	INPUT(.kind = ETCD_SYNC_APPLIED, .revision = 11);
 	ASSERT_ACTIONS("");
-	ck_assert(etcd_sync_core_wakeup(&core) == now + core.quiet);
+	ck_assert(core.wake_at == now + core.quiet);
 	sleep_on();
 	ASSERT_ACTIONS("compare 11");
 	INPUT(.kind = ETCD_SYNC_ENDED, .failure = ETCD_SYNC_TRANSIENT, .reason = "silent");
@@ -118,12 +118,12 @@ START_TEST(a_compare_that_fails_is_made_again_and_one_that_is_void_leads_to_a_li
 	ASSERT_ACTIONS("compare 10");
 	INPUT(.kind = ETCD_SYNC_CHECK_FAILED, .failure = ETCD_SYNC_TRANSIENT, .reason = "away");
 	ASSERT_ACTIONS("");
-	ck_assert(etcd_sync_core_wakeup(&core) - now <= SEC / 10);
+	ck_assert(core.wake_at - now <= SEC / 10);
 	sleep_on();
 	ASSERT_ACTIONS("compare 10");
 	/* perhaps too expensive for etcd: not again before the next pulse */
 	INPUT(.kind = ETCD_SYNC_CHECK_FAILED, .failure = ETCD_SYNC_TRANSIENT, .reason = "away");
-	ck_assert(etcd_sync_core_wakeup(&core) == now + ETCD_SYNC_PULSE);
+	ck_assert(core.wake_at == now + ETCD_SYNC_PULSE);
 	sleep_on();
 	ASSERT_ACTIONS("compare 10");
 	INPUT(.kind = ETCD_SYNC_CHECK_FAILED, .failure = ETCD_SYNC_VOID, .reason = "compacted");
@@ -161,7 +161,7 @@ START_TEST(a_lost_snapshot_is_live_again_when_it_is_proven)
 	now += 1;
 	INPUT(.kind = ETCD_SYNC_APPLIED, .revision = 11);
 	ASSERT_ACTIONS("");
-	ck_assert(etcd_sync_core_wakeup(&core) - now <= SEC / 10);
+	ck_assert(core.wake_at - now <= SEC / 10);
 	sleep_on();
 	ASSERT_ACTIONS("check 0");
 	INPUT(.kind = ETCD_SYNC_CHECKED, .revision = 14, .pulse = 3);
