@@ -24,19 +24,14 @@ static void filter_add(struct change_filter *f, const char *name)
 	(void)!noderange_list_add(&f->names, name, strlen(name), &number);
 }
 
-struct former {
-	struct change_filter *filter;
-	const struct db *db;
-};
-
 /* The evaluation has decided about the nodes that exist. */
 static void filter_add_former(const char *name, void *arg)
 {
-	struct former *former = arg;
+	struct change_filter *f = arg;
 	uint32_t node;
 
-	if (!db_node_find(former->db, name, &node))
-		filter_add(former->filter, name);
+	if (!db_node_find(f->db, name, &node))
+		filter_add(f, name);
 }
 
 static bool filter_ignore_missing(const void *arg UNUSED, const char *name UNUSED)
@@ -50,7 +45,6 @@ int change_filter_select(
 	CLEANUP(bitset_done) struct bitset nodes = BITSET_INIT;
 	struct noderange_source source = db_noderange_source(db);
 	struct noderange_names named = {.n = 0};
-	struct former former = {f, db};
 	uint32_t node;
 	int rc;
 
@@ -63,14 +57,15 @@ int change_filter_select(
 	if (rc < 0)
 		return rc == -EAGAIN ? rc : err_wrap(err, rc, "Invalid Noderange");
 	f->by_name = true;
+	f->db = db;
 	bitset_foreach (node, &nodes)
 		filter_add(f, db_node_name(db, node));
-	filter_add_former(noderange, &former);
+	filter_add_former(noderange, f);
 	/* Only the expansion applies exclusions to former nodes, but it refuses filters and patterns. */
 	if (noderange_expand(noderange, &named, NULL) < 0)
-		noderange_each_name(noderange, NODERANGE_NAMES_MAX, filter_add_former, &former);
+		noderange_each_name(noderange, NODERANGE_NAMES_MAX, filter_add_former, f);
 	for (size_t i = 0; i < named.n; i++)
-		filter_add_former(named.at[i], &former);
+		filter_add_former(named.at[i], f);
 	noderange_names_done(&named);
 	return 0;
 }

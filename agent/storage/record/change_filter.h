@@ -19,6 +19,7 @@ struct change_filter {
 	struct noderange_progress *progress;
 	const char *member; /* only changes that were asked for there; NULL: all */
 	bool by_name;
+	const struct db *db; /* valid during change_filter_select() only */
 };
 
 /* Begin with a zeroed filter. -EAGAIN: call again. -EINVAL: the noderange is invalid. */

@@ -176,7 +176,7 @@ void history_release(struct history_entry *entry);
 struct history_reader;
 struct history_reader *history_reader_new(const struct history *history, size_t max);
 /* The same for the changes of the database, which the reader above leaves out: HISTORY_CHANGED and HISTORY_RESTORED.
- * Only entries that `wanted` accepts count. */
+ * Only entries that `wanted` accepts count. With NULL for it, this is the reader above. */
 typedef bool history_filter_fn(const struct history_entry *entry, void *arg);
 struct history_reader *history_reader_new_changes(
 	const struct history *history, size_t max, history_filter_fn *wanted, void *arg);

@@ -336,21 +336,6 @@ static int history_entry_decode_moves(const json *object, struct history_entry *
 	return 0;
 }
 
-static int history_entry_decode_fields(const json *object, struct history_entry *e, struct err *err)
-{
-	int rc = history_entry_decode_kind(object, &e->kind, err);
-
-	if (rc == 0)
-		rc = fields_read(object, entry_fields, e, err);
-	if (rc == 0 && e->kind == HISTORY_REMOVED)
-		rc = history_entry_decode_removal(object, e, err);
-	if (rc == 0 && e->kind == HISTORY_CHANGED)
-		rc = history_entry_decode_lists(object, e, err);
-	if (rc == 0)
-		rc = history_entry_decode_reason(object, &e->reason, err);
-	return rc == 0 ? history_entry_decode_moves(object, e, err) : rc;
-}
-
 int history_decode(struct history_entry *ret, const char *value, size_t len, struct err *err)
 {
 	CLEANUP(json_freep) json *object = NULL;
@@ -363,7 +348,17 @@ int history_decode(struct history_entry *ret, const char *value, size_t len, str
 	if (rc == 0 && !json_is_object(object))
 		rc = err_set(err, -EINVAL, "the value is not an object");
 	if (rc == 0)
-		rc = history_entry_decode_fields(object, &e, err);
+		rc = history_entry_decode_kind(object, &e.kind, err);
+	if (rc == 0)
+		rc = fields_read(object, entry_fields, &e, err);
+	if (rc == 0 && e.kind == HISTORY_REMOVED)
+		rc = history_entry_decode_removal(object, &e, err);
+	if (rc == 0 && e.kind == HISTORY_CHANGED)
+		rc = history_entry_decode_lists(object, &e, err);
+	if (rc == 0)
+		rc = history_entry_decode_reason(object, &e.reason, err);
+	if (rc == 0)
+		rc = history_entry_decode_moves(object, &e, err);
 	if (rc < 0) {
 		history_entry_done(&e);
 		return -EINVAL;

@@ -61,20 +61,22 @@ static void history_reader_sort_migrated(struct history_reader *t)
 	}
 }
 
-static struct history_reader *history_reader_make(
-	const struct history *history, size_t max, bool changes)
+struct history_reader *history_reader_new_changes(
+	const struct history *history, size_t max, history_filter_fn *wanted, void *arg)
 {
 	struct history_reader *t = xcalloc(1, sizeof(*t));
 	const struct list *all = history_list(history), *at;
 	size_t n = history_count(history);
 
 	t->max = max ? max : SIZE_MAX;
+	t->wanted = wanted;
+	t->arg = arg;
 	t->entries = xcalloc(n + 1, sizeof(*t->entries));
 	t->sums = xcalloc(MIN(n, t->max) + 1, sizeof(*t->sums));
 	for (at = all->prev; at != all; at = at->prev) {
 		struct history_entry *e = list_entry(at, struct history_entry, link);
 
-		if (e->kind == HISTORY_CHANGED && !changes)
+		if (e->kind == HISTORY_CHANGED && !wanted)
 			continue;
 		history_hold(e);
 		t->entries[t->n_entries++] = e;
@@ -85,17 +87,7 @@ static struct history_reader *history_reader_make(
 
 struct history_reader *history_reader_new(const struct history *history, size_t max)
 {
-	return history_reader_make(history, max, false);
-}
-
-struct history_reader *history_reader_new_changes(
-	const struct history *history, size_t max, history_filter_fn *wanted, void *arg)
-{
-	struct history_reader *t = history_reader_make(history, max, true);
-
-	t->wanted = wanted;
-	t->arg = arg;
-	return t;
+	return history_reader_new_changes(history, max, NULL, NULL);
 }
 
 void history_reader_free(struct history_reader *t)

@@ -19,19 +19,19 @@
 
 #define VALUE_MAX 8192 /* bytes of a value */
 
+enum order_kind { ORDER_PAUSE, ORDER_REBALANCE, ORDER_DRAIN, ORDER_OUTAGE, ORDER_KINDS };
+
 struct orders {
 	/* Of struct order, in natural order of the members; the first two have one at most. */
-	struct list pause, rebalance, drains, outages;
+	struct list lists[ORDER_KINDS];
 };
 
 struct orders *orders_new(void)
 {
 	struct orders *o = xcalloc(1, sizeof(*o));
 
-	list_init(&o->pause);
-	list_init(&o->rebalance);
-	list_init(&o->drains);
-	list_init(&o->outages);
+	for (size_t i = 0; i < ORDER_KINDS; i++)
+		list_init(&o->lists[i]);
 	return o;
 }
 
@@ -129,47 +129,33 @@ char *order_text(const struct order *order)
 		rc = buf_printf(&b, "%sat %s", b.len ? " " : "", num_format_utc(order->at, when));
 	if (rc == 0 && *order->reason)
 		rc = buf_printf(&b, "%s%s", b.len ? ": " : "", order->reason);
-	if (rc < 0 || !b.len) {
+	if (rc < 0)
 		buf_done(&b);
-		return xstrdup("");
-	}
 	return buf_take(&b);
 }
 
 /* ---- input from etcd ---- */
 
-static void orders_unlist(struct list *list)
+void orders_begin(struct orders *o)
 {
 	struct order *order;
 
-	list_foreach (order, list, link)
-		order->listed = false;
-}
-
-void orders_begin(struct orders *o)
-{
-	orders_unlist(&o->pause);
-	orders_unlist(&o->rebalance);
-	orders_unlist(&o->drains);
-	orders_unlist(&o->outages);
-}
-
-static void orders_drop_unlisted(struct list *list)
-{
-	struct order *order, *tmp;
-
-	list_foreach_safe (order, tmp, list, link) {
-		if (!order->listed)
-			orders_drop(order);
+	for (size_t i = 0; i < ORDER_KINDS; i++) {
+		list_foreach (order, &o->lists[i], link)
+			order->listed = false;
 	}
 }
 
 void orders_end(struct orders *o)
 {
-	orders_drop_unlisted(&o->pause);
-	orders_drop_unlisted(&o->rebalance);
-	orders_drop_unlisted(&o->drains);
-	orders_drop_unlisted(&o->outages);
+	struct order *order, *tmp;
+
+	for (size_t i = 0; i < ORDER_KINDS; i++) {
+		list_foreach_safe (order, tmp, &o->lists[i], link) {
+			if (!order->listed)
+				orders_drop(order);
+		}
+	}
 }
 
 static struct order *orders_find(const struct list *list, const char *member)
@@ -221,9 +207,9 @@ static int orders_put(const struct orders *o, struct list *list, const char *mem
 		return name_check(member, err);
 	if (!known && orders_count(list) == ROSTER_MAX)
 		return err_set(err, -EINVAL, "there are more than %d %s", ROSTER_MAX,
-			list == &o->drains ? "drains" : "outages");
+			list == &o->lists[ORDER_DRAIN] ? "drains" : "outages");
 	rc = order_decode(&order, path, kv, err);
-	if (rc == 0 && list == &o->rebalance && !*order.id)
+	if (rc == 0 && list == &o->lists[ORDER_REBALANCE] && !*order.id)
 		rc = err_set(err, -EINVAL, "'id' is missing");
 	if (known && known->mod_revision == order.mod_revision) {
 		known->listed = true;
@@ -231,7 +217,7 @@ static int orders_put(const struct orders *o, struct list *list, const char *mem
 	}
 	if (known)
 		orders_drop(known);
-	if (rc == 0 || list != &o->rebalance)
+	if (rc == 0 || list != &o->lists[ORDER_REBALANCE])
 		orders_add(list, &order);
 	return rc;
 }
@@ -245,11 +231,12 @@ bool orders_key(struct orders *o, const char *path, const struct etcd_kv *kv, bo
 	struct order *known;
 
 	if (text_eq(path, KEY_PAUSE))
-		list = &o->pause;
+		list = &o->lists[ORDER_PAUSE];
 	else if (text_eq(path, KEY_REBALANCE))
-		list = &o->rebalance;
+		list = &o->lists[ORDER_REBALANCE];
 	else if (named)
-		list = text_starts(path, KEY_DRAINS) ? &o->drains : &o->outages;
+		list = text_starts(path, KEY_DRAINS) ? &o->lists[ORDER_DRAIN]
+						     : &o->lists[ORDER_OUTAGE];
 	else
 		return false;
 	*ret_rc = 0;
@@ -265,17 +252,17 @@ bool orders_key(struct orders *o, const char *path, const struct etcd_kv *kv, bo
 
 const struct order *orders_pause(const struct orders *o)
 {
-	return list_first(&o->pause, struct order, link);
+	return list_first(&o->lists[ORDER_PAUSE], struct order, link);
 }
 
 const struct order *orders_rebalance(const struct orders *o)
 {
-	return list_first(&o->rebalance, struct order, link);
+	return list_first(&o->lists[ORDER_REBALANCE], struct order, link);
 }
 
 const struct order *orders_drain(const struct orders *o, const char *member)
 {
-	return orders_find(&o->drains, member);
+	return orders_find(&o->lists[ORDER_DRAIN], member);
 }
 
 const struct order *orders_stop(const struct orders *o, const char *member)
@@ -287,24 +274,24 @@ const struct order *orders_stop(const struct orders *o, const char *member)
 
 const struct list *orders_drains(const struct orders *o)
 {
-	return &o->drains;
+	return &o->lists[ORDER_DRAIN];
 }
 
 const struct order *orders_outage(const struct orders *o, const char *member)
 {
-	const struct order *order = orders_find(&o->outages, member);
+	const struct order *order = orders_find(&o->lists[ORDER_OUTAGE], member);
 
 	return order && !order->no_program ? order : NULL;
 }
 
 const struct order *orders_no_program(const struct orders *o, const char *member)
 {
-	const struct order *order = orders_find(&o->outages, member);
+	const struct order *order = orders_find(&o->lists[ORDER_OUTAGE], member);
 
 	return order && order->no_program ? order : NULL;
 }
 
 const struct list *orders_outages(const struct orders *o)
 {
-	return &o->outages;
+	return &o->lists[ORDER_OUTAGE];
 }

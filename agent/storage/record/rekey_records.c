@@ -66,11 +66,11 @@ static size_t rekey_records_fields(
 static int rekey_records_encode(const struct field *rows, const void *record, const char *under,
 	const char *path, const struct bundle *bundle, char **ret, struct err *err)
 {
-	struct buf out = BUF_INIT(RECORD_VALUE_MAX);
+	CLEANUP(buf_done) struct buf out = BUF_INIT(RECORD_VALUE_MAX);
 	struct record_field fields[FIELDS_MAX];
 	char id[SEAL_KEY_ID_LEN + 1];
 	char mac[RECORD_MAC_LEN + 1];
-	json *object;
+	CLEANUP(json_freep) json *object = NULL;
 	size_t which;
 	int rc;
 
@@ -84,11 +84,8 @@ static int rekey_records_encode(const struct field *rows, const void *record, co
 	json_set_str(object, "under", id);
 	json_set_str(object, "mac", mac);
 	rc = json_print(object, &out);
-	json_free(object);
-	if (rc < 0) {
-		buf_done(&out);
+	if (rc < 0)
 		return err_set(err, rc, "the record is larger than %d bytes", RECORD_VALUE_MAX);
-	}
 	*ret = buf_take(&out);
 	return 0;
 }

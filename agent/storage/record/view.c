@@ -54,10 +54,8 @@ void view_member(struct view_member *ret, const char *name, const struct etcd_kv
 	ret->info.mod_rev = kv->mod_revision;
 	rc = member_record_decode(&ret->record, name, kv->value, kv->value_len, bundle, &ret->why);
 	ret->unreadable = rc == -ENOKEY;
-	if (rc < 0) {
-		memset(&ret->record, 0, sizeof(ret->record));
+	if (rc < 0)
 		return;
-	}
 	ret->info.valid = true;
 	ret->info.port = ret->record.port;
 	ret->info.voting = !ret->record.nonvoting;
