@@ -37,39 +37,32 @@ static int load_name(
 	struct identity *id, const char *config_dir, const char *configured, struct err *err)
 {
 	CLEANUP(freep) char *path = file_join(config_dir, INSTALL_NAME);
-	struct buf b = BUF_INIT(2 * NAME_MAX_LEN);
+	CLEANUP(buf_done) struct buf b = BUF_INIT(2 * NAME_MAX_LEN);
 	char host[256] = "";
 	const char *name = configured;
 	const char *from = "member.name";
-	int rc = 0;
+	int rc = configured ? 0 : read_if_there(config_dir, INSTALL_NAME, false, &b, err);
 
-	if (!name) {
-		rc = read_if_there(config_dir, INSTALL_NAME, false, &b, err);
-		if (rc > 0) {
-			size_t len = strcspn(b.data, "\n");
+	if (rc < 0)
+		return rc;
+	if (rc > 0) {
+		size_t len = strcspn(b.data, "\n");
 
-			/* an editor or a script may have left blanks around the name */
-			name = text_trim(b.data, &len);
-			b.data[name - b.data + (ptrdiff_t)len] = '\0';
-			from = path;
-			rc = 0;
-		}
-	}
-	if (rc == 0 && !name) {
+		/* an editor or a script may have left blanks around the name */
+		name = text_trim(b.data, &len);
+		b.data[name - b.data + (ptrdiff_t)len] = '\0';
+		from = path;
+	} else if (!configured) {
 		gethostname(host, sizeof(host) - 1);
 		host[strcspn(host, ".")] = '\0';
 		name = host;
 		from = "the host name";
 	}
-	if (rc == 0) {
-		rc = name_check(name, err);
-		if (rc < 0)
-			err_wrap(err, rc, "%s", from);
-	}
-	if (rc == 0)
-		memcpy(id->name, name, strlen(name) + 1);
-	buf_done(&b);
-	return rc;
+	rc = name_check(name, err);
+	if (rc < 0)
+		return err_wrap(err, rc, "%s", from);
+	memcpy(id->name, name, strlen(name) + 1);
+	return 0;
 }
 
 int identity_load_key(
@@ -79,7 +72,7 @@ int identity_load_key(
 	int rc = read_if_there(config_dir, file, true, &b, err);
 
 	if (rc > 0) {
-		rc = privkey_parse(&id->key, b.data ? b.data : "", err);
+		rc = privkey_parse(&id->key, buf_cstr(&b), err);
 		if (rc == 0)
 			rc = privkey_hash(id->key, id->key_hash, err);
 		if (rc < 0)
@@ -101,7 +94,7 @@ static int identity_load_certificate(
 	rc = read_if_there(config_dir, INSTALL_CERTIFICATE, false, &b, err);
 	if (rc <= 0)
 		return rc;
-	rc = cert_parse(&id->facts, b.data ? b.data : "", &why);
+	rc = cert_parse(&id->facts, buf_cstr(&b), &why);
 	if (rc == 0)
 		rc = cert_check_key(b.data, id->key, &why);
 	if (rc < 0) {
@@ -182,7 +175,7 @@ static int load_bundle(
 	int rc = read_if_there(config_dir, name, true, &b, err);
 
 	if (rc > 0) {
-		rc = bundle_parse(ret, b.data ? b.data : "", b.len, err);
+		rc = bundle_parse(ret, buf_cstr(&b), b.len, err);
 		if (rc < 0)
 			err_wrap(err, rc, "%s/%s", config_dir, name);
 	}

@@ -124,13 +124,17 @@ static int install_put_in_place(const char *config_dir, const char *decided, str
 	return 0;
 }
 
-/* Reads the stamp of the backup folder. -ENOENT: all files are installed, and the stamp is
- * removed. */
-static int read_stamp(const char *folder, struct buf *stamp)
+/* Returns the path of the backup folder that the stamp in `folder` names. -ENOENT: all files are
+ * installed, and the stamp is removed. */
+static int find_backup(const char *config_dir, const char *folder, char **ret)
 {
 	CLEANUP(freep) char *path = file_join(folder, STAMP);
+	CLEANUP(buf_done) struct buf stamp = BUF_INIT(STAMP_MAX);
+	int rc = file_read(path, &stamp, NULL);
 
-	return file_read(path, stamp, NULL);
+	if (rc == 0)
+		*ret = backup_of(config_dir, buf_cstr(&stamp));
+	return rc;
 }
 
 /* Completes a committed join. If the folder has no stamp any more, only the folder itself must
@@ -142,11 +146,9 @@ static int roll_forward(const char *config_dir, char **ret_backup, struct err *e
 	CLEANUP(freep) char *stamp_path = file_join(decided, STAMP);
 	CLEANUP(freep) char *cfg = file_join(config_dir, "cfg");
 	CLEANUP(freep) char *backup = NULL;
-	struct buf stamp = BUF_INIT(STAMP_MAX);
-	int rc = read_stamp(decided, &stamp);
+	int rc = find_backup(config_dir, decided, &backup);
 
 	if (rc == 0) {
-		backup = backup_of(config_dir, buf_cstr(&stamp));
 		rc = install_put_in_place(config_dir, decided, err);
 		if (rc == 0)
 			rc = file_sync_folder(config_dir, err);
@@ -164,10 +166,7 @@ static int roll_forward(const char *config_dir, char **ret_backup, struct err *e
 	/* rename first: a folder that is only partly removed must not look like a committed join */
 	if (rc == 0 && rename(decided, staging) < 0)
 		rc = err_errno(err, -errno, "cannot rename %s", decided);
-	if (rc == 0)
-		rc = remove_folder(staging, err);
-	buf_done(&stamp);
-	return rc;
+	return rc < 0 ? rc : remove_folder(staging, err);
 }
 
 /* Removes an uncommitted join: its new files and its unfinished backup. */
@@ -175,17 +174,11 @@ static int drop_undecided(const char *config_dir, struct err *err)
 {
 	CLEANUP(freep) char *staging = file_join(config_dir, STAGE);
 	CLEANUP(freep) char *backup = NULL;
-	struct buf stamp = BUF_INIT(STAMP_MAX);
 	int rc = 0;
 
-	if (read_stamp(staging, &stamp) == 0) {
-		backup = backup_of(config_dir, buf_cstr(&stamp));
+	if (find_backup(config_dir, staging, &backup) == 0)
 		rc = remove_folder(backup, err);
-	}
-	if (rc == 0)
-		rc = remove_folder(staging, err);
-	buf_done(&stamp);
-	return rc;
+	return rc < 0 ? rc : remove_folder(staging, err);
 }
 
 /* Returns a stamp without a backup folder: two joins may be completed within one second. */

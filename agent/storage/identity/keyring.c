@@ -84,15 +84,6 @@ void keyring_guard(const struct identity *identity, const char *prefix, struct e
 
 /* ---- keys ---- */
 
-/* Removes the oldest key that is not the current one if the bundle is full. */
-static void keyring_make_room(struct keyring *kr)
-{
-	struct bundle *bundle = kr->identity->bundle;
-
-	if (bundle->held_count == BUNDLE_HELD_MAX)
-		(void)bundle_drop_key(bundle, bundle->held[0]);
-}
-
 /* Adds a key that is wrapped for this member to the bundle. False: it can't be used. */
 static bool keyring_take(struct keyring *kr, const struct keyitem *item)
 {
@@ -112,7 +103,9 @@ static bool keyring_take(struct keyring *kr, const struct keyitem *item)
 	if (rc == 0 && !text_eq(has, item->key))
 		rc = err_set(&err, -EBADMSG, "it holds another key than the one that it names");
 	if (rc == 0) {
-		keyring_make_room(kr);
+		/* a full bundle loses its oldest key that is not the current one */
+		if (id->bundle->held_count == BUNDLE_HELD_MAX)
+			(void)bundle_drop_key(id->bundle, id->bundle->held[0]);
 		rc = bundle_hold_key(id->bundle, key, &err);
 	}
 	mem_wipe(key, sizeof(key));
@@ -301,9 +294,8 @@ void keyring_active(struct keyring *kr, const char *name, const char *public_key
 {
 	struct keyring_member *m = keyring_do_find(kr, name);
 
-	if (!m || text_eq(m->active_key, public_key))
-		return;
-	memcpy(m->active_key, public_key, strlen(public_key) + 1);
+	if (m && !text_eq(m->active_key, public_key))
+		memcpy(m->active_key, public_key, strlen(public_key) + 1);
 }
 
 void keyring_seen(struct keyring *kr, int64_t revision)

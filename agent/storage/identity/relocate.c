@@ -87,19 +87,17 @@ struct move {
 #define EXCHANGE_AGENT	   "aside-collective"
 
 static const char *const archives[] = {EXCHANGE_CONFLUENT, EXCHANGE_AGENT};
-static const char *const endings[] = {"", ".part", ".back"};
+static const char *const exchange_names[] = {EXCHANGE_CONFLUENT, EXCHANGE_CONFLUENT ".part",
+	EXCHANGE_CONFLUENT ".back", EXCHANGE_AGENT, EXCHANGE_AGENT ".part", EXCHANGE_AGENT ".back"};
 
 /* True: the folder has archived files, or an interrupted exchange. */
 static bool exchange_found(const char *folder)
 {
-	for (size_t i = 0; i < ARRAY_SIZE(archives); i++) {
-		for (size_t k = 0; k < ARRAY_SIZE(endings); k++) {
-			CLEANUP(freep)
-			char *path = xasprintf("%s/%s%s", folder, archives[i], endings[k]);
+	for (size_t i = 0; i < ARRAY_SIZE(exchange_names); i++) {
+		CLEANUP(freep) char *path = file_join(folder, exchange_names[i]);
 
-			if (file_exists(path))
-				return true;
-		}
+		if (file_exists(path))
+			return true;
 	}
 	return false;
 }
@@ -110,21 +108,18 @@ static int MUST_CHECK exchange_refuse_links(
 {
 	int rc = 0;
 
-	for (size_t i = 0; i < ARRAY_SIZE(archives); i++) {
-		for (size_t k = 0; k < ARRAY_SIZE(endings) && rc == 0; k++) {
-			CLEANUP(freep)
-			char *path = xasprintf("%s/%s%s", folder, archives[i], endings[k]);
-			CLEANUP(freep) char *kept = xasprintf("%s.%s", path, stamp);
-			struct stat st;
+	for (size_t i = 0; i < ARRAY_SIZE(exchange_names) && rc == 0; i++) {
+		CLEANUP(freep) char *path = file_join(folder, exchange_names[i]);
+		CLEANUP(freep) char *kept = xasprintf("%s.%s", path, stamp);
+		struct stat st;
 
-			if (lstat(path, &st) < 0 || S_ISDIR(st.st_mode))
-				continue;
-			rc = file_rename(path, kept, err);
-			err_set(warning, 0,
-				"%s is a link or a file, where release 0.2.0 made a folder: it was "
-				"not used, and is now %s",
-				path, kept);
-		}
+		if (lstat(path, &st) < 0 || S_ISDIR(st.st_mode))
+			continue;
+		rc = file_rename(path, kept, err);
+		err_set(warning, 0,
+			"%s is a link or a file, where release 0.2.0 made a folder: it was "
+			"not used, and is now %s",
+			path, kept);
 	}
 	return rc;
 }
