@@ -261,8 +261,7 @@ static void mirror_touch_nodes(struct mirror *m, bool only_own)
 {
 	struct entry *e;
 
-	mirror_foreach(e, m, MIRROR_NODES)
-	{
+	mirror_foreach (e, m, MIRROR_NODES) {
 		if (e->own || !only_own)
 			mirror_touch_overlay(m, e);
 	}
@@ -348,8 +347,7 @@ void mirror_end(struct mirror *m, enum mirror_area area)
 {
 	struct entry *e;
 
-	mirror_foreach(e, m, area)
-	{
+	mirror_foreach (e, m, area) {
 		if (e->listing != m->listings[area])
 			(void)!mirror_put(m, area, e->name, NULL, 0);
 	}
@@ -412,7 +410,8 @@ void mirror_adapt(struct mirror *m, json *attributes, bool members_as_nodes)
 	json_free(m->attributes);
 	m->attributes = attributes;
 	m->members_as_nodes = members_as_nodes;
-	mirror_foreach(member, m, MIRROR_MEMBERS) mirror_entry(m, MIRROR_NODES, member->name);
+	mirror_foreach (member, m, MIRROR_MEMBERS)
+		mirror_entry(m, MIRROR_NODES, member->name);
 	mirror_touch_nodes(m, false);
 }
 
@@ -463,8 +462,7 @@ const char *mirror_refused(const struct mirror *m, size_t *ret_count)
 	for (int area = 0; area < MIRROR_AREAS && m->refused; area++) {
 		const struct entry *e;
 
-		mirror_foreach(e, m, area)
-		{
+		mirror_foreach (e, m, area) {
 			if (e->failures >= FAILURES_MAX)
 				return e->name;
 		}
@@ -813,7 +811,8 @@ static json *call_before_nodes(struct mirror *m)
 	bool pass = !list_empty(queue) && !m->passed_groups;
 	json *call;
 
-	mirror_foreach(e, m, MIRROR_MEMBERS) pass &= !list_linked(&e->queued);
+	mirror_foreach (e, m, MIRROR_MEMBERS)
+		pass &= !list_linked(&e->queued);
 	list_foreach (e, &m->queues[QUEUE_AWAITED], queued) {
 		if (!list_empty(queue) && ((group = missing_group(m, e->goal)) ||
 						  (group = missing_group(m, e->wanted)))) {
@@ -1032,8 +1031,7 @@ const char *mirror_member_at(const struct mirror *m, const char *address)
 {
 	const struct entry *e;
 
-	mirror_foreach(e, m, MIRROR_MEMBERS)
-	{
+	mirror_foreach (e, m, MIRROR_MEMBERS) {
 		CLEANUP(json_freep) json *member = mirror_view(m, e, false);
 
 		if (text_eq(message_text(member, "address"), address))
@@ -1050,8 +1048,7 @@ json *mirror_members(const struct mirror *m)
 
 	json_set_str(leader, "address", MIRROR_LEADER_ADDRESS);
 	json_set_str(leader, "fingerprint", m->fingerprint);
-	mirror_foreach(e, m, MIRROR_MEMBERS)
-	{
+	mirror_foreach (e, m, MIRROR_MEMBERS) {
 		json *member = mirror_view(m, e, true);
 
 		if (member)
@@ -1099,7 +1096,8 @@ int mirror_load(struct mirror *m, bool empty, struct buf *b)
 				     : json_set(database, mirror_areas[i], json_new_object());
 		struct entry *e;
 
-		mirror_foreach(e, m, i) view_load_entry(m, e, area, empty);
+		mirror_foreach (e, m, i)
+			view_load_entry(m, e, area, empty);
 	}
 	return json_print(database, b);
 }
