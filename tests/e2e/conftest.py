@@ -63,8 +63,9 @@ def pytest_runtest_protocol(item):
     if not hasattr(item.config, "workerinput"):
         yield
         return
+    rule = admission.SLOW if item.get_closest_marker("slow") else admission.SHORT
     # the workers have their folders for temporary files in one of the whole run
-    with admission.admitted(os.path.dirname(item.config.option.basetemp)):
+    with admission.admitted(os.path.dirname(item.config.option.basetemp), rule, item.get_closest_marker("alone")):
         yield
 
 

@@ -162,7 +162,7 @@ def test_an_older_member_keeps_a_stop_and_grants_none(world):
 
 
 @pytest.mark.takes(60)
-@pytest.mark.parametrize("voters", [3, 5])
+@pytest.mark.parametrize("voters", [3, pytest.param(5, marks=pytest.mark.alone)])
 def test_five_servers_reboot_in_parallel_and_no_write_fails(own_site, voters):
     site = own_site(etcd={"voters": voters})
     members = site.grown(5)

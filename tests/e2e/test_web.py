@@ -415,6 +415,7 @@ def test_the_page_has_room_for_sixty_members(world, browser):
 
 
 @pytest.mark.slow
+@pytest.mark.alone
 @pytest.mark.takes(60)
 def test_thirty_members_of_which_eight_are_offline(world, browser):
     members = world.collective(30)
