@@ -150,89 +150,42 @@ struct agent {
 
 /* ---- requests of other members ---- */
 
-static int agent_serve_hardware(struct agent *agent, struct link_stream *stream, const char *member,
-	const json *subject, struct err *err)
-{
-	return hardware_open(agent->parts.hardware, stream, member, subject, err);
-}
-
-static int agent_serve_client(struct agent *agent, struct link_stream *stream, const char *member,
-	const json *subject, struct err *err)
-{
-	return proxies_accept(agent->proxies, stream, member, subject, err);
-}
-
-static int agent_serve_peer(struct agent *agent, struct link_stream *stream, const char *member,
-	const json *subject, struct err *err)
-{
-	peering_need(agent->peering);
-	return peers_accept(agent->parts.peers, stream, member, subject, err);
-}
-
-static int agent_serve_barrier(struct agent *agent, struct link_stream *stream,
-	const char *member UNUSED, const json *subject, struct err *err)
-{
-	return barrier_accept(agent->parts.barrier, stream, subject, err);
-}
-
-static int agent_serve_pace(struct agent *agent, struct link_stream *stream,
-	const char *member UNUSED, const json *subject, struct err *err)
-{
-	return barrier_accept(agent->pace, stream, subject, err);
-}
-
-static int agent_serve_ready(struct agent *agent, struct link_stream *stream,
-	const char *member UNUSED, const json *subject UNUSED, struct err *err)
-{
-	return readiness_accept(&agent->rt, &agent->parts, agent->status, stream, err);
-}
-
-static int agent_serve_check(struct agent *agent, struct link_stream *stream,
-	const char *member UNUSED, const json *subject, struct err *err)
-{
-	return check_accept(agent->check, stream, subject, err);
-}
-
-static int agent_serve_confluent(struct agent *agent, struct link_stream *stream,
-	const char *member UNUSED, const json *subject UNUSED, struct err *err)
-{
-	if (!agent->pipes)
-		return err_set(err, -EOPNOTSUPP,
-			"the confluent of %s does not follow its agent; run collective hardware "
-			"enable there",
-			agent->rt.identity->name);
-	return pipes_accept(agent->pipes, stream, err);
-}
-
-static const struct {
-	const char *name;
-	int (*open)(struct agent *agent, struct link_stream *stream, const char *member,
-		const json *subject, struct err *err);
-} services[] = {
-	{SERVICE_HARDWARE, agent_serve_hardware},
-	{SERVICE_AGENT, agent_serve_client},
-	{SERVICE_CLUSTER, agent_serve_peer},
-	{SERVICE_BARRIER, agent_serve_barrier},
-	{SERVICE_PACE, agent_serve_pace},
-	{SERVICE_READY, agent_serve_ready},
-	{SERVICE_CHECK, agent_serve_check},
-	{SERVICE_CONFLUENT, agent_serve_confluent},
-};
-
 static int agent_on_channel_stream(struct link_stream *stream, const char *member,
 	const json *subject, struct err *err, void *arg)
 {
+	struct agent *agent = arg;
 	char shown[TEXT_PRINTABLE_MAX];
 	const char *service;
 	int rc = json_str(subject, "service", &service, err);
 
-	for (size_t i = 0; i < ARRAY_SIZE(services) && rc == 0; i++) {
-		if (text_eq(service, services[i].name))
-			return services[i].open(arg, stream, member, subject, err);
+	if (rc < 0)
+		return rc;
+	if (text_eq(service, SERVICE_HARDWARE))
+		return hardware_open(agent->parts.hardware, stream, member, subject, err);
+	if (text_eq(service, SERVICE_AGENT))
+		return proxies_accept(agent->proxies, stream, member, subject, err);
+	if (text_eq(service, SERVICE_CLUSTER)) {
+		peering_need(agent->peering);
+		return peers_accept(agent->parts.peers, stream, member, subject, err);
 	}
-	return rc < 0 ? rc
-		      : err_set(err, -EOPNOTSUPP, "collectived %s " LINK_NO_SERVICE " '%s'",
-				PACKAGE_VERSION, text_printable(service, strlen(service), shown));
+	if (text_eq(service, SERVICE_BARRIER))
+		return barrier_accept(agent->parts.barrier, stream, subject, err);
+	if (text_eq(service, SERVICE_PACE))
+		return barrier_accept(agent->pace, stream, subject, err);
+	if (text_eq(service, SERVICE_READY))
+		return readiness_accept(&agent->rt, &agent->parts, agent->status, stream, err);
+	if (text_eq(service, SERVICE_CHECK))
+		return check_accept(agent->check, stream, subject, err);
+	if (text_eq(service, SERVICE_CONFLUENT)) {
+		if (agent->pipes)
+			return pipes_accept(agent->pipes, stream, err);
+		return err_set(err, -EOPNOTSUPP,
+			"the confluent of %s does not follow its agent; run collective hardware "
+			"enable there",
+			agent->rt.identity->name);
+	}
+	return err_set(err, -EOPNOTSUPP, "collectived %s " LINK_NO_SERVICE " '%s'", PACKAGE_VERSION,
+		text_printable(service, strlen(service), shown));
 }
 
 /* ---- requests to other members ---- */
@@ -610,19 +563,6 @@ static void fill_member_envs(struct agent *agent)
 	};
 }
 
-static void start_guard(struct agent *agent)
-{
-	const struct guard_client_config config = {
-		.loop = agent->rt.loop,
-		.socket = agent->rt.conf->hardware.guard,
-		.unit = agent->rt.conf->hardware.unit,
-		.changed = agent_on_member_changed,
-		.arg = agent,
-	};
-
-	agent->parts.guard = guard_client_new(&config);
-}
-
 static bool agent_on_arm_guard(void *arg)
 {
 	struct agent *agent = arg;
@@ -746,6 +686,13 @@ static int agent_start_member(struct agent *agent, bool adopt, struct err *err)
 		.changed = agent_on_member_changed,
 		.arg = agent,
 	};
+	const struct guard_client_config guard = {
+		.loop = agent->rt.loop,
+		.socket = agent->rt.conf->hardware.guard,
+		.unit = agent->rt.conf->hardware.unit,
+		.changed = agent_on_member_changed,
+		.arg = agent,
+	};
 	int rc;
 
 	agent->parts.keyring = config.keyring = keyring_new(agent->rt.identity);
@@ -762,7 +709,7 @@ static int agent_start_member(struct agent *agent, bool adopt, struct err *err)
 		database_attach(agent->database, agent->parts.member, agent->rt.identity,
 			health_usage(agent->parts.health));
 		events_attach(agent->events, agent->parts.member);
-		start_guard(agent);
+		agent->parts.guard = guard_client_new(&guard);
 		agent_start_channel(agent);
 		start_hardware(agent, adopt);
 		agent_start_remote(agent);
@@ -1122,33 +1069,6 @@ static int agent_on_founded(struct err *err, void *arg)
 	return agent_start_member(arg, false, err);
 }
 
-static void start_founder(struct agent *agent)
-{
-	const struct founder_config config = {
-		.rt = &agent->rt,
-		.etcd = agent->own_etcd,
-		.busy = agent_is_busy,
-		.founded = agent_on_founded,
-		.arg = agent,
-	};
-
-	agent->founder = founder_new(&config);
-}
-
-static void start_database(struct agent *agent)
-{
-	const struct database_config config = {
-		.rt = &agent->rt,
-		.founder = agent->founder,
-		.trouble = agent_tell_trouble,
-		.changed = agent_on_database_changed,
-		.caught_up = agent_confluents_caught_up,
-		.arg = agent,
-	};
-
-	agent->database = database_new(&config);
-}
-
 static void agent_on_read_group(const gid_t *number, void *arg)
 {
 	struct agent *agent = arg;
@@ -1184,19 +1104,6 @@ static void agent_on_certificate(void *arg)
 
 	if (agent->parts.join_listener)
 		join_listener_certificate_changed(agent->parts.join_listener);
-}
-
-static void start_renewal(struct agent *agent)
-{
-	const struct renewal_config config = {
-		.rt = &agent->rt,
-		.member = (struct member *const *)&agent->parts.member,
-		.busy = agent_is_busy,
-		.renewed = agent_on_certificate,
-		.arg = agent,
-	};
-
-	agent->renewal = renewal_new(&config);
 }
 
 /* Files, loop, threads and connections: what the other parts use. */
@@ -1247,45 +1154,6 @@ static void start_local(struct agent *agent)
 	agent->migration = migrator_new(&agent->local_env, agent->etcd, agent->peering);
 }
 
-static void start_status(struct agent *agent)
-{
-	const struct status_env env = {
-		.rt = &agent->rt,
-		.parts = &agent->parts,
-		.database = agent->database,
-		.hooks = agent->hooks,
-		.etcd = agent->etcd,
-		.api = agent->api,
-		.renewal = agent->renewal,
-	};
-
-	agent->status = status_new(&env);
-}
-
-static void start_web(struct agent *agent)
-{
-	const struct web_config config = {
-		.rt = &agent->rt,
-		.parts = &agent->parts,
-		.database = agent->database,
-		.status = agent->status,
-	};
-
-	agent->web = web_new(&config);
-}
-
-static void start_check(struct agent *agent)
-{
-	const struct check_env env = {
-		.rt = &agent->rt,
-		.parts = &agent->parts,
-		.database = agent->database,
-		.status = agent->status,
-	};
-
-	agent->check = check_new(&env);
-}
-
 static void fill_command_env(struct agent *agent)
 {
 	agent->command_env = (struct command_env){
@@ -1318,8 +1186,17 @@ static int start_parts(struct agent *agent, struct err *err)
 		return rc;
 	agent->commands = commands_new(&agent->command_env);
 	start_local(agent);
-	start_founder(agent);
-	start_database(agent);
+	agent->founder = founder_new(&(struct founder_config){.rt = &agent->rt,
+		.etcd = agent->own_etcd,
+		.busy = agent_is_busy,
+		.founded = agent_on_founded,
+		.arg = agent});
+	agent->database = database_new(&(struct database_config){.rt = &agent->rt,
+		.founder = agent->founder,
+		.trouble = agent_tell_trouble,
+		.changed = agent_on_database_changed,
+		.caught_up = agent_confluents_caught_up,
+		.arg = agent});
 	agent->events = events_new(agent->rt.loop);
 	agent->hooks = hooks_new(&agent->rt, agent->events);
 	agent->resources = api_resources_new(agent->rt.loop, database_api(agent->database));
@@ -1337,15 +1214,30 @@ static int start_parts(struct agent *agent, struct err *err)
 		return rc;
 	/* A certificate that is due is renewed at once, and the renewal asks commands_busy() first. */
 	fill_command_env(agent);
-	start_renewal(agent);
-	start_status(agent);
-	start_check(agent);
+	agent->renewal = renewal_new(&(struct renewal_config){.rt = &agent->rt,
+		.member = (struct member *const *)&agent->parts.member,
+		.busy = agent_is_busy,
+		.renewed = agent_on_certificate,
+		.arg = agent});
+	agent->status = status_new(&(struct status_env){.rt = &agent->rt,
+		.parts = &agent->parts,
+		.database = agent->database,
+		.hooks = agent->hooks,
+		.api = agent->api,
+		.renewal = agent->renewal});
+	agent->check = check_new(&(struct check_env){.rt = &agent->rt,
+		.parts = &agent->parts,
+		.database = agent->database,
+		.status = agent->status});
 	agent->command_env.status = agent->status;
 	agent->command_env.check = agent->check;
 	agent->socket_watch =
 		socket_watch_new(agent->rt.loop, agent->api, options.path, &agent->rt.stopping);
 	agent->address_watch = address_watch_new(&agent->local_env, agent->etcd, agent->peering);
-	start_web(agent);
+	agent->web = web_new(&(struct web_config){.rt = &agent->rt,
+		.parts = &agent->parts,
+		.database = agent->database,
+		.status = agent->status});
 	agent->signals = signals_new(agent);
 	return agent->rt.identity->bundle ? agent_start_member(agent, false, err) : 0;
 }
@@ -1398,16 +1290,6 @@ static void protect_memory(void)
 	umask(077);
 }
 
-static int load_conf(struct agent *agent)
-{
-	struct conf_problems problems;
-
-	if (conf_load(&agent->rt.conf, agent->rt.config_path, agent->config_named, &problems) == 0)
-		return 0;
-	conf_problems_print(&problems, stderr);
-	return -EINVAL;
-}
-
 static int agent_run_loop(struct agent *agent, struct err *err)
 {
 	const char *refused = agent->rt.conf->log.refused.text;
@@ -1434,14 +1316,17 @@ int agent_run(const struct agent_options *options)
 {
 	struct agent agent = {
 		.debug = options->debug, .config_named = options->config_path != NULL};
+	struct conf_problems problems;
 	struct err err = {""};
 	int rc;
 
 	agent.rt.config_path = options->config_path ? options->config_path : conf_default_path;
 	protect_memory();
 	signals_hold();
-	if (load_conf(&agent) < 0)
+	if (conf_load(&agent.rt.conf, agent.rt.config_path, agent.config_named, &problems) < 0) {
+		conf_problems_print(&problems, stderr);
 		return 1;
+	}
 	rc = agent_run_loop(&agent, &err);
 	if (rc < 0)
 		log_error("agent", "%s", err.text);

@@ -4,5 +4,4 @@ agent_libagent_a_SOURCES += \
 	%D%/read_group.c %D%/read_group.h \
 	%D%/shutdown.c %D%/shutdown.h \
 	%D%/socket_watch.c %D%/socket_watch.h \
-	%D%/states.c %D%/states.h \
 	%D%/trial.c %D%/trial.h

@@ -3,6 +3,7 @@
  */
 #include "config.h"
 
+#include <errno.h>
 #include <getopt.h>
 #include <stdbool.h>
 #include <stdio.h>
@@ -13,16 +14,21 @@
 
 #include "app/agent.h"
 #include "app/folder.h"
-#include "app/states.h"
 #include "app/trial.h"
+#include "base/buf.h"
 #include "base/log.h"
 #include "base/macros.h"
+#include "base/text.h"
 #include "bridge/bridge.h"
 #include "check/inspect.h"
 #include "conf/conf.h"
+#include "core/coord.h"
+#include "core/failover.h"
+#include "core/rekey.h"
 #include "findings/findings.h"
 #include "hookrun/hooks_runner.h"
 #include "guard/guard.h"
+#include "local/builtin_etcd.h"
 #include "member/etcd_access.h"
 #include "supervisor/supervisor.h"
 
@@ -53,6 +59,7 @@ static const struct {
 	int value;
 	const char *argument;
 	const char *help;
+	int (*beside)(const struct conf *conf); /* runs in place of the agent */
 } options[] = {
 	{"config", 'c', "FILE", "the configuration, instead of the default one"},
 	{"test", 't', NULL, "check the configuration, report all problems, and exit"},
@@ -63,15 +70,18 @@ static const struct {
 	{"dump-states", OPT_DUMP_STATES, "FORMAT",
 		"print the state machines (markdown, mdoc or graphviz), and exit"},
 	{"dump-findings", OPT_DUMP_FINDINGS, NULL, NULL},
-	{"etcd", OPT_ETCD, NULL, "run the supervisor of the built-in etcd, instead of the agent"},
-	{"guard", OPT_GUARD, NULL, "run the guard, which ends consoles, instead of the agent"},
-	{"move-files", OPT_MOVE_FILES, NULL, NULL},
-	{"print-setup", OPT_PRINT_SETUP, NULL, NULL},
-	{"try-restore", OPT_TRY_RESTORE, NULL, NULL},
-	{"try-server", OPT_TRY_SERVER, NULL, NULL},
-	{"print-etcd-access", OPT_PRINT_ETCD_ACCESS, NULL, NULL},
+	{"etcd", OPT_ETCD, NULL, "run the supervisor of the built-in etcd, instead of the agent",
+		supervisor_run},
+	{"guard", OPT_GUARD, NULL, "run the guard, which ends consoles, instead of the agent",
+		guard_run},
+	{"move-files", OPT_MOVE_FILES, NULL, NULL, folder_move},
+	{"print-setup", OPT_PRINT_SETUP, NULL, NULL, folder_print_setup},
+	{"try-restore", OPT_TRY_RESTORE, NULL, NULL, trial_restore},
+	{"try-server", OPT_TRY_SERVER, NULL, NULL, trial_server},
+	{"print-etcd-access", OPT_PRINT_ETCD_ACCESS, NULL, NULL, etcd_access_print},
 	{"bridge", OPT_BRIDGE, NULL,
-		"run the bridge, which gives confluent the database, instead of the agent"},
+		"run the bridge, which gives confluent the database, instead of the agent",
+		bridge_run},
 	{"inspect", OPT_INSPECT, NULL, NULL},
 	{"relay-hook", OPT_RELAY_HOOK, "PROGRAM", NULL},
 	{"run-hook", OPT_RUN_HOOK, NULL, NULL},
@@ -98,6 +108,36 @@ static void print_help(void)
 			printf("      %-22s %s\n", name, options[i].help);
 	}
 	printf("\nThe default configuration is %s. See collectived(8).\n", conf_default_path);
+}
+
+/* Prints the state machines from the tables that they run by, for docs/reference/states.md and collectived(8). */
+static int print_states(const char *format)
+{
+	static const struct sm_machine *const others[] = {
+		&rekey_machine, &failover_machine, &builtin_etcd_machine, &bridge_machine};
+	CLEANUP(buf_done) struct buf text = BUF_INIT((size_t)1 << 20);
+	int (*print)(const struct sm_machine *machine, struct buf *b) = NULL;
+	int rc;
+
+	if (text_eq(format, "markdown"))
+		print = sm_print_markdown;
+	else if (text_eq(format, "mdoc"))
+		print = sm_print_mdoc;
+	else if (text_eq(format, "graphviz"))
+		print = sm_print_graphviz;
+	rc = print ? 0 : -EINVAL;
+	for (unsigned i = 0; rc == 0 && coord_machine(i); i++)
+		rc = print(coord_machine(i), &text);
+	for (size_t i = 0; rc == 0 && i < ARRAY_SIZE(others); i++)
+		rc = print(others[i], &text);
+	if (rc < 0) {
+		fprintf(stderr,
+			"collectived: '%s' is not a format (expected markdown, mdoc or graphviz)\n",
+			format);
+		return EXIT_FAILURE;
+	}
+	fputs(buf_cstr(&text), stdout);
+	return EXIT_SUCCESS;
 }
 
 static int print_findings(void)
@@ -149,12 +189,7 @@ static int print_and_exit(int value, const char *argument)
 		conf_mdoc(stdout);
 		return EXIT_SUCCESS;
 	case OPT_DUMP_STATES:
-		if (states_print(argument, stdout) == 0)
-			return EXIT_SUCCESS;
-		fprintf(stderr,
-			"collectived: '%s' is not a format (expected markdown, mdoc or graphviz)\n",
-			argument);
-		return EXIT_FAILURE;
+		return print_states(argument);
 	case OPT_DUMP_FINDINGS:
 		return print_findings();
 	case OPT_INSPECT:
@@ -178,7 +213,7 @@ int main(int argc, char **argv)
 	struct agent_options agent = {.config_path = NULL};
 	int (*beside)(const struct conf *) = NULL;
 	bool test = false;
-	int value;
+	int value, row = 0;
 
 	/* An abandoned worker may still use OpenSSL while the process exits. */
 	OPENSSL_init_crypto(OPENSSL_INIT_NO_ATEXIT, NULL);
@@ -187,37 +222,13 @@ int main(int argc, char **argv)
 		longs[i] = (struct option){.name = options[i].name,
 			.has_arg = options[i].argument ? required_argument : no_argument,
 			.val = options[i].value};
-	while ((value = getopt_long(argc, argv, "c:tdVh", longs, NULL)) != -1) {
+	while ((value = getopt_long(argc, argv, "c:tdVh", longs, &row)) != -1) {
 		switch (value) {
 		case 'c':
 			agent.config_path = optarg;
 			break;
 		case 't':
 			test = true;
-			break;
-		case OPT_ETCD:
-			beside = supervisor_run;
-			break;
-		case OPT_GUARD:
-			beside = guard_run;
-			break;
-		case OPT_MOVE_FILES:
-			beside = folder_move;
-			break;
-		case OPT_PRINT_SETUP:
-			beside = folder_print_setup;
-			break;
-		case OPT_TRY_RESTORE:
-			beside = trial_restore;
-			break;
-		case OPT_TRY_SERVER:
-			beside = trial_server;
-			break;
-		case OPT_PRINT_ETCD_ACCESS:
-			beside = etcd_access_print;
-			break;
-		case OPT_BRIDGE:
-			beside = bridge_run;
 			break;
 		case 'd':
 			agent.debug = true;
@@ -226,7 +237,10 @@ int main(int argc, char **argv)
 			fprintf(stderr, "Try collectived --help\n");
 			return EXIT_FAILURE;
 		default:
-			return print_and_exit(value, optarg);
+			/* getopt sets the row only for long options */
+			if (value < OPT_HELP_CONFIG || !options[row].beside)
+				return print_and_exit(value, optarg);
+			beside = options[row].beside;
 		}
 	}
 	if (optind < argc) {

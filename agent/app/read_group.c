@@ -58,11 +58,6 @@ static void lookup_free(void *data)
 	free(l);
 }
 
-static void read_group_notify(const struct read_group *group)
-{
-	group->changed(read_group_number(group), group->arg);
-}
-
 static void read_group_begin(struct read_group *group);
 
 static void read_group_on_answer(int rc, const char *why, void *arg)
@@ -85,7 +80,7 @@ static void read_group_on_answer(int rc, const char *why, void *arg)
 	}
 	group->known = true;
 	group->number = l->number;
-	read_group_notify(group);
+	group->changed(read_group_number(group), group->arg);
 }
 
 static void read_group_begin(struct read_group *group)
@@ -115,7 +110,7 @@ void read_group_reload(struct read_group *group)
 		free(group->name);
 		group->name = xstrdup_null(name);
 		group->known = false;
-		read_group_notify(group);
+		group->changed(read_group_number(group), group->arg);
 	}
 	/* an error that persists is logged again after each reload */
 	if (group->logged)

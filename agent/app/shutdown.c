@@ -53,8 +53,7 @@ struct shutdown {
 	bool revoked;
 	struct etcd_record_member self; /* id 0: this server is no voter */
 	struct voter others[ETCD_RECORD_MEMBERS_MAX];
-	unsigned n_others;
-	struct stopping_etcd etcd; /* the others in the same order */
+	struct stopping_etcd etcd; /* the others: their number, and the same order */
 };
 
 /* ---- the built-in etcd ---- */
@@ -78,22 +77,21 @@ static void shutdown_poll_voters(struct shutdown *s)
 			s->self = members->at[i];
 	}
 	for (size_t i = 0; i < members->n && s->self.id; i++) {
-		struct voter *voter = &s->others[s->n_others];
+		struct voter *voter = &s->others[s->etcd.n];
 		const struct etcd_cluster_request request = {.kind = ETCD_CLUSTER_STATUS,
 			.at = voter->listed.client,
 			.timeout = REQUEST_TIMEOUT};
 
 		if (members->at[i].learner || members->at[i].id == s->self.id)
 			continue;
-		snprintf(s->etcd.at[s->n_others].name, sizeof(s->etcd.at->name), "%s",
+		snprintf(s->etcd.at[s->etcd.n].name, sizeof(s->etcd.at->name), "%s",
 			members->at[i].host);
-		s->n_others++;
+		s->etcd.n++;
 		voter->listed = members->at[i];
 		if (*voter->listed.client)
 			voter->call = etcd_cluster_ask(
 				member_etcd(s->parts->member), &request, shutdown_on_status, voter);
 	}
-	s->etcd.n = s->n_others;
 	links_read(s->parts->member, &s->etcd);
 }
 
@@ -102,7 +100,7 @@ static uint32_t shutdown_staying(const struct shutdown *s)
 {
 	struct stopping_etcd etcd = s->etcd;
 
-	for (unsigned i = 0; i < s->n_others; i++) {
+	for (unsigned i = 0; i < s->etcd.n; i++) {
 		const struct roster_member *m =
 			roster_find(member_roster(s->parts->member), etcd.at[i].name);
 
@@ -130,7 +128,7 @@ static void shutdown_transfer(struct shutdown *s)
 	const uint32_t staying = shutdown_staying(s);
 	const struct voter *best = &s->others[__builtin_ctz(staying)];
 
-	for (unsigned i = 1; i < s->n_others; i++) {
+	for (unsigned i = 1; i < s->etcd.n; i++) {
 		if (staying >> i & 1 && s->others[i].status.raft_index > best->status.raft_index)
 			best = &s->others[i];
 	}
@@ -226,10 +224,10 @@ static void shutdown_gather(const struct shutdown *s, struct handover_facts *ret
 		.consoles_closed = !hardware_is_set_up(s->parts->hardware) ||
 				   guard_end_is_confirmed(s->parts->guard),
 		.writing = writes.plans || writes.waiting,
-		.voters = s->self.id ? s->n_others + 1 : 0,
+		.voters = s->self.id ? (unsigned)s->etcd.n + 1 : 0,
 		.staying = (unsigned)__builtin_popcount(shutdown_staying(s)),
 	};
-	for (unsigned i = 0; i < s->n_others; i++) {
+	for (unsigned i = 0; i < s->etcd.n; i++) {
 		ret->pending += s->others[i].call != NULL;
 		ret->leads_etcd |= s->others[i].status.leader == s->self.id;
 	}
@@ -303,7 +301,7 @@ void shutdown_free(struct shutdown *s)
 		return;
 	etcd_cancel(s->call);
 	etcd_cluster_cancel(s->transfer);
-	for (unsigned i = 0; i < s->n_others; i++)
+	for (unsigned i = 0; i < s->etcd.n; i++)
 		etcd_cluster_cancel(s->others[i].call);
 	loop_timer_free(s->timer);
 	free(s);

@@ -57,25 +57,6 @@ static bool socket_watch_is_due(struct socket_watch *watch)
 	return now - watch->gone_at >= GRACE;
 }
 
-static void socket_watch_report(struct socket_watch *watch, int rc, struct err *err)
-{
-	if (rc == -EBUSY) {
-		notify_send("STATUS=waiting, because another program answers on %s: collective "
-			    "hardware enable",
-			watch->path);
-		report_change(watch->report, true, err->text);
-	} else if (rc < 0) {
-		report_change(watch->report, true, err->text);
-	} else if (watch->failed) {
-		notify_send("STATUS=answers on %s", watch->path);
-		report_change(watch->report, false,
-			"commands reach this agent: the other program is gone");
-	} else {
-		report_change(watch->report, true,
-			"the socket was removed by another program, and has been recreated");
-	}
-}
-
 static void socket_watch_listen(struct socket_watch *watch)
 {
 	struct err err = {""}, why = {""};
@@ -86,13 +67,24 @@ static void socket_watch_listen(struct socket_watch *watch)
 	watch->gone_at = 0;
 	if (rc < 0 && watch->failed)
 		return;
-	if (rc < 0)
+	if (rc == -EBUSY)
+		notify_send("STATUS=waiting, because another program answers on %s: collective "
+			    "hardware enable",
+			watch->path);
+	if (rc < 0) {
 		err_set(&err, rc, "commands do not reach this agent: %s%s", why.text,
 			rc == -EBUSY ? ". If that is confluent, 'collective hardware enable' lets "
-				       "both work on "
-				       "this server; until then this agent waits"
+				       "both work on this server; until then this agent waits"
 				     : "");
-	socket_watch_report(watch, rc, &err);
+		report_change(watch->report, true, err.text);
+	} else if (watch->failed) {
+		notify_send("STATUS=answers on %s", watch->path);
+		report_change(watch->report, false,
+			"commands reach this agent: the other program is gone");
+	} else {
+		report_change(watch->report, true,
+			"the socket was removed by another program, and has been recreated");
+	}
 	watch->failed = rc < 0;
 }
 

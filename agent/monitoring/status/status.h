@@ -19,7 +19,6 @@ struct status_env {
 	const struct member_parts *parts;
 	struct database *database;
 	struct hooks *hooks;
-	struct builtin_etcd *etcd;
 	struct api_server *api;
 	struct renewal *renewal;
 };
