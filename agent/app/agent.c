@@ -9,7 +9,6 @@
 #include "app/agent.h"
 
 #include <errno.h>
-#include <signal.h>
 #include <stdbool.h>
 #include <stdint.h>
 #include <stdio.h>
@@ -25,7 +24,7 @@
 #include "apikey/apikey.h"
 #include "app/folder.h"
 #include "app/read_group.h"
-#include "app/shutdown.h"
+#include "app/signals.h"
 #include "app/socket_watch.h"
 #include "barrier/barrier.h"
 #include "base/err.h"
@@ -40,7 +39,6 @@
 #include "command/env.h"
 #include "conf/conf.h"
 #include "copy/replica.h"
-#include "core/handover.h"
 #include "core/roster.h"
 #include "database/database.h"
 #include "events/events.h"
@@ -88,7 +86,6 @@
 
 struct agent {
 	bool debug;
-	bool config_named; /* on the command line, so the file has to exist */
 	struct runtime rt;
 	bool keeps_consoles; /* the agent stops, and its next run goes on with them */
 	int64_t revision;    /* of the cache, for agent_is_idle() */
@@ -118,7 +115,6 @@ struct agent {
 	struct check *check;
 	/* The parts of a member. All are NULL while the server is standalone. */
 	struct member_parts parts;
-	struct shutdown *shutdown; /* NULL unless the server shuts down */
 	struct proxies *proxies;
 	struct barrier *pace; /* slows down writers of bulk */
 	int64_t pacing,
@@ -640,7 +636,7 @@ static void start_hardware(struct agent *agent, bool joined)
 /* Frees the parts of a member. Commands that use them end with an error. */
 static void agent_stop_member(struct agent *agent)
 {
-	shutdown_free(TAKE(agent->shutdown));
+	signals_detach(agent->signals);
 	if (agent->commands)
 		commands_drop(agent->commands, "the membership has changed meanwhile");
 	if (agent->status)
@@ -745,288 +741,6 @@ static int agent_restart_member(enum member_restart how, struct err *err, void *
 	return agent_start_member(agent, adopt || how == RESTART_JOINED, err);
 }
 
-/* ---- signals ---- */
-
-/*
- * struct signals: stops the agent on SIGTERM and SIGINT, and reads the configuration again on SIGHUP. Before it
- * stops, the agent hands its leadership on and answers open requests; a second signal stops it at once. Also
- * answers the watchdog of the service manager.
- */
-
-/* The longest time that a stopping agent waits for open requests to be answered. */
-#define ANSWERS_MAX (3 * USEC_PER_SEC)
-#define LOOK_AGAIN  (10 * USEC_PER_MSEC)
-/* The next agent needs so much of the lease to go on with it. Otherwise nodes move, and consoles end. */
-#define NEXT_AGENT (2 * USEC_PER_SEC)
-
-struct signals {
-	struct agent *agent;
-	struct loop_signal *term, *interrupt, *hangup, *shutdown;
-	struct loop_timer *watchdog;
-	struct loop_timer *end;
-	usec_t end_by;
-	bool term_follows;	   /* a service manager sends its SIGTERM after SIGUSR1 */
-	struct worker_job *reload; /* NULL: the configuration is not being read */
-	bool reload_again;	   /* it may have changed since, and is read once more */
-};
-
-/* Ends the loop once all requests are answered, or at end_by. */
-static void signals_on_end(void *arg)
-{
-	struct signals *signals = arg;
-	struct agent *agent = signals->agent;
-
-	if (api_server_idle(agent->api) || loop_now(agent->rt.loop) >= signals->end_by)
-		loop_stop(agent->rt.loop);
-	else
-		loop_timer_after(signals->end, LOOK_AGAIN);
-}
-
-static void signals_on_stopped(void *arg)
-{
-	struct agent *agent = arg;
-
-	signals_on_end(agent->signals);
-}
-
-/* Until when open requests may be answered. */
-static usec_t signals_latest_end(const struct agent *agent)
-{
-	usec_t now = loop_now(agent->rt.loop), end = usec_add(now, ANSWERS_MAX);
-	usec_t lease = agent->parts.member ? member_lease_end(agent->parts.member) : 0;
-
-	return lease ? usec_max(now, usec_min(end, lease - NEXT_AGENT)) : end;
-}
-
-static bool signals_may_hand_over(const struct agent *agent)
-{
-	struct coord_fence fence;
-
-	if (!agent->parts.member)
-		return false;
-	member_fence(agent->parts.member, &fence);
-	if (!fence.may_write)
-		log_info("shutdown", "no handover, the lease is left to expire: %s",
-			fence.why_not ? fence.why_not : "this member is not registered");
-	return fence.may_write;
-}
-
-/* SIGUSR1 says that the server shuts down. After the other signals the agent may be back in a moment. */
-static void signals_on_terminate(int signo, void *arg)
-{
-	struct signals *signals = arg;
-	struct agent *agent = signals->agent;
-	const bool shuts_down = signo == SIGUSR1;
-	bool hands_over;
-
-	if (agent->rt.stopping) {
-		if (signo == SIGTERM && signals->term_follows)
-			signals->term_follows = false;
-		else if (!shuts_down)
-			loop_stop(agent->rt.loop);
-		return;
-	}
-	agent->rt.stopping = true;
-	signals->term_follows = shuts_down;
-	log_info("agent", "stopping (%s)", shuts_down ? "the server shuts down" : strsignal(signo));
-	notify_send("STOPPING=1");
-	hands_over = shuts_down && signals_may_hand_over(agent);
-	agent->keeps_consoles = !hands_over;
-	/* a join that was completed now would replace the member that is being stopped */
-	commands_stop(agent->commands);
-	api_server_drain(agent->api);
-	database_set_finishing(agent->database, hands_over);
-	signals->end_by = hands_over ? loop_now(agent->rt.loop) + HANDOVER_MAX + ANSWERS_MAX
-				     : signals_latest_end(agent);
-	/* also when signals_on_stopped() is never called, because the member was replaced meanwhile */
-	loop_timer_at(signals->end, signals->end_by);
-	if (hands_over)
-		agent->shutdown = shutdown_new(
-			agent->rt.loop, &agent->parts, agent->database, signals_on_stopped, agent);
-	else if (agent->parts.member)
-		member_stop(agent->parts.member, signals_on_stopped, agent);
-	else
-		loop_stop(agent->rt.loop);
-}
-
-static void log_difference(
-	const char *option, const char *was, const char *is, bool at_once, void *arg)
-{
-	struct agent *agent = arg;
-	const struct err before = agent->rt.needs_restart;
-
-	if (!at_once)
-		err_set(&agent->rt.needs_restart, 0, "%s%s%s", before.text,
-			*before.text ? ", " : "", option);
-	log_info("conf", "%s: %s -> %s%s", option, was, is,
-		at_once ? "" : " (needs a restart of collectived)");
-}
-
-/* A reload of the configuration: the worker thread reads all files, the loop takes the result over. */
-struct reload {
-	struct signals *signals; /* not for the worker thread */
-	char *path;
-	bool must_exist;
-	char *log_target; /* it can't change, but its file is opened again, as after a rotation */
-	struct conf *fresh;
-	struct conf_problems problems;
-	int log_fd;
-	struct err log_err;
-};
-
-static int reload_run(void *data, struct err *err)
-{
-	struct reload *reload = data;
-	int rc = conf_load(&reload->fresh, reload->path, reload->must_exist, &reload->problems);
-
-	if (rc < 0)
-		return err_set(err, rc, "the configuration is left as it was");
-	if (conf_check_owner(CONF_LOG_TARGET, reload->log_target, &reload->log_err) == 0)
-		reload->log_fd = logsink_open(reload->log_target, &reload->log_err);
-	return 0;
-}
-
-static void reload_free(void *data)
-{
-	struct reload *reload = data;
-
-	logsink_discard(reload->log_fd);
-	conf_free(reload->fresh);
-	free(reload->path);
-	free(reload->log_target);
-	free(reload);
-}
-
-static void apply_configuration(struct agent *agent, struct reload *reload)
-{
-	err_clear(&agent->rt.needs_restart);
-	if (!conf_diff(agent->rt.conf, reload->fresh, log_difference, agent))
-		log_info("conf", "reloaded, nothing has changed");
-	conf_take_at_once(agent->rt.conf, reload->fresh);
-	if (reload->log_fd < 0)
-		log_error("conf", "%s", reload->log_err.text);
-	else
-		logsink_use(reload->log_fd);
-	reload->log_fd = -1;
-	log_set_level(NULL, agent->debug ? "debug" : agent->rt.conf->log.level);
-	read_group_reload(agent->read_group);
-	web_reload(agent->web);
-	http_forget_connections(agent->rt.http);
-	renewal_check(agent->renewal);
-	if (agent->parts.executor)
-		failover_executor_changed(agent->parts.executor);
-}
-
-static void reload_begin(struct signals *signals);
-
-static void signals_on_reloaded(int rc, const char *why, void *arg)
-{
-	struct reload *reload = arg;
-	struct signals *signals = reload->signals;
-
-	signals->reload = NULL;
-	if (signals->reload_again) {
-		reload_begin(signals);
-		return;
-	}
-	for (size_t i = 0; i < reload->problems.n; i++)
-		log_error("conf", "%s", reload->problems.at[i].text);
-	if (rc < 0) {
-		log_error("conf", "%s", why);
-		err_set(&signals->agent->rt.reload_error, rc, "%s",
-			reload->problems.n ? reload->problems.at[0].text : why);
-		return;
-	}
-	err_clear(&signals->agent->rt.reload_error);
-	apply_configuration(signals->agent, reload);
-}
-
-static void reload_begin(struct signals *signals)
-{
-	const struct agent *agent = signals->agent;
-	struct reload *reload;
-
-	signals->reload_again = signals->reload != NULL;
-	if (signals->reload)
-		return;
-	reload = xcalloc(1, sizeof(*reload));
-	reload->signals = signals;
-	reload->path = xstrdup(agent->rt.config_path);
-	reload->must_exist = agent->config_named;
-	reload->log_target =
-		xstrdup(*agent->rt.conf->log.refused.text ? "stderr" : agent->rt.conf->log.target);
-	reload->log_fd = -1;
-	signals->reload = worker_submit(
-		agent->rt.worker, reload_run, reload, reload_free, signals_on_reloaded, reload);
-}
-
-static void signals_on_hangup(int signo UNUSED, void *arg)
-{
-	reload_begin(arg);
-}
-
-static void signals_on_watchdog(void *arg)
-{
-	struct signals *signals = arg;
-
-	notify_send("WATCHDOG=1");
-	loop_timer_after(signals->watchdog, notify_watchdog_period());
-}
-
-static void hold_signals(int how)
-{
-	sigset_t set;
-
-	sigemptyset(&set);
-	sigaddset(&set, SIGTERM);
-	sigaddset(&set, SIGINT);
-	sigaddset(&set, SIGHUP);
-	sigaddset(&set, SIGUSR1);
-	sigprocmask(how, &set, NULL);
-}
-
-/* Call it first of all: blocks the signals, so that one that arrives early is not lost and does not kill the
- * agent. */
-static void signals_hold(void)
-{
-	hold_signals(SIG_BLOCK);
-}
-
-/* Call it when the agent has its loop, commands and socket: handles the signals, also those that were blocked. */
-static struct signals *signals_new(struct agent *agent)
-{
-	struct signals *s = xcalloc(1, sizeof(*s));
-
-	s->agent = agent;
-	s->term = loop_signal_new(agent->rt.loop, SIGTERM, signals_on_terminate, s);
-	s->interrupt = loop_signal_new(agent->rt.loop, SIGINT, signals_on_terminate, s);
-	s->hangup = loop_signal_new(agent->rt.loop, SIGHUP, signals_on_hangup, s);
-	s->shutdown = loop_signal_new(agent->rt.loop, SIGUSR1, signals_on_terminate, s);
-	s->end = loop_timer_new(agent->rt.loop, "end", signals_on_end, s);
-	s->watchdog = loop_timer_new(agent->rt.loop, "watchdog", signals_on_watchdog, s);
-	if (notify_watchdog_period() != USEC_NEVER)
-		loop_timer_after(s->watchdog, 0);
-	hold_signals(SIG_UNBLOCK);
-	return s;
-}
-
-/* NULL is fine */
-static void signals_free(struct signals *s)
-{
-	if (!s)
-		return;
-	/* another SIGTERM must not kill the agent while it frees its parts */
-	hold_signals(SIG_BLOCK);
-	loop_signal_free(s->term);
-	loop_signal_free(s->interrupt);
-	loop_signal_free(s->hangup);
-	loop_signal_free(s->shutdown);
-	loop_timer_free(s->watchdog);
-	loop_timer_free(s->end);
-	worker_forget(s->reload);
-	free(s);
-}
-
 /* ---- the parts ---- */
 
 static int start_identity(struct agent *agent, struct err *err)
@@ -1104,6 +818,18 @@ static void agent_on_certificate(void *arg)
 
 	if (agent->parts.join_listener)
 		join_listener_certificate_changed(agent->parts.join_listener);
+}
+
+static void agent_on_reloaded(void *arg)
+{
+	struct agent *agent = arg;
+
+	read_group_reload(agent->read_group);
+	web_reload(agent->web);
+	http_forget_connections(agent->rt.http);
+	renewal_check(agent->renewal);
+	if (agent->parts.executor)
+		failover_executor_changed(agent->parts.executor);
 }
 
 /* Files, loop, threads and connections: what the other parts use. */
@@ -1238,7 +964,15 @@ static int start_parts(struct agent *agent, struct err *err)
 		.parts = &agent->parts,
 		.database = agent->database,
 		.status = agent->status});
-	agent->signals = signals_new(agent);
+	agent->signals = signals_new(&(struct signals_env){.rt = &agent->rt,
+		.parts = &agent->parts,
+		.api = agent->api,
+		.commands = agent->commands,
+		.database = agent->database,
+		.debug = agent->debug,
+		.keeps_consoles = &agent->keeps_consoles,
+		.reloaded = agent_on_reloaded,
+		.arg = agent});
 	return agent->rt.identity->bundle ? agent_start_member(agent, false, err) : 0;
 }
 
@@ -1314,16 +1048,16 @@ static int agent_run_loop(struct agent *agent, struct err *err)
 
 int agent_run(const struct agent_options *options)
 {
-	struct agent agent = {
-		.debug = options->debug, .config_named = options->config_path != NULL};
+	struct agent agent = {.debug = options->debug};
+	const bool named = options->config_path != NULL; /* so the file has to exist */
 	struct conf_problems problems;
 	struct err err = {""};
 	int rc;
 
-	agent.rt.config_path = options->config_path ? options->config_path : conf_default_path;
+	agent.rt.config_path = named ? options->config_path : conf_default_path;
 	protect_memory();
 	signals_hold();
-	if (conf_load(&agent.rt.conf, agent.rt.config_path, agent.config_named, &problems) < 0) {
+	if (conf_load(&agent.rt.conf, agent.rt.config_path, named, &problems) < 0) {
 		conf_problems_print(&problems, stderr);
 		return 1;
 	}
