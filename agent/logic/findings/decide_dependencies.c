@@ -45,11 +45,6 @@ void decide_writes(const struct facts *f, enum finding_id id, struct findings *l
 			list, id, f->name, (size_t)(f->depends.pulse_age / USEC_PER_SEC), NULL);
 }
 
-void decide_write_refused(const struct facts *f, enum finding_id id, struct findings *list)
-{
-	findings_add_own(f, id, list, f->depends.write_error);
-}
-
 void decide_etcd_quota(const struct facts *f, enum finding_id id, struct findings *list)
 {
 	uint64_t quota = f->depends.etcd_quota;
@@ -72,11 +67,6 @@ void decide_etcd_start(const struct facts *f, enum finding_id id, struct finding
 {
 	if (longer(f->depends.etcd_error_age, ERROR_AGE_MIN))
 		findings_add_own(f, id, list, f->depends.etcd_error);
-}
-
-void decide_snapshot_failed(const struct facts *f, enum finding_id id, struct findings *list)
-{
-	findings_add_own(f, id, list, f->depends.snapshot_error);
 }
 
 void decide_invalid_keys(const struct facts *f, enum finding_id id, struct findings *list)
@@ -122,16 +112,6 @@ void decide_member_port(const struct facts *f, enum finding_id id, struct findin
 	decide_port(f, &ports[PORT_NEXT], id, list);
 	if (!text_eq(ports[PORT_OTHER].member, ports[PORT_NEXT].member))
 		decide_port(f, &ports[PORT_OTHER], id, list);
-}
-
-void decide_listen(const struct facts *f, enum finding_id id, struct findings *list)
-{
-	findings_add_own(f, id, list, f->depends.listen_error);
-}
-
-void decide_socket(const struct facts *f, enum finding_id id, struct findings *list)
-{
-	findings_add_own(f, id, list, f->depends.socket_taken);
 }
 
 void findings_add_clock(struct findings *list, const char *member, const char *other, usec_t ahead,
@@ -299,16 +279,6 @@ void decide_confluent_outdated(const struct facts *f, enum finding_id id, struct
 }
 
 /* ---- the configuration ---- */
-
-void decide_config_invalid(const struct facts *f, enum finding_id id, struct findings *list)
-{
-	findings_add_own(f, id, list, f->depends.reload_error);
-}
-
-void decide_config_restart(const struct facts *f, enum finding_id id, struct findings *list)
-{
-	findings_add_own(f, id, list, f->depends.needs_restart);
-}
 
 void decide_config_differs(const struct facts *f, enum finding_id id, struct findings *list)
 {

@@ -24,14 +24,6 @@ void decide_etcd(const struct facts *f, enum finding_id id, struct findings *lis
 	}
 }
 
-void decide_etcd_unable(const struct facts *f, enum finding_id id, struct findings *list)
-{
-	for (size_t i = 0; i < f->n_members; i++) {
-		if (f->members[i].etcd_unable)
-			findings_add(list, id, f->members[i].name, 0, f->members[i].etcd_unable);
-	}
-}
-
 void decide_etcd_server(const struct facts *f, enum finding_id id, struct findings *list)
 {
 	for (size_t i = 0; i < f->n_members; i++) {
@@ -50,11 +42,6 @@ void decide_etcd_disk(const struct facts *f, enum finding_id id, struct findings
 			findings_add(
 				list, id, f->members[i].name, f->members[i].etcd_slow_ms, NULL);
 	}
-}
-
-void decide_etcd_options(const struct facts *f, enum finding_id id, struct findings *list)
-{
-	findings_add_own(f, id, list, f->own.etcd_options);
 }
 
 void decide_revoked(const struct facts *f, enum finding_id id, struct findings *list)

@@ -11,11 +11,6 @@
 
 /* ---- this member ---- */
 
-void decide_removed(const struct facts *f, enum finding_id id, struct findings *list)
-{
-	findings_add_own(f, id, list, f->removed);
-}
-
 void decide_quorum(const struct facts *f, enum finding_id id, struct findings *list)
 {
 	CLEANUP(freep) char *detail = NULL;
@@ -60,21 +55,6 @@ void decide_unknown(const struct facts *f, enum finding_id id, struct findings *
 void decide_standalone(const struct facts *f, enum finding_id id, struct findings *list)
 {
 	findings_add_own(f, id, list, f->standalone ? "" : NULL);
-}
-
-void decide_cache(const struct facts *f, enum finding_id id, struct findings *list)
-{
-	findings_add_own(f, id, list, f->own.saved_cache);
-}
-
-void decide_disk(const struct facts *f, enum finding_id id, struct findings *list)
-{
-	findings_add_own(f, id, list, f->own.disk_error);
-}
-
-void decide_guard(const struct facts *f, enum finding_id id, struct findings *list)
-{
-	findings_add_own(f, id, list, f->own.guard_error);
 }
 
 /* ---- all members ---- */
@@ -181,14 +161,6 @@ void decide_paused(const struct facts *f, enum finding_id id, struct findings *l
 	findings_add_count(list, id, f->paused, NULL);
 }
 
-void decide_shared_key(const struct facts *f, enum finding_id id, struct findings *list)
-{
-	for (size_t i = 0; i < f->n_members; i++) {
-		if (f->members[i].twin)
-			findings_add(list, id, f->members[i].name, 0, f->members[i].twin);
-	}
-}
-
 void decide_outage(const struct facts *f, enum finding_id id, struct findings *list)
 {
 	for (size_t i = 0; i < f->n_members; i++) {
@@ -212,13 +184,5 @@ void decide_confluent_starting(const struct facts *f, enum finding_id id, struct
 	for (size_t i = 0; i < f->n_members; i++) {
 		if (f->members[i].outage_starting && f->members[i].active)
 			findings_add(list, id, f->members[i].name, 0, NULL);
-	}
-}
-
-void decide_unreported(const struct facts *f, enum finding_id id, struct findings *list)
-{
-	for (size_t i = 0; i < f->n_members; i++) {
-		if (f->members[i].unreported)
-			findings_add(list, id, f->members[i].name, 0, f->members[i].unreported);
 	}
 }

@@ -1,5 +1,5 @@
 /*
- * struct facts: what findings are decided from, as plain values. service/status fills it for one evaluation; it owns
+ * struct facts: what findings are decided from, as plain values. monitoring/status fills it for one evaluation; it owns
  * nothing. Strings are NULL, and numbers 0, where there is nothing to report.
  */
 #ifndef FINDINGS_FACTS_H

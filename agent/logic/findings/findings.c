@@ -13,6 +13,8 @@
 #define SEPARATORS ", "
 #define SHELL_SAFE "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789._-/@:+,="
 
+#define DETAIL(field)	     .detail = offsetof(struct facts, field)
+#define MEMBER_DETAIL(field) .detail = offsetof(struct member_facts, field)
 #define FINDING(name, id_, level_, scope_, function, ...)                                          \
 	{.id = id_,                                                                                \
 		.level = LEVEL_##level_,                                                           \
@@ -218,6 +220,26 @@ void findings_add_count(struct findings *list, enum finding_id id, size_t n, con
 void findings_reported(const struct facts *facts, enum finding_id id, struct findings *list)
 {
 	findings_add_own(facts, id, list, facts->reported ? facts->reported[id] : NULL);
+}
+
+static const char *findings_detail(const void *facts, enum finding_id id)
+{
+	return *(const char *const *)(const void *)((const char *)facts + finding_rows[id].detail);
+}
+
+void findings_own(const struct facts *facts, enum finding_id id, struct findings *list)
+{
+	findings_add_own(facts, id, list, findings_detail(facts, id));
+}
+
+void findings_each(const struct facts *facts, enum finding_id id, struct findings *list)
+{
+	for (size_t i = 0; i < facts->n_members; i++) {
+		const char *detail = findings_detail(&facts->members[i], id);
+
+		if (detail)
+			findings_add(list, id, facts->members[i].name, 0, detail);
+	}
 }
 
 void findings_decide(const struct facts *facts, enum finding_scope scope, struct findings *list)

@@ -54,6 +54,7 @@ struct finding_row {
 	enum finding_level level;
 	enum finding_scope scope;
 	finding_fn *decide;
+	size_t detail; /* for findings_own and findings_each: the offset of a string in the facts */
 	const char *sentence, *remedy;
 	const char *cause;   /* for the manual, in Markdown */
 	const char *command; /* for `show`: it shows more or solves it; NULL: collective show -v */
