@@ -239,11 +239,6 @@ int candidates_evaluate(const struct db *db, const char *const *names, size_t n,
 
 /* ---- the node's text ---- */
 
-static bool candidates_blank(const char *text)
-{
-	return text[strspn(text, " \t\r\n")] == '\0';
-}
-
 /* Evaluates the node's effective value into out. 1: out has the text; 0: the value is unset or blank; -EINVAL: its
  * expression is broken. */
 static int candidates_text(const struct db *db, uint32_t node, struct buf *out, struct err *err)
@@ -257,7 +252,7 @@ static int candidates_text(const struct db *db, uint32_t node, struct buf *out, 
 	rc = db_node_text(db, node, &value, out, err);
 	if (rc < 0)
 		return err_wrap(err, -EINVAL, DB_CANDIDATES);
-	return !candidates_blank(buf_cstr(out));
+	return strspn(buf_cstr(out), " \t\r\n") < strlen(buf_cstr(out));
 }
 
 /* ---- the cache ---- */
@@ -313,21 +308,6 @@ void candidates_free(struct candidates *c)
 	free(c);
 }
 
-static struct entry *candidates_entry_find(
-	const struct candidates *c, const char *text, size_t len, uint64_t hash, bool broken)
-{
-	struct table_link *link = table_first(&c->entries, hash);
-
-	for (; link; link = table_next(link)) {
-		struct entry *entry = table_entry(link, struct entry, link);
-
-		if (entry->broken == broken && entry->len == len &&
-			memcmp(entry->text, text, len) == 0)
-			return entry;
-	}
-	return NULL;
-}
-
 static void candidates_entry_fill(struct candidates *c, struct entry *entry)
 {
 	struct unknown unknown = {.names = BUF_INIT(UNKNOWN_BYTES_MAX)};
@@ -347,10 +327,15 @@ static struct entry *candidates_entry_get(
 	struct candidates *c, const char *text, size_t len, bool broken)
 {
 	uint64_t hash = db_hash(c->db, text, len);
-	struct entry *entry = candidates_entry_find(c, text, len, hash, broken);
+	struct table_link *link = table_first(&c->entries, hash);
+	struct entry *entry;
 
-	if (entry)
-		return entry;
+	for (; link; link = table_next(link)) {
+		entry = table_entry(link, struct entry, link);
+		if (entry->broken == broken && entry->len == len &&
+			memcmp(entry->text, text, len) == 0)
+			return entry;
+	}
 	c->bytes += sizeof(*entry) + len + 1 + c->members.n / 8;
 	if (c->bytes > CANDIDATES_CACHE_MAX)
 		return NULL;

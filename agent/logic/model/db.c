@@ -20,8 +20,6 @@
 #define UNUSABLE_NODERANGE "#"
 #define SEALED		   "sealed:1:"
 
-/* ---- objects ---- */
-
 /*
  * Nodes and groups are created and removed: a node with its `groups` key, a group with its
  * `noderange` key. Also here: items, and the interned names and texts that they share.
@@ -201,32 +199,19 @@ struct db_object *db_object_find(const struct db *db, bool of_group, const char 
 		db_hash(db, name, len));
 }
 
-/* The object of that name. Where there is none, one is allocated with `size` bytes, of which the
- * object is the first part. */
-static struct db_object *object_get(
-	struct db *db, struct table *table, const char *name, size_t len, size_t size)
+/* The node or group of that name. Where there is none, one is allocated, of which the object is the first part. */
+static struct db_object *db_object_get(struct db *db, bool of_group, const char *name, size_t len)
 {
+	struct table *table = of_group ? &db->groups_by_name : &db->nodes_by_name;
 	uint64_t hash = db_hash(db, name, len);
 	struct db_object *object = object_find(table, name, len, hash);
 
 	if (!object) {
-		object = xcalloc(1, size);
+		object = xcalloc(1, of_group ? sizeof(struct db_group) : sizeof(struct db_node));
 		object->name = xstrndup(name, len);
 		table_add(table, &object->link, hash);
 	}
 	return object;
-}
-
-/* allocated if missing */
-static struct db_node *db_node_get(struct db *db, const char *name, size_t len)
-{
-	return db_node_of(object_get(db, &db->nodes_by_name, name, len, sizeof(struct db_node)));
-}
-
-/* likewise */
-static struct db_group *db_group_get(struct db *db, const char *name, size_t len)
-{
-	return db_group_of(object_get(db, &db->groups_by_name, name, len, sizeof(struct db_group)));
 }
 
 static void db_node_free(struct db_node *node)
@@ -343,7 +328,8 @@ static void db_node_join_all(struct db *db, struct db_node *node, const char *li
 			len--;
 		wrong = db_check_group_name(at, len);
 		if (!wrong)
-			db_node_join(db, node, db_group_get(db, at, len), &room);
+			db_node_join(
+				db, node, db_group_of(db_object_get(db, true, at, len)), &room);
 		else if (!*why)
 			*why = TAKE(wrong);
 		free(wrong);
@@ -351,14 +337,6 @@ static void db_node_join_all(struct db *db, struct db_node *node, const char *li
 	}
 	db_node_join(db, node, db->everything, &room);
 	node->groups = xrealloc(node->groups, node->n_groups, sizeof(struct db_group *));
-}
-
-static void db_node_removed(struct db *db, struct db_node *node)
-{
-	db_managed_node_gone(db, node);
-	bitset_remove(&db->all, node->object.number);
-	db_order_changed(db, node->object.number);
-	db_number_release(db, &db->nodes, &node->object);
 }
 
 /* Sets the node's list of groups; NULL: its `groups` key is gone. *why becomes a new text where a
@@ -386,10 +364,14 @@ static void db_node_set_groups(struct db *db, struct db_node *node, const char *
 		db_group_free_if_unused(db, before[i]);
 	}
 	free(before);
-	if (!list && node->object.exists)
-		db_node_removed(db, node);
-	else if (list)
+	if (list) {
 		db_managed_node_changed(db, node, NULL);
+	} else if (node->object.exists) {
+		db_managed_node_gone(db, node);
+		bitset_remove(&db->all, node->object.number);
+		db_order_changed(db, node->object.number);
+		db_number_release(db, &db->nodes, &node->object);
+	}
 }
 
 /* Sets the group's noderange; NULL: its `noderange` key is gone. */
@@ -449,8 +431,12 @@ static void db_invalid_free(struct db_invalid *invalid)
 	free(invalid);
 }
 
-static void db_invalid_drop(struct db *db, struct db_invalid *invalid)
+static void db_invalid_drop(struct db *db, const char *key, size_t len)
 {
+	struct db_invalid *invalid = db_invalid_find(db, key, len);
+
+	if (!invalid)
+		return;
 	db->n_invalid_items -= invalid->has_item;
 	table_remove(&db->invalid, &invalid->link);
 	if (invalid->object_len > 0)
@@ -459,15 +445,14 @@ static void db_invalid_drop(struct db *db, struct db_invalid *invalid)
 	db_invalid_free(invalid);
 }
 
-/* Takes ownership of why. */
-static void db_invalid_set(
-	struct db *db, const char *key, size_t len, int64_t mod_revision, bool has_item, char *why)
+/* Records that the key can't be used, and says so in err. Takes ownership of why. */
+static int db_reject_key(struct db *db, const char *key, size_t len, int64_t mod_revision,
+	bool has_item, char *why, struct err *err)
 {
-	struct db_invalid *invalid = db_invalid_find(db, key, len);
+	struct db_invalid *invalid = xcalloc(1, sizeof(*invalid) + len + 1);
+	char shown[TEXT_PRINTABLE_MAX];
 
-	if (invalid)
-		db_invalid_drop(db, invalid);
-	invalid = xcalloc(1, sizeof(*invalid) + len + 1);
+	db_invalid_drop(db, key, len);
 	invalid->mod_revision = mod_revision;
 	invalid->has_item = has_item;
 	invalid->why = why;
@@ -479,6 +464,7 @@ static void db_invalid_set(
 		table_add(&db->invalid_by_object, &invalid->object_link,
 			db_hash(db, key, invalid->object_len));
 	db->n_invalid_items += has_item;
+	return err_set(err, -EINVAL, "%s: %s", text_printable(key, len, shown), why);
 }
 
 size_t db_invalid(const struct db *db)
@@ -591,7 +577,7 @@ struct db *db_new(uint64_t seed)
 	db->groups_name = db_name_use(db, "groups");
 	db->noderange_name = db_name_use(db, "noderange");
 	db->manager_name = db_name_use(db, DB_MANAGER);
-	db->everything = db_group_get(db, DB_EVERYTHING, strlen(DB_EVERYTHING));
+	db->everything = db_group_of(db_object_get(db, true, DB_EVERYTHING, strlen(DB_EVERYTHING)));
 	db_group_set_noderange(db, db->everything, "");
 	db->everything->everything = true;
 	return db;
@@ -794,13 +780,8 @@ struct new_value {
 	const char *text; /* NUL-terminated */
 	size_t len;
 	enum db_value_kind kind;
-	struct buf plain; /* holds text if that differs from the raw value */
+	struct buf *plain; /* holds text if that differs from the raw value */
 };
-
-static void new_value_done(struct new_value *new)
-{
-	buf_done(&new->plain);
-}
 
 static int db_check_braces(struct new_value *new, struct err *why)
 {
@@ -816,11 +797,11 @@ static int db_check_braces(struct new_value *new, struct err *why)
 	case EXPRESSION_PLAIN:
 		break;
 	}
-	rc = expression_unescape(new->text, new->len, &new->plain);
+	rc = expression_unescape(new->text, new->len, new->plain);
 	if (rc < 0)
 		return err_errno(why, rc, "the value can't be read");
-	new->text = buf_cstr(&new->plain);
-	new->len = new->plain.len;
+	new->text = buf_cstr(new->plain);
+	new->len = new->plain->len;
 	return 0;
 }
 
@@ -840,8 +821,8 @@ static int db_check_value(struct new_value *new, const struct attribute *row, st
 		const char *text = text_trim(new->text, &new->len);
 
 		if (rc == 0)
-			rc = buf_add(&new->plain, text, new->len);
-		new->text = buf_cstr(&new->plain);
+			rc = buf_add(new->plain, text, new->len);
+		new->text = buf_cstr(new->plain);
 	}
 	if (rc == 0 && row->expression && strpbrk(new->text, "{}"))
 		rc = db_check_braces(new, why);
@@ -904,8 +885,7 @@ static char *db_store_item(struct db *db, const struct key_parts *parts, struct 
 	const struct new_value *new, int64_t mod_revision)
 {
 	struct db_object *object =
-		parts->of_group ? &db_group_get(db, parts->object, parts->object_len)->object
-				: &db_node_get(db, parts->object, parts->object_len)->object;
+		db_object_get(db, parts->of_group, parts->object, parts->object_len);
 	struct db_item *item = db_item_add(db, object, name);
 	char *why = NULL;
 
@@ -921,18 +901,7 @@ static char *db_store_item(struct db *db, const struct key_parts *parts, struct 
 	return why;
 }
 
-/* Records that the key can't be used, and says so in err. Takes ownership of why. */
-static int db_reject_key(struct db *db, const char *key, size_t len, int64_t mod_revision,
-	bool has_item, char *why, struct err *err)
-{
-	char shown[TEXT_PRINTABLE_MAX];
-
-	err_set(err, -EINVAL, "%s: %s", text_printable(key, len, shown), why);
-	db_invalid_set(db, key, len, mod_revision, has_item, why);
-	return -EINVAL;
-}
-
-/* The same for a value, which may be a secret in clear. */
+/* As db_reject_key(), for a value, which may be a secret in clear. */
 static int db_reject_value(struct db *db, const char *key, size_t len,
 	const struct key_parts *parts, const struct new_value *new, int64_t mod_revision,
 	const char *why, struct err *err)
@@ -950,10 +919,8 @@ int db_put(struct db *db, const char *key, size_t key_len, const char *value, si
 	int64_t mod_revision, struct err *err)
 {
 	CLEANUP(freep) char *copy = xmalloc(value_len + 1);
-	CLEANUP(new_value_done)
-	struct new_value new = {
-		.text = copy, .len = value_len, .plain = BUF_INIT(ATTRIBUTE_VALUE_MAX)};
-	struct db_invalid *invalid = db_invalid_find(db, key, key_len);
+	CLEANUP(buf_done) struct buf plain = BUF_INIT(ATTRIBUTE_VALUE_MAX);
+	struct new_value new = {.text = copy, .len = value_len, .plain = &plain};
 	struct db_name *name = NULL;
 	struct err reason;
 	struct key_parts parts;
@@ -963,8 +930,7 @@ int db_put(struct db *db, const char *key, size_t key_len, const char *value, si
 	if (value_len > 0)
 		memcpy(copy, value, value_len);
 	copy[value_len] = '\0';
-	if (invalid)
-		db_invalid_drop(db, invalid);
+	db_invalid_drop(db, key, key_len);
 	if (db_key_parse(&parts, key, key_len, &reason) < 0)
 		return db_reject_key(
 			db, key, key_len, mod_revision, false, xstrdup(reason.text), err);
@@ -990,12 +956,10 @@ int db_put(struct db *db, const char *key, size_t key_len, const char *value, si
 
 void db_delete(struct db *db, const char *key, size_t key_len)
 {
-	struct db_invalid *invalid = db_invalid_find(db, key, key_len);
 	struct key_parts parts;
 
 	db->changes++;
-	if (invalid)
-		db_invalid_drop(db, invalid);
+	db_invalid_drop(db, key, key_len);
 	if (db_key_parse(&parts, key, key_len, NULL) == 0)
 		db_remove_item(db, &parts);
 }

@@ -39,13 +39,6 @@ static struct table_link **bucket_of(const struct table *table, uint64_t hash)
 	return &table->buckets[bucket_index(table, hash)];
 }
 
-static void table_start(struct table *table)
-{
-	table->buckets = xcalloc(FIRST_BUCKETS, sizeof(*table->buckets));
-	table->n_buckets = table->room = FIRST_BUCKETS;
-	table->mask = FIRST_BUCKETS - 1;
-}
-
 /* Adds a bucket, and moves its objects there from the bucket that had them. */
 static void table_grow(struct table *table)
 {
@@ -76,10 +69,13 @@ void table_add(struct table *table, struct table_link *link, uint64_t hash)
 {
 	struct table_link **bucket;
 
-	if (!table->buckets)
-		table_start(table);
-	else if (table->count >= table->n_buckets)
+	if (!table->buckets) {
+		table->buckets = xcalloc(FIRST_BUCKETS, sizeof(*table->buckets));
+		table->n_buckets = table->room = FIRST_BUCKETS;
+		table->mask = FIRST_BUCKETS - 1;
+	} else if (table->count >= table->n_buckets) {
 		table_grow(table);
+	}
 	bucket = bucket_of(table, hash);
 	link->hash = hash;
 	link->next = *bucket;

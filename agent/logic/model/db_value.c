@@ -167,20 +167,16 @@ int db_node_text(const struct db *db, uint32_t node, const struct db_value *valu
 
 /* ---- values ---- */
 
-static void db_value_fill(struct db_value *ret, const struct db_item *item)
+/* group: the one that the item is inherited from; NULL: it is the object's own. */
+static void db_value_fill(
+	struct db_value *ret, const struct db_item *item, const struct db_group *group)
 {
 	*ret = (struct db_value){.kind = item->kind,
 		.text = item->text->text,
 		.len = item->text->len,
-		.mod_revision = item->mod_revision};
-}
-
-static void fill_inherited(
-	struct db_value *ret, const struct db_item *item, const struct db_group *group)
-{
-	db_value_fill(ret, item);
-	ret->inherited = true;
-	ret->group = group->object.number;
+		.mod_revision = item->mod_revision,
+		.inherited = group != NULL,
+		.group = group ? group->object.number : 0};
 }
 
 static bool db_value_unset(struct db_value *ret)
@@ -197,7 +193,7 @@ static bool db_value_own(
 
 	if (!item)
 		return db_value_unset(ret);
-	db_value_fill(ret, item);
+	db_value_fill(ret, item, NULL);
 	return true;
 }
 
@@ -222,7 +218,7 @@ bool db_value_of(const struct db *db, const struct db_node *node, const struct d
 	const struct db_item *item = db_item_find(&node->object, name);
 
 	if (item) {
-		db_value_fill(ret, item);
+		db_value_fill(ret, item, NULL);
 		return true;
 	}
 	if (name == db->noderange_name)
@@ -232,7 +228,7 @@ bool db_value_of(const struct db *db, const struct db_node *node, const struct d
 
 		item = gives_attributes(group) ? db_item_find(&group->object, name) : NULL;
 		if (item) {
-			fill_inherited(ret, item, group);
+			db_value_fill(ret, item, group);
 			return true;
 		}
 	}
@@ -333,10 +329,7 @@ void db_node_each(const struct db *db, uint32_t number, db_value_fn *fn, void *a
 		struct db_value value;
 
 		if (name != last && name != db->groups_name && name != db->noderange_name) {
-			if (first->group)
-				fill_inherited(&value, first->at, first->group);
-			else
-				db_value_fill(&value, first->at);
+			db_value_fill(&value, first->at, first->group);
 			more = fn(name->text, &value, arg);
 		}
 		last = name;
@@ -354,7 +347,7 @@ void db_group_each(const struct db *db, uint32_t group, db_value_fn *fn, void *a
 
 		if (object->items[i].name == db->noderange_name)
 			continue;
-		db_value_fill(&value, &object->items[i]);
+		db_value_fill(&value, &object->items[i], NULL);
 		more = fn(object->items[i].name->text, &value, arg);
 	}
 }
