@@ -98,11 +98,6 @@ static struct leader_view coord_leader_view(const struct coord *c)
 	};
 }
 
-static usec_t coord_validity(const struct coord *c)
-{
-	return lease_validity(c->lease.ttl);
-}
-
 static usec_t coord_third_of_ttl(const struct coord *c)
 {
 	return c->lease.ttl * USEC_PER_SEC / 3;
@@ -189,13 +184,6 @@ static void coord_pass_time(struct coord *c, usec_t now)
 	coord_step(c);
 }
 
-static void coord_read_own(struct coord *c, const struct own_keys *own, int64_t revision)
-{
-	(void)roster_update_leader(c->roster, &own->leader, revision);
-	(void)roster_update_record(c->roster, c->now, c->name, &own->record, revision);
-	(void)roster_update_active(c->roster, c->now, c->name, &own->active, revision);
-}
-
 /* Call it with each answered CONFIRM, before that counts for quorum. */
 static void coord_note_return(struct coord *c, usec_t taken, const struct reply *reply)
 {
@@ -233,7 +221,7 @@ static void coord_on_confirm(struct coord *c, const struct reply *reply)
 	attempt_succeeded(&c->confirm);
 	sm_trouble(&c->quorum.sm, "%s", "");
 	coord_note_return(c, taken, reply);
-	quorum_answered(&c->quorum, c->now, taken, coord_validity(c));
+	quorum_answered(&c->quorum, c->now, taken, lease_validity(c->lease.ttl));
 	if (!c->stopping)
 		attempt_schedule(&c->confirm,
 			usec_max(c->now, taken + prng_jitter(&c->prng, coord_third_of_ttl(c))));
@@ -255,7 +243,11 @@ static void coord_on_reply(struct coord *c, const struct reply *given)
 	}
 	if (reply.has_own) {
 		roster_set_start(c->roster, reply.revision);
-		coord_read_own(c, &reply.own, reply.revision);
+		(void)roster_update_leader(c->roster, &reply.own.leader, reply.revision);
+		(void)roster_update_record(
+			c->roster, c->now, c->name, &reply.own.record, reply.revision);
+		(void)roster_update_active(
+			c->roster, c->now, c->name, &reply.own.active, reply.revision);
 	}
 	if (reply.id == c->confirm.id)
 		coord_on_confirm(c, &reply);

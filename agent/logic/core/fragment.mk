@@ -7,7 +7,6 @@ agent_libagent_a_SOURCES += \
 	%D%/failover.c %D%/failover.h \
 	%D%/handover.c %D%/handover.h \
 	%D%/leader.c %D%/leader.h \
-	%D%/leader_view.c %D%/leader_view.h \
 	%D%/lease.c %D%/lease.h \
 	%D%/membership.c %D%/membership.h \
 	%D%/outage.c %D%/outage.h \

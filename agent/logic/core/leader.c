@@ -79,6 +79,69 @@ const struct sm_machine leader_machine = {
 	.count = ARRAY_SIZE(states),
 };
 
+/* ---- the view ---- */
+
+/* The leader key as last seen. Never NULL. */
+static const struct roster_key *leader_view_key(const struct leader_view *v)
+{
+	return roster_leader_key(v->roster);
+}
+
+/* This member; NULL while the roster does not know it. */
+static const struct roster_member *leader_view_self(const struct leader_view *v)
+{
+	return roster_find(v->roster, v->name);
+}
+
+bool leader_view_is_ours(const struct leader_view *v)
+{
+	const struct roster_key *key = leader_view_key(v);
+
+	return key->present && v->lease->id != 0 && key->lease == v->lease->id &&
+	       text_eq(key->value, v->name);
+}
+
+/* The key that was created at this revision still exists, whatever its value is now. */
+static bool leader_view_was_created_at(const struct leader_view *v, int64_t create_rev)
+{
+	const struct roster_key *key = leader_view_key(v);
+
+	return key->present && key->create_rev == create_rev;
+}
+
+/* The key hangs on no lease, or on the lease of a member that it does not name. */
+static bool leader_view_is_orphan(const struct leader_view *v)
+{
+	const struct roster_key *key = leader_view_key(v);
+	const struct roster_member *holder = roster_lease_owner(v->roster, key->lease, key->value);
+
+	return key->present && (key->lease == 0 || (holder && !text_eq(holder->name, key->value)));
+}
+
+/* Other voting members are active. */
+static bool leader_view_has_others(const struct leader_view *v)
+{
+	const struct roster_member *self = leader_view_self(v);
+	unsigned n = roster_list(v->roster, ROSTER_ACTIVE | ROSTER_VOTING, NULL, NULL, 0);
+
+	return n > (self && self->is_active && self->voting);
+}
+
+/* Notes in the roster that an applied transaction of this member has put the key. */
+static void leader_view_key_put(
+	const struct leader_view *v, int64_t create_rev, int64_t mod_rev, int64_t lease)
+{
+	struct key_info key = {
+		.present = true,
+		.create_rev = create_rev,
+		.mod_rev = mod_rev,
+		.lease = lease,
+		.value = v->name,
+	};
+
+	(void)roster_update_leader(v->roster, &key, mod_rev);
+}
+
 /* ---- the machine ---- */
 
 void leader_init(struct leader *l, usec_t pulse_every, struct prng *prng, usec_t now,
@@ -490,9 +553,11 @@ static void leader_on_repair(
 static void leader_on_deleted(
 	struct leader *l, struct attempt *a, const struct reply *reply, const struct leader_view *v)
 {
+	static const struct key_info none;
+
 	attempt_ended(a, reply->outcome == OUTCOME_OK, l->prng);
 	if (reply->outcome == OUTCOME_OK)
-		leader_view_key_deleted(v, reply->revision);
+		(void)roster_update_leader(v->roster, &none, reply->revision);
 }
 
 static void leader_on_resign(

@@ -20,8 +20,8 @@
 
 #include "base/usec.h"
 #include "core/attempt.h"
-#include "core/leader_view.h"
 #include "core/lease.h"
+#include "core/roster.h"
 
 enum leader_state {
 	LEADER_FOLLOWER,
@@ -34,6 +34,21 @@ enum leader_state {
 };
 
 extern const struct sm_machine leader_machine;
+
+/* What the machine decides on: the leader key and the members as the roster has them, and this
+ * member's lease. It only borrows these; make it anew for each call. */
+struct leader_view {
+	const char *name; /* this member's */
+	struct roster *roster;
+	struct lease *lease;
+	bool membership_known; /* the state of membership is not "waiting" */
+	bool may_lead;	       /* membership_may_lead() */
+	bool registered;       /* the state of membership is "active" */
+	bool abstains;	       /* see COORD_ABSTAIN */
+};
+
+/* The key names this member and hangs on its lease. */
+bool leader_view_is_ours(const struct leader_view *v);
 
 struct leader {
 	struct sm sm;

@@ -10,8 +10,6 @@
 
 #include "base/mem.h"
 
-struct balance;
-
 /* A node that may take part in evening out: it has candidates, and its manager is available. */
 struct planner_node {
 	uint32_t node, manager;
@@ -377,13 +375,6 @@ static enum planner_verdict planner_judge_staying(
 	return PLANNER_NO_OTHER;
 }
 
-static void planner_keep_staying(
-	struct planner *p, uint32_t node, uint32_t manager, const struct bitset *candidates)
-{
-	p->staying = xgrow(p->staying, p->n_staying, sizeof(*p->staying));
-	p->staying[p->n_staying++] = (struct planner_node){node, manager, candidates};
-}
-
 /* Since when the leader waits for m to start; 0: it does not. m is known to be gone if a leader has moved
  * nodes away since it went; for one that was never seen that means within start_delay. */
 static usec_t planner_awaited_since(const struct planner *p, const struct planner_member *m)
@@ -466,8 +457,10 @@ enum planner_verdict planner_add(
 	assert(manager < p->n);
 	verdict = planner_judge(p, manager, candidates, &to);
 	p->counts[manager][verdict]++;
-	if (candidates && planner_is_available(p, manager))
-		planner_keep_staying(p, node, manager, candidates);
+	if (candidates && planner_is_available(p, manager)) {
+		p->staying = xgrow(p->staying, p->n_staying, sizeof(*p->staying));
+		p->staying[p->n_staying++] = (struct planner_node){node, manager, candidates};
+	}
 	if (verdict != PLANNER_MOVES)
 		return verdict;
 	planner_append(p, &(struct planner_move){

@@ -43,11 +43,9 @@ struct roster *roster_new(void)
 
 void roster_free(struct roster *r)
 {
-	unsigned i;
-
 	if (!r)
 		return;
-	for (i = 0; i < r->count; i++)
+	for (unsigned i = 0; i < r->count; i++)
 		free(r->members[i]);
 	free(r->members);
 	free(r->sorted);
@@ -113,12 +111,12 @@ static void roster_drop_absent(struct roster *r, bool all)
 /* Makes room for a member by dropping a name that is no member's. */
 static void roster_drop_non_member(struct roster *r)
 {
-	unsigned i;
-
-	for (i = 0; i < r->count && r->members[i]->valid; i++)
-		;
-	if (i < r->count)
-		roster_drop(r, i);
+	for (unsigned i = 0; i < r->count; i++) {
+		if (!r->members[i]->valid) {
+			roster_drop(r, i);
+			return;
+		}
+	}
 }
 
 static struct roster_member *roster_find_or_add(
@@ -171,7 +169,7 @@ static bool roster_is_news(
 {
 	int64_t at = present || revision == 0 ? mod_rev : revision;
 
-	r->revision = r->revision > at ? r->revision : at;
+	r->revision = MAX(r->revision, at);
 	if (at <= *rev)
 		return false;
 	*rev = at;
@@ -290,11 +288,9 @@ usec_t roster_awaited_since(const struct roster *r, const struct roster_member *
 
 void roster_listing_begin(struct roster *r)
 {
-	unsigned i;
-
 	r->listing = true;
 	r->leader_listed = r->over_limit[1] = false;
-	for (i = 0; i < r->count; i++) {
+	for (unsigned i = 0; i < r->count; i++) {
 		r->members[i]->listed[0] = r->members[i]->listed[1] = false;
 		/* the listing may show that a member has gone: until now it was active */
 		if (r->members[i]->is_active)
@@ -307,12 +303,11 @@ bool roster_listing_end(struct roster *r, usec_t now, int64_t revision)
 	static const struct record_info no_record;
 	static const struct key_info no_key;
 	bool changed = !r->complete;
-	unsigned i;
 
 	r->listing = false;
 	r->complete = true;
 	r->over_limit[0] = r->over_limit[1];
-	for (i = 0; i < r->count; i++) {
+	for (unsigned i = 0; i < r->count; i++) {
 		struct roster_member *m = r->members[i];
 
 		if (m->present && !m->listed[0])
@@ -324,8 +319,8 @@ bool roster_listing_end(struct roster *r, usec_t now, int64_t revision)
 	}
 	if (r->leader.present && !r->leader_listed)
 		changed |= roster_update_leader(r, &no_key, revision);
-	r->floor = r->floor > revision ? r->floor : revision;
-	r->revision = r->revision > revision ? r->revision : revision;
+	r->floor = MAX(r->floor, revision);
+	r->revision = MAX(r->revision, revision);
 	roster_drop_absent(r, false);
 	return changed;
 }
@@ -366,11 +361,10 @@ const struct roster_member *roster_lease_owner(
 	const struct roster *r, int64_t lease, const char *name)
 {
 	const struct roster_member *m = roster_lookup(r, name);
-	unsigned i;
 
 	if (m && m->active.present && m->active.lease == lease)
 		return m;
-	for (i = 0; i < r->count; i++)
+	for (unsigned i = 0; i < r->count; i++)
 		if (r->members[i]->is_active && r->members[i]->active.lease == lease)
 			return r->members[i];
 	return NULL;
@@ -390,9 +384,9 @@ static bool roster_passes(const struct roster *r, const struct roster_member *m,
 unsigned roster_list(const struct roster *r, unsigned filter, roster_compare_fn *compare,
 	const struct roster_member **ret, unsigned max)
 {
-	unsigned i, j, n = 0, stored = 0;
+	unsigned j, n = 0, stored = 0;
 
-	for (i = 0; i < r->count; i++) {
+	for (unsigned i = 0; i < r->count; i++) {
 		const struct roster_member *m = r->members[i];
 
 		if (!roster_passes(r, m, filter) || n++ >= max)
@@ -428,18 +422,18 @@ const struct roster_member *roster_find_twin(const struct roster *r, const struc
 
 unsigned roster_count_foreign(const struct roster *r)
 {
-	unsigned i, n = 0;
+	unsigned n = 0;
 
-	for (i = 0; i < r->count; i++)
+	for (unsigned i = 0; i < r->count; i++)
 		n += r->members[i]->active.present && !r->members[i]->is_active;
 	return n;
 }
 
 unsigned roster_count_invalid(const struct roster *r)
 {
-	unsigned i, n = 0;
+	unsigned n = 0;
 
-	for (i = 0; i < r->count; i++)
+	for (unsigned i = 0; i < r->count; i++)
 		n += r->members[i]->present && !r->members[i]->valid;
 	return n;
 }

@@ -14,6 +14,12 @@
 #include "base/macros.h"
 #include "base/text.h"
 
+/* A new member opens its port for clients only after up to 7.5 s, but can be promoted before. */
+#define OPENING (10 * USEC_PER_SEC)
+/* While two voters are both needed each moment counts. */
+#define HURRY (50 * USEC_PER_MSEC)
+#define PAUSE USEC_PER_SEC
+
 struct voters_picture {
 	const struct voters_view *view;
 	struct voters_step *step;
@@ -86,28 +92,20 @@ enum voters_own voters_decide_own(const struct voters_own_view *view, size_t *re
 
 /* ---- counting ---- */
 
-static inline size_t voters_majority(size_t voters)
-{
-	return voters / 2 + 1;
-}
-
-static inline bool voters_is_over(const struct voters_picture *p, usec_t since, usec_t limit)
-{
-	return usec_add(since, limit) <= p->view->now;
-}
-
-/* A new member opens its port for clients only after up to 7.5 s, but can be promoted before. */
-#define OPENING (10 * USEC_PER_SEC)
-/* While two voters are both needed each moment counts. */
-#define HURRY (50 * USEC_PER_MSEC)
-#define PAUSE USEC_PER_SEC
-
-/* ---- counting ---- */
-
 /*
  * Which of etcd's members and of the collective's servers count, and how many voters they should
  * have.
  */
+
+static size_t voters_majority(size_t voters)
+{
+	return voters / 2 + 1;
+}
+
+static bool voters_is_over(const struct voters_picture *p, usec_t since, usec_t limit)
+{
+	return usec_add(since, limit) <= p->view->now;
+}
 
 /* NULL: no member of the collective runs it. */
 static const struct voters_host *voters_host_of(

@@ -27,10 +27,9 @@
 #include "base/name.h"
 #include "base/usec.h"
 
-#define VOTERS_MEMBERS_MAX 16
-#define VOTERS_URL_MAX	   256
-#define VOTERS_REASON_MAX  256
-#define VOTERS_NOWHERE	   ((size_t)-1)
+#define VOTERS_URL_MAX	  256
+#define VOTERS_REASON_MAX 256
+#define VOTERS_NOWHERE	  ((size_t)-1)
 
 /* So long a connection has to last before etcd accepts changes. */
 #define VOTERS_SETTLED (5 * USEC_PER_SEC)
