@@ -271,8 +271,7 @@ static struct connections *connections_new(struct loop *loop, const struct membe
 	struct connections *c = xcalloc(1, sizeof(*c));
 	unsigned first = 0;
 
-	if (n > ROSTER_MAX)
-		n = ROSTER_MAX;
+	n = MIN(n, (unsigned)ROSTER_MAX);
 	*c = (struct connections){.loop = loop,
 		.channel = parts->channel,
 		.step = loop_defer_new(loop, connections_on_step, c),
@@ -357,8 +356,7 @@ static void answer_continue(struct check_answer *a)
 		json_set_str(report, "version", PACKAGE_VERSION);
 		json_set_str(report, "confluent",
 			env->parts->hardware ? hardware_version(env->parts->hardware) : NULL);
-		json_set_bool(report, "followed",
-			env->parts->hardware && hardware_is_followed(env->parts->hardware));
+		json_set_bool(report, "followed", check_is_followed(a->check));
 		json_set_str(report, "silence", env->rt->conf->status.silence);
 	}
 	check_answer_cancel(a);

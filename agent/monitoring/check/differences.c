@@ -35,14 +35,6 @@ static const char *path_of(const json *folder)
 	return json_text(json_get(folder, "path"));
 }
 
-static void add_members(json *list, const struct variant *v)
-{
-	const json *it;
-
-	json_foreach (it, v->members)
-		json_add_str(list, json_text(it));
-}
-
 /* values has the entry of each variant; "": it is missing there; NULL: that is not known. */
 static void differences_record(struct differences *d, const char *path, const char **values)
 {
@@ -56,16 +48,18 @@ static void differences_record(struct differences *d, const char *path, const ch
 	versions = json_set(found, "versions", json_new_array());
 	for (size_t i = 0; i < d->n; i++) {
 		const char *value = values[i];
+		const json *member;
 		json *group;
 
 		if (!value)
 			continue;
 		group = *value ? json_add(versions, json_new_array()) : missing;
 		for (size_t k = i; k < d->n; k++) {
-			if (text_eq(values[k], value)) {
-				add_members(group, &d->variants[k]);
-				values[k] = NULL;
-			}
+			if (!text_eq(values[k], value))
+				continue;
+			json_foreach (member, d->variants[k].members)
+				json_add_str(group, json_text(member));
+			values[k] = NULL;
 		}
 	}
 }
@@ -247,11 +241,9 @@ static int found_compare(const void *a, const void *b)
 json *differences_json(const struct differences *d)
 {
 	const json *sorted[DIFFERENCES_MAX];
-	size_t n = d->count;
+	size_t n = MIN(d->count, (size_t)DIFFERENCES_MAX);
 	json *list = json_new_array();
 
-	if (n > DIFFERENCES_MAX)
-		n = DIFFERENCES_MAX;
 	memcpy(sorted, d->found, sizeof(sorted));
 	qsort(sorted, n, sizeof(*sorted), found_compare);
 	for (size_t i = 0; i < n; i++)

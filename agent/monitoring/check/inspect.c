@@ -100,25 +100,14 @@ static PRINTF_LIKE(3, 4) void inspect_problem(
 	json_replace_str(in->problems, problem, all);
 }
 
-static int read_all(int fd, struct buf *b)
-{
-	char piece[16384];
-	ssize_t n;
-
-	while ((n = read(fd, piece, sizeof(piece))) > 0) {
-		if (buf_add(b, piece, (size_t)n) < 0)
-			return -EFBIG;
-	}
-	return n < 0 ? -errno : 0;
-}
-
 /* Replaces the contents of b by those of a regular file. */
 static PRINTF_LIKE(2, 3) int inspect_read(struct buf *b, const char *fmt, ...)
 {
 	CLEANUP(freep) char *path = NULL;
+	CLEANUP(closep) int fd = -1;
 	struct stat st;
 	va_list ap;
-	int fd, rc;
+	int rc;
 
 	va_start(ap, fmt);
 	path = xvasprintf(fmt, ap);
@@ -127,9 +116,10 @@ static PRINTF_LIKE(2, 3) int inspect_read(struct buf *b, const char *fmt, ...)
 	fd = open(path, O_RDONLY | O_NONBLOCK | O_CLOEXEC);
 	if (fd < 0)
 		return errno == ENOTDIR ? -ENOENT : -errno;
-	rc = fstat(fd, &st) == 0 && S_ISREG(st.st_mode) ? read_all(fd, b) : -ENOENT;
-	close(fd);
-	return rc;
+	if (fstat(fd, &st) < 0 || !S_ISREG(st.st_mode))
+		return -ENOENT;
+	rc = file_read_fd(fd, path, b, NULL);
+	return rc == -EMSGSIZE ? -EFBIG : rc;
 }
 
 static void keys_compare(struct inspection *in, const struct published *p)
@@ -300,7 +290,7 @@ static const char *tftp_ask(int fd, const struct address_list *addresses)
 static void ports_try_udp(struct inspection *in, const struct address_list *addresses)
 {
 	static const int confluent[] = {67, 1900, 4011};
-	int fd = socket(AF_INET, SOCK_DGRAM | SOCK_CLOEXEC, 0);
+	CLEANUP(closep) int fd = socket(AF_INET, SOCK_DGRAM | SOCK_CLOEXEC, 0);
 	const char *why = "nothing listens at UDP port 69";
 
 	for (size_t i = 0; i < ARRAY_SIZE(confluent); i++) {
@@ -311,8 +301,6 @@ static void ports_try_udp(struct inspection *in, const struct address_list *addr
 		why = fd < 0 ? "cannot open a socket" : tftp_ask(fd, addresses);
 	if (why)
 		inspect_problem(in, "tftp", "%s", why);
-	if (fd >= 0)
-		close(fd);
 }
 
 /* ---- the web server ---- */
@@ -405,7 +393,7 @@ static bool web_write_authorities(const struct inspection *in, int fd)
 
 static void ports_try_web(struct inspection *in, const struct address_list *addresses)
 {
-	int fd = memfd_create("authorities", MFD_CLOEXEC);
+	CLEANUP(closep) int fd = memfd_create("authorities", MFD_CLOEXEC);
 	CLEANUP(freep) char *authorities = xasprintf("/proc/self/fd/%d", fd);
 	struct web w = {.in = in, .tls.ca = authorities};
 
@@ -425,12 +413,8 @@ static void ports_try_web(struct inspection *in, const struct address_list *addr
 	}
 	if ((w.open && loop_run(w.loop, &w.unreached) < 0) || (!w.reached && *w.unreached.text))
 		inspect_problem(in, "web", "%s", w.unreached.text);
-	if (w.http)
-		http_free(w.http);
-	if (w.loop)
-		loop_free(w.loop);
-	if (fd >= 0)
-		close(fd);
+	http_free(w.http);
+	loop_free(w.loop);
 }
 
 static void inspect_ports(struct inspection *in)
@@ -890,7 +874,7 @@ int inspect_run(void)
 	/* it reads the master key; and nobody would end it after a crash of the agent */
 	prctl(PR_SET_DUMPABLE, 0);
 	prctl(PR_SET_PDEATHSIG, SIGKILL);
-	if (read_all(STDIN_FILENO, &input) < 0 ||
+	if (file_read_fd(STDIN_FILENO, "the order", &input, NULL) < 0 ||
 		json_parse(buf_cstr(&input), input.len, &order, NULL) < 0 ||
 		json_str(order, "name", &in.name, NULL) < 0 ||
 		json_str(order, "files", &in.files, NULL) < 0 ||

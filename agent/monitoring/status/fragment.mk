@@ -1,8 +1,7 @@
 agent_libagent_a_SOURCES += \
 	%D%/dependency_watch.c %D%/dependency_watch.h \
 	%D%/gather.c %D%/gather.h \
-	%D%/gather_etcd.c %D%/gather_members.c %D%/gather_nodes.c %D%/gather_own.c \
-	%D%/gather_tolerance.c \
+	%D%/gather_etcd.c %D%/gather_members.c %D%/gather_nodes.c \
 	%D%/local_files.c %D%/local_files.h \
 	%D%/neighbours.c %D%/neighbours.h \
 	%D%/next_start.c %D%/next_start.h \

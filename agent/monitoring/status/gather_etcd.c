@@ -20,7 +20,6 @@
 #include "copy/invalid_keys.h"
 #include "copy/replica.h"
 #include "etcd/care.h"
-#include "etcd/care.h"
 #include "etcd/health.h"
 #include "health/health.h"
 #include "identity/identity.h"

@@ -1,5 +1,5 @@
 /*
- * The facts about the members, from the roster and the orders.
+ * The facts about the members: this one, all of them from the roster and the orders, and how many may fail.
  */
 #include "config.h"
 #include "status/gather.h"
@@ -9,21 +9,66 @@
 
 #include "base/mem.h"
 #include "base/text.h"
+#include "cluster/cluster.h"
 #include "copy/replica.h"
+#include "failover/executor.h"
+#include "guard/client.h"
+#include "hardware/hardware.h"
+#include "health/health.h"
 #include "identity/identity.h"
 #include "io/clock.h"
 #include "io/loop.h"
+#include "member/etcdconf.h"
 #include "member/member.h"
 #include "model/keys.h"
 #include "noderange/natsort.h"
 #include "record/history.h"
 #include "record/orders.h"
 #include "record/records.h"
+#include "status/stop_voters.h"
 
 /* The cache lags for a moment whenever a watch is resumed. */
 #define BEHIND_MAX (5 * USEC_PER_SEC)
 /* For an earlier time the hour alone would be ambiguous. */
 #define RECENT_SECONDS (12 * 3600)
+
+/* ---- this member ---- */
+
+static const char *gather_guard_error(const struct gather *g)
+{
+	const struct member_parts *parts = g->env->parts;
+
+	/* the row of the outage has the right remedy */
+	if (guard_finds_no_process(parts->guard) && orders_outage(parts->orders, g->facts.name))
+		return NULL;
+	return guard_trouble(parts->guard);
+}
+
+void gather_own(struct gather *g)
+{
+	const struct runtime *rt = g->env->rt;
+	const struct cluster *cluster = g->env->parts->cluster;
+	const struct replica *replica = member_replica(g->member);
+	struct facts *f = &g->facts;
+	struct replica_status cache;
+
+	f->quorum = member_quorum(g->member);
+	f->removed = member_removed(g->member);
+	if (cluster && !f->quorum)
+		f->waits_for = gather_nonempty(cluster_waits_for(cluster));
+	/* the next call of member_trouble() frees its string */
+	f->own.error = gather_keep(g, xstrdup_null(member_trouble(g->member)));
+	if (!f->own.error && f->quorum && roster_over_limit(member_roster(g->member)))
+		f->own.error = FAILOVER_OVER_LIMIT;
+	f->own.etcd_options = etcdconf_trouble(rt->conf, rt->identity->bundle);
+	f->own.saved_cache = gather_keep(g, replica_saved(replica));
+	replica_status(replica, &cache);
+	f->own.disk_error = gather_nonempty(cache.trouble);
+	f->own.confluent = hardware_version(g->env->parts->hardware);
+	f->own.guard_error = gather_guard_error(g);
+}
+
+/* ---- all members ---- */
 
 static int gather_by_name(const struct roster_member *a, const struct roster_member *b)
 {
@@ -110,14 +155,6 @@ static int gather_compare_facts(const void *a, const void *b)
 		((const struct member_facts *)a)->name, ((const struct member_facts *)b)->name);
 }
 
-/* The roster stays empty until etcd has answered, as it does not after a power failure of the site. */
-static void gather_cached_members(struct gather *g)
-{
-	replica_each_below(member_replica(g->member), KEY_MEMBERS, gather_on_cached_record, g);
-	qsort(g->facts.members, g->facts.n_members, sizeof(*g->facts.members),
-		gather_compare_facts);
-}
-
 void gather_members(struct gather *g)
 {
 	const struct roster *roster = member_roster(g->member);
@@ -134,6 +171,49 @@ void gather_members(struct gather *g)
 	f->members = xcalloc(f->n_members + 1, sizeof(*f->members));
 	for (size_t i = 0; i < f->n_members; i++)
 		gather_member(g, list[i], &f->members[i]);
-	if (n == 0 && !f->quorum)
-		gather_cached_members(g);
+	/* The roster stays empty until etcd has answered, as it does not after a power failure of the site. */
+	if (n == 0 && !f->quorum) {
+		replica_each_below(
+			member_replica(g->member), KEY_MEMBERS, gather_on_cached_record, g);
+		qsort(f->members, f->n_members, sizeof(*f->members), gather_compare_facts);
+	}
+}
+
+/* How many servers may fail: the facts of `can_stop` (core/stopping.h), from memory. */
+void gather_tolerance(struct gather *g)
+{
+	const struct member_parts *parts = g->env->parts;
+	const struct failover_executor_outlook *outlook =
+		failover_executor_outlook(parts->executor);
+	struct facts *f = &g->facts;
+	CLEANUP(freep)
+	struct stopping_member *members = xcalloc(f->n_members + 1, sizeof(*members));
+	struct stopping s = {.paused = f->paused,
+		.leaderless = !f->leader,
+		.members = members,
+		.n_members = f->n_members,
+		.weakest = outlook->gaps.weakest};
+	unsigned usable = 0;
+
+	stop_voters_gather(g->env->rt, parts, health_table(parts->health), NULL, 0, &s.etcd);
+	/* each endpoint of an external etcd stands for a voter if they can't be listed */
+	if (s.etcd.external && !s.etcd.n) {
+		s.etcd.n = MIN(f->etcd.voters, (unsigned)STOPPING_ETCD_MAX);
+		for (size_t i = f->etcd.working; i < s.etcd.n; i++)
+			s.etcd.at[i].state = STOPPING_DOWN;
+	}
+	for (size_t i = 0; i < f->n_members; i++) {
+		const struct member_facts *m = &f->members[i];
+
+		members[i] = stop_voters_member(g->env->rt, parts, m->name);
+		members[i].gives = m->nodes;
+		members[i].unreached = m->unreached;
+		members[i].not_ready = m->behind ? "it gets no data" : NULL;
+		stopping_set_member(&s.etcd, &members[i]);
+		usable += m->active && !m->behind && !m->outage && !m->holds_stop;
+	}
+	/* any member that has dropped out since the scan may be a candidate */
+	s.holders = outlook->gaps.holders -
+		    MIN(outlook->gaps.holders, outlook->usable - MIN(outlook->usable, usable));
+	stopping_tolerance(&s, &f->tolerance);
 }

@@ -159,9 +159,7 @@ static void poll_free(void *data)
 	for (size_t i = 0; i < PEMS; i++) {
 		free(p->pem_paths[i]);
 		/* the file may have the key, too */
-		if (p->pems[i].data)
-			explicit_bzero(p->pems[i].data, p->pems[i].len);
-		buf_done(&p->pems[i]);
+		buf_wipe(&p->pems[i]);
 	}
 	next_start_done(&p->start);
 	free(p->failures);

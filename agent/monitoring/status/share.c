@@ -213,13 +213,8 @@ static bool share_read_finding(
 	return true;
 }
 
-struct share_reading {
-	struct gather *g;
-	struct findings *list;
-};
-
 static const char *share_read_text(
-	const struct share_reading *r, const json *record, const char *name, size_t max)
+	struct gather *g, const json *record, const char *name, size_t max)
 {
 	const char *text = json_text(json_get(record, name));
 	char shown[TEXT_PRINTABLE_MAX];
@@ -227,11 +222,10 @@ static const char *share_read_text(
 	if (!text)
 		return NULL;
 	text_printable(text, MIN(strlen(text), max), shown);
-	return gather_keep(r->g, xstrdup(shown));
+	return gather_keep(g, xstrdup(shown));
 }
 
-static bool share_decode(
-	const struct share_reading *r, const struct store_kv *kv, struct member_facts *m)
+static bool share_decode(struct gather *g, const struct store_kv *kv, struct member_facts *m)
 {
 	CLEANUP(json_freep) json *record = NULL;
 	const json *rows, *row;
@@ -242,31 +236,29 @@ static bool share_decode(
 		json_array(record, "findings", &rows, NULL) < 0 ||
 		json_str_or(record, "confluent", "", &confluent, NULL) < 0)
 		return false;
-	m->confluent = share_read_text(r, record, "confluent", VERSION_MAX);
-	m->listen = share_read_text(r, record, "listen", LISTEN_MAX);
-	m->pyghmi = share_read_text(r, record, "pyghmi", VERSION_MAX);
-	m->site = share_read_text(r, record, "site", VERSION_MAX);
-	m->unreached = gather_keep(r->g, xstrdup_null(json_text(json_get(record, "unreached"))));
+	m->confluent = share_read_text(g, record, "confluent", VERSION_MAX);
+	m->listen = share_read_text(g, record, "listen", LISTEN_MAX);
+	m->pyghmi = share_read_text(g, record, "pyghmi", VERSION_MAX);
+	m->site = share_read_text(g, record, "site", VERSION_MAX);
+	m->unreached = gather_keep(g, xstrdup_null(json_text(json_get(record, "unreached"))));
 	json_as_bool(json_get(record, "behind"), &m->behind);
 	json_foreach (row, rows)
-		whole &= share_read_finding(row, m->name, r->g->facts.quorum, r->list);
+		whole &= share_read_finding(row, m->name, g->facts.quorum, &g->findings);
 	return whole;
 }
 
 static void share_on_key(const struct store_kv *kv, void *arg)
 {
-	const struct share_reading *r = arg;
+	struct gather *g = arg;
 	size_t folder = strlen(KEY_STATUS);
 	CLEANUP(freep) char *name = xstrndup(kv->key + folder, kv->key_len - folder);
-	struct member_facts *m = gather_find(r->g, name);
+	struct member_facts *m = gather_find(g, name);
 
-	if (m && m->active && !text_eq(name, r->g->facts.name) && !share_decode(r, kv, m))
+	if (m && m->active && !text_eq(name, g->facts.name) && !share_decode(g, kv, m))
 		m->unreported = "what it has shared can't be read";
 }
 
-void share_read(struct gather *g, struct findings *list)
+void share_read(struct gather *g)
 {
-	struct share_reading reading = {g, list};
-
-	replica_each_below(member_replica(g->member), KEY_STATUS, share_on_key, &reading);
+	replica_each_below(member_replica(g->member), KEY_STATUS, share_on_key, g);
 }

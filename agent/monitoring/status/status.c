@@ -88,7 +88,7 @@ void status_decide(struct status *s, struct gather *g)
 		gather_members(g);
 		gather_nodes(g);
 		gather_etcd(g);
-		share_read(g, list);
+		share_read(g);
 		gather_tolerance(g);
 	} else {
 		status_without_member(g);
