@@ -134,17 +134,12 @@ struct agent {
 	struct feed_guard feed_guard;
 };
 
-/* ---- what other servers and nodes reach ---- */
+/* ---- requests of other members ---- */
 
 /*
  * What members ask of each other over the channel. A stream that another member has opened goes to the service that it
  * names. Tools on this server reach the agents of the other members through sockets (remote/sockets.h).
  */
-
-/* A confluent that hangs, or a member that is out of reach, delays a bulk write by no more than this. */
-#define PACE_TIMEOUT (3 * USEC_PER_SEC)
-
-/* ---- requests of other members ---- */
 
 static int agent_on_channel_stream(struct link_stream *stream, const char *member,
 	const json *subject, struct err *err, void *arg)
@@ -185,6 +180,9 @@ static int agent_on_channel_stream(struct link_stream *stream, const char *membe
 }
 
 /* ---- requests to other members ---- */
+
+/* A confluent that hangs, or a member that is out of reach, delays a bulk write by no more than this. */
+#define PACE_TIMEOUT (3 * USEC_PER_SEC)
 
 static unsigned agent_list_members(const char **ret, unsigned max, void *arg)
 {

@@ -59,6 +59,11 @@ usec_t lease_validity(int64_t ttl)
 	return ttl * USEC_PER_SEC - lease_margin(ttl);
 }
 
+static usec_t lease_renewal_interval(struct lease *l)
+{
+	return prng_jitter(l->prng, l->ttl * USEC_PER_SEC / 3);
+}
+
 void lease_init(struct lease *l, int64_t ttl, int64_t saved, struct prng *prng, usec_t now,
 	sm_observe_fn *observe, void *arg)
 {
@@ -265,8 +270,7 @@ static void lease_renewed(struct lease *l, usec_t sent, int64_t ttl, usec_t now,
 
 	l->ttl = l->replace_at == USEC_NEVER ? ttl : MIN(ttl, l->ttl_wanted);
 	*until = usec_max(*until, sent + lease_validity(l->ttl));
-	attempt_schedule(&l->keepalive,
-		usec_max(now, sent + prng_jitter(l->prng, l->ttl * USEC_PER_SEC / 3)));
+	attempt_schedule(&l->keepalive, usec_max(now, sent + lease_renewal_interval(l)));
 	if (now < l->valid_until) {
 		if (l->sm.state != LEASE_HELD)
 			sm_move(&l->sm, LEASE_HELD, now, "%s", reason);

@@ -239,6 +239,11 @@ int candidates_evaluate(const struct db *db, const char *const *names, size_t n,
 
 /* ---- the node's text ---- */
 
+static bool candidates_blank(const char *text)
+{
+	return text[strspn(text, " \t\r\n")] == '\0';
+}
+
 /* Evaluates the node's effective value into out. 1: out has the text; 0: the value is unset or blank; -EINVAL: its
  * expression is broken. */
 static int candidates_text(const struct db *db, uint32_t node, struct buf *out, struct err *err)
@@ -252,7 +257,7 @@ static int candidates_text(const struct db *db, uint32_t node, struct buf *out, 
 	rc = db_node_text(db, node, &value, out, err);
 	if (rc < 0)
 		return err_wrap(err, -EINVAL, DB_CANDIDATES);
-	return strspn(buf_cstr(out), " \t\r\n") < strlen(buf_cstr(out));
+	return !candidates_blank(buf_cstr(out));
 }
 
 /* ---- the cache ---- */

@@ -28,7 +28,7 @@ void share_update(
 
 /* As in the key, and in the answer of `status`; new. */
 json *finding_to_json(const struct finding *finding);
-/* Adds the findings of the other active members to the list, and what else they have shared to their facts. */
+/* Adds the findings of the other active members to g->findings, and what else they have shared to their facts. */
 void share_read(struct gather *g);
 
 /* Adds "merged", the lines of findings/merge.h, if they are fewer than the findings. */
