@@ -869,7 +869,7 @@ int inspect_run(void)
 	CLEANUP(json_freep) json *report = json_new_object();
 	struct inspection in = {.report = report};
 	struct err err = {""};
-	double seconds;
+	double seconds, reserve;
 
 	/* it reads the master key; and nobody would end it after a crash of the agent */
 	prctl(PR_SET_DUMPABLE, 0);
@@ -884,7 +884,9 @@ int inspect_run(void)
 		return EXIT_FAILURE;
 	}
 	in.order = order;
-	in.until = clock_boot() + (usec_t)(seconds * 0.85 * USEC_PER_SEC);
+	/* The reserve is for starting this process and for the report, also on a busy server. */
+	reserve = MAX(0.15 * seconds, MIN(0.5 * seconds, 2.5));
+	in.until = clock_boot() + (usec_t)((seconds - reserve) * USEC_PER_SEC);
 	in.problems = json_set(report, "problems", json_new_object());
 	if (conf_check_owner(CONF_HARDWARE_FILES, in.files, &err) == 0)
 		inspect_all(&in);
