@@ -74,13 +74,12 @@ static void guard_client_check_end(struct guard_client *client)
 	client->config.changed(client->config.arg);
 }
 
-static void guard_client_on_answer(int events, void *arg)
+static void guard_client_on_answer(int events UNUSED, void *arg)
 {
 	struct guard_client *client = arg;
 	struct guard_message answer;
 	ssize_t n = recv(client->fd, &answer, sizeof(answer), MSG_DONTWAIT | MSG_TRUNC);
 
-	(void)events;
 	if (n < 0 && errno != EAGAIN && errno != EINTR)
 		guard_client_disconnect(client);
 	if (n != sizeof(answer) || memcmp(answer.format, GUARD_FORMAT, sizeof(GUARD_FORMAT)) != 0)

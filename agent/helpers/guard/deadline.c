@@ -19,14 +19,13 @@
 
 static int deadline_read_boot_id(struct deadline *deadline, struct err *err)
 {
-	struct buf b = BUF_INIT(1024);
+	CLEANUP(buf_done) struct buf b = BUF_INIT(1024);
 	int rc = file_read(BOOT_ID_FILE, &b, err);
 
 	if (rc == 0 && b.len < DEADLINE_BOOT_ID)
 		rc = err_set(err, -EIO, "%s is too short", BOOT_ID_FILE);
 	if (rc == 0)
 		memcpy(deadline->boot_id, b.data, DEADLINE_BOOT_ID);
-	buf_done(&b);
 	return rc;
 }
 

@@ -18,6 +18,7 @@
 #include <sys/syscall.h>
 #include <unistd.h>
 
+#include "base/file.h"
 #include "base/text.h"
 
 #define DEPTH_MAX 8
@@ -78,12 +79,11 @@ static int group_search(int slice, const char *unit, unsigned depth)
 	if (fd >= 0 || depth == DEPTH_MAX)
 		return fd >= 0 ? fd : -ENOENT;
 	while (fd < 0 && (name = group_next_folder(&f))) {
+		CLEANUP(closep)
 		int below = group_is_slice(name) ? group_open_folder(slice, name) : -1;
 
-		if (below < 0)
-			continue;
-		fd = group_search(below, unit, depth + 1);
-		close(below);
+		if (below >= 0)
+			fd = group_search(below, unit, depth + 1);
 	}
 	return fd >= 0 ? fd : -ENOENT;
 }
@@ -97,12 +97,10 @@ static int group_open(const char *unit)
 		return fd < 0 ? -errno : fd;
 	}
 	for (size_t i = 0; fd < 0 && i < ARRAY_SIZE(hierarchies); i++) {
-		int top = group_open_folder(AT_FDCWD, hierarchies[i]);
+		CLEANUP(closep) int top = group_open_folder(AT_FDCWD, hierarchies[i]);
 
-		if (top < 0)
-			continue;
-		fd = group_search(top, unit, 0);
-		close(top);
+		if (top >= 0)
+			fd = group_search(top, unit, 0);
 	}
 	return fd;
 }
@@ -113,14 +111,12 @@ static int group_open(const char *unit)
 static bool group_process_lives(pid_t pid)
 {
 	char path[32], status[2 * PIECE];
+	CLEANUP(closep) int fd = -1;
 	ssize_t len;
-	int fd;
 
 	snprintf(path, sizeof(path), "/proc/%d/status", pid);
 	fd = open(path, O_RDONLY | O_CLOEXEC);
 	len = fd < 0 ? -1 : read(fd, status, sizeof(status) - 1);
-	if (fd >= 0)
-		close(fd);
 	if (len <= 0)
 		return kill(pid, 0) == 0 || errno != ESRCH;
 	status[len] = '\0';
@@ -152,7 +148,7 @@ static int group_visit_number(pid_t *number, int signo)
 /* Sends the signal, if it is not 0, to each process that is listed in the folder. Returns how many live. */
 static int group_visit_list(int folder, int signo)
 {
-	int fd = openat(folder, "cgroup.procs", O_RDONLY | O_CLOEXEC);
+	CLEANUP(closep) int fd = openat(folder, "cgroup.procs", O_RDONLY | O_CLOEXEC);
 	char piece[PIECE];
 	int lives = 0, rc = 0;
 	pid_t number = -1;
@@ -173,7 +169,6 @@ static int group_visit_list(int folder, int signo)
 	}
 	if (rc >= 0)
 		rc = group_visit_number(&number, signo);
-	close(fd);
 	return rc < 0 ? rc : lives + rc;
 }
 
@@ -200,41 +195,29 @@ static int group_visit(int folder, int signo, unsigned depth)
 
 static bool group_write(int folder, const char *name, char value)
 {
-	int fd = openat(folder, name, O_WRONLY | O_CLOEXEC);
-	bool written = fd >= 0 && write(fd, &value, 1) == 1;
+	CLEANUP(closep) int fd = openat(folder, name, O_WRONLY | O_CLOEXEC);
 
-	if (fd >= 0)
-		close(fd);
-	return written;
+	return fd >= 0 && write(fd, &value, 1) == 1;
 }
 
 int group_count(const char *unit)
 {
-	int folder = group_open(unit), n;
+	CLEANUP(closep) int folder = group_open(unit);
 
-	if (folder < 0)
-		return folder;
-	n = group_visit(folder, 0, 0);
-	close(folder);
-	return n;
+	return folder < 0 ? folder : group_visit(folder, 0, 0);
 }
 
 int group_kill(const char *unit)
 {
-	int folder = group_open(unit), n;
+	CLEANUP(closep) int folder = group_open(unit);
+	int n = folder < 0 ? folder : group_visit(folder, 0, 0);
 
-	if (folder < 0)
-		return folder;
-	n = group_visit(folder, 0, 0);
 	if (n > 0 && !group_write(folder, "cgroup.kill", '1')) {
 		(void)group_write(folder, "cgroup.freeze", '1');
 		(void)group_visit(folder, SIGKILL, 0);
 		(void)group_write(folder, "cgroup.freeze", '0');
 	}
-	if (n > 0)
-		n = group_visit(folder, 0, 0);
-	close(folder);
-	return n;
+	return n > 0 ? group_visit(folder, 0, 0) : n;
 }
 
 const char *group_error(int rc)
