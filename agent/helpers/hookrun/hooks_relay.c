@@ -90,17 +90,15 @@ static int hooks_relay_send_request(const char *program, struct err *err)
 		struct cmsghdr header;
 		char space[CMSG_SPACE(sizeof(descriptors))];
 	} control = {0};
-	CLEANUP(buf_done) struct buf request;
+	CLEANUP(buf_done) struct buf request = BUF_INIT(HOOKS_REQUEST_MAX);
 	struct iovec text;
 	struct msghdr message = {.msg_iov = &text,
 		.msg_iovlen = 1,
 		.msg_control = control.space,
 		.msg_controllen = sizeof(control.space)};
 	struct cmsghdr *header = CMSG_FIRSTHDR(&message);
-	int rc;
+	int rc = buf_add(&request, HOOKS_FORMAT, sizeof(HOOKS_FORMAT));
 
-	buf_init(&request, HOOKS_REQUEST_MAX);
-	rc = buf_add(&request, HOOKS_FORMAT, sizeof(HOOKS_FORMAT));
 	if (rc == 0)
 		rc = buf_add(&request, program, strlen(program) + 1);
 	for (char **one = environ; rc == 0 && *one; one++)
@@ -127,12 +125,16 @@ static bool hooks_relay_receive(struct hooks_end *ret)
 	return n == sizeof(*ret);
 }
 
-/* Waits until the runner has accepted the hook. */
-static int hooks_relay_ask(const char *program, struct err *err)
+/* Waits until the runner has accepted the hook. fd: the connection to it, or the error of making one. */
+static int hooks_relay_ask(int fd, const char *program, struct err *err)
 {
 	struct hooks_end taken = {0};
-	int rc = hooks_relay_send_request(program, err);
+	int rc;
 
+	connection = fd;
+	if (fd < 0)
+		return fd;
+	rc = hooks_relay_send_request(program, err);
 	if (rc == 0 && !(hooks_relay_receive(&taken) && taken.status == HOOKS_TAKEN))
 		rc = err_set(err, -EPIPE, "the process that should run it ended at once");
 	if (rc < 0) {
@@ -153,33 +155,24 @@ static int hooks_relay_end_as(const struct hooks_end *end)
 	return HOOKS_FAILED;
 }
 
-/* Uses the runner of systemd's socket, which has no limits of the agent. */
-static int hooks_relay_ask_unit(const char *program, const char *path, struct err *err)
-{
-	connection = hooks_relay_connect(path, err);
-	return connection < 0 ? connection : hooks_relay_ask(program, err);
-}
-
-static int hooks_relay_ask_own(const char *program, struct err *err)
-{
-	connection = hooks_relay_start_runner(err);
-	return connection < 0 ? connection : hooks_relay_ask(program, err);
-}
-
 int hooks_relay(const char *program)
 {
-	const char *path = getenv(HOOKS_SOCKET);
-	CLEANUP(freep) char *unit = path ? xstrdup(path) : NULL;
+	CLEANUP(freep) char *unit = xstrdup_null(getenv(HOOKS_SOCKET));
 	struct sigaction terminate = {.sa_handler = hooks_relay_on_terminate};
 	struct err limited = {""}, err = {""};
 	struct hooks_end end;
+	int rc = -ENOENT;
 
 	/* if the agent is killed, it can not end this process itself */
 	(void)prctl(PR_SET_PDEATHSIG, SIGKILL);
 	(void)sigaction(SIGTERM, &terminate, NULL);
 	(void)unsetenv(HOOKS_SOCKET);
-	if ((!unit || hooks_relay_ask_unit(program, unit, &limited) < 0) &&
-		hooks_relay_ask_own(program, &err) < 0) {
+	/* the runner of systemd's socket has no limits of the agent */
+	if (unit)
+		rc = hooks_relay_ask(hooks_relay_connect(unit, &limited), program, &limited);
+	if (rc < 0)
+		rc = hooks_relay_ask(hooks_relay_start_runner(&err), program, &err);
+	if (rc < 0) {
 		dprintf(STDERR_FILENO, "%s\n", err.text);
 		return HOOKS_FAILED;
 	}
