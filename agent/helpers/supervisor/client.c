@@ -46,9 +46,10 @@ struct supervisor_client {
 	/* Orders that were not answered yet; id 0: not sent, or answered. */
 	struct {
 		struct supervisor_order order;
-		bool given, open;
+		bool open;
 	} at[ORDER_KINDS];
-	char *file; /* of the restore order */
+	bool has_want; /* a start or a stop was ordered */
+	char *file;    /* of the restore order */
 	supervisor_done_fn *done;
 	void *done_arg;
 	struct loop_defer *restored; /* calls done */
@@ -90,13 +91,6 @@ static void supervisor_client_update(struct supervisor_client *client)
 		status->port_in_use = false;
 	}
 	loop_defer_schedule(client->changed);
-}
-
-static void supervisor_client_on_changed(void *arg)
-{
-	struct supervisor_client *client = arg;
-
-	client->config.changed(client->config.arg);
 }
 
 /* Takes over the text; NULL: none any more. */
@@ -150,14 +144,15 @@ static void supervisor_client_order(
 {
 	supervisor_client_need(client);
 	client->at[which].order = *order;
-	client->at[which].given = true;
+	if (which == ORDER_WANT)
+		client->has_want = true;
 	supervisor_client_send(client, which);
 	supervisor_client_update(client);
 }
 
 static void supervisor_client_end_restore(struct supervisor_client *client, int rc, const char *why)
 {
-	client->at[ORDER_RESTORE].given = client->at[ORDER_RESTORE].open = false;
+	client->at[ORDER_RESTORE].open = false;
 	client->rc = rc;
 	free(client->why);
 	client->why = xstrdup(why);
@@ -190,13 +185,9 @@ static void supervisor_client_on_answer(
 	if (which == ORDER_KINDS)
 		return;
 	client->at[which].open = false;
-	if (which == ORDER_RESTORE) {
+	if (which == ORDER_RESTORE)
 		supervisor_client_end_restore(client, answer->rc, answer->why);
-		return;
-	}
-	if (which == ORDER_RESTART)
-		client->at[which].given = false;
-	if (answer->rc < 0)
+	else if (answer->rc < 0)
 		report_change(client->report, true, answer->why);
 }
 
@@ -313,7 +304,7 @@ static void supervisor_client_on_connect(void *arg)
 		supervisor_client_disconnect(client, client->trouble ? RETRY_LATE : RETRY);
 		return;
 	}
-	client->at[ORDER_WANT].open = client->at[ORDER_WANT].given;
+	client->at[ORDER_WANT].open = client->has_want;
 	supervisor_client_send_open(client);
 }
 
@@ -429,8 +420,7 @@ void supervisor_start(struct supervisor_client *client, bool first)
 	const struct supervisor_order order = {.kind = SUPERVISOR_START, .first = first};
 	const struct supervisor_order *last = &client->at[ORDER_WANT].order;
 
-	if (client->at[ORDER_WANT].given && last->kind == SUPERVISOR_START &&
-		(last->first || !first))
+	if (client->has_want && last->kind == SUPERVISOR_START && (last->first || !first))
 		return;
 	supervisor_client_order(client, ORDER_WANT, &order);
 }
@@ -439,8 +429,8 @@ void supervisor_stop(struct supervisor_client *client)
 {
 	const struct supervisor_order order = {.kind = SUPERVISOR_STOP};
 
-	client->at[ORDER_RESTART].given = client->at[ORDER_RESTART].open = false;
-	if (client->at[ORDER_WANT].given && client->at[ORDER_WANT].order.kind == SUPERVISOR_STOP)
+	client->at[ORDER_RESTART].open = false;
+	if (client->has_want && client->at[ORDER_WANT].order.kind == SUPERVISOR_STOP)
 		return;
 	/* no supervisor is started only to hear that there is nothing to do */
 	if (!client->needed && !file_exists(client->wanted_file)) {
@@ -495,7 +485,7 @@ struct supervisor_client *supervisor_client_new(const struct supervisor_client_c
 	client->poll =
 		loop_timer_new(config->loop, "programs of etcd", supervisor_client_on_poll, client);
 	loop_timer_after(client->poll, USEC_PER_SEC);
-	client->changed = loop_defer_new(config->loop, supervisor_client_on_changed, client);
+	client->changed = loop_defer_new(config->loop, config->changed, config->arg);
 	client->restored = loop_defer_new(config->loop, supervisor_client_on_restored, client);
 	client->told = (struct supervisor_status){
 		.why = "", .running = "", .installed = "", .output = "", .setup = ""};

@@ -32,15 +32,13 @@ static int version_on_entry(struct bolt_walk *walk, struct bolt_bytes key, struc
 bool data_version_read(const char *database, char ret[ETCD_VERSION_MAX])
 {
 	char version[ETCD_VERSION_MAX] = "";
-	struct bolt file = {.fd = open(database, O_RDONLY | O_CLOEXEC | O_NONBLOCK)};
+	CLEANUP(closep) int fd = open(database, O_RDONLY | O_CLOEXEC | O_NONBLOCK);
+	struct bolt file = {.fd = fd};
 	struct bolt_walk walk = {.file = &file, .entry = version_on_entry, .arg = version};
-	bool read;
 
-	if (file.fd < 0)
+	if (fd < 0 || bolt_open(&file) != 0 || bolt_walk_bucket(&walk, "cluster") != 0)
 		return false;
-	read = bolt_open(&file) == 0 && bolt_walk_bucket(&walk, "cluster") == 0;
-	close(file.fd);
-	if (!read || !*version || version[strspn(version, "0123456789.")])
+	if (!*version || version[strspn(version, "0123456789.")])
 		return false;
 	memcpy(ret, version, sizeof(version));
 	return true;

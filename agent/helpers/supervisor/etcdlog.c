@@ -169,10 +169,9 @@ static char *etcdlog_add_details(const json *line, char *text)
 		separator = ", ";
 	}
 	if (text_eq(separator, ", ")) {
-		char *before = text;
+		CLEANUP(freep) char *before = text;
 
 		text = xasprintf("%s)", before);
-		free(before);
 	}
 	return text;
 }
@@ -247,7 +246,7 @@ static void etcdlog_keep(struct etcdlog *o, const char *text)
 		abort();
 }
 
-static void etcdlog_on_line(struct etcdlog *o)
+void etcdlog_end_line(struct etcdlog *o)
 {
 	char *text = etcdlog_clean(buf_cstr(&o->line), o->line.len);
 	CLEANUP(json_freep) json *line = NULL;
@@ -276,15 +275,10 @@ void etcdlog_add(struct etcdlog *o, const char *piece, size_t len)
 			abort();
 		if (!end)
 			return;
-		etcdlog_on_line(o);
+		etcdlog_end_line(o);
 		piece += n + 1;
 		len -= n + 1;
 	}
-}
-
-void etcdlog_end(struct etcdlog *o)
-{
-	etcdlog_on_line(o);
 }
 
 /* ---- the process ---- */

@@ -26,8 +26,8 @@ void etcdlog_free(struct etcdlog *log);
 /* Another process begins. */
 void etcdlog_begin(struct etcdlog *log);
 void etcdlog_add(struct etcdlog *log, const char *piece, size_t len);
-/* The process has ended: what is left is a line, too. */
-void etcdlog_end(struct etcdlog *log);
+/* Takes what is left as a line. Call it when the process has ended. */
+void etcdlog_end_line(struct etcdlog *log);
 
 /* The last fatal or panic message of this process, else its last line; "": there was none. */
 const char *etcdlog_reason(const struct etcdlog *log);

@@ -334,7 +334,6 @@ struct installed *installed_new(const struct installed_config *config)
 	const char *const *folder = config->folders ? config->folders : system_folders;
 
 	installed->config = *config;
-	installed->config.folders = folder;
 	if (config->program)
 		installed->at[installed->n++].path = xstrdup(config->program);
 	for (; !config->program && *folder && installed->n < ETCD_PROGRAMS_MAX; folder++)

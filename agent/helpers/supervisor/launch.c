@@ -53,6 +53,7 @@ pid_t launch_supervisor(
 	const char *program, const char *config, const char *folder, struct err *err)
 {
 	const char *argv[] = {program, "--etcd", config ? "-c" : NULL, config, NULL};
+	CLEANUP(freep) const char **environment = environment_new();
 	struct spawn_options options = {.argv = argv, .more = -1, .session = true};
 	char self[PATH_MAX];
 	int number, rc = folder_make(folder, err);
@@ -69,15 +70,11 @@ pid_t launch_supervisor(
 		self[len > 0 ? len : 0] = '\0';
 		argv[0] = access(self, X_OK) == 0 ? self : SELF;
 	}
-	if (options.output >= 0) {
-		const char **environment = environment_new();
-
-		options.environment = environment;
+	options.environment = environment;
+	rc = options.output;
+	if (rc >= 0) {
 		number = spawn_program(&pid, &options);
 		rc = number ? err_errno(err, -number, "cannot run %s", argv[0]) : 0;
-		free(environment);
-	} else {
-		rc = options.output;
 	}
 	spawn_close(&options.input);
 	spawn_close(&options.output);

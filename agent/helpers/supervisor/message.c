@@ -192,14 +192,11 @@ int supervisor_reply_read(const json *message, struct supervisor_answer *answer,
 
 int supervisor_message_send(struct stream *stream, json *message)
 {
-	struct buf b = BUF_INIT(SUPERVISOR_MESSAGE_MAX);
+	CLEANUP(buf_done) struct buf b = BUF_INIT(SUPERVISOR_MESSAGE_MAX);
 	int rc = frame_put_json(&b, message);
 
 	json_free(message);
-	if (rc == 0)
-		rc = stream_send(stream, b.data, b.len);
-	buf_done(&b);
-	return rc;
+	return rc < 0 ? rc : stream_send(stream, b.data, b.len);
 }
 
 int supervisor_message_take(struct buf *received, json **ret, struct err *err)

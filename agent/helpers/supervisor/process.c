@@ -95,7 +95,7 @@ static void process_on_exit(int events UNUSED, void *arg)
 	p->pid = 0;
 	/* all that it wrote is in the pipe */
 	(void)process_read(p, size > 0 ? (size_t)size : TURN);
-	etcdlog_end(p->config.log);
+	etcdlog_end_line(p->config.log);
 	loop_io_set(p->pid_io, 0);
 	p->config.ended(&info, p->config.arg);
 }

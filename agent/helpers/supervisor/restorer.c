@@ -44,7 +44,7 @@ struct restorer {
 
 static int restorer_read_config(struct restorer_job *job, struct err *err)
 {
-	struct buf text = BUF_INIT(CONFIG_MAX);
+	CLEANUP(buf_done) struct buf text = BUF_INIT(CONFIG_MAX);
 	CLEANUP(json_freep) json *config = NULL;
 	const char *name, *urls, *token;
 	int rc = file_read(job->etcd_json, &text, err);
@@ -57,7 +57,6 @@ static int restorer_read_config(struct restorer_job *job, struct err *err)
 		rc = json_str(config, "initial-advertise-peer-urls", &urls, err);
 	if (rc == 0)
 		rc = json_str(config, "initial-cluster-token", &token, err);
-	buf_done(&text);
 	if (rc < 0)
 		return err_wrap(err, rc, "cannot use %s", job->etcd_json);
 	job->name = xstrdup(name);
@@ -140,7 +139,7 @@ static void restorer_on_cleaned(int rc UNUSED, const char *why UNUSED, void *arg
 static void restorer_on_restored(const struct child_result *result, void *arg)
 {
 	struct restorer *restorer = arg;
-	char *output;
+	CLEANUP(freep) char *output = NULL;
 
 	if (result->rc == 0) {
 		child_free(TAKE(restorer->child));
@@ -150,7 +149,6 @@ static void restorer_on_restored(const struct child_result *result, void *arg)
 	}
 	output = text_on_one_line(result->output);
 	restorer->rc = err_set(&restorer->why, result->rc, "%s: %s", result->why, output);
-	free(output);
 	child_free(TAKE(restorer->child));
 	restorer->running = restorer_submit(restorer, restorer_clean, restorer_on_cleaned);
 }

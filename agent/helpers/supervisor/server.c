@@ -49,23 +49,20 @@ static void server_drop(struct server_client *client)
 		server->idle_since = loop_now(server->loop);
 }
 
-/* False: the client does not read, and is gone. */
-static bool server_send(struct server_client *client, json *message)
+/* A client that does not read is dropped. */
+static void server_send(struct server_client *client, json *message)
 {
-	if (supervisor_message_send(client->stream, message) == 0)
-		return true;
-	server_drop(client);
-	return false;
+	if (supervisor_message_send(client->stream, message) != 0)
+		server_drop(client);
 }
 
-static bool server_send_status(struct server_client *client)
+static void server_send_status(struct server_client *client)
 {
+	const struct buf *text = &client->server->status;
 	json *status;
 
-	if (!client->server->status.len || json_parse(client->server->status.data,
-						   client->server->status.len, &status, NULL) < 0)
-		return true;
-	return server_send(client, status);
+	if (text->len && json_parse(text->data, text->len, &status, NULL) == 0)
+		server_send(client, status);
 }
 
 static struct server_client *server_find(struct server *server, uint64_t id)
@@ -85,7 +82,7 @@ void server_answer(struct server *server, struct server_reply reply, int rc, con
 	struct server_client *client = server_find(server, reply.client);
 
 	if (client)
-		(void)server_send(client, supervisor_answer_new(&answer));
+		server_send(client, supervisor_answer_new(&answer));
 }
 
 void server_tell(struct server *server, const struct supervisor_status *status)
@@ -105,7 +102,7 @@ void server_tell(struct server *server, const struct supervisor_status *status)
 	buf_done(&server->status);
 	server->status = text;
 	list_foreach_safe (client, next, &server->clients, link)
-		(void)server_send_status(client);
+		server_send_status(client);
 }
 
 /* ---- orders ---- */
@@ -184,7 +181,7 @@ static void server_on_accept(int fd, const char *peer, void *arg)
 	list_add_tail(&server->clients, &client->link);
 	server->count++;
 	server->idle_since = USEC_NEVER;
-	(void)server_send_status(client);
+	server_send_status(client);
 }
 
 /* ---- life ---- */

@@ -509,7 +509,7 @@ static void supervisor_wait_for_agent(struct supervisor *s)
 	loop_timer_after(s->again, AGENT_PATIENCE);
 }
 
-static int supervisor_open(struct supervisor *s, const struct conf *conf, struct err *err)
+static int supervisor_serve(struct supervisor *s, const struct conf *conf, struct err *err)
 {
 	const struct installed_config installed = {.loop = s->loop,
 		.program = conf->etcd.program,
@@ -535,7 +535,11 @@ static int supervisor_open(struct supervisor *s, const struct conf *conf, struct
 	s->wanted = file_exists(s->wanted_file);
 	if (s->wanted)
 		supervisor_wait_for_agent(s);
-	return 0;
+	(void)installed_look(s->installed);
+	supervisor_step(s);
+	loop_timer_after(s->idle, IDLE_MAX);
+	notify_send("READY=1");
+	return loop_run(s->loop, err);
 }
 
 static void supervisor_close(struct supervisor *s)
@@ -563,21 +567,6 @@ static void supervisor_close(struct supervisor *s)
 	free(s->setup);
 }
 
-static int supervisor_serve(struct supervisor *s, const struct conf *conf, struct err *err)
-{
-	int rc = loop_new(&s->loop, err);
-
-	if (rc == 0)
-		rc = supervisor_open(s, conf, err);
-	if (rc < 0)
-		return rc;
-	(void)installed_look(s->installed);
-	supervisor_step(s);
-	loop_timer_after(s->idle, IDLE_MAX);
-	notify_send("READY=1");
-	return loop_run(s->loop, err);
-}
-
 int supervisor_run(const struct conf *conf)
 {
 	struct supervisor s = {.folder = conf->paths.etcd_dir};
@@ -596,6 +585,8 @@ int supervisor_run(const struct conf *conf)
 	if (rc == 0)
 		rc = lock = folder_lock(s.folder, &err);
 	if (rc >= 0)
+		rc = loop_new(&s.loop, &err);
+	if (rc == 0)
 		rc = supervisor_serve(&s, conf, &err);
 	if (rc < 0)
 		log_error("supervisor", "%s", err.text);

@@ -72,14 +72,14 @@ START_TEST(the_reason_is_found)
 	const char *text = outputs[_i].text;
 
 	add(text);
-	etcdlog_end(etcdlog);
+	etcdlog_end_line(etcdlog);
 	ck_assert_str_eq(etcdlog_reason(etcdlog), outputs[_i].reason);
 	etcdlog_begin(etcdlog);
 	ck_assert_str_eq(etcdlog_reason(etcdlog), "");
 	ck_assert_str_eq(etcdlog_kept(etcdlog), "");
 	for (; *text; text++)
 		etcdlog_add(etcdlog, text, 1);
-	etcdlog_end(etcdlog);
+	etcdlog_end_line(etcdlog);
 	ck_assert_str_eq(etcdlog_reason(etcdlog), outputs[_i].reason);
 }
 END_TEST
