@@ -14,15 +14,9 @@
 
 #define WRITES 9
 
-/* The worker's. */
-struct disk_writes {
+struct disk_test {
 	char *path;
 	usec_t time;
-};
-
-struct disk_test {
-	struct disk_writes *writes;
-	struct worker_job *job;
 	disk_test_fn *done;
 	void *arg;
 };
@@ -56,52 +50,39 @@ static int disk_measure(int fd, usec_t *ret)
 
 static int disk_run(void *data, struct err *err)
 {
-	struct disk_writes *writes = data;
-	int fd = open(writes->path, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC | O_NOFOLLOW, 0600);
+	struct disk_test *test = data;
+	int fd = open(test->path, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC | O_NOFOLLOW, 0600);
 	int rc;
 
 	if (fd < 0)
-		return err_errno(err, -errno, "cannot create %s", writes->path);
-	rc = disk_measure(fd, &writes->time);
+		return err_errno(err, -errno, "cannot create %s", test->path);
+	rc = disk_measure(fd, &test->time);
 	close(fd);
-	unlink(writes->path);
-	return rc < 0 ? err_errno(err, rc, "cannot write %s", writes->path) : 0;
+	unlink(test->path);
+	return rc < 0 ? err_errno(err, rc, "cannot write %s", test->path) : 0;
 }
 
 static void disk_drop(void *data)
 {
-	struct disk_writes *writes = data;
+	struct disk_test *test = data;
 
-	free(writes->path);
-	free(writes);
+	free(test->path);
+	free(test);
 }
 
-static void disk_on_done(int rc, const char *why, void *arg)
+static void disk_on_done(int rc, const char *why UNUSED, void *arg)
 {
 	struct disk_test *test = arg;
 
-	(void)why;
-	test->job = NULL;
-	test->done(rc < 0 ? 0 : test->writes->time, test->arg);
+	test->done(rc < 0 ? 0 : test->time, test->arg);
 }
 
-struct disk_test *disk_test_new(
+struct worker_job *disk_test_submit(
 	struct worker *worker, const char *folder, disk_test_fn *done, void *arg)
 {
-	struct disk_test *test = xcalloc(1, sizeof(*test));
+	struct disk_test *test = xmalloc(sizeof(*test));
 
-	test->writes = xcalloc(1, sizeof(*test->writes));
-	test->writes->path = file_join(folder, "disk-test");
-	test->done = done;
-	test->arg = arg;
-	test->job = worker_submit(worker, disk_run, test->writes, disk_drop, disk_on_done, test);
-	return test;
-}
-
-void disk_test_free(struct disk_test *test)
-{
-	if (!test)
-		return;
-	worker_forget(test->job);
-	free(test);
+	*test = (struct disk_test){
+		.path = file_join(folder, "disk-test"), .done = done, .arg = arg};
+	return worker_submit(worker, disk_run, test, disk_drop, disk_on_done, test);
 }

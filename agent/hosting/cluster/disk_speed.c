@@ -10,10 +10,11 @@
 #include "base/mem.h"
 #include "cluster/disk.h"
 #include "io/loop.h"
+#include "io/worker.h"
 
 struct disk_speed {
 	struct disk_speed_config config;
-	struct disk_test *test; /* NULL: it does not run */
+	struct worker_job *test; /* NULL: it does not run */
 	struct loop_timer *again;
 	usec_t last[DISK_SPEED_RESULTS];
 	size_t n; /* how many there were */
@@ -55,7 +56,7 @@ static void disk_speed_on_result(usec_t time, void *arg)
 	struct disk_speed *s = arg;
 	usec_t best;
 
-	disk_test_free(TAKE(s->test));
+	s->test = NULL;
 	loop_timer_after(s->again, DISK_SPEED_LATER);
 	if (!time)
 		return;
@@ -71,7 +72,7 @@ static void disk_speed_measure(void *arg)
 {
 	struct disk_speed *s = arg;
 
-	s->test = disk_test_new(s->config.worker, s->config.folder, disk_speed_on_result, s);
+	s->test = disk_test_submit(s->config.worker, s->config.folder, disk_speed_on_result, s);
 }
 
 int64_t disk_speed_ms(const struct disk_speed *s)
@@ -93,7 +94,7 @@ void disk_speed_free(struct disk_speed *s)
 {
 	if (!s)
 		return;
-	disk_test_free(s->test);
+	worker_forget(s->test);
 	loop_timer_free(s->again);
 	free(s);
 }

@@ -20,41 +20,29 @@ static size_t n_times, n_told;
 
 /* ---- the replaced measurement ---- */
 
-struct disk_test {
+static struct {
 	struct loop_defer *defer;
 	disk_test_fn *done;
 	void *arg;
-};
+} pending;
 
-static void on_measured(void *arg)
+static void on_measured(void *arg UNUSED)
 {
-	struct disk_test *test = arg;
-
 	if (*results < 0)
 		loop_stop(loop);
 	else
-		test->done(*results++ * MS, test->arg);
+		pending.done(*results++ * MS, pending.arg);
 }
 
-struct disk_test *disk_test_new(
+struct worker_job *disk_test_submit(
 	struct worker *worker UNUSED, const char *folder, disk_test_fn *done, void *arg)
 {
-	struct disk_test *test = xcalloc(1, sizeof(*test));
-
 	ck_assert_str_eq(folder, "/data");
 	times[n_times++] = loop_now(loop);
-	*test = (struct disk_test){
-		.defer = loop_defer_new(loop, on_measured, test), .done = done, .arg = arg};
-	loop_defer_schedule(test->defer);
-	return test;
-}
-
-void disk_test_free(struct disk_test *test)
-{
-	if (!test)
-		return;
-	loop_defer_free(test->defer);
-	free(test);
+	pending.done = done;
+	pending.arg = arg;
+	loop_defer_schedule(pending.defer);
+	return NULL;
 }
 
 /* ---- tests ---- */
@@ -79,6 +67,7 @@ static void measure(const int *list)
 	results = list;
 	n_times = n_told = 0;
 	ck_assert_int_eq(loop_new(&loop, NULL), 0);
+	pending.defer = loop_defer_new(loop, on_measured, NULL);
 	end = loop_timer_new(loop, "test", on_end, loop);
 	loop_timer_after(end, 24 * 3600 * USEC_PER_SEC);
 	config.loop = loop;
@@ -87,6 +76,7 @@ static void measure(const int *list)
 	ck_assert_int_eq(loop_run(loop, NULL), 0);
 	disk_speed_free(speed);
 	loop_timer_free(end);
+	loop_defer_free(pending.defer);
 	loop_free(loop);
 }
 
