@@ -84,7 +84,7 @@ struct peers_call {
 	void *arg;
 	struct net_listener *listener;	/* of a test of this server's port */
 	struct snapshot_reader *reader; /* of a snapshot that is being sent */
-	void (*drained)(struct peers_call *call);
+	bool reading;			/* pieces of that snapshot are still to be read */
 };
 
 struct peers_served {
@@ -150,8 +150,8 @@ static void peers_call_on_drained(void *arg)
 {
 	struct peers_call *call = arg;
 
-	if (call->drained)
-		call->drained(call);
+	if (call->reading)
+		snapshot_reader_next(call->reader);
 }
 
 static void peers_call_on_answer(int rc, const char *why, const struct buf *answer, void *arg);
@@ -357,15 +357,6 @@ static int64_t peers_revision(const struct peers *peers)
 
 /* ---- the answer ---- */
 
-/* A member that has refused the connection may know that this one was deleted. */
-static void peers_note_refusal(const struct peers *peers, const char *from, int rc, const char *why)
-{
-	if (peers->config.deleted && channel_says_deleted(peers->config.channel, rc, why))
-		peers->config.deleted(why, peers->config.arg);
-	if (rc < 0)
-		log_debug("etcd", "%s has no bundle for this server: %s", from, why);
-}
-
 /* Whoever reaches etcd gets everything else from there. */
 static bool peers_needs(const struct peers *peers, const struct bundle *bundle)
 {
@@ -376,33 +367,25 @@ static bool peers_needs(const struct peers *peers, const struct bundle *bundle)
 		       bundle_is_later(bundle, own, peers_revision(peers)));
 }
 
-static int peers_check_bundle(
-	const struct peers *peers, const struct buf *text, bool *ret_needed, struct err *err)
-{
-	CLEANUP(bundle_freep) struct bundle *bundle = NULL;
-	int rc = bundle_parse(&bundle, text->data, text->len, err);
-
-	if (rc < 0)
-		return rc;
-	if (!text_eq(bundle->id, own_bundle(peers)->id))
-		return err_set(err, -EINVAL, "it is the bundle of another collective");
-	*ret_needed = peers_needs(peers, bundle);
-	return 0;
-}
-
 static void peers_on_bundle(struct peers_call *call, int rc, const char *why)
 {
 	struct peers *peers = call->peers;
+	CLEANUP(bundle_freep) struct bundle *bundle = NULL;
 	struct err err = {""};
-	bool needed = false;
 
-	peers_note_refusal(peers, call->member, rc, why);
+	/* A member that has refused the connection may know that this one was deleted. */
+	if (peers->config.deleted && channel_says_deleted(peers->config.channel, rc, why))
+		peers->config.deleted(why, peers->config.arg);
+	if (rc < 0)
+		log_debug("etcd", "%s has no bundle for this server: %s", call->member, why);
 	if (rc < 0 || !call->answer->len)
 		return;
-	rc = peers_check_bundle(peers, call->answer, &needed, &err);
+	rc = bundle_parse(&bundle, call->answer->data, call->answer->len, &err);
+	if (rc == 0 && !text_eq(bundle->id, own_bundle(peers)->id))
+		rc = err_set(&err, -EINVAL, "it is the bundle of another collective");
 	if (rc < 0)
 		log_warning("etcd", "the bundle of %s can't be used: %s", call->member, err.text);
-	else if (needed)
+	else if (peers_needs(peers, bundle))
 		peers->config.bundle(buf_cstr(call->answer), call->member, peers->config.arg);
 }
 
@@ -698,43 +681,6 @@ static void peers_served_on_closed(int rc UNUSED, const char *why UNUSED, void *
 	peers_served_free(arg);
 }
 
-/* Takes the stream of a snapshot. */
-static MUST_CHECK int peers_receive(
-	struct peers_served *served, const json *subject, struct err *err)
-{
-	static const struct link_stream_ops ops = {
-		.readable = peers_on_arrived, .closed = peers_served_on_closed};
-	struct snapshot_writer_config config = {
-		.worker = served->peers->config.rt->disk,
-		.folder = served->peers->snapshots,
-		.from = served->member,
-		.ready = peers_on_written,
-		.end = peers_on_kept,
-		.arg = served,
-	};
-	int64_t size;
-	int rc = json_str(subject, "name", &config.name, err);
-
-	if (rc == 0)
-		rc = json_i64(subject, "size", &size, err);
-	if (rc == 0)
-		rc = name_check(config.name, err);
-	if (rc < 0)
-		return rc;
-	if (size < 1 || (uint64_t)size > SNAPSHOT_MAX)
-		return err_set(err, -EFBIG, "a snapshot has 1 byte to %llu GiB, not %lld bytes",
-			(unsigned long long)(SNAPSHOT_MAX >> 30), (long long)size);
-	if (peers_is_receiving(served->peers, served->member))
-		return err_set(err, -EBUSY, "%s is receiving another snapshot of %s",
-			served->peers->config.rt->identity->name, served->member);
-	config.size = served->left = (uint64_t)size;
-	link_stream_take(served->stream, &ops, served);
-	served->writer = snapshot_writer_new(&config);
-	served->writing = true;
-	link_stream_pause(served->stream, true);
-	return 0;
-}
-
 /* ---- sending a snapshot ---- */
 
 /*
@@ -742,8 +688,9 @@ static MUST_CHECK int peers_receive(
  * the one before it was sent. The member ends the stream when the file is on its disk.
  */
 
-static void peers_send(struct peers_call *call, const void *data, size_t len)
+static void peers_send(const void *data, size_t len, void *arg)
 {
+	struct peers_call *call = arg;
 	int rc = link_stream_send(call->stream, data, len);
 
 	/* what has ended the stream is reported by the stream */
@@ -752,31 +699,21 @@ static void peers_send(struct peers_call *call, const void *data, size_t len)
 	peers_call_extend(call, PEERS_DISK_PATIENCE);
 }
 
-static void peers_on_piece(const void *data, size_t len, void *arg)
-{
-	peers_send(arg, data, len);
-}
-
-static void peers_on_piece_sent(struct peers_call *call)
-{
-	snapshot_reader_next(call->reader);
-}
-
 static void peers_on_read(int rc, const char *why, const char *digest, void *arg)
 {
 	struct peers_call *call = arg;
 
-	call->drained = NULL;
+	call->reading = false;
 	if (rc < 0)
 		peers_call_fail(call, rc, why);
 	else
-		peers_send(call, digest, strlen(digest));
+		peers_send(digest, strlen(digest), call);
 }
 
 /* A member that ends the stream before it has everything has not kept the file. */
 static void peers_on_sent(struct peers_call *call, int rc, const char *why)
 {
-	if (rc == 0 && call->drained)
+	if (rc == 0 && call->reading)
 		peers_call_report(call, -EPROTO, "it took only a part of the snapshot");
 	else
 		peers_call_report(call, rc, why);
@@ -785,8 +722,7 @@ static void peers_on_sent(struct peers_call *call, int rc, const char *why)
 struct peers_call *peers_send_snapshot(struct peers *peers, const char *member, const char *name,
 	int fd, peers_done_fn *done, void *arg)
 {
-	static const struct snapshot_reader_ops ops = {
-		.piece = peers_on_piece, .end = peers_on_read};
+	static const struct snapshot_reader_ops ops = {.piece = peers_send, .end = peers_on_read};
 	json *subject = peers_subject(PEERS_SNAPSHOT);
 	struct peers_call *call;
 	struct stat st;
@@ -807,7 +743,7 @@ struct peers_call *peers_send_snapshot(struct peers *peers, const char *member, 
 	}
 	call->reader =
 		snapshot_reader_new(peers->config.rt->disk, fd, (uint64_t)st.st_size, &ops, call);
-	call->drained = peers_on_piece_sent;
+	call->reading = true;
 	snapshot_reader_next(call->reader);
 	peers_call_extend(call, PEERS_DISK_PATIENCE);
 	return call;
@@ -825,16 +761,6 @@ static void peers_served_on_patience(void *arg)
 }
 
 static const struct link_stream_ops served_ops = {.closed = peers_served_on_closed};
-
-/* Answers at once. */
-static void peers_answer(struct link_stream *stream, const char *data, size_t len)
-{
-	int rc;
-
-	link_stream_take(stream, &served_ops, NULL);
-	rc = len ? link_stream_send(stream, data, len) : 0;
-	link_stream_finish(stream, rc < 0 ? "the answer can't be sent" : NULL);
-}
 
 /* ---- the bundle ---- */
 
@@ -880,9 +806,13 @@ static int peers_serve_bundle(struct peers *peers, struct link_stream *stream, c
 		rc = peers_encode_bundle(peers, mine, &text, err);
 	if (epoch >= own->epoch && theirs > mine)
 		peers_ask_back(peers, subject);
-	if (rc == 0)
-		peers_answer(stream, text, text ? strlen(text) : 0);
-	return rc;
+	if (rc < 0)
+		return rc;
+	link_stream_take(stream, &served_ops, NULL);
+	if (text)
+		rc = link_stream_send(stream, text, strlen(text));
+	link_stream_finish(stream, rc < 0 ? "the answer can't be sent" : NULL);
+	return 0;
 }
 
 /* ---- requests that take a while ---- */
@@ -997,12 +927,39 @@ static int peers_serve_reach(struct peers *peers, struct link_stream *stream, co
 static int peers_serve_snapshot(struct peers *peers, struct link_stream *stream, const char *member,
 	const json *subject, struct err *err)
 {
-	struct peers_served *served = peers_served_new(peers, stream, member);
-	int rc = peers_receive(served, subject, err);
+	static const struct link_stream_ops ops = {
+		.readable = peers_on_arrived, .closed = peers_served_on_closed};
+	struct snapshot_writer_config config = {
+		.worker = peers->config.rt->disk,
+		.folder = peers->snapshots,
+		.from = member,
+		.ready = peers_on_written,
+		.end = peers_on_kept,
+	};
+	struct peers_served *served;
+	int64_t size;
+	int rc = json_str(subject, "name", &config.name, err);
 
+	if (rc == 0)
+		rc = json_i64(subject, "size", &size, err);
+	if (rc == 0)
+		rc = name_check(config.name, err);
 	if (rc < 0)
-		peers_served_free(served);
-	return rc;
+		return rc;
+	if (size < 1 || (uint64_t)size > SNAPSHOT_MAX)
+		return err_set(err, -EFBIG, "a snapshot has 1 byte to %llu GiB, not %lld bytes",
+			(unsigned long long)(SNAPSHOT_MAX >> 30), (long long)size);
+	if (peers_is_receiving(peers, member))
+		return err_set(err, -EBUSY, "%s is receiving another snapshot of %s",
+			peers->config.rt->identity->name, member);
+	served = peers_served_new(peers, stream, member);
+	config.arg = served;
+	config.size = served->left = (uint64_t)size;
+	link_stream_take(stream, &ops, served);
+	served->writer = snapshot_writer_new(&config);
+	served->writing = true;
+	link_stream_pause(stream, true);
+	return 0;
 }
 
 static void peers_on_listed(int rc, const char *why, const json *files, void *arg)

@@ -168,30 +168,24 @@ static void listing_add_count(json *row, const char *folder, const char *name, u
 {
 	CLEANUP(freep) char *path = file_join(folder, name);
 	CLEANUP(db_freep) struct db *db = db_new(random_u64());
-	int fd = open(path, O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC);
+	CLEANUP(closep) int fd = open(path, O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC);
+	char stamp[48], cached[80] = "";
 	struct err err;
 	struct stat st;
 	int64_t nodes;
 
-	if (fd < 0)
+	if (fd < 0 || fstat(fd, &st) < 0)
 		return;
-	if (fstat(fd, &st) == 0) {
-		char stamp[48], cached[80] = "";
-
-		snprintf(stamp, sizeof(stamp), "%lld %lld ", (long long)st.st_mtime,
-			(long long)st.st_size);
-		if (fgetxattr(fd, COUNT_ATTRIBUTE, cached, sizeof(cached) - 1) > 0 &&
-			text_starts(cached, stamp) &&
-			num_i64_range(cached + strlen(stamp), 0, UINT32_MAX, &nodes) == 0) {
-			json_set_number(row, "nodes", nodes);
-		} else if (clock_boot() < until &&
-			   etcd_dbfile_each(fd, count_on_event, db, &err) == 0) {
-			json_set_number(row, "nodes", (int64_t)db_node_count(db));
-			snprintf(cached, sizeof(cached), "%s%zu", stamp, db_node_count(db));
-			(void)fsetxattr(fd, COUNT_ATTRIBUTE, cached, strlen(cached), 0);
-		}
+	snprintf(stamp, sizeof(stamp), "%lld %lld ", (long long)st.st_mtime, (long long)st.st_size);
+	if (fgetxattr(fd, COUNT_ATTRIBUTE, cached, sizeof(cached) - 1) > 0 &&
+		text_starts(cached, stamp) &&
+		num_i64_range(cached + strlen(stamp), 0, UINT32_MAX, &nodes) == 0) {
+		json_set_number(row, "nodes", nodes);
+	} else if (clock_boot() < until && etcd_dbfile_each(fd, count_on_event, db, &err) == 0) {
+		json_set_number(row, "nodes", (int64_t)db_node_count(db));
+		snprintf(cached, sizeof(cached), "%s%zu", stamp, db_node_count(db));
+		(void)fsetxattr(fd, COUNT_ATTRIBUTE, cached, strlen(cached), 0);
 	}
-	close(fd);
 }
 
 struct listing {

@@ -54,13 +54,10 @@ int source_open(const char *etcd_dir, const char *file, struct err *err)
 static struct etcd_dbfile_info source_info(const struct sources *all, const char *file)
 {
 	struct etcd_dbfile_info info = {0};
-	int fd = source_open(all->folder, file, NULL);
+	CLEANUP(closep) int fd = source_open(all->folder, file, NULL);
 
-	if (fd < 0)
-		return info;
-	if (etcd_dbfile_info(fd, &info, NULL) < 0)
-		info = (struct etcd_dbfile_info){0};
-	close(fd);
+	if (fd < 0 || etcd_dbfile_info(fd, &info, NULL) < 0)
+		return (struct etcd_dbfile_info){0};
 	return info;
 }
 
