@@ -66,10 +66,6 @@ struct migrator {
 
 /* ---- whether the collective may move ---- */
 
-/*
- * Whether the collective may move to another etcd now (local/migrator.h).
- */
-
 /* "mgt2, mgt3"; "": none. */
 static void migration_list_old(const struct local_env *env, char *ret, size_t size)
 {
@@ -87,8 +83,10 @@ static void migration_list_old(const struct local_env *env, char *ret, size_t si
 }
 
 /* -EPERM: a member could not follow. -EBUSY: something else is under way that takes long. The texts have the remedy. */
-static int MUST_CHECK migration_check(const struct local_env *env, struct err *err)
+static int migrator_check(struct err *err, void *arg)
 {
+	const struct migrator *m = arg;
+	const struct local_env *env = m->env;
 	const struct rekey_change *change = keyring_change(env->keyring, NULL);
 	char old[512];
 
@@ -170,16 +168,7 @@ struct migration_reach {
 	size_t n, left;
 	struct err why; /* the first failure */
 	struct loop_defer *end;
-	void (*done)(int rc, const char *why, void *arg);
-	void *arg;
 };
-
-static void migration_reach_on_end(void *arg)
-{
-	struct migration_reach *r = arg;
-
-	r->done(*r->why.text ? -EHOSTUNREACH : 0, r->why.text, r->arg);
-}
 
 static void migration_reach_fail(const struct question *question, int rc, const char *why)
 {
@@ -209,9 +198,9 @@ static void migration_reach_on_answer(int rc, const char *why, void *arg)
 		loop_defer_schedule(r->end);
 }
 
-/* done is called once, from the loop; free it then. -EHOSTUNREACH: a member does not reach it, or can't be asked. */
-static struct migration_reach *migration_reach_new(const struct local_env *env,
-	struct peering *peering, void (*done)(int rc, const char *why, void *arg), void *arg)
+/* done is called once, from the loop; free it then. `why` is set if a member does not reach it, or can't be asked. */
+static struct migration_reach *migration_reach_new(
+	const struct local_env *env, struct peering *peering, void (*done)(void *arg), void *arg)
 {
 	struct migration_reach *r = xcalloc(1, sizeof(*r));
 	const struct roster_member *members[ROSTER_MAX];
@@ -220,9 +209,7 @@ static struct migration_reach *migration_reach_new(const struct local_env *env,
 		ROSTER_MAX);
 
 	r->env = env;
-	r->done = done;
-	r->arg = arg;
-	r->end = loop_defer_new(env->rt->loop, migration_reach_on_end, r);
+	r->end = loop_defer_new(env->rt->loop, done, arg);
 	r->questions = xcalloc(n + 1, sizeof(*r->questions));
 	peering_need(peering);
 	for (unsigned i = 0; i < n; i++) {
@@ -233,12 +220,10 @@ static struct migration_reach *migration_reach_new(const struct local_env *env,
 		r->n++;
 		question->reach = r;
 		memcpy(question->name, members[i]->name, sizeof(question->name));
+		question->call = peers_ask_reach(*env->peers, question->name, env->rt->address,
+			env->rt->conf->etcd.client_port, migration_reach_on_answer, question);
 	}
 	r->left = r->n;
-	for (size_t i = 0; i < r->n; i++)
-		r->questions[i].call = peers_ask_reach(*env->peers, r->questions[i].name,
-			env->rt->address, env->rt->conf->etcd.client_port,
-			migration_reach_on_answer, &r->questions[i]);
 	if (!r->n)
 		loop_defer_schedule(r->end);
 	return r;
@@ -283,13 +268,6 @@ static void migrator_end(struct migrator *m, int rc, const char *why)
 		ops->done(rc, text.text, m->arg);
 }
 
-static int migrator_check(struct err *err, void *arg)
-{
-	const struct migrator *m = arg;
-
-	return migration_check(m->env, err);
-}
-
 /* ---- carrying it out ---- */
 
 static void migrator_on_progress(const char *doing, size_t keys, void *arg)
@@ -300,12 +278,17 @@ static void migrator_on_progress(const char *doing, size_t keys, void *arg)
 		m->ops->progress(doing, keys, m->arg);
 }
 
-static void migrator_on_moved(struct migrator *m)
+static void migrator_on_done(int rc, const char *why, void *arg)
 {
+	struct migrator *m = arg;
 	const struct local_env *env = m->env;
 	CLEANUP(secret_freep) char *text = NULL;
 	struct err err = {""};
 
+	if (rc != 0) {
+		migrator_end(m, rc, why);
+		return;
+	}
 	log_info("etcd", "the collective has moved to another etcd");
 	m->follow_by = loop_now(env->rt->loop) + FOLLOW_LIMIT + migration_allowance(m->migration);
 	migration_free(TAKE(m->migration));
@@ -317,16 +300,6 @@ static void migrator_on_moved(struct migrator *m)
 	/* the watch will bring it, too */
 	if (bundle_encode(m->next, &text, &err) == 0)
 		peering_take_bundle(m->peering, text, "the migration");
-}
-
-static void migrator_on_done(int rc, const char *why, void *arg)
-{
-	struct migrator *m = arg;
-
-	if (rc == 0)
-		migrator_on_moved(m);
-	else
-		migrator_end(m, rc, why);
 }
 
 static void migrator_run(struct migrator *m)
@@ -351,12 +324,12 @@ static void migrator_run(struct migrator *m)
 		migrator_end(m, rc, err.text);
 }
 
-static void migrator_on_reached(int rc, const char *why, void *arg)
+static void migrator_on_reached(void *arg)
 {
 	struct migrator *m = arg;
 
-	if (rc < 0) {
-		migrator_end(m, rc, why);
+	if (*m->reach->why.text) {
+		migrator_end(m, -EHOSTUNREACH, m->reach->why.text);
 		return;
 	}
 	migration_reach_free(TAKE(m->reach));
@@ -425,13 +398,13 @@ static void migrator_on_read(int rc, const char *why, void *arg)
 
 	m->job = NULL;
 	if (rc < 0) {
-		err_set(&err, rc, "%s", why);
-	} else {
-		m->conf = TAKE(reading->conf);
-		rc = next_bundle_external(&m->next, m->env->rt->identity->bundle, m->conf, &err);
-		if (rc == 0)
-			rc = migration_check_conf(m->env, m->conf, &err);
+		migrator_end(m, rc, why);
+		return;
 	}
+	m->conf = TAKE(reading->conf);
+	rc = next_bundle_external(&m->next, m->env->rt->identity->bundle, m->conf, &err);
+	if (rc == 0)
+		rc = migration_check_conf(m->env, m->conf, &err);
 	if (rc < 0)
 		migrator_end(m, rc, err.text);
 	else

@@ -89,12 +89,9 @@ static void peering_on_bundle_written(int rc, const char *why, void *arg)
 	struct err err = {""};
 
 	p->bundle_write = NULL;
-	if (rc < 0) {
+	if (rc < 0)
 		log_error("etcd", "the newer bundle can't be kept: %s", why);
-		builtin_etcd_go_on(p->etcd);
-		return;
-	}
-	if (p->env->rt->stopping || p->env->busy(p->env->arg)) {
+	if (rc < 0 || p->env->rt->stopping || p->env->busy(p->env->arg)) {
 		builtin_etcd_go_on(p->etcd);
 		return;
 	}

@@ -158,11 +158,9 @@ static void migration_on_transferred(
 	int rc, const char *why, const struct transfer_result *result, void *arg)
 {
 	struct migration *m = arg;
-	struct err text = {""};
 
-	err_set(&text, rc, "%s", why);
 	if (rc < 0) {
-		migration_undo(m, rc, text.text);
+		migration_undo(m, rc, why);
 		return;
 	}
 	log_info("etcd",

@@ -229,9 +229,12 @@ const char *migration_target_prefix(const struct migration_target *t)
 	return t->ec->prefix;
 }
 
-static int target_connect(struct migration_target *t, struct err *err)
+DEFINE_CLEANUP(struct migration_target *, migration_target_free)
+
+int migration_target_new(
+	struct migration_target **ret, const struct migration_target_config *c, struct err *err)
 {
-	const struct migration_target_config *c = &t->config;
+	CLEANUP(migration_target_freep) struct migration_target *t = xcalloc(1, sizeof(*t));
 	CLEANUP(freep) char *readable = NULL;
 	struct migration_origin origin = {.epoch = c->bundle->epoch};
 	struct etcd_config config;
@@ -239,6 +242,7 @@ static int target_connect(struct migration_target *t, struct err *err)
 
 	if (rc < 0)
 		return rc;
+	t->config = *c;
 	snprintf(origin.id, sizeof(origin.id), "%s", c->id);
 	snprintf(origin.collective, sizeof(origin.collective), "%s", c->bundle->id);
 	t->value = migration_origin_encode(&origin);
@@ -246,22 +250,11 @@ static int target_connect(struct migration_target *t, struct err *err)
 	readable = xasprintf("%s" KEY_COLLECTIVE, t->ec->prefix);
 	config = etcdconf_client(t->ec);
 	config.identity_key = readable;
-	return etcd_new(&t->etcd, c->rt->loop, c->rt->http, &config, err);
-}
-
-int migration_target_new(struct migration_target **ret,
-	const struct migration_target_config *config, struct err *err)
-{
-	struct migration_target *t = xcalloc(1, sizeof(*t));
-	int rc;
-
-	t->config = *config;
-	rc = target_connect(t, err);
+	rc = etcd_new(&t->etcd, c->rt->loop, c->rt->http, &config, err);
 	if (rc < 0)
-		migration_target_free(t);
-	else
-		*ret = t;
-	return rc;
+		return rc;
+	*ret = TAKE(t);
+	return 0;
 }
 
 void migration_target_free(struct migration_target *t)
