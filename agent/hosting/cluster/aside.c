@@ -62,9 +62,8 @@ static int aside_run(void *data, struct err *err)
 	return rc;
 }
 
-static void aside_on_done(int rc, const char *why, void *arg)
+static void aside_on_done(int rc, const char *why, void *arg UNUSED)
 {
-	(void)arg;
 	if (rc < 0)
 		log_warning("etcd", "archived data of etcd are still on disk: %s", why);
 }

@@ -103,113 +103,6 @@ static void log_flush_update(struct log_flush *f, const struct supervisor_status
 	log_flush_ask(f);
 }
 
-static struct log_flush *log_flush_new(struct member *member)
-{
-	struct log_flush *f = xcalloc(1, sizeof(*f));
-
-	f->member = member;
-	return f;
-}
-
-/* Before the member. NULL is fine. */
-static void log_flush_free(struct log_flush *f)
-{
-	if (!f)
-		return;
-	etcd_cluster_cancel(f->call);
-	free(f);
-}
-
-/* ---- opening etcd to other servers ---- */
-
-/*
- * struct opening: moves the etcd of a collective that has only one server from its private address to the one at which
- * the first joiner has reached the server. Etcd is restarted for that, which takes about a second.
- */
-
-struct opening_config {
-	const struct runtime *rt;
-	struct member *member;
-	struct local_etcd *local;
-	struct cluster_host *host;
-	struct cluster_endpoints *endpoints;
-	const char *address;
-	/* Called once, from the loop. Free the opening then. */
-	void (*done)(int rc, const char *why, void *arg);
-	void *arg;
-};
-
-#define OPENING_TIMEOUT (8 * USEC_PER_SEC) /* until etcd has noted its new address */
-#define OPENING_PAUSE	(100 * USEC_PER_MSEC)
-
-struct opening {
-	struct opening_config config;
-	const char *address;	  /* the host's */
-	struct loop_timer *timer; /* for the next attempt to tell etcd its address */
-	struct etcd_cluster_call *call;
-	usec_t deadline;
-};
-
-static void opening_on_updated(const struct etcd_cluster_result *result, void *arg)
-{
-	struct opening *o = arg;
-
-	o->call = NULL;
-	if (result->outcome == ETCD_OK)
-		o->config.done(0, "", o->config.arg);
-	else if (loop_now(o->config.rt->loop) >= o->deadline)
-		o->config.done(-EIO, result->text, o->config.arg);
-	else
-		loop_timer_after(o->timer, OPENING_PAUSE);
-}
-
-static void opening_on_timer(void *arg)
-{
-	struct opening *o = arg;
-	CLEANUP(freep) char *url = local_etcd_url(o->address, o->config.rt->conf->etcd.peer_port);
-	struct etcd_cluster_request request = {.kind = ETCD_CLUSTER_UPDATE, .url = url};
-	struct local_etcd_facts facts;
-
-	local_etcd_facts(o->config.local, &facts);
-	request.id = facts.id;
-	o->call = etcd_cluster_ask(member_etcd(o->config.member), &request, opening_on_updated, o);
-}
-
-static void opening_on_moved(int rc, const char *why, void *arg)
-{
-	struct opening *o = arg;
-
-	if (rc < 0) {
-		o->config.done(rc, why, o->config.arg);
-		return;
-	}
-	cluster_endpoints_move(o->config.endpoints, o->address);
-	o->deadline = usec_add(loop_now(o->config.rt->loop), OPENING_TIMEOUT);
-	loop_timer_after(o->timer, 0);
-}
-
-static struct opening *opening_new(const struct opening_config *config)
-{
-	struct opening *o = xcalloc(1, sizeof(*o));
-
-	o->config = *config;
-	o->address = cluster_host_address(config->host)->text;
-	o->timer = loop_timer_new(config->rt->loop, "opening", opening_on_timer, o);
-	cluster_host_open(config->host, config->address, opening_on_moved, o);
-	return o;
-}
-
-/* NULL is fine. */
-static void opening_free(struct opening *o)
-{
-	if (!o)
-		return;
-	cluster_host_forget(o->config.host);
-	etcd_cluster_cancel(o->call);
-	loop_timer_free(o->timer);
-	free(o);
-}
-
 /* ---- the cluster ---- */
 
 struct cluster {
@@ -220,7 +113,7 @@ struct cluster {
 	struct cluster_silent *silent;
 	struct snapshots *snapshots;
 	struct revoked *revoked;
-	struct log_flush *flush;
+	struct log_flush flush;
 	struct etcd_members_record members, listed; /* listed: as the key says */
 	int64_t members_rev;
 	unsigned active_hosts; /* a bit for each of `members` whose agent is active */
@@ -230,7 +123,14 @@ struct cluster {
 	bool leads;
 	usec_t since; /* of reason and leads */
 	char reason[VOTERS_REASON_MAX];
-	struct opening *opening;
+	struct {
+		/* For the next attempt to tell etcd its address. NULL: no opening is under way. */
+		struct loop_timer *timer;
+		struct etcd_cluster_call *call;
+		usec_t deadline;
+		cluster_done_fn *done;
+		void *arg;
+	} opening;
 };
 
 /* ---- looking at what there is ---- */
@@ -316,7 +216,7 @@ static void cluster_on_look(void *arg)
 	c->looked_at = loop_now(c->config.rt->loop);
 	c->busy_polls++;
 	loop_timer_after(c->look, peers_have_answered(c->config.peers) ? PERIOD : SOON);
-	if (c->opening)
+	if (c->opening.timer)
 		return;
 	cluster_host_update(c->host, &c->members);
 	cluster_endpoints_update(c->endpoints, &c->members, cluster_host_address(c->host));
@@ -324,7 +224,7 @@ static void cluster_on_look(void *arg)
 	snapshots_update(c->snapshots, &c->members);
 	revoked_sweep(c->revoked);
 	log_flush_update(
-		c->flush, supervisor_status(local_etcd_supervisor(c->config.local)), &c->members);
+		&c->flush, supervisor_status(local_etcd_supervisor(c->config.local)), &c->members);
 	cluster_note_reason(c);
 	cluster_silent_look(c->silent, &c->members, member_quorum(c->config.member),
 		cluster_host_address(c->host)->moved);
@@ -342,7 +242,62 @@ void cluster_changed(struct cluster *c)
 		loop_timer_at(c->look, next);
 }
 
-/* ---- for the first joiner ---- */
+/* ---- opening etcd to other servers ---- */
+
+/*
+ * An opening moves the etcd of a collective that has only one server from its private address to the one at which
+ * the first joiner has reached the server. Etcd is restarted for that, which takes about a second.
+ */
+
+#define OPENING_TIMEOUT (8 * USEC_PER_SEC) /* until etcd has noted its new address */
+#define OPENING_PAUSE	(100 * USEC_PER_MSEC)
+
+static void opening_on_updated(const struct etcd_cluster_result *result, void *arg)
+{
+	struct cluster *c = arg;
+
+	c->opening.call = NULL;
+	if (result->outcome == ETCD_OK)
+		c->opening.done(0, "", c->opening.arg);
+	else if (loop_now(c->config.rt->loop) >= c->opening.deadline)
+		c->opening.done(-EIO, result->text, c->opening.arg);
+	else
+		loop_timer_after(c->opening.timer, OPENING_PAUSE);
+}
+
+static void opening_on_timer(void *arg)
+{
+	struct cluster *c = arg;
+	const char *address = cluster_host_address(c->host)->text;
+	CLEANUP(freep) char *url = local_etcd_url(address, c->config.rt->conf->etcd.peer_port);
+	struct etcd_cluster_request request = {.kind = ETCD_CLUSTER_UPDATE, .url = url};
+	struct local_etcd_facts facts;
+
+	local_etcd_facts(c->config.local, &facts);
+	request.id = facts.id;
+	c->opening.call =
+		etcd_cluster_ask(member_etcd(c->config.member), &request, opening_on_updated, c);
+}
+
+static void opening_on_moved(int rc, const char *why, void *arg)
+{
+	struct cluster *c = arg;
+
+	if (rc < 0) {
+		c->opening.done(rc, why, c->opening.arg);
+		return;
+	}
+	cluster_endpoints_move(c->endpoints, cluster_host_address(c->host)->text);
+	c->opening.deadline = usec_add(loop_now(c->config.rt->loop), OPENING_TIMEOUT);
+	loop_timer_after(c->opening.timer, 0);
+}
+
+static void opening_stop(struct cluster *c)
+{
+	cluster_host_forget(c->host);
+	etcd_cluster_cancel(TAKE(c->opening.call));
+	loop_timer_free(TAKE(c->opening.timer));
+}
 
 /* A private etcd is the only one, and listens where only this server reaches it. */
 static bool cluster_is_private(const struct cluster *c)
@@ -357,31 +312,26 @@ int cluster_open(
 	struct cluster *c, const char *address, cluster_done_fn *done, void *arg, struct err *err)
 {
 	const char *configured = host_address_configured(c->config.rt->conf);
-	const struct opening_config config = {
-		.rt = c->config.rt,
-		.member = c->config.member,
-		.local = c->config.local,
-		.host = c->host,
-		.endpoints = c->endpoints,
-		.address = configured ? configured : address,
-		.done = done,
-		.arg = arg,
-	};
 
-	if (!cluster_is_private(c) || local_etcd_is_loopback(config.address))
+	if (configured)
+		address = configured;
+	if (!cluster_is_private(c) || local_etcd_is_loopback(address))
 		return 0;
-	if (strchr(config.address, '%'))
+	if (strchr(address, '%'))
 		return err_set(err, -EADDRNOTAVAIL,
 			"this server was reached at the link-local address %s, which etcd can't "
 			"use: join at another address of it",
-			config.address);
-	c->opening = opening_new(&config);
+			address);
+	c->opening.done = done;
+	c->opening.arg = arg;
+	c->opening.timer = loop_timer_new(c->config.rt->loop, "opening", opening_on_timer, c);
+	cluster_host_open(c->host, address, opening_on_moved, c);
 	return 1;
 }
 
 void cluster_end_opening(struct cluster *c)
 {
-	opening_free(TAKE(c->opening));
+	opening_stop(c);
 	cluster_changed(c);
 }
 
@@ -496,7 +446,7 @@ struct cluster *cluster_new(const struct cluster_config *config)
 	c->silent = cluster_silent_new(&silent);
 	c->snapshots = snapshots_new(config->rt, config->member, config->peers);
 	c->revoked = revoked_new(config->rt, config->member);
-	c->flush = log_flush_new(config->member);
+	c->flush.member = config->member;
 	c->look = loop_timer_new(config->rt->loop, "built-in etcd", cluster_on_look, c);
 	loop_timer_after(c->look, 0);
 	return c;
@@ -506,10 +456,10 @@ void cluster_free(struct cluster *c)
 {
 	if (!c)
 		return;
-	opening_free(c->opening);
+	opening_stop(c);
 	cluster_silent_free(c->silent);
 	revoked_free(c->revoked);
-	log_flush_free(c->flush);
+	etcd_cluster_cancel(c->flush.call);
 	snapshots_free(c->snapshots);
 	cluster_endpoints_free(c->endpoints);
 	cluster_controller_free(c->controller);

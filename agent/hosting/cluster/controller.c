@@ -120,9 +120,9 @@ static void voter_history_put(struct etcd_txn *txn, const struct member *member,
 }
 
 /* former, next: values of etcd/members. Adds nothing if one is invalid, or if they are of different clusters. */
-static void voter_history_add(struct etcd_txn *txn, const struct member *member, const char *former,
-	const char *next, const struct voter_removal *removal)
+static void voter_history_add(struct etcd_txn *txn, const char *former, const char *next, void *arg)
 {
+	const struct cluster_controller *c = arg;
 	struct etcd_members_record was, is;
 
 	if (etcd_members_decode(&was, former, strlen(former), NULL) < 0 ||
@@ -133,16 +133,16 @@ static void voter_history_add(struct etcd_txn *txn, const struct member *member,
 		const struct etcd_record_member *m = &was.at[i];
 
 		if (!voter_history_find(&is, m->id))
-			voter_history_put(txn, member,
+			voter_history_put(txn, c->config.member,
 				m->learner ? HISTORY_LEARNER_REMOVED : HISTORY_VOTER_REMOVED, m,
-				m->id == removal->id ? removal : NULL);
+				m->id == c->removal.id ? &c->removal : NULL);
 	}
 	for (size_t i = 0; i < is.n; i++) {
 		const struct etcd_record_member *m = &is.at[i];
 		const struct etcd_record_member *before = voter_history_find(&was, m->id);
 
 		if (!before || (before->learner && !m->learner))
-			voter_history_put(txn, member,
+			voter_history_put(txn, c->config.member,
 				m->learner ? HISTORY_LEARNER_ADDED : HISTORY_VOTER_ADDED, m, NULL);
 	}
 }
@@ -224,14 +224,6 @@ static const char *controller_leader_url(const struct cluster_controller *c)
 	return NULL;
 }
 
-static void controller_restart(struct cluster_controller *c, size_t host)
-{
-	memcpy(c->restart, c->hosts.at[host].name, sizeof(c->restart));
-	memcpy(c->run, c->hosts.runs[host], sizeof(c->run));
-	controller_publish(c, false);
-	loop_timer_after(c->timer, BUSY);
-}
-
 /* Nothing is to be changed: the databases may need care. */
 static void controller_take_care(struct cluster_controller *c)
 {
@@ -288,7 +280,10 @@ static void controller_execute(struct cluster_controller *c, const struct voters
 		loop_timer_after(c->timer, BUSY);
 		break;
 	case VOTERS_RESTART:
-		controller_restart(c, step->host);
+		memcpy(c->restart, c->hosts.at[step->host].name, sizeof(c->restart));
+		memcpy(c->run, c->hosts.runs[step->host], sizeof(c->run));
+		controller_publish(c, false);
+		loop_timer_after(c->timer, BUSY);
 		break;
 	case VOTERS_ADD:
 		controller_ask(c, ETCD_CLUSTER_ADD, step);
@@ -587,14 +582,6 @@ static void controller_on_written(void *arg)
 	loop_timer_after(c->timer, 0);
 }
 
-static void controller_on_extend(
-	struct etcd_txn *txn, const char *former, const char *value, void *arg)
-{
-	const struct cluster_controller *c = arg;
-
-	voter_history_add(txn, c->config.member, former, value, &c->removal);
-}
-
 struct cluster_controller *cluster_controller_new(const struct cluster_controller_config *config)
 {
 	struct cluster_controller *c = xcalloc(1, sizeof(*c));
@@ -603,7 +590,7 @@ struct cluster_controller *cluster_controller_new(const struct cluster_controlle
 		.path = KEY_ETCD_MEMBERS,
 		.leader = true,
 		.written = controller_on_written,
-		.extend = controller_on_extend,
+		.extend = voter_history_add,
 		.arg = c};
 
 	c->config = *config;

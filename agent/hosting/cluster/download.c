@@ -30,8 +30,10 @@ struct download {
 	struct etcd_snapshot_record made;
 };
 
-static void download_end(struct download *d, int rc, const char *why)
+static void download_end(int rc, const char *why, void *arg)
 {
+	struct download *d = arg;
+
 	etcd_snapshot_free(TAKE(d->snapshot));
 	d->config.done(rc, why, rc < 0 ? NULL : &d->made, d->config.arg);
 }
@@ -68,7 +70,7 @@ static void download_on_complete(int rc, const char *why, void *arg)
 	struct download *d = arg;
 
 	if (rc < 0) {
-		download_end(d, rc, why);
+		download_end(rc, why, d);
 		return;
 	}
 	d->complete = true;
@@ -88,11 +90,6 @@ static void download_on_ready(void *arg)
 		d->snapshot = etcd_snapshot_new(d->config.etcd, d->url, &ops, d);
 	else if (d->complete || d->buffer.len >= SNAPSHOT_PIECE)
 		download_write(d);
-}
-
-static void download_on_written(int rc, const char *why, void *arg)
-{
-	download_end(arg, rc, why);
 }
 
 static void download_set_name(struct download *d)
@@ -116,17 +113,17 @@ static void download_on_status(const struct etcd_cluster_result *result, void *a
 		.name = d->made.name,
 		.estimate = true,
 		.ready = download_on_ready,
-		.end = download_on_written,
+		.end = download_end,
 		.arg = d,
 	};
 
 	d->call = NULL;
 	if (result->outcome != ETCD_OK) {
-		download_end(d, -EIO, result->text);
+		download_end(-EIO, result->text, d);
 		return;
 	}
 	if (result->status->revision < d->config.revision) {
-		download_end(d, -ESTALE, "the voter that was asked lacks the last changes");
+		download_end(-ESTALE, "the voter that was asked lacks the last changes", d);
 		return;
 	}
 	d->made.revision = result->status->revision;

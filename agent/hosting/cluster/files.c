@@ -16,7 +16,7 @@
 #include "identity/address.h"
 #include "trust/bundle.h"
 #include "trust/etcd_ca.h"
-#include "wire/json.h"
+#include "wire/fields.h"
 
 #define CONFIG_MAX ((size_t)65536)
 #define SEC_NS	   INT64_C(1000000000) /* etcd's durations are in nanoseconds */
@@ -288,15 +288,11 @@ int cluster_files(struct writes **ret, const struct conf *conf,
 
 /* ---- the marker ---- */
 
-static int marker_id(const json *object, const char *name, uint64_t *ret, struct err *err)
-{
-	const char *text;
-	int rc = json_str(object, name, &text, err);
-
-	if (rc == 0 && num_hex(text, ret) < 0)
-		rc = err_set(err, -EINVAL, "'%s' is not an etcd id", name);
-	return rc;
-}
+static const struct field marker_fields[] = {
+	FIELD(struct cluster_marker, cluster_id, "cluster", FIELD_ETCD_ID, FIELD_REQUIRED),
+	FIELD(struct cluster_marker, id, "member", FIELD_ETCD_ID, FIELD_REQUIRED),
+	{NULL},
+};
 
 int cluster_marker_load(struct cluster_marker *ret, const char *config_dir, struct err *err)
 {
@@ -315,9 +311,7 @@ int cluster_marker_load(struct cluster_marker *ret, const char *config_dir, stru
 		return rc;
 	rc = json_parse(buf_cstr(&b), b.len, &object, &why);
 	if (rc == 0)
-		rc = marker_id(object, "cluster", &m.cluster_id, &why);
-	if (rc == 0)
-		rc = marker_id(object, "member", &m.id, &why);
+		rc = fields_read(object, marker_fields, &m, &why);
 	/* etcd's list and the data say the same in nearly all cases (core/voters.c), and it is written again */
 	if (rc < 0)
 		log_warning("etcd", "%s can't be parsed, and is ignored: %s", path, why.text);

@@ -7,7 +7,6 @@ agent_libagent_a_SOURCES += \
 	%D%/download.c %D%/download.h \
 	%D%/endpoints.c %D%/endpoints.h \
 	%D%/files.c %D%/files.h \
-	%D%/first.c %D%/first.h \
 	%D%/host.c %D%/host.h \
 	%D%/host_address.c %D%/host_address.h \
 	%D%/host_attempts.c %D%/host_attempts.h \

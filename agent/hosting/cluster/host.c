@@ -124,7 +124,7 @@ static void cluster_host_set_aside(struct cluster_host *h)
 	bool attempt = h->trial && !member_has_left(h->config.member);
 	CLEANUP(freep) char *name = xasprintf("%s%s", stamped, attempt ? ASIDE_ATTEMPT : "");
 	struct err err = {""};
-	int rc = local_etcd_set_aside_as(h->config.local, name, cluster_host_on_set_aside, h, &err);
+	int rc = local_etcd_set_aside(h->config.local, name, cluster_host_on_set_aside, h, &err);
 
 	if (rc < 0)
 		cluster_host_on_done(rc, err.text, h);

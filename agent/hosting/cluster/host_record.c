@@ -29,10 +29,21 @@
 #include "trust/seal.h"
 #include "write/change.h"
 
+/* See "the record of a rescue" below. */
+struct rescued {
+	struct loop *loop;
+	struct member *member;
+	struct etcd_rescued_record record;
+	char *key;
+	int64_t mod;		  /* of the key in etcd; -1: not read yet */
+	struct loop_timer *timer; /* NULL: the present etcd is not from a rescue of this server */
+	struct change *change;
+};
+
 struct host_record {
 	struct cluster_host_config config;
 	struct publish *publish;
-	struct rescued *rescued; /* NULL: the present etcd is not from a rescue of this server */
+	struct rescued rescued;
 	struct cluster_reach *reach;
 	struct disk_speed *disk;     /* NULL: this server has not kept the database yet */
 	struct host_trouble trouble; /* of its etcd */
@@ -51,16 +62,6 @@ struct host_record {
 #define FILE_MAX  1024
 #define TIMEOUT	  (5 * USEC_PER_SEC)
 #define TRY_AGAIN USEC_PER_SEC
-
-struct rescued {
-	struct loop *loop;
-	struct member *member;
-	struct etcd_rescued_record record;
-	char *key;
-	int64_t mod; /* of the key in etcd; -1: not read yet */
-	struct loop_timer *timer;
-	struct change *change;
-};
 
 static void rescued_put_entry(const struct rescued *r, struct etcd_txn *txn)
 {
@@ -131,37 +132,21 @@ static void rescued_on_timer(void *arg)
 	r->change = change_new(r->loop, member_etcd(r->member), TIMEOUT, &ops, r);
 }
 
-/* NULL: the present etcd is not from a rescue of this server. Otherwise it tries until the key is written. */
-static struct rescued *rescued_new(const struct runtime *rt, struct member *member)
+/* If the present etcd is from a rescue of this server, it tries until the key is written. */
+static void rescued_start(struct rescued *r, const struct runtime *rt, struct member *member)
 {
 	CLEANUP(freep) char *path = file_join(rt->conf->paths.state_dir, ETCD_RESCUED_FILE);
 	CLEANUP(buf_done) struct buf text = BUF_INIT(FILE_MAX);
-	struct etcd_rescued_record record;
-	struct rescued *r;
 
 	if (file_read(path, &text, NULL) < 0 ||
-		etcd_rescued_decode(&record, buf_cstr(&text), text.len, NULL) < 0 ||
-		record.epoch != rt->identity->bundle->epoch)
-		return NULL;
-	r = xcalloc(1, sizeof(*r));
+		etcd_rescued_decode(&r->record, buf_cstr(&text), text.len, NULL) < 0 ||
+		r->record.epoch != rt->identity->bundle->epoch)
+		return;
 	r->loop = rt->loop;
 	r->member = member;
-	r->record = record;
 	r->key = xasprintf("%s" KEY_ETCD_RESCUED, member_prefix(member));
 	r->timer = loop_timer_new(rt->loop, "rescued", rescued_on_timer, r);
 	loop_timer_after(r->timer, 0);
-	return r;
-}
-
-/* NULL is fine. */
-static void rescued_free(struct rescued *r)
-{
-	if (!r)
-		return;
-	change_free(r->change);
-	loop_timer_free(r->timer);
-	free(r->key);
-	free(r);
 }
 
 /* ---- the disk ---- */
@@ -343,7 +328,7 @@ struct host_record *host_record_new(const struct cluster_host_config *config)
 
 	r->config = *config;
 	r->publish = publish_new(&publish);
-	r->rescued = rescued_new(config->rt, config->member);
+	rescued_start(&r->rescued, config->rt, config->member);
 	r->reach = cluster_reach_new(&reach);
 	return r;
 }
@@ -355,6 +340,8 @@ void host_record_free(struct host_record *r)
 	cluster_reach_free(r->reach);
 	disk_speed_free(r->disk);
 	publish_free(r->publish);
-	rescued_free(r->rescued);
+	change_free(r->rescued.change);
+	loop_timer_free(r->rescued.timer);
+	free(r->rescued.key);
 	free(r);
 }

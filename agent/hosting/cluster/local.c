@@ -83,12 +83,9 @@ static void local_etcd_finish(struct local_etcd *l, int rc, const char *why)
 static void local_etcd_on_idle(void *arg)
 {
 	struct local_etcd *l = arg;
-	void (*ready)(void *) = l->ready;
 
-	if (!ready || l->step != LOCAL_IDLE)
-		return;
-	l->ready = NULL;
-	ready(l->ready_arg);
+	if (l->ready && l->step == LOCAL_IDLE)
+		TAKE(l->ready)(l->ready_arg);
 }
 
 void local_etcd_wait(struct local_etcd *l, void (*ready)(void *arg), void *arg)
@@ -327,18 +324,13 @@ static void local_etcd_rename(struct local_etcd *l)
 	l->job = worker_write(l->config.rt->worker, writes, local_etcd_on_marked, l);
 }
 
-int local_etcd_set_aside(struct local_etcd *l, local_etcd_done_fn *done, void *arg, struct err *err)
-{
-	return local_etcd_set_aside_as(l, NULL, done, arg, err);
-}
-
-int local_etcd_set_aside_as(struct local_etcd *l, const char *name, local_etcd_done_fn *done,
+int local_etcd_set_aside(struct local_etcd *l, const char *name, local_etcd_done_fn *done,
 	void *arg, struct err *err)
 {
 	if (l->step != LOCAL_IDLE)
 		return err_set(err, -EBUSY, "etcd on this server is being changed already");
 	free(l->aside);
-	l->aside = name ? xstrdup(name) : NULL;
+	l->aside = xstrdup_null(name);
 	l->done = done;
 	l->arg = arg;
 	l->step = LOCAL_STOPPING;

@@ -78,13 +78,11 @@ typedef void local_etcd_done_fn(int rc, const char *why, void *arg);
 int local_etcd_run(struct local_etcd *local, const struct local_etcd_setup *setup,
 	enum local_etcd_start start, usec_t timeout, local_etcd_done_fn *done, void *arg,
 	struct err *err) MUST_CHECK;
-/* Stops etcd and renames its data folder, so that nothing is lost. The marker is removed. See cluster/aside.h. */
-int local_etcd_set_aside(
-	struct local_etcd *local, local_etcd_done_fn *done, void *arg, struct err *err) MUST_CHECK;
 /* "data-20261223-034512", new. Each name sorts after the last one, also within a second or after the clock was set back. */
 char *local_etcd_aside_name(void);
-/* The same, with such a name for the data folder. Afterwards etcd is stopped even if there were no data. */
-int local_etcd_set_aside_as(struct local_etcd *local, const char *name, local_etcd_done_fn *done,
+/* Stops etcd, even if there are no data, and renames its data folder, so that nothing is lost. name NULL: the next one of
+ * local_etcd_aside_name(). The marker is removed. See cluster/aside.h. */
+int local_etcd_set_aside(struct local_etcd *local, const char *name, local_etcd_done_fn *done,
 	void *arg, struct err *err) MUST_CHECK;
 /* The data that were set aside are being put back: adds their marker to the files to be written. */
 void local_etcd_mark(

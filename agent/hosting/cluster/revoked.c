@@ -72,9 +72,8 @@ void revoked_done(struct revoked_list *list)
 	*list = (struct revoked_list){0};
 }
 
-static void revoked_on_counted(const struct store_kv *kv, void *arg)
+static void revoked_on_counted(const struct store_kv *kv UNUSED, void *arg)
 {
-	(void)kv;
 	++*(size_t *)arg;
 }
 
@@ -185,10 +184,8 @@ static struct etcd_txn *revoked_build(void *arg)
 	return txn;
 }
 
-static int revoked_verdict(const struct etcd_reply *reply, struct err *err, void *arg)
+static int revoked_verdict(const struct etcd_reply *reply UNUSED, struct err *err, void *arg UNUSED)
 {
-	(void)reply;
-	(void)arg;
 	return err_set(err, -EAGAIN, "they have changed meanwhile");
 }
 

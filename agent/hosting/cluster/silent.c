@@ -98,12 +98,11 @@ static void silent_judge(struct cluster_silent *s)
 	silent_set_text(s, text.text);
 }
 
-static void silent_on_connected(int fd, const char *why, void *arg)
+static void silent_on_connected(int fd, const char *why UNUSED, void *arg)
 {
 	struct silent_voter *voter = arg;
 	struct cluster_silent *s = voter->silent;
 
-	(void)why;
 	net_connect_free(TAKE(voter->connect));
 	voter->answers = fd >= 0;
 	if (fd >= 0)

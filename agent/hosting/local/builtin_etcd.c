@@ -12,14 +12,13 @@
 #include "base/text.h"
 #include "cluster/cluster.h"
 #include "cluster/files.h"
-#include "cluster/first.h"
 #include "cluster/local.h"
 #include "conf/conf.h"
+#include "etcd/client.h"
 #include "identity/identity.h"
 #include "io/loop.h"
 #include "local/env.h"
 #include "local/own_address.h"
-#include "local/rescue_obstacle.h"
 #include "member/member.h"
 #include "peers/peers.h"
 #include "record/history.h"
@@ -47,7 +46,6 @@ struct builtin_etcd {
 	struct builtin_request *current; /* NULL: nobody waits for what is being done */
 	struct loop_defer *next;	 /* begins the first one of the queue */
 	struct local_etcd *local;	 /* NULL: not needed yet */
-	struct first_etcd *first;	 /* STARTING */
 	/* RESCUING */
 	struct rescue *rescue;
 	struct err rescue_waits; /* what is in its way; "": nothing */
@@ -58,6 +56,7 @@ struct builtin_etcd {
 	char rescue_actor[HISTORY_ACTOR_MAX];
 };
 
+#define START_TIMEOUT	   (8 * USEC_PER_SEC)
 #define MEMBERSHIP_CHANGED "the membership has changed meanwhile"
 
 /* ---- the state table ---- */
@@ -136,9 +135,9 @@ static void builtin_etcd_move(struct builtin_etcd *e, enum builtin_etcd_state to
 {
 	if (builtin_etcd_is(e, to))
 		return;
-	first_etcd_free(TAKE(e->first));
 	rescue_free(TAKE(e->rescue));
-	if (builtin_etcd_is(e, BUILTIN_ETCD_DISCARDING))
+	if (builtin_etcd_is(e, BUILTIN_ETCD_STARTING) ||
+		builtin_etcd_is(e, BUILTIN_ETCD_DISCARDING))
 		local_etcd_forget(e->local);
 	if (to != BUILTIN_ETCD_RUNNING && to != BUILTIN_ETCD_OPENING)
 		cluster_free(TAKE(*e->env->cluster));
@@ -230,21 +229,57 @@ void builtin_etcd_cancel(struct builtin_etcd *e, const void *arg)
 
 static void builtin_etcd_on_started(int rc, const char *why, void *arg)
 {
-	builtin_etcd_finish(arg, builtin_etcd_rest(arg), rc, why);
+	struct builtin_etcd *e = arg;
+
+	if (rc < 0 && supervisor_status(local_etcd_supervisor(e->local))->port_in_use)
+		rc = -EADDRINUSE;
+	builtin_etcd_finish(e, builtin_etcd_rest(e), rc, why);
 }
 
-static void builtin_etcd_begin_start(struct builtin_etcd *e, const struct bundle *bundle)
+/* No data of another cluster are in the way any more, unless rc is an error. */
+static void builtin_etcd_on_cleared(int rc, const char *why, void *arg)
 {
-	const struct first_etcd_config config = {
-		.rt = e->env->rt,
-		.local = e->local,
+	struct builtin_etcd *e = arg;
+	const struct bundle *bundle = e->current->bundle;
+	CLEANUP(freep) char *address = local_etcd_url_address(bundle->endpoints[0]);
+	const struct local_etcd_setup setup = {
+		.from = "",
 		.bundle = bundle,
-		.done = builtin_etcd_on_started,
-		.arg = e,
+		.name = e->env->rt->identity->name,
+		.key_hash = e->env->rt->identity->key_hash,
+		.address = address ? address : "",
 	};
+	struct local_etcd_facts facts;
+	struct err err = {""};
 
-	builtin_etcd_move(e, BUILTIN_ETCD_STARTING);
-	e->first = first_etcd_new(&config);
+	if (rc < 0) {
+		builtin_etcd_finish(e, builtin_etcd_rest(e), rc, why);
+		return;
+	}
+	local_etcd_facts(e->local, &facts);
+	rc = local_etcd_run(e->local, &setup, facts.data ? LOCAL_ETCD_DATA : LOCAL_ETCD_FOUND,
+		START_TIMEOUT, builtin_etcd_on_started, e, &err);
+	if (rc < 0)
+		builtin_etcd_finish(e, builtin_etcd_rest(e), rc, err.text);
+}
+
+/* The data of an interrupted founding of the same collective are used again; other data are archived. */
+static void builtin_etcd_on_start(void *arg)
+{
+	struct builtin_etcd *e = arg;
+	CLEANUP(freep) char *owner = cluster_files_owner(e->current->bundle);
+	struct local_etcd_facts facts;
+	struct err err = {""};
+	int rc;
+
+	local_etcd_facts(e->local, &facts);
+	if (!facts.data || text_eq(facts.files->owner, owner)) {
+		builtin_etcd_on_cleared(0, "", e);
+		return;
+	}
+	rc = local_etcd_set_aside(e->local, NULL, builtin_etcd_on_cleared, e, &err);
+	if (rc < 0)
+		builtin_etcd_on_cleared(rc, err.text, e);
 }
 
 static void builtin_etcd_on_opened(int rc, const char *why, void *arg)
@@ -261,7 +296,7 @@ static void builtin_etcd_on_discard(void *arg)
 {
 	struct builtin_etcd *e = arg;
 	struct err err = {""};
-	int rc = local_etcd_set_aside(e->local, builtin_etcd_on_discarded, e, &err);
+	int rc = local_etcd_set_aside(e->local, NULL, builtin_etcd_on_discarded, e, &err);
 
 	if (rc < 0)
 		builtin_etcd_on_discarded(rc, err.text, e);
@@ -287,7 +322,9 @@ static int builtin_etcd_begin(
 	if (rc < 0)
 		return rc;
 	if (r->kind == REQUEST_START) {
-		builtin_etcd_begin_start(e, r->bundle);
+		builtin_etcd_move(e, BUILTIN_ETCD_STARTING);
+		/* a founding that was given up may still be under way */
+		local_etcd_wait(e->local, builtin_etcd_on_start, e);
 	} else {
 		builtin_etcd_move(e, BUILTIN_ETCD_DISCARDING);
 		local_etcd_wait(e->local, builtin_etcd_on_discard, e);
@@ -362,7 +399,6 @@ bool builtin_etcd_has_data(const struct builtin_etcd *e)
 
 /* ---- as a member ---- */
 
-/* These go to RUNNING and to RESCUING. */
 static void builtin_etcd_run(struct builtin_etcd *e)
 {
 	const struct local_env *env = e->env;
@@ -509,11 +545,31 @@ static bool builtin_etcd_may_rescue(void *arg)
 	return !*e->env->peers || peers_have_answered(*e->env->peers);
 }
 
+/* The new etcd has quorum alone, and a reinstalled member takes it for that of its collective. */
+static bool builtin_etcd_is_reached(const struct local_env *env, const char *own)
+{
+	struct etcd_status status;
+
+	etcd_status(member_etcd(env->member), &status);
+	for (size_t i = 0; i < status.n; i++) {
+		if (text_eq(status.endpoints[i].url, own) &&
+			status.endpoints[i].state == ENDPOINT_GOOD)
+			return true;
+	}
+	return false;
+}
+
 static const char *builtin_etcd_find_obstacle(const char *own, void *arg)
 {
 	const struct builtin_etcd *e = arg;
+	const struct local_env *env = e->env;
 
-	return rescue_obstacle(e->env, own);
+	if (member_has_left(env->member))
+		return "this server was deleted from the collective";
+	/* the majority is back, and may have acknowledged changes since */
+	if (member_quorum(env->member) && !(own && builtin_etcd_is_reached(env, own)))
+		return "the collective has quorum again, so there is nothing to rescue";
+	return NULL;
 }
 
 static void builtin_etcd_on_rescue_waits(const char *why, void *arg)

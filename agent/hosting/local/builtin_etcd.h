@@ -1,6 +1,6 @@
 /*
  * struct builtin_etcd: the owner of this server's etcd. Whoever wants it started, opened, rescued or discarded asks here,
- * and the state says who works on it: cluster/first.h, cluster/cluster.h or rescue/rescue.h, never two of them. It exists
+ * and the state says who works on it: this module, cluster/cluster.h or rescue/rescue.h, never two of them. It exists
  * from the start of the agent, because a standalone server may found a collective.
  *
  * Requests follow the rules of member/own_etcd.h: they wait for their turn, and each completes exactly once.

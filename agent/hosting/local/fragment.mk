@@ -4,5 +4,4 @@ agent_libagent_a_SOURCES += \
 	%D%/env.h \
 	%D%/migrator.c %D%/migrator.h \
 	%D%/own_address.c %D%/own_address.h \
-	%D%/peering.c %D%/peering.h \
-	%D%/rescue_obstacle.c %D%/rescue_obstacle.h
+	%D%/peering.c %D%/peering.h

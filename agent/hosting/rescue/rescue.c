@@ -216,7 +216,7 @@ static void rescue_reject(struct rescue *r)
 {
 	CLEANUP(freep) char *rejected = rescue_path(r, REJECTED);
 	struct err err = {""};
-	int rc = local_etcd_set_aside_as(r->config.local, file_exists(rejected) ? NULL : REJECTED,
+	int rc = local_etcd_set_aside(r->config.local, file_exists(rejected) ? NULL : REJECTED,
 		rescue_on_rejected, r, &err);
 
 	if (rc < 0)
@@ -382,7 +382,7 @@ static void rescue_go_on(struct rescue *r)
 		rescue_start(r, &facts);
 	} else if (!r->stopped) {
 		rescue_say(r, "waiting for the former etcd to stop");
-		rc = local_etcd_set_aside_as(local,
+		rc = local_etcd_set_aside(local,
 			rescue_has_leftovers(r, facts.files->owner) ? NULL : r->plan.aside,
 			rescue_on_set_aside, r, &err);
 	} else {
@@ -518,7 +518,7 @@ struct rescue *rescue_new(const struct rescue_config *config)
 	struct rescue *r = xcalloc(1, sizeof(*r));
 
 	r->config = *config;
-	r->file = config->file ? xstrdup(config->file) : NULL;
+	r->file = xstrdup_null(config->file);
 	rescue_say(r, "waiting for the other members to report a newer etcd, if there is one");
 	r->timer = loop_timer_new(config->rt->loop, "rescue", rescue_on_timer, r);
 	r->first = loop_timer_new(config->rt->loop, "rescue", rescue_on_first, r);

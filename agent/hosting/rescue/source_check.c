@@ -92,12 +92,16 @@ static bool check_has_changed(int fd, struct stat *st)
 	       (st->st_mtim.tv_sec != before.tv_sec || st->st_mtim.tv_nsec != before.tv_nsec);
 }
 
-static int check_file(struct check *c, int fd, struct err *err)
+static int check_run(void *data, struct err *err)
 {
+	struct check *c = data;
+	CLEANUP(closep) int fd = source_open(c->folder, c->file, err);
 	bool own = text_eq(c->file, SOURCE_OWN);
 	struct stat st, folder;
 	int rc, attempts = 0;
 
+	if (fd < 0)
+		return fd;
 	if (fstat(fd, &st) < 0 || stat(c->folder, &folder) < 0)
 		return err_errno(err, -errno, "cannot read %s", c->path);
 	if (!S_ISREG(st.st_mode))
@@ -116,18 +120,6 @@ static int check_file(struct check *c, int fd, struct err *err)
 	c->facts.size = st.st_size;
 	c->facts.hashed = st.st_size % PAGE_MIN == HASH_SIZE;
 	return 0;
-}
-
-static int check_run(void *data, struct err *err)
-{
-	struct check *c = data;
-	int rc, fd = source_open(c->folder, c->file, err);
-
-	if (fd < 0)
-		return fd;
-	rc = check_file(c, fd, err);
-	close(fd);
-	return rc;
 }
 
 /* ---- on the loop ---- */

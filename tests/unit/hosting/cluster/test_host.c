@@ -76,7 +76,7 @@ char *local_etcd_aside_name(void)
 	return xstrdup("set aside");
 }
 
-int local_etcd_set_aside_as(struct local_etcd *l UNUSED, const char *name, local_etcd_done_fn *done,
+int local_etcd_set_aside(struct local_etcd *l UNUSED, const char *name, local_etcd_done_fn *done,
 	void *arg, struct err *err UNUSED)
 {
 	return operate(name, done, arg);

@@ -381,7 +381,7 @@ START_TEST(data_are_set_aside_and_forgotten)
 	make_data(CLUSTER_DATA);
 	local_etcd_facts(local, &facts);
 	ck_assert(facts.data);
-	ck_assert_int_eq(local_etcd_set_aside_as(local, "data-1", on_done, NULL, NULL), 0);
+	ck_assert_int_eq(local_etcd_set_aside(local, "data-1", on_done, NULL, NULL), 0);
 	fake_run_until(loop, &done, "the data are set aside");
 	ck_assert_int_eq(result, 0);
 	ck_assert(exists(conf->paths.etcd_dir, "data-1/member/wal"));
@@ -393,7 +393,7 @@ END_TEST
 START_TEST(nothing_is_renamed_for_somebody_who_has_gone)
 {
 	make_data(CLUSTER_DATA);
-	ck_assert_int_eq(local_etcd_set_aside(local, on_done, NULL, NULL), 0);
+	ck_assert_int_eq(local_etcd_set_aside(local, NULL, on_done, NULL, NULL), 0);
 	local_etcd_forget(local);
 	while (local_etcd_busy(local))
 		fake_run_for(loop, USEC_PER_MSEC);
@@ -407,7 +407,7 @@ START_TEST(nobody_waits_for_a_supervisor_that_is_away)
 	process.state = SUPERVISOR_UNKNOWN;
 	process.why = "the supervisor of etcd can't be reached";
 	make_data(CLUSTER_DATA);
-	ck_assert_int_eq(local_etcd_set_aside(local, on_done, NULL, NULL), 0);
+	ck_assert_int_eq(local_etcd_set_aside(local, NULL, on_done, NULL, NULL), 0);
 	fake_run_until(loop, &done, "it is told");
 	ck_assert_int_eq(result, -EHOSTDOWN);
 	ck_assert_str_eq(reason, process.why);

@@ -9,12 +9,12 @@
 #include "base/mem.h"
 #include "cluster/cluster.h"
 #include "cluster/files.h"
+#include "cluster/local.h"
 #include "conf/conf.h"
 #include "identity/identity.h"
 #include "io/loop.h"
 #include "local/env.h"
 #include "local/own_address.h"
-#include "local/rescue_obstacle.h"
 #include "member/member.h"
 #include "rescue/rescue.h"
 #include "tests/lib/etcd_fake.h"
@@ -82,8 +82,8 @@ int local_etcd_run(struct local_etcd *l UNUSED, const struct local_etcd_setup *s
 	return operate("start", done, arg);
 }
 
-int local_etcd_set_aside(
-	struct local_etcd *l UNUSED, local_etcd_done_fn *done, void *arg, struct err *err UNUSED)
+int local_etcd_set_aside(struct local_etcd *l UNUSED, const char *name UNUSED,
+	local_etcd_done_fn *done, void *arg, struct err *err UNUSED)
 {
 	return operate("archive", done, arg);
 }
@@ -103,6 +103,11 @@ void local_etcd_forget(struct local_etcd *l UNUSED)
 void local_etcd_facts(const struct local_etcd *l UNUSED, struct local_etcd_facts *ret)
 {
 	*ret = (struct local_etcd_facts){.data = false};
+}
+
+char *local_etcd_url_address(const char *url UNUSED)
+{
+	return xstrdup("10.0.0.1");
 }
 
 const char *local_etcd_private_address(const struct conf *conf UNUSED)
@@ -214,11 +219,6 @@ bool rescue_is_planned(const struct conf *conf UNUSED, const struct bundle *bund
 	return w.planned;
 }
 
-const char *rescue_obstacle(const struct local_env *env UNUSED, const char *own UNUSED)
-{
-	return NULL;
-}
-
 char *own_address_for_etcd(const struct conf *conf UNUSED, const struct identity *identity UNUSED)
 {
 	return xstrdup("10.0.0.1");
@@ -229,6 +229,16 @@ char *own_address_find(
 {
 	*ret_guessed = w.offline;
 	return xstrdup("10.0.0.1");
+}
+
+bool member_has_left(const struct member *member UNUSED)
+{
+	return false;
+}
+
+struct etcd *member_etcd(struct member *member UNUSED)
+{
+	return NULL;
 }
 
 bool member_quorum(const struct member *member UNUSED)
