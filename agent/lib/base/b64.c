@@ -84,18 +84,22 @@ int b64_decode(const char *text, size_t len, struct buf *b)
 	return 0;
 }
 
-char *hex_encode(const void *data, size_t len)
+char *hex_write(char *dst, const void *data, size_t len)
 {
 	static const char digits[] = "0123456789abcdef";
 	const unsigned char *in = data;
-	char *out = xmalloc(2 * len + 1);
 
 	for (size_t i = 0; i < len; i++) {
-		out[2 * i] = digits[in[i] >> 4];
-		out[2 * i + 1] = digits[in[i] & 15];
+		dst[2 * i] = digits[in[i] >> 4];
+		dst[2 * i + 1] = digits[in[i] & 15];
 	}
-	out[2 * len] = '\0';
-	return out;
+	dst[2 * len] = '\0';
+	return dst;
+}
+
+char *hex_encode(const void *data, size_t len)
+{
+	return hex_write(xmalloc(2 * len + 1), data, len);
 }
 
 static int hex_value(char c)

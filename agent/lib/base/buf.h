@@ -47,6 +47,4 @@ const char *buf_cstr(const struct buf *b);
 /* Hands the bytes over to the caller, who frees them; the buf is empty afterwards. */
 char *buf_take(struct buf *b);
 
-DEFINE_CLEANUP(struct buf *, buf_done)
-
 #endif

@@ -88,11 +88,12 @@ int file_sync_folder(const char *path, struct err *err)
 	return fd < 0 || fsync(fd) < 0 ? err_errno(err, -errno, "cannot sync %s", path) : 0;
 }
 
-static int sync_folder_of(const char *path)
+static int sync_folder_of(const char *path, struct err *err)
 {
 	CLEANUP(freep) char *folder = folder_of(path);
+	int rc = file_sync_folder(folder, NULL);
 
-	return file_sync_folder(folder, NULL);
+	return rc < 0 ? err_errno(err, rc, "cannot sync the folder of %s", path) : 0;
 }
 
 static int give_to_owner_of_folder(int fd, const char *path)
@@ -135,11 +136,7 @@ static int file_do_replace(const char *path, const void *data, size_t len, mode_
 		unlink(temp);
 		return err_errno(err, rc, "cannot write %s", path);
 	}
-	if (flags & REPLACE_SYNC)
-		rc = sync_folder_of(path);
-	if (rc < 0)
-		return err_errno(err, rc, "cannot sync the folder of %s", path);
-	return 0;
+	return flags & REPLACE_SYNC ? sync_folder_of(path, err) : 0;
 }
 
 int file_replace(const char *path, const void *data, size_t len, mode_t mode, struct err *err)
@@ -155,15 +152,11 @@ int file_replace_for_folder(
 
 int file_rename(const char *from, const char *to, struct err *err)
 {
-	int rc = 0;
-
-	if (rename(from, to) < 0) {
-		if (errno == ENOENT && !file_exists(from))
-			return 0;
-		return err_errno(err, -errno, "cannot rename %s to %s", from, to);
-	}
-	rc = sync_folder_of(to);
-	return rc < 0 ? err_errno(err, rc, "cannot sync the folder of %s", to) : 0;
+	if (rename(from, to) == 0)
+		return sync_folder_of(to, err);
+	if (errno == ENOENT && !file_exists(from))
+		return 0;
+	return err_errno(err, -errno, "cannot rename %s to %s", from, to);
 }
 
 int file_replace_unsynced(
@@ -174,18 +167,9 @@ int file_replace_unsynced(
 
 static int remove_one(const char *path, bool sync, struct err *err)
 {
-	int rc = 0;
-
-	if (unlink(path) < 0) {
-		if (errno == ENOENT)
-			return 0;
-		return err_errno(err, -errno, "cannot remove %s", path);
-	}
-	if (sync)
-		rc = sync_folder_of(path);
-	if (rc < 0)
-		return err_errno(err, rc, "cannot sync the folder of %s", path);
-	return 0;
+	if (unlink(path) == 0)
+		return sync ? sync_folder_of(path, err) : 0;
+	return errno == ENOENT ? 0 : err_errno(err, -errno, "cannot remove %s", path);
 }
 
 int file_remove(const char *path, struct err *err)

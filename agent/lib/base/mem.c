@@ -13,31 +13,26 @@ static NORETURN void out_of_memory(void)
 	abort();
 }
 
-void *xmalloc(size_t size)
+static void *allocated(void *p)
 {
-	void *p = malloc(size ? size : 1);
-
 	if (!p)
 		out_of_memory();
 	return p;
+}
+
+void *xmalloc(size_t size)
+{
+	return allocated(malloc(size ? size : 1));
 }
 
 void *xcalloc(size_t count, size_t size)
 {
-	void *p = calloc(count ? count : 1, size ? size : 1);
-
-	if (!p)
-		out_of_memory();
-	return p;
+	return allocated(calloc(count ? count : 1, size ? size : 1));
 }
 
 void *xrealloc(void *ptr, size_t count, size_t size)
 {
-	void *p = reallocarray(ptr, count ? count : 1, size ? size : 1);
-
-	if (!p)
-		out_of_memory();
-	return p;
+	return allocated(reallocarray(ptr, count ? count : 1, size ? size : 1));
 }
 
 char *xstrdup(const char *s)

@@ -101,16 +101,12 @@ int num_duration(const char *s, usec_t *ret)
 		if (rc < 0)
 			return rc;
 		s += digits;
-		if (!*s) {
+		if (!*s)
 			unit = USEC_PER_SEC;
-		} else {
-			for (size_t i = 0; i < ARRAY_SIZE(units) && !unit; i++) {
-				size_t len = strlen(units[i].name);
-
-				if (strncmp(s, units[i].name, len) == 0) {
-					unit = units[i].unit;
-					s += len;
-				}
+		for (size_t i = 0; i < ARRAY_SIZE(units) && !unit; i++) {
+			if (text_starts(s, units[i].name)) {
+				unit = units[i].unit;
+				s += strlen(units[i].name);
 			}
 		}
 		if (!unit)

@@ -12,6 +12,13 @@ bool text_eq(const char *a, const char *b)
 	return a == b || (a && b && strcmp(a, b) == 0);
 }
 
+bool text_is_among(const char *s, const char *const *list)
+{
+	while (*list && !text_eq(s, *list))
+		list++;
+	return *list != NULL;
+}
+
 const char *text_after(const char *s, const char *prefix)
 {
 	size_t len = strlen(prefix);

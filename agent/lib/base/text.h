@@ -30,7 +30,8 @@ static inline char text_lower(char c)
 	return c >= 'A' && c <= 'Z' ? (char)(c - 'A' + 'a') : c;
 }
 
-bool text_eq(const char *a, const char *b); /* NULL equals only NULL */
+bool text_eq(const char *a, const char *b);		    /* NULL equals only NULL */
+bool text_is_among(const char *s, const char *const *list); /* the list ends with NULL */
 bool text_starts(const char *s, const char *prefix);
 /* The part of s after prefix; NULL: s does not begin with prefix. */
 const char *text_after(const char *s, const char *prefix);

@@ -55,8 +55,7 @@ void writes_free(struct writes *writes)
 		return;
 	while ((one = list_first(&writes->all, struct one_write, link))) {
 		list_del(&one->link);
-		if (one->data)
-			mem_wipe(one->data, one->len);
+		mem_wipe(one->data, one->len);
 		free(one->data);
 		free(one->path);
 		free(one);
@@ -65,52 +64,44 @@ void writes_free(struct writes *writes)
 	free(writes);
 }
 
-static struct one_write *writes_add(
-	struct writes *writes, enum write_kind kind, const char *path, mode_t mode)
+static void writes_add(struct writes *writes, enum write_kind kind, const char *path,
+	const void *data, size_t len, mode_t mode)
 {
 	struct one_write *one = xcalloc(1, sizeof(*one));
 
 	one->kind = kind;
 	one->path = xstrdup(path);
+	one->data = xmemdup(data, len);
+	one->len = len;
 	one->mode = mode;
 	list_add_tail(&writes->all, &one->link);
-	return one;
 }
 
 void writes_folder(struct writes *writes, const char *path, mode_t mode)
 {
-	writes_add(writes, WRITE_FOLDER, path, mode);
-}
-
-static void writes_add_data(struct writes *writes, enum write_kind kind, const char *path,
-	const void *data, size_t len, mode_t mode)
-{
-	struct one_write *one = writes_add(writes, kind, path, mode);
-
-	one->data = xmemdup(data, len);
-	one->len = len;
+	writes_add(writes, WRITE_FOLDER, path, "", 0, mode);
 }
 
 void writes_replace(
 	struct writes *writes, const char *path, const void *data, size_t len, mode_t mode)
 {
-	writes_add_data(writes, WRITE_REPLACE, path, data, len, mode);
+	writes_add(writes, WRITE_REPLACE, path, data, len, mode);
 }
 
 void writes_replace_for_folder(
 	struct writes *writes, const char *path, const void *data, size_t len, mode_t mode)
 {
-	writes_add_data(writes, WRITE_REPLACE_FOR_FOLDER, path, data, len, mode);
+	writes_add(writes, WRITE_REPLACE_FOR_FOLDER, path, data, len, mode);
 }
 
 void writes_rename(struct writes *writes, const char *from, const char *to)
 {
-	writes_add_data(writes, WRITE_RENAME, from, to, strlen(to) + 1, 0);
+	writes_add(writes, WRITE_RENAME, from, to, strlen(to) + 1, 0);
 }
 
 void writes_remove(struct writes *writes, const char *path)
 {
-	writes_add(writes, WRITE_REMOVE, path, 0);
+	writes_add(writes, WRITE_REMOVE, path, "", 0, 0);
 }
 
 static int writes_do_carry_out(const struct one_write *one, struct err *err)

@@ -13,13 +13,10 @@
 static int parse_collective(const json *message, struct envelope *ret, struct err *err)
 {
 	const json *inner;
-	int rc;
 
-	rc = json_object(message, "collective", &inner, err);
-	if (rc < 0)
+	if (json_object(message, "collective", &inner, err) < 0)
 		return -EINVAL;
-	rc = json_str(inner, "operation", &ret->operation, err);
-	if (rc < 0)
+	if (json_str(inner, "operation", &ret->operation, err) < 0)
 		return err_wrap(err, -EINVAL, "collective");
 	ret->kind = ENVELOPE_COLLECTIVE;
 	ret->body = inner;
@@ -81,34 +78,22 @@ int envelope_banner_version(const char *text, size_t len)
 
 json *envelope_new_authpassed(bool passed)
 {
-	json *value = json_new_object();
-
-	json_set_number(value, "authpassed", passed);
-	return value;
+	return json_new_object_with("authpassed", json_new_number(passed));
 }
 
 json *envelope_new_done(void)
 {
-	json *value = json_new_object();
-
-	json_set_number(value, "_requestdone", 1);
-	return value;
+	return json_new_object_with("_requestdone", json_new_number(1));
 }
 
 json *envelope_new_item(const char *href)
 {
-	json *value = json_new_object();
-
-	json_set_str(json_set(value, "item", json_new_object()), "href", href);
-	return value;
+	return json_new_object_with("item", json_new_object_with("href", json_new_str(href)));
 }
 
 json *envelope_new_collective(json *inner)
 {
-	json *value = json_new_object();
-
-	json_set(value, "collective", inner);
-	return value;
+	return json_new_object_with("collective", inner);
 }
 
 json *envelope_new_collective_error(const char *text)
@@ -122,8 +107,8 @@ json *envelope_new_collective_error(const char *text)
 json *envelope_new_error(int code, const char *text)
 {
 	json *value = json_new_object();
-	json *copy;
-	struct buf detail = BUF_INIT(ERROR_TEXT_MAX);
+	CLEANUP(json_freep) json *copy = NULL;
+	CLEANUP(buf_done) struct buf detail = BUF_INIT(ERROR_TEXT_MAX);
 
 	json_set_number(value, "errorcode", code);
 	json_set_str(value, "error", text);
@@ -133,7 +118,5 @@ json *envelope_new_error(int code, const char *text)
 	if (buf_str(&detail, "{\"error\": ") == 0 && json_print(copy, &detail) == 0 &&
 		buf_str(&detail, "}") == 0)
 		json_set_str(value, "detail", buf_cstr(&detail));
-	json_free(copy);
-	buf_done(&detail);
 	return value;
 }

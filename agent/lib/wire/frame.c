@@ -14,14 +14,11 @@ static void put_header(unsigned char *to, enum frame_type type, size_t len)
 
 int frame_put(struct buf *b, enum frame_type type, const void *body, size_t len)
 {
-	unsigned char *header;
-
 	if (!len)
 		return -EINVAL;
 	if (len > FRAME_BODY_MAX || !buf_reserve(b, FRAME_HEADER + len))
 		return -EMSGSIZE;
-	header = buf_reserve(b, FRAME_HEADER);
-	put_header(header, type, len);
+	put_header(buf_reserve(b, FRAME_HEADER), type, len);
 	b->len += FRAME_HEADER;
 	return buf_add(b, body, len);
 }

@@ -318,6 +318,14 @@ json *json_new_object(void)
 	return json_must_exist(cJSON_CreateObject());
 }
 
+json *json_new_object_with(const char *name, json *child)
+{
+	json *object = json_new_object();
+
+	json_set(object, name, child);
+	return object;
+}
+
 json *json_new_array(void)
 {
 	return json_must_exist(cJSON_CreateArray());
@@ -364,7 +372,7 @@ json *json_add(json *array, json *child)
 
 void json_set_str(json *object, const char *name, const char *text)
 {
-	json_set(object, name, text ? json_new_str(text) : json_must_exist(cJSON_CreateNull()));
+	json_set(object, name, text ? json_new_str(text) : json_new_null());
 }
 
 void json_replace_str(json *object, const char *name, const char *text)
@@ -374,13 +382,13 @@ void json_replace_str(json *object, const char *name, const char *text)
 
 void json_set_bool(json *object, const char *name, bool v)
 {
-	json_set(object, name, json_must_exist(cJSON_CreateBool(v)));
+	json_set(object, name, json_new_bool(v));
 }
 
 void json_set_number(json *object, const char *name, int64_t v)
 {
 	assert((double)v >= -JSON_EXACT_MAX && (double)v <= JSON_EXACT_MAX);
-	json_set(object, name, json_must_exist(cJSON_CreateNumber((double)v)));
+	json_set(object, name, json_new_number((double)v));
 }
 
 void json_set_seconds(json *object, const char *name, usec_t t)
@@ -388,8 +396,7 @@ void json_set_seconds(json *object, const char *name, usec_t t)
 	if (t == USEC_NEVER)
 		json_set_null(object, name);
 	else
-		json_set(object, name,
-			json_must_exist(cJSON_CreateNumber((double)(t / USEC_PER_MSEC) / 1000)));
+		json_set(object, name, json_new_number((double)(t / USEC_PER_MSEC) / 1000));
 }
 
 void json_set_i64(json *object, const char *name, int64_t v)

@@ -95,6 +95,8 @@ int json_u64_or(const json *object, const char *path, uint64_t dflt, uint64_t *r
 	struct err *err) MUST_CHECK;
 
 json *json_new_object(void);
+/* An object with this one member. Takes the child. */
+json *json_new_object_with(const char *name, json *child);
 json *json_new_array(void);
 json *json_new_str(const char *text);
 json *json_new_null(void);
