@@ -10,6 +10,7 @@
 
 #include "conf/conf.h"
 #include "tests/fuzz/fuzz.h"
+#include "tests/unit/lib/conf/conf_dump.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 const char *__lsan_default_suppressions(void);

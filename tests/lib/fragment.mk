@@ -5,7 +5,7 @@ tests_lib_libtestclock_a_SOURCES = tests/lib/test_clock.c
 tests_lib_libtest_a_CFLAGS = $(AM_CFLAGS) $(CHECK_CFLAGS)
 tests_lib_libtest_a_SOURCES = \
 	tests/lib/suite.h tests/lib/test_clock.h \
-	tests/unit/lib/conf/conf_golden.h \
+	tests/unit/lib/conf/conf_dump.h tests/unit/lib/conf/conf_golden.h \
 	tests/unit/storage/etcd/etcd_setup.h \
 	tests/unit/storage/etcd/sync_help.h \
 	tests/unit/lib/trust/bundle_help.h \

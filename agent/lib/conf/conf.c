@@ -268,38 +268,22 @@ static bool is_replaced_number(const struct reader *r, const config_setting_t *s
 
 static void read_option(struct reader *r, const struct conf_option *o, const config_setting_t *s)
 {
+	int type = config_setting_type(s), rc = 0;
+	bool number = type == CONFIG_TYPE_INT || type == CONFIG_TYPE_INT64;
 	struct err why;
-	int rc = 0;
 
 	r->conf->line[option_id(o)] = s->line;
-	switch (config_setting_type(s)) {
-	case CONFIG_TYPE_STRING:
-		if (o->kind != OPTION_TEXT && o->kind != OPTION_CHOICE)
-			refuse_type(r, o, s);
-		else
-			rc = option_set_text(r->conf, o, config_setting_get_string(s), &why);
-		break;
-	case CONFIG_TYPE_INT:
-	case CONFIG_TYPE_INT64:
-		if (o->kind != OPTION_INT && o->kind != OPTION_SECONDS)
-			refuse_type(r, o, s);
-		else if (!is_replaced_number(r, s))
+	if (type == CONFIG_TYPE_STRING && (o->kind == OPTION_TEXT || o->kind == OPTION_CHOICE)) {
+		rc = option_set_text(r->conf, o, config_setting_get_string(s), &why);
+	} else if (number && (o->kind == OPTION_INT || o->kind == OPTION_SECONDS)) {
+		if (!is_replaced_number(r, s))
 			rc = option_set_number(r->conf, o, config_setting_get_int64(s), &why);
-		break;
-	case CONFIG_TYPE_BOOL:
-		if (o->kind != OPTION_BOOL)
-			refuse_type(r, o, s);
-		else
-			option_set_bool(r->conf, o, config_setting_get_bool(s));
-		break;
-	case CONFIG_TYPE_ARRAY:
-	case CONFIG_TYPE_LIST:
-		if (o->kind != OPTION_URLS)
-			refuse_type(r, o, s);
-		else
-			read_urls(r, o, s);
-		break;
-	default:
+	} else if (type == CONFIG_TYPE_BOOL && o->kind == OPTION_BOOL) {
+		option_set_bool(r->conf, o, config_setting_get_bool(s));
+	} else if ((type == CONFIG_TYPE_ARRAY || type == CONFIG_TYPE_LIST) &&
+		   o->kind == OPTION_URLS) {
+		read_urls(r, o, s);
+	} else {
 		refuse_type(r, o, s);
 	}
 	if (rc < 0)
@@ -465,7 +449,7 @@ int conf_parse_string(struct conf **ret, const char *text, size_t len, const cha
 	CLEANUP(conf_freep) struct conf *conf = NULL;
 	CLEANUP(buf_done) struct buf copy = BUF_INIT(CONF_FILE_MAX);
 
-	problem_init(problems);
+	*problems = (struct conf_problems){0};
 	if (buf_add(&copy, text, len) < 0) {
 		problem_add(problems, name, 0, "is larger than %d bytes", CONF_FILE_MAX);
 		return -EINVAL;
@@ -482,13 +466,12 @@ static int conf_read_file(struct conf **ret, const char *path, bool must_exist, 
 	struct conf_problems *problems)
 {
 	CLEANUP(conf_freep) struct conf *conf = NULL;
-	struct buf text = BUF_INIT(CONF_FILE_MAX);
-	CLEANUP(buf_donep) struct buf *at_end = &text;
+	CLEANUP(buf_done) struct buf text = BUF_INIT(CONF_FILE_MAX);
 	struct err err;
 	int rc;
 
-	problem_init(problems);
-	rc = file_read(path, at_end, &err);
+	*problems = (struct conf_problems){0};
+	rc = file_read(path, &text, &err);
 	if (rc == -ENOENT && !must_exist) {
 		*ret = conf_new();
 		return 0;
@@ -499,11 +482,7 @@ static int conf_read_file(struct conf **ret, const char *path, bool must_exist, 
 	}
 	conf = conf_read_text(&text, path, problems);
 	if (conf)
-		rules_check_files(conf, path, problems);
-	if (conf)
-		rules_check_owners(conf, path, groups, problems);
-	if (conf && groups)
-		rules_check_groups(conf, path, problems);
+		rules_check_host(conf, path, groups, problems);
 	if (problems->n)
 		return -EINVAL;
 	*ret = TAKE(conf);
@@ -579,24 +558,16 @@ size_t conf_diff(const struct conf *was, const struct conf *is, conf_diff_fn *fn
 void conf_take_at_once(struct conf *conf, struct conf *is)
 {
 	for (size_t i = 0; i < CONF_OPTIONS; i++) {
-		const struct conf_option *o = &conf_options[i];
-
-		if (!o->at_once)
-			continue;
-		option_swap(conf, is, o);
-		conf->line[i] = is->line[i];
+		if (conf_options[i].at_once)
+			option_take(conf, is, &conf_options[i]);
 	}
 }
 
 void conf_take_bundle(struct conf *conf, struct conf *is)
 {
 	for (size_t i = 0; i < CONF_OPTIONS; i++) {
-		const struct conf_option *o = &conf_options[i];
-
-		if (!o->bundle)
-			continue;
-		option_swap(conf, is, o);
-		conf->line[i] = is->line[i];
+		if (conf_options[i].bundle)
+			option_take(conf, is, &conf_options[i]);
 	}
 }
 

@@ -186,8 +186,6 @@ void conf_take_at_once(struct conf *conf, struct conf *is);
 /* The same for the options that a member has from its bundle, unless its file has them. */
 void conf_take_bundle(struct conf *conf, struct conf *is);
 
-/* Prints a file with the same values; options that the file did not have are comments. */
-void conf_dump(const struct conf *conf, FILE *out);
 /* Prints the sample file: all options as comments, each with its help. */
 void conf_sample(FILE *out);
 /* Prints all options for `collectived --help-config`. */

@@ -239,7 +239,7 @@ void option_set_default(struct conf *conf, const struct conf_option *o)
 		abort(); /* the table is wrong */
 }
 
-void option_swap(struct conf *a, struct conf *b, const struct conf_option *o)
+void option_take(struct conf *conf, struct conf *from, const struct conf_option *o)
 {
 	static const size_t sizes[] = {
 		[OPTION_TEXT] = sizeof(char *),
@@ -251,9 +251,10 @@ void option_swap(struct conf *a, struct conf *b, const struct conf_option *o)
 	};
 	char kept[sizeof(struct conf_urls)];
 
-	memcpy(kept, option_value_of(a, o), sizes[o->kind]);
-	memcpy(option_value_of(a, o), option_value_of(b, o), sizes[o->kind]);
-	memcpy(option_value_of(b, o), kept, sizes[o->kind]);
+	memcpy(kept, option_value_of(conf, o), sizes[o->kind]);
+	memcpy(option_value_of(conf, o), option_value_of(from, o), sizes[o->kind]);
+	memcpy(option_value_of(from, o), kept, sizes[o->kind]);
+	conf->line[option_id(o)] = from->line[option_id(o)];
 }
 
 /* Adds a text in quotes. Values have no control characters (conf/value.c), so only quotes and backslashes are

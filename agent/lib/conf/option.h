@@ -73,8 +73,8 @@ int option_add_url(
 void option_clear(struct conf *conf, const struct conf_option *o);
 /* Sets the default of an option that is empty. */
 void option_set_default(struct conf *conf, const struct conf_option *o);
-/* Exchanges the values that the option has in a and b. */
-void option_swap(struct conf *a, struct conf *b, const struct conf_option *o);
+/* Gives conf the value and the line that the option has in `from`, which gets the former value of conf. */
+void option_take(struct conf *conf, struct conf *from, const struct conf_option *o);
 
 /* The value as in a file, new. An unset text is "" in quotes. */
 char *option_format(const struct conf *conf, const struct conf_option *o);

@@ -1,5 +1,5 @@
 /*
- * Prints options: as a configuration file, as the sample file, as help, and for the manual page. struct wrap breaks
+ * Prints options: as the sample file, as help, and for the manual page. struct wrap breaks
  * the lines for all of them.
  */
 #include "config.h"
@@ -79,9 +79,7 @@ static void wrap_text(struct wrap *w, const char *text)
 	}
 }
 
-static void wrap_printf(struct wrap *w, const char *fmt, ...) PRINTF_LIKE(2, 3);
-
-static void wrap_printf(struct wrap *w, const char *fmt, ...)
+static void PRINTF_LIKE(2, 3) wrap_printf(struct wrap *w, const char *fmt, ...)
 {
 	CLEANUP(freep) char *text = NULL;
 	va_list ap;
@@ -118,39 +116,10 @@ static bool ends_section(size_t i)
 	return i + 1 == CONF_OPTIONS || starts_section(i + 1);
 }
 
-static void print_file(const struct conf *conf, FILE *out, bool with_help)
-{
-	struct wrap w = {.out = out, .indent = "\t# ", .width = 88};
-
-	for (size_t i = 0; i < CONF_OPTIONS; i++) {
-		const struct conf_option *o = &conf_options[i];
-		CLEANUP(freep) char *value = option_format(conf, o);
-
-		if (starts_section(i))
-			fprintf(out, "\n%s:\n{\n", o->section);
-		else if (with_help)
-			fputc('\n', out);
-		if (with_help) {
-			wrap_text(&w, o->help);
-			wrap_end(&w);
-			wrap_facts(&w, o);
-		}
-		fprintf(out, "\t%s%s = %s;\n", conf_given(conf, option_id(o)) ? "" : "#", o->name,
-			value);
-		if (ends_section(i))
-			fputs("};\n", out);
-	}
-}
-
-void conf_dump(const struct conf *conf, FILE *out)
-{
-	fputs("# collective.conf(5); what is commented out is at its default\n", out);
-	print_file(conf, out, false);
-}
-
 void conf_sample(FILE *out)
 {
 	CLEANUP(conf_freep) struct conf *conf = conf_new();
+	struct wrap w = {.out = out, .indent = "\t# ", .width = 88};
 
 	fputs("# Configuration of collectived(8). Most sites need to set nothing. To set an "
 	      "option, "
@@ -160,7 +129,21 @@ void conf_sample(FILE *out)
 	      "# comment names another one. collectived -t checks this file; see "
 	      "collective.conf(5).\n",
 		out);
-	print_file(conf, out, true);
+	for (size_t i = 0; i < CONF_OPTIONS; i++) {
+		const struct conf_option *o = &conf_options[i];
+		CLEANUP(freep) char *value = option_format(conf, o);
+
+		if (starts_section(i))
+			fprintf(out, "\n%s:\n{\n", o->section);
+		else
+			fputc('\n', out);
+		wrap_text(&w, o->help);
+		wrap_end(&w);
+		wrap_facts(&w, o);
+		fprintf(out, "\t#%s = %s;\n", o->name, value);
+		if (ends_section(i))
+			fputs("};\n", out);
+	}
 }
 
 void conf_help(FILE *out)

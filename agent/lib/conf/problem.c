@@ -4,12 +4,6 @@
 #include <stdarg.h>
 #include <string.h>
 
-void problem_init(struct conf_problems *problems)
-{
-	problems->n = 0;
-	problems->left_out = 0;
-}
-
 void problem_add(
 	struct conf_problems *problems, const char *file, unsigned line, const char *fmt, ...)
 {

@@ -6,7 +6,6 @@
 
 #include "conf/conf.h"
 
-void problem_init(struct conf_problems *problems);
 /* Adds "FILE:LINE: text"; without the line if line is 0, without the file if file is NULL. Keeps the problems
  * sorted by line. Problems beyond CONF_PROBLEMS_MAX are only counted. */
 void problem_add(struct conf_problems *problems, const char *file, unsigned line, const char *fmt,

@@ -26,10 +26,8 @@ struct rules {
 	uint64_t refused;
 };
 
-static void rules_add_problem(const struct rules *r, enum conf_id id, const char *fmt, ...)
-	PRINTF_LIKE(3, 4);
-
-static void rules_add_problem(const struct rules *r, enum conf_id id, const char *fmt, ...)
+static void PRINTF_LIKE(3, 4)
+	rules_add_problem(const struct rules *r, enum conf_id id, const char *fmt, ...)
 {
 	const struct conf_option *o = &conf_options[id];
 	char shown[TEXT_PRINTABLE_MAX];
@@ -122,14 +120,6 @@ static void check_folder(const struct rules *r, enum conf_id id, const char *pat
 	}
 }
 
-static void check_socket(const struct rules *r)
-{
-	struct stat st;
-
-	if (stat(r->conf->paths.socket, &st) == 0 && !S_ISSOCK(st.st_mode))
-		rules_add_problem(r, CONF_PATHS_SOCKET, "exists and is not a socket");
-}
-
 static void check_log(const struct rules *r)
 {
 	const char *path = r->conf->log.target;
@@ -147,25 +137,26 @@ static void check_log(const struct rules *r)
 		rules_add_problem(r, CONF_LOG_TARGET, "is a folder (expected a file)");
 }
 
-void rules_check_files(const struct conf *conf, const char *file, struct conf_problems *problems)
+static void check_files(const struct rules *r)
 {
-	const struct rules r = {.conf = conf, .file = file, .problems = problems};
+	struct stat st;
 
-	for (size_t i = 0; i < CONF_OPTIONS; i++) {
-		const struct conf_option *o = &conf_options[i];
-		const char *path = option_text(conf, o);
+	for (enum conf_id id = 0; id < CONF_OPTIONS; id++) {
+		const struct conf_option *o = &conf_options[id];
+		const char *path = option_text(r->conf, o);
 
-		if (!path || !conf_given(conf, (enum conf_id)i))
+		if (!path || !conf_given(r->conf, id))
 			continue;
 		if (o->file)
-			check_file(&r, (enum conf_id)i, path);
+			check_file(r, id, path);
 		else if (o->folder || o->folder_made)
-			check_folder(&r, (enum conf_id)i, path);
+			check_folder(r, id, path);
 	}
-	if (conf_given(conf, CONF_PATHS_SOCKET))
-		check_socket(&r);
-	if (conf_given(conf, CONF_LOG_TARGET))
-		check_log(&r);
+	if (conf_given(r->conf, CONF_PATHS_SOCKET) && stat(r->conf->paths.socket, &st) == 0 &&
+		!S_ISSOCK(st.st_mode))
+		rules_add_problem(r, CONF_PATHS_SOCKET, "exists and is not a socket");
+	if (conf_given(r->conf, CONF_LOG_TARGET))
+		check_log(r);
 }
 
 /* *st is left unchanged if the value needs no test. */
@@ -186,11 +177,9 @@ int conf_check_owner(enum conf_id id, const char *path, struct err *err)
 	return rules_check_owner(id, path, &(struct stat){0}, err);
 }
 
-void rules_check_owners(
-	struct conf *conf, const char *file, bool all, struct conf_problems *problems)
+static void check_owners(const struct rules *r, struct conf *conf, bool all)
 {
-	const struct rules r = {.conf = conf, .file = file, .problems = problems};
-	CLEANUP(freep) char *real = realpath(file, NULL);
+	CLEANUP(freep) char *real = realpath(r->file, NULL);
 	bool roots = !real || owner_check(real, " root ", NULL, &(struct stat){0}, NULL) == 0;
 
 	for (enum conf_id id = 0; id < CONF_OPTIONS; id++) {
@@ -211,7 +200,7 @@ void rules_check_owners(
 		if (id == CONF_LOG_TARGET && !all)
 			err_set(&conf->log.refused, 0, "'%s' %s", conf->log.target, err.text);
 		else
-			rules_add_problem(&r, id, "%s", err.text);
+			rules_add_problem(r, id, "%s", err.text);
 	}
 }
 
@@ -232,13 +221,15 @@ int conf_find_group(const char *name, gid_t *ret)
 	return rc == 0 && !found ? -ENOENT : -rc;
 }
 
-void rules_check_groups(const struct conf *conf, const char *file, struct conf_problems *problems)
+void rules_check_host(struct conf *conf, const char *file, bool all, struct conf_problems *problems)
 {
 	const struct rules r = {.conf = conf, .file = file, .problems = problems};
 	gid_t group;
 	int rc;
 
-	if (!conf->api.read_group)
+	check_files(&r);
+	check_owners(&r, conf, all);
+	if (!all || !conf->api.read_group)
 		return;
 	rc = conf_find_group(conf->api.read_group, &group);
 	if (rc == -ENOENT)

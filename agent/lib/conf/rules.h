@@ -14,12 +14,9 @@ _Static_assert(CONF_OPTIONS <= 64, "a bit for each option");
  * They are left out here, so that one mistake is reported once. */
 void rules_check(const struct conf *conf, uint64_t refused, const char *file,
 	struct conf_problems *problems);
-/* Checks the files and folders that the file names, not those of the defaults. */
-void rules_check_files(const struct conf *conf, const char *file, struct conf_problems *problems);
-/* all: also the options that are tested when they are used. */
-void rules_check_owners(
+/* Checks the files and folders that the file names, not those of the defaults, and their owners. all: also the owners
+ * that are tested at use, and that groups exist, which may have to wait for a name service. */
+void rules_check_host(
 	struct conf *conf, const char *file, bool all, struct conf_problems *problems);
-/* Checks that groups exist, which may have to wait for a name service. */
-void rules_check_groups(const struct conf *conf, const char *file, struct conf_problems *problems);
 
 #endif

@@ -200,14 +200,12 @@ const char *scan_line(const char *text, unsigned line)
 
 char *scan_mark_names(const char *text, unsigned line, unsigned *count)
 {
-	struct buf out = BUF_INIT(8 * CONF_FILE_MAX);
+	CLEANUP(buf_done) struct buf out = BUF_INIT(8 * CONF_FILE_MAX);
 	const char *p = scan_line(text, line);
 	const char *end = p + strcspn(p, "\n");
 
 	if (buf_add(&out, text, (size_t)(p - text)) < 0 || !mark_line(&out, p, end, count) ||
-		buf_str(&out, end) < 0) {
-		buf_done(&out);
+		buf_str(&out, end) < 0)
 		return NULL;
-	}
 	return buf_take(&out);
 }

@@ -13,6 +13,7 @@
 #include "base/file.h"
 #include "base/mem.h"
 #include "conf/conf.h"
+#include "tests/unit/lib/conf/conf_dump.h"
 
 /* Returns text with each `from` replaced by `to`; frees text. */
 static inline char *golden_replace(char *text, const char *from, const char *to)
