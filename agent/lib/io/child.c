@@ -34,7 +34,6 @@
 enum { INPUT, OUTPUT, ERRNO, PIPES };
 
 struct child {
-	struct loop *loop;
 	char *program;
 	pid_t pid;	 /* 0 once it was waited for */
 	int start_error; /* errno of spawn_program(); 0: the program was started */
@@ -228,10 +227,8 @@ static int child_start(
 			return err_errno(err, -errno, "cannot run %s", c->program);
 	}
 	c->start_error = child_spawn(c, options, pipes);
-	if (c->start_error) {
-		c->pid = 0;
+	if (c->start_error)
 		return 0;
-	}
 	c->input_fd = take_fd(&pipes[INPUT][1]);
 	c->output_fd = take_fd(&pipes[OUTPUT][0]);
 	c->errno_fd = take_fd(&pipes[ERRNO][0]);
@@ -252,7 +249,6 @@ int child_new(
 	CLEANUP(child_freep) struct child *c = xcalloc(1, sizeof(*c));
 	int rc;
 
-	c->loop = loop;
 	c->program = xstrdup(options->program ? options->program : options->argv[0]);
 	c->pid_fd = c->input_fd = c->output_fd = c->errno_fd = -1;
 	c->done = options->done;

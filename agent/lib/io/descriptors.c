@@ -4,12 +4,12 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <pthread.h>
-#include <signal.h>
 #include <string.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
 #include "base/macros.h"
+#include "io/spawn.h"
 
 /* ---- closing ---- */
 
@@ -21,18 +21,11 @@ static void *descriptor_close_run(void *arg)
 
 void descriptor_close(int fd)
 {
-	sigset_t all, before;
 	pthread_t thread;
-	int rc;
 
 	if (fd < 0)
 		return;
-	/* signals are for the loop */
-	sigfillset(&all);
-	pthread_sigmask(SIG_SETMASK, &all, &before);
-	rc = pthread_create(&thread, NULL, descriptor_close_run, (void *)(intptr_t)fd);
-	pthread_sigmask(SIG_SETMASK, &before, NULL);
-	if (rc == 0)
+	if (spawn_thread(&thread, descriptor_close_run, (void *)(intptr_t)fd) == 0)
 		pthread_detach(thread);
 	else
 		close(fd);
@@ -120,13 +113,6 @@ void descriptors_queue_drop_last(struct descriptors_queue *queue)
 	descriptor_close(queue->at[--queue->n].fd);
 }
 
-static void descriptors_queue_drop_first(struct descriptors_queue *queue)
-{
-	descriptor_close(queue->at[0].fd);
-	queue->n--;
-	memmove(queue->at, queue->at + 1, queue->n * sizeof(*queue->at));
-}
-
 static ssize_t descriptor_send(int socket, const void *data, size_t len, int fd)
 {
 	union {
@@ -159,8 +145,11 @@ ssize_t descriptors_queue_send(struct descriptors_queue *queue, int socket, cons
 		return send(socket, data, len, MSG_NOSIGNAL | MSG_DONTWAIT);
 	len = (size_t)MIN(len, queue->at[0].end - position);
 	n = descriptor_send(socket, data, len, queue->at[0].fd);
-	if (n > 0)
-		descriptors_queue_drop_first(queue);
+	if (n > 0) {
+		descriptor_close(queue->at[0].fd);
+		queue->n--;
+		memmove(queue->at, queue->at + 1, queue->n * sizeof(*queue->at));
+	}
 	return n;
 }
 

@@ -7,17 +7,16 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "base/file.h"
 #include "base/text.h"
 
 #define FIRST_LINE_MAX 256 /* the kernel reads no more of it */
 
 static size_t read_first_line(const char *path, char line[FIRST_LINE_MAX])
 {
-	int fd = open(path, O_RDONLY | O_CLOEXEC);
+	CLEANUP(closep) int fd = open(path, O_RDONLY | O_CLOEXEC);
 	ssize_t n = fd < 0 ? 0 : read(fd, line, FIRST_LINE_MAX - 1);
 
-	if (fd >= 0)
-		close(fd);
 	line[n > 0 ? n : 0] = '\0';
 	return strcspn(line, "\n");
 }

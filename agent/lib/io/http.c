@@ -66,10 +66,9 @@ struct http_request {
 	/* used until libcurl has the request */
 	struct http_host *host; /* NULL: the URL has an address */
 	struct http_host_waiter waiter;
-	struct loop_timer *address_timer;
-	bool waiting;		/* for the host's addresses */
-	bool address_timed_out; /* the addresses did not arrive in time */
-	char *pool_name;	/* NULL once libcurl has the request */
+	struct loop_timer *address_timer; /* NULL: it does not wait for the host's addresses */
+	bool address_timed_out;		  /* the addresses did not arrive in time */
+	char *pool_name;		  /* NULL once libcurl has the request */
 
 	struct http_pool *pool; /* NULL before, and after request_detach() */
 	CURL *easy;
@@ -78,7 +77,6 @@ struct http_request {
 	char error[CURL_ERROR_SIZE];
 	char *ca, *certificate, *key;
 	struct buf body;
-	size_t max_body;
 	bool paused;	/* libcurl waits until the body has been delivered */
 	bool held;	/* http_hold() */
 	bool too_large; /* the body exceeds max_body */
@@ -124,12 +122,6 @@ static int MUST_CHECK http_url_read(struct http_url *ret, const char *url, struc
 		"'%s' is not a URL (expected http://host:port/... or https://host:port/... "
 		"without a user)",
 		url);
-}
-
-static void http_url_done(struct http_url *url)
-{
-	free(url->endpoint);
-	free(url->host);
 }
 
 static int set_headers(struct curl_slist **ret, const char *const *headers)
@@ -231,7 +223,8 @@ static void request_destroy(struct http_request *r)
 	curl_slist_free_all(r->addresses);
 	loop_timer_free(r->address_timer);
 	buf_done(&r->body);
-	http_url_done(&r->url);
+	free(r->url.endpoint);
+	free(r->url.host);
 	free(r->pool_name);
 	free(r->ca);
 	free(r->certificate);
@@ -306,7 +299,7 @@ static void request_finish(struct http_request *r)
 
 	if (r->too_large)
 		response.rc = err_set(&err, -EMSGSIZE, "the answer of %s is larger than %zu bytes",
-			r->url.endpoint, r->max_body);
+			r->url.endpoint, r->body.max);
 	else if (r->code != CURLE_OK)
 		response.rc = http_explain(r->easy, r->code, r->error, r->url.endpoint, &tls, &err);
 	if (response.rc < 0)
@@ -378,7 +371,7 @@ static void request_resolved(struct http_request *r)
 static void request_proceed(struct http_request *r)
 {
 	if (r->pool_name) {
-		if (!r->waiting)
+		if (!r->address_timer)
 			request_resolved(r);
 		return;
 	}
@@ -408,7 +401,6 @@ static void request_on_addresses(void *arg)
 	struct http_request *r = arg;
 
 	loop_timer_free(TAKE(r->address_timer));
-	r->waiting = false;
 	request_make_ready(r);
 }
 
@@ -564,7 +556,6 @@ static int request_look_up(struct http_request *r, bool fresh, struct err *err)
 	r->address_timer =
 		loop_timer_new(r->http->loop, "http addresses", request_on_address_timeout, r);
 	loop_timer_after(r->address_timer, wait);
-	r->waiting = true;
 	return 0;
 }
 
@@ -594,7 +585,7 @@ static int request_start(
 		r->host = http_host_get(http->hosts, r->url.host, r->url.port);
 		rc = request_look_up(r, options->fresh, err);
 	}
-	if (rc == 0 && !r->waiting)
+	if (rc == 0 && !r->address_timer)
 		rc = request_launch(r, err);
 	if (rc < 0)
 		return err_wrap(err, rc, "cannot send a request to %s", r->url.endpoint);
@@ -622,10 +613,9 @@ int http_send(struct http_request **ret, struct http *http, const struct http_op
 	r->on_data = options->on_data;
 	r->on_done = options->on_done;
 	r->arg = options->arg;
-	r->max_body = options->max_body;
-	if (r->on_data && r->max_body < CURL_MAX_WRITE_SIZE)
-		r->max_body = CURL_MAX_WRITE_SIZE; /* the largest piece that libcurl delivers */
-	buf_init(&r->body, r->max_body);
+	buf_init(&r->body, options->max_body);
+	if (r->on_data && r->body.max < CURL_MAX_WRITE_SIZE)
+		r->body.max = CURL_MAX_WRITE_SIZE; /* the largest piece that libcurl delivers */
 	if (options->tls) {
 		r->ca = xstrdup_null(options->tls->ca);
 		r->certificate = xstrdup_null(options->tls->certificate);

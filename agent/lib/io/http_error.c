@@ -98,10 +98,8 @@ static int explain_connect(CURL *easy, const char *detail, const char *endpoint,
 {
 	int number = socket_errno(easy);
 
-	if (number)
-		return err_set(err, map_errno(number, -EHOSTUNREACH), "cannot connect to %s: %s",
-			endpoint, strerror(number));
-	return err_set(err, -EHOSTUNREACH, "cannot connect to %s: %s", endpoint, detail);
+	return err_set(err, map_errno(number, -EHOSTUNREACH), "cannot connect to %s: %s", endpoint,
+		number ? strerror(number) : detail);
 }
 
 static int explain_timeout(CURL *easy, const char *endpoint, struct err *err)
@@ -136,29 +134,16 @@ static const char *own_name(const char *path)
 	return is_of_collective(path) ? "in cfg/collective" : path;
 }
 
-/* The first of our own files that cannot be read; NULL: all can. */
-static const char *unreadable(const struct http_tls *tls, int *ret_errno)
+static int explain_own_files(
+	CURLcode code, const char *endpoint, const struct http_tls *tls, struct err *err)
 {
 	const char *const files[] = {tls->ca, tls->certificate, tls->key};
 
 	for (size_t i = 0; i < ARRAY_SIZE(files); i++) {
-		if (files[i] && access(files[i], R_OK) < 0) {
-			*ret_errno = errno;
-			return files[i];
-		}
+		if (files[i] && access(files[i], R_OK) < 0)
+			return err_set(err, -EPROTO, "cannot read %s, which is set for %s: %s",
+				files[i], endpoint, strerror(errno));
 	}
-	return NULL;
-}
-
-static int explain_own_files(
-	CURLcode code, const char *endpoint, const struct http_tls *tls, struct err *err)
-{
-	int number = 0;
-	const char *path = unreadable(tls, &number);
-
-	if (path)
-		return err_set(err, -EPROTO, "cannot read %s, which is set for %s: %s", path,
-			endpoint, strerror(number));
 	if (code == CURLE_SSL_CACERT_BADFILE)
 		return err_set(err, -EPROTO, "%s, set as the CA of %s, holds no certificate in PEM",
 			ca_name(tls), endpoint);
@@ -202,10 +187,8 @@ static int explain_lost(
 	if (code == CURLE_PARTIAL_FILE)
 		return err_set(
 			err, -ECONNRESET, "%s closed the connection within its answer", endpoint);
-	if (number)
-		return err_set(err, map_errno(number, -ECONNRESET), "connection to %s lost: %s",
-			endpoint, strerror(number));
-	return err_set(err, -ECONNRESET, "connection to %s lost: %s", endpoint, shown);
+	return err_set(err, map_errno(number, -ECONNRESET), "connection to %s lost: %s", endpoint,
+		number ? strerror(number) : shown);
 }
 
 int http_explain_unknown(const char *why, usec_t waited, const char *endpoint, struct err *err)

@@ -77,25 +77,6 @@ static void lookup_on_numeric(void *arg)
 	lookup->done(lookup->found, "", lookup->arg);
 }
 
-static int lookup_start(struct lookup *lookup, struct loop *loop, struct question *q)
-{
-	int rc;
-
-	if (question_resolve(q, AI_NUMERICHOST) == 0) {
-		lookup->found = TAKE(q->found);
-		question_free(q);
-		lookup->numeric = loop_defer_new(loop, lookup_on_numeric, lookup);
-		loop_defer_schedule(lookup->numeric);
-		return 0;
-	}
-	rc = worker_new(&lookup->worker, loop, NULL);
-	if (rc < 0)
-		question_free(q);
-	else
-		worker_submit(lookup->worker, question_ask, q, question_free, lookup_on_answer, q);
-	return rc;
-}
-
 int lookup_new(struct lookup **ret, struct loop *loop, const char *host, int port, lookup_fn *done,
 	void *arg, struct err *err)
 {
@@ -108,11 +89,21 @@ int lookup_new(struct lookup **ret, struct loop *loop, const char *host, int por
 	q->host = xstrdup(host);
 	snprintf(q->service, sizeof(q->service), "%d", port);
 	q->lookup = lookup;
-	rc = lookup_start(lookup, loop, q);
+	if (question_resolve(q, AI_NUMERICHOST) == 0) {
+		lookup->found = TAKE(q->found);
+		question_free(q);
+		lookup->numeric = loop_defer_new(loop, lookup_on_numeric, lookup);
+		loop_defer_schedule(lookup->numeric);
+		*ret = lookup;
+		return 0;
+	}
+	rc = worker_new(&lookup->worker, loop, NULL);
 	if (rc < 0) {
+		question_free(q);
 		lookup_free(lookup);
 		return err_errno(err, rc, "cannot resolve the host name %s", host);
 	}
+	worker_submit(lookup->worker, question_ask, q, question_free, lookup_on_answer, q);
 	*ret = lookup;
 	return 0;
 }

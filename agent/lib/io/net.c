@@ -196,13 +196,6 @@ static bool accept_can_continue(int number)
 	}
 }
 
-static void listener_accept(struct net_listener *l, int fd)
-{
-	CLEANUP(freep) char *peer = net_peer_text(fd);
-
-	l->fn(fd, peer, l->arg);
-}
-
 /* New connections get no answer during the pause, so the log gives the reason, at most once a
  * minute. */
 static void listener_pause(struct net_listener *l, int number)
@@ -229,7 +222,9 @@ static void listener_on_readable(int events UNUSED, void *arg)
 		int fd = accept4(l->fd, NULL, NULL, SOCK_CLOEXEC | SOCK_NONBLOCK);
 
 		if (fd >= 0) {
-			listener_accept(l, fd);
+			CLEANUP(freep) char *peer = net_peer_text(fd);
+
+			l->fn(fd, peer, l->arg);
 		} else if (errno == EAGAIN) {
 			break;
 		} else if (!accept_can_continue(errno)) {
@@ -255,9 +250,10 @@ static struct net_listener *listener_new(struct loop *loop, net_accept_fn *fn, v
 	return l;
 }
 
-static void listener_start(struct net_listener *l)
+static struct net_listener *listener_start(struct net_listener *l)
 {
 	l->io = loop_io_new(l->loop, l->fd, LOOP_READ, listener_on_readable, l);
+	return l;
 }
 
 int net_listener_port(const struct net_listener *l)
@@ -268,15 +264,6 @@ int net_listener_port(const struct net_listener *l)
 int net_listener_set_backlog(struct net_listener *l, int backlog, struct err *err)
 {
 	return listen(l->fd, backlog) < 0 ? err_errno(err, -errno, "cannot listen") : 0;
-}
-
-/* Removes the socket's file, unless another process has replaced it. */
-static void listener_remove_path(struct net_listener *l)
-{
-	struct stat st;
-
-	if (l->path && lstat(l->path, &st) == 0 && st.st_dev == l->device && st.st_ino == l->inode)
-		unlink(l->path);
 }
 
 /* True if the locked file is still the one at that path. */
@@ -290,11 +277,15 @@ static bool is_locked_file(int fd, const char *path)
 
 void net_listener_free(struct net_listener *l)
 {
+	struct stat st;
+
 	if (!l)
 		return;
 	loop_io_free(l->io);
 	loop_timer_free(l->pause);
-	listener_remove_path(l);
+	/* The socket's file stays if another process has replaced it. */
+	if (l->path && lstat(l->path, &st) == 0 && st.st_dev == l->device && st.st_ino == l->inode)
+		unlink(l->path);
 	if (l->fd >= 0)
 		close(l->fd);
 	if (l->lock_fd >= 0) {
@@ -312,30 +303,6 @@ void net_listener_free(struct net_listener *l)
 DEFINE_CLEANUP(struct net_listener *, net_listener_free)
 
 /* TCP. */
-
-/* All addresses: the v6 wildcard, which also accepts v4; v4's wildcard where the kernel has no
- * v6. */
-static int tcp_address(struct sockaddr_storage *ret, socklen_t *ret_len, const char *address,
-	int port, int family, struct err *err)
-{
-	const struct addrinfo hints = {.ai_family = family,
-		.ai_socktype = SOCK_STREAM,
-		.ai_flags = AI_PASSIVE | AI_NUMERICHOST | AI_NUMERICSERV};
-	struct addrinfo *found;
-	char service[16];
-	int rc;
-
-	snprintf(service, sizeof(service), "%d", port);
-	rc = getaddrinfo(address, service, &hints, &found);
-	if (rc != 0)
-		return err_set(err, -EINVAL,
-			"cannot listen on '%s' port %d: not an IP address and port (%s)",
-			address ? address : "", port, gai_strerror(rc));
-	memcpy(ret, found->ai_addr, found->ai_addrlen);
-	*ret_len = found->ai_addrlen;
-	freeaddrinfo(found);
-	return 0;
-}
 
 int net_tcp_socket(const struct sockaddr_storage *where, socklen_t len)
 {
@@ -356,16 +323,28 @@ int net_tcp_socket(const struct sockaddr_storage *where, socklen_t len)
 	return rc;
 }
 
+/* All addresses: the v6 wildcard, which also accepts v4; v4's wildcard where the kernel has no
+ * v6. */
 static int tcp_bind(
 	struct net_listener *l, const char *address, int port, int family, struct err *err)
 {
+	const struct addrinfo hints = {.ai_family = family,
+		.ai_socktype = SOCK_STREAM,
+		.ai_flags = AI_PASSIVE | AI_NUMERICHOST | AI_NUMERICSERV};
 	struct sockaddr_storage where = {0};
-	socklen_t len = 0;
-	int rc = tcp_address(&where, &len, address, port, family, err);
+	struct addrinfo *found;
+	char service[16];
+	int rc;
 
-	if (rc < 0)
-		return rc;
-	rc = net_tcp_socket(&where, len);
+	snprintf(service, sizeof(service), "%d", port);
+	rc = getaddrinfo(address, service, &hints, &found);
+	if (rc != 0)
+		return err_set(err, -EINVAL,
+			"cannot listen on '%s' port %d: not an IP address and port (%s)",
+			address ? address : "", port, gai_strerror(rc));
+	memcpy(&where, found->ai_addr, found->ai_addrlen);
+	rc = net_tcp_socket(&where, found->ai_addrlen);
+	freeaddrinfo(found);
 	if (rc < 0)
 		return rc;
 	l->fd = rc;
@@ -390,8 +369,7 @@ int net_listen_tcp(struct net_listener **ret, struct loop *loop, const char *add
 	if (rc < 0)
 		return err_errno(err, rc, "cannot listen on %s port %d",
 			address ? address : "every address", port);
-	listener_start(l);
-	*ret = TAKE(l);
+	*ret = listener_start(TAKE(l));
 	return 0;
 }
 
@@ -406,13 +384,6 @@ static int unix_address(struct sockaddr_un *ret, const char *path, struct err *e
 			sizeof(ret->sun_path) - 1);
 	memcpy(ret->sun_path, path, strlen(path));
 	return 0;
-}
-
-static int unix_make_folder(const char *path, struct err *err)
-{
-	CLEANUP(freep) char *copy = xstrdup(path);
-
-	return file_make_folder(dirname(copy), 0755, err);
 }
 
 /* Locks the path. The holder removes the lock file before it unlocks it, so a lock can be on a
@@ -463,8 +434,8 @@ static int unix_probe(const struct sockaddr_un *address, struct err *err)
 {
 	const char *path = address->sun_path;
 	struct net_peer peer;
+	CLEANUP(closep) int fd = -1;
 	struct stat st;
-	int fd, rc;
 
 	if (lstat(path, &st) < 0)
 		return errno == ENOENT ? 0 : err_errno(err, -errno, "cannot access %s", path);
@@ -476,13 +447,9 @@ static int unix_probe(const struct sockaddr_un *address, struct err *err)
 	if (fd < 0 && fd != -EAGAIN)
 		return err_wrap(err, fd, "cannot determine whether %s is in use", path);
 	if (fd >= 0 && net_peer_credentials(fd, &peer, NULL) == 0)
-		rc = err_set(err, -EBUSY, "another program (process %d) answers on %s",
+		return err_set(err, -EBUSY, "another program (process %d) answers on %s",
 			(int)peer.pid, path);
-	else
-		rc = err_set(err, -EBUSY, "another program answers on %s", path);
-	if (fd >= 0)
-		close(fd);
-	return rc;
+	return err_set(err, -EBUSY, "another program answers on %s", path);
 }
 
 /* As chmod(), but follows no link: the folder may be confluent's, whose user can replace the socket. */
@@ -529,11 +496,12 @@ int net_listen_unix(struct net_listener **ret, struct loop *loop, const char *pa
 	gid_t group, net_accept_fn *fn, void *arg, struct err *err)
 {
 	CLEANUP(net_listener_freep) struct net_listener *l = listener_new(loop, fn, arg);
+	CLEANUP(freep) char *copy = xstrdup(path);
 	struct sockaddr_un address;
 	int rc = unix_address(&address, path, err);
 
 	if (rc == 0)
-		rc = unix_make_folder(path, err);
+		rc = file_make_folder(dirname(copy), 0755, err);
 	if (rc == 0)
 		rc = unix_lock(l, path, err);
 	if (rc == 0)
@@ -542,8 +510,7 @@ int net_listen_unix(struct net_listener **ret, struct loop *loop, const char *pa
 		rc = unix_bind(l, path, mode, group, err);
 	if (rc < 0)
 		return rc;
-	listener_start(l);
-	*ret = TAKE(l);
+	*ret = listener_start(TAKE(l));
 	return 0;
 }
 
@@ -555,8 +522,7 @@ int net_listen_unix_own(struct net_listener **ret, struct loop *loop, const char
 
 	if (rc < 0)
 		return rc;
-	listener_start(l);
-	*ret = TAKE(l);
+	*ret = listener_start(TAKE(l));
 	return 0;
 }
 
@@ -570,7 +536,6 @@ int net_listen_passed(struct net_listener **ret, struct loop *loop, int fd, net_
 		fcntl(fd, F_SETFD, FD_CLOEXEC) < 0)
 		return err_errno(err, -errno, "cannot use the socket that was passed");
 	l->fd = fd;
-	listener_start(l);
-	*ret = TAKE(l);
+	*ret = listener_start(TAKE(l));
 	return 0;
 }

@@ -142,7 +142,7 @@ static void net_connect_on_connected(int events UNUSED, void *arg)
 {
 	struct net_connect *c = arg;
 	socklen_t len = sizeof(int);
-	int number = 0, fd;
+	int number = 0;
 
 	if (getsockopt(c->fd, SOL_SOCKET, SO_ERROR, &number, &len) < 0)
 		number = errno;
@@ -152,8 +152,7 @@ static void net_connect_on_connected(int events UNUSED, void *arg)
 		net_connect_try_next(c);
 		return;
 	}
-	fd = c->fd;
-	net_connect_finish(c, fd, NULL);
+	net_connect_finish(c, c->fd, NULL);
 }
 
 static void net_connect_on_resolved(const struct addrinfo *found, const char *why, void *arg)

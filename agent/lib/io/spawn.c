@@ -13,7 +13,6 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <poll.h>
-#include <pthread.h>
 #include <signal.h>
 #include <stdlib.h>
 #include <sys/eventfd.h>
@@ -140,6 +139,18 @@ int spawn_program(pid_t *ret, const struct spawn_options *options)
 	return number;
 }
 
+int spawn_thread(pthread_t *ret, void *(*run)(void *arg), void *arg)
+{
+	sigset_t all, before;
+	int number;
+
+	sigfillset(&all);
+	(void)pthread_sigmask(SIG_SETMASK, &all, &before);
+	number = pthread_create(ret, NULL, run, arg);
+	(void)pthread_sigmask(SIG_SETMASK, &before, NULL);
+	return number;
+}
+
 struct waiter {
 	pid_t pid;
 	int event; /* signalled at the child's end; -1: the waiter reaps the child instead */
@@ -165,14 +176,9 @@ static void *spawn_wait(void *arg)
 static int spawn_start_waiter(pid_t pid, int event)
 {
 	struct waiter *waiter = xmemdup(&(struct waiter){pid, event}, sizeof(*waiter));
-	sigset_t all, before;
 	pthread_t thread;
-	int number;
+	int number = spawn_thread(&thread, spawn_wait, waiter);
 
-	sigfillset(&all);
-	(void)pthread_sigmask(SIG_SETMASK, &all, &before);
-	number = pthread_create(&thread, NULL, spawn_wait, waiter);
-	(void)pthread_sigmask(SIG_SETMASK, &before, NULL);
 	if (!number)
 		return -pthread_detach(thread);
 	spawn_close(&event);

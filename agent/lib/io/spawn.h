@@ -5,6 +5,7 @@
 #ifndef IO_SPAWN_H
 #define IO_SPAWN_H
 
+#include <pthread.h>
 #include <stdbool.h>
 #include <sys/types.h>
 
@@ -27,6 +28,9 @@ int spawn_watch(pid_t pid);
 
 /* Reaps a child that was killed, without blocking: one that waits for a disk ends late. */
 void spawn_reap(pid_t pid);
+
+/* Starts a thread with all signals blocked, because they are for the loop. Returns 0 or an errno. */
+int spawn_thread(pthread_t *ret, void *(*run)(void *arg), void *arg);
 
 /* Closes a descriptor, which is -1 afterwards. -1 is fine. */
 void spawn_close(int *fd);

@@ -164,13 +164,12 @@ static int on_verify(int ok UNUSED, X509_STORE_CTX *store UNUSED)
 
 /* Server: called before the server decides whether to ask for a certificate. */
 static int on_select_protocol(SSL *ssl, const unsigned char **ret, unsigned char *ret_len,
-	const unsigned char *offered, unsigned int len, void *arg)
+	const unsigned char *offered, unsigned int len, void *arg UNUSED)
 {
 	struct tls *tls = tls_of(ssl);
 	const char *protocol = tls->server->protocol;
 	size_t n = strlen(protocol);
 
-	(void)arg;
 	for (const unsigned char *at = offered; at < offered + len; at += 1 + *at) {
 		if (*at != n || memcmp(at + 1, protocol, n) != 0)
 			continue;
@@ -185,8 +184,10 @@ static int on_select_protocol(SSL *ssl, const unsigned char **ret, unsigned char
 
 static int context_new(SSL_CTX **ret, const SSL_METHOD *method, struct err *err)
 {
-	SSL_CTX *context = SSL_CTX_new(method);
+	SSL_CTX *context;
 
+	ERR_clear_error();
+	context = SSL_CTX_new(method);
 	if (!context)
 		return tls_fail(err, -EIO, "cannot set up TLS");
 	SSL_CTX_set_options(
@@ -213,23 +214,21 @@ static int on_password(char *dst UNUSED, int size UNUSED, int writing UNUSED, vo
 	return -1;
 }
 
-static int tls_load_certificate(SSL_CTX *context, const char *pem, struct err *err)
+static int tls_load_pair(
+	SSL_CTX *context, const char *certificate_pem, const char *key_pem, struct err *err)
 {
-	BIO *bio = BIO_new_mem_buf(pem, -1);
+	BIO *bio = BIO_new_mem_buf(certificate_pem, -1);
 	X509 *certificate = bio ? PEM_read_bio_X509(bio, NULL, on_password, NULL) : NULL;
 	int ok = certificate && SSL_CTX_use_certificate(context, certificate);
+	EVP_PKEY *key;
 
 	X509_free(certificate);
 	BIO_free(bio);
-	return ok ? 0 : tls_fail(err, -EINVAL, "cannot use the certificate");
-}
-
-static int tls_load_key(SSL_CTX *context, const char *pem, struct err *err)
-{
-	BIO *bio = BIO_new_mem_buf(pem, -1);
-	EVP_PKEY *key = bio ? PEM_read_bio_PrivateKey(bio, NULL, on_password, NULL) : NULL;
-	int ok = key && SSL_CTX_use_PrivateKey(context, key) && SSL_CTX_check_private_key(context);
-
+	if (!ok)
+		return tls_fail(err, -EINVAL, "cannot use the certificate");
+	bio = BIO_new_mem_buf(key_pem, -1);
+	key = bio ? PEM_read_bio_PrivateKey(bio, NULL, on_password, NULL) : NULL;
+	ok = key && SSL_CTX_use_PrivateKey(context, key) && SSL_CTX_check_private_key(context);
 	EVP_PKEY_free(key);
 	BIO_free(bio);
 	return ok ? 0 : tls_fail(err, -EINVAL, "cannot use the private key");
@@ -241,14 +240,11 @@ int tls_server_new(struct tls_server **ret, const char *certificate_pem, const c
 	struct tls_server *server = xcalloc(1, sizeof(*server));
 	int rc;
 
-	ERR_clear_error();
 	server->find = find;
 	server->arg = arg;
 	rc = context_new(&server->context, TLS_server_method(), err);
 	if (rc == 0)
-		rc = tls_load_certificate(server->context, certificate_pem, err);
-	if (rc == 0)
-		rc = tls_load_key(server->context, key_pem, err);
+		rc = tls_load_pair(server->context, certificate_pem, key_pem, err);
 	if (rc < 0) {
 		tls_server_free(server);
 		return rc;
@@ -272,7 +268,7 @@ void tls_server_free(struct tls_server *server)
 	free(server);
 }
 
-static int tls_new(struct tls **ret, SSL_CTX *context, struct err *err)
+static int tls_new(struct tls **ret, SSL_CTX *context, bool server, struct err *err)
 {
 	struct tls *tls = xcalloc(1, sizeof(*tls));
 
@@ -281,6 +277,10 @@ static int tls_new(struct tls **ret, SSL_CTX *context, struct err *err)
 		tls_free(tls);
 		return tls_fail(err, -EIO, "cannot set up a TLS session");
 	}
+	if (server)
+		SSL_set_accept_state(tls->ssl);
+	else
+		SSL_set_connect_state(tls->ssl);
 	*ret = tls;
 	return 0;
 }
@@ -290,12 +290,10 @@ int tls_new_server(struct tls **ret, struct tls_server *server, struct err *err)
 	int rc;
 
 	ERR_clear_error();
-	rc = tls_new(ret, server->context, err);
-	if (rc < 0)
-		return rc;
-	(*ret)->server = server;
-	SSL_set_accept_state((*ret)->ssl);
-	return 0;
+	rc = tls_new(ret, server->context, true, err);
+	if (rc == 0)
+		(*ret)->server = server;
+	return rc;
 }
 
 int tls_new_client(struct tls **ret, const unsigned char *identity, size_t identity_len,
@@ -309,12 +307,11 @@ int tls_new_client(struct tls **ret, const unsigned char *identity, size_t ident
 		return err_set(err, -EINVAL,
 			"a pre-shared key has 1 to %d bytes and its identity 1 to %d", TLS_PSK_MAX,
 			IDENTITY_MAX);
-	ERR_clear_error();
 	rc = context_new(&context, TLS_client_method(), err);
 	if (rc < 0)
 		return rc;
 	SSL_CTX_set_psk_use_session_callback(context, on_use_session);
-	rc = tls_new(&tls, context, err);
+	rc = tls_new(&tls, context, false, err);
 	SSL_CTX_free(context); /* the session holds it */
 	if (rc < 0)
 		return rc;
@@ -322,7 +319,6 @@ int tls_new_client(struct tls **ret, const unsigned char *identity, size_t ident
 	tls->identity_len = identity_len;
 	memcpy(tls->key, key, key_len);
 	tls->key_len = key_len;
-	SSL_set_connect_state(tls->ssl);
 	*ret = tls;
 	return 0;
 }
@@ -345,17 +341,12 @@ int tls_new_member(struct tls **ret, const char *protocol, const char *certifica
 {
 	struct tls *tls = NULL;
 	SSL_CTX *context = NULL;
-	int rc;
+	int rc = context_new(&context, TLS_client_method(), err);
 
-	ERR_clear_error();
-	rc = context_new(&context, TLS_client_method(), err);
-	if (rc < 0)
-		return rc;
-	rc = tls_load_certificate(context, certificate_pem, err);
 	if (rc == 0)
-		rc = tls_load_key(context, key_pem, err);
+		rc = tls_load_pair(context, certificate_pem, key_pem, err);
 	if (rc == 0)
-		rc = tls_new(&tls, context, err);
+		rc = tls_new(&tls, context, false, err);
 	SSL_CTX_free(context); /* the session holds it */
 	if (rc < 0)
 		return rc;
@@ -363,7 +354,6 @@ int tls_new_member(struct tls **ret, const char *protocol, const char *certifica
 		tls_free(tls);
 		return tls_fail(err, -EIO, "cannot offer the protocol");
 	}
-	SSL_set_connect_state(tls->ssl);
 	*ret = tls;
 	return 0;
 }
@@ -371,33 +361,25 @@ int tls_new_member(struct tls **ret, const char *protocol, const char *certifica
 int tls_new_confluent(struct tls **ret, bool server, const char *pem, struct err *err)
 {
 	SSL_CTX *context = NULL;
-	int rc;
+	int rc = context_new(&context, TLS_method(), err);
 
-	ERR_clear_error();
-	rc = context_new(&context, TLS_method(), err);
 	if (rc < 0)
 		return rc;
 	SSL_CTX_set_min_proto_version(context, TLS1_2_VERSION);
 	SSL_CTX_set_ciphersuites(context, OSSL_default_ciphersuites());
 	SSL_CTX_set_verify(context, SSL_VERIFY_PEER | SSL_VERIFY_FAIL_IF_NO_PEER_CERT, on_verify);
-	rc = tls_load_certificate(context, pem, err);
+	rc = tls_load_pair(context, pem, pem, err);
 	if (rc == 0)
-		rc = tls_load_key(context, pem, err);
-	if (rc == 0)
-		rc = tls_new(ret, context, err);
+		rc = tls_new(ret, context, server, err);
 	SSL_CTX_free(context); /* the session holds it */
-	if (rc == 0)
-		(server ? SSL_set_accept_state : SSL_set_connect_state)((*ret)->ssl);
 	return rc;
 }
 
 int tls_new_remote(struct tls **ret, const char *certificate, const char *key, struct err *err)
 {
 	SSL_CTX *context = NULL;
-	int rc;
+	int rc = context_new(&context, key ? TLS_server_method() : TLS_client_method(), err);
 
-	ERR_clear_error();
-	rc = context_new(&context, key ? TLS_server_method() : TLS_client_method(), err);
 	if (rc < 0)
 		return rc;
 	SSL_CTX_set_min_proto_version(context, TLS1_2_VERSION);
@@ -409,12 +391,8 @@ int tls_new_remote(struct tls **ret, const char *certificate, const char *key, s
 	else if (key && SSL_CTX_use_PrivateKey_file(context, key, SSL_FILETYPE_PEM) != 1)
 		rc = tls_fail(err, -EINVAL, key);
 	else
-		rc = tls_new(ret, context, err);
+		rc = tls_new(ret, context, key != NULL, err);
 	SSL_CTX_free(context); /* the session holds it */
-	if (rc == 0 && key)
-		SSL_set_accept_state((*ret)->ssl);
-	else if (rc == 0)
-		SSL_set_connect_state((*ret)->ssl);
 	return rc;
 }
 

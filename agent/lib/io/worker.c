@@ -16,7 +16,6 @@
 #include <errno.h>
 #include <poll.h>
 #include <pthread.h>
-#include <signal.h>
 #include <stdbool.h>
 #include <stdint.h>
 #include <sys/eventfd.h>
@@ -27,6 +26,7 @@
 #include "base/writes.h"
 #include "io/clock.h"
 #include "io/loop.h"
+#include "io/spawn.h"
 
 struct worker_job {
 	struct list link;
@@ -42,7 +42,6 @@ struct worker_job {
 struct worker {
 	struct loop_io *io;
 	int wake; /* eventfd: `finished` has jobs */
-	bool started;
 	pthread_t thread;
 	unsigned under_way; /* submitted and not completed; used by the loop only */
 	struct list ending; /* taken off `finished`; used by the loop only */
@@ -147,23 +146,10 @@ static void worker_on_finished(int events UNUSED, void *arg)
 		worker_abandon(worker);
 }
 
-static int worker_start_thread(struct worker *worker)
-{
-	sigset_t all, before;
-	int rc;
-
-	sigfillset(&all);
-	pthread_sigmask(SIG_SETMASK, &all, &before);
-	rc = pthread_create(&worker->thread, NULL, worker_thread, worker);
-	pthread_sigmask(SIG_SETMASK, &before, NULL);
-	worker->started = rc == 0;
-	return -rc;
-}
-
 int worker_new(struct worker **ret, struct loop *loop, struct err *err)
 {
 	struct worker *worker = xcalloc(1, sizeof(*worker));
-	int rc = 0;
+	int rc;
 
 	list_init(&worker->waiting);
 	list_init(&worker->finished);
@@ -173,10 +159,10 @@ int worker_new(struct worker **ret, struct loop *loop, struct err *err)
 	worker->wake = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
 	if (worker->wake < 0)
 		rc = -errno;
-	if (rc == 0)
-		rc = worker_start_thread(worker);
+	else
+		rc = -spawn_thread(&worker->thread, worker_thread, worker);
 	if (rc < 0) {
-		worker_free(worker);
+		worker_destroy(worker);
 		return err_errno(err, rc, "cannot start the thread that writes to disk");
 	}
 	worker->io = loop_io_new(loop, worker->wake, LOOP_READ, worker_on_finished, worker);
@@ -188,13 +174,11 @@ void worker_free(struct worker *worker)
 {
 	if (!worker)
 		return;
-	if (worker->started) {
-		pthread_mutex_lock(&worker->lock);
-		worker->stop = true;
-		pthread_cond_signal(&worker->more);
-		pthread_mutex_unlock(&worker->lock);
-		pthread_join(worker->thread, NULL);
-	}
+	pthread_mutex_lock(&worker->lock);
+	worker->stop = true;
+	pthread_cond_signal(&worker->more);
+	pthread_mutex_unlock(&worker->lock);
+	pthread_join(worker->thread, NULL);
 	loop_io_free(worker->io);
 	worker_destroy(worker);
 }

@@ -57,6 +57,4 @@ struct worker_job *worker_write(
 /* done is not called any more; the job still runs. NULL is fine. */
 void worker_forget(struct worker_job *job);
 
-DEFINE_CLEANUP(struct worker *, worker_free)
-
 #endif

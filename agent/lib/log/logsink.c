@@ -5,7 +5,6 @@
 #include <fcntl.h>
 #include <poll.h>
 #include <pthread.h>
-#include <signal.h>
 #include <stdbool.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -16,33 +15,34 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/text.h"
+#include "io/spawn.h"
 
 #define LINE_MAX_LEN   4000 /* below PIPE_BUF, so a pipe that is writable takes a whole line */
 #define PIPE_SIZE      (1 << 20)
 #define LAST_LINES_SEC 2
 
-struct logsink {
+/* The sink must outlive every caller of log_line(), as the log itself does. */
+static struct {
 	int fd;
 	bool journal;
 	unsigned dropped;
 	bool has_thread; /* fd is a pipe to this thread */
 	pthread_t thread;
-};
+} sink = {.fd = -1};
 
-static void logsink_write_line(
-	struct logsink *sink, enum log_level level, const char *module, const char *text)
+static void logsink_write_line(enum log_level level, const char *module, const char *text)
 {
 	static const int priority[] = {3, 4, 6, 7};
-	struct pollfd ready = {.fd = sink->fd, .events = POLLOUT};
+	struct pollfd ready = {.fd = sink.fd, .events = POLLOUT};
 	char line[LINE_MAX_LEN];
 	char when[40] = "";
 	int len;
 
 	if (poll(&ready, 1, 0) != 1 || !(ready.revents & POLLOUT)) {
-		sink->dropped++;
+		sink.dropped++;
 		return;
 	}
-	if (sink->journal) {
+	if (sink.journal) {
 		snprintf(when, sizeof(when), "<%d>", priority[level]);
 	} else {
 		struct timespec now;
@@ -58,34 +58,25 @@ static void logsink_write_line(
 	if (len >= (int)sizeof(line) - 1)
 		len = (int)sizeof(line) - 2;
 	line[len] = '\n';
-	if (write(sink->fd, line, (size_t)len + 1) < 0)
-		sink->dropped++;
+	if (write(sink.fd, line, (size_t)len + 1) < 0)
+		sink.dropped++;
 }
 
-static void logsink_on_line(enum log_level level, const char *module, const char *text, void *arg)
+static void logsink_on_line(
+	enum log_level level, const char *module, const char *text, void *arg UNUSED)
 {
-	struct logsink *sink = arg;
-
-	if (sink->dropped) {
+	if (sink.dropped) {
 		char lost[80];
-		unsigned dropped = sink->dropped;
+		unsigned dropped = sink.dropped;
 
-		sink->dropped = 0;
+		sink.dropped = 0;
 		snprintf(lost, sizeof(lost), "%u lines were dropped: the reader did not keep up",
 			dropped);
-		logsink_write_line(sink, LOG_LEVEL_WARNING, "log", lost);
-		if (sink->dropped)
-			sink->dropped = dropped + 1;
+		logsink_write_line(LOG_LEVEL_WARNING, "log", lost);
+		if (sink.dropped)
+			sink.dropped = dropped + 1;
 	}
-	logsink_write_line(sink, level, module, text);
-}
-
-/* The sink must outlive every caller of log_line(), as the log itself does. */
-static struct logsink *logsink_get(void)
-{
-	static struct logsink sink = {.fd = -1};
-
-	return &sink;
+	logsink_write_line(level, module, text);
 }
 
 /* ---- a file, behind a pipe ---- */
@@ -116,10 +107,9 @@ static void *file_writer_main(void *arg)
 
 /* Starts a thread that writes to the file and returns the pipe to it; if that fails, returns
  * file_fd. */
-static int logsink_start_writer(struct logsink *sink, int file_fd)
+static int logsink_start_writer(int file_fd)
 {
 	struct file_writer *writer;
-	sigset_t all, before;
 	int fds[2];
 
 	if (pipe2(fds, O_CLOEXEC) < 0)
@@ -128,11 +118,8 @@ static int logsink_start_writer(struct logsink *sink, int file_fd)
 	writer = xcalloc(1, sizeof(*writer));
 	writer->pipe_fd = fds[0];
 	writer->file_fd = file_fd;
-	sigfillset(&all);
-	pthread_sigmask(SIG_SETMASK, &all, &before);
-	sink->has_thread = pthread_create(&sink->thread, NULL, file_writer_main, writer) == 0;
-	pthread_sigmask(SIG_SETMASK, &before, NULL);
-	if (sink->has_thread)
+	sink.has_thread = spawn_thread(&sink.thread, file_writer_main, writer) == 0;
+	if (sink.has_thread)
 		return fds[1];
 	close(fds[0]);
 	close(fds[1]);
@@ -162,31 +149,28 @@ void logsink_discard(int fd)
 
 void logsink_use(int fd)
 {
-	struct logsink *sink = logsink_get();
-
 	log_set_sink(NULL, NULL);
-	logsink_discard(sink->fd);
-	if (sink->has_thread)
-		pthread_detach(sink->thread);
-	sink->has_thread = false;
-	sink->journal = fd == STDERR_FILENO && getenv("JOURNAL_STREAM") != NULL;
-	sink->fd = fd == STDERR_FILENO ? fd : logsink_start_writer(sink, fd);
-	log_set_sink(logsink_on_line, sink);
+	logsink_discard(sink.fd);
+	if (sink.has_thread)
+		pthread_detach(sink.thread);
+	sink.has_thread = false;
+	sink.journal = fd == STDERR_FILENO && getenv("JOURNAL_STREAM") != NULL;
+	sink.fd = fd == STDERR_FILENO ? fd : logsink_start_writer(fd);
+	log_set_sink(logsink_on_line, NULL);
 }
 
 void logsink_close(void)
 {
-	struct logsink *sink = logsink_get();
 	struct timespec until;
 
 	log_set_sink(NULL, NULL);
-	logsink_discard(sink->fd);
-	sink->fd = -1;
-	if (!sink->has_thread)
+	logsink_discard(sink.fd);
+	sink.fd = -1;
+	if (!sink.has_thread)
 		return;
-	sink->has_thread = false;
+	sink.has_thread = false;
 	clock_gettime(CLOCK_REALTIME, &until);
 	until.tv_sec += LAST_LINES_SEC;
-	if (pthread_timedjoin_np(sink->thread, NULL, &until) != 0)
-		pthread_detach(sink->thread);
+	if (pthread_timedjoin_np(sink.thread, NULL, &until) != 0)
+		pthread_detach(sink.thread);
 }
