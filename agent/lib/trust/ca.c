@@ -33,25 +33,19 @@ void ca_free(struct ca *ca)
 	free(ca);
 }
 
-static int ca_check_ca(X509 *cert, struct err *err)
-{
-	int is_ca = X509_check_ca(cert);
-
-	ERR_clear_error();
-	return is_ca == 1 ? 0 : err_set(err, -EINVAL, "the certificate is not one of a CA");
-}
-
 /* Takes over key and cert, even if it fails. */
 static int ca_assemble(struct ca **ret, struct privkey *key, X509 *cert, struct err *err)
 {
 	CLEANUP(ca_freep) struct ca *ca = xcalloc(1, sizeof(*ca));
+	bool is_ca;
 	int rc;
 
 	ca->key = key;
 	ca->cert = cert;
-	rc = ca_check_ca(cert, err);
-	if (rc < 0)
-		return rc;
+	is_ca = X509_check_ca(cert) == 1;
+	ERR_clear_error();
+	if (!is_ca)
+		return err_set(err, -EINVAL, "the certificate is not one of a CA");
 	if (issue_time_read(X509_get0_notAfter(cert), &ca->not_after) < 0)
 		return ossl_error(err, -EINVAL, "the validity of the CA can't be read");
 	if (X509_check_private_key(cert, privkey_pkey(key)) != 1) {

@@ -174,7 +174,7 @@ int cert_der(const char *pem, struct buf *b, struct err *err)
 int cert_fingerprint(const char *pem, char **ret, struct err *err)
 {
 	CLEANUP(X509_freep) X509 *x = NULL;
-	CLEANUP(freep) char *hex = NULL;
+	char hex[2 * EVP_MAX_MD_SIZE + 1];
 	unsigned char hash[EVP_MAX_MD_SIZE];
 	unsigned len;
 	int rc = ossl_read_certificate(&x, pem, err);
@@ -183,8 +183,7 @@ int cert_fingerprint(const char *pem, char **ret, struct err *err)
 		return rc;
 	if (!X509_digest(x, EVP_sha512(), hash, &len))
 		return ossl_error(err, -EIO, "cannot hash the certificate");
-	hex = hex_encode(hash, len);
-	*ret = xasprintf("sha512$%s", hex);
+	*ret = xasprintf("sha512$%s", hex_write(hex, hash, len));
 	return 0;
 }
 
@@ -229,13 +228,11 @@ int cert_check_issuer(const char *pem, const char *ca_pem, struct err *err)
 	CLEANUP(X509_freep) X509 *ca = NULL;
 	int rc = ossl_read_certificate(&x, pem, err);
 
-	if (rc == 0) {
-		rc = ossl_read_certificate(&ca, ca_pem, err);
-		if (rc < 0)
-			err_wrap(err, rc, "CA");
-	}
 	if (rc < 0)
 		return rc;
+	rc = ossl_read_certificate(&ca, ca_pem, err);
+	if (rc < 0)
+		return err_wrap(err, rc, "CA");
 	/* OpenSSL would accept the CA's certificate here, because it is trusted itself */
 	if (X509_cmp(x, ca) == 0)
 		return err_set(err, -EKEYREJECTED, "the certificate is the CA's own");

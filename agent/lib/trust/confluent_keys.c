@@ -122,14 +122,12 @@ static bool hmac_is(const struct key *key, const struct buf *data, const struct 
 /* The oldest releases did not authenticate the IV. */
 static bool is_authentic(const struct key *key, const struct sealed *s)
 {
-	struct buf data = BUF_INIT(s->text.len + s->nonce.len + 1);
-	bool good = buf_add(&data, s->text.data, s->text.len) == 0 &&
-		    (hmac_is(key, &data, &s->tag) ||
-			    (buf_add(&data, s->nonce.data, s->nonce.len) == 0 &&
-				    hmac_is(key, &data, &s->tag)));
+	CLEANUP(buf_done) struct buf data = BUF_INIT(s->text.len + s->nonce.len + 1);
 
-	buf_done(&data);
-	return good;
+	if (buf_add(&data, s->text.data, s->text.len) < 0)
+		return false;
+	return hmac_is(key, &data, &s->tag) ||
+	       (buf_add(&data, s->nonce.data, s->nonce.len) == 0 && hmac_is(key, &data, &s->tag));
 }
 
 static bool confluent_keys_decrypt(const struct key *key, const struct sealed *s, struct buf *ret)
@@ -166,7 +164,7 @@ int confluent_keys_open(const struct confluent_keys *keys, const char *text, cha
 	size_t *ret_len, struct err *err)
 {
 	CLEANUP(sealed_done) struct sealed s;
-	struct buf clear = BUF_INIT(SEAL_VALUE_MAX + EVP_MAX_BLOCK_LENGTH);
+	CLEANUP(buf_wipe) struct buf clear = BUF_INIT(SEAL_VALUE_MAX + EVP_MAX_BLOCK_LENGTH);
 
 	if (!sealed_parse(text, SEAL_VALUE_MAX, &s))
 		return err_set(err, -EINVAL, "the secret is not in confluent's format");
@@ -175,7 +173,6 @@ int confluent_keys_open(const struct confluent_keys *keys, const char *text, cha
 			"the secret is of an older release, and keys.json has no integritykey to "
 			"check it with");
 	if (!sealed_open(&keys->crypt, &keys->integrity, &s, &clear)) {
-		buf_wipe(&clear);
 		ERR_clear_error();
 		return err_set(err, -EBADMSG,
 			"the secret can't be decrypted with the keys of keys.json: they are of "
@@ -227,7 +224,7 @@ static int unlock_key(const char *text, const char *password, struct key *ret, s
 	CLEANUP(buf_done) struct buf salt = BUF_INIT(0);
 	CLEANUP(sealed_done) struct sealed s = {.nonce = BUF_INIT(0)};
 	CLEANUP(confluent_keys_freep) struct confluent_keys *made = xcalloc(1, sizeof(*made));
-	struct buf raw = BUF_INIT(KEY_MAX + 2 * EVP_MAX_BLOCK_LENGTH);
+	CLEANUP(buf_wipe) struct buf raw = BUF_INIT(KEY_MAX + 2 * EVP_MAX_BLOCK_LENGTH);
 	int rc;
 
 	if (next_part(&text, SALT_MAX, &salt) < 0 || salt.len == 0 ||
@@ -239,30 +236,25 @@ static int unlock_key(const char *text, const char *password, struct key *ret, s
 		return err_set(
 			err, -EACCES, "the password is longer than %d bytes", KEYSET_PASSWORD_MAX);
 	rc = confluent_keys_stretch(password, &salt, &made->crypt, &made->integrity, err);
-	if (rc == 0 && !sealed_open(&made->crypt, &made->integrity, &s, &raw)) {
+	if (rc < 0)
+		return rc;
+	if (!sealed_open(&made->crypt, &made->integrity, &s, &raw)) {
 		ERR_clear_error();
-		rc = err_set(err, -EACCES, "wrong password, or keys.json is damaged");
+		return err_set(err, -EACCES, "wrong password, or keys.json is damaged");
 	}
-	if (rc == 0)
-		rc = take_key(&raw, ret, err);
-	buf_wipe(&raw);
-	return rc;
+	return take_key(&raw, ret, err);
 }
 
 static int read_key(const char *text, const char *password, struct key *ret, struct err *err)
 {
 	const char *open = text_after(text, OPEN);
-	struct buf raw = BUF_INIT(KEY_MAX + 2);
-	int rc;
+	CLEANUP(buf_wipe) struct buf raw = BUF_INIT(KEY_MAX + 2);
 
 	if (!open)
 		return unlock_key(text, password, ret, err);
 	if (b64_decode(open, strlen(open), &raw) < 0)
-		rc = no_key(err);
-	else
-		rc = take_key(&raw, ret, err);
-	buf_wipe(&raw);
-	return rc;
+		return no_key(err);
+	return take_key(&raw, ret, err);
 }
 
 int confluent_keys_unlock(const char *crypt_key, const char *integrity_key, const char *password,

@@ -2,7 +2,6 @@
 #include "trust/digest.h"
 
 #include <stdbool.h>
-#include <string.h>
 
 #include <openssl/evp.h>
 
@@ -32,13 +31,10 @@ void digest_add(struct digest *digest, const void *data, size_t len)
 void digest_end(struct digest *digest, char ret[KDF_SHA256_LEN + 1])
 {
 	unsigned char bytes[EVP_MAX_MD_SIZE];
-	CLEANUP(freep) char *hex = NULL;
 
 	*ret = '\0';
-	if (digest->failed || EVP_DigestFinal_ex(digest->ctx, bytes, NULL) != 1)
-		return;
-	hex = hex_encode(bytes, KDF_SHA256_LEN / 2);
-	memcpy(ret, hex, KDF_SHA256_LEN + 1);
+	if (!digest->failed && EVP_DigestFinal_ex(digest->ctx, bytes, NULL) == 1)
+		hex_write(ret, bytes, KDF_SHA256_LEN / 2);
 }
 
 void digest_free(struct digest *digest)

@@ -1,7 +1,5 @@
 agent_libagent_a_SOURCES += \
 	%D%/bundle.c %D%/bundle.h \
-	%D%/bundle_fields.h \
-	%D%/bundle_text.c \
 	%D%/ca.c %D%/ca.h \
 	%D%/cert.c %D%/cert.h \
 	%D%/confluent_keys.c %D%/confluent_keys.h \

@@ -85,12 +85,10 @@ int kdf_hmac(const void *key, size_t key_len, const void *data, size_t len,
 int kdf_sha256_hex(const void *data, size_t len, char ret[KDF_SHA256_LEN + 1], struct err *err)
 {
 	unsigned char digest[KDF_SHA256_LEN / 2];
-	CLEANUP(freep) char *hex = NULL;
 	size_t out = 0;
 
 	if (!EVP_Q_digest(NULL, "SHA256", NULL, data, len, digest, &out) || out != sizeof(digest))
 		return ossl_error(err, -EIO, "cannot compute SHA-256");
-	hex = hex_encode(digest, sizeof(digest));
-	memcpy(ret, hex, KDF_SHA256_LEN + 1);
+	hex_write(ret, digest, sizeof(digest));
 	return 0;
 }

@@ -260,7 +260,7 @@ int keyset_unlock(const char *collective, const char *text, const char *password
 	struct keyset **ret, struct err *err)
 {
 	CLEANUP(keyset_freep) struct keyset *set = xcalloc(1, sizeof(*set));
-	struct buf raw = BUF_INIT(RAW_MAX + 2);
+	CLEANUP(buf_wipe) struct buf raw = BUF_INIT(RAW_MAX + 2);
 	const char *open = text_after(text, OPEN);
 	int rc;
 
@@ -273,7 +273,6 @@ int keyset_unlock(const char *collective, const char *text, const char *password
 		rc = keyset_bad_text(err);
 	else
 		rc = keyset_fill(set, (unsigned char *)raw.data, raw.len, err);
-	buf_wipe(&raw);
 	if (rc == 0)
 		*ret = TAKE(set);
 	return rc;

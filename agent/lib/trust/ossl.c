@@ -214,6 +214,8 @@ static bool has_name(const GENERAL_NAMES *names, GENERAL_NAME *name)
 	return false;
 }
 
+DEFINE_CLEANUP(GENERAL_NAME *, GENERAL_NAME_free)
+
 int ossl_add_name(GENERAL_NAMES *names, const char *name, struct err *err)
 {
 	char shown[TEXT_PRINTABLE_MAX];
@@ -222,7 +224,7 @@ int ossl_add_name(GENERAL_NAMES *names, const char *name, struct err *err)
 			: inet_pton(AF_INET6, name, ip) == 1 ? 16
 							     : 0;
 	ASN1_STRING *value;
-	GENERAL_NAME *entry;
+	CLEANUP(GENERAL_NAME_freep) GENERAL_NAME *entry = NULL;
 
 	if (!ip_len && !dns_name_valid(name))
 		return err_set(err, -EINVAL, "'%s' is neither an IP address nor a DNS name",
@@ -233,18 +235,14 @@ int ossl_add_name(GENERAL_NAMES *names, const char *name, struct err *err)
 		!ASN1_STRING_set(value, ip_len ? (const void *)ip : name,
 			ip_len ? (int)ip_len : (int)strlen(name))) {
 		ASN1_STRING_free(value);
-		GENERAL_NAME_free(entry);
 		return ossl_error(err, -EIO, "cannot note the name '%s'", name);
 	}
 	GENERAL_NAME_set0_value(entry, ip_len ? GEN_IPADD : GEN_DNS, value);
-	if (has_name(names, entry)) {
-		GENERAL_NAME_free(entry);
+	if (has_name(names, entry))
 		return 0;
-	}
-	if (sk_GENERAL_NAME_push(names, entry) <= 0) {
-		GENERAL_NAME_free(entry);
+	if (sk_GENERAL_NAME_push(names, entry) <= 0)
 		return ossl_error(err, -EIO, "cannot note the name '%s'", name);
-	}
+	entry = NULL; /* it belongs to the list now */
 	return 0;
 }
 

@@ -84,7 +84,6 @@ int record_mac(const unsigned char key[KDF_KEY_LEN], const char *collective_id, 
 	CLEANUP(buf_done) struct buf b = BUF_INIT(RECORD_BYTES_MAX);
 	struct record_field sorted[RECORD_FIELDS_MAX];
 	unsigned char mac[KDF_HMAC_LEN];
-	char *hex;
 	int rc = sort_fields(fields, count, sorted, &count, err);
 
 	if (rc < 0)
@@ -93,12 +92,9 @@ int record_mac(const unsigned char key[KDF_KEY_LEN], const char *collective_id, 
 	if (rc < 0)
 		return err_set(err, rc, "the record is larger than %d bytes", RECORD_BYTES_MAX);
 	rc = kdf_hmac(key, KDF_KEY_LEN, b.data, b.len, mac, err);
-	if (rc < 0)
-		return rc;
-	hex = hex_encode(mac, sizeof(mac));
-	memcpy(ret, hex, RECORD_MAC_LEN + 1);
-	free(hex);
-	return 0;
+	if (rc == 0)
+		hex_write(ret, mac, sizeof(mac));
+	return rc;
 }
 
 int record_verify(const unsigned char key[KDF_KEY_LEN], const char *collective_id, const char *path,

@@ -29,14 +29,11 @@ int seal_key_id(const unsigned char collective_key[KDF_KEY_LEN], char ret[SEAL_K
 	struct err *err)
 {
 	unsigned char id[KDF_KEY_LEN];
-	char *hex;
 	int rc = kdf_derive(KDF_KEY_ID, collective_key, KDF_KEY_LEN, NULL, 0, id, err);
 
 	if (rc < 0)
 		return rc;
-	hex = hex_encode(id, ID_BYTES);
-	memcpy(ret, hex, SEAL_KEY_ID_LEN + 1);
-	free(hex);
+	hex_write(ret, id, ID_BYTES);
 	mem_wipe(id, sizeof(id));
 	return 0;
 }

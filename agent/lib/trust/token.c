@@ -51,19 +51,16 @@ int token_make(const char *name, char **ret_text, struct token_psk *ret_psk, str
 
 static int token_decode(const char *text, size_t len, struct token *token, struct err *err)
 {
-	struct buf b = BUF_INIT(sizeof(token->bytes));
+	CLEANUP(buf_wipe) struct buf b = BUF_INIT(sizeof(token->bytes));
 	int rc = b64_decode(text, len, &b);
 
-	if (rc == 0) {
-		memcpy(token->bytes, b.data, b.len);
-		token->len = b.len;
-	}
-	buf_wipe(&b);
 	if (rc == -EMSGSIZE)
 		return err_set(err, -EINVAL, FORMAT "it is too long");
 	if (rc < 0)
 		return err_set(err, -EINVAL,
 			FORMAT "it is not base64 (was a blank or a line break copied with it?)");
+	memcpy(token->bytes, b.data, b.len);
+	token->len = b.len;
 	return 0;
 }
 
