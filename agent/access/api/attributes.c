@@ -80,16 +80,16 @@ static void attributes_set_text(json *object, const struct attribute *row, const
 		json_set_str(object, "value", text);
 }
 
-static void attributes_set_evaluated(json *object, const struct attributes_output *out,
-	const struct db_value *value, struct err *why)
+static void attributes_set_evaluated(
+	json *object, const struct attributes_output *out, const struct db_value *value)
 {
-	struct buf text = BUF_INIT(ATTRIBUTE_VALUE_MAX);
+	CLEANUP(buf_done) struct buf text = BUF_INIT(ATTRIBUTE_VALUE_MAX);
+	struct err why = {""};
 
-	if (db_node_text(out->db, out->number, value, &text, why) == 0)
+	if (db_node_text(out->db, out->number, value, &text, &why) == 0)
 		json_set_str(object, "value", buf_cstr(&text));
 	else
-		json_set_str(object, "broken", why->text);
-	buf_done(&text);
+		json_set_str(object, "broken", why.text);
 }
 
 /* True: a hash that was set to nothing. No password fits it, and it overrides the hash of a group. */
@@ -102,7 +102,6 @@ static json *attributes_value(const struct attributes_output *out, const struct 
 	const struct db_value *value)
 {
 	json *object = json_new_object();
-	struct err why = {""};
 
 	switch (value->kind) {
 	case DB_UNSET:
@@ -125,7 +124,7 @@ static json *attributes_value(const struct attributes_output *out, const struct 
 	if (value->inherited)
 		json_set_str(object, "inheritedfrom", db_group_name(out->db, value->group));
 	if (!out->group && (value->kind == DB_EXPRESSION || value->kind == DB_BROKEN))
-		attributes_set_evaluated(object, out, value, &why);
+		attributes_set_evaluated(object, out, value);
 	return object;
 }
 
@@ -186,7 +185,6 @@ static void attributes_reply_unstored(struct attributes_output *out, const struc
 {
 	static const struct db_value unset = {.kind = DB_UNSET, .text = ""};
 	bool all = out->request->listing == RESOURCE_ALL;
-	const char *dynamic;
 
 	if (!(out->group ? row->on_group : row->on_node) || strchr(row->name, '*') ||
 		!attributes_is_wanted(out->request, row->name))
@@ -200,15 +198,12 @@ static void attributes_reply_unstored(struct attributes_output *out, const struc
 		if (all || !bitset_empty(db_group_members(out->db, out->number)))
 			attributes_reply(
 				out, row->name, attributes_list_of_members(out->db, out->number));
-	} else if (out->group && text_eq(row->name, "noderange")) {
-		dynamic = db_group_noderange(out->db, out->number);
-		if (*dynamic) {
-			struct db_value value = {.kind = DB_PLAIN, .text = dynamic};
+	} else if (out->group && text_eq(row->name, "noderange") &&
+		   *db_group_noderange(out->db, out->number)) {
+		struct db_value value = {
+			.kind = DB_PLAIN, .text = db_group_noderange(out->db, out->number)};
 
-			attributes_reply(out, row->name, attributes_value(out, row, &value));
-		} else if (all) {
-			attributes_reply(out, row->name, attributes_value(out, row, &unset));
-		}
+		attributes_reply(out, row->name, attributes_value(out, row, &value));
 	} else if (all) {
 		attributes_reply(out, row->name, attributes_value(out, row, &unset));
 	}

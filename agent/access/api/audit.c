@@ -35,13 +35,6 @@ static const char *const unlogged[] = {"apikey", "can_stop", "candidates", "chan
 	"dump", "hardware", "history", "invitations", "nodes", "plan", "show", "status", "watch",
 	"working", NULL};
 
-static bool audit_is_among(const char *name, const char *const *names)
-{
-	while (*names && !text_eq(name, *names))
-		names++;
-	return *names != NULL;
-}
-
 /* ---- confluent's writes ---- */
 
 bool audit_is_confluent(const struct api_peer *peer, const json *message)
@@ -152,7 +145,7 @@ char *audit_parameter(const json *parameter)
 	(void)!buf_str(&b, name);
 	if (json_is_null(parameter)) {
 		(void)!buf_str(&b, " cleared");
-	} else if (value && audit_is_among(name, shown)) {
+	} else if (value && text_is_among(name, shown)) {
 		(void)!buf_str(&b, text_eq(json_name(value), "prepend")	 ? "+="
 				   : text_eq(json_name(value), "remove") ? "-="
 									 : "=");
@@ -202,7 +195,7 @@ static void audit_describe(struct buf *b, const struct envelope *e)
 
 		/* Of an operation, only the arguments with a value and the flags that are set say something. */
 		if (e->kind == ENVELOPE_COLLECTIVE && !(json_as_bool(it, &set) && set) &&
-			(json_is_null(it) || !audit_is_among(json_name(it), shown)))
+			(json_is_null(it) || !text_is_among(json_name(it), shown)))
 			continue;
 		(void)!buf_printf(b, "%s%s", n++ ? ", " : " (", full ? "..." : text);
 		if (full)
@@ -241,7 +234,7 @@ static bool audit_is_change(const struct envelope *e, bool failed)
 	/* A restore is logged when it begins. */
 	if (text_eq(step, "add") || text_eq(step, "commit") || text_eq(step, "await"))
 		return failed;
-	return !audit_is_among(e->operation, unlogged) && !audit_has_flag(e, "dry_run") &&
+	return !text_is_among(e->operation, unlogged) && !audit_has_flag(e, "dry_run") &&
 	       !audit_has_flag(e, "query") && !audit_has_flag(e, "list");
 }
 
@@ -308,7 +301,7 @@ static bool audit_may_quote(const struct envelope *e)
 	json_foreach (it, e->body) {
 		const char *text = json_text(json_is_object(it) ? json_first(it) : it);
 
-		if ((!json_is_null(it) && !audit_is_among(json_name(it), shown)) ||
+		if ((!json_is_null(it) && !text_is_among(json_name(it), shown)) ||
 			(text && (audit_secret_in(text) || strstr(text, "://"))))
 			return true;
 	}

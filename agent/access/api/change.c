@@ -36,26 +36,19 @@ void resource_changes_done(struct resource_changes *changes)
 static int change_parse_list(
 	const json *list, struct resource_changes *ret, struct plan_change *change, struct err *err)
 {
-	struct buf text = BUF_INIT((size_t)4 << 20);
+	CLEANUP(buf_done) struct buf text = BUF_INIT((size_t)4 << 20);
 	const json *it;
-	int rc = 0;
 
 	json_foreach (it, list) {
 		const char *entry = json_text(it);
 
-		if (!entry || !*entry || strchr(entry, ','))
-			rc = -EINVAL;
-		if (rc == 0)
-			rc = buf_printf(&text, "%s%s", text.len ? "," : "", entry);
-		if (rc < 0) {
-			buf_done(&text);
+		if (!entry || !*entry || strchr(entry, ',') ||
+			buf_printf(&text, "%s%s", text.len ? "," : "", entry) < 0)
 			return err_set(err, -EINVAL, "Bad Request - %s must be a list of names",
 				change->name);
-		}
 	}
 	change->how = PLAN_LIST;
 	change->value = ret->pool[ret->n_pool++] = xstrdup(buf_cstr(&text));
-	buf_done(&text);
 	return 0;
 }
 

@@ -225,28 +225,18 @@ static bool message_is_ambiguous(const json *message)
 	return false;
 }
 
-static bool message_controls_console(const json *message)
-{
-	static const char *const controls[] = {
-		"break", "pause", "reopen", "resize", "resume", "stop"};
-
-	for (size_t i = 0; i < ARRAY_SIZE(controls); i++) {
-		if (text_eq(json_text(json_get(message, "operation")), controls[i]))
-			return true;
-	}
-	return false;
-}
-
 /* True: the message may go to the console's confluent. It would get there unchanged, so it may neither name a file
  * nor start another session (api/hardware.c). */
 static bool conn_check_in_console(struct api_conn *conn, const json *message)
 {
+	static const char *const controls[] = {
+		"break", "pause", "reopen", "resize", "resume", "stop", NULL};
 	struct err err = {"Forbidden"};
 	struct envelope e;
 	const json *it;
 	int code = 403;
 
-	if (message_controls_console(message))
+	if (text_is_among(json_text(json_get(message, "operation")), controls))
 		return true;
 	if (envelope_parse(message, &e, NULL) == 0 && e.kind == ENVELOPE_REQUEST &&
 		!text_eq(e.operation, "start")) {
@@ -295,9 +285,8 @@ static bool conn_serve_version(struct api_request *req, const char *operation, c
 		api_request_error(req, 400, text.text);
 		return true;
 	}
-	value = json_new_object();
-	json_set_str(json_set(value, "version", json_new_object()), "value", PACKAGE_VERSION);
-	api_request_reply(req, value);
+	value = json_new_object_with("value", json_new_str(PACKAGE_VERSION));
+	api_request_reply(req, json_new_object_with("version", value));
 	api_request_done(req);
 	return true;
 }
@@ -362,8 +351,8 @@ static void conn_pass_frame(struct api_conn *conn, const struct frame *frame)
 
 static void conn_handle_frame(struct api_conn *conn, struct frame *frame)
 {
+	CLEANUP(json_wipep) json *message = NULL;
 	struct err err = {""};
-	json *message = NULL;
 
 	if (frame->type == FRAME_FD) {
 		conn_take_file(conn, frame);
@@ -389,11 +378,9 @@ static void conn_handle_frame(struct api_conn *conn, struct frame *frame)
 		conn_handle_message(conn, TAKE(message));
 	else if (conn_check_in_console(conn, message))
 		conn_pass_frame(conn, frame);
-	json_wipe(message);
 }
 
-/* True: the next frame may be handled. */
-/* While a request is open, its handler may take the client's next frames. */
+/* True: the next frame may be handled. While a request is open, its handler may take the client's next frames. */
 static bool conn_is_ready(const struct api_conn *conn)
 {
 	const struct api_request *current = conn->current;

@@ -23,32 +23,25 @@ static const char *expression_of(const struct resource_request *request)
 
 static void emit_evaluated(struct resource_request *request, const struct db *db, const char *name)
 {
-	struct buf text = BUF_INIT(ATTRIBUTE_VALUE_MAX);
+	CLEANUP(buf_done) struct buf text = BUF_INIT(ATTRIBUTE_VALUE_MAX);
 	struct err err = {""};
 	uint32_t node;
 
 	if (db_node_find(db, name, &node) &&
-		db_node_evaluate(db, node, expression_of(request), &text, &err) == 0) {
-		json *value = json_new_str(buf_cstr(&text));
-
-		resource_reply_about(request, name, "value", value);
-	}
-	buf_done(&text);
+		db_node_evaluate(db, node, expression_of(request), &text, &err) == 0)
+		resource_reply_about(request, name, "value", json_new_str(buf_cstr(&text)));
 }
 
 /* Tries the expression on the first node, so that a broken one fails before anything is sent. */
 static bool check_expression(
 	struct resource_request *request, const struct db *db, const struct bitset *nodes)
 {
-	struct buf text = BUF_INIT(ATTRIBUTE_VALUE_MAX);
+	CLEANUP(buf_done) struct buf text = BUF_INIT(ATTRIBUTE_VALUE_MAX);
 	struct err err = {""};
 	uint32_t node;
-	int rc = 0;
 
-	if (bitset_next(nodes, 0, &node))
-		rc = db_node_evaluate(db, node, expression_of(request), &text, &err);
-	buf_done(&text);
-	if (rc == 0)
+	if (!bitset_next(nodes, 0, &node) ||
+		db_node_evaluate(db, node, expression_of(request), &text, &err) == 0)
 		return true;
 	err_wrap(&err, -EINVAL, SYNTAX);
 	resource_fail(request, -EINVAL, err.text);

@@ -78,7 +78,7 @@ static const struct hardware_path own[] = {
 };
 
 /* The paths below a node that only the agent serves: a program has a copy of the attributes at most. */
-static const char *const never[] = {"abbreviate", "attributes", "nodes"};
+static const char *const never[] = {"abbreviate", "attributes", "nodes", NULL};
 
 /* part: where the name is in the path. */
 static const struct hardware_path *hardware_find(const struct resource_request *request,
@@ -103,10 +103,8 @@ bool resource_is_hardware(const struct resource_request *request)
 	if (request->n_parts < 3 ||
 		(!text_eq(request->parts[0], "nodes") && !text_eq(request->parts[0], "noderange")))
 		return false;
-	for (size_t i = 0; i < ARRAY_SIZE(never); i++) {
-		if (text_eq(request->parts[2], never[i]))
-			return false;
-	}
+	if (text_is_among(request->parts[2], never))
+		return false;
 	return request->hardware || hardware_find(request, 2, hardware, ARRAY_SIZE(hardware));
 }
 
@@ -243,13 +241,12 @@ static bool hardware_is_missing(const struct resource_request *request, struct e
 static void hardware_emit_refusal(
 	struct resource_request *request, const struct db *db UNUSED, const char *name)
 {
-	json *frame = json_new_object();
-	json *about =
-		json_set(json_set(frame, "databynode", json_new_object()), name, json_new_object());
+	json *about = json_new_object();
 
 	json_set_number(about, "errorcode", NOT_IMPLEMENTED);
 	json_set_str(about, "error", request->refusal.text);
-	api_request_reply(request->req, frame);
+	api_request_reply(request->req,
+		json_new_object_with("databynode", json_new_object_with(name, about)));
 }
 
 /* Refuses the request for each of the nodes. */

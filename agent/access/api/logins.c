@@ -357,14 +357,12 @@ static void logins_note_version(struct logins *l)
 int logins_authorize(struct logins *l, const struct api_peer *peer, const char *operation,
 	const char *path, struct err *err)
 {
-	static const char *const operations[] = {"create", "delete", "retrieve", "start", "update"};
+	static const char *const operations[] = {
+		"create", "delete", "retrieve", "start", "update", NULL};
 	CLEANUP(freep) char *role = logins_role(l, peer);
-	bool known = false;
 
-	for (size_t i = 0; i < ARRAY_SIZE(operations); i++)
-		known |= text_eq(operation, operations[i]);
 	logins_note_version(l);
-	if (!role || !*role || !known ||
+	if (!role || !*role || !text_is_among(operation, operations) ||
 		(l->users_are_roots && !peer->login.owner && text_starts(path, "/user") &&
 			!text_eq(operation, "retrieve")))
 		return err_set(err, -EACCES, "Forbidden");
@@ -397,21 +395,18 @@ static void logins_on_poll(void *arg)
 
 int logins_new(struct logins **ret, const struct logins_config *config, struct err *err)
 {
-	struct worker *worker;
-	struct logins *l;
-	int rc = worker_new(&worker, config->loop, err);
+	CLEANUP(freep) struct logins *l = xcalloc(1, sizeof(*l));
+	int rc = worker_new(&l->worker, config->loop, err);
 
 	if (rc < 0)
 		return rc;
-	l = xcalloc(1, sizeof(*l));
 	l->config = *config;
 	accounts_set_confluent(config->accounts, config->version, config->arg);
-	l->worker = worker;
 	l->self.access = API_FULL;
 	buf_init(&l->text, 0);
 	l->poll = loop_timer_new(config->loop, "roles", logins_on_poll, l);
 	loop_timer_after(l->poll, 0);
-	*ret = l;
+	*ret = TAKE(l);
 	return 0;
 }
 

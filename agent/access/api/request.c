@@ -65,8 +65,6 @@ void api_request_reply(struct api_request *req, json *value)
 
 void api_request_error(struct api_request *req, int code, const char *text)
 {
-	json *value;
-
 	if (code >= 500 && req->conn && api_request_resumes_console(req)) {
 		request_resume_later(req, text);
 		return;
@@ -76,13 +74,11 @@ void api_request_error(struct api_request *req, int code, const char *text)
 		req->audited = true;
 	}
 	audit_request(req, code, text);
-	if (req->kind == ENVELOPE_COLLECTIVE) {
-		value = json_new_object();
-		json_set_str(value, "error", text);
-	} else {
-		value = envelope_new_error(code, text);
-	}
-	api_request_reply(req, value);
+	if (req->kind == ENVELOPE_COLLECTIVE)
+		api_request_reply(req,
+			json_new_object_with("error", text ? json_new_str(text) : json_new_null()));
+	else
+		api_request_reply(req, envelope_new_error(code, text));
 	api_request_done(req);
 }
 

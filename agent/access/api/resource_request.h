@@ -133,7 +133,6 @@ void resource_stream(struct resource_request *request, const char *const *names,
 	resource_emit_fn *emit);
 void resource_stream_nodes(struct resource_request *request, const struct db *db,
 	const struct bitset *nodes, resource_emit_fn *emit);
-void resource_stream_free(struct resource_request *request);
 
 /* ---- attributes.c ---- */
 
@@ -180,7 +179,5 @@ resource_fn resource_change, resource_check_group;
 resource_fn resource_read_account, resource_change_account, resource_read_uuid,
 	resource_change_uuid;
 resource_fn resource_evaluate, resource_abbreviate, resource_hardware, resource_own;
-
-DEFINE_CLEANUP(struct resource_changes *, resource_changes_done)
 
 #endif

@@ -153,7 +153,9 @@ static void resource_request_free(struct resource_request *request)
 		request->database->forget_founding(request->founding, request->database->arg);
 	worker_forget(request->hashing);
 	resource_write_free(request);
-	resource_stream_free(request);
+	loop_defer_free(request->more);
+	free(request->names);
+	free(request->sent_to);
 	free(request->failure);
 	list_del(&request->link);
 	mem_wipe(request->path, strlen(request->path));
@@ -188,14 +190,11 @@ void resource_fail(struct resource_request *request, int rc, const char *text)
 void resource_note_written(struct resource_request *request, int rc)
 {
 	struct api_request *req = request->req;
-	json *frame;
 
 	if ((rc != -EINPROGRESS && rc != -ETIMEDOUT) ||
 		!audit_is_confluent(api_request_peer(req), api_request_message(req)))
 		return;
-	frame = json_new_object();
-	json_set_bool(frame, "maybe_stored", true);
-	api_request_reply(req, frame);
+	api_request_reply(req, json_new_object_with("maybe_stored", json_new_bool(true)));
 }
 
 static void resources_on_cancelled(void *arg)
@@ -237,13 +236,10 @@ json *resource_pair(const char *name, const char *text)
 void resource_reply_about(
 	struct resource_request *request, const char *node, const char *name, json *value)
 {
-	json *frame = json_new_object();
-	json *inner = frame;
+	json *frame = json_new_object_with(name, value);
 
 	if (request->by_node)
-		inner = json_set(
-			json_set(frame, "databynode", json_new_object()), node, json_new_object());
-	json_set(inner, name, value);
+		frame = json_new_object_with("databynode", json_new_object_with(node, frame));
 	api_request_reply(request->req, frame);
 }
 
@@ -361,17 +357,14 @@ static bool resources_check_scope(struct resource_request *request, const struct
 	if (!db)
 		return false;
 	text_printable(request->scope, strlen(request->scope), shown);
-	if (row->scope == NODE && !db_node_find(db, request->scope, &found)) {
+	if (row->scope == NODE && !db_node_find(db, request->scope, &found))
 		err_set(&text, 0, "Target not found - Invalid Node: ['nodes', '%s']", shown);
-		resource_fail(request, -ENOENT, text.text);
-		return false;
-	}
-	if (row->scope == GROUP && !db_group_find(db, request->scope, &found)) {
+	else if (row->scope == GROUP && !db_group_find(db, request->scope, &found))
 		err_set(&text, 0, "Target not found - Invalid nodegroup: %s not found", shown);
-		resource_fail(request, -ENOENT, text.text);
-		return false;
-	}
-	return true;
+	else
+		return true;
+	resource_fail(request, -ENOENT, text.text);
+	return false;
 }
 
 /* known: the path exists, but not with this operation. */
@@ -488,22 +481,18 @@ static void resources_on_timeout(void *arg)
 		resources_on_begin(request);
 }
 
-static void resources_wait(struct resource_request *request)
+/* The list of what there is needs no database. */
+static void resources_begin(struct resource_request *request)
 {
+	if (!request->n_parts || !resource_database_is_starting(request->database)) {
+		resources_dispatch(request);
+		return;
+	}
 	request->doing = "a request that has waited";
 	request->begin = loop_low_priority_new(request->loop, resources_on_begin, request);
 	request->wait_timer =
 		loop_timer_new(request->loop, "request", resources_on_timeout, request);
 	resources_set_timeout(request);
-}
-
-/* The list of what there is needs no database. */
-static void resources_begin(struct resource_request *request)
-{
-	if (request->n_parts && resource_database_is_starting(request->database))
-		resources_wait(request);
-	else
-		resources_dispatch(request);
 }
 
 static void resources_on_founded(int rc, const char *why, void *arg)

@@ -35,6 +35,4 @@ void api_resources_set_hardware(
 /* Call it when api_database.starting() may have become false: waiting requests go on. */
 void api_resources_changed(struct api_resources *resources);
 
-DEFINE_CLEANUP(struct api_resources *, api_resources_free)
-
 #endif

@@ -47,11 +47,9 @@ void request_resume_later(struct api_request *req, const char *why)
 	/* It is short and ends no line, so that each attempt overwrites the last one's. */
 	CLEANUP(freep) char *text = xasprintf("\r[waiting for the console: %.50s]\033[K", why);
 	struct resume *r = xcalloc(1, sizeof(*r));
-	json *started = json_new_object();
 
 	req->audited = true;
-	json_set_number(started, "started", 1);
-	api_request_reply(req, started);
+	api_request_reply(req, json_new_object_with("started", json_new_number(1)));
 	api_request_forward(
 		req, &(struct frame){.type = FRAME_TEXT, .body = text, .len = strlen(text)});
 	*r = (struct resume){req, loop_timer_new(req->server->loop, "console", resume_end, r)};

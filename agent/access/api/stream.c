@@ -19,13 +19,6 @@
 #define SLICE	    (5 * USEC_PER_MSEC)
 #define AT_ONCE_MAX 256
 
-void resource_stream_free(struct resource_request *request)
-{
-	loop_defer_free(request->more);
-	free(request->names);
-	free(request->sent_to);
-}
-
 static void stream_end(struct resource_request *request)
 {
 	CLEANUP(freep) char *failure = TAKE(request->failure);

@@ -57,14 +57,11 @@ static void trail_note(struct trail *t, enum history_list list, const char *item
 
 static char *trail_fold(const struct noderange_list *list)
 {
-	const char **names = xcalloc(list->n, sizeof(*names));
-	char *folded;
+	CLEANUP(freep) const char **names = xcalloc(list->n, sizeof(*names));
 
 	for (size_t i = 0; i < list->n; i++)
 		names[i] = noderange_list_name(list, i);
-	folded = plan_fold(names, list->n, HISTORY_LIST_MAX);
-	free(names);
-	return folded;
+	return plan_fold(names, list->n, HISTORY_LIST_MAX);
 }
 
 /* Returns NULL for an empty list. The caller frees the text. */

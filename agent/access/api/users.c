@@ -81,10 +81,9 @@ void resource_read_account(struct resource_request *request)
 		return;
 	}
 	if (users_kind(request) == ACCOUNT_USER) {
-		json *password = json_new_object();
+		json *isset = json_new_bool(json_get(record, ACCOUNT_HASH) != NULL);
 
-		json_set_bool(password, "isset", json_get(record, ACCOUNT_HASH) != NULL);
-		resource_reply_about(request, "", "password", password);
+		resource_reply_about(request, "", "password", json_new_object_with("isset", isset));
 	}
 	resource_reply_about(
 		request, "", "role", resource_pair("value", json_text(json_get(record, "role"))));

@@ -71,7 +71,6 @@ static bool write_is_exact(const struct resource_request *request)
 /* Announces an exact answer, so that the client can distinguish it from that of an agent which ignores the flag. */
 static void write_copy_effects(struct resource_request *request, const struct plan *plan, size_t n)
 {
-	json *frame = json_new_object();
 	struct plan_effect effect;
 
 	request->effects = xcalloc(n + 1, sizeof(*request->effects));
@@ -80,8 +79,7 @@ static void write_copy_effects(struct resource_request *request, const struct pl
 		request->effects[i].attributes = effect.n ? json_new_array() : NULL;
 		write_add_texts(request->effects[i].attributes, effect.attributes, effect.n);
 	}
-	json_set_bool(frame, "exact", true);
-	api_request_reply(request->req, frame);
+	api_request_reply(request->req, json_new_object_with("exact", json_new_bool(true)));
 }
 
 /* ---- answers about one node or group ---- */
@@ -186,18 +184,19 @@ static const struct change_kind {
 	bool attributes;      /* the parameters are attributes */
 	const char *argument; /* a parameter that must be there and a text; NULL: none */
 	const char *missing;  /* the error if it is not */
+	const char *verb;     /* in the history; NULL: the parameters say it all */
 } kinds[] = {
 	[RESOURCE_SET_NODES] = {answer_changed, true},
 	[RESOURCE_SET_GROUP] = {answer_changed, true},
 	[RESOURCE_LOCK_NODES] = {answer_lock, false, "lock",
 		"Bad Request - lock must be unlocked, locked or autolock"},
-	[RESOURCE_CREATE_RANGE] = {answer_created, true, "name", NO_NAME},
-	[RESOURCE_CREATE_NODE] = {answer_created, true, "name", NO_NAME},
-	[RESOURCE_CREATE_GROUP] = {answer_created, true, "name", NO_NAME},
-	[RESOURCE_DELETE_NODES] = {answer_deleted},
-	[RESOURCE_DELETE_GROUP] = {answer_deleted},
-	[RESOURCE_RENAME_NODES] = {answer_renamed, false, "rename", NO_NEW_NAME},
-	[RESOURCE_RENAME_GROUP] = {answer_group_renamed, false, "rename", NO_NEW_NAME},
+	[RESOURCE_CREATE_RANGE] = {answer_created, true, "name", NO_NAME, "defined"},
+	[RESOURCE_CREATE_NODE] = {answer_created, true, "name", NO_NAME, "defined"},
+	[RESOURCE_CREATE_GROUP] = {answer_created, true, "name", NO_NAME, "defined"},
+	[RESOURCE_DELETE_NODES] = {answer_deleted, .verb = "removed"},
+	[RESOURCE_DELETE_GROUP] = {answer_deleted, .verb = "removed"},
+	[RESOURCE_RENAME_NODES] = {answer_renamed, false, "rename", NO_NEW_NAME, "renamed"},
+	[RESOURCE_RENAME_GROUP] = {answer_group_renamed, false, "rename", NO_NEW_NAME, "renamed"},
 };
 
 /* The answer for one node or group, without what the request has found as it should be. */
@@ -349,14 +348,7 @@ static bool write_parse(struct resource_request *request, struct resource_change
 static void write_record(const struct resource_request *request, const struct db *db,
 	const char *argument, struct plan *plan)
 {
-	static const char *const verbs[ARRAY_SIZE(kinds)] = {[RESOURCE_CREATE_RANGE] = "defined",
-		[RESOURCE_CREATE_NODE] = "defined",
-		[RESOURCE_CREATE_GROUP] = "defined",
-		[RESOURCE_DELETE_NODES] = "removed",
-		[RESOURCE_DELETE_GROUP] = "removed",
-		[RESOURCE_RENAME_NODES] = "renamed",
-		[RESOURCE_RENAME_GROUP] = "renamed"};
-	struct trail_change change = {.verb = verbs[request->change],
+	struct trail_change change = {.verb = kinds[request->change].verb,
 		.list = HISTORY_GROUPS,
 		.removes_nodes = request->change == RESOURCE_DELETE_NODES};
 	CLEANUP(freep) const char **members = NULL;

@@ -260,10 +260,7 @@ bool database_caught_up(int64_t revision, void *arg)
 
 static void database_on_revision(int64_t revision UNUSED, void *arg)
 {
-	struct database *d = arg;
-
-	writer_moved(d->writer);
-	database_notify(d);
+	database_changed(arg);
 }
 
 /* ---- writing ---- */
