@@ -7,7 +7,7 @@ agent_libagent_a_SOURCES += \
 	%D%/hash.c %D%/hash.h \
 	%D%/histogram.h \
 	%D%/list.h \
-	%D%/log.c %D%/log.h %D%/log_level.h \
+	%D%/log.c %D%/log.h \
 	%D%/macros.h \
 	%D%/mem.c %D%/mem.h \
 	%D%/name.c %D%/name.h \

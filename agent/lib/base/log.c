@@ -1,6 +1,5 @@
 #include "config.h"
 #include "base/log.h"
-#include "base/log_level.h"
 
 #include <errno.h>
 #include <stdarg.h>

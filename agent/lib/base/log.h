@@ -26,6 +26,8 @@ void log_set_sink(log_sink_fn *fn, void *arg);
 /* module NULL or "all": all modules, which drops the levels of single ones. -EINVAL: unknown level;
  * -ENOSPC: more than 32 modules have a level of their own. */
 int log_set_level(const char *module, const char *level);
+/* True: the module logs at this level already. module NULL or "all": every module does. */
+bool log_has_level(const char *module, const char *level);
 const char *log_level_name(enum log_level level);
 
 void log_line(enum log_level level, const char *module, const char *fmt, ...) PRINTF_LIKE(3, 4);

@@ -9,7 +9,6 @@
 
 #include "base/buf.h"
 #include "base/log.h"
-#include "base/log_level.h"
 #include "base/mem.h"
 #include "base/text.h"
 
