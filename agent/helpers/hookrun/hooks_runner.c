@@ -19,6 +19,7 @@
 #include <unistd.h>
 
 #include "base/err.h"
+#include "base/file.h"
 #include "base/mem.h"
 #include "io/clock.h"
 #include "io/net.h"
@@ -131,30 +132,24 @@ static int check_peer(const struct run *r, struct err *err)
 
 /* ---- the hook ---- */
 
-static int hooks_runner_spawn(struct run *r, int output)
+static int hooks_runner_start(struct run *r, struct err *err)
 {
 	const char *const argv[] = {r->program, NULL};
-	const struct spawn_options options = {
+	struct spawn_options options = {
 		.argv = argv,
 		.environment = (const char *const *)r->environment,
 		.input = r->passed[INPUT],
-		.output = output,
 		.more = -1,
 		.session = true,
 	};
-
-	return spawn_program(&r->pid, &options);
-}
-
-static int hooks_runner_start(struct run *r, struct err *err)
-{
 	int fds[2], number;
 
 	if (pipe2(fds, O_CLOEXEC) < 0)
 		return err_errno(err, -errno, "pipe");
 	r->output_fd = fds[0];
 	(void)fcntl(r->output_fd, F_SETFL, O_NONBLOCK);
-	number = hooks_runner_spawn(r, fds[1]);
+	options.output = fds[1];
+	number = spawn_program(&r->pid, &options);
 	close(fds[1]);
 	spawn_close(&r->passed[INPUT]);
 	if (number) {
@@ -176,30 +171,6 @@ static void hooks_runner_signal_group(struct run *r)
 	r->kill_at = clock_boot() + TERM_GRACE;
 }
 
-/* Errors are ignored: the reader may be gone, but the hook must not notice, or SIGPIPE would end
- * it. */
-static void hooks_runner_write_all(int fd, const char *piece, size_t len)
-{
-	while (len) {
-		ssize_t n = write(fd, piece, len);
-
-		if (n < 0 && errno == EINTR)
-			continue;
-		if (n < 0)
-			return;
-		piece += n;
-		len -= (size_t)n;
-	}
-}
-
-static void hooks_runner_write_journal(struct run *r, const char *piece, size_t len)
-{
-	if (!r->in_journal)
-		dprintf(STDERR_FILENO, "%s:\n", r->program);
-	r->in_journal = true;
-	hooks_runner_write_all(STDERR_FILENO, piece, len);
-}
-
 /* Returns how many bytes it has forwarded; 0: the end of the output; negative: nothing to read
  * now. */
 static ssize_t hooks_runner_forward_output(struct run *r)
@@ -207,10 +178,15 @@ static ssize_t hooks_runner_forward_output(struct run *r)
 	char piece[PIECE];
 	ssize_t n = read(r->output_fd, piece, sizeof(piece));
 
-	if (n > 0 && r->passed[OUTPUT] >= 0)
-		hooks_runner_write_all(r->passed[OUTPUT], piece, (size_t)n);
-	if (n > 0)
-		hooks_runner_write_journal(r, piece, (size_t)n);
+	if (n <= 0)
+		return n;
+	/* Errors are ignored: the reader may be gone, but the hook must not notice, or SIGPIPE would end it. */
+	if (r->passed[OUTPUT] >= 0)
+		(void)file_write_all(r->passed[OUTPUT], piece, (size_t)n);
+	if (!r->in_journal)
+		dprintf(STDERR_FILENO, "%s:\n", r->program);
+	r->in_journal = true;
+	(void)file_write_all(STDERR_FILENO, piece, (size_t)n);
 	return n;
 }
 

@@ -33,6 +33,13 @@ struct arrival {
 	struct digest *digest;
 };
 
+/* The data of one job. */
+struct step {
+	struct arrival *arrival;
+	char *data; /* a piece, or the digest */
+	size_t len;
+};
+
 struct snapshot_writer {
 	struct worker *worker;
 	void (*ready)(void *arg);
@@ -81,8 +88,10 @@ static int arrival_check_space(const struct arrival *a, struct err *err)
 		(unsigned long long)(a->size >> 20), a->folder, (unsigned long long)(left >> 20));
 }
 
-static int arrival_begin(struct arrival *a, struct err *err)
+static int arrival_begin(void *data, struct err *err)
 {
+	const struct step *step = data;
+	struct arrival *a = step->arrival;
 	struct stat st;
 	int rc = arrival_open_folder(a, err);
 
@@ -99,30 +108,30 @@ static int arrival_begin(struct arrival *a, struct err *err)
 	return 0;
 }
 
-static int arrival_write(struct arrival *a, const char *data, size_t len, struct err *err)
+static int arrival_write(void *data, struct err *err)
 {
-	for (size_t at = 0; at < len;) {
-		ssize_t n = write(a->fd, data + at, len - at);
+	const struct step *step = data;
+	struct arrival *a = step->arrival;
+	int rc = file_write_all(a->fd, step->data, step->len);
 
-		if (n < 0 && errno != EINTR)
-			return err_errno(err, -errno, "cannot write a snapshot to %s", a->folder);
-		if (n > 0)
-			at += (size_t)n;
-	}
-	a->at += len;
-	digest_add(a->digest, data, len);
+	if (rc < 0)
+		return err_errno(err, rc, "cannot write a snapshot to %s", a->folder);
+	a->at += step->len;
+	digest_add(a->digest, step->data, step->len);
 	return 0;
 }
 
-static int arrival_end(struct arrival *a, const char *digest, struct err *err)
+static int arrival_end(void *data, struct err *err)
 {
+	const struct step *step = data;
+	struct arrival *a = step->arrival;
 	char found[KDF_SHA256_LEN + 1];
 
 	digest_end(a->digest, found);
 	if (a->at != a->size && !a->estimate)
 		return err_set(err, -EPROTO, "%llu of %llu bytes of the snapshot have arrived",
 			(unsigned long long)a->at, (unsigned long long)a->size);
-	if (digest && !text_eq(found, digest))
+	if (step->data && !text_eq(found, step->data))
 		return err_set(err, -EBADMSG, "the snapshot was damaged on its way: send it again");
 	if (fsync(a->fd) < 0 || renameat(a->dir, a->temp, a->dir, a->name) < 0 || fsync(a->dir) < 0)
 		return err_errno(err, -errno, "cannot write a snapshot to %s", a->folder);
@@ -157,35 +166,6 @@ static void arrival_free(void *data)
 
 /* ---- on the loop ---- */
 
-struct step {
-	struct arrival *arrival;
-	int (*run)(struct arrival *a, const struct step *step, struct err *err);
-	char *data;
-	size_t len;
-};
-
-static int step_begin(struct arrival *a, const struct step *step UNUSED, struct err *err)
-{
-	return arrival_begin(a, err);
-}
-
-static int step_write(struct arrival *a, const struct step *step, struct err *err)
-{
-	return arrival_write(a, step->data, step->len, err);
-}
-
-static int step_end(struct arrival *a, const struct step *step, struct err *err)
-{
-	return arrival_end(a, step->data, err);
-}
-
-static int step_run(void *data, struct err *err)
-{
-	const struct step *step = data;
-
-	return step->run(step->arrival, step, err);
-}
-
 static void step_free(void *data)
 {
 	struct step *step = data;
@@ -194,17 +174,15 @@ static void step_free(void *data)
 	free(step);
 }
 
-static void snapshot_writer_submit(struct snapshot_writer *writer,
-	int (*run)(struct arrival *a, const struct step *step, struct err *err), const void *data,
-	size_t len, worker_done_fn *done)
+static void snapshot_writer_submit(struct snapshot_writer *writer, worker_run_fn *run,
+	const void *data, size_t len, worker_done_fn *done)
 {
 	struct step *step = xcalloc(1, sizeof(*step));
 
 	step->arrival = writer->arrival;
-	step->run = run;
 	step->data = len ? xmemdup(data, len) : NULL;
 	step->len = len;
-	writer->job = worker_submit(writer->worker, step_run, step, step_free, done, writer);
+	writer->job = worker_submit(writer->worker, run, step, step_free, done, writer);
 }
 
 static void snapshot_writer_on_written(int rc, const char *why, void *arg)
@@ -228,13 +206,13 @@ static void snapshot_writer_on_end(int rc, const char *why, void *arg)
 
 void snapshot_writer_add(struct snapshot_writer *writer, const void *data, size_t len)
 {
-	snapshot_writer_submit(writer, step_write, data, len, snapshot_writer_on_written);
+	snapshot_writer_submit(writer, arrival_write, data, len, snapshot_writer_on_written);
 }
 
 void snapshot_writer_finish(struct snapshot_writer *writer, const char *digest)
 {
-	snapshot_writer_submit(
-		writer, step_end, digest, digest ? strlen(digest) + 1 : 0, snapshot_writer_on_end);
+	snapshot_writer_submit(writer, arrival_end, digest, digest ? strlen(digest) + 1 : 0,
+		snapshot_writer_on_end);
 }
 
 struct snapshot_writer *snapshot_writer_new(const struct snapshot_writer_config *config)
@@ -256,7 +234,7 @@ struct snapshot_writer *snapshot_writer_new(const struct snapshot_writer_config 
 	writer->end = config->end;
 	writer->arg = config->arg;
 	writer->arrival = a;
-	snapshot_writer_submit(writer, step_begin, NULL, 0, snapshot_writer_on_written);
+	snapshot_writer_submit(writer, arrival_begin, NULL, 0, snapshot_writer_on_written);
 	return writer;
 }
 

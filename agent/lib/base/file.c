@@ -59,7 +59,7 @@ int file_read_fd(int fd, const char *path, struct buf *b, struct err *err)
 	return 0;
 }
 
-static int file_write_all(int fd, const char *data, size_t len)
+int file_write_all(int fd, const char *data, size_t len)
 {
 	while (len) {
 		ssize_t n = write(fd, data, len);

@@ -27,6 +27,8 @@ void closep(int *fd);
 int file_read(const char *path, struct buf *b, struct err *err) MUST_CHECK;
 /* The same for a file that is open; path is for the text. */
 int file_read_fd(int fd, const char *path, struct buf *b, struct err *err) MUST_CHECK;
+/* Writes all bytes, also if a signal interrupts it. Returns 0 or the errno of write(). */
+int file_write_all(int fd, const char *data, size_t len);
 int file_replace(
 	const char *path, const void *data, size_t len, mode_t mode, struct err *err) MUST_CHECK;
 /* The same, but the file gets the owner of its folder, so that a service that runs as that user can read it. */
