@@ -55,13 +55,11 @@ struct enroll_client {
 	void *arg;
 	enum client_state state;
 	char *server; /* as typed */
-	char *name;   /* in the token */
-	char *version;
 	char *remedy; /* NULL: none */
 	usec_t timeout;
 	struct token_psk psk;
 	const struct privkey *key;
-	struct enroll_request fields; /* of the request */
+	struct enroll_request fields; /* of the request; the name is from the token */
 	const char *(*connected)(int fd, void *arg);
 	struct buf request; /* a complete frame */
 	struct net_connect *connect;
@@ -85,8 +83,6 @@ void enroll_client_free(struct enroll_client *client)
 	enroll_request_done(&client->fields);
 	buf_done(&client->request);
 	free(client->server);
-	free(client->name);
-	free(client->version);
 	free(client->remedy);
 	free(client);
 }
@@ -153,9 +149,10 @@ static int client_verify(
 		rc = cert_check_key(answer->certificate, c->key, err);
 	if (rc < 0)
 		return rc;
-	if (strcmp(cert->subject, c->name) != 0)
+	if (strcmp(cert->subject, c->fields.name) != 0)
 		return err_set(err, -EBADMSG, "the certificate is for '%s', not for %s",
-			text_printable(cert->subject, strlen(cert->subject), shown), c->name);
+			text_printable(cert->subject, strlen(cert->subject), shown),
+			c->fields.name);
 	rc = bundle_parse(&bundle, answer->bundle, strlen(answer->bundle), err);
 	if (rc < 0)
 		return rc;
@@ -200,7 +197,7 @@ static void client_take_answer(struct enroll_client *c, const char *text, size_t
 	struct enroll_answer answer;
 	struct enroll_result result = {.rc = 0};
 	struct err err;
-	int rc = enroll_answer_decode(text, len, c->version, &answer, &err);
+	int rc = enroll_answer_decode(text, len, c->fields.version, &answer, &err);
 
 	if (rc == -EPROTONOSUPPORT) {
 		client_fail(c, rc, "%s", err.text);
@@ -232,7 +229,7 @@ static void client_take_explanation(struct enroll_client *c, const char *text, s
 {
 	struct enroll_answer answer = {.code = ENROLL_OK};
 
-	if (enroll_answer_decode(text, len, c->version, &answer, NULL) == 0 && answer.text)
+	if (enroll_answer_decode(text, len, c->fields.version, &answer, NULL) == 0 && answer.text)
 		client_fail(c, -EACCES, "Invalid token: %.*s", EXPLANATION_SHOWN, answer.text);
 	else
 		client_fail(
@@ -376,36 +373,26 @@ static void client_on_connected(int fd, const char *why, void *arg)
 		client_fail_connect(c, rc, err.text);
 }
 
-static int client_copy_fields(
+static int client_prepare(
 	struct enroll_client *c, const struct enroll_client_options *options, struct err *err)
 {
 	struct enroll_request *fields = &c->fields;
+	struct token token;
+	int rc = token_parse(options->token, &token, err);
 
-	*fields = (struct enroll_request){.name = xstrdup(c->name),
-		.version = xstrdup(c->version),
+	if (rc < 0)
+		return rc;
+	*fields = (struct enroll_request){.name = xstrdup(token.name),
+		.version = xstrdup(options->version),
 		.port = options->port,
 		.replaces_key = options->replaces_key,
 		.active = options->active,
 		.etcd = options->etcd ? xmemdup(options->etcd, sizeof(*options->etcd)) : NULL};
 	for (size_t i = 0; i < MIN(options->address_count, ENROLL_ADDRESSES_MAX); i++)
 		fields->addresses[fields->address_count++] = xstrdup(options->addresses[i]);
-	return csr_make(c->key, c->name, &fields->csr, err);
-}
-
-static int client_prepare(
-	struct enroll_client *c, const struct enroll_client_options *options, struct err *err)
-{
-	struct token token;
-	int rc = token_parse(options->token, &token, err);
-
-	if (rc < 0)
-		return rc;
-	c->name = xstrdup(token.name);
 	rc = token_derive(&token, &c->psk, err);
 	token_wipe(&token);
-	if (rc == 0)
-		rc = client_copy_fields(c, options, err);
-	return rc;
+	return rc < 0 ? rc : csr_make(c->key, fields->name, &fields->csr, err);
 }
 
 int enroll_client_new(struct enroll_client **ret, struct loop *loop,
@@ -424,7 +411,6 @@ int enroll_client_new(struct enroll_client **ret, struct loop *loop,
 	c->key = options->key;
 	c->connected = options->connected;
 	c->timeout = options->timeout ? options->timeout : TIMEOUT;
-	c->version = xstrdup(options->version);
 	c->remedy = xstrdup_null(options->remedy);
 	c->server = xstrdup(text_printable(options->server, strlen(options->server), shown));
 	buf_init(&c->request, ENROLL_REQUEST_MAX + FRAME_HEADER);

@@ -33,7 +33,7 @@ struct invitation_set {
 	size_t count;
 };
 
-struct invitation_store {
+struct invitations {
 	char *path;
 	struct worker *worker;
 	struct invitation_set current, committed, in_flight;
@@ -44,10 +44,6 @@ struct invitation_store {
 	struct list waits;	    /* struct invitations_wait */
 	bool dirty;		    /* `current` has changes without a number, such as an expiry */
 	bool held;		    /* see invitations_hold() */
-};
-
-struct invitations {
-	struct invitation_store store;
 };
 
 static const char *const state_names[] = {
@@ -108,8 +104,8 @@ static bool invitation_clock_is_over(struct invitation_entry *e, usec_t now)
 /* ---- the store ---- */
 
 /*
- * struct invitation_store: keeps the invitations of enroll/invitations.h in memory and on disk.
- * That header defines what a caller can rely on.
+ * The store keeps the invitations in memory and on disk.
+ * enroll/invitations.h defines what a caller can rely on.
  *
  * There are up to three copies of the entries. Changes and lookups use `current`; `committed` is
  * what the file holds; while a write is under way, `in_flight` is what it writes. A successful
@@ -141,33 +137,7 @@ static void invitation_set_done(struct invitation_set *set)
 	*set = (struct invitation_set){0};
 }
 
-static void invitation_store_init(
-	struct invitation_store *store, const char *path, struct worker *worker)
-{
-	*store = (struct invitation_store){.path = xstrdup(path), .worker = worker};
-	list_init(&store->waits);
-}
-
-static void invitation_store_done(struct invitation_store *store)
-{
-	struct invitations_wait *wait, *tmp;
-
-	worker_forget(store->job);
-	list_foreach_safe (wait, tmp, &store->waits, link)
-		list_del(&wait->link);
-	invitation_set_done(&store->current);
-	invitation_set_done(&store->committed);
-	invitation_set_done(&store->in_flight);
-	free(store->path);
-}
-
-/* Call after `current` was read from the file. */
-static void invitation_store_loaded(struct invitation_store *store)
-{
-	store->committed = invitation_set_copy(&store->current);
-}
-
-static struct writes *make_writes(const struct invitation_store *store)
+static struct writes *make_writes(const struct invitations *store)
 {
 	struct buf b = BUF_INIT(INVITATION_FILE_TEXT_MAX);
 	struct writes *writes;
@@ -187,7 +157,7 @@ static struct writes *make_writes(const struct invitation_store *store)
 	return writes;
 }
 
-static void invitation_store_undo(struct invitation_store *store)
+static void invitation_store_undo(struct invitations *store)
 {
 	invitation_set_done(&store->in_flight);
 	invitation_set_done(&store->current);
@@ -199,7 +169,7 @@ static void invitation_store_undo(struct invitation_store *store)
 /* Calls those whose changes are on disk or undone. Each call may remove other waiters, and may free
  * the store: the waiters to be called are therefore moved to a list of their own, and `store` is
  * not used after the first call. */
-static void invitation_store_notify(struct invitation_store *store, int rc, const char *why)
+static void invitation_store_notify(struct invitations *store, int rc, const char *why)
 {
 	struct invitations_wait *wait, *tmp;
 	struct list ready;
@@ -217,11 +187,11 @@ static void invitation_store_notify(struct invitation_store *store, int rc, cons
 	}
 }
 
-static void invitation_store_write(struct invitation_store *store);
+static void invitation_store_write(struct invitations *store);
 
 static void invitation_store_on_written(int rc, const char *why, void *arg)
 {
-	struct invitation_store *store = arg;
+	struct invitations *store = arg;
 
 	store->job = NULL;
 	if (rc < 0) {
@@ -236,7 +206,7 @@ static void invitation_store_on_written(int rc, const char *why, void *arg)
 	invitation_store_notify(store, rc, why);
 }
 
-static void invitation_store_write(struct invitation_store *store)
+static void invitation_store_write(struct invitations *store)
 {
 	if (store->job || store->held || store->changes == store->written)
 		return;
@@ -248,25 +218,9 @@ static void invitation_store_write(struct invitation_store *store)
 }
 
 /* Call after a change of `current`: writes it to disk. */
-static void invitation_store_changed(struct invitation_store *store)
+static void invitation_store_changed(struct invitations *store)
 {
 	store->changes++;
-	invitation_store_write(store);
-}
-
-/* These carry out invitations_settle() and invitations_hold(). */
-static bool invitation_store_settle(struct invitation_store *store, struct invitations_wait *wait)
-{
-	if (store->changes == store->written)
-		return false;
-	wait->until = store->changes;
-	list_add_tail(&store->waits, &wait->link);
-	return true;
-}
-
-static void invitation_store_hold(struct invitation_store *store, bool hold)
-{
-	store->held = hold;
 	invitation_store_write(store);
 }
 
@@ -280,8 +234,8 @@ const char *invitation_state_name(enum invitation_state state)
 static struct invitation_entry *invitations_do_find(
 	struct invitations *invitations, const void *identity, size_t len)
 {
-	return invitation_file_find(invitations->store.current.entries,
-		invitations->store.current.count, identity, len);
+	return invitation_file_find(
+		invitations->current.entries, invitations->current.count, identity, len);
 }
 
 static void drop_key(struct invitation_entry *e)
@@ -339,15 +293,15 @@ static bool expire_set(struct invitation_set *set, usec_t now)
 
 static void invitations_expire(struct invitations *invitations, usec_t now)
 {
-	if (expire_set(&invitations->store.current, now))
-		invitations->store.dirty = true;
-	expire_set(&invitations->store.committed, now);
-	expire_set(&invitations->store.in_flight, now);
+	if (expire_set(&invitations->current, now))
+		invitations->dirty = true;
+	expire_set(&invitations->committed, now);
+	expire_set(&invitations->in_flight, now);
 }
 
 static void invitations_forget(struct invitations *invitations, size_t index)
 {
-	struct invitation_set *set = &invitations->store.current;
+	struct invitation_set *set = &invitations->current;
 	struct invitation_entry *e = &set->entries[index];
 
 	set->count--;
@@ -357,53 +311,38 @@ static void invitations_forget(struct invitations *invitations, size_t index)
 
 static bool forget_old(struct invitations *invitations, usec_t now)
 {
-	size_t before = invitations->store.current.count;
+	size_t before = invitations->current.count;
 
-	for (size_t i = invitations->store.current.count; i-- > 0;) {
-		const struct invitation_entry *e = &invitations->store.current.entries[i];
+	for (size_t i = invitations->current.count; i-- > 0;) {
+		const struct invitation_entry *e = &invitations->current.entries[i];
 
 		if (!e->has_key && now > usec_add(e->ended, INVITATIONS_KEPT))
 			invitations_forget(invitations, i);
 	}
-	return invitations->store.current.count != before;
+	return invitations->current.count != before;
 }
 
 static void forget_oldest_ended(struct invitations *invitations)
 {
-	size_t oldest = invitations->store.current.count;
+	size_t oldest = invitations->current.count;
 
-	for (size_t i = 0; i < invitations->store.current.count; i++) {
-		const struct invitation_entry *e = &invitations->store.current.entries[i];
+	for (size_t i = 0; i < invitations->current.count; i++) {
+		const struct invitation_entry *e = &invitations->current.entries[i];
 
 		if (!invitations_is_open(e) &&
-			(oldest == invitations->store.current.count ||
-				ended_at(e) <
-					ended_at(&invitations->store.current.entries[oldest])))
+			(oldest == invitations->current.count ||
+				ended_at(e) < ended_at(&invitations->current.entries[oldest])))
 			oldest = i;
 	}
-	if (oldest < invitations->store.current.count)
+	if (oldest < invitations->current.count)
 		invitations_forget(invitations, oldest);
 }
 
 void invitations_sweep(struct invitations *invitations, usec_t now)
 {
 	invitations_expire(invitations, now);
-	if (forget_old(invitations, now) || invitations->store.dirty)
-		invitation_store_changed(&invitations->store);
-}
-
-static int invitations_do_load(struct invitations *invitations, struct buf *b, struct err *err)
-{
-	struct err why;
-	int rc = invitation_file_decode(
-		b, &invitations->store.current.entries, &invitations->store.current.count, &why);
-
-	if (rc < 0)
-		return err_set(err, rc,
-			"%s is damaged (%s); restore it, or move it away, which ends all "
-			"invitations made on this server",
-			invitations->store.path, why.text);
-	return 0;
+	if (forget_old(invitations, now) || invitations->dirty)
+		invitation_store_changed(invitations);
 }
 
 int invitations_load(struct invitations **ret, struct worker *worker, const char *path, usec_t now,
@@ -411,9 +350,13 @@ int invitations_load(struct invitations **ret, struct worker *worker, const char
 {
 	struct buf b = BUF_INIT(INVITATION_FILE_TEXT_MAX);
 	struct invitations *invitations = xcalloc(1, sizeof(*invitations));
+	struct invitation_set *set = &invitations->current;
+	struct err why;
 	int rc;
 
-	invitation_store_init(&invitations->store, path, worker);
+	invitations->path = xstrdup(path);
+	invitations->worker = worker;
+	list_init(&invitations->waits);
 	rc = file_check_secret(path, err);
 	if (rc == -ENOENT) {
 		*ret = invitations;
@@ -424,14 +367,20 @@ int invitations_load(struct invitations **ret, struct worker *worker, const char
 		buf_reserve(&b, INVITATION_FILE_TEXT_MAX);
 		rc = file_read(path, &b, err);
 	}
-	if (rc == 0)
-		rc = invitations_do_load(invitations, &b, err);
+	if (rc == 0) {
+		rc = invitation_file_decode(&b, &set->entries, &set->count, &why);
+		if (rc < 0)
+			err_set(err, rc,
+				"%s is damaged (%s); restore it, or move it away, which ends "
+				"all invitations made on this server",
+				path, why.text);
+	}
 	buf_wipe(&b);
 	if (rc < 0) {
 		invitations_free(invitations);
 		return rc;
 	}
-	invitation_store_loaded(&invitations->store);
+	invitations->committed = invitation_set_copy(set);
 	invitations_expire(invitations, now);
 	*ret = invitations;
 	return 0;
@@ -439,15 +388,27 @@ int invitations_load(struct invitations **ret, struct worker *worker, const char
 
 void invitations_free(struct invitations *invitations)
 {
+	struct invitations_wait *wait, *tmp;
+
 	if (!invitations)
 		return;
-	invitation_store_done(&invitations->store);
+	worker_forget(invitations->job);
+	list_foreach_safe (wait, tmp, &invitations->waits, link)
+		list_del(&wait->link);
+	invitation_set_done(&invitations->current);
+	invitation_set_done(&invitations->committed);
+	invitation_set_done(&invitations->in_flight);
+	free(invitations->path);
 	free(invitations);
 }
 
 bool invitations_settle(struct invitations *invitations, struct invitations_wait *wait)
 {
-	return invitation_store_settle(&invitations->store, wait);
+	if (invitations->changes == invitations->written)
+		return false;
+	wait->until = invitations->changes;
+	list_add_tail(&invitations->waits, &wait->link);
+	return true;
 }
 
 void invitations_leave(struct invitations_wait *wait)
@@ -457,7 +418,8 @@ void invitations_leave(struct invitations_wait *wait)
 
 void invitations_hold(struct invitations *invitations, bool hold)
 {
-	invitation_store_hold(&invitations->store, hold);
+	invitations->held = hold;
+	invitation_store_write(invitations);
 }
 
 static int check_new(struct invitations *invitations, const char *name, const void *identity,
@@ -479,8 +441,8 @@ static int check_new(struct invitations *invitations, const char *name, const vo
 /* Ends the invitations that a new one of that name replaces. */
 static void end_replaced(struct invitations *invitations, const char *name, usec_t now)
 {
-	for (size_t i = 0; i < invitations->store.current.count; i++) {
-		struct invitation_entry *e = &invitations->store.current.entries[i];
+	for (size_t i = 0; i < invitations->current.count; i++) {
+		struct invitation_entry *e = &invitations->current.entries[i];
 
 		if (!e->has_key || strcmp(e->name, name) != 0)
 			continue;
@@ -497,7 +459,7 @@ static void end_replaced(struct invitations *invitations, const char *name, usec
  * can take the place of an ended one or of one that it replaces. */
 static bool has_room(const struct invitations *invitations, const char *name)
 {
-	const struct invitation_set *now = &invitations->store.current;
+	const struct invitation_set *now = &invitations->current;
 
 	if (now->count < INVITATIONS_MAX)
 		return true;
@@ -527,12 +489,12 @@ int invitations_add(struct invitations *invitations, const char *name, bool voti
 			INVITATIONS_MAX);
 	end_replaced(invitations, name, now);
 	forget_old(invitations, now);
-	if (invitations->store.current.count >= INVITATIONS_MAX)
+	if (invitations->current.count >= INVITATIONS_MAX)
 		forget_oldest_ended(invitations);
-	grown = invitation_set_copy(&invitations->store.current);
-	invitation_set_done(&invitations->store.current);
+	grown = invitation_set_copy(&invitations->current);
+	invitation_set_done(&invitations->current);
 	e = &grown.entries[grown.count++];
-	invitations->store.current = grown;
+	invitations->current = grown;
 	snprintf(e->name, sizeof(e->name), "%s", name);
 	e->voting = voting;
 	e->state = INVITATION_PENDING;
@@ -541,15 +503,15 @@ int invitations_add(struct invitations *invitations, const char *name, bool voti
 	memcpy(e->identity, identity, sizeof(e->identity));
 	memcpy(e->key, key, sizeof(e->key));
 	e->has_key = true;
-	invitation_store_changed(&invitations->store);
+	invitation_store_changed(invitations);
 	return 0;
 }
 
-static void used_text(const struct invitation_entry *e, struct err *err)
+static int used_error(const struct invitation_entry *e, struct err *err)
 {
 	char when[NUM_UTC_MAX];
 
-	err_set(err, -EALREADY, "already used by %s at %s", e->address,
+	return err_set(err, -EALREADY, "already used by %s at %s", e->address,
 		num_format_utc(e->ended ? e->ended : e->asked, when));
 }
 
@@ -559,8 +521,8 @@ int invitations_revoke(
 	struct invitation_entry *live = NULL, *used = NULL;
 
 	invitations_expire(invitations, now);
-	for (size_t i = 0; i < invitations->store.current.count; i++) {
-		struct invitation_entry *e = &invitations->store.current.entries[i];
+	for (size_t i = 0; i < invitations->current.count; i++) {
+		struct invitation_entry *e = &invitations->current.entries[i];
 
 		if (strcmp(e->name, name) != 0)
 			continue;
@@ -571,21 +533,21 @@ int invitations_revoke(
 		if (e->lapsed && e->state != INVITATION_USED) {
 			/* final: it must not become valid again when the clock is corrected */
 			invitations_finish(e, INVITATION_EXPIRED, e->lapsed);
-			invitations->store.dirty = true;
+			invitations->dirty = true;
 		}
 	}
 	if (live) {
 		invitations_finish(live, INVITATION_REVOKED, now);
-		invitation_store_changed(&invitations->store);
+		invitation_store_changed(invitations);
 		return 0;
 	}
 	if (!used)
 		return err_set(err, -ENOENT, "there is no pending invitation of %s on this server",
 			name_valid(name) ? name : "that name");
-	used_text(used, err);
+	used_error(used, err);
 	if (used->has_key) {
 		drop_key(used);
-		invitation_store_changed(&invitations->store);
+		invitation_store_changed(invitations);
 	}
 	return err_wrap(err, -EALREADY, "the invitation of %s was redeemed", name);
 }
@@ -632,12 +594,12 @@ bool invitations_find(struct invitations *invitations, const void *identity, siz
 
 size_t invitations_count(const struct invitations *invitations)
 {
-	return invitations->store.current.count;
+	return invitations->current.count;
 }
 
 void invitations_at(const struct invitations *invitations, size_t index, struct invitation *ret)
 {
-	invitations_fill(&invitations->store.current.entries[index], ret);
+	invitations_fill(&invitations->current.entries[index], ret);
 }
 
 /* True when the invitation was revoked by a newer one of the same name. */
@@ -645,8 +607,7 @@ static bool was_replaced(const struct invitations *invitations, const struct inv
 {
 	/* entries are in order of creation */
 	for (const struct invitation_entry *newer = e + 1;
-		newer < invitations->store.current.entries + invitations->store.current.count;
-		newer++) {
+		newer < invitations->current.entries + invitations->current.count; newer++) {
 		if (strcmp(newer->name, e->name) == 0 && newer->created == e->ended)
 			return true;
 	}
@@ -681,8 +642,7 @@ int invitations_why_not(struct invitations *invitations, const void *identity, s
 			"revoked at %s, make a new one with: collective invite %s",
 			num_format_utc(e->ended, when), e->name);
 	default:
-		used_text(e, err);
-		return -EALREADY;
+		return used_error(e, err);
 	}
 }
 
@@ -702,10 +662,8 @@ int invitations_claim(struct invitations *invitations,
 	if (e->state != INVITATION_PENDING) {
 		if (strcmp(e->redeemer, redeemer) == 0)
 			return e->state == INVITATION_USED ? 2 : 1;
-		if (e->state == INVITATION_USED) {
-			used_text(e, err);
-			return -EALREADY;
-		}
+		if (e->state == INVITATION_USED)
+			return used_error(e, err);
 		return err_set(err, -EALREADY,
 			"being used by %s with another key since %s; if that was given up, make a "
 			"new one with: collective invite %s",
@@ -716,7 +674,7 @@ int invitations_claim(struct invitations *invitations,
 	snprintf(e->address, sizeof(e->address), "%s",
 		invitation_file_address_valid(address) ? address : "?");
 	e->asked = now;
-	invitation_store_changed(&invitations->store);
+	invitation_store_changed(invitations);
 	return 0;
 }
 
@@ -732,7 +690,7 @@ void invitations_release(struct invitations *invitations,
 	e->state = INVITATION_PENDING;
 	e->redeemer[0] = e->address[0] = '\0';
 	e->asked = 0;
-	invitation_store_changed(&invitations->store);
+	invitation_store_changed(invitations);
 }
 
 int invitations_mark_used(struct invitations *invitations,
@@ -754,6 +712,6 @@ int invitations_mark_used(struct invitations *invitations,
 	e->ended = now;
 	if (now >= e->expires)
 		drop_key(e);
-	invitation_store_changed(&invitations->store);
+	invitation_store_changed(invitations);
 	return 0;
 }

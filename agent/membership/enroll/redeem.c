@@ -152,8 +152,9 @@ static void redeem_refuse(struct redeem *r, enum enroll_code code, const char *t
 	r->answer = (struct enroll_answer){.code = code, .text = xstrdup(text)};
 }
 
-static void redeem_after_binding(struct redeem *r, int rc, const char *why)
+static void redeem_after_binding(struct invitations_wait *wait, int rc, const char *why)
 {
+	struct redeem *r = CONTAINER_OF(wait, struct redeem, disk);
 	struct redeems *all = r->all;
 	struct err err;
 
@@ -168,8 +169,9 @@ static void redeem_after_binding(struct redeem *r, int rc, const char *why)
 	redeem_answer_all(r);
 }
 
-static void redeem_after_noting(struct redeem *r, int rc, const char *why)
+static void redeem_after_noting(struct invitations_wait *wait, int rc, const char *why)
 {
+	struct redeem *r = CONTAINER_OF(wait, struct redeem, disk);
 	struct redeems *all = r->all;
 	struct err err = {""};
 
@@ -188,8 +190,9 @@ static void redeem_after_noting(struct redeem *r, int rc, const char *why)
 	redeem_answer_all(r);
 }
 
-static void redeem_after_releasing(struct redeem *r, int rc, const char *why)
+static void redeem_after_releasing(struct invitations_wait *wait, int rc, const char *why)
 {
+	struct redeem *r = CONTAINER_OF(wait, struct redeem, disk);
 	struct redeems *all = r->all;
 
 	/* on an error the invitation stays bound to this key, which may ask again */
@@ -198,32 +201,14 @@ static void redeem_after_releasing(struct redeem *r, int rc, const char *why)
 	redeem_answer_all(r);
 }
 
-static void redeem_on_disk(struct invitations_wait *wait, int rc, const char *why)
-{
-	struct redeem *r = CONTAINER_OF(wait, struct redeem, disk);
-
-	switch (r->state) {
-	case REDEEM_BINDING:
-		redeem_after_binding(r, rc, why);
-		break;
-	case REDEEM_NOTING:
-		redeem_after_noting(r, rc, why);
-		break;
-	case REDEEM_RELEASING:
-		redeem_after_releasing(r, rc, why);
-		break;
-	case REDEEM_ASKED:
-		break;
-	}
-}
-
 /* Enters a state that ends when all changes of the invitations are on disk. May free r. */
-static void redeem_go_on(struct redeem *r, enum redeem_state state)
+static void redeem_go_on(struct redeem *r, enum redeem_state state,
+	void (*next)(struct invitations_wait *wait, int rc, const char *why))
 {
 	r->state = state;
-	r->disk.done = redeem_on_disk;
+	r->disk.done = next;
 	if (!invitations_settle(r->all->invitations, &r->disk))
-		redeem_on_disk(&r->disk, 0, "");
+		next(&r->disk, 0, "");
 }
 
 int redeem_ask(struct redeems *all, const unsigned char identity[INVITATION_IDENTITY_LEN],
@@ -260,7 +245,7 @@ int redeem_ask(struct redeems *all, const unsigned char identity[INVITATION_IDEN
 	r->bound_here = rc == 0;
 	r->pub.used_before = rc == 2;
 	list_add_tail(&r->waiters, &waiter->link);
-	redeem_go_on(r, REDEEM_BINDING);
+	redeem_go_on(r, REDEEM_BINDING, redeem_after_binding);
 	return 0;
 }
 
@@ -273,9 +258,9 @@ void enroll_redeem_done(struct enroll_redeem *redeem, const char *certificate, c
 	r->answer = (struct enroll_answer){
 		.code = ENROLL_OK, .certificate = xstrdup(certificate), .bundle = xstrdup(bundle)};
 	if (rc == 0)
-		redeem_go_on(r, REDEEM_NOTING);
+		redeem_go_on(r, REDEEM_NOTING, redeem_after_noting);
 	else
-		redeem_after_noting(r, rc, why.text);
+		redeem_after_noting(&r->disk, rc, why.text);
 }
 
 void enroll_redeem_fail(
@@ -289,5 +274,5 @@ void enroll_redeem_fail(
 		return;
 	}
 	invitations_release(r->all->invitations, r->identity, clock_wall());
-	redeem_go_on(r, REDEEM_RELEASING);
+	redeem_go_on(r, REDEEM_RELEASING, redeem_after_releasing);
 }

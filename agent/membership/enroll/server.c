@@ -275,11 +275,10 @@ static void enroll_conn_on_readable(struct buf *received, void *arg)
 	enroll_conn_request(c, frame.body, frame.len);
 }
 
-static void enroll_conn_on_closed(int rc, const char *why, void *arg)
+static void enroll_conn_on_closed(int rc, const char *why UNUSED, void *arg)
 {
 	struct enroll_conn *c = arg;
 
-	(void)why;
 	if (c->state == CONN_HANDSHAKE && rc == -EPROTO)
 		c->server->stats.garbage++;
 	enroll_conn_free(c);
