@@ -264,23 +264,16 @@ static int peer_check_key(const struct peer *peer, struct err *err)
 	return rc;
 }
 
-static int peer_check(const struct peer *peer, struct err *err)
-{
-	int rc = peer->dialled ? peer_check_dialled(peer, err) : peer_check_key(peer, err);
-
-	if (rc == 0 && !tls_protocol(stream_tls(peer->handshake)))
-		return err_set(err, -EPROTONOSUPPORT,
-			"collectived on %s is too old for requests of other members: upgrade it",
-			peer_shown(peer));
-	return rc;
-}
-
 static void peer_on_ready(void *arg)
 {
 	struct peer *peer = arg;
 	struct err err = {""};
-	int rc = peer_check(peer, &err);
+	int rc = peer->dialled ? peer_check_dialled(peer, &err) : peer_check_key(peer, &err);
 
+	if (rc == 0 && !tls_protocol(stream_tls(peer->handshake)))
+		rc = err_set(&err, -EPROTONOSUPPORT,
+			"collectived on %s is too old for requests of other members: upgrade it",
+			peer_shown(peer));
 	if (rc < 0)
 		link_fail(peer->connection, rc, err.text);
 	else

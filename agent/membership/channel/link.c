@@ -181,15 +181,6 @@ static void link_stream_ask_turn(struct link_stream *s)
 	loop_defer_schedule(s->link->defer);
 }
 
-/* The other side has opened a stream. Takes the subject. */
-static void link_stream_accept(struct link *link, uint32_t number, json *subject)
-{
-	struct link_stream *s = link_stream_new(link, number);
-
-	s->offered = subject;
-	link_stream_wake(s);
-}
-
 /* ---- messages ---- */
 
 static void link_stream_count_consumed(struct link_stream *s, size_t len)
@@ -556,16 +547,6 @@ void link_refuse(struct link *link, int rc, const char *why)
 	loop_defer_schedule(link->defer);
 }
 
-static void link_end_streams(struct link *link)
-{
-	struct link_stream *s;
-
-	for (size_t i = 0; i < LINK_BUCKETS; i++) {
-		while ((s = list_first(&link->streams[i], struct link_stream, bucket)))
-			link_stream_abort(s);
-	}
-}
-
 /* ---- steps ---- */
 
 /* Calls the callbacks that are due now. Those that become due meanwhile have to wait for the next step. */
@@ -600,24 +581,26 @@ static void link_pump(struct link *link)
 	}
 }
 
-static void link_step(struct link *link)
+static void link_step(void *arg)
 {
+	struct link *link = arg;
+	struct link_stream *s;
+
 	link->busy = true;
 	link_call_streams(link);
 	if (link->greeted && !link->ended)
 		link_pump(link);
-	if (link->ended)
-		link_end_streams(link);
+	if (link->ended) {
+		for (size_t i = 0; i < LINK_BUCKETS; i++) {
+			while ((s = list_first(&link->streams[i], struct link_stream, bucket)))
+				link_stream_abort(s);
+		}
+	}
 	if (link->ended && !link->leaving && !link->freed)
 		link->ops.closed(link->rc, link->why.text, link->arg);
 	link->busy = false;
 	if (link->freed)
 		free(link);
-}
-
-static void link_on_defer(void *arg)
-{
-	link_step(arg);
 }
 
 /* ---- messages ---- */
@@ -643,6 +626,7 @@ static int link_on_hello(struct link *link, const struct message *m, struct err 
 static int link_on_open(struct link *link, const struct message *m, struct err *err)
 {
 	json *subject = NULL;
+	struct link_stream *s;
 	int rc;
 
 	if (!link->ops.open)
@@ -656,7 +640,9 @@ static int link_on_open(struct link *link, const struct message *m, struct err *
 	if (rc < 0)
 		return rc;
 	link->last = m->stream;
-	link_stream_accept(link, m->stream, subject);
+	s = link_stream_new(link, m->stream);
+	s->offered = subject;
+	link_stream_wake(s);
 	return 0;
 }
 
@@ -737,11 +723,6 @@ static void link_on_readable(struct buf *received, void *arg)
 	link_step(link);
 }
 
-static void link_on_drained(void *arg)
-{
-	link_step(arg);
-}
-
 static void link_on_closed(int rc, const char *why, void *arg)
 {
 	struct link *link = arg;
@@ -769,30 +750,24 @@ static void link_on_ping(void *arg)
 	loop_timer_after(link->ping, PING_INTERVAL);
 }
 
-static void link_send_hello(struct link *link, const json *hello)
-{
-	struct buf text = BUF_INIT(LINK_SUBJECT_MAX);
-
-	if (json_print(hello, &text) < 0)
-		link_fail(link, -EMSGSIZE, "the hello is too long");
-	else
-		link_tell(link, MESSAGE_HELLO, 0, text.data, text.len);
-	buf_done(&text);
-}
-
 void link_connect(struct link *link, struct stream *stream, const json *hello)
 {
 	static const struct stream_ops ops = {
 		.readable = link_on_readable,
-		.drained = link_on_drained,
+		.drained = link_step,
 		.closed = link_on_closed,
 	};
+	CLEANUP(buf_done) struct buf text = BUF_INIT(LINK_SUBJECT_MAX);
 
 	link->stream = stream;
 	stream_set_user(stream, &limits, &ops, link);
 	loop_timer_after(link->ping, PING_INTERVAL);
-	if (hello)
-		link_send_hello(link, hello);
+	if (!hello)
+		return;
+	if (json_print(hello, &text) < 0)
+		link_fail(link, -EMSGSIZE, "the hello is too long");
+	else
+		link_tell(link, MESSAGE_HELLO, 0, text.data, text.len);
 }
 
 struct link *link_new(struct loop *loop, const struct link_ops *ops, void *arg)
@@ -807,7 +782,7 @@ struct link *link_new(struct loop *loop, const struct link_ops *ops, void *arg)
 	list_init(&link->ready);
 	list_init(&link->due);
 	list_init(&link->turns);
-	link->defer = loop_defer_new(loop, link_on_defer, link);
+	link->defer = loop_defer_new(loop, link_step, link);
 	link->ping = loop_timer_new(loop, "connection to a member", link_on_ping, link);
 	return link;
 }
