@@ -372,15 +372,10 @@ static struct events_snapshot *events_snapshot_make(struct events *e)
 	return snapshot;
 }
 
-static void events_snapshot_forget(struct events *e)
-{
-	events_snapshot_put(TAKE(e->snapshot));
-}
-
 struct events_snapshot *events_snapshot_get(struct events *e)
 {
 	if (e->snapshot && e->snapshot->seq != e->seq)
-		events_snapshot_forget(e);
+		events_snapshot_put(TAKE(e->snapshot));
 	if (!e->snapshot) {
 		e->snapshot = events_snapshot_make(e);
 		e->snapshot->users = 1;
@@ -453,9 +448,7 @@ static void events_publish_quorum(struct events *e)
 
 static void events_publish_batch(struct event *event, void *arg)
 {
-	struct events *e = arg;
-
-	events_publish(e, 0, event);
+	events_publish(arg, 0, event);
 }
 
 static void events_publish_changes(const struct manager_change *changes, size_t n, void *arg)
@@ -468,7 +461,7 @@ static void events_publish_changes(const struct manager_change *changes, size_t 
 static void events_begin(struct events *e, int64_t copy)
 {
 	window_clear(e);
-	events_snapshot_forget(e);
+	events_snapshot_put(TAKE(e->snapshot));
 	e->floor = e->last = copy;
 	snprintf(e->run, sizeof(e->run), "%016" PRIx64, random_u64());
 	e->begun = e->beginning = true;
@@ -488,11 +481,6 @@ static void events_begun(struct events *e)
 		if (listener->begun)
 			listener->begun(listener->arg);
 	}
-}
-
-static bool events_may_begin(struct events *e, const struct replica *replica)
-{
-	return roster_complete(member_roster(e->member)) && replica_age(replica) == 0;
 }
 
 /* The managers are known as of the copy's revision. */
@@ -520,7 +508,9 @@ static void events_on_look(void *arg)
 	int64_t copy;
 	bool done;
 
-	if (!db || (begins && !events_may_begin(e, replica)))
+	if (!db)
+		return;
+	if (begins && (!roster_complete(member_roster(member)) || replica_age(replica) != 0))
 		return;
 	loop_doing(e->loop, "events");
 	copy = replica_revision(replica);
@@ -551,9 +541,8 @@ void events_changed(struct events *e)
 		loop_defer_schedule(e->look);
 }
 
-static void events_on_copy(int64_t revision, void *arg)
+static void events_on_copy(int64_t revision UNUSED, void *arg)
 {
-	(void)revision;
 	events_changed(arg);
 }
 
@@ -619,7 +608,7 @@ void events_free(struct events *e)
 	if (!e)
 		return;
 	events_detach(e);
-	events_snapshot_forget(e);
+	events_snapshot_put(TAKE(e->snapshot));
 	window_clear(e);
 	manager_changes_free(e->managers);
 	loop_defer_free(e->look);

@@ -106,13 +106,6 @@ static void hooks_job_free(struct hooks_job *job)
 	free(job);
 }
 
-/* True: the event can be reported together with those of the job. */
-static bool hooks_job_joins(
-	const struct hooks_job *job, const char *hook, const struct event *event)
-{
-	return event->kind == EVENT_MANAGER && text_eq(job->hook, hook);
-}
-
 /* Makes the text "" where the events differ. */
 static void join_side(char *side, const char *text)
 {
@@ -214,24 +207,12 @@ struct refusal {
 	usec_t at; /* when a search last found it */
 };
 
-static void hooks_refused_init(struct hooks_refused *refused)
-{
-	list_init(&refused->list);
-	refused->n = 0;
-}
-
 static void hooks_refused_drop(struct hooks_refused *refused, struct refusal *refusal)
 {
 	list_del(&refusal->link);
 	refused->n--;
 	free(refusal->text);
 	free(refusal);
-}
-
-static void hooks_refused_done(struct hooks_refused *refused)
-{
-	while (!list_empty(&refused->list))
-		hooks_refused_drop(refused, list_first(&refused->list, struct refusal, link));
 }
 
 static void refusal_add(struct hooks_refused *refused, const char *event, const char *text)
@@ -256,7 +237,8 @@ static void refusal_add(struct hooks_refused *refused, const char *event, const 
 	log_warning("hooks", "%s: not run: %s", event, text);
 }
 
-static void update_event(
+/* Updates the list with the result of a search. event must be a constant text. */
+static void hooks_refused_update(
 	struct hooks_refused *refused, const char *event, char *const *texts, size_t n)
 {
 	struct refusal *refusal, *tmp;
@@ -271,14 +253,6 @@ static void update_event(
 	}
 	for (size_t i = 0; i < n; i++)
 		refusal_add(refused, event, texts[i]);
-}
-
-/* Updates the list with the result of a search. event must be a constant text. */
-static void hooks_refused_note(
-	struct hooks_refused *refused, const char *event, const struct hooks_programs *programs)
-{
-	update_event(refused, event, programs->refused, programs->n_refused);
-	update_event(refused, NO_EVENT, programs->misnamed, programs->n_misnamed);
 }
 
 /* [{"event","error","at"}], new. */
@@ -320,9 +294,7 @@ static json *hooks_refused_to_json(const struct hooks_refused *refused)
 
 struct hooks_queue {
 	const struct runtime *rt;
-	struct events *events;
-	struct hooks_refused *refused;
-	struct hooks_results *results;
+	struct hooks *hooks; /* records what became of the programs */
 	struct loop_defer *next;
 	struct loop_timer *settled;
 	struct list queue; /* of struct hooks_job; the first one runs */
@@ -339,8 +311,6 @@ struct hooks_queue {
 	struct child *child;
 	usec_t began, began_wall;
 };
-
-/* ---- the queue ---- */
 
 /* True: the programs of the first job are being searched or run, so nothing can be added to it. */
 static bool first_is_started(const struct hooks_queue *queue)
@@ -396,7 +366,7 @@ static struct hooks_job *job_to_join(
 
 	if (!last || (last == hooks_queue_first(queue) && first_is_started(queue)))
 		return NULL;
-	return hooks_job_joins(last, hook, event) ? last : NULL;
+	return event->kind == EVENT_MANAGER && text_eq(last->hook, hook) ? last : NULL;
 }
 
 /* hook must be a constant text. */
@@ -417,7 +387,7 @@ static void hooks_queue_add(struct hooks_queue *queue, const char *hook, const s
 		queue->waiting++;
 	}
 	before = job->nodes.len;
-	hooks_job_add(job, event, queue->events, now);
+	hooks_job_add(job, event, queue->hooks->events, now);
 	queue->names += job->nodes.len - before;
 	loop_defer_schedule(queue->next);
 }
@@ -433,7 +403,7 @@ static void hooks_queue_add_result(struct hooks_queue *queue, const struct child
 		.took = loop_now(queue->rt->loop) - queue->began,
 	};
 
-	hooks_results_add(queue->results, &run, result);
+	hooks_results_add(&queue->hooks->results, &run, result);
 	queue->at++;
 	loop_defer_schedule(queue->next);
 }
@@ -485,7 +455,10 @@ static void hooks_queue_on_found(struct hooks_programs *programs, void *arg)
 	queue->programs = *programs;
 	queue->found = true;
 	queue->at = 0;
-	hooks_refused_note(queue->refused, hooks_queue_first(queue)->hook, &queue->programs);
+	hooks_refused_update(&queue->hooks->refused, hooks_queue_first(queue)->hook,
+		programs->refused, programs->n_refused);
+	hooks_refused_update(
+		&queue->hooks->refused, NO_EVENT, programs->misnamed, programs->n_misnamed);
 	loop_defer_schedule(queue->next);
 }
 
@@ -497,7 +470,7 @@ static bool must_wait_for_more(struct hooks_queue *queue, const struct hooks_job
 
 	if (!job->collects)
 		return false;
-	if (now >= until && events_unfinished(queue->events))
+	if (now >= until && events_unfinished(queue->hooks->events))
 		until = now + CHECK_AGAIN;
 	if (now < until)
 		loop_timer_at(queue->settled, until);
@@ -534,19 +507,15 @@ static void hooks_queue_on_next(void *arg)
 
 /* ---- new and free ---- */
 
-/* refused and results record what became of the programs; they must outlive the queue. */
-static struct hooks_queue *hooks_queue_new(const struct runtime *rt, struct events *events,
-	struct hooks_refused *refused, struct hooks_results *results)
+static struct hooks_queue *hooks_queue_new(struct hooks *h)
 {
 	struct hooks_queue *queue = xcalloc(1, sizeof(*queue));
 
-	queue->rt = rt;
-	queue->events = events;
-	queue->refused = refused;
-	queue->results = results;
+	queue->hooks = h;
+	queue->rt = h->rt;
 	list_init(&queue->queue);
-	queue->next = loop_low_priority_new(rt->loop, hooks_queue_on_next, queue);
-	queue->settled = loop_timer_new(rt->loop, "hooks", hooks_queue_on_next, queue);
+	queue->next = loop_low_priority_new(h->rt->loop, hooks_queue_on_next, queue);
+	queue->settled = loop_timer_new(h->rt->loop, "hooks", hooks_queue_on_next, queue);
 	return queue;
 }
 
@@ -589,11 +558,6 @@ static usec_t hooks_queue_delay(const struct hooks_queue *queue)
 			return loop_now(queue->rt->loop) - job->created;
 	}
 	return 0;
-}
-
-static uint64_t hooks_queue_dropped(const struct hooks_queue *queue)
-{
-	return queue->dropped;
 }
 
 /* ---- which events have a hook ---- */
@@ -660,10 +624,10 @@ struct hooks *hooks_new(const struct runtime *rt, struct events *events)
 	h->events = events;
 	h->listener =
 		(struct events_listener){.fn = hooks_on_event, .begun = hooks_on_begun, .arg = h};
-	hooks_refused_init(&h->refused);
+	list_init(&h->refused.list);
 	hooks_results_init(&h->results);
-	h->quorum = hooks_queue_new(rt, events, &h->refused, &h->results);
-	h->others = hooks_queue_new(rt, events, &h->refused, &h->results);
+	h->quorum = hooks_queue_new(h);
+	h->others = hooks_queue_new(h);
 	events_listen(events, &h->listener);
 	return h;
 }
@@ -676,7 +640,8 @@ void hooks_free(struct hooks *h)
 	hooks_queue_free(h->quorum);
 	hooks_queue_free(h->others);
 	hooks_results_done(&h->results);
-	hooks_refused_done(&h->refused);
+	while (!list_empty(&h->refused.list))
+		hooks_refused_drop(&h->refused, list_first(&h->refused.list, struct refusal, link));
 	free(h);
 }
 
@@ -687,14 +652,10 @@ void hooks_to_json(const struct hooks *h, json *answer)
 
 	if (!running)
 		running = hooks_queue_running(h->others);
-	if (running)
-		json_set_str(one, "running", running);
-	else
-		json_set_null(one, "running");
+	json_set_str(one, "running", running);
 	json_set_number(one, "waiting",
 		(int64_t)(hooks_queue_waiting(h->quorum) + hooks_queue_waiting(h->others)));
-	json_set_number(one, "dropped",
-		(int64_t)(hooks_queue_dropped(h->quorum) + hooks_queue_dropped(h->others)));
+	json_set_number(one, "dropped", (int64_t)(h->quorum->dropped + h->others->dropped));
 	json_set(one, "refused", hooks_refused_to_json(&h->refused));
 	json_set(one, "last", hooks_results_to_json(&h->results));
 }

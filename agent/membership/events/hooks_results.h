@@ -14,6 +14,8 @@
 struct child_result;
 
 #define HOOKS_FAILURES_MAX 16
+#define HOOKS_LINES	   5
+#define HOOKS_LINE_MAX	   400 /* bytes; a longer line is "..." and its end */
 
 /* The programs whose last run for an event has failed, the oldest first. A plain value, which a worker can get. */
 struct hooks_failures {
@@ -47,5 +49,9 @@ void hooks_results_add(struct hooks_results *results, const struct hooks_run *ru
 void hooks_failures_forget(struct hooks_failures *failures, const struct hooks_failure *failure);
 /* [{"event","program","at","took","status","error","output"}], new. */
 json *hooks_results_to_json(const struct hooks_results *results);
+
+/* The last HOOKS_LINES lines that are not blank, with '\n' between them. Characters that can't be
+ * shown (text_char_printable()) are '?'. New. */
+char *hooks_last_lines(const char *output, size_t len);
 
 #endif

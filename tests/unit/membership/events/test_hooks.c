@@ -12,7 +12,7 @@
 #include "base/mem.h"
 #include "events/event.h"
 #include "events/hooks_find.h"
-#include "events/hooks_output.h"
+#include "events/hooks_results.h"
 #include "tests/lib/suite.h"
 
 /* ---- finding programs ---- */
