@@ -14,29 +14,25 @@
 #include "failover/executor.h"
 
 #include <inttypes.h>
-#include <stdbool.h>
-#include <stddef.h>
-#include <stdint.h>
 #include <stdio.h>
 #include <string.h>
 
-#include "base/bitset.h"
 #include "base/buf.h"
 #include "base/hash.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/name.h"
 #include "base/text.h"
-#include "base/usec.h"
 #include "conf/conf.h"
 #include "copy/replica.h"
 #include "core/failover.h"
-#include "core/planner.h"
 #include "core/roster.h"
 #include "etcd/client.h"
 #include "etcd/txn.h"
 #include "failover/env.h"
 #include "failover/node_scan.h"
+#include "failover/outlook.h"
+#include "failover/summary.h"
 #include "identity/identity.h"
 #include "identity/keyring.h"
 #include "io/clock.h"
@@ -46,7 +42,6 @@
 #include "member/txn_fence.h"
 #include "model/db.h"
 #include "model/keys.h"
-#include "noderange/natsort.h"
 #include "plan/move.h"
 #include "plan/plan.h"
 #include "record/history.h"
@@ -126,10 +121,7 @@ struct failover_executor {
 	usec_t scanned_at;
 	bool summary_due;
 
-	/* the outlook */
-	struct node_scan *outlook_scan;
-	usec_t outlook_next; /* when the next scan may begin */
-	struct failover_executor_outlook outlook;
+	struct outlook *outlook;
 
 	/* the order to rebalance as this member wrote it last; the copy may not have it yet */
 	int64_t order_mod, order_left;
@@ -156,6 +148,13 @@ struct failover_executor {
 #define PRUNE_MAX 100
 /* The delay after a failed call, such as the removal of an order to rebalance. */
 #define TRY_AGAIN (2 * USEC_PER_SEC)
+
+static void executor_update(void *arg);
+
+static const struct db *executor_db(const struct failover_executor *ex)
+{
+	return replica_db(member_replica(ex->env->member));
+}
 
 /* ---- why a manager is gone ---- */
 
@@ -207,11 +206,6 @@ static enum absence causes_absence(
 	return history_shutdown(c->env->history, m) ? ABSENCE_SHUTDOWN : ABSENCE_OTHER;
 }
 
-static const char *causes_separator(const struct buf *b)
-{
-	return b->len ? "; " : "";
-}
-
 /* Adds the part about the managers with this kind of absence, if there are any. */
 static int causes_add(const struct causes *c, const struct executor_tally *tally,
 	enum absence absence, struct buf *b)
@@ -222,13 +216,14 @@ static int causes_add(const struct causes *c, const struct executor_tally *tally
 
 	for (size_t i = 0; i < tally->n && rc == 0; i++) {
 		const struct history_entry *deleted = NULL;
+		const char *separator = b->len ? "; " : "";
 		CLEANUP(freep) char *deletion = NULL;
 
 		if (executor_tally_repeats(tally, i) ||
 			causes_absence(c, tally->at[i].from, &deleted) != absence)
 			continue;
 		deletion = deleted ? history_cause(deleted) : NULL;
-		rc = buf_printf(b, "%s%s", n++ && !deletion ? ", " : causes_separator(b),
+		rc = buf_printf(b, "%s%s", n++ && !deletion ? ", " : separator,
 			deletion ? deletion : tally->at[i].from);
 	}
 	if (rc < 0 || !n || absence == ABSENCE_DELETED)
@@ -334,214 +329,13 @@ static size_t executor_put_presence(struct failover_executor *ex, struct etcd_tx
 	return n;
 }
 
-/* ---- the outlook ---- */
+/* ---- what is new in the last scan, for the log of the leader ---- */
 
-/*
- * Counts the nodes that would be left without a manager if theirs failed, while there is time to do
- * something about it.
- *
- * That takes a scan of every node. So it is made only after changes of nodes or members, gives way
- * to all other work, and takes about a thirtieth of the time while they last.
- */
-
-#define PERIOD USEC_PER_SEC
-#define SHARE  30
-/* On a busy server a scan takes long without working, and findings must not wait for minutes then. */
-#define PERIOD_MAX (10 * USEC_PER_SEC)
-
-static char *executor_outlook_example(const struct node_scan *scan, enum planner_verdict verdict)
-{
-	CLEANUP(freep) const char *const *names = NULL;
-
-	return node_scan_nodes(scan, verdict, PLANNER_NOBODY, &names) ? xstrdup(names[0]) : NULL;
-}
-
-static void executor_outlook_done(struct failover_executor *ex)
-{
-	free(TAKE(ex->outlook.manager));
-	free(TAKE(ex->outlook.why));
-	free(TAKE(ex->outlook.one_no_other));
-	free(TAKE(ex->outlook.one_no_candidates));
-	free(TAKE(ex->outlook.gaps.weakest));
-	free(TAKE(ex->outlook.gaps.first_unmanaged));
-	free(TAKE(ex->outlook.gaps.first_unknown));
-}
-
-static void executor_outlook_take(struct failover_executor *ex, const struct node_scan *scan)
-{
-	const struct planner *planner = node_scan_planner(scan);
-	struct failover_executor_outlook *outlook = &ex->outlook;
-	uint32_t all = node_scan_members(scan);
-	const char *manager = NULL, *why;
-	size_t most = 0;
-
-	executor_outlook_done(ex);
-	outlook->known = true;
-	outlook->no_other = planner_count(planner, all, PLANNER_NO_OTHER);
-	outlook->no_candidates = planner_count(planner, all, PLANNER_NO_CANDIDATES);
-	outlook->invalid = MIN(node_scan_invalid(scan, &why), outlook->no_candidates);
-	outlook->one_no_other = executor_outlook_example(scan, PLANNER_NO_OTHER);
-	outlook->one_no_candidates = executor_outlook_example(scan, PLANNER_NO_CANDIDATES);
-	outlook->why = xstrdup(why);
-	outlook->gaps = *node_scan_gaps(scan);
-	outlook->gaps.first_unmanaged = xstrdup_null(outlook->gaps.first_unmanaged);
-	outlook->gaps.first_unknown = xstrdup_null(outlook->gaps.first_unknown);
-	outlook->gaps.weakest = xstrdup_null(outlook->gaps.weakest);
-	outlook->usable = 0;
-	for (uint32_t i = 0; i < all; i++) {
-		const struct planner_member *m = planner_member(planner, i);
-		size_t n = planner_count(
-			planner, i, outlook->no_other ? PLANNER_NO_OTHER : PLANNER_NO_CANDIDATES);
-
-		outlook->usable += m->active && m->outage == OUTAGE_NONE;
-		if (n > most)
-			manager = m->name;
-		most = MAX(most, n);
-	}
-	outlook->manager = xstrdup_null(manager);
-}
-
-static void executor_update(struct failover_executor *ex);
-
-static void executor_outlook_on_scanned(
-	int rc, const char *why UNUSED, struct node_scan *scan, void *arg)
-{
-	struct failover_executor *ex = arg;
-	usec_t pause = usec_max(PERIOD, node_scan_took(scan) * SHARE);
-
-	ex->outlook_scan = NULL;
-	ex->outlook_next = usec_add(loop_now(ex->env->rt->loop), usec_min(pause, PERIOD_MAX));
-	if (rc == 0)
-		executor_outlook_take(ex, scan);
-	else
-		ex->outlook.serial = 0;
-	node_scan_free(scan);
-	executor_update(ex);
-}
-
-/* Starts a scan if one is due. Returns when to call it again. */
-static usec_t executor_outlook_update(struct failover_executor *ex)
-{
-	const struct node_scan_options options = {.every_node = true, .gaps = true};
-	struct member *member = ex->env->member;
-	const struct db *db = replica_db(member_replica(member));
-
-	if (ex->outlook_scan || !db || !roster_complete(member_roster(member)))
-		return USEC_NEVER;
-	if (ex->outlook.serial == ex->serial && ex->outlook.changes == db_changes(db))
-		return USEC_NEVER;
-	if (loop_now(ex->env->rt->loop) < ex->outlook_next)
-		return ex->outlook_next;
-	ex->outlook.serial = ex->serial;
-	ex->outlook.changes = db_changes(db);
-	ex->outlook_scan = node_scan_new(ex->env, &options, executor_outlook_on_scanned, ex);
-	return USEC_NEVER;
-}
-
-const struct failover_executor_outlook *failover_executor_outlook(
-	const struct failover_executor *ex)
-{
-	return &ex->outlook;
-}
-
-/* ---- the summary ---- */
-
-/*
- * What the last scan has shown, for `show` and for the log: how many nodes can't be managed, for
- * each manager and in total, and some of their names.
- */
-
-#define ORPHANS_MAX   100 /* how many names are shown */
-#define OTHERS_MAX    100 /* how many managers that are no members are shown */
-#define CATCH_UP_TIME (4 * USEC_PER_MSEC)
-
-/* An answer waits no longer than this for the latest changes: clients that ask again and again must
- * not hold up the loop. */
-static void summary_catch_up(const struct failover_executor *ex, const struct db *db)
-{
-	const struct loop *loop = ex->env->rt->loop;
-
-	(void)node_scan_catch_up(db, loop, loop_now(loop) + CATCH_UP_TIME);
-}
-
-/* True: the manager, or its program, was gone at the last scan, and is back. */
-static bool summary_has_recovered(
-	const struct failover_executor *ex, const struct planner_member *m)
-{
-	const struct roster_member *now = roster_find(member_roster(ex->env->member), m->name);
-
-	return (!m->active || m->outage == OUTAGE_FAILED) && now && now->is_active &&
-	       !orders_outage(ex->env->orders, m->name);
-}
-
-/* How many of the manager's nodes had that verdict, without those that have left it since. The next
- * scan may be seconds away, so a manager that is back has none. */
-static size_t summary_count(
-	const struct failover_executor *ex, uint32_t manager, enum planner_verdict verdict)
-{
-	const struct planner *planner = node_scan_planner(ex->last);
-	const struct db *db = replica_db(member_replica(ex->env->member));
-	size_t n = planner_count(planner, manager, verdict);
-
-	if (n && summary_has_recovered(ex, planner_member(planner, manager)))
-		return 0;
-	return n && db ? MIN(n, db_managed_count(db, planner_member(planner, manager)->name)) : n;
-}
-
-/* The same, and sets *example to one of these nodes unless it has one. */
-static size_t summary_sample(const struct failover_executor *ex, uint32_t manager,
-	enum planner_verdict verdict, const char **example)
-{
-	CLEANUP(freep) const char *const *names = NULL;
-	size_t n = summary_count(ex, manager, verdict);
-
-	if (n && !*example && node_scan_nodes(ex->last, verdict, manager, &names))
-		*example = names[0];
-	return n;
-}
-
-void failover_executor_counts(
-	const struct failover_executor *ex, struct failover_executor_counts *ret)
-{
-	const struct db *db = replica_db(member_replica(ex->env->member));
-	const struct planner *planner;
-
-	*ret = (struct failover_executor_counts){.known = ex->last, .moved = ex->totals.moved};
-	if (!ex->last)
-		return;
-	if (db)
-		summary_catch_up(ex, db);
-	planner = node_scan_planner(ex->last);
-	ret->due = planner_all_due(planner);
-	/* managers that are no members come last, and are the most useful examples */
-	for (uint32_t i = node_scan_members(ex->last); i-- > 0;) {
-		const struct planner_member *m = planner_member(planner, i);
-		const char **example = m->active ? &ret->one_kept : &ret->one_alone;
-		size_t fixed = summary_sample(ex, i, PLANNER_FIXED,
-			m->outage == OUTAGE_FAILED ? &ret->one_stranded : example);
-
-		ret->orphaned += summary_sample(ex, i, PLANNER_ORPHANED, &ret->one_orphaned);
-		ret->stranded += summary_sample(ex, i, PLANNER_STRANDED, &ret->one_stranded);
-		if (m->outage == OUTAGE_FAILED)
-			ret->stranded += fixed;
-		else
-			ret->fixed += fixed;
-		ret->waiting += summary_sample(ex, i, PLANNER_WAITS, &ret->one_waiting);
-		ret->kept += summary_sample(ex, i, PLANNER_KEPT, &ret->one_kept);
-		if (m->active)
-			continue;
-		ret->alone += fixed;
-		ret->moving += summary_sample(ex, i, PLANNER_MOVES, &ret->one_waiting);
-	}
-}
-
-/* ---- for the log ---- */
-
-static void summary_log_orphans(struct failover_executor *ex)
+static void executor_log_orphans(struct failover_executor *ex)
 {
 	CLEANUP(freep) const char *const *names = NULL;
 	CLEANUP(freep) char *text = NULL;
-	struct buf list = BUF_INIT(512);
+	CLEANUP(buf_done) struct buf list = BUF_INIT(512);
 	size_t n = node_scan_nodes(ex->last, PLANNER_ORPHANED, PLANNER_NOBODY, &names);
 	int rc = 0;
 
@@ -555,12 +349,11 @@ static void summary_log_orphans(struct failover_executor *ex)
 		text = xasprintf(
 			"%zu %s orphaned, neither the manager nor any candidate is active: %s%s", n,
 			n == 1 ? "node is" : "nodes are", buf_cstr(&list), rc < 0 ? ", …" : "");
-	buf_done(&list);
 	report_change(ex->orphans_report, n > 0, text);
 	ex->logged_orphans = n;
 }
 
-static void summary_log_invalid(struct failover_executor *ex)
+static void executor_log_invalid(struct failover_executor *ex)
 {
 	CLEANUP(freep) char *text = NULL;
 	const char *first;
@@ -573,92 +366,6 @@ static void summary_log_invalid(struct failover_executor *ex)
 		      : xasprintf("%s%s", first,
 				n == 1 ? "" : " (and others, whose candidates can't be used)");
 	report_change(ex->invalid_report, n > 0, text);
-}
-
-/* Logs what is new in the last scan; for the leader. */
-static void executor_summary_log(struct failover_executor *ex)
-{
-	summary_log_orphans(ex);
-	summary_log_invalid(ex);
-}
-
-/* ---- for `show` ---- */
-
-static void summary_row_to_json(
-	const struct failover_executor *ex, const struct db *db, json *list, const char *name)
-{
-	const struct failover_env *env = ex->env;
-	const struct roster_member *member = roster_find(member_roster(env->member), name);
-	bool is_member = member && member->valid;
-	uint32_t i = ex->last ? node_scan_member(ex->last, name) : PLANNER_NOBODY;
-	json *one = json_add(list, json_new_object());
-
-	json_set_str(one, "name", name);
-	json_set_number(one, "nodes", (int64_t)db_managed_count(db, name));
-	json_set_str(one, "state",
-		!is_member	    ? "no member"
-		: member->is_active ? "online"
-				    : "offline");
-	json_set_bool(one, "draining", is_member && orders_drain(env->orders, name));
-	if (i == PLANNER_NOBODY)
-		return;
-	json_set_number(one, "orphaned", (int64_t)summary_count(ex, i, PLANNER_ORPHANED));
-	json_set_number(one, "without_candidates", (int64_t)summary_count(ex, i, PLANNER_FIXED));
-	json_set_number(one, "waiting", (int64_t)summary_count(ex, i, PLANNER_WAITS));
-	json_set_number(one, "kept", (int64_t)summary_count(ex, i, PLANNER_KEPT));
-}
-
-static int summary_by_name(const struct roster_member *a, const struct roster_member *b)
-{
-	return natsort_compare(a->name, b->name);
-}
-
-/* Adds the managers of nodes that are no members, and the orphans. */
-static void summary_scan_to_json(
-	const struct failover_executor *ex, const struct db *db, json *managers, json *orphans)
-{
-	const struct roster *roster = member_roster(ex->env->member);
-	CLEANUP(freep) const char *const *names = NULL;
-	size_t n = node_scan_nodes(ex->last, PLANNER_ORPHANED, PLANNER_NOBODY, &names);
-	unsigned others = 0;
-
-	for (uint32_t i = 0; i < node_scan_members(ex->last) && others < OTHERS_MAX; i++) {
-		const char *name = planner_member(node_scan_planner(ex->last), i)->name;
-		const struct roster_member *member = roster_find(roster, name);
-
-		if ((member && member->valid) || !name_valid(name) || !db_managed_count(db, name))
-			continue;
-		summary_row_to_json(ex, db, managers, name);
-		others++;
-	}
-	for (size_t i = 0; i < MIN(n, (size_t)ORPHANS_MAX); i++)
-		json_add_str(orphans, names[i]);
-}
-
-void failover_executor_to_json(const struct failover_executor *ex, json *answer)
-{
-	const struct db *db = replica_db(member_replica(ex->env->member));
-	CLEANUP(freep) const struct roster_member **list = xcalloc(ROSTER_MAX, sizeof(*list));
-	unsigned n =
-		roster_list(member_roster(ex->env->member), 0, summary_by_name, list, ROSTER_MAX);
-	json *managers, *orphans, *moving;
-	size_t done, all;
-
-	if (!db)
-		return;
-	summary_catch_up(ex, db);
-	managers = json_set(answer, "managers", json_new_array());
-	for (unsigned i = 0; i < MIN(n, (unsigned)ROSTER_MAX); i++)
-		summary_row_to_json(ex, db, managers, list[i]->name);
-	json_set_number(answer, "without_manager", (int64_t)db_managed_count(db, ""));
-	failover_progress(ex->core, &done, &all);
-	moving = json_set(answer, "moving", json_new_object());
-	json_set_number(moving, "done", (int64_t)done);
-	json_set_number(moving, "all", (int64_t)all);
-	json_set_number(moving, "moved", (int64_t)ex->totals.moved);
-	orphans = json_set(answer, "orphans", json_new_array());
-	if (ex->last)
-		summary_scan_to_json(ex, db, managers, orphans);
 }
 
 /* ---- transactions ---- */
@@ -1035,7 +742,7 @@ static void executor_begin_entries(struct executor_slot *slot)
 static struct etcd_txn *executor_txn(struct failover_executor *ex, struct executor_slot *slot,
 	const struct planner_move *moves, size_t n, size_t *ret_n)
 {
-	const struct db *db = replica_db(member_replica(ex->env->member));
+	const struct db *db = executor_db(ex);
 	struct compares *g = xcalloc(1, sizeof(*g));
 	struct etcd_txn *txn = etcd_txn_new();
 	const struct coord_fence fence = txn_fence(txn, ex->env->member, FENCE_LEADER);
@@ -1265,7 +972,8 @@ static void executor_give_plan(struct failover_executor *ex)
 	if (!failover_planned(ex->core, now, &plan))
 		return;
 	executor_plan_start(ex, plan.n);
-	executor_summary_log(ex);
+	executor_log_orphans(ex);
+	executor_log_invalid(ex);
 	if (order && !plan.n)
 		executor_remove_order(ex, order);
 }
@@ -1292,7 +1000,7 @@ static void executor_on_scanned(int rc, const char *why, struct node_scan *scan,
 /* Starts a scan for a plan, which ends with failover_planned(), or only for the summary. */
 static void executor_scan(struct failover_executor *ex, bool for_plan)
 {
-	const struct db *db = replica_db(member_replica(ex->env->member));
+	const struct db *db = executor_db(ex);
 	struct node_scan_options options = {.urgent = for_plan};
 	int64_t mod, left;
 
@@ -1308,11 +1016,6 @@ static void executor_scan(struct failover_executor *ex, bool for_plan)
 }
 
 /* ---- the view ---- */
-
-static const struct db *executor_db(const struct failover_executor *ex)
-{
-	return replica_db(member_replica(ex->env->member));
-}
 
 static void executor_mix(struct hash_key *sum, const void *data, size_t len)
 {
@@ -1515,20 +1218,6 @@ static usec_t executor_scan_for_summary(
 
 /* ---- the state machine ---- */
 
-static void executor_carry_out_action(
-	struct failover_executor *ex, const struct failover_action *action)
-{
-	switch (action->kind) {
-	case FAILOVER_PLAN:
-		executor_plan_log(ex);
-		executor_scan(ex, true);
-		return;
-	case FAILOVER_BATCH:
-		executor_send_batch(ex, action);
-		return;
-	}
-}
-
 static void executor_log_over_limit(struct failover_executor *ex)
 {
 	bool over_limit = roster_over_limit(member_roster(ex->env->member));
@@ -1541,8 +1230,9 @@ static void executor_log_over_limit(struct failover_executor *ex)
 }
 
 /* Gives the state machine the present view, and carries out its actions. */
-static void executor_update(struct failover_executor *ex)
+static void executor_update(void *arg)
 {
+	struct failover_executor *ex = arg;
 	struct failover_action action;
 	struct failover_view view;
 	usec_t now = loop_now(ex->env->rt->loop);
@@ -1554,7 +1244,15 @@ static void executor_update(struct failover_executor *ex)
 	executor_make_view(ex, &view);
 	failover_set_view(ex->core, now, &view);
 	while (!late && failover_next(ex->core, loop_now(ex->env->rt->loop), &action)) {
-		executor_carry_out_action(ex, &action);
+		switch (action.kind) {
+		case FAILOVER_PLAN:
+			executor_plan_log(ex);
+			executor_scan(ex, true);
+			break;
+		case FAILOVER_BATCH:
+			executor_send_batch(ex, &action);
+			break;
+		}
 		late = loop_now(ex->env->rt->loop) - now > SLICE;
 	}
 	failover_progress(ex->core, &done, &all);
@@ -1563,28 +1261,21 @@ static void executor_update(struct failover_executor *ex)
 	executor_prune(ex, &view);
 	wakeup = late ? now : failover_wakeup(ex->core);
 	wakeup = usec_min(wakeup, executor_scan_for_summary(ex, &view));
-	loop_timer_at(ex->timer, usec_min(wakeup, executor_outlook_update(ex)));
+	loop_timer_at(ex->timer, usec_min(wakeup, outlook_update(ex->outlook, ex->serial)));
 }
 
-static void executor_on_timer(void *arg)
-{
-	executor_update(arg);
-}
-
-static void executor_on_revision(int64_t revision, void *arg)
+static void executor_on_revision(int64_t revision UNUSED, void *arg)
 {
 	struct failover_executor *ex = arg;
 
-	(void)revision;
 	ex->summary_due = true;
 	if (!executor_is_steady(ex))
 		failover_nodes_changed(ex->core);
 	executor_update(ex);
 }
 
-static void executor_on_moved(void *arg, const struct sm *sm, int from)
+static void executor_on_moved(void *arg UNUSED, const struct sm *sm, int from)
 {
-	(void)arg;
 	log_debug("failover", "%s -> %s (%s)", sm->machine->states[from].name, sm_name(sm),
 		sm->reason);
 }
@@ -1597,22 +1288,6 @@ void failover_executor_changed(struct failover_executor *ex)
 
 /* ---- start and end ---- */
 
-static void executor_start_slots(struct failover_executor *ex)
-{
-	struct member *member = ex->env->member;
-
-	for (unsigned i = 0; i < FAILOVER_SLOTS; i++) {
-		CLEANUP(freep)
-		char *key = xasprintf("%s" KEY_WRITES "%s/m%u", member_prefix(member),
-			ex->env->rt->identity->name, i);
-
-		ex->slots[i].executor = ex;
-		ex->slots[i].index = i;
-		ex->slots[i].slot =
-			writer_slot_new(ex->env->rt->loop, member_etcd(member), key, ex->run);
-	}
-}
-
 struct failover_executor *failover_executor_new(const struct failover_env *env)
 {
 	struct failover_executor *ex = xcalloc(1, sizeof(*ex));
@@ -1622,9 +1297,19 @@ struct failover_executor *failover_executor_new(const struct failover_env *env)
 	ex->orphans_report = report_new(env->rt->loop, "failover", 0);
 	ex->invalid_report = report_new(env->rt->loop, "failover", 0);
 	ex->over_limit_report = report_new(env->rt->loop, "failover", 0);
-	ex->timer = loop_timer_new(env->rt->loop, "failover", executor_on_timer, ex);
+	ex->timer = loop_timer_new(env->rt->loop, "failover", executor_update, ex);
 	ex->core = failover_new(random_u64(), loop_now(env->rt->loop), executor_on_moved, ex);
-	executor_start_slots(ex);
+	ex->outlook = outlook_new(env, executor_update, ex);
+	for (unsigned i = 0; i < FAILOVER_SLOTS; i++) {
+		CLEANUP(freep)
+		char *key = xasprintf("%s" KEY_WRITES "%s/m%u", member_prefix(env->member),
+			env->rt->identity->name, i);
+
+		ex->slots[i].executor = ex;
+		ex->slots[i].index = i;
+		ex->slots[i].slot =
+			writer_slot_new(env->rt->loop, member_etcd(env->member), key, ex->run);
+	}
 	ex->listener = (struct replica_listener){.fn = executor_on_revision, .arg = ex};
 	list_init(&ex->listener.link);
 	replica_listen(member_replica(env->member), &ex->listener);
@@ -1638,12 +1323,11 @@ void failover_executor_free(struct failover_executor *ex)
 	list_del(&ex->listener.link);
 	node_scan_free(ex->scan);
 	node_scan_free(ex->last);
-	node_scan_free(ex->outlook_scan);
+	outlook_free(ex->outlook);
 	for (unsigned i = 0; i < FAILOVER_SLOTS; i++)
 		writer_slot_free(ex->slots[i].slot);
 	etcd_cancel(ex->order_call);
 	etcd_cancel(ex->prune_call);
-	executor_outlook_done(ex);
 	failover_free(ex->core);
 	report_free(ex->orphans_report);
 	report_free(ex->invalid_report);
@@ -1657,4 +1341,27 @@ void failover_executor_free(struct failover_executor *ex)
 void failover_executor_info(const struct failover_executor *ex, struct sm_info *ret)
 {
 	failover_info(ex->core, ret);
+}
+
+const struct failover_executor_outlook *failover_executor_outlook(
+	const struct failover_executor *ex)
+{
+	return outlook_result(ex->outlook);
+}
+
+void failover_executor_counts(
+	const struct failover_executor *ex, struct failover_executor_counts *ret)
+{
+	const struct summary summary = {
+		.env = ex->env, .scan = ex->last, .moved = ex->totals.moved};
+
+	summary_counts(&summary, ret);
+}
+
+void failover_executor_to_json(const struct failover_executor *ex, json *answer)
+{
+	struct summary summary = {.env = ex->env, .scan = ex->last, .moved = ex->totals.moved};
+
+	failover_progress(ex->core, &summary.done, &summary.all);
+	summary_to_json(&summary, answer);
 }

@@ -180,16 +180,6 @@ static int node_scan_check_member(const struct node_scan *s, const char *name, s
 	return err_set(err, -ENOENT, "%s is not a recognized collective member", name);
 }
 
-/* Checks the names in the options. */
-static int node_scan_check_options(const struct node_scan *s, struct err *err)
-{
-	int rc = s->options.drain ? node_scan_check_member(s, s->options.drain, err) : 0;
-
-	for (size_t i = 0; i < s->options.n_without && rc == 0; i++)
-		rc = node_scan_check_member(s, s->options.without[i], err);
-	return rc;
-}
-
 /* The nodes that the planner is to get, and the index of its manager for each number of a node. */
 struct listing {
 	struct node_scan *scan;
@@ -248,7 +238,9 @@ static int node_scan_begin(struct node_scan *s, struct err *err)
 	s->revision = db_revision(s->db);
 	s->over_limit = roster_over_limit(member_roster(s->env->member));
 	node_scan_add_members(s);
-	rc = node_scan_check_options(s, err);
+	rc = s->options.drain ? node_scan_check_member(s, s->options.drain, err) : 0;
+	for (size_t i = 0; i < s->options.n_without && rc == 0; i++)
+		rc = node_scan_check_member(s, s->options.without[i], err);
 	if (rc < 0)
 		return rc;
 	node_scan_list_nodes(s);

@@ -1,0 +1,129 @@
+#include "config.h"
+#include "failover/outlook.h"
+
+#include "base/mem.h"
+#include "copy/replica.h"
+#include "core/roster.h"
+#include "failover/env.h"
+#include "io/loop.h"
+#include "member/member.h"
+#include "model/db.h"
+
+struct outlook {
+	const struct failover_env *env;
+	struct node_scan *scan;
+	usec_t next; /* when the next scan may begin */
+	struct failover_executor_outlook result;
+	void (*scanned)(void *arg);
+	void *arg;
+};
+
+#define PERIOD USEC_PER_SEC
+#define SHARE  30
+/* On a busy server a scan takes long without working, and findings must not wait for minutes then. */
+#define PERIOD_MAX (10 * USEC_PER_SEC)
+
+static char *outlook_example(const struct node_scan *scan, enum planner_verdict verdict)
+{
+	CLEANUP(freep) const char *const *names = NULL;
+
+	return node_scan_nodes(scan, verdict, PLANNER_NOBODY, &names) ? xstrdup(names[0]) : NULL;
+}
+
+static void outlook_clear(struct outlook *o)
+{
+	free(TAKE(o->result.manager));
+	free(TAKE(o->result.why));
+	free(TAKE(o->result.one_no_other));
+	free(TAKE(o->result.one_no_candidates));
+	free(TAKE(o->result.gaps.weakest));
+	free(TAKE(o->result.gaps.first_unmanaged));
+	free(TAKE(o->result.gaps.first_unknown));
+}
+
+static void outlook_take(struct outlook *o, const struct node_scan *scan)
+{
+	const struct planner *planner = node_scan_planner(scan);
+	struct failover_executor_outlook *outlook = &o->result;
+	uint32_t all = node_scan_members(scan);
+	const char *manager = NULL, *why;
+	size_t most = 0;
+
+	outlook_clear(o);
+	outlook->known = true;
+	outlook->no_other = planner_count(planner, all, PLANNER_NO_OTHER);
+	outlook->no_candidates = planner_count(planner, all, PLANNER_NO_CANDIDATES);
+	outlook->invalid = MIN(node_scan_invalid(scan, &why), outlook->no_candidates);
+	outlook->one_no_other = outlook_example(scan, PLANNER_NO_OTHER);
+	outlook->one_no_candidates = outlook_example(scan, PLANNER_NO_CANDIDATES);
+	outlook->why = xstrdup(why);
+	outlook->gaps = *node_scan_gaps(scan);
+	outlook->gaps.first_unmanaged = xstrdup_null(outlook->gaps.first_unmanaged);
+	outlook->gaps.first_unknown = xstrdup_null(outlook->gaps.first_unknown);
+	outlook->gaps.weakest = xstrdup_null(outlook->gaps.weakest);
+	outlook->usable = 0;
+	for (uint32_t i = 0; i < all; i++) {
+		const struct planner_member *m = planner_member(planner, i);
+		size_t n = planner_count(
+			planner, i, outlook->no_other ? PLANNER_NO_OTHER : PLANNER_NO_CANDIDATES);
+
+		outlook->usable += m->active && m->outage == OUTAGE_NONE;
+		if (n > most)
+			manager = m->name;
+		most = MAX(most, n);
+	}
+	outlook->manager = xstrdup_null(manager);
+}
+
+static void outlook_on_scanned(int rc, const char *why UNUSED, struct node_scan *scan, void *arg)
+{
+	struct outlook *o = arg;
+	usec_t pause = usec_max(PERIOD, node_scan_took(scan) * SHARE);
+
+	o->scan = NULL;
+	o->next = usec_add(loop_now(o->env->rt->loop), usec_min(pause, PERIOD_MAX));
+	if (rc == 0)
+		outlook_take(o, scan);
+	else
+		o->result.serial = 0;
+	node_scan_free(scan);
+	o->scanned(o->arg);
+}
+
+usec_t outlook_update(struct outlook *o, uint64_t serial)
+{
+	const struct node_scan_options options = {.every_node = true, .gaps = true};
+	struct member *member = o->env->member;
+	const struct db *db = replica_db(member_replica(member));
+
+	if (o->scan || !db || !roster_complete(member_roster(member)))
+		return USEC_NEVER;
+	if (o->result.serial == serial && o->result.changes == db_changes(db))
+		return USEC_NEVER;
+	if (loop_now(o->env->rt->loop) < o->next)
+		return o->next;
+	o->result.serial = serial;
+	o->result.changes = db_changes(db);
+	o->scan = node_scan_new(o->env, &options, outlook_on_scanned, o);
+	return USEC_NEVER;
+}
+
+const struct failover_executor_outlook *outlook_result(const struct outlook *o)
+{
+	return &o->result;
+}
+
+struct outlook *outlook_new(const struct failover_env *env, void (*scanned)(void *arg), void *arg)
+{
+	struct outlook *o = xmalloc(sizeof(*o));
+
+	*o = (struct outlook){.env = env, .scanned = scanned, .arg = arg};
+	return o;
+}
+
+void outlook_free(struct outlook *o)
+{
+	node_scan_free(o->scan);
+	outlook_clear(o);
+	free(o);
+}
