@@ -34,8 +34,7 @@ static int health_add_one(struct buf *b, const struct etcd_dead *dead, bool own)
  * members. */
 static char *health_text_of(const struct health *h, const struct etcd_dead *dead, size_t n)
 {
-	struct buf names = BUF_INIT(TEXT_MAX);
-	char *text;
+	CLEANUP(buf_done) struct buf names = BUF_INIT(TEXT_MAX);
 	int rc = 0;
 
 	if (n == 0)
@@ -43,15 +42,12 @@ static char *health_text_of(const struct health *h, const struct etcd_dead *dead
 	for (size_t i = 0; i < n && rc == 0; i++)
 		rc = health_add_one(&names, &dead[i], h->own);
 	if (h->own)
-		text = xasprintf("the database is not being replicated to %s%s", buf_cstr(&names),
+		return xasprintf("the database is not being replicated to %s%s", buf_cstr(&names),
 			rc < 0 ? "; …" : "");
-	else if (n == 1)
-		text = xasprintf("an etcd member does not answer: %s", buf_cstr(&names));
-	else
-		text = xasprintf("%zu etcd members do not answer: %s%s", n, buf_cstr(&names),
-			rc < 0 ? "; …" : "");
-	buf_done(&names);
-	return text;
+	if (n == 1)
+		return xasprintf("an etcd member does not answer: %s", buf_cstr(&names));
+	return xasprintf(
+		"%zu etcd members do not answer: %s%s", n, buf_cstr(&names), rc < 0 ? "; …" : "");
 }
 
 /* Alarms are known of the collective's own etcd only. Takes the text, which may be NULL. */

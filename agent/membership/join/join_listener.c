@@ -50,17 +50,48 @@ struct join_listener {
 struct admission {
 	struct join_listener *listener;
 	struct enroll_redeem *redeem;
-	struct join_etcd *etcd; /* NULL: the collective does not run its own, or it is ready */
+	const struct runtime *rt;
+	/* Of the joiner. NULL: the collective does not run the built-in etcd, or that is ready. */
+	char *address;
+	struct reach *reach;
 	struct registry_job *job;
 	char *certificate; /* for the answer; made first, so that nothing is registered if that fails */
 	char *bundle;
 	char *public_key; /* the joiner's */
 };
 
+static void admission_free(struct admission *a)
+{
+	const struct own_etcd *etcd = a->listener->config.etcd;
+
+	if (a->address)
+		etcd->cancel(etcd->owner, a);
+	reach_free(a->reach);
+	registry_cancel(a->job);
+	free(a->address);
+	free(a->certificate);
+	secret_free(a->bundle);
+	free(a->public_key);
+	free(a);
+}
+
+/* Answers the joiner without registering it, and frees the admission. With ENROLL_REACH, text is what the joiner has to
+ * try; with any other code it is the reason. */
+static void admission_end(struct admission *a, enum enroll_code code, const char *text)
+{
+	struct enroll_redeem *redeem = a->redeem;
+
+	if (code != ENROLL_REACH)
+		log_warning("enroll", "%s from %s was not registered: %s", redeem->name,
+			redeem->peer, text);
+	enroll_redeem_fail(redeem, code, true, text);
+	admission_free(a);
+}
+
 /* ---- conditions for the built-in etcd ---- */
 
 /*
- * struct join_etcd: what has to hold before a server joins a collective that runs its own etcd:
+ * What has to hold before a server joins a collective that runs its own etcd:
  *
  *     1. this server's etcd can be reached at the address that the joiner has reached; until the first joiner comes it
  *        listens on a loopback address
@@ -70,58 +101,29 @@ struct admission {
  * A failure changes nothing in the collective.
  */
 
-struct join_etcd_config {
-	const struct runtime *rt;
-	const struct own_etcd *etcd;
-};
-
-/* ENROLL_REACH: steps 1 and 2 are done, and text is what the joiner has to try. Any other code: text has the reason. The
- * join_etcd must be freed, also within the call. */
-typedef void join_etcd_done_fn(enum enroll_code code, const char *text, void *arg);
-
-struct join_etcd {
-	struct join_etcd_config config;
-	const struct enroll_redeem *redeem;
-	struct reach *reach;
-	char *address; /* of the joiner */
-	join_etcd_done_fn *done;
-	void *arg;
-};
-
-/* NULL is fine. */
-static void join_etcd_free(struct join_etcd *j)
-{
-	if (!j)
-		return;
-	j->config.etcd->cancel(j->config.etcd->owner, j);
-	reach_free(j->reach);
-	free(j->address);
-	free(j);
-}
-
 /* ---- what the joiner has to try ---- */
 
-static bool is_own_host(const struct join_etcd *j, const struct address_list *own, const char *host)
+static bool is_own_host(const struct admission *a, const struct address_list *own, const char *host)
 {
 	for (size_t i = 0; i < own->n; i++) {
 		if (text_eq(own->at[i], host))
 			return true;
 	}
-	return text_eq(j->redeem->reached, host);
+	return text_eq(a->redeem->reached, host);
 }
 
 /* The addresses of this server's etcd, after the name of its firewall. If it has none that is an endpoint: those for clients
  * of all others. */
-static char *etcd_addresses(const struct join_etcd *j)
+static char *etcd_addresses(const struct admission *a)
 {
-	const struct bundle *bundle = j->config.rt->identity->bundle;
+	const struct bundle *bundle = a->rt->identity->bundle;
 	struct buf b = BUF_INIT(ENROLL_TEXT_LEN_MAX);
 	CLEANUP(buf_done) struct buf others = BUF_INIT(ENROLL_TEXT_LEN_MAX);
 	struct address_list own;
 	bool has_own = false;
 	int rc = buf_str(&b, firewall_name());
 
-	address_list_init(&own, j->config.rt->conf->member.address, NULL, 0);
+	address_list_init(&own, a->rt->conf->member.address, NULL, 0);
 	for (size_t i = 0; i < bundle->endpoint_count && rc == 0; i++) {
 		const char *rest = text_after(bundle->endpoints[i], "https://");
 		CLEANUP(freep) char *host = NULL;
@@ -130,11 +132,11 @@ static char *etcd_addresses(const struct join_etcd *j)
 		if (!rest || text_host_port(rest, &host, &port) < 0)
 			continue;
 		CLEANUP(freep) char *client = reach_address(host, port);
-		CLEANUP(freep) char *peer = reach_address(host, j->config.rt->conf->etcd.peer_port);
-		if (is_own_host(j, &own, host)) {
+		CLEANUP(freep) char *peer = reach_address(host, a->rt->conf->etcd.peer_port);
+		if (is_own_host(a, &own, host)) {
 			has_own = true;
 			rc = buf_printf(&b, " %s", client);
-			if (rc == 0 && j->redeem->voting)
+			if (rc == 0 && a->redeem->voting)
 				rc = buf_printf(&b, " %s", peer);
 		} else {
 			rc = buf_printf(&others, " %s", client);
@@ -170,16 +172,16 @@ static void explain_translation(const struct enroll_redeem *r, struct err *ret)
 /* To ENROLL_PORTS the joiner adds the command that opens its firewall. */
 static void join_etcd_on_reached(int rc, const char *why, const char *host, int port, void *arg)
 {
-	struct join_etcd *j = arg;
-	const struct enroll_redeem *r = j->redeem;
-	const char *own = j->config.rt->identity->name;
+	struct admission *a = arg;
+	const struct enroll_redeem *r = a->redeem;
+	const char *own = a->rt->identity->name;
 	CLEANUP(freep) char *text = NULL;
 	struct err cause = {""};
 	bool firewall = false;
 
 	if (rc == 0) {
-		text = etcd_addresses(j);
-		j->done(ENROLL_REACH, text, j->arg);
+		text = etcd_addresses(a);
+		admission_end(a, ENROLL_REACH, text);
 		return;
 	}
 	if (is_translated(r))
@@ -188,45 +190,30 @@ static void join_etcd_on_reached(int rc, const char *why, const char *host, int 
 		firewall = reach_explain(rc, text_eq(host, r->peer), firewall_name(), own, &cause);
 	text = xasprintf("port %d of %s can't be reached from %s at %s (%s): %s", port, r->name,
 		own, host, why, cause.text);
-	j->done(firewall ? ENROLL_PORTS : ENROLL_REFUSED, text, j->arg);
+	admission_end(a, firewall ? ENROLL_PORTS : ENROLL_REFUSED, text);
 }
 
 static void join_etcd_on_open(int rc, const char *why, void *arg)
 {
-	struct join_etcd *j = arg;
-	const struct enroll_request *request = j->redeem->request;
+	struct admission *a = arg;
+	const struct enroll_request *request = a->redeem->request;
 	/* a server without etcd needs only the first, and a nonvoting one never runs it */
 	const int ports[] = {request->port, request->etcd->client_port, request->etcd->peer_port};
-	size_t n = *request->etcd->version && j->redeem->voting ? ARRAY_SIZE(ports) : 1;
+	size_t n = *request->etcd->version && a->redeem->voting ? ARRAY_SIZE(ports) : 1;
 	char *addresses[ARRAY_SIZE(ports)];
 
 	if (rc == -ECANCELED)
 		return;
 	if (rc < 0) {
-		j->done(ENROLL_UNAVAILABLE, why, j->arg);
+		admission_end(a, ENROLL_UNAVAILABLE, why);
 		return;
 	}
 	for (size_t i = 0; i < n; i++)
-		addresses[i] = reach_address(j->address, ports[i]);
-	j->reach = reach_new(
-		j->config.rt->loop, (const char *const *)addresses, n, n, join_etcd_on_reached, j);
+		addresses[i] = reach_address(a->address, ports[i]);
+	a->reach = reach_new(
+		a->rt->loop, (const char *const *)addresses, n, n, join_etcd_on_reached, a);
 	for (size_t i = 0; i < n; i++)
 		free(addresses[i]);
-}
-
-/* address: at which the other members will reach the joiner. The redeem must outlive it. */
-static struct join_etcd *join_etcd_new(const struct join_etcd_config *config,
-	const struct enroll_redeem *redeem, const char *address, join_etcd_done_fn *done, void *arg)
-{
-	struct join_etcd *j = xcalloc(1, sizeof(*j));
-
-	j->config = *config;
-	j->redeem = redeem;
-	j->address = xstrdup(address);
-	j->done = done;
-	j->arg = arg;
-	config->etcd->open(config->etcd->owner, redeem->reached, join_etcd_on_open, j);
-	return j;
 }
 
 /* -EADDRNOTAVAIL: the etcd of the joiner could not listen at the address. */
@@ -259,16 +246,6 @@ static void join_etcd_explain(const struct enroll_request *request, struct err *
 
 /* ---- admissions ---- */
 
-static void admission_free(struct admission *a)
-{
-	join_etcd_free(a->etcd);
-	registry_cancel(a->job);
-	free(a->certificate);
-	secret_free(a->bundle);
-	free(a->public_key);
-	free(a);
-}
-
 /* The addresses for the joiner's certificate: those that it reports, and the one that it connects from, unless that
  * is link-local and so means something else on each host. */
 static size_t certificate_addresses(const struct enroll_redeem *r, const char *ret[], size_t max)
@@ -282,10 +259,10 @@ static size_t certificate_addresses(const struct enroll_redeem *r, const char *r
 	return n;
 }
 
-static int join_listener_issue(struct join_listener *listener, const struct enroll_redeem *r,
-	char **ret_certificate, char **ret_bundle, struct err *err)
+static int admission_issue(struct admission *a, struct err *err)
 {
-	const struct bundle *bundle = listener->config.rt->identity->bundle;
+	const struct enroll_redeem *r = a->redeem;
+	const struct bundle *bundle = a->rt->identity->bundle;
 	const char *addresses[CA_ADDRESSES_MAX];
 	size_t n = certificate_addresses(r, addresses, ARRAY_SIZE(addresses));
 	CLEANUP(ca_freep) struct ca *ca = NULL;
@@ -294,9 +271,9 @@ static int join_listener_issue(struct join_listener *listener, const struct enro
 	rc = ca_open(&ca, bundle->ca_key, bundle->ca_certificate, err);
 	if (rc == 0)
 		rc = ca_issue(ca, r->request->csr, r->name, addresses, n, clock_wall(),
-			ret_certificate, err);
+			&a->certificate, err);
 	if (rc == 0)
-		rc = bundle_encode(bundle, ret_bundle, err);
+		rc = bundle_encode(bundle, &a->bundle, err);
 	return rc;
 }
 
@@ -320,7 +297,7 @@ static enum enroll_code enroll_code_of(int rc)
  * lists the other members, so this server is added: the joiner need not guess its port. */
 static void admission_refresh_bundle(struct admission *a)
 {
-	const struct runtime *rt = a->listener->config.rt;
+	const struct runtime *rt = a->rt;
 	CLEANUP(freep) char *own = reach_address(a->redeem->reached, rt->conf->member.port);
 	struct bundle copy = *rt->identity->bundle;
 	char *members[BUNDLE_MEMBERS_MAX] = {own}, *bundle;
@@ -338,15 +315,13 @@ static void admission_refresh_bundle(struct admission *a)
 	mem_wipe(&copy, sizeof(copy));
 }
 
-static void admission_on_registered(int rc, const char *why, int64_t revision, void *arg)
+static void admission_on_registered(int rc, const char *why, int64_t revision UNUSED, void *arg)
 {
 	struct admission *a = arg;
 	struct enroll_redeem *redeem = a->redeem;
-
 	struct err text;
 
 	a->job = NULL;
-	(void)revision;
 	if (rc == -ENOTUNIQ && !redeem->request->replaces_key) {
 		err_set(&text, rc,
 			"%s: upgrade collective there to " PACKAGE_VERSION
@@ -355,9 +330,8 @@ static void admission_on_registered(int rc, const char *why, int64_t revision, v
 			why);
 		why = text.text;
 	}
-	if (rc == 0)
-		admission_refresh_bundle(a);
 	if (rc == 0) {
+		admission_refresh_bundle(a);
 		enroll_redeem_done(redeem, a->certificate, a->bundle);
 	} else {
 		log_warning("enroll", "%s from %s could not be registered: %s", redeem->name,
@@ -367,44 +341,29 @@ static void admission_on_registered(int rc, const char *why, int64_t revision, v
 	admission_free(a);
 }
 
-static void admission_on_etcd(enum enroll_code code, const char *text, void *arg)
-{
-	struct admission *a = arg;
-	struct enroll_redeem *redeem = a->redeem;
-
-	if (code != ENROLL_REACH)
-		log_warning("enroll", "%s from %s was not registered: %s", redeem->name,
-			redeem->peer, text);
-	enroll_redeem_fail(redeem, code, true, text);
-	admission_free(a);
-}
-
 /* The collective runs its own etcd. True: the joiner may be registered now. False: it will be answered. */
 static bool admission_prepare_etcd(struct admission *a, const char *address)
 {
-	struct join_listener *listener = a->listener;
-	const struct join_etcd_config config = {
-		.rt = listener->config.rt,
-		.etcd = listener->config.etcd,
-	};
+	const struct own_etcd *etcd = a->listener->config.etcd;
 	const struct enroll_request *request = a->redeem->request;
 	struct err err = {""};
 
 	if (request->etcd && request->etcd->reached)
 		return true;
 	/* it was changed after the invitation was made, and etcd would be moved there */
-	if (address_is_foreign(config.rt->conf->member.address)) {
-		address_foreign_error(
-			config.rt->conf->member.address, config.rt->identity->name, &err);
-		admission_on_etcd(ENROLL_UNAVAILABLE, err.text, a);
+	if (address_is_foreign(a->rt->conf->member.address)) {
+		address_foreign_error(a->rt->conf->member.address, a->rt->identity->name, &err);
+		admission_end(a, ENROLL_UNAVAILABLE, err.text);
 		return false;
 	}
 	if (!request->etcd)
 		join_etcd_explain(request, &err);
-	if (!request->etcd || join_etcd_check_address(a->redeem, address, &err) < 0)
-		admission_on_etcd(ENROLL_REFUSED, err.text, a);
-	else
-		a->etcd = join_etcd_new(&config, a->redeem, address, admission_on_etcd, a);
+	if (!request->etcd || join_etcd_check_address(a->redeem, address, &err) < 0) {
+		admission_end(a, ENROLL_REFUSED, err.text);
+		return false;
+	}
+	a->address = xstrdup(address);
+	etcd->open(etcd->owner, a->redeem->reached, join_etcd_on_open, a);
 	return false;
 }
 
@@ -478,9 +437,9 @@ static void join_listener_on_redeem(struct enroll_redeem *redeem, void *arg)
 	int flags;
 
 	a->listener = listener;
+	a->rt = config->rt;
 	a->redeem = redeem;
-	if (csr_public(request->csr, &a->public_key, &err) < 0 ||
-		join_listener_issue(listener, redeem, &a->certificate, &a->bundle, &err) < 0) {
+	if (csr_public(request->csr, &a->public_key, &err) < 0 || admission_issue(a, &err) < 0) {
 		log_warning("enroll", "%s from %s was refused: %s", redeem->name, redeem->peer,
 			err.text);
 		enroll_redeem_fail(redeem, ENROLL_REFUSED, true, err.text);
@@ -497,7 +456,7 @@ static void join_listener_on_redeem(struct enroll_redeem *redeem, void *arg)
 	redeem->owner = a;
 	flags = admission_check(a, &record, &err);
 	if (flags < 0) {
-		admission_on_etcd(ENROLL_REFUSED, err.text, a);
+		admission_end(a, ENROLL_REFUSED, err.text);
 		return;
 	}
 	if (config->rt->identity->bundle->own_etcd && !admission_prepare_etcd(a, record.address))
@@ -507,17 +466,15 @@ static void join_listener_on_redeem(struct enroll_redeem *redeem, void *arg)
 		admission_on_registered, a);
 }
 
-static void join_listener_on_cancel(struct enroll_redeem *redeem, void *arg)
+static void join_listener_on_cancel(struct enroll_redeem *redeem, void *arg UNUSED)
 {
-	(void)arg;
 	if (redeem->owner)
 		admission_free(redeem->owner);
 }
 
 static void join_listener_on_answered(
-	const struct enroll_redeem *redeem, int rc, const char *why, void *arg)
+	const struct enroll_redeem *redeem, int rc, const char *why, void *arg UNUSED)
 {
-	(void)arg;
 	if (rc < 0)
 		log_error("enroll", "%s from %s is registered, but could not be answered: %s",
 			redeem->name, redeem->peer, why);
@@ -559,9 +516,8 @@ static void join_listener_on_other(int fd, enum sort_client client, void *arg)
 		close(fd);
 }
 
-static void join_listener_on_swept(struct invitations_wait *wait, int rc, const char *why)
+static void join_listener_on_swept(struct invitations_wait *wait UNUSED, int rc, const char *why)
 {
-	(void)wait;
 	if (rc < 0)
 		log_warning("enroll", "%s", why);
 }
