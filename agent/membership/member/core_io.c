@@ -290,7 +290,7 @@ static bool has_history(const struct core_io *c)
 	struct etcd_sync_status sync;
 
 	member_sync_status(c->config.member, &sync);
-	return sync.revision >= roster_leader_key(c->config.roster)->rev;
+	return sync.revision >= roster_leader_key(member_roster(c->config.member))->rev;
 }
 
 /* True when the former leader still has the lease under which it led, as far as this member
@@ -298,7 +298,7 @@ static bool has_history(const struct core_io *c)
 static bool has_leaders_lease(const struct core_io *c, const char *name)
 {
 	const struct history_entry *led = history_last(c->config.history, HISTORY_LEADER);
-	const struct roster_member *m = roster_find(c->config.roster, name);
+	const struct roster_member *m = roster_find(member_roster(c->config.member), name);
 
 	return led && m && m->is_active && m->active.create_rev < led->revision;
 }
@@ -309,7 +309,7 @@ static bool has_leaders_lease(const struct core_io *c, const char *name)
 /* The rescue or migration that has ended the leadership of `name`; NULL: none has. */
 static const struct history_entry *replaced_etcd(const struct core_io *c, const char *name)
 {
-	const struct roster_member *m = roster_find(c->config.roster, name);
+	const struct roster_member *m = roster_find(member_roster(c->config.member), name);
 	const struct history_entry *e, *found = NULL;
 
 	list_foreach (e, history_list(c->config.history), link) {

@@ -18,7 +18,6 @@ struct etcd;
 struct history;
 struct keyring;
 struct member;
-struct roster;
 struct state;
 
 struct core_io_config {
@@ -27,10 +26,10 @@ struct core_io_config {
 	struct state *state;
 	const struct keyring *keyring;
 	const struct history *history; /* the previous leader, for new entries */
-	const struct roster *roster;
-	const struct member *member; /* tells up to which revision these are complete */
-	const char *active_value;    /* to be written to active/<name> */
-	usec_t ttl;		     /* of the lease; core/request.h derives the timeouts from it */
+	const struct member *
+		member; /* has the roster, and tells up to which revision it and the history are complete */
+	const char *active_value; /* to be written to active/<name> */
+	usec_t ttl;		  /* of the lease; core/request.h derives the timeouts from it */
 };
 
 typedef void core_io_reply_fn(const struct reply *reply, void *arg);

@@ -64,20 +64,11 @@ struct founder {
  * A failed step ends the founding with an error; the next attempt goes on from the files on disk.
  */
 
-struct founding_config {
-	const struct runtime *rt;    /* its identity has no bundle, and has one after success */
-	const struct own_etcd *etcd; /* used if no etcd is configured */
-	bool alone;		     /* see struct bundle; likewise */
-};
-
-/* Called once, from the loop. made_certificate: the server had no certificate before, and has one
- * now, even if the founding failed. */
-typedef void founding_done_fn(int rc, const char *why, bool made_certificate, void *arg);
-
 #define FOUNDING_TIMEOUT (8 * USEC_PER_SEC)
 
 struct founding {
-	struct founding_config config;
+	struct founder *founder;
+	const struct runtime *rt; /* its identity has no bundle, and has one after success */
 	struct bundle *bundle;
 	struct etcdconf *ec;
 	struct etcd *etcd;
@@ -88,19 +79,17 @@ struct founding {
 	struct address_list addresses;
 	char *collective_key, *members_prefix, *record_key;
 	char *collective_value, *record_value;
-	bool made_certificate;
-	bool starts_etcd; /* config.etcd is to call founding_on_etcd() */
-	founding_done_fn *done;
-	void *arg;
+	bool made_certificate; /* the server had none before, and has one now, even if the founding fails */
+	bool starts_etcd; /* the built-in etcd is to call founding_on_etcd() */
 };
 
-/* Ends the founding; done is not called any more. NULL is fine. */
+/* Ends the founding without an answer. NULL is fine. */
 static void founding_free(struct founding *f)
 {
 	if (!f)
 		return;
 	if (f->starts_etcd)
-		f->config.etcd->cancel(f->config.etcd->owner, f);
+		f->founder->config.etcd->cancel(f->founder->config.etcd->owner, f);
 	certmaker_free(f->maker);
 	worker_forget(f->job);
 	change_free(f->change);
@@ -156,27 +145,49 @@ static int founding_verdict(const struct etcd_reply *reply, struct err *err, voi
 		"member run collective invite %s there and join here; if that collective is gone "
 		"for good, remove it with: collective etcdctl del --prefix %s",
 		prefix, there.by, num_format_duration(clock_wall() - there.founded, age),
-		f->config.rt->identity->name, prefix);
+		f->rt->identity->name, prefix);
+}
+
+/* Tells everybody who waits now. They may ask again within the call. */
+static void founder_answer(struct founder *f, int rc, const char *why, bool made_certificate)
+{
+	struct founder_wait *wait;
+	struct list waits;
+
+	list_init(&waits);
+	while ((wait = list_first(&f->waits, struct founder_wait, link))) {
+		list_del(&wait->link);
+		list_add_tail(&waits, &wait->link);
+	}
+	while ((wait = list_first(&waits, struct founder_wait, link))) {
+		list_del(&wait->link);
+		wait->done(wait, rc, why, made_certificate);
+	}
 }
 
 static void founding_finish(struct founding *f, int rc, const char *why)
 {
-	founding_done_fn *done = f->done;
-	bool made = f->made_certificate;
-	void *arg = f->arg;
-	struct err text;
+	struct founder *founder = f->founder;
+	bool made_certificate = f->made_certificate;
+	struct err err = {""};
 
-	err_set(&text, rc, "%s", why);
+	if (rc < 0)
+		err_set(&err, rc, "%s", why);
 	founding_free(f);
-	done(rc, text.text, made, arg);
+	founder->founding = NULL;
+	if (rc >= 0)
+		rc = founder->config.founded(&err, founder->config.arg);
+	if (rc < 0)
+		log_warning("collective", "no collective was founded: %s", err.text);
+	founder_answer(founder, rc, err.text, made_certificate);
 }
 
 static void founding_make_certificate(struct founding *f, certmaker_done_fn *done)
 {
 	const struct certmaker_config config = {
-		.worker = f->config.rt->worker,
-		.identity = f->config.rt->identity,
-		.config_dir = f->config.rt->conf->paths.config_dir,
+		.worker = f->rt->worker,
+		.identity = f->rt->identity,
+		.config_dir = f->rt->conf->paths.config_dir,
 		.addresses = (const char *const *)f->addresses.at,
 		.address_count = f->addresses.n,
 		.now = clock_wall(),
@@ -188,7 +199,7 @@ static void founding_make_certificate(struct founding *f, certmaker_done_fn *don
 static void founding_on_issued(int rc, const char *why, void *arg)
 {
 	struct founding *f = arg;
-	const struct identity *id = f->config.rt->identity;
+	const struct identity *id = f->rt->identity;
 
 	f->maker = NULL;
 	if (rc == 0)
@@ -206,7 +217,7 @@ static void founding_on_committed(int rc, const char *why, void *arg)
 		founding_finish(f, rc, why);
 		return;
 	}
-	identity_founded(f->config.rt->identity, TAKE(f->bundle));
+	identity_founded(f->rt->identity, TAKE(f->bundle));
 	founding_make_certificate(f, founding_on_issued);
 }
 
@@ -214,13 +225,13 @@ static void founding_put_in_place(struct founding *f)
 {
 	struct writes *writes;
 	struct err err = {""};
-	int rc = identity_founding_commit(f->config.rt->identity,
-		f->config.rt->conf->paths.config_dir, f->bundle, &writes, &err);
+	int rc = identity_founding_commit(
+		f->rt->identity, f->rt->conf->paths.config_dir, f->bundle, &writes, &err);
 
 	if (rc < 0)
 		founding_finish(f, rc, err.text);
 	else
-		f->job = worker_write(f->config.rt->worker, writes, founding_on_committed, f);
+		f->job = worker_write(f->rt->worker, writes, founding_on_committed, f);
 }
 
 static void founding_on_change(int rc, const char *why, int64_t revision, void *arg)
@@ -260,8 +271,8 @@ static const struct change_ops ops = {
 
 static int founding_make_values(struct founding *f, struct err *err)
 {
-	const struct identity *id = f->config.rt->identity;
-	struct member_record record = {.port = f->config.rt->conf->member.port};
+	const struct identity *id = f->rt->identity;
+	struct member_record record = {.port = f->rt->conf->member.port};
 	struct collective_record collective = {.founded = clock_wall()};
 
 	f->collective_key = xasprintf("%s" KEY_COLLECTIVE, f->ec->prefix);
@@ -296,14 +307,14 @@ static char *founding_endpoint(const struct conf *conf)
 
 static int founding_fill_bundle(struct founding *f, struct err *err)
 {
-	const struct conf *conf = f->config.rt->conf;
+	const struct conf *conf = f->rt->conf;
 
 	if (conf_own_etcd(conf)) {
 		CLEANUP(freep) char *endpoint = founding_endpoint(conf);
 
 		bundle_add_endpoint(f->bundle, endpoint);
 		f->bundle->own_etcd = true;
-		f->bundle->alone = f->config.alone;
+		f->bundle->alone = f->founder->by_change;
 	}
 	return etcdconf_fill_bundle(f->bundle, conf, err);
 }
@@ -317,8 +328,7 @@ static int founding_check_port(
 	const struct founding *f, const char *host, int port, const char *option, struct err *err)
 {
 	struct net_listener *listener;
-	int rc = net_listen_tcp(
-		&listener, f->config.rt->loop, host, port, founding_on_accept, NULL, err);
+	int rc = net_listen_tcp(&listener, f->rt->loop, host, port, founding_on_accept, NULL, err);
 
 	if (rc == 0)
 		net_listener_free(listener);
@@ -334,7 +344,7 @@ static int founding_check_port(
 /* Call it only while this server's etcd does not run, which would be taken for another program. */
 static int founding_check_ports(const struct founding *f, struct err *err)
 {
-	const struct conf *conf = f->config.rt->conf;
+	const struct conf *conf = f->rt->conf;
 	CLEANUP(freep) char *url = founding_endpoint(conf);
 	CLEANUP(freep) char *host = NULL;
 	int port, rc = text_host_port(text_after(url, "https://"), &host, &port);
@@ -349,7 +359,7 @@ static int founding_check_ports(const struct founding *f, struct err *err)
 /* That of a collective whose bundle was removed may still run. It is ended before the new one starts. */
 static bool founding_has_etcd(const struct founding *f)
 {
-	CLEANUP(freep) char *wanted = file_join(f->config.rt->conf->paths.etcd_dir, "wanted");
+	CLEANUP(freep) char *wanted = file_join(f->rt->conf->paths.etcd_dir, "wanted");
 
 	return file_exists(wanted);
 }
@@ -360,7 +370,7 @@ static bool founding_has_etcd(const struct founding *f)
 static int founding_make_bundle(struct founding *f, struct err *err)
 {
 	CLEANUP(bundle_freep) struct bundle *before = NULL;
-	int rc = identity_founding_load(f->config.rt->conf->paths.config_dir, &before, err);
+	int rc = identity_founding_load(f->rt->conf->paths.config_dir, &before, err);
 
 	if (rc < 0)
 		return rc;
@@ -371,7 +381,7 @@ static int founding_make_bundle(struct founding *f, struct err *err)
 		f->bundle->ca_certificate = TAKE(before->ca_certificate);
 		memcpy(f->bundle->key, before->key, sizeof(before->key));
 	} else {
-		if (conf_own_etcd(f->config.rt->conf) && !founding_has_etcd(f))
+		if (conf_own_etcd(f->rt->conf) && !founding_has_etcd(f))
 			rc = founding_check_ports(f, err);
 		if (rc == 0)
 			rc = bundle_found(&f->bundle, clock_wall(), err);
@@ -381,21 +391,21 @@ static int founding_make_bundle(struct founding *f, struct err *err)
 
 static int founding_ask_etcd(struct founding *f, struct err *err)
 {
-	const struct conf *conf = f->config.rt->conf;
+	const struct conf *conf = f->rt->conf;
 	struct etcd_config ec;
 	int rc;
 
 	rc = etcdconf_make(
-		&f->ec, conf, f->bundle->own_etcd ? f->bundle : NULL, f->config.rt->identity, err);
+		&f->ec, conf, f->bundle->own_etcd ? f->bundle : NULL, f->rt->identity, err);
 	if (rc == 0)
 		rc = founding_make_values(f, err);
 	if (rc < 0)
 		return rc;
 	ec = etcdconf_client(f->ec);
 	ec.identity_key = f->collective_key;
-	rc = etcd_new(&f->etcd, f->config.rt->loop, f->config.rt->http, &ec, err);
+	rc = etcd_new(&f->etcd, f->rt->loop, f->rt->http, &ec, err);
 	if (rc == 0)
-		f->change = change_new(f->config.rt->loop, f->etcd, FOUNDING_TIMEOUT, &ops, f);
+		f->change = change_new(f->rt->loop, f->etcd, FOUNDING_TIMEOUT, &ops, f);
 	return rc;
 }
 
@@ -418,7 +428,7 @@ static void founding_on_etcd(int rc, const char *why, void *arg)
 static void founding_on_saved(int rc, const char *why, void *arg)
 {
 	struct founding *f = arg;
-	const struct own_etcd *etcd = f->config.etcd;
+	const struct own_etcd *etcd = f->founder->config.etcd;
 
 	f->job = NULL;
 	if (rc == 0 && f->bundle->own_etcd) {
@@ -436,10 +446,9 @@ static int founding_save_bundle(struct founding *f, struct err *err)
 	int rc = founding_make_bundle(f, err);
 
 	if (rc == 0)
-		rc = identity_founding_save(
-			f->config.rt->conf->paths.config_dir, f->bundle, &writes, err);
+		rc = identity_founding_save(f->rt->conf->paths.config_dir, f->bundle, &writes, err);
 	if (rc == 0)
-		f->job = worker_write(f->config.rt->worker, writes, founding_on_saved, f);
+		f->job = worker_write(f->rt->worker, writes, founding_on_saved, f);
 	return rc;
 }
 
@@ -458,21 +467,18 @@ static void founding_on_made(int rc, const char *why, void *arg)
 		founding_finish(f, rc, err.text);
 }
 
-/* Fails at once, without a call of done, when an endpoint of etcd is a loopback address or a file
+/* Fails at once, without an answer, when an endpoint of etcd is a loopback address or a file
  * can't be read. */
-static int MUST_CHECK founding_new(struct founding **ret, const struct founding_config *config,
-	founding_done_fn *done, void *arg, struct err *err)
+static int MUST_CHECK founding_begin(struct founder *founder, struct err *err)
 {
-	const struct conf *conf = config->rt->conf;
-	const struct identity *id = config->rt->identity;
+	const struct conf *conf = founder->config.rt->conf;
+	const struct identity *id = founder->config.rt->identity;
 	struct founding *f = xcalloc(1, sizeof(*f));
-	bool own;
+	bool own = conf_own_etcd(conf);
 	int rc;
 
-	f->config = *config;
-	f->done = done;
-	f->arg = arg;
-	own = conf_own_etcd(conf);
+	f->founder = founder;
+	f->rt = founder->config.rt;
 	address_list_init(&f->addresses, conf->member.address,
 		(const char *const *)conf->etcd.endpoints.url, own ? 0 : conf->etcd.endpoints.n);
 	rc = own ? 0 : etcdconf_check_reachable(conf, err);
@@ -484,43 +490,11 @@ static int MUST_CHECK founding_new(struct founding **ret, const struct founding_
 		founding_free(f);
 		return rc;
 	}
-	*ret = f;
+	founder->founding = f;
 	return 0;
 }
 
 /* ---- those who wait for it ---- */
-
-/* Tells everybody who waits now. They may ask again within the call. */
-static void founder_answer(struct founder *f, int rc, const char *why, bool made_certificate)
-{
-	struct founder_wait *wait;
-	struct list waits;
-
-	list_init(&waits);
-	while ((wait = list_first(&f->waits, struct founder_wait, link))) {
-		list_del(&wait->link);
-		list_add_tail(&waits, &wait->link);
-	}
-	while ((wait = list_first(&waits, struct founder_wait, link))) {
-		list_del(&wait->link);
-		wait->done(wait, rc, why, made_certificate);
-	}
-}
-
-static void founder_on_done(int rc, const char *why, bool made_certificate, void *arg)
-{
-	struct founder *f = arg;
-	struct err err = {""};
-
-	f->founding = NULL;
-	if (rc < 0)
-		err_set(&err, rc, "%s", why);
-	else
-		rc = f->config.founded(&err, f->config.arg);
-	if (rc < 0)
-		log_warning("collective", "no collective was founded: %s", err.text);
-	founder_answer(f, rc, err.text, made_certificate);
-}
 
 bool founder_is_localhost(const char *name)
 {
@@ -579,16 +553,11 @@ static int founder_check(const struct founder *f, struct err *err)
 static void founder_on_begin(void *arg)
 {
 	struct founder *f = arg;
-	struct founding_config config = {
-		.rt = f->config.rt,
-		.etcd = f->config.etcd,
-		.alone = f->by_change,
-	};
 	struct err err = {""};
 	int rc = founder_check(f, &err);
 
 	if (rc == 0)
-		rc = founding_new(&f->founding, &config, founder_on_done, f, &err);
+		rc = founding_begin(f, &err);
 	if (rc < 0)
 		founder_answer(f, rc, err.text, false);
 }

@@ -105,7 +105,7 @@ void joiner_free(struct joiner *j)
 	free(j);
 }
 
-static void joiner_finish(struct joiner *j, int rc, const char *why, const char *backup)
+static void joiner_finish(struct joiner *j, int rc, const char *why)
 {
 	joiner_done_fn *done = j->done;
 	void *arg = j->arg;
@@ -117,7 +117,7 @@ static void joiner_finish(struct joiner *j, int rc, const char *why, const char 
 					 : "an earlier attempt was refused with the former one",
 		.why = text.text,
 		.made_certificate = j->made_certificate,
-		.backup = backup};
+		.backup = j->installation ? j->installation->backup : NULL};
 
 	err_set(&text, rc, "%s", why);
 	joiner_free(j);
@@ -189,7 +189,7 @@ static void joiner_on_installed(int rc, const char *why, void *arg)
 	struct joiner *j = arg;
 
 	j->job = NULL;
-	joiner_finish(j, rc, why, j->installation->backup);
+	joiner_finish(j, rc, why);
 }
 
 static void joiner_put_in_place(struct joiner *j)
@@ -202,7 +202,7 @@ static void joiner_put_in_place(struct joiner *j)
 
 	if (rc < 0) {
 		drop_installation(in);
-		joiner_finish(j, rc, err.text, NULL);
+		joiner_finish(j, rc, err.text);
 		return;
 	}
 	num_format_stamp(clock_wall(), in->stamp);
@@ -271,15 +271,12 @@ static void joiner_on_looked(const struct etcd_result *result, void *arg)
 		rc = joiner_judge(j, result->reply, &err);
 	else
 		joiner_explain_etcd(j, result->text, rc, &err);
-	if (rc == 0) {
+	if (rc == 0)
 		joiner_put_in_place(j);
-		return;
-	}
-	if (loop_now(j->config.rt->loop) >= j->deadline) {
-		joiner_finish(j, rc, err.text, NULL);
-		return;
-	}
-	loop_timer_after(j->look, LOOK_PAUSE);
+	else if (loop_now(j->config.rt->loop) >= j->deadline)
+		joiner_finish(j, rc, err.text);
+	else
+		loop_timer_after(j->look, LOOK_PAUSE);
 }
 
 static void joiner_on_look(void *arg)
@@ -318,14 +315,15 @@ static int joiner_look_at_etcd(struct joiner *j, struct err *err)
 
 static int joiner_start_client(struct joiner *j, struct err *err);
 
-static void joiner_on_probe(void *arg)
+/* Sends the request to the inviter. May free the joiner. */
+static void joiner_ask(void *arg)
 {
 	struct joiner *j = arg;
 	struct err err = {""};
 	int rc = joiner_start_client(j, &err);
 
 	if (rc < 0)
-		joiner_finish(j, rc, err.text, NULL);
+		joiner_finish(j, rc, err.text);
 }
 
 /* After a deletion an etcd ends, on the inviter or on this server, and the inviter may still list it. So a closed port is
@@ -335,7 +333,7 @@ static bool joiner_probe_again(struct joiner *j)
 	usec_t now = loop_now(j->config.rt->loop);
 
 	if (!j->probe) {
-		j->probe = loop_timer_new(j->config.rt->loop, "join", joiner_on_probe, j);
+		j->probe = loop_timer_new(j->config.rt->loop, "join", joiner_ask, j);
 		j->deadline = now + LOOK_TIMEOUT;
 		log_info("join",
 			"a port is closed, perhaps because etcd's voters change: asking again");
@@ -360,24 +358,23 @@ static void joiner_on_reached(int rc, const char *why, const char *host, int por
 	const char *there = inviter ? "; there: " : "; for a firewall, for example, run there: ";
 
 	reach_free(TAKE(j->reach));
-	if (rc < 0 && !j->untranslated &&
-		(rc == -ECONNREFUSED || (!inviter && rc != -ENETUNREACH)) && joiner_probe_again(j))
+	if (rc >= 0) {
+		j->reached = true;
+		joiner_ask(j);
 		return;
-	if (rc < 0 && j->untranslated)
+	}
+	if (!j->untranslated && (rc == -ECONNREFUSED || (!inviter && rc != -ENETUNREACH)) &&
+		joiner_probe_again(j))
+		return;
+	if (j->untranslated)
 		err_set(&cause, rc, "%s is translated to %s, but " REACH_NO_NAT, j->target,
 			j->untranslated);
-	else if (rc < 0)
+	else
 		firewall = reach_explain_etcd(rc, host, inviter, j->inviters_firewall, &cause);
-	if (rc < 0) {
-		err_set(&err, rc,
-			"port %d of the collective's etcd can't be reached from here (%s): %s%s%s",
-			port, why, cause.text, firewall ? there : "", firewall ? command : "");
-	} else {
-		j->reached = true;
-		rc = joiner_start_client(j, &err);
-	}
-	if (rc < 0)
-		joiner_finish(j, rc, err.text, NULL);
+	err_set(&err, rc,
+		"port %d of the collective's etcd can't be reached from here (%s): %s%s%s", port,
+		why, cause.text, firewall ? there : "", firewall ? command : "");
+	joiner_finish(j, rc, err.text);
 }
 
 /* text: the name of the inviter's firewall, and the addresses that this server has to reach. */
@@ -409,7 +406,7 @@ static void joiner_on_key_written(int rc, const char *why, void *arg)
 	else
 		rc = joiner_start_client(j, &err);
 	if (rc < 0)
-		joiner_finish(j, rc, err.text, NULL);
+		joiner_finish(j, rc, err.text);
 }
 
 static void joiner_replace_key(struct joiner *j, const char *refusal)
@@ -435,17 +432,16 @@ static void joiner_on_enrolled(const struct enroll_result *result, void *arg)
 		return;
 	if (rc < 0 && result->unreached) {
 		reach_report_inviter(j->config.rt->conf, j->server, rc, result->why, &err);
-		joiner_finish(j, rc, err.text, NULL);
+		joiner_finish(j, rc, err.text);
 		return;
 	}
 	if (rc < 0) {
-		joiner_finish(j, rc, result->why, NULL);
+		joiner_finish(j, rc, result->why);
 		return;
 	}
 	if (result->code == ENROLL_REACH && j->reached) {
 		joiner_finish(j, -EPROTO,
-			"the inviter asks again for a check of its ports: run this command again",
-			NULL);
+			"the inviter asks again for a check of its ports: run this command again");
 		return;
 	}
 	if (result->code == ENROLL_REACH) {
@@ -461,7 +457,7 @@ static void joiner_on_enrolled(const struct enroll_result *result, void *arg)
 	enroll_client_free(TAKE(j->client));
 	rc = joiner_look_at_etcd(j, &err);
 	if (rc < 0)
-		joiner_finish(j, rc, err.text, NULL);
+		joiner_finish(j, rc, err.text);
 }
 
 int joiner_check_token(
@@ -540,16 +536,13 @@ static int joiner_start_client(struct joiner *j, struct err *err)
 static void joiner_on_certificate(int rc, const char *why, void *arg)
 {
 	struct joiner *j = arg;
-	struct err err = {""};
 
 	j->maker = NULL;
 	j->made_certificate = rc == 0;
 	if (rc < 0)
-		err_set(&err, rc, "%s", why);
+		joiner_finish(j, rc, why);
 	else
-		rc = joiner_start_client(j, &err);
-	if (rc < 0)
-		joiner_finish(j, rc, err.text, NULL);
+		joiner_ask(j);
 }
 
 static void joiner_make_certificate(struct joiner *j)

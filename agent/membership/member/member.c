@@ -13,7 +13,6 @@
 #include <errno.h>
 #include <inttypes.h>
 #include <stdio.h>
-#include <string.h>
 
 #include "base/log.h"
 #include "base/mem.h"
@@ -123,7 +122,7 @@ void member_fence(const struct member *m, struct coord_fence *ret)
 
 const struct moving *member_moving(const struct member *m)
 {
-	return watch_session_moving(m->session);
+	return watch_dispatch_moving(watch_session_dispatch(m->session));
 }
 
 bool member_info(const struct member *m, unsigned machine, struct sm_info *ret)
@@ -232,12 +231,10 @@ void member_sync_status(const struct member *m, struct etcd_sync_status *ret)
 
 size_t member_invalid_keys(const struct member *m)
 {
-	return watch_session_invalid_keys(m->session);
+	return watch_dispatch_invalid_keys(watch_session_dispatch(m->session));
 }
 
-/* ---- notifying ---- */
-
-static void member_pump(struct member *m);
+/* ---- the core ---- */
 
 static void member_input(const struct coord_event *event, void *arg)
 {
@@ -248,33 +245,6 @@ static void member_input(const struct coord_event *event, void *arg)
 	coord_input(m->coord, loop_now(m->loop), event);
 }
 
-/* ---- the snapshot of etcd ---- */
-
-static void member_on_moved(void *arg)
-{
-	struct member *m = arg;
-
-	member_pump(m);
-	member_log_update(m->member_log, coord_roster(m->coord));
-}
-
-static void member_on_lost(void *arg)
-{
-	struct member *m = arg;
-
-	loop_defer_schedule(m->notify);
-}
-
-/* ---- the core ---- */
-
-static void member_log_transition(const struct action *a)
-{
-	if (a->from && a->to)
-		log_info(a->machine, "%s -> %s (%s)", a->from, a->to, a->reason);
-	else
-		log_info(a->machine, "%s", a->reason);
-}
-
 /* Carries out all that the core requests now. To be called after each event that the core gets. */
 static void member_pump(struct member *m)
 {
@@ -283,10 +253,13 @@ static void member_pump(struct member *m)
 	if (member_held(m))
 		return;
 	while (coord_next(m->coord, loop_now(m->loop), &action)) {
-		if (action.kind == ACTION_NOTIFY)
-			member_log_transition(&action);
-		else
+		if (action.kind != ACTION_NOTIFY)
 			core_io_execute(m->core_io, &action);
+		else if (action.from && action.to)
+			log_info(action.machine, "%s -> %s (%s)", action.from, action.to,
+				action.reason);
+		else
+			log_info(action.machine, "%s", action.reason);
 	}
 	loop_timer_at(m->wake, coord_wakeup(m->coord));
 	loop_defer_schedule(m->notify);
@@ -294,13 +267,16 @@ static void member_pump(struct member *m)
 		loop_timer_after(m->stopping, 0);
 }
 
+/* Gives the core an event that has no data, and carries out its requests. */
+static void member_signal(struct member *m, enum coord_event_kind kind)
+{
+	member_input(&(struct coord_event){.kind = kind}, m);
+	member_pump(m);
+}
+
 static void member_on_wake(void *arg)
 {
-	struct member *m = arg;
-	struct coord_event event = {.kind = COORD_TICK};
-
-	member_input(&event, m);
-	member_pump(m);
+	member_signal(arg, COORD_TICK);
 }
 
 static void member_on_reply(const struct reply *reply, void *arg)
@@ -321,6 +297,23 @@ static void member_on_notify(void *arg)
 	struct member *m = arg;
 
 	m->changed(m->arg);
+}
+
+/* ---- the snapshot of etcd ---- */
+
+static void member_on_moved(void *arg)
+{
+	struct member *m = arg;
+
+	member_pump(m);
+	member_log_update(m->member_log, coord_roster(m->coord));
+}
+
+static void member_on_lost(void *arg)
+{
+	struct member *m = arg;
+
+	loop_defer_schedule(m->notify);
 }
 
 /* ---- an etcd that was rolled back ---- */
@@ -391,7 +384,6 @@ static struct core_io *make_core_io(
 		.state = m->state,
 		.keyring = config->keyring,
 		.history = config->history,
-		.roster = coord_roster(m->coord),
 		.member = m,
 		.ttl = config->rt->conf->member.ttl,
 	};
@@ -547,32 +539,23 @@ void member_free(struct member *m)
 
 void member_stop(struct member *m, void (*done)(void *arg), void *arg)
 {
-	struct coord_event event = {.kind = COORD_STOP};
-
 	m->stopped = done;
 	m->stopped_arg = arg;
 	loop_timer_after(m->stopping, member_held(m) ? 0 : STOP_DEADLINE);
 	cluster_identity_save(m->cluster);
-	member_input(&event, m);
-	member_pump(m);
+	member_signal(m, COORD_STOP);
 }
 
 void member_abstain(struct member *m)
 {
-	struct coord_event event = {.kind = COORD_ABSTAIN};
-
-	member_input(&event, m);
-	member_pump(m);
+	member_signal(m, COORD_ABSTAIN);
 }
 
 int member_resign(struct member *m, struct err *err)
 {
-	struct coord_event event = {.kind = COORD_RESIGN};
-
 	if (!member_leads(m))
 		return err_set(err, -EPERM, "%s is not the leader", m->identity->name);
-	member_input(&event, m);
-	member_pump(m);
+	member_signal(m, COORD_RESIGN);
 	return 0;
 }
 

@@ -14,18 +14,6 @@
 #include "record/records.h"
 #include "trust/cert.h"
 
-/* The registry has the address with which the member has joined, the active key that of the running agent. */
-static void describe(const struct roster_member *m, struct channel_member *ret)
-{
-	bool active = m->is_active && *m->active.value;
-
-	snprintf(ret->name, sizeof(ret->name), "%s", m->name);
-	snprintf(ret->address, sizeof(ret->address), "%s", active ? m->active.value : m->address);
-	snprintf(ret->key, sizeof(ret->key), "%s", m->key);
-	ret->port = active && m->active.port ? m->active.port : m->port;
-	ret->forwarded = false;
-}
-
 static const struct roster_member *find_key(const struct roster *roster, const char *key)
 {
 	const struct roster_member *all[ROSTER_MAX];
@@ -78,6 +66,7 @@ static bool on_find(const char *name, const char *key, struct channel_member *re
 	struct copy_search search = {
 		.bundle = config->rt->identity->bundle, .name = name, .key = key, .ret = ret};
 	const struct roster_member *found;
+	bool active;
 
 	/* etcd has not answered since the start: the last known registry is on disk */
 	if (!roster_complete(roster)) {
@@ -87,7 +76,13 @@ static bool on_find(const char *name, const char *key, struct channel_member *re
 	found = key ? find_key(roster, key) : roster_find(roster, name);
 	if (!found || !found->valid)
 		return false;
-	describe(found, ret);
+	/* The registry has the address with which the member has joined, the active key that of the running agent. */
+	active = found->is_active && *found->active.value;
+	snprintf(ret->name, sizeof(ret->name), "%s", found->name);
+	snprintf(ret->address, sizeof(ret->address), "%s",
+		active ? found->active.value : found->address);
+	snprintf(ret->key, sizeof(ret->key), "%s", found->key);
+	ret->port = active && found->active.port ? found->active.port : found->port;
 	/* a forwarder could not pass on that release 0.1.0 has no channel */
 	ret->forwarded = !found->voting && !text_starts(found->version, "0.1.") &&
 			 roster_is_nonvoting(roster, member_name(config->member));

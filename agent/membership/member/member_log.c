@@ -122,13 +122,6 @@ static void member_log_check_leader(struct member_log *log, const struct roster 
 		log_info("registry", "nobody leads");
 }
 
-static void member_log_begin(struct member_log *log, unsigned members, unsigned active)
-{
-	log_info("registry", "%u %s, %u active; %s%s", members, members == 1 ? "member" : "members",
-		active, *log->leader ? "the leader is " : "nobody leads", log->leader);
-	log->begun = true;
-}
-
 void member_log_update(struct member_log *log, const struct roster *roster)
 {
 	CLEANUP(freep) const struct roster_member **list = NULL;
@@ -156,5 +149,7 @@ void member_log_update(struct member_log *log, const struct roster *roster)
 	}
 	member_log_check_leader(log, roster);
 	if (!log->begun)
-		member_log_begin(log, n, active);
+		log_info("registry", "%u %s, %u active; %s%s", n, n == 1 ? "member" : "members",
+			active, *log->leader ? "the leader is " : "nobody leads", log->leader);
+	log->begun = true;
 }

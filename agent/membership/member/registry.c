@@ -108,31 +108,25 @@ void registry_cancel(struct registry_job *job)
 	free(job);
 }
 
-static void registry_finish(struct registry_job *job, int rc, const char *why, int64_t revision)
+static void registry_finish(int rc, const char *why, int64_t revision, void *arg)
 {
+	struct registry_job *job = arg;
 	registry_done_fn *done = job->done;
-	void *arg = job->arg;
+	void *done_arg = job->arg;
 	struct err text = {""};
 
+	job->change = NULL;
 	if (rc < 0)
 		err_set(&text, rc, "%s", why);
 	registry_cancel(job);
-	done(rc, text.text, revision, arg);
-}
-
-static void registry_on_change(int rc, const char *why, int64_t revision, void *arg)
-{
-	struct registry_job *job = arg;
-
-	job->change = NULL;
-	registry_finish(job, rc, why, revision);
+	done(rc, text.text, revision, done_arg);
 }
 
 static void registry_on_early(void *arg)
 {
 	struct registry_job *job = arg;
 
-	registry_finish(job, job->early_rc, job->early_why.text, 0);
+	registry_finish(job->early_rc, job->early_why.text, 0, job);
 }
 
 /* The collective key may have been changed since the last attempt. */
@@ -203,11 +197,10 @@ static struct etcd_txn *registry_build(void *arg)
 		etcd_txn_if_mod(txn, job->revoked_key, ETCD_LESS, job->read_rev + 1);
 		keyring_guard(job->identity, member_prefix(job->member), txn);
 		registry_encode_again(job);
-	}
-	if (job->value)
 		etcd_txn_put(txn, ETCD_THEN, job->record_key, job->value, strlen(job->value), 0);
-	else
+	} else {
 		etcd_txn_delete(txn, ETCD_THEN, job->record_key);
+	}
 	registry_revoke(job, txn);
 	registry_add_history(job, txn);
 	if (job->value && job->identity->bundle->own_etcd)
@@ -353,7 +346,7 @@ static int registry_verdict(const struct etcd_reply *reply, struct err *err, voi
 }
 
 static const struct change_ops ops = {
-	.build = registry_build, .verdict = registry_verdict, .done = registry_on_change};
+	.build = registry_build, .verdict = registry_verdict, .done = registry_finish};
 
 static struct registry_job *registry_job_new(struct loop *loop, struct member *member,
 	const struct identity *identity, const struct member_record *record, registry_done_fn *done,

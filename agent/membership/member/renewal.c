@@ -70,8 +70,11 @@ static bool renewal_is_due(const struct renewal *r, usec_t now, const char **ret
 	return true;
 }
 
-static void renewal_finish(struct renewal *r, int rc, const char *error)
+static void renewal_on_made(int rc, const char *error, void *arg)
 {
+	struct renewal *r = arg;
+
+	r->maker = NULL;
 	if (rc < 0) {
 		if (!text_eq(error, r->error.text))
 			log_error("certificate", "it is due for renewal (%s), but: %s", r->why,
@@ -84,14 +87,6 @@ static void renewal_finish(struct renewal *r, int rc, const char *error)
 	log_info("certificate", "renewed (%s), serial %s", r->why,
 		r->config.rt->identity->facts->serial);
 	r->config.renewed(r->config.arg);
-}
-
-static void renewal_on_made(int rc, const char *error, void *arg)
-{
-	struct renewal *r = arg;
-
-	r->maker = NULL;
-	renewal_finish(r, rc, error);
 }
 
 /* at_once: within the call, because the loop does not run yet. */
@@ -110,7 +105,7 @@ static void renewal_begin(struct renewal *r, usec_t now, bool at_once)
 	config.addresses = (const char *const *)addresses.at;
 	config.address_count = addresses.n;
 	if (at_once)
-		renewal_finish(r, certmaker_run(&config, &err), err.text);
+		renewal_on_made(certmaker_run(&config, &err), err.text, r);
 	else
 		r->maker = certmaker_new(&config, renewal_on_made, r);
 	address_list_done(&addresses);

@@ -95,18 +95,24 @@ static void drop_copied_lease(const struct state *state)
 
 static int read_boot_id(struct state *state, struct err *err)
 {
-	struct buf b = BUF_INIT(STATE_MAX);
+	CLEANUP(buf_done) struct buf b = BUF_INIT(STATE_MAX);
 	int rc = file_read(BOOT_ID_FILE, &b, err);
 
 	if (rc == 0 && b.len < BOOT_ID_LEN)
 		rc = err_set(err, -EIO, "%s is too short", BOOT_ID_FILE);
 	if (rc == 0)
 		memcpy(state->boot_id, b.data, BOOT_ID_LEN);
-	buf_done(&b);
 	return rc;
 }
 
-static bool state_load(const struct state_file *file, struct buf *b);
+/* False: the file is missing, empty or not a text. */
+static bool state_load(const struct state_file *file, struct buf *b)
+{
+	int rc = file->written ? buf_str(b, file->text ? file->text : "")
+			       : file_read(file->path, b, NULL);
+
+	return rc == 0 && b->len && strlen(b->data) == b->len;
+}
 
 int state_open(struct state **ret, const char *folder, struct err *err)
 {
@@ -238,15 +244,6 @@ static int state_save(
 	return 0;
 }
 
-/* False: the file is missing, empty or not a text. */
-static bool state_load(const struct state_file *file, struct buf *b)
-{
-	int rc = file->written ? buf_str(b, file->text ? file->text : "")
-			       : file_read(file->path, b, NULL);
-
-	return rc == 0 && b->len && strlen(b->data) == b->len;
-}
-
 /* The name has the network namespace, which a copy in another container does not share. The folder may be confluent's. */
 void state_mirror_lease(struct state *state, const char *socket)
 {
@@ -302,7 +299,7 @@ static bool read_fields(const struct state_file *file, struct buf *b, char *fiel
 struct state_lease state_lease(
 	const struct state *state, const char *collective_id, const char *name)
 {
-	struct buf b = BUF_INIT(STATE_MAX);
+	CLEANUP(buf_done) struct buf b = BUF_INIT(STATE_MAX);
 	char *fields[FIELDS_MAX];
 	struct state_lease lease = {0};
 
@@ -311,7 +308,6 @@ struct state_lease state_lease(
 		num_i64_range(fields[3], 1, INT64_MAX, &lease.id) < 0 ||
 		num_i64_range(fields[4], 1, INT32_MAX, &lease.ttl) < 0)
 		lease = (struct state_lease){0};
-	buf_done(&b);
 	return lease;
 }
 
@@ -330,7 +326,7 @@ int state_save_lease(struct state *state, const char *collective_id, const char 
 
 struct state_etcd state_etcd(const struct state *state, const char *collective_id)
 {
-	struct buf b = BUF_INIT(STATE_MAX);
+	CLEANUP(buf_done) struct buf b = BUF_INIT(STATE_MAX);
 	struct state_etcd etcd = {0};
 	char *fields[FIELDS_MAX];
 
@@ -339,7 +335,6 @@ struct state_etcd state_etcd(const struct state *state, const char *collective_i
 		num_i64_range(fields[2], 0, INT64_MAX, &etcd.revision) < 0 ||
 		num_u64(fields[3], &etcd.raft_term) < 0)
 		etcd = (struct state_etcd){0};
-	buf_done(&b);
 	return etcd;
 }
 
@@ -372,20 +367,17 @@ int state_save_old_leases(struct state *state, bool old, struct err *err)
 
 char *state_hold(const struct state *state, const char *collective_id)
 {
-	struct buf b = BUF_INIT(STATE_MAX);
-	char *why = NULL;
+	CLEANUP(buf_done) struct buf b = BUF_INIT(STATE_MAX);
 	char *blank;
 
-	if (state_load(&state->hold, &b)) {
-		b.data[strcspn(b.data, "\n")] = '\0';
-		blank = strchr(b.data, ' ');
-		if (blank) {
-			*blank = '\0';
-			why = text_eq(b.data, collective_id) ? xstrdup(blank + 1) : NULL;
-		}
-	}
-	buf_done(&b);
-	return why;
+	if (!state_load(&state->hold, &b))
+		return NULL;
+	b.data[strcspn(b.data, "\n")] = '\0';
+	blank = strchr(b.data, ' ');
+	if (!blank)
+		return NULL;
+	*blank = '\0';
+	return text_eq(b.data, collective_id) ? xstrdup(blank + 1) : NULL;
 }
 
 int state_save_hold(
@@ -393,9 +385,8 @@ int state_save_hold(
 {
 	CLEANUP(freep) char *text = NULL;
 
-	if (!why)
-		return state_save(state, &state->hold, NULL, err);
-	text = xasprintf("%s %.500s\n", collective_id, why);
+	if (why)
+		text = xasprintf("%s %.500s\n", collective_id, why);
 	return state_save(state, &state->hold, text, err);
 }
 

@@ -31,6 +31,7 @@ struct deferred_key {
 	struct list link;
 	struct etcd_kv kv; /* its texts are the copies below */
 	char *key, *value;
+	const char *name; /* of the member; the end of key */
 };
 
 struct deferred_keys {
@@ -63,26 +64,22 @@ struct watch_dispatch *watch_dispatch_new(
 	return d;
 }
 
-static void watch_dispatch_drop(struct deferred_keys *keys, struct deferred_key *entry)
-{
-	list_del(&entry->link);
-	keys->n--;
-	free(entry->key);
-	free(entry->value);
-	free(entry);
-}
-
 static void watch_dispatch_drop_all(struct deferred_keys *keys)
 {
 	struct deferred_key *entry, *tmp;
 
-	list_foreach_safe (entry, tmp, &keys->list, link)
-		watch_dispatch_drop(keys, entry);
+	list_foreach_safe (entry, tmp, &keys->list, link) {
+		list_del(&entry->link);
+		free(entry->key);
+		free(entry->value);
+		free(entry);
+	}
+	keys->n = 0;
 }
 
 /* Keeps the key for watch_dispatch_flush(). False: the caller must process it now. */
 static bool watch_dispatch_defer(struct watch_dispatch *d, struct deferred_keys *keys,
-	const struct etcd_kv *kv, bool deleted)
+	const char *name, const struct etcd_kv *kv, bool deleted)
 {
 	struct deferred_key *entry;
 
@@ -91,6 +88,7 @@ static bool watch_dispatch_defer(struct watch_dispatch *d, struct deferred_keys 
 	entry = xcalloc(1, sizeof(*entry));
 	entry->key = xstrdup(kv->key);
 	entry->value = xstrndup(kv->value, kv->value_len);
+	entry->name = entry->key + strlen(kv->key) - strlen(name);
 	entry->kv = *kv;
 	entry->kv.key = entry->key;
 	entry->kv.value = entry->value;
@@ -110,17 +108,6 @@ void watch_dispatch_free(struct watch_dispatch *d)
 	free(d);
 }
 
-/* The rest of the key after the prefix and the folder; NULL when the key is elsewhere. */
-static const char *watch_dispatch_below(
-	const struct watch_dispatch *d, const struct etcd_kv *kv, const char *folder)
-{
-	const char *rest = text_after(kv->key, d->config.prefix);
-
-	if (!rest || strlen(kv->key) != kv->key_len)
-		return NULL;
-	return text_after(rest, folder);
-}
-
 static void watch_dispatch_take_member(
 	struct watch_dispatch *d, const char *name, const struct etcd_kv *kv, bool deleted)
 {
@@ -133,7 +120,7 @@ static void watch_dispatch_take_member(
 				"a key below members/ is ignored: its name can't be a member's");
 		return;
 	}
-	if (watch_dispatch_defer(d, &d->records, kv, deleted))
+	if (watch_dispatch_defer(d, &d->records, name, kv, deleted))
 		return;
 	view_member(&view, name, deleted ? NULL : kv, d->config.identity->bundle,
 		d->config.identity->key_hash);
@@ -157,7 +144,7 @@ static void watch_dispatch_take_active(
 	struct coord_event event = {.kind = COORD_ACTIVE, .name = name};
 	struct view_active view;
 
-	if (!name_valid(name) || watch_dispatch_defer(d, &d->actives, kv, deleted))
+	if (!name_valid(name) || watch_dispatch_defer(d, &d->actives, name, kv, deleted))
 		return;
 	view_active(&view, deleted ? NULL : kv);
 	if (deleted)
@@ -176,11 +163,9 @@ static void watch_dispatch_flush(struct watch_dispatch *d, int64_t revision)
 
 	keyring_settle(d->config.keyring, true);
 	list_foreach (entry, &d->records.list, link)
-		watch_dispatch_take_member(
-			d, watch_dispatch_below(d, &entry->kv, KEY_MEMBERS), &entry->kv, false);
+		watch_dispatch_take_member(d, entry->name, &entry->kv, false);
 	list_foreach (entry, &d->actives.list, link)
-		watch_dispatch_take_active(
-			d, watch_dispatch_below(d, &entry->kv, KEY_ACTIVE), &entry->kv, false);
+		watch_dispatch_take_active(d, entry->name, &entry->kv, false);
 	keyring_end(d->config.keyring, revision);
 	watch_dispatch_drop_all(&d->records);
 	watch_dispatch_drop_all(&d->actives);
@@ -258,22 +243,24 @@ static void watch_dispatch_take_other(
 
 void watch_dispatch_key(struct watch_dispatch *d, const struct etcd_kv *kv, bool deleted)
 {
-	const char *name;
+	const char *path = text_after(kv->key, d->config.prefix);
 
 	if (!d->listing)
 		keyring_seen(d->config.keyring, kv->mod_revision);
-	if ((name = watch_dispatch_below(d, kv, KEY_MEMBERS)))
-		watch_dispatch_take_member(d, name, kv, deleted);
-	else if ((name = watch_dispatch_below(d, kv, KEY_ACTIVE)))
-		watch_dispatch_take_active(d, name, kv, deleted);
-	else if ((name = watch_dispatch_below(d, kv, KEY_LEADER)) && !*name)
+	if (!path || strlen(kv->key) != kv->key_len)
+		return;
+	if (text_starts(path, KEY_MEMBERS))
+		watch_dispatch_take_member(d, text_after(path, KEY_MEMBERS), kv, deleted);
+	else if (text_starts(path, KEY_ACTIVE))
+		watch_dispatch_take_active(d, text_after(path, KEY_ACTIVE), kv, deleted);
+	else if (text_eq(path, KEY_LEADER))
 		watch_dispatch_take_leader(d, kv, deleted);
-	else if (watch_dispatch_below(d, kv, KEY_REKEY))
-		watch_dispatch_take_rekey(d, watch_dispatch_below(d, kv, ""), kv, deleted);
-	else if ((name = watch_dispatch_below(d, kv, KEY_COLLECTIVE)) && !*name && !deleted)
+	else if (text_starts(path, KEY_REKEY))
+		watch_dispatch_take_rekey(d, path, kv, deleted);
+	else if (text_eq(path, KEY_COLLECTIVE) && !deleted)
 		watch_dispatch_take_collective(d, kv);
-	else if ((name = watch_dispatch_below(d, kv, "")))
-		watch_dispatch_take_other(d, name, kv, deleted);
+	else
+		watch_dispatch_take_other(d, path, kv, deleted);
 }
 
 void watch_dispatch_begin(struct watch_dispatch *d, int64_t revision)

@@ -71,14 +71,6 @@ static void watch_session_on_own_deleted(struct watch_session *s)
 		"sync", "this member's record is gone from the registry: nothing more is followed");
 }
 
-static void watch_session_on_own_back(struct watch_session *s)
-{
-	if (!is_deleted(s))
-		return;
-	s->deleted_at = USEC_NEVER;
-	log_info("sync", "this member's record is back");
-}
-
 /* ---- what sync delivers ---- */
 
 static void watch_session_on_begin(int64_t revision, void *arg)
@@ -111,7 +103,9 @@ static void watch_session_on_end(int64_t revision, void *arg)
 	if (watch_session_held(s))
 		return;
 	if (s->listed_own) {
-		watch_session_on_own_back(s);
+		if (is_deleted(s))
+			log_info("sync", "this member's record is back");
+		s->deleted_at = USEC_NEVER;
 		replica_end(s->replica, revision);
 	} else {
 		watch_session_on_own_deleted(s);
@@ -478,12 +472,7 @@ void watch_session_expect(struct watch_session *s, int64_t revision)
 		etcd_sync_expect(s->sync, revision);
 }
 
-size_t watch_session_invalid_keys(const struct watch_session *s)
+const struct watch_dispatch *watch_session_dispatch(const struct watch_session *s)
 {
-	return watch_dispatch_invalid_keys(s->dispatch);
-}
-
-const struct moving *watch_session_moving(const struct watch_session *s)
-{
-	return watch_dispatch_moving(s->dispatch);
+	return s->dispatch;
 }

@@ -61,7 +61,6 @@ void watch_session_status(const struct watch_session *session, struct etcd_sync_
 usec_t watch_session_age(const struct watch_session *session);
 /* As etcd_sync_expect(). */
 void watch_session_expect(struct watch_session *session, int64_t revision);
-const struct moving *watch_session_moving(const struct watch_session *session);
-size_t watch_session_invalid_keys(const struct watch_session *session);
+const struct watch_dispatch *watch_session_dispatch(const struct watch_session *session);
 
 #endif
