@@ -78,7 +78,7 @@ static int rekey_begin_verdict(const struct etcd_reply *reply, struct err *err, 
 	return b->rc < 0 ? err_set(err, b->rc, "%s", b->why.text) : 1;
 }
 
-static void rekey_begin_on_change(int rc, const char *why, int64_t revision, void *arg)
+static void rekey_begin_on_change(int rc, const char *why, int64_t revision UNUSED, void *arg)
 {
 	struct rekey_begin *b = arg;
 	rekey_begin_fn *done = b->done;
@@ -86,7 +86,6 @@ static void rekey_begin_on_change(int rc, const char *why, int64_t revision, voi
 	char id[SEAL_KEY_ID_LEN + 1];
 	struct err text = {""};
 
-	(void)revision;
 	b->change = NULL;
 	memcpy(id, b->id, sizeof(id));
 	if (rc < 0)

@@ -54,7 +54,7 @@ void rekey_add_history(const struct rekey_env *env, struct etcd_txn *txn, enum h
 
 /* ---- fences ---- */
 
-static bool own_fence(const struct rekey_env *env, struct etcd_txn *txn)
+bool rekey_member_fence(const struct rekey_env *env, struct etcd_txn *txn)
 {
 	keyring_guard(env->rt->identity, member_prefix(env->member), txn);
 	return txn_fence(txn, env->member, FENCE_MEMBER).may_write;
@@ -260,11 +260,6 @@ size_t rekey_leftovers(const struct rekey_env *env, struct etcd_txn *txn, size_t
 			   max > n ? max - n : 0);
 }
 
-static int rekey_step_sweep(const struct rekey_env *env, struct etcd_txn *txn, struct err *err)
-{
-	return rekey_leftovers(env, txn, BATCH) ? 0 : err_set(err, -ENOENT, "nothing is left over");
-}
-
 /* The keyring can't read rekey/state here, so rekey_lead_fence() can't be used. */
 static int rekey_repair_txn(const struct rekey_env *env, struct etcd_txn **ret, struct err *err)
 {
@@ -289,7 +284,7 @@ int rekey_step_txn(
 	const struct rekey_change *change = keyring_change(env->keyring, NULL);
 	CLEANUP(etcd_txn_freep) struct etcd_txn *txn = etcd_txn_new();
 	bool any_member = step == REKEY_TELL || (step == REKEY_WRAP && !member_leads(env->member));
-	bool may = any_member ? own_fence(env, txn) : rekey_lead_fence(env, txn);
+	bool may = any_member ? rekey_member_fence(env, txn) : rekey_lead_fence(env, txn);
 	int rc = -EINVAL;
 
 	if (step == REKEY_REPAIR)
@@ -313,7 +308,9 @@ int rekey_step_txn(
 		rc = rekey_step_stage(env, change, REKEY_DONE, txn, err);
 		break;
 	case REKEY_SWEEP:
-		rc = rekey_step_sweep(env, txn, err);
+		if (!rekey_leftovers(env, txn, BATCH))
+			return err_set(err, -ENOENT, "nothing is left over");
+		rc = 0;
 		break;
 	default:
 		break;
@@ -405,7 +402,7 @@ int rekey_begin_txn(const struct rekey_env *env, const unsigned char key[KDF_KEY
 		.stage = REKEY_DISTRIBUTE, .at = clock_wall() / USEC_PER_SEC * USEC_PER_SEC};
 	int rc = check_begin(env, err);
 
-	if (rc == 0 && !own_fence(env, txn))
+	if (rc == 0 && !rekey_member_fence(env, txn))
 		rc = err_set(err, -EACCES, "this member may not write at present");
 	if (rc == 0)
 		rc = seal_key_id(key, change.key, err);

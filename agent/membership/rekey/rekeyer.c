@@ -173,32 +173,12 @@ static void rekey_etcd_on_behind(const struct store_kv *kv, void *arg)
 		"%s%s%.*s", before, *before ? ", " : "", (int)(kv->key_len - skip), kv->key + skip);
 }
 
-/* After the change: the servers whose etcd accepts certificates of another key until it is restarted, as "mgt1, mgt2";
- * "": none. The caller frees it. */
-static char *rekey_etcd_behind(const struct rekey_env *env, const char *key)
-{
-	struct behind behind = {.key = key, .names = xstrdup("")};
-
-	if (env->rt->identity->bundle->own_etcd)
-		replica_each_below(
-			member_replica(env->member), KEY_ETCD_HOSTS, rekey_etcd_on_behind, &behind);
-	return behind.names;
-}
-
 /* ---- the view ---- */
 
 struct view_buffer {
 	struct rekey_view view;
 	struct rekey_member members[ROSTER_MAX];
 };
-
-static bool rekeyer_copied(const struct rekeyer *r, int64_t since)
-{
-	struct replica_status status;
-
-	replica_status(member_replica(r->env->member), &status);
-	return status.stored >= since;
-}
 
 static void rekeyer_add_members(const struct rekeyer *r, struct view_buffer *p, const char *key)
 {
@@ -239,6 +219,7 @@ static void rekeyer_fill(const struct rekeyer *r, struct view_buffer *p)
 	const struct keyring_member *self = keyring_find(kr, env->rt->identity->name);
 	int64_t rev;
 	const struct rekey_change *change = keyring_change(kr, &rev);
+	struct replica_status replica;
 	struct coord_fence fence;
 
 	member_fence(env->member, &fence);
@@ -259,7 +240,8 @@ static void rekeyer_fill(const struct rekeyer *r, struct view_buffer *p)
 	if (!change)
 		return;
 	p->view.has_new = keyring_has(kr, change->key);
-	p->view.copy_done = rekeyer_copied(r, rev);
+	replica_status(member_replica(env->member), &replica);
+	p->view.copy_done = replica.stored >= rev;
 	p->view.reported = self && keyring_is_held(kr, self, change->key);
 	rekeyer_add_members(r, p, change->key);
 	if (change->stage != REKEY_DONE)
@@ -326,13 +308,6 @@ static void rekeyer_on_answer(const struct etcd_result *result, void *arg)
 	rekeyer_on_step_ended(r, call->step, result->outcome == ETCD_OK);
 }
 
-static bool rekeyer_on_fence(struct etcd_txn *txn, void *arg)
-{
-	struct rekeyer *r = arg;
-
-	return rekey_lead_fence(r->env, txn);
-}
-
 static void rekeyer_on_resealed(int rc, size_t found, int64_t revision, void *arg)
 {
 	struct rekeyer *r = arg;
@@ -349,15 +324,6 @@ static void rekeyer_on_resealed(int rc, size_t found, int64_t revision, void *ar
 	rekeyer_on_step_ended(r, REKEY_SEAL, rc == 0);
 }
 
-static void rekeyer_reseal(struct rekeyer *r)
-{
-	int64_t rev;
-
-	(void)keyring_change(r->env->keyring, &rev);
-	r->reseal =
-		reseal_new(r->env, MAX(rev, r->written), rekeyer_on_fence, rekeyer_on_resealed, r);
-}
-
 static bool rekeyer_all_signed(const struct rekeyer *r, const char *key)
 {
 	const struct keyring_member *m;
@@ -371,14 +337,13 @@ static bool rekeyer_all_signed(const struct rekeyer *r, const char *key)
 
 /* Drops the former keys, but only if no value and no record needs them, whatever rekey/state
  * says. */
-static void rekeyer_on_counted(int rc, size_t found, int64_t revision, void *arg)
+static void rekeyer_on_counted(int rc, size_t found, int64_t revision UNUSED, void *arg)
 {
 	struct rekeyer *r = arg;
 	const struct rekey_change *change = keyring_change(r->env->keyring, NULL);
 	bool done = rc == 0 && change && change->stage == REKEY_DONE;
 	bool needed = done && (found || !rekeyer_all_signed(r, change->key));
 
-	(void)revision;
 	r->counting = NULL;
 	if (needed)
 		report_change(r->needed, true,
@@ -388,14 +353,6 @@ static void rekeyer_on_counted(int rc, size_t found, int64_t revision, void *arg
 		log_info("rekey", "the former collective key is discarded");
 	}
 	rekeyer_on_step_ended(r, REKEY_DROP, done && !needed);
-}
-
-static void rekeyer_drop(struct rekeyer *r)
-{
-	int64_t rev;
-
-	(void)keyring_change(r->env->keyring, &rev);
-	r->counting = reseal_new(r->env, rev, NULL, rekeyer_on_counted, r);
 }
 
 static void rekeyer_commit(struct rekeyer *r, enum rekey_step step)
@@ -418,15 +375,18 @@ static void rekeyer_commit(struct rekeyer *r, enum rekey_step step)
 
 static void rekeyer_execute(struct rekeyer *r, enum rekey_step step)
 {
+	int64_t rev;
+
+	(void)keyring_change(r->env->keyring, &rev);
 	switch (step) {
 	case REKEY_SAVE:
 		rekeyer_save(r);
 		break;
 	case REKEY_DROP:
-		rekeyer_drop(r);
+		r->counting = reseal_new(r->env, rev, false, rekeyer_on_counted, r);
 		break;
 	case REKEY_SEAL:
-		rekeyer_reseal(r);
+		r->reseal = reseal_new(r->env, MAX(rev, r->written), true, rekeyer_on_resealed, r);
 		break;
 	default:
 		rekeyer_commit(r, step);
@@ -435,7 +395,7 @@ static void rekeyer_execute(struct rekeyer *r, enum rekey_step step)
 
 void rekeyer_changed(struct rekeyer *r)
 {
-	struct view_buffer *p = xcalloc(1, sizeof(*p));
+	CLEANUP(freep) struct view_buffer *p = xcalloc(1, sizeof(*p));
 	usec_t now = loop_now(r->env->rt->loop);
 	enum rekey_step step;
 	usec_t wake;
@@ -451,7 +411,6 @@ void rekeyer_changed(struct rekeyer *r)
 	if (r->core.sm.state == REKEY_DROPPING)
 		wake = usec_min(wake, usec_add(now, CHECK_INTERVAL));
 	loop_timer_at(r->timer, wake);
-	free(p);
 }
 
 /* ---- life ---- */
@@ -461,9 +420,8 @@ static void rekeyer_on_timer(void *arg)
 	rekeyer_changed(arg);
 }
 
-static void rekeyer_on_moved(void *arg, const struct sm *sm, int from)
+static void rekeyer_on_moved(void *arg UNUSED, const struct sm *sm, int from)
 {
-	(void)arg;
 	log_info("rekey", "%s -> %s (%s)", sm->machine->states[from].name, sm_name(sm), sm->reason);
 }
 
@@ -501,33 +459,28 @@ void rekeyer_info(const struct rekeyer *r, struct sm_info *ret)
 	sm_get_info(&r->core.sm, loop_timer_due(r->timer), ret);
 }
 
-static void rekeyer_tell_member(json *list, const struct rekey_member *m)
-{
-	json *one = json_add(list, json_new_object());
-
-	json_set_str(one, "name", m->name);
-	json_set_bool(one, "active", m->active);
-	json_set_bool(one, "held", m->held);
-	json_set_bool(one, "signed", m->is_signed);
-}
-
+/* After the change: names the servers whose etcd accepts certificates of another key until it is restarted. */
 static void rekeyer_tell_etcd(const struct rekeyer *r, json *answer, const char *key)
 {
-	CLEANUP(freep) char *names = rekey_etcd_behind(r->env, key);
-	CLEANUP(freep)
-	char *note = xasprintf(
+	struct behind behind = {.key = key, .names = xstrdup("")};
+	CLEANUP(freep) char *note = NULL;
+
+	if (r->env->rt->identity->bundle->own_etcd)
+		replica_each_below(member_replica(r->env->member), KEY_ETCD_HOSTS,
+			rekey_etcd_on_behind, &behind);
+	note = xasprintf(
 		"etcd on %s accepts certificates of the former key until it has been restarted, "
 		"which the leader does.",
-		names);
-
-	if (*names)
+		behind.names);
+	if (*behind.names)
 		json_set_str(answer, "note", note);
+	free(behind.names);
 }
 
 void rekeyer_to_json(const struct rekeyer *r, json *answer)
 {
 	const struct rekey_change *change = keyring_change(r->env->keyring, NULL);
-	struct view_buffer *p = xcalloc(1, sizeof(*p));
+	CLEANUP(freep) struct view_buffer *p = xcalloc(1, sizeof(*p));
 	char id[SEAL_KEY_ID_LEN + 1] = "";
 	json *waiting, *list;
 	bool off = false;
@@ -551,16 +504,21 @@ void rekeyer_to_json(const struct rekeyer *r, json *answer)
 	waiting = json_set(answer, "waiting", json_new_array());
 	list = json_set(answer, "members", json_new_array());
 	for (size_t i = 0; i < p->view.n; i++) {
-		rekeyer_tell_member(list, &p->members[i]);
-		off |= !p->members[i].active;
-		if (rekey_waits_for(&p->view, &p->members[i]))
-			json_add_str(waiting, p->members[i].name);
+		const struct rekey_member *m = &p->members[i];
+		json *one = json_add(list, json_new_object());
+
+		json_set_str(one, "name", m->name);
+		json_set_bool(one, "active", m->active);
+		json_set_bool(one, "held", m->held);
+		json_set_bool(one, "signed", m->is_signed);
+		off |= !m->active;
+		if (rekey_waits_for(&p->view, m))
+			json_add_str(waiting, m->name);
 	}
 	if (off && json_count(waiting) && r->env->rt->identity->bundle->own_etcd)
 		json_set_str(answer, "note",
 			"etcd switches to the new key one server at a time, and waits while a "
 			"voter or learner is down: start it, or delete that member.");
-	free(p);
 }
 
 char *rekeyer_text(const struct rekeyer *r)

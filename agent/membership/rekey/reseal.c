@@ -13,11 +13,10 @@
 #include "etcd/client.h"
 #include "expression/attribute.h"
 #include "identity/identity.h"
-#include "identity/keyring.h"
 #include "io/loop.h"
 #include "member/member.h"
-#include "member/txn_fence.h"
 #include "model/db.h"
+#include "rekey/rekey_steps.h"
 #include "trust/seal.h"
 #include "identity/runtime.h"
 
@@ -34,7 +33,7 @@ struct value {
 struct reseal {
 	const struct rekey_env *env;
 	int64_t since;
-	reseal_fence_fn *fence;
+	bool leads;
 	reseal_done_fn *done;
 	void *arg;
 	struct loop_timer *slice;
@@ -131,7 +130,7 @@ static void reseal_look_at(struct reseal *r, const char *key, const struct db_va
 	r->found += rc == 0;
 	/* with a full batch: this node or group has too many values; the next pass seals the
 	 * others */
-	if ((!r->fence && !r->in_accounts) || r->n == r->limit)
+	if ((!r->leads && !r->in_accounts) || r->n == r->limit)
 		return;
 	if (rc < 0) {
 		if (r->unreadable++ == 0)
@@ -151,7 +150,8 @@ struct object {
 	size_t head; /* bytes of "nodes/NAME/" */
 };
 
-static void reseal_on_key(const char *key, size_t len, int64_t mod_revision, bool usable, void *arg)
+static void reseal_on_key(
+	const char *key, size_t len, int64_t mod_revision UNUSED, bool usable, void *arg)
 {
 	const struct object *object = arg;
 	const struct db *db = object->reseal->db;
@@ -160,7 +160,6 @@ static void reseal_on_key(const char *key, size_t len, int64_t mod_revision, boo
 	struct db_value value;
 	bool there;
 
-	(void)mod_revision;
 	if (!usable || len <= object->head ||
 		(!text_starts(name, "secret.") && !text_starts(name, "custom.")))
 		return;
@@ -257,19 +256,13 @@ static void reseal_on_committed(const struct etcd_result *result, void *arg)
 }
 
 /* The values of a batch are sealed in the round of the loop in which it is committed. */
-static bool reseal_member_fence(const struct reseal *r, struct etcd_txn *txn)
-{
-	keyring_guard(r->env->rt->identity, member_prefix(r->env->member), txn);
-	return txn_fence(txn, r->env->member, FENCE_MEMBER).may_write;
-}
-
 static void reseal_commit(struct reseal *r)
 {
 	static const struct etcd_call_options options = {.pool = "rekey"};
 	CLEANUP(etcd_txn_freep) struct etcd_txn *txn = etcd_txn_new();
 	const char *prefix = member_prefix(r->env->member);
 
-	if (!(r->fence ? r->fence(txn, r->arg) : reseal_member_fence(r, txn))) {
+	if (!(r->leads ? rekey_lead_fence(r->env, txn) : rekey_member_fence(r->env, txn))) {
 		reseal_finish(r, -EACCES);
 		return;
 	}
@@ -329,14 +322,14 @@ static void reseal_on_slice(void *arg)
 		reseal_finish(r, 0);
 }
 
-struct reseal *reseal_new(const struct rekey_env *env, int64_t since, reseal_fence_fn *fence,
-	reseal_done_fn *done, void *arg)
+struct reseal *reseal_new(
+	const struct rekey_env *env, int64_t since, bool leads, reseal_done_fn *done, void *arg)
 {
 	struct reseal *r = xcalloc(1, sizeof(*r));
 
 	r->env = env;
 	r->since = since;
-	r->fence = fence;
+	r->leads = leads;
 	r->done = done;
 	r->arg = arg;
 	r->limit = BATCH;

@@ -21,20 +21,16 @@
 #include <stdint.h>
 
 struct rekey_env;
-struct etcd_txn;
 struct reseal;
 
-/* Adds the conditions of the leadership to a transaction. False: this member does not lead any
- * more. */
-typedef bool reseal_fence_fn(struct etcd_txn *txn, void *arg);
 /* Called once, from the loop. rc 0: the pass is complete. revision: that of the last write; 0:
  * nothing was written. */
 typedef void reseal_done_fn(int rc, size_t found, int64_t revision, void *arg);
 
-/* since: the revision that the copy must have reached. fence NULL: only counts, but for users and user
+/* since: the revision that the copy must have reached. leads false: only counts, but for users and user
  * groups, which a leader of release 0.2.0 does not know: any member seals them anew. */
-struct reseal *reseal_new(const struct rekey_env *env, int64_t since, reseal_fence_fn *fence,
-	reseal_done_fn *done, void *arg);
+struct reseal *reseal_new(
+	const struct rekey_env *env, int64_t since, bool leads, reseal_done_fn *done, void *arg);
 /* done is not called any more. NULL is fine. */
 void reseal_free(struct reseal *reseal);
 
