@@ -39,10 +39,8 @@ static void gencert_on_made(int rc, const char *why, void *arg)
 
 	*(struct certmaker **)cmd->work = NULL;
 	cmd->exclusive = false;
-	if (rc < 0) {
-		command_fail(cmd, why);
+	if (command_refused(cmd, rc, why))
 		return;
-	}
 	log_info("certificate", "made by command, serial %s", env->rt->identity->facts->serial);
 	if (env->parts->join_listener)
 		join_listener_certificate_changed(env->parts->join_listener);
@@ -256,22 +254,17 @@ static void resign_ready(struct command *cmd, bool late)
 		command_fail(cmd, "resigned, but nobody leads yet: see collective show");
 }
 
-static bool resign_others_may_lead(const struct command_env *env)
-{
-	const struct roster *roster = member_roster(env->parts->member);
-
-	return roster_list(
-		       roster, ROSTER_ACTIVE | ROSTER_VOTING | ROSTER_NO_LEADER, NULL, NULL, 0) > 0;
-}
-
 void command_resign(struct command *cmd, const json *message UNUSED)
 {
 	const struct command_env *env = cmd->env;
+	bool others_may_lead =
+		roster_list(member_roster(env->parts->member),
+			ROSTER_ACTIVE | ROSTER_VOTING | ROSTER_NO_LEADER, NULL, NULL, 0) > 0;
 	struct err err = {""};
 
 	if (!member_quorum(env->parts->member))
 		registry_no_quorum(&err);
-	else if (member_leads(env->parts->member) && !resign_others_may_lead(env))
+	else if (member_leads(env->parts->member) && !others_may_lead)
 		err_set(&err, -EPERM, "no other active member is eligible to lead");
 	else if (member_resign(env->parts->member, &err) == 0) {
 		command_wait(cmd, resign_ready, RESIGN_LIMIT);

@@ -14,18 +14,15 @@
 #include <errno.h>
 #include <string.h>
 
-#include "api/server.h"
 #include "command/env.h"
 #include "local/migrator.h"
 #include "base/mem.h"
 #include "base/text.h"
 #include "command/order_change.h"
-#include "core/coord.h"
 #include "core/roster.h"
 #include "etcd/txn.h"
 #include "identity/identity.h"
 #include "member/member.h"
-#include "member/moving.h"
 #include "member/registry.h"
 #include "member/txn_fence.h"
 #include "model/keys.h"

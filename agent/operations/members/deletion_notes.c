@@ -280,19 +280,18 @@ static void note_groups(const struct deletion_notes *d, json *list)
 	CLEANUP(freep) char *some = NULL;
 	CLEANUP(freep) char *command = NULL;
 	size_t nodes = d->found.inheriting;
-	struct row_names names;
+	CLEANUP(row_names_done) struct row_names names = {0};
 
 	names_of_groups(&names, d->db, &d->found.groups.objects);
-	if (names.n) {
-		some = row_names_text(names.at, names.n);
-		command = naming_command(d, &d->found.groups, "nodegroupattrib", &names, "GROUPS");
-		command_note(list,
-			"the group%s %s still name%s %s as a candidate, for %zu "
-			"node%s. " UNLESS "run: %s",
-			PLURAL(names.n), some, names.n == 1 ? "s" : "", d->member, nodes,
-			PLURAL(nodes), command);
-	}
-	row_names_done(&names);
+	if (!names.n)
+		return;
+	some = row_names_text(names.at, names.n);
+	command = naming_command(d, &d->found.groups, "nodegroupattrib", &names, "GROUPS");
+	command_note(list,
+		"the group%s %s still name%s %s as a candidate, for %zu "
+		"node%s. " UNLESS "run: %s",
+		PLURAL(names.n), some, names.n == 1 ? "s" : "", d->member, nodes, PLURAL(nodes),
+		command);
 }
 
 static void note_through(const struct deletion_notes *d, json *list)
@@ -301,18 +300,17 @@ static void note_through(const struct deletion_notes *d, json *list)
 	size_t nodes = d->found.indirect;
 	uint32_t node;
 	bool is_node = db_node_find(d->db, d->member, &node);
-	struct row_names names;
+	CLEANUP(row_names_done) struct row_names names = {0};
 
 	names_of_groups(&names, d->db, &d->found.through);
-	if (names.n) {
-		some = row_names_text(names.at, names.n);
-		command_note(list,
-			"%s is still a candidate of %zu node%s, as a part of the "
-			"group%s %s. " UNLESS "remove it from there%s%s",
-			d->member, nodes, PLURAL(nodes), PLURAL(names.n), some,
-			is_node ? ", or run: noderemove " : "", is_node ? d->member : "");
-	}
-	row_names_done(&names);
+	if (!names.n)
+		return;
+	some = row_names_text(names.at, names.n);
+	command_note(list,
+		"%s is still a candidate of %zu node%s, as a part of the "
+		"group%s %s. " UNLESS "remove it from there%s%s",
+		d->member, nodes, PLURAL(nodes), PLURAL(names.n), some,
+		is_node ? ", or run: noderemove " : "", is_node ? d->member : "");
 }
 
 static void deletion_write(const struct deletion_notes *d, json *list)

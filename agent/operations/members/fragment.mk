@@ -1,7 +1,6 @@
 agent_libagent_a_SOURCES += \
 	%D%/command_can_stop.c \
 	%D%/command_enroll.c \
-	%D%/command_invitations.c \
 	%D%/command_join.c \
 	%D%/command_member.c \
 	%D%/command_migrate.c \
