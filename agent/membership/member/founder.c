@@ -184,14 +184,7 @@ static void founding_finish(struct founding *f, int rc, const char *why)
 
 static void founding_make_certificate(struct founding *f, certmaker_done_fn *done)
 {
-	const struct certmaker_config config = {
-		.worker = f->rt->worker,
-		.identity = f->rt->identity,
-		.config_dir = f->rt->conf->paths.config_dir,
-		.addresses = (const char *const *)f->addresses.at,
-		.address_count = f->addresses.n,
-		.now = clock_wall(),
-	};
+	const struct certmaker_config config = certmaker_config_of(f->rt, &f->addresses);
 
 	f->maker = certmaker_new(&config, done, f);
 }

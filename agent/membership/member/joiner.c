@@ -547,14 +547,7 @@ static void joiner_on_certificate(int rc, const char *why, void *arg)
 
 static void joiner_make_certificate(struct joiner *j)
 {
-	const struct certmaker_config config = {
-		.worker = j->config.rt->worker,
-		.identity = j->config.rt->identity,
-		.config_dir = j->config.rt->conf->paths.config_dir,
-		.addresses = (const char *const *)j->addresses.at,
-		.address_count = j->addresses.n,
-		.now = clock_wall(),
-	};
+	const struct certmaker_config config = certmaker_config_of(j->config.rt, &j->addresses);
 
 	j->maker = certmaker_new(&config, joiner_on_certificate, j);
 }

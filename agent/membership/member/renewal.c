@@ -90,20 +90,14 @@ static void renewal_on_made(int rc, const char *error, void *arg)
 }
 
 /* at_once: within the call, because the loop does not run yet. */
-static void renewal_begin(struct renewal *r, usec_t now, bool at_once)
+static void renewal_begin(struct renewal *r, bool at_once)
 {
-	struct certmaker_config config = {
-		.worker = r->config.rt->worker,
-		.identity = r->config.rt->identity,
-		.config_dir = r->config.rt->conf->paths.config_dir,
-		.now = now,
-	};
+	struct certmaker_config config;
 	struct address_list addresses;
 	struct err err = {""};
 
 	address_list_init(&addresses, r->config.rt->address, NULL, 0);
-	config.addresses = (const char *const *)addresses.at;
-	config.address_count = addresses.n;
+	config = certmaker_config_of(r->config.rt, &addresses);
 	if (at_once)
 		renewal_on_made(certmaker_run(&config, &err), err.text, r);
 	else
@@ -128,7 +122,7 @@ static void renewal_do_check(struct renewal *r, bool at_once)
 	if (r->config.busy(r->config.arg))
 		loop_timer_after(r->timer, SOON);
 	else
-		renewal_begin(r, now, at_once);
+		renewal_begin(r, at_once);
 }
 
 void renewal_check(struct renewal *r)

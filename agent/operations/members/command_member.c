@@ -17,11 +17,9 @@
 #include "members/leaving.h"
 #include "command/order_change.h"
 #include "command/row_stream.h"
-#include "conf/conf.h"
 #include "identity/address.h"
 #include "identity/certmaker.h"
 #include "identity/identity.h"
-#include "io/clock.h"
 #include "io/loop.h"
 #include "member/etcd_access.h"
 #include "member/member.h"
@@ -55,13 +53,7 @@ static void gencert_done(void *work)
 void command_gencert(struct command *cmd, const json *message UNUSED)
 {
 	const struct command_env *env = cmd->env;
-	struct certmaker_config config = {
-		.worker = env->rt->worker,
-		.identity = env->rt->identity,
-		.config_dir = env->rt->conf->paths.config_dir,
-		.new_key = true,
-		.now = clock_wall(),
-	};
+	struct certmaker_config config;
 	struct certmaker **maker = command_work(cmd, sizeof(*maker), gencert_done);
 	struct address_list addresses;
 
@@ -70,8 +62,8 @@ void command_gencert(struct command *cmd, const json *message UNUSED)
 		return;
 	}
 	address_list_init(&addresses, env->rt->address, NULL, 0);
-	config.addresses = (const char *const *)addresses.at;
-	config.address_count = addresses.n;
+	config = certmaker_config_of(env->rt, &addresses);
+	config.new_key = true;
 	cmd->ends_with_member = false;
 	cmd->exclusive = true;
 	*maker = certmaker_new(&config, gencert_on_made, cmd);

@@ -11,8 +11,12 @@
 #include "base/file.h"
 #include "base/mem.h"
 #include "base/writes.h"
+#include "conf/conf.h"
+#include "identity/address.h"
 #include "identity/identity.h"
 #include "identity/install.h"
+#include "identity/runtime.h"
+#include "io/clock.h"
 #include "io/worker.h"
 #include "trust/ca.h"
 
@@ -25,6 +29,19 @@ struct certmaker {
 	certmaker_done_fn *done;
 	void *arg;
 };
+
+struct certmaker_config certmaker_config_of(
+	const struct runtime *rt, const struct address_list *addresses)
+{
+	return (struct certmaker_config){
+		.worker = rt->worker,
+		.identity = rt->identity,
+		.config_dir = rt->conf->paths.config_dir,
+		.addresses = (const char *const *)addresses->at,
+		.address_count = addresses->n,
+		.now = clock_wall(),
+	};
+}
 
 void certmaker_free(struct certmaker *maker)
 {

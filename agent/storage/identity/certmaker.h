@@ -12,8 +12,10 @@
 #include "base/err.h"
 #include "base/usec.h"
 
+struct address_list;
 struct certmaker;
 struct identity;
+struct runtime;
 struct worker;
 
 struct certmaker_config {
@@ -25,6 +27,10 @@ struct certmaker_config {
 	size_t address_count;
 	usec_t now; /* CLOCK_REALTIME */
 };
+
+/* For a certificate of this server that begins now. The result points into both arguments. */
+struct certmaker_config certmaker_config_of(
+	const struct runtime *rt, const struct address_list *addresses);
 
 /* Called once, from the loop. The certmaker has been freed by then. */
 typedef void certmaker_done_fn(int rc, const char *why, void *arg);
