@@ -14,6 +14,7 @@
 #include "etcd/health.h"
 #include "io/http.h"
 #include "io/loop.h"
+#include "record/orders.h"
 #include "tests/lib/fixture.h"
 #include "tests/lib/test_clock.h"
 
@@ -302,8 +303,11 @@ void world_depose(struct member *agent, bool gone)
 void world_lead(struct member *agent)
 {
 	static const struct etcd_space space = {.quota = (uint64_t)2 << 30};
-	const struct cluster_controller_config config = {
-		.rt = &world.rt, .member = agent, .health = agent->health, .space = &space};
+	const struct cluster_controller_config config = {.rt = &world.rt,
+		.member = agent,
+		.orders = world.orders,
+		.health = agent->health,
+		.space = &space};
 	CLEANUP(freep) char *active = xasprintf(PREFIX "active/%s", agent->name);
 
 	agent->active_rev = kv_put(&world.kv, active, "{}");
@@ -415,6 +419,7 @@ void world_begin(int servers, int voters)
 		.loop = world.loop, .conf = world.conf, .identity = &world.identity};
 	world.conf->etcd.replace_after = 60 * USEC_PER_SEC;
 	world.identity.bundle = test_bundle_new();
+	world.orders = orders_new();
 	world.roster = roster_new();
 	roster_listing_begin(world.roster);
 	roster_listing_end(world.roster, 1, 1);
@@ -453,6 +458,7 @@ void world_end(void)
 	kv_close(&world.kv);
 	conf_free(world.conf);
 	roster_free(world.roster);
+	orders_free(world.orders);
 	bundle_free(world.identity.bundle);
 	free(world.held_path);
 	free(world.held_body);

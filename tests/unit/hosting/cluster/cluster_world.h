@@ -49,6 +49,7 @@ struct cluster_world {
 	struct runtime rt;
 	struct kv kv;
 	struct roster *roster;
+	struct orders *orders;
 	struct server servers[SERVERS];
 	struct member agents[2];
 	unsigned changes;  /* of etcd's members, that were accepted */
