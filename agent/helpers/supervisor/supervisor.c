@@ -348,19 +348,6 @@ static void supervisor_on_stored(int rc, const char *why, void *arg)
 	free(stored);
 }
 
-static void supervisor_store(struct supervisor *s, struct server_reply reply)
-{
-	struct writes *writes = writes_new();
-	struct stored *stored = xcalloc(1, sizeof(*stored));
-
-	*stored = (struct stored){.supervisor = s, .reply = reply};
-	if (s->wanted)
-		writes_replace(writes, s->wanted_file, WANTED_TEXT, strlen(WANTED_TEXT), 0600);
-	else
-		writes_remove(writes, s->wanted_file);
-	(void)worker_write(s->worker, writes, supervisor_on_stored, stored);
-}
-
 /* Whatever was in the way: it is tried at once. */
 static void supervisor_release(struct supervisor *s)
 {
@@ -386,6 +373,9 @@ static void supervisor_on_installed(void *arg)
 static void supervisor_want(
 	struct supervisor *s, bool wanted, bool first, struct server_reply reply)
 {
+	struct writes *writes = writes_new();
+	struct stored *stored = xcalloc(1, sizeof(*stored));
+
 	if (wanted != s->wanted || (first && !s->first) || s->waits)
 		supervisor_release(s);
 	if (wanted != s->wanted)
@@ -393,7 +383,12 @@ static void supervisor_want(
 	s->wanted = wanted;
 	s->first = first;
 	supervisor_read_versions(s);
-	supervisor_store(s, reply);
+	*stored = (struct stored){.supervisor = s, .reply = reply};
+	if (wanted)
+		writes_replace(writes, s->wanted_file, WANTED_TEXT, strlen(WANTED_TEXT), 0600);
+	else
+		writes_remove(writes, s->wanted_file);
+	(void)worker_write(s->worker, writes, supervisor_on_stored, stored);
 }
 
 static void supervisor_on_restored(int rc, const char *why, void *arg)

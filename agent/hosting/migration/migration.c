@@ -109,14 +109,6 @@ static void migration_on_released(struct migration *m, int rc, const char *why)
 	migration_target_clear(m->target, migration_allowance(m));
 }
 
-static void migration_on_cleared(struct migration *m, int rc, const char *why)
-{
-	if (rc < 0)
-		migration_remains(
-			m, "the copied keys stay in the new etcd until the next attempt", why);
-	migration_end(m, m->rc, m->why.text);
-}
-
 /* ---- copying ---- */
 
 static void migration_transfer(struct migration *m);
@@ -251,7 +243,10 @@ static void migration_on_target(int rc, const char *why, void *arg)
 	struct migration *m = arg;
 
 	if (m->step == MIGRATION_CLEARING) {
-		migration_on_cleared(m, rc, why);
+		if (rc < 0)
+			migration_remains(m,
+				"the copied keys stay in the new etcd until the next attempt", why);
+		migration_end(m, m->rc, m->why.text);
 	} else if (m->step != MIGRATION_PREPARING && m->step != MIGRATION_RECORDING) {
 		/* it was stopped meanwhile */
 		return;
