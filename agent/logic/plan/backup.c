@@ -1,6 +1,6 @@
 /*
- * A backup is filled, checked against the database, and restored by a plan. While it is filled, each value is checked
- * as if a command had set it, and converted to the form that etcd holds.
+ * A backup is filled, checked against the database, and restored by a plan (plan_restore.c). While it is filled, each
+ * value is checked as if a command had set it, and converted to the form that etcd holds.
  */
 #include "config.h"
 #include "plan/backup.h"
@@ -21,40 +21,9 @@
 #include "model/db.h"
 #include "model/keys.h"
 #include "noderange/noderange_progress.h"
-#include "plan/plan_private.h"
+#include "plan/backup_object.h"
 
 #define BACKUP_SLICE 256 /* objects in one call of backup_check() */
-
-struct backup_value {
-	const struct attribute *attribute;
-	char *name; /* the attribute's own, or new */
-	char *text; /* for etcd, before it is sealed or hashed */
-	size_t len;
-	enum plan_protection protection;
-	bool keep;	/* an existing value stays; see BACKUP_KEEP */
-	bool respelled; /* the backup has another spelling of the name */
-};
-
-struct backup_object {
-	char *name;
-	struct backup_value *values; /* sorted by name when the next object begins */
-	size_t n;
-	struct plan_names groups; /* of a node */
-	int64_t index;		  /* id.index; 0: none */
-	int64_t fresh;		  /* index of its new number, if it needs one */
-	bool renumber;		  /* another node has its number in the database */
-	bool dynamic;		  /* a group with a noderange */
-	bool existing;		  /* BACKUP_ADD: the database has it, and it stays as it is */
-	bool selected;		  /* by backup_select() */
-	/* If it needs several units: */
-	bool begun;	   /* one was applied */
-	size_t done, next; /* values that are written, and that will be after the present unit */
-};
-
-struct backup_objects {
-	struct backup_object *at;
-	size_t n;
-};
 
 enum backup_phase {
 	BACKUP_FILLING,
@@ -98,7 +67,6 @@ struct backup {
 	struct noderange_progress *progress;
 	struct err refusal;
 	/* BACKUP_ADD: */
-	size_t n_existing_nodes, n_existing_groups;
 	struct plan_names differences;
 	size_t n_differences;
 };
@@ -198,19 +166,6 @@ void backup_problem(struct backup *backup, const char *fmt, ...)
 	va_end(ap);
 	backup_add_problem(
 		backup, backup->about ? xasprintf("%s: %s", backup->about, text) : TAKE(text));
-}
-
-/* Notes a problem of the object with this name. */
-static PRINTF_LIKE(4, 5) void backup_blame(
-	struct backup *backup, bool node, const char *name, const char *fmt, ...)
-{
-	CLEANUP(freep) char *text = NULL;
-	va_list ap;
-
-	va_start(ap, fmt);
-	text = xvasprintf(fmt, ap);
-	va_end(ap);
-	backup_add_problem(backup, xasprintf("%s %s: %s", node ? "node" : "group", name, text));
 }
 
 void backup_note(struct backup *backup, const char *fmt, ...)
@@ -577,9 +532,8 @@ static const struct backup_value *backup_find_value(
 			 : NULL;
 }
 
-/* True: a restore deletes this attribute of the existing object. */
-static bool backup_deletes(const struct backup *backup, const struct backup_object *object,
-	bool node, const char *name)
+bool backup_deletes(const struct backup *backup, const struct backup_object *object, bool node,
+	const char *name)
 {
 	if (backup_find_value(object, name) || text_eq(name, node ? "groups" : "noderange") ||
 		(node && text_eq(name, INDEX)))
@@ -607,6 +561,23 @@ size_t backup_notes(const struct backup *backup, const char *const **ret)
 {
 	*ret = (const char *const *)backup->notes.at;
 	return backup->notes.n;
+}
+
+enum backup_mode backup_mode(const struct backup *backup)
+{
+	return backup->mode;
+}
+
+const struct backup_objects *backup_objects(const struct backup *backup, bool node)
+{
+	return node ? &backup->nodes : &backup->groups;
+}
+
+size_t backup_numbers(const struct backup *backup, int64_t *ret_above)
+{
+	*ret_above = backup->n_numbers ? backup->numbers[backup->n_numbers - 1].number : 0;
+	/* request at least one number, so that the numbers in the backup are marked as used */
+	return backup->n_numbers ? MAX(backup->n_fresh, (size_t)1) : backup->n_fresh;
 }
 
 size_t backup_node_count(const struct backup *backup)
@@ -650,30 +621,15 @@ static void difference_add(struct difference *d, const char *name)
 		(void)!buf_printf(&d->names, "%s%s", d->n > 1 ? ", " : "", name);
 }
 
-/* True: the node or group has exactly this text under the name in etcd. */
-static bool backup_has_text(const struct db *db, bool node, uint32_t number, const char *name,
+bool backup_has_text(const struct db *db, bool node, uint32_t number, const char *name,
 	const char *text, size_t len)
 {
 	CLEANUP(buf_done) struct buf raw = BUF_INIT(2 * ATTRIBUTE_VALUE_MAX);
 	struct db_value own;
-	bool found =
-		node ? db_node_own(db, number, name, &own) : db_group_own(db, number, name, &own);
 
-	return found && plan_raw_text(name, &own, &raw) == 0 && raw.len == len &&
+	return plan_own_value(db, node, number, name, &own) &&
+	       plan_raw_text(name, &own, &raw) == 0 && raw.len == len &&
 	       memcmp(buf_cstr(&raw), text, len) == 0;
-}
-
-static void existing_compare_values(const struct backup_object *object, const struct db *db,
-	bool node, uint32_t number, struct difference *d)
-{
-	for (size_t i = 0; i < object->n; i++) {
-		const struct backup_value *value = &object->values[i];
-
-		/* the manager changes without an administrator */
-		if (!value->keep && !text_eq(value->name, DB_MANAGER) &&
-			!backup_has_text(db, node, number, value->name, value->text, value->len))
-			difference_add(d, value->name);
-	}
 }
 
 static bool existing_is_in(const struct db *db, uint32_t node, const char *group)
@@ -685,21 +641,28 @@ static bool existing_is_in(const struct db *db, uint32_t node, const char *group
 		       bitset_has(db_group_members(db, number), node));
 }
 
-static void existing_compare_groups(const struct backup_object *object, const struct db *db,
-	uint32_t node, struct difference *d)
+static void existing_compare(const struct backup_object *object, const struct db *db, bool node,
+	uint32_t number, struct difference *d)
 {
-	for (size_t i = 0; i < object->groups.n; i++) {
-		if (existing_is_in(db, node, object->groups.at[i]))
-			continue;
-		difference_add(d, "groups");
-		return;
+	for (size_t i = 0; i < object->n; i++) {
+		const struct backup_value *value = &object->values[i];
+
+		/* the manager changes without an administrator */
+		if (!value->keep && !text_eq(value->name, DB_MANAGER) &&
+			!backup_has_text(db, node, number, value->name, value->text, value->len))
+			difference_add(d, value->name);
+	}
+	for (size_t i = 0; node && i < object->groups.n; i++) {
+		if (!existing_is_in(db, number, object->groups.at[i])) {
+			difference_add(d, "groups");
+			return;
+		}
 	}
 }
 
-static bool existing_on_value(const char *name, const struct db_value *value, void *arg)
+static bool backup_on_any_value(
+	const char *name UNUSED, const struct db_value *value UNUSED, void *arg)
 {
-	(void)name;
-	(void)value;
 	*(bool *)arg = true;
 	return false;
 }
@@ -714,7 +677,7 @@ static bool existing_group(const struct db *db, const struct backup_object *obje
 		return false;
 	if (!text_eq(object->name, DB_EVERYTHING) || object->n == 0 || db_node_count(db) > 0)
 		return true;
-	db_group_each(db, *ret, existing_on_value, &attributes);
+	db_group_each(db, *ret, backup_on_any_value, &attributes);
 	return attributes;
 }
 
@@ -745,12 +708,10 @@ static bool backup_look_up(
 		return false;
 	object->existing = true;
 	if (node)
-		backup->n_existing_nodes++;
+		backup->nodes.n_existing++;
 	else
-		backup->n_existing_groups++;
-	existing_compare_values(object, db, node, number, &d);
-	if (node)
-		existing_compare_groups(object, db, number, &d);
+		backup->groups.n_existing++;
+	existing_compare(object, db, node, number, &d);
 	if (d.n > 0)
 		existing_note(backup, object, node, &d);
 	buf_done(&d.names);
@@ -759,7 +720,7 @@ static bool backup_look_up(
 
 size_t backup_existing_count(const struct backup *backup, bool node)
 {
-	return node ? backup->n_existing_nodes : backup->n_existing_groups;
+	return backup_objects(backup, node)->n_existing;
 }
 
 size_t backup_each_difference(
@@ -810,10 +771,9 @@ static void preview_value(const struct comparison *c, const char *name, const ch
 	CLEANUP(freep) char *text = NULL;
 	const char *old = NULL;
 	struct db_value own;
-	bool found = c->node ? db_node_own(c->db, c->number, name, &own)
-			     : db_group_own(c->db, c->number, name, &own);
 
-	if (found && plan_raw_text(name, &own, &from) == 0)
+	if (plan_own_value(c->db, c->node, c->number, name, &own) &&
+		plan_raw_text(name, &own, &from) == 0)
 		old = buf_cstr(&from);
 	if (old && text_eq(old, to))
 		return;
@@ -839,9 +799,7 @@ static int backup_compare_numbers(const void *a, const void *b)
 {
 	const struct backup_number *number_a = a, *number_b = b;
 
-	return number_a->number < number_b->number   ? -1
-	       : number_a->number > number_b->number ? 1
-						     : 0;
+	return (number_a->number > number_b->number) - (number_a->number < number_b->number);
 }
 
 /* The node that has this number in the backup; NULL: none. */
@@ -854,8 +812,7 @@ static struct backup_object *backup_number_owner(const struct backup *backup, in
 	return found ? &backup->nodes.at[found->node] : NULL;
 }
 
-/* True: the existing node does not get its number from the backup, and needs no new one. */
-static bool backup_keeps_number(const struct backup *backup, const struct db *db,
+bool backup_keeps_number(const struct backup *backup, const struct db *db,
 	const struct backup_object *object, uint32_t node)
 {
 	struct db_value own;
@@ -876,8 +833,7 @@ static void preview_object(
 	CLEANUP(freep) char *index = xasprintf("%" PRId64, object->index);
 	struct comparison c = {backup, db, object, node, 0, strlen(prefix)};
 
-	if (!(node ? db_node_find(db, object->name, &c.number)
-		   : db_group_find(db, object->name, &c.number))) {
+	if (!plan_find_object(db, node, object->name, &c.number)) {
 		backup_report(backup, node ? "node" : "group", object->name, BACKUP_CREATED);
 		return;
 	}
@@ -1028,14 +984,6 @@ static bool backup_select(struct backup *backup, const struct db *db)
  * check exists to report problems before anything is written.
  */
 
-static bool backup_on_any_value(const char *name, const struct db_value *value, void *arg)
-{
-	(void)name;
-	(void)value;
-	*(bool *)arg = true;
-	return false;
-}
-
 int backup_check_mode(enum backup_mode mode, const struct db *db, struct err *err)
 {
 	CLEANUP(freep) uint32_t *groups = NULL;
@@ -1085,10 +1033,11 @@ static void backup_check_members(struct backup *backup, const struct db *db,
 
 		if (backup_find(&backup->nodes, name))
 			continue;
-		backup_blame(backup, false, object->name,
-			"it has a noderange in the backup, and here nodes that are not in the "
-			"backup, such as %s",
-			name);
+		backup_problem(backup,
+			"group %s: it has a noderange in the backup, and here nodes that are not "
+			"in "
+			"the backup, such as %s",
+			object->name, name);
 		return;
 	}
 }
@@ -1105,7 +1054,7 @@ static void backup_check_group(struct backup *backup, const struct db *db, size_
 		return;
 	backup_keep_state(backup, object);
 	if (plan_group_check(db, group, &err) < 0)
-		backup_blame(backup, false, object->name, "%s", err.text);
+		backup_problem(backup, "group %s: %s", object->name, err.text);
 	else if (object->dynamic)
 		backup_check_members(backup, db, object, group);
 }
@@ -1174,11 +1123,11 @@ static void backup_check_node(struct backup *backup, const struct db *db, size_t
 		struct err err = {""};
 
 		if (backup_check_join(backup, db, object->groups.at[j], &err) < 0)
-			backup_blame(backup, true, object->name, "%s", err.text);
+			backup_problem(backup, "node %s: %s", object->name, err.text);
 	}
 	twice = plan_names_twice(&object->groups);
 	if (twice)
-		backup_blame(backup, true, object->name, "it is in group %s twice", twice);
+		backup_problem(backup, "node %s: it is in group %s twice", object->name, twice);
 	if (object->index > 0)
 		backup->numbers[backup->n_numbers++] =
 			(struct backup_number){.number = object->index, .node = i};
@@ -1204,9 +1153,8 @@ static void backup_check_numbers(struct backup *backup)
 				" %lld is that of %s, too, and it gets a new one",
 				object->name, (long long)numbers[i].number, other);
 		else
-			backup_blame(backup, true, object->name,
-				"its " INDEX " %lld is that of %s, too",
-				(long long)numbers[i].number, other);
+			backup_problem(backup, "node %s: its " INDEX " %lld is that of %s, too",
+				object->name, (long long)numbers[i].number, other);
 	}
 }
 
@@ -1326,327 +1274,4 @@ bool backup_check(struct backup *backup, const struct db *db)
 		backup->at = 0;
 	}
 	return backup->phase != BACKUP_CHECKED;
-}
-
-/* ---- restoring ---- */
-
-/*
- * Restores a backup, with one unit per node and group. A unit replaces the whole object, or changes
- * nothing. Stages:
- *
- * 1. groups without a noderange, so that nodes can join them
- * 2. nodes, which also leave the groups that they are not in according to the backup
- * 3. groups with a noderange, which have no members any more
- *
- * An existing object has one condition: nothing was written below its name since the unit was made.
- * A new object must not exist; when restoring into an empty collective, all objects are new.
- *
- * Commands can give an object more than one transaction holds. It gets several units then, one in each
- * round of its stage: the first one creates it, and each continues where the one before it has ended.
- */
-
-#define STAGES 3
-
-/* The state while the unit of one object is made. */
-struct restoring {
-	struct plan *plan;
-	const struct db *db;
-	struct backup_object *object;
-	const char *folder, *prefix;
-	struct unit *unit;
-	uint32_t number; /* in the database, if it exists */
-	bool exists, node;
-	bool changes; /* the object differs from the backup */
-	bool more;    /* the unit does not hold everything */
-};
-
-/* ---- existing objects ---- */
-
-static void restore_put(struct restoring *r, const char *name, const char *text, size_t len,
-	enum plan_protection protection)
-{
-	const char *key = unit_key(r->unit, r->folder, r->object->name, name);
-
-	if (!r->exists || protection == PLAN_SEAL || protection == PLAN_HASH ||
-		!backup_has_text(r->db, r->node, r->number, name, text, len))
-		r->changes = true;
-	unit_put(r->unit, key, text, len, protection, protection == PLAN_RESEAL ? key : NULL);
-}
-
-static void plan_restore_clear(
-	const char *key, size_t len, int64_t revision, bool usable, void *arg)
-{
-	struct restoring *r = arg;
-	const char *name = key + strlen(r->prefix);
-
-	(void)revision;
-	(void)usable;
-	/* a key with a NUL can't be deleted by name, and stays */
-	if (strlen(key) != len || !backup_deletes(r->plan->backup, r->object, r->node, name))
-		return;
-	r->changes = true;
-	if (unit_has_room(r->unit, key, 0, PLAN_CLEAR_TEXT))
-		unit_delete(r->unit, unit_copy(r->unit, key, len));
-	else
-		r->more = true;
-}
-
-static void restore_compare(struct restoring *r)
-{
-	if (r->exists)
-		unit_compare(r->unit, PLAN_UNCHANGED, r->prefix, db_revision(r->db));
-	else
-		plan_compare_none(r->db, r->prefix, r->unit);
-}
-
-/* Deletes the attributes that are not in the backup, and then writes the others, as far as there is room. */
-static void restore_put_values(struct restoring *r)
-{
-	struct backup_object *object = r->object;
-
-	if (r->exists)
-		db_each_key(r->db, r->prefix, plan_restore_clear, r);
-	for (object->next = object->done; object->next < object->n; object->next++) {
-		const struct backup_value *value = &object->values[object->next];
-		const char *key = unit_key(r->unit, r->folder, object->name, value->name);
-
-		if (value->keep)
-			continue;
-		if (!unit_has_room(r->unit, key, value->len, value->protection)) {
-			r->more = true;
-			return;
-		}
-		restore_put(r, value->name, value->text, value->len, value->protection);
-	}
-}
-
-static int restore_check_new(const struct restoring *r, struct err *err)
-{
-	enum backup_mode mode = r->plan->backup->mode;
-	const char *kind = r->node ? "node" : "group";
-
-	if (r->object->begun && !r->exists)
-		return err_set(err, -ENOENT, "%s %s was deleted by somebody else meanwhile", kind,
-			r->object->name);
-	if (r->object->begun || !r->exists || (mode != BACKUP_INTO_EMPTY && mode != BACKUP_ADD) ||
-		(!r->node && text_eq(r->object->name, DB_EVERYTHING)))
-		return 0;
-	return err_set(err, -EEXIST, "%s %s was created by somebody else meanwhile", kind,
-		r->object->name);
-}
-
-/* ---- nodes ---- */
-
-/* Each group that the node joins needs a condition, so it joins PLAN_LIST_MAX at most in one unit. */
-static int restore_put_groups(struct restoring *r, struct err *err)
-{
-	CLEANUP(buf_done) struct buf text = BUF_INIT(ATTRIBUTE_VALUE_MAX);
-	const struct plan_names *groups = &r->object->groups;
-	size_t n = groups->n, joined = 0;
-	int rc = buf_str(&text, "");
-
-	if (n > 0 && text_eq(groups->at[n - 1], DB_EVERYTHING))
-		n--;
-	for (size_t i = 0; i < n; i++) {
-		uint32_t group;
-
-		rc = plan_group_check_join(r->db, groups->at[i], &group, err);
-		if (rc < 0)
-			return rc;
-		if (!r->exists || !bitset_has(db_group_members(r->db, group), r->number)) {
-			if (joined++ >= PLAN_LIST_MAX) {
-				r->more = true;
-				continue;
-			}
-			plan_compare_group(r->db, groups->at[i], r->unit);
-		}
-		rc = buf_printf(&text, "%s%s", text.len ? "," : "", groups->at[i]);
-		if (rc < 0)
-			return err_set(err, -EINVAL, "it would be in too many groups");
-	}
-	restore_put(r, "groups", unit_copy(r->unit, buf_cstr(&text), text.len), text.len,
-		PLAN_CLEAR_TEXT);
-	return 0;
-}
-
-static void restore_put_index(struct restoring *r)
-{
-	const struct backup_object *object = r->object;
-	int64_t number = object->index;
-	char text[32];
-	int len;
-
-	if (r->exists && backup_keeps_number(r->plan->backup, r->db, object, r->number))
-		return;
-	if (object->fresh >= 0)
-		number = r->plan->first_number + object->fresh;
-	len = snprintf(text, sizeof(text), "%" PRId64, number);
-	restore_put(r, INDEX, unit_copy(r->unit, text, (size_t)len), (size_t)len, PLAN_CLEAR_TEXT);
-}
-
-static int restore_node(struct restoring *r, struct err *err)
-{
-	int rc;
-
-	r->exists = db_node_find(r->db, r->object->name, &r->number);
-	rc = restore_check_new(r, err);
-	if (rc < 0)
-		return rc;
-	restore_compare(r);
-	if (r->exists)
-		unit_compare(r->unit, PLAN_EXISTS,
-			unit_key(r->unit, KEY_NODES, r->object->name, "groups"), 0);
-	rc = restore_put_groups(r, err);
-	if (rc < 0)
-		return rc;
-	restore_put_index(r);
-	restore_put_values(r);
-	return 0;
-}
-
-/* ---- groups ---- */
-
-/* An error if the group has members. Nodes that the restore is going to delete do not count. */
-static int plan_restore_check_bare(const struct restoring *r, struct err *err)
-{
-	if (!r->object->dynamic || !r->exists || r->plan->backup->mode == BACKUP_REPLACE ||
-		bitset_empty(db_group_members(r->db, r->number)))
-		return 0;
-	return err_set(err, -EINVAL, "group %s has nodes, and can't be given a noderange",
-		r->object->name);
-}
-
-static int restore_group(struct restoring *r, struct err *err)
-{
-	int rc = 0;
-
-	r->exists = db_group_find(r->db, r->object->name, &r->number);
-	if (r->exists)
-		rc = plan_group_check(r->db, r->number, err);
-	if (rc == 0)
-		rc = restore_check_new(r, err);
-	if (rc == 0)
-		rc = plan_restore_check_bare(r, err);
-	if (rc < 0)
-		return rc;
-	restore_compare(r);
-	if (r->exists)
-		plan_compare_group(r->db, r->object->name, r->unit);
-	if (!r->object->dynamic && !text_eq(r->object->name, DB_EVERYTHING))
-		restore_put(r, "noderange", "", 0, PLAN_CLEAR_TEXT);
-	restore_put_values(r);
-	return 0;
-}
-
-/* ---- the plan ---- */
-
-static int plan_restore_work(
-	struct plan *plan, const struct db *db, struct job *job, struct unit *unit, struct err *err)
-{
-	struct backup *backup = plan->backup;
-	struct backup_objects *objects = job->group ? &backup->groups : &backup->nodes;
-	struct restoring r = {.plan = plan,
-		.db = db,
-		.object = &objects->at[job->number],
-		.folder = job->group ? KEY_GROUPS : KEY_NODES,
-		.unit = unit,
-		.node = !job->group};
-	int rc;
-
-	r.prefix = unit_key(unit, r.folder, r.object->name, "");
-	rc = r.node ? restore_node(&r, err) : restore_group(&r, err);
-	if (rc < 0)
-		return rc;
-	job->more = r.more;
-	return r.changes ? WORK_UNIT : WORK_NOTHING;
-}
-
-/* Begins another round for the objects that are not complete. False: there are none. */
-static bool plan_restore_continue(struct plan *plan)
-{
-	bool any = false;
-
-	for (size_t i = 0; i < plan->n_jobs; i++) {
-		const struct job *job = &plan->jobs[i];
-		struct backup_object *object;
-
-		if (job->state != JOB_WAITING)
-			continue;
-		object = &(job->group ? &plan->backup->groups : &plan->backup->nodes)
-				  ->at[job->number];
-		object->begun = true;
-		object->done = object->next;
-		plan_redo(plan, i, plan->revision);
-		any = true;
-	}
-	return any;
-}
-
-static bool plan_restore_advance(struct plan *plan, const struct db *db)
-{
-	(void)db;
-	if (plan_restore_continue(plan))
-		return true;
-	if (plan->stage == STAGES)
-		return false;
-	plan->stage++;
-	return true;
-}
-
-static const struct plan_kind restoring = {
-	.done = "restored", .work = plan_restore_work, .advance = plan_restore_advance};
-
-static void plan_restore_add_groups(struct plan *plan, const struct backup *backup, bool dynamic)
-{
-	for (size_t i = 0; i < backup->groups.n; i++) {
-		struct job *job;
-
-		if (backup->groups.at[i].dynamic != dynamic || backup->groups.at[i].existing)
-			continue;
-		job = plan_add_job(plan, backup->groups.at[i].name);
-		job->number = (int64_t)i;
-		job->group = true;
-		job->stage = dynamic ? 3 : 1;
-	}
-}
-
-struct plan *plan_new_restore(struct backup *backup)
-{
-	struct plan *plan = plan_alloc(&restoring);
-
-	plan->backup = backup;
-	plan_restore_add_groups(plan, backup, false);
-	for (size_t i = 0; i < backup->nodes.n; i++) {
-		struct job *job;
-
-		if (backup->nodes.at[i].existing)
-			continue;
-		job = plan_add_job(plan, backup->nodes.at[i].name);
-		job->number = (int64_t)i;
-		job->stage = 2;
-	}
-	plan_restore_add_groups(plan, backup, true);
-	plan->numbers = backup->n_fresh;
-	if (backup->n_numbers > 0) {
-		/* request at least one number, so that the numbers in the backup are marked as
-		 * used */
-		plan->numbers = MAX(plan->numbers, (size_t)1);
-		plan->numbers_above = backup->numbers[backup->n_numbers - 1].number;
-	}
-	return plan;
-}
-
-void plan_restored(const struct plan *plan, size_t *ret_nodes, size_t *ret_groups)
-{
-	*ret_nodes = *ret_groups = 0;
-	for (size_t i = 0; i < plan->n_jobs; i++) {
-		const struct job *job = &plan->jobs[i];
-
-		if (job->state != JOB_APPLIED)
-			continue;
-		if (job->group)
-			(*ret_groups)++;
-		else
-			(*ret_nodes)++;
-	}
 }

@@ -1,5 +1,5 @@
 agent_libagent_a_SOURCES += \
-	%D%/backup.c %D%/backup.h \
+	%D%/backup.c %D%/backup.h %D%/backup_object.h \
 	%D%/move.c %D%/move.h \
 	%D%/plan.c %D%/plan.h \
 	%D%/plan_apikey.c %D%/plan_apikey.h \
@@ -9,12 +9,12 @@ agent_libagent_a_SOURCES += \
 	%D%/plan_group.c \
 	%D%/plan_node_groups.c \
 	%D%/plan_copy.c \
-	%D%/plan_mentions.c %D%/plan_mentions.h \
 	%D%/plan_names.c \
 	%D%/plan_node.c \
 	%D%/plan_notes.c \
 	%D%/plan_private.h \
 	%D%/plan_record.c %D%/plan_record.h \
 	%D%/plan_objects.h \
+	%D%/plan_restore.c \
 	%D%/plan_seal.c \
 	%D%/plan_unit.c

@@ -32,18 +32,6 @@ static char *origins(const struct db *db, uint32_t node)
 	return all;
 }
 
-/* Returns the key's revision. */
-static int64_t compare_key(const struct db *db, struct unit *unit, const char *folder,
-	const char *object, const char *name)
-{
-	const char *key = unit_key(unit, folder, object, name);
-	int64_t revision = 0;
-
-	(void)db_raw(db, key, &revision);
-	unit_compare(unit, PLAN_MOD, key, revision);
-	return revision;
-}
-
 /* If the value is inherited: the group that provides it, and those that could hide it. */
 static void compare_groups(const struct db *db, struct unit *unit, uint32_t node, const char *name)
 {
@@ -53,9 +41,9 @@ static void compare_groups(const struct db *db, struct unit *unit, uint32_t node
 
 	if (!db_node_value(db, node, name, &value) || !value.inherited)
 		return;
-	compare_key(db, unit, KEY_GROUPS, db_group_name(db, value.group), "noderange");
+	plan_compare_key(db, unit, KEY_GROUPS, db_group_name(db, value.group), "noderange");
 	for (size_t i = 0; i < n; i++) {
-		compare_key(db, unit, KEY_GROUPS, db_group_name(db, groups[i]), name);
+		plan_compare_key(db, unit, KEY_GROUPS, db_group_name(db, groups[i]), name);
 		if (groups[i] == value.group)
 			break;
 	}
@@ -84,9 +72,9 @@ static int plan_apikey_work(
 	present = origins(db, node);
 	if (!text_eq(present, plan->to))
 		return err_set(err, -ESTALE, "%s was changed at the same time", job->object);
-	compare_key(db, unit, KEY_NODES, job->object, "groups");
+	plan_compare_key(db, unit, KEY_NODES, job->object, "groups");
 	for (size_t i = 0; i < ARRAY_SIZE(attributes); i++)
-		compare_key(db, unit, KEY_NODES, job->object, attributes[i]);
+		plan_compare_key(db, unit, KEY_NODES, job->object, attributes[i]);
 	compare_groups(db, unit, node, APIKEY_ARMED);
 	compare_groups(db, unit, node, APIKEY_TOKEN);
 	for (size_t i = 0; i < plan->n_requests; i++)
@@ -105,7 +93,8 @@ static int plan_apikey_roll_back(struct plan *plan, const struct db *db, struct 
 		return WORK_NOTHING;
 	for (size_t i = 0; i < plan->n_requests; i++) {
 		const struct plan_request *request = &plan->requests[i];
-		int64_t revision = compare_key(db, unit, KEY_NODES, job->object, request->name);
+		int64_t revision =
+			plan_compare_key(db, unit, KEY_NODES, job->object, request->name);
 
 		if (revision == hash.mod_revision ||
 			(!revision && text_eq(request->name, APIKEY_TOKEN)))

@@ -17,8 +17,6 @@
 
 static void plan_value_free(struct plan_value *value)
 {
-	if (!value)
-		return;
 	if (value->raw)
 		mem_wipe(value->raw, value->len);
 	free(value->raw);
@@ -29,10 +27,7 @@ static void plan_value_free(struct plan_value *value)
 	free(value);
 }
 
-static void plan_value_freep(struct plan_value **value)
-{
-	plan_value_free(*value);
-}
+DEFINE_CLEANUP(struct plan_value *, plan_value_free)
 
 void plan_request_done(struct plan_request *request)
 {
@@ -42,9 +37,6 @@ void plan_request_done(struct plan_request *request)
 	free(request->name);
 	secret_free(request->value);
 	plan_names_done(&request->list);
-	if (request->nodes)
-		bitset_done(request->nodes);
-	free(request->nodes);
 }
 
 static void plan_value_set_raw(struct plan_value *value, const char *text, size_t len)

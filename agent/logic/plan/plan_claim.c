@@ -22,13 +22,12 @@ struct claim_result {
 	enum plan_claim claim;
 	char *detail;
 	bool noted;
-	uint32_t member; /* of an assignment: the index of the new manager in claiming.members */
+	uint32_t member; /* the index of the new manager in claiming.members */
 };
 
 struct claiming {
 	struct plan_names members;    /* of the collective */
 	char *member;		      /* that claims the nodes; NULL: an assignment */
-	uint32_t place;		      /* its index in `members` */
 	struct claim_result *results; /* by job */
 	size_t n_results;
 	struct candidates *candidates; /* evaluated with this database at this revision: */
@@ -65,19 +64,13 @@ static void plan_claim_note_result(
 	end->noted = true;
 }
 
-/* The member that is to manage the job's node, as an index, and by name. */
-static uint32_t plan_claim_place(const struct plan *plan, const struct job *job)
-{
-	return plan->claiming->member ? plan->claiming->place
-				      : plan_claim_result_of(plan, job)->member;
-}
-
+/* The member that is to manage the job's node. */
 static const char *plan_claim_member(const struct plan *plan, const struct job *job)
 {
 	const struct claiming *claiming = plan->claiming;
 
 	return claiming->member ? claiming->member
-				: claiming->members.at[plan_claim_place(plan, job)];
+				: claiming->members.at[plan_claim_result_of(plan, job)->member];
 }
 
 void plan_claiming_failed(struct plan *plan, const struct job *job, const char *why)
@@ -116,11 +109,8 @@ static int plan_claim_check_manager(struct plan *plan, const struct db *db, cons
 
 static struct candidates *plan_claim_candidates(struct claiming *claiming, const struct db *db)
 {
-	if (claiming->candidates && (claiming->db != db || claiming->revision != db_revision(db))) {
+	if (!claiming->candidates || claiming->db != db || claiming->revision != db_revision(db)) {
 		candidates_free(claiming->candidates);
-		claiming->candidates = NULL;
-	}
-	if (!claiming->candidates) {
 		claiming->db = db;
 		claiming->revision = db_revision(db);
 		claiming->candidates = candidates_new(
@@ -140,7 +130,7 @@ static int plan_claim_check_candidates(struct plan *plan, const struct db *db,
 
 	if (why)
 		return err_set(err, -EINVAL, "%s: %s", job->object, why);
-	if (!set || bitset_has(set, plan_claim_place(plan, job)))
+	if (!set || bitset_has(set, plan_claim_result_of(plan, job)->member))
 		return 0;
 	plan_claim_note_result(plan, job, PLAN_CLAIM_NO_CANDIDATE, text);
 	return err_set(err, -EPERM, "%s is not among the candidates of %s (%s)",
@@ -202,19 +192,17 @@ int plan_new_claim(struct plan **ret, const struct db *db, struct plan_pieces *p
 	const char *noderange, const char *member, const char *const *members, size_t n_members,
 	struct err *err)
 {
-	CLEANUP(plan_freep) struct plan *plan = plan_alloc(&claim_kind);
-	struct claiming *claiming = xcalloc(1, sizeof(*claiming));
+	CLEANUP(plan_freep) struct plan *plan = plan_new_assignment(members, n_members);
+	struct claiming *claiming = plan->claiming;
+	uint32_t place = plan_claim_place_of(&claiming->members, member);
 	int rc = plan_add_nodes(plan, db, pieces, noderange, err);
 
-	plan->claiming = claiming;
-	claiming->member = xstrdup(member);
 	if (rc < 0)
 		return rc;
-	for (size_t i = 0; i < n_members; i++)
-		plan_names_add(&claiming->members, members[i]);
-	claiming->place = plan_claim_place_of(&claiming->members, member);
-	claiming->n_results = plan->n_jobs;
+	claiming->member = xstrdup(member);
 	claiming->results = xcalloc(plan->n_jobs + 1, sizeof(*claiming->results));
+	while (claiming->n_results < plan->n_jobs)
+		claiming->results[claiming->n_results++].member = place;
 	*ret = TAKE(plan);
 	return 0;
 }

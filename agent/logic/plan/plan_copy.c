@@ -67,8 +67,7 @@ static void plan_copy_on_key(const char *key, size_t len, int64_t revision, bool
 	if (text_eq(name, of_node ? "groups" : "noderange"))
 		return;
 	if (usable && strlen(copy) == len &&
-		(of_node ? db_node_own(c->db, c->number, name, &value)
-			 : db_group_own(c->db, c->number, name, &value)))
+		plan_own_value(c->db, of_node, c->number, name, &value))
 		plan_copy_put_value(c, copy, name, &value);
 	else
 		c->rc = err_set(c->err, -EINVAL,

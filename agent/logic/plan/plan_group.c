@@ -21,9 +21,9 @@
 #include "noderange/noderange.h"
 #include "plan/plan_private.h"
 
-static bool plan_group_on_attribute(const char *name, const struct db_value *value, void *arg)
+static bool plan_group_on_attribute(
+	const char *name, const struct db_value *value UNUSED, void *arg)
 {
-	(void)value;
 	if (text_eq(name, "noderange"))
 		return true;
 	*(bool *)arg = true;
@@ -194,11 +194,10 @@ static int plan_group_work(
 	return err_set(err, -EINVAL, "%s group does not exist", plan->group);
 }
 
-static bool plan_group_advance(struct plan *plan, const struct db *db)
+static bool plan_group_advance(struct plan *plan, const struct db *db UNUSED)
 {
 	struct job *first = &plan->jobs[0];
 
-	(void)db;
 	if (plan->n_jobs == 0)
 		return false;
 	if (first->group && first->state == JOB_WAITING) {
@@ -278,6 +277,7 @@ static int plan_group_change_members(struct plan *plan, const struct db *db,
 	CLEANUP(bitset_done) struct bitset named = BITSET_INIT;
 	CLEANUP(bitset_done) struct bitset in = BITSET_INIT;
 	CLEANUP(bitset_done) struct bitset out = BITSET_INIT;
+	const struct bitset none = BITSET_INIT, *members = &none;
 	uint32_t group;
 	int rc;
 
@@ -288,28 +288,23 @@ static int plan_group_change_members(struct plan *plan, const struct db *db,
 	if (rc < 0)
 		return rc;
 	bitset_copy(&in, &named);
-	if (!db_group_find(db, plan->group, &group)) {
-		if (request->how == PLAN_REMOVE && !bitset_empty(&named))
-			return err_set(err, -EINVAL, "node \"%s\" is not a member of %s",
-				first_node(db, &named), plan->group);
-		plan_group_add_jobs(plan, db, &in, MEMBERSHIP_JOIN, request->how == PLAN_PREPEND);
-		return 0;
-	}
+	if (db_group_find(db, plan->group, &group))
+		members = db_group_members(db, group);
 	if (request->how == PLAN_PREPEND) {
-		bitset_intersect(&in, db_group_members(db, group));
+		bitset_intersect(&in, members);
 		if (!bitset_empty(&in))
 			return err_set(err, -EINVAL, "%s is already in group %s",
 				first_node(db, &in), plan->group);
 		plan_group_add_jobs(plan, db, &named, MEMBERSHIP_JOIN, true);
 	} else if (request->how == PLAN_REMOVE) {
-		bitset_subtract(&in, db_group_members(db, group));
+		bitset_subtract(&in, members);
 		if (!bitset_empty(&in))
 			return err_set(err, -EINVAL, "node \"%s\" is not a member of %s",
 				first_node(db, &in), plan->group);
 		plan_group_add_jobs(plan, db, &named, MEMBERSHIP_LEAVE, true);
 	} else {
-		bitset_subtract(&in, db_group_members(db, group));
-		bitset_copy(&out, db_group_members(db, group));
+		bitset_subtract(&in, members);
+		bitset_copy(&out, members);
 		bitset_subtract(&out, &named);
 		plan_group_add_jobs(plan, db, &in, MEMBERSHIP_JOIN, false);
 		plan_group_add_jobs(plan, db, &out, MEMBERSHIP_LEAVE, false);
@@ -390,14 +385,16 @@ int plan_new_group_set(struct plan **ret, const struct db *db, struct plan_piece
 	return 0;
 }
 
-static int plan_group_begin_create(struct plan **ret, const struct db *db,
-	struct plan_pieces *pieces, const char *group, const struct plan_change *changes, size_t n,
-	struct err *err)
+int plan_new_group_create(struct plan **ret, const struct db *db, struct plan_pieces *pieces,
+	const char *group, const struct plan_change *changes, size_t n, struct err *err)
 {
 	static plan_make_fn *const make[] = {plan_note_hidden, plan_note_existing, NULL};
-	CLEANUP(plan_freep) struct plan *plan = plan_alloc(&group_create_kind);
+	CLEANUP(plan_freep) struct plan *plan = plan_resume(pieces);
 	int rc;
 
+	if (plan)
+		return plan_make(ret, TAKE(plan), db, pieces, err);
+	plan = plan_alloc(&group_create_kind);
 	plan->create = true;
 	if (name_object_check(group, "group", err) < 0)
 		return plan_bad(err);
@@ -405,17 +402,7 @@ static int plan_group_begin_create(struct plan **ret, const struct db *db,
 	if (rc < 0)
 		return rc;
 	plan->make = make;
-	*ret = TAKE(plan);
-	return 0;
-}
-
-int plan_new_group_create(struct plan **ret, const struct db *db, struct plan_pieces *pieces,
-	const char *group, const struct plan_change *changes, size_t n, struct err *err)
-{
-	struct plan *plan = plan_resume(pieces);
-	int rc = plan ? 0 : plan_group_begin_create(&plan, db, pieces, group, changes, n, err);
-
-	return rc < 0 ? rc : plan_make(ret, plan, db, pieces, err);
+	return plan_make(ret, TAKE(plan), db, pieces, err);
 }
 
 /* ---- deleting and renaming ---- */

@@ -90,8 +90,6 @@ static void plan_node_warn_of_clear(const struct node_change *s, const char *nam
  * when the node was locked still ends: confluent empties the profile with a literal value. */
 static int plan_node_check_lock(const struct node_change *s, const char *name)
 {
-	const char *key;
-	int64_t revision = 0;
 	struct db_value lock;
 
 	if (!text_eq(name, PENDING) || (s->request->how == PLAN_VALUE && !*s->request->value))
@@ -100,9 +98,7 @@ static int plan_node_check_lock(const struct node_change *s, const char *name)
 		text_eq(lock.text, "locked"))
 		return err_set(s->err, -EINVAL,
 			"Request to set deployment for a node that has locked deployment");
-	key = unit_key(s->unit, KEY_NODES, s->job->object, LOCK);
-	(void)db_raw(s->db, key, &revision);
-	unit_compare(s->unit, PLAN_MOD, key, revision);
+	plan_compare_key(s->db, s->unit, KEY_NODES, s->job->object, LOCK);
 	return 0;
 }
 
@@ -143,12 +139,11 @@ static int plan_node_set_one(struct node_change *s, const char *name)
 	return 0;
 }
 
-static bool plan_node_on_attribute(const char *name, const struct db_value *value, void *arg)
+static bool plan_node_on_attribute(const char *name, const struct db_value *value UNUSED, void *arg)
 {
 	struct node_change *s = arg;
 	const struct attribute *attribute;
 
-	(void)value;
 	if (!attribute_matches(s->request->name, name))
 		return true;
 	attribute = attribute_find(name);
@@ -301,13 +296,16 @@ static int plan_node_rehearse(struct plan *plan, const struct db *db, struct err
 	return 0;
 }
 
-static int plan_node_begin_set(struct plan **ret, const struct db *db, struct plan_pieces *pieces,
+int plan_new_node_set(struct plan **ret, const struct db *db, struct plan_pieces *pieces,
 	const char *noderange, const struct plan_change *changes, size_t n, struct err *err)
 {
 	static plan_make_fn *const make[] = {plan_node_rehearse, NULL};
-	CLEANUP(plan_freep) struct plan *plan = plan_alloc(&node_set_kind);
+	CLEANUP(plan_freep) struct plan *plan = plan_resume(pieces);
 	int rc;
 
+	if (plan)
+		return plan_make(ret, TAKE(plan), db, pieces, err);
+	plan = plan_alloc(&node_set_kind);
 	if (n == 0)
 		return err_set(err, -EINVAL, "Bad Request - no request data provided");
 	rc = plan_add_nodes(plan, db, pieces, noderange, err);
@@ -321,17 +319,7 @@ static int plan_node_begin_set(struct plan **ret, const struct db *db, struct pl
 	if (rc < 0)
 		return plan_bad(err);
 	plan->make = make;
-	*ret = TAKE(plan);
-	return 0;
-}
-
-int plan_new_node_set(struct plan **ret, const struct db *db, struct plan_pieces *pieces,
-	const char *noderange, const struct plan_change *changes, size_t n, struct err *err)
-{
-	struct plan *plan = plan_resume(pieces);
-	int rc = plan ? 0 : plan_node_begin_set(&plan, db, pieces, noderange, changes, n, err);
-
-	return rc < 0 ? rc : plan_make(ret, plan, db, pieces, err);
+	return plan_make(ret, TAKE(plan), db, pieces, err);
 }
 
 int plan_new_node_lock(struct plan **ret, const struct db *db, struct plan_pieces *pieces,
@@ -449,15 +437,18 @@ static int plan_node_measure_names(struct plan *plan, const struct db *db, struc
 	return 0;
 }
 
-static int plan_node_begin_create(struct plan **ret, const char *names, bool one,
-	const struct plan_change *changes, size_t n, struct err *err)
+int plan_new_node_create(struct plan **ret, const struct db *db, struct plan_pieces *pieces,
+	const char *names, bool one, const struct plan_change *changes, size_t n, struct err *err)
 {
 	static plan_make_fn *const make[] = {plan_node_add_new, plan_node_number_new,
 		plan_node_measure_names, plan_node_rehearse, plan_note_hidden, plan_note_existing,
 		NULL};
-	CLEANUP(plan_freep) struct plan *plan = plan_alloc(&node_create_kind);
+	CLEANUP(plan_freep) struct plan *plan = plan_resume(pieces);
 	int rc;
 
+	if (plan)
+		return plan_make(ret, TAKE(plan), db, pieces, err);
+	plan = plan_alloc(&node_create_kind);
 	plan->create = true;
 	rc = one ? plan_node_add_name(plan, names, err)
 		 : plan_node_expand(names, &plan->range, err);
@@ -469,17 +460,7 @@ static int plan_node_begin_create(struct plan **ret, const char *names, bool one
 	if (rc < 0)
 		return plan_bad(err);
 	plan->make = make;
-	*ret = TAKE(plan);
-	return 0;
-}
-
-int plan_new_node_create(struct plan **ret, const struct db *db, struct plan_pieces *pieces,
-	const char *names, bool one, const struct plan_change *changes, size_t n, struct err *err)
-{
-	struct plan *plan = plan_resume(pieces);
-	int rc = plan ? 0 : plan_node_begin_create(&plan, names, one, changes, n, err);
-
-	return rc < 0 ? rc : plan_make(ret, plan, db, pieces, err);
+	return plan_make(ret, TAKE(plan), db, pieces, err);
 }
 
 /* ---- deleting and renaming ---- */
@@ -490,13 +471,11 @@ int plan_new_node_create(struct plan **ret, const struct db *db, struct plan_pie
  * can't exchange their names in one request: a new name must be free when the request is made.
  */
 
-static int plan_node_delete_work(
-	struct plan *plan, const struct db *db, struct job *job, struct unit *unit, struct err *err)
+static int plan_node_delete_work(struct plan *plan UNUSED, const struct db *db, struct job *job,
+	struct unit *unit, struct err *err UNUSED)
 {
 	uint32_t node;
 
-	(void)plan;
-	(void)err;
 	if (!db_node_find(db, job->object, &node))
 		return WORK_NOTHING;
 	unit_compare(unit, PLAN_EXISTS, unit_key(unit, KEY_NODES, job->object, "groups"), 0);
@@ -510,21 +489,16 @@ int plan_new_node_delete(struct plan **ret, const struct db *db, struct plan_pie
 	const char *noderange, struct err *err)
 {
 	static plan_make_fn *const make[] = {plan_note_nodes_gone, NULL};
-	struct plan *plan = plan_resume(pieces);
+	CLEANUP(plan_freep) struct plan *plan = plan_resume(pieces);
+	int rc;
 
-	if (!plan) {
-		int rc;
-
-		plan = plan_alloc(&node_delete_kind);
-		plan->removes_nodes = true;
-		plan->make = make;
-		rc = plan_add_nodes(plan, db, pieces, noderange, err);
-		if (rc < 0) {
-			plan_free(plan);
-			return rc;
-		}
-	}
-	return plan_make(ret, plan, db, pieces, err);
+	if (plan)
+		return plan_make(ret, TAKE(plan), db, pieces, err);
+	plan = plan_alloc(&node_delete_kind);
+	plan->removes_nodes = true;
+	plan->make = make;
+	rc = plan_add_nodes(plan, db, pieces, noderange, err);
+	return rc < 0 ? rc : plan_make(ret, TAKE(plan), db, pieces, err);
 }
 
 struct plan *plan_new_node_delete_names(const char *const *names, size_t n)
@@ -536,13 +510,12 @@ struct plan *plan_new_node_delete_names(const char *const *names, size_t n)
 	return plan;
 }
 
-static int plan_node_rename_work(
-	struct plan *plan, const struct db *db, struct job *job, struct unit *unit, struct err *err)
+static int plan_node_rename_work(struct plan *plan UNUSED, const struct db *db, struct job *job,
+	struct unit *unit, struct err *err)
 {
 	uint32_t node, other;
 	int rc;
 
-	(void)plan;
 	if (!db_node_find(db, job->object, &node))
 		return err_set(err, -ENOENT, "The following nodes to rename do not exist: %s",
 			job->object);
@@ -647,14 +620,18 @@ static int plan_node_check_taken(struct plan *plan, const struct db *db, struct 
 	return plan->n_found > 0 ? plan_node_refuse_taken(plan, err) : 0;
 }
 
-static int plan_node_begin_rename(struct plan **ret, const struct db *db,
-	struct plan_pieces *pieces, const char *noderange, const char *to, struct err *err)
+int plan_new_node_rename(struct plan **ret, const struct db *db, struct plan_pieces *pieces,
+	const char *noderange, const char *to, struct err *err)
 {
 	static plan_make_fn *const make[] = {plan_node_make_names, plan_node_check_twice,
 		plan_node_check_taken, plan_note_nodes_gone, plan_note_hidden, NULL};
-	CLEANUP(plan_freep) struct plan *plan = plan_alloc(&node_rename_kind);
-	int rc = plan_add_nodes(plan, db, pieces, noderange, err);
+	CLEANUP(plan_freep) struct plan *plan = plan_resume(pieces);
+	int rc;
 
+	if (plan)
+		return plan_make(ret, TAKE(plan), db, pieces, err);
+	plan = plan_alloc(&node_rename_kind);
+	rc = plan_add_nodes(plan, db, pieces, noderange, err);
 	if (rc < 0)
 		return rc;
 	if (plan->n_jobs == 0)
@@ -662,15 +639,5 @@ static int plan_node_begin_rename(struct plan **ret, const struct db *db,
 	plan->to = xstrdup(to);
 	plan->removes_nodes = true;
 	plan->make = make;
-	*ret = TAKE(plan);
-	return 0;
-}
-
-int plan_new_node_rename(struct plan **ret, const struct db *db, struct plan_pieces *pieces,
-	const char *noderange, const char *to, struct err *err)
-{
-	struct plan *plan = plan_resume(pieces);
-	int rc = plan ? 0 : plan_node_begin_rename(&plan, db, pieces, noderange, to, err);
-
-	return rc < 0 ? rc : plan_make(ret, plan, db, pieces, err);
+	return plan_make(ret, TAKE(plan), db, pieces, err);
 }

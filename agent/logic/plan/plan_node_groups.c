@@ -53,14 +53,9 @@ int plan_group_check_join(const struct db *db, const char *name, uint32_t *ret, 
 
 void plan_compare_group(const struct db *db, const char *name, struct unit *unit)
 {
-	const char *key = unit_key(unit, KEY_GROUPS, name, "noderange");
-	int64_t revision = 0;
-
 	/* this group always exists and can't be deleted, and may lack the key */
-	if (text_eq(name, DB_EVERYTHING))
-		return;
-	(void)db_raw(db, key, &revision);
-	unit_compare(unit, PLAN_MOD, key, revision);
+	if (!text_eq(name, DB_EVERYTHING))
+		plan_compare_key(db, unit, KEY_GROUPS, name, "noderange");
 }
 
 /* The list of a node, before and after a change. In both, `everything` is left out if it is the last
@@ -176,8 +171,6 @@ static int node_groups_remove(
 static int node_groups_put(struct node_groups *g, struct unit *unit, struct err *err)
 {
 	CLEANUP(buf_done) struct buf text = BUF_INIT(ATTRIBUTE_VALUE_MAX);
-	const char *key = unit_key(unit, KEY_NODES, g->node, "groups");
-	int64_t revision = 0;
 	int rc = 0;
 
 	drop_last_everything(g->db, g->list, &g->n);
@@ -193,11 +186,9 @@ static int node_groups_put(struct node_groups *g, struct unit *unit, struct err 
 	}
 	if (rc < 0)
 		return err_set(err, -EINVAL, "node %s would be in too many groups", g->node);
-	if (g->exists) {
-		(void)db_raw(g->db, key, &revision);
-		unit_compare(unit, PLAN_MOD, key, revision);
-	}
-	unit_put_text(unit, key, buf_cstr(&text));
+	if (g->exists)
+		plan_compare_key(g->db, unit, KEY_NODES, g->node, "groups");
+	unit_put_text(unit, unit_key(unit, KEY_NODES, g->node, "groups"), buf_cstr(&text));
 	return WORK_UNIT;
 }
 

@@ -14,7 +14,6 @@
 #include "base/text.h"
 #include "model/candidates.h"
 #include "noderange/noderange.h"
-#include "plan/plan_mentions.h"
 #include "plan/plan_private.h"
 
 /* The greatest length of a list of names in a note. */
@@ -23,11 +22,65 @@
 #define LISTED_MAX 1000
 /* The number of nodes that one piece looks at. */
 #define NODES_OF_A_PIECE 8192
+/* The limit on the names in one noderange. */
+#define NAMES_MAX ((size_t)1 << 16)
 
 size_t plan_notes(const struct plan *plan, const char *const **ret)
 {
 	*ret = (const char *const *)plan->notes.at;
 	return plan->notes.n;
+}
+
+/* ---- noderanges that mention a name ---- */
+
+/* Finds noderanges and candidates that mention one of some given nodes and groups. It remembers the last texts, because
+ * most of the texts that it is asked about are equal. */
+struct plan_mentions {
+	const struct db *db;
+	const char *group; /* also look for this name, even if no such group exists; NULL: none */
+	struct bitset nodes, groups;
+	bool named; /* by the present text */
+	struct {
+		const char *text;
+		bool named;
+	} seen[32];
+	size_t n_seen;
+};
+
+static void plan_mentions_on_name(const char *name, void *arg)
+{
+	struct plan_mentions *mentions = arg;
+	uint32_t number;
+
+	mentions->named |= text_eq(name, mentions->group) ||
+			   (db_node_find(mentions->db, name, &number) &&
+				   bitset_has(&mentions->nodes, number)) ||
+			   (db_group_find(mentions->db, name, &number) &&
+				   bitset_has(&mentions->groups, number));
+}
+
+/* True when the noderange `text` mentions one of them. The text must outlive the struct. */
+static bool plan_mentions_in_text(struct plan_mentions *mentions, const char *text)
+{
+	for (size_t i = 0; i < mentions->n_seen; i++)
+		if (text_eq(mentions->seen[i].text, text))
+			return mentions->seen[i].named;
+	mentions->named = false;
+	noderange_each_name(text, NAMES_MAX, plan_mentions_on_name, mentions);
+	if (mentions->n_seen < ARRAY_SIZE(mentions->seen)) {
+		mentions->seen[mentions->n_seen].text = text;
+		mentions->seen[mentions->n_seen++].named = mentions->named;
+	}
+	return mentions->named;
+}
+
+/* The same for the own collective.managercandidates of a node or group. */
+static bool plan_mentions_by(struct plan_mentions *mentions, bool node, uint32_t number)
+{
+	struct db_value value;
+
+	return plan_own_value(mentions->db, node, number, DB_CANDIDATES, &value) &&
+	       value.kind == DB_PLAIN && *value.text && plan_mentions_in_text(mentions, value.text);
 }
 
 /* ---- names of deleted and renamed objects ---- */
@@ -82,7 +135,7 @@ static int plan_notes_find_candidates(struct plan *plan, struct plan_mentions *m
 			plan->made = end;
 			return -EAGAIN;
 		}
-		if (plan_mentions_by_node(mentions, node))
+		if (plan_mentions_by(mentions, true, node))
 			plan_names_add(&plan->names, db_node_name(mentions->db, node));
 		plan->made = (size_t)node + 1;
 	}
@@ -101,7 +154,7 @@ static void plan_notes_about_candidates(
 	size_t n = db_groups_sorted(db, &groups);
 
 	for (size_t i = 0; i < n; i++) {
-		if (plan_mentions_by_group(mentions, groups[i]))
+		if (plan_mentions_by(mentions, false, groups[i]))
 			plan_names_add(&of_groups, db_group_name(db, groups[i]));
 	}
 	if (!of_groups.n && !of_nodes->n)
@@ -161,7 +214,7 @@ int plan_note_hidden(struct plan *plan, const struct db *db, struct err *err UNU
 
 		if (!new || job->group != plan->about_group)
 			continue;
-		if (job->group ? db_node_find(db, name, &other) : db_group_find(db, name, &other))
+		if (plan_find_object(db, job->group, name, &other))
 			plan_names_add(&plan->names, name);
 	}
 	if (plan->made < plan->n_jobs)
@@ -190,8 +243,7 @@ int plan_note_existing(struct plan *plan, const struct db *db, struct err *err U
 		const struct job *job = &plan->jobs[plan->made];
 
 		if (job->group != plan->about_group ||
-			!(job->group ? db_group_find(db, job->object, &number)
-				     : db_node_find(db, job->object, &number)))
+			!plan_find_object(db, !job->group, job->object, &number))
 			continue;
 		if (plan->n_found++ < LISTED_MAX)
 			plan_names_add(&plan->names, job->object);
@@ -232,24 +284,17 @@ int plan_note_missing(struct plan *plan, const struct db *db, struct err *err UN
 
 /* ---- names that are not those of members ---- */
 
-static const char *nearest_member(const char *typed, const char *const *members, size_t n)
+static void note_unknown_member(struct plan *plan, const char *attribute, const char *typed,
+	const char *what, const char *const *members, size_t n)
 {
-	const char *found = NULL;
+	char shown[TEXT_PRINTABLE_MAX];
+	const char *meant = NULL;
 	size_t best = NAME_FAR;
 
 	for (size_t i = 0; i < n; i++) {
 		if (name_nearer(typed, members[i], &best))
-			found = members[i];
+			meant = members[i];
 	}
-	return found;
-}
-
-static void note_unknown_member(struct plan *plan, const char *attribute, const char *typed,
-	const char *what, const char *const *members, size_t n)
-{
-	const char *meant = nearest_member(typed, members, n);
-	char shown[TEXT_PRINTABLE_MAX];
-
 	plan_names_addf(&plan->notes, "%s: %s is %s%s%s%s", attribute,
 		text_printable(typed, strlen(typed), shown), what, meant ? " (did you mean " : "",
 		meant ? meant : "", meant ? "?)" : "");
@@ -306,13 +351,13 @@ static const char *find_candidates_naming(struct plan_mentions *left)
 	uint32_t node;
 
 	for (size_t i = 0; i < n; i++) {
-		if (plan_mentions_by_group(left, groups[i]))
+		if (plan_mentions_by(left, false, groups[i]))
 			return db_group_name(left->db, groups[i]);
 	}
 	bitset_foreach (node, db_nodes(left->db)) {
 		if (looked++ == NODES_MAX)
 			break;
-		if (plan_mentions_by_node(left, node))
+		if (plan_mentions_by(left, true, node))
 			return db_node_name(left->db, node);
 	}
 	return NULL;

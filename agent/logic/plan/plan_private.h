@@ -19,6 +19,18 @@
  * (plan_group.c). */
 #define PLAN_GIVEN_NODERANGE DB_LEAVING "given a noderange"
 
+/* The database's functions for an object that is a node, or else a group. */
+static inline bool plan_find_object(const struct db *db, bool node, const char *name, uint32_t *ret)
+{
+	return node ? db_node_find(db, name, ret) : db_group_find(db, name, ret);
+}
+
+static inline bool plan_own_value(
+	const struct db *db, bool node, uint32_t number, const char *name, struct db_value *ret)
+{
+	return node ? db_node_own(db, number, name, ret) : db_group_own(db, number, name, ret);
+}
+
 /* ---- names ---- */
 
 struct plan_names {
@@ -57,7 +69,6 @@ struct plan_request {
 		*values; /* sorted by name; of a pattern: those that were needed so far */
 	size_t n;
 	struct plan_names list; /* of `groups`, and of `nodes` as a list of names */
-	struct bitset *nodes;	/* of `nodes` as a noderange */
 	int64_t revision;	/* plan_seal.c: at which the value was read */
 };
 
@@ -97,6 +108,9 @@ const char *unit_key(
 	struct unit *unit, const char *folder, const char *object, const char *attribute);
 void unit_compare(
 	struct unit *unit, enum plan_compare_kind kind, const char *key, int64_t revision);
+/* Adds the condition that the key is as the database has it, or still absent. Returns its revision. */
+int64_t plan_compare_key(const struct db *db, struct unit *unit, const char *folder,
+	const char *object, const char *attribute);
 /* A write replaces an earlier one of the same key. key, value and from must live as long as the unit. */
 void unit_put(struct unit *unit, const char *key, const char *value, size_t len,
 	enum plan_protection protection, const char *from);

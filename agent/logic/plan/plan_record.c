@@ -8,13 +8,12 @@
 /* Each decision may have to decrypt a value. */
 #define RECORD_LOOKS 128
 
-static int plan_record_work(
-	struct plan *plan, const struct db *db, struct job *job, struct unit *unit, struct err *err)
+static int plan_record_work(struct plan *plan, const struct db *db UNUSED, struct job *job,
+	struct unit *unit, struct err *err)
 {
 	struct plan_record record = {0};
 	int rc = plan->records->decide(unit->job, &record, err, plan->records_arg);
 
-	(void)db;
 	if (rc <= 0)
 		return rc < 0 ? rc : WORK_NOTHING;
 	unit_compare(unit, PLAN_MOD, job->object, record.revision);

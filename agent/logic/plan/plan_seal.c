@@ -15,14 +15,6 @@
 #include "model/keys.h"
 #include "plan/plan_private.h"
 
-static bool plan_seal_object_exists(const struct db *db, const struct job *job)
-{
-	uint32_t number;
-
-	return job->group ? db_group_find(db, job->object, &number)
-			  : db_node_find(db, job->object, &number);
-}
-
 /* Evaluates an expression on its node; the result is the secret. */
 static int plan_seal_evaluate(
 	const struct db *db, const struct job *job, struct plan_request *request, struct err *err)
@@ -57,13 +49,14 @@ static int plan_seal_work(
 	const char *from = job->to;
 	const struct plan_value *value;
 	int64_t revision;
+	uint32_t number;
 	int rc;
 
 	if (!db_raw(db, from, &revision))
 		return WORK_NOTHING;
 	if (revision != request->revision)
 		return err_set(err, -EAGAIN, "%s was changed meanwhile", from);
-	if (!plan_seal_object_exists(db, job))
+	if (!plan_find_object(db, !job->group, job->object, &number))
 		return err_set(err, -ENOENT,
 			"%s: there is no %s %s (remove the key with collective etcdctl del)", from,
 			job->group ? "group" : "node", job->object);

@@ -87,6 +87,17 @@ void unit_compare(struct unit *unit, enum plan_compare_kind kind, const char *ke
 	view->bytes += 2 * strlen(key) + ENTRY_BYTES;
 }
 
+int64_t plan_compare_key(const struct db *db, struct unit *unit, const char *folder,
+	const char *object, const char *attribute)
+{
+	const char *key = unit_key(unit, folder, object, attribute);
+	int64_t revision = 0;
+
+	(void)db_raw(db, key, &revision);
+	unit_compare(unit, PLAN_MOD, key, revision);
+	return revision;
+}
+
 /* The size of a value in etcd: sealing adds a header and base64. */
 static size_t unit_op_bytes(const struct plan_op *op)
 {
@@ -182,12 +193,10 @@ struct leftovers {
 };
 
 static void unit_delete_stray_key(
-	const char *key, size_t len, int64_t revision, bool usable, void *arg)
+	const char *key, size_t len, int64_t revision UNUSED, bool usable UNUSED, void *arg)
 {
 	struct leftovers *leftovers = arg;
 
-	(void)revision;
-	(void)usable;
 	leftovers->some = true;
 	/* a key with a NUL can't be deleted by name, and stays */
 	if (strlen(key) == len)

@@ -1,0 +1,55 @@
+/*
+ * The nodes and groups of a backup that has been checked, for the plan that restores them.
+ */
+#ifndef PLAN_BACKUP_OBJECT_H
+#define PLAN_BACKUP_OBJECT_H
+
+#include "plan/backup.h"
+#include "plan/plan_private.h"
+
+struct backup_value {
+	const struct attribute *attribute;
+	char *name; /* the attribute's own, or new */
+	char *text; /* for etcd, before it is sealed or hashed */
+	size_t len;
+	enum plan_protection protection;
+	bool keep;	/* an existing value stays; see BACKUP_KEEP */
+	bool respelled; /* the backup has another spelling of the name */
+};
+
+struct backup_object {
+	char *name;
+	struct backup_value *values; /* sorted by name when the next object begins */
+	size_t n;
+	struct plan_names groups; /* of a node */
+	int64_t index;		  /* id.index; 0: none */
+	int64_t fresh;		  /* index of its new number, if it needs one */
+	bool renumber;		  /* another node has its number in the database */
+	bool dynamic;		  /* a group with a noderange */
+	bool existing;		  /* BACKUP_ADD: the database has it, and it stays as it is */
+	bool selected;		  /* by backup_select() */
+	/* If it needs several units: */
+	bool begun;	   /* one was applied */
+	size_t done, next; /* values that are written, and that will be after the present unit */
+};
+
+struct backup_objects {
+	struct backup_object *at;
+	size_t n, n_existing;
+};
+
+enum backup_mode backup_mode(const struct backup *backup);
+const struct backup_objects *backup_objects(const struct backup *backup, bool node);
+/* Returns how many new node numbers the restore needs. They must be greater than *ret_above. */
+size_t backup_numbers(const struct backup *backup, int64_t *ret_above);
+/* True: a restore deletes this attribute of the existing object. */
+bool backup_deletes(const struct backup *backup, const struct backup_object *object, bool node,
+	const char *name);
+/* True: the node or group has exactly this text under the name in etcd. */
+bool backup_has_text(const struct db *db, bool node, uint32_t number, const char *name,
+	const char *text, size_t len);
+/* True: the existing node does not get its number from the backup, and needs no new one. */
+bool backup_keeps_number(const struct backup *backup, const struct db *db,
+	const struct backup_object *object, uint32_t node);
+
+#endif

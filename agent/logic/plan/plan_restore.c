@@ -1,0 +1,299 @@
+/*
+ * Restores a backup, with one unit per node and group. A unit replaces the whole object, or changes
+ * nothing. Stages:
+ *
+ * 1. groups without a noderange, so that nodes can join them
+ * 2. nodes, which also leave the groups that they are not in according to the backup
+ * 3. groups with a noderange, which have no members any more
+ *
+ * An existing object has one condition: nothing was written below its name since the unit was made.
+ * A new object must not exist; when restoring into an empty collective, all objects are new.
+ *
+ * Commands can give an object more than one transaction holds. It gets several units then, one in each
+ * round of its stage: the first one creates it, and each continues where the one before it has ended.
+ */
+#include "config.h"
+
+#include <errno.h>
+#include <inttypes.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "base/text.h"
+#include "model/keys.h"
+#include "plan/backup_object.h"
+
+#define STAGES 3
+
+/* The state while the unit of one object is made. */
+struct restoring {
+	struct plan *plan;
+	const struct db *db;
+	struct backup_object *object;
+	const char *folder, *prefix;
+	struct unit *unit;
+	uint32_t number; /* in the database, if it exists */
+	bool exists, node;
+	bool changes; /* the object differs from the backup */
+	bool more;    /* the unit does not hold everything */
+};
+
+/* ---- existing objects ---- */
+
+static void restore_put(struct restoring *r, const char *name, const char *text, size_t len,
+	enum plan_protection protection)
+{
+	const char *key = unit_key(r->unit, r->folder, r->object->name, name);
+
+	if (!r->exists || protection == PLAN_SEAL || protection == PLAN_HASH ||
+		!backup_has_text(r->db, r->node, r->number, name, text, len))
+		r->changes = true;
+	unit_put(r->unit, key, text, len, protection, protection == PLAN_RESEAL ? key : NULL);
+}
+
+static void plan_restore_clear(
+	const char *key, size_t len, int64_t revision UNUSED, bool usable UNUSED, void *arg)
+{
+	struct restoring *r = arg;
+	const char *name = key + strlen(r->prefix);
+
+	/* a key with a NUL can't be deleted by name, and stays */
+	if (strlen(key) != len || !backup_deletes(r->plan->backup, r->object, r->node, name))
+		return;
+	r->changes = true;
+	if (unit_has_room(r->unit, key, 0, PLAN_CLEAR_TEXT))
+		unit_delete(r->unit, unit_copy(r->unit, key, len));
+	else
+		r->more = true;
+}
+
+/* Deletes the attributes that are not in the backup, and then writes the others, as far as there is room. */
+static void restore_put_values(struct restoring *r)
+{
+	struct backup_object *object = r->object;
+
+	if (r->exists)
+		db_each_key(r->db, r->prefix, plan_restore_clear, r);
+	for (object->next = object->done; object->next < object->n; object->next++) {
+		const struct backup_value *value = &object->values[object->next];
+		const char *key = unit_key(r->unit, r->folder, object->name, value->name);
+
+		if (value->keep)
+			continue;
+		if (!unit_has_room(r->unit, key, value->len, value->protection)) {
+			r->more = true;
+			return;
+		}
+		restore_put(r, value->name, value->text, value->len, value->protection);
+	}
+}
+
+static int restore_check_new(const struct restoring *r, struct err *err)
+{
+	enum backup_mode mode = backup_mode(r->plan->backup);
+	const char *kind = r->node ? "node" : "group";
+
+	if (r->object->begun && !r->exists)
+		return err_set(err, -ENOENT, "%s %s was deleted by somebody else meanwhile", kind,
+			r->object->name);
+	if (r->object->begun || !r->exists || (mode != BACKUP_INTO_EMPTY && mode != BACKUP_ADD) ||
+		(!r->node && text_eq(r->object->name, DB_EVERYTHING)))
+		return 0;
+	return err_set(err, -EEXIST, "%s %s was created by somebody else meanwhile", kind,
+		r->object->name);
+}
+
+/* ---- nodes ---- */
+
+/* Each group that the node joins needs a condition, so it joins PLAN_LIST_MAX at most in one unit. */
+static int restore_put_groups(struct restoring *r, struct err *err)
+{
+	CLEANUP(buf_done) struct buf text = BUF_INIT(ATTRIBUTE_VALUE_MAX);
+	const struct plan_names *groups = &r->object->groups;
+	size_t n = groups->n, joined = 0;
+	int rc;
+
+	if (n > 0 && text_eq(groups->at[n - 1], DB_EVERYTHING))
+		n--;
+	for (size_t i = 0; i < n; i++) {
+		uint32_t group;
+
+		rc = plan_group_check_join(r->db, groups->at[i], &group, err);
+		if (rc < 0)
+			return rc;
+		if (!r->exists || !bitset_has(db_group_members(r->db, group), r->number)) {
+			if (joined++ >= PLAN_LIST_MAX) {
+				r->more = true;
+				continue;
+			}
+			plan_compare_group(r->db, groups->at[i], r->unit);
+		}
+		rc = buf_printf(&text, "%s%s", text.len ? "," : "", groups->at[i]);
+		if (rc < 0)
+			return err_set(err, -EINVAL, "it would be in too many groups");
+	}
+	restore_put(r, "groups", unit_copy(r->unit, buf_cstr(&text), text.len), text.len,
+		PLAN_CLEAR_TEXT);
+	return 0;
+}
+
+static void restore_put_index(struct restoring *r)
+{
+	const struct backup_object *object = r->object;
+	int64_t number = object->index;
+	char text[32];
+	int len;
+
+	if (r->exists && backup_keeps_number(r->plan->backup, r->db, object, r->number))
+		return;
+	if (object->fresh >= 0)
+		number = r->plan->first_number + object->fresh;
+	len = snprintf(text, sizeof(text), "%" PRId64, number);
+	restore_put(
+		r, "id.index", unit_copy(r->unit, text, (size_t)len), (size_t)len, PLAN_CLEAR_TEXT);
+}
+
+static int restore_node(struct restoring *r, struct err *err)
+{
+	int rc = restore_check_new(r, err);
+
+	if (rc < 0)
+		return rc;
+	if (r->exists)
+		unit_compare(r->unit, PLAN_EXISTS,
+			unit_key(r->unit, KEY_NODES, r->object->name, "groups"), 0);
+	rc = restore_put_groups(r, err);
+	if (rc == 0)
+		restore_put_index(r);
+	return rc;
+}
+
+/* ---- groups ---- */
+
+static int restore_group(struct restoring *r, struct err *err)
+{
+	int rc = r->exists ? plan_group_check(r->db, r->number, err) : 0;
+
+	if (rc == 0)
+		rc = restore_check_new(r, err);
+	if (rc < 0)
+		return rc;
+	/* members that the restore is going to delete do not count */
+	if (r->object->dynamic && r->exists && backup_mode(r->plan->backup) != BACKUP_REPLACE &&
+		!bitset_empty(db_group_members(r->db, r->number)))
+		return err_set(err, -EINVAL, "group %s has nodes, and can't be given a noderange",
+			r->object->name);
+	if (r->exists)
+		plan_compare_group(r->db, r->object->name, r->unit);
+	if (!r->object->dynamic && !text_eq(r->object->name, DB_EVERYTHING))
+		restore_put(r, "noderange", "", 0, PLAN_CLEAR_TEXT);
+	return 0;
+}
+
+/* ---- the plan ---- */
+
+static struct backup_object *restore_object(const struct plan *plan, const struct job *job)
+{
+	return &backup_objects(plan->backup, !job->group)->at[job->number];
+}
+
+static int plan_restore_work(
+	struct plan *plan, const struct db *db, struct job *job, struct unit *unit, struct err *err)
+{
+	struct restoring r = {.plan = plan,
+		.db = db,
+		.object = restore_object(plan, job),
+		.folder = job->group ? KEY_GROUPS : KEY_NODES,
+		.unit = unit,
+		.node = !job->group};
+	int rc;
+
+	r.prefix = unit_key(unit, r.folder, r.object->name, "");
+	r.exists = plan_find_object(db, r.node, r.object->name, &r.number);
+	if (r.exists)
+		unit_compare(unit, PLAN_UNCHANGED, r.prefix, db_revision(db));
+	else
+		plan_compare_none(db, r.prefix, unit);
+	rc = r.node ? restore_node(&r, err) : restore_group(&r, err);
+	if (rc < 0)
+		return rc;
+	restore_put_values(&r);
+	job->more = r.more;
+	return r.changes ? WORK_UNIT : WORK_NOTHING;
+}
+
+/* Begins another round for the objects that are not complete. False: there are none. */
+static bool plan_restore_continue(struct plan *plan)
+{
+	bool any = false;
+
+	for (size_t i = 0; i < plan->n_jobs; i++) {
+		const struct job *job = &plan->jobs[i];
+		struct backup_object *object;
+
+		if (job->state != JOB_WAITING)
+			continue;
+		object = restore_object(plan, job);
+		object->begun = true;
+		object->done = object->next;
+		plan_redo(plan, i, plan->revision);
+		any = true;
+	}
+	return any;
+}
+
+static bool plan_restore_advance(struct plan *plan, const struct db *db UNUSED)
+{
+	if (plan_restore_continue(plan))
+		return true;
+	if (plan->stage == STAGES)
+		return false;
+	plan->stage++;
+	return true;
+}
+
+static const struct plan_kind restoring = {
+	.done = "restored", .work = plan_restore_work, .advance = plan_restore_advance};
+
+static void plan_restore_add_stage(struct plan *plan, uint8_t stage, bool node, bool dynamic)
+{
+	const struct backup_objects *objects = backup_objects(plan->backup, node);
+
+	for (size_t i = 0; i < objects->n; i++) {
+		struct job *job;
+
+		if (objects->at[i].dynamic != dynamic || objects->at[i].existing)
+			continue;
+		job = plan_add_job(plan, objects->at[i].name);
+		job->number = (int64_t)i;
+		job->group = !node;
+		job->stage = stage;
+	}
+}
+
+struct plan *plan_new_restore(struct backup *backup)
+{
+	struct plan *plan = plan_alloc(&restoring);
+
+	plan->backup = backup;
+	plan_restore_add_stage(plan, 1, false, false);
+	plan_restore_add_stage(plan, 2, true, false);
+	plan_restore_add_stage(plan, 3, false, true);
+	plan->numbers = backup_numbers(backup, &plan->numbers_above);
+	return plan;
+}
+
+void plan_restored(const struct plan *plan, size_t *ret_nodes, size_t *ret_groups)
+{
+	*ret_nodes = *ret_groups = 0;
+	for (size_t i = 0; i < plan->n_jobs; i++) {
+		const struct job *job = &plan->jobs[i];
+
+		if (job->state != JOB_APPLIED)
+			continue;
+		if (job->group)
+			(*ret_groups)++;
+		else
+			(*ret_nodes)++;
+	}
+}
