@@ -71,22 +71,14 @@ bool attribute_name_valid(const char *name)
 	return !between;
 }
 
+static int row_compare(const void *name, const void *row)
+{
+	return strcmp(name, ((const struct attribute *)row)->name);
+}
+
 static const struct attribute *find_row(const char *name)
 {
-	size_t low = 0, high = ARRAY_SIZE(attributes);
-
-	while (low < high) {
-		size_t middle = low + (high - low) / 2;
-		int order = strcmp(name, attributes[middle].name);
-
-		if (order == 0)
-			return &attributes[middle];
-		if (order < 0)
-			high = middle;
-		else
-			low = middle + 1;
-	}
-	return NULL;
+	return bsearch(name, attributes, ARRAY_SIZE(attributes), sizeof(*attributes), row_compare);
 }
 
 /* Finds the row net.switch for net.eth0.switch. */
@@ -368,16 +360,15 @@ static bool is_accepted(const struct attribute *attribute, const char *value, si
 static int check_member(const struct attribute *attribute, const char *name, const char *member,
 	size_t len, struct err *err)
 {
-	const char *equals;
+	const char *equals = memchr(member, '=', len);
+	size_t key_len = equals ? (size_t)(equals - member) : len;
 
 	if (attribute->values == ATTRIBUTE_SOME_OF)
 		return len == 0 || is_accepted(attribute, member, len)
 			       ? 0
 			       : attribute_refuse(attribute, name, "list member", member, len, err);
-	equals = memchr(member, '=', len);
-	if (!is_accepted(attribute, member, equals ? (size_t)(equals - member) : len))
-		return attribute_refuse(attribute, name, "key", member,
-			equals ? (size_t)(equals - member) : len, err);
+	if (!is_accepted(attribute, member, key_len))
+		return attribute_refuse(attribute, name, "key", member, key_len, err);
 	if (!equals)
 		return err_set(
 			err, -EINVAL, "Passed key %.*s requires a parameter", (int)len, member);

@@ -26,8 +26,7 @@
 struct piece {
 	const char *literal;
 	size_t literal_len;
-	bool has_field;
-	const char *field; /* with its braces */
+	const char *field; /* with its braces; NULL: none */
 	size_t field_len;
 	const char *expression;
 	size_t expression_len;
@@ -126,7 +125,6 @@ static int take_field(struct outline *o, struct piece *ret)
 	if (rc < 0)
 		return rc;
 	o->at++;
-	ret->has_field = true;
 	ret->field_len = (size_t)(o->at - ret->field);
 	return 0;
 }
@@ -235,7 +233,7 @@ static int expression_check_text(
 	int rc;
 
 	while ((rc = take_piece(&o, &piece)) > 0) {
-		if (!piece.has_field)
+		if (!piece.field)
 			continue;
 		*ret_fields = true;
 		rc = expression_check_piece(&piece, nesting, c->err);
@@ -275,7 +273,7 @@ int expression_unescape(const char *text, size_t len, struct buf *out)
 	int rc;
 
 	while ((rc = take_piece(&o, &piece)) > 0) {
-		rc = piece.has_field ? -EINVAL : buf_add(out, piece.literal, piece.literal_len);
+		rc = piece.field ? -EINVAL : buf_add(out, piece.literal, piece.literal_len);
 		if (rc < 0)
 			break;
 	}
@@ -348,8 +346,8 @@ static int expression_evaluate_field(
 static int expression_put_field(
 	struct expr_eval *eval, const struct piece *piece, unsigned nesting, struct buf *out)
 {
-	struct expr_value value = EXPR_VALUE_INIT;
-	struct buf format = BUF_INIT(EXPR_TEXT_MAX);
+	CLEANUP(expr_value_done) struct expr_value value = EXPR_VALUE_INIT;
+	CLEANUP(buf_done) struct buf format = BUF_INIT(EXPR_TEXT_MAX);
 	size_t before = out->len;
 	int rc = expression_check_piece(piece, nesting, eval->err);
 
@@ -364,12 +362,10 @@ static int expression_put_field(
 		rc = format_too_long(buf_cstr(&format), format.len, eval->err);
 	if (rc == 0)
 		rc = expr_eval_charge(eval, FIELD_WORK);
-	if (rc == 0) {
-		expr_value_read_integer(&value);
-		rc = expression_put_value(eval, piece, &value, buf_cstr(&format), format.len, out);
-	}
-	expr_value_done(&value);
-	buf_done(&format);
+	if (rc < 0)
+		return rc;
+	expr_value_read_integer(&value);
+	rc = expression_put_value(eval, piece, &value, buf_cstr(&format), format.len, out);
 	return rc == 0 ? expr_eval_charge(eval, out->len - before) : rc;
 }
 
@@ -378,16 +374,14 @@ static int expression_put_text(
 {
 	struct outline o = {.start = text, .at = text, .end = text + len, .err = eval->err};
 	struct piece piece;
-	int rc = 0;
+	int rc;
 
-	if (!len)
-		return 0;
 	while ((rc = take_piece(&o, &piece)) > 0) {
 		rc = expr_eval_charge(eval, 1 + piece.literal_len);
 		if (rc == 0 && buf_add(out, piece.literal, piece.literal_len) < 0)
 			rc = err_set(eval->err, -EINVAL, "the result is longer than %zu bytes",
 				out->max);
-		if (rc == 0 && piece.has_field)
+		if (rc == 0 && piece.field)
 			rc = expression_put_field(eval, &piece, nesting, out);
 		if (rc < 0)
 			return rc;

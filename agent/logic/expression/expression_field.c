@@ -111,49 +111,46 @@ static size_t text_len(const char *s, const char *end)
 	return 0;
 }
 
-/* Reads the token at *at, and moves *at behind it. -EINVAL: it is no token; *reterr_why says why. */
-static int MUST_CHECK expr_token_next(
-	const char **at, const char *end, struct expr_token *ret, const char **reterr_why)
+/* Reads the next token into p->token. */
+static int field_advance(struct parser *p)
 {
-	const char *s = *at;
+	struct expr_token *token = &p->token;
+	const char *s = p->at, *end = p->end;
 	size_t len = 0;
 
 	while (s < end && (*s == ' ' || *s == '\t'))
 		s++;
-	ret->s = s;
+	token->s = s;
 	if (s == end) {
-		ret->kind = EXPR_TOKEN_END;
+		token->kind = EXPR_TOKEN_END;
 	} else if (text_is_digit(*s) || (*s == '.' && s + 1 < end && text_is_digit(s[1]))) {
-		ret->kind = EXPR_TOKEN_NUMBER;
+		token->kind = EXPR_TOKEN_NUMBER;
 		len = number_len(s, end);
 	} else if (token_is_letter(*s)) {
-		ret->kind = EXPR_TOKEN_NAME;
+		token->kind = EXPR_TOKEN_NAME;
 		while (s + len < end && (token_is_letter(s[len]) || text_is_digit(s[len])))
 			len++;
 	} else if (*s == '"' || *s == '\'') {
-		ret->kind = EXPR_TOKEN_TEXT;
+		token->kind = EXPR_TOKEN_TEXT;
 		len = text_len(s, end);
-		if (!len) {
-			*reterr_why = "a string has no closing quote (':' and '!' end a field "
-				      "within quotes, too: write \\x3a and \\x21)";
-			return -EINVAL;
-		}
+		if (!len)
+			return expr_eval_fail(p->eval,
+				"a string has no closing quote (':' and '!' end a field "
+				"within quotes, too: write \\x3a and \\x21)");
 	} else {
-		ret->kind = EXPR_TOKEN_OPERATOR;
+		token->kind = EXPR_TOKEN_OPERATOR;
 		for (size_t i = 0; i < ARRAY_SIZE(operators) && !len; i++) {
 			size_t n = strlen(operators[i]);
 
 			if (n <= (size_t)(end - s) && memcmp(s, operators[i], n) == 0)
 				len = n;
 		}
-		if (!len) {
-			*reterr_why = "an unexpected character";
-			return -EINVAL;
-		}
+		if (!len)
+			return expr_eval_fail(p->eval, "an unexpected character");
 	}
-	ret->len = len;
-	*at = s + len;
-	return 0;
+	token->len = len;
+	p->at = s + len;
+	return expr_eval_charge(p->eval, TOKEN_WORK + len);
 }
 
 static bool expr_token_is(const struct expr_token *token, const char *word)
@@ -311,15 +308,6 @@ static int MUST_CHECK expr_token_text(const struct expr_token *token, struct buf
 
 static int parse_infix(struct parser *p, unsigned level, struct expr_value *ret);
 
-static int field_advance(struct parser *p)
-{
-	const char *why = "";
-
-	if (expr_token_next(&p->at, p->end, &p->token, &why) < 0)
-		return expr_eval_fail(p->eval, "%s", why);
-	return expr_eval_charge(p->eval, TOKEN_WORK + p->token.len);
-}
-
 static bool is_operator(const struct parser *p, const char *word)
 {
 	return p->token.kind == EXPR_TOKEN_OPERATOR && expr_token_is(&p->token, word);
@@ -362,14 +350,29 @@ static int field_expect(struct parser *p, const char *word)
 
 /* ---- functions, characters ---- */
 
-/* Reads the arguments, with their parentheses, and calls the function. */
-static int parse_call(struct parser *p, expr_function *function, struct expr_value *v)
+/* Reads a dot and the name behind it. */
+static int parse_dot(struct parser *p, struct expr_token *ret)
 {
-	struct expr_value args[EXPR_ARGS_MAX] = {EXPR_VALUE_INIT, EXPR_VALUE_INIT};
-	struct expr_value surplus = EXPR_VALUE_INIT;
-	size_t count = 0;
-	int rc = field_expect(p, "(");
+	int rc = field_advance(p);
 
+	if (rc == 0 && p->token.kind != EXPR_TOKEN_NAME)
+		rc = field_unexpected(p);
+	*ret = p->token;
+	return rc == 0 ? field_advance(p) : rc;
+}
+
+/* Reads the arguments, with their parentheses, and calls the function. */
+static int parse_method(struct parser *p, const struct expr_token *name, struct expr_value *v)
+{
+	expr_function *function = expr_function_find(name->s, name->len);
+	struct expr_value args[EXPR_ARGS_MAX] = {EXPR_VALUE_INIT, EXPR_VALUE_INIT};
+	CLEANUP(expr_value_done) struct expr_value surplus = EXPR_VALUE_INIT;
+	size_t count = 0;
+	int rc;
+
+	if (!function)
+		return field_fail(p, "Unsupported function in expression");
+	rc = field_expect(p, "(");
 	while (rc == 0 && !is_operator(p, ")")) {
 		rc = parse_infix(p, 1, count < EXPR_ARGS_MAX ? &args[count] : &surplus);
 		count++;
@@ -382,17 +385,7 @@ static int parse_call(struct parser *p, expr_function *function, struct expr_val
 		rc = function(p->eval, v, args, count);
 	expr_value_done(&args[0]);
 	expr_value_done(&args[1]);
-	expr_value_done(&surplus);
 	return rc;
-}
-
-static int parse_method(struct parser *p, const struct expr_token *name, struct expr_value *v)
-{
-	expr_function *function = expr_function_find(name->s, name->len);
-
-	if (!function)
-		return field_fail(p, "Unsupported function in expression");
-	return parse_call(p, function, v);
 }
 
 /* An end of a slice, which may be omitted. */
@@ -411,7 +404,7 @@ static int parse_bound(struct parser *p, struct expr_value *v, int64_t *ret, boo
 static int parse_brackets(struct parser *p, struct expr_value *v)
 {
 	struct expr_slice slice = {.step = 1};
-	struct expr_value i = EXPR_VALUE_INIT;
+	CLEANUP(expr_value_done) struct expr_value i = EXPR_VALUE_INIT;
 	bool has_step;
 	int rc = parse_bound(p, &i, &slice.from, &slice.has_from);
 
@@ -431,7 +424,6 @@ static int parse_brackets(struct parser *p, struct expr_value *v)
 		if (rc == 0)
 			rc = expr_value_slice(p->eval, v, &slice);
 	}
-	expr_value_done(&i);
 	return rc == 0 ? field_advance(p) : rc;
 }
 
@@ -447,12 +439,7 @@ static int parse_suffixes(struct parser *p, struct expr_value *v)
 		} else if (is_operator(p, ".")) {
 			struct expr_token name;
 
-			rc = field_advance(p);
-			if (rc == 0 && p->token.kind != EXPR_TOKEN_NAME)
-				return field_unexpected(p);
-			name = p->token;
-			if (rc == 0)
-				rc = field_advance(p);
+			rc = parse_dot(p, &name);
 			if (rc == 0 && !is_operator(p, "("))
 				return field_fail(p,
 					"Invalid AST structure: expected ast.Name at end of "
@@ -485,7 +472,7 @@ static int field_add_name(struct parser *p, const struct expr_token *name, struc
 /* Reads names with dots between them: an attribute, and a function if a parenthesis follows the last name. */
 static int parse_chain(struct parser *p, struct expr_value *ret)
 {
-	struct buf chain = BUF_INIT(ATTRIBUTE_NAME_MAX);
+	CLEANUP(buf_done) struct buf chain = BUF_INIT(ATTRIBUTE_NAME_MAX);
 	struct expr_token name = p->token;
 	int rc = field_advance(p);
 
@@ -497,18 +484,12 @@ static int parse_chain(struct parser *p, struct expr_value *ret)
 		rc = field_add_name(p, &name, &chain);
 		if (rc < 0 || !is_operator(p, "."))
 			break;
-		rc = field_advance(p);
-		if (rc == 0 && p->token.kind != EXPR_TOKEN_NAME)
-			rc = field_unexpected(p);
-		name = p->token;
-		if (rc == 0)
-			rc = field_advance(p);
+		rc = parse_dot(p, &name);
 	}
 	if (rc == 0 && is_operator(p, "(") && !expr_function_find(name.s, name.len))
 		rc = field_fail(p, "Unsupported function in expression");
 	if (rc == 0)
 		rc = expr_value_lookup(p->eval, buf_cstr(&chain), ret);
-	buf_done(&chain);
 	if (rc == 0 && is_operator(p, "("))
 		rc = parse_method(p, &name, ret);
 	return rc;
@@ -531,10 +512,9 @@ static int parse_number(struct parser *p, struct expr_value *ret)
 	bool fraction;
 	int rc = expr_eval_charge(p->eval, 2 * p->token.len);
 
-	if (rc == 0)
-		rc = expr_token_number(&p->token, &ret->number, &fraction);
-	else
+	if (rc < 0)
 		return rc;
+	rc = expr_token_number(&p->token, &ret->number, &fraction);
 	if (rc == -ERANGE)
 		return expr_eval_fail(p->eval, "a number needs more than %d bits", EXPR_INT_BITS);
 	if (rc < 0)
@@ -566,16 +546,12 @@ static int parse_primary(struct parser *p, struct expr_value *ret)
 {
 	int rc;
 
-	switch (p->token.kind) {
-	case EXPR_TOKEN_NAME:
+	if (p->token.kind == EXPR_TOKEN_NAME)
 		return field_parse_name(p, ret);
-	case EXPR_TOKEN_NUMBER:
+	if (p->token.kind == EXPR_TOKEN_NUMBER)
 		return parse_number(p, ret);
-	case EXPR_TOKEN_TEXT:
+	if (p->token.kind == EXPR_TOKEN_TEXT)
 		return parse_text(p, ret);
-	default:
-		break;
-	}
 	if (is_operator(p, "+") || is_operator(p, "~"))
 		return field_fail(p, "Invalid operation in expression");
 	if (is_operator(p, "[") || is_operator(p, "*"))
@@ -629,7 +605,7 @@ static int parse_infix(struct parser *p, unsigned level, struct expr_value *ret)
 	p->depth++;
 	rc = parse_unary(p, ret);
 	while (rc == 0 && (infix = find_infix(p)) && infix->level >= level) {
-		struct expr_value right = EXPR_VALUE_INIT;
+		CLEANUP(expr_value_done) struct expr_value right = EXPR_VALUE_INIT;
 
 		if (!infix->op)
 			return field_fail(p, "Unsupported operation");
@@ -638,7 +614,6 @@ static int parse_infix(struct parser *p, unsigned level, struct expr_value *ret)
 			rc = parse_infix(p, infix->level + 1, &right);
 		if (rc == 0)
 			rc = expr_value_binary(p->eval, ret, infix->op, &right);
-		expr_value_done(&right);
 	}
 	p->depth--;
 	return rc;

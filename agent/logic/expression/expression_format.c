@@ -172,7 +172,7 @@ static int put_digits(
 static int format_put_number(const struct format *f, bool negative, const char *prefix,
 	const char *text, struct buf *out)
 {
-	struct buf body = BUF_INIT((size_t)4 * FIELD_MAX);
+	CLEANUP(buf_done) struct buf body = BUF_INIT((size_t)4 * FIELD_MAX);
 	char sign[2] = {negative ? '-' : f->sign == '-' ? '\0' : f->sign, '\0'};
 	size_t count = strspn(
 		text, f->type == 'x' || f->type == 'X' ? "0123456789abcdefABCDEF" : "0123456789");
@@ -186,14 +186,12 @@ static int format_put_number(const struct format *f, bool negative, const char *
 	rc = put_digits(f, text, count, least, &body);
 	if (rc == 0)
 		rc = buf_str(&body, text + count);
-	if (rc == 0) {
-		snprintf(parts.head, sizeof(parts.head), "%s%s", sign, prefix);
-		parts.body = body.data;
-		parts.len = parts.chars = body.len;
-		rc = put_parts(f, &parts, out);
-	}
-	buf_done(&body);
-	return rc;
+	if (rc < 0)
+		return rc;
+	snprintf(parts.head, sizeof(parts.head), "%s%s", sign, prefix);
+	parts.body = body.data;
+	parts.len = parts.chars = body.len;
+	return put_parts(f, &parts, out);
 }
 
 static int print_float(char *to, size_t size, const struct format *f, double v)
@@ -220,23 +218,20 @@ static int print_float(char *to, size_t size, const struct format *f, double v)
 static int put_float(const struct format *f, const struct expr_int *number, struct buf *out)
 {
 	size_t size = FIELD_MAX + EXPR_INT_TEXT_MAX;
-	char *text;
-	int rc;
+	CLEANUP(freep) char *text = NULL;
 
 	if (f->precision > FIELD_MAX)
 		return -E2BIG;
 	text = xmalloc(size);
 	(void)print_float(text, size, f, (double)number->magnitude);
-	rc = format_put_number(f, number->negative, "", text, out);
-	free(text);
-	return rc;
+	return format_put_number(f, number->negative, "", text, out);
 }
 
 /* Writes the character with that code. Values may not have control characters. */
 static int put_character(
 	const struct format *f, const struct expr_int *number, struct buf *out, struct err *err)
 {
-	struct buf body = BUF_INIT(8);
+	CLEANUP(buf_done) struct buf body = BUF_INIT(8);
 	int64_t code = expr_int_clamp(number);
 	struct parts parts = {.chars = 1};
 	int rc = -EINVAL;
@@ -247,9 +242,7 @@ static int put_character(
 		return err_set(err, -EINVAL, "the number is not that of a printable character");
 	parts.body = body.data;
 	parts.len = body.len;
-	rc = put_parts(f, &parts, out);
-	buf_done(&body);
-	return rc;
+	return put_parts(f, &parts, out);
 }
 
 /* Refuses formats that are not for numbers, and options that exclude each other. */
@@ -302,17 +295,6 @@ int expr_format_int(const struct expr_int *number, const char *format, size_t le
 
 /* ---- texts ---- */
 
-/* Refuses formats that are not for texts. */
-static int format_check_text(const struct format *f, struct err *err)
-{
-	if (f->type && f->type != 's')
-		return err_set(err, -EINVAL,
-			"format type '%c' is for numbers, and this is a string", f->type);
-	if (f->sign || f->alternate || f->no_minus_zero || f->group || f->align == '=')
-		return err_set(err, -EINVAL, "the format is one for numbers, and this is a string");
-	return 0;
-}
-
 int expr_format_text(const char *text, size_t text_len, const char *format, size_t len,
 	struct buf *out, struct err *err)
 {
@@ -320,10 +302,13 @@ int expr_format_text(const char *text, size_t text_len, const char *format, size
 	struct format f;
 	int rc = format_parse(format, len, false, &f, err);
 
-	if (rc == 0)
-		rc = format_check_text(&f, err);
 	if (rc < 0)
 		return rc;
+	if (f.type && f.type != 's')
+		return err_set(err, -EINVAL,
+			"format type '%c' is for numbers, and this is a string", f.type);
+	if (f.sign || f.alternate || f.no_minus_zero || f.group || f.align == '=')
+		return err_set(err, -EINVAL, "the format is one for numbers, and this is a string");
 	while (parts.len < text_len && !(f.has_precision && parts.chars == f.precision)) {
 		parts.len += expr_text_next(text + parts.len, text_len - parts.len, NULL);
 		parts.chars++;

@@ -163,7 +163,7 @@ static int put_case(const char *s, size_t len, uint32_t code, bool upper, struct
 	return other == code ? buf_add(out, s, len) : expr_text_put(out, other);
 }
 
-static int text_change_case(const char *s, size_t len, bool upper, struct buf *out)
+int expr_text_case(const char *s, size_t len, bool upper, struct buf *out)
 {
 	int rc = 0;
 
@@ -181,16 +181,6 @@ static int text_change_case(const char *s, size_t len, bool upper, struct buf *o
 		rc = buf_add(out, &c, 1);
 	}
 	return rc;
-}
-
-int expr_text_upper(const char *s, size_t len, struct buf *out)
-{
-	return text_change_case(s, len, true, out);
-}
-
-int expr_text_lower(const char *s, size_t len, struct buf *out)
-{
-	return text_change_case(s, len, false, out);
 }
 
 /* ---- parts ---- */

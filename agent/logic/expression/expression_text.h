@@ -27,8 +27,7 @@ int expr_text_integer(const char *s, size_t len, struct expr_int *ret) MUST_CHEC
  *
  * Upper and lower case are known for Latin, Greek, Cyrillic, Armenian and full-width letters. The table is our own, because
  * the result must not depend on the C library of a member. */
-int expr_text_upper(const char *s, size_t len, struct buf *out) MUST_CHECK;
-int expr_text_lower(const char *s, size_t len, struct buf *out) MUST_CHECK;
+int expr_text_case(const char *s, size_t len, bool upper, struct buf *out) MUST_CHECK;
 /* An empty `what` matches before and after every character. */
 int expr_text_replace(const char *s, size_t len, const char *what, size_t what_len,
 	const char *with, size_t with_len, struct buf *out) MUST_CHECK;

@@ -280,27 +280,26 @@ int expr_value_slice(struct expr_eval *eval, struct expr_value *v, const struct 
 
 /* ---- functions ---- */
 
-static int value_change_case(struct expr_eval *eval, struct expr_value *v,
-	int (*change)(const char *s, size_t len, struct buf *out))
+static int value_change_case(struct expr_eval *eval, struct expr_value *v, bool upper)
 {
 	struct buf text = BUF_INIT(EXPR_TEXT_MAX);
 	int rc = need_text(eval, v);
 
 	if (rc == 0)
-		rc = change(buf_cstr(&v->text), v->text.len, &text);
+		rc = expr_text_case(buf_cstr(&v->text), v->text.len, upper, &text);
 	return value_set_text(eval, v, &text, rc);
 }
 
 static int call_upper(struct expr_eval *eval, struct expr_value *v,
 	struct expr_value args[EXPR_ARGS_MAX] UNUSED, size_t count UNUSED)
 {
-	return value_change_case(eval, v, expr_text_upper);
+	return value_change_case(eval, v, true);
 }
 
 static int call_lower(struct expr_eval *eval, struct expr_value *v,
 	struct expr_value args[EXPR_ARGS_MAX] UNUSED, size_t count UNUSED)
 {
-	return value_change_case(eval, v, expr_text_lower);
+	return value_change_case(eval, v, false);
 }
 
 static int call_replace(struct expr_eval *eval, struct expr_value *v,

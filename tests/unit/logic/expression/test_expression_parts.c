@@ -337,9 +337,9 @@ START_TEST(letters_change_their_case)
 		struct buf upper = BUF_INIT(64), lower = BUF_INIT(64);
 		const char *text = letters[i].text;
 
-		ck_assert_int_eq(expr_text_upper(text, strlen(text), &upper), 0);
+		ck_assert_int_eq(expr_text_case(text, strlen(text), true, &upper), 0);
 		ck_assert_str_eq(buf_cstr(&upper), letters[i].upper);
-		ck_assert_int_eq(expr_text_lower(text, strlen(text), &lower), 0);
+		ck_assert_int_eq(expr_text_case(text, strlen(text), false, &lower), 0);
 		ck_assert_str_eq(buf_cstr(&lower), letters[i].lower);
 		buf_done(&upper);
 		buf_done(&lower);
