@@ -146,7 +146,7 @@ static int natsort_do_compare(const void *a, const void *b)
 
 void natsort_sort(const char **names, size_t count)
 {
-	struct entry *entries;
+	CLEANUP(freep) struct entry *entries = NULL;
 	bool sorted = true;
 	size_t from;
 
@@ -164,9 +164,9 @@ void natsort_sort(const char **names, size_t count)
 		sorted =
 			sorted && (i == 0 || natsort_do_compare(&entries[i - 1], &entries[i]) <= 0);
 	}
-	if (!sorted)
-		qsort(entries, count, sizeof(*entries), natsort_do_compare);
-	for (size_t i = 0; !sorted && i < count; i++)
+	if (sorted)
+		return;
+	qsort(entries, count, sizeof(*entries), natsort_do_compare);
+	for (size_t i = 0; i < count; i++)
 		names[i] = entries[i].name;
-	free(entries);
 }

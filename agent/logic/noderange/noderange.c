@@ -66,7 +66,7 @@ static void page_list(struct noderange_eval *eval, const struct paging *paging, 
 {
 	struct noderange_list sorted = {NULL};
 	size_t n = bitset_count(set), k = 0;
-	const char **names = xcalloc(n + 1, sizeof(*names));
+	CLEANUP(freep) const char **names = xcalloc(n + 1, sizeof(*names));
 	uint32_t it;
 
 	bitset_foreach (it, set)
@@ -79,7 +79,6 @@ static void page_list(struct noderange_eval *eval, const struct paging *paging, 
 			abort();
 		bitset_add(set, (uint32_t)sorted.n - 1);
 	}
-	free(names);
 	noderange_list_done(eval->list);
 	*eval->list = sorted;
 }
@@ -316,15 +315,13 @@ int noderange_eval_group(struct noderange_eval *eval, const struct noderange_tex
 	if (number == groups->n) {
 		groups->at = xgrow(groups->at, groups->n, sizeof(*groups->at));
 		groups->at[groups->n++] = (struct dynamic){BITSET_INIT, false};
-	} else if (!groups->at[number].done) {
-		return refers_to_itself(groups, number, in, at, err);
-	}
-	if (!groups->at[number].done) {
 		r = eval_dynamic(eval, number, text, &members, err);
 		if (r < 0)
 			return r;
 		bitset_unite(&groups->at[number].members, &members);
 		groups->at[number].done = true;
+	} else if (!groups->at[number].done) {
+		return refers_to_itself(groups, number, in, at, err);
 	}
 	bitset_unite(ret, &groups->at[number].members);
 	return 1;
@@ -335,7 +332,7 @@ int noderange_eval_group(struct noderange_eval *eval, const struct noderange_tex
 int noderange_eval_list(struct noderange_eval *eval, const struct noderange_text *in, size_t from,
 	size_t end, struct noderange_list *ret, struct err *err)
 {
-	struct noderange_list list = {NULL};
+	CLEANUP(noderange_list_done) struct noderange_list list = {NULL};
 	struct noderange_eval inner = {.list = &list,
 		.numeric = true,
 		.budget = eval->budget,
@@ -350,7 +347,6 @@ int noderange_eval_list(struct noderange_eval *eval, const struct noderange_text
 		if (r == 0 && noderange_list_append(ret, name, strlen(name)) < 0)
 			r = noderange_too_many(eval, in, from, err);
 	}
-	noderange_list_done(&list);
 	noderange_list_done(&inner.prefixes);
 	return r;
 }
@@ -370,7 +366,7 @@ int noderange_evaluate(const struct noderange_source *source, const char *text, 
 	size_t names = source->names_max ? source->names_max : NODERANGE_NAMES_MAX;
 	struct noderange_budget budget = {
 		names, names, names, source->work_max ? source->work_max : WORK_MAX, 0};
-	struct noderange_groups groups = {.n = 0};
+	CLEANUP(groups_done) struct noderange_groups groups = {.n = 0};
 	struct noderange_eval eval = {.source = source,
 		.complete = source->complete,
 		.budget = &budget,
@@ -383,7 +379,6 @@ int noderange_evaluate(const struct noderange_source *source, const char *text, 
 		budget.work = NODERANGE_PIECE;
 	if (r == 0)
 		r = noderange_eval_part(&eval, &in, 0, in.len, &set, err);
-	groups_done(&groups);
 	if (r == 0)
 		bitset_copy(ret, &set);
 	return r;
@@ -401,7 +396,7 @@ int noderange_expand(const char *text, struct noderange_names *ret, struct err *
 	const struct noderange_text in = {text, strlen(text), NULL};
 	struct noderange_budget budget = {
 		NODERANGE_NAMES_MAX, NODERANGE_NAMES_MAX, NODERANGE_NAMES_MAX, WORK_MAX, 0};
-	struct noderange_list list = {NULL};
+	CLEANUP(noderange_list_done) struct noderange_list list = {NULL};
 	struct noderange_eval eval = {
 		.list = &list, .complete = true, .budget = &budget, .names = &budget.names};
 	CLEANUP(bitset_done) struct bitset set = BITSET_INIT;
@@ -418,7 +413,6 @@ int noderange_expand(const char *text, struct noderange_names *ret, struct err *
 		ret->n = n;
 		ret->pool = TAKE(list.pool);
 	}
-	noderange_list_done(&list);
 	noderange_list_done(&eval.prefixes);
 	return r;
 }
@@ -433,37 +427,27 @@ struct asked {
 	void *arg;
 };
 
-static bool names_find_node(const void *arg, const char *name, uint32_t *ret)
+static bool names_find_node(const void *arg, const char *name, uint32_t *ret UNUSED)
 {
 	const struct asked *asked = arg;
 
-	(void)ret;
 	asked->fn(name, asked->arg);
 	return false;
 }
 
-static bool names_find_group(
-	const void *arg, const char *name, struct bitset *members, const char **noderange)
+static bool names_find_group(const void *arg UNUSED, const char *name UNUSED,
+	struct bitset *members UNUSED, const char **noderange UNUSED)
 {
-	(void)arg;
-	(void)name;
-	(void)members;
-	(void)noderange;
 	return false;
 }
 
-static int names_may_filter(const void *arg, const char *name, struct err *err)
+static int names_may_filter(const void *arg UNUSED, const char *name UNUSED, struct err *err UNUSED)
 {
-	(void)arg;
-	(void)name;
-	(void)err;
 	return 0;
 }
 
-static bool names_missing(const void *arg, const char *name)
+static bool names_missing(const void *arg UNUSED, const char *name UNUSED)
 {
-	(void)arg;
-	(void)name;
 	return true;
 }
 

@@ -369,45 +369,28 @@ static int atom_take_non_range(const struct atom *atom, const char *name, bool m
 
 static int atom_take_range(const struct atom *atom, const char *name, const char *separator)
 {
-	struct noderange_walk walk = {NULL};
-	int r;
+	CLEANUP(noderange_walk_done) struct noderange_walk walk = {NULL};
+	enum noderange_range_kind kind = noderange_range(name, separator, &walk);
 
-	switch (noderange_range(name, separator, &walk)) {
-	case NODERANGE_IS_RANGE:
-		r = atom_take_walk(atom, &walk);
-		break;
-	case NODERANGE_IS_NAME:
-		r = atom_take_non_range(atom, name, false);
-		break;
-	case NODERANGE_IS_UNUSABLE:
-		r = atom_take_non_range(atom, name, true);
-		break;
-	default:
-		r = atom_not_valid(atom, name, "an end of the range is missing");
-	}
-	noderange_walk_done(&walk);
-	return r;
+	if (kind == NODERANGE_IS_RANGE)
+		return atom_take_walk(atom, &walk);
+	if (kind == NODERANGE_IS_BROKEN)
+		return atom_not_valid(atom, name, "an end of the range is missing");
+	return atom_take_non_range(atom, name, kind == NODERANGE_IS_UNUSABLE);
 }
 
 static int atom_take_plus(const struct atom *atom, const char *name)
 {
-	struct noderange_walk walk = {NULL};
+	CLEANUP(noderange_walk_done) struct noderange_walk walk = {NULL};
 	CLEANUP(freep) char *upto = NULL;
-	int r;
+	enum noderange_range_kind kind = noderange_range_plus(name, &walk, &upto);
 
-	switch (noderange_range_plus(name, &walk, &upto)) {
-	case NODERANGE_IS_RANGE:
-		r = atom_take_walk(atom, &walk);
-		break;
-	case NODERANGE_IS_UNUSABLE:
-		r = noderange_too_many(atom->eval, atom->in, atom->at, atom->err);
-		break;
-	default:
-		r = atom_not_valid(
-			atom, name, "NAME+N takes a name that ends in a number, and a number");
-	}
-	noderange_walk_done(&walk);
-	return r;
+	if (kind == NODERANGE_IS_RANGE)
+		return atom_take_walk(atom, &walk);
+	if (kind == NODERANGE_IS_UNUSABLE)
+		return noderange_too_many(atom->eval, atom->in, atom->at, atom->err);
+	return atom_not_valid(
+		atom, name, "NAME+N takes a name that ends in a number, and a number");
 }
 
 /* ---- between brackets ---- */
@@ -423,16 +406,12 @@ static bool has_separator(const char *name)
  * the text around the brackets it may be a name. */
 static int atom_take_sequence(const struct atom *atom, const char *name, size_t len)
 {
-	struct noderange_walk walk = {NULL};
+	CLEANUP(noderange_walk_done) struct noderange_walk walk = {NULL};
 	struct noderange_slice pieces[3] = {{name, 0}};
 	size_t n = 0;
-	int r;
 
-	if (noderange_walk_numbers(&walk, name, len)) {
-		r = atom_list_names(atom, &walk);
-		noderange_walk_done(&walk);
-		return r;
-	}
+	if (noderange_walk_numbers(&walk, name, len))
+		return atom_list_names(atom, &walk);
 	for (const char *p = name;; p++) {
 		size_t width = noderange_separator(p);
 
@@ -502,7 +481,7 @@ static int atom_add_bracket(
 	const struct atom *atom, size_t from, size_t end, struct noderange_walk *walk)
 {
 	const char *text = atom->in->text;
-	struct noderange_list list = {NULL};
+	CLEANUP(noderange_list_done) struct noderange_list list = {NULL};
 	struct atom inner = *atom;
 	int r;
 
@@ -514,7 +493,6 @@ static int atom_add_bracket(
 		r = atom_check_elements(&inner, &list);
 	if (r == 0)
 		noderange_walk_list(walk, &list);
-	noderange_list_done(&list);
 	return r;
 }
 
@@ -563,15 +541,14 @@ static bool no_range_in(const struct noderange_walk *walk)
 
 static int atom_take_brackets(const struct atom *atom, const struct noderange_token *token)
 {
-	struct noderange_walk walk = {NULL};
+	CLEANUP(noderange_walk_done) struct noderange_walk walk = {NULL};
 	int r = atom_split(atom, token, &walk);
 
-	if (r == 0 && !atom->eval->source && !atom->eval->numeric && no_range_in(&walk))
-		r = atom_list_names(atom, &walk);
-	else if (r == 0)
-		r = atom_each_name(atom, &walk, atom_take_one);
-	noderange_walk_done(&walk);
-	return r;
+	if (r < 0)
+		return r;
+	if (!atom->eval->source && !atom->eval->numeric && no_range_in(&walk))
+		return atom_list_names(atom, &walk);
+	return atom_each_name(atom, &walk, atom_take_one);
 }
 
 int noderange_eval_atom(struct noderange_eval *eval, const struct noderange_text *in,

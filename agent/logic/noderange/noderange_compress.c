@@ -67,16 +67,10 @@ static bool widths_fit(uint64_t a, uint64_t b)
 	return of_b > of_a && !noderange_digits_padded(a) && !noderange_digits_padded(b);
 }
 
-static void compress_begin(struct row *row, const struct noderange_cut *cut)
-{
-	row->last = *cut;
-	row->varies = SIZE_MAX;
-	row->n = 1;
-}
-
 static void compress_add(struct buf *out, struct row *row, const struct noderange_cut *cut)
 {
 	size_t changed = SIZE_MAX, changes = 0;
+	bool alone;
 
 	if (row->n && same_texts(&row->last, cut)) {
 		for (size_t i = 0; i < cut->n; i++) {
@@ -95,14 +89,13 @@ static void compress_add(struct buf *out, struct row *row, const struct noderang
 		row->last = *cut;
 		return;
 	}
-	if (changes && row->varies != SIZE_MAX && !(changes == 1 && row->varies == changed)) {
-		compress_put_row(out, row);
-		compress_begin(row, cut);
-		compress_put_row(out, row);
-		return;
-	}
+	alone = changes && row->varies != SIZE_MAX && !(changes == 1 && row->varies == changed);
 	compress_put_row(out, row);
-	compress_begin(row, cut);
+	row->last = *cut;
+	row->varies = SIZE_MAX;
+	row->n = 1;
+	if (alone)
+		compress_put_row(out, row);
 }
 
 /* Appends sorted names (natsort.h) as upstream abbreviates them: neighbours share one bracket, products of brackets
@@ -143,7 +136,7 @@ static int largest_first(const void *a, const void *b)
 static size_t compress_choose(const struct noderange_source *source,
 	const struct noderange_group *groups, size_t n, struct bitset *rest, const char **chosen)
 {
-	struct candidate *candidates = xcalloc(n + 1, sizeof(*candidates));
+	CLEANUP(freep) struct candidate *candidates = xcalloc(n + 1, sizeof(*candidates));
 	size_t left = bitset_count(rest), n_chosen = 0, n_candidates = 0;
 	uint32_t node;
 
@@ -163,7 +156,6 @@ static size_t compress_choose(const struct noderange_source *source,
 		left -= candidates[i].members;
 		chosen[n_chosen++] = group->name;
 	}
-	free(candidates);
 	return n_chosen;
 }
 

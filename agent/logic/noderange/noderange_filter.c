@@ -20,6 +20,8 @@
 #define WORK_OF_A_VALUE 16 /* to find it; the unit is that of struct noderange_source.some_value */
 
 struct filter {
+	const struct noderange_text *in; /* for errors, with the offset of the filter in it */
+	size_t at;
 	char *name;    /* NULL: the name of the node is tested */
 	char *value;   /* a regular expression, or the text to compare with */
 	bool is_regex; /* which of them */
@@ -42,30 +44,25 @@ static bool is_regex(const struct noderange_text *in, const struct noderange_tok
 	return in->text[token->at] == '~' || in->text[token->at] == '/';
 }
 
-static bool filter_has(const char *text, size_t len, const char *what)
-{
-	return memmem(text, len, what, strlen(what)) != NULL;
-}
-
 bool noderange_is_filter(const struct noderange_text *in, const struct noderange_token *token)
 {
 	const char *word = in->text + token->at;
 	size_t len = token->word_end - token->at;
 
-	return is_regex(in, token) || filter_has(word, len, "=") || filter_has(word, len, "!~");
+	return is_regex(in, token) || memchr(word, '=', len) || memmem(word, len, "!~", 2);
 }
 
 /* ---- reading ---- */
 
-static int filter_compile(
-	struct filter *filter, const struct noderange_text *in, size_t at, struct err *err)
+static int filter_compile(struct filter *filter, struct err *err)
 {
 	char shown[TEXT_PRINTABLE_MAX];
 	struct err why = {""};
 
 	if (regex_new(&filter->regex, filter->value, strlen(filter->value), &filter->spent, &why) <
 		0)
-		return noderange_fail(in, at, err, "Invalid regular expression '%s': %s",
+		return noderange_fail(filter->in, filter->at, err,
+			"Invalid regular expression '%s': %s",
 			text_printable(filter->value, strlen(filter->value), shown), why.text);
 	return 0;
 }
@@ -115,8 +112,7 @@ int noderange_check_filter(
 }
 
 static int read_filter(struct filter *filter, const struct noderange_source *source,
-	const struct noderange_text *in, const struct noderange_token *token, const char *text,
-	struct err *err)
+	const char *text, struct err *err)
 {
 	char shown[TEXT_PRINTABLE_MAX];
 	const char *found;
@@ -127,13 +123,12 @@ static int read_filter(struct filter *filter, const struct noderange_source *sou
 	filter->value = xstrdup(found + strlen(sign));
 	filter->negated = *found == '!';
 	if (strstr(filter->value, sign))
-		return noderange_fail(in, token->at, err,
+		return noderange_fail(filter->in, filter->at, err,
 			"Invalid syntax: a second '%s' in %s (write NAME==VALUE where the value "
-			"has "
-			"a '=')",
+			"has a '=')",
 			sign, text_printable(text, strlen(text), shown));
 	if (source->may_filter(source->arg, filter->name, &why) < 0)
-		return noderange_fail(in, token->at, err, "%s", why.text);
+		return noderange_fail(filter->in, filter->at, err, "%s", why.text);
 	filter->is_regex = strchr(sign, '~') != NULL;
 	return 0;
 }
@@ -175,41 +170,39 @@ static bool filter_test(struct filter *filter, const struct noderange_source *so
 	return found != filter->negated;
 }
 
-static int filter_has_too_many_ways(
-	const struct filter *filter, const struct noderange_text *in, size_t at, struct err *err)
+static int filter_has_too_many_ways(const struct filter *filter, struct err *err)
 {
 	char shown[TEXT_PRINTABLE_MAX];
 
-	return noderange_fail(in, at, err,
+	return noderange_fail(filter->in, filter->at, err,
 		"Regular expression '%s' has too many ways to match a long string: write fewer '*' "
 		"and '+'",
 		text_printable(filter->value, strlen(filter->value), shown));
 }
 
 /* Fails when the filter has spent more than is left. -EAGAIN: this piece of the evaluation is over. */
-static int filter_check_work(const struct noderange_eval *eval, const struct filter *filter,
-	const struct noderange_text *in, size_t at, struct err *err)
+static int filter_check_work(
+	const struct noderange_eval *eval, const struct filter *filter, struct err *err)
 {
 	if (filter->spent <= eval->budget->work)
 		return 0;
 	if (eval->source->progress &&
 		noderange_progress_spend(eval->source->progress, filter->spent))
 		return -EAGAIN;
-	return noderange_fail(in, at, err,
+	return noderange_fail(filter->in, filter->at, err,
 		"Noderange takes too long to evaluate: write fewer expressions and filters, or '@' "
 		"them with a smaller set first");
 }
 
 /* Tests the nodes and adds the results to `tested`. */
 static int filter_test_nodes(struct noderange_eval *eval, struct filter *filter,
-	struct noderange_tested *tested, const struct noderange_text *in, size_t at,
-	const struct bitset *nodes, struct err *err)
+	struct noderange_tested *tested, const struct bitset *nodes, struct err *err)
 {
 	uint32_t node;
-	int rc = filter->is_regex ? filter_compile(filter, in, at, err) : 0;
+	int rc = filter->is_regex ? filter_compile(filter, err) : 0;
 
 	if (rc == 0)
-		rc = filter_check_work(eval, filter, in, at, err);
+		rc = filter_check_work(eval, filter, err);
 	if (rc < 0)
 		return rc;
 	tested->valid = true;
@@ -217,11 +210,11 @@ static int filter_test_nodes(struct noderange_eval *eval, struct filter *filter,
 		bool passed = filter_test(filter, eval->source, node);
 
 		if (filter->too_many)
-			return filter_has_too_many_ways(filter, in, at, err);
+			return filter_has_too_many_ways(filter, err);
 		bitset_add(&tested->all, node);
 		if (passed)
 			bitset_add(&tested->passed, node);
-		rc = filter_check_work(eval, filter, in, at, err);
+		rc = filter_check_work(eval, filter, err);
 		if (rc < 0)
 			return rc;
 	}
@@ -231,8 +224,7 @@ static int filter_test_nodes(struct noderange_eval *eval, struct filter *filter,
 
 /* Tests the nodes of `within` that earlier pieces of the evaluation have not tested. Adds those that pass to ret. */
 static int filter_select(struct noderange_eval *eval, struct filter *filter, const char *text,
-	const struct noderange_text *in, size_t at, const struct bitset *within, struct bitset *ret,
-	struct err *err)
+	const struct bitset *within, struct bitset *ret, struct err *err)
 {
 	const struct noderange_source *source = eval->source;
 	CLEANUP(bitset_done) struct bitset nodes = BITSET_INIT;
@@ -245,7 +237,7 @@ static int filter_select(struct noderange_eval *eval, struct filter *filter, con
 	bitset_copy(&nodes, within);
 	bitset_subtract(&nodes, &tested->all);
 	if (!tested->valid || !bitset_empty(&nodes))
-		rc = filter_test_nodes(eval, filter, tested, in, at, &nodes, err);
+		rc = filter_test_nodes(eval, filter, tested, &nodes, err);
 	if (rc == 0) {
 		bitset_copy(&nodes, within);
 		bitset_intersect(&nodes, &tested->passed);
@@ -260,7 +252,7 @@ int noderange_eval_filter(struct noderange_eval *eval, const struct noderange_te
 	const struct noderange_token *token, const struct bitset *within, struct bitset *ret,
 	struct err *err)
 {
-	struct filter filter = {NULL};
+	CLEANUP(filter_done) struct filter filter = {.in = in, .at = token->at};
 	CLEANUP(freep) char *text = xstrndup(in->text + token->at, token->end - token->at);
 	int rc = 0;
 
@@ -282,10 +274,7 @@ int noderange_eval_filter(struct noderange_eval *eval, const struct noderange_te
 		filter.value = xstrdup(text + 1);
 		filter.is_regex = true;
 	} else {
-		rc = read_filter(&filter, eval->source, in, token, text, err);
+		rc = read_filter(&filter, eval->source, text, err);
 	}
-	if (rc == 0)
-		rc = filter_select(eval, &filter, text, in, token->at, within, ret, err);
-	filter_done(&filter);
-	return rc;
+	return rc == 0 ? filter_select(eval, &filter, text, within, ret, err) : rc;
 }

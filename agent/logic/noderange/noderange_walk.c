@@ -314,22 +314,19 @@ static void raise_run(struct noderange_walk *walk, struct noderange_part *part)
 /* Replaces the current value of the part, which is at the end of the name, by the next. False: there is none. */
 static bool walk_advance(struct noderange_walk *walk, struct noderange_part *part)
 {
+	if (part->kind == PART_TEXT)
+		return false;
 	if (part->kind == PART_LIST) {
 		if (++part->nth == part->count)
 			return false;
-		walk->len = part->start;
-		write_part(walk, part);
-		return true;
-	}
-	if (part->kind == PART_TEXT)
-		return false;
-	if (++part->nth < part->runs[part->run].count) {
+	} else if (++part->nth < part->runs[part->run].count) {
 		raise_run(walk, part);
 		return true;
+	} else {
+		if (++part->run == part->n_runs)
+			return false;
+		part->nth = 0;
 	}
-	if (++part->run == part->n_runs)
-		return false;
-	part->nth = 0;
 	walk->len = part->start;
 	write_part(walk, part);
 	return true;
@@ -340,10 +337,6 @@ void noderange_walk_next(struct noderange_walk *walk)
 	for (size_t i = walk->n; i-- > 0;) {
 		struct noderange_part *part = &walk->parts[i];
 
-		if (part->kind == PART_TEXT) {
-			walk->len = part->start;
-			continue;
-		}
 		if (walk_advance(walk, part)) {
 			walk_restart(walk, i + 1);
 			return;
