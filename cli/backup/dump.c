@@ -204,6 +204,7 @@ static const char *export_role(
 	return "Stub";
 }
 
+/* Returns a new entry, or NULL if the whole account is left out. */
 static json *export_account(
 	struct dump_export *e, const char *kind, const char *name, const json *entry)
 {
@@ -233,20 +234,6 @@ static json *export_account(
 					json_name(it), kind));
 	}
 	return exported;
-}
-
-/* kind: "node", "group", "user" or "usergroup". Returns a new entry; NULL: the whole object is left out. */
-static json *dump_export_entry(
-	struct dump_export *e, const char *kind, const char *name, const json *entry)
-{
-	return text_starts(kind, "user") ? export_account(e, kind, name, entry)
-					 : export_object(e, kind, name, entry);
-}
-
-/* One more than the highest id.index. */
-static int64_t dump_export_next_index(const struct dump_export *e)
-{
-	return e->last_index + 1;
 }
 
 static void dump_export_print_notes(const struct dump_export *e, FILE *out)
@@ -304,8 +291,10 @@ static void dump_add(struct dump_state *d, const char *kind, const char *name, c
 {
 	CLEANUP(json_wipep) json *exported = NULL;
 
-	if (d->export && entry)
-		entry = exported = dump_export_entry(d->export, kind, name, entry);
+	if (d->export && entry && text_starts(kind, "user"))
+		entry = exported = export_account(d->export, kind, name, entry);
+	else if (d->export && entry)
+		entry = exported = export_object(d->export, kind, name, entry);
 	else if (d->config && entry)
 		entry = exported = dump_config_entry(d, kind, entry);
 	if (text_eq(kind, "node"))
@@ -342,34 +331,30 @@ static int dump_on_frame(const json *frame, void *arg)
 	return 0;
 }
 
-/* ---- the request ---- */
+/* ---- the options ---- */
 
-static bool may_overwrite(struct call *call, const char *folder, struct err *err)
+static int check_folder(struct call *call, const char *folder, struct err *err)
 {
 	static const char *const names[] = {DUMP_MAIN, DUMP_KEYS};
 	bool config = call_option(call, "config") != NULL;
 	CLEANUP(freep) char *other = file_join(folder, config ? DUMP_MAIN : DUMP_CONFIG);
 
 	/* Secrets must not get into a repository, and a restore must not have to choose between two dumps. */
-	if (file_exists(other)) {
-		err_set(err, -EEXIST,
+	if (file_exists(other))
+		return err_set(err, -EEXIST,
 			"%s already exists: a backup and a dump with --config can't share a "
 			"folder; choose another one",
 			other);
-		return false;
-	}
 	for (size_t i = 0; i < ARRAY_SIZE(names) && !config && !call_option(call, "force"); i++) {
 		CLEANUP(freep) char *path = file_join(folder, names[i]);
 
-		if (file_exists(path)) {
-			err_set(err, -EEXIST,
+		if (file_exists(path))
+			return err_set(err, -EEXIST,
 				"%s already exists: choose another folder, or use --force to "
 				"overwrite the backup",
 				path);
-			return false;
-		}
 	}
-	return true;
+	return 0;
 }
 
 /* The "keys" of the request: how the backup keeps the keys of its secrets. NULL and err: the options don't say it,
@@ -406,25 +391,6 @@ static const char *choose_keys(struct call *call, struct err *err)
 	else
 		return n ? keys : "password";
 	return NULL;
-}
-
-/* NULL: err says why. The request may have a password. */
-static json *dump_make_request(struct call *call, struct err *err)
-{
-	CLEANUP(secret_freep) char *password = NULL;
-	const char *keys = choose_keys(call, err);
-	json *request;
-
-	if (!keys || (text_eq(keys, "password") && backup_password(call, true, &password, err) < 0))
-		return NULL;
-	request = command_request("dump");
-	json_set_bool(
-		request, "redact", call_option(call, "redact") || call_option(call, "config"));
-	json_set_str(request, "keys", keys);
-	json_set_bool(request, "without_quorum", call_option(call, "without-quorum") != NULL);
-	if (password)
-		json_set_str(request, "password", password);
-	return request;
 }
 
 /* ---- the result ---- */
@@ -482,9 +448,12 @@ int dump_to(struct call *call, const char *folder, json *request)
 		return CLI_FAILED;
 	if (!d.begin || !json_is_object(json_at(d.begin, "members")))
 		return command_failed(call, "unexpected answer from collectived");
-	dump_files_uuid(d.files, json_text(json_at(d.end, "uuid")));
+	if (json_text(json_at(d.end, "uuid")))
+		json_set_str(dump_files_globals(d.files), DUMP_UUID, answer_text(d.end, "uuid"));
+	/* confluentdbutil gives this id.index to the next node that is created */
 	if (d.export)
-		dump_files_next_index(d.files, dump_export_next_index(d.export));
+		json_set_number(
+			dump_files_globals(d.files), "max_node_index", d.export->last_index + 1);
 	progress_report("Writing the files");
 	/* confluentdbutil would take the members for those of its own collective mode */
 	rc = dump_files_write(d.files, folder, d.export ? NULL : json_at(d.begin, "members"),
@@ -495,14 +464,24 @@ int dump_to(struct call *call, const char *folder, json *request)
 
 int run_dump(struct call *call)
 {
-	const char *folder = call->args[0];
+	char *password = NULL;
+	const char *folder = call->args[0], *keys;
 	struct err err = {""};
 	json *request;
 
-	if (!may_overwrite(call, folder, &err))
+	if (check_folder(call, folder, &err) < 0)
 		return command_failed(call, err.text);
-	request = dump_make_request(call, &err);
-	if (!request)
+	keys = choose_keys(call, &err);
+	if (!keys ||
+		(text_eq(keys, "password") && backup_password(call, true, &password, &err) < 0))
 		return command_failed(call, err.text);
+	request = command_request("dump");
+	json_set_bool(
+		request, "redact", call_option(call, "redact") || call_option(call, "config"));
+	json_set_str(request, "keys", keys);
+	json_set_bool(request, "without_quorum", call_option(call, "without-quorum") != NULL);
+	if (password)
+		json_set_str(request, "password", password);
+	secret_free(password);
 	return dump_to(call, folder, request);
 }

@@ -23,16 +23,21 @@ static int dump_files_indent(struct buf *b, unsigned depth)
 	return buf_printf(b, "\n%*s", (int)(4 * depth), "");
 }
 
-static int dump_files_print(struct buf *b, const json *value, unsigned depth, bool compact);
-
-/* Prints the members of an object sorted by name, or the elements of a list in their order. */
-static int dump_files_print_children(struct buf *b, const json *value, unsigned depth, bool compact)
+/* Prints the members of an object sorted by name, and the elements of a list in their order. JSON that was parsed is
+ * never deeper than the limit. compact: prints each attribute on one line. */
+static int dump_files_print(struct buf *b, const json *value, unsigned depth, bool compact)
 {
+	CLEANUP(freep) const json **children = NULL;
 	bool object = json_is_object(value);
 	size_t n;
-	CLEANUP(freep) const json **children = answer_sorted(value, &n);
-	int rc = buf_str(b, object ? "{" : "[");
+	int rc;
 
+	if (depth > JSON_DEPTH_MAX)
+		return -EMSGSIZE;
+	if ((compact && depth == ATTRIBUTE_DEPTH) || (!object && !json_is_array(value)))
+		return json_print(value, b);
+	children = answer_sorted(value, &n);
+	rc = buf_str(b, object ? "{" : "[");
 	for (size_t i = 0; i < n && rc == 0; i++) {
 		json *name = object ? json_new_str(json_name(children[i])) : NULL;
 
@@ -50,18 +55,6 @@ static int dump_files_print_children(struct buf *b, const json *value, unsigned 
 	if (rc == 0 && n > 0)
 		rc = dump_files_indent(b, depth);
 	return rc == 0 ? buf_str(b, object ? "}" : "]") : rc;
-}
-
-/* JSON that was parsed is never deeper than the limit. compact: prints each attribute on one line. */
-static int dump_files_print(struct buf *b, const json *value, unsigned depth, bool compact)
-{
-	if (depth > JSON_DEPTH_MAX)
-		return -EMSGSIZE;
-	if (compact && depth == ATTRIBUTE_DEPTH)
-		return json_print(value, b);
-	if (json_is_object(value) || json_is_array(value))
-		return dump_files_print_children(b, value, depth, compact);
-	return json_print(value, b);
 }
 
 /* ---- the entries ---- */
@@ -173,20 +166,11 @@ void dump_files_account(struct dump_files *f, bool user, const char *name, const
 		json_set(user ? f->users : f->usergroups, name, json_clone(entry));
 }
 
-void dump_files_uuid(struct dump_files *f, const char *uuid)
-{
-	json_free(TAKE(f->globals));
-	if (!uuid)
-		return;
-	f->globals = json_new_object();
-	json_set_str(f->globals, DUMP_UUID, uuid);
-}
-
-void dump_files_next_index(struct dump_files *f, int64_t index)
+json *dump_files_globals(struct dump_files *f)
 {
 	if (!f->globals)
 		f->globals = json_new_object();
-	json_set_number(f->globals, "max_node_index", index);
+	return f->globals;
 }
 
 static int by_name_and_order(const void *a, const void *b)
@@ -303,7 +287,7 @@ static int print_main(struct buf *b, const struct dump_files *f)
 static int write_small(const char *folder, const char *name, const json *value, struct err *err)
 {
 	CLEANUP(freep) char *path = file_join(folder, name);
-	struct buf b = BUF_INIT(SMALL_MAX);
+	CLEANUP(buf_wipe) struct buf b = BUF_INIT(SMALL_MAX);
 	int rc;
 
 	if (!value)
@@ -312,11 +296,8 @@ static int write_small(const char *folder, const char *name, const json *value, 
 	if (rc == 0)
 		rc = buf_str(&b, "\n");
 	if (rc < 0)
-		rc = err_errno(err, rc, "cannot write %s", path);
-	else
-		rc = file_replace(path, b.data, b.len, 0600, err);
-	buf_wipe(&b);
-	return rc;
+		return err_errno(err, rc, "cannot write %s", path);
+	return file_replace(path, b.data, b.len, 0600, err);
 }
 
 /* main.json is the largest file and the most likely to fail, so it is written first; it is renamed last. */

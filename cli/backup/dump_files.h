@@ -43,11 +43,8 @@ void dump_files_node(struct dump_files *f, const char *name, const json *entry);
 void dump_files_group(struct dump_files *f, const char *name, const json *entry);
 /* Adds a user, or a user group; entry is copied. */
 void dump_files_account(struct dump_files *f, bool user, const char *name, const json *entry);
-/* NULL: the site has none. */
-void dump_files_uuid(struct dump_files *f, const char *uuid);
-
-/* For confluentdbutil, after dump_files_uuid(): the id.index of the next node that is created. */
-void dump_files_next_index(struct dump_files *f, int64_t index);
+/* Returns the object of globals.json, for the caller to fill. Without a call there is no such file. */
+json *dump_files_globals(struct dump_files *f);
 
 /* Call it when everything was added. */
 void dump_files_count(struct dump_files *f, size_t *ret_nodes, size_t *ret_groups);

@@ -9,6 +9,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "base/file.h"
 #include "base/mem.h"
 #include "base/text.h"
 #include "cli/backup/restore_files.h"
@@ -188,28 +189,21 @@ static int restore_print(const struct restore_upload *upload, const json *answer
 	return drift ? EXIT_DRIFT : CLI_OK;
 }
 
-static int restore_file(struct restore_upload *upload, const char *path, json **ret_answer)
-{
-	int fd = open(path, O_RDONLY | O_NONBLOCK | O_CLOEXEC), status;
-	struct err err;
-
-	if (fd < 0) {
-		err_errno(&err, -errno, "cannot open %s", path);
-		return command_failed(upload->call, err.text);
-	}
-	status = restore_upload_snapshot(upload, path, fd, ret_answer);
-	close(fd);
-	return status;
-}
-
 static int restore_send(
 	struct restore_upload *upload, enum source source, const char *name, json **ret_answer)
 {
+	CLEANUP(closep) int fd = -1;
+	struct err err;
+
 	if (source == SOURCE_DUMP)
 		return restore_upload(upload, ret_answer);
-	if (source == SOURCE_FILE)
-		return restore_file(upload, name, ret_answer);
-	return restore_upload_snapshot(upload, name, -1, ret_answer);
+	if (source == SOURCE_LISTED)
+		return restore_upload_snapshot(upload, name, -1, ret_answer);
+	fd = open(name, O_RDONLY | O_NONBLOCK | O_CLOEXEC);
+	if (fd >= 0)
+		return restore_upload_snapshot(upload, name, fd, ret_answer);
+	err_errno(&err, -errno, "cannot open %s", name);
+	return command_failed(upload->call, err.text);
 }
 
 /* Ansible leaves a terminal on standard input and reads the output itself: nobody would see a question. */

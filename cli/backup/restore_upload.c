@@ -232,18 +232,10 @@ static bool upload_may_manage(const struct restore_upload *u, const json *node)
 /* The entry for the agent, without the "nodes" of a group, because the nodes have "groups". */
 static json *upload_make_entry(struct restore_upload *u, const json *object, bool node)
 {
-	json *entry;
-	const json *it;
+	json *entry = json_clone(object);
 
-	if (!node && json_get(object, "nodes")) {
-		entry = json_new_object();
-		json_foreach (it, object) {
-			if (!text_eq(json_name(it), "nodes"))
-				json_set(entry, json_name(it), json_clone(it));
-		}
-		return entry;
-	}
-	entry = json_clone(object);
+	while (!node && json_get(entry, "nodes"))
+		json_remove(entry, "nodes");
 	if (!node || !u->manager || !json_is_object(entry) || upload_value(u, object, MANAGER))
 		return entry;
 	if (upload_may_manage(u, object)) {

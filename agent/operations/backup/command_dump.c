@@ -97,7 +97,8 @@ struct dump {
 	bool old; /* the copy is sent although it can't be current */
 	struct worker_job *job;
 	struct locking *locking;
-	struct dump_confluent *confluent; /* NULL: the backup is for a collective */
+	struct confluent_keys *confluent; /* NULL: the backup is for a collective */
+	char *confluent_key;		  /* the "cryptkey" of its keys.json; secret */
 	char key_id[SEAL_KEY_ID_LEN + 1];
 	struct sent_list groups, nodes;
 	struct bitset group_set;   /* the numbers of all groups in group_db at group_revision */
@@ -114,10 +115,6 @@ struct dump {
 };
 
 /* ---- arguments ---- */
-
-/*
- * The arguments of the operation `dump`.
- */
 
 static int MUST_CHECK dump_options_parse(
 	const json *message, struct dump_options *ret, struct err *err)
@@ -149,19 +146,13 @@ static int MUST_CHECK dump_options_parse(
 /* ---- confluent's format ---- */
 
 /*
- * struct dump_confluent: turns the entries of a backup into those that `confluentdbutil restore` reads.
+ * Turns the entries of a backup into those that `confluentdbutil restore` reads.
  *
  * That command replaces confluent's master key with the one of the backup. The master key is the passphrase of the
  * SSH CA, so the secrets are encrypted with that of this server's confluent if the agent has it, else with a new one.
  */
 
 #define KEY_FILE_MAX 256
-
-struct dump_confluent {
-	const struct runtime *rt;
-	char *text;
-	struct confluent_keys *keys;
-};
 
 /* In base64; new. */
 static int master_key(const struct conf *conf, char **ret, struct err *err)
@@ -183,58 +174,34 @@ static int master_key(const struct conf *conf, char **ret, struct err *err)
 	return 0;
 }
 
-/* NULL is fine */
-static void dump_confluent_free(struct dump_confluent *d)
+/* Sets dump->confluent and dump->confluent_key. */
+static int dump_confluent_keys(struct dump *dump, struct err *err)
 {
-	if (!d)
-		return;
-	secret_free(d->text);
-	confluent_keys_free(d->keys);
-	free(d);
-}
-
-/* rt must outlive it. */
-static int MUST_CHECK dump_confluent_new(
-	struct dump_confluent **ret, const struct runtime *rt, struct err *err)
-{
+	const struct conf *conf = dump->cmd->env->rt->conf;
 	CLEANUP(secret_freep) char *key = NULL;
-	struct dump_confluent *d;
-	int rc = master_key(rt->conf, &key, err);
+	int rc = master_key(conf, &key, err);
 
 	if (rc < 0)
 		return rc;
-	d = xcalloc(1, sizeof(*d));
-	d->rt = rt;
-	d->text = xasprintf("*unencrypted:%s", key);
-	rc = confluent_keys_unlock(d->text, NULL, NULL, &d->keys, NULL);
-	if (rc < 0) {
-		dump_confluent_free(d);
+	dump->confluent_key = xasprintf("*unencrypted:%s", key);
+	rc = confluent_keys_unlock(dump->confluent_key, NULL, NULL, &dump->confluent, NULL);
+	if (rc < 0)
 		return err_set(err, rc, "%s/" BRIDGE_MASTER_KEY_FILE " holds no key in base64",
-			rt->conf->paths.config_dir);
-	}
-	*ret = d;
+			conf->paths.config_dir);
 	return 0;
 }
 
-/* The "cryptkey" of keys.json; secret. */
-static const char *dump_confluent_key(const struct dump_confluent *d)
-{
-	return d->text;
-}
-
-static int convert_secret(
-	const struct dump_confluent *d, const char *key, json *item, struct err *err)
+static int convert_secret(const struct dump *dump, const char *key, json *item, struct err *err)
 {
 	const char *sealed = json_text(json_get(item, "cryptvalue"));
 	CLEANUP(secret_freep) char *clear = NULL;
 	CLEANUP(freep) char *text = NULL;
+	const struct bundle *bundle = dump->cmd->env->rt->identity->bundle;
 	size_t len = 0;
-	int rc = *sealed ? seal_open(d->rt->identity->bundle, key, sealed, strlen(sealed), &clear,
-				   &len, err)
-			 : 0;
+	int rc = *sealed ? seal_open(bundle, key, sealed, strlen(sealed), &clear, &len, err) : 0;
 
 	if (rc == 0)
-		rc = confluent_keys_seal(d->keys, clear ? clear : "", len, &text, err);
+		rc = confluent_keys_seal(dump->confluent, clear ? clear : "", len, &text, err);
 	if (rc < 0)
 		return err_wrap(err, rc, "%s (set it again, or clear it)", key);
 	json_replace_str(item, "cryptvalue", text);
@@ -243,7 +210,7 @@ static int convert_secret(
 
 /* Replaces *entry, which is that of a node or group (backup/dump_entry.h). On an error it stays. */
 static int MUST_CHECK dump_confluent_convert(
-	const struct dump_confluent *d, bool node, const char *name, json **entry, struct err *err)
+	const struct dump *dump, bool node, const char *name, json **entry, struct err *err)
 {
 	CLEANUP(json_freep) json *converted = json_new_object();
 	const json *it;
@@ -260,7 +227,7 @@ static int MUST_CHECK dump_confluent_convert(
 			CLEANUP(freep)
 			char *key = xasprintf(
 				"%s%s/%s", node ? KEY_NODES : KEY_GROUPS, name, attribute);
-			int rc = convert_secret(d, key, item, err);
+			int rc = convert_secret(dump, key, item, err);
 
 			if (rc < 0)
 				return rc;
@@ -286,7 +253,8 @@ static void dump_done(void *work)
 
 	worker_forget(dump->job);
 	json_free(dump->large);
-	dump_confluent_free(dump->confluent);
+	secret_free(dump->confluent_key);
+	confluent_keys_free(dump->confluent);
 	dump_list_done(&dump->groups);
 	dump_list_done(&dump->nodes);
 	bitset_done(&dump->group_set);
@@ -332,27 +300,23 @@ static void dump_send(struct dump *dump, bool node, const char *name, json *entr
 	json *frame = json_new_object();
 
 	json_set_str(frame, node ? "node" : "group", name);
-	if (entry)
-		json_set(frame, "entry", entry);
-	else
-		json_set_null(frame, "entry");
+	json_set(frame, "entry", entry ? entry : json_new_null());
 	api_request_reply(dump->cmd->req, frame);
 }
 
 /* Sends the next attribute of the large entry, and after the last one its name. */
 static void dump_send_part(struct dump *dump)
 {
-	json *frame;
+	json *part;
 
 	if (!dump->part) {
 		dump_send(dump, dump->in_nodes, dump->large_name, json_new_object());
 		json_free(TAKE(dump->large));
 		return;
 	}
-	frame = json_new_object();
-	json_set(json_set(frame, "part", json_new_object()), json_name(dump->part),
-		json_clone(dump->part));
-	api_request_reply(dump->cmd->req, frame);
+	part = json_new_object();
+	json_set(part, json_name(dump->part), json_clone(dump->part));
+	command_send(dump->cmd, "part", part);
 	dump->part = json_next(dump->part);
 }
 
@@ -369,7 +333,7 @@ static int dump_object(
 	uint64_t fingerprint = exists ? dump_entry_fingerprint(db, node, name, number) : 0;
 	size_t bytes;
 	uint32_t other;
-	json *entry;
+	CLEANUP(json_freep) json *entry = NULL;
 
 	if (exists && sent->name && sent->fingerprint == fingerprint && text_eq(sent->name, name))
 		return 0;
@@ -382,25 +346,20 @@ static int dump_object(
 		return 0;
 	entry = node ? dump_entry_node(db, number, dump->options.redact, &bytes)
 		     : dump_entry_group(db, number, dump->options.redact, &bytes);
-	if (bytes > ENTRY_MAX && !dump->options.parts) {
-		json_free(entry);
+	if (bytes > ENTRY_MAX && !dump->options.parts)
 		return err_set(err, -EMSGSIZE,
 			"%s %s holds more than the %zu MiB that this client can take",
 			node ? "node" : "group", name, ENTRY_MAX >> 20);
-	}
-	if (dump->confluent &&
-		dump_confluent_convert(dump->confluent, node, name, &entry, err) < 0) {
-		json_free(entry);
+	if (dump->confluent && dump_confluent_convert(dump, node, name, &entry, err) < 0)
 		return -EIO;
-	}
 	sent->name = xstrdup(name);
 	sent->fingerprint = fingerprint;
 	if (bytes > ENTRY_MAX) {
-		dump->large = entry;
+		dump->large = TAKE(entry);
 		dump->large_name = sent->name;
-		dump->part = json_first(entry);
+		dump->part = json_first(dump->large);
 	} else {
-		dump_send(dump, node, name, entry);
+		dump_send(dump, node, name, TAKE(entry));
 	}
 	return 0;
 }
@@ -626,17 +585,15 @@ static void dump_on_locked(int rc, const char *why, void *arg)
 static int dump_lock_keys(struct dump *dump, const char *password, struct err *err)
 {
 	const struct command_env *env = dump->cmd->env;
-	struct locking *locking = xcalloc(1, sizeof(*locking));
-	int rc = keyset_of_bundle(env->rt->identity->bundle, &locking->keys, err);
+	struct keyset *keys;
+	int rc = keyset_of_bundle(env->rt->identity->bundle, &keys, err);
 
-	if (rc < 0) {
-		dump_lock_drop(locking);
+	if (rc < 0)
 		return rc;
-	}
-	locking->password = xstrdup_null(password);
-	dump->locking = locking;
-	dump->job = worker_submit(
-		env->rt->worker, dump_lock_run, locking, dump_lock_drop, dump_on_locked, dump);
+	dump->locking = xcalloc(1, sizeof(*dump->locking));
+	*dump->locking = (struct locking){.keys = keys, .password = xstrdup_null(password)};
+	dump->job = worker_submit(env->rt->worker, dump_lock_run, dump->locking, dump_lock_drop,
+		dump_on_locked, dump);
 	return 0;
 }
 
@@ -668,13 +625,13 @@ static void dump_go(struct command *cmd)
 						     : "with the keys of its secrets in clear");
 	rc = seal_key_id(env->rt->identity->bundle->key, dump->key_id, &err);
 	if (rc == 0 && text_eq(options->keys, "confluent"))
-		rc = dump_confluent_new(&dump->confluent, env->rt, &err);
+		rc = dump_confluent_keys(dump, &err);
 	else if (rc == 0 && !text_eq(options->keys, "none"))
 		rc = dump_lock_keys(dump, options->password, &err);
 	if (rc < 0)
 		command_fail(cmd, err.text);
 	else if (!dump->job)
-		dump_begin(dump, dump->confluent ? dump_confluent_key(dump->confluent) : NULL);
+		dump_begin(dump, dump->confluent_key);
 }
 
 /* Other operations answer from an old copy and say so; a backup waits for a current one. */

@@ -176,20 +176,11 @@ static void restore_on_snapshot_read(struct command *cmd)
 	command_later(cmd, restore_check);
 }
 
-static void restore_read_snapshot(struct restore *r)
-{
-	struct err err = {""};
-
-	r->cmd->ends_with_client = r->cmd->endless = true;
-	if (restore_snapshot_new(&r->snapshot, r->cmd, r->snapshot_request, &r->reader, r->accounts,
-		    restore_on_snapshot_read, &err) < 0)
-		command_fail(r->cmd, err.text);
-}
-
 /* The upload may begin: makes it the agent's, and ends the `begin`. */
 static void restore_begun(struct restore *r)
 {
 	struct command *cmd = r->cmd;
+	struct err err = {""};
 	json *reply;
 
 	if (!r->env->parts->member) {
@@ -198,7 +189,10 @@ static void restore_begun(struct restore *r)
 	}
 	r->reader.keys = r->keys;
 	if (r->snapshot_request) {
-		restore_read_snapshot(r);
+		cmd->ends_with_client = cmd->endless = true;
+		if (restore_snapshot_new(&r->snapshot, cmd, r->snapshot_request, &r->reader,
+			    r->accounts, restore_on_snapshot_read, &err) < 0)
+			command_fail(cmd, err.text);
 		return;
 	}
 	/* a scheduled check for drift must not end a restore */
@@ -248,15 +242,14 @@ static void restore_on_unlocked(int rc, const char *why, void *arg)
 	}
 }
 
-/* *ret_begun false: the backup has no keys. */
-static int restore_unlock(struct restore *r, const json *message, bool *ret_begun, struct err *err)
+/* r->job stays NULL if the backup has no keys. */
+static int restore_unlock(struct restore *r, const json *message, struct err *err)
 {
 	const json *object = json_at(message, "keys");
 	const char *password = NULL;
 	struct restore_keys *keys;
 	int rc = json_str_or(message, "password", NULL, &password, err);
 
-	*ret_begun = false;
 	if (rc < 0 || !object)
 		return rc;
 	rc = restore_keys_new(&keys, object, password, err);
@@ -266,7 +259,6 @@ static int restore_unlock(struct restore *r, const json *message, bool *ret_begu
 	r->unlocking->keys = keys;
 	r->job = worker_submit(r->env->rt->worker, restore_unlock_run, r->unlocking,
 		restore_unlock_drop, restore_on_unlocked, r);
-	*ret_begun = true;
 	return 0;
 }
 
@@ -304,7 +296,7 @@ static void restore_begin(struct command *cmd)
 	usec_t age;
 	const struct db *db = command_current_db(env, &age, &err);
 	enum backup_mode mode = BACKUP_INTO_EMPTY;
-	bool without, dry_run, confluent, begun = false;
+	bool without, dry_run, confluent;
 	const char *uuid = NULL;
 	int rc = db ? restore_read_mode(message, &mode, &err) : -EAGAIN;
 
@@ -340,10 +332,10 @@ static void restore_begin(struct command *cmd)
 	if (rc == 0 && uuid)
 		restore_accounts_uuid(r->accounts, uuid);
 	if (rc == 0)
-		rc = restore_unlock(r, message, &begun, &err);
+		rc = restore_unlock(r, message, &err);
 	if (rc < 0)
 		command_fail(cmd, err.text);
-	else if (!begun)
+	else if (!r->job)
 		restore_begun(r);
 }
 
@@ -440,7 +432,7 @@ static void restore_set_outcome(struct restore *r, const char *outcome)
 		restore_report_reason(restore_snapshot_name(r->snapshot), r->mode, outcome);
 }
 
-/* Until restore_record() replaces it, each transaction writes the entry of a restore that is not complete. */
+/* Until restore_write_next() replaces it, each transaction writes the entry of a restore that is not complete. */
 static void restore_write(struct restore *r, struct plan *plan, command_written_fn *written)
 {
 	if (!plan_history(plan)) {
@@ -448,14 +440,6 @@ static void restore_write(struct restore *r, struct plan *plan, command_written_
 		plan_set_history(plan, r->entry, history_release);
 	}
 	command_write(r->cmd, plan, written);
-}
-
-static void restore_record(struct restore *r)
-{
-	CLEANUP(freep) char *status = restore_report_status(r->mode, false, &r->counts);
-
-	restore_set_outcome(r, status);
-	command_record(r->cmd, TAKE(r->entry), restore_succeed);
 }
 
 static void restore_write_next(struct command *cmd);
@@ -510,7 +494,10 @@ static void restore_write_next(struct command *cmd)
 		return;
 	}
 	if (r->at == r->counts.deleted_groups) {
-		restore_record(r);
+		CLEANUP(freep) char *status = restore_report_status(r->mode, false, &r->counts);
+
+		restore_set_outcome(r, status);
+		command_record(r->cmd, TAKE(r->entry), restore_succeed);
 		return;
 	}
 	if (command_awaits_current(cmd, restore_write_next))

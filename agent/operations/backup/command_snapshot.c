@@ -401,28 +401,18 @@ static void order_make(struct snapshot_order *o)
 
 /* ---- the command ---- */
 
-static int order_check(const struct snapshot_order *o, struct err *err)
-{
-	const struct command_env *env = o->cmd->env;
-
-	if (!env->parts->peers || !env->parts->cluster)
-		return err_set(err, -EBUSY, "the built-in etcd is being replaced: try again later");
-	if (!o->list && !o->without_quorum && !member_quorum(env->parts->member))
-		return err_set(err, -EAGAIN,
-			"no snapshot was made, because the collective has no quorum: "
-			"--without-quorum saves what a voter last knew, and --list shows the "
-			"existing snapshots");
-	return 0;
-}
-
 static void order_go(struct command *cmd)
 {
 	struct snapshot_order *o = cmd->work;
 	struct member *member = cmd->env->parts->member;
-	struct err err = {""};
 
-	if (order_check(o, &err) < 0) {
-		command_fail(cmd, err.text);
+	if (!cmd->env->parts->peers || !cmd->env->parts->cluster) {
+		command_fail(cmd, "the built-in etcd is being replaced: try again later");
+	} else if (!o->list && !o->without_quorum && !member_quorum(member)) {
+		command_fail(cmd,
+			"no snapshot was made, because the collective has no quorum: "
+			"--without-quorum saves what a voter last knew, and --list shows the "
+			"existing snapshots");
 	} else if (o->list) {
 		o->survey = snapshot_survey_new(cmd, order_answer);
 	} else if (commands_downloading(cmd->commands)) {

@@ -24,15 +24,6 @@ struct entry {
 	size_t bytes;
 };
 
-static void add_hidden(const struct entry *e, json *item, const struct attribute *attribute,
-	const struct db_value *value)
-{
-	bool show = !e->redact || value->len == 0;
-
-	json_set_str(item, attribute->kind == ATTRIBUTE_HASH ? "hashvalue" : "cryptvalue",
-		show ? value->text : DUMP_REDACTED);
-}
-
 static void dump_entry_add_plain(
 	json *item, const struct attribute *attribute, const struct db_value *value)
 {
@@ -58,7 +49,8 @@ static bool dump_entry_add(const char *name, const struct db_value *value, void 
 	e->bytes += strlen(name) + value->len;
 	item = json_set(e->object, name, json_new_object());
 	if (value->kind == DB_HIDDEN)
-		add_hidden(e, item, attribute, value);
+		json_set_str(item, attribute->kind == ATTRIBUTE_HASH ? "hashvalue" : "cryptvalue",
+			e->redact && value->len ? DUMP_REDACTED : value->text);
 	else if (value->kind == DB_PLAIN)
 		dump_entry_add_plain(item, attribute, value);
 	else

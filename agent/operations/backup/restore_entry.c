@@ -103,8 +103,7 @@ static void restore_entry_add_secret(const struct entry_reader *r, const char *a
 	if (!usable && has_keys_of_confluent(r))
 		restore_entry_note(r, attribute,
 			"is stored, but confluent won't get it: it has control characters, or is "
-			"not "
-			"text; set it again");
+			"not text; set it again");
 	if (same)
 		backup_value(r->reader->backup, attribute, BACKUP_SEALED, same, strlen(same));
 	else if (usable && has_keys_of_confluent(r))
@@ -172,31 +171,17 @@ static void read_plain(const struct entry_reader *r, const char *attribute, cons
 	int64_t n;
 	bool truth;
 
-	if (text) {
-		backup_value(backup, attribute, BACKUP_VALUE, text, strlen(text));
-	} else if (json_i64(item, "value", &n, NULL) == 0) {
+	if (!text && json_i64(item, "value", &n, NULL) == 0) {
 		snprintf(number, sizeof(number), "%" PRId64, n);
-		backup_value(backup, attribute, BACKUP_VALUE, number, strlen(number));
-	} else if (json_bool(item, "value", &truth, NULL) == 0) {
+		text = number;
+	} else if (json_as_bool(value, &truth)) {
 		text = truth ? "true" : "false";
+	}
+	if (text)
 		backup_value(backup, attribute, BACKUP_VALUE, text, strlen(text));
-	} else if (!json_is_null(value)) {
+	else if (!json_is_null(value))
 		backup_problem(backup, "%s: its value is %s, not a string", attribute,
 			json_type_name(value));
-	}
-}
-
-/* *ret: the text that item has under this name; NULL: none. False: it is not a text, which is a problem. */
-static bool text_member(const struct entry_reader *r, const char *attribute, const json *item,
-	const char *name, const char **ret)
-{
-	struct err err = {""};
-
-	*ret = NULL;
-	if (json_str_or(item, name, NULL, ret, &err) == 0)
-		return true;
-	backup_problem(r->reader->backup, "%s: %s", attribute, err.text);
-	return false;
 }
 
 static bool restore_entry_is_hash(const char *name)
@@ -223,6 +208,7 @@ static void read_attribute(const struct entry_reader *r, const char *attribute, 
 {
 	struct backup *backup = r->reader->backup;
 	const char *hash, *grub_hash, *crypt, *expression;
+	struct err err = {""};
 
 	if (text_eq(json_text(item), DUMP_REDACTED)) {
 		restore_entry_missing(r, attribute, "the secret was redacted");
@@ -233,11 +219,13 @@ static void read_attribute(const struct entry_reader *r, const char *attribute, 
 			json_type_name(item));
 		return;
 	}
-	if (!text_member(r, attribute, item, "hashvalue", &hash) ||
-		!text_member(r, attribute, item, "grubhashvalue", &grub_hash) ||
-		!text_member(r, attribute, item, "cryptvalue", &crypt) ||
-		!text_member(r, attribute, item, "expression", &expression))
+	if (json_str_or(item, "hashvalue", NULL, &hash, &err) < 0 ||
+		json_str_or(item, "grubhashvalue", NULL, &grub_hash, &err) < 0 ||
+		json_str_or(item, "cryptvalue", NULL, &crypt, &err) < 0 ||
+		json_str_or(item, "expression", NULL, &expression, &err) < 0) {
+		backup_problem(backup, "%s: %s", attribute, err.text);
 		return;
+	}
 	if (grub_hash && hashed_for_grub(attribute))
 		read_hash(r, attribute, grub_hash);
 	else if (hash)
@@ -310,6 +298,5 @@ void restore_entry_check_keys(const struct restore_reader *reader)
 	if (reader->unopened > 0 && reader->opened == 0 && !reader->without_secrets)
 		backup_add_problem(reader->backup,
 			xstrdup("the secrets can't be decrypted with the keys of keys.json: they "
-				"are "
-				"of another confluent, or the file was changed " WITHOUT));
+				"are of another confluent, or the file was changed " WITHOUT));
 }

@@ -237,13 +237,20 @@ static int snapshot_find_file(
 	return 0;
 }
 
-static int snapshot_begin(struct restore_snapshot *s, const json *message, struct err *err)
+int restore_snapshot_new(struct restore_snapshot **ret, struct command *cmd, const json *message,
+	struct restore_reader *reader, struct restore_accounts *accounts, command_step_fn *done,
+	struct err *err)
 {
-	const struct runtime *rt = s->cmd->env->rt;
+	const struct runtime *rt = cmd->env->rt;
+	struct restore_snapshot *s = xcalloc(1, sizeof(*s));
 	struct reading *r = xcalloc(1, sizeof(*r));
 	const char *prefix;
 	int rc = json_str_or(message, "prefix", NULL, &prefix, err);
 
+	*s = (struct restore_snapshot){
+		.cmd = cmd, .done = done, .reader = reader, .accounts = accounts};
+	s->progress = loop_timer_new(rt->loop, "snapshot", snapshot_on_progress, s);
+	s->feed = loop_low_priority_new(rt->loop, snapshot_on_feed, s);
 	r->file.fd = -1;
 	if (rc == 0)
 		rc = snapshot_find_file(s, message, r, err);
@@ -253,6 +260,7 @@ static int snapshot_begin(struct restore_snapshot *s, const json *message, struc
 		rc = worker_new(&s->worker, rt->loop, err);
 	if (rc < 0) {
 		reading_drop(r);
+		restore_snapshot_free(s);
 		return rc;
 	}
 	r->file.prefix = xstrdup_null(prefix);
@@ -261,26 +269,8 @@ static int snapshot_begin(struct restore_snapshot *s, const json *message, struc
 	s->reading = r;
 	worker_submit(s->worker, reading_run, r, reading_drop, snapshot_on_read, s);
 	loop_timer_after(s->progress, PROGRESS_PERIOD);
+	*ret = s;
 	return 0;
-}
-
-int restore_snapshot_new(struct restore_snapshot **ret, struct command *cmd, const json *message,
-	struct restore_reader *reader, struct restore_accounts *accounts, command_step_fn *done,
-	struct err *err)
-{
-	struct restore_snapshot *s = xcalloc(1, sizeof(*s));
-	int rc;
-
-	*s = (struct restore_snapshot){
-		.cmd = cmd, .done = done, .reader = reader, .accounts = accounts};
-	s->progress = loop_timer_new(cmd->env->rt->loop, "snapshot", snapshot_on_progress, s);
-	s->feed = loop_low_priority_new(cmd->env->rt->loop, snapshot_on_feed, s);
-	rc = snapshot_begin(s, message, err);
-	if (rc < 0)
-		restore_snapshot_free(s);
-	else
-		*ret = s;
-	return rc;
 }
 
 const char *restore_snapshot_name(const struct restore_snapshot *s)
