@@ -34,11 +34,6 @@ static void assign_add(struct assignments *a, char *name, enum assign_how how, c
 	a->list[a->n++] = (struct assignment){name, how, value, round};
 }
 
-bool assign_looks_like(const char *word)
-{
-	return strchr(word, '=') != NULL;
-}
-
 const char *assign_hint(const char *word, const char *next)
 {
 	size_t len = strlen(word);
@@ -117,11 +112,6 @@ struct splitter {
 	struct err *err;
 };
 
-static int bad_line(const struct splitter *s, int line, const char *why)
-{
-	return err_set(s->err, -EINVAL, "%s: line %d: %s", s->path, line, why);
-}
-
 /* Moves to the next word; false: there is none. */
 static bool skip_blanks(struct splitter *s)
 {
@@ -144,7 +134,8 @@ static int assign_take_quoted(struct splitter *s, char **to)
 		if (*s->at == '\\' && quote == '"' && s->at[1] && strchr("\"\\", s->at[1]))
 			s->at++;
 		if (!*s->at)
-			return bad_line(s, line, "unbalanced quotation mark");
+			return err_set(s->err, -EINVAL, "%s: line %d: unbalanced quotation mark",
+				s->path, line);
 		s->line += *s->at == '\n';
 		*(*to)++ = *s->at;
 	}
@@ -208,19 +199,11 @@ int assign_file(struct assignments *a, const char *path, struct err *err)
 
 static void assign_set(json *parameters, const struct assignment *one)
 {
-	json *inner;
-
-	switch (one->how) {
-	case ASSIGN_CLEAR:
-	case ASSIGN_SET:
+	if (one->how == ASSIGN_SET || one->how == ASSIGN_CLEAR)
 		json_set_str(parameters, one->name, one->value);
-		return;
-	case ASSIGN_PREPEND:
-	case ASSIGN_REMOVE:
-		inner = json_set(parameters, one->name, json_new_object());
-		json_set_str(inner, one->how == ASSIGN_PREPEND ? "prepend" : "remove", one->value);
-		return;
-	}
+	else
+		json_set_str(json_set(parameters, one->name, json_new_object()),
+			one->how == ASSIGN_PREPEND ? "prepend" : "remove", one->value);
 }
 
 json *assign_parameters(const struct assignments *a, unsigned round, bool *ret_last)

@@ -32,8 +32,6 @@ struct assignments {
 
 void assign_done(struct assignments *a);
 
-/* True: the word has an '='. */
-bool assign_looks_like(const char *word);
 /* For an error about two words in a row: returns a hint to append if they look like one assignment with blanks around
  * its '=', else "". next may be NULL. */
 const char *assign_hint(const char *word, const char *next);

@@ -55,7 +55,7 @@ static int count_assignments(const struct call *call)
 	int n = 0;
 
 	for (int i = 1; i < call->count; i++)
-		n += assign_looks_like(call->args[i]);
+		n += strchr(call->args[i], '=') != NULL;
 	return n;
 }
 
@@ -164,9 +164,8 @@ static int nodeattrib_run(struct call *call, bool group)
 	CLEANUP(group_names_done) struct group_names groups = {NULL, 0};
 	struct err err = {""};
 	struct session s = session_of(call);
-	enum action action;
+	enum action action = choose_action(&s);
 
-	action = choose_action(&s);
 	if (group && action != ACTION_WRONG &&
 		(target_groups(target.name, &groups, &err) < 0 ||
 			(groups.n > 1 && group_names_check(&groups, &err) < 0))) {

@@ -139,11 +139,10 @@ static void define_object(
 
 int run_nodedefine(struct call *call)
 {
-	CLEANUP(json_wipep) json *attributes = NULL;
 	struct listing l;
 	struct session s = session_of(call);
+	CLEANUP(json_wipep) json *attributes = parse_attributes(&s);
 
-	attributes = parse_attributes(&s);
 	if (attributes) {
 		listing_begin(&l, &s, "created");
 		define_object(&l, "/noderange/", call->args[0], attributes);
@@ -166,22 +165,13 @@ static bool parse_groups(struct session *s, struct group_names *groups)
 	return false;
 }
 
-static void remove_group(struct listing *l, const char *group)
-{
-	CLEANUP(freep) char *path = session_path(l->s, "/nodegroups/", group, "");
-
-	if (path)
-		session_request(l->s, "delete", path, NULL, nodes_on_report, l);
-}
-
 int run_nodegroupdefine(struct call *call)
 {
-	CLEANUP(json_wipep) json *attributes = NULL;
 	CLEANUP(group_names_done) struct group_names groups = {NULL, 0};
 	struct listing l;
 	struct session s = session_of(call);
+	CLEANUP(json_wipep) json *attributes = parse_attributes(&s);
 
-	attributes = parse_attributes(&s);
 	if (attributes && parse_groups(&s, &groups)) {
 		listing_begin(&l, &s, "created");
 		for (size_t i = 0; i < groups.n; i++)
@@ -199,8 +189,13 @@ int run_nodegroupremove(struct call *call)
 
 	if (parse_groups(&s, &groups)) {
 		listing_begin(&l, &s, "deleted");
-		for (size_t i = 0; i < groups.n; i++)
-			remove_group(&l, groups.at[i]);
+		for (size_t i = 0; i < groups.n; i++) {
+			CLEANUP(freep)
+			char *path = session_path(&s, "/nodegroups/", groups.at[i], "");
+
+			if (path)
+				session_request(&s, "delete", path, NULL, nodes_on_report, &l);
+		}
 		nodes_end_change(&l, ']');
 	}
 	return session_done(&s);
@@ -268,16 +263,14 @@ static int nodes_on_renamed_group(const json *frame, void *arg)
 
 static int rename_objects(struct call *call, const char *root, client_frame_fn *on_frame)
 {
-	CLEANUP(freep) char *path = NULL;
-	struct listing l;
 	struct session s = session_of(call);
-	json *parameters;
+	CLEANUP(freep) char *path = session_path(&s, root, call->args[0], "/attributes/rename");
+	struct listing l = {.s = &s, .key = "renamed", .separator = "\n"};
 
-	path = session_path(&s, root, call->args[0], "/attributes/rename");
 	if (path) {
-		parameters = json_new_object();
+		json *parameters = json_new_object();
+
 		json_set_str(parameters, "rename", call->args[1]);
-		l = (struct listing){.s = &s, .key = "renamed", .separator = "\n"};
 		if (s.json)
 			fputs("{\"renamed\":{", call->out);
 		session_request(&s, "update", path, parameters, on_frame, &l);

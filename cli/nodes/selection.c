@@ -33,14 +33,6 @@ struct selection {
 	size_t n;
 };
 
-static const char *const aliases[][2] = {
-	{"bmc", "hardwaremanagement.manager"},
-	{"bmcuser", "secret.hardwaremanagementuser"},
-	{"bmcpass", "secret.hardwaremanagementpassword"},
-	{"switchuser", "secret.hardwaremanagementuser"},
-	{"switchpass", "secret.hardwaremanagementpassword"},
-};
-
 static char *pattern_of(const char *word)
 {
 	char *pattern;
@@ -48,12 +40,7 @@ static char *pattern_of(const char *word)
 	if (text_starts(word, "hm"))
 		pattern = xasprintf("hardwaremanagement%s", word + 2);
 	else
-		pattern = xstrdup(word);
-	for (size_t i = 0; i < ARRAY_SIZE(aliases); i++)
-		if (strcmp(pattern, aliases[i][0]) == 0) {
-			free(pattern);
-			pattern = xstrdup(aliases[i][1]);
-		}
+		pattern = xstrdup(attribute_unalias(word));
 	for (char *p = pattern; *p; p++)
 		*p = text_lower(*p);
 	return pattern;

@@ -49,7 +49,7 @@ static int target_add_line(struct buf *to, const char *line, size_t len)
 
 static int join_lines(const struct buf *text, const char *name, char **ret, struct err *err)
 {
-	struct buf joined = BUF_INIT(TARGET_MAX);
+	CLEANUP(buf_done) struct buf joined = BUF_INIT(TARGET_MAX);
 	const char *at = text->data, *end = at + text->len;
 	int rc = 0;
 
@@ -66,30 +66,25 @@ static int join_lines(const struct buf *text, const char *name, char **ret, stru
 		at = next ? next + 1 : end;
 	}
 	if (rc < 0)
-		err_set(err, rc,
+		return err_set(err, rc,
 			"%s: more than a request can hold (%zu bytes): write ranges, as "
 			"n[1-20000], or run the command several times",
 			name, TARGET_MAX);
-	else if (joined.len == 0)
-		rc = err_set(err, -EINVAL, "%s: empty, where a noderange was expected", name);
-	else if (memchr(joined.data, '\0', joined.len))
-		rc = err_set(err, -EINVAL, "%s: not a text file", name);
-	else
-		*ret = xstrdup(buf_cstr(&joined));
-	buf_done(&joined);
-	return rc;
+	if (joined.len == 0)
+		return err_set(err, -EINVAL, "%s: empty, where a noderange was expected", name);
+	if (memchr(joined.data, '\0', joined.len))
+		return err_set(err, -EINVAL, "%s: not a text file", name);
+	*ret = buf_take(&joined);
+	return 0;
 }
 
 static int read_target(struct call *call, const char *word, char **ret, struct err *err)
 {
-	struct buf text = BUF_INIT(TARGET_MAX);
+	CLEANUP(buf_done) struct buf text = BUF_INIT(TARGET_MAX);
 	const char *name = *word == '@' ? word + 1 : "standard input";
 	int rc = *word == '@' ? textfile_read(name, &text, err) : read_input(call->in, &text, err);
 
-	if (rc == 0)
-		rc = join_lines(&text, name, ret, err);
-	buf_done(&text);
-	return rc;
+	return rc == 0 ? join_lines(&text, name, ret, err) : rc;
 }
 
 int target_read(struct call *call, struct err *err)
