@@ -410,7 +410,7 @@ static void controller_decide(struct cluster_controller *c)
 	c->hosts.epoch = c->config.rt->identity->bundle->epoch;
 	cluster_hosts_read(&c->hosts, c->config.member, seen, view.n_members);
 	view.n_hosts = c->hosts.n;
-	for (size_t i = 0; i < c->hosts.n && c->config.orders; i++)
+	for (size_t i = 0; i < c->hosts.n; i++)
 		c->hosts.at[i].stops = orders_stop(c->config.orders, c->hosts.at[i].name);
 	controller_fill_members(c, members);
 	controller_forgive(c, members, view.n_members);
