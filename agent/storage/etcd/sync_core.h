@@ -53,7 +53,7 @@
 /* Keys per page; so many are decoded and applied in about 13 ms. A failure may have been a timeout,
  * caused by large values, so it divides the length by 4. A page that arrives quickly doubles it. */
 #define ETCD_SYNC_PAGE	     2500
-#define ETCD_SYNC_PAGE_QUICK (250 * USEC_PER_MSEC)
+#define ETCD_SYNC_PAGE_QUICK USEC_PER_SEC
 #define ETCD_SYNC_SILENCE    (30 * USEC_PER_SEC)
 /* Time in which the watch must deliver a change that is known to exist. */
 #define ETCD_SYNC_ECHO (5 * USEC_PER_SEC)
