@@ -910,17 +910,21 @@ static int start_parts(struct agent *agent, struct err *err)
 		return rc;
 	agent->commands = commands_new(&agent->command_env);
 	start_local(agent);
-	agent->founder = founder_new(&(struct founder_config){.rt = &agent->rt,
+	agent->founder = founder_new(&(struct founder_config){
+		.rt = &agent->rt,
 		.etcd = agent->own_etcd,
 		.busy = agent_is_busy,
 		.founded = agent_on_founded,
-		.arg = agent});
-	agent->database = database_new(&(struct database_config){.rt = &agent->rt,
+		.arg = agent,
+	});
+	agent->database = database_new(&(struct database_config){
+		.rt = &agent->rt,
 		.founder = agent->founder,
 		.trouble = agent_tell_trouble,
 		.changed = agent_on_database_changed,
 		.caught_up = agent_confluents_caught_up,
-		.arg = agent});
+		.arg = agent,
+	});
 	agent->events = events_new(agent->rt.loop);
 	agent->hooks = hooks_new(&agent->rt, agent->events);
 	agent->resources = api_resources_new(agent->rt.loop, database_api(agent->database));
@@ -938,31 +942,40 @@ static int start_parts(struct agent *agent, struct err *err)
 		return rc;
 	/* A certificate that is due is renewed at once, and the renewal asks commands_busy() first. */
 	fill_command_env(agent);
-	agent->renewal = renewal_new(&(struct renewal_config){.rt = &agent->rt,
+	agent->renewal = renewal_new(&(struct renewal_config){
+		.rt = &agent->rt,
 		.member = (struct member *const *)&agent->parts.member,
 		.busy = agent_is_busy,
 		.renewed = agent_on_certificate,
-		.arg = agent});
-	agent->status = status_new(&(struct status_env){.rt = &agent->rt,
+		.arg = agent,
+	});
+	agent->status = status_new(&(struct status_env){
+		.rt = &agent->rt,
 		.parts = &agent->parts,
 		.database = agent->database,
 		.hooks = agent->hooks,
 		.api = agent->api,
-		.renewal = agent->renewal});
-	agent->check = check_new(&(struct check_env){.rt = &agent->rt,
+		.renewal = agent->renewal,
+	});
+	agent->check = check_new(&(struct check_env){
+		.rt = &agent->rt,
 		.parts = &agent->parts,
 		.database = agent->database,
-		.status = agent->status});
+		.status = agent->status,
+	});
 	agent->command_env.status = agent->status;
 	agent->command_env.check = agent->check;
 	agent->socket_watch =
 		socket_watch_new(agent->rt.loop, agent->api, options.path, &agent->rt.stopping);
 	agent->address_watch = address_watch_new(&agent->local_env, agent->etcd, agent->peering);
-	agent->web = web_new(&(struct web_config){.rt = &agent->rt,
+	agent->web = web_new(&(struct web_config){
+		.rt = &agent->rt,
 		.parts = &agent->parts,
 		.database = agent->database,
-		.status = agent->status});
-	agent->signals = signals_new(&(struct signals_env){.rt = &agent->rt,
+		.status = agent->status,
+	});
+	agent->signals = signals_new(&(struct signals_env){
+		.rt = &agent->rt,
 		.parts = &agent->parts,
 		.api = agent->api,
 		.commands = agent->commands,
@@ -970,7 +983,8 @@ static int start_parts(struct agent *agent, struct err *err)
 		.debug = agent->debug,
 		.keeps_consoles = &agent->keeps_consoles,
 		.reloaded = agent_on_reloaded,
-		.arg = agent});
+		.arg = agent,
+	});
 	return agent->rt.identity->bundle ? agent_start_member(agent, false, err) : 0;
 }
 

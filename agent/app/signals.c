@@ -206,6 +206,7 @@ static void reload_begin(struct signals *signals)
 	reload = xcalloc(1, sizeof(*reload));
 	reload->signals = signals;
 	reload->path = xstrdup(env->rt->config_path);
+	/* A file that was named on the command line has to exist. */
 	reload->must_exist = env->rt->config_path != conf_default_path;
 	reload->log_target =
 		xstrdup(*env->rt->conf->log.refused.text ? "stderr" : env->rt->conf->log.target);

@@ -24,7 +24,7 @@ static int dump_files_indent(struct buf *b, unsigned depth)
 }
 
 /* Prints the members of an object sorted by name, and the elements of a list in their order. JSON that was parsed is
- * never deeper than the limit. compact: prints each attribute on one line. */
+ * never deeper than JSON_DEPTH_MAX. compact: prints each attribute on one line. */
 static int dump_files_print(struct buf *b, const json *value, unsigned depth, bool compact)
 {
 	CLEANUP(freep) const json **children = NULL;

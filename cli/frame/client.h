@@ -59,7 +59,7 @@ int client_request(struct client *c, const char *operation, const char *path, js
 void client_set_exact(struct client *c, bool exact);
 /* True: the other end is confluent itself, not the agent. */
 bool client_is_confluent(const struct client *c);
-/* The same for the text of its /proc/PID/cgroup: it belongs to confluent.service. */
+/* True: this text of /proc/PID/cgroup is that of a process in confluent.service. */
 bool peer_cgroup_is_confluents(const char *text);
 /* NULL is fine. */
 void client_free(struct client *c);

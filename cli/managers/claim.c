@@ -73,7 +73,7 @@ static int claim_on_frame(const json *frame, void *arg)
 int run_claim(struct call *call)
 {
 	CLEANUP(json_freep) json *end = NULL;
-	struct claim_state c = {.failed = false};
+	struct claim_state c = {0};
 	json *request = command_request("claim");
 	int64_t claimed = 0;
 	int rc;

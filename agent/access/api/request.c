@@ -74,11 +74,14 @@ void api_request_error(struct api_request *req, int code, const char *text)
 		req->audited = true;
 	}
 	audit_request(req, code, text);
-	if (req->kind == ENVELOPE_COLLECTIVE)
-		api_request_reply(req,
-			json_new_object_with("error", text ? json_new_str(text) : json_new_null()));
-	else
+	if (req->kind == ENVELOPE_COLLECTIVE) {
+		json *value = json_new_object();
+
+		json_set_str(value, "error", text);
+		api_request_reply(req, value);
+	} else {
 		api_request_reply(req, envelope_new_error(code, text));
+	}
 	api_request_done(req);
 }
 

@@ -83,9 +83,12 @@ static void local_etcd_finish(struct local_etcd *l, int rc, const char *why)
 static void local_etcd_on_idle(void *arg)
 {
 	struct local_etcd *l = arg;
+	void (*ready)(void *arg) = l->ready;
 
-	if (l->ready && l->step == LOCAL_IDLE)
-		TAKE(l->ready)(l->ready_arg);
+	if (!ready || l->step != LOCAL_IDLE)
+		return;
+	l->ready = NULL;
+	ready(l->ready_arg);
 }
 
 void local_etcd_wait(struct local_etcd *l, void (*ready)(void *arg), void *arg)

@@ -559,6 +559,7 @@ static bool builtin_etcd_is_reached(const struct local_env *env, const char *own
 	return false;
 }
 
+/* Returns why a rescue must not go on, or NULL. own: the URL of the new etcd; NULL: it does not run yet. */
 static const char *builtin_etcd_find_obstacle(const char *own, void *arg)
 {
 	const struct builtin_etcd *e = arg;

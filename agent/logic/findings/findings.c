@@ -13,8 +13,10 @@
 #define SEPARATORS ", "
 #define SHELL_SAFE "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789._-/@:+,="
 
-#define DETAIL(field)	     .detail = offsetof(struct facts, field)
-#define MEMBER_DETAIL(field) .detail = offsetof(struct member_facts, field)
+/* A field of another type does not compile. */
+#define STRING_AT(type, field) _Generic(((type *)NULL)->field, const char * : offsetof(type, field))
+#define DETAIL(field)	       .detail = STRING_AT(struct facts, field)
+#define MEMBER_DETAIL(field)   .detail = STRING_AT(struct member_facts, field)
 #define FINDING(name, id_, level_, scope_, function, ...)                                          \
 	{.id = id_,                                                                                \
 		.level = LEVEL_##level_,                                                           \

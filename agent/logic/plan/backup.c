@@ -71,7 +71,6 @@ struct backup {
 	size_t n_differences;
 };
 
-#define INDEX	  "id.index"
 #define INDEX_MAX INT64_C(1000000000000)
 
 /* ---- filling ---- */
@@ -356,10 +355,10 @@ static void backup_take_index(struct backup *backup, const char *text)
 		return;
 	if (backup->verbatim)
 		backup_note(backup, "%s: its %s is not valid, and it gets a new one", backup->about,
-			INDEX);
+			BACKUP_INDEX);
 	else
-		backup_problem(
-			backup, "%s is not a number from 1 to %lld", INDEX, (long long)INDEX_MAX);
+		backup_problem(backup, "%s is not a number from 1 to %lld", BACKUP_INDEX,
+			(long long)INDEX_MAX);
 }
 
 static void backup_note_unlisted(struct backup *backup, const struct attribute *attribute,
@@ -536,7 +535,7 @@ bool backup_deletes(const struct backup *backup, const struct backup_object *obj
 	const char *name)
 {
 	if (backup_find_value(object, name) || text_eq(name, node ? "groups" : "noderange") ||
-		(node && text_eq(name, INDEX)))
+		(node && text_eq(name, BACKUP_INDEX)))
 		return false;
 	if (backup->options.keep_state && attribute_is_state(name))
 		return false;
@@ -818,7 +817,7 @@ bool backup_keeps_number(const struct backup *backup, const struct db *db,
 	struct db_value own;
 	int64_t number;
 
-	if (object->fresh < 0 || !db_node_own(db, node, INDEX, &own))
+	if (object->fresh < 0 || !db_node_own(db, node, BACKUP_INDEX, &own))
 		return false;
 	return !object->renumber ||
 	       (num_i64(own.text, &number) == 0 && !backup_number_owner(backup, number));
@@ -842,7 +841,7 @@ static void preview_object(
 	else if (!object->dynamic && *db_group_noderange(db, c.number))
 		preview_value(&c, "noderange", NULL);
 	if (node && !backup_keeps_number(backup, db, object, c.number))
-		preview_value(&c, INDEX, object->fresh < 0 ? index : "(a new number)");
+		preview_value(&c, BACKUP_INDEX, object->fresh < 0 ? index : "(a new number)");
 	for (size_t i = 0; i < object->n; i++) {
 		if (!object->values[i].keep)
 			preview_value(&c, object->values[i].name, object->values[i].text);
@@ -1035,8 +1034,7 @@ static void backup_check_members(struct backup *backup, const struct db *db,
 			continue;
 		backup_problem(backup,
 			"group %s: it has a noderange in the backup, and here nodes that are not "
-			"in "
-			"the backup, such as %s",
+			"in the backup, such as %s",
 			object->name, name);
 		return;
 	}
@@ -1149,11 +1147,12 @@ static void backup_check_numbers(struct backup *backup)
 		object->renumber = backup->verbatim;
 		if (backup->verbatim)
 			backup_note(backup,
-				"node %s: its " INDEX
+				"node %s: its " BACKUP_INDEX
 				" %lld is that of %s, too, and it gets a new one",
 				object->name, (long long)numbers[i].number, other);
 		else
-			backup_problem(backup, "node %s: its " INDEX " %lld is that of %s, too",
+			backup_problem(backup,
+				"node %s: its " BACKUP_INDEX " %lld is that of %s, too",
 				object->name, (long long)numbers[i].number, other);
 	}
 }
@@ -1172,7 +1171,7 @@ static void backup_check_other(struct backup *backup, const struct db *db, uint3
 		plan_names_add(&backup->gone_nodes, name);
 		return;
 	}
-	if (db_node_own(db, node, INDEX, &value) && num_i64(value.text, &number) == 0)
+	if (db_node_own(db, node, BACKUP_INDEX, &value) && num_i64(value.text, &number) == 0)
 		other = backup_number_owner(backup, number);
 	if (!other)
 		return;

@@ -7,6 +7,8 @@
 #include "plan/backup.h"
 #include "plan/plan_private.h"
 
+#define BACKUP_INDEX "id.index"
+
 struct backup_value {
 	const struct attribute *attribute;
 	char *name; /* the attribute's own, or new */

@@ -35,6 +35,8 @@ size_t plan_notes(const struct plan *plan, const char *const **ret)
 
 /* Finds noderanges and candidates that mention one of some given nodes and groups. It remembers the last texts, because
  * most of the texts that it is asked about are equal. */
+#define PLAN_MENTIONS_TEXTS 32 /* remembered texts */
+
 struct plan_mentions {
 	const struct db *db;
 	const char *group; /* also look for this name, even if no such group exists; NULL: none */
@@ -43,7 +45,7 @@ struct plan_mentions {
 	struct {
 		const char *text;
 		bool named;
-	} seen[32];
+	} seen[PLAN_MENTIONS_TEXTS];
 	size_t n_seen;
 };
 

@@ -149,8 +149,8 @@ static void restore_put_index(struct restoring *r)
 	if (object->fresh >= 0)
 		number = r->plan->first_number + object->fresh;
 	len = snprintf(text, sizeof(text), "%" PRId64, number);
-	restore_put(
-		r, "id.index", unit_copy(r->unit, text, (size_t)len), (size_t)len, PLAN_CLEAR_TEXT);
+	restore_put(r, BACKUP_INDEX, unit_copy(r->unit, text, (size_t)len), (size_t)len,
+		PLAN_CLEAR_TEXT);
 }
 
 static int restore_node(struct restoring *r, struct err *err)

@@ -51,7 +51,8 @@ struct admission {
 	struct join_listener *listener;
 	struct enroll_redeem *redeem;
 	const struct runtime *rt;
-	/* Of the joiner. NULL: the collective does not run the built-in etcd, or that is ready. */
+	/* Where the other members will reach the joiner.
+	 * NULL: the collective does not run the built-in etcd, or that is ready. */
 	char *address;
 	struct reach *reach;
 	struct registry_job *job;

@@ -26,8 +26,8 @@ struct core_io_config {
 	struct state *state;
 	const struct keyring *keyring;
 	const struct history *history; /* the previous leader, for new entries */
-	const struct member *
-		member; /* has the roster, and tells up to which revision it and the history are complete */
+	/* It has the roster, and the revision up to which the roster and the history are complete. */
+	const struct member *member;
 	const char *active_value; /* to be written to active/<name> */
 	usec_t ttl;		  /* of the lease; core/request.h derives the timeouts from it */
 };

@@ -87,8 +87,14 @@ struct move {
 #define EXCHANGE_AGENT	   "aside-collective"
 
 static const char *const archives[] = {EXCHANGE_CONFLUENT, EXCHANGE_AGENT};
-static const char *const exchange_names[] = {EXCHANGE_CONFLUENT, EXCHANGE_CONFLUENT ".part",
-	EXCHANGE_CONFLUENT ".back", EXCHANGE_AGENT, EXCHANGE_AGENT ".part", EXCHANGE_AGENT ".back"};
+static const char *const exchange_names[] = {
+	EXCHANGE_CONFLUENT,
+	EXCHANGE_CONFLUENT ".part",
+	EXCHANGE_CONFLUENT ".back",
+	EXCHANGE_AGENT,
+	EXCHANGE_AGENT ".part",
+	EXCHANGE_AGENT ".back",
+};
 
 /* True: the folder has archived files, or an interrupted exchange. */
 static bool exchange_found(const char *folder)
