@@ -111,14 +111,13 @@ static int restore_put_groups(struct restoring *r, struct err *err)
 	CLEANUP(buf_done) struct buf text = BUF_INIT(ATTRIBUTE_VALUE_MAX);
 	const struct plan_names *groups = &r->object->groups;
 	size_t n = groups->n, joined = 0;
-	int rc;
 
 	if (n > 0 && text_eq(groups->at[n - 1], DB_EVERYTHING))
 		n--;
 	for (size_t i = 0; i < n; i++) {
 		uint32_t group;
+		int rc = plan_group_check_join(r->db, groups->at[i], &group, err);
 
-		rc = plan_group_check_join(r->db, groups->at[i], &group, err);
 		if (rc < 0)
 			return rc;
 		if (!r->exists || !bitset_has(db_group_members(r->db, group), r->number)) {

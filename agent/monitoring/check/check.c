@@ -271,7 +271,8 @@ static struct connections *connections_new(struct loop *loop, const struct membe
 	struct connections *c = xcalloc(1, sizeof(*c));
 	unsigned first = 0;
 
-	n = MIN(n, (unsigned)ROSTER_MAX);
+	if (n > ROSTER_MAX)
+		n = ROSTER_MAX;
 	*c = (struct connections){.loop = loop,
 		.channel = parts->channel,
 		.step = loop_defer_new(loop, connections_on_step, c),

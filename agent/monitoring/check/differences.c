@@ -241,9 +241,11 @@ static int found_compare(const void *a, const void *b)
 json *differences_json(const struct differences *d)
 {
 	const json *sorted[DIFFERENCES_MAX];
-	size_t n = MIN(d->count, (size_t)DIFFERENCES_MAX);
+	size_t n = d->count;
 	json *list = json_new_array();
 
+	if (n > DIFFERENCES_MAX)
+		n = DIFFERENCES_MAX;
 	memcpy(sorted, d->found, sizeof(sorted));
 	qsort(sorted, n, sizeof(*sorted), found_compare);
 	for (size_t i = 0; i < n; i++)

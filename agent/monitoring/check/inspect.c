@@ -104,10 +104,9 @@ static PRINTF_LIKE(3, 4) void inspect_problem(
 static PRINTF_LIKE(2, 3) int inspect_read(struct buf *b, const char *fmt, ...)
 {
 	CLEANUP(freep) char *path = NULL;
-	CLEANUP(closep) int fd = -1;
 	struct stat st;
 	va_list ap;
-	int rc;
+	int fd, rc;
 
 	va_start(ap, fmt);
 	path = xvasprintf(fmt, ap);
@@ -116,9 +115,8 @@ static PRINTF_LIKE(2, 3) int inspect_read(struct buf *b, const char *fmt, ...)
 	fd = open(path, O_RDONLY | O_NONBLOCK | O_CLOEXEC);
 	if (fd < 0)
 		return errno == ENOTDIR ? -ENOENT : -errno;
-	if (fstat(fd, &st) < 0 || !S_ISREG(st.st_mode))
-		return -ENOENT;
-	rc = file_read_fd(fd, path, b, NULL);
+	rc = fstat(fd, &st) == 0 && S_ISREG(st.st_mode) ? file_read_fd(fd, path, b, NULL) : -ENOENT;
+	close(fd);
 	return rc == -EMSGSIZE ? -EFBIG : rc;
 }
 

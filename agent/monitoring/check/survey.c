@@ -482,7 +482,8 @@ static void survey_add_members(struct survey *s)
 	const struct roster_member *all[ROSTER_MAX];
 	unsigned n = member ? roster_list(member_roster(member), 0, NULL, all, ROSTER_MAX) : 0;
 
-	n = MIN(n, (unsigned)ROSTER_MAX);
+	if (n > ROSTER_MAX)
+		n = ROSTER_MAX;
 	s->members = xcalloc(n + 1, sizeof(*s->members));
 	survey_add_member(s, self, true);
 	for (unsigned i = 0; i < n; i++) {

@@ -46,7 +46,7 @@ static int check_identity(const struct next_start *s, const struct conf *conf,
 static int check_port(const struct next_start *s, const char *option, int port, struct err *err)
 {
 	const struct sockaddr_in any = {.sin_family = AF_INET, .sin_port = htons((uint16_t)port)};
-	CLEANUP(closep) int fd = -1;
+	int fd, rc = 0;
 
 	if (port == s->ports[0] || port == s->ports[1] || port == s->ports[2])
 		return 0;
@@ -55,8 +55,9 @@ static int check_port(const struct next_start *s, const char *option, int port, 
 		return 0;
 	(void)setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &(int){1}, sizeof(int));
 	if (bind(fd, (const struct sockaddr *)&any, sizeof(any)) < 0)
-		return err_errno(err, -errno, "%s: can't listen at port %d", option, port);
-	return 0;
+		rc = err_errno(err, -errno, "%s: can't listen at port %d", option, port);
+	close(fd);
+	return rc;
 }
 
 static int check_builtin(
