@@ -11,7 +11,7 @@ from harness.backup import collective, load, save
 from harness.confluent import PLACES
 
 TABLE = pathlib.Path(__file__).parents[2] / "agent/logic/expression/attributes.def"
-ROW = r'^ATTRIBUTE\("([^"]+)", (TEXT|BOOLEAN|SECRET|HASH), (NODE|STATE|BOTH|NAMED), \w+, (\w+), (?:NULL|"(\S+?)[ "])'
+ROW = r'^ATTRIBUTE\("([^"]+)", (TEXT|BOOLEAN|SECRET|HASH), (?!GROUP)(\w+), \w+, (\w+), (?:NULL|"(\S+?)[ "])'
 # Written past the commands, as an import or etcdctl can.
 ODD = {"custom.open": "{node", "custom.close": "a}b", "custom.wide": "{n1:>00000009}", "custom.conversion": "{node!z}",
        "custom.nested": "{n1:{n1}}", "custom.empty": "{}", "custom.unknown": "{no.such}",
@@ -27,7 +27,7 @@ USERGROUPS = {"domain users": {"role": "Monitor"}, "rack": {"role": "Power"}, "C
 def every_attribute(group):
     for name, kind, where, values, first in re.findall(ROW, TABLE.read_text(encoding="utf-8"), re.MULTILINE):
         value = "true" if kind == "BOOLEAN" else f"{first}=1" if values == "KEYS_OF" else first or "x"
-        if not (group and where in ("NODE", "STATE")) and name != "deployment.lock":
+        if not (group and where == "NODE") and name != "deployment.lock":
             yield f"{name.replace('*', 'any')}={value}"
         if where == "NAMED":
             yield f"{name.replace('.', '.a.', 1)}={value}"
