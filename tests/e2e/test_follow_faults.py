@@ -151,15 +151,17 @@ def test_a_confluent_that_has_hung_gives_no_401_to_a_request_that_has_waited(fol
     first, victim, _ = following.servers
     arm(following, "waiting")
     node = Installer("waiting", first.state()["uuid"])
-    victim.process("confluent").stop()
+    hung = victim.process("confluent")
+    hung.stop()
     following.run("nodeattrib waiting", "info.note=a call that is ahead of the key")
     carry_out(node, "key", [first])
     try:
         with victim.requested(node.name, node.key, "deploycfg") as status:
-            victim.process("confluent").cont()
+            hung.cont()
             assert status() != 401
     except ConnectionError:
-        assert not victim.process("confluent").running
+        # a process that is killed closes its sockets before it can be reaped
+        wait_until(lambda: not hung.running, 5, "the confluent that refuses connections to end")
     following.run("noderemove waiting")
 
 
