@@ -133,9 +133,11 @@ class Agent:
         return os.path.join(self.config_dir, *parts)
 
     def write_config(self):
-        with open(self.config_file, "w", encoding="utf-8") as f:
+        """Replaces the file at once. A bridge or guard that read an empty one would take the host's default paths."""
+        with open(self.config_file + ".new", "w", encoding="utf-8") as f:
             for section, options in self.config.items():
                 f.write(f"{section}: {config_text(options)};\n")
+        os.replace(f.name, self.config_file)
 
     def start(self, wait=True, args=()):
         self.write_config()
