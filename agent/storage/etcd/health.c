@@ -353,6 +353,7 @@ static void health_ask_all(struct etcd_health *h, usec_t timeout)
 		const struct etcd_cluster_request request = {
 			.kind = ETCD_CLUSTER_STATUS, .at = a->url, .timeout = timeout};
 
+		http_cancel(TAKE(a->request));
 		etcd_cluster_cancel(TAKE(a->call));
 		if (h->config.own)
 			a->call = etcd_cluster_ask(h->etcd, &request, health_on_status, a);
@@ -629,10 +630,12 @@ static void health_on_timer(void *arg)
 {
 	struct etcd_health *h = arg;
 
+	/* the end of the round sets the timer again */
+	if (h->listing || h->asking)
+		return;
 	if (!h->config.own && h->changes != h->etcd->changes)
 		health_take_endpoints(h);
-	/* the end of the round sets the timer again */
-	if (!h->asking && (h->config.own || !health_list(h)))
+	if (h->config.own || !health_list(h))
 		health_ask_all(h, TIMEOUT);
 }
 

@@ -158,6 +158,44 @@ START_TEST(an_address_that_cannot_be_judged_is_not_dead)
 }
 END_TEST
 
+static struct fake_request *held_list;
+static bool list_asked;
+static unsigned n_lists;
+
+static bool hold_list(struct fake *fake UNUSED, struct fake_request *request, const char *path,
+	const char *body UNUSED, void *arg UNUSED)
+{
+	if (!text_eq(path, "/v3/cluster/member/list"))
+		return false;
+	held_list = request;
+	list_asked = true;
+	n_lists++;
+	return true;
+}
+
+/* A second round would lose the requests of the first, whose answers would then reach a table that is freed. */
+START_TEST(a_refresh_begins_no_round_while_the_list_is_awaited)
+{
+	*list = '\0';
+	begin(1, 1);
+	add_member(1, "e1", s.fakes[0].url);
+	s.fakes[0].script = hold_list;
+	fake_run_until(s.loop, &list_asked, "the list is asked for");
+	etcd_health_refresh(health);
+	/* two round trips, so that a request that the refresh sends has arrived */
+	for (int i = 0; i < 2; i++) {
+		setup_get(&s, NULL);
+		setup_wait(&s);
+	}
+	ck_assert_uint_eq(n_lists, 1);
+	s.fakes[0].script = answer_list;
+	answer_list(&s.fakes[0], held_list, "/v3/cluster/member/list", "{}", NULL);
+	rounds(2);
+	ck_assert_uint_eq(n_dead(), 0);
+	end();
+}
+END_TEST
+
 START_TEST(only_addresses_that_may_be_etcds_are_asked)
 {
 	ck_assert(etcd_health_may_ask("https://10.0.0.11:2379", false));
@@ -180,6 +218,7 @@ static Suite *suite(void)
 	tcase_add_test(t, a_member_that_fails_twice_is_dead_until_it_answers);
 	tcase_add_test(t, an_endpoint_outside_the_list_is_reported_by_its_address);
 	tcase_add_test(t, an_address_that_cannot_be_judged_is_not_dead);
+	tcase_add_test(t, a_refresh_begins_no_round_while_the_list_is_awaited);
 	tcase_add_test(t, only_addresses_that_may_be_etcds_are_asked);
 	suite_add_tcase(all, t);
 	return all;
