@@ -96,10 +96,10 @@ struct writer {
 	bool freeing;
 };
 
-#define TURN_MAX (5 * USEC_PER_MSEC)
-#define WAIT	 (10 * USEC_PER_SEC)
-#define PATIENCE (20 * USEC_PER_SEC)
-#define CATCH_UP (10 * USEC_PER_SEC)
+#define TURN_MAX     (5 * USEC_PER_MSEC)
+#define WAIT	     (10 * USEC_PER_SEC)
+#define PLAN_TIMEOUT (20 * USEC_PER_SEC)
+#define CATCH_UP     (10 * USEC_PER_SEC)
 /* A bulk plan that comes this long after the last one is no part of a loop. */
 #define BULK_PAUSE (10 * USEC_PER_SEC)
 #define TOO_MANY   "too many changes are waiting already: try again later"
@@ -487,7 +487,7 @@ static void writer_job_set_deadline(struct writer_job *job)
 {
 	const struct writer_config *config = &job->writer->config;
 	const usec_t timeouts[] = {[WRITER_WAITING] = config->wait,
-		[WRITER_WRITING] = config->patience,
+		[WRITER_WRITING] = config->timeout,
 		[WRITER_CATCHING_UP] = config->catch_up};
 
 	job->loaded = config->progress ? config->progress(config->arg) : 0;
@@ -602,7 +602,7 @@ static bool writer_job_may_wait(const struct writer_job *job, int rc)
 	const struct writer_config *config = &job->writer->config;
 
 	return rc == -EAGAIN ||
-	       (rc == -EHOSTDOWN && loop_now(config->loop) - job->began >= config->patience);
+	       (rc == -EHOSTDOWN && loop_now(config->loop) - job->began >= config->timeout);
 }
 
 /* Writes nothing more and waits for the transactions under way. */
@@ -668,7 +668,7 @@ static void writer_job_on_deadline(void *arg)
 	case WRITER_WRITING:
 		if (config->may_write(&record_rev, &why, config->arg) >= 0)
 			err_set(&why, 0, "%s", writer_job_trouble(job));
-		err_set(&err, 0, "given up after %d s: %s", (int)(config->patience / USEC_PER_SEC),
+		err_set(&err, 0, "given up after %d s: %s", (int)(config->timeout / USEC_PER_SEC),
 			why.text);
 		writer_job_stop(job, err.text);
 		return;
@@ -1091,7 +1091,7 @@ struct writer *writer_new(const struct writer_config *config)
 
 	w->config = *config;
 	w->config.wait = config->wait ? config->wait : WAIT;
-	w->config.patience = config->patience ? config->patience : PATIENCE;
+	w->config.timeout = config->timeout ? config->timeout : PLAN_TIMEOUT;
 	w->config.catch_up = config->catch_up ? config->catch_up : CATCH_UP;
 	w->prefix = xstrdup(config->prefix);
 	w->record_key = xasprintf("%s" KEY_MEMBERS "%s", w->prefix, name);

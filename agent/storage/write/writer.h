@@ -91,7 +91,7 @@ struct writer_config {
 	bool (*caught_up)(int64_t revision, void *arg);
 	void *arg;
 	usec_t wait;	 /* how long a plan waits until this member may write; 0: 10 s */
-	usec_t patience; /* a plan is stopped after so long without success; 0: 20 s */
+	usec_t timeout;	 /* a plan is stopped after so long without success; 0: 20 s */
 	usec_t catch_up; /* how long to wait for the copy at the end; 0: 10 s */
 };
 

@@ -73,7 +73,7 @@ static void make_writer(void)
 		.applied = on_applied,
 		.caught_up = caught_up,
 		.wait = 700 * USEC_PER_MSEC,
-		.patience = 1200 * USEC_PER_MSEC,
+		.timeout = 1200 * USEC_PER_MSEC,
 		.catch_up = 200 * USEC_PER_MSEC,
 	};
 
