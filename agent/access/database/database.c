@@ -227,7 +227,10 @@ static int database_admit(
 {
 	struct database *d = arg;
 
-	return plan_unit_stores(plan, unit) ? etcd_usage_admit(d->usage, unit->bytes, why) : 0;
+	if (plan_unit_stores(plan, unit))
+		return etcd_usage_admit(d->usage, unit->bytes, why);
+	etcd_usage_deleting(d->usage);
+	return 0;
 }
 
 static const struct db *database_db(void *arg)

@@ -13,6 +13,7 @@
 #define BYTES_PER_SECOND (20 * MIB)
 #define LEAST_TIME	 (200 * USEC_PER_MSEC)
 #define LEAST_PAUSE	 (3 * USEC_PER_SEC)
+#define FUTILE_MAX	 3
 #define NOWHERE		 ((size_t)-1)
 
 bool etcd_care_is_reserved(const struct etcd_space *space, uint64_t written)
@@ -37,8 +38,17 @@ int64_t etcd_care_compact(struct etcd_compactor *c, const struct etcd_space *spa
 
 	if (!space->quota)
 		return 0;
-	if (space->compacted != c->compacted)
+	if (space->compacted != c->compacted) {
 		c->last = now;
+		c->futile++;
+	}
+	if (!full || space->used > c->used + space->quota / 32) {
+		c->used = space->used;
+		c->futile = 0;
+	}
+	/* The leader's pulses alone would cause compactions for ever, and a slow listing would never end. */
+	if (c->futile >= FUTILE_MAX)
+		listing += ETCD_CARE_PAUSE;
 	c->compacted = space->compacted;
 	c->least = MIN(c->least, space->used);
 	c->size = MIN(c->size, space->size);
@@ -198,7 +208,7 @@ void etcd_care_decide(const struct etcd_care_view *view, struct etcd_care_step *
 	usec_t pause = alarm ? ETCD_CARE_PAUSE_URGENT : ETCD_CARE_PAUSE;
 	size_t member = care_find_too_large(view);
 
-	*ret = (struct etcd_care_step){.kind = ETCD_CARE_NOTHING};
+	*ret = (struct etcd_care_step){.kind = ETCD_CARE_NOTHING, .alarm = alarm};
 	if (!care_enough_answer(view, alarm))
 		return;
 	if (alarm && member == NOWHERE) {
@@ -207,7 +217,7 @@ void etcd_care_decide(const struct etcd_care_view *view, struct etcd_care_step *
 			"etcd has space again: its alarm is ended");
 		return;
 	}
-	if (alarm && view->members[member].listed->learner) {
+	if (member != NOWHERE && view->members[member].listed->learner) {
 		ret->kind = ETCD_CARE_REMOVE;
 		ret->member = member;
 		snprintf(ret->reason, sizeof(ret->reason),

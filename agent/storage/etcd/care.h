@@ -22,7 +22,7 @@
 
 /* Less unused space is left alone, and so is less than half of the database. */
 #define ETCD_CARE_UNUSED_MIN ((uint64_t)64 << 20)
-/* Between two defragmentations; under an alarm the shorter one. */
+/* Between two defragmentations, or two futile compactions; under an alarm the shorter one. */
 #define ETCD_CARE_PAUSE	       (10 * 60 * USEC_PER_SEC)
 #define ETCD_CARE_PAUSE_URGENT (2 * USEC_PER_SEC)
 
@@ -39,6 +39,9 @@ struct etcd_compactor {
 	int64_t mark;	   /* the revision for the next compaction */
 	int64_t compacted; /* as last reported */
 	usec_t last;	   /* the last compaction, by whomever */
+	unsigned
+		futile; /* compactions in a row that left it full; clear it when keys are deleted */
+	uint64_t used;	/* before the first of them */
 };
 
 /* True: ordinary writes must be refused, so that a fifth of the quota remains for leases, failovers and deletions. written:
@@ -75,6 +78,7 @@ enum etcd_care_kind {
 struct etcd_care_step {
 	enum etcd_care_kind kind;
 	size_t member;
+	bool alarm;
 	usec_t takes;	  /* DEFRAGMENT: estimated, rather too long */
 	char reason[160]; /* "": there is nothing to do */
 };

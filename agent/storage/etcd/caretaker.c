@@ -22,8 +22,9 @@ struct etcd_caretaker {
 	int64_t defragmented
 		[ETCD_MEMBERS_MAX]; /* space->compacted at that time, by position in the list */
 	usec_t last;		    /* see struct etcd_care_view */
-	/* A new member replays the log that has filled the database, unless etcd has truncated it. So the agent that ends the
-	 * alarm adds entries until it does; a list of the alarms is an entry that changes nothing. */
+	/* A new member replays the log that has filled the database, unless etcd has truncated it. So entries are added
+	 * until it does: after an alarm, and before a learner is replaced without one. A list of the alarms is an entry that
+	 * changes nothing. */
 	uint64_t log_size, padding;
 	struct etcd_cluster_call *call;
 	char reason[sizeof(((struct etcd_care_step *)0)->reason)];
@@ -60,21 +61,21 @@ static void caretaker_ask(struct etcd_caretaker *caretaker, const struct etcd_ca
 {
 	const struct etcd_member *listed = members[step->member].listed;
 	struct etcd_cluster_request request = {.kind = ETCD_CLUSTER_DISARM, .id = listed->id};
+	uint64_t entries = 0, missing;
 
+	for (size_t i = 0; i < n; i++)
+		entries = MAX(entries, members[i].status ? members[i].status->raft_index : 0);
+	missing = caretaker->log_size - MIN(entries, caretaker->log_size);
 	caretaker->padding = 0;
 	switch (step->kind) {
 	case ETCD_CARE_NOTHING:
 		return;
 	case ETCD_CARE_DISARM:
-		for (size_t i = 0; i < n; i++) {
-			if (members[i].status &&
-				members[i].status->raft_index < caretaker->log_size)
-				caretaker->padding =
-					caretaker->log_size - members[i].status->raft_index;
-		}
+		caretaker->padding = missing;
 		break;
 	case ETCD_CARE_REMOVE:
-		request.kind = ETCD_CLUSTER_REMOVE;
+		caretaker->padding = step->alarm ? 0 : missing;
+		request.kind = caretaker->padding ? ETCD_CLUSTER_ALARMS : ETCD_CLUSTER_REMOVE;
 		break;
 	case ETCD_CARE_HAND_OVER:
 		request.kind = ETCD_CLUSTER_LEADER;

@@ -70,6 +70,9 @@ static void usage_on_answer(const struct http_response *response, void *arg)
 			(int64_t)usage_metric(metrics, "\netcd_debugging_mvcc_compact_revision ")};
 	if (etcd_care_is_reserved(&u->space, u->written))
 		loop_timer_after(u->timer, SOON);
+	/* Under an alarm there are no pulses, so each new revision is a deletion. */
+	if (*u->etcd->write_error.text)
+		etcd_usage_deleting(u);
 	if (u->compacts && !u->compaction)
 		request.id = (uint64_t)etcd_care_compact(
 			&u->compactor, &u->space, loop_now(u->etcd->loop));
@@ -124,6 +127,11 @@ int etcd_usage_admit(struct etcd_usage *u, size_t bytes, struct err *err)
 		u->compacts ? "try again in a minute, when it has been compacted"
 			    : "compact it (collective etcdctl compact REVISION, or etcd.compact = "
 			      "true)");
+}
+
+void etcd_usage_deleting(struct etcd_usage *u)
+{
+	u->compactor.futile = 0;
 }
 
 struct etcd_usage *etcd_usage_new(struct etcd *etcd, bool compacts)

@@ -25,5 +25,7 @@ void etcd_usage_free(struct etcd_usage *usage);
 const struct etcd_space *etcd_usage_space(const struct etcd_usage *usage);
 /* Counts an ordinary write, or refuses it with -ENOSPC and a remedy. */
 int etcd_usage_admit(struct etcd_usage *usage, size_t bytes, struct err *err) MUST_CHECK;
+/* Keys are being deleted, so a compaction of a full database is worth it again. */
+void etcd_usage_deleting(struct etcd_usage *usage);
 
 #endif

@@ -40,8 +40,11 @@ static const struct row rows[] = {
 	/* the only voter: if it takes a short time */
 	{"L", {200}, {20}, "", 0, ETCD_CARE_DEFRAGMENT, 0},
 	{"L", {900}, {200}, "", 0, ETCD_CARE_NOTHING, 0},
-	/* etcd defragments no learner; it is replaced if it alone keeps the alarm */
+	/* etcd defragments no learner; it is replaced if it alone keeps the alarm, or is about to raise one */
 	{"Ll", {200, 900}, {200, 200}, "", 0, ETCD_CARE_NOTHING, 0},
+	{"Ll", {200, 2000}, {200, 200}, "", 0, ETCD_CARE_REMOVE, 1},
+	{"Ll", {2000, 2000}, {1900, 1900}, "", 0, ETCD_CARE_NOTHING, 0},
+	{"L-l", {200, 200, 2000}, {200, 200, 200}, "", 0, ETCD_CARE_NOTHING, 0},
 	{"lL", {2100, 2100}, {200, 200}, "NOSPACE", 0, ETCD_CARE_DEFRAGMENT, 1},
 	{"Ll", {2100, 2100}, {2050, 2050}, "NOSPACE", 0, ETCD_CARE_NOTHING, 0},
 	{"Ll", {200, 2100}, {200, 2050}, "NOSPACE", 0, ETCD_CARE_REMOVE, 1},
@@ -177,18 +180,44 @@ START_TEST(a_full_database_is_compacted_at_once_and_to_the_end)
 }
 END_TEST
 
+static void model_pulse(struct model *m, unsigned seconds)
+{
+	for (unsigned i = 0; i < seconds; i += 15) {
+		m->space.revision++;
+		model_run(m, 15, 1);
+	}
+}
+
 START_TEST(a_database_that_stays_full_refuses_writes_and_leaves_time_for_a_listing)
 {
 	struct model m = model_new(1700);
 
 	m.space.used = m.live;
-	for (int pulse = 0; pulse < 60; pulse++) {
-		m.space.revision++;
-		model_run(&m, 15, 1);
-	}
-	ck_assert_uint_eq(m.refused, 900);
-	ck_assert_uint_ge(m.compactions, 5);
-	ck_assert_uint_le(m.compactions, 900 / 85 + 1);
+	model_pulse(&m, 165);
+	ck_assert_uint_eq(m.compactions, 2);
+	/* the members that poll later have not counted the first one */
+	model_pulse(&m, 135);
+	ck_assert_uint_eq(m.compactions, 4);
+	model_pulse(&m, 600);
+	ck_assert_uint_eq(m.compactions, 4);
+	model_pulse(&m, 120);
+	ck_assert_uint_eq(m.compactions, 5);
+	ck_assert_uint_eq(m.refused, 1020);
+}
+END_TEST
+
+START_TEST(a_deletion_or_growth_ends_the_pause_of_a_full_database)
+{
+	struct model m = model_new(1700);
+
+	model_pulse(&m, 450);
+	ck_assert_uint_eq(m.compactions, 4);
+	if (_i)
+		m.space.revision += 65;
+	else
+		m.compactors[0].futile = 0;
+	model_run(&m, 1, 0);
+	ck_assert_uint_eq(m.compactions, 5);
 }
 END_TEST
 
@@ -239,6 +268,7 @@ static Suite *suite(void)
 	tcase_add_test(t, a_quiet_database_is_left_alone);
 	tcase_add_test(t, a_full_database_is_compacted_at_once_and_to_the_end);
 	tcase_add_test(t, a_database_that_stays_full_refuses_writes_and_leaves_time_for_a_listing);
+	tcase_add_loop_test(t, a_deletion_or_growth_ends_the_pause_of_a_full_database, 0, 2);
 	tcase_add_test(t, a_large_file_costs_the_history_once_until_it_grows);
 	tcase_add_test(t, an_unknown_quota_refuses_nothing);
 	tcase_add_test(t, alarms_have_a_remedy);
@@ -246,4 +276,4 @@ static Suite *suite(void)
 	return all;
 }
 
-SUITE_MAIN(suite)
+SUITE_MAIN_STATELESS(suite)
