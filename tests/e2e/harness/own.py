@@ -316,12 +316,12 @@ class OwnSite(World):
 
     @staticmethod
     def saved(members):
-        """Waits until each member's copy on disk has what it knows now: a loss of power takes the last second of it."""
+        """Waits until each member's copy on disk has what any of them knows now: a loss of power takes the last second of it."""
         def there(member, revision):
             return int(member.raw_show(True)["database"]["copy_revision"]) >= revision
+        newest = max(int(member.raw_show(True)["database"]["revision"]) for member in members)
         for member in members:
-            revision = int(member.raw_show(True)["database"]["revision"])
-            wait_until(lambda m=member, r=revision: there(m, r), 30, f"the copy on the disk of {member.title}")
+            wait_until(lambda m=member: there(m, newest), 30, f"the copy on the disk of {member.title}")
 
     # the end of a test
 
