@@ -236,29 +236,36 @@ static void on_accept(int events, void *arg)
 	fake->connections = request;
 }
 
-static void listen_on(struct fake *fake, int port)
+/* Returns a socket that is bound to the fake's port; without one yet, the kernel chooses it. */
+static int bind_port(struct fake *fake)
 {
 	struct sockaddr_in address = {.sin_family = AF_INET,
-		.sin_port = htons((uint16_t)port),
+		.sin_port = htons((uint16_t)fake->port),
 		.sin_addr.s_addr = htonl(INADDR_LOOPBACK)};
 	socklen_t len = sizeof(address);
-	int on = 1;
+	int on = 1, fd = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
 
-	fake->fd = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
-	ck_assert_int_ge(fake->fd, 0);
-	ck_assert_int_eq(setsockopt(fake->fd, SOL_SOCKET, SO_REUSEADDR, &on, sizeof(on)), 0);
-	ck_assert_int_eq(bind(fake->fd, (struct sockaddr *)&address, sizeof(address)), 0);
-	ck_assert_int_eq(listen(fake->fd, 16), 0);
-	ck_assert_int_eq(getsockname(fake->fd, (struct sockaddr *)&address, &len), 0);
+	ck_assert_int_ge(fd, 0);
+	ck_assert_int_eq(setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &on, sizeof(on)), 0);
+	ck_assert_int_eq(bind(fd, (struct sockaddr *)&address, sizeof(address)), 0);
+	ck_assert_int_eq(getsockname(fd, (struct sockaddr *)&address, &len), 0);
 	fake->port = ntohs(address.sin_port);
-	snprintf(fake->url, sizeof(fake->url), "http://127.0.0.1:%d", fake->port);
+	return fd;
+}
+
+void fake_revive(struct fake *fake)
+{
+	fake->fd = bind_port(fake);
+	ck_assert_int_eq(listen(fake->fd, 16), 0);
 	fake->io = loop_io_new(fake->loop, fake->fd, LOOP_READ, on_accept, fake);
 }
 
 void fake_open(struct fake *fake, struct loop *loop)
 {
 	*fake = (struct fake){.cluster_id = 100, .term = 2, .revision = 10, .loop = loop};
-	listen_on(fake, 0);
+	fake->reserved = bind_port(fake);
+	snprintf(fake->url, sizeof(fake->url), "http://127.0.0.1:%d", fake->port);
+	fake_revive(fake);
 }
 
 void fake_kill(struct fake *fake)
@@ -272,14 +279,10 @@ void fake_kill(struct fake *fake)
 	fake->fd = -1;
 }
 
-void fake_revive(struct fake *fake)
-{
-	listen_on(fake, fake->port);
-}
-
 void fake_close(struct fake *fake)
 {
 	fake_kill(fake);
+	close(fake->reserved);
 	while (fake->connections) {
 		struct fake_request *request = fake->connections;
 

@@ -33,6 +33,7 @@ struct fake {
 	/* private */
 	struct loop *loop;
 	int fd;
+	int reserved; /* keeps the port from other tests while the fake is killed */
 	struct loop_io *io;
 	struct fake_request *connections;
 	char url[64];
