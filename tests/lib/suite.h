@@ -8,10 +8,11 @@
 
 #include <check.h>
 #include <stdlib.h>
+#include <unistd.h>
 
-/* Long loops take every SUITE_STEP-th step where a sanitizer makes each one much slower. The builds of a
- * release take all of them. */
-#ifdef __SANITIZE_ADDRESS__
+/* Long loops take every SUITE_STEP-th step where a sanitizer, or the lack of optimization, makes each one much slower.
+ * The builds of a release take all of them. */
+#if defined __SANITIZE_ADDRESS__ || !defined __OPTIMIZE__
 #define SUITE_STEP 8
 #else
 #define SUITE_STEP 1
@@ -33,6 +34,16 @@ static inline int suite_run(Suite *(*make_suite)(void))
 #define SUITE_MAIN(make_suite)                                                                     \
 	int main(void)                                                                             \
 	{                                                                                          \
+		return suite_run(make_suite);                                                      \
+	}
+
+/* For a suite whose tests leave no state in the process. With sanitizers a fork and its search for leaks cost more than
+ * such a test, so all run in one process, unless CK_FORK=yes is set. The alarm takes the place of Check's timeout. */
+#define SUITE_MAIN_STATELESS(make_suite)                                                           \
+	int main(void)                                                                             \
+	{                                                                                          \
+		setenv("CK_FORK", "no", 0);                                                        \
+		alarm(1200);                                                                       \
 		return suite_run(make_suite);                                                      \
 	}
 

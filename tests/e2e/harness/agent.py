@@ -17,6 +17,9 @@ COMMAND = os.environ.get("COLLECTIVE", "collective")
 SANITIZER_REPORT = re.compile(r"ERROR: AddressSanitizer|LeakSanitizer|runtime error:|"
                               r"MemorySanitizer|Assertion .* failed|assertion failed")
 
+# Without sanitizers, glibc overwrites what is freed, so that a later use of it fails. Its cache would bypass that.
+PERTURBED = {"GLIBC_TUNABLES": "glibc.malloc.perturb=165:glibc.malloc.tcache_count=0"}
+
 # The answer of a member without quorum to a command that changes something.
 NO_QUORUM = ("Collective does not have quorum (no majority of etcd's voters answers: "
              "collective status shows which are down)\n")
@@ -141,7 +144,7 @@ class Agent:
 
     def start(self, wait=True, args=()):
         self.write_config()
-        env = dict(os.environ, **self.env)
+        env = {**os.environ, **PERTURBED, **self.env}
         env.pop("CONFLUENT_HOST", None)
         self.process = Process(f"agent {self.title}",
                                [*self.enter, self.program, "-c", self.config_file, *args], env=env,

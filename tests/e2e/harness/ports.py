@@ -37,7 +37,8 @@ def _lock(name):
 def free_port():
     """A port of 127.0.0.1 that nobody listens on and that no other test run will choose."""
     last = min(LAST, _outgoing_from())
-    for port in random.SystemRandom().sample(range(FIRST, last), 2000):
+    for _ in range(2000):
+        port = random.SystemRandom().randrange(FIRST, last)
         if port in _held:
             continue
         fd = _lock(port)

@@ -1,18 +1,14 @@
 """A child process with its log: every line stamped with the monotonic time it came in at."""
 
-import ctypes
 import os
+import shutil
 import signal
 import subprocess
 import threading
 import time
 
-PR_SET_PDEATHSIG = 1
-_libc = ctypes.CDLL(None)
-
-
-def _die_with_parent():
-    _libc.prctl(PR_SET_PDEATHSIG, signal.SIGKILL)
+# With a preexec_fn in its place, Python would copy the whole worker's page tables for each process.
+DIE_WITH_PARENT = [shutil.which("setpriv"), "--pdeathsig", "KILL", "--"]
 
 
 class Process:
@@ -26,10 +22,9 @@ class Process:
         self.expected_exit = False
         self._new = threading.Condition()
         self.started = time.monotonic()
-        # pylint: disable=subprocess-popen-preexec-fn
         self.popen = subprocess.Popen(
-            argv, env=env, cwd=cwd, stdin=stdin or subprocess.DEVNULL, stdout=subprocess.PIPE,
-            stderr=subprocess.STDOUT, preexec_fn=_die_with_parent)
+            [*DIE_WITH_PARENT, *argv], env=env, cwd=cwd, stdin=stdin or subprocess.DEVNULL, stdout=subprocess.PIPE,
+            stderr=subprocess.STDOUT)
         self._reader = threading.Thread(target=self._read, daemon=True)
         self._reader.start()
 

@@ -172,7 +172,7 @@ class World:
             try:
                 code = agent.process.ended(15)
                 if code != 0:
-                    found.append(f"{agent.title}: exit status {code} after SIGTERM")
+                    found.append(f"{agent.title}: exit status {code} after SIGTERM:\n{agent.process.text[-2000:]}")
             except AssertionError as error:
                 found.append(str(error))
         return found

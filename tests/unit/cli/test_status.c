@@ -293,4 +293,4 @@ static Suite *suite(void)
 	return s;
 }
 
-SUITE_MAIN(suite)
+SUITE_MAIN_STATELESS(suite)

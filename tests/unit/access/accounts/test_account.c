@@ -126,4 +126,4 @@ static Suite *account_suite(void)
 	return suite;
 }
 
-SUITE_MAIN(account_suite)
+SUITE_MAIN_STATELESS(account_suite)

@@ -115,4 +115,4 @@ static Suite *roles_suite(void)
 	return suite;
 }
 
-SUITE_MAIN(roles_suite)
+SUITE_MAIN_STATELESS(roles_suite)

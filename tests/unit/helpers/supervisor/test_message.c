@@ -174,4 +174,4 @@ static Suite *make_suite(void)
 	return suite;
 }
 
-SUITE_MAIN(make_suite)
+SUITE_MAIN_STATELESS(make_suite)

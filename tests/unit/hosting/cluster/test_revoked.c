@@ -25,7 +25,7 @@ static void tear_down(void)
 }
 
 /* The path of the entry; new. */
-static char *revoke(int number, const char *key)
+static char *revoke_certificate(int number, const char *key)
 {
 	struct etcd_revoked_record record = {.name = "mgt9"};
 	CLEANUP(freep) char *value = NULL;
@@ -61,8 +61,8 @@ START_TEST(the_key_of_a_present_member_is_not_refused)
 {
 	CLEANUP(freep) char *record = xasprintf("{\"key\":\"sha256:%064d\"}", 1);
 
-	free(revoke(1, "0000000a"));
-	free(revoke(2, "0000000a"));
+	free(revoke_certificate(1, "0000000a"));
+	free(revoke_certificate(2, "0000000a"));
 	ck_assert_uint_eq(count(), 2);
 	kv_put(&world.kv, PREFIX "members/twin", record);
 	ck_assert_uint_eq(count(), 1);
@@ -74,16 +74,16 @@ START_TEST(entries_go_when_nobody_trusts_their_keys)
 {
 	struct etcd_host_record host = {
 		.address = "10.0.0.2", .client_port = 1, .peer_port = 1, .trust = {"0000000b"}};
-	CLEANUP(freep) char *old = revoke(1, "0000000a");
+	CLEANUP(freep) char *old = revoke_certificate(1, "0000000a");
 	CLEANUP(freep)
-	char *late = revoke(2, "0000000b"); /* the etcd of mgt2 was not restarted yet */
-	CLEANUP(freep) char *unknown = revoke(3, "");
+	char *late = revoke_certificate(2, "0000000b"); /* the etcd of mgt2 was not restarted yet */
+	CLEANUP(freep) char *unknown = revoke_certificate(3, "");
 	CLEANUP(freep) char *current = NULL;
 	CLEANUP(freep) char *value = etcd_host_encode(&host);
 	etcd_record_key key;
 
 	ck_assert_int_eq(seal_key_id(world.identity.bundle->key, key, NULL), 0);
-	current = revoke(4, key);
+	current = revoke_certificate(4, key);
 	kv_put(&world.kv, PREFIX "etcd/hosts/mgt2", value);
 	kv_put(&world.kv, PREFIX "etcd/revoked/no-hash", "");
 	ck_assert_uint_eq(count(), 4);
@@ -104,7 +104,7 @@ END_TEST
 START_TEST(many_go_in_pieces)
 {
 	for (int i = 0; i < 120; i++)
-		free(revoke(i, "0000000a"));
+		free(revoke_certificate(i, "0000000a"));
 	world_lead(&world.agents[0]);
 	sweep();
 	sweep();
@@ -118,7 +118,7 @@ START_TEST(a_leader_whose_active_key_was_rewritten_deletes_nothing)
 {
 	int64_t active_rev;
 
-	free(revoke(1, "0000000a"));
+	free(revoke_certificate(1, "0000000a"));
 	world_lead(&world.agents[0]);
 	active_rev = kv_put(&world.kv, PREFIX "active/mgt1", "{}");
 	sweep();

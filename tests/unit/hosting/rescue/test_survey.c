@@ -118,4 +118,4 @@ static Suite *survey_suite(void)
 	return suite;
 }
 
-SUITE_MAIN(survey_suite)
+SUITE_MAIN_STATELESS(survey_suite)

@@ -127,4 +127,4 @@ static Suite *textfile_suite(void)
 	return suite;
 }
 
-SUITE_MAIN(textfile_suite)
+SUITE_MAIN_STATELESS(textfile_suite)

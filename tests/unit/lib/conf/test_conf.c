@@ -452,4 +452,4 @@ static Suite *conf_suite(void)
 	return suite;
 }
 
-SUITE_MAIN(conf_suite)
+SUITE_MAIN_STATELESS(conf_suite)

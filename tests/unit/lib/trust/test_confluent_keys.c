@@ -205,4 +205,4 @@ static Suite *confluent_keys_suite(void)
 	return suite;
 }
 
-SUITE_MAIN(confluent_keys_suite)
+SUITE_MAIN_STATELESS(confluent_keys_suite)

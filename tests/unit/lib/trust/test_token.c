@@ -325,4 +325,4 @@ static Suite *token_suite(void)
 	return suite;
 }
 
-SUITE_MAIN(token_suite)
+SUITE_MAIN_STATELESS(token_suite)

@@ -130,4 +130,4 @@ static Suite *departure_suite(void)
 	return suite;
 }
 
-SUITE_MAIN(departure_suite)
+SUITE_MAIN_STATELESS(departure_suite)

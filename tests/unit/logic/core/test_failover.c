@@ -305,4 +305,4 @@ static Suite *failover_suite(void)
 	return s;
 }
 
-SUITE_MAIN(failover_suite)
+SUITE_MAIN_STATELESS(failover_suite)

@@ -283,4 +283,4 @@ static Suite *stopping_suite(void)
 	return suite;
 }
 
-SUITE_MAIN(stopping_suite)
+SUITE_MAIN_STATELESS(stopping_suite)

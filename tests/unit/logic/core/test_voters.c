@@ -423,4 +423,4 @@ static Suite *voters_suite(void)
 	return s;
 }
 
-SUITE_MAIN(voters_suite)
+SUITE_MAIN_STATELESS(voters_suite)

@@ -340,4 +340,4 @@ static Suite *attribute_suite(void)
 	return suite;
 }
 
-SUITE_MAIN(attribute_suite)
+SUITE_MAIN_STATELESS(attribute_suite)

@@ -506,4 +506,4 @@ static Suite *db_suite(void)
 	return suite;
 }
 
-SUITE_MAIN(db_suite)
+SUITE_MAIN_STATELESS(db_suite)

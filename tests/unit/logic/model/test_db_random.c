@@ -455,4 +455,4 @@ static Suite *random_suite(void)
 	return suite;
 }
 
-SUITE_MAIN(random_suite)
+SUITE_MAIN_STATELESS(random_suite)

@@ -413,4 +413,4 @@ static Suite *values_suite(void)
 	return suite;
 }
 
-SUITE_MAIN(values_suite)
+SUITE_MAIN_STATELESS(values_suite)

@@ -484,4 +484,4 @@ static Suite *laws_suite(void)
 	return suite;
 }
 
-SUITE_MAIN(laws_suite)
+SUITE_MAIN_STATELESS(laws_suite)

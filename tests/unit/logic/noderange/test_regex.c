@@ -203,4 +203,4 @@ static Suite *regex_suite(void)
 	return suite;
 }
 
-SUITE_MAIN(regex_suite)
+SUITE_MAIN_STATELESS(regex_suite)

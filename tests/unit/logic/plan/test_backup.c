@@ -565,4 +565,4 @@ static Suite *backup_suite(void)
 	return suite;
 }
 
-SUITE_MAIN(backup_suite)
+SUITE_MAIN_STATELESS(backup_suite)

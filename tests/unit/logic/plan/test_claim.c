@@ -403,4 +403,4 @@ static Suite *suite(void)
 	return s;
 }
 
-SUITE_MAIN(suite)
+SUITE_MAIN_STATELESS(suite)

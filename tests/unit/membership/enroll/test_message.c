@@ -321,4 +321,4 @@ static Suite *make_suite(void)
 	return s;
 }
 
-SUITE_MAIN(make_suite)
+SUITE_MAIN_STATELESS(make_suite)

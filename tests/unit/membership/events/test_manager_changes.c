@@ -419,4 +419,4 @@ static Suite *manager_changes_suite(void)
 	return suite;
 }
 
-SUITE_MAIN(manager_changes_suite)
+SUITE_MAIN_STATELESS(manager_changes_suite)

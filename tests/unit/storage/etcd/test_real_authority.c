@@ -44,7 +44,7 @@ static void make(int key, const char *member, const char *ca_file, const char *p
 	etcd_ca_free(ca);
 }
 
-static void revoke(const char *member)
+static void revoke_certificate(const char *member)
 {
 	struct etcd_ca *ca = NULL;
 	unsigned char *list = NULL;
@@ -68,7 +68,7 @@ static void begin(int which)
 	revoked = file_join(server_folder(), "revoked.crl");
 	make(0, NULL, trusted, NULL);
 	make(0, SERVER, NULL, server_pair);
-	revoke(NULL);
+	revoke_certificate(NULL);
 	server_use_tls(&server);
 	server.option[n++] = "--cert-file";
 	server.option[n++] = server_pair;
@@ -126,11 +126,11 @@ START_TEST(a_certificate_that_another_member_made_is_accepted_until_it_is_revoke
 	begin(_i);
 	make(0, CLIENT, NULL, client_pair);
 	ask(ETCD_ERROR_NONE);
-	revoke(CLIENT);
+	revoke_certificate(CLIENT);
 	ask(ETCD_ERROR_TRANSPORT);
 	make(0, CLIENT, NULL, client_pair); /* a new one does not help */
 	ask(ETCD_ERROR_TRANSPORT);
-	revoke(NULL);
+	revoke_certificate(NULL);
 	ask(ETCD_ERROR_NONE);
 	finish();
 }
