@@ -75,6 +75,7 @@ def test_f100_a_loop_of_writes_stops_no_failover(own_site, fleet, etcd_kind: str
 
 
 @pytest.mark.takes(40)
+@pytest.mark.alone
 @pytest.mark.usefixtures("short_leases")
 def test_f101_a_full_database_has_room_for_failovers_joins_and_deletions(own_site, fleet, etcd_kind: str) -> None:
     site = own_site(installed=(etcd_kind,), etcd={"quota": 16})
