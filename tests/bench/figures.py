@@ -29,7 +29,7 @@ SECTIONS = (
     Section("nodes", 300, "--nodes 100 --idle 1"),
     Section("hardware", 60, "--nodes 30 --requests 20 --rounds 1"),
     Section("members", 420, "--seconds 1 3 5"),
-    Section("following", 400, "--nodes 48 --own-runs 0", needs_confluent=True),
+    Section("following", 560, "--nodes 48 --own-runs 0", needs_confluent=True),
     Section("installing", 900, "--nodes 30 --only agent", needs_confluent=True),
 )
 
