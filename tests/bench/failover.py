@@ -175,6 +175,9 @@ def table(nodes: int, kills: int) -> list[str]:
             took[case].append(failover.one(case))
             print(f"{case.name}:", *(f"{part} {seconds:.2f}" for part, seconds in took[case][-1]._asdict().items()),
                   file=sys.stderr, flush=True)
+    except AssertionError:
+        print(site.dump()[-30000:], file=sys.stderr)
+        raise
     finally:
         for text in site.shut_down():
             print(text, file=sys.stderr)

@@ -16,7 +16,7 @@ if os.environ.get("E2E_BYTECODE"):
     sys.pycache_prefix, sys.dont_write_bytecode = os.environ["E2E_BYTECODE"], False
 
 from harness import admission, wait  # noqa: E402
-from harness.agent import AGENT, COMMAND  # noqa: E402
+from harness.agent import AGENT, COMMAND, Agent  # noqa: E402
 from harness.confluent import CONFLUENT, Confluent, System, version  # noqa: E402
 from harness.etcd import etcd_binary, etcd_version  # noqa: E402
 from harness.fleet import Fleet  # noqa: E402
@@ -27,6 +27,8 @@ from harness.wirelab import Lab  # noqa: E402
 from harness.world import World  # noqa: E402
 
 SLOW_SECONDS = 20
+# Without sanitizers, glibc overwrites what is freed, so that a later use of it fails. Its cache would bypass that.
+PERTURBED = {"GLIBC_TUNABLES": "glibc.malloc.perturb=165:glibc.malloc.tcache_count=0"}
 
 # A shell's job in the background ignores it, and so would all that is started here.
 signal.signal(signal.SIGINT, signal.default_int_handler)
@@ -72,6 +74,7 @@ def pytest_runtest_protocol(item):
 @pytest.hookimpl(tryfirst=True)
 def pytest_runtest_setup(item):
     wait.back_off = not item.get_closest_marker("timing")
+    Agent.common_env = {} if item.get_closest_marker("timing") else PERTURBED
     for mark in item.iter_markers("needs"):
         for name in mark.args:
             if not (os.geteuid() == 0 if name == "root" else shutil.which(name)):

@@ -17,9 +17,6 @@ COMMAND = os.environ.get("COLLECTIVE", "collective")
 SANITIZER_REPORT = re.compile(r"ERROR: AddressSanitizer|LeakSanitizer|runtime error:|"
                               r"MemorySanitizer|Assertion .* failed|assertion failed")
 
-# Without sanitizers, glibc overwrites what is freed, so that a later use of it fails. Its cache would bypass that.
-PERTURBED = {"GLIBC_TUNABLES": "glibc.malloc.perturb=165:glibc.malloc.tcache_count=0"}
-
 # The answer of a member without quorum to a command that changes something.
 NO_QUORUM = ("Collective does not have quorum (no majority of etcd's voters answers: "
              "collective status shows which are down)\n")
@@ -74,6 +71,8 @@ def run_command(program, *args, socket, stdin="", env=None, command=COMMAND):
 class Agent:
     """Started with start(). Settings are changed in `config` (sections of options) before that, or
     before write_config() and a SIGHUP."""
+
+    common_env = {}  # for all agents; conftest.py sets it for each test
 
     def __init__(self, world, title, endpoints, ttl=None, name=None):
         self.world = world
@@ -144,7 +143,7 @@ class Agent:
 
     def start(self, wait=True, args=()):
         self.write_config()
-        env = {**os.environ, **PERTURBED, **self.env}
+        env = dict(os.environ, **self.common_env, **self.env)
         env.pop("CONFLUENT_HOST", None)
         self.process = Process(f"agent {self.title}",
                                [*self.enter, self.program, "-c", self.config_file, *args], env=env,
