@@ -22,7 +22,7 @@
 
 /* Less unused space is left alone, and so is less than half of the database. */
 #define ETCD_CARE_UNUSED_MIN ((uint64_t)64 << 20)
-/* Between two defragmentations, or two futile compactions; under an alarm the shorter one. */
+/* Between two defragmentations; under an alarm the shorter one. The longer one also follows futile compactions. */
 #define ETCD_CARE_PAUSE	       (10 * 60 * USEC_PER_SEC)
 #define ETCD_CARE_PAUSE_URGENT (2 * USEC_PER_SEC)
 
@@ -39,9 +39,8 @@ struct etcd_compactor {
 	int64_t mark;	   /* the revision for the next compaction */
 	int64_t compacted; /* as last reported */
 	usec_t last;	   /* the last compaction, by whomever */
-	unsigned
-		futile; /* compactions in a row that left it full; clear it when keys are deleted */
-	uint64_t used;	/* before the first of them */
+	unsigned futile;   /* compactions in a row that left it full; 0 after a deletion */
+	uint64_t used;	   /* before the first of them */
 };
 
 /* True: ordinary writes must be refused, so that a fifth of the quota remains for leases, failovers and deletions. written:
