@@ -4,8 +4,8 @@ By itself, with COLLECTIVED, COLLECTIVE and ETCD in the environment: failover.py
 Markdown table.
 
 Each kill follows a renewal of the member's lease at once, which is the worst moment; the best one is a third of the TTL
-shorter. The times come from a watch of an etcd that stays. Options are the defaults, except that failover.hold_down is 0:
-it would delay a failure that follows another one within a minute."""
+shorter. The times come from a watch of an etcd that stays. Options are the defaults, except that failover.hold_down and
+failover.start_delay are 0: they would delay a failure that follows another one within a minute."""
 
 import argparse
 import collections
@@ -168,7 +168,7 @@ def spread(values: typing.Sequence[float]) -> str:
 
 def table(nodes: int, kills: int) -> list[str]:
     took: dict[Case, list[Times]] = {case: [] for case in CASES}
-    site = OwnSite(failover={"hold_down": 0})
+    site = OwnSite(failover={"hold_down": 0, "start_delay": 0})
     try:
         failover = Failover(site, nodes)
         for case in CASES * kills:

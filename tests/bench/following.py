@@ -1,7 +1,7 @@
 """What the loss of a member and a restart cost a real confluent: as a follower of the agent, and in its own collective
 mode, one after the other; a row of a Markdown table for each. It needs root, iproute2, openssl, ipmi_sim, and in
 CONFLUENT a folder with what confluent's packages install in /opt/confluent. Options are the defaults, except that the
-hold-down is off: it would delay the second failure of a member.
+hold-down and the start delay are off: they would delay a failure that follows another one.
 
 Three servers are network namespaces on a bridge. Everything runs in namespaces of this program, and ends with it.
 
@@ -44,7 +44,7 @@ GROUP = {
 AGENT = """
 etcd: {{ program = "{etcd}"; supervisor = "{home}/etcd.sock"; }};
 member: {{ name = "{name}"; }};
-failover: {{ hold_down = 0; }};
+failover: {{ hold_down = 0; start_delay = 0; }};
 paths: {{ config_dir = "{home}/agent"; state_dir = "{home}/state"; etcd_dir = "{home}/etcd";
           socket = "{home}/api.sock"; }};
 hardware: {{ socket = "{home}/run/api.sock"; unit = "{home}"; guard = "{home}/guard.sock";
