@@ -150,7 +150,7 @@ def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--nodes", type=int, default=10000, help="at least 80")
     parser.add_argument("--idle", type=float, default=70, help="seconds of rest, and then of measuring")
-    parser.add_argument("--timeout", type=float, default=60, help="seconds for all commands of confluent together")
+    parser.add_argument("--timeout", type=float, default=150, help="seconds for all commands of confluent together")
     parser.add_argument("--inside", metavar="FOLDER", help=argparse.SUPPRESS)
     args = parser.parse_args()
     if args.nodes < 80:
