@@ -8,6 +8,7 @@ import select
 import socket
 import ssl
 import subprocess
+import time
 
 import pytest
 
@@ -229,6 +230,37 @@ def test_a_node_that_leaves_while_it_is_being_disarmed_can_ask_again(members):
     wait_until(lambda: "apikey: j1 at" in one.text, 30, "the end of the request")
     key = wait_until(lambda: ask(one, "j1", source=FAR, token="token"), 30, "a key for the same token")
     assert key == stored(one, "j1", "crypted.selfapikey")
+
+
+@pytest.mark.parametrize("node, patient", [("m1", False), ("m2", True)])
+def test_no_answer_is_sent_when_an_installer_gives_up(members, node, patient):
+    """It would close the connection with the answer unread, and be disarmed without a key."""
+    one, two = members
+    one.run(f"nodedefine {node} deployment.apiarmed=once")
+    with connect(one) as handshake:
+        def answered():
+            return select.select([handshake.socket], [], [], 0)[0]
+        began = time.monotonic()
+        two.stop()
+        try:
+            offer_key(one, handshake, node)
+            holds_for(lambda: not answered(), 1, "the barrier outlasts the installer's timeout")
+        finally:
+            two.cont()
+        wait_until(lambda: stored(one, node, "deployment.apiarmed") == "", 30, "the node to be disarmed")
+        one.knows(revision(one, node, "deployment.apiarmed"))
+        if not patient:
+            one.stop()  # on a busy machine the answer may be due by now, and must not cross the close
+        try:
+            if patient or answered():
+                handshake.read_answer()
+                assert time.monotonic() - began >= 2
+                return
+            handshake.close()
+        finally:
+            one.cont()
+    wait_until(lambda: stored(one, node, "deployment.apiarmed") == "once", 30, "the rollback")
+    assert ask(one, node) == stored(one, node, "crypted.selfapikey")
 
 
 def test_a_request_that_was_given_up_replaces_no_key(members):

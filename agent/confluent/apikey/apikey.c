@@ -2,8 +2,12 @@
  * States of a connection:
  *
  *     talking -> storing -> barrier -> disarming -> answered
- *        | ^
- *      recheck      a node that is to be refused may have been armed on another member a moment ago
+ *        | ^                               |          ^
+ *      recheck                             '-> hold --'
+ *
+ * recheck: a node that is to be refused may have been armed on another member a moment ago.
+ * hold: an installer gives up 1 s after the challenge. An answer that arrives while it closes is never read, and the
+ * reset that follows can't be told from that of a client that has read it. So none is sent around that time.
  *
  * From `disarming` on, a connection that ends without a delivered answer goes to `rollback`.
  */
@@ -36,6 +40,8 @@
 #define TALK_TIMEOUT	 (10 * USEC_PER_SEC)
 #define CLOSE_TIMEOUT	 (5 * USEC_PER_SEC)
 #define RECHECK_DELAY	 (300 * USEC_PER_MSEC)
+#define HOLD_BEGIN	 (950 * USEC_PER_MSEC)
+#define HOLD_END	 (2 * USEC_PER_SEC)
 #define ROLLBACK_RETRY	 USEC_PER_SEC
 #define ROLLBACK_TIMEOUT (120 * USEC_PER_SEC) /* outlasts an election, or a short loss of quorum */
 #define NETWORKS_CACHE	 USEC_PER_SEC
@@ -46,6 +52,7 @@ enum conn_state {
 	CONN_STORING,
 	CONN_BARRIER,
 	CONN_DISARMING,
+	CONN_HOLD,
 	CONN_ANSWERED,
 	CONN_ROLLBACK
 };
@@ -67,6 +74,7 @@ struct conn {
 	struct loop_io *io; /* NULL: the node has left */
 	struct loop_timer *timer;
 	usec_t deadline; /* of the talk, or of the rollback */
+	usec_t challenged;
 	char *peer;
 	struct handshake handshake;
 	struct api_write *write;
@@ -182,6 +190,20 @@ static void conn_answer(struct conn *c)
 	loop_timer_after(c->timer, CLOSE_TIMEOUT);
 }
 
+static void conn_answer_disarmed(struct conn *c)
+{
+	usec_t waited = loop_now(c->server->config.rt->loop) - c->challenged;
+
+	if (!c->io || !conn_is_waiting(c)) {
+		conn_roll_back(c, "it did not wait for etcd");
+	} else if (waited < HOLD_BEGIN || waited >= HOLD_END) {
+		conn_answer(c);
+	} else {
+		c->state = CONN_HOLD;
+		loop_timer_at(c->timer, c->challenged + HOLD_END);
+	}
+}
+
 /* A node that has given up just before the answer never acknowledges it. reset: some clients end so after reading it,
  * and a reset acknowledges nothing. */
 static void conn_finish(struct conn *c, bool reset)
@@ -211,10 +233,8 @@ static void conn_on_disarmed(int rc UNUSED, const char *why, struct plan *plan, 
 		conn_roll_back(c, why);
 	else if (!outcome.applied)
 		conn_refuse(c, why);
-	else if (!c->io || !conn_is_waiting(c))
-		conn_roll_back(c, "it did not wait for etcd");
 	else
-		conn_answer(c);
+		conn_answer_disarmed(c);
 }
 
 static void conn_disarm(struct conn *c, const struct db *db, const struct rules_result *result)
@@ -277,6 +297,7 @@ static void conn_challenge(struct conn *c)
 	random_bytes(nonce, sizeof(nonce));
 	handshake_challenge(&c->handshake, nonce, challenge);
 	c->state = CONN_TALKING;
+	c->challenged = loop_now(c->server->config.rt->loop);
 	loop_timer_at(c->timer, c->deadline);
 	if (!conn_send(c, challenge, sizeof(challenge)))
 		conn_refuse(c, "it has closed the connection");
@@ -367,6 +388,9 @@ static void conn_lose(struct conn *c, const char *why, bool reset)
 	case CONN_DISARMING:
 		loop_io_free(TAKE(c->io));
 		break;
+	case CONN_HOLD:
+		conn_roll_back(c, why);
+		break;
 	case CONN_ANSWERED:
 		conn_finish(c, reset);
 		break;
@@ -399,6 +423,8 @@ static void conn_on_timer(void *arg)
 
 	if (c->state == CONN_RECHECK)
 		conn_decide(c);
+	else if (c->state == CONN_HOLD)
+		conn_answer_disarmed(c);
 	else if (c->state == CONN_ROLLBACK)
 		conn_write(c, plan_apikey_copy(c->rollback), conn_on_rolled_back);
 	else
@@ -463,7 +489,8 @@ void apikey_server_free(struct apikey_server *server)
 	if (!server)
 		return;
 	while ((c = list_first(&server->conns, struct conn, link))) {
-		if (c->state == CONN_DISARMING || c->state == CONN_ROLLBACK)
+		if (c->state == CONN_DISARMING || c->state == CONN_HOLD ||
+			c->state == CONN_ROLLBACK)
 			log_disarmed(c->handshake.name, "the member stops");
 		conn_free(c);
 	}

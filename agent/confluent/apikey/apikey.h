@@ -3,7 +3,7 @@
  *
  * If the node may have a key (apikey/rules.h), a transaction stores its hash. When the confluents of all active members
  * have it (barrier/barrier.h), and the node still waits and may still have a key, a second one disarms the node, unless
- * the hash was replaced; the answer follows at once. So of several requests at a time, the last one that has stored its
+ * the hash was replaced; the answer follows. So of several requests at a time, the last one that has stored its
  * hash wins. A member without quorum, or whose copy is not current, refuses.
  *
  * The installer waits only one second for each answer, then drops the key and asks again, for ever. So if the answer does
