@@ -168,7 +168,7 @@ def test_nothing_on_the_loop_asks_for_names_or_waits_for_a_disk(world, host):
         reload(member, "failover.delay")
         assert member.collective("gencert").rc == 0
     assert mgt2.collective("rekey").rc == 0
-    assert mgt1.collective("resign").rc == 0
+    assert world.settled(members).collective("resign").rc == 0
     assert mgt3.collective("adopt").rc == 1
     world.settled(members)
     assert host.seen() == []
