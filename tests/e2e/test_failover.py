@@ -139,6 +139,7 @@ def test_a_node_without_candidates_is_never_moved(site3):
     site3.run("nodedefine n3 collective.managercandidates=mgt1 collective.manager=mgt2")
     site3.kill("mgt2")
     site3.wait_managers({"n1": "mgt2", "n2": "mgt2", "n3": "mgt1"})
+    site3.alive().knows(site3.world.etcd.revision())
     facts = wait_until(lambda: [m for m in site3.alive().raw_show(True).get("managers", [])
                                 if m["name"] == "mgt2" and m.get("without_candidates") == 2],
                        SOON, "it to be told")
