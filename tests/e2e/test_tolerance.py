@@ -97,3 +97,44 @@ def test_a_member_that_gets_only_small_packets_is_not_in_sync(own_lab, voter):
     lab.wire.heal()
     wait_tolerated(mgt1, 1, deadline=120)
     wait_yes(mgt1, other.title)
+
+
+@pytest.mark.takes(30)
+@pytest.mark.usefixtures("short_leases")
+def test_the_absence_of_a_server_is_no_broken_link_when_it_returns(own_site):
+    mgt1, mgt2, mgt3 = members = own_site().grown(3)
+    lead_etcd(mgt1, members)
+    etcd, shared = mgt1.client(), mgt1.world.key("status/")
+    mgt3.stop()
+    mgt3.etcd.process.stop()
+    for member in (mgt1, mgt2):
+        member.process.wait_for_line("the database is not being replicated to mgt3", 60)
+        member.process.wait_for_line("mgt3 is offline", 60)
+    wait_until(lambda: "unreached" not in str(etcd.list(shared)), 60, "the members to explain it by the absence")
+    before = etcd.revision()
+    # after a start its agent might be back before its etcd, and the report would be true
+    mgt3.etcd.process.cont()
+    mgt3.etcd.status()
+    mgt3.cont()
+    for member in members:
+        wait_tolerated(member, 1)
+    assert "unreached" not in str(etcd.history(shared, before + 1))
+
+
+@pytest.mark.takes(15)
+def test_a_voter_that_hangs_puts_no_other_out_of_sync_for_an_agent_that_starts(own_site):
+    mgt1, _, mgt3 = members = own_site().grown(3)
+    lead_etcd(mgt1, members)
+    wait_tolerated(mgt1, 1)
+    mgt3.etcd.process.stop()
+    mgt1.restart()
+    seen, drains = [], []
+
+    def polled():
+        drains.append(mgt1.collective("drain", "mgt3"))
+        seen.extend(row["etcd_state"] for row in mgt1.ask("status")["members"] if row["name"] == "mgt2")
+        return "in sync" in seen
+    wait_until(polled, 60, "the first poll to end")
+    mgt3.etcd.process.cont()
+    assert "behind" not in seen
+    assert not [drain for drain in drains if "not in sync" in drain.err]

@@ -99,6 +99,8 @@ static enum etcd_state gather_etcd_state(const struct gather *g, const struct et
 	/* it is cut off from the voters that give this member its quorum */
 	if (seen[i].answers && !seen[i].status.leader && gather_any_leader(seen, n))
 		return ETCD_STATE_DOWN;
+	if (seen[i].answers && !seen[i].awaited_at)
+		return ETCD_STATE_UNKNOWN;
 	if (seen[i].answers)
 		return seen[i].in_sync ? ETCD_STATE_IN_SYNC : ETCD_STATE_BEHIND;
 	return seen[i].answered_at || gather_is_dead(health, m) ? ETCD_STATE_DOWN

@@ -393,9 +393,13 @@ char *neighbours_unreached(const struct neighbours *n)
 		const struct etcd_members_record *members = cluster_members(n->parts->cluster);
 
 		for (size_t k = 0; k < members->n; k++) {
+			const char *host = members->at[k].host;
+
+			/* a poll from before the return of a server says nothing about the link */
 			if (text_eq(members->at[k].client, dead[i].url) &&
-				neighbours_runs_etcd(n, members->at[k].host))
-				stopping_add_name(&names, members->at[k].host);
+				neighbours_runs_etcd(n, host) &&
+				dead[i].asked_at >= neighbours_active(n, host)->since)
+				stopping_add_name(&names, host);
 		}
 	}
 	return names;

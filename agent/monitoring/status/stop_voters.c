@@ -114,7 +114,7 @@ static enum stopping_state state_last_known(const struct etcd_health *table,
 {
 	if (host && !host->is_active && (!seen->answers || seen->answered_at <= host->since))
 		return STOPPING_OFFLINE;
-	if (seen->answers && !seen->in_sync)
+	if (seen->answers && seen->awaited_at && !seen->in_sync)
 		return STOPPING_BEHIND;
 	return is_dead(table, &seen->listed) || (seen->answered_at && !seen->answers)
 		       ? STOPPING_DOWN

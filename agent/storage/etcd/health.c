@@ -41,7 +41,8 @@ struct etcd_health {
 	struct etcd *etcd;
 	struct etcd_health_config config;
 	struct loop_timer *timer;
-	bool asking; /* a round is under way */
+	bool asking;	 /* a round is under way */
+	usec_t asked_at; /* when the last one began */
 	struct http_request *listing;
 	struct address *addresses[ADDRESSES_MAX];
 	size_t n;
@@ -157,7 +158,8 @@ static void etcd_health_forget_dead(struct etcd_health *h)
 static void health_add_dead(
 	struct etcd_health *h, const char *name, const char *url, const char *why)
 {
-	h->dead[h->n_dead++] = (struct etcd_dead){xstrdup(name), xstrdup(url), xstrdup(why)};
+	h->dead[h->n_dead++] =
+		(struct etcd_dead){xstrdup(name), xstrdup(url), xstrdup(why), h->asked_at};
 }
 
 /* Reports a dead member. True: it is one of the endpoints. */
@@ -348,6 +350,7 @@ static void health_ask_version(struct address *a)
 static void health_ask_all(struct etcd_health *h, usec_t timeout)
 {
 	h->asking = true;
+	h->asked_at = loop_now(h->etcd->loop);
 	for (size_t i = 0; i < h->n; i++) {
 		struct address *a = h->addresses[i];
 		const struct etcd_cluster_request request = {

@@ -35,14 +35,15 @@ struct etcd_seen {
 	usec_t answers_since, well_at, unstarted_at;
 	uint64_t
 		awaited; /* the newest entry of any member at awaited_at; it stays until this one has it */
-	usec_t awaited_at; /* 0: there was no round yet */
+	usec_t awaited_at; /* 0: no round has ended since its first answer, so in_sync is not known */
 	bool caught_up;	   /* it has had an awaited entry at least once */
 };
 
 struct etcd_dead {
-	char *name; /* as in etcd's member list; "": not known */
-	char *url;  /* "": it has none yet */
-	char *why;  /* names the address */
+	char *name;	 /* as in etcd's member list; "": not known */
+	char *url;	 /* "": it has none yet */
+	char *why;	 /* names the address */
+	usec_t asked_at; /* when the round began that it has failed last */
 };
 
 struct etcd_health_config {
