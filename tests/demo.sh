@@ -190,6 +190,7 @@ typed mgt1 collective nodes
 typed mgt1 collective history
 
 note "Planned work on mgt2."
+until_ok "the collective to be redundant again" shows mgt1 'it can lose 1 server' collective status
 typed mgt1 collective drain mgt2 --reason memory
 until_ok "mgt1 to see it" shows mgt1 '^mgt2.*: no nodes' collective nodes
 typed mgt1 collective nodes
