@@ -60,6 +60,8 @@ struct supervisor {
 	struct process *process;   /* NULL: etcd does not run */
 	struct restorer *restorer; /* NULL: no snapshot is being restored */
 	struct server_reply restore_reply;
+	char *snapshot; /* its restore waits for the versions of the programs; NULL: none does */
+	bool checked;	/* that snapshot has a hash */
 	struct loop_timer *again; /* starts etcd after a pause */
 	struct loop_timer *look, *idle;
 	struct loop_signal *signals[2];
@@ -136,6 +138,7 @@ static void etcd_folder_versions(const char *folder, bool running, struct etcd_v
 }
 
 static void supervisor_step(struct supervisor *s);
+static void supervisor_try_restore(struct supervisor *s);
 
 /* ---- status ---- */
 
@@ -297,6 +300,8 @@ static void supervisor_step(struct supervisor *s)
 
 	if (s->restart)
 		supervisor_try_restart(s);
+	if (s->snapshot && installed_look(s->installed))
+		supervisor_try_restore(s);
 	if (s->process && !wanted)
 		process_stop(s->process);
 	if (!s->process && wanted && !s->restorer && !supervisor_is_held(s) &&
@@ -412,8 +417,7 @@ static bool supervisor_fits_snapshot(struct supervisor *s, const char *file)
 	return !supervisor_unfit(s);
 }
 
-static void supervisor_restore_snapshot(
-	struct supervisor *s, const struct supervisor_order *order, struct server_reply reply)
+static void supervisor_try_restore(struct supervisor *s)
 {
 	const struct restorer_config config = {.loop = s->loop,
 		.worker = s->worker,
@@ -421,10 +425,24 @@ static void supervisor_restore_snapshot(
 		.folder = s->folder,
 		.done = supervisor_on_restored,
 		.arg = s};
+	CLEANUP(freep) char *file = TAKE(s->snapshot);
 
-	if (s->process || s->wanted || s->restorer) {
+	if (!supervisor_fits_snapshot(s, file)) {
+		server_answer(s->server, s->restore_reply, -EPROTONOSUPPORT, supervisor_unfit(s));
+		supervisor_read_versions(s);
+		return;
+	}
+	s->restorer = restorer_new(&config, file, s->checked);
+}
+
+static void supervisor_restore_snapshot(
+	struct supervisor *s, const struct supervisor_order *order, struct server_reply reply)
+{
+	bool restoring = s->snapshot || s->restorer;
+
+	if (s->process || s->wanted || restoring) {
 		server_answer(s->server, reply, -EBUSY,
-			s->restorer ? "another snapshot is being restored" : "etcd is not stopped");
+			restoring ? "another snapshot is being restored" : "etcd is not stopped");
 		return;
 	}
 	if (!*order->file || order->file[0] == '/' || strstr(order->file, "..")) {
@@ -432,13 +450,9 @@ static void supervisor_restore_snapshot(
 			s->server, reply, -EINVAL, "the snapshot must be below paths.etcd_dir");
 		return;
 	}
-	if (!supervisor_fits_snapshot(s, order->file)) {
-		server_answer(s->server, reply, -EPROTONOSUPPORT, supervisor_unfit(s));
-		supervisor_read_versions(s);
-		return;
-	}
 	s->restore_reply = reply;
-	s->restorer = restorer_new(&config, order->file, order->checked);
+	s->snapshot = xstrdup(order->file);
+	s->checked = order->checked;
 }
 
 static void supervisor_on_order(
@@ -557,6 +571,7 @@ static void supervisor_close(struct supervisor *s)
 	free(s->wanted_file);
 	free(s->etcd_json);
 	free(s->wal);
+	free(s->snapshot);
 	free(s->why);
 	free(s->running);
 	free(s->setup);

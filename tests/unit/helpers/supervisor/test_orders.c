@@ -2,9 +2,11 @@
 #include "tests/unit/helpers/supervisor/rig.h"
 
 #include <errno.h>
+#include <fcntl.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/socket.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include "base/mem.h"
@@ -97,6 +99,39 @@ START_TEST(a_snapshot_becomes_the_data_folder)
 }
 END_TEST
 
+/* The version decides which program restores. "version" is a FIFO here, so `etcd --version` waits for the test. */
+START_TEST(a_restore_waits_for_the_version_of_etcd)
+{
+	static const char version[] = "etcd Version: 3.4.23\n";
+	CLEANUP(freep) char *fifo = rig_at("version");
+	CLEANUP(freep)
+	char *tool = xasprintf("#!/bin/sh\nmkdir -p %s/etcd/data.restoring\n", rig.folder);
+	int fd;
+
+	ck_assert_int_eq(unlink(fifo), 0);
+	ck_assert_int_eq(mkfifo(fifo, 0600), 0);
+	rig_put("etcdctl", tool, 0700);
+	rig_put("etcd/etcd.json",
+		"{\"name\":\"mgt1\",\"initial-cluster-token\":\"t7\","
+		"\"initial-advertise-peer-urls\":\"https://a:1\"}",
+		0600);
+	supervisor_look(rig.client);
+	rig_wait_until(rig_is_stopped);
+	restored = 1;
+	supervisor_restore(rig.client, "snapshots/one", true, on_restored, NULL);
+	/* the answer to a later order shows that the supervisor has read this one */
+	supervisor_stop(rig.client);
+	rig_wait_until(rig_is_stopped);
+
+	fd = open(fifo, O_WRONLY | O_CLOEXEC);
+	ck_assert_int_eq(write(fd, version, strlen(version)), strlen(version));
+	close(fd);
+	rig_wait_until(is_restored);
+	ck_assert_msg(restored == 0, "%s", restored_why);
+	ck_assert(rig_exists("etcd/data"));
+}
+END_TEST
+
 /* ---- other clients ---- */
 
 START_TEST(what_is_no_order_does_no_harm)
@@ -134,6 +169,7 @@ static Suite *make_suite(void)
 	tcase_add_checked_fixture(tcase, rig_setup, rig_teardown);
 	tcase_add_test(tcase, a_snapshot_lies_in_the_folder_of_etcd);
 	tcase_add_test(tcase, a_snapshot_becomes_the_data_folder);
+	tcase_add_test(tcase, a_restore_waits_for_the_version_of_etcd);
 	tcase_add_test(tcase, what_is_no_order_does_no_harm);
 	suite_add_tcase(suite, tcase);
 	return suite;
