@@ -189,7 +189,8 @@ def test_there_and_back_under_load(moving):
     writer.assert_gap(MOVE_GAP)
     wait_until(lambda: not any(m.etcd.running for m in members), 30, "the members' own etcd to be ended")
     for member in members:
-        assert [n for n in os.listdir(member.etcd_path()) if n.startswith("data")] != ["data"]
+        wait_until(lambda m=member: not os.path.exists(m.etcd_path("data")), 30, f"{member.title} to archive its data")
+        assert [name for name in os.listdir(member.etcd_path()) if name.startswith("data-")], "nothing is thrown away"
 
 
 def works(site, members, node):
