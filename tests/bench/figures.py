@@ -23,14 +23,14 @@ class Section(NamedTuple):
 
 # What comes last is cut off first when the time is over.
 SECTIONS = (
-    Section("define", 150, "--nodes 100 --rounds 1"),
-    Section("shutdown", 130, "--nodes 100 --runs 1"),
-    Section("failover", 170, "--nodes 100 --kills 1"),
-    Section("nodes", 420, "--nodes 100 --idle 1"),
-    Section("hardware", 60, "--nodes 30 --requests 20 --rounds 1"),
+    Section("define", 300, "--nodes 100 --rounds 1"),
+    Section("shutdown", 180, "--nodes 100 --runs 1"),
+    Section("failover", 260, "--nodes 100 --kills 1"),
+    Section("nodes", 600, "--nodes 100 --idle 1"),
+    Section("hardware", 90, "--nodes 30 --requests 20 --rounds 1"),
     Section("members", 600, "--seconds 1 3 5"),
     Section("following", 560, "--nodes 48 --own-runs 0", needs_confluent=True),
-    Section("installing", 900, "--nodes 30 --only agent", needs_confluent=True),
+    Section("installing", 1500, "--nodes 30 --only agent", needs_confluent=True),
 )
 
 
@@ -63,7 +63,7 @@ def main() -> int:
     names = [section.name for section in SECTIONS]
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("sections", nargs="*", help=f"only these, of {', '.join(names)}")
-    parser.add_argument("--minutes", type=float, default=45, help="for all together (default: 45)")
+    parser.add_argument("--minutes", type=float, default=60, help="for all together (default: 60)")
     parser.add_argument("--small", action="store_true", help="tiny sizes, to see that the benchmarks work")
     parser.add_argument("--output", type=argparse.FileType("w"), default=sys.stdout, metavar="FILE")
     args = parser.parse_args()
