@@ -5,7 +5,8 @@
 set -eu
 releases='0.1.0 31bbb0f
 0.2.0 d44c2b48
-0.3.0 dbf16303'
+0.3.0 dbf16303
+0.4.0 cb1c2508'
 
 fail() {
 	echo "released.sh: $*" >&2

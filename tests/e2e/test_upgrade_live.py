@@ -14,7 +14,7 @@ from harness.process import Process
 from harness.standin import StandIn
 from harness.wait import wait_until
 
-FORMER = [pytest.param("0.2.0", marks=pytest.mark.slow), released.LAST]
+FORMER = [pytest.param("0.2.0", marks=pytest.mark.slow), "0.3.0", released.LAST]
 
 
 def server(site, title, old):

@@ -22,7 +22,7 @@ from .world import World
 RELEASED = os.environ.get("RELEASED")
 FOLDER = os.path.join(os.path.dirname(__file__), "..", "released")
 MEMBERS = ("mgt1", "mgt2", "mgt3")
-LAST = "0.3.0"  # as in ./bootstrap; a test that needs the programs of another release has to be marked `slow`
+LAST = "0.4.0"  # a test has to be marked `slow` if its release is not among the RECENT_RELEASES of ./bootstrap
 
 
 def programs(release="0.1.0"):
