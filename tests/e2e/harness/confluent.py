@@ -182,6 +182,30 @@ class System:
         self.names.close()
 
 
+def install_inside(home):
+    shutil.copy(pathlib.Path(__file__).with_name("confluent_inside.py"), f"{home}/run")
+
+
+def call_inside(home, function, *args, timeout=60):
+    """The result of a function of confluent_inside.py, which confluent runs for its debug socket. See
+    install_inside()."""
+    line = ("import sys; sys.path += {'/run/confluent'} - {*sys.path}; "
+            f"__import__('confluent_inside').call({json.dumps([function, *args])!r})\n")
+    with socket.socket(socket.AF_UNIX) as debug:
+        debug.settimeout(timeout)
+        debug.connect(f"{home}/run/dbg.sock")
+        debug.sendall(line.encode())
+        said = b""
+        while not (found := re.search(rb"result: (.*)\n>>> ", said)):
+            more = debug.recv(1 << 20)
+            if not more:
+                raise ConnectionError("confluent has closed its debug socket")
+            said += more
+            if b"Traceback" in said and said.endswith(b">>> "):
+                raise RuntimeError(said.decode())
+    return json.loads(found[1])
+
+
 class Confluent:
     """It runs as root. `folder` is its /etc/confluent, `logs` its /var/log/confluent."""
 
@@ -191,7 +215,7 @@ class Confluent:
         self.socket = f"{home}/run/api.sock"
         os.makedirs(f"{self.folder}/cfg", 0o700)
         os.makedirs(f"{home}/run")
-        shutil.copy(pathlib.Path(__file__).with_name("confluent_inside.py"), f"{home}/run")
+        install_inside(home)
 
     def start(self):
         """Its Process. It does not answer yet."""
@@ -246,23 +270,8 @@ class Confluent:
             answer = connection.getresponse()
             return answer.status, answer.read()
 
-    def inside(self, function, *args, timeout=60):
-        """The result of a function of confluent_inside.py, which confluent runs for its debug socket."""
-        line = ("import sys; sys.path += {'/run/confluent'} - {*sys.path}; "
-                f"__import__('confluent_inside').call({json.dumps([function, *args])!r})\n")
-        with socket.socket(socket.AF_UNIX) as debug:
-            debug.settimeout(timeout)
-            debug.connect(f"{self.home}/run/dbg.sock")
-            debug.sendall(line.encode())
-            said = b""
-            while not (found := re.search(rb"result: (.*)\n>>> ", said)):
-                more = debug.recv(1 << 20)
-                if not more:
-                    raise ConnectionError("confluent has closed its debug socket")
-                said += more
-                if b"Traceback" in said and said.endswith(b">>> "):
-                    raise RuntimeError(said.decode())
-        return json.loads(found[1])
+    def inside(self, *args, **kwargs):
+        return call_inside(self.home, *args, **kwargs)
 
 
 class Bmc:

@@ -42,6 +42,7 @@ class Server:
 
     confluent = None  # the real one
     host = None  # of a wire
+    helper_program = AGENT  # of guard and bridge
 
     def __init__(self, agent, version):
         self.agent, self.title, self.version = agent, agent.title, version
@@ -77,11 +78,11 @@ class Server:
         if name == "agent":
             self.agent.start()
             return
-        enter = self.agent.enter
+        enter, program = self.agent.enter, self.helper_program
         if name == "guard":
-            process = Guard(AGENT, self.agent.config_file, self.agent.config["hardware"]["guard"], enter).process
+            process = Guard(program, self.agent.config_file, self.agent.config["hardware"]["guard"], enter).process
         elif name == "bridge":
-            process = Process(name, [*enter, AGENT, "-c", self.agent.config_file, "--bridge"])
+            process = Process(name, [*enter, program, "-c", self.agent.config_file, "--bridge"])
         else:
             process = self.start_confluent()
             self.group.add(process)
@@ -321,25 +322,20 @@ class Cable:
         self.lab.cut_off(self.agent, down={"pass": False, "blackhole": True}[mode])
 
 
-class RealSite(StandInSite, Lab):
-    """`bmcs` has the BMCs by their nodes. Their consoles answer in upper case."""
+class RealConfluents(StandInSite):
+    """For a site on a wire. `bmcs` has the BMCs by their nodes. Their consoles answer in upper case."""
 
     # Confluent prints the exception of a call that it drops. Version 4 prints one about _write_appdata when it writes
     # to a leader that has gone.
     COMPLAINT = r"(?m)^(Exception|(Value|Key|Type|Index|Attribute)Error)\((?!.*_write_appdata).*\)$"
 
-    def __init__(self, etcds=1, **cluster):
+    def __init__(self, **cluster):
         if not shutil.which("ipmi_sim"):
             missing("ipmi_sim is not installed")
-        super().__init__(etcds=etcds, **cluster)
+        super().__init__(**cluster)
         self.outside = self.wire.host("nodes")
         self.serial = Serial(self.outside.run(Serial.listen))
         self.bmcs, self.confluents = {}, []
-
-    def agent(self, title, start=True, **kwargs):
-        made = super().agent(title, start, **kwargs)
-        made.proxies = [Cable(self, made)]
-        return made
 
     def server(self, title):
         server = RealServer(self.agent(title, start=False, name=title), self.outside)
@@ -387,6 +383,18 @@ class RealSite(StandInSite, Lab):
         for confluent in self.confluents:
             confluent.system.close()
         return found
+
+
+class RealSite(RealConfluents, Lab):
+    """With an external etcd."""
+
+    def __init__(self, etcds=1, **cluster):
+        super().__init__(etcds=etcds, **cluster)
+
+    def agent(self, title, start=True, **kwargs):
+        made = super().agent(title, start, **kwargs)
+        made.proxies = [Cable(self, made)]
+        return made
 
 
 Site = RealSite if CONFLUENT else StandInSite

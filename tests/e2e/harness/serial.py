@@ -34,19 +34,27 @@ class Serial:
     def __init__(self, listener):
         self.listener = listener
         self.port = self.listener.getsockname()[1]
+        self.connections = []
         threading.Thread(target=self._accept, daemon=True).start()
 
     @staticmethod
     def listen(address=""):
         return socket.create_server((address, 0))
 
+    def print(self, line):
+        """On the console of each node. A BMC that does not read loses it."""
+        for conn in list(self.connections):
+            with contextlib.suppress(OSError):
+                conn.send(line.encode() + b"\r\n", socket.MSG_DONTWAIT)
+
     def _accept(self):
         with contextlib.suppress(OSError):
             while True:
                 threading.Thread(target=self._talk, args=(self.listener.accept()[0],), daemon=True).start()
 
-    @staticmethod
-    def _talk(conn):
+    def _talk(self, conn):
+        self.connections.append(conn)
         with contextlib.suppress(OSError), conn:
             while data := conn.recv(4096):
                 conn.sendall(data.upper())
+        self.connections.remove(conn)

@@ -1,0 +1,144 @@
+"""Faults in random order on a site as it is shipped, under two writers. No acknowledged write is lost, no confluent is
+ended, and afterwards each console is logged by exactly one member.
+
+FAULT_SEED chooses the order, the servers and the durations. The sequence does not depend on the machine's speed."""
+
+import os
+import random
+
+import pytest
+
+from harness.load import TIMEOUT, Refused, Writer
+from harness.shipped import ShippedSite
+
+pytestmark = [pytest.mark.confluent, pytest.mark.needs("root")]
+
+SEED = int(os.environ.get("FAULT_SEED", "1"))
+NODES = 50  # that are written to
+# Seconds. The lease is suspended after 3 and expires after 6. After a short pause, a fault hits a site that recovers.
+DURATIONS, PAUSES = (1, 3, 5, 8, 12), (0.5, 1, 3, 8)
+
+FAULTS = {
+    "all are cut off": lambda site, _: site.cut(*site.servers),
+    "{} is cut off": lambda site, server: site.cut(server),
+    "all etcds stall": lambda site, _: site.stalled("etcd", *site.servers),
+    "the etcd of {} stalls": lambda site, server: site.stalled("etcd", server),
+    "the agent of {} stalls": lambda site, server: site.stalled("agent", server),
+    "the agent of {} restarts": lambda site, server: site.terminated("agent", server),
+    "the bridge of {} is killed": lambda site, server: site.killed("bridge", server),
+    "the bridge of {} restarts": lambda site, server: site.terminated("bridge", server),
+    "the bridge of {} stalls": lambda site, server: site.stalled("bridge", server),
+    "the confluent of {} stalls": lambda site, server: site.stalled("confluent", server),
+    "{} has no power": lambda site, server: site.without_power(server),
+}
+
+
+def schedule(servers, seconds, pauses):
+    """Yields (fault, server, duration, pause) for that time. No fault comes again before all others have come."""
+    chance, deck = random.Random(SEED), []
+    while seconds > 0:
+        deck = deck or chance.sample(list(FAULTS), len(FAULTS))
+        duration, pause = chance.choice(DURATIONS), chance.choice(pauses)
+        yield deck.pop(), chance.choice(servers), duration, pause
+        seconds -= duration + pause
+
+
+def write_at_agent(server, node, attribute, value):
+    frames = server.agent.request("update", f"/nodes/{node}/attributes/current", {attribute: value}, TIMEOUT)
+    if any("error" in frame for frame in frames):
+        raise Refused(str(frames))
+
+
+def write_at_confluent(server, node, attribute, value):
+    if server.confluent:
+        frames = server.confluent.ask("update", f"/nodes/{node}/attributes/current", {attribute: value}, TIMEOUT)
+        refusal = [frame for frame in frames if "error" in frame]
+    else:
+        refusal = server.control("write", "_rpc_master_set_node_attributes", None, {node: {attribute: value}}, False,
+                                 timeout=TIMEOUT)
+    if refusal:
+        raise Refused(str(refusal))
+
+
+class AttributeWriter(Writer):
+    """Writes at the servers by turns. No write replaces another, so each one can be found at the end."""
+
+    def __init__(self, servers, title, write):
+        self.title = title
+        super().__init__(lambda number: write(servers[number % len(servers)], *self.change(number)))
+
+    def change(self, number):
+        return f"w{number % NODES + 1}", f"custom.{self.title}{number // NODES}", f"write{number}"
+
+    def acknowledged(self):
+        return [self.change(number) for number in self.kept]
+
+
+def has_all(server, changes):
+    at_agent = {}
+    for frame in server.agent.request("retrieve", f"/noderange/w1-w{NODES}/attributes/current"):
+        for node, attributes in frame.get("databynode", {}).items():
+            at_agent.setdefault(node, {}).update(attributes)
+    for place, nodes in (("agent", at_agent), ("confluent", server.state()["nodes"])):
+        lost = [(node, attribute) for node, attribute, value in changes
+                if nodes.get(node, {}).get(attribute, {}).get("value") != value]
+        assert not lost, f"the {place} of {server} lacks {len(lost)} of {len(changes)} writes, such as {lost[:5]}"
+    return True
+
+
+def writing_works(site, writers):
+    """Waits until each server has acknowledged a further write of each writer."""
+    size = len(site.servers)
+    for writer in writers:
+        def everywhere(writer=writer, before=frozenset(writer.kept)):
+            assert len({number % size for number in set(writer.kept) - before}) == size, writer.last_error
+            return True
+        site.wait(everywhere, f"each {writer.title} to take writes")
+
+
+def disturb(site, seconds, pauses=PAUSES):
+    site.run(f"nodedefine w1-w{NODES}")
+    writers = [AttributeWriter(site.servers, "agent", write_at_agent),
+               AttributeWriter(site.servers, "confluent", write_at_confluent)]
+    try:
+        writing_works(site, writers)
+        for fault, server, duration, pause in schedule(site.servers, seconds, pauses):
+            site.note(f"FAULT: {fault.format(server)} for {duration} s")
+            with FAULTS[fault](site, server):
+                site.supervise(duration)
+            site.supervise(pause)
+        site.heal()
+        writing_works(site, writers)
+    finally:
+        for writer in writers:
+            writer.close()
+        # The report of a failure has only the end of the logs.
+        for when, text in site.notes:
+            if text.startswith("FAULT"):
+                print(f"{when - site.began:9.3f} {text}")
+    changes = [change for writer in writers for change in writer.acknowledged()]
+    site.seen(f"seed {SEED}: " + ", ".join(f"{len(one.kept)} writes at the {one.title}s" for one in writers))
+    site.wait(lambda: all(has_all(server, changes) for server in site.servers), "all acknowledged writes")
+    site.wait_for_consoles()
+    # Release 0.4.0 kills its confluent when it loses its lease.
+    ended = [f"{server}: {text}" for server, text in site.ended_confluents() if server.title not in site.releases]
+    assert not ended, f"healthy confluents were ended: {ended}"
+
+
+@pytest.mark.essential
+@pytest.mark.takes(90)
+def test_a_minute_of_faults_costs_no_write_no_confluent_and_no_console(worlds):
+    worlds.append(ShippedSite())
+    disturb(worlds[-1].start(), 60, PAUSES[:2])
+
+
+@pytest.mark.takes(660)
+def test_ten_minutes_of_faults_cost_no_write_no_confluent_and_no_console(worlds):
+    worlds.append(ShippedSite())
+    disturb(worlds[-1].start(), 600)
+
+
+@pytest.mark.takes(240)
+def test_faults_beside_a_member_of_a_former_release_cost_only_its_own_confluent(worlds):
+    worlds.append(ShippedSite(releases={"mgt2": "0.4.0"}))
+    disturb(worlds[-1].start(), 180)
