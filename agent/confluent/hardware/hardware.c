@@ -310,9 +310,6 @@ struct hardware *hardware_new(const struct hardware_config *config)
 {
 	struct hardware *hardware = xcalloc(1, sizeof(*hardware));
 	struct relay_config relay = {
-		.backend = {.loop = config->rt->loop,
-			.name = config->rt->identity->name,
-			.channel = config->channel},
 		.patience = usec_add(config->rt->conf->member.ttl, TAKEOVER_MAX),
 		.follows = config->supply_new != NULL,
 		.manager = hardware_on_manager,
@@ -335,7 +332,7 @@ struct hardware *hardware_new(const struct hardware_config *config)
 	hardware->program = program_new(config->rt->loop, config->rt->conf->hardware.socket);
 	serve_init(&hardware->serve, config->rt->loop, hardware->program,
 		config->rt->conf->paths.state_dir);
-	relay.backend.program = hardware->program;
+	hardware_backend_env(hardware, &relay.backend);
 	hardware->relay = relay_new(&relay);
 	hardware_watch_outages(hardware);
 	program_observe(hardware->program, &observer);
@@ -365,6 +362,16 @@ const struct api_hardware *hardware_api(const struct hardware *hardware)
 const struct relay_totals *hardware_relay_totals(const struct hardware *hardware)
 {
 	return relay_totals(hardware->relay);
+}
+
+void hardware_backend_env(const struct hardware *hardware, struct backend_env *ret)
+{
+	*ret = (struct backend_env){
+		.loop = hardware->config.rt->loop,
+		.name = hardware->config.rt->identity->name,
+		.program = hardware->program,
+		.channel = hardware->config.channel,
+	};
 }
 
 int hardware_open(struct hardware *hardware, struct link_stream *stream, const char *member,

@@ -15,6 +15,7 @@
 
 struct api_database;
 struct api_hardware;
+struct backend_env;
 struct channel;
 struct guard_client;
 struct hardware;
@@ -43,6 +44,8 @@ struct hardware *hardware_new(const struct hardware_config *config);
 void hardware_free(struct hardware *hardware);
 const struct api_hardware *hardware_api(const struct hardware *hardware);
 const struct relay_totals *hardware_relay_totals(const struct hardware *hardware);
+/* Fills in what is needed to connect to the program of any member (hardware/backend.h). */
+void hardware_backend_env(const struct hardware *hardware, struct backend_env *ret);
 /* True: the program is a confluent that follows this agent. False: it is fed. */
 bool hardware_is_followed(const struct hardware *hardware);
 /* The `self` of the supply that supply_new has created; NULL: the program is fed. */
