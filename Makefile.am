@@ -59,20 +59,6 @@ check-sanitized:
 	$(MAKE) $(AM_MAKEFLAGS) check \
 		TESTS='$(filter-out $(lint_tests) tests/sim/mutations.sh,$(TESTS))'
 
-# The same without the programs that take 10 s of processor time or more under sanitizers. The default check runs those
-# with check-long, in a build without sanitizers.
-LONG_UNIT_TESTS = %/test_backup_keys %/store/test_damage %/test_migration %/test_noderange_limits \
-	%/test_relocate %/rescue/test_rescue %/test_splice %/test_planner %/test_plan %/test_host %/test_resources \
-	%/test_write %/test_rekeyer
-.PHONY: check-sanitized-short check-long
-check-sanitized-short:
-	$(MAKE) $(AM_MAKEFLAGS) check \
-		check_PROGRAMS='$(filter-out $(LONG_UNIT_TESTS),$(check_PROGRAMS))' \
-		TESTS='$(filter-out $(lint_tests) tests/sim/mutations.sh $(LONG_UNIT_TESTS),$(TESTS))'
-check-long:
-	$(MAKE) $(AM_MAKEFLAGS) check check_PROGRAMS='$(filter $(LONG_UNIT_TESTS),$(check_PROGRAMS))' \
-		TESTS='$(filter $(LONG_UNIT_TESTS),$(TESTS))'
-
 # For an answer in two minutes: the unit tests and the lints, not what is simulated or replayed.
 .PHONY: check-quick
 check-quick:

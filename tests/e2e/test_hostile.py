@@ -13,8 +13,6 @@ from harness.required import missing
 from harness.wait import wait_until
 from harness.wire import Session
 
-pytestmark = pytest.mark.sanitized
-
 
 @pytest.mark.parametrize("pause", [0.2, 0.6, 0.9, 1.2, 1.4])
 @pytest.mark.usefixtures("short_leases")

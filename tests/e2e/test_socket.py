@@ -14,8 +14,6 @@ from harness.agent import AGENT
 from harness.wait import wait_until
 from harness.wire import JSON, TEXT, Session
 
-pytestmark = pytest.mark.sanitized
-
 HERE = os.path.dirname(os.path.abspath(__file__))
 
 

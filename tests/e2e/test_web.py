@@ -25,8 +25,6 @@ from harness.released import use_released
 from harness.required import missing
 from harness.wait import wait_until
 
-pytestmark = pytest.mark.sanitized
-
 HERE = os.path.dirname(os.path.abspath(__file__))
 RULES = os.path.join(HERE, "../../etc/prometheus-alerts.yml")
 MARKUP = "<img src=x onerror=alert(1)> <b>\"new\" & 'disks'</b></script>"
