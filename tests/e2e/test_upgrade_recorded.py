@@ -1,5 +1,6 @@
 """What releases from 0.2.0 on stored opens whole: built-in etcd, snapshots, bundle, cache, users, and confluent."""
 
+import json
 import os
 import pathlib
 import subprocess
@@ -7,7 +8,7 @@ import subprocess
 import pytest
 
 from harness import released
-from harness.answers import ask, bundle_format, check_answers, check_secrets
+from harness.answers import ask, bundle_format, check_answers, check_secrets, told
 from harness.backup import collective, load as load_dump
 from harness.findings import wait_finding
 from harness.following_services import MASTER_KEY, UUID, FollowingServices
@@ -24,10 +25,10 @@ def shipped(name):
 # Module scope also keeps these tests on one worker, where none waits for the addresses of another.
 @pytest.fixture(name="recordings", scope="module")
 def load_recordings():
-    return {release: load(release, "collective.json") for release in ("0.2.0", "0.3.0")}
+    return {release: load(release, "collective.json") for release in ("0.2.0", "0.3.0", "0.4.0")}
 
 
-@pytest.fixture(name="recorded", params=[pytest.param("0.2.0", marks=pytest.mark.slow), "0.3.0"])
+@pytest.fixture(name="recorded", params=[pytest.param("0.2.0", marks=pytest.mark.slow), "0.3.0", "0.4.0"])
 def choose_recording(request, recordings):
     return recordings[request.param]
 
@@ -67,6 +68,30 @@ def check_earlier_snapshot(member, recorded):
     check_secrets(member, recorded)
 
 
+def check_changes(member, recorded):
+    changes = json.loads(told(member, "collective", "history", "--changes", "-n", "1000", "--json"))
+    assert [entry for entry in recorded["changes"] if entry not in changes["history"]] == []
+
+
+def check_stop(member, stopped):
+    """The recorded stop keeps another server from stopping, until it is ended."""
+    answer = member.collective("drain", member.title, "--stop")
+    assert answer.rc == 1 and stopped in answer.out + answer.err, answer
+    collective(member, "undrain", stopped)
+    assert not member.world.etcd.list(member.world.key("drains/"))
+
+
+def check_config(member, text, tmp_path):
+    """The recorded file brings a node back, and is written the same again."""
+    old, new = (tmp_path / name / "collective-config.json" for name in ("old", "new"))
+    old.parent.mkdir()
+    old.write_text(text, "utf-8")
+    member.run("noderemove n5")
+    collective(member, "restore", str(old.parent), "--merge")
+    collective(member, "dump", str(new.parent), "--config")
+    assert new.read_text("utf-8") == text
+
+
 def check_shared_finding(reader, owner, status):
     """The owner is stopped meanwhile, because it would correct its key."""
     site = reader.world
@@ -103,6 +128,10 @@ def test_the_built_in_etcd_opens_whole(recorded_site, members, recorded, tmp_pat
         check_secrets(member, recorded)
     check_accounts(members[0], recorded, tmp_path)
     wait_until(lambda: not any(map(has_expired, certificates)), 30, "all certificates to be renewed")
+    if "changes" in recorded:
+        check_changes(members[0], recorded)
+        check_stop(members[0], recorded["stopped"])
+        check_config(members[0], recorded["config"], tmp_path)
 
     # the recorded authority admits a server, and the recorded key opens the secrets there
     with recorded_site.set_up():
@@ -172,10 +201,11 @@ def test_an_enabled_confluent_stays_enabled_and_can_be_disabled(recorded_site, r
     assert not os.listdir(services.units)
 
 
-@pytest.mark.slow  # needs root
+@pytest.mark.needs("root")
+@pytest.mark.parametrize("release", [pytest.param("0.3.0", marks=pytest.mark.slow), "0.4.0"])
 @pytest.mark.takes(15)
-def test_a_following_confluent_goes_on_following_and_can_be_disabled(recorded_site, request):
-    enabled = load("0.3.0", "confluent.json")
+def test_a_following_confluent_goes_on_following_and_can_be_disabled(recorded_site, request, release):
+    enabled = load(release, "confluent.json")
     mgt1 = recorded_site.agent("mgt1", start=False)
     services = FollowingServices(mgt1, shipped)
     request.addfinalizer(services.close)

@@ -25,7 +25,7 @@ from harness.services import CONFLUENT, DROP_IN, Services  # noqa: E402 (needs t
 from harness.wait import wait_until  # noqa: E402 (needs the path)
 
 RELEASE, COMMIT = "0.2.0", "d44c2b48"
-SPARE = 100
+SPARE = 200
 YEAR = 365 * 86400
 BOOT_ID = pathlib.Path("/proc/sys/kernel/random/boot_id").read_text("ascii").strip()
 # 0.1.0 accepted these, 0.2.0 refuses them.

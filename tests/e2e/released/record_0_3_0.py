@@ -50,9 +50,9 @@ def share_finding(site, member):
     return {"value": site.etcd.get(site.key(f"status/{member.title}")).value, "text": finding["text"]}
 
 
-def record_collective(site):
+def record_collective(site, release=RELEASE, add_news=None):
     """With users, orders in the history, a shared finding, and a snapshot whose key only snapshot-keys.json has."""
-    members = former.found(site, RELEASE)
+    members = former.found(site, release)
     mgt1 = members["mgt1"]
     for order in ORDERS:
         succeed(mgt1, *order)
@@ -61,24 +61,25 @@ def record_collective(site):
     former.fill(site, members)
     earlier = json.loads(succeed(mgt1, "snapshot", "--json"))["made"]
     change_key(site.agents)
-    content = former.describe(site, mgt1)
+    content = add_news(site, mgt1) if add_news else {}
+    content |= former.describe(site, mgt1)
     succeed(mgt1, "dump", os.path.join(site.folder, "dump"), "--skipkeys")
     with open(os.path.join(site.folder, "dump", "main.json"), encoding="utf-8") as f:
         dump = json.load(f)
     content["status"] = share_finding(site, members["mgt3"])
-    former.save(site, RELEASE, "collective.json", {
+    former.save(site, release, "collective.json", {
         **content, "earlier_snapshot": earlier, "accounts": {kind: dump[kind] for kind in ("users", "usergroups")}})
 
 
-def shipped(name):
-    return subprocess.run(["git", "show", f"{COMMIT}:etc/{name}"], cwd=HERE, check=True, text=True,
+def shipped(commit, name):
+    return subprocess.run(["git", "show", f"{commit}:etc/{name}"], cwd=HERE, check=True, text=True,
                           capture_output=True).stdout
 
 
-def record_confluent(site):
+def record_confluent(site, release=RELEASE, commit=COMMIT):
     """A confluent with two nodes and a user is enabled and follows; the agent's files are in /etc/collective."""
-    mgt1 = former.server(site, "mgt1", RELEASE)
-    services = FollowingServices(mgt1, shipped)
+    mgt1 = former.server(site, "mgt1", release)
+    services = FollowingServices(mgt1, lambda name: shipped(commit, name))
     try:
         services.make_certificate()
         with open(mgt1.path("service.cfg"), "w", encoding="ascii") as f:
@@ -94,7 +95,7 @@ def record_confluent(site):
                    "secrets": record.secrets(mgt1, ["n1"])}
         services.stop_all()
         services.systemctl("stop", AGENT)
-        former.save(site, RELEASE, "confluent.json", content, units=services.units, collective=services.agent_folder)
+        former.save(site, release, "confluent.json", content, units=services.units, collective=services.agent_folder)
     finally:
         services.close()
 
