@@ -158,6 +158,8 @@ static int check_configuration(const char *path)
 		conf_problems_print(&problems, stderr);
 		return EXIT_FAILURE;
 	}
+	if (*problems.unsafe.text)
+		fprintf(stderr, "collectived: warning: %s\n", problems.unsafe.text);
 	printf("%s: no problems\n", path ? path : conf_default_path);
 	return EXIT_SUCCESS;
 }

@@ -68,6 +68,7 @@ static void trial_etcd(const struct trial *t)
 {
 	struct installed *installed = installed_new(&(struct installed_config){.loop = t->loop,
 		.program = t->conf->etcd.program,
+		.trusted = t->conf->trusted,
 		.advisory = true,
 		.changed = trial_on_etcd,
 		.arg = t->loop});

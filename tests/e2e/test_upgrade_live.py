@@ -6,6 +6,7 @@ import pytest
 
 from harness import detached, released
 from harness.agent import COMMAND
+from harness.findings import wait_finding, wait_no_finding
 from harness.following import Site
 from harness.guard import Guard
 from harness.installer import STEPS, Installer, arm
@@ -148,12 +149,44 @@ def test_each_version_joins_the_other_and_reaches_its_nodes(own_site, request, f
                        30, f"{asked.title} to reach n{number} through {manager.title}")
 
 
+@pytest.mark.needs("root")
+@pytest.mark.takes(15)
+@pytest.mark.parametrize("option", ["paths.state_dir", "etcd.program"])
+def test_a_path_that_others_can_change_is_a_finding_and_prevents_no_start(own_site, option):
+    site = own_site()
+    mgt1 = released.use_released(site.agent("mgt1", start=False, name="mgt1"), release="0.3.0")
+    section, name = option.split(".")
+    folder = os.path.join(mgt1.home, "staff")
+    os.mkdir(folder)
+    os.chown(folder, 0, 50)
+    os.chmod(folder, 0o2775)
+    os.symlink(mgt1.config[section][name], os.path.join(folder, name))
+    mgt1.config[section][name] = os.path.join(folder, name)
+    mgt1.start().invite("mgt2")
+    site.settled([mgt1])
+    mgt1.run("nodedefine n1")
+    mgt1.term()
+    assert not detached.end(mgt1.home)
+
+    released.use_released(mgt1, False).start()
+    site.settled([mgt1])
+    mgt1.run("noderename n1 n2")
+    text = wait_finding(mgt1, "config_unsafe")["text"]
+    assert option in text and f"chmod go-w {folder}" in text
+    os.chmod(folder, 0o2755)
+    wait_no_finding(mgt1, "config_unsafe")
+
+
 class ReleasedSite(Site):
-    """Agents, guards and bridges are those of the last release at first."""
+    """Agents, guards and bridges are those of the release at first."""
+
+    def __init__(self, release):
+        self.release = release
+        super().__init__()
 
     def server(self, title):
         made = super().server(title)
-        agent = released.use_released(made.agent, True, released.LAST)
+        agent = released.use_released(made.agent, True, self.release)
         made.processes["guard"] = Guard(agent.program, agent.config_file, agent.config["hardware"]["guard"],
                                         agent.enter).process
         made.processes["bridge"] = Process("bridge", [*agent.enter, agent.program, "-c", agent.config_file, "--bridge"])
@@ -176,10 +209,10 @@ def check_following(site, node):
         assert "state" in site.servers[0].agent.request("retrieve", f"/nodes/n{number}/power/state")[0]
 
 
-@pytest.mark.slow
 @pytest.mark.takes(10)
-def test_bridge_and_guard_outlive_the_upgrade_of_their_agent(worlds):
-    worlds.append(ReleasedSite())
+@pytest.mark.parametrize("release", [pytest.param("0.3.0", marks=pytest.mark.slow), released.LAST])
+def test_bridge_and_guard_outlive_the_upgrade_of_their_agent(worlds, release):
+    worlds.append(ReleasedSite(release))
     site = worlds[-1].start(2)
     first, second = site.servers
     processes = [dict(one.processes) for one in site.servers]

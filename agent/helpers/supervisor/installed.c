@@ -69,8 +69,12 @@ int installed_check_owner(const struct installed *installed, const char *path, s
 {
 	const char *trusted = geteuid() == 0 ? " root " : OWNER_NOT_CONFLUENT;
 	struct stat file;
-	int rc = installed->config.program ? owner_check(path, trusted, NULL, &file, err) : 0;
+	int rc;
 
+	if (!installed->config.program ||
+		(installed->config.trusted && !installed->config.advisory))
+		return 0;
+	rc = owner_check(path, trusted, NULL, &file, err);
 	return rc < 0 ? err_wrap(err, rc, "%s (etcd.program) is not run", path) : 0;
 }
 
@@ -271,7 +275,8 @@ static void installed_ask(struct installed *installed, struct candidate *c)
 	c->again = installed_check_owner(installed, c->path, &c->error) < 0;
 	installed->unknown =
 		c->again && installed->config.advisory &&
-		owner_check(c->path, OWNER_NOT_CONFLUENT, NULL, &(struct stat){0}, NULL) == 0;
+		(installed->config.trusted || owner_check(c->path, OWNER_NOT_CONFLUENT, NULL,
+						      &(struct stat){0}, NULL) == 0);
 	c->again = c->again ||
 		   child_new(&installed->child, installed->config.loop, &options, &c->error) < 0;
 }

@@ -22,6 +22,7 @@ struct installed_config {
 	const char *const *folders; /* NULL-terminated; NULL: the system's */
 	/* The caller will not start etcd. A program that only etcd's user may run is then no error, and its version is "unknown". */
 	bool advisory;
+	bool trusted;		    /* only root can have set etcd.program */
 	void (*changed)(void *arg); /* from the loop, after each check */
 	void *arg;
 };
@@ -52,7 +53,8 @@ struct installed_files installed_stat(const char *program);
 
 /* The test of ownership for etcd.program and the tools beside it. Root runs only what no other user can change. etcd's own
  * user also runs the files of a release archive, which keep the uid of their builder, but none of confluent's user.
- * Without that option every program passes: nobody but root has chosen the system's folders. */
+ * Without that option every program passes: nobody but root has chosen the system's folders. So does a trusted one,
+ * unless the caller is advisory and need not run it. */
 int installed_check_owner(
 	const struct installed *installed, const char *path, struct err *err) MUST_CHECK;
 

@@ -522,6 +522,7 @@ static int supervisor_serve(struct supervisor *s, const struct conf *conf, struc
 {
 	const struct installed_config installed = {.loop = s->loop,
 		.program = conf->etcd.program,
+		.trusted = conf->trusted,
 		.changed = supervisor_on_installed,
 		.arg = s};
 	int rc =

@@ -16,11 +16,13 @@
 #include <stdint.h>
 #include <string.h>
 #include <strings.h>
+#include <unistd.h>
 
 #include "base/buf.h"
 #include "base/err.h"
 #include "base/file.h"
 #include "base/mem.h"
+#include "base/owner.h"
 #include "base/text.h"
 #include "base/textfile.h"
 #include "conf/option.h"
@@ -461,12 +463,23 @@ int conf_parse_string(struct conf **ret, const char *text, size_t len, const cha
 	return 0;
 }
 
+/* Call it before the file is read. The links on the way count, too: their owner could switch files after the test. */
+static bool conf_file_is_trusted(const char *path)
+{
+	CLEANUP(freep) char *folder = *path == '/' ? NULL : getcwd(NULL, 0);
+	CLEANUP(freep) char *absolute = folder ? file_join(folder, path) : xstrdup(path);
+	struct stat st;
+
+	return owner_check(absolute, " root ", NULL, &st, NULL) == 0 && S_ISREG(st.st_mode);
+}
+
 /* groups: also check that the groups in the file exist, and all owners. */
 static int conf_read_file(struct conf **ret, const char *path, bool must_exist, bool groups,
 	struct conf_problems *problems)
 {
 	CLEANUP(conf_freep) struct conf *conf = NULL;
 	CLEANUP(buf_done) struct buf text = BUF_INIT(CONF_FILE_MAX);
+	bool trusted = conf_file_is_trusted(path);
 	struct err err;
 	int rc;
 
@@ -481,8 +494,10 @@ static int conf_read_file(struct conf **ret, const char *path, bool must_exist, 
 		return rc;
 	}
 	conf = conf_read_text(&text, path, problems);
-	if (conf)
+	if (conf) {
+		conf->trusted = trusted;
 		rules_check_host(conf, path, groups, problems);
+	}
 	if (problems->n)
 		return -EINVAL;
 	*ret = TAKE(conf);

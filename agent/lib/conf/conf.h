@@ -112,6 +112,8 @@ struct conf {
 		char *target;	    /* "stderr" or a path */
 		struct err refused; /* why root must not open the target; "": it may */
 	} log;
+	/* Only root can change the file, so its paths are used even if they fail the test of ownership. */
+	bool trusted;
 	unsigned line[CONF_OPTIONS]; /* of the option in the file; 0: it is not there */
 };
 
@@ -122,6 +124,8 @@ struct conf_problems {
 		unsigned line; /* 0: the file as a whole */
 		char text[CONF_PROBLEM_TEXT];
 	} at[CONF_PROBLEMS_MAX];
+	/* The first path of a trusted file that fails the test of ownership, which is no error; "": none does. */
+	struct err unsafe;
 };
 
 /* SYSCONFDIR/confluent/collective.conf */

@@ -199,8 +199,11 @@ static void check_owners(const struct rules *r, struct conf *conf, bool all)
 			continue;
 		if (id == CONF_LOG_TARGET && !all)
 			err_set(&conf->log.refused, 0, "'%s' %s", conf->log.target, err.text);
-		else
+		else if (!conf->trusted)
 			rules_add_problem(r, id, "%s", err.text);
+		if (conf->trusted && !*r->problems->unsafe.text)
+			err_set(&r->problems->unsafe, 0, "%s.%s %s", conf_options[id].section,
+				conf_options[id].name, err.text);
 	}
 }
 

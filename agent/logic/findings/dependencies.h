@@ -95,7 +95,7 @@ struct dependencies {
 	bool confluent_outdated;
 	size_t managed; /* nodes; only if confluent is unused */
 
-	const char *reload_error, *needs_restart;
+	const char *reload_error, *needs_restart, *unsafe_path;
 	size_t invalid_keys;
 	const char *invalid_key, *invalid_why; /* one of them; NULL: only the log names them */
 };

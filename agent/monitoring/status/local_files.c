@@ -262,6 +262,8 @@ void local_files_facts(const struct local_files *f, struct dependencies *ret)
 		ret->reload_error = f->found.start.conf.text;
 	else if (f->start_error_lasts)
 		ret->file_error = f->found.start.files.text;
+	if (*f->found.start.unsafe.text)
+		ret->unsafe_path = f->found.start.unsafe.text;
 	ret->file_remedy = f->found.start.remedy;
 	ret->certificates[CERTIFICATE_ETCD] = f->certificates[PEM_CLIENT];
 	ret->certificates[CERTIFICATE_ETCD_CA] = f->certificates[PEM_CA];

@@ -10,6 +10,7 @@
 
 #include "base/file.h"
 #include "base/mem.h"
+#include "base/owner.h"
 #include "base/text.h"
 #include "cluster/files.h"
 #include "conf/conf.h"
@@ -129,6 +130,19 @@ static void check_etcd_data(const char *folder, struct next_start_errors *e)
 	free(roots[0]);
 }
 
+/* The test that the supervisor leaves out for a trusted configuration (supervisor/installed.h). */
+static void check_program_owner(const struct conf *conf, struct err *unsafe)
+{
+	struct stat st;
+	struct err why;
+	const char *owners = OWNER_NOT_CONFLUENT;
+
+	if (stat(conf->paths.etcd_dir, &st) == 0 && st.st_uid == 0)
+		owners = " root ";
+	if (owner_check(conf->etcd.program, owners, NULL, &st, &why) == -EPERM)
+		err_set(unsafe, 0, "etcd.program is not safe: %s", why.text);
+}
+
 static char *identity_stamp(const struct conf *conf)
 {
 	static const char *const files[] = {
@@ -174,6 +188,9 @@ void next_start_check(struct next_start *s, struct next_start_errors *e)
 		err_set(&e->conf, 0, "%s", problems.at[0].text);
 		return;
 	}
+	e->unsafe = problems.unsafe;
+	if (conf->trusted && conf->etcd.program && s->runs_etcd)
+		check_program_owner(conf, &e->unsafe);
 	if (load_identity(&s->cache, conf, &e->files) < 0)
 		return;
 	id = s->cache.identity;

@@ -14,9 +14,10 @@
 struct identity;
 struct runtime;
 
-/* Both errors are "" if it would start. */
+/* `conf` and `files` are "" if it would start. */
 struct next_start_errors {
 	struct err conf, files;
+	struct err unsafe;  /* a path that another user can change, which prevents no start */
 	const char *remedy; /* a constant, for `files`; NULL: restore the file */
 };
 

@@ -121,7 +121,7 @@ static const struct {
 	uid_t user, owner;
 	mode_t mode;
 	const char *error;
-	bool advisory, unknown;
+	bool advisory, unknown, trusted;
 } owners[] = {
 	{0, 0, 0755, "", false, false},
 	{0, 0, 0757, "chmod go-w", false, false},
@@ -133,6 +133,10 @@ static const struct {
 	/* etcd's user, and the files of a release archive */
 	{12346, 12345, 0755, "", false, false},
 	{12346, 12345, 0757, "chmod go-w", false, false},
+	/* only root can have chosen it */
+	{0, 12345, 0755, "", false, false, true},
+	{12346, 12345, 0757, "", false, false, true},
+	{0, 12345, 0757, "", true, true, true},
 };
 
 START_TEST(a_configured_program_runs_only_after_the_test_of_ownership)
@@ -141,8 +145,10 @@ START_TEST(a_configured_program_runs_only_after_the_test_of_ownership)
 	char *folder = test_folder_new();
 	CLEANUP(freep) char *etcd = file_join(folder, "etcd"), *out = file_join(folder, "out");
 	CLEANUP(freep) char *ran = file_join(out, "ran");
-	struct installed_config config = {
-		.program = etcd, .advisory = owners[_i].advisory, .changed = on_changed};
+	struct installed_config config = {.program = etcd,
+		.advisory = owners[_i].advisory,
+		.trusted = owners[_i].trusted,
+		.changed = on_changed};
 	bool runs = !*owners[_i].error && !owners[_i].unknown;
 
 	ck_assert_int_eq(

@@ -358,6 +358,12 @@ START_TEST(each_path_gets_the_test_of_ownership)
 		paths++;
 		(void)!conf_check(path, true, &problems);
 		for (size_t i = 0; i < problems.n; i++)
+			ck_assert_ptr_null(strstr(problems.at[i].text, "not safe"));
+		ck_assert((strstr(problems.unsafe.text, o->name) != NULL) == (geteuid() == 0));
+
+		ck_assert_int_eq(chmod(path, 0646), 0);
+		(void)!conf_check(path, true, &problems);
+		for (size_t i = 0; i < problems.n; i++)
 			found |= strstr(problems.at[i].text, said) != NULL;
 		ck_assert_msg(found == (geteuid() == 0), "%s", text);
 	}
@@ -365,9 +371,11 @@ START_TEST(each_path_gets_the_test_of_ownership)
 }
 END_TEST
 
-START_TEST(a_folder_of_another_user_is_refused)
+START_TEST(only_root_may_choose_a_folder_of_another_user)
 {
 	CLEANUP(freep) char *theirs = file_join(folder, "theirs");
+	CLEANUP(freep) char *file = file_join(folder, "collective.conf");
+	CLEANUP(freep) char *link = file_join(folder, "theirs/link.conf");
 	CLEANUP(freep) char *direct = xasprintf("hardware: { bridge = \"%s/b.sock\"; };", theirs);
 	CLEANUP(freep)
 	char *around = xasprintf("paths: { state_dir = \"%s/new/../theirs\"; };", folder);
@@ -376,6 +384,11 @@ START_TEST(a_folder_of_another_user_is_refused)
 	ck_assert_int_eq(loaded(direct), 0);
 	if (geteuid() != 0 || chown(theirs, 12345, (gid_t)-1) < 0)
 		return;
+	ck_assert_int_eq(loaded(direct), 0);
+	ck_assert_int_eq(symlink(file, link), 0);
+	ck_assert_int_eq(conf_check(link, true, &problems), -EINVAL);
+	ck_assert_int_eq(unlink(link), 0);
+	ck_assert_int_eq(chown(file, 12346, (gid_t)-1), 0);
 	ck_assert_int_eq(loaded(direct), -EINVAL);
 	expect_problem(0, "belongs to user 12345");
 	ck_assert_int_eq(loaded(around), -EINVAL);
@@ -402,6 +415,7 @@ START_TEST(folders_of_a_third_user_work_as_before)
 
 		ck_assert_msg(conf_load(&read, path, true, &problems) == 0, "%s", text);
 		ck_assert(log == (strstr(read->log.refused.text, "belongs to user 12345") != NULL));
+		ck_assert_int_eq(chmod(path, 0646), 0);
 		ck_assert_int_eq(conf_check(path, true, &problems), log ? -EINVAL : 0);
 	}
 }
@@ -442,7 +456,7 @@ static Suite *conf_suite(void)
 	tcase_add_test(files, a_password_that_others_can_read_is_refused);
 	tcase_add_test(files, folders_are_checked);
 	tcase_add_test(files, each_path_gets_the_test_of_ownership);
-	tcase_add_test(files, a_folder_of_another_user_is_refused);
+	tcase_add_test(files, only_root_may_choose_a_folder_of_another_user);
 	tcase_add_test(files, folders_of_a_third_user_work_as_before);
 	tcase_add_test(files, only_root_may_choose_a_free_name_in_tmp);
 	tcase_add_test(files, an_existing_socket_is_accepted);
