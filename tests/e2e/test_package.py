@@ -29,6 +29,8 @@ RuntimeDirectory=confluent
 [Install]
 WantedBy=multi-user.target
 """
+INSTALL = {"deb": ["dpkg", "-i", "/root/collective.deb"],
+           "rpm": ["rpm", "-U", "--nodeps", "--replacepkgs", "/root/collective.rpm"]}
 KEYS = ["privkey.pem", "srvcert.pem", "cfg/collective", "cfg/myname"]
 
 
@@ -49,9 +51,7 @@ def make_boot():
 
 
 def install(machine, kind="deb"):
-    if kind == "deb":
-        return machine.run("dpkg", "-i", "/root/collective.deb")
-    return machine.run("rpm", "-U", "--nodeps", "--replacepkgs", "/root/collective.rpm")
+    return machine.run(*INSTALL[kind])
 
 
 def found(machine):
@@ -150,6 +150,58 @@ def test_the_rpm_is_installed_upgraded_and_removed(boot):
     assert machine.has("/var/lib/collectived/copy")
     install(machine, "rpm")
     assert machine.run("cat", "/etc/confluent/collective.conf") == CONFIGURATION
+
+
+# Up to 0.4.0 the package that is replaced restarts the agent, without a test.
+FORMER_SPEC = """
+Name: collective
+Version: 0.4.0
+Release: 1
+Summary: x
+License: x
+%description
+x
+%postun
+systemctl daemon-reload
+systemctl try-restart collectived-guard.service collectived.service >/dev/null 2>&1 || :
+%files
+"""
+
+
+def upgrade(machine, kind):
+    """Returns the standard error of the package manager, and whether the same agent runs afterwards."""
+    if kind == "former-rpm":
+        machine.write("/root/former.spec", FORMER_SPEC)
+        machine.shell("rpmbuild -bb /root/former.spec && "
+                      "rpm -U --nodeps --oldpackage --justdb /root/rpmbuild/RPMS/*/*.rpm")
+    agent = machine.run("systemctl", "show", "-P", "MainPID", "collectived")
+    assert int(agent)
+    rc, out, err = machine.ask(*INSTALL[kind.removeprefix("former-")])
+    assert rc == 0, out + err
+    return err, machine.run("systemctl", "show", "-P", "MainPID", "collectived") == agent
+
+
+@pytest.mark.parametrize("kind", ["deb", "rpm", "former-rpm"])
+def test_an_upgrade_tests_before_it_restarts(boot, kind):
+    machine = boot("mgt1")
+    install(machine, kind.removeprefix("former-"))
+    machine.shell("install -d -g staff -m 2775 /var/lib/collectived/site")
+    machine.write("/etc/confluent/collective.conf", 'paths: { state_dir = "/var/lib/collectived/site/state"; };\n')
+    said, same = upgrade(machine, kind)
+    assert not same and "warning: paths.state_dir" in said and "collective: " not in said, said
+
+    machine.run("chown", "nobody", "/etc/confluent/collective.conf")
+    said, same = upgrade(machine, kind)
+    assert same and "chmod go-w /var/lib/collectived/site" in said and said.count("NOT restarted") == 1, said
+    machine.run("chmod", "go-w", "/var/lib/collectived/site")
+    machine.shell(re.search("then: (.*)", said)[1])
+    assert machine.ask("systemctl", "is-active", "collectived-guard")[1] == "inactive\n"
+
+    # the test does not find every reason
+    machine.shell("mkdir /run/systemd/system/collectived.service.d -p")
+    machine.write("/run/systemd/system/collectived.service.d/fail.conf", "[Service]\nExecStartPre=/bin/false\n")
+    said, _ = upgrade(machine, kind)
+    assert "the restart has FAILED" in said, said
 
 
 # As much of confluent's packages as the agent meets.
