@@ -102,6 +102,7 @@ struct conf {
 		char *files;  /* confluent's /var/lib/confluent */
 		int port;     /* confluent's own, on loopback */
 		usec_t delay;
+		usec_t grace;
 	} hardware;
 	struct {
 		char *listen;  /* "ADDRESS:PORT"; NULL: no HTTP listener */
