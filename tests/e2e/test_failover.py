@@ -343,3 +343,25 @@ def test_a_deleted_member_has_no_nodes_left(world):
     answer = mgt1.collective("delete", "mgt2")
     assert answer.rc == 0, answer
     wait_until(lambda: set(world.managers().values()) == {"mgt1"}, SOON, "its nodes to be mgt1's")
+
+
+@pytest.mark.takes(12)
+@pytest.mark.usefixtures("short_leases")
+def test_an_outage_that_all_members_shared_moves_no_node(new_site):
+    """All leases end, and mgt3 returns a second after the others have elected a leader."""
+    site, world = new_site, new_site.world
+    *early, late = site.members
+    site.configure(start_delay=0)
+    for number in (1, 2, 3):
+        site.run(f"nodedefine n{number} collective.manager=mgt{number} collective.managercandidates=mgt1,mgt2,mgt3")
+    before = site.managers()
+    for member in site.members:
+        member.network("blackhole")
+    wait_until(lambda: not world.etcd.list(world.key("active/")), SOON, "all leases to end")
+    for member in early:
+        member.network("pass")
+    world.settled(early)
+    holds_for(lambda: site.managers() == before, 1, "the nodes to stay")
+    late.network("pass")
+    world.settled(site.members)
+    assert site.managers() == before

@@ -45,6 +45,8 @@ static struct planner_member planner_member_of(struct fworld *f, int agent, int 
 		.nodes = nodes_of(&a->copy, f->nodes, i),
 	};
 
+	if (m && f->mutation != FMUTATION_STALL)
+		ret.register_by = m->register_by;
 	if (i < f->w->count)
 		ret.draining = a->feed.drain[i].mod && f->mutation != FMUTATION_DRAINED;
 	if (f->mutation == FMUTATION_HEALTHY && world_chance(f->w, 2))

@@ -42,6 +42,7 @@ enum fmutation {
 	FMUTATION_TICKET,     /* transactions do not compare their slot */
 	FMUTATION_DEAF,	      /* changes of nodes do not cause a plan */
 	FMUTATION_WAKEUP,     /* moves that are due later are forgotten */
+	FMUTATION_STALL,      /* members get no time to register after a shared outage */
 	FMUTATION_COUNT
 };
 

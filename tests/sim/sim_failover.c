@@ -47,6 +47,7 @@ static const char *const mutations[FMUTATION_COUNT] = {
 	[FMUTATION_TICKET] = "transactions do not compare their slot",
 	[FMUTATION_DEAF] = "changes of nodes do not cause a plan",
 	[FMUTATION_WAKEUP] = "moves that are due later are forgotten",
+	[FMUTATION_STALL] = "members get no time to register after a shared outage",
 };
 
 /* Chooses the settings and the nodes of a world from its seed. */
@@ -135,6 +136,14 @@ static void one_dies(struct fworld *f)
 	hold = held(f, agent);
 	if (agent)
 		kill_for_good(f, agent);
+	if (world_chance(f->w, 50)) {
+		/* Its server ran etcd's leader, too. The new one adds a second to each lease. */
+		usec_t election = world_random(f->w, USEC_PER_SEC / 2, 4 * USEC_PER_SEC);
+
+		etcd_lose_leader(f->w->etcd, f->w->now, election);
+		world_changed(f->w);
+		world_run_until(f->w, f->w->now + election);
+	}
 	come_to_rest(f, LEASE_GONE + hold, "one died");
 }
 
@@ -183,6 +192,46 @@ static void one_returns(struct fworld *f)
 	f->tally->returned += waiting;
 }
 
+/* The manual asks for the same member.ttl everywhere: a leader with a longer one may not notice a short outage. */
+static bool ttls_are_equal(const struct world *w)
+{
+	for (int i = 1; i < w->count; i++)
+		if (w->agents[i].core && w->agents[i].ttl != w->agents[0].ttl)
+			return false;
+	return true;
+}
+
+/* No member reaches etcd, and they return one by one. The leases run out meanwhile, or an election extends them. */
+static void all_lose_etcd(struct fworld *f)
+{
+	struct world *w = f->w;
+	usec_t least = (ttls_are_equal(w) ? 3 : SIM_TTL) * USEC_PER_SEC;
+	usec_t time = world_random(w, least, (world_chance(w, 2) ? 600 : 12) * USEC_PER_SEC);
+	const struct facts before = f->truth;
+
+	world_say(w, -1, "FAULT all lose etcd for %" PRId64 " ms", time / USEC_PER_MSEC);
+	if (world_chance(w, 30))
+		etcd_lose_leader(w->etcd, w->now, time);
+	for (int i = 0; i < w->count; i++) {
+		usec_t lag = world_random(w, 0, usec_min(time - least, 3 * USEC_PER_SEC));
+
+		w->agents[i].net = NET_CUT;
+		world_schedule(w, w->now + time + lag, STEP_HEAL_NET, i, NULL);
+		if (w->agents[i].watching && world_chance(w, 50))
+			world_schedule(w, w->now + least, STEP_VIEW_LOST, i, NULL);
+	}
+	world_changed(w);
+	come_to_rest(f, time + HEAL, "all lost etcd");
+	/* A node whose manager was gone before may move: the new leader may be of a later release. */
+	for (unsigned i = 0; i < f->nodes && !w->violation[0]; i++) {
+		int manager = facts_manager(&before, i);
+
+		if (manager != FNOBODY && manager < w->count && facts_is_active(&before, manager) &&
+			facts_manager(&f->truth, i) != manager)
+			world_fail(w, "an outage that all members shared has moved node %u", i);
+	}
+}
+
 static void live_on(struct fworld *f)
 {
 	struct world *w = f->w;
@@ -195,6 +244,8 @@ static void live_on(struct fworld *f)
 	come_to_rest(f, WORK, "rebalanced");
 	if (!w->violation[0])
 		fcheck_balanced(f);
+	if (world_chance(w, 50))
+		all_lose_etcd(f);
 	if (world_chance(f->w, 50))
 		one_dies(f);
 	else

@@ -168,6 +168,28 @@ static void coord_step(struct coord *c)
 		attempt_schedule(&c->confirm, c->now);
 }
 
+/*
+ * A late renewal shows that etcd is out of reach, maybe for all members. An outage that can end a lease lasts for more than
+ * half of the TTL, so it delays every member's renewal by more than a sixth. One dead endpoint delays it by a twelfth.
+ *
+ * The death of etcd's leader delays renewals, too, and must not delay the failover. But the election extends all leases, so
+ * the dead server's lease ends a whole TTL after the stall, when the window has closed. If this member's own lease has
+ * ended, there was no such extension, and the window can allow for a watch that returns late.
+ */
+static void coord_note_stall(struct coord *c)
+{
+	usec_t ttl = c->lease.ttl * USEC_PER_SEC, wait = ttl + ttl / 2;
+	const struct roster_stall stall = {
+		.since = c->lease.renewal_due + ttl / 6,
+		.now = c->now,
+		.window_end = c->now + (c->lease.valid_until ? ttl / 2 : wait),
+		.register_by = c->now + wait,
+	};
+
+	if (c->lease.renewal_due && stall.since < c->now)
+		roster_note_stall(c->roster, &stall);
+}
+
 static void coord_pass_time(struct coord *c, usec_t now)
 {
 	usec_t expected = coord_wakeup(c);
@@ -181,6 +203,7 @@ static void coord_pass_time(struct coord *c, usec_t now)
 		(void)snprintf(note->reason, sizeof(note->reason), "paused for %s",
 			num_format_duration(c->now - expected, text));
 	}
+	coord_note_stall(c);
 	coord_step(c);
 }
 

@@ -270,7 +270,8 @@ static void lease_renewed(struct lease *l, usec_t sent, int64_t ttl, usec_t now,
 
 	l->ttl = l->replace_at == USEC_NEVER ? ttl : MIN(ttl, l->ttl_wanted);
 	*until = usec_max(*until, sent + lease_validity(l->ttl));
-	attempt_schedule(&l->keepalive, usec_max(now, sent + lease_renewal_interval(l)));
+	l->renewal_due = usec_max(now, sent + lease_renewal_interval(l));
+	attempt_schedule(&l->keepalive, l->renewal_due);
 	if (now < l->valid_until) {
 		if (l->sm.state != LEASE_HELD)
 			sm_move(&l->sm, LEASE_HELD, now, "%s", reason);

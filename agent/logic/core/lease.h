@@ -37,6 +37,7 @@ struct lease {
 	int64_t ttl_wanted; /* seconds, for the next grant */
 	int64_t ttl; /* seconds, as etcd last returned it; ttl_wanted before the first reply */
 	usec_t valid_until; /* 0: it was never valid */
+	usec_t renewal_due; /* follows from the last renewal, also of a lost lease; 0: there was none */
 	bool wanted;
 	usec_t replace_at;   /* when the successor may be requested; USEC_NEVER: none is needed */
 	int64_t former;	     /* has the active key until that moves to `id`; 0: no move */

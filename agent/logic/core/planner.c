@@ -397,6 +397,8 @@ static usec_t planner_due_at(
 		return due;
 	if (awaited)
 		due = usec_max(due, usec_add(awaited, p->config.start_delay));
+	if (m->gone_since > m->moved_at)
+		due = usec_max(due, m->register_by);
 	if (held_down && !m->never_seen && m->gone_since > m->moved_at)
 		due = usec_max(due, planner_held_until(p, m));
 	return due;

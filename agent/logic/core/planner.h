@@ -37,6 +37,8 @@
  *    member within that time: then this planner completes what another leader has begun.
  *  - The same wait holds for a member that has not shown itself since etcd, or the way to it, came
  *    back from an outage (`awaited_since`), unless nodes were moved away since it went.
+ *  - A member that went while the planning member could not renew its own lease keeps its nodes until
+ *    `register_by`, with the same exception. This covers short outages, and any `start_delay`.
  *  - A manager whose name is no member's is gone. A node whose manager is "" has none: it is not
  *    moved. A member claims it, or an administrator has it assigned (planner_assign()).
  *
@@ -72,6 +74,7 @@ struct planner_member {
 	 * first missed it; it is assumed to have gone before moved_at. */
 	bool never_seen;
 	usec_t awaited_since; /* see roster_awaited_since() */
+	usec_t register_by;   /* see struct roster_member */
 	size_t nodes;	      /* how many it manages */
 };
 

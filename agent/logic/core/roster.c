@@ -10,6 +10,7 @@
 
 #include "core/roster.h"
 
+#include <assert.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -34,6 +35,7 @@ struct roster {
 	int64_t revision; /* highest one of any news */
 	int64_t start;	  /* of roster_set_start(); 0: not known yet */
 	struct roster_return back;
+	struct roster_stall stall; /* the latest one */
 };
 
 struct roster *roster_new(void)
@@ -152,8 +154,10 @@ static void roster_update_state(
 {
 	bool active = m->present && m->valid && m->active.present && m->active.lease != 0;
 
-	if (active != m->is_active)
+	if (active != m->is_active) {
 		m->since = now;
+		m->register_by = !active && now < r->stall.window_end ? r->stall.register_by : 0;
+	}
 	if (active)
 		roster_note_active(m, MAX(m->mod_rev, m->active.mod_rev));
 	else if (m->is_active && watched)
@@ -284,6 +288,20 @@ usec_t roster_awaited_since(const struct roster *r, const struct roster_member *
 	if (m->since <= r->back.at)
 		return r->back.at;
 	return m->since < r->back.until ? m->since : 0;
+}
+
+void roster_note_stall(struct roster *r, const struct roster_stall *stall)
+{
+	usec_t counted = usec_max(stall->since, r->stall.now);
+	usec_t window_end = usec_max(stall->window_end, r->stall.window_end);
+
+	assert(counted <= stall->now);
+	for (unsigned i = 0; i < r->count; i++) {
+		if (r->members[i]->register_by > counted)
+			r->members[i]->register_by += stall->now - counted;
+	}
+	r->stall = *stall;
+	r->stall.window_end = window_end;
 }
 
 void roster_listing_begin(struct roster *r)

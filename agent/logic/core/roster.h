@@ -57,6 +57,7 @@ struct roster_member {
 	bool is_active;	     /* see above */
 	bool was_seen;	     /* it ceased to be active after the revision of roster_set_start() */
 	usec_t since;	     /* when is_active last changed, or when the name was first seen */
+	usec_t register_by;  /* if it went in a stall: its nodes stay until then; else 0 */
 	int64_t active_rev;  /* the highest revision at which it was certainly active */
 	int64_t written_rev; /* at which it last wrote its active key or the leader key */
 	int64_t registered_rev; /* at which it last wrote its active key */
@@ -104,6 +105,16 @@ bool roster_is_after_return(const struct roster *r, int64_t revision);
 /* If m is not active, and nothing shows that it was alive after that return: since when it is missed,
  * but not before the return. Otherwise 0. */
 usec_t roster_awaited_since(const struct roster *r, const struct roster_member *m);
+
+/* A time in which this member can't renew its lease. Other members may lose theirs for the same reason. */
+struct roster_stall {
+	usec_t since, now;
+	usec_t window_end;  /* a member that becomes inactive before this time ... */
+	usec_t register_by; /* ... has until this one to register again */
+};
+/* Call it before each piece of news while the stall lasts, and at its end. Waits that are running are extended by the
+ * duration of the stall. They do not begin anew, so an etcd that is always slow can't prevent a failover. */
+void roster_note_stall(struct roster *r, const struct roster_stall *stall);
 
 /* A complete listing at a revision: call roster_listing_begin(), then roster_update_...() for each
  * key that exists, then roster_listing_end(). Keys that were not mentioned do not exist at that

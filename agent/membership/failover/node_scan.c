@@ -150,6 +150,7 @@ static void node_scan_add_members(struct node_scan *s)
 		m->outage = m->active ? node_scan_outage(s, name) : OUTAGE_NONE;
 		m->no_program = orders_no_program(env->orders, name) != NULL;
 		m->never_seen = !m->active && !list[i]->was_seen && !without;
+		m->register_by = without ? 0 : list[i]->register_by;
 		m->awaited_since =
 			without ? 0 : roster_awaited_since(member_roster(env->member), list[i]);
 	}

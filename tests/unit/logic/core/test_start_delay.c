@@ -1,6 +1,6 @@
 /*
- * failover.start_delay, from etcd's answers to the planner's decision: how long the nodes of a member stay when its
- * lease ends after a start or an outage.
+ * failover.start_delay and the wait after a stall, from etcd's answers to the planner's decision: how long the nodes of
+ * a member stay when its lease ends after a start or an outage.
  */
 #include "config.h"
 
@@ -55,6 +55,7 @@ static usec_t stays(usec_t moved_at)
 			.gone_since = m->since,
 			.moved_at = moved_at,
 			.never_seen = !m->was_seen,
+			.register_by = m->register_by,
 			.awaited_since = roster_awaited_since(roster, m)}};
 	const struct planner_config config = {.members = members,
 		.n = 2,
@@ -186,6 +187,88 @@ START_TEST(a_second_outage_begins_the_wait_anew_unless_moves_have_begun)
 }
 END_TEST
 
+/* ---- stalls ---- */
+
+#define TO_REGISTER S(9)
+
+/* Lets the next renewal wait for so long, and returns it unanswered. */
+static struct action stall(usec_t time)
+{
+	while (!rig_has(&r, ACTION_KEEPALIVE))
+		rig_pass(&r, MS(1));
+	rig_pass(&r, time);
+	return rig_take(&r, ACTION_KEEPALIVE);
+}
+
+static void start_registered(void)
+{
+	rig_start(&r, 0);
+	rig_register(&r, 1);
+	rig_live(&r, S(100));
+}
+
+static const struct {
+	usec_t late, ends, stays;
+} stalls[] = {
+	{MS(600), S(1), AT_ONCE}, /* one endpoint is dead */
+	{MS(1100), 0, TO_REGISTER}, {S(3), S(2), TO_REGISTER - S(2)},
+	{S(6), MS(400), TO_REGISTER - MS(400)},
+	{S(2), S(TTL), AT_ONCE}, /* the server of etcd's leader has lost power */
+	{S(5), S(4), AT_ONCE},	 /* and this member has found the new one late */
+};
+
+START_TEST(a_lease_that_ends_soon_after_a_stall)
+{
+	struct action renewal;
+
+	start_registered();
+	renewal = stall(stalls[_i].late);
+	rig_ttl(&r, &renewal, TTL);
+	ck_assert_int_eq(ends_after(stalls[_i].ends), stalls[_i].stays);
+}
+END_TEST
+
+START_TEST(the_wait_counts_from_the_end_of_the_stall)
+{
+	struct action renewal;
+
+	start_registered();
+	renewal = stall(S(2));
+	rig_other_active(&r, "other1", false, LATER_REV);
+	ck_assert_int_eq(stays(0), TO_REGISTER);
+	rig_pass(&r, S(600));
+	rig_ttl(&r, &renewal, TTL);
+	ck_assert_int_eq(stays(0), TO_REGISTER);
+	ck_assert_int_eq(stays(r.now), 0);
+}
+END_TEST
+
+START_TEST(after_the_loss_of_the_own_lease_the_watch_may_be_late)
+{
+	struct action action;
+
+	start_registered();
+	action = stall(S(5));
+	rig_ttl(&r, &action, 0);
+	action = rig_take(&r, ACTION_GRANT);
+	rig_answer(&r, &action, OUTCOME_OK, VIEW_REV);
+	ck_assert_int_eq(ends_after(S(5)), TO_REGISTER - S(5));
+}
+END_TEST
+
+START_TEST(an_etcd_that_is_always_slow_does_not_prevent_a_failover)
+{
+	start_registered();
+	for (int i = 0; i < 10; i++) {
+		struct action renewal = stall(MS(2500));
+
+		rig_ttl(&r, &renewal, TTL);
+		rig_other_active(&r, "other1", false, LATER_REV);
+		ck_assert((stays(0) == 0) == (i == 9));
+	}
+}
+END_TEST
+
 TCase *core_start_delay_case(void)
 {
 	TCase *tc = tcase_create("start_delay");
@@ -198,5 +281,9 @@ TCase *core_start_delay_case(void)
 	tcase_add_loop_test(tc, a_member_that_has_written_since_the_return_was_back, 0, 2);
 	tcase_add_test(tc, the_time_without_quorum_does_not_count);
 	tcase_add_test(tc, a_second_outage_begins_the_wait_anew_unless_moves_have_begun);
+	tcase_add_loop_test(tc, a_lease_that_ends_soon_after_a_stall, 0, ARRAY_SIZE(stalls));
+	tcase_add_test(tc, the_wait_counts_from_the_end_of_the_stall);
+	tcase_add_test(tc, after_the_loss_of_the_own_lease_the_watch_may_be_late);
+	tcase_add_test(tc, an_etcd_that_is_always_slow_does_not_prevent_a_failover);
 	return tc;
 }
