@@ -2,6 +2,7 @@ agent_libagent_a_SOURCES += \
 	%D%/bridge.c %D%/bridge.h \
 	%D%/bridge_private.h \
 	%D%/commit.c \
+	%D%/console.c %D%/console.h \
 	%D%/dialog.c %D%/dialog.h \
 	%D%/enabled.c %D%/enabled.h \
 	%D%/follower.c \

@@ -1,16 +1,18 @@
 /*
  * A connection that confluent has made to its leader or to another member, until its first frame has said what it is for.
- * Nothing is sent before its certificate was checked.
+ * Nothing is sent before its certificate was checked. The greeting of a console stays, as the owner of that console.
  */
 #include "config.h"
 #include "bridge/bridge_private.h"
 
+#include <netinet/in.h>
 #include <string.h>
 #include <unistd.h>
 
 #include "base/b64.h"
 #include "base/mem.h"
 #include "base/text.h"
+#include "bridge/console.h"
 #include "bridge/message.h"
 #include "bridge/peer.h"
 #include "conf/conf.h"
@@ -32,6 +34,8 @@ struct greeting {
 	struct stream *stream, *agent;
 	struct loop_timer *timer;
 	char *address; /* that confluent has connected to */
+	int port;
+	struct console *console;
 };
 
 static void greeting_free(struct greeting *g)
@@ -40,6 +44,7 @@ static void greeting_free(struct greeting *g)
 	stream_free(g->stream);
 	stream_free(g->agent);
 	loop_timer_free(g->timer);
+	console_free(g->console);
 	free(g->address);
 	free(g);
 }
@@ -50,6 +55,11 @@ void greetings_free(struct bridge *b)
 
 	while ((g = list_first(&b->greetings, struct greeting, link)))
 		greeting_free(g);
+}
+
+static void greeting_on_end(void *arg)
+{
+	greeting_free(arg);
 }
 
 /* ---- the first frame ---- */
@@ -119,6 +129,26 @@ static void greeting_pass_on(struct greeting *g)
 	greeting_free(g);
 }
 
+static void greeting_begin_console(struct greeting *g, const json *request)
+{
+	const struct console_config config = {
+		.loop = g->b->loop,
+		.member = mirror_member_at(g->b->mirror, g->address),
+		.address = g->address,
+		.port = g->port,
+		.request = request,
+		.ended = greeting_on_end,
+		.arg = g,
+	};
+
+	if (!config.member || !json_get(request, "node")) {
+		greeting_free(g);
+		return;
+	}
+	loop_timer_free(TAKE(g->timer));
+	g->console = console_new(&config, TAKE(g->stream), TAKE(g->agent));
+}
+
 static void greeting_on_readable(struct buf *received, void *arg)
 {
 	struct greeting *g = arg;
@@ -133,11 +163,15 @@ static void greeting_on_readable(struct buf *received, void *arg)
 		greeting_free(g);
 		return;
 	}
-	if (json_get(first, "dispatch") || json_get(first, "proxyconsole")) {
+	if (json_get(first, "dispatch")) {
 		greeting_pass_on(g);
 		return;
 	}
 	frame_drop(received, &frame);
+	if (json_get(first, "proxyconsole")) {
+		greeting_begin_console(g, json_get(first, "proxyconsole"));
+		return;
+	}
 	operation = message_text(first, "collective/operation");
 	/* a join and confluent's own attempt may cross; the second connection would only make it load again */
 	if (text_eq(operation, "connect") && !g->b->follower && g->b->surveyed) {
@@ -164,11 +198,6 @@ static void greeting_on_ready(void *arg)
 	message_send(g->stream, envelope_new_authpassed(false), -1);
 }
 
-static void greeting_on_timeout(void *arg)
-{
-	greeting_free(arg);
-}
-
 static void greeting_on_closed(int rc, const char *why, void *arg)
 {
 	struct greeting *g = arg;
@@ -190,6 +219,21 @@ static void greeting_on_agent_closed(int rc UNUSED, const char *why UNUSED, void
 	stream_free(TAKE(g->agent));
 }
 
+/* The agent may have been restarted with another member.port than the bridge has read. */
+static int own_port(int fd)
+{
+	union {
+		struct sockaddr any;
+		struct sockaddr_in v4;
+		struct sockaddr_in6 v6;
+	} own = {.v6 = {0}};
+	socklen_t len = sizeof(own);
+
+	if (getsockname(fd, &own.any, &len) < 0)
+		return 0;
+	return ntohs(own.any.sa_family == AF_INET ? own.v4.sin_port : own.v6.sin6_port);
+}
+
 void greeting_begin(struct bridge *b, int fd, struct stream *agent)
 {
 	static const struct stream_limits limits = {.receive = SMALL, .send = SMALL};
@@ -198,21 +242,30 @@ void greeting_begin(struct bridge *b, int fd, struct stream *agent)
 		.closed = greeting_on_closed};
 	static const struct stream_ops agent_ops = {
 		.readable = greeting_on_agent_readable, .closed = greeting_on_agent_closed};
-	struct greeting *g;
+	CLEANUP(freep) char *address = net_own_address(fd);
+	CLEANUP(freep) char *peer = net_peer_text(fd);
+	struct greeting *g, *oldest = NULL;
 	struct err err = {""};
 	struct tls *tls;
 	unsigned n = 0;
 	int rc;
 
-	list_foreach (g, &b->greetings, link)
-		n++;
+	list_foreach (g, &b->greetings, link) {
+		if (g->console && console_resume(g->console, peer, address, agent)) {
+			close(fd);
+			return;
+		}
+		if (!g->console && n++ == 0)
+			oldest = g;
+	}
 	if (n >= GREETINGS_MAX)
-		greeting_free(list_first(&b->greetings, struct greeting, link));
+		greeting_free(oldest);
 	g = xcalloc(1, sizeof(*g));
 	g->b = b;
 	g->agent = agent;
-	g->address = net_own_address(fd);
-	g->timer = loop_timer_new(b->loop, "greeting", greeting_on_timeout, g);
+	g->address = TAKE(address);
+	g->port = own_port(fd);
+	g->timer = loop_timer_new(b->loop, "greeting", greeting_on_end, g);
 	list_add_tail(&b->greetings, &g->link);
 	loop_timer_after(g->timer, TIMEOUT);
 	stream_set_user(agent, &limits, &agent_ops, g);

@@ -27,6 +27,7 @@
 #define LOGIN_DEADLINE (60 * USEC_PER_SEC)
 #define CHUNK	       ((size_t)64 << 10)
 #define TIMEOUT	       (10 * USEC_PER_SEC)
+#define HOLD_POLL      (100 * USEC_PER_MSEC)
 #define GREETING       2 /* frames */
 
 enum scope { SCOPE_ADDRESS, SCOPE_NETWORK, SCOPE_ALL, SCOPES };
@@ -40,7 +41,7 @@ struct end {
 	struct splice *splice;
 	struct stream *stream; /* NULL: not connected yet, or no more */
 	unsigned skip;	       /* frames that are not passed on */
-	size_t left;	       /* of the frame that confluent is sending to a remote command */
+	size_t left;	       /* of the frame that this end is sending */
 };
 
 struct splice {
@@ -51,17 +52,34 @@ struct splice {
 	struct net_connect *connect;
 	char *from[SCOPES];	     /* of a remote command; NULL for SCOPE_ALL */
 	struct loop_timer *deadline; /* for its login; NULL: it has logged in */
+	struct loop_timer *hold; /* polls while a member's first frame waits; NULL: it has passed */
+	bool framed; /* ends[0] sends frames to confluent's port: a console or a remote command */
 };
 
 static const struct stream_limits limits = {.receive = CHUNK, .send = 4 * CHUNK};
 
+/* Sends the empty frame that ends a session. If the connection just closes, confluent 3.15 keeps a console's session, and
+ * writes its output to whatever gets that descriptor next. */
+static void splice_end_session(struct splice *s)
+{
+	static const char empty[FRAME_HEADER];
+	struct stream *confluent = s->ends[1].stream;
+
+	if (s->framed && confluent && s->ends[0].left == 0 &&
+		stream_send(confluent, empty, sizeof(empty)) == 0)
+		stream_send_now(confluent);
+	s->framed = false;
+}
+
 static void splice_free(struct splice *s)
 {
+	splice_end_session(s);
 	list_del(&s->link);
 	stream_free(s->ends[0].stream);
 	stream_free(s->ends[1].stream);
 	net_connect_free(s->connect);
 	loop_timer_free(s->deadline);
+	loop_timer_free(s->hold);
 	free(s->from[SCOPE_ADDRESS]);
 	free(s->from[SCOPE_NETWORK]);
 	free(s);
@@ -91,14 +109,14 @@ static void splice_notice_login(struct splice *s, const struct frame *frame)
 }
 
 /* Each frame ends a TLS record: confetty reads one frame after each select(), and would not notice a second one. */
-static void end_pass_frames(struct end *end, struct buf *received, struct stream *client)
+static void end_pass_frames(struct end *end, struct buf *received, struct stream *other)
 {
 	while (received->len >= (end->left ? 1 : FRAME_HEADER)) {
 		const unsigned char *header = (const unsigned char *)received->data;
 		struct frame frame;
 		size_t len;
 
-		if (end->splice->deadline) {
+		if (end->splice->deadline && end == &end->splice->ends[1]) {
 			if (frame_get(received, CHUNK, &frame, NULL) <= 0)
 				return;
 			splice_notice_login(end->splice, &frame);
@@ -107,21 +125,54 @@ static void end_pass_frames(struct end *end, struct buf *received, struct stream
 			end->left = FRAME_HEADER +
 				    (size_t)(header[1] << 16 | header[2] << 8 | header[3]);
 		len = MIN(end->left, received->len);
-		if (stream_send(client, received->data, len) == 0)
-			stream_send_now(client);
+		if (stream_send(other, received->data, len) == 0)
+			stream_send_now(other);
 		buf_consume(received, len);
 		end->left -= len;
 	}
-	stream_pause(end->stream, stream_queued(client) > CHUNK);
+	stream_pause(end->stream, stream_queued(other) > CHUNK);
+}
+
+/* Returns true while a member's first frame has to wait. A confluent that has just loaded would tell the user of a console
+ * that console.method is not configured. */
+static bool splice_holds(struct splice *s, const struct buf *received)
+{
+	CLEANUP(json_freep) json *first = NULL;
+	struct frame frame;
+	int rc = frame_get(received, CHUNK - FRAME_HEADER, &frame, NULL);
+
+	if (rc == 0)
+		return true;
+	s->framed = rc > 0 && json_parse(frame.body, frame.len, &first, NULL) == 0 &&
+		    json_get(first, "proxyconsole");
+	if (s->framed && (s->b->sm.state != BRIDGE_FOLLOWING || !s->b->progress.switched)) {
+		loop_timer_after(s->hold, HOLD_POLL);
+		return true;
+	}
+	loop_timer_free(TAKE(s->hold));
+	return false;
+}
+
+/* The end of a pause delivers the unread frame again. */
+static void splice_on_hold(void *arg)
+{
+	const struct splice *s = arg;
+
+	stream_pause(s->ends[0].stream, true);
+	stream_pause(s->ends[0].stream, false);
 }
 
 static void end_on_readable(struct buf *received, void *arg)
 {
 	struct end *end = arg;
 	struct stream *other = end_other(end);
+	struct splice *s = end->splice;
+	bool inbound = end == &s->ends[0];
 	struct frame frame;
 
-	if (other && !end->splice->member && end == &end->splice->ends[1]) {
+	if (inbound && s->hold && splice_holds(s, received))
+		return;
+	if (other && (inbound ? s->framed : !s->member)) {
 		end_pass_frames(end, received, other);
 		return;
 	}
@@ -150,6 +201,8 @@ static void end_on_closed(int rc UNUSED, const char *why UNUSED, void *arg)
 		splice_free(end->splice);
 		return;
 	}
+	loop_timer_free(TAKE(end->splice->hold));
+	splice_end_session(end->splice);
 	stream_pause(end_other(end), false);
 	stream_finish(end_other(end), TIMEOUT);
 }
@@ -165,6 +218,7 @@ static void end_on_ready(void *arg)
 		splice_free(end->splice);
 		return;
 	}
+	end->splice->framed = !end->splice->member;
 	end_on_drained(end);
 }
 
@@ -237,7 +291,10 @@ static void splice_connect(void *arg)
 
 void splice_member(struct bridge *b, struct stream *stream)
 {
-	splice_connect(&splice_new(b, stream, true)->ends[0]);
+	struct splice *s = splice_new(b, stream, true);
+
+	s->hold = loop_timer_new(b->loop, "console", splice_on_hold, s);
+	splice_connect(&s->ends[0]);
 }
 
 /* ---- remote commands ---- */

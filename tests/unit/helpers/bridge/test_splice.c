@@ -5,6 +5,7 @@
 #include "bridge/bridge_private.h"
 
 #include <arpa/inet.h>
+#include <errno.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/resource.h>
@@ -34,6 +35,7 @@ struct party {
 	struct stream *stream;
 	char last[64]; /* frame */
 	bool ended;
+	bool dismissed; /* the empty frame has arrived */
 };
 
 static const struct stream_limits limits = {.receive = 4096, .send = 4096};
@@ -92,7 +94,8 @@ static void session_on_readable(struct buf *received, void *arg)
 	struct party *p = arg;
 
 	on_readable(received, p);
-	if (*p->last)
+	p->dismissed = frame_get(received, 256, &(struct frame){0}, NULL) == -ESHUTDOWN;
+	if (*p->last && !p->dismissed)
 		say(p, text_eq(p->last, "right") ? PASSED : REFUSED);
 }
 
@@ -287,6 +290,26 @@ START_TEST(no_session_is_ended_for_a_newcomer)
 }
 END_TEST
 
+static bool has_ended(void *arg)
+{
+	const struct party *p = arg;
+
+	return p->ended;
+}
+
+START_TEST(confluent_is_told_that_a_session_has_ended)
+{
+	struct party *console = log_in("::1");
+
+	if (_i)
+		splices_free(&bridge);
+	else
+		stream_free(TAKE(console->stream));
+	loop_until(bridge.loop, has_ended, sessions, "the end");
+	ck_assert(sessions->dismissed);
+}
+END_TEST
+
 static Suite *suite(void)
 {
 	Suite *s = suite_create("bridge: remote commands");
@@ -298,6 +321,7 @@ static Suite *suite(void)
 	tcase_add_loop_test(t, a_crowd_costs_only_its_address, 0, ARRAY_SIZE(neighbours));
 	tcase_add_loop_test(t, many_addresses_replace_only_those_who_wait, 0, ARRAY_SIZE(crowds));
 	tcase_add_test(t, no_session_is_ended_for_a_newcomer);
+	tcase_add_loop_test(t, confluent_is_told_that_a_session_has_ended, 0, 2);
 	suite_add_tcase(s, t);
 	return s;
 }
