@@ -44,7 +44,6 @@ GROUP = {
 AGENT = """
 etcd: {{ program = "{etcd}"; supervisor = "{home}/etcd.sock"; }};
 member: {{ name = "{name}"; }};
-failover: {{ hold_down = 0; start_delay = 0; }};
 paths: {{ config_dir = "{home}/agent"; state_dir = "{home}/state"; etcd_dir = "{home}/etcd";
           socket = "{home}/api.sock"; }};
 hardware: {{ socket = "{home}/run/api.sock"; unit = "{home}"; guard = "{home}/guard.sock";
@@ -115,11 +114,12 @@ def prepare(folder, confluent):
         plug(name, address)
 
 
-def start_bmcs(folder):
+def start_bmcs(folder, serial=None):
+    """serial: ADDRESS:PORT of what is behind their consoles."""
     addresses = [f"{NETWORK}.{100 + number}" for number in range(BMCS * len(NAMES))]
     plug("bmcs", *addresses)
     for address in addresses:
-        Bmc(["ip", "netns", "exec", "bmcs"], f"{folder}/{address}", address, f"{address}:9001")
+        Bmc(["ip", "netns", "exec", "bmcs"], f"{folder}/{address}", address, serial or f"{address}:9001")
     return addresses
 
 
@@ -190,13 +190,16 @@ class Server:
 class Member(Server):
     """With agent, guard and bridge, as `collective hardware enable` leaves it."""
 
+    OPTIONS = "failover: { hold_down = 0; start_delay = 0; };\n"
+
     def __init__(self, name, folder):
         super().__init__(name, folder)
         self.socket = f"{self.home}/api.sock"
         self.agent = os.environ["COLLECTIVED"], "-c", f"{self.home}/collective.conf"
         for place in ("agent", "state", "etcd"):
             os.mkdir(f"{self.home}/{place}", 0o700)
-        write(f"{self.home}/collective.conf", AGENT.format(home=self.home, name=name, etcd=os.environ["ETCD"]))
+        write(f"{self.home}/collective.conf",
+              AGENT.format(home=self.home, name=name, etcd=os.environ["ETCD"]) + self.OPTIONS)
         write(f"{self.home}/agent/confluent-master.key", base64.b64encode(os.urandom(32)).decode() + "\n")
         write(f"{self.home}/etc/service.cfg", "[socket]\nbindhost = ::ffff:127.0.0.1\nbindport = 13004\n")
 
@@ -260,6 +263,8 @@ class Client(threading.Thread):
 
 
 class Site:
+    IDLE = 0.1  # of a processor, for all confluents together
+
     def __init__(self, kind, folder, nodes, bmcs):
         self.servers = [kind(name, folder) for name in NAMES]
         self.bmcs, self.shares, self.samples = bmcs, {}, {}
@@ -289,7 +294,7 @@ class Site:
                 assert power_works(server.socket, sum(self.samples.values(), [])), f"no power at {server.name}"
             before = sum(server.spent() for server in self.servers)
             time.sleep(3)
-            return sum(server.spent() for server in self.servers) - before < 0.3
+            return sum(server.spent() for server in self.servers) - before < 3 * self.IDLE
         wait_until(settled, TIMEOUT, "the site to settle", every=1)
 
     def restart(self, restarted, asked):
@@ -329,6 +334,10 @@ class Site:
         ask(lost.socket, "update", f"/noderange/n{low}-n{high}/attributes/current", {"collective.manager": lost.name})
         self.settle()
 
+    def print_logs(self):
+        for server in self.servers:
+            print(run("sh", "-c", 'tail -n 20 "$0"/*.log "$0"/var/log/trace || :', server.home), file=sys.stderr)
+
 
 def cell(values):
     if math.inf in values:
@@ -357,8 +366,7 @@ def measure(kind, folder, nodes, bmcs, runs):
                 print(f"{kind.__name__}: losses {losses}, restarts {restarts}", file=sys.stderr)
         return [cell(values) for values in (*losses.values(), *zip(*restarts))]
     except BaseException:
-        for server in site.servers:
-            print(run("sh", "-c", 'tail -n 20 "$0"/*.log "$0"/var/log/trace || :', server.home), file=sys.stderr)
+        site.print_logs()
         raise
     finally:
         for server in site.servers:

@@ -182,15 +182,8 @@ class System:
         self.names.close()
 
 
-def install_inside(home):
-    shutil.copy(pathlib.Path(__file__).with_name("confluent_inside.py"), f"{home}/run")
-
-
-def call_inside(home, function, *args, timeout=60):
-    """The result of a function of confluent_inside.py, which confluent runs for its debug socket. See
-    install_inside()."""
-    line = ("import sys; sys.path += {'/run/confluent'} - {*sys.path}; "
-            f"__import__('confluent_inside').call({json.dumps([function, *args])!r})\n")
+def at_debug_socket(home, line, timeout=60):
+    """Has confluent run a line of Python that prints "result: JSON", and returns that value."""
     with socket.socket(socket.AF_UNIX) as debug:
         debug.settimeout(timeout)
         debug.connect(f"{home}/run/dbg.sock")
@@ -215,7 +208,7 @@ class Confluent:
         self.socket = f"{home}/run/api.sock"
         os.makedirs(f"{self.folder}/cfg", 0o700)
         os.makedirs(f"{home}/run")
-        install_inside(home)
+        shutil.copy(pathlib.Path(__file__).with_name("confluent_inside.py"), f"{home}/run")
 
     def start(self):
         """Its Process. It does not answer yet."""
@@ -270,8 +263,11 @@ class Confluent:
             answer = connection.getresponse()
             return answer.status, answer.read()
 
-    def inside(self, *args, **kwargs):
-        return call_inside(self.home, *args, **kwargs)
+    def inside(self, function, *args, timeout=60):
+        """The result of a function of confluent_inside.py, which confluent runs for its debug socket."""
+        line = ("import sys; sys.path += {'/run/confluent'} - {*sys.path}; "
+                f"__import__('confluent_inside').call({json.dumps([function, *args])!r})\n")
+        return at_debug_socket(self.home, line, timeout)
 
 
 class Bmc:
