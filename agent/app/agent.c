@@ -21,12 +21,10 @@
 #include "api/logins.h"
 #include "api/resources.h"
 #include "api/server.h"
-#include "apikey/apikey.h"
 #include "app/folder.h"
 #include "app/read_group.h"
 #include "app/signals.h"
 #include "app/socket_watch.h"
-#include "barrier/barrier.h"
 #include "base/err.h"
 #include "base/log.h"
 #include "base/mem.h"
@@ -45,10 +43,6 @@
 #include "events/hooks.h"
 #include "failover/env.h"
 #include "failover/executor.h"
-#include "follow/follow.h"
-#include "follow/pipes.h"
-#include "guard/client.h"
-#include "hardware/feed.h"
 #include "hardware/hardware.h"
 #include "hardware/setup.h"
 #include "health/health.h"
@@ -83,6 +77,7 @@
 #include "remote/sockets.h"
 #include "status/status.h"
 #include "web/web.h"
+#include "wing/wing.h"
 
 struct agent {
 	bool debug;
@@ -116,14 +111,8 @@ struct agent {
 	/* The parts of a member. All are NULL while the server is standalone. */
 	struct member_parts parts;
 	struct proxies *proxies;
-	struct barrier *pace; /* slows down writers of bulk */
-	int64_t pacing,
-		paced;	  /* the revisions of its last wait, and of the last one that has ended */
-	pid_t bridge_pid; /* 0: no bridge is connected */
-	struct follow
-		*follow; /* belongs to parts.hardware; NULL, like the next: the program is fed */
-	struct pipes *pipes;
-	struct apikey_server *apikey;
+	struct wing *wing; /* owns the hardware, the barrier and the guard of `parts` */
+	pid_t bridge_pid;  /* 0: no bridge is connected */
 	struct member_sockets *member_sockets;
 	/* The arguments of modules that keep pointers to them. */
 	struct local_env local_env;
@@ -131,7 +120,6 @@ struct agent {
 	struct failover_env failover_env;
 	struct rekey_env rekey_env;
 	struct member_channel_config channel_config;
-	struct feed_guard feed_guard;
 };
 
 /* ---- requests of other members ---- */
@@ -145,44 +133,25 @@ static int agent_on_channel_stream(struct link_stream *stream, const char *membe
 	const json *subject, struct err *err, void *arg)
 {
 	struct agent *agent = arg;
-	char shown[TEXT_PRINTABLE_MAX];
 	const char *service;
 	int rc = json_str(subject, "service", &service, err);
 
 	if (rc < 0)
 		return rc;
-	if (text_eq(service, SERVICE_HARDWARE))
-		return hardware_open(agent->parts.hardware, stream, member, subject, err);
 	if (text_eq(service, SERVICE_AGENT))
 		return proxies_accept(agent->proxies, stream, member, subject, err);
 	if (text_eq(service, SERVICE_CLUSTER)) {
 		peering_need(agent->peering);
 		return peers_accept(agent->parts.peers, stream, member, subject, err);
 	}
-	if (text_eq(service, SERVICE_BARRIER))
-		return barrier_accept(agent->parts.barrier, stream, subject, err);
-	if (text_eq(service, SERVICE_PACE))
-		return barrier_accept(agent->pace, stream, subject, err);
 	if (text_eq(service, SERVICE_READY))
 		return readiness_accept(&agent->rt, &agent->parts, agent->status, stream, err);
 	if (text_eq(service, SERVICE_CHECK))
 		return check_accept(agent->check, stream, subject, err);
-	if (text_eq(service, SERVICE_CONFLUENT)) {
-		if (agent->pipes)
-			return pipes_accept(agent->pipes, stream, err);
-		return err_set(err, -EOPNOTSUPP,
-			"the confluent of %s does not follow its agent; run collective hardware "
-			"enable there",
-			agent->rt.identity->name);
-	}
-	return err_set(err, -EOPNOTSUPP, "collectived %s " LINK_NO_SERVICE " '%s'", PACKAGE_VERSION,
-		text_printable(service, strlen(service), shown));
+	return wing_accept(agent->wing, service, stream, member, subject, err);
 }
 
 /* ---- requests to other members ---- */
-
-/* A confluent that hangs, or a member that is out of reach, delays a bulk write by no more than this. */
-#define PACE_TIMEOUT (3 * USEC_PER_SEC)
 
 static unsigned agent_list_members(const char **ret, unsigned max, void *arg)
 {
@@ -204,25 +173,6 @@ static uint64_t agent_count_member_changes(void *arg)
 	return roster_changes(member_roster(agent->parts.member));
 }
 
-static unsigned agent_list_other_active(const char **ret, unsigned max, void *arg)
-{
-	const struct agent *agent = arg;
-	const struct roster_member *members[ROSTER_MAX];
-	unsigned all = roster_list(
-		member_roster(agent->parts.member), ROSTER_ACTIVE, NULL, members, ROSTER_MAX);
-	unsigned n = 0;
-
-	for (unsigned i = 0; i < MIN(all, ROSTER_MAX) && n < max; i++) {
-		/* no confluent follows these releases, so it does not matter if they can't be reached */
-		if (text_starts(members[i]->version, "0.1.") ||
-			text_starts(members[i]->version, "0.2."))
-			continue;
-		if (!text_eq(members[i]->name, member_name(agent->parts.member)))
-			ret[n++] = members[i]->name;
-	}
-	return n;
-}
-
 static void agent_on_member_socket(int fd, const char *member, void *arg)
 {
 	const struct agent *agent = arg;
@@ -230,79 +180,16 @@ static void agent_on_member_socket(int fd, const char *member, void *arg)
 	proxies_connect(agent->proxies, fd, member);
 }
 
-static int64_t agent_get_applied(void *arg)
-{
-	const struct agent *agent = arg;
-
-	return agent->follow ? follow_applied(agent->follow) : INT64_MAX;
-}
-
-static int64_t agent_get_needed(void *arg)
-{
-	const struct agent *agent = arg;
-
-	return agent->follow ? follow_needed(agent->follow) : 0;
-}
-
-static void agent_on_asked(int64_t revision, const json *needs, bool patient, void *arg)
-{
-	struct agent *agent = arg;
-
-	if (agent->follow)
-		follow_asked(agent->follow, revision, needs, patient);
-}
-
-static int64_t agent_get_progress(void *arg)
-{
-	const struct agent *agent = arg;
-
-	return agent->follow ? follow_progress(agent->follow) : INT64_MAX;
-}
-
-static void agent_on_paced(bool complete UNUSED, void *arg)
-{
-	struct agent *agent = arg;
-
-	agent->paced = agent->pacing;
-	database_changed(agent->database);
-}
-
 /* For database_config.caught_up; arg: the agent. */
 static bool agent_confluents_caught_up(int64_t revision, void *arg)
 {
-	struct agent *agent = arg;
+	const struct agent *agent = arg;
 
-	if (!agent->pace || revision <= agent->paced)
-		return true;
-	if (agent->pacing == agent->paced) {
-		agent->pacing = revision;
-		barrier_wait(agent->pace, revision, NULL, agent_on_paced, agent);
-	}
-	return false;
+	return !agent->wing || wing_confluents_caught_up(agent->wing, revision);
 }
 
-/* Creates the channel, and the barriers that use it. */
 static void agent_start_channel(struct agent *agent)
 {
-	struct barrier_config barrier = {
-		.loop = agent->rt.loop,
-		.member = agent->parts.member,
-		.timeout = agent->rt.conf->member.ttl,
-		.members = agent_list_other_active,
-		.applied = agent_get_applied,
-		.needed = agent_get_needed,
-		.asked = agent_on_asked,
-		.arg = agent,
-	};
-	struct barrier_config pace = {
-		.loop = agent->rt.loop,
-		.pacing = true,
-		.timeout = PACE_TIMEOUT,
-		.members = agent_list_other_active,
-		.applied = agent_get_progress,
-		.arg = agent,
-	};
-
 	agent->channel_config = (struct member_channel_config){
 		.rt = &agent->rt,
 		.member = agent->parts.member,
@@ -311,10 +198,6 @@ static void agent_start_channel(struct agent *agent)
 	};
 	agent->parts.channel = agent->local_env.channel =
 		member_channel_new(&agent->channel_config);
-	barrier.channel = pace.channel = agent->parts.channel;
-	agent->parts.barrier = barrier_new(&barrier);
-	agent->pace = barrier_new(&pace);
-	agent->pacing = agent->paced = 0;
 }
 
 /* Creates the sockets. Call it when the channel and the hardware are there. */
@@ -335,46 +218,9 @@ static void agent_start_remote(struct agent *agent)
 		.arg = agent,
 	};
 
-	if (agent->follow)
-		agent->pipes = pipes_new(
-			agent->rt.loop, agent->rt.conf->hardware.bridge, agent->parts.channel);
 	agent->proxies = proxies_new(&proxies);
 	agent->member_sockets = member_sockets_new(&sockets);
 	peering_start(agent->peering);
-}
-
-static const char *agent_write_obstacle(void *arg)
-{
-	const struct agent *agent = arg;
-	struct coord_fence fence;
-
-	member_fence(agent->parts.member, &fence);
-	if (fence.may_write)
-		return NULL;
-	return fence.why_not ? fence.why_not : "this member may not write";
-}
-
-static void agent_on_node(int fd, void *arg)
-{
-	struct agent *agent = arg;
-	const struct apikey_config config = {
-		.rt = &agent->rt,
-		.database = database_api(agent->database),
-		.barrier = agent->parts.barrier,
-		.obstacle = agent_write_obstacle,
-		.arg = agent,
-	};
-
-	if (!agent->apikey)
-		agent->apikey = apikey_server_new(&config);
-	apikey_server_accept(agent->apikey, fd);
-}
-
-static void agent_on_confluent(int fd, bool remote, void *arg)
-{
-	struct agent *agent = arg;
-
-	pipes_hand_over(agent->pipes, fd, remote);
 }
 
 /* Creates the listener for member.port. */
@@ -386,10 +232,10 @@ static int agent_open_port(struct agent *agent, struct err *err)
 		.history = agent->parts.history,
 		.etcd = agent->own_etcd,
 		.channel = agent->parts.channel,
-		.shared = agent->follow,
-		.confluent = agent_on_confluent,
-		.node = agent_on_node,
-		.arg = agent,
+		.shared = hardware_is_followed(agent->parts.hardware),
+		.confluent = wing_take_confluent,
+		.node = wing_take_node,
+		.arg = agent->wing,
 	};
 	struct err why = {""};
 	int rc = join_listener_new(&agent->parts.join_listener, &config, err);
@@ -408,10 +254,6 @@ static void agent_stop_remote(struct agent *agent)
 		peering_stop(agent->peering);
 	member_sockets_free(TAKE(agent->member_sockets));
 	proxies_free(TAKE(agent->proxies));
-	apikey_server_free(TAKE(agent->apikey));
-	pipes_free(TAKE(agent->pipes));
-	barrier_free(TAKE(agent->parts.barrier));
-	barrier_free(TAKE(agent->pace));
 }
 
 /* ---- the parts of a member ---- */
@@ -455,23 +297,6 @@ static int agent_reload_identity(struct agent *agent, struct err *err)
 	return 0;
 }
 
-/* Another member may open the consoles of this one's nodes as soon as its lease has ended. */
-static void agent_update_consoles(struct agent *agent)
-{
-	const struct member *member = agent->parts.member;
-	struct coord_fence fence;
-
-	if (member_removed(member))
-		hardware_drop_nodes(agent->parts.hardware);
-	member_fence(member, &fence);
-	hardware_member_changed(agent->parts.hardware);
-	if (fence.may_write || fence.moving)
-		hardware_set_consoles(agent->parts.hardware, !guard_lost(agent->parts.guard));
-	else if (fence.why_not && !member_starting(member) &&
-		 (!member_quorum(member) || member_settled(member)))
-		hardware_set_consoles(agent->parts.hardware, false);
-}
-
 /* True: for a while nothing has happened but renewals of the lease. The timers of the built-in etcd and of the findings are
  * enough then; a pass over their facts for each renewal would be a third of an idle agent's processor time. */
 static bool agent_is_idle(struct agent *agent)
@@ -502,8 +327,6 @@ static void agent_on_member_changed(void *arg)
 		notify_send("STATUS=%s, quorum: %s%s", member_state(agent->parts.member),
 			member_quorum(agent->parts.member) ? "yes" : "no",
 			member_leads(agent->parts.member) ? ", leader" : "");
-	if (agent->parts.guard)
-		guard_extend(agent->parts.guard, member_lease_end(agent->parts.member));
 	if (agent->parts.rekeyer)
 		rekeyer_changed(agent->parts.rekeyer);
 	if (agent->parts.executor)
@@ -514,8 +337,8 @@ static void agent_on_member_changed(void *arg)
 		cluster_changed(agent->parts.cluster);
 	peering_update(agent->peering);
 	migrator_changed(agent->migration);
-	if (agent->parts.hardware)
-		agent_update_consoles(agent);
+	if (agent->wing)
+		wing_member_changed(agent->wing);
 	if (agent->parts.member && agent->renewal && !agent->rt.identity->certificate)
 		renewal_consider(agent->renewal);
 	database_changed(agent->database);
@@ -557,34 +380,6 @@ static void fill_member_envs(struct agent *agent)
 	};
 }
 
-static bool agent_on_arm_guard(void *arg)
-{
-	struct agent *agent = arg;
-
-	return guard_arm(agent->parts.guard, member_lease_end(agent->parts.member));
-}
-
-static void agent_on_disarm_guard(void *arg)
-{
-	struct agent *agent = arg;
-
-	guard_disarm(agent->parts.guard);
-}
-
-static void agent_on_withdraw_deadline(void *arg)
-{
-	struct agent *agent = arg;
-
-	guard_withdraw(agent->parts.guard);
-}
-
-static void agent_on_end_program(void *arg)
-{
-	struct agent *agent = arg;
-
-	guard_expire(agent->parts.guard);
-}
-
 static void agent_on_confluent_behind(bool behind, void *arg)
 {
 	const struct agent *agent = arg;
@@ -595,39 +390,24 @@ static void agent_on_confluent_behind(bool behind, void *arg)
 /* Requests for the hardware of nodes are served from now on. */
 static void start_hardware(struct agent *agent, bool joined)
 {
-	struct follow_config follow = {
+	agent->wing = wing_new(&(struct wing_config){
 		.rt = &agent->rt,
-		.stopping = &agent->keeps_consoles,
 		.member = agent->parts.member,
 		.keyring = agent->parts.keyring,
-		.joined = joined,
-		.database = agent->database,
-		.barrier = agent->parts.barrier,
-		.pace = agent->pace,
-		.behind = agent_on_confluent_behind,
-		.arg = agent,
-		.bridge_pid = &agent->bridge_pid,
-	};
-	const struct hardware_config config = {
-		.rt = &agent->rt,
-		.channel = agent->parts.channel,
-		.database = database_api(agent->database),
-		.guard = &agent->feed_guard,
-		.member = agent->parts.member,
 		.orders = agent->parts.orders,
-		.guard_client = agent->parts.guard,
-		.supply_new = bridge_enabled(agent->rt.conf) ? follow_supply : NULL,
-		.supply_arg = &follow,
-	};
-
-	agent->feed_guard = (struct feed_guard){.arm = agent_on_arm_guard,
-		.disarm = agent_on_disarm_guard,
-		.withdraw = agent_on_withdraw_deadline,
-		.end = agent_on_end_program,
-		.arg = agent};
-
-	agent->parts.hardware = hardware_new(&config);
-	agent->follow = hardware_follower(agent->parts.hardware);
+		.history = agent->parts.history,
+		.channel = agent->parts.channel,
+		.database = agent->database,
+		.joined = joined,
+		.stopping = &agent->keeps_consoles,
+		.bridge_pid = &agent->bridge_pid,
+		.behind = agent_on_confluent_behind,
+		.guard_changed = agent_on_member_changed,
+		.arg = agent,
+	});
+	agent->parts.hardware = wing_hardware(agent->wing);
+	agent->parts.barrier = wing_barrier(agent->wing);
+	agent->parts.guard = wing_guard(agent->wing);
 	api_resources_set_hardware(agent->resources, hardware_api(agent->parts.hardware));
 }
 
@@ -648,9 +428,10 @@ static void agent_stop_member(struct agent *agent)
 		api_resources_set_hardware(agent->resources, NULL);
 	check_detach(agent->check);
 	agent_stop_remote(agent);
-	agent->follow = NULL;
-	hardware_free(TAKE(agent->parts.hardware));
-	guard_client_free(TAKE(agent->parts.guard));
+	agent->parts.hardware = NULL;
+	agent->parts.barrier = NULL;
+	agent->parts.guard = NULL;
+	wing_free(TAKE(agent->wing));
 	agent->local_env.channel = NULL;
 	channel_free(TAKE(agent->parts.channel));
 	events_detach(agent->events);
@@ -680,13 +461,6 @@ static int agent_start_member(struct agent *agent, bool adopt, struct err *err)
 		.changed = agent_on_member_changed,
 		.arg = agent,
 	};
-	const struct guard_client_config guard = {
-		.loop = agent->rt.loop,
-		.socket = agent->rt.conf->hardware.guard,
-		.unit = agent->rt.conf->hardware.unit,
-		.changed = agent_on_member_changed,
-		.arg = agent,
-	};
 	int rc;
 
 	agent->parts.keyring = config.keyring = keyring_new(agent->rt.identity);
@@ -703,7 +477,6 @@ static int agent_start_member(struct agent *agent, bool adopt, struct err *err)
 		database_attach(agent->database, agent->parts.member, agent->rt.identity,
 			health_usage(agent->parts.health));
 		events_attach(agent->events, agent->parts.member);
-		agent->parts.guard = guard_client_new(&guard);
 		agent_start_channel(agent);
 		start_hardware(agent, adopt);
 		agent_start_remote(agent);

@@ -13,6 +13,7 @@ from harness.wait import wait_until
 pytestmark = [pytest.mark.confluent, pytest.mark.essential]
 
 TTL = 5
+HANG = 30  # seconds for which keys wait for a confluent or bridge that does not answer
 BRIEFLY = 1  # seconds for which a node waits for a server that may hang, as the real one does for its key
 
 
@@ -22,6 +23,7 @@ def make_shared(shared_worlds):
     site.ttl = TTL
     site.options["failover"] = {"hold_down": 0}
     shared_worlds.append(site)
+    site.options["hardware"] = {"grace": 0}
     return site.start()
 
 
@@ -46,11 +48,10 @@ def test_a_member_without_quorum_offers_nothing_and_keeps_power(following):
     node = Installer("q1", first.state()["uuid"])
     second.agent.network("blackhole")
     wait_until(lambda: holders([first, third], "n2"), DEADLINE, "another member to open the console")
-    # the guard may have ended it
-    wait_until(lambda: second.revive(["confluent"]) or second.state()["following"], DEADLINE, "confluent to follow")
-    assert not holders([second], "n2")
+    second.has_consoles()
     assert not node.step("offer", second) and not node.step("search", second) and not node.step("key", second)
-    assert node.step("key", first) and node.ask(second, "request", node.key, "deploycfg") == 500
+    carry_out(node, "key", [first])
+    assert node.ask(second, "request", node.key, "deploycfg") == 500
     assert second.agent.request("retrieve", "/nodes/n2/power/state") == [{"state": {"value": "on"}}]
     assert "quorum" in second.control("write", "_rpc_master_del_nodes", None, ["q1"])[1]
     assert node.step("staged", third)
@@ -99,7 +100,8 @@ FAULTS = [f"{action} {what}" for what in PROCESSES for action in ("kill", "stop"
 
 def carry_out(node, step, servers):
     """At the first server that takes it."""
-    wait_until(lambda: any(node.step(step, server) for server in servers), DEADLINE, f"{step} of {node.name}")
+    wait_until(lambda: any(node.step(step, server) for server in servers), HANG + DEADLINE,
+               f"{step} of {node.name}")
 
 
 @pytest.mark.takes(20)
@@ -119,6 +121,8 @@ def test_no_node_is_stuck_or_installed_twice(following, fault):
     else:
         for name in PROCESSES[what]:
             getattr(victim.process(name), action)()
+    # the agent kills a bridge that hangs
+    victim.process("bridge").expected_exit |= fault == "stop bridge"
     healed = threading.Event()
 
     def finish(i):

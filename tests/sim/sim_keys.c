@@ -1,14 +1,17 @@
 /*
- * sim_keys: nodes get their API keys while confluents, bridges and agents are slow, hang, restart or are cut off (runner.h).
+ * sim_keys: nodes get their API keys, and consoles are logged, while confluents, bridges and agents are slow, hang, restart or are cut off (runner.h).
  *
- * The decisions are those of the product: barrier/rounds.c and follow/permit.c. Around them are models of etcd, the channel,
- * the bridge, the guard and confluent, which advance in steps of STEP. A key is the revision at which its hash was stored.
+ * The decisions are those of the product: barrier/rounds.c, follow/permit.c and bridge/allow.c. Around them are models of
+ * etcd, the channel, the bridge, the guard and confluent, which advance in steps of STEP. A key is the revision at which its hash was stored.
  *
  * Safety: a confluent that serves nodes has every key that was handed out. That includes one that hangs, because it answers
  * the requests that have waited when it goes on. Liveness: after CALM only one fault remains, for good; keys are handed out
  * in spite of it.
  *
- * In every fourth world mgt1 waits as release 0.3.0 does, which hands a key out when its time is up. Only confluents fail
+ * Consoles: they are closed when the grace has passed in which others could take the nodes, and not before. A confluent is killed
+ * only if it or its bridge has a fault; in every fourth world no node is armed, and that fault has to last for PERMIT_HANG.
+ *
+ * In another fourth mgt1 waits as release 0.3.0 does, which hands a key out when its time is up. Only confluents fail
  * there, since nothing protects a member that such a one can't reach.
  */
 #include "config.h"
@@ -27,7 +30,7 @@
 #define S	 USEC_PER_SEC
 #define STEP	 (50 * MS)
 #define TTL	 (6 * S)
-#define ORPHAN	 (3 * S)
+#define SILENCE	 (3 * S) /* until the bridge counts as unreachable */
 #define CALM	 (100 * S)
 #define SETTLED	 (CALM + 15 * S)
 #define RECOVERY (2 * PERMIT_SLOW + 30 * S)
@@ -46,6 +49,10 @@ enum mutation {
 	MUTATION_END,
 	MUTATION_DETOUR,
 	MUTATION_REOPEN,
+	MUTATION_LINGER,
+	MUTATION_RELIEF,
+	MUTATION_NO_HOLD,
+	MUTATION_HOLD,
 	MUTATION_COUNT
 };
 
@@ -54,11 +61,15 @@ static const char *const mutations[MUTATION_COUNT] = {
 	[MUTATION_RETURN] = "a member that returns serves as soon as its cache seems current",
 	[MUTATION_MUTED] = "an order not to serve is taken for carried out",
 	[MUTATION_PATIENT] = "a member of release 0.3.0 is expected to wait",
-	[MUTATION_GUARD] = "the guard ignores the end of the lease",
+	[MUTATION_GUARD] = "the guard ignores its deadline",
 	[MUTATION_REST] = "a slow confluent never rests",
 	[MUTATION_END] = "a late confluent is never ended",
 	[MUTATION_DETOUR] = "nobody is asked through etcd",
 	[MUTATION_REOPEN] = "a question counts for a node that it did not name",
+	[MUTATION_LINGER] = "keys are handed out as soon as a member has dropped out",
+	[MUTATION_RELIEF] = "the bridge leaves the guard's deadline to the agent",
+	[MUTATION_NO_HOLD] = "the grace runs out although nobody has quorum",
+	[MUTATION_HOLD] = "the grace does not run out although others have quorum",
 };
 
 /* Those up to NO_CHANNEL may remain for good. */
@@ -89,7 +100,7 @@ struct confluent {
 	usec_t latency;			/* while it is slow */
 	int64_t has, call, keys[NODES]; /* revisions: of everything, and of single nodes */
 	unsigned call_nodes, calls;	/* a mask; 0: the call has everything */
-	bool call_serves;
+	bool call_serves, call_consoles, consoles;
 	int served; /* of OVERLAY parts of the nodes */
 };
 
@@ -110,18 +121,24 @@ struct server {
 	/* the agent */
 	struct rounds rounds;
 	struct permit_facts facts;
+	struct permit permit;
+	usec_t valid_until, told; /* the lease; the deadline that the guard was given */
 	struct question questions[MEMBERS];
-	bool active[MEMBERS], shut_down;
-	int64_t heard, promised, satisfied;
+	bool active[MEMBERS];
+	usec_t active_at[MEMBERS]; /* when each one last had to be taken for active */
+	int64_t heard, satisfied;
 	struct {
 		int64_t low, high;
 	} demands[NODES];
-	usec_t silence;
 	/* the bridge and the guard */
 	int64_t view;
-	struct permit allowed;
+	struct allow allowed;
+	struct compliance compliance;
 	usec_t deadline;
 	struct confluent confluent;
+	/* for the checks */
+	usec_t sound_at, faulty_at; /* when confluent and bridge last had no fault, and had one */
+	usec_t may_keep, must_keep; /* the grace begins at the latest, and at the earliest */
 };
 
 struct node {
@@ -139,7 +156,9 @@ struct world {
 	const struct runner_world *options;
 	struct tally *tally;
 	struct prng prng;
-	bool former;
+	bool former, armed;
+	const char *violation;
+	usec_t grace;
 	usec_t now, handed_at;
 	int64_t revision;
 	struct server servers[MEMBERS];
@@ -193,9 +212,53 @@ static void confluent_end(struct world *w, struct server *s, const char *why)
 	w->tally->ended++;
 }
 
+static void confluent_kill(struct world *w, struct server *s, const char *why)
+{
+	bool faulty = w->now < s->faulty_at + (w->former ? TTL : 3 * S);
+
+	if (s->confluent.state != ABSENT &&
+		(!faulty || (!w->armed && w->now < s->sound_at + PERMIT_HANG - 3 * S)))
+		w->violation = "a healthy confluent is killed";
+	s->deadline = 0;
+	confluent_end(w, s, why);
+}
+
 static bool bridge_serves(const struct world *w, const struct server *s)
 {
-	return s->allowed.serving && w->now < s->allowed.until;
+	return allow_serving(&s->allowed, w->now);
+}
+
+static enum bridge_state bridge_state(const struct server *s)
+{
+	static const enum bridge_state states[] = {
+		BRIDGE_ABSENT, BRIDGE_WAITING, BRIDGE_LOADING, BRIDGE_FOLLOWING};
+
+	return states[s->confluent.state];
+}
+
+static bool bridge_has_switched(const struct world *w, const struct server *s)
+{
+	const struct confluent *c = &s->confluent;
+	const bool serves = bridge_serves(w, s), consoles = allow_consoles(&s->allowed, w->now);
+
+	if (c->call && (c->call_serves != serves || c->call_consoles != consoles))
+		return false;
+	return c->served == (serves ? OVERLAY : 0) && c->consoles == consoles;
+}
+
+static void bridge_step(struct world *w, struct server *s)
+{
+	const struct compliance_facts facts = {
+		.now = w->now,
+		.state = bridge_state(s),
+		.switched = bridge_has_switched(w, s),
+		.armed_switched = bridge_has_switched(w, s),
+	};
+
+	if (!compliance_update(&s->compliance, &s->allowed, &facts) || broken(w, MUTATION_RELIEF))
+		return;
+	trace(w, s, "the bridge sets the deadline", s->compliance.deadline / MS);
+	s->deadline = s->compliance.deadline;
 }
 
 static bool bridge_is_idle(const struct world *w, const struct server *s)
@@ -204,7 +267,7 @@ static bool bridge_is_idle(const struct world *w, const struct server *s)
 
 	if (c->state != FOLLOWING)
 		return c->state != JOINING;
-	return !c->call && c->has == s->view && c->served == (bridge_serves(w, s) ? OVERLAY : 0);
+	return !c->call && c->has == s->view && bridge_has_switched(w, s);
 }
 
 static void confluent_follow(struct world *w, struct server *s)
@@ -221,6 +284,8 @@ static void confluent_follow(struct world *w, struct server *s)
 		if (!c->call_nodes)
 			c->served = c->call_serves ? MIN(c->served + 1, OVERLAY)
 						   : MAX(c->served - 1, 0);
+		if (!c->call_nodes)
+			c->consoles = c->call_consoles;
 		c->call = 0;
 	}
 	if (!c->call || !suffers(w, s, HANGS))
@@ -236,6 +301,9 @@ static void confluent_follow(struct world *w, struct server *s)
 	}
 	c->calls++;
 	c->call_serves = bridge_serves(w, s);
+	c->call_consoles = allow_consoles(&s->allowed, w->now);
+	if (c->consoles && !c->call_consoles && w->now < s->must_keep + w->grace)
+		w->violation = "consoles are closed before the grace has passed";
 	c->due = w->now + (suffers(w, s, SLOW) ? c->latency : between(w, 0, 100 * MS));
 }
 
@@ -243,14 +311,14 @@ static void confluent_step(struct world *w, struct server *s)
 {
 	struct confluent *c = &s->confluent;
 
-	if (s->deadline && w->now >= s->deadline && (c->served || (c->call && c->call_serves)) &&
-		!broken(w, MUTATION_GUARD))
-		confluent_end(w, s, "the guard ends confluent");
+	if (s->deadline && w->now >= s->deadline && !broken(w, MUTATION_GUARD))
+		confluent_kill(w, s, "the guard kills confluent");
 	if (suffers(w, s, DEAD))
 		confluent_end(w, s, "confluent dies");
 	if (suffers(w, s, BRIDGE_DOWN)) {
 		s->view = c->call = 0;
-		s->allowed = (struct permit){0};
+		s->allowed = (struct allow){0};
+		s->compliance = (struct compliance){0};
 		c->state = MIN(c->state, JOINING);
 	}
 	if (c->state == FOLLOWING) {
@@ -264,11 +332,22 @@ static void confluent_step(struct world *w, struct server *s)
 		*c = (struct confluent){.state = LOADING,
 			.due = w->now + between(w, 0, 2 * S),
 			.latency = c->latency,
+			.consoles = c->consoles,
 			.has = s->view};
 	}
 }
 
 /* ---- the agent: follow/follow.c ---- */
+
+static void agent_on_moved(void *arg, const struct sm *sm, int from UNUSED)
+{
+	const struct world *w = arg;
+
+	for (const struct server *s = w->servers; s < w->servers + MEMBERS; s++) {
+		if (sm == &s->permit.sm)
+			trace(w, s, sm_name(sm), s->view);
+	}
+}
 
 static void agent_restart(struct world *w, struct server *s)
 {
@@ -285,20 +364,19 @@ static void agent_restart(struct world *w, struct server *s)
 			in->state = FAILED;
 	}
 	rounds_done(&s->rounds);
-	s->facts = (struct permit_facts){
-		.started = w->now, .ttl = TTL, .consoles = true, .idle = true};
-	s->heard = s->promised = s->satisfied = s->silence = 0;
+	s->facts = (struct permit_facts){.ttl = TTL, .grace = w->grace, .nodes = NODES};
+	permit_init(&s->permit, w->now, agent_on_moved, w);
+	s->heard = s->satisfied = s->valid_until = s->told = s->allowed.serial = 0;
 	memset(s->demands, 0, sizeof(s->demands));
 	for (int i = 0; i < NODES; i++) {
 		if (w->nodes[i].storing == s)
 			w->nodes[i].storing = NULL;
 	}
-	s->shut_down = false;
 }
 
 static int64_t agent_confirmed(const struct server *s)
 {
-	return s->shut_down ? INT64_MAX : permit_confirmed(&s->facts);
+	return s->permit.sm.state == PERMIT_ORPHANED ? INT64_MAX : s->permit.confirmed;
 }
 
 static int64_t agent_needed(const struct server *s)
@@ -315,9 +393,7 @@ static int64_t agent_needed(const struct server *s)
 static void agent_asked(
 	struct world *w, struct server *s, int64_t revision, unsigned nodes, bool patient)
 {
-	if (s->shut_down)
-		s->promised = MAX(s->promised, revision);
-	if (revision <= agent_confirmed(s) && (patient || s->shut_down))
+	if (revision <= agent_confirmed(s) && patient && s->permit.sm.state != PERMIT_ORPHANED)
 		return;
 	for (int i = 0; i < NODES; i++) {
 		if (!(nodes & 1U << i))
@@ -326,7 +402,7 @@ static void agent_asked(
 			s->demands[i].high ? MIN(s->demands[i].low, revision) : revision;
 		s->demands[i].high = MAX(s->demands[i].high, revision);
 	}
-	permit_asked(&s->facts, revision, patient || broken(w, MUTATION_PATIENT), w->now);
+	permit_asked(&s->permit, revision, patient || broken(w, MUTATION_PATIENT), w->now);
 }
 
 static void agent_check_demands(struct world *w, struct server *s)
@@ -350,16 +426,19 @@ static void agent_talk_to_etcd(struct world *w, struct server *s)
 {
 	struct permit_facts *f = &s->facts;
 
-	f->was_current &= w->now < f->lease_end;
+	for (int i = 0; i < MEMBERS; i++) {
+		if (s->active[i] || w->now >= s->valid_until)
+			s->active_at[i] = w->now;
+	}
 	if (suffers(w, s, NO_ETCD)) {
 		f->stale_since = f->stale_since ? f->stale_since : w->now;
 		return;
 	}
 	if (!s->registered)
 		s->registered = ++w->revision;
-	if (w->now >= f->lease_end - TTL * 2 / 3) {
+	if (w->now >= s->valid_until - TTL * 2 / 3) {
 		s->expires = w->now + TTL + 2 * STEP;
-		s->deadline = f->lease_end = w->now + TTL;
+		s->may_keep = s->valid_until = w->now + TTL;
 	}
 	/* a watch that stalls is not noticed at once */
 	f->stale_since = 0;
@@ -375,56 +454,89 @@ static void agent_read_status(struct world *w, struct server *s)
 	const struct confluent *c = &s->confluent;
 	struct permit_facts *f = &s->facts;
 
-	if (bridge_runs(w, s)) {
-		s->silence = 0;
-		s->shut_down = false;
-		f->revision = s->view;
-		f->applied = c->state == FOLLOWING ? c->has : c->state == JOINING ? 0 : s->view;
-		f->idle = bridge_is_idle(w, s);
-		f->absent = c->state == ABSENT;
-		f->silent_since = c->state == FOLLOWING && w->now - c->silent_since >= S
-					  ? c->silent_since
-					  : 0;
+	if (!bridge_runs(w, s)) {
+		f->bridge_silence += STEP;
+		if (f->bridge_silence >= SILENCE || suffers(w, s, BRIDGE_DOWN)) {
+			f->bridge = (struct bridge_status){.state = BRIDGE_UNREACHABLE};
+			s->allowed.serial = 0;
+		}
 		return;
 	}
-	s->silence += STEP;
-	if (s->silence >= ORPHAN || suffers(w, s, BRIDGE_DOWN)) {
-		f->revision = f->applied = f->silent_since = 0;
-		f->idle = true;
+	if (c->state == LOADING && f->bridge.state != BRIDGE_LOADING && s->told > w->now)
+		s->deadline = s->told;
+	f->bridge_silence = 0;
+	f->bridge.state = bridge_state(s);
+	f->bridge.revision = s->view;
+	f->bridge.applied = c->state == FOLLOWING ? c->has : c->state == JOINING ? 0 : s->view;
+	f->bridge.busy = !bridge_is_idle(w, s);
+	f->bridge.switched = bridge_has_switched(w, s);
+	f->bridge.deploying = w->armed;
+	f->bridge.silent =
+		c->state == FOLLOWING && w->now - c->silent_since >= S ? c->silent_since : 0;
+	compliance_report(&s->compliance, &s->allowed, &f->bridge);
+}
+
+/* follow/failsafe.c */
+static void agent_poll_others(struct world *w, struct server *s)
+{
+	bool shared = true;
+
+	for (const struct server *other = w->servers; other < w->servers + MEMBERS; other++) {
+		if (!agent_runs(w, other) || suffers(w, other, NO_CHANNEL) ||
+			w->now < other->valid_until)
+			shared = false;
 	}
-	if (s->silence >= ORPHAN && !s->shut_down) {
-		s->shut_down = true;
-		s->promised = f->awaited.last;
-		f->was_current = false;
-		confluent_end(w, s, "confluent is shut down without its bridge");
-	}
+	if (shared)
+		s->may_keep = usec_max(s->may_keep, w->now);
+	if (shared && w->now < s->must_keep + w->grace)
+		s->must_keep = usec_max(s->must_keep, w->now);
+	if ((shared && !broken(w, MUTATION_NO_HOLD)) || broken(w, MUTATION_HOLD))
+		s->facts.safe_at = w->now;
+	if (shared)
+		s->facts.shared_at = w->now;
+}
+
+static void agent_instruct(struct world *w, struct server *s)
+{
+	const struct permit *p = &s->permit;
+	const usec_t deadline = allow_deadline(&p->allow);
+
+	if (deadline != s->told && (!deadline || deadline > w->now))
+		s->deadline = deadline;
+	else if (!deadline && s->facts.bridge.closed == p->allow.serial)
+		s->deadline = 0;
+	s->told = deadline;
+	if (p->kill && !broken(w, MUTATION_END))
+		confluent_kill(w, s, p->kill);
+	if (p->sm.state == PERMIT_STARTING || !bridge_runs(w, s))
+		return;
+	s->allowed = p->allow;
+	if (permit_is_leased(p, w->now) && p->allow.consoles)
+		s->must_keep = s->valid_until;
+	bridge_step(w, s);
 }
 
 static void agent_follow(struct world *w, struct server *s)
 {
 	struct permit_facts *f = &s->facts;
-	bool caught_up = f->cached >= MAX(s->registered, s->promised) || broken(w, MUTATION_RETURN);
-	struct permit permit;
-	usec_t again;
 
 	agent_read_status(w, s);
 	agent_check_demands(w, s);
-	if (bridge_runs(w, s) && !f->stale_since && f->cached) {
+	if (bridge_runs(w, s))
 		s->view = MAX(s->view, f->cached);
-		f->was_current |= caught_up;
-	}
+	if (s->permit.sm.state == PERMIT_GRACE || s->permit.sm.state == PERMIT_HOLDING)
+		agent_poll_others(w, s);
 	f->now = w->now;
+	f->lease_end = w->now < s->valid_until ? s->valid_until : 0;
+	f->sent = bridge_runs(w, s) ? f->cached : 0;
+	f->registered = broken(w, MUTATION_RETURN) ? 1 : s->registered;
+	f->guard = s->told > w->now ? PERMIT_GUARD_ARMED : PERMIT_GUARD_UNARMED;
 	if (broken(w, MUTATION_REST))
-		f->slow = 0;
-	if (permit_decide(f, &permit, &again) && bridge_runs(w, s)) {
-		if (permit.serving != s->allowed.serving)
-			trace(w, s, permit.serving ? "may serve" : "must not serve", s->view);
-		s->allowed = permit;
-		f->said = true;
-		f->muted |= !permit.serving && broken(w, MUTATION_MUTED);
-	}
-	if (permit_must_end(f, &again) && !broken(w, MUTATION_END))
-		confluent_end(w, s, "the agent ends confluent");
+		s->permit.slow = 0;
+	if (broken(w, MUTATION_MUTED) && s->permit.refused)
+		s->permit.muted = true;
+	permit_decide(&s->permit, f);
+	agent_instruct(w, s);
 }
 
 /* ---- the agent: barrier/barrier.c and apikey/apikey.c ---- */
@@ -522,11 +634,12 @@ static void barrier_step(struct world *w, struct server *s)
 	const char *active[MEMBERS];
 	struct rounds_action action;
 	enum rounds_step step;
+	const usec_t linger = broken(w, MUTATION_LINGER) ? 0 : permit_mute_time(NODES) + STEP;
 	unsigned n = 0;
 
 	for (int i = 0; i < MEMBERS; i++) {
 		question_step(w, s, &w->servers[i], &s->questions[i]);
-		if (s->active[i] && s != &w->servers[i])
+		if ((s->active[i] || w->now < s->active_at[i] + linger) && s != &w->servers[i])
 			active[n++] = names[i];
 	}
 	rounds_set_members(&s->rounds, active, n);
@@ -603,7 +716,28 @@ static void fault_begin(struct world *w, enum fault below, usec_t until)
 	if (fault == NO_JOIN)
 		s->confluent.state = MIN(s->confluent.state, JOINING);
 	if (fault == NO_ETCD && prng_below(&w->prng, 2))
-		s->until[NO_WATCH] = usec_min(until + 2 * S, CALM);
+		s->until[NO_WATCH] = s->until[NO_CHANNEL] = usec_min(until + 2 * S, CALM);
+	if (fault != NO_ETCD || prng_below(&w->prng, 2))
+		return;
+	for (s = w->servers; s < w->servers + MEMBERS; s++) {
+		trace(w, s, "shares the outage", until / MS);
+		s->until[NO_ETCD] = until;
+	}
+}
+
+/* A fault lasts until confluent follows again, and has finished a slow call. */
+static void server_note_health(const struct world *w, struct server *s)
+{
+	const struct confluent *c = &s->confluent;
+
+	if (!bridge_runs(w, s) || c->state != FOLLOWING || suffers(w, s, HANGS) ||
+		suffers(w, s, SLOW) || c->due > w->now + 100 * MS)
+		s->faulty_at = w->now;
+	else if (w->now >= s->faulty_at + 3 * S)
+		s->sound_at = w->now;
+	/* A bridge that is away misses what the agent allows. */
+	if (!bridge_runs(w, s))
+		s->must_keep = -w->grace;
 }
 
 static void world_step(struct world *w)
@@ -612,9 +746,9 @@ static void world_step(struct world *w)
 		fault_begin(w, NO_ETCD, USEC_NEVER);
 	else if (w->now < CALM && prng_below(&w->prng, 8 * S / STEP) == 0)
 		fault_begin(w, FAULTS,
-			usec_min(w->now + between(w, 0, prng_below(&w->prng, 3) ? 2 * TTL : 50 * S),
+			usec_min(w->now + between(w, 0, prng_below(&w->prng, 3) ? 2 * TTL : 80 * S),
 				CALM));
-	for (int i = 0; i < NODES; i++)
+	for (int i = 0; i < NODES && w->armed; i++)
 		node_step(w, &w->nodes[i]);
 	for (struct server *s = w->servers; s < w->servers + MEMBERS; s++) {
 		if (s->registered && w->now >= s->expires) {
@@ -623,7 +757,13 @@ static void world_step(struct world *w)
 		}
 		if (suffers(w, s, AGENT_DOWN))
 			agent_restart(w, s);
+		server_note_health(w, s);
 		confluent_step(w, s);
+		if (bridge_runs(w, s))
+			bridge_step(w, s);
+		if (s->confluent.consoles &&
+			w->now > s->may_keep + w->grace + permit_close_time(NODES) + 5 * S)
+			w->violation = "consoles are open long after the grace";
 		if (!agent_runs(w, s))
 			continue;
 		agent_talk_to_etcd(w, s);
@@ -634,6 +774,11 @@ static void world_step(struct world *w)
 
 static bool world_check(const struct world *w, char violation[RUNNER_VIOLATION_MAX])
 {
+	if (w->violation) {
+		snprintf(violation, RUNNER_VIOLATION_MAX, "at %" PRId64 " ms: %s", w->now / MS,
+			w->violation);
+		return false;
+	}
 	for (int i = 0; i < MEMBERS * NODES; i++) {
 		const struct confluent *c = &w->servers[i / NODES].confluent;
 		int64_t has = MAX(c->has, c->keys[i % NODES]), key = w->nodes[i % NODES].key;
@@ -659,6 +804,8 @@ static bool run(const struct runner_world *options, char violation[RUNNER_VIOLAT
 		.tally = arg,
 		.prng = {options->seed},
 		.former = options->seed % 4 == 0,
+		.armed = options->seed % 4 != 1,
+		.grace = (usec_t)(options->seed % 3) * 10 * S,
 		.now = S};
 	bool passed = true;
 
@@ -666,7 +813,7 @@ static bool run(const struct runner_world *options, char violation[RUNNER_VIOLAT
 		rounds_init(&w.servers[i].rounds, TTL);
 		agent_restart(&w, &w.servers[i]);
 	}
-	for (; passed && w.handed_at < SETTLED; w.now += STEP) {
+	for (; passed && (w.armed ? w.handed_at : w.now) < SETTLED; w.now += STEP) {
 		world_step(&w);
 		passed = world_check(&w, violation);
 	}

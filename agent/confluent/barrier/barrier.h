@@ -36,7 +36,7 @@ struct barrier_config {
 	struct member *member;	 /* likewise; NULL: nothing goes through etcd */
 	bool pacing;	/* it slows writers down: another service, and its timeouts are no error */
 	usec_t timeout; /* member.ttl */
-	/* Stores the names of the other active members, at most max, and returns their number. */
+	/* Stores the names of the other members that may be serving nodes, at most max, and returns their number. */
 	unsigned (*members)(const char **ret, unsigned max, void *arg);
 	/* The revision that this server's confluent has. NULL, or INT64_MAX: there is nothing to wait for. */
 	int64_t (*applied)(void *arg);

@@ -2,6 +2,7 @@
 #include "follow/follow.h"
 
 #include <errno.h>
+#include <signal.h>
 #include <string.h>
 
 #include "accounts/accounts.h"
@@ -17,10 +18,13 @@
 #include "core/roster.h"
 #include "core/sm.h"
 #include "database/database.h"
+#include "follow/failsafe.h"
 #include "follow/hello.h"
 #include "follow/master_key.h"
+#include "follow/overlap.h"
 #include "follow/permit.h"
 #include "follow/view.h"
+#include "guard/client.h"
 #include "hardware/program.h"
 #include "identity/keyring.h"
 #include "io/loop.h"
@@ -30,6 +34,8 @@
 #include "member/member.h"
 #include "model/db.h"
 #include "noderange/noderange.h"
+#include "record/history.h"
+#include "record/orders.h"
 #include "wire/json.h"
 
 #define TICK USEC_PER_SEC
@@ -40,30 +46,28 @@ struct follow {
 	json *hello;
 	struct master_key *master_key;
 	struct stream *link; /* NULL: not connected */
-	json *status;	     /* of the bridge on this link; NULL: none yet */
 	struct view *view;
 	bool sent; /* the view is, or the bridge has a newer one */
 	struct list syncs, demands;
 	int64_t satisfied; /* the highest revision of a demand that confluent has met */
 	struct loop_defer *work;
 	struct loop_timer *timer;
-	usec_t retry_at, unlinked_at, ticked_at, since;
-	usec_t stale_at; /* when the view was last seen not to be current */
-	int64_t sample;	 /* a revision whose way to confluent is timed */
+	usec_t started_at, retry_at, linked_at, unlinked_at, ticked_at, since;
+	usec_t stale_at;     /* when the view was last seen not to be current */
+	usec_t leaseless_at; /* when this member was last seen without a lease */
+	int64_t sample;	     /* a revision whose way to confluent is timed */
 	usec_t sampled_at;
 	bool behind;
-	bool followed;	 /* confluent has, since this agent runs */
-	bool starting;	 /* see struct supply */
-	unsigned silent; /* ticks since the last status */
-	struct program_conn *shutdown;
-	bool shut_down; /* since the link was lost */
+	bool followed; /* confluent has, since this agent runs */
+	bool starting; /* see struct supply */
 
-	bool consoles, armed, dropped;
 	struct permit_facts facts;
-	struct permit permit; /* as sent last */
-	int64_t serial;	      /* of that; it changes with `consoles`, and at a shutdown */
-	bool allowed;	      /* it was sent on this link */
-	int64_t promised; /* the highest revision that was confirmed because confluent was shut down */
+	struct permit permit;
+	struct allow allowed; /* as sent on this link; zeroed: nothing was */
+	usec_t deadline;      /* as the guard was given it */
+	struct program_conn *shutdown;
+	struct failsafe *failsafe;
+	struct overlap overlap;
 
 	struct err unlinked, trouble, warning;
 	struct report *report, *warnings;
@@ -72,9 +76,10 @@ struct follow {
 #define SLICE	  (4 * USEC_PER_MSEC)
 #define CONGESTED ((size_t)64 << 10) /* what somebody waits for is queued behind this much */
 #define RETRY	  (100 * USEC_PER_MSEC)
-/* A confluent whose bridge is away keeps its consoles and makes offers from old data. After this long it is shut down; it
- * then waits for its leader before it does either. */
-#define ORPHAN	     (3 * USEC_PER_SEC)
+/* A bridge that has been silent this long counts as unreachable. */
+#define BRIDGE_SILENCE (3 * USEC_PER_SEC)
+/* Then it is killed, so that its successor is there before confluent would have to be (PERMIT_HANG). */
+#define BRIDGE_HANG  (15 * USEC_PER_SEC)
 #define SYNC_TIMEOUT (30 * USEC_PER_SEC)
 
 struct sync {
@@ -111,7 +116,7 @@ static usec_t follow_node_wait(
 {
 	uint32_t number;
 
-	if (!view_has_arrived(f->view, db, node, f->status)) {
+	if (!view_has_arrived(f->view, db, node, &f->facts.bridge)) {
 		if (f->sent && view_awaits(f->view)) {
 			f->sent = false;
 			loop_defer_schedule(f->work);
@@ -128,7 +133,7 @@ static usec_t follow_node_wait(
 /* True: the bridge has reported this state. */
 static bool follow_is(const struct follow *f, enum bridge_state state)
 {
-	return text_eq(message_text(f->status, "state"), bridge_machine.states[state].name);
+	return f->facts.bridge.state == state;
 }
 
 static const struct db *follow_read(const struct follow *f, struct api_age *age)
@@ -156,10 +161,9 @@ static usec_t follow_wait(void *self, const char *path)
 		return 0;
 	if (!follow_is(f, BRIDGE_FOLLOWING))
 		return WAIT_KNOWN;
-	if (!f->facts.was_current)
+	if (!permit_is_leased(&f->permit, f->facts.now))
 		return 0;
-	if (text && strstr(text, "/console/") && message_flag(f->status, "busy") &&
-		!message_flag(f->status, "switched"))
+	if (text && strstr(text, "/console/") && f->facts.bridge.busy && !f->facts.bridge.switched)
 		return WAIT_UNKNOWN;
 	if (!range || noderange_expand(part, &names, NULL) < 0)
 		return follow_node_wait(f, db, range ? NULL : part, any_member || range);
@@ -183,10 +187,10 @@ static usec_t follow_wait(void *self, const char *path)
 
 static void follow_explain(const struct follow *f, usec_t now, struct err *ret)
 {
-	const char *trouble = message_text(f->status, "trouble");
-	const char *reason = message_text(f->status, "reason");
+	const char *trouble = f->facts.bridge.trouble.text;
+	const char *reason = f->facts.bridge.reason.text;
 
-	if (!f->status && now >= f->unlinked_at + TICK)
+	if (follow_is(f, BRIDGE_UNREACHABLE) && now >= f->unlinked_at + TICK)
 		*ret = f->unlinked;
 	else if (follow_is(f, BRIDGE_ABSENT))
 		err_set(ret, 0, "confluent is not running; see: systemctl status %s",
@@ -195,19 +199,19 @@ static void follow_explain(const struct follow *f, usec_t now, struct err *ret)
 		err_set(ret, 0,
 			"this confluent can't follow the agent (%s); repeat collective hardware "
 			"enable, so that the agent sends it the nodes",
-			reason ? reason : "");
-	else if (trouble && *trouble)
+			reason);
+	else if (*trouble)
 		err_set(ret, 0, "confluent does not follow the agent: %s", trouble);
-	else if (f->status && !follow_is(f, BRIDGE_FOLLOWING))
+	else if (!follow_is(f, BRIDGE_UNREACHABLE) && !follow_is(f, BRIDGE_FOLLOWING))
 		err_set(ret, 0, "confluent has not loaded the database yet");
 }
 
 /* Each step of a start has its time limit, so that one that hangs is reported as a failure. */
 static bool follow_is_starting(const struct follow *f, usec_t now)
 {
-	const char *trouble = message_text(f->status, "trouble");
+	const char *trouble = f->facts.bridge.trouble.text;
 
-	if ((trouble && *trouble) || follow_is(f, BRIDGE_FOREIGN))
+	if (*trouble || follow_is(f, BRIDGE_FOREIGN))
 		return false;
 	if (follow_is(f, BRIDGE_WAITING))
 		return now < usec_max(f->since, f->stale_at) + BOOT;
@@ -216,12 +220,12 @@ static bool follow_is_starting(const struct follow *f, usec_t now)
 	/* until it has answered the first probe */
 	if (follow_is(f, BRIDGE_FOLLOWING))
 		return now < f->since + PROGRAM_SILENCE;
-	return !f->followed && now < f->facts.started + BOOT;
+	return !f->followed && now < f->started_at + BOOT;
 }
 
 int64_t follow_progress(const struct follow *f)
 {
-	return follow_is(f, BRIDGE_FOLLOWING) ? message_number(f->status, "applied") : INT64_MAX;
+	return follow_is(f, BRIDGE_FOLLOWING) ? f->facts.bridge.applied : INT64_MAX;
 }
 
 /* Confluent is behind from when a sample is late until one arrives in time. */
@@ -243,11 +247,11 @@ static void follow_time_sample(struct follow *f, usec_t now)
 /* Logs what has changed, and tells struct hardware. */
 static void follow_report(struct follow *f, usec_t now)
 {
-	const char *warning = message_text(f->status, "warning");
+	const char *warning = *f->facts.bridge.warning.text ? f->facts.bridge.warning.text : NULL;
 	bool usual = follow_is(f, BRIDGE_LOADING) || follow_is(f, BRIDGE_WAITING);
 	struct err trouble = {""};
 
-	if (!f->facts.was_current)
+	if (!permit_is_leased(&f->permit, now))
 		f->stale_at = now;
 	if (follow_is(f, BRIDGE_FOLLOWING))
 		f->followed = true;
@@ -257,13 +261,14 @@ static void follow_report(struct follow *f, usec_t now)
 	}
 	follow_time_sample(f, now);
 	follow_explain(f, now, &trouble);
-	if (!text_eq(trouble.text, f->trouble.text) && (f->status || *trouble.text)) {
+	if (!text_eq(trouble.text, f->trouble.text) &&
+		(!follow_is(f, BRIDGE_UNREACHABLE) || *trouble.text)) {
 		f->trouble = trouble;
 		report_change(f->report, *trouble.text && !usual,
 			*trouble.text ? trouble.text : "confluent follows the agent");
 		f->supply.troubled(f->supply.arg);
 	}
-	if (!warning && now < f->facts.rest_end)
+	if (!warning && f->permit.sm.state == PERMIT_RESTING)
 		warning = SLOW;
 	if (!warning && f->view)
 		warning = view_trouble(f->view);
@@ -277,24 +282,31 @@ static void follow_report(struct follow *f, usec_t now)
 static void follow_info(void *self, struct sm_info *ret)
 {
 	const struct follow *f = self;
-	const char *state = message_text(f->status, "state");
-	const char *reason = message_text(f->status, "reason");
+	const struct sm *permit = &f->permit.sm;
+	const char *reason = f->facts.bridge.reason.text;
 
-	if (follow_is(f, BRIDGE_FOLLOWING) && f->facts.now < f->facts.rest_end)
+	if (follow_is(f, BRIDGE_UNREACHABLE))
+		reason = "there is no connection to the bridge";
+	else if (follow_is(f, BRIDGE_FOLLOWING) && permit->state == PERMIT_RESTING)
 		reason = SLOW;
-	else if (follow_is(f, BRIDGE_FOLLOWING) && !f->permit.serving)
+	else if (follow_is(f, BRIDGE_FOLLOWING) && !f->allowed.serving)
 		reason = "it serves no nodes that boot, because this member has no quorum or is "
 			 "behind";
-	else if (follow_is(f, BRIDGE_FOLLOWING) && !f->permit.consoles)
+	else if (follow_is(f, BRIDGE_FOLLOWING) && !f->allowed.consoles)
 		reason = "without consoles";
 	*ret = (struct sm_info){
 		.machine = bridge_machine.name,
-		.state = state ? state : "unreachable",
-		.reason = reason ? reason : "there is no connection to the bridge",
+		.state = bridge_machine.states[f->facts.bridge.state].name,
+		.reason = reason,
 		.trouble = *f->trouble.text ? f->trouble.text : f->warning.text,
 		.since = f->since,
 		.next_wakeup = loop_timer_due(f->timer),
 	};
+}
+
+void follow_permit_info(const struct follow *f, struct sm_info *ret)
+{
+	sm_get_info(&f->permit.sm, f->permit.wakeup, ret);
 }
 
 static bool follow_starting(void *self)
@@ -317,7 +329,7 @@ static const char *follow_trouble(void *self)
 
 	if (*f->trouble.text)
 		return f->trouble.text;
-	return f->status ? NULL : "the bridge has not answered yet";
+	return follow_is(f, BRIDGE_UNREACHABLE) ? "the bridge has not answered yet" : NULL;
 }
 
 /* ---- the link ---- */
@@ -401,7 +413,7 @@ static void demand_free(struct demand *d)
 
 static void follow_check_demands(struct follow *f, usec_t now)
 {
-	int64_t awaited = message_number(f->status, "awaited");
+	int64_t awaited = f->facts.bridge.awaited;
 	struct demand *d, *next;
 
 	list_foreach_safe (d, next, &f->demands, link) {
@@ -410,7 +422,8 @@ static void follow_check_demands(struct follow *f, usec_t now)
 		if (met || now >= d->expires) {
 			f->satisfied = met ? MAX(f->satisfied, d->revision) : 0;
 			demand_free(d);
-		} else if (!d->ticket && f->status && d->revision <= f->facts.cached) {
+		} else if (!d->ticket && !follow_is(f, BRIDGE_UNREACHABLE) &&
+			   d->revision <= f->facts.cached) {
 			d->ticket = view_await(f->view, d->needs);
 		}
 	}
@@ -428,11 +441,12 @@ static void follow_unlink(struct follow *f)
 	stream_free(TAKE(f->link));
 	*f->config.bridge_pid = 0;
 	view_free(TAKE(f->view));
-	if (f->status)
+	if (!follow_is(f, BRIDGE_UNREACHABLE))
 		f->unlinked_at = f->since = loop_now(f->supply.loop);
-	json_free(TAKE(f->status));
-	f->sent = f->allowed = false;
-	f->facts.revision = f->facts.applied = f->facts.refused = f->facts.muted = 0;
+	f->facts.bridge = (struct bridge_status){.state = BRIDGE_UNREACHABLE};
+	f->allowed = (struct allow){0};
+	f->sent = false;
+	f->facts.sent = 0;
 }
 
 static void follow_on_closed(int rc UNUSED, const char *why UNUSED, void *arg)
@@ -441,6 +455,23 @@ static void follow_on_closed(int rc UNUSED, const char *why UNUSED, void *arg)
 
 	follow_unlink(f);
 	loop_defer_schedule(f->work);
+}
+
+static void follow_on_status(struct follow *f, const json *message)
+{
+	const enum bridge_state before = f->facts.bridge.state;
+
+	bridge_status_decode(&f->facts.bridge, message);
+	f->facts.bridge_silence = 0;
+	if (follow_is(f, before))
+		return;
+	f->since = loop_now(f->supply.loop);
+	/* A guard that has killed the former confluent has no deadline for this one. */
+	if (follow_is(f, BRIDGE_LOADING))
+		guard_set_deadline(f->config.guard, f->deadline);
+	/* see follow_trouble() */
+	if (before == BRIDGE_UNREACHABLE)
+		f->supply.troubled(f->supply.arg);
 }
 
 static void follow_on_readable(struct buf *received, void *arg)
@@ -455,17 +486,8 @@ static void follow_on_readable(struct buf *received, void *arg)
 		rc = message_take(received, &message, NULL);
 		if (text_eq(message_text(message, "op"), "sync"))
 			follow_on_sync(f, message);
-		if (!text_eq(message_text(message, "op"), "status"))
-			continue;
-		if (!json_equal(json_get(message, "state"), json_get(f->status, "state")))
-			f->since = loop_now(f->supply.loop);
-		/* see follow_trouble() */
-		if (!f->status)
-			f->supply.troubled(f->supply.arg);
-		json_free(f->status);
-		f->status = TAKE(message);
-		f->shut_down = false;
-		f->silent = 0;
+		if (text_eq(message_text(message, "op"), "status"))
+			follow_on_status(f, message);
 	} while (rc > 0);
 	if (rc < 0)
 		follow_unlink(f);
@@ -490,7 +512,7 @@ static void follow_link(struct follow *f, usec_t now)
 	struct net_peer bridge;
 	int fd;
 
-	f->retry_at = now + (now < f->unlinked_at + ORPHAN ? RETRY : TICK);
+	f->retry_at = now + (now < f->unlinked_at + BRIDGE_SILENCE ? RETRY : TICK);
 	if (!f->hello &&
 		hello_read(&f->hello, conf->paths.config_dir, f->supply.member, &f->unlinked) < 0)
 		return;
@@ -502,6 +524,7 @@ static void follow_link(struct follow *f, usec_t now)
 		return;
 	if (net_peer_credentials(fd, &bridge, NULL) == 0)
 		*f->config.bridge_pid = bridge.pid;
+	f->linked_at = now;
 	f->view = view_new(follow_send, f);
 	follow_send(json_clone(f->hello), f);
 }
@@ -534,7 +557,7 @@ static void follow_send_view(struct follow *f, const struct db *db, usec_t until
 		.n_members = MIN(ROSTER_MAX,
 			roster_list(member_roster(f->config.member), 0, NULL, members, ROSTER_MAX)),
 		.alone = database->alone ? database->alone(database->arg) : NULL,
-		.dropped = f->dropped,
+		.dropped = f->facts.duty == PERMIT_REMOVED,
 	};
 
 	for (unsigned i = 0; i < source.n_members; i++)
@@ -549,32 +572,24 @@ static void follow_send_view(struct follow *f, const struct db *db, usec_t until
 		loop_defer_schedule(f->work);
 }
 
-/* While this member had no lease, or no confluent, keys were handed out without it. Its cache may seem current without them. */
-static bool follow_has_caught_up(const struct follow *f)
-{
-	const struct roster_member *self =
-		roster_find(member_roster(f->config.member), f->supply.member);
-
-	return self && self->is_active && f->facts.cached >= MAX(self->registered_rev, f->promised);
-}
-
 static void follow_supply_view(struct follow *f, usec_t now)
 {
 	struct api_age age;
 	const struct db *db = follow_read(f, &age);
 	bool uuid = accounts_uuid(database_accounts(f->config.database), NULL);
-	bool starting = now < f->facts.started + PERMIT_START;
+	bool starting = now < f->started_at + PERMIT_START;
+	bool removed = f->facts.duty == PERMIT_REMOVED;
 
-	/* others may have taken this member's nodes while it had no lease */
-	f->facts.was_current &= now < f->facts.lease_end;
 	f->facts.stale_since = db && age.current ? 0 : usec_max(db ? now - age.age : 0, 1);
 	f->facts.cached = db ? db_revision(db) : 0;
-	if (db && f->facts.was_current)
+	f->facts.nodes = db ? db_node_count(db) : 0;
+	f->facts.sent = 0;
+	if (db && permit_is_leased(&f->permit, now))
 		follow_start_syncs(f, db);
 	follow_check_demands(f, now);
-	if (!db || !f->status)
+	if (!db || follow_is(f, BRIDGE_UNREACHABLE))
 		return;
-	if (age.current && !uuid && !f->dropped)
+	if (age.current && !uuid && !removed)
 		database_ensure_uuid(f->config.database);
 	/* Without the collective key it would take its stored master key for missing, and replace it. */
 	if (age.current && !keyring_behind(f->config.keyring) &&
@@ -585,100 +600,137 @@ static void follow_supply_view(struct follow *f, usec_t now)
 	if (starting && (!age.current || !uuid))
 		return;
 	/* the copy on disk is older than what the last run has sent */
-	if (!age.current && !f->dropped &&
-		db_revision(db) < message_number(f->status, "revision")) {
+	if (!age.current && !removed && db_revision(db) < f->facts.bridge.revision) {
 		f->sent = true;
 		return;
 	}
 	follow_send_view(f, db, now + SLICE);
-	f->facts.was_current |= f->sent && age.current && follow_has_caught_up(f);
+	if (f->sent)
+		f->facts.sent = f->facts.cached;
 }
 
-/* Returns when it has to be called again. */
-static usec_t follow_allow(struct follow *f, usec_t now)
+/* ---- the permit ---- */
+
+static void follow_gather(struct follow *f, usec_t now)
 {
-	const struct feed_guard *guard = f->supply.guard;
-	/* the guard has to find confluent's processes */
-	bool arm = f->consoles && !f->armed &&
-		   (follow_is(f, BRIDGE_LOADING) || follow_is(f, BRIDGE_FOLLOWING));
-	struct permit permit;
-	usec_t again;
+	const struct member *member = f->config.member;
+	const struct roster_member *self = roster_find(member_roster(member), f->supply.member);
+	struct permit_facts *facts = &f->facts;
+	struct coord_fence fence;
 
-	if (arm)
-		f->armed = !guard || guard->arm(guard->arg);
-	f->facts.now = now;
-	f->facts.lease_end = f->dropped ? 0 : member_lease_end(f->config.member);
-	f->facts.consoles = f->consoles && f->armed;
-	f->facts.absent = follow_is(f, BRIDGE_ABSENT);
-	f->facts.revision = message_number(f->status, "revision");
-	f->facts.applied = message_number(f->status, "applied");
-	f->facts.needed = follow_needed(f);
-	f->facts.switched = follow_is(f, BRIDGE_FOLLOWING) && message_flag(f->status, "switched");
-	f->facts.silent_since = message_number(f->status, "silent");
-	f->facts.idle = follow_is(f, BRIDGE_FOLLOWING) ? !message_flag(f->status, "busy")
-						       : !follow_is(f, BRIDGE_WAITING);
-	if (permit_decide(&f->facts, &permit, &again) && f->status &&
-		(!f->allowed || permit.until != f->permit.until ||
-			permit.consoles != f->permit.consoles ||
-			permit.serving != f->permit.serving)) {
-		json *allow = message_new("allow");
-
-		f->serial += !f->allowed || permit.consoles != f->permit.consoles ||
-			     (f->permit.serving && f->facts.shuts_down);
-		f->permit = permit;
-		f->allowed = f->facts.said = true;
-		json_set_i64(allow, "serial", f->serial);
-		json_set_i64(allow, "until", permit.until);
-		json_set_bool(allow, "consoles", permit.consoles);
-		json_set_bool(allow, "serving", permit.serving);
-		follow_send(allow, f);
-	}
-	if (guard && f->allowed && message_number(f->status, "closed") == f->serial) {
-		if (f->consoles)
-			guard->withdraw(guard->arg);
-		else
-			guard->disarm(guard->arg);
-	}
-	return arm && !f->armed && now < f->since + PERMIT_START ? usec_min(again, now + RETRY)
-								 : again;
+	member_fence(member, &fence);
+	facts->now = now;
+	facts->grace = f->config.rt->conf->hardware.grace;
+	/* After a migration the lease of the former etcd may still be valid. */
+	facts->lease_end = fence.may_write || fence.moving ? member_lease_end(member) : 0;
+	if (!facts->lease_end)
+		f->leaseless_at = now;
+	facts->registered = self && self->is_active ? self->registered_rev : 0;
+	facts->shared_at = failsafe_shared_at(f->failsafe);
+	facts->safe_at = orders_pause(f->config.orders) ? f->ticked_at : facts->shared_at;
+	facts->needed = follow_needed(f);
+	if (guard_trouble(f->config.guard))
+		facts->guard = PERMIT_GUARD_LOST;
+	else if (guard_permits_consoles(f->config.guard))
+		facts->guard = PERMIT_GUARD_ARMED;
+	else
+		facts->guard = PERMIT_GUARD_UNARMED;
 }
 
-/* The others must not go on without this member while its confluent serves, so a bridge that hangs is one that is away; but
- * one that prepares a load may be silent. Ticks are counted, not time: it may have been this agent that stood still. */
-static void follow_tick(struct follow *f)
+static void follow_instruct_guard(struct follow *f)
 {
-	const struct feed_guard *guard = f->supply.guard;
-	usec_t silence = f->silent++ * TICK;
+	const struct permit *p = &f->permit;
+	const usec_t deadline = allow_deadline(&p->allow);
 
-	if (follow_is(f, BRIDGE_FOLLOWING) && silence >= usec_max(ORPHAN, f->facts.ttl / 2))
-		follow_unlink(f);
-	if (!f->status && !f->shut_down && silence >= ORPHAN) {
-		f->shut_down = true;
-		f->facts.was_current = false;
-		f->promised = f->facts.awaited.last;
-		program_shut_down(f->supply.program, &f->shutdown);
-		/* confluent 4 goes on serving nodes while its shutdown waits for a bridge that hangs */
-		if (guard && guard->end)
-			guard->end(guard->arg);
-	}
-	if (!f->status)
+	if (deadline && deadline != f->deadline)
+		guard_set_deadline(f->config.guard, deadline);
+	else if (!deadline && (f->deadline || f->facts.bridge.closed == p->allow.serial))
+		guard_disarm(f->config.guard);
+	f->deadline = deadline;
+	if (!p->kill)
 		return;
+	log_warning("hardware", "the guard is told to kill confluent: %s", p->kill);
+	guard_kill(f->config.guard, p->kill);
+	/* The end of this connection proves that confluent has ended, also if there is no guard. */
+	if (p->sm.state == PERMIT_ORPHANED)
+		program_shut_down(f->supply.program, &f->shutdown);
+}
+
+static void follow_instruct_bridge(struct follow *f)
+{
+	const struct permit *p = &f->permit;
+
+	if (p->sm.state == PERMIT_STARTING || follow_is(f, BRIDGE_UNREACHABLE) ||
+		allow_equal(&p->allow, &f->allowed))
+		return;
+	f->allowed = p->allow;
+	follow_send(allow_encode(&p->allow), f);
+}
+
+static void follow_on_permit_moved(void *arg, const struct sm *sm, int from)
+{
+	const struct follow *f = arg;
+
+	log_info("hardware", "permit: %s -> %s (%s)", permit_machine.states[from].name, sm_name(sm),
+		sm->reason);
+	f->supply.closed(sm->state == PERMIT_CLOSED, f->supply.arg);
+}
+
+bool follow_may_still_serve(const struct follow *f, const struct roster_member *member)
+{
+	/* Its guard allows it more time while this member has no quorum either. */
+	usec_t since = usec_max(member->since, f->leaseless_at + TICK);
+
+	return !history_shutdown(f->config.history, member) &&
+	       loop_now(f->supply.loop) < since + permit_mute_time(f->facts.nodes);
+}
+
+/* ---- each second ---- */
+
+/* A bridge that prepares a load may be silent for longer. Ticks are counted, not time: it may have been this agent that stood
+ * still. The kernel accepts the new link for a bridge that hangs, which gives its pid. */
+static void follow_watch_bridge(struct follow *f, usec_t now)
+{
+	const usec_t silence = f->facts.bridge_silence;
+
+	f->facts.bridge_silence += TICK;
+	if (!follow_is(f, BRIDGE_UNREACHABLE)) {
+		if (silence >= (follow_is(f, BRIDGE_FOLLOWING) ? BRIDGE_SILENCE : BRIDGE_HANG))
+			follow_unlink(f);
+	} else if (*f->config.bridge_pid > 0 && silence >= BRIDGE_HANG &&
+		   now >= f->linked_at + BRIDGE_HANG) {
+		log_warning("hardware", "the bridge hangs, and is killed; confluent runs on");
+		(void)kill(*f->config.bridge_pid, SIGKILL);
+		follow_unlink(f);
+	}
+}
+
+static void follow_reopen_consoles(struct follow *f, usec_t now)
+{
+	const usec_t closing = 3 * USEC_PER_SEC + (usec_t)f->facts.nodes * USEC_PER_MSEC;
+	struct overlap_departure *d;
+
+	while ((d = overlap_take(&f->overlap, now - closing))) {
+		json *reopen = message_new("reopen");
+
+		json_set_str(reopen, "name", d->member);
+		json_set_i64(reopen, "since", d->at);
+		follow_send(reopen, f);
+		free(d);
+	}
+}
+
+static void follow_tick(struct follow *f, usec_t now)
+{
+	f->ticked_at = now;
+	follow_watch_bridge(f, now);
+	if (f->permit.sm.state == PERMIT_GRACE || f->permit.sm.state == PERMIT_HOLDING)
+		failsafe_poll(f->failsafe, f->facts.cached, now);
+	if (follow_is(f, BRIDGE_UNREACHABLE))
+		return;
+	follow_reopen_consoles(f, now);
 	follow_send(message_new("ping"), f);
 	view_retry(f->view);
-}
-
-static void follow_end_if_late(struct follow *f, usec_t *again)
-{
-	const struct feed_guard *guard = f->supply.guard;
-
-	if (!guard || !guard->end || !permit_must_end(&f->facts, again))
-		return;
-	log_warning("hardware",
-		"confluent has not answered in time while other members wait for it, and is "
-		"ended: it would refuse the new keys of nodes");
-	/* the guard is not armed for a confluent without consoles */
-	guard->arm(guard->arg);
-	guard->end(guard->arg);
 }
 
 static void follow_on_work(void *arg)
@@ -692,13 +744,16 @@ static void follow_on_work(void *arg)
 	loop_doing(f->supply.loop, "view for confluent");
 	if (!f->link && now >= f->retry_at)
 		follow_link(f, now);
-	if (now >= f->ticked_at + TICK) {
-		f->ticked_at = now;
-		follow_tick(f);
-	}
+	overlap_update(
+		&f->overlap, member_roster(f->config.member), f->config.history, f->facts.grace);
+	if (now >= f->ticked_at + TICK)
+		follow_tick(f, now);
 	follow_supply_view(f, now);
-	next = usec_min(follow_allow(f, now), f->ticked_at + TICK);
-	follow_end_if_late(f, &next);
+	follow_gather(f, now);
+	permit_decide(&f->permit, &f->facts);
+	follow_instruct_guard(f);
+	follow_instruct_bridge(f);
+	next = usec_min(f->permit.wakeup, f->ticked_at + TICK);
 	if (!f->link)
 		next = usec_min(next, f->retry_at);
 	loop_timer_at(f->timer, next);
@@ -712,7 +767,9 @@ static void follow_on_work(void *arg)
 int64_t follow_applied(const struct follow *f)
 {
 	/* a confluent that was asked to shut down serves nodes until it has closed that connection */
-	return f->shut_down && !f->shutdown ? INT64_MAX : permit_confirmed(&f->facts);
+	if (f->permit.sm.state == PERMIT_ORPHANED && !f->shutdown)
+		return INT64_MAX;
+	return f->permit.confirmed;
 }
 
 int64_t follow_needed(const struct follow *f)
@@ -729,10 +786,8 @@ void follow_asked(struct follow *f, int64_t revision, const json *needs, bool pa
 {
 	usec_t now = loop_now(f->supply.loop);
 
-	if (f->shut_down)
-		f->promised = MAX(f->promised, revision);
 	/* confluent may lose its leader before the question is answered, and release 0.3.0 would not ask again in time */
-	if (revision <= follow_applied(f) && (patient || f->shut_down))
+	if (revision <= follow_applied(f) && patient && f->permit.sm.state != PERMIT_ORPHANED)
 		return;
 	if (needs) {
 		struct demand *d = xcalloc(1, sizeof(*d));
@@ -742,7 +797,7 @@ void follow_asked(struct follow *f, int64_t revision, const json *needs, bool pa
 			.expires = now + 2 * f->facts.ttl};
 		list_add_tail(&f->demands, &d->link);
 	}
-	permit_asked(&f->facts, revision, patient, now);
+	permit_asked(&f->permit, revision, patient, now);
 	loop_defer_schedule(f->work);
 }
 
@@ -759,8 +814,8 @@ static void follow_set_consoles(void *self, bool consoles)
 {
 	struct follow *f = self;
 
-	f->consoles = consoles;
-	f->armed &= consoles;
+	if (f->facts.duty == PERMIT_ON_DUTY || f->facts.duty == PERMIT_SUSPENDED)
+		f->facts.duty = consoles ? PERMIT_ON_DUTY : PERMIT_SUSPENDED;
 	loop_defer_schedule(f->work);
 }
 
@@ -768,7 +823,8 @@ static void follow_stop_serving(void *self)
 {
 	struct follow *f = self;
 
-	f->facts.shuts_down = true;
+	if (f->facts.duty != PERMIT_REMOVED)
+		f->facts.duty = PERMIT_SHUTS_DOWN;
 	loop_defer_schedule(f->work);
 }
 
@@ -776,7 +832,7 @@ static void follow_drop_nodes(void *self)
 {
 	struct follow *f = self;
 
-	f->dropped = true;
+	f->facts.duty = PERMIT_REMOVED;
 	loop_defer_schedule(f->work);
 }
 
@@ -791,6 +847,8 @@ static void follow_free(void *self)
 	while ((d = list_first(&f->demands, struct demand, link)))
 		demand_free(d);
 	program_conn_free(f->shutdown);
+	failsafe_free(f->failsafe);
+	overlap_done(&f->overlap);
 	loop_defer_free(f->work);
 	loop_timer_free(f->timer);
 	report_free(f->report);
@@ -813,8 +871,11 @@ struct supply follow_supply(const struct supply_config *supply, void *arg)
 	list_init(&f->syncs);
 	list_init(&f->demands);
 	f->starting = true;
-	f->facts.started = f->unlinked_at = f->since = loop_now(supply->loop);
+	f->started_at = f->unlinked_at = f->since = loop_now(supply->loop);
 	f->facts.ttl = f->config.rt->conf->member.ttl;
+	permit_init(&f->permit, f->started_at, follow_on_permit_moved, f);
+	f->failsafe = failsafe_new(f->config.member, f->config.channel);
+	overlap_init(&f->overlap);
 	f->report = report_new(supply->loop, "hardware", 0);
 	f->warnings = report_new(supply->loop, "hardware", 0);
 	f->work = loop_low_priority_new(supply->loop, follow_on_work, f);

@@ -14,16 +14,25 @@
 #include "wire/json.h"
 
 struct barrier;
+struct channel;
 struct database;
 struct follow;
+struct guard_client;
+struct history;
 struct keyring;
 struct member;
+struct orders;
+struct roster_member;
 
 struct follow_config {
 	const struct runtime *rt;
 	const bool *stopping; /* the agent is, and its next run goes on with the consoles */
 	struct member *member;
 	const struct keyring *keyring;
+	const struct orders *orders;
+	const struct history *history;
+	struct channel *channel;
+	struct guard_client *guard;
 	bool joined; /* just now, so what confluent has loaded is from another collective */
 	struct database *database;
 	struct barrier *barrier, *pace; /* used from the loop only, so they may be freed first */
@@ -41,5 +50,9 @@ int64_t follow_needed(const struct follow *follow);
 void follow_asked(struct follow *follow, int64_t revision, const json *needs, bool patient);
 /* The revision that confluent has; INT64_MAX unless it follows, since a load brings it up to date at once. */
 int64_t follow_progress(const struct follow *follow);
+/* The state of follow/permit.h, for `show -v`. */
+void follow_permit_info(const struct follow *follow, struct sm_info *ret);
+/* True: the member has dropped out so recently that its confluent may not have stopped serving nodes yet. */
+bool follow_may_still_serve(const struct follow *follow, const struct roster_member *member);
 
 #endif

@@ -1,7 +1,11 @@
 agent_libagent_a_SOURCES += \
+	agent/helpers/bridge/allow.c agent/helpers/bridge/allow.h \
+	agent/helpers/bridge/status.c agent/helpers/bridge/status.h \
+	%D%/failsafe.c %D%/failsafe.h \
 	%D%/follow.c %D%/follow.h \
 	%D%/hello.c %D%/hello.h \
 	%D%/master_key.c %D%/master_key.h \
+	%D%/overlap.c %D%/overlap.h \
 	%D%/permit.c %D%/permit.h \
 	%D%/pipes.c %D%/pipes.h \
 	%D%/ssh_key.c %D%/ssh_key.h \

@@ -1,7 +1,117 @@
 #include "config.h"
 #include "follow/permit.h"
 
+#include <assert.h>
+
 #include "base/macros.h"
+
+/* A bridge before release 0.5.0 has one end for both rights. It gets that of the consoles this long before the lease ends. */
+#define EARLY (300 * USEC_PER_MSEC)
+/* What a busy confluent may need to begin with an order. */
+#define REACTION (5 * USEC_PER_SEC)
+/* The guard's answer is polled. */
+#define ARM_POLL (50 * USEC_PER_MSEC)
+
+#define WHY_LEASED  "the lease is valid, and the bridge has a current view"
+#define WHY_LAPSED  "the lease is no longer valid"
+#define WHY_BEHIND  "the cache has been behind for half of member.ttl"
+#define WHY_SLOW    "confluent has been too slow for installers for 30 s"
+#define WHY_ORPHAN  "the bridge stays away while members wait for confluent"
+#define WHY_RETIRED "the server shuts down, or the member was deleted"
+
+static const struct sm_state states[] = {
+	[PERMIT_STARTING] = {"starting",
+		"The agent has just started. The bridge goes on with what the last run has "
+		"allowed.",
+		{{WHY_LEASED, PERMIT_SERVING},
+			{"3 s have passed, and the last run has allowed consoles", PERMIT_GRACE},
+			{"there are no consoles to keep", PERMIT_CLOSED},
+			{WHY_ORPHAN, PERMIT_ORPHANED}, {WHY_RETIRED, PERMIT_RETIRED}}},
+	[PERMIT_CATCHING_UP] = {"catching up",
+		"Consoles are open. Confluent gets the keys that were handed out without it.",
+		{{"confluent has all that it had missed", PERMIT_SERVING},
+			{WHY_BEHIND, PERMIT_BEHIND}, {WHY_SLOW, PERMIT_RESTING},
+			{WHY_LAPSED, PERMIT_GRACE}, {WHY_ORPHAN, PERMIT_ORPHANED},
+			{WHY_RETIRED, PERMIT_RETIRED}}},
+	[PERMIT_SERVING] = {"serving",
+		"Consoles are open. Only in this state does confluent serve nodes that boot.",
+		{{WHY_BEHIND, PERMIT_BEHIND}, {WHY_SLOW, PERMIT_RESTING},
+			{WHY_LAPSED, PERMIT_GRACE}, {WHY_ORPHAN, PERMIT_ORPHANED},
+			{WHY_RETIRED, PERMIT_RETIRED}}},
+	[PERMIT_BEHIND] = {"behind", "Consoles are open. The cache may lack changes.",
+		{{"the cache is current", PERMIT_CATCHING_UP}, {WHY_SLOW, PERMIT_RESTING},
+			{WHY_LAPSED, PERMIT_GRACE}, {WHY_ORPHAN, PERMIT_ORPHANED},
+			{WHY_RETIRED, PERMIT_RETIRED}}},
+	[PERMIT_RESTING] = {"resting",
+		"Consoles are open. The other members hand out keys without this confluent.",
+		{{"2 minutes have passed", PERMIT_CATCHING_UP}, {WHY_LAPSED, PERMIT_GRACE},
+			{WHY_ORPHAN, PERMIT_ORPHANED}, {WHY_RETIRED, PERMIT_RETIRED}}},
+	[PERMIT_GRACE] = {"grace",
+		"Consoles stay open for `hardware.grace`, although their nodes may have moved.",
+		{{WHY_LEASED, PERMIT_CATCHING_UP},
+			{"no member that may lead has quorum, or moves are paused", PERMIT_HOLDING},
+			{"hardware.grace has passed", PERMIT_CLOSED}, {WHY_ORPHAN, PERMIT_ORPHANED},
+			{WHY_RETIRED, PERMIT_RETIRED}}},
+	[PERMIT_HOLDING] = {"holding",
+		"Consoles stay open, and the grace does not run out: nobody can take the nodes.",
+		{{WHY_LEASED, PERMIT_CATCHING_UP},
+			{"another member may be able to take the nodes", PERMIT_GRACE},
+			{WHY_ORPHAN, PERMIT_ORPHANED}, {WHY_RETIRED, PERMIT_RETIRED}}},
+	[PERMIT_CLOSED] = {"closed", "Consoles are closed. Power, sensors and running work go on.",
+		{{WHY_LEASED, PERMIT_CATCHING_UP}, {WHY_ORPHAN, PERMIT_ORPHANED},
+			{WHY_RETIRED, PERMIT_RETIRED}}},
+	[PERMIT_ORPHANED] = {"orphaned",
+		"Confluent is ended, since nothing else stops its answers from old data. The next "
+		"one waits for the bridge.",
+		{{"the bridge answers", PERMIT_CLOSED}}},
+	[PERMIT_RETIRED] = {"retired", "Consoles are closed for good."},
+};
+
+const struct sm_machine permit_machine = {
+	.name = "permit",
+	.help = "What a member allows the confluent that follows it. In any state, consoles also "
+		"need a guard that answers and a confluent that is in service.",
+	.states = states,
+	.count = ARRAY_SIZE(states),
+};
+
+/* Confluent takes some 0.4 ms for each node. The limit is below the time for which its own writes wait for a barrier. */
+usec_t permit_mute_time(size_t nodes)
+{
+	return usec_min(REACTION + (usec_t)nodes * 2 * USEC_PER_MSEC, 20 * USEC_PER_SEC);
+}
+
+/* With the longest member.ttl and hardware.grace, the limit keeps the deadline within what the guard accepts. */
+usec_t permit_close_time(size_t nodes)
+{
+	return usec_min(PERMIT_HANG + (usec_t)nodes * 10 * USEC_PER_MSEC, 120 * USEC_PER_SEC);
+}
+
+static bool state_is_leased(int state)
+{
+	return state == PERMIT_CATCHING_UP || state == PERMIT_SERVING || state == PERMIT_BEHIND ||
+	       state == PERMIT_RESTING;
+}
+
+static bool state_has_consoles(int state)
+{
+	return state != PERMIT_CLOSED && state != PERMIT_ORPHANED && state != PERMIT_RETIRED;
+}
+
+bool permit_is_leased(const struct permit *p, usec_t now)
+{
+	return state_is_leased(p->sm.state) && now < p->lease_end;
+}
+
+/* True: that time has come. Otherwise the next decision is due by then. */
+static bool permit_due(struct permit *p, const struct permit_facts *f, usec_t at)
+{
+	if (f->now < at)
+		p->wakeup = usec_min(p->wakeup, at);
+	return f->now >= at;
+}
+
+/* ---- who waits for confluent ---- */
 
 static void awaited_add(struct permit_awaited *a, int64_t revision, usec_t now)
 {
@@ -28,100 +138,348 @@ static usec_t awaited_deadline(const struct permit_awaited *a, usec_t limit)
 	return a->since ? a->since + limit : USEC_NEVER;
 }
 
-void permit_asked(struct permit_facts *f, int64_t revision, bool patient, usec_t now)
+void permit_asked(struct permit *p, int64_t revision, bool patient, usec_t now)
 {
-	awaited_add(&f->awaited, revision, now);
-	if (!patient)
-		awaited_add(&f->impatient, revision, now);
-}
-
-int64_t permit_confirmed(const struct permit_facts *f)
-{
-	return f->muted ? f->revision : f->applied;
-}
-
-/* When confluent has been too slow for PERMIT_SLOW. One that is idle is not the cause of the wait. */
-static usec_t permit_slow_deadline(const struct permit_facts *f)
-{
-	return f->idle ? USEC_NEVER
-		       : awaited_deadline(
-				 &f->awaited, usec_max(PERMIT_SLOW - f->slow, PERMIT_PROMPT));
-}
-
-static void permit_account(struct permit_facts *f)
-{
-	usec_t took;
-
-	f->muted |= f->refused && f->revision > f->refused && (f->idle || f->switched);
-	took = awaited_confirm(&f->awaited, MAX(permit_confirmed(f), f->needed), f->now);
-	awaited_confirm(&f->impatient, permit_confirmed(f), f->now);
-	if (took != USEC_NEVER)
-		f->slow = took <= PERMIT_PROMPT ? 0 : f->slow + took;
-	/* Time counts once, although the next wait has begun during this one. */
-	if (took != USEC_NEVER && f->awaited.since)
-		f->slow -= f->now - f->awaited.since;
-	/* The time does not count in which the agent itself is cut off or behind. */
-	if (f->lease_end <= f->now || (f->cached < f->awaited.first && f->awaited.since &&
-					      f->now > f->awaited.since + f->ttl))
-		f->slow = f->awaited.since ? f->awaited.since - f->now : 0;
-	if (f->now < f->rest_end || f->now < permit_slow_deadline(f))
+	if (p->sm.state == PERMIT_ORPHANED) {
+		p->promised = MAX(p->promised, revision);
 		return;
-	f->rest_end = f->now + PERMIT_REST;
-	f->slow = f->awaited.since - f->now; /* the sum begins again */
+	}
+	awaited_add(&p->awaited, revision, now);
+	if (!patient)
+		awaited_add(&p->impatient, revision, now);
 }
 
-bool permit_decide(struct permit_facts *f, struct permit *ret, usec_t *ret_again)
+/* True: confluent is the cause if somebody waits. One that is absent or loading serves nobody before it has the view. */
+static bool confluent_is_busy(const struct bridge_status *bridge)
 {
-	bool valid = f->lease_end > f->now && f->was_current && !f->shuts_down;
-	bool may_serve;
-	usec_t behind = f->stale_since ? f->stale_since + f->ttl / 2 : USEC_NEVER;
-
-	permit_account(f);
-	if (f->cached < f->awaited.first)
-		behind = usec_min(behind, awaited_deadline(&f->awaited, f->ttl / 2));
-	may_serve = valid && f->now < behind && f->now >= f->rest_end;
-	if (may_serve && f->refused)
-		f->owed = f->cached;
-	*ret = (struct permit){.until = f->lease_end,
-		.consoles = valid && f->consoles,
-		.serving = may_serve && f->applied >= f->owed};
-	if (ret->serving)
-		f->owed = 0;
-	*ret_again = f->now < behind ? behind : USEC_NEVER;
-	if (!f->said && !f->absent && !f->shuts_down && !(ret->consoles && ret->serving) &&
-		f->now < f->started + PERMIT_START) {
-		*ret_again = f->started + PERMIT_START;
-		return false;
-	}
-	/* without a link the order reaches no bridge, and the next one may be another */
-	if (may_serve || !f->revision)
-		f->refused = f->muted = 0;
-	else if (!f->refused)
-		f->refused = MAX(f->cached, f->revision);
-	return true;
+	return bridge->state == BRIDGE_FOLLOWING ? bridge->busy : bridge->state == BRIDGE_WAITING;
 }
 
-bool permit_must_end(struct permit_facts *f, usec_t *again)
+static bool confluent_has_switched(const struct bridge_status *bridge)
 {
-	usec_t limit = f->ttl - f->ttl / 10, at = USEC_NEVER;
+	return bridge->state == BRIDGE_FOLLOWING && bridge->switched;
+}
 
-	if (f->awaited.since && f->silent_since)
-		at = usec_max(f->silent_since, f->awaited.since) + limit;
-	/* Release 0.3.0 goes on after `ttl`, and may have spent half of that on its previous question. */
-	f->restarted = f->absent || (f->restarted && !f->applied);
-	if (!f->idle && !f->restarted)
-		at = usec_min(at, awaited_deadline(&f->impatient, limit / 2));
-	if (f->now < f->rest_end)
-		at = usec_min(at, permit_slow_deadline(f));
-	if (f->now < at) {
-		*again = usec_min(*again, at);
+/* Determines what may be confirmed. A view beyond `refused` proves that the status is newer than the order. */
+static void permit_confirm(struct permit *p, const struct permit_facts *f)
+{
+	const struct bridge_status *bridge = &f->bridge;
+
+	if (p->refused && bridge->revision > p->refused &&
+		(confluent_has_switched(bridge) || !confluent_is_busy(bridge)))
+		p->muted = true;
+	p->confirmed = p->muted ? bridge->revision : bridge->applied;
+}
+
+/* Sums up how long confluent keeps installers waiting, and sets rest_end when that reaches PERMIT_SLOW. */
+static void permit_account(struct permit *p, const struct permit_facts *f)
+{
+	usec_t took = awaited_confirm(&p->awaited, MAX(p->confirmed, f->needed), f->now), left;
+
+	awaited_confirm(&p->impatient, p->confirmed, f->now);
+	if (took != USEC_NEVER)
+		p->slow = took <= PERMIT_PROMPT ? 0 : p->slow + took;
+	/* Time counts once, although the next wait has begun during this one. */
+	if (took != USEC_NEVER && p->awaited.since)
+		p->slow -= f->now - p->awaited.since;
+	/* The time does not count in which the agent is cut off, behind or without its bridge. */
+	if (f->lease_end <= f->now || f->bridge.state == BRIDGE_UNREACHABLE ||
+		(f->cached < p->awaited.first && f->now > awaited_deadline(&p->awaited, f->ttl)))
+		p->slow = p->awaited.since ? p->awaited.since - f->now : 0;
+	left = usec_max(PERMIT_SLOW - p->slow, PERMIT_PROMPT);
+	if (f->now < p->rest_end || !confluent_is_busy(&f->bridge) ||
+		!permit_due(p, f, awaited_deadline(&p->awaited, left)))
+		return;
+	/* One that has said nothing lately is stalled, not slow: it either catches up at once, or is killed. */
+	if (f->bridge.silent && f->now >= f->bridge.silent + PERMIT_SLOW / 2)
+		return;
+	p->rest_end = f->now + PERMIT_REST;
+	p->slow = p->awaited.since - f->now;
+}
+
+/* Release 0.3.0 goes on after `ttl`, and may have spent half of that on its previous question. */
+static bool permit_impatient_due(struct permit *p, const struct permit_facts *f)
+{
+	return permit_due(p, f, awaited_deadline(&p->impatient, (f->ttl - f->ttl / 10) / 2));
+}
+
+/* Returns why confluent has to be killed for the sake of those who wait, or NULL. */
+static const char *permit_judge_confluent(struct permit *p, const struct permit_facts *f)
+{
+	usec_t since = usec_max(usec_max(f->bridge.silent, p->awaited.since), p->leased_at);
+
+	if (f->bridge.state == BRIDGE_ABSENT)
+		p->restarted = true;
+	else if (f->bridge.applied)
+		p->restarted = false;
+	if (confluent_is_busy(&f->bridge) && !p->restarted && permit_impatient_due(p, f))
+		return "it lacked a node's key, which a member of release 0.3.0 hands out "
+		       "regardless";
+	if (state_is_leased(p->sm.state) && p->awaited.since && f->bridge.silent &&
+		permit_due(p, f, since + PERMIT_HANG))
+		return "it answered nothing for 30 s while members waited for it";
+	if (p->sm.state == PERMIT_RESTING && !p->muted && p->awaited.since &&
+		confluent_is_busy(&f->bridge) && !confluent_has_switched(&f->bridge) &&
+		permit_due(p, f, usec_max(p->sm.since, p->killed_at) + permit_close_time(f->nodes)))
+		return "it kept members waiting, and did not carry out the order to serve no nodes";
+	return NULL;
+}
+
+/* ---- transitions ---- */
+
+/* While this member had no lease, keys were handed out and nodes moved without it. Its cache may seem current without them. */
+static bool permit_has_caught_up(const struct permit *p, const struct permit_facts *f)
+{
+	return f->now < f->lease_end && !f->stale_since && f->registered &&
+	       f->sent >= MAX(f->registered, p->promised);
+}
+
+static bool permit_is_behind(struct permit *p, const struct permit_facts *f)
+{
+	if (f->stale_since && permit_due(p, f, f->stale_since + f->ttl / 2))
+		return true;
+	return f->cached < p->awaited.first &&
+	       permit_due(p, f, awaited_deadline(&p->awaited, f->ttl / 2));
+}
+
+static bool permit_is_orphaned(struct permit *p, const struct permit_facts *f)
+{
+	if (f->bridge.state != BRIDGE_UNREACHABLE || !p->awaited.since)
 		return false;
+	return f->bridge_silence >= PERMIT_HANG || permit_impatient_due(p, f);
+}
+
+static int permit_next_starting(struct permit *p, const struct permit_facts *f)
+{
+	bool over =
+		f->bridge.state == BRIDGE_ABSENT || permit_due(p, f, p->sm.since + PERMIT_START);
+
+	if (f->bridge.state == BRIDGE_UNREACHABLE)
+		return PERMIT_STARTING;
+	if (permit_has_caught_up(p, f) && (over || f->guard == PERMIT_GUARD_ARMED))
+		return PERMIT_SERVING;
+	if (!over)
+		return PERMIT_STARTING;
+	return f->now < f->bridge.consoles_until ? PERMIT_GRACE : PERMIT_CLOSED;
+}
+
+static int permit_next_leased(struct permit *p, const struct permit_facts *f)
+{
+	const int state = p->sm.state;
+
+	/* After a gap between two validities, which an agent that stood still has not seen, nodes may have moved. */
+	if (f->now >= p->lease_end || permit_due(p, f, f->lease_end))
+		return PERMIT_GRACE;
+	if (!permit_due(p, f, p->rest_end))
+		return PERMIT_RESTING;
+	if (state != PERMIT_RESTING && permit_is_behind(p, f))
+		return PERMIT_BEHIND;
+	if (state == PERMIT_RESTING || state == PERMIT_BEHIND)
+		return PERMIT_CATCHING_UP;
+	return f->bridge.applied >= p->owed ? PERMIT_SERVING : state;
+}
+
+static int permit_next_in_grace(struct permit *p, const struct permit_facts *f)
+{
+	if (permit_due(p, f, p->allow.consoles_until))
+		return p->sm.state == PERMIT_HOLDING ? PERMIT_GRACE : PERMIT_CLOSED;
+	if (permit_has_caught_up(p, f))
+		return PERMIT_CATCHING_UP;
+	return f->safe_at && !permit_due(p, f, f->safe_at + f->ttl) ? PERMIT_HOLDING : PERMIT_GRACE;
+}
+
+static int permit_next(struct permit *p, const struct permit_facts *f)
+{
+	const int state = p->sm.state;
+
+	if (state == PERMIT_ORPHANED)
+		return f->bridge.state == BRIDGE_UNREACHABLE ? state : PERMIT_CLOSED;
+	if (state == PERMIT_RETIRED || f->duty == PERMIT_SHUTS_DOWN || f->duty == PERMIT_REMOVED)
+		return PERMIT_RETIRED;
+	if (permit_is_orphaned(p, f))
+		return PERMIT_ORPHANED;
+	if (state == PERMIT_STARTING)
+		return permit_next_starting(p, f);
+	if (state == PERMIT_CLOSED)
+		return permit_has_caught_up(p, f) ? PERMIT_CATCHING_UP : state;
+	return state_is_leased(state) ? permit_next_leased(p, f) : permit_next_in_grace(p, f);
+}
+
+static void permit_enter(struct permit *p, const struct permit_facts *f, int to)
+{
+	if (p->sm.state == PERMIT_STARTING) {
+		p->allow.consoles = f->now < f->bridge.consoles_until;
+		p->allow.consoles_until = f->bridge.consoles_until;
 	}
-	/* the next order is due only if this one has had no effect */
-	if (f->awaited.since) {
-		f->slow = f->now < f->rest_end ? 0 : f->slow + f->now - f->awaited.since;
-		f->awaited.since = f->now;
+	if (state_is_leased(to) && !state_is_leased(p->sm.state)) {
+		p->lease_end = f->lease_end;
+		p->leased_at = f->now;
 	}
-	f->impatient.since = f->impatient.since ? f->now : 0;
-	return true;
+	if (!state_has_consoles(to)) {
+		p->allow.consoles = false;
+		p->allow.consoles_until = usec_min(p->allow.consoles_until, f->now);
+	}
+	if (to == PERMIT_CATCHING_UP)
+		p->owed = f->cached;
+	if (to == PERMIT_ORPHANED) {
+		p->kill = "its bridge stayed away while members waited for it";
+		p->promised = p->awaited.last;
+		p->awaited = p->impatient = (struct permit_awaited){0};
+	}
+	sm_move(&p->sm, to, f->now, "%s", sm_edge_reason(&p->sm, to));
+}
+
+/* ---- what follows from the state ---- */
+
+/* The guard is armed only when it can find confluent's processes. */
+static bool confluent_runs(const struct bridge_status *bridge)
+{
+	return bridge->state == BRIDGE_LOADING || bridge->state == BRIDGE_FOLLOWING;
+}
+
+static bool permit_wants_consoles(const struct permit *p, const struct permit_facts *f)
+{
+	return state_has_consoles(p->sm.state) && f->duty == PERMIT_ON_DUTY &&
+	       f->now < p->allow.consoles_until;
+}
+
+static void permit_grant(struct permit *p, const struct permit_facts *f)
+{
+	const int state = p->sm.state;
+	struct allow *allow = &p->allow;
+
+	if (state_is_leased(state))
+		p->lease_end = f->lease_end;
+	/* An agent that starts only arms the guard for this time: it may have the short deadline of an earlier release. */
+	if (state_is_leased(state) || (state == PERMIT_STARTING && f->lease_end))
+		allow->consoles_until = f->lease_end + f->grace;
+	if (state == PERMIT_HOLDING)
+		allow->consoles_until = usec_max(allow->consoles_until, f->safe_at + f->grace);
+
+	if (state == PERMIT_STARTING || !permit_wants_consoles(p, f) ||
+		f->guard == PERMIT_GUARD_LOST)
+		allow->consoles = false;
+	else if (f->guard == PERMIT_GUARD_ARMED && allow->close_by)
+		allow->consoles = true;
+	if (state != PERMIT_SERVING || f->bridge.state == BRIDGE_ABSENT)
+		allow->serving = false;
+	else if (confluent_runs(&f->bridge))
+		allow->serving = true;
+	allow->until = f->lease_end;
+	if (allow->consoles && f->bridge.state != BRIDGE_UNREACHABLE && !f->bridge.knows_grace &&
+		permit_due(p, f, f->lease_end - EARLY)) {
+		allow->serving = false;
+		allow->until = allow->consoles_until;
+	}
+}
+
+static usec_t permit_close_by(const struct permit *p, const struct permit_facts *f)
+{
+	const struct allow *allow = &p->allow;
+	const usec_t by = allow->consoles_until + permit_close_time(f->nodes);
+	const usec_t last = usec_max(allow->close_by, f->bridge.close_by);
+
+	if (allow->consoles || (confluent_runs(&f->bridge) && permit_wants_consoles(p, f)))
+		return by;
+	if (!last || f->bridge.closed == allow->serial)
+		return 0;
+	/* Under a valid lease, core/outage.h decides how long the closing may take. */
+	return state_is_leased(p->sm.state) ? by : last;
+}
+
+static usec_t permit_mute_by(const struct permit *p, const struct permit_facts *f)
+{
+	const struct bridge_status *bridge = &f->bridge;
+	const usec_t last = usec_max(p->allow.mute_by, bridge->mute_by);
+	/* Until then every key waited for this member, or none was handed out. */
+	const usec_t safe = usec_max(f->lease_end, f->shared_at);
+	const usec_t by = safe ? safe + permit_mute_time(f->nodes) : 0;
+
+	if (bridge->muted == p->allow.serial || bridge->state == BRIDGE_ABSENT ||
+		(confluent_runs(bridge) && !bridge->deploying))
+		return 0;
+	if (!last && !(p->allow.serving && confluent_runs(bridge)))
+		return 0;
+	return by > f->now ? usec_max(last, by) : last;
+}
+
+static void permit_set_deadlines(struct permit *p, const struct permit_facts *f)
+{
+	struct allow *allow = &p->allow;
+	const usec_t before = allow_deadline(allow);
+
+	allow->close_by = permit_close_by(p, f);
+	allow->mute_by = permit_mute_by(p, f);
+	/* If this agent has stood still, the bridge has cancelled a deadline that must not come back overdue. */
+	if (allow->close_by && allow_deadline(allow) != before)
+		allow->close_by = usec_max(allow->close_by, f->now + REACTION);
+	if (allow->close_by && f->guard == PERMIT_GUARD_UNARMED && permit_wants_consoles(p, f))
+		permit_due(p, f, f->now + ARM_POLL);
+}
+
+/* Notes since when the bridge has the order not to serve. Without a link it reaches no bridge, and the next may be another. */
+static void permit_note_refusal(struct permit *p, const struct permit_facts *f)
+{
+	const int state = p->sm.state;
+
+	if (state == PERMIT_STARTING || state == PERMIT_CATCHING_UP || state == PERMIT_SERVING ||
+		!f->bridge.revision) {
+		p->refused = 0;
+		p->muted = false;
+	} else if (!p->refused) {
+		p->refused = MAX(f->cached, f->bridge.revision);
+	}
+}
+
+static void permit_assert(const struct permit *p, const struct permit_facts *f)
+{
+	const struct allow *allow = &p->allow;
+
+	assert(!state_is_leased(p->sm.state) || f->now < f->lease_end);
+	/* Serving never outlasts the lease, and a confluent that serves has all that is confirmed. */
+	assert(!allow->serving || (p->sm.state == PERMIT_SERVING && allow->until == f->lease_end));
+	assert(!allow->serving || p->confirmed == f->bridge.applied);
+	/* Open consoles are guarded, and the guard leaves the bridge the time to close them. */
+	assert(!allow->consoles || (state_has_consoles(p->sm.state) && f->duty == PERMIT_ON_DUTY));
+	assert(!allow->consoles || allow->close_by > allow->consoles_until);
+	assert(!allow->mute_by || allow->mute_by > p->lease_end);
+	assert(p->wakeup > f->now);
+}
+
+void permit_decide(struct permit *p, const struct permit_facts *f)
+{
+	const struct allow before = p->allow;
+	int next;
+
+	p->wakeup = USEC_NEVER;
+	p->kill = NULL;
+	permit_confirm(p, f);
+	permit_account(p, f);
+	while ((next = permit_next(p, f)) != p->sm.state)
+		permit_enter(p, f, next);
+	permit_grant(p, f);
+	if (p->allow.consoles != before.consoles || p->allow.serving != before.serving)
+		p->allow.serial++;
+	/* A new deadline would cancel the order to kill. */
+	if (p->sm.state != PERMIT_ORPHANED)
+		permit_set_deadlines(p, f);
+	permit_note_refusal(p, f);
+	permit_confirm(p, f);
+	if (!p->kill)
+		p->kill = permit_judge_confluent(p, f);
+	/* The next kill is due only if this one has had no effect. */
+	if (p->kill)
+		p->killed_at = f->now;
+	if (p->kill && p->awaited.since)
+		p->awaited.since = f->now;
+	if (p->kill && p->impatient.since)
+		p->impatient.since = f->now;
+	permit_assert(p, f);
+}
+
+void permit_init(struct permit *p, usec_t now, sm_observe_fn *observe, void *arg)
+{
+	/* The serial 0 is that of a bridge that confirms nothing. */
+	*p = (struct permit){.allow.serial = 1};
+	sm_init(&p->sm, &permit_machine, PERMIT_STARTING, now, observe, arg);
 }

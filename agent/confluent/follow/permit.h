@@ -1,20 +1,25 @@
 /*
- * What this member allows its confluent: consoles, and serving nodes that boot. Pure.
+ * struct permit: what this member allows its confluent, and when that has to be killed. Pure: facts in, an `allow` for the
+ * bridge and a deadline for the guard out. docs/reference/states.md prints the table.
  *
- * An agent that has just started says nothing until it knows better, for PERMIT_START at most: the bridge goes on with what
- * the last run has allowed, until the end of that lease. So a restart of the agent closes no console.
+ * Each right is fenced by the harm that it can do. An answer from old data can reinstall a node or cost it its key, so serving
+ * nodes that boot ends with the lease. Two readers of a console only lose some lines, so consoles stay for hardware.grace.
+ * A kill breaks firmware updates, imports and logins, so it is left to a confluent that does not react.
  *
- * No key is handed out before this member confirms it (barrier/barrier.h), so a late confluent must not stay late. One that
- * hangs is ended. One that has been too slow for installers for PERMIT_SLOW serves no nodes for PERMIT_REST, and counts as
- * having every revision meanwhile; if even that takes PERMIT_SLOW, it is ended.
+ * No key is handed out before this member confirms it (barrier/barrier.h). A confluent that serves no nodes counts as
+ * having every revision, so one that stays too slow is made to rest.
  */
 #ifndef FOLLOW_PERMIT_H
 #define FOLLOW_PERMIT_H
 
 #include <stdbool.h>
+#include <stddef.h>
 #include <stdint.h>
 
 #include "base/usec.h"
+#include "bridge/allow.h"
+#include "bridge/status.h"
+#include "core/sm.h"
 
 #define PERMIT_START (3 * USEC_PER_SEC)
 /* An installer waits one second for its key, and etcd needs a part of that. */
@@ -22,6 +27,48 @@
 /* Longer than a confluent needs to work off a crowd of nodes, which gets no more keys meanwhile. */
 #define PERMIT_SLOW (30 * USEC_PER_SEC)
 #define PERMIT_REST (120 * USEC_PER_SEC)
+/* Silence that proves a hang. Confluent 4 sets its own watchdog to the same time. */
+#define PERMIT_HANG (30 * USEC_PER_SEC)
+
+enum permit_state {
+	PERMIT_STARTING,
+	PERMIT_CATCHING_UP,
+	PERMIT_SERVING,
+	PERMIT_BEHIND,
+	PERMIT_RESTING,
+	PERMIT_GRACE,
+	PERMIT_HOLDING,
+	PERMIT_CLOSED,
+	PERMIT_ORPHANED,
+	PERMIT_RETIRED,
+};
+extern const struct sm_machine permit_machine;
+
+enum permit_duty {
+	PERMIT_ON_DUTY,
+	PERMIT_SUSPENDED, /* confluent is out of service, and must have no consoles (core/outage.h) */
+	PERMIT_SHUTS_DOWN, /* for good, like the next */
+	PERMIT_REMOVED,
+};
+
+enum permit_guard { PERMIT_GUARD_UNARMED, PERMIT_GUARD_ARMED, PERMIT_GUARD_LOST };
+
+struct permit_facts {
+	usec_t now, ttl, grace;
+	enum permit_duty duty;
+	enum permit_guard guard;
+	usec_t lease_end;   /* 0: there is no valid lease */
+	usec_t safe_at;	    /* at this time nobody could take this member's nodes; 0: unknown */
+	usec_t shared_at;   /* and at this time nobody had quorum; 0: unknown */
+	int64_t registered; /* the revision at which this member became active; 0: it is not active */
+	int64_t cached;	    /* the revision of the cache */
+	usec_t stale_since; /* the cache is not known to be current since then; 0: it is */
+	int64_t sent;	    /* the revision of the whole view on this link; 0: there is none */
+	int64_t needed; /* confluent has the entries that questions up to this revision have named */
+	size_t nodes;
+	struct bridge_status bridge;
+	usec_t bridge_silence; /* without the time in which this agent stood still */
+};
 
 /* The revisions that somebody waits for: the oldest, and all later ones as one. */
 struct permit_awaited {
@@ -29,45 +76,37 @@ struct permit_awaited {
 	usec_t since, last_since; /* 0: there is none */
 };
 
-struct permit_facts {
-	usec_t now, started, ttl;
-	bool said;	    /* this run has sent a permit before */
-	usec_t lease_end;   /* 0: there is no lease */
-	bool consoles;	    /* they are wanted, and the guard is armed */
-	bool absent;	    /* confluent is not running, so it has no consoles to keep */
-	bool shuts_down;    /* this server does */
-	bool was_current;   /* the bridge has had a current view from this run, under this lease */
-	usec_t stale_since; /* the copy is not known to be current since then; 0: it is */
-	int64_t cached;	    /* the revision of the copy */
-	/* As the bridge reports them; without one it is idle, and the rest is 0. */
-	int64_t revision, applied;
-	int64_t needed; /* confluent has the entries that questions up to this revision have named */
-	bool switched;	/* it serves nodes only as allowed */
-	bool idle;	/* confluent has its whole view, or serves nobody before it has */
-	usec_t silent_since;
-	/* Kept by the functions below. */
+struct permit {
+	struct sm sm;
+	/* The verdict of permit_decide(). */
+	struct allow allow; /* for the bridge, unless the state is PERMIT_STARTING */
+	const char *kill;   /* why confluent has to be killed now; NULL: it need not be */
+	int64_t confirmed;  /* the revision that this member may confirm to a barrier */
+	usec_t wakeup;
+
+	usec_t lease_end, leased_at; /* of the lease under which the view was last current */
 	struct permit_awaited awaited, impatient;
 	usec_t slow; /* the sum of the waits since the last prompt one */
-	usec_t rest_end;
+	usec_t rest_end, killed_at;
 	int64_t refused; /* the bridge has an order not to serve once its view is beyond this revision; 0: there is none */
+	bool muted;   /* confluent has carried out that order */
 	int64_t owed; /* it serves again only with this revision: keys were handed out without it */
-	bool restarted; /* confluent has started, and serves nobody until it has a leader */
-	bool muted;	/* confluent has carried it out */
+	int64_t promised; /* the highest revision that was confirmed in PERMIT_ORPHANED */
+	bool restarted;	  /* confluent has started, and serves nobody until it has a leader */
 };
 
-struct permit {
-	usec_t until;
-	bool consoles, serving;
-};
+void permit_init(struct permit *p, usec_t now, sm_observe_fn *observe, void *arg);
+/* Somebody begins to wait for a revision. Unless it is patient, it goes on after `ttl`, as release 0.3.0 does. */
+void permit_asked(struct permit *p, int64_t revision, bool patient, usec_t now);
+/* Call it whenever a fact may have changed, and at p->wakeup. */
+void permit_decide(struct permit *p, const struct permit_facts *f);
+/* True: the lease is valid, and the bridge has had a current view under it. */
+bool permit_is_leased(const struct permit *p, usec_t now);
 
-/* Somebody begins to wait for a revision that confluent lacks. Unless it is patient, it goes on after `ttl`. */
-void permit_asked(struct permit_facts *f, int64_t revision, bool patient, usec_t now);
-/* The revision that this member may confirm. */
-int64_t permit_confirmed(const struct permit_facts *f);
-/* False: say nothing yet; else the caller sends *ret after the view. *ret_again: when the result changes without new facts;
- * USEC_NEVER: it does not. */
-bool permit_decide(struct permit_facts *f, struct permit *ret, usec_t *ret_again);
-/* True: confluent has to be ended now. Otherwise it lowers *again to the time when that changes. */
-bool permit_must_end(struct permit_facts *f, usec_t *again);
+/* How long a confluent may need from the end of its member's lease until it serves no node. The other members hand
+ * out no key during that time. While nodes are armed, the guard enforces it. */
+usec_t permit_mute_time(size_t nodes);
+/* How long it may need to close its consoles. */
+usec_t permit_close_time(size_t nodes);
 
 #endif

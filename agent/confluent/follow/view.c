@@ -9,6 +9,7 @@
 #include "base/num.h"
 #include "base/text.h"
 #include "bridge/message.h"
+#include "bridge/status.h"
 #include "bridge/mirror.h"
 #include "hardware/supply.h"
 #include "io/clock.h"
@@ -421,9 +422,10 @@ const char *view_trouble(const struct view *v)
 	return bitset_empty(&v->failed) ? NULL : v->trouble.text;
 }
 
-bool view_has_arrived(struct view *v, const struct db *db, const char *node, const json *status)
+bool view_has_arrived(
+	struct view *v, const struct db *db, const char *node, const struct bridge_status *status)
 {
-	int64_t applied = message_number(status, "applied");
+	int64_t applied = status->applied;
 	CLEANUP(json_freep) json *needs = NULL;
 	const struct view_node *sent;
 	uint32_t number;
@@ -436,8 +438,7 @@ bool view_has_arrived(struct view *v, const struct db *db, const char *node, con
 		return true;
 	sent = number < v->n_nodes && !bitset_has(&v->pending, number) ? &v->nodes[number] : NULL;
 	if (sent && (sent->revision <= applied || sent->ticket))
-		return sent->revision <= applied ||
-		       sent->ticket <= message_number(status, "awaited");
+		return sent->revision <= applied || sent->ticket <= status->awaited;
 	needs = json_new_array();
 	json_add_str(needs, node);
 	view_await(v, needs);

@@ -16,6 +16,7 @@
 #include "wire/json.h"
 
 struct accounts;
+struct bridge_status;
 struct db;
 struct supply_config;
 struct view;
@@ -47,6 +48,7 @@ int64_t view_await(struct view *view, const json *needs);
 bool view_awaits(const struct view *view);
 /* True: by this status of the bridge, confluent has the last change of the node, or of anything if node is NULL. Otherwise
  * the node is awaited from now on. */
-bool view_has_arrived(struct view *view, const struct db *db, const char *node, const json *status);
+bool view_has_arrived(struct view *view, const struct db *db, const char *node,
+	const struct bridge_status *status);
 
 #endif

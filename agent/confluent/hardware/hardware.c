@@ -138,6 +138,14 @@ static void hardware_on_troubled(void *arg)
 	outage_watch_changed(hardware->outage);
 }
 
+static void hardware_on_closed(bool closed, void *arg)
+{
+	struct hardware *hardware = arg;
+
+	hardware->closed = closed;
+	program_consoles_changed(hardware->program);
+}
+
 static void hardware_start_supply(struct hardware *hardware)
 {
 	supply_new_fn *make = hardware->config.supply_new ? hardware->config.supply_new : feed_new;
@@ -150,6 +158,7 @@ static void hardware_start_supply(struct hardware *hardware)
 		.open = hardware_open_secret,
 		.fed = hardware_on_fed,
 		.troubled = hardware_on_troubled,
+		.closed = hardware_on_closed,
 		.arg = hardware,
 	};
 
@@ -175,7 +184,10 @@ void hardware_changed(struct hardware *hardware)
 
 void hardware_member_changed(struct hardware *hardware)
 {
-	outage_watch_changed(hardware->outage);
+	if (hardware_is_followed(hardware))
+		hardware_changed(hardware);
+	else
+		outage_watch_changed(hardware->outage);
 }
 
 void hardware_set_consoles(struct hardware *hardware, bool consoles)
@@ -283,7 +295,7 @@ static void hardware_on_suspend(bool suspended, void *arg)
 	struct hardware *hardware = arg;
 
 	hardware->suspended = suspended;
-	if (suspended || hardware->allowed)
+	if (suspended || hardware->allowed || hardware_is_followed(hardware))
 		hardware->supply.set_consoles(hardware->supply.self, !suspended);
 }
 

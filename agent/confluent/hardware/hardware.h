@@ -54,7 +54,7 @@ void *hardware_follower(const struct hardware *hardware);
 void hardware_changed(struct hardware *hardware);
 /* Call it after each change of the member, its orders or the guard. */
 void hardware_member_changed(struct hardware *hardware);
-/* Says whether this member's lease allows the program to have consoles; see struct supply. */
+/* Says whether this member's lease allows a program that is fed to have consoles; see struct supply. */
 void hardware_set_consoles(struct hardware *hardware, bool consoles);
 /* The server shuts down: the program closes its consoles and stops serving nodes, for good. Its end is no outage. */
 void hardware_close_consoles(struct hardware *hardware);

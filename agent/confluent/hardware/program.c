@@ -26,6 +26,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/text.h"
+#include "bridge/mirror.h"
 #include "io/descriptors.h"
 #include "io/loop.h"
 #include "io/net.h"
@@ -101,11 +102,12 @@ struct program_early {
  * Connections that start a session. A start is logged when the program has the node: the relay repeats it ten times a second
  * until then.
  *
- * A console is refused, or ended, when another member manages its node. Without quorum a new one is refused. One that is
+ * A console is refused, or ended, when another member manages its node. Once consoles are closed for lack of quorum, a new
+ * one is refused. One that is
  * open, or that nodeconsole opens again, stays, so that it goes on by itself later, and its user is told why it is silent.
  *
- * Confluent is made to close a console by an empty console.method, as during a handover, and then reports the attribute as
- * not configured. That report is passed on only if it is true of the database.
+ * Confluent is made to close a console by an empty or invalid console.method, as during a handover, and then reports the
+ * attribute as wrong. That report is passed on only if it is true of the database.
  */
 
 /* Confluent clears the screen when it loses a console. */
@@ -244,6 +246,7 @@ static bool session_reports_no_method(const struct frame *frame)
 	static const char empty[] = "\033[1;1H[]";
 
 	return memmem(frame->body, frame->len, NO_METHOD, strlen(NO_METHOD)) ||
+	       memmem(frame->body, frame->len, MIRROR_CLOSED, strlen(MIRROR_CLOSED)) ||
 	       memmem(frame->body, frame->len, empty, strlen(empty));
 }
 

@@ -16,16 +16,12 @@ struct loop;
 struct program;
 struct sm_info;
 
-/* Ends the program, from outside this agent, when the lease has ended. */
+/* Ends a program that is fed, from outside this agent, when the lease has ended. */
 struct feed_guard {
 	/* Consoles are about to be opened. False: they must not be. It is called again within a second. */
 	bool (*arm)(void *arg);
 	/* The program has no console that could be in the way of another member. */
 	void (*disarm)(void *arg);
-	/* The program has no console yet, so the deadline of an earlier run must not end it. */
-	void (*withdraw)(void *arg);
-	/* Ends the program now, if the guard is armed. May be NULL. */
-	void (*end)(void *arg);
 	void *arg;
 };
 
@@ -43,6 +39,8 @@ struct supply_config {
 	void (*fed)(void *arg);
 	/* The result of `trouble` may have changed. This one can be called from anywhere. */
 	void (*troubled)(void *arg);
+	/* Whether consoles are closed because the lease has run out; only a supply that decides this itself calls it. */
+	void (*closed)(bool closed, void *arg);
 	void *arg;
 };
 
@@ -51,7 +49,8 @@ struct supply {
 	/* The database has changed, or its age. */
 	void (*changed)(void *self);
 	/* Whether the program may have consoles; called often with the same value. Before the first call the program keeps
-	 * what it has, since the lease of an agent that was restarted may still be valid. */
+	 * what it has, since the lease of an agent that was restarted may still be valid. For a confluent that follows,
+	 * the supply watches the lease itself, and this only says whether confluent is in service. */
 	void (*set_consoles)(void *self, bool consoles);
 	/* For good. The guard is disarmed once more when that is done and the consoles are closed. NULL: the program serves no
 	 * nodes that boot. */

@@ -13,7 +13,9 @@
 #include "bridge/bridge_private.h"
 #include "bridge/dialog.h"
 #include "bridge/message.h"
+#include "bridge/status.h"
 #include "conf/conf.h"
+#include "guard/client.h"
 #include "io/clock.h"
 #include "io/loop.h"
 #include "io/net.h"
@@ -22,9 +24,8 @@
 #include "log/notify.h"
 #include "trust/cert.h"
 
-/* Confluent closes a console some time after it has acknowledged the call. */
-#define CONSOLES_CLOSE USEC_PER_SEC
-#define HANGS	       (15 * USEC_PER_SEC)
+#define GUARD_RETRY (250 * USEC_PER_MSEC)
+#define HANGS	    (15 * USEC_PER_SEC)
 
 struct caller {
 	struct list link;
@@ -38,6 +39,8 @@ static const struct stream_limits agent_limits = {
 /* ---- the states ---- */
 
 static const struct sm_state states[] = {
+	[BRIDGE_UNREACHABLE] = {"unreachable", "The bridge does not answer the agent, so confluent "
+					       "may be in any of the other states."},
 	[BRIDGE_WAITING] = {"joining",
 		"Confluent may be running, but has no leader. It is ordered to join.",
 		{{"confluent has connected", BRIDGE_LOADING},
@@ -97,43 +100,39 @@ static int64_t bridge_applied(const struct bridge *b, int64_t given, int64_t rec
 	return b->sm.state == BRIDGE_WAITING ? 0 : received;
 }
 
-static bool bridge_consoles_closed(const struct bridge *b, usec_t now)
+static json *bridge_describe(const struct bridge *b, usec_t now)
 {
-	return !b->allow.consoles &&
-	       (b->sm.state == BRIDGE_ABSENT ||
-		       (b->quiet_since && now >= b->quiet_since + CONSOLES_CLOSE));
+	usec_t silent_since = b->follower ? follower_silent_since(b->follower) : USEC_NEVER;
+	size_t refused;
+	const char *name = mirror_refused(b->mirror, &refused);
+	struct bridge_status status = {
+		.state = (enum bridge_state)b->sm.state,
+		.revision = mirror_revision(b->mirror),
+		.applied = bridge_applied(b, b->progress.applied, mirror_revision(b->mirror)),
+		.busy = !b->progress.idle,
+		.silent = now - silent_since >= USEC_PER_SEC ? silent_since : 0,
+		.awaited = bridge_applied(b, b->progress.awaited, b->progress.ticket),
+		.switched = b->progress.switched,
+		.deploying = mirror_has_armed(b->mirror),
+	};
+
+	compliance_report(&b->compliance, &b->allow, &status);
+	err_set(&status.reason, 0, "%s", b->sm.reason);
+	err_set(&status.trouble, 0, "%s",
+		now - silent_since >= HANGS ? "it acknowledges no message" : b->sm.trouble);
+	if (name)
+		err_set(&status.warning, 0,
+			"confluent refuses %zu of the nodes, groups and users, such as %s; "
+			"/var/log/confluent/stdout has its reason",
+			refused, name);
+	return bridge_status_encode(&status);
 }
 
 static void bridge_send_status(struct bridge *b, usec_t now)
 {
-	CLEANUP(json_freep) json *status = message_new("status");
+	CLEANUP(json_freep) json *status = bridge_describe(b, now);
 	CLEANUP(buf_done) struct buf text = BUF_INIT(MESSAGE_MAX);
-	usec_t silent_since = b->follower ? follower_silent_since(b->follower) : USEC_NEVER;
-	size_t refused;
-	const char *name = mirror_refused(b->mirror, &refused);
 
-	json_set_str(status, "state", sm_name(&b->sm));
-	json_set_str(status, "reason", b->sm.reason);
-	json_set_str(status, "trouble",
-		now - silent_since >= HANGS ? "it acknowledges no message" : b->sm.trouble);
-	if (name) {
-		CLEANUP(freep)
-		char *warning =
-			xasprintf("confluent refuses %zu of the nodes, groups and users, such "
-				  "as %s; /var/log/confluent/stdout has its reason",
-				refused, name);
-
-		json_set_str(status, "warning", warning);
-	}
-	json_set_i64(status, "revision", mirror_revision(b->mirror));
-	json_set_i64(status, "applied",
-		bridge_applied(b, b->progress.applied, mirror_revision(b->mirror)));
-	json_set_i64(status, "awaited", bridge_applied(b, b->progress.awaited, b->progress.ticket));
-	if (now - silent_since >= USEC_PER_SEC)
-		json_set_i64(status, "silent", silent_since);
-	json_set_bool(status, "busy", !b->progress.idle);
-	json_set_bool(status, "switched", b->progress.switched);
-	json_set_i64(status, "closed", bridge_consoles_closed(b, now) ? b->allow.serial : 0);
 	if (json_print(status, &text) < 0 || text_eq(text.data, b->status))
 		return;
 	free(b->status);
@@ -141,31 +140,44 @@ static void bridge_send_status(struct bridge *b, usec_t now)
 	message_send(b->agent, TAKE(status), -1);
 }
 
+/* Keeps the guard from killing a confluent that has complied. Returns when to call it again. */
+static usec_t bridge_check_compliance(struct bridge *b, usec_t now)
+{
+	const struct compliance_facts facts = {
+		.now = now,
+		.state = (enum bridge_state)b->sm.state,
+		.switched = b->progress.switched,
+		.armed_switched = b->progress.armed_switched,
+	};
+	const bool was_closed = b->compliance.closed;
+
+	if (compliance_update(&b->compliance, &b->allow, &facts) || b->guard_owed)
+		b->guard_owed =
+			guard_send_deadline(b->conf->hardware.guard, b->compliance.deadline) < 0;
+	if (b->compliance.closed && !was_closed && b->allow.consoles)
+		log_warning("bridge",
+			"the consoles are closed: the agent has been silent for hardware.grace");
+	return usec_min(b->compliance.wakeup, b->guard_owed ? now + GUARD_RETRY : USEC_NEVER);
+}
+
 static void bridge_on_work(void *arg)
 {
 	struct bridge *b = arg;
 	usec_t now = loop_now(b->loop), next;
-	bool lease = now < b->allow.until;
 
 	if (!b->mirror)
 		return;
-	mirror_allow(b->mirror, lease && b->allow.consoles, lease && b->allow.serving);
+	mirror_allow(b->mirror, allow_consoles(&b->allow, now), allow_serving(&b->allow, now));
 	if (b->follower)
 		follower_work(b->follower);
 	b->progress = mirror_progress(b->mirror);
 	commits_work(b);
-	if (b->allow.consoles || b->sm.state != BRIDGE_FOLLOWING)
-		b->quiet_since = 0;
-	else if (!b->quiet_since && b->progress.switched)
-		b->quiet_since = now;
+	next = bridge_check_compliance(b, now);
 	if (b->agent)
 		bridge_send_status(b, now);
 	/* what is due but could not be done waits for an answer of confluent */
-	next = lease ? b->allow.until : USEC_NEVER;
 	if (mirror_wakeup(b->mirror) > now)
 		next = usec_min(next, mirror_wakeup(b->mirror));
-	if (b->quiet_since && b->quiet_since + CONSOLES_CLOSE > now)
-		next = usec_min(next, b->quiet_since + CONSOLES_CLOSE);
 	loop_timer_at(b->timer, next);
 }
 
@@ -255,15 +267,10 @@ static int bridge_on_message(struct bridge *b, const json *message)
 		commits_synced(b, message);
 	if (text_eq(op, "ping"))
 		free(TAKE(b->status));
-	if (text_eq(op, "allow")) {
-		b->allow.serial = message_number(message, "serial");
-		b->allow.until = message_number(message, "until");
-		b->allow.consoles = message_flag(message, "consoles");
-		/* `closed` also confirms that confluent has stopped serving */
-		if (b->allow.serving && !message_flag(message, "serving"))
-			b->quiet_since = 0;
-		b->allow.serving = message_flag(message, "serving");
-	}
+	if (text_eq(op, "allow"))
+		allow_decode(&b->allow, message);
+	if (text_eq(op, "reopen") && name)
+		mirror_reopen(b->mirror, name, message_number(message, "since"));
 	return 0;
 }
 

@@ -13,6 +13,7 @@ struct conf;
 struct sm_machine;
 
 enum bridge_state {
+	BRIDGE_UNREACHABLE, /* only for the agent, which has no status */
 	BRIDGE_ABSENT,
 	BRIDGE_WAITING,
 	BRIDGE_FOREIGN,

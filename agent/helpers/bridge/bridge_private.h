@@ -1,12 +1,14 @@
 /*
  * struct bridge: the parts of the process. bridge.c serves the agent; invite.c orders confluent to join; greeting.c takes its
- * connections; follower.c is its leader; commit.c carries out its writes; splice.c passes connections on.
+ * connections; follower.c is its leader; commit.c carries out its writes; splice.c passes connections on; console.c
+ * reconnects the consoles of other members' nodes.
  */
 #ifndef BRIDGE_BRIDGE_PRIVATE_H
 #define BRIDGE_BRIDGE_PRIVATE_H
 
 #include "base/list.h"
 #include "base/log.h"
+#include "bridge/allow.h"
 #include "bridge/bridge.h"
 #include "bridge/mirror.h"
 #include "core/sm.h"
@@ -29,12 +31,9 @@ struct bridge {
 	struct mirror *mirror;
 	struct mirror_progress progress; /* of the mirror, as of this turn of `work` */
 	char *uuid;
-	struct {
-		int64_t serial;
-		usec_t until;
-		bool consoles, serving;
-	} allow;
-	usec_t quiet_since; /* confluent has had no consoles in its view since then; 0: it has */
+	struct allow allow;
+	struct compliance compliance;
+	bool guard_owed; /* the guard has yet to get compliance.deadline */
 
 	unsigned char token[TOKEN_LEN]; /* of the order to join */
 	struct dialog *invite;		/* NULL: no order is under way */

@@ -4,7 +4,8 @@
  *
  *     hello      format, name, key (confluent's master key), identity (the leader's certificate and key): the control link
  *     confluent  with a descriptor: a connection that confluent has made to port 13001. If it is meant for another member,
- *                the bridge answers `member` with its name, and the connection then carries the clear text both ways
+ *                the bridge answers `member` with its name, and the connection then carries the clear text both ways. The
+ *                bridge makes such connections itself to get a new pipe for a console (bridge/console.h)
  *     remote     with a descriptor: a remote command, to be passed on to confluent untouched
  *     member     the connection carries the clear text of a request from another member's confluent
  *
@@ -15,16 +16,14 @@
  *     await       ticket, needs: somebody waits for these entries, which were sent. `needs` is an array of names: "n1" for a
  *                 node, "users/alice", "usergroups/admins". Tickets ascend, also from one link to the next
  *     complete    revision, uuid: all changes up to this revision were sent
- *     allow       serial, until (the end of the lease), consoles, serving: see mirror_allow()
+ *     allow       see bridge/allow.h
+ *     reopen      name, since: see mirror_reopen()
  *     ping        asks for a status
  *     synced      id, revision, ticket (of its needs, or 0): answers `sync`
  *
  * and from the bridge:
  *
- *     status      state, reason, trouble, warning; revision of its view; applied, the revision that confluent has; busy;
- *                 awaited and switched, see struct mirror_progress (release 0.3.0 has neither);
- *                 silent, since when confluent has owed an answer, if that is long;
- *                 closed, the serial of an `allow` since which confluent certainly has no consoles, or 0
+ *     status      see bridge/status.h
  *     sync        id, everywhere, needs (missing: everything): asks for the revision of the agent's copy; with `everywhere`
  *                 after the barrier
  *

@@ -52,10 +52,14 @@ struct entry {
 	unsigned number;    /* of a member; it makes its address */
 	/* nodes */
 	bool own;
-	unsigned referred; /* by so many attributes of this member's nodes */
-	bool gained;	   /* its console has to be opened */
-	struct list step;  /* in `handovers` or `consoles` */
-	usec_t console_at; /* end of its handover; 0: there is none */
+	unsigned referred;	    /* by so many attributes of this member's nodes */
+	bool gained;		    /* its console has to be opened */
+	struct list step;	    /* in `handovers` or `consoles` */
+	usec_t console_at;	    /* end of its handover; 0: there is none */
+	const struct entry *former; /* the member from which it has come; NULL: none */
+	usec_t gained_at;
+	bool reopens; /* its console has to connect again */
+	bool armed;   /* it may register a new key */
 	char name[];
 };
 
@@ -70,7 +74,7 @@ struct mirror {
 	bool allow_consoles, allow_serving;
 	json *attributes; /* NULL: not known yet */
 	bool members_as_nodes;
-	size_t refused;
+	size_t refused, armed;
 	/* the call that is under way */
 	struct entry *batch[MIRROR_CALL_MAX];
 	size_t n_batch, batch_max;
@@ -114,11 +118,17 @@ static char *entry_print(const json *entry)
 	return text;
 }
 
+static bool node_has(const json *node, const char *attribute)
+{
+	const char *value = message_text(json_get(node, attribute), "value");
+
+	return value && *value;
+}
+
 static bool mirror_has_console(const json *node)
 {
-	const char *method = message_text(node, MIRROR_CONSOLE "/value");
-
-	return method && *method;
+	return node_has(node, MIRROR_CONSOLE) &&
+	       !text_eq(message_text(node, MIRROR_CONSOLE "/value"), MIRROR_CLOSED);
 }
 
 /* ---- entries ---- */
@@ -264,6 +274,9 @@ static void mirror_touch_nodes(struct mirror *m, bool only_own)
 	mirror_foreach (e, m, MIRROR_NODES) {
 		if (e->own || !only_own)
 			mirror_touch_overlay(m, e);
+		/* These nodes are the first to get a key from another member, which this confluent would refuse. */
+		if (e->armed && !only_own && m->allow_serving)
+			mirror_hurry(m, e->name);
 	}
 }
 
@@ -291,9 +304,16 @@ static void mirror_count_references(struct mirror *m, const json *node, int step
 static void mirror_note_node(struct mirror *m, struct entry *e, const json *node, usec_t now)
 {
 	bool own = text_eq(message_text(node, DB_MANAGER "/value"), m->member);
-	CLEANUP(json_wipep) json *former = entry_parse(e->own ? e->wanted : NULL);
+	CLEANUP(json_wipep) json *former = entry_parse(e->own || own ? e->wanted : NULL);
+	const char *manager = message_text(former, DB_MANAGER "/value");
 
+	m->armed -= e->armed;
+	e->armed =
+		node_has(node, "deployment.apiarmed") || node_has(node, "secret.selfapiarmtoken");
+	m->armed += e->armed;
 	if (own != e->own) {
+		e->former = own && manager ? mirror_find(m, MIRROR_MEMBERS, manager) : NULL;
+		e->gained_at = now;
 		list_del(&e->step);
 		e->gained = own && e->given && mirror_has_console(node);
 		e->console_at = e->gained ? now + MIRROR_HANDOVER : 0;
@@ -302,9 +322,9 @@ static void mirror_note_node(struct mirror *m, struct entry *e, const json *node
 		if (e->given)
 			mirror_touch_moved(m, e);
 	}
-	e->own = own;
 	mirror_count_references(m, own ? node : NULL, 1);
-	mirror_count_references(m, former, -1);
+	mirror_count_references(m, e->own ? former : NULL, -1);
+	e->own = own;
 }
 
 int mirror_put(
@@ -395,6 +415,19 @@ void mirror_allow(struct mirror *m, bool consoles, bool serving)
 	m->allow_serving = serving;
 }
 
+void mirror_reopen(struct mirror *m, const char *former, usec_t since)
+{
+	struct entry *e;
+
+	mirror_foreach (e, m, MIRROR_NODES) {
+		if (!e->former || !text_eq(e->former->name, former) || e->gained_at < since)
+			continue;
+		e->former = NULL;
+		e->reopens = true;
+		mirror_touch_overlay(m, e);
+	}
+}
+
 void mirror_inherit(struct mirror *m, const char *node)
 {
 	struct entry *e = mirror_entry(m, MIRROR_NODES, node);
@@ -425,7 +458,7 @@ int64_t mirror_revision(const struct mirror *m)
 struct mirror_progress mirror_progress(const struct mirror *m)
 {
 	bool calm = list_empty(&m->handovers);
-	struct mirror_progress progress = {m->revision, m->ticket, m->ticket, calm, calm};
+	struct mirror_progress progress = {m->revision, m->ticket, m->ticket, calm, calm, true};
 
 	for (int q = 0; q < QUEUES; q++) {
 		const struct entry *e;
@@ -434,6 +467,7 @@ struct mirror_progress mirror_progress(const struct mirror *m)
 			progress.applied = MIN(progress.applied, e->owed.since);
 			progress.awaited = MIN(progress.awaited, e->owed.ticket - 1);
 			progress.switched &= !e->owed.switches;
+			progress.armed_switched &= !e->armed || !e->owed.switches;
 			progress.idle = false;
 		}
 	}
@@ -468,6 +502,11 @@ const char *mirror_refused(const struct mirror *m, size_t *ret_count)
 		}
 	}
 	return NULL;
+}
+
+bool mirror_has_armed(const struct mirror *m)
+{
+	return m->armed > 0;
 }
 
 bool mirror_is_borrowed(const struct mirror *m, const char *node)
@@ -604,6 +643,9 @@ static struct change change_of(const struct mirror *m, const struct entry *e)
 		json_set_str(set, "role", message_text(view, "role"));
 		return (struct change){STEP_CREATE, json_clone(set), json_clone(set)};
 	}
+	/* Confluent connects again whenever the method is set, also to the same value. */
+	if (e->reopens && given && mirror_has_console(view))
+		json_remove(given, MIRROR_CONSOLE);
 	json_foreach (at, view) {
 		if (!json_equal(at, json_get(given, json_name(at))))
 			json_set(set, json_name(at), json_clone(at));
@@ -672,6 +714,7 @@ static void call_add(struct mirror *m, struct entry *e, struct change *c, json *
 {
 	e->sent = entry_print(c->after);
 	e->sent_all = c->last;
+	e->reopens = false;
 	if (!e->begun)
 		e->later = DEBT_NONE;
 	e->begun = true;
@@ -993,8 +1036,10 @@ static json *view_node(const struct mirror *m, const struct entry *e, bool loadi
 	/* a follower fails every request that involves a node without a manager, such as the PDU of an own node */
 	if (unmanaged && (e->referred || loading))
 		json_set_str(view_replace(node, DB_MANAGER), "value", e->referred ? m->member : "");
+	/* No user sees the method of a load, and confluent would write a stack trace for each MIRROR_CLOSED. */
 	if (mirror_has_console(node) && (!console || (unmanaged && e->referred)))
-		json_set_str(view_replace(node, MIRROR_CONSOLE), "value", "");
+		json_set_str(view_replace(node, MIRROR_CONSOLE), "value",
+			e->own && !loading ? MIRROR_CLOSED : "");
 	if (loading || !m->allow_serving) {
 		/* a noderange that is valid in every version, and does not have this member */
 		json_set_str(view_replace(node, DB_CANDIDATES), "value",

@@ -26,6 +26,10 @@
 #define MIRROR_LEADER_ADDRESS "127.13.0.1"
 /* The attribute that one node of each call gets, with the number of the call. */
 #define MIRROR_MARK "custom.collective.mark"
+/* The console.method of a console that has to be closed. Confluent shows it to the console's users, and appends "is not a
+ * supported plugin". For an empty value it would advise them to set the attribute. */
+#define MIRROR_CLOSED                                                                              \
+	"this console is suspended, and comes back by itself (see collective status); 'suspended'"
 /* The former manager of a node needs this long to close its console. */
 #define MIRROR_HANDOVER (500 * USEC_PER_MSEC)
 /* Nodes. Confluent answers nobody during a call, and takes about 50 ms for so many. */
@@ -61,9 +65,11 @@ void mirror_complete(struct mirror *m, int64_t revision);
 void mirror_hurry(struct mirror *m, const char *node);
 /* Somebody waits until confluent has these entries as they are now. needs: see bridge/message.h. Tickets ascend. */
 void mirror_await(struct mirror *m, const json *needs, int64_t ticket);
-/* Both are false at first. Without `consoles` this member's nodes have no console.method. Without `serving` confluent makes
+/* Both are false at first. Without `consoles` this member's nodes have the method MIRROR_CLOSED. Without `serving` confluent makes
  * no offers, answers no searches, and fails requests of nodes with 500: a 401 would make a node discard its key. */
 void mirror_allow(struct mirror *m, bool consoles, bool serving);
+/* Makes confluent connect again to the consoles that this member has taken over from another one since that time. */
+void mirror_reopen(struct mirror *m, const char *former, usec_t since);
 
 /* ---- a connection of confluent ---- */
 
@@ -99,16 +105,19 @@ char *mirror_stored_name(const struct mirror *m, const char *attribute);
 int64_t mirror_revision(const struct mirror *m);
 /* What confluent has. */
 struct mirror_progress {
-	int64_t applied; /* all changes up to this revision */
-	int64_t awaited; /* what was awaited up to this ticket */
-	int64_t ticket;	 /* the last one, whether confluent has that or not */
-	bool switched;	 /* consoles and serving, as mirror_allow() and the managers say */
-	bool idle;	 /* everything */
+	int64_t applied;     /* all changes up to this revision */
+	int64_t awaited;     /* what was awaited up to this ticket */
+	int64_t ticket;	     /* the last one, whether confluent has that or not */
+	bool switched;	     /* consoles and serving, as mirror_allow() and the managers say */
+	bool idle;	     /* everything */
+	bool armed_switched; /* as `switched`, for the nodes that may register a new key */
 };
 /* Walks the entries that are queued. */
 struct mirror_progress mirror_progress(const struct mirror *m);
 /* The name of something that confluent has refused, and how many there are; NULL: nothing. */
 const char *mirror_refused(const struct mirror *m, size_t *ret_count);
+/* True: some node may register a new key. */
+bool mirror_has_armed(const struct mirror *m);
 /* The member that confluent means by this address; NULL: none. */
 const char *mirror_member_at(const struct mirror *m, const char *address);
 /* True: confluent is told that this member manages the node, which has no manager. */

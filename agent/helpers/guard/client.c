@@ -6,8 +6,10 @@
 #include "guard/client.h"
 
 #include <errno.h>
+#include <fcntl.h>
 #include <string.h>
 #include <sys/socket.h>
+#include <sys/stat.h>
 #include <sys/un.h>
 #include <unistd.h>
 
@@ -27,10 +29,10 @@ struct guard_client {
 	struct loop_timer *retry;
 	int fd; /* connected to the guard; -1: not */
 	struct loop_io *io;
-	bool wanted;	/* between guard_arm() and guard_disarm() */
-	bool consoles;	/* guard_arm() has returned true since */
-	bool disarmed;	/* guard_disarm() was called: the consoles of an earlier run have ended */
-	bool withdrawn; /* guard_withdraw() has sent its message */
+	bool wanted;	 /* between guard_arm() and guard_disarm() */
+	bool consoles;	 /* guard_arm() has returned true since */
+	bool disarmed;	 /* guard_disarm() was called: the consoles of an earlier run have ended */
+	const char *why; /* of the last guard_kill() */
 	bool ending, ended; /* see guard_set_ending() */
 	usec_t until;	    /* as sent last; 0: no deadline */
 	usec_t confirmed;   /* as the guard answered last */
@@ -92,7 +94,8 @@ static void guard_client_on_answer(int events UNUSED, void *arg)
 		guard_client_check_end(client);
 		return;
 	}
-	if (answer.rc < 0)
+	/* A deadline that has passed is not repeated for a program that has ended: it would kill the next one. */
+	if (answer.rc < 0 && (answer.rc != -ENOENT || answer.until > loop_now(client->config.loop)))
 		return;
 	client->since = 0;
 	loop_timer_at(client->retry, USEC_NEVER);
@@ -164,11 +167,17 @@ static char *guard_client_explain(const struct guard_client *client)
 static void guard_client_on_retry(void *arg)
 {
 	struct guard_client *client = arg;
-	bool late =
-		client->since && loop_now(client->config.loop) - client->since >= GUARD_PATIENCE;
+	bool late;
 
+	/* If this process has stood still, the answer may be waiting. */
+	if (client->fd >= 0 && client->since) {
+		guard_client_on_answer(LOOP_READ, client);
+		if (!client->since && !client->ending)
+			return;
+	}
+	late = client->since && loop_now(client->config.loop) - client->since >= GUARD_PATIENCE;
 	if (late && !client->wanted) {
-		/* the deadline will end a program without consoles, which does no harm */
+		/* This server may have no guard at all. */
 		client->since = 0;
 		return;
 	}
@@ -196,18 +205,30 @@ bool guard_finds_no_process(const struct guard_client *client)
 
 /* ---- the deadline ---- */
 
-bool guard_arm(struct guard_client *client, usec_t until)
+bool guard_permits_consoles(struct guard_client *client)
 {
-	usec_t now = loop_now(client->config.loop);
-
-	if (until <= now || client->ending)
-		return false;
-	client->wanted = true;
-	guard_extend(client, until);
-	if (client->confirmed <= now || client->trouble)
+	if (client->confirmed <= loop_now(client->config.loop) || client->trouble || client->ending)
 		return false;
 	client->consoles = true;
 	return true;
+}
+
+bool guard_arm(struct guard_client *client, usec_t until)
+{
+	if (until <= loop_now(client->config.loop) || client->ending)
+		return false;
+	client->wanted = true;
+	guard_extend(client, until);
+	return guard_permits_consoles(client);
+}
+
+void guard_set_deadline(struct guard_client *client, usec_t until)
+{
+	if (until <= loop_now(client->config.loop) || client->ending)
+		return;
+	client->wanted = true;
+	client->until = until;
+	guard_client_send(client);
 }
 
 void guard_extend(struct guard_client *client, usec_t until)
@@ -218,29 +239,57 @@ void guard_extend(struct guard_client *client, usec_t until)
 	guard_client_send(client);
 }
 
-void guard_expire(struct guard_client *client)
+void guard_kill(struct guard_client *client, const char *why)
 {
-	if (!client->wanted)
-		return;
+	client->wanted = true;
+	client->why = why;
 	client->until = loop_now(client->config.loop);
 	guard_client_send(client);
 }
 
-void guard_disarm(struct guard_client *client)
+const char *guard_take_kill(struct guard_client *client, usec_t *ret_at)
 {
-	client->disarmed = true;
-	if (!client->wanted)
-		return;
-	client->wanted = client->consoles = false;
-	client->until = client->confirmed = 0;
-	guard_client_send(client);
+	CLEANUP(freep) char *path = xasprintf("%s" GUARD_KILLED, client->config.socket);
+	int fd = open(path, O_RDONLY | O_CLOEXEC | O_NOFOLLOW | O_NONBLOCK);
+	struct stat st;
+	char cause;
+	bool taken;
+
+	if (fd < 0)
+		return NULL;
+	taken = read(fd, &cause, 1) == 1 && fstat(fd, &st) == 0 && unlink(path) == 0;
+	close(fd);
+	if (!taken)
+		return NULL;
+	*ret_at = st.st_mtim.tv_sec * USEC_PER_SEC + st.st_mtim.tv_nsec / 1000;
+	/* An order of an earlier run is that of its shutdown, which has an entry of its own. */
+	return cause == *GUARD_KILLED_ORDERED ? client->why : GUARD_WHY_LATE;
 }
 
-void guard_withdraw(struct guard_client *client)
+int guard_send_deadline(const char *path, usec_t until)
 {
-	if (client->wanted || client->withdrawn)
+	const struct guard_message message = {.format = GUARD_FORMAT, .until = until};
+	struct sockaddr_un address = {.sun_family = AF_UNIX};
+	int fd = socket(AF_UNIX, SOCK_DGRAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0), rc = 0;
+
+	if (fd < 0)
+		return -errno;
+	memcpy(address.sun_path, path, strlen(path)); /* conf/ limits its length */
+	if (sendto(fd, &message, sizeof(message), MSG_NOSIGNAL, (const struct sockaddr *)&address,
+		    sizeof(address)) < 0)
+		rc = -errno;
+	close(fd);
+	return rc;
+}
+
+void guard_disarm(struct guard_client *client)
+{
+	/* The first call also cancels the deadline that an earlier run of the agent has left. */
+	if (!client->wanted && client->disarmed)
 		return;
-	client->withdrawn = true;
+	client->disarmed = true;
+	client->wanted = client->consoles = false;
+	client->until = client->confirmed = 0;
 	guard_client_send(client);
 }
 
@@ -259,7 +308,7 @@ void guard_set_ending(struct guard_client *client, bool ending)
 		client->since = 0;
 		return;
 	}
-	guard_expire(client);
+	guard_kill(client, "it was out of service for hardware.delay");
 }
 
 void guard_forget_end(struct guard_client *client)

@@ -1,6 +1,7 @@
 /*
  * struct guard_client: the agent's side of the guard (guard/guard.h). While the program that drives hardware has
- * consoles, the guard has a deadline: the end of this member's lease.
+ * consoles, the guard has a deadline. For a confluent that follows, follow/permit.h computes it for guard_set_deadline().
+ * For a program that is fed it is the end of this member's lease:
  *
  *     guard_arm()     before the program gets consoles, again and again until it returns true
  *     guard_extend()  after each renewal of the lease
@@ -14,6 +15,7 @@
 
 #include <stdbool.h>
 
+#include "base/macros.h"
 #include "base/usec.h"
 
 #define GUARD_PATIENCE (2 * USEC_PER_SEC)
@@ -40,10 +42,14 @@ bool guard_arm(struct guard_client *client, usec_t until);
 /* No effect unless the guard is armed. */
 void guard_extend(struct guard_client *client, usec_t until);
 void guard_disarm(struct guard_client *client);
-/* Cancels the deadline that an earlier run of the agent has left. No effect while the guard is armed. */
-void guard_withdraw(struct guard_client *client);
-/* The deadline is now, until the next guard_extend(). No effect unless the guard is armed. */
-void guard_expire(struct guard_client *client);
+/* Arms the guard with a deadline that may also be earlier than the last. One that has passed is ignored. */
+void guard_set_deadline(struct guard_client *client, usec_t until);
+/* As the result of guard_arm(), for the deadline that was set last. */
+bool guard_permits_consoles(struct guard_client *client);
+/* The deadline is now, until the next one is set. why: a constant, for guard_take_kill(). */
+void guard_kill(struct guard_client *client, const char *why);
+/* If the guard has killed the program since the last call: why, and in *ret_at when, by the wall clock. Else NULL. */
+const char *guard_take_kill(struct guard_client *client, usec_t *ret_at);
 /* While `ending`, a program that may have consoles, also from an earlier run of the agent, is ended at once, although the
  * lease is valid. */
 void guard_set_ending(struct guard_client *client, bool ending);
@@ -60,5 +66,8 @@ bool guard_lost(const struct guard_client *client);
 const char *guard_trouble(const struct guard_client *client);
 /* That is the trouble. */
 bool guard_finds_no_process(const struct guard_client *client);
+
+/* For the bridge: sends the guard at this socket a deadline, or 0 for none, and awaits no answer. */
+int guard_send_deadline(const char *path, usec_t until) MUST_CHECK;
 
 #endif

@@ -10,6 +10,7 @@
 #include "guard/guard.h"
 
 #include <errno.h>
+#include <fcntl.h>
 #include <libgen.h>
 #include <poll.h>
 #include <sched.h>
@@ -39,9 +40,12 @@
 
 #define MESSAGES_MAX 64
 #define KILL_PERIOD  (10 * USEC_PER_MSEC)
+/* The agent repeats its message each second while the guard is away. */
+#define START_DELAY (1500 * USEC_PER_MSEC)
 
 struct guard {
 	const char *unit;
+	const char *killed; /* the path of GUARD_KILLED */
 	int socket, timer;
 	struct deadline deadline;
 	usec_t until; /* 0: no deadline */
@@ -51,7 +55,7 @@ struct guard {
 
 /* ---- the deadline ---- */
 
-static void guard_set_deadline(struct guard *guard, usec_t until)
+static void guard_keep_deadline(struct guard *guard, usec_t until)
 {
 	const struct itimerspec due = {.it_value = {.tv_sec = until / USEC_PER_SEC,
 					       .tv_nsec = until % USEC_PER_SEC * 1000}};
@@ -61,6 +65,17 @@ static void guard_set_deadline(struct guard *guard, usec_t until)
 	if (deadline_save(&guard->deadline, until) < 0)
 		log_warning(
 			"guard", "the deadline can't be stored, and would be lost with a restart");
+}
+
+/* The agent may be dead or hang now, and writes the entry of history later. */
+static void guard_note_kill(const struct guard *guard)
+{
+	int fd = open(guard->killed, O_WRONLY | O_CREAT | O_CLOEXEC | O_NOFOLLOW, 0600);
+
+	if (fd < 0 || write(fd, guard->ordered ? GUARD_KILLED_ORDERED : GUARD_KILLED_LATE, 1) < 0)
+		log_warning("guard", "cannot write %s: %s", guard->killed, strerror(errno));
+	if (fd >= 0)
+		close(fd);
 }
 
 /* Returns when no process of the unit is left. */
@@ -77,12 +92,14 @@ static void guard_end_unit(struct guard *guard)
 			log_error("guard", "%s: %d processes were killed and have not ended yet",
 				guard->unit, left);
 	}
-	guard_set_deadline(guard, 0);
+	guard_keep_deadline(guard, 0);
+	if (count > 0)
+		guard_note_kill(guard);
 	if (count > 0)
 		log_warning("guard", "%s: ended, with %d processes, because %s", guard->unit, count,
 			guard->ordered
 				? "the agent has found it out of service, or the server shuts down"
-				: "this member's lease was not renewed in time");
+				: GUARD_WHY_LATE);
 	else if (count < 0 && count != -ENOENT)
 		log_error("guard", "%s can't be ended: %s", guard->unit, group_error(count));
 }
@@ -114,7 +131,7 @@ static void guard_obey(struct guard *guard, struct guard_message *message)
 	if (message->until != guard->until)
 		guard->ordered = message->until <= clock_boot() &&
 				 (!guard->until || message->until < guard->until);
-	guard_set_deadline(guard, message->until);
+	guard_keep_deadline(guard, message->until);
 	message->rc = count < 0 ? count : 0;
 	if (message->until && count == 0)
 		message->rc = -ENOENT;
@@ -221,7 +238,9 @@ static void guard_take_precedence(void)
 
 int guard_run(const struct conf *conf)
 {
-	struct guard guard = {.unit = conf->hardware.unit, .socket = -1, .timer = -1};
+	CLEANUP(freep) char *killed = xasprintf("%s" GUARD_KILLED, conf->hardware.guard);
+	struct guard guard = {
+		.unit = conf->hardware.unit, .killed = killed, .socket = -1, .timer = -1};
 	struct err err = {""};
 	usec_t until = 0;
 
@@ -232,7 +251,10 @@ int guard_run(const struct conf *conf)
 		return EXIT_FAILURE;
 	}
 	guard_take_precedence();
-	guard_set_deadline(&guard, until);
+	/* A deadline that has passed without a guard has probably been extended meanwhile. */
+	if (until && until <= clock_boot())
+		until = clock_boot() + START_DELAY;
+	guard_keep_deadline(&guard, until);
 	notify_send("READY=1");
 	log_info("guard", "ready to end %s", guard.unit);
 	guard_wait(&guard);

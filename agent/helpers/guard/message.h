@@ -11,8 +11,16 @@
 
 /* Another format gets another number. */
 #define GUARD_FORMAT "collective-guard 1"
-/* A deadline beyond this is an error: no lease is that long (member.ttl). */
+/* A deadline beyond this is an error: member.ttl, hardware.grace and the time to close consoles together are shorter. */
 #define GUARD_FARTHEST (600 * USEC_PER_SEC)
+
+/* After a kill the guard leaves a file with this suffix beside its socket. It has one of the two bytes. */
+#define GUARD_KILLED	     ".killed"
+#define GUARD_KILLED_ORDERED "o"
+#define GUARD_KILLED_LATE    "l"
+#define GUARD_WHY_LATE                                                                             \
+	"this member's lease was not renewed in time, "                                            \
+	"and it has not given up its nodes"
 
 struct guard_message {
 	char format[20]; /* GUARD_FORMAT */

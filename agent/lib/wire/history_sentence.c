@@ -30,6 +30,7 @@ static const struct {
 	{"shutdown", "was shut down"},
 	{"offline", "went offline"},
 	{"returned", "is back"},
+	{"killed", "killed its confluent"},
 	{"removed", "removed"},
 };
 
@@ -137,7 +138,7 @@ char *history_sentence(const json *entry)
 	/* the leader moves the nodes, whoever has ordered it; the reason names that user */
 	sentence_add(&b, " ", "by ", moves && *actor ? "leader" : actor);
 	if (*actor || (phrase && !text_eq(kind, "shutdown") && !text_eq(kind, "offline") &&
-			      !text_eq(kind, "returned")))
+			      !text_eq(kind, "returned") && !text_eq(kind, "killed")))
 		sentence_add(&b, " ", "on ", sentence_field(entry, "by"));
 	sentence_add(&b, ": ", "", sentence_field(entry, "reason"));
 	sentence_add(&b, ": ", "", sentence_field(entry, "what"));

@@ -24,7 +24,9 @@ static void outage_escalate(
 		outage->suspended = true;
 	if (outage->suspended && facts->consoles_ended)
 		outage->level = OUTAGE_FAILED;
-	outage->kill = outage->suspended && outage->level != OUTAGE_FAILED && !facts->paused;
+	/* A start has its own time limits, and a kill would only make it begin again. */
+	outage->kill = outage->suspended && outage->level != OUTAGE_FAILED && !facts->paused &&
+		       !outage->starting;
 	outage->wakeup = now < down_at ? down_at : now < due ? due : USEC_NEVER;
 }
 

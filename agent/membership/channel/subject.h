@@ -20,6 +20,7 @@
 #define SERVICE_READY	  "ready"     /* whether the member could take over (members/readiness.h) */
 #define SERVICE_CHECK	  "check"     /* its part in `collective check` (check/check.h) */
 #define SERVICE_CONFLUENT "confluent" /* a confluent that follows the agent (follow/pipes.h) */
+#define SERVICE_FAILSAFE  "failsafe"  /* whether it lacks quorum, too (follow/failsafe.h) */
 #define SERVICE_FORWARD	  "forward"   /* a stream for a third member (channel/forward.h) */
 
 #define SUBJECT_CLIENT_MAX 160

@@ -3,7 +3,7 @@
  * out.
  *
  *     {"operation":"pause","reason":TEXT}    {"status":…}
- *     {"operation":"resume"}                 {"status":…}
+ *     {"operation":"resume"}                 {"status":…,"warnings":[TEXT,…]}
  *
  * This file also has the functions that all operations with orders share (order_change.h).
  */
@@ -193,9 +193,26 @@ void command_pause(struct command *cmd, const json *message)
 		command_when_registered(cmd, pause_go);
 }
 
+/* A member that is cut off does not learn that the pause is over, so its grace does not run out (follow/permit.h). */
 static void orders_resumed(struct command *cmd)
 {
-	command_status(cmd, "Automatic moves are resumed");
+	const struct roster_member *offline[ROSTER_MAX];
+	unsigned n = roster_list(
+		member_roster(cmd->env->parts->member), ROSTER_OFFLINE, NULL, offline, ROSTER_MAX);
+	json *reply = command_status_json("Automatic moves are resumed");
+	CLEANUP(json_freep) json *warnings = json_new_array();
+
+	for (unsigned i = 0; i < MIN(n, ROSTER_MAX); i++) {
+		if (!history_shutdown(cmd->env->parts->history, offline[i]))
+			command_note(warnings,
+				"%s is offline. If it is only cut off, it keeps its consoles open "
+				"until it "
+				"is back; reconnect it, or stop its confluent",
+				offline[i]->name);
+	}
+	if (json_first(warnings))
+		json_set(reply, "warnings", TAKE(warnings));
+	command_reply(cmd, reply);
 }
 
 static void resume_go(struct command *cmd)

@@ -22,7 +22,7 @@
 #include "model/keys.h"
 
 static const char *const folders[] = {
-	KEY_HISTORY, KEY_CHANGES, KEY_REMOVALS, KEY_EDITS, KEY_PRESENCE};
+	KEY_HISTORY, KEY_CHANGES, KEY_REMOVALS, KEY_EDITS, KEY_PRESENCE, KEY_INCIDENTS};
 #define FOLDERS ARRAY_SIZE(folders)
 
 struct moved {

@@ -49,6 +49,7 @@ static const struct {
 	[HISTORY_SHUTDOWN] = {"shutdown", KEY_CHANGES},
 	[HISTORY_OFFLINE] = {"offline", KEY_PRESENCE},
 	[HISTORY_RETURNED] = {"returned", KEY_PRESENCE},
+	[HISTORY_KILLED] = {"killed", KEY_INCIDENTS},
 	[HISTORY_REMOVED] = {"removed", KEY_REMOVALS},
 	[HISTORY_CHANGED] = {"changed", KEY_EDITS},
 };

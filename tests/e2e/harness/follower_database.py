@@ -89,7 +89,8 @@ class Database:
             return
         if MANAGER in changed and not self.is_own(node):
             self.watched.discard(node)
-        if node in self.watched and self.value(node, "console.method"):
+        # a method is the name of a plugin
+        if node in self.watched and (self.value(node, "console.method") or "").isidentifier():
             self.consoles.add(node)
         else:
             self.consoles.discard(node)

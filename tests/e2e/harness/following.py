@@ -53,7 +53,7 @@ class Server:
         with open(os.open(agent.path("confluent-master.key"), os.O_CREAT | os.O_WRONLY, 0o600), "w",
                   encoding="ascii") as f:
             f.write(base64.b64encode(os.urandom(32)).decode() + "\n")
-        agent.config["hardware"] = {
+        agent.config["hardware"] = agent.config.get("hardware", {}) | {
             "socket": self.socket, "unit": self.group.path, "guard": os.path.join(agent.home, "guard.sock"),
             "bridge": os.path.join(agent.home, "bridge.sock"), "folder": self.folder, "port": self.port}
         agent.write_config()

@@ -9,8 +9,10 @@
 #include "base/mem.h"
 #include "bridge/message.h"
 #include "conf/conf.h"
+#include "core/coord.h"
 #include "core/roster.h"
 #include "follow/permit.h"
+#include "guard/client.h"
 #include "io/net.h"
 #include "io/stream.h"
 #include "model/db.h"
@@ -33,11 +35,12 @@ static struct barrier *barrier;
 static struct follow *follow;
 static struct supply supply;
 static struct net_listener *listener;
+static struct guard_client *guard; /* no guard answers it */
 static pid_t bridge_pid;
 
 static struct scene {
-	bool no_lease, armed, behind;
-	unsigned ends, shutdowns, completed, failed;
+	bool no_lease, behind;
+	unsigned ends, bridge_kills, reopened, shutdowns, completed, failed;
 	/* the bridge */
 	struct stream *link;
 	bool hangs, stuck, serving;
@@ -95,6 +98,36 @@ WRAP(void, program_shut_down, void)
 	t.shutdowns++;
 }
 
+WRAP(void, member_fence, const struct member *member UNUSED, struct coord_fence *ret)
+{
+	*ret = (struct coord_fence){.may_write = !t.no_lease};
+}
+
+WRAP(const void *, orders_pause, void)
+{
+	return NULL;
+}
+
+WRAP(int64_t, history_shutdown, void)
+{
+	return 0;
+}
+
+WRAP(void, guard_kill, void)
+{
+	t.ends++;
+}
+
+/* The bridge is this very process. Check itself signals others. */
+int __real_kill(pid_t pid, int signo);
+WRAP(int, kill, pid_t pid, int signo)
+{
+	if (pid != bridge_pid)
+		return __real_kill(pid, signo);
+	t.bridge_kills++;
+	return 0;
+}
+
 /* ---- the bridge ---- */
 
 static void bridge_report(void)
@@ -124,6 +157,8 @@ static void bridge_on_readable(struct buf *received, void *arg UNUSED)
 			t.serving = message_flag(message, "serving");
 		if (text_eq(op, "synced"))
 			t.synced = message_number(message, "revision");
+		if (text_eq(op, "reopen") && text_eq(message_text(message, "name"), "mgt2"))
+			t.reopened++;
 		json_free(message);
 	}
 	if (!t.hangs)
@@ -147,14 +182,8 @@ static void bridge_on_accept(int fd, const char *peer UNUSED, void *arg UNUSED)
 
 /* ---- the rest of the agent ---- */
 
-static bool on_arm(void *arg UNUSED)
+static void on_closed(bool closed UNUSED, void *arg UNUSED)
 {
-	return t.armed = true;
-}
-
-static void on_end(void *arg UNUSED)
-{
-	t.ends += t.armed;
 }
 
 static void ignore(void *arg UNUSED)
@@ -242,7 +271,6 @@ static void wait_for(int64_t revision)
 
 static void set_up(void)
 {
-	static const struct feed_guard guard = {on_arm, ignore, ignore, on_end};
 	static const struct api_database database = {.read = on_read};
 	static const bool stopping = false;
 	static struct runtime rt = {.conf = &conf};
@@ -273,18 +301,24 @@ static void set_up(void)
 		.members = on_members,
 		.applied = on_applied,
 		.asked = on_asked});
+	conf.hardware.grace = 60 * S;
+	conf.hardware.guard = file_join(api.folder, "guard");
+	config.guard = guard = guard_client_new(&(struct guard_client_config){.loop = api.loop,
+		.socket = conf.hardware.guard,
+		.unit = "unit",
+		.changed = ignore});
 	config.barrier = barrier;
 	supply = follow_supply(&(struct supply_config){.loop = api.loop,
 				       .member = "mgt1",
 				       .database = &database,
-				       .guard = &guard,
+				       .closed = on_closed,
 				       .open = on_open,
 				       .fed = ignore,
 				       .troubled = ignore},
 		&config);
 	follow = supply.self;
 	pass(PERMIT_START + S);
-	ck_assert(t.serving && !t.armed);
+	ck_assert(t.serving);
 }
 
 static void tear_down(void)
@@ -293,6 +327,8 @@ static void tear_down(void)
 	supply.free(supply.self);
 	stream_free(t.link);
 	net_listener_free(listener);
+	guard_client_free(guard);
+	free(conf.hardware.guard);
 	free(conf.hardware.bridge);
 	roster_free(roster);
 	accounts_free(accounts);
@@ -328,9 +364,9 @@ START_TEST(a_confluent_that_hangs_at_the_second_key_is_ended_even_without_consol
 	pass(S / 10);
 	t.applied = first;
 	t.silent = loop_now(api.loop);
-	pass(TTL - S);
+	pass(PERMIT_HANG - S);
 	ck_assert(t.completed == 1 && t.ends == 0);
-	pass(S);
+	pass(2 * S);
 	ck_assert(t.failed == 1 && t.ends == 1);
 }
 END_TEST
@@ -375,11 +411,11 @@ END_TEST
 START_TEST(what_is_confirmed_without_a_bridge_is_there_before_confluent_serves_again)
 {
 	t.hangs = true;
-	pass(TTL);
-	ck_assert_uint_eq(t.shutdowns, 1);
+	pass(PERMIT_HANG + 2 * S);
+	ck_assert(t.bridge_kills == 1 && t.shutdowns == 0 && t.ends == 0);
 	wait_for(fake.world.revision + 1);
 	pass(S / 10);
-	ck_assert_uint_eq(t.completed, 1);
+	ck_assert(t.completed == 1 && t.shutdowns == 1 && t.ends == 1);
 	t.hangs = false;
 	bridge_report();
 	pass(2 * S);
@@ -387,6 +423,60 @@ START_TEST(what_is_confirmed_without_a_bridge_is_there_before_confluent_serves_a
 	store();
 	pass(S);
 	ck_assert(t.serving);
+}
+END_TEST
+
+START_TEST(keys_wait_for_a_bridge_that_stalls)
+{
+	t.hangs = true;
+	wait_for(store());
+	pass(2 * TTL);
+	ck_assert(t.failed == 1 && t.bridge_kills == 0 && t.shutdowns == 0 && t.ends == 0);
+	t.hangs = false;
+	bridge_report();
+	wait_for(store());
+	pass(S);
+	ck_assert(t.completed == 1 && t.serving);
+}
+END_TEST
+
+static void set_other_active(bool active, int64_t revision)
+{
+	const struct key_info key = {.present = active,
+		.create_rev = revision,
+		.mod_rev = revision,
+		.lease = 2,
+		.value = "",
+		.instance = ""};
+
+	roster_update_active(roster, loop_now(api.loop), "mgt2", &key, revision);
+}
+
+START_TEST(consoles_are_opened_again_when_their_former_manager_has_closed_its_own)
+{
+	const struct record_info record = {.present = true,
+		.mod_rev = 1,
+		.valid = true,
+		.key = "2",
+		.address = "",
+		.version = ""};
+	const bool returns = _i;
+
+	roster_set_start(roster, 1);
+	roster_update_record(roster, 1, "mgt2", &record, 0);
+	set_other_active(true, 2);
+	set_other_active(false, 3);
+	ck_assert(follow_may_still_serve(follow, roster_find(roster, "mgt2")));
+	pass(returns ? 10 * S : conf.hardware.grace);
+	ck_assert(!follow_may_still_serve(follow, roster_find(roster, "mgt2")));
+	if (returns)
+		set_other_active(true, 4);
+	pass(S);
+	ck_assert_uint_eq(t.reopened, 0);
+	pass(4 * S);
+	ck_assert_uint_eq(t.reopened, 1);
+	pass(conf.hardware.grace);
+	ck_assert_uint_eq(t.reopened, 1);
 }
 END_TEST
 
@@ -403,6 +493,9 @@ static Suite *make_suite(void)
 	tcase_add_test(tcase, a_member_that_returns_serves_only_with_the_keys_that_it_has_missed);
 	tcase_add_test(
 		tcase, what_is_confirmed_without_a_bridge_is_there_before_confluent_serves_again);
+	tcase_add_test(tcase, keys_wait_for_a_bridge_that_stalls);
+	tcase_add_loop_test(tcase,
+		consoles_are_opened_again_when_their_former_manager_has_closed_its_own, 0, 2);
 	suite_add_tcase(suite, tcase);
 	return suite;
 }

@@ -7,34 +7,124 @@
 
 static struct permit_facts facts;
 static struct permit permit;
-static usec_t again;
+
+static void decide(void)
+{
+	if (facts.now >= facts.lease_end)
+		facts.lease_end = 0;
+	facts.sent = facts.cached;
+	permit_decide(&permit, &facts);
+}
 
 static void setup(void)
 {
 	facts = (struct permit_facts){.now = 100 * S,
-		.started = 50 * S,
 		.ttl = 6 * S,
-		.said = true,
+		.grace = 60 * S,
+		.guard = PERMIT_GUARD_ARMED,
 		.lease_end = 105 * S,
-		.consoles = true,
+		.registered = 1,
 		.cached = 10,
-		.revision = 10,
-		.applied = 10,
-		.was_current = true};
+		.bridge = {.state = BRIDGE_FOLLOWING,
+			.revision = 10,
+			.applied = 10,
+			.busy = true,
+			.knows_grace = true}};
+	permit_init(&permit, facts.now, NULL, NULL);
+	decide();
+	decide();
 }
 
-static bool decide(void)
+/* Lets time pass without a renewal of the lease. */
+static void until(usec_t time)
 {
-	return permit_decide(&facts, &permit, &again);
+	facts.now = time;
+	decide();
+	ck_assert_ptr_null(permit.kill);
 }
 
-START_TEST(all_is_allowed_until_the_lease_ends)
+/* Lets time pass under a lease. True: confluent is ended. */
+static bool after(usec_t time)
 {
-	ck_assert(decide() && permit.consoles && permit.serving);
-	ck_assert_int_eq(permit.until, facts.lease_end);
-	ck_assert_int_eq(again, USEC_NEVER);
-	facts.now = facts.lease_end;
-	ck_assert(decide() && !permit.consoles && !permit.serving);
+	facts.now += time;
+	/* The renewals in between are left out. */
+	permit.lease_end = facts.lease_end = facts.now + facts.ttl;
+	decide();
+	return permit.kill;
+}
+
+START_TEST(serving_ends_with_the_lease_and_consoles_with_the_grace)
+{
+	ck_assert(permit.allow.consoles && permit.allow.serving);
+	ck_assert_int_eq(permit.allow.until, 105 * S);
+	ck_assert_int_eq(permit.wakeup, 105 * S);
+	until(105 * S);
+	ck_assert(permit.allow.consoles && !permit.allow.serving);
+	ck_assert_int_eq(permit.wakeup, 165 * S);
+	until(165 * S);
+	ck_assert(!permit.allow.consoles);
+	ck_assert_int_eq(allow_deadline(&permit.allow), 195 * S);
+	facts.bridge.closed = permit.allow.serial;
+	decide();
+	ck_assert_int_eq(allow_deadline(&permit.allow), 0);
+}
+END_TEST
+
+START_TEST(without_a_grace_confluent_still_has_time_to_close)
+{
+	facts.grace = 0;
+	decide();
+	facts.safe_at = 105 * S;
+	until(105 * S);
+	ck_assert(!permit.allow.consoles);
+	ck_assert_int_eq(allow_deadline(&permit.allow), 135 * S);
+}
+END_TEST
+
+START_TEST(the_grace_does_not_run_while_nobody_can_take_the_nodes)
+{
+	for (facts.safe_at = 105 * S; facts.safe_at < 705 * S; facts.safe_at += S) {
+		until(facts.safe_at);
+		ck_assert(permit.allow.consoles && !permit.allow.serving);
+	}
+	until(705 * S);
+	until(764 * S);
+	ck_assert(permit.allow.consoles);
+	until(765 * S);
+	facts.safe_at = facts.now;
+	decide();
+	ck_assert(!permit.allow.consoles);
+}
+END_TEST
+
+START_TEST(a_member_that_is_removed_has_no_grace)
+{
+	until(105 * S);
+	facts.duty = PERMIT_REMOVED;
+	decide();
+	ck_assert(!permit.allow.consoles);
+}
+END_TEST
+
+START_TEST(while_nodes_are_armed_the_guard_enforces_the_end_of_serving)
+{
+	facts.bridge.deploying = true;
+	decide();
+	until(105 * S);
+	ck_assert_int_eq(allow_deadline(&permit.allow), 110 * S);
+	facts.bridge.muted = permit.allow.serial;
+	decide();
+	ck_assert_int_eq(allow_deadline(&permit.allow), 195 * S);
+}
+END_TEST
+
+START_TEST(a_bridge_of_an_earlier_release_gets_the_grace_just_before_the_lease_ends)
+{
+	facts.bridge.knows_grace = false;
+	decide();
+	ck_assert(permit.allow.serving && permit.allow.until == 105 * S && permit.wakeup < 105 * S);
+	until(permit.wakeup);
+	ck_assert(!permit.allow.serving && permit.allow.consoles && permit.allow.until == 165 * S);
 }
 END_TEST
 
@@ -43,48 +133,45 @@ START_TEST(a_member_that_is_behind_stops_serving_before_the_others_go_on)
 	if (_i)
 		facts.stale_since = facts.now;
 	else
-		permit_asked(&facts, 11, true, facts.now);
-	ck_assert(decide() && permit.serving);
-	ck_assert_int_lt(again, facts.now + facts.ttl);
-	facts.now = again;
-	ck_assert(decide() && !permit.serving && permit.consoles);
+		permit_asked(&permit, 11, true, facts.now);
+	decide();
+	ck_assert(permit.allow.serving);
+	ck_assert_int_lt(permit.wakeup, facts.lease_end);
+	until(permit.wakeup);
+	ck_assert(!permit.allow.serving && permit.allow.consoles);
 }
 END_TEST
 
 START_TEST(without_the_guard_it_still_serves)
 {
-	facts.consoles = false;
-	ck_assert(decide() && permit.serving && !permit.consoles);
+	facts.guard = PERMIT_GUARD_LOST;
+	decide();
+	ck_assert(permit.allow.serving && !permit.allow.consoles);
 }
 END_TEST
 
-START_TEST(a_new_run_takes_nothing_away_before_it_knows)
+START_TEST(a_new_run_without_a_lease_keeps_what_the_last_one_has_allowed)
 {
-	facts.started = facts.now;
-	facts.said = facts.was_current = false;
-	ck_assert(!decide());
-	ck_assert_int_eq(again, facts.started + PERMIT_START);
-	facts.now = again;
-	ck_assert(decide() && !permit.consoles && !permit.serving);
-	facts.now = facts.started;
-	facts.was_current = true;
-	ck_assert(decide() && permit.consoles && permit.serving);
+	const bool had_consoles = _i;
+
+	permit_init(&permit, facts.now, NULL, NULL);
+	facts.lease_end = 0;
+	facts.bridge.consoles_until = had_consoles ? 150 * S : 0;
+	decide();
+	ck_assert_int_eq(permit.sm.state, PERMIT_STARTING);
+	ck_assert_int_eq(permit.wakeup, facts.now + PERMIT_START);
+	until(permit.wakeup);
+	ck_assert(permit.allow.consoles == had_consoles && !permit.allow.serving);
+	until(150 * S);
+	ck_assert(!permit.allow.consoles);
+	ck_assert(!after(0) && !after(0) && permit.allow.consoles && permit.allow.serving);
 }
 END_TEST
-
-/* Lets time pass under a lease. True: confluent is ended. */
-static bool after(usec_t time)
-{
-	facts.now += time;
-	facts.lease_end = facts.now + facts.ttl;
-	ck_assert(decide());
-	return permit_must_end(&facts, &again);
-}
 
 static void store_key(bool patient)
 {
-	facts.cached = ++facts.revision;
-	permit_asked(&facts, facts.revision, patient, facts.now);
+	facts.cached = ++facts.bridge.revision;
+	permit_asked(&permit, facts.bridge.revision, patient, facts.now);
 }
 
 /* True: confluent was ended before it had the key. */
@@ -94,18 +181,18 @@ static bool key_takes(usec_t time)
 
 	store_key(true);
 	ended = after(time);
-	facts.applied = facts.revision;
+	facts.bridge.applied = facts.bridge.revision;
 	return after(0) || ended;
 }
 
 START_TEST(a_confluent_is_ended_only_if_it_hangs_while_others_wait)
 {
-	facts.silent_since = facts.now;
+	facts.bridge.silent = facts.now;
 	ck_assert(!after(60 * S));
 	store_key(true);
-	ck_assert(!after(5 * S));
-	ck_assert_int_lt(again, facts.now + S);
-	ck_assert(after(again - facts.now));
+	ck_assert(!after(PERMIT_HANG - S / 2));
+	ck_assert_int_lt(permit.wakeup, facts.now + S);
+	ck_assert(after(permit.wakeup - facts.now));
 	ck_assert(!after(S));
 }
 END_TEST
@@ -115,7 +202,7 @@ START_TEST(a_second_awaited_revision_keeps_its_deadline)
 	store_key(false);
 	ck_assert(!after(S));
 	store_key(false);
-	facts.applied++;
+	facts.bridge.applied++;
 	ck_assert(!after(5 * S / 2));
 	ck_assert(after(S / 2));
 }
@@ -124,35 +211,35 @@ END_TEST
 START_TEST(ending_confluent_for_an_older_member_begins_no_rest)
 {
 	store_key(false);
-	facts.needed = facts.revision;
+	facts.needed = facts.bridge.revision;
 	ck_assert(!after(0));
 	ck_assert(after(3 * S));
 	store_key(true);
-	ck_assert(!after(S) && permit.serving);
+	ck_assert(!after(S) && permit.allow.serving);
 }
 END_TEST
 
 START_TEST(a_confluent_that_stays_slow_rests_and_confirms_once_it_serves_nobody)
 {
 	for (int i = 0; i < 14; i++)
-		ck_assert(!key_takes(2 * S) && !after(10 * S) && permit.serving);
+		ck_assert(!key_takes(2 * S) && !after(10 * S) && permit.allow.serving);
 	store_key(true);
-	ck_assert(!after(2 * S) && !permit.serving && permit.consoles);
+	ck_assert(!after(2 * S) && !permit.allow.serving && permit.allow.consoles);
 	/* this status may be older than the order */
-	facts.idle = true;
+	facts.bridge.busy = false;
 	ck_assert(!after(0));
-	ck_assert_int_lt(permit_confirmed(&facts), facts.revision);
+	ck_assert_int_lt(permit.confirmed, facts.bridge.revision);
 	store_key(true);
 	ck_assert(!after(0));
-	facts.idle = false;
+	facts.bridge.busy = true;
 	store_key(true);
-	ck_assert(!after(PERMIT_REST - S) && !permit.serving);
-	ck_assert_int_eq(permit_confirmed(&facts), facts.revision);
-	ck_assert(!after(S) && !permit.serving);
-	ck_assert_int_eq(permit_confirmed(&facts), facts.applied);
-	facts.applied = facts.revision;
+	ck_assert(!after(PERMIT_REST - S) && !permit.allow.serving);
+	ck_assert_int_eq(permit.confirmed, facts.bridge.revision);
+	ck_assert(!after(S) && !permit.allow.serving);
+	ck_assert_int_eq(permit.confirmed, facts.bridge.applied);
+	facts.bridge.applied = facts.bridge.revision;
 	store_key(true);
-	ck_assert(!after(0) && permit.serving);
+	ck_assert(!after(0) && permit.allow.serving);
 }
 END_TEST
 
@@ -160,26 +247,26 @@ START_TEST(waits_that_overlap_count_once)
 {
 	store_key(true);
 	for (usec_t time = S; time <= PERMIT_SLOW; time += S) {
-		ck_assert(permit.serving || time == S);
+		ck_assert(permit.allow.serving || time == S);
 		store_key(true);
-		facts.applied++;
+		facts.bridge.applied++;
 		ck_assert(!after(S));
 	}
-	ck_assert(!after(S) && !permit.serving);
+	ck_assert(!after(S) && !permit.allow.serving);
 }
 END_TEST
 
 START_TEST(one_prompt_key_clears_the_account)
 {
 	for (int i = 0; i < 100; i++)
-		ck_assert(!key_takes(i % 10 ? 3 * S : S / 2) && permit.serving);
+		ck_assert(!key_takes(i % 10 ? 3 * S : S / 2) && permit.allow.serving);
 }
 END_TEST
 
 START_TEST(a_confluent_that_does_not_get_to_rest_is_ended)
 {
 	store_key(true);
-	ck_assert(!after(PERMIT_SLOW) && !permit.serving);
+	ck_assert(!after(PERMIT_SLOW) && !permit.allow.serving);
 	ck_assert(!after(PERMIT_SLOW - S));
 	ck_assert(after(S));
 }
@@ -188,11 +275,10 @@ END_TEST
 START_TEST(the_time_without_a_lease_is_not_held_against_confluent)
 {
 	store_key(true);
-	facts.now += 10 * PERMIT_SLOW;
-	ck_assert(decide() && !permit_must_end(&facts, &again));
+	until(facts.now + 10 * PERMIT_SLOW);
 	ck_assert(!after(S));
-	facts.applied = facts.revision;
-	ck_assert(!after(0) && permit.serving);
+	facts.bridge.applied = facts.bridge.revision;
+	ck_assert(!after(0) && permit.allow.serving);
 }
 END_TEST
 
@@ -202,19 +288,26 @@ static Suite *make_suite(void)
 	TCase *tcase = tcase_create("permit");
 
 	tcase_add_checked_fixture(tcase, setup, NULL);
-	tcase_add_test(tcase, all_is_allowed_until_the_lease_ends);
+	tcase_add_test(tcase, serving_ends_with_the_lease_and_consoles_with_the_grace);
+	tcase_add_test(tcase, without_a_grace_confluent_still_has_time_to_close);
+	tcase_add_test(tcase, the_grace_does_not_run_while_nobody_can_take_the_nodes);
+	tcase_add_test(tcase, a_member_that_is_removed_has_no_grace);
+	tcase_add_test(tcase, while_nodes_are_armed_the_guard_enforces_the_end_of_serving);
+	tcase_add_test(
+		tcase, a_bridge_of_an_earlier_release_gets_the_grace_just_before_the_lease_ends);
 	tcase_add_loop_test(
 		tcase, a_member_that_is_behind_stops_serving_before_the_others_go_on, 0, 2);
 	tcase_add_test(tcase, without_the_guard_it_still_serves);
-	tcase_add_test(tcase, a_new_run_takes_nothing_away_before_it_knows);
+	tcase_add_loop_test(
+		tcase, a_new_run_without_a_lease_keeps_what_the_last_one_has_allowed, 0, 2);
 	tcase_add_test(tcase, a_confluent_is_ended_only_if_it_hangs_while_others_wait);
 	tcase_add_test(tcase, a_second_awaited_revision_keeps_its_deadline);
-	tcase_add_test(tcase, a_confluent_that_stays_slow_rests_and_confirms_once_it_serves_nobody);
 	tcase_add_test(tcase, ending_confluent_for_an_older_member_begins_no_rest);
+	tcase_add_test(tcase, a_confluent_that_stays_slow_rests_and_confirms_once_it_serves_nobody);
+	tcase_add_test(tcase, waits_that_overlap_count_once);
 	tcase_add_test(tcase, one_prompt_key_clears_the_account);
 	tcase_add_test(tcase, a_confluent_that_does_not_get_to_rest_is_ended);
 	tcase_add_test(tcase, the_time_without_a_lease_is_not_held_against_confluent);
-	tcase_add_test(tcase, waits_that_overlap_count_once);
 	suite_add_tcase(suite, tcase);
 	return suite;
 }

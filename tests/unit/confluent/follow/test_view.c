@@ -11,6 +11,7 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "bridge/message.h"
+#include "bridge/status.h"
 #include "hardware/supply.h"
 #include "model/db.h"
 #include "tests/lib/suite.h"
@@ -102,11 +103,9 @@ static int64_t await(const char *name)
 
 static bool has_arrived(const char *node, int64_t applied, int64_t awaited)
 {
-	CLEANUP(json_freep) json *status = json_new_object();
+	const struct bridge_status status = {.applied = applied, .awaited = awaited};
 
-	json_set_i64(status, "applied", applied);
-	json_set_i64(status, "awaited", awaited);
-	return view_has_arrived(view, db, node, status);
+	return view_has_arrived(view, db, node, &status);
 }
 
 static void setup(void)

@@ -278,7 +278,7 @@ START_TEST(a_gained_node_has_power_at_once_and_its_console_after_the_handover)
 	put(MIRROR_NODES, "n1", "{" OWN "," IPMI "}");
 	settle();
 	ck_assert_str_eq(value("n1", "collective.manager"), "mgt1");
-	ck_assert_str_eq(value("n1", "console.method"), "");
+	ck_assert_str_eq(value("n1", "console.method"), MIRROR_CLOSED);
 	ck_assert_ptr_null(mirror_take_console(m));
 	ck_assert_int_eq(mirror_wakeup(m), now + MIRROR_HANDOVER);
 	now += MIRROR_HANDOVER;
@@ -290,13 +290,54 @@ START_TEST(a_gained_node_has_power_at_once_and_its_console_after_the_handover)
 }
 END_TEST
 
+START_TEST(only_consoles_from_a_member_that_dropped_out_are_opened_again)
+{
+	CLEANUP(json_freep) json *call = NULL;
+	const json *nodes;
+
+	put_nodes(3, "{" OTHER "," IPMI "}");
+	settle();
+	put(MIRROR_NODES, "n0", "{" OWN "," IPMI "}");
+	now += USEC_PER_SEC;
+	put(MIRROR_NODES, "n1", "{" OWN "," IPMI "}");
+	put(MIRROR_NODES, "new", "{" OWN "," IPMI "}");
+	now += MIRROR_HANDOVER;
+	settle();
+	mirror_reopen(m, "mgt3", 0);
+	ck_assert(!step());
+	mirror_reopen(m, "mgt2", now - MIRROR_HANDOVER);
+	call = mirror_next(m, now);
+	nodes = json_next(json_first(json_get(call, "args")));
+	ck_assert_uint_eq(json_count(nodes), 1);
+	ck_assert_str_eq(message_text(nodes, "n1/console.method/value"), "ipmi");
+	mirror_done(m, true);
+	ck_assert(!step());
+}
+END_TEST
+
+START_TEST(an_armed_node_is_the_first_that_is_no_longer_served)
+{
+	put_nodes(10 * MIRROR_CALL_MAX, "{" OTHER "}");
+	ck_assert(!mirror_has_armed(m));
+	put(MIRROR_NODES, "n700", "{\"deployment.apiarmed\":{\"value\":\"once\"}}");
+	settle();
+	mirror_allow(m, true, false);
+	ck_assert(mirror_has_armed(m) && !mirror_progress(m).armed_switched);
+	ck_assert(step() && step());
+	ck_assert(message_flag(confluent, "nodes/n700/crypted.selfapikey/hashvalue"));
+	ck_assert(mirror_progress(m).armed_switched && !mirror_progress(m).switched);
+	put(MIRROR_NODES, "n700", NULL);
+	ck_assert(!mirror_has_armed(m));
+}
+END_TEST
+
 START_TEST(without_consoles_only_own_nodes_lose_theirs)
 {
 	put(MIRROR_NODES, "n1", "{" OWN "," IPMI "}");
 	put(MIRROR_NODES, "n2", "{" OTHER "," IPMI "}");
 	mirror_allow(m, false, true);
 	settle();
-	ck_assert_str_eq(value("n1", "console.method"), "");
+	ck_assert_str_eq(value("n1", "console.method"), MIRROR_CLOSED);
 	ck_assert_str_eq(value("n2", "console.method"), "ipmi");
 	ck_assert_ptr_null(value("n1", "collective.managercandidates"));
 }
@@ -583,7 +624,7 @@ START_TEST(every_queue_has_its_turn_while_somebody_always_waits)
 			ck_assert_ptr_nonnull(json_at(confluent, "nodegroups/g"));
 	}
 	ck_assert_ptr_null(json_at(confluent, "nodegroups/g"));
-	ck_assert_str_eq(value("own", "console.method"), "");
+	ck_assert_str_eq(value("own", "console.method"), MIRROR_CLOSED);
 	ck_assert(mirror_progress(m).switched);
 }
 END_TEST
@@ -735,6 +776,8 @@ static Suite *make_suite(void)
 		tcase, a_node_is_compared_again_only_if_it_changes_during_its_call, 0, 3);
 	tcase_add_test(tcase, a_node_that_is_refused_is_found_removed_and_named);
 	tcase_add_test(tcase, a_gained_node_has_power_at_once_and_its_console_after_the_handover);
+	tcase_add_test(tcase, only_consoles_from_a_member_that_dropped_out_are_opened_again);
+	tcase_add_test(tcase, an_armed_node_is_the_first_that_is_no_longer_served);
 	tcase_add_test(tcase, without_consoles_only_own_nodes_lose_theirs);
 	tcase_add_test(tcase, only_a_node_that_an_own_one_refers_to_is_shown_as_own);
 	tcase_add_test(tcase, the_view_fits_the_version);

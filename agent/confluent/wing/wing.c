@@ -1,0 +1,340 @@
+#include "config.h"
+#include "wing/wing.h"
+
+#include <errno.h>
+#include <string.h>
+
+#include "apikey/apikey.h"
+#include "barrier/barrier.h"
+#include "base/mem.h"
+#include "base/text.h"
+#include "bridge/enabled.h"
+#include "channel/link.h"
+#include "channel/subject.h"
+#include "conf/conf.h"
+#include "core/roster.h"
+#include "database/database.h"
+#include "follow/failsafe.h"
+#include "follow/follow.h"
+#include "follow/pipes.h"
+#include "guard/client.h"
+#include "hardware/hardware.h"
+#include "member/member.h"
+#include "wing/incidents.h"
+
+/* A confluent that hangs, or a member that is out of reach, delays a bulk write by no more than this. */
+#define PACE_TIMEOUT (3 * USEC_PER_SEC)
+
+struct wing {
+	struct wing_config config;
+	struct guard_client *guard;
+	struct feed_guard feed_guard;
+	struct incidents incidents;
+	struct barrier *barrier;
+	struct barrier *pace; /* slows down writers of bulk */
+	int64_t pacing,
+		paced; /* the revisions of its last wait, and of the last one that has ended */
+	struct hardware *hardware;
+	struct follow *follow; /* belongs to `hardware`; NULL, like the next: the program is fed */
+	struct pipes *pipes;
+	struct apikey_server *apikey;
+};
+
+/* ---- the barriers ---- */
+
+/* filter: of enum roster_filter. */
+static unsigned wing_list(const struct wing *wing, unsigned filter, const char **ret, unsigned max)
+{
+	const struct member *self = wing->config.member;
+	const struct roster_member *members[ROSTER_MAX];
+	unsigned all = roster_list(member_roster(self), filter, NULL, members, ROSTER_MAX), n = 0;
+
+	for (unsigned i = 0; i < MIN(all, ROSTER_MAX) && n < max; i++) {
+		const struct roster_member *m = members[i];
+
+		/* No confluent follows these releases, so it does not matter if they can't be reached. */
+		if (text_starts(m->version, "0.1.") || text_starts(m->version, "0.2.") ||
+			text_eq(m->name, member_name(self)))
+			continue;
+		if (m->is_active || (wing->follow && follow_may_still_serve(wing->follow, m)))
+			ret[n++] = m->name;
+	}
+	return n;
+}
+
+static unsigned wing_list_serving(const char **ret, unsigned max, void *arg)
+{
+	return wing_list(arg, 0, ret, max);
+}
+
+static unsigned wing_list_active(const char **ret, unsigned max, void *arg)
+{
+	return wing_list(arg, ROSTER_ACTIVE, ret, max);
+}
+
+static int64_t wing_get_applied(void *arg)
+{
+	const struct wing *wing = arg;
+
+	return wing->follow ? follow_applied(wing->follow) : INT64_MAX;
+}
+
+static int64_t wing_get_needed(void *arg)
+{
+	const struct wing *wing = arg;
+
+	return wing->follow ? follow_needed(wing->follow) : 0;
+}
+
+static void wing_on_asked(int64_t revision, const json *needs, bool patient, void *arg)
+{
+	const struct wing *wing = arg;
+
+	if (wing->follow)
+		follow_asked(wing->follow, revision, needs, patient);
+}
+
+static int64_t wing_get_progress(void *arg)
+{
+	const struct wing *wing = arg;
+
+	return wing->follow ? follow_progress(wing->follow) : INT64_MAX;
+}
+
+static void wing_on_paced(bool complete UNUSED, void *arg)
+{
+	struct wing *wing = arg;
+
+	wing->paced = wing->pacing;
+	database_changed(wing->config.database);
+}
+
+bool wing_confluents_caught_up(struct wing *wing, int64_t revision)
+{
+	if (revision <= wing->paced)
+		return true;
+	if (wing->pacing == wing->paced) {
+		wing->pacing = revision;
+		barrier_wait(wing->pace, revision, NULL, wing_on_paced, wing);
+	}
+	return false;
+}
+
+static void wing_start_barriers(struct wing *wing)
+{
+	const struct wing_config *config = &wing->config;
+
+	wing->barrier = barrier_new(&(struct barrier_config){
+		.loop = config->rt->loop,
+		.channel = config->channel,
+		.member = config->member,
+		.timeout = config->rt->conf->member.ttl,
+		.members = wing_list_serving,
+		.applied = wing_get_applied,
+		.needed = wing_get_needed,
+		.asked = wing_on_asked,
+		.arg = wing,
+	});
+	wing->pace = barrier_new(&(struct barrier_config){
+		.loop = config->rt->loop,
+		.channel = config->channel,
+		.pacing = true,
+		.timeout = PACE_TIMEOUT,
+		.members = wing_list_active,
+		.applied = wing_get_progress,
+		.arg = wing,
+	});
+}
+
+/* ---- a program that is fed ---- */
+
+static bool wing_on_arm_guard(void *arg)
+{
+	const struct wing *wing = arg;
+
+	return guard_arm(wing->guard, member_lease_end(wing->config.member));
+}
+
+static void wing_on_disarm_guard(void *arg)
+{
+	const struct wing *wing = arg;
+
+	guard_disarm(wing->guard);
+}
+
+/* Such a program has no bridge that could close its consoles later, so they end with the lease. */
+static void wing_update_fed(const struct wing *wing)
+{
+	const struct member *member = wing->config.member;
+	struct coord_fence fence;
+
+	guard_extend(wing->guard, member_lease_end(member));
+	member_fence(member, &fence);
+	if (fence.may_write || fence.moving)
+		hardware_set_consoles(wing->hardware, !guard_lost(wing->guard));
+	else if (fence.why_not && !member_starting(member) &&
+		 (!member_quorum(member) || member_settled(member)))
+		hardware_set_consoles(wing->hardware, false);
+}
+
+/* ---- connections ---- */
+
+int wing_accept(struct wing *wing, const char *service, struct link_stream *stream,
+	const char *member, const json *subject, struct err *err)
+{
+	const struct wing_config *config = &wing->config;
+	char shown[TEXT_PRINTABLE_MAX];
+
+	if (text_eq(service, SERVICE_HARDWARE))
+		return hardware_open(wing->hardware, stream, member, subject, err);
+	if (text_eq(service, SERVICE_BARRIER))
+		return barrier_accept(wing->barrier, stream, subject, err);
+	if (text_eq(service, SERVICE_PACE))
+		return barrier_accept(wing->pace, stream, subject, err);
+	if (text_eq(service, SERVICE_FAILSAFE))
+		return failsafe_accept(
+			config->member, config->history, stream, member, subject, err);
+	if (text_eq(service, SERVICE_CONFLUENT)) {
+		if (wing->pipes)
+			return pipes_accept(wing->pipes, stream, err);
+		return err_set(err, -EOPNOTSUPP,
+			"the confluent of %s does not follow its agent; run collective hardware "
+			"enable there",
+			member_name(config->member));
+	}
+	return err_set(err, -EOPNOTSUPP, "collectived %s " LINK_NO_SERVICE " '%s'", PACKAGE_VERSION,
+		text_printable(service, strlen(service), shown));
+}
+
+static const char *wing_write_obstacle(void *arg)
+{
+	const struct wing *wing = arg;
+	struct coord_fence fence;
+
+	member_fence(wing->config.member, &fence);
+	if (fence.may_write)
+		return NULL;
+	return fence.why_not ? fence.why_not : "this member may not write";
+}
+
+void wing_take_node(int fd, void *arg)
+{
+	struct wing *wing = arg;
+	const struct apikey_config config = {
+		.rt = wing->config.rt,
+		.database = database_api(wing->config.database),
+		.barrier = wing->barrier,
+		.obstacle = wing_write_obstacle,
+		.arg = wing,
+	};
+
+	if (!wing->apikey)
+		wing->apikey = apikey_server_new(&config);
+	apikey_server_accept(wing->apikey, fd);
+}
+
+void wing_take_confluent(int fd, bool remote, void *arg)
+{
+	const struct wing *wing = arg;
+
+	pipes_hand_over(wing->pipes, fd, remote);
+}
+
+/* ---- life ---- */
+
+void wing_member_changed(struct wing *wing)
+{
+	if (member_removed(wing->config.member))
+		hardware_drop_nodes(wing->hardware);
+	hardware_member_changed(wing->hardware);
+	if (!wing->follow)
+		wing_update_fed(wing);
+	/* The end of confluent at a shutdown is no incident. */
+	if (hardware_is_set_up(wing->hardware) && !wing->config.rt->stopping)
+		incidents_poll(&wing->incidents, wing->config.member, wing->guard);
+}
+
+static void wing_start_hardware(struct wing *wing)
+{
+	const struct wing_config *config = &wing->config;
+	struct follow_config follow = {
+		.rt = config->rt,
+		.stopping = config->stopping,
+		.member = config->member,
+		.keyring = config->keyring,
+		.orders = config->orders,
+		.history = config->history,
+		.channel = config->channel,
+		.guard = wing->guard,
+		.joined = config->joined,
+		.database = config->database,
+		.barrier = wing->barrier,
+		.pace = wing->pace,
+		.behind = config->behind,
+		.arg = config->arg,
+		.bridge_pid = config->bridge_pid,
+	};
+
+	wing->feed_guard = (struct feed_guard){wing_on_arm_guard, wing_on_disarm_guard, wing};
+	wing->hardware = hardware_new(&(struct hardware_config){
+		.rt = config->rt,
+		.channel = config->channel,
+		.database = database_api(config->database),
+		.guard = &wing->feed_guard,
+		.member = config->member,
+		.orders = config->orders,
+		.guard_client = wing->guard,
+		.supply_new = bridge_enabled(config->rt->conf) ? follow_supply : NULL,
+		.supply_arg = &follow,
+	});
+	wing->follow = hardware_follower(wing->hardware);
+}
+
+struct wing *wing_new(const struct wing_config *config)
+{
+	const struct runtime *rt = config->rt;
+	struct wing *wing = xcalloc(1, sizeof(*wing));
+
+	wing->config = *config;
+	wing->guard = guard_client_new(&(struct guard_client_config){
+		.loop = rt->loop,
+		.socket = rt->conf->hardware.guard,
+		.unit = rt->conf->hardware.unit,
+		.changed = config->guard_changed,
+		.arg = config->arg,
+	});
+	wing_start_barriers(wing);
+	wing_start_hardware(wing);
+	if (wing->follow)
+		wing->pipes = pipes_new(rt->loop, rt->conf->hardware.bridge, config->channel);
+	return wing;
+}
+
+void wing_free(struct wing *wing)
+{
+	if (!wing)
+		return;
+	incidents_done(&wing->incidents);
+	apikey_server_free(wing->apikey);
+	pipes_free(wing->pipes);
+	barrier_free(wing->barrier);
+	barrier_free(wing->pace);
+	hardware_free(wing->hardware);
+	guard_client_free(wing->guard);
+	free(wing);
+}
+
+struct hardware *wing_hardware(const struct wing *wing)
+{
+	return wing->hardware;
+}
+
+struct barrier *wing_barrier(const struct wing *wing)
+{
+	return wing->barrier;
+}
+
+struct guard_client *wing_guard(const struct wing *wing)
+{
+	return wing->guard;
+}

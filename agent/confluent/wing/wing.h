@@ -1,0 +1,65 @@
+/*
+ * struct wing: creates and connects all that a member runs for its confluent: the client of the guard, the barriers, the relay with
+ * the supply of nodes, the pipes of the bridge, and the server for the keys of nodes.
+ */
+#ifndef WING_WING_H
+#define WING_WING_H
+
+#include <stdbool.h>
+#include <stdint.h>
+#include <sys/types.h>
+
+#include "base/err.h"
+#include "identity/runtime.h"
+#include "wire/json.h"
+
+struct barrier;
+struct channel;
+struct database;
+struct guard_client;
+struct hardware;
+struct history;
+struct keyring;
+struct link_stream;
+struct member;
+struct orders;
+struct wing;
+
+/* All must outlive the wing. */
+struct wing_config {
+	const struct runtime *rt;
+	struct member *member;
+	const struct keyring *keyring;
+	const struct orders *orders;
+	const struct history *history;
+	struct channel *channel;
+	struct database *database;
+	/* The next four are those of struct follow_config. */
+	bool joined;
+	const bool *stopping;
+	pid_t *bridge_pid;
+	void (*behind)(bool behind, void *arg);
+	void (*guard_changed)(void *arg); /* has to call wing_member_changed() */
+	void *arg;
+};
+
+struct wing *wing_new(const struct wing_config *config);
+/* End the requests of the socket first. NULL is fine. */
+void wing_free(struct wing *wing);
+struct hardware *wing_hardware(const struct wing *wing);
+struct barrier *wing_barrier(const struct wing *wing);
+struct guard_client *wing_guard(const struct wing *wing);
+
+/* Call it after each change of the member, its orders or the guard. */
+void wing_member_changed(struct wing *wing);
+/* For database_config.caught_up. */
+bool wing_confluents_caught_up(struct wing *wing, int64_t revision);
+
+/* Takes a stream that another member has opened; as channel_ops.open. -EOPNOTSUPP for a service that it does not know. */
+int wing_accept(struct wing *wing, const char *service, struct link_stream *stream,
+	const char *member, const json *subject, struct err *err) MUST_CHECK;
+/* These take connections to member.port, if confluent follows: of a node, and of confluent or a remote command. */
+void wing_take_node(int fd, void *arg);
+void wing_take_confluent(int fd, bool remote, void *arg);
+
+#endif

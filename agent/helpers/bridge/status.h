@@ -1,0 +1,40 @@
+/*
+ * struct bridge_status: the message `status` of the control link (bridge/message.h). A bridge outlives upgrades of the agent, so
+ * what an earlier release does not report is 0.
+ */
+#ifndef BRIDGE_STATUS_H
+#define BRIDGE_STATUS_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "base/err.h"
+#include "base/usec.h"
+#include "bridge/bridge.h"
+#include "wire/json.h"
+
+struct bridge_status {
+	enum bridge_state state;
+	struct err reason, trouble, warning;
+	int64_t revision; /* of the bridge's view */
+	int64_t applied;  /* the revision that confluent has */
+	bool busy;	  /* confluent lacks a part of the view */
+	usec_t silent;	  /* since when confluent has owed an answer, if that is long */
+	int64_t closed; /* the serial of an `allow` since which confluent certainly has no consoles */
+	/* From release 0.4.0 on; see struct mirror_progress. */
+	int64_t awaited;
+	bool switched;
+	/* From release 0.5.0 on. */
+	bool knows_grace; /* it keeps consoles beyond the end of the lease */
+	bool deploying;	  /* some node is armed, and may get a new key from another member */
+	int64_t muted;	  /* the serial of an `allow` since which confluent serves no armed node */
+	/* What is still in force of the `allow` of a former link, for an agent that has restarted. */
+	usec_t consoles_until, mute_by, close_by;
+};
+
+/* Returns the message. */
+json *bridge_status_encode(const struct bridge_status *status);
+/* A state that this release does not know counts as BRIDGE_WAITING, which promises least. */
+void bridge_status_decode(struct bridge_status *ret, const json *message);
+
+#endif
