@@ -26,6 +26,7 @@
 #include "core/failover.h"
 #include "core/rekey.h"
 #include "findings/findings.h"
+#include "follow/permit.h"
 #include "hookrun/hooks_runner.h"
 #include "guard/guard.h"
 #include "local/builtin_etcd.h"
@@ -113,8 +114,8 @@ static void print_help(void)
 /* Prints the state machines from the tables that they run by, for docs/reference/states.md and collectived(8). */
 static int print_states(const char *format)
 {
-	static const struct sm_machine *const others[] = {
-		&rekey_machine, &failover_machine, &builtin_etcd_machine, &bridge_machine};
+	static const struct sm_machine *const others[] = {&rekey_machine, &failover_machine,
+		&builtin_etcd_machine, &bridge_machine, &permit_machine};
 	CLEANUP(buf_done) struct buf text = BUF_INIT((size_t)1 << 20);
 	int (*print)(const struct sm_machine *machine, struct buf *b) = NULL;
 	int rc;
