@@ -11,6 +11,7 @@ import struct
 import pytest
 
 from harness import released
+from harness.agent import AGENT
 from harness.confluent import CONFLUENT
 from harness.follower_link import Frames, spawn
 from harness.following import DEADLINE, Site
@@ -89,20 +90,28 @@ def start(session):
     return session
 
 
-def show_output(screens, manager):
+@contextlib.contextmanager
+def open_keyboard(manager):
+    if CONFLUENT:
+        wait_until(lambda: "n2" in manager.state()["connected"], DEADLINE, "the BMC to answer", every=0.3)
+    with start(Session(manager.socket, DEADLINE)) as session:
+        yield session
+        session.send({"operation": "stop"})
+
+
+def show_output(screens, manager, keyboard=None):
     """Waits until they show what the node has printed since they were last cleared, and clears them."""
     if CONFLUENT:
         word = os.urandom(4).hex()
-        wait_until(lambda: "n2" in manager.state()["connected"], DEADLINE, "the BMC to answer", every=0.3)
-        with start(Session(manager.socket, DEADLINE)) as keyboard:
+        with contextlib.nullcontext(keyboard) if keyboard else open_keyboard(manager) as session:
             def printed():
-                keyboard.send(word.encode(), TEXT)
+                session.send(word.encode(), TEXT)
                 return all(screen.shows(word) for screen in screens)
             wait_until(printed, DEADLINE, "output on all screens", every=0.3)
-            keyboard.send({"operation": "stop"})
     else:
         wait_until(lambda: all(screen.shows(f"n2 at {manager}") for screen in screens), DEADLINE, "a new session")
     for screen in screens:
+        assert manager.agent.program != AGENT or not screen.shows("not configured")
         screen.frames.clear()
 
 
@@ -205,6 +214,13 @@ def test_a_console_returns_from_a_manager_of_the_last_release(following, screens
         agent.start()
         following.serving()
         work(screens, manager)
+        # The bridge of 0.4.0 leaves dead sessions in confluent 3.15, whose output can garble a new connection. So the
+        # session that makes the node print is opened first.
+        with open_keyboard(manager) as keyboard:
+            for restarted in (agent, following.agents[0]):
+                restarted.restart()
+                show_output(screens, manager, keyboard)
     finally:
         released.use_released(agent, False).term()
+        (manager.confluent or manager.process("confluent")).kill()
         manager.process("bridge").term()
