@@ -36,6 +36,7 @@ TITLES = {"cut": "the servers lose each other for {} s", "stall": "all etcds sta
           "firmware": "`nodefirmware update` during a cut of {} s", "power": "a server loses power"}
 ADDRESS = f"{NETWORK}.99"  # of this program, which has the consoles and the Redfish BMC
 AFTERMATH = 12  # seconds; a lease can still expire after the disturbance, and this is twice its time
+SILENCE = 60  # seconds that consoles get to come back when power works again
 IMAGE_SIZE = 64 << 20  # far more than the buffers of a socket hold
 UPDATED = "n2"  # a node of the first server that has no console
 USER, PASSWORD = "webuser", "Secret12345"
@@ -114,15 +115,18 @@ class Site(following.Site):
                  for path in pathlib.Path(self.folder).glob(f"*/var/log/consoles/{pattern}")]
         return sorted(float(text) for path in paths for text in re.findall(rb"<(\d+\.\d\d)>", path.read_bytes()))
 
-    def wait_for_logs(self, moment):
-        wait_until(lambda: all(max(self.logged(node), default=0) > moment for node in self.consoles), TIMEOUT,
+    def wait_for_logs(self, moment, timeout=TIMEOUT):
+        wait_until(lambda: all(max(self.logged(node), default=0) > moment for node in self.consoles), timeout,
                    "all consoles to be logged", every=1)
 
     def longest_gap(self, began):
+        now = time.monotonic()
         try:
-            self.wait_for_logs(time.monotonic())
+            self.wait_for_logs(now, SILENCE)
         except Timeout:
-            return f"over {TIMEOUT} s"
+            silent = [times[-1] for times in map(self.logged, self.consoles) if times[-1] <= now]
+            if silent:
+                return f"{len(silent)} consoles are not back after {time.monotonic() - min(silent):.0f} s"
         gaps = [later - earlier for times in map(self.logged, self.consoles)
                 for earlier, later in zip(times, times[1:]) if later > began]
         return f"{max(gaps):.1f} s"
