@@ -92,6 +92,12 @@ class Site(following.Site):
 
     def set_up(self):
         super().set_up()
+        founder, pid = self.servers[0], self.servers[0].pid
+        if not isinstance(founder, Member):
+            # In its own mode, the confluent that has founded the collective moves no nodes before its next start.
+            founder.restart()
+            wait_until(lambda: not os.path.exists(f"/proc/{pid}"), TIMEOUT, "the founder to end", every=1)
+            self.settle()
         self.update(",".join(self.consoles), {"console.method": "ipmi"})
         self.update(UPDATED, {"hardwaremanagement.method": "redfish", "hardwaremanagement.manager": ADDRESS})
         ask(self.servers[0].confluent, "create", "/users/", {"name": USER, "role": "admin", "password": PASSWORD})
