@@ -12,8 +12,9 @@ const struct verb verbs[] = {
 		.options =
 			{
 				{0, "can-stop", .among = true,
-					.help = "Check whether the MEMBERs can be stopped together: exit status 0 if quorum would hold "
-		"and every node would keep a manager"},
+					.help = "Check whether the MEMBERs can be stopped together: exit status 0 if quorum would hold, "
+		"every node would keep a manager, no job is running, and they would start again"},
+				{0, "force", .help = "With --can-stop: ignore running jobs, and errors of the next start"},
 				{0, "wait", .help = "Wait until the verdict is OK and all voters are in sync"},
 				{0, "timeout", OPTION_VALUE, "TIME",
 					.help = "With --wait: fail after this time (default 5m)"},
@@ -267,12 +268,12 @@ const struct verb verbs[] = {
 				{0, "reason", OPTION_VALUE,
 					"TEXT", .help = "The reason, for the history and for other administrators"},
 				{0, "force",
-					.help = "Drain it even if some nodes have no other active "
+					.help = "Drain it even if jobs are running, it would not start again, or some nodes have no other active "
 						"candidate; those stay"},
 				{0, "stop",
 					.help = "Only if MEMBER can be stopped; it then counts as gone until undrain"},
 				{0, "timeout", OPTION_VALUE, "TIME",
-					.help = "With --stop: wait that long for its turn (default 0)"},
+					.help = "With --stop: wait that long for its turn and for running jobs (default 0)"},
 				{0, "no-wait", .help = "Do not wait until the nodes are moved"},
 				{0, "if-needed", .help = "Succeed if MEMBER is drained already, also while moves are paused"},
 				{0, "json", .help = "Print one line of JSON"},
@@ -289,10 +290,11 @@ const struct verb verbs[] = {
 		.details = "No node moves back automatically",
 		.options =
 			{
+				{0, "stop", .help = "End only a stop, never another drain"},
 				{0, "if-needed", .help = "Succeed if MEMBER is not drained"},
 				{0, "json", .help = "Print one line of JSON"},
 			},
-		.run = run_plain,
+		.run = run_undrain,
 	},
 	{
 		.name = "plan",
@@ -320,6 +322,7 @@ const struct verb verbs[] = {
 				{0, "dry-run", .help = "Only print what would be moved, and why"},
 				{0, "max-moves", OPTION_VALUE, "N",
 					.help = "Move no more than N nodes"},
+				{0, "force", .help = "Move nodes even if jobs such as firmware updates are running"},
 				{0, "json", .help = "Print one line of JSON"},
 			},
 		.run = run_rebalance,

@@ -114,9 +114,9 @@
           ansible.builtin.fail:
             msg: "{{ ansible_failed_result.stderr | default(ansible_failed_result.msg, true) }}"
 
-    # It would keep the other servers from their turns. Drains of administrators have other reasons, and stay.
-    - name: End the drain of an interrupted run
-      ansible.builtin.command: /usr/bin/collective undrain {{ inventory_hostname }}
+    # It would keep the other servers from their turns. Drains of administrators stay.
+    - name: End the stop of an interrupted run
+      ansible.builtin.command: /usr/bin/collective undrain {{ inventory_hostname }} --stop
       when:
         - "'collective_members' in group_names"
         - (shown.stdout | from_json).drains | default([]) | selectattr('member', '==', inventory_hostname)
@@ -131,20 +131,22 @@
   vars:
     time_limit: 10m
   tasks:
-    # The undrain below would end an administrator's drain, too.
+    # Somebody may be working on it.
     - name: Leave out a server that an administrator has drained
       ansible.builtin.meta: end_host
       when:
         - "'collective_members' in group_names"
         - (shown.stdout | from_json).drains | default([]) | selectattr('member', '==', inventory_hostname)
           | map(attribute='reason', default='') | reject('==', 'playbook') | list
+          or (shown.stdout | from_json).drains | default([]) | selectattr('member', '==', inventory_hostname)
+          | selectattr('drained', 'defined') | list
 
     - name: Check whether a reboot is due
       ansible.builtin.stat:
         path: /run/reboot-required
       register: due
 
-    - name: Wait until the collective can spare the server, and move its nodes
+    - name: Wait until the collective can spare the server and its jobs have ended, and move its nodes
       ansible.builtin.command: >-
         /usr/bin/collective drain {{ inventory_hostname }} --stop --timeout {{ time_limit }} --reason playbook
       when: due.stat.exists
@@ -156,7 +158,7 @@
       when: due.stat.exists
 
     - name: Let the server take nodes again
-      ansible.builtin.command: /usr/bin/collective undrain {{ inventory_hostname }} --if-needed --json
+      ansible.builtin.command: /usr/bin/collective undrain {{ inventory_hostname }} --stop --if-needed --json
       when: due.stat.exists
       register: undrained
       changed_when: undrained.rc == 0 and (undrained.stdout | from_json).changed
@@ -180,3 +182,7 @@
       when: ansible_play_hosts | map('extract', hostvars, 'undrained') | select('defined') | select('changed') | list
       register: rebalanced
       changed_when: rebalanced.rc == 0 and (rebalanced.stdout | from_json).changed
+      # It is refused while a job such as a firmware update runs.
+      until: rebalanced.rc == 0
+      retries: 60
+      delay: 10

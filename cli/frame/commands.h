@@ -38,6 +38,7 @@ int run_nodes(struct call *call);
 int run_candidates(struct call *call);
 int run_plan(struct call *call);
 int run_drain(struct call *call);
+int run_undrain(struct call *call);
 int run_rebalance(struct call *call);
 int run_on(struct call *call);
 int run_etcdctl(struct call *call);

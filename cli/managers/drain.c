@@ -74,3 +74,13 @@ int run_drain(struct call *call)
 		rc = drain_print(call, end);
 	return refused ? CLI_FAILED : rc;
 }
+
+int run_undrain(struct call *call)
+{
+	json *request = command_request("undrain");
+
+	json_set_str(request, "member", call->args[0]);
+	if (call_option(call, "stop"))
+		json_set_bool(request, "stop", true);
+	return command_status(call, request);
+}

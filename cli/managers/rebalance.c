@@ -46,6 +46,8 @@ int run_rebalance(struct call *call)
 		return CLI_USAGE;
 	request = command_request(call_option(call, "unmanaged") ? "assign" : "rebalance");
 	json_set_bool(request, "dry_run", call_option(call, "dry-run") != NULL);
+	if (call_option(call, "force"))
+		json_set_bool(request, "force", true);
 	if (max)
 		json_set_number(request, "max_moves", n);
 	rows_begin(&rows, call, "moves");

@@ -137,6 +137,8 @@ static void write_drain(struct output *w, const json *row)
 	output_copy_text(w, row, "actor", NULL);
 	output_copy_text(w, row, "reason", NULL);
 	output_copy_number(w, row, "at", NULL);
+	if (answer_is_set(row, "drained"))
+		output_flag(w, "drained", NULL, true);
 }
 
 /* The text output has this part only with -v. */

@@ -68,6 +68,8 @@ static int status_can_stop(struct call *call)
 		return command_usage(call, "status: --can-stop needs the name of a member");
 	request = command_request("can_stop");
 	json_set(request, "members", TAKE(members));
+	if (call_option(call, "force"))
+		json_set_bool(request, "force", true);
 	if (status_ask(call, request, CLIENT_ANSWER_TIMEOUT, "collective plan --without MEMBER",
 		    &answer, &err) < 0)
 		return command_failed(call, err.text);
@@ -161,6 +163,8 @@ int run_status(struct call *call)
 		err_set(&err, 0, "--ignore needs --wait");
 	else if (ignored && findings_check_silence(ignored, &err) < 0)
 		err_wrap(&err, 0, "--ignore");
+	else if (call_option(call, "force") && !call_option(call, "can-stop"))
+		err_set(&err, 0, "--force needs --can-stop");
 	else if (call->count && !call_option(call, "can-stop"))
 		err_set(&err, 0, "names of members need --can-stop");
 	if (*err.text)

@@ -63,6 +63,10 @@ def test_what_the_next_start_needs(own_site, tmp_path):
     site = own_site()
     mgt1, (first, mgt2), _ = hurried_site(site, tmp_path, 2)
     site.wait_voters(1, 1)
+
+    def against_stop(name, **more):
+        return [reason["id"] for reason in first.ask("can_stop", members=[name], **more)["reasons"]]
+
     with socket.create_server(("0.0.0.0", 0)) as taken:
         for fault, wanted, words in (
                 (content(mgt2.path("cfg", "collective"), lambda b: b[:len(b) // 2]), "files", "cfg/collective"),
@@ -75,6 +79,8 @@ def test_what_the_next_start_needs(own_site, tmp_path):
                 (moved(os.path.join(mgt2.home, "bin")), "etcd_server", "is missing or not executable")):
             with fault:
                 wait_until(lambda i=wanted, w=words: w in wait_finding(mgt1, i, "mgt2")["text"], 30, words)
+                assert "no_restart" in against_stop("mgt2")
+                assert "no_restart" not in against_stop("mgt2", force=True) + against_stop("mgt1")
     if os.getuid() == 0:
         owner = os.stat(mgt2.etcd_path()).st_uid
         os.chown(mgt2.etcd_path(), owner + 1, -1)

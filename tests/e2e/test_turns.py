@@ -111,7 +111,9 @@ def test_of_three_servers_one_holds_the_stop(own_site):
         (False, None), (True, int(json.loads(order.value)["at"])), (False, None)]
     assert status["tolerated"] == 0 and "tolerance" not in [finding["id"] for finding in status["findings"]]
     text = ok(mgt3, "status").out
-    assert ", holds stop " in text and re.search(r"mgt2 is being drained, and has held a stop since \S+ \S+ UTC", text)
+    assert ", holds stop " in text
+    assert re.search(r"mgt2 is being drained \(by root on mgt1 at .*: memory\), and has held a stop since \S+ \S+ UTC",
+                     " ".join(text.split()))
     assert "(mgt2 holds a stop)" in mgt3.collective("status", "--can-stop", "mgt3").out
     refused = mgt3.collective("drain", "mgt3", "--stop")
     assert (refused.rc, refused.out, refused.err) == (1, "", (
@@ -123,6 +125,7 @@ def test_of_three_servers_one_holds_the_stop(own_site):
 
     # the stop ends too early
     switch_off(mgt2)
+    assert "stays drained" in ok(mgt3, "undrain", "mgt2").out
     ok(mgt3, "undrain", "mgt2")
     assert "quorum" in stop(mgt3, "mgt3")
     with concurrent.futures.ThreadPoolExecutor() as pool:

@@ -324,6 +324,19 @@ static void check_moves(struct decision *d)
 			NODES(moves));
 }
 
+static void check_servers(struct decision *d)
+{
+	if (d->s->busy)
+		say(d, "busy", "%s (wait, or use --force)", d->s->busy);
+	for (size_t i = 0; i < d->s->n_members; i++) {
+		const struct stopping_member *m = &d->s->members[i];
+
+		if (m->stops && m->no_restart)
+			say(d, "no_restart", "%s (see collective status, or use --force)",
+				m->no_restart);
+	}
+}
+
 /* These are no reason by themselves, but may explain the others. */
 static void explain_members(struct decision *d)
 {
@@ -387,6 +400,7 @@ bool stopping_decide(const struct stopping *s, stopping_report_fn *report, void 
 	if (!s->force)
 		check_nodes(&d);
 	check_moves(&d);
+	check_servers(&d);
 	if (!d.refused)
 		explain_effect(&d);
 	explain_members(&d);

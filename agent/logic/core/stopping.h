@@ -1,6 +1,6 @@
 /*
  * Decides whether some members may be stopped together: quorum has to hold, and every node that has a manager has to have
- * one afterwards. What is not known counts as no.
+ * one afterwards. They must have no running jobs, and be able to start again. What is not known counts as no.
  *
  * A voter counts only if its etcd is in sync and the agent on its server is ready: a server that is shutting down stops the
  * agent first. Learners do not count. A drained member may take nodes, as it does in a failover.
@@ -53,11 +53,12 @@ struct stopping_etcd {
 struct stopping_member {
 	const char *name;
 	bool stops, active, eligible, draining, holds_stop;
-	const char *not_ready; /* why it counts as gone although it is active; NULL: it does not */
-	const char *error;     /* why it can't drive hardware; NULL: it can */
-	const char *unreached; /* servers whose etcd it does not reach, with commas; may be NULL */
-	size_t gives, gets;    /* nodes that would move because their manager is gone */
-	usec_t held;	       /* how long a hold-down would keep its nodes from moving */
+	const char *not_ready;	/* why it counts as gone although it is active; NULL: it does not */
+	const char *error;	/* why it can't drive hardware; NULL: it can */
+	const char *unreached;	/* servers whose etcd it does not reach, with commas; may be NULL */
+	const char *no_restart; /* a sentence on why it would not start again; NULL: it would */
+	size_t gives, gets;	/* nodes that would move because their manager is gone */
+	usec_t held;		/* how long a hold-down would keep its nodes from moving */
 };
 
 struct stopping_nodes {
@@ -69,6 +70,7 @@ struct stopping {
 	bool quorum;
 	const char *unknown;	/* why the following facts can't be relied on; NULL: they can */
 	const char *unwritable; /* why etcd takes no changes; NULL: it does */
+	const char *busy;	/* a sentence on the jobs that the stop would break; NULL: none */
 	bool paused;
 	bool leaderless; /* nobody leads now */
 	bool drains;	 /* the nodes are to be moved by a drain, before the stop */
@@ -97,7 +99,8 @@ typedef void stopping_report_fn(const char *id, const char *text, void *arg);
 /* Reports all reasons against it and returns false, or else reports notes and returns true. */
 bool stopping_decide(const struct stopping *s, stopping_report_fn *report, void *arg);
 
-/* stopping_decide() agrees to any set of ret->all members. No member has `stops`; `gives` are all its nodes. */
+/* stopping_decide() agrees to any set of ret->all members that are idle and would start again.
+ * No member has `stops`; `gives` are all its nodes. */
 void stopping_tolerance(const struct stopping *s, struct stopping_tolerance *ret);
 
 /* names: with commas; may be NULL. */

@@ -139,20 +139,29 @@ void decide_etcd_learner(const struct facts *f, enum finding_id id, struct findi
 	}
 }
 
+/* Returns " (remark)", or "" for NULL. The caller frees it. */
+static char *in_parentheses(const char *remark)
+{
+	return remark ? xasprintf(" (%s)", remark) : xstrdup("");
+}
+
 void decide_draining(const struct facts *f, enum finding_id id, struct findings *list)
 {
 	for (size_t i = 0; i < f->n_members; i++) {
 		const struct member_facts *m = &f->members[i];
-		CLEANUP(freep) char *stop = NULL;
+		CLEANUP(freep) char *drained_by = in_parentheses(m->drained_by);
+		CLEANUP(freep) char *stop_by = in_parentheses(m->stop_by);
+		CLEANUP(freep) char *both = NULL;
 
 		if (m->holds_stop) {
 			char at[NUM_UTC_MAX];
 
-			stop = xasprintf(", and has held a stop since %s",
-				m->stop_at ? num_format_utc(m->stop_at, at) : "an unknown time");
+			both = xasprintf("%s, and has held a stop since %s%s", drained_by,
+				m->stop_at ? num_format_utc(m->stop_at, at) : "an unknown time",
+				stop_by);
 		}
 		if (m->draining)
-			findings_add(list, id, m->name, 0, stop);
+			findings_add(list, id, m->name, 0, both ? both : drained_by);
 	}
 }
 

@@ -31,6 +31,8 @@ struct member_facts {
 	bool active;		   /* without quorum: as last known */
 	bool eligible;		   /* to lead, and to be a voter */
 	bool draining, holds_stop;
+	/* Who has ordered each, and why: "by root on mgt1: bad DIMM". NULL: nobody, or not known. */
+	const char *drained_by, *stop_by;
 	usec_t stop_at;		/* since when it holds the stop, on the wall clock; 0: not known */
 	bool shut_down;		/* it has said so before it went */
 	int64_t since;		/* when `active` changed, in seconds since 1970; 0: not known */

@@ -92,6 +92,21 @@ static void gather_since(struct gather *g, const struct roster_member *r, struct
 		m->since_text = gather_keep(g, xstrdup(text));
 }
 
+static void gather_drain(struct gather *g, struct member_facts *m)
+{
+	const struct order *order = orders_drain(g->env->parts->orders, m->name);
+	struct order part;
+
+	if (order && order_plain_drain(order, &part))
+		m->drained_by = gather_nonempty(gather_keep(g, order_text(&part)));
+	if (!order || !order->stop)
+		return;
+	/* The time of a stop is a fact of its own. */
+	part = *order;
+	part.at = 0;
+	m->stop_by = gather_nonempty(gather_keep(g, order_text(&part)));
+}
+
 static void gather_member(struct gather *g, const struct roster_member *r, struct member_facts *m)
 {
 	const struct orders *orders = g->env->parts->orders;
@@ -122,6 +137,7 @@ static void gather_member(struct gather *g, const struct roster_member *r, struc
 		.outage_starting = outage && outage->starting,
 	};
 	gather_since(g, r, m);
+	gather_drain(g, m);
 	if (m->active && (text_starts(m->version, "0.1.") || text_starts(m->version, "0.2.")))
 		m->unreported = gather_keep(g, xasprintf("it runs release %s", m->version));
 }

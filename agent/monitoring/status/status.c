@@ -168,9 +168,13 @@ static void status_add_member(json *members, const struct facts *f, const struct
 		json_set_null(one, "since");
 	json_set_bool(one, "eligible", m->eligible);
 	json_set_bool(one, "draining", m->draining);
+	if (m->drained_by)
+		json_set_str(one, "drained_by", m->drained_by);
 	json_set_bool(one, "stop", m->holds_stop);
 	if (m->stop_at)
 		json_set_number(one, "stop_since", m->stop_at / USEC_PER_SEC);
+	if (m->stop_by)
+		json_set_str(one, "stop_by", m->stop_by);
 	json_set_bool(one, "shut_down", m->shut_down);
 	json_set_str(one, "etcd_address", m->etcd_address ? m->etcd_address : "");
 	json_set_str(one, "listen", m->listen ? m->listen : "");
@@ -232,6 +236,27 @@ char *status_unwritable(struct status *s)
 
 	status_decide(s, &g);
 	return xstrdup_null(status_write_error(&g.findings));
+}
+
+const char *status_restart_error(struct gather *g, const char *member)
+{
+	const struct member_facts *m = gather_find(g, member);
+
+	if (!m || !m->active)
+		return NULL;
+	for (size_t i = 0; i < g->findings.n; i++) {
+		const struct finding *finding = &g->findings.at[i];
+		enum finding_id id = finding_find(finding->id);
+
+		if ((id == FINDING_FILES || id == FINDING_CONFIG_INVALID) &&
+			text_eq(finding->member, member))
+			return finding->text;
+	}
+	/* An etcd that is down already loses nothing by a reboot, which may even cure it. */
+	if (!m->etcd_error || m->etcd_state == ETCD_STATE_DOWN)
+		return NULL;
+	return gather_keep(
+		g, xasprintf("etcd on %s would not start again: %s", member, m->etcd_error));
 }
 
 /* ---- questions of other members ---- */

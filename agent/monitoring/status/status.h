@@ -48,6 +48,9 @@ json *status_json(struct status *status);
 void status_add_attention(struct status *status, json *answer);
 /* The text of a finding that etcd takes no changes, even if it is silenced; new. NULL: there is none. */
 char *status_unwritable(struct status *status);
+/* A sentence on why an active member would not start again, even if the finding is silenced; NULL: no reason is known. It is
+ * valid as long as g, a result of status_decide(). */
+const char *status_restart_error(struct gather *g, const char *member);
 /* Takes the stream of a member that asks whether this one is ready, and answers as members/readiness.h says. error may be NULL. */
 struct link_stream;
 void status_answer_links(struct status *status, struct link_stream *stream, const char *error);

@@ -3,5 +3,6 @@ agent_libagent_a_SOURCES += \
 	%D%/command.h \
 	%D%/commands.c %D%/commands.h \
 	%D%/env.h \
+	%D%/jobs.c %D%/jobs.h \
 	%D%/order_change.c %D%/order_change.h \
 	%D%/row_stream.c %D%/row_stream.h

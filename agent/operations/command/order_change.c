@@ -21,13 +21,15 @@
 struct order_change {
 	const struct command_env *env;
 	struct change *change;
-	char *path, *value; /* value NULL: delete */
+	char *path;
+	struct order *order; /* as it was given; NULL: it is withdrawn */
+	char *value;	     /* for the key at `rev`; NULL: delete it */
 	char *exists, *missing;
 	struct history_entry *entry;
 	char *own_key, *order_key, *entry_key;
 	int64_t rev; /* mod_revision of the order, 0: it does not exist; -1: not read yet */
 	int64_t decided_at;
-	bool confirms;
+	bool confirms, only_stop;
 	order_change_fn *done;
 	void *arg;
 };
@@ -39,6 +41,7 @@ void order_change_free(struct order_change *oc)
 	change_free(oc->change);
 	history_release(oc->entry);
 	free(oc->path);
+	free(oc->order);
 	free(oc->value);
 	free(oc->exists);
 	free(oc->missing);
@@ -73,7 +76,7 @@ static struct etcd_txn *order_change_build(void *arg)
 	txn_fence(txn, oc->env->parts->member, FENCE_MEMBER);
 	if (oc->decided_at)
 		order_change_guard_stop(oc, txn);
-	else
+	if (!oc->decided_at || oc->rev > 0)
 		etcd_txn_if_mod(txn, oc->order_key, ETCD_EQUAL, oc->rev);
 	etcd_txn_if_create(txn, oc->entry_key, ETCD_EQUAL, 0);
 	etcd_txn_get(txn, ETCD_ELSE, oc->own_key);
@@ -104,13 +107,33 @@ static int order_change_exists(
 	return err_set(err, -EEXIST, "%s (%s)", oc->exists, text);
 }
 
+/* Sets the value that replaces the order `there`, whose mod_revision is 0 if there is none. */
+static void order_change_merge(struct order_change *oc, const struct order *there)
+{
+	struct order merged;
+
+	oc->rev = there->mod_revision;
+	free(TAKE(oc->value));
+	if (!oc->order) {
+		if (there->stop && order_plain_drain(there, &merged))
+			oc->value = order_encode(&merged);
+		return;
+	}
+	merged = there->stop ? *there : *oc->order;
+	if (there->stop && !oc->order->stop)
+		order_keep_drain(&merged, oc->order);
+	else if (there->mod_revision && !there->stop && oc->order->stop)
+		order_keep_drain(&merged, there);
+	oc->value = order_encode(&merged);
+}
+
 static int order_change_verdict(const struct etcd_reply *reply, struct err *err, void *arg)
 {
 	struct order_change *oc = arg;
 	const struct identity *id = oc->env->rt->identity;
 	const struct etcd_kv *kv[3];
 	struct view_member own;
-	struct order there;
+	struct order there = {0};
 
 	if (reply->n_ops != 3)
 		return err_set(err, -EPROTO, "etcd's answer can't be parsed");
@@ -123,15 +146,16 @@ static int order_change_verdict(const struct etcd_reply *reply, struct err *err,
 		return err_set(err, -EKEYREVOKED,
 			"%s is no longer a member of the collective, redo invitation process",
 			id->name);
-	if (oc->value && kv[1] && oc->exists)
+	if (oc->order && kv[1] && oc->exists)
 		return order_change_exists(oc, kv[1], err);
-	if (oc->decided_at ||
-		(oc->value && kv[1] && order_decode(&there, oc->path, kv[1], NULL) == 0 &&
-			there.stop))
+	/* An invalid value counts as an order without any field. */
+	if (kv[1])
+		(void)!order_decode(&there, oc->path, kv[1], NULL);
+	if (oc->decided_at || (oc->order && there.stop && there.drain.exists))
 		return err_set(err, -ESTALE, "the collective has changed meanwhile");
-	if (!oc->value && !kv[1])
+	if (!oc->order && (!kv[1] || (oc->only_stop && !there.stop)))
 		return err_set(err, -ENOENT, "%s", oc->missing);
-	oc->rev = kv[1] ? kv[1]->mod_revision : 0;
+	order_change_merge(oc, &there);
 	return 1;
 }
 
@@ -182,6 +206,7 @@ int order_change_new(struct order_change **ret, const struct command_env *env,
 	oc = xcalloc(1, sizeof(*oc));
 	oc->env = env;
 	oc->path = xstrdup(spec->path);
+	oc->order = spec->order ? xmemdup(spec->order, sizeof(*spec->order)) : NULL;
 	oc->value = spec->order ? order_encode(spec->order) : NULL;
 	oc->exists = xstrdup_null(spec->exists);
 	oc->missing = xstrdup(spec->missing ? spec->missing : "there is none");
@@ -192,6 +217,10 @@ int order_change_new(struct order_change **ret, const struct command_env *env,
 	oc->rev = oc->value ? 0 : -1;
 	oc->decided_at = spec->decided_at;
 	oc->confirms = spec->confirms;
+	oc->only_stop = spec->only_stop;
+	/* A stop was decided with the cache, and gets no second attempt. */
+	if (spec->decided_at && orders_drain(env->parts->orders, spec->member))
+		order_change_merge(oc, orders_drain(env->parts->orders, spec->member));
 	oc->done = done;
 	oc->arg = arg;
 	oc->change = change_new(

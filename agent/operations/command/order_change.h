@@ -7,6 +7,8 @@
  * deleted can't write, and the mod_revision of the order. It also compares that the entry's key, which is used only
  * once, does not exist: so the change is applied once, however often and however late the transaction is sent.
  *
+ * A stop and a plain drain of one member do not replace each other: the stop keeps the drain, and its deletion restores it.
+ *
  * Failures: the error is a complete sentence for the user. After a lost answer, the entry shows whether the change
  * was applied.
  */
@@ -33,9 +35,10 @@ struct order_change_spec {
 	/* The error if there is no order to delete. */
 	const char *missing;
 	/* Of a stop: the revision of the cache before it was decided. The change fails with -ESTALE if members, voters or
-	 * orders were written since. 0: it is no stop, and fails so if it would replace one. */
+	 * orders were written since. 0: it is no stop, and fails so if a stop has kept another drain. */
 	int64_t decided_at;
-	bool confirms; /* the stop exists: only decided_at is compared, and nothing is written */
+	bool confirms;	/* the stop exists: only decided_at is compared, and nothing is written */
+	bool only_stop; /* of a deletion: a plain drain counts as missing */
 	/* For the entry of history. */
 	enum history_kind kind;
 	const char *actor;  /* command_order() sets it */

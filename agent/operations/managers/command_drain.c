@@ -5,7 +5,7 @@
  *     {"operation":"drain","member":NAME,"reason":TEXT,"force":BOOL,"wait":BOOL}
  *     {"progress":{"left":N,"all":N}} … {"end":{"status":TEXT,"moved":N,"stay":N,"warnings":[TEXT]}}
  *     {"operation":"drain_stop",…}                   the same with "can_stop":true; or {"end":ANSWER OF can_stop}
- *     {"operation":"undrain","member":NAME}          {"status":TEXT}
+ *     {"operation":"undrain","member":NAME,"stop":BOOL}     {"status":TEXT}
  *
  * The happy path: a scan finds another candidate for every node. The order is written to etcd, and the leader moves
  * the nodes in batches. The command ends when the member has no nodes any more.
@@ -15,8 +15,11 @@
  * because an older agent would ignore a further field, and drain the member without asking. Moves take time, in which another
  * server may fail, so the decision is made once more after them.
  *
- * Failures: if a node has no other candidate, the order is refused, unless it is forced; such nodes stay with the
- * member then. Once the order is in etcd, only undrain takes it back. A client that goes away, a lost quorum, or a
+ * A member can have both a stop and a plain drain. undrain then ends the stop; with "stop" it never ends anything else.
+ *
+ * Failures: if a node has no other candidate, or confluent has running jobs (command/jobs.h), the order is refused, unless it is
+ * forced; such nodes stay with the member then.
+ * Once the order is in etcd, only undrain takes it back. A client that goes away, a lost quorum, or a
  * leader that moves nothing ends only the waiting, with an error that says so.
  */
 #include "config.h"
@@ -30,6 +33,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "command/await.h"
+#include "command/jobs.h"
 #include "command/order_change.h"
 #include "command/row_stream.h"
 #include "status/stop_voters.h"
@@ -49,6 +53,7 @@
 struct drain {
 	struct command *cmd;
 	struct node_scan *scan;
+	struct jobs *jobs;
 	struct await await;
 	char *reason;
 	char *before; /* order_text() of an earlier order for the same drain; NULL: there was none */
@@ -65,6 +70,7 @@ static void drain_done(void *work)
 	struct drain *d = work;
 
 	node_scan_free(d->scan);
+	jobs_free(d->jobs);
 	await_done(&d->await);
 	free(d->reason);
 	free(d->before);
@@ -345,8 +351,9 @@ static void drain_give_order(struct drain *d)
 		.member = d->cmd->name,
 	};
 
-	/* this order replaces one that was not forced: keeps its reason */
-	if (!d->reason && drain_order_of(d) && *drain_order_of(d)->reason)
+	/* An order without a reason inherits that of an earlier plain drain. */
+	if (!d->reason && drain_order_of(d) && !drain_order_of(d)->stop &&
+		*drain_order_of(d)->reason)
 		d->reason = xstrdup(drain_order_of(d)->reason);
 	spec.reason = d->reason;
 	drain_count_all(d);
@@ -354,11 +361,23 @@ static void drain_give_order(struct drain *d)
 	command_order(d->cmd, &spec, drain_ordered);
 }
 
+static void drain_on_jobs(const char *busy, void *arg)
+{
+	struct drain *d = arg;
+
+	if (busy) {
+		command_failf(d->cmd, "%s (wait, or use --force)", busy);
+		return;
+	}
+	jobs_free(TAKE(d->jobs));
+	drain_give_order(d);
+}
+
 static void drain_on_scanned(int rc, const char *why, struct node_scan *scan, void *arg)
 {
 	struct drain *d = arg;
 	CLEANUP(freep) char *stuck = NULL;
-	const char *invalid;
+	const char *invalid, *member = d->cmd->name;
 	size_t n, n_invalid;
 
 	if (command_refused(d->cmd, rc, why))
@@ -375,7 +394,10 @@ static void drain_on_scanned(int rc, const char *why, struct node_scan *scan, vo
 		return;
 	}
 	node_scan_free(TAKE(d->scan));
-	drain_give_order(d);
+	if (d->force)
+		drain_give_order(d);
+	else
+		d->jobs = jobs_new(d->cmd, &member, 1, JOBS_ALL, drain_on_jobs, d);
 }
 
 /* Called before the order, and again after the moves (d->granted).
@@ -428,6 +450,7 @@ static void drain_go(struct command *cmd)
 {
 	struct drain *d = cmd->work;
 	const struct node_scan_options options = {.drain = cmd->name, .at_once = true};
+	const struct order *held = orders_stop(cmd->env->parts->orders, cmd->name);
 	struct etcd_sync_status sync;
 	struct err err = {""};
 
@@ -442,7 +465,10 @@ static void drain_go(struct command *cmd)
 		return;
 	}
 	cmd->ends_with_client = true;
-	if (drain_is_ordered(d)) {
+	if (held && !held->drain.exists && !cmd->if_needed) {
+		/* The stop moves the nodes anyway, but this drain has to outlast it. */
+		drain_give_order(d);
+	} else if (drain_is_ordered(d)) {
 		d->before = order_text(drain_order_of(d));
 		drain_ordered(cmd);
 	} else {
@@ -482,7 +508,17 @@ void command_drain_stop(struct command *cmd, const json *message)
 
 static void undrain_ordered(struct command *cmd)
 {
-	command_status(cmd, "%s may be chosen again; nothing moves back by itself", cmd->name);
+	const struct order *left = orders_drain(cmd->env->parts->orders, cmd->name);
+	CLEANUP(freep) char *by = left && !left->stop ? order_text(left) : NULL;
+
+	if (by)
+		command_status(cmd,
+			"%s holds no stop any more, but stays drained%s%s (collective undrain %s "
+			"ends that, too)",
+			cmd->name, *by ? " " : "", by, cmd->name);
+	else
+		command_status(
+			cmd, "%s may be chosen again; nothing moves back by itself", cmd->name);
 }
 
 static void undrain_go(struct command *cmd)
@@ -490,12 +526,18 @@ static void undrain_go(struct command *cmd)
 	CLEANUP(freep) char *path = xasprintf(KEY_DRAINS "%s", cmd->name);
 	const struct roster_member *m =
 		roster_find(member_roster(cmd->env->parts->member), cmd->name);
+	const struct order *held = orders_stop(cmd->env->parts->orders, cmd->name);
+	const bool *only_stop = cmd->work;
+	const char *state = *only_stop ? "holding a stop" : "being drained";
 	CLEANUP(freep)
 	char *missing = xasprintf("%s is not %s", cmd->name,
-		m && m->valid ? "being drained" : "a recognized collective member");
+		m && m->valid ? state : "a recognized collective member");
 	const struct order_change_spec spec = {
 		.path = path,
 		.missing = missing,
+		.only_stop = *only_stop,
+		.reason = held && held->drain.exists ? "only the stop; the member stays drained"
+						     : NULL,
 		.kind = HISTORY_DRAIN_ENDED,
 		.member = cmd->name,
 	};
@@ -507,6 +549,11 @@ static void undrain_go(struct command *cmd)
 
 void command_undrain(struct command *cmd, const json *message)
 {
-	if (command_member_argument(cmd, message))
+	bool *only_stop = command_work(cmd, sizeof(*only_stop), NULL);
+	struct err err = {""};
+
+	if (json_bool_or(message, "stop", false, only_stop, &err) < 0)
+		command_fail(cmd, err.text);
+	else if (command_member_argument(cmd, message))
 		command_when_registered(cmd, undrain_go);
 }

@@ -1,7 +1,7 @@
 /*
  * rebalance: has nodes moved once, among their candidates, so that the members have equally many.
  *
- *     {"operation":"rebalance","dry_run":BOOL,"max_moves":N}
+ *     {"operation":"rebalance","dry_run":BOOL,"max_moves":N,"force":BOOL}
  *     {"moves":[{"node","from","to","from_nodes":N,"to_nodes":N,"why":TEXT},…]} …
  *     {"progress":{"left":N,"all":N}} … {"end":{"status":TEXT,"moved":N,"dry_run":BOOL,"warnings":[TEXT,…]}}
  *
@@ -10,7 +10,8 @@
  * history.
  *
  * The moves that are sent are this member's plan. The leader makes its own, a moment later. If the client goes away,
- * the order stays in force.
+ * the order stays in force. The leader may choose other nodes, so a running job (command/jobs.h) of any node refuses the command
+ * if that node's manager has to give up nodes, unless it is forced.
  *
  * assign (rebalance --unmanaged) has the same parameters and answers, with "from":"". It gives a manager to the nodes
  * that have candidates and no manager, and moves no others. This member writes its plan itself, like claims: a node
@@ -32,6 +33,7 @@
 #include "command/await.h"
 #include "command/command.h"
 #include "command/env.h"
+#include "command/jobs.h"
 #include "command/order_change.h"
 #include "command/row_stream.h"
 #include "core/planner.h"
@@ -56,7 +58,9 @@ struct rebalance {
 	const struct planner_move *moves; /* of the scan, also those with other causes */
 	size_t n_moves, at;
 	int64_t n; /* moves that balance */
-	bool dry_run;
+	struct jobs *jobs;
+	const char *busy; /* their result */
+	bool dry_run, force;
 	int64_t max;
 	char id[ORDERS_ID_MAX];
 	json *warnings;
@@ -237,6 +241,7 @@ static void rebalance_done(void *work)
 	struct rebalance *r = work;
 
 	node_scan_free(r->scan);
+	jobs_free(r->jobs);
 	await_done(&r->await);
 	json_free(r->warnings);
 	free(r->failure);
@@ -437,6 +442,8 @@ static void rebalance_moves_end(struct command *cmd)
 	struct rebalance *r = cmd->work;
 
 	r->warnings = rebalance_notes(r->scan, r->assign, (size_t)r->max);
+	if (r->busy)
+		command_note(r->warnings, "%s", r->busy);
 	if (r->n == 0 && r->assign) {
 		rebalance_finish(r, 0,
 			"nothing to assign: no node without a manager has an active candidate");
@@ -455,16 +462,48 @@ static void rebalance_moves_end(struct command *cmd)
 	}
 }
 
-static void rebalance_on_scanned(int rc, const char *why, struct node_scan *scan, void *arg)
+static void rebalance_on_jobs(const char *busy, void *arg)
 {
 	static const struct row_stream_ops ops = {
 		"moves", "rebalance", rebalance_move_row, rebalance_moves_end};
 	struct rebalance *r = arg;
 
+	r->busy = busy;
+	if (busy && !r->dry_run)
+		command_failf(r->cmd, "%s (wait, or use --force)", busy);
+	else
+		command_rows(r->cmd, &ops);
+}
+
+/* Asks the members that would give up nodes. */
+static void rebalance_ask_jobs(struct rebalance *r)
+{
+	CLEANUP(bitset_done) struct bitset givers = BITSET_INIT;
+	const char *names[ROSTER_MAX];
+	size_t n = 0;
+
+	for (size_t i = 0; i < r->n_moves; i++) {
+		if (r->moves[i].cause == PLANNER_BALANCED)
+			bitset_add(&givers, r->moves[i].from);
+	}
+	for (uint32_t i = 0; i < node_scan_real_members(r->scan); i++) {
+		if (bitset_has(&givers, i))
+			names[n++] = planner_member(node_scan_planner(r->scan), i)->name;
+	}
+	r->jobs = jobs_new(r->cmd, names, n, JOBS_OF_NODES, rebalance_on_jobs, r);
+}
+
+static void rebalance_on_scanned(int rc, const char *why, struct node_scan *scan, void *arg)
+{
+	struct rebalance *r = arg;
+
 	if (command_refused(r->cmd, rc, why))
 		return;
 	r->n_moves = planner_moves(node_scan_planner(scan), &r->moves);
-	command_rows(r->cmd, &ops);
+	if (r->assign || r->force || !member_quorum(r->cmd->env->parts->member))
+		rebalance_on_jobs(NULL, r);
+	else
+		rebalance_ask_jobs(r);
 }
 
 /* ---- the command ---- */
@@ -512,6 +551,8 @@ static int rebalance_parse(const json *message, struct rebalance *r, struct err 
 {
 	int rc = json_bool_or(message, "dry_run", false, &r->dry_run, err);
 
+	if (rc == 0)
+		rc = json_bool_or(message, "force", false, &r->force, err);
 	if (rc == 0)
 		rc = json_i64_or(message, "max_moves", MOVES_MAX, &r->max, err);
 	if (rc == 0 && (r->max < 1 || r->max > MOVES_MAX))

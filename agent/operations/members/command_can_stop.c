@@ -1,11 +1,12 @@
 /*
  * can_stop: whether some members may be stopped together (core/stopping.h). Changes nothing.
  *
- *     {"operation":"can_stop","members":[NAME,…]}
+ *     {"operation":"can_stop","members":[NAME,…],"force":BOOL}
  *     {"can_stop":BOOL,"members":[NAME,…],"reasons":[{"id":WORD,"text":TEXT},…],"notes":[TEXT,…]}
  *
  * A script asks right after it has stopped or started another server, so nothing that the agent remembers is recent enough.
- * The command polls etcd's members with a table of its own, and asks the other members (members/readiness.h). Then it scans
+ * Unless it is forced, the command first asks the named members for their running jobs (command/jobs.h).
+ * It polls etcd's members with a table of its own, and asks the other members (members/readiness.h). Then it scans
  * the nodes as `plan` does, without the members that are to stop and those that are not ready or hold a stop.
  */
 #include "config.h"
@@ -18,6 +19,7 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "members/readiness.h"
+#include "command/jobs.h"
 #include "command/row_stream.h"
 #include "etcd/care.h"
 #include "etcd/health.h"
@@ -28,6 +30,7 @@
 #include "member/moving.h"
 #include "member/registry.h"
 #include "record/orders.h"
+#include "status/gather.h"
 #include "status/status.h"
 #include "status/stop_voters.h"
 
@@ -47,6 +50,8 @@ struct can_stop {
 	size_t n_named, n_without;
 	struct readiness *others; /* the active members that are to stay */
 	size_t n_others;
+	bool force;	   /* running jobs and errors of the next start are ignored */
+	struct jobs *jobs; /* owns facts.busy */
 	struct etcd_health *table;
 	unsigned rounds; /* that the table still has to complete */
 	bool listed;	 /* the table has polled the built-in etcd */
@@ -67,6 +72,7 @@ void can_stop_free(struct can_stop *w)
 	if (!w)
 		return;
 	can_stop_end_polls(w);
+	jobs_free(w->jobs);
 	node_scan_free(w->scan);
 	for (size_t i = 0; i < w->n_others; i++)
 		free(w->others[i].unreached);
@@ -207,16 +213,20 @@ static void can_stop_on_scanned(int rc, const char *why, struct node_scan *scan,
 {
 	struct can_stop *w = arg;
 	CLEANUP(freep) struct stopping_member *members = NULL;
+	CLEANUP(gather_done) struct gather status = {0};
 	const struct planner *planner;
 	const struct planner_move *moves;
 
 	if (command_refused(w->cmd, rc, why))
 		return;
+	status_decide(w->cmd->env->status, &status);
 	planner = node_scan_planner(scan);
 	w->facts.n_members = node_scan_members(scan);
 	w->facts.members = members = xcalloc(w->facts.n_members + 1, sizeof(*members));
 	for (uint32_t i = 0; i < w->facts.n_members; i++) {
 		members[i] = member_facts(w, planner_member(planner, i));
+		if (members[i].stops && !w->force)
+			members[i].no_restart = status_restart_error(&status, members[i].name);
 		stopping_set_member(&w->facts.etcd, &members[i]);
 	}
 	for (size_t i = 0, n = planner_moves(planner, &moves); i < n; i++) {
@@ -399,6 +409,25 @@ static void can_stop_go(struct command *cmd)
 		can_stop_poll(w);
 }
 
+static void can_stop_on_jobs(const char *busy, void *arg)
+{
+	struct can_stop *w = arg;
+
+	w->facts.busy = busy;
+	can_stop_go(w->cmd);
+}
+
+/* The jobs come first, because a slow confluent would let the results of the polls grow old. */
+static void can_stop_begin(struct command *cmd)
+{
+	struct can_stop *w = cmd->decision;
+
+	if (w->force || !member_quorum(cmd->env->parts->member))
+		can_stop_go(cmd);
+	else
+		w->jobs = jobs_new(cmd, w->without, w->n_named, JOBS_ALL, can_stop_on_jobs, w);
+}
+
 static int can_stop_parse(const json *message, struct can_stop *w, struct err *err)
 {
 	const json *list = json_get(message, "members"), *it;
@@ -415,7 +444,7 @@ static int can_stop_parse(const json *message, struct can_stop *w, struct err *e
 			w->without[w->n_named++] = json_text(it);
 	}
 	w->n_without = w->n_named;
-	return 0;
+	return json_bool_or(message, "force", false, &w->force, err);
 }
 
 void command_decide_stop(
@@ -426,8 +455,8 @@ void command_decide_stop(
 	w->without[0] = cmd->name;
 	w->n_named = w->n_without = 1;
 	w->facts.drains = true;
-	w->facts.force = force;
-	can_stop_go(cmd);
+	w->force = w->facts.force = force;
+	can_stop_begin(cmd);
 }
 
 void command_can_stop(struct command *cmd, const json *message)
@@ -438,5 +467,5 @@ void command_can_stop(struct command *cmd, const json *message)
 	if (can_stop_parse(message, w, &err) < 0)
 		command_fail(cmd, err.text);
 	else
-		command_when_readable(cmd, can_stop_go);
+		command_when_readable(cmd, can_stop_begin);
 }

@@ -7,6 +7,7 @@
 
 #include <errno.h>
 #include <stdio.h>
+#include <string.h>
 
 #include "base/mem.h"
 #include "base/num.h"
@@ -61,6 +62,12 @@ static const struct field order_fields[] = {
 	FIELD(struct order, reason, "reason", FIELD_STRING, FIELD_SPARSE),
 	FIELD(struct order, force, "force", FIELD_BOOL, FIELD_SPARSE),
 	FIELD(struct order, stop, "stop", FIELD_BOOL, FIELD_SPARSE),
+	FIELD(struct order, drain.exists, "drained", FIELD_BOOL, FIELD_SPARSE),
+	FIELD(struct order, drain.by, "drain_by", FIELD_NAME, FIELD_SPARSE),
+	FIELD(struct order, drain.actor, "drain_actor", FIELD_STRING, FIELD_SPARSE),
+	FIELD(struct order, drain.at, "drain_at", FIELD_TIME, FIELD_SPARSE),
+	FIELD(struct order, drain.reason, "drain_reason", FIELD_STRING, FIELD_SPARSE),
+	FIELD(struct order, drain.force, "drain_force", FIELD_BOOL, FIELD_SPARSE),
 	FIELD(struct order, failed, "failed", FIELD_BOOL, FIELD_SPARSE),
 	FIELD(struct order, starting, "starting", FIELD_BOOL, FIELD_SPARSE),
 	FIELD(struct order, no_program, "no_program", FIELD_BOOL, FIELD_SPARSE),
@@ -132,6 +139,30 @@ char *order_text(const struct order *order)
 	if (rc < 0)
 		buf_done(&b);
 	return buf_take(&b);
+}
+
+void order_keep_drain(struct order *stop, const struct order *drain)
+{
+	stop->drain.exists = true;
+	stop->drain.force = drain->force;
+	stop->drain.at = drain->at;
+	memcpy(stop->drain.by, drain->by, sizeof(drain->by));
+	memcpy(stop->drain.actor, drain->actor, sizeof(drain->actor));
+	memcpy(stop->drain.reason, drain->reason, sizeof(drain->reason));
+}
+
+bool order_plain_drain(const struct order *order, struct order *ret)
+{
+	if (!order->stop) {
+		*ret = *order;
+		return true;
+	}
+	*ret = (struct order){.force = order->drain.force, .at = order->drain.at};
+	memcpy(ret->member, order->member, sizeof(ret->member));
+	memcpy(ret->by, order->drain.by, sizeof(ret->by));
+	memcpy(ret->actor, order->drain.actor, sizeof(ret->actor));
+	memcpy(ret->reason, order->drain.reason, sizeof(ret->reason));
+	return order->drain.exists;
 }
 
 /* ---- input from etcd ---- */

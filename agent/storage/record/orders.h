@@ -4,7 +4,7 @@
  *
  *     pause            no automatic moves                      {"by","actor","at","reason"}
  *     drains/<member>  move its nodes away, and give it none   {"by","actor","at","reason","force",
- *                      "stop": its server may be stopped        "stop"}
+ *                      "stop": its server may be stopped        "stop","drained","drain_by",…}
  *     rebalance        distribute all nodes evenly; the leader {"by","actor","at","id","max","left"}
  *                      counts the moves, then removes it
  *
@@ -48,6 +48,12 @@ struct order {
 	char reason[ORDERS_REASON_MAX + 1];
 	usec_t at; /* wall clock */
 	bool force, stop;
+	/* A stop shares its key with the member's plain drain, which outlasts it. */
+	struct {
+		bool exists, force;
+		char by[NAME_MAX_LEN + 1], actor[ORDERS_ACTOR_MAX], reason[ORDERS_REASON_MAX + 1];
+		usec_t at;
+	} drain;
 	bool failed, starting, no_program; /* outage */
 	/* rebalance */
 	char id[ORDERS_ID_MAX];
@@ -85,6 +91,11 @@ json *order_to_json(const struct order *order);
 /* A text such as "by root on mgt1 at 2026-11-22 07:50:36 UTC: reason"; the caller frees it. Unknown
  * parts are left out. */
 char *order_text(const struct order *order);
+
+/* Stores a plain drain in a stop. */
+void order_keep_drain(struct order *stop, const struct order *drain);
+/* Gets the drain that a stop has kept, or the order itself if it is no stop. False: it is only a stop. */
+bool order_plain_drain(const struct order *order, struct order *ret);
 
 /* ---- the value of a key ---- */
 

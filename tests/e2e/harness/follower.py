@@ -19,6 +19,7 @@ import msgpack
 
 from .follower_database import CANDIDATES, MANAGER, Database, recorded, replaced
 from .follower_link import LENGTH, Frames, Link, fingerprint, sized, spawn, tls_context
+from .standin import FIRMWARE, MEDIA, SUPPORT
 from .wire import TEXT
 
 SECRET = ("secret.", "crypted.", "custom.nodesecret.")
@@ -79,6 +80,8 @@ class Program:
             parts = parts[2:]
         if parts[0] == "version":
             return self.answers["version"]
+        if parts == ["deployment", "importing"]:
+            return []
         if parts == ["uuid"]:
             return [{"uuid": {"value": self.link.uuid}}]
         with self.link.lock:
@@ -98,6 +101,8 @@ class Program:
             if parts[0] == "nodegroups" and operation == "retrieve":
                 return self.group(parts[1], parts[2:])
             names = self.database.expand(parts[1]) if parts[0] in ("nodes", "noderange") and parts[1:] else []
+            if operation == "retrieve" and "/".join(parts[2:]) in (FIRMWARE, MEDIA, SUPPORT):
+                return []
             if not names or set(names) - self.database.nodes.keys() or parts[2:] != ["power", "state"]:
                 return self.answers["mark alone"]
         states = {}

@@ -27,6 +27,11 @@ from .process import Process
 from .wait import wait_until
 from .wire import DESCRIPTOR, JSON, TEXT, Session
 
+# Where confluent lists its jobs; the first three are below a node.
+FIRMWARE, MEDIA, SUPPORT = "inventory/firmware/updates/active", "media/uploads", "support/servicedata"
+IMPORTS = "deployment/importing"
+JOBS = re.compile(f"(?:/node(?:s|range)/([^/]+))?/({FIRMWARE}|{MEDIA}|{SUPPORT}|{IMPORTS})/(.*)")
+
 
 class StandIn:
     """The program as a process of a test."""
@@ -56,6 +61,11 @@ class StandIn:
         with Session(self.path, 10) as session:
             return session.ask("retrieve", "/stand-in")[0]
 
+    def job(self, kind, node, name, phase):
+        """Creates or changes a job. An import has the node "". Without a phase, reading the job fails."""
+        with Session(self.path, 10) as session:
+            session.ask("update", "/stand-in/jobs", {"key": [kind, node, name], "phase": phase})
+
     def tell(self, name, attributes):
         """Sets attributes there, as the program itself does, or somebody who goes past the agent."""
         with Session(self.path, 10) as session:
@@ -66,14 +76,15 @@ OPERATIONS = ("retrieve", "update", "create", "delete", "start", "break", "resiz
 
 
 def brackets(text):
-    """The names in a text with brackets: n[1:3,7]"""
+    """The names in a text with brackets: n[1:3,7,10:20:2]"""
     match = re.match(r"([^\[]*)\[([^\]]*)\](.*)", text)
     if not match:
         return [text]
     numbers = []
     for part in match[2].split(","):
         first, _, last = part.partition(":")
-        numbers += [str(i).zfill(len(first)) for i in range(int(first), int(last or first) + 1)]
+        last, _, step = last.partition(":")
+        numbers += [str(i).zfill(len(first)) for i in range(int(first), int(last or first) + 1, int(step or 1))]
     return [match[1] + number + rest for number in numbers for rest in brackets(match[3])]
 
 
@@ -86,6 +97,7 @@ class Nodes:
         self.lock = threading.Lock()
         self.attributes = {}
         self.power = {}
+        self.jobs = {}
         if database and os.path.exists(database):
             with open(database, encoding="utf-8") as f:
                 self.attributes = json.load(f)
@@ -114,6 +126,14 @@ class Nodes:
 
     def missing(self, names):
         return [n for n in names if not self.any_node and n not in self.attributes]
+
+    def read_jobs(self, noderange, kind, name):
+        """Like confluent's, a list does not say whose the jobs are."""
+        names = self.expand(noderange) if noderange else [""]
+        if not name:
+            return [{"item": {"href": job}} for its_kind, node, job in self.jobs if its_kind == kind and node in names]
+        phase = self.jobs.get((kind, names[0], name))
+        return [{"phase": phase, "progress": 28.4} if phase else {"errorcode": 500, "error": "Unexpected error"}]
 
     def pinned(self, text):
         """The nodes for a text such as pubkeys.tls!=,-custom.kept.pubkeys.tls=1"""
@@ -202,6 +222,11 @@ class Connection(socketserver.BaseRequestHandler):
             return [{"item": {"href": self.server.server_address}}]
         if parts and parts[0] == "nodegroups":
             return [{"nodes": sorted(nodes.attributes)}] if len(parts) > 1 else [{"item": {"href": "everything/"}}]
+        if parts == ["stand-in", "jobs"]:
+            nodes.jobs[tuple(parameters["key"])] = parameters["phase"]
+            return []
+        if operation == "retrieve" and (match := JOBS.fullmatch(path)):
+            return nodes.read_jobs(*match.groups())
         if parts == ["stand-in"]:
             return [nodes.attributes]
         if operation == "create" and len(parts) == 1:
