@@ -21,6 +21,7 @@
 #include "etcd/health.h"
 #include "events/hooks.h"
 #include "failover/executor.h"
+#include "follow/follow.h"
 #include "hardware/hardware.h"
 #include "health/health.h"
 #include "identity/identity.h"
@@ -232,6 +233,10 @@ static void add_machines(json *answer, const struct command_env *env)
 	add_machine(env, machines, &info);
 	hardware_info(env->parts->hardware, &info);
 	add_machine(env, machines, &info);
+	if (hardware_is_followed(env->parts->hardware)) {
+		follow_permit_info(hardware_follower(env->parts->hardware), &info);
+		add_machine(env, machines, &info);
+	}
 	if (env->parts->cluster) {
 		cluster_info(env->parts->cluster, &info);
 		add_machine(env, machines, &info);

@@ -309,6 +309,7 @@ static void join_find_etcd(struct command *cmd)
 	const struct installed_config config = {
 		.loop = cmd->env->rt->loop,
 		.program = cmd->env->rt->conf->etcd.program,
+		.trusted = cmd->env->rt->conf->trusted,
 		.advisory = true,
 		.changed = join_on_version,
 		.arg = cmd,
