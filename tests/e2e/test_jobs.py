@@ -4,6 +4,7 @@ import concurrent.futures
 import contextlib
 import http.server
 import json
+import pathlib
 import re
 import ssl
 import threading
@@ -11,6 +12,7 @@ import threading
 import pytest
 
 from harness import released
+from harness.confluent import at_debug_socket
 from harness.following import Site, make_certificate
 from harness.hardware import managed, with_programs
 from harness.standin import FIRMWARE, IMPORTS, MEDIA, SUPPORT
@@ -25,7 +27,6 @@ def ok(member, *words):
 
 def refused(member, *words):
     answer = member.collective(*words)
-    print("TMP", vars(answer))
     assert answer.rc == 1, answer
     return answer.out + answer.err
 
@@ -206,6 +207,8 @@ def test_the_jobs_of_the_real_confluent(worlds, tmp_path):
              "secret.hardwaremanagementpassword=b")
     site.run(f"nodeattrib r1,r50,r100 hardwaremanagement.manager={site.outside.ip}")
     site.serving()
+    old_pyghmi = (pathlib.Path(__file__).parents[1] / "bench/old_pyghmi.py").read_text()
+    at_debug_socket(mgt2.confluent.home, f"exec({old_pyghmi!r}, {{}})\n")
     mgt2.system.run("python3", "-c", PREPARE_IMPORT)
     mgt2.confluent.run("mkdir", "-p", "/var/lib/confluent/public")
     wait_until(lambda: ok(mgt1.agent, "status", "--can-stop", "mgt2", "--force"), 60, "both to be in service")

@@ -28,7 +28,7 @@
 #define TIMEOUT (15 * USEC_PER_SEC)
 /* The nodes in one request, and the parts into which a range is split. */
 #define RANGE_MAX   1024
-#define RANGE_PARTS 32
+#define RANGE_PARTS 4
 /* The jobs that are named for one member. */
 #define NAMED_MAX   5
 #define QUERIES_MAX 10000
@@ -133,8 +133,8 @@ static char *query_path(const struct query *q)
 	if (q->id)
 		return xasprintf("/nodes/%s/%s/%s", *q->nodes, q->kind->path, q->id);
 	qsort(q->nodes, q->n, sizeof(*q->nodes), compare_names);
-	while (!row_names_abbreviate(&range, q->nodes, q->n))
-		continue;
+	for (bool complete = false; !complete;)
+		complete = row_names_abbreviate(&range, q->nodes, q->n);
 	path = xasprintf("/noderange/%s/%s/", range.text, q->kind->path);
 	free(range.text);
 	return path;
@@ -240,7 +240,7 @@ static void search_on_closed(int rc UNUSED, const char *why, void *arg)
 static void jobs_describe(struct jobs *jobs, const struct search *s, const struct gather *status)
 {
 	const struct member_facts *m = gather_find(status, s->member);
-	bool in_service = m && m->active && m->confluent && !m->outage;
+	bool in_service = m && m->active && m->confluent && *m->confluent && !m->outage;
 	char error[TEXT_PRINTABLE_MAX];
 
 	if (s->found)
