@@ -28,6 +28,9 @@
 #define LOW_PRIORITY_SHARE (10 * USEC_PER_MSEC) /* of each round, for low_priority */
 #define CPU_RESOLUTION	   USEC_PER_MSEC	/* of loop_stall.working */
 #define STALL_LOGGED	   (10 * USEC_PER_MSEC) /* longer callbacks are logged at level debug */
+/* A round whose callbacks take this long together is an overrun. */
+#define OVERRUN	  (2 * LOW_PRIORITY_SHARE)
+#define PAUSE_MAX (250 * USEC_PER_MSEC) /* of low_priority after an overrun */
 
 struct loop {
 	struct event_base *base;
@@ -41,6 +44,9 @@ struct loop {
 	struct list deferred;	  /* scheduled for the next round */
 	struct list running;	  /* deferred calls of this round */
 	struct list low_priority; /* scheduled at low priority, for any round */
+	unsigned urgent;	  /* exchanges between loop_urgent_begin() and loop_urgent_end() */
+	usec_t busy;	  /* the duration of the callbacks since low_priority last began its turn */
+	usec_t pause_end; /* low_priority waits for urgent exchanges until then; 0: no pause */
 	bool stopped;
 	struct loop_stall stall;
 	usec_t cpu;	   /* processor time when it was last read */
@@ -89,6 +95,7 @@ static void loop_stall_note(struct loop *loop, usec_t start, const char *what)
 	usec_t end = clock_boot(), took = end - start, working = took;
 	const char *doing = TAKE(loop->doing);
 
+	loop->busy += took;
 	/* The loop sleeps between callbacks, so no processor time passes between two of them. Reading that time is a system
 	 * call, which short callbacks share. */
 	loop->unread += took;
@@ -222,11 +229,18 @@ static void loop_on_timer_fd(evutil_socket_t fd, short what UNUSED, void *arg)
 	}
 }
 
+static bool loop_is_pausing(const struct loop *loop)
+{
+	return loop->pause_end && loop->urgent;
+}
+
 static int timer_fd_update(struct loop *loop, struct err *err)
 {
 	usec_t at = loop->heap_len ? loop->heap[0]->at : USEC_NEVER;
 	struct itimerspec spec = {0};
 
+	if (loop_is_pausing(loop))
+		at = usec_min(at, loop->pause_end);
 	if (at == loop->timer_fd_at)
 		return 0;
 	if (at != USEC_NEVER) {
@@ -385,12 +399,10 @@ static void loop_run_deferred_one(struct loop *loop, struct loop_defer *defer)
 	loop_stall_note(loop, start, "defer");
 }
 
-/* Runs the calls that are scheduled now; calls that they schedule run in the next round.
- * Low-priority calls run in their order until their share of the round is used up. */
+/* Runs the calls that are scheduled now; calls that they schedule run in the next round. */
 static void loop_run_deferred(struct loop *loop)
 {
 	struct loop_defer *defer;
-	usec_t until;
 
 	while ((defer = list_first(&loop->deferred, struct loop_defer, link))) {
 		list_del(&defer->link);
@@ -398,7 +410,35 @@ static void loop_run_deferred(struct loop *loop)
 	}
 	while ((defer = list_first(&loop->running, struct loop_defer, link)))
 		loop_run_deferred_one(loop, defer);
-	until = clock_boot() + LOW_PRIORITY_SHARE;
+}
+
+void loop_urgent_begin(struct loop *loop)
+{
+	loop->urgent++;
+}
+
+void loop_urgent_end(struct loop *loop)
+{
+	assert(loop->urgent > 0);
+	loop->urgent--;
+}
+
+/* Runs low-priority calls in their order until their share of the round is used up. After an
+ * overrun they skip at least one round, in which an overdue timer can begin an urgent exchange.
+ * A pause is never extended, so they cannot starve. */
+static void loop_run_low_priority(struct loop *loop)
+{
+	usec_t now = clock_boot(), until = now + LOW_PRIORITY_SHARE;
+	struct loop_defer *defer;
+
+	if (!loop->pause_end && loop->busy >= OVERRUN && !list_empty(&loop->low_priority)) {
+		loop->pause_end = now + usec_min(loop->busy, PAUSE_MAX);
+		return;
+	}
+	if (loop_is_pausing(loop) && now < loop->pause_end)
+		return;
+	loop->pause_end = 0;
+	loop->busy = 0;
 	while (!loop->stopped &&
 		(defer = list_first(&loop->low_priority, struct loop_defer, link))) {
 		loop_run_deferred_one(loop, defer);
@@ -509,21 +549,28 @@ int loop_run(struct loop *loop, struct err *err)
 {
 	int rc = 0;
 
+	loop->cpu = clock_thread();
 	while (!loop->stopped) {
 		int flags = EVLOOP_ONCE;
+		usec_t cpu = loop->cpu;
 
 		loop_run_deferred(loop);
+		loop_run_low_priority(loop);
 		if (loop->stopped)
 			break;
 		rc = timer_fd_update(loop, err);
 		if (rc < 0)
 			break;
-		if (!list_empty(&loop->deferred) || !list_empty(&loop->low_priority))
+		if (!list_empty(&loop->deferred) ||
+			(!list_empty(&loop->low_priority) && !loop_is_pausing(loop)))
 			flags |= EVLOOP_NONBLOCK;
 		if (event_base_loop(loop->base, flags) < 0) {
 			rc = err_set(err, -EIO, "event loop: waiting for descriptors failed");
 			break;
 		}
+		if (loop->cpu - cpu >= OVERRUN)
+			log_debug("loop", "a round took %.1f ms of processor time",
+				(double)(loop->cpu - cpu) / USEC_PER_MSEC);
 	}
 	loop->stopped = false;
 	return rc;

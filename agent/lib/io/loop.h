@@ -76,6 +76,12 @@ struct loop_defer *loop_low_priority_new(struct loop *loop, loop_fn *fn, void *a
 void loop_defer_schedule(struct loop_defer *defer);
 void loop_defer_free(struct loop_defer *defer);
 
+/* These enclose an exchange that needs several rounds and must not wait for a long callback in each,
+ * such as the renewal of a lease. After a round of 20 ms or more, low-priority calls pause until no
+ * such exchange is open, but no longer than that round took, and 250 ms at most. */
+void loop_urgent_begin(struct loop *loop);
+void loop_urgent_end(struct loop *loop);
+
 typedef void loop_signal_fn(int signo, void *arg);
 struct loop_signal *loop_signal_new(struct loop *loop, int signo, loop_signal_fn *fn, void *arg);
 void loop_signal_free(struct loop_signal *signal);

@@ -68,6 +68,7 @@ struct core_io *core_io_new(const struct core_io_config *config, core_io_reply_f
 static void request_free(struct request *r)
 {
 	list_del(&r->link);
+	loop_urgent_end(r->core_io->config.rt->loop);
 	etcd_cancel(r->call);
 	etcd_hedge_cancel(r->hedge);
 	loop_defer_free(r->local);
@@ -453,6 +454,7 @@ void core_io_execute(struct core_io *c, const struct action *action)
 	r->action = *action;
 	r->takes_space = takes_space(c, action->kind);
 	list_add_tail(&c->requests, &r->link);
+	loop_urgent_begin(c->config.rt->loop);
 	switch (action->kind) {
 	case ACTION_GRANT:
 		r->call = etcd_grant(

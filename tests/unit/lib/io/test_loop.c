@@ -336,6 +336,70 @@ START_TEST(low_priority_calls_let_everything_else_run_between_them)
 }
 END_TEST
 
+/* An exchange like a renewal: a timer begins it, a deferred call sends, a descriptor has the reply. */
+static struct {
+	struct loop_timer *timer;
+	struct loop_defer *send;
+	int fds[2];
+	bool answered;
+} renewal;
+
+static void on_renewal_due(void *arg UNUSED)
+{
+	note('t');
+	loop_urgent_begin(loop);
+	loop_defer_schedule(renewal.send);
+}
+
+static void on_renewal_send(void *arg UNUSED)
+{
+	note('s');
+	if (renewal.answered)
+		ck_assert_int_eq(write(renewal.fds[1], "r", 1), 1);
+}
+
+static void on_renewal_reply(int events UNUSED, void *arg UNUSED)
+{
+	char reply;
+
+	ck_assert_int_eq(read(renewal.fds[0], &reply, 1), 1);
+	note(reply);
+	loop_urgent_end(loop);
+}
+
+static void on_overrun(void *arg UNUSED)
+{
+	note('o');
+	loop_timer_after(renewal.timer, 0);
+	ck_assert_int_eq(poll(NULL, 0, 250), 0);
+}
+
+START_TEST(after_an_overrun_an_urgent_exchange_goes_first_but_not_forever)
+{
+	struct loop_defer *end = loop_low_priority_new(loop, on_end, letter('.'));
+	struct loop_defer *overrun = _i & 1 ? loop_defer_new(loop, on_overrun, NULL)
+					    : loop_low_priority_new(loop, on_overrun, NULL);
+	struct loop_io *io;
+
+	ck_assert_int_eq(pipe(renewal.fds), 0);
+	renewal.answered = _i & 2;
+	renewal.timer = loop_timer_new(loop, "renewal", on_renewal_due, NULL);
+	renewal.send = loop_defer_new(loop, on_renewal_send, NULL);
+	io = loop_io_new(loop, renewal.fds[0], LOOP_READ, on_renewal_reply, NULL);
+	loop_defer_schedule(overrun);
+	loop_defer_schedule(end);
+	run();
+	ck_assert_str_eq(order, renewal.answered ? "otsr." : "ots.");
+	loop_io_free(io);
+	loop_defer_free(end);
+	loop_defer_free(overrun);
+	loop_defer_free(renewal.send);
+	loop_timer_free(renewal.timer);
+	close(renewal.fds[0]);
+	close(renewal.fds[1]);
+}
+END_TEST
+
 static void on_signal(int signo, void *arg UNUSED)
 {
 	note(signo == SIGUSR1 ? 'u' : '?');
@@ -520,6 +584,8 @@ static Suite *io_loop_suite(void)
 	tcase_add_test(tc, deferred_calls_come_once_in_order_and_may_free_each_other);
 	tcase_add_test(tc, a_call_that_defers_itself_forever_does_not_starve_timers);
 	tcase_add_test(tc, low_priority_calls_let_everything_else_run_between_them);
+	tcase_add_loop_test(
+		tc, after_an_overrun_an_urgent_exchange_goes_first_but_not_forever, 0, 4);
 	tcase_add_test(tc, a_signal_is_reported_from_the_loop);
 	tcase_add_test(tc, a_signal_object_may_be_freed_in_its_callback);
 	tcase_add_test(tc, descriptors_ready_at_once_may_be_freed_by_the_first);
