@@ -73,6 +73,9 @@ bool noderange_lacks_operand(const char *text, struct err *err) MUST_CHECK;
  * not followed. */
 typedef void noderange_name_fn(const char *name, void *arg);
 void noderange_each_name(const char *text, size_t max, noderange_name_fn *fn, void *arg);
+/* The same in pieces. Returns true if it has to be called again. */
+bool noderange_each_name_piece(struct noderange_progress *progress, const char *text, size_t max,
+	noderange_name_fn *fn, void *arg);
 
 /* Names; free them with noderange_names_done(). */
 struct noderange_names {
@@ -84,6 +87,9 @@ void noderange_names_done(struct noderange_names *names);
 /* Lists the names in a text, without duplicates, in the order of the text; in natural order if the text has a page (< or
  * >). A missing operand is an error. */
 int noderange_expand(const char *text, struct noderange_names *ret, struct err *err) MUST_CHECK;
+/* The same in pieces, unless progress is NULL. -EAGAIN: call again. */
+int noderange_expand_piece(struct noderange_progress *progress, const char *text,
+	struct noderange_names *ret, struct err *err) MUST_CHECK;
 
 /* A group that may replace its members in an abbreviated list. */
 struct noderange_group {

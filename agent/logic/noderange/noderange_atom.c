@@ -5,12 +5,14 @@
  */
 #include "config.h"
 
+#include <errno.h>
 #include <string.h>
 
 #include "base/mem.h"
 #include "base/text.h"
 #include "noderange/noderange.h"
 #include "noderange/noderange_eval.h"
+#include "noderange/noderange_progress.h"
 #include "noderange/noderange_walk.h"
 
 /* What all steps of the evaluation of one atom need. */
@@ -265,7 +267,8 @@ static int atom_take_known(const struct atom *atom, const char *name)
 	const struct noderange_source *source = atom->eval->source;
 	uint32_t node;
 
-	if (source->node(source->arg, name, &node)) {
+	/* A name whose evaluation is being resumed was no node when it began. */
+	if (!noderange_frame_next(atom->eval->progress) && source->node(source->arg, name, &node)) {
 		bitset_add(atom->ret, node);
 		return 1;
 	}
@@ -284,19 +287,54 @@ static bool atom_may_ignore(const struct atom *atom, const char *name)
 
 typedef int name_fn(const struct atom *atom, const char *name, size_t len);
 
-static int atom_each_name(const struct atom *atom, struct noderange_walk *walk, name_fn *fn)
-{
-	size_t total = noderange_walk_total(walk);
-	int r = 0;
+struct walk_frame {
+	struct noderange_walk walk;
+	char *text;   /* the walk points into it; NULL: into the noderange */
+	size_t split; /* the position up to which an atom with brackets has been added to the walk */
+};
 
-	if (total > *atom->eval->names || noderange_walk_longest(walk) > NODERANGE_NAME_MAX)
-		return noderange_too_many(atom->eval, atom->in, atom->at, atom->err);
-	/* without a source, each name is charged when it is added to the list */
-	if (atom->eval->source)
-		*atom->eval->names -= total;
-	for (noderange_walk_start(walk); r == 0 && !walk->done; noderange_walk_next(walk))
+static void walk_frame_done(void *arg)
+{
+	struct walk_frame *f = arg;
+
+	noderange_walk_done(&f->walk);
+	free(f->text);
+}
+
+static bool atom_resume(const struct atom *atom, struct walk_frame *f)
+{
+	return noderange_frame_resume(atom->eval->progress, f, sizeof(*f), walk_frame_done);
+}
+
+static int atom_leave(const struct atom *atom, struct walk_frame *f, int rc)
+{
+	return noderange_frame_leave(atom->eval->progress, rc, f, sizeof(*f), walk_frame_done);
+}
+
+/* Calls fn with each name, from where an earlier piece has stopped. charge: fn does not count the names itself. */
+static int atom_each_name(
+	const struct atom *atom, struct noderange_walk *walk, name_fn *fn, bool charge)
+{
+	if (!walk->name) {
+		size_t total = noderange_walk_total(walk);
+
+		if (total > *atom->eval->names || noderange_walk_longest(walk) > NODERANGE_NAME_MAX)
+			return noderange_too_many(atom->eval, atom->in, atom->at, atom->err);
+		if (charge)
+			*atom->eval->names -= total;
+		noderange_walk_start(walk);
+	}
+	for (; !walk->done; noderange_walk_next(walk)) {
+		int r;
+
+		if (noderange_piece_is_over(atom->eval))
+			return -EAGAIN;
 		r = fn(atom, walk->name, walk->len);
-	return r;
+		if (r < 0)
+			return r;
+		noderange_charge(atom->eval, NODERANGE_WORK_OF_A_NAME + 16 * walk->len);
+	}
+	return 0;
 }
 
 /* Are all names of the walk known to differ from each other and from those in the list? */
@@ -313,28 +351,31 @@ static bool atom_all_new(struct noderange_eval *eval, const struct noderange_wal
 	return (first || other) && noderange_walk_distinct(walk);
 }
 
+static int atom_list_new(const struct atom *atom, const char *name, size_t len)
+{
+	if (noderange_list_append(atom->eval->list, name, len) < 0)
+		return noderange_too_many(atom->eval, atom->in, atom->at, atom->err);
+	bitset_add(atom->ret, (uint32_t)atom->eval->list->n - 1);
+	return 0;
+}
+
+static int atom_list_any(const struct atom *atom, const char *name, size_t len)
+{
+	uint32_t number;
+
+	if (noderange_list_add(atom->eval->list, name, len, &number) < 0)
+		return noderange_too_many(atom->eval, atom->in, atom->at, atom->err);
+	bitset_add(atom->ret, number);
+	return 0;
+}
+
 /* Without a source: adds all names of the walk. */
 static int atom_list_names(const struct atom *atom, struct noderange_walk *walk)
 {
-	struct noderange_list *list = atom->eval->list;
-	size_t total = noderange_walk_total(walk);
-	bool fresh = atom_all_new(atom->eval, walk);
-	int r = 0;
-
-	if (total > *atom->eval->names || noderange_walk_longest(walk) > NODERANGE_NAME_MAX)
-		return noderange_too_many(atom->eval, atom->in, atom->at, atom->err);
-	*atom->eval->names -= total;
-	if (!fresh)
-		noderange_list_expect(list, total);
-	for (noderange_walk_start(walk); r == 0 && !walk->done; noderange_walk_next(walk)) {
-		uint32_t number = (uint32_t)list->n;
-
-		r = fresh ? noderange_list_append(list, walk->name, walk->len)
-			  : noderange_list_add(list, walk->name, walk->len, &number);
-		if (r == 0)
-			bitset_add(atom->ret, number);
-	}
-	return r < 0 ? noderange_too_many(atom->eval, atom->in, atom->at, atom->err) : 0;
+	/* Appended names are indexed all at once by the next search, which would be too much for one piece. */
+	if (!atom->eval->progress && atom_all_new(atom->eval, walk))
+		return atom_each_name(atom, walk, atom_list_new, true);
+	return atom_each_name(atom, walk, atom_list_any, true);
 }
 
 static int known_in_range(const struct atom *atom, const char *name, size_t len)
@@ -350,7 +391,7 @@ static int known_in_range(const struct atom *atom, const char *name, size_t len)
 
 static int atom_take_walk(const struct atom *atom, struct noderange_walk *walk)
 {
-	return atom->eval->source ? atom_each_name(atom, walk, known_in_range)
+	return atom->eval->source ? atom_each_name(atom, walk, known_in_range, true)
 				  : atom_list_names(atom, walk);
 }
 
@@ -369,11 +410,12 @@ static int atom_take_non_range(const struct atom *atom, const char *name, bool m
 
 static int atom_take_range(const struct atom *atom, const char *name, const char *separator)
 {
-	CLEANUP(noderange_walk_done) struct noderange_walk walk = {NULL};
-	enum noderange_range_kind kind = noderange_range(name, separator, &walk);
+	struct walk_frame f = {.text = xstrdup(name)};
+	enum noderange_range_kind kind = noderange_range(f.text, separator, &f.walk);
 
 	if (kind == NODERANGE_IS_RANGE)
-		return atom_take_walk(atom, &walk);
+		return atom_leave(atom, &f, atom_take_walk(atom, &f.walk));
+	walk_frame_done(&f);
 	if (kind == NODERANGE_IS_BROKEN)
 		return atom_not_valid(atom, name, "an end of the range is missing");
 	return atom_take_non_range(atom, name, kind == NODERANGE_IS_UNUSABLE);
@@ -381,12 +423,13 @@ static int atom_take_range(const struct atom *atom, const char *name, const char
 
 static int atom_take_plus(const struct atom *atom, const char *name)
 {
-	CLEANUP(noderange_walk_done) struct noderange_walk walk = {NULL};
+	struct walk_frame f = {.text = xstrdup(name)};
 	CLEANUP(freep) char *upto = NULL;
-	enum noderange_range_kind kind = noderange_range_plus(name, &walk, &upto);
+	enum noderange_range_kind kind = noderange_range_plus(f.text, &f.walk, &upto);
 
 	if (kind == NODERANGE_IS_RANGE)
-		return atom_take_walk(atom, &walk);
+		return atom_leave(atom, &f, atom_take_walk(atom, &f.walk));
+	walk_frame_done(&f);
 	if (kind == NODERANGE_IS_UNUSABLE)
 		return noderange_too_many(atom->eval, atom->in, atom->at, atom->err);
 	return atom_not_valid(
@@ -406,12 +449,13 @@ static bool has_separator(const char *name)
  * the text around the brackets it may be a name. */
 static int atom_take_sequence(const struct atom *atom, const char *name, size_t len)
 {
-	CLEANUP(noderange_walk_done) struct noderange_walk walk = {NULL};
+	struct walk_frame f = {.text = xstrdup(name)};
 	struct noderange_slice pieces[3] = {{name, 0}};
 	size_t n = 0;
 
-	if (noderange_walk_numbers(&walk, name, len))
-		return atom_list_names(atom, &walk);
+	if (noderange_walk_numbers(&f.walk, f.text, len))
+		return atom_leave(atom, &f, atom_take_walk(atom, &f.walk));
+	walk_frame_done(&f);
 	for (const char *p = name;; p++) {
 		size_t width = noderange_separator(p);
 
@@ -440,8 +484,11 @@ static int atom_take_sequence(const struct atom *atom, const char *name, size_t 
 
 static int atom_take_one(const struct atom *atom, const char *name, size_t len)
 {
+	struct walk_frame f;
 	int r;
 
+	if (noderange_frame_next(atom->eval->progress) == walk_frame_done && atom_resume(atom, &f))
+		return atom_leave(atom, &f, atom_take_walk(atom, &f.walk));
 	if (atom->eval->numeric && has_separator(name))
 		return atom_take_sequence(atom, name, len);
 	if (atom->eval->source) {
@@ -498,12 +545,12 @@ static int atom_add_bracket(
 
 /* Splits the atom into texts and brackets, which become the parts of the walk. Blanks between them are dropped. */
 static int atom_split(
-	const struct atom *atom, const struct noderange_token *token, struct noderange_walk *walk)
+	const struct atom *atom, const struct noderange_token *token, struct walk_frame *f)
 {
+	struct noderange_walk *walk = &f->walk;
 	const char *text = atom->in->text;
-	size_t at = token->at;
 
-	while (at < token->end) {
+	for (size_t at = f->split; at < token->end; f->split = at) {
 		size_t from = at;
 		int r;
 
@@ -541,14 +588,17 @@ static bool no_range_in(const struct noderange_walk *walk)
 
 static int atom_take_brackets(const struct atom *atom, const struct noderange_token *token)
 {
-	CLEANUP(noderange_walk_done) struct noderange_walk walk = {NULL};
-	int r = atom_split(atom, token, &walk);
+	const struct noderange_eval *eval = atom->eval;
+	struct walk_frame f = {.split = token->at};
+	int r;
 
-	if (r < 0)
-		return r;
-	if (!atom->eval->source && !atom->eval->numeric && no_range_in(&walk))
-		return atom_list_names(atom, &walk);
-	return atom_each_name(atom, &walk, atom_take_one);
+	(void)atom_resume(atom, &f);
+	r = atom_split(atom, token, &f);
+	if (r == 0 && !eval->source && !eval->numeric && no_range_in(&f.walk))
+		r = atom_list_names(atom, &f.walk);
+	else if (r == 0)
+		r = atom_each_name(atom, &f.walk, atom_take_one, eval->source != NULL);
+	return atom_leave(atom, &f, r);
 }
 
 int noderange_eval_atom(struct noderange_eval *eval, const struct noderange_text *in,

@@ -46,8 +46,30 @@ struct noderange_eval {
 	bool complete;			       /* a missing operand is an error */
 	struct noderange_budget *budget;
 	size_t *names; /* the one of budget->names and budget->bracketed to charge */
-	struct noderange_groups *groups; /* results of dynamic groups; NULL without a source */
+	struct noderange_groups *groups;     /* results of dynamic groups; NULL without a source */
+	struct noderange_progress *progress; /* NULL: all is evaluated at once */
 };
+
+/* The work of looking up or listing a name, without that for its bytes. */
+#define NODERANGE_WORK_OF_A_NAME 128
+
+/* Counts work towards the end of the piece. It is not limited in total: the limits of text and names do that. */
+static inline void noderange_charge(struct noderange_eval *eval, uint64_t work)
+{
+	if (eval->progress)
+		eval->budget->work -= MIN(work, eval->budget->work);
+}
+
+/* Combining sets takes time in proportion to their size. */
+static inline void noderange_charge_set(struct noderange_eval *eval)
+{
+	noderange_charge(eval, eval->source ? 8 * eval->source->all->n : eval->list->n / 8);
+}
+
+static inline bool noderange_piece_is_over(const struct noderange_eval *eval)
+{
+	return eval->progress && eval->budget->work == 0;
+}
 
 /* Adds the nodes of one operand to ret. `within`: the caller ignores all other nodes, so they need not be tested; NULL:
  * all matter. */

@@ -228,12 +228,14 @@ static int filter_select(struct noderange_eval *eval, struct filter *filter, con
 {
 	const struct noderange_source *source = eval->source;
 	CLEANUP(bitset_done) struct bitset nodes = BITSET_INIT;
-	struct noderange_tested once = {NULL}, *tested = &once;
+	struct noderange_tested once = {.valid = false}, *tested = &once;
 	int rc = 0;
 
 	within = within ? within : source->all;
 	if (source->progress)
-		tested = noderange_progress_of(source->progress, text, source->epoch);
+		tested = noderange_progress_of(source->progress, text);
+	if (!tested)
+		return noderange_too_many(eval, filter->in, filter->at, err);
 	bitset_copy(&nodes, within);
 	bitset_subtract(&nodes, &tested->all);
 	if (!tested->valid || !bitset_empty(&nodes))
@@ -242,6 +244,7 @@ static int filter_select(struct noderange_eval *eval, struct filter *filter, con
 		bitset_copy(&nodes, within);
 		bitset_intersect(&nodes, &tested->passed);
 		bitset_unite(ret, &nodes);
+		noderange_charge_set(eval);
 	}
 	bitset_done(&once.all);
 	bitset_done(&once.passed);

@@ -1,26 +1,99 @@
 #include "config.h"
 #include "noderange/noderange_progress.h"
 
+#include <assert.h>
+#include <errno.h>
+#include <string.h>
+
 #include "base/mem.h"
 #include "base/text.h"
+#include "noderange/noderange_list.h"
 
 #define SPENT_MAX ((uint64_t)1 << 33)
 
+struct progress_frame {
+	struct progress_frame *below;
+	noderange_frame_fn *done;
+	void *data;
+};
+
 struct noderange_progress {
-	struct noderange_tested *at;
+	char *text;
+	struct progress_frame *top;
+	struct noderange_list filters;
+	struct noderange_tested *at; /* by number of the filter */
 	size_t n;
 	uint64_t epoch, spent;
 };
+
+static const struct noderange_progress *reserved_by;
 
 struct noderange_progress *noderange_progress_new(void)
 {
 	return xcalloc(1, sizeof(struct noderange_progress));
 }
 
+bool noderange_progress_reserve(const struct noderange_progress *progress)
+{
+	if (!reserved_by)
+		reserved_by = progress;
+	return reserved_by == progress;
+}
+
+void noderange_progress_release(const struct noderange_progress *progress)
+{
+	if (progress && reserved_by == progress)
+		reserved_by = NULL;
+}
+
+static void progress_pop(struct noderange_progress *progress)
+{
+	struct progress_frame *top = progress->top;
+
+	progress->top = top->below;
+	free(top->data);
+	free(top);
+}
+
+int noderange_frame_leave(struct noderange_progress *progress, int rc, void *frame, size_t size,
+	noderange_frame_fn *done)
+{
+	if (rc == -EAGAIN) {
+		const struct progress_frame top = {progress->top, done, xmemdup(frame, size)};
+
+		progress->top = xmemdup(&top, sizeof(top));
+	} else {
+		done(frame);
+	}
+	return rc;
+}
+
+noderange_frame_fn *noderange_frame_next(const struct noderange_progress *progress)
+{
+	return progress && progress->top ? progress->top->done : NULL;
+}
+
+bool noderange_frame_resume(
+	struct noderange_progress *progress, void *frame, size_t size, noderange_frame_fn *done)
+{
+	if (!noderange_frame_next(progress))
+		return false;
+	assert(progress->top->done == done);
+	memcpy(frame, progress->top->data, size);
+	progress_pop(progress);
+	return true;
+}
+
 static void progress_forget(struct noderange_progress *progress)
 {
+	while (progress->top) {
+		progress->top->done(progress->top->data);
+		progress_pop(progress);
+	}
+	noderange_progress_release(progress);
+	noderange_list_done(&progress->filters);
+	free(TAKE(progress->text));
 	for (size_t i = 0; i < progress->n; i++) {
-		free(progress->at[i].filter);
 		bitset_done(&progress->at[i].all);
 		bitset_done(&progress->at[i].passed);
 	}
@@ -36,20 +109,29 @@ void noderange_progress_free(struct noderange_progress *progress)
 	free(progress);
 }
 
-struct noderange_tested *noderange_progress_of(
-	struct noderange_progress *progress, const char *filter, uint64_t epoch)
+const char *noderange_progress_begin(
+	struct noderange_progress *progress, const char *text, uint64_t epoch)
 {
-	if (progress->epoch != epoch)
+	if (!progress->text || progress->epoch != epoch || !text_eq(progress->text, text)) {
 		progress_forget(progress);
-	progress->epoch = epoch;
-	for (size_t i = 0; i < progress->n; i++) {
-		if (text_eq(progress->at[i].filter, filter))
-			return &progress->at[i];
+		progress->text = xstrdup(text);
+		progress->epoch = epoch;
 	}
-	progress->at = xrealloc(progress->at, progress->n + 1, sizeof(*progress->at));
-	progress->at[progress->n] =
-		(struct noderange_tested){xstrdup(filter), false, BITSET_INIT, BITSET_INIT};
-	return &progress->at[progress->n++];
+	return progress->text;
+}
+
+struct noderange_tested *noderange_progress_of(
+	struct noderange_progress *progress, const char *filter)
+{
+	uint32_t number;
+
+	if (noderange_list_add(&progress->filters, filter, strlen(filter), &number) < 0)
+		return NULL;
+	if (number == progress->n) {
+		progress->at = xgrow(progress->at, progress->n, sizeof(*progress->at));
+		progress->at[progress->n++] = (struct noderange_tested){.valid = false};
+	}
+	return &progress->at[number];
 }
 
 bool noderange_progress_spend(struct noderange_progress *progress, uint64_t work)

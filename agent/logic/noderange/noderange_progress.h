@@ -1,9 +1,12 @@
 /*
- * struct noderange_progress: results of the filters of one noderange, for a long evaluation in pieces.
+ * struct noderange_progress: the state of a long evaluation of one noderange between its pieces.
  *
- * If the source has one, noderange_evaluate() returns -EAGAIN after some 5 ms of work. The caller lets other work run
- * and calls it again with the same text; nodes that were tested are not tested again, even if they have changed since. All
- * nodes are tested anew if the epoch of the source has changed. The whole evaluation may take some 10 s of work.
+ * With one, an evaluation returns -EAGAIN after some 5 ms of work. The caller lets other work run and calls it again with
+ * the same text, or frees the progress. Names and nodes that were tested are not tested again, even if they have changed
+ * since. The evaluation starts over if the epoch of the source has changed. Its filters may take some 10 s of work.
+ *
+ * The evaluator is recursive. While -EAGAIN travels up, each function moves its variables into a frame on the stack of
+ * the progress; in the next piece each takes its frame back on the way down.
  */
 #ifndef NODERANGE_NODERANGE_PROGRESS_H
 #define NODERANGE_NODERANGE_PROGRESS_H
@@ -21,7 +24,6 @@
 struct noderange_progress;
 
 struct noderange_tested {
-	char *filter;		   /* its text */
 	bool valid;		   /* its regular expression has been compiled without an error */
 	struct bitset all, passed; /* nodes that were tested, and those that the filter selects */
 };
@@ -30,9 +32,29 @@ struct noderange_progress *noderange_progress_new(void);
 void noderange_progress_free(struct noderange_progress *progress); /* NULL is fine */
 DEFINE_CLEANUP(struct noderange_progress *, noderange_progress_free)
 
-/* The results of a filter, which is added if it is new. The pointer is valid until the next call. */
+/* Begins a piece. Returns a copy of the text, into which frames may point. */
+const char *noderange_progress_begin(
+	struct noderange_progress *progress, const char *text, uint64_t epoch);
+/* Only one evaluation of the process at a time may keep a long list of names, which limits the memory of many requests.
+ * Returns false while another one does. */
+bool noderange_progress_reserve(const struct noderange_progress *progress);
+void noderange_progress_release(const struct noderange_progress *progress);
+
+/* Frees what a frame owns. It also identifies the type of the frame. */
+typedef void noderange_frame_fn(void *frame);
+/* Returns rc. If that is -EAGAIN, the frame is moved to the stack; otherwise `done` is called for it. */
+int noderange_frame_leave(struct noderange_progress *progress, int rc, void *frame, size_t size,
+	noderange_frame_fn *done);
+/* Takes the top frame back. Returns false if there is none, or no progress. */
+bool noderange_frame_resume(
+	struct noderange_progress *progress, void *frame, size_t size, noderange_frame_fn *done);
+/* Returns the type of the top frame, or NULL. */
+noderange_frame_fn *noderange_frame_next(const struct noderange_progress *progress);
+
+/* The results of a filter, which is added if it is new. The pointer is valid until the next call.
+ * NULL: there are too many. */
 struct noderange_tested *noderange_progress_of(
-	struct noderange_progress *progress, const char *filter, uint64_t epoch);
+	struct noderange_progress *progress, const char *filter);
 /* Adds the work of a piece. Returns false if the limit for the whole evaluation is exceeded. */
 bool noderange_progress_spend(struct noderange_progress *progress, uint64_t work);
 

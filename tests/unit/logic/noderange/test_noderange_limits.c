@@ -12,6 +12,7 @@
 #include "base/text.h"
 #include "noderange/natsort.h"
 #include "noderange/noderange.h"
+#include "noderange/noderange_progress.h"
 #include "tests/lib/suite.h"
 #include "tests/unit/logic/noderange/noderange_world.h"
 
@@ -392,6 +393,108 @@ START_TEST(the_examples_of_the_manual_are_true)
 }
 END_TEST
 
+/* Each is interrupted at another place. */
+static const char *const long_texts[] = {
+	"n1-n50000",
+	"n1+50000,-n7",
+	"n1-n9,-(n3,(n5-n50000@n1-n40000))",
+	"n[1-50000]>7,n1-n30000",
+	"n[2,1][30000,0-30000,-5]",
+	"n[1-2]-n[30000,30001]",
+	"n1-n30000,-outer,inner@n1-n50",
+	"n1-n30000@~1,n30-n40000",
+	"n1-n50000,n1-n1000000",
+	"n1-n50000,circle",
+	"n[2:50000:2,1:50000:2<3]",
+};
+
+static bool ignore_missing(const void *arg UNUSED, const char *name UNUSED)
+{
+	return true;
+}
+
+START_TEST(an_evaluation_in_pieces_has_the_same_result)
+{
+	CLEANUP(world_freep) struct world *nodes = world_new();
+	CLEANUP(bitset_done) struct bitset whole = BITSET_INIT, pieced = BITSET_INIT;
+	struct err expected = {""}, err = {""};
+	struct noderange_source source;
+	int rc, whole_rc;
+
+	for (int i = 1; i < 50000; i += 1 + i / 4) {
+		CLEANUP(freep) char *name = xasprintf("n%d", i);
+
+		(void)world_add_node(nodes, name);
+	}
+	world_add_group(nodes, "inner", "n20-n40000");
+	world_add_group(nodes, "outer", "n2,inner");
+	world_add_group(nodes, "circle", "n1-n30000,circle");
+	source = world_source(nodes);
+	source.missing = ignore_missing;
+	whole_rc = noderange_evaluate(&source, long_texts[_i], &whole, &expected);
+	source.progress = noderange_progress_new();
+	ck_assert_int_eq(noderange_evaluate(&source, long_texts[_i], &pieced, &err), -EAGAIN);
+	source.epoch++;
+	do {
+		CLEANUP(freep) char *copy = xstrdup(long_texts[_i]);
+
+		rc = noderange_evaluate(&source, copy, &pieced, &err);
+	} while (rc == -EAGAIN);
+	noderange_progress_free(source.progress);
+	ck_assert_int_eq(rc, whole_rc);
+	ck_assert_str_eq(err.text, expected.text);
+	ck_assert_uint_eq(bitset_count(&pieced), bitset_count(&whole));
+	bitset_subtract(&pieced, &whole);
+	ck_assert(bitset_empty(&pieced));
+}
+END_TEST
+
+START_TEST(an_expansion_in_pieces_has_the_same_result)
+{
+	struct noderange_progress *progress = noderange_progress_new();
+	CLEANUP(noderange_names_done) struct noderange_names whole = {NULL}, pieced = {NULL};
+	size_t same = 0;
+	int rc;
+
+	ck_assert_int_eq(noderange_expand_piece(progress, long_texts[_i], &pieced, NULL), -EAGAIN);
+	do
+		rc = noderange_expand_piece(progress, long_texts[_i], &pieced, NULL);
+	while (rc == -EAGAIN);
+	noderange_progress_free(progress);
+	ck_assert_int_eq(rc, noderange_expand(long_texts[_i], &whole, NULL));
+	ck_assert_uint_eq(pieced.n, whole.n);
+	while (same < whole.n && text_eq(pieced.at[same], whole.at[same]))
+		same++;
+	ck_assert_uint_eq(same, whole.n);
+}
+END_TEST
+
+static int expand_pieces(struct noderange_progress *progress, unsigned most)
+{
+	CLEANUP(noderange_names_done) struct noderange_names names = {NULL};
+	int rc = -EAGAIN;
+
+	while (most-- > 0 && rc == -EAGAIN)
+		rc = noderange_expand_piece(progress, "n1-n100000", &names, NULL);
+	return rc;
+}
+
+START_TEST(long_lists_are_made_one_at_a_time)
+{
+	struct noderange_progress *first = noderange_progress_new();
+	struct noderange_progress *second = noderange_progress_new();
+
+	ck_assert_int_eq(expand_pieces(first, 3), -EAGAIN);
+	ck_assert_int_eq(expand_pieces(second, 100), -EAGAIN);
+	ck_assert_int_eq(expand_pieces(first, 100), 0);
+	ck_assert_int_eq(expand_pieces(second, 1), -EAGAIN);
+	ck_assert_int_eq(expand_pieces(first, 100), -EAGAIN);
+	noderange_progress_free(second);
+	ck_assert_int_eq(expand_pieces(first, 100), 0);
+	noderange_progress_free(first);
+}
+END_TEST
+
 static Suite *limits_suite(void)
 {
 	Suite *suite = suite_create("noderange limits");
@@ -400,6 +503,11 @@ static Suite *limits_suite(void)
 	tcase_add_test(tc, what_is_too_large_is_refused_at_once);
 	tcase_add_loop_test(tc, what_is_just_not_too_large_is_taken, 0, SUITE_STEP > 1 ? 2 : 6);
 	tcase_add_loop_test(tc, names_are_in_counting_order_and_each_once, 0, 11);
+	tcase_add_loop_test(
+		tc, an_evaluation_in_pieces_has_the_same_result, 0, ARRAY_SIZE(long_texts));
+	tcase_add_loop_test(
+		tc, an_expansion_in_pieces_has_the_same_result, 0, ARRAY_SIZE(long_texts));
+	tcase_add_test(tc, long_lists_are_made_one_at_a_time);
 	tcase_add_loop_test(tc, an_error_points_at_its_place, 0, ARRAY_SIZE(errors));
 	suite_add_tcase(suite, tc);
 	tc = tcase_create("nodes");
