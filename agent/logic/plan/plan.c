@@ -54,6 +54,8 @@ void plan_free(struct plan *plan)
 	plan_claiming_free(plan->claiming);
 	plan_names_done(&plan->notes);
 	noderange_names_done(&plan->range);
+	plan_names_done(&plan->by_noderange);
+	plan_names_done(&plan->by_candidates);
 	plan_names_done(&plan->names);
 	free(plan->requests);
 	free(plan->jobs);

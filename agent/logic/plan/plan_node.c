@@ -352,9 +352,14 @@ int plan_new_node_lock(struct plan **ret, const struct db *db, struct plan_piece
 	return 0;
 }
 
-static int plan_node_expand(const char *text, struct noderange_names *ret, struct err *err)
+static int plan_node_expand(
+	struct plan_pieces *pieces, const char *text, struct noderange_names *ret, struct err *err)
 {
-	if (noderange_expand(text, ret, err) < 0) {
+	int rc = noderange_expand_piece(pieces ? pieces->noderange : NULL, text, ret, err);
+
+	if (rc == -EAGAIN)
+		return rc;
+	if (rc < 0) {
 		/* for a single name, report what is wrong with the name */
 		if (!strpbrk(text, " \t,-:+[]()@~=<>"))
 			(void)!name_object_check(text, "node", err);
@@ -451,7 +456,7 @@ int plan_new_node_create(struct plan **ret, const struct db *db, struct plan_pie
 	plan = plan_alloc(&node_create_kind);
 	plan->create = true;
 	rc = one ? plan_node_add_name(plan, names, err)
-		 : plan_node_expand(names, &plan->range, err);
+		 : plan_node_expand(pieces, names, &plan->range, err);
 	if (rc < 0)
 		return rc;
 	natsort_sort((const char **)plan->range.at, plan->range.n);

@@ -47,6 +47,7 @@ struct plan_mentions {
 		bool named;
 	} seen[PLAN_MENTIONS_TEXTS];
 	size_t n_seen;
+	size_t work; /* names and bytes of the evaluated texts; a piece ends after NAMES_MAX */
 };
 
 static void plan_mentions_on_name(const char *name, void *arg)
@@ -54,6 +55,7 @@ static void plan_mentions_on_name(const char *name, void *arg)
 	struct plan_mentions *mentions = arg;
 	uint32_t number;
 
+	mentions->work++;
 	mentions->named |= text_eq(name, mentions->group) ||
 			   (db_node_find(mentions->db, name, &number) &&
 				   bitset_has(&mentions->nodes, number)) ||
@@ -68,6 +70,7 @@ static bool plan_mentions_in_text(struct plan_mentions *mentions, const char *te
 		if (text_eq(mentions->seen[i].text, text))
 			return mentions->seen[i].named;
 	mentions->named = false;
+	mentions->work += strlen(text);
 	noderange_each_name(text, NAMES_MAX, plan_mentions_on_name, mentions);
 	if (mentions->n_seen < ARRAY_SIZE(mentions->seen)) {
 		mentions->seen[mentions->n_seen].text = text;
@@ -101,28 +104,38 @@ static char *plan_notes_list_names(const struct plan_names *names)
 	return text;
 }
 
-/* Notes groups whose noderange mentions a deleted object, and is therefore invalid from now on. */
-static void plan_notes_about_groups(
-	struct plan *plan, struct plan_mentions *mentions, const char *what)
+/* Finds the groups whose noderange mentions a deleted object, and those whose candidates mention a deleted group. */
+static int plan_notes_find_groups(struct plan *plan, struct plan_mentions *mentions)
 {
-	CLEANUP(plan_names_done) struct plan_names names = {0};
 	CLEANUP(freep) uint32_t *groups = NULL;
-	CLEANUP(freep) char *list = NULL;
 	size_t n = db_groups_sorted(mentions->db, &groups);
 
-	for (size_t i = 0; i < n; i++) {
-		const char *text = db_group_noderange(mentions->db, groups[i]);
+	for (; plan->groups_searched < n; plan->groups_searched++) {
+		uint32_t group = groups[plan->groups_searched];
+		const char *name = db_group_name(mentions->db, group);
+		const char *text = db_group_noderange(mentions->db, group);
 
-		if (*text && !text_eq(db_group_name(mentions->db, groups[i]), plan->group) &&
-			plan_mentions_in_text(mentions, text))
-			plan_names_add(&names, db_group_name(mentions->db, groups[i]));
+		if (mentions->work >= NAMES_MAX)
+			return -EAGAIN;
+		if (*text && !text_eq(name, plan->group) && plan_mentions_in_text(mentions, text))
+			plan_names_add(&plan->by_noderange, name);
+		if (mentions->group && plan_mentions_by(mentions, false, group))
+			plan_names_add(&plan->by_candidates, name);
 	}
-	if (!names.n)
+	return 0;
+}
+
+/* Notes groups whose noderange mentions a deleted object, and is therefore invalid from now on. */
+static void plan_notes_about_groups(struct plan *plan, const char *what)
+{
+	CLEANUP(freep) char *list = NULL;
+
+	if (!plan->by_noderange.n)
 		return;
-	list = plan_notes_list_names(&names);
+	list = plan_notes_list_names(&plan->by_noderange);
 	plan_names_addf(&plan->notes,
 		"The noderange of %s %s names %s: it is invalid until you set it again",
-		names.n == 1 ? "group" : "groups", list, what);
+		plan->by_noderange.n == 1 ? "group" : "groups", list, what);
 }
 
 /* Adds nodes whose own candidates mention the group to plan->names. plan->made counts the node
@@ -133,8 +146,8 @@ static int plan_notes_find_candidates(struct plan *plan, struct plan_mentions *m
 	uint32_t node;
 
 	while (bitset_next(db_nodes(mentions->db), (uint32_t)plan->made, &node)) {
-		if (node >= end) {
-			plan->made = end;
+		if (node >= end || mentions->work >= NAMES_MAX) {
+			plan->made = node;
 			return -EAGAIN;
 		}
 		if (plan_mentions_by(mentions, true, node))
@@ -144,29 +157,20 @@ static int plan_notes_find_candidates(struct plan *plan, struct plan_mentions *m
 	return 0;
 }
 
-static void plan_notes_about_candidates(
-	struct plan *plan, struct plan_mentions *mentions, const char *what)
+static void plan_notes_about_candidates(struct plan *plan, const char *what)
 {
-	CLEANUP(plan_names_done) struct plan_names of_groups = {0};
-	const struct plan_names *of_nodes = &plan->names;
-	CLEANUP(freep) uint32_t *groups = NULL;
+	const struct plan_names *of_groups = &plan->by_candidates, *of_nodes = &plan->names;
 	CLEANUP(freep) char *these = NULL;
 	CLEANUP(freep) char *those = NULL;
-	const struct db *db = mentions->db;
-	size_t n = db_groups_sorted(db, &groups);
 
-	for (size_t i = 0; i < n; i++) {
-		if (plan_mentions_by(mentions, false, groups[i]))
-			plan_names_add(&of_groups, db_group_name(db, groups[i]));
-	}
-	if (!of_groups.n && !of_nodes->n)
+	if (!of_groups->n && !of_nodes->n)
 		return;
-	these = plan_notes_list_names(&of_groups);
+	these = plan_notes_list_names(of_groups);
 	those = plan_notes_list_names(of_nodes);
 	plan_names_addf(&plan->notes,
 		DB_CANDIDATES
 		" of %s%s%s%s%s names %s: it yields no candidate until you set it again",
-		of_groups.n ? "group " : "", these, of_groups.n && of_nodes->n ? " and " : "",
+		of_groups->n ? "group " : "", these, of_groups->n && of_nodes->n ? " and " : "",
 		of_nodes->n ? "node " : "", those, what);
 }
 
@@ -175,12 +179,13 @@ int plan_note_group_gone(struct plan *plan, const struct db *db, struct err *err
 	struct plan_mentions mentions = {.db = db, .group = plan->group};
 	CLEANUP(freep) char *what = NULL;
 
-	if (plan_notes_find_candidates(plan, &mentions) < 0)
+	if (plan_notes_find_candidates(plan, &mentions) < 0 ||
+		plan_notes_find_groups(plan, &mentions) < 0)
 		return -EAGAIN;
 	what = plan->to ? xasprintf("%s, which is %s now", plan->group, plan->to)
 			: xasprintf("%s, which is gone", plan->group);
-	plan_notes_about_groups(plan, &mentions, what);
-	plan_notes_about_candidates(plan, &mentions, what);
+	plan_notes_about_groups(plan, what);
+	plan_notes_about_candidates(plan, what);
 	return 0;
 }
 
@@ -188,16 +193,19 @@ int plan_note_nodes_gone(struct plan *plan, const struct db *db, struct err *err
 {
 	struct plan_mentions mentions = {.db = db};
 	uint32_t node;
+	int rc;
 
 	for (size_t i = 0; i < plan->n_jobs; i++) {
 		if (db_node_find(db, plan->jobs[i].object, &node))
 			bitset_add(&mentions.nodes, node);
 	}
-	plan_notes_about_groups(plan, &mentions,
-		plan->n_jobs == 1 ? "this node, which is gone"
-				  : "some of these nodes, which are gone");
+	rc = plan_notes_find_groups(plan, &mentions);
+	if (rc == 0)
+		plan_notes_about_groups(plan, plan->n_jobs == 1
+						      ? "this node, which is gone"
+						      : "some of these nodes, which are gone");
 	bitset_done(&mentions.nodes);
-	return 0;
+	return rc;
 }
 
 /* ---- names of both a node and a group ---- */
@@ -283,6 +291,8 @@ int plan_note_missing(struct plan *plan, const struct db *db, struct err *err UN
 
 /* The number of nodes whose own candidates are checked; most nodes have the same ones. */
 #define NODES_MAX 65536
+/* The search has no pieces, so it gives up after this much of plan_mentions.work. */
+#define SEARCH_WORK_MAX (8 * NAMES_MAX)
 
 /* ---- names that are not those of members ---- */
 
@@ -352,12 +362,12 @@ static const char *find_candidates_naming(struct plan_mentions *left)
 	size_t n = db_groups_sorted(left->db, &groups), looked = 0;
 	uint32_t node;
 
-	for (size_t i = 0; i < n; i++) {
+	for (size_t i = 0; i < n && left->work < SEARCH_WORK_MAX; i++) {
 		if (plan_mentions_by(left, false, groups[i]))
 			return db_group_name(left->db, groups[i]);
 	}
 	bitset_foreach (node, db_nodes(left->db)) {
-		if (looked++ == NODES_MAX)
+		if (looked++ == NODES_MAX || left->work >= SEARCH_WORK_MAX)
 			break;
 		if (plan_mentions_by(left, true, node))
 			return db_node_name(left->db, node);

@@ -201,7 +201,10 @@ struct plan {
 	unsigned stage;
 	unsigned rounds; /* repetitions of the present stage */
 	bool ended;
-	bool retried;	     /* a condition was false */
+	bool retried; /* a condition was false */
+	/* The groups that mention a deleted object, among the first groups_searched ones: see plan_notes_find_groups(). */
+	struct plan_names by_noderange, by_candidates;
+	size_t groups_searched;
 	size_t longest_name; /* see plan_node_measure_names() */
 	char *stopped;	     /* reason given to plan_stop() */
 	char *why;	     /* reason of the first failure */

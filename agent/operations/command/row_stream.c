@@ -129,14 +129,17 @@ static bool copy_is_awaited(struct command *cmd, bool late)
 	return true;
 }
 
-static void readable_ready(struct command *cmd, bool late)
+static bool copy_is_starting(const struct command *cmd)
 {
 	const struct api_database *d = database_api(cmd->env->database);
+
+	return d->starting(d->arg);
+}
+
+static void readable_go(struct command *cmd)
+{
 	struct err err = {""};
 
-	if (d->starting(d->arg) && copy_is_awaited(cmd, late))
-		return;
-	command_waited(cmd);
 	if (!command_db(cmd, &err))
 		command_fail(cmd, err.text);
 	else if (cmd->writes)
@@ -145,9 +148,22 @@ static void readable_ready(struct command *cmd, bool late)
 		cmd->go(cmd);
 }
 
+static void readable_ready(struct command *cmd, bool late)
+{
+	if (copy_is_starting(cmd) && copy_is_awaited(cmd, late))
+		return;
+	command_waited(cmd);
+	/* All commands that have waited get here in the same callback. */
+	command_later(cmd, readable_go);
+}
+
 void command_when_readable(struct command *cmd, command_step_fn *go)
 {
-	copy_wait(cmd, readable_ready, go);
+	cmd->go = go;
+	if (copy_is_starting(cmd))
+		copy_wait(cmd, readable_ready, go);
+	else
+		readable_go(cmd);
 }
 
 void command_when_writable(struct command *cmd, command_step_fn *go)

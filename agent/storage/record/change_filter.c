@@ -11,9 +11,12 @@
 #include "noderange/noderange_progress.h"
 #include "record/history.h"
 
+#define NAMES_PER_PIECE 8192
+
 void change_filter_done(struct change_filter *f)
 {
 	noderange_list_done(&f->names);
+	noderange_names_done(&f->expanded);
 	noderange_progress_free(f->progress);
 }
 
@@ -39,34 +42,68 @@ static bool filter_ignore_missing(const void *arg UNUSED, const char *name UNUSE
 	return true;
 }
 
-int change_filter_select(
-	struct change_filter *f, const struct db *db, const char *noderange, struct err *err)
+static int filter_evaluate(struct change_filter *f, const char *noderange, struct err *err)
 {
 	CLEANUP(bitset_done) struct bitset nodes = BITSET_INIT;
-	struct noderange_source source = db_noderange_source(db);
-	struct noderange_names named = {.n = 0};
+	struct noderange_source source = db_noderange_source(f->db);
 	uint32_t node;
 	int rc;
 
-	if (!f->progress)
-		f->progress = noderange_progress_new();
 	source.progress = f->progress;
 	source.missing = filter_ignore_missing;
 	source.complete = true;
 	rc = noderange_evaluate(&source, noderange, &nodes, err);
 	if (rc < 0)
 		return rc == -EAGAIN ? rc : err_wrap(err, rc, "Invalid Noderange");
+	bitset_foreach (node, &nodes)
+		filter_add(f, db_node_name(f->db, node));
+	filter_add_former(noderange, f);
+	f->step = CHANGE_FILTER_EXPAND;
+	return -EAGAIN;
+}
+
+/* Only the expansion applies exclusions to former nodes, but it refuses filters and patterns. */
+static int filter_expand(struct change_filter *f, const char *noderange)
+{
+	int rc = noderange_expand_piece(f->progress, noderange, &f->expanded, NULL);
+
+	if (rc != -EAGAIN)
+		f->step = rc == 0 ? CHANGE_FILTER_COPY : CHANGE_FILTER_MENTION;
+	return -EAGAIN;
+}
+
+static int filter_copy(struct change_filter *f)
+{
+	size_t end = MIN(f->copied + NAMES_PER_PIECE, f->expanded.n);
+
+	for (; f->copied < end; f->copied++)
+		filter_add_former(f->expanded.at[f->copied], f);
+	if (f->copied < f->expanded.n)
+		return -EAGAIN;
+	noderange_names_done(&f->expanded);
+	return 0;
+}
+
+int change_filter_select(
+	struct change_filter *f, const struct db *db, const char *noderange, struct err *err)
+{
+	if (!f->progress)
+		f->progress = noderange_progress_new();
 	f->by_name = true;
 	f->db = db;
-	bitset_foreach (node, &nodes)
-		filter_add(f, db_node_name(db, node));
-	filter_add_former(noderange, f);
-	/* Only the expansion applies exclusions to former nodes, but it refuses filters and patterns. */
-	if (noderange_expand(noderange, &named, NULL) < 0)
-		noderange_each_name(noderange, NODERANGE_NAMES_MAX, filter_add_former, f);
-	for (size_t i = 0; i < named.n; i++)
-		filter_add_former(named.at[i], f);
-	noderange_names_done(&named);
+	switch (f->step) {
+	case CHANGE_FILTER_EVALUATE:
+		return filter_evaluate(f, noderange, err);
+	case CHANGE_FILTER_EXPAND:
+		return filter_expand(f, noderange);
+	case CHANGE_FILTER_COPY:
+		return filter_copy(f);
+	case CHANGE_FILTER_MENTION:
+		break;
+	}
+	if (noderange_each_name_piece(
+		    f->progress, noderange, NODERANGE_NAMES_MAX, filter_add_former, f))
+		return -EAGAIN;
 	return 0;
 }
 

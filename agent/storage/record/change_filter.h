@@ -8,15 +8,25 @@
 
 #include "base/err.h"
 #include "base/macros.h"
+#include "noderange/noderange.h"
 #include "noderange/noderange_list.h"
 
 struct db;
 struct history_entry;
-struct noderange_progress;
+
+enum change_filter_step {
+	CHANGE_FILTER_EVALUATE, /* selects among the nodes that exist */
+	CHANGE_FILTER_EXPAND,	/* lists the names in the noderange */
+	CHANGE_FILTER_COPY,	/* takes those that are no nodes */
+	CHANGE_FILTER_MENTION,	/* the same for a noderange that cannot be expanded */
+};
 
 struct change_filter {
 	struct noderange_list names; /* of nodes and groups, also of those that exist no longer */
 	struct noderange_progress *progress;
+	enum change_filter_step step;
+	struct noderange_names expanded;
+	size_t copied;	    /* of these */
 	const char *member; /* only changes that were asked for there; NULL: all */
 	bool by_name;
 	const struct db *db; /* valid during change_filter_select() only */
