@@ -211,8 +211,7 @@ def test_the_jobs_of_the_real_confluent(worlds, tmp_path):
     at_debug_socket(mgt2.confluent.home, f"exec({old_pyghmi!r}, {{}})\n")
     mgt2.system.run("python3", "-c", PREPARE_IMPORT)
     mgt2.confluent.run("mkdir", "-p", "/var/lib/confluent/public")
-    wait_until(lambda: ok(mgt1.agent, "status", "--can-stop", "mgt2", "--force"), 60, "both to be in service")
-    ok(mgt1.agent, "status", "--can-stop", "mgt2")
+    wait_until(lambda: ok(mgt1.agent, "status", "--can-stop", "mgt2"), 90, "confluent to finish with the new nodes")
 
     with stalled_bmc(site.outside, tmp_path):
         for path, file in ((f"/nodes/r1/{FIRMWARE}", "/opt/image.iso"), (f"/nodes/r50/{MEDIA}/", "/opt/image.iso"),
