@@ -21,6 +21,7 @@
 #include "base/text.h"
 #include "command/order_change.h"
 #include "etcd/sync.h"
+#include "hardware/hardware.h"
 #include "identity/identity.h"
 #include "io/clock.h"
 #include "member/member.h"
@@ -203,7 +204,8 @@ static void orders_resumed(struct command *cmd)
 	CLEANUP(json_freep) json *warnings = json_new_array();
 
 	for (unsigned i = 0; i < MIN(n, ROSTER_MAX); i++) {
-		if (!history_shutdown(cmd->env->parts->history, offline[i]))
+		if (hardware_is_followed(cmd->env->parts->hardware) &&
+			!history_shutdown(cmd->env->parts->history, offline[i]))
 			command_note(warnings,
 				"%s is offline. If it is only cut off, it keeps its consoles open "
 				"until it "
