@@ -361,7 +361,8 @@ def test_a_member_that_is_killed_during_the_barrier_leaves_the_node_armed(worlds
         with pytest.raises(Refused):
             handshake.read_answer()
     assert stored(two, "k1", "deployment.apiarmed") == "once"
-    key = wait_until(lambda: ask(two, "k1", timeout=1), 20, "a key from the other member")
+    # An agent without a bridge waits 30 s for one.
+    key = wait_until(lambda: ask(two, "k1", timeout=1), 60, "a key from the other member")
     assert key == stored(two, "k1", "crypted.selfapikey") and stored(two, "k1", "deployment.apiarmed") == ""
 
 

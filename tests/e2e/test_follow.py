@@ -474,11 +474,12 @@ def test_the_deadline_of_the_last_run_does_not_end_a_confluent_that_starts(follo
     assert server.agent.process.term() == 0
     server.process("confluent").expected_exit = True
     server.process("confluent").kill()
+    left = deadline()
     starting = Process("starting", [sys.executable, "-c", "import signal; signal.pause()"])
     try:
         server.group.add(starting)
         server.agent.start()
-        wait_until(lambda: not deadline(), DEADLINE, "the deadline to be gone")
+        wait_until(lambda: not 0 < deadline() <= left, DEADLINE, "the deadline to be gone or later")
         assert starting.running
     finally:
         starting.kill()

@@ -22,7 +22,8 @@ def make_shared(shared_worlds):
 def make_site(shared):
     """mgt2 has the console of n2. No test may cost a confluent."""
     shared.serving()
-    shared.run("nodeattrib n1-n3 collective.manager=mgt{n1}")
+    for number in (1, 2, 3):
+        shared.run(f"nodeattrib n{number} collective.manager=mgt{number}")
     shared.wait_for_consoles()
     yield shared
     shared.heal()

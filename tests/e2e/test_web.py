@@ -196,6 +196,9 @@ def test_a_member_without_its_confluent_does_not_serve_and_fails_over(world):
         mgt3.config["hardware"]["delay"] = 5
         listen(mgt3)
         wait_health(mgt3, 200, "ok")
+        # A program that the agent has never reached is not missed.
+        remembered = os.path.join(mgt3.config["paths"]["state_dir"], "hardware")
+        wait_until(lambda: os.path.exists(remembered), 30, "the agent to have reached the program")
         world.hardware["mgt3"].process.kill()
         wait_health(mgt3, 503, "confluent on this member is out of service")
         wait_metrics(mgt1, {"serving": 1, "failovers_total": 1, 'member_nodes{member="mgt3"}': 0})

@@ -7,11 +7,16 @@
 #include "channel/channel.h"
 #include "channel/subject.h"
 #include "core/roster.h"
+#include "identity/identity.h"
+#include "identity/runtime.h"
+#include "member/last_known.h"
 #include "member/member.h"
 #include "record/history.h"
+#include "record/records.h"
 
 struct failsafe {
-	const struct member *member;
+	const struct runtime *rt;
+	struct member *member;
 	struct channel *channel;
 	struct list questions; /* of the present round */
 	usec_t asked_at, shared_at;
@@ -58,21 +63,45 @@ static void question_ask(struct failsafe *failsafe, const char *member, int64_t 
 		question_on_answer(rc, "", NULL, q);
 }
 
+struct round {
+	struct failsafe *failsafe;
+	int64_t revision;
+	unsigned eligible; /* this member counts too */
+};
+
+static void round_add(struct round *round, const char *member)
+{
+	round->eligible++;
+	if (!text_eq(member, member_name(round->failsafe->member)))
+		question_ask(round->failsafe, member, round->revision);
+}
+
+static void round_on_last_known(const struct member_record *record, void *arg)
+{
+	if (!record->nonvoting)
+		round_add(arg, record->name);
+}
+
 void failsafe_poll(struct failsafe *failsafe, int64_t revision, usec_t now)
 {
 	const struct roster *roster = member_roster(failsafe->member);
-	const struct roster_member *members[ROSTER_MAX];
-	unsigned n = roster_list(roster, ROSTER_VOTING, NULL, members, ROSTER_MAX);
+	struct round round = {.failsafe = failsafe, .revision = revision};
 
-	/* Without any such member the registry is not known. */
-	if (n == 0 || !list_empty(&failsafe->questions))
+	if (!list_empty(&failsafe->questions))
 		return;
 	failsafe->asked_at = now;
-	for (unsigned i = 0; i < MIN(n, ROSTER_MAX); i++) {
-		if (!text_eq(members[i]->name, member_name(failsafe->member)))
-			question_ask(failsafe, members[i]->name, revision);
+	if (roster_complete(roster)) {
+		const struct roster_member *members[ROSTER_MAX];
+		unsigned n = roster_list(roster, ROSTER_VOTING, NULL, members, ROSTER_MAX);
+
+		for (unsigned i = 0; i < MIN(n, ROSTER_MAX); i++)
+			round_add(&round, members[i]->name);
+	} else {
+		last_known_members(member_replica(failsafe->member), failsafe->rt->identity->bundle,
+			NULL, round_on_last_known, &round);
 	}
-	if (list_empty(&failsafe->questions) && failsafe->asked_at)
+	/* Without any such member the registry is not known. */
+	if (round.eligible && list_empty(&failsafe->questions) && failsafe->asked_at)
 		failsafe->shared_at = now;
 }
 
@@ -97,10 +126,12 @@ int failsafe_accept(const struct member *member, const struct history *history,
 	return 0;
 }
 
-struct failsafe *failsafe_new(const struct member *member, struct channel *channel)
+struct failsafe *failsafe_new(
+	const struct runtime *rt, struct member *member, struct channel *channel)
 {
 	struct failsafe *failsafe = xcalloc(1, sizeof(*failsafe));
 
+	failsafe->rt = rt;
 	failsafe->member = member;
 	failsafe->channel = channel;
 	list_init(&failsafe->questions);

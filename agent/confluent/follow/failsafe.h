@@ -1,5 +1,5 @@
 /*
- * struct failsafe: finds out whether an outage is shared. While no member that may lead has quorum, nobody can move nodes, so a
+ * struct failsafe: finds out whether an outage is shared. While no member eligible to lead has quorum, nobody can move nodes, so a
  * member without a lease keeps its consoles (follow/permit.h).
  *
  * A question is a stream of the channel without any bytes, with the revision of the asker's cache:
@@ -23,11 +23,13 @@ struct failsafe;
 struct history;
 struct link_stream;
 struct member;
+struct runtime;
 
 /* Both must outlive it. */
-struct failsafe *failsafe_new(const struct member *member, struct channel *channel);
+struct failsafe *failsafe_new(
+	const struct runtime *rt, struct member *member, struct channel *channel);
 void failsafe_free(struct failsafe *failsafe); /* NULL is fine */
-/* Asks all other members that may lead, unless answers to the last round are still to come. */
+/* Asks all other members eligible to lead, unless answers to the last round are still to come. */
 void failsafe_poll(struct failsafe *failsafe, int64_t revision, usec_t now);
 /* When the last round began in which all of them had no quorum; 0: there was none. */
 usec_t failsafe_shared_at(const struct failsafe *failsafe);

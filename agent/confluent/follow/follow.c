@@ -649,7 +649,7 @@ static void follow_instruct_guard(struct follow *f)
 	f->deadline = deadline;
 	if (!p->kill)
 		return;
-	log_warning("hardware", "the guard is told to kill confluent: %s", p->kill);
+	log_warning("hardware", "the guard will kill confluent: %s", p->kill);
 	guard_kill(f->config.guard, p->kill);
 	/* The end of this connection proves that confluent has ended, also if there is no guard. */
 	if (p->sm.state == PERMIT_ORPHANED)
@@ -874,7 +874,7 @@ struct supply follow_supply(const struct supply_config *supply, void *arg)
 	f->started_at = f->unlinked_at = f->since = loop_now(supply->loop);
 	f->facts.ttl = f->config.rt->conf->member.ttl;
 	permit_init(&f->permit, f->started_at, follow_on_permit_moved, f);
-	f->failsafe = failsafe_new(f->config.member, f->config.channel);
+	f->failsafe = failsafe_new(f->config.rt, f->config.member, f->config.channel);
 	overlap_init(&f->overlap);
 	f->report = report_new(supply->loop, "hardware", 0);
 	f->warnings = report_new(supply->loop, "hardware", 0);

@@ -1,6 +1,4 @@
 agent_libagent_a_SOURCES += \
-	agent/helpers/bridge/allow.c agent/helpers/bridge/allow.h \
-	agent/helpers/bridge/status.c agent/helpers/bridge/status.h \
 	%D%/failsafe.c %D%/failsafe.h \
 	%D%/follow.c %D%/follow.h \
 	%D%/hello.c %D%/hello.h \

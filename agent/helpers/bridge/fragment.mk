@@ -1,4 +1,5 @@
 agent_libagent_a_SOURCES += \
+	%D%/allow.c %D%/allow.h \
 	%D%/bridge.c %D%/bridge.h \
 	%D%/bridge_private.h \
 	%D%/commit.c \
@@ -13,4 +14,5 @@ agent_libagent_a_SOURCES += \
 	%D%/pack.c %D%/pack.h \
 	%D%/peer.c %D%/peer.h \
 	%D%/splice.c \
+	%D%/status.c %D%/status.h \
 	%D%/translate.c %D%/translate.h

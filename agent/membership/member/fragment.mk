@@ -6,6 +6,7 @@ agent_libagent_a_SOURCES += \
 	%D%/firewall.c %D%/firewall.h \
 	%D%/founder.c %D%/founder.h \
 	%D%/joiner.c %D%/joiner.h \
+	%D%/last_known.c %D%/last_known.h \
 	%D%/member.c %D%/member.h \
 	%D%/member_channel.c %D%/member_channel.h \
 	%D%/member_log.c %D%/member_log.h \

@@ -9,6 +9,7 @@
 #include "copy/replica.h"
 #include "core/roster.h"
 #include "identity/identity.h"
+#include "member/last_known.h"
 #include "member/member.h"
 #include "model/keys.h"
 #include "record/records.h"
@@ -28,33 +29,21 @@ static const struct roster_member *find_key(const struct roster *roster, const c
 
 /* Looks for a member in the copy of the registry, by name or by key. */
 struct copy_search {
-	const struct bundle *bundle;
-	const char *name, *key;
+	const char *key;
 	struct channel_member *ret;
 	bool found;
 };
 
-static void copy_search_on_key(const struct store_kv *kv, void *arg)
+static void copy_search_on_member(const struct member_record *record, void *arg)
 {
-	static const char folder[] = KEY_MEMBERS;
-	const size_t skip = sizeof(folder) - 1;
 	struct copy_search *search = arg;
-	struct member_record record;
-	char name[NAME_MAX_LEN + 1];
 
-	if (search->found || kv->key_len <= skip || kv->key_len - skip >= sizeof(name) ||
-		memcmp(kv->key, folder, skip) != 0)
+	if (search->found || (search->key && !text_eq(record->key, search->key)))
 		return;
-	snprintf(name, sizeof(name), "%.*s", (int)(kv->key_len - skip), kv->key + skip);
-	if ((search->name && !text_eq(name, search->name)) ||
-		member_record_decode(
-			&record, name, kv->value, kv->value_len, search->bundle, NULL) < 0 ||
-		(search->key && !text_eq(record.key, search->key)))
-		return;
-	snprintf(search->ret->name, sizeof(search->ret->name), "%s", record.name);
-	snprintf(search->ret->address, sizeof(search->ret->address), "%s", record.address);
-	snprintf(search->ret->key, sizeof(search->ret->key), "%s", record.key);
-	search->ret->port = record.port;
+	snprintf(search->ret->name, sizeof(search->ret->name), "%s", record->name);
+	snprintf(search->ret->address, sizeof(search->ret->address), "%s", record->address);
+	snprintf(search->ret->key, sizeof(search->ret->key), "%s", record->key);
+	search->ret->port = record->port;
 	search->ret->forwarded = false;
 	search->found = true;
 }
@@ -63,14 +52,14 @@ static bool on_find(const char *name, const char *key, struct channel_member *re
 {
 	const struct member_channel_config *config = arg;
 	const struct roster *roster = member_roster(config->member);
-	struct copy_search search = {
-		.bundle = config->rt->identity->bundle, .name = name, .key = key, .ret = ret};
+	struct copy_search search = {.key = key, .ret = ret};
 	const struct roster_member *found;
 	bool active;
 
 	/* etcd has not answered since the start: the last known registry is on disk */
 	if (!roster_complete(roster)) {
-		replica_each_other(member_replica(config->member), copy_search_on_key, &search);
+		last_known_members(member_replica(config->member), config->rt->identity->bundle,
+			name, copy_search_on_member, &search);
 		return search.found;
 	}
 	found = key ? find_key(roster, key) : roster_find(roster, name);

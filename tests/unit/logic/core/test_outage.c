@@ -167,6 +167,17 @@ START_TEST(a_slow_start_is_no_fault_and_ends_when_the_program_works)
 }
 END_TEST
 
+START_TEST(a_start_that_outlasts_the_delay_is_not_killed)
+{
+	facts.starting = true;
+	run(false, facts.delay + S(30));
+	ck_assert(outage.suspended && !outage.kill);
+	facts.starting = false;
+	run(false, S(1));
+	ck_assert(outage.kill);
+}
+END_TEST
+
 START_TEST(a_repaired_program_counts_as_starting_unless_it_has_crashed_again)
 {
 	run(false, S(20));
@@ -200,6 +211,7 @@ static Suite *outage_suite(void)
 	tcase_add_test(tc, a_restart_of_the_agent_neither_ends_an_outage_nor_prolongs_it);
 	tcase_add_test(tc, a_short_delay_shortens_the_grace_time);
 	tcase_add_test(tc, a_slow_start_is_no_fault_and_ends_when_the_program_works);
+	tcase_add_test(tc, a_start_that_outlasts_the_delay_is_not_killed);
 	tcase_add_test(tc, a_repaired_program_counts_as_starting_unless_it_has_crashed_again);
 	suite_add_tcase(suite, tc);
 	return suite;
