@@ -445,6 +445,9 @@ const char *client_remedy(const char *text)
 		{"'drain_stop' is not an operation of the collective",
 			" (the running collectived is older than this command: restart "
 			"collectived)"},
+		{"'undrain_stop' is not an operation of the collective",
+			" (the running collectived is older than this command: restart "
+			"collectived)"},
 		{"'assign' is not an operation of the collective",
 			" (the running collectived is older than this command: restart "
 			"collectived, or use collective claim)"},

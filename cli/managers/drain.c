@@ -77,10 +77,8 @@ int run_drain(struct call *call)
 
 int run_undrain(struct call *call)
 {
-	json *request = command_request("undrain");
+	json *request = command_request(call_option(call, "stop") ? "undrain_stop" : "undrain");
 
 	json_set_str(request, "member", call->args[0]);
-	if (call_option(call, "stop"))
-		json_set_bool(request, "stop", true);
 	return command_status(call, request);
 }

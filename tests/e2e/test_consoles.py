@@ -203,6 +203,25 @@ def test_a_console_follows_its_node(following, screens):
     work(screens, second)
 
 
+@pytest.mark.real_confluent
+def test_a_console_that_was_closed_after_the_grace_says_so_and_returns(following, screens):
+    manager = following.servers[1]
+    manager.agent.config["hardware"]["grace"] = 0
+    manager.agent.restart()
+    following.serving()
+    screens.append(Screen(WebConsole(manager)))
+    show_output(screens, manager)
+    manager.agent.stop()
+    try:
+        wait_until(lambda: screens[-1].shows("this console is suspended"), DEADLINE, "the explanation")
+    finally:
+        manager.agent.cont()
+    del manager.agent.config["hardware"]["grace"]
+    manager.agent.restart()
+    following.serving()
+    work(screens, manager)
+
+
 def test_a_console_returns_from_a_manager_of_the_last_release(following, screens):
     manager = following.servers[1]
     agent = released.use_released(manager.agent, release=released.LAST)

@@ -2,6 +2,8 @@
 
 import pytest
 
+from harness import released
+from harness.findings import wait_finding, wait_no_finding
 from harness.following import DEADLINE
 from harness.guard import boottime
 from harness.shipped import ShippedSite
@@ -88,6 +90,25 @@ def test_the_bridge_closes_the_consoles_and_disarms_the_guard_while_the_agent_ha
         assert guard_deadline(server) > boottime()
         server.has_consoles()
         wait_until(lambda: guard_deadline(server) == 0, DEADLINE, "the guard to be disarmed")
+
+
+@pytest.mark.takes(25)
+def test_the_bridge_of_the_last_release_keeps_consoles_too_and_is_a_finding(site):
+    server = site.servers[1]
+    with site.terminated("bridge", server):
+        server.helper_program = released.require("0.4.0")[0]
+    try:
+        wait_finding(server.agent, "bridge_outdated")
+        site.serving()
+        site.wait_for_consoles()
+        with site.stalled("etcd", *site.servers):
+            reaches(server, "holding")
+            holds_for(lambda: has_console(server), site.ttl, "the console is open")
+            assert not server.control("offer", "probe")
+    finally:
+        with site.terminated("bridge", server):
+            server.helper_program = server.agent.program
+    wait_no_finding(server.agent, "bridge_outdated")
 
 
 @pytest.mark.takes(20)

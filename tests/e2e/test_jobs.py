@@ -120,7 +120,7 @@ def test_a_drain_outlasts_a_stop(world):
     def finding():
         return "".join(row["text"] for row in mgt1.ask("status")["findings"] if row["id"] == "draining")
 
-    for orders, option in (([drain, stop, stop], []), ([stop, drain, stop], ["--stop"])):
+    for orders, option in (([drain, stop, stop], []), ([stop, (*drain, "--if-needed"), stop], ["--stop"])):
         for order in orders:
             ok(mgt1, *order)
         both = re.fullmatch(rf"({drained}), and has held a stop since .* \(by root on mgt1: reboot\)", finding())

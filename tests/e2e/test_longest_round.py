@@ -90,6 +90,7 @@ OPERATIONS = {
     "assign": [{"dry_run": True}, {}],
     "drain_stop": too_long("member"),
     "drain": [{"member": "mgt1", "force": True, "wait": False}, *too_long("member")],
+    "undrain_stop": too_long("member"),
     "undrain": [{"member": "mgt1"}, *too_long("member")],
     "rekey": [{}],
 }

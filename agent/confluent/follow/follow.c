@@ -27,6 +27,7 @@
 #include "guard/client.h"
 #include "hardware/program.h"
 #include "identity/keyring.h"
+#include "io/clock.h"
 #include "io/loop.h"
 #include "io/net.h"
 #include "io/stream.h"
@@ -55,6 +56,7 @@ struct follow {
 	usec_t started_at, retry_at, linked_at, unlinked_at, ticked_at, since;
 	usec_t stale_at;     /* when the view was last seen not to be current */
 	usec_t leaseless_at; /* when this member was last seen without a lease */
+	usec_t muted_before; /* members that went offline before this time serve no nodes any more */
 	int64_t sample;	     /* a revision whose way to confluent is timed */
 	usec_t sampled_at;
 	bool behind;
@@ -611,20 +613,30 @@ static void follow_supply_view(struct follow *f, usec_t now)
 
 /* ---- the permit ---- */
 
+/* Finding out that an outage is shared takes a tick and an answer. */
+#define GRACE_MIN (3 * TICK)
+/* A member that history has as offline for this long has stopped serving, even if clocks differ. */
+#define LONG_GONE (600 * USEC_PER_SEC)
+
 static void follow_gather(struct follow *f, usec_t now)
 {
 	const struct member *member = f->config.member;
 	const struct roster_member *self = roster_find(member_roster(member), f->supply.member);
+	const usec_t grace = f->config.rt->conf->hardware.grace;
+	const usec_t mute_time = permit_mute_time(f->facts.nodes);
 	struct permit_facts *facts = &f->facts;
 	struct coord_fence fence;
 
 	member_fence(member, &fence);
 	facts->now = now;
-	facts->grace = f->config.rt->conf->hardware.grace;
+	facts->grace = grace ? usec_max(grace, GRACE_MIN) : 0;
 	/* After a migration the lease of the former etcd may still be valid. */
 	facts->lease_end = fence.may_write || fence.moving ? member_lease_end(member) : 0;
 	if (!facts->lease_end)
 		f->leaseless_at = now;
+	/* The guard of an offline member allows it more time while this member has no quorum either. */
+	if (now >= f->leaseless_at + TICK + mute_time)
+		f->muted_before = now - mute_time;
 	facts->registered = self && self->is_active ? self->registered_rev : 0;
 	facts->shared_at = failsafe_shared_at(f->failsafe);
 	facts->safe_at = orders_pause(f->config.orders) ? f->ticked_at : facts->shared_at;
@@ -676,13 +688,27 @@ static void follow_on_permit_moved(void *arg, const struct sm *sm, int from)
 	f->supply.closed(sm->state == PERMIT_CLOSED, f->supply.arg);
 }
 
+/* For a member that was offline when this agent started. */
+static bool follow_went_long_ago(const struct follow *f, const char *member)
+{
+	const struct history_entry *went =
+		history_last_about(f->config.history, HISTORY_OFFLINE, member);
+	bool offline = false;
+
+	history_presence(f->config.history, member, &offline);
+	return offline && went && went->at < clock_wall() - LONG_GONE;
+}
+
 bool follow_may_still_serve(const struct follow *f, const struct roster_member *member)
 {
-	/* Its guard allows it more time while this member has no quorum either. */
-	usec_t since = usec_max(member->since, f->leaseless_at + TICK);
+	if (member->since < f->muted_before || history_shutdown(f->config.history, member))
+		return false;
+	return member->was_seen || !follow_went_long_ago(f, member->name);
+}
 
-	return !history_shutdown(f->config.history, member) &&
-	       loop_now(f->supply.loop) < since + permit_mute_time(f->facts.nodes);
+bool follow_bridge_is_outdated(const struct follow *f)
+{
+	return !follow_is(f, BRIDGE_UNREACHABLE) && !f->facts.bridge.knows_grace;
 }
 
 /* ---- each second ---- */
@@ -698,7 +724,7 @@ static void follow_watch_bridge(struct follow *f, usec_t now)
 		if (silence >= (follow_is(f, BRIDGE_FOLLOWING) ? BRIDGE_SILENCE : BRIDGE_HANG))
 			follow_unlink(f);
 	} else if (*f->config.bridge_pid > 0 && silence >= BRIDGE_HANG &&
-		   now >= f->linked_at + BRIDGE_HANG) {
+		   now >= f->linked_at + BRIDGE_HANG / 2) {
 		log_warning("hardware", "the bridge hangs, and is killed; confluent runs on");
 		(void)kill(*f->config.bridge_pid, SIGKILL);
 		follow_unlink(f);
@@ -708,15 +734,14 @@ static void follow_watch_bridge(struct follow *f, usec_t now)
 static void follow_reopen_consoles(struct follow *f, usec_t now)
 {
 	const usec_t closing = 3 * USEC_PER_SEC + (usec_t)f->facts.nodes * USEC_PER_MSEC;
-	struct overlap_departure *d;
+	struct overlap_departure d;
 
-	while ((d = overlap_take(&f->overlap, now - closing))) {
+	while (overlap_take(&f->overlap, now - closing, &d)) {
 		json *reopen = message_new("reopen");
 
-		json_set_str(reopen, "name", d->member);
-		json_set_i64(reopen, "since", d->at);
+		json_set_str(reopen, "name", d.member);
+		json_set_i64(reopen, "since", d.at);
 		follow_send(reopen, f);
-		free(d);
 	}
 }
 

@@ -52,6 +52,8 @@ void follow_asked(struct follow *follow, int64_t revision, const json *needs, bo
 int64_t follow_progress(const struct follow *follow);
 /* The state of follow/permit.h, for `show -v`. */
 void follow_permit_info(const struct follow *follow, struct sm_info *ret);
+/* True: the running bridge is of a release before 0.5.0. */
+bool follow_bridge_is_outdated(const struct follow *follow);
 /* True: the member has dropped out so recently that its confluent may not have stopped serving nodes yet. */
 bool follow_may_still_serve(const struct follow *follow, const struct roster_member *member);
 

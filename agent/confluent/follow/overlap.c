@@ -13,10 +13,18 @@ void overlap_init(struct overlap *o)
 	list_init(&o->departures);
 }
 
+static void departure_free(struct overlap_departure *d)
+{
+	list_del(&d->link);
+	free(d);
+}
+
 void overlap_done(struct overlap *o)
 {
-	while (!list_empty(&o->departures))
-		free(overlap_take(o, USEC_NEVER));
+	struct overlap_departure *d;
+
+	while ((d = list_first(&o->departures, struct overlap_departure, link)))
+		departure_free(d);
 }
 
 void overlap_update(
@@ -33,8 +41,10 @@ void overlap_update(
 	list_foreach (d, &o->departures, link) {
 		const struct roster_member *m = roster_find(roster, d->member);
 
-		if (m && m->is_active)
+		if (m && m->is_active) {
 			d->closes_at = usec_min(d->closes_at, m->since);
+			d->returned = true;
+		}
 	}
 	n = roster_list(roster, ROSTER_OFFLINE, NULL, offline, ROSTER_MAX);
 	for (unsigned i = 0; i < MIN(n, ROSTER_MAX); i++) {
@@ -50,15 +60,19 @@ void overlap_update(
 	}
 }
 
-struct overlap_departure *overlap_take(struct overlap *o, usec_t closed_by)
+bool overlap_take(struct overlap *o, usec_t closed_by, struct overlap_departure *ret)
 {
 	struct overlap_departure *d;
 
 	list_foreach (d, &o->departures, link) {
-		if (d->closes_at <= closed_by) {
-			list_del(&d->link);
-			return d;
-		}
+		if (d->closes_at > closed_by)
+			continue;
+		*ret = *d;
+		if (d->returned)
+			departure_free(d);
+		else
+			d->closes_at = USEC_NEVER;
+		return true;
 	}
-	return NULL;
+	return false;
 }

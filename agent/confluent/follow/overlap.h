@@ -5,6 +5,7 @@
 #ifndef FOLLOW_OVERLAP_H
 #define FOLLOW_OVERLAP_H
 
+#include <stdbool.h>
 #include <stdint.h>
 
 #include "base/list.h"
@@ -24,7 +25,8 @@ struct overlap_departure {
 	struct list link;
 	char member[NAME_MAX_LEN + 1];
 	usec_t at;
-	usec_t closes_at; /* at the end of its grace, or when it has returned */
+	usec_t closes_at; /* at the end of its grace, and again when it has returned */
+	bool returned;
 };
 
 void overlap_init(struct overlap *o);
@@ -32,7 +34,8 @@ void overlap_done(struct overlap *o);
 /* Call it whenever the roster may have changed. A member that was shut down has closed its consoles before. */
 void overlap_update(struct overlap *o, const struct roster *roster, const struct history *history,
 	usec_t grace);
-/* Returns a departure whose member began to close its consoles by this time, or NULL. The caller frees it. */
-struct overlap_departure *overlap_take(struct overlap *o, usec_t closed_by);
+/* True: the member in *ret began to close its consoles by this time. One that stays offline is reported again when it
+ * returns, because its grace does not run out if it takes moves for paused. */
+bool overlap_take(struct overlap *o, usec_t closed_by, struct overlap_departure *ret);
 
 #endif

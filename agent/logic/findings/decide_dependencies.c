@@ -272,6 +272,12 @@ void decide_confluent_unused(const struct facts *f, enum finding_id id, struct f
 		findings_add_own(f, id, list, "");
 }
 
+void decide_bridge_outdated(const struct facts *f, enum finding_id id, struct findings *list)
+{
+	if (f->depends.bridge_outdated)
+		findings_add_own(f, id, list, "");
+}
+
 void decide_confluent_outdated(const struct facts *f, enum finding_id id, struct findings *list)
 {
 	if (f->depends.confluent_outdated)

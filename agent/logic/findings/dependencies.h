@@ -92,7 +92,7 @@ struct dependencies {
 	const char *hardware_error; /* unless an outage has it */
 	usec_t hardware_error_age;
 	bool confluent_unused; /* it is installed, but not set up for the agent */
-	bool confluent_outdated;
+	bool confluent_outdated, bridge_outdated;
 	size_t managed; /* nodes; only if confluent is unused */
 
 	const char *reload_error, *needs_restart, *unsafe_path;

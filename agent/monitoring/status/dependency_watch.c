@@ -13,6 +13,7 @@
 #include "etcd/client.h"
 #include "etcd/health.h"
 #include "etcd/usage.h"
+#include "follow/follow.h"
 #include "hardware/hardware.h"
 #include "health/health.h"
 #include "identity/identity.h"
@@ -158,6 +159,7 @@ static void watch_hardware(struct dependency_watch *w, struct gather *g)
 	const struct member_parts *parts = w->env->parts;
 	const struct db *db = replica_db(member_replica(g->member));
 	struct dependencies *d = &g->facts.depends;
+	const struct follow *follow = hardware_follower(parts->hardware);
 	bool set_up = hardware_is_set_up(parts->hardware);
 
 	if (set_up && !orders_outage(parts->orders, g->facts.name))
@@ -168,6 +170,7 @@ static void watch_hardware(struct dependency_watch *w, struct gather *g)
 	/* no release writes the former drop-in again, so the file is read only while it is outdated */
 	w->outdated = w->outdated && hardware_is_outdated(parts->hardware);
 	d->confluent_outdated = w->outdated;
+	d->bridge_outdated = follow && follow_bridge_is_outdated(follow);
 }
 
 void dependency_watch_gather(struct dependency_watch *w, struct gather *g)

@@ -143,7 +143,7 @@ command_fn command_hardware, command_apikey;
 command_fn command_claim, command_nodes, command_candidates;
 command_fn command_rescue;
 command_fn command_migrate, command_etcd_access;
-command_fn command_can_stop, command_drain_stop;
+command_fn command_can_stop, command_drain_stop, command_undrain_stop;
 command_fn command_plan, command_drain, command_undrain, command_rebalance, command_assign;
 
 /* Decides as `can_stop` does whether the member cmd->name may be drained and then stopped, and calls decided with the answer,

@@ -470,6 +470,7 @@ static const struct operation {
 	{"drain", 0, command_drain},
 	{"drain_stop", 0, command_drain_stop},
 	{"undrain", 0, command_undrain},
+	{"undrain_stop", 0, command_undrain_stop},
 	/* it refuses readers itself, unless it is a dry run */
 	{"rebalance", READER, command_rebalance},
 	{"assign", READER, command_assign},

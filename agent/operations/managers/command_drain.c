@@ -5,7 +5,7 @@
  *     {"operation":"drain","member":NAME,"reason":TEXT,"force":BOOL,"wait":BOOL}
  *     {"progress":{"left":N,"all":N}} … {"end":{"status":TEXT,"moved":N,"stay":N,"warnings":[TEXT]}}
  *     {"operation":"drain_stop",…}                   the same with "can_stop":true; or {"end":ANSWER OF can_stop}
- *     {"operation":"undrain","member":NAME,"stop":BOOL}     {"status":TEXT}
+ *     {"operation":"undrain","member":NAME}          {"status":TEXT}; "undrain_stop" ends only a stop
  *
  * The happy path: a scan finds another candidate for every node. The order is written to etcd, and the leader moves
  * the nodes in batches. The command ends when the member has no nodes any more.
@@ -465,7 +465,7 @@ static void drain_go(struct command *cmd)
 		return;
 	}
 	cmd->ends_with_client = true;
-	if (held && !held->drain.exists && !cmd->if_needed) {
+	if (held && !held->drain.exists) {
 		/* The stop moves the nodes anyway, but this drain has to outlast it. */
 		drain_give_order(d);
 	} else if (drain_is_ordered(d)) {
@@ -547,13 +547,22 @@ static void undrain_go(struct command *cmd)
 	command_order(cmd, &spec, undrain_ordered);
 }
 
+static void undrain_begin(struct command *cmd, const json *message, bool only_stop)
+{
+	bool *work = command_work(cmd, sizeof(*work), NULL);
+
+	*work = only_stop;
+	if (command_member_argument(cmd, message))
+		command_when_registered(cmd, undrain_go);
+}
+
 void command_undrain(struct command *cmd, const json *message)
 {
-	bool *only_stop = command_work(cmd, sizeof(*only_stop), NULL);
-	struct err err = {""};
+	undrain_begin(cmd, message, false);
+}
 
-	if (json_bool_or(message, "stop", false, only_stop, &err) < 0)
-		command_fail(cmd, err.text);
-	else if (command_member_argument(cmd, message))
-		command_when_registered(cmd, undrain_go);
+/* An operation of its own, because an agent before release 0.5.0 would ignore an argument, and erase a drain. */
+void command_undrain_stop(struct command *cmd, const json *message)
+{
+	undrain_begin(cmd, message, true);
 }

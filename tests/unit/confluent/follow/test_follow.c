@@ -477,6 +477,20 @@ START_TEST(consoles_are_opened_again_when_their_former_manager_has_closed_its_ow
 	ck_assert_uint_eq(t.reopened, 1);
 	pass(conf.hardware.grace);
 	ck_assert_uint_eq(t.reopened, 1);
+	if (returns)
+		return;
+
+	/* A later outage of this member does not make keys wait for the other one again. */
+	t.no_lease = true;
+	pass(2 * S);
+	t.no_lease = false;
+	pass(S);
+	ck_assert(!follow_may_still_serve(follow, roster_find(roster, "mgt2")));
+
+	/* During a pause it would have kept its consoles until now. */
+	set_other_active(true, 4);
+	pass(conf.hardware.grace);
+	ck_assert_uint_eq(t.reopened, 2);
 }
 END_TEST
 

@@ -217,6 +217,9 @@ START_TEST(confluent)
 	ck_assert_int_eq(list.at[0].level, LEVEL_WARNING);
 	d->confluent_outdated = true;
 	expect_finding("confluent_outdated", "does not follow the agent");
+	d->confluent_outdated = false;
+	d->bridge_outdated = true;
+	expect_finding("bridge_outdated", "still runs the bridge");
 }
 END_TEST
 
