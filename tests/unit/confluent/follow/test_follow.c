@@ -282,6 +282,8 @@ static void set_up(void)
 	test_clock_leaps = true;
 	accounts = accounts_new();
 	roster = roster_new();
+	roster_listing_begin(roster);
+	roster_listing_end(roster, 1, 0);
 	roster_update_record(roster, 1, "mgt1",
 		&(struct record_info){.present = true,
 			.mod_rev = 1,
@@ -411,8 +413,10 @@ END_TEST
 START_TEST(what_is_confirmed_without_a_bridge_is_there_before_confluent_serves_again)
 {
 	t.hangs = true;
-	pass(PERMIT_HANG + 2 * S);
-	ck_assert(t.bridge_kills == 1 && t.shutdowns == 0 && t.ends == 0);
+	pass(PERMIT_HANG / 2 + 2 * S);
+	ck_assert_uint_eq(t.bridge_kills, 1);
+	pass(PERMIT_HANG / 2);
+	ck_assert(t.shutdowns == 0 && t.ends == 0);
 	wait_for(fake.world.revision + 1);
 	pass(S / 10);
 	ck_assert(t.completed == 1 && t.shutdowns == 1 && t.ends == 1);

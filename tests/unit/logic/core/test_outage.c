@@ -171,10 +171,10 @@ START_TEST(a_start_that_outlasts_the_delay_is_not_killed)
 {
 	facts.starting = true;
 	run(false, facts.delay + S(30));
-	ck_assert(outage.suspended && !outage.kill);
+	ck_assert(outage.suspended && !outage.kill && outage.level == OUTAGE_DOWN);
 	facts.starting = false;
 	run(false, S(1));
-	ck_assert(outage.kill);
+	ck_assert_int_eq(outage.level, OUTAGE_FAILED);
 }
 END_TEST
 
