@@ -55,6 +55,7 @@ def test_consoles_stay_while_nobody_has_quorum_also_over_a_restart_of_the_agent(
             assert has_console(server)
         holds_for(lambda: has_console(server), GRACE + 2, "the console is open")
         reaches(server, "holding")
+        assert server.state()["members"].keys() >= {"mgt1", "mgt2", "mgt3"}
         assert not server.control("offer", "probe")
 
 

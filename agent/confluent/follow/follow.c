@@ -26,17 +26,20 @@
 #include "follow/view.h"
 #include "guard/client.h"
 #include "hardware/program.h"
+#include "identity/identity.h"
 #include "identity/keyring.h"
 #include "io/clock.h"
 #include "io/loop.h"
 #include "io/net.h"
 #include "io/stream.h"
 #include "log/report.h"
+#include "member/last_known.h"
 #include "member/member.h"
 #include "model/db.h"
 #include "noderange/noderange.h"
 #include "record/history.h"
 #include "record/orders.h"
+#include "record/records.h"
 #include "wire/json.h"
 
 #define TICK USEC_PER_SEC
@@ -546,24 +549,45 @@ static void follow_on_key_chosen(bool replaced, void *arg)
 
 /* ---- work ---- */
 
+static void follow_on_last_known(const struct member_record *record, void *arg)
+{
+	json_set(arg, record->name, json_new_object());
+}
+
+/* For view_source.members. Confluent stops following for good if its leader is the only member that is left. */
+static json *follow_list_members(const struct follow *f)
+{
+	const struct roster *roster = member_roster(f->config.member);
+	json *names = json_new_object();
+
+	if (roster_complete(roster)) {
+		const struct roster_member *members[ROSTER_MAX];
+		unsigned n = roster_list(roster, 0, NULL, members, ROSTER_MAX);
+
+		for (unsigned i = 0; i < MIN(n, ROSTER_MAX); i++)
+			json_set(names, members[i]->name, json_new_object());
+	} else {
+		last_known_members(member_replica(f->config.member), f->config.rt->identity->bundle,
+			NULL, follow_on_last_known, names);
+	}
+	if (!json_get(names, f->supply.member))
+		json_set(names, f->supply.member, json_new_object());
+	return names;
+}
+
 static void follow_send_view(struct follow *f, const struct db *db, usec_t until)
 {
 	const struct api_database *database = f->supply.database;
-	const struct roster_member *members[ROSTER_MAX];
-	const char *names[ROSTER_MAX];
+	CLEANUP(json_freep) json *members = follow_list_members(f);
 	const struct view_source source = {
 		.db = db,
 		.supply = &f->supply,
 		.accounts = database_accounts(f->config.database),
-		.members = names,
-		.n_members = MIN(ROSTER_MAX,
-			roster_list(member_roster(f->config.member), 0, NULL, members, ROSTER_MAX)),
+		.members = members,
 		.alone = database->alone ? database->alone(database->arg) : NULL,
 		.dropped = f->facts.duty == PERMIT_REMOVED,
 	};
 
-	for (unsigned i = 0; i < source.n_members; i++)
-		names[i] = members[i]->name;
 	f->sent = false;
 	if (stream_queued(f->link) > CONGESTED)
 		return;

@@ -270,15 +270,6 @@ static void view_send_groups(struct view *v, const struct db *db)
 	view_send_area(v, MIRROR_GROUPS, entries);
 }
 
-static void view_send_members(struct view *v, const struct view_source *source)
-{
-	CLEANUP(json_freep) json *entries = json_new_object();
-
-	for (unsigned i = 0; i < source->n_members; i++)
-		json_set(entries, source->members[i], json_new_object());
-	view_send_area(v, MIRROR_MEMBERS, entries);
-}
-
 /* Confluent would create an account without a role as an Administrator. */
 static void view_replace_null_roles(const json *accounts)
 {
@@ -339,7 +330,7 @@ void view_update(struct view *v, const struct view_source *source)
 	if (!v->dropped)
 		bitset_unite(&v->pending, anew ? db_nodes(source->db) : &touched);
 	bitset_intersect(&v->urgent, &v->pending);
-	view_send_members(v, source);
+	view_send_area(v, MIRROR_MEMBERS, source->members);
 	if (anew || newer)
 		view_send_groups(v, source->db);
 	if (anew || v->accounts != accounts_version(source->accounts))

@@ -25,9 +25,8 @@ struct view_source {
 	const struct db *db;
 	const struct supply_config *supply; /* opens secrets */
 	struct accounts *accounts;
-	const char *const *members;
-	unsigned n_members;
-	const char *alone; /* the manager of all nodes; NULL: their attribute counts */
+	const json *members; /* an empty object for each name */
+	const char *alone;   /* the manager of all nodes; NULL: their attribute counts */
 	bool dropped; /* this server is no member any more: the view has no nodes and no users */
 };
 

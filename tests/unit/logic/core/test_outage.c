@@ -170,11 +170,12 @@ END_TEST
 START_TEST(a_start_that_outlasts_the_delay_is_not_killed)
 {
 	facts.starting = true;
+	facts.consoles_ended = false;
 	run(false, facts.delay + S(30));
 	ck_assert(outage.suspended && !outage.kill && outage.level == OUTAGE_DOWN);
 	facts.starting = false;
 	run(false, S(1));
-	ck_assert_int_eq(outage.level, OUTAGE_FAILED);
+	ck_assert(outage.kill);
 }
 END_TEST
 
