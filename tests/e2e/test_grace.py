@@ -98,6 +98,10 @@ def test_the_bridge_of_the_last_release_keeps_consoles_too_and_is_a_finding(site
     server = site.servers[1]
     with site.terminated("bridge", server):
         server.helper_program = released.require("0.4.0")[0]
+        # That release refuses the option, and the agent has read it already.
+        del server.agent.config["hardware"]["grace"]
+        server.agent.write_config()
+    server.agent.config["hardware"]["grace"] = GRACE
     try:
         wait_finding(server.agent, "bridge_outdated")
         site.serving()
