@@ -4,6 +4,8 @@ cli_libcli_a_SOURCES += \
 	%D%/dump_files.c %D%/dump_files.h \
 	%D%/restore.c \
 	%D%/restore_files.c %D%/restore_files.h \
+	%D%/restore_groups.c %D%/restore_groups.h \
 	%D%/restore_repair.c %D%/restore_repair.h \
 	%D%/restore_upload.c %D%/restore_upload.h \
+	%D%/restore_view.c %D%/restore_view.h \
 	%D%/snapshot.c %D%/snapshot.h

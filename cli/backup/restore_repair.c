@@ -7,6 +7,7 @@
 #include "base/mem.h"
 #include "base/name.h"
 #include "base/text.h"
+#include "cli/backup/restore_groups.h"
 #include "expression/attribute.h"
 #include "model/db.h"
 #include "wire/plain.h"
@@ -336,6 +337,7 @@ json *restore_repair(const json *dump, json *notes)
 		else
 			json_set(repaired, json_name(part), json_clone(part));
 	}
+	restore_groups_reconcile(repaired, notes);
 	json_free(r.group_names);
 	json_free(r.node_names);
 	return repaired;

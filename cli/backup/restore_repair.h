@@ -1,7 +1,7 @@
 /*
  * Repairs what confluent can have stored and the collective can't: names, attributes that are unknown or not allowed in
- * their place, and values that are not text. Each repair has a note. The agent repairs what needs the keys or the database:
- * secrets, users, memberships and numbers.
+ * their place, values that are not text, and lists of members that disagree. Each repair has a note. The agent repairs what
+ * needs the keys or the database: secrets, users, memberships and numbers.
  *
  * Pure. A part that confluent can't have written is copied, and refused by the agent.
  */

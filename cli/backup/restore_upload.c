@@ -39,11 +39,6 @@ int restore_check_files(struct call *call, const struct restore_files *files)
 	output_print_lines(call->err, "", files->notes, "");
 	if (n == 0)
 		return CLI_OK;
-	if (files->of_confluent) {
-		/* confluent's database may have such differences, and confluentdbutil also follows the nodes */
-		fprintf(call->err, "a node is put into the groups that it lists itself\n");
-		return CLI_OK;
-	}
 	fprintf(call->err, "the backup has %zu problem%s, and nothing was written\n", n,
 		n == 1 ? "" : "s");
 	return CLI_FAILED;

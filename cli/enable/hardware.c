@@ -92,7 +92,7 @@ static int enable_read(struct call *call, const struct hardware_state *state,
 {
 	CLEANUP(restore_files_done) struct restore_files files = {NULL};
 	int rc = state->tool ? hardware_make_dump(state, err)
-			     : hardware_read(call->socket, HARDWARE_DUMP, ret, err);
+			     : hardware_read(call->socket, HARDWARE_DUMP, call->err, ret, err);
 
 	if (rc == 0 && state->tool) {
 		rc = hardware_folder_read_dump(&state->confluent, HARDWARE_DUMP, &files, err);

@@ -11,7 +11,9 @@
 #include "base/name.h"
 #include "base/text.h"
 #include "cli/backup/dump_files.h"
+#include "cli/backup/restore_groups.h"
 #include "cli/frame/client.h"
+#include "cli/frame/output.h"
 
 /* Confluent answers nobody else while it works on a request. */
 #define BATCH	 250
@@ -19,7 +21,7 @@
 
 struct reading {
 	struct client *client;
-	struct dump_files *files;
+	json *groups, *nodes; /* as in main.json */
 	size_t secrets;
 	/* of the present request */
 	char **names;
@@ -81,7 +83,7 @@ static void reading_add(struct reading *r, json *object, const json *item)
 	bool set = false;
 
 	if (json_is_array(item)) {
-		if (text_eq(name, "groups"))
+		if (text_eq(name, object == r->group ? "nodes" : "groups"))
 			json_set(object, name, json_clone(item));
 	} else if (json_at(item, "inheritedfrom")) {
 		return;
@@ -136,11 +138,11 @@ static int reading_groups(struct reading *r)
 		CLEANUP(freep)
 		char *path = xasprintf("/nodegroups/%s/attributes/current", r->names[i]);
 
-		r->group = json_new_object();
+		r->group = json_set(r->groups, r->names[i], json_new_object());
 		rc = reading_request(r, path, reading_on_group);
-		if (rc == 0)
-			dump_files_group(r->files, r->names[i], r->group);
-		json_free(TAKE(r->group));
+		/* Confluent leaves out an empty list. */
+		if (!json_get(r->group, "nodes"))
+			json_set(r->group, "nodes", json_new_array());
 	}
 	reading_forget_names(r);
 	return rc;
@@ -161,7 +163,7 @@ static int reading_some_nodes(struct reading *r, size_t from, size_t to)
 		rc = reading_request(r, buf_cstr(&path), reading_on_node);
 	if (rc == 0)
 		json_foreach (node, r->objects)
-			dump_files_node(r->files, json_name(node), node);
+			json_set(r->nodes, json_name(node), json_clone(node));
 	json_free(TAKE(r->objects));
 	return rc;
 }
@@ -176,23 +178,36 @@ static int reading_nodes(struct reading *r)
 	return rc;
 }
 
-int hardware_read(
-	const char *socket, const char *folder, struct hardware_read *ret, struct err *err)
+int hardware_read(const char *socket, const char *folder, FILE *notes, struct hardware_read *ret,
+	struct err *err)
 {
 	CLEANUP(json_freep) json *members = json_new_object();
-	struct reading r = {.files = dump_files_new(false), .err = err};
+	CLEANUP(json_freep) json *dump = json_new_object();
+	CLEANUP(json_freep) json *lines = json_new_array();
+	struct dump_files *files = dump_files_new(false);
+	struct reading r = {.err = err};
+	const json *it;
 	int rc = client_open_confluent(socket, &r.client, err);
 
+	r.groups = json_set(dump, "nodegroups", json_new_object());
+	r.nodes = json_set(dump, "nodes", json_new_object());
 	if (rc == 0)
 		rc = reading_groups(&r);
 	if (rc == 0)
 		rc = reading_nodes(&r);
+	restore_groups_reconcile(dump, lines);
+	if (rc == 0 && notes)
+		output_print_lines(notes, "", lines, "");
+	json_foreach (it, r.groups)
+		dump_files_group(files, json_name(it), it);
+	json_foreach (it, r.nodes)
+		dump_files_node(files, json_name(it), it);
 	ret->secrets = r.secrets;
-	dump_files_count(r.files, &ret->nodes, &ret->groups);
+	dump_files_count(files, &ret->nodes, &ret->groups);
 	if (rc == 0 && folder)
-		rc = dump_files_write(r.files, folder, members, NULL, err);
+		rc = dump_files_write(files, folder, members, NULL, err);
 	client_free(r.client);
-	dump_files_free(r.files);
+	dump_files_free(files);
 	return rc;
 }
 

@@ -7,6 +7,7 @@
 #define CLI_HARDWARE_READ_H
 
 #include <stddef.h>
+#include <stdio.h>
 
 #include "base/err.h"
 #include "base/macros.h"
@@ -16,8 +17,9 @@ struct hardware_read {
 	size_t secrets; /* hashes included */
 };
 
-/* folder NULL: only counts. Otherwise it is created, and a backup that is there is replaced. */
-int hardware_read(const char *socket, const char *folder, struct hardware_read *ret,
+/* folder NULL: only counts. Otherwise it is created, and a backup that is there is replaced. Notes about
+ * memberships are printed to `notes`, unless that is NULL. */
+int hardware_read(const char *socket, const char *folder, FILE *notes, struct hardware_read *ret,
 	struct err *err) MUST_CHECK;
 
 /* Counts the nodes only. */

@@ -53,7 +53,7 @@ static int step_read(struct hardware_state *state, struct err *err)
 	struct hardware_read read;
 
 	return state->tool ? server_set_import_pending(&server_paths, true, err)
-			   : hardware_read(state->call->socket, HARDWARE_SAVED, &read, err);
+			   : hardware_read(state->call->socket, HARDWARE_SAVED, NULL, &read, err);
 }
 
 static int step_write_dropin(struct hardware_state *state, struct err *err)

@@ -1015,6 +1015,7 @@ static bool view_add_original(const struct mirror *m, json *node, const json *it
 	return true;
 }
 
+/* cli/backup/restore_view.c has to recognize each placeholder that is set here. */
 static json *view_node(const struct mirror *m, const struct entry *e, bool loading)
 {
 	const struct entry *member = mirror_find(m, MIRROR_MEMBERS, e->name);

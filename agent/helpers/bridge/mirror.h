@@ -19,17 +19,9 @@
 #include "base/buf.h"
 #include "base/hash.h"
 #include "base/usec.h"
+#include "model/placeholders.h"
 #include "wire/json.h"
 
-/* The name and address under which confluent knows its leader, the only voter. */
-#define MIRROR_LEADER	      "localhost"
-#define MIRROR_LEADER_ADDRESS "127.13.0.1"
-/* The attribute that one node of each call gets, with the number of the call. */
-#define MIRROR_MARK "custom.collective.mark"
-/* The console.method of a console that has to be closed. Confluent shows it to the console's users, and appends "is not a
- * supported plugin". For an empty value it would advise them to set the attribute. */
-#define MIRROR_CLOSED                                                                              \
-	"this console is suspended, and comes back by itself (see collective status); 'suspended'"
 /* The former manager of a node needs this long to close its console. */
 #define MIRROR_HANDOVER (500 * USEC_PER_MSEC)
 /* Nodes. Confluent answers nobody during a call, and takes about 50 ms for so many. */

@@ -7,4 +7,5 @@ agent_libagent_a_SOURCES += \
 	%D%/db_read.c \
 	%D%/db_table.c %D%/db_table.h \
 	%D%/db_value.c \
-	%D%/keys.h
+	%D%/keys.h \
+	%D%/placeholders.h

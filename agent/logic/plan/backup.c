@@ -537,7 +537,7 @@ bool backup_deletes(const struct backup *backup, const struct backup_object *obj
 	if (backup_find_value(object, name) || text_eq(name, node ? "groups" : "noderange") ||
 		(node && text_eq(name, BACKUP_INDEX)))
 		return false;
-	if (backup->options.keep_state && attribute_is_state(name))
+	if (object->partial || (backup->options.keep_state && attribute_is_state(name)))
 		return false;
 	return !backup->options.config || attribute_is_config(name);
 }
@@ -730,6 +730,109 @@ size_t backup_each_difference(
 	return backup->n_differences;
 }
 
+/* ---- what is missing ---- */
+
+/*
+ * BACKUP_FILL: reduces the nodes of the backup to what the database lacks.
+ */
+
+static void select_load(struct db *db, const struct backup_object *object, bool node);
+
+/* Gives the object the present groups of the node, and those of the backup that are missing or empty. A node that has
+ * left any other group stays outside. True: it joins a group. */
+static bool fill_groups(const struct db *db, struct backup_object *object, uint32_t node)
+{
+	struct plan_names list = {0};
+	const uint32_t *present;
+	size_t n = db_node_groups(db, node, &present), next = 0;
+
+	for (size_t i = 0; i < object->groups.n; i++) {
+		const char *name = object->groups.at[i];
+		uint32_t group;
+
+		if (!db_group_find(db, name, &group) ||
+			(!text_eq(name, DB_EVERYTHING) &&
+				bitset_empty(db_group_members(db, group))))
+			plan_names_add(&list, name);
+		else if (next < n && existing_is_in(db, node, name))
+			plan_names_add(&list, db_group_name(db, present[next++]));
+	}
+	while (next < n)
+		plan_names_add(&list, db_group_name(db, present[next++]));
+	plan_names_done(&object->groups);
+	object->groups = list;
+	return list.n > n;
+}
+
+/* Finds the value that the node would inherit. Returns the name of its group; NULL: there is none. */
+static const char *fill_find_inherited(const struct db *db, const struct backup_object *object,
+	const char *attribute, struct db_value *ret)
+{
+	for (size_t i = 0; i <= object->groups.n; i++) {
+		const char *name = i < object->groups.n ? object->groups.at[i] : DB_EVERYTHING;
+		uint32_t group;
+
+		if (db_group_find(db, name, &group) && db_group_own(db, group, attribute, ret))
+			return name;
+	}
+	return NULL;
+}
+
+/* True: the node would inherit this very value. flat has the node as it is in the backup, for expressions. */
+static bool fill_inherits(const struct backup *backup, const struct db *db, const struct db *flat,
+	const struct backup_object *object, const struct backup_value *value)
+{
+	CLEANUP(buf_done) struct buf result = BUF_INIT(ATTRIBUTE_VALUE_MAX);
+	struct db_value inherited, own;
+	const char *group = fill_find_inherited(db, object, value->name, &inherited);
+	uint32_t node;
+	bool truth;
+
+	if (!group)
+		return false;
+	if (value->protection == PLAN_SEAL) {
+		CLEANUP(freep) char *key = xasprintf(KEY_GROUPS "%s/%s", group, value->name);
+
+		return backup->options.same_secret(
+			key, inherited.text, value->text, backup->options.arg);
+	}
+	if (!db_node_find(flat, object->name, &node) || !db_node_own(flat, node, value->name, &own))
+		return false;
+	if (inherited.kind == DB_EXPRESSION)
+		return db_node_evaluate(flat, node, inherited.text, &result, NULL) == 0 &&
+		       text_eq(buf_cstr(&result), own.text);
+	if (attribute_boolean(value->name, inherited.text, &truth))
+		return truth == attribute_truth(own.text);
+	return text_eq(inherited.text, own.text);
+}
+
+/* True: the database has the node. */
+static bool fill_node(struct backup *backup, const struct db *db, struct backup_object *object)
+{
+	CLEANUP(db_freep) struct db *flat = db_new(backup->bytes);
+	uint32_t node = 0;
+	bool exists = db_node_find(db, object->name, &node);
+	bool lacks = exists && fill_groups(db, object, node);
+
+	select_load(flat, object, true);
+	for (size_t i = 0; i < object->n; i++) {
+		struct backup_value *value = &object->values[i];
+		struct db_value present;
+
+		/* The state of that time would arm a node again that has been deployed since. */
+		if (exists && (attribute_is_state(value->name) ||
+				      db_node_value(db, node, value->name, &present)))
+			value->keep = true;
+		if (!value->keep)
+			value->keep = fill_inherits(backup, db, flat, object, value);
+		lacks |= !value->keep;
+	}
+	object->partial = exists && lacks;
+	object->existing = exists && !lacks;
+	backup->nodes.n_existing += object->existing;
+	return exists;
+}
+
 /* ---- the preview ---- */
 
 /*
@@ -817,6 +920,8 @@ bool backup_keeps_number(const struct backup *backup, const struct db *db,
 	struct db_value own;
 	int64_t number;
 
+	if (object->partial)
+		return true;
 	if (object->fresh < 0 || !db_node_own(db, node, BACKUP_INDEX, &own))
 		return false;
 	return !object->renumber ||
@@ -832,6 +937,8 @@ static void preview_object(
 	CLEANUP(freep) char *index = xasprintf("%" PRId64, object->index);
 	struct comparison c = {backup, db, object, node, 0, strlen(prefix)};
 
+	if (object->existing)
+		return;
 	if (!plan_find_object(db, node, object->name, &c.number)) {
 		backup_report(backup, node ? "node" : "group", object->name, BACKUP_CREATED);
 		return;
@@ -1050,6 +1157,11 @@ static void backup_check_group(struct backup *backup, const struct db *db, size_
 		return;
 	if (!db_group_find(db, object->name, &group))
 		return;
+	if (backup->mode == BACKUP_FILL) {
+		object->existing = true;
+		backup->groups.n_existing++;
+		return;
+	}
 	backup_keep_state(backup, object);
 	if (plan_group_check(db, group, &err) < 0)
 		backup_problem(backup, "group %s: %s", object->name, err.text);
@@ -1063,7 +1175,7 @@ static int backup_check_join(
 	const struct backup *backup, const struct db *db, const char *name, struct err *err)
 {
 	const struct backup_object *group = backup_find(&backup->groups, name);
-	bool keeps = backup->mode == BACKUP_MERGE || backup->mode == BACKUP_ADD;
+	bool keeps = backup->mode != BACKUP_INTO_EMPTY && backup->mode != BACKUP_REPLACE;
 	uint32_t number;
 
 	if (group && group->existing)
@@ -1116,6 +1228,8 @@ static void backup_check_node(struct backup *backup, const struct db *db, size_t
 	if (backup->verbatim)
 		backup_repair_groups(backup, db, object);
 	if (backup_look_up(backup, db, object, true))
+		return;
+	if (backup->mode == BACKUP_FILL && fill_node(backup, db, object))
 		return;
 	for (size_t j = 0; j < object->groups.n; j++) {
 		struct err err = {""};
@@ -1177,7 +1291,7 @@ static void backup_check_other(struct backup *backup, const struct db *db, uint3
 		return;
 	/* a node that stays keeps its number, so the backup's node with that number needs another
 	 * one */
-	if (!object || object->existing)
+	if (!object || object->existing || object->partial)
 		other->renumber = true;
 	else if (object->index == 0)
 		object->renumber = true;
@@ -1188,7 +1302,8 @@ static void backup_give_numbers(struct backup *backup)
 	for (size_t i = 0; i < backup->nodes.n; i++) {
 		struct backup_object *object = &backup->nodes.at[i];
 
-		if (!object->existing && (object->index == 0 || object->renumber))
+		if (!object->existing && !object->partial &&
+			(object->index == 0 || object->renumber))
 			object->fresh = (int64_t)backup->n_fresh++;
 	}
 }

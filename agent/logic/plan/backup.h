@@ -13,6 +13,10 @@
  * values and groups of the backup; it may have more. Its manager and its number do not count, because
  * the collective gives them.
  *
+ * BACKUP_FILL is for a backup that has only the effective values of nodes. An existing node gets the attributes for
+ * which it has no value, except its state, and joins the groups that are missing or empty. No node gets a value that
+ * it would inherit anyway. Existing groups stay as they are.
+ *
  * A node gets its number from the backup, unless another node that stays in the database has that
  * number. Then it keeps its present number if that is free in the backup, or else gets a new one,
  * higher than all in the backup.
@@ -41,6 +45,7 @@ enum backup_mode {
 	BACKUP_MERGE,	   /* replace objects that are in the backup, and keep all others */
 	BACKUP_REPLACE,	   /* replace objects that are in the backup, and delete all others */
 	BACKUP_ADD,	   /* add objects that the database does not have, and change no others */
+	BACKUP_FILL,	   /* the same, and add what existing nodes lack */
 };
 
 /* The changes of a whole object; any other is "ATTRIBUTE: OLD -> NEW". */
@@ -53,6 +58,8 @@ struct backup_options {
 	bool config;	 /* only attributes for which attribute_is_config() holds are deleted */
 	/* backup_check() calls it for each change that a restore would make, never with a hidden value. May be NULL. */
 	void (*preview)(const char *kind, const char *name, const char *change, void *arg);
+	/* For BACKUP_FILL. True: the sealed text under this key of the database is that secret. */
+	bool (*same_secret)(const char *key, const char *sealed, const char *clear, void *arg);
 	void *arg;
 };
 

@@ -28,8 +28,9 @@ struct backup_object {
 	int64_t fresh;		  /* index of its new number, if it needs one */
 	bool renumber;		  /* another node has its number in the database */
 	bool dynamic;		  /* a group with a noderange */
-	bool existing;		  /* BACKUP_ADD: the database has it, and it stays as it is */
-	bool selected;		  /* by backup_select() */
+	bool existing;		  /* the database has it, and it stays as it is */
+	bool partial;  /* BACKUP_FILL: the database has the node, and it gets what it lacks */
+	bool selected; /* by backup_select() */
 	/* If it needs several units: */
 	bool begun;	   /* one was applied */
 	size_t done, next; /* values that are written, and that will be after the present unit */

@@ -77,8 +77,12 @@ static void restore_put_values(struct restoring *r)
 	for (object->next = object->done; object->next < object->n; object->next++) {
 		const struct backup_value *value = &object->values[object->next];
 		const char *key = unit_key(r->unit, r->folder, object->name, value->name);
+		struct db_value present;
 
 		if (value->keep)
+			continue;
+		/* Somebody may have set it since the backup was checked. */
+		if (object->partial && db_node_value(r->db, r->number, value->name, &present))
 			continue;
 		if (!unit_has_room(r->unit, key, value->len, value->protection)) {
 			r->more = true;
@@ -92,11 +96,12 @@ static int restore_check_new(const struct restoring *r, struct err *err)
 {
 	enum backup_mode mode = backup_mode(r->plan->backup);
 	const char *kind = r->node ? "node" : "group";
+	bool expected = r->object->begun || r->object->partial;
 
-	if (r->object->begun && !r->exists)
+	if (expected && !r->exists)
 		return err_set(err, -ENOENT, "%s %s was deleted by somebody else meanwhile", kind,
 			r->object->name);
-	if (r->object->begun || !r->exists || (mode != BACKUP_INTO_EMPTY && mode != BACKUP_ADD) ||
+	if (expected || !r->exists || mode == BACKUP_MERGE || mode == BACKUP_REPLACE ||
 		(!r->node && text_eq(r->object->name, DB_EVERYTHING)))
 		return 0;
 	return err_set(err, -EEXIST, "%s %s was created by somebody else meanwhile", kind,

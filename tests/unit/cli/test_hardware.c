@@ -477,7 +477,8 @@ START_TEST(a_running_confluent_is_read_into_a_backup)
 	const char *text;
 
 	fake_agent_start(&s);
-	ck_assert_msg(hardware_read(fake_agent.path, saved, &read, &err) == 0, "%s", err.text);
+	ck_assert_msg(
+		hardware_read(fake_agent.path, saved, NULL, &read, &err) == 0, "%s", err.text);
 	fake_agent_stop();
 	ck_assert_uint_eq(read.nodes, 2);
 	ck_assert_uint_eq(read.groups, 1);
@@ -500,7 +501,7 @@ START_TEST(a_name_that_cannot_be_imported_is_named)
 	struct err err = {""};
 
 	fake_agent_start(&s);
-	ck_assert_int_lt(hardware_read(fake_agent.path, NULL, &read, &err), 0);
+	ck_assert_int_lt(hardware_read(fake_agent.path, NULL, NULL, &read, &err), 0);
 	ck_assert_msg(
 		strstr(err.text, "rename it there") && strstr(err.text, "a b"), "%s", err.text);
 	fake_agent_stop();
