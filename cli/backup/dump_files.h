@@ -29,6 +29,7 @@
 #define DUMP_COLLECTIVE "collective.json"
 #define DUMP_GLOBALS	"globals.json"
 #define DUMP_UUID	"confluent_uuid" /* in it */
+#define DUMP_EXACT	"before_restore" /* in it: the dump is the copy that undoes a restore */
 /* The largest main.json that is written or read: twice what etcd can hold. */
 #define DUMP_MAIN_MAX ((size_t)MIN(SIZE_MAX / 4, UINT64_C(16) << 30))
 

@@ -132,6 +132,10 @@ static json *upload_first_step(struct restore_upload *u, const char *name)
 		json_set_bool(request, "confluent", true);
 	if (u->dry_run)
 		json_set_bool(request, "dry_run", true);
+	if (u->offers_copy)
+		json_set_bool(request, "offers_copy", true);
+	if (json_at(u->files->globals, DUMP_EXACT))
+		json_set_bool(request, "exact", true);
 	if (upload_add_keys(u, request, &err) == 0)
 		return TAKE(request);
 	command_failed(u->call, err.text);

@@ -19,8 +19,9 @@ struct restore_upload {
 	const char *mode; /* "empty", "merge", "replace" or "add" */
 	bool without_secrets;
 	bool dry_run;
-	bool offline;	 /* a dry run without the agent, as if the collective had no nodes */
-	bool may_refuse; /* an answer with "problems" is returned, not printed */
+	bool offers_copy; /* the agent answers "needs_copy" instead of overwriting or deleting */
+	bool offline;	  /* a dry run without the agent, as if the collective had no nodes */
+	bool may_refuse;  /* an answer with "problems" is returned, not printed */
 	/* For the nodes that have none in the backup, unless their candidates exclude it. NULL: they get none. */
 	const char *manager;
 	/* An agent before 0.4.0 refuses a request with any of these. */

@@ -511,8 +511,7 @@ static int backup_compare_objects(const void *a, const void *b)
 	return strcmp(object_a->name, object_b->name);
 }
 
-/* NULL: not in the backup. */
-static struct backup_object *backup_find(const struct backup_objects *objects, const char *name)
+struct backup_object *backup_find(const struct backup_objects *objects, const char *name)
 {
 	const struct backup_object key = {.name = (char *)name};
 
@@ -521,8 +520,7 @@ static struct backup_object *backup_find(const struct backup_objects *objects, c
 		       : NULL;
 }
 
-static const struct backup_value *backup_find_value(
-	const struct backup_object *object, const char *name)
+const struct backup_value *backup_find_value(const struct backup_object *object, const char *name)
 {
 	const struct backup_value key = {.name = (char *)name};
 

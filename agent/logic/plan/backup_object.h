@@ -43,6 +43,9 @@ struct backup_objects {
 
 enum backup_mode backup_mode(const struct backup *backup);
 const struct backup_objects *backup_objects(const struct backup *backup, bool node);
+/* Both return NULL if the backup lacks it. */
+struct backup_object *backup_find(const struct backup_objects *objects, const char *name);
+const struct backup_value *backup_find_value(const struct backup_object *object, const char *name);
 /* Returns how many new node numbers the restore needs. They must be greater than *ret_above. */
 size_t backup_numbers(const struct backup *backup, int64_t *ret_above);
 /* True: a restore deletes this attribute of the existing object. */
