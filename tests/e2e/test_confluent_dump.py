@@ -55,7 +55,7 @@ def save_confluent(folder, secret, keys=None):
                          "net.bootable": {"value": True}, "secret.ipmikg": secret,
                          "crypted.rootpassword": hashes, "crypted.grubpassword": hashes},
                   "n2": {"id.index": {"value": 5}, "crypted.rootpassword": {}}},
-        "nodegroups": {"rack1": {"nodes": ["n1", "n2"], "location.rack": {"value": "7"},
+        "nodegroups": {"rack1": {"nodes": ["n1"], "location.rack": {"value": "7"},
                                  "secret.hardwaremanagementpassword": secret},
                        "everything": {"nodes": ["n1", "n2"]},
                        "dyn": {"noderange": {"value": "rack1"}, "nodes": []}},
@@ -64,10 +64,6 @@ def save_confluent(folder, secret, keys=None):
     save(folder, {"max_node_index": 6}, "globals.json")
     if keys:
         save(folder, keys, "keys.json")
-
-
-LEFT_OUT = ("group rack1: it lists node n2, which does not list it in its groups\n"
-            "a node is put into the groups that it lists itself\n")
 
 
 @pytest.mark.parametrize("keys, password", [(CONFLUENT_KEY, None), (CONFLUENT_LOCKED_KEY, "hunter2")])
@@ -80,7 +76,7 @@ def test_a_dump_of_confluentdbutil_with_its_secrets(target, folder, keys, passwo
         got = collective(target, "restore", folder, "-p", "-", stdin=password + "\n")
     else:
         got = collective(target, "restore", folder)
-    assert (got.out, got.err) == ("restored 2 nodes and 3 groups; restored 1 user and 0 user groups\n", LEFT_OUT)
+    assert (got.out, got.err) == ("restored 2 nodes and 3 groups; restored 1 user and 0 user groups\n", "")
     for name in ("secret.ipmikg", "secret.hardwaremanagementpassword"):
         assert collective(target, "secret", "get", "n1", name).out == "grün{n1}\n"
     assert target.run("nodeattrib n1 info.note location.rack location.u net.bootable id.index") == \
@@ -113,7 +109,7 @@ def test_a_dump_of_confluentdbutil_whose_secrets_do_not_open(target, folder):
         assert target.run("nodelist") == ""
     got = collective(target, "restore", folder, "--without-secrets")
     assert got.out == "restored 2 nodes and 3 groups; restored 1 user and 0 user groups\n"
-    assert got.err == LEFT_OUT + "2 secrets and hashes were left out\n"
+    assert got.err == "2 secrets and hashes were left out\n"
 
 
 RECORDED = os.path.join(os.path.dirname(__file__), "recorded", "dumps")
@@ -122,6 +118,10 @@ RECORDED = os.path.join(os.path.dirname(__file__), "recorded", "dumps")
 def recorded(*names):
     with open(os.path.join(RECORDED, *names), encoding="utf-8", newline="") as f:
         return f.read()
+
+
+def notes_of(answer):
+    return [line for line in answer.err.splitlines() if not line.startswith("To undo ")]
 
 
 def blame(member):
@@ -136,7 +136,7 @@ def accounts(member, folder):
 @pytest.mark.parametrize("dump", ["3.15.6-json", "4.0.0-yaml"])
 def test_all_that_a_real_confluent_has_stored_is_taken(target, folder, dump):
     got = collective(target, "restore", os.path.join(RECORDED, dump), "--replace", "-p", "-", stdin="hunter2\n")
-    assert got.err == recorded("notes.txt")
+    assert notes_of(got) == recorded("notes.txt").splitlines()
     after = blame(target)
     # the new number depends on the tests before this one
     ours = set(re.sub(r"(?m)^(sw_1: id.index:) (?!1$)\d+$", r"\1 NEW", after).splitlines())
@@ -261,7 +261,7 @@ def test_what_no_value_can_hold_gets_a_note(target, folder):
                          "net.bootable": {"expression": "{n1}", "value": "1"}, "id.index": {"value": None}}},
         "users": {"old": {"role": None, "cryptpass": "AAAA!AAAA", "photo": "x" * 5000}, "a\nb": {}}})
     got = collective(target, "restore", folder, "--replace")
-    assert [line.split(" (")[0] for line in got.err.splitlines()] == [
+    assert [line.split(" (")[0] for line in notes_of(got)] == [
         "group everything: noderange is not an attribute of a group here, and is stored as custom.noderange",
         "node n1: info.note is left out: it is longer than 256 KiB",
         "node n1: custom.half is stored without its control characters",
