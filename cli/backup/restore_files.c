@@ -15,6 +15,7 @@
 #include "base/textfile.h"
 #include "cli/backup/dump_files.h"
 #include "cli/backup/restore_repair.h"
+#include "cli/backup/restore_view.h"
 #include "cli/frame/commands.h"
 #include "cli/frame/output.h"
 #include "wire/json.h"
@@ -254,6 +255,8 @@ static void restore_files_repair(struct restore_files *f, const char *folder)
 	bool autosense = true;
 
 	f->notes = json_new_array();
+	if (f->view)
+		restore_view_clean(dump, f->members, f->notes);
 	f->main = restore_repair(dump, f->notes);
 	if (file_exists(tenants))
 		json_add_str(f->notes, "the tenants are left out: the collective has none");
@@ -288,7 +291,8 @@ int restore_files_read(struct restore_files *ret, const char *folder, struct err
 		rc = restore_files_read_json(folder, DUMP_GLOBALS, SMALL_MAX, &ret->globals, err);
 	if (restore_files_read_json(folder, DUMP_COLLECTIVE, SMALL_MAX, &ret->members, NULL) < 0)
 		json_free(TAKE(ret->members));
-	ret->of_confluent = !config && is_of_confluent(ret);
+	ret->view = !config && restore_is_view(ret->main, ret->members);
+	ret->of_confluent = ret->view || (!config && is_of_confluent(ret));
 	if (rc == 0 && ret->of_confluent)
 		restore_files_repair(ret, folder);
 	if (rc == 0)

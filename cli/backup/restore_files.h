@@ -21,6 +21,7 @@ struct restore_files {
 	json *members;	   /* NULL: there is no collective.json that can be read */
 	json *notes;	   /* about what was repaired; NULL: the backup is not confluent's */
 	bool of_confluent; /* confluentdbutil has written the backup */
+	bool view;	   /* of a following confluent (cli/backup/restore_view.h) */
 	bool config;	   /* it is from dump --config */
 	/* Sorted by name (strcmp()). */
 	const json **nodes, **groups, **users, **usergroups;

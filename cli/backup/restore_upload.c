@@ -37,6 +37,9 @@ int restore_check_files(struct call *call, const struct restore_files *files)
 	size_t n = restore_files_check(files, call->err);
 
 	output_print_lines(call->err, "", files->notes, "");
+	if (files->view && call_option(call, "replace"))
+		return command_failed(call, "such a dump can't replace the database, and nothing "
+					    "was written: use --merge");
 	if (n == 0)
 		return CLI_OK;
 	fprintf(call->err, "the backup has %zu problem%s, and nothing was written\n", n,
@@ -93,12 +96,13 @@ static json *upload_step(const struct restore_upload *u, const char *name)
 
 static json *upload_mode(const struct restore_upload *u)
 {
+	const char *name = u->files->view && text_eq(u->mode, "merge") ? "fill" : u->mode;
 	json *mode;
 
 	if (!u->preview && !u->keep_managers && !u->only && !u->deletes && !u->files->config)
-		return json_new_str(u->mode);
+		return json_new_str(name);
 	mode = json_new_object();
-	json_set_str(mode, "name", u->mode);
+	json_set_str(mode, "name", name);
 	json_set_bool(mode, "preview", u->preview);
 	json_set_bool(mode, "keep_managers", u->keep_managers);
 	json_set_bool(mode, "config", u->files->config);
@@ -113,6 +117,9 @@ static int upload_refused(struct restore_upload *u, const char *error)
 	u->older = text_starts(error, "'mode': expected");
 	if (text_starts(error, "'step' must be"))
 		error = "an older collectived runs, which can't restore a snapshot: restart it";
+	if (text_starts(error, "'mode' must be"))
+		error = "an older collectived runs, which would flatten the database with this "
+			"dump: nothing was written; upgrade and restart it";
 	return u->older ? CLI_FAILED : command_failed(u->call, error);
 }
 

@@ -2,7 +2,7 @@
  * restore: puts the nodes and groups of a backup into the database. `collective restore` reads the files and sends
  * them in several requests, because the size of a request is limited.
  *
- *     {"operation":"restore","step":"begin","mode":"empty"|"merge"|"replace"|"add","without_secrets":false,
+ *     {"operation":"restore","step":"begin","mode":"empty"|"merge"|"fill"|"replace"|"add","without_secrets":false,
  *      "dry_run":false,"confluent":false,"keys":{…}|null,"password":TEXT|null,"uuid":TEXT|null}
  *                                                               {"session":TEXT,"accounts":true}
  *     {…,"step":"add","session":TEXT,"kind":"group"|"node"|"user"|"usergroup",
@@ -58,6 +58,7 @@
 #include "model/db.h"
 #include "plan/backup.h"
 #include "plan/plan.h"
+#include "trust/seal.h"
 
 #define IDLE_LIMIT    (120 * USEC_PER_SEC)
 #define AWAIT_LIMIT   (60 * USEC_PER_SEC)
@@ -262,6 +263,17 @@ static int restore_unlock(struct restore *r, const json *message, struct err *er
 	return 0;
 }
 
+static bool restore_same_secret(const char *key, const char *sealed, const char *clear, void *arg)
+{
+	const struct restore *r = arg;
+	const struct bundle *bundle = r->env->rt->identity->bundle;
+	CLEANUP(secret_freep) char *here = NULL;
+	size_t len;
+
+	return bundle && seal_open(bundle, key, sealed, strlen(sealed), &here, &len, NULL) == 0 &&
+	       len == strlen(clear) && mem_equal_const(here, clear, len);
+}
+
 static int restore_read_options(struct restore *r, const json *mode, struct err *err)
 {
 	struct backup_options options = {.arg = r};
@@ -275,9 +287,11 @@ static int restore_read_options(struct restore *r, const json *mode, struct err 
 		json_u64_or(object, "deletes", UINT64_MAX, &r->deletes, err) < 0 ||
 		json_str_or(object, "only", NULL, &only, err) < 0)
 		return -EINVAL;
-	if ((only && r->mode != BACKUP_MERGE) || (object && r->mode == BACKUP_ADD))
+	if ((only && r->mode != BACKUP_MERGE && r->mode != BACKUP_FILL) ||
+		(object && r->mode == BACKUP_ADD))
 		return err_set(err, -EINVAL,
 			"'only' needs the mode \"merge\", and \"add\" has no options");
+	options.same_secret = restore_same_secret;
 	if (preview)
 		options.preview = restore_on_change;
 	r->dry_run |= preview;

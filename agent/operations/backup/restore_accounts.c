@@ -30,7 +30,7 @@ struct restore_accounts *restore_accounts_new(
 
 	*r = (struct restore_accounts){.accounts = accounts,
 		.reader = reader,
-		.mode = mode,
+		.mode = mode == BACKUP_FILL ? BACKUP_ADD : mode,
 		.change = accounts_change_new(accounts),
 		.differences = json_new_array()};
 	if (mode == BACKUP_REPLACE)
@@ -328,8 +328,8 @@ void restore_accounts_answer(
 		if (existing)
 			json_set_number(existing, account_area(kind), (int64_t)r->existing[kind]);
 	}
-	/* there are some in mode "add" only */
-	json_foreach (it, r->differences)
+	/* only the answer of mode "add" lists them */
+	json_foreach (it, differences ? r->differences : NULL)
 		json_add_str(differences, json_text(it));
 	if (r->other_uuid)
 		json_set_str(answer, "other_uuid", r->other_uuid);

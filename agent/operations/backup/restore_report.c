@@ -11,7 +11,8 @@
 static const char *const modes[] = {[BACKUP_INTO_EMPTY] = "empty",
 	[BACKUP_MERGE] = "merge",
 	[BACKUP_REPLACE] = "replace",
-	[BACKUP_ADD] = "add"};
+	[BACKUP_ADD] = "add",
+	[BACKUP_FILL] = "fill"};
 
 int restore_read_mode(const json *message, enum backup_mode *ret, struct err *err)
 {
@@ -28,7 +29,8 @@ int restore_read_mode(const json *message, enum backup_mode *ret, struct err *er
 	}
 	return rc < 0 ? rc
 		      : err_set(err, -EINVAL,
-				"'mode' must be \"empty\", \"merge\", \"replace\" or \"add\"");
+				"'mode' must be \"empty\", \"merge\", \"fill\", \"replace\" or "
+				"\"add\"");
 }
 
 char *restore_report_reason(const char *snapshot, enum backup_mode mode, const char *outcome)
