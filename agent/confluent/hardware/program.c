@@ -324,8 +324,10 @@ static int attempt_run(void *data, struct err *err)
 	char space[16384];
 	uid_t own = geteuid();
 	int dumpable = prctl(PR_GET_DUMPABLE);
+	int rc = getpwnam_r(a->user, &entry, space, sizeof(space), &found);
 
-	if (getpwnam_r(a->user, &entry, space, sizeof(space), &found) != 0)
+	/* Without sssd, the source sss reports a missing account as ENOENT. */
+	if (rc != 0 && rc != ENOENT)
 		return err_set(err, -EPERM, "the name service there fails");
 	if (!found || entry.pw_uid == 0)
 		return err_set(err, -EPERM, "you have no account there");
@@ -816,10 +818,16 @@ static void program_conn_on_drained(void *arg)
 
 static void program_conn_on_closed(int rc, const char *why, void *arg)
 {
+	struct program_conn *c = arg;
 	struct err text = {""};
 
+	/* Confluent hangs up on a user who is in a group without a name. That is no outage. */
+	if (!c->failed && c->state == GREETING && c->client.identity != API_AS_AGENT) {
+		program_user_give_up(c, "confluent there has ended the connection of your account");
+		return;
+	}
 	err_set(&text, rc, ENDED "%s%s%s", rc ? " (" : "", rc ? why : "", rc ? ")" : "");
-	program_conn_fail_to_open(arg, rc ? rc : -ECONNRESET, text.text);
+	program_conn_fail_to_open(c, rc ? rc : -ECONNRESET, text.text);
 }
 
 /* ---- connecting ---- */

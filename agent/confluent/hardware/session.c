@@ -23,6 +23,7 @@
 #define RETRY	      (100 * USEC_PER_MSEC)
 #define RETRY_LATE    (2 * USEC_PER_SEC)
 #define NOTICE_PERIOD (10 * USEC_PER_SEC)
+#define FORBIDDEN     403
 #define NOT_FOUND     404
 #define SERVER_ERROR  500
 #define UNAVAILABLE   503
@@ -149,6 +150,14 @@ static bool session_started(struct session *s, const json *message)
 		s->state = OPEN;
 		api_request_hold(s->req, false);
 		return !s->answered || !json_get(message, "started");
+	}
+	/* The agent has allowed the console. Confluent reads the rules only when it starts, and may have older ones. */
+	if (code == FORBIDDEN && s->part->identity == API_AS_USER_IF_POSSIBLE) {
+		s->part->identity = API_AS_AGENT;
+		line_free(TAKE(s->line));
+		s->state = WAITING;
+		loop_timer_after(s->retry, 0);
+		return false;
 	}
 	if (code != NOT_FOUND && !s->answered && !(s->resumed && code >= SERVER_ERROR)) {
 		s->state = REFUSED;
@@ -304,6 +313,16 @@ static void session_on_retry(void *arg)
 		session_try_again(s, text.text);
 }
 
+/* Confluent writes the user of the connection into a console's log. A shell has the user in its ID instead. */
+static void session_choose_identity(struct session *s)
+{
+	CLEANUP(freep) char *console = xasprintf("/nodes/%s/console/", s->part->nodes[0]);
+
+	if (api_request_peer(s->req)->login.granted && s->part->identity == API_AS_AGENT &&
+		text_starts(s->part->path, console))
+		s->part->identity = API_AS_USER_IF_POSSIBLE;
+}
+
 void sessions_end(struct list *sessions)
 {
 	struct session *s;
@@ -335,6 +354,7 @@ void session_start(const struct relay_config *config, struct list *sessions, str
 	s->until = usec_add(loop_now(config->backend.loop), config->patience);
 	s->retry = loop_timer_new(config->backend.loop, "console", session_on_retry, s);
 	s->resumed = api_request_resumes_console(s->req);
+	session_choose_identity(s);
 	list_add_tail(sessions, &s->link);
 	api_request_hold(s->req, true);
 	api_request_watch(s->req, &hooks, s);
