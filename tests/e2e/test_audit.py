@@ -164,6 +164,26 @@ def test_hardware_and_operations_are_logged_where_they_are_asked_at_any_level(se
     assert audited(mgt1, "/h1/console") == ["start /nodes/h1/console/session, asked by root (uid 0)"]
 
 
+def test_each_secret_that_is_handed_out_is_logged_at_any_level(servers, tmp_path):
+    mgt3 = servers[2]
+    mgt3.run("nodedefine k1 bmcpass=hunter2")
+    assert mgt3.collective("log", "error").rc == 0
+    assert mgt3.collective("secret", "get", "k1", "bmcpass").out == "hunter2\n"
+    # These arguments exempt only the operations that have them.
+    mgt3.ask("secret", node="k1", attribute="bmcpass", dry_run=True, query=True, list=True, step="add")
+    assert mgt3.collective("dump", str(tmp_path / "clear"), "--unprotected").rc == 0
+    assert mgt3.collective("dump", str(tmp_path / "locked"), "-p", "-", stdin="hunter2\n").rc == 0
+    mgt3.ask("etcd_access")
+    mgt3.ask("rekey", query=True)
+    assert mgt3.collective("log", "info").rc == 0
+    assert audited(mgt3, "collective secret") == [
+        "collective secret (node=k1, attribute=bmcpass), asked by root (uid 0)",
+        "collective secret (node=k1, attribute=bmcpass, dry_run, query, list), asked by root (uid 0)"]
+    assert re.findall(r"keys=(\w+)", str(audited(mgt3, "collective dump"))) == ["unencrypted", "password"]
+    assert audited(mgt3, "etcd_access") and not audited(mgt3, "rekey") and not audited(mgt3, "collective show")
+    assert "hunter2" not in mgt3.text
+
+
 def test_history_names_the_member_where_the_command_was_typed(servers):
     mgt1, mgt2, _ = servers
     with Session(os.path.join(mgt1.home, "members", "mgt2.sock")) as session:

@@ -1,5 +1,5 @@
 /*
- * Logs each change and each refusal, on the member that is asked:
+ * Logs each change, each secret that is handed out, and each refusal, on the member that is asked:
  *
  *     audit: update /noderange/n[1:2]/power/state (state=off), asked by root (uid 0 pid 12 on mgt3)
  *     audit: delete /nodes/n1, asked by alice (uid 1000 pid 13), refused: Forbidden
@@ -30,10 +30,6 @@ static const char *const shown[] = {"attribute", "collective.manager",
 	"deployment.pendingprofile", "deployment.profile", "file", "filename", "groups", "identify",
 	"level", "lock", "lost", "member", "mode", "module", "name", "nextdevice", "node",
 	"noderange", "nodes", "reason", "rename", "role", "server", "state", "to", NULL};
-/* Operations of the collective that change nothing, store a node's key, or log themselves. */
-static const char *const unlogged[] = {"apikey", "can_stop", "candidates", "changes", "check",
-	"dump", "hardware", "history", "invitations", "nodes", "plan", "show", "status", "watch",
-	"working", NULL};
 
 /* ---- confluent's writes ---- */
 
@@ -172,6 +168,23 @@ static void audit_quote(struct buf *b, const char *text, size_t len, size_t max)
 		(void)!buf_str(b, "...");
 }
 
+/* Of an operation, only the arguments with a value and the flags that are set say something. Returns NULL for others. */
+static char *audit_argument(const json *argument)
+{
+	/* A dump says in "keys" how they are protected, but a restore has the keys themselves there. */
+	static const char *const protections[] = {
+		"confluent", "none", "password", "unencrypted", NULL};
+	const char *name = json_name(argument), *value = json_text(argument);
+	bool set = false;
+
+	if (text_eq(name, "keys") && value && text_is_among(value, protections))
+		return xasprintf("keys=%s", value);
+	if ((json_as_bool(argument, &set) && set) ||
+		(!json_is_null(argument) && text_is_among(name, shown)))
+		return audit_parameter(argument);
+	return NULL;
+}
+
 static void audit_describe(struct buf *b, const struct envelope *e)
 {
 	const char *path = e->path ? e->path : "", *rest = path, *secret = audit_secret_in(path);
@@ -190,25 +203,17 @@ static void audit_describe(struct buf *b, const struct envelope *e)
 	audit_quote(b, rest, strlen(rest), secret ? 0 : TEXT_PRINTABLE_MAX);
 	begin = b->len;
 	for (it = json_is_object(e->body) ? json_first(e->body) : NULL; it; it = json_next(it)) {
-		CLEANUP(freep) char *text = audit_parameter(it);
-		bool set = false, full = b->len - begin > PART_MAX;
+		CLEANUP(freep) char *text = NULL;
+		bool full = b->len - begin > PART_MAX;
 
-		/* Of an operation, only the arguments with a value and the flags that are set say something. */
-		if (e->kind == ENVELOPE_COLLECTIVE && !(json_as_bool(it, &set) && set) &&
-			(json_is_null(it) || !text_is_among(json_name(it), shown)))
+		text = e->kind == ENVELOPE_COLLECTIVE ? audit_argument(it) : audit_parameter(it);
+		if (!text)
 			continue;
 		(void)!buf_printf(b, "%s%s", n++ ? ", " : " (", full ? "..." : text);
 		if (full)
 			break;
 	}
 	(void)!buf_str(b, n ? ")" : "");
-}
-
-static bool audit_has_flag(const struct envelope *e, const char *name)
-{
-	bool set;
-
-	return json_as_bool(json_get(e->body, name), &set) && set;
 }
 
 /* A node, a group or an account may have the name of such a resource. */
@@ -222,20 +227,19 @@ static bool audit_only_computes(const struct envelope *e)
 	       (text_eq(last, "/check") && text_starts(e->path, "/nodegroups/"));
 }
 
-static bool audit_is_change(const struct envelope *e, bool failed)
+static bool audit_is_change(const struct envelope *e)
 {
-	const char *step = json_text(json_get(e->body, "step"));
+	return !text_eq(e->operation, "retrieve") && !text_eq(e->operation, "stop") &&
+	       !audit_only_computes(e);
+}
 
-	if (e->kind == ENVELOPE_REQUEST)
-		return !text_eq(e->operation, "retrieve") && !text_eq(e->operation, "stop") &&
-		       !audit_only_computes(e);
-	if (text_eq(e->operation, "secret"))
-		return audit_has_flag(e, "seal");
-	/* A restore is logged when it begins. */
-	if (text_eq(step, "add") || text_eq(step, "commit") || text_eq(step, "await"))
-		return failed;
-	return !text_is_among(e->operation, unlogged) && !audit_has_flag(e, "dry_run") &&
-	       !audit_has_flag(e, "query") && !audit_has_flag(e, "list");
+static bool audit_is_wanted(const struct api_request *req, const struct envelope *e, bool failed)
+{
+	const struct api_handlers *handlers = &req->server->handlers;
+
+	if (e->kind == ENVELOPE_COLLECTIVE)
+		return handlers->audited && handlers->audited(e->operation, e->body, failed);
+	return audit_is_change(e) && !audit_is_report(&req->peer, req->message);
 }
 
 /* ---- logging ---- */
@@ -316,8 +320,7 @@ void audit_request(struct api_request *req, int code, const char *error)
 	if (req->audited || !req->server)
 		return;
 	req->audited = true;
-	if (envelope_parse(req->message, &e, NULL) < 0 || !audit_is_change(&e, error != NULL) ||
-		audit_is_report(&req->peer, req->message))
+	if (envelope_parse(req->message, &e, NULL) < 0 || !audit_is_wanted(req, &e, error != NULL))
 		return;
 	if (error && code < 500 && audit_may_quote(&e))
 		error = code == 404 ? "Target not found" : "Bad Request";
@@ -336,7 +339,7 @@ void audit_passed(const char *user, const char *client, const struct frame *fram
 
 	if (frame->type != FRAME_JSON || json_parse(frame->body, frame->len, &message, NULL) < 0 ||
 		envelope_parse(message, &e, NULL) < 0 || e.kind != ENVELOPE_REQUEST ||
-		!audit_is_change(&e, false))
+		!audit_is_change(&e))
 		return;
 	audit_describe(&b, &e);
 	log_info(LOG_AUDIT, "%s, asked by %s (%s)", buf_cstr(&b), user, client);

@@ -29,7 +29,8 @@ struct audit_limit {
 };
 #define AUDIT_LIMITS 61 /* users share one if their uids are equal modulo this */
 
-/* Logs the request, unless it was logged before or only reads. error: why it has failed; NULL: it has not. */
+/* Logs the request, unless it was logged before or only reads what is not secret.
+ * error: why it has failed; NULL: it has not. */
 void audit_request(struct api_request *req, int code, const char *error);
 /* Logs that the peer may not send this message. message NULL: it may not even connect. */
 void audit_forbidden(struct api_server *server, const struct api_peer *peer, const json *message);

@@ -8,7 +8,7 @@
  * the renewal of leases.
  *
  * A request of another user than root waits for a lookup of its role. So does one within a console, which confluent
- * would carry out as root's.
+ * may carry out as root's.
  *
  * Errors: a message that is no request, or that the peer may not send, is answered with the reason. So are a
  * request that is too long and bytes that are no frame or no JSON, but these also end the connection, because the

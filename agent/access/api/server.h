@@ -44,7 +44,7 @@ enum api_access { API_NONE, API_ROLE, API_READ, API_FULL };
 /* What the latest lookup has found. */
 struct api_login {
 	bool named; /* api_peer.user is the name of an account */
-	bool owner; /* of confluent's folder */
+	bool owner; /* of the folder of a confluent that follows */
 	bool has_role;
 	bool granted; /* in the peer of a request: its role allows the request */
 	char group[API_USER_MAX +
@@ -75,6 +75,8 @@ struct api_handlers {
 	/* Adds what every answer is to contain, to the first frame of an answer to {"collective":…}, errors
 	 * included, and to the last frame of any other answer. NULL: nothing is added. */
 	void (*annotate)(json *value, void *arg);
+	/* Does this use of an operation of {"collective":…} get a line in the audit log? NULL: none does. */
+	bool (*audited)(const char *operation, const json *message, bool failed);
 };
 
 struct api_options {

@@ -426,7 +426,13 @@ enum {
 	ANYWHERE = 2, /* it also works on a server that is no member */
 	REPLACES = 4, /* it replaces files of this server's identity */
 	FOUNDS = 16, /* on a standalone server it is a first change, for which a database is made */
-	ALONE = 8 /* it is about nodes, or a repair: works before anybody was invited, too (bundle.alone) */
+	ALONE = 8, /* it is about nodes, or a repair: works before anybody was invited, too (bundle.alone) */
+	AUDITED = 32, /* it changes something or hands out a secret, so the audit log has it */
+	/* It has an argument of this name, with which it only reads and is not audited. */
+	DRY_RUN = 64,
+	QUERY = 128,
+	LIST = 256,
+	STEPS = 512, /* the steps after the first are audited only if they fail */
 };
 
 static const struct operation {
@@ -438,42 +444,43 @@ static const struct operation {
 	{"status", READER | ANYWHERE, command_show_status},
 	{"check", ANYWHERE, command_check},
 	{"watch", READER, command_watch},
-	{"invite", ANYWHERE | REPLACES, command_invite},
+	{"invite", ANYWHERE | REPLACES | AUDITED, command_invite},
 	{"invitations", 0, command_invitations},
-	{"revoke", 0, command_revoke},
-	{"join", ANYWHERE | REPLACES, command_join},
-	{"delete", 0, command_delete},
-	{"gencert", ANYWHERE | REPLACES, command_gencert},
-	{"resign", 0, command_resign},
-	{"adopt", ALONE, command_adopt},
-	{"rekey", 0, command_rekey},
-	{"rescue", ALONE, command_rescue},
-	{"migrate", ALONE, command_migrate},
-	{"etcd_access", ANYWHERE, command_etcd_access},
-	{"pause", 0, command_pause},
-	{"resume", 0, command_resume},
+	{"revoke", AUDITED, command_revoke},
+	{"join", ANYWHERE | REPLACES | AUDITED, command_join},
+	{"delete", AUDITED, command_delete},
+	{"gencert", ANYWHERE | REPLACES | AUDITED, command_gencert},
+	{"resign", AUDITED, command_resign},
+	{"adopt", ALONE | AUDITED, command_adopt},
+	{"rekey", AUDITED | QUERY, command_rekey},
+	{"rescue", ALONE | AUDITED | QUERY | LIST, command_rescue},
+	{"migrate", ALONE | AUDITED, command_migrate},
+	{"etcd_access", ANYWHERE | AUDITED, command_etcd_access},
+	{"pause", AUDITED, command_pause},
+	{"resume", AUDITED, command_resume},
 	{"history", READER | ALONE, command_history},
 	{"changes", READER | ALONE, command_changes},
 	{"hardware", READER | ANYWHERE, command_hardware},
-	{"log", ANYWHERE, command_log},
-	{"secret", ALONE, command_secret},
+	{"log", ANYWHERE | AUDITED, command_log},
+	{"secret", ALONE | AUDITED, command_secret},
+	/* not audited, like the other reports of nodes */
 	{"apikey", ALONE, command_apikey},
 	{"working", READER | ANYWHERE, command_working},
-	{"snapshot", ANYWHERE, command_snapshot},
-	{"dump", ALONE, command_dump},
-	{"restore", ALONE | FOUNDS, command_restore},
-	{"claim", 0, command_claim},
+	{"snapshot", ANYWHERE | AUDITED | LIST, command_snapshot},
+	{"dump", ALONE | AUDITED, command_dump},
+	{"restore", ALONE | FOUNDS | AUDITED | DRY_RUN | STEPS, command_restore},
+	{"claim", AUDITED, command_claim},
 	{"nodes", READER, command_nodes},
 	{"candidates", READER, command_candidates},
 	{"plan", READER, command_plan},
 	{"can_stop", READER | ALONE, command_can_stop},
-	{"drain", 0, command_drain},
-	{"drain_stop", 0, command_drain_stop},
-	{"undrain", 0, command_undrain},
-	{"undrain_stop", 0, command_undrain_stop},
+	{"drain", AUDITED, command_drain},
+	{"drain_stop", AUDITED, command_drain_stop},
+	{"undrain", AUDITED, command_undrain},
+	{"undrain_stop", AUDITED, command_undrain_stop},
 	/* it refuses readers itself, unless it is a dry run */
-	{"rebalance", READER, command_rebalance},
-	{"assign", READER, command_assign},
+	{"rebalance", READER | AUDITED | DRY_RUN, command_rebalance},
+	{"assign", READER | AUDITED | DRY_RUN, command_assign},
 };
 
 static const struct operation *operation_find(const char *name)
@@ -498,6 +505,28 @@ static bool is_readable(const char *operation)
 	const struct operation *o = operation_find(operation);
 
 	return o && o->flags & READER;
+}
+
+static bool argument_is_set(const json *message, const char *name)
+{
+	bool set;
+
+	return json_as_bool(json_get(message, name), &set) && set;
+}
+
+static bool is_audited(const char *operation, const json *message, bool failed)
+{
+	static const char *const later_steps[] = {"add", "await", "commit", NULL};
+	const struct operation *o = operation_find(operation);
+	unsigned flags = o ? o->flags : AUDITED;
+
+	if (flags & STEPS && text_is_among(json_text(json_get(message, "step")), later_steps))
+		return failed;
+	if ((flags & DRY_RUN && argument_is_set(message, "dry_run")) ||
+		(flags & QUERY && argument_is_set(message, "query")) ||
+		(flags & LIST && argument_is_set(message, "list")))
+		return false;
+	return flags & AUDITED;
 }
 
 static void commands_begin(struct command *cmd)
@@ -585,6 +614,7 @@ static void on_resource(struct api_request *req, const char *operation, const ch
 const struct api_handlers commands_handlers = {
 	.collective = on_collective,
 	.readable = is_readable,
+	.audited = is_audited,
 	.annotate = commands_annotate,
 	.resource = on_resource,
 };

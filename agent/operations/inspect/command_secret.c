@@ -16,7 +16,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "api/server.h"
 #include "command/env.h"
 #include "base/log.h"
 #include "base/mem.h"
@@ -211,8 +210,6 @@ static void secret_go(struct command *cmd)
 		command_fail(cmd, err.text);
 		return;
 	}
-	log_info("secret", "%s of %s was read by %s", attribute_unalias(name), node,
-		api_request_peer(cmd->req)->name);
 	reply = json_new_object();
 	json_set_str(reply, "value", clear);
 	command_stale(cmd, reply);
