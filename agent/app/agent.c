@@ -569,6 +569,13 @@ static const char *agent_confluent_version(void *arg)
 	return agent->parts.hardware ? hardware_version(agent->parts.hardware) : NULL;
 }
 
+static bool agent_confluent_follows(void *arg)
+{
+	const struct agent *agent = arg;
+
+	return agent->parts.hardware && hardware_is_followed(agent->parts.hardware);
+}
+
 static int start_logins(struct agent *agent, struct err *err)
 {
 	const struct logins_config config = {
@@ -577,6 +584,7 @@ static int start_logins(struct agent *agent, struct err *err)
 		.database = database_api(agent->database),
 		.accounts = database_accounts(agent->database),
 		.version = agent_confluent_version,
+		.follows = agent_confluent_follows,
 		.arg = agent,
 	};
 

@@ -5,9 +5,11 @@ import http.server
 import json
 import os
 import pathlib
+import re
 import socket
 import ssl
 import subprocess
+import textwrap
 import threading
 
 import pytest
@@ -15,6 +17,7 @@ import pytest
 from harness import released
 from harness.agent import COMMAND
 from harness.confluent import CONFLUENT
+from harness.findings import wait_finding, wait_no_finding
 from harness.following import DEADLINE, Site, make_certificate
 from harness.wait import wait_until
 from harness.wire import TEXT, Session
@@ -111,7 +114,7 @@ def write_rules(server, text):
 
 
 class RoleSite(Site):
-    """Its servers have the accounts and the rules."""
+    """Its servers have the accounts and the rules, and a name service like `files sss` without sssd."""
 
     # The stand-in is like a confluent that was started before the rules were written.
     COMPLAINT = Site.COMPLAINT if CONFLUENT else "failure:(?!.*role .* is unknown)|Traceback"
@@ -124,6 +127,8 @@ class RoleSite(Site):
             server.agent.enter = ["unshare", "--mount", "sh", "-ec",
                                   'for f in passwd group; do mount -n --bind "$0/$f" /etc/$f; done; exec "$@"',
                                   str(server.etc)]
+        server.agent.env.update(LD_PRELOAD=os.environ.get("SLOW_HOST", ""), SLOW_HOST_NO_SSSD="1",
+                                ASAN_OPTIONS=os.environ.get("ASAN_OPTIONS", "") + ":verify_asan_link_order=0")
         write_accounts(server)
         write_rules(server, RULES)
         for folder in (self.folder, server.agent.home):
@@ -237,6 +242,60 @@ def test_no_other_spelling_gets_around_a_rule(site):
             assert "appear twice" in login.answer()[0]["error"]
 
 
+def test_the_rule_of_the_guide_does_what_the_guide_says(site):
+    guide = (pathlib.Path(__file__).parents[2] / "docs/users.md").read_text(encoding="utf-8")
+    write_rules(site.servers[0], textwrap.dedent(re.search(r"    allowedbyrole:\n(.+\n)+", guide)[0]))
+    try:
+        with here(site, "pia") as login:
+            for nodes in ("nodes/storage1", "noderange/storage1", "noderange/x,storage[1:2]"):
+                assert login.refuses("update", f"/{nodes}/power/state", {"state": "off"}), nodes
+            assert not login.refuses("update", "/noderange/x/power/state", {"state": "off"})
+        if CONFLUENT:
+            assert "Forbidden" in site.servers[0].tool("nodepower", "storage1", "off", user="pia").err
+            assert site.servers[0].tool("nodepower", "n1", "on", user="pia").out == "n1: on\n"
+    finally:
+        write_rules(site.servers[0], RULES)
+
+
+@contextlib.contextmanager
+def without_group(server, name):
+    group = server.etc / "group"
+    group.write_text(re.sub(f"(?m)^{name}:.*\n", "", group.read_text()))
+    try:
+        yield
+    finally:
+        write_accounts(server)
+
+
+def test_a_missing_name_is_no_failure_of_the_name_service(site):
+    with without_group(site.servers[0], "plain"), here(site, "gus") as login:
+        assert {"item": {"href": "n1/"}} in login.ask("retrieve", "/nodes/")
+    with here(site, "no account") as login:
+        assert login.passed == 0
+
+
+def test_the_owner_of_the_folder_is_an_administrator_if_confluent_follows(site):
+    os.chown(site.servers[0].folder, UIDS["stranger"], -1)
+    try:
+        with here(site, "stranger") as login:
+            assert login.passed == 1 and not login.refuses("delete", "/users/x")
+    finally:
+        os.chown(site.servers[0].folder, 0, -1)
+
+
+def test_the_owner_of_the_folder_has_no_role_if_confluent_does_not_follow(shared_site):
+    world = shared_site()
+    folder = os.path.join(world.folder, "confluent")
+    os.mkdir(folder)
+    os.chown(folder, UIDS["stranger"], -1)
+    world.options["hardware"] = {"folder": folder}
+    (mgt1,) = world.collective(1)
+    for path in (world.folder, mgt1.home):
+        os.chmod(path, 0o711)
+    with Login(mgt1.socket, "stranger") as login:
+        assert login.passed == 0
+
+
 # ---- requests that are carried out ----
 
 
@@ -314,6 +373,37 @@ def without_account(server, user):
         yield
     finally:
         write_accounts(server)
+
+
+def open_console(site, user, node):
+    with here(site, user) as login:
+        login.send({"operation": "start", "path": f"/nodes/{node}/console/session"})
+        assert login.receive() == {"started": 1}
+        # Confluent 4 attaches a client, and logs it, only after it has sent the screen.
+        while CONFLUENT and not re.match(r"{'clientcount': \d+}", str(login.receive())):
+            pass
+
+
+@pytest.mark.real_confluent
+@pytest.mark.parametrize("node", ["n1", "n2"])
+def test_the_log_of_a_console_names_the_user(site, node):
+    log = site.servers[node == "n2"].confluent.logs / "consoles" / node
+    for user in ("otto", "gus"):
+        open_console(site, user, node)
+    lines = [f" {event} by {user}]".encode() for event in ("connection", "disconnection") for user in ("otto", "gus")]
+    wait_until(lambda: log.exists() and all(line in log.read_bytes() for line in lines), DEADLINE, f"{lines} in {log}")
+
+
+def test_a_console_opens_although_confluent_does_not_accept_the_user(site):
+    with without_account(site.servers[1], "otto"):
+        open_console(site, "otto", "n2")
+    with without_group(site.servers[1], "plain"):
+        open_console(site, "gus", "n2")
+    write_rules(site.servers[0], "allowedbyrole: {Monitor: {start: ['*']}}")
+    try:
+        open_console(site, "mona", "n2")
+    finally:
+        write_rules(site.servers[0], RULES)
 
 
 def test_a_manager_without_the_account_takes_only_files_that_the_user_has_opened(site):
@@ -493,8 +583,14 @@ def test_a_changed_file_counts_at_once_and_a_broken_one_allows_nothing(site):
         assert "authorization.yaml: line 2" in mona.refuses("retrieve", "/")
         server.agent.process.wait_for_line("all roles but Administrator are refused", DEADLINE)
         assert not ada.refuses("retrieve", "/")
+        assert "authorization.yaml: line 2" in str(wait_finding(server.agent, "roles_invalid", "mgt1"))
+        write_rules(server, "allowedbyrole:\n  Monitor: {retrieve: /node*/power/state}\n")
+        assert not mona.refuses("retrieve", "/users/")
+        assert "which allows everything" in str(wait_finding(site.agents[1], "roles_mistake", "mgt1"))
+        wait_no_finding(server.agent, "roles_invalid")
         write_rules(server, RULES)
         assert not mona.refuses("retrieve", "/nodes/")
+        wait_no_finding(server.agent, "roles_mistake")
 
 
 def test_one_user_cannot_take_all_connections(site):

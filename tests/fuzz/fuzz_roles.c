@@ -26,6 +26,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 		require(text_starts(err.text, "line "));
 		return 0;
 	}
+	if (roles_check(roles, &err) < 0)
+		require(text_starts(err.text, "line "));
 	names = roles_of_site(roles);
 	json_foreach (it, names) {
 		require(json_text(it));

@@ -5,12 +5,14 @@
  *     SLOW_HOST_NAMES   while this file exists, look-ups of users, groups and host names hang
  *     SLOW_HOST_DISK    while this file exists, fsync() hangs
  *     SLOW_HOST_WITNESS a line is added to this file for each such call on the thread of the loop
+ *     SLOW_HOST_NO_SSSD if set, a missing user or group is ENOENT, as with "files sss" and no sssd
  *     SLOW_HOST_EXIT    if set, the process aborts at its exit unless OpenSSL still works
  *
  * The thread of the loop is the first one of the process, from its first epoll_wait() on. Look-ups
  * of numeric addresses do not count.
  */
 #include <dlfcn.h>
+#include <errno.h>
 #include <fcntl.h>
 #include <grp.h>
 #include <netdb.h>
@@ -89,10 +91,33 @@ struct passwd *getpwuid(uid_t uid)
 	return REAL(getpwuid)(uid);
 }
 
+static int without_sssd(int rc, const void *found)
+{
+	return rc == 0 && !found && getenv("SLOW_HOST_NO_SSSD") ? ENOENT : rc;
+}
+
+int getgrgid_r(gid_t gid, struct group *group, char *buffer, size_t size, struct group **found)
+{
+	int rc = REAL(getgrgid_r)(gid, group, buffer, size, found);
+
+	return without_sssd(rc, *found);
+}
+
+int getpwnam_r(
+	const char *name, struct passwd *entry, char *buffer, size_t size, struct passwd **found)
+{
+	int rc = REAL(getpwnam_r)(name, entry, buffer, size, found);
+
+	return without_sssd(rc, *found);
+}
+
 int getpwuid_r(uid_t uid, struct passwd *entry, char *buffer, size_t size, struct passwd **found)
 {
+	int rc;
+
 	asked("getpwuid_r", "SLOW_HOST_NAMES");
-	return REAL(getpwuid_r)(uid, entry, buffer, size, found);
+	rc = REAL(getpwuid_r)(uid, entry, buffer, size, found);
+	return without_sssd(rc, *found);
 }
 
 int getaddrinfo(const char *host, const char *service, const struct addrinfo *hints,

@@ -16,6 +16,8 @@
 #define DENIED	"deniedbyrole"
 /* Merge keys within merge keys. The limit also ends a cycle. */
 #define MERGES_MAX 4
+/* So many keys and patterns are checked for mistakes. Aliases can multiply them without bound. */
+#define CHECKED_MAX 5000
 
 static const char builtin[] =
 	"allowedbyrole:\n"
@@ -206,7 +208,161 @@ void roles_free(struct roles *roles)
 	free(roles);
 }
 
+/* ---- mistakes ---- */
+
+struct check {
+	struct roles *roles;
+	const char *section;
+	unsigned checked;
+	struct err *err;
+};
+
+typedef int check_fn(struct check *c, const yaml_node_t *key, const yaml_node_t *value);
+
+static yaml_node_t *check_node(const struct check *c, int index)
+{
+	return yaml_document_get_node(&c->roles->site, index);
+}
+
+static int check_fail(const struct check *c, const yaml_node_t *node, const char *mistake)
+{
+	const char *text = node_text(node) ? node_text(node) : "...";
+	char shown[TEXT_PRINTABLE_MAX];
+
+	return err_set(c->err, -EINVAL, "line %zu: '%s' %s", node->start_mark.line + 1,
+		text_printable(text, strlen(text), shown), mistake);
+}
+
+static bool check_is_repeated(
+	const struct check *c, const yaml_node_t *map, const yaml_node_pair_t *pair)
+{
+	const char *name = node_text(check_node(c, pair->key));
+
+	for (const yaml_node_pair_t *before = map->data.mapping.pairs.start; before < pair;
+		before++) {
+		if (text_eq(node_text(check_node(c, before->key)), name))
+			return true;
+	}
+	return false;
+}
+
+/* Checks each entry of a mapping, and those that the key << merges into it from a mapping or a list of them. */
+static int check_entries(struct check *c, const yaml_node_t *map, check_fn *fn, unsigned depth)
+{
+	int rc = 0;
+
+	if (map->type == YAML_SCALAR_NODE || depth > 2 * MERGES_MAX)
+		return check_fail(c, map, "can't be merged");
+	if (map->type == YAML_SEQUENCE_NODE) {
+		for (const yaml_node_item_t *item = map->data.sequence.items.start;
+			rc == 0 && item < map->data.sequence.items.top &&
+			c->checked++ < CHECKED_MAX;
+			item++)
+			rc = check_entries(c, check_node(c, *item), fn, depth + 1);
+		return rc;
+	}
+	for (const yaml_node_pair_t *pair = map->data.mapping.pairs.start;
+		rc == 0 && pair < map->data.mapping.pairs.top && c->checked++ < CHECKED_MAX;
+		pair++) {
+		const yaml_node_t *key = check_node(c, pair->key);
+		const yaml_node_t *value = check_node(c, pair->value);
+
+		if (!node_text(key))
+			rc = check_fail(c, key, "is not a name");
+		else if (check_is_repeated(c, map, pair))
+			rc = check_fail(c, key, "appears twice, and only the last one counts");
+		else if (text_eq(node_text(key), "<<"))
+			rc = check_entries(c, value, fn, depth + 1);
+		else
+			rc = fn(c, key, value);
+	}
+	return rc;
+}
+
+static int check_string(const struct check *c, const yaml_node_t *key, const char *text)
+{
+	const char *effect = text_eq(c->section, ALLOWED) ? "allows" : "denies";
+	struct err mistake;
+
+	err_set(&mistake, 0, "has a string instead of a list, which %s %s: put it in [ ]", effect,
+		strchr(text, '*') ? "everything" : "nothing below /");
+	return check_fail(c, key, mistake.text);
+}
+
+static int check_operation(struct check *c, const yaml_node_t *key, const yaml_node_t *list)
+{
+	if (!roles_know_operation(node_text(key)))
+		return check_fail(c, key,
+			"is an unknown operation, and is ignored: use create, delete, retrieve, "
+			"start or update");
+	if (list->type == YAML_MAPPING_NODE || node_is_null(list))
+		return check_fail(c, key, "needs a list of patterns, and is refused until then");
+	if (list->type == YAML_SCALAR_NODE)
+		return check_string(c, key, node_text(list));
+	for (const yaml_node_item_t *item = list->data.sequence.items.start;
+		item < list->data.sequence.items.top && c->checked++ < CHECKED_MAX; item++) {
+		const yaml_node_t *pattern = check_node(c, *item);
+
+		if (!node_text(pattern) || !strspn(node_text(pattern), "/*?["))
+			return check_fail(
+				c, pattern, "matches no path: begin a pattern with / or *");
+	}
+	return 0;
+}
+
+static bool document_has_role(yaml_document_t *doc, const char *role)
+{
+	return node_get(doc, document_section(doc, ALLOWED), role, 0) != NULL;
+}
+
+static int check_role(struct check *c, const yaml_node_t *key, const yaml_node_t *entry)
+{
+	const char *role = node_text(key);
+	bool denies = text_eq(c->section, DENIED);
+
+	if (text_eq(role, ROLE_ADMINISTRATOR))
+		return check_fail(c, key, "may do everything, and its rules are ignored");
+	if (entry->type != YAML_MAPPING_NODE)
+		return check_fail(
+			c, key, "needs a mapping of operations, and is refused until then");
+	if (denies && !document_has_role(&c->roles->site, role) &&
+		!document_has_role(&c->roles->builtin, role))
+		return check_fail(c, key,
+			"is an unknown role, and is ignored: use Operator, Monitor or one "
+			"of " ALLOWED);
+	return check_entries(c, entry, check_operation, 0);
+}
+
+static int check_section(struct check *c, const yaml_node_t *key, const yaml_node_t *section)
+{
+	c->section = node_text(key);
+	if (!text_eq(c->section, ALLOWED) && !text_eq(c->section, DENIED))
+		return check_fail(c, key,
+			"is an unknown section, and is ignored: use " ALLOWED " or " DENIED);
+	if (section->type != YAML_MAPPING_NODE)
+		return check_fail(c, key, "has no roles, so confluent would not start");
+	return check_entries(c, section, check_role, 0);
+}
+
+int roles_check(struct roles *roles, struct err *err)
+{
+	const yaml_node_t *root = yaml_document_get_root_node(&roles->site);
+	struct check c = {.roles = roles, .err = err};
+
+	if (!root || node_is_null(root))
+		return 0;
+	return check_entries(&c, root, check_section, 0);
+}
+
 /* ---- rules ---- */
+
+bool roles_know_operation(const char *operation)
+{
+	static const char *const operations[] = {
+		"create", "delete", "retrieve", "start", "update", NULL};
+
+	return text_is_among(operation, operations);
+}
 
 json *roles_of_site(struct roles *roles)
 {

@@ -5,7 +5,7 @@
  *     allowedbyrole:
  *       Power: {retrieve: ['*'], update: ['/node*state']}
  *     deniedbyrole:
- *       Power: {update: ['/nodes/storage*']}
+ *       Power: {update: ['/node*storage*']}
  *
  * Nothing here does I/O. Where confluent would fail on a malformed entry, the request is not allowed.
  */
@@ -26,6 +26,10 @@ struct roles;
 /* text: the site's file; empty if there is none. -EINVAL: the error names the line. */
 int roles_parse(struct roles **ret, const char *text, size_t len, struct err *err) MUST_CHECK;
 void roles_free(struct roles *roles); /* NULL is fine */
+/* -EINVAL: the site's file is in effect, but does not do what it seems to say. The error names the first such line. */
+int roles_check(struct roles *roles, struct err *err) MUST_CHECK;
+/* True: rules can allow this operation of a request. */
+bool roles_know_operation(const char *operation);
 /* The names of the roles that the site's file allows something, as a new array. */
 json *roles_of_site(struct roles *roles);
 /* True: a pattern of allowedbyrole, or of deniedbyrole, matches. Administrator is not special here. */

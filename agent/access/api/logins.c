@@ -27,7 +27,7 @@
 /* For a member of the read group without a role, who can go on without an answer. */
 #define READER_TIMEOUT USEC_PER_SEC
 #define RETRY	       (20 * USEC_PER_MSEC)
-/* The file is also read without a request, because confluent's own writes may name a role of the site. */
+/* The file is also read without a request, for the findings and because confluent's own writes may name a role of the site. */
 #define POLL (10 * USEC_PER_SEC)
 
 struct logins {
@@ -39,6 +39,7 @@ struct logins {
 	struct roles *roles;  /* NULL: see error */
 	struct buf text;      /* that they were parsed from */
 	struct err error;
+	struct err mistake;   /* see roles_check() */
 	bool users_are_roots; /* since confluent 4, no role may change users and user groups */
 };
 
@@ -68,6 +69,13 @@ struct query {
 
 /* ---- the thread ---- */
 
+/* A source that is configured but not running, such as sss without sssd, reports each entry that the other sources lack
+ * as ENOENT. */
+static int query_result(int error)
+{
+	return error == ENOENT ? 0 : -error;
+}
+
 static int query_add_group(struct query *q, gid_t gid)
 {
 	CLEANUP(freep) char *space = NULL;
@@ -82,7 +90,7 @@ static int query_add_group(struct query *q, gid_t gid)
 		q->groups = xgrow(q->groups, q->n_groups, sizeof(*q->groups));
 		q->groups[q->n_groups++] = xstrdup(group.gr_name);
 	}
-	return -rc;
+	return query_result(rc);
 }
 
 /* The groups are those of the name service, not of the process, so a change counts without a new login. */
@@ -91,7 +99,8 @@ static int query_names(struct query *q)
 	CLEANUP(freep) gid_t *gids = NULL;
 	struct passwd entry, *found = NULL;
 	char space[16384];
-	int n = 32, rc = -getpwuid_r(q->uid, &entry, space, sizeof(space), &found);
+	int rc = query_result(getpwuid_r(q->uid, &entry, space, sizeof(space), &found));
+	int n = 32;
 
 	if (!found || strlen(entry.pw_name) > API_USER_MAX)
 		return rc;
@@ -194,6 +203,21 @@ static void logins_take_rules(struct logins *l, struct query *q)
 			"%s; until that is corrected, all roles but Administrator are refused",
 			error.text);
 	l->error = error;
+	*l->mistake.text = '\0';
+	if (l->roles && roles_check(l->roles, &l->mistake) < 0) {
+		err_wrap(&l->mistake, 0, "%s/" RULES_FILE, q->folder);
+		log_warning("api", "%s", l->mistake.text);
+	}
+}
+
+const char *logins_rules_error(const struct logins *l)
+{
+	return *l->error.text ? l->error.text : NULL;
+}
+
+const char *logins_rules_mistake(const struct logins *l)
+{
+	return *l->mistake.text ? l->mistake.text : NULL;
 }
 
 static void logins_take_names(const struct logins *l, const struct query *q, struct api_peer *peer)
@@ -250,7 +274,9 @@ static void lookup_on_answer(int rc, const char *why, void *arg)
 	}
 	logins_take_rules(lookup->logins, q);
 	if (!*peer->origin) {
-		peer->login.owner = q->owner;
+		const struct logins_config *config = &lookup->logins->config;
+
+		peer->login.owner = q->owner && config->follows(config->arg);
 		*peer->login.group = '\0';
 	}
 	if (q->wants_names)
@@ -357,12 +383,10 @@ static void logins_note_version(struct logins *l)
 int logins_authorize(struct logins *l, const struct api_peer *peer, const char *operation,
 	const char *path, struct err *err)
 {
-	static const char *const operations[] = {
-		"create", "delete", "retrieve", "start", "update", NULL};
 	CLEANUP(freep) char *role = logins_role(l, peer);
 
 	logins_note_version(l);
-	if (!role || !*role || !text_is_among(operation, operations) ||
+	if (!role || !*role || !roles_know_operation(operation) ||
 		(l->users_are_roots && !peer->login.owner && text_starts(path, "/user") &&
 			!text_eq(operation, "retrieve")))
 		return err_set(err, -EACCES, "Forbidden");

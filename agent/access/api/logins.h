@@ -3,7 +3,7 @@
  *
  * An account has the role of confluent's user of the same name. If there is none, or its role is Stub, it has that of
  * its first group that is a user group of confluent. The owner of confluent's folder, as whom confluent runs, is an
- * Administrator.
+ * Administrator while that confluent follows the agent, because it can write through the bridge then anyway.
  *
  * The name service and the site's authorization.yaml may hang, so a lookup reads them on a thread of its own. While the
  * file is unreadable or invalid, only Administrators have a role that allows something.
@@ -25,6 +25,8 @@ struct logins_config {
 	struct accounts *accounts; /* is given the names of the site's roles */
 	/* The version of this server's confluent, such as "3.15.6"; NULL: it is not known now. */
 	const char *(*version)(void *arg);
+	/* True: this server's confluent follows the agent. */
+	bool (*follows)(void *arg);
 	void *arg;
 };
 
@@ -32,6 +34,11 @@ struct logins_config {
 int logins_new(struct logins **ret, const struct logins_config *config, struct err *err) MUST_CHECK;
 /* Cancel all lookups first. NULL is fine. */
 void logins_free(struct logins *logins);
+
+/* Why authorization.yaml can't be used, and the first mistake in one that is used; NULL: there is none. The strings are
+ * valid until control returns to the loop. */
+const char *logins_rules_error(const struct logins *logins);
+const char *logins_rules_mistake(const struct logins *logins);
 
 /* error NULL: the peer's login and the rules are current. Otherwise it is a sentence for the client. */
 typedef void login_fn(const char *error, void *arg);

@@ -96,6 +96,7 @@ struct dependencies {
 	size_t managed; /* nodes; only if confluent is unused */
 
 	const char *reload_error, *needs_restart, *unsafe_path;
+	const char *roles_error, *roles_mistake; /* of authorization.yaml */
 	size_t invalid_keys;
 	const char *invalid_key, *invalid_why; /* one of them; NULL: only the log names them */
 };

@@ -3,6 +3,7 @@
 
 #include <string.h>
 
+#include "api/logins.h"
 #include "api/server.h"
 #include "base/mem.h"
 #include "base/text.h"
@@ -187,6 +188,8 @@ void dependency_watch_gather(struct dependency_watch *w, struct gather *g)
 		api_server_listens(w->env->api) || rt->stopping ? NULL : rt->conf->paths.socket;
 	d->reload_error = gather_nonempty(rt->reload_error.text);
 	d->needs_restart = gather_nonempty(rt->needs_restart.text);
+	d->roles_error = logins_rules_error(api_server_logins(w->env->api));
+	d->roles_mistake = logins_rules_mistake(api_server_logins(w->env->api));
 	neighbours_facts(w->neighbours, d);
 	local_files_facts(w->files, d);
 	watch_writes(w, g);

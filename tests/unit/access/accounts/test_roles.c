@@ -103,6 +103,46 @@ START_TEST(an_invalid_file_is_refused_with_its_line)
 }
 END_TEST
 
+static const struct {
+	const char *file, *mistake; /* NULL: none */
+} checked[] = {
+	{"", NULL},
+	{"---\n# nothing\n", NULL},
+	{"\xef\xbb\xbf"
+	 "deniedbyrole:\r\n  Operator:\r\n    update:\r\n    - /x\r\n",
+		NULL},
+	{"allowedbyrole: {A: &a {start: ['*']}, B: {<<: [*a], start: []}}", NULL},
+	{"deniedbyrole: {A: {}}\nallowedbyrole: {A: {}}", NULL},
+	{"allowedbyrole: {}\ndenybyrole: {}", "line 2: 'denybyrole' is an unknown section"},
+	{"deniedbyrole: {}\ndeniedbyrole: {}", "line 2: 'deniedbyrole' appears twice"},
+	{"deniedbyrole:\n", "'deniedbyrole' has no roles"},
+	{"allowedbyrole:\n A:\n  update: /node*/x", "line 3: 'update' has a string instead"},
+	{"allowedbyrole: {A: {<<: {update: /node*/x}}}", "which allows everything"},
+	{"deniedbyrole: {Operator: {update: /nodes/}}", "which denies nothing"},
+	{"deniedbyrole: {operator: {}}", "'operator' is an unknown role"},
+	{"deniedbyrole: {Administrator: {}}", "its rules are ignored"},
+	{"deniedbyrole: {Operator: {set: ['*']}}", "'set' is an unknown operation"},
+	{"deniedbyrole: {Operator: {update: [nodes/*]}}", "'nodes/*' matches no path"},
+	{"deniedbyrole: {Operator: {update: [[/x]]}}", "matches no path"},
+	{"deniedbyrole: {Operator: {update: }}", "needs a list of patterns"},
+	{"deniedbyrole: {Operator: [update]}", "needs a mapping of operations"},
+	{"allowedbyrole: {[A]: {}}", "is not a name"},
+	{"allowedbyrole: {A: &a {<<: *a}}", "can't be merged"},
+};
+
+START_TEST(a_mistake_is_named)
+{
+	const char *mistake = checked[_i].mistake;
+	struct roles *roles = NULL;
+	struct err err = {""};
+
+	ck_assert_int_eq(roles_parse(&roles, checked[_i].file, strlen(checked[_i].file), NULL), 0);
+	ck_assert_int_eq(roles_check(roles, &err), mistake ? -EINVAL : 0);
+	ck_assert_msg(!mistake || strstr(err.text, mistake), "%s", err.text);
+	roles_free(roles);
+}
+END_TEST
+
 static Suite *roles_suite(void)
 {
 	Suite *suite = suite_create("roles");
@@ -111,6 +151,7 @@ static Suite *roles_suite(void)
 	tcase_add_loop_test(tc, patterns_match_as_in_python, 0, ARRAY_SIZE(patterns));
 	tcase_add_loop_test(tc, the_file_replaces_the_entries_of_roles, 0, ARRAY_SIZE(files));
 	tcase_add_loop_test(tc, an_invalid_file_is_refused_with_its_line, 0, ARRAY_SIZE(invalid));
+	tcase_add_loop_test(tc, a_mistake_is_named, 0, ARRAY_SIZE(checked));
 	suite_add_tcase(suite, tc);
 	return suite;
 }
