@@ -185,12 +185,24 @@ static void conn_on_login(const char *error, void *arg)
 	loop_defer_schedule(conn->pump);
 }
 
+/* The roles in a dump of the configuration may have been typed. */
+static bool conn_restores_config(const struct envelope *e)
+{
+	bool config;
+
+	return e->kind == ENVELOPE_COLLECTIVE &&
+	       json_as_bool(json_at(e->body, "mode/config"), &config) && config;
+}
+
 /* True: the request has to wait. Root's needs the site's roles only if it assigns one. */
 static bool conn_look_up(struct api_conn *conn, const struct envelope *e)
 {
-	if (conn->looked_up || !conn->server->logins || conn->refusal ||
-		e->kind != ENVELOPE_REQUEST || conn->peer.access == API_NONE ||
-		(conn->peer.access == API_FULL && !json_get(e->body, "role")))
+	bool needed = e->kind == ENVELOPE_REQUEST;
+
+	if (conn->peer.access == API_FULL)
+		needed = needed ? json_get(e->body, "role") != NULL : conn_restores_config(e);
+	if (!needed || conn->looked_up || !conn->server->logins || conn->refusal ||
+		conn->peer.access == API_NONE)
 		return false;
 	conn->lookup = login_look_up(conn->server->logins, &conn->peer, conn_on_login, conn);
 	return true;
