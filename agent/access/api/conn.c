@@ -453,13 +453,14 @@ static void conn_on_pump(void *arg)
 {
 	struct api_conn *conn = arg;
 	bool frames_left = conn_pump_frames(conn);
+	bool full = conn->in.len > BACKLOG || stream_descriptors_full(conn->stream);
 
 	if (conn->broken) {
 		conn_free(conn);
 		return;
 	}
 	conn_count_unhandled(conn);
-	stream_pause(conn->stream, frames_left && !conn->closing && conn->in.len > BACKLOG);
+	stream_pause(conn->stream, frames_left && !conn->closing && full);
 }
 
 static void conn_on_readable(struct buf *received, void *arg)

@@ -4,6 +4,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <pthread.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/socket.h>
 #include <unistd.h>
@@ -29,6 +30,24 @@ void descriptor_close(int fd)
 		pthread_detach(thread);
 	else
 		close(fd);
+}
+
+static void *descriptor_close_all_run(void *fds)
+{
+	for (const int *fd = fds; *fd >= 0; fd++)
+		close(*fd);
+	free(fds);
+	return NULL;
+}
+
+void descriptor_close_all(int *fds)
+{
+	pthread_t thread;
+
+	if (*fds >= 0 && spawn_thread(&thread, descriptor_close_all_run, fds) == 0)
+		pthread_detach(thread);
+	else
+		descriptor_close_all_run(fds);
 }
 
 /* ---- receiving ---- */
@@ -69,6 +88,8 @@ ssize_t descriptors_receive(int socket, void *dst, size_t len, struct descriptor
 		if (c->cmsg_level == SOL_SOCKET && c->cmsg_type == SCM_RIGHTS)
 			descriptors_keep(ret, c);
 	}
+	if ((message.msg_flags & MSG_CTRUNC) && ret->n < DESCRIPTORS_MAX)
+		ret->at[ret->n++] = -1;
 	return n;
 }
 

@@ -17,7 +17,8 @@ struct descriptors {
 };
 
 /* As recv() without waiting, but keeps the descriptors that come with the bytes. Those beyond
- * DESCRIPTORS_MAX are closed. */
+ * DESCRIPTORS_MAX are closed. One that the kernel could not deliver is kept as -1, so that the later
+ * ones keep their places. */
 ssize_t descriptors_receive(int socket, void *dst, size_t len, struct descriptors *ret);
 /* Returns the oldest descriptor, which the caller closes; -1: there is none. */
 int descriptors_take(struct descriptors *descriptors);
@@ -45,5 +46,7 @@ void descriptors_queue_done(struct descriptors_queue *queue);
 /* Closes a descriptor that somebody else has opened. It may be a file on a server that does not
  * answer, and close() would wait for that server: so it is called on a thread of its own. */
 void descriptor_close(int fd);
+/* The same for many, on one thread. Frees the array, which ends with -1. */
+void descriptor_close_all(int *fds);
 
 #endif

@@ -159,6 +159,8 @@ static bool stream_fill(struct stream *s)
 			return total > 0;
 		s->in.len += (size_t)n;
 		total += (size_t)n;
+		if (stream_descriptors_full(s))
+			break;
 	}
 	s->more = true;
 	return total > 0;
@@ -491,6 +493,11 @@ int stream_send_descriptor(struct stream *s, const void *data, size_t len, int f
 int stream_take_descriptor(struct stream *s)
 {
 	return descriptors_take(&s->received);
+}
+
+bool stream_descriptors_full(const struct stream *s)
+{
+	return s->received.n == DESCRIPTORS_MAX;
 }
 
 void stream_pause(struct stream *s, bool paused)

@@ -65,6 +65,8 @@ int stream_send(struct stream *s, const void *data, size_t len) MUST_CHECK;
 int stream_send_descriptor(struct stream *s, const void *data, size_t len, int fd) MUST_CHECK;
 /* The oldest descriptor that was received; close it with descriptor_close(). -1: there is none. */
 int stream_take_descriptor(struct stream *s);
+/* True: a further descriptor would be lost. Take one, or pause the stream. */
+bool stream_descriptors_full(const struct stream *s);
 /* Bytes that are queued but not yet taken by the kernel. */
 size_t stream_queued(const struct stream *s);
 /* While paused, nothing is read and the peer's end is not noticed. */
