@@ -39,6 +39,7 @@ struct api_server {
 	struct list arrivals;	     /* struct arrival.link: not greeted yet */
 	struct list abandoned;	     /* struct api_request.link: the client has gone */
 	size_t unhandled;	     /* memory of struct api_conn.in, of all connections */
+	size_t n_files;		     /* passed files, of all connections */
 	struct api_counters counters;
 	struct log_limit over_limit;
 	struct audit_limit audit_limits[AUDIT_LIMITS];
@@ -62,6 +63,9 @@ struct api_conn {
 	void *kept;		     /* by a handler, see api_request_keep() */
 	void (*release)(void *kept);
 	struct list files;   /* struct api_file.link */
+	void *files_by_name; /* the same files, for tfind() */
+	size_t n_files;
+	bool files_lost;     /* a passed file was not kept */
 	struct trail *trail; /* what the client has changed; NULL: nothing */
 	usec_t greeted_at;
 	unsigned messages; /* handled so far */

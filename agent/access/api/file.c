@@ -1,50 +1,70 @@
 #include "config.h"
 #include "api/file.h"
 
+#include <errno.h>
+#include <search.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "api/conn.h"
 #include "base/mem.h"
 #include "base/text.h"
 #include "io/descriptors.h"
 
-/* More than any of confluent's commands passes. A further file replaces the oldest. */
-#define FILES_MAX 8
+/* A connection can keep so many files, however many the others have. */
+#define FILES_RESERVED 8
+/* Room for the longest path. */
+#define ANNOUNCEMENT_MAX 8192
 /* Confluent opens the files in it for everybody. */
 #define ASSETS "/var/lib/confluent/client_assets/"
 
-static void file_free(struct api_file *file)
+/* For all connections together. Confluent's commands pass the files of all nodes before their request. */
+static size_t files_max(void)
 {
+	return (size_t)sysconf(_SC_OPEN_MAX) / 2;
+}
+
+static int compare_files(const void *a, const void *b)
+{
+	const struct api_file *x = a, *y = b;
+
+	return strcmp(x->name, y->name);
+}
+
+/* Frees the file and returns its descriptor, which the caller closes. */
+static int conn_remove_file(struct api_conn *conn, struct api_file *file)
+{
+	int fd = file->fd;
+
+	tdelete(file, &conn->files_by_name, compare_files);
 	list_del(&file->link);
-	descriptor_close(file->fd);
+	conn->n_files--;
+	conn->server->n_files--;
 	free(file->name);
 	free(file->announcement);
 	free(file);
+	return fd;
 }
 
 static struct api_file *conn_find_file(const struct api_conn *conn, const char *name)
 {
-	struct api_file *file;
+	const struct api_file key = {.name = (char *)name};
+	struct api_file **found = tfind(&key, &conn->files_by_name, compare_files);
 
-	list_foreach (file, &conn->files, link) {
-		if (text_eq(file->name, name))
-			return file;
-	}
-	return NULL;
+	return found ? *found : NULL;
 }
 
-/* Makes room for a file with this name. */
+/* Makes room for a file with this name. At the limit it replaces the oldest. */
 static void conn_drop_file(struct api_conn *conn, const char *name)
 {
 	struct api_file *file = conn_find_file(conn, name);
-	unsigned n = 0;
 
+	if (!file && conn->n_files >= FILES_RESERVED && conn->server->n_files >= files_max()) {
+		file = list_first(&conn->files, struct api_file, link);
+		conn->files_lost = true;
+	}
 	if (file)
-		file_free(file);
-	list_foreach (file, &conn->files, link)
-		n++;
-	if (n >= FILES_MAX)
-		file_free(list_first(&conn->files, struct api_file, link));
+		descriptor_close(conn_remove_file(conn, file));
 }
 
 void conn_take_file(struct api_conn *conn, const struct frame *frame)
@@ -54,34 +74,62 @@ void conn_take_file(struct api_conn *conn, const struct frame *frame)
 	const char *name, *mode;
 	struct api_file *file;
 
-	if (fd < 0)
-		return;
-	if (conn->current || json_parse(frame->body, frame->len, &message, NULL) < 0 ||
+	if (conn->current || frame->len > ANNOUNCEMENT_MAX ||
+		json_parse(frame->body, frame->len, &message, NULL) < 0 ||
 		json_str(message, "filename", &name, NULL) < 0 ||
 		json_str_or(message, "mode", "rb", &mode, NULL) < 0) {
 		descriptor_close(fd);
 		return;
 	}
 	conn_drop_file(conn, name);
+	if (fd < 0) {
+		conn->files_lost = true;
+		return;
+	}
 	file = xcalloc(1, sizeof(*file));
 	file->name = xstrdup(name);
 	file->announcement = xstrndup(frame->body, frame->len);
 	file->read_only = !strpbrk(mode, "wax+");
 	file->fd = fd;
 	list_add_tail(&conn->files, &file->link);
+	if (!tsearch(file, &conn->files_by_name, compare_files))
+		abort(); /* out of memory */
+	conn->n_files++;
+	conn->server->n_files++;
 }
 
 void conn_free_files(struct api_conn *conn)
 {
+	int *fds = xcalloc(conn->n_files + 1, sizeof(*fds));
 	struct api_file *file;
+	size_t n = 0;
 
 	while ((file = list_first(&conn->files, struct api_file, link)))
-		file_free(file);
+		fds[n++] = conn_remove_file(conn, file);
+	fds[n] = -1;
+	descriptor_close_all(fds);
 }
 
 const struct api_file *api_request_file(const struct api_request *req, const char *name)
 {
 	return req->conn ? conn_find_file(req->conn, name) : NULL;
+}
+
+bool api_request_has_files(const struct api_request *req)
+{
+	return req->conn && req->conn->n_files;
+}
+
+int api_request_check_file(const struct api_request *req, const char *name, struct err *err)
+{
+	char shown[TEXT_PRINTABLE_MAX];
+
+	if (!req->conn || !req->conn->files_lost || api_request_file(req, name))
+		return 0;
+	return err_set(err, -EMFILE,
+		"%s was not sent, because collectived keeps at most %zu files of running commands: "
+		"repeat the command for the nodes that have failed",
+		text_printable(name, strlen(name), shown), files_max());
 }
 
 bool api_parameter_names_file(const json *parameter)

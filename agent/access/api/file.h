@@ -1,12 +1,13 @@
 /*
  * Files that a client has passed over the socket: an open descriptor, and how later requests of the same connection name
- * it. They are kept until the connection ends.
+ * it. They are kept until the connection ends, as far as the limit of open files allows.
  */
 #ifndef API_FILE_H
 #define API_FILE_H
 
 #include <stdbool.h>
 
+#include "base/err.h"
 #include "base/list.h"
 #include "wire/json.h"
 
@@ -22,6 +23,11 @@ struct api_file {
 
 /* The passed file that the value of a parameter names; NULL: it names none. */
 const struct api_file *api_request_file(const struct api_request *req, const char *name);
+bool api_request_has_files(const struct api_request *req);
+/* -EMFILE: the client may have passed this file, but it was not kept. Confluent would open whatever has that name on the
+ * manager. */
+int api_request_check_file(
+	const struct api_request *req, const char *name, struct err *err) MUST_CHECK;
 bool api_parameter_names_file(const json *parameter);
 /* True: a client that only has a role may name this file also where confluent takes the request for root's, and opens
  * it with other rights than the client's. writes: confluent would write there. */

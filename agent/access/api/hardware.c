@@ -157,15 +157,15 @@ static bool hardware_path_is(
 	       text_eq(request->parts[3], second);
 }
 
-/* The parameter "filename" if it has to be expanded for each node here, because its values are checked. */
+/* The parameter "filename" if it has to be expanded for each node here: its values are checked, or they name passed
+ * files. */
 static const json *hardware_file_expression(const struct resource_request *request)
 {
 	const json *file = json_get(request->parameters, "filename");
 
-	return hardware_is_by_role(request) && *request->scope && json_text(file) &&
-			       strchr(json_text(file), '{')
-		       ? file
-		       : NULL;
+	if (!*request->scope || !json_text(file) || !strchr(json_text(file), '{'))
+		return NULL;
+	return hardware_is_by_role(request) || api_request_has_files(request->req) ? file : NULL;
 }
 
 static enum api_identity hardware_file_identity(

@@ -2,6 +2,7 @@
 #include "hardware/lines.h"
 
 #include <errno.h>
+#include <string.h>
 
 #include "api/file.h"
 #include "api/hardware.h"
@@ -108,22 +109,40 @@ static int line_send_files(
 	return rc;
 }
 
+/* Confluent expands the name again, so its braces are doubled. */
+static void line_quote_file(json *parameters, const char *name)
+{
+	CLEANUP(freep) char *quoted = xcalloc(strlen(name) + 1, 2);
+
+	for (size_t n = 0; *name; name++) {
+		if (*name == '{' || *name == '}')
+			quoted[n++] = *name;
+		quoted[n++] = *name;
+	}
+	json_replace_str(parameters, "filename", quoted);
+}
+
 int line_send(struct line *line, const struct api_request *req,
 	const struct api_hardware_part *part, struct err *err)
 {
 	CLEANUP(json_wipep) json *message = json_clone(api_request_message(req));
 	CLEANUP(buf_wipe) struct buf text = BUF_INIT(FRAME_REQUEST_MAX);
+	json *parameters = (json *)json_get(message, "parameters");
 	int rc;
 
 	if (part->path)
 		json_replace_str(message, "path", part->path);
 	if (part->file)
-		json_replace_str((json *)json_get(message, "parameters"), "filename", part->file);
+		json_replace_str(parameters, "filename", part->file);
+	rc = line_send_files(line, req, message, err);
+	if (rc < 0)
+		return rc;
+	if (part->file)
+		line_quote_file(parameters, part->file);
 	rc = json_print(message, &text);
 	if (rc < 0)
 		return err_set(err, rc, "the request is too long");
-	rc = line_send_files(line, req, message, err);
-	return rc < 0 ? rc : backend_send(line->backend, FRAME_JSON, text.data, text.len, err);
+	return backend_send(line->backend, FRAME_JSON, text.data, text.len, err);
 }
 
 void line_explain(const struct line *line, int rc, const char *why, struct err *ret)

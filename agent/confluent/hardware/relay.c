@@ -1,10 +1,15 @@
 /*
- * A request has a part for each manager. A part ends when its program has sent the end of its answer, or when the
- * connection has failed; the request ends with its last part. If the client goes away first, the connections whose
- * answer is outstanding are closed.
+ * A request has a part for each manager, or for each file of each manager if the nodes have different files. The parts of
+ * a manager wait in a queue. A part ends when its program has sent the end of its answer, or when the connection has
+ * failed. Each event ends with relay_advance(), which begins further parts, and ends the request after the last one. If
+ * the client goes away first, the connections whose answer is outstanding are closed.
  *
- * Frames are parsed to find the end and the nodes that were answered, but sent on as they came. What has no node in it,
- * such as an error of the request as such, comes from each program and is sent once.
+ * Frames are parsed to find the end and the nodes that were answered, but sent on as they came. What has no node in it
+ * comes from each program and is sent once.
+ *
+ * An error without a node becomes an error of each node that its part has left unanswered: some of confluent's commands
+ * show no others. The original is sent last, because some commands stop at it, and some take their exit status from it.
+ * Only if all programs reject the request itself, as after a typing error, is the original all that the client gets.
  */
 #include "config.h"
 #include "hardware/relay.h"
@@ -14,6 +19,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "api/file.h"
 #include "base/hash.h"
 #include "base/mem.h"
 #include "base/text.h"
@@ -22,11 +28,17 @@
 #include "io/loop.h"
 #include "wire/envelope.h"
 
-#define UNAVAILABLE 503
+#define SERVER_ERROR 500
+#define UNAVAILABLE  503
 /* Longer frames are sent on without parsing, which would take too long. They are neither an end nor the same from each
  * program. */
 #define PARSED_MAX ((size_t)256 << 10)
 #define SEEN_MAX   4096
+#define ERRORS_MAX 16
+/* A running part takes a stream, and the streams to many managers may share the connection to one forwarder. Beyond the
+ * limit of the request, each manager still gets one part at a time. */
+#define MANAGER_PARTS_MAX 8
+#define REQUEST_PARTS_MAX 64
 
 struct relay {
 	struct relay_config config;
@@ -37,13 +49,23 @@ struct relay {
 	struct relay_totals totals;
 };
 
+/* The parts of one manager. */
+struct relay_queue {
+	size_t next, end; /* these parts have not begun */
+	size_t running;
+	char *failure; /* why they fail without an attempt; NULL: they are sent */
+};
+
 struct relay_part {
 	struct relay_request *request;
+	struct relay_queue *queue;
 	struct api_hardware_part *spec;
-	struct line *line; /* NULL: ended, or refused */
+	struct line *line; /* NULL: waiting, ended, or refused */
 	bool begun;	   /* a part of the answer has arrived */
 	bool *answered;	   /* parallel to spec->nodes */
-	char *lacking; /* the program's answer that it lacks a node of the part; NULL: it has them */
+	char *error;	   /* the program's first error without a node; NULL: none */
+	int code;	   /* of that error */
+	bool rejected;	/* the error blames the request, so the part waits for the other answers */
 	char *refusal;	/* being sent for each node that was not answered; NULL: none */
 	size_t refused; /* up to this node */
 };
@@ -56,7 +78,14 @@ struct relay_request {
 	struct api_hardware_request spec;
 	struct lines *lines;
 	struct relay_part *parts;
-	size_t open;	/* parts that have not ended */
+	struct relay_queue *queues;
+	size_t n_queues;
+	const char *file;	  /* the parameter "filename"; NULL: none */
+	size_t open;		  /* parts that have not ended */
+	size_t running;		  /* those of them that have begun */
+	size_t rejected;	  /* those of them that are rejected */
+	json *errors[ERRORS_MAX]; /* without a node; they are sent last */
+	size_t n_errors;
 	uint64_t *seen; /* hashes of what was sent without a node */
 	size_t n_seen;
 	bool paused;
@@ -72,8 +101,13 @@ static void relay_request_free(struct relay_request *r)
 	for (size_t i = 0; i < r->spec.n; i++) {
 		free(r->parts[i].answered);
 		free(r->parts[i].refusal);
-		free(r->parts[i].lacking);
+		free(r->parts[i].error);
 	}
+	for (size_t i = 0; i < r->n_queues; i++)
+		free(r->queues[i].failure);
+	for (size_t i = 0; i < r->n_errors; i++)
+		json_free(r->errors[i]);
+	free(r->queues);
 	free(r->seen);
 	free(r->parts);
 	api_hardware_parts_free(r->spec.parts, r->spec.n);
@@ -82,12 +116,17 @@ static void relay_request_free(struct relay_request *r)
 
 static void relay_part_end(struct relay_part *part)
 {
-	struct relay_request *r = part->request;
+	part->queue->running--;
+	part->request->running--;
+	part->request->open--;
+}
+
+static void relay_request_end(struct relay_request *r)
+{
 	struct api_request *req = r->req;
 
-	part->line = NULL;
-	if (--r->open)
-		return;
+	for (size_t i = 0; i < r->n_errors; i++)
+		api_request_reply(req, TAKE(r->errors[i]));
 	histogram_add(
 		&r->relay->totals.durations, loop_now(r->relay->config.backend.loop) - r->began);
 	r->relay->totals.failed += r->failed;
@@ -98,13 +137,11 @@ static void relay_part_end(struct relay_part *part)
 /* ---- errors ---- */
 
 /* Sends the refusal for each node of the part that was not answered, as fast as the client reads, and then ends the part.
- * There may be many thousand, so the frames are written as text; names of nodes need no escaping (base/name.h). False: the
- * client has to read first, or the request has ended. */
-static bool relay_part_refuse(struct relay_part *part)
+ * There may be many thousand, so the frames are written as text; names of nodes need no escaping (base/name.h). */
+static void relay_part_refuse(struct relay_part *part)
 {
 	struct relay_request *r = part->request;
 	const struct api_hardware_part *spec = part->spec;
-	bool last = r->open == 1;
 
 	for (; part->refused < spec->n; part->refused++) {
 		struct buf b = BUF_INIT(9 * ERR_TEXT_MAX);
@@ -112,7 +149,7 @@ static bool relay_part_refuse(struct relay_part *part)
 		if (part->answered[part->refused])
 			continue;
 		if (!r->aborted && api_request_congested(r->req))
-			return false;
+			return;
 		if (buf_printf(&b, "{\"databynode\":{\"%s\":%s}}", spec->nodes[part->refused],
 			    part->refusal) == 0)
 			api_request_forward(r->req,
@@ -121,28 +158,33 @@ static bool relay_part_refuse(struct relay_part *part)
 	}
 	free(TAKE(part->refusal));
 	relay_part_end(part);
-	return !last;
+}
+
+static void relay_part_fail_nodes(struct relay_part *part, int code, const char *text)
+{
+	CLEANUP(json_freep) json *error = json_new_object();
+	struct buf refusal = BUF_INIT(8 * ERR_TEXT_MAX);
+
+	json_set_number(error, "errorcode", code);
+	json_set_str(error, "error", text);
+	if (json_print(error, &refusal) < 0)
+		abort(); /* a text of ERR_TEXT_MAX fits */
+	part->refusal = buf_take(&refusal);
+	relay_part_refuse(part);
 }
 
 /* Takes an error for all nodes of the part, and ends it. */
 static void relay_part_fail(struct relay_part *part, const char *text)
 {
 	struct relay_request *r = part->request;
-	CLEANUP(json_freep) json *error = json_new_object();
-	struct buf refusal = BUF_INIT(8 * ERR_TEXT_MAX);
 
 	r->failed = true;
-	if (!r->spec.by_node) {
-		api_request_reply(r->req, envelope_new_error(UNAVAILABLE, text));
-		relay_part_end(part);
+	if (r->spec.by_node) {
+		relay_part_fail_nodes(part, UNAVAILABLE, text);
 		return;
 	}
-	json_set_number(error, "errorcode", UNAVAILABLE);
-	json_set_str(error, "error", text);
-	if (json_print(error, &refusal) < 0)
-		abort(); /* a text of ERR_TEXT_MAX fits */
-	part->refusal = buf_take(&refusal);
-	relay_part_refuse(part);
+	api_request_reply(r->req, envelope_new_error(UNAVAILABLE, text));
+	relay_part_end(part);
 }
 
 /* ---- answers ---- */
@@ -152,19 +194,26 @@ static int compare_names(const void *a, const void *b)
 	return strcmp(*(const char *const *)a, *(const char *const *)b);
 }
 
-static void relay_part_note(struct relay_part *part, const json *nodes)
+static void relay_part_note(struct relay_part *part, const char *name)
 {
 	const struct api_hardware_part *spec = part->spec;
-	const json *node;
+	char **found;
 
-	json_foreach (node, nodes) {
-		const char *name = json_name(node);
-		char **found =
-			bsearch(&name, spec->nodes, spec->n, sizeof(*spec->nodes), compare_names);
+	if (!spec->n)
+		return;
+	found = bsearch(&name, spec->nodes, spec->n, sizeof(*spec->nodes), compare_names);
+	if (found)
+		part->answered[found - spec->nodes] = true;
+}
 
-		if (found)
-			part->answered[found - spec->nodes] = true;
-	}
+/* The answer about a job names its node in a path: {"created":"nodes/n1/media/uploads/1"}. */
+static void relay_part_note_job(struct relay_part *part, const json *path)
+{
+	const char *rest = json_text(path) ? text_after(json_text(path), "nodes/") : NULL;
+	CLEANUP(freep) char *name = rest ? xstrndup(rest, strcspn(rest, "/")) : NULL;
+
+	if (name)
+		relay_part_note(part, name);
 }
 
 /* True: another program has sent the same already. Errors are compared by their words in any order, because each confluent
@@ -205,18 +254,29 @@ static void relay_pause(struct relay_request *r, bool paused)
 	}
 }
 
-/* A program that lacks one node answers for none of them, with an error for the request as such. Confluent's commands
- * would stop there, and leave out the nodes of other managers. */
-static bool relay_part_lacks_node(struct relay_part *part, const json *message)
+/* Keeps an error without a node for the end of the part, and for that of the request. */
+static void relay_part_keep_error(
+	struct relay_part *part, const json *message, const struct frame *frame)
 {
-	const char *text;
+	struct relay_request *r = part->request;
+	const char *text = json_text(json_get(message, "error"));
+	struct err err = {""};
+	int64_t code;
 
-	if (!part->request->spec.by_node || json_str(message, "error", &text, NULL) < 0 ||
-		!text_starts(text, "Target not found - Invalid Noderange"))
-		return false;
-	free(part->lacking);
-	part->lacking = xasprintf("%s: %s", part->line->member, text);
-	return true;
+	if (json_i64(message, "errorcode", &code, NULL) < 0)
+		code = SERVER_ERROR;
+	/* The client's noderange is valid: this program lacks a node, and so answers for none. */
+	if (text_starts(text, "Target not found - Invalid Noderange")) {
+		code = UNAVAILABLE;
+		r->failed = true;
+	} else if (r->n_errors < ERRORS_MAX && !relay_is_repeated(r, message, frame)) {
+		r->errors[r->n_errors++] = json_clone(message);
+	}
+	if (part->error)
+		return;
+	err_set(&err, 0, "%s: %s", part->line->member, text);
+	part->error = xstrdup(err.text);
+	part->code = (int)code;
 }
 
 static void relay_reply_own_item(struct relay_request *r, const char *href)
@@ -231,7 +291,7 @@ static void relay_reply_own_item(struct relay_request *r, const char *href)
 static bool relay_part_parse(struct relay_part *part, const struct frame *frame, bool *ret_done)
 {
 	CLEANUP(json_freep) json *message = NULL;
-	const json *nodes;
+	const json *nodes, *node;
 
 	if (frame->type != FRAME_JSON || frame->len > PARSED_MAX ||
 		json_parse(frame->body, frame->len, &message, NULL) < 0)
@@ -244,12 +304,41 @@ static bool relay_part_parse(struct relay_part *part, const struct frame *frame,
 		return false;
 	}
 	nodes = json_get(message, "databynode");
-	if (!nodes)
-		return !relay_part_lacks_node(part, message) &&
-		       !relay_is_repeated(part->request, message, frame);
-	relay_part_note(part, nodes);
-	return true;
+	if (nodes) {
+		json_foreach (node, nodes)
+			relay_part_note(part, json_name(node));
+		return true;
+	}
+	if (part->request->spec.by_node && json_text(json_get(message, "error"))) {
+		relay_part_keep_error(part, message, frame);
+		return false;
+	}
+	relay_part_note_job(part, json_get(message, "created"));
+	relay_part_note_job(part, json_get(message, "deleted"));
+	return !relay_is_repeated(part->request, message, frame);
 }
+
+/* The program has sent the end of its answer. */
+static void relay_part_complete(struct relay_part *part)
+{
+	struct relay_request *r = part->request;
+
+	/* Confluent keeps all files of a connection open, and those of many nodes would fill the manager's disk. */
+	if (part->spec->file)
+		line_free(TAKE(part->line));
+	else
+		line_release(TAKE(part->line));
+	if (!part->error) {
+		relay_part_end(part);
+	} else if (part->code >= SERVER_ERROR || r->file) {
+		relay_part_fail_nodes(part, part->code, part->error);
+	} else {
+		part->rejected = true;
+		r->rejected++;
+	}
+}
+
+static void relay_advance(struct relay_request *r);
 
 static void relay_on_frame(const struct frame *frame, void *arg)
 {
@@ -261,11 +350,8 @@ static void relay_on_frame(const struct frame *frame, void *arg)
 	if (relay_part_parse(part, frame, &done))
 		api_request_forward(r->req, frame);
 	if (done) {
-		line_release(TAKE(part->line));
-		if (part->lacking)
-			relay_part_fail(part, part->lacking);
-		else
-			relay_part_end(part);
+		relay_part_complete(part);
+		relay_advance(r);
 	} else if (!r->paused && api_request_congested(r->req)) {
 		relay_pause(r, true);
 	}
@@ -283,22 +369,36 @@ static void relay_on_closed(int rc, const char *why, void *arg)
 	struct err text = {""};
 
 	line_explain(part->line, rc, why, &text);
+	/* Unless this file or this connection is to blame, each further part would wait for the same timeout. */
+	if (rc != -EBADF && !text_starts(why, PROGRAM_NOT_AS_USER) && !part->line->kept &&
+		!part->queue->failure)
+		part->queue->failure = xstrdup(text.text);
 	line_free(TAKE(part->line));
 	if (again)
 		relay_part_begin(part);
 	else
 		relay_part_fail(part, text.text);
+	relay_advance(part->request);
 }
 
-/* May end the part, and the request with it. */
+/* May end the part. */
 static void relay_part_begin(struct relay_part *part)
 {
 	static const struct program_ops ops = {.frame = relay_on_frame, .closed = relay_on_closed};
 	const struct relay_request *r = part->request;
 	const char *manager = part->spec->manager;
+	const char *file = part->spec->file ? part->spec->file : r->file;
 	struct err err = {""}, text = {""};
 	bool again = true;
 
+	if (part->queue->failure) {
+		relay_part_fail(part, part->queue->failure);
+		return;
+	}
+	if (file && api_request_check_file(r->req, file, &err) < 0) {
+		relay_part_fail(part, err.text);
+		return;
+	}
 	if (!manager)
 		manager = r->lines->env->name;
 	if (!*manager) {
@@ -325,6 +425,47 @@ static void relay_part_begin(struct relay_part *part)
 	relay_part_fail(part, text.text);
 }
 
+static bool relay_queue_may_begin(const struct relay_request *r, const struct relay_queue *queue)
+{
+	if (queue->next == queue->end || queue->running == MANAGER_PARTS_MAX)
+		return false;
+	return !queue->running || r->running < REQUEST_PARTS_MAX;
+}
+
+/* If only some programs have rejected the request, the client has to learn which nodes were left out. */
+static void relay_end_rejected(struct relay_request *r)
+{
+	bool all = r->rejected == r->spec.n;
+
+	for (struct relay_part *part = r->parts; r->rejected; part++) {
+		if (!part->rejected)
+			continue;
+		r->rejected--;
+		if (all)
+			relay_part_end(part);
+		else
+			relay_part_fail_nodes(part, part->code, part->error);
+	}
+}
+
+/* May end the request. */
+static void relay_advance(struct relay_request *r)
+{
+	for (size_t i = 0; i < r->n_queues; i++) {
+		struct relay_queue *queue = &r->queues[i];
+
+		while (relay_queue_may_begin(r, queue)) {
+			queue->running++;
+			r->running++;
+			relay_part_begin(&r->parts[queue->next++]);
+		}
+	}
+	if (r->open == r->rejected)
+		relay_end_rejected(r);
+	if (!r->open)
+		relay_request_end(r);
+}
+
 /* ---- the client ---- */
 
 static void relay_on_cancelled(void *arg)
@@ -348,9 +489,10 @@ static void relay_on_drained(void *arg)
 	if (r->paused)
 		relay_pause(r, false);
 	for (size_t i = 0; i < n; i++) {
-		if (r->parts[i].refusal && !relay_part_refuse(&r->parts[i]))
-			return;
+		if (r->parts[i].refusal)
+			relay_part_refuse(&r->parts[i]);
 	}
+	relay_advance(r);
 }
 
 static void relay_release_lines(void *lines)
@@ -400,17 +542,22 @@ static void relay_serve(struct api_hardware_request *request, void *arg)
 	r->spec = *request;
 	r->lines = lines;
 	r->parts = xcalloc(n, sizeof(*r->parts));
+	r->queues = xcalloc(n, sizeof(*r->queues));
+	r->file = json_text(json_at(api_request_message(r->req), "parameters/filename"));
 	r->open = n;
 	list_add_tail(&relay->requests, &r->link);
 	api_request_watch(r->req, &hooks, r);
 	for (size_t i = 0; i < n; i++) {
+		/* The parts are sorted by manager. */
+		if (!i || !text_eq(r->spec.parts[i].manager, r->spec.parts[i - 1].manager))
+			r->queues[r->n_queues++].next = i;
+		r->parts[i].queue = &r->queues[r->n_queues - 1];
+		r->parts[i].queue->end = i + 1;
 		r->parts[i].request = r;
 		r->parts[i].spec = &r->spec.parts[i];
 		r->parts[i].answered = xcalloc(r->spec.parts[i].n + 1, sizeof(bool));
 	}
-	/* the last part may end within this call, and the request with it */
-	for (size_t i = 0; i < n; i++)
-		relay_part_begin(&r->parts[i]);
+	relay_advance(r);
 }
 
 /* ---- the relay ---- */
@@ -443,21 +590,23 @@ struct relay *relay_new(const struct relay_config *config)
 /* Tells the client that the parts of the request that are still open will not be answered. */
 static void relay_request_abort(struct relay_request *r)
 {
-	size_t open = r->open;
+	static const char why[] =
+		"collectived is stopping, or this server's membership has changed";
 
 	r->aborted = true;
-	for (struct relay_part *part = r->parts; open > 0; part++) {
-		if (!part->line && !part->refusal)
-			continue;
-		open--;
+	for (size_t i = 0; i < r->spec.n; i++) {
+		struct relay_part *part = &r->parts[i];
+
+		if (!part->queue->failure)
+			part->queue->failure = xstrdup(why);
 		if (part->refusal) {
 			relay_part_refuse(part);
-			continue;
+		} else if (part->line) {
+			line_free(TAKE(part->line));
+			relay_part_fail(part, why);
 		}
-		line_free(TAKE(part->line));
-		relay_part_fail(
-			part, "collectived is stopping, or this server's membership has changed");
 	}
+	relay_advance(r);
 }
 
 void relay_free(struct relay *relay)

@@ -11,8 +11,9 @@
 #include "hardware/files.h"
 #include "hardware/tunnel.h"
 #include "io/descriptors.h"
+#include "io/loop.h"
 
-/* Each has a thread of its own. */
+/* Each has a thread of its own. Further files wait. */
 #define FILES_MAX 16
 /* Bytes of a passed file that wait for the disk. */
 #define FILE_QUEUE ((size_t)1 << 20)
@@ -23,15 +24,17 @@ struct served {
 	struct tunnel *tunnel;
 	struct program_conn *conn;
 	struct file_writer *file; /* is arriving; NULL: none */
-	char *announcement;	  /* of that file */
+	char *announcement;	  /* of that file, or of one that waits for its turn */
 	bool file_arrived;	  /* and is being written; later frames wait */
 	char *unlogged; /* the client, if its member does not log its requests; NULL: it does */
 };
 
 static void served_forget_file(struct served *s)
 {
-	if (s->file)
+	if (s->file) {
 		s->serve->files--;
+		loop_defer_schedule(s->serve->admit);
+	}
 	file_writer_free(TAKE(s->file));
 	free(TAKE(s->announcement));
 	s->file_arrived = false;
@@ -49,6 +52,11 @@ static void served_free(struct served *s, const char *why)
 
 /* ---- passed files ---- */
 
+static bool served_is_waiting(const struct served *s)
+{
+	return s->announcement && !s->file;
+}
+
 /* The tunnel is paused as long as the program or the disk has too much to do. */
 static void served_balance(void *arg)
 {
@@ -56,7 +64,7 @@ static void served_balance(void *arg)
 	bool busy = program_conn_queued(s->conn) > TUNNEL_CONGESTED ||
 		    (s->file && file_writer_queued(s->file) > FILE_QUEUE);
 
-	tunnel_pause(s->tunnel, busy || s->file_arrived);
+	tunnel_pause(s->tunnel, busy || s->file_arrived || served_is_waiting(s));
 }
 
 static void served_on_file(int fd, const char *why, void *arg)
@@ -78,22 +86,33 @@ static void served_on_file(int fd, const char *why, void *arg)
 		served_balance(s);
 }
 
-static int served_begin_file(struct served *s, const struct frame *frame, struct err *err)
+static void serve_on_admit(void *arg)
 {
 	static const struct file_writer_ops ops = {
 		.drained = served_balance, .end = served_on_file};
-	struct serve *serve = s->serve;
-	int rc;
+	struct serve *serve = arg;
+	struct served *s, *next;
+	struct err err = {""};
 
-	if (serve->files >= FILES_MAX)
-		return err_set(
-			err, -EBUSY, "%u files are arriving already, try again", serve->files);
-	rc = file_writer_new(&s->file, serve->loop, serve->folder, &ops, s, err);
-	if (rc < 0)
-		return rc;
-	serve->files++;
+	list_foreach_safe (s, next, &serve->all, link) {
+		if (serve->files == FILES_MAX)
+			return;
+		if (!served_is_waiting(s))
+			continue;
+		if (file_writer_new(&s->file, serve->loop, serve->folder, &ops, s, &err) < 0) {
+			served_free(s, err.text);
+			continue;
+		}
+		serve->files++;
+		served_balance(s);
+	}
+}
+
+static void served_begin_file(struct served *s, const struct frame *frame)
+{
 	s->announcement = xstrndup(frame->body, frame->len);
-	return 0;
+	served_balance(s);
+	loop_defer_schedule(s->serve->admit);
 }
 
 static int served_end_file(struct served *s, const struct frame *frame, struct err *err)
@@ -130,12 +149,12 @@ static void served_on_request(const struct frame *frame, void *arg)
 {
 	struct served *s = arg;
 	struct err err = {""};
-	int rc;
+	int rc = 0;
 
 	if (s->file) {
 		rc = served_take_contents(s, frame, &err);
 	} else if (frame->type == FRAME_FD) {
-		rc = served_begin_file(s, frame, &err);
+		served_begin_file(s, frame);
 	} else {
 		if (s->unlogged)
 			audit_passed("root", s->unlogged, frame);
@@ -233,6 +252,7 @@ int serve_open(struct serve *serve, struct link_stream *stream, const char *memb
 void serve_init(struct serve *serve, struct loop *loop, struct program *program, const char *folder)
 {
 	*serve = (struct serve){.loop = loop, .program = program, .folder = folder};
+	serve->admit = loop_defer_new(loop, serve_on_admit, serve);
 	list_init(&serve->all);
 }
 
@@ -242,4 +262,5 @@ void serve_done(struct serve *serve)
 
 	while ((s = list_first(&serve->all, struct served, link)))
 		served_free(s, "collectived is stopping there");
+	loop_defer_free(TAKE(serve->admit));
 }

@@ -16,13 +16,15 @@
 
 struct link_stream;
 struct loop;
+struct loop_defer;
 
 /* The streams that are being served. */
 struct serve {
 	struct loop *loop;
 	struct program *program;
-	const char *folder; /* for passed files */
-	unsigned files;	    /* that are arriving */
+	const char *folder;	  /* for passed files */
+	unsigned files;		  /* that are arriving */
+	struct loop_defer *admit; /* starts files that wait for their turn */
 	struct list all;
 };
 

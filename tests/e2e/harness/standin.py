@@ -156,6 +156,10 @@ class Connection(socketserver.BaseRequestHandler):
         self.files = {}
         self.descriptors = []
 
+    def finish(self):
+        for fd in self.files.values():
+            os.close(fd)
+
     def send(self, value, kind=JSON):
         body = value if isinstance(value, bytes) else json.dumps(value, separators=(",", ":")).encode()
         self.request.sendall(struct.pack("!I", kind << 24 | len(body)) + body)

@@ -74,9 +74,47 @@ START_TEST(errors_with_one_code_are_one_only_if_they_have_the_same_words)
 	for (size_t i = 0; i < ARRAY_SIZE(errors); i++)
 		client_send(there, errors[i]);
 	client_send(there, DONE);
+	expect_start(&rig.client, "{\"databynode\":{\"n1\":{\"errorcode\":400,");
+	expect_start(&rig.client, "{\"databynode\":{\"n2\":{\"errorcode\":400,");
 	client_expect(&rig.client, errors[0]);
 	client_expect(&rig.client, errors[2]);
 	client_expect(&rig.client, errors[3]);
+	client_expect(&rig.client, DONE);
+}
+END_TEST
+
+START_TEST(a_request_that_all_programs_reject_has_one_error)
+{
+	static const char error[] = "{\"errorcode\":400,\"error\":\"Bad Request\"}";
+	struct client *there;
+
+	client_send(&rig.client, GET("/noderange/n1-n2/power/state"));
+	there = fake_program_accept();
+	client_expect(there, GET("/noderange/n[1:2]/power/state"));
+	client_send(there, error);
+	client_send(there, DONE);
+	client_expect(&rig.client, error);
+	client_expect(&rig.client, DONE);
+}
+END_TEST
+
+START_TEST(an_error_without_a_node_is_given_to_the_nodes_without_an_answer)
+{
+	static const char request[] =
+		ASK("create", "/noderange/n[1:2]/media/uploads/", "{\"filename\":\"/x\"}");
+	static const char created[] = "{\"created\":\"nodes/n1/media/uploads/1\"}";
+	static const char error[] = "{\"errorcode\":403,\"error\":\"no\"}";
+	struct client *there;
+
+	client_send(&rig.client, request);
+	there = fake_program_accept();
+	free(client_receive(there));
+	client_send(there, error);
+	client_send(there, created);
+	client_send(there, DONE);
+	client_expect(&rig.client, created);
+	client_expect(&rig.client, NODE("n2", "\"errorcode\":403,\"error\":\"mgt1: no\""));
+	client_expect(&rig.client, error);
 	client_expect(&rig.client, DONE);
 }
 END_TEST
@@ -410,6 +448,8 @@ static Suite *relay_suite(void)
 	tcase_add_test(tc, a_request_is_split_by_manager_and_has_one_end);
 	tcase_add_test(tc, a_program_that_lacks_a_node_is_an_error_for_each_node_of_its_part);
 	tcase_add_test(tc, errors_with_one_code_are_one_only_if_they_have_the_same_words);
+	tcase_add_test(tc, a_request_that_all_programs_reject_has_one_error);
+	tcase_add_test(tc, an_error_without_a_node_is_given_to_the_nodes_without_an_answer);
 	tcase_add_test(tc, the_next_request_uses_the_same_connection);
 	tcase_add_test(tc, a_retrieve_is_sent_again_if_the_kept_connection_was_dead);
 	tcase_add_test(tc, a_change_is_never_sent_twice);
