@@ -1,5 +1,5 @@
 /*
- * The password of a backup, for dump and restore.
+ * What dump and restore share.
  */
 #ifndef CLI_BACKUP_H
 #define CLI_BACKUP_H
@@ -13,5 +13,7 @@
 /* Reads the password from the first line of the file that --password-file names ("-": standard input), or asks for
  * it. twice: asks two times, until both answers are the same. *ret is new; free it with secret_free(). */
 int backup_password(struct call *call, bool twice, char **ret, struct err *err) MUST_CHECK;
+/* Writes a dump without keys that is marked with DUMP_EXACT. Prints only errors, and returns the exit status. */
+int dump_before_restore(struct call *call, const char *folder);
 
 #endif

@@ -23,6 +23,7 @@
 #include "expression/attribute.h"
 #include "expression/expression.h"
 #include "noderange/noderange.h"
+#include "plan/backup_edit.h"
 #include "wire/json.h"
 
 #define PAUSE_MAX (60 * USEC_PER_SEC)
@@ -263,6 +264,24 @@ static void dump_state_done(struct dump_state *d)
 	json_free(d->parts);
 }
 
+/* Marks a value that a restore would refuse if somebody had typed it. */
+static void dump_config_mark(json *item, bool node)
+{
+	const char *expression = json_text(json_get(item, "expression"));
+	const struct backup_edit edit = {.node = node,
+		.expression = expression != NULL,
+		.object = "",
+		.attribute = json_name(item),
+		.text = expression ? expression : json_text(json_get(item, "value"))};
+	struct err err;
+
+	if (edit.text && backup_edit_check(&edit, &err) < 0) {
+		CLEANUP(freep) char *mark = backup_edit_mark(&edit);
+
+		json_set_str(item, BACKUP_EDIT_MARK, mark);
+	}
+}
+
 /* Returns what administrators have set in the entry; the caller frees it. The number of a node depends on the order in
  * which nodes were defined, so it is kept only where a value may be computed from it. */
 static json *dump_config_entry(struct dump_state *d, const char *kind, const json *entry)
@@ -276,7 +295,8 @@ static json *dump_config_entry(struct dump_state *d, const char *kind, const jso
 
 		if (account ? !text_eq(json_name(it), "role") : !attribute_is_config(json_name(it)))
 			continue;
-		json_set(config, json_name(it), json_clone(it));
+		dump_config_mark(
+			json_set(config, json_name(it), json_clone(it)), text_eq(kind, "node"));
 		if (expression && strstr(expression, INDEX))
 			uses_index = true;
 	}
@@ -433,33 +453,49 @@ static int dump_print(struct call *call, struct dump_state *d, const char *folde
 	return CLI_OK;
 }
 
+static int dump_write(struct call *call, struct dump_state *d, const char *folder, json *request)
+{
+	struct err err = {""};
+	int rc;
+
+	json_set_bool(request, "parts", true);
+	if (rows_ask(call, request, PAUSE_MAX, dump_on_frame, d, &d->end) != CLI_OK)
+		return CLI_FAILED;
+	if (!d->begin || !json_is_object(json_at(d->begin, "members")))
+		return command_failed(call, "unexpected answer from collectived");
+	if (json_text(json_at(d->end, "uuid")))
+		json_set_str(dump_files_globals(d->files), DUMP_UUID, answer_text(d->end, "uuid"));
+	/* confluentdbutil gives this id.index to the next node that is created */
+	if (d->export)
+		json_set_number(
+			dump_files_globals(d->files), "max_node_index", d->export->last_index + 1);
+	progress_report("Writing the files");
+	/* confluentdbutil would take the members for those of its own collective mode */
+	rc = dump_files_write(d->files, folder, d->export ? NULL : json_at(d->begin, "members"),
+		json_at(d->begin, "keys"), &err);
+	progress_end();
+	return rc < 0 ? command_failed(call, err.text) : CLI_OK;
+}
+
 int dump_to(struct call *call, const char *folder, json *request)
 {
 	bool config = call_option(call, "config");
 	CLEANUP(dump_state_done)
 	struct dump_state d = {.files = dump_files_new(config), .config = config};
-	struct err err = {""};
-	int rc;
 
 	if (call_option(call, "for-confluent"))
 		d.export = dump_export_new(DUMP_EXPORT_ATTRIBUTES);
-	json_set_bool(request, "parts", true);
-	if (rows_ask(call, request, PAUSE_MAX, dump_on_frame, &d, &d.end) != CLI_OK)
+	if (dump_write(call, &d, folder, request) != CLI_OK)
 		return CLI_FAILED;
-	if (!d.begin || !json_is_object(json_at(d.begin, "members")))
-		return command_failed(call, "unexpected answer from collectived");
-	if (json_text(json_at(d.end, "uuid")))
-		json_set_str(dump_files_globals(d.files), DUMP_UUID, answer_text(d.end, "uuid"));
-	/* confluentdbutil gives this id.index to the next node that is created */
-	if (d.export)
-		json_set_number(
-			dump_files_globals(d.files), "max_node_index", d.export->last_index + 1);
-	progress_report("Writing the files");
-	/* confluentdbutil would take the members for those of its own collective mode */
-	rc = dump_files_write(d.files, folder, d.export ? NULL : json_at(d.begin, "members"),
-		json_at(d.begin, "keys"), &err);
-	progress_end();
-	return rc < 0 ? command_failed(call, err.text) : dump_print(call, &d, folder);
+	return dump_print(call, &d, folder);
+}
+
+int dump_before_restore(struct call *call, const char *folder)
+{
+	CLEANUP(dump_state_done) struct dump_state d = {.files = dump_files_new(false)};
+
+	json_set_bool(dump_files_globals(d.files), DUMP_EXACT, true);
+	return dump_write(call, &d, folder, command_request("dump"));
 }
 
 int run_dump(struct call *call)

@@ -3,6 +3,8 @@ cli_libcli_a_SOURCES += \
 	%D%/dump.c \
 	%D%/dump_files.c %D%/dump_files.h \
 	%D%/restore.c \
+	%D%/restore_config.c %D%/restore_config.h \
+	%D%/restore_copy.c %D%/restore_copy.h \
 	%D%/restore_files.c %D%/restore_files.h \
 	%D%/restore_groups.c %D%/restore_groups.h \
 	%D%/restore_repair.c %D%/restore_repair.h \

@@ -12,6 +12,8 @@
 #include "base/file.h"
 #include "base/mem.h"
 #include "base/text.h"
+#include "cli/backup/restore_config.h"
+#include "cli/backup/restore_copy.h"
 #include "cli/backup/restore_files.h"
 #include "cli/backup/restore_upload.h"
 #include "cli/backup/snapshot.h"
@@ -148,6 +150,13 @@ static void restore_print_changes(FILE *out, const json *preview, bool only_dele
 	}
 }
 
+static void restore_print_losses(FILE *out, const json *answer, bool preview)
+{
+	output_print_lines(out,
+		preview ? "Secrets that would be lost by " : "Warning: secrets were lost by ",
+		json_at(answer, "lost_secrets"), "");
+}
+
 static int restore_print(const struct restore_upload *upload, const json *answer)
 {
 	struct call *call = upload->call;
@@ -170,6 +179,8 @@ static int restore_print(const struct restore_upload *upload, const json *answer
 	if (left_out > 0)
 		fprintf(call->err, "%lld secret%s and hashes were left out\n", (long long)left_out,
 			left_out == 1 ? "" : "s");
+	if (!upload->preview)
+		restore_print_losses(call->err, answer, false);
 	if (call_option(call, "json")) {
 		struct rows rows;
 
@@ -178,15 +189,40 @@ static int restore_print(const struct restore_upload *upload, const json *answer
 			json_set_str(result, "status", status);
 		json_set_number(result, "left_out", left_out);
 		json_set_bool(result, "changed", changed);
+		if (json_at(answer, "lost_secrets"))
+			json_set(result, "lost_secrets",
+				json_clone(json_at(answer, "lost_secrets")));
+		if (json_at(answer, "undo"))
+			json_set_str(result, "undo", answer_text(answer, "undo"));
 		rows_begin(&rows, call, NULL);
 		rows_end(&rows, result);
 	} else if (upload->preview) {
 		restore_print_changes(call->out, result, false);
+		restore_print_losses(call->out, answer, true);
 		output_line(call->out, "%s; nothing was written", answer_text(result, "status"));
 	} else {
 		output_line(call->out, "%s", status);
 	}
 	return drift ? EXIT_DRIFT : CLI_OK;
+}
+
+static int restore_send_dump(struct restore_upload *upload, json **ret_answer)
+{
+	struct call *call = upload->call;
+	const json *it;
+
+	upload->may_refuse = true;
+	if (restore_upload(upload, ret_answer) != CLI_OK)
+		return CLI_FAILED;
+	if (!json_at(*ret_answer, "problems"))
+		return CLI_OK;
+	json_foreach (it, json_at(*ret_answer, "problems")) {
+		if (json_text(it))
+			restore_config_print_problem(upload->files, call->err, json_text(it));
+	}
+	if (answer_count(*ret_answer, "more") > 0)
+		fprintf(call->err, "and %lld more\n", (long long)answer_count(*ret_answer, "more"));
+	return command_failed(call, answer_text(*ret_answer, "error"));
 }
 
 static int restore_send(
@@ -196,7 +232,7 @@ static int restore_send(
 	struct err err;
 
 	if (source == SOURCE_DUMP)
-		return restore_upload(upload, ret_answer);
+		return restore_send_dump(upload, ret_answer);
 	if (source == SOURCE_LISTED)
 		return restore_upload_snapshot(upload, name, -1, ret_answer);
 	fd = open(name, O_RDONLY | O_NONBLOCK | O_CLOEXEC);
@@ -204,6 +240,29 @@ static int restore_send(
 		return restore_upload_snapshot(upload, name, fd, ret_answer);
 	err_errno(&err, -errno, "cannot open %s", name);
 	return command_failed(upload->call, err.text);
+}
+
+/* The way back is printed before anything is written, because an interrupted restore needs it most. */
+static int restore_send_undoably(
+	struct restore_upload *upload, enum source source, const char *name, json **ret_answer)
+{
+	CLEANUP(freep) char *undo = NULL;
+	int status;
+
+	upload->offers_copy = !upload->preview;
+	status = restore_send(upload, source, name, ret_answer);
+	upload->offers_copy = false;
+	if (status != CLI_OK || !json_text(json_at(*ret_answer, "needs_copy")))
+		return status;
+	undo = restore_copy_make(upload, answer_text(*ret_answer, "needs_copy"));
+	if (!undo)
+		return CLI_FAILED;
+	output_line(upload->call->err, "To undo this restore: %s", undo);
+	json_free(TAKE(*ret_answer));
+	status = restore_send(upload, source, name, ret_answer);
+	if (status == CLI_OK)
+		json_set_str(*ret_answer, "undo", undo);
+	return status;
 }
 
 /* Ansible leaves a terminal on standard input and reads the output itself: nobody would see a question. */
@@ -214,7 +273,7 @@ static FILE *restore_terminal(struct call *call)
 	return ask_possible(call) && isatty(fileno(out)) ? out : NULL;
 }
 
-/* Asks if the restore would delete anything. *ret_preview stays NULL with an older agent. */
+/* Asks if the restore would delete an object or a secret. *ret_preview stays NULL with an older agent. */
 static int restore_confirm(
 	struct restore_upload *upload, enum source source, const char *name, json **ret_preview)
 {
@@ -230,10 +289,12 @@ static int restore_confirm(
 		return status;
 	if (status == CLI_OK) {
 		*ret_preview = restore_preview(upload->changes);
-		if (json_i64(*ret_preview, "deletes", &deletes, NULL) == 0 && deletes == 0)
+		if (json_i64(*ret_preview, "deletes", &deletes, NULL) == 0 && deletes == 0 &&
+			!json_at(answer, "lost_secrets"))
 			return CLI_OK;
 		output_print_lines(upload->call->err, "", json_at(answer, "notes"), "");
 		restore_print_changes(terminal, *ret_preview, true);
+		restore_print_losses(terminal, answer, true);
 	}
 	output_line(terminal, "%s",
 		status == CLI_OK ? answer_text(*ret_preview, "status")
@@ -255,7 +316,7 @@ static int restore_run(
 		status = restore_confirm(upload, source, name, &preview);
 	upload->deletes = json_at(preview, "deletes");
 	if (status == CLI_OK)
-		status = restore_send(upload, source, name, ret_answer);
+		status = restore_send_undoably(upload, source, name, ret_answer);
 	upload->deletes = NULL;
 	if (upload->older)
 		return command_failed(call,
@@ -333,6 +394,9 @@ int run_restore(struct call *call)
 		return command_failed(call, "--prefix is for a snapshot, not for a dump");
 	if ((source == SOURCE_DUMP && restore_files_read(&files, word, &err) < 0) ||
 		(keys && restore_files_read_keys(&files, keys, &err) < 0))
+		return command_failed(call, err.text);
+	if (files.config && call_option(call, "replace") &&
+		restore_config_check_complete(&files, &err) < 0)
 		return command_failed(call, err.text);
 	if (call_option(call, "replace"))
 		upload.mode = "replace";

@@ -14,11 +14,12 @@
 #include "base/text.h"
 #include "base/textfile.h"
 #include "cli/backup/dump_files.h"
+#include "cli/backup/restore_config.h"
 #include "cli/backup/restore_repair.h"
 #include "cli/backup/restore_view.h"
 #include "cli/frame/commands.h"
 #include "cli/frame/output.h"
-#include "wire/json.h"
+#include "wire/json_lines.h"
 
 #define KEYS_MAX     ((size_t)512 << 10)
 #define BUNDLE	     "collective-bundle "
@@ -71,7 +72,7 @@ static int MUST_CHECK restore_parse_json(const struct buf *text, json **ret, str
 {
 	CLEANUP(buf_wipe) struct buf strict = BUF_INIT(2 * text->len + 1);
 	bool quoted = false;
-	int rc = json_parse(buf_cstr(text), text->len, ret, err);
+	int rc = json_parse_file(buf_cstr(text), text->len, ret, err);
 
 	if (rc == 0)
 		return 0;
@@ -84,7 +85,7 @@ static int MUST_CHECK restore_parse_json(const struct buf *text, json **ret, str
 		if ((replacement ? buf_str(&strict, replacement) : buf_add(&strict, s, len)) < 0)
 			return rc;
 	}
-	return json_parse(buf_cstr(&strict), strict.len, ret, err);
+	return json_parse_file(buf_cstr(&strict), strict.len, ret, err);
 }
 
 /* ---- YAML ---- */
@@ -220,6 +221,21 @@ static int restore_files_read_json(
 	return rc;
 }
 
+/* The text is kept for the lines of errors. */
+static int restore_files_read_config(struct restore_files *f, const char *folder, struct err *err)
+{
+	CLEANUP(freep) char *path = restore_files_path(folder, DUMP_CONFIG);
+	CLEANUP(buf_wipe) struct buf b = BUF_INIT(DUMP_MAIN_MAX);
+	int rc = restore_files_read_json(folder, DUMP_CONFIG, DUMP_MAIN_MAX, &f->main, err);
+
+	if (rc == 0)
+		rc = textfile_read(path, &b, err);
+	if (rc < 0)
+		return rc;
+	f->text = buf_take(&b);
+	return restore_config_check(f, err);
+}
+
 /* The members of one part of main.json, sorted; none if the part is missing. */
 static int sort_part(
 	const json *main, const char *name, const json ***ret, size_t *ret_n, struct err *err)
@@ -243,6 +259,8 @@ static bool has_file(const char *folder, const char *name)
 /* Without keys the members tell: only `collective dump` writes their ports. */
 static bool is_of_confluent(const struct restore_files *f)
 {
+	if (json_at(f->globals, DUMP_EXACT))
+		return false;
 	if (f->keys)
 		return !json_at(f->keys, "collective");
 	return f->globals && !json_at(json_first(f->members), "port");
@@ -277,16 +295,15 @@ int restore_files_read(struct restore_files *ret, const char *folder, struct err
 		return err_set(err, -EINVAL,
 			"%s has both " DUMP_MAIN " and " DUMP_CONFIG ": move one of them away",
 			folder);
-	rc = restore_files_read_json(folder, name, DUMP_MAIN_MAX, &ret->main, err);
+	if (config)
+		rc = restore_files_read_config(ret, folder, err);
+	else
+		rc = restore_files_read_json(folder, name, DUMP_MAIN_MAX, &ret->main, err);
 	if (rc == 0 && !config && has_file(folder, DUMP_KEYS))
 		rc = restore_files_read_json(folder, DUMP_KEYS, KEYS_MAX, &ret->keys, err);
 	if (rc == 0 && !json_at(ret->main, "nodes") && !json_at(ret->main, "nodegroups"))
 		rc = err_set(err, -EINVAL,
 			"%s/%s is not a backup: it has neither nodes nor nodegroups", folder, name);
-	/* the file is edited by hand, and a misspelt key would delete all nodes */
-	if (rc == 0 && config && !json_at(ret->main, "nodes"))
-		rc = err_set(err, -EINVAL, "%s/%s lacks \"nodes\"; for none, write \"nodes\": {}",
-			folder, name);
 	if (rc == 0 && has_file(folder, DUMP_GLOBALS))
 		rc = restore_files_read_json(folder, DUMP_GLOBALS, SMALL_MAX, &ret->globals, err);
 	if (restore_files_read_json(folder, DUMP_COLLECTIVE, SMALL_MAX, &ret->members, NULL) < 0)
@@ -339,7 +356,7 @@ int restore_files_read_keys(struct restore_files *f, const char *path, struct er
 	text = text_trim(buf_cstr(&b), &len);
 	if (text_starts(text, BUNDLE))
 		f->keys = restore_files_bundle(text);
-	else if (*text == '{' && json_parse(buf_cstr(&b), b.len, &f->keys, err) < 0)
+	else if (*text == '{' && json_parse_file(buf_cstr(&b), b.len, &f->keys, err) < 0)
 		return err_wrap(err, -EINVAL, "%s", path);
 	else if (text_starts(text, "cryptkey:") && restore_parse_yaml(&b, &f->keys, err) < 0)
 		return err_wrap(err, -EINVAL, "%s", path);
@@ -360,6 +377,7 @@ void restore_files_done(struct restore_files *f)
 	json_free(f->globals);
 	json_free(f->members);
 	json_free(f->notes);
+	secret_free(f->text);
 	json_wipe(f->main);
 	json_wipe(f->keys);
 }

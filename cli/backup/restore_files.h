@@ -16,6 +16,7 @@
 
 struct restore_files {
 	json *main;
+	char *text;	   /* of main, if it is from dump --config */
 	json *keys;	   /* NULL: there is no keys.json */
 	json *globals;	   /* NULL: there is no globals.json */
 	json *members;	   /* NULL: there is no collective.json that can be read */

@@ -59,7 +59,8 @@ int snapshot_find(struct call *call, const char *name, char **ret_file, char **r
 	if (!server) {
 		snapshot_print_unknown(call->err, answer);
 		err_set(&err, 0,
-			row ? "the snapshot %s is truncated: collective snapshot --list shows the "
+			row ? "the snapshot %s is truncated or damaged: collective snapshot --list "
+			      "shows the "
 			      "others"
 			    : "%s is neither a file, a folder, nor a snapshot that collective "
 			      "snapshot --list shows",
@@ -79,7 +80,8 @@ int snapshot_find(struct call *call, const char *name, char **ret_file, char **r
 
 static void snapshot_print_row(FILE *out, const json *row, int width)
 {
-	static const char *const lists[][2] = {{"servers", ""}, {"truncated", " (truncated)"}};
+	static const char *const lists[][2] = {
+		{"servers", ""}, {"truncated", " (truncated)"}, {"damaged", " (damaged)"}};
 	char shown_age[NUM_DURATION_MAX] = "unknown", shown_size[SIZE_SHOWN_MAX];
 	const char *separator = "  ";
 	double age = -1, size = 0, nodes;

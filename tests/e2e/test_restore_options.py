@@ -90,6 +90,7 @@ def test_a_dry_run_shows_what_the_restore_then_does(mgt1, backup):
              "group new: deleted\n"
              "x[1:3]: deleted\n"
              "user bob: deleted\n"
+             "Secrets that would be lost by n2: crypted.rootpassword\n"
              "Would create 1 node, change 6 and delete 3; change 1 group and delete 1; change 1 user and delete 1; "
              "nothing was written\n")
     assert collective(mgt1, "restore", backup, "--replace", "--dry-run", rc=DRIFT).out == shown

@@ -103,7 +103,8 @@ def test_everything_comes_back(own_site, etcd_kind, tmp_path):
     member.invite("mgt2")  # a server on its own shows no history
     first, _, last = member.history("restored")
     assert first.startswith(f"restored: a restore was run by root on mgt1: from the snapshot {name}, mode merge; ")
-    assert "mode replace; restored 3 nodes" in last and last.endswith("deleted 1 node and 0 groups")
+    assert "mode replace; restored 3 nodes" in last and last.endswith(
+        "deleted 1 node and 0 groups: user bob: deleted; later: deleted")
     assert member.history("removed")[-1] == "removed: 1 node (later) was removed by root on mgt1: restore --replace"
 
 
@@ -127,6 +128,20 @@ def test_damaged_files_change_nothing(single, saved, tmp_path):
     path.write_bytes(data[:-32])
     answer = collective(single, "restore", str(path))
     assert answer.out == RESTORED and "has no checksum" in answer.err
+
+
+@pytest.mark.takes(15)
+def test_a_damaged_daily_snapshot_is_replaced(single):
+    def daily():
+        return [row["name"] for row in listed(single)["snapshots"] if row["servers"] and not row["manual"]]
+    (name,) = wait_until(daily, 60, "the daily snapshot")
+    with open(single.etcd_path("snapshots", name), "r+b") as f:
+        f.seek(-100, os.SEEK_END)
+        f.write(b"damage")
+    assert row_of(single, name)["damaged"] == ["mgt1"]
+    assert "damaged" in refused(single, "restore", name, "--merge")
+    assert wait_until(daily, 60, "another snapshot") != [name]
+    assert "(its checksum is wrong); it is replaced" in single.text
 
 
 def test_what_etcdctl_has_written_is_restored_as_it_was(single):

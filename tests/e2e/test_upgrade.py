@@ -101,7 +101,8 @@ def test_a_backup_is_restored(world, recorded, tmp_path):
     got = agent.collective(*restore, stdin=recorded["password"] + "\n")
     assert "custom.NodeSecret.Each: it is a secret, and its value an expression: set it again" in got.err, got
     got = agent.collective(*restore, "--without-secrets", stdin=recorded["password"] + "\n")
-    assert (got.rc, got.err) == (0, "1 secret and hashes were left out\n"), got
+    assert got.err.startswith("To undo this restore: "), got
+    assert (got.rc, got.err.splitlines()[1:]) == (0, ["1 secret and hashes were left out"]), got
     check_secrets(agent, recorded)
 
 

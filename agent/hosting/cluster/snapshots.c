@@ -14,6 +14,7 @@
 #include "cluster/download.h"
 #include "model/keys.h"
 #include "peers/peers.h"
+#include "peers/snapshot_list.h"
 #include "cluster/publish.h"
 #include "cluster/snapshot_keys.h"
 #include "conf/conf.h"
@@ -25,11 +26,12 @@
 #include "io/worker.h"
 #include "member/member.h"
 
-#define START_DELAY (10 * USEC_PER_SEC)
-#define SETTLED	    (3 * USEC_PER_SEC)
-#define FILE_PERIOD (10 * USEC_PER_SEC)
-#define PAUSE_FIRST (10 * USEC_PER_SEC)
-#define PAUSE_MOST  (3600 * USEC_PER_SEC)
+#define START_DELAY   (10 * USEC_PER_SEC)
+#define SETTLED	      (3 * USEC_PER_SEC)
+#define FILE_PERIOD   (10 * USEC_PER_SEC)
+#define VERIFY_PERIOD (3600 * USEC_PER_SEC)
+#define PAUSE_FIRST   (10 * USEC_PER_SEC)
+#define PAUSE_MOST    (3600 * USEC_PER_SEC)
 /* A snapshot that only one server has is of no use once that server is gone. */
 #define ALONE_MAX (600 * USEC_PER_SEC)
 /* A change of the collective key takes several steps. */
@@ -54,10 +56,12 @@ struct snapshots {
 	struct etcd_snapshot_record sent;
 	usec_t next, pause; /* after a failure */
 	unsigned turn; /* counts the failures: the next etcd member, or server, is asked then */
-	usec_t missing_since;	     /* 0: there is one */
-	struct worker_job *checking; /* this server's file */
-	int64_t checked_rev;	     /* last_rev when that began */
-	usec_t next_check;
+	usec_t missing_since;		  /* 0: there is one */
+	struct worker_job *checking;	  /* this server's file */
+	int64_t checked_rev;		  /* last_rev when that began */
+	const struct snapshot_file *file; /* the data of that job */
+	struct timespec verified;	  /* the ctime of the file when it was last found intact */
+	usec_t next_check, next_verify;
 	struct err trouble;
 };
 
@@ -197,7 +201,7 @@ static void snapshots_make(struct snapshots *s, const struct etcd_members_record
 		s->download = download_new(&config);
 }
 
-/* ---- files that have disappeared ---- */
+/* ---- files that have disappeared or are damaged ---- */
 
 /* The leader makes another one, or its maker sends it again. */
 static void snapshots_withdraw(struct snapshots *s)
@@ -212,16 +216,27 @@ static void snapshots_withdraw(struct snapshots *s)
 
 struct snapshot_file {
 	uint64_t size;
+	struct timespec verified; /* a file with this ctime is not read again */
 	char path[];
 };
 
-static int snapshots_stat(void *data, struct err *err)
+static int snapshots_verify(void *data, struct err *err)
 {
-	const struct snapshot_file *file = data;
+	struct snapshot_file *file = data;
+	CLEANUP(closep) int fd = -1;
 	struct stat st;
 
 	if (stat(file->path, &st) < 0 || (uint64_t)st.st_size < file->size)
 		return err_set(err, -ENOENT, "the snapshot %s is missing or truncated", file->path);
+	if (st.st_ctim.tv_sec == file->verified.tv_sec &&
+		st.st_ctim.tv_nsec == file->verified.tv_nsec)
+		return 0;
+	fd = open(file->path, O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC);
+	if (fd < 0)
+		return err_errno(err, -errno, "cannot open %s", file->path);
+	if (snapshot_verify(fd, NULL, NULL, err) < 0)
+		return err_wrap(err, -ENOENT, "the snapshot %s", file->path);
+	file->verified = st.st_ctim;
 	return 0;
 }
 
@@ -230,6 +245,7 @@ static void snapshots_on_checked(int rc, const char *why, void *arg)
 	struct snapshots *s = arg;
 
 	s->checking = NULL;
+	s->verified = s->file->verified;
 	snapshots_read_key(s);
 	if (rc != -ENOENT || s->checked_rev != s->last_rev || *s->made.name)
 		return;
@@ -248,12 +264,18 @@ static void snapshots_check_file(struct snapshots *s, usec_t now)
 		return;
 	path = xasprintf("%s/%s@%s", s->folder, s->last.by, s->last.name);
 	file = xmalloc(sizeof(*file) + strlen(path) + 1);
+	if (now >= s->next_verify) {
+		s->verified = (struct timespec){0};
+		s->next_verify = now + VERIFY_PERIOD;
+	}
+	s->file = file;
+	file->verified = s->verified;
 	file->size = s->last.size;
 	memcpy(file->path, path, strlen(path) + 1);
 	s->checked_rev = s->last_rev;
 	s->next_check = now + FILE_PERIOD;
 	s->checking =
-		worker_submit(s->rt->disk, snapshots_stat, file, free, snapshots_on_checked, s);
+		worker_submit(s->rt->disk, snapshots_verify, file, free, snapshots_on_checked, s);
 }
 
 /* ---- the second server ---- */

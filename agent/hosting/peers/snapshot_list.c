@@ -11,6 +11,7 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "base/b64.h"
 #include "base/file.h"
 #include "base/mem.h"
 #include "base/num.h"
@@ -21,8 +22,10 @@
 #include "model/db.h"
 #include "model/keys.h"
 #include "peers/snapshot_file.h"
+#include "trust/digest.h"
 
-/* Counting reads the whole file, so the result is cached in this extended attribute, after the file's time and size. */
+/* Counting reads the whole file, so the result is cached in this extended attribute, after the file's time and size.
+ * The day is part of that stamp, because a disk may damage a file without changing either. */
 #define COUNT_ATTRIBUTE "user.collective.nodes"
 #define COUNT_LIMIT                                                                                \
 	(2 * USEC_PER_SEC) /* a listing begins no count after that: another member waits for it */
@@ -150,6 +153,40 @@ void snapshot_list_prune(int folder, const char *made, usec_t now)
 
 /* ---- on the worker ---- */
 
+int snapshot_verify(int fd, bool (*progress)(size_t bytes, void *arg), void *arg, struct err *err)
+{
+	CLEANUP(freep) char *piece = NULL;
+	CLEANUP(freep) char *expected = NULL;
+	struct digest *digest;
+	char found[KDF_SHA256_LEN + 1];
+	ssize_t n = 1;
+	struct stat st;
+	off_t len;
+
+	if (fstat(fd, &st) < 0 || st.st_size % SNAPSHOT_PAGE != SNAPSHOT_CHECKSUM)
+		return err_set(err, -EBADMSG, "it is damaged (its end is missing)");
+	len = st.st_size - SNAPSHOT_CHECKSUM;
+	piece = xmalloc(SNAPSHOT_PIECE);
+	digest = digest_new();
+	for (off_t at = 0; at < len && n > 0; at += n) {
+		n = pread(fd, piece, (size_t)MIN(len - at, (off_t)SNAPSHOT_PIECE), at);
+		if (n > 0)
+			digest_add(digest, piece, (size_t)n);
+		if (n > 0 && progress && !progress((size_t)n, arg))
+			n = 0;
+	}
+	digest_end(digest, found);
+	digest_free(digest);
+	if (n > 0)
+		n = pread(fd, piece, SNAPSHOT_CHECKSUM, len);
+	if (n != SNAPSHOT_CHECKSUM)
+		return err_errno(err, n < 0 ? -errno : -EIO, "it can't be read");
+	expected = hex_encode(piece, SNAPSHOT_CHECKSUM);
+	return text_eq(found, expected)
+		       ? 0
+		       : err_set(err, -EBADMSG, "it is damaged (its checksum is wrong)");
+}
+
 /* A node exists while its key `groups` does. The built-in etcd holds one collective, so the prefix does not matter. */
 static int count_on_event(const struct etcd_event *event, void *db, struct err *err UNUSED)
 {
@@ -169,19 +206,28 @@ static void listing_add_count(json *row, const char *folder, const char *name, u
 	CLEANUP(freep) char *path = file_join(folder, name);
 	CLEANUP(db_freep) struct db *db = db_new(random_u64());
 	CLEANUP(closep) int fd = open(path, O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC);
-	char stamp[48], cached[80] = "";
+	char stamp[96], cached[128] = "";
 	struct err err;
 	struct stat st;
 	int64_t nodes;
 
 	if (fd < 0 || fstat(fd, &st) < 0)
 		return;
-	snprintf(stamp, sizeof(stamp), "%lld %lld ", (long long)st.st_mtime, (long long)st.st_size);
+	snprintf(stamp, sizeof(stamp), "%lld.%ld %lld %lld ", (long long)st.st_mtime,
+		st.st_mtim.tv_nsec, (long long)st.st_size,
+		(long long)(clock_wall() / USEC_PER_SEC / 86400));
 	if (fgetxattr(fd, COUNT_ATTRIBUTE, cached, sizeof(cached) - 1) > 0 &&
 		text_starts(cached, stamp) &&
 		num_i64_range(cached + strlen(stamp), 0, UINT32_MAX, &nodes) == 0) {
 		json_set_number(row, "nodes", nodes);
-	} else if (clock_boot() < until && etcd_dbfile_each(fd, count_on_event, db, &err) == 0) {
+		return;
+	}
+	if (clock_boot() >= until)
+		return;
+	if (st.st_size % SNAPSHOT_PAGE == SNAPSHOT_CHECKSUM &&
+		snapshot_verify(fd, NULL, NULL, &err) < 0) {
+		json_set_bool(row, "damaged", true);
+	} else if (etcd_dbfile_each(fd, count_on_event, db, &err) == 0) {
 		json_set_number(row, "nodes", (int64_t)db_node_count(db));
 		snprintf(cached, sizeof(cached), "%s%zu", stamp, db_node_count(db));
 		(void)fsetxattr(fd, COUNT_ATTRIBUTE, cached, strlen(cached), 0);

@@ -41,8 +41,13 @@ bool snapshot_name_parse(const char *file, struct snapshot_name *ret);
  * are kept, and as many of the manual ones that are older than SNAPSHOT_MANUAL_AGE. Blocks on the disk. */
 void snapshot_list_prune(int folder, const char *made, usec_t now);
 
+/* Reads the whole file, and compares the SHA-256 at its end. The error is a sentence about "it". progress may be NULL; it
+ * returns false to cancel. Blocks on the disk. */
+int snapshot_verify(
+	int fd, bool (*progress)(size_t bytes, void *arg), void *arg, struct err *err) MUST_CHECK;
+
 /* files: [{"name":FILE,"size":BYTES,"nodes":N},…], the newest SNAPSHOT_LIST_MAX; valid during the call, and NULL if rc < 0.
- * "nodes" is missing if the file is damaged, or there was no time to count them. */
+ * "nodes" is missing if the file is damaged, or there was no time to count them. "damaged":true: its checksum is wrong. */
 typedef void snapshot_list_fn(int rc, const char *why, const json *files, void *arg);
 /* Reads the folder on the worker. A missing one has no files. The result is for worker_forget(). */
 struct worker_job *snapshot_list_read(

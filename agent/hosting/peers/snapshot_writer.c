@@ -101,7 +101,7 @@ static int arrival_begin(void *data, struct err *err)
 		return rc;
 	/* what an interrupted transfer has left behind */
 	unlinkat(a->dir, a->temp, 0);
-	a->fd = openat(a->dir, a->temp, O_WRONLY | O_CREAT | O_EXCL | O_NOFOLLOW | O_CLOEXEC, 0600);
+	a->fd = openat(a->dir, a->temp, O_RDWR | O_CREAT | O_EXCL | O_NOFOLLOW | O_CLOEXEC, 0600);
 	if (a->fd < 0 || fstat(a->dir, &st) < 0 ||
 		(geteuid() == 0 && fchown(a->fd, st.st_uid, st.st_gid) < 0))
 		return err_errno(err, -errno, "cannot make a file in %s", a->folder);
@@ -133,6 +133,9 @@ static int arrival_end(void *data, struct err *err)
 			(unsigned long long)a->at, (unsigned long long)a->size);
 	if (step->data && !text_eq(found, step->data))
 		return err_set(err, -EBADMSG, "the snapshot was damaged on its way: send it again");
+	/* A snapshot that comes from etcd must be intact before it displaces an older one. */
+	if (!step->data && snapshot_verify(a->fd, NULL, NULL, err) < 0)
+		return -EBADMSG;
 	if (fsync(a->fd) < 0 || renameat(a->dir, a->temp, a->dir, a->name) < 0 || fsync(a->dir) < 0)
 		return err_errno(err, -errno, "cannot write a snapshot to %s", a->folder);
 	snapshot_list_prune(a->dir, a->name, clock_wall());

@@ -22,15 +22,29 @@
 
 #include "base/macros.h"
 #include "base/text.h"
+#include "wire/json_lines.h"
 
 struct scan {
 	const unsigned char *at, *begin, *end;
 	int depth;
+	bool lines; /* errors name the line */
 	struct err *err;
 };
 
+static size_t scan_line(const struct scan *s)
+{
+	size_t line = 1;
+
+	for (const unsigned char *p = s->begin; p < s->at && p + 1 < s->end; p++)
+		line += *p == '\n';
+	return line;
+}
+
 static int json_text_fail(const struct scan *s, const char *why)
 {
+	if (s->lines)
+		return err_set(
+			s->err, -EINVAL, "not valid JSON in line %zu: %s", scan_line(s), why);
 	return err_set(
 		s->err, -EINVAL, "not valid JSON at byte %zu: %s", (size_t)(s->at - s->begin), why);
 }
@@ -46,6 +60,8 @@ static int scan_string(struct scan *s)
 			s->at++;
 			return 0;
 		}
+		if (c == '\n' && s->lines)
+			break;
 		if (c < 0x20)
 			return json_text_fail(s, "control character in a string");
 		if (c == '\\') {
@@ -134,9 +150,9 @@ static int scan_next(struct scan *s)
 	return 0;
 }
 
-int json_parse(const char *text, size_t len, json **ret, struct err *err)
+static int json_text_parse(const char *text, size_t len, bool lines, json **ret, struct err *err)
 {
-	struct scan s = {.err = err};
+	struct scan s = {.lines = lines, .err = err};
 	const char *stop = NULL;
 	json *value;
 	int rc;
@@ -155,7 +171,8 @@ int json_parse(const char *text, size_t len, json **ret, struct err *err)
 	value = cJSON_ParseWithLengthOpts(text, len, &stop, 0);
 	s.at = stop ? (const unsigned char *)stop : s.begin;
 	if (!value)
-		return json_text_fail(&s, "unexpected text");
+		return json_text_fail(&s,
+			lines ? "unexpected text (check the comma before it)" : "unexpected text");
 	while (s.at < s.end && strchr(" \t\n\r", *s.at))
 		s.at++;
 	if (s.at < s.end) {
@@ -164,6 +181,45 @@ int json_parse(const char *text, size_t len, json **ret, struct err *err)
 	}
 	*ret = value;
 	return 0;
+}
+
+int json_parse(const char *text, size_t len, json **ret, struct err *err)
+{
+	return json_text_parse(text, len, false, ret, err);
+}
+
+int json_parse_file(const char *text, size_t len, json **ret, struct err *err)
+{
+	return json_text_parse(text, len, true, ret, err);
+}
+
+/* Counts the members of objects in the order of the text, up to the wanted one. True: it was found. */
+static bool json_text_count_to(const json *value, const json *wanted, size_t *count)
+{
+	for (const json *child = value->child; child; child = child->next) {
+		if (child->string)
+			(*count)++;
+		if (child == wanted || json_text_count_to(child, wanted, count))
+			return true;
+	}
+	return false;
+}
+
+/* Each member has exactly one colon outside of strings. */
+size_t json_line(const char *text, const json *root, const json *member)
+{
+	const unsigned char *begin = (const unsigned char *)text;
+	struct scan s = {.at = begin, .begin = begin, .end = begin + strlen(text)};
+	size_t colons = 0;
+
+	json_text_count_to(root, member, &colons);
+	while (colons > 0 && s.at < s.end) {
+		if (*s.at == ':')
+			colons--;
+		if (scan_next(&s) < 0)
+			break;
+	}
+	return scan_line(&s);
 }
 
 static int json_text_print_text(const char *text, struct buf *b)

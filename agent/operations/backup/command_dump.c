@@ -36,7 +36,6 @@
 #include "base/bitset.h"
 #include "base/err.h"
 #include "base/file.h"
-#include "base/log.h"
 #include "base/mem.h"
 #include "base/num.h"
 #include "base/text.h"
@@ -618,11 +617,6 @@ static void dump_go(struct command *cmd)
 			member_removed(env->parts->member));
 		return;
 	}
-	log_info("dump", "a backup is being read by %s, %s", api_request_peer(cmd->req)->name,
-		options->redact			     ? "without secrets"
-		: text_eq(options->keys, "none")     ? "without the keys of its secrets"
-		: text_eq(options->keys, "password") ? "with the keys of its secrets, locked"
-						     : "with the keys of its secrets in clear");
 	rc = seal_key_id(env->rt->identity->bundle->key, dump->key_id, &err);
 	if (rc == 0 && text_eq(options->keys, "confluent"))
 		rc = dump_confluent_keys(dump, &err);

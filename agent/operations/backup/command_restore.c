@@ -27,6 +27,9 @@
  * "differences":[TEXT,…], "more":N, those of them that differ from the backup. With dry_run nothing is written, and
  * the counts are what would be.
  *
+ * With "offers_copy":true, a restore that would overwrite or delete writes nothing, and answers {"needs_copy":FOLDER}. The
+ * client saves the database below that folder, and begins again. "exact":true restores such a copy.
+ *
  * Failures: a new `begin` replaces an upload that another client has not committed yet. An upload that gets no
  * request for 2 minutes is dropped. A commit continues when its client goes away; the log shows the result.
  */
@@ -49,7 +52,9 @@
 #include "backup/restore_keys.h"
 #include "backup/restore_report.h"
 #include "backup/restore_snapshot.h"
+#include "backup/restore_summary.h"
 #include "command/row_stream.h"
+#include "conf/conf.h"
 #include "database/database.h"
 #include "identity/identity.h"
 #include "io/clock.h"
@@ -57,6 +62,7 @@
 #include "io/worker.h"
 #include "model/db.h"
 #include "plan/backup.h"
+#include "plan/backup_loss.h"
 #include "plan/plan.h"
 #include "trust/seal.h"
 
@@ -76,10 +82,14 @@ struct restore {
 	struct command *cmd;   /* the `begin` or `commit` that is being carried out; NULL: none */
 	char session[40];
 	enum backup_mode mode;
-	bool dry_run;
-	bool changed;	  /* a node, group or account was written */
-	uint64_t deletes; /* the most objects that may be deleted */
-	json *changes;	  /* of a preview, not sent yet; NULL: none */
+	bool dry_run, preview, offers_copy;
+	bool overwrites; /* something that exists is changed or deleted */
+	struct restore_summary *summary, *losses;
+	uint32_t next_node; /* in the search for losses */
+	bool summarized;    /* both summaries have all changes */
+	bool changed;	    /* a node, group or account was written */
+	uint64_t deletes;   /* the most objects that may be deleted */
+	json *changes;	    /* of a preview, not sent yet; NULL: none */
 	size_t changes_bytes;
 	json *answer; /* what the checks have found; NULL before them */
 	struct restore_accounts *accounts;
@@ -116,6 +126,8 @@ static void restore_done(void *work)
 	restore_accounts_free(r->accounts);
 	json_free(r->answer);
 	json_free(r->changes);
+	restore_summary_free(r->summary);
+	restore_summary_free(r->losses);
 	if (r->entry)
 		history_release(r->entry);
 	for (size_t i = 0; i < r->counts.deleted_groups; i++)
@@ -146,10 +158,37 @@ static void restore_send_changes(struct restore *r)
 	command_send(r->cmd, "changes", TAKE(r->changes));
 }
 
+static bool restore_overwrites(const struct restore *r, const char *kind, const char *change)
+{
+	if (text_eq(kind, "UUID"))
+		return !text_starts(change, "(unset)");
+	/* An empty collective has the group of all nodes, but without attributes. */
+	if (r->mode == BACKUP_INTO_EMPTY && text_eq(kind, "group"))
+		return false;
+	return !text_eq(change, BACKUP_CREATED);
+}
+
+static void restore_on_loss(const char *node, const char *attribute, const char *instead, void *arg)
+{
+	struct restore *r = arg;
+	CLEANUP(freep)
+	char *what =
+		instead ? xasprintf("%s (that of group %s applies instead)", attribute, instead)
+			: xstrdup(attribute);
+
+	restore_summary_add(r->losses, "node", node, what);
+}
+
 static void restore_on_change(const char *kind, const char *name, const char *change, void *arg)
 {
 	struct restore *r = arg;
 
+	/* The reader of accounts adds a new one itself, with its role. */
+	if (!text_starts(kind, "user") || !text_eq(change, BACKUP_CREATED))
+		restore_summary_add_change(r->summary, kind, name, change);
+	r->overwrites |= restore_overwrites(r, kind, change);
+	if (!r->preview)
+		return;
 	/* those of an upload have to wait for its commit */
 	if (r->changes_bytes > CHANGES_BYTES && r->cmd)
 		restore_send_changes(r);
@@ -276,12 +315,11 @@ static bool restore_same_secret(const char *key, const char *sealed, const char 
 
 static int restore_read_options(struct restore *r, const json *mode, struct err *err)
 {
-	struct backup_options options = {.arg = r};
+	struct backup_options options = {.preview = restore_on_change, .arg = r};
 	const json *object = json_is_object(mode) ? mode : NULL;
 	const char *only;
-	bool preview;
 
-	if (json_bool_or(object, "preview", false, &preview, err) < 0 ||
+	if (json_bool_or(object, "preview", false, &r->preview, err) < 0 ||
 		json_bool_or(object, "keep_managers", false, &options.keep_state, err) < 0 ||
 		json_bool_or(object, "config", false, &options.config, err) < 0 ||
 		json_u64_or(object, "deletes", UINT64_MAX, &r->deletes, err) < 0 ||
@@ -292,9 +330,7 @@ static int restore_read_options(struct restore *r, const json *mode, struct err 
 		return err_set(err, -EINVAL,
 			"'only' needs the mode \"merge\", and \"add\" has no options");
 	options.same_secret = restore_same_secret;
-	if (preview)
-		options.preview = restore_on_change;
-	r->dry_run |= preview;
+	r->dry_run |= r->preview;
 	r->reader.only_nodes = only != NULL;
 	r->reader.config = options.config;
 	backup_set_options(r->backup, &options, only);
@@ -310,7 +346,7 @@ static void restore_begin(struct command *cmd)
 	usec_t age;
 	const struct db *db = command_current_db(env, &age, &err);
 	enum backup_mode mode = BACKUP_INTO_EMPTY;
-	bool without, dry_run, confluent;
+	bool without, dry_run, confluent, offers_copy, exact;
 	const char *uuid = NULL;
 	int rc = db ? restore_read_mode(message, &mode, &err) : -EAGAIN;
 
@@ -320,6 +356,10 @@ static void restore_begin(struct command *cmd)
 		rc = json_bool_or(message, "dry_run", false, &dry_run, &err);
 	if (rc == 0)
 		rc = json_bool_or(message, "confluent", false, &confluent, &err);
+	if (rc == 0)
+		rc = json_bool_or(message, "offers_copy", false, &offers_copy, &err);
+	if (rc == 0)
+		rc = json_bool_or(message, "exact", false, &exact, &err);
 	if (rc == 0)
 		rc = json_str_or(message, "uuid", NULL, &uuid, &err);
 	if (rc == 0)
@@ -332,14 +372,20 @@ static void restore_begin(struct command *cmd)
 	r->slot = commands_upload(cmd->commands);
 	r->mode = mode;
 	r->dry_run = dry_run;
+	r->offers_copy = offers_copy;
+	r->summary = restore_summary_new();
+	r->losses = restore_summary_new();
 	r->snapshot_request =
 		text_eq(json_text(json_get(message, "step")), "snapshot") ? message : NULL;
 	snprintf(r->session, sizeof(r->session), "%016" PRIx64 "%016" PRIx64, random_u64(),
 		random_u64());
 	r->backup = backup_new(mode);
-	if (confluent)
+	if (confluent || exact)
 		backup_take_verbatim(r->backup);
-	r->reader = (struct restore_reader){.backup = r->backup, .without_secrets = without};
+	r->reader = (struct restore_reader){.backup = r->backup,
+		.without_secrets = without,
+		.exact = exact,
+		.summary = r->summary};
 	r->accounts = restore_accounts_new(database_accounts(env->database), &r->reader, mode);
 	r->idle = loop_timer_new(env->rt->loop, "restore", restore_on_idle, r);
 	rc = restore_read_options(r, json_at(message, "mode"), &err);
@@ -536,6 +582,20 @@ static void restore_copy_gone_groups(struct restore *r)
 		r->delete_groups[i] = xstrdup(names[i]);
 }
 
+/* The lines are logged before the first write, so that an interrupted restore has them, too. */
+static void restore_audit(const struct restore *r)
+{
+	const struct api_peer *peer = api_request_peer(r->cmd->req);
+	const json *it;
+
+	json_foreach (it, restore_summary_lines(r->summary))
+		log_info(LOG_AUDIT, "restore (%s), asked by %s (%s)", json_text(it), peer->user,
+			peer->name);
+	json_foreach (it, restore_summary_lines(r->losses))
+		log_info(LOG_AUDIT, "restore (lost by %s), asked by %s (%s)", json_text(it),
+			peer->user, peer->name);
+}
+
 static void restore_on_checked(struct restore *r, const struct db *db)
 {
 	const char *const *names;
@@ -555,7 +615,8 @@ static void restore_on_checked(struct restore *r, const struct db *db)
 		return;
 	}
 	r->answer = restore_report_findings(r->backup, r->mode, r->accounts);
-	r->write_accounts = restore_accounts_plan(r->accounts);
+	if (json_first(restore_summary_lines(r->losses)))
+		json_set(r->answer, "lost_secrets", json_clone(restore_summary_lines(r->losses)));
 	restore_copy_gone_groups(r);
 	r->counts.deleted_nodes = backup_gone_nodes(r->backup, &names);
 	if (r->counts.deleted_nodes + r->counts.deleted_groups +
@@ -574,7 +635,14 @@ static void restore_on_checked(struct restore *r, const struct db *db)
 		restore_succeed(r->cmd);
 		return;
 	}
+	if (r->offers_copy && r->overwrites) {
+		command_reply(r->cmd, json_new_object_with("needs_copy",
+					      json_new_str(r->env->rt->conf->paths.state_dir)));
+		return;
+	}
+	restore_audit(r);
 	r->entry = command_entry(r->cmd, HISTORY_RESTORED, NULL, NULL);
+	r->entry->lists[HISTORY_WHAT] = restore_summary_join(r->summary, HISTORY_LIST_MAX);
 	r->entry->began = db_revision(db);
 	restore_set_outcome(r, "not completed");
 	if (r->counts.deleted_nodes) {
@@ -586,6 +654,26 @@ static void restore_on_checked(struct restore *r, const struct db *db)
 	log_info("restore", "%zu nodes and %zu groups are being restored",
 		backup_node_count(r->backup), backup_group_count(r->backup));
 	restore_write(r, plan_new_restore(TAKE(r->backup)), restore_on_backup_written);
+}
+
+/* Does a small part of the work before the writing. False: all of it is done. */
+static bool restore_prepare(struct restore *r, const struct db *db)
+{
+	uint32_t node;
+
+	if (backup_check(r->backup, db))
+		return true;
+	if (backup_problem_count(r->backup) > 0)
+		return false;
+	if (r->overwrites && !r->summarized && bitset_next(db_nodes(db), r->next_node, &node)) {
+		backup_each_loss(r->backup, db, node, restore_on_loss, r);
+		r->next_node = node + 1;
+		return true;
+	}
+	if (!r->summarized)
+		r->write_accounts = restore_accounts_plan(r->accounts);
+	r->summarized = true;
+	return restore_summary_fold(r->losses) || restore_summary_fold(r->summary);
 }
 
 static void restore_check(struct command *cmd)
@@ -602,7 +690,7 @@ static void restore_check(struct command *cmd)
 		command_fail(r->cmd, err.text);
 		return;
 	}
-	while (backup_check(r->backup, db)) {
+	while (restore_prepare(r, db)) {
 		if (loop_now(r->env->rt->loop) >= until) {
 			command_later(cmd, restore_check);
 			return;

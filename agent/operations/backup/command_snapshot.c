@@ -73,6 +73,7 @@ struct asked {
 struct replica_file {
 	char *name;
 	const char *member;
+	bool damaged;
 	int64_t size, nodes;	     /* -1: not known */
 	struct snapshot_name parsed; /* at -1: the name has no time */
 };
@@ -120,6 +121,7 @@ static void asked_on_files(int rc, const char *why, const json *files, void *arg
 			continue;
 		snapshot_survey_add(s, asked->name, name, size);
 		(void)!json_i64(it, "nodes", &s->files[s->n_files - 1].nodes, NULL);
+		s->files[s->n_files - 1].damaged = json_at(it, "damaged") != NULL;
 	}
 	if (--s->waiting == 0)
 		s->done(s->cmd);
@@ -205,7 +207,7 @@ static int replica_file_compare(const void *a, const void *b)
 static void survey_write_one(json *row, const struct replica_file *files, size_t n)
 {
 	const struct snapshot_name *parsed = &files->parsed;
-	json *servers, *truncated;
+	json *servers, *truncated, *damaged;
 	int64_t size = 0, nodes = -1;
 
 	for (size_t i = 0; i < n; i++) {
@@ -225,11 +227,15 @@ static void survey_write_one(json *row, const struct replica_file *files, size_t
 		json_set(row, "nodes", json_new_number((double)nodes));
 	servers = json_set(row, "servers", json_new_array());
 	truncated = json_set(row, "truncated", json_new_array());
+	damaged = json_set(row, "damaged", json_new_array());
 	for (size_t i = 0; i < n; i++) {
 		bool whole = parsed->at < 0 ||
 			     (files[i].size == size && size % SNAPSHOT_PAGE == SNAPSHOT_CHECKSUM);
 
-		json_add_str(whole ? servers : truncated, files[i].member);
+		if (whole && files[i].damaged)
+			json_add_str(damaged, files[i].member);
+		else
+			json_add_str(whole ? servers : truncated, files[i].member);
 	}
 }
 

@@ -8,5 +8,6 @@ agent_libagent_a_SOURCES += \
 	%D%/restore_keys.c %D%/restore_keys.h \
 	%D%/restore_report.c %D%/restore_report.h \
 	%D%/restore_snapshot.c %D%/restore_snapshot.h \
+	%D%/restore_summary.c %D%/restore_summary.h \
 	%D%/restore_trial.c %D%/restore_trial.h \
 	%D%/snapshot_contents.c %D%/snapshot_contents.h

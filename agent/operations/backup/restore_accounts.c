@@ -6,6 +6,7 @@
 
 #include "accounts/accounts_change.h"
 #include "backup/restore_keys.h"
+#include "backup/restore_summary.h"
 #include "base/mem.h"
 #include "base/text.h"
 #include "command/command.h"
@@ -67,7 +68,23 @@ static void note_existing(struct restore_accounts *r, enum account_kind kind, co
 		json_add_str(r->differences, text);
 }
 
-/* For the preview. Any attribute but the role may be a credential, so no other value is shown. */
+static void report_created(
+	struct restore_accounts *r, enum account_kind kind, const char *name, const json *record)
+{
+	const char *role = json_text(json_get(record, "role"));
+	CLEANUP(freep) char *text = xasprintf(BACKUP_CREATED ", role=%s", role ? role : "");
+
+	backup_report(r->reader->backup, account_noun(kind), name, BACKUP_CREATED);
+	if (r->reader->summary)
+		restore_summary_add(r->reader->summary, account_noun(kind), name, text);
+}
+
+static const char *shown_role(const json *role)
+{
+	return json_text(role) ? json_text(role) : "(none)";
+}
+
+/* For the preview and the history. Any attribute but the role may be a credential, so no other value is shown. */
 static void report_account(struct restore_accounts *r, enum account_kind kind, const char *name,
 	const json *attributes, bool keeps_password)
 {
@@ -76,9 +93,9 @@ static void report_account(struct restore_accounts *r, enum account_kind kind, c
 	const json *it;
 	int64_t revision;
 
-	if (accounts_get(r->accounts, kind, name, &here, &revision, NULL) < 0 ||
-		account_merge(&merged, attributes, NULL, NULL, NULL) < 0) {
-		backup_report(r->reader->backup, account_noun(kind), name, BACKUP_CREATED);
+	if (account_merge(&merged, attributes, NULL, NULL, NULL) < 0 ||
+		accounts_get(r->accounts, kind, name, &here, &revision, NULL) < 0) {
+		report_created(r, kind, name, merged);
 		return;
 	}
 	json_foreach (it, here) {
@@ -93,12 +110,33 @@ static void report_account(struct restore_accounts *r, enum account_kind kind, c
 		if (json_equal(old, it) || text_eq(json_name(it), "id") ||
 			(password && keeps_password))
 			continue;
-		if (text_eq(json_name(it), "role") && json_text(old) && json_text(it))
-			text = xasprintf("role: %s -> %s", json_text(old), json_text(it));
+		if (text_eq(json_name(it), "role"))
+			text = xasprintf("role: %s -> %s", shown_role(old), shown_role(it));
 		else
 			text = xasprintf("%s: changed", password ? "password" : json_name(it));
 		backup_report(r->reader->backup, account_noun(kind), name, text);
 	}
+}
+
+/* Checks a new name and a changed role as a command does, and completes an abbreviated role. */
+static int check_edited(struct restore_accounts *r, enum account_kind kind, const char *name,
+	json *attributes, struct err *err)
+{
+	const json *role = json_get(attributes, "role");
+	CLEANUP(json_wipep) json *here = NULL;
+	CLEANUP(json_wipep) json *typed = NULL;
+	int64_t revision;
+	int rc = accounts_get(r->accounts, kind, name, &here, &revision, NULL);
+
+	if (rc == -ENOENT && account_check_new_name(kind, name, err) < 0)
+		return -EINVAL;
+	if (json_is_null(role) || json_equal(role, json_get(here, "role")))
+		return 0;
+	rc = account_merge_at_site(
+		&typed, NULL, attributes, accounts_site_roles(r->accounts), NULL, err);
+	if (rc == 0)
+		json_replace_str(attributes, "role", json_text(json_get(typed, "role")));
+	return rc;
 }
 
 static void add_present_attributes(
@@ -193,6 +231,8 @@ static int read_account(struct restore_accounts *r, enum account_kind kind, cons
 		r->reader->left_out++;
 		action = ACCOUNT_REPLACE_BUT_PASSWORD;
 	}
+	if (r->reader->config && check_edited(r, kind, name, attributes, err) < 0)
+		return -EINVAL;
 	if (r->reader->config && !json_get(attributes, ACCOUNT_HASH)) {
 		add_present_attributes(r, kind, name, attributes);
 		action = ACCOUNT_REPLACE_BUT_PASSWORD;
@@ -306,7 +346,8 @@ struct plan *restore_accounts_plan(struct restore_accounts *r)
 {
 	bool any = r->restored[ACCOUNT_USER] || r->restored[ACCOUNT_GROUP];
 
-	if ((any || r->reader->config) && !r->left_out && r->mode == BACKUP_REPLACE) {
+	if ((any || r->reader->config || r->reader->exact) && !r->left_out &&
+		r->mode == BACKUP_REPLACE) {
 		delete_others(r, ACCOUNT_USER);
 		delete_others(r, ACCOUNT_GROUP);
 	}

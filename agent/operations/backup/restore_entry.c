@@ -14,6 +14,7 @@
 #include "model/db.h"
 #include "model/keys.h"
 #include "plan/backup.h"
+#include "plan/backup_edit.h"
 #include "trust/hashed.h"
 #include "trust/seal.h"
 
@@ -65,23 +66,31 @@ static int open_value(const struct entry_reader *r, const char *key, const char 
 	return seal_open(reader->bundle, key, text, len, ret, ret_len, err);
 }
 
+/* False: the object has no such value of its own in the database. */
+static bool restore_entry_own(
+	const struct entry_reader *r, const char *attribute, struct db_value *ret)
+{
+	const struct db *db = r->reader->db;
+	const char *name = attribute_unalias(attribute);
+	uint32_t number;
+
+	if (!db)
+		return false;
+	if (r->node)
+		return db_node_find(db, r->name, &number) && db_node_own(db, number, name, ret);
+	return db_group_find(db, r->name, &number) && db_group_own(db, number, name, ret);
+}
+
 /* The sealed text of this secret in the database; NULL: it has another value there, or none. */
 static const char *restore_entry_same_secret(const struct entry_reader *r, const char *attribute,
 	const char *key, const char *clear, size_t len)
 {
-	const struct db *db = r->reader->db;
-	const char *name = attribute_unalias(attribute);
 	struct db_value own;
-	uint32_t number;
 	char *here = NULL;
 	size_t here_len = 0;
 	bool same;
 
-	if (!db ||
-		!(r->node ? db_node_find(db, r->name, &number) &&
-					db_node_own(db, number, name, &own)
-			  : db_group_find(db, r->name, &number) &&
-					db_group_own(db, number, name, &own)) ||
+	if (!restore_entry_own(r, attribute, &own) ||
 		seal_open(r->reader->bundle, key, own.text, own.len, &here, &here_len, NULL) < 0)
 		return NULL;
 	same = here_len == len && mem_equal_const(here, clear, len);
@@ -162,6 +171,34 @@ static void read_hash(const struct entry_reader *r, const char *attribute, const
 		backup_value(r->reader->backup, attribute, BACKUP_HASH, text, strlen(text));
 }
 
+/* Adds a value or an expression. In a dump of the configuration, an edited one gets the checks of a command. */
+static void read_text(
+	const struct entry_reader *r, const json *item, enum backup_form form, const char *text)
+{
+	const char *attribute = json_name(item);
+	const struct backup_edit edit = {
+		r->node, form == BACKUP_EXPRESSION, r->name, attribute, text};
+	struct backup *backup = r->reader->backup;
+	CLEANUP(freep) char *mark = NULL;
+	struct db_value own;
+	struct err err;
+
+	if (!r->reader->config || backup_edit_check(&edit, &err) == 0) {
+		backup_value(backup, attribute, form, text, strlen(text));
+		return;
+	}
+	mark = backup_edit_mark(&edit);
+	if (restore_entry_own(r, attribute, &own) && text_eq(own.text, text) &&
+		edit.expression == (own.kind != DB_PLAIN) && !text_eq(attribute, "noderange"))
+		backup_value(backup, attribute, BACKUP_KEEP, "", 0);
+	else if (text_eq(json_text(json_get(item, BACKUP_EDIT_MARK)), mark))
+		backup_value(backup, attribute, form, text, strlen(text));
+	else if (strstr(err.text, attribute))
+		backup_problem(backup, "%s", err.text);
+	else
+		backup_problem(backup, "%s: %s", attribute, err.text);
+}
+
 static void read_plain(const struct entry_reader *r, const char *attribute, const json *item)
 {
 	struct backup *backup = r->reader->backup;
@@ -178,7 +215,7 @@ static void read_plain(const struct entry_reader *r, const char *attribute, cons
 		text = truth ? "true" : "false";
 	}
 	if (text)
-		backup_value(backup, attribute, BACKUP_VALUE, text, strlen(text));
+		read_text(r, item, BACKUP_VALUE, text);
 	else if (!json_is_null(value))
 		backup_problem(backup, "%s: its value is %s, not a string", attribute,
 			json_type_name(value));
@@ -193,15 +230,16 @@ static bool restore_entry_is_hash(const char *name)
 
 /* Release 0.1.0 did not treat names like custom.NodeSecret.x as secrets, so they may hold expressions. A secret
  * can't, and a backup does not have the expression's value for each node. */
-static void read_expression(const struct entry_reader *r, const char *attribute, const char *text)
+static void read_expression(const struct entry_reader *r, const json *item, const char *text)
 {
+	const char *attribute = json_name(item);
 	CLEANUP(freep) char *meant = attribute_hidden_meant(attribute);
 
 	if (meant)
 		restore_entry_missing(
 			r, attribute, "it is a secret, and its value an expression: set it again");
 	else
-		backup_value(r->reader->backup, attribute, BACKUP_EXPRESSION, text, strlen(text));
+		read_text(r, item, BACKUP_EXPRESSION, text);
 }
 
 static void read_attribute(const struct entry_reader *r, const char *attribute, const json *item)
@@ -226,14 +264,18 @@ static void read_attribute(const struct entry_reader *r, const char *attribute, 
 		backup_problem(backup, "%s: %s", attribute, err.text);
 		return;
 	}
-	if (grub_hash && hashed_for_grub(attribute))
+	if (r->reader->config && json_count(item) != (json_get(item, BACKUP_EDIT_MARK) ? 2u : 1u))
+		backup_problem(backup,
+			"%s: write either \"value\" or \"expression\", and nothing else",
+			attribute);
+	else if (grub_hash && hashed_for_grub(attribute))
 		read_hash(r, attribute, grub_hash);
 	else if (hash)
 		read_hash(r, attribute, hash);
 	else if (crypt)
 		read_secret(r, attribute, crypt);
 	else if (expression)
-		read_expression(r, attribute, expression);
+		read_expression(r, item, expression);
 	else if (json_get(item, "value"))
 		read_plain(r, attribute, item);
 	else if (json_count(item) > 0)

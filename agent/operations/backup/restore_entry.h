@@ -21,6 +21,7 @@ struct backup;
 struct bundle;
 struct db;
 struct restore_keys;
+struct restore_summary;
 
 struct restore_reader {
 	struct backup *backup;
@@ -29,11 +30,13 @@ struct restore_reader {
 	/* A secret that the object has here already is taken as it is here, so that it counts as the same.
 	 * NULL: all secrets are sealed anew. */
 	const struct db *db;
-	bool without_secrets;	 /* leaves out secrets and hashes that can't be restored */
-	size_t left_out;	 /* their number */
-	bool only_nodes;	 /* users, user groups and the UUID are ignored */
-	bool config;		 /* users keep what the backup lacks, but for their role */
-	size_t opened, unopened; /* secrets that confluent's keys have decrypted, and not */
+	bool without_secrets; /* leaves out secrets and hashes that can't be restored */
+	size_t left_out;      /* their number */
+	bool only_nodes;      /* users, user groups and the UUID are ignored */
+	bool config;	      /* edits are checked, and users keep what the backup lacks */
+	bool exact;	      /* the backup has all accounts, even if it has none */
+	struct restore_summary *summary; /* gets the roles of new accounts; may be NULL */
+	size_t opened, unopened;	 /* secrets that confluent's keys have decrypted, and not */
 };
 
 /* node: true for a node, false for a group. The `nodes` of a group are ignored, because the nodes have `groups`.

@@ -11,7 +11,6 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "base/b64.h"
 #include "base/mem.h"
 #include "base/text.h"
 #include "copy/other_keys.h"
@@ -19,9 +18,7 @@
 #include "io/clock.h"
 #include "model/db.h"
 #include "model/keys.h"
-#include "peers/snapshot_file.h"
 #include "peers/snapshot_list.h"
-#include "trust/digest.h"
 #include "wire/json.h"
 
 #define COLLECTIVES_MAX 64
@@ -35,32 +32,9 @@ static int source_advance(struct snapshot_source *source, size_t bytes, struct e
 	return atomic_load(&source->stop) ? err_set(err, -ECANCELED, "it was cancelled") : 0;
 }
 
-/* The SHA-256 of the first len bytes follows them. */
-static int source_verify(struct snapshot_source *source, off_t len, struct err *err)
+static bool source_on_verified(size_t bytes, void *source)
 {
-	CLEANUP(freep) char *piece = xmalloc(SNAPSHOT_PIECE);
-	CLEANUP(freep) char *expected = NULL;
-	struct digest *digest = digest_new();
-	char found[KDF_SHA256_LEN + 1];
-	ssize_t n = 1;
-
-	for (off_t at = 0; at < len && n > 0; at += n) {
-		n = pread(source->fd, piece, (size_t)MIN(len - at, (off_t)SNAPSHOT_PIECE), at);
-		if (n > 0)
-			digest_add(digest, piece, (size_t)n);
-		if (n > 0 && source_advance(source, (size_t)n, NULL) < 0)
-			n = 0;
-	}
-	digest_end(digest, found);
-	digest_free(digest);
-	if (n > 0)
-		n = pread(source->fd, piece, SNAPSHOT_CHECKSUM, len);
-	if (n != SNAPSHOT_CHECKSUM)
-		return err_errno(err, n < 0 ? -errno : -EIO, "it can't be read");
-	expected = hex_encode(piece, SNAPSHOT_CHECKSUM);
-	return text_eq(found, expected)
-		       ? 0
-		       : err_set(err, -EBADMSG, "it is damaged (its checksum is wrong)");
+	return source_advance(source, bytes, NULL) == 0;
 }
 
 static int source_check(struct snapshot_source *source, bool *ret_checksum, struct err *err)
@@ -76,7 +50,7 @@ static int source_check(struct snapshot_source *source, bool *ret_checksum, stru
 		return rc;
 	*ret_checksum = st.st_size % SNAPSHOT_PAGE == SNAPSHOT_CHECKSUM;
 	if (*ret_checksum)
-		return source_verify(source, st.st_size - SNAPSHOT_CHECKSUM, err);
+		return snapshot_verify(source->fd, source_on_verified, source, err);
 	return st.st_size % SNAPSHOT_PAGE
 		       ? err_set(err, -EBADMSG, "it is damaged (its end is missing)")
 		       : 0;

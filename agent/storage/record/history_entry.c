@@ -215,6 +215,8 @@ char *history_cause(const struct history_entry *entry)
 	CLEANUP(json_freep) json *object = history_to_json(entry);
 
 	json_remove(object, "reason");
+	if (entry->kind == HISTORY_RESTORED)
+		json_remove(object, "what");
 	return history_sentence(object);
 }
 
@@ -354,7 +356,7 @@ int history_decode(struct history_entry *ret, const char *value, size_t len, str
 		rc = fields_read(object, entry_fields, &e, err);
 	if (rc == 0 && e.kind == HISTORY_REMOVED)
 		rc = history_entry_decode_removal(object, &e, err);
-	if (rc == 0 && e.kind == HISTORY_CHANGED)
+	if (rc == 0 && (e.kind == HISTORY_CHANGED || e.kind == HISTORY_RESTORED))
 		rc = history_entry_decode_lists(object, &e, err);
 	if (rc == 0)
 		rc = history_entry_decode_reason(object, &e.reason, err);

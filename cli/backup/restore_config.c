@@ -1,0 +1,151 @@
+#include "config.h"
+#include "cli/backup/restore_config.h"
+
+#include <errno.h>
+#include <string.h>
+
+#include "base/mem.h"
+#include "base/text.h"
+#include "cli/backup/dump_files.h"
+#include "cli/frame/commands.h"
+#include "expression/attribute.h"
+#include "wire/json_lines.h"
+
+static const char *const sections[] = {"nodegroups", "nodes", "usergroups", "users", NULL};
+/* What problems call an object of each section. */
+static const char *const kinds[] = {"group", "node", "usergroup", "user"};
+
+static size_t config_line(const struct restore_files *f, const json *member)
+{
+	return json_line(f->text, f->main, member);
+}
+
+static int config_refuse(
+	const struct restore_files *f, const json *member, const char *why, struct err *err)
+{
+	char shown[TEXT_PRINTABLE_MAX];
+
+	return err_set(err, -EINVAL, DUMP_CONFIG ", line %zu: \"%s\" %s; nothing was written",
+		config_line(f, member),
+		text_printable(json_name(member), strlen(json_name(member)), shown), why);
+}
+
+/* Returns a member, at any depth, whose name its object has twice; NULL: none. */
+static const json *config_find_duplicate(const json *object)
+{
+	size_t n = 0;
+	CLEANUP(freep)
+	const json **members = json_is_object(object) ? answer_sorted(object, &n) : NULL;
+	const json *found = NULL;
+
+	for (size_t i = 0; i < n && !found; i++) {
+		if (i > 0 && text_eq(json_name(members[i - 1]), json_name(members[i])))
+			return members[i];
+		found = config_find_duplicate(members[i]);
+	}
+	return found;
+}
+
+int restore_config_check(const struct restore_files *f, struct err *err)
+{
+	const json *it = config_find_duplicate(f->main);
+
+	if (it)
+		return config_refuse(f, it, "appears twice: remove one", err);
+	json_foreach (it, f->main) {
+		if (!text_is_among(json_name(it), sections))
+			return config_refuse(f, it,
+				"is no section: write nodegroups, nodes, usergroups or users", err);
+		if (!json_is_object(it))
+			return config_refuse(f, it, "must be an object: for none, write {}", err);
+	}
+	json_foreach (it, json_get(f->main, "nodegroups")) {
+		const json *nodes = json_get(it, "nodes");
+
+		if (nodes)
+			return config_refuse(f, nodes,
+				"has no effect here: add the group to the \"groups\" of each node",
+				err);
+	}
+	return 0;
+}
+
+int restore_config_check_complete(const struct restore_files *f, struct err *err)
+{
+	for (size_t i = 0; sections[i]; i++) {
+		if (!json_get(f->main, sections[i]))
+			return err_set(err, -EINVAL,
+				DUMP_CONFIG " lacks \"%s\"; to delete them all, write \"%s\": {}",
+				sections[i], sections[i]);
+	}
+	return 0;
+}
+
+bool restore_config_has_state(const struct restore_files *f)
+{
+	const json *section, *object, *it;
+
+	json_foreach (section, f->main) {
+		json_foreach (object, section) {
+			json_foreach (it, object) {
+				if (attribute_is_state(json_name(it)))
+					return true;
+			}
+		}
+	}
+	return false;
+}
+
+/* Returns the attribute that the problem names first, or else the object. */
+static const json *config_find_attribute(const json *object, const char *problem)
+{
+	const json *found = object, *it;
+	const char *first = NULL;
+
+	json_foreach (it, object) {
+		const char *at =
+			strstr(problem, text_eq(json_name(it), "groups") ? "group" : json_name(it));
+
+		if (!at)
+			continue;
+		if (!first || at < first ||
+			(at == first && strlen(json_name(it)) > strlen(json_name(found)))) {
+			first = at;
+			found = it;
+		}
+	}
+	return found;
+}
+
+/* A problem begins with kind and name of its object, or with the quoted name if that is invalid. */
+static const json *config_find_subject(const struct restore_files *f, const char *problem)
+{
+	const json *it;
+
+	for (size_t i = 0; sections[i]; i++) {
+		CLEANUP(freep) char *kind = xasprintf("%s ", kinds[i]);
+		const char *name = text_after(problem, *problem == '"' ? "\"" : kind);
+
+		json_foreach (it, name ? json_get(f->main, sections[i]) : NULL) {
+			char shown[TEXT_PRINTABLE_MAX];
+			const char *rest = text_after(
+				name, text_printable(json_name(it), strlen(json_name(it)), shown));
+
+			if (rest && *rest == '"')
+				return it;
+			if (rest && text_starts(rest, ": "))
+				return config_find_attribute(it, rest);
+		}
+	}
+	return NULL;
+}
+
+void restore_config_print_problem(const struct restore_files *f, FILE *out, const char *problem)
+{
+	const json *subject = f->config ? config_find_subject(f, problem) : NULL;
+
+	if (subject)
+		output_line(out, DUMP_CONFIG ", line %zu: %s", config_line(f, subject), problem);
+	else
+		output_line(out, "%s", problem);
+}
