@@ -2,6 +2,7 @@ agent_libagent_a_SOURCES += \
 	%D%/allow.c %D%/allow.h \
 	%D%/bridge.c %D%/bridge.h \
 	%D%/bridge_private.h \
+	%D%/ciphers.c %D%/ciphers.h \
 	%D%/commit.c \
 	%D%/console.c %D%/console.h \
 	%D%/dialog.c %D%/dialog.h \

@@ -16,6 +16,7 @@
 #include "base/file.h"
 #include "base/mem.h"
 #include "base/text.h"
+#include "bridge/ciphers.h"
 #include "bridge/peer.h"
 #include "conf/conf.h"
 #include "io/loop.h"
@@ -349,8 +350,12 @@ void splice_remote(struct bridge *b, int fd)
 	}
 	if (rc == 0)
 		rc = tls_new_remote(&tls, certificate, key, &err);
-	if (rc < 0)
+	if (rc == 0)
+		rc = ciphers_apply(tls, b->conf->hardware.folder, &err);
+	if (rc < 0) {
+		tls_free(TAKE(tls));
 		close(fd);
+	}
 	if (rc < 0 || stream_new(&s->ends[0].stream, b->loop, fd, tls, &limits, &ops, s->ends,
 			      &err) < 0) {
 		bridge_log_refusal(b, err.text);

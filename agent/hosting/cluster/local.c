@@ -222,8 +222,12 @@ static int local_etcd_connect(struct local_etcd *l, struct err *err)
 	CLEANUP(freep) char *ca = file_join(dir, CLUSTER_CA);
 	CLEANUP(freep) char *pair = file_join(dir, CLUSTER_PAIR);
 	const char *url = l->url;
-	const struct etcd_config config = {
-		.endpoints = &url, .n_endpoints = 1, .ca = ca, .certificate = pair, .key = pair};
+	const struct etcd_config config = {.endpoints = &url,
+		.n_endpoints = 1,
+		.ca = ca,
+		.certificate = pair,
+		.key = pair,
+		.builtin = true};
 
 	return etcd_new(&l->client, l->config.rt->loop, l->config.rt->http, &config, err);
 }

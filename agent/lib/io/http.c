@@ -33,6 +33,7 @@
 #include "io/http_hosts.h"
 #include "io/http_pool.h"
 #include "io/loop.h"
+#include "io/tls.h"
 
 #define DEFAULT_CONNECT_TIMEOUT (10 * USEC_PER_SEC)
 /* How long a request waits for a fresh address when an older one is known. */
@@ -146,11 +147,24 @@ static int set_headers(struct curl_slist **ret, const char *const *headers)
 			return err_set(err, -EINVAL, "libcurl does not take %s", #option);         \
 	} while (0)
 
+/* libcurl replaces the minimum of the system's policy by its own. OpenSSL reads the policy once for a process. */
+static long min_tls_version(const struct http_tls *tls)
+{
+	static long policy;
+
+	if (tls && tls->allow_tls12)
+		return CURL_SSLVERSION_TLSv1_2;
+	if (!policy)
+		policy = tls_policy_needs_tls13() ? CURL_SSLVERSION_TLSv1_3
+						  : CURL_SSLVERSION_TLSv1_2;
+	return policy;
+}
+
 static int set_tls(CURL *easy, const struct http_tls *tls, struct err *err)
 {
 	SET(CURLOPT_SSL_VERIFYPEER, 1L);
 	SET(CURLOPT_SSL_VERIFYHOST, 2L);
-	SET(CURLOPT_SSLVERSION, (long)CURL_SSLVERSION_TLSv1_2);
+	SET(CURLOPT_SSLVERSION, min_tls_version(tls));
 	if (tls && tls->ca) {
 		/* libcurl trusts the certificates in its built-in folder besides those in the file.
 		 * NULL stands for no folder in most versions, but for the built-in one from 8.21

@@ -37,6 +37,7 @@ struct http_tls {
 	const char *ca;		 /* file; NULL: the system's */
 	const char *certificate; /* file; NULL: none */
 	const char *key;	 /* file; NULL: none */
+	bool allow_tls12;	 /* even if the system's policy forbids it */
 };
 
 struct http_response {

@@ -1,9 +1,10 @@
 /*
- * One cipher suite, TLS_AES_128_GCM_SHA256, is offered and accepted: a pre-shared key is bound to a
- * hash (RFC 8446, 4.2.11), and with one suite the key always fits the negotiated one. OpenSSL
- * treats the key as the master key of an earlier session. psk_ke is disabled, so that every
- * connection has its own Diffie-Hellman exchange and a token that leaks later decrypts no
- * recording.
+ * A new context has the system's policy from OpenSSL's configuration. It is only narrowed here, with the exceptions that
+ * docs/reference/security.md lists.
+ *
+ * A join has one cipher suite, FIXED_SUITE: a pre-shared key is bound to a hash (RFC 8446, 4.2.11), and with one suite the
+ * key always fits the negotiated one. OpenSSL treats the key as the master key of an earlier session. psk_ke is disabled,
+ * so that every connection has its own Diffie-Hellman exchange and a token that leaks later decrypts no recording.
  *
  * What can go wrong:
  * - An unknown identity is no failure: the certificate is used instead, and tls_psk_used() returns
@@ -24,13 +25,15 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/buf.h"
 #include "base/mem.h"
 #include "io/loop.h"
 #include "io/tls_io.h"
 
-#define CIPHER_SUITE   "TLS_AES_128_GCM_SHA256"
-#define IDENTITIES_MAX 4
-#define IDENTITY_MAX   256
+#define FIXED_SUITE	 "TLS_AES_128_GCM_SHA256"
+#define CIPHER_NAMES_MAX ((size_t)64 << 10)
+#define IDENTITIES_MAX	 4
+#define IDENTITY_MAX	 256
 
 static const unsigned char cipher_id[] = {0x13, 0x01}; /* RFC 8446, B.4 */
 
@@ -66,6 +69,9 @@ static const struct {
 	{SSL_R_HTTP_REQUEST, "the other side speaks HTTP, not TLS"},
 	{SSL_R_UNSUPPORTED_PROTOCOL, "the other side does not speak TLS 1.3"},
 	{SSL_R_TLSV1_ALERT_PROTOCOL_VERSION, "the other side does not speak TLS 1.3"},
+	{SSL_R_NO_SHARED_CIPHER, "the other side offers no cipher that the TLS policy allows"},
+	{SSL_R_SSLV3_ALERT_HANDSHAKE_FAILURE,
+		"the other side refused it; compare the TLS policies"},
 	{SSL_R_UNEXPECTED_EOF_WHILE_READING, "the other side closed the connection"},
 };
 
@@ -182,7 +188,113 @@ static int on_select_protocol(SSL *ssl, const unsigned char **ret, unsigned char
 	return SSL_TLSEXT_ERR_NOACK;
 }
 
-static int context_new(SSL_CTX **ret, const SSL_METHOD *method, struct err *err)
+static bool hello_has(SSL *ssl, unsigned extension)
+{
+	const unsigned char *data;
+	size_t len;
+
+	return SSL_client_hello_get0_ext(ssl, extension, &data, &len);
+}
+
+/* Server: called before the suite is chosen. A joiner offers a key and no protocol. */
+static int on_hello(SSL *ssl, int *ret_alert, void *arg UNUSED)
+{
+	bool joins = hello_has(ssl, TLSEXT_TYPE_psk) &&
+		     !hello_has(ssl, TLSEXT_TYPE_application_layer_protocol_negotiation);
+
+	if (joins && !SSL_set_ciphersuites(ssl, FIXED_SUITE)) {
+		*ret_alert = SSL_AD_INTERNAL_ERROR;
+		return SSL_CLIENT_HELLO_ERROR;
+	}
+	return SSL_CLIENT_HELLO_SUCCESS;
+}
+
+static bool cipher_is_tls13(const SSL_CIPHER *cipher)
+{
+	return SSL_CIPHER_get_kx_nid(cipher) == NID_kx_any;
+}
+
+static bool ciphers_have(const STACK_OF(SSL_CIPHER) * ciphers, const SSL_CIPHER *cipher)
+{
+	for (int i = 0; i < sk_SSL_CIPHER_num(ciphers); i++) {
+		if (sk_SSL_CIPHER_value(ciphers, i) == cipher)
+			return true;
+	}
+	return false;
+}
+
+/* Appends "NAME:" for each of the session's ciphers for TLS 1.3, or for older versions, that the policy allows. */
+static bool tls_name_ciphers(const struct tls *tls, bool tls13, struct buf *names)
+{
+	const STACK_OF(SSL_CIPHER) *policy = SSL_CTX_get_ciphers(SSL_get_SSL_CTX(tls->ssl));
+	const STACK_OF(SSL_CIPHER) *ciphers = SSL_get_ciphers(tls->ssl);
+
+	for (int i = 0; i < sk_SSL_CIPHER_num(ciphers); i++) {
+		const SSL_CIPHER *cipher = sk_SSL_CIPHER_value(ciphers, i);
+
+		if (cipher_is_tls13(cipher) != tls13 || !ciphers_have(policy, cipher))
+			continue;
+		if (buf_printf(names, "%s:", SSL_CIPHER_get_name(cipher)) < 0)
+			return false;
+	}
+	return true;
+}
+
+int tls_allow_old_members(struct tls *tls, struct err *err)
+{
+	CLEANUP(buf_done) struct buf names = BUF_INIT(CIPHER_NAMES_MAX);
+
+	if (ciphers_have(SSL_get_ciphers(tls->ssl), SSL_CIPHER_find(tls->ssl, cipher_id)))
+		return 0;
+	if (!tls_name_ciphers(tls, true, &names) || buf_str(&names, FIXED_SUITE) < 0 ||
+		!SSL_set_ciphersuites(tls->ssl, buf_cstr(&names)))
+		return tls_fail(err, -EIO, "cannot add " FIXED_SUITE);
+	return 0;
+}
+
+int tls_restrict_ciphers(struct tls *tls, const char *list, struct err *err)
+{
+	CLEANUP(buf_done) struct buf names = BUF_INIT(CIPHER_NAMES_MAX);
+	int level = SSL_get_security_level(tls->ssl);
+	bool ok;
+
+	ERR_clear_error();
+	if (!SSL_set_cipher_list(tls->ssl, list))
+		return tls_fail(err, -EINVAL, "OpenSSL refuses it");
+	/* The list may have lowered the level with @SECLEVEL. */
+	if (SSL_get_security_level(tls->ssl) < level)
+		SSL_set_security_level(tls->ssl, level);
+	SSL_set_options(tls->ssl, SSL_OP_CIPHER_SERVER_PREFERENCE);
+	ok = tls_name_ciphers(tls, false, &names);
+	if (ok && names.len > 0)
+		ok = SSL_set_cipher_list(tls->ssl, buf_cstr(&names));
+	else if (ok)
+		ok = SSL_set_min_proto_version(tls->ssl, TLS1_3_VERSION);
+	return ok ? 0 : tls_fail(err, -EIO, "cannot restrict the ciphers");
+}
+
+bool tls_policy_needs_tls13(void)
+{
+	SSL_CTX *context = SSL_CTX_new(TLS_client_method());
+	bool needs = !context || SSL_CTX_get_min_proto_version(context) >= TLS1_3_VERSION ||
+		     (SSL_CTX_get_options(context) & SSL_OP_NO_TLSv1_2);
+
+	SSL_CTX_free(context);
+	return needs;
+}
+
+/* Raises the policy's limits to the oldest version with which a protocol works. 0 is no limit. */
+static bool context_require(SSL_CTX *context, int version)
+{
+	long max = SSL_CTX_get_max_proto_version(context);
+
+	if (max && max < version && !SSL_CTX_set_max_proto_version(context, version))
+		return false;
+	return SSL_CTX_get_min_proto_version(context) >= version ||
+	       SSL_CTX_set_min_proto_version(context, version);
+}
+
+static int context_new(SSL_CTX **ret, const SSL_METHOD *method, int min_version, struct err *err)
 {
 	SSL_CTX *context;
 
@@ -197,12 +309,10 @@ static int context_new(SSL_CTX **ret, const SSL_METHOD *method, struct err *err)
 					  SSL_MODE_RELEASE_BUFFERS);
 	SSL_CTX_set_session_cache_mode(context, SSL_SESS_CACHE_OFF);
 	SSL_CTX_set_verify(context, SSL_VERIFY_NONE, NULL);
-	if (!SSL_CTX_set_min_proto_version(context, TLS1_3_VERSION) ||
-		!SSL_CTX_set_max_proto_version(context, TLS1_3_VERSION) ||
-		!SSL_CTX_set_ciphersuites(context, CIPHER_SUITE) ||
-		!SSL_CTX_set_num_tickets(context, 0) || !SSL_CTX_set_max_early_data(context, 0)) {
+	if (!context_require(context, min_version) || !SSL_CTX_set_num_tickets(context, 0) ||
+		!SSL_CTX_set_max_early_data(context, 0)) {
 		SSL_CTX_free(context);
-		return tls_fail(err, -EIO, "cannot set up TLS 1.3");
+		return tls_fail(err, -EIO, "cannot set up TLS");
 	}
 	*ret = context;
 	return 0;
@@ -242,13 +352,14 @@ int tls_server_new(struct tls_server **ret, const char *certificate_pem, const c
 
 	server->find = find;
 	server->arg = arg;
-	rc = context_new(&server->context, TLS_server_method(), err);
+	rc = context_new(&server->context, TLS_server_method(), TLS1_3_VERSION, err);
 	if (rc == 0)
 		rc = tls_load_pair(server->context, certificate_pem, key_pem, err);
 	if (rc < 0) {
 		tls_server_free(server);
 		return rc;
 	}
+	SSL_CTX_set_client_hello_cb(server->context, on_hello, NULL);
 	SSL_CTX_set_psk_find_session_callback(server->context, on_find_session);
 	*ret = server;
 	return 0;
@@ -307,10 +418,14 @@ int tls_new_client(struct tls **ret, const unsigned char *identity, size_t ident
 		return err_set(err, -EINVAL,
 			"a pre-shared key has 1 to %d bytes and its identity 1 to %d", TLS_PSK_MAX,
 			IDENTITY_MAX);
-	rc = context_new(&context, TLS_client_method(), err);
+	rc = context_new(&context, TLS_client_method(), TLS1_3_VERSION, err);
 	if (rc < 0)
 		return rc;
 	SSL_CTX_set_psk_use_session_callback(context, on_use_session);
+	if (!SSL_CTX_set_ciphersuites(context, FIXED_SUITE)) {
+		SSL_CTX_free(context);
+		return tls_fail(err, -EIO, "cannot use " FIXED_SUITE);
+	}
 	rc = tls_new(&tls, context, false, err);
 	SSL_CTX_free(context); /* the session holds it */
 	if (rc < 0)
@@ -341,7 +456,7 @@ int tls_new_member(struct tls **ret, const char *protocol, const char *certifica
 {
 	struct tls *tls = NULL;
 	SSL_CTX *context = NULL;
-	int rc = context_new(&context, TLS_client_method(), err);
+	int rc = context_new(&context, TLS_client_method(), TLS1_3_VERSION, err);
 
 	if (rc == 0)
 		rc = tls_load_pair(context, certificate_pem, key_pem, err);
@@ -350,9 +465,13 @@ int tls_new_member(struct tls **ret, const char *protocol, const char *certifica
 	SSL_CTX_free(context); /* the session holds it */
 	if (rc < 0)
 		return rc;
-	if (offer_protocol(tls, protocol) != 0) {
+	/* The release of the other side is not known before the handshake. */
+	rc = tls_allow_old_members(tls, err);
+	if (rc == 0 && offer_protocol(tls, protocol) != 0)
+		rc = tls_fail(err, -EIO, "cannot offer the protocol");
+	if (rc < 0) {
 		tls_free(tls);
-		return tls_fail(err, -EIO, "cannot offer the protocol");
+		return rc;
 	}
 	*ret = tls;
 	return 0;
@@ -361,12 +480,10 @@ int tls_new_member(struct tls **ret, const char *protocol, const char *certifica
 int tls_new_confluent(struct tls **ret, bool server, const char *pem, struct err *err)
 {
 	SSL_CTX *context = NULL;
-	int rc = context_new(&context, TLS_method(), err);
+	int rc = context_new(&context, TLS_method(), TLS1_2_VERSION, err);
 
 	if (rc < 0)
 		return rc;
-	SSL_CTX_set_min_proto_version(context, TLS1_2_VERSION);
-	SSL_CTX_set_ciphersuites(context, OSSL_default_ciphersuites());
 	SSL_CTX_set_verify(context, SSL_VERIFY_PEER | SSL_VERIFY_FAIL_IF_NO_PEER_CERT, on_verify);
 	rc = tls_load_pair(context, pem, pem, err);
 	if (rc == 0)
@@ -378,13 +495,11 @@ int tls_new_confluent(struct tls **ret, bool server, const char *pem, struct err
 int tls_new_remote(struct tls **ret, const char *certificate, const char *key, struct err *err)
 {
 	SSL_CTX *context = NULL;
-	int rc = context_new(&context, key ? TLS_server_method() : TLS_client_method(), err);
+	int rc = context_new(
+		&context, key ? TLS_server_method() : TLS_client_method(), TLS1_2_VERSION, err);
 
 	if (rc < 0)
 		return rc;
-	SSL_CTX_set_min_proto_version(context, TLS1_2_VERSION);
-	SSL_CTX_set_cipher_list(context, "ECDHE+AESGCM");
-	SSL_CTX_set_ciphersuites(context, OSSL_default_ciphersuites());
 	SSL_CTX_set_default_passwd_cb_userdata(context, (char *)""); /* never prompt */
 	if (key && SSL_CTX_use_certificate_chain_file(context, certificate) != 1)
 		rc = tls_fail(err, -EINVAL, certificate);

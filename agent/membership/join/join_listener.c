@@ -24,11 +24,13 @@
 #include "io/clock.h"
 #include "io/loop.h"
 #include "member/firewall.h"
+#include "member/last_known.h"
 #include "member/member.h"
 #include "member/own_etcd.h"
 #include "member/reach.h"
 #include "member/registry.h"
 #include "record/history.h"
+#include "record/records.h"
 #include "trust/ca.h"
 #include "trust/csr.h"
 
@@ -504,6 +506,37 @@ static void join_listener_on_member(struct stream *stream, void *arg)
 	channel_accept(listener->config.channel, stream);
 }
 
+static bool release_has_one_suite(const char *version)
+{
+	return strverscmp(version, "0.5") < 0;
+}
+
+static void old_members_on_record(const struct member_record *record, void *arg)
+{
+	bool *found = arg;
+
+	if (release_has_one_suite(record->version))
+		*found = true;
+}
+
+static bool join_listener_has_old_members(void *arg)
+{
+	const struct join_listener *listener = arg;
+	const struct join_listener_config *config = &listener->config;
+	const struct roster *roster = member_roster(config->member);
+	const struct roster_member *all[ROSTER_MAX];
+	unsigned n = roster_list(roster, 0, NULL, all, ROSTER_MAX);
+	bool found = false;
+
+	/* A rescue needs connections between members before etcd has answered. */
+	if (!roster_complete(roster))
+		last_known_members(member_replica(config->member), config->rt->identity->bundle,
+			NULL, old_members_on_record, &found);
+	for (unsigned i = 0; i < MIN(n, ROSTER_MAX) && !found; i++)
+		found = release_has_one_suite(all[i]->version);
+	return found;
+}
+
 static void join_listener_on_other(int fd, enum sort_client client, void *arg)
 {
 	const struct join_listener *listener = arg;
@@ -600,6 +633,7 @@ int join_listener_open(struct join_listener *listener, struct err *err)
 		.answered = join_listener_on_answered,
 		.refused = join_listener_on_refused,
 		.member = join_listener_on_member,
+		.has_old_members = join_listener_has_old_members,
 		.other = listener->config.shared ? join_listener_on_other : NULL,
 	};
 	struct enroll_server_options options = {

@@ -150,6 +150,7 @@ int etcdconf_make(struct etcdconf **ret, const struct conf *conf, const struct b
 
 	for (size_t i = 0; i < ARRAY_SIZE(ec->in_memory); i++)
 		ec->in_memory[i] = -1;
+	ec->builtin = own;
 	take_endpoints(ec, conf, bundle);
 	/* the options are for an etcd that somebody has configured, perhaps for a move to it */
 	ec->prefix =
@@ -183,6 +184,7 @@ struct etcd_config etcdconf_client(const struct etcdconf *ec)
 		.ca = ec->ca,
 		.certificate = ec->certificate,
 		.key = ec->key,
+		.builtin = ec->builtin,
 	};
 }
 

@@ -16,6 +16,7 @@
 struct identity;
 
 struct etcdconf {
+	bool builtin;
 	char *endpoints[CONF_ENDPOINTS_MAX];
 	size_t n_endpoints;
 	char *prefix;

@@ -185,8 +185,10 @@ int etcd_http_send(struct http_request **ret, struct endpoint *endpoint,
 	const struct etcd_http *what, struct err *err)
 {
 	struct etcd *etcd = endpoint->etcd;
-	const struct http_tls tls = {
-		.ca = etcd->ca, .certificate = etcd->certificate, .key = etcd->key};
+	const struct http_tls tls = {.ca = etcd->ca,
+		.certificate = etcd->certificate,
+		.key = etcd->key,
+		.allow_tls12 = etcd->builtin};
 	CLEANUP(freep) char *url = NULL;
 	CLEANUP(secret_freep) char *authorization = NULL;
 	const char *headers[4] = {NULL};
@@ -469,6 +471,7 @@ int etcd_new(struct etcd **ret, struct loop *loop, struct http *http,
 	etcd->guard.term = config->raft_term;
 	etcd->user = xstrdup_null(config->user);
 	etcd->password = xstrdup(config->password ? config->password : "");
+	etcd->builtin = config->builtin;
 	etcd->ca = xstrdup_null(config->ca);
 	etcd->certificate = xstrdup_null(config->certificate);
 	etcd->key = xstrdup_null(config->key);
@@ -569,6 +572,7 @@ static void reconfigure_files(struct etcd *etcd, const struct etcd_config *confi
 {
 	bool changed = text_replace(&etcd->ca, config->ca);
 
+	etcd->builtin = config->builtin;
 	changed |= text_replace(&etcd->certificate, config->certificate);
 	changed |= text_replace(&etcd->key, config->key);
 	if (!changed)

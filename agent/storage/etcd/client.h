@@ -72,6 +72,7 @@ struct etcd_config {
 	const char *ca;		 /* file; NULL: the system's */
 	const char *certificate; /* file; NULL: none */
 	const char *key;
+	bool builtin; /* TLS 1.2 is always allowed: older versions of etcd have nothing newer */
 	uint64_t cluster_id; /* 0: that of the first endpoint that answers */
 	uint64_t raft_term;  /* the highest one known; 0: none */
 	const char
@@ -84,7 +85,7 @@ struct etcd_config {
 /* Sends nothing yet. -EINVAL: the text names the endpoint that is not a URL. */
 int etcd_new(struct etcd **ret, struct loop *loop, struct http *http,
 	const struct etcd_config *config, struct err *err) MUST_CHECK;
-/* Replaces the endpoints and the certificate files; all else in config is ignored. The old files are
+/* Replaces the endpoints, the certificate files and `builtin`; all else in config is ignored. The old files are
  * not needed any more.
  *
  * An endpoint that stays keeps its state, its calls and its watches. At one that is left out,

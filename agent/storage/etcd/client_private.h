@@ -81,6 +81,7 @@ struct etcd {
 	struct loop_timer *recheck;
 	char *user, *password;
 	char *ca, *certificate, *key;
+	bool builtin;
 	char *identity_key;
 	usec_t connect_timeout;
 	struct err write_error; /* see etcd_write_error() */

@@ -327,8 +327,10 @@ static void health_on_answer(const struct http_response *response, void *arg)
 static void health_ask_version(struct address *a)
 {
 	const struct etcd *etcd = a->health->etcd;
-	const struct http_tls tls = {
-		.ca = etcd->ca, .certificate = etcd->certificate, .key = etcd->key};
+	const struct http_tls tls = {.ca = etcd->ca,
+		.certificate = etcd->certificate,
+		.key = etcd->key,
+		.allow_tls12 = etcd->builtin};
 	CLEANUP(freep) char *url = xasprintf("%s/version", a->url);
 	const struct http_options options = {
 		.url = url,

@@ -84,8 +84,10 @@ static void usage_poll(void *arg)
 {
 	struct etcd_usage *u = arg;
 	const struct etcd *etcd = u->etcd;
-	const struct http_tls tls = {
-		.ca = etcd->ca, .certificate = etcd->certificate, .key = etcd->key};
+	const struct http_tls tls = {.ca = etcd->ca,
+		.certificate = etcd->certificate,
+		.key = etcd->key,
+		.allow_tls12 = etcd->builtin};
 	CLEANUP(freep) char *url = xasprintf("%s/metrics", etcd->endpoints[etcd->current]->url);
 	const struct http_options options = {
 		.url = url,
