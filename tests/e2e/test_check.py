@@ -13,7 +13,7 @@ import pytest
 
 from harness import released
 from harness.confluent import CONFLUENT
-from harness.deploying import DeadMount, DeployingLab
+from harness.deploying import DeadMount, DeployingLab, run
 from harness.findings import wait_finding, wait_no_finding
 from harness.following import DEADLINE
 from harness.wait import wait_until
@@ -147,6 +147,28 @@ def test_keys_and_boot_images_are_tested_on_each_member(dep):
     expect_finding("boot_image", report, "mgt3", "tiny")
     expect_finding("files_differ", report)
     assert len(report["findings"]) == 8
+
+
+def test_keys_of_a_server_that_is_no_member_are_reported_until_the_archive_is_packed_again(dep):
+    def reported():
+        return {name for finding in check(one.agent)["findings"] if finding["id"] == "nonmember_keys"
+                for name in finding["text"].split(": ")[1].split(", ")}
+
+    one = dep.servers[0]
+    gone = {"ssh/mgt.ca", "tls/mgt.pem", "ssh/mgt11.rootpubkey", "ssh/mgt1.old.automationpubkey"}
+    for name in (*gone, "tls/company.pem", "ssh/site.alice.rootpubkey", "ssh/README"):
+        shutil.copy(one.site / ("tls/mgt1.pem" if name.endswith(".pem") else "ssh/mgt1.ca"), one.site / name)
+    run("openssl", "req", "-x509", "-key", one.etc / "tls/key.pem", "-out", one.site / "tls/sn1.pem",
+        "-subj", "/CN=Confluent TLS Certificate authority (sn1)")
+    gone.add("tls/sn1.pem")
+    one.pack()
+    expect_finding("nonmember_keys", check(dep.agents[1]), "mgt1")
+    assert reported() == gone
+    for name in gone:
+        (one.site / name).unlink()
+    assert reported() == {f"{name} in initramfs.cpio" for name in gone - {"tls/mgt.pem"}}
+    one.pack()
+    assert not reported()
 
 
 def test_a_member_without_any_file_is_not_initialized(dep):

@@ -33,6 +33,7 @@ struct choice {
 	char *folder, *confluent; /* paths.config_dir, hardware.folder */
 	json *keys;		  /* all different; this server's is the first */
 	const char *own, *key;	  /* two of them; `key` is chosen, unless one opens SSH keys */
+	const char *stored;	  /* the one in this member's record, or NULL */
 };
 
 struct master_key {
@@ -106,6 +107,9 @@ static int choice_run(void *data, struct err *err)
 
 	if (hello_read_key(&replaced, c->folder, REPLACED_FILE, NULL) == 0)
 		choice_add(c, replaced);
+	/* An administrator has retired the stored key. */
+	if (replaced && text_eq(c->stored, replaced))
+		c->key = c->own;
 	json_foreach (it, c->keys) {
 		rc = choice_try(c, json_text(it), &all, err);
 		if (rc < 0)
@@ -219,7 +223,7 @@ static void master_key_choose(struct master_key *mk, const char *own, bool in_us
 	replica_each_below(
 		member_replica(mk->config.member), KEY_MASTERKEYS, records_on_key, &records);
 	if (records.stored)
-		c->key = choice_add(c, records.stored);
+		c->key = c->stored = choice_add(c, records.stored);
 	else if (records.oldest && !in_use)
 		c->key = records.oldest;
 	secret_free(records.stored);

@@ -7,7 +7,8 @@
  *
  * Once after each start a worker thread chooses: the key that opens the SSH keys, this server's own if it does. Without
  * such a key, the one that is stored under this name, else the oldest of the collective. The file of bridge/enabled.h is
- * replaced, and its former key is kept and tried again at later starts.
+ * replaced, and its former key is kept and tried again at later starts. A stored key that is kept there returns only if
+ * SSH keys need it, so that an administrator can change the key.
  */
 #ifndef FOLLOW_MASTER_KEY_H
 #define FOLLOW_MASTER_KEY_H

@@ -49,6 +49,7 @@ static const struct {
 	{"problems/ssh_key", FINDING_SSH_KEY},
 	{"problems/ssh_mode", FINDING_SSH_KEY_MODE},
 	{"problems/archive", FINDING_SITE_ARCHIVE},
+	{"problems/nonmembers", FINDING_NONMEMBER_KEYS},
 	{"problems/images", FINDING_BOOT_IMAGE},
 	{"problems/web", FINDING_WEB_SERVER},
 	{"problems/certificate", FINDING_WEB_CERTIFICATE},
@@ -410,6 +411,24 @@ static void answer_connect(struct check_answer *a, usec_t time)
 			time + USEC_PER_SEC - CHANNEL_TIMEOUT, answers_on_connections, check);
 }
 
+/* Adds nothing if the list may lack a member, whose keys would then be reported. */
+static void order_add_members(json *order, const struct check *check)
+{
+	const struct member *member = check->env.parts->member;
+	const struct roster *roster = member ? member_roster(member) : NULL;
+	const struct roster_member *all[ROSTER_MAX];
+	unsigned n = roster ? roster_list(roster, 0, NULL, all, ROSTER_MAX) : 0;
+	json *names;
+
+	if (roster && (!roster_complete(roster) || roster_over_limit(roster)))
+		return;
+	names = json_set(order, "members", json_new_array());
+	if (!roster)
+		json_add_str(names, check->env.rt->identity->name);
+	for (unsigned i = 0; i < MIN(n, ROSTER_MAX); i++)
+		json_add_str(names, all[i]->name);
+}
+
 int check_answer(struct check_answer **ret, struct check *check, const json *question,
 	check_answer_fn *done, void *arg, struct err *err)
 {
@@ -430,6 +449,8 @@ int check_answer(struct check_answer **ret, struct check *check, const json *que
 		return err_set(err, -EBUSY, "too many checks are running there");
 	order = check_order(check);
 	json_set_bool(order, "full", full);
+	if (full)
+		order_add_members(order, check);
 	json_set(order, "folders", json_clone(folders));
 	json_set_number(order, "entries", MAX(0, MIN(entries, ENTRIES_MAX)));
 	seconds = MAX(CHECK_SECONDS_MIN, MIN(seconds, CHECK_SECONDS_MAX));

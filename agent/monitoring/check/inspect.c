@@ -33,6 +33,7 @@
 #include "io/clock.h"
 #include "io/http.h"
 #include "io/loop.h"
+#include "trust/cert.h"
 #include "wire/json.h"
 
 #define SITE	      "public/site"
@@ -457,26 +458,96 @@ static bool cpio_field(const char *at, uint64_t *ret)
 	return num_hex(digits, ret) == 0;
 }
 
+struct cpio_entry {
+	const char *name, *data;
+	uint64_t size;
+	uint64_t next; /* the offset of the following entry; 0 at first */
+};
+
+/* Advances to the next entry. False: the archive ends, or is damaged. */
+static bool cpio_next(const struct buf *archive, struct cpio_entry *entry)
+{
+	uint64_t at = entry->next, name_size;
+	const char *header;
+
+	if (at + CPIO_HEADER > archive->len)
+		return false;
+	header = archive->data + at;
+	if (!text_starts(header, CPIO_MAGIC) ||
+		!cpio_field(header + CPIO_FILE_SIZE_AT, &entry->size) ||
+		!cpio_field(header + CPIO_NAME_SIZE_AT, &name_size))
+		return false;
+	at = (at + CPIO_HEADER + name_size + 3) / 4 * 4;
+	if (at + entry->size > archive->len)
+		return false;
+	entry->name = header + CPIO_HEADER;
+	entry->data = archive->data + at;
+	entry->next = (at + entry->size + 3) / 4 * 4;
+	return true;
+}
+
 static bool cpio_has(const struct buf *archive, const char *name, const struct buf *contents)
 {
-	uint64_t at = 0, size, name_size;
+	struct cpio_entry entry = {0};
 
-	while (at + CPIO_HEADER <= archive->len) {
-		const char *header = archive->data + at;
-
-		if (!text_starts(header, CPIO_MAGIC) ||
-			!cpio_field(header + CPIO_FILE_SIZE_AT, &size) ||
-			!cpio_field(header + CPIO_NAME_SIZE_AT, &name_size))
-			return false;
-		at = (at + CPIO_HEADER + name_size + 3) / 4 * 4;
-		if (at + size > archive->len)
-			return false;
-		if (text_eq(header + CPIO_HEADER, name))
-			return size == contents->len &&
-			       memcmp(archive->data + at, buf_cstr(contents), size) == 0;
-		at = (at + size + 3) / 4 * 4;
+	while (cpio_next(archive, &entry)) {
+		if (text_eq(entry.name, name))
+			return entry.size == contents->len &&
+			       memcmp(entry.data, buf_cstr(contents), entry.size) == 0;
 	}
 	return false;
+}
+
+/* Distinguishes a server's TLS authority from one that the site has added. */
+static bool site_is_server_authority(const struct site *s, const char *owner, const char *pem)
+{
+	static const char subject[] = "Confluent TLS Certificate authority";
+	CLEANUP(freep) char *ssh = xasprintf("%s/" SITE "/ssh/%s.ca", s->in->files, owner);
+	CLEANUP(buf_done) struct buf der = BUF_INIT(SITE_FILE_MAX);
+
+	if (file_exists(ssh))
+		return true;
+	return cert_der(pem, &der, NULL) == 0 &&
+	       memmem(der.data, der.len, subject, strlen(subject));
+}
+
+/* True if nodes trust this file, FOLDER/OWNER.KIND, and its owner is neither a member nor the site itself. */
+static bool site_is_nonmember_key(const struct site *s, const char *name, const char *contents)
+{
+	const json *members = json_get(s->in->order, "members"), *it;
+	bool tls = fnmatch("tls/*.pem", name, FNM_PATHNAME | FNM_PERIOD) == 0;
+	bool ssh = fnmatch("ssh/*.ca", name, FNM_PATHNAME | FNM_PERIOD) == 0 ||
+		   fnmatch("ssh/*.*pubkey", name, FNM_PATHNAME | FNM_PERIOD) == 0;
+	CLEANUP(freep) char *owner = NULL;
+	const char *file;
+
+	if (!members || (!tls && !ssh))
+		return false;
+	file = strchr(name, '/') + 1;
+	if (text_starts(file, "site."))
+		return false;
+	owner = xstrndup(file, (size_t)(strrchr(file, '.') - file));
+	json_foreach (it, members) {
+		if (text_eq(json_text(it), owner))
+			return false;
+	}
+	return ssh || site_is_server_authority(s, owner, contents);
+}
+
+/* A key that was removed from its folder reaches nodes until the archive is packed again. */
+static void site_find_removed_keys(const struct site *s)
+{
+	struct cpio_entry entry = {0};
+	char shown[TEXT_PRINTABLE_MAX];
+
+	while (cpio_next(&s->archive, &entry)) {
+		CLEANUP(freep) char *path = xasprintf("%s/" SITE "/%s", s->in->files, entry.name);
+		CLEANUP(freep) char *contents = xstrndup(entry.data, entry.size);
+
+		if (site_is_nonmember_key(s, entry.name, contents) && !file_exists(path))
+			inspect_problem(s->in, "nonmembers", "%s in " ARCHIVE,
+				text_printable(entry.name, strlen(entry.name), shown));
+	}
 }
 
 /* Replaces the contents of b. The archive has a link as the text of its target. */
@@ -503,6 +574,8 @@ static void site_add_file(struct site *s, const char *name)
 		inspect_checksum(inspect_checksum(0, name, strlen(name)), buf_cstr(&b), b.len);
 	if (s->packed && !cpio_has(&s->archive, name, &b))
 		inspect_problem(s->in, "archive", "%s", name);
+	if (site_is_nonmember_key(s, name, buf_cstr(&b)))
+		inspect_problem(s->in, "nonmembers", "%s", name);
 }
 
 static void site_add_folder(struct site *s, const char *folder)
@@ -575,6 +648,7 @@ static void inspect_site(struct inspection *in)
 	site_add_file(&s, "confluent_uuid");
 	site_add_folder(&s, "ssh");
 	site_add_folder(&s, "tls");
+	site_find_removed_keys(&s);
 	inspect_set_checksum(in->report, "site", "", s.checksum);
 	buf_done(&s.archive);
 }

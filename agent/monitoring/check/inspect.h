@@ -8,6 +8,7 @@
  *     seconds                  the time after which the process is ended
  *     serves                   a confluent is set up here
  *     full                     also try the ports
+ *     members                  the names of all members; without them, published keys of others are not reported
  *     opened                   from an earlier report: these SSH keys need not be opened again
  *     folders, entries         list these folders, "" for the top, with at most so many entries in all
  *
