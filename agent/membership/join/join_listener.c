@@ -478,11 +478,14 @@ static void join_listener_on_cancel(struct enroll_redeem *redeem, void *arg UNUS
 static void join_listener_on_answered(
 	const struct enroll_redeem *redeem, int rc, const char *why, void *arg UNUSED)
 {
-	if (rc < 0)
+	if (rc < 0) {
 		log_error("enroll", "%s from %s is registered, but could not be answered: %s",
 			redeem->name, redeem->peer, why);
-	else
-		log_info("enroll", "%s joined from %s", redeem->name, redeem->peer);
+		return;
+	}
+	log_info("enroll", "%s joined from %s", redeem->name, redeem->peer);
+	log_info(LOG_AUDIT, "the keys of the collective were given to %s at %s, for its invitation",
+		redeem->name, redeem->peer);
 }
 
 static void join_listener_on_refused(const char *peer, const char *name, const char *why, void *arg)
