@@ -120,32 +120,75 @@ static bool groups_passes_on(const json *item, const json *node)
 {
 	const char *name = json_name(item);
 
-	return !text_eq(name, "nodes") && !text_eq(name, "noderange") && !json_get(node, name);
+	return name && !text_eq(name, "nodes") && !text_eq(name, "groups") &&
+	       !text_eq(name, "noderange") && !json_get(node, name);
 }
 
-/* True: one of the groups in the list has the attribute. */
-static bool groups_provide(const struct reconciling *r, const json *list, const char *attribute)
+/* The item that a node with this list of groups inherits; NULL: none. */
+static const json *groups_item(const struct reconciling *r, const json *list, const char *attribute)
 {
 	const json *it;
 
 	json_foreach (it, list) {
-		if (json_get(json_get(r->groups, json_text(it)), attribute))
-			return true;
+		const json *item = json_get(json_get(r->groups, json_text(it)), attribute);
+
+		if (item)
+			return item;
 	}
-	return false;
+	return json_get(json_get(r->groups, DB_EVERYTHING), attribute);
 }
 
-/* A dump has no inherited values, so it does not show whether the node has got any from the group. */
-static void groups_leave(
-	struct reconciling *r, const json *node, const json *group, const json *before)
+static void groups_keep_empty(
+	struct reconciling *r, json *node, const json *group, const char *attribute)
+{
+	json_set(node, attribute, json_new_object_with("value", json_new_str("")));
+	groups_note(r, json_name(node),
+		"%s stays empty, as in confluent: clear it to inherit from group %s", attribute,
+		json_name(group));
+}
+
+/* Gives the node an own value wherever it would inherit another one than it has in confluent. */
+static void groups_keep_inherited(struct reconciling *r, json *node, json *list)
+{
+	const json *inherited = json_get(node, RESTORE_INHERITED), *it, *item;
+
+	json_foreach (it, inherited) {
+		const char *name = json_name(it);
+
+		item = json_text(it) ? json_get(json_get(r->groups, json_text(it)), name) : it;
+		if (!item || !groups_passes_on(it, node) ||
+			json_equal(item, groups_item(r, list, name)))
+			continue;
+		json_set(node, name, json_clone(item));
+		groups_note(r, json_name(node),
+			"%s stays as in confluent, as its own value: clear it to follow its groups",
+			name);
+	}
+	if (!groups_list_has(list, DB_EVERYTHING))
+		json_add_str(list, DB_EVERYTHING);
+	json_foreach (it, list) {
+		const json *group = json_get(r->groups, json_text(it));
+
+		json_foreach (item, group) {
+			if (groups_passes_on(item, node) && !json_get(inherited, json_name(item)))
+				groups_keep_empty(r, node, group, json_name(item));
+		}
+	}
+	json_remove(node, RESTORE_INHERITED);
+}
+
+static void groups_leave(struct reconciling *r, const json *node, const json *group)
 {
 	const json *item;
 
 	groups_note(r, json_name(node),
 		"left out of group %s, as in confluent's noderanges: only the node lists it",
 		json_name(group));
+	if (json_get(node, RESTORE_INHERITED))
+		return;
+	/* The dump does not show whether the node has inherited from the group. */
 	json_foreach (item, group) {
-		if (groups_passes_on(item, node) && !groups_provide(r, before, json_name(item)))
+		if (groups_passes_on(item, node))
 			groups_note(r, json_name(node),
 				"check %s: in confluent it may have come from group %s",
 				json_name(item), json_name(group));
@@ -165,14 +208,10 @@ static json *groups_join(struct reconciling *r, json *node, const json *group, j
 	json_foreach (it, group) {
 		if (!groups_passes_on(it, node))
 			continue;
-		if (groups_provide(r, list, json_name(it))) {
+		if (groups_item(r, list, json_name(it)))
 			overrides = true;
-			continue;
-		}
-		json_set(node, json_name(it), json_new_object_with("value", json_new_str("")));
-		groups_note(r, json_name(node),
-			"%s stays empty, as in confluent: clear it to inherit from group %s",
-			json_name(it), json_name(group));
+		else if (!json_get(node, RESTORE_INHERITED))
+			groups_keep_empty(r, node, group, json_name(it));
 	}
 	if (overrides) {
 		groups_note(r, json_name(node),
@@ -200,21 +239,22 @@ static void groups_reconcile_node(struct reconciling *r, json *node, const json 
 
 		if (json_get(group, "nodes") && !groups_list_has(listed, name) &&
 			!text_eq(name, DB_EVERYTHING))
-			groups_leave(r, node, group, list);
+			groups_leave(r, node, group);
 		else if (name && !(groups_noderange(group) && groups_list_has(listed, name)))
 			json_add_str(list, name);
 	}
 	if (json_at(r->groups, DB_EVERYTHING "/nodes") && !groups_list_has(listed, DB_EVERYTHING))
 		groups_note(r, json_name(node),
 			"the noderange " DB_EVERYTHING " has it here, unlike in confluent");
-	if (!groups_list_has(list, DB_EVERYTHING))
-		json_add_str(list, DB_EVERYTHING);
 	json_foreach (it, listed) {
 		const json *group = json_get(r->groups, json_text(it));
 
-		if (!groups_noderange(group) && !groups_list_has(list, json_text(it)))
+		if (!groups_noderange(group) && !groups_list_has(list, json_text(it)) &&
+			!text_eq(json_text(it), DB_EVERYTHING))
 			list = groups_join(r, node, group, list);
 	}
+	if (json_is_object(json_get(node, RESTORE_INHERITED)))
+		groups_keep_inherited(r, node, list);
 	json_remove(node, "groups");
 	json_set(node, "groups", list);
 }
@@ -224,7 +264,7 @@ void restore_groups_reconcile(json *dump, json *notes)
 	struct reconciling r = {.groups = json_get(dump, "nodegroups")};
 	const json *nodes = json_get(dump, "nodes"), *it;
 
-	if (!json_is_object(r.groups) || !json_is_object(nodes))
+	if (!json_is_object(r.groups) || (nodes && !json_is_object(nodes)))
 		return;
 	r.notes = json_new_object();
 	r.nodes = answer_sorted(nodes, &r.n);

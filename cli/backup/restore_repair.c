@@ -123,7 +123,7 @@ static json *repair_list(const json *list, const json *names)
 static bool repair_noderange_fits(const struct repair *r, const json *item)
 {
 	const char *text = json_text(json_get(item, "value"));
-	size_t others = json_count(r->object) - 1 - (json_get(r->object, "nodes") != NULL);
+	size_t others = json_count(r->object) - 1;
 
 	return !r->node && text &&
 	       (!*text ||
@@ -283,7 +283,7 @@ static void repair_check_everything(const struct repair *r)
 		if (text_eq(json_text(it), DB_EVERYTHING))
 			return;
 	}
-	if (json_count(everything) > (json_get(everything, "nodes") ? 1 : 0))
+	if (json_first(everything))
 		repair_note(r, NULL, "it was not in the group %s, and now inherits from it",
 			DB_EVERYTHING);
 }
@@ -321,12 +321,13 @@ static json *repair_objects(struct repair *r, const json *objects, bool node)
 	return repaired;
 }
 
-json *restore_repair(const json *dump, json *notes)
+json *restore_repair(json *dump, json *notes)
 {
 	struct repair r = {.groups = json_get(dump, "nodegroups"), .notes = notes};
 	json *repaired = json_new_object();
 	const json *part;
 
+	restore_groups_reconcile(dump, notes);
 	r.group_names = repair_object_names(&r, r.groups, false);
 	r.node_names = repair_object_names(&r, json_get(dump, "nodes"), true);
 	json_foreach (part, dump) {
@@ -337,7 +338,6 @@ json *restore_repair(const json *dump, json *notes)
 		else
 			json_set(repaired, json_name(part), json_clone(part));
 	}
-	restore_groups_reconcile(repaired, notes);
 	json_free(r.group_names);
 	json_free(r.node_names);
 	return repaired;

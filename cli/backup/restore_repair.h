@@ -10,7 +10,7 @@
 
 #include "wire/json.h"
 
-/* Returns the repaired copy of a main.json of confluentdbutil. Appends the notes to the array. */
-json *restore_repair(const json *dump, json *notes);
+/* Returns the repaired copy of a main.json of confluentdbutil, which may be changed itself. Appends the notes to the array. */
+json *restore_repair(json *dump, json *notes);
 
 #endif

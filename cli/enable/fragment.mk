@@ -2,6 +2,7 @@ cli_libcli_a_SOURCES += \
 	%D%/hardware.c \
 	%D%/hardware_folder.c %D%/hardware_folder.h \
 	%D%/hardware_import.c %D%/hardware_import.h \
+	%D%/hardware_inherited.c %D%/hardware_inherited.h \
 	%D%/hardware_plan.c %D%/hardware_plan.h \
 	%D%/hardware_read.c %D%/hardware_read.h \
 	%D%/hardware_server.c %D%/hardware_server.h \

@@ -75,18 +75,24 @@ static void reading_forget_names(struct reading *r)
 
 /* ---- attributes ---- */
 
-/* Adds an attribute in the form that a backup has; inherited ones are left out. */
+/* Adds an attribute in the form that a backup has. */
 static void reading_add(struct reading *r, json *object, const json *item)
 {
 	const char *name = json_name(item), *expression = json_text(json_at(item, "expression"));
 	const json *value = json_at(item, "value");
+	const char *group = json_text(json_at(item, "inheritedfrom"));
 	bool set = false;
 
+	if (group && object != r->group) {
+		object = (json *)json_get(object, RESTORE_INHERITED);
+		if (json_get(item, "isset")) {
+			json_set_str(object, name, group);
+			return;
+		}
+	}
 	if (json_is_array(item)) {
 		if (text_eq(name, object == r->group ? "nodes" : "groups"))
 			json_set(object, name, json_clone(item));
-	} else if (json_at(item, "inheritedfrom")) {
-		return;
 	} else if (json_bool(item, "isset", &set, NULL) == 0) {
 		if (set)
 			json_set_str(object, name, REDACTED);
@@ -109,7 +115,8 @@ static int reading_on_node(const json *frame, void *arg)
 		json *object = (json *)(uintptr_t)json_get(r->objects, json_name(node));
 
 		if (!object)
-			object = json_set(r->objects, json_name(node), json_new_object());
+			object = json_set(r->objects, json_name(node),
+				json_new_object_with(RESTORE_INHERITED, json_new_object()));
 		if (json_get(node, "errorcode"))
 			return reading_refused(r, node);
 		json_foreach (item, node)

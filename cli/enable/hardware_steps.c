@@ -10,6 +10,7 @@
 #include "base/mem.h"
 #include "cli/backup/restore_files.h"
 #include "cli/backup/restore_upload.h"
+#include "cli/enable/hardware_inherited.h"
 #include "cli/enable/hardware_read.h"
 #include "cli/enable/hardware_server.h"
 #include "cli/frame/commands.h"
@@ -144,8 +145,16 @@ static int step_guard(struct hardware_state *state, struct err *err)
 int hardware_make_dump(const struct hardware_state *state, struct err *err)
 {
 	int rc = hardware_folder_dump(&state->confluent, state->tool, HARDWARE_DUMP, err);
+	struct err why = {""};
 
-	return rc < 0 ? err_wrap(err, rc, "cannot read confluent's database") : 0;
+	if (rc < 0)
+		return err_wrap(err, rc, "cannot read confluent's database");
+	if (hardware_add_inherited(&state->confluent, HARDWARE_DUMP, &why) < 0)
+		output_line(state->call->err,
+			"warning: %s, so inherited values may change: compare 'nodeattrib "
+			"everything' before and after",
+			why.text);
+	return 0;
 }
 
 void hardware_forget_dump(void)

@@ -9,12 +9,17 @@ import shutil
 import pytest
 
 from harness.backup import collective, load, save
+from harness.confluent_machine import Room
 from harness.wait import wait_until
 
 SEED = int(os.environ.get("FAULT_SEED", "1"))
 RECORD_TO = os.environ.get("RECORD_TO")
 RECORDED = os.path.join(os.path.dirname(__file__), "recorded", "dumps")
+PAGE = os.path.join(os.path.dirname(__file__), "..", "..", "docs", "reference", "following.md")
 ATTRIBUTES = ("info.note", "location.rack", "hardwaremanagement.manager")
+COMMANDS = ("nodegroupdefine compute", "nodedefine n1-n6 groups=compute", "nodegroupdefine gpu nodes=n5,n6",
+            "nodeattrib compute info.note=x")
+NOTE = "node n[1:4]: left out of group gpu, as in confluent's noderanges: only the node lists it\n"
 
 
 @pytest.fixture(scope="module")
@@ -64,7 +69,7 @@ def answers(ask):
 
 
 def is_stale(theirs, dump, node, attribute):
-    """Confluent's value does not follow from the groups that it says the node is in. No dump has such a value."""
+    """Confluent's value does not follow from the groups that it says the node is in. confluentdbutil omits it."""
     item = theirs["nodes"][node].get(attribute, {})
     if item and "inheritedfrom" not in item:
         return False
@@ -75,39 +80,90 @@ def is_stale(theirs, dump, node, attribute):
     return bool(item)
 
 
-def compare(member, folder):
-    theirs, dump = load(folder, "answers.json"), load(folder)
-    member.wipe()
-    notes = collective(member, "restore", folder).err
-    ours = answers(member.request)
-    assert ours["groups"] == theirs["groups"] and ours["groups"]["gpu"] == ["n5", "n6"]
-    assert "node n[1:4]: left out of group gpu, as in confluent's noderanges: only the node lists it\n" in notes
-
+def differences(theirs, ours):
+    """The groups have to be equal. Returns (node, attribute) for each value that is not."""
     def value(side, node, attribute):
         return side["nodes"][node].get(attribute, {}).get("value") or ""
 
+    assert ours["groups"] == theirs["groups"] and ours["groups"]["gpu"] == ["n5", "n6"]
     places = [(node, attribute) for node in theirs["nodes"] for attribute in ATTRIBUTES]
-    differences = [place for place in places if value(ours, *place) != value(theirs, *place)]
-    print(f"seed {SEED}: {len(ours['groups'])} groups, {len(places)} values, {len(differences)} differ")
-    assert not [(place, theirs["nodes"][place[0]], ours["nodes"][place[0]])
-                for place in differences if not is_stale(theirs, dump, *place)]
+    found = [place for place in places if value(ours, *place) != value(theirs, *place)]
+    print(f"seed {SEED}: {len(ours['groups'])} groups, {len(places)} values, {len(found)} differ")
+    return found
+
+
+def restore(member, folder):
+    member.wipe()
+    assert NOTE in collective(member, "restore", folder).err
+    return answers(member.request)
+
+
+def compare(member, folder):
+    theirs, dump = load(folder, "answers.json"), load(folder)
+    assert not [place for place in differences(theirs, restore(member, folder)) if not is_stale(theirs, dump, *place)]
+
+
+def play(ask, histories):
+    chance = random.Random(SEED)
+    for history in range(histories):
+        prefix = f"h{history}s"
+        for step in range(chance.randint(4, 20)):
+            existing = [[name for name in names(ask, path) if name.startswith(prefix)]
+                        for path in ("/nodes/", "/nodegroups/")]
+            # A command that confluent refuses is part of a history, too.
+            ask(*random_request(chance, f"{prefix}{step}", *existing))
+
+
+@pytest.fixture(name="server")
+def make_server():
+    room = Room()
+    room.NAMES = ("mgt1",)
+    try:
+        room.boot()
+        yield room.servers["mgt1"]
+    finally:
+        print("".join(server.dump() for server in room.servers.values()))
+        room.close()
+
+
+@pytest.mark.real_confluent
+@pytest.mark.takes(40)
+def test_enable_keeps_each_group_and_each_value(server):
+    def ask(*request):
+        with server.session() as session:
+            return session.ask(*request)
+
+    server.type("systemctl enable --now confluent")
+    wait_until(lambda: ask("retrieve", "/version"), 120, "confluent to answer", every=0.5)
+    play(ask, 30)
+    # In confluent s1 or s2 keeps the password of its former group, and t1 or t2 does not get that of its new one.
+    for line in ("nodegroupdefine old bmcpass=old", "nodedefine s1-s3 groups=old", "nodegroupattrib old nodes=s3",
+                 "nodegroupattrib old bmcpass=newer", "nodegroupdefine new bmcpass=new crypted.rootpassword=new",
+                 "nodedefine t1,t2", "nodegroupattrib new nodes=t1,t2", *COMMANDS):
+        server.type(line)
+    secrets = "nodeattrib s1-s3,t1,t2 secret.hardwaremanagementpassword crypted.rootpassword | grep -F '*' | sort"
+    theirs, hidden = answers(ask), server.type(secrets)
+    server.install_agent()
+    assert NOTE in server.type("collective hardware enable --dry-run 2>&1")
+    server.type("collective hardware enable --yes")
+    assert not differences(theirs, answers(ask))
+    assert server.type(secrets) == hidden
+    kept = "s1" if "s1:" in hidden else "s2"
+    assert server.type(f"collective secret get {kept} bmcpass") == "old\n"
+    assert "inherited from group old" in server.type("nodeattrib s3 --blame")
+
+    with open(PAGE, encoding="utf-8") as page:
+        section = page.read().split("### Check an earlier import")[1].split("\n#")[0]
+    assert NOTE in "".join(server.login(line)[1] for line in section.splitlines() if line.startswith("    "))
 
 
 @pytest.mark.real_confluent
 @pytest.mark.takes(20)
-def test_random_commands_to_the_installed_confluent(member, confluent, tmp_path):
-    folder, chance = str(tmp_path / "dump"), random.Random(SEED)
+def test_a_dump_of_the_installed_confluent(member, confluent, tmp_path):
+    folder = str(tmp_path / "dump")
     confluent.start()
-    confluent.wait()
-    for history in range(6 if RECORD_TO else 30):
-        prefix = f"h{history}s"
-        for step in range(chance.randint(4, 20)):
-            existing = [[name for name in names(confluent.ask, path) if name.startswith(prefix)]
-                        for path in ("/nodes/", "/nodegroups/")]
-            # A command that confluent refuses is part of a history, too.
-            confluent.ask(*random_request(chance, f"{prefix}{step}", *existing))
-    for line in ("nodegroupdefine compute", "nodedefine n1-n6 groups=compute", "nodegroupdefine gpu nodes=n5,n6",
-                 "nodeattrib compute info.note=x"):
+    play(confluent.wait().ask, 6 if RECORD_TO else 30)
+    for line in COMMANDS:
         assert confluent.tool(*line.split()).rc == 0
 
     def is_on_disk():
@@ -124,6 +180,17 @@ def test_random_commands_to_the_installed_confluent(member, confluent, tmp_path)
 @pytest.mark.parametrize("version", ["3.15.6", "4.0.0"])
 def test_recorded_histories(member, version):
     compare(member, f"{RECORDED}/{version}-histories")
+
+
+def test_recorded_histories_with_what_enable_adds(member, tmp_path):
+    folder = shutil.copytree(f"{RECORDED}/4.0.0-histories", str(tmp_path / "dump"))
+    theirs, dump = load(folder, "answers.json"), load(folder)
+    for node, items in theirs["nodes"].items():
+        dump["nodes"][node]["_inherited"] = {
+            name: {"expression": item["expression"]} if "expression" in item else {"value": item["value"]}
+            for name, item in items.items() if "inheritedfrom" in item}
+    save(folder, dump)
+    assert not differences(theirs, restore(member, folder))
 
 
 def test_a_node_that_only_the_group_lists_keeps_its_values(member, tmp_path):
