@@ -228,6 +228,35 @@ static json *groups_join(struct reconciling *r, json *node, const json *group, j
 	return joined;
 }
 
+static bool groups_can_join(const struct reconciling *r, const json *list, const char *group)
+{
+	return !groups_noderange(json_get(r->groups, group)) && !groups_list_has(list, group) &&
+	       !text_eq(group, DB_EVERYTHING);
+}
+
+/* When confluent renames a group of nodes that share their list, it fails halfway: they keep the former name and the
+ * values. Appends the groups that the missing one may have become. False: there are none. */
+static bool groups_add_renamed(struct reconciling *r, const json *node, const char *missing,
+	const json *listed, json *list)
+{
+	bool any = false;
+	const json *it;
+
+	json_foreach (it, listed) {
+		const char *name = json_text(it);
+
+		if (!groups_can_join(r, list, name) ||
+			groups_list_has(json_get(node, "groups"), name))
+			continue;
+		json_add_str(list, name);
+		groups_note(r, json_name(node),
+			"put into group %s, which lists it, in place of the missing group %s", name,
+			missing);
+		any = true;
+	}
+	return any;
+}
+
 static void groups_reconcile_node(struct reconciling *r, json *node, const json *listed)
 {
 	json *list = json_new_array();
@@ -237,10 +266,13 @@ static void groups_reconcile_node(struct reconciling *r, json *node, const json 
 		const char *name = json_text(it);
 		const json *group = name ? json_get(r->groups, name) : NULL;
 
+		if (!name || (!group && !text_eq(name, DB_EVERYTHING) &&
+				     groups_add_renamed(r, node, name, listed, list)))
+			continue;
 		if (json_get(group, "nodes") && !groups_list_has(listed, name) &&
 			!text_eq(name, DB_EVERYTHING))
 			groups_leave(r, node, group);
-		else if (name && !(groups_noderange(group) && groups_list_has(listed, name)))
+		else if (!groups_noderange(group) || !groups_list_has(listed, name))
 			json_add_str(list, name);
 	}
 	if (json_at(r->groups, DB_EVERYTHING "/nodes") && !groups_list_has(listed, DB_EVERYTHING))
@@ -249,8 +281,7 @@ static void groups_reconcile_node(struct reconciling *r, json *node, const json 
 	json_foreach (it, listed) {
 		const json *group = json_get(r->groups, json_text(it));
 
-		if (!groups_noderange(group) && !groups_list_has(list, json_text(it)) &&
-			!text_eq(json_text(it), DB_EVERYTHING))
+		if (groups_can_join(r, list, json_text(it)))
 			list = groups_join(r, node, group, list);
 	}
 	if (json_is_object(json_get(node, RESTORE_INHERITED)))

@@ -61,11 +61,13 @@ def random_request(chance, new, nodes, groups):
 def answers(ask):
     """The nodes of each group, and the attributes of each node."""
     nodes = {name: {} for name in names(ask, "/nodes/")}
-    for frame in ask("retrieve", "/noderange/everything/attributes/current"):
+    for frame in ask("retrieve", f"/noderange/{','.join(nodes)}/attributes/current"):
         for node, items in frame["databynode"].items():
             nodes[node] |= {name: item for name, item in items.items() if name in (*ATTRIBUTES, "groups")}
-    return {"nodes": nodes,
-            "groups": {group: names(ask, f"/noderange/{group}/nodes/") for group in names(ask, "/nodegroups/")}}
+    # After a rename that has failed halfway, confluent's groups have a node's former name instead of the new one.
+    groups = {group: [node for node in names(ask, f"/noderange/{group}/nodes/") if node in nodes]
+              for group in names(ask, "/nodegroups/")}
+    return {"nodes": nodes, "groups": groups | {"everything": list(nodes)}}
 
 
 def is_stale(theirs, dump, node, attribute):
@@ -197,8 +199,10 @@ def test_a_node_that_only_the_group_lists_keeps_its_values(member, tmp_path):
     folder = str(tmp_path)
     save(folder, {"max_node_index": 3}, "globals.json")
     save(folder, {
-        "nodes": {"n1": {"groups": ["gpu", "compute", "everything"]}, "n2": {"groups": ["compute", "everything"]}},
-        "nodegroups": {"everything": {"nodes": ["n1"]},
+        "nodes": {"n1": {"groups": ["gpu", "compute", "everything"]}, "n2": {"groups": ["compute", "everything"]},
+                  "n3": {"groups": ["former", "everything"]}},
+        "nodegroups": {"everything": {"nodes": ["n1", "n3"]},
+                       "renamed": {"nodes": ["n3"], "location.u": {"value": "3"}},
                        "compute": {"nodes": ["n1", "n2", "gone"], "info.note": {"value": "compute"}},
                        "gpu": {"nodes": ["n1", "n2"], "info.note": {"value": "gpu"}, "location.u": {"value": "1"}},
                        "dyn": {"nodes": ["n2"], "noderange": {"value": "n1"}}}})
@@ -209,6 +213,8 @@ def test_a_node_that_only_the_group_lists_keeps_its_values(member, tmp_path):
         "node n2: the noderange everything has it here, unlike in confluent",
         "node n2: put into group gpu, as in confluent's noderanges: only the group lists it",
         "node n2: location.u stays empty, as in confluent: clear it to inherit from group gpu",
-        "node n2: group gpu comes last, so that the values of its other groups stay"]
+        "node n2: group gpu comes last, so that the values of its other groups stay",
+        "node n3: put into group renamed, which lists it, in place of the missing group former"]
+    assert member.run("nodelist renamed") == member.run("nodelist location.u=3") == "n3\n"
     assert member.run("nodelist gpu") == member.run("nodelist dyn") == "n1\nn2\n"
     assert member.run("nodelist info.note=gpu") == member.run("nodelist location.u=1") == "n1\n"
