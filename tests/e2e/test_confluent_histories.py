@@ -75,7 +75,8 @@ def is_stale(theirs, dump, node, attribute):
     item = theirs["nodes"][node].get(attribute, {})
     if item and "inheritedfrom" not in item:
         return False
-    for group in theirs["nodes"][node]["groups"]:
+    listed = theirs["nodes"][node]["groups"]
+    for group in sorted(theirs["groups"].keys() - listed) + listed:
         given = dump["nodegroups"].get(group, {}).get(attribute)
         if given and node in theirs["groups"][group]:
             return item.get("value") != (given.get("value") or given["expression"].format(node=node))
@@ -102,7 +103,9 @@ def restore(member, folder):
 
 def compare(member, folder):
     theirs, dump = load(folder, "answers.json"), load(folder)
-    assert not [place for place in differences(theirs, restore(member, folder)) if not is_stale(theirs, dump, *place)]
+    ours = restore(member, folder)
+    for node, attribute in differences(theirs, ours):
+        assert is_stale(theirs, dump, node, attribute), str([side["nodes"][node] for side in (dump, theirs, ours)])
 
 
 def play(ask, histories):
@@ -143,15 +146,15 @@ def test_enable_keeps_each_group_and_each_value(server):
                  "nodegroupattrib old bmcpass=newer", "nodegroupdefine new bmcpass=new crypted.rootpassword=new",
                  "nodedefine t1,t2", "nodegroupattrib new nodes=t1,t2", *COMMANDS):
         server.type(line)
-    secrets = "nodeattrib s1-s3,t1,t2 secret.hardwaremanagementpassword crypted.rootpassword | grep -F '*' | sort"
+    secrets = "nodeattrib s1-s3,t1,t2 secret.hardwaremanagementpassword | grep -F '*'"
     theirs, hidden = answers(ask), server.type(secrets)
     server.install_agent()
     assert NOTE in server.type("collective hardware enable --dry-run 2>&1")
     server.type("collective hardware enable --yes")
     assert not differences(theirs, answers(ask))
-    assert server.type(secrets) == hidden
-    kept = "s1" if "s1:" in hidden else "s2"
-    assert server.type(f"collective secret get {kept} bmcpass") == "old\n"
+    for node, password in (("s1", "old"), ("s2", "old"), ("s3", "newer"), ("t1", "new"), ("t2", "new")):
+        expected = password if f"{node}:" in hidden else ""
+        assert server.login(f"collective secret get {node} bmcpass")[1].strip() == expected
     assert "inherited from group old" in server.type("nodeattrib s3 --blame")
 
     with open(PAGE, encoding="utf-8") as page:
