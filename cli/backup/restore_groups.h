@@ -12,7 +12,7 @@
 #define RESTORE_INHERITED "_inherited"
 
 /* Changes the contents of a main.json so that each group keeps the nodes that it lists. A group without a list has the
- * nodes that list it. Appends notes to the array. */
+ * nodes that list it. The groups lose their lists. Appends notes to the array. */
 void restore_groups_reconcile(json *dump, json *notes);
 
 #endif

@@ -66,6 +66,8 @@ def check_merge(agent, folder):
     collective(agent, "restore", folder, "--merge", "--dry-run")
     agent.run("nodegroupattrib rack bmcpass=later")
     assert [collective(agent, "secret", "get", node, "bmcpass").out for node in ("v2", "v3")] == ["later\n", "own\n"]
+    agent.request("delete", "/users/alice")
+    assert "added 1 user" in collective(agent, "restore", folder, "--merge").out
     assert "mgt1" not in agent.run("nodelist")
 
 

@@ -485,7 +485,9 @@ START_TEST(a_running_confluent_is_read_into_a_backup)
 	ck_assert_uint_eq(read.secrets, 1);
 	ck_assert_msg(restore_files_read(&files, saved, &err) == 0, "%s", err.text);
 	ck_assert_uint_eq(restore_files_check(&files, stderr), 0);
-	ck_assert_uint_eq(json_count(files.nodes[0]), 3);
+	ck_assert_uint_eq(json_count(files.nodes[0]), 4);
+	/* Confluent says that n1 does not have the secret of its group. */
+	ck_assert_pstr_eq(json_text(json_at(files.nodes[0], "secret.ipmikg/value")), "");
 	ck_assert_int_eq(
 		json_str(json_get(files.nodes[0], "location.u"), "expression", &text, &err), 0);
 	ck_assert_str_eq(text, "{n1}");
