@@ -168,9 +168,8 @@ static int reading_some_nodes(struct reading *r, size_t from, size_t to)
 	r->objects = json_new_object();
 	if (rc == 0)
 		rc = reading_request(r, buf_cstr(&path), reading_on_node);
-	if (rc == 0)
-		json_foreach (node, r->objects)
-			json_set(r->nodes, json_name(node), json_clone(node));
+	json_foreach (node, r->objects)
+		json_set(r->nodes, json_name(node), json_clone(node));
 	json_free(TAKE(r->objects));
 	return rc;
 }
