@@ -203,6 +203,9 @@ def test_what_the_installed_confluent_has_stored_is_taken(target, confluent, fol
         if "deployment.lock" not in load(folder)["nodegroups"]["rack1"]:
             del given["nodegroups"]["xcat"]["deployment.lock"]
         save(folder, given)
+        if subcommand == "restore":
+            # As in the guide: with some modules for dbm, the former nodes would stay, outside the group everything.
+            succeed("rm -f /etc/confluent/cfg/node*")
         succeed(f"confluentdbutil {subcommand} {folder}; confluentdbutil -u dump {folder}")
     confluent.start()
     # confluent's nodeattrib fails on z1
