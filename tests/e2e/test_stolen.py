@@ -12,12 +12,13 @@ from harness.confluent_machine import SSH, Room
 from harness.following import DEADLINE, StandInSite
 from harness.wait import wait_until
 from test_diskless import SIGN, enable, repeat
+from test_tls_policy import CONFIGURATION, ONLY_256, ONLY_TLS13
 
 GUIDE = pathlib.Path(__file__).parents[2] / "docs/secrets.md"
 SITE = "/var/lib/confluent/public/site"
 KEY = "cat /etc/collective/confluent-master.key"
 TRUST = "/root/.ssh/authorized_keys /etc/ssh/ssh_known_hosts"
-LOG_IN = "CONFLUENT_HOST=mgt1 CONFLUENT_USER=alice CONFLUENT_PASSPHRASE={} /opt/confluent/bin/nodelist"
+LOG_IN = "CONFLUENT_HOST=mgt1 CONFLUENT_USER=alice CONFLUENT_PASSPHRASE={} /opt/confluent/bin/nodegrouplist"
 
 
 class Pair(Room):
@@ -52,6 +53,11 @@ def test_the_commands_of_the_guide_withdraw_its_keys(room):
     withdraw, clean, change_key, change_password = (
         "set -e\n" + block for block in re.findall(r"(?m)(?:^ {7}.*\n)+", section))
     head, stolen = room.servers.values()
+    # Confluent has to follow and take remote commands under a strict TLS policy, too.
+    head.write("/etc/policy.cnf", CONFIGURATION + ONLY_256 + ONLY_TLS13)
+    head.shell("mkdir -p /etc/systemd/system/collectived-bridge.service.d")
+    head.write("/etc/systemd/system/collectived-bridge.service.d/policy.conf",
+               "[Service]\nEnvironment=OPENSSL_CONF=/etc/policy.cnf\n")
     enable(head)
     enable(stolen)
     # mgt1 also stands for a node.

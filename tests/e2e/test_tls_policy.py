@@ -14,6 +14,7 @@ from harness.wait import wait_until
 SUITE_128, SUITE_256 = "TLS_AES_128_GCM_SHA256", "TLS_AES_256_GCM_SHA384"
 AES_128, AES_256, CHACHA = (
     f"ECDHE-ECDSA-{name}" for name in ("AES128-GCM-SHA256", "AES256-GCM-SHA384", "CHACHA20-POLY1305"))
+CONFIGURATION = "openssl_conf = a\n[a]\nssl_conf = b\n[b]\nsystem_default = c\n[c]\n"
 ONLY_256 = f"Ciphersuites = {SUITE_256}\nCipherString = ECDHE+AES256:ECDHE+CHACHA20\n"
 ONLY_TLS13 = "MinProtocol = TLSv1.3\n"
 MEMBER = "-alpn", "collective-member/1"
@@ -24,7 +25,7 @@ def make_policy(tmp_path, monkeypatch):
     """Sets it for the processes that start afterwards."""
     def policy(text):
         path = tmp_path / "openssl.cnf"
-        path.write_text(f"openssl_conf = a\n[a]\nssl_conf = b\n[b]\nsystem_default = c\n[c]\n{text}")
+        path.write_text(CONFIGURATION + text)
         monkeypatch.setenv("OPENSSL_CONF", str(path))
     return policy
 
@@ -56,10 +57,11 @@ def test_the_policy_holds_for_members_remote_commands_and_the_bridge(worlds, pol
     site.settled(site.agents)
     assert reach_each_other(*site.agents)
     assert accepted(server.agent) == allowed
-    assert accepted(server.agent, address="127.13.0.1") - {CHACHA} == allowed
+    local = accepted(server.agent, address="127.13.0.1")
+    assert AES_256 in local and (SUITE_128 in local) == (SUITE_128 in allowed)
     assert accepted(server.agent, *MEMBER) == allowed - {AES_256}
     pathlib.Path(server.folder, "service.cfg").write_text(f"[security]\ncipher_list = {AES_128}\n", "ascii")
-    assert accepted(server.agent) == allowed - {AES_256}
+    assert accepted(server.agent) == allowed & {SUITE_128}
 
 
 def test_remote_commands_obey_the_cipher_list(worlds, policy):
@@ -74,7 +76,8 @@ def test_remote_commands_obey_the_cipher_list(worlds, policy):
             (f"[DEFAULT]\ncipher_list = {AES_256}\n[security]\n", {AES_256}),
             (f"[security]\n;cipher_list = {CHACHA}\n[http]\ncipher_list = {CHACHA}\n", {AES_128, AES_256})):
         settings.write_text(text, "ascii")
-        assert accepted(server.agent) == allowed | {SUITE_128, SUITE_256}, text
+        suites = {suite for cipher, suite in ((AES_128, SUITE_128), (AES_256, SUITE_256)) if cipher in allowed}
+        assert accepted(server.agent) == allowed | suites, text
     for text in ("[security]\ncipher_list = AES265\n", f"\ufeff[security]\ncipher_list = {AES_256}\n"):
         settings.write_text(text, "utf-8")
         assert not accepted(server.agent), text

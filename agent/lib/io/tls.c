@@ -252,6 +252,39 @@ int tls_allow_old_members(struct tls *tls, struct err *err)
 	return 0;
 }
 
+/* True if one of the ciphers for TLS 1.2 has the same algorithm and key length as this suite. */
+static bool ciphers_encrypt_like(const STACK_OF(SSL_CIPHER) * ciphers, const SSL_CIPHER *suite)
+{
+	for (int i = 0; i < sk_SSL_CIPHER_num(ciphers); i++) {
+		const SSL_CIPHER *cipher = sk_SSL_CIPHER_value(ciphers, i);
+
+		if (!cipher_is_tls13(cipher) &&
+			SSL_CIPHER_get_cipher_nid(cipher) == SSL_CIPHER_get_cipher_nid(suite))
+			return true;
+	}
+	return false;
+}
+
+/* OpenSSL applies a list only to TLS 1.2, so a client could get around it with TLS 1.3. */
+static bool tls_restrict_suites(struct tls *tls)
+{
+	const STACK_OF(SSL_CIPHER) *ciphers = SSL_get_ciphers(tls->ssl);
+	CLEANUP(buf_done) struct buf names = BUF_INIT(CIPHER_NAMES_MAX);
+
+	for (int i = 0; i < sk_SSL_CIPHER_num(ciphers); i++) {
+		const SSL_CIPHER *suite = sk_SSL_CIPHER_value(ciphers, i);
+
+		if (!cipher_is_tls13(suite) || !ciphers_encrypt_like(ciphers, suite))
+			continue;
+		if (buf_printf(&names, "%s%s", names.len ? ":" : "", SSL_CIPHER_get_name(suite)) <
+			0)
+			return false;
+	}
+	if (names.len == 0)
+		return SSL_set_max_proto_version(tls->ssl, TLS1_2_VERSION);
+	return SSL_set_ciphersuites(tls->ssl, buf_cstr(&names));
+}
+
 int tls_restrict_ciphers(struct tls *tls, const char *list, struct err *err)
 {
 	CLEANUP(buf_done) struct buf names = BUF_INIT(CIPHER_NAMES_MAX);
@@ -265,7 +298,10 @@ int tls_restrict_ciphers(struct tls *tls, const char *list, struct err *err)
 	if (SSL_get_security_level(tls->ssl) < level)
 		SSL_set_security_level(tls->ssl, level);
 	SSL_set_options(tls->ssl, SSL_OP_CIPHER_SERVER_PREFERENCE);
-	ok = tls_name_ciphers(tls, false, &names);
+	ok = tls_restrict_suites(tls) && tls_name_ciphers(tls, false, &names);
+	if (ok && names.len == 0 && SSL_get_max_proto_version(tls->ssl) == TLS1_2_VERSION)
+		return err_set(
+			err, -EINVAL, "the system's TLS policy allows none of confluent's ciphers");
 	if (ok && names.len > 0)
 		ok = SSL_set_cipher_list(tls->ssl, buf_cstr(&names));
 	else if (ok)
@@ -477,6 +513,13 @@ int tls_new_member(struct tls **ret, const char *protocol, const char *certifica
 	return 0;
 }
 
+/* Confluent 4.0 speaks only TLS 1.2, whatever the policy says. These connections stay on loopback. */
+static void context_allow_confluent(SSL_CTX *context)
+{
+	SSL_CTX_set_min_proto_version(context, TLS1_2_VERSION);
+	SSL_CTX_clear_options(context, SSL_OP_NO_TLSv1_2);
+}
+
 int tls_new_confluent(struct tls **ret, bool server, const char *pem, struct err *err)
 {
 	SSL_CTX *context = NULL;
@@ -484,6 +527,7 @@ int tls_new_confluent(struct tls **ret, bool server, const char *pem, struct err
 
 	if (rc < 0)
 		return rc;
+	context_allow_confluent(context);
 	SSL_CTX_set_verify(context, SSL_VERIFY_PEER | SSL_VERIFY_FAIL_IF_NO_PEER_CERT, on_verify);
 	rc = tls_load_pair(context, pem, pem, err);
 	if (rc == 0)
@@ -500,6 +544,8 @@ int tls_new_remote(struct tls **ret, const char *certificate, const char *key, s
 
 	if (rc < 0)
 		return rc;
+	if (!key)
+		context_allow_confluent(context);
 	SSL_CTX_set_default_passwd_cb_userdata(context, (char *)""); /* never prompt */
 	if (key && SSL_CTX_use_certificate_chain_file(context, certificate) != 1)
 		rc = tls_fail(err, -EINVAL, certificate);
