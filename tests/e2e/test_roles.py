@@ -32,7 +32,7 @@ allowedbyrole:
     start: ['/nodes/n[!3]/console/session']
   Editor: {update: ['/node*/attributes/all'], retrieve: ['/noderange/rack/*']}
 deniedbyrole:
-  Power: {update: ['/nodes/[a-m]*']}
+  Power: {update: ['/nodes/[a-m]*', '/noderange/[a-m]*']}
 """
 USERGROUPS = {"watchers": "Monitor", "CORP\\operators": "Operator"}
 # The letter in the table: login name, role in confluent, groups. The first group is the primary one.
@@ -591,6 +591,10 @@ def test_a_changed_file_counts_at_once_and_a_broken_one_allows_nothing(site):
         write_rules(server, RULES)
         assert not mona.refuses("retrieve", "/nodes/")
         wait_no_finding(server.agent, "roles_mistake")
+        write_rules(server, "deniedbyrole: {Operator: {update: ['/nodes/storage*']}}")
+        assert not mona.refuses("retrieve", "/nodes/")
+        assert "instead of /nodes/" in str(wait_finding(server.agent, "roles_mistake", "mgt1"))
+        write_rules(server, RULES)
 
 
 def test_one_user_cannot_take_all_connections(site):

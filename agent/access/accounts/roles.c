@@ -18,6 +18,8 @@
 #define MERGES_MAX 4
 /* So many keys and patterns are checked for mistakes. Aliases can multiply them without bound. */
 #define CHECKED_MAX 5000
+/* So many pairs of patterns are compared. */
+#define COMPARED_MAX 20000
 
 static const char builtin[] =
 	"allowedbyrole:\n"
@@ -213,7 +215,7 @@ void roles_free(struct roles *roles)
 struct check {
 	struct roles *roles;
 	const char *section;
-	unsigned checked;
+	unsigned checked, compared;
 	struct err *err;
 };
 
@@ -289,8 +291,35 @@ static int check_string(const struct check *c, const yaml_node_t *key, const cha
 	return check_fail(c, key, mistake.text);
 }
 
+/* True: the pattern is for nodes below /nodes/, and its list has none for the same nodes below /noderange/. */
+static bool check_misses_noderange(struct check *c, const yaml_node_t *list, const char *pattern)
+{
+	const char *rest = text_after(pattern, "/nodes/");
+	CLEANUP(freep) char *path = NULL;
+
+	/* Consoles and shells are opened for a single node. */
+	if (!rest || !*rest || strstr(rest, "/console") || strstr(rest, "/shell"))
+		return false;
+	path = xasprintf("/noderange/%s", rest);
+	for (const yaml_node_item_t *item = list->data.sequence.items.start;
+		item < list->data.sequence.items.top; item++) {
+		const char *other = node_text(check_node(c, *item));
+
+		if (c->compared++ >= COMPARED_MAX)
+			return false;
+		if (!other || text_starts(other, "/nodes/"))
+			continue;
+		/* A pattern with [ ] does not match its own text. */
+		if (strchr(rest, '[') ? strstr(other, rest) != NULL : roles_match(other, path))
+			return false;
+	}
+	return true;
+}
+
 static int check_operation(struct check *c, const yaml_node_t *key, const yaml_node_t *list)
 {
+	bool denies_commands = text_eq(c->section, DENIED) && !text_eq(node_text(key), "start");
+
 	if (!roles_know_operation(node_text(key)))
 		return check_fail(c, key,
 			"is an unknown operation, and is ignored: use create, delete, retrieve, "
@@ -306,6 +335,10 @@ static int check_operation(struct check *c, const yaml_node_t *key, const yaml_n
 		if (!node_text(pattern) || !strspn(node_text(pattern), "/*?["))
 			return check_fail(
 				c, pattern, "matches no path: begin a pattern with / or *");
+		if (denies_commands && check_misses_noderange(c, list, node_text(pattern)))
+			return check_fail(c, pattern,
+				"does not stop commands, which ask for /noderange/: add the same "
+				"pattern with /noderange/ instead of /nodes/");
 	}
 	return 0;
 }
