@@ -282,9 +282,23 @@ static void dump_config_mark(json *item, bool node)
 	}
 }
 
+/* The same for an account. A role of the site is marked too, because another server may not define it yet. */
+static void dump_config_mark_account(json *config, const char *name)
+{
+	static const char *const built_in[] = {
+		"Administrator", "Operator", "Monitor", "Stub", NULL};
+	const char *role = json_text(json_get(config, "role"));
+	CLEANUP(freep) char *mark = backup_edit_mark_account(name, role);
+	bool odd_name = strchr(name, '/') || *name == ' ' || text_eq(strrchr(name, ' '), " ");
+
+	if (odd_name || (role && !text_is_among(role, built_in)))
+		json_set_str(config, BACKUP_EDIT_MARK, mark);
+}
+
 /* Returns what administrators have set in the entry; the caller frees it. The number of a node depends on the order in
  * which nodes were defined, so it is kept only where a value may be computed from it. */
-static json *dump_config_entry(struct dump_state *d, const char *kind, const json *entry)
+static json *dump_config_entry(
+	struct dump_state *d, const char *kind, const char *name, const json *entry)
 {
 	json *config = json_new_object();
 	bool account = text_starts(kind, "user"), uses_index = d->groups_use_index;
@@ -300,6 +314,8 @@ static json *dump_config_entry(struct dump_state *d, const char *kind, const jso
 		if (expression && strstr(expression, INDEX))
 			uses_index = true;
 	}
+	if (account)
+		dump_config_mark_account(config, name);
 	if (text_eq(kind, "group"))
 		d->groups_use_index = uses_index;
 	if (!uses_index)
@@ -316,7 +332,7 @@ static void dump_add(struct dump_state *d, const char *kind, const char *name, c
 	else if (d->export && entry)
 		entry = exported = export_object(d->export, kind, name, entry);
 	else if (d->config && entry)
-		entry = exported = dump_config_entry(d, kind, entry);
+		entry = exported = dump_config_entry(d, kind, name, entry);
 	if (text_eq(kind, "node"))
 		dump_files_node(d->files, name, entry);
 	else if (text_eq(kind, "group"))

@@ -87,7 +87,7 @@ static char *copy_command(
 	const struct restore_upload *restore, const char *folder, bool lacks_secrets)
 {
 	const char *quote = strchr(folder, ' ') ? "'" : "";
-	bool keeps = restore->keep_managers ||
+	bool keeps = restore->keep_managers || restore->files->view ||
 		     (restore->files->config && !restore_config_has_state(restore->files));
 
 	return xasprintf("collective restore %s%s%s --replace%s%s", quote, folder, quote,

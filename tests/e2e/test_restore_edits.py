@@ -94,6 +94,32 @@ def test_an_unedited_file_applies_with_what_commands_refuse(mgt1, tmp_path):
     assert "value rsh" in collective(mgt1, "restore", edit(mgt1, tmp_path, "telnet", "rsh"), "--merge", rc=1).err
 
 
+def test_an_unedited_file_brings_back_accounts_that_commands_refuse(mgt1, tmp_path):
+    odd = {"a/b": {"role": "Monitor"}, "c ": {"role": None}, "d": {"role": "admin"}, "e": {"role": "Gone"}}
+    save(tmp_path / "plain", json.loads(dump(mgt1, tmp_path)), FILE)
+    save(tmp_path / "import", {"nodes": {}, "users": odd, "usergroups": odd})
+    collective(mgt1, "restore", str(tmp_path / "import"), "--merge")
+    text = dump(mgt1, tmp_path)
+    assert text.count("unedited") == 2 * len(odd)
+    collective(mgt1, "restore", str(tmp_path / "plain"), "--replace")
+    collective(mgt1, "restore", str(tmp_path), "--replace")
+    assert dump(mgt1, tmp_path) == text and "unedited" not in str(stored(mgt1))
+    for old, new, why in (("Gone", "Went", "Unrecognized role"), ("a/b", "a/c", "not a valid user name")):
+        assert why in collective(mgt1, "restore", edit(mgt1, tmp_path, old, new), "--merge", rc=1).err
+    collective(mgt1, "restore", str(tmp_path / "plain"), "--replace")
+
+
+def test_an_empty_secret_is_no_loss_but_causes_one(mgt1, tmp_path):
+    def lost(folder):
+        return json.loads(collective(mgt1, "restore", str(folder), "--merge", "--json").out).get("lost_secrets")
+    collective(mgt1, "dump", "--skipkeys", str(tmp_path / "set"))
+    ask(mgt1, "update", "/nodes/n1/attributes/all", **{SECRET: ""})
+    collective(mgt1, "dump", "--skipkeys", str(tmp_path / "empty"))
+    assert lost(tmp_path / "set") is None
+    mgt1.run("nodeattrib n1 bmcpass=x")
+    assert lost(tmp_path / "empty") == [f"n1: {SECRET}"]
+
+
 def test_the_secrets_of_a_renamed_group_are_named_and_come_back(mgt1, tmp_path):
     mgt1.run("nodedefine own groups=rack1 bmcpass=own")
     folder = edit(mgt1, tmp_path, "rack1", "rack2")

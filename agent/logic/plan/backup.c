@@ -529,6 +529,11 @@ const struct backup_value *backup_find_value(const struct backup_object *object,
 			 : NULL;
 }
 
+bool backup_is_empty_secret(const struct backup *backup, const char *key, const char *sealed)
+{
+	return backup->options.same_secret(key, sealed, "", backup->options.arg);
+}
+
 bool backup_deletes(const struct backup *backup, const struct backup_object *object, bool node,
 	const char *name)
 {

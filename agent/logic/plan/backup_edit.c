@@ -46,3 +46,10 @@ char *backup_edit_mark(const struct backup_edit *edit)
 
 	return xasprintf("%08x", (unsigned)hash_bytes(&key, text, strlen(text)));
 }
+
+char *backup_edit_mark_account(const char *name, const char *role)
+{
+	const struct backup_edit edit = {.attribute = name, .text = role ? role : ""};
+
+	return backup_edit_mark(&edit);
+}

@@ -11,7 +11,7 @@
 
 #include "base/err.h"
 
-#define BACKUP_EDIT_MARK "unedited" /* beside "value" or "expression" */
+#define BACKUP_EDIT_MARK "unedited" /* beside "value", "expression" or "role" */
 
 struct backup_edit {
 	bool node, expression;
@@ -22,5 +22,7 @@ struct backup_edit {
 int backup_edit_check(const struct backup_edit *edit, struct err *err) MUST_CHECK;
 /* Returns the mark. The caller frees it. */
 char *backup_edit_mark(const struct backup_edit *edit);
+/* The same for a user or user group. role may be NULL. */
+char *backup_edit_mark_account(const char *name, const char *role);
 
 #endif

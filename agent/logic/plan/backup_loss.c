@@ -1,8 +1,15 @@
 #include "config.h"
 #include "plan/backup_loss.h"
 
+#include <string.h>
+
+#include "base/mem.h"
 #include "base/text.h"
+#include "model/keys.h"
 #include "plan/backup_object.h"
+
+/* A longer sealed text is not that of an empty secret, and need not be decrypted. */
+#define SEALED_EMPTY_MAX 60
 
 /* An empty value hides those of further groups. */
 enum outcome { UNSET, EMPTY, SET };
@@ -24,6 +31,17 @@ static const struct backup_object *loss_written(
 	return object && !object->existing ? object : NULL;
 }
 
+static enum outcome loss_classify(const struct search *s, bool node, const char *name,
+	const char *attribute, const char *text)
+{
+	CLEANUP(freep) char *key = NULL;
+
+	if (strlen(text) > SEALED_EMPTY_MAX)
+		return SET;
+	key = xasprintf("%s%s/%s", node ? KEY_NODES : KEY_GROUPS, name, attribute);
+	return !*text || backup_is_empty_secret(s->backup, key, text) ? EMPTY : SET;
+}
+
 /* Returns what a remaining node or group has itself after the restore. */
 static enum outcome loss_outcome(
 	const struct search *s, bool node, const char *name, const char *attribute)
@@ -34,13 +52,13 @@ static enum outcome loss_outcome(
 	uint32_t number;
 
 	if (value && !value->keep)
-		return value->len ? SET : EMPTY;
+		return loss_classify(s, node, name, attribute, value->text);
 	if (object && backup_deletes(s->backup, object, node, attribute))
 		return UNSET;
 	if (!plan_find_object(s->db, node, name, &number) ||
 		!plan_own_value(s->db, node, number, attribute, &own))
 		return UNSET;
-	return own.len ? SET : EMPTY;
+	return loss_classify(s, node, name, attribute, own.text);
 }
 
 /* Returns the group from which the node can inherit a value after the restore; NULL: none. */
@@ -64,15 +82,17 @@ static bool loss_on_value(const char *attribute, const struct db_value *value, v
 {
 	const struct search *s = arg;
 	const char *node = db_node_name(s->db, s->node), *source;
+	const char *owner = value->inherited ? db_group_name(s->db, value->group) : node;
 	enum outcome own;
 
-	if (value->kind != DB_HIDDEN || !value->len)
+	if (value->kind != DB_HIDDEN ||
+		loss_classify(s, !value->inherited, owner, attribute, value->text) == EMPTY)
 		return true;
 	own = loss_outcome(s, true, node, attribute);
 	if (own == SET)
 		return true;
 	source = own == UNSET ? loss_next_source(s, attribute) : NULL;
-	if (!value->inherited || !text_eq(source, db_group_name(s->db, value->group)))
+	if (!value->inherited || !text_eq(source, owner))
 		s->fn(node, attribute, source, s->arg);
 	return true;
 }

@@ -46,6 +46,8 @@ const struct backup_objects *backup_objects(const struct backup *backup, bool no
 /* Both return NULL if the backup lacks it. */
 struct backup_object *backup_find(const struct backup_objects *objects, const char *name);
 const struct backup_value *backup_find_value(const struct backup_object *object, const char *name);
+/* True: the sealed text under this key of the database is that of an empty secret. */
+bool backup_is_empty_secret(const struct backup *backup, const char *key, const char *sealed);
 /* Returns how many new node numbers the restore needs. They must be greater than *ret_above. */
 size_t backup_numbers(const struct backup *backup, int64_t *ret_above);
 /* True: a restore deletes this attribute of the existing object. */

@@ -10,6 +10,7 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "command/command.h"
+#include "plan/backup_edit.h"
 
 struct restore_accounts {
 	const struct accounts *accounts;
@@ -118,16 +119,21 @@ static void report_account(struct restore_accounts *r, enum account_kind kind, c
 	}
 }
 
-/* Checks a new name and a changed role as a command does, and completes an abbreviated role. */
+/* Checks a new name and a changed role as a command does, and completes an abbreviated role. Removes the mark. */
 static int check_edited(struct restore_accounts *r, enum account_kind kind, const char *name,
 	json *attributes, struct err *err)
 {
 	const json *role = json_get(attributes, "role");
 	CLEANUP(json_wipep) json *here = NULL;
 	CLEANUP(json_wipep) json *typed = NULL;
+	CLEANUP(freep) char *mark = backup_edit_mark_account(name, json_text(role));
+	bool unedited = text_eq(json_text(json_get(attributes, BACKUP_EDIT_MARK)), mark);
 	int64_t revision;
 	int rc = accounts_get(r->accounts, kind, name, &here, &revision, NULL);
 
+	json_remove(attributes, BACKUP_EDIT_MARK);
+	if (unedited)
+		return 0;
 	if (rc == -ENOENT && account_check_new_name(kind, name, err) < 0)
 		return -EINVAL;
 	if (json_is_null(role) || json_equal(role, json_get(here, "role")))
