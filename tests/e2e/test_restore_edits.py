@@ -30,6 +30,7 @@ TYPOS = [
     (TPM, '"deployment.useinsecureprotocols": {"expression":"{node}"}', "does not accept an expression"),
     (TPM, '"location.rak": {"value":"1"}', "did you mean location.rack?"),
     ('["rack1",', '["rack7",', "there is no group rack7"),
+    ('{"value":"n1"}', '{"value":"rack1@"}', "group odd: "),
     ('"n2"', '"n 2"', "not a valid node name"),
     ('"alice"', '"alice "', "not a valid user name"),
     ('"Monitor"', '"root"', 'user alice: Unrecognized role "root"'),
@@ -80,12 +81,14 @@ def test_a_new_role_of_the_site_is_known(world, tmp_path):
 
 def test_an_unedited_file_applies_with_what_commands_refuse(mgt1, tmp_path):
     odd = {"console.method": {"value": "telnet"}, "location.u": {"expression": "{n1"}, "location.row": {"value": "{"}}
-    save(tmp_path / "import", {"nodes": {"x1": odd}, "users": {"bob": {"role": "admin"}}})
+    groups = {"cut": {"noderange": {"value": "rack1@"}}}
+    save(tmp_path / "import", {"nodes": {"x1": odd}, "nodegroups": groups, "users": {"bob": {"role": "admin"}}})
     collective(mgt1, "restore", str(tmp_path / "import"), "--merge")
     text = dump(mgt1, tmp_path)
     # Release 0.4.0 wrote no marks.
     content = load(tmp_path, FILE)
     content["nodes"]["x1"] = odd
+    content["nodegroups"].update(groups)
     save(tmp_path / "unmarked", content, FILE)
     collective(mgt1, "restore", str(tmp_path / "unmarked"), "--replace", "--dry-run")
     mgt1.wipe()

@@ -7,6 +7,7 @@
 #include "base/hash.h"
 #include "base/mem.h"
 #include "base/text.h"
+#include "noderange/noderange.h"
 #include "plan/plan_private.h"
 
 /* Free text may well be JSON or a script. Anywhere else, a brace is a mistake. */
@@ -30,6 +31,9 @@ int backup_edit_check(const struct backup_edit *edit, struct err *err)
 		return 0;
 	rc = plan_request_init(
 		&request, &change, false, edit->node ? edit->object : NULL, false, err);
+	if (rc == 0 && request.attribute->kind == ATTRIBUTE_NODERANGE && *edit->text &&
+		noderange_lacks_operand(edit->text, err))
+		return -EINVAL;
 	if (rc < 0 || edit->expression || !strpbrk(edit->text, "{}") ||
 		edit_allows_braces(request.attribute))
 		return rc;

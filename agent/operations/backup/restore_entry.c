@@ -182,16 +182,19 @@ static void read_text(
 	CLEANUP(freep) char *mark = NULL;
 	struct db_value own;
 	struct err err;
+	bool same;
 
 	if (!r->reader->config || backup_edit_check(&edit, &err) == 0) {
 		backup_value(backup, attribute, form, text, strlen(text));
 		return;
 	}
 	mark = backup_edit_mark(&edit);
-	if (restore_entry_own(r, attribute, &own) && text_eq(own.text, text) &&
-		edit.expression == (own.kind != DB_PLAIN) && !text_eq(attribute, "noderange"))
+	same = restore_entry_own(r, attribute, &own) && text_eq(own.text, text) &&
+	       edit.expression == (own.kind != DB_PLAIN);
+	/* A group is dynamic only if the backup has the text of its noderange. */
+	if (same && !text_eq(attribute, "noderange"))
 		backup_value(backup, attribute, BACKUP_KEEP, "", 0);
-	else if (text_eq(json_text(json_get(item, BACKUP_EDIT_MARK)), mark))
+	else if (same || text_eq(json_text(json_get(item, BACKUP_EDIT_MARK)), mark))
 		backup_value(backup, attribute, form, text, strlen(text));
 	else if (strstr(err.text, attribute))
 		backup_problem(backup, "%s", err.text);
