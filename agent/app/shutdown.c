@@ -13,9 +13,10 @@
 #include "cluster/links.h"
 #include "core/handover.h"
 #include "database/database.h"
-#include "etcd/cluster.h"
+#include "etcd/health.h"
 #include "guard/client.h"
 #include "hardware/hardware.h"
+#include "health/health.h"
 #include "io/loop.h"
 #include "member/member.h"
 #include "member/txn_fence.h"
@@ -31,8 +32,7 @@
 /* Another voter of the built-in etcd. */
 struct voter {
 	struct etcd_record_member listed;
-	struct etcd_cluster_call *call;
-	struct etcd_member_status status; /* all 0 without an answer */
+	struct etcd_member_status status; /* all 0 unless it works */
 };
 
 struct shutdown {
@@ -47,6 +47,7 @@ struct shutdown {
 	bool step_done;
 	struct etcd_call *call;
 	struct etcd_cluster_call *transfer;
+	struct etcd_health_request *round;
 	int64_t announced; /* the revision of the entry; 0: none is known */
 	int64_t lease;
 	usec_t revoke_at; /* of the next attempt */
@@ -58,13 +59,20 @@ struct shutdown {
 
 /* ---- the built-in etcd ---- */
 
-static void shutdown_on_status(const struct etcd_cluster_result *result, void *arg)
+static void shutdown_on_round(const char *why UNUSED, void *arg)
 {
-	struct voter *voter = arg;
+	struct shutdown *s = arg;
 
-	voter->call = NULL;
-	if (result->outcome == ETCD_OK)
-		voter->status = *result->status;
+	s->round = NULL;
+	for (size_t i = 0; i < s->etcd.n; i++) {
+		const struct etcd_seen *seen =
+			etcd_health_find(health_table(s->parts->health), s->others[i].listed.id);
+
+		if (seen->verdict.state != SERVER_WORKS)
+			continue;
+		s->etcd.at[i].state = STOPPING_WORKS;
+		s->others[i].status = seen->status;
+	}
 }
 
 static void shutdown_poll_voters(struct shutdown *s)
@@ -78,24 +86,21 @@ static void shutdown_poll_voters(struct shutdown *s)
 	}
 	for (size_t i = 0; i < members->n && s->self.id; i++) {
 		struct voter *voter = &s->others[s->etcd.n];
-		const struct etcd_cluster_request request = {.kind = ETCD_CLUSTER_STATUS,
-			.at = voter->listed.client,
-			.timeout = REQUEST_TIMEOUT};
 
 		if (members->at[i].learner || members->at[i].id == s->self.id)
 			continue;
 		snprintf(s->etcd.at[s->etcd.n].name, sizeof(s->etcd.at->name), "%s",
 			members->at[i].host);
-		s->etcd.n++;
+		s->etcd.at[s->etcd.n++].state = STOPPING_UNKNOWN;
 		voter->listed = members->at[i];
-		if (*voter->listed.client)
-			voter->call = etcd_cluster_ask(
-				member_etcd(s->parts->member), &request, shutdown_on_status, voter);
 	}
+	if (s->etcd.n)
+		s->round = etcd_health_request(
+			health_table(s->parts->health), ETCD_ROUND_URGENT, shutdown_on_round, s);
 	links_read(s->parts->member, &s->etcd);
 }
 
-/* The other voters that have answered, do not shut down, and reach each other; bits for their indexes. */
+/* The other voters that work, do not shut down, and reach each other; bits for their indexes. */
 static uint32_t shutdown_staying(const struct shutdown *s)
 {
 	struct stopping_etcd etcd = s->etcd;
@@ -104,8 +109,7 @@ static uint32_t shutdown_staying(const struct shutdown *s)
 		const struct roster_member *m =
 			roster_find(member_roster(s->parts->member), etcd.at[i].name);
 
-		etcd.at[i].stops = !s->others[i].status.leader ||
-				   (m && history_shutdown(s->parts->history, m));
+		etcd.at[i].stops = m && history_shutdown(s->parts->history, m);
 	}
 	return stopping_connected(&etcd);
 }
@@ -228,7 +232,7 @@ static void shutdown_gather(const struct shutdown *s, struct handover_facts *ret
 		.staying = (unsigned)__builtin_popcount(shutdown_staying(s)),
 	};
 	for (unsigned i = 0; i < s->etcd.n; i++) {
-		ret->pending += s->others[i].call != NULL;
+		ret->pending += s->round != NULL;
 		ret->leads_etcd |= s->others[i].status.leader == s->self.id;
 	}
 }
@@ -301,8 +305,7 @@ void shutdown_free(struct shutdown *s)
 		return;
 	etcd_cancel(s->call);
 	etcd_cluster_cancel(s->transfer);
-	for (unsigned i = 0; i < s->etcd.n; i++)
-		etcd_cluster_cancel(s->others[i].call);
+	etcd_health_cancel(s->round);
 	loop_timer_free(s->timer);
 	free(s);
 }

@@ -61,6 +61,7 @@ struct cluster_controller {
 	usec_t resumed_at; /* after a suspension; 0: there was none */
 	int64_t term;	   /* leader_rev of the leadership that all this is from */
 	uint64_t inputs;   /* see controller_inputs() */
+	struct etcd_health_request *round;
 	struct etcd_cluster_call *step;
 	usec_t again;	      /* when it is decided again after a refusal */
 	usec_t refused_since; /* the present step; 0: it was not refused */
@@ -322,7 +323,7 @@ static void controller_fill_members(struct cluster_controller *c, struct voters_
 			.answers = seen->answers,
 			.answers_since = seen->answers_since,
 			.unstarted_at = seen->unstarted_at,
-			.in_sync = seen->in_sync,
+			.in_sync = seen->verdict.state == SERVER_WORKS,
 			.well_at = seen->well_at};
 		snprintf(ret[i].url, sizeof(ret[i].url), "%s", m->peer);
 	}
@@ -437,6 +438,7 @@ static void controller_on_looked(const char *why, void *arg)
 	struct cluster_controller *c = arg;
 	struct coord_fence fence;
 
+	c->round = NULL;
 	member_fence(c->config.member, &fence);
 	if (!fence.acting) {
 		loop_timer_after(c->timer, IDLE);
@@ -479,7 +481,7 @@ static uint64_t controller_inputs(const struct cluster_controller *c)
 
 static void controller_stop(struct cluster_controller *c)
 {
-	etcd_health_cancel(c->config.health);
+	etcd_health_cancel(TAKE(c->round));
 	etcd_cluster_cancel(TAKE(c->step));
 	loop_timer_at(c->timer, USEC_NEVER);
 }
@@ -501,6 +503,7 @@ static void controller_on_looked_alone(const char *why, void *arg)
 	struct cluster_controller *c = arg;
 	struct coord_fence fence;
 
+	c->round = NULL;
 	member_fence(c->config.member, &fence);
 	loop_timer_after(c->timer, fence.acting ? 0 : IDLE);
 	if (!*why && !fence.acting && controller_is_full(c))
@@ -530,10 +533,11 @@ static void controller_on_timer(void *arg)
 		controller_stop(c);
 		return;
 	}
-	if (c->step || etcd_health_busy(c->config.health))
+	if (c->step || c->round)
 		return;
 	if (!fence.acting) {
-		etcd_health_poll(c->config.health, controller_on_looked_alone, c);
+		c->round = etcd_health_request(
+			c->config.health, ETCD_ROUND_LISTED, controller_on_looked_alone, c);
 		return;
 	}
 	if (fence.leader_rev != c->term)
@@ -542,14 +546,14 @@ static void controller_on_timer(void *arg)
 		c->resumed_at = now;
 	c->looked_at = now;
 	c->inputs = controller_inputs(c);
-	etcd_health_poll(c->config.health, controller_on_looked, c);
+	c->round =
+		etcd_health_request(c->config.health, ETCD_ROUND_LISTED, controller_on_looked, c);
 }
 
 void cluster_controller_changed(struct cluster_controller *c)
 {
 	usec_t next = usec_max(c->looked_at + BUSY, loop_now(c->config.rt->loop));
-	bool rests = !c->step && !etcd_health_busy(c->config.health) &&
-		     loop_timer_due(c->timer) == USEC_NEVER;
+	bool rests = !c->step && !c->round && loop_timer_due(c->timer) == USEC_NEVER;
 	struct coord_fence fence;
 
 	member_fence(c->config.member, &fence);
@@ -608,7 +612,7 @@ void cluster_controller_free(struct cluster_controller *c)
 	if (!c)
 		return;
 	etcd_cluster_cancel(c->step);
-	etcd_health_cancel(c->config.health);
+	etcd_health_cancel(TAKE(c->round));
 	etcd_caretaker_free(c->caretaker);
 	publish_free(c->record);
 	report_free(c->waits);

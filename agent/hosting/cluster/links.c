@@ -8,6 +8,7 @@
 #include "cluster/cluster.h"
 #include "core/roster.h"
 #include "etcd/health.h"
+#include "health/health.h"
 #include "io/loop.h"
 #include "member/member.h"
 #include "member/reach.h"
@@ -23,6 +24,10 @@ struct links {
 	struct probe at[2 * ETCD_RECORD_MEMBERS_MAX];
 	size_t n, pending;
 	struct loop_defer *end;
+	/* For an external etcd. */
+	struct etcd_health *table;
+	struct etcd_health_request *round;
+	char *unusable;
 };
 
 static void probe_end(struct probe *p, const char *error)
@@ -93,6 +98,29 @@ struct links *links_new(struct loop *loop, struct member *member, const struct c
 	return l;
 }
 
+static void links_on_round(const char *why UNUSED, void *arg)
+{
+	struct links *l = arg;
+
+	l->round = NULL;
+	l->unusable = etcd_health_unusable(l->table);
+	loop_defer_schedule(l->end);
+}
+
+struct links *links_ask(struct loop *loop, struct member *member, const struct cluster *cluster,
+	const struct health *health, void (*done)(void *arg), void *arg)
+{
+	struct links *l;
+
+	if (cluster)
+		return links_new(loop, member, cluster, true, done, arg);
+	l = xcalloc(1, sizeof(*l));
+	l->end = loop_defer_new(loop, done, arg);
+	l->table = health_table(health);
+	l->round = etcd_health_request(l->table, ETCD_ROUND_PLAIN, links_on_round, l);
+	return l;
+}
+
 void links_free(struct links *l)
 {
 	if (!l)
@@ -101,6 +129,8 @@ void links_free(struct links *l)
 		reach_free(l->at[i].reach);
 		etcd_cluster_cancel(l->at[i].call);
 	}
+	etcd_health_cancel(l->round);
+	free(l->unusable);
 	loop_defer_free(l->end);
 	free(l);
 }
@@ -117,7 +147,7 @@ const struct links_failure *links_failure(const struct links *l, size_t index)
 char *links_unreached(const struct links *l)
 {
 	const struct links_failure *failure;
-	char *names = NULL;
+	char *names = xstrdup_null(l->unusable);
 
 	for (size_t i = 0; (failure = links_failure(l, i)); i++)
 		stopping_add_name(&names, failure->member);

@@ -1,6 +1,7 @@
 /*
  * Which servers of the built-in etcd a member reaches. A server that runs etcd connects to the ports of the others; a thorough
- * test also asks each voter for its status, which takes more than one frame.
+ * test also asks each voter for its status, which takes more than one frame. For an external etcd the verdicts of a new
+ * round say which servers the member can use.
  */
 #ifndef CLUSTER_LINKS_H
 #define CLUSTER_LINKS_H
@@ -9,6 +10,7 @@
 
 struct cluster;
 struct etcd_members_record;
+struct health;
 struct links;
 struct loop;
 struct member;
@@ -23,6 +25,9 @@ struct links_failure {
  * NULL. Free it before the member. */
 struct links *links_new(struct loop *loop, struct member *member, const struct cluster *cluster,
 	bool thorough, void (*done)(void *arg), void *arg);
+/* The thorough test for either kind of etcd. An external one has no links_failure(). */
+struct links *links_ask(struct loop *loop, struct member *member, const struct cluster *cluster,
+	const struct health *health, void (*done)(void *arg), void *arg);
 void links_free(struct links *links);
 /* In the order of etcd's members. NULL: there are no more. */
 const struct links_failure *links_failure(const struct links *links, size_t index);

@@ -16,6 +16,7 @@ agent_libagent_a_SOURCES += \
 	%D%/rekey.c %D%/rekey.h \
 	%D%/request.c %D%/request.h \
 	%D%/roster.c %D%/roster.h \
+	%D%/server_verdict.c %D%/server_verdict.h \
 	%D%/sm.c %D%/sm.h \
 	%D%/stopping.c %D%/stopping.h \
 	%D%/voters.c %D%/voters.h

@@ -45,6 +45,17 @@ static uint32_t voters_named(const struct stopping_etcd *etcd, const char *names
 	return set;
 }
 
+static uint32_t voters_unreached(const struct stopping_etcd *etcd, const char *unreached)
+{
+	uint32_t set = 0;
+
+	if (!etcd->external)
+		return voters_named(etcd, unreached);
+	for (size_t i = 0; i < etcd->n; i++)
+		set |= stopping_has_name(unreached, etcd->at[i].id) ? 1u << i : 0;
+	return set;
+}
+
 static uint32_t voters_working(const struct stopping_etcd *etcd, bool stopped_too)
 {
 	uint32_t set = 0;
@@ -89,7 +100,8 @@ void stopping_set_unreached(struct stopping_etcd *etcd, const char *member, cons
 {
 	uint32_t own = voters_named(etcd, member);
 
-	if (own)
+	/* The endpoints of a member say nothing about the links between the servers of an external etcd. */
+	if (own && !etcd->external)
 		etcd->at[__builtin_ctz(own)].unreached |= voters_named(etcd, unreached);
 }
 
@@ -106,7 +118,7 @@ bool stopping_is_cut_off(const struct stopping_etcd *etcd, const char *unreached
 {
 	uint32_t now = voters_connected(etcd, voters_working(etcd, true), NULL);
 
-	return SIZE(now) >= voters_needed(etcd) && !(now & ~voters_named(etcd, unreached));
+	return SIZE(now) >= voters_needed(etcd) && !(now & ~voters_unreached(etcd, unreached));
 }
 
 uint32_t stopping_connected(const struct stopping_etcd *etcd)
@@ -139,6 +151,9 @@ static struct tally stopping_count(const struct stopping_etcd *etcd)
 	static const char *const states[] = {
 		[STOPPING_DOWN] = "is down",
 		[STOPPING_BEHIND] = "is not in sync",
+		[STOPPING_FOREIGN] = "belongs to another cluster",
+		[STOPPING_DIVERGED] = "has other data than the cluster",
+		[STOPPING_NO_LEADER] = "has no leader",
 		[STOPPING_RESTARTS] = "is being restarted",
 		[STOPPING_OFFLINE] = "is offline",
 		[STOPPING_NOT_READY] = "is not ready",
@@ -229,19 +244,37 @@ static size_t count_moves(const struct stopping *s)
 	return n;
 }
 
+static int refuse_for_client(
+	const struct stopping_etcd *etcd, const struct stopping_member *m, struct err *err)
+{
+	uint32_t unreached = voters_unreached(etcd, m->unreached);
+	CLEANUP(freep) char *names = NULL;
+
+	if (!etcd->external || !unreached)
+		return err_set(err, -EBUSY, "%s does not reach %s", m->name, m->unreached);
+	for (size_t i = 0; i < etcd->n; i++) {
+		if (unreached >> i & 1)
+			stopping_add_name(&names, etcd->at[i].name);
+	}
+	return err_set(
+		err, -EBUSY, "%s has no working address of %s in etcd.endpoints", m->name, names);
+}
+
 /* -EBUSY: without these voters, a member that stays would reach none of the majority. */
 static int check_clients(const struct stopping *s, uint32_t gone, struct err *err)
 {
 	const struct stopping_etcd *etcd = &s->etcd;
 	uint32_t left = voters_connected(etcd, voters_working(etcd, false) & ~gone, NULL);
 
+	if (etcd->external && !gone && !stopping_has_voter(etcd))
+		return 0;
 	for (size_t i = 0; i < s->n_members; i++) {
 		const struct stopping_member *m = &s->members[i];
 
-		if (m->unreached && stays(m) && !(left & ~voters_named(etcd, m->unreached)) &&
+		if (m->unreached && stays(m) && !(left & ~voters_unreached(etcd, m->unreached)) &&
 			!(gone & voters_named(etcd, m->name)) &&
 			!stopping_is_cut_off(etcd, m->unreached))
-			return err_set(err, -EBUSY, "%s does not reach %s", m->name, m->unreached);
+			return refuse_for_client(etcd, m, err);
 	}
 	return 0;
 }
@@ -409,13 +442,12 @@ bool stopping_decide(const struct stopping *s, stopping_report_fn *report, void 
 
 /* ---- any servers ---- */
 
-/* Tries each set of voters that is not larger than the result so far. The built-in etcd has few, and of an external one no
- * links are known. */
+/* Tries each set of voters that is not larger than the result so far. There are few. */
 static void tolerance_try_links(const struct stopping *s, struct stopping_tolerance *t)
 {
 	const uint32_t all = voters_working(&s->etcd, false);
 
-	for (uint32_t gone = all; gone && !s->etcd.external; gone = (gone - 1) & all) {
+	for (uint32_t gone = all; gone; gone = (gone - 1) & all) {
 		struct err link = {""};
 
 		if (SIZE(gone) > t->servers)

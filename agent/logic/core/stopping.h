@@ -6,7 +6,8 @@
  * agent first. Learners do not count. A drained member may take nodes, as it does in a failover.
  *
  * The voters that are left need a majority in which all reach each other: with less, an election depends on whose log is the
- * longest. A member that stays has to reach one of them.
+ * longest. A member that stays has to reach one of them. For an external etcd that takes an endpoint, and `unreached` has
+ * ids in place of names.
  *
  * A member that is absent for another reason is given with `not_ready`, and counts as gone in both decisions. So does
  * one that holds a stop: it was allowed to stop, and may do so at any moment.
@@ -26,11 +27,15 @@
 #include "base/usec.h"
 
 #define STOPPING_ETCD_MAX 16
+#define STOPPING_ID_MAX	  17
 
 enum stopping_state {
 	STOPPING_WORKS,
 	STOPPING_DOWN,
 	STOPPING_BEHIND,
+	STOPPING_FOREIGN,
+	STOPPING_DIVERGED,
+	STOPPING_NO_LEADER,
 	STOPPING_RESTARTS, /* the leader has ordered a restart */
 	STOPPING_OFFLINE,  /* the member on its server is */
 	STOPPING_NOT_READY,
@@ -46,7 +51,8 @@ struct stopping_etcd {
 		bool learner;
 		bool stops; /* its server is one of those to be stopped */
 		enum stopping_state state;
-		uint32_t unreached; /* by its server; bits for the indexes in `at` */
+		uint32_t unreached;	  /* by its server; bits for the indexes in `at` */
+		char id[STOPPING_ID_MAX]; /* hexadecimal; only of an external etcd */
 	} at[STOPPING_ETCD_MAX];
 };
 

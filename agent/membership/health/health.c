@@ -16,7 +16,7 @@ struct health {
 	struct etcd_health *etcd;
 	struct etcd_usage *usage;
 	struct report *report;
-	bool own;
+	bool own, has_fault;
 	char *text; /* NULL: all answer */
 };
 
@@ -50,7 +50,38 @@ static char *health_text_of(const struct health *h, const struct etcd_dead *dead
 		"%zu etcd members do not answer: %s%s", n, buf_cstr(&names), rc < 0 ? "; …" : "");
 }
 
-/* Alarms are known of the collective's own etcd only. Takes the text, which may be NULL. */
+/* The other faults of the built-in etcd have findings of their own, and so has a lack of quorum. */
+static bool health_is_fault(const struct health *h, const struct server_verdict *v)
+{
+	if (v->state == SERVER_DIVERGED)
+		return true;
+	return !h->own && v->lasting &&
+	       (v->state == SERVER_FOREIGN || v->state == SERVER_CUT_OFF ||
+		       v->state == SERVER_BEHIND);
+}
+
+/* Adds the servers that answer but do not work. Takes the text, which may be NULL. */
+static char *health_add_faults(struct health *h, char *text)
+{
+	size_t n;
+	const struct etcd_seen *seen = etcd_health_members(h->etcd, &n);
+
+	h->has_fault = false;
+	for (size_t i = 0; i < n && n > 1; i++) {
+		char *before = text;
+
+		if (!health_is_fault(h, &seen[i].verdict))
+			continue;
+		h->has_fault = true;
+		text = xasprintf("%s%sthe etcd server %s %s", before ? before : "",
+			before ? "; " : "", seen[i].listed.name,
+			server_state_text(seen[i].verdict.state));
+		free(before);
+	}
+	return text;
+}
+
+/* The remedies for alarms are those of the built-in etcd. Takes the text, which may be NULL. */
 static char *health_add_alarm(const struct health *h, char *text)
 {
 	size_t n;
@@ -58,7 +89,7 @@ static char *health_add_alarm(const struct health *h, char *text)
 	const char *remedy = NULL;
 	char *whole;
 
-	for (size_t i = 0; i < n && !remedy; i++)
+	for (size_t i = 0; h->own && i < n && !remedy; i++)
 		remedy = etcd_care_remedy(members[i].status.errors);
 	if (!remedy)
 		return text;
@@ -72,7 +103,7 @@ static void health_on_judged(void *arg)
 	struct health *h = arg;
 	const struct etcd_dead *dead;
 	size_t n = etcd_health_dead(h->etcd, &dead);
-	char *text = health_add_alarm(h, health_text_of(h, dead, n));
+	char *text = health_add_alarm(h, health_add_faults(h, health_text_of(h, dead, n)));
 
 	if (!text_eq(text, h->text))
 		report_change(h->report, text,
@@ -119,4 +150,9 @@ struct etcd_usage *health_usage(const struct health *h)
 const char *health_etcd(const struct health *h)
 {
 	return h->text;
+}
+
+bool health_has_fault(const struct health *h)
+{
+	return h->has_fault;
 }

@@ -26,34 +26,53 @@
 #include "member/member.h"
 #include "model/db.h"
 #include "model/keys.h"
+#include "status/stop_voters.h"
 
-static bool is_among_dead(const char *name, const struct etcd_dead *dead, size_t n)
+/* How a verdict is shown. Without any leader, a server that answers is not the one to be repaired. */
+static const enum etcd_state states[] = {
+	[SERVER_UNKNOWN] = ETCD_STATE_UNKNOWN,
+	[SERVER_DOWN] = ETCD_STATE_DOWN,
+	[SERVER_FOREIGN] = ETCD_STATE_DOWN,
+	[SERVER_DIVERGED] = ETCD_STATE_DOWN,
+	[SERVER_CUT_OFF] = ETCD_STATE_DOWN,
+	[SERVER_NO_LEADER] = ETCD_STATE_IN_SYNC,
+	[SERVER_BEHIND] = ETCD_STATE_BEHIND,
+	[SERVER_WORKS] = ETCD_STATE_IN_SYNC,
+};
+
+/* Counts one of facts.etcd.voters, and returns its state. */
+static enum etcd_state gather_count_voter(struct gather *g, enum server_state verdict)
 {
-	while (n > 0 && !text_eq(dead[n - 1].name, name))
-		n--;
-	return n > 0;
+	struct etcd_facts *etcd = &g->facts.etcd;
+	enum etcd_state state = states[verdict];
+
+	/* There would be no quorum otherwise. */
+	if (etcd->voters <= 2 && g->facts.quorum && verdict != SERVER_DIVERGED)
+		state = ETCD_STATE_IN_SYNC;
+	etcd->working += state >= ETCD_STATE_BEHIND;
+	etcd->unknown += state == ETCD_STATE_UNKNOWN;
+	return state;
 }
 
-/* Where the list of its members can't be read, each endpoint stands for one. */
+/* Until the list of its members has been read, each endpoint stands for one. */
 static void gather_external(struct gather *g)
 {
-	const struct etcd_health *health = health_table(g->env->parts->health);
 	struct facts *f = &g->facts;
-	const struct etcd_dead *dead;
-	size_t n, n_dead = etcd_health_dead(health, &dead), down = n_dead;
-	const struct etcd_seen *seen = etcd_health_members(health, &n);
+	size_t n;
+	const struct etcd_seen *seen = etcd_health_members(health_table(g->env->parts->health), &n);
 	struct etcd_status client;
 
 	etcd_status(member_etcd(g->member), &client);
 	f->etcd.external = true;
 	f->etcd.voters = (unsigned)(n ? n : client.n);
+	for (size_t i = 0; i < n; i++)
+		f->etcd.voters -= seen[i].listed.learner;
 	for (size_t i = 0; i < n; i++) {
 		if (!seen[i].listed.learner)
-			continue;
-		f->etcd.voters--;
-		down -= down && is_among_dead(seen[i].listed.name, dead, n_dead);
+			gather_count_voter(g, seen[i].verdict.state);
 	}
-	f->etcd.working = f->etcd.voters - MIN((unsigned)down, f->etcd.voters);
+	for (size_t i = 0; !n && i < client.n; i++)
+		gather_count_voter(g, SERVER_UNKNOWN);
 	for (size_t i = 0; i < f->n_members; i++)
 		f->members[i].etcd_role = ETCD_ROLE_EXTERNAL;
 }
@@ -72,41 +91,6 @@ static bool gather_is_dead(const struct etcd_health *health, const struct etcd_r
 	return false;
 }
 
-static bool gather_any_leader(const struct etcd_seen *seen, size_t n)
-{
-	for (size_t i = 0; i < n; i++) {
-		if (seen[i].answers && seen[i].status.leader)
-			return true;
-	}
-	return false;
-}
-
-static enum etcd_state gather_etcd_state(const struct gather *g, const struct etcd_record_member *m)
-{
-	const struct etcd_health *health = health_table(g->env->parts->health);
-	const struct roster_member *host = roster_find(member_roster(g->member), m->host);
-	size_t n, i = 0;
-	const struct etcd_seen *seen = etcd_health_members(health, &n);
-
-	while (i < n && seen[i].listed.id != m->id)
-		i++;
-	/* etcd goes on without its agent, but only a later answer shows that */
-	if (host && !host->is_active && g->facts.quorum &&
-		(i == n || seen[i].answered_at <= host->since))
-		return ETCD_STATE_DOWN;
-	if (i == n)
-		return ETCD_STATE_UNKNOWN;
-	/* it is cut off from the voters that give this member its quorum */
-	if (seen[i].answers && !seen[i].status.leader && gather_any_leader(seen, n))
-		return ETCD_STATE_DOWN;
-	if (seen[i].answers && !seen[i].awaited_at)
-		return ETCD_STATE_UNKNOWN;
-	if (seen[i].answers)
-		return seen[i].in_sync ? ETCD_STATE_IN_SYNC : ETCD_STATE_BEHIND;
-	return seen[i].answered_at || gather_is_dead(health, m) ? ETCD_STATE_DOWN
-								: ETCD_STATE_UNKNOWN;
-}
-
 static void gather_voters(struct gather *g, const struct etcd_members_record *members)
 {
 	struct etcd_facts *etcd = &g->facts.etcd;
@@ -116,21 +100,21 @@ static void gather_voters(struct gather *g, const struct etcd_members_record *me
 	for (size_t i = 0; i < members->n; i++) {
 		const struct etcd_record_member *one = &members->at[i];
 		struct member_facts *m = gather_find(g, one->host);
-		enum etcd_state state = gather_etcd_state(g, one);
+		const struct etcd_seen *seen =
+			etcd_health_find(health_table(g->env->parts->health), one->id);
+		enum server_state verdict = stop_voters_state(g->env->parts, seen);
+		enum etcd_state state =
+			one->learner ? states[verdict] : gather_count_voter(g, verdict);
 
-		/* there would be no quorum otherwise */
-		if (!one->learner && etcd->voters <= 2 && g->facts.quorum)
-			state = ETCD_STATE_IN_SYNC;
+		/* The finding for a learner that is down would say that it does not answer. */
+		if (one->learner && verdict == SERVER_DIVERGED)
+			state = ETCD_STATE_BEHIND;
 		if (m) {
 			m->etcd_role = one->learner ? ETCD_ROLE_LEARNER : ETCD_ROLE_VOTER;
 			m->etcd_state = state;
 			m->etcd_address = gather_keep(
 				g, local_etcd_url_address(*one->client ? one->client : one->peer));
 		}
-		if (one->learner)
-			continue;
-		etcd->working += state >= ETCD_STATE_BEHIND;
-		etcd->unknown += state == ETCD_STATE_UNKNOWN;
 	}
 }
 
@@ -141,7 +125,7 @@ static bool gather_only_offline(const struct gather *g, const struct etcd_member
 	const struct etcd_dead *dead;
 	size_t offline = 0;
 
-	if (g->facts.etcd.alarm)
+	if (g->facts.etcd.alarm || health_has_fault(g->env->parts->health))
 		return false;
 	for (size_t i = 0; i < members->n; i++) {
 		const struct member_facts *m = gather_find(g, members->at[i].host);
@@ -241,7 +225,8 @@ void gather_etcd(struct gather *g)
 
 	etcd->wanted = (unsigned)g->env->rt->conf->etcd.voters;
 	etcd->error = health_etcd(g->env->parts->health);
-	etcd->alarm = gather_alarm(health_table(g->env->parts->health));
+	etcd->alarm = g->env->rt->identity->bundle->own_etcd &&
+		      gather_alarm(health_table(g->env->parts->health));
 	etcd->revoked = revoked >= REVOKED_MANY ? revoked : 0;
 	etcd->clear_secrets = replica_db(replica) ? db_clear_secrets(replica_db(replica)) : 0;
 	gather_invalid(g, replica_db(replica));

@@ -11,6 +11,7 @@
 #include "base/text.h"
 #include "cluster/cluster.h"
 #include "copy/replica.h"
+#include "etcd/health.h"
 #include "failover/executor.h"
 #include "guard/client.h"
 #include "hardware/hardware.h"
@@ -65,6 +66,8 @@ void gather_own(struct gather *g)
 	replica_status(replica, &cache);
 	f->own.disk_error = gather_nonempty(cache.trouble);
 	f->own.confluent = hardware_version(g->env->parts->hardware);
+	f->own.unreached =
+		gather_keep(g, etcd_health_unusable(health_table(g->env->parts->health)));
 	f->own.guard_error = gather_guard_error(g);
 }
 
@@ -211,13 +214,7 @@ void gather_tolerance(struct gather *g)
 		.weakest = outlook->gaps.weakest};
 	unsigned usable = 0;
 
-	stop_voters_gather(g->env->rt, parts, health_table(parts->health), NULL, 0, &s.etcd);
-	/* each endpoint of an external etcd stands for a voter if they can't be listed */
-	if (s.etcd.external && !s.etcd.n) {
-		s.etcd.n = MIN(f->etcd.voters, (unsigned)STOPPING_ETCD_MAX);
-		for (size_t i = f->etcd.working; i < s.etcd.n; i++)
-			s.etcd.at[i].state = STOPPING_DOWN;
-	}
+	stop_voters_gather(g->env->rt, parts, NULL, 0, &s.etcd);
 	for (size_t i = 0; i < f->n_members; i++) {
 		const struct member_facts *m = &f->members[i];
 

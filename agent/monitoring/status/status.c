@@ -299,8 +299,8 @@ void status_answer_links(struct status *s, struct link_stream *stream, const cha
 	struct question *q = xcalloc(1, sizeof(*q));
 
 	q->stream = stream;
-	q->links = links_new(
-		s->env.rt->loop, parts->member, parts->cluster, true, question_on_links, q);
+	q->links = links_ask(s->env.rt->loop, parts->member, parts->cluster, parts->health,
+		question_on_links, q);
 	list_add_tail(&s->questions, &q->link);
 	link_stream_take(stream, &ops, q);
 	if (error && link_stream_send(stream, error, strlen(error)) < 0)

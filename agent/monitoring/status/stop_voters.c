@@ -1,6 +1,7 @@
 #include "config.h"
 #include "status/stop_voters.h"
 
+#include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
 #include <strings.h>
@@ -76,59 +77,46 @@ static const struct roster_member *find_host(
 
 /* ---- states ---- */
 
-static bool is_dead(const struct etcd_health *table, const struct etcd_member *listed)
+enum server_state stop_voters_state(const struct member_parts *parts, const struct etcd_seen *seen)
 {
-	const struct etcd_dead *dead;
-	size_t n = etcd_health_dead(table, &dead);
+	const struct roster_member *host = find_host(parts, &seen->listed);
 
-	for (size_t i = 0; i < n; i++) {
-		if (text_eq(dead[i].name, listed->name))
-			return true;
-	}
-	return !*listed->name;
+	/* etcd goes on without its agent, but only a later answer shows that. */
+	if (host && !host->is_active && member_quorum(parts->member) &&
+		seen->answered_at <= host->since)
+		return SERVER_DOWN;
+	return seen->verdict.state;
 }
 
-static enum stopping_state state_now(const struct member_parts *parts,
-	const struct etcd_health *table, const struct etcd_seen *seen,
-	const struct roster_member *host)
-{
-	const struct cluster *cluster = parts->cluster;
+static const enum stopping_state states[] = {
+	[SERVER_UNKNOWN] = STOPPING_UNKNOWN,
+	[SERVER_DOWN] = STOPPING_DOWN,
+	[SERVER_FOREIGN] = STOPPING_FOREIGN,
+	[SERVER_DIVERGED] = STOPPING_DIVERGED,
+	[SERVER_CUT_OFF] = STOPPING_NO_LEADER,
+	[SERVER_NO_LEADER] = STOPPING_NO_LEADER,
+	[SERVER_BEHIND] = STOPPING_BEHIND,
+	[SERVER_WORKS] = STOPPING_WORKS,
+};
 
-	if (host && !host->is_active)
-		return STOPPING_OFFLINE;
-	if (!cluster)
-		return is_dead(table, &seen->listed) ? STOPPING_DOWN : STOPPING_WORKS;
-	if (!seen->answers)
-		return STOPPING_DOWN;
-	if (!seen->in_sync || !seen->status.leader)
-		return STOPPING_BEHIND;
+/* A server of the built-in etcd that works now is no support if the leader is about to remove or restart it. */
+static void note_orders(const struct cluster *cluster, const struct roster_member *host,
+	struct stopping_etcd_member *m)
+{
 	if (!host)
-		return STOPPING_UNKNOWN;
-	return text_eq(cluster_members(cluster)->restart, host->name) ? STOPPING_RESTARTS
-								      : STOPPING_WORKS;
+		m->state = STOPPING_UNKNOWN;
+	else if (text_eq(cluster_members(cluster)->restart, host->name))
+		m->state = STOPPING_RESTARTS;
 }
 
-/* The last poll may be older than the loss of the server. */
-static enum stopping_state state_last_known(const struct etcd_health *table,
-	const struct etcd_seen *seen, const struct roster_member *host)
-{
-	if (host && !host->is_active && (!seen->answers || seen->answered_at <= host->since))
-		return STOPPING_OFFLINE;
-	if (seen->answers && seen->awaited_at && !seen->in_sync)
-		return STOPPING_BEHIND;
-	return is_dead(table, &seen->listed) || (seen->answered_at && !seen->answers)
-		       ? STOPPING_DOWN
-		       : STOPPING_WORKS;
-}
-
-static void gather(const struct runtime *rt, const struct member_parts *parts,
-	const struct etcd_health *table, bool polled, const char *const *names, size_t n,
-	struct stopping_etcd *ret)
+/* cautious: a doubt counts against a server, as it must for a promise. For a warning only what is known counts. */
+static void gather(const struct runtime *rt, const struct member_parts *parts, bool cautious,
+	const char *const *names, size_t n, struct stopping_etcd *ret)
 {
 	const struct etcd_seen *seen;
 
 	*ret = (struct stopping_etcd){.external = !rt->identity->bundle->own_etcd};
-	seen = etcd_health_members(table, &ret->n);
+	seen = etcd_health_members(health_table(parts->health), &ret->n);
 	for (size_t i = 0; i < ret->n; i++) {
 		const struct roster_member *host = find_host(parts, &seen[i].listed);
 		struct stopping_etcd_member *m = &ret->at[i];
@@ -136,8 +124,15 @@ static void gather(const struct runtime *rt, const struct member_parts *parts,
 
 		snprintf(m->name, sizeof(m->name), "%s", *name ? name : "a new one");
 		m->learner = seen[i].listed.learner;
-		m->state = polled ? state_now(parts, table, &seen[i], host)
-				  : state_last_known(table, &seen[i], host);
+		if (ret->external)
+			snprintf(m->id, sizeof(m->id), "%" PRIx64, seen[i].listed.id);
+		m->state = states[stop_voters_state(parts, &seen[i])];
+		if (host && !host->is_active && (cautious || m->state == STOPPING_DOWN))
+			m->state = STOPPING_OFFLINE;
+		else if (cautious && parts->cluster && m->state == STOPPING_WORKS)
+			note_orders(parts->cluster, host, m);
+		else if (!cautious && m->state == STOPPING_UNKNOWN)
+			m->state = STOPPING_WORKS;
 		for (size_t k = 0; host && k < n; k++)
 			m->stops |= text_eq(names[k], host->name);
 		if (host && !m->stops && orders_stop(parts->orders, host->name))
@@ -146,10 +141,9 @@ static void gather(const struct runtime *rt, const struct member_parts *parts,
 }
 
 void stop_voters_gather(const struct runtime *rt, const struct member_parts *parts,
-	const struct etcd_health *table, const char *const *names, size_t n,
-	struct stopping_etcd *ret)
+	const char *const *names, size_t n, struct stopping_etcd *ret)
 {
-	gather(rt, parts, table, true, names, n, ret);
+	gather(rt, parts, true, names, n, ret);
 }
 
 int stop_voters_check(const struct runtime *rt, const struct member_parts *parts,
@@ -157,7 +151,7 @@ int stop_voters_check(const struct runtime *rt, const struct member_parts *parts
 {
 	struct stopping_etcd etcd;
 
-	gather(rt, parts, health_table(parts->health), false, names, n, &etcd);
+	gather(rt, parts, false, names, n, &etcd);
 	links_read(parts->member, &etcd);
 	return stopping_has_voter(&etcd) ? stopping_check_quorum(&etcd, err) : 0;
 }

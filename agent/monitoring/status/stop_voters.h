@@ -7,17 +7,19 @@
 
 #include <stddef.h>
 
+#include "core/server_verdict.h"
 #include "core/stopping.h"
 
-struct etcd_health;
+struct etcd_seen;
 struct member_parts;
 struct runtime;
 
-/* From the last round of a table. names: the members that are to be stopped. */
+/* Returns the published state of a server, or SERVER_DOWN if its member has gone offline since it last answered. */
+enum server_state stop_voters_state(const struct member_parts *parts, const struct etcd_seen *seen);
+/* From the published verdicts. names: the members that are to be stopped. */
 void stop_voters_gather(const struct runtime *rt, const struct member_parts *parts,
-	const struct etcd_health *table, const char *const *names, size_t n,
-	struct stopping_etcd *ret);
-/* From the agent's own table, at once. -EBUSY: it is known that quorum would be lost without these members. */
+	const char *const *names, size_t n, struct stopping_etcd *ret);
+/* -EBUSY: it is known that quorum would be lost without these members. */
 int stop_voters_check(const struct runtime *rt, const struct member_parts *parts,
 	const char *const *names, size_t n, struct err *err) MUST_CHECK;
 /* What this agent knows about a member. name is not copied. */

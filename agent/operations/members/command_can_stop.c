@@ -6,7 +6,7 @@
  *
  * A script asks right after it has stopped or started another server, so nothing that the agent remembers is recent enough.
  * Unless it is forced, the command first asks the named members for their running jobs (command/jobs.h).
- * It polls etcd's members with a table of its own, and asks the other members (members/readiness.h). Then it scans
+ * It requests new verdicts on etcd's servers (etcd/health.h), and asks the other members (members/readiness.h). Then it scans
  * the nodes as `plan` does, without the members that are to stop and those that are not ready or hold a stop.
  */
 #include "config.h"
@@ -25,7 +25,9 @@
 #include "etcd/health.h"
 #include "failover/executor.h"
 #include "failover/node_scan.h"
+#include "health/health.h"
 #include "identity/identity.h"
+#include "io/loop.h"
 #include "member/member.h"
 #include "member/moving.h"
 #include "member/registry.h"
@@ -35,12 +37,8 @@
 #include "status/stop_voters.h"
 
 #define POLL_LIMIT (8 * USEC_PER_SEC)
-/* A member of an external etcd counts as dead after two rounds without an answer. */
-#define EXTERNAL_ROUNDS 2
-#define EXTERNAL_PAUSE	(20 * USEC_PER_MSEC)
-/* A voter of the built-in etcd has that long to catch up with the first round. */
-#define LAG_ROUNDS 10
-#define LAG_PAUSE  (200 * USEC_PER_MSEC)
+/* Between two rounds, while the verdict on a voter is pending. */
+#define ROUND_PAUSE (200 * USEC_PER_MSEC)
 
 struct can_stop {
 	struct command *cmd;
@@ -52,9 +50,10 @@ struct can_stop {
 	size_t n_others;
 	bool force;	   /* running jobs and errors of the next start are ignored */
 	struct jobs *jobs; /* owns facts.busy */
-	struct etcd_health *table;
-	unsigned rounds; /* that the table still has to complete */
-	bool listed;	 /* the table has polled the built-in etcd */
+	struct etcd_health_request *round;
+	struct loop_timer *next_round;
+	usec_t asked_at;
+	bool judged; /* facts.etcd has the verdicts */
 	struct err unknown, alarm;
 	struct node_scan *scan;
 	struct stopping facts;
@@ -64,7 +63,8 @@ static void can_stop_end_polls(struct can_stop *w)
 {
 	for (size_t i = 0; i < w->n_others; i++)
 		readiness_cancel(&w->others[i]);
-	etcd_health_free(TAKE(w->table));
+	etcd_health_cancel(TAKE(w->round));
+	loop_timer_free(TAKE(w->next_round));
 }
 
 void can_stop_free(struct can_stop *w)
@@ -247,7 +247,7 @@ static void can_stop_take_polls(struct can_stop *w)
 {
 	struct stopping_etcd *etcd = &w->facts.etcd;
 
-	if (w->rounds)
+	if (!w->judged)
 		err_set(&w->unknown, 0, "etcd's voters have not answered in time");
 	can_stop_end_polls(w);
 	for (size_t i = 0; i < w->n_others; i++)
@@ -255,25 +255,9 @@ static void can_stop_take_polls(struct can_stop *w)
 	for (size_t i = 0; i < w->n_others; i++) {
 		if (stopping_is_cut_off(etcd, w->others[i].unreached))
 			err_set(&w->others[i].not_ready, 0, "it does not reach etcd on %.200s",
-				w->others[i].unreached);
+				etcd->external ? "any server that works" : w->others[i].unreached);
 		if (*w->others[i].not_ready.text)
 			w->without[w->n_without++] = w->others[i].name;
-	}
-}
-
-static void can_stop_take_table(struct can_stop *w)
-{
-	size_t n;
-	const struct etcd_seen *seen = etcd_health_members(w->table, &n);
-
-	stop_voters_gather(w->cmd->env->rt, w->cmd->env->parts, w->table, w->without, w->n_named,
-		&w->facts.etcd);
-	for (size_t i = 0; i < n; i++) {
-		if (seen[i].answers && !seen[i].caught_up &&
-			w->facts.etcd.at[i].state == STOPPING_WORKS)
-			w->facts.etcd.at[i].state = STOPPING_BEHIND;
-		if (etcd_care_remedy(seen[i].status.errors))
-			err_set(&w->alarm, 0, "etcd has an alarm (%s)", seen[i].status.errors);
 	}
 }
 
@@ -281,13 +265,8 @@ static void can_stop_polled(struct command *cmd, bool late)
 {
 	struct can_stop *w = cmd->decision;
 	struct node_scan_options options = {.without = w->without, .at_once = true};
-	bool pending = w->rounds > 0;
+	bool pending = !w->judged;
 
-	/* the table would go on polling while a member is awaited */
-	if (w->table && !pending) {
-		can_stop_take_table(w);
-		etcd_health_free(TAKE(w->table));
-	}
 	for (size_t i = 0; i < w->n_others; i++)
 		pending |= w->others[i].stream || w->others[i].links;
 	if (pending && !late)
@@ -311,38 +290,36 @@ static void can_stop_on_answer(void *arg)
 	command_later(w->cmd, can_stop_step);
 }
 
-static bool can_stop_awaits_voter(const struct can_stop *w)
+static void can_stop_on_round(const char *why, void *arg)
 {
+	struct can_stop *w = arg;
+	const struct command_env *env = w->cmd->env;
 	size_t n;
-	const struct etcd_seen *seen = etcd_health_members(w->table, &n);
+	const struct etcd_seen *seen = etcd_health_members(health_table(env->parts->health), &n);
 
-	for (size_t i = 0; i < n; i++) {
-		if (seen[i].answers && !seen[i].caught_up && !seen[i].listed.learner)
-			return true;
-	}
-	return false;
-}
-
-static void can_stop_on_round(void *arg)
-{
-	struct can_stop *w = arg;
-	bool builtin = w->cmd->env->rt->identity->bundle->own_etcd;
-
-	if (!w->rounds || (builtin && !w->listed))
-		return;
-	w->rounds = builtin && !can_stop_awaits_voter(w) ? 0 : w->rounds - 1;
-	if (!w->rounds)
-		can_stop_on_answer(w);
-}
-
-static void can_stop_on_builtin_polled(const char *why, void *arg)
-{
-	struct can_stop *w = arg;
-
+	w->round = NULL;
 	if (*why)
 		err_set(&w->unknown, 0, "%s", why);
-	w->listed = true;
-	can_stop_on_round(w);
+	for (size_t i = 0; i < n && !*why; i++) {
+		if (!seen[i].listed.learner &&
+			server_verdict_is_pending(&seen[i].verdict, w->asked_at)) {
+			loop_timer_after(w->next_round, ROUND_PAUSE);
+			return;
+		}
+		if (seen[i].answers && etcd_care_remedy(seen[i].status.errors))
+			err_set(&w->alarm, 0, "etcd has an alarm (%s)", seen[i].status.errors);
+	}
+	stop_voters_gather(env->rt, env->parts, w->without, w->n_named, &w->facts.etcd);
+	w->judged = true;
+	can_stop_on_answer(w);
+}
+
+static void can_stop_request_round(void *arg)
+{
+	struct can_stop *w = arg;
+
+	w->round = etcd_health_request(
+		health_table(w->cmd->env->parts->health), ETCD_ROUND_LISTED, can_stop_on_round, w);
 }
 
 static void can_stop_poll(struct can_stop *w)
@@ -351,14 +328,10 @@ static void can_stop_poll(struct can_stop *w)
 	const struct roster_member *active[ROSTER_MAX];
 	unsigned n = roster_list(
 		member_roster(env->parts->member), ROSTER_ACTIVE, NULL, active, ROSTER_MAX);
-	struct etcd_health_config config = {
-		.own = env->rt->identity->bundle->own_etcd, .judged = can_stop_on_round, .arg = w};
 
-	config.period = config.again = config.own ? LAG_PAUSE : EXTERNAL_PAUSE;
-	w->table = etcd_health_new(member_etcd(env->parts->member), &config);
-	w->rounds = config.own ? LAG_ROUNDS : EXTERNAL_ROUNDS;
-	if (config.own)
-		etcd_health_poll(w->table, can_stop_on_builtin_polled, w);
+	w->asked_at = loop_now(env->rt->loop);
+	w->next_round = loop_timer_new(env->rt->loop, "can stop", can_stop_request_round, w);
+	can_stop_request_round(w);
 	w->others = xcalloc(n + 1, sizeof(*w->others));
 	for (unsigned i = 0; i < MIN(n, ROSTER_MAX); i++) {
 		struct readiness *r = &w->others[w->n_others];

@@ -72,8 +72,8 @@ void readiness_ask(struct readiness *r, const struct runtime *rt, const struct m
 	if (text_eq(r->name, member_name(parts->member))) {
 		if (readiness_check(rt, parts, &r->not_ready) == 0 && error)
 			err_set(&r->error, 0, "%s", error);
-		r->links = links_new(
-			rt->loop, parts->member, parts->cluster, true, readiness_on_links, r);
+		r->links = links_ask(rt->loop, parts->member, parts->cluster, parts->health,
+			readiness_on_links, r);
 		return;
 	}
 	json_set_str(subject, "service", SERVICE_READY);

@@ -15,6 +15,7 @@ agent_libagent_a_SOURCES += \
 	%D%/guard.c %D%/guard.h \
 	%D%/health.c %D%/health.h \
 	%D%/hedge.c %D%/hedge.h \
+	%D%/probe.c %D%/probe.h \
 	%D%/session.c \
 	%D%/snapshot.c \
 	%D%/sync.c %D%/sync.h \

@@ -1,13 +1,15 @@
 #include "config.h"
 #include "etcd/health.h"
 
-#include <errno.h>
+#include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
 
 #include "base/mem.h"
 #include "base/text.h"
+#include "core/stopping.h"
 #include "etcd/client_private.h"
+#include "etcd/probe.h"
 #include "io/loop.h"
 #include "wire/json.h"
 
@@ -19,13 +21,16 @@
 /* An address that is polled. Endpoints come first, in their order. */
 struct address {
 	struct etcd_health *health;
-	struct endpoint *endpoint; /* NULL: it is none */
 	char *url;
-	struct http_request *request;	/* for the version */
-	struct etcd_cluster_call *call; /* for the status */
-	unsigned failures;		/* in a row, and at least `again` apart */
-	usec_t failed_at;		/* of the last one that was counted */
-	char *why;			/* of the last one */
+	struct etcd_probe *probe;
+	bool pending;
+	struct etcd_probe_result result;
+	usec_t result_at;
+	unsigned failures; /* in a row, and at least `again` apart */
+	usec_t failed_at;  /* of the last one that was counted */
+	/* The servers of this cluster that have answered here. A load balancer leads to several. */
+	uint64_t ids[ETCD_MEMBERS_MAX];
+	size_t n_ids;
 };
 
 /* A member of etcd's list. */
@@ -37,13 +42,25 @@ struct listed {
 	usec_t since; /* when it was listed first */
 };
 
+struct etcd_health_request {
+	struct list link;
+	enum etcd_round kind;
+	etcd_health_fn *done;
+	void *arg;
+};
+
+enum phase { PHASE_IDLE, PHASE_LISTING, PHASE_PROBING };
+
 struct etcd_health {
 	struct etcd *etcd;
 	struct etcd_health_config config;
 	struct loop_timer *timer;
-	bool asking;	 /* a round is under way */
-	usec_t asked_at; /* when the last one began */
-	struct http_request *listing;
+	enum phase phase;
+	usec_t asked_at;	      /* when the last round began to probe */
+	bool requested;		      /* this round is no regular one */
+	bool repeat;		      /* the next round follows this one at once */
+	struct list queued, served;   /* requests for the next round, and for this one */
+	struct http_request *listing; /* of an external etcd */
 	struct address *addresses[ADDRESSES_MAX];
 	size_t n;
 	size_t n_endpoints;
@@ -51,31 +68,22 @@ struct etcd_health {
 	struct listed members[ETCD_MEMBERS_MAX];
 	struct etcd_seen seen[ETCD_MEMBERS_MAX];
 	size_t n_members;
-	/* etcd_health_poll() */
-	struct etcd_cluster_call *list;
+	struct etcd_cluster_call *list; /* of the built-in etcd */
+	struct err list_error;
 	uint64_t cluster_id;
-	etcd_health_fn *done;
-	void *arg;
 	struct etcd_dead dead[ETCD_ENDPOINTS_MAX + ETCD_MEMBERS_MAX];
 	size_t n_dead;
 };
 
-#define PERIOD	     (15 * USEC_PER_SEC)
-#define AGAIN	     (3 * USEC_PER_SEC)
-#define TIMEOUT	     (3 * USEC_PER_SEC)
-#define POLL_TIMEOUT (2 * USEC_PER_SEC) /* the leader waits for it */
-#define URL_MAX	     256
-#define NEAR	     1000		/* entries of etcd's log that a member in sync may lack */
-#define LAG_MAX	     (5 * USEC_PER_SEC) /* for how long it may lack one */
+#define PERIOD		(15 * USEC_PER_SEC)
+#define AGAIN		(3 * USEC_PER_SEC)
+#define TIMEOUT		(3 * USEC_PER_SEC)
+#define REQUEST_TIMEOUT (2 * USEC_PER_SEC)
+#define URGENT_TIMEOUT	(1500 * USEC_PER_MSEC)
+#define START_MAX	(3 * 60 * USEC_PER_SEC) /* of a new member of the built-in etcd */
+#define URL_MAX		256
 
-/* ---- judging ---- */
-
-/*
- * Which rows of the table count as dead. A member of an external etcd may be an endpoint under an address that its list does
- * not have.
- */
-
-#define START_MAX (3 * 60 * USEC_PER_SEC) /* of a new member of the built-in etcd */
+/* ---- from addresses to servers ---- */
 
 static bool etcd_health_has_address(const struct listed *m, const struct address *a)
 {
@@ -86,56 +94,83 @@ static bool etcd_health_has_address(const struct listed *m, const struct address
 	return false;
 }
 
-static bool address_answers(const struct address *a)
+static bool address_has_led_to(const struct address *a, uint64_t id)
 {
-	return a->failures < FAILURES_MIN;
-}
-
-/* True if the endpoint is that member: its address is listed there, or its answers have that id. */
-static bool endpoint_is_member(const struct etcd_health *h, size_t endpoint, const struct listed *m)
-{
-	return etcd_health_has_address(m, h->addresses[endpoint]) ||
-	       (m->seen->listed.id &&
-		       h->addresses[endpoint]->endpoint->header.member_id == m->seen->listed.id);
-}
-
-/* True if the endpoint may be any member: no list has its address, and no answer has shown its
- * id. */
-static bool endpoint_may_be_any(const struct etcd_health *h, size_t endpoint)
-{
-	if (h->addresses[endpoint]->endpoint->header.member_id)
-		return false;
-	for (size_t i = 0; i < h->n_members; i++) {
-		if (etcd_health_has_address(&h->members[i], h->addresses[endpoint]))
-			return false;
+	for (size_t i = 0; i < a->n_ids; i++) {
+		if (a->ids[i] == id)
+			return true;
 	}
-	return true;
+	return false;
 }
 
-static bool member_is_silent(const struct listed *m)
+/* A server of an external etcd may be an endpoint under an address that the list does not have. */
+static bool address_is_of(const struct address *a, const struct listed *m)
 {
-	for (size_t i = 0; i < m->n; i++) {
-		if (address_answers(m->at[i]))
-			return false;
-	}
-	return !m->unknown;
+	return etcd_health_has_address(m, a) ||
+	       (!a->health->config.own && a->n_ids == 1 && a->ids[0] == m->seen->listed.id);
 }
 
-/* If that depends on which member an endpoint is, the endpoint is asked, and the next round
- * decides. */
-static bool member_is_dead(const struct etcd_health *h, const struct listed *m)
+static bool address_shows_cluster(const struct address *a)
 {
-	bool dead = member_is_silent(m);
-
-	for (size_t i = 0; i < h->n_endpoints && dead; i++) {
-		if (!address_answers(h->addresses[i]))
-			continue;
-		if (endpoint_may_be_any(h, i))
-			etcd_session_wait(h->addresses[i]->endpoint, NULL);
-		dead = !endpoint_may_be_any(h, i) && !endpoint_is_member(h, i, m);
-	}
-	return dead;
+	return a->result.sample.id &&
+	       a->result.sample.cluster_id == a->health->etcd->guard.cluster_id;
 }
+
+/* How much the result of an address says about a server. */
+enum evidence { EVIDENCE_NONE, EVIDENCE_SILENCE, EVIDENCE_ANSWER, EVIDENCE_ID, EVIDENCE_READ };
+
+static enum evidence address_evidence(const struct address *a, const struct listed *m)
+{
+	const struct server_sample *s = &a->result.sample;
+
+	if (!a->health->config.own && address_shows_cluster(a)) {
+		if (s->id != m->seen->listed.id)
+			return EVIDENCE_NONE;
+		return s->read == SERVER_READ_SERVED ? EVIDENCE_READ : EVIDENCE_ID;
+	}
+	if (s->reply == SERVER_NOT_ASKED || !address_is_of(a, m))
+		return EVIDENCE_NONE;
+	return s->reply == SERVER_SILENT ? EVIDENCE_SILENCE : EVIDENCE_ANSWER;
+}
+
+/* Returns the address that says most about the server, or NULL. */
+static const struct address *member_source(const struct etcd_health *h, const struct listed *m)
+{
+	const struct address *best = NULL;
+	enum evidence most = EVIDENCE_NONE;
+
+	for (size_t i = 0; i < h->n; i++) {
+		enum evidence evidence = address_evidence(h->addresses[i], m);
+
+		if (evidence > most) {
+			most = evidence;
+			best = h->addresses[i];
+		}
+	}
+	return best;
+}
+
+static struct server_sample member_sample(const struct etcd_health *h, const struct listed *m)
+{
+	const struct address *source = member_source(h, m);
+	struct server_sample sample = {0};
+
+	if (source)
+		sample = source->result.sample;
+	else if (!m->n && !m->unknown)
+		sample.reply = SERVER_SILENT;
+	sample.listed_id = m->seen->listed.id;
+	sample.learner = m->seen->listed.learner;
+	for (size_t i = 0; i < h->n_endpoints; i++) {
+		const struct address *a = h->addresses[i];
+
+		if (address_shows_cluster(a) && address_has_led_to(a, sample.listed_id))
+			sample.usable |= a->result.sample.usable;
+	}
+	return sample;
+}
+
+/* ---- the report of the dead ---- */
 
 /* True: this is how members of the built-in etcd begin. */
 static bool member_is_new(const struct etcd_health *h, const struct listed *m)
@@ -165,106 +200,69 @@ static void health_add_dead(
 /* Reports a dead member. True: it is one of the endpoints. */
 static bool health_report_member(struct etcd_health *h, const struct listed *m, bool reported[])
 {
+	const struct address *source = member_source(h, m);
 	bool found = false;
 
-	health_add_dead(h, m->seen->listed.name, m->n ? m->at[0]->url : "",
-		m->n ? m->at[0]->why : "it was added and has not started yet");
+	health_add_dead(h, m->seen->listed.name, source ? source->url : "",
+		source ? source->result.error.text : "it was added and has not started yet");
 	for (size_t i = 0; i < h->n_endpoints; i++) {
-		found |= endpoint_is_member(h, i, m);
-		reported[i] |= endpoint_is_member(h, i, m);
+		if (address_is_of(h->addresses[i], m))
+			found = reported[i] = true;
 	}
 	return found;
 }
 
-/* Fills `dead`. */
-static void etcd_health_judge(struct etcd_health *h)
+static void health_report_dead(struct etcd_health *h)
 {
 	bool reported[ETCD_ENDPOINTS_MAX] = {false};
 	size_t elsewhere = 0; /* dead members that may be endpoints under other addresses */
 
 	etcd_health_forget_dead(h);
 	for (size_t i = 0; i < h->n_members; i++) {
-		if (!member_is_new(h, &h->members[i]) && member_is_dead(h, &h->members[i]))
+		const struct server_verdict *v = &h->seen[i].verdict;
+
+		if (v->state == SERVER_DOWN && v->lasting && !member_is_new(h, &h->members[i]))
 			elsewhere += !health_report_member(h, &h->members[i], reported);
 	}
 	for (size_t i = 0; i < h->n_endpoints; i++) {
 		const struct address *a = h->addresses[i];
 
-		if (address_answers(a) || reported[i])
+		if (a->failures < FAILURES_MIN || reported[i])
 			continue;
-		if (endpoint_may_be_any(h, i) && elsewhere > 0)
+		if (!a->n_ids && elsewhere > 0)
 			elsewhere--;
 		else
-			health_add_dead(h, "", a->url, a->why);
+			health_add_dead(h, "", a->url, a->result.error.text);
 	}
 }
 
-/* ---- answers ---- */
+/* ---- the end of a round ---- */
 
-/* True: a member that answers lacks entries. */
-static bool health_note_sync(struct etcd_health *h)
+static void seen_update(struct etcd_seen *seen, const struct address *source, usec_t now)
 {
-	usec_t now = loop_now(h->etcd->loop);
-	uint64_t newest = 0;
-	bool lacking = false;
+	enum server_state state = seen->verdict.state;
+	bool answered = seen->answers, well;
 
-	for (size_t i = 0; i < h->n_members; i++)
-		newest = MAX(newest, h->seen[i].answers ? h->seen[i].status.raft_index : 0);
-	for (size_t i = 0; i < h->n_members; i++) {
-		struct etcd_seen *seen = &h->seen[i];
-		uint64_t applied = seen->status.raft_applied;
-		bool arrived = applied >= (seen->awaited_at ? MIN(seen->awaited, newest) : newest);
-
-		if (seen->answers && (arrived || !seen->awaited_at)) {
-			seen->caught_up |= arrived;
-			seen->awaited = newest;
-			seen->awaited_at = now;
-		}
-		lacking |= seen->answers && applied < newest;
-		seen->in_sync = seen->answers && applied + NEAR >= newest &&
-				now - seen->awaited_at < LAG_MAX;
-		if (seen->in_sync)
-			seen->well_at = now;
-	}
-	return lacking;
-}
-
-/* Ends the round if all addresses have answered or failed. */
-static void health_end_round(struct etcd_health *h)
-{
-	usec_t pause = h->config.period;
-	bool soon = false;
-
-	for (size_t i = 0; i < h->n; i++) {
-		if (h->addresses[i]->request || h->addresses[i]->call)
-			return;
-	}
-	h->asking = false;
-	if (!h->config.own && h->changes != h->etcd->changes) {
-		loop_timer_after(h->timer, 0);
+	seen->answers = source && state != SERVER_DOWN && state != SERVER_FOREIGN;
+	if (!seen->answers)
 		return;
-	}
-	/* addresses that failed for the first time are soon asked again, and so are endpoints whose
-	 * id was requested */
-	for (size_t i = 0; i < h->n; i++)
-		soon |= h->addresses[i]->failures > 0 && h->addresses[i]->failures <= FAILURES_MIN;
-	if (health_note_sync(h))
-		pause = usec_min(pause, LAG_MAX);
-	loop_timer_after(h->timer, soon ? h->config.again : pause);
-	etcd_health_judge(h);
-	h->config.judged(h->config.arg);
-	if (h->done && !h->list)
-		TAKE(h->done)("", h->arg);
+	if (!answered)
+		seen->answers_since = source->result_at;
+	/* A voter with other data is never replaced automatically, because its data may be the right ones. */
+	if (state == SERVER_DIVERGED)
+		well = !seen->listed.learner;
+	else
+		well = state == SERVER_WORKS || state == SERVER_NO_LEADER ||
+		       source->result.status.raft_applied > seen->status.raft_applied;
+	if (well)
+		seen->well_at = now;
+	seen->status = source->result.status;
+	seen->answered_at = source->result_at;
 }
 
-/* why NULL: it has answered. The leader's rounds may follow each other within milliseconds. */
-static void address_count(struct address *a, const char *why)
+static void address_count_failures(struct address *a, usec_t now)
 {
-	usec_t now = loop_now(a->health->etcd->loop);
-
-	free(a->why);
-	a->why = why ? xstrdup(why) : NULL;
-	if (!why) {
+	if (a->result.sample.reply != SERVER_SILENT) {
 		a->failures = 0;
 	} else if (!a->failures || now - a->failed_at >= a->health->config.again) {
 		a->failures++;
@@ -272,98 +270,128 @@ static void address_count(struct address *a, const char *why)
 	}
 }
 
-/* status NULL: it has not answered. */
-static void seen_update(struct etcd_seen *seen, const struct etcd_member_status *status, usec_t now)
+static void health_publish(struct etcd_health *h)
 {
-	if (status && !seen->answers)
-		seen->answers_since = now;
-	seen->answers = status;
-	if (!status)
-		return;
-	if (status->raft_applied > seen->status.raft_applied)
-		seen->well_at = now;
-	seen->status = *status;
-	seen->answered_at = now;
-}
+	struct server_sample samples[ETCD_MEMBERS_MAX] = {0};
+	struct server_verdict verdicts[ETCD_MEMBERS_MAX] = {0};
+	const struct server_round round = {
+		.began = h->asked_at,
+		.ended = loop_now(h->etcd->loop),
+		.confirm_after = h->config.again,
+		.cluster_id = h->etcd->guard.cluster_id,
+		.samples = samples,
+		.n = h->n_members,
+	};
 
-static void health_on_status(const struct etcd_cluster_result *result, void *arg)
-{
-	struct address *a = arg;
-	struct etcd_health *h = a->health;
-	const struct etcd_member_status *status = result->status;
-	usec_t now = loop_now(h->etcd->loop);
-
-	a->call = NULL;
-	address_count(a, result->outcome == ETCD_OK ? NULL : result->text);
-	for (size_t i = 0; i < h->n_members; i++) {
-		/* another member may have taken over the address of one that is gone */
-		bool same = status && status->id == h->seen[i].listed.id;
-
-		if (etcd_health_has_address(&h->members[i], a))
-			seen_update(&h->seen[i], same ? status : NULL, now);
+	for (size_t i = 0; i < round.n; i++) {
+		samples[i] = member_sample(h, &h->members[i]);
+		verdicts[i] = h->seen[i].verdict;
 	}
-	health_end_round(h);
+	server_verdicts_update(&round, verdicts);
+	for (size_t i = 0; i < round.n; i++) {
+		h->seen[i].verdict = verdicts[i];
+		seen_update(&h->seen[i], member_source(h, &h->members[i]), round.ended);
+	}
+	for (size_t i = 0; i < h->n; i++)
+		address_count_failures(h->addresses[i], round.ended);
+	health_report_dead(h);
 }
 
-/* True if a server answers, or if that cannot be judged from here. An endpoint must be usable from
- * this host. */
-static bool health_is_good(const struct address *a, const struct http_response *response)
+/* A new fault is soon confirmed or withdrawn, and a server that lags is followed closely. */
+static usec_t health_pause(const struct etcd_health *h)
 {
-	return response->rc == 0 ||
-	       (!a->endpoint && (response->rc == -EPROTO || response->rc == -ENOENT));
+	usec_t pause = h->config.period;
+
+	if (h->repeat || !list_empty(&h->queued))
+		return 0;
+	for (size_t i = 0; i < h->n; i++) {
+		if (h->addresses[i]->failures > 0 && h->addresses[i]->failures <= FAILURES_MIN)
+			return h->config.again;
+	}
+	for (size_t i = 0; i < h->n_members; i++) {
+		const struct server_verdict *v = &h->seen[i].verdict;
+		bool faulty = v->state != SERVER_WORKS;
+
+		if (faulty && !v->lasting)
+			return h->config.again;
+		if ((faulty && h->seen[i].answers) || server_verdict_is_pending(v, h->asked_at))
+			pause = usec_min(pause, SERVER_LAG_MAX);
+	}
+	return pause;
 }
 
-static void health_on_answer(const struct http_response *response, void *arg)
+/* Ends the round if all addresses have answered or failed. */
+static void health_end_round(struct etcd_health *h)
+{
+	struct etcd_health_request *first;
+
+	for (size_t i = 0; i < h->n; i++) {
+		if (h->addresses[i]->pending)
+			return;
+	}
+	h->phase = PHASE_IDLE;
+	if (!h->config.own && h->changes != h->etcd->changes) {
+		loop_timer_after(h->timer, 0);
+		return;
+	}
+	health_publish(h);
+	loop_timer_after(h->timer, health_pause(h));
+	h->config.judged(h->config.arg);
+	while ((first = list_first(&h->served, struct etcd_health_request, link))) {
+		const struct etcd_health_request request = *first;
+
+		etcd_health_cancel(first);
+		request.done(
+			request.kind == ETCD_ROUND_LISTED ? h->list_error.text : "", request.arg);
+	}
+}
+
+/* ---- probing ---- */
+
+static void health_on_probed(const struct etcd_probe_result *result, void *arg)
 {
 	struct address *a = arg;
 
-	a->request = NULL;
-	address_count(a, health_is_good(a, response) ? NULL : response->why);
+	a->pending = false;
+	a->result = *result;
+	a->result_at = loop_now(a->health->etcd->loop);
+	if (address_shows_cluster(a) && !address_has_led_to(a, result->sample.id)) {
+		if (a->n_ids == ARRAY_SIZE(a->ids))
+			a->n_ids = 0;
+		a->ids[a->n_ids++] = result->sample.id;
+	}
 	health_end_round(a->health);
 }
 
-/* ---- asking ---- */
-
-static void health_ask_version(struct address *a)
+static bool has_request(struct list *requests, enum etcd_round kind)
 {
-	const struct etcd *etcd = a->health->etcd;
-	const struct http_tls tls = {.ca = etcd->ca,
-		.certificate = etcd->certificate,
-		.key = etcd->key,
-		.allow_tls12 = etcd->builtin};
-	CLEANUP(freep) char *url = xasprintf("%s/version", a->url);
-	const struct http_options options = {
-		.url = url,
-		.timeout = TIMEOUT,
-		.connect_timeout = TIMEOUT,
-		.max_body = ETCD_SMALL_ANSWER,
-		.pool = ETCD_SESSION_POOL,
-		.tls = &tls,
-		.on_done = health_on_answer,
-		.arg = a,
-	};
-	struct err err = {""};
+	struct etcd_health_request *request;
 
-	if (http_send(&a->request, etcd->http, &options, &err) < 0)
-		address_count(a, err.text);
+	list_foreach (request, requests, link) {
+		if (request->kind == kind)
+			return true;
+	}
+	return false;
 }
 
-/* Answers that are still expected would be older than the round. */
-static void health_ask_all(struct etcd_health *h, usec_t timeout)
+static usec_t health_timeout(struct etcd_health *h)
 {
-	h->asking = true;
+	if (has_request(&h->served, ETCD_ROUND_URGENT))
+		return URGENT_TIMEOUT;
+	return list_empty(&h->served) ? TIMEOUT : REQUEST_TIMEOUT;
+}
+
+static void health_probe_all(struct etcd_health *h)
+{
+	enum etcd_probe_kind listed = h->config.own ? ETCD_PROBE_BUILTIN : ETCD_PROBE_LISTED;
+
+	h->phase = PHASE_PROBING;
+	h->repeat = false;
 	h->asked_at = loop_now(h->etcd->loop);
 	for (size_t i = 0; i < h->n; i++) {
-		struct address *a = h->addresses[i];
-		const struct etcd_cluster_request request = {
-			.kind = ETCD_CLUSTER_STATUS, .at = a->url, .timeout = timeout};
-
-		http_cancel(TAKE(a->request));
-		etcd_cluster_cancel(TAKE(a->call));
-		if (h->config.own)
-			a->call = etcd_cluster_ask(h->etcd, &request, health_on_status, a);
-		else
-			health_ask_version(a);
+		h->addresses[i]->pending = true;
+		etcd_probe_start(h->addresses[i]->probe,
+			i < h->n_endpoints ? ETCD_PROBE_ENDPOINT : listed, health_timeout(h));
 	}
 	health_end_round(h);
 }
@@ -382,16 +410,15 @@ static struct address *health_find_address(struct etcd_health *h, const char *ur
 	a = xcalloc(1, sizeof(*a));
 	a->health = h;
 	a->url = xstrdup(url);
+	a->probe = etcd_probe_new(h->etcd, url, health_on_probed, a);
 	h->addresses[h->n++] = a;
 	return a;
 }
 
 static void address_free(struct address *a)
 {
-	http_cancel(a->request);
-	etcd_cluster_cancel(a->call);
+	etcd_probe_free(a->probe);
 	free(a->url);
-	free(a->why);
 	free(a);
 }
 
@@ -482,7 +509,7 @@ void etcd_health_take_list(struct etcd_health *h, const struct etcd_member *memb
 	size_t n_before = h->n;
 	bool added;
 
-	if (h->done && !h->list)
+	if (h->phase == PHASE_PROBING && has_request(&h->served, ETCD_ROUND_LISTED))
 		return;
 	health_take_members(h, members, n);
 	for (size_t i = 0; i < n; i++) {
@@ -491,53 +518,36 @@ void etcd_health_take_list(struct etcd_health *h, const struct etcd_member *memb
 	}
 	added = h->n > n_before;
 	health_remove_unused(h);
-	/* the round may have waited only for an address that is gone */
-	if (h->asking)
-		health_end_round(h);
 	if (added)
+		etcd_health_refresh(h);
+	/* The round may have waited only for an address that is gone. */
+	if (h->phase == PHASE_PROBING)
 		loop_timer_after(h->timer, 0);
-}
-
-void etcd_health_refresh(struct etcd_health *h)
-{
-	loop_timer_after(h->timer, 0);
 }
 
 static void health_on_listed(const struct etcd_cluster_result *result, void *arg)
 {
 	struct etcd_health *h = arg;
-	etcd_health_fn *done = TAKE(h->done);
 
 	h->list = NULL;
-	if (result->outcome != ETCD_OK) {
-		done(result->text, h->arg);
-		return;
+	err_set(&h->list_error, 0, "%s", result->text);
+	if (result->outcome == ETCD_OK) {
+		h->cluster_id = result->cluster_id;
+		etcd_health_take_list(h, result->members, result->n);
 	}
-	h->cluster_id = result->cluster_id;
-	etcd_health_take_list(h, result->members, result->n);
-	h->done = done;
-	health_ask_all(h, POLL_TIMEOUT);
+	health_probe_all(h);
 }
 
-void etcd_health_poll(struct etcd_health *h, etcd_health_fn *done, void *arg)
+/* False: this round reads no list. */
+static bool health_list_builtin(struct etcd_health *h)
 {
 	static const struct etcd_cluster_request request = {.kind = ETCD_CLUSTER_LIST};
 
-	etcd_health_cancel(h);
-	h->done = done;
-	h->arg = arg;
-	h->list = etcd_cluster_ask(h->etcd, &request, health_on_listed, h);
-}
-
-void etcd_health_cancel(struct etcd_health *h)
-{
-	etcd_cluster_cancel(TAKE(h->list));
-	h->done = NULL;
-}
-
-bool etcd_health_busy(const struct etcd_health *h)
-{
-	return h->done;
+	if (has_request(&h->served, ETCD_ROUND_URGENT))
+		err_set(&h->list_error, 0, "there was no time to list etcd's members");
+	else if (has_request(&h->served, ETCD_ROUND_LISTED))
+		h->list = etcd_cluster_ask(h->etcd, &request, health_on_listed, h);
+	return h->list != NULL;
 }
 
 void etcd_health_reset_times(struct etcd_health *h)
@@ -584,38 +594,41 @@ static void health_on_list(const struct http_response *response, void *arg)
 {
 	struct etcd_health *h = arg;
 	CLEANUP(json_freep) json *answer = NULL;
+	uint64_t cluster_id;
 
 	h->listing = NULL;
+	/* A server that was reinstalled lists only itself. */
 	if (response->rc == 0 && response->status == 200 &&
 		json_parse(response->body, response->len, &answer, NULL) == 0 &&
+		json_u64(answer, "header/cluster_id", &cluster_id, NULL) == 0 &&
+		cluster_id == h->etcd->guard.cluster_id &&
 		json_count(json_at(answer, "members")) > 0)
 		health_read_list(h, json_at(answer, "members"));
-	health_ask_all(h, TIMEOUT);
+	health_probe_all(h);
 }
 
-static bool health_list(struct etcd_health *h)
+/* False: this round reads no list. */
+static bool health_list_external(struct etcd_health *h)
 {
 	struct endpoint *endpoint = h->etcd->endpoints[h->etcd->current];
 	const struct etcd_http what = {
 		.path = "/cluster/member/list",
 		.body = "{}",
 		.body_len = strlen("{}"),
-		.timeout = TIMEOUT,
+		.timeout = health_timeout(h),
 		.max_body = ETCD_SMALL_ANSWER,
 		.pool = ETCD_SESSION_POOL,
 		.on_done = health_on_list,
 		.arg = h,
 	};
 
-	return etcd_session_ready(endpoint) &&
+	return etcd_session_was_ready(endpoint) &&
 	       etcd_http_send(&h->listing, endpoint, &what, NULL) == 0;
 }
 
 /* The endpoints' addresses come first, in their order. */
 static void health_take_endpoints(struct etcd_health *h)
 {
-	for (size_t i = 0; i < h->n; i++)
-		h->addresses[i]->endpoint = NULL;
 	h->n_endpoints = h->etcd->n;
 	h->changes = h->etcd->changes;
 	for (size_t i = 0; i < h->n_endpoints; i++) {
@@ -626,22 +639,71 @@ static void health_take_endpoints(struct etcd_health *h)
 			at++;
 		h->addresses[at] = h->addresses[i];
 		h->addresses[i] = a;
-		a->endpoint = h->etcd->endpoints[i];
 	}
 	health_remove_unused(h);
+}
+
+/* ---- the beginning of a round ---- */
+
+/* Abandons the round that is under way. Its requests get the new one. */
+static void health_begin_round(struct etcd_health *h)
+{
+	struct etcd_health_request *request;
+	bool lists;
+
+	http_cancel(TAKE(h->listing));
+	etcd_cluster_cancel(TAKE(h->list));
+	for (size_t i = 0; i < h->n; i++)
+		etcd_probe_cancel(h->addresses[i]->probe);
+	while ((request = list_first(&h->queued, struct etcd_health_request, link))) {
+		list_del(&request->link);
+		list_add_tail(&h->served, &request->link);
+	}
+	h->phase = PHASE_LISTING;
+	h->requested = !list_empty(&h->served);
+	if (!h->config.own && h->changes != h->etcd->changes)
+		health_take_endpoints(h);
+	lists = h->config.own ? health_list_builtin(h) : health_list_external(h);
+	if (!lists)
+		health_probe_all(h);
 }
 
 static void health_on_timer(void *arg)
 {
 	struct etcd_health *h = arg;
+	/* A requested round runs to its end, or frequent requests would keep any from ending. */
+	bool yields =
+		h->requested ? has_request(&h->queued, ETCD_ROUND_URGENT) : !list_empty(&h->queued);
 
-	/* the end of the round sets the timer again */
-	if (h->listing || h->asking)
+	if (h->phase == PHASE_IDLE || yields)
+		health_begin_round(h);
+	else if (h->phase == PHASE_PROBING)
+		health_end_round(h);
+}
+
+void etcd_health_refresh(struct etcd_health *h)
+{
+	h->repeat = true;
+	loop_timer_after(h->timer, 0);
+}
+
+struct etcd_health_request *etcd_health_request(
+	struct etcd_health *h, enum etcd_round kind, etcd_health_fn *done, void *arg)
+{
+	struct etcd_health_request *request = xcalloc(1, sizeof(*request));
+
+	*request = (struct etcd_health_request){.kind = kind, .done = done, .arg = arg};
+	list_add_tail(&h->queued, &request->link);
+	loop_timer_after(h->timer, 0);
+	return request;
+}
+
+void etcd_health_cancel(struct etcd_health_request *request)
+{
+	if (!request)
 		return;
-	if (!h->config.own && h->changes != h->etcd->changes)
-		health_take_endpoints(h);
-	if (h->config.own || !health_list(h))
-		health_ask_all(h, TIMEOUT);
+	list_del(&request->link);
+	free(request);
 }
 
 /* ---- life ---- */
@@ -652,6 +714,8 @@ struct etcd_health *etcd_health_new(struct etcd *etcd, const struct etcd_health_
 
 	h->etcd = etcd;
 	h->config = *config;
+	list_init(&h->queued);
+	list_init(&h->served);
 	if (!h->config.period)
 		h->config.period = PERIOD;
 	if (!h->config.again)
@@ -668,7 +732,11 @@ void etcd_health_free(struct etcd_health *h)
 	if (!h)
 		return;
 	http_cancel(h->listing);
-	etcd_health_cancel(h);
+	etcd_cluster_cancel(h->list);
+	while (!list_empty(&h->queued))
+		list_del(h->queued.next);
+	while (!list_empty(&h->served))
+		list_del(h->served.next);
 	etcd_health_forget_dead(h);
 	for (size_t i = 0; i < h->n; i++)
 		address_free(h->addresses[i]);
@@ -680,6 +748,36 @@ const struct etcd_seen *etcd_health_members(const struct etcd_health *h, size_t 
 {
 	*ret_n = h->n_members;
 	return h->seen;
+}
+
+const struct etcd_seen *etcd_health_find(const struct etcd_health *h, uint64_t id)
+{
+	static const struct etcd_seen unknown;
+
+	for (size_t i = 0; i < h->n_members; i++) {
+		if (h->seen[i].listed.id == id)
+			return &h->seen[i];
+	}
+	return &unknown;
+}
+
+char *etcd_health_unusable(const struct etcd_health *h)
+{
+	char *ids = NULL;
+
+	/* A member that can't use the only server has no quorum, which says more. */
+	if (h->config.own || h->n_members == 1)
+		return NULL;
+	for (size_t i = 0; i < h->n_members; i++) {
+		const struct etcd_seen *seen = &h->seen[i];
+		char id[STOPPING_ID_MAX];
+
+		if (seen->listed.learner || !seen->verdict.since || seen->verdict.usable)
+			continue;
+		snprintf(id, sizeof(id), "%" PRIx64, seen->listed.id);
+		stopping_add_name(&ids, id);
+	}
+	return ids;
 }
 
 uint64_t etcd_health_cluster_id(const struct etcd_health *h)

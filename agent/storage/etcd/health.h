@@ -1,17 +1,16 @@
 /*
- * struct etcd_health: the table of etcd's members, with the last answer of each and its time. Nothing else polls them regularly.
+ * struct etcd_health: polls etcd's servers in rounds, and publishes a verdict on each (core/server_verdict.h) when a round
+ * ends. Nothing of an unfinished round is visible. Status, --can-stop, shutdown and the controller all read this table.
  *
- * Every 15 s all addresses are asked, with or without quorum. One that does not answer is asked again after 3 s, and counts as
- * dead after two failures in a row.
+ * A round begins every 15 s, with or without quorum, and on request. A fault is confirmed by another round after 3 s; a server
+ * that is still down then is reported as dead.
  *
- * External etcd. Each round reads the member list from an endpoint that works, or keeps the last one. Then it asks each
- * endpoint and each listed address for its version only: that needs no log-in, no leader and no disk. An address that cannot be
- * judged from this host (another host's loopback address, a name that does not resolve here, a certificate for another name)
- * makes no member dead.
+ * External etcd. Each round reads the member list from an endpoint, or keeps the last one. Then it probes each endpoint and
+ * each listed address (etcd/probe.h). A server stays unknown if no endpoint leads to it and its addresses cannot be judged from
+ * here: another host's loopback address, a name that does not resolve, a certificate for another name.
  *
- * Built-in etcd. The list comes from the caller, or from etcd in a round that the leader begins. Each member is asked for its
- * status. Members come and go: a learner is never dead, and a member that was added has some minutes to start. A member is not
- * in sync if it lacks many entries of etcd's log, or any that another one has had for 5 s.
+ * Built-in etcd. The list comes from the caller, or from etcd if a request wants that. Members come and go: a learner is never
+ * reported as dead, and a member that was added has some minutes to start.
  */
 #ifndef ETCD_HEALTH_H
 #define ETCD_HEALTH_H
@@ -21,22 +20,21 @@
 #include <stdint.h>
 
 #include "base/usec.h"
+#include "core/server_verdict.h"
 #include "etcd/cluster.h"
 
 struct etcd;
 struct etcd_health;
+struct etcd_health_request;
 
-/* A row. Instants are of CLOCK_BOOTTIME; core/voters.h explains the last three. Answers are those of the built-in etcd. */
+/* A row. Instants are of CLOCK_BOOTTIME; core/voters.h explains the last three. */
 struct etcd_seen {
 	struct etcd_member listed;
-	bool answers, in_sync;		  /* in the last round */
+	struct server_verdict verdict;
+	bool answers;			  /* in the last round */
 	struct etcd_member_status status; /* the last answer */
 	usec_t answered_at;		  /* 0: never, and status is all 0 */
 	usec_t answers_since, well_at, unstarted_at;
-	uint64_t
-		awaited; /* the newest entry of any member at awaited_at; it stays until this one has it */
-	usec_t awaited_at; /* 0: no round has ended since its first answer, so in_sync is not known */
-	bool caught_up;	   /* it has had an awaited entry at least once */
 };
 
 struct etcd_dead {
@@ -50,7 +48,7 @@ struct etcd_health_config {
 	usec_t period; /* 0: 15 s */
 	usec_t again;  /* after a failure; 0: 3 s */
 	bool own;      /* it is the built-in etcd */
-	/* Called from the loop when all addresses have been asked. */
+	/* Called from the loop when a round has ended. */
 	void (*judged)(void *arg);
 	void *arg;
 };
@@ -65,24 +63,37 @@ size_t etcd_health_dead(const struct etcd_health *health, const struct etcd_dead
  * with a user in it are never asked, whoever wrote them there. */
 bool etcd_health_may_ask(const char *url, bool local);
 
-/* ---- the built-in etcd ---- */
-
 /* Valid until control returns to the loop, or the list changes. */
 const struct etcd_seen *etcd_health_members(const struct etcd_health *health, size_t *ret_n);
-/* Replaces the list; a new address is asked at once. No effect while etcd_health_poll() asks the members of its own list. */
-void etcd_health_take_list(struct etcd_health *health, const struct etcd_member *members, size_t n);
+/* Returns the row of a member of etcd. One that is not listed has a row with the verdict SERVER_UNKNOWN. */
+const struct etcd_seen *etcd_health_find(const struct etcd_health *health, uint64_t id);
+/* Returns the voters of an external etcd that this member can't use, as hexadecimal ids with commas, or NULL if there are
+ * none. The caller frees the string. */
+char *etcd_health_unusable(const struct etcd_health *health);
 
-/* A server has gone or returned: asks all members now, unless that is under way. */
+/* Begins a round now, or after the one that is under way. */
 void etcd_health_refresh(struct etcd_health *health);
 
-/* Reads etcd's own list, then asks each member. done is called once, from the loop; why "": all rows are newer than this call,
- * else the list could not be read. One caller at a time. */
+enum etcd_round {
+	ETCD_ROUND_PLAIN,
+	ETCD_ROUND_LISTED, /* it reads the built-in etcd's own list first, which takes quorum */
+	ETCD_ROUND_URGENT, /* it waits for no other round, and 1.5 s for answers */
+};
+
+/* why: the list of ETCD_ROUND_LISTED could not be read; otherwise "". Must not free the table. */
 typedef void etcd_health_fn(const char *why, void *arg);
-void etcd_health_poll(struct etcd_health *health, etcd_health_fn *done, void *arg);
-/* done is not called any more. */
-void etcd_health_cancel(struct etcd_health *health);
-bool etcd_health_busy(const struct etcd_health *health);
-/* Of the last list that etcd_health_poll() has read. */
+/* Requests a round that begins after this call. done is called once, from the loop, when its verdicts are published; the
+ * request is freed by then. Simultaneous requests share a round. */
+struct etcd_health_request *etcd_health_request(
+	struct etcd_health *health, enum etcd_round kind, etcd_health_fn *done, void *arg);
+/* done is not called any more. NULL is fine. A request that outlives the table never completes, and has to be cancelled. */
+void etcd_health_cancel(struct etcd_health_request *request);
+
+/* ---- the built-in etcd ---- */
+
+/* Replaces the list; a new address is asked at once. No effect while a round asks the members of etcd's own list. */
+void etcd_health_take_list(struct etcd_health *health, const struct etcd_member *members, size_t n);
+/* Of the last list that was read from etcd. */
 uint64_t etcd_health_cluster_id(const struct etcd_health *health);
 /* For a new leader, which must not act on what it saw rarely: all members count as first seen now. */
 void etcd_health_reset_times(struct etcd_health *health);

@@ -34,6 +34,11 @@ static const struct etcd_seen *row(size_t i)
 	return &rows[i];
 }
 
+static bool works(size_t i)
+{
+	return row(i)->verdict.state == SERVER_WORKS;
+}
+
 static usec_t age(const struct etcd_seen *seen)
 {
 	return loop_now(world.loop) - seen->answered_at;
@@ -58,10 +63,9 @@ static void on_polled(const char *why, void *arg UNUSED)
 static void poll_now(void)
 {
 	polled = 0;
-	etcd_health_poll(HEALTH, on_polled, NULL);
+	etcd_health_request(HEALTH, ETCD_ROUND_LISTED, on_polled, NULL);
 	while (!polled)
 		world_run(10 * USEC_PER_MSEC);
-	ck_assert(!etcd_health_busy(HEALTH));
 }
 
 START_TEST(the_last_answer_stays_and_gets_older)
@@ -69,10 +73,10 @@ START_TEST(the_last_answer_stays_and_gets_older)
 	begin(3);
 	ck_assert(!row(2)->answers && !row(2)->answered_at);
 	world_run(SEC);
-	ck_assert(row(2)->answers && row(2)->in_sync);
+	ck_assert(row(2)->answers && works(2));
 	world_switch_etcd(2, false);
 	world_run(16 * SEC);
-	ck_assert(!row(2)->answers && !row(2)->in_sync);
+	ck_assert(!row(2)->answers && !works(2));
 	ck_assert_str_eq(dead(), "");
 	world_run(600 * SEC);
 	ck_assert_str_eq(dead(), "mgt3");
@@ -125,8 +129,7 @@ START_TEST(the_leader_s_rounds_use_etcd_s_list_and_declare_nobody_dead_sooner)
 	ck_assert_str_eq(dead(), "");
 	world_run(4 * SEC);
 	ck_assert_str_eq(dead(), "mgt3");
-	etcd_health_poll(HEALTH, on_polled, NULL);
-	etcd_health_cancel(HEALTH);
+	etcd_health_cancel(etcd_health_request(HEALTH, ETCD_ROUND_LISTED, on_polled, NULL));
 	world_run(20 * SEC);
 	ck_assert_int_eq(polled, 1);
 	world_end();
@@ -138,12 +141,12 @@ START_TEST(one_entry_that_does_not_arrive_is_not_in_sync)
 	begin(3);
 	world.servers[2].lacks = 1;
 	world_run(SEC);
-	ck_assert(row(2)->in_sync && !row(2)->caught_up && row(1)->caught_up);
+	ck_assert(works(2) && !row(2)->verdict.current_at && row(1)->verdict.current_at);
 	world_run(6 * SEC);
-	ck_assert(row(2)->answers && !row(2)->in_sync && row(1)->in_sync);
+	ck_assert(row(2)->answers && !works(2) && works(1));
 	world.servers[2].lacks = 0;
 	world_run(6 * SEC);
-	ck_assert(row(2)->in_sync && row(2)->caught_up);
+	ck_assert(works(2) && row(2)->verdict.current_at);
 	world_end();
 }
 END_TEST

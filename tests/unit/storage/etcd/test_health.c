@@ -5,6 +5,7 @@
 
 #include "etcd/health.h"
 
+#include <inttypes.h>
 #include <netdb.h>
 
 #include "tests/lib/names.h"
@@ -16,19 +17,32 @@
 static struct setup s;
 static struct etcd_health *health;
 static bool judged;
+static unsigned n_rounds;
 static char list[2048]; /* "members": […] */
 
 static void on_judged(void *arg UNUSED)
 {
 	judged = true;
+	n_rounds++;
 }
 
+/* Each gateway is a member of its own. As with a recent etcd, the status is for root only. */
 static bool answer_list(struct fake *fake, struct fake_request *request, const char *path,
 	const char *body UNUSED, void *arg UNUSED)
 {
-	if (!text_eq(path, "/v3/cluster/member/list"))
+	if (text_eq(path, "/v3/cluster/member/list"))
+		fake_answer(request, 200, "{%s,\"members\":[%s]}", fake_header(fake), list);
+	else if (text_eq(path, "/v3/maintenance/status"))
+		fake_answer(
+			request, 403, "{\"code\":7,\"message\":\"etcdserver: permission denied\"}");
+	else if (text_eq(path, "/v3/kv/range"))
+		fake_answer(request, 200,
+			"{\"header\":{\"cluster_id\":\"%" PRIu64
+			"\",\"member_id\":\"%td\",\"revision\":\"%" PRId64
+			"\",\"raft_term\":\"%" PRIu64 "\"}}",
+			fake->cluster_id, fake - s.fakes + 1, fake->revision, fake->term);
+	else
 		return false;
-	fake_answer(request, 200, "{%s,\"members\":[%s]}", fake_header(fake), list);
 	return true;
 }
 
@@ -196,6 +210,55 @@ START_TEST(a_refresh_begins_no_round_while_the_list_is_awaited)
 }
 END_TEST
 
+static void on_round(const char *why UNUSED, void *arg)
+{
+	*(unsigned *)arg = n_rounds;
+}
+
+START_TEST(a_request_is_not_answered_by_a_round_that_has_begun)
+{
+	unsigned first = 0, second = 0;
+
+	*list = '\0';
+	list_asked = false;
+	begin(1, 1);
+	add_member(1, "e1", s.fakes[0].url);
+	s.fakes[0].script = hold_list;
+	etcd_health_request(health, ETCD_ROUND_PLAIN, on_round, &first);
+	fake_run_until(s.loop, &list_asked, "the list is asked for");
+	etcd_health_request(health, ETCD_ROUND_PLAIN, on_round, &second);
+	s.fakes[0].script = answer_list;
+	answer_list(&s.fakes[0], held_list, "/v3/cluster/member/list", "{}", NULL);
+	rounds(2);
+	ck_assert_uint_gt(first, 0);
+	ck_assert_uint_eq(second, first + 1);
+	end();
+}
+END_TEST
+
+START_TEST(a_server_is_usable_through_an_endpoint_of_the_same_cluster)
+{
+	char *ids;
+
+	*list = '\0';
+	begin(3, 2);
+	for (unsigned i = 0; i < 3; i++)
+		add_member(i + 1, "e", s.fakes[i].url);
+	rounds(1);
+	/* The endpoint in use was reinstalled, and lists only itself. */
+	s.fakes[0].cluster_id++;
+	*list = '\0';
+	add_member(9, "e", s.fakes[0].url);
+	rounds(2);
+	ck_assert_int_eq(etcd_health_find(health, 1)->verdict.state, SERVER_FOREIGN);
+	ck_assert_int_eq(etcd_health_find(health, 3)->verdict.state, SERVER_WORKS);
+	ids = etcd_health_unusable(health);
+	ck_assert_str_eq(ids, "1,3");
+	free(ids);
+	end();
+}
+END_TEST
+
 START_TEST(only_addresses_that_may_be_etcds_are_asked)
 {
 	ck_assert(etcd_health_may_ask("https://10.0.0.11:2379", false));
@@ -219,6 +282,8 @@ static Suite *suite(void)
 	tcase_add_test(t, an_endpoint_outside_the_list_is_reported_by_its_address);
 	tcase_add_test(t, an_address_that_cannot_be_judged_is_not_dead);
 	tcase_add_test(t, a_refresh_begins_no_round_while_the_list_is_awaited);
+	tcase_add_test(t, a_request_is_not_answered_by_a_round_that_has_begun);
+	tcase_add_test(t, a_server_is_usable_through_an_endpoint_of_the_same_cluster);
 	tcase_add_test(t, only_addresses_that_may_be_etcds_are_asked);
 	suite_add_tcase(all, t);
 	return all;

@@ -1,0 +1,184 @@
+#include "config.h"
+#include "core/server_verdict.h"
+
+#include "base/macros.h"
+
+#define LAG_ENTRIES    1000
+#define CONTRADICTIONS 2
+
+/* What the servers are compared with. */
+struct reference {
+	const struct server_sample *leader; /* NULL: it has not shown itself */
+	bool any_leader;
+	int64_t revision; /* that a server has had since before this round */
+	uint64_t newest;  /* entry of the log */
+};
+
+static bool is_ours(const struct server_round *round, const struct server_sample *s)
+{
+	if (s->reply != SERVER_ANSWERED || (s->id && s->id != s->listed_id))
+		return false;
+	return !s->cluster_id || !round->cluster_id || s->cluster_id == round->cluster_id;
+}
+
+static struct reference find_reference(
+	const struct server_round *round, const struct server_verdict *verdicts)
+{
+	struct reference ref = {0};
+
+	for (size_t i = 0; i < round->n; i++) {
+		const struct server_sample *s = &round->samples[i];
+
+		if (!is_ours(round, s))
+			continue;
+		ref.any_leader |= s->has_leader;
+		if (s->leads && (!ref.leader || s->term > ref.leader->term))
+			ref.leader = s;
+		if (s->read == SERVER_READ_SERVED)
+			ref.revision =
+				MAX(ref.revision, MIN(s->revision, verdicts[i].last.revision));
+	}
+	/* Within its term the leader has the newest entry. A longer log must not make the others seem to lag. */
+	for (size_t i = 0; i < round->n; i++) {
+		const struct server_sample *s = &round->samples[i];
+
+		if (is_ours(round, s) &&
+			(!ref.leader || s == ref.leader || s->term > ref.leader->term))
+			ref.newest = MAX(ref.newest, s->committed);
+	}
+	return ref;
+}
+
+/* ---- same history ---- */
+
+/* Revisions can be compared only between servers that have applied the same entries, and are applying no further one. */
+static bool rests_at(const struct server_sample *s, uint64_t index)
+{
+	return index && s->applied == index && s->committed == index;
+}
+
+/* Returns the revision that most voters have at this entry of the log, or else the leader's. 0: neither is known. */
+static int64_t revision_at(
+	const struct server_round *round, const struct reference *ref, uint64_t index)
+{
+	for (size_t i = 0; i < round->n; i++) {
+		int64_t revision = round->samples[i].revision;
+		unsigned voters = 0, agree = 0;
+
+		for (size_t k = 0; k < round->n; k++) {
+			const struct server_sample *s = &round->samples[k];
+
+			if (s->learner)
+				continue;
+			voters++;
+			if (is_ours(round, s) && rests_at(s, index) && s->revision == revision)
+				agree++;
+		}
+		if (agree > voters / 2)
+			return revision;
+	}
+	return ref->leader && rests_at(ref->leader, index) ? ref->leader->revision : 0;
+}
+
+static void compare_history(const struct server_round *round, const struct reference *ref,
+	const struct server_sample *s, struct server_verdict *v)
+{
+	int64_t expected = rests_at(s, s->applied) ? revision_at(round, ref, s->applied) : 0;
+	bool differs;
+
+	if (ref->leader && s->term <= ref->leader->term &&
+		MIN(s->committed, v->last.committed) > ref->leader->committed)
+		differs = true;
+	else if (expected)
+		differs = s->revision != expected;
+	else if (!s->applied && s->read == SERVER_READ_SERVED)
+		differs = s->revision < ref->revision;
+	else
+		return;
+	if (!differs)
+		v->contradictions = 0;
+	else if (v->contradictions < CONTRADICTIONS)
+		v->contradictions++;
+}
+
+/* ---- keeps up ---- */
+
+/* Returns true if the server keeps up. */
+static bool follow_log(const struct server_round *round, uint64_t newest,
+	const struct server_sample *s, struct server_verdict *v)
+{
+	bool arrived = s->applied >= v->awaited.index;
+	bool current = s->read == SERVER_READ_SERVED || s->applied >= newest;
+
+	if (s->read == SERVER_READ_FAILED)
+		return false;
+	if (current || arrived) {
+		v->current_at = current ? round->began : v->awaited.began;
+		v->awaited.index = newest;
+		v->awaited.began = round->began;
+		v->awaited.ended = round->ended;
+	}
+	if (current)
+		return true;
+	return s->applied + LAG_ENTRIES >= newest &&
+	       round->ended - v->awaited.ended < SERVER_LAG_MAX;
+}
+
+/* ---- the verdict ---- */
+
+static enum server_state judge(const struct server_round *round, const struct reference *ref,
+	const struct server_sample *s, struct server_verdict *v)
+{
+	bool keeps_up;
+
+	if (s->reply != SERVER_ANSWERED)
+		return s->reply == SERVER_SILENT ? SERVER_DOWN : SERVER_UNKNOWN;
+	if (!is_ours(round, s))
+		return SERVER_FOREIGN;
+	compare_history(round, ref, s, v);
+	keeps_up = follow_log(round, ref->newest, s, v);
+	v->last = *s;
+	if (v->contradictions == CONTRADICTIONS)
+		return SERVER_DIVERGED;
+	if (!s->has_leader)
+		return ref->any_leader ? SERVER_CUT_OFF : SERVER_NO_LEADER;
+	return keeps_up ? SERVER_WORKS : SERVER_BEHIND;
+}
+
+void server_verdicts_update(const struct server_round *round, struct server_verdict *verdicts)
+{
+	const struct reference ref = find_reference(round, verdicts);
+
+	for (size_t i = 0; i < round->n; i++) {
+		const struct server_sample *s = &round->samples[i];
+		struct server_verdict *v = &verdicts[i];
+		enum server_state state = judge(round, &ref, s, v);
+
+		if (state != v->state || !v->since)
+			v->since = round->ended;
+		v->state = state;
+		v->lasting = round->ended - v->since >= round->confirm_after;
+		v->usable = s->usable && is_ours(round, s);
+	}
+}
+
+bool server_verdict_is_pending(const struct server_verdict *v, usec_t since)
+{
+	return v->state == SERVER_WORKS && (v->current_at < since || v->contradictions);
+}
+
+const char *server_state_text(enum server_state state)
+{
+	static const char *const texts[] = {
+		[SERVER_UNKNOWN] = "is in an unknown state",
+		[SERVER_DOWN] = "is down",
+		[SERVER_FOREIGN] = "belongs to another cluster",
+		[SERVER_DIVERGED] = "has other data than the cluster",
+		[SERVER_CUT_OFF] = "has no leader",
+		[SERVER_NO_LEADER] = "has no leader",
+		[SERVER_BEHIND] = "is not in sync",
+		[SERVER_WORKS] = "works",
+	};
+
+	return texts[state];
+}

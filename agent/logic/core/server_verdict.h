@@ -1,0 +1,85 @@
+/*
+ * The verdict on each server of etcd, built-in or external, from the samples of a completed round of polls. etcd/health.h
+ * takes the samples and publishes the verdicts. A server works if all of this holds:
+ *
+ *     same cluster   it answers with the id of the cluster, and with its own id from the member list
+ *     has a leader   it knows one
+ *     same history   its log is not longer than the leader's, and the same log has brought it to the same revision
+ *     keeps up       it serves a linearizable read. Where none is tried, it lacks at most 1,000 entries of the log, and
+ *                    none that another server has had for 5 s
+ *
+ * The samples of a round are not simultaneous, so a history differs only after two contradictions in a row. It then differs
+ * until a comparison agrees. Data that differ at the same revision are not noticed.
+ *
+ * Pure: no I/O, no clock.
+ */
+#ifndef CORE_SERVER_VERDICT_H
+#define CORE_SERVER_VERDICT_H
+
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include "base/usec.h"
+
+#define SERVER_LAG_MAX (5 * USEC_PER_SEC)
+
+enum server_state {
+	SERVER_UNKNOWN, /* no round has included it yet, or it can't be asked from here */
+	SERVER_DOWN,
+	SERVER_FOREIGN,	  /* another cluster or another member answers at its address */
+	SERVER_DIVERGED,  /* its history differs */
+	SERVER_CUT_OFF,	  /* it has no leader, but another server has one */
+	SERVER_NO_LEADER, /* no server has one */
+	SERVER_BEHIND,
+	SERVER_WORKS,
+};
+
+enum server_reply { SERVER_NOT_ASKED, SERVER_SILENT, SERVER_ANSWERED };
+enum server_read { SERVER_READ_UNTRIED, SERVER_READ_FAILED, SERVER_READ_SERVED };
+
+struct server_sample {
+	uint64_t listed_id;
+	bool learner;
+	bool usable; /* one of this member's endpoints leads to it */
+	enum server_reply reply;
+	enum server_read read;
+	bool has_leader, leads;
+	/* Each is 0 if the server has not shown it. */
+	uint64_t cluster_id, id, term, committed, applied;
+	int64_t revision;
+};
+
+/* All zero before the first round. */
+struct server_verdict {
+	enum server_state state;
+	bool usable;	   /* by this member */
+	bool lasting;	   /* a later round has confirmed the state */
+	usec_t since;	   /* the end of the first round with this state */
+	usec_t current_at; /* it has all that was committed before this instant */
+	/* The rest is for the next round. */
+	struct server_sample last;
+	unsigned contradictions;
+	struct {
+		uint64_t index; /* the newest entry of a round; it stays until the server has it */
+		usec_t began, ended;
+	} awaited;
+};
+
+struct server_round {
+	usec_t began, ended;
+	usec_t confirm_after; /* a state is lasting after this time */
+	uint64_t cluster_id;  /* 0: not known */
+	const struct server_sample *samples;
+	size_t n;
+};
+
+/* Updates the verdicts of the former round, which are in the order of the samples. */
+void server_verdicts_update(const struct server_round *round, struct server_verdict *verdicts);
+/* True: the server counts as working, but has yet to show that it has what was committed before `since`, or that a
+ * contradiction was chance. Further rounds will decide. */
+bool server_verdict_is_pending(const struct server_verdict *verdict, usec_t since);
+/* Returns words that follow the server's name: "has no leader". */
+const char *server_state_text(enum server_state state);
+
+#endif
