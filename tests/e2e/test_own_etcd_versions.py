@@ -185,7 +185,7 @@ def test_failed_attempts_are_paused_and_reported_and_push_out_no_data(own_site):
     for name in real:
         os.makedirs(mgt2.etcd_path(name, "member", "wal"))
     mgt2.use_programs(wrapped(site, "panics", f"""[ "$1" = --version ] || {{
-        mkdir -p {mgt2.etcd_path("data", "member", "wal")}; echo 'panic: unknown entry'; exit 2; }}"""))
+        mkdir -p {mgt2.etcd_path("data", "member", "wal", "0.wal")}; echo 'panic: unknown entry'; exit 2; }}"""))
     assert mgt2.start().join(mgt1, token).rc == 0
     shows(mgt1, "mgt2: its etcd has failed to join 2 times, and pauses for 15 s", "unknown entry")
     wait_until(lambda: len(archived(mgt2)) == 5, 20, "the data of both attempts")

@@ -29,6 +29,13 @@ static const char *const damage[] = {
 	"cannot be repaired",
 	"failed to repair WAL",
 	"invalid database",
+	/* a file of the log is missing, or was overwritten */
+	"wal: file not found",
+	"wal: file sequence numbers",
+	"wal: snapshot not found",
+	"wal: snapshot mismatch",
+	"wal: slice bounds out of range",
+	"wal: max entry size limit exceeded",
 	/* before 3.5.20 the promotion of a voter was not written where 3.6 looks for it */
 	"too many learner members",
 };

@@ -1,17 +1,20 @@
 #include "config.h"
 #include "supervisor/folder.h"
 
+#include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <grp.h>
 #include <pwd.h>
 #include <stdint.h>
+#include <string.h>
 #include <sys/file.h>
 #include <sys/stat.h>
 #include <sys/statvfs.h>
 #include <unistd.h>
 
 #include "base/file.h"
+#include "base/text.h"
 
 /* etcd reserves so much for each file of its log. */
 #define LOG_FILE ((uint64_t)64 << 20)
@@ -61,6 +64,20 @@ bool folder_is_full(const char *path)
 	/* some file systems do not count their files */
 	return (uint64_t)disk.f_bavail * disk.f_frsize < LOG_FILE ||
 	       (disk.f_files && !disk.f_favail);
+}
+
+bool folder_log_is_lost(const char *wal)
+{
+	DIR *dir = opendir(wal);
+	const struct dirent *entry;
+	bool found = false;
+
+	if (!dir)
+		return false;
+	while (!found && (entry = readdir(dir)))
+		found = text_eq(strrchr(entry->d_name, '.'), ".wal");
+	closedir(dir);
+	return !found;
 }
 
 int folder_become_owner(const char *path, struct err *err)

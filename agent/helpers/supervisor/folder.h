@@ -19,6 +19,8 @@ int folder_make(const char *path, struct err *err) MUST_CHECK;
 int folder_lock(const char *path, struct err *err) MUST_CHECK;
 /* True: the disk of this file or folder has less room than etcd needs for its next log file. False if it is missing. */
 bool folder_is_full(const char *path);
+/* True: etcd's member/wal exists, and has no file of the log. etcd would found a new cluster on top of its old database. */
+bool folder_log_is_lost(const char *wal);
 /* This process gives up the rights of root for those of the folder's owner. No effect if it belongs to root. */
 int folder_become_owner(const char *path, struct err *err) MUST_CHECK;
 

@@ -268,14 +268,16 @@ static void supervisor_try(struct supervisor *s)
 		s->first = false;
 	else if (!s->first && !s->missing)
 		why = xasprintf("etcd has no data: %s is missing", s->wal);
+	s->damaged = !why && !s->missing && folder_log_is_lost(s->wal);
 	if (s->missing)
 		why = xstrdup(installed_trouble(s->installed));
+	else if (s->damaged)
+		why = xasprintf("etcd's data are damaged: %s has no *.wal file", s->wal);
 	if (!why) {
 		supervisor_start_etcd(s);
 		return;
 	}
 	etcdlog_begin(s->log);
-	s->damaged = false;
 	supervisor_set(s, SUPERVISOR_FAILED, why);
 }
 

@@ -457,6 +457,7 @@ static void rescue_on_begin(void *arg)
 	struct rescue *r = arg;
 	const struct rescue_config *c = &r->config;
 	CLEANUP(freep) char *aside = local_etcd_aside_name();
+	CLEANUP(freep) char *database = rescue_path(r, SOURCE_OWN);
 	CLEANUP(freep) char *former = NULL;
 	struct local_etcd_facts facts;
 	struct err err = {""};
@@ -488,7 +489,8 @@ static void rescue_on_begin(void *arg)
 		r->plan.id = facts.id;
 	}
 	rescue_say(r, "checking the data that are to be restored");
-	if (r->file || facts.data)
+	/* the database is enough: a restore does not read the log */
+	if (r->file || facts.data || file_exists(database))
 		rescue_check(r, r->file ? r->file : SOURCE_OWN, 0, rescue_on_checked);
 	else
 		rescue_end(r, -ENODATA,

@@ -20,7 +20,7 @@ struct rig {
 extern struct rig rig;
 
 /* What the script does after its start: the file "lives". */
-#define RIG_WITH_DATA "mkdir -p etcd/data/member/wal\n"
+#define RIG_WITH_DATA "mkdir -p etcd/data/member/wal/0.wal\n"
 #define RIG_FOR_EVER  "exec sleep 1000\n"
 
 void rig_setup(void);

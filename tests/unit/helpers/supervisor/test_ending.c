@@ -36,6 +36,8 @@ static const struct {
 	{CLD_EXITED, 2, "tocommit(40) is out of range [lastIndex(0)]", SUPERVISOR_FAILED, 0,
 		"status 2: tocommit(40) is out of range"},
 	{CLD_EXITED, 2, "", SUPERVISOR_FAILED, 0, "status 2: it gave no reason"},
+	{CLD_EXITED, 1, "failed to open WAL: wal: file not found", SUPERVISOR_FAILED, 0, "WAL"},
+	{CLD_EXITED, 1, "wal: max entry size limit exceeded", SUPERVISOR_FAILED, 0, "wal"},
 	/* the data are as they were, and wait for room */
 	{CLD_EXITED, 1, "failed to commit tx: write /x/db: no space left on device",
 		SUPERVISOR_STARTING, ENDING_RETRY,

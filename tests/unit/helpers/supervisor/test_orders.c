@@ -57,7 +57,7 @@ START_TEST(a_snapshot_becomes_the_data_folder)
 {
 	CLEANUP(freep)
 	char *tool = xasprintf("#!/bin/sh\ncd %s\necho \"$ETCDCTL_API $*\" >asked\n"
-			       "mkdir -p etcd/data.restoring/member/wal\n. ./restores\n",
+			       "mkdir -p etcd/data.restoring/member/wal/0.wal\n. ./restores\n",
 		rig.folder);
 	CLEANUP(freep) char *asked = NULL, *expected = NULL;
 
