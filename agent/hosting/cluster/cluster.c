@@ -393,6 +393,9 @@ const char *cluster_address(const struct cluster *c)
 
 const char *cluster_waits_for(const struct cluster *c)
 {
+	/* it waits for the administrator, as member_trouble() says */
+	if (member_held(c->config.member))
+		return "";
 	/* nobody else has to be started then */
 	return *cluster_host_no_data(c->host) ? cluster_host_no_data(c->host)
 					      : cluster_silent_text(c->silent);

@@ -329,6 +329,29 @@ static void controller_fill_members(struct cluster_controller *c, struct voters_
 	}
 }
 
+/* Raft never repairs another history, so such data count as lost; their server archives them. A voter keeps its data unless a
+ * working majority outvotes it, and its member is active: one that has noticed a rollback waits for `collective adopt`. */
+static void controller_mark_diverged(
+	struct cluster_controller *c, const struct voters_member *members, size_t n)
+{
+	size_t voters = 0, working = 0;
+
+	for (size_t i = 0; i < n; i++) {
+		voters += !members[i].learner;
+		working += !members[i].learner && members[i].in_sync;
+	}
+	for (const struct voters_member *m = members; m < members + n; m++) {
+		const struct server_verdict *verdict =
+			&etcd_health_find(c->config.health, m->id)->verdict;
+
+		if (verdict->state != SERVER_DIVERGED || !verdict->lasting ||
+			m->host == VOTERS_NOWHERE)
+			continue;
+		if (m->learner || (c->hosts.at[m->host].active && 2 * working > voters))
+			c->hosts.at[m->host].lost = m->id;
+	}
+}
+
 /* A learner that is in sync has made up for one that was given up. */
 static void controller_forgive(
 	struct cluster_controller *c, const struct voters_member *members, size_t n)
@@ -415,6 +438,7 @@ static void controller_decide(struct cluster_controller *c)
 		c->hosts.at[i].stops = orders_stop(c->config.orders, c->hosts.at[i].name);
 	controller_fill_members(c, members);
 	controller_forgive(c, members, view.n_members);
+	controller_mark_diverged(c, members, view.n_members);
 	controller_check_restart(c);
 	view.unwritten = !controller_publish(c, false) || c->fresh;
 	if (controller_is_full(c))

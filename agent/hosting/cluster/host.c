@@ -121,7 +121,8 @@ static void cluster_host_run(struct cluster_host *h, enum local_etcd_start start
 static void cluster_host_set_aside(struct cluster_host *h)
 {
 	CLEANUP(freep) char *stamped = local_etcd_aside_name();
-	bool attempt = h->trial && !member_has_left(h->config.member);
+	bool attempt =
+		h->trial && !member_has_left(h->config.member) && !member_held(h->config.member);
 	CLEANUP(freep) char *name = xasprintf("%s%s", stamped, attempt ? ASIDE_ATTEMPT : "");
 	struct err err = {""};
 	int rc = local_etcd_set_aside(h->config.local, name, cluster_host_on_set_aside, h, &err);
@@ -284,6 +285,10 @@ static enum voters_own cluster_host_decide(
 		snprintf(list[i].url, sizeof(list[i].url), "%s", m->peer);
 	}
 	what = voters_decide_own(&view, &place);
+	/* The voter was rolled back. Raft never takes back what a learner has committed, so this one would mix both histories.
+	 * Its archived data remain for a rescue; after `collective adopt` it is replaced like any that has lost them. */
+	if (member_held(c->member) && place != VOTERS_NOWHERE && list[place].learner)
+		what = VOTERS_OWN_LEAVE;
 	if (member_has_left(c->member)) {
 		what = cluster_host_may_leave(h, facts->process) ? VOTERS_OWN_LEAVE
 								 : VOTERS_OWN_KEEP;

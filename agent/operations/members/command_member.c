@@ -12,7 +12,9 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/text.h"
+#include "cluster/cluster.h"
 #include "command/commands.h"
+#include "copy/replica.h"
 #include "members/deletion_notes.h"
 #include "members/leaving.h"
 #include "command/order_change.h"
@@ -24,8 +26,11 @@
 #include "member/etcd_access.h"
 #include "member/member.h"
 #include "member/registry.h"
+#include "peers/peers_state.h"
 #include "record/orders.h"
 
+#define ADOPT_LIMIT  (20 * USEC_PER_SEC)
+#define ADOPT_POLL   (100 * USEC_PER_MSEC)
 #define RESIGN_LIMIT (5 * USEC_PER_SEC)
 /* for a leader to look at etcd, and to tell the others */
 #define COPY_LIMIT (10 * USEC_PER_SEC)
@@ -91,16 +96,48 @@ static void adopt_go(struct command *cmd)
 		command_status(cmd, "Accepted etcd as it is now");
 }
 
+/* A member on hold archives the data of its learner, which are of the former history. The hold must last until then. */
+static bool adopt_awaits_learner(const struct member_parts *parts)
+{
+	struct peers_state etcd = {.version = ""};
+
+	if (!parts->cluster || !member_held(parts->member))
+		return false;
+	cluster_state(parts->cluster, &etcd);
+	return replica_loading(member_replica(parts->member)) || (etcd.learner && etcd.data);
+}
+
+static void adopt_ready(struct command *cmd, bool late UNUSED)
+{
+	const usec_t *deadline = cmd->work;
+
+	if (!cmd->env->parts->member) {
+		command_fail(cmd, COMMANDS_MEMBERSHIP_CHANGED);
+	} else if (commands_busy(cmd->commands)) {
+		command_fail(cmd, COMMANDS_BUSY);
+	} else if (!adopt_awaits_learner(cmd->env->parts)) {
+		command_waited(cmd);
+		command_when_written(cmd, adopt_go);
+	} else if (loop_now(cmd->env->rt->loop) >= *deadline) {
+		command_fail(cmd, "the former data of this server's etcd are not archived yet: see "
+				  "collective show -v, and run collective adopt again");
+	} else {
+		loop_timer_after(cmd->deadline, ADOPT_POLL);
+	}
+}
+
 void command_adopt(struct command *cmd, const json *message UNUSED)
 {
 	const struct member *member = cmd->env->parts->member;
+	usec_t *deadline = command_work(cmd, sizeof(*deadline), NULL);
 
+	/* it restarts the member itself */
+	cmd->ends_with_member = false;
+	*deadline = loop_now(cmd->env->rt->loop) + ADOPT_LIMIT;
 	if (!member_held(member) && (!member_foreign(member) || member_quorum(member)))
 		command_fail(cmd, "there is nothing to adopt: etcd is the one it was");
-	else if (commands_busy(cmd->commands))
-		command_fail(cmd, COMMANDS_BUSY);
 	else
-		command_when_written(cmd, adopt_go);
+		command_wait(cmd, adopt_ready, ADOPT_POLL);
 }
 
 void command_etcd_access(struct command *cmd, const json *message UNUSED)

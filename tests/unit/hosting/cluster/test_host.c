@@ -131,6 +131,11 @@ bool member_quorum(const struct member *m UNUSED)
 	return quorum;
 }
 
+bool member_held(const struct member *m UNUSED)
+{
+	return false;
+}
+
 bool member_has_left(const struct member *m UNUSED)
 {
 	return has_left;
