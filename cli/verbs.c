@@ -399,7 +399,7 @@ const struct verb verbs[] = {
 					.help = "Write only what administrators have set, for version control: no secrets, "
 						"managers or deployment state"},
 				{0, "without-quorum",
-					.help = "Without quorum, back up this member's cache"},
+					.help = "Back up this member's cache, even if not current"},
 				{0, "force", .help = "Overwrite an existing backup in DIR"},
 				{0, "json", .help = "Print one line of JSON"},
 			},

@@ -107,6 +107,8 @@ void member_fence(const struct member *m, struct coord_fence *ret)
 	if (member_held(m)) {
 		ret->may_write = ret->acting = ret->no_quorum = false;
 		ret->why_not = cluster_identity_why_held(m->cluster);
+	} else if (member_erased(m)) {
+		ret->why_not = member_removed(m);
 	} else if (ret->may_write) {
 		const char *why = moving_why(member_moving(m));
 
@@ -161,8 +163,16 @@ bool member_settled(const struct member *m)
 	       (!member_held(m) && (coord_refused(m->coord) || coord_removed(m->coord)));
 }
 
+bool member_erased(const struct member *m)
+{
+	return coord_removed(m->coord) && watch_session_erased(m->session);
+}
+
 const char *member_removed(const struct member *m)
 {
+	if (member_erased(m))
+		return "etcd was emptied, and lists no member any more; collective dump "
+		       "--without-quorum DIR saves the nodes from this server's cache";
 	return coord_removed(m->coord) ? coord_membership(m->coord)->reason : NULL;
 }
 
@@ -190,7 +200,9 @@ const char *member_trouble(struct member *m)
 	if (member_held(m))
 		text = xasprintf("%s; if that is intended, run: collective adopt",
 			cluster_identity_why_held(m->cluster));
-	else if (coord_removed(m->coord) || coord_refused(m->coord))
+	else if (member_removed(m))
+		text = xstrdup(member_removed(m));
+	else if (coord_refused(m->coord))
 		text = xstrdup(coord_membership(m->coord)->reason);
 	else if (moving_moved(member_moving(m)))
 		text = xstrdup("the collective has left the etcd that this member uses; if that "

@@ -83,6 +83,8 @@ bool member_held(const struct member *m);
 const char *member_state(const struct member *m);
 /* The reason when this server was deleted from the collective; NULL while it is a member. */
 const char *member_removed(const struct member *m);
+/* It is removed because etcd has no record of any member, which no command brings about. Only the caches have the data. */
+bool member_erased(const struct member *m);
 /* Another member has said that this server was deleted. etcd may refuse it, and then the registry can't show that. */
 void member_leave(struct member *m);
 /* member_leave() was called, and nothing has shown the opposite. */

@@ -7,6 +7,7 @@
 #include "base/file.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "base/text.h"
 #include "conf/conf.h"
 #include "copy/replica.h"
 #include "etcd/client.h"
@@ -30,7 +31,9 @@ struct watch_session {
 	/* When this member's record was found deleted, USEC_NEVER: it exists. The copy is left as it
 	 * was at the deletion. */
 	usec_t deleted_at;
-	bool relist; /* the record is back: list everything after this batch */
+	size_t records;	       /* of members in etcd; also counted while the copy is left alone */
+	size_t listed_records; /* in the current listing */
+	bool relist;	       /* the record is back: list everything after this batch */
 	usec_t began;
 	char *own_key; /* of this member's record */
 	struct report *report;
@@ -51,6 +54,33 @@ static bool is_deleted(const struct watch_session *s)
 static bool is_own_record(const struct watch_session *s, const struct etcd_kv *kv)
 {
 	return kv->key_len == strlen(s->own_key) && memcmp(kv->key, s->own_key, kv->key_len) == 0;
+}
+
+static bool is_record(const struct watch_session *s, const struct etcd_kv *kv)
+{
+	const char *path = text_after(kv->key, s->config.dispatch.prefix);
+
+	return path && text_starts(path, KEY_MEMBERS);
+}
+
+static void count_cached_record(const struct store_kv *kv UNUSED, void *arg)
+{
+	struct watch_session *s = arg;
+
+	s->records++;
+}
+
+static void count_changed_record(struct watch_session *s, const struct etcd_event *event)
+{
+	if (event->deleted && s->records)
+		s->records--;
+	else if (!event->deleted && event->kv.create_revision == event->kv.mod_revision)
+		s->records++;
+}
+
+bool watch_session_erased(const struct watch_session *s)
+{
+	return is_deleted(s) && !s->records;
 }
 
 /* True when the record names this member's key. The signature is checked in watch_dispatch, which
@@ -80,6 +110,7 @@ static void watch_session_on_begin(int64_t revision, void *arg)
 	if (watch_session_held(s))
 		return;
 	s->listed_own = false;
+	s->listed_records = 0;
 	replica_begin(s->replica);
 	watch_dispatch_begin(s->dispatch, revision);
 }
@@ -91,6 +122,7 @@ static void watch_session_on_kv(const struct etcd_kv *kv, void *arg)
 	if (watch_session_held(s))
 		return;
 	s->listed_own |= is_own_record(s, kv) && has_own_key(s, kv->value, kv->value_len);
+	s->listed_records += is_record(s, kv);
 	replica_kv(s->replica, kv);
 	watch_dispatch_key(s->dispatch, kv, false);
 }
@@ -102,6 +134,7 @@ static void watch_session_on_end(int64_t revision, void *arg)
 	cluster_identity_listed(s->config.cluster, revision);
 	if (watch_session_held(s))
 		return;
+	s->records = s->listed_records;
 	if (s->listed_own) {
 		if (is_deleted(s))
 			log_info("sync", "this member's record is back");
@@ -127,6 +160,8 @@ static void watch_session_on_event(const struct etcd_event *event, void *arg)
 
 	if (watch_session_held(s))
 		return;
+	if (is_record(s, &event->kv))
+		count_changed_record(s, event);
 	if (own && !has_record && !is_deleted(s)) {
 		/* Keep the changes before the deletion: the copy then has a complete revision, from
 		 * which a later start can go on. */
@@ -301,6 +336,7 @@ static void watch_session_on_loaded(const char *failure, void *arg)
 	if (!failure) {
 		replica_each_other(s->replica, preload_key, s);
 		replica_each_other(s->replica, find_newest, &newest);
+		replica_each_below(s->replica, KEY_MEMBERS, count_cached_record, s);
 		sync.known_keys = (int64_t)replica_keys(s->replica);
 	}
 	if (newest.key) {

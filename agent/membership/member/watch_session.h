@@ -59,6 +59,8 @@ struct replica *watch_session_replica(struct watch_session *session);
 void watch_session_status(const struct watch_session *session, struct etcd_sync_status *ret);
 /* How old the snapshot may be: 0 while it is current, USEC_NEVER before etcd has confirmed it. */
 usec_t watch_session_age(const struct watch_session *session);
+/* etcd has no record of any member. */
+bool watch_session_erased(const struct watch_session *session);
 /* As etcd_sync_expect(). */
 void watch_session_expect(struct watch_session *session, int64_t revision);
 const struct watch_dispatch *watch_session_dispatch(const struct watch_session *session);

@@ -17,7 +17,7 @@
  * unchanged. What the client has then is the database at one revision.
  *
  * Failures: the command fails if the member has no quorum, or if its copy is not current and stops catching
- * up. "without_quorum" sends the copy as it is in the first case: when etcd is lost for good, nothing
+ * up. "without_quorum" sends the copy as it is then: when etcd is lost for good or was emptied, nothing
  * else is left. The command also fails if the collective key is changed meanwhile, because the client already has the
  * old keys.
  */
@@ -274,7 +274,8 @@ static const struct db *dump_db(const struct dump *dump, struct err *err)
 	if (age > 0)
 		err_set(err, -EAGAIN,
 			"this member's cache of the database is not current%s%s: a backup could "
-			"differ from etcd; try again, or on another member",
+			"differ from etcd; try again, or on another member; --without-quorum saves "
+			"the cache as it is",
 			age == USEC_NEVER ? "" : ", it is as it was before ",
 			age == USEC_NEVER ? "" : num_format_duration(age, shown));
 	return db;
@@ -604,15 +605,17 @@ static void dump_go(struct command *cmd)
 	struct dump *dump = cmd->work;
 	const struct dump_options *options = &dump->options;
 	struct err err = {""};
+	usec_t age;
 	int rc;
 
-	dump->old =
-		options->without_quorum && env->parts->member && !member_quorum(env->parts->member);
+	dump->old = options->without_quorum && env->parts->member &&
+		    !command_current_db(env, &age, NULL);
 	if (!dump_db(dump, &err)) {
 		command_fail(cmd, err.text);
 		return;
 	}
-	if (!options->redact && member_removed(env->parts->member)) {
+	if (!options->redact && member_removed(env->parts->member) &&
+		!member_erased(env->parts->member)) {
 		command_failf(cmd, "no secrets are given out here (--redact leaves them out): %s",
 			member_removed(env->parts->member));
 		return;
@@ -631,7 +634,13 @@ static void dump_go(struct command *cmd)
 /* Other operations answer from an old copy and say so; a backup waits for a current one. */
 static void dump_readable(struct command *cmd)
 {
-	command_when_current(cmd, dump_go);
+	const struct member *member = cmd->env->parts->member;
+
+	/* the cache of a removed member follows etcd no more */
+	if (member && member_removed(member))
+		dump_go(cmd);
+	else
+		command_when_current(cmd, dump_go);
 }
 
 void command_dump(struct command *cmd, const json *message)
