@@ -54,6 +54,8 @@ struct peers_state {
 	char file[PEERS_FILE_MAX]; /* its newest snapshot or archived database; "": none */
 	int64_t file_revision;
 	bool file_is_present; /* the file is known to be from the present etcd cluster */
+	bool room_known;      /* releases before 0.5.0 do not send it */
+	int64_t room;	      /* free bytes on the disk of its database */
 
 	/* Not sent: what is needed to judge the files. */
 	bool stale; /* the data folder does not belong to the present etcd cluster */

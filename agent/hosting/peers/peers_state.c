@@ -31,6 +31,8 @@ char *peers_state_encode(const struct peers_state *state)
 		json_set_str(disk, "file", state->file);
 		json_set_i64(disk, "fileRevision", state->file_revision);
 		json_set_bool(disk, "fileIsPresent", state->file_is_present);
+		if (state->room_known)
+			json_set_i64(disk, "room", state->room);
 	}
 	return fields_print(value, PEERS_STATE_MAX);
 }
@@ -65,9 +67,13 @@ static int read_disk(struct peers_state *ret, const json *disk, struct err *err)
 		rc = json_i64(disk, "fileRevision", &ret->file_revision, err);
 	if (rc == 0)
 		rc = json_bool(disk, "fileIsPresent", &ret->file_is_present, err);
+	ret->room_known = json_at(disk, "room") != NULL;
+	if (rc == 0 && ret->room_known)
+		rc = json_i64(disk, "room", &ret->room, err);
 	if (rc < 0)
 		return rc;
-	if (ret->cache < 0 || ret->file_revision < 0 || strlen(file) >= sizeof(ret->file))
+	if (ret->cache < 0 || ret->file_revision < 0 || ret->room < 0 ||
+		strlen(file) >= sizeof(ret->file))
 		return err_set(err, -ERANGE, "a value in it is out of range");
 	snprintf(ret->file, sizeof(ret->file), "%s", file);
 	ret->from_disk = true;

@@ -7,6 +7,7 @@
 #include <stdio.h>
 #include <string.h>
 #include <sys/stat.h>
+#include <sys/statvfs.h>
 #include <unistd.h>
 
 #include "base/file.h"
@@ -151,6 +152,20 @@ static void sources_rank(struct sources *all)
 	}
 }
 
+static void sources_measure_room(struct sources *all)
+{
+	CLEANUP(freep) char *path = file_join(all->folder, SOURCE_OWN);
+	struct statvfs disk;
+
+	if (statvfs(path, &disk) < 0)
+		return;
+	all->state.room_known = true;
+	all->state.room = (int64_t)MIN((uint64_t)disk.f_bavail * disk.f_frsize, INT64_MAX);
+	/* Some file systems do not count their files. */
+	if ((disk.f_files && !disk.f_favail) || (disk.f_flag & ST_RDONLY))
+		all->state.room = 0;
+}
+
 static int sources_run(void *data, struct err *err UNUSED)
 {
 	struct sources *all = data;
@@ -160,6 +175,7 @@ static int sources_run(void *data, struct err *err UNUSED)
 	if (all->n)
 		qsort(all->at, all->n, sizeof(*all->at), sources_compare);
 	sources_rank(all);
+	sources_measure_room(all);
 	all->state.revision = all->state.stale ? 0 : source_info(all, SOURCE_OWN).revision;
 	all->state.from_disk = true;
 	return 0;
