@@ -430,6 +430,7 @@ struct cluster *cluster_new(const struct cluster_config *config)
 		.orders = config->orders,
 		.health = health_table(config->health),
 		.space = etcd_usage_space(health_usage(config->health)),
+		.peers = config->peers,
 	};
 	const struct cluster_endpoints_config endpoints = {
 		.rt = config->rt,

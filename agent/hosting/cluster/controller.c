@@ -19,6 +19,7 @@
 #include "cluster/hosts.h"
 #include "cluster/links.h"
 #include "cluster/publish.h"
+#include "cluster/room.h"
 #include "conf/conf.h"
 #include "copy/replica.h"
 #include "core/coord.h"
@@ -56,6 +57,7 @@ struct cluster_controller {
 	struct cluster_hosts hosts;
 	struct publish *record;
 	struct etcd_caretaker *caretaker;
+	struct cluster_room *room;
 	struct loop_timer *timer;
 	usec_t looked_at;
 	usec_t resumed_at; /* after a suspension; 0: there was none */
@@ -623,8 +625,9 @@ struct cluster_controller *cluster_controller_new(const struct cluster_controlle
 
 	c->config = *config;
 	c->record = publish_new(&record);
+	c->room = cluster_room_new(config->rt, config->peers);
 	c->caretaker = etcd_caretaker_new(member_etcd(config->member), config->rt->conf->member.ttl,
-		config->space, CLUSTER_SNAPSHOT_COUNT);
+		config->space, CLUSTER_SNAPSHOT_COUNT, cluster_room_poll, c->room);
 	c->waits = report_new(config->rt->loop, "etcd", 0);
 	c->timer = loop_timer_new(config->rt->loop, "etcd members", controller_on_timer, c);
 	loop_timer_after(c->timer, 0);
@@ -638,6 +641,7 @@ void cluster_controller_free(struct cluster_controller *c)
 	etcd_cluster_cancel(c->step);
 	etcd_health_cancel(TAKE(c->round));
 	etcd_caretaker_free(c->caretaker);
+	cluster_room_free(c->room);
 	publish_free(c->record);
 	report_free(c->waits);
 	loop_timer_free(c->timer);

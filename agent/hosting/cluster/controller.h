@@ -16,6 +16,7 @@ struct etcd_health;
 struct etcd_space;
 struct member;
 struct orders;
+struct peers;
 
 struct cluster_controller_config {
 	const struct runtime *rt;
@@ -23,6 +24,7 @@ struct cluster_controller_config {
 	const struct orders *orders;
 	struct etcd_health *health;
 	const struct etcd_space *space;
+	struct peers *peers;
 };
 
 struct cluster_controller *cluster_controller_new(const struct cluster_controller_config *config);

@@ -13,6 +13,7 @@
 #define BYTES_PER_SECOND (20 * MIB)
 #define LEAST_TIME	 (200 * USEC_PER_MSEC)
 #define LEAST_PAUSE	 (3 * USEC_PER_SEC)
+#define WAL_FILE	 (64 * MIB)
 #define FUTILE_MAX	 3
 #define NOWHERE		 ((size_t)-1)
 
@@ -116,7 +117,46 @@ static bool care_enough_answer(const struct etcd_care_view *view, bool alarm)
 	return answering && (alarm || answering == view->n);
 }
 
-/* The first voter that is worth it and does not lead, else the leader. */
+bool etcd_care_is_candidate(const struct etcd_care_view *view, size_t member)
+{
+	const struct etcd_care_member *m = &view->members[member];
+
+	return m->status && !m->listed->learner &&
+	       care_is_worth_it(m, view->quota, care_has_alarm(view));
+}
+
+/* The copy may be packed less densely than the original, and etcd may begin another file of its log meanwhile. */
+static uint64_t care_room_needed(const struct etcd_member_status *status)
+{
+	return status->used + status->used / 4 + WAL_FILE;
+}
+
+static bool care_has_room(const struct etcd_care_member *m, bool alarm)
+{
+	/* Nothing else would ever end the alarm. */
+	if (m->room == ETCD_ROOM_UNKNOWN)
+		return alarm;
+	return m->room >= 0 && (uint64_t)m->room >= care_room_needed(m->status);
+}
+
+/* No candidate has room. Names the first one that is known to lack it. */
+static void care_report_room(const struct etcd_care_view *view, struct etcd_care_step *ret)
+{
+	for (size_t i = 0; i < view->n; i++) {
+		const struct etcd_care_member *m = &view->members[i];
+
+		if (!etcd_care_is_candidate(view, i) || m->room < 0)
+			continue;
+		ret->no_room = true;
+		snprintf(ret->reason, sizeof(ret->reason),
+			"etcd's database at %s is not defragmented: that needs %" PRIu64
+			" MiB of free space in paths.etcd_dir there",
+			m->listed->name, care_room_needed(m->status) / MIB + 1);
+		return;
+	}
+}
+
+/* The first candidate with room that does not lead, else the leader. */
 static size_t care_choose(const struct etcd_care_view *view, bool alarm)
 {
 	size_t chosen = NOWHERE;
@@ -124,7 +164,7 @@ static size_t care_choose(const struct etcd_care_view *view, bool alarm)
 	for (size_t i = 0; i < view->n; i++) {
 		const struct etcd_care_member *m = &view->members[i];
 
-		if (!m->status || m->listed->learner || !care_is_worth_it(m, view->quota, alarm))
+		if (!etcd_care_is_candidate(view, i) || !care_has_room(m, alarm))
 			continue;
 		if (!care_leads(m))
 			return i;
@@ -226,7 +266,9 @@ void etcd_care_decide(const struct etcd_care_view *view, struct etcd_care_step *
 		return;
 	}
 	member = care_choose(view, alarm);
-	if (member != NOWHERE && (!view->last || view->now - view->last >= pause))
+	if (member == NOWHERE)
+		care_report_room(view, ret);
+	else if (!view->last || view->now - view->last >= pause)
 		care_defragment(view, member, alarm, ret);
 }
 
@@ -238,7 +280,8 @@ const char *etcd_care_remedy(const char *errors)
 		       "folder data in paths.etcd_dir; then run `collective etcdctl alarm disarm`";
 	if (strstr(errors, "NOSPACE"))
 		return "etcd's database is full, and etcd refuses changes (alarm NOSPACE): the "
-		       "agents are freeing unused space; if the alarm stays, remove keys that are "
+		       "agents are freeing unused space; if the alarm stays, make room in "
+		       "paths.etcd_dir for a copy of the database, and remove keys that are "
 		       "not needed with `collective etcdctl del`, which works all the same";
 	return NULL;
 }

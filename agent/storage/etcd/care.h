@@ -9,6 +9,8 @@
  * that does not lead, as long as all others answer. etcd's leader renews the leases: it hands its leadership over first,
  * or, as the only voter, is defragmented only if that takes much less than the time to live of a lease. When the database is
  * full, nothing can be changed until it was defragmented, so nothing of this counts.
+ *
+ * The copy needs room on the member's disk, also under an alarm: etcd may panic if the disk fills up meanwhile.
  */
 #ifndef ETCD_CARE_H
 #define ETCD_CARE_H
@@ -55,7 +57,11 @@ struct etcd_care_member {
 	/* etcd was compacted since the member's last defragmentation. Under an alarm `used` does not show that, because only
 	 * later writes update it. */
 	bool compacted;
+	int64_t room; /* free bytes on its disk, or ETCD_ROOM_*; see etcd_care_is_candidate() */
 };
+
+#define ETCD_ROOM_PENDING (-1) /* the server is being asked */
+#define ETCD_ROOM_UNKNOWN (-2) /* its agent does not answer, or is of a release before 0.5.0 */
 
 struct etcd_care_view {
 	const struct etcd_care_member *members;
@@ -78,10 +84,13 @@ struct etcd_care_step {
 	enum etcd_care_kind kind;
 	size_t member;
 	bool alarm;
+	bool no_room;	  /* NOTHING: the administrator has to free space */
 	usec_t takes;	  /* DEFRAGMENT: estimated, rather too long */
-	char reason[160]; /* "": there is nothing to do */
+	char reason[256]; /* "": there is nothing to do */
 };
 
+/* True: the member is worth a defragmentation, so the decision needs its `room`. */
+bool etcd_care_is_candidate(const struct etcd_care_view *view, size_t member);
 void etcd_care_decide(const struct etcd_care_view *view, struct etcd_care_step *ret);
 
 /* etcd refuses changes, because this member's or another one's database is full. */

@@ -19,6 +19,8 @@ struct etcd_caretaker {
 	struct etcd *etcd;
 	usec_t ttl;
 	const struct etcd_space *space;
+	etcd_room_fn *room;
+	void *arg;
 	int64_t defragmented
 		[ETCD_MEMBERS_MAX]; /* space->compacted at that time, by position in the list */
 	usec_t last;		    /* see struct etcd_care_view */
@@ -109,9 +111,14 @@ void etcd_caretaker_look(struct etcd_caretaker *caretaker, const struct etcd_see
 		members[i] = (struct etcd_care_member){.listed = &seen[i].listed,
 			.status = seen[i].answers ? &seen[i].status : NULL,
 			.compacted = caretaker->defragmented[i] != caretaker->space->compacted};
+	for (size_t i = 0; i < n; i++) {
+		if (etcd_care_is_candidate(&view, i))
+			members[i].room = caretaker->room(seen[i].listed.name, caretaker->arg);
+	}
 	etcd_care_decide(&view, &step);
 	if (*step.reason && !text_eq(step.reason, caretaker->reason))
-		log_info("etcd", "%s", step.reason);
+		log_line(step.no_room ? LOG_LEVEL_WARNING : LOG_LEVEL_INFO, "etcd", "%s",
+			step.reason);
 	memcpy(caretaker->reason, step.reason, sizeof(caretaker->reason));
 	caretaker_ask(caretaker, &step, members, n);
 }
@@ -121,8 +128,8 @@ bool etcd_caretaker_busy(const struct etcd_caretaker *caretaker)
 	return caretaker->call != NULL;
 }
 
-struct etcd_caretaker *etcd_caretaker_new(
-	struct etcd *etcd, usec_t ttl, const struct etcd_space *space, uint64_t log_size)
+struct etcd_caretaker *etcd_caretaker_new(struct etcd *etcd, usec_t ttl,
+	const struct etcd_space *space, uint64_t log_size, etcd_room_fn *room, void *arg)
 {
 	struct etcd_caretaker *caretaker = xcalloc(1, sizeof(*caretaker));
 
@@ -130,6 +137,8 @@ struct etcd_caretaker *etcd_caretaker_new(
 	caretaker->ttl = ttl;
 	caretaker->space = space;
 	caretaker->log_size = log_size;
+	caretaker->room = room;
+	caretaker->arg = arg;
 	return caretaker;
 }
 

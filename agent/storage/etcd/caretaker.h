@@ -18,9 +18,12 @@ struct etcd;
 struct etcd_caretaker;
 struct etcd_seen;
 
+/* Returns etcd_care_member.room for the member with that name, without waiting. */
+typedef int64_t etcd_room_fn(const char *member, void *arg);
+
 /* ttl: of the collective's leases. space is read at each step. log_size: the entries after which etcd truncates its log. */
-struct etcd_caretaker *etcd_caretaker_new(
-	struct etcd *etcd, usec_t ttl, const struct etcd_space *space, uint64_t log_size);
+struct etcd_caretaker *etcd_caretaker_new(struct etcd *etcd, usec_t ttl,
+	const struct etcd_space *space, uint64_t log_size, etcd_room_fn *room, void *arg);
 /* Before the client; NULL is fine. A defragmentation that has begun goes on. */
 void etcd_caretaker_free(struct etcd_caretaker *caretaker);
 /* Call it after each look at etcd that leads to no change of its members. */

@@ -63,7 +63,29 @@ static const struct row rows[] = {
 	{"L-v", {2100, 2100, 1800}, {900, 900, 1800}, "NOSPACE", 0, ETCD_CARE_HAND_OVER, 2},
 	{"L-v", {1800, 2100, 1800}, {900, 900, 1800}, "NOSPACE", 0, ETCD_CARE_DISARM, 0},
 	{"L", {2100}, {900}, "NOSPACE", 0, ETCD_CARE_DEFRAGMENT, 0},
+	/* only with room, see room_of(); a server without it does not hold up the others */
+	{"Lsv", {100, 500, 100}, {100, 100, 100}, "", 0, ETCD_CARE_DEFRAGMENT, 1},
+	{"Lsv", {150, 500, 150}, {150, 150, 150}, "", 0, ETCD_CARE_NOTHING, 0},
+	{"Lsv", {500, 500, 500}, {150, 150, 150}, "", 0, ETCD_CARE_DEFRAGMENT, 2},
+	{"Lpu", {100, 500, 500}, {100, 100, 100}, "", 0, ETCD_CARE_NOTHING, 0},
+	{"Lsp", {900, 2100, 2100}, {900, 900, 900}, "NOSPACE", 0, ETCD_CARE_NOTHING, 0},
+	{"Lsu", {900, 2100, 2100}, {900, 900, 900}, "NOSPACE", 0, ETCD_CARE_DEFRAGMENT, 2},
 };
+
+/* Further voters are s: with a small disk, p: whose answer is pending, u: whose room is unknown. */
+static int64_t room_of(char member)
+{
+	switch (member) {
+	case 's':
+		return 200 * MIB;
+	case 'p':
+		return ETCD_ROOM_PENDING;
+	case 'u':
+		return ETCD_ROOM_UNKNOWN;
+	default:
+		return INT64_MAX;
+	}
+}
 
 START_TEST(care_follows_the_table)
 {
@@ -88,7 +110,8 @@ START_TEST(care_follows_the_table)
 		status[i].used = row->used[i] * MIB;
 		snprintf(status[i].errors, sizeof(status[i].errors), "%s", row->errors);
 		members[i] = (struct etcd_care_member){&listed[i],
-			row->members[i] == '-' ? NULL : &status[i], row->members[i] == 'c'};
+			row->members[i] == '-' ? NULL : &status[i], row->members[i] == 'c',
+			room_of(row->members[i])};
 	}
 	etcd_care_decide(&view, &step);
 	ck_assert_msg(step.kind == row->kind, "kind %d: %s", (int)step.kind, step.reason);

@@ -369,6 +369,11 @@ static void look(struct etcd_caretaker *caretaker)
 	ck_assert(!etcd_caretaker_busy(caretaker));
 }
 
+static int64_t much_room(const char *member UNUSED, void *arg UNUSED)
+{
+	return INT64_MAX;
+}
+
 START_TEST(a_full_database_is_repaired)
 {
 	CLEANUP(freep) char *value = xcalloc(1, 400000);
@@ -392,7 +397,7 @@ START_TEST(a_full_database_is_repaired)
 	ck_assert_uint_gt(got.status.size + 2 * 400000, 4000000);
 	compact(revision);
 	space.compacted = revision;
-	caretaker = etcd_caretaker_new(s.etcd, 6 * USEC_PER_SEC, &space, 0);
+	caretaker = etcd_caretaker_new(s.etcd, 6 * USEC_PER_SEC, &space, 0, much_room, NULL);
 	for (int i = 0; i < 20 && *got.status.errors; i++)
 		look(caretaker);
 	etcd_caretaker_free(caretaker);
