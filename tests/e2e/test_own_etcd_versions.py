@@ -162,8 +162,14 @@ def test_a_rescue_does_not_restore_for_a_program_that_is_two_versions_ahead(own_
 @pytest.mark.usefixtures("short_leases")
 @pytest.mark.skipif(shutil.which("etcdutl") is not None, reason="etcdutl is installed")
 def test_a_rescue_with_3_6_asks_for_etcdutl_first(own_site):
-    site = own_site(installed=("3.5", "3.5"))
-    mgt1, mgt2 = site.grown(2)
+    site = own_site()
+    mgt1, mgt2 = (site.agent(name, start=False, name=name) for name in ("mgt1", "mgt2"))
+    for server in (mgt1, mgt2):
+        install(site, server, "3.5")
+        server.start()
+    with site.set_up():
+        assert mgt2.join(mgt1, mgt1.invite("mgt2")).rc == 0
+    site.wait_voters(1, 1)
     version = install(site, mgt2, "3.6")
     mgt1.power_off()
     mgt2.loses_quorum()

@@ -4,7 +4,7 @@
 #include <dirent.h>
 #include <endian.h>
 #include <fcntl.h>
-#include <stdint.h>
+#include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -42,6 +42,61 @@ bool data_version_read(const char *database, char ret[ETCD_VERSION_MAX])
 		return false;
 	memcpy(ret, version, sizeof(version));
 	return true;
+}
+
+/* etcd writes these values as JSON without blanks. Their ids have 64 bits, which a parser for JSON would round. */
+struct members_scan {
+	char *voters; /* raft's, as ",ID,ID,"; NULL: not stored, as by etcd 3.4 */
+	bool promoted, private, remote;
+};
+
+static int members_on_meta(struct bolt_walk *walk, struct bolt_bytes key, struct bolt_bytes value)
+{
+	struct members_scan *scan = walk->arg;
+	CLEANUP(freep) char *name = xstrndup((const char *)key.at, key.len);
+	CLEANUP(freep) char *text = xstrndup((const char *)value.at, value.len);
+	const char *list = text_after(text, "{\"voters\":[");
+
+	if (!text_eq(name, "confState") || !list)
+		return 0;
+	scan->voters = xasprintf(",%.*s,", (int)strcspn(list, "]"), list);
+	return BOLT_DONE;
+}
+
+static int members_on_member(struct bolt_walk *walk, struct bolt_bytes key, struct bolt_bytes value)
+{
+	struct members_scan *scan = walk->arg;
+	CLEANUP(freep) char *hex = xstrndup((const char *)key.at, key.len);
+	CLEANUP(freep) char *text = xstrndup((const char *)value.at, value.len);
+	uint64_t id;
+
+	if (strstr(text, "\"peerURLs\":[\"" ETCD_PRIVATE_URL))
+		scan->private = true;
+	else if (!strstr(text, "://127.") && !strstr(text, "://[::1]"))
+		scan->remote = true;
+	if (scan->voters && strstr(text, "\"isLearner\":true") && num_hex(hex, &id) == 0) {
+		CLEANUP(freep) char *voter = xasprintf(",%" PRIu64 ",", id);
+
+		if (strstr(scan->voters, voter))
+			scan->promoted = true;
+	}
+	return 0;
+}
+
+bool data_version_read_stale(const char *database, bool *ret)
+{
+	struct members_scan scan = {.voters = NULL};
+	CLEANUP(closep) int fd = open(database, O_RDONLY | O_CLOEXEC | O_NONBLOCK);
+	struct bolt file = {.fd = fd};
+	struct bolt_walk meta = {.file = &file, .entry = members_on_meta, .arg = &scan};
+	struct bolt_walk members = {.file = &file, .entry = members_on_member, .arg = &scan};
+	bool known = fd >= 0 && bolt_open(&file) == 0 && bolt_walk_bucket(&meta, "meta") == 0 &&
+		     bolt_walk_bucket(&members, "members") == 0;
+
+	if (known)
+		*ret = scan.promoted || (scan.private && scan.remote);
+	free(scan.voters);
+	return known;
 }
 
 /* ---- the log: frames with a protobuf message each ---- */

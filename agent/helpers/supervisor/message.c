@@ -84,6 +84,7 @@ struct sent_status {
 static const struct field status_fields[] = {
 	FIELD(struct sent_status, s.unfit, "unfit", FIELD_POINTER, FIELD_SPARSE),
 	FIELD(struct sent_status, s.old_log, "old_log", FIELD_BOOL, FIELD_OPTIONAL),
+	FIELD(struct sent_status, s.stale_members, "stale_members", FIELD_BOOL, FIELD_SPARSE),
 	FIELD(struct sent_status, state, "state", FIELD_POINTER, FIELD_REQUIRED),
 	FIELD(struct sent_status, s.why, "why", FIELD_POINTER, FIELD_OPTIONAL),
 	FIELD(struct sent_status, s.pid, "pid", FIELD_INT, FIELD_OPTIONAL),

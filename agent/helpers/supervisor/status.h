@@ -32,6 +32,7 @@ struct supervisor_status {
 	/* Why `installed` must not start, with the remedy; NULL: it may. A running etcd is not restarted then. */
 	const char *unfit;
 	bool old_log;	    /* see struct etcd_versions */
+	bool stale_members; /* the same */
 	const char *output; /* the last lines of an etcd that has failed; "": none */
 	const char
 		*setup; /* "collective-setup" of etcd.json when the process was started; "": none */

@@ -130,6 +130,9 @@ static void etcd_folder_versions(const char *folder, bool running, struct etcd_v
 	/* a running etcd may have reused a page while it was read */
 	if (file_exists(wal) && !data_version_read(database, versions->data) && running)
 		memcpy(versions->data, before.data, sizeof(versions->data));
+	if (file_exists(wal) && !data_version_read_stale(database, &versions->stale_members) &&
+		running)
+		versions->stale_members = before.stale_members;
 	if (!text_starts(versions->data, ETCD_VERSION_NEW_LOG "."))
 		return;
 	/* a cluster of this version adds no old entries, so the log is not read again and again */
@@ -177,6 +180,7 @@ static void supervisor_tell(struct supervisor *s)
 		.programs = *installed_programs(s->installed),
 		.unfit = supervisor_unfit(s),
 		.old_log = s->versions.old_log,
+		.stale_members = s->versions.stale_members,
 		.data = file_exists(s->wal)};
 
 	status.damaged = s->damaged && s->state == SUPERVISOR_FAILED && s->wanted && !s->process;

@@ -22,6 +22,7 @@ agent_libagent_a_SOURCES += \
 	%D%/publish.c %D%/publish.h \
 	%D%/reach.c %D%/reach.h \
 	%D%/revoked.c %D%/revoked.h \
+	%D%/rewrite.c %D%/rewrite.h \
 	%D%/room.c %D%/room.h \
 	%D%/silent.c %D%/silent.h \
 	%D%/snapshot_keys.c %D%/snapshot_keys.h \

@@ -96,6 +96,7 @@ static struct host_setup_source cluster_host_source(
 		.identity = c->rt->identity,
 		.replica = member_replica(c->member),
 		.members = &h->members,
+		.versions = &h->versions,
 		.address = start == LOCAL_ETCD_FILES ? h->address.serving : h->address.text};
 }
 
@@ -110,7 +111,6 @@ static void cluster_host_run(struct cluster_host *h, enum local_etcd_start start
 	setup = host_setup_files(&h->setup, &source);
 	setup.cluster_id = h->members.cluster_id;
 	setup.id = h->id;
-	setup.versions = h->versions;
 	setup.trial = h->trial || start == LOCAL_ETCD_JOIN;
 	rc = local_etcd_run(
 		h->config.local, &setup, start, START_TIMEOUT, cluster_host_on_done, h, &err);

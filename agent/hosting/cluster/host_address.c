@@ -119,6 +119,33 @@ static const struct etcd_record_member *address_entry(
 
 /* ---- the address ---- */
 
+/* True: it is a loopback address, and etcd has a member on another server, which could not reach that. */
+static bool address_is_unreachable(const struct host_address_facts *f, const char *address)
+{
+	if (!address || !local_etcd_is_loopback(address))
+		return false;
+	for (size_t i = 0; i < f->members->n; i++) {
+		const struct etcd_record_member *m = &f->members->at[i];
+
+		if (!text_eq(m->host, f->identity->name) && !conf_url_is_loopback(m->peer))
+			return true;
+	}
+	return false;
+}
+
+/* The route to an endpoint on loopback puts such an address first. */
+static const char *address_best_reachable(
+	const struct host_address *a, const struct host_address_facts *f)
+{
+	struct address_list reachable = {.n = 0};
+
+	for (size_t i = 0; i < f->own.n; i++) {
+		if (!address_is_unreachable(f, f->own.at[i]))
+			reachable.at[reachable.n++] = f->own.at[i];
+	}
+	return address_best(reachable.n ? &reachable : &f->own, a->named);
+}
+
 /* At which others reach it, as far as they know; new. NULL: nobody knows it yet. */
 static char *address_known(
 	const struct host_address *a, const struct host_address_facts *f, const char *listed)
@@ -130,6 +157,9 @@ static char *address_known(
 	/* etcd can't listen where the first joiner has wanted it */
 	bool undone = f->failing && first && local_etcd_is_loopback(first);
 
+	/* etcd 3.6 may list the founder at its first address again, see core/etcd_version.h. */
+	if (address_is_unreachable(f, listed))
+		return open ? xstrdup(a->text) : NULL;
 	/* a power cut can take the last write of the bundle and of the cache, but not that of etcd's files */
 	if (open && !undone && (unlisted || (a->published && f->current)))
 		return xstrdup(a->text);
@@ -146,6 +176,8 @@ static const char *address_choose(struct host_address *a, const struct host_addr
 	const char *configured = host_address_configured(f->conf);
 	bool own = known && address_is_own(f, known);
 
+	if (address_is_unreachable(f, configured))
+		configured = NULL;
 	/* Until the first joiner comes a configured address has no effect, unless it is a private one itself. Nor does
 	 * etcd leave an address for one that this server lacks. */
 	if (configured && (f->configured || !own) &&
@@ -192,7 +224,7 @@ static bool address_may_be_of_copy(const struct host_address *a, const struct ho
 void host_address_decide(struct host_address *a, const struct host_address_facts *f)
 {
 	const struct etcd_record_member *entry = address_entry(f->members, f->identity);
-	const char *best = address_best(&f->own, a->named);
+	const char *best = address_best_reachable(a, f);
 	CLEANUP(freep) char *listed = entry ? local_etcd_url_address(entry->peer) : NULL;
 	CLEANUP(freep) char *known = address_known(a, f, listed);
 	CLEANUP(freep) char *text = xstrdup(address_choose(a, f, known, best));

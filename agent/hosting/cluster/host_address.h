@@ -9,6 +9,8 @@
  * private, and the order of network interfaces makes no difference. An address that is missing may return, as an interface
  * does that is slow to start; another one takes its place only after a while, and etcd can't run until then.
  *
+ * Once etcd has a member on another server, a loopback address is never taken from the list or the configuration.
+ *
  * etcd listens only at numeric addresses: of a name in member.address it takes one that this server has. A
  * loopback address does not count, because /etc/hosts often has one for the host name.
  */

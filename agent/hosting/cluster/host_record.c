@@ -18,6 +18,7 @@
 #include "cluster/next_bundle.h"
 #include "cluster/publish.h"
 #include "cluster/reach.h"
+#include "cluster/rewrite.h"
 #include "conf/conf.h"
 #include "core/roster.h"
 #include "identity/identity.h"
@@ -45,6 +46,7 @@ struct host_record {
 	struct publish *publish;
 	struct rescued rescued;
 	struct cluster_reach *reach;
+	struct members_rewrite rewrite;
 	struct disk_speed *disk;     /* NULL: this server has not kept the database yet */
 	struct host_trouble trouble; /* of its etcd */
 };
@@ -186,8 +188,9 @@ static const char *host_record_installed(const struct host_record_view *view, st
 	}
 	if (process->unfit)
 		err_set(unfit, 0, "%s", process->unfit);
-	/* one of release 0.2.0, which runs until the next boot, checks nothing */
-	else if (!process->programs.n && *process->installed)
+	/* A supervisor runs until the next boot. That of 0.2.0 checks nothing, and those up to 0.4.0 no patch level. */
+	else if ((!process->programs.n && *process->installed) ||
+		 etcd_version_is_older(process->running, process->installed))
 		(void)!etcd_version_check(process->installed, view->versions, unfit);
 	return process->installed;
 }
@@ -241,7 +244,8 @@ static const char *host_record_error(
 }
 
 /* True: the key says so already. */
-static bool host_record_publish(struct host_record *r, const struct host_record_view *view)
+static bool host_record_publish(
+	struct host_record *r, const struct host_record_view *view, bool rewriting)
 {
 	const struct conf *conf = r->config.rt->conf;
 	const struct supervisor_status *process = view->facts->process;
@@ -255,7 +259,7 @@ static bool host_record_publish(struct host_record *r, const struct host_record_
 		.epoch = r->config.rt->identity->bundle->epoch,
 		/* the leader removes the member then, and counts on this server for the next one */
 		.lost = cluster_reach_is_known(r->reach) ? view->lost : 0,
-		.restart = !*unfit.text && host_record_restart(r, view),
+		.restart = !*unfit.text && !rewriting && host_record_restart(r, view),
 	};
 
 	next_bundle_configured(conf, record.configured);
@@ -293,7 +297,7 @@ static void host_record_test_reach(struct host_record *r, const struct host_reco
 
 void host_record_update(struct host_record *r, const struct host_record_view *view)
 {
-	bool published;
+	bool published, rewriting;
 
 	if (!host_record_is_new(view))
 		cluster_reach_stop(r->reach);
@@ -303,7 +307,8 @@ void host_record_update(struct host_record *r, const struct host_record_view *vi
 		return;
 	host_record_test_disk(r, view);
 	host_trouble_update(&r->trouble, view->facts->process, loop_now(r->config.rt->loop));
-	published = host_record_publish(r, view);
+	rewriting = members_rewrite_update(&r->rewrite, view);
+	published = host_record_publish(r, view, rewriting);
 	/* the others connect only to addresses that they know */
 	if (host_record_is_new(view) && published)
 		host_record_test_reach(r, view);
@@ -327,6 +332,7 @@ struct host_record *host_record_new(const struct cluster_host_config *config)
 	};
 
 	r->config = *config;
+	r->rewrite.config = &r->config;
 	r->publish = publish_new(&publish);
 	rescued_start(&r->rescued, config->rt, config->member);
 	r->reach = cluster_reach_new(&reach);
@@ -337,6 +343,7 @@ void host_record_free(struct host_record *r)
 {
 	if (!r)
 		return;
+	members_rewrite_stop(&r->rewrite);
 	cluster_reach_free(r->reach);
 	disk_speed_free(r->disk);
 	publish_free(r->publish);

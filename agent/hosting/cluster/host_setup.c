@@ -67,6 +67,9 @@ static void host_setup_describe(struct host_setup *setup, const struct host_setu
 	digest_text(digest, text);
 	digest_add(digest, &election, sizeof(election));
 	digest_addresses(digest);
+	/* The supervisor learns from the files when the last server has left an early 3.5. */
+	if (etcd_version_loses_members(source->versions->oldest))
+		digest_text(digest, source->versions->oldest);
 	for (size_t i = 0; i < setup->n_others; i++) {
 		digest_text(digest, setup->others[i].name);
 		digest_text(digest, setup->others[i].peer);
@@ -99,6 +102,7 @@ struct local_etcd_setup host_setup_files(
 		.name = source->identity->name,
 		.key_hash = source->identity->key_hash,
 		.address = source->address,
+		.versions = *source->versions,
 		.others = setup->others,
 		.n_others = setup->n_others,
 		.revoked = (const char *const *)setup->revoked.at,

@@ -32,7 +32,8 @@ struct host_setup_source {
 	const struct identity *identity;
 	const struct replica *replica;
 	const struct etcd_members_record *members;
-	const char *address; /* of this server's etcd */
+	const struct etcd_versions *versions; /* of those */
+	const char *address;		      /* of this server's etcd */
 };
 
 void host_setup_update(struct host_setup *setup, const struct host_setup_source *source);

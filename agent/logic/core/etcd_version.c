@@ -3,6 +3,7 @@
 
 #include <errno.h>
 #include <stdio.h>
+#include <string.h>
 
 #include "base/text.h"
 
@@ -31,11 +32,16 @@ bool etcd_version_is_older(const char *version, const char *than)
 	return a && b && a < b;
 }
 
+bool etcd_version_loses_members(const char *version)
+{
+	return text_starts(version, "3.5.") && strverscmp(version, ETCD_VERSION_BEFORE_3_6) < 0;
+}
+
 void etcd_versions_add(struct etcd_versions *versions, const char *running)
 {
 	if (!version_number(running))
 		return;
-	if (!*versions->oldest || etcd_version_is_older(running, versions->oldest))
+	if (!*versions->oldest || strverscmp(running, versions->oldest) < 0)
 		snprintf(versions->oldest, sizeof(versions->oldest), "%s", running);
 	if (!*versions->newest || etcd_version_is_older(versions->newest, running))
 		snprintf(versions->newest, sizeof(versions->newest), "%s", running);
@@ -85,7 +91,8 @@ static int version_check_running(
 	return 0;
 }
 
-int etcd_version_check(const char *version, const struct etcd_versions *versions, struct err *err)
+static int version_check_minor(
+	const char *version, const struct etcd_versions *versions, struct err *err)
 {
 	unsigned supported = version_number(ETCD_VERSION_OLDEST);
 	unsigned data = version_number(versions->data);
@@ -97,6 +104,33 @@ int etcd_version_check(const char *version, const struct etcd_versions *versions
 		return err_set(
 			err, -EPROTONOSUPPORT, "etcd %s is too old: " ETCD_VERSION_REMEDY, version);
 	return version_check_running(version, versions, err);
+}
+
+static int version_check_members(
+	const char *version, const struct etcd_versions *versions, struct err *err)
+{
+	/* Once the data are of 3.6, no other program could start on them. */
+	if (!etcd_version_is_older("3.5", version) || etcd_version_is_older("3.5", versions->data))
+		return 0;
+	if (etcd_version_loses_members(versions->oldest))
+		return err_set(err, -EPROTONOSUPPORT,
+			"etcd %s can't follow etcd %s, which does not store its members correctly: "
+			"first run etcd " ETCD_VERSION_BEFORE_3_6 " or a later 3.5 on all servers",
+			version, versions->oldest);
+	if (versions->stale_members)
+		return err_set(err, -EPROTONOSUPPORT,
+			"etcd %s would read outdated members from the data: "
+			"first run etcd " ETCD_VERSION_BEFORE_3_6
+			" or a later 3.5 on all servers, for a minute",
+			version);
+	return 0;
+}
+
+int etcd_version_check(const char *version, const struct etcd_versions *versions, struct err *err)
+{
+	int rc = version_check_minor(version, versions, err);
+
+	return rc < 0 ? rc : version_check_members(version, versions, err);
 }
 
 int etcd_version_pick(const struct etcd_programs *programs, const struct etcd_versions *versions,

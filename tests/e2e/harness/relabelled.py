@@ -11,11 +11,12 @@ from .etcd import etcd_binary, etcd_version
 ROWS = {b"3.1.0": b"3.7.0", b"3.2.0": b"3.6.0", b"3.3.0": b"3.5.0"}
 
 
-def relabelled(site, minor):
-    """The folder of an etcd of the version "3.6", and its whole version."""
-    binary = etcd_binary()
+def relabelled(site, minor, binary=None):
+    """The folder of an etcd of the version "3.6", and its whole version. binary: in place of the default etcd."""
+    binary = binary or etcd_binary()
     real = etcd_version(binary)
-    version = minor + real[len(minor):]
+    # the highest patch level of that length, because 3.6 does not follow an early 3.5
+    version = f"{minor}.".ljust(len(real), "9")
     folder = os.path.join(site.folder, "etcd-" + minor)
     if not os.path.exists(folder):
         os.mkdir(folder)

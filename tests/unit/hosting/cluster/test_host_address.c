@@ -296,6 +296,25 @@ START_TEST(an_etcd_that_cannot_be_opened_is_private_again)
 }
 END_TEST
 
+START_TEST(beside_other_servers_etcd_does_not_return_to_loopback)
+{
+	static const char *const configured[] = {NULL, "10.0.0.1", "127.0.0.1"};
+
+	/* In the second half it has been moved there already. */
+	host_address_init(&address, _i < 3 ? "10.0.0.1 13002" : "127.0.0.1 13002");
+	conf->member.address = xstrdup_null(configured[_i % 3]);
+	interfaces[0] = "127.0.0.1";
+	interfaces[1] = "10.0.0.1";
+	set_endpoint("https://127.0.0.1:13002");
+	list("mgt1", "https://127.0.0.1:13003");
+	list("mgt2", "https://10.0.0.2:13003");
+	ck_assert_str_eq(update(), "10.0.0.1");
+	failing = true;
+	ck_assert_str_eq(update(), "10.0.0.1");
+	ck_assert(address.moved);
+}
+END_TEST
+
 START_TEST(a_member_follows_the_only_voter)
 {
 	set_endpoint("https://10.0.0.2:13002");
@@ -333,6 +352,7 @@ static Suite *suite(void)
 	tcase_add_test(t, an_address_that_expires_is_left_while_there_is_quorum);
 	tcase_add_test(t, a_published_address_does_not_follow_the_list);
 	tcase_add_test(t, an_etcd_that_cannot_be_opened_is_private_again);
+	tcase_add_loop_test(t, beside_other_servers_etcd_does_not_return_to_loopback, 0, 6);
 	tcase_add_test(t, a_member_follows_the_only_voter);
 	suite_add_tcase(s, t);
 	return s;

@@ -45,6 +45,13 @@ static const struct {
 	/* data that have no version yet */
 	{"3.6.4", {"", ""}, "3.0.0", false, NULL},
 	{"3.6.4", {"3.4.23", ""}, "3.0.0", false, "too new for the collective's"},
+	/* the way to 3.6 */
+	{"3.6.4", {"3.5.30", "3.5.16"}, "3.5.0", false, "can't follow etcd 3.5.16"},
+	{"3.6.4", {"3.5.9", "3.5.30"}, "", false, "can't follow etcd 3.5.9"},
+	{"3.6.4", {"3.6.4", "3.5.25"}, "3.5.0", false, "first run etcd 3.5.26 or a later 3.5"},
+	{"3.6.4", {"3.5.26", "3.5.100"}, "3.5.0", false, NULL},
+	{"3.5.30", {"3.6.4", "3.5.16"}, "3.5.0", false, NULL},
+	{"3.6.4", {"3.5.16", ""}, "3.6.0", false, NULL},
 	/* two steps in quick succession */
 	{"3.7.1", {"", ""}, "3.5.0", false, "install etcd 3.6,"},
 	{"3.7.1", {"", ""}, "3.6.0", true, "etcd 3.6 has to run for some minutes first"},
@@ -80,6 +87,9 @@ static const struct {
 	{{{"3.4.23", "3.5.16"}, 2}, {.data = "3.5.0"}, 1, true},
 	{{{"3.7.1", "3.6.4"}, 2}, {.data = "3.6.0", .old_log = true}, 1, true},
 	{{{"3.3.25", "3.7.1", "3.6.4"}, 3}, {.data = "3.4.0"}, 1, false},
+	{{{"3.6.4", "3.5.30"}, 2}, {.data = "3.5.0", .oldest = "3.5.16"}, 1, true},
+	{{{"3.6.4", "3.5.30"}, 2}, {.data = "3.5.0", .stale_members = true}, 1, true},
+	{{{"3.6.4", "3.5.30"}, 2}, {.data = "3.6.0", .stale_members = true}, 0, true},
 };
 
 START_TEST(the_first_program_that_fits_is_chosen)
