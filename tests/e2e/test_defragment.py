@@ -34,8 +34,9 @@ def test_a_defragmentation_waits_for_room_even_under_the_alarm(request, own_site
 
     with pytest.raises(OSError, match="space"):
         for number in range(200):
-            site.etcd.call_at(small.etcd.url, "/v3/kv/put", {"key": b64(f"/filler/{number}"), "value": b64("x" * 200_000)})
-    site.etcd.call("/v3/kv/deleterange", {"key": b64("/filler/"), "range_end": b64("/filler0")})
+            body = {"key": b64(f"/filler/{number}"), "value": b64("x" * 200_000)}
+            site.etcd.call_at(small.etcd.url, "/v3/kv/put", body)
+    site.etcd.delete_prefix("/filler/")
 
     def logged(text):
         return any(text in member.text for member in members)

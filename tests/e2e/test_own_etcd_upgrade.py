@@ -1,7 +1,7 @@
 """The way to etcd 3.6, which reads its members from the database file.
 
-ETCD_35 is a release before 3.5.20, and ETCD_35_LATEST one from 3.5.26 on. Without ETCD_36 a relabelled copy of the latter
-stands in for 3.6. That does not read the members from the file, so the tests do."""
+ETCD_35 is a release before 3.5.20, and ETCD_35_LATEST one from 3.5.26 on. Without ETCD_36 a relabelled copy of the
+latter stands in for 3.6. That does not read the members from the file, so the tests do."""
 
 import base64
 import contextlib
@@ -91,6 +91,7 @@ def test_3_6_follows_an_early_3_5_only_by_way_of_a_late_one(own_lab, latest):
     # The founder comes first, so its start corrects nothing on the others.
     for server in (mgt1, mgt2):
         runs(server, install(server, latest), 120)
+    assert (PRIVATE, False) in stored_members(mgt2)
     install(mgt2, newer)
     shows(mgt1, "mgt2: etcd 3.6", REMEDY)
     install(mgt2, latest)

@@ -281,7 +281,7 @@ const char *etcd_care_remedy(const char *errors)
 	if (strstr(errors, "NOSPACE"))
 		return "etcd's database is full, and etcd refuses changes (alarm NOSPACE): the "
 		       "agents are freeing unused space; if the alarm stays, make room in "
-		       "paths.etcd_dir for a copy of the database, and remove keys that are "
+		       "paths.etcd_dir for the defragmentation, and remove keys that are "
 		       "not needed with `collective etcdctl del`, which works all the same";
 	return NULL;
 }
