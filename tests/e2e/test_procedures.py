@@ -16,14 +16,16 @@ from harness import detached
 from harness.agent import COMMAND
 from harness.wait import wait_until
 
-PAGE = os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "docs", "operation.md")
+DOCS = os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "docs")
 NODES = 30
+VERBS = ("start", "stop", "reboot", "poweroff")
 
 # $SERVER is the folder of the server on which the command runs.
 PROGRAMS = {
-    "ssh": 'SERVER=$SERVERS/$1; shift; [ -e "$SERVER/up" ] || exit 255; export SERVER; exec sh -c "$*"',
+    "ssh": 'SERVER=$SERVERS/$1; shift; [ -e "$SERVER/up" ] || exit 255; export SERVER; cd "$SERVER"; exec sh -c "$*"',
     "systemctl": 'echo "$*" >"$SERVER/new"; mv "$SERVER/new" "$SERVER/$1"\n'
-                 'while [ -e "$SERVER/stop" ]; do sleep 1; done',
+                 'while [ -e "$SERVER/stop" ] || [ -e "$SERVER/start" ]; do sleep 1; done',
+    "hostname": 'basename "$SERVER"',
     # a script that asks more often is more likely to ask at a bad moment
     "sleep": "exec /bin/sleep 0.2",
     # the servers of a test have ports of their own
@@ -34,10 +36,10 @@ PROGRAMS = {
 }
 
 
-def blocks(heading):
+def blocks(heading, name="operation.md"):
     """The indented blocks of a section, each a list of lines."""
-    with open(PAGE, encoding="utf-8") as page:
-        section = page.read().split(f"\n## {heading}\n")[1].split("\n## ")[0]
+    with open(os.path.join(DOCS, name), encoding="utf-8") as page:
+        section = page.read().split(f"## {heading}\n")[1].split("\n##")[0]
     return [[line[4:] for line in block.splitlines()] for block in re.findall(r"\n\n((?: {4}.*\n)+)", section)]
 
 
@@ -78,7 +80,10 @@ class Room:
 
     def act_as_systemd(self):
         for name, server in self.servers.items():
-            stop, reboot, poweroff = (self.folder / name / verb for verb in ("stop", "reboot", "poweroff"))
+            start, stop, reboot, poweroff = (self.folder / name / verb for verb in VERBS)
+            if start.exists():
+                server.start()
+                start.unlink()
             if stop.exists():
                 assert stop.read_text() == "stop collectived\n"
                 self.before_stop(name)
@@ -117,7 +122,7 @@ class Room:
 
     def has_orders(self):
         return any((self.folder / name / verb).exists()
-                   for name in self.servers for verb in ("stop", "reboot", "poweroff"))
+                   for name in self.servers for verb in VERBS)
 
     def type(self, lines):
         """A line in brackets is an action; a line without a prompt is the output of the command before it."""

@@ -11,6 +11,19 @@
 
 /* ---- this member ---- */
 
+void decide_removed(const struct facts *f, enum finding_id id, struct findings *list)
+{
+	struct finding *finding;
+
+	if (!f->removed)
+		return;
+	finding = findings_add(list, id, f->name, 0, f->removed);
+	/* nobody is left who could invite it */
+	if (f->erased)
+		finding_set_remedy(finding, "Save it, then found a new collective: see \"etcd was "
+					    "emptied\" in the troubleshooting guide");
+}
+
 void decide_quorum(const struct facts *f, enum finding_id id, struct findings *list)
 {
 	CLEANUP(freep) char *detail = NULL;
@@ -24,6 +37,9 @@ void decide_quorum(const struct facts *f, enum finding_id id, struct findings *l
 	else if (f->own.error)
 		detail = xasprintf(": %s", f->own.error);
 	finding = findings_add(list, id, f->name, 0, detail);
+	if (f->held)
+		finding_set_remedy(
+			finding, "If etcd was restored on purpose, run here: collective adopt");
 	if (!f->waits_for)
 		return;
 	/* the sentence says already what to start, or that it is starting */

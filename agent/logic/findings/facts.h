@@ -103,6 +103,8 @@ struct facts {
 	bool standalone; /* it has no database; the rest is empty but for one member */
 	bool quorum;
 	const char *removed;
+	bool erased;	       /* it is removed, and so are all other members */
+	bool held;	       /* etcd was rolled back, and that was not accepted yet */
 	const char *waits_for; /* without quorum: which servers have to be started */
 	struct own_facts own;
 	struct dependencies depends;

@@ -55,6 +55,8 @@ void gather_own(struct gather *g)
 
 	f->quorum = member_quorum(g->member);
 	f->removed = member_removed(g->member);
+	f->erased = member_erased(g->member);
+	f->held = member_held(g->member);
 	if (cluster && !f->quorum)
 		f->waits_for = gather_nonempty(cluster_waits_for(cluster));
 	/* the next call of member_trouble() frees its string */
