@@ -117,7 +117,7 @@ struct links *links_ask(struct loop *loop, struct member *member, const struct c
 	l = xcalloc(1, sizeof(*l));
 	l->end = loop_defer_new(loop, done, arg);
 	l->table = health_table(health);
-	l->round = etcd_health_request(l->table, ETCD_ROUND_PLAIN, links_on_round, l);
+	l->round = etcd_health_request(l->table, ETCD_ROUND_BRIEF, links_on_round, l);
 	return l;
 }
 

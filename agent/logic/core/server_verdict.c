@@ -145,6 +145,25 @@ static enum server_state judge(const struct server_round *round, const struct re
 	return keeps_up ? SERVER_WORKS : SERVER_BEHIND;
 }
 
+static uint32_t find_unreached(
+	const struct server_round *round, const struct server_verdict *verdicts, size_t server)
+{
+	const struct server_sample *s = &round->samples[server];
+	uint32_t set = 0;
+
+	if (!s->n_peers || verdicts[server].state != SERVER_WORKS)
+		return 0;
+	for (size_t i = 0; i < round->n; i++) {
+		bool connected = i == server;
+
+		for (size_t k = 0; k < s->n_peers; k++)
+			connected |= s->peers[k] == round->samples[i].listed_id;
+		if (!connected && verdicts[i].state == SERVER_WORKS)
+			set |= 1u << i;
+	}
+	return set;
+}
+
 void server_verdicts_update(const struct server_round *round, struct server_verdict *verdicts)
 {
 	const struct reference ref = find_reference(round, verdicts);
@@ -160,6 +179,8 @@ void server_verdicts_update(const struct server_round *round, struct server_verd
 		v->lasting = round->ended - v->since >= round->confirm_after;
 		v->usable = s->usable && is_ours(round, s);
 	}
+	for (size_t i = 0; i < round->n; i++)
+		verdicts[i].unreached = find_unreached(round, verdicts, i);
 }
 
 bool server_verdict_is_pending(const struct server_verdict *v, usec_t since)

@@ -11,6 +11,8 @@
  * The samples of a round are not simultaneous, so a history differs only after two contradictions in a row. It then differs
  * until a comparison agrees. Data that differ at the same revision are not noticed.
  *
+ * Two servers that work may still lack a connection to each other, which they need when the leader is lost.
+ *
  * Pure: no I/O, no clock.
  */
 #ifndef CORE_SERVER_VERDICT_H
@@ -22,7 +24,8 @@
 
 #include "base/usec.h"
 
-#define SERVER_LAG_MAX (5 * USEC_PER_SEC)
+#define SERVER_PEERS_MAX 16
+#define SERVER_LAG_MAX	 (5 * USEC_PER_SEC)
 
 enum server_state {
 	SERVER_UNKNOWN, /* no round has included it yet, or it can't be asked from here */
@@ -48,6 +51,8 @@ struct server_sample {
 	/* Each is 0 if the server has not shown it. */
 	uint64_t cluster_id, id, term, committed, applied;
 	int64_t revision;
+	uint64_t peers[SERVER_PEERS_MAX]; /* the ids of those to which it is connected */
+	size_t n_peers;
 };
 
 /* All zero before the first round. */
@@ -57,6 +62,8 @@ struct server_verdict {
 	bool lasting;	   /* a later round has confirmed the state */
 	usec_t since;	   /* the end of the first round with this state */
 	usec_t current_at; /* it has all that was committed before this instant */
+	uint32_t
+		unreached; /* working servers to which it has no connection; bits for their indexes */
 	/* The rest is for the next round. */
 	struct server_sample last;
 	unsigned contradictions;

@@ -126,6 +126,7 @@ static void gather(const struct runtime *rt, const struct member_parts *parts, b
 		m->learner = seen[i].listed.learner;
 		if (ret->external)
 			snprintf(m->id, sizeof(m->id), "%" PRIx64, seen[i].listed.id);
+		m->unreached = seen[i].verdict.unreached;
 		m->state = states[stop_voters_state(parts, &seen[i])];
 		if (host && !host->is_active && (cautious || m->state == STOPPING_DOWN))
 			m->state = STOPPING_OFFLINE;

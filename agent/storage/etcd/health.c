@@ -56,7 +56,9 @@ struct etcd_health {
 	struct etcd_health_config config;
 	struct loop_timer *timer;
 	enum phase phase;
-	usec_t asked_at;	      /* when the last round began to probe */
+	usec_t asked_at;  /* when the last round began to probe */
+	usec_t peers_due; /* when the connections of an external etcd are read next */
+	bool reads_peers;
 	bool requested;		      /* this round is no regular one */
 	bool repeat;		      /* the next round follows this one at once */
 	struct list queued, served;   /* requests for the next round, and for this one */
@@ -76,6 +78,7 @@ struct etcd_health {
 };
 
 #define PERIOD		(15 * USEC_PER_SEC)
+#define PEERS_PERIOD	(60 * USEC_PER_SEC)
 #define AGAIN		(3 * USEC_PER_SEC)
 #define TIMEOUT		(3 * USEC_PER_SEC)
 #define REQUEST_TIMEOUT (2 * USEC_PER_SEC)
@@ -294,6 +297,8 @@ static void health_publish(struct etcd_health *h)
 	}
 	for (size_t i = 0; i < h->n; i++)
 		address_count_failures(h->addresses[i], round.ended);
+	if (h->reads_peers)
+		h->peers_due = round.began + PEERS_PERIOD;
 	health_report_dead(h);
 }
 
@@ -310,7 +315,7 @@ static usec_t health_pause(const struct etcd_health *h)
 	}
 	for (size_t i = 0; i < h->n_members; i++) {
 		const struct server_verdict *v = &h->seen[i].verdict;
-		bool faulty = v->state != SERVER_WORKS;
+		bool faulty = v->state != SERVER_WORKS || v->unreached;
 
 		if (faulty && !v->lasting)
 			return h->config.again;
@@ -381,6 +386,16 @@ static usec_t health_timeout(struct etcd_health *h)
 	return list_empty(&h->served) ? TIMEOUT : REQUEST_TIMEOUT;
 }
 
+static bool health_needs_peers(struct etcd_health *h)
+{
+	bool needed = h->asked_at >= h->peers_due || has_request(&h->served, ETCD_ROUND_PLAIN) ||
+		      has_request(&h->served, ETCD_ROUND_LISTED);
+
+	for (size_t i = 0; i < h->n_members; i++)
+		needed |= h->seen[i].verdict.unreached != 0;
+	return needed && h->n_members > 2;
+}
+
 static void health_probe_all(struct etcd_health *h)
 {
 	enum etcd_probe_kind listed = h->config.own ? ETCD_PROBE_BUILTIN : ETCD_PROBE_LISTED;
@@ -388,10 +403,12 @@ static void health_probe_all(struct etcd_health *h)
 	h->phase = PHASE_PROBING;
 	h->repeat = false;
 	h->asked_at = loop_now(h->etcd->loop);
+	h->reads_peers = health_needs_peers(h);
 	for (size_t i = 0; i < h->n; i++) {
 		h->addresses[i]->pending = true;
 		etcd_probe_start(h->addresses[i]->probe,
-			i < h->n_endpoints ? ETCD_PROBE_ENDPOINT : listed, health_timeout(h));
+			i < h->n_endpoints ? ETCD_PROBE_ENDPOINT : listed, h->reads_peers,
+			health_timeout(h));
 	}
 	health_end_round(h);
 }
@@ -484,6 +501,9 @@ static void health_take_members(struct etcd_health *h, const struct etcd_member 
 		h->members[i] = (struct listed){
 			.seen = &h->seen[i], .since = k < h->n_members ? since[k] : now};
 		h->seen[i] = k < h->n_members ? before[k] : (struct etcd_seen){.well_at = now};
+		/* These bits are for the indexes of the former list. */
+		if (n != h->n_members || k != i)
+			h->seen[i].verdict.unreached = 0;
 		h->seen[i].listed = members[i];
 		if (!*members[i].name)
 			h->seen[i].unstarted_at = now;

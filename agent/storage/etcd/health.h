@@ -7,7 +7,8 @@
  *
  * External etcd. Each round reads the member list from an endpoint, or keeps the last one. Then it probes each endpoint and
  * each listed address (etcd/probe.h). A server stays unknown if no endpoint leads to it and its addresses cannot be judged from
- * here: another host's loopback address, a name that does not resolve, a certificate for another name.
+ * here: another host's loopback address, a name that does not resolve, a certificate for another name. The connections
+ * between the servers are read once a minute, on request, and while one is broken.
  *
  * Built-in etcd. The list comes from the caller, or from etcd if a request wants that. Members come and go: a learner is never
  * reported as dead, and a member that was added has some minutes to start.
@@ -76,6 +77,7 @@ void etcd_health_refresh(struct etcd_health *health);
 
 enum etcd_round {
 	ETCD_ROUND_PLAIN,
+	ETCD_ROUND_BRIEF, /* it need not read the connections, so all members may ask for it at once */
 	ETCD_ROUND_LISTED, /* it reads the built-in etcd's own list first, which takes quorum */
 	ETCD_ROUND_URGENT, /* it waits for no other round, and 1.5 s for answers */
 };

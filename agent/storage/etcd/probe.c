@@ -2,19 +2,25 @@
 #include "etcd/probe.h"
 
 #include <errno.h>
+#include <inttypes.h>
+#include <stdio.h>
 #include <string.h>
 
 #include "base/mem.h"
+#include "base/num.h"
+#include "base/text.h"
 #include "etcd/client_private.h"
 #include "etcd/cluster_codec.h"
 #include "io/loop.h"
+
+#define METRICS_MAX ((size_t)1 << 20)
 
 struct etcd_probe {
 	struct etcd *etcd;
 	struct endpoint *at; /* has the token; it is not in the client's list */
 	enum etcd_probe_kind kind;
 	usec_t deadline;
-	bool may_log_in;
+	bool may_log_in, wants_peers;
 	bool denied; /* etcd has refused to show its status */
 	struct etcd_cluster_call *call;
 	struct http_request *request;
@@ -86,14 +92,53 @@ static void probe_send(struct etcd_probe *p, struct etcd_http what)
 {
 	struct err err = {""};
 
-	what.body_len = strlen(what.body);
+	what.body_len = what.body ? strlen(what.body) : 0;
 	what.timeout = usec_max(p->deadline - loop_now(p->etcd->loop), USEC_PER_MSEC);
 	what.connect_timeout = what.timeout;
-	what.max_body = ETCD_SMALL_ANSWER;
+	what.max_body = MAX(what.max_body, ETCD_SMALL_ANSWER);
 	what.pool = ETCD_SESSION_POOL;
 	what.arg = p;
 	if (etcd_http_send(&p->request, p->at, &what, &err) < 0)
 		probe_fail(p, err.text);
+}
+
+/* The lines are like this: etcd_network_active_peers{Local="8e9e05c5",Remote="91bc3c39"} 1 */
+static void sample_read_peers(struct server_sample *sample, const char *metrics)
+{
+	char start[80];
+
+	snprintf(start, sizeof(start),
+		"\netcd_network_active_peers{Local=\"%" PRIx64 "\",Remote=\"", sample->id);
+	while (sample->n_peers < SERVER_PEERS_MAX && (metrics = strstr(metrics, start))) {
+		const char *digits = metrics + strlen(start);
+		CLEANUP(freep) char *remote = xstrndup(digits, strcspn(digits, "\""));
+		uint64_t id;
+
+		metrics = digits + strlen(remote);
+		if (num_hex(remote, &id) == 0 && !text_starts(metrics, "\"} 0"))
+			sample->peers[sample->n_peers++] = id;
+	}
+}
+
+static void probe_on_metrics(const struct http_response *response, void *arg)
+{
+	struct etcd_probe *p = arg;
+
+	p->request = NULL;
+	if (response->rc == 0 && response->status == 200)
+		sample_read_peers(&p->result.sample, response->body);
+	probe_end(p);
+}
+
+static void probe_after_read(struct etcd_probe *p)
+{
+	const struct etcd_http what = {
+		.path = "//metrics", .max_body = METRICS_MAX, .on_done = probe_on_metrics};
+
+	if (p->wants_peers && p->result.sample.id && p->result.sample.read != SERVER_READ_FAILED)
+		probe_send(p, what);
+	else
+		probe_end(p);
 }
 
 /* Such an error says nothing against the server. */
@@ -120,7 +165,7 @@ static void probe_read_failed(struct etcd_probe *p, const struct etcd_error *err
 		probe_fail(p, error->text);
 		return;
 	}
-	probe_end(p);
+	probe_after_read(p);
 }
 
 static void probe_on_login(const struct http_response *response, void *arg)
@@ -196,7 +241,7 @@ static void probe_on_read(const struct http_response *response, void *arg)
 		probe_fail(p, err.text);
 	} else {
 		probe_take_read(p, &reply.header);
-		probe_end(p);
+		probe_after_read(p);
 	}
 }
 
@@ -242,7 +287,7 @@ static void probe_on_status(const struct http_response *response, void *arg)
 
 /* ---- life ---- */
 
-void etcd_probe_start(struct etcd_probe *p, enum etcd_probe_kind kind, usec_t timeout)
+void etcd_probe_start(struct etcd_probe *p, enum etcd_probe_kind kind, bool peers, usec_t timeout)
 {
 	const struct etcd_cluster_request builtin = {
 		.kind = ETCD_CLUSTER_STATUS, .at = p->at->url, .timeout = timeout};
@@ -255,6 +300,7 @@ void etcd_probe_start(struct etcd_probe *p, enum etcd_probe_kind kind, usec_t ti
 	p->kind = kind;
 	p->deadline = loop_now(p->etcd->loop) + timeout;
 	p->may_log_in = kind == ETCD_PROBE_ENDPOINT && p->etcd->user;
+	p->wants_peers = peers;
 	p->denied = false;
 	p->result = (struct etcd_probe_result){0};
 	p->at->prefix = p->etcd->endpoints[p->etcd->current]->prefix;

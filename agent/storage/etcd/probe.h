@@ -26,7 +26,9 @@ struct etcd_probe *etcd_probe_new(struct etcd *etcd, const char *url,
 	void (*done)(const struct etcd_probe_result *result, void *arg), void *arg);
 /* Call it before the client is freed. */
 void etcd_probe_free(struct etcd_probe *probe);
-void etcd_probe_start(struct etcd_probe *probe, enum etcd_probe_kind kind, usec_t timeout);
+/* peers: an external server is also asked for its metrics, which are large, but name its connections to the others. */
+void etcd_probe_start(
+	struct etcd_probe *probe, enum etcd_probe_kind kind, bool peers, usec_t timeout);
 void etcd_probe_cancel(struct etcd_probe *probe);
 
 #endif

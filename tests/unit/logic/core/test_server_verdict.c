@@ -189,6 +189,18 @@ START_TEST(reads_show_the_history_where_the_status_is_denied)
 }
 END_TEST
 
+START_TEST(only_a_connection_between_working_servers_is_missed)
+{
+	at[1].peers[at[1].n_peers++] = at[0].id;
+	ck_assert_str_eq(after(1), "www");
+	ck_assert_uint_eq(verdicts[1].unreached, 1u << 2);
+	ck_assert_uint_eq(verdicts[2].unreached, 0);
+	at[2].reply = SERVER_SILENT;
+	after(1);
+	ck_assert_uint_eq(verdicts[1].unreached, 0);
+}
+END_TEST
+
 static Suite *suite(void)
 {
 	Suite *s = suite_create("server verdict");
@@ -204,6 +216,7 @@ static Suite *suite(void)
 	tcase_add_test(t, learners_are_ahead_of_a_voter_that_was_restored);
 	tcase_add_test(t, a_former_leader_is_behind_and_nobody_has_diverged);
 	tcase_add_test(t, reads_show_the_history_where_the_status_is_denied);
+	tcase_add_test(t, only_a_connection_between_working_servers_is_missed);
 	suite_add_tcase(s, t);
 	return s;
 }
