@@ -14,6 +14,10 @@ void decide_etcd(const struct facts *f, enum finding_id id, struct findings *lis
 		return;
 	finding = findings_add(list, id, NULL, 0, f->etcd.error);
 	finding->minor = f->etcd.working == f->etcd.voters || *f->tolerance.link.text;
+	if (f->etcd.fault) {
+		finding->minor = false;
+		finding_set_remedy(finding, "If it lasts, see etcd's log on that server");
+	}
 	if (f->etcd.alarm) {
 		finding->level = LEVEL_CRITICAL;
 		finding_set_remedy(finding, "See: collective etcdctl alarm list");

@@ -125,6 +125,7 @@ void decide_tolerance(const struct facts *f, enum finding_id id, struct findings
 	int tolerated = verdict_tolerated(f), allowed = verdict_allowed(f);
 	const struct etcd_facts *etcd = &f->etcd;
 	CLEANUP(freep) char *detail = NULL;
+	struct finding *finding;
 
 	if (tolerated == TOLERATED_UNKNOWN || (int)f->tolerance.servers >= allowed ||
 		tolerance_is_explained(f))
@@ -141,7 +142,10 @@ void decide_tolerance(const struct facts *f, enum finding_id id, struct findings
 	else
 		detail = xstrdup("too few voters are in sync, or too few active members are "
 				 "eligible to lead");
-	findings_add_count(list, id, (size_t)allowed, detail);
+	finding = findings_add(list, id, NULL, (size_t)allowed, detail);
+	if (etcd->external)
+		finding_set_remedy(finding, "Each member needs all servers in etcd.endpoints, and "
+					    "the servers must reach each other");
 }
 
 void decide_etcd_learner(const struct facts *f, enum finding_id id, struct findings *list)

@@ -125,7 +125,7 @@ static bool gather_only_offline(const struct gather *g, const struct etcd_member
 	const struct etcd_dead *dead;
 	size_t offline = 0;
 
-	if (g->facts.etcd.alarm || health_has_fault(g->env->parts->health))
+	if (g->facts.etcd.alarm || g->facts.etcd.fault)
 		return false;
 	for (size_t i = 0; i < members->n; i++) {
 		const struct member_facts *m = gather_find(g, members->at[i].host);
@@ -227,6 +227,7 @@ void gather_etcd(struct gather *g)
 	etcd->error = health_etcd(g->env->parts->health);
 	etcd->alarm = g->env->rt->identity->bundle->own_etcd &&
 		      gather_alarm(health_table(g->env->parts->health));
+	etcd->fault = health_has_fault(g->env->parts->health);
 	etcd->revoked = revoked >= REVOKED_MANY ? revoked : 0;
 	etcd->clear_secrets = replica_db(replica) ? db_clear_secrets(replica_db(replica)) : 0;
 	gather_invalid(g, replica_db(replica));

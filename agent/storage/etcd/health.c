@@ -251,7 +251,7 @@ static void seen_update(struct etcd_seen *seen, const struct address *source, us
 		return;
 	if (!answered)
 		seen->answers_since = source->result_at;
-	/* A voter with other data is never replaced automatically, because its data may be the right ones. */
+	/* Time alone must not replace a voter with other data, because its data may be the right ones. */
 	if (state == SERVER_DIVERGED)
 		well = !seen->listed.learner;
 	else
