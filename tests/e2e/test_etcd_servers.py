@@ -89,9 +89,23 @@ def test_two_servers_that_reach_only_the_leader(lab):
     first, _ = pair(world)
     wait_yes(first)
     world.wire.between([e3.host], [e2.host], down=True)
+    # etcd 3.5 takes minutes to give up a connection that exists.
+    e3.restart()
     wait_no(first, "does not reach e")
     world.wire.heal()
     wait_yes(first)
+
+
+@pytest.mark.takes(10)
+def test_the_members_on_two_servers_notice_the_broken_link_before_etcd_does(lab):
+    world = lab(together=True)
+    e1, e2, e3 = world.cluster.members
+    lead(world.cluster, e1)
+    first, _ = pair(world)
+    wait_yes(first)
+    world.wire.between([e3.host], [e2.host], down=True)
+    assert can_stop(first).rc == 1
+    wait_no(first, "does not reach")
 
 
 @pytest.mark.takes(15)

@@ -56,6 +56,20 @@ static uint32_t voters_unreached(const struct stopping_etcd *etcd, const char *u
 	return set;
 }
 
+/* For an external etcd. The mere lack of an endpoint says nothing about the link between two servers. */
+static uint32_t voters_silent(const struct stopping_etcd *etcd, const char *unreached)
+{
+	uint32_t set = 0;
+
+	for (size_t i = 0; i < etcd->n; i++) {
+		char marked[sizeof(STOPPING_SILENT) + STOPPING_ID_MAX];
+
+		snprintf(marked, sizeof(marked), STOPPING_SILENT "%.16s", etcd->at[i].id);
+		set |= stopping_has_name(unreached, marked) ? 1u << i : 0;
+	}
+	return set;
+}
+
 static uint32_t voters_working(const struct stopping_etcd *etcd, bool stopped_too)
 {
 	uint32_t set = 0;
@@ -100,9 +114,10 @@ void stopping_set_unreached(struct stopping_etcd *etcd, const char *member, cons
 {
 	uint32_t own = voters_named(etcd, member);
 
-	/* The endpoints of a member say nothing about the links between the servers of an external etcd. */
-	if (own && !etcd->external)
-		etcd->at[__builtin_ctz(own)].unreached |= voters_named(etcd, unreached);
+	if (!own)
+		return;
+	etcd->at[__builtin_ctz(own)].unreached |=
+		etcd->external ? voters_silent(etcd, unreached) : voters_named(etcd, unreached);
 }
 
 void stopping_set_member(struct stopping_etcd *etcd, const struct stopping_member *member)

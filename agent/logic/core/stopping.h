@@ -7,7 +7,7 @@
  *
  * The voters that are left need a majority in which all reach each other: with less, an election depends on whose log is the
  * longest. A member that stays has to reach one of them. For an external etcd that takes an endpoint, and `unreached` has
- * ids in place of names.
+ * ids in place of names. A server that does not answer the member at all is named a second time, after STOPPING_SILENT.
  *
  * A member that is absent for another reason is given with `not_ready`, and counts as gone in both decisions. So does
  * one that holds a stop: it was allowed to stop, and may do so at any moment.
@@ -28,6 +28,7 @@
 
 #define STOPPING_ETCD_MAX 16
 #define STOPPING_ID_MAX	  17
+#define STOPPING_SILENT	  "!"
 
 enum stopping_state {
 	STOPPING_WORKS,

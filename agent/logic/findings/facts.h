@@ -80,7 +80,7 @@ struct etcd_facts {
 	unsigned voters, working, unknown;
 	const char *error; /* members that do not answer, and alarms */
 	bool alarm;
-	bool fault; /* the error names a server that answers, but does not work */
+	bool fault;		      /* the error names a server that answers, but does not work */
 	size_t revoked;		      /* deleted members, if they are too many */
 	const char *snapshot_overdue; /* why; "": not known */
 	size_t clear_secrets;

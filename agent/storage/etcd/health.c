@@ -790,11 +790,15 @@ char *etcd_health_unusable(const struct etcd_health *h)
 		return NULL;
 	for (size_t i = 0; i < h->n_members; i++) {
 		const struct etcd_seen *seen = &h->seen[i];
-		char id[STOPPING_ID_MAX];
+		char id[sizeof(STOPPING_SILENT) + STOPPING_ID_MAX];
 
 		if (seen->listed.learner || !seen->verdict.since || seen->verdict.usable)
 			continue;
 		snprintf(id, sizeof(id), "%" PRIx64, seen->listed.id);
+		stopping_add_name(&ids, id);
+		if (seen->verdict.state != SERVER_DOWN)
+			continue;
+		snprintf(id, sizeof(id), STOPPING_SILENT "%" PRIx64, seen->listed.id);
 		stopping_add_name(&ids, id);
 	}
 	return ids;

@@ -68,7 +68,7 @@ bool etcd_health_may_ask(const char *url, bool local);
 const struct etcd_seen *etcd_health_members(const struct etcd_health *health, size_t *ret_n);
 /* Returns the row of a member of etcd. One that is not listed has a row with the verdict SERVER_UNKNOWN. */
 const struct etcd_seen *etcd_health_find(const struct etcd_health *health, uint64_t id);
-/* Returns the voters of an external etcd that this member can't use, as hexadecimal ids with commas, or NULL if there are
+/* Returns the voters of an external etcd that this member can't use, as `unreached` of core/stopping.h, or NULL if there are
  * none. The caller frees the string. */
 char *etcd_health_unusable(const struct etcd_health *health);
 
