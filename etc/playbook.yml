@@ -1,7 +1,7 @@
 # An example for Ansible: makes a collective of the servers in the inventory's group `collective`. Confluent must be
 # installed on them, and ports 13001 to 13003 open. Their names in the inventory become the names of the members.
 #
-#     ansible-playbook -i INVENTORY playbook.yml -e package=PATH_OF_THE_DEB_OR_RPM
+#     ansible-playbook -i INVENTORY playbook.yml -e package=PATH_OF_THE_DEB_OR_RPM [-e rpm_key=PATH_OF_THE_PUBLIC_KEY]
 #
 # A second run changes nothing. docs/automation.md says more.
 ---
@@ -11,30 +11,56 @@
   any_errors_fatal: true
   vars:
     copied: /root/{{ package | basename }}
+    manager: "{{ ansible_facts.pkg_mgr | replace('dnf5', 'dnf') }}"
+    installers:
+      dnf: dnf --assumeyes install {{ '--setopt=localpkg_gpgcheck=1' if rpm_key is defined else '' }}
+      zypper: zypper --non-interactive install {{ '' if rpm_key is defined else '--allow-unsigned-rpm' }}
     # A reinstalled first server must join the others, not invite them.
     inviter: "{{ groups.collective_members | default(groups.collective) | first }}"
   tasks:
-    - name: Copy the package
-      ansible.builtin.copy:
-        src: "{{ package }}"
-        dest: "{{ copied }}"
-        mode: "0644"
+    - name: Install the package
+      tags: package
+      block:
+        - name: Check that the package fits the platform
+          ansible.builtin.assert:
+            that: (package.endswith('.deb') and manager == 'apt') or (package.endswith('.rpm') and manager in installers)
+            fail_msg: "{{ manager }} cannot install {{ package }}: apt takes the deb, dnf and zypper take an RPM"
 
-    # An upgrade restarts the agent, so the servers take turns.
-    - name: Install the deb
-      ansible.builtin.apt:
-        deb: "{{ copied }}"
-      when: package.endswith('.deb')
-      throttle: 1
-      register: deb
+        - name: Copy the package
+          ansible.builtin.copy:
+            src: "{{ package }}"
+            dest: "{{ copied }}"
+            mode: "0644"
 
-    - name: Install the RPM
-      ansible.builtin.dnf:
-        name: "{{ copied }}"
-        disable_gpg_check: true
-      when: package.endswith('.rpm')
-      throttle: 1
-      register: rpm
+        - name: Copy the public key
+          ansible.builtin.copy:
+            src: "{{ rpm_key }}"
+            dest: /root/collective-key.asc
+            mode: "0644"
+          when: rpm_key is defined and manager != 'apt'
+
+        - name: Trust the public key
+          ansible.builtin.rpm_key:
+            key: /root/collective-key.asc
+          when: rpm_key is defined and manager != 'apt' and not ansible_check_mode
+
+        # An upgrade restarts the agent, so the servers take turns.
+        - name: Install the deb
+          ansible.builtin.apt:
+            deb: "{{ copied }}"
+          when: manager == 'apt'
+          throttle: 1
+          register: deb
+
+        # ansible.builtin has no module for zypper, and that for dnf overrides the server's localpkg_gpgcheck.
+        - name: Install the RPM
+          ansible.builtin.command: "{{ installers[manager] }} {{ copied | quote }}"
+          environment:
+            LC_ALL: C
+          when: manager != 'apt'
+          throttle: 1
+          register: rpm
+          changed_when: "'Nothing to do' not in rpm.stdout"
 
     # The package needs no reboot: it stands for your updates of the system. A reboot removes the file.
     - name: Ask for a reboot

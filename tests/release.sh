@@ -6,7 +6,10 @@ top=$(cd "$(dirname "$0")/.." && pwd)
 release=$(cd "$1" && pwd)
 parts=$(cd "$2" && pwd)
 work=$(mktemp -d)
-trap 'rm -rf "$work"' EXIT
+scripts=$top/etc/packaging/release
+export GNUPGHOME="$work/gnupg"
+mkdir -m 700 "$GNUPGHOME"
+trap 'gpgconf --kill gpg-agent; rm -rf "$work"' EXIT
 
 GLIBC='^(ld-linux|lib(c|dl|m|pthread|rt)\.so)'
 OPENSSL='^lib(ssl|crypto)\.so\.3'
@@ -56,8 +59,80 @@ check_rpm() {
 	echo "passed: the package for $1"
 }
 
-(cd "$release" && sha256sum --quiet --check SHA256SUMS)
-[ "$(find "$release" -type f | wc -l)" -eq $(($(wc -l <"$release/SHA256SUMS") + 1)) ] || fail "a file has no checksum"
+# check_sums FOLDER
+check_sums() {
+	(cd "$1" && sha256sum --quiet --check SHA256SUMS)
+	[ "$(find "$1" -type f ! -name 'SHA256SUMS*' | wc -l)" -eq "$(wc -l <"$1/SHA256SUMS")" ] ||
+		fail "a file has no checksum"
+}
+
+# refused TEXT COMMAND...: the command has to fail, and to print TEXT.
+refused() {
+	text=$1
+	shift
+	! "$@" >"$work/refusal" 2>&1 || fail "not refused: $*"
+	grep -qF "$text" "$work/refusal" || fail "$*: $(cat "$work/refusal")"
+}
+
+# hardened_rpm DATABASE PACKAGE: tries the installation where a signature of one of the database's keys is required.
+hardened_rpm() {
+	rpm --dbpath "$work/$1.db" --define '_pkgverify_level all' --install --test --nodeps "$2"
+}
+
+# A site signs again what the maker has signed.
+check_signing() {
+	signed=$work/signed
+	cp -R "$release" "$signed"
+	for key in maker:rsa2048 site:rsa2048 curve:ed25519; do
+		gpg --quiet --batch --passphrase '' --quick-generate-key "${key%:*}" "${key#*:}" sign
+	done
+	refused "cannot sign with 'absent'" sh "$scripts/sign.sh" absent "$signed"
+	refused "'curve' is no RSA key" sh "$scripts/sign.sh" curve "$signed"
+	for key in maker site; do
+		sh "$scripts/sign.sh" "$key" "$signed"
+		rpm --dbpath "$work/$key.db" --import "$signed/collective-key.asc"
+	done
+	check_sums "$signed"
+	gpg --dearmor <"$signed/collective-key.asc" >"$work/site.gpg"
+	gpgv --keyring "$work/site.gpg" "$signed/SHA256SUMS.asc" "$signed/SHA256SUMS"
+	ar p "$signed"/*.deb _gpgorigin >"$work/origin"
+	ar p "$signed"/*.deb debian-binary control.tar.xz data.tar.xz | gpgv --keyring "$work/site.gpg" "$work/origin" -
+	dpkg-deb --contents "$signed"/*.deb >/dev/null
+	for package in "$signed"/*.rpm; do
+		hardened_rpm site "$package"
+		refused NOKEY hardened_rpm maker "$package"
+		rpmsign --delsign "$package" >/dev/null
+		refused 'no signature' hardened_rpm site "$package"
+	done
+	echo "passed: signatures"
+}
+
+check_newer() {
+	cat >"$work/pins" <<END
+library conda-forge pcre2 10.9
+library conda-forge yaml 99.0
+etcd trixie golang-etcd-server-dev 3.5.16
+source trixie lmdb 0.9.9
+END
+	sh "$scripts/newer.sh" "$work/pins" "$work/newer" >"$work/report"
+	sed 's/^release: //; s/ has [0-9].*//' "$work/report" >"$work/found"
+	diff - "$work/found" <<END || fail "the report of newer versions: $(cat "$work/report")"
+pcre2 (library) is pinned at 10.9; conda-forge
+pcre2 (library) is pinned at 10.9; sid
+golang-etcd-server-dev (etcd) is pinned at 3.5.16; sid
+lmdb (source) is pinned at 0.9.9; trixie
+lmdb (source) is pinned at 0.9.9; sid
+END
+	echo "passed: the report of newer versions"
+}
+
+pin_of() {
+	awk -v package="$1" '$3 == package { print $4 }' "$scripts/pins"
+}
+
+check_sums "$release"
+check_signing
+check_newer
 check_rpm el8 "$GLIBC"
 check_rpm sles15 "$GLIBC"
 check_rpm el9 "$GLIBC|$OPENSSL"
@@ -68,6 +143,9 @@ check_files "$work/ubuntu" "$GLIBC|$OPENSSL"
 echo "passed: the package for Ubuntu"
 
 root=$work/el8
+"$root/usr/libexec/collective/etcd" --version | grep -xF "etcd Version: $(pin_of golang-etcd-server-dev)" ||
+	fail "etcd is not the pinned one"
+grep -qF "$(pin_of libevent)-stable" "$root/usr/sbin/collectived" || fail "libevent is not the pinned one"
 mkdir -p "$root/lib64" "$root/bin" "$root/proc" "$root/dev" "$root/tmp" "$root/demo"
 cp -a "$parts"/tool/*/sysroot/lib64/. "$root/lib64"
 cp "$(command -v busybox)" "$root/bin"

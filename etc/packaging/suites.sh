@@ -30,7 +30,7 @@ packages_of() {
 		echo "deb $mirror $suite main"
 		echo "deb-src $mirror $suite main"
 	done >"$folder/sources.list"
-	apt_aside update
+	apt_aside --error-on=any update
 }
 
 # package_alone PACKAGE: without what it needs.

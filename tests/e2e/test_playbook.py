@@ -1,6 +1,7 @@
 """etc/playbook.yml, run by Ansible over SSH on three booted machines, which install the package and really reboot.
 Confluent is the stand-in of test_enable_following.py."""
 
+import glob
 import json
 import os
 import re
@@ -10,7 +11,7 @@ import subprocess
 import pytest
 
 from harness.installer import together
-from harness.machine import package
+from harness.machine import RELEASE, of_the_release, package
 from harness.process import Process
 from harness.required import missing
 from harness.wait import wait_until
@@ -20,7 +21,7 @@ from test_own_etcd_machines import make_servers  # noqa: F401 (a fixture)
 
 pytestmark = pytest.mark.slow
 
-PLAYBOOK = os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "etc", "playbook.yml")
+ETC = os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "etc")
 NAMES = ["mgt1", "mgt2", "mgt3"]
 NODE = {"collective.managercandidates": {"value": ",".join(NAMES)}}
 CONFIGURATION = """[defaults]
@@ -38,6 +39,8 @@ class Controller:
     """A further host of the servers' network, which runs Ansible."""
 
     def __init__(self, servers):
+        if not shutil.which("ansible-playbook"):
+            missing("ansible-core is not installed")
         self.servers, self.folder = servers, servers.folder
         self.host = servers.wire.host("admin")
         subprocess.run(["ssh-keygen", "-q", "-t", "ed25519", "-N", "", "-f", f"{self.folder}/key"], check=True)
@@ -46,13 +49,17 @@ class Controller:
             with open(f"{self.folder}/{name}", "w", encoding="utf-8") as f:
                 f.write(text.format(folder=self.folder))
 
-    def prepare(self, name, nodes=()):
-        """A server with SSH and a confluent."""
+    def start_ssh(self, name):
         server = self.servers.machines[name].wait()
         with open(f"{self.folder}/key.pub", encoding="utf-8") as f:
             server.write("/etc/ssh/admin.pub", f.read())
         server.write("/etc/ssh/sshd_config.d/test.conf", "UsePAM no\nAuthorizedKeysFile /etc/ssh/admin.pub\n")
         server.run("systemctl", "enable", "--now", "ssh")
+        return server
+
+    def prepare(self, name, nodes=()):
+        """A server with SSH and a confluent."""
+        server = self.start_ssh(name)
         if nodes:
             server.furnish()
         else:
@@ -74,12 +81,25 @@ class Controller:
             machines[name].wait()
             rebooted.append(name)
 
-    def play(self):
-        """Returns the number of changes of each server, and the servers that have rebooted, in their order."""
+    def start(self, *arguments):
         environment = {"PATH": os.environ["PATH"], "HOME": self.folder, "LANG": "C.UTF-8",
                        "ANSIBLE_CONFIG": f"{self.folder}/ansible.cfg"}
-        ansible = Process("ansible", [*self.host.enter, "ansible-playbook", "-v", PLAYBOOK,
-                                      "-e", f"package={package('deb')} time_limit=90s"], env=environment)
+        return Process("ansible", [*self.host.enter, "ansible-playbook", "-v", f"{ETC}/playbook.yml", *arguments],
+                       env=environment)
+
+    def install(self, **variables):
+        """Only installs the package, on mgt1. Returns Ansible's output."""
+        ansible = self.start("--limit", "mgt1", "--tags", "package", "-e", json.dumps(variables))
+        try:
+            wait_until(lambda: not ansible.running, 300, "the playbook to end")
+        finally:
+            ansible.kill()
+            print(ansible.text)
+        return ansible.text
+
+    def play(self):
+        """Returns the number of changes of each server, and the servers that have rebooted, in their order."""
+        ansible = self.start("-e", f"package={package('deb')} time_limit=90s")
         rebooted = []
         try:
             while ansible.running:
@@ -108,8 +128,6 @@ def expect_collective(machines):
 
 @pytest.mark.takes(130)
 def test_the_playbook_makes_a_collective_and_then_changes_nothing(servers):
-    if not shutil.which("ansible-playbook"):
-        missing("ansible-core is not installed")
     controller, machines = Controller(servers), servers.machines
     for name in NAMES:
         machines[name] = Server(name, servers.hosts[name], f"{servers.folder}/{name}")
@@ -133,3 +151,55 @@ def test_the_playbook_makes_a_collective_and_then_changes_nothing(servers):
     controller.prepare("mgt1")
     assert controller.play()[1] == ["mgt1"]
     expect_collective(machines)
+
+
+def copies_of_the_rpm(folder, platform):
+    """Returns the paths of an unsigned RPM of the release, of one signed with a throw-away key, and of that key."""
+    original, = glob.glob(f"{RELEASE}/*.{platform}.*.rpm")
+    subprocess.run(["sh", "-euc", """
+        mkdir -m 700 gnupg signed
+        export GNUPGHOME=$PWD/gnupg
+        trap 'gpgconf --kill gpg-agent' EXIT
+        gpg --batch --passphrase '' --quick-generate-key throw-away rsa2048 sign
+        cp "$0" unsigned.rpm
+        rpmsign --delsign unsigned.rpm
+        cp unsigned.rpm signed/signed.rpm
+        sh "$1" throw-away signed""", original, f"{ETC}/packaging/release/sign.sh"], cwd=folder, check=True)
+    return f"{folder}/unsigned.rpm", f"{folder}/signed/signed.rpm", f"{folder}/signed/collective-key.asc"
+
+
+def provide_requirements(server, rpm):
+    """Debian has what the RPM requires, but the database of rpm does not know that."""
+    # zypper would not find the database where Debian's rpm has it, in the home folder.
+    server.write("/etc/rpm/macros", "%_dbpath /var/lib/rpm\n")
+    required = server.run("rpm", "-qpR", rpm).splitlines()
+    provides = "".join(f"Provides: {line}\n" for line in required if not line.startswith(("rpmlib(", "config(")))
+    server.write("/root/base.spec",
+                 f"Name: base\nVersion: 1\nRelease: 1\nSummary: base\nLicense: MIT\n{provides}%description\n%files\n")
+    server.shell("rpmbuild -bb /root/base.spec; rpm -i /root/rpmbuild/RPMS/*/base-*.rpm")
+
+
+@pytest.mark.takes(60)
+@pytest.mark.parametrize("manager, platform, refusal", [
+    ("dnf", "el9", "is not signed"), ("zypper", "sles15", "Signature verification failed")])
+def test_the_rpm_is_installed_by_the_package_manager_which_checks_its_signature(servers, manager, platform, refusal):
+    """The machine is a Debian with dnf and zypper, so the test names the manager."""
+    controller = Controller(servers)
+    servers.switch_on("mgt1")
+    server = controller.start_ssh("mgt1")
+    provide_requirements(server, of_the_release(server, f"*.{platform}.*.rpm"))
+    unsigned, signed, key = copies_of_the_rpm(servers.folder, platform)
+
+    assert "apt cannot install" in controller.install(package=unsigned)
+    assert "failed=0" in controller.install(manager=manager, package=unsigned)
+    server.run("rpm", "-e", "collective")
+
+    assert refusal in controller.install(manager=manager, package=unsigned, rpm_key=key)
+    if manager == "dnf":
+        server.write("/etc/dnf/dnf.conf", "[main]\nlocalpkg_gpgcheck=1\n")
+        assert refusal in controller.install(manager=manager, package=unsigned)
+    assert not server.has("/usr/sbin/collectived")
+
+    assert re.search("changed=2 .* failed=0", controller.install(manager=manager, package=signed, rpm_key=key))
+    assert server.run("nodedefine", "n1") == "n1: created\n"
+    assert re.search("changed=0 .* failed=0", controller.install(manager=manager, package=signed, rpm_key=key))

@@ -63,8 +63,6 @@ step_conda() {
 	environment openssl --relocate-prefix "$PRIVATE_LIBRARIES"
 	# The compiler would write its own folder into each program's search path.
 	sed -i 's/%{!static:-rpath [^}]*}//' "$parts"/tool/lib/gcc/*/*/specs
-	# libevent has brought along a later OpenSSL than that of the headers.
-	(cd "$parts/library" && rm -rf include/openssl lib/libssl.* lib/libcrypto.* lib/pkgconfig/*ssl.pc lib/pkgconfig/libcrypto.pc)
 	for part in go library openssl; do
 		list_environment "$part"
 	done
@@ -91,9 +89,15 @@ fetch_source() {
 	die "cannot fetch $1: $folder/apt.log"
 }
 
+# use_suite_of PART
+use_suite_of() {
+	packages_of "$(awk -v part="$1" '$1 == part { print $2; exit }' "$here/pins")" ||
+		die "cannot reach Debian's mirror: $folder/apt.log"
+}
+
 step_debian() {
 	rm -rf "$folder" "$parts/sources"
-	packages_of "$(awk '$1 == "etcd" { print $2 }' "$here/pins")" || die "cannot reach Debian's mirror: $folder/apt.log"
+	use_suite_of source
 	pinned source | while read -r package version licence; do
 		fetch_source "$package" "$version" "$folder/source/$package"
 		dpkg-source -x "$folder/source/$package"/*.dsc "$folder/$package"
@@ -105,6 +109,7 @@ step_debian() {
 		cp -R "$folder/source/$package"/*.orig.tar.* "$(conda_info library "$package" "$version")/recipe" \
 			"$parts/sources/$package"
 	done
+	use_suite_of etcd
 	package_whole "$(pinned etcd | cut -d' ' -f1)" || die "cannot fetch etcd: $folder/apt.log"
 	for deb in "$folder"/cache/archives/golang-*.deb; do
 		# shellcheck disable=SC2016 # a template of dpkg
@@ -138,33 +143,50 @@ archive() {
 	done
 }
 
-# conda-forge has no cJSON, its LMDB has no stack protector, and its libcurl needs nine further libraries.
+# with_cmake PACKAGE OPTION...: builds it in the folder PACKAGE-build.
+with_cmake() {
+	tree=$folder/$1
+	shift
+	rm -rf "$tree-build"
+	cmake -S "$tree" -B "$tree-build" -DCMAKE_C_COMPILER="${TOOL}gcc" -DCMAKE_C_FLAGS="$flags" \
+		-DCMAKE_POSITION_INDEPENDENT_CODE=ON "$@"
+	cmake --build "$tree-build" -j "$(nproc)"
+}
+
+# conda-forge has no cJSON and an older libevent, its LMDB has no stack protector, and its libcurl needs nine further
+# libraries.
 step_static() {
 	static=$parts/static
 	flags="$RELEASE_CFLAGS -D_FORTIFY_SOURCE=2 -ffile-prefix-map=$parts=."
-	rm -rf "$static" "$folder/curl-build"
+	rm -rf "$static"
 	mkdir -p "$static/lib/pkgconfig" "$static/include/cjson"
 	archive lmdb "$folder/lmdb/libraries/liblmdb/mdb.c" "$folder/lmdb/libraries/liblmdb/midl.c"
 	cp "$folder/lmdb/libraries/liblmdb/lmdb.h" "$static/include"
 	archive cjson "$folder/cjson/cJSON.c"
 	cp "$folder/cjson/cJSON.h" "$static/include/cjson"
 
+	# The default build type would override the flags.
+	with_cmake libevent -DCMAKE_BUILD_TYPE=None -DEVENT__LIBRARY_TYPE=STATIC -DEVENT__DISABLE_OPENSSL=ON \
+		-DEVENT__DISABLE_BENCHMARK=ON -DEVENT__DISABLE_SAMPLES=ON -DEVENT__DISABLE_TESTS=ON
+	cp "$folder/libevent-build/lib/libevent_core.a" "$folder/libevent-build/lib/libevent_extra.a" "$static/lib"
+	cp -R "$folder/libevent/include/event2" "$folder/libevent-build/include/event2" "$static/include"
+
 	# Without a bundle of its own, libcurl trusts the authorities that OpenSSL trusts.
-	cmake -S "$folder/curl" -B "$folder/curl-build" -DCMAKE_C_COMPILER="${TOOL}gcc" -DCMAKE_C_FLAGS="$flags" \
-		-DCMAKE_POSITION_INDEPENDENT_CODE=ON -DCMAKE_UNITY_BUILD=ON -DCMAKE_UNITY_BUILD_BATCH_SIZE=32 \
+	with_cmake curl -DCMAKE_UNITY_BUILD=ON -DCMAKE_UNITY_BUILD_BATCH_SIZE=32 \
 		-DBUILD_SHARED_LIBS=OFF -DBUILD_CURL_EXE=OFF -DBUILD_TESTING=OFF -DBUILD_EXAMPLES=OFF \
 		-DBUILD_LIBCURL_DOCS=OFF -DBUILD_MISC_DOCS=OFF -DHTTP_ONLY=ON -DCURL_USE_PKGCONFIG=OFF \
 		-DCURL_USE_OPENSSL=ON -DOPENSSL_ROOT_DIR="$parts/headers" \
 		-DCURL_CA_BUNDLE=none -DCURL_CA_PATH=none -DCURL_CA_FALLBACK=ON \
 		-DCURL_ZLIB=OFF -DCURL_BROTLI=OFF -DCURL_ZSTD=OFF -DCURL_USE_LIBSSH2=OFF -DCURL_USE_LIBPSL=OFF \
 		-DUSE_LIBIDN2=OFF -DUSE_NGHTTP2=OFF
-	cmake --build "$folder/curl-build" -j "$(nproc)"
 	cp "$folder/curl-build/lib/libcurl.a" "$static/lib"
 	cp -R "$folder/curl/include/curl" "$static/include"
 
 	pkg_config_file libcjson "$(pin_of cjson)" "-I$static/include -I$static/include/cjson" "-L$static/lib -lcjson -lm"
 	pkg_config_file libcurl "$(pin_of curl)" "-I$static/include" \
 		"-L$static/lib -lcurl -L$parts/headers/lib -lssl -lcrypto -pthread"
+	pkg_config_file libevent_core "$(pin_of libevent)" "-I$static/include" "-L$static/lib -levent_core -pthread"
+	pkg_config_file libevent_extra "$(pin_of libevent)" "-I$static/include" "-L$static/lib -levent_extra -levent_core"
 	pkg_config_file lmdb "$(pin_of lmdb)" "-I$static/include" "-L$static/lib -llmdb -pthread"
 }
 

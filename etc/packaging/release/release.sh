@@ -1,12 +1,13 @@
 #!/bin/sh
-# release.sh TARBALL PARTS OUT: makes what a site downloads, in OUT. The programs are built once, from the tarball and for
-# glibc 2.28, with what parts.sh has put into PARTS. Called by `./bootstrap release`.
+# release.sh TARBALL PARTS OUT [KEY]: makes what a site downloads, in OUT, signed with KEY. The programs are built once,
+# from the tarball and for glibc 2.28, with what parts.sh has put into PARTS. Called by `./bootstrap release`.
 set -eu
 umask 022
 here=$(cd "$(dirname "$0")" && pwd)
 tarball=$1
 parts=$2
 out=$3
+key=${4-}
 # shellcheck source=etc/packaging/release/common.sh
 . "$here/common.sh"
 
@@ -134,6 +135,12 @@ logged "$work/sles15.log" package_rpm sles15 /usr/share/doc/packages /etc/ssl/ca
 logged "$work/ubuntu.log" package_deb
 cp "$tarball" "$work/out"
 tar -C "$parts" --owner=0 --group=0 -cf "$work/out/$name-lgpl-sources.tar" sources
-(cd "$work/out" && sha256sum -- * >../SHA256SUMS && mv ../SHA256SUMS .)
+if [ -n "$key" ]; then
+	sh "$here/sign.sh" "$key" "$work/out"
+else
+	(cd "$work/out" && sha256sum -- * >../SHA256SUMS && mv ../SHA256SUMS .)
+	echo "release: not signed, so hardened hosts refuse the RPMs; --key KEY signs"
+fi
 mv "$work/out" "$out"
 ls -l "$out"
+sh "$here/newer.sh" "$here/pins" "$parts/newer"

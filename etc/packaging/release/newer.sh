@@ -1,0 +1,57 @@
+#!/bin/sh
+# newer.sh PINS FOLDER: reports each pin for which a newer version is offered: by its origin, or by Debian unstable, which
+# often has a fix first. An origin that does not answer is reported too, and is no failure. FOLDER gets the indexes.
+set -eu
+here=$(cd "$(dirname "$0")" && pwd)
+mkdir -p "$2"
+folder=$(cd "$2" && pwd)
+pins=$(awk '/^[a-z]/ { print $1, $2, $3, $4 }' "$1")
+# shellcheck source=etc/packaging/suites.sh
+. "$here/../suites.sh"
+
+debian_name() {
+	case $1 in
+	libmsgpack-c) echo msgpack-c ;;
+	yaml) echo libyaml ;;
+	*) echo "$1" ;;
+	esac
+}
+
+# One call answers for all packages, because apt-cache reads its indexes anew each time.
+# shellcheck disable=SC2046 # one word for each suite and package
+ask_debian() {
+	rm -rf "$folder/lists"
+	packages_of $(echo "$pins" | awk '$2 != "conda-forge" { print $2 } END { print "sid" }' | sort -u) || return 1
+	apt_tool_aside apt-cache madison $(echo "$pins" | while read -r _ _ name _; do debian_name "$name"; done)
+}
+
+# offered ORIGIN PACKAGE: the upstream versions, without release candidates.
+offered() {
+	if [ "$1" = conda-forge ]; then
+		micromamba search -r "$folder/mamba" --override-channels -c conda-forge --json "$2" |
+			jq -r '.result.pkgs[]?.version'
+	else
+		awk -v suite="$1/main" -v package="$(debian_name "$2")" '$1 == package && $6 == suite { print $3 }' \
+			"$folder/offered" | sed 's/^[0-9]*://; s/[-+].*//'
+	fi | grep -xE '[0-9.]+'
+}
+
+# report ORIGIN: for the current pin, the newest version of its series and the newest of all. Fails if there is no offer.
+report() {
+	versions=$(offered "$1" "$package") || return 1
+	newer=$(printf '%s\n' "$pin" "$versions" | sort -uV | awk -v pin="$pin" -v series="${pin%.*}." '
+		later && index($0, series) == 1 { near = $0 }
+		later && index($0, series) != 1 { far = $0 }
+		$0 "" == pin { later = 1 }
+		END { print near (near && far ? " and " : "") far }')
+	[ -z "$newer" ] || echo "release: $package ($part) is pinned at $pin; $1 has $newer"
+}
+
+ask_debian >"$folder/offered" || echo "release: warning: cannot ask Debian for newer versions: $folder/apt.log"
+echo "$pins" | while read -r part origin package pin; do
+	report "$origin" || echo "release: warning: $origin lists no version of $package, so a newer one may exist"
+	case $part/$origin in
+	tool/* | headers/* | */sid) ;;
+	*) report sid || : ;;
+	esac
+done
