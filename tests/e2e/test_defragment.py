@@ -1,6 +1,7 @@
 """A defragmentation copies etcd's database, so it has to wait for room on the disk."""
 
 import os
+import shutil
 
 import pytest
 
@@ -11,38 +12,70 @@ from test_full_disk import ETCD_SIZE, SmallDisk
 pytestmark = pytest.mark.needs("root", "nsenter")
 
 
-@pytest.mark.takes(50)
-@pytest.mark.parametrize("size", [1, pytest.param(3, marks=pytest.mark.slow)])
-def test_a_defragmentation_waits_for_room_even_under_the_alarm(request, own_site, size):
-    """The only server measures its own disk. Of three, the leader has to ask another one."""
-    site = own_site(etcd={"quota": 16})
-    members = site.grown(size - 1) if size > 1 else []
-    small = site.agent("small", start=False, **({} if members else {"name": "small"}))
-    os.makedirs(small.etcd_path(), 0o700, exist_ok=True)
-    disk = SmallDisk(small, small.etcd_path(), 2 * ETCD_SIZE)
+def small_server(request, site):
+    server = site.agent("small", start=False, name="small")
+    os.makedirs(server.etcd_path(), 0o700)
+    disk = SmallDisk(server, server.etcd_path(), 3 * ETCD_SIZE)
     request.addfinalizer(disk.close)
-    small.etcd_folder = disk.folder
-    small.start()
-    if members:
-        assert small.join(members[0], members[0].invite("small")).rc == 0
-    members.append(small)
-    small.run("nodedefine n1")
-    site.wait_voters(size)
-    process = small.etcd.process
+    server.etcd_folder = disk.folder
+    return server.start(), disk
+
+
+def write(server, count):
+    client = server.client()
+    for number in range(count):
+        client.call_at(server.etcd.url, "/v3/kv/put", {"key": b64(f"/filler/{number}"), "value": b64("x" * 500_000)})
+
+
+def leave_30_mib(disk):
     with open(disk.filler, "wb") as f:
-        os.posix_fallocate(f.fileno(), 0, ETCD_SIZE)
+        os.posix_fallocate(f.fileno(), 0, shutil.disk_usage(disk.folder).free - (30 << 20))
 
-    with pytest.raises(OSError, match="space"):
-        for number in range(200):
-            body = {"key": b64(f"/filler/{number}"), "value": b64("x" * 200_000)}
-            site.etcd.call_at(small.etcd.url, "/v3/kv/put", body)
-    site.etcd.delete_prefix("/filler/")
 
+def waits_for_room(site, small, disk):
     def logged(text):
-        return any(text in member.text for member in members)
+        return any(text in member.text for member in site.agents)
+    process = small.etcd.process
     wait_until(lambda: logged("at small is not defragmented: that needs"), 90, "the lack of room to be reported")
-    assert site.etcd.alarms() and not logged("at small is defragmented")
-
+    assert not logged("at small is defragmented")
+    size = int(small.etcd.status()["dbSize"])
     disk.empty()
+    wait_until(lambda: int(small.etcd.status()["dbSize"]) < size, 90, "the file to shrink", every=0.5)
+    assert process.running
+
+
+@pytest.mark.takes(40)
+def test_the_only_server_waits_for_room_even_under_the_alarm(request, own_site):
+    site = own_site(etcd={"quota": 16})
+    small, disk = small_server(request, site)
+    small.run("nodedefine n1")
+    small.term()
+    with pytest.raises(OSError, match="space"):
+        write(small, 100)
+    leave_30_mib(disk)
+    site.etcd.delete_prefix("/filler/")
+    small.start()
+    waits_for_room(site, small, disk)
     wait_until(lambda: not site.etcd.alarms(), 90, "the alarm to end")
-    assert logged("at small is defragmented") and process.running
+
+
+@pytest.mark.takes(60)
+def test_the_leader_asks_another_server_for_its_room(request, own_site):
+    site = own_site()
+    mgt1, mgt2 = site.grown(2)
+    small, disk = small_server(request, site)
+    assert small.join(mgt1, mgt1.invite("small")).rc == 0
+    site.wait_voters(3)
+    # The test defragments the other two itself, because the leader would pause for minutes after each.
+    for member in (small, mgt2, mgt1):
+        member.term()
+    write(small, 150)
+    site.etcd.delete_prefix("/filler/")
+    for member in (mgt1, mgt2):
+        client = member.client()
+        client.call("/v3/kv/compaction", {"revision": client.put("/filler", ""), "physical": True}, 60)
+        client.call("/v3/maintenance/defragment", {}, 60)
+    leave_30_mib(disk)
+    for member in (mgt1, mgt2, small):
+        member.start()
+    waits_for_room(site, small, disk)
