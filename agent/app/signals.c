@@ -8,6 +8,7 @@
 #include "app/shutdown.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "base/text.h"
 #include "command/commands.h"
 #include "conf/conf.h"
 #include "core/handover.h"
@@ -16,6 +17,7 @@
 #include "io/worker.h"
 #include "log/logsink.h"
 #include "log/notify.h"
+#include "member/etcdconf.h"
 #include "member/member.h"
 
 /* The longest time that a stopping agent waits for open requests to be answered. */
@@ -128,6 +130,7 @@ struct reload {
 	bool must_exist;
 	char *log_target; /* it can't change, but its file is opened again, as after a rotation */
 	struct conf *fresh;
+	char *password; /* from its etcd.password_file; NULL: it has none */
 	struct conf_problems problems;
 	int log_fd;
 	struct err log_err;
@@ -140,6 +143,12 @@ static int reload_run(void *data, struct err *err)
 
 	if (rc < 0)
 		return err_set(err, rc, "the configuration is left as it was");
+	if (reload->fresh->etcd.password_file) {
+		rc = etcdconf_read_password(
+			reload->fresh->etcd.password_file, &reload->password, err);
+		if (rc < 0)
+			return err_wrap(err, rc, "etcd.password_file");
+	}
 	if (conf_check_owner(CONF_LOG_TARGET, reload->log_target, &reload->log_err) == 0)
 		reload->log_fd = logsink_open(reload->log_target, &reload->log_err);
 	return 0;
@@ -151,15 +160,29 @@ static void reload_free(void *data)
 
 	logsink_discard(reload->log_fd);
 	conf_free(reload->fresh);
+	secret_free(reload->password);
 	free(reload->path);
 	free(reload->log_target);
 	free(reload);
 }
 
+/* Returns true if the password has changed. That of another user has to wait for the restart, like the user's name. */
+static bool apply_password(const struct signals_env *env, const struct reload *reload)
+{
+	if (!reload->password || !env->parts->member ||
+		!text_eq(env->rt->conf->etcd.user, reload->fresh->etcd.user))
+		return false;
+	return etcd_set_password(member_etcd(env->parts->member), reload->password);
+}
+
 static void apply_configuration(const struct signals_env *env, struct reload *reload)
 {
+	bool new_password = apply_password(env, reload);
+
+	if (new_password)
+		log_info("conf", "etcd.password_file has a new password");
 	err_clear(&env->rt->needs_restart);
-	if (!conf_diff(env->rt->conf, reload->fresh, log_difference, env->rt))
+	if (!conf_diff(env->rt->conf, reload->fresh, log_difference, env->rt) && !new_password)
 		log_info("conf", "reloaded, nothing has changed");
 	conf_take_at_once(env->rt->conf, reload->fresh);
 	if (reload->log_fd < 0)

@@ -173,7 +173,8 @@ static void fence_on_written(const struct etcd_result *result, void *arg)
 	struct migration_fence *f = arg;
 
 	f->call = NULL;
-	if (result->outcome == ETCD_REFUSED && !etcd_error_passing(result->error))
+	if (result->outcome == ETCD_REFUSED && !result->rebuild &&
+		!etcd_error_passing(result->error))
 		fence_end(f, -EIO, result->text);
 	else
 		fence_read_records(f);
@@ -183,7 +184,8 @@ static void fence_on_written(const struct etcd_result *result, void *arg)
 static void fence_on_records(const struct etcd_result *result, void *arg)
 {
 	struct migration_fence *f = arg;
-	CLEANUP(etcd_txn_freep) struct etcd_txn *txn = etcd_txn_new();
+	CLEANUP(etcd_txn_freep)
+	struct etcd_txn *txn = etcd_new_batch(member_etcd(f->config.member));
 
 	f->call = NULL;
 	if (result->outcome != ETCD_OK) {

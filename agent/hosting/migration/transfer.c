@@ -138,6 +138,10 @@ static void transfer_on_committed(const struct etcd_result *result, void *arg)
 		transfer_fail(t, "another program has removed keys in the new etcd");
 		return;
 	}
+	if (result->rebuild) {
+		transfer_commit(t);
+		return;
+	}
 	/* perhaps an earlier attempt was applied: the next transfer shows what is there */
 	if (result->outcome == ETCD_COMPARE_FAILED)
 		t->result.unsure += t->sent;
@@ -161,7 +165,7 @@ static void transfer_commit(struct transfer *t)
 		transfer_next_page(t);
 		return;
 	}
-	txn = etcd_txn_new();
+	txn = etcd_new_batch(t->config.to);
 	etcd_txn_if_mod(txn, t->config.guard.key, ETCD_EQUAL, t->config.guard.revision);
 	etcd_txn_get(txn, ETCD_ELSE, t->config.guard.key);
 	for (t->sent = 0; t->sent < TXN_KEYS && t->next + t->sent < t->n_changes; t->sent++) {

@@ -200,6 +200,12 @@ static int MUST_CHECK http_setup(CURL *easy, const struct http_options *options,
 	SET(CURLOPT_PROXY, "");
 	SET(CURLOPT_FOLLOWLOCATION, 0L);
 	SET(CURLOPT_FRESH_CONNECT, options->once ? 1L : 0L);
+	if (options->certificates) {
+		SET(CURLOPT_CERTINFO, 1L);
+		SET(CURLOPT_FRESH_CONNECT, 1L);
+		SET(CURLOPT_FORBID_REUSE, 1L);
+		SET(CURLOPT_SSL_SESSIONID_CACHE, 0L);
+	}
 	if (options->body) {
 		SET(CURLOPT_POST, 1L);
 		SET(CURLOPT_POSTFIELDSIZE_LARGE, (curl_off_t)options->body_len);
@@ -305,6 +311,24 @@ static void explain_old_address(const struct http_request *r, struct err *err)
 			said.text, http_host_failure(r->host));
 }
 
+/* The strings belong to the handle, which outlives the user's callback. */
+static void request_add_certificates(const struct http_request *r, struct http_response *response)
+{
+	struct curl_certinfo *chain = NULL;
+
+	if (curl_easy_getinfo(r->easy, CURLINFO_CERTINFO, &chain) != CURLE_OK || !chain)
+		return;
+	for (int i = 0; i < chain->num_of_certs; i++) {
+		for (const struct curl_slist *field = chain->certinfo[i]; field;
+			field = field->next) {
+			const char *pem = text_after(field->data, "Cert:");
+
+			if (pem && response->n_certificates < HTTP_CERTIFICATES_MAX)
+				response->certificates[response->n_certificates++] = pem;
+		}
+	}
+}
+
 static void request_finish(struct http_request *r)
 {
 	const struct http_tls tls = {.ca = r->ca, .certificate = r->certificate, .key = r->key};
@@ -318,6 +342,8 @@ static void request_finish(struct http_request *r)
 		response.rc = http_explain(r->easy, r->code, r->error, r->url.endpoint, &tls, &err);
 	if (response.rc < 0)
 		explain_old_address(r, &err);
+	else
+		request_add_certificates(r, &response);
 	response.why = err.text;
 	request_end(r, &response);
 }

@@ -33,6 +33,8 @@ struct loop;
 struct http;
 struct http_request;
 
+#define HTTP_CERTIFICATES_MAX 8
+
 struct http_tls {
 	const char *ca;		 /* file; NULL: the system's */
 	const char *certificate; /* file; NULL: none */
@@ -50,6 +52,9 @@ struct http_response {
 	int status;	  /* HTTP status; 0: no response */
 	const char *body; /* NUL-terminated; empty for a streamed request */
 	size_t len;
+	/* If the options ask for them: what the server has presented, in PEM, its own certificate first. */
+	const char *certificates[HTTP_CERTIFICATES_MAX];
+	size_t n_certificates;
 };
 
 struct http_options {
@@ -65,6 +70,8 @@ struct http_options {
 	/* Use a new connection. If an open one ends before the answer begins, libcurl sends the
 	 * request again, though the server may have carried it out. */
 	bool once;
+	/* Return the certificates of the server, from a full handshake on a connection that is not kept. */
+	bool certificates;
 	const struct http_tls *tls; /* for https; NULL: system CA */
 	/* Makes the request a stream. Consumes the whole piece; returns 0, or a negative errno to
 	 * end the request with it. A stream that is faster than its consumer is paused. Called from

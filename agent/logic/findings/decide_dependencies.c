@@ -91,13 +91,21 @@ static void decide_port(const struct facts *f, const struct port_facts *port, en
 {
 	CLEANUP(freep) char *detail = NULL;
 	CLEANUP(freep) char *where = NULL;
+	struct finding *finding;
 
 	if (!port->member)
 		return;
 	detail = xasprintf("%s: %s", port->member, port->error);
+	finding = findings_add(list, id, f->name, (size_t)port->port, detail);
+	if (!port->command) {
+		finding_set_remedy(finding,
+			"On %s, see whether etcd runs and listens: journalctl -u collectived-etcd; "
+			"ss -ltn",
+			port->member);
+		return;
+	}
 	where = xasprintf("; for example, on %s: ", port->member);
-	decide_append(&findings_add(list, id, f->name, (size_t)port->port, detail)->remedy, where,
-		port->command);
+	decide_append(&finding->remedy, where, port->command);
 }
 
 void decide_etcd_port(const struct facts *f, enum finding_id id, struct findings *list)
@@ -185,9 +193,8 @@ void decide_key_missing(const struct facts *f, enum finding_id id, struct findin
 
 /* Continues a sentence about the certificate; new. NULL: its end is not near. A site that issues certificates for a few days
  * has no standing warning. */
-static char *decide_expiry(const struct facts *f, size_t which)
+static char *decide_expiry(const struct facts *f, const struct certificate_facts *c)
 {
-	const struct certificate_facts *c = &f->depends.certificates[which];
 	usec_t left = c->not_after - f->depends.wall;
 	char date[NUM_UTC_MAX];
 
@@ -200,7 +207,8 @@ static char *decide_expiry(const struct facts *f, size_t which)
 void decide_certificate(const struct facts *f, enum finding_id id, struct findings *list)
 {
 	const char *error = f->depends.renewal_error;
-	CLEANUP(freep) char *detail = decide_expiry(f, CERTIFICATE_MEMBER);
+	CLEANUP(freep)
+	char *detail = decide_expiry(f, &f->depends.certificates[CERTIFICATE_MEMBER]);
 
 	if (error && detail)
 		decide_append(&detail, ", and can't be renewed: ", error);
@@ -211,15 +219,29 @@ void decide_certificate(const struct facts *f, enum finding_id id, struct findin
 
 void decide_authority(const struct facts *f, enum finding_id id, struct findings *list)
 {
-	CLEANUP(freep) char *detail = decide_expiry(f, CERTIFICATE_CA);
+	CLEANUP(freep) char *detail = decide_expiry(f, &f->depends.certificates[CERTIFICATE_CA]);
 
 	findings_add_own(f, id, list, detail);
+}
+
+static void decide_server_certificate(const struct facts *f, const struct endpoint_facts *endpoint,
+	enum finding_id id, struct findings *list)
+{
+	CLEANUP(freep) char *expiry = decide_expiry(f, &endpoint->certificate);
+	CLEANUP(freep) char *detail = NULL;
+
+	if (!expiry)
+		return;
+	detail = xasprintf("the server certificate of etcd at %s %s", endpoint->url, expiry);
+	finding_set_remedy(findings_add(list, id, f->name, 0, detail),
+		"Renew the certificate on that server (etcd's --cert-file), and restart etcd "
+		"there");
 }
 
 void decide_etcd_certificate(const struct facts *f, enum finding_id id, struct findings *list)
 {
 	for (size_t i = CERTIFICATE_ETCD; i <= CERTIFICATE_ETCD_CA; i++) {
-		CLEANUP(freep) char *expiry = decide_expiry(f, i);
+		CLEANUP(freep) char *expiry = decide_expiry(f, &f->depends.certificates[i]);
 		CLEANUP(freep) char *detail = NULL;
 
 		if (expiry)
@@ -230,6 +252,8 @@ void decide_etcd_certificate(const struct facts *f, enum finding_id id, struct f
 				expiry);
 		findings_add_own(f, id, list, detail);
 	}
+	for (size_t i = 0; i < ENDPOINT_FACTS_MAX; i++)
+		decide_server_certificate(f, &f->depends.endpoints[i], id, list);
 }
 
 /* ---- hooks ---- */

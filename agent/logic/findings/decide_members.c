@@ -52,16 +52,36 @@ void decide_trouble(const struct facts *f, enum finding_id id, struct findings *
 		findings_add_own(f, id, list, f->own.error);
 }
 
+/* Only the member itself knows the error of its watch. */
+static void unknown_add_behind(
+	const struct facts *f, enum finding_id id, struct findings *list, const char *member)
+{
+	const char *error = text_eq(member, f->name) ? f->depends.watch_error : NULL;
+	CLEANUP(freep) char *detail = NULL;
+	struct finding *finding;
+
+	if (!error) {
+		findings_add(list, id, member, 0, "the latest changes in etcd");
+		return;
+	}
+	detail = xasprintf("the latest changes in etcd, which answers other requests: %s", error);
+	finding = findings_add(list, id, member, 0, detail);
+	if (f->etcd.external)
+		finding_set_remedy(finding,
+			"If a proxy is in front of etcd, it has to pass streams on at once (nginx: "
+			"proxy_buffering off); otherwise see the log of etcd");
+}
+
 void decide_unknown(const struct facts *f, enum finding_id id, struct findings *list)
 {
 	if (!f->quorum || f->removed)
 		return;
 	for (size_t i = 0; i < f->n_members; i++) {
 		if (f->members[i].behind && !(f->behind && text_eq(f->members[i].name, f->name)))
-			findings_add(list, id, f->members[i].name, 0, "the latest changes in etcd");
+			unknown_add_behind(f, id, list, f->members[i].name);
 	}
 	if (f->behind)
-		findings_add_own(f, id, list, "the latest changes in etcd");
+		unknown_add_behind(f, id, list, f->name);
 	else if (!f->nodes.known)
 		findings_add_own(f, id, list, "yet whether all nodes have a manager");
 	else if (verdict_tolerated(f) == TOLERATED_UNKNOWN)

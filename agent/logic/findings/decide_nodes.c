@@ -5,6 +5,7 @@
 #include "findings/decide.h"
 
 #include "base/mem.h"
+#include "base/text.h"
 
 /* Continues a sentence about n nodes with one of them and its attributes. The caller frees the result. */
 static char *example_text(const char *before, size_t n, const struct node_example *e)
@@ -50,6 +51,19 @@ void decide_stranded(const struct facts *f, enum finding_id id, struct findings 
 	nodes_add(list, id, f->nodes.stranded, "", &f->nodes.example.stranded);
 }
 
+/* The findings that members decide about themselves are in the list before those about nodes. */
+static bool leader_is_refused(const struct facts *f, const struct findings *list)
+{
+	for (size_t i = 0; i < list->n; i++) {
+		enum finding_id id = finding_find(list->at[i].id);
+
+		if ((id == FINDING_ETCD_REFUSAL || id == FINDING_WRITE_REFUSED) &&
+			text_eq(list->at[i].member, f->leader))
+			return true;
+	}
+	return false;
+}
+
 void decide_waiting(const struct facts *f, enum finding_id id, struct findings *list)
 {
 	const struct node_example *example = &f->nodes.example.waiting;
@@ -62,6 +76,11 @@ void decide_waiting(const struct facts *f, enum finding_id id, struct findings *
 		finding = nodes_add(list, id, n,
 			n == 1 ? "waits for another one" : "wait for another one", example);
 		finding->until = f->nodes.waiting_until;
+		if (leader_is_refused(f, list))
+			finding_set_remedy(finding,
+				"etcd refuses requests of the leader %s, which moves the nodes: "
+				"fix that first",
+				f->leader);
 		return;
 	}
 	finding = nodes_add(list, id, n, "automatic moves are paused", example);

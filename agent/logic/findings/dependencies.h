@@ -18,7 +18,8 @@ struct port_facts {
 	const char *member;
 	int port;
 	const char *error;
-	const char *command; /* opens it in a firewall like this server's */
+	const char *
+		command; /* opens it in a firewall like this server's; NULL: nothing points to a firewall */
 };
 
 enum { PORT_NEXT, PORT_OTHER, PORT_ETCD, PORTS };
@@ -55,6 +56,14 @@ struct certificate_facts {
 
 enum { CERTIFICATE_MEMBER, CERTIFICATE_CA, CERTIFICATE_ETCD, CERTIFICATE_ETCD_CA, CERTIFICATES };
 
+/* The server certificate of an endpoint of an external etcd. */
+struct endpoint_facts {
+	const char *url;
+	struct certificate_facts certificate;
+};
+
+#define ENDPOINT_FACTS_MAX 16
+
 struct dependencies {
 	usec_t wall; /* now, since 1970 */
 
@@ -65,6 +74,8 @@ struct dependencies {
 	struct absent_facts absent;
 
 	const char *write_error; /* etcd has refused this member's last put */
+	const char *refusal;	 /* etcd keeps refusing some requests of this member */
+	const char *watch_error; /* why its last watch has failed */
 	/* For how long this member has had quorum and a leader, but has seen no pulse. */
 	usec_t pulse_age;
 	uint64_t etcd_size, etcd_quota; /* bytes; quota 0: unknown */
@@ -81,6 +92,7 @@ struct dependencies {
 	const char *prefix; /* of the keys in etcd */
 
 	struct certificate_facts certificates[CERTIFICATES];
+	struct endpoint_facts endpoints[ENDPOINT_FACTS_MAX];
 	const char *renewal_error;
 
 	const char *hook_refused;

@@ -744,7 +744,7 @@ static struct etcd_txn *executor_txn(struct failover_executor *ex, struct execut
 {
 	const struct db *db = executor_db(ex);
 	struct compares *g = xcalloc(1, sizeof(*g));
-	struct etcd_txn *txn = etcd_txn_new();
+	struct etcd_txn *txn = etcd_new_batch(member_etcd(ex->env->member));
 	const struct coord_fence fence = txn_fence(txn, ex->env->member, FENCE_LEADER);
 	int64_t mod = 0, left = 0;
 	bool order = executor_order(ex, &mod, &left);
@@ -1172,18 +1172,19 @@ static void executor_prune(struct failover_executor *ex, const struct failover_v
 	const char *prefix = member_prefix(ex->env->member);
 	const char *writer = view->acting ? NULL : ex->env->rt->identity->name;
 	CLEANUP(etcd_txn_freep) struct etcd_txn *txn = NULL;
-	size_t n = 0;
+	size_t n = 0, max;
 
 	if (ex->prune_call || !view->live || view->revision < ex->pruned ||
 		loop_now(ex->env->rt->loop) < ex->prune_at)
 		return;
 	txn = etcd_txn_new();
+	max = etcd_items_max(member_etcd(ex->env->member), PRUNE_MAX);
 	if (view->acting)
-		n = executor_put_presence(ex, txn, PRUNE_MAX);
+		n = executor_put_presence(ex, txn, max);
 	else
 		ex->presence_changes = 0;
 	if (history_overflows(ex->env->history, writer))
-		n += history_prune(ex->env->history, writer, txn, prefix, PRUNE_MAX - n);
+		n += history_prune(ex->env->history, writer, txn, prefix, max - n);
 	if (n && txn_fence(txn, ex->env->member, writer ? FENCE_MEMBER : FENCE_LEADER).may_write)
 		ex->prune_call = etcd_commit(
 			member_etcd(ex->env->member), txn, &options, executor_on_pruned, ex);

@@ -31,7 +31,7 @@ static int etcdconf_read_text(
 	return rc;
 }
 
-static int etcdconf_read_password(const char *path, char **ret, struct err *err)
+int etcdconf_read_password(const char *path, char **ret, struct err *err)
 {
 	int rc = etcdconf_read_text(path, true, BUNDLE_WORD_MAX, ret, err);
 

@@ -38,6 +38,8 @@ int etcdconf_make(struct etcdconf **ret, const struct conf *conf, const struct b
 struct etcd_config etcdconf_client(const struct etcdconf *ec);
 /* What is configured and has no effect, because the members run etcd themselves; NULL: nothing. */
 const char *etcdconf_trouble(const struct conf *conf, const struct bundle *bundle);
+/* Reads the first line of etcd.password_file; secret_free() *ret. Any thread may call it. */
+int etcdconf_read_password(const char *path, char **ret, struct err *err) MUST_CHECK;
 /* Wipes the secrets. NULL is fine. */
 void etcdconf_free(struct etcdconf *ec);
 /* Removes the certificate and key files that version 0.1 wrote to the state folder. */

@@ -181,7 +181,7 @@ static int rekey_step_sign(const struct rekey_env *env, const struct rekey_chang
 	struct etcd_txn *txn, struct err *err)
 {
 	const struct keyring_member *m;
-	size_t n = 0;
+	size_t n = 0, max = etcd_items_max(member_etcd(env->member), BATCH);
 	int rc = 0;
 
 	list_foreach (m, keyring_members(env->keyring), link) {
@@ -189,7 +189,7 @@ static int rekey_step_sign(const struct rekey_env *env, const struct rekey_chang
 		CLEANUP(freep) char *value = NULL;
 		struct member_record record;
 
-		if (rc < 0 || n == BATCH || text_eq(m->record.under, change->key))
+		if (rc < 0 || n == max || text_eq(m->record.under, change->key))
 			continue;
 		path = xasprintf(KEY_MEMBERS "%s", m->record.name);
 		record = m->record;
@@ -308,7 +308,7 @@ int rekey_step_txn(
 		rc = rekey_step_stage(env, change, REKEY_DONE, txn, err);
 		break;
 	case REKEY_SWEEP:
-		if (!rekey_leftovers(env, txn, BATCH))
+		if (!rekey_leftovers(env, txn, etcd_items_max(member_etcd(env->member), BATCH)))
 			return err_set(err, -ENOENT, "nothing is left over");
 		rc = 0;
 		break;

@@ -332,7 +332,7 @@ struct reseal *reseal_new(
 	r->leads = leads;
 	r->done = done;
 	r->arg = arg;
-	r->limit = BATCH;
+	r->limit = etcd_items_max(member_etcd(env->member), BATCH);
 	r->slice = loop_timer_new(env->rt->loop, "reseal", reseal_on_slice, r);
 	loop_timer_after(r->slice, 0);
 	return r;

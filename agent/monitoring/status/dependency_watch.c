@@ -78,6 +78,9 @@ static void watch_writes(struct dependency_watch *w, struct gather *g)
 	g->facts.depends.pulse_age = watch_age(w, &w->no_pulse_since, expected);
 	/* sharing this finding is the write that ends it */
 	g->facts.depends.write_error = etcd_write_error(member_etcd(g->member));
+	if (g->facts.quorum && !g->facts.depends.write_error)
+		g->facts.depends.refusal = etcd_repeated_refusal(member_etcd(g->member));
+	g->facts.depends.watch_error = etcd_watch_error(member_etcd(g->member));
 }
 
 /* Each write wakes all members, so one without etcd shares its links only if few are left. */
@@ -138,6 +141,24 @@ static void watch_builtin_etcd(struct dependency_watch *w, struct gather *g)
 		d->snapshot_error = snapshots_trouble(cluster_snapshots(cluster));
 }
 
+/* The agents renew the certificates of the built-in etcd themselves. */
+static void watch_external_etcd(const struct dependency_watch *w, struct gather *g)
+{
+	struct etcd_status status;
+
+	_Static_assert(ETCD_ENDPOINTS_MAX <= ENDPOINT_FACTS_MAX, "each endpoint has its facts");
+	if (w->env->rt->identity->bundle->own_etcd)
+		return;
+	etcd_poll_certificates(member_etcd(g->member));
+	etcd_status(member_etcd(g->member), &status);
+	for (size_t i = 0; i < status.n; i++) {
+		const struct etcd_endpoint_status *e = &status.endpoints[i];
+
+		g->facts.depends.endpoints[i] =
+			(struct endpoint_facts){e->url, {e->not_before, e->not_after}};
+	}
+}
+
 /* ---- this server ---- */
 
 static void watch_certificates(const struct dependency_watch *w, struct dependencies *d)
@@ -196,6 +217,7 @@ void dependency_watch_gather(struct dependency_watch *w, struct gather *g)
 	watch_links(w, g);
 	watch_quota(w, g);
 	watch_builtin_etcd(w, g);
+	watch_external_etcd(w, g);
 	watch_certificates(w, d);
 	watch_hardware(w, g);
 }

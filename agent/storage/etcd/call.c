@@ -68,6 +68,8 @@ struct etcd_call {
 	bool repeatable; /* sending it twice is harmless and gives the same answer */
 	bool puts;	 /* it needs space in etcd */
 	bool maybe;	 /* an attempt may have been applied */
+	bool answered;	 /* an attempt has got an HTTP status */
+	struct etcd_txn_size size, limit; /* of a transaction */
 	int64_t lease;
 	usec_t attempt;
 	enum etcd_retry retry;
@@ -132,6 +134,28 @@ static void call_note_put(struct etcd *etcd, const struct etcd_result *result)
 		err_set(&etcd->write_error, 0, "%s", result->text);
 }
 
+/* Takes the result of each call that an endpoint has answered. A refusal that smaller batches may avoid is not counted. */
+static void call_note_refusal(const struct etcd_call *call, struct etcd_result *result)
+{
+	struct etcd *etcd = call->etcd;
+	struct etcd_request_shape request = {.len = call->body.len};
+
+	if (call->size.entries && etcd_limit_lower(&etcd->limit, result->error, call->size))
+		log_info("etcd",
+			"batches are limited to %zu operations and %zu bytes from now on: %s",
+			etcd->limit.entries, etcd->limit.bytes, result->text);
+	if (result->error == ETCD_ERROR_TOO_MANY_OPS)
+		result->rebuild = etcd->limit.entries < call->limit.entries;
+	else if (result->error == ETCD_ERROR_TOO_LARGE)
+		result->rebuild = etcd->limit.bytes < call->limit.bytes;
+	if (result->rebuild)
+		return;
+	snprintf(request.name, sizeof(request.name), "%s %s", call->kind->name,
+		call->pool ? call->pool : "");
+	etcd_refusals_note(
+		&etcd->refusals, loop_now(etcd->loop), &request, result->error, result->text);
+}
+
 /* The only exit. The call is freed before its caller hears of the end. */
 static void call_finish(
 	struct etcd_call *call, enum etcd_outcome outcome, const struct etcd_reply *reply)
@@ -163,6 +187,8 @@ static void call_finish(
 		*text ? ": " : "", text);
 	if (call->puts)
 		call_note_put(call->etcd, &result);
+	if (call->answered)
+		call_note_refusal(call, &result);
 	etcd_cancel(call);
 	done(&result, arg);
 }
@@ -254,6 +280,7 @@ static void call_on_answer(const struct http_response *response, void *arg)
 	call->request = NULL;
 	call->error = (struct etcd_error){.kind = ETCD_ERROR_NONE};
 	call->said_by = endpoint;
+	call->answered |= response->status != 0;
 	if (!etcd_http_failed(response, &call->error)) {
 		rc = call->kind->decode(&reply, response->body, response->len, &err);
 		if (rc == -EREMOTEIO)
@@ -274,6 +301,9 @@ static void call_on_answer(const struct http_response *response, void *arg)
 		loop_defer_schedule(call->defer);
 		return;
 	}
+	/* gRPC has the same words for both directions, and the request for a range is small */
+	if (call->kind == &kinds[KIND_RANGE] && call->error.kind == ETCD_ERROR_TOO_LARGE)
+		call->error.kind = ETCD_ERROR_ANSWER_TOO_LARGE;
 	definite = etcd_error_definite(call->error.kind) || (response->rc < 0 && !response->sent);
 	if (response->rc < 0 && response->rc != -EMSGSIZE)
 		etcd_session_broken(endpoint);
@@ -467,6 +497,8 @@ struct etcd_call *etcd_commit(struct etcd *etcd, const struct etcd_txn *txn,
 	struct err err = {""};
 
 	call->puts = etcd_txn_puts(txn);
+	call->size = etcd_txn_size_of(txn);
+	call->limit = etcd_txn_limit_of(txn);
 	call_encoded(call, etcd_txn_encode(txn, &call->body, &err), err.text);
 	return call;
 }

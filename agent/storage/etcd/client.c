@@ -21,6 +21,9 @@
 /* An endpoint that answers within this time is as good as before. */
 #define FAST	(250 * USEC_PER_MSEC)
 #define URL_MAX 512
+/* The compares that a batch has besides those of its items. */
+#define FENCE_ENTRIES 6
+_Static_assert(FENCE_ENTRIES < ETCD_LIMIT_ENTRIES_MIN, "a batch has to hold an item");
 
 /* Calls the notice function with the text, prefixed with the endpoint's URL. */
 static void PRINTF_LIKE(5, 6) client_notify(struct endpoint *endpoint, enum etcd_notice_kind kind,
@@ -205,6 +208,7 @@ int etcd_http_send(struct http_request **ret, struct endpoint *endpoint,
 		.pool = what->pool,
 		.fresh = endpoint->state == ENDPOINT_BAD || endpoint->state == ENDPOINT_FOREIGN,
 		.once = what->once,
+		.certificates = what->certificates,
 		.tls = &tls,
 		.on_data = what->on_data,
 		.on_done = what->on_done,
@@ -352,6 +356,7 @@ void etcd_endpoint_free(struct endpoint *endpoint)
 	if (!endpoint)
 		return;
 	http_cancel(endpoint->request);
+	http_cancel(endpoint->certificate.request);
 	secret_free(endpoint->token);
 	free(endpoint->url);
 	free(endpoint);
@@ -464,6 +469,7 @@ int etcd_new(struct etcd **ret, struct loop *loop, struct http *http,
 	etcd = xcalloc(1, sizeof(*etcd));
 	etcd->loop = loop;
 	etcd->http = http;
+	etcd->limit = (struct etcd_txn_size){ETCD_TXN_OPS_MAX, ETCD_TXN_BYTES_MAX};
 	list_init(&etcd->calls);
 	list_init(&etcd->listeners);
 	list_init(&etcd->former);
@@ -542,6 +548,8 @@ void etcd_status(const struct etcd *etcd, struct etcd_status *ret)
 			.revision = endpoint->header.revision,
 			.requests = endpoint->requests,
 			.failures = endpoint->failures,
+			.not_before = endpoint->certificate.not_before,
+			.not_after = endpoint->certificate.not_after,
 		};
 	}
 }
@@ -549,6 +557,31 @@ void etcd_status(const struct etcd *etcd, struct etcd_status *ret)
 const char *etcd_write_error(const struct etcd *etcd)
 {
 	return *etcd->write_error.text ? etcd->write_error.text : NULL;
+}
+
+const char *etcd_repeated_refusal(const struct etcd *etcd)
+{
+	return etcd_refusals_text(&etcd->refusals, loop_now(etcd->loop));
+}
+
+const char *etcd_watch_error(const struct etcd *etcd)
+{
+	return *etcd->watch_error.text ? etcd->watch_error.text : NULL;
+}
+
+/* ---- batches ---- */
+
+struct etcd_txn *etcd_new_batch(const struct etcd *etcd)
+{
+	struct etcd_txn *txn = etcd_txn_new();
+
+	etcd_txn_limit(txn, etcd->limit);
+	return txn;
+}
+
+size_t etcd_items_max(const struct etcd *etcd, size_t wanted)
+{
+	return MIN(wanted, etcd->limit.entries - FENCE_ENTRIES);
 }
 
 /* ---- other endpoints and credentials ---- */
@@ -591,6 +624,17 @@ static size_t choose_current(const struct etcd *etcd, const struct endpoint *pre
 			return i;
 	}
 	return 0;
+}
+
+bool etcd_set_password(struct etcd *etcd, const char *password)
+{
+	if (!etcd->user || text_eq(etcd->password, password))
+		return false;
+	secret_free(etcd->password);
+	etcd->password = xstrdup(password);
+	/* endpoints may have refused the former one */
+	loop_timer_after(etcd->recheck, 0);
+	return true;
 }
 
 int etcd_reconfigure(struct etcd *etcd, const struct etcd_config *config, struct err *err)

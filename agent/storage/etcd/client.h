@@ -95,6 +95,8 @@ int etcd_new(struct etcd **ret, struct loop *loop, struct http *http,
  * -EINVAL: an endpoint is not a URL; nothing has changed. */
 int etcd_reconfigure(
 	struct etcd *etcd, const struct etcd_config *config, struct err *err) MUST_CHECK;
+/* Uses this password from the next log-in on. False: it is the same, or the client has no user. */
+bool etcd_set_password(struct etcd *etcd, const char *password);
 /* Completes the calls under way (UNKNOWN if sent, else REFUSED); calls that their callbacks start
  * are dropped. Free watches and syncs before, and the http after. */
 void etcd_free(struct etcd *etcd);
@@ -120,6 +122,8 @@ struct etcd_result {
 	/* CLOCK_BOOTTIME just before the last request was sent, or of the call if none was: a lease
 	 * counts from here. */
 	usec_t sent_at;
+	/* A transaction from etcd_new_batch() was refused for its size, and the limit is lower now: build it again. */
+	bool rebuild;
 };
 
 typedef void etcd_done_fn(const struct etcd_result *result, void *arg);
@@ -161,6 +165,15 @@ struct etcd_call *etcd_revoke(struct etcd *etcd, int64_t lease,
 /* done is not called any more; a request that was sent may still be applied. NULL is fine. */
 void etcd_cancel(struct etcd_call *call);
 
+/* ---- batches ---- */
+
+/* etcd does not publish its limits, so the client lowers its own whenever a transaction is refused for its size. */
+
+/* Returns an empty transaction with these limits, to be filled as long as etcd_txn_fits(). */
+struct etcd_txn *etcd_new_batch(const struct etcd *etcd);
+/* Returns how many items of one compare and one operation fit beside a fence, at most `wanted`. */
+size_t etcd_items_max(const struct etcd *etcd, size_t wanted);
+
 /* ---- status ---- */
 
 enum endpoint_state { ENDPOINT_NEW, ENDPOINT_GOOD, ENDPOINT_BAD, ENDPOINT_FOREIGN };
@@ -176,6 +189,7 @@ struct etcd_endpoint_status {
 	uint64_t raft_term;
 	int64_t revision;
 	uint64_t requests, failures;
+	usec_t not_before, not_after; /* of its certificate, since 1970; 0: not known */
 };
 
 struct etcd_status {
@@ -192,5 +206,11 @@ void etcd_status(const struct etcd *etcd, struct etcd_status *ret);
 /* Why etcd has refused the last put, if the cause needs an administrator: no space, no permission, or corrupt data. NULL once a
  * later one was accepted. */
 const char *etcd_write_error(const struct etcd *etcd);
+/* Returns the error of calls that keep being refused, even if others succeed; NULL: there are none. */
+const char *etcd_repeated_refusal(const struct etcd *etcd);
+/* Returns why the last watch has failed; NULL: none has, or a later one was created. */
+const char *etcd_watch_error(const struct etcd *etcd);
+/* Fetches the server certificates that are due, for etcd_status(). Call it every few seconds. */
+void etcd_poll_certificates(struct etcd *etcd);
 
 #endif

@@ -1,6 +1,6 @@
 /*
  * Shared by the client's files: client.c (endpoints and their state), session.c (making an endpoint
- * ready), call.c (calls), watch.c (streams). Not for other modules.
+ * ready), call.c (calls), watch.c (streams), certificate.c. Not for other modules.
  */
 #ifndef ETCD_CLIENT_PRIVATE_H
 #define ETCD_CLIENT_PRIVATE_H
@@ -12,6 +12,7 @@
 #include "base/list.h"
 #include "etcd/client.h"
 #include "etcd/guard.h"
+#include "etcd/refusals.h"
 #include "io/http.h"
 
 struct loop_timer;
@@ -50,6 +51,13 @@ struct endpoint {
 
 	struct etcd_header header; /* of the last good answer */
 	uint64_t requests, failures;
+
+	struct {
+		struct http_request *request;
+		usec_t asked_at;   /* 0: never */
+		uint64_t failures; /* of the endpoint when the certificate was last fetched */
+		usec_t not_before, not_after;
+	} certificate;
 };
 
 /* Embedded in an object of etcd/ that receives notices. Must not free the client or cancel
@@ -85,6 +93,9 @@ struct etcd {
 	char *identity_key;
 	usec_t connect_timeout;
 	struct err write_error; /* see etcd_write_error() */
+	struct err watch_error; /* see etcd_watch_error() */
+	struct etcd_refusals refusals;
+	struct etcd_txn_size limit;
 	etcd_notice_fn *notice;
 	void *arg;
 };
@@ -131,8 +142,9 @@ struct etcd_http {
 	usec_t connect_timeout; /* 0: the client's */
 	size_t max_body;
 	const char *pool;
-	bool alone; /* the member may answer without a leader */
-	bool once;  /* never send it twice */
+	bool alone;	   /* the member may answer without a leader */
+	bool once;	   /* never send it twice */
+	bool certificates; /* as in struct http_options */
 	int (*on_data)(const char *data, size_t len, void *arg);
 	void (*on_done)(const struct http_response *response, void *arg);
 	void *arg;

@@ -20,9 +20,16 @@
 /*
  * Classifies etcd's errors by gRPC code and message. A row with a message applies to that message
  * under any of the listed codes; a row without a message applies to the rest of its code.
+ *
+ * The rows cover etcd 3.3 to 3.7 (api/v3rpc/rpctypes/error.go in its source). An error that a version does not
+ * translate (toGRPCErrorMap) arrives with code 2 and the words of the package that made it.
  */
 
 #define ANY_CODE (-2)
+#define CHECK_CERTIFICATE                                                                          \
+	"if this persists with TLS, check that etcd's server certificate is valid, and has the "   \
+	"extended key usage clientAuth besides serverAuth"
+#define RAISE_BYTES "the limit is etcd's --max-request-bytes"
 
 static const struct {
 	const char *message; /* part of the message; NULL: any */
@@ -43,14 +50,18 @@ static const struct {
 		"this etcd wants a user: set etcd.user and etcd.password_file"},
 	{"invalid auth token", ANY_CODE, ETCD_ERROR_TOKEN, NULL},
 	{"revision of auth store is old", ANY_CODE, ETCD_ERROR_AUTH_OLD, NULL},
+	/* 3.3, and the first releases of 3.4 and 3.5 */
+	{"revision in header is old", ANY_CODE, ETCD_ERROR_AUTH_OLD, NULL},
 	{"authentication failed", ANY_CODE, ETCD_ERROR_LOGIN,
-		"check etcd.user and etcd.password_file"},
+		"check etcd.user and etcd.password_file; a reload reads that file again"},
 	{"permission denied", 7, ETCD_ERROR_PERMISSION,
 		"give the etcd user a role that may read and write all keys of the prefix"},
 	{"rpc not supported for learner", ANY_CODE, ETCD_ERROR_LEARNER,
 		"this endpoint is a learner: promote it, or leave it out of etcd.endpoints"},
 	{"etcdserver: no leader", ANY_CODE, ETCD_ERROR_NO_LEADER,
 		"this endpoint is cut off from the majority, or the majority is down"},
+	/* a server that does not know the cluster's version yet; from 3.6 on it has the code of a final refusal */
+	{"etcdserver: not capable", ANY_CODE, ETCD_ERROR_UNAVAILABLE, NULL},
 	{"raft: stopped", ANY_CODE, ETCD_ERROR_STOPPED, NULL},
 	{"server stopped", ANY_CODE, ETCD_ERROR_STOPPED, NULL},
 	{"raft proposal dropped", ANY_CODE, ETCD_ERROR_DROPPED, NULL},
@@ -63,18 +74,14 @@ static const struct {
 	{"not enough started members", ANY_CODE, ETCD_ERROR_REFUSED, NULL},
 	{"too many requests", ANY_CODE, ETCD_ERROR_BUSY, NULL},
 	{"trying to send message larger", ANY_CODE, ETCD_ERROR_ANSWER_TOO_LARGE, NULL},
-	{"larger than max", ANY_CODE, ETCD_ERROR_TOO_LARGE, NULL},
-	{"request is too large", ANY_CODE, ETCD_ERROR_TOO_LARGE, NULL},
-	{"too many operations", ANY_CODE, ETCD_ERROR_TOO_LARGE, NULL},
-	{"bad certificate", 14, ETCD_ERROR_UNAVAILABLE,
-		"etcd's gateway can't reach its server: the server certificate must have the "
-		"extended key usage clientAuth besides serverAuth"},
-	{"connection closed", 14, ETCD_ERROR_UNAVAILABLE,
-		"if this persists: etcd's server certificate must have the extended key usage "
-		"clientAuth besides serverAuth"},
-	{"connection reset by peer", 14, ETCD_ERROR_UNAVAILABLE,
-		"if this persists: etcd's server certificate must have the extended key usage "
-		"clientAuth besides serverAuth"},
+	{"larger than max", ANY_CODE, ETCD_ERROR_TOO_LARGE, RAISE_BYTES},
+	{"request is too large", ANY_CODE, ETCD_ERROR_TOO_LARGE, RAISE_BYTES},
+	{"too many operations", ANY_CODE, ETCD_ERROR_TOO_MANY_OPS,
+		"raise etcd's --max-txn-ops to its default of 128"},
+	/* the gateway is a client of its own server, and shows it the server certificate */
+	{"bad certificate", 14, ETCD_ERROR_UNAVAILABLE, CHECK_CERTIFICATE},
+	{"connection closed", 14, ETCD_ERROR_UNAVAILABLE, CHECK_CERTIFICATE},
+	{"connection reset by peer", 14, ETCD_ERROR_UNAVAILABLE, CHECK_CERTIFICATE},
 	{"Method Not Allowed", 12, ETCD_ERROR_NO_GATEWAY, NULL},
 	{NULL, 7, ETCD_ERROR_PERMISSION, NULL},
 	{NULL, 16, ETCD_ERROR_TOKEN, NULL},
@@ -90,26 +97,28 @@ static const char no_gateway[] =
 	"is this an etcd's client URL, and its gateway on (--enable-grpc-gateway; with "
 	"--listen-client-http-urls it answers only there)?";
 
-enum { UNCERTAIN = 1, PASSING = 2, PERMANENT = 4, OF_ENDPOINT = 8 };
+enum { UNCERTAIN = 1, PASSING = 2, PERMANENT = 4, OF_ENDPOINT = 8, REFUSAL = 16 };
 
 static const unsigned traits[ETCD_ERROR_REFUSED + 1] = {
 	[ETCD_ERROR_NONE] = UNCERTAIN,
 	[ETCD_ERROR_TRANSPORT] = UNCERTAIN | PASSING | OF_ENDPOINT,
 	[ETCD_ERROR_UNAVAILABLE] = UNCERTAIN | PASSING | OF_ENDPOINT,
 	[ETCD_ERROR_NO_LEADER] = PASSING | OF_ENDPOINT,
-	[ETCD_ERROR_TOKEN] = PASSING | PERMANENT,
-	[ETCD_ERROR_AUTH_OLD] = PASSING | PERMANENT,
+	[ETCD_ERROR_TOKEN] = PASSING | PERMANENT | REFUSAL,
+	[ETCD_ERROR_AUTH_OLD] = PASSING | PERMANENT | REFUSAL,
 	[ETCD_ERROR_LOGIN] = PERMANENT,
-	[ETCD_ERROR_PERMISSION] = PERMANENT,
+	[ETCD_ERROR_PERMISSION] = PERMANENT | REFUSAL,
 	[ETCD_ERROR_CERTIFICATE_NAME] = PERMANENT,
 	/* when two writes exceed the quota together, the second is applied and still answered with this */
 	[ETCD_ERROR_NOSPACE] = UNCERTAIN | PERMANENT,
 	[ETCD_ERROR_LEASE_NOT_FOUND] = PERMANENT,
 	[ETCD_ERROR_LEASE_EXISTS] = PERMANENT,
 	[ETCD_ERROR_COMPACTED] = PERMANENT,
-	[ETCD_ERROR_BUSY] = PASSING,
-	[ETCD_ERROR_TOO_LARGE] = PERMANENT,
-	[ETCD_ERROR_NO_GATEWAY] = OF_ENDPOINT,
+	[ETCD_ERROR_BUSY] = PASSING | REFUSAL,
+	[ETCD_ERROR_TOO_LARGE] = PERMANENT | REFUSAL,
+	[ETCD_ERROR_TOO_MANY_OPS] = PERMANENT | REFUSAL,
+	[ETCD_ERROR_PROXY] = UNCERTAIN | PASSING | OF_ENDPOINT | REFUSAL,
+	[ETCD_ERROR_NO_GATEWAY] = OF_ENDPOINT | REFUSAL,
 	[ETCD_ERROR_LEARNER] = PASSING | OF_ENDPOINT,
 	[ETCD_ERROR_STOPPED] = UNCERTAIN | PASSING | OF_ENDPOINT,
 	[ETCD_ERROR_DROPPED] = PASSING,
@@ -119,7 +128,7 @@ static const unsigned traits[ETCD_ERROR_REFUSED + 1] = {
 	[ETCD_ERROR_STALE] = UNCERTAIN | PASSING | OF_ENDPOINT,
 	[ETCD_ERROR_FOREIGN] = OF_ENDPOINT,
 	[ETCD_ERROR_ANSWER_TOO_LARGE] = UNCERTAIN | PERMANENT,
-	[ETCD_ERROR_REFUSED] = PERMANENT,
+	[ETCD_ERROR_REFUSED] = PERMANENT | REFUSAL,
 };
 
 bool etcd_error_definite(enum etcd_error_kind kind)
@@ -140,6 +149,11 @@ bool etcd_error_permanent(enum etcd_error_kind kind)
 bool etcd_error_of_endpoint(enum etcd_error_kind kind)
 {
 	return traits[kind] & OF_ENDPOINT;
+}
+
+bool etcd_error_is_refusal(enum etcd_error_kind kind)
+{
+	return traits[kind] & REFUSAL;
 }
 
 static void codec_error_set(
@@ -199,6 +213,13 @@ void etcd_decode_error(struct etcd_error *ret, int status, const char *body, siz
 	CLEANUP(freep) char *text = NULL;
 	char shown[TEXT_PRINTABLE_MAX];
 
+	/* etcd never uses this status, so the format of the body does not matter */
+	if (status == 413) {
+		codec_error_set(ret, ETCD_ERROR_TOO_LARGE,
+			"HTTP status 413, the request is too large",
+			"a proxy in front of etcd has to accept 2 MiB");
+		return;
+	}
 	if (codec_error_read_json(ret, body, len))
 		return;
 	text = xstrndup(body, len);
@@ -218,7 +239,7 @@ void etcd_decode_error(struct etcd_error *ret, int status, const char *body, siz
 			ret, ETCD_ERROR_NO_GATEWAY, "the path is not known there", no_gateway);
 		return;
 	}
-	ret->kind = ETCD_ERROR_TRANSPORT;
+	ret->kind = status / 100 == 4 ? ETCD_ERROR_PROXY : ETCD_ERROR_TRANSPORT;
 	snprintf(ret->text, sizeof(ret->text),
 		"HTTP status %d with a body that is not etcd's: '%s'", status,
 		text_printable(body, len, shown));

@@ -109,17 +109,19 @@ enum etcd_error_kind {
 	ETCD_ERROR_LEASE_EXISTS,
 	ETCD_ERROR_COMPACTED,
 	ETCD_ERROR_FUTURE_REVISION,
-	ETCD_ERROR_BUSY,	/* too many requests: refused, may be repeated later */
-	ETCD_ERROR_TOO_LARGE,	/* the request is too large */
-	ETCD_ERROR_NO_GATEWAY,	/* the path is unknown: there is no gateway */
-	ETCD_ERROR_LEARNER,	/* a learner, which serves no requests */
-	ETCD_ERROR_STOPPED,	/* this member of etcd was removed or ends; perhaps applied */
-	ETCD_ERROR_DROPPED,	/* it was not the time: a new leader is being made; not applied */
-	ETCD_ERROR_CORRUPT,	/* the members' data differ: nothing is written any more */
-	ETCD_ERROR_UNHEALTHY,	/* a voter does not answer, or was connected for less than 5 s */
-	ETCD_ERROR_NOT_IN_SYNC, /* the learner is not in sync yet */
-	ETCD_ERROR_STALE,	/* the answer has a lower raft term than an earlier one */
-	ETCD_ERROR_FOREIGN,	/* belongs to another cluster */
+	ETCD_ERROR_BUSY,	 /* too many requests: refused, may be repeated later */
+	ETCD_ERROR_TOO_LARGE,	 /* the request is too large */
+	ETCD_ERROR_TOO_MANY_OPS, /* the transaction exceeds --max-txn-ops */
+	ETCD_ERROR_PROXY,	 /* an HTTP status 4xx that does not come from etcd */
+	ETCD_ERROR_NO_GATEWAY,	 /* the path is unknown: there is no gateway */
+	ETCD_ERROR_LEARNER,	 /* a learner, which serves no requests */
+	ETCD_ERROR_STOPPED,	 /* this member of etcd was removed or ends; perhaps applied */
+	ETCD_ERROR_DROPPED,	 /* it was not the time: a new leader is being made; not applied */
+	ETCD_ERROR_CORRUPT,	 /* the members' data differ: nothing is written any more */
+	ETCD_ERROR_UNHEALTHY,	 /* a voter does not answer, or was connected for less than 5 s */
+	ETCD_ERROR_NOT_IN_SYNC,	 /* the learner is not in sync yet */
+	ETCD_ERROR_STALE,	 /* the answer has a lower raft term than an earlier one */
+	ETCD_ERROR_FOREIGN,	 /* belongs to another cluster */
 	ETCD_ERROR_ANSWER_TOO_LARGE, /* above our limit */
 	ETCD_ERROR_REFUSED,	     /* any other definite refusal: a bad request; stays the last */
 };
@@ -137,9 +139,11 @@ bool etcd_error_passing(enum etcd_error_kind kind);
 bool etcd_error_permanent(enum etcd_error_kind kind);
 /* True: the error is about the endpoint, not only about the request. */
 bool etcd_error_of_endpoint(enum etcd_error_kind kind);
+/* True: the request was declined, and that is neither an ordinary answer nor part of an outage or an alarm. */
+bool etcd_error_is_refusal(enum etcd_error_kind kind);
 
 /* Decodes a failure: any HTTP status but 200, or a stream frame with "error". Never fails: an
- * answer that cannot be read becomes ETCD_ERROR_TRANSPORT with the status and the beginning of the
+ * answer that cannot be read becomes ETCD_ERROR_TRANSPORT or _PROXY, with the status and the beginning of the
  * body. */
 void etcd_decode_error(struct etcd_error *ret, int status, const char *body, size_t len);
 

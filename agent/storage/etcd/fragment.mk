@@ -3,6 +3,7 @@ agent_libagent_a_SOURCES += \
 	%D%/call.c \
 	%D%/care.c %D%/care.h \
 	%D%/caretaker.c %D%/caretaker.h \
+	%D%/certificate.c \
 	%D%/client.c %D%/client.h \
 	%D%/client_private.h \
 	%D%/cluster.c %D%/cluster.h \
@@ -16,6 +17,7 @@ agent_libagent_a_SOURCES += \
 	%D%/health.c %D%/health.h \
 	%D%/hedge.c %D%/hedge.h \
 	%D%/probe.c %D%/probe.h \
+	%D%/refusals.c %D%/refusals.h \
 	%D%/session.c \
 	%D%/snapshot.c \
 	%D%/sync.c %D%/sync.h \

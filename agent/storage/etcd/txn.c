@@ -30,15 +30,15 @@ _Static_assert(2 * NESTED_MAX + 1 + NESTED_ENTRIES <= ETCD_TXN_OPS_MAX, "etcd wo
 struct part {
 	struct buf json;
 	size_t n;
-	size_t starts
-		[NESTED_MAX]; /* offsets in json: of the first entry of each nested transaction */
-	size_t last;	      /* of the last entry */
+	size_t *starts; /* the offset of each entry in json */
+	size_t last;	/* that of the last entry */
 };
 
 struct etcd_txn {
 	struct part compare;
 	struct part branch[2];
-	size_t entries_max; /* in each part */
+	size_t entries_max;	    /* in each part */
+	struct etcd_txn_size limit; /* zeros: none */
 	size_t bytes;
 	char *abort_key; /* base64 of the first compared key, which etcd's user may read */
 	bool writes, puts;
@@ -69,6 +69,9 @@ void etcd_txn_free(struct etcd_txn *txn)
 	buf_done(&txn->compare.json);
 	buf_done(&txn->branch[ETCD_THEN].json);
 	buf_done(&txn->branch[ETCD_ELSE].json);
+	free(txn->compare.starts);
+	free(txn->branch[ETCD_THEN].starts);
+	free(txn->branch[ETCD_ELSE].starts);
 	free(txn->abort_key);
 	free(txn);
 }
@@ -76,6 +79,16 @@ void etcd_txn_free(struct etcd_txn *txn)
 void etcd_txn_widen(struct etcd_txn *txn)
 {
 	txn->entries_max = ETCD_TXN_WIDE_MAX;
+}
+
+void etcd_txn_limit(struct etcd_txn *txn, struct etcd_txn_size limit)
+{
+	txn->limit = limit;
+}
+
+struct etcd_txn_size etcd_txn_limit_of(const struct etcd_txn *txn)
+{
+	return txn->limit;
 }
 
 static void txn_note(struct etcd_txn *txn, int rc)
@@ -101,9 +114,8 @@ static bool txn_admit(struct etcd_txn *txn, struct part *part, const char *key, 
 	if (part->n > 0)
 		txn_note(txn, buf_str(&part->json, ","));
 	part->last = part->json.len;
-	if (part->n % NESTED_ENTRIES == 0)
-		part->starts[part->n / NESTED_ENTRIES] = part->last;
-	part->n++;
+	part->starts = xgrow(part->starts, part->n, sizeof(*part->starts));
+	part->starts[part->n++] = part->last;
 	return txn->rc == 0;
 }
 
@@ -249,21 +261,67 @@ void etcd_txn_count(
 		revision ? more : ",\"count_only\":true");
 }
 
-bool etcd_txn_fits(const struct etcd_txn *txn, size_t compares, size_t ops, size_t bytes)
+static bool txn_fits_within(const struct etcd_txn *txn, struct etcd_txn_size max, size_t compares,
+	size_t ops, size_t bytes)
 {
 	size_t most = MAX(txn->branch[ETCD_THEN].n, txn->branch[ETCD_ELSE].n);
-	size_t room = ETCD_TXN_BYTES_MAX - txn->bytes;
+	size_t room = max.bytes - MIN(txn->bytes, max.bytes);
 
-	if (txn->rc < 0 || compares > txn->entries_max || ops > txn->entries_max)
+	if (compares > max.entries || ops > max.entries)
 		return false;
-	return txn->compare.n + compares <= txn->entries_max && most + ops <= txn->entries_max &&
+	return txn->compare.n + compares <= max.entries && most + ops <= max.entries &&
 	       (compares + ops) * ENTRY_BYTES <= room &&
 	       bytes <= room - (compares + ops) * ENTRY_BYTES;
 }
 
+bool etcd_txn_fits(const struct etcd_txn *txn, size_t compares, size_t ops, size_t bytes)
+{
+	const struct etcd_txn_size max = {txn->entries_max, ETCD_TXN_BYTES_MAX};
+
+	if (txn->rc < 0 || !txn_fits_within(txn, max, compares, ops, bytes))
+		return false;
+	if (!txn->limit.entries || !txn->writes)
+		return true;
+	return txn_fits_within(txn, txn->limit, compares, ops, bytes);
+}
+
+/* Returns how many nested transactions of this size it takes for all entries of the part but the last. */
+static size_t part_groups(const struct part *part, size_t group)
+{
+	return part->n ? (part->n - 1 + group - 1) / group : 0;
+}
+
+/* Returns what etcd compares with --max-txn-ops if each nested transaction has `group` entries; 0: nothing is nested. */
+static size_t txn_entries(const struct etcd_txn *txn, size_t group)
+{
+	const struct part *then = &txn->branch[ETCD_THEN];
+
+	if (!group)
+		return MAX(txn->compare.n, then->n);
+	return part_groups(&txn->compare, group) + part_groups(then, group) + 1 + group;
+}
+
+/* Returns the number of entries for each nested transaction; 0: nothing is nested. One that exceeds a lowered limit
+ * in any form is sent as usual, because the limit may have been raised. */
+static size_t txn_group(const struct etcd_txn *txn)
+{
+	size_t flat = txn_entries(txn, 0), limit = txn->limit.entries;
+
+	if (limit < ETCD_TXN_OPS_MAX && flat > limit && txn_entries(txn, limit / 2) <= limit)
+		return limit / 2;
+	return flat > ETCD_TXN_OPS_MAX ? NESTED_ENTRIES : 0;
+}
+
+struct etcd_txn_size etcd_txn_size_of(const struct etcd_txn *txn)
+{
+	size_t entries = txn_entries(txn, txn_group(txn));
+
+	return (struct etcd_txn_size){MAX(entries, txn->branch[ETCD_ELSE].n), txn->bytes};
+}
+
 bool etcd_txn_is_nested(const struct etcd_txn *txn)
 {
-	return MAX(txn->compare.n, txn->branch[ETCD_THEN].n) > ETCD_TXN_OPS_MAX;
+	return txn_group(txn) > 0;
 }
 
 bool etcd_txn_writes(const struct etcd_txn *txn)
@@ -279,13 +337,13 @@ bool etcd_txn_puts(const struct etcd_txn *txn)
 /* Appends all entries of the part but the last as nested transactions, each followed by a comma. */
 static int txn_encode_nested(const struct etcd_txn *txn, const struct part *part, struct buf *b)
 {
+	size_t group = txn_group(txn);
 	int rc = 0;
 
-	for (size_t first = 0; first + 1 < part->n && rc == 0; first += NESTED_ENTRIES) {
-		size_t i = first / NESTED_ENTRIES;
-		size_t end = first + NESTED_ENTRIES < part->n ? part->starts[i + 1] : part->last;
-		const char *entries = buf_cstr(&part->json) + part->starts[i];
-		int len = (int)(end - 1 - part->starts[i]);
+	for (size_t first = 0; first + 1 < part->n && rc == 0; first += group) {
+		size_t end = first + group < part->n ? part->starts[first + group] : part->last;
+		const char *entries = buf_cstr(&part->json) + part->starts[first];
+		int len = (int)(end - 1 - part->starts[first]);
 
 		if (part == &txn->compare)
 			rc = buf_printf(b,

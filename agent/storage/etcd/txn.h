@@ -14,6 +14,9 @@
  * ETCD_THEN but the last of each are sent in nested transactions, which etcd applies in the same revision.
  * If one of those compares is false, etcd applies neither branch and refuses the request with
  * ETCD_ERROR_FUTURE_REVISION. The answer has no results for the nested operations.
+ *
+ * An external etcd may accept less than the defaults. After etcd_txn_limit(), etcd_txn_fits() ends a batch at those
+ * limits. Its first item is exempt, because it can't be divided, and is nested if that helps.
  */
 #ifndef ETCD_TXN_H
 #define ETCD_TXN_H
@@ -31,6 +34,11 @@
 
 struct etcd_txn;
 
+struct etcd_txn_size {
+	size_t entries; /* as etcd counts them for --max-txn-ops */
+	size_t bytes;
+};
+
 enum etcd_relation { ETCD_EQUAL, ETCD_GREATER, ETCD_LESS };
 enum etcd_branch { ETCD_THEN, ETCD_ELSE };
 
@@ -39,6 +47,10 @@ void etcd_txn_free(struct etcd_txn *txn); /* NULL is fine */
 DEFINE_CLEANUP(struct etcd_txn *, etcd_txn_free)
 /* Raises the limit of entries to ETCD_TXN_WIDE_MAX. ETCD_ELSE must stay short, because it is never nested. */
 void etcd_txn_widen(struct etcd_txn *txn);
+void etcd_txn_limit(struct etcd_txn *txn, struct etcd_txn_size limit);
+/* Returns what etcd_txn_limit() has set, or zeros. */
+struct etcd_txn_size etcd_txn_limit_of(const struct etcd_txn *txn);
+struct etcd_txn_size etcd_txn_size_of(const struct etcd_txn *txn);
 
 /* A key that does not exist has create, mod and lease 0. */
 void etcd_txn_if_create(

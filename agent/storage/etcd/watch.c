@@ -129,6 +129,8 @@ static void watch_end(
 	snprintf(text, sizeof(text), "%s%swatch: %s", named ? watch->endpoint->url : "",
 		named ? ": " : "", error->text);
 	watch_stop(watch);
+	if (watch->ready && why != ETCD_WATCH_MOVED && why != ETCD_WATCH_COMPACTED)
+		err_set(&watch->etcd->watch_error, 0, "%s", text);
 	watch_enter(watch);
 	if (watch->ready && error->kind == ETCD_ERROR_TOKEN)
 		etcd_session_token_refused(watch->endpoint);
@@ -305,6 +307,7 @@ static void watch_hold(struct etcd_watch *watch)
 static void watch_take_created(struct etcd_watch *watch, const struct etcd_header *header)
 {
 	watch->created = true;
+	err_clear(&watch->etcd->watch_error);
 	watch_hold(watch);
 	buf_done(&watch->head);
 	watch_set_timer(watch);

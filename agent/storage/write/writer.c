@@ -898,7 +898,7 @@ static void writer_job_step(struct writer_job *job, struct writer_batch *batch)
 		writer_job_stop(job, why.text);
 	writer_job_want_numbers(job, record_rev);
 	if (!batch->txn) {
-		batch->txn = etcd_txn_new();
+		batch->txn = etcd_new_batch(w->config.etcd);
 		etcd_txn_if_mod(batch->txn, w->record_key, ETCD_EQUAL, record_rev);
 	}
 	step = writer_job_fill(job, batch, &part);

@@ -153,6 +153,8 @@ static void writer_slot_sent(struct writer_slot *slot, const struct etcd_result 
 			/* A compare of a wide transaction has failed (etcd/txn.h), which is no error. */
 			free(TAKE(slot->why));
 			writer_slot_go(slot, STEP_CLOSE);
+		} else if (result->rebuild) {
+			writer_slot_finish(slot, WRITER_FAILED, 0);
 		} else if (etcd_error_passing(result->error)) {
 			writer_slot_retry(slot);
 		} else {

@@ -43,7 +43,7 @@ struct writer_slot;
 
 enum writer_end {
 	WRITER_APPLIED,
-	WRITER_FAILED, /* not applied and never will be: a compare failed, or the transaction was lost */
+	WRITER_FAILED, /* not applied and never will be: a compare failed, it was lost, or it has to be smaller */
 	WRITER_REFUSED, /* not applied and never will be: etcd refused it, or it was given up before it was sent */
 	WRITER_UNKNOWN, /* given up while the outcome was uncertain */
 };
