@@ -15,7 +15,7 @@ from harness.etcd import SMALL
 from harness.findings import findings, wait_finding, wait_no_finding
 from harness.guard import Group, Guard
 from harness.standin import StandIn
-from harness.wait import wait_until
+from harness.wait import holds_for, wait_until
 from test_full_disk import small_disks  # noqa: F401 pylint: disable=unused-import
 
 DAY = 86400
@@ -274,6 +274,26 @@ def test_a_member_lacks_the_key(world, tmp_path):
     remedy = wait_finding(mgt1, "key_missing", "mgt2")["remedy"]
     assert mgt2.collective(*remedy.split(": collective ")[1].split()).rc == 0
     wait_no_finding(mgt1)
+
+
+@pytest.mark.takes(60)
+@pytest.mark.needs("root")
+def test_a_voter_with_a_read_only_disk_is_not_taken_for_a_firewall(own_site, small_disk):
+    site = own_site()
+    mgt1, _ = site.grown(2)
+    mgt3 = site.agent("mgt3", start=False)
+    small_disk(mgt3)
+    assert mgt3.start().join(mgt1, mgt1.invite("mgt3")).rc == 0
+    site.wait_voters(3)
+    subprocess.run([*mgt3.enter, "mount", "--bind", "-r", mgt3.etcd_folder, mgt3.etcd_folder], check=True)
+    os.kill(mgt3.etcd.process.pid, signal.SIGKILL)
+
+    def no_firewall():
+        out = mgt1.collective("status", "--all").out
+        assert "firewall" not in out and "MTU" not in out, out
+        return True
+    holds_for(no_firewall, 25, "no cause in the network is named", every=1)
+    wait_finding(mgt1, "disk_read_only", "mgt3")
 
 
 def nft(server, *words):

@@ -28,10 +28,10 @@ def wait_moved(world, count):
 def test_batches_shrink_to_the_limits_of_etcd(site, flag):
     world = site(flags=[flag])
     mgt1, mgt2 = world.collective(2)
-    mgt2.run(f"nodedefine n1-n150 {OF_MGT2} secret.hardwaremanagementpassword=calvin")
+    mgt2.run(f"nodedefine n1-n150 {OF_MGT2} info.note={'x' * 500}")
     mgt2.run("nodeattrib n1", *(f"custom.a{number}=x" for number in range(70)))
     assert len({key.mod_revision for key in world.etcd.list(world.key("nodes/n1/custom."))}) == 1
-    assert mgt2.text.count("batches are limited") > 0
+    assert "batches are limited" in mgt2.text
     lose(mgt2)
     wait_moved(world, 150)
     assert not findings(mgt1, "etcd_refusal")
@@ -107,7 +107,6 @@ def test_a_proxy_that_buffers(world, nginx):
     def explained(member):
         out = member.collective("status", "--all").out
         assert f"{nginx.url}: watch: not created in time" in out and "proxy_buffering off" in out, out
-        print(out)
         return out
     for member in (mgt1, mgt2):
         assert "MTU" not in wait_until(lambda m=member: explained(m), 30, "the error of the watch")
@@ -122,7 +121,7 @@ def test_a_proxy_that_limits_requests(world, nginx):
     nginx.start("proxy_buffering off; client_max_body_size 16k;")
     mgt2.run("nodedefine n1-n50 info.note=" + "x" * 1000)
     refused = mgt2.on_nodes("nodeattrib", "n1", *(f"custom.a{number}=" + "x" * 1000 for number in range(20)))
-    assert refused.rc == 1 and "HTTP status 413" in refused.err, refused
+    assert refused.rc != 0 and "HTTP status 413" in refused.err, refused
 
 
 @pytest.mark.slow
@@ -135,7 +134,6 @@ def test_a_refusal_that_repeats_is_shown(world):
     lose(mgt2)
     assert "etcdserver: too many operations in txn request" in wait_finding(mgt1, "etcd_refusal", "mgt1")["text"]
     assert "etcd refuses" in wait_finding(mgt1, "waiting")["remedy"]
-    print(mgt1.collective("status", "--all").out)
     world.cluster.flags.pop()
     world.cluster.members[0].restart()
     wait_moved(world, 5)

@@ -43,6 +43,7 @@ static void probe_on_reached(int rc, const char *why, const char *host UNUSED, i
 	struct probe *p = arg;
 
 	p->result.port = port;
+	p->result.rc = rc;
 	probe_end(p, rc < 0 ? why : NULL);
 }
 

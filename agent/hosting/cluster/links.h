@@ -18,6 +18,7 @@ struct member;
 struct links_failure {
 	char member[NAME_MAX_LEN + 1];
 	int port;
+	int rc; /* of a plain connection; 0: another test has failed */
 	struct err error;
 };
 

@@ -43,12 +43,12 @@ static void reach_finish(struct cluster_reach *r, const char *why)
 		r->config.changed(r->config.arg);
 }
 
-static void reach_fail(
-	struct cluster_reach *r, const char *from, const char *to, int port, const char *why)
+static void reach_fail(struct cluster_reach *r, const char *from, const char *to, int port, int rc,
+	const char *why)
 {
 	struct err text;
 
-	reach_report(r->config.conf, from, to, text_eq(to, r->config.name), port, why,
+	reach_report(r->config.conf, from, to, text_eq(to, r->config.name), port, rc, why,
 		sizeof(((struct etcd_host_record *)NULL)->unable), &text);
 	reach_finish(r, text.text);
 }
@@ -77,7 +77,7 @@ static void reach_on_connected(int fd, const char *why, void *arg)
 		return;
 	}
 	(void)!text_host_port(text_after(m->peer, "https://"), &host, &port);
-	reach_fail(r, r->config.name, m->host, port, why);
+	reach_fail(r, r->config.name, m->host, port, fd, why);
 }
 
 static void reach_connect(struct cluster_reach *r)
@@ -94,7 +94,7 @@ static void reach_connect(struct cluster_reach *r)
 
 /* ---- from the voter to this server ---- */
 
-static void reach_on_asked(int rc, const char *why, void *arg)
+static void reach_on_asked(int rc, int connect_rc, const char *why, void *arg)
 {
 	struct cluster_reach *r = arg;
 	const char *voter = r->members.at[r->next].host;
@@ -103,7 +103,7 @@ static void reach_on_asked(int rc, const char *why, void *arg)
 	if (rc == 0)
 		reach_connect(r);
 	else if (rc == -EREMOTEIO)
-		reach_fail(r, voter, r->config.name, r->port, why);
+		reach_fail(r, voter, r->config.name, r->port, connect_rc, why);
 	else
 		reach_skip(r);
 }

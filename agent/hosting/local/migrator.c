@@ -170,15 +170,16 @@ struct migration_reach {
 	struct loop_defer *end;
 };
 
-static void migration_reach_fail(const struct question *question, int rc, const char *why)
+static void migration_reach_fail(
+	const struct question *question, int rc, int connect_rc, const char *why)
 {
 	struct migration_reach *r = question->reach;
 	int port = r->env->rt->conf->etcd.client_port;
 	const char *own = r->env->rt->identity->name;
 
 	if (rc == -EREMOTEIO)
-		reach_report(r->env->rt->conf, question->name, own, true, port, why, ERR_TEXT_MAX,
-			&r->why);
+		reach_report(r->env->rt->conf, question->name, own, true, port, connect_rc, why,
+			ERR_TEXT_MAX, &r->why);
 	else
 		err_set(&r->why, rc,
 			"%s can't be asked whether it reaches port %d/tcp of %s, which it will "
@@ -186,14 +187,14 @@ static void migration_reach_fail(const struct question *question, int rc, const 
 			question->name, port, own, why);
 }
 
-static void migration_reach_on_answer(int rc, const char *why, void *arg)
+static void migration_reach_on_answer(int rc, int connect_rc, const char *why, void *arg)
 {
 	struct question *question = arg;
 	struct migration_reach *r = question->reach;
 
 	question->call = NULL;
 	if (rc < 0 && !*r->why.text)
-		migration_reach_fail(question, rc, why);
+		migration_reach_fail(question, rc, connect_rc, why);
 	if (--r->left == 0)
 		loop_defer_schedule(r->end);
 }

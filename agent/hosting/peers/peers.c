@@ -15,6 +15,7 @@
 #include "base/list.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "base/num.h"
 #include "base/text.h"
 #include "channel/channel.h"
 #include "channel/link.h"
@@ -71,13 +72,14 @@ struct peers_call {
 	bool by_name;
 	struct link_stream *stream;
 	struct loop_timer *patience;
-	const struct buf *answer; /* during `end` with rc 0 */
+	const struct buf *answer; /* during `end` with rc 0 or the member's error */
 	int rc; /* why it could not even begin, or the address failed; 0: neither */
 	struct err why;
 	/* The call has ended, and is freed afterwards. rc 0: `answer` is complete. */
 	void (*end)(struct peers_call *call, int rc, const char *why);
 	union {
 		peers_done_fn *done;
+		peers_reach_fn *reach_done;
 		peers_state_fn *state_done;
 		snapshot_list_fn *list_done;
 	};
@@ -313,8 +315,18 @@ static void peers_on_test_connection(int fd, const char *peer UNUSED, void *arg 
 	close(fd);
 }
 
+static void peers_on_reach(struct peers_call *call, int rc, const char *why)
+{
+	int64_t number;
+
+	if (rc != -EREMOTEIO || !call->answer ||
+		num_i64_range(buf_cstr(call->answer), 1, INT16_MAX, &number) < 0)
+		number = 0;
+	call->reach_done(rc, -(int)number, why, call->arg);
+}
+
 struct peers_call *peers_ask_reach(struct peers *peers, const char *member, const char *address,
-	int port, peers_done_fn *done, void *arg)
+	int port, peers_reach_fn *done, void *arg)
 {
 	json *subject = peers_subject(PEERS_REACH);
 	struct net_listener *listener = NULL;
@@ -326,9 +338,9 @@ struct peers_call *peers_ask_reach(struct peers *peers, const char *member, cons
 	if (net_listen_tcp(&listener, peers->config.rt->loop, address, port,
 		    peers_on_test_connection, NULL, NULL) < 0)
 		listener = NULL;
-	call = peers_call_new(peers, &peers->calls, member, NULL, 0, subject, peers_call_report);
+	call = peers_call_new(peers, &peers->calls, member, NULL, 0, subject, peers_on_reach);
 	call->listener = listener;
-	call->done = done;
+	call->reach_done = done;
 	call->arg = arg;
 	return call;
 }
@@ -888,11 +900,20 @@ static int peers_serve_state(struct peers *peers, struct link_stream *stream, co
 	return 0;
 }
 
+/* The answer to a failed test is its errno in decimal, which former releases ignore. */
 static void peers_on_reached(int fd, const char *why, void *arg)
 {
-	if (fd >= 0)
+	struct peers_served *served = arg;
+	char number[16];
+
+	if (fd >= 0) {
 		close(fd);
-	peers_served_end(arg, fd < 0 ? why : NULL);
+		peers_served_end(served, NULL);
+		return;
+	}
+	snprintf(number, sizeof(number), "%d", -fd);
+	(void)!link_stream_send(served->stream, number, strlen(number));
+	peers_served_end(served, why);
 }
 
 static int peers_serve_reach(struct peers *peers, struct link_stream *stream, const char *member,

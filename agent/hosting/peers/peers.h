@@ -110,11 +110,14 @@ struct peers_call *peers_ask_state(
 	struct peers *peers, const char *member, peers_state_fn *done, void *arg);
 
 typedef void peers_done_fn(int rc, const char *why, void *arg);
+/* connect_rc: with rc -EREMOTEIO, the negative errno of the member's connection. It is 0 if the member has tried none, or
+ * runs a release before 0.5.0. */
+typedef void peers_reach_fn(int rc, int connect_rc, const char *why, void *arg);
 /* Asks the member whether it reaches this port over TCP. If the address is one of this server's and nothing listens at
  * the port, this server does, until shortly before `done`: so a port can be tested before etcd is started there, but not
  * while it is being started. The member refuses addresses and ports that are not those of members or of their etcd. */
 struct peers_call *peers_ask_reach(struct peers *peers, const char *member, const char *address,
-	int port, peers_done_fn *done, void *arg);
+	int port, peers_reach_fn *done, void *arg);
 /* Sends a file to the member, which keeps it in its folder of snapshots as FROM@NAME, and the last SNAPSHOT_KEPT of this
  * server (peers/snapshot_file.h). name has to be valid as the name of a member. fd is closed. */
 struct peers_call *peers_send_snapshot(struct peers *peers, const char *member, const char *name,

@@ -61,9 +61,6 @@ struct net_peer {
 /* The peer's credentials at the time of connect() (SO_PEERCRED). */
 int net_peer_credentials(int fd, struct net_peer *ret, struct err *err) MUST_CHECK;
 
-/* In the error of a connection that has timed out. */
-#define NET_NO_ANSWER "no answer within"
-
 /* Looks the host up (io/lookup.h) and tries each address in turn until the deadline. done gets a
  * connected descriptor, or a negative errno and a text: -ENOENT: unknown name, or no answer from the name
  * server; -ETIMEDOUT; else why the last address failed. done is called once, always from the loop. Call net_connect_free() in

@@ -214,27 +214,14 @@ bool reach_explain_etcd(
 	return closed;
 }
 
-/* Members pass an error on as text only, so it is parsed here, once. 0: no connection was tried. */
-static int reach_error_of(const char *why)
-{
-	if (strstr(why, NET_NO_ANSWER))
-		return -ETIMEDOUT;
-	for (size_t i = 0; i < ARRAY_SIZE(causes); i++) {
-		if (strstr(why, strerror(causes[i].number)))
-			return -causes[i].number;
-	}
-	return 0;
-}
-
 void reach_report(const struct conf *conf, const char *from, const char *to, bool here, int port,
-	const char *why, size_t max, struct err *ret)
+	int rc, const char *why, size_t max, struct err *ret)
 {
 	CLEANUP(freep) char *command = NULL;
 	const char *example = here ? "" : ", for example";
 	CLEANUP(freep)
 	char *head = xasprintf("%s does not reach port %d/tcp of %s", from, port, to);
 	struct err cause;
-	int rc = reach_error_of(why);
 
 	if (rc == 0) {
 		err_set(ret, rc, "%s: %s", head, why);

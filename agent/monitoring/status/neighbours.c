@@ -1,6 +1,7 @@
 #include "config.h"
 #include "status/neighbours.h"
 
+#include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -44,6 +45,7 @@ struct target {
 	unsigned failures; /* in a row */
 	struct err error;
 	char *command;
+	bool refused;	     /* the server has refused the last connection to its etcd */
 	struct reach *reach; /* a plain connection that is being tested */
 	usec_t plain_until;
 	int64_t registered; /* the latest revision at which a tested member has become active */
@@ -369,6 +371,7 @@ static void neighbours_on_links(void *arg)
 	}
 	if (first)
 		target_set(t, first->member, first->port);
+	t->refused = first && first->rc == -ECONNREFUSED;
 	target_end(t, first ? first->error.text : NULL);
 	links_free(TAKE(n->links));
 }
@@ -416,9 +419,12 @@ void neighbours_facts(struct neighbours *n, struct dependencies *ret)
 	for (size_t i = 0; i < PORTS; i++) {
 		const struct target *t = &n->targets[i];
 
+		/* the server may have reported the failure of its etcd since the last test */
+		if (i == PORT_ETCD && !neighbours_runs_etcd(n, t->member))
+			continue;
 		if (t->failures >= FAILURES_MIN && neighbours_active(n, t->member))
-			ret->ports[i] =
-				(struct port_facts){t->member, t->port, t->error.text, t->command};
+			ret->ports[i] = (struct port_facts){
+				t->member, t->port, t->error.text, t->refused ? NULL : t->command};
 	}
 	if (next && neighbours_active(n, next) &&
 		(!neighbours_is_pair(n) || strcmp(self, next) < 0))

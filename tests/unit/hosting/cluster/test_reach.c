@@ -25,7 +25,7 @@ static struct cluster_reach *reach;
 
 struct peers_call {
 	struct loop_defer *defer;
-	peers_done_fn *done;
+	peers_reach_fn *done;
 	void *arg;
 };
 
@@ -34,11 +34,11 @@ static void on_asked(void *arg)
 	struct peers_call call = *(struct peers_call *)arg;
 
 	peers_cancel(arg);
-	call.done(asked, "no route to host", call.arg);
+	call.done(asked, -EHOSTUNREACH, "no route to host", call.arg);
 }
 
 struct peers_call *peers_ask_reach(struct peers *peers UNUSED, const char *member,
-	const char *address, int port, peers_done_fn *done, void *arg)
+	const char *address, int port, peers_reach_fn *done, void *arg)
 {
 	struct peers_call *call = xcalloc(1, sizeof(*call));
 
@@ -154,8 +154,10 @@ static const struct {
 	/* a voter that is off must not keep this server from taking its place */
 	{-ETIMEDOUT, -EHOSTUNREACH, ""},
 	{0, -ECONNREFUSED, ""},
-	{-EREMOTEIO, 0, "mgt1 does not reach port 13003/tcp of mgt2"},
-	{0, -ETIMEDOUT, "mgt2 does not reach port 13003/tcp of mgt1"},
+	{-EREMOTEIO, 0,
+		"mgt1 does not reach port 13003/tcp of mgt2 (no route to host): a firewall "
+		"rejects"},
+	{0, -ETIMEDOUT, "mgt2 does not reach port 13003/tcp of mgt1 (no answer): a firewall drops"},
 };
 
 START_TEST(only_a_closed_port_is_a_reason)

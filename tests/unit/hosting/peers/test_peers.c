@@ -1,6 +1,7 @@
 #include "config.h"
 #include "peers/peers.h"
 
+#include <arpa/inet.h>
 #include <errno.h>
 #include <netdb.h>
 #include <stdio.h>
@@ -312,6 +313,12 @@ START_TEST(a_member_that_was_moved_is_found_by_its_name)
 }
 END_TEST
 
+static void on_reach(int rc, int connect_rc, const char *text, void *arg)
+{
+	ck_assert_int_eq(connect_rc, arg ? *(const int *)arg : 0);
+	on_done(rc, text, arg);
+}
+
 START_TEST(a_port_is_tested_whether_or_not_somebody_listens)
 {
 	struct net_listener *listener = NULL;
@@ -323,7 +330,7 @@ START_TEST(a_port_is_tested_whether_or_not_somebody_listens)
 		ck_assert_int_eq(net_listen_tcp(&listener, loop, "127.0.0.1", reachable, on_tested,
 					 NULL, NULL),
 			0);
-	peers_ask_reach(nodes[MGT1].peers, "mgt2", "127.0.0.1", reachable, on_done, NULL);
+	peers_ask_reach(nodes[MGT1].peers, "mgt2", "127.0.0.1", reachable, on_reach, NULL);
 	ends_with(0, "");
 	net_listener_free(listener);
 	/* the port is free again */
@@ -333,13 +340,30 @@ START_TEST(a_port_is_tested_whether_or_not_somebody_listens)
 }
 END_TEST
 
+START_TEST(a_failed_connection_is_reported_with_its_errno)
+{
+	struct sockaddr_in address = {.sin_family = AF_INET, .sin_addr = {htonl(INADDR_LOOPBACK)}};
+	int fd = socket(AF_INET, SOCK_STREAM, 0), expected = -ECONNREFUSED;
+
+	peers_begin(MGT1);
+	peers_begin(MGT2);
+	reachable = test_free_port();
+	/* nobody else can listen at a port that is bound */
+	address.sin_port = htons((uint16_t)reachable);
+	ck_assert_int_eq(bind(fd, (struct sockaddr *)&address, sizeof(address)), 0);
+	peers_ask_reach(nodes[MGT1].peers, "mgt2", "127.0.0.1", reachable, on_reach, &expected);
+	ends_with(-EREMOTEIO, "refused");
+	close(fd);
+}
+END_TEST
+
 START_TEST(other_ports_are_not_tested)
 {
 	peers_begin(MGT1);
 	peers_begin(MGT2);
 	reachable = test_free_port();
 	peers_ask_reach(
-		nodes[MGT1].peers, "mgt2", "127.0.0.1", members[MGT3].record.port, on_done, NULL);
+		nodes[MGT1].peers, "mgt2", "127.0.0.1", members[MGT3].record.port, on_reach, NULL);
 	ends_with(-EREMOTEIO, "at '127.0.0.1', and tries no others");
 }
 END_TEST
@@ -412,6 +436,7 @@ static Suite *make_suite(void)
 	tcase_add_loop_test(t, a_member_that_was_moved_is_found_by_its_name, 0, 2);
 	tcase_add_loop_test(t, a_port_is_tested_whether_or_not_somebody_listens, 0, 2);
 	tcase_add_test(t, other_ports_are_not_tested);
+	tcase_add_test(t, a_failed_connection_is_reported_with_its_errno);
 	tcase_add_test(t, bad_requests_are_refused);
 	suite_add_tcase(s, t);
 	return s;

@@ -106,6 +106,9 @@ START_TEST(ports)
 	expect_finding("member_port", "of mgt3: refused");
 	d->ports[PORT_ETCD] = (struct port_facts){"mgt2", 13003, "no answer", ""};
 	expect_finding("etcd_port", "port 13003/tcp of the etcd on mgt2");
+	d->ports[PORT_ETCD] = (struct port_facts){"mgt2", 13003, "refused", NULL};
+	expect_finding("etcd_port", "of the etcd on mgt2: refused");
+	ck_assert(strstr(list.at[0].remedy, "On mgt2, see whether etcd runs"));
 	d->listen_error = "in use";
 	expect_finding("listen", "no other server can connect to mgt1: in use");
 	d->socket_taken = "/run/api.sock";

@@ -161,19 +161,24 @@ START_TEST(a_report_proposes_a_firewall_only_if_one_may_be_the_cause)
 		const char *why, *part;
 		size_t max;
 		bool command;
+		int rc;
 	} cases[] = {
-		{CONNECT "no answer within 2.0s", "drops the packets; on mgt2: ", 256, true},
-		{CONNECT "No route to host", "rejects the connection; on mgt2: ", 256, true},
-		{CONNECT "No route to host", "rejects the connection", 100, false},
-		{CONNECT "Network is unreachable", "mgt1 has no route", 256, false},
-		{"mgt1 knows no member with port 13003", "knows no member", 256, false},
+		{CONNECT "no answer within 2.0s", "drops the packets; on mgt2: ", 256, true,
+			-ETIMEDOUT},
+		{CONNECT "No route to host", "rejects the connection; on mgt2: ", 256, true,
+			-EHOSTUNREACH},
+		{CONNECT "No route to host", "rejects the connection", 100, false, -EHOSTUNREACH},
+		{CONNECT "Network is unreachable", "mgt1 has no route", 256, false, -ENETUNREACH},
+		{"mgt1 knows no member with port 13003", "knows no member", 256, false, 0},
+		{CONNECT "No route to host", "No route to host", 256, false, 0},
 	};
 	struct conf *conf = conf_new();
 	CLEANUP(freep) char *command = firewall_command(firewall_name(), conf, 13001, 0);
 	struct err err;
 
 	for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
-		reach_report(conf, "mgt1", "mgt2", true, 13003, cases[i].why, cases[i].max, &err);
+		reach_report(conf, "mgt1", "mgt2", true, 13003, cases[i].rc, cases[i].why,
+			cases[i].max, &err);
 		ck_assert_msg(strstr(err.text, cases[i].part) && strlen(err.text) < cases[i].max &&
 				      !strstr(err.text, command) == !cases[i].command,
 			"%s", err.text);
@@ -198,7 +203,8 @@ START_TEST(the_command_for_an_unknown_firewall_is_an_example_with_the_ports_of_t
 				strstr(err.text, i < 2 ? command : "firewall-cmd --reload"),
 			"%s", err.text);
 	}
-	reach_report(conf, "mgt1", "mgt2", false, 13003, CONNECT "No route to host", 256, &err);
+	reach_report(conf, "mgt1", "mgt2", false, 13003, -EHOSTUNREACH, CONNECT "No route to host",
+		256, &err);
 	ck_assert_msg(strstr(err.text, "on mgt2, for example: ") && strstr(err.text, "13002") &&
 			      !strstr(err.text, "13001") && !strstr(err.text, "{ ,"),
 		"%s", err.text);

@@ -9,6 +9,7 @@
 #include "base/macros.h"
 #include "base/mem.h"
 #include "etcd/codec.h"
+#include "etcd/refusals.h"
 #include "tests/lib/suite.h"
 
 #define HEADER_34                                                                                  \
@@ -229,7 +230,7 @@ START_TEST(small_answers)
 }
 END_TEST
 
-#define N_ERRORS 34
+#define N_ERRORS 39
 START_TEST(errors_in_every_shape)
 {
 	static const struct {
@@ -314,6 +315,14 @@ START_TEST(errors_in_every_shape)
 		{400, "Client sent an HTTP request to an HTTPS server.\n", ETCD_ERROR_NO_GATEWAY,
 			"https://"},
 		{502, "<html>Bad\tGateway</html>", ETCD_ERROR_TRANSPORT, "502"},
+		{500, "{\"code\":2,\"error\":\"auth: revision in header is old\"}",
+			ETCD_ERROR_AUTH_OLD, "old"},
+		{400, "{\"code\":9,\"message\":\"etcdserver: not capable\"}",
+			ETCD_ERROR_UNAVAILABLE, "not capable"},
+		{400, "{\"code\":3,\"message\":\"etcdserver: too many operations in txn request\"}",
+			ETCD_ERROR_TOO_MANY_OPS, "--max-txn-ops"},
+		{413, "<html>", ETCD_ERROR_TOO_LARGE, "413"},
+		{403, "<html>Forbidden", ETCD_ERROR_PROXY, "Forbidden"},
 		{503, "", ETCD_ERROR_TRANSPORT, "503"},
 		{500, "{}", ETCD_ERROR_TRANSPORT, "500"},
 		{500, "{\"code\":\"many\"}", ETCD_ERROR_TRANSPORT, "500"},
@@ -342,6 +351,41 @@ START_TEST(a_request_that_may_have_been_applied_is_never_definite)
 	ck_assert(!etcd_error_definite(ETCD_ERROR_STALE));
 	ck_assert(!etcd_error_definite(ETCD_ERROR_ANSWER_TOO_LARGE));
 	ck_assert(!etcd_error_definite(ETCD_ERROR_NONE));
+}
+END_TEST
+
+START_TEST(the_same_refusal_lowers_a_limit_only_once)
+{
+	struct etcd_txn_size limit = {ETCD_TXN_OPS_MAX, ETCD_TXN_BYTES_MAX};
+	const struct etcd_txn_size refused = {113, 5000};
+
+	ck_assert(!etcd_limit_lower(&limit, ETCD_ERROR_REFUSED, refused));
+	for (int i = 0; i < 2; i++) {
+		ck_assert(etcd_limit_lower(&limit, ETCD_ERROR_TOO_MANY_OPS, refused) == (i == 0));
+		ck_assert(etcd_limit_lower(&limit, ETCD_ERROR_TOO_LARGE, refused) == (i == 0));
+	}
+	ck_assert_uint_eq(limit.entries, 64);
+	ck_assert_uint_eq(limit.bytes, 2500);
+}
+END_TEST
+
+START_TEST(a_refusal_repeats_although_smaller_requests_succeed)
+{
+	const struct etcd_request_shape large = {"txn", 900}, small = {"txn", 90};
+	struct etcd_refusals r = {0};
+	usec_t now = 0;
+
+	for (int i = 0; i < 3; i++) {
+		ck_assert_ptr_null(etcd_refusals_text(&r, now));
+		now += 15 * USEC_PER_SEC;
+		etcd_refusals_note(&r, now, &large, ETCD_ERROR_NO_LEADER, "an outage");
+		etcd_refusals_note(&r, now, &large, ETCD_ERROR_REFUSED, "no");
+		etcd_refusals_note(&r, now, &small, ETCD_ERROR_NONE, "");
+	}
+	ck_assert_pstr_eq(etcd_refusals_text(&r, now + 20 * USEC_PER_SEC), "no");
+	ck_assert_ptr_null(etcd_refusals_text(&r, now + 21 * USEC_PER_SEC));
+	etcd_refusals_note(&r, now, &large, ETCD_ERROR_NONE, "");
+	ck_assert_ptr_null(etcd_refusals_text(&r, now));
 }
 END_TEST
 
@@ -483,6 +527,8 @@ static Suite *suite(void)
 	tcase_add_test(t, small_answers);
 	tcase_add_loop_test(t, errors_in_every_shape, 0, N_ERRORS);
 	tcase_add_test(t, a_request_that_may_have_been_applied_is_never_definite);
+	tcase_add_test(t, the_same_refusal_lowers_a_limit_only_once);
+	tcase_add_test(t, a_refusal_repeats_although_smaller_requests_succeed);
 	tcase_add_test(t, watch_messages_in_every_shape);
 	tcase_add_loop_test(t, invalid_watch_messages_are_refused, 0, 6);
 	tcase_add_test(t, the_end_of_a_prefix);
