@@ -8,6 +8,7 @@
 
 #include "base/mem.h"
 #include "base/text.h"
+#include "conf/conf.h"
 #include "peers/peers.h"
 #include "io/loop.h"
 #include "io/net.h"
@@ -110,7 +111,8 @@ static void on_changed(void *arg UNUSED)
 
 static void set_up(void)
 {
-	struct cluster_reach_config config = {.name = "mgt2", .changed = on_changed};
+	static struct conf conf;
+	struct cluster_reach_config config = {.name = "mgt2", .conf = &conf, .changed = on_changed};
 
 	test_clock_leaps = true;
 	asked = connected = 0;
