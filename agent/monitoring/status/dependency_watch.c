@@ -222,6 +222,16 @@ void dependency_watch_gather(struct dependency_watch *w, struct gather *g)
 	watch_hardware(w, g);
 }
 
+struct local_files *dependency_watch_files(const struct dependency_watch *w)
+{
+	return w->files;
+}
+
+struct neighbours *dependency_watch_neighbours(const struct dependency_watch *w)
+{
+	return w->neighbours;
+}
+
 /* ---- life ---- */
 
 struct dependency_watch *dependency_watch_new(const struct status_env *env)

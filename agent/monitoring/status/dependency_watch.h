@@ -15,5 +15,8 @@ struct dependency_watch *dependency_watch_new(const struct status_env *env);
 void dependency_watch_free(struct dependency_watch *watch);
 /* Call it every few seconds, after gather_own(). */
 void dependency_watch_gather(struct dependency_watch *watch, struct gather *g);
+/* The polls belong to the watch. */
+struct local_files *dependency_watch_files(const struct dependency_watch *watch);
+struct neighbours *dependency_watch_neighbours(const struct dependency_watch *watch);
 
 #endif
