@@ -14,6 +14,10 @@ struct gather {
 	struct facts facts;
 	struct findings findings;
 	struct verdict verdict;
+	/* Facts that were gathered for this evaluation. NULL: those in memory count. */
+	const struct failover_executor_outlook *outlook;
+	const struct failover_executor_counts *counts;
+	const json *reports; /* {MEMBER:VALUE}, in place of the keys of status/share.h */
 	char **kept;
 	size_t n_kept;
 };

@@ -205,7 +205,7 @@ void gather_tolerance(struct gather *g)
 {
 	const struct member_parts *parts = g->env->parts;
 	const struct failover_executor_outlook *outlook =
-		failover_executor_outlook(parts->executor);
+		g->outlook ? g->outlook : failover_executor_outlook(parts->executor);
 	struct facts *f = &g->facts;
 	CLEANUP(freep)
 	struct stopping_member *members = xcalloc(f->n_members + 1, sizeof(*members));

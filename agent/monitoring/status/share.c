@@ -64,6 +64,16 @@ static void share_encode(
 	}
 }
 
+char *share_value(const struct findings *own, const struct own_facts *facts)
+{
+	CLEANUP(buf_done) struct buf value = BUF_INIT(VALUE_MAX);
+
+	if (facts->behind)
+		return xstrdup(BEHIND);
+	share_encode(own, facts, &value);
+	return xstrdup(buf_cstr(&value));
+}
+
 static void share_on_written(const struct etcd_result *result, void *arg)
 {
 	struct status_share *share = arg;
@@ -247,18 +257,34 @@ static bool share_decode(struct gather *g, const struct store_kv *kv, struct mem
 	return whole;
 }
 
-static void share_on_key(const struct store_kv *kv, void *arg)
+static void share_take(struct gather *g, const char *name, const struct store_kv *kv)
 {
-	struct gather *g = arg;
-	size_t folder = strlen(KEY_STATUS);
-	CLEANUP(freep) char *name = xstrndup(kv->key + folder, kv->key_len - folder);
 	struct member_facts *m = gather_find(g, name);
 
 	if (m && m->active && !text_eq(name, g->facts.name) && !share_decode(g, kv, m))
 		m->unreported = "what it has shared can't be read";
 }
 
+static void share_on_key(const struct store_kv *kv, void *arg)
+{
+	struct gather *g = arg;
+	size_t folder = strlen(KEY_STATUS);
+	CLEANUP(freep) char *name = xstrndup(kv->key + folder, kv->key_len - folder);
+
+	if (!json_get(g->reports, name))
+		share_take(g, name, kv);
+}
+
 void share_read(struct gather *g)
 {
+	const json *it;
+
+	json_foreach (it, g->reports) {
+		const char *value = json_text(it);
+		const struct store_kv kv = {.value = value, .value_len = strlen(value)};
+
+		if (kv.value_len)
+			share_take(g, json_name(it), &kv);
+	}
 	replica_each_below(member_replica(g->member), KEY_STATUS, share_on_key, g);
 }

@@ -26,6 +26,8 @@ void share_free(struct status_share *share);
 void share_update(
 	struct status_share *share, const struct findings *own, const struct own_facts *facts);
 
+/* The value that the key should have; new. "": it should not exist. */
+char *share_value(const struct findings *own, const struct own_facts *facts);
 /* As in the key, and in the answer of `status`; new. */
 json *finding_to_json(const struct finding *finding);
 /* Adds the findings of the other active members to g->findings, and what else they have shared to their facts. */
