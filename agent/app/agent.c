@@ -35,6 +35,7 @@
 #include "cluster/cluster.h"
 #include "command/commands.h"
 #include "command/env.h"
+#include "command/roll_call.h"
 #include "conf/conf.h"
 #include "copy/replica.h"
 #include "core/roster.h"
@@ -61,7 +62,6 @@
 #include "local/peering.h"
 #include "log/logsink.h"
 #include "log/notify.h"
-#include "member/etcdconf.h"
 #include "member/founder.h"
 #include "member/member.h"
 #include "member/member_channel.h"
@@ -75,6 +75,7 @@
 #include "rekey/rekeyer.h"
 #include "remote/proxy.h"
 #include "remote/sockets.h"
+#include "status/startup.h"
 #include "status/status.h"
 #include "web/web.h"
 #include "wing/wing.h"
@@ -146,6 +147,8 @@ static int agent_on_channel_stream(struct link_stream *stream, const char *membe
 	}
 	if (text_eq(service, SERVICE_READY))
 		return readiness_accept(&agent->rt, &agent->parts, agent->status, stream, err);
+	if (text_eq(service, SERVICE_FINDINGS))
+		return roll_call_accept(&agent->command_env, stream, subject, err);
 	if (text_eq(service, SERVICE_CHECK))
 		return check_accept(agent->check, stream, subject, err);
 	return wing_accept(agent->wing, service, stream, member, subject, err);
@@ -270,30 +273,34 @@ static void agent_find_address(struct runtime *rt)
 	rt->address = own_address_find(rt->conf, rt->identity, &rt->address_guessed);
 }
 
-/* Call it after the files of the identity have changed, and with the member stopped. */
+/* Takes over the identity. warning may be NULL. */
+static void agent_use_identity(struct agent *agent, struct identity *id, const char *warning)
+{
+	struct err why = {""};
+
+	if (warning)
+		log_warning("certificate", "%s", warning);
+	if (identity_may_replace(id, &why) < 0)
+		log_info("agent", "%s", why.text);
+	renewal_stop(agent->renewal);
+	identity_free(agent->rt.identity);
+	agent->rt.identity = id;
+	agent_find_address(&agent->rt);
+}
+
+/* Call it after the files of a member's identity have changed, and with the member stopped. */
 static int agent_reload_identity(struct agent *agent, struct err *err)
 {
 	const char *dir = agent->rt.conf->paths.config_dir;
 	CLEANUP(freep) char *warning = NULL;
-	struct err why = {""};
-	struct identity *fresh;
+	CLEANUP(identity_freep) struct identity *fresh = NULL;
 	int rc = identity_load(&fresh, dir, agent->rt.conf->member.name, &warning, err);
 
-	/* only a member loads it a second time */
-	if (rc == 0 && agent->rt.identity && !fresh->bundle) {
-		identity_free(fresh);
-		return err_set(err, -ENOENT, "%s/" INSTALL_BUNDLE " is missing", dir);
-	}
 	if (rc < 0)
 		return rc;
-	if (warning)
-		log_warning("certificate", "%s", warning);
-	if (identity_may_replace(fresh, &why) < 0)
-		log_info("agent", "%s", why.text);
-	renewal_stop(agent->renewal);
-	identity_free(agent->rt.identity);
-	agent->rt.identity = fresh;
-	agent_find_address(&agent->rt);
+	if (!fresh->bundle)
+		return err_set(err, -ENOENT, "%s/" INSTALL_BUNDLE " is missing", dir);
+	agent_use_identity(agent, TAKE(fresh), warning);
 	return 0;
 }
 
@@ -514,13 +521,13 @@ static int agent_restart_member(enum member_restart how, struct err *err, void *
 
 /* ---- the parts ---- */
 
-static int start_identity(struct agent *agent, struct err *err)
+static int recover_files(struct conf *conf, struct err *err)
 {
 	CLEANUP(freep) char *backup = NULL;
-	int rc = folder_settle(agent->rt.conf, err);
+	int rc = folder_settle(conf, err);
 
 	if (rc == 0)
-		rc = install_recover(agent->rt.conf->paths.config_dir, &backup, err);
+		rc = install_recover(conf->paths.config_dir, &backup, err);
 	if (rc < 0)
 		return rc;
 	if (rc > 0)
@@ -528,7 +535,7 @@ static int start_identity(struct agent *agent, struct err *err)
 			"an interrupted join was completed; the former configuration is "
 			"kept in %s",
 			backup ? backup : "no folder (there was none)");
-	return agent_reload_identity(agent, err);
+	return 0;
 }
 
 static void agent_on_database_changed(void *arg)
@@ -614,15 +621,15 @@ static void agent_on_reloaded(void *arg)
 /* Files, loop, threads and connections: what the other parts use. */
 static int start_foundation(struct agent *agent, struct err *err)
 {
-	int rc = state_open(&agent->state, agent->rt.conf->paths.state_dir, err);
+	CLEANUP(startup_done)
+	struct startup start = {.conf = agent->rt.conf, .recover = recover_files};
+	int rc = startup_run(&start, err);
 
 	if (rc < 0)
 		return rc;
-	state_mirror_lease(agent->state, agent->rt.conf->paths.socket);
-	etcdconf_sweep(agent->rt.conf);
-	rc = start_identity(agent, err);
-	if (rc == 0)
-		rc = loop_new(&agent->rt.loop, err);
+	agent->state = TAKE(start.state);
+	agent_use_identity(agent, TAKE(start.identity), start.warning);
+	rc = loop_new(&agent->rt.loop, err);
 	if (rc == 0)
 		rc = worker_new(&agent->rt.worker, agent->rt.loop, err);
 	if (rc == 0)
@@ -819,15 +826,9 @@ static void protect_memory(void)
 
 static int agent_run_loop(struct agent *agent, struct err *err)
 {
-	const char *refused = agent->rt.conf->log.refused.text;
-	int rc = logsink_open(*refused ? "stderr" : agent->rt.conf->log.target, err);
+	int rc;
 
 	log_set_level(NULL, agent->debug ? "debug" : agent->rt.conf->log.level);
-	if (rc < 0)
-		return rc;
-	logsink_use(rc);
-	if (*refused)
-		log_warning("conf", "logging to standard error: log.target %s", refused);
 	rc = start_parts(agent, err);
 	if (rc < 0)
 		return rc;

@@ -22,6 +22,11 @@
 /* How older agents refuse an operation that they lack. */
 #define NO_OPERATION "is not an operation of the collective"
 
+static bool status_is_unsupported(const json *answer)
+{
+	return strstr(answer_text(answer, "error"), NO_OPERATION);
+}
+
 /* As command_answer(), but an error in the answer is -EREMOTEIO. instead: a command that older agents have. */
 static int status_ask(struct call *call, json *request, usec_t timeout, const char *instead,
 	json **ret, struct err *err)
@@ -35,7 +40,7 @@ static int status_ask(struct call *call, json *request, usec_t timeout, const ch
 	if (rc < 0)
 		return rc;
 	error = json_text(json_at(*ret, "error"));
-	if (error && strstr(error, NO_OPERATION))
+	if (status_is_unsupported(*ret))
 		return err_set(err, -EREMOTEIO,
 			"the running collectived is older than this command: run systemctl restart "
 			"collectived, or use %s",
@@ -129,19 +134,36 @@ static size_t status_missing(FILE *out, const json *answer, const char *ignored)
 	return n;
 }
 
-/* Asks until nothing is missing or the deadline has passed. *ret: the last answer. */
-static int status_poll(struct call *call, usec_t deadline, json **ret, struct err *err)
+/* Replaces *answer. fresh: the agent gathers its facts now, for which it asks every member. */
+static int status_get(struct call *call, bool fresh, json **answer, struct err *err)
+{
+	json *request = command_request("status");
+
+	json_free(TAKE(*answer));
+	if (fresh)
+		json_set_bool(request, "fresh", true);
+	return status_ask(call, request, fresh ? CLIENT_ANSWER_TIMEOUT : STATUS_TIMEOUT,
+		"collective show", answer, err);
+}
+
+/* Asks until nothing is missing or the deadline has passed. Only a fresh answer ends the wait; the cheap ones in between show
+ * when to ask for the next. *ret: the last answer. */
+static int status_wait(struct call *call, usec_t deadline, json **ret, struct err *err)
 {
 	const char *ignored = call_option(call, "ignore");
-	int rc;
+	bool fresh = true;
 
-	do {
-		json_free(TAKE(*ret));
-		rc = status_ask(call, command_request("status"), STATUS_TIMEOUT, "collective show",
-			ret, err);
-	} while ((rc < 0 || status_missing(NULL, *ret, ignored)) &&
-		 command_asks_again(rc, deadline));
-	return rc;
+	for (;;) {
+		int rc = status_get(call, fresh, ret, err);
+		bool missing = rc < 0 || status_missing(NULL, *ret, ignored);
+		/* An agent that stops, or restarts its membership, ends the requests that wait. */
+		bool interrupted = fresh && rc == -EREMOTEIO && !status_is_unsupported(*ret);
+		bool again = missing && command_asks_again(interrupted ? 0 : rc, deadline);
+
+		if (!again && (fresh || rc < 0))
+			return rc;
+		fresh = !again;
+	}
 }
 
 int run_status(struct call *call)
@@ -152,6 +174,7 @@ int run_status(struct call *call)
 	const bool waits = call_option(call, "wait");
 	struct err err = {""};
 	usec_t deadline;
+	int rc;
 
 	if (command_deadline(call, "wait", waits ? WAIT_TIMEOUT : 0, &deadline) != CLI_OK)
 		return CLI_USAGE;
@@ -171,7 +194,9 @@ int run_status(struct call *call)
 		return command_usage(call, "status: %s", err.text);
 	if (call_option(call, "can-stop"))
 		return status_can_stop(call);
-	if (status_poll(call, deadline, &answer, &err) < 0)
+	rc = waits ? status_wait(call, deadline, &answer, &err)
+		   : status_get(call, false, &answer, &err);
+	if (rc < 0)
 		return command_failed(call, err.text);
 	if (answer_needs(call, answer, "verdict", &verdict) != CLI_OK)
 		return CLI_FAILED;

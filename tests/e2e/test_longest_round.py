@@ -55,7 +55,7 @@ def too_long(*names):
 
 OPERATIONS = {
     "show": [{"verbose": True}, {name: 0 for name in NAMES[:70000]}],
-    "status": [{}],
+    "status": [{}, {"fresh": True}],
     "check": [{"timeout": 600}],
     "watch": [{"since": "1"}],
     "invite": [{"name": "mgt3", "ttl": 2592000}, *too_long("name")],

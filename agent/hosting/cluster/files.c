@@ -294,20 +294,29 @@ static const struct field marker_fields[] = {
 	{NULL},
 };
 
+int cluster_marker_read(const char *config_dir, struct buf *ret, struct err *err)
+{
+	CLEANUP(freep) char *path = file_join(config_dir, CLUSTER_MARKER);
+	int rc;
+
+	if (!file_exists(path))
+		return 0;
+	rc = textfile_read(path, ret, err);
+	return rc < 0 ? rc : 1;
+}
+
 int cluster_marker_load(struct cluster_marker *ret, const char *config_dir, struct err *err)
 {
 	CLEANUP(freep) char *path = file_join(config_dir, CLUSTER_MARKER);
-	CLEANUP(buf_done) struct buf b = BUF_INIT(512);
+	CLEANUP(buf_done) struct buf b = BUF_INIT(CLUSTER_MARKER_MAX);
 	CLEANUP(json_freep) json *object = NULL;
 	struct cluster_marker m = {0};
 	struct err why = {""};
 	int rc;
 
 	*ret = m;
-	if (!file_exists(path))
-		return 0;
-	rc = textfile_read(path, &b, err);
-	if (rc < 0)
+	rc = cluster_marker_read(config_dir, &b, err);
+	if (rc <= 0)
 		return rc;
 	rc = json_parse(buf_cstr(&b), b.len, &object, &why);
 	if (rc == 0)

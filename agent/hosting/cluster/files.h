@@ -11,6 +11,7 @@
 #include "base/usec.h"
 #include "cluster/local.h"
 
+struct buf;
 struct writes;
 
 #define CLUSTER_CA	       "ca.pem"
@@ -53,6 +54,9 @@ bool cluster_certificate_is_old(usec_t made, usec_t now);
 struct cluster_marker {
 	uint64_t cluster_id, id;
 };
+#define CLUSTER_MARKER_MAX 512
+/* The part of cluster_marker_load() that can fail. It does not log. Returns 1, or 0 if there is no marker. */
+int cluster_marker_read(const char *config_dir, struct buf *ret, struct err *err) MUST_CHECK;
 /* A marker that is missing or damaged has the ids 0. */
 int cluster_marker_load(
 	struct cluster_marker *ret, const char *config_dir, struct err *err) MUST_CHECK;

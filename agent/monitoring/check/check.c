@@ -32,7 +32,8 @@ struct check {
 	struct connections *connections; /* NULL: no run is under way */
 	struct loop_timer *timer;
 	struct inspector_request *request; /* of periodic */
-	json *opened;			   /* see check/inspect.h */
+	usec_t asked_at, facts_at; /* when the last inspection began, and the last that has ended */
+	json *opened;		   /* see check/inspect.h */
 };
 
 /* The problems of a report (check/inspect.h). Rows of the scope OWN are also reported without a survey. */
@@ -138,6 +139,7 @@ static void check_on_report(const json *report, void *arg)
 	struct check *check = arg;
 
 	check->request = NULL;
+	check->facts_at = check->asked_at;
 	if (json_at(report, "opened")) {
 		json_free(check->opened);
 		check->opened = json_clone(json_at(report, "opened"));
@@ -150,11 +152,21 @@ static void check_on_timer(void *arg)
 	struct check *check = arg;
 
 	loop_timer_after(check->timer, CHECK_PERIOD);
-	if (!check_has_confluent(check))
+	if (!check_has_confluent(check)) {
+		check->facts_at = loop_now(check->env.rt->loop);
 		check_publish(check, NULL);
-	else if (!check->request)
+	} else if (!check->request) {
+		check->asked_at = loop_now(check->env.rt->loop);
 		check->request = inspector_ask(check->periodic, check_order(check),
 			CHECK_SECONDS * USEC_PER_SEC, check_on_report, check);
+	}
+}
+
+bool check_refresh(struct check *check, usec_t since)
+{
+	if (check->facts_at < since)
+		check_on_timer(check);
+	return check->facts_at >= since;
 }
 
 /* ---- life ---- */

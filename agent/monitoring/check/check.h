@@ -46,6 +46,8 @@ const struct check_env *check_env(const struct check *check);
 /* Call them when the member has started, and before its channel is freed. */
 void check_attach(struct check *check);
 void check_detach(struct check *check);
+/* As status_refresh(), for the cheap tests. */
+bool check_refresh(struct check *check, usec_t since);
 
 /* The report is valid during the call. */
 typedef void check_answer_fn(const json *report, void *arg);

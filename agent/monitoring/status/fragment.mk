@@ -4,8 +4,10 @@ agent_libagent_a_SOURCES += \
 	%D%/gather_etcd.c %D%/gather_members.c %D%/gather_nodes.c \
 	%D%/local_files.c %D%/local_files.h \
 	%D%/neighbours.c %D%/neighbours.h \
+	%D%/next_access.c %D%/next_access.h \
 	%D%/next_start.c %D%/next_start.h \
 	%D%/parts.h \
 	%D%/share.c %D%/share.h \
+	%D%/startup.c %D%/startup.h \
 	%D%/status.c %D%/status.h \
 	%D%/stop_voters.c %D%/stop_voters.h

@@ -80,7 +80,8 @@ static void gather_outlook(struct node_facts *n, const struct failover_executor_
 void gather_nodes(struct gather *g)
 {
 	const struct failover_executor *executor = g->env->parts->executor;
-	const struct failover_executor_outlook *outlook = failover_executor_outlook(executor);
+	const struct failover_executor_outlook *outlook =
+		g->outlook ? g->outlook : failover_executor_outlook(executor);
 	const struct api_database *database = database_api(g->env->database);
 	const struct db *db = replica_db(member_replica(g->member));
 	bool alone = database->alone(database->arg);
@@ -91,6 +92,8 @@ void gather_nodes(struct gather *g)
 		return;
 	/* this also updates the index of managers */
 	failover_executor_counts(executor, &counts);
+	if (g->counts)
+		counts = *g->counts;
 	f->nodes.all = db_node_count(db);
 	for (size_t i = 0; i < f->n_members; i++)
 		f->members[i].nodes =

@@ -1,6 +1,7 @@
 #include "config.h"
 #include "status/local_files.h"
 
+#include <errno.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <sys/statvfs.h>
@@ -20,6 +21,7 @@
 #include "io/loop.h"
 #include "io/worker.h"
 #include "member/member.h"
+#include "status/next_access.h"
 #include "status/next_start.h"
 #include "status/status.h"
 
@@ -58,8 +60,14 @@ struct local_files {
 	struct next_start_cache start_cache; /* empty during a poll */
 	usec_t began;			     /* the poll; 0: none runs */
 	struct found found;
-	bool start_error_lasts; /* files are replaced in several steps */
-	char *pems[PEMS];	/* parsed only when they change */
+	/* The last step of a poll. It is left out while the settings are those that have worked. */
+	struct next_access *access;
+	uint64_t tested_stamp, working_stamp;
+	struct next_start_errors start; /* of the last poll that has ended */
+	bool start_error_lasts;		/* files are replaced in several steps */
+	usec_t asked_at,
+		facts_at; /* when the last poll on request began, and the last that has ended */
+	char *pems[PEMS]; /* parsed only when they change */
 	struct certificate_facts certificates[PEMS];
 };
 
@@ -185,22 +193,66 @@ static void local_files_take_pem(struct local_files *f, size_t which, const char
 			(struct certificate_facts){cert->not_before, cert->not_after};
 }
 
+static bool local_files_is_asked(const struct local_files *f)
+{
+	return f->asked_at != f->facts_at;
+}
+
+static void local_files_end_poll(struct local_files *f)
+{
+	bool failed = *f->start.conf.text || *f->start.files.text;
+	bool fails = *f->found.start.conf.text || *f->found.start.files.text;
+
+	f->start = f->found.start;
+	f->start_error_lasts = fails && (failed || local_files_is_asked(f));
+	f->facts_at = f->asked_at;
+	loop_timer_after(f->timer, fails && !failed ? AGAIN : PERIOD);
+}
+
+static void local_files_on_access(int rc, const char *why, void *arg)
+{
+	struct local_files *f = arg;
+
+	if (rc == 0) {
+		f->working_stamp = f->tested_stamp;
+	} else if (rc != -EAGAIN) {
+		/* The next poll tests again, whatever the settings are. */
+		f->working_stamp = 0;
+		err_set(&f->found.start.conf, rc, "a new connection to etcd fails: %s", why);
+	}
+	next_access_free(TAKE(f->access));
+	local_files_end_poll(f);
+}
+
+static void local_files_test_access(struct local_files *f, struct next_start *start)
+{
+	/* The member has just started with the settings of the first poll. */
+	if (!f->tested_stamp)
+		f->working_stamp = f->tested_stamp = start->etcd_stamp;
+	if (!start->etcd || !member_quorum(f->parts->member) ||
+		(!start->thorough && start->etcd_stamp == f->working_stamp)) {
+		local_files_end_poll(f);
+		return;
+	}
+	f->tested_stamp = start->etcd_stamp;
+	f->access = next_access_new(
+		f->rt->loop, f->parts->member, TAKE(start->etcd), local_files_on_access, f);
+}
+
 static void local_files_on_polled(int rc, const char *why UNUSED, void *arg)
 {
 	struct poll *p = arg;
 	struct local_files *f = p->files;
 	const struct bundle *bundle = f->rt->identity->bundle;
 	const char *bundled[PEMS] = {bundle->etcd_certificate, bundle->etcd_ca};
-	bool failed = *f->found.start.conf.text || *f->found.start.files.text;
-	bool fails = *p->found.start.conf.text || *p->found.start.files.text;
 
 	f->began = 0;
-	loop_timer_after(f->timer, fails && !failed ? AGAIN : PERIOD);
-	if (rc < 0)
+	if (rc < 0) {
+		loop_timer_after(f->timer, PERIOD);
 		return;
+	}
 	f->start_cache = p->start.cache;
 	p->start.cache = (struct next_start_cache){0};
-	f->start_error_lasts = failed && fails;
 	f->found = p->found;
 	for (size_t i = 0; i < p->n_failures; i++) {
 		if (p->failures[i].event)
@@ -208,6 +260,7 @@ static void local_files_on_polled(int rc, const char *why UNUSED, void *arg)
 	}
 	for (size_t i = 0; i < PEMS && !bundle->own_etcd; i++)
 		local_files_take_pem(f, i, p->pem_paths[i] ? buf_cstr(&p->pems[i]) : bundled[i]);
+	local_files_test_access(f, &p->start);
 }
 
 static const char *local_files_folder(const struct local_files *f, size_t disk)
@@ -234,6 +287,7 @@ static void local_files_on_timer(void *arg)
 	p->files = f;
 	next_start_init(&p->start, f->rt, member_prefix(f->parts->member),
 		f->parts->cluster && cluster_etcd_runs(f->parts->cluster));
+	p->start.thorough = local_files_is_asked(f);
 	p->start.cache = f->start_cache;
 	f->start_cache = (struct next_start_cache){0};
 	for (size_t i = 0; i < DISKS; i++)
@@ -249,6 +303,20 @@ static void local_files_on_timer(void *arg)
 	worker_submit(f->worker, poll_run, p, poll_free, local_files_on_polled, p);
 }
 
+bool local_files_refresh(struct local_files *f, usec_t since)
+{
+	if (f->facts_at >= since)
+		return true;
+	/* A test that fails takes seconds, and this one is too old to count. */
+	if (!local_files_is_asked(f))
+		next_access_free(TAKE(f->access));
+	if (!f->began && !f->access) {
+		f->asked_at = loop_now(f->rt->loop);
+		loop_timer_after(f->timer, 0);
+	}
+	return false;
+}
+
 void local_files_facts(const struct local_files *f, struct dependencies *ret)
 {
 	const struct hooks_failures *failures = hooks_failures(f->hooks);
@@ -258,13 +326,13 @@ void local_files_facts(const struct local_files *f, struct dependencies *ret)
 		ret->disks[i].folder = local_files_folder(f, i);
 	}
 	ret->disk_wait = f->began ? loop_now(f->rt->loop) - f->began : 0;
-	if (f->start_error_lasts && *f->found.start.conf.text)
-		ret->reload_error = f->found.start.conf.text;
+	if (f->start_error_lasts && *f->start.conf.text)
+		ret->reload_error = f->start.conf.text;
 	else if (f->start_error_lasts)
-		ret->file_error = f->found.start.files.text;
-	if (*f->found.start.unsafe.text)
-		ret->unsafe_path = f->found.start.unsafe.text;
-	ret->file_remedy = f->found.start.remedy;
+		ret->file_error = f->start.files.text;
+	if (*f->start.unsafe.text)
+		ret->unsafe_path = f->start.unsafe.text;
+	ret->file_remedy = f->start.remedy;
 	ret->certificates[CERTIFICATE_ETCD] = f->certificates[PEM_CLIENT];
 	ret->certificates[CERTIFICATE_ETCD_CA] = f->certificates[PEM_CA];
 	ret->confluent_unused = f->found.confluent;
@@ -292,6 +360,7 @@ void local_files_free(struct local_files *f)
 {
 	if (!f)
 		return;
+	next_access_free(f->access);
 	worker_abandon(f->worker);
 	loop_timer_free(f->timer);
 	next_start_cache_done(&f->start_cache);

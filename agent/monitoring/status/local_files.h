@@ -7,6 +7,10 @@
 #ifndef STATUS_LOCAL_FILES_H
 #define STATUS_LOCAL_FILES_H
 
+#include <stdbool.h>
+
+#include "base/usec.h"
+
 struct dependencies;
 struct local_files;
 struct status_env;
@@ -17,5 +21,7 @@ void local_files_free(struct local_files *files);
 /* Sets what the last poll has found. confluent_unused: confluent is installed. The strings are valid until control returns to
  * the loop. */
 void local_files_facts(const struct local_files *files, struct dependencies *ret);
+/* As status_refresh(). */
+bool local_files_refresh(struct local_files *files, usec_t since);
 
 #endif

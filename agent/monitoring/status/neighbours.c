@@ -48,6 +48,8 @@ struct target {
 	bool refused;	     /* the server has refused the last connection to its etcd */
 	struct reach *reach; /* a plain connection that is being tested */
 	usec_t plain_until;
+	usec_t asked_at,
+		facts_at;   /* when the last test on request began, and the last that has ended */
 	int64_t registered; /* the latest revision at which a tested member has become active */
 };
 
@@ -102,6 +104,7 @@ static usec_t target_pause(const struct target *t)
 static void target_end(struct target *t, const char *error)
 {
 	reach_free(TAKE(t->reach));
+	t->facts_at = t->asked_at;
 	t->failures = error ? t->failures + 1 : 0;
 	loop_timer_after(t->timer, target_pause(t));
 	/* later errors of the same cause may differ in their words, and each text is a write to etcd */
@@ -431,6 +434,25 @@ void neighbours_facts(struct neighbours *n, struct dependencies *ret)
 		ret->neighbour = n->next;
 	if (n->absent.answers)
 		ret->absent = (struct absent_facts){n->absent.member, n->absent.ahead};
+}
+
+bool neighbours_refresh(struct neighbours *n, usec_t since)
+{
+	bool fresh = true;
+
+	for (size_t i = 0; i < PORTS; i++) {
+		struct target *t = &n->targets[i];
+
+		if (t->facts_at >= since && (!t->failures || t->failures >= FAILURES_MIN))
+			continue;
+		fresh = false;
+		if (t->facts_at >= since || loop_timer_due(t->timer) == USEC_NEVER)
+			continue;
+		t->asked_at = loop_now(n->rt->loop);
+		t->plain_until = 0;
+		loop_timer_after(t->timer, 0);
+	}
+	return fresh;
 }
 
 struct neighbours *neighbours_new(const struct runtime *rt, const struct member_parts *parts)

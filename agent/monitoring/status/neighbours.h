@@ -15,6 +15,10 @@
 #ifndef STATUS_NEIGHBOURS_H
 #define STATUS_NEIGHBOURS_H
 
+#include <stdbool.h>
+
+#include "base/usec.h"
+
 struct dependencies;
 struct member_parts;
 struct neighbours;
@@ -27,5 +31,7 @@ void neighbours_free(struct neighbours *neighbours);
 void neighbours_facts(struct neighbours *neighbours, struct dependencies *ret);
 /* The servers whose etcd should run, but fails these tests or the polls of etcd/health.h; with commas, new. NULL: none. */
 char *neighbours_unreached(const struct neighbours *neighbours);
+/* As status_refresh(). */
+bool neighbours_refresh(struct neighbours *neighbours, usec_t since);
 
 #endif

@@ -1,6 +1,7 @@
 #include "config.h"
 #include "status/next_start.h"
 
+#include <dirent.h>
 #include <errno.h>
 #include <fts.h>
 #include <netinet/in.h>
@@ -9,6 +10,7 @@
 #include <unistd.h>
 
 #include "base/file.h"
+#include "base/hash.h"
 #include "base/mem.h"
 #include "base/owner.h"
 #include "base/text.h"
@@ -19,6 +21,18 @@
 #include "identity/install.h"
 #include "identity/runtime.h"
 #include "member/etcdconf.h"
+#include "status/startup.h"
+#include "supervisor/installed.h"
+
+static void stamp_add(uint64_t *stamp, const void *data, size_t len)
+{
+	*stamp = hash_bytes(&(struct hash_key){.k0 = *stamp}, data, len);
+}
+
+static void stamp_add_text(uint64_t *stamp, const char *text)
+{
+	stamp_add(stamp, text ? text : "", text ? strlen(text) : 0);
+}
 
 static int check_identity(const struct next_start *s, const struct conf *conf,
 	const struct identity *id, struct next_start_errors *e)
@@ -75,28 +89,34 @@ static int check_builtin(
 			"member.port, etcd.client_port and etcd.peer_port must differ");
 	if (program && !text_eq(program, s->program) && access(program, X_OK) < 0)
 		return err_errno(err, -errno, "etcd.program: can't run %s", program);
+	/* The supervisor reports that, too, but some seconds later. */
+	if (s->thorough && s->runs_etcd && installed_stat(program).none)
+		return err_set(
+			err, -ENOENT, "%s is not installed any more", program ? program : "etcd");
 	rc = check_port(s, "etcd.client_port", client, err);
 	return rc < 0 ? rc : check_port(s, "etcd.peer_port", peer, err);
 }
 
-static int check_external(const struct next_start *s, const struct conf *conf,
-	const struct identity *id, struct err *err)
+static int check_external(struct next_start *s, const struct etcdconf *ec, struct err *err)
 {
-	const char *const pems[] = {conf->etcd.ca, conf->etcd.certificate, conf->etcd.key};
-	CLEANUP(etcdconf_freep) struct etcdconf *ec = NULL;
-	int rc = etcdconf_make(&ec, conf, id->bundle, id, err);
+	const char *const pems[] = {ec->ca, ec->certificate, ec->key};
 
-	if (rc == 0 && !text_eq(ec->prefix, s->prefix))
+	if (!text_eq(ec->prefix, s->prefix))
 		return err_set(err, -EINVAL, "etcd.prefix is %s, not %s", ec->prefix, s->prefix);
+	for (size_t i = 0; i < ec->n_endpoints; i++)
+		stamp_add_text(&s->etcd_stamp, ec->endpoints[i]);
+	stamp_add_text(&s->etcd_stamp, ec->user);
+	stamp_add_text(&s->etcd_stamp, ec->password);
 	/* libcurl reads them only when it connects */
-	for (size_t i = 0; i < ARRAY_SIZE(pems) && rc == 0; i++) {
+	for (size_t i = 0; i < ARRAY_SIZE(pems); i++) {
 		CLEANUP(buf_wipe) struct buf text = BUF_INIT(BUNDLE_PEM_MAX);
 
 		if (pems[i] && file_read(pems[i], &text, NULL) == 0 &&
 			!strstr(buf_cstr(&text), "-----END "))
-			rc = err_set(err, -EINVAL, "%s is not a complete PEM file", pems[i]);
+			return err_set(err, -EINVAL, "%s is not a complete PEM file", pems[i]);
+		stamp_add_text(&s->etcd_stamp, buf_cstr(&text));
 	}
-	return rc;
+	return 0;
 }
 
 /* etcd goes on with the files that it has open. It runs as the owner of its folder (supervisor/folder.h). */
@@ -143,43 +163,61 @@ static void check_program_owner(const struct conf *conf, struct err *unsafe)
 		err_set(unsafe, 0, "etcd.program is not safe: %s", why.text);
 }
 
-static char *identity_stamp(const struct conf *conf)
+static void stamp_add_folder(uint64_t *stamp, const char *path)
 {
-	static const char *const files[] = {
-		"cfg", INSTALL_NAME, INSTALL_KEY, INSTALL_CERTIFICATE, INSTALL_BUNDLE};
+	DIR *folder = opendir(path);
+
+	if (!folder)
+		return;
+	for (const struct dirent *entry; (entry = readdir(folder));) {
+		struct stat st;
+
+		if (fstatat(dirfd(folder), entry->d_name, &st, 0) < 0)
+			continue;
+		stamp_add(stamp, &st.st_ino, sizeof(st.st_ino));
+		stamp_add(stamp, &st.st_ctim, sizeof(st.st_ctim));
+	}
+	closedir(folder);
+}
+
+static uint64_t identity_stamp(const struct conf *conf)
+{
+	CLEANUP(freep) char *cfg = file_join(conf->paths.config_dir, "cfg");
 	char host[256] = "";
-	char *stamp;
+	uint64_t stamp = 0;
 
 	gethostname(host, sizeof(host) - 1);
-	stamp = xasprintf("%s %s", host, conf->member.name ? conf->member.name : "");
-	for (size_t i = 0; i < ARRAY_SIZE(files); i++) {
-		CLEANUP(freep) char *path = file_join(conf->paths.config_dir, files[i]);
-		CLEANUP(freep) char *before = stamp;
-		struct stat st = {0};
-
-		(void)!stat(path, &st);
-		stamp = xasprintf("%s %ju/%jd.%ld", before, (uintmax_t)st.st_ino,
-			(intmax_t)st.st_ctim.tv_sec, st.st_ctim.tv_nsec);
-	}
+	stamp_add_text(&stamp, host);
+	stamp_add_text(&stamp, conf->member.name);
+	stamp_add_folder(&stamp, conf->paths.config_dir);
+	stamp_add_folder(&stamp, cfg);
 	return stamp;
 }
 
-static int load_identity(struct next_start_cache *cache, const struct conf *conf, struct err *err)
+/* After a success the identity is in the cache. */
+static int rehearse(struct next_start *s, struct startup *start, struct next_start_errors *e)
 {
-	CLEANUP(freep) char *stamp = identity_stamp(conf);
-	CLEANUP(freep) char *warning = NULL;
+	uint64_t stamp = identity_stamp(start->conf);
+	struct err err = {""};
+	int rc;
 
-	if (cache->identity && text_eq(stamp, cache->stamp))
+	if (s->thorough || stamp != s->cache.stamp)
+		next_start_cache_done(&s->cache);
+	start->identity = TAKE(s->cache.identity);
+	rc = startup_run(start, &err);
+	if (rc == 0) {
+		s->cache = (struct next_start_cache){TAKE(start->identity), stamp};
 		return 0;
-	next_start_cache_done(cache);
-	cache->stamp = TAKE(stamp);
-	return identity_load(
-		&cache->identity, conf->paths.config_dir, conf->member.name, &warning, err);
+	}
+	if (start->subject == STARTUP_FILE)
+		e->remedy = "repair that file, or its path in collective.conf";
+	return err_set(start->subject == STARTUP_CONF ? &e->conf : &e->files, rc, "%s", err.text);
 }
 
 void next_start_check(struct next_start *s, struct next_start_errors *e)
 {
 	CLEANUP(conf_freep) struct conf *conf = NULL;
+	CLEANUP(startup_done) struct startup start = {.rehearsal = true};
 	const struct identity *id;
 	struct conf_problems problems;
 
@@ -191,16 +229,19 @@ void next_start_check(struct next_start *s, struct next_start_errors *e)
 	e->unsafe = problems.unsafe;
 	if (conf->trusted && conf->etcd.program && s->runs_etcd)
 		check_program_owner(conf, &e->unsafe);
-	if (load_identity(&s->cache, conf, &e->files) < 0)
+	start.conf = conf;
+	if (rehearse(s, &start, e) < 0)
 		return;
 	id = s->cache.identity;
 	if (check_identity(s, conf, id, e) < 0 ||
 		check_port(s, "member.port", conf->member.port, &e->conf) < 0)
 		return;
-	if (!id->bundle->own_etcd)
-		(void)check_external(s, conf, id, &e->conf);
-	else if (check_builtin(s, conf, id->bundle->alone, &e->conf) == 0 && s->runs_etcd)
-		check_etcd_data(conf->paths.etcd_dir, e);
+	if (id->bundle->own_etcd) {
+		if (check_builtin(s, conf, id->bundle->alone, &e->conf) == 0 && s->runs_etcd)
+			check_etcd_data(conf->paths.etcd_dir, e);
+	} else if (check_external(s, start.etcd, &e->conf) == 0) {
+		s->etcd = TAKE(start.etcd);
+	}
 }
 
 void next_start_init(
@@ -223,12 +264,12 @@ void next_start_init(
 void next_start_cache_done(struct next_start_cache *cache)
 {
 	identity_free(TAKE(cache->identity));
-	free(TAKE(cache->stamp));
 }
 
 void next_start_done(struct next_start *s)
 {
 	next_start_cache_done(&s->cache);
+	etcdconf_free(s->etcd);
 	free(s->config_path);
 	free(s->collective);
 	free(s->prefix);

@@ -13,6 +13,8 @@
 #include "io/loop.h"
 #include "status/dependency_watch.h"
 #include "status/gather.h"
+#include "status/local_files.h"
+#include "status/neighbours.h"
 #include "status/share.h"
 
 /* How often this member decides its own findings: at least, and at most. */
@@ -32,9 +34,17 @@ struct status {
 
 /* ---- deciding ---- */
 
+static struct dependency_watch *status_watch(struct status *s)
+{
+	if (!s->watch)
+		s->watch = dependency_watch_new(&s->env);
+	return s->watch;
+}
+
 static void status_decide_own(struct status *s, struct gather *g)
 {
-	*g = (struct gather){.env = &s->env, .member = s->env.parts->member};
+	g->env = &s->env;
+	g->member = s->env.parts->member;
 	g->facts.name = s->env.rt->identity->name;
 	g->facts.silence = s->env.rt->conf->status.silence;
 	g->facts.reported = (const char *const *)s->reported;
@@ -43,9 +53,7 @@ static void status_decide_own(struct status *s, struct gather *g)
 	g->facts.own.site = s->site;
 	if (g->member) {
 		gather_own(g);
-		if (!s->watch)
-			s->watch = dependency_watch_new(&s->env);
-		dependency_watch_gather(s->watch, g);
+		dependency_watch_gather(status_watch(s), g);
 	}
 	findings_decide(&g->facts, SCOPE_OWN, &g->findings);
 }
@@ -185,17 +193,16 @@ static void status_add_member(json *members, const struct facts *f, const struct
 	json_set_str(one, "version", m->version);
 }
 
-json *status_json(struct status *s)
+json *status_json_of(struct status *s, struct gather *g)
 {
-	CLEANUP(gather_done) struct gather g = {0};
-	const struct facts *f = &g.facts;
+	const struct facts *f = &g->facts;
 	json *answer = json_new_object(), *array;
 
-	status_decide(s, &g);
+	status_decide(s, g);
 	json_set_str(answer, "name", f->name);
-	json_set_str(answer, "verdict", g.verdict.name);
-	json_set_str(answer, "summary", g.verdict.summary);
-	json_set_str(answer, "health", g.verdict.health);
+	json_set_str(answer, "verdict", g->verdict.name);
+	json_set_str(answer, "summary", g->verdict.summary);
+	json_set_str(answer, "health", g->verdict.health);
 	json_set_bool(answer, "standalone", f->standalone);
 	json_set_bool(answer, "quorum", f->quorum);
 	json_set_str(answer, "leader", f->leader ? f->leader : "");
@@ -212,10 +219,17 @@ json *status_json(struct status *s)
 	for (size_t i = 0; i < f->n_members; i++)
 		status_add_member(array, f, &f->members[i]);
 	array = json_set(answer, "findings", json_new_array());
-	for (size_t i = 0; i < g.findings.n; i++)
-		json_add(array, finding_to_json(&g.findings.at[i]));
-	findings_set_merged(answer, &g.findings);
+	for (size_t i = 0; i < g->findings.n; i++)
+		json_add(array, finding_to_json(&g->findings.at[i]));
+	findings_set_merged(answer, &g->findings);
 	return answer;
+}
+
+json *status_json(struct status *s)
+{
+	CLEANUP(gather_done) struct gather g = {0};
+
+	return status_json_of(s, &g);
 }
 
 void status_add_attention(struct status *s, json *answer)
@@ -238,12 +252,8 @@ char *status_unwritable(struct status *s)
 	return xstrdup_null(status_write_error(&g.findings));
 }
 
-const char *status_restart_error(struct gather *g, const char *member)
+static const char *status_agent_restart_error(const struct gather *g, const char *member)
 {
-	const struct member_facts *m = gather_find(g, member);
-
-	if (!m || !m->active)
-		return NULL;
 	for (size_t i = 0; i < g->findings.n; i++) {
 		const struct finding *finding = &g->findings.at[i];
 		enum finding_id id = finding_find(finding->id);
@@ -252,11 +262,67 @@ const char *status_restart_error(struct gather *g, const char *member)
 			text_eq(finding->member, member))
 			return finding->text;
 	}
+	return NULL;
+}
+
+const char *status_etcd_restart_error(struct gather *g, const char *member)
+{
+	const struct member_facts *m = gather_find(g, member);
+
 	/* An etcd that is down already loses nothing by a reboot, which may even cure it. */
-	if (!m->etcd_error || m->etcd_state == ETCD_STATE_DOWN)
+	if (!m || !m->etcd_error || m->etcd_state == ETCD_STATE_DOWN)
 		return NULL;
 	return gather_keep(
 		g, xasprintf("etcd on %s would not start again: %s", member, m->etcd_error));
+}
+
+const char *status_restart_error(struct gather *g, const char *member)
+{
+	const struct member_facts *m = gather_find(g, member);
+	const char *error = status_agent_restart_error(g, member);
+
+	if (!m || !m->active)
+		return NULL;
+	return error ? error : status_etcd_restart_error(g, member);
+}
+
+/* ---- facts on request ---- */
+
+bool status_refresh(struct status *s, usec_t since, bool all)
+{
+	const struct dependency_watch *watch = status_watch(s);
+	bool files = local_files_refresh(dependency_watch_files(watch), since);
+	bool ports = !all || neighbours_refresh(dependency_watch_neighbours(watch), since);
+
+	return files && ports;
+}
+
+json *status_own_json(struct status *s)
+{
+	CLEANUP(gather_done) struct gather g = {0};
+	json *answer = json_new_object();
+	const char *error;
+
+	status_decide_own(s, &g);
+	/* It counts even if another finding explains it. */
+	error = status_agent_restart_error(&g, g.facts.name);
+	json_set_str(answer, "no_restart", error ? error : "");
+	findings_finish(&g.findings, g.facts.silence);
+	json_set_str(answer, "value", gather_keep(&g, share_value(&g.findings, &g.facts.own)));
+	status_changed(s);
+	return answer;
+}
+
+void status_add_unknown(struct gather *g, const char *member, const char *subject, const char *why)
+{
+	const struct finding_row *row = &finding_rows[FINDING_UNKNOWN];
+	CLEANUP(freep)
+	char *text = xasprintf("the present state of %s is not known: %s", subject, why);
+	CLEANUP(freep)
+	char *remedy = xasprintf("If it lasts, see collective show -v on %s", member);
+
+	findings_add_copy(
+		&g->findings, row->id, row->level, member, text, remedy, "collective show -v");
 }
 
 /* ---- questions of other members ---- */

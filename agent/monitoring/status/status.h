@@ -37,13 +37,23 @@ void status_report(struct status *status, enum finding_id id, const char *detail
 /* What is compared with the other members, as in struct member_facts. Copies both; NULL: not known. */
 void status_set_installation(struct status *status, const char *pyghmi, const char *site);
 
-/* Evaluates everything. The caller frees *ret with gather_done(). */
+/* True: this member's polls have begun at `since` or later, and have ended. Otherwise it begins them: call it again soon.
+ * all: not only that of its files and its next start. There must be a member. */
+bool status_refresh(struct status *status, usec_t since, bool all);
+/* The answer of command/roll_call.h; new. */
+json *status_own_json(struct status *status);
+/* Adds the finding that the present state of a subject is not known. member: where to look for the cause. */
+void status_add_unknown(struct gather *g, const char *member, const char *subject, const char *why);
+
+/* Evaluates everything. *ret is zeroed, but for findings and newer facts of the caller, who frees it with gather_done(). */
 void status_decide(struct status *status, struct gather *ret);
 extern const char *const status_etcd_roles[]; /* by enum etcd_role */
 /* "leader", "active", "offline" or "unknown". */
 const char *status_member_state(const struct facts *facts, const struct member_facts *member);
 /* The answer of the operation `status` (docs/reference/protocol.md); new. */
 json *status_json(struct status *status);
+/* The same with g as for status_decide(). */
+json *status_json_of(struct status *status, struct gather *g);
 /* Adds "attention" and "health" to an answer of `show`. */
 void status_add_attention(struct status *status, json *answer);
 /* The text of a finding that etcd takes no changes, even if it is silenced; new. NULL: there is none. */
@@ -51,6 +61,8 @@ char *status_unwritable(struct status *status);
 /* A sentence on why an active member would not start again, even if the finding is silenced; NULL: no reason is known. It is
  * valid as long as g, a result of status_decide(). */
 const char *status_restart_error(struct gather *g, const char *member);
+/* The part of that which the supervisor of its etcd has reported. */
+const char *status_etcd_restart_error(struct gather *g, const char *member);
 /* Takes the stream of a member that asks whether this one is ready, and answers as members/readiness.h says. error may be NULL. */
 struct link_stream;
 void status_answer_links(struct status *status, struct link_stream *stream, const char *error);

@@ -257,7 +257,7 @@ static void jobs_describe(struct jobs *jobs, const struct search *s, const struc
 static void jobs_on_timer(void *arg)
 {
 	struct jobs *jobs = arg;
-	struct gather status;
+	struct gather status = {0};
 
 	status_decide(jobs->env->status, &status);
 	for (size_t i = 0; i < jobs->n; i++) {

@@ -4,5 +4,6 @@ agent_libagent_a_SOURCES += \
 	%D%/command_history.c \
 	%D%/command_log.c \
 	%D%/command_secret.c \
+	%D%/command_status.c \
 	%D%/command_watch.c \
 	%D%/show.c

@@ -1,5 +1,5 @@
 /*
- * The operations show and status: the state of the collective, as this member knows it. They answer at once, also when
+ * The operation show: the state of the collective, as this member knows it. It answers at once, also when
  * etcd does not. "verbose" adds the state machines, etcd's endpoints, the certificate, the database, hooks, counters and the
  * loop.
  */
@@ -408,9 +408,4 @@ void command_show(struct command *cmd, const json *message)
 		command_fail(cmd, err.text);
 	else
 		command_reply(cmd, show_collective(cmd->env, verbose));
-}
-
-void command_show_status(struct command *cmd, const json *message UNUSED)
-{
-	command_reply(cmd, status_json(cmd->env->status));
 }

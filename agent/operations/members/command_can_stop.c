@@ -5,7 +5,8 @@
  *     {"can_stop":BOOL,"members":[NAME,…],"reasons":[{"id":WORD,"text":TEXT},…],"notes":[TEXT,…]}
  *
  * A script asks right after it has stopped or started another server, so nothing that the agent remembers is recent enough.
- * Unless it is forced, the command first asks the named members for their running jobs (command/jobs.h).
+ * Unless it is forced, the command first asks the named members for their running jobs (command/jobs.h), and has
+ * them test their next start (command/roll_call.h).
  * It requests new verdicts on etcd's servers (etcd/health.h), and asks the other members (members/readiness.h). Then it scans
  * the nodes as `plan` does, without the members that are to stop and those that are not ready or hold a stop.
  */
@@ -20,6 +21,7 @@
 #include "base/text.h"
 #include "members/readiness.h"
 #include "command/jobs.h"
+#include "command/roll_call.h"
 #include "command/row_stream.h"
 #include "etcd/care.h"
 #include "etcd/health.h"
@@ -57,6 +59,8 @@ struct can_stop {
 	struct err unknown, alarm;
 	struct node_scan *scan;
 	struct stopping facts;
+	struct roll_call *starts;
+	unsigned questions; /* of jobs and starts, those that are open */
 };
 
 static void can_stop_end_polls(struct can_stop *w)
@@ -73,6 +77,7 @@ void can_stop_free(struct can_stop *w)
 		return;
 	can_stop_end_polls(w);
 	jobs_free(w->jobs);
+	roll_call_free(w->starts);
 	node_scan_free(w->scan);
 	for (size_t i = 0; i < w->n_others; i++)
 		free(w->others[i].unreached);
@@ -226,7 +231,8 @@ static void can_stop_on_scanned(int rc, const char *why, struct node_scan *scan,
 	for (uint32_t i = 0; i < w->facts.n_members; i++) {
 		members[i] = member_facts(w, planner_member(planner, i));
 		if (members[i].stops && !w->force)
-			members[i].no_restart = status_restart_error(&status, members[i].name);
+			members[i].no_restart =
+				roll_call_restart_error(w->starts, &status, members[i].name);
 		stopping_set_member(&w->facts.etcd, &members[i]);
 	}
 	for (size_t i = 0, n = planner_moves(planner, &moves); i < n; i++) {
@@ -382,12 +388,20 @@ static void can_stop_go(struct command *cmd)
 		can_stop_poll(w);
 }
 
+static void can_stop_on_named_answered(void *arg)
+{
+	struct can_stop *w = arg;
+
+	if (--w->questions == 0)
+		can_stop_go(w->cmd);
+}
+
 static void can_stop_on_jobs(const char *busy, void *arg)
 {
 	struct can_stop *w = arg;
 
 	w->facts.busy = busy;
-	can_stop_go(w->cmd);
+	can_stop_on_named_answered(w);
 }
 
 /* The jobs come first, because a slow confluent would let the results of the polls grow old. */
@@ -395,10 +409,14 @@ static void can_stop_begin(struct command *cmd)
 {
 	struct can_stop *w = cmd->decision;
 
-	if (w->force || !member_quorum(cmd->env->parts->member))
+	if (w->force || !member_quorum(cmd->env->parts->member)) {
 		can_stop_go(cmd);
-	else
-		w->jobs = jobs_new(cmd, w->without, w->n_named, JOBS_ALL, can_stop_on_jobs, w);
+		return;
+	}
+	w->questions = 2;
+	w->starts = roll_call_new(
+		cmd->env, w->without, w->n_named, false, can_stop_on_named_answered, w);
+	w->jobs = jobs_new(cmd, w->without, w->n_named, JOBS_ALL, can_stop_on_jobs, w);
 }
 
 static int can_stop_parse(const json *message, struct can_stop *w, struct err *err)

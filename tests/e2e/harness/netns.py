@@ -224,11 +224,18 @@ class Rule:
 
     loss: the share of packets that is lost, 0 to 1. delay, jitter: seconds; a packet takes
     delay - jitter to delay + jitter, each its own time, so they overtake each other. down: all are
-    lost. flap: (seconds up, seconds down), again and again, up first. mtu: longer packets are lost."""
+    lost. flap: (seconds up, seconds down), again and again, up first. mtu: longer packets are lost.
+    port: the rule is only for TCP from or to this port."""
 
-    def __init__(self, loss=0.0, delay=0.0, jitter=0.0, down=False, flap=None, mtu=MTU):
+    def __init__(self, loss=0.0, delay=0.0, jitter=0.0, down=False, flap=None, mtu=MTU, port=None):
         self.loss, self.delay, self.jitter, self.down = loss, delay, jitter, down
         self.flap, self.since, self.mtu = flap, time.monotonic(), mtu
+        self.port = port
+
+    def is_for(self, packet):
+        if self.port is None:
+            return True
+        return packet[9] == socket.IPPROTO_TCP and self.port in struct.unpack_from("!HH", packet, 4 * (packet[0] & 15))
 
     def is_down(self, now):
         if self.flap:
@@ -339,7 +346,7 @@ class Wire:
             if target is None:
                 continue
             rule = rules.get((source.number, target.number))
-            if rule is None:
+            if rule is None or not rule.is_for(packet):
                 self._deliver(target, packet)
             elif rule.is_down(now) or len(packet) > rule.mtu or (rule.loss and self._random.random() < rule.loss):
                 self.lost += 1

@@ -186,6 +186,7 @@ START_TEST(control_characters_stay_text)
 END_TEST
 
 #define SAY(object) "{\"collective\":" object "}"
+#define FRESH	    SAY("{\"operation\":\"status\",\"fresh\":true}")
 #define STATUS	    SAY("{\"operation\":\"status\"}")
 #define CAN_STOP(n) SAY("{\"operation\":\"can_stop\",\"members\":[" n "]}")
 #define OLD(name)   SAY("{\"error\":\"'" name "' is not an operation of the collective\"}")
@@ -212,9 +213,9 @@ static const struct {
 		"Collective is OK\n\n?        ?\n", ""},
 	{"status", STATUS, SAY("{}"), CLI_FAILED, "",
 		"unexpected answer from collectived: 'verdict' is missing\n"},
-	{"status --wait", STATUS, OLD("status"), CLI_FAILED, "", OLDER "collective show\n"},
-	{"status --wait --json", STATUS, SAY(NOTICES), CLI_OK, NOTICES "\n", ""},
-	{"status --wait --timeout 0 --json", STATUS, SAY(BEHIND), CLI_FAILED, BEHIND "\n",
+	{"status --wait", FRESH, OLD("status"), CLI_FAILED, "", OLDER "collective show\n"},
+	{"status --wait --json", FRESH, SAY(NOTICES), CLI_OK, NOTICES "\n", ""},
+	{"status --wait --timeout 0 --json", FRESH, SAY(BEHIND), CLI_FAILED, BEHIND "\n",
 		"Timed out while waiting for the collective:\n    the voter on a is not in sync "
 		"(behind)\n"},
 	{"status", STATUS, OLD("status"), CLI_FAILED, "", OLDER "collective show\n"},
