@@ -17,7 +17,7 @@ from test_tls_policy import CONFIGURATION, ONLY_256, ONLY_TLS13
 GUIDE = pathlib.Path(__file__).parents[2] / "docs/secrets.md"
 SITE = "/var/lib/confluent/public/site"
 KEY = "cat /etc/collective/confluent-master.key"
-TRUST = "/root/.ssh/authorized_keys /etc/ssh/ssh_known_hosts"
+TRUST = "~root/.ssh/authorized_keys /etc/ssh/ssh_known_hosts"
 LOG_IN = "CONFLUENT_HOST=mgt1 CONFLUENT_USER=alice CONFLUENT_PASSPHRASE={} /opt/confluent/bin/nodegrouplist"
 
 
@@ -39,8 +39,8 @@ def make_room():
 def initialize(server):
     # Confluent asks for the version of ssh, and takes the paths of its certificate from the web server.
     server.write("/usr/bin/ssh", "#!/bin/sh\necho OpenSSH_9.2p1 >&2\n", "0755")
-    server.shell(f"mkdir -p /etc/httpd/conf.d /root/.ssh {SITE}; chown -R confluent: /var/lib/confluent\n"
-                 "ssh-keygen -q -t ed25519 -N '' -f /root/.ssh/id_ed25519")
+    server.shell(f"mkdir -p /etc/httpd/conf.d ~root/.ssh {SITE}; chown -R confluent: /var/lib/confluent\n"
+                 "ssh-keygen -q -t ed25519 -N '' -f ~root/.ssh/id_ed25519")
     server.write("/etc/httpd/conf.d/ssl.conf", "SSLCertificateFile /etc/web.pem\nSSLCertificateKeyFile /etc/web.key\n")
     server.type("osdeploy initialize -u -s -a -t")
 
@@ -69,7 +69,7 @@ def test_the_commands_of_the_guide_withdraw_its_keys(room):
     initialize(stolen)
     head.type(f"echo {stolen.type(f'tar -cz -C {SITE} ssh tls | base64 -w0')} | base64 -d | tar -xz -C {SITE}")
     head.type(f"osdeploy initialize -r && mkdir -p /etc/ssh && osdeploy initialize -k && "
-              f"cat {SITE}/ssh/*pubkey >/root/.ssh/authorized_keys")
+              f"cat {SITE}/ssh/*pubkey >~root/.ssh/authorized_keys")
     assert "nonmember_keys" not in head.login("collective check")[1]
 
     stolen.shell("systemctl stop collectived")
