@@ -19,6 +19,8 @@
 /* The agent answers from memory. */
 #define STATUS_TIMEOUT (5 * USEC_PER_SEC)
 #define WAIT_TIMEOUT   (300 * USEC_PER_SEC)
+/* A finding in memory may outlast its cause by a period of its poll, so one of this many requests is fresh in any case. */
+#define FRESH_EVERY 5
 /* How older agents refuse an operation that they lack. */
 #define NO_OPERATION "is not an operation of the collective"
 
@@ -153,7 +155,7 @@ static int status_wait(struct call *call, usec_t deadline, json **ret, struct er
 	const char *ignored = call_option(call, "ignore");
 	bool fresh = true;
 
-	for (;;) {
+	for (unsigned asked = 1;; asked++) {
 		int rc = status_get(call, fresh, ret, err);
 		bool missing = rc < 0 || status_missing(NULL, *ret, ignored);
 		/* An agent that stops, or restarts its membership, ends the requests that wait. */
@@ -162,7 +164,7 @@ static int status_wait(struct call *call, usec_t deadline, json **ret, struct er
 
 		if (!again && (fresh || rc < 0))
 			return rc;
-		fresh = !again;
+		fresh = !again || asked % FRESH_EVERY == 0;
 	}
 }
 

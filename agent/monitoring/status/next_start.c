@@ -206,7 +206,8 @@ static int rehearse(struct next_start *s, struct startup *start, struct next_sta
 	start->identity = TAKE(s->cache.identity);
 	rc = startup_run(start, &err);
 	if (rc == 0) {
-		s->cache = (struct next_start_cache){TAKE(start->identity), stamp};
+		s->cache.identity = TAKE(start->identity);
+		s->cache.stamp = stamp;
 		return 0;
 	}
 	if (start->subject == STARTUP_FILE)

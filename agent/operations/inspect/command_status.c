@@ -150,7 +150,8 @@ static void fresh_gather(struct fresh_status *w)
 	const char *names[ROSTER_MAX] = {NULL};
 	unsigned n = roster_list(member_roster(env->parts->member), 0, NULL, members, ROSTER_MAX);
 
-	n = MIN(n, ROSTER_MAX);
+	if (n > ROSTER_MAX)
+		n = ROSTER_MAX;
 	for (unsigned i = 0; i < n; i++)
 		names[i] = members[i]->name;
 	w->roll_call = roll_call_new(env, names, n, true, fresh_on_answered, w);
