@@ -24,6 +24,17 @@ def wait_moved(world, count):
     wait_until(lambda: list(world.managers().values()) == ["mgt1"] * count, 30, "all nodes to move")
 
 
+def change_key(world, member, count):
+    """The command also succeeds if the change is still under way."""
+    def sealed():
+        return {key.value for key in world.etcd.list(world.key("nodes/")) if "/secret." in key.key}
+    former = sealed()
+    assert len(former) == count
+    answer = member.collective("rekey")
+    assert answer.rc == 0, answer
+    wait_until(lambda: len(sealed() - former) == count, 30, "all secrets to be sealed again")
+
+
 @pytest.mark.parametrize("flag", ["--max-txn-ops=64", "--max-txn-ops=32", "--max-request-bytes=12000"])
 def test_batches_shrink_to_the_limits_of_etcd(site, flag):
     world = site(flags=[flag])
@@ -45,10 +56,17 @@ def test_a_migration_and_a_change_of_the_key_within_low_limits(own_site, site):
     mgt1.config["etcd"].update(endpoints=[external.cluster.members[0].url], allow_loopback=True)
     mgt1.restart()
     wait_until(mgt1.is_active, 60, "mgt1 to be active")
-    for command in (["migrate", "external"], ["rekey"]):
-        answer = mgt1.collective(*command)
-        assert answer.rc == 0, answer
+    answer = mgt1.collective("migrate", "external")
+    assert answer.rc == 0, answer
+    change_key(external, mgt1, 100)
     assert len(external.managers()) == 100
+
+
+def test_a_change_of_the_key_within_a_low_limit_of_bytes(site):
+    world = site(flags=["--max-request-bytes=12000"])
+    mgt1, _ = world.found()
+    mgt1.run(f"nodedefine n1-n60 secret.hardwaremanagementpassword={'x' * 200}")
+    change_key(world, mgt1, 60)
 
 
 class Nginx:

@@ -248,6 +248,8 @@ static void reseal_on_committed(const struct etcd_result *result, void *arg)
 	case ETCD_NOT_FOUND:
 	case ETCD_REFUSED:
 	case ETCD_UNKNOWN:
+		if (result->rebuild)
+			break;
 		log_debug("rekey", "re-encrypting: %s", result->text);
 		reseal_finish(r, -EIO);
 		return;
@@ -259,7 +261,7 @@ static void reseal_on_committed(const struct etcd_result *result, void *arg)
 static void reseal_commit(struct reseal *r)
 {
 	static const struct etcd_call_options options = {.pool = "rekey"};
-	CLEANUP(etcd_txn_freep) struct etcd_txn *txn = etcd_txn_new();
+	CLEANUP(etcd_txn_freep) struct etcd_txn *txn = etcd_new_batch(member_etcd(r->env->member));
 	const char *prefix = member_prefix(r->env->member);
 
 	if (!(r->leads ? rekey_lead_fence(r->env, txn) : rekey_member_fence(r->env, txn))) {
@@ -270,6 +272,11 @@ static void reseal_commit(struct reseal *r)
 		const struct value *v = &r->batch[i];
 		CLEANUP(freep) char *key = xasprintf("%s%s", prefix, v->key);
 
+		/* The rest is left to the next pass. */
+		if (i && !etcd_txn_fits(txn, 1, 1, 2 * strlen(key) + strlen(v->text))) {
+			r->limit = i;
+			break;
+		}
 		etcd_txn_if_mod(txn, key, ETCD_EQUAL, v->mod);
 		etcd_txn_put(txn, ETCD_THEN, key, v->text, strlen(v->text), 0);
 	}
