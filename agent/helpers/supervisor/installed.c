@@ -178,15 +178,26 @@ static void installed_explain_none(struct installed *installed)
 		err_set(&installed->error, 0, "etcd is not installed: " ETCD_VERSION_REMEDY);
 }
 
+static bool is_earlier_patch(const char *version, const char *than)
+{
+	return !etcd_version_is_older(version, than) && strverscmp(version, than) < 0;
+}
+
 /* The candidate's place among the n that are known. A bundled etcd comes before older ones only, so installing a package
- * never lowers the version, and a site's own later one is still used. */
+ * never lowers the version, and a site's own later one is still used. It always comes before an earlier patch level of its own
+ * minor version, which lacks its fixes. */
 static size_t installed_rank(
 	const struct candidate *const *known, size_t n, const struct candidate *c)
 {
-	while (n && strstr(c->path, ETCD_BUNDLED "/") &&
-		etcd_version_is_older(known[n - 1]->version, c->version))
-		n--;
-	return n;
+	size_t rank = 0;
+
+	if (!strstr(c->path, ETCD_BUNDLED "/"))
+		return n;
+	while (rank < n && !is_earlier_patch(known[rank]->version, c->version))
+		rank++;
+	while (rank && etcd_version_is_older(known[rank - 1]->version, c->version))
+		rank--;
+	return rank;
 }
 
 static void installed_choose(struct installed *installed)

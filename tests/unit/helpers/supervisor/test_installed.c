@@ -18,7 +18,7 @@
 	"echo 'running etcd on unsupported architecture \"arm64\"'\n" PRINTS("3.4.23")
 
 static const struct {
-	const char *scripts[2]; /* in the first and in the second folder; NULL: none */
+	const char *scripts[3]; /* in the first folder, the second, and one between; NULL: none */
 	const char *data;
 	int chosen; /* -1: none */
 	const char *version, *error;
@@ -41,10 +41,15 @@ static const struct {
 	{{PRINTS("3.5.21"), PRINTS("3.5.16")}, "3.5.0", 0, "3.5.21", ""},
 	{{PRINTS("3.6.4"), PRINTS("3.5.16")}, "3.5.0", 0, "3.6.4", ""},
 	{{NULL, PRINTS("3.5.16")}, "3.6.0", -1, "3.5.16", "too old for the data"},
+	{{PRINTS("3.5.16"), PRINTS("3.5.30")}, "3.5.0", 1, "3.5.30", ""},
+	{{PRINTS("3.5.9"), PRINTS("3.5.30")}, "", 1, "3.5.30", ""},
+	{{PRINTS("3.5.30"), PRINTS("3.5.30")}, "3.5.0", 0, "3.5.30", ""},
+	{{PRINTS("3.5.16"), PRINTS("3.5.30"), PRINTS("3.6.4")}, "3.5.0", 1, "3.5.30", ""},
+	{{PRINTS("3.4.23"), PRINTS("3.5.30"), PRINTS("3.6.4")}, "3.5.0", 2, "3.6.4", ""},
 };
 
 /* The second folder is that of a package. */
-#define FIRST_BUNDLED (int)(ARRAY_SIZE(cases) - 7)
+#define FIRST_BUNDLED (int)(ARRAY_SIZE(cases) - 12)
 
 static void on_changed(void *arg)
 {
@@ -53,18 +58,19 @@ static void on_changed(void *arg)
 
 START_TEST(a_program_that_fits_is_found_in_any_folder)
 {
-	char *roots[] = {test_folder_new(), test_folder_new()};
+	char *roots[] = {test_folder_new(), test_folder_new(), test_folder_new()};
 	CLEANUP(freep)
 	char *second = xasprintf("%s%s", roots[1], _i < FIRST_BUNDLED ? "" : ETCD_BUNDLED);
-	char *folders[] = {roots[0], second, NULL};
-	char *paths[] = {file_join(folders[0], "etcd"), file_join(folders[1], "etcd")};
+	char *folders[] = {roots[0], roots[2], second, NULL};
+	char *paths[] = {file_join(roots[0], "etcd"), file_join(second, "etcd"),
+		file_join(roots[2], "etcd")};
 	struct installed_config config = {
 		.folders = (const char *const *)folders, .changed = on_changed};
 	struct etcd_versions versions = {.old_log = false};
 	struct installed *installed;
 
 	ck_assert_int_eq(file_make_folder(second, 0700, NULL), 0);
-	for (size_t i = 0; i < 2; i++) {
+	for (size_t i = 0; i < ARRAY_SIZE(paths); i++) {
 		const char *body = cases[_i].scripts[i];
 		CLEANUP(freep) char *script = xasprintf("#!/bin/sh\n%s\n", body ? body : "");
 
@@ -86,7 +92,7 @@ START_TEST(a_program_that_fits_is_found_in_any_folder)
 	ck_assert_ptr_nonnull(strstr(installed_trouble(installed), cases[_i].error));
 	installed_free(installed);
 	loop_free(config.loop);
-	for (size_t i = 0; i < 2; i++) {
+	for (size_t i = 0; i < ARRAY_SIZE(paths); i++) {
 		free(paths[i]);
 		test_folder_remove(roots[i]);
 	}
