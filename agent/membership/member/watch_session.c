@@ -35,7 +35,8 @@ struct watch_session {
 	size_t listed_records; /* in the current listing */
 	bool relist;	       /* the record is back: list everything after this batch */
 	usec_t began;
-	char *own_key; /* of this member's record */
+	usec_t followed_at; /* when the copy was last known to be current, before any hold */
+	char *own_key;	    /* of this member's record */
 	struct report *report;
 };
 
@@ -102,6 +103,17 @@ static void watch_session_on_own_deleted(struct watch_session *s)
 }
 
 /* ---- what sync delivers ---- */
+
+/* The watch goes on during a hold, but the copy does not follow it. */
+static void watch_session_note_followed(struct watch_session *s)
+{
+	struct etcd_sync_status sync;
+
+	if (!s->sync || watch_session_held(s))
+		return;
+	etcd_sync_status(s->sync, &sync);
+	s->followed_at = sync.current_at;
+}
 
 static void watch_session_on_begin(int64_t revision, void *arg)
 {
@@ -185,6 +197,7 @@ static void watch_session_on_batch(int64_t revision, void *arg)
 	cluster_identity_applied(s->config.cluster, revision);
 	if (!is_deleted(s))
 		replica_batch(s->replica, revision);
+	watch_session_note_followed(s);
 	if (s->relist) {
 		s->relist = false;
 		etcd_sync_again(s->sync, "this member's record is back");
@@ -247,6 +260,7 @@ static void watch_session_on_live(int64_t revision, void *arg)
 		watch_session_dispatch_copy(s);
 	if (watch_session_held(s))
 		return;
+	watch_session_note_followed(s);
 	report_change(s->report, false, text);
 	s->config.moved(s->config.arg);
 }
@@ -256,6 +270,7 @@ static void watch_session_on_lost(const char *reason, void *arg)
 	struct watch_session *s = arg;
 	CLEANUP(freep) char *text = xasprintf("the registry may be out of date: %s", reason);
 
+	watch_session_note_followed(s);
 	report_change(s->report, true, text);
 	s->config.lost(s->config.arg);
 }
@@ -419,8 +434,10 @@ usec_t watch_session_age(const struct watch_session *s)
 	etcd_sync_status(s->sync, &sync);
 	if (!sync.current_at)
 		return USEC_NEVER;
+	if (watch_session_held(s) && s->followed_at)
+		frozen_at = usec_min(frozen_at, s->followed_at);
 	if (frozen_at != USEC_NEVER)
-		return now - usec_min(frozen_at, sync.current_at);
+		return usec_max(now - frozen_at, 1);
 	if (sync.live && coord_quorum(s->config.coord, now))
 		return 0;
 	/* 0 would mean that the snapshot is certainly current */
