@@ -402,12 +402,14 @@ static void controller_check_links(struct cluster_controller *c, struct voters_s
 	for (size_t i = 0; i < members.n; i++) {
 		size_t host = cluster_hosts_of(&c->hosts, &seen[i].listed);
 
+		members.at[i].id = seen[i].listed.id;
 		members.at[i].learner = seen[i].listed.learner;
 		if (host != VOTERS_NOWHERE)
 			memcpy(members.at[i].host, c->hosts.at[host].name,
 				sizeof(members.at[i].host));
 	}
-	if (links_check(c->config.member, &members, c->hosts.at[step->host].name, &err) == 0)
+	if (links_check(c->config.member, c->config.health, &members, c->hosts.at[step->host].name,
+		    &err) == 0)
 		return;
 	step->kind = VOTERS_NOTHING;
 	snprintf(step->reason, sizeof(step->reason), "waits, because %.200s", err.text);

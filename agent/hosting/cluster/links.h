@@ -9,6 +9,7 @@
 #include "core/stopping.h"
 
 struct cluster;
+struct etcd_health;
 struct etcd_members_record;
 struct health;
 struct links;
@@ -37,8 +38,9 @@ char *links_unreached(const struct links *links);
 
 /* Adds the broken links that the servers of these members of etcd have shared (status/share.h). */
 void links_read(struct member *member, struct stopping_etcd *etcd);
-/* -EBUSY: without this server, the voters on active servers would lack a majority because of such links. */
-int links_check(struct member *member, const struct etcd_members_record *members,
-	const char *server, struct err *err) MUST_CHECK;
+/* -EBUSY: without this server, the voters on active servers, or those of them that work, would lack a majority
+ * because of such links. */
+int links_check(struct member *member, const struct etcd_health *health,
+	const struct etcd_members_record *members, const char *server, struct err *err) MUST_CHECK;
 
 #endif

@@ -23,6 +23,7 @@
 #include "core/departure.h"
 #include "core/roster.h"
 #include "database/database.h"
+#include "health/health.h"
 #include "identity/identity.h"
 #include "identity/install.h"
 #include "io/loop.h"
@@ -107,8 +108,8 @@ int leaving_check(const struct command_env *env, struct err *err)
 	if (!env->parts->member || !env->parts->cluster)
 		return 0;
 	d = leaving_facts(env);
-	if (d.quorum && links_check(env->parts->member, cluster_members(env->parts->cluster),
-				d.etcd.server, err) < 0)
+	if (d.quorum && links_check(env->parts->member, health_table(env->parts->health),
+				cluster_members(env->parts->cluster), d.etcd.server, err) < 0)
 		return -EBUSY;
 	return departure_check_join(&d, loop_now(env->rt->loop), err);
 }
@@ -124,7 +125,8 @@ int leaving_check_deletion(const struct command_env *env, const char *server,
 	etcd = leaving_etcd(env, server);
 	if (etcd.votes && etcd.keeper)
 		snprintf(ret_keeper, NAME_MAX_LEN + 1, "%s", etcd.keeper);
-	if (links_check(env->parts->member, cluster_members(env->parts->cluster), server, err) < 0)
+	if (links_check(env->parts->member, health_table(env->parts->health),
+		    cluster_members(env->parts->cluster), server, err) < 0)
 		return -EBUSY;
 	return departure_check_deletion(&etcd, err);
 }

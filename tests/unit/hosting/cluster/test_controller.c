@@ -1,12 +1,15 @@
 #include "config.h"
 
+#include <errno.h>
 #include <stdio.h>
 #include <string.h>
 
 #include "base/mem.h"
 #include "base/text.h"
+#include "cluster/links.h"
 #include "conf/conf.h"
 #include "io/loop.h"
+#include "model/keys.h"
 #include "tests/unit/hosting/cluster/cluster_world.h"
 
 #define FIRST  (&world.agents[0])
@@ -31,6 +34,26 @@ START_TEST(etcd_grows_with_the_collective)
 	world_host(2, "", 0);
 	cluster_controller_changed(FIRST->controller);
 	world_wait_for("mgt1 mgt2 mgt3");
+	world_end();
+}
+END_TEST
+
+START_TEST(a_voter_whose_etcd_is_down_does_not_make_up_for_a_broken_link)
+{
+	struct etcd_members_record members;
+	struct err err = {""};
+
+	world_begin(5, 5);
+	world.conf->etcd.voters = 5;
+	world_lead(FIRST);
+	world_wait_for("mgt1 mgt2 mgt3 mgt4 mgt5");
+	members = world_record();
+	kv_put(&world.kv, PREFIX KEY_STATUS "mgt2", "{\"unreached\":\"mgt3\"}");
+	ck_assert_int_eq(links_check(FIRST, FIRST->health, &members, "mgt5", &err), 0);
+	world_switch_etcd(3, false);
+	world_run(30 * USEC_PER_SEC);
+	ck_assert_int_eq(links_check(FIRST, FIRST->health, &members, "mgt5", &err), -EBUSY);
+	ck_assert_ptr_nonnull(strstr(err.text, "mgt2 does not reach mgt3"));
 	world_end();
 }
 END_TEST
@@ -283,6 +306,7 @@ static Suite *suite(void)
 	TCase *t = tcase_create("controller");
 
 	tcase_add_test(t, etcd_grows_with_the_collective);
+	tcase_add_test(t, a_voter_whose_etcd_is_down_does_not_make_up_for_a_broken_link);
 	tcase_add_test(t, a_server_that_is_two_versions_ahead_is_neither_added_nor_restarted);
 	tcase_add_test(t, a_voter_is_replaced_when_it_was_away_for_long);
 	tcase_add_test(t, a_server_whose_data_are_lost_gets_a_new_member);
