@@ -1,11 +1,13 @@
 """Servers of an external etcd that answer, but on which the collective can't rely."""
 
+import itertools
 import os
 import subprocess
 
 import pytest
 
 from harness.findings import findings
+from harness.proxy import Proxy
 from harness.wait import wait_until
 
 
@@ -124,6 +126,35 @@ def test_a_member_whose_endpoints_name_one_of_three(world3):
     first.kill()
     e1.kill()
     mgt2.run("nodedefine n1")
+
+
+class Balancer(Proxy):
+    """Passes connections to a list of ports in turn."""
+
+    @property
+    def target_port(self):
+        return next(self.turns)
+
+    @target_port.setter
+    def target_port(self, ports):
+        self.turns = itertools.cycle(ports)
+
+
+@pytest.mark.takes(15)
+@pytest.mark.parametrize("auth", [False, True])
+def test_a_load_balancer_counts_for_the_servers_behind_it(site, auth):
+    world = site(etcds=3, auth=auth)
+    ports = [server.client_port for server in world.cluster.members]
+    first, mgt2 = pair(world)
+    world.net.kind = Balancer
+    balancer = world.net.proxy(ports[:1])
+    mgt2.config["etcd"]["endpoints"] = [f"{world.cluster.scheme}://127.0.0.1:{balancer.port}"]
+    mgt2.restart()
+    wait_no(first, "mgt2 has no working address of e")
+    # The connections that are open stay with e1.
+    balancer.target_port = ports
+    wait_yes(first)
+    wait_yes(mgt2)
 
 
 @pytest.mark.takes(10)

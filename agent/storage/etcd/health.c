@@ -15,8 +15,9 @@
 
 #define URLS_MAX 4 /* of one member */
 /* The former and the present endpoints, and the addresses of the last list and of the next one. */
-#define ADDRESSES_MAX (2 * ETCD_ENDPOINTS_MAX + 2 * ETCD_MEMBERS_MAX * URLS_MAX)
-#define FAILURES_MIN  2 /* in a row */
+#define ADDRESSES_MAX	   (2 * ETCD_ENDPOINTS_MAX + 2 * ETCD_MEMBERS_MAX * URLS_MAX)
+#define REPEATS_PER_SERVER 3
+#define FAILURES_MIN	   2 /* in a row */
 
 /* An address that is polled. Endpoints come first, in their order. */
 struct address {
@@ -31,6 +32,9 @@ struct address {
 	/* The servers of this cluster that have answered here. A load balancer leads to several. */
 	uint64_t ids[ETCD_MEMBERS_MAX];
 	size_t n_ids;
+	/* This round's answers of other servers than the one in `result`. */
+	struct etcd_probe_result *others;
+	size_t n_others, repeats;
 };
 
 /* A member of etcd's list. */
@@ -57,6 +61,7 @@ struct etcd_health {
 	struct loop_timer *timer;
 	enum phase phase;
 	usec_t asked_at;  /* when the last round began to probe */
+	usec_t timeout;	  /* of its probes */
 	usec_t peers_due; /* when the connections of an external etcd are read next */
 	bool reads_peers;
 	bool requested;		      /* this round is no regular one */
@@ -119,12 +124,22 @@ static bool address_shows_cluster(const struct address *a)
 	       a->result.sample.cluster_id == a->health->etcd->guard.cluster_id;
 }
 
+/* Returns this round's answer of that server, or else the first result. */
+static const struct etcd_probe_result *address_result(const struct address *a, uint64_t id)
+{
+	for (size_t i = 0; i < a->n_others; i++) {
+		if (a->others[i].sample.id == id)
+			return &a->others[i];
+	}
+	return &a->result;
+}
+
 /* How much the result of an address says about a server. */
 enum evidence { EVIDENCE_NONE, EVIDENCE_SILENCE, EVIDENCE_ANSWER, EVIDENCE_ID, EVIDENCE_READ };
 
 static enum evidence address_evidence(const struct address *a, const struct listed *m)
 {
-	const struct server_sample *s = &a->result.sample;
+	const struct server_sample *s = &address_result(a, m->seen->listed.id)->sample;
 
 	if (!a->health->config.own && address_shows_cluster(a)) {
 		if (s->id != m->seen->listed.id)
@@ -145,7 +160,8 @@ static const struct address *member_source(const struct etcd_health *h, const st
 	for (size_t i = 0; i < h->n; i++) {
 		enum evidence evidence = address_evidence(h->addresses[i], m);
 
-		if (evidence > most) {
+		/* A load balancer may pass the requests of one probe to different servers. */
+		if (evidence > most || (best && evidence == most && best->n_ids > 1)) {
 			most = evidence;
 			best = h->addresses[i];
 		}
@@ -159,7 +175,7 @@ static struct server_sample member_sample(const struct etcd_health *h, const str
 	struct server_sample sample = {0};
 
 	if (source)
-		sample = source->result.sample;
+		sample = address_result(source, m->seen->listed.id)->sample;
 	else if (!m->n && !m->unknown)
 		sample.reply = SERVER_SILENT;
 	sample.listed_id = m->seen->listed.id;
@@ -245,10 +261,12 @@ static void seen_update(struct etcd_seen *seen, const struct address *source, us
 {
 	enum server_state state = seen->verdict.state;
 	bool answered = seen->answers, well;
+	const struct etcd_member_status *status;
 
 	seen->answers = source && state != SERVER_DOWN && state != SERVER_FOREIGN;
 	if (!seen->answers)
 		return;
+	status = &address_result(source, seen->listed.id)->status;
 	if (!answered)
 		seen->answers_since = source->result_at;
 	/* Time alone must not replace a voter with other data, because its data may be the right ones. */
@@ -256,10 +274,10 @@ static void seen_update(struct etcd_seen *seen, const struct address *source, us
 		well = !seen->listed.learner;
 	else
 		well = state == SERVER_WORKS || state == SERVER_NO_LEADER ||
-		       source->result.status.raft_applied > seen->status.raft_applied;
+		       status->raft_applied > seen->status.raft_applied;
 	if (well)
 		seen->well_at = now;
-	seen->status = source->result.status;
+	seen->status = *status;
 	seen->answered_at = source->result_at;
 }
 
@@ -353,18 +371,53 @@ static void health_end_round(struct etcd_health *h)
 
 /* ---- probing ---- */
 
+/* True: it is an endpoint that is no server's own address, and there are too few endpoints for one per server. */
+static bool address_may_balance(const struct address *a)
+{
+	const struct etcd_health *h = a->health;
+
+	for (size_t i = 0; i < h->n_members; i++) {
+		if (etcd_health_has_address(&h->members[i], a))
+			return false;
+	}
+	return !h->config.own && h->n_endpoints < h->n_members && address_shows_cluster(a);
+}
+
+/* Only new connections show to which servers a load balancer leads. False: the address is done for this round. */
+static bool address_repeat(struct address *a)
+{
+	const struct etcd_health *h = a->health;
+	usec_t left = h->asked_at + h->timeout - loop_now(h->etcd->loop);
+
+	if (!address_may_balance(a) || a->n_others + 1 >= h->n_members ||
+		a->repeats >= REPEATS_PER_SERVER * h->n_members || left <= 0)
+		return false;
+	if (!a->others)
+		a->others = xcalloc(ETCD_MEMBERS_MAX, sizeof(*a->others));
+	a->repeats++;
+	etcd_probe_start(a->probe, ETCD_PROBE_BALANCER, false, left);
+	return true;
+}
+
 static void health_on_probed(const struct etcd_probe_result *result, void *arg)
 {
 	struct address *a = arg;
+	const struct server_sample *s = &result->sample;
+	bool ours = s->id && s->cluster_id == a->health->etcd->guard.cluster_id;
 
-	a->pending = false;
-	a->result = *result;
-	a->result_at = loop_now(a->health->etcd->loop);
-	if (address_shows_cluster(a) && !address_has_led_to(a, result->sample.id)) {
+	if (!a->repeats) {
+		a->result = *result;
+		a->result_at = loop_now(a->health->etcd->loop);
+	} else if (ours && s->read == SERVER_READ_SERVED &&
+		   address_result(a, s->id)->sample.id != s->id) {
+		a->others[a->n_others++] = *result;
+	}
+	if (ours && !address_has_led_to(a, s->id)) {
 		if (a->n_ids == ARRAY_SIZE(a->ids))
 			a->n_ids = 0;
-		a->ids[a->n_ids++] = result->sample.id;
+		a->ids[a->n_ids++] = s->id;
 	}
+	a->pending = address_repeat(a);
 	health_end_round(a->health);
 }
 
@@ -403,12 +456,14 @@ static void health_probe_all(struct etcd_health *h)
 	h->phase = PHASE_PROBING;
 	h->repeat = false;
 	h->asked_at = loop_now(h->etcd->loop);
+	h->timeout = health_timeout(h);
 	h->reads_peers = health_needs_peers(h);
 	for (size_t i = 0; i < h->n; i++) {
 		h->addresses[i]->pending = true;
+		h->addresses[i]->n_others = h->addresses[i]->repeats = 0;
 		etcd_probe_start(h->addresses[i]->probe,
 			i < h->n_endpoints ? ETCD_PROBE_ENDPOINT : listed, h->reads_peers,
-			health_timeout(h));
+			h->timeout);
 	}
 	health_end_round(h);
 }
@@ -435,6 +490,7 @@ static struct address *health_find_address(struct etcd_health *h, const char *ur
 static void address_free(struct address *a)
 {
 	etcd_probe_free(a->probe);
+	free(a->others);
 	free(a->url);
 	free(a);
 }

@@ -8,7 +8,8 @@
  * External etcd. Each round reads the member list from an endpoint, or keeps the last one. Then it probes each endpoint and
  * each listed address (etcd/probe.h). A server stays unknown if no endpoint leads to it and its addresses cannot be judged from
  * here: another host's loopback address, a name that does not resolve, a certificate for another name. The connections
- * between the servers are read once a minute, on request, and while one is broken.
+ * between the servers are read once a minute, on request, and while one is broken. An endpoint that may be a load balancer
+ * is probed repeatedly, to find the servers behind it.
  *
  * Built-in etcd. The list comes from the caller, or from etcd if a request wants that. Members come and go: a learner is never
  * reported as dead, and a member that was added has some minutes to start.

@@ -97,6 +97,8 @@ static void probe_send(struct etcd_probe *p, struct etcd_http what)
 	what.connect_timeout = what.timeout;
 	what.max_body = MAX(what.max_body, ETCD_SMALL_ANSWER);
 	what.pool = ETCD_SESSION_POOL;
+	/* This gets a connection that is new and is not kept. */
+	what.certificates = p->kind == ETCD_PROBE_BALANCER;
 	what.arg = p;
 	if (etcd_http_send(&p->request, p->at, &what, &err) < 0)
 		probe_fail(p, err.text);
@@ -306,6 +308,8 @@ void etcd_probe_start(struct etcd_probe *p, enum etcd_probe_kind kind, bool peer
 	p->at->prefix = p->etcd->endpoints[p->etcd->current]->prefix;
 	if (kind == ETCD_PROBE_BUILTIN)
 		p->call = etcd_cluster_ask(p->etcd, &builtin, probe_on_builtin, p);
+	else if (kind == ETCD_PROBE_BALANCER)
+		probe_read(p);
 	else
 		probe_send(p, external);
 }

@@ -13,7 +13,12 @@
 
 struct etcd_probe;
 
-enum etcd_probe_kind { ETCD_PROBE_BUILTIN, ETCD_PROBE_ENDPOINT, ETCD_PROBE_LISTED };
+enum etcd_probe_kind {
+	ETCD_PROBE_BUILTIN,
+	ETCD_PROBE_ENDPOINT,
+	ETCD_PROBE_LISTED,
+	ETCD_PROBE_BALANCER, /* after ETCD_PROBE_ENDPOINT: only the read, on a new connection */
+};
 
 struct etcd_probe_result {
 	struct server_sample sample;	  /* without the fields from the member list */
