@@ -355,7 +355,8 @@ static void watch_session_on_loaded(const char *failure, void *arg)
 		sync.known_keys = (int64_t)replica_keys(s->replica);
 	}
 	if (newest.key) {
-		sync.known_key = key = xasprintf("%s%s", s->config.dispatch.prefix, newest.key);
+		key = xasprintf("%s%s", s->config.dispatch.prefix, newest.key);
+		sync.known_key = key;
 		sync.known_mod = newest.mod;
 	}
 	if (failure)

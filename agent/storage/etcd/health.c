@@ -295,12 +295,11 @@ static void health_publish(struct etcd_health *h)
 {
 	struct server_sample samples[ETCD_MEMBERS_MAX] = {0};
 	struct server_verdict verdicts[ETCD_MEMBERS_MAX] = {0};
-	const struct server_round round = {
+	struct server_round round = {
 		.began = h->asked_at,
 		.ended = loop_now(h->etcd->loop),
 		.confirm_after = h->config.again,
 		.cluster_id = h->etcd->guard.cluster_id,
-		.samples = samples,
 		.n = h->n_members,
 	};
 
@@ -308,6 +307,7 @@ static void health_publish(struct etcd_health *h)
 		samples[i] = member_sample(h, &h->members[i]);
 		verdicts[i] = h->seen[i].verdict;
 	}
+	round.samples = samples;
 	server_verdicts_update(&round, verdicts);
 	for (size_t i = 0; i < round.n; i++) {
 		h->seen[i].verdict = verdicts[i];
@@ -542,7 +542,7 @@ static void health_remove_unused(struct etcd_health *h)
 /* What is known of the members that were listed before stays. The rows have no addresses afterwards. */
 static void health_take_members(struct etcd_health *h, const struct etcd_member *members, size_t n)
 {
-	struct etcd_seen before[ETCD_MEMBERS_MAX];
+	struct etcd_seen before[ETCD_MEMBERS_MAX] = {0};
 	usec_t since[ETCD_MEMBERS_MAX], now = loop_now(h->etcd->loop);
 
 	for (size_t k = 0; k < h->n_members; k++) {
