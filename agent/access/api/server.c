@@ -148,6 +148,7 @@ int api_server_identify(
 	else
 		snprintf(ret->user, sizeof(ret->user), "uid %lu", (unsigned long)credentials.uid);
 	*ret->origin = '\0';
+	ret->here = false;
 	ret->bridge =
 		server->bridge_pid && credentials.pid && credentials.pid == *server->bridge_pid;
 	ret->login = (struct api_login){0};

@@ -59,6 +59,7 @@ struct api_peer {
 	char origin[NAME_MAX_LEN + 1]; /* the member where the client runs; "": this server */
 	struct api_login login;
 	bool bridge; /* it is the bridge of this server */
+	bool here;   /* it has come through the socket of `collective on --here` */
 };
 
 struct api_handlers {
