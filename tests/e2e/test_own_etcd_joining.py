@@ -384,6 +384,21 @@ def at_once(*commands):
 
 
 @pytest.mark.takes(45)
+def test_a_voter_does_not_leave_while_the_etcd_of_an_active_member_hangs(own_site):
+    site = own_site()
+    _, mgt2, mgt3 = site.grown(3)
+    other = site.agent("other", name="other")
+    token = other.invite("mgt2")
+    mgt3.etcd.process.stop()
+    try:
+        answer = mgt2.join(other, token)
+    finally:
+        mgt3.etcd.process.cont()
+    # The members may have reported their broken links before the verdict is asked for.
+    assert answer.rc == 1 and ("because the etcd of mgt3" in answer.err or "not reach mgt3" in answer.err), answer
+
+
+@pytest.mark.takes(45)
 def test_of_two_voters_that_leave_at_the_same_moment_one_is_refused(own_site):
     site = own_site()
     mgt1, mgt2, mgt3 = site.grown(3)

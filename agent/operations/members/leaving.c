@@ -23,6 +23,7 @@
 #include "core/departure.h"
 #include "core/roster.h"
 #include "database/database.h"
+#include "etcd/health.h"
 #include "health/health.h"
 #include "identity/identity.h"
 #include "identity/install.h"
@@ -149,10 +150,15 @@ char *leaving_still_needed(const struct command_env *env, const char *server)
 /* ---- the claim of a voter ---- */
 
 struct leaving_claim {
+	struct loop *loop;
+	struct etcd_health *table;
+	struct etcd_health_request *round;
 	struct member *member;
 	struct departure_etcd etcd;
 	struct {
 		char name[NAME_MAX_LEN + 1];
+		uint64_t id;
+		enum server_state state;
 		int64_t active_rev; /* mod_revision of its active key; 0: it is not counted on */
 	} others[ETCD_RECORD_MEMBERS_MAX]; /* the other voters */
 	size_t n;
@@ -194,6 +200,7 @@ static int claim_verdict(const struct etcd_reply *reply, struct err *err, void *
 {
 	struct leaving_claim *c = arg;
 	const char *leaver = NULL;
+	size_t broken = c->n;
 
 	if (reply->n_ops != 2 * c->n)
 		return err_set(err, -EPROTO, "etcd's answer can't be parsed");
@@ -206,8 +213,18 @@ static int claim_verdict(const struct etcd_reply *reply, struct err *err, void *
 
 		leaver = leaves ? c->others[i].name : leaver;
 		c->others[i].active_rev = leaves ? 0 : revision;
+		if (c->others[i].state != SERVER_WORKS) {
+			c->others[i].active_rev = 0;
+			broken = i;
+		}
 		c->etcd.active += c->others[i].active_rev > 0;
 	}
+	if (!leaver && broken < c->n && departure_breaks_quorum(&c->etcd))
+		return err_set(err, -EBUSY,
+			"the collective needs the database that this server keeps, because the "
+			"etcd "
+			"of %s %s: see collective status",
+			c->others[broken].name, server_state_text(c->others[broken].state));
 	return departure_check_claim(&c->etcd, leaver, err) < 0 ? -EBUSY : 1;
 }
 
@@ -224,11 +241,25 @@ static void claim_on_done(int rc, const char *why, int64_t revision UNUSED, void
 	c->done(rc, *err.text ? err.text : why, c->arg);
 }
 
-struct leaving_claim *leaving_claim_new(
-	const struct command_env *env, void (*done)(int rc, const char *why, void *arg), void *arg)
+static void claim_on_round(const char *why UNUSED, void *arg)
 {
 	static const struct change_ops ops = {
 		.build = claim_build, .verdict = claim_verdict, .done = claim_on_done};
+	struct leaving_claim *c = arg;
+
+	c->round = NULL;
+	for (size_t i = 0; i < c->n; i++) {
+		c->others[i].state = etcd_health_find(c->table, c->others[i].id)->verdict.state;
+		/* This fails the first transaction, whose reply shows whether that voter is leaving too. */
+		if (c->others[i].state != SERVER_WORKS)
+			c->others[i].active_rev = INT64_MAX;
+	}
+	c->change = change_new(c->loop, member_etcd(c->member), CLAIM_TIMEOUT, &ops, c);
+}
+
+struct leaving_claim *leaving_claim_new(
+	const struct command_env *env, void (*done)(int rc, const char *why, void *arg), void *arg)
+{
 	const struct etcd_members_record *members;
 	struct leaving_claim *c;
 	struct departure d;
@@ -240,7 +271,13 @@ struct leaving_claim *leaving_claim_new(
 		return NULL;
 	c = xcalloc(1, sizeof(*c));
 	*c = (struct leaving_claim){
-		.member = env->parts->member, .etcd = d.etcd, .done = done, .arg = arg};
+		.loop = env->rt->loop,
+		.table = health_table(env->parts->health),
+		.member = env->parts->member,
+		.etcd = d.etcd,
+		.done = done,
+		.arg = arg,
+	};
 	members = cluster_members(env->parts->cluster);
 	for (size_t i = 0; i < members->n; i++) {
 		const struct etcd_record_member *m = &members->at[i];
@@ -249,9 +286,10 @@ struct leaving_claim *leaving_claim_new(
 		if (m->learner || !host || !host->is_active || text_eq(m->host, d.etcd.server))
 			continue;
 		memcpy(c->others[c->n].name, host->name, sizeof(host->name));
+		c->others[c->n].id = m->id;
 		c->others[c->n++].active_rev = host->active.mod_rev;
 	}
-	c->change = change_new(env->rt->loop, member_etcd(c->member), CLAIM_TIMEOUT, &ops, c);
+	c->round = etcd_health_request(c->table, ETCD_ROUND_LISTED, claim_on_round, c);
 	return c;
 }
 
@@ -259,6 +297,7 @@ void leaving_claim_free(struct leaving_claim *c)
 {
 	if (!c)
 		return;
+	etcd_health_cancel(c->round);
 	change_free(c->change);
 	free(c);
 }
