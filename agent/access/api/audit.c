@@ -26,10 +26,11 @@
 
 /* Parameters and arguments whose values are never secret. */
 static const char *const shown[] = {"attribute", "collective.manager",
-	"collective.managercandidates", "deployment.apiarmed", "deployment.lock",
-	"deployment.pendingprofile", "deployment.profile", "file", "filename", "groups", "identify",
-	"level", "lock", "lost", "member", "mode", "module", "name", "nextdevice", "node",
-	"noderange", "nodes", "reason", "rename", "role", "server", "state", "to", NULL};
+	"collective.managercandidates", "collective.preferredmanager", "deployment.apiarmed",
+	"deployment.lock", "deployment.pendingprofile", "deployment.profile", "file", "filename",
+	"groups", "identify", "level", "lock", "lost", "member", "mode", "module", "name",
+	"nextdevice", "node", "noderange", "nodes", "reason", "rename", "role", "server", "state",
+	"to", NULL};
 
 /* ---- confluent's writes ---- */
 

@@ -113,6 +113,9 @@ static bool reading_on_value(const char *name, const struct db_value *value, voi
 	int64_t number;
 	bool truth;
 
+	/* No version of confluent has this attribute, and a bridge of a former release would pass it on. */
+	if (text_eq(name, "collective.preferredmanager"))
+		return true;
 	if (!row || (value->kind == DB_HIDDEN && value->len == 0) ||
 		(r->source->alone && text_eq(name, DB_MANAGER)))
 		return true;
