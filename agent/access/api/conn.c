@@ -161,9 +161,11 @@ static bool conn_is_allowed(const struct api_conn *conn, const struct envelope *
 {
 	const struct api_handlers *handlers = &conn->server->handlers;
 
-	/* As in confluent, no role gives an operation of the collective. This one only extends a client's timeout. */
+	/* As in confluent, no role gives an operation of the collective. `working` only extends a client's timeout, and
+	 * `console_log` checks the role itself. */
 	if (conn->peer.access == API_ROLE)
-		return e->kind == ENVELOPE_COLLECTIVE && text_eq(e->operation, "working");
+		return e->kind == ENVELOPE_COLLECTIVE &&
+		       (text_eq(e->operation, "working") || text_eq(e->operation, "console_log"));
 	if (conn->peer.access == API_READ && e->kind == ENVELOPE_COLLECTIVE)
 		return handlers->readable ? handlers->readable(e->operation)
 					  : text_eq(e->operation, "show");
