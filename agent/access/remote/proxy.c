@@ -23,6 +23,7 @@
 #include "channel/channel.h"
 #include "channel/subject.h"
 #include "io/stream.h"
+#include "remote/sockets.h"
 #include "wire/envelope.h"
 #include "wire/frame.h"
 
@@ -328,6 +329,9 @@ void proxies_connect(struct proxies *proxies, int fd, const char *member)
 	if (api_server_identify(api, fd, &peer, &err) < 0) {
 		log_debug("api", "a client of %s: %s", member, err.text);
 		close(fd);
+	} else if (text_eq(member, MEMBER_SOCKET_HERE)) {
+		peer.here = true;
+		api_server_take(api, fd, &peer, NULL);
 	} else if (peer.access == API_NONE || text_eq(member, proxies->config.name)) {
 		api_server_take(api, fd, &peer, NULL);
 	} else if (!proxies_have_room(proxies, peer.access)) {
@@ -362,6 +366,7 @@ static int proxy_parse(
 	ret->uid = (uid_t)uid;
 	ret->login = (struct api_login){.named = user != NULL};
 	ret->bridge = false;
+	ret->here = false;
 	if (user || uid == 0)
 		snprintf(ret->user, sizeof(ret->user), "%s", user ? user : "root");
 	else

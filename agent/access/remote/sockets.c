@@ -189,13 +189,13 @@ static bool sockets_open_folder(struct member_sockets *sockets)
 /* False: there is more to do. */
 static bool sockets_update(struct member_sockets *sockets)
 {
-	const char *members[MEMBERS_MAX];
+	const char *members[1 + MEMBERS_MAX] = {MEMBER_SOCKET_HERE};
 	uint64_t changes = sockets->config.changes(sockets->config.arg);
 	unsigned created = 0, n;
 
 	if (changes == sockets->changes)
 		return true;
-	n = sockets->config.members(members, MEMBERS_MAX, sockets->config.arg);
+	n = 1 + sockets->config.members(members + 1, MEMBERS_MAX, sockets->config.arg);
 	for (unsigned i = 0; i < n; i++) {
 		struct member_socket *s = sockets_find(sockets, members[i]);
 

@@ -11,6 +11,9 @@
 
 #include <stdint.h>
 
+/* The name of one more socket, that of `collective on --here`. No member can have it. */
+#define MEMBER_SOCKET_HERE ".here"
+
 struct loop;
 struct member_sockets;
 

@@ -109,6 +109,7 @@ START_TEST(sockets_come_and_go_with_members)
 	struct client c;
 	struct stat st;
 
+	wait_for(is_there, MEMBER_SOCKET_HERE ".sock");
 	test.members[test.n++] = "mgt1";
 	wait_for(is_there, "mgt1.sock");
 	test.members[test.n++] = "mgt2";
