@@ -99,6 +99,13 @@ const struct verb verbs[] = {
 		.runs = true,
 		.help = "Run a command with the agent of another member",
 		.details = "COMMAND, such as nodediscover, runs on this server and sends its requests to MEMBER",
+		.options =
+			{
+				{0, "all", .among = true,
+					.help = "In place of MEMBER: let nodediscover see the devices of all members as one list"},
+				{0, "here", .among = true,
+					.help = "In place of MEMBER: have this member drive power, boot device and sensors of any node"},
+			},
 		.run = run_on,
 	},
 	{

@@ -125,6 +125,8 @@ static int parse_option(struct parser *p, const char *name, size_t len, char *re
 	o = option_at(p->verb, i);
 	if (o == &common[1])
 		return -ECANCELED;
+	if (p->verb->runs && o->among && p->call->count)
+		return err_set(p->err, -EINVAL, "give a member or '--%s', not both", o->name);
 	if (o->takes != OPTION_FLAG && rest) {
 		value = rest;
 		*ret_used = true;
@@ -169,6 +171,15 @@ static int verb_parse_name(struct parser *p, char *word)
 	if (rc == 0 && value && !used)
 		rc = err_set(p->err, -EINVAL, "option '--%.*s' takes no value", (int)len, word);
 	return rc;
+}
+
+/* An option of a verb that runs a program takes the place of the first argument. */
+static int count_arguments(const struct parser *p)
+{
+	for (int i = 0; p->verb->runs && i < VERB_OPTIONS_MAX; i++)
+		if (p->call->values[i])
+			return p->call->count + 1;
+	return p->call->count;
 }
 
 static int check_count(const struct parser *p, int count)
@@ -217,10 +228,10 @@ int verb_parse(const struct verb *verb, int argc, char **argv, struct call *ret,
 		} else {
 			/* argv[ret->count] was parsed already, so it may be overwritten */
 			argv[ret->count++] = word;
-			options = options && !(verb->runs && ret->count == 2);
+			options = options && !(verb->runs && count_arguments(&p) == 2);
 		}
 	}
-	return rc < 0 ? rc : check_count(&p, ret->count);
+	return rc < 0 ? rc : check_count(&p, count_arguments(&p));
 }
 
 void call_done(struct call *call)

@@ -1,4 +1,8 @@
 cli_libcli_a_SOURCES += \
+	%D%/all.c %D%/all.h \
+	%D%/all_discovery.c %D%/all_discovery.h \
+	%D%/all_link.c %D%/all_link.h \
+	%D%/all_merge.c %D%/all_merge.h \
 	%D%/etcdctl.c \
 	%D%/invite.c \
 	%D%/join.c \
