@@ -21,6 +21,8 @@
 #define WAIT_TIMEOUT   (300 * USEC_PER_SEC)
 /* A finding in memory may outlast its cause by a period of its poll, so one of this many requests is fresh in any case. */
 #define FRESH_EVERY 5
+/* What the note on cached data takes on a screen of 80 columns. */
+#define STALE_LINES 2
 /* How older agents refuse an operation that they lack. */
 #define NO_OPERATION "is not an operation of the collective"
 
@@ -110,6 +112,25 @@ static struct status_screen status_screen_of(const struct call *call)
 	return screen;
 }
 
+static void status_print(const struct call *call, const json *answer)
+{
+	struct status_screen screen = status_screen_of(call);
+	/* With --wait, standard error is for what is missing. */
+	const json *stale = call_option(call, "wait") ? NULL : json_at(answer, "stale");
+	double age;
+
+	if (stale)
+		screen.rows -= STALE_LINES;
+	status_screen_print(call->out, answer, &screen);
+	if (!stale)
+		return;
+	fflush(call->out);
+	if (json_number(stale, "age", &age, NULL) == 0)
+		answer_print_age(call->err, stale, ": members and nodes as last known\n");
+	else
+		fputs("Members and nodes are not known: no cache is loaded\n", call->err);
+}
+
 /* Counts what --wait still waits for, and prints it unless out is NULL. ignored: the ids of findings. */
 static size_t status_missing(FILE *out, const json *answer, const char *ignored)
 {
@@ -171,7 +192,6 @@ static int status_wait(struct call *call, usec_t deadline, json **ret, struct er
 int run_status(struct call *call)
 {
 	CLEANUP(json_freep) json *answer = NULL;
-	struct status_screen screen;
 	const char *verdict, *ignored = call_option(call, "ignore");
 	const bool waits = call_option(call, "wait");
 	struct err err = {""};
@@ -202,11 +222,10 @@ int run_status(struct call *call)
 		return command_failed(call, err.text);
 	if (answer_needs(call, answer, "verdict", &verdict) != CLI_OK)
 		return CLI_FAILED;
-	screen = status_screen_of(call);
 	if (call_option(call, "json"))
 		output_json_line(call->out, answer);
 	else
-		status_screen_print(call->out, answer, &screen);
+		status_print(call, answer);
 	if (!waits || !status_missing(NULL, answer, ignored))
 		return CLI_OK;
 	fflush(call->out);

@@ -120,10 +120,12 @@ static void set_state(const struct printer *p, struct row *row, const json *memb
 	bool offline = text_eq(state, "offline"), draining = answer_is_set(member, "draining");
 	CLEANUP(freep) char *age = offline ? offline_for(member, p->screen->now) : xstrdup("");
 	const char *drain = answer_is_set(member, "stop") ? ", holds stop" : ", draining";
+	bool silent = !offline && json_at(member, "answers") && !answer_is_set(member, "answers");
 
-	set_cell(row, STATE, xasprintf("%s%s%s", state, age, draining ? drain : ""));
+	set_cell(row, STATE,
+		xasprintf("%s%s%s", state, silent ? " (no answer)" : age, draining ? drain : ""));
 	row->active = text_eq(state, "active") || text_eq(state, "leader");
-	if (offline) {
+	if (offline || silent) {
 		row->colours[STATE] = RED;
 		row->rank = RANK_FAILED;
 	} else if (draining || !row->active) {

@@ -388,6 +388,89 @@ def test_the_page_follows_a_failover(own_site, short_leases, browser):
     assert browser.texts("#stale") == []
 
 
+def wait_rows(agent, keys, expected):
+    """Returns the status in which the members have these values."""
+    def shown():
+        status = json.loads(agent.collective("status", "--json").out)
+        assert [tuple(row.get(key) for key in keys.split()) for row in status["members"]] == expected, status
+        return status
+    return wait_until(shown, 60, f"{expected} in the status", every=0.3)
+
+
+def wait_stored(agent):
+    revision = int(agent.raw_show(True)["database"]["revision"])
+    wait_until(lambda: int(agent.raw_show(True)["database"]["copy_revision"]) >= revision, 30, "the cache on disk")
+
+
+@pytest.mark.takes(30)
+@pytest.mark.parametrize("page", [False, pytest.param(True, marks=pytest.mark.slow)])
+def test_the_only_server_that_is_up_shows_what_is_last_known(own_site, short_leases, request, page):
+    browser = request.getfixturevalue("browser") if page else None
+    mgt1, mgt2, mgt3 = members = own_site().grown(3)
+    managed(members, 30)
+    listen(mgt1)
+    assert mgt1.collective("drain", "mgt3").rc == 0
+    assert mgt1.collective("pause", "--reason", "storm").rc == 0
+    wait_finding(mgt1, "paused")
+    version = mgt1.ask("status")["members"][0]["version"]
+    wait_stored(mgt1)
+    mgt2.power_off()
+    mgt3.power_off()
+    for name in ("survivor", "cold-start"):
+        if name == "cold-start":
+            mgt1.power_off()
+            mgt1.power_on(wait=False)
+            wait_until(lambda: get(mgt1, "/health"), 30, "mgt1 to listen")
+            wait_until(lambda: [row["etcd_state"] for row in mgt1.ask("status")["members"]][1:] == ["down", "down"],
+                       60, "a verdict on etcd", every=0.3)
+        status = wait_rows(mgt1, "state answers nodes draining version", [
+            ("active", None, 15, False, version), ("unknown", False, 15, False, version),
+            ("unknown", False, 0, True, version)])
+        assert status["nodes"] == 30 and status["stale"]["age"] > 0 and status["members"][0]["etcd_state"] != "down"
+        wait_finding(mgt1, "paused")
+        wait_until(lambda: "start mgt2 or mgt3" in wait_finding(mgt1, "quorum")["text"], 30, "whom to start")
+        assert metrics(mgt1)['member_nodes{member="mgt2"}'] == 15
+        answer = mgt1.collective("status")
+        assert re.search(r"\nmgt2 .* unknown \(no answer\) .* 15 ", answer.out), answer
+        assert re.fullmatch(r"Showing cached data from .* ago .* as last known\n", answer.err), answer
+        assert "storm" in str(json.loads(get(mgt1, "/status.json")[1])["history"])
+        if not browser:
+            continue
+        browser.open(url(mgt1))
+        wait_shown(browser, "#members li", "^mgt2 no answer .* 15 nodes 50%")
+        wait_shown(browser, "#members-title", r"(?i)as last known \d+ \w+ ago")
+        wait_shown(browser, "#history li", "storm")
+        assert browser.texts("#members li.critical h3") == ["mgt2", "mgt3"]
+        check_layouts(browser, name)
+    mgt2.power_on()
+    assert "stale" not in wait_rows(mgt1, "answers nodes", [(None, 15), (None, 15), (None, 0)])
+
+
+@pytest.mark.takes(15)
+def test_a_start_without_the_external_etcd_shows_who_is_back(world3):
+    mgt1, mgt2, mgt3 = members = world3.collective(3)
+    assert mgt1.collective("pause").rc == 0
+    managed(members, 3000)
+    wait_stored(mgt3)
+    mgt3.kill()
+    world3.end_lease(mgt3)
+    wait_finding(mgt1, "offline", about="mgt3")
+    for member in (mgt1, mgt2):
+        wait_stored(member)
+        member.kill()
+    for server in world3.cluster.members:
+        server.kill()
+    mgt1.start()
+    wait_rows(mgt1, "state answers nodes", [("active", None, 1000), ("unknown", False, 1000), ("offline", False, 1000)])
+    assert wait_finding(mgt1, "offline", about="mgt3")["text"].endswith(" or earlier")
+    mgt3.start()
+    wait_rows(mgt1, "state answers", [("active", None), ("unknown", False), ("unknown", True)])
+
+    shutil.rmtree(os.path.join(mgt2.state_dir, "copy"))
+    mgt2.start()
+    assert mgt2.collective("status").err == "Members and nodes are not known: no cache is loaded\n"
+
+
 @pytest.mark.slow
 @pytest.mark.takes(10)
 def test_the_page_has_room_for_sixty_members(world, browser):

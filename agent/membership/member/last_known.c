@@ -6,8 +6,14 @@
 
 #include "base/text.h"
 #include "copy/replica.h"
+#include "core/roster.h"
+#include "identity/identity.h"
+#include "io/clock.h"
 #include "model/keys.h"
+#include "record/history.h"
+#include "record/orders.h"
 #include "record/records.h"
+#include "record/view.h"
 
 struct walk {
 	const struct bundle *bundle;
@@ -40,4 +46,109 @@ void last_known_members(const struct replica *replica, const struct bundle *bund
 	struct walk walk = {bundle, name, fn, arg};
 
 	replica_each_other(replica, walk_on_key, &walk);
+}
+
+/* ---- for display ---- */
+
+/* The key stays relative to the prefix. */
+static struct etcd_kv as_etcd_kv(const struct store_kv *kv)
+{
+	return (struct etcd_kv){
+		.key = kv->key,
+		.key_len = kv->key_len,
+		.value = kv->value,
+		.value_len = kv->value_len,
+		.create_revision = kv->create_revision,
+		.mod_revision = kv->mod_revision,
+		.lease = kv->lease,
+	};
+}
+
+static bool key_is_text(const struct store_kv *kv)
+{
+	return strlen(kv->key) == kv->key_len;
+}
+
+struct listing {
+	struct roster *roster;
+	const struct identity *identity;
+	usec_t at;
+};
+
+static void listing_on_record(const struct store_kv *kv, void *arg)
+{
+	const struct listing *l = arg;
+	const struct etcd_kv whole = as_etcd_kv(kv);
+	const char *name = kv->key + strlen(KEY_MEMBERS);
+	struct view_member view;
+
+	if (!key_is_text(kv) || !name_valid(name))
+		return;
+	view_member(&view, name, &whole, l->identity->bundle, l->identity->key_hash);
+	if (view.info.valid)
+		roster_update_record(l->roster, l->at, name, &view.info, 0);
+}
+
+static void listing_on_active(const struct store_kv *kv, void *arg)
+{
+	const struct listing *l = arg;
+	const struct etcd_kv whole = as_etcd_kv(kv);
+	const char *name = kv->key + strlen(KEY_ACTIVE);
+	struct view_active view;
+
+	if (!key_is_text(kv) || !roster_find(l->roster, name))
+		return;
+	view_active(&view, &whole);
+	roster_update_active(l->roster, l->at, name, &view.info, 0);
+}
+
+struct roster *last_known_roster(
+	const struct replica *replica, const struct identity *identity, usec_t now)
+{
+	struct listing l = {roster_new(), identity, now - replica_age(replica)};
+
+	roster_listing_begin(l.roster);
+	replica_each_below(replica, KEY_MEMBERS, listing_on_record, &l);
+	replica_each_below(replica, KEY_ACTIVE, listing_on_active, &l);
+	roster_listing_end(l.roster, l.at, replica_revision(replica));
+	return l.roster;
+}
+
+static void take_order(const struct store_kv *kv, void *arg)
+{
+	const struct etcd_kv whole = as_etcd_kv(kv);
+	struct err err = {""};
+	int rc;
+
+	if (key_is_text(kv) && !text_starts(kv->key, KEY_OUTAGES))
+		(void)!orders_key(arg, kv->key, &whole, false, &rc, &err);
+}
+
+struct orders *last_known_orders(const struct replica *replica)
+{
+	struct orders *orders = orders_new();
+
+	replica_each_other(replica, take_order, orders);
+	return orders;
+}
+
+static void take_entry(const struct store_kv *kv, void *arg)
+{
+	const struct etcd_kv whole = as_etcd_kv(kv);
+	struct err err = {""};
+	int rc;
+
+	if (key_is_text(kv))
+		(void)!history_key(
+			arg, kv->key, &whole, false, clock_boot(), clock_wall(), &rc, &err);
+}
+
+struct history *last_known_history(const struct replica *replica)
+{
+	struct history *history = history_new();
+
+	history_begin(history);
+	replica_each_other(replica, take_entry, history);
+	history_end(history);
+	return history;
 }

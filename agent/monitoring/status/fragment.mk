@@ -10,4 +10,5 @@ agent_libagent_a_SOURCES += \
 	%D%/share.c %D%/share.h \
 	%D%/startup.c %D%/startup.h \
 	%D%/status.c %D%/status.h \
-	%D%/stop_voters.c %D%/stop_voters.h
+	%D%/stop_voters.c %D%/stop_voters.h \
+	%D%/survivor.c %D%/survivor.h

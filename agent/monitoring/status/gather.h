@@ -10,7 +10,8 @@
 
 struct gather {
 	const struct status_env *env;
-	struct member *member; /* not NULL for the functions below */
+	struct member *member;	   /* not NULL for the functions below */
+	struct survivor *survivor; /* NULL if member is */
 	struct facts facts;
 	struct findings findings;
 	struct verdict verdict;

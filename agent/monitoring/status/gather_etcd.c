@@ -27,6 +27,7 @@
 #include "model/db.h"
 #include "model/keys.h"
 #include "status/stop_voters.h"
+#include "status/survivor.h"
 
 /* How a verdict is shown. Without any leader, a server that answers is not the one to be repaired. */
 static const enum etcd_state states[] = {
@@ -91,6 +92,19 @@ static bool gather_is_dead(const struct etcd_health *health, const struct etcd_r
 	return false;
 }
 
+/* An etcd that starts serves no client until there is a majority. So on a server that is up, silence does not show it down. */
+static bool gather_may_wait_for_quorum(
+	const struct gather *g, const char *host, const struct etcd_seen *seen)
+{
+	const struct cluster *cluster = g->env->parts->cluster;
+
+	if (g->facts.quorum || seen->verdict.state != SERVER_DOWN || seen->answered_at)
+		return false;
+	if (text_eq(host, g->facts.name))
+		return cluster_etcd_runs(cluster) && !*cluster_trouble(cluster);
+	return survivor_probed(g->survivor, host) == SURVIVOR_ANSWERS;
+}
+
 static void gather_voters(struct gather *g, const struct etcd_members_record *members)
 {
 	struct etcd_facts *etcd = &g->facts.etcd;
@@ -109,6 +123,8 @@ static void gather_voters(struct gather *g, const struct etcd_members_record *me
 		/* The finding for a learner that is down would say that it does not answer. */
 		if (one->learner && verdict == SERVER_DIVERGED)
 			state = ETCD_STATE_BEHIND;
+		if (gather_may_wait_for_quorum(g, one->host, seen))
+			state = ETCD_STATE_UNKNOWN;
 		if (m) {
 			m->etcd_role = one->learner ? ETCD_ROLE_LEARNER : ETCD_ROLE_VOTER;
 			m->etcd_state = state;

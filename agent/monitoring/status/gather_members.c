@@ -21,12 +21,11 @@
 #include "io/loop.h"
 #include "member/etcdconf.h"
 #include "member/member.h"
-#include "model/keys.h"
 #include "noderange/natsort.h"
 #include "record/history.h"
 #include "record/orders.h"
-#include "record/records.h"
 #include "status/stop_voters.h"
+#include "status/survivor.h"
 
 /* The cache lags for a moment whenever a watch is resumed. */
 #define BEHIND_MAX (5 * USEC_PER_SEC)
@@ -88,7 +87,7 @@ static void gather_since(struct gather *g, const struct roster_member *r, struct
 	struct tm tm;
 
 	/* otherwise it is only when this agent has started */
-	if (r->was_seen)
+	if (r->was_seen && m->active == r->is_active)
 		m->since = at;
 	if (m->active || !localtime_r(&at, &tm))
 		return;
@@ -99,7 +98,7 @@ static void gather_since(struct gather *g, const struct roster_member *r, struct
 
 static void gather_drain(struct gather *g, struct member_facts *m)
 {
-	const struct order *order = orders_drain(g->env->parts->orders, m->name);
+	const struct order *order = orders_drain(survivor_orders(g->survivor), m->name);
 	struct order part;
 
 	if (order && order_plain_drain(order, &part))
@@ -114,11 +113,13 @@ static void gather_drain(struct gather *g, struct member_facts *m)
 
 static void gather_member(struct gather *g, const struct roster_member *r, struct member_facts *m)
 {
-	const struct orders *orders = g->env->parts->orders;
-	const struct roster_member *twin = roster_find_twin(member_roster(g->member), r);
+	const struct orders *orders = survivor_orders(g->survivor);
+	const struct roster_member *twin = roster_find_twin(survivor_roster(g->survivor), r);
 	const struct order *outage = orders_outage(orders, r->name);
 	const struct order *stop = orders_stop(orders, r->name);
 	bool self = text_eq(r->name, g->facts.name);
+	/* Without quorum, an agent that has returned cannot register. */
+	bool runs = self || survivor_probed(g->survivor, r->name) == SURVIVOR_ANSWERS;
 
 	*m = (struct member_facts){
 		.name = r->name,
@@ -130,7 +131,7 @@ static void gather_member(struct gather *g, const struct roster_member *r, struc
 		.site = self ? g->facts.own.site : NULL,
 		.unreached = self ? g->facts.own.unreached : NULL,
 		.behind = self && g->facts.own.behind,
-		.active = r->is_active || (self && !g->facts.quorum),
+		.active = r->is_active || (runs && !g->facts.quorum),
 		.eligible = r->voting,
 		.draining = orders_drain(orders, r->name),
 		.holds_stop = stop,
@@ -147,57 +148,22 @@ static void gather_member(struct gather *g, const struct roster_member *r, struc
 		m->unreported = gather_keep(g, xasprintf("it runs release %s", m->version));
 }
 
-static void gather_on_cached_record(const struct store_kv *kv, void *arg)
-{
-	struct gather *g = arg;
-	struct facts *f = &g->facts;
-	CLEANUP(freep)
-	char *name = xstrndup(kv->key + strlen(KEY_MEMBERS), kv->key_len - strlen(KEY_MEMBERS));
-	struct member_record record;
-
-	if (f->n_members == ROSTER_MAX ||
-		member_record_decode(&record, name, kv->value, kv->value_len,
-			g->env->rt->identity->bundle, NULL) < 0)
-		return;
-	f->members = xrealloc(f->members, f->n_members + 1, sizeof(*f->members));
-	/* nothing shows that it is offline; the record has the version with which it joined */
-	f->members[f->n_members++] = (struct member_facts){
-		.name = gather_keep(g, xstrdup(name)),
-		.address = gather_keep(g, xstrdup(record.address)),
-		.version = text_eq(name, f->name) ? PACKAGE_VERSION : "",
-		.active = true,
-		.eligible = !record.nonvoting,
-	};
-}
-
-static int gather_compare_facts(const void *a, const void *b)
-{
-	return natsort_compare(
-		((const struct member_facts *)a)->name, ((const struct member_facts *)b)->name);
-}
-
 void gather_members(struct gather *g)
 {
-	const struct roster *roster = member_roster(g->member);
+	const struct roster *roster = survivor_roster(g->survivor);
 	const struct roster_member *leader = roster_leader_member(roster);
 	CLEANUP(freep) const struct roster_member **list = xcalloc(ROSTER_MAX, sizeof(*list));
 	unsigned n = roster_list(roster, 0, gather_by_name, list, ROSTER_MAX);
 	struct facts *f = &g->facts;
 
 	f->behind = !roster_complete(roster) || member_view_age(g->member) > BEHIND_MAX;
-	f->paused = orders_pause(g->env->parts->orders);
+	f->paused = orders_pause(survivor_orders(g->survivor));
 	/* a member without quorum can't know the present leader */
 	f->leader = f->quorum && leader ? leader->name : NULL;
 	f->n_members = MIN(n, (unsigned)ROSTER_MAX);
 	f->members = xcalloc(f->n_members + 1, sizeof(*f->members));
 	for (size_t i = 0; i < f->n_members; i++)
 		gather_member(g, list[i], &f->members[i]);
-	/* The roster stays empty until etcd has answered, as it does not after a power failure of the site. */
-	if (n == 0 && !f->quorum) {
-		replica_each_below(
-			member_replica(g->member), KEY_MEMBERS, gather_on_cached_record, g);
-		qsort(f->members, f->n_members, sizeof(*f->members), gather_compare_facts);
-	}
 }
 
 /* How many servers may fail: the facts of `can_stop` (core/stopping.h), from memory. */

@@ -9,13 +9,16 @@
 #include "channel/link.h"
 #include "cluster/links.h"
 #include "conf/conf.h"
+#include "copy/replica.h"
 #include "identity/identity.h"
 #include "io/loop.h"
+#include "member/member.h"
 #include "status/dependency_watch.h"
 #include "status/gather.h"
 #include "status/local_files.h"
 #include "status/neighbours.h"
 #include "status/share.h"
+#include "status/survivor.h"
 
 /* How often this member decides its own findings: at least, and at most. */
 #define PERIOD	 (5 * USEC_PER_SEC)
@@ -27,6 +30,7 @@ struct status {
 	char *pyghmi, *site;
 	struct status_share *share; /* NULL: there is no member */
 	struct dependency_watch *watch;
+	struct survivor *survivor;
 	struct loop_timer *timer;
 	usec_t decided_at;
 	struct list questions;
@@ -41,6 +45,14 @@ static struct dependency_watch *status_watch(struct status *s)
 	return s->watch;
 }
 
+static struct survivor *status_survivor(struct status *s)
+{
+	if (!s->survivor)
+		s->survivor = survivor_new(s->env.rt, s->env.parts);
+	survivor_update(s->survivor);
+	return s->survivor;
+}
+
 static void status_decide_own(struct status *s, struct gather *g)
 {
 	g->env = &s->env;
@@ -52,6 +64,7 @@ static void status_decide_own(struct status *s, struct gather *g)
 	g->facts.own.pyghmi = s->pyghmi;
 	g->facts.own.site = s->site;
 	if (g->member) {
+		g->survivor = status_survivor(s);
 		gather_own(g);
 		dependency_watch_gather(status_watch(s), g);
 	}
@@ -162,14 +175,18 @@ const char *status_member_state(const struct facts *f, const struct member_facts
 	return f->quorum || text_eq(m->name, f->name) ? "active" : "unknown";
 }
 
-static void status_add_member(json *members, const struct facts *f, const struct member_facts *m)
+static void status_add_member(json *members, const struct gather *g, const struct member_facts *m)
 {
 	static const char *const states[] = {"", "unknown", "down", "behind", "in sync"};
 	json *one = json_add(members, json_new_object());
+	enum survivor_probe probe =
+		g->survivor ? survivor_probed(g->survivor, m->name) : SURVIVOR_NOT_PROBED;
 
 	json_set_str(one, "name", m->name);
 	json_set_str(one, "address", m->address ? m->address : "");
-	json_set_str(one, "state", status_member_state(f, m));
+	json_set_str(one, "state", status_member_state(&g->facts, m));
+	if (probe != SURVIVOR_NOT_PROBED)
+		json_set_bool(one, "answers", probe == SURVIVOR_ANSWERS);
 	if (m->since)
 		json_set_number(one, "since", m->since);
 	else
@@ -193,6 +210,14 @@ static void status_add_member(json *members, const struct facts *f, const struct
 	json_set_str(one, "version", m->version);
 }
 
+static void status_add_stale(json *answer, const struct replica *replica)
+{
+	json *stale = json_set(answer, "stale", json_new_object());
+
+	json_set_seconds(stale, "age", replica_age(replica));
+	json_set_i64(stale, "revision", replica_revision(replica));
+}
+
 json *status_json_of(struct status *s, struct gather *g)
 {
 	const struct facts *f = &g->facts;
@@ -205,6 +230,8 @@ json *status_json_of(struct status *s, struct gather *g)
 	json_set_str(answer, "health", g->verdict.health);
 	json_set_bool(answer, "standalone", f->standalone);
 	json_set_bool(answer, "quorum", f->quorum);
+	if (g->member && !f->quorum)
+		status_add_stale(answer, member_replica(g->member));
 	json_set_str(answer, "leader", f->leader ? f->leader : "");
 	if (verdict_tolerated(f) == TOLERATED_UNKNOWN)
 		json_set_null(answer, "tolerated");
@@ -217,7 +244,7 @@ json *status_json_of(struct status *s, struct gather *g)
 	json_set_number(answer, "unmanaged", (int64_t)f->nodes.unmanaged);
 	array = json_set(answer, "members", json_new_array());
 	for (size_t i = 0; i < f->n_members; i++)
-		status_add_member(array, f, &f->members[i]);
+		status_add_member(array, g, &f->members[i]);
 	array = json_set(answer, "findings", json_new_array());
 	for (size_t i = 0; i < g->findings.n; i++)
 		json_add(array, finding_to_json(&g->findings.at[i]));
@@ -230,6 +257,11 @@ json *status_json(struct status *s)
 	CLEANUP(gather_done) struct gather g = {0};
 
 	return status_json_of(s, &g);
+}
+
+const struct history *status_history(struct status *s)
+{
+	return s->env.parts->member ? survivor_history(status_survivor(s)) : NULL;
 }
 
 void status_add_attention(struct status *s, json *answer)
@@ -392,6 +424,7 @@ void status_detach(struct status *s)
 	while ((q = list_first(&s->questions, struct question, link)))
 		question_free(q);
 	share_free(TAKE(s->share));
+	survivor_free(TAKE(s->survivor));
 	dependency_watch_free(TAKE(s->watch));
 }
 

@@ -54,6 +54,8 @@ const char *status_member_state(const struct facts *facts, const struct member_f
 json *status_json(struct status *status);
 /* The same with g as for status_decide(). */
 json *status_json_of(struct status *status, struct gather *g);
+/* The history to show, valid in this turn of the loop: the cached one until etcd has answered. NULL: there is no member. */
+const struct history *status_history(struct status *status);
 /* Adds "attention" and "health" to an answer of `show`. */
 void status_add_attention(struct status *status, json *answer);
 /* The text of a finding that etcd takes no changes, even if it is silenced; new. NULL: there is none. */

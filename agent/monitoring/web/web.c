@@ -223,7 +223,7 @@ static int answer_status(const struct web *web, struct httpd_answer *answer)
 	remove_attributes(status, "findings");
 	if (json_get(status, "merged"))
 		remove_attributes(status, "merged");
-	json_set(status, "history", public_history(web->config.parts->history));
+	json_set(status, "history", public_history(status_history(web->config.status)));
 	/* the browser's clock may differ */
 	json_set_seconds(status, "now", clock_wall());
 	answer->type = "application/json";
