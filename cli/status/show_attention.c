@@ -13,11 +13,11 @@ enum { CHECK_OK, CHECK_WARNING, CHECK_CRITICAL };
 #define SAME_MAX 3
 
 /* True: `show` mentions this problem elsewhere in its output, or it is the usual state while members start, join or are
- * upgraded. */
+ * upgraded. An uneven load may be intended, so only `status` and `--check` mention it. */
 static bool is_shown_elsewhere(const json *row)
 {
 	static const char *const shown[] = {"quorum", "removed", "offline", "draining", "paused",
-		"no_leader", "unknown", "tolerance", "unreported"};
+		"no_leader", "unknown", "tolerance", "unreported", "rebalance_due"};
 
 	for (size_t i = 0; i < ARRAY_SIZE(shown); i++) {
 		if (text_eq(answer_text(row, "about"), shown[i]))
