@@ -109,6 +109,23 @@ const struct verb verbs[] = {
 		.run = run_on,
 	},
 	{
+		.name = "console-log",
+		.group = GROUP_DAILY,
+		.args = "NODE",
+		.min = 1,
+		.max = 1,
+		.help = "Print the console log of a node from all members",
+		.options =
+			{
+				{0, "since", OPTION_VALUE, "TIME",
+					.help = "Begin at this time, such as 07:50 or 2026-11-22, or that long ago, such as 2h"},
+				{'n', NULL, OPTION_VALUE, "LINES",
+					.help = "Print only the latest LINES (default 0: all)"},
+				{0, "json", .help = "Print one line of JSON"},
+			},
+		.run = run_console_log,
+	},
+	{
 		.name = "secret",
 		.group = GROUP_DAILY,
 		.args = "get NODE ATTRIBUTE | seal",

@@ -442,6 +442,9 @@ const char *client_remedy(const char *text)
 			" (the group in api.read_group may only read)"},
 		{"Collective does not have quorum", " (no majority of etcd's voters answers: "
 						    "collective status shows which are down)"},
+		{"'console_log' is not an operation of the collective",
+			" (the running collectived is older than this command: restart "
+			"collectived)"},
 		{"'drain_stop' is not an operation of the collective",
 			" (the running collectived is older than this command: restart "
 			"collectived)"},

@@ -33,6 +33,7 @@ int run_snapshot(struct call *call);
 int run_migrate(struct call *call);
 int run_pause(struct call *call);
 int run_history(struct call *call);
+int run_console_log(struct call *call);
 int run_claim(struct call *call);
 int run_nodes(struct call *call);
 int run_candidates(struct call *call);

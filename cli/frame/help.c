@@ -60,7 +60,7 @@ void verb_help_all(FILE *out)
 	for (const struct verb *v = verbs; v->name; v++) {
 		if (starts_group(v))
 			fprintf(out, "\n%s:\n", group_titles[v->group]);
-		fprintf(out, "  %-10s  %s\n", v->name, v->help);
+		fprintf(out, "  %-11s  %s\n", v->name, v->help);
 	}
 	fprintf(out,
 		"\nOptions:\n"

@@ -2,6 +2,7 @@ cli_libcli_a_SOURCES += \
 	%D%/assign.c %D%/assign.h \
 	%D%/attributes.c \
 	%D%/change.c \
+	%D%/console_log.c \
 	%D%/nodeattrib.c \
 	%D%/nodes.c \
 	%D%/programs.c %D%/programs.h \

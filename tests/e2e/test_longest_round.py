@@ -74,6 +74,7 @@ OPERATIONS = {
     "history": [{"max": 1000000}],
     "changes": each("noderange", "n1-n1000000", "n1-n1000000,~x", "n1-n200000," + filled("-a{}", 60000)),
     "hardware": [{}],
+    "console_log": [{"node": "n1", "lines": 2 ** 31 - 1}, *too_long("node")],
     "log": too_long("level"),
     "secret": [{"seal": True}, Refused({"node": TEXT, "attribute": "secret.snmpcommunity"})],
     "apikey": [{"node": "n1", "hash": TEXT}],

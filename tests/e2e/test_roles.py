@@ -209,6 +209,18 @@ def column(path, letter):
     return found
 
 
+def test_a_console_log_is_for_those_who_may_open_the_console(site):
+    def error(path, user, node):
+        with Login(path, user) as login:
+            return login.collective(operation="console_log", node=node).get("error", "")
+
+    for path in (site.agents[0].socket, through(site)):
+        for user in ("ada", "otto", "gus", "pia"):
+            assert error(path, user, "n1") == "", user
+        for user, node in (("mona", "n1"), ("ed", "n1"), ("rita", "n1"), ("pia", "probe"), ("pia", "n3")):
+            assert error(path, user, node).startswith("Forbidden"), user
+
+
 @pytest.mark.parametrize("where", ["mgt1", "mgt2", "collective on"] + ["confluent"] * bool(CONFLUENT))
 def test_each_role_may_request_what_confluent_allows_it(site, where):
     server = site.servers[where in ("mgt2", "collective on")]

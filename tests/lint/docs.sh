@@ -38,10 +38,10 @@ fragments() {
 }
 
 # A command is what stands behind "collective " in a code span or behind a prompt.
-"$build/collective" --help | sed -n 's/^  \([a-z][a-z]*\).*/\1/p' | sort -u >"$scratch/verbs"
+"$build/collective" --help | sed -n 's/^  \([a-z][a-z-]*\).*/\1/p' | sort -u >"$scratch/verbs"
 [ -s "$scratch/verbs" ] || found "collective --help names no command"
 for text in README.md docs/*.md docs/*/*.md; do
-	grep -oE '(`|]# )collective [a-z]+' "$text" | sed 's/.* //' | sort -u >"$scratch/used"
+	grep -oE '(`|]# )collective [a-z][a-z-]*' "$text" | sed 's/.* //' | sort -u >"$scratch/used"
 	count_in "$text: no such command" <<END
 $(comm -23 "$scratch/used" "$scratch/verbs")
 END
@@ -84,12 +84,12 @@ done
 			$text =~ s{/\*.*?\*/}{}gs;
 			$text =~ s/"\s*"//g;
 		} elsif ($file =~ /\.\d$/) {
-			$text =~ s/^\.Cm (?=\w+ Fl )/collective /mg if $file =~ /collective\.1$/;
+			$text =~ s/^\.Cm (?=[\w-]+ Fl )/collective /mg if $file =~ /collective\.1$/;
 			$text =~ s/ Fl / -/g;
 		} else {
 			$text =~ s/(?<=\S)\n(?=\S)/ /g;
 		}
-		while ($text =~ /(`|\x27|\brun:? |\bor: |\]\# )?(?<![\w\/.-])(?<!permission\ )collective\ ([a-z]+)\b((?:\ (?:--?[a-z][a-z-]*|$argument))*)/g) {
+		while ($text =~ /(`|\x27|\brun:? |\bor: |\]\# )?(?<![\w\/.-])(?<!permission\ )collective\ ([a-z][a-z-]*)\b((?:\ (?:--?[a-z][a-z-]*|$argument))*)/g) {
 			my ($recommended, $verb, $rest) = ($1, $2, $3);
 			my @used = $rest =~ /\ (--?[a-z][a-z-]*)/g;
 			if (!$options{$verb}) {

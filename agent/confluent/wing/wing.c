@@ -12,6 +12,7 @@
 #include "channel/link.h"
 #include "channel/subject.h"
 #include "conf/conf.h"
+#include "consolelog/log_feed.h"
 #include "core/roster.h"
 #include "database/database.h"
 #include "follow/failsafe.h"
@@ -38,6 +39,7 @@ struct wing {
 	struct follow *follow; /* belongs to `hardware`; NULL, like the next: the program is fed */
 	struct pipes *pipes;
 	struct apikey_server *apikey;
+	struct list console_logs; /* that other members are reading */
 };
 
 /* ---- the barriers ---- */
@@ -191,6 +193,8 @@ int wing_accept(struct wing *wing, const char *service, struct link_stream *stre
 		return barrier_accept(wing->barrier, stream, subject, err);
 	if (text_eq(service, SERVICE_PACE))
 		return barrier_accept(wing->pace, stream, subject, err);
+	if (text_eq(service, SERVICE_CONSOLE_LOG))
+		return log_feed_accept(&wing->console_logs, config->rt, stream, subject, err);
 	if (text_eq(service, SERVICE_FAILSAFE))
 		return failsafe_accept(
 			config->member, config->history, stream, member, subject, err);
@@ -296,6 +300,7 @@ struct wing *wing_new(const struct wing_config *config)
 	struct wing *wing = xcalloc(1, sizeof(*wing));
 
 	wing->config = *config;
+	list_init(&wing->console_logs);
 	wing->guard = guard_client_new(&(struct guard_client_config){
 		.loop = rt->loop,
 		.socket = rt->conf->hardware.guard,
@@ -314,6 +319,7 @@ void wing_free(struct wing *wing)
 {
 	if (!wing)
 		return;
+	log_feed_end_all(&wing->console_logs);
 	incidents_done(&wing->incidents);
 	apikey_server_free(wing->apikey);
 	pipes_free(wing->pipes);

@@ -100,6 +100,7 @@ struct conf {
 		char *bridge; /* a socket */
 		char *folder; /* confluent's */
 		char *files;  /* confluent's /var/lib/confluent */
+		char *logs;   /* confluent's /var/log/confluent */
 		int port;     /* confluent's own, on loopback */
 		usec_t delay;
 		usec_t grace;
@@ -155,7 +156,7 @@ int conf_parse_string(struct conf **ret, const char *text, size_t len, const cha
  * wait for a name service or a file server. */
 int conf_check(const char *path, bool must_exist, struct conf_problems *problems) MUST_CHECK;
 
-/* The test of ownership for a value of an option, as conf_load() does it for all but hardware.files and etcd.program. It
+/* The test of ownership for a value of an option, as conf_load() does it for all but those that are tested at use. It
  * passes a default, what does not exist yet, and anything if this process is not root's. */
 int conf_check_owner(enum conf_id id, const char *path, struct err *err) MUST_CHECK;
 

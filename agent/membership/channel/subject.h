@@ -24,6 +24,8 @@
 #define SERVICE_FAILSAFE  "failsafe"  /* whether it lacks quorum, too (follow/failsafe.h) */
 #define SERVICE_FORWARD	  "forward"   /* a stream for a third member (channel/forward.h) */
 
+#define SERVICE_CONSOLE_LOG "console_log" /* its logs of a console (consolelog/log_feed.h) */
+
 #define SUBJECT_CLIENT_MAX 160
 
 /* The caller frees it. */

@@ -461,6 +461,8 @@ static const struct operation {
 	{"history", READER | ALONE, command_history},
 	{"changes", READER | ALONE, command_changes},
 	{"hardware", READER | ANYWHERE, command_hardware},
+	/* it refuses those who may not open the console */
+	{"console_log", READER | ALONE | AUDITED, command_console_log},
 	{"log", ANYWHERE | AUDITED, command_log},
 	{"secret", ALONE | AUDITED, command_secret},
 	/* not audited, like the other reports of nodes */

@@ -208,7 +208,7 @@ static const struct {
 	const char *out, *err;
 } runs[] = {
 	{"collective", CLI_USAGE, "", "usage: collective"},
-	{"collective --help", CLI_OK, "\nMembers:\n  invite      Print an invitation", ""},
+	{"collective --help", CLI_OK, "\nMembers:\n  invite       Print an invitation", ""},
 	{"collective plan --help", CLI_OK,
 		"usage: collective [-s PATH] plan [[--without] MEMBER ...] [--json]\n", ""},
 	{"collective -s /nowhere --help", CLI_OK, "\nDaily use:\n  status ", ""},

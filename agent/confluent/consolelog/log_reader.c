@@ -1,0 +1,573 @@
+/*
+ * The logs are listed once, with the sizes of their indexes, so what confluent writes later is left out. A position counts
+ * the bytes of all indexes in order. For the latest lines, passes that only count begin ever further from the end, until
+ * one finds enough.
+ */
+#include "config.h"
+#include "consolelog/log_reader.h"
+
+#include <assert.h>
+#include <dirent.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <fnmatch.h>
+#include <inttypes.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <time.h>
+#include <unistd.h>
+
+#include "base/file.h"
+#include "base/mem.h"
+#include "base/num.h"
+#include "base/text.h"
+#include "conf/conf.h"
+#include "io/clock.h"
+#include "wire/fields.h"
+
+#define INDEX	     ".cbl"
+#define RECORD_BYTES 16
+#define OUT_BYTES    ((size_t)64 << 10)
+#define LOGS_MAX     100000
+#define LIST_TRIES   3
+/* Confluent writes the text before its record, so a text that is newer than this may be ahead of its index. */
+#define WRITING_SECONDS 2
+/* A time so far ahead is damage. In the merge it would hold back all later lines of this member. */
+#define FUTURE_SECONDS 86400
+
+enum { TYPE_CONSOLE = 2, TYPE_EVENT = 3 };
+enum { EVENT_ATTACH = 2, EVENT_DETACH = 3, EVENT_ROTATION = 7 };
+
+struct record {
+	int type, event;
+	int64_t offset, len, at;
+};
+
+struct log {
+	char suffix[40];
+	size_t date_len; /* of the suffix */
+	int64_t number;	 /* in the suffix; a higher one is older */
+	ino_t inode;	 /* of the index; 0: the files can't be opened */
+	int64_t first;	 /* the time of its first record, else `modified` */
+	int64_t modified;
+	int64_t index_size, text_size;
+};
+
+struct logs {
+	struct log *at;
+	size_t n;
+};
+
+struct reader {
+	const struct log_query *query;
+	int64_t begun; /* seconds since 1970 */
+	char *path;
+	DIR *folder;
+	uid_t owner; /* of the folder */
+	struct logs logs;
+
+	int out;
+	struct buf pending;
+	usec_t flushed_at;
+	bool cancelled;
+
+	/* The current pass. */
+	bool counting;
+	int64_t count, skip;
+	struct log_lines lines;
+
+	/* The open log. The block has the bytes of its index from block_begin to block_end. */
+	int index, text;
+	bool damaged;
+	int64_t block_begin, block_end;
+	unsigned char block[4096];
+	char data[UINT16_MAX];
+};
+
+/* ---- queries and messages ---- */
+
+int log_query_parse(const json *object, struct log_query *ret, struct err *err)
+{
+	const char *node;
+	int rc = json_str(object, "node", &node, err);
+
+	if (rc == 0)
+		rc = name_object_check(node, "node", err);
+	if (rc == 0)
+		rc = field_count(object, "since", &ret->since, err);
+	if (rc == 0)
+		rc = field_count(object, "lines", &ret->lines, err);
+	if (rc < 0)
+		return rc;
+	if (ret->lines > INT32_MAX)
+		return err_set(err, -ERANGE, "'lines' is more than %d", INT32_MAX);
+	snprintf(ret->node, sizeof(ret->node), "%s", node);
+	return 0;
+}
+
+void log_query_write(const struct log_query *query, json *object)
+{
+	json_set_str(object, "node", query->node);
+	json_set_i64(object, "since", query->since);
+	json_set_i64(object, "lines", query->lines);
+}
+
+static void reader_flush(struct reader *r)
+{
+	if (file_write_all(r->out, r->pending.data, r->pending.len) < 0)
+		r->cancelled = true;
+	buf_reset(&r->pending);
+	r->flushed_at = clock_boot();
+}
+
+static void reader_send(struct reader *r, enum log_message kind, int64_t number, const char *text)
+{
+	assert(r->pending.len + LOG_MESSAGE_BYTES <= OUT_BYTES);
+	(void)!buf_printf(&r->pending, "%c%" PRId64 " %s\n", (char)kind, number, text);
+	if (r->pending.len + LOG_MESSAGE_BYTES > OUT_BYTES)
+		reader_flush(r);
+}
+
+static void reader_warn(struct reader *r, struct err *warning)
+{
+	log_lines_sanitize(warning->text, strlen(warning->text));
+	if (!r->counting)
+		reader_send(r, LOG_MESSAGE_WARNING, 0, warning->text);
+}
+
+/* Every long loop calls it. False: nobody reads the messages any more. */
+static bool reader_continues(struct reader *r)
+{
+	if (clock_boot() > r->flushed_at + USEC_PER_SEC) {
+		reader_send(r, LOG_MESSAGE_ALIVE, 0, "");
+		reader_flush(r);
+	}
+	return !r->cancelled;
+}
+
+/* ---- files ---- */
+
+static bool uid_is_trusted(uid_t uid)
+{
+	return uid == 0 || uid == geteuid();
+}
+
+/* A link on the way is followed only in a folder of root, and never in confluent's folder of logs. */
+static int reader_open_folder(struct reader *r)
+{
+	CLEANUP(freep) char *copy = xstrdup(r->path);
+	CLEANUP(closep) int fd = open("/", O_PATH | O_CLOEXEC);
+	char *rest = copy;
+	struct stat st;
+
+	if (fd < 0 || fstat(fd, &st) < 0)
+		return -errno;
+	while (rest) {
+		const char *name = strsep(&rest, "/");
+		int flags = O_DIRECTORY | O_CLOEXEC | (rest ? O_PATH : O_RDONLY);
+		int parent = fd;
+
+		if (!rest || !uid_is_trusted(st.st_uid) || st.st_mode & S_IWOTH)
+			flags |= O_NOFOLLOW;
+		fd = openat(parent, *name ? name : ".", flags);
+		closep(&parent);
+		if (fd < 0 || fstat(fd, &st) < 0)
+			return -errno;
+	}
+	r->owner = st.st_uid;
+	r->folder = fdopendir(fd);
+	if (!r->folder)
+		return -errno;
+	fd = -1;
+	return 0;
+}
+
+/* Describes the node's file with these two endings. All is 0 if there is none. */
+static struct stat reader_stat(const struct reader *r, const char *first, const char *second)
+{
+	CLEANUP(freep) char *name = xasprintf("%s%s%s", r->query->node, first, second);
+	struct stat st;
+
+	if (fstatat(dirfd(r->folder), name, &st, AT_SYMLINK_NOFOLLOW) < 0)
+		memset(&st, 0, sizeof(st));
+	return st;
+}
+
+/* Replaces the descriptor *fd, also if it fails. */
+static int reader_open_file(const struct reader *r, const char *kind, const char *suffix, int *fd,
+	struct stat *st, struct err *err)
+{
+	CLEANUP(freep) char *name = xasprintf("%s%s%s", r->query->node, kind, suffix);
+
+	closep(fd);
+	*fd = openat(
+		dirfd(r->folder), name, O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_NOCTTY | O_CLOEXEC);
+	if (*fd < 0 && errno == ELOOP)
+		return err_set(
+			err, -ELOOP, "%s/%s is a link, which is not followed", r->path, name);
+	if (*fd < 0 || fstat(*fd, st) < 0)
+		return err_errno(err, -errno, "cannot read %s/%s", r->path, name);
+	if (!S_ISREG(st->st_mode))
+		return err_set(err, -EINVAL, "%s/%s is not a regular file", r->path, name);
+	/* It may be a hard link to a file that confluent's user can't read. */
+	if (st->st_uid != r->owner && !uid_is_trusted(r->owner) && !(st->st_mode & S_IROTH))
+		return err_set(err, -EPERM,
+			"%s/%s is not read, because it has another owner than its folder", r->path,
+			name);
+	return 0;
+}
+
+static int64_t big_endian(const unsigned char *bytes, size_t n)
+{
+	int64_t value = 0;
+
+	for (size_t i = 0; i < n; i++)
+		value = value << 8 | bytes[i];
+	return value;
+}
+
+static bool record_parse(const unsigned char *bytes, struct record *ret)
+{
+	if (bytes[0] != RECORD_BYTES || bytes[1] > TYPE_EVENT || bytes[14] || bytes[15])
+		return false;
+	ret->type = bytes[1];
+	ret->offset = big_endian(bytes + 2, 4);
+	ret->len = big_endian(bytes + 6, 2);
+	ret->at = big_endian(bytes + 8, 4);
+	ret->event = bytes[12];
+	return true;
+}
+
+/* Finds the next valid record of the open log, and moves *position past it. After damage it searches byte by byte, because
+ * confluent appends to a record that a full disk has cut short. */
+static bool reader_next(
+	struct reader *r, const struct log *log, int64_t *position, struct record *ret)
+{
+	for (; *position + RECORD_BYTES <= log->index_size; ++*position) {
+		if (*position < r->block_begin || *position + RECORD_BYTES > r->block_end) {
+			ssize_t n = pread(r->index, r->block, sizeof(r->block), *position);
+
+			r->block_begin = *position;
+			r->block_end = *position + n;
+			if (n < RECORD_BYTES || !reader_continues(r))
+				break;
+		}
+		if (record_parse(r->block + (*position - r->block_begin), ret) &&
+			ret->offset <= log->text_size &&
+			ret->at - FUTURE_SECONDS <= MAX(r->begun, log->modified)) {
+			*position += RECORD_BYTES;
+			return true;
+		}
+		r->damaged = true;
+	}
+	if (*position < log->index_size)
+		r->damaged = true;
+	return false;
+}
+
+/* Opens the files that have the log's suffix now, and describes them in *log. */
+static int reader_open_log(struct reader *r, struct log *log, struct err *err)
+{
+	struct stat index = {0}, text = {0};
+	struct record record;
+	int64_t position = 0;
+	int rc = reader_open_file(r, INDEX, log->suffix, &r->index, &index, err);
+
+	if (rc == 0)
+		rc = reader_open_file(r, "", log->suffix, &r->text, &text, err);
+	if (rc < 0)
+		return rc;
+	r->block_end = 0;
+	log->inode = index.st_ino;
+	log->index_size = MIN(index.st_size, (int64_t)UINT32_MAX * RECORD_BYTES);
+	log->text_size = text.st_size;
+	log->modified = text.st_mtime;
+	if (reader_next(r, log, &position, &record))
+		log->first = record.at;
+	return 0;
+}
+
+/* ---- the list of logs ---- */
+
+/* False: rotation makes no such suffix. */
+static bool log_parse_suffix(struct log *log, const char *suffix)
+{
+	const char *rest = suffix;
+
+	if (strlen(suffix) >= sizeof(log->suffix))
+		return false;
+	if (fnmatch(".[0-9][0-9][0-9][0-9]-[0-9][0-9]-[0-9][0-9]*", suffix, 0) == 0)
+		rest += 1 + strspn(suffix + 1, "0123456789-_");
+	log->date_len = (size_t)(rest - suffix);
+	snprintf(log->suffix, sizeof(log->suffix), "%s", suffix);
+	return !*rest || (*rest == '.' && num_i64_range(rest + 1, 1, INT32_MAX, &log->number) == 0);
+}
+
+/* True: the file is the index of one of the node's logs, or a text that has lost its index. */
+static bool reader_recognize(const struct reader *r, const char *name, struct log *ret)
+{
+	const char *rest = text_after(name, r->query->node);
+
+	if (!rest)
+		return false;
+	if (text_starts(rest, INDEX)) {
+		if (!log_parse_suffix(ret, rest + strlen(INDEX)))
+			return false;
+	} else if (!log_parse_suffix(ret, rest) || reader_stat(r, INDEX, rest).st_nlink) {
+		return false;
+	}
+	/* n1.2 is the text of another node if there is n1.2.cbl. */
+	if (*ret->suffix && reader_stat(r, ret->suffix, INDEX).st_nlink)
+		return false;
+	ret->first = ret->modified = reader_stat(r, rest, "").st_mtime;
+	return true;
+}
+
+/* The names decide only between logs that begin in the same second. */
+static int log_compare(const void *left, const void *right)
+{
+	const struct log *a = left, *b = right;
+	int dates = strncmp(a->suffix, b->suffix, MIN(a->date_len, b->date_len));
+
+	if (a->first != b->first)
+		return a->first < b->first ? -1 : 1;
+	if (dates)
+		return dates;
+	if (a->date_len != b->date_len)
+		return a->date_len > b->date_len ? -1 : 1;
+	return (int)(b->number - a->number);
+}
+
+static int reader_scan(struct reader *r, struct logs *logs, struct err *err)
+{
+	logs->n = 0;
+	rewinddir(r->folder);
+	while (reader_continues(r)) {
+		const struct dirent *entry;
+		struct log log = {.inode = 0};
+
+		errno = 0;
+		entry = readdir(r->folder);
+		if (!entry)
+			return errno ? err_errno(err, -errno, "cannot list %s", r->path) : 0;
+		if (!reader_recognize(r, entry->d_name, &log))
+			continue;
+		if (logs->n == LOGS_MAX)
+			return err_set(err, -E2BIG,
+				"%s has more than %d logs of %s: remove old ones", r->path,
+				LOGS_MAX, r->query->node);
+		/* An error is reported by the pass that needs this log. */
+		reader_open_log(r, &log, NULL);
+		logs->at = xgrow(logs->at, logs->n, sizeof(log));
+		logs->at[logs->n++] = log;
+	}
+	return 0;
+}
+
+/* A scan during a rotation may miss a log or find it twice, so it is repeated then. */
+static void reader_list(struct reader *r, struct logs *logs)
+{
+	struct err err = {""};
+
+	for (int i = 0; i < LIST_TRIES; i++) {
+		ino_t current = reader_stat(r, INDEX, "").st_ino;
+
+		if (reader_scan(r, logs, &err) < 0) {
+			reader_warn(r, &err);
+			break;
+		}
+		if (reader_stat(r, INDEX, "").st_ino == current)
+			break;
+	}
+	if (logs->n)
+		qsort(logs->at, logs->n, sizeof(*logs->at), log_compare);
+}
+
+static bool log_is_same(const struct log *a, const struct log *b)
+{
+	return a->inode == b->inode && a->first == b->first;
+}
+
+/* Opens a log of the list, which confluent may have rotated since. */
+static int reader_reopen(struct reader *r, struct log *log, struct err *err)
+{
+	struct logs renamed = {0};
+	struct log now = *log;
+	int rc = reader_open_log(r, &now, err);
+
+	if (!log->index_size || (rc == 0 && log_is_same(log, &now)))
+		return rc;
+	reader_list(r, &renamed);
+	for (size_t i = 0; i < renamed.n; i++) {
+		if (log_is_same(log, &renamed.at[i]))
+			now = renamed.at[i];
+	}
+	free(renamed.at);
+	rc = reader_open_log(r, &now, err);
+	if (rc < 0)
+		return rc;
+	if (!log_is_same(log, &now))
+		return err_set(err, -ENOENT, "%s/%s%s was replaced meanwhile", r->path,
+			r->query->node, log->suffix);
+	memcpy(log->suffix, now.suffix, sizeof(log->suffix));
+	return 0;
+}
+
+/* ---- passes ---- */
+
+static void reader_on_line(int64_t at, const char *text, void *arg)
+{
+	struct reader *r = arg;
+
+	r->count++;
+	if (!r->counting && r->count > r->skip)
+		reader_send(r, LOG_MESSAGE_LINE, at, text);
+}
+
+static void reader_add_event(struct reader *r, const struct record *record, size_t len)
+{
+	char shown[TEXT_PRINTABLE_MAX], line[2 * TEXT_PRINTABLE_MAX];
+	const char *prefix = "";
+
+	if (record->event == EVENT_ROTATION)
+		return;
+	if (record->event == EVENT_ATTACH)
+		prefix = "connection by ";
+	else if (record->event == EVENT_DETACH)
+		prefix = "disconnection by ";
+	snprintf(line, sizeof(line), "[%s%s]", prefix, text_printable(r->data, len, shown));
+	log_lines_flush(&r->lines);
+	reader_on_line(record->at, line, r);
+}
+
+static void reader_add_record(struct reader *r, const struct record *record)
+{
+	ssize_t n = pread(r->text, r->data, (size_t)record->len, record->offset);
+
+	if (n < record->len)
+		r->damaged = true;
+	if (n <= 0)
+		return;
+	if (record->type == TYPE_CONSOLE)
+		log_lines_add(&r->lines, record->at, r->data, (size_t)n);
+	else
+		reader_add_event(r, record, (size_t)n);
+}
+
+static int reader_read_log(struct reader *r, struct log *log, int64_t position, struct err *err)
+{
+	bool settled = *log->suffix || log->modified < r->begun - WRITING_SECONDS;
+	int64_t indexed = 0, expected = position + RECORD_BYTES;
+	struct record record;
+	int rc = reader_reopen(r, log, err);
+
+	if (rc < 0)
+		return rc;
+	r->damaged = false;
+	while (reader_continues(r) && reader_next(r, log, &position, &record)) {
+		/* The parts before and after lost records are not one line. */
+		if (position != expected)
+			log_lines_flush(&r->lines);
+		expected = position + RECORD_BYTES;
+		if (record.at >= r->query->since)
+			reader_add_record(r, &record);
+		indexed = record.offset + record.len;
+	}
+	/* The record of an event leaves out its closing bracket. */
+	if (r->damaged || (settled && log->text_size > indexed + 1))
+		return err_set(err, -EBADMSG,
+			"%s/%s%s or its index is damaged: some of its lines are missing", r->path,
+			r->query->node, log->suffix);
+	return 0;
+}
+
+/* Reads from the position to the end, and counts the lines. */
+static void reader_pass(struct reader *r, int64_t position)
+{
+	r->count = 0;
+	for (size_t i = 0; i < r->logs.n && reader_continues(r); i++) {
+		struct log *log = &r->logs.at[i];
+		struct err err = {""};
+
+		if (position > 0 && position >= log->index_size) {
+			position -= log->index_size;
+			continue;
+		}
+		if (reader_read_log(r, log, position - position % RECORD_BYTES, &err) < 0) {
+			log_lines_flush(&r->lines);
+			if (log->modified >= r->query->since)
+				reader_warn(r, &err);
+		}
+		position = 0;
+	}
+	log_lines_flush(&r->lines);
+}
+
+/* Returns the position from which a pass sends the latest lines. The first line after a position may be incomplete, so it
+ * needs one more than are wanted. */
+static int64_t reader_find_latest(struct reader *r)
+{
+	int64_t end = 0, position, distance = RECORD_BYTES;
+
+	for (size_t i = 0; i < r->logs.n; i++)
+		end += r->logs.at[i].index_size;
+	r->counting = true;
+	do {
+		distance *= 4;
+		position = MAX(end - distance, 0);
+		reader_pass(r, position);
+	} while (position > 0 && r->count <= r->query->lines);
+	r->counting = false;
+	r->skip = MAX(r->count - r->query->lines, 0);
+	reader_send(r, LOG_MESSAGE_COUNT, r->count - r->skip, "");
+	return position;
+}
+
+static int reader_run(struct reader *r, const char *logs, struct err *err)
+{
+	int rc = conf_check_owner(CONF_HARDWARE_LOGS, logs, err);
+
+	if (rc < 0)
+		return err_wrap(err, rc, "hardware.logs is not safe for root");
+	rc = reader_open_folder(r);
+	/* This member has never logged a console. */
+	if (rc == -ENOENT)
+		return 0;
+	if (rc == -ENOTDIR)
+		return err_set(err, rc,
+			"%s is not a folder, and links are not followed: set hardware.logs, or use "
+			"a bind mount",
+			r->path);
+	if (!r->folder)
+		return err_errno(err, rc, "cannot read %s", r->path);
+	reader_list(r, &r->logs);
+	reader_pass(r, r->query->lines ? reader_find_latest(r) : 0);
+	closedir(r->folder);
+	return 0;
+}
+
+void log_read(const char *logs, const struct log_query *query, int out)
+{
+	struct reader *r = xcalloc(1, sizeof(*r));
+	struct err err = {""};
+
+	r->query = query;
+	r->begun = time(NULL);
+	r->path = file_join(logs, "consoles");
+	r->out = out;
+	r->index = r->text = -1;
+	r->lines.emit = reader_on_line;
+	r->lines.arg = r;
+	buf_init(&r->pending, OUT_BYTES);
+	if (reader_run(r, logs, &err) < 0)
+		reader_warn(r, &err);
+	reader_send(r, LOG_MESSAGE_END, 0, "");
+	reader_flush(r);
+	closep(&r->index);
+	closep(&r->text);
+	buf_done(&r->pending);
+	free(r->logs.at);
+	free(r->path);
+	free(r);
+}

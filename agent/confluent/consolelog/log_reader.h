@@ -1,0 +1,41 @@
+/*
+ * Reads the logs that this server's confluent has written of one console, the oldest first, with a fixed amount of memory.
+ *
+ * A log is a pair of files in the folder consoles/: NODE has the bytes, and NODE.cbl is an index with their times. Rotation
+ * appends a date, a number or both to each name. The files belong to confluent's user, so no link of that user is followed.
+ * A file that is damaged or refused causes a warning, and reading continues.
+ *
+ * The result is a stream of messages, one a line: a letter of enum log_message, a number, a blank and a text.
+ */
+#ifndef CONSOLELOG_LOG_READER_H
+#define CONSOLELOG_LOG_READER_H
+
+#include <stdint.h>
+
+#include "base/name.h"
+#include "consolelog/log_lines.h"
+#include "wire/json.h"
+
+#define LOG_MESSAGE_BYTES (LOG_LINE_BYTES + 64)
+
+enum log_message {
+	LOG_MESSAGE_COUNT = 'C',   /* the number of lines that follow, if the query limits it */
+	LOG_MESSAGE_LINE = 'L',	   /* its time and text */
+	LOG_MESSAGE_WARNING = 'W', /* why lines may be missing */
+	LOG_MESSAGE_ALIVE = 'A',   /* each second, while the reader works */
+	LOG_MESSAGE_END = 'E',
+};
+
+struct log_query {
+	char node[NAME_OBJECT_MAX + 1];
+	int64_t since; /* seconds since 1970 */
+	int64_t lines; /* only the latest so many; 0: all */
+};
+
+int log_query_parse(const json *object, struct log_query *ret, struct err *err) MUST_CHECK;
+void log_query_write(const struct log_query *query, json *object);
+
+/* Writes the messages to `out`. Blocks until all are written, or a write fails. logs: confluent's folder of logs. */
+void log_read(const char *logs, const struct log_query *query, int out);
+
+#endif
