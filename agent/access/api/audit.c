@@ -12,6 +12,7 @@
 #include <string.h>
 
 #include "api/conn.h"
+#include "api/hardware.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/text.h"
@@ -240,6 +241,8 @@ static bool audit_is_wanted(const struct api_request *req, const struct envelope
 
 	if (e->kind == ENVELOPE_COLLECTIVE)
 		return handlers->audited && handlers->audited(e->operation, e->body, failed);
+	if (req->peer.here && api_hardware_is_possible_here(e->operation, e->path))
+		return true;
 	return audit_is_change(e) && !audit_is_report(&req->peer, req->message);
 }
 
@@ -284,6 +287,8 @@ static void audit_log(struct api_server *server, const struct api_peer *peer, co
 		(void)!buf_str(&b, ", asked by confluent");
 	else
 		(void)!buf_printf(&b, ", asked by %s (%s)", peer->user, peer->name);
+	if (peer->here)
+		(void)!buf_str(&b, " with --here");
 	if (outcome) {
 		(void)!buf_printf(&b, ", %s: ", outcome);
 		audit_quote(&b, why, strlen(why), 250);

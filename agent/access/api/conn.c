@@ -26,6 +26,7 @@
 #include <string.h>
 
 #include "api/file.h"
+#include "api/hardware.h"
 #include "api/logins.h"
 #include "base/log.h"
 #include "base/mem.h"
@@ -327,6 +328,17 @@ static void conn_serve_resource(struct api_conn *conn, const struct envelope *e)
 			conn->current, e->operation, e->path, e->body, server->arg);
 }
 
+/* A client of `collective on --here` may also read, since the tools list their nodes first. */
+static bool conn_is_allowed_here(const struct api_conn *conn, const struct envelope *e)
+{
+	const struct api_handlers *handlers = &conn->server->handlers;
+
+	if (e->kind == ENVELOPE_COLLECTIVE)
+		return handlers->readable && handlers->readable(e->operation);
+	return text_eq(e->operation, "retrieve") ||
+	       api_hardware_is_possible_here(e->operation, e->path);
+}
+
 /* Takes the message. */
 static void conn_handle_message(struct api_conn *conn, json *message)
 {
@@ -345,6 +357,11 @@ static void conn_handle_message(struct api_conn *conn, json *message)
 		request_new(conn, &e, TAKE(message));
 		if (conn->refusal)
 			api_request_error(conn->current, 503, conn->refusal);
+		else if (conn->peer.here && conn->peer.access != API_FULL)
+			api_request_error(conn->current, 403,
+				"collective on --here may only be used by root");
+		else if (conn->peer.here && !conn_is_allowed_here(conn, &e))
+			api_request_error(conn->current, 403, API_HERE_ONLY);
 		else if (e.kind == ENVELOPE_COLLECTIVE)
 			conn_serve_collective(conn, &e);
 		else

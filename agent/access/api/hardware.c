@@ -4,6 +4,9 @@
  * api.read_group may read, and what needs a confluent that follows. That one has all nodes, so it gets what does not
  * depend on a manager: the polls of a deployment then reach the confluent that has begun it.
  *
+ * Outlets and bays are driven by the manager of their PDU or enclosure. For a client of `collective on --here`, this member
+ * borrows the nodes and drives them itself.
+ *
  * A refusal is an error for each node, in the form in which confluent reports a node that fails:
  *
  *     {"databynode":{"n1":{"errorcode":501,"error":TEXT}}}        below /noderange/
@@ -27,6 +30,7 @@
 #include "base/macros.h"
 #include "base/mem.h"
 #include "base/text.h"
+#include "expression/attribute.h"
 #include "io/clock.h"
 #include "model/db.h"
 #include "noderange/noderange.h"
@@ -80,6 +84,20 @@ static const struct hardware_path own[] = {
 /* The paths below a node that only the agent serves: a program has a copy of the attributes at most. */
 static const char *const never[] = {"abbreviate", "attributes", "nodes", NULL};
 
+/* The paths below a node that confluent lists without asking a device. */
+static const char *const listings[] = {"boot", "configuration",
+	"configuration/management_controller", "configuration/management_controller/alerts",
+	"configuration/management_controller/certificate",
+	"configuration/management_controller/extended", "configuration/management_controller/ntp",
+	"configuration/storage", "configuration/system", "console", "events", "events/hardware",
+	"health", "inventory", "inventory/firmware", "inventory/firmware/updates",
+	"inventory/hardware", "media", "power", "power/inlets", "sensors", "sensors/hardware",
+	"sensors/hardware/normalized", "shell", "support", NULL};
+
+/* Beside those of BMCs, the values of hardwaremanagement.method that confluent serves only at the node's manager. */
+static const char *const managed_methods[] = {
+	"affluent", "cnos", "deltapdu", "eatonpdu", "enos", "geist", "raritan", "tsmsol", NULL};
+
 /* part: where the name is in the path. */
 static const struct hardware_path *hardware_find(const struct resource_request *request,
 	size_t part, const struct hardware_path *table, size_t n)
@@ -131,7 +149,33 @@ void resource_reply_hardware_items(struct resource_request *request)
 			request, deployment, ARRAY_SIZE(deployment), request->hardware->follows);
 }
 
+/* Returns what follows the name after this prefix, from its '/' on; NULL: the path has no such form. */
+static const char *path_below(const char *path, const char *prefix)
+{
+	const char *name = text_after(path, prefix);
+
+	return name ? strchr(name, '/') : NULL;
+}
+
+bool api_hardware_is_possible_here(const char *operation, const char *path)
+{
+	const char *of_range = path_below(path, "/noderange/");
+	const char *of_node = path_below(of_range ? of_range : path, "/nodes/");
+	const char *rest = of_node ? of_node : of_range;
+
+	if (!rest || (!text_eq(operation, "retrieve") && !text_eq(operation, "update")))
+		return false;
+	return text_starts(rest, "/power/") || text_starts(rest, "/boot/") ||
+	       text_starts(rest, "/sensors/") || text_starts(rest, "/health/");
+}
+
 /* ---- refusals ---- */
+
+static bool hardware_is_possible_here(const struct resource_request *request)
+{
+	return api_hardware_is_possible_here(
+		request->operation, json_text(json_get(api_request_message(request->req), "path")));
+}
 
 static bool hardware_is_by_role(const struct resource_request *request)
 {
@@ -372,34 +416,164 @@ void api_hardware_parts_free(struct api_hardware_part *parts, size_t n)
 	free(parts);
 }
 
-/* Confluent needs a manager for consoles and for most methods, but serves other nodes where it is asked, such as some
- * PDUs. Which methods these are depends on its version, so one that follows decides about all but those of BMCs. */
-static const char *hardware_member_for(
-	const struct resource_request *request, const struct db *db, uint32_t node)
+/* ---- choosing the member ---- */
+
+static bool hardware_is_listing(const struct resource_request *request)
+{
+	CLEANUP(buf_done) struct buf path = BUF_INIT(128);
+
+	for (size_t i = 2; i < request->n_parts; i++) {
+		if (buf_printf(&path, "%s%s", i > 2 ? "/" : "", request->parts[i]) < 0)
+			return false;
+	}
+	return text_is_among(buf_cstr(&path), listings);
+}
+
+/* Returns "all", "default" or "inlet_NAME"; NULL: the request is not for a node's outlets. */
+static const char *hardware_inlet(const struct resource_request *request)
+{
+	if (request->n_parts != 5 || !text_eq(request->parts[2], "power") ||
+		!text_eq(request->parts[3], "inlets"))
+		return NULL;
+	return request->parts[4];
+}
+
+static bool attribute_is_pdu_of(const char *attribute, const char *inlet)
+{
+	const char *rest = text_after(attribute, "power."), *name = text_after(inlet, "inlet_");
+
+	if (!rest || !attribute_refers_to_node(attribute))
+		return false;
+	if (name)
+		return text_eq(text_after(rest, name), ".pdu");
+	return text_eq(inlet, "all") || text_eq(rest, "pdu");
+}
+
+struct device_search {
+	const struct db *db;
+	uint32_t node;
+	const char *inlet; /* NULL: the search is for the enclosure */
+	struct bitset *found;
+};
+
+static bool device_search_on_value(const char *name, const struct db_value *value, void *arg)
+{
+	const struct device_search *search = arg;
+	CLEANUP(buf_done) struct buf text = BUF_INIT(ATTRIBUTE_VALUE_MAX);
+	bool wanted = search->inlet ? attribute_is_pdu_of(name, search->inlet)
+				    : text_eq(name, "enclosure.manager");
+	uint32_t device;
+
+	if (wanted && db_node_text(search->db, search->node, value, &text, NULL) == 0 &&
+		db_node_find(search->db, buf_cstr(&text), &device))
+		bitset_add(search->found, device);
+	return true;
+}
+
+/* Adds the PDUs or the enclosure that the request drives in place of the node. Without a bay, a node reseats itself. */
+static void hardware_add_devices(const struct resource_request *request, const struct db *db,
+	uint32_t node, struct bitset *devices)
+{
+	struct device_search search = {db, node, hardware_inlet(request), devices};
+	struct db_value bay;
+
+	if (search.inlet || (hardware_path_is(request, "power", "reseat") &&
+				    db_node_value(db, node, "enclosure.bay", &bay)))
+		db_node_each(db, node, device_search_on_value, &search);
+}
+
+static bool hardware_is_active(const struct api_hardware *server, const char *member)
+{
+	return text_eq(member, server->name) || (*member && server->is_active(member, server->arg));
+}
+
+/* For what any confluent can do. An active manager is preferred, since it may be the only one on the node's network. */
+static const char *hardware_any_member(const struct api_hardware *server, const char *manager)
+{
+	return hardware_is_active(server, manager) ? manager : server->name;
+}
+
+/* Returns the member that talks to this BMC or device; "": none can. */
+static const char *hardware_member_by_method(
+	const struct api_hardware *server, const struct db *db, uint32_t node)
 {
 	const char *manager = db_managed_text(db, node);
 	struct db_value method;
 
-	if (*manager || !request->hardware->follows || text_eq(request->parts[2], "console"))
-		return manager;
 	if (!db_node_value(db, node, "hardwaremanagement.method", &method) || !method.len ||
-		text_eq(method.text, "ipmi") || text_eq(method.text, "redfish"))
-		return "";
-	return request->hardware->name;
+		text_eq(method.text, "ipmi") || text_eq(method.text, "redfish") ||
+		text_is_among(method.text, managed_methods))
+		return manager;
+	return hardware_any_member(server, manager);
 }
 
-/* here: to this member's program, whoever manages the nodes. Its answer does not name them. */
+/* Chooses among the members of a node's devices. The confluent there reaches the others through their managers. */
+static const char *hardware_member_of_devices(const struct api_hardware *server,
+	const struct db *db, const struct bitset *devices, const char *manager)
+{
+	const char *chosen = "";
+	uint32_t device;
+
+	bitset_foreach (device, devices) {
+		const char *member = hardware_member_by_method(server, db, device);
+
+		/* The node's manager borrows a device that has none. */
+		if (!*db_managed_text(db, device) && hardware_is_active(server, manager))
+			return manager;
+		if (*member && !hardware_is_active(server, chosen))
+			chosen = member;
+	}
+	return *chosen ? chosen : manager;
+}
+
+/* Returns the member whose program gets the request for this node; "": there is none. */
+static const char *hardware_member_for(
+	const struct resource_request *request, const struct db *db, uint32_t node)
+{
+	CLEANUP(bitset_done) struct bitset devices = BITSET_INIT;
+	const struct api_hardware *server = request->hardware;
+	const char *manager = db_managed_text(db, node);
+	struct db_value method;
+
+	if (!server->follows || hardware_path_is(request, "console", "session"))
+		return manager;
+	hardware_add_devices(request, db, node, &devices);
+	if (!bitset_empty(&devices))
+		return hardware_member_of_devices(server, db, &devices, manager);
+	if (hardware_inlet(request) || hardware_is_shell(request) || hardware_is_listing(request))
+		return hardware_any_member(server, manager);
+	/* This confluent may have borrowed such a device, and otherwise words the error. */
+	if (!*manager && db_node_value(db, node, "hardwaremanagement.method", &method) &&
+		method.len && text_is_among(method.text, managed_methods))
+		return server->name;
+	return hardware_member_by_method(server, db, node);
+}
+
+static json *hardware_names(const struct db *db, const struct bitset *nodes)
+{
+	json *names = json_new_array();
+	uint32_t node;
+
+	bitset_foreach (node, nodes)
+		json_add_str(names, db_node_name(db, node));
+	return names;
+}
+
+/* local: to this member's program, whoever manages the nodes. Its answer does not name them. */
 static void hardware_hand_over(struct resource_request *request, const struct db *db,
-	const struct bitset *nodes, bool here)
+	const struct bitset *nodes, bool local)
 {
 	const struct api_hardware *server = request->hardware;
 	const struct api_database *database = request->database;
 	const struct noderange_source source = db_noderange_source(db);
 	struct api_hardware_request ret = {
 		.operation = request->operation,
-		.by_node = request->by_node && !here,
+		.by_node = request->by_node && !local,
+		.possible_here = hardware_is_possible_here(request),
 		.own_items = hardware_is_shell(request) && hardware_is_by_role(request),
 	};
+	const bool here = api_request_peer(request->req)->here;
+	CLEANUP(bitset_done) struct bitset involved = BITSET_INIT;
 	const char *alone = database->alone ? database->alone(database->arg) : NULL;
 	CLEANUP(freep) struct managed *all = xcalloc(bitset_count(nodes) + 1, sizeof(*all));
 	struct err err = {""};
@@ -407,10 +581,13 @@ static void hardware_hand_over(struct resource_request *request, const struct db
 	uint32_t node;
 	int rc;
 
-	if (here)
+	if (local || here)
 		alone = server->name;
-	/* brings the index up to date for these nodes, before any of its texts is used */
+	bitset_copy(&involved, nodes);
 	bitset_foreach (node, nodes)
+		hardware_add_devices(request, db, node, &involved);
+	/* brings the index up to date for these nodes, before any of its texts is used */
+	bitset_foreach (node, &involved)
 		(void)db_managed_is(db, node, "");
 	bitset_foreach (node, nodes)
 		all[n++] = (struct managed){alone ? alone : hardware_member_for(request, db, node),
@@ -437,6 +614,8 @@ static void hardware_hand_over(struct resource_request *request, const struct db
 		hardware_refuse(request, db, nodes);
 		return;
 	}
+	if (here)
+		ret.borrowed = hardware_names(db, &involved);
 	ret.req = resource_hand_over(request);
 	audit_request(ret.req, 0, NULL);
 	server->serve(&ret, server->arg);
@@ -477,6 +656,10 @@ void resource_hardware(struct resource_request *request)
 
 	if (hardware_is_forbidden(request, path)) {
 		resource_fail(request, -EACCES, "Forbidden");
+		return;
+	}
+	if (api_request_peer(request->req)->here && !hardware_is_possible_here(request)) {
+		resource_fail(request, -EACCES, API_HERE_ONLY);
 		return;
 	}
 	db = resource_db(request);

@@ -66,6 +66,10 @@ struct follow {
 	bool followed; /* confluent has, since this agent runs */
 	bool starting; /* see struct supply */
 
+	json *borrowed;	       /* see supply.borrow; NULL: nothing ever was */
+	int64_t borrow_serial; /* counts its changes */
+	int64_t borrow_sent;   /* the last serial on this link */
+
 	struct permit_facts facts;
 	struct permit permit;
 	struct allow allowed; /* as sent on this link; zeroed: nothing was */
@@ -155,6 +159,8 @@ static usec_t follow_wait(void *self, const char *path)
 	const char *text = range ? range : one;
 	CLEANUP(freep) char *part = text ? xstrndup(text, strcspn(text, "/")) : NULL;
 	bool any_member = !text || strstr(text, "/deployment/") || strstr(text, "/layout") ||
+			  strstr(text, "/power/inlets") || strstr(text, "/power/reseat") ||
+			  strstr(text, "/shell/") ||
 			  (database->alone && database->alone(database->arg));
 	struct noderange_names names;
 	struct api_age age;
@@ -176,6 +182,39 @@ static usec_t follow_wait(void *self, const char *path)
 		wait = usec_max(wait, follow_node_wait(f, db, names.at[i], any_member));
 	noderange_names_done(&names);
 	return wait;
+}
+
+/* After a cold start, the request also waits for confluent to join and to load. */
+static usec_t follow_wait_borrowed(void *self)
+{
+	struct follow *f = self;
+	struct api_age age;
+	const struct db *db = follow_read(f, &age);
+	const json *name;
+	usec_t wait = 0;
+
+	if (!db || !f->link)
+		return 0;
+	if (!follow_is(f, BRIDGE_FOLLOWING))
+		return f->starting || follow_is(f, BRIDGE_ABSENT) ? PROGRAM_LOAD : 0;
+	if (f->facts.bridge.knows_borrow && f->facts.bridge.borrowed != f->borrow_serial)
+		return PROGRAM_LOAD;
+	if (!permit_is_leased(&f->permit, f->facts.now))
+		return 0;
+	json_foreach (name, f->borrowed)
+		wait = usec_max(wait, follow_node_wait(f, db, json_text(name), true));
+	return wait;
+}
+
+static int follow_check_borrowing(void *self, struct err *err)
+{
+	const struct follow *f = self;
+
+	if (follow_is(f, BRIDGE_UNREACHABLE) || f->facts.bridge.knows_borrow)
+		return 0;
+	return err_set(err, -EOPNOTSUPP,
+		"the running bridge is too old for --here; run: systemctl restart "
+		"collectived-bridge");
 }
 
 /* ---- the status ---- */
@@ -450,6 +489,7 @@ static void follow_unlink(struct follow *f)
 		f->unlinked_at = f->since = loop_now(f->supply.loop);
 	f->facts.bridge = (struct bridge_status){.state = BRIDGE_UNREACHABLE};
 	f->allowed = (struct allow){0};
+	f->borrow_sent = 0;
 	f->sent = false;
 	f->facts.sent = 0;
 }
@@ -635,6 +675,19 @@ static void follow_supply_view(struct follow *f, usec_t now)
 		f->facts.sent = f->facts.cached;
 }
 
+static void follow_send_borrowed(struct follow *f)
+{
+	json *message;
+
+	if (follow_is(f, BRIDGE_UNREACHABLE) || f->borrow_sent == f->borrow_serial)
+		return;
+	f->borrow_sent = f->borrow_serial;
+	message = message_new("borrow");
+	json_set_i64(message, "serial", f->borrow_serial);
+	json_set(message, "nodes", json_clone(f->borrowed));
+	follow_send(message, f);
+}
+
 /* ---- the permit ---- */
 
 /* Finding out that an outage is shared takes a tick and an answer. */
@@ -798,6 +851,7 @@ static void follow_on_work(void *arg)
 	if (now >= f->ticked_at + TICK)
 		follow_tick(f, now);
 	follow_supply_view(f, now);
+	follow_send_borrowed(f);
 	follow_gather(f, now);
 	permit_decide(&f->permit, &f->facts);
 	follow_instruct_guard(f);
@@ -868,6 +922,16 @@ static void follow_set_consoles(void *self, bool consoles)
 	loop_defer_schedule(f->work);
 }
 
+static void follow_borrow(void *self, const json *nodes)
+{
+	struct follow *f = self;
+
+	json_free(f->borrowed);
+	f->borrowed = json_clone(nodes);
+	f->borrow_serial++;
+	loop_defer_schedule(f->work);
+}
+
 static void follow_stop_serving(void *self)
 {
 	struct follow *f = self;
@@ -903,6 +967,7 @@ static void follow_free(void *self)
 	report_free(f->report);
 	report_free(f->warnings);
 	json_wipe(f->hello);
+	json_free(f->borrowed);
 	master_key_free(f->master_key);
 	free(f);
 }
@@ -936,6 +1001,9 @@ struct supply follow_supply(const struct supply_config *supply, void *arg)
 		.stop_serving = follow_stop_serving,
 		.drop_nodes = follow_drop_nodes,
 		.wait = follow_wait,
+		.borrow = follow_borrow,
+		.wait_borrowed = follow_wait_borrowed,
+		.check_borrowing = follow_check_borrowing,
 		.info = follow_info,
 		.trouble = follow_trouble,
 		.starting = follow_starting,

@@ -145,7 +145,10 @@ static void feed_keep_take(struct feed *feed)
 	struct feed_found *found;
 
 	while ((found = feed_exchange_found(&feed->x))) {
-		if (db && age.current && feed->n_writes < WRITES_MAX)
+		const struct feed_node *node = feed_nodes_find(&feed->x.nodes, found->node);
+		bool borrowed = node && node->only_borrowed;
+
+		if (db && age.current && !borrowed && feed->n_writes < WRITES_MAX)
 			feed_keep_write(feed, db, found);
 		else
 			feed_found_free(found);
@@ -467,6 +470,26 @@ static usec_t feed_wait(void *self, const char *path)
 	return wait;
 }
 
+static void feed_borrow(void *self, const json *nodes)
+{
+	struct feed *feed = self;
+	struct api_age age;
+	const struct db *db = feed->config.database->read(&age, NULL, feed->config.database->arg);
+
+	feed_nodes_borrow(&feed->x.nodes, db, db && !feed->dropped ? nodes : NULL);
+	loop_defer_schedule(feed->work);
+}
+
+static usec_t feed_wait_borrowed(void *self)
+{
+	struct feed *feed = self;
+	usec_t wait = 0;
+
+	for (size_t i = 0; i < feed->x.nodes.n_borrowed; i++)
+		wait = usec_max(wait, feed_node_wait(feed, feed->x.nodes.borrowed[i]->name));
+	return wait;
+}
+
 /* ---- for people ---- */
 
 static const char *feed_trouble(void *self)
@@ -571,6 +594,8 @@ struct supply feed_new(const struct supply_config *config, void *arg UNUSED)
 		.set_consoles = feed_set_consoles,
 		.drop_nodes = feed_drop_nodes,
 		.wait = feed_wait,
+		.borrow = feed_borrow,
+		.wait_borrowed = feed_wait_borrowed,
 		.info = feed_info,
 		.trouble = feed_trouble,
 		.warning = feed_warning,

@@ -37,6 +37,7 @@ void feed_nodes_done(struct feed_nodes *nodes)
 	bitset_done(&nodes->touched);
 	bitset_done(&nodes->others);
 	free(nodes->at);
+	free(nodes->borrowed);
 	free(nodes->member);
 }
 
@@ -122,9 +123,19 @@ struct feed_refers {
 	const struct db *db;
 	struct feed_node **at;
 	size_t n;
+	bool borrows;
 };
 
 static void feed_refers_add(const char *name, void *arg);
+
+static void feed_refers_drop(struct feed_nodes *nodes, struct feed_node **refers, size_t n)
+{
+	for (size_t i = 0; i < n; i++) {
+		if (--refers[i]->referred == 0)
+			feed_node_judge(nodes, refers[i]);
+	}
+	free(refers);
+}
 
 /* db NULL: the node refers to none any more. */
 static void feed_node_refer(struct feed_nodes *nodes, struct feed_node *node, const struct db *db)
@@ -137,11 +148,7 @@ static void feed_node_refer(struct feed_nodes *nodes, struct feed_node *node, co
 		feed_each_reference(db, node->number, feed_refers_add, &r);
 	node->refers = r.at;
 	node->n_refers = r.n;
-	for (size_t i = 0; i < n_before; i++) {
-		if (--before[i]->referred == 0)
-			feed_node_judge(nodes, before[i]);
-	}
-	free(before);
+	feed_refers_drop(nodes, before, n_before);
 }
 
 /* The number is not that of this node any more. Where the node still exists, its new number was touched as well. */
@@ -185,11 +192,25 @@ static void feed_refers_add(const char *name, void *arg)
 
 	r->at = xgrow(r->at, r->n, sizeof(struct feed_node *));
 	r->at[r->n++] = node;
+	if (!r->borrows || !feed_node_wanted(node))
+		node->only_borrowed = r->borrows;
 	node->referred++;
 	if (node->number == FEED_NO_NUMBER && db_node_find(r->db, name, &number))
 		feed_node_place(r->nodes, node, number);
 	if (node->referred == 1)
 		feed_node_judge(r->nodes, node);
+}
+
+void feed_nodes_borrow(struct feed_nodes *nodes, const struct db *db, const json *names)
+{
+	struct feed_refers r = {.nodes = nodes, .db = db, .borrows = true};
+	const json *name;
+
+	json_foreach (name, names)
+		feed_refers_add(json_text(name), &r);
+	feed_refers_drop(nodes, nodes->borrowed, nodes->n_borrowed);
+	nodes->borrowed = r.at;
+	nodes->n_borrowed = r.n;
 }
 
 /* ---- changes of the database ---- */
@@ -222,6 +243,8 @@ static void feed_nodes_look_at(
 	else if (other && !node->there)
 		node->due = usec_add(now, FEED_HANDOVER);
 	node->mine = mine;
+	if (mine)
+		node->only_borrowed = false;
 	feed_node_refer(nodes, node, mine ? db : NULL);
 	node->busy--;
 	feed_node_judge(nodes, node);

@@ -1,6 +1,6 @@
 /*
  * struct feed_nodes: which nodes the program on this server should have, which it has, and what is left to do about each.
- * It should have those that this member manages, and those that these refer to.
+ * It should have those that this member manages, those that these refer to, and those that it has borrowed.
  *
  * Each node is at one stage, on the list of that stage:
  *
@@ -51,9 +51,10 @@ struct feed_node {
 	bool mine;	 /* this member manages it */
 	struct feed_node **refers;
 	size_t n_refers;
-	bool unreadable; /* one of its secrets can't be opened */
-	size_t referred; /* nodes of this member that refer to it */
-	usec_t due;	 /* FEED_COMING: when it is created */
+	bool unreadable;    /* one of its secrets can't be opened */
+	size_t referred;    /* nodes of this member that refer to it, and clients that borrow it */
+	bool only_borrowed; /* so what the program finds out about it is not stored */
+	usec_t due;	    /* FEED_COMING: when it is created */
 
 	/* About the program: */
 	bool there;	  /* it has the node */
@@ -86,12 +87,16 @@ struct feed_nodes {
 	struct bitset others;  /* numbers of nodes that other members manage */
 	struct feed_node **at; /* by number */
 	size_t n_at;
+	struct feed_node **borrowed;
+	size_t n_borrowed;
 };
 
 void feed_nodes_init(struct feed_nodes *nodes, const char *member, const struct hash_key *key);
 void feed_nodes_done(struct feed_nodes *nodes);
 /* Takes over changes of the database, of at most max nodes. True: nothing is left. */
 bool feed_nodes_look(struct feed_nodes *nodes, const struct db *db, usec_t now, size_t max);
+/* See supply.borrow. */
+void feed_nodes_borrow(struct feed_nodes *nodes, const struct db *db, const json *names);
 /* No node is this member's from now on. */
 void feed_nodes_drop(struct feed_nodes *nodes);
 /* alone: see api_database.alone. */

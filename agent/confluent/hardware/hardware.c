@@ -7,6 +7,7 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "conf/conf.h"
+#include "core/roster.h"
 #include "guard/client.h"
 #include "hardware/feed.h"
 #include "hardware/outage_watch.h"
@@ -63,6 +64,16 @@ static bool hardware_on_quorum(void *arg)
 	const struct hardware *hardware = arg;
 
 	return member_quorum(hardware->config.member);
+}
+
+/* Without quorum the roster is out of date. */
+static bool hardware_on_is_active(const char *name, void *arg)
+{
+	const struct hardware *hardware = arg;
+	const struct member *self = hardware->config.member;
+	const struct roster_member *member = roster_find(member_roster(self), name);
+
+	return member_quorum(self) && member && member->is_active;
 }
 
 static bool hardware_has_console(const struct hardware *hardware, const char *node)
@@ -122,6 +133,28 @@ static usec_t hardware_on_wait(const char *path, void *arg)
 	const struct hardware *hardware = arg;
 
 	return hardware->supply.wait(hardware->supply.self, path);
+}
+
+static void hardware_on_borrow(const json *nodes, void *arg)
+{
+	const struct hardware *hardware = arg;
+
+	hardware->supply.borrow(hardware->supply.self, nodes);
+}
+
+static usec_t hardware_on_wait_borrowed(void *arg)
+{
+	const struct hardware *hardware = arg;
+
+	return hardware->supply.wait_borrowed(hardware->supply.self);
+}
+
+static int hardware_on_check_borrowing(struct err *err, void *arg)
+{
+	const struct hardware *hardware = arg;
+	const struct supply *supply = &hardware->supply;
+
+	return supply->check_borrowing ? supply->check_borrowing(supply->self, err) : 0;
 }
 
 static void hardware_on_fed(void *arg)
@@ -326,6 +359,8 @@ struct hardware *hardware_new(const struct hardware_config *config)
 		.follows = config->supply_new != NULL,
 		.manager = hardware_on_manager,
 		.quorum = hardware_on_quorum,
+		.is_active = hardware_on_is_active,
+		.borrow = hardware_on_borrow,
 		.arg = hardware,
 	};
 	const struct program_observer observer = {
@@ -333,6 +368,8 @@ struct hardware *hardware_new(const struct hardware_config *config)
 		.changed = hardware_on_troubled,
 		.no_leader = hardware_on_no_leader,
 		.wait = hardware_on_wait,
+		.wait_borrowed = hardware_on_wait_borrowed,
+		.check_borrowing = hardware_on_check_borrowing,
 		.console = hardware_on_console,
 		.arg = hardware,
 		.unit = config->rt->conf->hardware.unit,

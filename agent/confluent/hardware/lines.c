@@ -61,6 +61,7 @@ void lines_free(struct lines *lines)
 {
 	lines_close(lines);
 	list_del(&lines->link);
+	json_free(lines->borrowed);
 	free(lines);
 }
 
@@ -145,6 +146,11 @@ int line_send(struct line *line, const struct api_request *req,
 	return backend_send(line->backend, FRAME_JSON, text.data, text.len, err);
 }
 
+bool line_is_unreachable(const struct line *line, int rc)
+{
+	return rc != -EBADF && rc != -EREMOTEIO && !text_eq(line->member, line->lines->env->name);
+}
+
 void line_explain(const struct line *line, int rc, const char *why, struct err *ret)
 {
 	const char *reason =
@@ -157,7 +163,7 @@ void line_explain(const struct line *line, int rc, const char *why, struct err *
 			line->member, *reason ? reason : " - its collectived is older than 0.4.0");
 	else if (rc == -EBADF)
 		err_set(ret, rc, "%s", why);
-	else if (rc == -EREMOTEIO || text_eq(line->member, line->lines->env->name))
+	else if (!line_is_unreachable(line, rc))
 		err_set(ret, rc, "%s: %s", line->member, why);
 	else
 		err_set(ret, rc, "Collective member %s is unreachable (%s)", line->member, why);

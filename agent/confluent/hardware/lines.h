@@ -8,11 +8,15 @@
 #include "base/list.h"
 #include "hardware/backend.h"
 
+struct relay;
+
 struct lines {
 	struct list link; /* on the list of lines_new() */
 	const struct backend_env *env;
 	struct program_client client;
 	struct list all;
+	struct relay *relay;
+	json *borrowed; /* of the client's last request (api/hardware.h); NULL: nothing */
 };
 
 /* A line answers one request at a time. */
@@ -42,6 +46,8 @@ struct line *lines_take(struct lines *lines, const char *member, enum api_identi
  * connection had ended, and nothing was carried out. */
 int line_send(struct line *line, const struct api_request *req,
 	const struct api_hardware_part *part, struct err *err) MUST_CHECK;
+/* True: the failure is on the way to another member. */
+bool line_is_unreachable(const struct line *line, int rc);
 /* What to tell the user about a failure: a program_ops.closed, or a line_send(). */
 void line_explain(const struct line *line, int rc, const char *why, struct err *ret);
 /* The request was answered: the line can be taken again. */

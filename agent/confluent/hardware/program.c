@@ -693,10 +693,18 @@ static void program_conn_release(void *arg)
 		program_conn_fail(c, rc, "the program for hardware takes no requests");
 }
 
-static void program_conn_hold(struct program_conn *c, const char *path)
+static usec_t program_conn_wait(const struct program_conn *c, const char *path)
 {
 	const struct program_observer *observer = &c->program->observer;
-	usec_t wait = observer->wait && !c->held ? observer->wait(path, observer->arg) : 0;
+
+	if (c->client.borrows)
+		return observer->wait_borrowed(observer->arg);
+	return observer->wait ? observer->wait(path, observer->arg) : 0;
+}
+
+static void program_conn_hold(struct program_conn *c, const char *path)
+{
+	usec_t wait = c->held ? 0 : program_conn_wait(c, path);
 
 	if (wait == 0)
 		return;
@@ -710,7 +718,7 @@ void program_release(struct program *program)
 	struct program_conn *c;
 
 	list_foreach (c, &program->conns, link) {
-		if (c->held && program->observer.wait(c->held, program->observer.arg) == 0)
+		if (c->held && program_conn_wait(c, c->held) == 0)
 			program_conn_release(c);
 	}
 }
@@ -955,6 +963,8 @@ static int program_conn_check(
 		program_session_free(TAKE(c->session));
 	if (text_eq(e.operation, "start"))
 		rc = program_session_start(c, &e, err);
+	if (c->client.borrows)
+		rc = c->program->observer.check_borrowing(err, c->program->observer.arg);
 	if (rc == 0)
 		program_conn_hold(c, e.path);
 	return rc;

@@ -40,6 +40,7 @@ struct program_client {
 	char user[API_USER_MAX + 1];
 	enum api_identity identity;
 	bool may_change;
+	bool borrows; /* its requests are for borrowed nodes (hardware/supply.h) */
 	bool feeds; /* the agent itself, which feeds the program: its requests are neither logged nor held back */
 };
 
@@ -73,6 +74,10 @@ struct program_observer {
 	/* How long a request with this path should wait for nodes that the program does not have yet; 0: it need not.
 	 * Requests are held back accordingly, with all that follows on their connection. */
 	usec_t (*wait)(const char *path, void *arg);
+	/* The same for a client that borrows. */
+	usec_t (*wait_borrowed)(void *arg);
+	/* An error refuses the request of such a client. */
+	int (*check_borrowing)(struct err *err, void *arg);
 	/* Consoles are refused, ended or explained to their users accordingly. */
 	enum program_console (*console)(const char *node, void *arg);
 	void *arg;

@@ -361,6 +361,19 @@ static void relay_on_frame(const struct frame *frame, void *arg)
 
 static void relay_part_begin(struct relay_part *part);
 
+static void relay_part_explain(
+	const struct relay_part *part, int rc, const char *why, struct err *ret)
+{
+	struct err reason = {""};
+
+	line_explain(part->line, rc, why, &reason);
+	if (part->request->spec.possible_here && line_is_unreachable(part->line, rc))
+		err_set(ret, rc, "%s; root can do without it: collective on --here COMMAND",
+			reason.text);
+	else
+		*ret = reason;
+}
+
 static void relay_on_closed(int rc, const char *why, void *arg)
 {
 	struct relay_part *part = arg;
@@ -368,7 +381,7 @@ static void relay_on_closed(int rc, const char *why, void *arg)
 		     text_eq(part->request->spec.operation, "retrieve");
 	struct err text = {""};
 
-	line_explain(part->line, rc, why, &text);
+	relay_part_explain(part, rc, why, &text);
 	/* Unless this file or this connection is to blame, each further part would wait for the same timeout. */
 	if (rc != -EBADF && !text_starts(why, PROGRAM_NOT_AS_USER) && !part->line->kept &&
 		!part->queue->failure)
@@ -419,7 +432,7 @@ static void relay_part_begin(struct relay_part *part)
 			return;
 		/* a kept connection has ended, and its `closed` is yet to come */
 		again = rc == -EPIPE && part->line->kept;
-		line_explain(part->line, rc, err.text, &text);
+		relay_part_explain(part, rc, err.text, &text);
 		line_free(TAKE(part->line));
 	}
 	relay_part_fail(part, text.text);
@@ -495,8 +508,29 @@ static void relay_on_drained(void *arg)
 	relay_advance(r);
 }
 
-static void relay_release_lines(void *lines)
+/* Replaces what this client has borrowed. Takes nodes, which may be NULL. */
+static void relay_borrow(struct lines *client, json *nodes)
 {
+	CLEANUP(json_freep) json *all = json_new_array();
+	const struct relay *relay = client->relay;
+	const struct lines *lines;
+	const json *name;
+
+	json_free(client->borrowed);
+	client->borrowed = nodes;
+	list_foreach (lines, &relay->lines, link) {
+		json_foreach (name, lines->borrowed)
+			json_add_str(all, json_text(name));
+	}
+	relay->config.borrow(all, relay->config.arg);
+}
+
+static void relay_release_lines(void *kept)
+{
+	struct lines *lines = kept;
+
+	if (lines->relay && lines->borrowed)
+		relay_borrow(lines, NULL);
 	lines_free(lines);
 }
 
@@ -506,7 +540,8 @@ static struct lines *relay_lines(struct relay *relay, struct api_request *req)
 	void **kept = api_request_keep(req, relay_release_lines);
 	const struct api_peer *peer = api_request_peer(req);
 	struct program_client client = {
-		.may_change = peer->access == API_FULL || peer->login.granted};
+		.may_change = peer->access == API_FULL || peer->login.granted,
+		.borrows = peer->here};
 	struct lines *lines = *kept;
 
 	snprintf(client.name, sizeof(client.name), "%s", peer->name);
@@ -518,6 +553,7 @@ static struct lines *relay_lines(struct relay *relay, struct api_request *req)
 	}
 	if (!lines)
 		lines = lines_new(&relay->config.backend, &client, &relay->lines);
+	lines->relay = relay;
 	*kept = lines;
 	return lines;
 }
@@ -531,6 +567,8 @@ static void relay_serve(struct api_hardware_request *request, void *arg)
 	struct relay_request *r;
 	size_t n = request->n;
 
+	if (request->borrowed)
+		relay_borrow(lines, TAKE(request->borrowed));
 	if (text_eq(request->operation, "start")) {
 		session_start(&relay->config, &relay->sessions, lines, request);
 		return;
@@ -572,6 +610,13 @@ const struct relay_totals *relay_totals(const struct relay *relay)
 	return &relay->totals;
 }
 
+static bool relay_is_active(const char *member, void *arg)
+{
+	const struct relay *relay = arg;
+
+	return relay->config.is_active(member, relay->config.arg);
+}
+
 struct relay *relay_new(const struct relay_config *config)
 {
 	struct relay *relay = xcalloc(1, sizeof(*relay));
@@ -581,6 +626,7 @@ struct relay *relay_new(const struct relay_config *config)
 	list_init(&relay->sessions);
 	list_init(&relay->lines);
 	relay->api = (struct api_hardware){.serve = relay_serve,
+		.is_active = relay_is_active,
 		.arg = relay,
 		.name = config->backend.name,
 		.follows = config->follows};
@@ -623,6 +669,7 @@ void relay_free(struct relay *relay)
 		lines_close(lines);
 		list_del(&lines->link);
 		lines->env = NULL;
+		lines->relay = NULL;
 	}
 	free(relay);
 }

@@ -30,6 +30,10 @@ struct relay_config {
 	bool (*manager)(const char *node, char ret[NAME_MAX_LEN + 1], void *arg);
 	/* Whether this member has quorum; NULL: always. */
 	bool (*quorum)(void *arg);
+	/* See struct api_hardware. */
+	bool (*is_active)(const char *member, void *arg);
+	/* See struct supply. A client keeps what it has borrowed until its next request, or until its connection ends. */
+	void (*borrow)(const json *nodes, void *arg);
 	void *arg;
 };
 

@@ -10,6 +10,7 @@
 #include "hardware/session.h"
 
 #include <errno.h>
+#include <stdio.h>
 #include <string.h>
 
 #include "base/mem.h"
@@ -278,6 +279,20 @@ static void session_on_cancelled(void *arg)
 
 /* ---- attempts ---- */
 
+/* A confluent that follows can open a shell on any node, so one that was given to this member stays here. */
+static bool session_find_member(const struct session *s, char ret[NAME_MAX_LEN + 1])
+{
+	const struct relay_config *config = s->config;
+	CLEANUP(freep) char *shell = xasprintf("/nodes/%s/shell/", s->part->nodes[0]);
+
+	if (config->follows && text_starts(s->part->path, shell) &&
+		text_eq(s->part->manager, config->backend.name)) {
+		snprintf(ret, NAME_MAX_LEN + 1, "%s", config->backend.name);
+		return true;
+	}
+	return config->manager(s->part->nodes[0], ret, config->arg);
+}
+
 static void session_on_retry(void *arg)
 {
 	static const struct program_ops ops = {
@@ -291,7 +306,7 @@ static void session_on_retry(void *arg)
 	struct err err = {""}, text = {""};
 	int rc;
 
-	if (!s->config->manager(node, manager, s->config->arg)) {
+	if (!session_find_member(s, manager)) {
 		err_set(&text, 0,
 			"no member manages %s: choose one with nodeattrib %s "
 			"collective.manager=MEMBER",

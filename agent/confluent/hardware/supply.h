@@ -10,6 +10,7 @@
 
 #include "base/err.h"
 #include "base/usec.h"
+#include "wire/json.h"
 
 struct api_database;
 struct loop;
@@ -60,6 +61,13 @@ struct supply {
 	/* How long a request with this path should wait because the program does not have all nodes in it yet. 0: it has
 	 * them, or there is no use in waiting. */
 	usec_t (*wait)(void *self, const char *path);
+	/* Has the program drive these nodes itself, whoever manages them, but open no console for them. The array of names
+	 * replaces that of the last call. It needs no quorum, and writes nothing. */
+	void (*borrow)(void *self, const json *nodes);
+	/* As `wait`, for all borrowed nodes. */
+	usec_t (*wait_borrowed)(void *self);
+	/* Fails if `borrow` can have no effect. NULL: it always has. */
+	int (*check_borrowing)(void *self, struct err *err);
 	/* For `show -v`. The texts are valid until the next call. */
 	void (*info)(void *self, struct sm_info *ret);
 	/* NULL while the program works; else why not, valid until the next call. Lack of quorum, or of consoles, is no reason. */

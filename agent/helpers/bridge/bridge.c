@@ -113,6 +113,8 @@ static json *bridge_describe(const struct bridge *b, usec_t now)
 		.silent = now - silent_since >= USEC_PER_SEC ? silent_since : 0,
 		.awaited = bridge_applied(b, b->progress.awaited, b->progress.ticket),
 		.switched = b->progress.switched,
+		.knows_borrow = true,
+		.borrowed = b->progress.borrowed ? b->borrow_serial : 0,
 		.deploying = mirror_has_armed(b->mirror),
 	};
 
@@ -241,6 +243,13 @@ static void bridge_on_complete(struct bridge *b, const json *message)
 	follower_end(b, "the site has another UUID, which only a load can set");
 }
 
+static void bridge_borrow(struct bridge *b, const json *nodes, int64_t serial)
+{
+	b->borrow_serial = serial;
+	mirror_borrow(b->mirror, nodes);
+	loop_defer_schedule(b->work);
+}
+
 static int bridge_on_message(struct bridge *b, const json *message)
 {
 	const char *op = message_text(message, "op"), *name = message_text(message, "name");
@@ -269,6 +278,8 @@ static int bridge_on_message(struct bridge *b, const json *message)
 		free(TAKE(b->status));
 	if (text_eq(op, "allow"))
 		allow_decode(&b->allow, message);
+	if (text_eq(op, "borrow"))
+		bridge_borrow(b, json_get(message, "nodes"), message_number(message, "serial"));
 	if (text_eq(op, "reopen") && name)
 		mirror_reopen(b->mirror, name, message_number(message, "since"));
 	return 0;
@@ -280,6 +291,7 @@ static void bridge_on_agent_closed(int rc, const char *why, void *arg)
 
 	log_info("bridge", "the agent has disconnected%s%s", rc < 0 ? ": " : "", rc < 0 ? why : "");
 	stream_free(TAKE(b->agent));
+	bridge_borrow(b, NULL, 0);
 }
 
 static void bridge_on_agent_readable(struct buf *received, void *arg)
@@ -316,6 +328,7 @@ static void bridge_link(struct bridge *b, struct stream *stream, const json *hel
 	stream_free(b->agent);
 	b->agent = stream;
 	b->allow.serial = 0;
+	bridge_borrow(b, NULL, 0);
 	free(TAKE(b->status));
 	/* the agent sends nothing more before it has the first status */
 	stream_set_user(stream, &agent_limits, &ops, b);

@@ -31,6 +31,7 @@ struct bridge {
 	struct mirror *mirror;
 	struct mirror_progress progress; /* of the mirror, as of this turn of `work` */
 	char *uuid;
+	int64_t borrow_serial; /* of the last `borrow` on this link */
 	struct allow allow;
 	struct compliance compliance;
 	bool guard_owed; /* the guard has yet to get compliance.deadline */

@@ -226,6 +226,21 @@ void commits_work(struct bridge *b)
 		commit_work(c);
 }
 
+/* Confluent pins the certificate of a BMC at the first contact, and gives up if that fails. `collective on --here` has to
+ * work without quorum and changes no attribute, so such a write is acknowledged but not stored. */
+static bool commit_is_skipped(const struct bridge *b, const json *call)
+{
+	const json *tenant = json_first(json_get(call, "args"));
+	const json *nodes = tenant ? json_next(tenant) : NULL;
+	const json *node = json_first(nodes);
+
+	if (!text_eq(message_text(call, "function"), "_rpc_master_set_node_attributes") ||
+		!json_is_object(nodes) || json_count(nodes) != 1 || json_count(node) != 1)
+		return false;
+	return json_text(json_get(node, "pubkeys.tls_hardwaremanager")) &&
+	       mirror_is_requested(b->mirror, json_name(node));
+}
+
 void commit_begin(struct bridge *b, const json *call)
 {
 	const char *xid = message_text(call, "xid");
@@ -235,6 +250,10 @@ void commit_begin(struct bridge *b, const json *call)
 
 	if (!xid)
 		return;
+	if (commit_is_skipped(b, call)) {
+		commit_answer(b, xid, NULL, NULL);
+		return;
+	}
 	if (b->n_commits == COMMITS_MAX) {
 		commit_answer(b, xid, "Exception", "too many writes are under way");
 		return;

@@ -18,6 +18,7 @@
  *     complete    revision, uuid: all changes up to this revision were sent
  *     allow       see bridge/allow.h
  *     reopen      name, since: see mirror_reopen()
+ *     borrow      serial, nodes: see mirror_borrow(). It ends with the link
  *     ping        asks for a status
  *     synced      id, revision, ticket (of its needs, or 0): answers `sync`
  *

@@ -52,8 +52,10 @@ struct entry {
 	unsigned number;    /* of a member; it makes its address */
 	/* nodes */
 	bool own;
-	unsigned referred;	    /* by so many attributes of this member's nodes */
-	bool gained;		    /* its console has to be opened */
+	unsigned referred; /* by so many attributes of this member's nodes */
+	uint64_t
+		requested; /* the call of mirror_borrow() that has named it; 0: the last one has not */
+	bool gained;	   /* its console has to be opened */
 	struct list step;	    /* in `handovers` or `consoles` */
 	usec_t console_at;	    /* end of its handover; 0: there is none */
 	const struct entry *former; /* the member from which it has come; NULL: none */
@@ -75,6 +77,7 @@ struct mirror {
 	json *attributes; /* NULL: not known yet */
 	bool members_as_nodes;
 	size_t refused, armed;
+	uint64_t borrows; /* calls of mirror_borrow() */
 	/* the call that is under way */
 	struct entry *batch[MIRROR_CALL_MAX];
 	size_t n_batch, batch_max;
@@ -123,6 +126,12 @@ static bool node_has(const json *node, const char *attribute)
 	const char *value = message_text(json_get(node, attribute), "value");
 
 	return value && *value;
+}
+
+static json *view_replace(json *node, const char *attribute)
+{
+	json_remove(node, attribute);
+	return json_set(node, attribute, json_new_object());
 }
 
 static bool mirror_has_console(const json *node)
@@ -259,7 +268,7 @@ static void mirror_settle(struct mirror *m, struct entry *e)
 		return;
 	}
 	/* a member keeps its number, so that no other one gets its address */
-	if (e->wanted || e->given || e->referred || e->area == MIRROR_MEMBERS)
+	if (e->wanted || e->given || e->referred || e->requested || e->area == MIRROR_MEMBERS)
 		return;
 	m->refused -= e->failures >= FAILURES_MAX;
 	list_del(&e->step);
@@ -415,6 +424,34 @@ void mirror_allow(struct mirror *m, bool consoles, bool serving)
 	m->allow_serving = serving;
 }
 
+static void mirror_set_requested(struct mirror *m, struct entry *e, uint64_t call)
+{
+	bool changes = !e->requested || !call;
+
+	e->requested = call;
+	if (!changes)
+		return;
+	mirror_touch_overlay(m, e);
+	mirror_hurry(m, e->name);
+}
+
+void mirror_borrow(struct mirror *m, const json *nodes)
+{
+	const json *name;
+	struct entry *e;
+
+	m->borrows++;
+	json_foreach (name, nodes) {
+		if (json_text(name))
+			mirror_set_requested(
+				m, mirror_entry(m, MIRROR_NODES, json_text(name)), m->borrows);
+	}
+	mirror_foreach (e, m, MIRROR_NODES) {
+		if (e->requested && e->requested != m->borrows)
+			mirror_set_requested(m, e, 0);
+	}
+}
+
 void mirror_reopen(struct mirror *m, const char *former, usec_t since)
 {
 	struct entry *e;
@@ -458,7 +495,8 @@ int64_t mirror_revision(const struct mirror *m)
 struct mirror_progress mirror_progress(const struct mirror *m)
 {
 	bool calm = list_empty(&m->handovers);
-	struct mirror_progress progress = {m->revision, m->ticket, m->ticket, calm, calm, true};
+	struct mirror_progress progress = {
+		m->revision, m->ticket, m->ticket, calm, calm, true, true};
 
 	for (int q = 0; q < QUEUES; q++) {
 		const struct entry *e;
@@ -468,6 +506,7 @@ struct mirror_progress mirror_progress(const struct mirror *m)
 			progress.awaited = MIN(progress.awaited, e->owed.ticket - 1);
 			progress.switched &= !e->owed.switches;
 			progress.armed_switched &= !e->armed || !e->owed.switches;
+			progress.borrowed &= !e->requested || !e->owed.switches;
 			progress.idle = false;
 		}
 	}
@@ -512,10 +551,18 @@ bool mirror_has_armed(const struct mirror *m)
 bool mirror_is_borrowed(const struct mirror *m, const char *node)
 {
 	const struct entry *e = mirror_find(m, MIRROR_NODES, node);
-	CLEANUP(json_wipep) json *wanted = entry_parse(e && e->referred ? e->wanted : NULL);
+	CLEANUP(json_wipep)
+	json *wanted = entry_parse(e && (e->referred || e->requested) ? e->wanted : NULL);
 	const char *manager = message_text(wanted, DB_MANAGER "/value");
 
 	return wanted && (!manager || !*manager);
+}
+
+bool mirror_is_requested(const struct mirror *m, const char *node)
+{
+	const struct entry *e = mirror_find(m, MIRROR_NODES, node);
+
+	return e && e->requested;
 }
 
 bool mirror_has_given(const struct mirror *m, const char *node, const char *attribute)
@@ -655,8 +702,15 @@ static struct change change_of(const struct mirror *m, const struct entry *e)
 			json_add_str(clear, json_name(at));
 	}
 	if (!given || json_first(set)) {
+		bool loses_manager = node_has(given, DB_MANAGER) && !json_get(view, DB_MANAGER);
+
 		json_foreach (at, clear)
 			json_set(view, json_text(at), json_clone(json_get(given, json_text(at))));
+		/* A borrowed node must not get its console back while it is still this member's. */
+		if (loses_manager && mirror_has_console(set)) {
+			json_set_str(view_replace(set, DB_MANAGER), "value", "");
+			json_set_str(view_replace(view, DB_MANAGER), "value", "");
+		}
 		return (struct change){STEP_SET, TAKE(set), TAKE(view), !json_first(clear)};
 	}
 	if (!json_first(clear))
@@ -979,12 +1033,6 @@ static bool view_takes(const struct mirror *m, const char *attribute, bool loadi
 	return !m->attributes || json_get(m->attributes, attribute);
 }
 
-static json *view_replace(json *node, const char *attribute)
-{
-	json_remove(node, attribute);
-	return json_set(node, attribute, json_new_object());
-}
-
 char *mirror_stored_name(const struct mirror *m, const char *attribute)
 {
 	if (attribute_find(attribute) || !attribute_name_valid(attribute) ||
@@ -1024,6 +1072,7 @@ static json *view_node(const struct mirror *m, const struct entry *e, bool loadi
 		e->wanted || !placeholder ? e->wanted : "{\"groups\":[\"" DB_EVERYTHING "\"]}");
 	const char *manager = message_text(node, DB_MANAGER "/value");
 	bool unmanaged = !manager || !*manager;
+	bool borrowed = (unmanaged && e->referred) || (e->requested && !e->own);
 	bool console = !e->own || (m->allow_consoles && !loading && !e->console_at);
 
 	if (!node)
@@ -1035,10 +1084,10 @@ static json *view_node(const struct mirror *m, const struct entry *e, bool loadi
 			json_remove(node, json_name(at));
 	}
 	/* a follower fails every request that involves a node without a manager, such as the PDU of an own node */
-	if (unmanaged && (e->referred || loading))
-		json_set_str(view_replace(node, DB_MANAGER), "value", e->referred ? m->member : "");
+	if (borrowed || (unmanaged && loading))
+		json_set_str(view_replace(node, DB_MANAGER), "value", borrowed ? m->member : "");
 	/* No user sees the method of a load, and confluent would write a stack trace for each MIRROR_CLOSED. */
-	if (mirror_has_console(node) && (!console || (unmanaged && e->referred)))
+	if (mirror_has_console(node) && (!console || borrowed))
 		json_set_str(view_replace(node, MIRROR_CONSOLE), "value",
 			e->own && !loading ? MIRROR_CLOSED : "");
 	if (loading || !m->allow_serving) {

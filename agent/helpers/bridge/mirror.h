@@ -60,6 +60,9 @@ void mirror_await(struct mirror *m, const json *needs, int64_t ticket);
 /* Both are false at first. Without `consoles` this member's nodes have the method MIRROR_CLOSED. Without `serving` confluent makes
  * no offers, answers no searches, and fails requests of nodes with 500: a 401 would make a node discard its key. */
 void mirror_allow(struct mirror *m, bool consoles, bool serving);
+/* Tells confluent that this member manages these nodes, and that those of other members have no console. The array of names
+ * replaces that of the last call; NULL: none. */
+void mirror_borrow(struct mirror *m, const json *nodes);
 /* Makes confluent connect again to the consoles that this member has taken over from another one since that time. */
 void mirror_reopen(struct mirror *m, const char *former, usec_t since);
 
@@ -103,6 +106,7 @@ struct mirror_progress {
 	bool switched;	     /* consoles and serving, as mirror_allow() and the managers say */
 	bool idle;	     /* everything */
 	bool armed_switched; /* as `switched`, for the nodes that may register a new key */
+	bool borrowed;	     /* as `switched`, for the nodes of mirror_borrow() */
 };
 /* Walks the entries that are queued. */
 struct mirror_progress mirror_progress(const struct mirror *m);
@@ -114,6 +118,8 @@ bool mirror_has_armed(const struct mirror *m);
 const char *mirror_member_at(const struct mirror *m, const char *address);
 /* True: confluent is told that this member manages the node, which has no manager. */
 bool mirror_is_borrowed(const struct mirror *m, const char *node);
+/* True: the node is among those of mirror_borrow(). */
+bool mirror_is_requested(const struct mirror *m, const char *node);
 /* True: confluent has been given this attribute of the node. */
 bool mirror_has_given(const struct mirror *m, const char *node, const char *attribute);
 /* True: confluent has this node only because it is a member. */

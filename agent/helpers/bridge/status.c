@@ -24,6 +24,8 @@ json *bridge_status_encode(const struct bridge_status *status)
 	json_set_bool(message, "switched", status->switched);
 	json_set_bool(message, "knows_grace", status->knows_grace);
 	json_set_bool(message, "deploying", status->deploying);
+	json_set_bool(message, "knows_borrow", status->knows_borrow);
+	json_set_i64(message, "borrowed", status->borrowed);
 	json_set_i64(message, "muted", status->muted);
 	json_set_i64(message, "consoles_until", status->consoles_until);
 	json_set_i64(message, "mute_by", status->mute_by);
@@ -51,6 +53,8 @@ void bridge_status_decode(struct bridge_status *ret, const json *message)
 		.switched = message_flag(message, "switched"),
 		.knows_grace = message_flag(message, "knows_grace"),
 		.deploying = message_flag(message, "deploying"),
+		.knows_borrow = message_flag(message, "knows_borrow"),
+		.borrowed = message_number(message, "borrowed"),
 		.muted = message_number(message, "muted"),
 		.consoles_until = message_number(message, "consoles_until"),
 		.mute_by = message_number(message, "mute_by"),

@@ -3,6 +3,7 @@
 
 #include <stdio.h>
 
+#include "base/text.h"
 #include "channel/channel.h"
 #include "hardware/relay.h"
 #include "model/db.h"
@@ -25,10 +26,17 @@ static bool on_manager(const char *node, char ret[NAME_MAX_LEN + 1], void *arg U
 	return *ret != '\0';
 }
 
+static bool on_is_active(const char *member, void *arg UNUSED)
+{
+	return !text_eq(member, "offline");
+}
+
 static void set_up(bool follows)
 {
-	struct relay_config config = {
-		.follows = follows, .manager = on_manager, .patience = 2 * USEC_PER_SEC};
+	struct relay_config config = {.follows = follows,
+		.manager = on_manager,
+		.is_active = on_is_active,
+		.patience = 2 * USEC_PER_SEC};
 	struct channel_config channel = {
 		.name = "mgt1", .version = "0", .collective = "c", .ops = {.find = on_find}};
 

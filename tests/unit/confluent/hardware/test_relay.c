@@ -439,6 +439,53 @@ START_TEST(a_confluent_without_a_leader_does_not_blame_the_quorum)
 }
 END_TEST
 
+/* For n4. mgt1 manages n1, mgt2 manages n3, and n5 has no manager. */
+static const struct {
+	const char *manager, *attribute, *value, *path, *member;
+} routes[] = {
+	{"", "power.pdu", "n1", "power/inlets/all", "mgt1"},
+	{"mgt2", "power.pdu", "n1", "power/inlets/default", "mgt1"},
+	{"offline", "power.a.pdu", "n3", "power/inlets/inlet_a", "mgt2"},
+	{"offline", "power.a.pdu", "n3", "power/inlets/inlet_b", "mgt1"},
+	{"mgt2", "power.pdu", "n5", "power/inlets/all", "mgt2"},
+	{"offline", "power.pdu", "n1", "power/state", "offline"},
+	{"offline", "enclosure.manager", "n3", "power/reseat", "mgt2"},
+	{"offline", "power.pdu", "n1", "power/reseat", "offline"},
+	{"offline", "hardwaremanagement.method", "proxmox", "power/state", "mgt1"},
+	{"mgt2", "hardwaremanagement.method", "proxmox", "power/state", "mgt2"},
+	{"offline", "hardwaremanagement.method", "geist", "power/outlets/1", "offline"},
+	{"offline", "hardwaremanagement.method", "ipmi", "sensors/hardware", "mgt1"},
+	{"", "hardwaremanagement.method", "ipmi", "shell/sessions", "mgt1"},
+};
+
+START_TEST(only_what_needs_the_nodes_manager_depends_on_it)
+{
+	CLEANUP(freep) char *key = xasprintf("nodes/n4/%s", routes[_i].attribute);
+	CLEANUP(freep) char *request = xasprintf(GET("/nodes/n4/%s"), routes[_i].path);
+	CLEANUP(freep)
+	char *error = xasprintf(
+		"{\"errorcode\":503,\"error\":\"Collective member %s is", routes[_i].member);
+
+	fake_put("nodes/n4/collective.manager", routes[_i].manager);
+	fake_put("nodes/n4/enclosure.bay", "1");
+	fake_put(key, routes[_i].value);
+	client_send(&rig.client, request);
+	if (text_eq(routes[_i].member, "mgt1"))
+		client_expect(fake_program_accept(), request);
+	else
+		expect_start(&rig.client, error);
+}
+END_TEST
+
+START_TEST(a_shell_needs_no_manager)
+{
+	const char *request = "{\"operation\":\"start\",\"path\":\"/nodes/n5/shell/sessions/a\"}";
+
+	client_send(&rig.client, request);
+	client_expect(fake_program_accept(), request);
+}
+END_TEST
+
 static Suite *relay_suite(void)
 {
 	Suite *suite = suite_create("relay");
@@ -466,6 +513,9 @@ static Suite *relay_suite(void)
 	tcase_add_checked_fixture(tc, relay_set_up_following, relay_tear_down);
 	tcase_add_test(tc, deployment_and_discovery_go_to_the_confluent_of_this_member);
 	tcase_add_test(tc, a_confluent_without_a_leader_does_not_blame_the_quorum);
+	tcase_add_loop_test(
+		tc, only_what_needs_the_nodes_manager_depends_on_it, 0, ARRAY_SIZE(routes));
+	tcase_add_test(tc, a_shell_needs_no_manager);
 	tcase_add_test(tc, an_image_to_import_is_passed_as_a_descriptor);
 	suite_add_tcase(suite, tc);
 	return suite;

@@ -668,6 +668,28 @@ START_TEST(a_node_is_shown_as_own_only_while_an_own_one_refers_to_it)
 }
 END_TEST
 
+START_TEST(a_borrowed_node_never_has_a_console_here)
+{
+	CLEANUP(json_freep) json *names = parse("[\"n1\",\"n1\",\"own\",\"unknown\"]");
+
+	put(MIRROR_NODES, "own", "{" OWN "," IPMI "}");
+	put(MIRROR_NODES, "n1", _i ? "{" OTHER "," IPMI "}" : "{" IPMI "}");
+	settle();
+	mirror_borrow(m, names);
+	ck_assert(!mirror_progress(m).borrowed);
+	ck_assert(step());
+	ck_assert(mirror_progress(m).borrowed);
+	ck_assert_str_eq(value("n1", "collective.manager"), "mgt1");
+	ck_assert_str_eq(value("n1", "console.method"), "");
+	ck_assert_str_eq(value("own", "console.method"), "ipmi");
+	mirror_borrow(m, NULL);
+	while (step())
+		ck_assert(!text_eq(value("n1", "collective.manager"), "mgt1"));
+	ck_assert(text_eq(value("n1", "collective.manager"), _i ? "mgt2" : NULL));
+	ck_assert_str_eq(value("n1", "console.method"), "ipmi");
+}
+END_TEST
+
 static char *wanted[12];
 static int64_t changed_at[ARRAY_SIZE(wanted)];
 static struct hash_key seed;
@@ -795,6 +817,7 @@ static Suite *make_suite(void)
 	tcase_add_test(tcase, every_queue_has_its_turn_while_somebody_always_waits);
 	tcase_add_test(tcase, a_refused_node_that_keeps_changing_holds_up_nothing);
 	tcase_add_loop_test(tcase, a_node_is_shown_as_own_only_while_an_own_one_refers_to_it, 0, 3);
+	tcase_add_loop_test(tcase, a_borrowed_node_never_has_a_console_here, 0, 2);
 	tcase_add_loop_test(tcase, random_histories_converge, 0, 80 / SUITE_STEP);
 	suite_add_tcase(suite, tcase);
 	return suite;
