@@ -119,8 +119,9 @@ static bool export_knows(const struct dump_export *e, const char *name)
 		return false;
 	if (e->table.len)
 		return export_has_row(e, attribute->name);
-	return !ONE_OF(attribute->name, "deployment.state_last_updated", "deployment.storage",
-		"net.extra_settings", "pubkeys.tls_lifetime");
+	return !ONE_OF(attribute->name, "collective.preferredmanager",
+		"deployment.state_last_updated", "deployment.storage", "net.extra_settings",
+		"pubkeys.tls_lifetime");
 }
 
 /* Why confluentdbutil refuses the value; NULL: it takes it. */

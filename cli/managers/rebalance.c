@@ -33,6 +33,19 @@ static int rebalance_on_frame(const json *frame, void *arg)
 	return progress_order_on_frame(frame, rows->call->out);
 }
 
+/* With a noderange the operation has another name, because an older agent would ignore that argument. */
+static json *rebalance_request(const struct call *call)
+{
+	bool assign = call_option(call, "unmanaged") != NULL;
+	json *request;
+
+	if (call->count == 0)
+		return command_request(assign ? "assign" : "rebalance");
+	request = command_request(assign ? "assign_range" : "rebalance_range");
+	json_set_str(request, "noderange", call->args[0]);
+	return request;
+}
+
 int run_rebalance(struct call *call)
 {
 	CLEANUP(json_freep) json *end = NULL;
@@ -44,7 +57,7 @@ int run_rebalance(struct call *call)
 
 	if (command_number(call, "rebalance: --max-moves", max, 1, MOVES_MAX, &n) != CLI_OK)
 		return CLI_USAGE;
-	request = command_request(call_option(call, "unmanaged") ? "assign" : "rebalance");
+	request = rebalance_request(call);
 	json_set_bool(request, "dry_run", call_option(call, "dry-run") != NULL);
 	if (call_option(call, "force"))
 		json_set_bool(request, "force", true);

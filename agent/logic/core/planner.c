@@ -16,6 +16,11 @@ struct planner_node {
 	const struct bitset *candidates;
 };
 
+/* A node whose manager is available, but that prefers another eligible member. */
+struct planner_displaced {
+	uint32_t node, manager, preferred;
+};
+
 struct planner {
 	struct planner_config config; /* without its members */
 	struct planner_member *members;
@@ -26,6 +31,8 @@ struct planner {
 
 	struct planner_node *staying;
 	size_t n_staying;
+	struct planner_displaced *displaced;
+	size_t n_displaced;
 
 	struct planner_move *moves;
 	size_t n_moves;
@@ -36,6 +43,12 @@ static inline bool planner_is_available(const struct planner *p, uint32_t member
 {
 	return p->members[member].active && !p->members[member].draining &&
 	       p->members[member].outage == OUTAGE_NONE && !p->members[member].shut_down;
+}
+
+bool planner_is_eligible(const struct planner *p, const struct bitset *candidates, uint32_t member)
+{
+	return member < p->n && candidates && bitset_has(candidates, member) &&
+	       planner_is_available(p, member);
 }
 
 static const char *const verdicts[PLANNER_VERDICTS] = {
@@ -76,15 +89,17 @@ static const char *const causes[] = {
  * An exact solution (a minimum-cost flow) is hardly ever better, and needs as many moves.
  */
 
-#define SLICE 200000 /* steps of work, some nanoseconds each */
-#define NONE  UINT32_MAX
+#define SLICE	     200000 /* steps of work, some nanoseconds each */
+#define RETURN_STEPS 10	    /* the work of one move to a preferred manager */
+#define NONE	     UINT32_MAX
 
 struct balance {
-	size_t max;	/* how many more moves are allowed */
-	int64_t work;	/* steps left in this slice */
-	size_t to_list; /* nodes that are not yet in the list of their manager */
-	uint32_t *next; /* by node: the next node of its manager, or NONE */
-	bool *moved;	/* by node */
+	size_t max;	 /* how many more moves are allowed */
+	int64_t work;	 /* steps left in this slice */
+	size_t returned; /* displaced nodes whose move is planned */
+	size_t to_list;	 /* nodes that are not yet in the list of their manager */
+	uint32_t *next;	 /* by node: the next node of its manager, or NONE */
+	bool *moved;	 /* by node */
 
 	uint32_t n;	/* members that may take part are among the first n */
 	uint32_t *head; /* by member: its first node, or NONE */
@@ -234,6 +249,28 @@ static void balance_move(struct planner *p, uint32_t node, uint32_t from, uint32
 			b->stuck[i] = false;
 }
 
+/* Moves displaced nodes to their preferred managers, until the slice is over. */
+static void balance_return(struct planner *p)
+{
+	struct balance *b = p->balance;
+
+	while (b->returned < p->n_displaced && b->max && b->work > 0) {
+		const struct planner_displaced *node = &p->displaced[b->returned++];
+
+		planner_append(p, &(struct planner_move){
+					  .node = node->node,
+					  .from = node->manager,
+					  .to = node->preferred,
+					  .cause = PLANNER_BALANCED,
+					  .preferred = true,
+					  .from_nodes = p->load[node->manager]--,
+					  .to_nodes = p->load[node->preferred]++,
+				  });
+		b->max--;
+		b->work -= RETURN_STEPS;
+	}
+}
+
 bool planner_balance(struct planner *p, size_t max)
 {
 	struct balance *b = p->balance;
@@ -241,6 +278,7 @@ bool planner_balance(struct planner *p, size_t max)
 	if (!b)
 		b = p->balance = balance_new(p, max);
 	b->work = SLICE;
+	balance_return(p);
 	if (b->to_list)
 		balance_list(p);
 	while (b->work > 0) {
@@ -309,6 +347,7 @@ void planner_free(struct planner *p)
 	free(p->load);
 	free(p->counts);
 	free(p->staying);
+	free(p->displaced);
 	free(p->moves);
 	free(p);
 }
@@ -339,14 +378,16 @@ static int planner_rank(const struct planner *p, const struct planner_member *m)
 	return planner_held_until(p, m) > p->config.now ? 3 : 4;
 }
 
-/* The candidate of the highest rank; among equals the one with the fewest nodes. PLANNER_NOBODY: no
- * candidate is active. */
-static uint32_t planner_choose(
-	const struct planner *p, const struct bitset *candidates, bool needs_program)
+/* The preferred member, which is eligible or PLANNER_NOBODY. Otherwise the candidate of the highest
+ * rank; among equals the one with the fewest nodes. PLANNER_NOBODY: no candidate is active. */
+static uint32_t planner_choose(const struct planner *p, const struct bitset *candidates,
+	uint32_t preferred, bool needs_program)
 {
 	uint32_t best = PLANNER_NOBODY, m;
 	int best_rank = 0;
 
+	if (preferred != PLANNER_NOBODY && !(needs_program && p->members[preferred].no_program))
+		return preferred;
 	bitset_foreach (m, candidates) {
 		int rank = m < p->n && !(needs_program && p->members[m].no_program)
 				   ? planner_rank(p, &p->members[m])
@@ -404,8 +445,8 @@ static usec_t planner_due_at(
 	return due;
 }
 
-static enum planner_verdict planner_judge(
-	struct planner *p, uint32_t manager, const struct bitset *candidates, uint32_t *to)
+static enum planner_verdict planner_judge(struct planner *p, uint32_t manager,
+	const struct bitset *candidates, uint32_t preferred, uint32_t *to)
 {
 	const struct planner_member *m = &p->members[manager];
 	const bool failed = m->active && m->outage == OUTAGE_FAILED;
@@ -416,7 +457,7 @@ static enum planner_verdict planner_judge(
 		return planner_judge_staying(p, manager, candidates);
 	if (!candidates)
 		return PLANNER_FIXED;
-	*to = planner_choose(p, candidates, failed);
+	*to = planner_choose(p, candidates, preferred, failed);
 	resort = *to == PLANNER_NOBODY || !planner_is_available(p, *to);
 	if (failed)
 		return *to != PLANNER_NOBODY && p->members[*to].outage == OUTAGE_NONE
@@ -445,8 +486,22 @@ static enum planner_cause planner_cause_of(const struct planner *p, uint32_t fro
 	return p->members[from].active ? PLANNER_OUTAGE : PLANNER_GONE;
 }
 
-enum planner_verdict planner_add(
-	struct planner *p, uint32_t node, uint32_t manager, const struct bitset *candidates)
+/* Remembers a node for planner_balance(), unless it is with its preferred manager. */
+static void planner_keep(struct planner *p, uint32_t node, uint32_t manager,
+	const struct bitset *candidates, uint32_t preferred)
+{
+	if (preferred == PLANNER_NOBODY) {
+		p->staying = xgrow(p->staying, p->n_staying, sizeof(*p->staying));
+		p->staying[p->n_staying++] = (struct planner_node){node, manager, candidates};
+	} else if (preferred != manager) {
+		p->displaced = xgrow(p->displaced, p->n_displaced, sizeof(*p->displaced));
+		p->displaced[p->n_displaced++] =
+			(struct planner_displaced){node, manager, preferred};
+	}
+}
+
+enum planner_verdict planner_add(struct planner *p, uint32_t node, uint32_t manager,
+	const struct bitset *candidates, uint32_t preferred)
 {
 	enum planner_verdict verdict;
 	uint32_t to = PLANNER_NOBODY;
@@ -457,12 +512,12 @@ enum planner_verdict planner_add(
 		return PLANNER_UNMANAGED;
 	}
 	assert(manager < p->n);
-	verdict = planner_judge(p, manager, candidates, &to);
+	if (!planner_is_eligible(p, candidates, preferred))
+		preferred = PLANNER_NOBODY;
+	verdict = planner_judge(p, manager, candidates, preferred, &to);
 	p->counts[manager][verdict]++;
-	if (candidates && planner_is_available(p, manager)) {
-		p->staying = xgrow(p->staying, p->n_staying, sizeof(*p->staying));
-		p->staying[p->n_staying++] = (struct planner_node){node, manager, candidates};
-	}
+	if (candidates && planner_is_available(p, manager))
+		planner_keep(p, node, manager, candidates, preferred);
 	if (verdict != PLANNER_MOVES)
 		return verdict;
 	planner_append(p, &(struct planner_move){
@@ -470,6 +525,7 @@ enum planner_verdict planner_add(
 				  .from = manager,
 				  .to = to,
 				  .cause = planner_cause_of(p, manager, to),
+				  .preferred = to == preferred,
 				  .from_nodes = p->load[manager],
 				  .to_nodes = p->load[to],
 			  });
@@ -479,11 +535,15 @@ enum planner_verdict planner_add(
 }
 
 enum planner_verdict planner_assign(
-	struct planner *p, uint32_t node, const struct bitset *candidates)
+	struct planner *p, uint32_t node, const struct bitset *candidates, uint32_t preferred)
 {
-	uint32_t to = candidates ? planner_choose(p, candidates, false) : PLANNER_NOBODY;
+	uint32_t to = PLANNER_NOBODY;
 	enum planner_verdict verdict = candidates ? PLANNER_ORPHANED : PLANNER_UNMANAGED;
 
+	if (!planner_is_eligible(p, candidates, preferred))
+		preferred = PLANNER_NOBODY;
+	if (candidates)
+		to = planner_choose(p, candidates, preferred, false);
 	if (to != PLANNER_NOBODY) {
 		verdict = PLANNER_MOVES;
 		planner_append(p, &(struct planner_move){
@@ -491,6 +551,7 @@ enum planner_verdict planner_assign(
 					  .from = PLANNER_NOBODY,
 					  .to = to,
 					  .cause = PLANNER_BALANCED,
+					  .preferred = to == preferred,
 					  .to_nodes = p->load[to]++,
 				  });
 	}

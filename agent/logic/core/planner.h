@@ -12,6 +12,8 @@
  *    administrator asks for it.
  *  - The node goes to the available candidate (active, not drained) with the fewest nodes, counting
  *    the moves of this snapshot; among equals, to the first in natural order.
+ *  - A node's preferred manager comes before all others if it is an available candidate, whatever
+ *    its load, and also during its hold-down. Otherwise the preference has no effect.
  *  - A drained member that is active is the last resort. While no other candidate is available, it
  *    keeps its nodes, and the nodes of a manager that is gone go to it, after the same delays as in
  *    any failover. They leave it as soon as a candidate is available. So each move takes a node
@@ -117,6 +119,7 @@ struct planner_move {
 	uint32_t node; /* the number given to planner_add() */
 	uint32_t from, to;
 	enum planner_cause cause;
+	bool preferred; /* `to` was chosen as the node's preferred manager */
 	/* How many nodes both members had just before this move. */
 	size_t from_nodes, to_nodes;
 };
@@ -128,20 +131,24 @@ struct planner *planner_new(const struct planner_config *config);
 void planner_free(struct planner *p); /* p may be NULL */
 DEFINE_CLEANUP(struct planner *, planner_free)
 
-/* Decides about a node. manager may be PLANNER_NOBODY. candidates has indexes of members; others are
+/* Decides about a node. manager and preferred may be PLANNER_NOBODY. candidates has indexes of members; others are
  * ignored. It must live until the last call of planner_balance(). NULL: the node has no candidates.
  * An empty set is something else: a node whose candidates have all been deleted is orphaned, and
  * waits until one of them joins again. The time it takes grows with the number of candidates. */
-enum planner_verdict planner_add(
-	struct planner *p, uint32_t node, uint32_t manager, const struct bitset *candidates);
+enum planner_verdict planner_add(struct planner *p, uint32_t node, uint32_t manager,
+	const struct bitset *candidates, uint32_t preferred);
 
 /* In place of planner_add(): chooses a manager for a node that has none, as a failover would. The move is from
  * PLANNER_NOBODY, and has the cause PLANNER_BALANCED. PLANNER_MOVES; PLANNER_ORPHANED: no candidate is active;
  * PLANNER_UNMANAGED: candidates is NULL. */
 enum planner_verdict planner_assign(
-	struct planner *p, uint32_t node, const struct bitset *candidates);
+	struct planner *p, uint32_t node, const struct bitset *candidates, uint32_t preferred);
 
-/* Evens out the nodes that were added and whose manager is available: one node moves from the
+/* Whether a preference for this member takes effect: it is available, and among the candidates. */
+bool planner_is_eligible(const struct planner *p, const struct bitset *candidates, uint32_t member);
+
+/* Rebalances the nodes that were added and whose manager is available. Those with an eligible
+ * preferred manager go there, or stay there. Then the others are evened out: one node moves from the
  * fullest member to the emptiest available member that its candidates permit, and again, until no
  * move leads to a member with at least two nodes less, or max moves are planned. No node moves
  * twice in a plan; one that could go on from where it was moved to does so in the next plan, so

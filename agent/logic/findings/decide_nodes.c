@@ -144,3 +144,20 @@ void decide_no_candidates(const struct facts *f, enum finding_id id, struct find
 
 	outlook_add(f, id, list, f->nodes.no_candidates, detail);
 }
+
+/* ---- nodes that are not where they belong ---- */
+
+void decide_ignored_preference(const struct facts *f, enum finding_id id, struct findings *list)
+{
+	const char *node = f->nodes.first_ignored;
+
+	if (f->nodes.ignored && f->n_members > 1)
+		findings_add_named(list, id, NULL, f->nodes.ignored, node, node);
+}
+
+void decide_rebalance_due(const struct facts *f, enum finding_id id, struct findings *list)
+{
+	/* The command is refused without quorum, and during a pause. */
+	if (f->nodes.to_rebalance && f->quorum && !f->paused)
+		findings_add(list, id, NULL, f->nodes.to_rebalance, f->nodes.why_rebalance);
+}

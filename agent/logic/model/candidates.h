@@ -20,6 +20,9 @@
 #include "base/err.h"
 #include "model/db.h"
 
+/* The attribute that names the candidate to choose first. */
+#define CANDIDATES_PREFERRED "collective.preferredmanager"
+
 /* A longer text is refused: a group can name many members. */
 #define CANDIDATES_TEXT_MAX 8192
 /* How many unknown names one text may have. */

@@ -312,14 +312,14 @@ static void note_unknown_member(struct plan *plan, const char *attribute, const 
 		meant ? meant : "", meant ? "?)" : "");
 }
 
-static void plan_note_members_check_manager(
-	struct plan *plan, const char *value, const char *const *members, size_t n)
+static void plan_note_members_check_manager(struct plan *plan, const char *attribute,
+	const char *value, const char *const *members, size_t n)
 {
 	for (size_t i = 0; i < n; i++) {
 		if (text_eq(members[i], value))
 			return;
 	}
-	note_unknown_member(plan, DB_MANAGER, value, "no member of the collective", members, n);
+	note_unknown_member(plan, attribute, value, "no member of the collective", members, n);
 }
 
 static void plan_note_members_check_candidates(struct plan *plan, const struct db *db,
@@ -459,8 +459,9 @@ void plan_check_members(
 		if ((request->how != PLAN_TYPED && request->how != PLAN_VALUE) || !value ||
 			!*value || strpbrk(value, "{}"))
 			continue;
-		if (text_eq(request->name, DB_MANAGER))
-			plan_note_members_check_manager(plan, value, members, n);
+		if (text_eq(request->name, DB_MANAGER) ||
+			text_eq(request->name, CANDIDATES_PREFERRED))
+			plan_note_members_check_manager(plan, request->name, value, members, n);
 		else if (text_eq(request->name, DB_CANDIDATES))
 			plan_note_members_check_candidates(plan, db, value, members, n);
 	}

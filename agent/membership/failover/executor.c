@@ -1005,6 +1005,9 @@ static void executor_scan(struct failover_executor *ex, bool for_plan)
 	int64_t mod, left;
 
 	if (for_plan && executor_order(ex, &mod, &left)) {
+		const char *noderange = orders_rebalance(ex->env->orders)->noderange;
+
+		options.noderange = *noderange ? noderange : NULL;
 		options.balance = true;
 		options.max_moves = (size_t)left;
 	}

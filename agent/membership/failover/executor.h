@@ -76,6 +76,8 @@ struct failover_executor_outlook {
 	char *manager;
 	char *one_no_other, *one_no_candidates; /* NULL: there is no such node */
 	struct node_scan_gaps gaps;
+	size_t to_rebalance;	  /* nodes that a rebalancing would move; 0: none is due */
+	char *why_rebalance;	  /* NULL: none is due */
 	unsigned usable;	  /* members that were active and could drive hardware */
 	uint64_t serial, changes; /* of members and database when the last scan began */
 };

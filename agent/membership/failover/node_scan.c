@@ -12,6 +12,7 @@
 
 #include "failover/env.h"
 #include "base/bitset.h"
+#include "base/log.h"
 #include "base/mem.h"
 #include "base/text.h"
 #include "conf/conf.h"
@@ -22,6 +23,8 @@
 #include "model/candidates.h"
 #include "model/db.h"
 #include "noderange/natsort.h"
+#include "noderange/noderange.h"
+#include "noderange/noderange_progress.h"
 #include "plan/move.h"
 #include "record/history.h"
 #include "record/orders.h"
@@ -44,6 +47,10 @@ struct node_scan {
 	void *arg;
 	struct loop_defer *slice;
 	usec_t began, took;
+
+	char *noderange;		     /* NULL: all nodes */
+	struct noderange_progress *progress; /* while it is being evaluated */
+	struct bitset selected;		     /* its nodes */
 
 	const struct db *db; /* NULL: the scan has to start (again) */
 	int64_t revision;
@@ -81,7 +88,10 @@ static void node_scan_clear(struct node_scan *s)
 	free(TAKE(s->invalid));
 	bitset_done(&s->named.by_managed);
 	bitset_done(&s->named.by_unmanaged);
-	s->named = (struct node_scan_named){BITSET_INIT, BITSET_INIT, 0};
+	bitset_done(&s->named.by_preferring);
+	s->named = (struct node_scan_named){0};
+	bitset_done(&s->selected);
+	free(s->gaps.first_ignored);
 	free(s->gaps.first_unmanaged);
 	free(s->gaps.first_unknown);
 	free(s->gaps.weakest);
@@ -181,6 +191,34 @@ static int node_scan_check_member(const struct node_scan *s, const char *name, s
 	return err_set(err, -ENOENT, "%s is not a recognized collective member", name);
 }
 
+/* Evaluates a piece of the noderange. -EAGAIN: call it again. */
+static int node_scan_select(struct node_scan *s, const struct db *db, struct err *err)
+{
+	struct noderange_source source = db_noderange_source(db);
+	struct err why = {""};
+	int rc;
+
+	if (!s->progress)
+		s->progress = noderange_progress_new();
+	source.progress = s->progress;
+	source.complete = true;
+	rc = noderange_evaluate(&source, s->noderange, &s->selected, &why);
+	if (rc == -EAGAIN)
+		return rc;
+	noderange_progress_free(TAKE(s->progress));
+	if (rc < 0 && !s->options.urgent)
+		return err_set(err, -EINVAL, "Target not found - Invalid Noderange: %s", why.text);
+	if (rc < 0)
+		log_warning("failover",
+			"the rebalancing ends, because its noderange is invalid now: %s", why.text);
+	return 0;
+}
+
+static bool node_scan_selects(const struct node_scan *s, uint32_t node)
+{
+	return !s->noderange || bitset_has(&s->selected, node);
+}
+
 /* The nodes that the planner is to get, and the index of its manager for each number of a node. */
 struct listing {
 	struct node_scan *scan;
@@ -195,7 +233,7 @@ static bool node_scan_on_manager(const char *manager, const struct bitset *nodes
 	struct listing *listing = arg;
 	struct node_scan *s = listing->scan;
 	uint32_t index = PLANNER_NOBODY, it;
-	bool wanted = s->options.every_node;
+	bool loses = false;
 
 	if (*manager) {
 		index = node_scan_find_member(s, manager);
@@ -204,13 +242,15 @@ static bool node_scan_on_manager(const char *manager, const struct bitset *nodes
 			node_scan_add_member(s, manager)->active = s->over_limit;
 		}
 		s->members[index].nodes = bitset_count(nodes);
-		wanted |= planner_member_loses_nodes(&s->members[index]);
+		loses = planner_member_loses_nodes(&s->members[index]);
 	}
-	if (s->options.assign ? *manager : !wanted)
+	if (s->options.assign ? *manager : !loses && !s->options.every_node)
 		return true;
-	bitset_unite(&listing->wanted, nodes);
-	bitset_foreach (it, nodes)
+	bitset_foreach (it, nodes) {
+		if (loses || node_scan_selects(s, it))
+			bitset_add(&listing->wanted, it);
 		listing->managers[it] = index;
+	}
 	return true;
 }
 
@@ -230,12 +270,16 @@ static void node_scan_list_nodes(struct node_scan *s)
 	bitset_done(&listing.wanted);
 }
 
-static int node_scan_begin(struct node_scan *s, struct err *err)
+/* -EAGAIN: call it again. */
+static int node_scan_begin(struct node_scan *s, const struct db *db, struct err *err)
 {
 	const struct conf *conf = s->env->rt->conf;
 	struct planner_config config = {.now = loop_now(s->env->rt->loop)};
-	int rc;
+	int rc = s->noderange ? node_scan_select(s, db, err) : 0;
 
+	if (rc < 0)
+		return rc;
+	s->db = db;
 	s->revision = db_revision(s->db);
 	s->over_limit = roster_over_limit(member_roster(s->env->member));
 	node_scan_add_members(s);
@@ -299,14 +343,41 @@ static const struct bitset *node_scan_candidates(struct node_scan *s, const stru
 	return candidates && can_be_moved(s, node->number) ? candidates : NULL;
 }
 
-static void node_scan_note_named(struct node_scan *s, const struct scan_node *node)
+/* Returns the node's preferred manager, or PLANNER_NOBODY. One that is no candidate counts as a gap. */
+static uint32_t node_scan_preferred(struct node_scan *s, const struct scan_node *node)
+{
+	CLEANUP(buf_done) struct buf name = BUF_INIT(ATTRIBUTE_VALUE_MAX);
+	uint32_t member = PLANNER_NOBODY;
+	const struct bitset *candidates;
+	struct db_value value;
+
+	if (!db_node_value(s->db, node->number, CANDIDATES_PREFERRED, &value))
+		return PLANNER_NOBODY;
+	if (db_node_text(s->db, node->number, &value, &name, NULL) >= 0) {
+		if (name.len == 0)
+			return PLANNER_NOBODY;
+		member = node_scan_find_member(s, buf_cstr(&name));
+	}
+	candidates = node_scan_candidates_now(s, node->number, NULL);
+	if (member != PLANNER_NOBODY && candidates && bitset_has(candidates, member))
+		return member;
+	if (s->gaps.ignored++ == 0)
+		s->gaps.first_ignored = xstrdup(node->name);
+	return PLANNER_NOBODY;
+}
+
+static void node_scan_note_named(
+	struct node_scan *s, const struct scan_node *node, uint32_t preferred)
 {
 	const struct bitset *candidates = node_scan_candidates_now(s, node->number, NULL);
 	bool managed = node->manager != PLANNER_NOBODY;
 
 	if (!candidates || bitset_empty(candidates))
 		return;
-	bitset_unite(managed ? &s->named.by_managed : &s->named.by_unmanaged, candidates);
+	if (planner_is_eligible(s->planner, candidates, preferred))
+		bitset_unite(&s->named.by_preferring, candidates);
+	else
+		bitset_unite(managed ? &s->named.by_managed : &s->named.by_unmanaged, candidates);
 	s->named.unmanaged += !managed;
 }
 
@@ -345,6 +416,7 @@ static void node_scan_add_node(struct node_scan *s, uint32_t index)
 	bool fixed =
 		node->manager == PLANNER_NOBODY || (s->over_limit && node->manager >= s->n_real);
 	const struct bitset *candidates;
+	uint32_t preferred;
 
 	/* it was deleted meanwhile */
 	if (!bitset_has(db_nodes(s->db), node->number))
@@ -352,15 +424,17 @@ static void node_scan_add_node(struct node_scan *s, uint32_t index)
 	node->name = xstrdup(db_node_name(s->db, node->number));
 	if (s->options.gaps)
 		node_scan_note_gaps(s, node);
-	if (s->options.named)
-		node_scan_note_named(s, node);
+	preferred = node_scan_preferred(s, node);
+	if (s->options.named && node_scan_selects(s, node->number))
+		node_scan_note_named(s, node, preferred);
 	candidates = fixed && !s->options.assign ? NULL : node_scan_candidates(s, node);
 	if (s->options.gaps && !fixed)
 		node_scan_note_holders(s, node, candidates);
 	if (s->options.assign)
-		node->verdict = planner_assign(s->planner, index, candidates);
+		node->verdict = planner_assign(s->planner, index, candidates, preferred);
 	else
-		node->verdict = planner_add(s->planner, index, node->manager, candidates);
+		node->verdict =
+			planner_add(s->planner, index, node->manager, candidates, preferred);
 }
 
 /* ---- slices ---- */
@@ -405,9 +479,8 @@ static void node_scan_on_slice(void *arg)
 	if (s->db && s->db != db)
 		node_scan_clear(s);
 	if (!s->db && node_scan_catch_up(db, env->rt->loop, since + SLICE)) {
-		s->db = db;
-		rc = node_scan_begin(s, &err);
-		if (rc < 0) {
+		rc = node_scan_begin(s, db, &err);
+		if (rc < 0 && rc != -EAGAIN) {
 			node_scan_finish(s, rc, err.text);
 			return;
 		}
@@ -433,6 +506,7 @@ struct node_scan *node_scan_new(const struct failover_env *env,
 	s->options = *options;
 	s->options.every_node = options->every_node || options->balance;
 	s->options.max_moves = options->max_moves ? options->max_moves : SIZE_MAX;
+	s->noderange = xstrdup_null(options->noderange);
 	s->done = done;
 	s->arg = arg;
 	s->began = loop_now(env->rt->loop);
@@ -447,6 +521,8 @@ void node_scan_free(struct node_scan *s)
 	if (!s)
 		return;
 	node_scan_clear(s);
+	noderange_progress_free(s->progress);
+	free(s->noderange);
 	loop_defer_free(s->slice);
 	free(s);
 }

@@ -42,13 +42,17 @@ struct node_scan_options {
 	bool assign;	  /* scan only the nodes without a manager, and plan one for each */
 	bool named;	  /* for node_scan_named() */
 	bool gaps;	  /* for node_scan_gaps() */
+	/* Limits every_node, balance and assign to these nodes; NULL: all. It is copied. If it is
+	 * invalid, an urgent scan takes it as empty, so that it can't prevent a failover. */
+	const char *noderange;
 };
 
 /* What the attributes of the scanned nodes lack. The strings are NULL while their number is 0. */
 struct node_scan_gaps {
 	size_t unmanaged; /* nodes with candidates or a BMC, but without a manager */
 	size_t unknown;	  /* nodes whose candidates have a name that nothing has */
-	char *first_unmanaged;
+	size_t ignored;	  /* nodes whose preferred manager is not one of their candidates */
+	char *first_unmanaged, *first_ignored;
 	char *first_unknown; /* "mtg2, in n1" */
 	char *weakest;	     /* the node with a manager that the fewest members can manage */
 	unsigned holders;    /* their number */
@@ -57,12 +61,13 @@ struct node_scan_gaps {
 /* Which members the scanned nodes have as candidates. */
 struct node_scan_named {
 	struct bitset by_managed, by_unmanaged; /* indexes of members */
-	size_t unmanaged; /* nodes without a manager that have a member as a candidate */
+	struct bitset by_preferring; /* instead, for nodes with an eligible preferred manager */
+	size_t unmanaged;	     /* nodes without a manager that have a member as a candidate */
 };
 
 /* Called once, from the loop; may free the scan. rc 0: the results below can be read. Else why is
  * the reason: -ENODATA: the database is not loaded yet; -ENOENT: a member in the options does not
- * exist. */
+ * exist; -EINVAL: the noderange is invalid. */
 typedef void node_scan_done_fn(int rc, const char *why, struct node_scan *scan, void *arg);
 
 struct node_scan *node_scan_new(const struct failover_env *env,

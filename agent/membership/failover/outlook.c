@@ -8,6 +8,7 @@
 #include "io/loop.h"
 #include "member/member.h"
 #include "model/db.h"
+#include "record/orders.h"
 
 struct outlook {
 	const struct failover_env *env;
@@ -22,6 +23,10 @@ struct outlook {
 #define SHARE  30
 /* On a busy server a scan takes long without working, and findings must not wait for minutes then. */
 #define PERIOD_MAX (10 * USEC_PER_SEC)
+/* Moves interrupt consoles, so an uneven load is reported only if a member would gain or lose this many
+ * nodes, and one in UNEVEN_SHARE. */
+#define UNEVEN_MIN   4
+#define UNEVEN_SHARE 4
 
 static char *outlook_example(const struct node_scan *scan, enum planner_verdict verdict)
 {
@@ -39,6 +44,54 @@ static void outlook_clear(struct outlook *o)
 	free(TAKE(o->result.gaps.weakest));
 	free(TAKE(o->result.gaps.first_unmanaged));
 	free(TAKE(o->result.gaps.first_unknown));
+	free(TAKE(o->result.gaps.first_ignored));
+	free(TAKE(o->result.why_rebalance));
+	o->result.to_rebalance = 0;
+}
+
+/* Describes the member whose load is furthest from the planned one. The caller frees the result. NULL:
+ * all are near enough. */
+static char *outlook_uneven(const struct node_scan *scan)
+{
+	const struct planner *planner = node_scan_planner(scan);
+	size_t most = UNEVEN_MIN - 1;
+	char *text = NULL;
+
+	for (uint32_t i = 0; i < node_scan_real_members(scan); i++) {
+		const struct planner_member *m = planner_member(planner, i);
+		size_t planned = planner_load(planner, i);
+		size_t larger = MAX(m->nodes, planned);
+		size_t change = larger - MIN(m->nodes, planned);
+
+		if (change <= most || change * UNEVEN_SHARE < larger)
+			continue;
+		most = change;
+		free(text);
+		text = xasprintf("%s has %zu, and would have %zu", m->name, m->nodes, planned);
+	}
+	return text;
+}
+
+static void outlook_take_balance(struct outlook *o, const struct node_scan *scan)
+{
+	const struct planner *planner = node_scan_planner(scan);
+	const struct planner_move *moves;
+	size_t n = planner_moves(planner, &moves), displaced = 0;
+
+	/* The loads say nothing while the leader has nodes to move. */
+	if (orders_rebalance(o->env->orders) ||
+		planner_count(planner, node_scan_members(scan), PLANNER_MOVES) ||
+		planner_count(planner, node_scan_members(scan), PLANNER_WAITS))
+		return;
+	for (size_t i = 0; i < n; i++)
+		displaced += moves[i].preferred;
+	if (displaced)
+		o->result.why_rebalance = xasprintf(
+			"%zu to %s preferred manager", displaced, displaced == 1 ? "its" : "their");
+	else
+		o->result.why_rebalance = outlook_uneven(scan);
+	if (o->result.why_rebalance)
+		o->result.to_rebalance = n;
 }
 
 static void outlook_take(struct outlook *o, const struct node_scan *scan)
@@ -61,6 +114,8 @@ static void outlook_take(struct outlook *o, const struct node_scan *scan)
 	outlook->gaps.first_unmanaged = xstrdup_null(outlook->gaps.first_unmanaged);
 	outlook->gaps.first_unknown = xstrdup_null(outlook->gaps.first_unknown);
 	outlook->gaps.weakest = xstrdup_null(outlook->gaps.weakest);
+	outlook->gaps.first_ignored = xstrdup_null(outlook->gaps.first_ignored);
+	outlook_take_balance(o, scan);
 	outlook->usable = 0;
 	for (uint32_t i = 0; i < all; i++) {
 		const struct planner_member *m = planner_member(planner, i);
@@ -92,7 +147,7 @@ static void outlook_on_scanned(int rc, const char *why UNUSED, struct node_scan 
 
 usec_t outlook_update(struct outlook *o, uint64_t serial)
 {
-	const struct node_scan_options options = {.every_node = true, .gaps = true};
+	const struct node_scan_options options = {.balance = true, .gaps = true};
 	struct member *member = o->env->member;
 	const struct db *db = replica_db(member_replica(member));
 

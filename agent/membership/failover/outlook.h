@@ -1,6 +1,6 @@
 /*
  * Counts the nodes that would be left without a manager if theirs failed, while there is time to do
- * something about it.
+ * something about it, and finds out whether a rebalancing is due.
  *
  * That takes a scan of every node. So it is made only after changes of nodes or members, gives way
  * to all other work, and takes about a thirtieth of the time while they last.

@@ -74,6 +74,10 @@ static void gather_outlook(struct node_facts *n, const struct failover_executor_
 	n->first_unmanaged = outlook->gaps.first_unmanaged;
 	n->unknown = outlook->gaps.unknown;
 	n->first_unknown = outlook->gaps.first_unknown;
+	n->ignored = outlook->gaps.ignored;
+	n->first_ignored = outlook->gaps.first_ignored;
+	n->to_rebalance = outlook->to_rebalance;
+	n->why_rebalance = outlook->why_rebalance;
 	n->most_affected = outlook->manager;
 }
 

@@ -1,7 +1,7 @@
 /*
- * rebalance: has nodes moved once, among their candidates, so that the members have equally many.
+ * rebalance: has nodes moved once, to their preferred managers, or else so that their candidates have equally many.
  *
- *     {"operation":"rebalance","dry_run":BOOL,"max_moves":N,"force":BOOL}
+ *     {"operation":"rebalance","dry_run":BOOL,"max_moves":N,"force":BOOL,"noderange":TEXT}
  *     {"moves":[{"node","from","to","from_nodes":N,"to_nodes":N,"why":TEXT},…]} …
  *     {"progress":{"left":N,"all":N}} … {"end":{"status":TEXT,"moved":N,"dry_run":BOOL,"warnings":[TEXT,…]}}
  *
@@ -16,7 +16,8 @@
  * assign (rebalance --unmanaged) has the same parameters and answers, with "from":"". It gives a manager to the nodes
  * that have candidates and no manager, and moves no others. This member writes its plan itself, like claims: a node
  * that has got a manager meanwhile keeps it. It is an operation of its own, because older agents ignore unknown
- * parameters, and would rebalance.
+ * parameters, and would rebalance. For the same reason clients send a noderange with rebalance_range and assign_range,
+ * which are other names of these two operations.
  */
 #include "config.h"
 
@@ -25,6 +26,7 @@
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdio.h>
+#include <string.h>
 
 #include "api/server.h"
 #include "base/log.h"
@@ -37,10 +39,12 @@
 #include "command/order_change.h"
 #include "command/row_stream.h"
 #include "core/planner.h"
+#include "core/roster.h"
 #include "failover/node_scan.h"
 #include "io/clock.h"
 #include "member/member.h"
 #include "member/registry.h"
+#include "model/candidates.h"
 #include "model/keys.h"
 #include "plan/plan.h"
 #include "record/history.h"
@@ -61,6 +65,8 @@ struct rebalance {
 	struct jobs *jobs;
 	const char *busy; /* their result */
 	bool dry_run, force;
+	const char *noderange; /* in the message; NULL: all nodes */
+	bool preferences;      /* some of the nodes have an eligible preferred manager */
 	int64_t max;
 	char id[ORDERS_ID_MAX];
 	json *warnings;
@@ -114,6 +120,7 @@ static const char *const reasons[EMPTY_REASONS][2] = {
 struct notes {
 	const struct node_scan *scan;
 	bool assign;
+	bool partial;	     /* there is a noderange */
 	bool limited;	     /* the limit has ended the plan */
 	struct bitset given; /* members that get a node by an assignment */
 	json *list;
@@ -124,7 +131,11 @@ static enum empty_reason notes_reason(const struct notes *notes, uint32_t member
 	const struct planner *planner = node_scan_planner(notes->scan);
 	const struct node_scan_named *named = node_scan_named(notes->scan);
 	const struct planner_member *m = planner_member(planner, member);
+	bool wanted = bitset_has(notes->assign ? &named->by_unmanaged : &named->by_managed, member);
 
+	/* It is intended that a member gets no nodes that prefer another one, or that were not selected. */
+	if (!wanted && (notes->partial || bitset_has(&named->by_preferring, member)))
+		return EMPTY_NOT;
 	if (notes->assign ? m->nodes || bitset_has(&notes->given, member)
 			  : planner_load(planner, member) > 0)
 		return EMPTY_NOT;
@@ -134,7 +145,7 @@ static enum empty_reason notes_reason(const struct notes *notes, uint32_t member
 		return EMPTY_DRAINING;
 	if (m->outage != OUTAGE_NONE)
 		return EMPTY_OUTAGE;
-	if (bitset_has(notes->assign ? &named->by_unmanaged : &named->by_managed, member))
+	if (wanted)
 		return notes->limited ? EMPTY_LIMIT : EMPTY_TOO_FEW;
 	if (notes->assign)
 		return EMPTY_UNNAMED_BY_UNMANAGED;
@@ -220,13 +231,18 @@ static void notes_balance(struct notes *notes, size_t max)
 			unmanaged, unmanaged == 1 ? " has" : "s have");
 }
 
-/* A new list of strings. scan: is complete, and has the option `named`, and `assign` or else `balance`. max: the
- * most moves that are made. */
-static json *rebalance_notes(const struct node_scan *scan, bool assign, size_t max)
+/* Returns a new list of strings. The scan must be complete. */
+static json *rebalance_notes(const struct rebalance *r)
 {
-	struct notes notes = {scan, assign, .given = BITSET_INIT, .list = json_new_array()};
+	struct notes notes = {r->scan, r->assign, r->noderange != NULL, .list = json_new_array()};
+	const struct node_scan_gaps *gaps = node_scan_gaps(r->scan);
+	size_t max = (size_t)r->max;
 
-	if (assign)
+	if (gaps->ignored)
+		command_note(notes.list,
+			CANDIDATES_PREFERRED " of %s%s is ignored: it is not a candidate",
+			gaps->first_ignored, gaps->ignored == 1 ? "" : " and other nodes");
+	if (r->assign)
 		notes_assignment(&notes, max);
 	else
 		notes_balance(&notes, max);
@@ -327,6 +343,13 @@ static void rebalance_give_order(struct rebalance *r)
 	};
 
 	snprintf(order.id, sizeof(order.id), "%s", r->id);
+	if (r->noderange || r->preferences)
+		snprintf(order.strict_id, sizeof(order.strict_id), "%s", r->id);
+	if (r->noderange)
+		snprintf(order.noderange, sizeof(order.noderange), "%s", r->noderange);
+	/* A page such as collective.manager=mgt1>5 would select further nodes after each plan. */
+	if (strpbrk(order.noderange, "<>"))
+		order.left = r->n;
 	command_order(r->cmd, &spec, rebalance_ordered);
 }
 
@@ -421,7 +444,9 @@ static int rebalance_move_row(json **ret, struct err *err UNUSED, void *arg)
 		return -EAGAIN;
 	from = r->assign ? "" : planner_member(planner, move->from)->name;
 	to = planner_member(planner, move->to)->name;
-	if (r->assign)
+	if (move->preferred)
+		why = xstrdup("its preferred manager");
+	else if (r->assign)
 		why = xasprintf("%s has %zu node%s", to, move->to_nodes, PLURAL(move->to_nodes));
 	else
 		why = xasprintf("%s has %zu node%s, %s has %zu", from, move->from_nodes,
@@ -441,12 +466,16 @@ static void rebalance_moves_end(struct command *cmd)
 {
 	struct rebalance *r = cmd->work;
 
-	r->warnings = rebalance_notes(r->scan, r->assign, (size_t)r->max);
+	r->warnings = rebalance_notes(r);
 	if (r->busy)
 		command_note(r->warnings, "%s", r->busy);
 	if (r->n == 0 && r->assign) {
 		rebalance_finish(r, 0,
 			"nothing to assign: no node without a manager has an active candidate");
+	} else if (r->n == 0 && r->preferences) {
+		rebalance_finish(r, 0,
+			"nothing to move: the nodes are with their preferred managers, or spread "
+			"as evenly as their candidates allow");
 	} else if (r->n == 0) {
 		rebalance_finish(r, 0,
 			"nothing to move: the nodes are spread as evenly as their candidates "
@@ -493,14 +522,34 @@ static void rebalance_ask_jobs(struct rebalance *r)
 	r->jobs = jobs_new(r->cmd, names, n, JOBS_OF_NODES, rebalance_on_jobs, r);
 }
 
+/* Fails if the leader would not carry out the order. */
+static int rebalance_check_leader(const struct rebalance *r, struct err *err)
+{
+	const struct roster_member *leader =
+		roster_leader_member(member_roster(r->cmd->env->parts->member));
+
+	if (r->assign || r->dry_run || r->n_moves == 0 || !(r->noderange || r->preferences))
+		return 0;
+	if (!leader || strverscmp(leader->version, "0.5") >= 0)
+		return 0;
+	return err_set(err, -ENOTSUP,
+		"the leader %s is too old to rebalance with %s: upgrade it, or run collective "
+		"resign there",
+		leader->name, r->noderange ? "a noderange" : CANDIDATES_PREFERRED);
+}
+
 static void rebalance_on_scanned(int rc, const char *why, struct node_scan *scan, void *arg)
 {
 	struct rebalance *r = arg;
+	struct err err = {""};
 
 	if (command_refused(r->cmd, rc, why))
 		return;
 	r->n_moves = planner_moves(node_scan_planner(scan), &r->moves);
-	if (r->assign || r->force || !member_quorum(r->cmd->env->parts->member))
+	r->preferences = !bitset_empty(&node_scan_named(scan)->by_preferring);
+	if (rebalance_check_leader(r, &err) < 0)
+		command_fail(r->cmd, err.text);
+	else if (r->assign || r->force || !member_quorum(r->cmd->env->parts->member))
 		rebalance_on_jobs(NULL, r);
 	else
 		rebalance_ask_jobs(r);
@@ -535,6 +584,7 @@ static void rebalance_go(struct command *cmd)
 		.balance = !r->assign,
 		.assign = r->assign,
 		.named = true,
+		.noderange = r->noderange,
 		.max_moves = (size_t)r->max,
 	};
 	struct err err = {""};
@@ -547,6 +597,20 @@ static void rebalance_go(struct command *cmd)
 	r->scan = node_scan_new(cmd->env->failover_env, &options, rebalance_on_scanned, r);
 }
 
+static int rebalance_parse_noderange(const json *item, struct rebalance *r, struct err *err)
+{
+	r->noderange = json_text(item);
+	if (!r->noderange)
+		return err_set(err, -EINVAL, "'noderange' must be a string");
+	if (!*r->noderange)
+		return err_set(err, -EINVAL, "the noderange is empty: omit it to select all nodes");
+	if (strlen(r->noderange) > ORDERS_RANGE_MAX)
+		return err_set(err, -E2BIG,
+			"the noderange is longer than %d bytes: use ranges or a group",
+			ORDERS_RANGE_MAX);
+	return 0;
+}
+
 static int rebalance_parse(const json *message, struct rebalance *r, struct err *err)
 {
 	int rc = json_bool_or(message, "dry_run", false, &r->dry_run, err);
@@ -557,6 +621,8 @@ static int rebalance_parse(const json *message, struct rebalance *r, struct err 
 		rc = json_i64_or(message, "max_moves", MOVES_MAX, &r->max, err);
 	if (rc == 0 && (r->max < 1 || r->max > MOVES_MAX))
 		rc = err_set(err, -ERANGE, "'max_moves' must be between 1 and %d", MOVES_MAX);
+	if (rc == 0 && json_get(message, "noderange"))
+		rc = rebalance_parse_noderange(json_get(message, "noderange"), r, err);
 	return rc;
 }
 

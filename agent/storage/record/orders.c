@@ -19,6 +19,8 @@
 #include "wire/fields.h"
 
 #define VALUE_MAX 8192 /* bytes of a value */
+/* An order to rebalance also has a noderange, and JSON needs up to six bytes for a character. */
+#define REBALANCE_MAX (VALUE_MAX + 6 * ORDERS_RANGE_MAX)
 
 enum order_kind { ORDER_PAUSE, ORDER_REBALANCE, ORDER_DRAIN, ORDER_OUTAGE, ORDER_KINDS };
 
@@ -72,6 +74,8 @@ static const struct field order_fields[] = {
 	FIELD(struct order, starting, "starting", FIELD_BOOL, FIELD_SPARSE),
 	FIELD(struct order, no_program, "no_program", FIELD_BOOL, FIELD_SPARSE),
 	FIELD(struct order, id, "id", FIELD_STRING, FIELD_SPARSE),
+	FIELD(struct order, strict_id, "strict_id", FIELD_STRING, FIELD_SPARSE),
+	FIELD(struct order, noderange, "noderange", FIELD_STRING, FIELD_SPARSE),
 	FIELD(struct order, max, "max", FIELD_COUNT64, FIELD_SPARSE),
 	FIELD(struct order, left, "left", FIELD_COUNT64, FIELD_SPARSE),
 	{NULL},
@@ -90,18 +94,24 @@ int order_decode(struct order *ret, const char *path, const struct etcd_kv *kv, 
 	const char *member = orders_member_of(path);
 	CLEANUP(json_freep) json *object = NULL;
 	struct order order = {.mod_revision = kv->mod_revision, .lease = kv->lease};
+	bool rebalance = text_eq(path, KEY_REBALANCE);
+	size_t max = rebalance ? REBALANCE_MAX : VALUE_MAX;
 	int rc;
 
 	if (member)
 		snprintf(order.member, sizeof(order.member), "%s", member);
 	*ret = order;
-	if (kv->value_len > VALUE_MAX)
-		return err_set(err, -EINVAL, "the value is larger than %d bytes", VALUE_MAX);
+	if (kv->value_len > max)
+		return err_set(err, -EINVAL, "the value is larger than %zu bytes", max);
 	rc = json_parse(kv->value, kv->value_len, &object, err);
 	if (rc == 0 && !json_is_object(object))
 		rc = err_set(err, -EINVAL, "the value is not an object");
 	if (rc == 0)
 		rc = fields_read(object, order_fields, &order, err);
+	if (!rebalance)
+		*order.noderange = '\0';
+	if (*order.strict_id)
+		memcpy(order.id, order.strict_id, sizeof(order.id));
 	if (rc == 0)
 		*ret = order;
 	return rc < 0 ? -EINVAL : 0;
@@ -109,8 +119,12 @@ int order_decode(struct order *ret, const char *path, const struct etcd_kv *kv, 
 
 char *order_encode(const struct order *order)
 {
+	struct order stored = *order;
+
+	if (*stored.strict_id)
+		*stored.id = '\0';
 	/* the value fits even if every character of the longest texts is escaped */
-	return fields_encode(order_fields, order, VALUE_MAX);
+	return fields_encode(order_fields, &stored, REBALANCE_MAX);
 }
 
 json *order_to_json(const struct order *order)

@@ -5,8 +5,8 @@
  *     pause            no automatic moves                      {"by","actor","at","reason"}
  *     drains/<member>  move its nodes away, and give it none   {"by","actor","at","reason","force",
  *                      "stop": its server may be stopped        "stop","drained","drain_by",…}
- *     rebalance        distribute all nodes evenly; the leader {"by","actor","at","id","max","left"}
- *                      counts the moves, then removes it
+ *     rebalance        distribute all nodes evenly; the leader {"by","actor","at","id","max","left",
+ *                      counts the moves, then removes it        "strict_id","noderange"}
  *
  * A member whose program for hardware is out of service (core/outage.h) writes an order itself:
  *
@@ -37,6 +37,7 @@ struct orders;
 #define ORDERS_REASON_MAX 500
 #define ORDERS_ACTOR_MAX  32
 #define ORDERS_ID_MAX	  40
+#define ORDERS_RANGE_MAX  4096
 
 struct order {
 	struct list link;
@@ -57,8 +58,12 @@ struct order {
 	bool failed, starting, no_program; /* outage */
 	/* rebalance */
 	char id[ORDERS_ID_MAX];
-	int64_t max, left; /* moves */
-	bool listed;	   /* since orders_begin() */
+	/* If set, it equals id and is stored in its place. Leaders before 0.5.0 know neither noderanges
+	 * nor preferred managers, and they ignore an order without "id". */
+	char strict_id[ORDERS_ID_MAX];
+	char noderange[ORDERS_RANGE_MAX + 1]; /* "": all nodes */
+	int64_t max, left;		      /* moves */
+	bool listed;			      /* since orders_begin() */
 };
 
 struct orders *orders_new(void);

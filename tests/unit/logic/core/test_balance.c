@@ -62,7 +62,7 @@ static void add_all(void)
 	planner_free(p);
 	p = planner_new(&config);
 	for (uint32_t i = 0; i < n_nodes; i++)
-		planner_add(p, i, manager[i], &sets[set_of[i]]);
+		planner_add(p, i, manager[i], &sets[set_of[i]], PLANNER_NOBODY);
 }
 
 /* Returns how many slices it took. */

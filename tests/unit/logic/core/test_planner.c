@@ -77,7 +77,7 @@ static size_t n_moves(void)
 
 static const char *verdict(uint32_t node, uint32_t manager, const struct bitset *set)
 {
-	return planner_verdict_name(planner_add(p, node, manager, set));
+	return planner_verdict_name(planner_add(p, node, manager, set, PLANNER_NOBODY));
 }
 
 START_TEST(holders_are_the_manager_and_the_candidates_that_work)
@@ -500,7 +500,7 @@ static double seconds_for(uint32_t n)
 
 	begin();
 	for (uint32_t i = 0; i < n; i++)
-		planner_add(p, i, 1, set);
+		planner_add(p, i, 1, set, PLANNER_NOBODY);
 	ck_assert_uint_eq(n_moves(), n);
 	ck_assert_uint_le(planner_load(p, 0) - planner_load(p, 2), 1);
 	return (double)(clock() - began) / CLOCKS_PER_SEC;

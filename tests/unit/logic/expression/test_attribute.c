@@ -35,7 +35,7 @@ START_TEST(the_table_is_in_order_and_finds_each_of_its_rows)
 					      strncmp(row->name, "custom.nodesecret.", 18) == 0),
 			"%s", row->name);
 	}
-	ck_assert_uint_eq(n, 82);
+	ck_assert_uint_eq(n, 83);
 }
 END_TEST
 
