@@ -65,6 +65,7 @@ def test_what_confluentdbutil_refuses_is_left_out_and_named(member, tmp_path):
     for note in ("'confetty set /users/NAME role=Power': user carol", "role=Administrator': usergroup CORP\\admins",
                  "custom.bad is left out, because its expression is invalid: group rack"):
         assert note in notes
+    assert "collective.preferredmanager is left out" in notes and "preferredmanager" not in str(content)
     if not os.path.exists("/opt/confluent"):
         assert "net.a.extra_settings is left out, because confluent 3.15 has no such attribute: node n1" in notes
         assert "deployment.state_last_updated" not in content["nodegroups"]["all"]

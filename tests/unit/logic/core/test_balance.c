@@ -18,7 +18,7 @@
 
 static struct planner_member members[MEMBERS_MAX];
 static uint32_t n_members, n_nodes;
-static uint32_t manager[NODES_MAX];
+static uint32_t manager[NODES_MAX], preferred[NODES_MAX];
 static struct bitset sets[64];
 static uint32_t set_of[NODES_MAX]; /* index into sets */
 static struct planner *p;
@@ -48,6 +48,7 @@ static void have(uint32_t n)
 static void node(uint32_t at, uint32_t set)
 {
 	manager[n_nodes] = at;
+	preferred[n_nodes] = PLANNER_NOBODY;
 	set_of[n_nodes++] = set;
 }
 
@@ -62,7 +63,7 @@ static void add_all(void)
 	planner_free(p);
 	p = planner_new(&config);
 	for (uint32_t i = 0; i < n_nodes; i++)
-		planner_add(p, i, manager[i], &sets[set_of[i]], PLANNER_NOBODY);
+		planner_add(p, i, manager[i], &sets[set_of[i]], preferred[i]);
 }
 
 /* Returns how many slices it took. */
@@ -463,6 +464,61 @@ START_TEST(the_highest_number_of_members)
 }
 END_TEST
 
+/* Three members that are all candidates. The first has all nodes, and some prefer the last. */
+static void have_preferences(uint32_t nodes, uint32_t preferring)
+{
+	have(3);
+	for (uint32_t i = 0; i < 3; i++)
+		bitset_add(&sets[0], i);
+	for (uint32_t i = 0; i < nodes; i++)
+		node(0, 0);
+	for (uint32_t i = 0; i < preferring; i++)
+		preferred[nodes - 1 - i] = 2;
+}
+
+START_TEST(preferences_come_first_and_the_rest_is_evened_out)
+{
+	have_preferences(50000, 30000);
+	add_all();
+	ck_assert_uint_eq(planner_load(p, 0), 50000);
+	ck_assert_uint_gt(balance(SIZE_MAX), 1);
+	ck_assert_uint_eq(planner_load(p, 1), 10000);
+	ck_assert_uint_eq(planner_load(p, 2), 30000);
+	balance(7);
+	ck_assert_uint_eq(planner_load(p, 1), 0);
+	ck_assert_uint_eq(planner_load(p, 2), 7);
+}
+END_TEST
+
+START_TEST(a_preferred_manager_has_to_be_eligible)
+{
+	have_preferences(6, 6);
+	members[2].active = _i != 0;
+	members[2].draining = _i == 1;
+	members[2].shut_down = _i == 2;
+	members[2].outage = _i == 3 ? OUTAGE_DOWN : OUTAGE_NONE;
+	if (_i == 4)
+		bitset_remove(&sets[0], 2);
+	balance(SIZE_MAX);
+	ck_assert_uint_eq(planner_load(p, 1), 3);
+	members[0].active = false;
+	add_all();
+	ck_assert_uint_eq(planner_load(p, 1), 6);
+}
+END_TEST
+
+START_TEST(an_outage_needs_a_preferred_manager_with_a_program)
+{
+	have_preferences(6, 6);
+	members[0].outage = OUTAGE_FAILED;
+	add_all();
+	ck_assert_uint_eq(planner_load(p, 2), 6);
+	members[2].no_program = true;
+	add_all();
+	ck_assert_uint_eq(planner_load(p, 1), 6);
+}
+END_TEST
+
 TCase *balance_case(void)
 {
 	TCase *tc = tcase_create("balance");
@@ -482,5 +538,8 @@ TCase *balance_case(void)
 	tcase_add_test(tc, a_hundred_thousand_nodes_of_64_members);
 	tcase_add_test(tc, all_on_one_of_64_members);
 	tcase_add_test(tc, the_highest_number_of_members);
+	tcase_add_test(tc, preferences_come_first_and_the_rest_is_evened_out);
+	tcase_add_loop_test(tc, a_preferred_manager_has_to_be_eligible, 0, 5);
+	tcase_add_test(tc, an_outage_needs_a_preferred_manager_with_a_program);
 	return tc;
 }
