@@ -338,8 +338,10 @@ const struct verb verbs[] = {
 	{
 		.name = "rebalance",
 		.group = GROUP_MANAGERS,
-		.args = "",
-		.help = "Spread the nodes evenly over their candidates",
+		.args = "[NODERANGE]",
+		.max = 1,
+		.objects = true,
+		.help = "Move nodes to their preferred managers, or spread them evenly",
 		.options =
 			{
 				{0, "unmanaged", .help = "Instead, give a manager to the nodes that have candidates and no manager"},

@@ -451,6 +451,12 @@ const char *client_remedy(const char *text)
 		{"'undrain_stop' is not an operation of the collective",
 			" (the running collectived is older than this command: restart "
 			"collectived)"},
+		{"'rebalance_range' is not an operation of the collective",
+			" (the running collectived is older than this command: restart "
+			"collectived)"},
+		{"'assign_range' is not an operation of the collective",
+			" (the running collectived is older than this command: restart "
+			"collectived)"},
 		{"'assign' is not an operation of the collective",
 			" (the running collectived is older than this command: restart "
 			"collectived, or use collective claim)"},

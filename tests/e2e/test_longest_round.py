@@ -89,6 +89,8 @@ OPERATIONS = {
     "can_stop": [{"members": ["mgt1"] * 500}, Refused({"members": NAMES})],
     "rebalance": [{"dry_run": True}, {}],
     "assign": [{"dry_run": True}, {}],
+    "rebalance_range": [{"noderange": "everything"}],
+    "assign_range": [{"noderange": "everything"}],
     "drain_stop": too_long("member"),
     "drain": [{"member": "mgt1", "force": True, "wait": False}, *too_long("member")],
     "undrain_stop": too_long("member"),

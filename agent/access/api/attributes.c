@@ -192,6 +192,9 @@ static void attributes_reply_unstored(struct attributes_output *out, const struc
 	/* groups had no lock before 0.4.0, and the listing of those that have none stays the same */
 	if (out->group && text_eq(row->name, "deployment.lock"))
 		return;
+	/* Likewise for this attribute of 0.5.0, unless the request selects it. */
+	if (!out->request->n_wanted && text_eq(row->name, "collective.preferredmanager"))
+		return;
 	if (!out->group && text_eq(row->name, "groups")) {
 		attributes_reply(out, row->name, attributes_list_of_groups(out->db, out->number));
 	} else if (out->group && text_eq(row->name, "nodes")) {

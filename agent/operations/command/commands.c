@@ -483,6 +483,8 @@ static const struct operation {
 	/* it refuses readers itself, unless it is a dry run */
 	{"rebalance", READER | AUDITED | DRY_RUN, command_rebalance},
 	{"assign", READER | AUDITED | DRY_RUN, command_assign},
+	{"rebalance_range", READER | AUDITED | DRY_RUN, command_rebalance},
+	{"assign_range", READER | AUDITED | DRY_RUN, command_assign},
 };
 
 static const struct operation *operation_find(const char *name)
