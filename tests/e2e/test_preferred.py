@@ -75,7 +75,8 @@ def test_a_noderange_limits_a_rebalancing_and_status_says_when_one_is_due(world)
     mgt1, mgt2, _ = world.collective(3)
     mgt2.run(f"nodedefine a1-a280,b1-b20 {ON_MGT1}")
     due = [("notice", "a rebalance is due: 200 nodes would move (mgt1 has 300, and would have 100)")]
-    wait_until(lambda: [(row["level"], row["text"]) for row in findings(mgt2, "rebalance_due")] == due, 60, "the notice")
+    wait_until(lambda: [(row["level"], row["text"]) for row in findings(mgt2, "rebalance_due")] == due,
+               60, "the notice")
     assert due[0][1] in " ".join(ok(mgt2, "status").out.split())
     assert "rebalance" not in ok(mgt2, "show").err
     for wrong, why in (("nosuch", "Invalid Noderange"), ("everything@", "Invalid Noderange"),
