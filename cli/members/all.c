@@ -57,13 +57,12 @@ static int connection_fail(struct connection *c, int code, const char *text)
 	return all_link_reply(&c->client, answer);
 }
 
-static bool frame_ends_answer(const struct frame *frame)
+static bool frame_has(const struct frame *frame, const char *name)
 {
 	CLEANUP(json_wipep) json *message = NULL;
 
 	return frame->type == FRAME_JSON &&
-	       json_parse(frame->body, frame->len, &message, NULL) == 0 &&
-	       json_get(message, "_requestdone");
+	       json_parse(frame->body, frame->len, &message, NULL) == 0 && json_get(message, name);
 }
 
 /* Passes a request to this server's agent, and its answer back. In a console, frames pass in both directions. */
@@ -77,7 +76,7 @@ static int connection_pass(struct connection *c, const struct frame *request, bo
 		all_link_close(&c->agent);
 		return connection_fail(c, ALL_UNAVAILABLE, err.text);
 	}
-	for (;;) {
+	for (bool first = true;;) {
 		struct all_link *from =
 			console ? all_link_select(&c->client, &c->agent) : &c->agent;
 		struct all_link *to = from == &c->agent ? &c->client : &c->agent;
@@ -86,8 +85,13 @@ static int connection_pass(struct connection *c, const struct frame *request, bo
 
 		if (rc == 0)
 			rc = all_link_send(to, &frame, NULL);
-		if (rc < 0 || (!console && frame_ends_answer(&frame)))
+		if (rc < 0 || (!console && frame_has(&frame, "_requestdone")))
 			return rc;
+		if (console && first && from == &c->agent) {
+			/* After a console was refused, further requests may follow. */
+			console = !frame_has(&frame, "errorcode");
+			first = false;
+		}
 	}
 }
 
@@ -140,6 +144,7 @@ static void server_reap(struct server *s, bool all)
 {
 	struct connection *c, *next;
 
+	/* cppcheck-suppress nullPointer ; the macro uses only the type of the pointer */
 	list_foreach_safe (c, next, &s->connections, link) {
 		if (all)
 			pthread_join(c->thread, NULL);

@@ -5,7 +5,6 @@
 #include "config.h"
 #include "cli/members/all_discovery.h"
 
-#include <errno.h>
 #include <poll.h>
 #include <pthread.h>
 #include <semaphore.h>
@@ -30,11 +29,14 @@
 /* How long a member may take to learn of a node that was just defined. */
 #define CATCH_UP	 (5 * USEC_PER_SEC)
 #define CATCH_UP_POLL_MS 20
+/* An agent whose confluent is behind holds each request back for 10 s, and then has it answered. */
+#define LATE (9 * USEC_PER_SEC)
 
 struct source {
 	char *name, *socket;
 	struct all_link link;
 	bool offline;
+	bool late;     /* its last answer was */
 	bool lost;     /* it is not asked again */
 	bool reported; /* an error in one of its answers was printed */
 };
@@ -98,6 +100,14 @@ static void source_lose(const struct discovery *d, struct source *s, const char 
 	all_link_close(&s->link);
 }
 
+/* A member that is always late would delay the command for each device. */
+static void source_note_wait(const struct discovery *d, struct source *s, usec_t waited)
+{
+	if (waited >= LATE && s->late)
+		source_lose(d, s, "it answers too slowly (see collective status)");
+	s->late = waited >= LATE;
+}
+
 /* Returns the answers by member. */
 static json *sources_ask(struct discovery *d, const json *request)
 {
@@ -119,8 +129,9 @@ static json *sources_ask(struct discovery *d, const json *request)
 			source_lose(d, s, err.text);
 	}
 	for (size_t i = 0; i < d->n; i++) {
+		usec_t began = client_now();
 		/* If one member has used up the time, the answers of the others still have to be read. */
-		usec_t timeout = usec_max(deadline - client_now(), USEC_PER_SEC);
+		usec_t timeout = usec_max(deadline - began, USEC_PER_SEC);
 		CLEANUP(json_freep) json *answer = NULL;
 		struct source *s = &d->sources[i];
 
@@ -132,6 +143,8 @@ static json *sources_ask(struct discovery *d, const json *request)
 			source_lose(d, s, answer_text(all_error(answer), "error"));
 		else
 			json_set(answers, s->name, TAKE(answer));
+		if (!slow)
+			source_note_wait(d, s, client_now() - began);
 	}
 	return answers;
 }
@@ -303,9 +316,10 @@ static json *candidates_expand(struct peer *agent, const char *noderange)
 	json *nodes = peer_ask(agent, retrieval_new(path), CLIENT_ANSWER_TIMEOUT);
 	json *candidates = json_new_array();
 	struct noderange_names names;
-	const json *frame;
 
 	if (!all_error(nodes)) {
+		const json *frame;
+
 		json_foreach (frame, nodes) {
 			const char *href = answer_text(json_get(frame, "item"), "href");
 			CLEANUP(freep) char *name = xstrndup(href, strcspn(href, "/"));
@@ -466,8 +480,8 @@ static json *discovery_assign(struct discovery *d, const json *request, const ch
 
 	if (name_object_check(node, "node", &err) < 0)
 		return all_new_error(ALL_BAD_REQUEST, err.text);
-	while (sem_wait(&d->assignments) < 0 && errno == EINTR)
-		continue;
+	/* This process has no signal handler that could interrupt the wait. */
+	sem_wait(&d->assignments);
 	answer = assign(d, request, node);
 	sem_post(&d->assignments);
 	return answer;

@@ -30,6 +30,7 @@ SECTIONS = (
     Section("hardware", 90, "--nodes 30 --requests 20 --rounds 1"),
     Section("members", 600, "--seconds 1 3 5"),
     Section("following", 560, "--nodes 48 --own-runs 0", needs_confluent=True),
+    Section("discovery", 600, "--devices 100 --rounds 1", needs_confluent=True),
     Section("disturbances", 2100, "--nodes 48 --only agent cut:3 firmware:3", needs_confluent=True),
     Section("installing", 1500, "--nodes 30 --only agent", needs_confluent=True),
 )

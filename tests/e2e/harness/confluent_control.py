@@ -87,6 +87,17 @@ class Control:
     def disconnect(self):
         self.inside("disconnect")
 
+    def see(self, devices):
+        def settle():
+            wait_until(lambda: not self.inside("is_detecting"), self.timeout, "confluent to examine the devices")
+        settle()
+        self.inside("forget_devices")
+        pairs = list(devices.items())
+        # The debug socket takes only short lines.
+        for start in range(0, len(pairs), 10):
+            self.inside("detect", pairs[start:start + 10])
+        settle()
+
     def write(self, function, *args):
         number = self.inside("begin_write", function, *args)
         return wait_until(lambda: self.inside("end_of_write", number), self.timeout, f"the answer to {function}")[0]

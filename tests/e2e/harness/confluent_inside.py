@@ -12,6 +12,7 @@ import sys
 from confluent import consoleserver, log, noderange
 from confluent.collective import manager
 from confluent.config import configmanager
+from confluent.discovery import core as discovery
 from confluent.discovery.protocols import pxe
 
 ASYNCIO = inspect.iscoroutinefunction(configmanager.exec_on_leader)
@@ -90,6 +91,21 @@ def disconnect():
     fd = stream[1].get_extra_info("socket").fileno() if ASYNCIO else stream.fileno()
     with socket.fromfd(fd, socket.AF_INET, socket.SOCK_STREAM) as copy:
         copy.shutdown(socket.SHUT_RDWR)
+
+
+def is_detecting():
+    return bool(discovery.runningevals)
+
+
+def forget_devices():
+    for table in (discovery.known_info, discovery.unknown_info, discovery.known_uuids, discovery.known_nodes):
+        table.clear()
+
+
+def detect(devices):
+    """Reports each pair of MAC and UUID as a machine that has asked for a network boot."""
+    for mac, uuid in devices:
+        discovery.safe_detected({"hwaddr": mac, "uuid": uuid, "architecture": "uefi-x64", "services": ("pxe-client",)})
 
 
 def begin_write(function, *args):

@@ -18,6 +18,7 @@ import time
 import msgpack
 
 from .follower_database import CANDIDATES, MANAGER, Database, recorded, replaced
+from .follower_discovery import Discovery
 from .follower_link import LENGTH, Frames, Link, fingerprint, sized, spawn, tls_context
 from .standin import FIRMWARE, MEDIA, SUPPORT
 from .wire import TEXT
@@ -42,6 +43,7 @@ class Program:
         self.database = Database(key for frame in self.answers["attributes"] for key in frame)
         self.link = Link(self.database, self.recording, folder, leader_port)
         self.power = {}
+        self.discovery = Discovery(self.database)
 
     def greet(self, frames, greeting):
         self.link.idle.wait()
@@ -84,6 +86,10 @@ class Program:
             return []
         if parts == ["uuid"]:
             return [{"uuid": {"value": self.link.uuid}}]
+        if parts[0] in ("discovery", "networking") and parts[1:]:
+            time.sleep(self.discovery.delay)
+            with self.link.lock:
+                return self.discovery.answer(operation, parts, parameters)
         with self.link.lock:
             if parts == ["nodes"] or parts[0] == "noderange" and parts[2:] == ["nodes"]:
                 names = self.database.expand(parts[1]) if parts[1:] else sorted(self.database.nodes)
@@ -245,6 +251,21 @@ class Control:
                 "joins": link.joins, "failures": link.failures, "open_writes": len(link.open_writes),
                 "master_key": link.master_key, "uuid": link.uuid, "members": database.members,
                 "consoles": sorted(database.consoles), "power": self.program.power}
+
+    def see(self, devices):
+        """From now on it has discovered just these: {MAC: UUID}."""
+        with self.link.lock:
+            self.program.discovery.see(devices)
+
+    def set_answer(self, path, frames):
+        """For a path below discovery/ or networking/, until the next see()."""
+        self.program.discovery.fixed[path] = frames
+
+    def delay_discovery(self, seconds):
+        self.program.discovery.delay = seconds
+
+    def count_discovery_requests(self):
+        return self.program.discovery.requests
 
     def hold_load(self, held):
         (self.link.may_load.clear if held else self.link.may_load.set)()
