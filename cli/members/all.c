@@ -144,7 +144,6 @@ static void server_reap(struct server *s, bool all)
 {
 	struct connection *c, *next;
 
-	/* cppcheck-suppress nullPointer ; the macro uses only the type of the pointer */
 	list_foreach_safe (c, next, &s->connections, link) {
 		if (all)
 			pthread_join(c->thread, NULL);
@@ -157,6 +156,7 @@ static void server_reap(struct server *s, bool all)
 
 static void server_accept(struct server *s)
 {
+	/* cppcheck-suppress nullPointer ; accept4() takes NULL for an address that is not wanted */
 	int fd = accept4(s->listener, NULL, NULL, SOCK_CLOEXEC);
 	struct connection *c;
 	int rc;

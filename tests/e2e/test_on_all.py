@@ -164,6 +164,8 @@ def test_errors_of_members_are_printed_once(stand_ins, failing, status):
     ("manager=mgt2 managercandidates=mgt1", "123", "mgt2"),
     ("manager=mgt3 managercandidates=mgt[2:3]", "12", "mgt2"),
     ("managercandidates=~mgt[23]", "13", "mgt3"),
+    ("managercandidates=mgt[1:3] preferredmanager=mgt2", "123", "mgt2"),
+    ("managercandidates=mgt[1:3] preferredmanager=mgt3", "123", "mgt3"),
     ("", "2", "mgt2")])
 def test_one_member_assigns(site, attributes, seen_by, chosen):
     number = next(fresh)
