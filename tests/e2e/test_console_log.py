@@ -179,6 +179,21 @@ def test_a_damaged_file_costs_only_its_own_lines(members, kind):
         assert re.fullmatch(r"Warning: mgt2: .*/n1(\.cbl)?\.2\b.*\n", answer.err)
 
 
+@pytest.mark.parametrize("suffix", [".2.gz", ".2023-11-14.xz", ".2023-11-14.1.zst", "-20231114.gz"])
+def test_a_compressed_log_is_named_if_its_lines_are_wanted(members, suffix):
+    mgt1, mgt2, _ = members
+    for path in write(mgt2, [(0, b"old\n")], suffix):
+        os.utime(path, (T0, T0))
+    write(mgt2, [(10, b"new\n")] * 9)
+    for args in ((), ("-n", "10")):
+        answer = ask(mgt1, *args)
+        assert (answer.rc, texts(answer)) == (1, ["new"] * 9)
+        assert re.fullmatch(f"Warning: mgt2: .*/n1{suffix} is not read, because it is compressed.*\n", answer.err)
+    assert log(mgt1, "--since", f"@{T0 + 1}") == ["new"] * 9
+    assert log(mgt1, "-n", "1") == ["new"]
+    assert log(mgt1, node="n10") == []
+
+
 @pytest.mark.needs("root")
 def test_confluents_user_gets_no_file_of_root(members):
     mgt1 = members[0]

@@ -52,6 +52,7 @@ struct log {
 	int64_t first;	 /* the time of its first record, else `modified` */
 	int64_t modified;
 	int64_t index_size, text_size;
+	bool compressed;
 };
 
 struct logs {
@@ -272,8 +273,13 @@ static int reader_open_log(struct reader *r, struct log *log, struct err *err)
 	struct stat index = {0}, text = {0};
 	struct record record;
 	int64_t position = 0;
-	int rc = reader_open_file(r, INDEX, log->suffix, &r->index, &index, err);
+	int rc;
 
+	if (log->compressed)
+		return err_set(err, -ENOTSUP,
+			"%s/%s%s is not read, because it is compressed: unpack it and its index",
+			r->path, r->query->node, log->suffix);
+	rc = reader_open_file(r, INDEX, log->suffix, &r->index, &index, err);
 	if (rc == 0)
 		rc = reader_open_file(r, "", log->suffix, &r->text, &text, err);
 	if (rc < 0)
@@ -290,16 +296,24 @@ static int reader_open_log(struct reader *r, struct log *log, struct err *err)
 
 /* ---- the list of logs ---- */
 
-/* False: rotation makes no such suffix. */
+/* False: neither confluent nor logrotate makes such a suffix. */
 static bool log_parse_suffix(struct log *log, const char *suffix)
 {
-	const char *rest = suffix;
+	static const char *const compressed[] = {".gz", ".bz2", ".xz", ".zst", ".lz4", ".Z", NULL};
+	CLEANUP(freep) char *plain = xstrdup(suffix);
+	char *extension = strrchr(plain, '.');
+	const char *rest = plain;
 
 	if (strlen(suffix) >= sizeof(log->suffix))
 		return false;
-	if (fnmatch(".[0-9][0-9][0-9][0-9]-[0-9][0-9]-[0-9][0-9]*", suffix, 0) == 0)
-		rest += 1 + strspn(suffix + 1, "0123456789-_");
-	log->date_len = (size_t)(rest - suffix);
+	if (extension && text_is_among(extension, compressed)) {
+		log->compressed = true;
+		*extension = '\0';
+	}
+	if (fnmatch(".[0-9][0-9][0-9][0-9]-[0-9][0-9]-[0-9][0-9]*", plain, 0) == 0 ||
+		fnmatch("-2[0-9][0-9][0-9][01][0-9][0-3][0-9]", plain, 0) == 0)
+		rest += 1 + strspn(plain + 1, "0123456789-_");
+	log->date_len = (size_t)(rest - plain);
 	snprintf(log->suffix, sizeof(log->suffix), "%s", suffix);
 	return !*rest || (*rest == '.' && num_i64_range(rest + 1, 1, INT32_MAX, &log->number) == 0);
 }
