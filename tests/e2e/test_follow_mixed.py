@@ -53,6 +53,22 @@ def test_a_member_that_feeds_works_beside_one_that_is_followed(following, old):
     assert "error" not in agent.text
 
 
+def test_a_fed_manager_drives_the_outlets_and_bays_of_its_nodes(following):
+    for name in ("mgt2", "mgt3"):
+        agent = following.agent(name, start=False, name=name)
+        agent.config["hardware"] = {"socket": os.path.join(agent.home, "hardware.sock")}
+        following.fed.append(StandIn(agent.config["hardware"]["socket"]))
+        following.join(agent.start())
+    following.settled(following.agents)
+    following.run("nodedefine box collective.manager=mgt3")
+    following.run("nodedefine n2 collective.manager=mgt2 power.pdu=box enclosure.manager=box enclosure.bay=1")
+    program = following.fed[0]
+    wait_until(lambda: set(program.nodes()) == {"n2", "box"}, DEADLINE, "the program to be fed")
+    for path in ("/nodes/n2/power/inlets/all", "/nodes/n2/power/reseat"):
+        following.servers[0].agent.request("retrieve", path)
+        assert path in str(program.asked())
+
+
 @pytest.mark.takes(5)
 def test_a_confluent_with_an_unknown_protocol_is_reported_and_can_be_fed(following):
     server = following.server("mgt2")

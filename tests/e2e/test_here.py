@@ -91,6 +91,9 @@ def test_outlets_and_bays_need_no_manager_of_the_node(worlds):
         assert not site.stored("pdu1", "pubkeys.tls_hardwaremanager")
         answer = mgt2.tool("nodepower", "sw1", "pdu_off")
         assert (answer.out, pdu.state) == ("sw1: default: off\n", "off"), answer
+        wait_until(lambda: '"site"' in getattr(site.etcd.get(site.key("status/mgt2")), "value", ""), DEADLINE,
+                   "mgt2 to share that its confluent follows")
+        site.serving()
         mgt2.agent.kill()
         answer = mgt1.tool("nodepower", "sw2", "pdu_on")
         assert (answer.out, pdu.state) == ("sw2: default: on\n", "on"), answer

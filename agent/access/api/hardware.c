@@ -487,6 +487,13 @@ static bool hardware_is_active(const struct api_hardware *server, const char *me
 	return text_eq(member, server->name) || (*member && server->is_active(member, server->arg));
 }
 
+/* A program that is fed has only its member's nodes and their devices. */
+static bool hardware_may_be_fed(const struct api_hardware *server, const char *member)
+{
+	return !text_eq(member, server->name) && hardware_is_active(server, member) &&
+	       !server->is_followed(member, server->arg);
+}
+
 /* For what any confluent can do. An active manager is preferred, since it may be the only one on the node's network. */
 static const char *hardware_any_member(const struct api_hardware *server, const char *manager)
 {
@@ -514,11 +521,15 @@ static const char *hardware_member_of_devices(const struct api_hardware *server,
 	const char *chosen = "";
 	uint32_t device;
 
+	if (hardware_may_be_fed(server, manager))
+		return manager;
 	bitset_foreach (device, devices) {
 		const char *member = hardware_member_by_method(server, db, device);
 
 		/* The node's manager borrows a device that has none. */
 		if (!*db_managed_text(db, device) && hardware_is_active(server, manager))
+			return manager;
+		if (hardware_may_be_fed(server, member) && hardware_is_active(server, manager))
 			return manager;
 		if (*member && !hardware_is_active(server, chosen))
 			chosen = member;

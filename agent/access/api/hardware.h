@@ -46,6 +46,8 @@ struct api_hardware {
 	void (*serve)(struct api_hardware_request *request, void *arg);
 	/* True: the member is known to be active. */
 	bool (*is_active)(const char *member, void *arg);
+	/* True: the confluent of that other member is known to follow its agent. */
+	bool (*is_followed)(const char *member, void *arg);
 	void *arg;
 	const char *name; /* of this member */
 	bool follows;	  /* its program is a confluent that follows the agent, and has all nodes */

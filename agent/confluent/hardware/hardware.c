@@ -2,11 +2,13 @@
 #include "hardware/hardware.h"
 
 #include <stdio.h>
+#include <string.h>
 
 #include "api/database.h"
 #include "base/mem.h"
 #include "base/text.h"
 #include "conf/conf.h"
+#include "copy/replica.h"
 #include "core/roster.h"
 #include "guard/client.h"
 #include "hardware/feed.h"
@@ -18,6 +20,7 @@
 #include "io/loop.h"
 #include "member/member.h"
 #include "model/db.h"
+#include "model/keys.h"
 #include "trust/keyset.h"
 #include "trust/seal.h"
 
@@ -74,6 +77,17 @@ static bool hardware_on_is_active(const char *name, void *arg)
 	const struct roster_member *member = roster_find(member_roster(self), name);
 
 	return member_quorum(self) && member && member->is_active;
+}
+
+/* Only such a member shares "site" (status/share.h). Parsing the value for each node of a request would take too long. */
+static bool hardware_on_is_followed(const char *name, void *arg)
+{
+	static const char field[] = "\"site\":";
+	const struct hardware *hardware = arg;
+	CLEANUP(freep) char *key = xasprintf(KEY_STATUS "%s", name);
+	const struct store_kv *kv = replica_get(member_replica(hardware->config.member), key);
+
+	return kv && kv->value_len && memmem(kv->value, kv->value_len, field, strlen(field));
 }
 
 static bool hardware_has_console(const struct hardware *hardware, const char *node)
@@ -360,6 +374,7 @@ struct hardware *hardware_new(const struct hardware_config *config)
 		.manager = hardware_on_manager,
 		.quorum = hardware_on_quorum,
 		.is_active = hardware_on_is_active,
+		.is_followed = hardware_on_is_followed,
 		.borrow = hardware_on_borrow,
 		.arg = hardware,
 	};

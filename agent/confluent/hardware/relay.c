@@ -617,6 +617,13 @@ static bool relay_is_active(const char *member, void *arg)
 	return relay->config.is_active(member, relay->config.arg);
 }
 
+static bool relay_is_followed(const char *member, void *arg)
+{
+	const struct relay *relay = arg;
+
+	return relay->config.is_followed(member, relay->config.arg);
+}
+
 struct relay *relay_new(const struct relay_config *config)
 {
 	struct relay *relay = xcalloc(1, sizeof(*relay));
@@ -627,6 +634,7 @@ struct relay *relay_new(const struct relay_config *config)
 	list_init(&relay->lines);
 	relay->api = (struct api_hardware){.serve = relay_serve,
 		.is_active = relay_is_active,
+		.is_followed = relay_is_followed,
 		.arg = relay,
 		.name = config->backend.name,
 		.follows = config->follows};

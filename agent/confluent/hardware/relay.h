@@ -32,6 +32,7 @@ struct relay_config {
 	bool (*quorum)(void *arg);
 	/* See struct api_hardware. */
 	bool (*is_active)(const char *member, void *arg);
+	bool (*is_followed)(const char *member, void *arg);
 	/* See struct supply. A client keeps what it has borrowed until its next request, or until its connection ends. */
 	void (*borrow)(const json *nodes, void *arg);
 	void *arg;

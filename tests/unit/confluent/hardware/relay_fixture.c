@@ -31,11 +31,17 @@ static bool on_is_active(const char *member, void *arg UNUSED)
 	return !text_eq(member, "offline");
 }
 
+static bool on_is_followed(const char *member, void *arg UNUSED)
+{
+	return text_eq(member, "mgt2");
+}
+
 static void set_up(bool follows)
 {
 	struct relay_config config = {.follows = follows,
 		.manager = on_manager,
 		.is_active = on_is_active,
+		.is_followed = on_is_followed,
 		.patience = 2 * USEC_PER_SEC};
 	struct channel_config channel = {
 		.name = "mgt1", .version = "0", .collective = "c", .ops = {.find = on_find}};

@@ -439,7 +439,7 @@ START_TEST(a_confluent_without_a_leader_does_not_blame_the_quorum)
 }
 END_TEST
 
-/* For n4. mgt1 manages n1, mgt2 manages n3, and n5 has no manager. */
+/* For n4. mgt1 manages n1, fed2 manages n2, mgt2 manages n3, and n5 has no manager. */
 static const struct {
 	const char *manager, *attribute, *value, *path, *member;
 } routes[] = {
@@ -447,6 +447,11 @@ static const struct {
 	{"mgt2", "power.pdu", "n1", "power/inlets/default", "mgt1"},
 	{"offline", "power.a.pdu", "n3", "power/inlets/inlet_a", "mgt2"},
 	{"offline", "power.a.pdu", "n3", "power/inlets/inlet_b", "mgt1"},
+	{"fed1", "power.pdu", "n2", "power/inlets/all", "fed1"},
+	{"fed1", "enclosure.manager", "n2", "power/reseat", "fed1"},
+	{"fed1", "power.pdu", "n3", "power/inlets/all", "fed1"},
+	{"mgt1", "power.pdu", "n2", "power/inlets/all", "mgt1"},
+	{"mgt1", "power.pdu", "n3", "power/inlets/all", "mgt2"},
 	{"mgt2", "power.pdu", "n5", "power/inlets/all", "mgt2"},
 	{"offline", "power.pdu", "n1", "power/state", "offline"},
 	{"offline", "enclosure.manager", "n3", "power/reseat", "mgt2"},
@@ -467,6 +472,7 @@ START_TEST(only_what_needs_the_nodes_manager_depends_on_it)
 		"{\"errorcode\":503,\"error\":\"Collective member %s is", routes[_i].member);
 
 	fake_put("nodes/n4/collective.manager", routes[_i].manager);
+	fake_put("nodes/n2/collective.manager", "fed2");
 	fake_put("nodes/n4/enclosure.bay", "1");
 	fake_put(key, routes[_i].value);
 	client_send(&rig.client, request);
