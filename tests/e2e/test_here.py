@@ -195,6 +195,13 @@ def test_all_else_is_refused(fed, operation, path):
     assert frame["errorcode"] == 403 and "--here only drives" in frame["error"]
 
 
+def test_no_node_gets_another_manager(fed):
+    rebalance = ("-s", socket_here(fed), "rebalance")
+    answer = fed.collective("on", "--here", fed.command, *rebalance)
+    assert answer.rc and "--here only drives" in answer.err, answer
+    assert fed.collective("on", "--here", fed.command, *rebalance, "--dry-run").rc == 0
+
+
 @pytest.mark.needs("root")
 def test_it_is_for_root(fed):
     def ask():

@@ -333,8 +333,10 @@ static bool conn_is_allowed_here(const struct api_conn *conn, const struct envel
 {
 	const struct api_handlers *handlers = &conn->server->handlers;
 
+	/* Readers may ask for a dry run of a rebalance. A real one is audited, and would change attributes. */
 	if (e->kind == ENVELOPE_COLLECTIVE)
-		return handlers->readable && handlers->readable(e->operation);
+		return handlers->readable && handlers->readable(e->operation) &&
+		       !(handlers->audited && handlers->audited(e->operation, e->body, false));
 	return text_eq(e->operation, "retrieve") ||
 	       api_hardware_is_possible_here(e->operation, e->path);
 }
