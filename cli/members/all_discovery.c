@@ -35,6 +35,7 @@
 struct source {
 	char *name, *socket;
 	struct all_link link;
+	struct all_index *devices; /* in its last complete listing, or NULL */
 	bool offline;
 	bool late;     /* its last answer was */
 	bool lost;     /* it is not asked again */
@@ -57,6 +58,7 @@ struct discovery {
 	struct source *sources;
 	size_t n;
 	struct snapshot snapshot;
+	usec_t devices_expire; /* those of the sources */
 	bool failed;
 };
 
@@ -108,8 +110,13 @@ static void source_note_wait(const struct discovery *d, struct source *s, usec_t
 	s->late = waited >= LATE;
 }
 
-/* Returns the answers by member. */
-static json *sources_ask(struct discovery *d, const json *request)
+static bool source_is_asked(const struct source *s, const char *device)
+{
+	return !s->lost && (!device || all_index_has(s->devices, device));
+}
+
+/* Returns the answers by member. Unless device is NULL, members that are known to lack it are left out. */
+static json *sources_ask(struct discovery *d, const json *request, const char *device)
 {
 	/* For neighbors, confluent queries the switches before it answers. */
 	bool slow = strstr(answer_text(request, "path"), "/neighbors/");
@@ -120,7 +127,7 @@ static json *sources_ask(struct discovery *d, const json *request)
 	for (size_t i = 0; i < d->n; i++) {
 		struct source *s = &d->sources[i];
 
-		if (s->lost)
+		if (!source_is_asked(s, device))
 			continue;
 		if (s->offline)
 			source_lose(d, s, "it is offline");
@@ -135,7 +142,7 @@ static json *sources_ask(struct discovery *d, const json *request)
 		CLEANUP(json_freep) json *answer = NULL;
 		struct source *s = &d->sources[i];
 
-		if (s->lost)
+		if (!source_is_asked(s, device))
 			continue;
 		if (all_link_answer(&s->link, timeout, &answer, &err) < 0)
 			source_lose(d, s, err.text);
@@ -172,13 +179,13 @@ static void sources_report(struct discovery *d, const json *answers)
 
 static json *sources_merge(struct discovery *d, const json *request)
 {
-	CLEANUP(json_freep) json *answers = sources_ask(d, request);
+	CLEANUP(json_freep) json *answers = sources_ask(d, request, NULL);
 
 	sources_report(d, answers);
 	return all_merge(answers, strstr(answer_text(request, "path"), "/alldata"));
 }
 
-/* ---- reading; the caller holds the lock ---- */
+/* ---- reading and deleting; the caller holds the lock ---- */
 
 static void snapshot_drop(struct snapshot *snapshot)
 {
@@ -190,7 +197,7 @@ static void snapshot_drop(struct snapshot *snapshot)
 static void snapshot_load(struct discovery *d)
 {
 	CLEANUP(json_freep) json *request = retrieval_new("/discovery/alldata");
-	CLEANUP(json_freep) json *answers = sources_ask(d, request);
+	CLEANUP(json_freep) json *answers = sources_ask(d, request, NULL);
 	size_t expected = d->snapshot.expected;
 	const json *answer;
 
@@ -239,12 +246,46 @@ static json *devices_without(struct discovery *d, json *listing, const char *sta
 	return rest;
 }
 
+/* Each member that is not lost has an answer. Nothing counts if one of them is an error. */
+static void devices_remember(struct discovery *d, const json *answers)
+{
+	for (size_t i = 0; i < d->n; i++) {
+		struct source *s = &d->sources[i];
+		const json *listing = json_get(answers, s->name);
+
+		if (all_error(listing))
+			return;
+		all_index_free(s->devices);
+		s->devices = listing ? all_index_new(listing) : NULL;
+	}
+	d->devices_expire = client_now() + SNAPSHOT_AGE;
+}
+
+/* nodediscover clear lists the devices, and then deletes them one by one. name: with a slash. */
+static json *devices_delete(struct discovery *d, const json *request, const char *name)
+{
+	CLEANUP(freep) char *device = xstrndup(name, strcspn(name, "/"));
+	CLEANUP(json_freep) json *answers = NULL;
+
+	if (client_now() < d->devices_expire)
+		answers = sources_ask(d, request, device);
+	if (!json_first(answers))
+		return sources_merge(d, request);
+	sources_report(d, answers);
+	return all_merge(answers, false);
+}
+
 /* A device that one member has assigned stays unidentified on the others. The furthest state counts. */
 static json *devices_list(struct discovery *d, const json *request, const char *path)
 {
 	bool unidentified = strstr(path, "/by-state/unidentified/");
-	json *listing = sources_merge(d, request);
+	CLEANUP(json_freep) json *answers = sources_ask(d, request, NULL);
+	json *listing = all_merge(answers, false);
 
+	sources_report(d, answers);
+	/* A member may have a device that does not match a filter there. */
+	if (text_eq(path, "/discovery/by-mac/") && json_count(listing) >= SNAPSHOT_MIN)
+		devices_remember(d, answers);
 	if (unidentified)
 		listing = devices_without(d, listing, "identified");
 	if (unidentified || strstr(path, "/by-state/identified/"))
@@ -260,6 +301,7 @@ static json *discovery_read(struct discovery *d, const json *request, const char
 	const char *device = text_after(path, "/discovery/by-mac/");
 	json *answer = NULL;
 
+	d->devices_expire = 0;
 	if (text_starts(path, "/discovery/") && text_eq(strstr(path, "/by-mac/"), "/by-mac/"))
 		return devices_list(d, request, path);
 	if (device)
@@ -436,7 +478,7 @@ static json *assign_find(struct discovery *d, const json *request)
 	json *sightings;
 
 	pthread_mutex_lock(&d->lock);
-	sightings = sources_ask(d, retrieval);
+	sightings = sources_ask(d, retrieval, NULL);
 	sources_report(d, sightings);
 	pthread_mutex_unlock(&d->lock);
 	return sightings;
@@ -521,8 +563,12 @@ json *discovery_answer(struct discovery *d, const json *request)
 	if (text_eq(operation, "retrieve")) {
 		answer = discovery_read(d, request, path);
 	} else {
+		const char *device = text_after(path, "/discovery/by-mac/");
+
 		snapshot_drop(&d->snapshot);
-		if (text_eq(operation, "delete") || (sets && text_is_among(path, for_all)))
+		if (text_eq(operation, "delete") && device)
+			answer = devices_delete(d, request, device);
+		else if (text_eq(operation, "delete") || (sets && text_is_among(path, for_all)))
 			answer = sources_merge(d, request);
 	}
 	pthread_mutex_unlock(&d->lock);
@@ -586,6 +632,7 @@ void discovery_free(struct discovery *d)
 {
 	for (size_t i = 0; i < d->n; i++) {
 		all_link_close(&d->sources[i].link);
+		all_index_free(d->sources[i].devices);
 		free(d->sources[i].name);
 		free(d->sources[i].socket);
 	}

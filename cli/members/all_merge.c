@@ -309,21 +309,56 @@ static json *merge_listings(const struct entries *answers)
 	return merged;
 }
 
+struct all_index {
+	json *listing;
+	struct entries items;
+};
+
+static int compare_bytes(const void *a, const void *b)
+{
+	const struct entry *x = a, *y = b;
+
+	return strcmp(x->key, y->key);
+}
+
+struct all_index *all_index_new(const json *listing)
+{
+	struct all_index *index = xcalloc(1, sizeof(*index));
+
+	index->listing = json_clone(listing);
+	items_add(&index->items, index->listing);
+	entries_sort(&index->items, compare_bytes);
+	return index;
+}
+
+void all_index_free(struct all_index *index)
+{
+	if (!index)
+		return;
+	entries_done(&index->items);
+	json_free(index->listing);
+	free(index);
+}
+
+bool all_index_has(const struct all_index *index, const char *name)
+{
+	const struct entry item = {.key = name};
+
+	return index->items.n &&
+	       bsearch(&item, index->items.at, index->items.n, sizeof(item), compare_bytes);
+}
+
 json *all_subtract(const json *listing, const json *other)
 {
-	CLEANUP(entries_done) struct entries items = {0};
+	struct all_index *index = all_index_new(other);
 	json *rest = json_new_array();
 	const json *frame;
 
-	items_add(&items, other);
-	entries_sort(&items, compare_keys);
 	json_foreach (frame, listing) {
-		const struct entry item = {.key = item_name(frame)};
-
-		if (!item.key || !items.n ||
-			!bsearch(&item, items.at, items.n, sizeof(item), compare_keys))
+		if (!item_name(frame) || !all_index_has(index, item_name(frame)))
 			json_add(rest, json_clone(frame));
 	}
+	all_index_free(index);
 	return rest;
 }
 

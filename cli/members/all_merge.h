@@ -14,6 +14,8 @@
 
 #include "wire/json.h"
 
+struct all_index;
+
 enum { ALL_BAD_REQUEST = 400, ALL_NOT_FOUND = 404, ALL_UNSUPPORTED = 501, ALL_UNAVAILABLE = 503 };
 
 /* Returns the frame that has the error of an answer, or NULL. */
@@ -25,6 +27,10 @@ json *all_new_error(int code, const char *text);
 json *all_merge(const json *answers, bool tables);
 /* Returns the entries of a listing that the other listing lacks. */
 json *all_subtract(const json *listing, const json *other);
+/* The names in a listing, for searching. They are copied. */
+struct all_index *all_index_new(const json *listing);
+void all_index_free(struct all_index *index); /* index may be NULL */
+bool all_index_has(const struct all_index *index, const char *name);
 /* Convert between an answer and one object that has all its fields. */
 json *all_join(const json *answer);
 json *all_split(const json *record);

@@ -120,6 +120,29 @@ def test_clear_and_rescan_go_to_all(site):
                 agent.process.wait_for_line(f"update {path}", DEADLINE)
 
 
+@pytest.mark.stand_in
+def test_a_long_clear_spares_members_that_lack_a_device(stand_ins):
+    see(stand_ins, range(20), [1, 2], [])
+    with on_all(stand_ins) as session:
+        for number in listed(session):
+            path = LIST + mac(number) if number == 2 else device(number)
+            assert session.ask("delete", path) == [{"deleted": mac(number)}]
+        assert listed(session) == []
+    assert stand_ins.servers[2].control("count_discovery_requests") < 2 + 20, "two listings, and each device"
+
+
+@pytest.mark.stand_in
+def test_a_clear_with_a_filter_reaches_a_member_that_did_not_list_the_device(stand_ins):
+    path = "discovery/by-type/pxe-client/by-mac"
+    see(stand_ins, range(20), [], [])
+    with on_all(stand_ins) as session:
+        listed(session)
+        see(stand_ins, range(20), [1], [])
+        stand_ins.servers[1].control("set_answer", path, [])
+        session.ask("delete", device(listed(session, "/" + path)[1]))
+    assert listed(stand_ins.servers[1]) == []
+
+
 def ports(*counts):
     return [{"ports": [{"switch": f"sw{count}", "port": "1", "macsonport": count} for count in counts]}]
 
