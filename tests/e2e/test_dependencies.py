@@ -254,7 +254,10 @@ def test_the_certificates_for_an_external_etcd_expire(site, tmp_path):
     """Those of the harness are valid for 10 and 30 days."""
     mgt1, _, clock = hurried_pair(site(tls="client"), tmp_path)
     clock.set_wall(9 * DAY)
-    assert "(etcd.certificate) expires on" in wait_finding(mgt1, "etcd_certificate", "mgt2")["text"]
+    wait_finding(mgt1, "etcd_certificate", "mgt2")
+    # The certificate of etcd's server expires on the same day.
+    wait_until(lambda: any("(etcd.certificate) expires on" in row["text"]
+                           for row in findings(mgt1, "etcd_certificate", "mgt2")), 30, "the member's certificate")
     clock.set_wall(31 * DAY)
     wait_until(lambda: any("(etcd.ca) has expired" in row["text"] for row in findings(mgt1)), 30, "the authority")
     clock.set_wall(0)
