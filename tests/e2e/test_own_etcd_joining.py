@@ -374,6 +374,7 @@ def test_a_collective_that_is_away_for_a_moment_keeps_the_server_with_its_databa
         mgt1.raw_show()  # the agent has read the request
         paused.cont()
         assert remedy in session.receive()["collective"].get("error", "")
+    site.settled([mgt1, mgt2])
     mgt2.run("nodedefine n1")
 
 
