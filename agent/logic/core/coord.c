@@ -419,7 +419,7 @@ static void coord_why_not_write(const struct coord *c, usec_t now, struct coord_
 		ret->why_not = "Collective does not have quorum";
 		ret->no_quorum = true;
 	} else if (state != MEMBERSHIP_ACTIVE) {
-		ret->why_not = "This member is not registered at present";
+		ret->why_not = "This member is not currently registered";
 	}
 }
 

@@ -24,8 +24,8 @@ static int check_known(const struct departure_etcd *etcd, struct err *err)
 	if (etcd->known)
 		return 0;
 	return err_set(err, -EBUSY,
-		"the leader has not reported yet which servers keep the database: run the same "
-		"command again when collective show -v lists etcd members");
+		"the leader has not reported yet which servers host the database: try again when "
+		"collective show -v lists etcd members");
 }
 
 bool departure_breaks_quorum(const struct departure_etcd *etcd)
@@ -54,7 +54,7 @@ int departure_check_deletion(const struct departure_etcd *etcd, struct err *err)
 	if (!etcd->votes || etcd->replicas)
 		return 0;
 	return err_set(err, -EBUSY,
-		"%s alone keeps the database of this collective: collective show says why no other "
+		"only %s hosts the database of this collective: collective show says why no other "
 		"server has a replica; fix that first",
 		etcd->server);
 }
@@ -70,11 +70,11 @@ int departure_check_claim(const struct departure_etcd *etcd, const char *leaver,
 		return 0;
 	if (!leaver)
 		return err_set(err, -EBUSY,
-			"the collective needs the database that this server keeps, because another "
-			"server that keeps it has just gone offline: collective show names it");
+			"the collective needs the etcd voter on this server, because another voter "
+			"has just gone offline: collective show names it");
 	return err_set(err, -EBUSY,
-		"%s is leaving the collective at the same time, and the others need the database "
-		"that this server keeps; if %s stays after all, restart collectived there",
+		"%s is leaving the collective at the same time, and the others need the etcd voter "
+		"on this server; if %s stays after all, restart collectived there",
 		leaver, leaver);
 }
 
@@ -93,9 +93,9 @@ int departure_check_join(const struct departure *d, usec_t now, struct err *err)
 {
 	if (is_in_doubt(d, now))
 		return err_set(err, -EBUSY,
-			"the present collective of this server keeps losing its quorum, and may "
-			"still need it: collective show lists which servers are missing; fix that, "
-			"or switch them off, and join again");
+			"the current collective keeps losing its quorum, and may still need this "
+			"server: collective show lists which servers are missing; fix that, or "
+			"switch them off, and join again");
 	if (d->removed)
 		return check_removed(d, now, err);
 	if (!d->quorum)
@@ -108,12 +108,11 @@ int departure_check_join(const struct departure *d, usec_t now, struct err *err)
 		return -EBUSY;
 	if (d->etcd.voters > 1)
 		return err_set(err, -EBUSY,
-			"%s needs the database that this server keeps for their collective, "
-			"because another one that keeps it is off: collective show names it",
+			"%s needs the etcd voter on this server, because another voter is offline: "
+			"collective show names it",
 			d->other);
 	return err_set(err, -EBUSY,
-		"%s needs the database that this server keeps for their collective: to leave it, "
-		"stop collectived here, run 'collective delete %s' on %s, start collectived, and "
-		"join again",
+		"%s needs the database on this server: to leave the collective, stop collectived "
+		"here, run 'collective delete %s' on %s, start collectived, and join again",
 		d->other, d->etcd.server, d->other);
 }

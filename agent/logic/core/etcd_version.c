@@ -53,19 +53,18 @@ static int version_check_data(const char *version, unsigned data, bool old_log, 
 
 	if (own < data)
 		return err_set(err, -EPROTONOSUPPORT,
-			"etcd %s is too old for the data, which were written by etcd %u.%u: "
-			"install that version",
+			"etcd %s is too old for the data, which was written by etcd %u.%u: install "
+			"that version",
 			version, major, minor);
 	if (own > data + 1)
 		return err_set(err, -EPROTONOSUPPORT,
-			"etcd %s is too new for the data, which were written by etcd %u.%u: "
-			"install etcd %u.%u, and the next minor version only when all servers run "
-			"that",
+			"etcd %s is too new for the data, which was written by etcd %u.%u: install "
+			"etcd %u.%u, and the next minor version only after all servers run it",
 			version, major, minor, major, minor + 1);
 	if (old_log && etcd_version_is_older(ETCD_VERSION_NEW_LOG, version))
 		return err_set(err, -EPROTONOSUPPORT,
-			"etcd %s can't read the log entries of etcd 3.5 and earlier: etcd "
-			"%s has to run for some minutes first; install it again if it has stopped",
+			"etcd %s can't read the log entries of etcd 3.5 and earlier: etcd %s must "
+			"run for a few minutes first; reinstall it if it has stopped",
 			version, ETCD_VERSION_NEW_LOG);
 	return 0;
 }
@@ -77,15 +76,12 @@ static int version_check_running(
 
 	if (own < oldest || own + 1 < version_number(versions->newest))
 		return err_set(err, -EPROTONOSUPPORT,
-			"its etcd %s is too old for the collective's, which is %s: install that "
-			"version",
+			"its etcd %s is too old for the cluster version %s: install that version",
 			version, own < oldest ? versions->oldest : versions->newest);
 	if (oldest && own > oldest + 1)
 		return err_set(err, -EPROTONOSUPPORT,
-			"its etcd %s is too new for the collective's, which is %s: install etcd "
-			"%u.%u or %u.%u, or upgrade the other servers first, one minor version at "
-			"a "
-			"time",
+			"its etcd %s is too new for the cluster version %s: install etcd %u.%u or "
+			"%u.%u, or upgrade the other servers first, one minor version at a time",
 			version, versions->oldest, oldest / MINORS, oldest % MINORS,
 			oldest / MINORS, oldest % MINORS + 1);
 	return 0;

@@ -45,11 +45,10 @@ static const struct sm_state states[] = {
 		{{"the key was created, or is this member's already", LEADER_LEADER},
 			{"another member leads, or the lease is gone", LEADER_FOLLOWER},
 			{"the outcome is unknown", LEADER_CONFIRMING},
-			{"the key was created, but the lease is not valid any more",
-				LEADER_SUSPENDED},
+			{"the key was created, but the lease is no longer valid", LEADER_SUSPENDED},
 			{"the key was created, but this member has to resign", LEADER_RESIGNING}}},
 	[LEADER_LEADER] = {"leader", "this member leads, as long as its lease is valid",
-		{{"the lease is not valid any more", LEADER_SUSPENDED},
+		{{"the lease is no longer valid", LEADER_SUSPENDED},
 			{"the leader key or the lease is gone", LEADER_FOLLOWER},
 			{"the leader key was overwritten", LEADER_CONFIRMING},
 			{"it was asked to resign, or is no longer eligible to lead",
@@ -65,7 +64,7 @@ static const struct sm_state states[] = {
 		"this member reads from etcd whether the leader key is its own",
 		{{"the key is this member's", LEADER_LEADER},
 			{"the key is not this member's, or the lease is gone", LEADER_FOLLOWER},
-			{"the lease is not valid any more", LEADER_SUSPENDED},
+			{"the lease is no longer valid", LEADER_SUSPENDED},
 			{"it was asked to resign, or is no longer eligible to lead",
 				LEADER_RESIGNING}}},
 	[LEADER_RESIGNING] = {"resigning", "this member deletes the leader key",
@@ -209,20 +208,20 @@ static void leader_to_suspended(struct leader *l, usec_t now)
 {
 	attempt_unschedule(&l->pulse);
 	attempt_unschedule(&l->repair);
-	sm_move(&l->sm, LEADER_SUSPENDED, now, "the lease is not valid any more");
+	sm_move(&l->sm, LEADER_SUSPENDED, now, "the lease is no longer valid");
 }
 
 static const char *leader_why_resign(
 	const struct leader *l, usec_t now, const struct leader_view *v)
 {
 	if (l->stopping)
-		return "the agent ends";
+		return "the agent is stopping";
 	if (leader_is_on_hold(l, now, v))
 		return "it was asked to resign";
 	if (lease_is_changing(v->lease, now))
 		return "member.ttl has changed";
 	return v->may_lead ? "this member is not eligible to lead"
-			   : "this member is not registered any more";
+			   : "this member is no longer registered";
 }
 
 static void leader_to_resigning(struct leader *l, usec_t now, const struct leader_view *v)
@@ -288,12 +287,12 @@ static bool leader_step_waiting(struct leader *l, usec_t now, const struct leade
 	if (leader_view_key(v)->present || !leader_may_campaign(l, now, v)) {
 		leader_to_follower(l, now, v,
 			leader_view_key(v)->present ? "another member leads"
-						    : "not eligible to lead at present");
+						    : "currently not eligible to lead");
 		return true;
 	}
 	if (!attempt_due(&l->campaign, now))
 		return false;
-	sm_move(&l->sm, LEADER_CAMPAIGNING, now, "nobody leads");
+	sm_move(&l->sm, LEADER_CAMPAIGNING, now, "there is no leader");
 	return true;
 }
 
@@ -307,7 +306,7 @@ static bool leader_step_campaigning(struct leader *l, usec_t now, const struct l
 		return false;
 	leader_to_follower(l, now, v,
 		leader_view_key(v)->present ? "another member leads"
-					    : "not eligible to lead at present");
+					    : "currently not eligible to lead");
 	return true;
 }
 
@@ -359,7 +358,7 @@ static bool leader_step_confirming(struct leader *l, usec_t now, const struct le
 		if (l->fence)
 			leader_to_suspended(l, now);
 		else
-			leader_to_follower(l, now, v, "the lease is not valid any more");
+			leader_to_follower(l, now, v, "the lease is no longer valid");
 	} else {
 		if (l->confirmed && leader_view_was_created_at(v, l->fence) &&
 			!leader_view_is_ours(v))
@@ -453,7 +452,7 @@ void leader_read(struct leader *l, usec_t now, usec_t taken, const struct leader
 	else if (l->fence && leader_view_was_created_at(v, l->fence))
 		l->confirmed = true;
 	else
-		leader_to_follower(l, now, v, "a read shows that it does not lead");
+		leader_to_follower(l, now, v, "a read shows that this member is not the leader");
 }
 
 static bool leader_next_attempt(struct leader *l, usec_t now, uint64_t id, struct action *ret)
@@ -501,7 +500,7 @@ bool leader_next(
 
 static const char *leader_reply_text(const struct reply *reply)
 {
-	return reply->outcome == OUTCOME_REFUSED ? "the keys have changed meanwhile"
+	return reply->outcome == OUTCOME_REFUSED ? "the keys changed concurrently"
 						 : reply_text(reply);
 }
 
@@ -522,7 +521,7 @@ static void leader_on_campaign(
 	} else if (leader_view_key(v)->present || !leader_may_campaign(l, now, v)) {
 		leader_to_follower(l, now, v,
 			leader_view_key(v)->present ? "another member won"
-						    : "not eligible to lead at present");
+						    : "currently not eligible to lead");
 	} else {
 		attempt_schedule(&l->campaign, now);
 		sm_trouble(&l->sm, "campaign: %s", leader_reply_text(reply));

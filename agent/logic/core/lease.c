@@ -236,7 +236,7 @@ bool lease_step(struct lease *l, usec_t now)
 		l->former = 0;
 		l->next_until = 0;
 		sm_move(&l->sm, LEASE_SUSPENDED, now,
-			"no keepalive was answered within the validity of the last one%s%s",
+			"no keepalive was answered before the lease ran out%s%s",
 			*l->sm.trouble ? "; " : "", l->sm.trouble);
 		return true;
 	case LEASE_SUSPENDED:

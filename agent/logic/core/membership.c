@@ -23,31 +23,31 @@ static const struct sm_state states[] = {
 	[MEMBERSHIP_WAITING] = {"waiting", "this member has not read all of the registry yet",
 		{{"the registry has this member's record", MEMBERSHIP_REGISTERING},
 			{"the registry has no record with this member's key", MEMBERSHIP_REMOVED},
-			{"the agent ends", MEMBERSHIP_STOPPED}}},
+			{"the agent is stopping", MEMBERSHIP_STOPPED}}},
 	[MEMBERSHIP_REGISTERING] = {"registering",
 		"this member writes its active key, or waits until an earlier one expires",
 		{{"the active key is this member's", MEMBERSHIP_ACTIVE},
 			{"another agent is active under this name", MEMBERSHIP_REFUSED},
 			{"the record is gone, or has another key", MEMBERSHIP_REMOVED},
-			{"the agent ends", MEMBERSHIP_STOPPED}}},
+			{"the agent is stopping", MEMBERSHIP_STOPPED}}},
 	[MEMBERSHIP_ACTIVE] = {"active", "this member is registered and seen by the others",
 		{{"the active key or the lease is gone", MEMBERSHIP_REGISTERING},
 			{"another agent has taken over the registration", MEMBERSHIP_REFUSED},
 			{"the record is gone, or has another key", MEMBERSHIP_REMOVED},
-			{"the agent ends", MEMBERSHIP_STOPPED}}},
+			{"the agent is stopping", MEMBERSHIP_STOPPED}}},
 	[MEMBERSHIP_REFUSED] = {"refused",
 		"another agent is active under this name: this one writes nothing and does not "
 		"lead",
 		{{"the other agent's active key is gone", MEMBERSHIP_REGISTERING},
 			{"the record is gone, or has another key", MEMBERSHIP_REMOVED},
-			{"the agent ends", MEMBERSHIP_STOPPED}}},
+			{"the agent is stopping", MEMBERSHIP_STOPPED}}},
 	[MEMBERSHIP_REMOVED] = {"removed",
 		"this agent is not a member of the collective: it writes nothing and does not lead "
 		"until it is invited again",
 		{{"the record is back", MEMBERSHIP_REGISTERING},
-			{"the agent ends", MEMBERSHIP_STOPPED}}},
+			{"the agent is stopping", MEMBERSHIP_STOPPED}}},
 	[MEMBERSHIP_STOPPED] = {"stopped",
-		"the agent ends; the active key stays until its lease ends", {{0}}},
+		"the agent is stopping; the active key stays until its lease ends", {{0}}},
 };
 
 const struct sm_machine membership_machine = {
@@ -87,7 +87,7 @@ static const char *membership_why_removed(const struct roster_member *self)
 		return "the record of this member is gone from the registry: it was deleted, redo "
 		       "invitation process";
 	if (!self->valid)
-		return "the record of this member does not verify: redo invitation process";
+		return "the record of this member failed verification: redo invitation process";
 	if (!self->mine)
 		return "Invalid certificate, redo invitation process: the registry has another key "
 		       "for this name";
@@ -153,7 +153,7 @@ static bool membership_step_registering(
 
 	if (membership_was_copied(m, l, key)) {
 		lease_give_up(l, false, now, "another agent uses this lease");
-		membership_refuse(m, now, key, "it runs on a copy of this one's files");
+		membership_refuse(m, now, key, "it runs on a copy of this agent's files");
 		return true;
 	}
 	if (membership_is_blocked_by(m, l, key)) {
@@ -207,7 +207,7 @@ static bool membership_step_active(
 	}
 	if (membership_was_copied(m, l, key)) {
 		lease_give_up(l, false, now, "another agent uses this lease");
-		membership_refuse(m, now, key, "it runs on a copy of this one's files");
+		membership_refuse(m, now, key, "it runs on a copy of this agent's files");
 		return true;
 	}
 	if (l->id != m->registered_lease)
@@ -249,8 +249,8 @@ static void membership_leave(
 	/* a member that has run under its name was deleted, even if another one has the same key */
 	if (mine && m->sm.state == MEMBERSHIP_WAITING)
 		sm_move(&m->sm, MEMBERSHIP_REMOVED, now,
-			"this member joined as %s: set member.name in collective.conf to that and "
-			"restart collectived; if %s is another server with the same key, redo "
+			"this member joined as %s: set member.name in collective.conf to that name "
+			"and restart collectived; if %s is another server with the same key, redo "
 			"invitation process",
 			mine->name, mine->name);
 	else
@@ -296,7 +296,7 @@ void membership_stop(struct membership *m, usec_t now)
 		return;
 	membership_unblock(m);
 	attempt_unschedule(&m->registration);
-	sm_move(&m->sm, MEMBERSHIP_STOPPED, now, "the agent ends");
+	sm_move(&m->sm, MEMBERSHIP_STOPPED, now, "the agent is stopping");
 }
 
 bool membership_next(struct membership *m, usec_t now, uint64_t id, const struct roster *r,
@@ -347,7 +347,7 @@ bool membership_reply(struct membership *m, usec_t now, const struct reply *repl
 		lease_not_found(l, m->sent_lease, now);
 	if (m->sm.state == MEMBERSHIP_REGISTERING)
 		sm_trouble(&m->sm, "register: %s",
-			reply->outcome == OUTCOME_REFUSED ? "the registry has changed meanwhile"
+			reply->outcome == OUTCOME_REFUSED ? "the registry changed concurrently"
 							  : reply_text(reply));
 	return true;
 }

@@ -194,7 +194,7 @@ const char *server_state_text(enum server_state state)
 		[SERVER_UNKNOWN] = "is in an unknown state",
 		[SERVER_DOWN] = "is down",
 		[SERVER_FOREIGN] = "belongs to another cluster",
-		[SERVER_DIVERGED] = "has other data than the cluster",
+		[SERVER_DIVERGED] = "has diverged from the cluster",
 		[SERVER_CUT_OFF] = "has no leader",
 		[SERVER_NO_LEADER] = "has no leader",
 		[SERVER_BEHIND] = "is not in sync",

@@ -101,7 +101,7 @@ static uint32_t voters_connected(const struct stopping_etcd *etcd, uint32_t set,
 
 		if (others == set || !lost)
 			continue;
-		err_set(link, 0, "%s does not reach %s", etcd->at[i].name,
+		err_set(link, 0, "%s cannot reach %s", etcd->at[i].name,
 			etcd->at[__builtin_ctz(lost)].name);
 		with = voters_connected(etcd, set & ~lost, NULL);
 		without = voters_connected(etcd, others, NULL);
@@ -167,7 +167,7 @@ static struct tally stopping_count(const struct stopping_etcd *etcd)
 		[STOPPING_DOWN] = "is down",
 		[STOPPING_BEHIND] = "is not in sync",
 		[STOPPING_FOREIGN] = "belongs to another cluster",
-		[STOPPING_DIVERGED] = "has other data than the cluster",
+		[STOPPING_DIVERGED] = "has diverged from the cluster",
 		[STOPPING_NO_LEADER] = "has no leader",
 		[STOPPING_RESTARTS] = "is being restarted",
 		[STOPPING_OFFLINE] = "is offline",
@@ -266,7 +266,7 @@ static int refuse_for_client(
 	CLEANUP(freep) char *names = NULL;
 
 	if (!etcd->external || !unreached)
-		return err_set(err, -EBUSY, "%s does not reach %s", m->name, m->unreached);
+		return err_set(err, -EBUSY, "%s cannot reach %s", m->name, m->unreached);
 	for (size_t i = 0; i < etcd->n; i++) {
 		if (unreached >> i & 1)
 			stopping_add_name(&names, etcd->at[i].name);
@@ -348,8 +348,7 @@ static void check_moves(struct decision *d)
 				NODES(m->gets), m->name, m->error);
 		if (m->stops && m->gives && is_held(m) && !s->drains)
 			say(d, "hold_down",
-				"%s failed a short time ago, so its nodes would not be moved for "
-				"%s "
+				"%s failed recently, so its nodes would not be moved for %s "
 				"(failover.hold_down): wait, or run collective drain %s",
 				m->name, num_format_duration(m->held, shown), m->name);
 	}
@@ -368,7 +367,7 @@ static void check_moves(struct decision *d)
 			"lead",
 			NODES(moves));
 	else if (moves && s->leaderless)
-		say(d, "no_leader", "%zu %s would not be moved, because nobody leads",
+		say(d, "no_leader", "%zu %s would not be moved, because there is no leader",
 			NODES(moves));
 }
 
@@ -411,8 +410,8 @@ static void explain_effect(struct decision *d)
 
 	if (s->etcd.external && !stopping_has_voter(&s->etcd))
 		say(d, NULL,
-			"quorum would hold: by its names and addresses, the external etcd has no "
-			"voter there");
+			"quorum would hold: judging by names and addresses, the external etcd has "
+			"no voter there");
 	else
 		say(d, NULL, "quorum would hold with %u of %u voter%s", t.left, t.voters,
 			t.voters == 1 ? "" : "s");

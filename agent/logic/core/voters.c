@@ -259,7 +259,8 @@ static bool PRINTF_LIKE(2, 3) voters_wait_for(struct voters_picture *p, const ch
 	return false;
 }
 
-/* What an administrator can do about an etcd that does not answer. */
+/* What an administrator can do about an etcd that does not answer. Whether an offline member should be deleted is left
+ * to the finding `offline`, which knows if its absence is planned. */
 static const char *voters_remedy(const struct voters_picture *p, const struct voters_member *m)
 {
 	const struct voters_host *host = voters_host_of(p, m);
@@ -267,14 +268,14 @@ static const char *voters_remedy(const struct voters_picture *p, const struct vo
 	if (!host || m->answers)
 		return "";
 	return host->active ? ". See its log there"
-			    : ". If that server is lost for good, `collective delete` it";
+			    : ". That server is offline: see `collective status`";
 }
 
 /* A change of the etcd on `name` has to wait for another one. */
 static bool voters_wait_for_other(struct voters_picture *p, const struct voters_member *other,
 	const char *name, const char *change)
 {
-	return voters_wait_for(p, "waits for etcd on %s before etcd on %s %s%s",
+	return voters_wait_for(p, "waiting for etcd on %s before etcd on %s %s%s",
 		voters_name_of(p, other), name, change, voters_remedy(p, other));
 }
 
@@ -308,8 +309,8 @@ static bool voters_has_no_majority(struct voters_picture *p)
 		return true;
 	}
 	voters_wait_for(p,
-		"waits for etcd on %s%s: %zu of %zu voters answer, %zu are needed. Start "
-		"these servers; if they are lost for good, see `collective rescue`",
+		"waiting for etcd on %s%s: %zu of %zu voters answer, %zu are needed. Start these "
+		"servers; if they are permanently lost, see `collective rescue`",
 		voters_name_of(p, silent), p->voters - p->answering > 1 ? " and others" : "",
 		p->answering, p->voters, voters_majority(p->voters));
 	return true;
@@ -320,7 +321,7 @@ static bool voters_has_no_leader(struct voters_picture *p)
 	for (size_t i = 0; i < p->view->n_members; i++)
 		if (p->view->members[i].leads)
 			return false;
-	voters_wait_for(p, "waits until etcd has elected its leader");
+	voters_wait_for(p, "waiting until etcd has elected its leader");
 	p->step->again = usec_add(p->view->now, PAUSE);
 	return true;
 }
@@ -328,7 +329,7 @@ static bool voters_has_no_leader(struct voters_picture *p)
 static bool voters_keep_last_change(struct voters_picture *p)
 {
 	return p->view->unwritten && voters_take(p, VOTERS_WRITE, VOTERS_NOWHERE,
-					     "writes a key, so that a power failure does not undo "
+					     "writing a key so that a power failure does not undo "
 					     "the last change of voters or learners");
 }
 
@@ -343,10 +344,10 @@ static bool voters_correct_address(struct voters_picture *p)
 		/* 3.4 would list it as a voter from then on, which it is not */
 		if (m->learner)
 			return voters_take(p, VOTERS_REMOVE, i,
-				"removes the learner on %s: it has another address: %s", host->name,
-				host->url);
+				"removing the learner on %s: it has another address: %s",
+				host->name, host->url);
 		if (!voters_is_listed(p, host->url))
-			return voters_take(p, VOTERS_UPDATE, i, "%s has another address: %s",
+			return voters_take(p, VOTERS_UPDATE, i, "%s has a new address: %s",
 				host->name, host->url);
 		voters_wait_for(p,
 			"%s has the address %s, which etcd still lists for another member",
@@ -381,10 +382,10 @@ static bool voters_hand_over(
 
 	if (to == VOTERS_NOWHERE)
 		return voters_wait_for(p,
-			"waits until another voter has all data, because etcd on %s is %s",
+			"waiting until another voter is in sync, because etcd on %s is %s",
 			voters_name_of(p, from), why);
 	return voters_take(p, VOTERS_HAND_OVER, to,
-		"etcd on %s leads from now on, because etcd on %s is %s",
+		"transferring etcd's leadership to %s, because etcd on %s is %s",
 		voters_name_of(p, &p->view->members[to]), voters_name_of(p, from), why);
 }
 
@@ -395,7 +396,7 @@ static bool voters_remove_voter(struct voters_picture *p, size_t i, const char *
 	if (m->leads)
 		return voters_hand_over(p, m, "to be removed");
 	return voters_take(
-		p, VOTERS_REMOVE, i, "removes etcd on %s: %s", voters_name_of(p, m), why);
+		p, VOTERS_REMOVE, i, "removing etcd on %s: %s", voters_name_of(p, m), why);
 }
 
 /* Why a voter has to go before anything else changes; NULL: it need not. */
@@ -470,7 +471,7 @@ static bool voters_remove_faulty_learner(struct voters_picture *p)
 		if (!why)
 			continue;
 		p->step->failed = voters_goes_on(p, m) && host->active && voters_is_gone(p, m);
-		return voters_take(p, VOTERS_REMOVE, i, "removes the learner on %s: %s",
+		return voters_take(p, VOTERS_REMOVE, i, "removing the learner on %s: %s",
 			voters_name_of(p, m), why);
 	}
 	return false;
@@ -578,13 +579,13 @@ static bool voters_restart_one(struct voters_picture *p)
 		if (other != m && !other->learner && other->host != VOTERS_NOWHERE &&
 			p->view->hosts[other->host].stops)
 			return voters_wait_for(p,
-				"waits for the stop of %s to end before etcd on %s is restarted",
+				"waiting for the stop of %s to end before etcd on %s is restarted",
 				voters_name_of(p, other), voters_name_of(p, m));
 	}
 	if (m->leads && p->voters > 1)
 		return voters_hand_over(p, m, "to be restarted");
 	return voters_take(p, VOTERS_RESTART, next,
-		"restarts etcd on %s, which has a new version or other certificates",
+		"restarting etcd on %s, which has a new version or new certificates",
 		voters_name_of(p, m));
 }
 
@@ -599,7 +600,7 @@ static bool voters_add_learner(struct voters_picture *p)
 	if (silent)
 		return voters_wait_for_other(
 			p, silent, p->view->hosts[p->candidate].name, "can be added");
-	voters_take(p, VOTERS_ADD, VOTERS_NOWHERE, "adds etcd on %s, as a learner at first",
+	voters_take(p, VOTERS_ADD, VOTERS_NOWHERE, "adding etcd on %s as a learner",
 		p->view->hosts[p->candidate].name);
 	p->step->host = p->candidate;
 	return true;
@@ -617,16 +618,17 @@ static bool voters_promote(struct voters_picture *p, size_t i)
 			 (m->unstarted_at && !voters_is_over(p, m->unstarted_at, OPENING));
 	if (!usable)
 		return voters_wait_for(
-			p, "waits until etcd on %s has copied the data", voters_name_of(p, m));
+			p, "waiting until etcd on %s has copied the data", voters_name_of(p, m));
 	/* the learner may die in this moment; the second voter is needed at once in any case */
 	if (p->voters > 1 && p->answering < voters_majority(p->voters + 1))
 		return voters_wait_for_other(
 			p, voters_silent(p, NULL), voters_name_of(p, m), "becomes a voter");
 	if (p->voters == 1 && !voters_is_over(p, m->answers_since, VOTERS_SETTLED))
 		return voters_wait_for(p,
-			"waits until etcd on %s has been connected for %d seconds",
+			"waiting until etcd on %s has been connected for %d seconds",
 			voters_name_of(p, m), (int)(VOTERS_SETTLED / USEC_PER_SEC));
-	return voters_take(p, VOTERS_PROMOTE, i, "makes etcd on %s a voter", voters_name_of(p, m));
+	return voters_take(
+		p, VOTERS_PROMOTE, i, "promoting etcd on %s to voter", voters_name_of(p, m));
 }
 
 static bool voters_grow(struct voters_picture *p)
@@ -685,17 +687,18 @@ static void voters_rest(struct voters_picture *p)
 		if (!p->view->members[i].answers)
 			silent = &p->view->members[i];
 	if (silent && silent->unstarted_at && !voters_is_over(p, silent->unstarted_at, OPENING))
-		voters_wait_for(p, "waits until etcd on %s has started", voters_name_of(p, silent));
+		voters_wait_for(
+			p, "waiting until etcd on %s has started", voters_name_of(p, silent));
 	else if (silent)
 		voters_wait_for(p, "etcd on %s does not answer; the others continue%s",
 			voters_name_of(p, silent), voters_remedy(p, silent));
 	else if (!p->staying)
 		voters_wait_for(
-			p, "etcd's server has to be replaced, but no other one can run etcd");
+			p, "the voter has to be replaced, but no other server can run etcd");
 	else if (failed)
 		voters_wait_for(p,
-			"etcd on %s did not become ready: see its log there. It gets another turn "
-			"after %d hours, or when another member leads (`collective resign`)",
+			"etcd on %s did not become ready: see its log there. It is retried after "
+			"%d hours, or when another member leads (`collective resign`)",
 			failed->name, (int)(VOTERS_RETRY / USEC_PER_SEC / 3600));
 	else if (p->target > 1)
 		voters_wait_for(p, "complete: %zu voters", p->voters);

@@ -23,8 +23,9 @@ static int describe_value(
 	struct buf *b, const struct facts *facts, size_t at, const char *value, bool shown)
 {
 	size_t n = 0;
-	int rc = shown || text_eq(value, SITE_NONE) ? buf_printf(b, "%.40s on", value)
-						    : buf_str(b, b->len ? "another on" : "one on");
+	int rc = shown || text_eq(value, SITE_NONE)
+			 ? buf_printf(b, "%.40s on", value)
+			 : buf_str(b, b->len ? "another on" : "one set on");
 
 	for (size_t i = 0; i < facts->n_members && rc == 0; i++) {
 		if (text_eq(value_of(&facts->members[i], at), value) && n++ < NAMED_MAX)

@@ -99,8 +99,8 @@ static void decide_port(const struct facts *f, const struct port_facts *port, en
 	finding = findings_add(list, id, f->name, (size_t)port->port, detail);
 	if (!port->command) {
 		finding_set_remedy(finding,
-			"On %s, see whether etcd runs and listens: journalctl -u collectived-etcd; "
-			"ss -ltn",
+			"On %s, check that etcd is running and listening: journalctl -u "
+			"collectived-etcd; ss -ltn",
 			port->member);
 		return;
 	}
@@ -200,7 +200,7 @@ static char *decide_expiry(const struct facts *f, const struct certificate_facts
 
 	if (!c->not_after || left > usec_min(CERTIFICATE_NEAR, (c->not_after - c->not_before) / 5))
 		return NULL;
-	return xasprintf("%s %s", left > 0 ? "expires on" : "has expired on",
+	return xasprintf("%s %s", left > 0 ? "expires on" : "expired on",
 		num_format_utc(c->not_after, date));
 }
 
@@ -290,7 +290,8 @@ void decide_confluent_unused(const struct facts *f, enum finding_id id, struct f
 	if (!f->depends.confluent_unused)
 		return;
 	if (f->depends.managed)
-		findings_add(list, id, f->name, 0, ", so nobody drives the hardware of its nodes")
+		findings_add(
+			list, id, f->name, 0, ", so no member drives the hardware of its nodes")
 			->level = LEVEL_WARNING;
 	else
 		findings_add_own(f, id, list, "");

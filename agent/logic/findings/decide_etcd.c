@@ -16,7 +16,7 @@ void decide_etcd(const struct facts *f, enum finding_id id, struct findings *lis
 	finding->minor = f->etcd.working == f->etcd.voters || *f->tolerance.link.text;
 	if (f->etcd.fault) {
 		finding->minor = false;
-		finding_set_remedy(finding, "If it lasts, see etcd's log on that server");
+		finding_set_remedy(finding, "If this persists, see etcd's log on that server");
 	}
 	if (f->etcd.alarm) {
 		finding->level = LEVEL_CRITICAL;

@@ -20,8 +20,8 @@ void decide_removed(const struct facts *f, enum finding_id id, struct findings *
 	finding = findings_add(list, id, f->name, 0, f->removed);
 	/* nobody is left who could invite it */
 	if (f->erased)
-		finding_set_remedy(finding, "Save it, then found a new collective: see \"etcd was "
-					    "emptied\" in the troubleshooting guide");
+		finding_set_remedy(finding, "Save the data, then create a new collective: see "
+					    "\"etcd was emptied\" in the troubleshooting guide");
 }
 
 void decide_quorum(const struct facts *f, enum finding_id id, struct findings *list)
@@ -43,7 +43,7 @@ void decide_quorum(const struct facts *f, enum finding_id id, struct findings *l
 	if (!f->waits_for)
 		return;
 	/* the sentence says already what to start, or that it is starting */
-	finding_set_remedy(finding, "If it lasts, see the errors in collective show -v");
+	finding_set_remedy(finding, "If this persists, see the errors in collective show -v");
 }
 
 void decide_trouble(const struct facts *f, enum finding_id id, struct findings *list)
@@ -68,8 +68,8 @@ static void unknown_add_behind(
 	finding = findings_add(list, id, member, 0, detail);
 	if (f->etcd.external)
 		finding_set_remedy(finding,
-			"If a proxy is in front of etcd, it has to pass streams on at once (nginx: "
-			"proxy_buffering off); otherwise see the log of etcd");
+			"If a proxy is in front of etcd, it must not buffer streams "
+			"(nginx: proxy_buffering off); otherwise see the log of etcd");
 }
 
 void decide_unknown(const struct facts *f, enum finding_id id, struct findings *list)
@@ -85,7 +85,7 @@ void decide_unknown(const struct facts *f, enum finding_id id, struct findings *
 	else if (!f->nodes.known)
 		findings_add_own(f, id, list, "yet whether all nodes have a manager");
 	else if (verdict_tolerated(f) == TOLERATED_UNKNOWN)
-		findings_add_own(f, id, list, "yet whether all voters of etcd work");
+		findings_add_own(f, id, list, "yet whether all voters of etcd are healthy");
 }
 
 void decide_standalone(const struct facts *f, enum finding_id id, struct findings *list)
@@ -106,6 +106,7 @@ void decide_offline(const struct facts *f, enum finding_id id, struct findings *
 		const struct member_facts *m = &f->members[i];
 		CLEANUP(freep) char *since = NULL;
 		CLEANUP(freep) char *detail = NULL;
+		struct finding *finding;
 
 		if (m->active)
 			continue;
@@ -114,11 +115,15 @@ void decide_offline(const struct facts *f, enum finding_id id, struct findings *
 				" since %s%s", m->since_text, m->since ? "" : " or earlier");
 		detail = xasprintf(
 			"%s%s", since ? since : "", m->shut_down ? ": it was shut down" : "");
-		findings_add(list, id, m->name, 0, *detail ? detail : NULL);
+		finding = findings_add(list, id, m->name, 0, *detail ? detail : NULL);
+		finding->returns = m->shut_down || m->holds_stop || m->draining;
+		if (finding->returns)
+			finding_set_remedy(finding, "Wait for it to come back, or start it");
 		if (!f->quorum || !text_eq(m->name, f->depends.absent.member))
 			continue;
-		finding_set_remedy(&list->at[list->n - 1],
-			"Its agent runs; on %s: collective status", m->name);
+		finding->returns = true;
+		finding_set_remedy(
+			finding, "Its agent is running; on %s: collective status", m->name);
 		/* it can't share that itself */
 		if (llabs(f->depends.absent.ahead) >= CLOCK_SKEW_FATAL)
 			findings_add_clock(list, m->name, f->name, f->depends.absent.ahead,

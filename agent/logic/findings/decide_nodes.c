@@ -14,7 +14,7 @@ static char *example_text(const char *before, size_t n, const struct node_exampl
 		return xstrdup(before);
 	return xasprintf("%s%s%s (collective.manager=%s%s%s%s)", before,
 		n == 1 ? ": " : ", such as ", e->node, e->manager,
-		e->no_member ? ", which is no member" : "",
+		e->no_member ? ", which is not a member" : "",
 		e->candidates ? "; collective.managercandidates=" : "",
 		e->candidates ? e->candidates : "");
 }
@@ -74,11 +74,11 @@ void decide_waiting(const struct facts *f, enum finding_id id, struct findings *
 		return;
 	if (!f->paused) {
 		finding = nodes_add(list, id, n,
-			n == 1 ? "waits for another one" : "wait for another one", example);
+			n == 1 ? "is waiting for a new one" : "are waiting for a new one", example);
 		finding->until = f->nodes.waiting_until;
 		if (leader_is_refused(f, list))
 			finding_set_remedy(finding,
-				"etcd refuses requests of the leader %s, which moves the nodes: "
+				"etcd refuses requests from the leader %s, which moves the nodes: "
 				"fix that first",
 				f->leader);
 		return;

@@ -46,6 +46,7 @@ enum finding_id finding_find(const char *id)
 
 /* ---- texts ---- */
 
+/* A field whose argument is NULL is printed as its label. */
 struct arguments {
 	const char *member, *n, *detail, *name;
 };
@@ -85,13 +86,17 @@ static void line_add_field(
 	struct line *line, const char *word, size_t len, const struct arguments *a)
 {
 	const char *bar = memchr(word, '|', len);
+	const char *equals = memchr(word, '=', len);
+	const char *label = equals ? equals + 1 : word;
 	const char *value = text_starts(word, "member}") ? a->member
-			    : text_starts(word, "name}") ? a->name
+			    : text_starts(word, "name=") ? a->name
 			    : text_starts(word, "n}")	 ? a->n
 							 : a->detail;
 
-	if (!bar)
+	if (!bar && value)
 		line_add(line, value, strlen(value));
+	else if (!bar)
+		line_add(line, label, len - (size_t)(label - word));
 	else if (text_eq(a->n, "1"))
 		line_add(line, word, (size_t)(bar - word));
 	else
@@ -165,7 +170,7 @@ struct finding *findings_add_named(struct findings *list, enum finding_id id, co
 {
 	const struct finding_row *row = &finding_rows[id];
 	char number[24];
-	CLEANUP(freep) char *word = findings_quote(name ? name : "NAME");
+	CLEANUP(freep) char *word = name ? findings_quote(name) : NULL;
 	const struct arguments a = {member ? member : "", number, detail ? detail : "", word};
 	struct finding *f = findings_append(list, row->id, row->level, a.member);
 
@@ -355,9 +360,9 @@ static int silence_refuse(const char *id, struct err *why)
 		if (name_nearer(id, finding_rows[i].id, &best))
 			nearest = finding_rows[i].id;
 	}
-	return err_set(why, -EINVAL, "names '%s', which is no finding%s%s%s",
-		text_printable(id, strlen(id), shown), nearest ? "; is it '" : "",
-		nearest ? nearest : "", nearest ? "'?" : "");
+	return err_set(why, -EINVAL, "unknown finding '%s'%s%s%s",
+		text_printable(id, strlen(id), shown), nearest ? " (did you mean '" : "",
+		nearest ? nearest : "", nearest ? "'?)" : "");
 }
 
 int findings_check_silence(const char *silence, struct err *why)
@@ -370,7 +375,7 @@ int findings_check_silence(const char *silence, struct err *why)
 			return silence_refuse(id, why);
 		/* nothing else is known then */
 		if (row == FINDING_QUORUM || row == FINDING_REMOVED)
-			return err_set(why, -EINVAL, "names '%s', which can't be silenced", id);
+			return err_set(why, -EINVAL, "finding '%s' cannot be silenced", id);
 	}
 	return 0;
 }
@@ -379,14 +384,14 @@ int findings_check_silence(const char *silence, struct err *why)
 
 int findings_print_markdown(struct buf *b)
 {
-	static const struct arguments a = {"MEMBER", "N", "…", "NAME"};
+	static const struct arguments a = {.member = "MEMBER", .n = "N"};
 	int rc = buf_str(b, "| id | level | message, and cause | remedy |\n|---|---|---|---|\n");
 
 	for (size_t i = 0; i < FINDING_ROWS && rc == 0; i++) {
 		const struct finding_row *row = &finding_rows[i];
 		CLEANUP(freep) char *sentence = findings_expand(row->sentence, &a);
 		CLEANUP(freep) char *remedy = findings_expand(row->remedy, &a);
-		bool quoted = !text_eq(sentence, a.detail);
+		bool quoted = !text_starts(row->sentence, "{detail=");
 
 		rc = buf_printf(b, "| `%s` | %s | %s%s%s%s | %s |\n", row->id,
 			finding_level_name(row->level), quoted ? "`" : "", quoted ? sentence : "",

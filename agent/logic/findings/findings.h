@@ -36,7 +36,8 @@ struct finding {
 	char *text, *remedy, *command;
 	int64_t until; /* when it will end, in seconds since 1970; 0: not known */
 	bool silenced;
-	bool minor; /* it is too small to have the consequences that its row lists */
+	bool minor;   /* it is too small to have the consequences that its row lists */
+	bool returns; /* its member is offline but expected back, so no remedy may delete it */
 	size_t order;
 };
 
@@ -92,7 +93,7 @@ size_t finding_public_len(const char *id, const char *text);
 
 /* silence: ids with blanks or commas between them, or NULL. */
 bool findings_is_silenced(const char *silence, const char *id);
-/* -EINVAL: why continues a sentence that begins with the value. */
+/* -EINVAL: why names the first id that is unknown or cannot be silenced. */
 int findings_check_silence(const char *silence, struct err *why);
 
 /* Appends the table for docs/reference/findings.md. */

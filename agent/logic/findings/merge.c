@@ -73,7 +73,7 @@ static char *plural_text(const struct finding *f, size_t n, const char *names)
 {
 	static const char *const words[][2] = {{"its", "their"}, {"is", "are"}, {"was", "were"},
 		{"has", "have"}, {"does", "do"}, {"needs", "need"}, {"lacks", "lack"},
-		{"serves", "serve"}, {"gets", "get"}};
+		{"gets", "get"}, {"refuses", "refuse"}};
 	const char *name = strstr(f->text, f->member), *at = name + strlen(f->member);
 	struct buf b = BUF_INIT(2 * FINDING_TEXT_MAX);
 	/* a verb changes only if the member is its subject */
@@ -96,8 +96,24 @@ static char *plural_text(const struct finding *f, size_t n, const char *names)
 	return buf_take(&b);
 }
 
-static struct finding *add_merged(
-	struct findings *lines, const struct finding *f, const char **members, size_t n, bool equal)
+/* One remedy stands for all offline members, so it advises deletion only if none is expected back. The caller frees it. */
+static char *offline_remedy(const struct findings *list, const char *example)
+{
+	size_t offline = 0, returning = 0;
+
+	for (size_t i = 0; i < list->n; i++) {
+		offline += is_offline(&list->at[i]);
+		returning += list->at[i].returns;
+	}
+	if (returning == offline)
+		return xstrdup("Wait for them to come back, or start them");
+	if (returning)
+		return xstrdup("Start them, or see the remedy for each: collective status --all");
+	return xasprintf("Start them, or delete each, as in: collective delete %s", example);
+}
+
+static struct finding *add_merged(const struct findings *list, struct findings *lines,
+	const struct finding *f, const char **members, size_t n, bool equal)
 {
 	CLEANUP(freep) char *names = names_text(members, n);
 	CLEANUP(freep) char *text = NULL;
@@ -105,8 +121,7 @@ static struct finding *add_merged(
 
 	if (is_offline(f)) {
 		text = xasprintf("%zu members are offline: %s", n, names);
-		remedy = xasprintf(
-			"Start them, or delete each, as in: collective delete %s", *members);
+		remedy = offline_remedy(list, *members);
 	} else {
 		text = equal ? plural_text(f, n, names)
 			     : xasprintf("%zu members (%s) have similar findings; for example, %s",
@@ -149,7 +164,7 @@ size_t findings_merge(const struct findings *list, struct findings *lines)
 				   (varied || is_equal(f, &list->at[j]));
 		if (n > 1) {
 			first = MIN(first, lines->n);
-			line = add_merged(lines, f, members, n, !varied);
+			line = add_merged(list, lines, f, members, n, !varied);
 		} else {
 			line = findings_add_copy(
 				lines, f->id, f->level, f->member, f->text, f->remedy, f->command);

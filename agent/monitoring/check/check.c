@@ -254,7 +254,7 @@ static void connections_on_step(void *arg)
 
 	while (c->next < c->n && c->open < AT_ONCE) {
 		struct attempt *a = &c->attempts[c->next++];
-		struct err err = {"there was no time to try; use --timeout"};
+		struct err err = {"timed out before the test could run; increase --timeout"};
 
 		if (loop_now(c->loop) <= c->until &&
 			channel_probe(c->channel, a->member, attempt_on_done, a, &err) == 0)

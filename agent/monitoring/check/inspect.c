@@ -262,7 +262,7 @@ static const char *tftp_ask(int fd, const struct address_list *addresses)
 	static const char request[] = "\0\1" TFTP_FILE "\0octet", enough[] = "\0\5\0\0only a test";
 	struct sockaddr_in peer = {.sin_family = AF_INET, .sin_port = htons(TFTP_PORT)};
 	struct pollfd wait = {.fd = fd, .events = POLLIN};
-	const char *why = "there is no answer";
+	const char *why = "no answer";
 	socklen_t len = sizeof(peer);
 	unsigned asked = 0;
 	char answer[4];
@@ -290,7 +290,7 @@ static void ports_try_udp(struct inspection *in, const struct address_list *addr
 {
 	static const int confluent[] = {67, 1900, 4011};
 	CLEANUP(closep) int fd = socket(AF_INET, SOCK_DGRAM | SOCK_CLOEXEC, 0);
-	const char *why = "nothing listens at UDP port 69";
+	const char *why = "nothing is listening on UDP port 69";
 
 	for (size_t i = 0; i < ARRAY_SIZE(confluent); i++) {
 		if (!udp_listens(confluent[i]))
@@ -328,9 +328,9 @@ static void web_judge(const struct web_request *r, const struct http_response *r
 	if (before && strstr(before, r->path))
 		return;
 	if (response->status != (api ? 401 : 200))
-		inspect_problem(in, "web", "%s gives status %d", r->path, response->status);
+		inspect_problem(in, "web", "%s returns status %d", r->path, response->status);
 	else if (!api && !text_starts(response->body, json_text(json_at(in->report, "uuid"))))
-		inspect_problem(in, "web", "%s is another file", r->path);
+		inspect_problem(in, "web", "%s has unexpected content", r->path);
 }
 
 /* A web server need not listen at every address, but where it does, its certificate has to fit. */
@@ -397,7 +397,7 @@ static void ports_try_web(struct inspection *in, const struct address_list *addr
 	struct web w = {.in = in, .tls.ca = authorities};
 
 	if (fd < 0)
-		err_errno(&w.unreached, -errno, "cannot test it");
+		err_errno(&w.unreached, -errno, "cannot run the test");
 	else if (!web_write_authorities(in, fd))
 		w.reached = true; /* the problem "initialize" says that */
 	else if (loop_new(&w.loop, &w.unreached) == 0 &&
@@ -952,7 +952,7 @@ int inspect_run(void)
 		json_str(order, "files", &in.files, NULL) < 0 ||
 		json_str(order, "etc", &in.etc, NULL) < 0 ||
 		json_number(order, "seconds", &seconds, NULL) < 0 || seconds < 0 || seconds > 1e6) {
-		fputs("collectived: --inspect is for the agent; use collective check\n", stderr);
+		fputs("collectived: --inspect is for internal use; use collective check\n", stderr);
 		return EXIT_FAILURE;
 	}
 	in.order = order;

@@ -111,7 +111,7 @@ static void inspector_on_next(void *arg)
 	CLEANUP(buf_done) struct buf input = BUF_INIT(ORDER_MAX);
 	CLEANUP(json_freep) json *order = NULL;
 	struct inspector_request *request, *tmp;
-	struct err err = {"the order is too long"};
+	struct err err = {"the inspection request is too long"};
 	usec_t now = loop_now(inspector->loop);
 	int rc;
 

@@ -303,7 +303,7 @@ static json *survey_judge(const struct survey *s)
 static void question_cancel(struct surveyed *m)
 {
 	if (m->stream)
-		link_stream_free(TAKE(m->stream), "nobody waits any more");
+		link_stream_free(TAKE(m->stream), "the request was cancelled");
 	check_answer_cancel(TAKE(m->answer));
 }
 
@@ -431,7 +431,7 @@ static void survey_on_timer(void *arg)
 
 	for (size_t i = 0; i < s->n; i++) {
 		if (s->members[i].stream || s->members[i].answer)
-			question_end(&s->members[i], NULL, "it has not answered in time");
+			question_end(&s->members[i], NULL, "the request timed out");
 	}
 	loop_timer_at(s->timer, USEC_NEVER);
 	if (s->round == 1)

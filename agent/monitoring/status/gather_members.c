@@ -189,7 +189,7 @@ void gather_tolerance(struct gather *g)
 		members[i] = stop_voters_member(g->env->rt, parts, m->name);
 		members[i].gives = m->nodes;
 		members[i].unreached = m->unreached;
-		members[i].not_ready = m->behind ? "it gets no data" : NULL;
+		members[i].not_ready = m->behind ? "it receives no data from etcd" : NULL;
 		stopping_set_member(&s.etcd, &members[i]);
 		usable += m->active && !m->behind && !m->outage && !m->holds_stop;
 	}

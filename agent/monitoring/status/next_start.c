@@ -44,17 +44,19 @@ static int check_identity(const struct next_start *s, const struct conf *conf,
 	if (!id->bundle)
 		return err_set(&e->files, -ENOENT, "%s/" INSTALL_BUNDLE " is missing", dir);
 	if (!text_eq(id->bundle->id, s->collective))
-		return err_set(
-			&e->files, -EINVAL, "%s/" INSTALL_BUNDLE " is of another collective", dir);
+		return err_set(&e->files, -EINVAL,
+			"%s/" INSTALL_BUNDLE " belongs to another collective", dir);
 	if (!text_eq(id->key_hash, s->key_hash))
-		return err_set(&e->files, -EINVAL, "%s/" INSTALL_KEY " is not its key", dir);
+		return err_set(
+			&e->files, -EINVAL, "%s/" INSTALL_KEY " is not this member's key", dir);
 	if (text_eq(id->name, s->name))
 		return 0;
 	if (conf->member.name)
 		return err_set(&e->conf, -EINVAL, "member.name is %s, not %s", id->name, s->name);
-	e->remedy = "write its name into that file";
+	e->remedy = "write the member's name to that file";
 	return err_set(&e->files, -EINVAL,
-		"it would be called %s: %s/" INSTALL_NAME " lacks its name", id->name, dir);
+		"it would start as %s: %s/" INSTALL_NAME " does not contain its name", id->name,
+		dir);
 }
 
 /* A port that is in use by this member now is free after its restart. */
@@ -70,7 +72,7 @@ static int check_port(const struct next_start *s, const char *option, int port, 
 		return 0;
 	(void)setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &(int){1}, sizeof(int));
 	if (bind(fd, (const struct sockaddr *)&any, sizeof(any)) < 0)
-		rc = err_errno(err, -errno, "%s: can't listen at port %d", option, port);
+		rc = err_errno(err, -errno, "%s: can't listen on port %d", option, port);
 	close(fd);
 	return rc;
 }
@@ -92,7 +94,7 @@ static int check_builtin(
 	/* The supervisor reports that, too, but some seconds later. */
 	if (s->thorough && s->runs_etcd && installed_stat(program).none)
 		return err_set(
-			err, -ENOENT, "%s is not installed any more", program ? program : "etcd");
+			err, -ENOENT, "%s is no longer installed", program ? program : "etcd");
 	rc = check_port(s, "etcd.client_port", client, err);
 	return rc < 0 ? rc : check_port(s, "etcd.peer_port", peer, err);
 }
@@ -136,14 +138,14 @@ static void check_etcd_data(const char *folder, struct next_start_errors *e)
 		if (owner.st_uid && !*e->files.text &&
 			(f->fts_statp->st_uid != owner.st_uid || ~f->fts_statp->st_mode & 0600)) {
 			err_set(&e->files, 0, "etcd's user can't write %s", f->fts_path);
-			e->remedy = "give it and its contents to the owner of paths.etcd_dir, with "
-				    "chown -R and chmod -R u+rwX";
+			e->remedy = "make the owner of paths.etcd_dir own that path and its "
+				    "contents, with chown -R and chmod -R u+rwX";
 		}
 	}
 	if (tree && !(database && log)) {
-		err_set(&e->files, 0, "etcd's data in %s are missing or incomplete", roots[0]);
-		e->remedy = "correct paths.etcd_dir or put the data back; if they are lost, run "
-			    "collective dump before etcd ends";
+		err_set(&e->files, 0, "etcd's data in %s is missing or incomplete", roots[0]);
+		e->remedy = "correct paths.etcd_dir or restore the data; if it is lost, run "
+			    "collective dump before etcd stops";
 	}
 	if (tree)
 		fts_close(tree);

@@ -262,7 +262,7 @@ static void share_take(struct gather *g, const char *name, const struct store_kv
 	struct member_facts *m = gather_find(g, name);
 
 	if (m && m->active && !text_eq(name, g->facts.name) && !share_decode(g, kv, m))
-		m->unreported = "what it has shared can't be read";
+		m->unreported = "its status record can't be read";
 }
 
 static void share_on_key(const struct store_kv *kv, void *arg)

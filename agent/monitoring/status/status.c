@@ -349,9 +349,9 @@ void status_add_unknown(struct gather *g, const char *member, const char *subjec
 {
 	const struct finding_row *row = &finding_rows[FINDING_UNKNOWN];
 	CLEANUP(freep)
-	char *text = xasprintf("the present state of %s is not known: %s", subject, why);
+	char *text = xasprintf("the current state of %s is not known: %s", subject, why);
 	CLEANUP(freep)
-	char *remedy = xasprintf("If it lasts, see collective show -v on %s", member);
+	char *remedy = xasprintf("If this persists, see collective show -v on %s", member);
 
 	findings_add_copy(
 		&g->findings, row->id, row->level, member, text, remedy, "collective show -v");

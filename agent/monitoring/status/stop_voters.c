@@ -122,7 +122,7 @@ static void gather(const struct runtime *rt, const struct member_parts *parts, b
 		struct stopping_etcd_member *m = &ret->at[i];
 		const char *name = host ? host->name : seen[i].listed.name;
 
-		snprintf(m->name, sizeof(m->name), "%s", *name ? name : "a new one");
+		snprintf(m->name, sizeof(m->name), "%s", *name ? name : "an unnamed server");
 		m->learner = seen[i].listed.learner;
 		if (ret->external)
 			snprintf(m->id, sizeof(m->id), "%" PRIx64, seen[i].listed.id);

@@ -260,7 +260,8 @@ static int web_on_request(const char *path, struct httpd_answer *answer, void *a
 static const char *listen_remedy(int rc)
 {
 	if (rc == -EADDRINUSE)
-		return "stop the program that has the port (see ss -ltnp), or choose another port";
+		return "stop the program that is using the port (see ss -ltnp), or choose another "
+		       "port";
 	if (rc == -EACCES)
 		return "choose a port above 1023";
 	return "choose an address of this server";
@@ -282,8 +283,8 @@ static void web_listen(void *arg)
 	status_report(web->config.status, FINDING_STATUS_LISTEN, err.text);
 	if (rc != web->error)
 		log_error("http",
-			"status.listen: %s; %s. The agent runs without status page and metrics, "
-			"and keeps trying",
+			"status.listen: %s; %s. The agent runs without the status page and "
+			"metrics, and keeps trying",
 			err.text, listen_remedy(rc));
 	web->error = rc;
 	loop_timer_after(web->retry, RETRY);

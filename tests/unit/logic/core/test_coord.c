@@ -337,7 +337,7 @@ START_TEST(each_transition_is_reported_once_with_its_reason)
 {
 	static const char *const expected[] = {
 		"lease: held -> suspended (no keepalive was answered",
-		"leader: leader -> suspended (the lease is not valid any more)\n",
+		"leader: leader -> suspended (the lease is no longer valid)\n",
 	};
 	const char *found;
 	size_t i;

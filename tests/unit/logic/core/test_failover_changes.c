@@ -116,7 +116,7 @@ START_TEST(nothing_is_sent_without_leadership)
 	view.acting = false;
 	look();
 	check_idle("following");
-	ck_assert_str_eq(reason(), "this member does not lead any more (0 of 1000 nodes moved)");
+	ck_assert_str_eq(reason(), "this member is no longer the leader (0 of 1000 nodes moved)");
 	/* the member leads again, and the earlier batch is still outstanding */
 	view.acting = true;
 	look();

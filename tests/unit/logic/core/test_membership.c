@@ -94,7 +94,7 @@ static const struct {
 	const char *reason;
 } outs[] = {
 	{{0}, "deleted, redo invitation process"},
-	{{.present = true, .mod_rev = 5, .voting = true, .mine = true}, "does not verify"},
+	{{.present = true, .mod_rev = 5, .voting = true, .mine = true}, "failed verification"},
 	{{.present = true, .mod_rev = 5, .valid = true, .voting = true},
 		"Invalid certificate, redo invitation process"},
 };
@@ -315,7 +315,7 @@ START_TEST(an_agent_gives_way_to_a_copy_that_took_its_registration)
 	/* The copy uses the lease now. */
 	ck_assert(!rig_has(&r, ACTION_REVOKE));
 	ck_assert(!rig_has(&r, ACTION_RESIGN));
-	ck_assert_ptr_nonnull(strstr(rig_reason(&r, "membership"), "copy of this one's files"));
+	ck_assert_ptr_nonnull(strstr(rig_reason(&r, "membership"), "copy of this agent's files"));
 	rig_stop(&r);
 }
 END_TEST

@@ -66,7 +66,7 @@ static const struct {
 	{{HEALTHY, .leaderless = true}, .reasons = "", "no node would have to move"},
 	{{HEALTHY, .leaderless = true},
 		{{UP("a"), .stops = true, .gives = 2}, {UP("b"), .gets = 2}}, "no_leader ",
-		"because nobody leads"},
+		"because there is no leader"},
 	{{HEALTHY, .paused = true}, .reasons = "", "no node would have to move"},
 	{{HEALTHY, .paused = true}, {{UP("a"), .stops = true, .gives = 2}, {UP("b"), .gets = 2}},
 		"paused ", "collective resume"},

@@ -64,10 +64,10 @@ START_TEST(writes_and_space_in_etcd)
 	d->etcd_size = 80 * MIB;
 	ck_assert_uint_eq(decide(), 0);
 	d->pulse_age = 25 * S;
-	expect_finding("writes", "has seen no write of the leader for 25 s");
+	expect_finding("writes", "has seen no write from the leader for 25 s");
 	d->pulse_age = 25 * S;
 	d->write_error = "permission denied";
-	expect_finding("write_refused", "etcd refuses the changes of mgt1: permission denied");
+	expect_finding("write_refused", "etcd refuses writes from mgt1: permission denied");
 	d->etcd_size = 81 * MIB;
 	ck_assert_msg(decide() == 0, "the quota is unknown");
 	d->etcd_quota = 100 * MIB;
@@ -80,7 +80,7 @@ END_TEST
 START_TEST(the_built_in_etcd)
 {
 	member.etcd_state = ETCD_STATE_BEHIND;
-	expect_finding("etcd_behind", "the etcd of mgt1 is behind");
+	expect_finding("etcd_behind", "etcd on mgt1 is behind");
 	d->etcd_error = "nobody listens";
 	d->etcd_error_age = 12 * S;
 	ck_assert_uint_eq(decide(), 0);
@@ -100,15 +100,15 @@ START_TEST(ports)
 	d->ports[PORT_NEXT] =
 		(struct port_facts){"mgt2", 13001, "no answer", "ufw allow 13001/tcp"};
 	d->ports[PORT_OTHER] = d->ports[PORT_NEXT];
-	expect_finding("member_port", "mgt1 does not reach port 13001/tcp of mgt2: no answer");
+	expect_finding("member_port", "mgt1 can't reach port 13001/tcp of mgt2: no answer");
 	ck_assert(strstr(list.at[0].remedy, "; for example, on mgt2: ufw allow 13001/tcp"));
 	d->ports[PORT_OTHER] = (struct port_facts){"mgt3", 13001, "refused", ""};
 	expect_finding("member_port", "of mgt3: refused");
 	d->ports[PORT_ETCD] = (struct port_facts){"mgt2", 13003, "no answer", ""};
-	expect_finding("etcd_port", "port 13003/tcp of the etcd on mgt2");
+	expect_finding("etcd_port", "port 13003/tcp of etcd on mgt2");
 	d->ports[PORT_ETCD] = (struct port_facts){"mgt2", 13003, "refused", NULL};
-	expect_finding("etcd_port", "of the etcd on mgt2: refused");
-	ck_assert(strstr(list.at[0].remedy, "On mgt2, see whether etcd runs"));
+	expect_finding("etcd_port", "of etcd on mgt2: refused");
+	ck_assert(strstr(list.at[0].remedy, "On mgt2, check that etcd is running"));
 	d->listen_error = "in use";
 	expect_finding("listen", "no other server can connect to mgt1: in use");
 	d->socket_taken = "/run/api.sock";
@@ -146,7 +146,7 @@ START_TEST(disks)
 	d->disks[DISK_STATE] = (struct disk_facts){MIB, 0, .read_only = true, .folder = "/var"};
 	expect_finding("disk_read_only", "mgt1: /var is read-only");
 	d->disk_wait = 16 * S;
-	expect_finding("disk_hangs", "does not answer");
+	expect_finding("disk_hangs", "is not responding");
 }
 END_TEST
 
@@ -161,7 +161,7 @@ START_TEST(keys_and_configuration)
 	d->reload_error = "line 3";
 	expect_finding("config_invalid", "would not start with it: line 3");
 	d->needs_restart = "member.ttl";
-	expect_finding("config_restart", "for the new value of member.ttl");
+	expect_finding("config_restart", "to apply the new value of member.ttl");
 }
 END_TEST
 
@@ -179,13 +179,13 @@ START_TEST(certificates)
 	d->renewal_error = "no room";
 	c[CERTIFICATE_MEMBER] = (struct certificate_facts){NOW - 365 * DAY, NOW};
 	expect_finding(
-		"certificate", "has expired on 2024-10-04 00:00:00 UTC, and can't be renewed: no");
+		"certificate", "expired on 2024-10-04 00:00:00 UTC, and can't be renewed: no");
 	c[CERTIFICATE_CA] = (struct certificate_facts){0, NOW + DAY};
 	expect_finding("authority", "authority of the collective expires on 2024-10-05");
 	c[CERTIFICATE_ETCD] = (struct certificate_facts){NOW - 9 * DAY, NOW + DAY};
 	expect_finding("etcd_certificate", "(etcd.certificate) expires on");
 	c[CERTIFICATE_ETCD_CA] = (struct certificate_facts){0, NOW - DAY};
-	expect_finding("etcd_certificate", "(etcd.ca) has expired on");
+	expect_finding("etcd_certificate", "(etcd.ca) expired on");
 }
 END_TEST
 
@@ -216,13 +216,13 @@ START_TEST(confluent)
 	ck_assert_int_eq(list.at[0].level, LEVEL_NOTICE);
 	d->confluent_unused = true;
 	d->managed = 1;
-	expect_finding("confluent_unused", "nobody drives the hardware of its nodes");
+	expect_finding("confluent_unused", "no member drives the hardware of its nodes");
 	ck_assert_int_eq(list.at[0].level, LEVEL_WARNING);
 	d->confluent_outdated = true;
 	expect_finding("confluent_outdated", "does not follow the agent");
 	d->confluent_outdated = false;
 	d->bridge_outdated = true;
-	expect_finding("bridge_outdated", "still runs the bridge");
+	expect_finding("bridge_outdated", "is still running the bridge");
 }
 END_TEST
 

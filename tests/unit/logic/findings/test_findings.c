@@ -9,6 +9,7 @@
 #include "base/mem.h"
 #include "base/name.h"
 #include "base/text.h"
+#include "findings/merge.h"
 #include "findings/verdict.h"
 #include "tests/lib/suite.h"
 
@@ -143,7 +144,7 @@ START_TEST(a_wrong_clock_replaces_its_consequences)
 	facts.etcd.working = 2;
 	facts.depends.absent = (struct absent_facts){"mgt3", 90 * USEC_PER_SEC};
 	expect_finding("offline", "degraded", "mgt3 is offline");
-	ck_assert_str_eq(list.at[0].remedy, "Its agent runs; on mgt3: collective status");
+	ck_assert_str_eq(list.at[0].remedy, "Its agent is running; on mgt3: collective status");
 	members[1].behind = true;
 	facts.depends.neighbour = (struct neighbour_facts){.member = "mgt2", .ahead = -days};
 	expect_finding("clock", "degraded", "the clock of mgt1 is 3d 0h ahead of that of mgt2");
@@ -158,7 +159,7 @@ START_TEST(a_small_silenced_or_foreign_cause_explains_nothing)
 	expect_verdict("degraded", "there are 2 warnings");
 	facts.depends.neighbour.ahead = 3 * CLOCK_SKEW_FATAL;
 	facts.silence = "clock";
-	expect_verdict("degraded", "no snapshot of the database was made for two days");
+	expect_verdict("degraded", "no snapshot of the database has been taken for two days");
 	findings_done(&list);
 	findings_add(&list, FINDING_DISK, "mgt1", 0, "no space");
 	findings_add(&list, FINDING_DISK, "mgt2", 0, "no space");
@@ -174,15 +175,15 @@ START_TEST(findings_about_nodes_name_one_and_its_values)
 {
 	facts.nodes.left_alone = 1;
 	facts.nodes.example.left_alone = (struct node_example){"n1", "mtg2", NULL, true};
-	expect_finding("left_alone", "critical", "1 node has no candidates");
+	expect_finding("left_alone", "critical", "1 node has an inactive manager");
 	ck_assert_str_eq(list.at[0].text + finding_public_len("left_alone", list.at[0].text),
-		" (collective.manager=mtg2, which is no member)");
+		" (collective.manager=mtg2, which is not a member)");
 	ck_assert_str_eq(
 		list.at[0].remedy, "Correct collective.manager of n1, or invite that server");
 	facts.nodes.waiting = 2;
 	facts.nodes.example.waiting = (struct node_example){"n1", "mgt2", "mgt1,mgt2", false};
 	expect_finding("waiting", "degraded",
-		"2 nodes have a manager that is gone, and wait for another one, such as n1 "
+		"2 nodes have lost their manager, and are waiting for a new one, such as n1 "
 		"(collective.manager=mgt2; collective.managercandidates=mgt1,mgt2)");
 	ck_assert(strstr(list.at[0].remedy, "collective drain mgt2"));
 	ck_assert(strstr(
@@ -246,7 +247,7 @@ START_TEST(rows_about_this_member)
 	expect_finding("trouble", "degraded", "mgt1: no space");
 	facts = (struct facts){
 		.name = "mgt1", .standalone = true, .members = members, .n_members = 1};
-	expect_finding("standalone", "ok", "mgt1 is in no collective");
+	expect_finding("standalone", "ok", "mgt1 is not in a collective");
 	facts.own.saved_cache = "/saved";
 	expect_finding("cache", "ok", "mgt1 has saved its cache");
 	ck_assert_str_eq(list.at[0].command, "collective restore --merge /saved");
@@ -279,7 +280,7 @@ END_TEST
 START_TEST(rows_about_members)
 {
 	facts.leader = NULL;
-	expect_finding("no_leader", "critical", "nobody leads");
+	expect_finding("no_leader", "critical", "there is no leader");
 	members[2] = (struct member_facts){
 		.name = "mgt3", .eligible = true, .since = 1, .since_text = "09:14"};
 	lose_voter();
@@ -303,6 +304,58 @@ START_TEST(rows_about_members)
 }
 END_TEST
 
+static void expect_offline_remedy(const char *remedy)
+{
+	CLEANUP(findings_done) struct findings lines = {0};
+
+	decide();
+	findings_merge(&list, &lines);
+	ck_assert_str_eq(lines.at[0].id, "offline");
+	ck_assert_str_eq(lines.at[0].remedy, remedy);
+	for (size_t i = 1; i < lines.n; i++)
+		ck_assert_ptr_null(strstr(lines.at[i].remedy, "delete"));
+}
+
+START_TEST(no_remedy_deletes_a_member_whose_absence_is_planned)
+{
+	site(5, 5);
+	members[4].active = false;
+	members[4].shut_down = _i == 0;
+	members[4].holds_stop = _i == 1;
+	members[4].draining = _i == 2;
+	expect_offline_remedy("Wait for it to come back, or start it");
+	members[3].active = false;
+	expect_offline_remedy("Start them, or see the remedy for each: collective status --all");
+	ck_assert_str_eq(list.at[0].remedy, "Start it, or: collective delete mgt4");
+	members[3].shut_down = true;
+	expect_offline_remedy("Wait for them to come back, or start them");
+	site(5, 5);
+	members[3].active = members[4].active = false;
+	expect_offline_remedy("Start them, or delete each, as in: collective delete mgt4");
+}
+END_TEST
+
+START_TEST(the_manual_says_what_each_placeholder_stands_for)
+{
+	CLEANUP(buf_done) struct buf b = BUF_INIT(1 << 20);
+
+	for (const struct finding_row *row = finding_rows; row < finding_rows + FINDING_ROWS;
+		row++) {
+		CLEANUP(freep)
+		char *all = xasprintf(
+			"%s%s%s", row->sentence, row->remedy, row->command ? row->command : "");
+
+		ck_assert_msg(!strstr(all, "{detail}") && !strstr(all, "{name}"),
+			"%s lacks a label", row->id);
+	}
+	ck_assert_int_eq(findings_print_markdown(&b), 0);
+	ck_assert_ptr_nonnull(strstr(buf_cstr(&b), "systemctl reload collectived |"));
+	ck_assert_ptr_nonnull(strstr(buf_cstr(&b), "osdeploy updateboot PROFILE |"));
+	ck_assert_ptr_nonnull(strstr(buf_cstr(&b), "`MEMBER is offline since TIME`"));
+	ck_assert_ptr_null(strstr(buf_cstr(&b), "NAME"));
+}
+END_TEST
+
 START_TEST(rows_about_etcd)
 {
 	site(3, 1);
@@ -313,9 +366,9 @@ START_TEST(rows_about_etcd)
 	ck_assert_int_eq(verdict_tolerated(&facts), 1);
 	expect_finding("tolerance", "degraded",
 		"the collective should survive the loss of 2 servers, but 1 of the 5 voters");
-	facts.tolerance = (struct stopping_tolerance){.link = {"mgt2 does not reach mgt3"}};
+	facts.tolerance = (struct stopping_tolerance){.link = {"mgt2 cannot reach mgt3"}};
 	expect_finding("tolerance", "degraded",
-		"the collective should survive the loss of 1 server, but mgt2 does not reach mgt3");
+		"the collective should survive the loss of 1 server, but mgt2 cannot reach mgt3");
 	facts.tolerance =
 		(struct stopping_tolerance){1, 0, .nodes = {"only 1 member can manage n1"}};
 	expect_verdict("ok", "it can lose no server: only 1 member can manage n1");
@@ -326,17 +379,18 @@ START_TEST(rows_about_etcd)
 	facts.etcd.error = "an alarm";
 	expect_finding("etcd", "degraded", "an alarm");
 	members[2].etcd_unable = "too old";
-	expect_finding("etcd_unable", "degraded", "mgt3 can't keep the database");
+	expect_finding("etcd_unable", "degraded", "mgt3 can't host the collective's database");
 	members[2].etcd_error = "no room";
 	expect_finding("etcd_server", "degraded", "mgt3: no room");
 	members[2].etcd_slow_ms = 900;
 	expect_finding("etcd_disk", "degraded", "the disk of mgt3 takes 900 ms");
 	facts.etcd.revoked = 100;
-	expect_finding("revoked", "degraded", "etcd refuses the certificates of 100");
+	expect_finding(
+		"revoked", "degraded", "etcd's revocation list holds the certificates of 100");
 	facts.etcd.snapshot_overdue = "";
 	expect_finding("snapshot", "degraded", "no snapshot");
 	facts.etcd.clear_secrets = 2;
-	expect_finding("clear_secrets", "degraded", "2 secrets are in etcd in clear");
+	expect_finding("clear_secrets", "degraded", "2 secrets are stored unencrypted in etcd");
 }
 END_TEST
 
@@ -345,14 +399,13 @@ START_TEST(rows_about_nodes)
 	facts.nodes.orphaned = 1;
 	expect_finding("orphaned", "critical", "1 node is orphaned: none of its candidates");
 	facts.nodes.left_alone = 2;
-	expect_finding("left_alone", "critical", "2 nodes have no candidates");
+	expect_finding("left_alone", "critical", "2 nodes have an inactive manager");
 	facts.nodes.stranded = 2;
 	expect_finding("stranded", "critical", "2 nodes stay with a member that can't drive");
 	facts.nodes.waiting = 2;
-	expect_finding("waiting", "degraded", "2 nodes have a manager that is gone, and wait for");
+	expect_finding("waiting", "degraded", "2 nodes have lost their manager, and are waiting");
 	facts.nodes.waiting = facts.paused = true;
-	expect_verdict(
-		"critical", "1 node has a manager that is gone, and automatic moves are paused");
+	expect_verdict("critical", "1 node has lost its manager, and automatic moves are paused");
 	setup();
 	facts.nodes.kept = 1;
 	expect_finding("kept", "degraded", "1 node stays with a member that is being drained");
@@ -363,11 +416,11 @@ START_TEST(rows_about_nodes)
 	expect_finding("no_other_candidate", "degraded", "3 nodes can't fail over");
 	ck_assert_str_eq(list.at[0].command, "collective plan --without mgt2");
 	facts.nodes.unusable = 1;
-	expect_finding("unusable_candidates", "degraded", "1 node has candidates that can't");
+	expect_finding("unusable_candidates", "degraded", "1 node has invalid candidates");
 	facts.nodes.unknown = 1;
 	expect_finding("unknown_candidates", "ok", "1 node names a candidate");
 	facts.nodes.no_candidates = 1;
-	expect_finding("no_candidates", "ok", "1 node has a manager and no candidates");
+	expect_finding("no_candidates", "ok", "1 node has a manager but no candidates");
 	site(1, 1);
 	facts.nodes.no_other = facts.nodes.no_candidates = 5;
 	decide();
@@ -380,7 +433,7 @@ START_TEST(the_worst_comes_first_and_silenced_ones_last)
 	facts.nodes.no_candidates = facts.nodes.orphaned = facts.nodes.unmanaged = 1;
 	facts.leader = NULL;
 	facts.silence = "orphaned, no_leader_x,unknown";
-	expect_verdict("critical", "nobody leads, so no node fails over");
+	expect_verdict("critical", "there is no leader, so nodes can't fail over");
 	ck_assert_str_eq(list.at[1].id, "unmanaged");
 	ck_assert_str_eq(list.at[2].id, "no_candidates");
 	ck_assert(text_eq(list.at[3].id, "orphaned") && list.at[3].silenced);
@@ -406,9 +459,13 @@ START_TEST(only_ids_can_be_silenced)
 
 	ck_assert_int_eq(findings_check_silence(" offline,paused  kept, ", &why), 0);
 	ck_assert_int_eq(findings_check_silence("paused, ofline", &why), -EINVAL);
-	ck_assert_str_eq(why.text, "names 'ofline', which is no finding; is it 'offline'?");
+	ck_assert_str_eq(why.text, "unknown finding 'ofline' (did you mean 'offline'?)");
+	ck_assert_int_eq(findings_check_silence("pasued", &why), -EINVAL);
+	ck_assert_str_eq(why.text, "unknown finding 'pasued' (did you mean 'paused'?)");
+	ck_assert_int_eq(findings_check_silence("xyzzyxyzzy", &why), -EINVAL);
+	ck_assert_str_eq(why.text, "unknown finding 'xyzzyxyzzy'");
 	ck_assert_int_eq(findings_check_silence("quorum", &why), -EINVAL);
-	ck_assert_str_eq(why.text, "names 'quorum', which can't be silenced");
+	ck_assert_str_eq(why.text, "finding 'quorum' cannot be silenced");
 }
 END_TEST
 
@@ -444,6 +501,8 @@ static Suite *make_suite(void)
 	tcase_add_test(t, rows_about_this_member);
 	tcase_add_test(t, what_is_not_known_is_not_ok);
 	tcase_add_test(t, rows_about_members);
+	tcase_add_loop_test(t, no_remedy_deletes_a_member_whose_absence_is_planned, 0, 3);
+	tcase_add_test(t, the_manual_says_what_each_placeholder_stands_for);
 	tcase_add_test(t, rows_about_etcd);
 	tcase_add_test(t, rows_about_nodes);
 	tcase_add_test(t, the_worst_comes_first_and_silenced_ones_last);
