@@ -13,7 +13,7 @@ static char *example_text(const char *before, size_t n, const struct node_exampl
 	if (!e->node)
 		return xstrdup(before);
 	return xasprintf("%s%s%s (collective.manager=%s%s%s%s)", before,
-		n == 1 ? ": " : ", such as ", e->node, e->manager,
+		n == 1 ? ": " : "; for example, node ", e->node, e->manager,
 		e->no_member ? ", which is not a member" : "",
 		e->candidates ? "; collective.managercandidates=" : "",
 		e->candidates ? e->candidates : "");
@@ -98,7 +98,8 @@ void decide_unmanaged(const struct facts *f, enum finding_id id, struct findings
 	CLEANUP(freep) char *detail = NULL;
 
 	if (n && f->nodes.first_unmanaged)
-		detail = xasprintf("%s%s", n == 1 ? ": " : ", such as ", f->nodes.first_unmanaged);
+		detail = xasprintf(
+			"%s%s", n == 1 ? ": " : "; for example, node ", f->nodes.first_unmanaged);
 	if (n)
 		findings_add_named(list, id, NULL, n, detail, f->nodes.first_unmanaged);
 }

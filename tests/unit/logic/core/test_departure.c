@@ -29,7 +29,7 @@ static const struct {
 	{{MEMBER, .etcd = VOTER(3, 1, 2)}, false, "another voter is offline"},
 	{{MEMBER, .etcd = VOTER(4, 2, 3)}, false, "another voter is offline"},
 	{{MEMBER, .etcd = VOTER(1, 0, 1)}, false, "'collective delete mgt1' on mgt2"},
-	{{MEMBER, .etcd = VOTER(1, 0, 0)}, false, "mgt1 alone keeps"},
+	{{MEMBER, .etcd = VOTER(1, 0, 0)}, false, "only mgt1 hosts"},
 	{{.quorum = true, .etcd = VOTER(1, 0, 0)}, true, NULL},
 	{{.alone = true, .starting = true}, true, NULL},
 	{{.alone = true}, false, NULL},
@@ -61,7 +61,7 @@ static const struct {
 } deletions[] = {
 	{{.known = false}, false, "has not reported yet"},
 	{{.known = true, .voters = 1}, false, NULL},
-	{VOTER(1, 0, 0), true, "mgt1 alone keeps"},
+	{VOTER(1, 0, 0), true, "only mgt1 hosts"},
 	{VOTER(1, 0, 1), true, NULL},
 	{VOTER(3, 2, 2), false, NULL},
 };

@@ -183,8 +183,8 @@ START_TEST(findings_about_nodes_name_one_and_its_values)
 	facts.nodes.waiting = 2;
 	facts.nodes.example.waiting = (struct node_example){"n1", "mgt2", "mgt1,mgt2", false};
 	expect_finding("waiting", "degraded",
-		"2 nodes have lost their manager, and are waiting for a new one, such as n1 "
-		"(collective.manager=mgt2; collective.managercandidates=mgt1,mgt2)");
+		"2 nodes have lost their manager, and are waiting for a new one; for example, node "
+		"n1 (collective.manager=mgt2; collective.managercandidates=mgt1,mgt2)");
 	ck_assert(strstr(list.at[0].remedy, "collective drain mgt2"));
 	ck_assert(strstr(
 		findings_add_named(&list, FINDING_HOOK_FAILED, "mgt1", 1, "", "it's; x")->remedy,
