@@ -423,7 +423,7 @@ static void agent_stop_member(struct agent *agent)
 {
 	signals_detach(agent->signals);
 	if (agent->commands)
-		commands_drop(agent->commands, "the membership has changed meanwhile");
+		commands_drop(agent->commands, "the membership changed during the operation");
 	if (agent->status)
 		status_detach(agent->status);
 	join_listener_free(TAKE(agent->parts.join_listener));
@@ -531,10 +531,10 @@ static int recover_files(struct conf *conf, struct err *err)
 	if (rc < 0)
 		return rc;
 	if (rc > 0)
-		log_info("join",
-			"an interrupted join was completed; the former configuration is "
-			"kept in %s",
-			backup ? backup : "no folder (there was none)");
+		log_info("join", "an interrupted join was completed; %s%s",
+			backup ? "the former configuration is kept in "
+			       : "there was no former configuration",
+			backup ? backup : "");
 	return 0;
 }
 

@@ -43,7 +43,8 @@ int folder_settle(struct conf *conf, struct err *err)
 		return rc;
 	if (rc < 0)
 		log_warning("agent",
-			"%s; they stay in " CONF_SHARED_FOLDER ", where they obstruct confluent",
+			"%s; they stay in " CONF_SHARED_FOLDER
+			", where they conflict with confluent",
 			err->text);
 	else if (rc > 0)
 		log_info("agent", "moved the agent's files from " CONF_SHARED_FOLDER

@@ -62,10 +62,10 @@ static const struct {
 	const char *help;
 	int (*beside)(const struct conf *conf); /* runs in place of the agent */
 } options[] = {
-	{"config", 'c', "FILE", "the configuration, instead of the default one"},
+	{"config", 'c', "FILE", "read this configuration file instead of the default"},
 	{"test", 't', NULL, "check the configuration, report all problems, and exit"},
-	{"debug", 'd', NULL, "log everything"},
-	{"help-config", OPT_HELP_CONFIG, NULL, "print all options of the configuration, and exit"},
+	{"debug", 'd', NULL, "log at debug level"},
+	{"help-config", OPT_HELP_CONFIG, NULL, "print all configuration options, and exit"},
 	{"sample-config", OPT_SAMPLE_CONFIG, NULL, "print a sample configuration, and exit"},
 	{"mdoc-config", OPT_MDOC_CONFIG, NULL, "print the options part of collective.conf(5)"},
 	{"dump-states", OPT_DUMP_STATES, "FORMAT",
@@ -73,7 +73,7 @@ static const struct {
 	{"dump-findings", OPT_DUMP_FINDINGS, NULL, NULL},
 	{"etcd", OPT_ETCD, NULL, "run the supervisor of the built-in etcd, instead of the agent",
 		supervisor_run},
-	{"guard", OPT_GUARD, NULL, "run the guard, which ends consoles, instead of the agent",
+	{"guard", OPT_GUARD, NULL, "run the guard, which closes consoles, instead of the agent",
 		guard_run},
 	{"move-files", OPT_MOVE_FILES, NULL, NULL, folder_move},
 	{"print-setup", OPT_PRINT_SETUP, NULL, NULL, folder_print_setup},
@@ -87,7 +87,7 @@ static const struct {
 	{"relay-hook", OPT_RELAY_HOOK, "PROGRAM", NULL},
 	{"run-hook", OPT_RUN_HOOK, NULL, NULL},
 	{"version", 'V', NULL, "print the version, and exit"},
-	{"help", 'h', NULL, "print this, and exit"},
+	{"help", 'h', NULL, "print this help, and exit"},
 };
 
 static void print_help(void)
@@ -133,7 +133,7 @@ static int print_states(const char *format)
 		rc = print(others[i], &text);
 	if (rc < 0) {
 		fprintf(stderr,
-			"collectived: '%s' is not a format (expected markdown, mdoc or graphviz)\n",
+			"collectived: unknown format '%s' (expected markdown, mdoc or graphviz)\n",
 			format);
 		return EXIT_FAILURE;
 	}

@@ -43,7 +43,7 @@ static int lookup_run(void *data, struct err *err)
 
 	if (rc == -ENOENT)
 		return err_set(err, rc,
-			"api.read_group: there is no group '%s' on this system (groupadd %s)",
+			"api.read_group: group '%s' does not exist on this system (groupadd %s)",
 			l->name, l->name);
 	return rc < 0 ? err_errno(err, rc, "api.read_group: the group '%s' cannot be resolved",
 				l->name)
@@ -71,7 +71,7 @@ static void read_group_on_answer(int rc, const char *why, void *arg)
 		return;
 	}
 	if (rc != group->logged)
-		report_change(group->report, rc < 0, rc < 0 ? why : "api.read_group is known");
+		report_change(group->report, rc < 0, rc < 0 ? why : "api.read_group was resolved");
 	group->logged = rc;
 	if (rc < 0) {
 		/* a number that was known before stays in use */
@@ -146,7 +146,7 @@ int read_group_new(struct read_group **ret, struct loop *loop, const struct conf
 		group->logged = -EINPROGRESS;
 		report_change(group->report, true,
 			"api.read_group: the name service has not answered yet; until it does, "
-			"members of the group may not read");
+			"members of the group have no read access");
 	}
 	*ret = group;
 	return 0;

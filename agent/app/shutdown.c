@@ -153,7 +153,7 @@ static void shutdown_on_announced(const struct etcd_result *result, void *arg)
 	if (result->outcome == ETCD_OK)
 		s->announced = result->reply->header.revision;
 	else if (result->outcome != ETCD_COMPARE_FAILED)
-		log_warning("shutdown", "cannot write the entry of history: %s", result->text);
+		log_warning("shutdown", "cannot write the history entry: %s", result->text);
 }
 
 /* The compare of the active key keeps a request that arrives late from counting for the next run. */

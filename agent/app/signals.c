@@ -89,7 +89,8 @@ static void signals_on_terminate(int signo, void *arg)
 	}
 	env->rt->stopping = true;
 	signals->term_follows = shuts_down;
-	log_info("agent", "stopping (%s)", shuts_down ? "the server shuts down" : strsignal(signo));
+	log_info("agent", "stopping (%s)",
+		shuts_down ? "the server is shutting down" : strsignal(signo));
 	notify_send("STOPPING=1");
 	hands_over = shuts_down && signals_may_hand_over(env);
 	*env->keeps_consoles = !hands_over;
@@ -142,7 +143,7 @@ static int reload_run(void *data, struct err *err)
 	int rc = conf_load(&reload->fresh, reload->path, reload->must_exist, &reload->problems);
 
 	if (rc < 0)
-		return err_set(err, rc, "the configuration is left as it was");
+		return err_set(err, rc, "keeping the current configuration");
 	if (reload->fresh->etcd.password_file) {
 		rc = etcdconf_read_password(
 			reload->fresh->etcd.password_file, &reload->password, err);

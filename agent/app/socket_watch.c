@@ -74,11 +74,11 @@ static void socket_watch_listen(struct socket_watch *watch)
 	if (rc < 0) {
 		err_set(&err, rc, "commands do not reach this agent: %s%s", why.text,
 			rc == -EBUSY ? ". If that is confluent, 'collective hardware enable' lets "
-				       "both work on this server; until then this agent waits"
+				       "both run on this server; until then this agent waits"
 				     : "");
 		report_change(watch->report, true, err.text);
 	} else if (watch->failed) {
-		notify_send("STATUS=answers on %s", watch->path);
+		notify_send("STATUS=listening on %s", watch->path);
 		report_change(watch->report, false,
 			"commands reach this agent: the other program is gone");
 	} else {

@@ -87,7 +87,7 @@ static void trial_listen(const struct trial *t, const char *address, int port, c
 	/* the loop does not run while it listens, so nothing is accepted */
 	if (net_listen_tcp(&listener, t->loop, address, port, NULL, NULL, NULL) == -EADDRINUSE) {
 		err_set(&err, 0,
-			"port %d is in use (ss -ltnp names the program): free it, or set %s in "
+			"port %d is in use (ss -ltnp shows the program): free it, or set %s in "
 			"collective.conf",
 			port, option);
 		json_add_str(t->problems, err.text);
@@ -128,11 +128,11 @@ static void trial_peer(struct trial *t, const char *name, const char *address)
 		return;
 	if (trial_reaches(t, address, t->conf->member.port))
 		err_set(&err, 0,
-			"%s (%s) answers at port %d, but a firewall blocks port %d or %d: open "
+			"%s (%s) answers on port %d, but a firewall blocks port %d or %d: open "
 			"both for TCP, or it can't join",
 			name, address, t->conf->member.port, client, peer);
 	else
-		err_set(&err, 0, "%s (%s) does not answer, so its ports were not tried", name,
+		err_set(&err, 0, "%s (%s) does not answer, so its ports were not tested", name,
 			address);
 	json_add_str(t->warnings, err.text);
 }

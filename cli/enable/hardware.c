@@ -101,7 +101,7 @@ static int enable_read(struct call *call, const struct hardware_state *state,
 	if (rc < 0 || ret->secrets == 0 || call_option(call, "without-secrets"))
 		return rc;
 	return err_set(err, -ENODATA,
-		"confluent has %zu secret%s, such as passwords of BMCs, which can only be imported "
+		"confluent has %zu secret%s, such as BMC passwords, which can only be imported "
 		"from a dump: run 'confluentdbutil -u dump DIR', then 'collective hardware enable "
 		"DIR', and remove DIR. --without-secrets leaves them out",
 		ret->secrets, ret->secrets == 1 ? "" : "s");
@@ -271,9 +271,9 @@ static int enable_carry_out(
 	if (hardware_run_steps(hardware_enable_actions, steps & ~FIRST_PHASE, state, &err) < 0)
 		return enable_failed(call, &err);
 	if (steps & STEP_LATER)
-		status = "confluent waits for nodes, because this server is not in a collective "
-			 "yet: found one (collective invite) or join one (collective join), then "
-			 "repeat this command to import them";
+		status = "confluent is waiting for nodes, because this server is not in a "
+			 "collective yet: create one (collective invite) or join one (collective "
+			 "join), then repeat this command to import them";
 	changed |= (steps & ~(STEP_IMPORT | STEP_NO_IMPORT | STEP_LATER)) != 0;
 	return hardware_print_status(
 		call, hardware_enable_actions, steps, status, &import, changed);
@@ -296,8 +296,8 @@ static int enable_run(struct call *call, struct hardware_state *state, unsigned 
 	else if (steps & STEP_READ && (f->moved || f->at_home))
 		return command_failed(call, err.text);
 	else if (steps & STEP_READ) /* confluentdbutil fails on the agent's files */
-		output_line(call->err, "the import can't be tried before the agent's files have "
-				       "left confluent's folder: systemctl restart collectived");
+		output_line(call->err, "cannot test the import until the agent's files have moved "
+				       "out of confluent's folder: systemctl restart collectived");
 	if (hardware_plan_why_fed(f))
 		output_line(call->err, "%s", hardware_plan_why_fed(f));
 	if (dry_run || asks)
@@ -308,7 +308,7 @@ static int enable_run(struct call *call, struct hardware_state *state, unsigned 
 		hardware_forget_dump();
 	if (steps && enable_try(&trial, state, steps, read) != CLI_OK)
 		return command_failed(call,
-			"nothing was stopped or changed: correct that, and repeat the command");
+			"nothing was stopped or changed: fix the problem, and repeat the command");
 	if (dry_run)
 		return hardware_print_status(
 			call, hardware_enable_actions, steps, "nothing was changed", &trial, false);
@@ -331,7 +331,7 @@ static int hardware_enable(struct call *call)
 	/* confluent follows only after the import, and nodes that were deleted since must not return */
 	if (call_option(call, "if-needed") && state.facts.dump &&
 		state.facts.dropin == DROPIN_FOLLOWER) {
-		output_line(call->err, "confluent follows already, so %s is not imported",
+		output_line(call->err, "confluent already follows the agent, so %s is not imported",
 			call->args[1]);
 		state.facts.dump = false;
 		call->count = 1;

@@ -123,7 +123,8 @@ static int folder_give(const struct hardware_folder *f, struct err *err)
 	fd = open(USUAL "/cfg", O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
 	if (chown(USUAL, f->user.uid, (gid_t)-1) < 0 ||
 		(fd >= 0 && fchown(fd, f->user.uid, (gid_t)-1) < 0))
-		rc = err_errno(err, -errno, "cannot give %s to confluent's user", f->path);
+		rc = err_errno(
+			err, -errno, "cannot make confluent's user the owner of %s", f->path);
 	if (fd >= 0)
 		close(fd);
 	return rc;
@@ -310,7 +311,7 @@ int hardware_folder_dump(
 	if (rc == 0)
 		rc = hardware_folder_remove_dump(to, err);
 	if (rc == 0 && (mkdir(to, 0700) < 0 || chown(to, f->user.uid, f->user.gid) < 0))
-		rc = err_errno(err, -errno, "cannot make the folder %s", to);
+		rc = err_errno(err, -errno, "cannot create the folder %s", to);
 	if (rc == 0)
 		rc = server_do_as(
 			&f->user, (const char *const[]){tool, "-u", "dump", to, NULL}, err);
@@ -384,7 +385,9 @@ int hardware_folder_check(const struct hardware_folder *f, struct err *err)
 	if (!hardware_folder_archived(f) && stat(f->path, &outer) == 0 && lstat(cfg, &inner) == 0 &&
 		outer.st_dev != inner.st_dev)
 		return err_set(err, -EBUSY,
-			"%s is a mount point, so it can't be archived: make it a folder", cfg);
+			"%s is a mount point, so it can't be archived: replace it with a plain "
+			"folder",
+			cfg);
 	return server_act_as(&f->user, folder_check_settings, &copy, err);
 }
 

@@ -70,7 +70,7 @@ static int import_verify(struct hardware_import *import, struct restore_upload *
 		return CLI_OK;
 	err_set(&err, 0,
 		"%lld nodes, %lld groups and %lld users or user groups were not imported, or were "
-		"deleted meanwhile: repeat the command",
+		"deleted during the import: repeat the command",
 		(long long)answer_count(left, "nodes"), (long long)answer_count(left, "groups"),
 		(long long)accounts);
 	return command_failed(import->call, err.text);
@@ -113,9 +113,9 @@ static void import_warn(const struct hardware_import *import, size_t unmanaged)
 			unmanaged, unmanaged == 1 ? " gets" : "s get", import->member);
 	if (uuid && !import->noted)
 		output_line(import->call->err,
-			"warning: this confluent had another UUID than the collective, which keeps "
-			"%s. That matters only if this server has deployed nodes, because their "
-			"boot images have the former one: write the collective's to "
+			"warning: this confluent had a different UUID from the collective, which "
+			"keeps %s. This matters only if this server has deployed nodes, because "
+			"their boot images contain the old UUID: write the collective's UUID to "
 			"/var/lib/confluent/public/site/confluent_uuid, then run 'osdeploy "
 			"initialize -t' and 'osdeploy updateboot PROFILE'",
 			uuid);
@@ -158,8 +158,8 @@ int hardware_import(struct hardware_import *import)
 		json_free(TAKE(import->answer));
 		if (!import->noted)
 			output_line(import->call->err,
-				"this confluent's database is not imported: the collective has a "
-				"corrected copy of it already");
+				"this confluent's database is not imported: the "
+				"collective already has a corrected copy of it");
 		return CLI_OK;
 	}
 	import_warn(import, upload.unmanaged);

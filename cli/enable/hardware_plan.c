@@ -48,7 +48,7 @@ static int plan_check_confluent(const struct hardware_facts *f, struct err *err)
 		!f->imported)
 		return err_set(err, -ESRCH,
 			"confluent has a database here but does not answer, so its nodes can't be "
-			"read: systemctl start confluent, or name the folder of a dump "
+			"read: systemctl start confluent, or specify the folder of a dump "
 			"(confluentdbutil dump)");
 	return 0;
 }
@@ -56,16 +56,15 @@ static int plan_check_confluent(const struct hardware_facts *f, struct err *err)
 const char *hardware_plan_why_fed(const struct hardware_facts *f)
 {
 	if (f->feed)
-		return "confluent is fed, as --feed asks";
+		return "confluent runs in fed mode, as requested by --feed";
 	if (f->other_version)
-		return "confluent is fed, because it speaks another version of its protocol than "
-		       "v4";
+		return "confluent runs in fed mode, because its protocol version is not v4";
 	if (f->other_port)
-		return "confluent is fed, because it can follow only an agent whose member.port is "
-		       "13001";
+		return "confluent runs in fed mode, because it can follow only an agent whose "
+		       "member.port is 13001";
 	if (f->no_tool && !f->key)
-		return "confluent is fed, because there is no confluentdbutil to read its master "
-		       "key";
+		return "confluent runs in fed mode, because there is no confluentdbutil to read "
+		       "its master key";
 	return NULL;
 }
 

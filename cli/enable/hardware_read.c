@@ -36,7 +36,7 @@ static int reading_refused(const struct reading *r, const json *frame)
 	const char *text = json_text(json_at(frame, "error"));
 
 	return err_set(r->err, -EPROTO, "confluent refuses to list its nodes: %s",
-		text ? text : "without a reason");
+		text ? text : "no reason given");
 }
 
 static int reading_request(struct reading *r, const char *path, client_frame_fn *on_frame)

@@ -215,7 +215,7 @@ int server_act_as(const struct server_user *user, int (*fn)(void *arg, struct er
 	else
 		rc = fn(arg, err);
 	if (seteuid(uid) < 0 || setegid(gid) < 0)
-		return err_errno(err, -errno, "cannot become root again");
+		return err_errno(err, -errno, "cannot switch back to root");
 	return rc;
 }
 
@@ -282,7 +282,7 @@ int server_unit_user(const char *unit, struct server_user *ret, struct err *err)
 		return 0;
 	user = num_u64(name, &uid) == 0 ? getpwuid((uid_t)uid) : getpwnam(name);
 	if (!user)
-		return err_set(err, -ENOENT, "%s runs as the user %s, who does not exist here",
+		return err_set(err, -ENOENT, "%s runs as the user %s, which does not exist here",
 			unit, name);
 	*ret = (struct server_user){.uid = user->pw_uid, .gid = user->pw_gid};
 	return 0;

@@ -80,7 +80,7 @@ static int state_read_setup(struct hardware_state *state, struct err *err)
 		json_i64(setup, "member_port", &member_port, err) < 0 ||
 		json_i64(setup, "confluent_port", &port, err) < 0)
 		return err_wrap(
-			err, -EPROTO, "collectived and this command are of different releases");
+			err, -EPROTO, "collectived and this command are from different releases");
 	free(state->socket);
 	state->socket = xstrdup(socket);
 	state->folder = xstrdup(folder);

@@ -20,8 +20,7 @@
 #define LOAD_LIMIT     300 /* seconds until it has to have the database */
 #define MASTER_KEY_LEN 32
 #define NO_MASTER_KEY                                                                              \
-	"the dump of confluentdbutil has no master key of 32 bytes: with --feed confluent needs "  \
-	"none"
+	"the confluentdbutil dump has no 32-byte master key: use --feed, which needs none"
 #define GUARD_DEADLINE RUNDIR "/collectived/guard.sock.deadline"
 
 /* answers: what has to answer at the socket; SERVER_NOBODY: anything. */
@@ -41,7 +40,7 @@ static int steps_wait(
 		if (i % 5 == 4 && server_unit(unit, &state, NULL) == 0 && state != UNIT_RUNNING)
 			break;
 	}
-	return err_set(err, -ETIMEDOUT, "%s %s at %s: journalctl -u %s shows why", unit,
+	return err_set(err, -ETIMEDOUT, "%s %s at %s: see journalctl -u %s", unit,
 		state == UNIT_RUNNING ? "does not answer" : "has exited, and does not answer",
 		socket, unit);
 }
@@ -226,8 +225,8 @@ static int steps_wait_for_load(const struct hardware_state *state, struct err *e
 		nanosleep(&pause, NULL);
 	}
 	return err_set(err, -ETIMEDOUT,
-		"confluent has not loaded the collective's database within %d s: journalctl -u "
-		"collectived-bridge shows why",
+		"confluent did not load the collective's database within %d s: see journalctl -u "
+		"collectived-bridge",
 		LOAD_LIMIT);
 }
 
@@ -243,15 +242,14 @@ static int step_load(struct hardware_state *state, struct err *err)
 		server_ask(state->socket, NULL, &state->facts.other_version);
 	if (rc == 0 && state->facts.other_version)
 		return err_set(err, -EPROTO,
-			"confluent speaks another version of its protocol than v4, and has to be "
-			"fed");
+			"confluent's protocol version is not v4, so it must run in fed mode");
 	/* a server that is no member yet has no database to give */
 	return rc == 0 && file_exists(bundle) ? steps_wait_for_load(state, err) : rc;
 }
 
 const struct hardware_action hardware_enable_actions[] = {
 	{STEP_READ, "read", "save the nodes and groups that confluent has", step_read},
-	{STEP_DROPIN, "drop-in", "give confluent a socket of its own, by a drop-in for its unit",
+	{STEP_DROPIN, "drop-in", "give confluent its own socket, using a drop-in for its unit",
 		step_write_dropin},
 	{STEP_STOP_AGENT, "stop-agent", "stop the agent", step_stop_agent},
 	{STEP_STOP, "stop", "stop confluent", step_stop},
@@ -265,12 +263,12 @@ const struct hardware_action hardware_enable_actions[] = {
 		"them",
 		step_guard},
 	{STEP_START, "start",
-		"start confluent again, without nodes: the agent gives it those of this member",
+		"start confluent again, without nodes: the agent gives it this member's nodes",
 		step_start_behind},
 	{STEP_START_AGENT, "start-agent", "start the agent, which answers commands from then on",
 		step_start_agent},
 	{STEP_IMPORT, "import",
-		"import confluent's database; the collective keeps what it has already", NULL},
+		"import confluent's database; the collective keeps what it already has", NULL},
 	{STEP_NO_IMPORT, "no-import",
 		"not import confluent's database again, because deleted nodes would return (to "
 		"import it, name the folder of a dump: confluentdbutil -u dump DIR)",
@@ -301,7 +299,7 @@ static int steps_check_unit(const char *name, bool optional, struct err *err)
 	if (rc == 0 && unit == UNIT_MASKED)
 		return err_set(err, -EACCES, "%s is masked: systemctl unmask %s", name, name);
 	if (rc == 0 && unit == UNIT_MISSING && !optional)
-		return err_set(err, -ENOENT, "systemd has no %s: install the package again", name);
+		return err_set(err, -ENOENT, "systemd has no %s: reinstall the package", name);
 	return rc;
 }
 

@@ -52,7 +52,8 @@ int account_check_new_name(enum account_kind kind, const char *name, struct err 
 	if (rc < 0 || (!strchr(name, '/') && name[0] != ' ' && name[len - 1] != ' '))
 		return rc;
 	return err_set(err, -EINVAL,
-		"\"%s\" is not a valid %s name: use no '/', and no space at either end",
+		"\"%s\" is not a valid %s name: it must not contain '/', or begin or end with a "
+		"space",
 		text_printable(name, len, shown), account_noun(kind));
 }
 
@@ -127,7 +128,7 @@ static int account_set(json *record, const json *value, struct err *err)
 	}
 	if (text_eq(name, ACCOUNT_HASH) && !account_is_hash(text))
 		return err_set(
-			err, -EINVAL, "%s must be salt and hash in base64, with ! between", name);
+			err, -EINVAL, "%s must be salt and hash in base64, separated by '!'", name);
 	if (!text_eq(name, ACCOUNT_HASH) && !account_is_loadable(value))
 		return err_set(err, -EINVAL,
 			"%s must be a string, list or object without the words cryptvalue, "
@@ -170,7 +171,7 @@ int account_merge_at_site(json **ret, const json *base, const json *changes, con
 			text.len > ACCOUNT_BYTES_MAX + (id ? strlen("'id':'',") + strlen(id) : 0)))
 		rc = -EMSGSIZE;
 	if (rc == -EMSGSIZE)
-		return err_set(err, -EINVAL, "the attributes take more than %d bytes: remove some",
+		return err_set(err, -EINVAL, "the attributes exceed %d bytes: remove some",
 			ACCOUNT_BYTES_MAX);
 	if (rc == 0)
 		*ret = TAKE(record);

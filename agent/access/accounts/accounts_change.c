@@ -120,7 +120,7 @@ static int item_decide(const struct accounts *accounts, struct item *item, struc
 		return rc;
 	if (item->action == ACCOUNT_CREATE && ret->revision)
 		return err_set(
-			err, -EINVAL, "%s %s exists already", account_noun(item->kind), item->name);
+			err, -EINVAL, "%s %s already exists", account_noun(item->kind), item->name);
 	if (item->action == ACCOUNT_ADD && old)
 		return 0;
 	rc = item_make_value(accounts, item, old, err);
@@ -173,7 +173,8 @@ static int change_admit(struct accounts_change *change, struct item *item, struc
 		change->n_accounts = change->n - accounts_change_has(change, ACCOUNT_USER, NULL);
 	if (change->n_accounts >= ACCOUNTS_MAX)
 		return err_set(err, -EINVAL,
-			"there is room for %d users and user groups: delete some", ACCOUNTS_MAX);
+			"the limit of %d users and user groups has been reached: delete some",
+			ACCOUNTS_MAX);
 	change->n_accounts++;
 	if (item->kind != ACCOUNT_USER)
 		return 0;

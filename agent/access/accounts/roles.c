@@ -163,10 +163,10 @@ static int document_load(yaml_document_t *doc, const char *text, size_t len, str
 	yaml_parser_set_input_string(&parser, (const unsigned char *)text, len);
 	if (!yaml_parser_load(&parser, doc) || !yaml_parser_load(&parser, &second))
 		rc = err_set(err, -EINVAL, "line %zu: %s", parser.problem_mark.line + 1,
-			parser.problem ? parser.problem : "not YAML");
+			parser.problem ? parser.problem : "invalid YAML");
 	else if (yaml_document_get_root_node(&second))
-		rc = err_set(
-			err, -EINVAL, "line %zu: a second document", second.start_mark.line + 1);
+		rc = err_set(err, -EINVAL, "line %zu: unexpected second document",
+			second.start_mark.line + 1);
 	yaml_document_delete(&second);
 	yaml_parser_delete(&parser);
 	return rc;
@@ -325,7 +325,8 @@ static int check_operation(struct check *c, const yaml_node_t *key, const yaml_n
 			"is an unknown operation, and is ignored: use create, delete, retrieve, "
 			"start or update");
 	if (list->type == YAML_MAPPING_NODE || node_is_null(list))
-		return check_fail(c, key, "needs a list of patterns, and is refused until then");
+		return check_fail(
+			c, key, "needs a list of patterns, and is refused until this is fixed");
 	if (list->type == YAML_SCALAR_NODE)
 		return check_string(c, key, node_text(list));
 	for (const yaml_node_item_t *item = list->data.sequence.items.start;
@@ -337,8 +338,8 @@ static int check_operation(struct check *c, const yaml_node_t *key, const yaml_n
 				c, pattern, "matches no path: begin a pattern with / or *");
 		if (denies_commands && check_misses_noderange(c, list, node_text(pattern)))
 			return check_fail(c, pattern,
-				"does not stop commands, which ask for /noderange/: add the same "
-				"pattern with /noderange/ instead of /nodes/");
+				"has no effect on commands, which request /noderange/: add the "
+				"same pattern with /noderange/ instead of /nodes/");
 	}
 	return 0;
 }
@@ -354,10 +355,10 @@ static int check_role(struct check *c, const yaml_node_t *key, const yaml_node_t
 	bool denies = text_eq(c->section, DENIED);
 
 	if (text_eq(role, ROLE_ADMINISTRATOR))
-		return check_fail(c, key, "may do everything, and its rules are ignored");
+		return check_fail(c, key, "has all permissions, so its rules are ignored");
 	if (entry->type != YAML_MAPPING_NODE)
-		return check_fail(
-			c, key, "needs a mapping of operations, and is refused until then");
+		return check_fail(c, key,
+			"needs a mapping of operations, and is refused until this is fixed");
 	if (denies && !document_has_role(&c->roles->site, role) &&
 		!document_has_role(&c->roles->builtin, role))
 		return check_fail(c, key,

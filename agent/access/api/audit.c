@@ -260,9 +260,9 @@ static bool audit_admit(struct api_server *server, uid_t uid, struct err *ret_no
 	}
 	limit->busy_until = MAX(limit->busy_until, now) + PERIOD;
 	if (limit->left_out)
-		err_set(ret_note, 0, " (%lu refusals before it were not logged)", limit->left_out);
+		err_set(ret_note, 0, " (%lu earlier refusals were not logged)", limit->left_out);
 	else if (limit->busy_until > now + (BURST - 1) * PERIOD)
-		err_set(ret_note, 0, " (further refusals of this user are counted)");
+		err_set(ret_note, 0, " (further refusals for this user are only counted)");
 	limit->left_out = 0;
 	return true;
 }

@@ -172,8 +172,8 @@ int resource_changes_parse(const json *parameters, struct resource_changes *ret,
 	*ret = (struct resource_changes){0};
 	if (n > PLAN_CHANGES_MAX)
 		return err_set(err, -EINVAL,
-			"Bad Request - %zu attributes in one request, at most %d are possible: set "
-			"the others with a further command",
+			"Bad Request - %zu attributes in one request, at most %d are allowed: set "
+			"the rest with another command",
 			n, PLAN_CHANGES_MAX);
 	ret->at = xcalloc(n + 1, sizeof(*ret->at));
 	ret->pool = xcalloc(n + 1, sizeof(*ret->pool));

@@ -494,7 +494,7 @@ static void conn_on_readable(struct buf *received, void *arg)
 	buf_consume(received, received->len);
 	conn_count_unhandled(conn);
 	if (rc < 0)
-		conn_refuse(conn, 400, "too much sent ahead");
+		conn_refuse(conn, 400, "too much pipelined input");
 	else if (conn->server->unhandled > UNHANDLED_MAX && conn->in.len > SHORT)
 		conn_refuse(
 			conn, 500, "collectived is receiving too many long requests, try again");

@@ -128,7 +128,7 @@ int api_request_check_file(const struct api_request *req, const char *name, stru
 		return 0;
 	return err_set(err, -EMFILE,
 		"%s was not sent, because collectived keeps at most %zu files of running commands: "
-		"repeat the command for the nodes that have failed",
+		"repeat the command for the nodes that failed",
 		text_printable(name, strlen(name), shown), files_max());
 }
 

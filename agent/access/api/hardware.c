@@ -275,8 +275,8 @@ static bool hardware_is_missing(const struct resource_request *request, struct e
 	else if (hardware_path_is(request, "console", "ikvm") &&
 		 text_eq(json_text(json_get(request->parameters, "method")), "unix"))
 		err_set(ret, 0,
-			"a video console can't be opened through a local socket, which only "
-			"confluent itself would see: use the web interface");
+			"a video console can't be opened through a local socket, because only "
+			"confluent could reach that socket: use the web interface");
 	else
 		return false;
 	return true;
@@ -646,7 +646,7 @@ void resource_own(struct resource_request *request)
 		resource_fail(request, -ENOSYS, "OS deployment " NOT_FOLLOWING);
 	} else if (!server->follows && json_get(request->parameters, "node")) {
 		/* the program would keep the node for itself */
-		resource_fail(request, -ENOSYS, "assigning what was discovered " NOT_FOLLOWING);
+		resource_fail(request, -ENOSYS, "assigning discovered devices " NOT_FOLLOWING);
 	} else {
 		ret.parts = xcalloc(1, sizeof(*ret.parts));
 		ret.parts->identity = hardware_identity(request, NULL);

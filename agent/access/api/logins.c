@@ -126,7 +126,7 @@ static int query_run(void *data, struct err *err)
 	rc = q->wants_names ? query_names(q) : 0;
 	/* not rc, because -EAGAIN would mean that the worker is busy */
 	if (rc < 0)
-		return err_set(err, -EIO, "the name service fails for uid %lu (errno %d)",
+		return err_set(err, -EIO, "name service lookup failed for uid %lu (errno %d)",
 			(unsigned long)q->uid, -rc);
 	return 0;
 }
@@ -299,7 +299,7 @@ static void lookup_on_timer(void *arg)
 	if (loop_now(l->config.loop) >= lookup->until) {
 		lookup_end(lookup,
 			starting ? "collectived is still loading the database"
-				 : "the name service or confluent's folder does not answer");
+				 : "the name service or confluent's folder is not responding");
 		return;
 	}
 	if (starting) {

@@ -488,7 +488,7 @@ static void resources_begin(struct resource_request *request)
 		resources_dispatch(request);
 		return;
 	}
-	request->doing = "a request that has waited";
+	request->doing = "deferred request";
 	request->begin = loop_low_priority_new(request->loop, resources_on_begin, request);
 	request->wait_timer =
 		loop_timer_new(request->loop, "request", resources_on_timeout, request);

@@ -225,7 +225,8 @@ static void trail_take_back(struct trail *t, enum history_list which)
 static void trail_on_corrected(int rc, const char *why, struct plan *plan UNUSED, void *arg UNUSED)
 {
 	if (rc < 0)
-		log_warning("history", "an entry may name nodes that were not changed: %s", why);
+		log_warning(
+			"history", "a history entry may list nodes that were not changed: %s", why);
 }
 
 void trail_written(

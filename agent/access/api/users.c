@@ -261,6 +261,6 @@ void resource_change_uuid(struct resource_request *request)
 	change = accounts_change_new(request->database->accounts);
 	rc = uuid ? accounts_change_uuid(change, uuid, true, &err)
 		  : err_set(&err, -EINVAL,
-			    "name the UUID: confetty set /uuid uuid=$(cat " SITE_UUID ")");
+			    "specify the UUID: confetty set /uuid uuid=$(cat " SITE_UUID ")");
 	users_write(request, change, rc, &err);
 }

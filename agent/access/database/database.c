@@ -212,10 +212,11 @@ static int may_write(int64_t *record_rev, struct err *why, void *arg)
 		return 0;
 	/* nobody who is alone knows a quorum */
 	if (database_alone(d) && fence.no_quorum)
-		err_set(why, 0, "this server's etcd does not work: %s",
+		err_set(why, 0, "this server's etcd is not working: %s",
 			d->config.trouble(d->config.arg));
 	else
-		err_set(why, 0, "%s", fence.why_not ? fence.why_not : "this member may not write");
+		err_set(why, 0, "%s",
+			fence.why_not ? fence.why_not : "this member is not allowed to write");
 	/* it has just started, or waits for the lease of its former run to end before it registers */
 	if (!member_settled(member) && (member_quorum(member) || member_starting(member)))
 		return -EAGAIN;

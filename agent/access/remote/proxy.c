@@ -191,7 +191,7 @@ static void proxy_on_local_readable(struct buf *received, void *arg)
 	buf_reset(received);
 	/* after -EPIPE the end of the stream is about to be reported */
 	if (rc == -ENOBUFS)
-		proxy_free(t, "too much is queued");
+		proxy_free(t, "the send queue is full");
 	else if (rc == 0 && link_stream_queued(t->remote) > CONGESTED)
 		stream_pause(t->local, true);
 }
@@ -244,7 +244,7 @@ static void proxy_on_remote_readable(struct buf *received, void *arg)
 		position_advance(&t->sent, received->data, received->len);
 	buf_reset(received);
 	if (rc < 0)
-		proxy_free(t, "too much is queued");
+		proxy_free(t, "the send queue is full");
 	else if (stream_queued(t->local) > CONGESTED)
 		link_stream_pause(t->remote, true);
 }
@@ -265,7 +265,7 @@ static void proxy_on_remote_closed(int rc, const char *why, void *arg)
 
 	t->remote = NULL;
 	if (!t->local) {
-		proxy_refuse(t, rc ? why : "it has closed the connection");
+		proxy_refuse(t, rc ? why : "the peer closed the connection");
 		return;
 	}
 	if (rc && t->client) {
@@ -390,7 +390,7 @@ int proxies_accept(struct proxies *proxies, struct link_stream *stream, const ch
 	if (rc < 0)
 		return rc;
 	if (socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0, ends) < 0)
-		return err_errno(err, -errno, "the agent can't take a connection");
+		return err_errno(err, -errno, "the agent cannot accept a connection");
 	t = proxy_new(proxies, member, &peer, false);
 	t->fd = ends[0];
 	rc = proxy_join(t, err);

@@ -90,8 +90,8 @@ static int sockets_lock_folder(struct member_sockets *sockets, struct err *err)
 	if (flock(fd, LOCK_EX | LOCK_NB) < 0) {
 		close(fd);
 		return err_set(err, -EADDRINUSE,
-			"another agent uses %s: give this one a folder of its own with "
-			"paths.socket",
+			"another agent uses %s: set paths.socket to a separate folder for this "
+			"agent",
 			sockets->folder);
 	}
 	sockets->lock = fd;
@@ -129,7 +129,7 @@ static void member_socket_new(struct member_sockets *sockets, const char *member
 	if (net_listen_unix_own(&s->listener, sockets->config.loop, path, SOCKET_MODE,
 		    member_socket_on_accept, s, &err) == 0)
 		return;
-	err_wrap(&err, 0, "there is no socket for %s", member);
+	err_wrap(&err, 0, "cannot create a socket for %s", member);
 	report_change(sockets->report, true, err.text);
 }
 
@@ -179,7 +179,7 @@ static bool sockets_open_folder(struct member_sockets *sockets)
 	sockets_close_folder(sockets);
 	rc = sockets_lock_folder(sockets, &err);
 	if (rc < 0 && !sockets->failed) {
-		err_wrap(&err, rc, "there are no sockets for other members");
+		err_wrap(&err, rc, "cannot create sockets for other members");
 		report_change(sockets->report, true, err.text);
 	}
 	sockets->failed = rc < 0;

@@ -112,9 +112,8 @@ static void conn_log(struct conn *c, struct log_limit *limit, const char *what, 
 	unsigned left_out = 0;
 	bool pass = log_limit_pass(limit, loop_now(c->server->config.rt->loop), &left_out);
 	CLEANUP(freep)
-	char *others = pass && left_out
-			       ? xasprintf(" (%u others since the last such line)", left_out)
-			       : xstrdup("");
+	char *others = pass && left_out ? xasprintf(" (%u similar messages suppressed)", left_out)
+					: xstrdup("");
 
 	log_line(pass ? LOG_LEVEL_WARNING : LOG_LEVEL_DEBUG, "apikey", "%s at %s %s: %s%s",
 		text_printable(name, strlen(name), shown), c->peer, what, why, others);
@@ -122,7 +121,7 @@ static void conn_log(struct conn *c, struct log_limit *limit, const char *what, 
 
 static void conn_refuse(struct conn *c, const char *why)
 {
-	conn_log(c, &c->server->refusals, "gets no API key", why);
+	conn_log(c, &c->server->refusals, "was refused an API key", why);
 	conn_free(c);
 }
 
@@ -182,7 +181,7 @@ static void conn_roll_back(struct conn *c, const char *why)
 static void conn_answer(struct conn *c)
 {
 	if (!conn_send(c, HANDSHAKE_ACCEPTED, sizeof(HANDSHAKE_ACCEPTED) - 1)) {
-		conn_roll_back(c, "it has closed the connection");
+		conn_roll_back(c, "the peer closed the connection");
 		return;
 	}
 	(void)shutdown(c->fd, SHUT_WR);
@@ -195,7 +194,7 @@ static void conn_answer_disarmed(struct conn *c)
 	usec_t waited = loop_now(c->server->config.rt->loop) - c->challenged;
 
 	if (!c->io || !conn_is_waiting(c)) {
-		conn_roll_back(c, "it did not wait for etcd");
+		conn_roll_back(c, "it disconnected before etcd answered");
 	} else if (waited < HOLD_BEGIN || waited >= HOLD_END) {
 		conn_answer(c);
 	} else {
@@ -214,7 +213,7 @@ static void conn_finish(struct conn *c, bool reset)
 		conn_roll_back(c, "the answer was lost");
 		return;
 	}
-	log_info("apikey", "%s at %s has registered its API key", c->handshake.name, c->peer);
+	log_info("apikey", "%s at %s registered its API key", c->handshake.name, c->peer);
 	conn_free(c);
 }
 
@@ -243,7 +242,7 @@ static void conn_disarm(struct conn *c, const struct db *db, const struct rules_
 
 	if (!db_node_own(db, result->node, APIKEY_HASH, &hash) ||
 		!text_eq(hash.text, c->handshake.hash)) {
-		conn_refuse(c, "a later request has replaced its key");
+		conn_refuse(c, "a later request replaced its key");
 	} else if (!result->change.disarm) {
 		conn_answer(c);
 	} else {
@@ -261,7 +260,8 @@ static void conn_on_barrier(bool complete, void *arg)
 	if (complete)
 		conn_decide(c);
 	else
-		conn_refuse(c, "not all members' confluents got the key in time; it stays armed");
+		conn_refuse(c, "the key did not reach confluent on every member in time; the node "
+			       "stays armed");
 }
 
 /* The loser of a race does not try again: it would replace the key of the winner. */
@@ -300,7 +300,7 @@ static void conn_challenge(struct conn *c)
 	c->challenged = loop_now(c->server->config.rt->loop);
 	loop_timer_at(c->timer, c->deadline);
 	if (!conn_send(c, challenge, sizeof(challenge)))
-		conn_refuse(c, "it has closed the connection");
+		conn_refuse(c, "the peer closed the connection");
 }
 
 static int conn_facts(const struct conn *c, struct rules_facts *ret, struct err *err)
@@ -319,7 +319,7 @@ static int conn_facts(const struct conn *c, struct rules_facts *ret, struct err 
 	if (!age.current)
 		return err_set(err, -EAGAIN, "this member's cache of the database is not current");
 	if (!conn_is_waiting(c) || !subnet_parse_address(c->peer, &ret->peer))
-		return err_set(err, -ENOTCONN, "it has closed the connection");
+		return err_set(err, -ENOTCONN, "the peer closed the connection");
 	if (loop_now(config->rt->loop) >= s->local_expires) {
 		free(s->local);
 		s->n_local = subnet_list_local(&s->local);
@@ -383,7 +383,7 @@ static void conn_lose(struct conn *c, const char *why, bool reset)
 			conn_free(c);
 		break;
 	case CONN_BARRIER:
-		conn_refuse(c, "it did not wait until all members' confluents had the key");
+		conn_refuse(c, "it disconnected before the key reached confluent on every member");
 		break;
 	case CONN_DISARMING:
 		loop_io_free(TAKE(c->io));
@@ -409,7 +409,7 @@ static void conn_on_readable(int events UNUSED, void *arg)
 	if (n < 0 && (errno == EAGAIN || errno == EINTR))
 		return;
 	if (n <= 0)
-		conn_lose(c, "it has closed the connection", n < 0);
+		conn_lose(c, "the peer closed the connection", n < 0);
 	else if (handshake_feed(&c->handshake, data, (size_t)n, &err) < 0)
 		conn_lose(c, err.text, true);
 	else if (c->handshake.state == HANDSHAKE_DECISION ||
@@ -445,7 +445,7 @@ static bool server_make_room(struct apikey_server *s, const char *peer, unsigned
 			oldest = c;
 	}
 	if (count >= max && oldest)
-		conn_refuse(oldest, "there are too many connections");
+		conn_refuse(oldest, "too many connections");
 	return count < max || oldest;
 }
 
@@ -460,7 +460,7 @@ void apikey_server_accept(struct apikey_server *server, int fd)
 	c->deadline = loop_now(loop) + TALK_TIMEOUT;
 	if (!server_make_room(server, c->peer, PER_ADDRESS_MAX) ||
 		!server_make_room(server, NULL, CONNECTIONS_MAX)) {
-		conn_refuse(c, "there are too many connections");
+		conn_refuse(c, "too many connections");
 		return;
 	}
 	list_add_tail(&server->conns, &c->link);
@@ -491,7 +491,7 @@ void apikey_server_free(struct apikey_server *server)
 	while ((c = list_first(&server->conns, struct conn, link))) {
 		if (c->state == CONN_DISARMING || c->state == CONN_HOLD ||
 			c->state == CONN_ROLLBACK)
-			log_disarmed(c->handshake.name, "the member stops");
+			log_disarmed(c->handshake.name, "this member is stopping");
 		conn_free(c);
 	}
 	free(server->local);

@@ -48,7 +48,7 @@ static const char *take_field(struct handshake *h)
 	case HANDSHAKE_PROOF:
 		h->has_hmac = type == FIELD_HMAC;
 		if (h->has_hmac && len != sizeof(h->hmac))
-			return "its HMAC is not one of SHA-256";
+			return "its HMAC is not HMAC-SHA-256";
 		memcpy(h->hmac, data, h->has_hmac ? len : 0);
 		return NULL;
 	case HANDSHAKE_ECHO:

@@ -80,7 +80,7 @@ static int check_network(const struct rules_facts *facts, uint32_t node, struct 
 	if (*shown)
 		return err_set(err, -EACCES,
 			"its network is not trusted, and '%s' in " SUBNETS
-			" is invalid: write it like 10.1.0.0/16",
+			" is invalid: expected a subnet such as 10.1.0.0/16",
 			shown);
 	return err_set(err, -EACCES, "its network is not trusted: add it to " SUBNETS);
 }

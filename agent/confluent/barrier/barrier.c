@@ -115,7 +115,7 @@ static void question_cancel(struct rounds_member *member)
 	struct question *q = TAKE(member->question);
 
 	if (q)
-		link_stream_free(q->stream, "nobody waits any more");
+		link_stream_free(q->stream, "the request was cancelled");
 	free(q);
 }
 

@@ -75,8 +75,8 @@ int log_feed_new(struct log_feed **ret, const struct runtime *rt, const struct l
 	int ends[2], rc;
 
 	if (jobs >= JOBS_MAX)
-		return err_set(err, -EBUSY, "%d console logs are being read there; try again later",
-			JOBS_MAX);
+		return err_set(err, -EBUSY,
+			"%d console logs are already being read there; try again later", JOBS_MAX);
 	if (pipe2(ends, O_CLOEXEC) < 0)
 		return err_errno(err, -errno, "cannot create a pipe");
 	if (fcntl(ends[0], F_SETFL, O_NONBLOCK) < 0)

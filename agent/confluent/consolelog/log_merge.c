@@ -18,7 +18,7 @@
 /* A reader that works sends a message each second. */
 #define SILENCE (15 * USEC_PER_SEC)
 #define INVALID "its answer is not a console log"
-#define CUT	"its answer has ended early"
+#define CUT	"its answer was truncated"
 
 struct source {
 	struct log_merge *merge;
@@ -49,7 +49,7 @@ static void source_close(struct source *s)
 {
 	log_feed_free(TAKE(s->feed));
 	if (s->stream)
-		link_stream_free(TAKE(s->stream), "nobody reads any more");
+		link_stream_free(TAKE(s->stream), "the client disconnected");
 	loop_timer_at(s->silence, USEC_NEVER);
 	s->waiting = false;
 }
@@ -58,7 +58,7 @@ static void source_fail(struct source *s, const char *why)
 {
 	free(s->error);
 	s->error = xasprintf("%s: %s",
-		s->answered ? "the rest of its log is missing" : "could not be asked", why);
+		s->answered ? "the rest of its log is missing" : "could not be queried", why);
 	log_lines_sanitize(s->error, strlen(s->error));
 	source_close(s);
 	s->merge->wake(s->merge->arg);
@@ -104,7 +104,7 @@ static void source_on_closed(int rc, const char *why, void *arg)
 
 static void source_on_silence(void *arg)
 {
-	source_fail(arg, "it has not answered in time; check the disk with its logs");
+	source_fail(arg, "timed out; check the disk that holds its logs");
 }
 
 static void source_wait(struct source *s)

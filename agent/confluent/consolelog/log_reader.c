@@ -102,7 +102,7 @@ int log_query_parse(const json *object, struct log_query *ret, struct err *err)
 	if (rc < 0)
 		return rc;
 	if (ret->lines > INT32_MAX)
-		return err_set(err, -ERANGE, "'lines' is more than %d", INT32_MAX);
+		return err_set(err, -ERANGE, "'lines' must be at most %d", INT32_MAX);
 	snprintf(ret->node, sizeof(ret->node), "%s", node);
 	return 0;
 }
@@ -214,7 +214,7 @@ static int reader_open_file(const struct reader *r, const char *kind, const char
 	/* It may be a hard link to a file that confluent's user can't read. */
 	if (st->st_uid != r->owner && !uid_is_trusted(r->owner) && !(st->st_mode & S_IROTH))
 		return err_set(err, -EPERM,
-			"%s/%s is not read, because it has another owner than its folder", r->path,
+			"%s/%s was skipped because its owner differs from the folder's", r->path,
 			name);
 	return 0;
 }
@@ -277,7 +277,7 @@ static int reader_open_log(struct reader *r, struct log *log, struct err *err)
 
 	if (log->compressed)
 		return err_set(err, -ENOTSUP,
-			"%s/%s%s is not read, because it is compressed: unpack it and its index",
+			"%s/%s%s was skipped because it is compressed: decompress it and its index",
 			r->path, r->query->node, log->suffix);
 	rc = reader_open_file(r, INDEX, log->suffix, &r->index, &index, err);
 	if (rc == 0)
@@ -422,8 +422,8 @@ static int reader_reopen(struct reader *r, struct log *log, struct err *err)
 	if (rc < 0)
 		return rc;
 	if (!log_is_same(log, &now))
-		return err_set(err, -ENOENT, "%s/%s%s was replaced meanwhile", r->path,
-			r->query->node, log->suffix);
+		return err_set(err, -ENOENT, "%s/%s%s was replaced while it was being read",
+			r->path, r->query->node, log->suffix);
 	memcpy(log->suffix, now.suffix, sizeof(log->suffix));
 	return 0;
 }

@@ -145,7 +145,7 @@ void failsafe_free(struct failsafe *failsafe)
 	if (!failsafe)
 		return;
 	while ((q = list_first(&failsafe->questions, struct question, link))) {
-		link_stream_free(q->stream, "nobody waits any more");
+		link_stream_free(q->stream, "the request was cancelled");
 		question_free(q);
 	}
 	free(failsafe);

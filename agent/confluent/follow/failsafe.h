@@ -25,7 +25,7 @@ struct link_stream;
 struct member;
 struct runtime;
 
-/* Both must outlive it. */
+/* The runtime, the member and the channel must outlive the failsafe. */
 struct failsafe *failsafe_new(
 	const struct runtime *rt, struct member *member, struct channel *channel);
 void failsafe_free(struct failsafe *failsafe); /* NULL is fine */

@@ -226,7 +226,7 @@ static int follow_check_borrowing(void *self, struct err *err)
 /* On a server that boots, the bridge and confluent may appear this much later than the agent. */
 #define BOOT (30 * USEC_PER_SEC)
 #define SLOW                                                                                       \
-	"confluent takes the keys of nodes too slowly, and serves no nodes that boot for 2 "       \
+	"confluent is too slow to accept nodes' API keys, and will not serve booting nodes for 2 " \
 	"minutes"
 
 static void follow_explain(const struct follow *f, usec_t now, struct err *ret)
@@ -334,7 +334,7 @@ static void follow_info(void *self, struct sm_info *ret)
 	else if (follow_is(f, BRIDGE_FOLLOWING) && permit->state == PERMIT_RESTING)
 		reason = SLOW;
 	else if (follow_is(f, BRIDGE_FOLLOWING) && !f->allowed.serving)
-		reason = "it serves no nodes that boot, because this member has no quorum or is "
+		reason = "it is not serving booting nodes, because this member has no quorum or is "
 			 "behind";
 	else if (follow_is(f, BRIDGE_FOLLOWING) && !f->allowed.consoles)
 		reason = "without consoles";
@@ -802,7 +802,8 @@ static void follow_watch_bridge(struct follow *f, usec_t now)
 			follow_unlink(f);
 	} else if (*f->config.bridge_pid > 0 && silence >= BRIDGE_HANG &&
 		   now >= f->linked_at + BRIDGE_HANG / 2) {
-		log_warning("hardware", "the bridge hangs, and is killed; confluent runs on");
+		log_warning("hardware",
+			"the bridge is not responding and will be killed; confluent keeps running");
 		(void)kill(*f->config.bridge_pid, SIGKILL);
 		follow_unlink(f);
 	}

@@ -84,7 +84,7 @@ static int choice_try(const struct choice *c, const char *key, bool *ret_all, st
 			*ret_all = false;
 		else
 			return err_set(
-				err, rc, SSH_KEYGEN " can't try %s: %s", path, strerror(-rc));
+				err, rc, SSH_KEYGEN " cannot check %s: %s", path, strerror(-rc));
 	}
 	return opened;
 }
@@ -204,7 +204,7 @@ static void master_key_on_chosen(int rc, const char *why, void *arg)
 			why);
 	if (replaced)
 		log_info("hardware",
-			"confluent gets another master key; the former one is kept as "
+			"confluent gets a new master key; the previous key is kept as "
 			"%s/" REPLACED_FILE,
 			c->folder);
 	mk->config.chosen(replaced, mk->config.arg);

@@ -16,25 +16,24 @@
 #define WHY_LAPSED  "the lease is no longer valid"
 #define WHY_BEHIND  "the cache has been behind for half of member.ttl"
 #define WHY_SLOW    "confluent has been too slow for installers for 30 s"
-#define WHY_ORPHAN  "the bridge stays away while members wait for confluent"
-#define WHY_RETIRED "the server shuts down, or the member was deleted"
+#define WHY_ORPHAN  "the bridge is disconnected while members wait for confluent"
+#define WHY_RETIRED "the server is shutting down, or the member was deleted"
 
 static const struct sm_state states[] = {
 	[PERMIT_STARTING] = {"starting",
-		"The agent has just started. The bridge goes on with what the last run has "
-		"allowed.",
+		"The agent has just started. The bridge keeps the permissions from the previous "
+		"run.",
 		{{WHY_LEASED, PERMIT_SERVING},
-			{"3 s have passed, and the last run has allowed consoles", PERMIT_GRACE},
+			{"3 s have passed, and the previous run allowed consoles", PERMIT_GRACE},
 			{"there are no consoles to keep", PERMIT_CLOSED},
 			{WHY_ORPHAN, PERMIT_ORPHANED}, {WHY_RETIRED, PERMIT_RETIRED}}},
 	[PERMIT_CATCHING_UP] = {"catching up",
 		"Consoles are open. Confluent gets the keys that were handed out without it.",
-		{{"confluent has all that it had missed", PERMIT_SERVING},
-			{WHY_BEHIND, PERMIT_BEHIND}, {WHY_SLOW, PERMIT_RESTING},
-			{WHY_LAPSED, PERMIT_GRACE}, {WHY_ORPHAN, PERMIT_ORPHANED},
-			{WHY_RETIRED, PERMIT_RETIRED}}},
+		{{"confluent has caught up", PERMIT_SERVING}, {WHY_BEHIND, PERMIT_BEHIND},
+			{WHY_SLOW, PERMIT_RESTING}, {WHY_LAPSED, PERMIT_GRACE},
+			{WHY_ORPHAN, PERMIT_ORPHANED}, {WHY_RETIRED, PERMIT_RETIRED}}},
 	[PERMIT_SERVING] = {"serving",
-		"Consoles are open. Only in this state does confluent serve nodes that boot.",
+		"Consoles are open. Only in this state does confluent serve booting nodes.",
 		{{WHY_BEHIND, PERMIT_BEHIND}, {WHY_SLOW, PERMIT_RESTING},
 			{WHY_LAPSED, PERMIT_GRACE}, {WHY_ORPHAN, PERMIT_ORPHANED},
 			{WHY_RETIRED, PERMIT_RETIRED}}},
@@ -54,18 +53,20 @@ static const struct sm_state states[] = {
 			{"hardware.grace has passed", PERMIT_CLOSED}, {WHY_ORPHAN, PERMIT_ORPHANED},
 			{WHY_RETIRED, PERMIT_RETIRED}}},
 	[PERMIT_HOLDING] = {"holding",
-		"Consoles stay open, and the grace does not run out: nobody can take the nodes.",
+		"Consoles stay open, and the grace period does not expire: no member can take over "
+		"the nodes.",
 		{{WHY_LEASED, PERMIT_CATCHING_UP},
 			{"another member may be able to take the nodes", PERMIT_GRACE},
 			{WHY_ORPHAN, PERMIT_ORPHANED}, {WHY_RETIRED, PERMIT_RETIRED}}},
-	[PERMIT_CLOSED] = {"closed", "Consoles are closed. Power, sensors and running work go on.",
+	[PERMIT_CLOSED] = {"closed",
+		"Consoles are closed. Power, sensors and running jobs continue.",
 		{{WHY_LEASED, PERMIT_CATCHING_UP}, {WHY_ORPHAN, PERMIT_ORPHANED},
 			{WHY_RETIRED, PERMIT_RETIRED}}},
 	[PERMIT_ORPHANED] = {"orphaned",
-		"Confluent is ended, since nothing else stops its answers from old data. The next "
-		"one waits for the bridge.",
+		"Confluent is killed, since nothing else stops it from serving stale data. The "
+		"next instance waits for the bridge.",
 		{{"the bridge answers", PERMIT_CLOSED}}},
-	[PERMIT_RETIRED] = {"retired", "Consoles are closed for good."},
+	[PERMIT_RETIRED] = {"retired", "Consoles are closed permanently."},
 };
 
 const struct sm_machine permit_machine = {

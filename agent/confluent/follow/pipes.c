@@ -50,8 +50,7 @@ static void pipes_log(struct pipes *pipes, const char *why)
 	unsigned left_out;
 
 	if (log_limit_pass(&pipes->failures, loop_now(pipes->loop), &left_out))
-		log_warning(
-			"bridge", "a request of confluent for another member has failed: %s", why);
+		log_warning("bridge", "confluent's request to another member failed: %s", why);
 }
 
 static void pipe_on_remote_readable(struct buf *received, void *arg)
@@ -140,9 +139,8 @@ static int pipe_new(struct pipe **ret, struct pipes *pipes, const char *op, int 
 		.drained = pipe_on_local_drained,
 		.closed = pipe_on_local_closed};
 	struct pipe *p;
-	int rc = pipes->n < PIPES_MAX
-			 ? net_connect_unix(pipes->socket, err)
-			 : err_set(err, -ENOSPC, "too many connections go to the bridge");
+	int rc = pipes->n < PIPES_MAX ? net_connect_unix(pipes->socket, err)
+				      : err_set(err, -ENOSPC, "too many connections to the bridge");
 
 	if (rc < 0)
 		return rc;
@@ -166,7 +164,7 @@ void pipes_hand_over(struct pipes *pipes, int fd, bool remote)
 	struct pipe *p;
 
 	if (pipe_new(&p, pipes, remote ? "remote" : "confluent", fd, &err) < 0)
-		log_debug("bridge", "a connection can't be handed over: %s", err.text);
+		log_debug("bridge", "cannot hand over a connection: %s", err.text);
 	close(fd);
 }
 

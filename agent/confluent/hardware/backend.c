@@ -234,7 +234,7 @@ int backend_send(
 		       : tunnel_send(b->tunnel, type, body, len);
 	if (rc == -EPIPE)
 		return err_set(err, rc, "the connection has ended");
-	return rc < 0 ? err_set(err, rc, "it takes no more requests now") : 0;
+	return rc < 0 ? err_set(err, rc, "it cannot accept more requests now") : 0;
 }
 
 int backend_send_file(struct backend *b, const struct api_file *file, struct err *err)
@@ -255,7 +255,7 @@ int backend_send_file(struct backend *b, const struct api_file *file, struct err
 		rc = backend_keep(b, FRAME_FD, file->announcement, len, file);
 	else
 		rc = backend_begin_file(b, file->fd, file->name, file->announcement, len, err);
-	return rc < 0 && !*err->text ? err_set(err, rc, "it takes no more files now") : rc;
+	return rc < 0 && !*err->text ? err_set(err, rc, "it cannot accept more files now") : rc;
 }
 
 size_t backend_queued(const struct backend *b)

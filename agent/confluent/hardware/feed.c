@@ -94,7 +94,7 @@ static void feed_keep_note(const struct feed *feed, const struct feed_found *fou
 {
 	struct err text = {""};
 
-	err_set(&text, 0, "%s of %s was found by the program for hardware, and is %s%s",
+	err_set(&text, 0, "%s of %s was discovered by the hardware program, and is %s%s",
 		found->name, found->node, why ? "not in the database yet: " : "in the database now",
 		why ? why : "");
 	report_change(feed->notes, why, text.text);
@@ -208,9 +208,9 @@ static void feed_on_closed(int rc, const char *why, void *arg)
 	feed->not_set_up = rc == -ENOPKG;
 	if (!feed->closing && rc == -ENOPKG)
 		err_set(&feed->trouble, rc,
-			"no program for hardware is set up here (collective hardware enable)");
+			"no hardware program is set up here (collective hardware enable)");
 	else if (!feed->closing)
-		err_set(&feed->trouble, rc, "the program for hardware can't be reached: %s", why);
+		err_set(&feed->trouble, rc, "cannot reach the hardware program: %s", why);
 	feed_connect_later(feed);
 }
 
@@ -360,7 +360,8 @@ static void feed_report(struct feed *feed)
 	if (*text && count.wanted == 0)
 		return;
 	snprintf(feed->reported, sizeof(feed->reported), "%s", text);
-	report_change(feed->report, *text, *text ? text : "the program for hardware answers again");
+	report_change(
+		feed->report, *text, *text ? text : "the hardware program is responding again");
 }
 
 /* Takes over what has changed in the database. False: there is more. */
@@ -524,7 +525,7 @@ static void feed_info(void *self, struct sm_info *ret)
 		feed->since = loop_now(feed->config.loop);
 	}
 	snprintf(feed->reason, sizeof(feed->reason),
-		"%zu of %zu nodes are in the program for hardware%s%s", count.fed, count.wanted,
+		"%zu of %zu nodes are in the hardware program%s%s", count.fed, count.wanted,
 		feed->x.nodes.consoles ? "" : ", without consoles",
 		count.foreign ? "; it also has nodes that no member has given it" : "");
 	*ret = (struct sm_info){
@@ -536,7 +537,7 @@ static void feed_info(void *self, struct sm_info *ret)
 		.next_wakeup = loop_timer_due(feed->timer),
 	};
 	if (feed->not_set_up) {
-		ret->reason = "no program for hardware is set up here";
+		ret->reason = "no hardware program is set up here";
 		ret->trouble = "";
 	}
 }

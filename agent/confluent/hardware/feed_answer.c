@@ -34,7 +34,7 @@ static bool feed_request_is_refused(struct feed_request *request, const json *ab
 
 	if (!json_get(about, "errorcode") && !text)
 		return false;
-	text = text ? text : "an error without a message";
+	text = text ? text : "unspecified error";
 	if (!request->failed)
 		err_set(&request->why, 0, "%s", text_printable(text, strlen(text), shown));
 	request->failed = true;
@@ -221,13 +221,13 @@ static void feed_note_changed(
 
 	if (pin)
 		err_set(&text, 0,
-			"%s of %s in the program for hardware is not the key that the database "
-			"has, which is put back: if "
-			"the device has a new key, clear the attribute with nodeattrib %s -c %s",
+			"%s of %s in the hardware program differs from the key in the database, "
+			"and will be reverted: if the device has a new key, clear the attribute "
+			"with nodeattrib %s -c %s",
 			name, node->name, node->name, name);
 	else
 		err_set(&text, 0,
-			"%s of %s was changed in the program for hardware, and is put back", name,
+			"%s of %s was changed in the hardware program, and will be reverted", name,
 			node->name);
 	x->note(pin, text.text, x->arg);
 }
@@ -314,7 +314,7 @@ static void feed_note_deleted(const struct feed_exchange *x, const struct feed_n
 {
 	struct err text = {""};
 
-	err_set(&text, 0, "%s was deleted in the program for hardware, and is created again",
+	err_set(&text, 0, "%s was deleted in the hardware program, and will be recreated",
 		node->name);
 	x->note(false, text.text, x->arg);
 }
@@ -366,10 +366,10 @@ static void feed_note_refused(struct feed_exchange *x, const struct feed_request
 		(request->attributes > 1 || feed_values_find(&x->refused, request->name)))
 		return;
 	if (request->kind == FEED_SET)
-		err_set(&x->trouble, 0, "the program for hardware refuses %s of %s: %s",
-			request->name, request->nodes[0]->name, request->why.text);
+		err_set(&x->trouble, 0, "the hardware program rejected %s of %s: %s", request->name,
+			request->nodes[0]->name, request->why.text);
 	else
-		err_set(&x->trouble, 0, "the program for hardware refuses a request: %s",
+		err_set(&x->trouble, 0, "the hardware program rejected a request: %s",
 			request->why.text);
 }
 

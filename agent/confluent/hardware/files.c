@@ -113,7 +113,8 @@ static void file_reader_on_read(int rc, const char *why, void *arg)
 
 static void file_reader_on_patience(void *arg)
 {
-	file_reader_end(arg, -ETIMEDOUT, "can't be read: the disk or file server does not answer");
+	file_reader_end(
+		arg, -ETIMEDOUT, "can't be read: the disk or file server is not responding");
 }
 
 void file_reader_next(struct file_reader *reader)
@@ -231,7 +232,7 @@ static int writing_write(struct writing *job, struct err *err)
 	if (job->first)
 		job->fd = writing_make_file(job->folder);
 	if (job->fd < 0)
-		return err_errno(err, -errno, "cannot make a file in %s", job->folder);
+		return err_errno(err, -errno, "cannot create a file in %s", job->folder);
 	rc = writing_check_space(job, err);
 	for (size_t at = 0; rc == 0 && at < job->len;) {
 		ssize_t n = write(job->fd, job->data + at, job->len - at);
@@ -292,7 +293,7 @@ static void file_writer_complete(struct file_writer *writer)
 	int fd = writer->fd;
 
 	if (writer->size != writer->expected)
-		fd = err_set(&err, -EPROTO, "%llu of %llu bytes of the passed file have arrived",
+		fd = err_set(&err, -EPROTO, "received only %llu of %llu bytes of the passed file",
 			(unsigned long long)writer->size, (unsigned long long)writer->expected);
 	else if (lseek(fd, 0, SEEK_SET) < 0)
 		fd = err_errno(&err, -errno, "cannot use the passed file");

@@ -73,7 +73,7 @@ static void outage_watch_on_written(const struct etcd_result *result, void *arg)
 	watch->call = NULL;
 	watch->next_write = loop_now(watch->config.rt->loop) + WRITE_PAUSE;
 	if (result->outcome != ETCD_OK)
-		log_debug("hardware", "the outage can't be written: %s", result->text);
+		log_debug("hardware", "cannot record the outage: %s", result->text);
 	loop_defer_schedule(watch->work);
 }
 
@@ -148,12 +148,12 @@ static void outage_watch_log(
 	char age[NUM_DURATION_MAX];
 
 	if (outage->kill && !before->kill)
-		log_warning("hardware", "hardware.delay has passed: the guard ends the program for "
-					"hardware, so that its consoles are free");
+		log_warning("hardware", "hardware.delay expired: the guard will kill the hardware "
+					"program to release its consoles");
 	if (outage->level == before->level)
 		return;
 	if (outage->level == OUTAGE_NONE) {
-		log_info("hardware", "the outage of the program for hardware is over");
+		log_info("hardware", "the hardware program is back in service");
 		return;
 	}
 	if (outage->level == OUTAGE_DOWN && outage->starting) {

@@ -115,7 +115,7 @@ struct program_early {
 /* A handover takes less. */
 #define CLOSED_DELAY (3 * USEC_PER_SEC)
 
-#define NO_QUORUM "no quorum: consoles are closed until it is back (collective show)"
+#define NO_QUORUM "no quorum: consoles are closed until it is restored (collective show)"
 #define CLOSED	  "the node's manager has closed its consoles for now (collective status)"
 #define NO_METHOD "[The console.method attribute for this node is not configured"
 #define ELSEWHERE "another member manages the node"
@@ -328,7 +328,7 @@ static int attempt_run(void *data, struct err *err)
 
 	/* Without sssd, the source sss reports a missing account as ENOENT. */
 	if (rc != 0 && rc != ENOENT)
-		return err_set(err, -EPERM, "the name service there fails");
+		return err_set(err, -EPERM, "name service lookup failed there");
 	if (!found || entry.pw_uid == 0)
 		return err_set(err, -EPERM, "you have no account there");
 	if (thread_set_euid(entry.pw_uid) < 0)
@@ -401,7 +401,7 @@ static void program_user_connect(struct program_conn *c)
 
 	if (!program->observer.follows) {
 		program_user_give_up(
-			c, "the program there is no confluent that follows collectived");
+			c, "the program there is not a confluent that follows collectived");
 	} else if (c->client.identity == API_AS_USER &&
 		   strverscmp(program->version, CHECKS_ACCESS) < 0) {
 		program_user_give_up(
@@ -661,7 +661,7 @@ static int program_conn_put(struct program_conn *c, enum frame_type type, const 
 	if (rc == -EPIPE)
 		return err_set(err, rc, ENDED);
 	return rc < 0 ? err_set(err, rc == -EMSGSIZE ? -ENOBUFS : rc,
-				"the program for hardware takes no more requests now")
+				"the hardware program cannot accept more requests now")
 		      : 0;
 }
 
@@ -690,7 +690,7 @@ static void program_conn_release(void *arg)
 	loop_timer_free(TAKE(c->hold));
 	rc = program_conn_flush(c);
 	if (rc < 0)
-		program_conn_fail(c, rc, "the program for hardware takes no requests");
+		program_conn_fail(c, rc, "the hardware program is not accepting requests");
 }
 
 static usec_t program_conn_wait(const struct program_conn *c, const char *path)
@@ -757,7 +757,7 @@ static int program_conn_greeted(struct program_conn *c, const struct frame *fram
 	c->program->seen = true;
 	stream_pause(c->stream, c->paused);
 	rc = program_conn_flush(c);
-	return rc < 0 ? err_set(err, rc, "the program for hardware takes no requests") : 0;
+	return rc < 0 ? err_set(err, rc, "the hardware program is not accepting requests") : 0;
 }
 
 /* The reason to give instead of this frame; NULL: the frame is right. */
@@ -831,7 +831,7 @@ static void program_conn_on_closed(int rc, const char *why, void *arg)
 
 	/* Confluent hangs up on a user who is in a group without a name. That is no outage. */
 	if (!c->failed && c->state == GREETING && c->client.identity != API_AS_AGENT) {
-		program_user_give_up(c, "confluent there has ended the connection of your account");
+		program_user_give_up(c, "confluent there closed your account's connection");
 		return;
 	}
 	err_set(&text, rc, ENDED "%s%s%s", rc ? " (" : "", rc ? why : "", rc ? ")" : "");

@@ -368,7 +368,7 @@ static void relay_part_explain(
 
 	line_explain(part->line, rc, why, &reason);
 	if (part->request->spec.possible_here && line_is_unreachable(part->line, rc))
-		err_set(ret, rc, "%s; root can do without it: collective on --here COMMAND",
+		err_set(ret, rc, "%s; root can bypass it: collective on --here COMMAND",
 			reason.text);
 	else
 		*ret = reason;

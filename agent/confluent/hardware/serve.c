@@ -137,7 +137,7 @@ static int served_take_contents(struct served *s, const struct frame *frame, str
 	if (frame->type == FRAME_FD)
 		return served_end_file(s, frame, err);
 	if (frame->type != FRAME_TEXT)
-		return err_set(err, -EPROTO, "a request within the contents of a file");
+		return err_set(err, -EPROTO, "unexpected request during a file transfer");
 	file_writer_add(s->file, frame->body, frame->len);
 	served_balance(s);
 	return 0;

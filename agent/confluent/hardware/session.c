@@ -358,7 +358,8 @@ void session_start(const struct relay_config *config, struct list *sessions, str
 
 	if (request->n != 1 || request->parts->n != 1) {
 		api_hardware_parts_free(request->parts, request->n);
-		api_request_error(request->req, 400, "Bad Request - a session is for one node");
+		api_request_error(
+			request->req, 400, "Bad Request - a session requires exactly one node");
 		return;
 	}
 	s = xcalloc(1, sizeof(*s));

@@ -121,7 +121,7 @@ static void tunnel_on_closed(int rc, const char *why, void *arg)
 	struct tunnel *t = arg;
 
 	t->stream = NULL;
-	t->ops.closed(rc ? rc : -ECONNRESET, rc ? why : "the connection has ended", t->arg);
+	t->ops.closed(rc ? rc : -ECONNRESET, rc ? why : "the connection was closed", t->arg);
 }
 
 static const struct link_stream_ops stream_ops = {

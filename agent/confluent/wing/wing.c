@@ -218,7 +218,7 @@ static const char *wing_write_obstacle(void *arg)
 	member_fence(wing->config.member, &fence);
 	if (fence.may_write)
 		return NULL;
-	return fence.why_not ? fence.why_not : "this member may not write";
+	return fence.why_not ? fence.why_not : "this member is not allowed to write";
 }
 
 void wing_take_node(int fd, void *arg)

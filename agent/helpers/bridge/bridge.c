@@ -44,23 +44,24 @@ static const struct sm_state states[] = {
 	[BRIDGE_WAITING] = {"joining",
 		"Confluent may be running, but has no leader. It is ordered to join.",
 		{{"confluent has connected", BRIDGE_LOADING},
-			{"nothing listens at its socket", BRIDGE_ABSENT},
+			{"nothing is listening on its socket", BRIDGE_ABSENT},
 			{"it speaks another protocol version", BRIDGE_FOREIGN}}},
 	[BRIDGE_ABSENT] = {"absent", "Confluent is not running.",
 		{{"confluent has connected", BRIDGE_LOADING},
-			{"its socket is there again", BRIDGE_WAITING},
+			{"its socket has reappeared", BRIDGE_WAITING},
 			{"it speaks another protocol version", BRIDGE_FOREIGN}}},
 	[BRIDGE_FOREIGN] = {"unknown protocol",
 		"This confluent can't follow. `collective hardware enable` makes the agent send it "
 		"the nodes instead.",
 		{{"confluent has connected", BRIDGE_LOADING},
 			{"it speaks a supported protocol version", BRIDGE_WAITING},
-			{"nothing listens at its socket", BRIDGE_ABSENT}}},
-	[BRIDGE_LOADING] = {"loading", "Confluent loads the database, and answers nobody.",
+			{"nothing is listening on its socket", BRIDGE_ABSENT}}},
+	[BRIDGE_LOADING] = {"loading",
+		"Confluent is loading the database, and does not answer requests.",
 		{{"it has acknowledged the database", BRIDGE_FOLLOWING},
-			{"the connection has ended", BRIDGE_WAITING}}},
+			{"the connection was closed", BRIDGE_WAITING}}},
 	[BRIDGE_FOLLOWING] = {"following", "Confluent gets each change, and sends its own writes.",
-		{{"the connection has ended", BRIDGE_WAITING}}},
+		{{"the connection was closed", BRIDGE_WAITING}}},
 };
 
 const struct sm_machine bridge_machine = {
@@ -85,8 +86,9 @@ void bridge_log_refusal(struct bridge *b, const char *why)
 	unsigned left_out;
 
 	if (log_limit_pass(&b->refusals, loop_now(b->loop), &left_out))
-		log_warning("bridge", "a connection was refused: %s (%u more since the last line)",
-			why, left_out);
+		log_warning("bridge",
+			"a connection was refused: %s (%u similar messages suppressed)", why,
+			left_out);
 }
 
 /* ---- status ---- */
@@ -124,8 +126,8 @@ static json *bridge_describe(const struct bridge *b, usec_t now)
 		now - silent_since >= HANGS ? "it acknowledges no message" : b->sm.trouble);
 	if (name)
 		err_set(&status.warning, 0,
-			"confluent refuses %zu of the nodes, groups and users, such as %s; "
-			"/var/log/confluent/stdout has its reason",
+			"confluent rejected %zu of the nodes, groups and users, such as %s; see "
+			"/var/log/confluent/stdout for the reason",
 			refused, name);
 	return bridge_status_encode(&status);
 }
@@ -208,8 +210,8 @@ static int bridge_on_hello(struct bridge *b, const json *hello, struct err *err)
 
 	if (message_number(hello, "format") != MESSAGE_FORMAT) {
 		loop_stop(b->loop);
-		return err_set(
-			err, -EPROTO, "it needs another version of the bridge, so this one ends");
+		return err_set(err, -EPROTO,
+			"it needs a different version of the bridge, so this bridge is exiting");
 	}
 	if (!name || !name_valid(name) || !key || !identity)
 		return err_set(err, -EPROTO, "its hello is incomplete");
@@ -240,7 +242,7 @@ static void bridge_on_complete(struct bridge *b, const json *message)
 		return;
 	free(b->uuid);
 	b->uuid = xstrdup(uuid);
-	follower_end(b, "the site has another UUID, which only a load can set");
+	follower_end(b, "the site's UUID changed, which requires a full reload");
 }
 
 static void bridge_borrow(struct bridge *b, const json *nodes, int64_t serial)
@@ -410,7 +412,7 @@ static void bridge_close(struct bridge *b)
 	while ((c = list_first(&b->callers, struct caller, link)))
 		stream_free(caller_release(c));
 	stream_free(b->agent);
-	follower_end(b, "the bridge ends");
+	follower_end(b, "the bridge is exiting");
 	bridge_forget_member(b);
 	commits_free(b);
 	splices_free(b);

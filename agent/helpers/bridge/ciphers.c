@@ -90,6 +90,6 @@ int ciphers_apply(struct tls *tls, const char *folder, struct err *err)
 	rc = tls_restrict_ciphers(tls, buf_cstr(&list), &why);
 	if (rc == 0)
 		return 0;
-	return err_set(err, rc, "correct " OPTION " '%s' in %s: %s",
+	return err_set(err, rc, "invalid " OPTION " '%s' in %s: %s",
 		text_printable(buf_cstr(&list), list.len, shown), path, why.text);
 }

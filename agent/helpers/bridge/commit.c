@@ -155,7 +155,7 @@ static void commit_on_answer(const struct dialog_answer *answer, void *arg)
 	if (text_eq(result, "no-candidate"))
 		log_warning("bridge",
 			"%s was discovered here, but this member is not one of its candidates; run "
-			"collective claim on one that is",
+			"collective claim on a candidate",
 			message_text(c->request, "collective/noderange"));
 	if (failed && loop_now(c->b->loop) < usec_min(c->deadline, c->b->allow.until)) {
 		c->unknown |=
@@ -172,7 +172,7 @@ static void commit_on_answer(const struct dialog_answer *answer, void *arg)
 		   !stored) {
 		commit_end(c, "ValueError",
 			"the node's token is used up, its key is invalid, or a member's confluent "
-			"is late");
+			"is lagging");
 	} else if (answer->code) {
 		commit_end(c, "ValueError", answer->error);
 	} else {
@@ -255,7 +255,7 @@ void commit_begin(struct bridge *b, const json *call)
 		return;
 	}
 	if (b->n_commits == COMMITS_MAX) {
-		commit_answer(b, xid, "Exception", "too many writes are under way");
+		commit_answer(b, xid, "Exception", "too many writes are in progress");
 		return;
 	}
 	if (translate(call, b->member, b->mirror, &translation, &err) < 0) {

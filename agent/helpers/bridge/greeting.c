@@ -106,8 +106,8 @@ static void greeting_answer(struct greeting *g, const char *operation)
 		answer = greeting_approve(g);
 	if (!answer) {
 		answer = json_new_object();
-		json_set_str(answer, "error",
-			"the agent of the collective does not accept this request now");
+		json_set_str(
+			answer, "error", "the collective's agent cannot accept this request now");
 		json_set_bool(answer, "backoff", true);
 	}
 	message_send(g->stream, answer, -1);
@@ -203,7 +203,7 @@ static void greeting_on_closed(int rc, const char *why, void *arg)
 	struct greeting *g = arg;
 
 	if (rc < 0)
-		log_debug("bridge", "a connection has failed: %s", why);
+		log_debug("bridge", "a connection failed: %s", why);
 	greeting_free(g);
 }
 

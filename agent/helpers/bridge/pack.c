@@ -232,7 +232,7 @@ int pack_take(struct buf *received, json **ret, struct err *err)
 	memcpy(&len, received->data, PACK_HEADER);
 	len = be64toh(len);
 	if (len > PACK_MAX)
-		return err_set(err, -EMSGSIZE, "a message has more than %zu bytes", PACK_MAX);
+		return err_set(err, -EMSGSIZE, "a message exceeds %zu bytes", PACK_MAX);
 	if (received->len < PACK_HEADER + len)
 		return 0;
 	*ret = NULL;
@@ -247,5 +247,5 @@ int pack_take(struct buf *received, json **ret, struct err *err)
 	msgpack_unpacked_destroy(&unpacked);
 	mem_wipe(received->data, PACK_HEADER + len);
 	buf_consume(received, PACK_HEADER + len);
-	return *ret || len == 0 ? 1 : err_set(err, -EPROTO, "a message is no msgpack map");
+	return *ret || len == 0 ? 1 : err_set(err, -EPROTO, "a message is not a msgpack map");
 }

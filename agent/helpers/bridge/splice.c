@@ -345,7 +345,7 @@ void splice_remote(struct bridge *b, int fd)
 	for (int scope = 0; scope < SCOPES && rc == 0; scope++) {
 		if (!splice_make_room(s, (enum scope)scope))
 			rc = err_set(&err, -ENOSPC,
-				"too many remote commands are open for one more from %s",
+				"too many remote commands are open; refused another from %s",
 				s->from[SCOPE_ADDRESS]);
 	}
 	if (rc == 0)

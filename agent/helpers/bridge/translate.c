@@ -64,7 +64,7 @@ static int work_check_name(const struct work *w, const char *name)
 		return name_object_check(name, work_on_nodes(w) ? "node" : "group", w->err);
 	return *name && !strchr(name, '/')
 		       ? 0
-		       : err_set(w->err, -EINVAL, "a name must not be empty, or have '/'");
+		       : err_set(w->err, -EINVAL, "a name must not be empty or contain '/'");
 }
 
 static void work_need(struct work *w, const char *name)
@@ -460,11 +460,11 @@ int translate(const json *call, const char *member, const struct mirror *mirror,
 		row++;
 	if (!function)
 		return err_set(
-			err, -EINVAL, "the call can't be read: a value may be nested too deeply");
+			err, -EINVAL, "cannot parse the call: a value may be nested too deeply");
 	if (row == ARRAY_SIZE(calls))
 		return err_set(err, -EINVAL,
-			"confluent can change only nodes, groups and users of this collective; "
-			"for anything else use the command collective");
+			"confluent can change only nodes, groups and users of this collective; for "
+			"anything else use the 'collective' command");
 	*ret = (struct translation){.requests = json_new_array(), .needs = json_new_array()};
 	err_set(err, 0, "the arguments of %s are invalid", verb);
 	rc = translate_as(row, json_get(call, "args"), &w);

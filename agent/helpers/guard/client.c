@@ -61,7 +61,8 @@ static void guard_client_set_trouble(struct guard_client *client, char *trouble)
 	client->trouble = trouble;
 	if (same)
 		return;
-	report_change(client->report, trouble != NULL, trouble ? trouble : "the guard answers");
+	report_change(
+		client->report, trouble != NULL, trouble ? trouble : "the guard is responding");
 	client->config.changed(client->config.arg);
 }
 

@@ -63,8 +63,7 @@ static void guard_keep_deadline(struct guard *guard, usec_t until)
 	guard->until = until;
 	(void)timerfd_settime(guard->timer, TFD_TIMER_ABSTIME, &due, NULL);
 	if (deadline_save(&guard->deadline, until) < 0)
-		log_warning(
-			"guard", "the deadline can't be stored, and would be lost with a restart");
+		log_warning("guard", "cannot store the deadline, so a restart would lose it");
 }
 
 /* The agent may be dead or hang now, and writes the entry of history later. */
@@ -89,19 +88,19 @@ static void guard_end_unit(struct guard *guard)
 		(void)nanosleep(&pause, NULL);
 		if (clock_boot() > guard->until + USEC_PER_SEC &&
 			log_limit_pass(&guard->stuck, clock_boot(), &left_out))
-			log_error("guard", "%s: %d processes were killed and have not ended yet",
+			log_error("guard", "%s: %d processes were killed and have not exited yet",
 				guard->unit, left);
 	}
 	guard_keep_deadline(guard, 0);
 	if (count > 0)
 		guard_note_kill(guard);
 	if (count > 0)
-		log_warning("guard", "%s: ended, with %d processes, because %s", guard->unit, count,
-			guard->ordered
-				? "the agent has found it out of service, or the server shuts down"
-				: GUARD_WHY_LATE);
+		log_warning("guard", "%s: killed %d processes because %s", guard->unit, count,
+			guard->ordered ? "the agent found it out of service, or the server is "
+					 "shutting down"
+				       : GUARD_WHY_LATE);
 	else if (count < 0 && count != -ENOENT)
-		log_error("guard", "%s can't be ended: %s", guard->unit, group_error(count));
+		log_error("guard", "cannot kill %s: %s", guard->unit, group_error(count));
 }
 
 /* ---- messages ---- */
@@ -205,7 +204,7 @@ static int guard_listen(struct guard *guard, const char *path, struct err *err)
 	rc = bind(guard->socket, (const struct sockaddr *)&address, sizeof(address)) < 0 ? -errno
 											 : 0;
 	umask(umask_before);
-	return rc < 0 ? err_errno(err, rc, "cannot listen at %s", path) : 0;
+	return rc < 0 ? err_errno(err, rc, "cannot listen on %s", path) : 0;
 }
 
 static int guard_open(struct guard *guard, const char *path, usec_t *ret_until, struct err *err)
@@ -230,10 +229,9 @@ static void guard_take_precedence(void)
 	const struct sched_param first = {.sched_priority = sched_get_priority_max(SCHED_FIFO)};
 
 	if (mlockall(MCL_CURRENT | MCL_FUTURE) < 0)
-		log_warning(
-			"guard", "the memory of the guard can't be locked: %s", strerror(errno));
+		log_warning("guard", "cannot lock the guard's memory: %s", strerror(errno));
 	if (sched_setscheduler(0, SCHED_FIFO, &first) < 0 && setpriority(PRIO_PROCESS, 0, -20) < 0)
-		log_warning("guard", "the guard can't raise its priority: %s", strerror(errno));
+		log_warning("guard", "cannot raise the guard's priority: %s", strerror(errno));
 }
 
 int guard_run(const struct conf *conf)

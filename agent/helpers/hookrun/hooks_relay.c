@@ -136,7 +136,7 @@ static int hooks_relay_ask(int fd, const char *program, struct err *err)
 		return fd;
 	rc = hooks_relay_send_request(program, err);
 	if (rc == 0 && !(hooks_relay_receive(&taken) && taken.status == HOOKS_TAKEN))
-		rc = err_set(err, -EPIPE, "the process that should run it ended at once");
+		rc = err_set(err, -EPIPE, "the hook runner exited immediately");
 	if (rc < 0) {
 		close(connection);
 		connection = -1;
@@ -177,8 +177,7 @@ int hooks_relay(const char *program)
 		return HOOKS_FAILED;
 	}
 	if (!hooks_relay_receive(&end)) {
-		dprintf(STDERR_FILENO,
-			"the process that ran it was killed, so its result is not known\n");
+		dprintf(STDERR_FILENO, "the hook runner was killed, so the result is unknown\n");
 		return HOOKS_FAILED;
 	}
 	if (*limited.text && (end.signal || end.status))

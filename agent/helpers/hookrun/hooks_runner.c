@@ -98,7 +98,7 @@ static int parse_request(struct run *r, size_t len, struct err *err)
 	if (len <= sizeof(HOOKS_FORMAT) || r->request[len - 1] != '\0' ||
 		memcmp(r->request, HOOKS_FORMAT, sizeof(HOOKS_FORMAT)) != 0)
 		return err_set(err, -EBADMSG,
-			"the request does not begin with '%s': the agent is of another version",
+			"the request does not begin with '%s': the agent is a different version",
 			HOOKS_FORMAT);
 	r->program = r->request + sizeof(HOOKS_FORMAT);
 	if (*r->program != '/')

@@ -98,7 +98,7 @@ static void supervisor_client_set_trouble(struct supervisor_client *client, char
 {
 	if (!text_eq(trouble, client->trouble))
 		report_change(client->report, trouble != NULL,
-			trouble ? trouble : "the supervisor of etcd answers");
+			trouble ? trouble : "the etcd supervisor is responding");
 	free(client->trouble);
 	client->trouble = trouble;
 }
@@ -205,7 +205,7 @@ static void supervisor_client_disconnect(struct supervisor_client *client, usec_
 	supervisor_client_update(client);
 	if (restoring)
 		supervisor_client_end_restore(client, -ECONNRESET,
-			"the supervisor of etcd ended while it restored a snapshot");
+			"the etcd supervisor exited while restoring a snapshot");
 }
 
 static void supervisor_client_on_message(struct supervisor_client *client, json *message)
@@ -243,7 +243,7 @@ static void supervisor_client_on_readable(struct buf *received, void *arg)
 		supervisor_client_on_message(client, message);
 	if (rc < 0) {
 		supervisor_client_set_trouble(
-			client, xasprintf("%s is not served by the supervisor of etcd: %s",
+			client, xasprintf("%s is not served by the etcd supervisor: %s",
 					client->config.conf->etcd.supervisor, err.text));
 		supervisor_client_disconnect(client, RETRY_LATE);
 		return;
@@ -269,13 +269,13 @@ static int supervisor_client_launch(struct supervisor_client *client, struct err
 
 	if (launch_is_unit())
 		return err_set(err, -ECONNREFUSED,
-			"nothing listens at %s; run: systemctl start collectived-etcd.socket",
+			"nothing is listening on %s; run: systemctl start collectived-etcd.socket",
 			client->config.conf->etcd.supervisor);
 	if (client->launched > 0 && waitpid(client->launched, &status, WNOHANG) == 0)
 		return 0;
 	client->launched = 0;
 	if (status)
-		return err_set(err, -ECHILD, "it ended at once: see %s/" LAUNCH_LOG,
+		return err_set(err, -ECHILD, "it exited immediately: see %s/" LAUNCH_LOG,
 			client->config.conf->paths.etcd_dir);
 	client->launched = launch_supervisor(client->config.program, client->config_path,
 		client->config.conf->paths.etcd_dir, err);
@@ -299,7 +299,7 @@ static void supervisor_client_on_connect(void *arg)
 			client, &err);
 	if (rc < 0)
 		supervisor_client_set_trouble(
-			client, xasprintf("the supervisor of etcd can't be reached: %s", err.text));
+			client, xasprintf("cannot reach the etcd supervisor: %s", err.text));
 	if (!client->stream) {
 		supervisor_client_disconnect(client, client->trouble ? RETRY_LATE : RETRY);
 		return;
@@ -316,7 +316,7 @@ static void supervisor_client_on_patience(void *arg)
 		return; /* to restore a snapshot takes its time */
 	if (!client->trouble)
 		supervisor_client_set_trouble(client,
-			xasprintf("the supervisor of etcd does not answer at %s%s",
+			xasprintf("the etcd supervisor does not answer at %s%s",
 				client->config.conf->etcd.supervisor,
 				launch_is_unit() ? ": see journalctl -u collectived-etcd" : ""));
 	supervisor_client_update(client);

@@ -61,7 +61,7 @@ struct ending ending_judge(
 		ending.pause = pause && lived < ENDING_STABLE
 				       ? usec_min(2 * pause, ENDING_PAUSE_MAX)
 				       : ENDING_PAUSE_MIN;
-		ending.why = xasprintf("etcd was ended by signal %d (%s)", info->si_status,
+		ending.why = xasprintf("etcd was killed by signal %d (%s)", info->si_status,
 			strsignal(info->si_status));
 	} else if (info->si_status == 0) {
 		ending.state = SUPERVISOR_REMOVED;
@@ -69,8 +69,8 @@ struct ending ending_judge(
 	} else if (ending_has(reason, full, ARRAY_SIZE(full)) || (no_room && damaged)) {
 		/* it panics when it can't write, and copies its log before it repairs the end of it */
 		ending.pause = ENDING_RETRY;
-		ending.why = xasprintf("etcd can't start until there is room on its disk: %s",
-			*reason ? reason : "it gave no reason");
+		ending.why = xasprintf("etcd can't start until there is free space on its disk: %s",
+			*reason ? reason : "no reason given");
 	} else if (passes) {
 		ending.pause = ENDING_RETRY;
 		ending.why = xasprintf("etcd can't start yet: %s", reason);
@@ -78,8 +78,8 @@ struct ending ending_judge(
 		ending.state = SUPERVISOR_FAILED;
 		ending.damaged = damaged;
 		ending.pause = ending.damaged ? 0 : ENDING_LATE;
-		ending.why = xasprintf("etcd ended with status %d: %s", info->si_status,
-			*reason ? reason : "it gave no reason");
+		ending.why = xasprintf("etcd exited with status %d: %s", info->si_status,
+			*reason ? reason : "no reason given");
 	}
 	return ending;
 }

@@ -101,7 +101,7 @@ static void etcdlog_log(struct etcdlog *o, enum log_level level, const char *tex
 		return;
 	}
 	if (o->lines == ETCDLOG_LINES)
-		log_warning("etcd", "etcd logs too much: the next lines are dropped");
+		log_warning("etcd", "etcd is logging too fast: dropping further lines");
 	if (o->lines++ < ETCDLOG_LINES)
 		log_line(level, "etcd", "%s", text);
 	else

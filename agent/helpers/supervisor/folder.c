@@ -35,7 +35,8 @@ int folder_make(const char *path, struct err *err)
 		return rc;
 	user = getpwnam(FOLDER_USER);
 	if (user && chown(path, user->pw_uid, user->pw_gid) < 0)
-		return err_errno(err, -errno, "cannot give %s to the user %s", path, FOLDER_USER);
+		return err_errno(
+			err, -errno, "cannot change the owner of %s to %s", path, FOLDER_USER);
 	return 0;
 }
 

@@ -75,7 +75,7 @@ int installed_check_owner(const struct installed *installed, const char *path, s
 		(installed->config.trusted && !installed->config.advisory))
 		return 0;
 	rc = owner_check(path, trusted, NULL, &file, err);
-	return rc < 0 ? err_wrap(err, rc, "%s (etcd.program) is not run", path) : 0;
+	return rc < 0 ? err_wrap(err, rc, "refusing to run %s (etcd.program)", path) : 0;
 }
 
 static char *installed_search(const char *etcd, const char *name)
@@ -163,8 +163,8 @@ static void installed_explain_none(struct installed *installed)
 			installed->error = c->error;
 		else if (installed_is_locked(c->path))
 			err_set(&installed->error, 0,
-				"%s can't be run by its user, which is not root: chmod a+rx, and "
-				"a+x for the folders above it",
+				"%s can't be run by its user, which is not root: chmod a+rx the "
+				"file, and a+x its parent folders",
 				c->path);
 		else
 			continue;
@@ -252,7 +252,7 @@ static void installed_read_version(struct candidate *c, const char *output)
 		snprintf(c->version, sizeof(c->version), "%.*s", (int)len, text);
 	else
 		err_set(&c->error, 0,
-			"%s --version does not print the version of an etcd: " ETCD_VERSION_REMEDY,
+			"%s --version did not print an etcd version: " ETCD_VERSION_REMEDY,
 			c->path);
 }
 

@@ -67,9 +67,8 @@ int supervisor_order_read(const json *message, struct supervisor_order *ret, str
 	if (order.kind < SUPERVISOR_ORDERS)
 		return 0;
 	return err_set(err, -ENOSYS,
-		"version %s of the supervisor does not know '%s': stop collectived-etcd.service, "
-		"and the "
-		"agent starts the installed version",
+		"version %s of the supervisor does not support '%s': stop "
+		"collectived-etcd.service, and the agent will start the installed version",
 		PACKAGE_VERSION, text_printable(name, strlen(name), shown));
 }
 
@@ -186,7 +185,7 @@ int supervisor_reply_read(const json *message, struct supervisor_answer *answer,
 		rc = supervisor_answer_read(inner, answer, err);
 	else
 		rc = supervisor_status_read(json_get(message, "status"), status, err);
-	return rc < 0 ? err_wrap(err, -EINVAL, "malformed answer of the supervisor") : rc;
+	return rc < 0 ? err_wrap(err, -EINVAL, "malformed answer from the supervisor") : rc;
 }
 
 /* ---- frames ---- */

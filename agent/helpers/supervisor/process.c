@@ -104,7 +104,7 @@ static void process_on_kill(void *arg)
 {
 	struct process *p = arg;
 
-	log_warning("supervisor", "etcd (process %d) has not ended in time and is killed", p->pid);
+	log_warning("supervisor", "etcd (process %d) did not exit in time; killing it", p->pid);
 	(void)kill(p->pid, SIGKILL);
 }
 

@@ -71,7 +71,7 @@ static int restorer_prepare(void *data, struct err *err)
 	int rc;
 
 	if (file_exists(job->data))
-		return err_set(err, -EEXIST, "%s exists: move it away first", job->data);
+		return err_set(err, -EEXIST, "%s already exists: move it away first", job->data);
 	rc = file_remove_folder(job->temporary, err);
 	return rc < 0 ? rc : restorer_read_config(job, err);
 }

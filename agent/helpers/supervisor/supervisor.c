@@ -226,7 +226,7 @@ static void supervisor_on_end(const siginfo_t *info, void *arg)
 		ending = ending_judge(info, etcdlog_reason(s->log), loop_now(s->loop) - s->since,
 			s->pause, folder_is_full(s->wal));
 	else
-		log_info("supervisor", "etcd has ended");
+		log_info("supervisor", "etcd exited");
 	s->pause = ending.pause;
 	s->damaged = ending.damaged;
 	supervisor_set(s, ending.state, ending.why);
@@ -254,7 +254,8 @@ static void supervisor_start_etcd(struct supervisor *s)
 	free(s->running);
 	s->running = xstrdup(installed_version(s->installed));
 	supervisor_set(s, SUPERVISOR_STARTING, NULL);
-	log_info("supervisor", "etcd %s runs (process %d)", s->running, process_pid(s->process));
+	log_info("supervisor", "etcd %s is running (process %d)", s->running,
+		process_pid(s->process));
 	if (s->first)
 		loop_timer_after(s->look, LOOK);
 }
@@ -295,7 +296,7 @@ static void supervisor_try_restart(struct supervisor *s)
 		return;
 	supervisor_read_versions(s);
 	if (supervisor_unfit(s))
-		log_warning("supervisor", "etcd is not restarted: %s", supervisor_unfit(s));
+		log_warning("supervisor", "not restarting etcd: %s", supervisor_unfit(s));
 	else
 		process_stop(s->process);
 }
@@ -323,7 +324,7 @@ static void supervisor_on_again(void *arg)
 	struct supervisor *s = arg;
 
 	if (s->waits)
-		log_info("supervisor", "collectived has not connected: etcd starts without it");
+		log_info("supervisor", "collectived has not connected: starting etcd without it");
 	s->waits = false;
 	s->state = SUPERVISOR_STARTING;
 	supervisor_step(s);
@@ -353,7 +354,8 @@ static void supervisor_on_stored(int rc, const char *why, void *arg)
 	struct stored *stored = arg;
 
 	if (rc < 0)
-		log_error("supervisor", "etcd may not be started or stopped at the next boot: %s",
+		log_error("supervisor",
+			"etcd might not be started or stopped as intended at the next boot: %s",
 			why);
 	server_answer(stored->supervisor->server, stored->reply, rc, why);
 	free(stored);
@@ -390,7 +392,8 @@ static void supervisor_want(
 	if (wanted != s->wanted || (first && !s->first) || s->waits)
 		supervisor_release(s);
 	if (wanted != s->wanted)
-		log_info("supervisor", wanted ? "etcd is wanted" : "etcd is not wanted any more");
+		log_info("supervisor",
+			wanted ? "the agent asked to run etcd" : "the agent asked to stop etcd");
 	s->wanted = wanted;
 	s->first = first;
 	supervisor_read_versions(s);
@@ -506,7 +509,7 @@ static void supervisor_on_idle(void *arg)
 	launch_limit_log(s->folder);
 	if (!s->wanted && !s->process && !s->restorer && since != USEC_NEVER &&
 		loop_now(s->loop) - since >= IDLE_MAX) {
-		log_info("supervisor", "ends, because etcd is not wanted");
+		log_info("supervisor", "exiting because etcd is not needed here");
 		s->ending = true;
 		supervisor_step(s);
 		return;

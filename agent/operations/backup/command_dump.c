@@ -133,10 +133,9 @@ static int MUST_CHECK dump_options_parse(
 	if (!text_eq(ret->keys, "none") && !text_eq(ret->keys, "unencrypted") &&
 		!text_eq(ret->keys, "password") && !text_eq(ret->keys, "confluent"))
 		return err_set(err, -EINVAL,
-			"'keys' must be \"password\", \"unencrypted\" or \"none\", or "
-			"\"confluent\"");
+			"'keys' must be \"password\", \"unencrypted\", \"none\" or \"confluent\"");
 	if (text_eq(ret->keys, "password") != (ret->password != NULL))
-		return err_set(err, -EINVAL, "'password' goes with \"keys\":\"password\"");
+		return err_set(err, -EINVAL, "'password' requires \"keys\":\"password\"");
 	if (ret->redact && !text_eq(ret->keys, "none"))
 		return err_set(err, -EINVAL, "a redacted dump has no keys");
 	return 0;
@@ -185,7 +184,8 @@ static int dump_confluent_keys(struct dump *dump, struct err *err)
 	dump->confluent_key = xasprintf("*unencrypted:%s", key);
 	rc = confluent_keys_unlock(dump->confluent_key, NULL, NULL, &dump->confluent, NULL);
 	if (rc < 0)
-		return err_set(err, rc, "%s/" BRIDGE_MASTER_KEY_FILE " holds no key in base64",
+		return err_set(err, rc,
+			"%s/" BRIDGE_MASTER_KEY_FILE " does not contain a base64 key",
 			conf->paths.config_dir);
 	return 0;
 }
@@ -274,9 +274,9 @@ static const struct db *dump_db(const struct dump *dump, struct err *err)
 	if (age > 0)
 		err_set(err, -EAGAIN,
 			"this member's cache of the database is not current%s%s: a backup could "
-			"differ from etcd; try again, or on another member; --without-quorum saves "
-			"the cache as it is",
-			age == USEC_NEVER ? "" : ", it is as it was before ",
+			"differ from etcd; try again, or use another member; --without-quorum "
+			"saves the cache as it is",
+			age == USEC_NEVER ? "" : ", and has been stale for ",
 			age == USEC_NEVER ? "" : num_format_duration(age, shown));
 	return db;
 }
@@ -348,7 +348,7 @@ static int dump_object(
 		     : dump_entry_group(db, number, dump->options.redact, &bytes);
 	if (bytes > ENTRY_MAX && !dump->options.parts)
 		return err_set(err, -EMSGSIZE,
-			"%s %s holds more than the %zu MiB that this client can take",
+			"%s %s holds more than the %zu MiB that this client can accept",
 			node ? "node" : "group", name, ENTRY_MAX >> 20);
 	if (dump->confluent && dump_confluent_convert(dump, node, name, &entry, err) < 0)
 		return -EIO;
@@ -429,7 +429,7 @@ static bool dump_check_key(const struct dump *dump, struct err *err)
 		return false;
 	if (text_eq(id, dump->key_id))
 		return true;
-	err_set(err, -EAGAIN, "the collective key was changed meanwhile: try again");
+	err_set(err, -EAGAIN, "the collective key changed during the dump: try again");
 	return false;
 }
 
@@ -616,7 +616,8 @@ static void dump_go(struct command *cmd)
 	}
 	if (!options->redact && member_removed(env->parts->member) &&
 		!member_erased(env->parts->member)) {
-		command_failf(cmd, "no secrets are given out here (--redact leaves them out): %s",
+		command_failf(cmd,
+			"secrets are not available on this member (--redact omits them): %s",
 			member_removed(env->parts->member));
 		return;
 	}

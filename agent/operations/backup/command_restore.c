@@ -172,9 +172,9 @@ static void restore_on_loss(const char *node, const char *attribute, const char 
 {
 	struct restore *r = arg;
 	CLEANUP(freep)
-	char *what =
-		instead ? xasprintf("%s (that of group %s applies instead)", attribute, instead)
-			: xstrdup(attribute);
+	char *what = instead ? xasprintf("%s (the value from group %s applies instead)", attribute,
+				       instead)
+			     : xstrdup(attribute);
 
 	restore_summary_add(r->losses, "node", node, what);
 }
@@ -328,7 +328,7 @@ static int restore_read_options(struct restore *r, const json *mode, struct err 
 	if ((only && r->mode != BACKUP_MERGE && r->mode != BACKUP_FILL) ||
 		(object && r->mode == BACKUP_ADD))
 		return err_set(err, -EINVAL,
-			"'only' needs the mode \"merge\", and \"add\" has no options");
+			"'only' requires the mode \"merge\", and \"add\" takes no options");
 	options.same_secret = restore_same_secret;
 	r->dry_run |= r->preview;
 	r->reader.only_nodes = only != NULL;
@@ -412,8 +412,8 @@ static struct restore *restore_find_session(struct command *cmd, const json *mes
 	if (upload && text_eq(upload->session, session))
 		return upload;
 	command_fail(cmd,
-		"this restore is not under way any more: it was idle for too long, another one was "
-		"begun, or the agent was restarted; nothing was written");
+		"this restore is no longer in progress: it was idle for too long, another "
+		"restore was started, or the agent was restarted; nothing was written");
 	return NULL;
 }
 
@@ -438,7 +438,7 @@ static void restore_add(struct command *cmd, const json *message)
 	objects = json_get(message, "objects");
 	if (!json_is_array(objects) ||
 		(!account && !text_eq(kind, "node") && !text_eq(kind, "group"))) {
-		command_fail(cmd, "'objects' must be a list, of \"node\" or \"group\", or of "
+		command_fail(cmd, "'objects' must be a list of \"node\" or \"group\", or of "
 				  "\"user\" or \"usergroup\"");
 		return;
 	}
@@ -522,8 +522,8 @@ static void restore_on_written(struct command *cmd, int rc, const char *why, str
 	text = xasprintf("%s%s", report,
 		r->mode != BACKUP_REPLACE ? ""
 		: r->delete_nodes	  ? "; nothing was deleted"
-					  : "; some of what the backup lacks was not deleted");
-	log_warning("restore", "not everything was restored: %s", text);
+				  : "; some objects that are not in the backup were not deleted");
+	log_warning("restore", "the restore is incomplete: %s", text);
 	command_fail(r->cmd, text);
 }
 
@@ -564,7 +564,7 @@ static void restore_write_next(struct command *cmd)
 		return;
 	db = command_current_db(r->env, &age, &err);
 	if (!db || plan_new_group_delete(&plan, db, NULL, r->delete_groups[r->at++], &err) < 0) {
-		err_wrap(&err, 0, "some of what the backup lacks was not deleted");
+		err_wrap(&err, 0, "some objects that are not in the backup were not deleted");
 		command_fail(r->cmd, err.text);
 		return;
 	}
@@ -624,7 +624,7 @@ static void restore_on_checked(struct restore *r, const struct db *db)
 		r->deletes) {
 		command_fail(r->cmd,
 			"more would be deleted than was confirmed, because the collective "
-			"has changed meanwhile: nothing was written, repeat the command");
+			"has changed since: nothing was written; repeat the command");
 		return;
 	}
 	if (r->dry_run) {
@@ -724,7 +724,7 @@ static void restore_on_poll(struct command *cmd, bool late UNUSED)
 		database_caught_up(cmd->revision, cmd->env->database))
 		command_status(cmd, "current");
 	else if (loop_now(cmd->env->rt->loop) >= *(usec_t *)cmd->work)
-		command_fail(cmd, "it has not got the changes in time (collective status)");
+		command_fail(cmd, "it did not receive the changes in time (collective status)");
 	else
 		loop_timer_after(cmd->deadline, AWAIT_POLL);
 }

@@ -302,7 +302,7 @@ static void order_answer(struct command *cmd)
 	json_set(end, "warnings", warnings);
 	if (o->file && !member_quorum(member))
 		json_add_str(
-			warnings, "there is no quorum: the snapshot may lack the last changes");
+			warnings, "there is no quorum: the snapshot may lack the latest changes");
 	if (*o->error.text)
 		json_add_str(warnings, o->error.text);
 	command_reply(o->cmd, frame);
@@ -319,8 +319,8 @@ static void order_on_sent(int rc, const char *why, void *arg)
 
 	o->sending = NULL;
 	if (rc < 0) {
-		err_set(&o->error, rc, "only this server has the snapshot: %s did not take it: %s",
-			to, why);
+		err_set(&o->error, rc,
+			"only this server has the snapshot: %s did not accept it: %s", to, why);
 		order_send(o->cmd);
 		return;
 	}
@@ -370,7 +370,7 @@ static void order_on_made(
 	o->turn = 0;
 	err_clear(&o->error);
 	o->file = xasprintf("%s@%s", o->made.by, o->made.name);
-	log_info("etcd", "the snapshot %s was made in %s, by command", o->file, o->folder);
+	log_info("etcd", "the snapshot %s was made in %s on request", o->file, o->folder);
 	o->survey = snapshot_survey_new(o->cmd, order_send);
 }
 
@@ -423,7 +423,7 @@ static void order_go(struct command *cmd)
 		o->survey = snapshot_survey_new(cmd, order_answer);
 	} else if (commands_downloading(cmd->commands)) {
 		command_fail(cmd, "another command is making a snapshot on this server: try again "
-				  "when it has ended");
+				  "when it has finished");
 	} else {
 		if (member_quorum(member))
 			o->made.revision = replica_revision(member_replica(member));
@@ -446,12 +446,12 @@ void command_snapshot(struct command *cmd, const json *message)
 	if (rc == 0)
 		rc = json_bool_or(message, "without_quorum", false, &o->without_quorum, &err);
 	if (rc == 0 && !cmd->env->parts->member)
-		rc = err_set(&err, -ENOENT, "this server has no database yet, and so no snapshots");
+		rc = err_set(
+			&err, -ENOENT, "this server has no database yet, so it has no snapshots");
 	if (rc == 0 && !rt->identity->bundle->own_etcd)
 		rc = err_set(&err, -ENOTSUP,
-			"this collective uses an external etcd, of which it keeps no snapshots: "
-			"make one with collective etcdctl snapshot save FILE, or use collective "
-			"dump");
+			"this collective uses an external etcd and keeps no snapshots of it: make "
+			"one with collective etcdctl snapshot save FILE, or use collective dump");
 	if (rc < 0)
 		command_fail(cmd, err.text);
 	else

@@ -202,7 +202,7 @@ static json *repair_account(struct restore_accounts *r, enum account_kind kind, 
 		json_set_null(kept, "role");
 	if (role && !json_text(json_get(kept, "role")))
 		backup_note(r->reader->backup,
-			"%s: it has no role, which allows nothing: give it one", about);
+			"%s: it has no role, and so no permissions: assign a role", about);
 	keep_attribute(r, about, kept, json_get(attributes, ACCOUNT_HASH));
 	json_foreach (it, attributes)
 		keep_attribute(r, about, kept, it);

@@ -61,8 +61,8 @@ static int open_value(const struct entry_reader *r, const char *key, const char 
 		return restore_keys_open(reader->keys, key, text, ret, ret_len, err);
 	if (!seal_is_sealed(text, len))
 		return err_set(err, -EINVAL,
-			"the secret is not in the form that this program writes: to decrypt one of "
-			"confluentdbutil's, put its keys.json beside main.json");
+			"the secret is not in the format that this program writes: to decrypt a "
+			"secret from confluentdbutil, put its keys.json beside main.json");
 	return seal_open(reader->bundle, key, text, len, ret, ret_len, err);
 }
 
@@ -240,7 +240,7 @@ static void read_expression(const struct entry_reader *r, const json *item, cons
 
 	if (meant)
 		restore_entry_missing(
-			r, attribute, "it is a secret, and its value an expression: set it again");
+			r, attribute, "a secret cannot be an expression: set it again");
 	else
 		read_text(r, item, BACKUP_EXPRESSION, text);
 }
@@ -269,7 +269,7 @@ static void read_attribute(const struct entry_reader *r, const char *attribute, 
 	}
 	if (r->reader->config && json_count(item) != (json_get(item, BACKUP_EDIT_MARK) ? 2u : 1u))
 		backup_problem(backup,
-			"%s: write either \"value\" or \"expression\", and nothing else",
+			"%s: expected either \"value\" or \"expression\", and nothing else",
 			attribute);
 	else if (grub_hash && hashed_for_grub(attribute))
 		read_hash(r, attribute, grub_hash);
@@ -330,7 +330,7 @@ void restore_entry_read(struct restore_reader *reader, bool node, const char *na
 		} else if (text_eq(attribute, EXPRESSION_KEYS)) {
 			continue;
 		} else if (!attribute_name_valid(attribute)) {
-			backup_problem(reader->backup, "there is no attribute %s",
+			backup_problem(reader->backup, "unknown attribute %s",
 				text_printable(attribute, strlen(attribute), shown));
 		} else {
 			read_attribute(&r, attribute, it);
@@ -342,6 +342,6 @@ void restore_entry_check_keys(const struct restore_reader *reader)
 {
 	if (reader->unopened > 0 && reader->opened == 0 && !reader->without_secrets)
 		backup_add_problem(reader->backup,
-			xstrdup("the secrets can't be decrypted with the keys of keys.json: they "
-				"are of another confluent, or the file was changed " WITHOUT));
+			xstrdup("the secrets can't be decrypted with the keys in keys.json: they "
+				"belong to another confluent, or the file was changed " WITHOUT));
 }

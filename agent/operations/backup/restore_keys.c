@@ -84,7 +84,7 @@ static int unlock_bundle(struct restore_keys *keys, struct err *err)
 	int rc = bundle_parse(&bundle, keys->bundle, strlen(keys->bundle), err);
 
 	if (rc < 0)
-		return err_wrap(err, rc, "the file of --keys");
+		return err_wrap(err, rc, "the --keys file");
 	return keyset_of_bundle(bundle, &keys->own, err);
 }
 

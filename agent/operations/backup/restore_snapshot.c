@@ -152,11 +152,10 @@ static int snapshot_check_keys(const struct restore_snapshot *s, const char *own
 			continue;
 		return err_set(err, -ENOKEY,
 			"its secrets and users are encrypted with the key %s of %s collective, "
-			"which "
-			"%s: give --keys with a cfg/collective of that time or a "
-			"%s, or restore the rest with --without-secrets",
+			"which %s: use --keys with a cfg/collective from that time or a %s, or "
+			"restore the rest with --without-secrets",
 			c->key_ids[i], text_eq(c->collective, own) ? "this" : "another",
-			s->keys ? "this server does not have" : "is not in the file of --keys",
+			s->keys ? "this server does not have" : "is not in the --keys file",
 			INSTALL_SNAPSHOT_KEYS);
 	}
 	return 0;
@@ -189,9 +188,9 @@ static void snapshot_on_read(int rc, const char *why, void *arg)
 	rc = rc < 0 ? err_set(&err, rc, "%s", why) : snapshot_check_keys(s, r->file.own, &err);
 	if (rc < 0) {
 		command_failf(s->cmd, "%s was not restored: %s%s", s->name, err.text,
-			rc == -EBADMSG
-				? "; name an intact, uncompressed snapshot, or the folder of a dump"
-				: "");
+			rc == -EBADMSG ? "; specify an intact, uncompressed snapshot, or the "
+					 "folder of a dump"
+				       : "");
 		return;
 	}
 	snapshot_add_notes(s, r);
@@ -228,7 +227,7 @@ static int snapshot_find_file(
 	text_printable(name, strlen(name), s->name);
 	if (passed) {
 		r->file.fd = fcntl(passed->fd, F_DUPFD_CLOEXEC, 0);
-		return r->file.fd < 0 ? err_errno(err, -errno, "cannot take %s", s->name) : 0;
+		return r->file.fd < 0 ? err_errno(err, -errno, "cannot use %s", s->name) : 0;
 	}
 	if (strchr(name, '/'))
 		return err_set(err, -EINVAL, "'%s' is not the name of a snapshot", s->name);

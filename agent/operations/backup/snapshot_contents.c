@@ -121,7 +121,7 @@ static const struct found *collectives_choose(
 	if (all->n == 0)
 		err_set(err, 0, "it is a snapshot of an etcd that holds no collective");
 	else
-		err_set(err, 0, "it holds %s below %s: name one of these with --prefix",
+		err_set(err, 0, "it holds %s below %s: select one with --prefix",
 			all->n == 1 ? "only the collective" : "collectives", buf_cstr(&list));
 	return NULL;
 }

@@ -34,7 +34,7 @@ struct row_stream_ops;
 /* The error of all operations that only a member can carry out. */
 #define COMMANDS_NOT_ENABLED "Collective mode not enabled on this system"
 /* The error of operations that work for a member which is none any more, or was started again. */
-#define COMMANDS_MEMBERSHIP_CHANGED "the membership has changed meanwhile"
+#define COMMANDS_MEMBERSHIP_CHANGED "the membership changed during the operation"
 #define COMMANDS_STOPPING	    "collectived is stopping"
 /* The error while commands_busy() is true. */
 #define COMMANDS_BUSY FOUNDER_BUSY

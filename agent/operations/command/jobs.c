@@ -208,7 +208,7 @@ static void search_take_error(struct search *s, int64_t code, const json *answer
 	if (code == 404)
 		s->split = s->current.n > 1;
 	else if (code != 400 && code != 501)
-		search_end(s, error && *error ? error : "it answers with an error");
+		search_end(s, error && *error ? error : "it returned an error");
 }
 
 static void search_on_frame(const struct frame *frame, void *arg)
@@ -233,7 +233,7 @@ static void search_on_frame(const struct frame *frame, void *arg)
 
 static void search_on_closed(int rc UNUSED, const char *why, void *arg)
 {
-	search_end(arg, *why ? why : "the connection has ended");
+	search_end(arg, *why ? why : "the connection was closed");
 }
 
 /* Adds the result of a search to the sentence. */
@@ -249,7 +249,7 @@ static void jobs_describe(struct jobs *jobs, const struct search *s, const struc
 				s->n_found > NAMED_MAX ? ", and more" : ""));
 	else if (*s->error.text && (s->answered || in_service))
 		append(&jobs->busy, "; ",
-			xasprintf("confluent on %s may be busy, its jobs can't be listed: %s",
+			xasprintf("confluent on %s may be busy; cannot list its jobs: %s",
 				s->member,
 				text_printable(s->error.text, strlen(s->error.text), error)));
 }
@@ -332,7 +332,7 @@ struct jobs *jobs_new(const struct command *cmd, const char *const *members, siz
 	jobs->searches = xcalloc(n + 1, sizeof(*jobs->searches));
 	hardware_backend_env(parts->hardware, &jobs->backends);
 	if (!db)
-		jobs->busy = xasprintf("running jobs can't be listed: %s", err.text);
+		jobs->busy = xasprintf("cannot list running jobs: %s", err.text);
 	for (size_t i = 0; i < n && db; i++) {
 		const struct roster_member *m =
 			roster_find(member_roster(parts->member), members[i]);

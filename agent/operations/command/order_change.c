@@ -99,7 +99,7 @@ static int order_change_exists(
 	struct order there;
 
 	if (order_decode(&there, oc->path, kv, NULL) < 0)
-		text = xstrdup("by hand, it can't be read");
+		text = xstrdup("by hand; the record is unreadable");
 	else
 		text = order_text(&there);
 	if (!*text)
@@ -136,7 +136,7 @@ static int order_change_verdict(const struct etcd_reply *reply, struct err *err,
 	struct order there = {0};
 
 	if (reply->n_ops != 3)
-		return err_set(err, -EPROTO, "etcd's answer can't be parsed");
+		return err_set(err, -EPROTO, "cannot parse etcd's answer");
 	for (size_t i = 0; i < 3; i++)
 		kv[i] = reply->ops[i].n_kvs ? reply->ops[i].kvs : NULL;
 	if (kv[2])
@@ -152,7 +152,7 @@ static int order_change_verdict(const struct etcd_reply *reply, struct err *err,
 	if (kv[1])
 		(void)!order_decode(&there, oc->path, kv[1], NULL);
 	if (oc->decided_at || (oc->order && there.stop && there.drain.exists))
-		return err_set(err, -ESTALE, "the collective has changed meanwhile");
+		return err_set(err, -ESTALE, "the collective changed during the operation");
 	if (!oc->order && (!kv[1] || (oc->only_stop && !there.stop)))
 		return err_set(err, -ENOENT, "%s", oc->missing);
 	order_change_merge(oc, &there);
@@ -209,7 +209,7 @@ int order_change_new(struct order_change **ret, const struct command_env *env,
 	oc->order = spec->order ? xmemdup(spec->order, sizeof(*spec->order)) : NULL;
 	oc->value = spec->order ? order_encode(spec->order) : NULL;
 	oc->exists = xstrdup_null(spec->exists);
-	oc->missing = xstrdup(spec->missing ? spec->missing : "there is none");
+	oc->missing = xstrdup(spec->missing ? spec->missing : "no such order");
 	oc->entry = history_entry_new(&entry);
 	oc->own_key = xasprintf("%s" KEY_MEMBERS "%s", prefix, env->rt->identity->name);
 	oc->order_key = xasprintf("%s%s", prefix, spec->path);

@@ -14,7 +14,7 @@
 /* The pause between two questions grows with the age of the roll call. */
 #define PAUSE_MIN   (20 * USEC_PER_MSEC)
 #define PAUSE_SHARE 8
-#define UNFINISHED  "its tests have not ended in time"
+#define UNFINISHED  "its checks timed out"
 
 struct respondent {
 	struct roll_call *roll_call;
@@ -91,7 +91,7 @@ static void respondent_on_answer(int rc, const char *why, const struct buf *text
 	r->stream = NULL;
 	r->testing = false;
 	if (rc < 0 && rc != -EPROTONOSUPPORT)
-		err_set(&r->error, rc, "%s", *why ? why : "it gave no reason");
+		err_set(&r->error, rc, "%s", *why ? why : "no reason given");
 	if (rc < 0 || json_parse(buf_cstr(text), text->len, &answer, &r->error) < 0)
 		r->ended = true;
 	else
@@ -122,7 +122,7 @@ static void respondent_ask(struct respondent *r, usec_t age)
 static void respondent_give_up(struct respondent *r)
 {
 	if (r->stream)
-		link_stream_free(TAKE(r->stream), "nobody waits any more");
+		link_stream_free(TAKE(r->stream), "the request was cancelled");
 	if (!r->ended)
 		err_set(&r->error, 0, "%s", r->testing ? UNFINISHED : "it does not answer");
 	r->ended = true;
@@ -198,7 +198,7 @@ const char *roll_call_restart_error(const struct roll_call *q, struct gather *g,
 			continue;
 		if (r->testing)
 			return gather_keep(
-				g, xasprintf("%s may not start again: " UNFINISHED, member));
+				g, xasprintf("%s might not start again: " UNFINISHED, member));
 		if (r->no_restart)
 			return *r->no_restart ? r->no_restart
 					      : status_etcd_restart_error(g, member);

@@ -209,7 +209,7 @@ const struct db *command_current_db(const struct command_env *env, usec_t *ret_a
 	} else if (age > 0) {
 		*ret_age = age;
 		err_set(err, -EAGAIN,
-			"this member's cache of the database is not current: try again, or on "
+			"this member's cache of the database is not current: try again, or use "
 			"another member");
 	} else {
 		return db;

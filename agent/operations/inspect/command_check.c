@@ -30,8 +30,8 @@ void command_check(struct command *cmd, const json *message)
 	int rc = json_i64_or(message, "timeout", CHECK_SECONDS, &seconds, &err);
 
 	if (rc == 0 && (seconds < CHECK_SECONDS_MIN || seconds > CHECK_SECONDS_MAX))
-		rc = err_set(&err, -ERANGE, "'timeout' is not between %d and %d", CHECK_SECONDS_MIN,
-			CHECK_SECONDS_MAX);
+		rc = err_set(&err, -ERANGE, "'timeout' must be between %d and %d",
+			CHECK_SECONDS_MIN, CHECK_SECONDS_MAX);
 	if (command_refused(cmd, rc, err.text))
 		return;
 	cmd->endless = cmd->ends_with_client = true;

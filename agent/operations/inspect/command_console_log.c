@@ -116,7 +116,7 @@ static void console_log_begin(struct command *cmd)
 		return;
 	}
 	if (!db_node_find(db, c->query.node, &number)) {
-		command_failf(cmd, "there is no node %s", c->query.node);
+		command_failf(cmd, "unknown node %s", c->query.node);
 		return;
 	}
 	c->merge = log_merge_new(&(struct log_merge_config){
@@ -142,7 +142,8 @@ static void console_log_on_login(const char *error, void *arg)
 		command_fail(cmd, error);
 	else if (logins_authorize(api_server_logins(cmd->env->api), &c->peer, "start", path, &err) <
 		 0)
-		command_failf(cmd, "%s: the log is for those who may open the console of %s",
+		command_failf(cmd,
+			"%s: reading the log requires permission to open the console of %s",
 			err.text, c->query.node);
 	else
 		command_when_readable(cmd, console_log_begin);

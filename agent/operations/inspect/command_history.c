@@ -122,7 +122,7 @@ static int history_parse_max(const json *message, int64_t *ret, struct err *err)
 	int rc = json_i64_or(message, "max", 0, ret, err);
 
 	if (rc == 0 && (*ret < 0 || *ret > MAX_MAX))
-		rc = err_set(err, -ERANGE, "'max' is not between 0 and %d", MAX_MAX);
+		rc = err_set(err, -ERANGE, "'max' must be between 0 and %d", MAX_MAX);
 	return rc;
 }
 

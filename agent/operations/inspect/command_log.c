@@ -31,7 +31,7 @@ static int check_module(const char *module, struct err *err)
 			return 0;
 		(void)!buf_printf(&list, ", %s", log_modules[i]);
 	}
-	return err_set(err, -ENOENT, "'%s' is not a module (expected all%s)",
+	return err_set(err, -ENOENT, "unknown module '%s' (expected all%s)",
 		text_printable(module, strlen(module), shown), buf_cstr(&list));
 }
 
@@ -45,10 +45,11 @@ static int set_level(const char *module, const char *level, bool *ret_same, stru
 	*ret_same = log_has_level(module, level);
 	rc = log_set_level(module, level);
 	if (rc == -EINVAL)
-		return err_set(err, rc, "'%s' is not a level (error, warning, info or debug)",
+		return err_set(err, rc,
+			"unknown level '%s' (expected error, warning, info or debug)",
 			text_printable(level, strlen(level), shown));
 	if (rc < 0)
-		return err_set(err, rc, "too many modules have a level of their own");
+		return err_set(err, rc, "too many per-module log levels are set");
 	return 0;
 }
 

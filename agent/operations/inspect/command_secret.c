@@ -39,8 +39,8 @@ static int secret_find(const struct db *db, const char *node, const char *name,
 	uint32_t number;
 
 	if (!db_node_find(db, node, &number))
-		return err_set(err, -ENOENT, "there is no node %s",
-			text_printable(node, strlen(node), shown));
+		return err_set(
+			err, -ENOENT, "unknown node %s", text_printable(node, strlen(node), shown));
 	if (!attribute || attribute->kind != ATTRIBUTE_SECRET)
 		return err_set(err, -EINVAL, "%s is not a readable secret%s",
 			text_printable(name, strlen(name), shown),
@@ -66,7 +66,7 @@ static int secret_open(
 	if (!db)
 		return -EAGAIN;
 	if (member_removed(env->parts->member))
-		return err_set(err, -EKEYREVOKED, "no secrets are given out here: %s",
+		return err_set(err, -EKEYREVOKED, "secrets are not available on this member: %s",
 			member_removed(env->parts->member));
 	rc = secret_find(db, node, attribute_unalias(name), &value, &key, err);
 	if (rc < 0)
@@ -111,10 +111,10 @@ static void seal_add_key(const char *key, void *arg)
 static void seal_end(struct seal *seal)
 {
 	if (seal->sealed > 0)
-		log_warning("secret", "%zu secret%s that %s in etcd in clear sealed by command",
+		log_warning("secret", "sealed %zu secret%s that %s stored unencrypted in etcd",
 			seal->sealed, PLURAL(seal->sealed), seal->sealed == 1 ? "was" : "were");
 	if (seal->failed > 0) {
-		command_failf(seal->cmd, "%zu secret%s sealed, %zu still in clear in etcd: %s",
+		command_failf(seal->cmd, "%zu secret%s sealed, %zu still unencrypted in etcd: %s",
 			seal->sealed, PLURAL(seal->sealed), seal->failed, seal->why);
 	} else if (seal->sealed > 0) {
 		command_status(seal->cmd,

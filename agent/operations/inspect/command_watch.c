@@ -109,7 +109,7 @@ static void watch_begin(struct watcher *w)
 		w->seq = w->since_seq;
 	else if (!events_after(events, watch_complete_revision(w), &w->seq))
 		watch_begin_snapshot(
-			w, "what happened since that revision is not known here (any more)");
+			w, "the events since that revision are not available on this member");
 }
 
 static void watch_send_ready(struct watcher *w)
@@ -207,7 +207,7 @@ static int watch_parse(struct watcher *w, const json *message, struct err *err)
 	if (rc < 0)
 		return rc;
 	if (w->since < 0)
-		return err_set(err, -ERANGE, "'since': a revision is not negative");
+		return err_set(err, -ERANGE, "'since' must not be negative");
 	rc = json_str_or(message, "run", NULL, &w->run, err);
 	if (rc == 0)
 		rc = json_u64_or(message, "seq", 0, &w->since_seq, err);
@@ -242,8 +242,8 @@ void command_watch(struct command *cmd, const json *message)
 		return;
 	}
 	if (watch_too_many(cmd)) {
-		command_fail(
-			cmd, "too many others are watching (64; 32 who may only read): end one");
+		command_fail(cmd, "too many clients are watching (at most 64, or 32 read-only): "
+				  "stop one of them");
 		return;
 	}
 	w = command_work(cmd, sizeof(*w), watcher_done);

@@ -199,7 +199,7 @@ static void add_machine(const struct command_env *env, json *machines, const str
 	json_set_str(one, "state", info->state);
 	json_set_seconds(one, "since", to_wall(env, info->since));
 	CLEANUP(freep)
-	char *reason = xasprintf("%s%s%s", *info->reason ? info->reason : "as it began",
+	char *reason = xasprintf("%s%s%s", *info->reason ? info->reason : "initial state",
 		*info->trouble ? "; now: " : "", info->trouble);
 	json_set_str(one, "reason", reason);
 	if (info->next_wakeup == USEC_NEVER)

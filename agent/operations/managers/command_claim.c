@@ -126,7 +126,7 @@ static void claim_on_written(struct command *cmd, int rc, const char *why, struc
 	plan_outcome(plan, &outcome);
 	plan_each_claim(plan, claim_add_row, claim);
 	if (claim->counts[PLAN_CLAIMED] > 0)
-		log_info("claim", "%zu node%s became this member's by command (revision %lld)",
+		log_info("claim", "claimed %zu node%s for this member (revision %lld)",
 			claim->counts[PLAN_CLAIMED], PLURAL(claim->counts[PLAN_CLAIMED]),
 			(long long)outcome.revision);
 	if (rc < 0 && outcome.applied == 0 && outcome.unknown == 0 &&

@@ -283,7 +283,7 @@ static void drain_check(void *arg)
 		return;
 	}
 	if (!drain_order_of(d)) {
-		command_fail(d->cmd, "the drain was withdrawn meanwhile (collective undrain)");
+		command_fail(d->cmd, "the drain was cancelled (collective undrain)");
 		return;
 	}
 	if (!node_scan_catch_up(db, loop, loop_now(loop) + COMMAND_SLICE)) {
@@ -389,7 +389,7 @@ static void drain_on_scanned(int rc, const char *why, struct node_scan *scan, vo
 			"%zu node%s can't be moved: %s%s%s (--force drains "
 			"the rest, and %s with %s)",
 			n, PLURAL(n), stuck,
-			n_invalid ? "; what can't be used counts as none: " : "", invalid,
+			n_invalid ? "; invalid candidate lists count as empty: " : "", invalid,
 			n == 1 ? "it stays" : "they stay", d->cmd->name);
 		return;
 	}
@@ -442,7 +442,7 @@ static int drain_check_allowed(const struct command *cmd, struct err *err)
 	if (!pause || (cmd->if_needed && drain_is_ordered(cmd->work)))
 		return 0;
 	by = order_text(pause);
-	return err_set(err, -EPERM, "automatic moves are paused%s%s (collective resume first)",
+	return err_set(err, -EPERM, "automatic moves are paused%s%s (run collective resume first)",
 		*by ? " " : "", by);
 }
 

@@ -225,7 +225,7 @@ void command_nodes(struct command *cmd, const json *message)
 	if (rc == 0)
 		rc = json_bool_or(message, "unmanaged", false, &unmanaged, &err);
 	if (rc == 0 && unmanaged && name)
-		rc = err_set(&err, -EINVAL, "'member' and 'unmanaged' exclude each other");
+		rc = err_set(&err, -EINVAL, "'member' and 'unmanaged' cannot be used together");
 	if (command_refused(cmd, rc, err.text))
 		return;
 	w = command_work(cmd, sizeof(*w), nodes_done);

@@ -56,7 +56,7 @@ struct history_entry *command_entry(
 static void command_on_recorded(struct command *cmd, int rc, const char *why, struct plan *plan)
 {
 	if (rc < 0)
-		log_warning("history", "the entry '%s' may be missing: %s",
+		log_warning("history", "the history entry '%s' may be missing: %s",
 			history_kind_name(plan_history(plan)->kind), why);
 	cmd->go(cmd);
 }
@@ -90,8 +90,7 @@ static int check_reason(const char *reason, struct err *err)
 		len = text_char_len(reason, left);
 		if (!len || !text_char_printable(reason, len))
 			return err_set(err, -EINVAL,
-				"the reason has more than one line, or "
-				"characters that can't be shown");
+				"the reason must be a single line of printable characters");
 	}
 	return 0;
 }
@@ -133,7 +132,8 @@ static void orders_on_changed(int rc, const char *why, int64_t revision, void *a
 		return;
 	}
 	cmd->outdated = rc == -ESTALE;
-	if (!cmd->outdated && !command_applied(cmd, rc, why, "that was done", "collective history"))
+	if (!cmd->outdated &&
+		!command_applied(cmd, rc, why, "the change was applied", "collective history"))
 		return;
 	cmd->revision = revision;
 	command_wait(cmd, orders_copied_ready, COPY_LIMIT);

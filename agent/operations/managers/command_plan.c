@@ -230,7 +230,7 @@ static int plan_parse(const json *message, struct plan_command *w, struct err *e
 	const json *list = json_get(message, "without"), *it;
 
 	if (list && !json_is_array(list))
-		return err_set(err, -EINVAL, "'without' must be a list of members' names");
+		return err_set(err, -EINVAL, "'without' must be a list of member names");
 	if (json_count(list) > ROSTER_MAX)
 		return err_set(err, -E2BIG, "'without' has more than %d members", ROSTER_MAX);
 	json_foreach (it, list) {

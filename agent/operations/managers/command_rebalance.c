@@ -338,7 +338,7 @@ static void rebalance_give_order(struct rebalance *r)
 	const struct order_change_spec spec = {
 		.path = KEY_REBALANCE,
 		.order = &order,
-		.exists = "a rebalancing is under way already",
+		.exists = "a rebalance is already in progress",
 		.kind = HISTORY_REBALANCE_ORDERED,
 	};
 
@@ -364,8 +364,9 @@ static bool assign_on_result(
 
 	r->assigned += what == PLAN_CLAIMED || what == PLAN_CLAIM_OWN;
 	if (!r->failure && (what == PLAN_CLAIM_FAILED || what == PLAN_CLAIM_NO_CANDIDATE))
-		r->failure = xstrdup(
-			what == PLAN_CLAIM_FAILED ? detail : "candidates were changed meanwhile");
+		r->failure = xstrdup(what == PLAN_CLAIM_FAILED
+					     ? detail
+					     : "the candidates changed during the operation");
 	return true;
 }
 
@@ -378,7 +379,7 @@ static void assign_finish(struct command *cmd)
 		return;
 	}
 	command_failf(cmd,
-		"%s; %" PRId64 " of %" PRId64 " nodes are known to have got a manager: "
+		"%s; %" PRId64 " of %" PRId64 " nodes are known to have been assigned a manager: "
 		"repeat collective rebalance --unmanaged",
 		r->failure, r->assigned, r->n);
 }
@@ -404,7 +405,7 @@ static void assign_on_written(
 		return;
 	}
 	count = xasprintf("%" PRId64 " node%s", r->assigned, PLURAL(r->assigned));
-	log_info("claim", "%s got a manager by command", count);
+	log_info("claim", "assigned a manager to %s", count);
 	command_record(cmd, command_entry(cmd, HISTORY_ASSIGNED, NULL, count), assign_finish);
 }
 
@@ -570,9 +571,9 @@ static int rebalance_check_allowed(const struct command_env *env, struct err *er
 	by = order_text(pause ? pause : other);
 	if (pause)
 		return err_set(err, -EPERM,
-			"automatic moves are paused%s%s (collective resume first)", *by ? " " : "",
-			by);
-	return err_set(err, -EBUSY, "a rebalancing is under way already%s%s", *by ? " " : "", by);
+			"automatic moves are paused%s%s (run collective resume first)",
+			*by ? " " : "", by);
+	return err_set(err, -EBUSY, "a rebalance is already in progress%s%s", *by ? " " : "", by);
 }
 
 static void rebalance_go(struct command *cmd)
@@ -641,8 +642,7 @@ static void rebalance_begin(struct command *cmd, const json *message, bool assig
 	else if (api_request_peer(cmd->req)->access == API_FULL)
 		command_when_writable(cmd, rebalance_go);
 	else
-		command_fail(
-			cmd, "only root may rebalance; with --dry-run you see what it would do");
+		command_fail(cmd, "only root may rebalance; --dry-run shows what it would do");
 }
 
 void command_rebalance(struct command *cmd, const json *message)

@@ -254,14 +254,14 @@ static void can_stop_take_polls(struct can_stop *w)
 	struct stopping_etcd *etcd = &w->facts.etcd;
 
 	if (!w->judged)
-		err_set(&w->unknown, 0, "etcd's voters have not answered in time");
+		err_set(&w->unknown, 0, "etcd's voters did not answer in time");
 	can_stop_end_polls(w);
 	for (size_t i = 0; i < w->n_others; i++)
 		stopping_set_unreached(etcd, w->others[i].name, w->others[i].unreached);
 	for (size_t i = 0; i < w->n_others; i++) {
 		if (stopping_is_cut_off(etcd, w->others[i].unreached))
 			err_set(&w->others[i].not_ready, 0, "it does not reach etcd on %.200s",
-				etcd->external ? "any server that works" : w->others[i].unreached);
+				etcd->external ? "any working server" : w->others[i].unreached);
 		if (*w->others[i].not_ready.text)
 			w->without[w->n_without++] = w->others[i].name;
 	}
@@ -379,7 +379,7 @@ static void can_stop_go(struct command *cmd)
 	else if (moving_record(member_moving(parts->member), NULL))
 		err_set(&w->unknown, 0, "the collective is migrating to another etcd");
 	else if (cmd->env->rt->identity->bundle->own_etcd && !parts->cluster)
-		err_set(&w->unknown, 0, "a rescue is under way");
+		err_set(&w->unknown, 0, "a rescue is in progress");
 	else if (roster_over_limit(roster))
 		err_set(&w->unknown, 0, FAILOVER_OVER_LIMIT);
 	if (*w->unknown.text)

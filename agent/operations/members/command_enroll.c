@@ -146,7 +146,7 @@ static void invite_on_saved(int rc, const char *why, void *arg)
 		command_fail(cmd, why);
 		return;
 	}
-	log_info("collective", "%s is shown as a collective from now on", env->rt->identity->name);
+	log_info("collective", "%s is now shown as a collective", env->rt->identity->name);
 	database_changed(env->database);
 	invite_finish(cmd);
 }
@@ -181,7 +181,7 @@ static void invite_on_claimed(struct command *cmd, int rc, const char *why, stru
 		return;
 	}
 	if (outcome.applied > 0)
-		log_info("collective", "%zu node%s got this server as manager", outcome.applied,
+		log_info("collective", "assigned %zu node%s to this server", outcome.applied,
 			PLURAL(outcome.applied));
 	invite_save(cmd);
 }
@@ -259,7 +259,7 @@ static int invite_parse_name(const json *message, char ret[NAME_MAX_LEN + 1], st
 		return rc;
 	if (founder_is_localhost(name))
 		return err_set(err, -EINVAL,
-			"every server is named localhost: invite it under a name of its own");
+			"localhost does not identify a server: invite it under a unique name");
 	memcpy(ret, name, len + 1);
 	return 0;
 }
@@ -283,7 +283,7 @@ static int invite_parse(
 		rc = json_i64_or(message, "ttl", TTL_DEFAULT, &ttl, err);
 	if (rc == 0 && (ttl < 1 || ttl > TTL_MAX))
 		rc = err_set(err, -ERANGE,
-			"an invitation can be good for 1 second to 30 days, not %lld seconds",
+			"an invitation must be valid for 1 second to 30 days, not %lld seconds",
 			(long long)ttl);
 	if (rc < 0)
 		return rc;

@@ -104,8 +104,7 @@ static void join_warn_of_name(const struct command *cmd, json *warnings)
 	if (text_eq(host, name) || (text_starts(name, host) && name[strlen(host)] == '.'))
 		return;
 	command_note(warnings,
-		"this server (host name %s) joined as %s, for whom the invitation was made", host,
-		name);
+		"this server (host name %s) joined as %s, the name in the invitation", host, name);
 }
 
 /* Of the collective's etcd. An endpoint's version is known before the servers have published theirs. */
@@ -206,8 +205,8 @@ static void join_on_installing(void *arg)
 
 	join_of(cmd)->installs = true;
 	cmd->ends_with_client = false;
-	cmd->stop_error = COMMANDS_STOPPING
-		"; the join is completed all the same: start it again and see collective show";
+	cmd->stop_error = COMMANDS_STOPPING "; the join will still be completed: start collectived "
+					    "again and see collective show";
 	join_listener_hold(cmd->env->parts->join_listener, true);
 }
 
@@ -360,11 +359,11 @@ static void join_waits_to_leave(struct command *cmd)
 	const struct member *member = cmd->env->parts->member;
 	CLEANUP(freep)
 	char *what = xasprintf("%s (at most %d s)",
-		member_removed(member) ? "the former collective to replace the etcd of this server"
+		member_removed(member) ? "the former collective to replace this server's etcd"
 		: !member_quorum(member)
-			? "the present collective to regain its quorum, or to count as lost"
-			: "the other members of the present collective, to see whether they need "
-			  "the etcd of this server",
+			? "the current collective to regain quorum, or to be considered lost"
+			: "the other members of the current collective, to see whether they need "
+			  "this server's etcd",
 		(int)(LEAVING_LIMIT / USEC_PER_SEC));
 
 	join_waits(what, cmd);

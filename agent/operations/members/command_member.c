@@ -89,7 +89,7 @@ static void adopt_go(struct command *cmd)
 	}
 	if (invitations_settle(join_listener_invitations(env->parts->join_listener), &cmd->disk))
 		return;
-	log_warning("member", "etcd as it is now was accepted by command");
+	log_warning("member", "adopted etcd's current state on request");
 	if (env->restart(RESTART_ADOPT, &err, env->arg) < 0)
 		command_fail(cmd, err.text);
 	else
@@ -135,7 +135,7 @@ void command_adopt(struct command *cmd, const json *message UNUSED)
 	cmd->ends_with_member = false;
 	*deadline = loop_now(cmd->env->rt->loop) + ADOPT_LIMIT;
 	if (!member_held(member) && (!member_foreign(member) || member_quorum(member)))
-		command_fail(cmd, "there is nothing to adopt: etcd is the one it was");
+		command_fail(cmd, "nothing to adopt: etcd's cluster ID has not changed");
 	else
 		command_wait(cmd, adopt_ready, ADOPT_POLL);
 }
@@ -189,13 +189,13 @@ static void delete_on_deleted(int rc, const char *why, int64_t revision, void *a
 	}
 	if (!command_applied(cmd, rc, why, what, "collective show"))
 		return;
-	log_info("registry", "%s was deleted by command (revision %lld)", cmd->name,
+	log_info("registry", "%s was deleted on request (revision %lld)", cmd->name,
 		(long long)revision);
 	status = xasprintf("Successfully deleted %s", cmd->name);
 	if (orders_drain(cmd->env->parts->orders, cmd->name))
 		command_note(d->warnings,
-			"the drain of %s remains in effect, also if it joins "
-			"again; collective undrain %s ends it",
+			"the drain of %s remains in effect, even if it joins again; collective "
+			"undrain %s ends it",
 			cmd->name, cmd->name);
 	command_note(d->warnings,
 		"%s's disks still hold the collective key: wipe them, or "

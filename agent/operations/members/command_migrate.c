@@ -63,7 +63,7 @@ static void migrate_on_done(int rc, const char *why, void *arg)
 	if (rc == -EINPROGRESS)
 		command_fail(cmd, why);
 	else if (rc < 0)
-		command_failf(cmd, "%s; the collective goes on with its present etcd", why);
+		command_failf(cmd, "%s; the collective continues with its current etcd", why);
 	else if (identity->bundle->own_etcd)
 		command_status(cmd, "The collective uses the built-in etcd now, which begins on %s",
 			identity->name);
@@ -148,7 +148,7 @@ static int stopping_verdict(const struct etcd_reply *reply, struct err *err, voi
 
 	if (reply->n_ops == 2 && reply->ops[1].n_kvs)
 		return err_set(
-			err, -EALREADY, "the collective has moved to the other etcd already");
+			err, -EALREADY, "the collective has already moved to the other etcd");
 	if (reply->n_ops == 2 && reply->ops[0].n_kvs)
 		return 1;
 	/* an earlier attempt may have deleted the key */
@@ -163,7 +163,7 @@ static void stopping_on_done(int rc, const char *why, int64_t revision UNUSED, v
 	struct command *cmd = stopping->cmd;
 
 	stopping->change = NULL;
-	if (command_applied(cmd, rc, why, "the migration was ended", "collective show -v"))
+	if (command_applied(cmd, rc, why, "the migration was stopped", "collective show -v"))
 		command_status(cmd, STAYS);
 }
 
@@ -216,6 +216,6 @@ void command_migrate(struct command *cmd, const json *message)
 			return;
 		}
 	}
-	command_failf(cmd, "'%s' is neither builtin nor external nor stop",
+	command_failf(cmd, "unknown argument '%s' (expected builtin, external or stop)",
 		text_printable(to, strlen(to), shown));
 }

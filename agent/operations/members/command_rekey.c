@@ -70,7 +70,7 @@ static void rekey_on_begun(int rc, const char *why, const char *key, void *arg)
 	if (!command_applied(cmd, rc, why, "the change of the collective key has begun",
 		    "collective rekey --status"))
 		return;
-	log_info("rekey", "a change of the collective key, to %s, was begun by command", key);
+	log_info("rekey", "started changing the collective key to %s", key);
 	snprintf(cmd->name, sizeof(cmd->name), "%s", key);
 	command_wait(cmd, rekey_ready, DONE_LIMIT);
 }

@@ -119,8 +119,8 @@ static void rescue_ready(struct command *cmd, bool late)
 	struct etcd_sync_status sync;
 
 	if (!member) {
-		command_fail(
-			cmd, "a new etcd runs on this server, but " COMMANDS_MEMBERSHIP_CHANGED);
+		command_fail(cmd,
+			"a new etcd is running on this server, but " COMMANDS_MEMBERSHIP_CHANGED);
 		return;
 	}
 	member_sync_status(member, &sync);
@@ -132,12 +132,11 @@ static void rescue_ready(struct command *cmd, bool late)
 		 (member_quorum(member) && text_eq(sync.state, "listing")))
 		loop_timer_after(cmd->deadline, QUORUM_LIMIT);
 	else if (member_quorum(member))
-		command_fail(cmd,
-			"a new etcd runs on this server, but the member has not read its data yet: "
-			"see collective show -v");
+		command_fail(cmd, "a new etcd is running on this server, but the member has not "
+				  "read its data yet: see collective show -v");
 	else
-		command_fail(cmd, "a new etcd runs on this server, but the member has no quorum "
-				  "yet: see collective show -v");
+		command_fail(cmd, "a new etcd is running on this server, but the member has no "
+				  "quorum yet: see collective show -v");
 }
 
 static void rescue_on_done(int rc, const char *why, void *arg)
@@ -153,7 +152,7 @@ static void rescue_on_done(int rc, const char *why, void *arg)
 	command_failf(cmd, "%s%s", why,
 		rc == -EINPROGRESS ? ". The agent keeps trying; to start over, run this command "
 				     "with another snapshot"
-		: rc == -ESHUTDOWN ? "; a rescue that has begun goes on at the next start"
+		: rc == -ESHUTDOWN ? "; a rescue in progress resumes at the next start"
 				   : "");
 }
 
@@ -369,7 +368,7 @@ static char *rescue_file(const struct command_env *env, const char *given, struc
 	free(file);
 	err_set(err, -EINVAL,
 		"'%s' is not in %s: copy it to " SNAPSHOTS_FOLDER
-		" there, under a name without blanks",
+		" there, under a name without spaces",
 		text_printable(given, strlen(given), shown), folder);
 	return NULL;
 }
@@ -413,9 +412,9 @@ static int rescue_may(const struct command_env *env, struct err *err)
 		return err_set(err, -EPERM, "%s", member_removed(env->parts->member));
 	if (member_quorum(env->parts->member))
 		return err_set(err, -EPERM,
-			"the collective has quorum, so there is nothing to rescue. A server that "
-			"was lost is replaced automatically; collective delete removes it. To "
-			"bring back nodes from a snapshot: collective restore SNAPSHOT --merge");
+			"the collective has quorum, so there is nothing to rescue. A lost server "
+			"is replaced automatically; collective delete removes it. To bring back "
+			"nodes from a snapshot: collective restore SNAPSHOT --merge");
 	return 0;
 }
 

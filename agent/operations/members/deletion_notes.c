@@ -316,9 +316,9 @@ static void note_through(const struct deletion_notes *d, json *list)
 static void deletion_write(const struct deletion_notes *d, json *list)
 {
 	note_role(d, list, db_managed_by(d->db, d->member), "manager",
-		"the leader gives them to other candidates, where they have any");
+		"the leader moves them to their other candidates, if any");
 	note_role(d, list, &d->found.alone, "only candidate",
-		"nobody takes them over until " DB_CANDIDATES " names others");
+		"no member takes them over until " DB_CANDIDATES " names other members");
 	note_groups(d, list);
 	note_nodes(d, list);
 	note_through(d, list);

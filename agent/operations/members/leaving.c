@@ -141,9 +141,8 @@ char *leaving_still_needed(const struct command_env *env, const char *server)
 	etcd = leaving_etcd(env, server);
 	if (!departure_breaks_quorum(&etcd))
 		return NULL;
-	return xasprintf(
-		"the others still need the etcd on %s: leave it on until collective show -v "
-		"no longer lists it under etcd members",
+	return xasprintf("the other members still need the etcd on %s: leave it running until "
+			 "collective show -v no longer lists it under etcd members",
 		server);
 }
 
@@ -203,7 +202,7 @@ static int claim_verdict(const struct etcd_reply *reply, struct err *err, void *
 	size_t broken = c->n;
 
 	if (reply->n_ops != 2 * c->n)
-		return err_set(err, -EPROTO, "etcd's answer can't be parsed");
+		return err_set(err, -EPROTO, "cannot parse etcd's answer");
 	c->etcd.active = 0;
 	for (size_t i = 0; i < c->n; i++) {
 		const struct etcd_op_reply *active = &reply->ops[2 * i], *claim = active + 1;
@@ -222,8 +221,7 @@ static int claim_verdict(const struct etcd_reply *reply, struct err *err, void *
 	if (!leaver && broken < c->n && departure_breaks_quorum(&c->etcd))
 		return err_set(err, -EBUSY,
 			"the collective needs the database that this server keeps, because the "
-			"etcd "
-			"of %s %s: see collective status",
+			"etcd of %s %s: see collective status",
 			c->others[broken].name, server_state_text(c->others[broken].state));
 	return departure_check_claim(&c->etcd, leaver, err) < 0 ? -EBUSY : 1;
 }
@@ -236,7 +234,7 @@ static void claim_on_done(int rc, const char *why, int64_t revision UNUSED, void
 	c->change = NULL;
 	if (rc < 0 && rc != -EBUSY)
 		err_set(&err, rc,
-			"the present collective can't be notified that this server leaves: %s",
+			"cannot notify the current collective that this server is leaving: %s",
 			why);
 	c->done(rc, *err.text ? err.text : why, c->arg);
 }
@@ -361,8 +359,8 @@ int leaving_count_own(const struct command *cmd, struct leaving_own *ret, struct
 	db = command_db(cmd, err);
 	if (!db && leaving_has_lost_all(env))
 		return err_set(err, -ENODATA,
-			"this server has no data of its collective, neither in etcd nor in its "
-			"cache: to join all the same, remove %s/" INSTALL_BUNDLE
+			"this server has no data from its collective in etcd or in its cache: to "
+			"join anyway, remove %s/" INSTALL_BUNDLE
 			", restart collectived, and join again",
 			env->rt->conf->paths.config_dir);
 	if (!db)

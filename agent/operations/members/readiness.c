@@ -41,7 +41,7 @@ static void readiness_on_answer(int rc, const char *why, const struct buf *answe
 	if (strlen(error) < answer->len)
 		r->unreached = xstrdup(error + strlen(error) + 1);
 	if (rc < 0 && rc != -EPROTONOSUPPORT)
-		err_set(&r->not_ready, rc, "%s", *why ? why : "it gave no reason");
+		err_set(&r->not_ready, rc, "%s", *why ? why : "no reason given");
 	r->done(r->arg);
 }
 
@@ -87,6 +87,6 @@ void readiness_cancel(struct readiness *r)
 	links_free(TAKE(r->links));
 	if (!r->stream)
 		return;
-	link_stream_free(TAKE(r->stream), "nobody waits any more");
+	link_stream_free(TAKE(r->stream), "the request was cancelled");
 	err_set(&r->not_ready, 0, "it does not answer");
 }

@@ -40,12 +40,12 @@ detached "$scratch/trial" /dev/null --status-file "$scratch/status" ||
 	die "gpg cannot sign with '$key': name a key of 'gpg --list-secret-keys'; 'gpg --import FILE' adds one"
 # A name may match several keys, so the fingerprint of the one that has signed takes its place. Algorithm 1 is RSA.
 key=$(awk '$2 == "SIG_CREATED" && $4 == 1 { print $8 "!" }' "$scratch/status")
-[ -n "$key" ] || die "'$1' is no RSA key, which the rpm of Enterprise Linux 8 and SLES 15 needs:" \
+[ -n "$key" ] || die "'$1' is not an RSA key, which the rpm of Enterprise Linux 8 and SLES 15 needs:" \
 	"'gpg --quick-generate-key NAME rsa4096 sign' makes one"
 [ $# -gt 1 ] || exit 0
 
 folder=$2
-[ -d "$folder" ] || die "'$folder' is no folder: name the one with the packages"
+[ -d "$folder" ] || die "'$folder' is not a folder: specify the folder with the packages"
 for file in "$folder"/*; do
 	case $file in
 	*.rpm) sign_rpm "$file" ;;

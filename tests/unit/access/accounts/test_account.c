@@ -88,7 +88,7 @@ START_TEST(a_record_has_a_limit)
 	struct err err = {""};
 
 	ck_assert_int_eq(account_merge(&record, base, changes, NULL, &err), -EINVAL);
-	ck_assert_str_eq(err.text, "the attributes take more than 4096 bytes: remove some");
+	ck_assert_str_eq(err.text, "the attributes exceed 4096 bytes: remove some");
 }
 END_TEST
 

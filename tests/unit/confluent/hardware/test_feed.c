@@ -233,8 +233,8 @@ START_TEST(changes_by_hand_are_undone)
 	ck_assert_str_eq(model_names(&r), "n1 n2 own");
 	ck_assert_str_eq(model_text(&r, "own", "info.note"), "left alone");
 	ck_assert_ptr_nonnull(
-		strstr(r.notes, "location.u of n1 was changed in the program for hardware"));
-	ck_assert_ptr_nonnull(strstr(r.notes, "n2 was deleted in the program for hardware"));
+		strstr(r.notes, "location.u of n1 was changed in the hardware program"));
+	ck_assert_ptr_nonnull(strstr(r.notes, "n2 was deleted in the hardware program"));
 }
 END_TEST
 

@@ -184,7 +184,7 @@ START_TEST(a_file_that_is_cut_or_cannot_be_written_is_an_error)
 	file_writer_finish(writer, 4);
 	loop_until(loop, has_ended, NULL, "the error");
 	file_writer_free(writer);
-	ck_assert_str_eq(why, "3 of 4 bytes of the passed file have arrived");
+	ck_assert_str_eq(why, "received only 3 of 4 bytes of the passed file");
 	ended = 0;
 	writer = writer_new("/nonexistent", &drained);
 	file_writer_add(writer, "one", 3);

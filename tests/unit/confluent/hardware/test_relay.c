@@ -323,7 +323,7 @@ START_TEST(a_member_that_feeds_says_what_it_can_not_do)
 			 "local"}},
 		{GET("/deployment/profiles/"), {REFUSED("501", "OS deployment" NOT_FOLLOWING)}},
 		{ASK("update", "/discovery/by-mac/52-54-00-00-00-01", "{\"node\":\"n9\"}"),
-			{REFUSED("501", "assigning what was discovered" NOT_FOLLOWING)}},
+			{REFUSED("501", "assigning discovered devices" NOT_FOLLOWING)}},
 		{GET("/nodes/n1/deployment/"), {ITEM("lock")}},
 		{GET("/noderange/n1,n3/layout"),
 			{"{\"databynode\":{\"n1\":{\"errorcode\":501,",

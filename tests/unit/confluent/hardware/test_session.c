@@ -161,7 +161,7 @@ START_TEST(a_console_is_not_started_until_this_member_knows_that_it_is_the_manag
 }
 END_TEST
 
-#define NO_QUORUM "no quorum: consoles are closed until it is back (collective show)"
+#define NO_QUORUM "no quorum: consoles are closed until it is restored (collective show)"
 
 START_TEST(a_new_console_is_refused_without_quorum)
 {

@@ -15,7 +15,7 @@ static const struct {
 	bool no_room;
 } ends[] = {
 	{CLD_KILLED, SIGKILL, "", SUPERVISOR_STARTING, ENDING_PAUSE_MIN,
-		"etcd was ended by signal 9 (Killed)"},
+		"etcd was killed by signal 9 (Killed)"},
 	{CLD_DUMPED, SIGSEGV, "", SUPERVISOR_STARTING, ENDING_PAUSE_MIN, "signal 11"},
 	{CLD_EXITED, 0, "anything", SUPERVISOR_REMOVED, 0, "removed from the etcd cluster"},
 	{CLD_EXITED, 1, "listen tcp 10.0.0.1:13002: bind: address already in use",
@@ -30,26 +30,27 @@ static const struct {
 	{CLD_EXITED, 1, "x509: certificate has expired", SUPERVISOR_FAILED, ENDING_LATE,
 		"status 1: x509"},
 	{CLD_EXITED, 1, "member 17 has already been bootstrapped", SUPERVISOR_FAILED, 0,
-		"etcd ended with status 1: member 17 has already been bootstrapped"},
+		"etcd exited with status 1: member 17 has already been bootstrapped"},
 	{CLD_EXITED, 1, "discovery failed: membership: too many learner members in cluster",
 		SUPERVISOR_FAILED, 0, "too many learner members"},
 	{CLD_EXITED, 2, "tocommit(40) is out of range [lastIndex(0)]", SUPERVISOR_FAILED, 0,
 		"status 2: tocommit(40) is out of range"},
-	{CLD_EXITED, 2, "", SUPERVISOR_FAILED, 0, "status 2: it gave no reason"},
+	{CLD_EXITED, 2, "", SUPERVISOR_FAILED, 0, "status 2: no reason given"},
 	{CLD_EXITED, 1, "failed to open WAL: wal: file not found", SUPERVISOR_FAILED, 0, "WAL"},
 	{CLD_EXITED, 1, "wal: max entry size limit exceeded", SUPERVISOR_FAILED, 0, "wal"},
 	/* the data are as they were, and wait for room */
 	{CLD_EXITED, 1, "failed to commit tx: write /x/db: no space left on device",
 		SUPERVISOR_STARTING, ENDING_RETRY,
-		"etcd can't start until there is room on its disk: failed to commit tx: write "
+		"etcd can't start until there is free space on its disk: failed to commit tx: "
+		"write "
 		"/x/db: "
 		"no space left on device"},
 	{CLD_EXITED, 2, "failed to save snapshot: no space left on device", SUPERVISOR_STARTING,
-		ENDING_RETRY, "room on its disk"},
+		ENDING_RETRY, "free space on its disk"},
 	{CLD_EXITED, 1, "failed to repair WAL: unexpected EOF", SUPERVISOR_FAILED, 0, "repair"},
 	{CLD_EXITED, 1, "failed to repair WAL: unexpected EOF", SUPERVISOR_STARTING, ENDING_RETRY,
-		"room on its disk: failed to repair WAL", true},
-	{CLD_EXITED, 2, "", SUPERVISOR_STARTING, ENDING_RETRY, "room on its disk", true},
+		"free space on its disk: failed to repair WAL", true},
+	{CLD_EXITED, 2, "", SUPERVISOR_STARTING, ENDING_RETRY, "free space on its disk", true},
 	{CLD_EXITED, 1, "address already in use", SUPERVISOR_STARTING, ENDING_RETRY,
 		"can't start yet: address", true},
 	{CLD_EXITED, 1, "x509: certificate has expired", SUPERVISOR_FAILED, ENDING_LATE,

@@ -90,7 +90,7 @@ START_TEST(a_flood_does_not_fill_the_log)
 	for (int i = 0; i < 100000; i++)
 		add("the same again\n");
 	ck_assert_int_eq(logged, ETCDLOG_LINES + 1);
-	ck_assert_str_eq(last, "etcd logs too much: the next lines are dropped");
+	ck_assert_str_eq(last, "etcd is logging too fast: dropping further lines");
 	ck_assert_uint_le(strlen(etcdlog_kept(etcdlog)), ETCDLOG_KEPT_MAX);
 	ck_assert_uint_gt(strlen(etcdlog_kept(etcdlog)), ETCDLOG_KEPT_MAX / 2);
 }

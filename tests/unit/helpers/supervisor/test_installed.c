@@ -31,7 +31,7 @@ static const struct {
 	{{UNSUPPORTED, NULL}, "", 0, "3.4.23", ""},
 	{{PRINTS("3.3.25"), NULL}, "", -1, "3.3.25", "3.3.25 is too old"},
 	{{NULL, PRINTS("3.6.4")}, "3.4.0", -1, "3.6.4", "too new for the data"},
-	{{"echo hello", NULL}, "", -1, "", "does not print the version"},
+	{{"echo hello", NULL}, "", -1, "", "did not print an etcd version"},
 	{{NULL, NULL}, "", -1, "", "etcd is not installed"},
 
 	{{NULL, PRINTS("3.5.16")}, "", 1, "3.5.16", ""},

@@ -153,7 +153,7 @@ START_TEST(one_that_fails_is_not_started_again_and_says_why)
 		0600);
 	supervisor_start(rig.client, true);
 	rig_wait_until(rig_is_failed);
-	ck_assert_str_eq(rig_status()->why, "etcd ended with status 1: data differ");
+	ck_assert_str_eq(rig_status()->why, "etcd exited with status 1: data differ");
 	ck_assert(!rig_status()->damaged);
 	ck_assert_str_eq(rig_status()->output, "{\"level\":\"fatal\",\"msg\":\"data differ\"}\n");
 	rig_put("lives", RIG_FOR_EVER, 0600);
@@ -276,7 +276,7 @@ START_TEST(a_program_that_does_not_fit_the_others_neither_starts_nor_ends_a_runn
 	rig_wait_until(is_unfit);
 	ck_assert_int_eq(rig_status()->pid, former);
 	log = rig_get("etcd/log");
-	ck_assert_ptr_nonnull(strstr(log, "etcd is not restarted: its etcd 3.6.4"));
+	ck_assert_ptr_nonnull(strstr(log, "not restarting etcd: its etcd 3.6.4"));
 }
 END_TEST
 

@@ -212,7 +212,7 @@ START_TEST(an_existing_order_is_reported)
 	ck_assert_str_eq(r.why, "paused already (by root on mgt1 at 2026-11-22 07:50:36 UTC)");
 	kv_put(&r.kv, PAUSE, "stop");
 	pause_moves();
-	ck_assert_str_eq(r.why, "paused already (by hand, it can't be read)");
+	ck_assert_str_eq(r.why, "paused already (by hand; the record is unreadable)");
 	kv_put(&r.kv, PAUSE, "{}");
 	pause_moves();
 	ck_assert_str_eq(r.why, "paused already");
