@@ -92,13 +92,15 @@ static void join_failed(struct command *cmd, const char *why)
 	command_reply(cmd, reply);
 }
 
-/* The member's name comes from the invitation. Warns if it is not this server's host name: the token may have been
- * made for another server. */
+/* The member's name comes from the invitation. Warns if it is neither member.name nor this server's host name: the token
+ * may have been made for another server. */
 static void join_warn_of_name(const struct command *cmd, json *warnings)
 {
 	const char *name = cmd->env->rt->identity->name;
 	char host[256] = "";
 
+	if (text_eq(cmd->env->rt->conf->member.name, name))
+		return;
 	gethostname(host, sizeof(host) - 1);
 	host[strcspn(host, ".")] = '\0';
 	if (text_eq(host, name) || (text_starts(name, host) && name[strlen(host)] == '.'))
