@@ -311,7 +311,7 @@ START_TEST(a_program_with_a_mind_of_its_own_is_left_in_peace)
 		ck_assert_str_eq(model_text(&r, name, "location.row"), "b");
 		ck_assert_str_eq(model_text(&r, name, "net.hwaddr"), "aa:bb");
 	}
-	ck_assert_ptr_nonnull(strstr(r.x.trouble.text, "refuses hardwaremanagement.vlan of n"));
+	ck_assert_ptr_nonnull(strstr(r.x.trouble.text, "rejected hardwaremanagement.vlan of n"));
 	rig_forget(&r);
 	rig_pass(&r, 5 * FEED_LIST_PERIOD);
 	ck_assert_str_eq(r.said, "");

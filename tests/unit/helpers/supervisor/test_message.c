@@ -41,7 +41,7 @@ static const struct {
 	const char *why;
 } orders[] = {
 	{"{\"order\":\"start\",\"id\":\"1\",\"later\":[1]}", 0, ""}, /* of a later version */
-	{"{\"order\":\"dance\",\"id\":\"1\"}", -ENOSYS, "does not know 'dance'"},
+	{"{\"order\":\"dance\",\"id\":\"1\"}", -ENOSYS, "does not support 'dance'"},
 	{"{\"order\":\"start\"}", -EINVAL, "'id' is missing"},
 	{"{\"id\":\"1\"}", -EINVAL, "'order' is missing"},
 	{"{\"order\":7,\"id\":\"1\"}", -EINVAL, "expected a string"},
