@@ -9,6 +9,8 @@ set -eu
 build=$1
 keep=${2-}
 ttl=5
+# With the default, the demo would stand still for a minute after mgt1 has returned.
+hold_down=5
 # The agent finds a bundled etcd by itself.
 etcd_program=$(command -v etcd | sed 's/.*/program = "&";/')
 
@@ -63,7 +65,7 @@ until_ok() {
 	shift
 	while ! "$@" >/dev/null 2>&1; do
 		tries=$((tries - 1))
-		[ "$tries" -gt 0 ] || failed "waited in vain for $what"
+		[ "$tries" -gt 0 ] || failed "timed out waiting for $what"
 		sleep 0.1
 	done
 }
@@ -81,26 +83,18 @@ on() {
 	"$program" "$@"
 }
 
-# typed MEMBER COMMAND WORDS...: the line of an administrator, and what it answers. A server's name stands for its address.
+# typed MEMBER COMMAND WORDS...: shows the command as an administrator would type it, and runs it.
 typed() {
-	printf '[root@%s]#' "$1"
 	member=$1
 	shift
-	printf ' %s' "$@"
-	printf '\n'
-	if [ "$1 $2" = "collective join" ]; then
-		server=$(address_of "$3"):$((23000 + number))
-		shift 3
-		set -- collective join "$server" "$@"
-	fi
+	printf '[root@%s]# %s\n' "$member" "$*"
 	on "$member" "$@"
 }
 
-# invited MEMBER NAME: an invitation, which is left in $token.
-invited() {
-	typed "$1" collective invite "$2" >"$home/page"
-	cat "$home/page"
-	token=$(tail -n 1 "$home/page")
+# invite_and_join MEMBER NAME: shows the line for real servers. Here it needs no ssh, and an address in place of the name.
+invite_and_join() {
+	echo "[root@$1]# collective invite $2 | ssh $2 /usr/bin/collective join $1 -i -"
+	on "$1" collective invite "$2" | on "$2" collective join "$(address_of "$1"):$((23000 + number))" -i -
 }
 
 power_on() {
@@ -108,6 +102,7 @@ power_on() {
 	chmod 700 "$home/$1/config"
 	cat >"$home/$1/collective.conf" <<END
 member: { name = "$1"; address = "$(address_of "$1")"; port = $((23000 + number)); ttl = $ttl; };
+failover: { hold_down = $hold_down; };
 etcd: { $etcd_program supervisor = "$home/$1/etcd.sock"; };
 paths: { config_dir = "$home/$1/config"; state_dir = "$home/$1/state"; etcd_dir = "$home/$1/etcd";
          socket = "$home/$1/api.sock"; };
@@ -134,36 +129,36 @@ all_active() {
 
 cat <<END
 
-Three servers on this host, all below $home
-What really runs for a line on mgt1 is
+Three simulated servers run on this host, without confluent, in $home
+Two timers are shortened: member.ttl to $ttl s, and failover.hold_down to $hold_down s.
+A line such as "[root@mgt1]# nodelist" actually runs
     CONFLUENT_HOST=$home/mgt1/api.sock $build/nodelist
 END
 for name in mgt1 mgt2 mgt3; do
 	power_on "$name"
 done
 
-note "One server works at once."
+note "A single server needs no setup."
 typed mgt1 nodedefine n1-n12
 
-note "Two more join. Any member invites."
-invited mgt1 mgt2
-typed mgt2 collective join mgt1 -i "$token"
-invited mgt2 mgt3
-typed mgt3 collective join mgt2 -i "$token"
+note "Two more servers join. Any member can invite."
+invite_and_join mgt1 mgt2
+invite_and_join mgt2 mgt3
 until_ok "all to be active" all_active mgt3 mgt1 mgt2 mgt3
-typed mgt3 collective show
 until_ok "mgt3 to have all nodes" shows mgt3 '^n12$' nodelist
 
-note "Each node has a manager, and others that may become it."
+note "So far mgt1 manages all nodes. Allow any server to take them over, and spread them evenly."
 typed mgt3 nodegroupattrib everything collective.managercandidates=mgt1,mgt2,mgt3
-typed mgt3 nodeattrib n1-n12 collective.manager=mgt1 | sed '2,$d'
 typed mgt3 collective rebalance
 typed mgt3 collective nodes
+
+note "Within seconds, the database is replicated to all three servers."
 until_ok "three servers to keep the database" shows mgt3 '^Collective is OK' collective status
 until_ok "the loss of mgt1 to be safe" on mgt3 collective status --can-stop mgt1
+typed mgt3 collective show
 typed mgt3 collective status
 
-note "mgt1 loses power: the agent, the database, and everything else there."
+note "mgt1 loses power. When its lease expires, the others take over its nodes."
 "$build/collective" -s "$home/mgt2/api.sock" watch >"$home/watch" 2>&1 &
 watch=$!
 until_ok "the watch to begin" grep -q 'nodes' "$home/watch"
@@ -177,21 +172,21 @@ typed mgt2 collective status
 typed mgt2 collective nodes
 typed mgt2 collective status --can-stop mgt3 || :
 
-note "Everything goes on."
+note "The two remaining servers still accept changes."
 typed mgt2 nodedefine n13 collective.manager=mgt3
 until_ok "mgt3 to have it" shows mgt3 '^n13$' nodelist
 typed mgt3 nodeattrib n13 collective.manager
 
-note "It is back with its power. Nodes go there when an administrator says so."
+note "mgt1 is back. Nodes return to it only when an administrator rebalances."
 power_on mgt1
 until_ok "mgt1 to be back" all_active mgt2 mgt1 mgt2 mgt3
 typed mgt2 collective rebalance
 typed mgt1 collective nodes
 typed mgt1 collective history
 
-note "Planned work on mgt2."
+note "Planned maintenance: move the nodes off mgt2, and check that it can be stopped."
 until_ok "the collective to be redundant again" shows mgt1 'it can lose 1 server' collective status
-typed mgt1 collective drain mgt2 --reason memory
+typed mgt1 collective drain mgt2 --reason maintenance
 until_ok "mgt1 to see it" shows mgt1 '^mgt2.*: no nodes' collective nodes
 typed mgt1 collective nodes
 until_ok "mgt1 to be ready" on mgt1 collective status --can-stop mgt2
@@ -212,11 +207,11 @@ END
 	chmod 755 "$home/stop"
 	cat <<END
 
-It goes on running. For example:
+The servers are still running. Try:
     export CONFLUENT_HOST=$home/mgt2/api.sock PATH=$build:\$PATH
     collective status
     collective watch
-Logs: $home/mgt1/log and so on. To end it:
+Logs: $home/mgt1/log and so on. To stop the demo:
     $home/stop
 END
 else
