@@ -14,9 +14,9 @@ const struct verb verbs[] = {
 				{0, "can-stop", .among = true,
 					.help = "Check whether the MEMBERs can be stopped together: exit status 0 if quorum would hold, "
 		"every node would keep a manager, no job is running, and they would start again"},
-				{0, "force", .help = "With --can-stop: ignore running jobs, and errors of the next start"},
+				{0, "force", .help = "With --can-stop: ignore running jobs and problems that would prevent a restart"},
 				{0, "wait", .help = "Wait until the verdict is OK and all voters are in sync"},
-				{0, "timeout", OPTION_VALUE, "TIME",
+				{0, "timeout", OPTION_VALUE, "DURATION",
 					.help = "With --wait: fail after this time (default 5m)"},
 				{0, "ignore", OPTION_VALUE, "FINDINGS",
 					.help = "With --wait: do not wait for these findings, such as paused,draining"},
@@ -37,8 +37,8 @@ const struct verb verbs[] = {
 				{'v', "verbose",
 					.help = "Add details: managers, state machines, etcd, certificate, counters"},
 				{0, "json", .help = "Print one line of JSON"},
-				{0, "watch", OPTION_MAYBE, "SECONDS",
-					.help = "Poll every SECONDS (default 2), and print again after a change"},
+				{0, "watch", OPTION_MAYBE, "DURATION",
+					.help = "Poll at this interval (default 2s), and print again after a change"},
 				{0, "check",
 					.help = "Print one line and exit as monitoring plugins do: 0 OK, 1 warning, 2 critical"},
 			},
@@ -53,11 +53,11 @@ const struct verb verbs[] = {
 		.options =
 			{
 				{0, "changes", .among = true,
-					.help = "Show the changes of nodes, groups and users instead; with NODERANGE, those of these nodes"},
+					.help = "Show changes to nodes, groups and users instead; with NODERANGE, only changes to those nodes"},
 				{'n', NULL, OPTION_VALUE, "N",
 					.help = "Show the latest N entries (default 50; 0: all)"},
 				{0, "member", OPTION_VALUE, "NAME", .help = "Show only entries that name this member"},
-				{0, "node", OPTION_VALUE, "NAME", .help = "Show only removals of this node"},
+				{0, "node", OPTION_VALUE, "NAME", .help = "Show only removals of this node, not its moves; with --changes, only changes to this node"},
 				{0, "json", .help = "Print one line of JSON"},
 			},
 		.run = run_history,
@@ -79,13 +79,12 @@ const struct verb verbs[] = {
 		.name = "check",
 		.group = GROUP_DAILY,
 		.args = "",
-		.help = "Check that the members reach each other and are set up alike",
+		.help = "Check that members can reach each other and are set up alike",
 		.details = "Compares confluent's files, keys and versions",
 		.options =
 			{
-				{0, "timeout", OPTION_VALUE, "SECONDS",
-					.help = "How long a member may take to read its files (5 to "
-						"600, default 8)"},
+				{0, "timeout", OPTION_VALUE, "DURATION",
+					.help = "How long a member may take to read its files (5s to 10m, default 8s)"},
 				{0, "json", .help = "Print one line of JSON"},
 			},
 		.run = run_check,
@@ -118,7 +117,7 @@ const struct verb verbs[] = {
 		.options =
 			{
 				{0, "since", OPTION_VALUE, "TIME",
-					.help = "Begin at this time, such as 07:50 or 2026-11-22, or that long ago, such as 2h"},
+					.help = "Begin at this time, such as 07:50 or 2026-11-22, or a DURATION ago, such as 2h"},
 				{'n', NULL, OPTION_VALUE, "LINES",
 					.help = "Print only the latest LINES (default 0: all)"},
 				{0, "json", .help = "Print one line of JSON"},
@@ -132,8 +131,8 @@ const struct verb verbs[] = {
 		.min = 1,
 		.max = 3,
 		.help = "Print a secret of a node, or encrypt plain-text secrets",
-		.details = "\"get\" prints one attribute in clear; \"seal\" encrypts the secrets that were written "
-		"to etcd in clear",
+		.details = "\"get\" prints one attribute in plain text; \"seal\" encrypts the secrets that were written "
+		"to etcd in plain text",
 		.options = {{0, "json", .help = "Print one line of JSON"}},
 		.run = run_secret,
 	},
@@ -168,7 +167,7 @@ const struct verb verbs[] = {
 					.help = "List the invitations that this member has issued"},
 				{0, "revoke", OPTION_VALUE, "NAME", .instead = true,
 					.help = "Revoke the invitation of NAME"},
-				{0, "if-needed", .help = "Print no invitation if NAME is a member already"},
+				{0, "if-needed", .help = "Print no invitation if NAME is already a member"},
 				{0, "json", .help = "Print one line of JSON"},
 			},
 		.run = run_invite,
@@ -191,7 +190,7 @@ const struct verb verbs[] = {
 					.help = "Read the invitation from FILE"},
 				{0, "discard",
 					.help = "Join even if this server has its own nodes; they are backed up first"},
-				{0, "if-needed", .help = "Succeed at once, also without an invitation, if this server is in the collective of SERVER already"},
+				{0, "if-needed", .help = "Succeed immediately, even without an invitation, if this server is already in SERVER's collective"},
 				{0, "json", .help = "Print one line of JSON"},
 			},
 		.run = run_join,
@@ -208,11 +207,11 @@ const struct verb verbs[] = {
 		.options =
 			{
 				{'y', "yes", .help = "Do not ask for confirmation"},
-				{0, "dry-run", .help = "Try the import and the other steps, and change nothing"},
+				{0, "dry-run", .help = "Test the import and the other steps without changing anything"},
 				{0, "feed",
 					.help = "Give confluent only this member's nodes: no deployment, "
 						"discovery or web interface"},
-				{0, "if-needed", .help = "If confluent follows the agent already, do not import DIR again"},
+				{0, "if-needed", .help = "If confluent already follows the agent, do not import DIR again"},
 				{0, "without-secrets",
 					.help = "Leave out secrets and hashes that can't be read"},
 				{'p', "password-file", OPTION_VALUE, "FILE",
@@ -230,7 +229,7 @@ const struct verb verbs[] = {
 		.help = "Remove an offline member from the collective",
 		.options =
 			{
-				{0, "if-needed", .help = "Succeed if NAME is no member"},
+				{0, "if-needed", .help = "Succeed if NAME is not a member"},
 				{0, "json", .help = "Print one line of JSON"},
 			},
 		.run = run_plain,
@@ -259,8 +258,8 @@ const struct verb verbs[] = {
 		.name = "gencert",
 		.group = GROUP_MEMBERS,
 		.args = "",
-		.help = "Make a new certificate for this server",
-		.details = "Outside a collective it makes a new key, too",
+		.help = "Generate a new certificate for this server",
+		.details = "Outside a collective, it also generates a new key",
 		.options = {{0, "json", .help = "Print one line of JSON"}},
 		.run = run_gencert,
 	},
@@ -292,14 +291,13 @@ const struct verb verbs[] = {
 				{0, "reason", OPTION_VALUE,
 					"TEXT", .help = "The reason, for the history and for other administrators"},
 				{0, "force",
-					.help = "Drain it even if jobs are running, it would not start again, or some nodes have no other active "
-						"candidate; those stay"},
+					.help = "Drain MEMBER even if jobs are running, it would fail to restart, or some nodes have no other active candidate (those nodes are not moved)"},
 				{0, "stop",
-					.help = "Only if MEMBER can be stopped; it then counts as gone until undrain"},
-				{0, "timeout", OPTION_VALUE, "TIME",
-					.help = "With --stop: wait that long for its turn and for running jobs (default 0)"},
+					.help = "Drain only if MEMBER can be stopped safely; it then counts as stopped until undrain"},
+				{0, "timeout", OPTION_VALUE, "DURATION",
+					.help = "With --stop: how long to wait for MEMBER's turn and for running jobs (default 0)"},
 				{0, "no-wait", .help = "Do not wait until the nodes are moved"},
-				{0, "if-needed", .help = "Succeed if MEMBER is drained already, also while moves are paused"},
+				{0, "if-needed", .help = "Succeed if MEMBER is already drained, even while moves are paused"},
 				{0, "json", .help = "Print one line of JSON"},
 			},
 		.run = run_drain,
@@ -314,7 +312,7 @@ const struct verb verbs[] = {
 		.details = "No node moves back automatically",
 		.options =
 			{
-				{0, "stop", .help = "End only a stop, never another drain"},
+				{0, "stop", .help = "Undrain only if MEMBER was drained with --stop"},
 				{0, "if-needed", .help = "Succeed if MEMBER is not drained"},
 				{0, "json", .help = "Print one line of JSON"},
 			},
@@ -344,7 +342,7 @@ const struct verb verbs[] = {
 		.help = "Move nodes to their preferred managers, or spread them evenly",
 		.options =
 			{
-				{0, "unmanaged", .help = "Instead, give a manager to the nodes that have candidates and no manager"},
+				{0, "unmanaged", .help = "Only assign a manager to nodes that have candidates but no manager"},
 				{0, "dry-run", .help = "Only print what would be moved, and why"},
 				{0, "max-moves", OPTION_VALUE, "N",
 					.help = "Move no more than N nodes"},
@@ -363,7 +361,7 @@ const struct verb verbs[] = {
 				{0, "reason", OPTION_VALUE, "TEXT",
 					.help = "The reason, which every command shows while moves "
 						"are paused"},
-				{0, "if-needed", .help = "Succeed if moves are paused already"},
+				{0, "if-needed", .help = "Succeed if moves are already paused"},
 				{0, "json", .help = "Print one line of JSON"},
 			},
 		.run = run_pause,
@@ -412,20 +410,19 @@ const struct verb verbs[] = {
 		.options =
 			{
 				{'p', "password-file", OPTION_VALUE, "FILE",
-					.help = "Encrypt the keys of the secrets with the password in FILE (- for standard input); by "
+					.help = "Protect the encryption keys with the password in FILE (- for standard input); by "
 		"default the command asks for a password"},
 				{'u', "unprotected",
-					.help = "Write the keys of the secrets in clear"},
+					.help = "Write the encryption keys in plain text"},
 				{0, "skipkeys",
-					.help = "Leave the keys of the secrets out, so that only "
-						"this collective can restore them"},
-				{'r', "redact", .help = "Leave secrets and hashes out"},
-				{0, "for-confluent", .help = "Write a backup for confluentdbutil restore, with its key in clear"},
+					.help = "Omit the encryption keys, so that only this collective can restore the secrets"},
+				{'r', "redact", .help = "Omit secrets and hashes"},
+				{0, "for-confluent", .help = "Write a backup for confluentdbutil restore, with its key in plain text"},
 				{0, "config",
 					.help = "Write only what administrators have set, for version control: no secrets, "
 						"managers or deployment state"},
 				{0, "without-quorum",
-					.help = "Back up this member's cache, even if not current"},
+					.help = "Back up this member's cache, even if it is out of date"},
 				{0, "force", .help = "Overwrite an existing backup in DIR"},
 				{0, "json", .help = "Print one line of JSON"},
 			},
@@ -438,7 +435,7 @@ const struct verb verbs[] = {
 		.min = 1,
 		.max = 1,
 		.help = "Restore nodes, groups and users from a dump or a snapshot",
-		.details = "DIR is the folder of a dump; SNAPSHOT is a file, or a name that snapshot --list shows",
+		.details = "DIR is the folder of a dump; SNAPSHOT is a file, or a name that collective snapshot --list shows",
 		.options =
 			{
 				{'p', "password-file", OPTION_VALUE, "FILE",
@@ -450,11 +447,11 @@ const struct verb verbs[] = {
 				{0, "dry-run",
 					.help = "Only show what would change; the exit status is 3 if anything would"},
 				{0, "only", OPTION_VALUE, "NODERANGE",
-					.help = "Restore only these nodes of the backup, and those of their groups that are missing"},
+					.help = "Restore only these nodes from the backup, and any of their groups that are missing"},
 				{0, "keep-managers",
-					.help = "Keep collective.manager and the deployment state of the nodes that exist"},
+					.help = "Keep collective.manager and the deployment state of existing nodes"},
 				{'y', "yes",
-					.help = "Do not ask at a terminal before --replace deletes anything"},
+					.help = "Do not ask for confirmation before --replace deletes anything"},
 				{0, "without-secrets",
 					.help = "Leave out secrets and hashes that can't be decrypted or were redacted"},
 				{0, "keys", OPTION_VALUE, "FILE",
@@ -469,7 +466,7 @@ const struct verb verbs[] = {
 		.name = "snapshot",
 		.group = GROUP_REPAIR,
 		.args = "",
-		.help = "Make a snapshot of the built-in etcd, and list all snapshots",
+		.help = "Take a snapshot of the built-in etcd, and list all snapshots",
 		.options =
 			{
 				{'l', "list", .help = "Only list the snapshots"},

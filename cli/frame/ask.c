@@ -144,8 +144,7 @@ bool ask_continue(struct call *call, FILE *out)
 	fputs("Continue (y/n)? ", out);
 	if (ask_is_yes(call, out))
 		return true;
-	fputs("Aborting at user request: nothing was changed (--yes continues without a "
-	      "question)\n",
+	fputs("Aborting at user request: nothing was changed (--yes skips this prompt)\n",
 		call->err);
 	return false;
 }

@@ -90,7 +90,7 @@ static int client_connect_error(const char *path, int rc, struct err *err)
 			path);
 	case -ECONNREFUSED:
 		return err_set(err, rc,
-			"collectived is not running (nobody listens at %s): "
+			"collectived is not running (nothing is listening on %s): "
 			"systemctl start collectived",
 			path);
 	case -EACCES:
@@ -98,7 +98,7 @@ static int client_connect_error(const char *path, int rc, struct err *err)
 		return err_set(err, rc, "no permission to use %s: run this command as root", path);
 	case -EAGAIN:
 		return err_set(err, -ETIMEDOUT,
-			"collectived does not accept connections at %s (waited %d s)", path,
+			"collectived is not accepting connections on %s (waited %d s)", path,
 			(int)(CLIENT_CONNECT_TIMEOUT / USEC_PER_SEC));
 	default:
 		return err_errno(err, rc, "cannot connect to %s", path);
@@ -113,8 +113,7 @@ static int client_connect(struct client *c, struct err *err)
 
 	if (len >= sizeof(address.sun_path))
 		return err_set(err, -ENAMETOOLONG,
-			"the path of the socket is longer than the %zu characters a socket may "
-			"have: %s",
+			"the socket path is longer than %zu characters: %s",
 			sizeof(address.sun_path) - 1, c->socket);
 	memcpy(address.sun_path, c->socket, len + 1);
 	c->fd = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0);
@@ -248,7 +247,7 @@ static int client_receive_some(struct client *c, struct err *err)
 	c->at = 0;
 	to = buf_reserve(&c->in, READ_STEP);
 	if (!to)
-		return err_set(err, -EMSGSIZE, "the answer of collectived is too large");
+		return err_set(err, -EMSGSIZE, "the answer from collectived is too large");
 	n = recv(c->fd, to, READ_STEP, MSG_DONTWAIT);
 	if (n < 0 && (errno == EAGAIN || errno == EINTR)) {
 		/* the program that reads our output may have delayed us, which must not count */
@@ -361,8 +360,7 @@ static int client_send_message(struct client *c, json *message, struct err *err)
 
 	json_wipe(message);
 	if (rc < 0)
-		return err_set(err, rc,
-			"the request is longer than the %zu KiB that an agent takes",
+		return err_set(err, rc, "the request exceeds the agent's limit of %zu KiB",
 			FRAME_REQUEST_MAX >> 10);
 	if (json_parse(out.data + FRAME_HEADER, out.len - FRAME_HEADER, &check, NULL) < 0)
 		return err_set(err, -EINVAL, "the arguments are not valid UTF-8 text");
@@ -406,7 +404,7 @@ static int client_send_file(struct client *c, const json *request, int fd, struc
 	json_set_str(announcement, "filename", json_text(json_get(request, "file")));
 	if (json_print(announcement, &body) < 0 ||
 		frame_put(&out, FRAME_FD, body.data, body.len) < 0)
-		return err_set(err, -EINVAL, "the name of the file is too long");
+		return err_set(err, -EINVAL, "the file name is too long");
 	data = (struct iovec){out.data, out.len};
 	memcpy(control, &header, sizeof(header));
 	memcpy(control + CMSG_LEN(0), &fd, sizeof(fd));
@@ -429,7 +427,8 @@ static int client_send_collective(struct client *c, const char *socket, json *re
 	/* it would take some of the operations, and found a collective of its own */
 	if (rc == 0 && peer_is_confluent(c->fd))
 		rc = err_set(err, -ECONNREFUSED,
-			"confluent answers at %s, and not the agent: 'collective hardware enable' "
+			"confluent, not the agent, is listening on %s: 'collective hardware "
+			"enable' "
 			"lets both work on this server",
 			socket);
 	client_set_deadline(c, timeout);

@@ -64,15 +64,26 @@ int command_number(
 		text_printable(text, strlen(text), shown), min, max);
 }
 
+int command_duration(struct call *call, const char *label, const char *text,
+	const struct duration_range *range, usec_t *ret)
+{
+	char shown[TEXT_PRINTABLE_MAX];
+
+	if (!text || (num_duration(text, ret) == 0 && *ret >= range->min && *ret <= range->max))
+		return CLI_OK;
+	return command_usage(call, "%s: '%s' is not a duration %s", label,
+		text_printable(text, strlen(text), shown), range->expected);
+}
+
 int command_deadline(struct call *call, const char *needs, usec_t fallback, usec_t *ret)
 {
+	static const struct duration_range any = {0, USEC_NEVER, "(such as 90, 30s, 15m)"};
 	const char *given = call_option(call, "timeout");
 
 	if (given && !call_option(call, needs))
 		return command_usage(call, "%s: --timeout needs --%s", call->verb->name, needs);
-	if (given && num_duration(given, &fallback) < 0)
-		return command_usage(
-			call, "--timeout: '%s' is not a time such as 90, 30s or 15m", given);
+	if (command_duration(call, "--timeout", given, &any, &fallback) != CLI_OK)
+		return CLI_USAGE;
 	*ret = usec_add(client_now(), fallback);
 	return CLI_OK;
 }
@@ -160,34 +171,30 @@ const json **answer_sorted(const json *object, size_t *ret_n)
 
 void answer_print_age(FILE *err, const json *stale, const char *end)
 {
-	char shown[NUM_DURATION_MAX];
+	char shown[NUM_DURATION_MAX], from[NUM_DURATION_MAX + 16] = "", at[48] = "";
 	int64_t revision;
 	double age;
 
 	if (!stale)
 		return;
-	fputs("Showing cached data", err);
 	if (json_number(stale, "age", &age, NULL) == 0)
-		fprintf(err, " from %s ago", format_duration(age, shown));
+		snprintf(from, sizeof(from), " from %s ago", format_duration(age, shown));
 	if (json_i64(stale, "revision", &revision, NULL) == 0)
-		fprintf(err, " (revision %" PRId64 ")", revision);
-	fputs(end, err);
+		snprintf(at, sizeof(at), " (revision %" PRId64 ")", revision);
+	output_line(err, "Showing cached data%s%s%s", from, at, end);
 }
 
-void command_print_order(FILE *err, const json *order)
+char *format_order(const json *order)
 {
-	static const char *const words[][2] = {{"actor", " by "}, {"by", " on "}, {"reason", ": "}};
+	const char *actor = answer_text(order, "actor"), *by = answer_text(order, "by");
+	const char *reason = answer_text(order, "reason");
 	char shown[DATE_MAX] = "";
 	double at;
 
 	if (json_number(order, "at", &at, NULL) == 0)
 		format_date(at, true, shown);
-	fprintf(err, " (%s%s", *shown ? "since " : "by an administrator", shown);
-	for (size_t i = 0; i < ARRAY_SIZE(words); i++) {
-		if (*answer_text(order, words[i][0]))
-			output_printf(err, "%s%s", words[i][1], answer_text(order, words[i][0]));
-	}
-	fputc(')', err);
+	return xasprintf("%s%s%s%s%s%s%s%s", *shown ? "since " : "by an administrator", shown,
+		*actor ? " by " : "", actor, *by ? " on " : "", by, *reason ? ": " : "", reason);
 }
 
 void command_check_paused(struct call *call, FILE *err, const json *answer)
@@ -197,9 +204,9 @@ void command_check_paused(struct call *call, FILE *err, const json *answer)
 	json_free(call->paused);
 	call->paused = json_is_object(paused) ? json_clone(paused) : NULL;
 	if (call->paused && !call->paused_printed) {
-		fputs("Automatic moves are paused", err);
-		command_print_order(err, call->paused);
-		fputc('\n', err);
+		CLEANUP(freep) char *order = format_order(call->paused);
+
+		output_line(err, "Automatic moves are paused (%s)", order);
 		call->paused_printed = true;
 	}
 }
@@ -284,7 +291,7 @@ static int collect_on_frame(const json *frame, void *arg)
 	if (error)
 		return err_set(c->err, -EREMOTEIO, "%s",
 			json_text(error) ? json_text(error)
-					 : "the request was refused, without a reason");
+					 : "the request was refused (no reason given)");
 	rc = c->on_frame(frame, c->arg);
 	if (rc == 1 && c->last)
 		*c->last = json_clone(frame);
@@ -440,7 +447,7 @@ const char *client_remedy(const char *text)
 			      "read)"},
 		{"collective management commands may only be used by root",
 			" (the group in api.read_group may only read)"},
-		{"Collective does not have quorum", " (no majority of etcd's voters answers: "
+		{"Collective does not have quorum", " (a majority of etcd's voters is unreachable: "
 						    "collective status shows which are down)"},
 		{"'console_log' is not an operation of the collective",
 			" (the running collectived is older than this command: restart "

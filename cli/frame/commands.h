@@ -82,9 +82,9 @@ int command_collect(struct call *call, json *request, usec_t timeout, client_fra
 /* Every answer says if automatic moves are paused. Call this for each answer that was not read with one of the
  * functions above: it prints that once, and keeps it for command_output(). */
 void command_check_paused(struct call *call, FILE *err, const json *answer);
-/* Prints who gave an order: " (since … by root on mgt1: reason)", as far as "at", "by", "actor" and "reason" are
- * there. */
-void command_print_order(FILE *err, const json *order);
+/* Returns who gave an order: "since … by root on mgt1: reason", from those of "at", "by", "actor" and "reason" that are
+ * present. The caller frees it. */
+char *format_order(const json *order);
 /* The command's output: as JSON with --json, else as text. */
 struct output *command_output(const struct call *call, FILE *out);
 /* Where questions and other text go. With --json a script reads standard output, so that is standard error. */
@@ -101,7 +101,7 @@ bool answer_is_set(const json *answer, const char *name);
 bool answer_changed(const json *answer);
 /* For a text that must be there. CLI_FAILED: it is not, and an error was printed. */
 int answer_needs(struct call *call, const json *answer, const char *name, const char **ret);
-/* Prints how old an answer is, then `end`. stale: the answer's member "stale"; NULL: it is current, and nothing is
+/* Prints how old an answer is, then `end` and a newline. stale: the answer's member "stale"; NULL: it is current, and nothing is
  * printed. */
 void answer_print_age(FILE *err, const json *stale, const char *end);
 
@@ -119,6 +119,13 @@ int command_usage(struct call *call, const char *fmt, ...) PRINTF_LIKE(2, 3);
 /* Parses the value of an option, which errors call `label`. text NULL: *ret stays. CLI_USAGE: the error was printed. */
 int command_number(
 	struct call *call, const char *label, const char *text, int min, int max, int64_t *ret);
+struct duration_range {
+	usec_t min, max;
+	const char *expected; /* the same in words, for the error */
+};
+/* As command_number(), for a duration. */
+int command_duration(struct call *call, const char *label, const char *text,
+	const struct duration_range *range, usec_t *ret);
 void command_print_warnings(struct call *call, const json *answer);
 
 /* Write the answers to "show", "rekey" and "invitations". now: seconds since 1970. Unknown members of an answer are

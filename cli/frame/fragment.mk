@@ -9,4 +9,5 @@ cli_libcli_a_SOURCES += \
 	%D%/session.c %D%/session.h \
 	%D%/this_host.c %D%/this_host.h \
 	%D%/value.c %D%/value.h \
-	%D%/verb.c %D%/verb.h
+	%D%/verb.c %D%/verb.h \
+	%D%/wrap.c %D%/wrap.h

@@ -7,7 +7,10 @@
 
 #include <string.h>
 
+#include "base/mem.h"
 #include "base/text.h"
+#include "cli/frame/wrap.h"
+#include "findings/findings.h"
 
 static const struct verb_option *option_at(const struct verb *verb, int i)
 {
@@ -16,7 +19,7 @@ static const struct verb_option *option_at(const struct verb *verb, int i)
 	return o && (o->letter || o->name) ? o : NULL;
 }
 
-/* Prints "-n", "--ttl DURATION" or "--watch[=SECONDS]", with the letter of the option if it has one. */
+/* Prints "-n", "--ttl DURATION" or "--watch[=DURATION]", with the letter of the option if it has one. */
 static int print_short(const struct verb_option *o, FILE *out)
 {
 	const char *name = o->name ? o->name : "";
@@ -67,7 +70,7 @@ void verb_help_all(FILE *out)
 		"  -s, --socket PATH  The agent's socket (default: CONFLUENT_HOST if it is an\n"
 		"                     absolute path, else " RUNDIR "/confluent/api.sock)\n"
 		"  --version          Print the version\n\n"
-		"\"collective COMMAND --help\" shows the arguments and options of a command.\n"
+		"\"collective help COMMAND\" shows the arguments and options of a command.\n"
 		"For nodes and groups see nodeattrib(8), nodedefine(8) and nodelist(8).\n");
 }
 
@@ -90,19 +93,12 @@ static void print_forms(const struct verb *program, FILE *out)
 /* Prints the text in the second column, wrapped. column: where the cursor is. */
 static void print_wrapped(const char *text, int column, FILE *out)
 {
-	int at = fprintf(out, "%*s", column < HELP_COLUMN ? HELP_COLUMN - column : 1, "") + column;
-
-	for (bool first = true; *text; first = false) {
-		int len = (int)strcspn(text, " ");
-
-		if (!first && at + 1 + len > HELP_WIDTH)
-			at = fprintf(out, "\n%*s", HELP_COLUMN, "") - 1;
-		else if (!first)
-			at += fprintf(out, " ");
-		at += fprintf(out, "%.*s", len, text);
-		text += len + (text[len] == ' ');
+	if (column >= HELP_COLUMN) {
+		fputc('\n', out);
+		column = 0;
 	}
-	fprintf(out, "\n");
+	fprintf(out, "%*s", HELP_COLUMN - column, "");
+	wrap_print(out, text, HELP_COLUMN, HELP_WIDTH);
 }
 
 /* Prints a sentence, in lines of at most 78 characters. */
@@ -124,6 +120,7 @@ static void print_sentence(const char *text, FILE *out)
 void verb_help(const struct verb *verb, FILE *out)
 {
 	const struct verb_option *o;
+	bool durations = false;
 
 	if (verb->program) {
 		print_forms(verb, out);
@@ -133,8 +130,11 @@ void verb_help(const struct verb *verb, FILE *out)
 		fprintf(out, "\n");
 	}
 	fprintf(out, "\n%s.\n", verb->help);
-	if (verb->details)
-		print_sentence(verb->details, out);
+	if (verb->details) {
+		CLEANUP(freep) char *details = xasprintf("%s.", verb->details);
+
+		wrap_print(out, details, 0, HELP_WIDTH);
+	}
 	for (int i = 0; (o = option_at(verb, i)); i++) {
 		int len = 0;
 
@@ -150,7 +150,11 @@ void verb_help(const struct verb *verb, FILE *out)
 		else if (o->takes == OPTION_VALUE)
 			len += fprintf(out, " %s", o->value);
 		print_wrapped(o->help, len, out);
+		if (text_eq(o->value, "DURATION") || text_eq(o->value, "TIME"))
+			durations = true;
 	}
+	if (durations)
+		fputs("\nA DURATION takes the units ms, s, m, h and d, as in 90s or 1h30m.\n", out);
 }
 
 static void mdoc_option(const struct verb_option *o, FILE *out)
@@ -268,4 +272,13 @@ void verb_words(FILE *out)
 {
 	for (const struct verb *v = verbs; v->name; v++)
 		program_words(v, out);
+	fputs("help\n", out);
+}
+
+void verb_finding_words(FILE *out)
+{
+	for (size_t i = 0; i < FINDING_ROWS; i++) {
+		if (findings_check_silence(finding_rows[i].id, NULL) == 0)
+			fprintf(out, "%s\n", finding_rows[i].id);
+	}
 }

@@ -7,6 +7,7 @@
 
 #include "base/mem.h"
 #include "base/text.h"
+#include "cli/frame/wrap.h"
 #include "wire/frame.h"
 
 #define DEPTH_MAX 4
@@ -49,30 +50,29 @@ void output_print(FILE *out, const char *text)
 	fwrite(text, 1, run, out);
 }
 
-static void PRINTF_LIKE(2, 0) output_vprintf(FILE *out, const char *fmt, va_list ap)
-{
-	CLEANUP(freep) char *text = xvasprintf(fmt, ap);
-
-	output_print(out, text);
-}
-
 void output_printf(FILE *out, const char *fmt, ...)
 {
+	CLEANUP(freep) char *text = NULL;
 	va_list ap;
 
 	va_start(ap, fmt);
-	output_vprintf(out, fmt, ap);
+	text = xvasprintf(fmt, ap);
 	va_end(ap);
+	output_print(out, text);
 }
 
 void output_line(FILE *out, const char *fmt, ...)
 {
+	CLEANUP(freep) char *text = NULL;
+	size_t indent;
 	va_list ap;
 
 	va_start(ap, fmt);
-	output_vprintf(out, fmt, ap);
+	text = xvasprintf(fmt, ap);
 	va_end(ap);
-	fputc('\n', out);
+	indent = strspn(text, " ");
+	fwrite(text, 1, indent, out);
+	wrap_print(out, text + indent, indent, wrap_columns_for(out, text));
 }
 
 void output_print_lines(FILE *out, const char *before, const json *array, const char *after)

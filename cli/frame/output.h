@@ -56,7 +56,7 @@ void output_copy_number(struct output *w, const json *object, const char *key, c
 /* Print a text with '?' in place of control characters. */
 void output_print(FILE *out, const char *text);
 void output_printf(FILE *out, const char *fmt, ...) PRINTF_LIKE(2, 3);
-/* The same, and ends the line. */
+/* The same, and ends the line. At a terminal, a line that contains a command is wrapped (cli/frame/wrap.h). */
 void output_line(FILE *out, const char *fmt, ...) PRINTF_LIKE(2, 3);
 
 /* Prints a line for each string in the array. */

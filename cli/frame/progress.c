@@ -201,8 +201,8 @@ void progress_end(void)
 static void on_interrupt(int number)
 {
 	static const char text[] =
-		"\ninterrupted: the moves continue (collective history shows them; "
-		"collective undrain or collective pause stops them)\n";
+		"\ninterrupted: the moves continue\nto see them: collective history\nto stop them: "
+		"collective undrain, or collective pause\n";
 
 	(void)!write(STDERR_FILENO, text, sizeof(text) - 1);
 	raise(number);

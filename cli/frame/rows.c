@@ -38,7 +38,7 @@ int rows_ask(struct call *call, json *request, usec_t timeout, client_frame_fn *
 	if (rows_answer(call, request, timeout, on_frame, arg, ret_end, &err) < 0)
 		return command_failed(call, err.text);
 	answer_print_age(
-		call->err, json_at(*ret_end, "stale"), "; for details run collective show\n");
+		call->err, json_at(*ret_end, "stale"), "; for details run collective show");
 	return CLI_OK;
 }
 

@@ -12,6 +12,7 @@
 #include "cli/frame/ask.h"
 #include "cli/frame/commands.h"
 #include "cli/frame/value.h"
+#include "cli/frame/wrap.h"
 #include "wire/frame.h"
 
 struct session session_of(struct call *call)
@@ -41,15 +42,26 @@ void session_fail(struct session *s, int code, const char *text)
 	s->status = code;
 }
 
+static void session_message(FILE *err, const char *prefix, const char *text)
+{
+	CLEANUP(freep) char *line = xasprintf("%s%s%s", prefix, text, client_remedy(text));
+	size_t columns = wrap_columns_for(err, line);
+
+	if (columns) {
+		wrap_print(err, line, 0, columns);
+		return;
+	}
+	session_print(err, line);
+	fputc('\n', err);
+}
+
 void session_warn(struct session *s, const json *frame)
 {
 	const json *one;
 
 	json_foreach (one, json_get(frame, "_warnings")) {
 		fflush(s->call->out);
-		fputs("Warning: ", s->call->err);
-		session_print(s->call->err, json_text(one) ? json_text(one) : "");
-		fputc('\n', s->call->err);
+		session_message(s->call->err, "Warning: ", json_text(one) ? json_text(one) : "");
 	}
 }
 
@@ -71,10 +83,8 @@ bool session_error(struct session *s, const json *frame, const char *prefix, boo
 	if (!error)
 		return false;
 	if (!text)
-		text = "the request was refused, without a reason";
-	fputs(prefix, s->call->err);
-	session_print(s->call->err, text);
-	fprintf(s->call->err, "%s\n", client_remedy(text));
+		text = "the request was refused (no reason given)";
+	session_message(s->call->err, prefix, text);
 	s->status = coded ? exit_status(frame) : CLI_FAILED;
 	return true;
 }
@@ -99,7 +109,7 @@ bool session_request(struct session *s, const char *operation, const char *path,
 			s->client, operation, path, TAKE(parameters), on_frame, arg, &done, &err);
 		if (done && text_eq(operation, "retrieve") && !s->age_printed) {
 			answer_print_age(s->call->err, json_at(done, "stale"),
-				"; for details run collective show\n");
+				"; for details run collective show");
 			s->age_printed = json_at(done, "stale");
 		}
 		if (done)
@@ -120,8 +130,8 @@ char *session_path(struct session *s, const char *root, const char *name, const 
 	/* an empty name at the end of the path would mean the whole collection */
 	if (!strchr(name, '/') && (*name || *rest))
 		return xasprintf("%s%s%s", root, name, rest);
-	err_set(&err, -EINVAL, "'%s' cannot be asked for: it %s", name,
-		*name ? "holds a '/'" : "is empty");
+	err_set(&err, -EINVAL, "invalid name '%s': it %s", name,
+		*name ? "contains '/'" : "is empty");
 	session_fail(s, CLI_FAILED, err.text);
 	return NULL;
 }

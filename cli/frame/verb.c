@@ -75,7 +75,7 @@ static int option_complete(const struct verb *verb, const char *name, size_t len
 		found = i;
 	}
 	if (n > 1)
-		found = err_set(err, -EINVAL, "option '--%.*s' may be %s", (int)len, name,
+		found = err_set(err, -EINVAL, "option '--%.*s' is ambiguous: %s", (int)len, name,
 			buf_cstr(&names));
 	return found;
 }
@@ -126,7 +126,8 @@ static int parse_option(struct parser *p, const char *name, size_t len, char *re
 	if (o == &common[1])
 		return -ECANCELED;
 	if (p->verb->runs && o->among && p->call->count)
-		return err_set(p->err, -EINVAL, "give a member or '--%s', not both", o->name);
+		return err_set(
+			p->err, -EINVAL, "a member name and --%s cannot be used together", o->name);
 	if (o->takes != OPTION_FLAG && rest) {
 		value = rest;
 		*ret_used = true;
@@ -192,9 +193,9 @@ static int check_count(const struct parser *p, int count)
 	if (count >= min && count <= max)
 		return 0;
 	return err_set(p->err, -ERANGE, "%s (usage: %s%s%s%.*s)",
-		count < min ? "an argument is missing" : "too many arguments",
-		usage_prefix(p->verb), p->verb->name, *p->verb->args ? " " : "",
-		(int)strcspn(p->verb->args, "\n"), p->verb->args);
+		count < min ? "missing argument" : "too many arguments", usage_prefix(p->verb),
+		p->verb->name, *p->verb->args ? " " : "", (int)strcspn(p->verb->args, "\n"),
+		p->verb->args);
 }
 
 /* True: the word is exactly one of the verb's options, with or without a value. */
@@ -282,13 +283,61 @@ static int verb_unknown(struct call *call, const char *name)
 	return command_usage(call, "unknown command '%s' (collective --help lists them)", shown);
 }
 
+/* The subcommands of a verb are the lower-case words of its `args`. A verb without any accepts every word. */
+static int check_subcommand(struct call *call, const struct verb *verb, const char *name)
+{
+	CLEANUP(freep) char *args = xstrdup(verb->args);
+	char shown[TEXT_PRINTABLE_MAX], *rest = args;
+	const char *word, *near = NULL;
+	size_t best = NAME_FAR;
+	bool any = false;
+
+	while ((word = strsep(&rest, " "))) {
+		if (*word < 'a' || *word > 'z')
+			continue;
+		if (text_eq(word, name))
+			return CLI_OK;
+		if (name_nearer(name, word, &best))
+			near = word;
+		any = true;
+	}
+	if (!any)
+		return CLI_OK;
+	text_printable(name, strlen(name), shown);
+	if (near)
+		return command_usage(call, "%s: unknown subcommand '%s', did you mean '%s'?",
+			verb->name, shown, near);
+	return command_usage(
+		call, "%s: unknown subcommand '%s' (expected %s)", verb->name, shown, verb->args);
+}
+
+/* collective help [COMMAND [SUBCOMMAND]] */
+static int run_help(struct call *call, int argc, char *const *argv)
+{
+	const struct verb *verb;
+
+	if (argc == 0 || *argv[0] == '-' || text_eq(argv[0], "help")) {
+		verb_help_all(call->out);
+		return CLI_OK;
+	}
+	verb = verb_find(argv[0]);
+	if (verb && argc > 1 && *argv[1] != '-' && check_subcommand(call, verb, argv[1]) != CLI_OK)
+		return CLI_USAGE;
+	if (!verb)
+		verb = program_find(argv[0]);
+	if (!verb)
+		return verb_unknown(call, argv[0]);
+	verb_help(verb, call->out);
+	return CLI_OK;
+}
+
 /* Handles --version, --help and the options that the build uses. program NULL: of `collective`. True: word was one of
  * them. */
 static bool run_global_option(const char *word, const struct verb *program, FILE *out)
 {
 	bool own = !program;
 
-	if (own && (text_eq(word, "-h") || text_eq(word, "--help") || text_eq(word, "help")))
+	if (own && (text_eq(word, "-h") || text_eq(word, "--help")))
 		verb_help_all(out);
 	else if (text_eq(word, "--version"))
 		fprintf(out, "%s %s\n", own ? "collective" : program->name, PACKAGE_VERSION);
@@ -296,6 +345,8 @@ static bool run_global_option(const char *word, const struct verb *program, FILE
 		verb_words(out);
 	else if (text_eq(word, "--words"))
 		program_words(program, out);
+	else if (own && text_eq(word, "--finding-words"))
+		verb_finding_words(out);
 	else if (own && text_eq(word, "--mdoc"))
 		verb_mdoc(out);
 	else if (text_eq(word, "--mdoc"))
@@ -314,8 +365,8 @@ static int verb_prepare(struct call *call, const char *host, struct err *err)
 		call->socket = call_option(call, "socket");
 	if (!call->socket)
 		return err_set(err, -EHOSTUNREACH,
-			"CONFLUENT_HOST names another server (%s), and this command reaches only "
-			"the agent of the server that it runs on: run it there, or unset "
+			"CONFLUENT_HOST names another server (%s), but this command only works "
+			"with the local agent: run it there, or unset "
 			"CONFLUENT_HOST",
 			text_printable(host, strlen(host), shown));
 	return call->verb->objects && call->count ? target_read(call, err) : 0;
@@ -332,7 +383,7 @@ static int run_verb(
 		verb_help(verb, call->out);
 		rc = CLI_OK;
 	} else if (rc < 0) {
-		fprintf(call->err, "%s: %s\n", program, text.text);
+		output_line(call->err, "%s: %s", program, text.text);
 		/* the exit status of upstream's programs */
 		rc = rc == -ERANGE && verb->program ? CLI_FAILED : CLI_USAGE;
 	} else if (verb_prepare(call, host, &text) < 0 && text_eq(verb->name, "show") &&
@@ -340,7 +391,7 @@ static int run_verb(
 		/* monitoring reads one line of standard output */
 		rc = show_attention_check(call->out, NULL, text.text);
 	} else if (*text.text) {
-		fprintf(call->err, "%s: %s\n", program, text.text);
+		output_line(call->err, "%s: %s", program, text.text);
 		rc = CLI_FAILED;
 	} else {
 		rc = verb->run(call);
@@ -366,6 +417,8 @@ static int run_collective(int argc, char **argv, const char *host, struct call *
 	}
 	if (run_global_option(argv[at], NULL, call->out))
 		return CLI_OK;
+	if (text_eq(argv[at], "help"))
+		return run_help(call, argc - at - 1, argv + at + 1);
 	verb = verb_find(argv[at]);
 	if (!verb)
 		return verb_unknown(call, argv[at]);

@@ -107,5 +107,7 @@ void program_mdoc(const struct verb *program, FILE *out);
 /* Print one line for each verb, with its name and options, for the completion. */
 void verb_words(FILE *out);
 void program_words(const struct verb *program, FILE *out);
+/* Prints the findings that can be ignored, one per line, for the completion. */
+void verb_finding_words(FILE *out);
 
 #endif

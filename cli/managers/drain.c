@@ -60,12 +60,13 @@ int run_drain(struct call *call)
 	} while ((rc < 0 || refused) && command_asks_again(rc, deadline));
 	if (rc < 0)
 		return command_failed(call, err.text);
-	answer_print_age(call->err, json_at(end, "stale"), "; for details run collective show\n");
+	answer_print_age(call->err, json_at(end, "stale"), "; for details run collective show");
 	if (refused)
 		can_stop_print(call->err, end, "cannot");
 	if (refused && changed)
-		output_line(
-			call->err, "It stays drained until: collective undrain %s", call->args[0]);
+		output_line(call->err,
+			"The member stays drained until you run: collective undrain %s",
+			call->args[0]);
 	if (changed) {
 		json_remove(end, "changed");
 		json_set_bool(end, "changed", true);

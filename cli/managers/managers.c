@@ -68,7 +68,7 @@ int run_nodes(struct call *call)
 
 	/* in a request, "" means nodes without a manager; on a command line, it is the unset variable of a script */
 	if (call->count && !*call->args[0])
-		return command_usage(call, "nodes: the name of the member is empty (--unmanaged "
+		return command_usage(call, "nodes: the member name is empty (--unmanaged "
 					   "lists the nodes without a manager)");
 	request = command_request("nodes");
 	if (call->count)

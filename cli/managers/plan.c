@@ -145,7 +145,7 @@ int run_plan(struct call *call)
 	json *request;
 
 	if (call_option(call, "without") && json_count(without) == 0)
-		return command_usage(call, "plan: --without needs the name of a member");
+		return command_usage(call, "plan: --without needs a member name");
 	request = command_request("plan");
 	json_set(request, "without", TAKE(without));
 	if (rows_ask(call, request, CLIENT_READ_TIMEOUT, plan_on_frame, &p, &end) != CLI_OK)

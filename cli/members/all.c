@@ -108,7 +108,8 @@ static int connection_serve(struct connection *c)
 		/* The request that names the file follows, and gets the error. */
 		if (all_link_receive(&c->client, USEC_NEVER, &frame, NULL) == 0)
 			connection_fail(c, ALL_UNSUPPORTED,
-				"a file can't be passed: run the command without 'collective on "
+				"cannot pass a file to all members: run the command without "
+				"'collective on "
 				"--all'");
 		return -ENOTSUP;
 	}
@@ -192,8 +193,8 @@ static int server_listen(struct server *s, const char *members, struct err *err)
 		tmp = "/tmp";
 	folder = file_join(tmp, "collective.XXXXXX");
 	if (!mkdtemp(folder))
-		return err_errno(
-			err, -errno, "cannot create a folder in %s (TMPDIR chooses another)", tmp);
+		return err_errno(err, -errno,
+			"cannot create a folder in %s (set TMPDIR to use another location)", tmp);
 	s->folder = TAKE(folder);
 	/* The command may run `collective on` itself, which looks for the members beside its socket. */
 	alias = file_join(s->folder, "members");
@@ -205,7 +206,7 @@ static int server_listen(struct server *s, const char *members, struct err *err)
 	if (s->listener < 0 ||
 		bind(s->listener, (struct sockaddr *)&s->address, sizeof(s->address)) < 0 ||
 		listen(s->listener, SOMAXCONN) < 0)
-		return err_errno(err, -errno, "cannot listen at %s", s->address.sun_path);
+		return err_errno(err, -errno, "cannot listen on %s", s->address.sun_path);
 	return 0;
 }
 

@@ -97,7 +97,7 @@ static void source_lose(const struct discovery *d, struct source *s, const char 
 	struct pollfd ended = {.fd = d->stop, .events = POLLIN};
 
 	if (!s->lost && poll(&ended, 1, 0) == 0)
-		output_line(d->call->err, "collective: %s is left out: %s", s->name, why);
+		output_line(d->call->err, "collective: skipping %s: %s", s->name, why);
 	s->lost = true;
 	all_link_close(&s->link);
 }

@@ -58,8 +58,8 @@ static int link_wait(const struct all_link *link, short events, usec_t timeout, 
 	if (rc < 0 && errno != EINTR)
 		return err_errno(err, -errno, "cannot wait for an answer");
 	if (fds[1].revents)
-		return err_set(err, -ECANCELED, "the command has ended");
-	return rc ? 0 : err_set(err, -ETIMEDOUT, "the request has timed out");
+		return err_set(err, -ECANCELED, "the command exited");
+	return rc ? 0 : err_set(err, -ETIMEDOUT, "the request timed out");
 }
 
 struct all_link *all_link_select(struct all_link *a, struct all_link *b)

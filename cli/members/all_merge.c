@@ -43,7 +43,7 @@ static json *merge_errors(const json *answers)
 	const json *answer;
 
 	if (!json_first(answers))
-		return all_new_error(ALL_UNAVAILABLE, "no member of the collective answers");
+		return all_new_error(ALL_UNAVAILABLE, "no member of the collective responded");
 	json_foreach (answer, answers) {
 		if (!all_error_is(answer, ALL_NOT_FOUND))
 			return json_clone(answer);

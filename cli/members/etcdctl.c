@@ -59,8 +59,8 @@ static int etcdctl_access(const struct call *call, json **ret, struct err *err)
 	json_wipe(TAKE(*ret));
 	if (etcdctl_read(call, ret, NULL) == 0 && *ret)
 		return 0;
-	return err_set(
-		err, -ENOENT, "%s; or name its configuration with --config FILE", asked.text);
+	return err_set(err, -ENOENT, "%s; or specify the configuration file with --config FILE",
+		asked.text);
 }
 
 /* ---- the environment ---- */

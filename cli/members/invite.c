@@ -68,17 +68,16 @@ static int invite_list(struct call *call)
 
 static int invite_create(struct call *call)
 {
+	static const struct duration_range range = {
+		USEC_PER_SEC, TTL_MAX, "between 1s and 30d (such as 30m, 12h, 7d)"};
 	CLEANUP(json_wipep) json *answer = NULL;
 	const char *token = NULL, *text = call_option(call, "ttl");
-	char shown[TEXT_PRINTABLE_MAX];
 	usec_t ttl = 0;
 	json *request;
 	int rc;
 
-	if (text && (num_duration(text, &ttl) < 0 || ttl < USEC_PER_SEC || ttl > TTL_MAX))
-		return command_usage(call,
-			"--ttl: '%s' is not a duration between 1s and 30d (such as 30m, 12h, 7d)",
-			text_printable(text, strlen(text), shown));
+	if (command_duration(call, "--ttl", text, &range, &ttl) != CLI_OK)
+		return CLI_USAGE;
 	request = command_request("invite");
 	json_set_str(request, "name", call->args[0]);
 	json_set_str(request, "role", call_option(call, "n") ? "nonvoting" : NULL);

@@ -66,7 +66,7 @@ static char *get_token(struct call *call, struct err *err)
 	char *token = NULL;
 
 	if (given && path) {
-		err_set(err, -1, "-i and --token-file exclude each other");
+		err_set(err, -1, "-i and --token-file cannot be used together");
 		return NULL;
 	}
 	if (path)
@@ -157,7 +157,7 @@ int run_join(struct call *call)
 	if (json_at(answer, "certificate"))
 		fprintf(command_text_out(call), "Certificate generated successfully\n");
 	if (!answer_changed(answer) && !call_option(call, "json"))
-		fprintf(call->err, "This server has joined already: nothing was changed\n");
+		fprintf(call->err, "This server has already joined: nothing was changed\n");
 	if (backup)
 		json_set_str(answer, "backup", backup);
 	return command_print_status(call, answer);

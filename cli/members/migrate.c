@@ -9,8 +9,8 @@
 
 static int migrate_on_frame(const json *frame, void *err)
 {
-	output_print_lines(
-		err, "", json_at(frame, "offline"), " is offline, and follows when it returns");
+	output_print_lines(err, "", json_at(frame, "offline"),
+		" is offline and will switch over when it returns");
 	return json_at(frame, "status") != NULL;
 }
 

@@ -132,7 +132,7 @@ int run_on(struct call *call)
 
 	call->args[call->count] = NULL;
 	if (call_option(call, "all") && call_option(call, "here"))
-		return command_usage(call, "give '--all' or '--here', not both");
+		return command_usage(call, "--all and --here cannot be used together");
 	if (call_option(call, "all"))
 		return on_all(call, folder);
 	if (call_option(call, "here"))

@@ -152,7 +152,7 @@ static void rescue_print_member(FILE *out, const json *row, bool own)
 	}
 	quorum = json_number(row, "quorum_age", &age, NULL) == 0
 			 ? xasprintf("had quorum %s ago", format_duration(age, shown))
-			 : xstrdup("has had no quorum since its start");
+			 : xstrdup("has not had quorum since it started");
 	output_line(out, "    %-16s %-8s %s%s, %s%s", answer_text(row, "name"),
 		answer_text(row, "role"),
 		!data			  ? "has no database"
@@ -264,8 +264,9 @@ static void rescue_print_caches(const struct call *call, const json *answer)
 		else if (json_at(row, "verified") && !json_at(row, "cache") &&
 			 !json_at(row, "disk_busy"))
 			output_line(call->out,
-				"%s runs release 0.2.0, which does not save its cache. To keep "
-				"that, first run there: collective dump --without-quorum FOLDER",
+				"%s runs release 0.2.0, which does not save its cache. To keep the "
+				"cache, first run on that server: collective dump --without-quorum "
+				"FOLDER",
 				name);
 	}
 }
@@ -298,7 +299,7 @@ static void rescue_print_plan(struct call *call, const json *answer, const char 
 		if (answer_is_set(answer, "moved"))
 			fputs("  * If only their addresses have changed, like this server's, "
 			      "update DNS or\n"
-			      "    /etc/hosts first: then none is given up.\n",
+			      "    /etc/hosts first: then no server is given up.\n",
 				call->out);
 		fputs("  * If they can be repaired or started, do that instead: then nothing is "
 		      "lost.\n"
@@ -325,7 +326,7 @@ static json *rescue_confirm(struct call *call, const char *lost)
 	if (!call_option(call, "yes")) {
 		if (words)
 			output_printf(call->out,
-				"To continue, type the names that are given up (%s): ", lost);
+				"To continue, type the names of the lost servers (%s): ", lost);
 		else
 			fputs("To continue, type yes: ", call->out);
 		fflush(call->out);
@@ -375,7 +376,7 @@ static int rescue_check_yes(struct call *call, const json *answer, const char *l
 
 	if (*lost && !call_option(call, "lost"))
 		return command_failed(
-			call, "--yes needs --lost with the names of the servers that are given up");
+			call, "--yes needs --lost with the names of the lost servers");
 	if (!advice)
 		return CLI_OK;
 	text = xasprintf("%s; without --yes this server can continue with older data", advice);
@@ -404,7 +405,9 @@ static int rescue_go_on(struct call *call, const char *waits)
 	if (!call->count)
 		return rescue_carry_out(call, json_new_array(), 0);
 	output_line(out, "A rescue of this server is under way%s%s", *waits ? ": " : "", waits);
-	output_line(out, "It will restart from this snapshot:\n    %s\n", call->args[0]);
+	output_line(out, "It will restart from this snapshot:");
+	output_line(out, "    %s", call->args[0]);
+	fputc('\n', out);
 	names = rescue_confirm(call, "");
 	return names ? rescue_carry_out(call, names, 0) : CLI_FAILED;
 }
@@ -417,7 +420,7 @@ int run_rescue(struct call *call)
 	json *request, *names;
 
 	if (call->count && !snapshot)
-		return command_usage(call, "rescue: a FILE needs --snapshot before it");
+		return command_usage(call, "rescue: FILE can only be given with --snapshot");
 	if (snapshot && !call->count)
 		return rescue_list(call);
 	request = command_request("rescue");

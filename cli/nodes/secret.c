@@ -42,8 +42,7 @@ int run_secret(struct call *call)
 		return rc;
 	if (answer_needs(call, answer, "value", &value) != CLI_OK)
 		return CLI_FAILED;
-	answer_print_age(
-		call->err, json_at(answer, "stale"), "; for details run collective show\n");
+	answer_print_age(call->err, json_at(answer, "stale"), "; for details run collective show");
 	if (call_option(call, "json")) {
 		w = command_output(call, call->out);
 		output_text(w, "value", NULL, value);

@@ -7,11 +7,14 @@
 #include <errno.h>
 #include <string.h>
 
+#include "base/mem.h"
 #include "base/text.h"
+#include "cli/frame/wrap.h"
 
-#define SECONDS	    8
-#define SECONDS_MIN 5
-#define SECONDS_MAX 600
+#define TIMEOUT	    (8 * USEC_PER_SEC)
+#define TIMEOUT_MIN (5 * USEC_PER_SEC)
+#define TIMEOUT_MAX (600 * USEC_PER_SEC)
+#define LEVEL_WIDTH 10
 /* Further ones are only in the JSON. */
 #define PATHS_SHOWN 40
 
@@ -84,16 +87,24 @@ static void print_answer(FILE *out, const json *answer)
 	fputc('\n', out);
 	json_foreach (it, json_at(answer, "tests")) {
 		const char *result = answer_text(it, "result"), *reason = answer_text(it, "reason");
+		CLEANUP(freep)
+		char *text = xasprintf("%s%s%s%s", answer_text(it, "title"), *reason ? " (" : "",
+			reason, *reason ? ")" : "");
 
-		output_line(out, "%-8s  %s%s%s%s", text_eq(result, "failed") ? "FAILED" : result,
-			answer_text(it, "title"), *reason ? " (" : "", reason, *reason ? ")" : "");
+		output_printf(
+			out, "%-*s", LEVEL_WIDTH, text_eq(result, "failed") ? "FAILED" : result);
+		wrap_print(out, text, LEVEL_WIDTH, wrap_columns(out));
 	}
 	if (json_count(json_at(answer, "findings")))
 		fputc('\n', out);
 	json_foreach (it, json_at(answer, json_at(answer, "merged") ? "merged" : "findings")) {
-		output_line(out, "%-8s  %s. %s [%s]",
-			answer_is_set(it, "silenced") ? "silenced" : answer_text(it, "level"),
-			answer_text(it, "text"), answer_text(it, "remedy"), answer_text(it, "id"));
+		CLEANUP(freep)
+		char *text = xasprintf("%s. %s [%s]", answer_text(it, "text"),
+			answer_text(it, "remedy"), answer_text(it, "id"));
+
+		output_printf(out, "%-*s", LEVEL_WIDTH,
+			answer_is_set(it, "silenced") ? "silenced" : answer_text(it, "level"));
+		wrap_print(out, text, LEVEL_WIDTH, wrap_columns(out));
 		if (text_eq(answer_text(it, "id"), "files_differ"))
 			print_differences(out, answer);
 	}
@@ -123,15 +134,17 @@ static int check_ask(struct call *call, int64_t seconds, json **ret, struct err 
 
 int run_check(struct call *call)
 {
+	static const struct duration_range range = {
+		TIMEOUT_MIN, TIMEOUT_MAX, "between 5s and 10m (such as 30s, 2m)"};
 	CLEANUP(json_freep) json *answer = NULL;
-	const char *timeout = call_option(call, "timeout");
-	int64_t seconds = SECONDS;
+	usec_t timeout = TIMEOUT;
 	struct err err = {""};
 
-	if (command_number(call, "--timeout", timeout, SECONDS_MIN, SECONDS_MAX, &seconds) !=
+	if (command_duration(call, "--timeout", call_option(call, "timeout"), &range, &timeout) !=
 		CLI_OK)
 		return CLI_USAGE;
-	if (check_ask(call, seconds, &answer, &err) < 0) {
+	/* The agent takes whole seconds. */
+	if (check_ask(call, (timeout + USEC_PER_SEC - 1) / USEC_PER_SEC, &answer, &err) < 0) {
 		command_failed(call, err.text);
 		return CHECK_NOT_RUN;
 	}

@@ -139,7 +139,7 @@ static int history_print(struct call *call, struct history_state *l)
 {
 	CLEANUP(json_freep) json *object = NULL;
 
-	answer_print_age(call->err, l->stale, "\n");
+	answer_print_age(call->err, l->stale, "");
 	if (!call_option(call, "json")) {
 		history_write(call->out, l->list);
 		return CLI_OK;
@@ -174,7 +174,9 @@ int run_history(struct call *call)
 	if (l.node && name_object_check(l.node, "node", &err) < 0)
 		return command_usage(call, "--node: %s", err.text);
 	if (call->count && (!changes || l.node))
-		return command_usage(call, "history: '%s' needs --changes, without --node",
+		return command_usage(call,
+			"history: the noderange '%s' needs --changes and cannot be used with "
+			"--node",
 			text_printable(call->args[0], strlen(call->args[0]), shown));
 	request = command_request(changes ? "changes" : "history");
 	if (changes) {

@@ -171,13 +171,14 @@ static void show_managers_write(struct output *w, const json *answer)
 /* A reminder: a drained member gets no nodes until undrain. */
 static void note_drain(FILE *err, const json *order)
 {
+	CLEANUP(freep) char *given = NULL;
 	const char *member = answer_text(order, "member");
 
 	if (!*member)
 		return;
-	output_printf(err, "%s is being drained", member);
-	command_print_order(err, order);
-	output_line(err, "; collective undrain %s ends that", member);
+	given = format_order(order);
+	output_line(err, "%s is being drained (%s); to end the drain: collective undrain %s",
+		member, given, member);
 }
 
 /* Prints which members are being drained, one a line. */
@@ -188,9 +189,9 @@ static void show_managers_notes(FILE *err, const json *answer)
 	json_foreach (it, json_at(answer, "drains"))
 		note_drain(err, it);
 	if (json_get(answer, "repeat_enable"))
-		fputs("confluent on this server was set up by version 0.2.0: repeat 'collective "
-		      "hardware enable' to get deployment, discovery and the web interface\n",
-			err);
+		output_line(err,
+			"confluent on this server was set up by version 0.2.0: repeat 'collective "
+			"hardware enable' to get deployment, discovery and the web interface");
 }
 
 /* ---- members, and the whole answer ---- */
@@ -455,9 +456,11 @@ void show_write(struct output *w, const json *answer, double now)
 void show_notes(FILE *err, const json *answer)
 {
 	const char *note = json_text(json_at(answer, "note"));
+	CLEANUP(freep) char *end = note ? xasprintf(": %s", note) : xstrdup("");
 
-	answer_print_age(err, json_at(answer, "stale"), note ? ": " : "\n");
-	if (note)
+	if (json_at(answer, "stale"))
+		answer_print_age(err, json_at(answer, "stale"), end);
+	else if (note)
 		output_line(err, "%s", note);
 	show_managers_notes(err, answer);
 	show_attention_notes(err, answer);
@@ -548,6 +551,16 @@ static char *show_to_text(struct call *call, char **ret_notes)
 	return shown;
 }
 
+static void print_lines(FILE *out, const char *text)
+{
+	while (*text) {
+		int len = (int)strcspn(text, "\n");
+
+		output_line(out, "%.*s", len, text);
+		text += len + (text[len] != '\0');
+	}
+}
+
 static int show_watch(struct call *call, usec_t every)
 {
 	struct timespec pause = {every / USEC_PER_SEC, every % USEC_PER_SEC * 1000};
@@ -567,7 +580,7 @@ static int show_watch(struct call *call, usec_t every)
 				fputc('\n', call->out);
 			fputs(shown, call->out);
 			fflush(call->out);
-			fputs(notes, call->err);
+			print_lines(call->err, notes);
 			first = false;
 		}
 		free(last);
@@ -581,22 +594,20 @@ static int show_watch(struct call *call, usec_t every)
 
 int run_show(struct call *call)
 {
+	static const struct duration_range range = {
+		WATCH_MIN, WATCH_MAX, "between 100ms and 1d (such as 2s)"};
 	const char *watch = call_option(call, "watch");
-	char shown[TEXT_PRINTABLE_MAX];
 	usec_t every;
 
 	if (call_option(call, "check") &&
 		(watch || call_option(call, "json") || call_option(call, "v")))
-		return command_usage(call, "show: --check can't be combined with other options");
+		return command_usage(call, "show: --check cannot be used with other options");
 	if (call_option(call, "check"))
 		return show_check(call);
 	if (!watch)
 		return show_once(call, call->out, call->err);
-	if (num_duration(*watch ? watch : WATCH_DEFAULT, &every) < 0 || every < WATCH_MIN ||
-		every > WATCH_MAX)
-		return command_usage(call,
-			"--watch: '%s' is not a duration between 100ms and 1d (such as "
-			"2s)",
-			text_printable(watch, strlen(watch), shown));
+	if (command_duration(call, "--watch", *watch ? watch : WATCH_DEFAULT, &range, &every) !=
+		CLI_OK)
+		return CLI_USAGE;
 	return show_watch(call, every);
 }

@@ -35,13 +35,17 @@ static bool is_the_note(const json *row, const json *answer)
 	       (!*member || text_eq(member, answer_text(answer, "name")));
 }
 
-static void print_until(FILE *out, const json *row)
+#define UNTIL_MAX (DATE_MAX + 8)
+
+static const char *format_until(const json *row, char dst[UNTIL_MAX])
 {
 	char shown[DATE_MAX];
 	double until;
 
+	*dst = '\0';
 	if (json_number(row, "until", &until, NULL) == 0 && *format_date(until, true, shown))
-		fprintf(out, " until %s", shown);
+		snprintf(dst, UNTIL_MAX, " until %s", shown);
+	return dst;
 }
 
 static void write_finding(struct output *w, const json *row)
@@ -65,14 +69,14 @@ void show_attention_write(struct output *w, const json *answer)
 
 void show_attention_notes(FILE *err, const json *answer)
 {
+	char until[UNTIL_MAX];
 	const json *row;
 
 	json_foreach (row, json_at(answer, "attention")) {
 		if (is_shown_elsewhere(row) || is_the_note(row, answer))
 			continue;
-		output_print(err, answer_text(row, "text"));
-		print_until(err, row);
-		output_line(err, " (%s)", answer_text(row, "command"));
+		output_line(err, "%s%s (%s)", answer_text(row, "text"), format_until(row, until),
+			answer_text(row, "command"));
 	}
 }
 
@@ -105,6 +109,7 @@ static size_t print_findings(FILE *out, const json *rows)
 {
 	const char *separator = "";
 	size_t same = 0, silenced = 0;
+	char until[UNTIL_MAX];
 	const json *row;
 
 	json_foreach (row, rows) {
@@ -117,7 +122,7 @@ static size_t print_findings(FILE *out, const json *rows)
 		if (++same <= SAME_MAX) {
 			fputs(separator, out);
 			print_plain(out, answer_text(row, "text"));
-			print_until(out, row);
+			fputs(format_until(row, until), out);
 			separator = "; ";
 		}
 		if (json_at(next, "id") && !answer_is_set(next, "silenced") &&

@@ -74,7 +74,7 @@ static int status_can_stop(struct call *call)
 	bool yes;
 
 	if (json_count(members) == 0)
-		return command_usage(call, "status: --can-stop needs the name of a member");
+		return command_usage(call, "status: --can-stop needs a member name");
 	request = command_request("can_stop");
 	json_set(request, "members", TAKE(members));
 	if (call_option(call, "force"))
@@ -108,6 +108,7 @@ static struct status_screen status_screen_of(const struct call *call)
 	if (ioctl(fileno(call->out), TIOCGWINSZ, &size) == 0 && size.ws_row && size.ws_col) {
 		screen.rows = MAX(screen.rows, size.ws_row);
 		screen.columns = size.ws_col;
+		screen.wrap = true;
 	}
 	return screen;
 }
@@ -126,7 +127,7 @@ static void status_print(const struct call *call, const json *answer)
 		return;
 	fflush(call->out);
 	if (json_number(stale, "age", &age, NULL) == 0)
-		answer_print_age(call->err, stale, ": members and nodes as last known\n");
+		answer_print_age(call->err, stale, ": members and nodes as last known");
 	else
 		fputs("Members and nodes are not known: no cache is loaded\n", call->err);
 }
@@ -203,7 +204,7 @@ int run_status(struct call *call)
 	if (waits && call_option(call, "can-stop"))
 		err_set(&err, 0,
 			"to wait until a member can be stopped, use collective drain MEMBER --stop "
-			"--timeout TIME");
+			"--timeout DURATION");
 	else if (ignored && !waits)
 		err_set(&err, 0, "--ignore needs --wait");
 	else if (ignored && findings_check_silence(ignored, &err) < 0)
@@ -211,7 +212,7 @@ int run_status(struct call *call)
 	else if (call_option(call, "force") && !call_option(call, "can-stop"))
 		err_set(&err, 0, "--force needs --can-stop");
 	else if (call->count && !call_option(call, "can-stop"))
-		err_set(&err, 0, "names of members need --can-stop");
+		err_set(&err, 0, "member names can only be given with --can-stop");
 	if (*err.text)
 		return command_usage(call, "status: %s", err.text);
 	if (call_option(call, "can-stop"))

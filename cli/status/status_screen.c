@@ -7,6 +7,7 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "cli/frame/commands.h"
+#include "cli/frame/wrap.h"
 
 #define RED    "1;31"
 #define GREEN  "1;32"
@@ -208,7 +209,7 @@ static void print_rest(const struct printer *p, const struct row *rows, size_t n
 		nodes += rows[i].shown ? 0 : rows[i].nodes;
 	}
 	if (rest)
-		fprintf(p->out, "and %zu more members: %zu active, %.0f node%s " SEE_ALL "\n", rest,
+		output_line(p->out, "and %zu more members: %zu active, %.0f node%s " SEE_ALL, rest,
 			active, nodes, nodes >= 1 && nodes < 2 ? "" : "s");
 }
 
@@ -282,8 +283,28 @@ static void print_finding(const struct printer *p, const json *finding, const ch
 		: text_eq(level, "warning") ? YELLOW
 					    : NULL,
 		level);
-	output_line(p->out, "%*s%s", LEVEL_WIDTH - (int)MIN(width_of(level), LEVEL_WIDTH - 1), "",
-		text);
+	fprintf(p->out, "%*s", LEVEL_WIDTH - (int)MIN(width_of(level), LEVEL_WIDTH - 1), "");
+	wrap_print(p->out, text, LEVEL_WIDTH, p->screen->wrap ? p->screen->columns : 0);
+}
+
+static size_t finding_lines(const struct printer *p, const char *text)
+{
+	if (p->screen->wrap)
+		return wrap_print(NULL, text, LEVEL_WIDTH, p->screen->columns);
+	return lines_of(p, LEVEL_WIDTH + width_of(text));
+}
+
+static void print_omitted(const struct printer *p, size_t more, size_t silenced)
+{
+	const char *plural = more == 1 ? "" : "s", *are = silenced == 1 ? " is" : "s are";
+
+	if (more && silenced)
+		output_line(p->out, "and %zu more finding%s; %zu finding%s silenced " SEE_ALL, more,
+			plural, silenced, are);
+	else if (more)
+		output_line(p->out, "and %zu more finding%s " SEE_ALL, more, plural);
+	else if (silenced)
+		output_line(p->out, "%zu finding%s silenced " SEE_ALL, silenced, are);
 }
 
 /* Returns how many lines the findings take if they get `room`; the first is shown in any case. print false: only counts. */
@@ -295,7 +316,7 @@ static size_t list_findings(const struct printer *p, size_t room, bool print)
 
 	json_foreach (it, json_at(p->answer, merged ? "merged" : "findings")) {
 		CLEANUP(freep) char *text = finding_text(it);
-		size_t needs = lines_of(p, LEVEL_WIDTH + width_of(text));
+		size_t needs = finding_lines(p, text);
 		bool ends = !json_next(it) && !silenced; /* no line of counts would follow */
 
 		if (answer_is_set(it, "silenced") && !p->screen->all) {
@@ -308,12 +329,8 @@ static size_t list_findings(const struct printer *p, size_t room, bool print)
 				print_finding(p, it, text);
 		}
 	}
-	if (print && more)
-		fprintf(p->out, "and %zu more finding%s%s", more, more == 1 ? "" : "s",
-			silenced ? "; " : " " SEE_ALL "\n");
-	if (print && silenced)
-		fprintf(p->out, "%zu finding%s silenced " SEE_ALL "\n", silenced,
-			silenced == 1 ? " is" : "s are");
+	if (print)
+		print_omitted(p, more, silenced);
 	return lines + (more || silenced);
 }
 

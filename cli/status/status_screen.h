@@ -13,6 +13,7 @@
 struct status_screen {
 	size_t rows, columns; /* at least 24 rows; one stays free for the prompt */
 	bool all;	      /* leave nothing out, whatever the size */
+	bool wrap;	      /* for a terminal; a script gets each finding on one line */
 	bool colour;
 	double now; /* seconds since 1970 */
 };

@@ -225,7 +225,7 @@ int file_make_folder(const char *path, mode_t mode, struct err *err)
 			continue;
 		*p = '\0';
 		if (mkdir(copy, mode) == 0 ? set_folder_mode(copy, mode) < 0 : errno != EEXIST)
-			return err_errno(err, -errno, "cannot make the folder %s", copy);
+			return err_errno(err, -errno, "cannot create the folder %s", copy);
 		*p = saved;
 		if (!saved)
 			return 0;

@@ -43,13 +43,14 @@ static int owner_check_one(
 
 	if (st->st_uid != 0 && st->st_uid != geteuid() && !owner_is_trusted(trusted, st, false))
 		return err_set(err, -EPERM,
-			"%s belongs to user %lu: it must be root's or the agent's user's, chown "
+			"%s belongs to user %lu: it must be owned by root or the agent's user; "
+			"run: chown "
 			"%sroot %s",
 			path, (unsigned long)st->st_uid, S_ISLNK(st->st_mode) ? "-h " : "", path);
 	if (by_mode && (st->st_mode & S_IWOTH ||
 			       (st->st_mode & S_IWGRP && !owner_is_trusted(trusted, st, true))))
 		return err_set(
-			err, -EPERM, "%s may be written by others: chmod go-w %s", path, path);
+			err, -EPERM, "%s is writable by others; run: chmod go-w %s", path, path);
 	return 0;
 }
 
@@ -122,7 +123,7 @@ int owner_check(const char *path, const char *trusted, char **ret, struct stat *
 	int rc;
 
 	if (*path != '/')
-		return err_set(err, -EINVAL, "%s does not begin with /", path);
+		return err_set(err, -EINVAL, "%s is not an absolute path", path);
 	if (lstat("/", st) < 0)
 		return err_errno(err, -errno, "/");
 	rc = owner_check_one("/", trusted, st, err);

@@ -78,7 +78,7 @@ static int from_utf16(struct buf *b, size_t mark, bool big, const char *name, st
 	if (broken) {
 		buf_wipe(&out);
 		return err_set(err, -EINVAL,
-			"%s is damaged: it begins as UTF-16, but is not valid UTF-16", name);
+			"%s is damaged: it starts like UTF-16 but is not valid UTF-16", name);
 	}
 	out.data[out.len] = '\0';
 	*b = out;
@@ -135,7 +135,8 @@ int textfile_check(const struct buf *b, const char *name, struct err *err)
 
 		if (!len)
 			return err_set(err, -EINVAL,
-				"%s: line %u: not UTF-8 (where it is Latin-1: iconv -f latin1 -t "
+				"%s: line %u: not UTF-8 (to convert from Latin-1: iconv -f latin1 "
+				"-t "
 				"utf-8)",
 				name, line);
 		line += b->data[at] == '\n';

@@ -22,6 +22,7 @@
 #include "base/err.h"
 #include "base/file.h"
 #include "base/mem.h"
+#include "base/num.h"
 #include "base/owner.h"
 #include "base/text.h"
 #include "base/textfile.h"
@@ -133,7 +134,8 @@ static void syntax_explain(
 			name, name);
 	else if (line[strspn(line, BLANKS)] == '[')
 		problem_add(problems, file, number,
-			"a section in brackets (expected SECTION: { OPTION = VALUE; ... };)");
+			"INI-style sections are not supported (expected SECTION: { OPTION = VALUE; "
+			"... };)");
 	else
 		problem_add(problems, file, number,
 			"syntax error (expected SECTION: { OPTION = VALUE; ... };)");
@@ -155,7 +157,7 @@ static const char *type_name(const config_setting_t *s)
 	case CONFIG_TYPE_INT64:
 		return "a number";
 	case CONFIG_TYPE_FLOAT:
-		return "a number with a fraction";
+		return "a fractional number";
 	case CONFIG_TYPE_STRING:
 		return "a string";
 	case CONFIG_TYPE_BOOL:
@@ -268,6 +270,23 @@ static bool is_replaced_number(const struct reader *r, const config_setting_t *s
 	return false;
 }
 
+/* A duration with units is a string. Plain seconds are a number, and are refused in quotes like any other number. */
+static void read_duration(struct reader *r, const struct conf_option *o, const config_setting_t *s)
+{
+	const char *text = config_setting_get_string(s);
+	struct err why;
+	usec_t value;
+
+	if (!text[strspn(text, DIGITS)])
+		refuse_type(r, o, s);
+	else if (num_duration(text, &value) < 0)
+		conf_refuse(r, o, s, "is not a duration (such as 90, \"30s\", \"2m\")");
+	else if (value % USEC_PER_SEC)
+		conf_refuse(r, o, s, "is not a whole number of seconds");
+	else if (option_set_number(r->conf, o, value / USEC_PER_SEC, &why) < 0)
+		conf_refuse(r, o, s, why.text);
+}
+
 static void read_option(struct reader *r, const struct conf_option *o, const config_setting_t *s)
 {
 	int type = config_setting_type(s), rc = 0;
@@ -277,6 +296,8 @@ static void read_option(struct reader *r, const struct conf_option *o, const con
 	r->conf->line[option_id(o)] = s->line;
 	if (type == CONFIG_TYPE_STRING && (o->kind == OPTION_TEXT || o->kind == OPTION_CHOICE)) {
 		rc = option_set_text(r->conf, o, config_setting_get_string(s), &why);
+	} else if (type == CONFIG_TYPE_STRING && o->kind == OPTION_SECONDS) {
+		read_duration(r, o, s);
 	} else if (number && (o->kind == OPTION_INT || o->kind == OPTION_SECONDS)) {
 		if (!is_replaced_number(r, s))
 			rc = option_set_number(r->conf, o, config_setting_get_int64(s), &why);

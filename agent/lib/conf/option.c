@@ -139,7 +139,8 @@ static int option_check_text(const struct conf_option *o, const char *value, str
 	if (!*value)
 		return option_wrong(o, why, "is empty");
 	if (o->kind == OPTION_CHOICE)
-		return is_choice(o->choices, value) ? 0 : option_wrong(o, why, "is not known");
+		return is_choice(o->choices, value) ? 0
+						    : option_wrong(o, why, "is not a valid choice");
 	if (o->kind == OPTION_TEXT && strlen(value) > (size_t)o->max)
 		return err_set(why, -EINVAL, "is longer than %" PRId64 " characters", o->max);
 	if (o->check && o->check(value, &what) < 0)
@@ -190,8 +191,9 @@ int option_add_url(
 		if (text_eq(urls->url[i], value))
 			return err_set(why, -EINVAL, "appears twice (expected each URL once)");
 	if (urls->n == (size_t)o->max)
-		return err_set(
-			why, -EINVAL, "is one too many (expected at most %" PRId64 ")", o->max);
+		return err_set(why, -EINVAL,
+			"exceeds the number of URLs allowed (expected at most %" PRId64 ")",
+			o->max);
 	urls->url[urls->n++] = xstrdup(value);
 	return 0;
 }

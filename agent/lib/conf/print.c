@@ -101,7 +101,7 @@ static void wrap_facts(struct wrap *w, const struct conf_option *o)
 	else if (w->mdoc)
 		wrap_printf(w, "Default: `%s`.", o->dflt);
 	if (o->bundle)
-		wrap_text(w, "A member defaults to the collective's value.");
+		wrap_text(w, "On a member, the default is the collective's value.");
 	wrap_text(w, o->at_once ? "A reload applies a new value." : "A new value needs a restart.");
 	wrap_end(w);
 }

@@ -83,7 +83,7 @@ void rules_check(
 	/* a fourth voter tolerates no further loss, and is one more that may fail */
 	if (conf->etcd.voters == 4 && !is_refused(&r, CONF_ETCD_VOTERS))
 		problem_add(problems, file, conf->line[CONF_ETCD_VOTERS],
-			"etcd.voters: '4' is no better than 3 (expected 3 or 5)");
+			"etcd.voters: '4' tolerates no more failures than 3 (expected 3 or 5)");
 	for (size_t i = 0; plain && i < ARRAY_SIZE(tls); i++)
 		if (option_text(conf, &conf_options[tls[i]]))
 			rules_add_problem(&r, tls[i],
@@ -193,7 +193,8 @@ static void check_owners(const struct rules *r, struct conf *conf, bool all)
 		/* whoever has chosen a free name in /tmp can create it after the test */
 		else if (!roots && S_ISDIR(st.st_mode) && st.st_mode & S_IWOTH)
 			err_set(&err, 0,
-				"can be created or filled by any user (expected a folder that only "
+				"can be created or written to by any user (expected a folder that "
+				"only "
 				"root can write to)");
 		else
 			continue;
@@ -236,7 +237,7 @@ void rules_check_host(struct conf *conf, const char *file, bool all, struct conf
 		return;
 	rc = conf_find_group(conf->api.read_group, &group);
 	if (rc == -ENOENT)
-		rules_add_problem(&r, CONF_API_READ_GROUP, "is not a group of this host");
+		rules_add_problem(&r, CONF_API_READ_GROUP, "is not a group on this host");
 	else if (rc < 0)
 		rules_add_problem(&r, CONF_API_READ_GROUP, "cannot be resolved: %s", strerror(-rc));
 }

@@ -64,7 +64,7 @@ static void scan_too_large(struct scan *scan, char *p, char *end)
 	char shown[TEXT_PRINTABLE_MAX];
 
 	problem_add(scan->problems, scan->file, scan->line,
-		"'%s' is too large a number (expected at most 2147483647)",
+		"'%s' is too large (expected at most 2147483647)",
 		text_printable(p, (size_t)(end - p), shown));
 	memset(p, '0', (size_t)(end - p));
 	if (numbers->n < ARRAY_SIZE(numbers->line))
@@ -112,7 +112,7 @@ bool scan_text(char *text, size_t len, const char *file, struct conf_problems *p
 		if (c == '\n') {
 			if (where == QUOTES && opened == scan.line)
 				problem_add(problems, file, opened,
-					"a string is not closed (expected \" on the same line)");
+					"unterminated string (expected \" on the same line)");
 			scan.line++;
 			check_include(&scan, p);
 			if (where == LINE_COMMENT)
@@ -148,9 +148,9 @@ bool scan_text(char *text, size_t len, const char *file, struct conf_problems *p
 		}
 	}
 	if (where == COMMENT)
-		problem_add(problems, file, opened, "a comment is not closed (expected */)");
+		problem_add(problems, file, opened, "unterminated comment (expected */)");
 	if ((size_t)(p - text) < len) {
-		problem_add(problems, file, scan.line, "has a NUL byte in it (expected text)");
+		problem_add(problems, file, scan.line, "contains a NUL byte (expected text)");
 		scan.refused = true;
 	}
 	return !scan.refused;

@@ -71,16 +71,16 @@ int check_url(const char *value, struct err *why)
 		return err_set(why, -EINVAL, "is not a URL");
 	if (strchr(rest, '@'))
 		return err_set(why, -EINVAL,
-			"has a user name in it, which belongs in etcd.user and etcd.password_file");
+			"contains credentials, which belong in etcd.user and etcd.password_file");
 	if (rest[strcspn(rest, "/?#")])
-		return err_set(why, -EINVAL, "has a path behind the port");
+		return err_set(why, -EINVAL, "has a path after the port");
 	if (text_host_port(rest, &host, &port) < 0)
-		return err_set(why, -EINVAL, "has no host or a wrong port");
+		return err_set(why, -EINVAL, "has no host or an invalid port");
 	if (!port)
 		return err_set(why, -EINVAL, "has no port");
 	if (*rest == '[' ? inet_pton(AF_INET6, host, &addr) != 1
 			 : !is_host_name(host) && inet_pton(AF_INET, host, &addr) != 1)
-		return err_set(why, -EINVAL, "has a wrong host");
+		return err_set(why, -EINVAL, "has an invalid host");
 	return 0;
 }
 
@@ -115,12 +115,12 @@ int check_prefix(const char *value, struct err *why)
 	if (value[len - 1] != '/')
 		return err_set(why, -EINVAL, "does not end with '/'");
 	if (len == 1)
-		return err_set(why, -EINVAL, "would be all of etcd");
+		return err_set(why, -EINVAL, "would cover all keys in etcd");
 	if (strstr(value, "//"))
-		return err_set(why, -EINVAL, "has an empty part");
+		return err_set(why, -EINVAL, "has an empty path component");
 	if (value[strspn(value, LETTERS_DIGITS "/-_.")])
 		return err_set(why, -EINVAL,
-			"has other characters than letters, digits, '/', '-', '_' and '.'");
+			"contains characters other than letters, digits, '/', '-', '_' and '.'");
 	return 0;
 }
 
@@ -129,7 +129,7 @@ int check_path(const char *value, struct err *why)
 	if (value[0] != '/')
 		return err_set(why, -EINVAL, "is not an absolute path");
 	if (!is_printable(value))
-		return err_set(why, -EINVAL, "has control characters in it");
+		return err_set(why, -EINVAL, "contains control characters");
 	return 0;
 }
 
@@ -150,7 +150,8 @@ int check_unit(const char *value, struct err *why)
 	if (value[0] == '/')
 		return check_path(value, why);
 	if (value[strspn(value, LETTERS_DIGITS ":-_.\\@")])
-		return err_set(why, -EINVAL, "has characters that no unit has");
+		return err_set(
+			why, -EINVAL, "contains characters that are not allowed in a unit name");
 	if (!type || type == value || (!text_eq(type, ".service") && !text_eq(type, ".scope")))
 		return err_set(why, -EINVAL, "is not the name of a service");
 	return 0;
@@ -166,14 +167,14 @@ int check_target(const char *value, struct err *why)
 int check_user(const char *value, struct err *why)
 {
 	if (strchr(value, ' ') || !is_printable(value))
-		return err_set(why, -EINVAL, "has blanks or control characters in it");
+		return err_set(why, -EINVAL, "contains spaces or control characters");
 	return 0;
 }
 
 int check_name(const char *value, struct err *why)
 {
 	if (!name_valid(value))
-		return err_set(why, -EINVAL, "is not a member name");
+		return err_set(why, -EINVAL, "is not a valid member name");
 	return 0;
 }
 
@@ -197,7 +198,7 @@ int check_listen(const char *value, struct err *why)
 	int port = 0;
 
 	if (text_host_port(value, &host, &port) < 0)
-		return err_set(why, -EINVAL, "has no address or a wrong port");
+		return err_set(why, -EINVAL, "has no address or an invalid port");
 	if (inet_pton(*value == '[' || strchr(host, ':') ? AF_INET6 : AF_INET, host, &addr) != 1)
 		return err_set(why, -EINVAL, "has no IP address");
 	return port ? 0 : err_set(why, -EINVAL, "has no port");
@@ -212,5 +213,7 @@ void conf_set_silence_check(int (*check)(const char *value, struct err *why))
 
 int check_silence(const char *value, struct err *why)
 {
-	return silence_check ? silence_check(value, why) : 0;
+	if (silence_check && silence_check(value, why) < 0)
+		return err_wrap(why, -EINVAL, "is invalid");
+	return 0;
 }

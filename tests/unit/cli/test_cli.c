@@ -105,7 +105,7 @@ END_TEST
 static const struct {
 	const char *line, *why;
 } bad_lines[] = {
-	{"invite", "an argument is missing (usage: collective invite NAME)"},
+	{"invite", "missing argument (usage: collective invite NAME)"},
 	{"invite a b", "too many arguments"},
 	{"invite --list a", "too many arguments"},
 	{"invite a --ttl", "option '--ttl' needs DURATION"},
@@ -115,14 +115,14 @@ static const struct {
 	{"invite a -x", "unknown option '-x'"},
 	{"invite a -nx", "unknown option '-x'"},
 	{"invite a --nonvoting=1", "option '--nonvoting' takes no value"},
-	{"join", "an argument is missing"},
+	{"join", "missing argument"},
 	{"join mgt1 -i", "option '-i' needs TOKEN"},
 	{"show x", "too many arguments"},
-	{"delete", "an argument is missing"},
-	{"log", "an argument is missing (usage: collective log [MODULE] LEVEL)"},
+	{"delete", "missing argument"},
+	{"log", "missing argument (usage: collective log [MODULE] LEVEL)"},
 	{"log a b c", "too many arguments"},
 	{"gencert now", "too many arguments"},
-	{"on mgt2", "an argument is missing (usage: collective on MEMBER COMMAND [ARGUMENT ...])"},
+	{"on mgt2", "missing argument (usage: collective on MEMBER COMMAND [ARGUMENT ...])"},
 };
 
 START_TEST(wrong_arguments_are_named)
@@ -215,6 +215,19 @@ static const struct {
 	{"collective --version", CLI_OK, "collective " PACKAGE_VERSION "\n", ""},
 	{"collective join --help", CLI_OK, "  -i, --invitation TOKEN", ""},
 	{"collective join -h", CLI_OK, "usage: collective [-s PATH] join SERVER", ""},
+	{"collective help", CLI_OK, "\nDaily use:\n", ""},
+	{"collective help help", CLI_OK, "\nDaily use:\n", ""},
+	{"collective help drain", CLI_OK, "\nA DURATION takes the units", ""},
+	{"collective help drain mgt1", CLI_OK, "] drain MEMBER", ""},
+	{"collective help hardware enable", CLI_OK, "] hardware show | enable", ""},
+	{"collective help nodeattrib", CLI_OK, "usage: nodeattrib", ""},
+	{"collective help drian", CLI_USAGE, "", "'drian', did you mean 'drain'?"},
+	{"collective help hardware enabel", CLI_USAGE, "", "'enabel', did you mean 'enable'?"},
+	{"collective help migrate elsewhere", CLI_USAGE, "",
+		"(expected builtin | external | stop)"},
+	{"collective check --timeout 11m", CLI_USAGE, "", "a duration between 5s and 10m"},
+	{"collective check --timeout 4", CLI_USAGE, "", "a duration between 5s and 10m"},
+	{"collective drain x --stop --timeout 1y", CLI_USAGE, "", "'1y' is not a duration"},
 	{"collective shwo", CLI_USAGE, "",
 		"collective: unknown command 'shwo', did you mean 'show'?\n"},
 	{"collective \x1b[2J", CLI_USAGE, "",
@@ -231,14 +244,14 @@ static const struct {
 	{"collective -s /nonexistent/api.sock on mgt2 true", CLI_FAILED, "",
 		"no sockets for members (/nonexistent/members): it is not running"},
 	{"collective on ../x true", CLI_FAILED, "", "'../x'"},
-	{"collective show -s /dev/null", CLI_FAILED, "", "nobody listens at /dev/null"},
+	{"collective show -s /dev/null", CLI_FAILED, "", "nothing is listening on /dev/null"},
 	{"collective join x -s /nonexistent --token-file /nonexistent", CLI_FAILED, "",
 		"/nonexistent"},
-	{"collective join x -i a --token-file b", CLI_FAILED, "", "exclude each other"},
+	{"collective join x -i a --token-file b", CLI_FAILED, "", "cannot be used together"},
 	{"collective -s "
 	 "/0123456789012345678901234567890123456789012345678901234567890123456789012345678901234567"
 	 "89012345678901234567890 show",
-		CLI_FAILED, "", "longer than the 107 characters"},
+		CLI_FAILED, "", "longer than 107 characters"},
 };
 
 START_TEST(the_program_answers_without_an_agent)
@@ -253,6 +266,20 @@ START_TEST(the_program_answers_without_an_agent)
 	ck_assert_msg(*runs[_i].err || !*err, "%s: '%s'", runs[_i].line, err);
 	free(out);
 	free(err);
+}
+END_TEST
+
+START_TEST(help_works_for_every_verb)
+{
+	for (const struct verb *v = verbs; v->name; v++) {
+		CLEANUP(freep) char *line = xasprintf("collective help %s", v->name);
+		CLEANUP(freep) char *out = NULL;
+		CLEANUP(freep) char *err = NULL;
+
+		ck_assert_int_eq(run(line, &out, &err), CLI_OK);
+		ck_assert_ptr_nonnull(strstr(out, v->help));
+		ck_assert_ptr_null(strstr(out, "Daily use"));
+	}
 }
 END_TEST
 
@@ -552,6 +579,7 @@ static Suite *suite(void)
 	tcase_add_test(t, every_command_has_json_unless_it_runs_another_program);
 	tcase_add_test(t, the_nearest_verb_is_the_hint);
 	tcase_add_loop_test(t, the_program_answers_without_an_agent, 0, ARRAY_SIZE(runs));
+	tcase_add_test(t, help_works_for_every_verb);
 	tcase_add_test(t, the_manual_lists_the_verbs_of_the_table);
 	tcase_add_loop_test(
 		t, each_program_has_a_page_made_from_its_row, 0, ARRAY_SIZE(program_pages));

@@ -46,7 +46,8 @@ static const struct {
 	{"invite mgt2", "",
 		"{\"collective\":{\"operation\":\"invite\",\"name\":\"mgt2\",\"role\":null}}",
 		"{\"collective\":{\"error\":\"Collective does not have quorum\"}}", CLI_FAILED, "",
-		"Collective does not have quorum (no majority of etcd's voters answers: collective "
+		"Collective does not have quorum (a majority of etcd's voters is unreachable: "
+		"collective "
 		"status shows which are down)\n"},
 	{"invite mgt2", "",
 		"{\"collective\":{\"operation\":\"invite\",\"name\":\"mgt2\",\"role\":null}}",
@@ -166,7 +167,7 @@ static const struct {
 	{"rescue -y", "",
 		"{\"collective\":{\"operation\":\"rescue\",\"query\":true,\"progress\":true}}",
 		"{\"collective\":{\"members\":[],\"lost\":[7,\"mgt1\"]}}", CLI_FAILED, "",
-		"--yes needs --lost with the names of the servers that are given up\n"},
+		"--yes needs --lost with the names of the lost servers\n"},
 	{"rescue -y --lost mgt1", "",
 		"{\"collective\":{\"operation\":\"rescue\",\"query\":true,\"progress\":true}}",
 		"{\"collective\":{\"lost\":[\"mgt1\"],\"better\":\"mgt2\",\"members\":[{\"data\":"
@@ -201,7 +202,7 @@ static const struct {
 		"  * If they are still running, changes made on them from now on are lost.\n"
 		"  * They can return as members at any time. Their etcd data is then archived.\n"
 		"\n"
-		"To continue, type the names that are given up (mgt1): ",
+		"To continue, type the names of the lost servers (mgt1): ",
 		"nothing was changed\n"},
 	{"pause", "", "{\"collective\":{\"operation\":\"pause\"}}",
 		"{\"collective\":{\"status\":\"Automatic moves are paused\",\"paused\":{\"by\":"

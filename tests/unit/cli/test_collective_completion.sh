@@ -12,10 +12,25 @@ source tests/unit/cli/completion.bash
 # shellcheck disable=SC2317 # called by the completion
 collective()
 {
-	if [[ $1 == --words ]]; then
-		"$built" --words
+	case $* in
+	--words | --finding-words | help\ *)
+		"$built" "$@"
 		return
-	fi
+		;;
+	'snapshot --list')
+		[[ $CONFLUENT_HOST != hangs ]] || return 124
+		printf '%s\n' 'SNAPSHOT       AGE     SIZE   NODES  SERVERS' \
+			"mgt1@2026-r1$CONFLUENT_HOST    2h 3m    20 kB      12  mgt1, mgt2" \
+			'mgt1@2026-r2  unknown  20.5 MB       ?  mgt1 (damaged)' \
+			'The snapshots on mgt3 are not known: timed out'
+		return
+		;;
+	'rescue --snapshot')
+		printf '%s\n' 'Snapshots and archived data on this server:' \
+			'    mgt1@2026-r1     2h 3m old, 0.1 MB, revision 7' '    old/db   age unknown, 0.1 MB'
+		return
+		;;
+	esac
 	printf '{"name": "mgt1", "leader":"mgt2","active": ["mgt3","mgt10"],\n "offline":%s,\n' "$offline"
 	printf '"nonvoting": ["mgt10"], "quorum": true}\n'
 }
@@ -62,6 +77,26 @@ expect '' collective watch --since ''
 expect 'mgt2 mgt3 mgt10' collective on m
 expect 'nodelist' collective on mgt2 nodelis
 expect '' collective on mgt2 nodelist ''
+expect 'drain' collective help dr
+expect 'help' collective hel
+expect 'show enable disable' collective help hardware ''
+expect '' collective help drain ''
+expect 'builtin external stop' collective migrate ''
+expect 'paused' collective status --wait --ignore pau
+expect 'draining,paused' collective status --wait --ignore draining,pau
+expect 'paused' collective status --wait --ignore = pau
+expect '' collective status --wait --ignore quoru
+expect 'mgt1@2026-r1 mgt1@2026-r2' collective restore --merge mgt
+expect 'mgt1@2026-r1x' collective restore --socket = x mgt1@2026-r1
+expect 'mgt1@2026-r1' collective -s hangs restore mgt
+expect '@2026-r1 @2026-r2' collective restore mgt1 @
+expect '@2026-r1' collective rescue --snapshot mgt1 @ 20
+expect '' collective restore Th
+expect 'README.md' collective restore READ
+expect 'mgt1@2026-r1 old/db' collective rescue --snapshot ''
+expect '' collective rescue ''
+expect 'mgt2,mgt3' collective rescue --lost mgt2,mgt3
+expect 'mgt2,mgt10' collective status --can-stop mgt2,mgt1
 
 expect 'show' collective show
 expect '--status --json' collective rekey --

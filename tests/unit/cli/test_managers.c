@@ -47,7 +47,8 @@ static const struct {
 		""},
 	{"claim n1", ASK("claim", ",\"noderange\":\"n1\""),
 		REFUSED("Collective does not have quorum"), CLI_FAILED, "",
-		"Collective does not have quorum (no majority of etcd's voters answers: collective "
+		"Collective does not have quorum (a majority of etcd's voters is unreachable: "
+		"collective "
 		"status shows which are down)\n"},
 	{"claim n1 --json", ASK("claim", ",\"noderange\":\"n1\""), REFUSED("no"), CLI_FAILED,
 		"{\"claims\":[]}\n", "no\n"},
@@ -201,8 +202,8 @@ END_TEST
 static const struct {
 	const char *line, *err;
 } bad[] = {
-	{"plan --without", "collective: plan: --without needs the name of a member\n"},
-	{"plan --without ,", "collective: plan: --without needs the name of a member\n"},
+	{"plan --without", "collective: plan: --without needs a member name\n"},
+	{"plan --without ,", "collective: plan: --without needs a member name\n"},
 	{"rebalance --max-moves 0", "collective: rebalance: --max-moves: '0' is not a number "
 				    "between 1 and 1000000000\n"},
 	{"rebalance --max-moves x1",

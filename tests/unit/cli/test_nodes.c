@@ -170,7 +170,8 @@ static const struct talk changing[] = {
 		400 & 0xff, "", "Error: Bad Request - nosuch attribute on node n1 is invalid\n"},
 	{"nodeattrib n1 a=1", "", UPDATE("/noderange/n1/attributes/all", "{\"a\":\"1\"}"),
 		{ERROR("500", "Collective does not have quorum") DONE}, 244, "",
-		"Error: Collective does not have quorum (no majority of etcd's voters answers: "
+		"Error: Collective does not have quorum (a majority of etcd's voters is "
+		"unreachable: "
 		"collective status shows which are down)\n"},
 	{"nodeattrib n1 a=1", "", UPDATE("/noderange/n1/attributes/all", "{\"a\":\"1\"}"),
 		{"{\"error\":\"x\"}\n{\"_requestdone\":1,\"stale\":{\"age\":1}}"}, 1, "",
@@ -338,8 +339,8 @@ static const struct talk refused[] = {
 	{"nodeattrib -s /nonexistent n1", "", "", {NULL}, 1, "", "/nonexistent"},
 	{"nodeattrib -s x n1 a", "", "", {NULL}, 1, "", "a file of attributes, not both"},
 	{"nodeattrib -m many n1 a=1", "", "", {NULL}, 2, "", "'many' is not a number of nodes"},
-	{"nodeattrib n1/n2", "", "", {NULL}, 1, "", "'n1/n2' cannot be asked for: it holds a '/'"},
-	{"nodeattrib", "", "", {NULL}, 1, "", "nodeattrib: an argument is missing (usage: "},
+	{"nodeattrib n1/n2", "", "", {NULL}, 1, "", "invalid name 'n1/n2': it contains '/'"},
+	{"nodeattrib", "", "", {NULL}, 1, "", "nodeattrib: missing argument (usage: "},
 	{"nodeattrib --bogus n1", "", "", {NULL}, 2, "",
 		"nodeattrib: unknown option '--bogus' (nodeattrib --help)\n"},
 	{"nodelist -", "\n \n", "", {NULL}, 1, "",
@@ -351,7 +352,7 @@ static const struct talk refused[] = {
 		"Bad Request - \"b#d\" is not a valid group name"},
 	{"nodegroupdefine good,", "", "", {NULL}, 1, "", "\"\" is not a valid group name"},
 	{"nodegroupremove good,,two", "", "", {NULL}, 1, "", "\"\" is not a valid group name"},
-	{"noderemove  ", "", "", {NULL}, 1, "", "'' cannot be asked for: it is empty"},
+	{"noderemove  ", "", "", {NULL}, 1, "", "invalid name '': it is empty"},
 	{"nodelist -s x", "", "", {NULL}, 2, "", "nodelist: unknown option '-s'"},
 	{"nodegrouplist x", "", "", {NULL}, 1, "", "too many arguments (usage: nodegrouplist)"},
 	{"nodedefine n1 a", "", "", {NULL}, 1, "", "'a' is not of the form ATTRIBUTE=VALUE\n"},
@@ -360,7 +361,7 @@ static const struct talk refused[] = {
 	{"nodedefine n1 groups,=a", "", "", {NULL}, 1, "", "groups: only '=' can be used"},
 	{"noderemove n1 n2", "", "", {NULL}, 1, "", "too many arguments"},
 	{"noderename n1", "", "", {NULL}, 1, "",
-		"an argument is missing (usage: noderename NODERANGE NAME)"},
+		"missing argument (usage: noderename NODERANGE NAME)"},
 	{"nodelist --socket /nonexistent/x", "", "", {NULL}, 1, "",
 		"collectived is not running (no socket at /nonexistent/x)"},
 	{"nodeattrib --version", "", "", {NULL}, 0, "nodeattrib " PACKAGE_VERSION "\n", ""},

@@ -3,10 +3,14 @@
  */
 #include "config.h"
 
+#include <fcntl.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/ioctl.h>
+#include <unistd.h>
 
 #include "base/mem.h"
+#include "cli/frame/output.h"
 #include "cli/frame/verb.h"
 #include "cli/status/status_screen.h"
 #include "tests/unit/cli/cli_agent.h"
@@ -60,7 +64,7 @@ static char *screen_of(const json *answer, struct status_screen screen)
 	FILE *out = open_memstream(&text, &len);
 
 	screen.rows = screen.rows ? screen.rows : 24;
-	screen.columns = 80;
+	screen.columns = screen.columns ? screen.columns : 80;
 	screen.now = NOW;
 	status_screen_print(out, answer, &screen);
 	fclose(out);
@@ -190,6 +194,8 @@ END_TEST
 #define STATUS	    SAY("{\"operation\":\"status\"}")
 #define CAN_STOP(n) SAY("{\"operation\":\"can_stop\",\"members\":[" n "]}")
 #define OLD(name)   SAY("{\"error\":\"'" name "' is not an operation of the collective\"}")
+#define CHECK(n)    SAY("{\"operation\":\"check\",\"timeout\":" n "}")
+#define CHECKED	    "{\"ok\":true,\"tests\":[]}"
 #define NOTICES                                                                                    \
 	"{\"verdict\":\"ok\",\"findings\":[{\"level\":\"notice\"},{\"level\":\"warning\","         \
 	"\"silenced\":true}]}"
@@ -205,6 +211,9 @@ static const struct {
 	int rc;
 	const char *out, *err;
 } talks[] = {
+	{"check --json --timeout 1m", CHECK("60"), SAY(CHECKED), CLI_OK, CHECKED "\n", ""},
+	{"check --json --timeout 120", CHECK("120"), SAY(CHECKED), CLI_OK, CHECKED "\n", ""},
+	{"check --json --timeout 5500ms", CHECK("6"), SAY(CHECKED), CLI_OK, CHECKED "\n", ""},
 	{"status", STATUS, SAY("{\"verdict\":\"critical\",\"summary\":\"no quorum\"}"), CLI_OK,
 		"Collective is CRITICAL: no quorum\n", ""},
 	{"status --json", STATUS, SAY("{\"verdict\":\"ok\",\"later\":1}"), CLI_OK,
@@ -277,6 +286,79 @@ START_TEST(the_address_of_etcd_is_shown_where_it_is_another_one)
 }
 END_TEST
 
+static const struct {
+	const char *before, *command, *after;
+} remedies[] = {
+	{"Start it, or: ", "collective delete mgt3", ""},
+	{"", "collective show -v", " on mgt1 has its output"},
+	{"Correct the file, then: ", "collectived -t && systemctl reload collectived", ""},
+	{"On mgt1: ", "osdeploy initialize -u -s -a -t -p,", " and restart the web server"},
+	{"Run ", "collective on mgt2 nodediscover list", ""},
+	{"Run ", "collective pause --reason \"work, in rack 1\"", " there"},
+	{"Repeat ", "'collective hardware enable'", " so that nodes can be deployed"},
+	{"See the list ", "(collective nodes --unmanaged)", ""},
+	{"Run: ", "confetty set /uuid uuid=$(cat /var/lib/confluent/public/site/confluent_uuid)",
+		""},
+};
+
+START_TEST(a_command_is_whole_at_any_width)
+{
+	const char *command = remedies[_i].command;
+	CLEANUP(json_freep) json *answer = new_answer("ok", "");
+	CLEANUP(freep)
+	char *remedy = xasprintf("%s%s%s", remedies[_i].before, command, remedies[_i].after);
+
+	add_finding(answer, "warning", "the collective has a member that needs attention", remedy);
+	for (size_t columns = 1; columns < 160; columns++) {
+		const struct status_screen screen = {.columns = columns, .wrap = true};
+		CLEANUP(freep) char *text = screen_of(answer, screen);
+		const char *line = strstr(text, command);
+
+		ck_assert_msg(line, "%zu columns:\n%s", columns, text);
+		while (line[-1] != '\n')
+			line--;
+		ck_assert_msg(strcspn(line, "\n") <= MAX(columns, strlen(command)),
+			"%zu columns:\n%s", columns, text);
+	}
+}
+END_TEST
+
+START_TEST(wrapped_findings_fit_on_the_screen)
+{
+	CLEANUP(json_freep) json *answer = degraded();
+	CLEANUP(freep) char *remedy = xasprintf("Run collective restore %060d there", 1);
+	CLEANUP(freep) char *text = NULL;
+
+	for (int i = 0; i < 20; i++)
+		add_finding(answer, "warning", "a cache was saved", remedy);
+	text = screen_of(answer, (struct status_screen){.wrap = true});
+	ck_assert_uint_le(count_lines(text), 23);
+}
+END_TEST
+
+START_TEST(a_terminal_gets_remedies_wrapped_and_other_lines_unchanged)
+{
+	const struct winsize size = {.ws_row = 24, .ws_col = 30};
+	int master = posix_openpt(O_RDWR | O_NOCTTY);
+	char got[256] = "";
+	size_t len = 0;
+	ssize_t n;
+	FILE *out;
+
+	ck_assert(master >= 0 && unlockpt(master) == 0 && ioctl(master, TIOCSWINSZ, &size) == 0);
+	out = fdopen(open(ptsname(master), O_WRONLY | O_NOCTTY), "w");
+	ck_assert_ptr_nonnull(out);
+	output_line(out, "  not running: systemctl start collectived");
+	output_line(out, "the collective has no command in this line");
+	fclose(out);
+	while ((n = read(master, got + len, sizeof(got) - 1 - len)) > 0)
+		len += (size_t)n;
+	close(master);
+	ck_assert_str_eq(got, "  not running:\r\n  systemctl start collectived\r\n"
+			      "the collective has no command in this line\r\n");
+}
+END_TEST
+
 static Suite *suite(void)
 {
 	Suite *s = suite_create("cli_status");
@@ -290,6 +372,9 @@ static Suite *suite(void)
 		t, the_command_sends_its_request_and_prints_the_answer, 0, ARRAY_SIZE(talks));
 	tcase_add_loop_test(t, names_and_the_option_need_each_other, 0, ARRAY_SIZE(wrong));
 	tcase_add_test(t, the_address_of_etcd_is_shown_where_it_is_another_one);
+	tcase_add_loop_test(t, a_command_is_whole_at_any_width, 0, ARRAY_SIZE(remedies));
+	tcase_add_test(t, wrapped_findings_fit_on_the_screen);
+	tcase_add_test(t, a_terminal_gets_remedies_wrapped_and_other_lines_unchanged);
 	suite_add_tcase(s, t);
 	return s;
 }

@@ -24,7 +24,7 @@ START_TEST(an_abbreviated_option_must_be_unambiguous)
 		{"--mer", NULL},
 		{"--me", NULL},
 		{"--sockets", NULL},
-		{"--socke", "option '--socke' may be --sockets, --socket"},
+		{"--socke", "option '--socke' is ambiguous: --sockets, --socket"},
 		{"--mx", "unknown option '--mx'"},
 	};
 

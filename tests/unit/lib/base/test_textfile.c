@@ -62,7 +62,7 @@ static const struct {
 	{BYTES("\0\0\xfe\xff\0\0\0a"), "f is in UTF-32; convert it: iconv"},
 	{BYTES("\xff\xfe"
 	       "a\0b"),
-		"f is damaged: it begins as UTF-16, but is not valid UTF-16"},
+		"f is damaged: it starts like UTF-16 but is not valid UTF-16"},
 	/* incomplete surrogate pairs: a second half alone, a first half at the end, two first
 	 * halves */
 	{BYTES("\xff\xfe\x00\xde"), "f is damaged"},

@@ -167,7 +167,7 @@ START_TEST(a_nul_does_not_hide_what_follows)
 
 	ck_assert_int_eq(
 		conf_parse_string(&conf, text, sizeof(text) - 1, "text", &problems), -EINVAL);
-	expect_problem(0, "text:2: has a NUL byte");
+	expect_problem(0, "text:2: contains a NUL byte");
 }
 END_TEST
 
@@ -348,8 +348,8 @@ START_TEST(each_path_gets_the_test_of_ownership)
 		char *text = xasprintf("%s: { %s = \"%s\"; };", o->section, o->name, value);
 		CLEANUP(freep) char *path = put("collective.conf", 0644, text);
 		CLEANUP(freep)
-		char *said = xasprintf("%s.%s: '%s' is not safe for root: %s may be written by "
-				       "others: chmod go-w %s",
+		char *said = xasprintf("%s.%s: '%s' is not safe for root: %s is writable by "
+				       "others; run: chmod go-w %s",
 			o->section, o->name, value, open, open);
 		bool found = false;
 
@@ -429,7 +429,7 @@ START_TEST(only_root_may_choose_a_free_name_in_tmp)
 	if (geteuid() != 0 || chown(folder, 12345, (gid_t)-1) < 0)
 		return;
 	ck_assert_int_eq(loaded(text), -EINVAL);
-	expect_problem(0, "can be created or filled by any user");
+	expect_problem(0, "can be created or written to by any user");
 	ck_assert_int_eq(loaded("paths: { socket = \"" RUNDIR "/confluent/api.sock\"; };"), 0);
 }
 END_TEST
