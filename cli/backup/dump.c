@@ -22,6 +22,7 @@
 #include "cli/frame/rows.h"
 #include "expression/attribute.h"
 #include "expression/expression.h"
+#include "model/account_rules.h"
 #include "noderange/noderange.h"
 #include "plan/backup_edit.h"
 #include "wire/json.h"
@@ -196,7 +197,7 @@ static bool export_name_restores(const char *name)
 static const char *export_role(
 	struct dump_export *e, const char *kind, const char *name, const char *role)
 {
-	if (ONE_OF(role, "Administrator", "Operator", "Monitor", "Stub"))
+	if (account_role_is_built_in(role))
 		return role;
 	export_note(e, name,
 		role && *role ? xasprintf("the role %s becomes Stub; when confluent runs, use "
@@ -286,13 +287,10 @@ static void dump_config_mark(json *item, bool node)
 /* The same for an account. A role of the site is marked too, because another server may not define it yet. */
 static void dump_config_mark_account(json *config, const char *name)
 {
-	static const char *const built_in[] = {
-		"Administrator", "Operator", "Monitor", "Stub", NULL};
 	const char *role = json_text(json_get(config, "role"));
 	CLEANUP(freep) char *mark = backup_edit_mark_account(name, role);
-	bool odd_name = strchr(name, '/') || *name == ' ' || text_eq(strrchr(name, ' '), " ");
 
-	if (odd_name || (role && !text_is_among(role, built_in)))
+	if (!account_name_fits_path(name) || (role && !account_role_is_built_in(role)))
 		json_set_str(config, BACKUP_EDIT_MARK, mark);
 }
 
@@ -414,12 +412,12 @@ static const char *choose_keys(struct call *call, struct err *err)
 	}
 	if (n > 1 && call_option(call, "config"))
 		err_set(err, -EINVAL,
-			"--config writes neither secrets nor keys, so it takes no option about "
-			"them");
+			"--config writes neither secrets nor keys, and cannot be used with options "
+			"for them");
 	else if (n > 1)
 		err_set(err, -EINVAL,
 			"--password-file, --unprotected, --skipkeys, --redact and --for-confluent "
-			"exclude each other");
+			"cannot be used together");
 	else if (n == 0 && !ask_possible(call))
 		err_set(err, -EINVAL,
 			"choose how to store the secrets: --password-file FILE encrypts their "

@@ -173,12 +173,12 @@ static int restore_print(const struct restore_upload *upload, const json *answer
 	output_print_lines(call->err, "", json_at(answer, "notes"), "");
 	if (json_text(json_at(answer, "other_uuid")))
 		output_line(call->err,
-			"the site keeps its UUID %s, not that of the backup (to change it: "
+			"the site keeps its UUID %s, instead of the backup's (to change it: "
 			"confetty set /uuid uuid=UUID)",
 			json_text(json_at(answer, "other_uuid")));
 	if (left_out > 0)
-		fprintf(call->err, "%lld secret%s and hashes were left out\n", (long long)left_out,
-			left_out == 1 ? "" : "s");
+		fprintf(call->err, "%lld %s left out\n", (long long)left_out,
+			left_out == 1 ? "secret or hash was" : "secrets and hashes were");
 	if (!upload->preview)
 		restore_print_losses(call->err, answer, false);
 	if (call_option(call, "json")) {
@@ -298,8 +298,8 @@ static int restore_confirm(
 	}
 	output_line(terminal, "%s",
 		status == CLI_OK ? answer_text(*ret_preview, "status")
-				 : "Would delete all that the backup lacks; an older collectived "
-				   "runs, which can't list it");
+				 : "Would delete everything that is not in the backup; the running "
+				   "collectived is too old to list it");
 	upload->older = false;
 	return ask_continue(upload->call, terminal) ? CLI_OK : CLI_FAILED;
 }
@@ -320,9 +320,8 @@ static int restore_run(
 	upload->deletes = NULL;
 	if (upload->older)
 		return command_failed(call,
-			"an older collectived runs, which knows neither --dry-run, --only, "
-			"--keep-managers nor a dump of --config: nothing was written; "
-			"upgrade and restart it");
+			"the running collectived is too old for --dry-run, --only, --keep-managers "
+			"and --config dumps: nothing was written; upgrade and restart it");
 	return status;
 }
 
@@ -339,8 +338,8 @@ static int restore_listed(struct restore_upload *upload, const char *name, json 
 	if (status != CLI_OK)
 		return status;
 	if (server) {
-		output_line(call->err, "%s has the snapshot, and %s it", server,
-			upload->preview ? "reads" : "restores");
+		output_line(call->err, "the snapshot is on %s; %s it there", server,
+			upload->preview ? "reading" : "restoring");
 		call->socket = socket = on_socket(own, server);
 	}
 	status = restore_run(upload, SOURCE_LISTED, file, ret_answer);
@@ -387,11 +386,12 @@ int run_restore(struct call *call)
 	int status;
 
 	if (call_option(call, "merge") && call_option(call, "replace"))
-		return command_failed(call, "--merge and --replace exclude each other");
+		return command_failed(call, "--merge and --replace cannot be used together");
 	if (upload.only && call_option(call, "replace"))
-		return command_failed(call, "--only deletes nothing, and excludes --replace");
+		return command_failed(
+			call, "--only and --replace cannot be used together: --only never deletes");
 	if (source == SOURCE_DUMP && call_option(call, "prefix"))
-		return command_failed(call, "--prefix is for a snapshot, not for a dump");
+		return command_failed(call, "--prefix applies only to snapshots, not to dumps");
 	if ((source == SOURCE_DUMP && restore_files_read(&files, word, &err) < 0) ||
 		(keys && restore_files_read_keys(&files, keys, &err) < 0))
 		return command_failed(call, err.text);

@@ -55,9 +55,11 @@ int restore_config_check(const struct restore_files *f, struct err *err)
 	json_foreach (it, f->main) {
 		if (!text_is_among(json_name(it), sections))
 			return config_refuse(f, it,
-				"is no section: write nodegroups, nodes, usergroups or users", err);
+				"is not a section: expected nodegroups, nodes, usergroups or users",
+				err);
 		if (!json_is_object(it))
-			return config_refuse(f, it, "must be an object: for none, write {}", err);
+			return config_refuse(
+				f, it, "must be an object: write {} for an empty one", err);
 	}
 	json_foreach (it, json_get(f->main, "nodegroups")) {
 		const json *nodes = json_get(it, "nodes");

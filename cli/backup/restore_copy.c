@@ -112,8 +112,8 @@ char *restore_copy_make(const struct restore_upload *restore, const char *state_
 		return copy_command(restore, folder, lacks_secrets);
 	}
 	output_line(call->err,
-		"nothing was restored, because the present database could not be saved in %s: "
-		"correct that, and repeat the command",
+		"nothing was restored, because the current database could not be saved in %s: fix "
+		"the cause and run the command again",
 		parent);
 	return NULL;
 }

@@ -127,7 +127,7 @@ static int parse_value(yaml_parser_t *parser, unsigned depth, bool key, json **r
 	do {
 		yaml_event_delete(&event);
 		if (!yaml_parser_parse(parser, &event))
-			return err_set(err, -EINVAL, "not valid YAML in line %zu: %s",
+			return err_set(err, -EINVAL, "invalid YAML on line %zu: %s",
 				parser->problem_mark.line + 1, parser->problem);
 	} while (event.type == YAML_STREAM_START_EVENT || event.type == YAML_DOCUMENT_START_EVENT);
 	if (event.type == YAML_ALIAS_EVENT || depth > JSON_DEPTH_MAX)
@@ -277,11 +277,12 @@ static void restore_files_repair(struct restore_files *f, const char *folder)
 		restore_view_clean(dump, f->members, f->notes);
 	f->main = restore_repair(dump, f->notes);
 	if (file_exists(tenants))
-		json_add_str(f->notes, "the tenants are left out: the collective has none");
-	if (json_as_bool(json_get(f->globals, "discovery.autosense"), &autosense) && !autosense)
 		json_add_str(f->notes,
-			"discovery.autosense is left out: each confluent has its own; to turn it "
-			"off, run 'confetty set /discovery/autosense enabled=false' there");
+			"the tenants are left out: the collective does not support tenants");
+	if (json_as_bool(json_get(f->globals, "discovery.autosense"), &autosense) && !autosense)
+		json_add_str(f->notes, "discovery.autosense is left out: it is a per-server "
+				       "setting; to turn it off, run 'confetty set "
+				       "/discovery/autosense enabled=false' on each server");
 }
 
 int restore_files_read(struct restore_files *ret, const char *folder, struct err *err)
@@ -434,8 +435,8 @@ size_t restore_files_check(const struct restore_files *f, FILE *err)
 				continue;
 			if (problems++ < PROBLEMS_MAX)
 				output_line(err,
-					"group %s: it lists node %s, which does not list it in "
-					"its groups",
+					"group %s: node %s is listed, but its groups attribute "
+					"lacks this group",
 					name, node ? node : "(no name)");
 		}
 	}
@@ -448,7 +449,7 @@ size_t restore_files_check(const struct restore_files *f, FILE *err)
 		if (n > 0 && !text_eq(name, "nodes") && !text_eq(name, "nodegroups") &&
 			!text_eq(name, "users") && !text_eq(name, "usergroups"))
 			output_line(err,
-				"%s: %zu entr%s not restored, the collective does not store %s",
+				"%s: %zu entr%s not restored: the collective does not store %s",
 				name, n, n == 1 ? "y is" : "ies are", n == 1 ? "it" : "them");
 	}
 	return problems;

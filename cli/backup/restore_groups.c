@@ -161,7 +161,8 @@ static void groups_keep_inherited(struct reconciling *r, json *node, json *list)
 			continue;
 		json_set(node, name, json_clone(item));
 		groups_note(r, json_name(node),
-			"%s stays as in confluent, as its own value: clear it to follow its groups",
+			"%s is set on the node to keep its value from confluent: clear it to "
+			"inherit from the groups",
 			name);
 	}
 	if (!groups_list_has(list, DB_EVERYTHING))
@@ -182,7 +183,8 @@ static void groups_leave(struct reconciling *r, const json *node, const json *gr
 	const json *item;
 
 	groups_note(r, json_name(node),
-		"left out of group %s, as in confluent's noderanges: only the node lists it",
+		"left out of group %s, as in confluent's noderanges: the group does not list the "
+		"node",
 		json_name(group));
 	if (json_get(node, RESTORE_INHERITED))
 		return;
@@ -203,7 +205,7 @@ static json *groups_join(struct reconciling *r, json *node, const json *group, j
 	json *joined;
 
 	groups_note(r, json_name(node),
-		"put into group %s, as in confluent's noderanges: only the group lists it",
+		"added to group %s, as in confluent's noderanges: the node does not list the group",
 		json_name(group));
 	json_foreach (it, group) {
 		if (!groups_passes_on(it, node))
@@ -215,7 +217,7 @@ static json *groups_join(struct reconciling *r, json *node, const json *group, j
 	}
 	if (overrides) {
 		groups_note(r, json_name(node),
-			"group %s comes last, so that the values of its other groups stay",
+			"group %s is placed last, so that the node's other groups keep precedence",
 			json_name(group));
 		json_add_str(list, json_name(group));
 		return list;
@@ -250,7 +252,7 @@ static bool groups_add_renamed(struct reconciling *r, const json *node, const ch
 			continue;
 		json_add_str(list, name);
 		groups_note(r, json_name(node),
-			"put into group %s, which lists it, in place of the missing group %s", name,
+			"added to group %s, which lists it, in place of the missing group %s", name,
 			missing);
 		any = true;
 	}
@@ -277,7 +279,8 @@ static void groups_reconcile_node(struct reconciling *r, json *node, const json 
 	}
 	if (json_at(r->groups, DB_EVERYTHING "/nodes") && !groups_list_has(listed, DB_EVERYTHING))
 		groups_note(r, json_name(node),
-			"the noderange " DB_EVERYTHING " has it here, unlike in confluent");
+			"the noderange " DB_EVERYTHING
+			" now includes this node, unlike in confluent");
 	json_foreach (it, listed) {
 		const json *group = json_get(r->groups, json_text(it));
 

@@ -93,8 +93,8 @@ static json *repair_object_names(struct repair *r, const json *objects, bool nod
 		json_set_null(taken, name);
 		json_set_str(names, json_name(r->object), name);
 		repair_note(r, NULL,
-			"its name is not valid here, and becomes %s: check the noderanges and "
-			"expressions that use it",
+			"invalid name, renamed to %s: check the noderanges and expressions that "
+			"use it",
 			name);
 	}
 	return names;
@@ -159,7 +159,7 @@ static char *repair_attribute_name(const struct repair *r, const json *item, con
 			!json_get(entry, stem)))
 		prefix = "";
 	name = repair_unused(prefix, stem, r->object, entry);
-	repair_note(r, old, "is not an attribute of a %s here, and is stored as %s",
+	repair_note(r, old, "is not a known %s attribute, and is stored as %s",
 		r->node ? "node" : "group", name);
 	return name;
 }
@@ -227,7 +227,8 @@ static json *repair_hash(const struct repair *r, const char *name, const json *i
 	json *repaired = json_new_object();
 
 	if (hash && *hash && !attribute_is_hash(hash)) {
-		repair_note(r, name, "is stored empty: its hash names no scheme; set it again");
+		repair_note(
+			r, name, "is stored empty: its hash has no scheme prefix; set it again");
 		hash = NULL;
 	}
 	json_set_str(repaired, "hashvalue", hash ? hash : "");
@@ -284,7 +285,7 @@ static void repair_check_everything(const struct repair *r)
 			return;
 	}
 	if (json_first(everything))
-		repair_note(r, NULL, "it was not in the group %s, and now inherits from it",
+		repair_note(r, NULL, "was not in the group %s, but now inherits from it",
 			DB_EVERYTHING);
 }
 

@@ -38,11 +38,11 @@ int restore_check_files(struct call *call, const struct restore_files *files)
 
 	output_print_lines(call->err, "", files->notes, "");
 	if (files->view && call_option(call, "replace"))
-		return command_failed(call, "such a dump can't replace the database, and nothing "
-					    "was written: use --merge");
+		return command_failed(call,
+			"this dump can't replace the database; nothing was written: use --merge");
 	if (n == 0)
 		return CLI_OK;
-	fprintf(call->err, "the backup has %zu problem%s, and nothing was written\n", n,
+	fprintf(call->err, "the backup has %zu problem%s; nothing was written\n", n,
 		n == 1 ? "" : "s");
 	return CLI_FAILED;
 }
@@ -68,7 +68,8 @@ static int upload_add_keys(struct restore_upload *u, json *request, struct err *
 
 	if (keys == RESTORE_NOT_KEYS && !u->without_secrets)
 		return err_set(err, -EINVAL,
-			"keys.json has no cryptkey: --without-secrets restores what needs no keys");
+			"keys.json has no cryptkey: --without-secrets restores everything that is "
+			"not encrypted");
 	if (keys == RESTORE_NO_KEYS || keys == RESTORE_NOT_KEYS)
 		return 0;
 	if (keys == RESTORE_LOCKED) {
@@ -116,10 +117,10 @@ static int upload_refused(struct restore_upload *u, const char *error)
 {
 	u->older = text_starts(error, "'mode': expected");
 	if (text_starts(error, "'step' must be"))
-		error = "an older collectived runs, which can't restore a snapshot: restart it";
+		error = "the running collectived is too old to restore a snapshot: restart it";
 	if (text_starts(error, "'mode' must be"))
-		error = "an older collectived runs, which would flatten the database with this "
-			"dump: nothing was written; upgrade and restart it";
+		error = "the running collectived is too old, and would flatten the database with "
+			"this dump: nothing was written; upgrade and restart it";
 	return u->older ? CLI_FAILED : command_failed(u->call, error);
 }
 
@@ -192,7 +193,7 @@ static int upload_flush_piece(struct restore_upload *u, const char *kind)
 	if (!u->objects)
 		return CLI_OK;
 	u->sent += json_count(u->objects);
-	progress_report("%zu entries of the backup sent", u->sent);
+	progress_report("%zu backup entries sent", u->sent);
 	request = upload_step(u, "add");
 	json_set_str(request, "kind", kind);
 	json_set(request, "objects", TAKE(u->objects));
@@ -286,8 +287,9 @@ static int upload_too_large(struct restore_upload *u, const char *kind, const ch
 {
 	struct err err;
 
-	err_set(&err, 0, "%s %s has a value of more than %zu KiB, which no attribute can hold",
-		kind, name, ENTRY_MAX >> 10);
+	err_set(&err, 0,
+		"%s %s has a value of more than %zu KiB, which is too large for an attribute", kind,
+		name, ENTRY_MAX >> 10);
 	return command_failed(u->call, err.text);
 }
 
@@ -333,9 +335,9 @@ static int upload_add_accounts(struct restore_upload *u)
 
 	if (!u->accounts) {
 		if (f->n_users || f->n_usergroups || json_at(f->globals, DUMP_UUID))
-			output_line(u->call->err, "users and the UUID are left out, because an "
-						  "older collectived runs: "
-						  "restart it, and restore again with --merge");
+			output_line(u->call->err,
+				"users and the UUID are left out, because the running collectived "
+				"is too old: restart it, and restore again with --merge");
 		return CLI_OK;
 	}
 	status = upload_add_all(u, "usergroup", f->usergroups, f->n_usergroups);
@@ -387,7 +389,7 @@ static int upload_commit(struct restore_upload *u, json *request, int fd, json *
 		answer = TAKE(u->answer);
 	}
 	if (!u->preview && (rc == -ETIMEDOUT || rc == -ECONNRESET || (rc < 0 && u->session)))
-		err_wrap(&err, 0, "it is not known what was restored");
+		err_wrap(&err, 0, "the outcome of the restore is not known");
 	if (rc < 0)
 		return command_failed(u->call, err.text);
 	command_check_paused(u->call, u->call->err, answer);

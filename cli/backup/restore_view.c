@@ -106,10 +106,9 @@ static bool view_is_bare(const json *node)
 static void view_note(json *notes, size_t nodes, const char *what)
 {
 	CLEANUP(freep)
-	char *note =
-		xasprintf("the dump may have a placeholder for %s of %zu node%s, which is left "
-			  "out: check the nodes that are created",
-			what, nodes, nodes == 1 ? "" : "s");
+	char *note = xasprintf("the dump may have a placeholder for %s of %zu node%s, which is "
+			       "left out: check the newly created nodes",
+		what, nodes, nodes == 1 ? "" : "s");
 
 	if (nodes)
 		json_add_str(notes, note);
@@ -122,9 +121,9 @@ void restore_view_clean(json *dump, const json *members, json *notes)
 	struct hidden hidden = {0};
 	const json *it;
 
-	json_add_str(notes,
-		"this dump is of a following confluent, and has neither expressions nor attributes "
-		"of groups: only what is missing is restored. Make backups with 'collective dump'");
+	json_add_str(notes, "this dump comes from a confluent that follows a collective, and has "
+			    "no expressions or group attributes: only what is missing is restored. "
+			    "Make backups with 'collective dump'");
 	json_foreach (it, json_is_object(nodes) ? nodes : NULL) {
 		if (json_is_object(it))
 			view_clean_node((json *)it, json_get(referred, json_name(it)), &hidden);

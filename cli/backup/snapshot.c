@@ -28,7 +28,7 @@ static void snapshot_print_unknown(FILE *out, const json *answer)
 	const json *it;
 
 	json_foreach (it, json_at(answer, "unknown")) {
-		output_line(out, "The snapshots on %s are not known: %s", answer_shown(it, "name"),
+		output_line(out, "Cannot list the snapshots on %s: %s", answer_shown(it, "name"),
 			answer_shown(it, "error"));
 	}
 }

@@ -40,7 +40,7 @@ const char *assign_hint(const char *word, const char *next)
 
 	if (next && ((*next == '=' && !strchr(word, '=')) ||
 			    (len && word[len - 1] == '=' && !strchr(next, '='))))
-		return " (write ATTRIBUTE=VALUE, without blanks around '=')";
+		return " (write ATTRIBUTE=VALUE, without spaces around '=')";
 	return "";
 }
 

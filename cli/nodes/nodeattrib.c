@@ -78,7 +78,7 @@ static enum action action_of_options(struct session *s)
 			continue;
 		if (action != ACTION_READ)
 			return nodeattrib_wrong(
-				s, CLI_FAILED, "Error: -c, -e, -p and -s exclude each other");
+				s, CLI_FAILED, "Error: -c, -e, -p and -s cannot be used together");
 		action = options[i].action;
 	}
 	return action;
@@ -95,7 +95,7 @@ static enum action choose_action(struct session *s)
 	if (action == ACTION_FILE)
 		return call->count == 1 ? action
 					: nodeattrib_wrong(s, CLI_FAILED,
-						  "Error: give either attributes or a file of "
+						  "Error: specify either attributes or a file of "
 						  "attributes, not both");
 	if (action != ACTION_READ && call->count <= 1)
 		return nodeattrib_wrong(

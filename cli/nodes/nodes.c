@@ -117,7 +117,7 @@ static json *parse_attributes(struct session *s)
 			rc = err_set(&err, -EINVAL, "%s: only '=' can be used in a definition",
 				a.list[i].name);
 		else if (a.list[i].round)
-			rc = err_set(&err, -EINVAL, "%s is given twice", a.list[i].name);
+			rc = err_set(&err, -EINVAL, "%s is specified twice", a.list[i].name);
 	}
 	if (rc == 0)
 		return assign_parameters(&a, 0, &last);

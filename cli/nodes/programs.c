@@ -15,27 +15,29 @@
 #define MAXNODES_OPTION                                                                            \
 	{                                                                                          \
 		'm', "maxnodes", OPTION_VALUE, "N",                                                \
-			.help = "Ask before a change of more than N nodes"                         \
+			.help = "Ask before changing more than N nodes"                            \
 	}
 #define BLAME_OPTION                                                                               \
 	{                                                                                          \
 		'b', "blame",                                                                      \
-			.help = "Add the origin of each value: the group that it is inherited "    \
+			.help = "Show the origin of each value: the group that it is inherited "   \
 				"from, or its expression"                                          \
 	}
 #define CLEAR_OPTION                                                                               \
 	{                                                                                          \
-		'c', "clear", .help = "Clear the attributes, so that groups may supply them again" \
+		'c', "clear",                                                                      \
+			.help = "Clear the attributes, so that they are inherited from groups "    \
+				"again"                                                            \
 	}
 #define ENVIRONMENT_OPTION                                                                         \
 	{                                                                                          \
 		'e', "environment",                                                                \
 			.help = "Set the attributes to the values of environment variables: "      \
-				"location.u to location_u, or else LOCATION_U"                     \
+				"location.u is read from location_u or LOCATION_U"                 \
 	}
 #define PROMPT_OPTION                                                                              \
 	{                                                                                          \
-		'p', "prompt", .help = "Ask for the values, twice, without showing what is typed"  \
+		'p', "prompt", .help = "Prompt twice for each value, without echoing it"           \
 	}
 
 const struct verb programs[] = {
@@ -58,9 +60,8 @@ const struct verb programs[] = {
 				ENVIRONMENT_OPTION,
 				PROMPT_OPTION,
 				{'s', "set", OPTION_VALUE, "FILE",
-					.help = "Set the attributes that FILE gives, as "
-						"ATTRIBUTE=VALUE, in any number of lines; what "
-						"follows a # is a comment"},
+					.help = "Read ATTRIBUTE=VALUE pairs from FILE, on any "
+						"number of lines; # starts a comment"},
 				MAXNODES_OPTION,
 				JSON_OPTION,
 				SOCKET_OPTION,
@@ -101,8 +102,8 @@ const struct verb programs[] = {
 			{
 				BLAME_OPTION,
 				{'d', "delim", OPTION_VALUE, "STRING",
-					.help = "Put STRING between the names of nodes, instead of "
-						"a newline"},
+					.help = "Separate node names with STRING instead of a "
+						"newline"},
 				JSON_OPTION,
 				SOCKET_OPTION,
 			},

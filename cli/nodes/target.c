@@ -26,8 +26,8 @@ static int read_input(FILE *in, struct buf *text, struct err *err)
 	while ((n = fread(piece, 1, sizeof(piece), in)) > 0) {
 		if (buf_add(text, piece, n) < 0)
 			return err_set(err, -E2BIG,
-				"standard input: more than a request can hold (%zu bytes): write "
-				"ranges, as n[1-20000], or run the command several times",
+				"standard input: too large for one request (at most %zu bytes): "
+				"use ranges such as n[1-20000], or run the command several times",
 				TARGET_MAX);
 	}
 	if (ferror(in))
@@ -67,11 +67,11 @@ static int join_lines(const struct buf *text, const char *name, char **ret, stru
 	}
 	if (rc < 0)
 		return err_set(err, rc,
-			"%s: more than a request can hold (%zu bytes): write ranges, as "
+			"%s: too large for one request (at most %zu bytes): use ranges such as "
 			"n[1-20000], or run the command several times",
 			name, TARGET_MAX);
 	if (joined.len == 0)
-		return err_set(err, -EINVAL, "%s: empty, where a noderange was expected", name);
+		return err_set(err, -EINVAL, "%s: empty input, expected a noderange", name);
 	if (memchr(joined.data, '\0', joined.len))
 		return err_set(err, -EINVAL, "%s: not a text file", name);
 	*ret = buf_take(&joined);

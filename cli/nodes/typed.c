@@ -124,8 +124,8 @@ bool typed_replaced(const char *line, const char *program, const char *argument,
 		} else if (word.variable && !*err->text) {
 			text_printable(word.at, word.len, shown);
 			err_set(err, -EINVAL,
-				"%s is a file here, which the shell may have put in place of %s: "
-				"write \"%s\" in double quotes",
+				"%s is a file here, so the shell may have expanded %s: write "
+				"\"%s\" in double quotes",
 				file, shown, shown);
 		} else {
 			explained |= word.quoted || fnmatch(word.pattern, argument, 0) == 0;
@@ -134,8 +134,7 @@ bool typed_replaced(const char *line, const char *program, const char *argument,
 	}
 	if (found)
 		err_set(err, -EINVAL,
-			"%s is a file here, which the shell has put in place of %s: write '%s' in "
-			"quotes",
-			file, shown, shown);
+			"%s is a file here, so the shell expanded %s: write '%s' in quotes", file,
+			shown, shown);
 	return found || (*err->text && !explained);
 }

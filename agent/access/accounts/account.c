@@ -12,6 +12,7 @@
 #include "base/text.h"
 #include "expression/attribute.h"
 #include "io/clock.h"
+#include "model/account_rules.h"
 #include "trust/ossl.h"
 
 /* Confluent verifies passwords with these, and stores none of them. */
@@ -49,7 +50,7 @@ int account_check_new_name(enum account_kind kind, const char *name, struct err 
 	size_t len = strlen(name);
 	int rc = account_check_name(kind, name, err);
 
-	if (rc < 0 || (!strchr(name, '/') && name[0] != ' ' && name[len - 1] != ' '))
+	if (rc < 0 || account_name_fits_path(name))
 		return rc;
 	return err_set(err, -EINVAL,
 		"\"%s\" is not a valid %s name: it must not contain '/', or begin or end with a "
@@ -60,7 +61,7 @@ int account_check_new_name(enum account_kind kind, const char *name, struct err 
 /* An exact name counts before an abbreviation, and confluent's roles before those of the site. */
 static int account_set_role(json *record, const char *typed, const json *site, struct err *err)
 {
-	static const char *const own[] = {"Administrator", "Operator", "Monitor", "Stub"};
+	static const char *const own[] = {ACCOUNT_BUILT_IN_ROLES};
 	CLEANUP(buf_done) struct buf valid = BUF_INIT(ERR_TEXT_MAX / 2);
 	const char *found = NULL;
 	const json *it = json_first(site);

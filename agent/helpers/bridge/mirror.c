@@ -11,6 +11,7 @@
 #include "base/text.h"
 #include "bridge/message.h"
 #include "expression/attribute.h"
+#include "model/account_rules.h"
 #include "model/db.h"
 #include "model/db_table.h"
 
@@ -666,8 +667,7 @@ static bool gets_site_role(const json *given, const json *view)
 {
 	const char *role = message_text(view, "role");
 
-	return !text_eq(role, message_text(given, "role")) && !text_eq(role, "Administrator") &&
-	       !text_eq(role, "Operator") && !text_eq(role, "Monitor") && !text_eq(role, "Stub");
+	return !text_eq(role, message_text(given, "role")) && !account_role_is_built_in(role);
 }
 
 static struct change change_of(const struct mirror *m, const struct entry *e)

@@ -257,8 +257,8 @@ int attribute_check_text(const char *value, size_t len, struct err *err)
 				err, -EINVAL, "the value is not UTF-8 text (at byte %zu)", i + 1);
 		if ((c < ' ' && c != '\t' && c != '\n') || (c >= 0x7f && c < 0xa0))
 			return err_set(err, -EINVAL,
-				"the value holds a control character (U+%04X at byte %zu; only tab "
-				"and newline are accepted)",
+				"the value contains a control character (U+%04X at byte %zu; only "
+				"tab and newline are accepted)",
 				(unsigned)c, i + 1);
 		i += n;
 	}
@@ -413,7 +413,8 @@ char *attribute_note(const struct attribute *attribute, const char *name, const 
 		return NULL;
 	words = accepted_words(attribute);
 	return xasprintf("%s: %s is stored, but %s (%s)", name, text_printable(value, len, shown),
-		open ? "needs a plugin of that name in confluent, which comes with others"
+		open ? "needs a confluent plugin of that name, and is not one of the standard "
+		       "plugins"
 		     : "is not among the known values",
 		words);
 }

@@ -70,7 +70,7 @@ static int take_expression(struct outline *o, struct piece *ret)
 	}
 	if (p >= o->end)
 		return expression_wrong(
-			o, "expected '}' before end of string", "'{{' stands for a brace");
+			o, "expected '}' before end of string", "write '{{' for a literal brace");
 	ret->expression_len = (size_t)(p - ret->expression);
 	o->at = p;
 	return 0;
@@ -85,7 +85,7 @@ static int take_conversion(struct outline *o, struct piece *ret)
 	p += ret->conversion_len;
 	if (p >= o->end)
 		return expression_wrong(
-			o, "expected '}' before end of string", "'{{' stands for a brace");
+			o, "expected '}' before end of string", "write '{{' for a literal brace");
 	if (*p != ':' && *p != '}')
 		return expression_wrong(
 			o, "expected ':' after conversion specifier", "a conversion is one letter");
@@ -107,7 +107,7 @@ static int take_format(struct outline *o, struct piece *ret)
 	}
 	if (p == o->end)
 		return expression_wrong(
-			o, "unmatched '{' in format spec", "'{{' stands for a brace");
+			o, "unmatched '{' in format spec", "write '{{' for a literal brace");
 	ret->format_len = (size_t)(p - ret->format);
 	o->at = p;
 	return 0;
@@ -149,11 +149,11 @@ static int take_piece(struct outline *o, struct piece *ret)
 		return 1;
 	}
 	if (*p == '}')
-		return expression_wrong(
-			o, "Single '}' encountered in format string", "'}}' stands for a brace");
+		return expression_wrong(o, "Single '}' encountered in format string",
+			"write '}}' for a literal brace");
 	if (p + 1 == o->end)
-		return expression_wrong(
-			o, "Single '{' encountered in format string", "'{{' stands for a brace");
+		return expression_wrong(o, "Single '{' encountered in format string",
+			"write '{{' for a literal brace");
 	o->at = p + 1;
 	ret->field = p;
 	return take_field(o, ret) < 0 ? -EINVAL : 1;
@@ -208,8 +208,8 @@ static int expression_check_piece(const struct piece *piece, unsigned nesting, s
 	(void)text_printable(piece->field, piece->field_len, field);
 	if (nesting >= NESTING_MAX)
 		return err_set(err, -EINVAL,
-			"Max string recursion exceeded: '%s' (a format may have fields, those may "
-			"not)",
+			"Max string recursion exceeded: '%s' (fields can be nested only one level "
+			"deep)",
 			field);
 	if (piece->conversion_len && !memchr("sra", piece->conversion[0], 3))
 		return err_set(err, -EINVAL, "Unknown conversion specifier %s: '%s'",
@@ -242,8 +242,9 @@ static int expression_check_text(
 		c->unnumbered = c->unnumbered || piece.expression_len == 0;
 		c->numbered = c->numbered || only_digits(piece.expression, piece.expression_len);
 		if (c->numbered && c->unnumbered)
-			return expression_wrong(
-				&o, "fields with and without a number", "use one or the other");
+			return expression_wrong(&o,
+				"numbered and unnumbered fields cannot be mixed",
+				"use one or the other");
 		if (piece.format_len)
 			rc = expression_check_text(
 				c, piece.format, piece.format_len, nesting + 1, &fields);

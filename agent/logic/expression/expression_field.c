@@ -134,9 +134,9 @@ static int field_advance(struct parser *p)
 		token->kind = EXPR_TOKEN_TEXT;
 		len = text_len(s, end);
 		if (!len)
-			return expr_eval_fail(p->eval,
-				"a string has no closing quote (':' and '!' end a field "
-				"within quotes, too: write \\x3a and \\x21)");
+			return expr_eval_fail(
+				p->eval, "unterminated string (':' and '!' end a field even inside "
+					 "quotes: write \\x3a and \\x21)");
 	} else {
 		token->kind = EXPR_TOKEN_OPERATOR;
 		for (size_t i = 0; i < ARRAY_SIZE(operators) && !len; i++) {
@@ -146,7 +146,7 @@ static int field_advance(struct parser *p)
 				len = n;
 		}
 		if (!len)
-			return expr_eval_fail(p->eval, "an unexpected character");
+			return expr_eval_fail(p->eval, "unexpected character");
 	}
 	token->len = len;
 	p->at = s + len;
@@ -334,7 +334,7 @@ static int field_unexpected(struct parser *p)
 	char shown[TEXT_PRINTABLE_MAX];
 
 	if (p->token.kind == EXPR_TOKEN_END)
-		return expr_eval_fail(p->eval, "it ends too early");
+		return expr_eval_fail(p->eval, "unexpected end of expression");
 	if ((p->token.kind == EXPR_TOKEN_NAME && any_of(&p->token, words, ARRAY_SIZE(words))) ||
 		(p->token.kind == EXPR_TOKEN_OPERATOR &&
 			any_of(&p->token, marks, ARRAY_SIZE(marks))))
@@ -464,8 +464,8 @@ static int field_add_name(struct parser *p, const struct expr_token *name, struc
 	if (rc == 0)
 		rc = buf_add(chain, name->s, name->len);
 	if (rc < 0)
-		return expr_eval_fail(p->eval, "a name of an attribute is longer than %d bytes",
-			ATTRIBUTE_NAME_MAX);
+		return expr_eval_fail(
+			p->eval, "an attribute name is longer than %d bytes", ATTRIBUTE_NAME_MAX);
 	return 0;
 }
 
@@ -519,8 +519,8 @@ static int parse_number(struct parser *p, struct expr_value *ret)
 		return expr_eval_fail(p->eval, "a number needs more than %d bits", EXPR_INT_BITS);
 	if (rc < 0)
 		return expr_eval_fail(p->eval,
-			"'%s' is not a number (0x, 0o and 0b begin those of other "
-			"bases, 0 alone does not)",
+			"'%s' is not a number (leading zeros are not allowed; use 0x, 0o or 0b for "
+			"other bases)",
 			text_printable(p->token.s, p->token.len, shown));
 	ret->kind = fraction ? EXPR_FRACTION : EXPR_INT;
 	return field_advance(p);
@@ -534,11 +534,10 @@ static int parse_text(struct parser *p, struct expr_value *ret)
 	buf_reset(&ret->text);
 	rc = expr_token_text(&p->token, &ret->text);
 	if (rc < 0)
-		return expr_eval_fail(p->eval,
-			rc == -EMSGSIZE
-				? "a string is too long"
-				: "\\x takes two hexadecimal digits, \\u four, and they must be a "
-				  "character");
+		return expr_eval_fail(p->eval, rc == -EMSGSIZE
+						       ? "a string is too long"
+						       : "invalid escape: expected \\xHH or "
+							 "\\uHHHH with a valid character code");
 	return field_advance(p);
 }
 
@@ -601,7 +600,7 @@ static int parse_infix(struct parser *p, unsigned level, struct expr_value *ret)
 	int rc;
 
 	if (p->depth >= DEPTH_MAX)
-		return expr_eval_fail(p->eval, "it is nested too deeply");
+		return expr_eval_fail(p->eval, "the expression is nested too deeply");
 	p->depth++;
 	rc = parse_unary(p, ret);
 	while (rc == 0 && (infix = find_infix(p)) && infix->level >= level) {
@@ -627,7 +626,7 @@ int expr_field_evaluate(struct expr_eval *eval, struct expr_value *ret)
 	if (eval->field_len == 0)
 		return expr_eval_fail(eval, "the field is empty");
 	if (strchr(" \t\r\n\f", eval->field[0]))
-		return expr_eval_fail(eval, "a blank follows the brace");
+		return expr_eval_fail(eval, "unexpected space after '{'");
 	rc = field_advance(&p);
 	if (rc == 0)
 		rc = parse_infix(&p, 1, ret);

@@ -239,7 +239,7 @@ static int put_character(
 	if ((code >= 0x20 && code < 0x7f) || (code >= 0xa0 && code <= 0x10ffff))
 		rc = expr_text_put(&body, (uint32_t)code);
 	if (rc < 0)
-		return err_set(err, -EINVAL, "the number is not that of a printable character");
+		return err_set(err, -EINVAL, "the number is not the code of a printable character");
 	parts.body = body.data;
 	parts.len = body.len;
 	return put_parts(f, &parts, out);
@@ -249,20 +249,22 @@ static int put_character(
 static int check_number(const struct format *f, struct err *err)
 {
 	if (f->type && !strchr("bcdoxXneEfFgG%", f->type))
-		return err_set(err, -EINVAL, "format type '%c' is not one for a number", f->type);
+		return err_set(
+			err, -EINVAL, "format type '%c' cannot be used with a number", f->type);
 	if (f->type && strchr("eEfFgG%", f->type))
 		return 0;
 	if (f->has_precision)
-		return err_set(
-			err, -EINVAL, "a precision is for strings and for the types e f g %%");
+		return err_set(err, -EINVAL,
+			"a precision is allowed only for strings and the types e f g %%");
 	if (f->no_minus_zero)
-		return err_set(err, -EINVAL, "format flag 'z' is for the types e f g %%");
+		return err_set(
+			err, -EINVAL, "format flag 'z' is allowed only for the types e f g %%");
 	if (f->type == 'c' && (f->sign || f->alternate))
-		return err_set(err, -EINVAL, "format type 'c' goes with neither sign nor '#'");
+		return err_set(err, -EINVAL, "format type 'c' cannot be used with a sign or '#'");
 	if ((f->group == ',' && f->type && f->type != 'd') ||
 		(f->group == '_' && (f->type == 'c' || f->type == 'n')))
-		return err_set(
-			err, -EINVAL, "format type '%c' does not go with '%c'", f->type, f->group);
+		return err_set(err, -EINVAL, "format type '%c' cannot be used with '%c'", f->type,
+			f->group);
 	return 0;
 }
 
@@ -305,10 +307,10 @@ int expr_format_text(const char *text, size_t text_len, const char *format, size
 	if (rc < 0)
 		return rc;
 	if (f.type && f.type != 's')
-		return err_set(err, -EINVAL,
-			"format type '%c' is for numbers, and this is a string", f.type);
+		return err_set(
+			err, -EINVAL, "format type '%c' cannot be used with a string", f.type);
 	if (f.sign || f.alternate || f.no_minus_zero || f.group || f.align == '=')
-		return err_set(err, -EINVAL, "the format is one for numbers, and this is a string");
+		return err_set(err, -EINVAL, "a numeric format cannot be used with a string");
 	while (parts.len < text_len && !(f.has_precision && parts.chars == f.precision)) {
 		parts.len += expr_text_next(text + parts.len, text_len - parts.len, NULL);
 		parts.chars++;

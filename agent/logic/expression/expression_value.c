@@ -26,7 +26,7 @@ int expr_eval_charge(struct expr_eval *eval, size_t work)
 		return 0;
 	}
 	*eval->budget = 0;
-	return err_set(eval->err, -EINVAL, "the expression takes too much work to evaluate");
+	return err_set(eval->err, -EINVAL, "the expression is too expensive to evaluate");
 }
 
 int expr_eval_fail(struct expr_eval *eval, const char *fmt, ...)
@@ -212,16 +212,16 @@ int expr_value_binary(
 		break;
 	}
 	if (rc == -EDOM && (op == '<' || op == '>'))
-		return expr_eval_fail(eval, "a shift by a negative number");
+		return expr_eval_fail(eval, "negative shift count");
 	if (rc == -EDOM)
-		return expr_eval_fail(eval, "a division by zero");
+		return expr_eval_fail(eval, "division by zero");
 	return rc < 0 ? value_too_large(eval) : 0;
 }
 
 int expr_value_count(struct expr_eval *eval, const struct expr_value *v, int64_t *ret)
 {
 	if (v->kind != EXPR_INT)
-		return expr_eval_fail(eval, "a whole number is needed to count characters");
+		return expr_eval_fail(eval, "a string index must be an integer");
 	*ret = expr_int_clamp(&v->number);
 	return 0;
 }
@@ -232,7 +232,7 @@ static int need_text(struct expr_eval *eval, const struct expr_value *v)
 {
 	if (v->kind == EXPR_TEXT)
 		return expr_eval_charge(eval, TEXT_WORK + v->text.len);
-	return expr_eval_fail(eval, "a number has no characters and no string functions");
+	return expr_eval_fail(eval, "indexes and string functions cannot be used on a number");
 }
 
 /* Replaces the text of v by the result of an operation, if rc says that it succeeded. */
@@ -262,7 +262,8 @@ int expr_value_index(struct expr_eval *eval, struct expr_value *v, const struct 
 	if (rc == 0)
 		rc = expr_text_index(buf_cstr(&v->text), v->text.len, at, &part);
 	if (rc == -ENOENT)
-		rc = expr_eval_fail(eval, "the string has no character %lld", (long long)at);
+		rc = expr_eval_fail(
+			eval, "the string has no character at index %lld", (long long)at);
 	return value_set_text(eval, v, &part, rc);
 }
 
@@ -272,7 +273,7 @@ int expr_value_slice(struct expr_eval *eval, struct expr_value *v, const struct 
 	int rc = need_text(eval, v);
 
 	if (rc == 0 && slice->step == 0)
-		rc = expr_eval_fail(eval, "the step of a slice is 0");
+		rc = expr_eval_fail(eval, "the slice step cannot be 0");
 	if (rc == 0)
 		rc = expr_text_slice(buf_cstr(&v->text), v->text.len, slice, &part);
 	return value_set_text(eval, v, &part, rc);
@@ -327,9 +328,9 @@ static int value_block(
 	int rc;
 
 	if (count == 0)
-		return expr_eval_fail(eval, "the size of the block is missing");
+		return expr_eval_fail(eval, "the block size is missing");
 	if (k->kind != EXPR_INT)
-		return expr_eval_fail(eval, "the size of a block must be a whole number");
+		return expr_eval_fail(eval, "the block size must be an integer");
 	expr_int_set(&one.number, 1);
 	rc = expr_value_binary(eval, v, '-', &one);
 	if (rc == 0)

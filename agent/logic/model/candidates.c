@@ -173,8 +173,8 @@ static bool candidates_missing(const void *arg, const char *name)
 static int candidates_too_long(size_t len, struct err *err)
 {
 	return err_set(err, -EINVAL,
-		"the list of candidates has %zu bytes, at most %d are accepted: name a group of "
-		"nodes that have the members' names",
+		"the list of candidates is too long (%zu bytes, at most %d): use a group of nodes "
+		"that are named after the members",
 		len, CANDIDATES_TEXT_MAX);
 }
 

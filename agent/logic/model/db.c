@@ -309,7 +309,7 @@ static char *db_check_group_name(const char *name, size_t len)
 	copy[len] = '\0';
 	if (name_object_check(copy, "group", &err) == 0)
 		return NULL;
-	return xasprintf("%s, and is ignored", err.text);
+	return xasprintf("%s; the group is ignored", err.text);
 }
 
 static void db_node_join_all(struct db *db, struct db_node *node, const char *list, char **why)
@@ -508,7 +508,7 @@ static void each_orphan(const struct db *db, bool of_group,
 
 		if (object->exists || object->n_items == 0)
 			continue;
-		why = xasprintf("there is no %s %s (no key %s%s/%s): its attributes do not count",
+		why = xasprintf("there is no %s %s (no key %s%s/%s): its attributes are ignored",
 			of_group ? "group" : "node", object->name, folder, object->name,
 			of_group ? "noderange" : "groups");
 		for (uint32_t i = 0; i < object->n_items; i++) {
@@ -656,7 +656,7 @@ static int db_key_parse(struct key_parts *parts, const char *key, size_t len, st
 	const char *kind, *object, *slash;
 
 	if (!db_is_ours(key, len))
-		return err_set(why, -EINVAL, "it is not a key of a node or group");
+		return err_set(why, -EINVAL, "not a node or group key");
 	parts->of_group = *key == 'g';
 	kind = parts->of_group ? "group" : "node";
 	object = key + strlen(parts->of_group ? KEY_GROUPS : KEY_NODES);
@@ -666,8 +666,8 @@ static int db_key_parse(struct key_parts *parts, const char *key, size_t len, st
 	if (!slash || !db_key_copy_part(parts->object, object, parts->object_len) ||
 		!db_key_copy_part(parts->attribute, slash + 1, len - parts->object_len - 1))
 		return err_set(why, -EINVAL,
-			"it is not %ss/NAME/ATTRIBUTE with names of 1 to %d characters", kind,
-			ATTRIBUTE_NAME_MAX);
+			"invalid key: expected %ss/NAME/ATTRIBUTE with names of 1 to %d characters",
+			kind, ATTRIBUTE_NAME_MAX);
 	return name_object_check(parts->object, kind, why);
 }
 
@@ -681,8 +681,8 @@ static int db_key_name(
 
 	if (!name)
 		return err_set(why, -EINVAL,
-			"there is no attribute %s (nodeattributes(5) lists them; any name that "
-			"begins with custom. may be used)",
+			"unknown attribute %s (nodeattributes(5) lists them; any name that begins "
+			"with custom. may be used)",
 			text_printable(parts->attribute, strlen(parts->attribute), shown));
 	if (parts->of_group ? !name->row->on_group
 			    : !name->row->on_node || name->row->kind == ATTRIBUTE_NODERANGE) {
@@ -694,7 +694,7 @@ static int db_key_name(
 	if (parts->of_group && name->row->kind == ATTRIBUTE_LIST) {
 		db_name_drop(db, name);
 		return err_set(why, -EINVAL,
-			"a group's nodes are determined by the attribute groups of each node");
+			"a group's nodes are determined by each node's groups attribute");
 	}
 	*ret = name;
 	return 0;
@@ -755,7 +755,7 @@ static int db_check_hidden(
 	for (size_t i = 0; i < len; i++) {
 		if (value[i] <= ' ' || value[i] > '~')
 			return err_set(why, -EINVAL,
-				"the value is not one that a member wrote, and is not used");
+				"the value was not written by a member, and is not used");
 	}
 	return 0;
 }
@@ -844,7 +844,7 @@ static void db_group_changed(struct db *db, struct db_group *group, const struct
 	if (!value)
 		return;
 	if (group->everything && *value)
-		*why = xasprintf("every node belongs to the group %s, its noderange does not count",
+		*why = xasprintf("every node belongs to the group %s, so its noderange is ignored",
 			DB_EVERYTHING);
 	else if (!group->object.exists)
 		*why = xasprintf("there are more than %u groups", DB_OBJECTS_MAX);

@@ -49,8 +49,7 @@ static int db_evaluate_fail_cycle(
 		if (buf_printf(&cycle, "%s -> ", e->stack[i]->text) < 0)
 			break;
 	}
-	e->fatal = err_set(err, -ELOOP, "attributes refer to each other in a circle: %s%s",
-		buf_cstr(&cycle), name->text);
+	e->fatal = err_set(err, -ELOOP, "circular reference: %s%s", buf_cstr(&cycle), name->text);
 	return e->fatal;
 }
 
@@ -66,7 +65,7 @@ static int db_evaluate_reference(struct evaluation *e, const struct db_name *nam
 	}
 	if (e->level == LEVELS_MAX) {
 		e->fatal = err_set(err, -ELOOP,
-			"attributes refer to each other more than %d levels deep", LEVELS_MAX);
+			"attribute references are nested more than %d levels deep", LEVELS_MAX);
 		return e->fatal;
 	}
 	e->stack[e->level++] = name;
@@ -149,12 +148,12 @@ int db_node_text(const struct db *db, uint32_t node, const struct db_value *valu
 	buf_reset(out);
 	switch (value->kind) {
 	case DB_UNSET:
-		return err_set(err, -ENOENT, "it is not set");
+		return err_set(err, -ENOENT, "the attribute is not set");
 	case DB_HIDDEN:
-		return err_set(err, -EACCES, "its value is not shown");
+		return err_set(err, -EACCES, "the value is hidden");
 	case DB_BROKEN:
 		if (expression_classify(value->text, value->len, err) != EXPRESSION_INVALID)
-			err_set(err, -EINVAL, "it is not a valid expression");
+			err_set(err, -EINVAL, "the value is not a valid expression");
 		return -EINVAL;
 	case DB_EXPRESSION:
 		return db_node_evaluate(db, node, value->text, out, err);

@@ -1,4 +1,5 @@
 agent_libagent_a_SOURCES += \
+	%D%/account_rules.c %D%/account_rules.h \
 	%D%/candidates.c %D%/candidates.h \
 	%D%/db.c %D%/db.h \
 	%D%/db_managed.c \

@@ -36,7 +36,7 @@ int noderange_too_many(const struct noderange_eval *eval, const struct noderange
 	size_t at, struct err *err)
 {
 	return noderange_fail(in, at, err,
-		"Noderange stands for too many names (more than %zu, or too long ones)",
+		"Noderange expands to too many names (more than %zu, or too long in total)",
 		eval->budget->names_max);
 }
 
@@ -391,13 +391,11 @@ static int refers_to_itself(const struct noderange_groups *groups, uint32_t grou
 
 	while (groups->chain[from - 1] != group)
 		from--;
-	if (from == groups->depth)
-		return noderange_fail(in, at, err, "group %s refers to itself", name);
 	for (size_t i = from - 1; fits && i < groups->depth; i++)
 		fits = buf_printf(&chain, "%s -> ",
 			       noderange_list_name(&groups->names, groups->chain[i])) == 0;
-	return noderange_fail(in, at, err, "group %s refers to itself: %s%s%s", name,
-		buf_cstr(&chain), fits ? "" : "... -> ", name);
+	return noderange_fail(in, at, err, "circular reference: %s%s%s", buf_cstr(&chain),
+		fits ? "" : "... -> ", name);
 }
 
 static int eval_dynamic(struct noderange_eval *eval, uint32_t number, const char *text,

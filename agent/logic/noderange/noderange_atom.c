@@ -403,8 +403,7 @@ static int atom_take_non_range(const struct atom *atom, const char *name, bool m
 	if (atom->eval->source)
 		return !meant && atom_may_ignore(atom, name) ? 0 : atom_not_valid(atom, name, "");
 	if (meant || atom->blanks || strchr(name, '+'))
-		return atom_not_valid(
-			atom, name, "a range counts upwards from one name to another");
+		return atom_not_valid(atom, name, "a range must ascend from one name to another");
 	return atom_take_name(atom, name, strlen(name));
 }
 
@@ -417,7 +416,7 @@ static int atom_take_range(const struct atom *atom, const char *name, const char
 		return atom_leave(atom, &f, atom_take_walk(atom, &f.walk));
 	walk_frame_done(&f);
 	if (kind == NODERANGE_IS_BROKEN)
-		return atom_not_valid(atom, name, "an end of the range is missing");
+		return atom_not_valid(atom, name, "one end of the range is missing");
 	return atom_take_non_range(atom, name, kind == NODERANGE_IS_UNUSABLE);
 }
 
@@ -433,7 +432,7 @@ static int atom_take_plus(const struct atom *atom, const char *name)
 	if (kind == NODERANGE_IS_UNUSABLE)
 		return noderange_too_many(atom->eval, atom->in, atom->at, atom->err);
 	return atom_not_valid(
-		atom, name, "NAME+N takes a name that ends in a number, and a number");
+		atom, name, "in NAME+N, NAME must end in a number and N must be a number");
 }
 
 /* ---- between brackets ---- */
@@ -475,8 +474,8 @@ static int atom_take_sequence(const struct atom *atom, const char *name, size_t 
 		return noderange_fail(atom->in, atom->at, atom->err, "Invalid numeric sequence");
 	if (n == 3 && all_digits(pieces[0]) && all_digits(pieces[1]) &&
 		strspn(pieces[2].at, "0") == pieces[2].len)
-		return noderange_fail(
-			atom->in, atom->at, atom->err, "Invalid numeric sequence: a step of 0");
+		return noderange_fail(atom->in, atom->at, atom->err,
+			"Invalid numeric sequence: the step cannot be 0");
 	return atom_take_name(atom, name, len);
 }
 
@@ -518,7 +517,7 @@ static int atom_check_elements(const struct atom *atom, const struct noderange_l
 		const char *name = noderange_list_name(list, i);
 
 		if (has_separator(name) && name[strspn(name, "0123456789-:.")] == '\0')
-			return atom_not_valid(atom, name, "a range counts upwards");
+			return atom_not_valid(atom, name, "a range must be ascending");
 	}
 	return 0;
 }

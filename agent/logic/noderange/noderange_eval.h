@@ -20,8 +20,8 @@
 
 /* The error for regular expressions, filters and pages where names of new nodes are expanded. */
 #define NODERANGE_NO_NODES                                                                         \
-	"Verification configmanager required: new nodes are named, and can't be chosen by what "   \
-	"they are or have"
+	"Verification configmanager required: new nodes must be given by name, not selected "      \
+	"by a pattern or filter"
 
 /* Appended to the errors about a missing operand. */
 #define NODERANGE_EMPTY_VARIABLE " (is a variable empty?)"

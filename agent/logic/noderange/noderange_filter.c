@@ -97,8 +97,8 @@ int noderange_check_filter(
 		if (!finds_all(text + 1))
 			return 0;
 		return noderange_fail(in, token->at, err,
-			"%s has an empty pattern and would select every node, which a change does "
-			"not accept" NODERANGE_EMPTY_VARIABLE,
+			"%s has an empty pattern and would select every node, which is not allowed "
+			"when making changes" NODERANGE_EMPTY_VARIABLE,
 			shown);
 	}
 	sign = find_operator(text, &found);
@@ -106,7 +106,8 @@ int noderange_check_filter(
 	if (strchr(sign, '~') ? !finds_all(found) : *found != '\0')
 		return 0;
 	return noderange_fail(in, token->at, err,
-		"%s has no value to compare with, which a change needs" NODERANGE_EMPTY_VARIABLE
+		"%s has no value to compare with, which is not allowed when making "
+		"changes" NODERANGE_EMPTY_VARIABLE
 		"; ATTRIBUTE=~^$ selects the nodes without a value, ATTRIBUTE!~^$ the others",
 		shown);
 }
@@ -124,8 +125,8 @@ static int read_filter(struct filter *filter, const struct noderange_source *sou
 	filter->negated = *found == '!';
 	if (strstr(filter->value, sign))
 		return noderange_fail(filter->in, filter->at, err,
-			"Invalid syntax: a second '%s' in %s (write NAME==VALUE where the value "
-			"has a '=')",
+			"Invalid syntax: a second '%s' in %s (write NAME==VALUE if the value "
+			"contains '=')",
 			sign, text_printable(text, strlen(text), shown));
 	if (source->may_filter(source->arg, filter->name, &why) < 0)
 		return noderange_fail(filter->in, filter->at, err, "%s", why.text);
@@ -175,8 +176,8 @@ static int filter_has_too_many_ways(const struct filter *filter, struct err *err
 	char shown[TEXT_PRINTABLE_MAX];
 
 	return noderange_fail(filter->in, filter->at, err,
-		"Regular expression '%s' has too many ways to match a long string: write fewer '*' "
-		"and '+'",
+		"Regular expression '%s' needs too much backtracking on a long string: use fewer "
+		"'*' and '+'",
 		text_printable(filter->value, strlen(filter->value), shown));
 }
 
@@ -190,8 +191,8 @@ static int filter_check_work(
 		noderange_progress_spend(eval->source->progress, filter->spent))
 		return -EAGAIN;
 	return noderange_fail(filter->in, filter->at, err,
-		"Noderange takes too long to evaluate: write fewer expressions and filters, or '@' "
-		"them with a smaller set first");
+		"Noderange takes too long to evaluate: use fewer expressions and filters, or "
+		"narrow the set with '@' first");
 }
 
 /* Tests the nodes and adds the results to `tested`. */

@@ -67,7 +67,7 @@ static int lex_number(struct noderange_lexer *lexer, struct noderange_token *tok
 
 	if (lexer->at == lexer->end || !text_is_digit(text[lexer->at]))
 		return noderange_fail(lexer->in, token->at, err,
-			"Invalid syntax: '%c' needs a number right after it", text[token->at]);
+			"Invalid syntax: '%c' must be followed by a number", text[token->at]);
 	for (; lexer->at < lexer->end && text_is_digit(text[lexer->at]); lexer->at++) {
 		size_t digit = (size_t)(text[lexer->at] - '0');
 
@@ -84,8 +84,7 @@ static int lex_quoted(struct noderange_lexer *lexer, struct noderange_token *tok
 	const char *end = memchr(text + lexer->at, text[token->at], lexer->end - lexer->at);
 
 	if (!end)
-		return noderange_fail(
-			lexer->in, token->at, err, "Invalid syntax: an unclosed quote");
+		return noderange_fail(lexer->in, token->at, err, "Invalid syntax: unclosed quote");
 	lexer->at = token->end = (size_t)(end - text) + 1;
 	return 0;
 }
@@ -113,7 +112,7 @@ static int lex_bracket(struct noderange_lexer *lexer, struct err *err)
 		if (c == '\n')
 			break;
 	}
-	return noderange_fail(lexer->in, from, err, "Invalid syntax: a '[' without its ']'");
+	return noderange_fail(lexer->in, from, err, "Invalid syntax: unmatched '['");
 }
 
 static int lex_atom(struct noderange_lexer *lexer, struct noderange_token *token, struct err *err)
@@ -224,7 +223,8 @@ static int check_operand(
 		return 0;
 	check->lacks = true;
 	return noderange_fail(check->in, token->at, check->err,
-		"Nothing follows the '%.*s': a change needs every operand" NODERANGE_EMPTY_VARIABLE,
+		"Nothing follows the '%.*s': operands cannot be omitted when making "
+		"changes" NODERANGE_EMPTY_VARIABLE,
 		(int)(token->end - token->at), check->in->text + token->at);
 }
 
@@ -234,10 +234,10 @@ static int close_level(const struct noderange_text *in, const struct level *leve
 	if (level->has_operand)
 		return 0;
 	if (!level->has_operator)
-		return noderange_fail(in, level->at, err, "Invalid syntax: an empty noderange");
+		return noderange_fail(in, level->at, err, "Invalid syntax: empty noderange");
 	if (outermost)
 		return noderange_not_recognized(in, from, in->text + from, end - from, err);
-	return noderange_fail(in, level->at, err, "Invalid syntax: an operator without operands");
+	return noderange_fail(in, level->at, err, "Invalid syntax: operator without operands");
 }
 
 /* Looks for missing operands within brackets; the evaluation reports other errors there. Brackets are not nested, so this
@@ -303,7 +303,7 @@ static int lex_check_token(struct noderange_check *check, const struct noderange
 	default:
 		if (level->has_operator && !level->has_operand)
 			return noderange_fail(in, level->at, err,
-				"Invalid syntax: nothing comes before the operator");
+				"Invalid syntax: missing operand before the operator");
 		level->has_operand = true;
 		level->waiting.kind = NODERANGE_END;
 		if (token->kind != NODERANGE_OPEN)
@@ -336,8 +336,7 @@ int noderange_check_syntax(struct noderange_check *check, size_t from, size_t en
 			return r;
 	}
 	if (depth)
-		return noderange_fail(
-			in, levels[depth].at, err, "Invalid syntax: a '(' without its ')'");
+		return noderange_fail(in, levels[depth].at, err, "Invalid syntax: unmatched '('");
 	r = close_level(in, &levels[0], from, end, true, err);
 	return r < 0 ? r : check_operand(check, &levels[0], NODERANGE_END);
 }

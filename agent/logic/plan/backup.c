@@ -249,7 +249,7 @@ static void backup_end_object(struct backup *backup)
 	}
 	if (object->dynamic && object->n > 1)
 		backup_problem(backup,
-			"a group with a noderange has no other attributes (it has %s)",
+			"a group with a noderange cannot have other attributes (found %s)",
 			object->values[text_eq(object->values[0].name, "noderange")].name);
 }
 
@@ -263,7 +263,7 @@ static bool backup_grow(struct backup *backup, size_t bytes)
 		return true;
 	if (first)
 		backup_problem(backup,
-			"here the backup is larger than the %d GiB that etcd can hold",
+			"at this entry the backup exceeds the %d GiB that etcd can hold",
 			(int)(BACKUP_BYTES_MAX >> 30));
 	return false;
 }
@@ -286,9 +286,8 @@ static bool backup_begin(
 	}
 	if (strcmp(name, last) <= 0) {
 		backup_problem(backup,
-			text_eq(name, last)
-				? "it appears twice"
-				: "it comes after %s, but names must be sorted bytewise",
+			text_eq(name, last) ? "the name appears twice"
+					    : "listed after %s, but names must be sorted bytewise",
 			last);
 		return false;
 	}
@@ -354,8 +353,8 @@ static void backup_take_index(struct backup *backup, const char *text)
 	if (num_i64_range(text, 1, INDEX_MAX, &backup->present->index) == 0)
 		return;
 	if (backup->verbatim)
-		backup_note(backup, "%s: its %s is not valid, and it gets a new one", backup->about,
-			BACKUP_INDEX);
+		backup_note(
+			backup, "%s: invalid %s; assigning a new one", backup->about, BACKUP_INDEX);
 	else
 		backup_problem(backup, "%s is not a number from 1 to %lld", BACKUP_INDEX,
 			(long long)INDEX_MAX);
@@ -381,7 +380,7 @@ static bool backup_keep_verbatim(struct backup *backup, const struct attribute *
 	if (!backup->verbatim || attribute_hidden(attribute) ||
 		plan_raw_text(name, &value, &raw) < 0)
 		return false;
-	backup_note(backup, "%s: %s is invalid, and is restored as it was", backup->about, name);
+	backup_note(backup, "%s: %s is invalid; restoring it unchanged", backup->about, name);
 	backup_keep(backup, attribute, name, buf_cstr(&raw), raw.len, PLAN_CLEAR_TEXT);
 	return true;
 }
@@ -458,7 +457,7 @@ static int backup_check_value(struct backup *backup, const struct attribute *att
 	if (kind == ATTRIBUTE_NODERANGE) {
 		if (text_eq(backup->present->name, DB_EVERYTHING) && *text)
 			return err_set(err, -EINVAL,
-				"all nodes are members of this group, it has no noderange");
+				"this group contains all nodes and cannot have a noderange");
 		if (!*text)
 			return 0;
 		backup->present->dynamic = true;
@@ -488,13 +487,13 @@ void backup_value(struct backup *backup, const char *name, enum backup_form form
 	attribute = attribute_name_valid(name) ? attribute_find(name) : NULL;
 	text_printable(name, strlen(name), shown);
 	if (!attribute)
-		backup_problem(backup, "there is no attribute %s", shown);
+		backup_problem(backup, "unknown attribute %s", shown);
 	else if (backup->of_node ? !attribute->on_node || attribute->kind == ATTRIBUTE_NODERANGE
 				 : !attribute->on_group || attribute->kind == ATTRIBUTE_INTEGER)
 		backup_problem(backup, "a %s has no attribute %s",
 			backup->of_node ? "node" : "group", shown);
 	else if (strlen(text) != len)
-		backup_problem(backup, "%s has a NUL in its value", shown);
+		backup_problem(backup, "%s contains a NUL byte", shown);
 	else if (backup_check_value(backup, attribute, name, form, text, len, &err) < 0 &&
 		 !backup_keep_verbatim(backup, attribute, name, form, text, len))
 		backup_problem(backup, "%s", err.text);
@@ -1073,7 +1072,7 @@ static bool backup_select(struct backup *backup, const struct db *db)
 			why.text);
 	else if (bitset_empty(&nodes))
 		err_set(&backup->refusal, 0,
-			"--only matches no node of the backup; nothing was written");
+			"--only matches no node in the backup; nothing was written");
 	bitset_foreach (node, &nodes) {
 		select_node(backup, db,
 			backup_find(&backup->nodes, db_node_name(backup->loaded, node)));
@@ -1110,11 +1109,10 @@ int backup_check_mode(enum backup_mode mode, const struct db *db, struct err *er
 	if (nodes == 0 && others == 0 && !attributes)
 		return 0;
 	return err_set(err, -EEXIST,
-		"the collective has %zu node%s and %zu group%s%s already: --merge overwrites "
-		"what is in the backup; --replace also deletes the rest",
+		"the collective already has %zu node%s and %zu group%s%s: --merge overwrites what "
+		"is in the backup; --replace also deletes the rest",
 		nodes, nodes == 1 ? "" : "s", others, others == 1 ? "" : "s",
 		attributes && nodes + others == 0 ? ", and attributes of the group " DB_EVERYTHING
-						    ","
 						  : "");
 }
 
@@ -1143,8 +1141,8 @@ static void backup_check_members(struct backup *backup, const struct db *db,
 		if (backup_find(&backup->nodes, name))
 			continue;
 		backup_problem(backup,
-			"group %s: it has a noderange in the backup, and here nodes that are not "
-			"in the backup, such as %s",
+			"group %s: the backup gives it a noderange, but it currently has nodes "
+			"that are not in the backup, such as %s",
 			object->name, name);
 		return;
 	}
@@ -1187,12 +1185,13 @@ static int backup_check_join(
 		return 0;
 	if (group)
 		return err_set(err, -EINVAL,
-			"it lists group %s, whose nodes are determined by its noderange alone",
+			"cannot be added to group %s, whose nodes are determined by its noderange "
+			"alone",
 			name);
 	if (keeps && db_group_find(db, name, &number))
 		return plan_group_check_join(db, name, &number, err);
 	return err_set(err, -EINVAL, "there is no group %s in the backup%s", name,
-		keeps ? ", nor here" : "");
+		keeps ? " or in the collective" : "");
 }
 
 /* Removes the groups that the node can't join, and those that it has joined already. */
@@ -1211,10 +1210,10 @@ static void backup_repair_groups(
 			same++;
 		if (same < kept.n)
 			backup_note(backup,
-				"node %s: it lists group %s twice; the first place counts",
+				"node %s: group %s is listed twice; using the first occurrence",
 				object->name, name);
 		else if (backup_check_join(backup, db, name, &err) < 0)
-			backup_note(backup, "node %s: %s; it is left out of that group",
+			backup_note(backup, "node %s: %s; the node is left out of that group",
 				object->name, err.text);
 		else
 			plan_names_add(&kept, name);
@@ -1242,7 +1241,7 @@ static void backup_check_node(struct backup *backup, const struct db *db, size_t
 	}
 	twice = plan_names_twice(&object->groups);
 	if (twice)
-		backup_problem(backup, "node %s: it is in group %s twice", object->name, twice);
+		backup_problem(backup, "node %s: group %s is listed twice", object->name, twice);
 	if (object->index > 0)
 		backup->numbers[backup->n_numbers++] =
 			(struct backup_number){.number = object->index, .node = i};
@@ -1265,11 +1264,11 @@ static void backup_check_numbers(struct backup *backup)
 		if (backup->verbatim)
 			backup_note(backup,
 				"node %s: its " BACKUP_INDEX
-				" %lld is that of %s, too, and it gets a new one",
+				" %lld is also used by %s; assigning a new one",
 				object->name, (long long)numbers[i].number, other);
 		else
 			backup_problem(backup,
-				"node %s: its " BACKUP_INDEX " %lld is that of %s, too",
+				"node %s: its " BACKUP_INDEX " %lld is also used by %s",
 				object->name, (long long)numbers[i].number, other);
 	}
 }

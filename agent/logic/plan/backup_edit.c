@@ -38,8 +38,8 @@ int backup_edit_check(const struct backup_edit *edit, struct err *err)
 		edit_allows_braces(request.attribute))
 		return rc;
 	return err_set(err, -EINVAL,
-		"braces in a \"value\" are not evaluated: write \"expression\", and double those "
-		"that stand for themselves");
+		"braces in a \"value\" are not evaluated: write \"expression\", and double any "
+		"literal braces");
 }
 
 char *backup_edit_mark(const struct backup_edit *edit)

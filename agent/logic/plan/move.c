@@ -89,8 +89,8 @@ int move_compares(const struct db *db, uint32_t number,
 	move_add_compares(&compares, node);
 	if (compares.n > MOVE_COMPARES_MAX)
 		return err_set(err, -E2BIG,
-			"%s is in too many groups to be given another manager (%u; set its own "
-			"%s and %s, and their number does not matter)",
+			"%s is in too many groups to be given another manager (%u; to avoid this "
+			"limit, set %s and %s on the node itself)",
 			node->object.name, node->n_groups, DB_MANAGER, DB_CANDIDATES);
 	return 0;
 }

@@ -453,7 +453,8 @@ int plan_add_requests(struct plan *plan, const struct plan_change *changes, size
 		int rc;
 
 		if (plan_find_request(plan, attribute_unalias(changes[i].name)))
-			return err_set(err, -EINVAL, "%s is in the request twice", changes[i].name);
+			return err_set(
+				err, -EINVAL, "%s appears twice in the request", changes[i].name);
 		rc = plan_request_init(&plan->requests[plan->n_requests++], &changes[i], !first,
 			first, patterns, err);
 		if (rc < 0)
@@ -636,7 +637,7 @@ static int plan_report_add(const struct plan *plan, bool group, struct buf *b)
 	if (rc == 0 && failed)
 		rc = buf_printf(b, "; %s %s not", those, failed == 1 ? "was" : "were");
 	if (rc == 0 && unknown)
-		rc = buf_printf(b, "; of %s it is not known", others);
+		rc = buf_printf(b, "; the outcome for %s is not known", others);
 	return rc;
 }
 

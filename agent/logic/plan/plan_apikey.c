@@ -68,10 +68,10 @@ static int plan_apikey_work(
 	uint32_t node;
 
 	if (!db_node_find(db, job->object, &node))
-		return err_set(err, -ENOENT, "%s does not exist any more", job->object);
+		return err_set(err, -ENOENT, "%s no longer exists", job->object);
 	present = origins(db, node);
 	if (!text_eq(present, plan->to))
-		return err_set(err, -ESTALE, "%s was changed at the same time", job->object);
+		return err_set(err, -ESTALE, "%s was changed concurrently", job->object);
 	plan_compare_key(db, unit, KEY_NODES, job->object, "groups");
 	for (size_t i = 0; i < ARRAY_SIZE(attributes); i++)
 		plan_compare_key(db, unit, KEY_NODES, job->object, attributes[i]);

@@ -54,9 +54,7 @@ static void plan_value_set_plain(struct plan_value *value, const char *text, siz
 static int refuse_expression(const struct plan_value *value, struct err *err)
 {
 	return err_set(err, -EINVAL, "Attribute %s does not accept an expression%s", value->name,
-		attribute_hidden(value->attribute) ? ""
-						   : " (braces that stand for themselves are "
-						     "doubled: {{ and }})");
+		attribute_hidden(value->attribute) ? "" : " (write {{ and }} for literal braces)");
 }
 
 static int plan_value_set_literal(struct plan_value *value, const char *text, struct err *err)
@@ -197,7 +195,7 @@ static int plan_value_fill(
 	}
 	if (attribute->kind == ATTRIBUTE_NODERANGE) {
 		if (text_starts(text, "#"))
-			return err_set(err, -EINVAL, "no noderange begins with '#'");
+			return err_set(err, -EINVAL, "a noderange cannot begin with '#'");
 		plan_value_set_raw(value, text, strlen(text));
 		return attribute_check_value(attribute, value->name, text, err);
 	}
@@ -363,7 +361,7 @@ int plan_request_init(struct plan_request *ret, const struct plan_change *change
 		return first && patterns
 			       ? err_set(err, -EINVAL, "Syntax error in attribute name: \"%s\"%s",
 					 text_printable(name, strlen(name), shown),
-					 strlen(name) > ATTRIBUTE_NAME_MAX ? " (it is too long)"
+					 strlen(name) > ATTRIBUTE_NAME_MAX ? " (name too long)"
 									   : "")
 			       : refuse_unknown_name(name, clear, first, err);
 	}

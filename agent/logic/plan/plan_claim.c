@@ -155,7 +155,7 @@ static int plan_claim_work(
 	plan_claim_result_of(plan, job)->noted = false;
 	if (!db_node_find(db, job->object, &node)) {
 		plan_claim_note_result(plan, job, PLAN_CLAIM_GONE, "");
-		return err_set(err, -ENOENT, "%s does not exist any more", job->object);
+		return err_set(err, -ENOENT, "%s no longer exists", job->object);
 	}
 	rc = plan_claim_check_manager(plan, db, job, node, err);
 	if (rc != 0)
@@ -243,7 +243,7 @@ void plan_each_claim(const struct plan *plan,
 		else if (job->state == JOB_APPLIED)
 			more = fn(job->object, PLAN_CLAIMED, "", arg);
 		else
-			more = fn(job->object, PLAN_CLAIM_FAILED, "it was not tried", arg);
+			more = fn(job->object, PLAN_CLAIM_FAILED, "not attempted", arg);
 		if (!more)
 			return;
 	}

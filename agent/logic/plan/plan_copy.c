@@ -71,7 +71,7 @@ static void plan_copy_on_key(const char *key, size_t len, int64_t revision, bool
 		plan_copy_put_value(c, copy, name, &value);
 	else
 		c->rc = err_set(c->err, -EINVAL,
-			"the key %s can't be used, and would get lost: delete it first",
+			"the key %s can't be used and would be lost: delete it first",
 			text_printable(key, strlen(key), shown));
 }
 

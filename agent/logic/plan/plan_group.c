@@ -183,7 +183,7 @@ static int plan_group_work(
 		 * was made */
 		if (plan->new_group && plan_find_request(plan, "nodes"))
 			return err_set(err, -EEXIST,
-				"group %s was created by somebody else meanwhile: run the command "
+				"group %s was created by a concurrent request: run the command "
 				"again",
 				plan->group);
 		return plan_group_set(plan, db, job, group, unit, err);
@@ -283,7 +283,7 @@ static int plan_group_change_members(struct plan *plan, const struct db *db,
 
 	if (text_eq(plan->group, DB_EVERYTHING))
 		return err_set(
-			err, -EINVAL, "all nodes are members of group %s, always", plan->group);
+			err, -EINVAL, "all nodes are always members of group %s", plan->group);
 	rc = plan_group_named_nodes(plan, db, pieces, request, &named, err);
 	if (rc < 0)
 		return rc;
@@ -323,7 +323,7 @@ static int plan_group_check_requests(struct plan *plan, struct err *err)
 		return 0;
 	if (text_eq(plan->group, DB_EVERYTHING))
 		return err_set(err, -EINVAL,
-			"all nodes are members of group %s, it has no noderange", plan->group);
+			"group %s contains all nodes and cannot have a noderange", plan->group);
 	if (plan_group_noderange_of(plan) && noderange_lacks_operand(noderange->value, &lacks))
 		return err_set(err, -EINVAL, "noderange: %s", lacks.text);
 	if (plan_group_noderange_of(plan) && plan->n_requests > 1)
@@ -459,8 +459,8 @@ static int plan_group_delete_go_on(const struct plan *plan, const struct db *db,
 		return plan_group_check(db, group, err);
 	if (plan->to && !db_group_find(db, plan->to, &other))
 		return err_set(err, -ENOENT,
-			"group %s was being renamed to %s, which is gone: nodegroupdefine %s, and "
-			"rename again",
+			"group %s was being renamed to %s, which no longer exists: run "
+			"nodegroupdefine %s, then rename again",
 			plan->group, plan->to, plan->to);
 	job->more = true;
 	return WORK_NOTHING;
@@ -522,7 +522,7 @@ static int plan_group_delete_work(
 		return plan_group_delete_begin(plan, db, job, group, unit, err);
 	if (!text_eq(db_group_leaving(db, group), group_delete_marker(plan, unit)))
 		return err_set(
-			err, -EBUSY, "somebody else has changed group %s meanwhile", plan->group);
+			err, -EBUSY, "group %s was changed by a concurrent request", plan->group);
 	plan_compare_group(db, plan->group, unit);
 	unit_delete_prefix(unit, unit_key(unit, KEY_GROUPS, plan->group, ""));
 	return WORK_UNIT;
@@ -561,7 +561,7 @@ static bool plan_group_delete_advance(struct plan *plan, const struct db *db)
 {
 	if (plan->n_jobs == 0 || plan->stage >= 3 || plan->jobs[0].state != JOB_WAITING)
 		return false;
-	plan->remedy = "the same command, run again, completes what was begun";
+	plan->remedy = "run the same command again to finish";
 	plan->stage = 2;
 	if (!plan_group_delete_members_done(plan) || plan->rounds++ >= ROUNDS_MAX) {
 		plan_fail(plan, &plan->jobs[0],
@@ -603,7 +603,7 @@ static int plan_group_delete_or_rename(struct plan **ret, const struct db *db,
 		return plan_make(ret, plan, db, pieces, err);
 	if (text_eq(group, DB_EVERYTHING))
 		return err_set(err, -EINVAL,
-			"Bad Request - group %s can't be %s, all nodes are in it", group,
+			"Bad Request - group %s can't be %s because it contains all nodes", group,
 			kind->done);
 	if (to && name_object_check(to, "group", err) < 0)
 		return plan_bad(err);

@@ -233,7 +233,7 @@ static int plan_node_work(
 		return plan_node_set(&s);
 	if (job->number >= 0)
 		return plan_node_create(&s);
-	return err_set(err, -ENOENT, "node %s does not exist any more", job->object);
+	return err_set(err, -ENOENT, "node %s no longer exists", job->object);
 }
 
 static const struct plan_kind node_set_kind = {.done = "changed", .work = plan_node_work};
@@ -264,8 +264,8 @@ static void plan_note_unmatched(struct plan *plan)
 		if (request->attribute || request->how == PLAN_CLEAR || request->n > 0)
 			continue;
 		plan_names_addf(&plan->notes,
-			"%s: nothing was set, because it only matches existing attributes, and "
-			"these nodes have none of that name",
+			"%s: nothing was set, because a pattern only matches existing attributes, "
+			"and these nodes have none that match",
 			text_printable(request->name, strlen(request->name), shown));
 	}
 }
@@ -333,8 +333,8 @@ int plan_new_node_lock(struct plan **ret, const struct db *db, struct plan_piece
 		char shown[TEXT_PRINTABLE_MAX];
 
 		return err_set(err, -EINVAL,
-			"Bad Request - a deployment lock can't be \"%s\" (unlocked, locked or "
-			"autolock)",
+			"Bad Request - invalid deployment lock \"%s\": expected unlocked, locked "
+			"or autolock",
 			text_printable(word, strlen(word), shown));
 	}
 	rc = plan_add_nodes(plan, db, pieces, noderange, err);

@@ -24,15 +24,15 @@ int plan_group_check(const struct db *db, uint32_t group, struct err *err)
 		return 0;
 	if (text_eq(leaving, DB_LEAVING_DELETED))
 		return err_set(err, -EBUSY,
-			"group %s is being deleted: nodegroupremove %s completes that", name, name);
+			"group %s is being deleted: run nodegroupremove %s to finish", name, name);
 	to = text_after(leaving, DB_LEAVING_RENAMED);
 	if (to)
 		return err_set(err, -EBUSY,
-			"group %s is being renamed to %s: nodegrouprename %s %s completes that",
+			"group %s is being renamed to %s: run nodegrouprename %s %s to finish",
 			name, to, name, to);
 	return err_set(err, -EBUSY,
-		"group %s is being given a noderange: nodegroupattrib %s noderange=... completes "
-		"that",
+		"group %s is being given a noderange: run nodegroupattrib %s noderange=... to "
+		"finish",
 		name, name);
 }
 
@@ -47,7 +47,7 @@ int plan_group_check_join(const struct db *db, const char *name, uint32_t *ret, 
 	rc = plan_group_check(db, *ret, err);
 	if (rc == 0 && *db_group_noderange(db, *ret))
 		return err_set(err, -EINVAL,
-			"group %s has a noderange, which alone determines its nodes", name);
+			"group %s has a noderange, so its nodes cannot be set individually", name);
 	return rc;
 }
 
@@ -234,7 +234,7 @@ int plan_change_membership(
 
 	node_groups_init(&g, db, job->object, 1);
 	if (!g.exists && join)
-		return err_set(err, -ENOENT, "node %s does not exist any more", job->object);
+		return err_set(err, -ENOENT, "node %s no longer exists", job->object);
 	if (join) {
 		rc = plan_group_check_join(db, plan->group, &group, err);
 		if (rc < 0)

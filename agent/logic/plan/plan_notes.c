@@ -134,7 +134,8 @@ static void plan_notes_about_groups(struct plan *plan, const char *what)
 		return;
 	list = plan_notes_list_names(&plan->by_noderange);
 	plan_names_addf(&plan->notes,
-		"The noderange of %s %s names %s: it is invalid until you set it again",
+		"The noderange of %s %s refers to %s: the noderange is invalid until you set it "
+		"again",
 		plan->by_noderange.n == 1 ? "group" : "groups", list, what);
 }
 
@@ -169,7 +170,7 @@ static void plan_notes_about_candidates(struct plan *plan, const char *what)
 	those = plan_notes_list_names(of_nodes);
 	plan_names_addf(&plan->notes,
 		DB_CANDIDATES
-		" of %s%s%s%s%s names %s: it yields no candidate until you set it again",
+		" of %s%s%s%s%s refers to %s: it yields no candidate until you set it again",
 		of_groups->n ? "group " : "", these, of_groups->n && of_nodes->n ? " and " : "",
 		of_nodes->n ? "node " : "", those, what);
 }
@@ -182,8 +183,8 @@ int plan_note_group_gone(struct plan *plan, const struct db *db, struct err *err
 	if (plan_notes_find_candidates(plan, &mentions) < 0 ||
 		plan_notes_find_groups(plan, &mentions) < 0)
 		return -EAGAIN;
-	what = plan->to ? xasprintf("%s, which is %s now", plan->group, plan->to)
-			: xasprintf("%s, which is gone", plan->group);
+	what = plan->to ? xasprintf("%s, which was renamed to %s", plan->group, plan->to)
+			: xasprintf("%s, which no longer exists", plan->group);
 	plan_notes_about_groups(plan, what);
 	plan_notes_about_candidates(plan, what);
 	return 0;
@@ -201,9 +202,9 @@ int plan_note_nodes_gone(struct plan *plan, const struct db *db, struct err *err
 	}
 	rc = plan_notes_find_groups(plan, &mentions);
 	if (rc == 0)
-		plan_notes_about_groups(plan, plan->n_jobs == 1
-						      ? "this node, which is gone"
-						      : "some of these nodes, which are gone");
+		plan_notes_about_groups(
+			plan, plan->n_jobs == 1 ? "this node, which no longer exists"
+						: "some of these nodes, which no longer exist");
 	bitset_done(&mentions.nodes);
 	return rc;
 }
@@ -233,8 +234,8 @@ int plan_note_hidden(struct plan *plan, const struct db *db, struct err *err UNU
 		return 0;
 	list = plan_notes_list_names(names);
 	plan_names_addf(&plan->notes,
-		"%s %s a node and a group now: in noderanges, candidates among them, the "
-		"name means the node only",
+		"%s %s now both a node and a group: in noderanges, including candidate lists, the "
+		"name refers only to the node",
 		list, names->n == 1 ? "is" : "are each");
 	return 0;
 }
@@ -264,9 +265,9 @@ int plan_note_existing(struct plan *plan, const struct db *db, struct err *err U
 		return 0;
 	list = plan_notes_list_names(&plan->names);
 	if (plan->n_found > LISTED_MAX)
-		plan_names_addf(&plan->notes, "%zu of these nodes existed already", plan->n_found);
+		plan_names_addf(&plan->notes, "%zu of these nodes already existed", plan->n_found);
 	else
-		plan_names_addf(&plan->notes, "%s existed already", list);
+		plan_names_addf(&plan->notes, "%s already existed", list);
 	return 0;
 }
 
@@ -276,7 +277,7 @@ int plan_note_missing(struct plan *plan, const struct db *db, struct err *err UN
 	uint32_t group;
 
 	if (!db_group_find(db, plan->group, &group))
-		plan_names_addf(&plan->notes, "There was no group %s",
+		plan_names_addf(&plan->notes, "Group %s did not exist",
 			text_printable(plan->group, strlen(plan->group), shown));
 	return 0;
 }
@@ -319,7 +320,7 @@ static void plan_note_members_check_manager(struct plan *plan, const char *attri
 		if (text_eq(members[i], value))
 			return;
 	}
-	note_unknown_member(plan, attribute, value, "no member of the collective", members, n);
+	note_unknown_member(plan, attribute, value, "not a member of the collective", members, n);
 }
 
 static void plan_note_members_check_candidates(struct plan *plan, const struct db *db,
@@ -334,8 +335,8 @@ static void plan_note_members_check_candidates(struct plan *plan, const struct d
 		char shown[TEXT_PRINTABLE_MAX];
 
 		plan_names_addf(&plan->notes,
-			DB_CANDIDATES " was set as it is, and an operand is missing in it (is a "
-				      "variable empty?): %s",
+			DB_CANDIDATES
+			" was set as given, but an operand is missing (is a variable empty?): %s",
 			text_printable(value, strlen(value), shown));
 		return;
 	}
@@ -349,8 +350,8 @@ static void plan_note_members_check_candidates(struct plan *plan, const struct d
 		note_unknown_member(plan, DB_CANDIDATES, names.at[i],
 			"neither a member of the collective nor a node or group", members, n);
 	if (!names.n && bitset_empty(&set))
-		plan_names_addf(
-			&plan->notes, DB_CANDIDATES ": no member of the collective is among them");
+		plan_names_addf(&plan->notes,
+			DB_CANDIDATES ": none of the candidates is a member of the collective");
 }
 
 /* ---- members whose nodes leave groups ---- */
@@ -440,9 +441,9 @@ static void note_left_groups(
 	if (who) {
 		list = noderange_fold((const char *const *)gone.at, gone.n);
 		plan_names_addf(&plan->notes,
-			DB_CANDIDATES
-			" of %s names a group that %s %s out of: it yields no candidate any more",
-			who, list, gone.n == 1 ? "goes" : "go");
+			DB_CANDIDATES " of %s refers to a group that %s %s leaving: it no longer "
+				      "yields a candidate",
+			who, list, gone.n == 1 ? "is" : "are");
 	}
 	bitset_done(&left.groups);
 }

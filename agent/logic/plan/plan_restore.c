@@ -99,13 +99,13 @@ static int restore_check_new(const struct restoring *r, struct err *err)
 	bool expected = r->object->begun || r->object->partial;
 
 	if (expected && !r->exists)
-		return err_set(err, -ENOENT, "%s %s was deleted by somebody else meanwhile", kind,
+		return err_set(err, -ENOENT, "%s %s was deleted by a concurrent request", kind,
 			r->object->name);
 	if (expected || !r->exists || mode == BACKUP_MERGE || mode == BACKUP_REPLACE ||
 		(!r->node && text_eq(r->object->name, DB_EVERYTHING)))
 		return 0;
-	return err_set(err, -EEXIST, "%s %s was created by somebody else meanwhile", kind,
-		r->object->name);
+	return err_set(
+		err, -EEXIST, "%s %s was created by a concurrent request", kind, r->object->name);
 }
 
 /* ---- nodes ---- */
@@ -134,7 +134,7 @@ static int restore_put_groups(struct restoring *r, struct err *err)
 		}
 		rc = buf_printf(&text, "%s%s", text.len ? "," : "", groups->at[i]);
 		if (rc < 0)
-			return err_set(err, -EINVAL, "it would be in too many groups");
+			return err_set(err, -EINVAL, "the node would be in too many groups");
 	}
 	restore_put(r, "groups", unit_copy(r->unit, buf_cstr(&text), text.len), text.len,
 		PLAN_CLEAR_TEXT);

@@ -55,7 +55,7 @@ static int plan_seal_work(
 	if (!db_raw(db, from, &revision))
 		return WORK_NOTHING;
 	if (revision != request->revision)
-		return err_set(err, -EAGAIN, "%s was changed meanwhile", from);
+		return err_set(err, -EAGAIN, "%s was changed concurrently", from);
 	if (!plan_find_object(db, !job->group, job->object, &number))
 		return err_set(err, -ENOENT,
 			"%s: there is no %s %s (remove the key with collective etcdctl del)", from,

@@ -176,13 +176,13 @@ int unit_check(const struct unit *unit, struct err *err)
 
 	if (view->n_compares > PLAN_UNIT_COMPARES_MAX || view->n_ops > PLAN_UNIT_OPS_MAX)
 		return err_set(err, -E2BIG,
-			"%s would take %zu changes at once, more than %d: change fewer attributes "
-			"at a time",
+			"%s needs %zu changes in one transaction (at most %d): change fewer "
+			"attributes at a time",
 			view->object, MAX(view->n_ops, view->n_compares), PLAN_UNIT_OPS_MAX);
 	if (view->bytes > PLAN_UNIT_BYTES_MAX)
 		return err_set(err, -E2BIG,
-			"%s would take %zu bytes at once, more than %zu: change fewer attributes "
-			"at a time",
+			"%s needs %zu bytes in one transaction (at most %zu): change fewer "
+			"attributes at a time",
 			view->object, view->bytes, PLAN_UNIT_BYTES_MAX);
 	return 0;
 }

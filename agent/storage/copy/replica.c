@@ -182,7 +182,7 @@ static void replica_invalid_log(struct replica_invalid *invalid, const struct db
 		invalid->logged <= REPLICA_INVALID_BURST) {
 		invalid->logged++;
 		log_warning("database",
-			"%zu keys in all can't be used; %zu of them were not named here",
+			"%zu keys in total can't be used; %zu of them were not logged",
 			db_invalid(db), invalid->left_out + not_kept);
 		invalid->left_out = 0;
 	}
@@ -354,7 +354,7 @@ static void replica_judge_again(struct replica *r, const struct store_kv *kv)
 	if (!r->saved || r->comparing || r->contained || !last_change_is_in(&r->last, kv))
 		return;
 	r->contained = true;
-	log_info("store", "%s is removed, because the database has all its changes", r->saved);
+	log_info("store", "removing %s: the database contains all its changes", r->saved);
 	replica_disk_unsave(r->disk, r->saved);
 }
 
@@ -386,7 +386,7 @@ static void replica_load_failed(struct replica *r, int rc, const char *why)
 {
 	replica_stop_loading(r);
 	if (rc != -ENOENT)
-		log_warning("store", "the cache in %s is not used, all keys are read from etcd: %s",
+		log_warning("store", "ignoring the cache in %s and reading all keys from etcd: %s",
 			r->folder, why);
 	r->config.loaded(why, r->config.arg);
 }
@@ -397,7 +397,7 @@ static void replica_on_load_timeout(void *arg)
 	size_t keys = atomic_load(&r->load->keys);
 
 	if (keys == r->load_keys) {
-		replica_load_failed(r, -ETIMEDOUT, "reading it made no progress for a minute");
+		replica_load_failed(r, -ETIMEDOUT, "loading made no progress for a minute");
 		return;
 	}
 	r->load_keys = keys;
@@ -511,8 +511,8 @@ static void replica_check_history(struct replica *r, const struct store_kv *kv)
 		return;
 	r->contradicted = true;
 	why = xasprintf("etcd went back: %s was changed at revision %" PRId64
-			", and now the last change of it is that of revision %" PRId64
-			": it was restored from a backup",
+			", but its last change is now at revision %" PRId64
+			": etcd was restored from a backup",
 		text_printable(kv->key, kv->key_len, shown), mod, kv->mod_revision);
 	r->config.contradicted(why, r->config.arg);
 }
@@ -597,8 +597,7 @@ void replica_batch(struct replica *r, int64_t revision)
 		return;
 	if (r->batch_too_large) {
 		replica_drop_batch(r);
-		r->config.list_again(
-			"more keys have changed at once than can be followed", r->config.arg);
+		r->config.list_again("too many keys changed at once", r->config.arg);
 		return;
 	}
 	invalid = replica_apply(r);

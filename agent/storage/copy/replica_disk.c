@@ -143,7 +143,7 @@ static int replica_disk_look_for_room(void *data, struct err *err)
 	/* an unfinished file needs room, too */
 	store_close(TAKE(job->file->store));
 	if (store_room(job->file->folder) < job->room)
-		return err_set(err, -ENOSPC, "no room in %s", job->file->folder);
+		return err_set(err, -ENOSPC, "not enough space in %s", job->file->folder);
 	return 0;
 }
 
@@ -229,7 +229,7 @@ static void replica_disk_give_up(struct replica_disk *disk, const char *why)
 	char *text = disk->stored ? xasprintf("the cache on disk stays at revision %" PRId64
 					      " for now: %s",
 					    disk->stored, why)
-				  : xasprintf("the cache on disk is left as it is: %s", why);
+				  : xasprintf("the cache on disk was not updated: %s", why);
 
 	replica_disk_report(disk, text);
 	replica_disk_drop_waiting(disk);
@@ -285,7 +285,7 @@ static void replica_disk_on_room(int rc, const char *why UNUSED, void *arg)
 		disk->pause = usec_min(2 * disk->pause, RETRY_MAX);
 	loop_timer_after(disk->timer, disk->pause);
 	if (rc == 0)
-		disk->config.list_again("the cache on disk is rebuilt", disk->config.arg);
+		disk->config.list_again("rebuilding the cache on disk", disk->config.arg);
 }
 
 static void replica_disk_on_timer(void *arg)
@@ -401,7 +401,7 @@ void replica_disk_change(
 	if (disk->state != WRITING && disk->state != CURRENT)
 		return;
 	if (buf_add(&disk->waiting, frames, len) < 0) {
-		replica_disk_give_up(disk, "more has changed meanwhile than can be buffered");
+		replica_disk_give_up(disk, "too many pending changes to buffer");
 		return;
 	}
 	if (disk->state == CURRENT && !disk->marked)

@@ -258,7 +258,8 @@ static void call_take_reply(struct etcd_call *call, const struct etcd_reply *rep
 		return;
 	}
 	if (kind == &kinds[KIND_KEEPALIVE] && reply->ttl == 0) {
-		etcd_error_set(&call->error, ETCD_ERROR_LEASE_NOT_FOUND, "the lease is gone");
+		etcd_error_set(
+			&call->error, ETCD_ERROR_LEASE_NOT_FOUND, "the lease no longer exists");
 		call_finish(call, ETCD_NOT_FOUND, reply);
 		return;
 	}
@@ -364,14 +365,16 @@ static void call_expire(struct etcd_call *call)
 
 	if (call->request) {
 		call->maybe = true;
-		etcd_error_set(&call->error, ETCD_ERROR_TRANSPORT, "no answer in time");
+		etcd_error_set(
+			&call->error, ETCD_ERROR_TRANSPORT, "timed out waiting for an answer");
 		call->said_by = call->endpoint;
 		if (waited >= call->attempt / 2) {
 			etcd_session_broken(call->endpoint);
 			etcd_endpoint_failed(call->endpoint, &call->error);
 		}
 	} else if (call->error.kind == ETCD_ERROR_NONE) {
-		etcd_error_set(&call->error, ETCD_ERROR_TRANSPORT, "not ready in time");
+		etcd_error_set(&call->error, ETCD_ERROR_TRANSPORT,
+			"timed out waiting for the endpoint to become ready");
 		call->said_by = call->endpoint;
 	}
 	call_fail(call, !call->maybe);
@@ -473,7 +476,7 @@ static struct etcd_call *call_new(struct etcd *etcd, const struct call_kind *kin
 	list_add_tail(&etcd->calls, &call->link);
 	if (++etcd->n_calls > ETCD_CALLS_MAX) {
 		call->early = -EBUSY;
-		etcd_error_set(&call->error, ETCD_ERROR_BUSY, "more than %d calls under way",
+		etcd_error_set(&call->error, ETCD_ERROR_BUSY, "more than %d calls in progress",
 			ETCD_CALLS_MAX);
 	}
 	loop_defer_schedule(call->defer);

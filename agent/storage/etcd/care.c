@@ -149,7 +149,7 @@ static void care_report_room(const struct etcd_care_view *view, struct etcd_care
 			continue;
 		ret->no_room = true;
 		snprintf(ret->reason, sizeof(ret->reason),
-			"etcd's database at %s is not defragmented: that needs %" PRIu64
+			"cannot defragment etcd's database at %s: this needs %" PRIu64
 			" MiB of free space in paths.etcd_dir there",
 			m->listed->name, care_room_needed(m->status) / MIB + 1);
 		return;
@@ -200,12 +200,12 @@ static void care_for_leader(
 		ret->kind = ETCD_CARE_HAND_OVER;
 		ret->member = successor;
 		snprintf(ret->reason, sizeof(ret->reason),
-			"etcd at %s hands its leadership over, to be defragmented",
+			"transferring etcd's leadership away from %s before defragmenting",
 			view->members[leader].listed->name);
 	} else if (!alarm && ret->takes > view->ttl / 2) {
 		ret->kind = ETCD_CARE_NOTHING;
 		snprintf(ret->reason, sizeof(ret->reason),
-			"etcd's database is not defragmented: that could take %s, and leases end "
+			"not defragmenting etcd's database: it could take %s, and leases expire "
 			"after %s",
 			num_format_duration(ret->takes, takes),
 			num_format_duration(view->ttl, ttl));
@@ -221,7 +221,7 @@ static void care_defragment(
 	ret->member = member;
 	ret->takes = care_estimate(m->status);
 	snprintf(ret->reason, sizeof(ret->reason),
-		"etcd's database at %s is defragmented: %" PRIu64 " of %" PRIu64 " MiB are in use",
+		"defragmenting etcd's database at %s: %" PRIu64 " of %" PRIu64 " MiB are in use",
 		m->listed->name, m->status->used / MIB, m->status->size / MIB);
 	if (care_leads(m))
 		care_for_leader(view, member, alarm, ret);
@@ -254,14 +254,14 @@ void etcd_care_decide(const struct etcd_care_view *view, struct etcd_care_step *
 	if (alarm && member == NOWHERE) {
 		ret->kind = ETCD_CARE_DISARM;
 		snprintf(ret->reason, sizeof(ret->reason),
-			"etcd has space again: its alarm is ended");
+			"etcd has space again: clearing its alarm");
 		return;
 	}
 	if (member != NOWHERE && view->members[member].listed->learner) {
 		ret->kind = ETCD_CARE_REMOVE;
 		ret->member = member;
 		snprintf(ret->reason, sizeof(ret->reason),
-			"etcd's database at %s is full: the learner gets a new one",
+			"etcd's database at %s is full: recreating the learner",
 			view->members[member].listed->name);
 		return;
 	}
@@ -281,7 +281,7 @@ const char *etcd_care_remedy(const char *errors)
 	if (strstr(errors, "NOSPACE"))
 		return "etcd's database is full, and etcd refuses changes (alarm NOSPACE): the "
 		       "agents are freeing unused space; if the alarm stays, make room in "
-		       "paths.etcd_dir for the defragmentation, and remove keys that are "
-		       "not needed with `collective etcdctl del`, which works all the same";
+		       "paths.etcd_dir for the defragmentation, and remove keys that are not "
+		       "needed with `collective etcdctl del`, which still works";
 	return NULL;
 }

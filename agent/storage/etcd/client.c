@@ -129,7 +129,7 @@ void etcd_endpoint_worked(struct endpoint *endpoint, const struct etcd_header *h
 	if (again || fast)
 		etcd->current = MIN(etcd->current, endpoint->index);
 	if (again)
-		client_notify(endpoint, ETCD_NOTICE_GOOD, 0, 0, "works again");
+		client_notify(endpoint, ETCD_NOTICE_GOOD, 0, 0, "is working again");
 }
 
 static void client_reject_foreign(

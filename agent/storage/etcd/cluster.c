@@ -34,13 +34,13 @@ static const struct cluster_kind {
 	[ETCD_CLUSTER_REMOVE] = {"remove a member", "/cluster/member/remove", true, false},
 	[ETCD_CLUSTER_UPDATE] = {"change the address of a member", "/cluster/member/update", true,
 		false},
-	[ETCD_CLUSTER_LEADER] = {"hand etcd's leadership over", "/maintenance/transfer-leadership",
+	[ETCD_CLUSTER_LEADER] = {"transfer etcd's leadership", "/maintenance/transfer-leadership",
 		true, false},
 	[ETCD_CLUSTER_STATUS] = {"status", "/maintenance/status", false, true},
 	[ETCD_CLUSTER_DEFRAGMENT] = {"defragment", "/maintenance/defragment", true, true},
 	[ETCD_CLUSTER_COMPACT] = {"compact", "/kv/compaction", false, false},
 	[ETCD_CLUSTER_ALARMS] = {"alarms", "/maintenance/alarm", false, false},
-	[ETCD_CLUSTER_DISARM] = {"end alarms", "/maintenance/alarm", false, false},
+	[ETCD_CLUSTER_DISARM] = {"clear alarms", "/maintenance/alarm", false, false},
 };
 
 struct etcd_cluster_call {
@@ -287,7 +287,8 @@ static void cluster_on_deadline(void *arg)
 
 	call->maybe |= call->request && call->kind->change;
 	if (call->request || call->error.kind == ETCD_ERROR_NONE)
-		etcd_error_set(&call->error, ETCD_ERROR_TRANSPORT, "no answer in time");
+		etcd_error_set(
+			&call->error, ETCD_ERROR_TRANSPORT, "timed out waiting for an answer");
 	cluster_fail(call);
 }
 

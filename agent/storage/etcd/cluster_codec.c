@@ -78,8 +78,7 @@ static int decode_word(char *ret, size_t size, const json *value, const char *na
 		return err_set(err, -EPROTO, "'%s' is longer than %zu bytes", name, size - 1);
 	for (const char *p = text; *p; p++) {
 		if (*p <= ' ' || *p > '~' || *p == '"' || *p == '\\')
-			return err_set(
-				err, -EPROTO, "'%s' has characters that it can't have", name);
+			return err_set(err, -EPROTO, "'%s' contains invalid characters", name);
 	}
 	snprintf(ret, size, "%s", text);
 	return 0;
@@ -244,7 +243,7 @@ int etcd_decode_alarms(struct etcd_alarms *ret, const char *body, size_t len, st
 				"alarm", err) < 0)
 			return err_wrap(err, -EPROTO, "alarms[%zu]", alarms.n);
 		if (!is_alarm_name(alarm->name))
-			return err_set(err, -EPROTO, "alarms[%zu]: no name of an alarm", alarms.n);
+			return err_set(err, -EPROTO, "alarms[%zu]: invalid alarm name", alarms.n);
 		alarms.n++;
 	}
 	*ret = alarms;

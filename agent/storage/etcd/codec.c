@@ -47,7 +47,7 @@ static const struct {
 	{"lease already exists", ANY_CODE, ETCD_ERROR_LEASE_EXISTS, NULL},
 	{"authentication is not enabled", ANY_CODE, ETCD_ERROR_AUTH_OFF, NULL},
 	{"user name is empty", ANY_CODE, ETCD_ERROR_TOKEN,
-		"this etcd wants a user: set etcd.user and etcd.password_file"},
+		"this etcd requires authentication: set etcd.user and etcd.password_file"},
 	{"invalid auth token", ANY_CODE, ETCD_ERROR_TOKEN, NULL},
 	{"revision of auth store is old", ANY_CODE, ETCD_ERROR_AUTH_OLD, NULL},
 	/* 3.3, and the first releases of 3.4 and 3.5 */
@@ -67,7 +67,7 @@ static const struct {
 	{"raft proposal dropped", ANY_CODE, ETCD_ERROR_DROPPED, NULL},
 	{"corrupt cluster", ANY_CODE, ETCD_ERROR_CORRUPT,
 		"etcd's replicas differ, so etcd refuses changes: replace the one that differs "
-		"from the others, then end the alarm"},
+		"from the others, then clear the alarm"},
 	{"unhealthy cluster", ANY_CODE, ETCD_ERROR_UNHEALTHY,
 		"etcd changes its members only when all voters have been connected for 5 s"},
 	{"in sync with leader", ANY_CODE, ETCD_ERROR_NOT_IN_SYNC, NULL},
@@ -94,7 +94,7 @@ static const struct {
 };
 
 static const char no_gateway[] =
-	"is this an etcd's client URL, and its gateway on (--enable-grpc-gateway; with "
+	"is this an etcd client URL, and is its gateway enabled (--enable-grpc-gateway; with "
 	"--listen-client-http-urls it answers only there)?";
 
 enum { UNCERTAIN = 1, PASSING = 2, PERMANENT = 4, OF_ENDPOINT = 8, REFUSAL = 16 };
@@ -163,7 +163,7 @@ static void codec_error_set(
 
 	ret->kind = kind;
 	text_printable(message, strlen(message), shown);
-	snprintf(ret->text, sizeof(ret->text), "%s%s%s%s", *shown ? shown : "no text",
+	snprintf(ret->text, sizeof(ret->text), "%s%s%s%s", *shown ? shown : "no error message",
 		remedy ? " (" : "", remedy ? remedy : "", remedy ? ")" : "");
 }
 
@@ -230,18 +230,17 @@ void etcd_decode_error(struct etcd_error *ret, int status, const char *body, siz
 		return;
 	}
 	if (strstr(text, "HTTP request to an HTTPS server")) {
-		codec_error_set(ret, ETCD_ERROR_NO_GATEWAY, "etcd speaks TLS there",
+		codec_error_set(ret, ETCD_ERROR_NO_GATEWAY, "this endpoint requires TLS",
 			"write https:// in etcd.endpoints");
 		return;
 	}
 	if (status == 404 || status == 405 || status == 501) {
-		codec_error_set(
-			ret, ETCD_ERROR_NO_GATEWAY, "the path is not known there", no_gateway);
+		codec_error_set(ret, ETCD_ERROR_NO_GATEWAY, "path not found", no_gateway);
 		return;
 	}
 	ret->kind = status / 100 == 4 ? ETCD_ERROR_PROXY : ETCD_ERROR_TRANSPORT;
 	snprintf(ret->text, sizeof(ret->text),
-		"HTTP status %d with a body that is not etcd's: '%s'", status,
+		"HTTP status %d with a body that is not from etcd: '%s'", status,
 		text_printable(body, len, shown));
 }
 
@@ -322,7 +321,7 @@ static int decode_bytes(const json *object, const char *name, struct buf *arena,
 	*ret_len = arena->len - start;
 	/* the NUL that the buf keeps after its end becomes part of it */
 	if (!buf_reserve(arena, 1))
-		return err_set(err, -EPROTO, "'%s' does not fit", name);
+		return err_set(err, -EPROTO, "'%s' is too large", name);
 	arena->data[arena->len++] = '\0';
 	return 0;
 }
@@ -517,7 +516,7 @@ int etcd_decode_keepalive(struct etcd_reply *ret, const char *body, size_t len, 
 	if (rc < 0)
 		return -EPROTO;
 	if (rc == 0)
-		return err_set(err, -EPROTO, "the answer is empty or cut short");
+		return err_set(err, -EPROTO, "the answer is empty or truncated");
 	if (decoder_init(&d, message, message_len, err) < 0)
 		return -EPROTO;
 	if (json_get(d.root, "error"))
@@ -551,7 +550,7 @@ int etcd_decode_authenticate(struct etcd_reply *ret, const char *body, size_t le
 	/* the token is copied into a header line as it is */
 	for (const char *p = token; *p; p++)
 		if (*p <= ' ' || *p > '~')
-			return err_set(err, -EPROTO, "'token' has characters that no token has");
+			return err_set(err, -EPROTO, "'token' contains invalid characters");
 	if (!*token)
 		return err_set(err, -EPROTO, "'token' is empty");
 	d.reply.token = xstrdup(token);
@@ -636,16 +635,16 @@ int etcd_decode_watch(struct etcd_watch_message *ret, const char *line, size_t l
 	CLEANUP(buf_done) struct buf arena = BUF_INIT(0);
 
 	if (json_parse(line, len, &root, err) < 0)
-		return err_wrap(err, -EPROTO, "a message of the watch");
+		return err_wrap(err, -EPROTO, "watch message");
 	if (json_get(root, "error")) {
 		message.failed = true;
 		etcd_decode_error(&message.error, 200, line, len);
 	} else if (!json_is_object(json_get(root, "result"))) {
-		return err_set(err, -EPROTO, "a message of the watch: 'result' is missing");
+		return err_set(err, -EPROTO, "watch message: 'result' is missing");
 	} else {
 		arena_init(&arena, len);
 		if (decode_watch_result(&message, json_get(root, "result"), &arena, err) < 0)
-			return err_wrap(err, -EPROTO, "a message of the watch");
+			return err_wrap(err, -EPROTO, "watch message");
 	}
 	message.arena = buf_take(&arena);
 	*ret = message;

@@ -35,7 +35,7 @@ void etcd_frames_done(struct etcd_frames *frames)
 
 static int frames_too_long(const struct etcd_frames *frames, struct err *err)
 {
-	return err_set(err, -EMSGSIZE, "a message of more than %zu bytes", frames->max);
+	return err_set(err, -EMSGSIZE, "a message has more than %zu bytes", frames->max);
 }
 
 int etcd_frames_add(struct etcd_frames *frames, const char *data, size_t len, struct err *err)

@@ -223,7 +223,7 @@ static bool health_report_member(struct etcd_health *h, const struct listed *m, 
 	bool found = false;
 
 	health_add_dead(h, m->seen->listed.name, source ? source->url : "",
-		source ? source->result.error.text : "it was added and has not started yet");
+		source ? source->result.error.text : "added, but not started yet");
 	for (size_t i = 0; i < h->n_endpoints; i++) {
 		if (address_is_of(h->addresses[i], m))
 			found = reported[i] = true;
@@ -620,7 +620,7 @@ static bool health_list_builtin(struct etcd_health *h)
 	static const struct etcd_cluster_request request = {.kind = ETCD_CLUSTER_LIST};
 
 	if (has_request(&h->served, ETCD_ROUND_URGENT))
-		err_set(&h->list_error, 0, "there was no time to list etcd's members");
+		err_set(&h->list_error, 0, "timed out listing etcd's members");
 	else if (has_request(&h->served, ETCD_ROUND_LISTED))
 		h->list = etcd_cluster_ask(h->etcd, &request, health_on_listed, h);
 	return h->list != NULL;

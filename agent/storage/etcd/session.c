@@ -96,14 +96,15 @@ static bool session_take_version(
 
 	if (response->rc == -ECONNRESET && text_starts(endpoint->url, "http://")) {
 		etcd_error_set(error, ETCD_ERROR_TRANSPORT,
-			"%s (if it speaks TLS, write https:// in etcd.endpoints)", response->why);
+			"%s (if the endpoint uses TLS, write https:// in etcd.endpoints)",
+			response->why);
 		return false;
 	}
 	if (etcd_http_failed(response, error))
 		return false;
 	if (etcd_decode_version(endpoint->version, response->body, response->len, &err) < 0) {
-		etcd_error_set(
-			error, ETCD_ERROR_NO_GATEWAY, "is not an etcd: /version: %s", err.text);
+		etcd_error_set(error, ETCD_ERROR_NO_GATEWAY, "is not an etcd server: /version: %s",
+			err.text);
 		return false;
 	}
 	return session_choose_prefix(endpoint, error) == 0;
@@ -120,7 +121,7 @@ static bool session_take_login(
 		return endpoint->auth_off;
 	}
 	if (etcd_decode_authenticate(&reply, response->body, response->len, &err) < 0) {
-		etcd_error_set(error, ETCD_ERROR_TRANSPORT, "log-in: %s", err.text);
+		etcd_error_set(error, ETCD_ERROR_TRANSPORT, "login: %s", err.text);
 		return false;
 	}
 	/* The linearizable read that follows judges a low raft term. If the log-in failed for it, a

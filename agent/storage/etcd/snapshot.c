@@ -101,7 +101,7 @@ static int snapshot_check_size(struct etcd_snapshot *snapshot, uint64_t remainin
 	}
 	snapshot->received += len;
 	if (snapshot->received > snapshot->size + CHECKSUM_SIZE)
-		return err_set(err, -EPROTO, "more data arrives than etcd has announced");
+		return err_set(err, -EPROTO, "received more data than etcd announced");
 	return 0;
 }
 
@@ -173,7 +173,8 @@ static void snapshot_on_done(const struct http_response *response, void *arg)
 	if (etcd_http_failed(&whole, &error))
 		snapshot_end(snapshot, response->rc < 0 ? response->rc : -EIO, error.text);
 	else if (!snapshot->size || snapshot->received != snapshot->size + CHECKSUM_SIZE)
-		snapshot_end(snapshot, -EPROTO, "etcd ended it before everything had arrived");
+		snapshot_end(snapshot, -EPROTO,
+			"etcd closed the stream before the transfer was complete");
 	else
 		snapshot_end(snapshot, 0, "");
 }
@@ -201,7 +202,7 @@ static void snapshot_on_begin(void *arg)
 	int rc = -EINVAL;
 
 	if (!snapshot->at)
-		err_set(&err, rc, "this is not an allowed URL for etcd");
+		err_set(&err, rc, "not an allowed URL for etcd");
 	else
 		rc = etcd_http_send(&snapshot->request, snapshot->at, &what, &err);
 	if (rc < 0)

@@ -204,7 +204,7 @@ void etcd_sync_core_init(struct etcd_sync_core *core, usec_t now, usec_t silence
 		.wake_at = USEC_NEVER,
 	};
 	if (known > 0)
-		sync_core_watch(core, now, true, "started with what was known");
+		sync_core_watch(core, now, true, "starting from the cached revision");
 	else
 		sync_core_list(core, now, "started");
 }
@@ -357,7 +357,7 @@ static void sync_core_on_checked(
 		return;
 	if (core->probe && input->other) {
 		sync_core_act(core, ETCD_SYNC_TELL_OTHER, core->applied, 0);
-		sync_core_list_again(core, now, "etcd's history is not the one that was known");
+		sync_core_list_again(core, now, "etcd's history does not match the cache");
 		return;
 	}
 	core->probe = false;
@@ -410,7 +410,7 @@ static void sync_core_on_check_failed(
 	if (sync_core_catching_up(core) && ++core->failed > 1)
 		core->wake_at = now + ETCD_SYNC_PULSE;
 	if (core->told_live)
-		sync_core_move(core, now, ETCD_SYNC_LIVE, "not certain: %s", input->reason);
+		sync_core_move(core, now, ETCD_SYNC_LIVE, "unconfirmed: %s", input->reason);
 	sync_core_tell_lost(core);
 }
 
@@ -429,7 +429,7 @@ static void sync_core_on_tick(struct etcd_sync_core *core, usec_t now)
 	} else if (core->state == ETCD_SYNC_WAITING && !core->list_next) {
 		sync_core_watch(core, now, true, reason);
 	} else if (core->state == ETCD_SYNC_WAITING && core->listing) {
-		sync_core_move(core, now, ETCD_SYNC_LISTING, "goes on");
+		sync_core_move(core, now, ETCD_SYNC_LISTING, "resuming");
 		sync_core_act(core, ETCD_SYNC_DO_LIST, core->listing, core->page);
 	} else if (core->state == ETCD_SYNC_WAITING) {
 		sync_core_list(core, now, reason);

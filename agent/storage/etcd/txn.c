@@ -378,7 +378,7 @@ int etcd_txn_encode(const struct etcd_txn *txn, struct buf *b, struct err *err)
 	int rc;
 
 	if (txn->rc == -EINVAL)
-		return err_set(err, txn->rc, "a transaction names an empty key");
+		return err_set(err, txn->rc, "a transaction contains an empty key");
 	if (txn->rc == -E2BIG)
 		return err_set(err, txn->rc,
 			"a transaction has more than %zu compares or operations", txn->entries_max);

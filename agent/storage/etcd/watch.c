@@ -183,10 +183,10 @@ static void watch_on_timer(void *arg)
 	char text[128];
 
 	if (!watch->created && watch->request) {
-		watch_end_transport(watch, ETCD_WATCH_FAILED, "not created in time");
+		watch_end_transport(watch, ETCD_WATCH_FAILED, "creation timed out");
 	} else {
 		snprintf(text, sizeof(text),
-			"silent, though there was a change at revision %" PRId64 " or later",
+			"no events received despite a change at revision %" PRId64 " or later",
 			watch->first.revision);
 		watch_end_transport(watch, ETCD_WATCH_SILENT, text);
 	}
@@ -255,9 +255,9 @@ static void watch_on_endpoint_failed(void *arg)
 		return;
 	if (listed)
 		etcd_error_set(&error, ETCD_ERROR_TRANSPORT,
-			"given up, the endpoint has failed: %s", watch->endpoint->error.text);
+			"abandoned because the endpoint failed: %s", watch->endpoint->error.text);
 	else
-		etcd_error_set(&error, ETCD_ERROR_TRANSPORT, "goes on at another endpoint");
+		etcd_error_set(&error, ETCD_ERROR_TRANSPORT, "switching to another endpoint");
 	watch_end_with_error(watch, &error);
 }
 

@@ -108,7 +108,7 @@ static int certmaker_finish(struct certmaker *maker, int rc, struct err *err)
 	struct identity *id = maker->identity;
 
 	if (rc < 0) {
-		err_wrap(err, rc, "cannot make a certificate");
+		err_wrap(err, rc, "cannot create a certificate");
 	} else {
 		if (maker->key) {
 			privkey_free(id->key);

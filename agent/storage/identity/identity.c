@@ -29,7 +29,7 @@ static int read_if_there(
 	if (rc == 0)
 		rc = textfile_read(path, b, err);
 	if (rc == 0 && b->len && strlen(b->data) != b->len)
-		rc = err_set(err, -EINVAL, "%s holds a NUL byte", path);
+		rc = err_set(err, -EINVAL, "%s contains a NUL byte", path);
 	return rc < 0 ? rc : 1;
 }
 
@@ -156,15 +156,15 @@ int identity_may_replace(const struct identity *id, struct err *err)
 		return 0;
 	if (text_eq(strrchr(id->confluents, '/'), "/" INSTALL_STANDALONE))
 		return err_set(err, -EBUSY,
-			"confluent runs on its own here since 'collective hardware disable': "
-			"'collective hardware enable' makes this server a member again; if "
-			"confluent "
-			"is not needed any more, remove %s and restart collectived",
+			"confluent has been running standalone on this server since 'collective "
+			"hardware disable': 'collective hardware enable' makes this server a "
+			"member again; if confluent is no longer needed, remove %s and restart "
+			"collectived",
 			id->confluents);
 	return err_set(err, -EBUSY,
 		"%s belongs to confluent, whose files are left as they are until you decide: "
 		"'collective hardware enable' archives them and takes over the nodes; if confluent "
-		"is not needed any more, move their folder away and restart collectived",
+		"is no longer needed, move their folder away and restart collectived",
 		id->confluents);
 }
 
@@ -202,7 +202,7 @@ int identity_load(struct identity **ret, const char *config_dir, const char *con
 	if (rc == 0 && id->bundle && !id->key)
 		rc = err_set(err, -ENOENT,
 			"%s/%s says that this server is a member, but its key %s/%s is missing: "
-			"put it back, or move the bundle away and join again",
+			"restore the key, or move the bundle away and join again",
 			config_dir, INSTALL_BUNDLE, config_dir, INSTALL_KEY);
 	if (rc < 0)
 		return rc;

@@ -98,7 +98,7 @@ static int keep_old(const char *config_dir, const char *backup, struct err *err)
 		if (rc < 0)
 			return rc;
 		if (link(from, to) < 0)
-			return err_errno(err, -errno, "cannot keep %s as %s", from, to);
+			return err_errno(err, -errno, "cannot archive %s as %s", from, to);
 		kept = true;
 	}
 	return kept ? file_sync_folder(backup, err) : 0;
@@ -117,7 +117,7 @@ static int install_put_in_place(const char *config_dir, const char *decided, str
 		if (!staged)
 			rc = file_remove(target, err);
 		else if (rename(staged, target) < 0)
-			rc = err_errno(err, -errno, "cannot put %s in place", target);
+			rc = err_errno(err, -errno, "cannot install %s", target);
 		if (rc < 0)
 			return rc;
 	}

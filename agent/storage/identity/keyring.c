@@ -101,7 +101,7 @@ static bool keyring_take(struct keyring *kr, const struct keyitem *item)
 	if (rc == 0)
 		rc = seal_key_id(key, has, &err);
 	if (rc == 0 && !text_eq(has, item->key))
-		rc = err_set(&err, -EBADMSG, "it holds another key than the one that it names");
+		rc = err_set(&err, -EBADMSG, "the key does not match its id");
 	if (rc == 0) {
 		/* a full bundle loses its oldest key that is not the current one */
 		if (id->bundle->held_count == BUNDLE_HELD_MAX)
@@ -114,7 +114,7 @@ static bool keyring_take(struct keyring *kr, const struct keyitem *item)
 		log_error("rekey", "%s can't be used: %s", item->path, err.text);
 	if (rc < 0)
 		return false;
-	log_info("rekey", "this member has the collective key %s now", item->key);
+	log_info("rekey", "this member now has the collective key %s", item->key);
 	return true;
 }
 
@@ -148,7 +148,7 @@ static void keyring_set_current(struct keyring *kr, const char *id)
 	if (bundle_set_current_key(bundle, key, &err) < 0)
 		log_error("rekey", "%s", err.text);
 	else
-		log_info("rekey", "the collective key is %s now", id);
+		log_info("rekey", "the collective key is now %s", id);
 	mem_wipe(key, sizeof(key));
 	kr->keys++;
 }
@@ -242,7 +242,7 @@ int keyring_key(struct keyring *kr, const char *path, const struct etcd_kv *kv, 
 	if (deleted)
 		return 0;
 	if (!items)
-		return err_set(err, -EINVAL, "this version does not know such a key");
+		return err_set(err, -EINVAL, "the key is unknown to this version");
 	rc = keyitems_put(
 		items, kr->identity->bundle, path, kv->value, kv->value_len, kv->mod_revision, err);
 	/* it can be read when this member has received the key */

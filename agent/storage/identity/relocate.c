@@ -123,8 +123,8 @@ static int MUST_CHECK exchange_refuse_links(
 			continue;
 		rc = file_rename(path, kept, err);
 		err_set(warning, 0,
-			"%s is a link or a file, where release 0.2.0 made a folder: it was "
-			"not used, and is now %s",
+			"%s is a link or a file, where release 0.2.0 created a folder: it was "
+			"ignored and renamed to %s",
 			path, kept);
 	}
 	return rc;
@@ -374,7 +374,7 @@ static int relocate_open_target(const struct move *m, int folder, const char *na
 							 : file_join(m->source, name);
 	rc = owner_check(path, " root ", &resolved, st, m->err);
 	if (rc < 0)
-		return err_wrap(m->err, rc, "replace the link %s/%s by a copy of its target",
+		return err_wrap(m->err, rc, "replace the link %s/%s with a copy of its target",
 			m->source, name);
 	fd = open(resolved, OPEN_FLAGS);
 	if (fd < 0)

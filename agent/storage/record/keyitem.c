@@ -68,7 +68,7 @@ static int keyitem_parse(const struct keyitems *items, struct keyitem *item,
 	if (rc < 0)
 		return rc;
 	if (items->kind == KEYITEM_WRAPPED && strncmp(id, record.key, SEAL_KEY_ID_LEN) != 0)
-		return err_set(err, -EBADMSG, "it is another key's");
+		return err_set(err, -EBADMSG, "the record belongs to another key");
 	memcpy(item->key, record.key, sizeof(item->key));
 	memcpy(item->receiver, record.receiver, sizeof(item->receiver));
 	return 0;
@@ -80,7 +80,8 @@ int keyitems_put(struct keyitems *items, const struct bundle *bundle, const char
 	struct keyitem *item = keyitems_at(items, path);
 
 	if (!item && items->n == items->max)
-		return err_set(err, -ENOSPC, "there are more than %zu of its kind", items->max);
+		return err_set(
+			err, -ENOSPC, "there are more than %zu records of this kind", items->max);
 	if (!item) {
 		item = xcalloc(1, sizeof(*item));
 		item->path = xstrdup(path);

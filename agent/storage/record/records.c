@@ -138,7 +138,7 @@ int member_record_decode(struct member_record *ret, const char *name, const char
 	if (rc == 0)
 		rc = json_str_or(object, "under", NULL, &under, err);
 	if (rc == 0 && !text_eq(r.name, name))
-		rc = err_set(err, -EBADMSG, "the record is another member's");
+		rc = err_set(err, -EBADMSG, "the record belongs to another member");
 	if (rc < 0)
 		return rc;
 	path = xasprintf(KEY_MEMBERS "%s", name);
@@ -219,7 +219,7 @@ int collective_record_decode(
 	if (rc == 0 && format != COLLECTIVE_FORMAT)
 		rc = err_set(err, -EPROTONOSUPPORT,
 			"the collective in etcd has format %" PRId64
-			", this agent knows %d: upgrade this member",
+			", but this agent supports format %d: upgrade this member",
 			format, COLLECTIVE_FORMAT);
 	if (rc == 0)
 		rc = fields_read(object, collective_fields, &r, err);

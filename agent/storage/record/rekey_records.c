@@ -75,7 +75,7 @@ static int rekey_records_encode(const struct field *rows, const void *record, co
 	int rc;
 
 	if (!signing_find(bundle, under, &which))
-		return err_set(err, -ENOKEY, "the collective key %s is not there", under);
+		return err_set(err, -ENOKEY, "the collective key %s is missing", under);
 	rc = signing_make(bundle, which, path, fields, rekey_records_fields(rows, record, fields),
 		id, mac, err);
 	if (rc < 0)
@@ -125,7 +125,8 @@ static int rekey_records_check_under(const char *under, const char *wanted, stru
 {
 	if (text_eq(under, wanted))
 		return 0;
-	return err_set(err, -EBADMSG, "it is under the collective key %s, not %s", under, wanted);
+	return err_set(err, -EBADMSG, "the record is protected by the collective key %s, not %s",
+		under, wanted);
 }
 
 static const char *rekey_records_signer(const struct rekey_change *record)

@@ -72,7 +72,7 @@ int signing_check(const struct bundle *bundle, const char *path, const struct re
 	}
 	if (rc == -ENOKEY)
 		return err_set(err, rc,
-			"its authentication code is under the collective key %.*s, which this "
+			"its authentication code was made with the collective key %.*s, which this "
 			"member does not have",
 			SEAL_KEY_ID_LEN, under);
 	return rc;

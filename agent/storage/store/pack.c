@@ -152,11 +152,11 @@ int store_unpack_mark(struct store_mark *mark, struct store_sum *sum, const void
 	const char *numbers = at + 8 + STORE_ID_MAX;
 
 	if (len < 8 || pack_get_number(at, 8) != MARK_VERSION)
-		return err_set(err, -EBADMSG, "its mark has an unknown format");
+		return err_set(err, -EBADMSG, "the file's header has an unknown format");
 	if (len != STORE_MARK_BYTES || at[8 + STORE_ID_MAX - 1] != '\0' ||
 		pack_get_number(at + STORE_MARK_BYTES - 8, 8) !=
 			hash_bytes(&key_mark, at, STORE_MARK_BYTES - 8))
-		return err_set(err, -EBADMSG, "its mark is damaged");
+		return err_set(err, -EBADMSG, "the file's header is damaged");
 	*mark = (struct store_mark){
 		.cluster_id = pack_get_number(numbers, 8),
 		.raft_term = pack_get_number(numbers + 8, 8),

@@ -40,7 +40,7 @@ struct load {
 
 static int store_load_damaged(struct err *err, const char *what)
 {
-	return err_set(err, -EBADMSG, "it is damaged: %s", what);
+	return err_set(err, -EBADMSG, "the file is damaged: %s", what);
 }
 
 static int store_load_lmdb(int rc, struct err *err)
@@ -61,8 +61,8 @@ static int store_load_mark(struct load *load, const char *collective_id, struct 
 		rc = store_unpack_mark(mark, sum, value.mv_data, value.mv_size, err);
 	if (rc == 0 && collective_id &&
 		strncmp(mark->collective_id, collective_id, STORE_ID_MAX) != 0)
-		rc = err_set(
-			err, -EBADMSG, "it is of another collective (%s)", mark->collective_id);
+		rc = err_set(err, -EBADMSG, "the file belongs to another collective (%s)",
+			mark->collective_id);
 	return rc;
 }
 
@@ -75,13 +75,13 @@ static int store_load_record(struct load *load, const MDB_val *value, struct err
 	int rc;
 
 	if (value->mv_size < STORE_HASH_SIZE || value->mv_size > load->left)
-		return store_load_damaged(err, "a record has an impossible length");
+		return store_load_damaged(err, "a record has an invalid length");
 	load->left -= value->mv_size;
 	memcpy(&hash, value->mv_data, sizeof(hash));
 	if (hash != store_sum_add(&load->sum, bytes, len) || store_unpack_kv(&kv, bytes, len) < 0)
-		return store_load_damaged(err, "a record is not what was written");
+		return store_load_damaged(err, "a record does not match its checksum");
 	rc = load->fn(&kv, load->arg);
-	return rc < 0 ? err_set(err, rc, "reading it was stopped") : 0;
+	return rc < 0 ? err_set(err, rc, "loading was interrupted") : 0;
 }
 
 static bool store_load_is_mark(const MDB_val *key)
@@ -124,7 +124,7 @@ static int store_load_check_size(MDB_env *env, size_t size, struct err *err)
 	if (rc)
 		return store_load_lmdb(rc, err);
 	if (info.me_last_pgno >= size / stat.ms_psize)
-		return store_load_damaged(err, "it is shorter than it was");
+		return store_load_damaged(err, "truncated");
 	return 0;
 }
 
@@ -153,7 +153,7 @@ static int store_load_file(struct load *load, const char *path, const struct sta
 	int rc;
 
 	if (!S_ISREG(st->st_mode))
-		return err_set(err, -EBADMSG, "it is not a regular file");
+		return err_set(err, -EBADMSG, "not a regular file");
 	load->left = (size_t)st->st_size;
 	rc = store_load_open(load, path, (size_t)st->st_size, err);
 	if (rc == 0)
@@ -161,7 +161,7 @@ static int store_load_file(struct load *load, const char *path, const struct sta
 	if (rc == 0)
 		rc = store_load_records(load, err);
 	if (rc == 0 && !store_sum_equal(&load->sum, &sum))
-		rc = store_load_damaged(err, "its keys are not those that were written");
+		rc = store_load_damaged(err, "the keys do not match their checksum");
 	if (load->txn)
 		mdb_txn_abort(load->txn);
 	if (load->env)
@@ -173,8 +173,8 @@ static int store_load_file(struct load *load, const char *path, const struct sta
 static int store_load_no_file(const char *loading, struct err *err)
 {
 	if (unlink(loading) == 0)
-		return err_set(
-			err, -EBADMSG, "it was removed, because the agent ended while reading it");
+		return err_set(err, -EBADMSG,
+			"the file was removed because the agent exited while reading it");
 	if (errno == ENOENT)
 		return err_set(err, -ENOENT, "there is no cache on disk yet");
 	return err_errno(err, -errno, "cannot remove %s", loading);
@@ -226,7 +226,7 @@ static int store_load_trial(const char *path, const struct stat *st, struct err 
 	pid_t pid = fork();
 
 	if (pid < 0)
-		return err_errno(err, -errno, "it can't be checked");
+		return err_errno(err, -errno, "cannot check the file");
 	if (pid == 0) {
 		const struct rlimit cpu = {TRIAL_CPU_SECONDS, TRIAL_CPU_SECONDS};
 
@@ -240,9 +240,9 @@ static int store_load_trial(const char *path, const struct stat *st, struct err 
 	}
 	while (waitpid(pid, &status, 0) < 0) {
 		if (errno != EINTR)
-			return err_errno(err, -errno, "it can't be checked");
+			return err_errno(err, -errno, "cannot check the file");
 	}
-	return status ? store_load_damaged(err, "its pages can't be followed") : 0;
+	return status ? store_load_damaged(err, "invalid page structure") : 0;
 }
 
 int store_load_saved(int fd, store_kv_fn *fn, void *arg, struct store_mark *ret, struct err *err)
@@ -253,7 +253,7 @@ int store_load_saved(int fd, store_kv_fn *fn, void *arg, struct store_mark *ret,
 	int rc;
 
 	if (fstat(fd, &st) < 0)
-		return err_errno(err, -errno, "it can't be read");
+		return err_errno(err, -errno, "cannot read the file");
 	rc = store_load_trial(path, &st, err);
 	return rc < 0 ? rc : store_load_file(&load, path, &st, NULL, ret, err);
 }

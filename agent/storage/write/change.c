@@ -81,7 +81,7 @@ static void change_on_result(const struct etcd_result *result, void *arg)
 	if (loop_now(change->loop) + change->pause > change->deadline) {
 		change_finish(change, change->uncertain ? -EINPROGRESS : -ETIMEDOUT,
 			result->outcome == ETCD_COMPARE_FAILED
-				? "the registry kept changing meanwhile"
+				? "too many concurrent changes to the registry"
 				: result->text,
 			0);
 		return;

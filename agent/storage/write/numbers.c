@@ -81,15 +81,15 @@ static int numbers_verdict(const struct etcd_reply *reply, struct err *err, void
 	kv = reply->ops[1].n_kvs ? reply->ops[1].kvs : NULL;
 	if (!record || record->mod_revision != n->record_rev)
 		return err_set(err, -EAGAIN,
-			"this member's record in the registry has changed meanwhile: try again");
+			"this member's record in the registry was changed concurrently: try again");
 	n->mod = kv ? kv->mod_revision : 0;
 	if (!kv || strlen(kv->value) != kv->value_len || !numbers_parse(kv->value, &n->first))
 		n->first = n->start;
 	n->first = MAX(n->first, n->above + 1);
 	if (n->first > NUMBERS_MAX - n->count)
 		return err_set(err, -ERANGE,
-			"%s says %" PRId64 ": no more numbers for nodes are left; put a smaller "
-			"one there that no id.index has",
+			"%s is %" PRId64 ": no node numbers are left; set it to a smaller number "
+					 "that no id.index uses",
 			n->key, n->first);
 	/* another member has reserved numbers, so somebody makes progress in each round */
 	return CHANGE_AT_ONCE;

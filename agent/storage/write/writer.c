@@ -102,7 +102,7 @@ struct writer {
 #define CATCH_UP     (10 * USEC_PER_SEC)
 /* A bulk plan that comes this long after the last one is no part of a loop. */
 #define BULK_PAUSE (10 * USEC_PER_SEC)
-#define TOO_MANY   "too many changes are waiting already: try again later"
+#define TOO_MANY   "too many changes are pending: try again later"
 
 /* ---- units as compares and operations ---- */
 
@@ -290,7 +290,7 @@ static int writer_batch_add(struct writer_batch *batch, struct value_encoder *en
 		    unit->n_compares + (batch->first != NULL) + WRITER_SLOT_COMPARES + sealed,
 		    unit->n_ops + WRITER_SLOT_OPS + history, bytes + history * ENTRY_BYTES)) {
 		writer_unit_free_values(values, unit->n_ops);
-		return err_set(err, -E2BIG, "%s: this changes more at once than etcd accepts",
+		return err_set(err, -E2BIG, "%s: the change is too large for one etcd transaction",
 			unit->object);
 	}
 	/* etcd refuses sealed values once the collective key has changed */
@@ -643,8 +643,8 @@ static const char *writer_job_trouble(const struct writer_job *job)
 			return writer_slot_trouble(w->batches[i].slot);
 	}
 	return job->trouble ? job->trouble
-			    : "others keep changing the same keys, or this member's cache is not "
-			      "catching up";
+			    : "other writers keep changing the same keys, or this member's cache "
+			      "is not catching up";
 }
 
 static void writer_job_on_deadline(void *arg)
@@ -668,7 +668,7 @@ static void writer_job_on_deadline(void *arg)
 	case WRITER_WRITING:
 		if (config->may_write(&record_rev, &why, config->arg) >= 0)
 			err_set(&why, 0, "%s", writer_job_trouble(job));
-		err_set(&err, 0, "given up after %d s: %s", (int)(config->timeout / USEC_PER_SEC),
+		err_set(&err, 0, "gave up after %d s: %s", (int)(config->timeout / USEC_PER_SEC),
 			why.text);
 		writer_job_stop(job, err.text);
 		return;
@@ -852,7 +852,7 @@ static void writer_job_on_numbers(int rc, const char *why, int64_t first, void *
 	job->numbers = NULL;
 	writer_job_end_reserving(job);
 	if (rc < 0) {
-		err_set(&text, rc, "numbers for the new nodes: %s", why);
+		err_set(&text, rc, "cannot reserve numbers for the new nodes: %s", why);
 		writer_job_stop(job, text.text);
 	} else {
 		plan_give_numbers(job->plan, first);
@@ -1110,7 +1110,7 @@ struct writer *writer_new(const struct writer_config *config)
 
 void writer_free(struct writer *w)
 {
-	static const char why[] = "this member was stopped meanwhile";
+	static const char why[] = "this member was stopped during the change";
 	struct writer_job *job;
 
 	if (!w)

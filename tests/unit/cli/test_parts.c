@@ -342,10 +342,10 @@ static const struct {
 	{"a=1\nb\n", NULL, ": line 2: 'b' is not of the form ATTRIBUTE=VALUE"},
 	{"a = 1\n", NULL,
 		": line 1: 'a' is not of the form ATTRIBUTE=VALUE (write ATTRIBUTE=VALUE, without "
-		"blanks around '=')"},
+		"spaces around '=')"},
 	{"a= 1\n", NULL,
 		": line 1: '1' is not of the form ATTRIBUTE=VALUE (write ATTRIBUTE=VALUE, without "
-		"blanks around '=')"},
+		"spaces around '=')"},
 	{"a=1\nb='x\n\n", NULL, ": line 2: unbalanced quotation mark"},
 	{"", NULL, ": the file sets no attributes"},
 	{"# nothing\n", NULL, ": the file sets no attributes"},

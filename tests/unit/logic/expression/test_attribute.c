@@ -146,13 +146,13 @@ static const struct {
 		"expiration,loginfailures,complexity,reuse)"},
 	{"info.note", "two\nlines\tand \xc3\xa4 \xe2\x82\xac \xf0\x9f\x98\x80", NULL},
 	{"info.note", "bell\a",
-		"Attribute info.note: the value holds a control character (U+0007 at byte 5; only "
-		"tab and newline are accepted)"},
+		"Attribute info.note: the value contains a control character (U+0007 at byte 5; "
+		"only tab and newline are accepted)"},
 	{"info.note",
 		"\xc2\x9b"
 		"2J",
-		"Attribute info.note: the value holds a control character (U+009B at byte 1; only "
-		"tab and newline are accepted)"},
+		"Attribute info.note: the value contains a control character (U+009B at byte 1; "
+		"only tab and newline are accepted)"},
 	{"info.note", "a\xff", "Attribute info.note: the value is not UTF-8 text (at byte 2)"},
 	{"info.note", "\xc0\x80", "Attribute info.note: the value is not UTF-8 text (at byte 1)"},
 	{"info.note", "\xed\xa0\x80",
@@ -161,8 +161,8 @@ static const struct {
 		"Attribute info.note: the value is not UTF-8 text (at byte 1)"},
 	{"info.note", "\xe2\x82", "Attribute info.note: the value is not UTF-8 text (at byte 1)"},
 	{"secret.ipmikg", "hush\x01",
-		"Attribute secret.ipmikg: the value holds a control character (U+0001 at byte 5; "
-		"only tab and newline are accepted)"},
+		"Attribute secret.ipmikg: the value contains a control character (U+0001 at byte "
+		"5; only tab and newline are accepted)"},
 };
 
 START_TEST(values_are_checked_with_upstreams_words)

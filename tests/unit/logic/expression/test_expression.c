@@ -331,7 +331,7 @@ START_TEST(references_that_fan_out_share_one_budget)
 		w.value[i] = values[i];
 	}
 	ck_assert_int_eq(evaluate(&w, "{custom.c0}", &out, &err), -EINVAL);
-	ck_assert_str_eq(err.text, "the expression takes too much work to evaluate");
+	ck_assert_str_eq(err.text, "the expression is too expensive to evaluate");
 	ck_assert_uint_eq(w.budget, 0);
 	buf_done(&out);
 }

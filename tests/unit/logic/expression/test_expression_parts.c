@@ -417,7 +417,7 @@ START_TEST(a_spent_budget_breaks_whatever_shares_it)
 	ck_assert_int_gt(done, 2);
 	ck_assert_int_lt(done, 100);
 	ck_assert_uint_eq(budget, 0);
-	ck_assert_str_eq(err.text, "the expression takes too much work to evaluate");
+	ck_assert_str_eq(err.text, "the expression is too expensive to evaluate");
 	ck_assert_int_eq(evaluate("x", 1, &budget, &out, &err), -EINVAL);
 	ck_assert_uint_eq(out.len, (size_t)done);
 	buf_done(&out);
@@ -446,9 +446,9 @@ START_TEST(a_message_names_the_field)
 		const char *text, *message;
 	} messages[] = {
 		{"a{n1+1}b{n7}", "{n7}: there are 2 numbers in r3u04"},
-		{"{n1/0}", "{n1/0}: a division by zero"},
+		{"{n1/0}", "{n1/0}: division by zero"},
 		{"{node+1}", "{node+1}: 'r3u04' is not a number"},
-		{"{node:x}", "{node:x}: format type 'x' is for numbers, and this is a string"},
+		{"{node:x}", "{node:x}: format type 'x' cannot be used with a string"},
 		{"{bogus:{node}}", "bogus is not a valid attribute name"},
 	};
 	struct buf out = BUF_INIT(64);

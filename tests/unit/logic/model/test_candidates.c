@@ -198,8 +198,8 @@ static const struct {
 	const char *piece;
 	const char *why; /* NULL: all members are candidates */
 } costly[] = {
-	{"m[1:512]", "stands for too many names (more than 4096"},
-	{"gone[1:200]", "stands for too many names (more than 4096"},
+	{"m[1:512]", "expands to too many names (more than 4096"},
+	{"gone[1:200]", "expands to too many names (more than 4096"},
 	{"location.rack=~1*1*y", "takes too long"},
 	{"everything", NULL},
 	{"~^m", "takes too long"},

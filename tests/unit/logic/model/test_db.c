@@ -91,7 +91,7 @@ START_TEST(the_list_of_groups_is_kept_as_typed)
 	ck_assert_int_eq(test_put_err(db, "nodes/n1/groups", "a,b#,a", &err), -EINVAL);
 	ck_assert_str_eq(err.text,
 		"nodes/n1/groups: \"b#\" is not a valid group name (letters, digits, '-', '_' and "
-		"'.', a letter or digit first, at most 255 characters), and is ignored");
+		"'.', a letter or digit first, at most 255 characters); the group is ignored");
 	ck_assert_str_eq(test_groups_of(db, "n1"), "a,everything");
 	ck_assert_uint_eq(db_invalid(db), 1);
 	ck_assert_uint_eq(db_keys(db), 2);
@@ -160,9 +160,8 @@ START_TEST(the_group_everything_always_exists)
 	test_put(db, "groups/everything/noderange", "");
 	test_put(db, "nodes/n1/groups", "");
 	ck_assert_int_eq(test_put_err(db, "groups/everything/noderange", "n1", &err), -EINVAL);
-	ck_assert_str_eq(err.text,
-		"groups/everything/noderange: every node belongs to the group everything, its "
-		"noderange does not count");
+	ck_assert_str_eq(err.text, "groups/everything/noderange: every node belongs to the group "
+				   "everything, so its noderange is ignored");
 	ck_assert_str_eq(db_group_noderange(db, group), "");
 	test_put(db, "groups/everything/noderange", DB_LEAVING_DELETED);
 	ck_assert_ptr_null(db_group_leaving(db, group));
@@ -176,42 +175,44 @@ END_TEST
 static const struct {
 	const char *key, *value, *error;
 } invalid_keys[] = {
-	{"nodes/", "", "nodes/: it is not nodes/NAME/ATTRIBUTE with names of 1 to 255 characters"},
-	{"nodes/n1", "x",
-		"nodes/n1: it is not nodes/NAME/ATTRIBUTE with names of 1 to 255 characters"},
-	{"groups//info.note", "x",
-		"groups//info.note: it is not groups/NAME/ATTRIBUTE with names of 1 to 255 "
+	{"nodes/", "",
+		"nodes/: invalid key: expected nodes/NAME/ATTRIBUTE with names of 1 to 255 "
 		"characters"},
+	{"nodes/n1", "x",
+		"nodes/n1: invalid key: expected nodes/NAME/ATTRIBUTE with names of 1 to 255 "
+		"characters"},
+	{"groups//info.note", "x",
+		"groups//info.note: invalid key: expected groups/NAME/ATTRIBUTE with names of 1 to "
+		"255 characters"},
 	{"nodes/n1/", "x",
-		"nodes/n1/: it is not nodes/NAME/ATTRIBUTE with names of 1 to 255 characters"},
+		"nodes/n1/: invalid key: expected nodes/NAME/ATTRIBUTE with names of 1 to 255 "
+		"characters"},
 	{"nodes/n#/info.note", "x",
 		"nodes/n#/info.note: \"n#\" is not a valid node name (letters, digits, '-', '_' "
 		"and '.', a letter or digit first, at most 255 characters)"},
 	{"nodes/n1/a/b", "x",
-		"nodes/n1/a/b: there is no attribute a/b (nodeattributes(5) lists them; any name "
-		"that begins with custom. may be used)"},
+		"nodes/n1/a/b: unknown attribute a/b (nodeattributes(5) lists them; any name that "
+		"begins with custom. may be used)"},
 	{"nodes/n1/nosuch\x1b", "x",
-		"nodes/n1/nosuch?: there is no attribute nosuch? (nodeattributes(5) lists them; "
-		"any name that begins with custom. may be used)"},
+		"nodes/n1/nosuch?: unknown attribute nosuch? (nodeattributes(5) lists them; any "
+		"name that begins with custom. may be used)"},
 	{"nodes/n1/noderange", "x", "nodes/n1/noderange: a node has no attribute noderange"},
 	{"nodes/n1/nodes", "x", "nodes/n1/nodes: a node has no attribute nodes"},
 	{"groups/g/groups", "x", "groups/g/groups: a group has no attribute groups"},
 	{"groups/g/id.index", "1", "groups/g/id.index: a group has no attribute id.index"},
 	{"groups/g/nodes", "n1",
-		"groups/g/nodes: a group's nodes are determined by the attribute groups of each "
-		"node"},
+		"groups/g/nodes: a group's nodes are determined by each node's groups attribute"},
 	{"nodes/n1/id.index", "x1", "nodes/n1/id.index: the value is not a number"},
 	{"nodes/n1/net.bootable", "yes",
 		"nodes/n1/net.bootable: the value is neither true nor false"},
 	{"nodes/n1/info.note", "a\rb",
-		"nodes/n1/info.note: the value holds a control character (U+000D at byte 2; only "
-		"tab and newline are accepted)"},
+		"nodes/n1/info.note: the value contains a control character (U+000D at byte 2; "
+		"only tab and newline are accepted)"},
 	{"nodes/n1/secret.ipmikg", "hunter2",
 		"nodes/n1/secret.ipmikg: the value is not sealed, and is not used (collective "
 		"secret seal seals it; then change it, because it may have been read in etcd)"},
 	{"nodes/n1/secret.ipmikg", "sealed:1:hunter 2",
-		"nodes/n1/secret.ipmikg: the value is not one that a member wrote, and is not "
-		"used"},
+		"nodes/n1/secret.ipmikg: the value was not written by a member, and is not used"},
 	{"nodes/n1/secret.ipmikg", "sealed:2:a",
 		"nodes/n1/secret.ipmikg: the value is sealed by a later release, and is not used: "
 		"upgrade this member"},
@@ -284,17 +285,15 @@ START_TEST(attributes_without_an_object_say_what_is_missing)
 	test_put(db, "nodes/n1/location.u", "7");
 	test_put(db, "nodes/n2/groups", "g");
 	db_each_invalid(db, one_invalid, &told);
-	ck_assert_str_eq(buf_cstr(&told),
-		"nodes/n1/location.u: there is no node n1 (no key nodes/n1/groups): its attributes "
-		"do not count");
+	ck_assert_str_eq(buf_cstr(&told), "nodes/n1/location.u: there is no node n1 (no key "
+					  "nodes/n1/groups): its attributes are ignored");
 	ck_assert(!db_group_find(db, "g", &group));
 	buf_reset(&told);
 	test_drop(db, "nodes/n1/location.u");
 	test_put(db, "groups/g/location.u", "7");
 	db_each_invalid(db, one_invalid, &told);
-	ck_assert_str_eq(buf_cstr(&told),
-		"groups/g/location.u: there is no group g (no key groups/g/noderange): its "
-		"attributes do not count");
+	ck_assert_str_eq(buf_cstr(&told), "groups/g/location.u: there is no group g (no key "
+					  "groups/g/noderange): its attributes are ignored");
 }
 END_TEST
 
@@ -306,12 +305,11 @@ START_TEST(foreign_keys_and_nul_bytes_are_invalid)
 	ck_assert(db_is_ours("nodes/", 6) && db_is_ours("groups/g", 8));
 	ck_assert(!db_is_ours("nodes", 5) && !db_is_ours("leader", 6) && !db_is_ours("", 0));
 	ck_assert_int_eq(db_put(db, "leader", 6, "x", 1, 4, &err), -EINVAL);
-	ck_assert_str_eq(err.text, "leader: it is not a key of a node or group");
+	ck_assert_str_eq(err.text, "leader: not a node or group key");
 	ck_assert_int_eq(db_put(db, "nodes/n\0/groups", 15, "", 0, 5, &err), -EINVAL);
 	ck_assert_int_eq(db_put(db, "nodes/n1/info.note", 18, "a\0b", 3, 6, &err), -EINVAL);
-	ck_assert_str_eq(err.text,
-		"nodes/n1/info.note: the value holds a control character (U+0000 at byte 2; only "
-		"tab and newline are accepted)");
+	ck_assert_str_eq(err.text, "nodes/n1/info.note: the value contains a control character "
+				   "(U+0000 at byte 2; only tab and newline are accepted)");
 	ck_assert_int_eq(
 		db_put(db, "nodes/n1/secret.ipmikg", 22, "sealed:1:\0", 10, 6, &err), -EINVAL);
 	ck_assert_int_eq(db_put(db, "nodes/n1/groups", 15, NULL, 0, 7, &err), 0);

@@ -112,13 +112,11 @@ START_TEST(a_cycle_of_references_is_broken_and_named)
 	test_put(db, "nodes/n1/custom.d", "<{custom.b}>");
 	test_put(db, "nodes/n1/custom.e", "{custom.e}");
 	ck_assert_str_eq(test_text_of(db, "n1", "custom.a"),
-		"(broken: attributes refer to each other in a circle: custom.b -> custom.c -> "
-		"custom.a -> custom.b)");
+		"(broken: circular reference: custom.b -> custom.c -> custom.a -> custom.b)");
 	ck_assert_str_eq(test_text_of(db, "n1", "custom.d"),
-		"(broken: attributes refer to each other in a circle: custom.b -> custom.c -> "
-		"custom.a -> custom.b)");
+		"(broken: circular reference: custom.b -> custom.c -> custom.a -> custom.b)");
 	ck_assert_str_eq(test_text_of(db, "n1", "custom.e"),
-		"(broken: attributes refer to each other in a circle: custom.e -> custom.e)");
+		"(broken: circular reference: custom.e -> custom.e)");
 	test_put(db, "nodes/n1/custom.c", "z");
 	ck_assert_str_eq(test_text_of(db, "n1", "custom.a"), "xz");
 	ck_assert_str_eq(test_text_of(db, "n1", "custom.d"), "<xz>");
@@ -141,7 +139,7 @@ START_TEST(references_have_a_depth_and_a_budget)
 	/* each level doubles the work, so the budget or the depth ends it */
 	ck_assert(strncmp(test_text_of(db, "n1", "custom.x31"), "(broken: ", 9) == 0);
 	ck_assert_str_eq(test_text_of(db, "n1", "custom.x39"),
-		"(broken: attributes refer to each other more than 32 levels deep)");
+		"(broken: attribute references are nested more than 32 levels deep)");
 }
 END_TEST
 
@@ -176,7 +174,7 @@ START_TEST(expressions_that_take_too_much_work_are_broken)
 		ck_assert_int_eq(buf_str(&text, "{node.replace('n', 'nn')}"), 0);
 	test_put(db, "nodes/n1/collective.manager", buf_cstr(&text));
 	ck_assert_str_eq(test_text_of(db, "n1", "collective.manager"),
-		"(broken: the expression takes too much work to evaluate)");
+		"(broken: the expression is too expensive to evaluate)");
 	ck_assert_uint_eq(bitset_count(db_managed_by(db, "")), 1);
 }
 END_TEST

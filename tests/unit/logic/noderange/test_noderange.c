@@ -59,10 +59,10 @@ static const struct {
 	{"497", "ERROR:3-1 not valid"},
 	{"499", "ERROR:1-01 not valid"},
 	{"720", "ERROR:n1=3 not a recognized node, group, or alias"},
-	{"747", "ERROR:group selfref refers to itself (at character 1 of the noderange of group "
-		"selfref)"},
-	{"748", "ERROR:group mutA refers to itself: mutA -> mutB -> mutA (at character 1 of the "
-		"noderange of group mutB)"},
+	{"747", "ERROR:circular reference: selfref -> selfref (at character 1 of the noderange of "
+		"group selfref)"},
+	{"748", "ERROR:circular reference: mutA -> mutB -> mutA (at character 1 of the noderange "
+		"of group mutB)"},
 	{"645", "1,2,3,a-b,a-b-c,dual,e1f1,e1f2,e2f1,e2f2,mgt1,mgt2,mgt3,N5,n12,n13,n14"
 		",n15,n16,n17,n18,n19,n20,na,nb,node-1,node-2,node-3,node-4,p08,p09,p10"
 		",p11,q8,q9,q10,q11,r1u01,r1u02,r1u03,r1u04,r1u05,r1u06,r1u07,r1u08,r1u"
@@ -88,8 +88,8 @@ static const struct {
 	{"675", "{}"},
 	{"926", "g-[1:2],n[5,7:9]"},
 	{"966", "n9"},
-	{"824", "ERROR:Verification configmanager required: new nodes are named, and can't be "
-		"chosen by what they are or have (at character 1)"},
+	{"824", "ERROR:Verification configmanager required: new nodes must be given by name, not "
+		"selected by a pattern or filter (at character 1)"},
 };
 
 static struct world *world;

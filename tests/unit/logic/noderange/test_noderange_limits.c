@@ -104,27 +104,26 @@ static const struct {
 	const char *text, *error;
 } errors[] = {
 	{"n1,n2)", "Invalid syntax: unexpected ')' (at character 6)"},
-	{"n1,(n2", "Invalid syntax: a '(' without its ')' (at character 4)"},
-	{"n1,n[1-3", "Invalid syntax: a '[' without its ']' (at character 5)"},
+	{"n1,(n2", "Invalid syntax: unmatched '(' (at character 4)"},
+	{"n1,n[1-3", "Invalid syntax: unmatched '[' (at character 5)"},
 	{"n1,\xc3\xa9", "Invalid syntax: unexpected '\xc3\xa9' (at character 4)"},
 	{"[\xc3\xa9],n2;", "Invalid syntax: unexpected ';' (at character 7)"},
-	{"n1,n[1-9:0]", "Invalid numeric sequence: a step of 0 (at character 6)"},
-	{"n1,'n2", "Invalid syntax: an unclosed quote (at character 4)"},
+	{"n1,n[1-9:0]", "Invalid numeric sequence: the step cannot be 0 (at character 6)"},
+	{"n1,'n2", "Invalid syntax: unclosed quote (at character 4)"},
 	{"n1,'n2'", "'n2' not valid: brackets and quotes can't be part of a name (at character 4)"},
 	{"n1 n2", "Invalid syntax: white space between two names (a ',' is missing) (at character "
 		  "4)"},
-	{"a - b",
-		"a-b not valid: a range counts upwards from one name to another (at character 1)"},
-	{"n1,~n2", "Verification configmanager required: new nodes are named, and can't be chosen "
-		   "by what they are or have (at character 4)"},
-	{"n1,n9-n3", "n9-n3 not valid: a range counts upwards from one name to another (at "
-		     "character 4)"},
-	{"n1,n[5-3]", "5-3 not valid: a range counts upwards (at character 6)"},
-	{"", "Invalid syntax: an empty noderange (at character 1)"},
-	{"n1,()", "Invalid syntax: an empty noderange (at character 4)"},
-	{",n1", "Invalid syntax: nothing comes before the operator (at character 1)"},
-	{"n1<", "Invalid syntax: '<' needs a number right after it (at character 3)"},
-	{"node-1+2", "node-1+2 not valid: a range counts upwards from one name to another (at "
+	{"a - b", "a-b not valid: a range must ascend from one name to another (at character 1)"},
+	{"n1,~n2", "Verification configmanager required: new nodes must be given by name, not "
+		   "selected by a pattern or filter (at character 4)"},
+	{"n1,n9-n3",
+		"n9-n3 not valid: a range must ascend from one name to another (at character 4)"},
+	{"n1,n[5-3]", "5-3 not valid: a range must be ascending (at character 6)"},
+	{"", "Invalid syntax: empty noderange (at character 1)"},
+	{"n1,()", "Invalid syntax: empty noderange (at character 4)"},
+	{",n1", "Invalid syntax: missing operand before the operator (at character 1)"},
+	{"n1<", "Invalid syntax: '<' must be followed by a number (at character 3)"},
+	{"node-1+2", "node-1+2 not valid: a range must ascend from one name to another (at "
 		     "character 1)"},
 };
 
@@ -282,9 +281,9 @@ START_TEST(groups_that_go_round_are_named)
 	world_add_group(world, "b", "n1,(c)");
 	world_add_group(world, "c", "n2,b");
 	gives("self",
-		"group self refers to itself (at character 4 of the noderange of group self)");
-	gives("n1,a", "group b refers to itself: b -> c -> b (at character 4 of the noderange of "
-		      "group c)");
+		"circular reference: self -> self (at character 4 of the noderange of group self)");
+	gives("n1,a",
+		"circular reference: b -> c -> b (at character 4 of the noderange of group c)");
 }
 END_TEST
 
@@ -349,7 +348,7 @@ START_TEST(an_expression_with_too_many_ways_to_match_is_refused)
 
 	world_add_value(world, 0, "location.rack", value);
 	got = evaluate(filter);
-	ck_assert_msg(strstr(got, "too many ways to match a long string") != NULL, "%s", got);
+	ck_assert_msg(strstr(got, "too much backtracking on a long string") != NULL, "%s", got);
 	ck_assert_msg(strstr(got, "(at character 1)") != NULL, "%s", got);
 }
 END_TEST

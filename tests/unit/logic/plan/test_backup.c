@@ -157,7 +157,7 @@ START_TEST(an_ordinary_restore_needs_an_empty_database)
 	make_nodes(&w, &m, "n1-n2", "g");
 	ck_assert_int_eq(backup_check_mode(BACKUP_INTO_EMPTY, m.db, &err), -EEXIST);
 	ck_assert_ptr_eq(
-		strstr(err.text, "the collective has 2 nodes and 1 group already"), err.text);
+		strstr(err.text, "the collective already has 2 nodes and 1 group"), err.text);
 	ck_assert_int_eq(backup_check_mode(BACKUP_MERGE, m.db, NULL), 0);
 	ck_assert_int_eq(backup_check_mode(BACKUP_REPLACE, m.db, NULL), 0);
 }
@@ -316,8 +316,8 @@ START_TEST(a_group_can_get_and_lose_a_noderange_by_a_restore)
 	backup_group(b, "b");
 	value(b, "noderange", "n1");
 	assert_problems(b, m.db,
-		"group b: it has a noderange in the backup, and here nodes that are not in the "
-		"backup, such as n1\n");
+		"group b: the backup gives it a noderange, but it currently has nodes that are not "
+		"in the backup, such as n1\n");
 	backup_free(b);
 }
 END_TEST
@@ -362,26 +362,27 @@ START_TEST(all_problems_are_reported)
 	value(b, "id.index", "3");
 	assert_problems(b, db,
 		"\"-bad\" is not a valid group name" NAME_RULE "\n"
-		"group dyn: a group with a noderange has no other attributes (it has location.u)\n"
-		"group everything: all nodes are members of this group, it has no noderange\n"
+		"group dyn: a group with a noderange cannot have other attributes (found "
+		"location.u)\n"
+		"group everything: this group contains all nodes and cannot have a noderange\n"
 		"group everything: a group has no attribute id.index\n"
-		"group everything: it appears twice\n"
-		"group a: it comes after everything, but names must be sorted bytewise\n"
+		"group everything: the name appears twice\n"
+		"group a: listed after everything, but names must be sorted bytewise\n"
 		"node n1: \"not/a/name\" is not a valid group name" NAME_RULE "\n"
-		"node n1: there is no attribute no.such\n"
+		"node n1: unknown attribute no.such\n"
 		"node n1: a node has no attribute noderange\n"
 		"node n1: groups is a list, not a value\n"
 		"node n1: id.index is not a number from 1 to 1000000000000\n"
 		"node n1: location.u has no cryptvalue\n"
-		"node n1: location.row has a NUL in its value\n"
+		"node n1: location.row contains a NUL byte\n"
 		"node n1: Attribute secret.ipmikg does not accept an expression\n"
 		"node n1: the caller's own: 7\n"
 		"node n1: hardwaremanagement.manager appears twice\n"
 		"node n1: there is no group nogrp in the backup\n"
-		"node n1: it lists group dyn, whose nodes are determined by its "
+		"node n1: cannot be added to group dyn, whose nodes are determined by its "
 		"noderange alone\n"
-		"node n1: it is in group everything twice\n"
-		"node n3: its id.index 3 is that of n2, too\n");
+		"node n1: group everything is listed twice\n"
+		"node n3: its id.index 3 is also used by n2\n");
 	backup_free(b);
 }
 END_TEST
@@ -458,7 +459,7 @@ START_TEST(a_large_node_that_is_deleted_meanwhile_is_reported)
 	world_delete(&w, "nodes/n1/groups");
 	world_run(&w, &m, plan);
 	plan_outcome(plan, &outcome);
-	ck_assert_str_eq(outcome.why, "node n1 was deleted by somebody else meanwhile");
+	ck_assert_str_eq(outcome.why, "node n1 was deleted by a concurrent request");
 }
 END_TEST
 
@@ -499,10 +500,9 @@ START_TEST(changes_during_a_restore_are_found)
 		member_see(&m, &w, w.revision);
 	}
 	report = plan_report(plan);
-	ck_assert_str_eq(report,
-		"1 of 3 nodes was restored (n3); n[1:2] were not; 3 groups were restored "
-		"(dyn,everything,rack1): group rack1 is being deleted: nodegroupremove rack1 "
-		"completes that");
+	ck_assert_str_eq(report, "1 of 3 nodes was restored (n3); n[1:2] were not; 3 groups were "
+				 "restored (dyn,everything,rack1): group rack1 is being deleted: "
+				 "run nodegroupremove rack1 to finish");
 	assert_key(&w, "nodes/n1/groups", NULL);
 	plan_free(plan);
 }
@@ -519,7 +519,7 @@ START_TEST(objects_made_meanwhile_are_not_overwritten)
 	report = plan_report(plan);
 	ck_assert_str_eq(report,
 		"2 of 3 nodes were restored (n[2:3]); n1 was not; 3 groups were restored "
-		"(dyn,everything,rack1): node n1 was created by somebody else meanwhile");
+		"(dyn,everything,rack1): node n1 was created by a concurrent request");
 	plan_free(plan);
 }
 END_TEST

@@ -90,9 +90,8 @@ START_TEST(a_member_that_is_no_candidate_is_refused)
 	set_node(&w, &m, "n4", CANDIDATES, PLAN_TYPED, "");
 	plan = claim(m.db, "n1-n5", "m1");
 	world_run(&w, &m, plan);
-	assert_ends(plan,
-		"n1 claimed; n2 no candidate m2,m7; n3 failed n3: candidates '(': Invalid syntax: "
-		"a '(' without its ')' (at character 1); n4 claimed; n5 claimed");
+	assert_ends(plan, "n1 claimed; n2 no candidate m2,m7; n3 failed n3: candidates '(': "
+			  "Invalid syntax: unmatched '(' (at character 1); n4 claimed; n5 claimed");
 }
 END_TEST
 
@@ -181,7 +180,7 @@ static const struct race races[] = {
 	{"groups/rack1/" CANDIDATES, "m2", NULL, "n1 no candidate m2", NULL},
 	{"groups/rack1/" CANDIDATES, "m2", "m1", "n1 no candidate m2", NULL},
 	{"groups/rack1/" CANDIDATES, "m2-", "m1",
-		"n1 failed n1: candidates 'm2-': m2- not valid: an end of the range is missing "
+		"n1 failed n1: candidates 'm2-': m2- not valid: one end of the range is missing "
 		"(at character 1)",
 		NULL},
 	{"groups/everything/" CANDIDATES, "m1,m2", "m1", "n1 claimed", "m1"},
@@ -346,9 +345,8 @@ START_TEST(each_node_of_a_stopped_claim_has_a_reason)
 
 	furnish_nodes(&w, &m);
 	plan = claim(m.db, "n1-n5", "m1");
-	assert_ends(plan,
-		"n1 failed it was not tried; n2 failed it was not tried; n3 failed it was not "
-		"tried; n4 failed it was not tried; n5 failed it was not tried");
+	assert_ends(plan, "n1 failed not attempted; n2 failed not attempted; n3 failed not "
+			  "attempted; n4 failed not attempted; n5 failed not attempted");
 	for (unsigned i = 0; i < 4; i++)
 		ck_assert_int_eq(plan_next(plan, m.db, &units[i]), PLAN_UNIT);
 	plan_not_applied(plan, units[0], PLAN_REFUSED, "no space");

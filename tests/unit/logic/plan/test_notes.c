@@ -48,16 +48,16 @@ START_TEST(deleting_a_group_notes_where_it_is_named)
 	furnish(&w, &m);
 	ck_assert_int_eq(plan_new_group_delete(&plan, m.db, NULL, "service", NULL), 0);
 	notes(plan, &m,
-		"The noderange of group last names service, which is gone: it is invalid until you "
-		"set it again\n"
-		"collective.managercandidates of group rack1 and node n5 names service, which is "
-		"gone: it yields no candidate until you set it again\n");
+		"The noderange of group last refers to service, which no longer exists: the "
+		"noderange is invalid until you set it again\n"
+		"collective.managercandidates of group rack1 and node n5 refers to service, which "
+		"no longer exists: it yields no candidate until you set it again\n");
 	ck_assert_int_eq(plan_new_group_rename(&plan, m.db, NULL, "service", "servers", NULL), 0);
 	notes(plan, &m,
-		"The noderange of group last names service, which is servers now: it is invalid "
-		"until you set it again\n"
-		"collective.managercandidates of group rack1 and node n5 names service, which is "
-		"servers now: it yields no candidate until you set it again\n");
+		"The noderange of group last refers to service, which was renamed to servers: the "
+		"noderange is invalid until you set it again\n"
+		"collective.managercandidates of group rack1 and node n5 refers to service, which "
+		"was renamed to servers: it yields no candidate until you set it again\n");
 	ck_assert_int_eq(plan_new_group_delete(&plan, m.db, NULL, "rack1", NULL), 0);
 	notes(plan, &m, "");
 }
@@ -71,8 +71,8 @@ START_TEST(deleting_a_node_notes_the_groups_that_name_it)
 	furnish(&w, &m);
 	ck_assert_int_eq(plan_new_node_delete(&plan, m.db, NULL, "n2", NULL), 0);
 	notes(plan, &m,
-		"The noderange of groups dyn,last names this node, which is gone: it is invalid "
-		"until you set it again\n");
+		"The noderange of groups dyn,last refers to this node, which no longer exists: the "
+		"noderange is invalid until you set it again\n");
 	ck_assert_int_eq(plan_new_node_delete(&plan, m.db, NULL, "n4-n5", NULL), 0);
 	notes(plan, &m, "");
 }
@@ -80,8 +80,8 @@ END_TEST
 
 START_TEST(a_name_of_a_node_and_a_group_is_noted)
 {
-	static const char told[] = "service is a node and a group now: in noderanges, candidates "
-				   "among them, the name means the node only\n";
+	static const char told[] = "service is now both a node and a group: in noderanges, "
+				   "including candidate lists, the name refers only to the node\n";
 	WORLD(w, m);
 	struct plan *plan;
 
@@ -93,8 +93,8 @@ START_TEST(a_name_of_a_node_and_a_group_is_noted)
 	notes(plan, &m, told);
 	ck_assert_int_eq(plan_new_group_create(&plan, m.db, NULL, "n5", NULL, 0, NULL), 0);
 	notes(plan, &m,
-		"n5 is a node and a group now: in noderanges, candidates among them, the name "
-		"means the node only\n");
+		"n5 is now both a node and a group: in noderanges, including candidate lists, the "
+		"name refers only to the node\n");
 	ck_assert_int_eq(plan_new_node_create(&plan, m.db, NULL, "n6-n7", false, NULL, 0, NULL), 0);
 	notes(plan, &m, "");
 }
@@ -107,13 +107,13 @@ START_TEST(creating_existing_objects_is_noted)
 
 	furnish(&w, &m);
 	ck_assert_int_eq(plan_new_node_create(&plan, m.db, NULL, "n3-n9", false, NULL, 0, NULL), 0);
-	notes(plan, &m, "n[3:5] existed already\n");
+	notes(plan, &m, "n[3:5] already existed\n");
 	ck_assert_int_eq(plan_new_group_create(&plan, m.db, NULL, "rack1", NULL, 0, NULL), 0);
-	notes(plan, &m, "rack1 existed already\n");
+	notes(plan, &m, "rack1 already existed\n");
 	ck_assert_int_eq(plan_new_group_create(&plan, m.db, NULL, "rack2", NULL, 0, NULL), 0);
 	notes(plan, &m, "");
 	ck_assert_int_eq(plan_new_group_delete(&plan, m.db, NULL, "rack2", NULL), 0);
-	notes(plan, &m, "There was no group rack2\n");
+	notes(plan, &m, "Group rack2 did not exist\n");
 }
 END_TEST
 
@@ -129,8 +129,8 @@ START_TEST(a_pattern_without_a_match_is_noted)
 	notes(plan, &m, "");
 	ck_assert_int_eq(plan_new_node_set(&plan, m.db, NULL, "n1-n5", &secret, 1, NULL), 0);
 	notes(plan, &m,
-		"secret.hardware*: nothing was set, because it only matches existing attributes, "
-		"and these nodes have none of that name\n");
+		"secret.hardware*: nothing was set, because a pattern only matches existing "
+		"attributes, and these nodes have none that match\n");
 }
 END_TEST
 
@@ -138,9 +138,10 @@ static const struct {
 	const char *name, *value, *told;
 } set[] = {
 	{"collective.manager", "mgt7",
-		"collective.manager: mgt7 is no member of the collective (did you mean mgt1?)\n"},
+		"collective.manager: mgt7 is not a member of the collective (did you mean "
+		"mgt1?)\n"},
 	{"collective.manager", "elsewhere",
-		"collective.manager: elsewhere is no member of the collective\n"},
+		"collective.manager: elsewhere is not a member of the collective\n"},
 	{"collective.manager", "mgt10", ""},
 	{"collective.manager", "", ""},
 	{"collective.manager", "{n1}", ""},
@@ -149,12 +150,12 @@ static const struct {
 		"collective.managercandidates: mgt11 is neither a member of the collective nor a "
 		"node or group (did you mean mgt1?)\n"},
 	{"collective.managercandidates", "n5",
-		"collective.managercandidates: no member of the collective is among them\n"},
+		"collective.managercandidates: none of the candidates is a member of the "
+		"collective\n"},
 	{"collective.managercandidates", "mgt1,", ""},
 	{"collective.managercandidates", "mgt1,-",
-		"collective.managercandidates was set as it is, and an operand is missing in it "
-		"(is "
-		"a variable empty?): mgt1,-\n"},
+		"collective.managercandidates was set as given, but an operand is missing (is a "
+		"variable empty?): mgt1,-\n"},
 	{"collective.manager", " mgt10\n", ""},
 	{"location.rack", "mgt7", ""},
 };
@@ -180,8 +181,8 @@ START_TEST(a_member_that_leaves_a_group_of_candidates_is_noted)
 	static const struct plan_change other = {"groups", PLAN_TYPED, "rack1"};
 	static const struct plan_change same = {"groups", PLAN_TYPED, "service,rack1"};
 	static const struct plan_change nodes = {"nodes", PLAN_TYPED, "mgt1"};
-	static const char told[] = "collective.managercandidates of rack1 names a group that mgt2 "
-				   "goes out of: it yields no candidate any more\n";
+	static const char told[] = "collective.managercandidates of rack1 refers to a group that "
+				   "mgt2 is leaving: it no longer yields a candidate\n";
 	WORLD(w, m);
 	struct plan *plan;
 

@@ -284,8 +284,8 @@ START_TEST(a_deployment_lock_has_a_request_of_its_own)
 	carry_out(&w, &m, plan);
 	assert_key(&w, "nodes/n1/deployment.lock", "locked");
 	ck_assert_int_eq(plan_new_node_lock(&plan, m.db, NULL, "n1", "closed", &err), -EINVAL);
-	ck_assert_str_eq(err.text, "Bad Request - a deployment lock can't be \"closed\" (unlocked, "
-				   "locked or autolock)");
+	ck_assert_str_eq(err.text, "Bad Request - invalid deployment lock \"closed\": expected "
+				   "unlocked, locked or autolock");
 	set_node(&w, &m, "n3", "deployment.pendingprofile", PLAN_TYPED, "p");
 	set_node(&w, &m, "n1", "deployment.*", PLAN_CLEAR, "");
 	assert_key(&w, "nodes/n1/deployment.lock", "locked");
@@ -385,7 +385,7 @@ START_TEST(a_node_with_keys_that_cant_be_used_is_not_renamed)
 	world_run(&w, &m, plan);
 	plan_outcome(plan, &outcome);
 	ck_assert_str_eq(outcome.why,
-		"the key nodes/n1/nosuch can't be used, and would get lost: delete it first");
+		"the key nodes/n1/nosuch can't be used and would be lost: delete it first");
 	plan_free(plan);
 }
 END_TEST
@@ -412,8 +412,8 @@ START_TEST(a_report_lists_what_was_changed_and_what_was_not)
 	plan_stop(plan, "etcd is full");
 	ck_assert_int_eq(plan_next(plan, m.db, &unit), PLAN_DONE);
 	report = plan_report(plan);
-	ck_assert_str_eq(report, "4 of 9 nodes were changed (n[1:4]); n[6:9] were not; of n5 it is "
-				 "not known: no answer");
+	ck_assert_str_eq(report, "4 of 9 nodes were changed (n[1:4]); n[6:9] were not; the outcome "
+				 "for n5 is not known: no answer");
 	plan_outcome(plan, &outcome);
 	ck_assert_uint_eq(outcome.wanted, 9);
 	ck_assert_uint_eq(outcome.applied, 4);
@@ -481,8 +481,8 @@ START_TEST(a_node_deleted_meanwhile_fails_alone)
 	world_delete(&w, "nodes/n2/id.index");
 	world_run(&w, &m, plan);
 	report = plan_report(plan);
-	ck_assert_str_eq(report, "2 of 3 nodes were changed (n[1,3]); n2 was not: node n2 does not "
-				 "exist any more");
+	ck_assert_str_eq(
+		report, "2 of 3 nodes were changed (n[1,3]); n2 was not: node n2 no longer exists");
 	below = world_below(&w, "nodes/n2/");
 	ck_assert_str_eq(below, "");
 	plan_free(plan);

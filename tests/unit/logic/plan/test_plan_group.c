@@ -175,8 +175,8 @@ START_TEST(a_noderange_that_was_interrupted_is_completed)
 	world_put(&w, "groups/g3/noderange", DB_LEAVING "given a noderange");
 	member_see(&m, &w, w.revision);
 	ck_assert_int_eq(plan_new_group_set(&plan, m.db, NULL, "g3", &change, 1, &err), -EINVAL);
-	ck_assert_str_eq(err.text, "Bad Request - group g3 is being given a noderange: "
-				   "nodegroupattrib g3 noderange=... completes that");
+	ck_assert_str_eq(err.text, "Bad Request - group g3 is being given a noderange: run "
+				   "nodegroupattrib g3 noderange=... to finish");
 	set_group(&w, &m, "g3", "noderange", PLAN_TYPED, "n1");
 	assert_key(&w, "groups/g3/noderange", "n1");
 }
@@ -263,13 +263,13 @@ START_TEST(a_removal_that_was_interrupted_is_completed)
 	ck_assert_int_eq(plan_new_group_delete(&plan, m.db, NULL, "rack1", NULL), 0);
 	interrupt(&w, &m, plan, _i);
 	if (_i > 1)
-		assert_report(plan, "0 of 1 group were deleted; rack1 was not: killed (the same "
-				    "command, run again, completes what was begun)");
+		assert_report(plan, "0 of 1 group were deleted; rack1 was not: killed (run the "
+				    "same command again to finish)");
 	else
 		plan_free(plan);
 	if (_i > 0) {
-		static const char text[] = "Bad Request - group rack1 is being deleted: "
-					   "nodegroupremove rack1 completes that";
+		static const char text[] = "Bad Request - group rack1 is being deleted: run "
+					   "nodegroupremove rack1 to finish";
 
 		ck_assert_int_eq(
 			plan_new_group_create(&plan, m.db, NULL, "rack1", NULL, 0, &err), -EINVAL);
@@ -306,9 +306,8 @@ START_TEST(a_rename_that_was_interrupted_is_completed)
 	interrupt(&w, &m, plan, _i);
 	plan_free(plan);
 	if (_i > 0) {
-		static const char text[] =
-			"Bad Request - group rack1 is being renamed to rack2: nodegrouprename "
-			"rack1 rack2 completes that";
+		static const char text[] = "Bad Request - group rack1 is being renamed to rack2: "
+					   "run nodegrouprename rack1 rack2 to finish";
 
 		ck_assert_int_eq(plan_new_group_delete(&plan, m.db, NULL, "rack1", &err), -EINVAL);
 		ck_assert_str_eq(err.text, text);
@@ -355,7 +354,8 @@ static const struct {
 	{SET, "rack1", "nodes", PLAN_LIST, "n1,nope", "nope node does not exist to add to rack1"},
 	{SET, "rack1", "nodes", PLAN_TYPED, "n1,n7", "n7 not a recognized node, group, or alias"},
 	{SET, "rack1", "nodes", PLAN_EXPRESSION, "{n1}", "nodes attribute on group must be list"},
-	{SET, "everything", "nodes", PLAN_TYPED, "n1", "all nodes are members of group everything"},
+	{SET, "everything", "nodes", PLAN_TYPED, "n1",
+		"all nodes are always members of group everything"},
 	{SET, "dyn", "location.u", PLAN_TYPED, "x",
 		"Attributes cannot be set on a group with a noderange"},
 	{SET, "dyn", "nodes", PLAN_TYPED, "n1",
@@ -364,9 +364,10 @@ static const struct {
 		"Cannot set noderange on a group with attributes"},
 	{SET, "rack1", "noderange", PLAN_TYPED, "n1",
 		"Cannot set both nodes and noderange on group"},
-	{SET, "g2", "noderange", PLAN_TYPED, "# being deleted", "no noderange begins with '#'"},
+	{SET, "g2", "noderange", PLAN_TYPED, "# being deleted",
+		"a noderange cannot begin with '#'"},
 	{SET, "everything", "noderange", PLAN_TYPED, "n1",
-		"all nodes are members of group everything, it has no noderange"},
+		"group everything contains all nodes and cannot have a noderange"},
 	{CREATE, "g#1", NULL, PLAN_TYPED, "", "\"g#1\" is not a valid group name"},
 	{CREATE, "", NULL, PLAN_TYPED, "", "\"\" is not a valid group name"},
 	{CREATE, "new", "bogus", PLAN_TYPED, "x", "bogus attribute is invalid"},

@@ -40,7 +40,7 @@ static const struct {
 		"Bad Request - Syntax error in attribute name: \"net-->.<--0.switch\""},
 	{SET, "n1", "custom." OF_50 OF_50 OF_50 OF_50 OF_50, PLAN_TYPED, "x", -EINVAL,
 		"Bad Request - Syntax error in attribute name: \"custom." OF_50 OF_50
-		"xxxxxxxxxxxxxxxxx...\" (it is too long)"},
+		"xxxxxxxxxxxxxxxxx...\" (name too long)"},
 	{SET, "n1", "console.method", PLAN_TYPED, "telnet", -EINVAL,
 		"Bad Request - Attribute console.method does not accept value telnet (valid "
 		"values would be ssh,ipmi,openbmc,megasol,tsmsol,vcenter,proxmox)"},
@@ -81,7 +81,7 @@ static const struct {
 	{SET, "n1", "groups", PLAN_TYPED, "x", -EINVAL, "Bad Request - group x does not exist"},
 	{SET, "n1", "groups", PLAN_PREPEND, "x", -EINVAL, "Bad Request - group x does not exist"},
 	{SET, "n1", "groups", PLAN_TYPED, "dyn", -EINVAL,
-		"Bad Request - group dyn has a noderange, which alone determines its nodes"},
+		"Bad Request - group dyn has a noderange, so its nodes cannot be set individually"},
 	{SET, "n5,n3", "groups", PLAN_PREPEND, "rack1", -EINVAL,
 		"Bad Request - Node n3 is already in group rack1"},
 	{SET, "n3", "groups", PLAN_PREPEND, "everything", -EINVAL,
@@ -212,7 +212,7 @@ START_TEST(requests_have_ceilings)
 	carry_out(&w, &m, plan);
 	changes[1].name = changes[0].name;
 	ck_assert_int_eq(plan_new_node_set(&plan, m.db, NULL, "n1", changes, 2, &err), -EINVAL);
-	ck_assert_str_eq(err.text, "Bad Request - custom.a0 is in the request twice");
+	ck_assert_str_eq(err.text, "Bad Request - custom.a0 appears twice in the request");
 	memset(big, 'x', ATTRIBUTE_VALUE_MAX + 1);
 	changes[0].value = big;
 	ck_assert_int_eq(plan_new_node_set(&plan, m.db, NULL, "n1", changes, 1, &err), -EINVAL);

@@ -82,7 +82,7 @@ START_TEST(a_copy_that_ended_the_agent_is_not_read_again)
 	list_two_nodes(10);
 	WAIT(stored(10));
 	restart_after(end_while_loading);
-	check_refused("it was removed");
+	check_refused("the file was removed");
 	restart();
 	ck_assert_str_eq(said.failure, "");
 	ck_assert_int_eq(replica_revision(replica), 20);

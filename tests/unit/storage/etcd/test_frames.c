@@ -125,7 +125,7 @@ START_TEST(a_message_has_a_ceiling)
 	ck_assert_int_eq(etcd_frames_next(&frames, &message, &len, &err), 1);
 	ck_assert_int_eq(etcd_frames_add(&frames, "{\"a\":12345}", 11, NULL), 0);
 	ck_assert_int_eq(etcd_frames_next(&frames, &message, &len, &err), -EMSGSIZE);
-	ck_assert_str_eq(err.text, "a message of more than 10 bytes");
+	ck_assert_str_eq(err.text, "a message has more than 10 bytes");
 	etcd_frames_done(&frames);
 	etcd_frames_init(&frames, 10, 0);
 	ck_assert_int_eq(etcd_frames_add(&frames, "{\"a\":\"12345", 11, NULL), 0);

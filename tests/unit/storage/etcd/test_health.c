@@ -167,7 +167,7 @@ START_TEST(an_address_that_cannot_be_judged_is_not_dead)
 	add_member(4, "", "");
 	rounds(2);
 	ck_assert_uint_eq(n_dead(), 1);
-	ck_assert_ptr_nonnull(strstr(dead(0)->why, "has not started yet"));
+	ck_assert_ptr_nonnull(strstr(dead(0)->why, "not started yet"));
 	end();
 }
 END_TEST

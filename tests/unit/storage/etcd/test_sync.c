@@ -420,7 +420,7 @@ START_TEST(a_dead_watch_is_noticed)
 	store.mute = false;
 	assert_in_step();
 	ck_assert_uint_eq(mine.losts, 1);
-	ck_assert_ptr_nonnull(strstr(mine.reason, "silent"));
+	ck_assert_ptr_nonnull(strstr(mine.reason, "no events received"));
 	ck_assert_ptr_nonnull(store.streams[1]);
 	finish();
 }

@@ -251,7 +251,7 @@ START_TEST(a_check_that_fails_makes_the_snapshot_doubtful)
 	actions();
 	INPUT(.kind = ETCD_SYNC_CHECK_FAILED, .failure = ETCD_SYNC_TRANSIENT, .reason = "away");
 	ASSERT_ACTIONS("LOST 0");
-	ck_assert_str_eq(core.reason, "not certain: away");
+	ck_assert_str_eq(core.reason, "unconfirmed: away");
 	sleep_on();
 	ASSERT_ACTIONS("check 0");
 	INPUT(.kind = ETCD_SYNC_CHECK_FAILED, .failure = ETCD_SYNC_TRANSIENT, .reason = "away");

@@ -344,7 +344,7 @@ START_TEST(a_watch_that_is_not_created_in_time_ends)
 	begin(1);
 	if (_i)
 		fake_stream(w.stream);
-	wait_ended(ETCD_WATCH_FAILED, "not created in time");
+	wait_ended(ETCD_WATCH_FAILED, "creation timed out");
 	finish();
 }
 END_TEST
@@ -363,7 +363,8 @@ START_TEST(an_expected_change_must_arrive)
 	etcd_watch_expect(w.watch, 14, 60 * USEC_PER_SEC);
 	fake_text(w.stream, "%s", message("+a13", false));
 	wait_applied(13);
-	wait_ended(ETCD_WATCH_SILENT, "silent, though there was a change at revision 14 or later");
+	wait_ended(
+		ETCD_WATCH_SILENT, "no events received despite a change at revision 14 or later");
 	finish();
 }
 END_TEST
@@ -402,7 +403,7 @@ START_TEST(progress_notifications_do_not_extend_the_deadline)
 		fake_run_for(s.loop, 100 * USEC_PER_MSEC);
 	}
 	ck_assert(w.ended);
-	wait_ended(ETCD_WATCH_SILENT, "silent");
+	wait_ended(ETCD_WATCH_SILENT, "no events received");
 	finish();
 }
 END_TEST
@@ -478,7 +479,7 @@ START_TEST(a_watch_leaves_an_endpoint_that_fails_in_calls)
 	setup_get(&s, &options);
 	setup_wait(&s);
 	assert_outcome(&s, ETCD_UNKNOWN);
-	wait_ended(ETCD_WATCH_FAILED, "the endpoint has failed");
+	wait_ended(ETCD_WATCH_FAILED, "the endpoint failed");
 	finish();
 }
 END_TEST

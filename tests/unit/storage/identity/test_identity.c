@@ -168,7 +168,7 @@ START_TEST(a_new_key_and_certificate_count_when_both_are_on_disk)
 	ck_assert_int_eq(loop_run(made.loop, &err), 0);
 	ck_assert_int_eq(made.calls, 2);
 	ck_assert_int_lt(made.rc, 0);
-	ck_assert_ptr_nonnull(strstr(made.why, "cannot make a certificate: "));
+	ck_assert_ptr_nonnull(strstr(made.why, "cannot create a certificate: "));
 	ck_assert_str_eq(made.id->key_hash, key_before);
 	ck_assert_int_eq(cert_check_key(made.id->certificate, made.id->key, &err), 0);
 	ck_assert_int_eq(identity_load(&read, folder, "mgt1", &warning, &err), 0);

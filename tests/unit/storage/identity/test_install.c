@@ -203,7 +203,7 @@ START_TEST(a_join_that_cannot_keep_the_old_changes_nothing)
 	no_links = true;
 	ck_assert_int_eq(install_commit(folder, &fresh, "stamp", &backup, &err), -ENOSPC);
 	no_links = false;
-	ck_assert_ptr_nonnull(strstr(err.text, "cannot keep"));
+	ck_assert_ptr_nonnull(strstr(err.text, "cannot archive"));
 	expect_old(folder);
 	ck_assert(!file_exists(staging));
 	ck_assert(!file_exists(kept));

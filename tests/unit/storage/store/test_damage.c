@@ -151,7 +151,7 @@ START_TEST(a_damaged_saved_file_ends_no_process)
 	for (size_t i = 0; i < original.len; i += i % page < 63 ? 1 : page - 63) {
 		ck_assert_int_eq(pwrite(fd, "\xff", 1, (off_t)i), 1);
 		if (store_load_saved(fd, skip_key, NULL, &mark, &store_err) < 0)
-			survived += strstr(store_err.text, "its pages can't be followed") != NULL;
+			survived += strstr(store_err.text, "invalid page structure") != NULL;
 		ck_assert_int_eq(pwrite(fd, &original.data[i], 1, (off_t)i), 1);
 	}
 	ck_assert_uint_gt(survived, 0);
@@ -188,7 +188,7 @@ START_TEST(a_file_that_ends_the_process_is_removed_by_the_next_one)
 	}
 	ck_assert_int_eq(rename(path, loading), 0);
 	ck_assert_int_eq(reread(&table), -EBADMSG);
-	ck_assert_ptr_nonnull(strstr(store_err.text, "it was removed"));
+	ck_assert_ptr_nonnull(strstr(store_err.text, "the file was removed"));
 	ck_assert(!file_exists(loading) && !file_exists(path));
 	ck_assert_int_eq(reread(&table), -ENOENT);
 	publish(&table);

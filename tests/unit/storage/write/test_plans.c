@@ -138,7 +138,7 @@ START_TEST(a_node_with_many_conflicts_does_not_block_the_rest)
 	rig_rc(&c, -EIO);
 	ck_assert_uint_eq(c.facts.applied, 99);
 	ck_assert_uint_eq(c.facts.unknown, 0);
-	rig_says(&c, "given up");
+	rig_says(&c, "gave up");
 	ck_assert_str_eq(value_of("n5"), "other");
 	ck_assert_str_eq(value_of("n99"), "v");
 	rig_end();
@@ -298,7 +298,7 @@ START_TEST(a_plan_that_waited_too_long_says_for_what)
 	rig_rc(&c, -EIO);
 	ck_assert_uint_gt(c.facts.applied, 0);
 	ck_assert_uint_lt(c.facts.applied, 600);
-	rig_says(&c, "given up after 1 s: Collective does not have quorum");
+	rig_says(&c, "gave up after 1 s: Collective does not have quorum");
 	rig_end();
 }
 END_TEST
@@ -484,7 +484,7 @@ START_TEST(a_unit_too_large_for_a_transaction_is_refused)
 	rig_submit(&c, &options);
 	rig_wait(&c);
 	rig_rc(&c, -EIO);
-	rig_says(&c, "at once");
+	rig_says(&c, "too large for one etcd transaction");
 	rig_end();
 }
 END_TEST

@@ -211,7 +211,7 @@ START_TEST(a_plan_without_numbers_writes_nothing)
 	rig_submit(&c, &options);
 	rig_wait(&c);
 	rig_rc(&c, -EIO);
-	rig_says(&c, "no more numbers");
+	rig_says(&c, "no node numbers");
 	ck_assert_uint_eq(rig.kv.puts, 0);
 	rig_end();
 }

@@ -1,0 +1,14 @@
+/* The rules for confluent's users and user groups that both the agent and the commands apply. */
+#ifndef MODEL_ACCOUNT_RULES_H
+#define MODEL_ACCOUNT_RULES_H
+
+#include <stdbool.h>
+
+#define ACCOUNT_BUILT_IN_ROLES "Administrator", "Operator", "Monitor", "Stub"
+
+/* Returns false for a role that the site defines, and for NULL. */
+bool account_role_is_built_in(const char *role);
+/* Returns true if the name can be a component of a path: it has no '/', and no space at either end. */
+bool account_name_fits_path(const char *name);
+
+#endif
